@@ -2,7 +2,6 @@ package collectives
 
 import (
 	"fmt"
-	"time"
 )
 
 // flagsMost is the number of ranks of a process up to which each tells each
@@ -10,21 +9,6 @@ import (
 // be. For more, or without a processor for each, a round through one rank costs
 // less.
 const flagsMost = 4
-
-// tokenBytes is the length of a barrier's token on the wire: a cache line, so
-// that what is sent next begins on one in the kernel's buffers, too. The kernel
-// copies with rep movsb, which on AMD processors falls from 50 to 3 GB/s where
-// the destination lies 1 to 31 bytes behind the source within a page; all-reduce
-// of 1 MiB over TCP took 730 µs after a token of one byte and takes 240 now.
-const tokenBytes = lineBytes
-
-// leading is what a rank needs for barriers between processes.
-type leading struct {
-	leads  []int  // global ranks of the first of each process, where this is one of them; else nil
-	lead   int    // its own place there
-	tokens []byte // of barriers: what comes, then what each round sends
-	clock  clock
-}
 
 // Barrier returns when every member has called it. What the members did before
 // has then happened for all.
@@ -37,7 +21,7 @@ func (r *Rank) Barrier() error { return r.meetAll(-1) }
 func (r *Rank) BarrierFrom(first int) error { return r.meetAll(first) }
 
 func (r *Rank) meetAll(first int) error {
-	r.run++
+	r.run += 2 // so that the programs before and after it have different sets of letters
 	err := r.barrier(first)
 	if err != nil {
 		err = fmt.Errorf("rank %d: barrier: %w", r.global(), err)
@@ -115,37 +99,6 @@ func (r *Rank) barrierThrough(through int32, at uint64) error {
 		if err := r.wire.WaitSent(to, r.wire.sent[to]); err != nil {
 			return fmt.Errorf("send to rank %d: %w", to, err)
 		}
-	}
-	return nil
-}
-
-// passTokens exchanges tokens with other processes. Before a common start they also
-// carry when the last rank came.
-func (r *Rank) passTokens() error {
-	c := &r.clock
-	came, need := time.Duration(0), time.Duration(0)
-	if c.starting {
-		came, need = r.latest()
-		came += c.apart.ahead(came)
-	}
-	n, token := len(r.leads), r.tokens
-	for d := 1; d < n; d *= 2 {
-		to, from := r.leads[(r.lead+d)%n], r.leads[(r.lead-d+n)%n]
-		in := r.tokens[:tokenBytes]
-		token = token[tokenBytes:] // the last one may still be on its way
-		sayWhen(token, came, need)
-		r.wire.sent[to]++
-		if err := r.wire.Send(to, token[:tokenBytes]); err != nil {
-			return fmt.Errorf("send to rank %d: %w", to, err)
-		}
-		if err := r.wire.Recv(from, in); err != nil {
-			return fmt.Errorf("receive from rank %d: %w", from, err)
-		}
-		came, need = hearWhen(in, came, need)
-	}
-	if c.starting {
-		c.start = c.apart.begin(came + need)
-		r.self.comings[r.self.starts&1].came.Store(uint64(c.start))
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func (r *Rank) compile(c Case) (*Program, error) {
 	if err := c.check(len(r.team.Global)); err != nil {
 		return nil, err
 	}
-	p := &Program{c: c, ranks: len(r.team.Global)}
+	p := &Program{c: c, ranks: len(r.team.Global), answers: r.answersAfter(&c)}
 	if c.Op.Reduces() {
 		p.kernels = reduce.For(c.Dtype, c.Redop)
 	}
@@ -78,6 +78,9 @@ func (r *Rank) compile(c Case) (*Program, error) {
 		return nil, err
 	}
 	p.passes = p.passesOn()
+	if r.dev == nil && (!p.passes || !r.hub.crowded && !r.hub.Beside) { // else others may have to do its work
+		p.brief = p.briefForm()
+	}
 	if c.Schedule.Shape().Line {
 		p.lookAhead()
 	}

@@ -78,7 +78,7 @@ func (b *builder) task(t *touch, src, dst []spot, size int64, steps int32) {
 	k := task{p: p, src: int32(len(p.spots)), dst: int32(len(p.spots) + len(src)), size: size}
 	p.spots = append(append(p.spots, src...), dst...)
 	k.end = int32(len(p.spots))
-	p.most = max(p.most, len(src), len(dst))
+	p.most = max(p.most, len(src)+len(dst))
 	total := b.c.Count * int64(b.c.Dtype.Size())
 	k.stream = total >= b.sizes.stream && !(b.c.InPlace && len(src) > 1) // there a destination is a source, and so in the caches
 	if b.helpers && size >= b.sizes.share {

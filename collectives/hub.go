@@ -56,8 +56,12 @@ type cell struct {
 	_      [168]byte
 }
 
-// unshared is n words that one rank writes in every run. Short slices of several ranks would lie in one cache line.
-func unshared[T uint64 | unsafe.Pointer](n int) []T { return make([]T, n, n+2*lineBytes/8) }
+// unshared is n words that one rank writes in every run. With room on both sides: Go puts objects of one size
+// side by side, and whether another rank reads the neighbour differs from process to process.
+func unshared[T uint64 | unsafe.Pointer](n int) []T {
+	const room = 2 * lineBytes / 8
+	return make([]T, n+2*room)[room : room+n]
+}
 
 // alignedCells take more than 32 KiB, which Go puts at the start of a page; less it puts 8 bytes behind a header.
 const alignedCells = 4

@@ -6,7 +6,6 @@ import (
 	"runtime"
 	"syscall"
 	"time"
-	"unsafe"
 
 	"busbw/collectives/reduce"
 )
@@ -52,30 +51,6 @@ func (r *Rank) awaitWord(q int32, want uint64) error {
 			return err
 		}
 	}
-}
-
-// awaitLetter returns when the rank of the cell has written that letter of this
-// run. The letter proves that the rank had finished the runs before.
-func (r *Rank) awaitLetter(q, number int32) error {
-	l := &r.meet.cells[q].letters[r.run&1][number]
-	for i := 0; l.run.Load() != r.run; i++ {
-		if i < r.spins {
-			continue
-		}
-		w := pause{r: r, q: q}
-		for l.run.Load() != r.run {
-			if r.stepMeanwhile() {
-				continue
-			}
-			if err := w.next(); err != nil {
-				return err
-			}
-		}
-		r.await.Store(0)
-		break
-	}
-	r.seen[q] = max(r.seen[q], r.run<<32-1)
-	return nil
 }
 
 // pause is one long wait.
@@ -149,8 +124,8 @@ const blockSpins = 2000
 // perform does a task, together with those who wait for it if it is large.
 func (r *Rank) perform(t *task) error {
 	if t.size <= letterBytes && t.end-t.src == 2 { // one source and one destination: the way to a kernel would take longer than the copy
-		from, to := r.find(&t.p.spots[t.src], 0), r.find(&t.p.spots[t.dst], 0)
-		reduce.Copy(to, from, int(t.size), false)
+		at := r.places(&r.hands, t, 0)
+		reduce.Copy(at[1], at[0], int(t.size), false)
 		return nil
 	}
 	if t.block == 0 || !r.help {
@@ -222,45 +197,4 @@ func (r *Rank) assist(c *cell, q int32) (some bool) {
 		c.taken.Add(uint64(done))
 	}
 	return done > 0
-}
-
-// copyPart does bytes lo to hi of a task.
-func (r *Rank) copyPart(h *hands, t *task, lo, hi int64) {
-	p := t.p
-	src, dst := r.places(h, t, lo)
-	n := int(hi-lo) / p.c.Dtype.Size()
-	stream := t.stream && !p.cached
-	switch {
-	case len(src) == 1:
-		reduce.CopyAll(dst, src[0], int(hi-lo), stream)
-	case t.finish:
-		p.kernels.CombineAll(dst, src, n, p.ranks, stream)
-	default:
-		p.kernels.Combine(dst, src, n, stream)
-	}
-}
-
-// places is where a task's sources and destinations are, off bytes on.
-func (r *Rank) places(h *hands, t *task, off int64) (src, dst []unsafe.Pointer) {
-	h.grow(int(max(t.dst-t.src, t.end-t.dst))) // another rank's task may be wider than our own
-	src, dst = h.src[:t.dst-t.src], h.dst[:t.end-t.dst]
-	for i := range src {
-		src[i] = r.find(&t.p.spots[t.src+int32(i)], off)
-	}
-	for i := range dst {
-		dst[i] = r.find(&t.p.spots[t.dst+int32(i)], off)
-	}
-	return src, dst
-}
-
-// find is where a spot is in memory, now, off bytes on.
-func (r *Rank) find(s *spot, off int64) unsafe.Pointer {
-	c := &r.meet.cells[s.cell]
-	if s.where == inLetter {
-		return unsafe.Pointer(&c.letters[r.run&1][s.off].data)
-	}
-	if c == r.self {
-		return unsafe.Add(r.base[s.where], s.off+off)
-	}
-	return unsafe.Add(c.base[s.where], s.off+off)
 }

@@ -82,11 +82,13 @@ type Program struct {
 	need    [Work + 1]int64 // bytes of each buffer
 	readers []int32         // cells that read this rank's letters
 	posts   bool
-	quiet   bool // nobody looks at this rank's steps or buffers: only at its letters
-	most    int  // sources or destinations of a task, at most
+	brief   *brief // nil: it has another form
+	quiet   bool   // nobody looks at this rank's steps or buffers: only at its letters
+	most    int    // sources and destinations of a task, at most
 	landing []landing
 	passes  bool // others wait for what it does after it has waited itself
 	shared  bool // tasks are large enough to be shared with those who wait
+	answers bool // see answersAfter
 	cached  bool // see StayCached
 }
 

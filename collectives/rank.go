@@ -24,6 +24,7 @@ func NewWire(l Link, ranks int) *Wire {
 // Rank runs programs as one member of a team. One goroutine uses it; Progress
 // may be called from any.
 type Rank struct {
+	_     [128]byte // see unshared
 	team  Team
 	hub   *Hub
 	meet  *meet
@@ -46,7 +47,7 @@ type Rank struct {
 	leading
 	queueing
 	replaying
-	_ [128]byte // the next rank may lie behind it
+	_ [128]byte
 }
 
 // NewRank makes t.Me's side of a team. hub may be nil if no other member lives
@@ -78,8 +79,8 @@ func NewRank(t Team, hub *Hub, wire *Wire, abort *Abort) (*Rank, error) {
 	if r.spins = hub.spins; hub.Beside && !hub.crowded && wire == nil {
 		r.spins = spinsBeside
 	}
-	r.hands.grow(len(m.cells) + 1)
-	r.aside.grow(len(m.cells) + 1)
+	r.hands.grow(2*len(m.cells) + 2)
+	r.aside.grow(2*len(m.cells) + 2)
 	if leaders := t.leaders(); slices.Contains(leaders, t.Me) {
 		r.lead = slices.Index(leaders, t.Me)
 		r.tokens = make([]byte, (1+bits.Len(uint(len(leaders))))*tokenBytes)

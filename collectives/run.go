@@ -16,14 +16,22 @@ var ErrAborted = errors.New("another rank has failed")
 func (r *Rank) Run(p *Program, b Buffers) error {
 	r.run++
 	r.begun++
+	r.answers = p.answers
 	r.runs.Store(r.begun)
-	err := p.fits(&b)
-	if err == nil {
-		r.base[In], r.base[Out], r.base[Work] = unsafe.Pointer(unsafe.SliceData(b.In)), unsafe.Pointer(unsafe.SliceData(b.Out)), unsafe.Pointer(unsafe.SliceData(b.Work))
+	var err error
+	in, out := unsafe.Pointer(unsafe.SliceData(b.In)), unsafe.Pointer(unsafe.SliceData(b.Out))
+	if !p.holds(&b) || p.overlap(uintptr(in), uintptr(out)) {
+		err = p.misfit(&b)
+	} else {
+		r.base[In], r.base[Out], r.base[Work] = in, out, unsafe.Pointer(unsafe.SliceData(b.Work))
 		if !p.quiet || p.shared || r.dev != nil { // else nobody looks, and letters would wait for this line to come back from the others
-			r.self.base = r.base
+			r.self.base[In], r.self.base[Out], r.self.base[Work] = in, out, r.base[Work]
 		}
-		switch {
+		switch brief := p.runsBrief() && r.watched == nil; {
+		case brief && p.quiet:
+			err = r.runLetters(p)
+		case brief:
+			err = r.runSlice(p)
 		case r.replay > 0:
 			err = explainReplay(r.replayed(p))
 		case r.dev != nil: // also after an error: nothing may still use the buffers
@@ -41,19 +49,24 @@ func (r *Rank) Run(p *Program, b Buffers) error {
 	return nil
 }
 
-// fits says whether the buffers are large enough, and whether In and Out
-// overlap only where the case says so.
-func (p *Program) fits(b *Buffers) error {
+// holds says whether the buffers are large enough.
+func (p *Program) holds(b *Buffers) bool {
+	return int64(len(b.In)) >= p.need[In] && int64(len(b.Out)) >= p.need[Out] && int64(len(b.Work)) >= p.need[Work]
+}
+
+// overlap says whether In and Out do, though the case is not in place.
+func (p *Program) overlap(in, out uintptr) bool {
+	return in < out+uintptr(p.need[Out]) && out < in+uintptr(p.need[In]) && !p.c.InPlace && p.need[In] > 0 && p.need[Out] > 0
+}
+
+// misfit says which of the two is wrong.
+func (p *Program) misfit(b *Buffers) error {
 	for i, have := range [...]int{In: len(b.In), Out: len(b.Out), Work: len(b.Work)} {
 		if int64(have) < p.need[i] {
 			return fmt.Errorf("%s holds %d bytes, the program needs %d", [...]string{In: "in", Out: "out", Work: "work"}[i], have, p.need[i])
 		}
 	}
-	in, out := uintptr(unsafe.Pointer(unsafe.SliceData(b.In))), uintptr(unsafe.Pointer(unsafe.SliceData(b.Out)))
-	if !p.c.InPlace && p.need[In] > 0 && p.need[Out] > 0 && in < out+uintptr(p.need[Out]) && out < in+uintptr(p.need[In]) {
-		return errors.New("in and out overlap, but the case is not in place")
-	}
-	return nil
+	return errors.New("in and out overlap, but the case is not in place")
 }
 
 // execute runs the program, alone or together with those who wait.
@@ -129,26 +142,6 @@ func (r *Rank) interpret(p *Program, code []instr) error {
 			r.self.word.Store(moment(r.run, in.steps))
 		}
 	}
-	return nil
-}
-
-// post writes a letter.
-func (r *Rank) post(in *instr) {
-	l := &r.self.letters[r.run&1][in.letter]
-	copy(l.data[:], r.bytes(in.at, in.size))
-	l.run.Store(r.run)
-}
-
-// awaitReaders waits until the letters of the run before the last, which this run
-// overwrites, have been read. They nearly always have, and the rank knows it.
-func (r *Rank) awaitReaders(p *Program) error {
-	m := &r.self.posted[r.run&1]
-	for _, q := range m.readers {
-		if err := r.awaitWord(q, moment(m.run, -1)); err != nil {
-			return fmt.Errorf("letters of an earlier run: %w", err)
-		}
-	}
-	m.run, m.readers = r.run, p.readers
 	return nil
 }
 

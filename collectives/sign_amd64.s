@@ -2,9 +2,8 @@
 
 #include "textflag.h"
 
-// func publish(at *uint64, n uint64)
-TEXT ·publish(SB), NOSPLIT, $0-16
-	MOVQ at+0(FP), AX
-	MOVQ n+8(FP), BX
-	MOVQ BX, (AX)
+// func reclaim(line unsafe.Pointer)
+TEXT ·reclaim(SB), NOSPLIT, $0-8
+	MOVQ line+0(FP), AX
+	BYTE $0x0f; BYTE $0x0d; BYTE $0x08 // PREFETCHW (AX), which the assembler lacks
 	RET

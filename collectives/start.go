@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"runtime"
 	"time"
+	"unsafe"
 )
 
 // What ranks leave each other, from the last arrival on, to be told when to start.
@@ -61,7 +62,8 @@ func (r *Rank) StartTogether(first int) (start, late time.Duration, err error) {
 	c.need = max(c.need-c.need/64, needLeast)
 	shared := r.hub.crowded || r.hub.Beside && r.wire != nil
 	for now := told; now < c.start; now = c.now() {
-		switch { // others must have the processor to be told
+		reclaim(unsafe.Pointer(&r.self.word)) // the barrier has left it with the others
+		switch {                              // others must have the processor to be told
 		case !shared || c.start-now <= tcpBusy:
 		case r.hub.gosch:
 			runtime.Gosched()

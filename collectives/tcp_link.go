@@ -214,36 +214,6 @@ func (l *TCPLink) Poll() error {
 	return err
 }
 
-// pause is the end of one round of a wait for the peer.
-func (l *TCPLink) pause(p *tcpPeer, moved int) error {
-	if moved > 0 {
-		l.rest.begin()
-		return nil
-	}
-	if err := l.abort.Err(); err != nil {
-		return p.fault(fmt.Errorf("%w: %v", ErrAborted, err))
-	}
-	if l.rest.spin() {
-		return nil
-	}
-	fds := l.rest.fds[:0]
-	for _, s := range p.streams {
-		if s.driver == nil && s.want.Load() {
-			fds = append(fds, pollFD{fd: int32(s.fd), events: pollIn})
-		}
-	}
-	for _, s := range l.sending {
-		fds = append(fds, pollFD{fd: int32(s.fd), events: pollOut})
-	}
-	l.rest.fds = fds
-	most := tcpNapMost
-	if len(l.helpers) > 0 {
-		most = tcpNapShared
-	}
-	l.rest.sleep(most)
-	return nil
-}
-
 // Close closes the connections. What was posted and is not covered by a
 // WaitSent may be lost.
 func (l *TCPLink) Close() error {

@@ -70,6 +70,7 @@ func (l *TCPListener) Also(addr netip.AddrPort) (netip.AddrPort, error) {
 
 func (l *TCPListener) open(addr netip.AddrPort) (*net.TCPListener, error) {
 	lc := net.ListenConfig{Control: l.cfg.sockOptions}
+	lc.SetMultipathTCP(false) // Go's default for listeners; NCCL's sockets are plain TCP
 	ln, err := lc.Listen(context.Background(), "tcp", addr.String())
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):

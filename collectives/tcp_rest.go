@@ -1,11 +1,19 @@
 package collectives
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 const (
 	// tcpSpin is how long a wait keeps looking before it sleeps: longer than the
 	// ranks of a measurement differ, short beside anything that a user waits for.
 	tcpSpin = 200 * time.Microsecond
+	// tcpSpinAlone is the same on a processor that no other rank wants: longer than a burst takes.
+	// Sleeping and giving way cost messages of 64 KiB and more up to 4 %.
+	tcpSpinAlone = 2 * time.Millisecond
+	// tcpLooks and tcpLooksAlone are after how many looks a wait gives way.
+	tcpLooks, tcpLooksAlone = 8, 256
 	// tcpNap is the first sleep of a wait; data ends it early, an Abort does not.
 	// Each further one is twice as long, up to tcpNapMost: hundreds of ranks that
 	// woke every 2 ms would keep a core busy with that alone.
@@ -22,6 +30,7 @@ const (
 // at once where it has a processor to itself, and gives way after every look
 // where it has not, which it tells from the time that giving way takes.
 type tcpRest struct {
+	alone   bool // see OwnProcessor
 	looks   int
 	since   time.Time // of the first pause; zero: none yet
 	nap     time.Duration
@@ -29,19 +38,26 @@ type tcpRest struct {
 	fds     []pollFD
 }
 
+// OwnProcessor says whether the machine has a processor for each of its ranks. Waits then give way less often.
+func (l *TCPLink) OwnProcessor(has bool) { l.rest.alone = has && len(l.helpers) == 0 }
+
 // begin is called when something has moved.
 func (r *tcpRest) begin() { r.looks, r.since, r.nap = 0, time.Time{}, tcpNap }
 
 // spin returns true if the thread should look again, false if it should sleep.
 func (r *tcpRest) spin() bool {
 	r.looks++
-	if r.crowded == 0 && r.looks%8 != 0 {
+	looks, patience := tcpLooks, tcpSpin
+	if r.alone && r.crowded == 0 {
+		looks, patience = tcpLooksAlone, tcpSpinAlone
+	}
+	if r.crowded == 0 && r.looks%looks != 0 {
 		return true
 	}
 	before := time.Now()
 	if r.since.IsZero() {
 		r.since = before
-	} else if before.Sub(r.since) > tcpSpin {
+	} else if before.Sub(r.since) > patience {
 		return false
 	}
 	schedYield()
@@ -61,4 +77,34 @@ func (r *tcpRest) sleep(most time.Duration) {
 	}
 	pollFor(r.fds, int64(r.nap))
 	r.nap = min(2*r.nap, most)
+}
+
+// pause is the end of one round of a wait for the peer.
+func (l *TCPLink) pause(p *tcpPeer, moved int) error {
+	if moved > 0 {
+		l.rest.begin()
+		return nil
+	}
+	if err := l.abort.Err(); err != nil {
+		return p.fault(fmt.Errorf("%w: %v", ErrAborted, err))
+	}
+	if l.rest.spin() {
+		return nil
+	}
+	fds := l.rest.fds[:0]
+	for _, s := range p.streams {
+		if s.driver == nil && s.want.Load() {
+			fds = append(fds, pollFD{fd: int32(s.fd), events: pollIn})
+		}
+	}
+	for _, s := range l.sending {
+		fds = append(fds, pollFD{fd: int32(s.fd), events: pollOut})
+	}
+	l.rest.fds = fds
+	most := tcpNapMost
+	if len(l.helpers) > 0 {
+		most = tcpNapShared
+	}
+	l.rest.sleep(most)
+	return nil
 }

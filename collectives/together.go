@@ -1,9 +1,5 @@
 package collectives
 
-import (
-	"unsafe"
-)
-
 // Where ranks outnumber processors, the rank that could go on is seldom the one
 // that has a processor, and each hop of a ring would cost a switch of threads. So
 // there a rank's steps need not be done by its own thread: whoever waits takes
@@ -33,9 +29,6 @@ const (
 	ownLooks   = 10000
 )
 
-// hands are room for the places of one task.
-type hands struct{ src, dst []unsafe.Pointer }
-
 // seating is what a rank needs where others do its steps.
 type seating struct {
 	cpu         uint64   // as in meet.cpus
@@ -43,12 +36,6 @@ type seating struct {
 	laned       bool     // and that is sure
 	program     *Program // that runs, where seats are taken
 	next        int      // instruction of it
-}
-
-func (h *hands) grow(n int) {
-	if n > len(h.src) {
-		h.src, h.dst = unshared[unsafe.Pointer](n), unshared[unsafe.Pointer](n)
-	}
 }
 
 // seat is where a thread sits that does the steps of a rank. Only its holder

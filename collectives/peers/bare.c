@@ -4,7 +4,8 @@
 //
 // KIND sm: each thread reads half of the input once and writes it where it belongs once, around the caches from
 // 8 MiB on; what fits into a cache line is handed over in one. tcp: two processes, one connection for each
-// direction, Reno, as much in a call as the kernel takes, and what comes is added where it lies.
+// direction, Reno, as much in a call as the kernel takes, and what comes is added where it lies. Its barrier is in
+// shared memory, which ranks on two machines do not have. tokens: the same as tcp, but a barrier goes over TCP too.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <immintrin.h>
@@ -36,7 +37,7 @@ static struct { // by both ranks
   int count;
 } *both;
 static float *in[2], *out[2];
-static int fds[2][2], tcp, sum; // fds[from][end]
+static int fds[2][2], tcp, tokens, sum; // fds[from][end]
 static size_t bytes;
 static double budget;
 
@@ -104,6 +105,13 @@ static void over_tcp(int me) {
   }
 }
 
+static void pass_token(int me) {
+  char token[64] = {0};
+  if (send(fds[0][me], token, sizeof token, 0) != sizeof token) _exit(1);
+  for (ssize_t n, left = sizeof token; left;)
+    if ((n = recv(fds[0][me], token, left, MSG_DONTWAIT)) > 0) left -= n;
+}
+
 static void *rank(void *arg) {
   int me = arg != 0;
   cpu_set_t set;
@@ -117,6 +125,7 @@ static void *rank(void *arg) {
     else in_memory(me);
     t = now() - t;
     if (i >= 0) both->took[me][i] = t;
+    if (tokens) pass_token(me);
     meet(both->starts, me);
     if (i == -1 && !me) both->count = budget / t < 5 ? 5 : budget / t > most ? most : budget / t;
     meet(both->starts, me);
@@ -184,7 +193,7 @@ static void measure(const char *coll) {
   }
   qsort(both->took[0], both->count, sizeof(double), by_size);
   double p50 = both->took[0][both->count / 2], rate = bytes / p50 / 1e3;
-  printf("bare,%s-bare,%s,2,%zu,%.3f,%.4f,%.4f,%.3f,%.3f,%d\n", tcp ? "tcp" : "sm", coll, bytes, mean, rate, rate, p50, both->took[0][0], both->count);
+  printf("bare,%s-%s,%s,2,%zu,%.3f,%.4f,%.4f,%.3f,%.3f,%d\n", tcp ? "tcp" : "sm", tokens ? "tokens" : "bare", coll, bytes, mean, rate, rate, p50, both->took[0][0], both->count);
   for (int i = 0; i < 2; i++) munmap(in[i], room), munmap(out[i], room);
 }
 
@@ -194,7 +203,8 @@ int main(int argc, char **argv) {
   budget = atof(argv[5]) * 1e6;
   both = mmap(0, sizeof *both, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
   if (both == MAP_FAILED) return 1;
-  if ((tcp = !strcmp(argv[1], "tcp"))) connect_both();
+  tokens = !strcmp(argv[1], "tokens");
+  if ((tcp = tokens || !strcmp(argv[1], "tcp"))) connect_both();
   for (char *s = strtok(argv[3], ","); s; s = strtok(0, ",")) {
     bytes = strtoull(s, 0, 0);
     if ((sum = 1) && strcmp(argv[4], "bcast")) measure("allreduce");

@@ -15,6 +15,7 @@ gcc -O3 -march=native -pthread "$here/bare.c" -o "$tmp/bare"
 for kind in sm tcp; do
   printf '%s\tbusbw\t%s-auto\t%s/busbw.sh %s %s @N@ @SIZES@ @COLL@ @T@\n' $kind $kind "$here" "$busbw" $kind
   [ $kind = sm ] && printf '%s\tbusbw\t%s-named\t%s/busbw.sh %s %s @N@ @SIZES@ @COLL@ @T@ ring,tree\n' $kind $kind "$here" "$busbw" $kind
+  [ $kind = tcp ] && printf 'tcp\tbare\ttcp-tokens\t%s/bare tokens @N@ @SIZES@ @COLL@ @T@\n' "$tmp"
   printf '%s\tbare\t%s-bare\t%s/bare %s @N@ @SIZES@ @COLL@ @T@\n' $kind $kind "$tmp" $kind
 done >"$tmp/ours.tab"
 "$here/run_peers.sh" -m p50 -s -A 200 -c "$tmp/ours.tab" "$@" | tee "$tmp/all.csv" || true

@@ -14,36 +14,50 @@
 #define HPUT4(I) I X0, AT(0); I X1, AT(16); I X2, AT(32); I X3, AT(48)
 #define HPUT1 VMOVDQU X0, AT(0)
 
-// FEW is STRIPES for a copy and for the pass of two ranks, with the buffers in registers: loading
-// their addresses for each stripe takes the places of loads of data.
-#define FEW(SIZE, GET, OP, PACK, PUT) \
+// FEW is STRIPES for a copy, and for two sources with one or two destinations, with the buffers in registers: loading
+// their addresses for each stripe takes the places of loads of data. One vector a turn was faster than two or four
+// on Zen 1. H is Y0 at the width of the memory form.
+#define ONE(M, R, H) M((R)(AX*1), Y0, H, Y4, Y8)
+#define FEW(SIZE, H, GET, OP, PACK) \
 	CMPQ R8, R9; \
-	JNE  fewdone; \
+	JGT  fewdone; \
 	MOVQ (SI), BX; \
 	MOVQ (DI), DX; \
 	LEAQ -SIZE(CX), R12; \
-	CMPQ R8, $2; \
+	CMPQ R9, $2; \
 	JGT  fewdone; \
 	JLT  onemore; \
 	MOVQ 8(SI), R11; \
+	CMPQ R8, $2; \
+	JLT  intomore; \
 	MOVQ 8(DI), R13; \
 	JMP  twomore; \
+	PCALIGN $64; \
 two: \
-	MOVQ BX, R10; GET; MOVQ R11, R10; OP; PACK; MOVQ DX, R10; PUT; MOVQ R13, R10; PUT; \
+	ONE(GET, BX, H); ONE(OP, R11, H); ONE(PACK, BX, H); VMOVDQU H, (DX)(AX*1); VMOVDQU H, (R13)(AX*1); \
 	ADDQ $SIZE, AX; \
 twomore: \
 	CMPQ AX, R12; \
 	JLE  two; \
 	JMP  fewdone; \
+	PCALIGN $32; \
+into: \
+	ONE(GET, BX, H); ONE(OP, R11, H); ONE(PACK, BX, H); VMOVDQU H, (DX)(AX*1); \
+	ADDQ $SIZE, AX; \
+intomore: \
+	CMPQ AX, R12; \
+	JLE  into; \
+	JMP  fewdone; \
+	PCALIGN $32; \
 one: \
-	MOVQ BX, R10; GET; PACK; MOVQ DX, R10; PUT; \
+	ONE(GET, BX, H); ONE(PACK, BX, H); VMOVDQU H, (DX)(AX*1); \
 	ADDQ $SIZE, AX; \
 onemore: \
 	CMPQ AX, R12; \
 	JLE  one; \
 fewdone:
 
-#define BODY(INIT, SIZE4, SIZE1, V4, V1, PUT4, PUT1, GET, OP, PACK) \
+#define BODY(INIT, SIZE4, SIZE1, H, V4, V1, PUT4, PUT1, GET, OP, PACK) \
 	ENTER; \
 	INIT; \
 	CMPB stream+56(FP), $0; \
@@ -51,14 +65,14 @@ fewdone:
 	STRIPES(sloop, snext, smore, sput, sdone, SIZE4, V4(GET), V4(OP), V4(PACK), PUT4(VMOVNTDQ)); \
 	SFENCE; \
 plain: \
-	FEW(SIZE4, V4(GET), V4(OP), V4(PACK), PUT4(VMOVDQU)); \
+	FEW(SIZE1, H, GET, OP, PACK); \
 	STRIPES(loop, next, more, put, done, SIZE4, V4(GET), V4(OP), V4(PACK), PUT4(VMOVDQU)); \
 	STRIPES(loop1, next1, more1, put1, done1, SIZE1, V1(GET), V1(OP), V1(PACK), PUT1); \
 	VZEROUPPER; \
 	RET
 
-#define WIDE(INIT, OP, PACK) BODY(INIT, 128, 32, W4, W1, WPUT4, WPUT1, load, OP, PACK)
-#define HALF(INIT, GET, OP, PACK) BODY(INIT, 64, 16, H4, H1, HPUT4, HPUT1, GET, OP, PACK)
+#define WIDE(INIT, OP, PACK) BODY(INIT, 128, 32, Y0, W4, W1, WPUT4, WPUT1, load, OP, PACK)
+#define HALF(INIT, GET, OP, PACK) BODY(INIT, 64, 16, X0, H4, H1, HPUT4, HPUT1, GET, OP, PACK)
 
 #define load(b, v, h, t, s) VMOVDQU b, v
 

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 
 	"busbw/collectives"
@@ -191,11 +192,14 @@ func (r *runner) connect(ctx context.Context, c *liveCase, b launch.CaseBody) er
 				r.abort.Set(err) // the other ranks need not wait for this one
 				return err
 			}
+			if k.link != nil {
+				k.link.OwnProcessor(r.roomy(runtime.NumCPU()))
+			}
 		}
 		if k.exec, err = collectives.NewRank(t, r.hub, k.wire, r.abort); err != nil {
 			return err
 		}
-		k.exec.KeepTime(r.clock.now, k.apart)
+		k.exec.KeepTime(machineClock, k.apart)
 		if b.Islands != nil {
 			k.exec.On(k.seat)
 			k.exec.Replay(c.sets)

@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"net"
 	"net/netip"
 	"runtime"
 	"strconv"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"busbw/collectives"
 	"busbw/coordinator/cluster"
@@ -146,20 +143,4 @@ func ifaceOf(addr netip.Addr) string {
 		}
 	}
 	return ""
-}
-
-// readClock reads the machine's monotonic clock, which all its processes share,
-// beside Go's, which counts from the start of this one. The closest of several
-// readings counts: in between the thread may lose its processor.
-func readClock() (c machineClock) {
-	closest := time.Duration(math.MaxInt64)
-	for range 20 {
-		var t unix.Timespec
-		start := time.Now()
-		_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &t) // cannot fail for this clock and a valid address
-		if took := time.Since(start); took < closest {
-			closest, c = took, machineClock{start: start, at: time.Duration(t.Nano()) - took/2}
-		}
-	}
-	return c
 }

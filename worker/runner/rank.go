@@ -123,88 +123,6 @@ func (r *runner) on(ranks []*rank, f func(*rank) error) error {
 	return nil
 }
 
-// machineClock is the machine's monotonic clock: the same for all processes
-// that were booted together.
-type machineClock struct {
-	start time.Time     // with Go's monotonic reading
-	at    time.Duration // of the machine's clock then
-}
-
-func (c machineClock) now() time.Duration { return c.at + time.Since(c.start) }
-
-// run times a batch on the rank's thread. What it needs is allocated before.
-func (k *rank) run(c *liveCase, b launch.BatchBody, clock machineClock, abort *collectives.Abort) error {
-	k.seconds, k.starts = make([]float64, b.Iterations), nil
-	offset := 0.0
-	if b.Starts {
-		var err error
-		if offset, err = k.tellStarts(b, clock); err != nil {
-			return err
-		}
-	}
-	if b.Mode == launch.Pipelined {
-		if err := k.exec.Barrier(); err != nil {
-			return err
-		}
-	}
-	first := -1
-	if c.Op == collectives.Broadcast || c.Op == collectives.Scatter {
-		first = c.Root // what it sends is what the others wait for
-	}
-	each := 1 / float64(b.Aggregate)
-	t1 := clock.now()
-	for i := range k.seconds {
-		t0, began, buffers := t1, 0.0, k.turn() // choosing buffers is no part of the collective
-		switch b.Mode {
-		case launch.Barrier:
-			start, late, err := k.exec.StartTogether(first)
-			if err != nil {
-				return err
-			}
-			t0, began = start, late.Seconds()
-		case launch.BarrierTimed:
-			t0 = clock.now()
-			if err := k.exec.BarrierFrom(first); err != nil {
-				return err
-			}
-		}
-		for n := range b.Aggregate {
-			if n > 0 {
-				buffers = k.turn()
-			}
-			if err := k.collective(c, abort, buffers); err != nil {
-				return err
-			}
-		}
-		t1 = clock.now()
-		if i < len(k.starts) {
-			if b.Mode != launch.Barrier {
-				began = offset + t0.Seconds()
-			}
-			k.starts[i] = began
-		}
-		k.seconds[i] = (t1 - t0).Seconds() * each
-	}
-	return nil
-}
-
-// tellStarts has the rank note when it starts, and says how far its clock is behind
-// that of its group's first rank. With a common start nobody need know. Else, between
-// machines, ranks that are not the first of their group in this process leave their
-// starts to the one that is.
-func (k *rank) tellStarts(b launch.BatchBody, clock machineClock) (offset float64, err error) {
-	told := true
-	if k.apart && b.Mode != launch.Barrier {
-		if offset, told, err = k.exec.ClockOffset(func() float64 { return clock.now().Seconds() }); err != nil {
-			return 0, err
-		}
-	}
-	if told {
-		k.starts = make([]float64, min(b.Iterations, maxStarts))
-	}
-	return offset, nil
-}
-
 // turn is the next buffers.
 func (k *rank) turn() collectives.Buffers {
 	b := k.slots.at(k.next)
@@ -234,7 +152,7 @@ func (r *runner) batch(b launch.BatchBody) (any, error) {
 		return launch.BatchReply{}, nil
 	}
 	r.collect()
-	if err := r.hushNCCL(r.each(func(k *rank) error { return k.run(r.live, b, r.clock, r.abort) })); err != nil {
+	if err := r.hushNCCL(r.each(func(k *rank) error { return k.run(r.live, b, r.abort) })); err != nil {
 		return nil, err
 	}
 	reply := launch.BatchReply{Seconds: make([]float64, b.Iterations), Agreed: b.Mode == launch.Barrier}

@@ -38,8 +38,7 @@ type runner struct {
 	abort     *collectives.Abort
 	hub       *collectives.Hub
 	ranks     []*rank
-	cpus      unix.CPUSet // that the process may use: ranks' threads keep to fewer
-	clock     machineClock
+	cpus      unix.CPUSet              // that the process may use: ranks' threads keep to fewer
 	listen    *collectives.TCPListener // nil until open
 	addrs     []string                 // data addresses of each node
 	machines  []string                 // of each node
@@ -158,7 +157,6 @@ func (r *runner) start() error {
 		runtime.GOMAXPROCS(local + 2)
 	}
 	debug.SetGCPercent(-1) // collection happens between batches, never in one
-	r.clock = readClock()
 	r.hub = collectives.NewHub(local, r.abort)
 	r.hub.FitMachine()
 	if here := r.here(); len(here) > 1 {
@@ -183,6 +181,16 @@ func (r *runner) here() (nodes []launch.Node) {
 		}
 	}
 	return nodes
+}
+
+// roomy says whether so many processors are enough for all ranks on this machine, also those in other network namespaces.
+func (r *runner) roomy(cpus int) bool {
+	for i, n := range r.plan.Nodes {
+		if r.machines[i] == r.machines[r.plan.Node] {
+			cpus -= n.Ranks
+		}
+	}
+	return cpus >= 0 && !r.hub.Beside
 }
 
 // firstOf is the global number of a node's first rank.

@@ -1,0 +1,87 @@
+package collectives_test
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+
+	"busbw/collectives"
+	"busbw/collectives/linktest"
+	"busbw/collectives/reduce"
+)
+
+// roomy runs f as each of n ranks that take themselves to have a processor each.
+func roomy(t *testing.T, n int, f func(r *collectives.Rank, me int) error) {
+	t.Helper()
+	hub, global := collectives.NewRoomyHub(n), make([]int, n)
+	for i := range global {
+		global[i] = i
+	}
+	var all sync.WaitGroup
+	for me := range n {
+		all.Go(func() {
+			r, err := collectives.NewRank(collectives.Team{Global: global, Me: me}, hub, nil, hub.Abort)
+			if err == nil {
+				err = f(r, me)
+			}
+			hub.Abort.Set(err)
+		})
+	}
+	all.Wait()
+	if err := hub.Abort.Err(); err != nil {
+		t.Errorf("%d ranks: %v", n, err)
+	}
+}
+
+// Brief programs meet interpreted ones, in one run and from run to run. A small machine would
+// otherwise try that with two ranks only.
+func TestBriefAmongOthers(t *testing.T) {
+	for _, n := range []int{2, 3, 8} {
+		roomy(t, n, func(r *collectives.Rank, me int) error {
+			for _, op := range collectives.Ops() {
+				for _, algo := range collectives.Algorithms(op) {
+					s, err := collectives.New(op, algo, collectives.Params{Ranks: n, Root: 1})
+					if err != nil {
+						return err
+					}
+					for i, each := range []int{1, 1, 7, 7, 301, 301} {
+						c := collectives.Case{Op: op, Dtype: reduce.Float, Redop: []reduce.Op{reduce.Sum, reduce.Avg}[i/3], Root: 1,
+							Count: int64(each * n), InPlace: i%2 == 1 && op.HasInPlace(), Schedule: s}
+						if err := linktest.RunOn(r, c, n, me, 3); err != nil {
+							return fmt.Errorf("%s by %s of %d: %w", op, algo, c.Count, err)
+						}
+					}
+				}
+			}
+			return nil
+		})
+	}
+}
+
+// What auto chooses in memory is brief, unless its results bypass the caches.
+func TestAutoIsBrief(t *testing.T) {
+	for _, n := range []int{2, 8} {
+		roomy(t, n, func(r *collectives.Rank, _ int) (errs error) {
+			for _, op := range []collectives.Op{collectives.AllReduce, collectives.Broadcast} {
+				for _, size := range []int64{8, 64 << 10, 1 << 20} {
+					params := collectives.Params{Ranks: n}
+					s, err := collectives.New(op, collectives.Auto(op, params, size, true), params)
+					if err != nil {
+						return err
+					}
+					p, err := r.Compile(collectives.Case{Op: op, Dtype: reduce.Float, Count: size / 4, Schedule: s})
+					if err != nil {
+						return err
+					}
+					for _, cached := range []bool{false, true} {
+						if p.StayCached(cached); p.RunsBrief() != (cached || size == 8) {
+							errs = errors.Join(errs, fmt.Errorf("%s of %d B, cached %t: brief is %t:\n%s", op, size, cached, p.RunsBrief(), p))
+						}
+					}
+				}
+			}
+			return errs
+		})
+	}
+}

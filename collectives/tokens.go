@@ -1,0 +1,85 @@
+package collectives
+
+import (
+	"fmt"
+	"time"
+)
+
+// tokenBytes is the length of a barrier's token on the wire: a cache line, so
+// that what is sent next begins on one in the kernel's buffers, too. The kernel
+// copies with rep movsb, which on AMD processors falls from 50 to 3 GB/s where
+// the destination lies 1 to 31 bytes behind the source within a page; all-reduce
+// of 1 MiB over TCP took 730 µs after a token of one byte and takes 240 now.
+const tokenBytes = lineBytes
+
+// leading is what a rank needs for barriers between processes.
+type leading struct {
+	leads   []int  // global ranks of the first of each process, where this is one of them; else nil
+	lead    int    // its own place there
+	tokens  []byte // of barriers: what comes, then what each round sends
+	answers bool   // as the last program says
+	clock   clock
+}
+
+// passTokens exchanges tokens with other processes. Before a common start they also
+// carry when the last rank came.
+func (r *Rank) passTokens() (err error) {
+	c := &r.clock
+	came, need := time.Duration(0), time.Duration(0)
+	if c.starting {
+		came, need = r.latest()
+		came += c.apart.ahead(came)
+	}
+	answers := c.starting && r.answers
+	if answers {
+		if came, need, err = r.hearToken(r.leads[1-r.lead], came, need); err != nil {
+			return err
+		}
+		now := c.now()
+		came = max(came, now+c.apart.ahead(now)) // so the other is still told one hop after it
+	}
+	n, token := len(r.leads), r.tokens
+	for d := 1; d < n; d *= 2 {
+		to := r.leads[(r.lead+d)%n]
+		token = token[tokenBytes:] // the last one may still be on its way
+		sayWhen(token, came, need)
+		r.wire.sent[to]++
+		if err := r.wire.Send(to, token[:tokenBytes]); err != nil {
+			return fmt.Errorf("send to rank %d: %w", to, err)
+		}
+		if !answers {
+			if came, need, err = r.hearToken(r.leads[(r.lead-d+n)%n], came, need); err != nil {
+				return err
+			}
+		}
+	}
+	if c.starting {
+		c.start = c.apart.begin(came + need)
+		r.self.comings[r.self.starts&1].came.Store(uint64(c.start))
+	}
+	return nil
+}
+
+// hearToken is the later of what the next token says and what was known.
+func (r *Rank) hearToken(from int, came, need time.Duration) (time.Duration, time.Duration, error) {
+	in := r.tokens[:tokenBytes]
+	if err := r.wire.Recv(from, in); err != nil {
+		return 0, 0, fmt.Errorf("receive from rank %d: %w", from, err)
+	}
+	came, need = hearWhen(in, came, need)
+	return came, need, nil
+}
+
+// answersAfter says whether this process, one of two over TCP, sends its token only when it has the other's,
+// between runs of the case. That holds for one of them at most. Tokens that cross leave work to the timed collective:
+//   - Linux acknowledges the second of two small segments at once, in the reader's call. So the sender's
+//     token must have been answered before a small message follows it.
+//   - A token right behind a large message is handled in the call that still reads that. So there the sender waits.
+func (r *Rank) answersAfter(c *Case) bool {
+	if len(r.leads) != 2 {
+		return false
+	}
+	_, tcp := r.wire.Link.(*TCPLink)
+	sends := r.team.local(r.team.Me, c.Root) != (c.Op == Reduce || c.Op == Gather) // where both send, either will do
+	return tcp && sends == (c.Count*int64(c.Dtype.Size()) > tcpShared)
+}

@@ -1,0 +1,101 @@
+package runner
+
+import (
+	"time"
+	_ "unsafe" // for go:linkname
+
+	"busbw/collectives"
+	"busbw/coordinator/launch"
+)
+
+// machineClock reads CLOCK_MONOTONIC, which all processes of a machine share. Package time reads the same
+// but hides its zero, and unix.ClockGettime is a system call. Go keeps this name for such users (go.dev/issue/67401).
+//
+//go:linkname machineClock runtime.nanotime
+func machineClock() time.Duration
+
+// noticing is how long a rank may take to see that the agreed start has come: a few readings of the clock.
+const noticing = 250 * time.Nanosecond
+
+// timedFrom is when an iteration begins for a rank that goes on now. The end of its wait is no part of
+// the collective, and would be a fifth of the shortest. Any other delay counts.
+func timedFrom(start, now, late time.Duration) time.Duration {
+	if late == 0 && now-start < noticing {
+		return now
+	}
+	return start
+}
+
+// run times a batch on the rank's thread. What it needs is allocated before.
+func (k *rank) run(c *liveCase, b launch.BatchBody, abort *collectives.Abort) error {
+	k.seconds, k.starts = make([]float64, b.Iterations), nil
+	offset := 0.0
+	if b.Starts {
+		var err error
+		if offset, err = k.tellStarts(b); err != nil {
+			return err
+		}
+	}
+	if b.Mode == launch.Pipelined {
+		if err := k.exec.Barrier(); err != nil {
+			return err
+		}
+	}
+	first := -1
+	if c.Op == collectives.Broadcast || c.Op == collectives.Scatter {
+		first = c.Root // what it sends is what the others wait for
+	}
+	each := 1 / float64(b.Aggregate)
+	t1 := machineClock()
+	for i := range k.seconds {
+		t0, began, buffers := t1, 0.0, k.turn() // choosing buffers is no part of the collective
+		switch b.Mode {
+		case launch.Barrier:
+			start, late, err := k.exec.StartTogether(first)
+			if err != nil {
+				return err
+			}
+			began = late.Seconds()
+			t0 = timedFrom(start, machineClock(), late)
+		case launch.BarrierTimed:
+			t0 = machineClock()
+			if err := k.exec.BarrierFrom(first); err != nil {
+				return err
+			}
+		}
+		for n := range b.Aggregate {
+			if n > 0 {
+				buffers = k.turn()
+			}
+			if err := k.collective(c, abort, buffers); err != nil {
+				return err
+			}
+		}
+		t1 = machineClock()
+		if i < len(k.starts) {
+			if b.Mode != launch.Barrier {
+				began = offset + t0.Seconds()
+			}
+			k.starts[i] = began
+		}
+		k.seconds[i] = (t1 - t0).Seconds() * each
+	}
+	return nil
+}
+
+// tellStarts has the rank note when it starts, and says how far its clock is behind
+// that of its group's first rank. With a common start nobody need know. Else, between
+// machines, ranks that are not the first of their group in this process leave their
+// starts to the one that is.
+func (k *rank) tellStarts(b launch.BatchBody) (offset float64, err error) {
+	told := true
+	if k.apart && b.Mode != launch.Barrier {
+		if offset, told, err = k.exec.ClockOffset(func() float64 { return machineClock().Seconds() }); err != nil {
+			return 0, err
+		}
+	}
+	if told {
+		k.starts = make([]float64, min(b.Iterations, maxStarts))
+	}
+	return offset, nil
+}

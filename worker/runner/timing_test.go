@@ -1,0 +1,37 @@
+package runner
+
+import (
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"busbw/collectives"
+	"busbw/coordinator/launch"
+)
+
+// Processes agree on a start by this clock, so it must be the kernel's, zero and all.
+func TestMachineClock(t *testing.T) {
+	var at unix.Timespec
+	before := machineClock()
+	err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &at)
+	if now, after := time.Duration(at.Nano()), machineClock(); err != nil || now < before || now > after {
+		t.Errorf("CLOCK_MONOTONIC is %v between %v and %v: %v", now, before, after, err)
+	}
+}
+
+func TestDelaysCount(t *testing.T) {
+	for _, c := range []struct{ now, late, want time.Duration }{{1060, 0, 1060}, {1060, 10, 1000}, {1000 + noticing, 0, 1000}, {time.Second, 0, 1000}} {
+		if got := timedFrom(1000, c.now, c.late); got != c.want {
+			t.Errorf("start at 1µs, goes on at %v, told %v late: timed from %v, want %v", c.now, c.late, got, c.want)
+		}
+	}
+}
+
+func TestRoomy(t *testing.T) {
+	r := &runner{hub: new(collectives.Hub), machines: []string{"a", "b", "a"}}
+	r.plan.Nodes = []launch.Node{{Ranks: 2}, {Ranks: 8}, {Ranks: 2}}
+	if !r.roomy(4) || r.roomy(3) {
+		t.Errorf("4 ranks on this machine: 4 processors are enough %t, 3 are %t", r.roomy(4), r.roomy(3))
+	}
+}
