@@ -93,6 +93,9 @@ func tuneLocal(fd int) {
 	syscall.SetsockoptString(fd, syscall.IPPROTO_TCP, syscall.TCP_CONGESTION, "reno")
 }
 
+// quickAck sends what acknowledgement is due, and the next ones without delay. Where it fails, that only takes time.
+func quickAck(fd int) { syscall.SetsockoptInt(fd, syscall.IPPROTO_TCP, syscall.TCP_QUICKACK, 1) }
+
 // staysHere says whether a connection's ends are on the same machine.
 func staysHere(c net.Conn) bool {
 	from, to := c.LocalAddr().(*net.TCPAddr).IP, c.RemoteAddr().(*net.TCPAddr).IP

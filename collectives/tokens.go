@@ -40,7 +40,7 @@ func (r *Rank) passTokens() (err error) {
 	}
 	n, token := len(r.leads), r.tokens
 	for d := 1; d < n; d *= 2 {
-		to := r.leads[(r.lead+d)%n]
+		to, from := r.leads[(r.lead+d)%n], r.leads[(r.lead-d+n)%n]
 		token = token[tokenBytes:] // the last one may still be on its way
 		sayWhen(token, came, need)
 		r.wire.sent[to]++
@@ -48,9 +48,12 @@ func (r *Rank) passTokens() (err error) {
 			return fmt.Errorf("send to rank %d: %w", to, err)
 		}
 		if !answers {
-			if came, need, err = r.hearToken(r.leads[(r.lead-d+n)%n], came, need); err != nil {
+			if came, need, err = r.hearToken(from, came, need); err != nil {
 				return err
 			}
+		}
+		if tcp, ok := r.wire.Link.(*TCPLink); ok && c.starting {
+			tcp.peers[from].acknowledge()
 		}
 	}
 	if c.starting {
@@ -71,15 +74,24 @@ func (r *Rank) hearToken(from int, came, need time.Duration) (time.Duration, tim
 }
 
 // answersAfter says whether this process, one of two over TCP, sends its token only when it has the other's,
-// between runs of the case. That holds for one of them at most. Tokens that cross leave work to the timed collective:
-//   - Linux acknowledges the second of two small segments at once, in the reader's call. So the sender's
-//     token must have been answered before a small message follows it.
-//   - A token right behind a large message is handled in the call that still reads that. So there the sender waits.
+// between runs of the case. That holds for one of them at most. Linux acknowledges the second of two small
+// segments at once, in the reader's call. So the sender's token must have been answered before the timed message follows it.
 func (r *Rank) answersAfter(c *Case) bool {
 	if len(r.leads) != 2 {
 		return false
 	}
 	_, tcp := r.wire.Link.(*TCPLink)
 	sends := r.team.local(r.team.Me, c.Root) != (c.Op == Reduce || c.Op == Gather) // where both send, either will do
-	return tcp && sends == (c.Count*int64(c.Dtype.Size()) > tcpShared)
+	return tcp && !sends
+}
+
+// acknowledge has the token that came last acknowledged now, between large messages. Linux copies all that a
+// thread sends into one block of 32 KiB, and uses it again once all in it is acknowledged. Otherwise the
+// timed message needs a new block, which many kernels zero first: some 4 µs on Zen 1.
+func (p *tcpPeer) acknowledge() {
+	if p.large {
+		lane := p.lane(tokenBytes, true)
+		quickAck(lane[(p.in-1)%len(lane)].fd)
+		p.large = false
+	}
 }

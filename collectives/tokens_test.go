@@ -3,6 +3,7 @@ package collectives
 import (
 	"bytes"
 	"fmt"
+	"syscall"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ func TestOneProcessAnswers(t *testing.T) {
 		s := mustNew(t, Broadcast, "direct", Params{Ranks: len(nodes), Root: root})
 		var starts [3][5]time.Duration
 		overTCP(t, nodes, s, func(me int, r *Rank) error {
+			r.wire.Link.(*TCPLink).OwnProcessor(true)
 			r.KeepTime(func() time.Duration { return time.Since(began) }, false)
 			for i, size := range sizes {
 				p, err := r.Compile(Case{Op: Broadcast, Dtype: reduce.Uint8, Root: root, Count: int64(size), Schedule: s})
@@ -27,7 +29,7 @@ func TestOneProcessAnswers(t *testing.T) {
 				if err := r.Run(p, b); err != nil {
 					return err
 				}
-				want := me != 1 && (nodes[me] == nodes[root]) == (size > tcpShared)
+				want := me != 1 && nodes[me] != nodes[root]
 				if right := bytes.Equal(b.In, b.Out); !right || r.answers != want {
 					return fmt.Errorf("rank %d, root %d, %d B: data right %t, answers %t", me, root, size, right, r.answers)
 				}
@@ -41,4 +43,34 @@ func TestOneProcessAnswers(t *testing.T) {
 			t.Errorf("root %d: the ranks start at %v", root, starts)
 		}
 	}
+}
+
+// A token is acknowledged at once between large messages.
+func TestTokenIsAcknowledged(t *testing.T) {
+	s := mustNew(t, SendRecv, "direct", Params{Ranks: 2})
+	overTCP(t, []int{0, 1}, s, func(me int, r *Rank) error {
+		const size = 2 * tcpShared
+		p, err := r.Compile(Case{Op: SendRecv, Dtype: reduce.Uint8, Count: size, Schedule: s})
+		if err != nil {
+			return err
+		}
+		began, b := time.Now(), Buffers{In: make([]byte, size), Out: make([]byte, size)}
+		r.KeepTime(func() time.Duration { return time.Since(began) }, true)
+		for range 50 {
+			if err := r.Run(p, b); err != nil {
+				return err
+			}
+			if _, _, err := r.StartTogether(-1); err != nil {
+				return err
+			}
+			if me == 0 { // its token may have left late, behind the data, which makes the kernel delay again
+				continue
+			}
+			fd := r.wire.Link.(*TCPLink).peers[1-me].streams[0].fd
+			if quick, err := syscall.GetsockoptInt(fd, syscall.IPPROTO_TCP, syscall.TCP_QUICKACK); quick != 1 {
+				return fmt.Errorf("rank %d still delays acknowledgements (%v)", me, err)
+			}
+		}
+		return nil
+	})
 }
