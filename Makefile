@@ -181,6 +181,12 @@ arm64: ## the reduction kernels of arm64
 bench-peers: build ## speed beside Open MPI, MPICH and gloo
 	./collectives/peers/bench.sh bin/busbw $(BENCH)
 
+# Two ranks beside the same exchange with no library around it, in short turns: 5 minutes. BEFORE=path measures another build beside it.
+.PHONY: bench-bare
+bench-bare: build ## speed beside a bare exchange, and beside another build
+	go test -C worker/runner -count=1 -timeout 60m -run TestBesideBare -busbw $(CURDIR)/bin/busbw$(addprefix $(comma),$(abspath $(BEFORE))) $(BENCH)
+comma := ,
+
 # What --algo auto chooses beside the best algorithm by name: shared memory, loopback,
 # limited links in network namespaces (root), and queue pairs in the laboratory.
 .PHONY: bench-auto

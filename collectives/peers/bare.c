@@ -6,6 +6,9 @@
 // 8 MiB on; what fits into a cache line is handed over in one. tcp: two processes, one connection for each
 // direction, Reno, as much in a call as the kernel takes, and what comes is added where it lies. Its barrier is in
 // shared memory, which ranks on two machines do not have. tokens: the same as tcp, but a barrier goes over TCP too.
+//
+// SECONDS "-" is for taking turns with busbw (make bench-bare): each number on standard input asks for so many
+// iterations, and is answered with their median in µs. Both ranks sleep in between, as busbw's do.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <immintrin.h>
@@ -39,7 +42,8 @@ static struct { // by both ranks
 static float *in[2], *out[2];
 static int fds[2][2], tcp, tokens, sum; // fds[from][end]
 static size_t bytes;
-static double budget;
+static double budget; // µs; 0: it takes turns
+static int bell[2];   // a pipe: rank 0 wakes rank 1 for a turn
 
 static double now(void) {
   struct timespec t;
@@ -112,13 +116,8 @@ static void pass_token(int me) {
     if ((n = recv(fds[0][me], token, left, MSG_DONTWAIT)) > 0) left -= n;
 }
 
-static void *rank(void *arg) {
-  int me = arg != 0;
-  cpu_set_t set;
-  CPU_ZERO(&set);
-  CPU_SET(me, &set);
-  sched_setaffinity(0, sizeof set, &set);
-  for (int i = -10; i < both->count; i++) {
+static void iterate(int me, int warm_up) {
+  for (int i = -warm_up; i < both->count; i++) {
     meet(both->starts, me);
     double t = now();
     if (tcp) over_tcp(me);
@@ -127,15 +126,45 @@ static void *rank(void *arg) {
     if (i >= 0) both->took[me][i] = t;
     if (tokens) pass_token(me);
     meet(both->starts, me);
-    if (i == -1 && !me) both->count = budget / t < 5 ? 5 : budget / t > most ? most : budget / t;
+    if (i == -1 && !me && budget) both->count = budget / t < 5 ? 5 : budget / t > most ? most : budget / t;
     meet(both->starts, me);
   }
-  return 0;
 }
 
 static int by_size(const void *a, const void *b) {
   double x = *(const double *)a, y = *(const double *)b;
   return (x > y) - (x < y);
+}
+
+// median leaves the slower rank's times in took[0], sorted.
+static double median(void) {
+  for (int i = 0; i < both->count; i++)
+    if (both->took[1][i] > both->took[0][i]) both->took[0][i] = both->took[1][i];
+  qsort(both->took[0], both->count, sizeof(double), by_size);
+  return both->took[0][both->count / 2];
+}
+
+// turn waits until iterations are asked for; 0: no more are.
+static int turn(int me) {
+  char more;
+  if (me) return read(bell[0], &more, 1) == 1 && more;
+  int n;
+  if ((more = scanf("%d", &n) == 1 && n > 0 && n <= most)) both->count = n;
+  return write(bell[1], &more, 1) == 1 && more;
+}
+
+static void *rank(void *arg) {
+  int me = arg != 0;
+  cpu_set_t set;
+  CPU_ZERO(&set);
+  CPU_SET(me, &set);
+  sched_setaffinity(0, sizeof set, &set);
+  if (budget) iterate(me, 10);
+  while (!budget && turn(me)) {
+    iterate(me, 1);
+    if (!me) printf("%.4f\n", median()), fflush(stdout);
+  }
+  return 0;
 }
 
 static void connect_both(void) {
@@ -186,14 +215,9 @@ static void measure(const char *coll) {
     _exit(0);
   }
   if (status) exit(1);
-  double mean = 0;
-  for (int i = 0; i < both->count; i++) {
-    if (both->took[1][i] > both->took[0][i]) both->took[0][i] = both->took[1][i];
-    mean += both->took[0][i] / both->count;
-  }
-  qsort(both->took[0], both->count, sizeof(double), by_size);
-  double p50 = both->took[0][both->count / 2], rate = bytes / p50 / 1e3;
-  printf("bare,%s-%s,%s,2,%zu,%.3f,%.4f,%.4f,%.3f,%.3f,%d\n", tcp ? "tcp" : "sm", tokens ? "tokens" : "bare", coll, bytes, mean, rate, rate, p50, both->took[0][0], both->count);
+  double p50 = median(), rate = bytes / p50 / 1e3, mean = 0;
+  for (int i = 0; i < both->count; i++) mean += both->took[0][i] / both->count;
+  if (budget) printf("bare,%s-%s,%s,2,%zu,%.3f,%.4f,%.4f,%.3f,%.3f,%d\n", tcp ? "tcp" : "sm", tokens ? "tokens" : "bare", coll, bytes, mean, rate, rate, p50, both->took[0][0], both->count);
   for (int i = 0; i < 2; i++) munmap(in[i], room), munmap(out[i], room);
 }
 
@@ -202,7 +226,7 @@ int main(int argc, char **argv) {
   if (atoi(argv[2]) != 2) return 0;
   budget = atof(argv[5]) * 1e6;
   both = mmap(0, sizeof *both, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-  if (both == MAP_FAILED) return 1;
+  if (both == MAP_FAILED || pipe(bell)) return 1;
   tokens = !strcmp(argv[1], "tokens");
   if ((tcp = tokens || !strcmp(argv[1], "tcp"))) connect_both();
   for (char *s = strtok(argv[3], ","); s; s = strtok(0, ",")) {

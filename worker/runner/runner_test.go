@@ -28,6 +28,11 @@ type pipes struct {
 }
 
 func newPipes(t *testing.T, plan launch.Spec) *pipes {
+	return pipesTo(t, plan, func(in io.Reader, out io.Writer) error { return Run("test", in, out) })
+}
+
+// pipesTo has run be the life of each runner.
+func pipesTo(t *testing.T, plan launch.Spec, run func(io.Reader, io.Writer) error) *pipes {
 	p := &pipes{}
 	for i := range plan.Nodes {
 		ir, iw := io.Pipe()
@@ -36,7 +41,7 @@ func newPipes(t *testing.T, plan launch.Spec) *pipes {
 		lines.Buffer(nil, 16<<20)
 		done := make(chan error, 1)
 		go func() {
-			err := Run("test", ir, ow)
+			err := run(ir, ow)
 			ow.Close()
 			done <- err
 		}()
