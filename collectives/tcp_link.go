@@ -34,8 +34,9 @@ type tcpPeer struct {
 	addr     string
 	streams  []*tcpStream // the first half is that of the lower rank
 	spans    uint64
-	large    bool // a span above tcpShared has gone either way since acknowledge
-	out, in  int  // counts the parts sent and received: which stream is next
+	out, in  int // counts the parts sent and received: which stream is next
+
+	mostOut, mostIn int // bytes of the largest span each way since acknowledge
 }
 
 // lane is the streams for spans of n bytes, sent by the lower of the two ranks
@@ -74,7 +75,7 @@ func (l *TCPLink) Send(peer int, p []byte) error {
 		return err
 	}
 	size, parts := l.cfg.stripe(len(p))
-	to.large = to.large || len(p) > tcpShared
+	to.mostOut = max(to.mostOut, len(p))
 	lane := to.lane(len(p), l.rank < peer)
 	for i := range parts {
 		s := lane[to.out%len(lane)]
@@ -115,7 +116,7 @@ func (l *TCPLink) receive(peer int, dst, a unsafe.Pointer, n int, k *reduce.Kern
 		return err
 	}
 	size, parts := l.cfg.stripe(n)
-	from.large = from.large || n > tcpShared
+	from.mostIn = max(from.mostIn, n)
 	lane, at := from.lane(n, peer < l.rank), from.in
 	for i := range parts {
 		s := lane[(at+i)%len(lane)]

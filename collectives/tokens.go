@@ -85,13 +85,17 @@ func (r *Rank) answersAfter(c *Case) bool {
 	return tcp && !sends
 }
 
+// beyondSegment is more than any TCP segment holds, bytes. Linux acknowledges so much without delay.
+const beyondSegment = 64 << 10
+
 // acknowledge has the token that came last acknowledged now, between large messages. Linux copies all that a
 // thread sends into one block of 32 KiB, and uses it again once all in it is acknowledged. Otherwise the
 // timed message needs a new block, which many kernels zero first: some 4 µs on Zen 1.
+// Where several segments go each way, it only adds packets, and 5 % to the time.
 func (p *tcpPeer) acknowledge() {
-	if p.large {
+	if max(p.mostOut, p.mostIn) > tcpShared && min(p.mostOut, p.mostIn) < beyondSegment {
 		lane := p.lane(tokenBytes, true)
 		quickAck(lane[(p.in-1)%len(lane)].fd)
-		p.large = false
 	}
+	p.mostOut, p.mostIn = 0, 0
 }

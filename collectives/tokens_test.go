@@ -45,12 +45,12 @@ func TestOneProcessAnswers(t *testing.T) {
 	}
 }
 
-// A token is acknowledged at once between large messages.
+// A token is acknowledged at once between large messages that go one way.
 func TestTokenIsAcknowledged(t *testing.T) {
-	s := mustNew(t, SendRecv, "direct", Params{Ranks: 2})
+	s := mustNew(t, Broadcast, "direct", Params{Ranks: 2})
 	overTCP(t, []int{0, 1}, s, func(me int, r *Rank) error {
 		const size = 2 * tcpShared
-		p, err := r.Compile(Case{Op: SendRecv, Dtype: reduce.Uint8, Count: size, Schedule: s})
+		p, err := r.Compile(Case{Op: Broadcast, Dtype: reduce.Uint8, Count: size, Schedule: s})
 		if err != nil {
 			return err
 		}
@@ -69,6 +69,25 @@ func TestTokenIsAcknowledged(t *testing.T) {
 			fd := r.wire.Link.(*TCPLink).peers[1-me].streams[0].fd
 			if quick, err := syscall.GetsockoptInt(fd, syscall.IPPROTO_TCP, syscall.TCP_QUICKACK); quick != 1 {
 				return fmt.Errorf("rank %d still delays acknowledgements (%v)", me, err)
+			}
+		}
+		return nil
+	})
+}
+
+// Where several segments go both ways, or nothing large, the kernel keeps delaying acknowledgements.
+func TestWhenToAcknowledge(t *testing.T) {
+	overTCP(t, []int{0, 1}, mustNew(t, SendRecv, "direct", Params{Ranks: 2}), func(me int, r *Rank) error {
+		p := r.wire.Link.(*TCPLink).peers[1-me]
+		p.in = 1 // as after a token
+		for _, c := range []struct{ out, in, want int }{{64 << 10, 64 << 10, 0}, {48 << 10, 48 << 10, 1}, {1 << 20, 64, 1}, {64, 1 << 20, 1}, {tcpShared, 64, 0}} {
+			if err := syscall.SetsockoptInt(p.streams[0].fd, syscall.IPPROTO_TCP, syscall.TCP_QUICKACK, 0); err != nil {
+				return err
+			}
+			p.mostOut, p.mostIn = c.out, c.in
+			p.acknowledge()
+			if quick, err := syscall.GetsockoptInt(p.streams[0].fd, syscall.IPPROTO_TCP, syscall.TCP_QUICKACK); quick != c.want || p.mostOut+p.mostIn != 0 {
+				return fmt.Errorf("%+v: TCP_QUICKACK is %d (%v)", c, quick, err)
 			}
 		}
 		return nil
