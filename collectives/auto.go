@@ -82,3 +82,12 @@ func Auto(op Op, p Params, bytes int64, local bool) string {
 	}
 	return ""
 }
+
+// AutoOverTCP is Auto for buffers in host memory that only TCP joins. There the second hop of a ring of two costs
+// more than combining twice as much, which queue pairs are too fast for: a tenth at 512 KiB, nothing from 4 MiB on.
+func AutoOverTCP(op Op, p Params, bytes int64) string {
+	if op == AllReduce && p.Ranks == 2 && bytes <= 2<<20 {
+		return "oneshot"
+	}
+	return Auto(op, p, bytes, false)
+}

@@ -86,6 +86,11 @@ func (s *Bench) decide(ctx context.Context, c Case) (Case, error) {
 func (s *Bench) chooseNow(ctx context.Context, c Case) (choice, error) {
 	had := choice{algorithm: c.algo}
 	l, ok := layoutOf(c.params)
+	if l.Nodes > 1 && s.verbs == nil && !s.gpu {
+		if a := collectives.AutoOverTCP(c.op, c.params, c.count*int64(s.req.Dtype.Size())); slices.Contains(c.candidates, a) {
+			had.algorithm = a
+		}
+	}
 	loopback := l.PerNode == 1 && s.machine.Shared == len(s.Nodes)
 	if !ok || l.Nodes == 1 || l.Ranks() == 2 || loopback || len(c.candidates) < 2 {
 		return had, nil // the table was measured there (collectives.Auto)

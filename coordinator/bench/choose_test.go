@@ -82,6 +82,28 @@ func TestResumedRunsKeepTheirChoices(t *testing.T) {
 	}
 }
 
+// Two ranks exchange all at once up to a larger size over TCP than over queue pairs or on GPUs, if NCCL_ALGO lets them.
+func TestTwoRanksByLink(t *testing.T) {
+	for _, x := range []struct {
+		s             Bench
+		bytes         int64
+		allowed, want string
+	}{
+		{Bench{}, 1 << 20, "", "oneshot"}, {Bench{}, 4 << 20, "", "ring"}, {Bench{}, 1 << 20, "Ring", "ring"},
+		{Bench{verbs: &reports.Verbs{}}, 1 << 20, "", "ring"}, {Bench{gpu: true}, 1 << 20, "", "ring"},
+	} {
+		x.s.Nodes, x.s.req = nodes(1, 1), &Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{"auto"}, Scopes: []string{"cross"},
+			Sizes: []int64{x.bytes}, InPlace: []bool{false}, Settings: map[string]string{"NCCL_ALGO": x.allowed, "NCCL_MIN_CTAS": "1", "NCCL_BUFFSIZE": "4194304"}}
+		cases, _, err := x.s.req.Cases(x.s.Nodes)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c, err := x.s.decide(t.Context(), cases[0]); err != nil || c.algo != x.want {
+			t.Errorf("%d B, NCCL_ALGO=%s, queue pairs %t, GPUs %t: %s, want %s (%v)", x.bytes, x.allowed, x.s.verbs != nil, x.s.gpu, c.algo, x.want, err)
+		}
+	}
+}
+
 // A choice for 2000 nodes: microseconds.
 func BenchmarkChoose(b *testing.B) {
 	l := hgx()
