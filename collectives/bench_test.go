@@ -2,11 +2,8 @@ package collectives
 
 import (
 	"fmt"
-	"os"
 	"runtime"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -67,7 +64,7 @@ func (c contest) run() ([]time.Duration, error) {
 					p *[]byte
 					n int64
 				}{{&b.In, nin}, {&b.Out, nout}, {&b.Work, nwork}} {
-					h, err := AllocHost(a.n, false)
+					h, err := AllocData(a.n, false)
 					if err != nil {
 						return err
 					}
@@ -149,54 +146,6 @@ func BenchmarkMemory(b *testing.B) {
 					})
 				}
 			}
-		}
-	}
-}
-
-// TestPeerTable prints the lines that run_peers.sh reads, when its caller asks
-// for them: BUSBW_PEER_TABLE="ranks sizes collective seconds algorithm".
-func TestPeerTable(t *testing.T) {
-	f := strings.Fields(os.Getenv("BUSBW_PEER_TABLE"))
-	if len(f) != 5 {
-		t.Skip("BUSBW_PEER_TABLE does not ask for it")
-	}
-	n, err := strconv.Atoi(f[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	seconds, err := strconv.ParseFloat(f[3], 64)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range []struct {
-		name string
-		op   Op
-	}{{"allreduce", AllReduce}, {"bcast", Broadcast}} {
-		if f[2] != "both" && f[2] != c.name {
-			continue
-		}
-		for _, size := range strings.Split(f[1], ",") {
-			bytes, err := strconv.ParseInt(size, 10, 64)
-			if err != nil {
-				t.Fatal(err)
-			}
-			algo := f[4]
-			if c.op == Broadcast && algo == "ring" {
-				algo = "chain"
-			}
-			d, err := contest{c.op, algo, n, bytes, seconds}.run()
-			if err != nil {
-				t.Fatal(err)
-			}
-			var sum time.Duration
-			for _, x := range d {
-				sum += x
-			}
-			us := func(d time.Duration) float64 { return float64(d) / 1e3 }
-			mean := us(sum) / float64(len(d))
-			bus := float64(bytes) / mean / 1e3
-			factor, _ := c.op.BusFactor(n)
-			fmt.Printf("busbw,memory-%s,%s,%d,%d,%.3f,%.4f,%.4f,%.3f,%.3f,%d\n", f[4], c.name, n, bytes, mean, bus, bus*factor, us(d[len(d)/2]), us(d[0]), len(d))
 		}
 	}
 }

@@ -21,7 +21,19 @@ type HostBuffer struct{ mem []byte }
 // NUMA node of the calling thread (first touch, Documentation/admin-guide/mm/
 // numa_memory_policy.rst) and no page fault is timed. huge asks for transparent
 // huge pages, which the system may decline; without it they are declined here.
-func AllocHost(size int64, huge bool) (*HostBuffer, error) {
+func AllocHost(size int64, huge bool) (*HostBuffer, error) { return allocHost(size, huge, []byte{0}) }
+
+// filler is a byte of which every element type makes an ordinary number: 0.75 as a float, odd as an integer.
+const filler = 0x3f
+
+// AllocData is AllocHost for memory whose traffic is timed: none of it is zero. An AMD EPYC 9004 writes
+// cache lines of zeros to memory 1.5 times as fast as others.
+func AllocData(size int64, huge bool) (*HostBuffer, error) {
+	return allocHost(size, huge, bytes.Repeat([]byte{filler}, os.Getpagesize()))
+}
+
+// allocHost begins every page with start.
+func allocHost(size int64, huge bool, start []byte) (*HostBuffer, error) {
 	if size == 0 {
 		return nil, nil
 	}
@@ -38,7 +50,7 @@ func AllocHost(size int64, huge bool) (*HostBuffer, error) {
 	}
 	_ = unix.Madvise(mem, advice) // a kernel without huge pages has nothing to advise
 	for i := 0; i < len(mem); i += os.Getpagesize() {
-		mem[i] = 0
+		copy(mem[i:], start)
 	}
 	return &HostBuffer{mem}, nil
 }
@@ -117,66 +129,4 @@ func readNumber(root fs.FS, name string) (int64, error) {
 		return 0, err
 	}
 	return strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64)
-}
-
-// Allowed are the processors that the calling thread may use: all of the
-// process's where the thread was never pinned.
-func Allowed() (all unix.CPUSet) {
-	_ = unix.SchedGetaffinity(0, &all) // none where that is refused: Pin then does nothing
-	return all
-}
-
-// Pin keeps the calling thread on one processor of all, the n-th, counted round.
-// Where some of near are among them, only those count. all is not what the thread
-// may use now: one that is pinned could never move. Nothing happens where it is refused.
-func Pin(all unix.CPUSet, n int, near ...int) {
-	if all = among(all, near); all.Count() == 0 {
-		return
-	}
-	var one unix.CPUSet
-	n %= all.Count()
-	for cpu := 0; ; cpu++ {
-		if all.IsSet(cpu) {
-			if n == 0 {
-				one.Set(cpu)
-				_ = unix.SchedSetaffinity(0, &one) // a sandbox may forbid it; ranks then move
-				return
-			}
-			n--
-		}
-	}
-}
-
-// Spread lets the calling thread run on every processor that Pin chooses from, and
-// so the threads that it starts, which inherit what it may use (sched_setaffinity(2)).
-func Spread(all unix.CPUSet, near ...int) {
-	all = among(all, near)
-	_ = unix.SchedSetaffinity(0, &all) // as in Pin
-}
-
-// among is those of near that are in all; all where none is.
-func among(all unix.CPUSet, near []int) unix.CPUSet {
-	var some unix.CPUSet
-	for _, cpu := range near {
-		if all.IsSet(cpu) {
-			some.Set(cpu)
-		}
-	}
-	if some.Count() == 0 {
-		return all
-	}
-	return some
-}
-
-// Pinned is the processor that the calling thread keeps to, −1 if it may move.
-func Pinned() int {
-	var set unix.CPUSet
-	if unix.SchedGetaffinity(0, &set) != nil || set.Count() != 1 {
-		return -1
-	}
-	cpu := 0
-	for !set.IsSet(cpu) {
-		cpu++
-	}
-	return cpu
 }

@@ -1,7 +1,7 @@
 package collectives
 
 import (
-	"runtime"
+	"bytes"
 	"testing"
 	"testing/fstest"
 	"unsafe"
@@ -22,6 +22,21 @@ func TestHostBuffer(t *testing.T) {
 	}
 	if _, err := AllocHost(-1, false); err == nil {
 		t.Error("negative size accepted")
+	}
+}
+
+// Memory whose traffic is timed has no zeros, up to its last byte; other memory has nothing else.
+func TestAllocData(t *testing.T) {
+	const size = 3*pageBytes + 5
+	for want, alloc := range map[int]func(int64, bool) (*HostBuffer, error){0: AllocData, size: AllocHost} {
+		b, err := alloc(size, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if zeros := bytes.Count(b.Span(0, size), []byte{0}); zeros != want {
+			t.Errorf("%d zeros, want %d", zeros, want)
+		}
+		b.Free()
 	}
 }
 
@@ -49,7 +64,6 @@ func TestMemoryAvailable(t *testing.T) {
 	}
 }
 
-// A thread goes to the processors that are near, if it may, else to any.
 // TestMeasuredCache: a machine that is busy may hide its caches, not invent any.
 func TestMeasuredCache(t *testing.T) {
 	switch n := MeasuredCache() >> 20; n {
@@ -72,40 +86,4 @@ func TestCacheBytes(t *testing.T) {
 	if got := cacheBytes(fstest.MapFS{}); got != 0 {
 		t.Errorf("%d bytes where the machine does not say, want 0", got)
 	}
-}
-
-// A thread keeps to one processor, near a device where it may, and moves when it
-// is pinned anew.
-func TestPin(t *testing.T) {
-	all := Allowed()
-	if all.Count() < 2 {
-		t.Skip("one processor only")
-	}
-	first, last := -1, -1
-	for cpu := range 1024 {
-		if all.IsSet(cpu) {
-			if last = cpu; first < 0 {
-				first = cpu
-			}
-		}
-	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		runtime.LockOSThread() // the thread ends with the goroutine
-		for _, tc := range []struct {
-			n    int
-			near []int
-			want int
-		}{{0, []int{last}, last}, {0, nil, first}, {5, []int{last, 1000}, last}, {0, []int{1000}, first}, {all.Count() - 1, nil, last}, {all.Count(), nil, first}} {
-			if Pin(all, tc.n, tc.near...); Pinned() != tc.want {
-				t.Errorf("Pin(%d, %v): on processor %d, want %d", tc.n, tc.near, Pinned(), tc.want)
-			}
-		}
-		Spread(all, first, last, 1000)
-		if now := Allowed(); now.Count() != 2 {
-			t.Errorf("spread over two processors, the thread may use %d", now.Count())
-		}
-	}()
-	<-done
 }

@@ -2,6 +2,7 @@ package collectives
 
 import (
 	"io/fs"
+	"math"
 	"os"
 	"path"
 	"strconv"
@@ -67,31 +68,37 @@ func cacheSize(root fs.FS, dir string) int64 {
 	return kib << 10
 }
 
-// MostMeasuredCache is what MeasuredCache finds at most.
+// CopyTime is how long this thread takes to copy the first half of each span to its second, again and again,
+// through the caches or past them. The least time counts, for other work only adds to it.
+func CopyTime(spans [][]byte, stream bool) time.Duration {
+	best := time.Duration(math.MaxInt64)
+	for range 8 { // the caches have filled after four
+		start := time.Now()
+		for _, s := range spans {
+			if half := len(s) / 2 &^ (lineBytes - 1); half > 0 {
+				reduce.CopyAll([]unsafe.Pointer{unsafe.Pointer(&s[half])}, unsafe.Pointer(&s[0]), half, stream)
+			}
+		}
+		best = min(best, time.Since(start))
+	}
+	return best
+}
+
+// MostMeasuredCache is what caches are taken to hold at most, where the machine does not say.
 const MostMeasuredCache = 32 << 20
 
-// MeasuredCache says how much the caches hold where the machine does not (CacheBytes),
-// as many virtual ones do not: the most bytes among which a thread copies in less than
-// 0.6 of the time that it takes among 64 MiB. That is known after 20 ms. 0: not even 4 MiB,
-// all of the 64, or there is no memory to measure with.
+// MeasuredCache guesses how much the caches hold: the most bytes among which a thread copies in less than
+// 0.6 of the time that it takes among 64 MiB. 0: not even 4 MiB, or there is no memory to measure with.
+//
+// Deprecated: where other machines share the caches, it says anything from 4 to 32 MiB. Compare two CopyTimes instead.
 func MeasuredCache() int64 {
 	const outside, least = 2 * MostMeasuredCache, 4 << 20
-	b, err := AllocHost(outside, true)
+	b, err := AllocData(outside, true)
 	if err != nil {
 		return 0
 	}
 	defer b.Free()
-	perByte := func(n int64) float64 {
-		best := time.Duration(1 << 62)
-		for i := range 4 { // the first brings into the caches what the others find there
-			start := time.Now()
-			reduce.CopyAll([]unsafe.Pointer{unsafe.Pointer(&b.mem[n/2])}, unsafe.Pointer(&b.mem[0]), int(n/2), false)
-			if i > 0 {
-				best = min(best, time.Since(start))
-			}
-		}
-		return float64(best) / float64(n)
-	}
+	perByte := func(n int64) float64 { return float64(CopyTime([][]byte{b.Span(0, n)}, false)) / float64(n) }
 	memory := perByte(outside)
 	for n := int64(MostMeasuredCache); n >= least; n /= 2 {
 		if perByte(n) < 0.6*memory {

@@ -44,7 +44,7 @@ func MemoryBandwidth(threads int, d time.Duration) (Rate, error) {
 		all.Go(func() {
 			runtime.LockOSThread()
 			Pin(Allowed(), i) // the thread ends with the goroutine
-			b, err := AllocHost(2*each, true)
+			b, err := AllocData(2*each, true)
 			failed.Set(err)
 			mapped.Done()
 			if failed.Err() != nil {

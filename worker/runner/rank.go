@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -58,8 +57,10 @@ const maxStarts = 256
 // want the processors, too.
 func newRank(global int, at topo.Place, cpus unix.CPUSet, beside bool) *rank {
 	k := &rank{global: global, at: at, work: make(chan func())}
+	locked := make(chan struct{})
 	go func() {
 		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
+		close(locked)
 		collectives.Pin(cpus, at.Turn, at.CPUs...)
 		if beside {
 			takeShortTurns()
@@ -68,22 +69,8 @@ func newRank(global int, at topo.Place, cpus unix.CPUSet, beside bool) *rank {
 			f()
 		}
 	}()
+	<-locked // a thread that Go's monitor starts after calmMonitor is scheduled as that is
 	return k
-}
-
-// turn is how long a rank's thread asks to run at a time, the least that Linux grants.
-const turn = 100 * time.Microsecond
-
-// takeShortTurns has the scheduler give this thread its share of a processor in many
-// short turns. In the usual ones, of 3 ms, each message can wait so long for whatever
-// else runs there. Linux before 6.12 ignores it.
-func takeShortTurns() {
-	a, err := unix.SchedGetAttr(0, 0)
-	if err != nil || a.Policy != unix.SCHED_NORMAL {
-		return // somebody chose another way to be scheduled
-	}
-	a.Runtime = uint64(turn)
-	_ = unix.SchedSetAttr(0, a, 0) // it works without, only slower
 }
 
 // players are the ranks that are in a group of the current case.

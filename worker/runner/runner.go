@@ -57,8 +57,8 @@ type runner struct {
 	watching  atomic.Bool                     // the ranks have devices
 	since     atomic.Int64                    // Unix time in ns at which the command under way began; 0: none is
 	again     atomic.Pointer[[]launch.Resent] // what TCP sent again so far, for the next heartbeat
-	caches    int64                           // bytes that they hold; 0: not known yet
-	allocated uint64                          // bytes, when garbage was collected last
+	caches    caches
+	allocated uint64 // bytes, when garbage was collected last
 
 	mu  sync.Mutex // one event at a time
 	out *json.Encoder
@@ -170,6 +170,7 @@ func (r *runner) start() error {
 	for i, at := range topo.Places(r.root, r.first, local) {
 		r.ranks = append(r.ranks, newRank(r.first+i, at, r.cpus, r.hub.Beside))
 	}
+	calmMonitor()
 	return nil
 }
 

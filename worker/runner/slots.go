@@ -184,7 +184,7 @@ func (g *region) fit(size int64, huge, nccl bool, seat *gpu.Seat) (err error) {
 	}
 	switch {
 	case seat == nil:
-		g.host, err = collectives.AllocHost(size, huge)
+		g.host, err = collectives.AllocData(size, huge)
 	case nccl && size > 0:
 		g.dev, err = allocNCCL(seat, size)
 	default:
@@ -227,30 +227,17 @@ func (r *runner) allocate(c *liveCase, b launch.CaseBody) (refused string, err e
 		r.live = nil
 		return fmt.Sprintf("%d ranks need %.1f GiB for %s of %d bytes and %.1f GiB are available to them", len(r.ranks), gib(need), c.Op, c.Count*int64(c.Dtype.Size()), gib(have)), nil
 	}
-	cached := r.cached(need * int64(r.crowd()))
-	err = r.each(func(k *rank) error {
-		k.program.StayCached(cached)
-		return k.slots.allocate(b.Huge, nil)
-	})
+	if err := r.each(func(k *rank) error { return k.slots.allocate(b.Huge, nil) }); err != nil {
+		return "", err
+	}
+	cached, err := r.caches.hold(need*int64(r.crowd()), r.copyTime)
 	if err != nil {
 		return "", err
 	}
+	for _, k := range r.players() {
+		k.program.StayCached(cached)
+	}
 	return r.register(need)
-}
-
-// cached says whether the caches hold all the buffers, by what the machine says of them,
-// or by a measurement where it says nothing and the answer is not plain.
-func (r *runner) cached(need int64) bool {
-	if need <= 2<<20 {
-		return true
-	}
-	if r.caches == 0 {
-		r.caches = collectives.CacheBytes()
-	}
-	if r.caches == 0 && need <= collectives.MostMeasuredCache {
-		r.caches = max(1, collectives.MeasuredCache())
-	}
-	return need <= r.caches
 }
 
 // crowd is how many nodes of this machine share the rotation of one.

@@ -1,0 +1,38 @@
+package runner
+
+import (
+	"testing"
+	"time"
+)
+
+// Results stay in the caches if that is faster. It is tried once, and only where the size leaves it open.
+func TestCachesHold(t *testing.T) {
+	c := caches{most: 32 << 20, tried: map[int64]bool{}}
+	for _, x := range []struct {
+		bytes   int64
+		through time.Duration // past them it takes 100
+		want    bool
+		tries   int
+	}{
+		{0, 300, true, 0}, {2 << 20, 300, true, 0}, {4 << 20, 30, true, 2}, {4 << 20, 300, true, 0},
+		{32 << 20, 160, false, 2}, {32 << 20, 30, false, 0}, {32<<20 + 1, 30, false, 0},
+	} {
+		tries := 0
+		got, err := c.hold(x.bytes, func(stream bool) (time.Duration, error) {
+			if tries++; stream {
+				return 100, nil
+			}
+			return x.through, nil
+		})
+		if err != nil || got != x.want || tries != x.tries {
+			t.Errorf("%+v: %t after %d tries, %v", x, got, tries, err)
+		}
+	}
+}
+
+// The trial writes into the buffers of a case, whose data must be right after it.
+func TestDataAfterTrial(t *testing.T) {
+	req := scopes(testRequest(t), "global")
+	req.Algorithms, req.Sizes, req.Iterations = []string{"auto"}, []int64{1<<20 + 4096 + 64}, 2
+	measureAll(t, testPlan(nil, 2, 1), req)
+}

@@ -1,0 +1,60 @@
+package runner
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"busbw/collectives"
+)
+
+// The thread that is made to wait is Go's monitor: it wakes again and again while a rank spins.
+// Ranks are scheduled as before. In a process of its own, whose threads no other test has changed.
+func TestMonitorIsCalmed(t *testing.T) {
+	if os.Getenv("BUSBW_TEST_MONITOR") == "" {
+		cmd := exec.Command(os.Args[0], "-test.run=^TestMonitorIsCalmed$")
+		cmd.Env = append(os.Environ(), "BUSBW_TEST_MONITOR=1")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return
+	}
+	policy := func(thread int) uint32 {
+		a, err := unix.SchedGetAttr(thread, 0)
+		if err != nil {
+			t.Errorf("thread %d: %v", thread, err)
+			return 0
+		}
+		return a.Policy
+	}
+	r, given := &runner{plan: testPlan(nil, 1), abort: &collectives.Abort{}, root: os.DirFS(t.TempDir())}, policy(0)
+	if err := r.start(); err != nil {
+		t.Fatal(err)
+	}
+	defer r.stop()
+	monitor := monitorThread()
+	if given == unix.SCHED_NORMAL && policy(monitor) != unix.SCHED_BATCH {
+		t.Errorf("thread %d has policy %d", monitor, policy(monitor))
+	}
+	err := r.on(r.ranks, func(*rank) error {
+		if policy(0) != given {
+			return fmt.Errorf("the rank has policy %d, not %d", policy(0), given)
+		}
+		// Go's other threads wait in futex or epoll; only the monitor sleeps for a time.
+		for end := time.Now().Add(time.Minute); time.Now().Before(end); {
+			call, err := os.ReadFile(fmt.Sprintf("/proc/self/task/%d/syscall", monitor))
+			if err != nil || strings.HasPrefix(string(call), fmt.Sprint(unix.SYS_NANOSLEEP, " ")) {
+				return err
+			}
+		}
+		return fmt.Errorf("thread %d never sleeps as the monitor does", monitor)
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
