@@ -41,6 +41,7 @@ const (
 	NCCLEngine   = "nccl"
 	NCCLLocal    = "nccl local"     // with buffers that each rank registers (nccl-tests' -R 1)
 	NCCLSymmetry = "nccl symmetric" // with buffers that all ranks register together (-R 2)
+	MPIEngine    = "mpi"            // of the OSU micro-benchmarks
 	ModelEngine  = "model"          // a prediction
 )
 
