@@ -58,9 +58,10 @@ func (r *Rank) queue(t *task) error {
 
 // finish divides a result that came over the wire.
 func (r *Rank) finish(p *Program, to []byte) error {
-	at := [1]unsafe.Pointer{unsafe.Pointer(unsafe.SliceData(to))}
+	at := r.hands[:1]
+	at[0] = unsafe.Pointer(unsafe.SliceData(to))
 	if r.dev != nil {
-		return r.dev.Pass(at[:], at[:], int64(len(to)), p.kernels, p.ranks)
+		return r.dev.Pass(at, at, int64(len(to)), p.kernels, p.ranks)
 	}
 	p.kernels.Finish(at[0], len(to)/p.c.Dtype.Size(), p.ranks)
 	return nil

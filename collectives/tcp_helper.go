@@ -99,7 +99,7 @@ func (s *tcpStream) drive(scratch []byte) (moved int, waits int16) {
 		in, err = s.pull(scratch)
 	}
 	if err != nil {
-		s.fail.Store(&err)
+		s.fail.Store(new(err)) // a copy, or err would be allocated at every look
 		return 0, 0
 	}
 	if left {

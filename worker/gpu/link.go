@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"time"
+	"unsafe"
 
 	"busbw/collectives"
 )
@@ -32,7 +33,7 @@ func NewExchange(abort *collectives.Abort) *Exchange {
 // line is the pieces that are under way from one rank to another.
 type line struct {
 	mu     sync.Mutex
-	pieces []piece
+	pieces fifo[piece]
 }
 
 // piece is so many bytes of a block.
@@ -71,7 +72,7 @@ func (x *Exchange) line(from, to int) *line {
 
 func (l *line) put(p piece) {
 	l.mu.Lock()
-	l.pieces = append(l.pieces, p)
+	l.pieces.push(p)
 	l.mu.Unlock()
 }
 
@@ -79,9 +80,8 @@ func (l *line) put(p piece) {
 func (l *line) take(abort *collectives.Abort, poll func() error) (piece, error) {
 	for i := 0; ; i++ {
 		l.mu.Lock()
-		if len(l.pieces) > 0 {
-			p := l.pieces[0]
-			l.pieces = l.pieces[1:]
+		if len(l.pieces.waiting()) > 0 {
+			p := l.pieces.pop(1)
 			l.mu.Unlock()
 			return p, nil
 		}
@@ -114,6 +114,7 @@ type Link struct {
 	turn  int
 	reach Direct
 	piece int
+	at    [3]unsafe.Pointer // of a reduction: its result and its sources
 }
 
 // direct says that a span needs no staging on its way to or from a peer.
@@ -123,11 +124,11 @@ func (l *Link) direct(peer int, p []byte) bool {
 
 // sending is what was handed to net for one peer.
 type sending struct {
-	spans  uint64   // that the link was given and WaitSent has covered
-	ends   []uint64 // of each span since: pieces given to net so far
+	spans  uint64       // that the link was given and WaitSent has covered
+	ends   fifo[uint64] // of each span since: pieces given to net so far
 	pieces uint64
 	done   uint64
-	held   []*block // of the pieces after done
+	held   fifo[*block] // of the pieces after done
 }
 
 // NewLink makes the link of rank me, whose buffers are the seat's. here lists
@@ -150,7 +151,7 @@ func NewLink(seat *Seat, me int, x *Exchange, here []int, net collectives.Link) 
 // place of one that has drained.
 func (l *Link) Over(net collectives.Link, reach Direct) error {
 	for _, s := range l.sent {
-		for _, b := range s.held {
+		for _, b := range s.held.waiting() {
 			b.give()
 		}
 	}
@@ -204,8 +205,7 @@ func (l *Link) out(b *block, p []byte) ([]byte, error) {
 }
 
 func (l *Link) fail(peer int, err error) error {
-	var link *collectives.LinkError
-	if err == nil || errors.As(err, &link) {
+	if _, said := errors.AsType[*collectives.LinkError](err); err == nil || said {
 		return err
 	}
 	return &collectives.LinkError{Rank: l.me, Peer: peer, Link: "cuda, staged", Err: err}
@@ -222,7 +222,8 @@ func (l *Link) Send(peer int, p []byte) error {
 		}
 		s := l.sending(peer)
 		s.pieces++
-		s.held, s.ends = append(s.held, nil), append(s.ends, s.pieces)
+		s.held.push(nil)
+		s.ends.push(s.pieces)
 		return nil
 	}
 	for part := range slices.Chunk(p, l.piece) {
@@ -243,11 +244,11 @@ func (l *Link) Send(peer int, p []byte) error {
 		}
 		s := l.sending(peer)
 		s.pieces++
-		s.held = append(s.held, b)
+		s.held.push(b)
 	}
 	if !l.here[peer] {
 		s := l.sending(peer)
-		s.ends = append(s.ends, s.pieces)
+		s.ends.push(s.pieces)
 	}
 	return nil
 }
@@ -269,14 +270,14 @@ func (l *Link) WaitSent(peer int, n uint64) error {
 	if n <= s.spans {
 		return nil
 	}
-	end := s.ends[n-s.spans-1]
+	end := s.ends.waiting()[n-s.spans-1]
 	if err := l.net.WaitSent(peer, end); err != nil {
 		return err
 	}
-	s.ends, s.spans = s.ends[n-s.spans:], n
+	s.ends.pop(int(n - s.spans))
+	s.spans = n
 	for ; s.done < end; s.done++ {
-		s.held[0].give()
-		s.held = s.held[1:]
+		s.held.pop(1).give()
 	}
 	return nil
 }

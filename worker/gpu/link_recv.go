@@ -10,9 +10,8 @@ import (
 	"busbw/collectives/reduce"
 )
 
-// arrive gives the next piece from the peer and what to call when the queue has
-// used it.
-func (l *Link) arrive(peer, n int, reduce bool) (data []byte, used func() error, err error) {
+// arrive gives the next piece from the peer, and the peer's block if it is in one. used follows.
+func (l *Link) arrive(peer, n int, reduce bool) (data []byte, lent *block, err error) {
 	if l.here[peer] {
 		p, err := l.x.line(peer, l.me).take(l.x.abort, l.Poll)
 		if err != nil {
@@ -21,11 +20,7 @@ func (l *Link) arrive(peer, n int, reduce bool) (data []byte, used func() error,
 		if p.n != n {
 			return nil, nil, l.fail(peer, errors.New("it sent another length than was to come"))
 		}
-		return p.b.m.Span(0, int64(n)), func() error {
-			err := l.seat.s.Sync()
-			p.b.give()
-			return err
-		}, nil
+		return p.b.m.Span(0, int64(n)), p.b, nil
 	}
 	l.turn ^= 1
 	i := l.turn
@@ -37,7 +32,7 @@ func (l *Link) arrive(peer, n int, reduce bool) (data []byte, used func() error,
 			if err := l.net.Recv(peer, data); err != nil {
 				return nil, nil, err
 			}
-			return data, func() error { return l.seat.s.Record(l.inAt[i]) }, l.landed(peer)
+			return data, nil, l.landed(peer)
 		}
 	}
 	if b := l.in[i]; b != nil {
@@ -58,7 +53,17 @@ func (l *Link) arrive(peer, n int, reduce bool) (data []byte, used func() error,
 	if err := l.net.Recv(peer, data); err != nil {
 		return nil, nil, err
 	}
-	return data, func() error { return l.seat.s.Record(l.inAt[i]) }, nil
+	return data, nil, nil
+}
+
+// used is called when what reads the latest piece is queued: its memory is free after that.
+func (l *Link) used(lent *block) error {
+	if lent == nil {
+		return l.seat.s.Record(l.inAt[l.turn])
+	}
+	err := l.seat.s.Sync()
+	lent.give()
+	return err
 }
 
 // land is device memory for the next piece, which net writes to; nil: it does not.
@@ -100,7 +105,7 @@ func (l *Link) Recv(peer int, p []byte) error {
 		return l.landed(peer)
 	}
 	for part := range slices.Chunk(p, l.piece) {
-		data, used, err := l.arrive(peer, len(part), false)
+		data, lent, err := l.arrive(peer, len(part), false)
 		if err != nil {
 			return err
 		}
@@ -109,7 +114,7 @@ func (l *Link) Recv(peer int, p []byte) error {
 		} else {
 			copy(part, data)
 		}
-		if err := errors.Join(err, used()); err != nil {
+		if err := errors.Join(err, l.used(lent)); err != nil {
 			return l.fail(peer, err)
 		}
 	}
@@ -120,14 +125,13 @@ func (l *Link) Recv(peer int, p []byte) error {
 func (l *Link) Reduce(peer int, dst, a []byte, k *reduce.Kernels) error {
 	for at := 0; at < len(dst); at += l.piece {
 		n := min(l.piece, len(dst)-at)
-		data, used, err := l.arrive(peer, n, true)
+		data, lent, err := l.arrive(peer, n, true)
 		if err != nil {
 			return err
 		}
-		to := [1]unsafe.Pointer{address(dst[at:])}
-		from := [2]unsafe.Pointer{address(a[at:]), address(data)}
-		err = l.seat.Pass(to[:], from[:], int64(n), k, 0)
-		if err := errors.Join(err, used()); err != nil {
+		l.at = [...]unsafe.Pointer{address(dst[at:]), address(a[at:]), address(data)}
+		err = l.seat.Pass(l.at[:1], l.at[1:], int64(n), k, 0)
+		if err := errors.Join(err, l.used(lent)); err != nil {
 			return l.fail(peer, err)
 		}
 	}

@@ -4,6 +4,8 @@ package nccl
 
 // #cgo CFLAGS: -O2 -Wall
 // #cgo LDFLAGS: -ldl
+// #cgo noescape nccl_async
+// #cgo nocallback nccl_async
 // #include <stdlib.h>
 // #include "nccl.h"
 import "C"
@@ -86,7 +88,8 @@ func (k *Comm) state(what string) (e C.nccl_result, err error) {
 	if k.gone.Load() {
 		return 0, ErrGone
 	}
-	return e, failed(what, C.nccl_async(k.c, &e), k.c)
+	err = failed(what, C.nccl_async(k.c, &e), k.c)
+	return e, err
 }
 
 // leave says whether it is the first to: nobody looks at c any more.
@@ -163,7 +166,7 @@ func (k *Comm) Fault() error {
 	if err != nil {
 		return err
 	}
-	if e == C.NCCL_IN_PROGRESS {
+	if e == C.NCCL_OK || e == C.NCCL_IN_PROGRESS {
 		return nil
 	}
 	return k.failed(fmt.Sprintf("rank %d of %d", k.rank, k.n), e)
