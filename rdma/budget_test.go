@@ -40,13 +40,21 @@ func writes(b *testing.B, l load) {
 	}
 }
 
-// spans sends and receives, as a rank of a ring does. One thread has both ends, so neither waits for the other.
+// messenger sends and receives a message, as a rank of a ring does. One thread has both ends, so neither waits for the other.
+func messenger(t testing.TB, l load) func() {
+	bs := bundles(t, 2, l.ports, l.qps, LinkConfig{Ring: max(defaultRing, 8*l.size)}) // a chunk is an eighth of NCCL_BUFFSIZE
+	from, to := registered(t, bs[0], l.size), registered(t, bs[1], l.size)
+	x, y, sent := bs[0].Link(), bs[1].Link(), uint64(0)
+	return func() {
+		sent++
+		must(t, errors.Join(y.(collectives.Expecter).Expect(0, 0, to), x.Poll(), x.Send(1, from), x.WaitSent(1, sent), y.Recv(0, to)))
+	}
+}
+
 func spans(b *testing.B, l load) {
-	bs := bundles(b, 2, l.ports, l.qps, LinkConfig{Ring: max(defaultRing, 8*l.size)}) // a chunk is an eighth of NCCL_BUFFSIZE
-	from, to := registered(b, bs[0], l.size), registered(b, bs[1], l.size)
-	x, y := bs[0].Link(), bs[1].Link()
-	for i := range b.N {
-		must(b, errors.Join(y.(collectives.Expecter).Expect(0, 0, to), x.Poll(), x.Send(1, from), x.WaitSent(1, uint64(i+1)), y.Recv(0, to)))
+	message := messenger(b, l)
+	for range b.N {
+		message()
 	}
 }
 
@@ -99,7 +107,7 @@ func TestBudget(t *testing.T) {
 		perMiB := 1 << 20 / float64(l.size)
 		const wire = 50e9 // B/s: 400 Gb/s
 		fmt.Printf("| %s | %d KiB | %d × %d | %.0f | %.0f | %.2f | %.2f |\n", l.name, l.size>>10, l.ports, l.qps,
-			each, each*perMiB, (calls-startCalls)/float64(messages)*perMiB, each*wire/float64(l.size)/1e9)
+			each, each*perMiB, max(0, calls-startCalls)/float64(messages)*perMiB, each*wire/float64(l.size)/1e9)
 	}
 }
 

@@ -118,3 +118,16 @@ func TestBundleSharesOnStandIn(t *testing.T) {
 	}
 	must(t, errors.Join(bs[0].Close(), bs[1].Close()))
 }
+
+// Sending and receiving allocate nothing, over one port or four: the collector is off while ranks run.
+func TestMessagesAllocateNothing(t *testing.T) {
+	if !onStandIn(t, fourPorts()) {
+		return
+	}
+	for _, l := range []load{{size: 64, qps: 1, ports: 1}, {size: 512 << 10, qps: 8, ports: 4}} {
+		message := messenger(t, l)
+		if n := testing.AllocsPerRun(50, message); n > 0 {
+			t.Errorf("%+v: %v allocations a message", l, n)
+		}
+	}
+}

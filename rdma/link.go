@@ -58,6 +58,7 @@ type peer struct {
 	first, tip int
 	done       uint64    // spans that may be rewritten, since the start
 	acked      []uint64  // of each queue pair: chunks below this are done
+	gapless    uint64    // as safe found it last
 	ctrl       bool      // a control message is owed
 	want       span      // to announce with it
 	held       bool      // in Link.held

@@ -77,16 +77,13 @@ func (p *peer) reap() {
 	}
 }
 
-// safe is the number of chunks, from the start, that are done without a gap:
-// on each queue pair the first that is not done is the first of its own at or
-// after what was acknowledged.
+// safe is the number of chunks, from the start, that are done without a gap.
+// It goes on from where it was, so more queue pairs do not make it longer.
 func (p *peer) safe() uint64 {
-	safe := p.tx.seq
-	for lane, a := range p.acked {
-		n := uint64(len(p.acked))
-		safe = min(safe, a+(uint64(lane)+n-a%n)%n)
+	for p.gapless < p.tx.seq && p.gapless < p.acked[p.gapless%uint64(len(p.acked))] {
+		p.gapless++
 	}
-	return safe
+	return p.gapless
 }
 
 // pump posts what is queued for a peer and fits, control messages first. What

@@ -3,6 +3,12 @@
 package rdma
 
 // #include "verbs.h"
+// // All of it is C's memory. As numbers, Go does not check that at each call.
+// static int post(uintptr_t table, uintptr_t desc, int n) { return rv_post((void *)table, (void *)desc, n); }
+// static int look(uintptr_t cq, int n, uintptr_t wc, long spins) { return rv_poll((void *)cq, n, (void *)wc, spins); }
+// static int receive(uintptr_t q, uint64_t id, uint64_t base, uint32_t stride, uint32_t lkey, uint32_t first, int n, uint32_t slots) {
+//   return rv_post_recv((void *)q, id, base, stride, lkey, first, n, slots);
+// }
 import "C"
 
 import (
@@ -178,13 +184,15 @@ func (q *queues) put(i int, d C.struct_rv_desc, chunks uint64, signal bool) erro
 	return nil
 }
 
+// handle is the address of something in C's memory.
+func handle[T any](p *T) C.uintptr_t { return C.uintptr_t(uintptr(unsafe.Pointer(p))) }
+
 // flush hands what put queued to the device.
 func (q *queues) flush() error {
 	if q.n == 0 {
 		return nil
 	}
-	var posted C.int
-	r := C.rv_post(&q.table[0], &q.desc[0], C.int(q.n), &posted)
+	r := C.post(handle(q.table), handle(q.desc), C.int(q.n))
 	n := q.n
 	q.n = 0
 	if r != 0 {
@@ -209,7 +217,7 @@ func (q *queues) copied(i, n int) (slot []byte, d C.struct_rv_desc) {
 // receive posts so many more receives on queue pair i.
 func (q *queues) receive(i int, n uint32) error {
 	p := &q.qps[i]
-	r := C.rv_post_recv(p.c, C.uint64_t(idRecv|uint64(i)<<48), C.uint64_t(p.notes), C.uint32_t(p.stride),
+	r := C.receive(handle(p.c), C.uint64_t(idRecv|uint64(i)<<48), C.uint64_t(p.notes), C.uint32_t(p.stride),
 		C.uint32_t(p.notesKey), C.uint32_t(p.reposted), C.int(n), C.uint32_t(max(1, p.slots)))
 	if r != 0 {
 		return fmt.Errorf("%s: cannot post %d receives: %w", q.dev.Rail, n, syscall.Errno(r))
@@ -220,7 +228,7 @@ func (q *queues) receive(i int, n uint32) error {
 
 // poll is the completions that have come after at most so many looks.
 func (q *queues) poll(looks int) ([]C.struct_rv_wc, error) {
-	n := int(C.rv_poll(q.cq, batch, &q.wc[0], C.long(looks)))
+	n := int(C.look(handle(q.cq), batch, handle(q.wc), C.long(looks)))
 	if n < 0 {
 		return nil, fmt.Errorf("%s: cannot poll the completion queue", q.dev.Rail)
 	}

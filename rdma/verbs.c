@@ -152,22 +152,24 @@ int rv_set_ece(struct rv_qp *q, uint32_t vendor, uint32_t options) {
 }
 
 // Descriptors of one queue pair that follow each other make one chain and ring one doorbell.
-int rv_post(struct rv_qp **table, const struct rv_desc *d, int n, int *posted) {
+int rv_post(struct rv_qp **table, const struct rv_desc *d, int n) {
   struct rv_send_wr w[32], *bad;
   struct rv_sge s[32];
-  *posted = 0;
-  while (*posted < n) {
-    const struct rv_desc *x = d + *posted;
+  for (int posted = 0; posted < n;) {
+    const struct rv_desc *x = d + posted;
     int k = 0;
-    for (; k < 32 && *posted + k < n && x[k].qp == x->qp; k++) {
+    for (; k < 32 && posted + k < n && x[k].qp == x->qp; k++) {
       s[k] = (struct rv_sge){x[k].laddr, x[k].len, x[k].lkey};
-      w[k] = (struct rv_send_wr){.wr_id = x[k].id, .next = &w[k + 1], .sg_list = &s[k], .num_sge = x[k].len ? 1 : 0, .opcode = x[k].op, .send_flags = x[k].flags, .imm_data = x[k].imm, .wr.rdma = {x[k].raddr, x[k].rkey}};
+      // Field by field: the rest is for other opcodes and transports, and clearing it takes some 20 instructions.
+      w[k].wr_id = x[k].id, w[k].next = &w[k + 1], w[k].sg_list = &s[k], w[k].num_sge = x[k].len ? 1 : 0;
+      w[k].opcode = x[k].op, w[k].send_flags = x[k].flags, w[k].imm_data = x[k].imm;
+      w[k].wr.rdma.remote_addr = x[k].raddr, w[k].wr.rdma.rkey = x[k].rkey;
     }
     w[k - 1].next = 0;
     struct rv_qp *q = table[x->qp];
     int r = q->context->ops.post_send(q, w, &bad);
     if (r) return r;
-    *posted += k;
+    posted += k;
   }
   return 0;
 }

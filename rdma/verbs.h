@@ -149,7 +149,7 @@ int rv_to_rts(struct rv_qp *q, const struct rv_path *p);
 int rv_query(struct rv_qp *q, struct rv_qp_attr *a);
 int rv_query_ece(struct rv_qp *q, struct rv_ece *e); // EOPNOTSUPP also where the library has no such function
 int rv_set_ece(struct rv_qp *q, uint32_t vendor, uint32_t options);
-int rv_post(struct rv_qp **table, const struct rv_desc *d, int n, int *posted);
+int rv_post(struct rv_qp **table, const struct rv_desc *d, int n);
 int rv_post_recv(struct rv_qp *q, uint64_t id, uint64_t base, uint32_t stride, uint32_t lkey, uint32_t first, int n, uint32_t slots);
 int rv_poll(struct rv_cq *q, int n, struct rv_wc *wc, long spins);
 uint64_t rv_now(void); // ns

@@ -11,7 +11,7 @@ static int post(struct rv_pingpong *p) {
   if (!p->i) p->start = rv_now(); // later messages begin when the one before has ended: one look at the clock each
   p->send.flags &= ~RV_F_SIGNALED;
   if (p->read || ++p->inflight % 16 == 0) p->send.flags |= RV_F_SIGNALED;
-  int n, r = rv_post(&p->qp, &p->send, 1, &n);
+  int r = rv_post(&p->qp, &p->send, 1);
   p->sent = r == 0;
   return r ? -1000 - r : 0;
 }

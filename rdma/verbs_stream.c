@@ -7,7 +7,7 @@
 static int post(struct rv_stream *s, struct rv_lane *l) {
   struct rv_desc d[32];
   while (l->left && l->posted - l->done < s->depth) {
-    int posted, k = 0;
+    int k = 0;
     for (; k < 32 && l->left && l->posted - l->done < s->depth; k++) {
       l->posted++, l->left--;
       d[k] = l->send;
@@ -15,7 +15,7 @@ static int post(struct rv_stream *s, struct rv_lane *l) {
       // the depth may be less than the distance between signals
       if (l->posted % s->every == 0 || !l->left || l->posted - l->done == s->depth) d[k].flags |= RV_F_SIGNALED;
     }
-    int r = rv_post(&l->qp, d, k, &posted);
+    int r = rv_post(&l->qp, d, k);
     if (r) return r;
   }
   uint32_t n = l->total - l->given, room = l->room - (l->given - l->received);
