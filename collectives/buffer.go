@@ -27,7 +27,7 @@ func AllocHost(size int64, huge bool) (*HostBuffer, error) { return allocHost(si
 const filler = 0x3f
 
 // AllocData is AllocHost for memory whose traffic is timed: none of it is zero. An AMD EPYC 9004 writes
-// cache lines of zeros to memory 1.5 times as fast as others.
+// cache lines of zeros to memory up to 1.8 times as fast as others.
 func AllocData(size int64, huge bool) (*HostBuffer, error) {
 	return allocHost(size, huge, bytes.Repeat([]byte{filler}, os.Getpagesize()))
 }

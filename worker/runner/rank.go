@@ -57,10 +57,8 @@ const maxStarts = 256
 // want the processors, too.
 func newRank(global int, at topo.Place, cpus unix.CPUSet, beside bool) *rank {
 	k := &rank{global: global, at: at, work: make(chan func())}
-	locked := make(chan struct{})
 	go func() {
 		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
-		close(locked)
 		collectives.Pin(cpus, at.Turn, at.CPUs...)
 		if beside {
 			takeShortTurns()
@@ -69,7 +67,6 @@ func newRank(global int, at topo.Place, cpus unix.CPUSet, beside bool) *rank {
 			f()
 		}
 	}()
-	<-locked // a thread that Go's monitor starts after calmMonitor is scheduled as that is
 	return k
 }
 
@@ -139,6 +136,7 @@ func (r *runner) batch(b launch.BatchBody) (any, error) {
 		return launch.BatchReply{}, nil
 	}
 	r.collect()
+	calmMonitor()
 	if err := r.hushNCCL(r.each(func(k *rank) error { return k.run(r.live, b, r.abort) })); err != nil {
 		return nil, err
 	}

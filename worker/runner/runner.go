@@ -170,7 +170,6 @@ func (r *runner) start() error {
 	for i, at := range topo.Places(r.root, r.first, local) {
 		r.ranks = append(r.ranks, newRank(r.first+i, at, r.cpus, r.hub.Beside))
 	}
-	calmMonitor()
 	return nil
 }
 

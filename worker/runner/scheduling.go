@@ -14,37 +14,51 @@ const turn = 100 * time.Microsecond
 // takeShortTurns has the scheduler give this thread its share of a processor in many
 // short turns. In the usual ones, of 3 ms, each message can wait so long for whatever
 // else runs there. Linux before 6.12 ignores it.
-func takeShortTurns() { reschedule(0, func(a *unix.SchedAttr) { a.Runtime = uint64(turn) }) }
+func takeShortTurns() {
+	reschedule(0, unix.SCHED_NORMAL, func(a *unix.SchedAttr) { a.Runtime = uint64(turn) })
+}
 
 // calmMonitor keeps Go's monitor thread from interrupting ranks. After each command it wakes every 70 µs,
 // for some milliseconds. Where no processor is free, each waking takes one from a rank for 15 µs.
-// A thread of SCHED_BATCH waits for the end of a turn instead (sched(7)).
+// A thread of SCHED_BATCH waits for the end of a turn instead (sched(7)). Threads that the monitor
+// starts inherit that, and may move data: they are set back before each batch.
 func calmMonitor() {
-	if thread := monitorThread(); thread != 0 {
-		reschedule(thread, func(a *unix.SchedAttr) { a.Policy = unix.SCHED_BATCH })
+	all := threads()
+	if a, err := unix.SchedGetAttr(os.Getpid(), 0); err != nil || a.Policy != unix.SCHED_NORMAL || len(all) <= monitor {
+		return // somebody chose another way to be scheduled
+	}
+	reschedule(all[monitor], unix.SCHED_NORMAL, func(a *unix.SchedAttr) { a.Policy = unix.SCHED_BATCH })
+	for _, thread := range all[monitor+1:] {
+		reschedule(thread, unix.SCHED_BATCH, func(a *unix.SchedAttr) { a.Policy = unix.SCHED_NORMAL })
 	}
 }
 
-// monitorThread is the first thread that Go's runtime starts; 0 without /proc. Linux lists threads by age.
-func monitorThread() int {
+// monitor is its place among the threads: the first that Go's runtime starts.
+const monitor = 1
+
+// threads are those of this process, oldest first as Linux lists them; none without a /proc of its own.
+func threads() (all []int) {
 	dir, err := os.Open("/proc/self/task")
 	if err != nil {
-		return 0
+		return nil
 	}
 	defer dir.Close()
-	names, _ := dir.Readdirnames(2)                              // not os.ReadDir, which sorts
-	if len(names) < 2 || names[0] != strconv.Itoa(os.Getpid()) { // else it counts in another PID namespace
-		return 0
+	names, _ := dir.Readdirnames(0) // not os.ReadDir, which sorts
+	for _, name := range names {
+		thread, err := strconv.Atoi(name)
+		if err != nil || all == nil && thread != os.Getpid() { // it counts in another PID namespace
+			return nil
+		}
+		all = append(all, thread)
 	}
-	thread, _ := strconv.Atoi(names[1]) // 0 if it is no number
-	return thread
+	return all
 }
 
-// reschedule changes how a thread is scheduled; 0 is the calling one.
-func reschedule(thread int, change func(*unix.SchedAttr)) {
+// reschedule changes how a thread is scheduled, if it has that policy; 0 is the calling one.
+func reschedule(thread int, policy uint32, change func(*unix.SchedAttr)) {
 	a, err := unix.SchedGetAttr(thread, 0)
-	if err != nil || a.Policy != unix.SCHED_NORMAL {
-		return // somebody chose another way to be scheduled
+	if err != nil || a.Policy != policy {
+		return
 	}
 	change(a)
 	_ = unix.SchedSetAttr(thread, a, 0) // it works without, only slower

@@ -32,12 +32,22 @@ func TestMonitorIsCalmed(t *testing.T) {
 		}
 		return a.Policy
 	}
-	r, given := &runner{plan: testPlan(nil, 1), abort: &collectives.Abort{}, root: os.DirFS(t.TempDir())}, policy(0)
+	r, given := &runner{plan: testPlan(nil, 2), abort: &collectives.Abort{}, root: os.DirFS(t.TempDir())}, policy(0)
 	if err := r.start(); err != nil {
 		t.Fatal(err)
 	}
 	defer r.stop()
-	monitor := monitorThread()
+	inherit := func(*rank) error { // as if the monitor had started the rank's thread
+		if unix.Gettid() != os.Getpid() { // one of the two may have the first thread
+			reschedule(0, unix.SCHED_NORMAL, func(a *unix.SchedAttr) { a.Policy = unix.SCHED_BATCH })
+		}
+		return nil
+	}
+	if err := r.on(r.ranks, inherit); err != nil {
+		t.Fatal(err)
+	}
+	calmMonitor()
+	monitor := threads()[monitor]
 	if given == unix.SCHED_NORMAL && policy(monitor) != unix.SCHED_BATCH {
 		t.Errorf("thread %d has policy %d", monitor, policy(monitor))
 	}
