@@ -85,7 +85,7 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 		}
 	}
 	c.Nodes = nodeRows(sides)
-	sides, c.Warnings = alongside(withLoopback(sides))
+	sides, c.Warnings = alongside(withScopes(withLoopback(sides)))
 	apart := within(sides)
 	cases, order := gathered(sides, apart)
 	for _, k := range order {

@@ -133,6 +133,9 @@ func (c *Comparison) differences(sides []Side, cases map[string][][]Result, orde
 			var first *string
 			for i, rs := range cases[k] {
 				for j := range rs {
+					if rs[j].Engine == MPIEngine && strings.HasPrefix(d, "NCCL_") {
+						continue // nothing to it
+					}
 					v := dimension(&rs[j], d)
 					values[i] = appendNew(values[i], v)
 					if first == nil {

@@ -204,21 +204,3 @@ func TestCompareWithItself(t *testing.T) {
 		t.Errorf("%v, %q", err, c.Warnings)
 	}
 }
-
-// Nodes of one machine use TCP, and MPI's processes there do not.
-func TestCompareWithMPIOnOneMachine(t *testing.T) {
-	r := rand.New(rand.NewPCG(27, 28))
-	for _, x := range []struct {
-		engine, limit string
-		want          bool
-	}{{MPIEngine, LoopbackLimit, true}, {MPIEngine, "NIC line rate", false}, {NativeEngine, LoopbackLimit, false}} {
-		ours, theirs := sitting(r, "a", 6, 8, 1), sitting(r, "b", 6, 8, 1)
-		for i := range ours {
-			ours[i].Link, ours[i].Limit, theirs[i].Engine = LinkTCP, &Limit{Name: x.limit, GBps: 5}, x.engine
-		}
-		said := strings.Join(compared(t, []Side{{"ours", ours}, {"theirs", theirs}}, CompareOptions{}).Warnings, "\n")
-		if strings.Contains(said, "ours: its nodes share a machine") != x.want || strings.Contains(said, "theirs: its nodes") {
-			t.Errorf("%+v: %s", x, said)
-		}
-	}
-}

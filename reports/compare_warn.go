@@ -9,6 +9,7 @@ import (
 
 // warn says what keeps differences from being put down to one thing.
 func (c *Comparison) warn(sides []Side) {
+	c.warnOfMPI(sides)
 	for i := 1; i < len(sides); i++ {
 		var set []string
 		for _, d := range c.Differ {
@@ -37,23 +38,11 @@ func (c *Comparison) warn(sides []Side) {
 					c.Sides[0].Label, c.Sides[i].Label, gap))
 		}
 	}
-	mpi := slices.ContainsFunc(sides, func(s Side) bool {
-		return slices.ContainsFunc(s.Results, func(r Result) bool { return r.Engine == MPIEngine })
-	})
 	for i, s := range sides {
-		if mpi && slices.ContainsFunc(s.Results, overLoopback) {
-			c.Warnings = append(c.Warnings, c.Sides[i].Label+": its nodes share a machine and use TCP, where MPI uses shared memory: "+
-				"measure with --scope intra, or give MPI TCP (Open MPI: --mca pml ob1 --mca btl tcp,self)")
-		}
 		for _, off := range switchedOff(s.Results[0].Config) {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("%s: %s", c.Sides[i].Label, off))
 		}
 	}
-}
-
-// overLoopback says that nodes of one machine exchanged the data over TCP.
-func overLoopback(r Result) bool {
-	return r.Over(LinkTCP) && r.Limit != nil && r.Limit.Name == LoopbackLimit
 }
 
 // both is how many launches of the same run two sets of records have.

@@ -89,7 +89,7 @@ func (o RunOptions) work(l *launcher, file *resultFile) (w work, err error) {
 	}
 	if len(file.kept) > 0 {
 		if err := req.Resumes(file.kept, nodes); err != nil {
-			return w, UsageError{fmt.Errorf("cannot resume %s: %w; leave out --resume to start a new run", file.Path, err)}
+			return w, UsageError{fmt.Errorf("cannot resume %s: %w: repeat the flags of its run, or leave out --resume to start a new one", file.Path, err)}
 		}
 		l.known.Keep(file.kept)
 	}

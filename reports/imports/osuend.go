@@ -22,8 +22,8 @@ func (o *osu) finish(s *stream) error {
 		w.RanksFrom = "from the command line"
 	}
 	w.Ranks = [2]int{o.ranks, o.ranks}
-	base := reports.Result{Run: w.Run, Op: op, Engine: reports.MPIEngine, Memory: reports.MemoryHost, Dtype: o.dtype, Ranks: o.ranks, Groups: w.Groups, Mode: reports.Pipelined, Aggregate: 1,
-		Source: "imported: " + w.Tool, Config: map[string]string{"test": o.title}}
+	base := reports.Result{Run: w.Run, Op: op, Engine: reports.MPIEngine, Memory: reports.MemoryHost, Dtype: o.dtype, Ranks: o.ranks, Groups: w.Groups,
+		Mode: reports.Pipelined, Aggregate: 1, Source: "imported: " + w.Tool, Config: map[string]string{"test": o.title}}
 	if strings.Contains(o.title, "NCCL") {
 		base.Engine = reports.NCCLEngine
 	}
