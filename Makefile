@@ -152,7 +152,7 @@ kernels: ## registers and predicted speed of the GPU kernels
 	worker/nvidia/fetch.sh $(NVIDIA)
 	BUSBW_NVIDIA=$(NVIDIA) go test -count=1 -v -run TestKernels ./worker/nvidia
 
-# Link tests and a ring beside perftest, in the same emulated machines (docs/performance.md).
+# Link tests and a ring beside perftest, in the same emulated machines (docs/performance.md). BENCH="ROUNDS PART…": counted, ports, real.
 bench-rdma: ## speed beside perftest
 	./rdma/lab/bench.sh $(BENCH)
 
