@@ -120,7 +120,7 @@ func TestBundleSharesOnStandIn(t *testing.T) {
 }
 
 // Sending and receiving allocate nothing, over one port or four: the collector is off while ranks run.
-func TestMessagesAllocateNothing(t *testing.T) {
+func TestNoAllocationsOnStandIn(t *testing.T) {
 	if !onStandIn(t, fourPorts()) {
 		return
 	}
