@@ -134,7 +134,7 @@ func (c *Comparison) differences(sides []Side, cases map[string][][]Result, orde
 			for i, rs := range cases[k] {
 				for j := range rs {
 					if rs[j].Engine == MPIEngine && strings.HasPrefix(d, "NCCL_") {
-						continue // nothing to it
+						continue // MPI does not read NCCL's settings
 					}
 					v := dimension(&rs[j], d)
 					values[i] = appendNew(values[i], v)

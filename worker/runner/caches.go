@@ -18,7 +18,7 @@ type caches struct {
 
 // hold says whether results should stay in the caches, where all buffers have so many bytes. The wrong choice takes up to
 // three times as long. Virtual machines do not know their share of the caches, and a guess at it differs from launch to launch.
-// So both ways are tried. That can err, too, but only where they are about equally fast.
+// So both ways are tried. Ranks that share a processor take turns at it, which makes the caches look larger than they are.
 func (c *caches) hold(bytes int64, try func(stream bool) (time.Duration, error)) (bool, error) {
 	if c.most == 0 {
 		c.most, c.tried = max(collectives.CacheBytes(), collectives.MostMeasuredCache), map[int64]bool{}
