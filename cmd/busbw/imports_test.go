@@ -56,8 +56,8 @@ func allowedImports() map[string]string {
 // isLeaf reports whether every package may import pkg. Leaves import only other leaves.
 func isLeaf(pkg string) bool {
 	return slices.Contains([]string{
-		"collectives/ncclenv", "rdma/completion", "rdma/ibdiag", "rdma/naming", "reports/findingid", "reports/lazyregexp",
-		"reports/lineprefix", "reports/stats", "reports/straggler", "reports/textfmt", "reports/textio",
+		"collectives/ncclenv", "rdma/completion", "rdma/ibdiag", "rdma/naming", "reports/atomicfile", "reports/findingid",
+		"reports/lazyregexp", "reports/lineprefix", "reports/stats", "reports/straggler", "reports/textfmt", "reports/textio",
 	}, pkg)
 }
 

@@ -81,11 +81,11 @@ func (l Terminal) Verdict(v record.Verdict, text string) string {
 }
 
 // Wrap writes text in lines that fit the width. The first line begins with first, and the others with indent. A
-// word that is too long gets a line of its own.
+// word or a command that is too long gets a line of its own.
 func (l Terminal) Wrap(b *bytes.Buffer, first, indent, text string) {
 	line := first
 	bare := true // the line has no word yet
-	for _, word := range strings.Fields(l.Text(text)) {
+	for _, word := range l.unbreakable(text) {
 		if !bare && Width(line)+1+Width(word) > l.Width {
 			b.WriteString(strings.TrimRight(line, " ") + "\n")
 			line, bare = indent, true

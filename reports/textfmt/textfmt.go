@@ -7,17 +7,6 @@ import (
 	"unicode/utf8"
 )
 
-// ShellQuote quotes v for a shell, if that is necessary.
-func ShellQuote(v string) string {
-	safe := func(c rune) bool {
-		return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.ContainsRune("_-.,:/=+@%", c)
-	}
-	if v != "" && !strings.ContainsFunc(v, func(c rune) bool { return !safe(c) }) {
-		return v
-	}
-	return "'" + strings.ReplaceAll(v, "'", `'\''`) + "'"
-}
-
 // Clean makes untrusted text safe to store: one line of at most n bytes of valid UTF-8. Unlike Sanitize, it drops
 // control and direction-changing characters and truncates without a mark.
 func Clean(s string, n int) string {

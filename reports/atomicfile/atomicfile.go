@@ -1,0 +1,160 @@
+// Package atomicfile replaces files so that a reader finds the old content or the new one, whatever fails in between.
+package atomicfile
+
+import (
+	"bufio"
+	"crypto/rand"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+// maxLinks is the length of the longest chain of symbolic links, as in Linux (MAXSYMLINKS).
+const maxLinks = 40
+
+// Replace creates or replaces a file with what write writes. It writes a new file beside the old one, syncs it and
+// renames it. After an error, the old file is unchanged, or still absent, and no other file is left.
+//
+// The file keeps its mode, and its owner if the process may set that. A symbolic link is followed, and stays. Devices,
+// pipes and open descriptors such as /dev/stdout cannot be replaced, and are written to.
+//
+// The writer is buffered, and Replace reports its errors even if write ignores them. Errors are of type *fs.PathError.
+func Replace(name string, write func(io.Writer) error) error {
+	err := replace(name, write)
+	if err == nil {
+		return nil
+	}
+	return &fs.PathError{Op: "write", Path: name, Err: err}
+}
+
+// Text returns a function for Replace that writes text.
+func Text[T string | []byte](text T) func(io.Writer) error {
+	return func(w io.Writer) error {
+		_, err := w.Write([]byte(text))
+		return err
+	}
+}
+
+func replace(name string, write func(io.Writer) error) error {
+	target, err := resolve(name)
+	if err != nil {
+		return cause(err)
+	}
+	old, err := open(target) // also proves that the user may change the file
+	if errors.Is(err, fs.ErrNotExist) {
+		return writeAndRename(target, nil, write)
+	}
+	if err != nil {
+		return cause(err)
+	}
+	defer old.Close()
+	info, err := old.Stat()
+	if err != nil {
+		return cause(err)
+	}
+	if !info.Mode().IsRegular() || inProc(target) {
+		return fill(old, write)
+	}
+	return writeAndRename(target, info, write)
+}
+
+// resolve follows symbolic links, also to a file that does not exist yet. It stops in /proc, where a link is no path.
+func resolve(name string) (string, error) {
+	for range maxLinks {
+		dir, base := filepath.Split(name)
+		dir, err := filepath.EvalSymlinks(dir + ".")
+		if err != nil {
+			return "", err
+		}
+		name = filepath.Join(dir, base)
+		link, err := os.Readlink(name)
+		if err != nil || inProc(name) {
+			return name, nil
+		}
+		if !filepath.IsAbs(link) {
+			link = dir + "/" + link // Join would remove ".." before the links in front of it are followed
+		}
+		name = link
+	}
+	return "", syscall.ELOOP
+}
+
+func inProc(name string) bool { return strings.HasPrefix(name, "/proc/") }
+
+// open opens a file for writing, without changing it. A descriptor of this process is duplicated: opened anew, it would
+// have an offset of its own, and the process would overwrite its output.
+func open(name string) (*os.File, error) {
+	fd, err := strconv.Atoi(strings.TrimPrefix(name, "/proc/"+strconv.Itoa(os.Getpid())+"/fd/"))
+	if err != nil || !inProc(name) {
+		return os.OpenFile(name, os.O_WRONLY, 0)
+	}
+	dup, _, errno := syscall.Syscall(syscall.SYS_FCNTL, uintptr(fd), syscall.F_DUPFD_CLOEXEC, 0)
+	if errno != 0 {
+		return nil, errno
+	}
+	return os.NewFile(dup, name), nil
+}
+
+// writeAndRename replaces a regular file. old describes it, or is nil if there is none.
+func writeAndRename(name string, old fs.FileInfo, write func(io.Writer) error) error {
+	dir, mode := filepath.Dir(name), fs.FileMode(0o666)
+	if old != nil {
+		mode = old.Mode().Perm()
+	}
+	f, err := os.OpenFile(filepath.Join(dir, ".busbw-"+rand.Text()+".part"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return cause(err)
+	}
+	defer os.Remove(f.Name()) // deferred, since write may panic
+	defer f.Close()
+	if old != nil {
+		inherit(f, old)
+	}
+	if err := fill(f, write); err != nil {
+		return err
+	}
+	if err := f.Sync(); err != nil {
+		return cause(err)
+	}
+	if err := f.Close(); err != nil {
+		return cause(err)
+	}
+	if err := os.Rename(f.Name(), name); err != nil {
+		return cause(err)
+	}
+	if d, err := os.Open(dir); err == nil {
+		_ = d.Sync() // some file systems cannot, and the file is complete under either name
+		d.Close()
+	}
+	return nil
+}
+
+// inherit gives f the owner and the mode of old, as far as the process may and the file system can.
+func inherit(f *os.File, old fs.FileInfo) {
+	if s, ok := old.Sys().(*syscall.Stat_t); ok && f.Chown(int(s.Uid), int(s.Gid)) != nil {
+		_ = f.Chown(-1, int(s.Gid))
+	}
+	_ = f.Chmod(old.Mode().Perm()) // the umask may have removed bits
+}
+
+func fill(f *os.File, write func(io.Writer) error) error {
+	w := bufio.NewWriterSize(f, 64<<10)
+	err := write(w)
+	if failed := w.Flush(); failed != nil {
+		return cause(failed)
+	}
+	return err
+}
+
+// cause strips the path from an error of package os. It may be that of the temporary file, which the user never sees.
+func cause(err error) error {
+	if inner := errors.Unwrap(err); inner != nil {
+		return inner
+	}
+	return err
+}

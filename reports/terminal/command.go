@@ -1,0 +1,93 @@
+package terminal
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// programs are the programs that advice tells the user to run. A name that is also a noun has its subcommands.
+func programs(name string) (subcommands []string, ok bool) {
+	switch name {
+	case "busbw":
+		return strings.Fields("accept check compare completion config help import link map members pairs plan profile report " +
+			"results run sweep topo version watch worker"), true
+	case "ip":
+		return []string{"link", "addr", "address", "route", "rule", "neigh"}, true
+	case "rdma":
+		return []string{"link", "statistic", "system", "resource"}, true
+	case "export", "unset", "sudo", "srun", "sbatch", "scontrol", "mpirun", "kubectl", "helm", "docker", "systemctl", "journalctl",
+		"chmod", "chown", "ulimit", "sysctl", "modprobe", "lsmod", "dmesg", "echo", "cpupower", "numactl", "taskset", "lspci", "setpci",
+		"ethtool", "nvidia-smi", "dcgmi", "mlxlink", "mlxconfig", "mlnx_qos", "mlxfwmanager", "ibstat", "ibdiagnet", "iblinkinfo",
+		"ibnetdiscover", "ibqueryerrors", "ibportstate", "perfquery", "sminfo", "lldpctl", "lldpcli":
+		return nil, true
+	}
+	return nil, false
+}
+
+// endsCommand reports whether a word is English that follows a command in a sentence.
+func endsCommand(word string) bool {
+	return slices.Contains([]string{
+		"a", "after", "again", "and", "are", "as", "at", "before", "does", "for", "from", "has", "if", "in", "is", "lists", "of", "or",
+		"prints", "says", "shows", "that", "the", "to", "under", "was", "when", "which", "with", "#",
+	}, word)
+}
+
+// nextWord returns the word at the start of text, and what follows the blanks after it. With quotes, it is a word of
+// the shell, which may hold blanks.
+func nextWord(text string, quotes bool) (word, rest string) {
+	end := 0
+	for end < len(text) && text[end] != ' ' {
+		switch c := text[end]; {
+		case quotes && c == '\\':
+			end++
+		case quotes && (c == '\'' || c == '"'):
+			end += 1 + strings.IndexByte(text[end+1:], c) // an apostrophe has no partner, and adds 0
+		}
+		end++
+	}
+	end = min(end, len(text))
+	return text[:end], strings.TrimLeft(text[end:], " ")
+}
+
+// cutCommand returns the command at the start of text, if there is one, and the text after it. Findings are stored as
+// sentences, so the command is found by its form: from a program's name to the end of the clause. Taking too much only
+// makes a line longer.
+func cutCommand(text string) (command, rest string) {
+	name, rest := nextWord(text, false)
+	subcommands, ok := programs(strings.TrimLeft(name, "(`"))
+	if second, _ := nextWord(rest, false); !ok || subcommands != nil && !slices.Contains(subcommands, strings.TrimRight(second, ",;:.)`")) {
+		return "", text
+	}
+	for last := name; rest != ""; {
+		word, after := nextWord(rest, true)
+		isValue := strings.HasPrefix(last, "--")
+		isList := strings.HasSuffix(last, ";") && word == "export"
+		if !isList && (strings.ContainsAny(last[len(last)-1:], ",;:)`") || word[0] == '(' || endsCommand(word) && !isValue) {
+			break
+		}
+		last, rest = word, after
+	}
+	return strings.TrimRight(text[:len(text)-len(rest)], " "), rest
+}
+
+// unbreakable splits text where a line may end: between words, but not inside a command, which is there to be copied.
+func (l Terminal) unbreakable(text string) (parts []string) {
+	text = strings.TrimSpace(strings.Map(func(c rune) rune {
+		if unicode.IsSpace(c) {
+			return ' '
+		}
+		return c
+	}, text))
+	for text != "" {
+		part, rest := cutCommand(text)
+		if part == "" {
+			part, rest = nextWord(text, false)
+			part = l.Text(part)
+		} else if !strings.Contains(part, "'") { // a quoted name must keep its letters in every locale
+			part = l.Text(part)
+		}
+		parts, text = append(parts, part), rest
+	}
+	return parts
+}
