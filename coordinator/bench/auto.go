@@ -71,7 +71,7 @@ func (s *Bench) resolveAuto(ctx context.Context, c Case) (Case, error) {
 		c.pieces = s.req.piecesOf(c, s.gpu) // cases are created before the memory type is known
 		return c, nil
 	}
-	key := choiceKey(c.scope, c.op.String(), c.count*int64(s.req.Dtype.Size()), c.params.Ranks, len(s.Nodes), s.gpu)
+	key := choiceKey(c.scope, c.op.String(), c.size(), c.params.Ranks, len(s.Nodes), s.gpu)
 	had, ok := s.Calibration.chosen[key]
 	if !ok || !slices.Contains(c.candidates, had.algorithm) {
 		var err error
@@ -92,12 +92,12 @@ func (s *Bench) chooseAlgorithm(ctx context.Context, c Case) (autoChoice, error)
 	had := autoChoice{algorithm: c.algo}
 	l, ok := layoutOf(c.params)
 	if l.Nodes > 1 && s.verbs == nil && !s.gpu {
-		if a := collectives.AutoOverTCP(c.op, c.params, c.count*int64(s.req.Dtype.Size())); slices.Contains(c.candidates, a) {
+		if a := collectives.AutoOverTCP(c.op, c.params, c.size()); slices.Contains(c.candidates, a) {
 			had.algorithm = a
 		}
 	}
 	if l.Nodes == 1 && s.severalIslands() { // traffic between islands is staged through host memory
-		had.algorithm = defaultAlgorithm(c.op, c.params, c.count*int64(s.req.Dtype.Size()), false, c.candidates)
+		had.algorithm = defaultAlgorithm(c.op, c.params, c.size(), false, c.candidates)
 	}
 	loopback := l.PerNode == 1 && s.machine.Shared == len(s.Nodes)
 	if !ok || l.Nodes == 1 || l.Ranks() == 2 || loopback || len(c.candidates) < 2 {
@@ -110,7 +110,7 @@ func (s *Bench) chooseAlgorithm(ctx context.Context, c Case) (autoChoice, error)
 		}
 	}
 	if l, ok := s.measuredLayout(c); ok {
-		if best := chooseByModel(l, c.op, c.params.Channels, c.count*int64(s.req.Dtype.Size()),
+		if best := chooseByModel(l, c.op, c.params.Channels, c.size(),
 			s.req.chunkBytes(s.gpu), c.candidates, s.req.env().CrossNIC); best.algorithm != "" {
 			return best, nil
 		}
@@ -279,7 +279,7 @@ func (x pathSamples) model(largeBytes int64) (p collectives.Path) {
 // timeExchange returns the median time for every rank to send a message to the next rank of its group, over about
 // 20 ms of iterations.
 func (s *Bench) timeExchange(ctx context.Context, groups [][]int, bytes int64, mode string) (seconds float64, err error) {
-	c := Case{scope: "paths", op: collectives.SendRecv, algo: "direct", groups: groups, customGroups: true,
+	c := Case{scope: "paths", op: collectives.SendRecv, algo: "direct", dtype: s.req.Dtype, redop: s.req.Redop, groups: groups, customGroups: true,
 		params: collectives.Params{Ranks: len(groups[0]), Channels: 1}, pieces: 1}
 	c.bytes = bytes
 	c.count = bytes / int64(s.req.Dtype.Size())

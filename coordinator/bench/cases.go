@@ -11,6 +11,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Case describes one measurement, which becomes one Result.
@@ -21,11 +22,14 @@ type Case struct {
 	nccl         bool   // runs on NCCL, which chooses its own algorithm
 	register     string // with nccl: one of launch.RegisterModes; "" means RegisterNone
 	auto         bool
+	dtype        reduce.Dtype
+	redop        reduce.Op
 	bytes        int64 // as requested; count has the actual size
 	count        int64
 	inPlace      bool
 	groups       [][]int
 	customGroups bool           // groups is explicit rather than derived from the scope
+	split        *record.Split  // set if the groups are those of Request.Split
 	pairs        []reports.Pair // in scope "pairs": the pair of each group
 	blocks       [][]int        // in scope "blocks": the nodes of each group
 	port         int            // in pair tests: the one RDMA port that each rank uses, counted from 1; 0: all
@@ -44,6 +48,9 @@ func (c Case) String() string {
 	}
 	return fmt.Sprintf("%s %s %s of %d B", c.scope, c.op, algo, c.bytes)
 }
+
+// size returns the bytes of the case's buffer, after rounding.
+func (c Case) size() int64 { return c.count * int64(c.dtype.Size()) }
 
 // Cases expands the request into the cases for these nodes, in the order in which they run. The notes explain what
 // is skipped. It returns an error if nothing can run as requested.
@@ -145,7 +152,7 @@ func (r *Request) casesOf(scope string, op collectives.Op, groups [][]int, nodes
 		ran++
 		for _, bytes := range r.Sizes {
 			c := Case{scope: scope, op: op, algo: algo, auto: name == reports.AutoAlgorithm,
-				candidates: fit, bytes: bytes, groups: groups, params: p}
+				dtype: r.Dtype, redop: r.Redop, candidates: fit, bytes: bytes, groups: groups, params: p}
 			c.count = elementCount(op, bytes, int64(r.Dtype.Size()), int64(n))
 			if c.count == 0 && bytes > 0 {
 				notes = append(notes,
@@ -170,7 +177,7 @@ func (r *Request) casesOf(scope string, op collectives.Op, groups [][]int, nodes
 
 // piecesOf returns how many pieces the case's blocks have, in host or GPU memory.
 func (r *Request) piecesOf(c Case, gpu bool) int {
-	return max(c.params.Channels, collectives.Pieces(c.op, c.algo, c.params, c.count*int64(r.Dtype.Size()), r.chunkBytes(gpu)))
+	return max(c.params.Channels, collectives.Pieces(c.op, c.algo, c.params, c.size(), r.chunkBytes(gpu)))
 }
 
 // chunkBytes returns the largest message of ring and tree algorithms.
@@ -241,6 +248,7 @@ func (r *Request) BlockCase(nodes []launch.Node, k int, op collectives.Op, bytes
 // node must include all nodes.
 func (r *Request) CaseOfBlocks(nodes []launch.Node, blocks [][]int, op collectives.Op, bytes int64) (Case, error) {
 	c := Case{scope: BlockScope, op: op, auto: !r.OnNCCL(), nccl: r.OnNCCL(), bytes: bytes, customGroups: true}
+	c.dtype, c.redop = r.Dtype, r.Redop
 	k := len(blocks[0])
 	switch {
 	case k == 1:
@@ -306,6 +314,7 @@ const (
 // PairCase returns a case that tests disjoint pairs at once, with bytes in each active direction.
 func (r *Request) PairCase(nodes []launch.Node, pairs []reports.Pair, d Direction, bytes int64) (Case, error) {
 	c := Case{scope: launch.PairScope, op: collectives.Broadcast, auto: true, bytes: bytes, customGroups: true, pairs: pairs}
+	c.dtype, c.redop = r.Dtype, r.Redop
 	root := 0
 	switch d {
 	case Both:

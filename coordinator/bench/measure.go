@@ -130,7 +130,7 @@ func (s *Bench) Measure(ctx context.Context, c Case) (res reports.Result, err er
 // caseBody returns the command that describes a case to the runners.
 func (s *Bench) caseBody(c Case) launch.CaseBody {
 	body := launch.CaseBody{
-		Scope: c.scope, Op: c.op.String(), Algorithm: c.algo, Dtype: s.req.Dtype.String(), Redop: s.req.Redop.String(),
+		Scope: c.scope, Op: c.op.String(), Algorithm: c.algo, Dtype: c.dtype.String(), Redop: c.redop.String(),
 		Root: c.params.Root, Count: c.count, InPlace: c.inPlace, Pieces: c.pieces, Channels: c.params.Channels,
 		Rotate: s.req.Rotate, HugePages: s.req.Huge, Verbs: s.verbs != nil, Islands: s.islands, Graph: !s.req.NoGraph && s.gpu,
 	}
@@ -196,10 +196,11 @@ func (s *Bench) NewResult(c Case) reports.Result {
 	res := reports.Result{
 		Format: 1, Time: time.Now().UTC(), Run: s.Run, Launch: s.Launch, Verb: s.req.Verb,
 		Planned: s.req.Planned, Op: c.op.String(), Algorithm: c.algo, Auto: c.auto,
-		Engine: reports.NativeEngine, Scope: c.scope, Memory: reports.MemoryHost, Dtype: s.req.Dtype.String(),
+		Engine: reports.NativeEngine, Scope: c.scope, Memory: reports.MemoryHost, Dtype: c.dtype.String(),
 		Ranks: len(c.groups[0]), Nodes: len(s.Nodes),
-		Groups: len(c.groups), Pairs: c.pairs, Bytes: c.count * int64(s.req.Dtype.Size()), Count: c.count, InPlace: c.inPlace,
+		Groups: len(c.groups), Pairs: c.pairs, Bytes: c.count * int64(c.dtype.Size()), Count: c.count, InPlace: c.inPlace,
 		Mode: s.req.Mode, Aggregate: s.req.Aggregate, Config: s.config(), Source: s.Source,
+		GraphLaunches: s.req.GraphLaunches, Unalign: s.req.Unalign, NullStream: s.req.NullStream, Average: s.req.Average, Split: c.split,
 	}
 	if res.Bytes != c.bytes {
 		res.Asked = c.bytes
@@ -212,7 +213,7 @@ func (s *Bench) NewResult(c Case) reports.Result {
 		res.Count /= int64(res.Ranks) // as nccl-tests counts them
 	}
 	if c.op.Reduces() {
-		res.Redop = s.req.Redop.String()
+		res.Redop = c.redop.String()
 	}
 	if c.op.Rooted() {
 		res.Root = &c.params.Root
@@ -310,7 +311,7 @@ func (s *Bench) verifyAndPredict(c Case) (*float64, error) {
 	if l, ok := s.measuredLayout(c); ok {
 		f = l.Fabric()
 	}
-	t, err := collectives.Simulate(c.op, sched, c.count*int64(s.req.Dtype.Size()), f)
+	t, err := collectives.Simulate(c.op, sched, c.count*int64(c.dtype.Size()), f)
 	if err != nil {
 		return nil, err
 	}

@@ -34,6 +34,11 @@ type Request struct {
 	Aggregate          int // collectives per timed iteration
 	Checks             int // validation rounds per size; 0: none
 	Mode               string
+	GraphLaunches      int               // -G: replays of a CUDA graph of the iterations; 0: no graph
+	Unalign            int               // -u: offset of the buffers, in elements
+	NullStream         bool              // -y: use CUDA's default stream
+	Average            string            // -a: a value of Result.Average
+	CPUTime            bool              // -C: also measure the time to queue a collective
 	Rotate             bool              // rotate through a larger region, so that buffers do not stay in the caches
 	Huge               bool              // request transparent huge pages
 	NoGraph            bool              // do not replay small sizes as CUDA graphs

@@ -45,6 +45,16 @@ type Result struct {
 	Count     int64     `json:"count"`            // elements, as nccl-tests counts them
 	InPlace   bool      `json:"in_place"`
 
+	Split *Split `json:"split,omitempty"` // GlobalScope: how the ranks were cut into groups; absent: one group
+
+	// Options of nccl-tests that change what is measured. Variant describes them.
+	GraphLaunches int    `json:"graph_launches,omitempty"` // -G: replays of a CUDA graph of the iterations
+	Unalign       int    `json:"unalign,omitempty"`        // -u: offset of the buffers, in elements
+	NullStream    bool   `json:"null_stream,omitempty"`    // -y: on CUDA's default stream
+	Average       string `json:"average,omitempty"`        // -a: how Seconds combine the ranks; absent: the slowest
+	// CPUSeconds is the time that the host takes to queue one collective (-C).
+	CPUSeconds *float64 `json:"cpu_seconds,omitempty"`
+
 	Mode       string      `json:"mode"`                     // "barrier" before each iteration, or "pipelined"
 	Start      string      `json:"start,omitempty"`          // "agreed" if times count from a common start; absent if from each rank's own
 	Aggregate  int         `json:"aggregate"`                // collectives per timed iteration; Seconds are per collective
@@ -210,6 +220,11 @@ func (r *Result) Check() error {
 		return fmt.Errorf("staged share is %g: expected 0 to 1", *r.Staged)
 	case r.Skew != nil && !isValidTime(*r.Skew):
 		return fmt.Errorf("skew of %g s: expected a time", *r.Skew)
+	case r.CPUSeconds != nil && !isValidTime(*r.CPUSeconds):
+		return fmt.Errorf("CPU time of %g s: expected a time", *r.CPUSeconds)
+	case r.Split != nil && (len(r.Split.Names) != r.Groups || r.Split.Nodes < 1 || r.Split.Nodes > r.Nodes):
+		return fmt.Errorf("a split has %d names and groups of %d nodes: expected %d names and 1 to %d nodes",
+			len(r.Split.Names), r.Split.Nodes, r.Groups, r.Nodes)
 	case r.Predicted != nil && !isValidTime(*r.Predicted):
 		return fmt.Errorf("prediction of %g s: expected a time", *r.Predicted)
 	case r.RunnerUp != nil && !(r.RunnerUp.Slower >= MinNumber && r.RunnerUp.Slower <= MaxNumber):
@@ -309,7 +324,7 @@ func (r *Result) Key() string {
 	}
 	return fmt.Sprintf("%q", []string{
 		r.Run, r.Op, r.Algorithm, strconv.FormatBool(r.Auto), r.Engine, r.Scope, r.Memory, r.Dtype, r.Redop, root,
-		fmt.Sprint(r.Ranks, r.Nodes, r.Groups, r.Pairs, r.Bytes, r.InPlace, r.Aggregate, r.Config), r.Mode,
+		fmt.Sprint(r.Ranks, r.Nodes, r.Groups, r.Pairs, r.Bytes, r.InPlace, r.Aggregate, r.Config), r.Mode + r.Variant(),
 	})
 }
 
@@ -365,8 +380,11 @@ func (r *Result) HasStandardScope() bool {
 
 // NodesPerGroup returns the number of nodes that one group spans.
 func (r *Result) NodesPerGroup() int {
-	if r.Scope == IntraScope {
+	switch {
+	case r.Scope == IntraScope:
 		return 1
+	case r.Split != nil:
+		return r.Split.Nodes
 	}
 	return max(1, r.Nodes)
 }
