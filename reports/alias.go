@@ -70,6 +70,7 @@ const (
 	AutoAlgorithm         = record.AutoAlgorithm
 	Barrier               = record.Barrier
 	Pipelined             = record.Pipelined
+	Blocking              = record.Blocking
 	BarrierTimed          = record.BarrierTimed
 	PingPong              = record.PingPong
 	RunVerb               = record.RunVerb

@@ -93,6 +93,10 @@ type CaseBody struct {
 	Verbs     bool     `json:"verbs"`              // use queue pairs instead of TCP between processes
 	Reopen    bool     `json:"reopen,omitempty"`   // replace the links, because some node needs other queue pairs
 	Graph     bool     `json:"graph,omitempty"`    // in GPU memory, run small sizes as CUDA graphs
+	// Captured is the number of iterations in the CUDA graph of nccl-tests' -G; 0: no such graph.
+	Captured   int  `json:"captured,omitempty"`
+	Unalign    int  `json:"unalign,omitempty"`     // offset of the input and output, in elements
+	NullStream bool `json:"null_stream,omitempty"` // queue on CUDA's default stream
 	// NCCL holds a unique ID per group if the case runs on NCCL.
 	NCCL [][]byte `json:"nccl,omitempty"`
 	// Register is RegisterLocal or RegisterSymmetric to register the buffers with NCCL, or empty.
@@ -129,6 +133,10 @@ type BatchBody struct {
 	Mode       string `json:"mode"` // one of the timing modes below
 	Aggregate  int    `json:"aggregate"`
 	Starts     bool   `json:"starts"` // synchronize clocks, then report when iterations began
+	// Replay makes each iteration a launch of the graph of CaseBody.Captured iterations.
+	Replay bool `json:"replay,omitempty"`
+	// Average is how BatchReply.Seconds combines the ranks: a value of Result.Average.
+	Average string `json:"average,omitempty"`
 	// Skip makes the node reply at once, to leave the CPUs to other nodes of its machine. Older releases measure
 	// anyway, and their result is discarded.
 	Skip bool `json:"rest,omitempty"`
@@ -138,15 +146,20 @@ type BatchBody struct {
 const (
 	Barrier      = reports.Barrier
 	Pipelined    = reports.Pipelined
+	Blocking     = reports.Blocking
 	BarrierTimed = reports.BarrierTimed
 )
 
 // BatchReply holds the times that the ranks of one node measured.
 type BatchReply struct {
-	Seconds []float64 `json:"seconds"`  // per iteration: the time of one collective on the slowest local rank
+	Seconds []float64 `json:"seconds"`  // per iteration: the time of one collective on the slowest local rank, or by Average
 	RankP50 []float64 `json:"rank_p50"` // per local rank; 0 for a rank that is in no group
 	// RankMin is the minimum time of each local rank, which other load affects least. Older releases omit it.
 	RankMin []float64 `json:"rank_least,omitempty"`
+	// Ranks is the number of ranks whose times Seconds combines.
+	Ranks int `json:"ranks,omitempty"`
+	// CPUSeconds is the mean time that the slowest local rank spent on one collective before the final wait.
+	CPUSeconds float64 `json:"cpu_seconds,omitempty"`
 	// Agreed is true if the ranks of a group agreed on each iteration's start time, and Seconds count from it.
 	Agreed bool `json:"agreed,omitempty"`
 	// Starts holds the start times of up to 256 iterations for each group with local ranks. They are in seconds, on

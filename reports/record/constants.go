@@ -30,9 +30,17 @@ const AutoAlgorithm = "auto"
 // Timing modes.
 const (
 	Barrier      = "barrier"       // an untimed barrier before each iteration
-	Pipelined    = "pipelined"     // no barrier between iterations
+	Pipelined    = "pipelined"     // no barrier between iterations, and no wait for the GPU (nccl-tests' -z 0)
+	Blocking     = "blocking"      // no barrier, but each iteration waits for the GPU (-z 2); in host memory, that is Pipelined
 	BarrierTimed = "barrier-timed" // the barrier is part of the iteration (nccl-tests' -z 1)
 	PingPong     = "ping-pong"     // link tests: each message waits for the reply to the previous one
+)
+
+// Values of Result.GPUWait.
+const (
+	WaitPerBatch      = "batch"      // all iterations are queued, and timed by events
+	WaitPerIteration  = "iteration"  // the collectives of an iteration are queued together
+	WaitPerCollective = "collective" // releases that had no GPUWait, whatever -z and -m were
 )
 
 // Values of Result.Verb that reports treat specially.

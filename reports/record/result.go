@@ -57,6 +57,7 @@ type Result struct {
 
 	Mode       string      `json:"mode"`                     // "barrier" before each iteration, or "pipelined"
 	Start      string      `json:"start,omitempty"`          // "agreed" if times count from a common start; absent if from each rank's own
+	GPUWait    string      `json:"gpu_wait,omitempty"`       // after what a rank waited for its GPU; absent in host memory and in imports
 	Aggregate  int         `json:"aggregate"`                // collectives per timed iteration; Seconds are per collective
 	Seconds    []float64   `json:"seconds,omitempty"`        // time of each iteration, until the slowest rank is done
 	Warmup     int         `json:"warmup"`                   // discarded iterations

@@ -258,7 +258,7 @@ func validateBatch(b launch.BatchBody) error {
 		return fmt.Errorf("%d iterations: expected 1 to %d", b.Iterations, maxIterations)
 	case b.Aggregate < 1 || b.Aggregate > maxAggregate:
 		return fmt.Errorf("%d collectives in an iteration: expected 1 to %d", b.Aggregate, maxAggregate)
-	case b.Mode != launch.Barrier && b.Mode != launch.Pipelined && b.Mode != launch.BarrierTimed:
+	case !slices.Contains([]string{launch.Barrier, launch.BarrierTimed, launch.Blocking, launch.Pipelined}, b.Mode):
 		return fmt.Errorf("unknown timing mode %q", b.Mode)
 	}
 	return nil
