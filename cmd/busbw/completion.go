@@ -7,6 +7,12 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"busbw/coordinator/accept"
+	"busbw/coordinator/bench"
+	"busbw/coordinator/launch"
+	"busbw/coordinator/settings"
+	"busbw/reports"
 )
 
 // completionCommand returns the command that prints shell completion scripts.
@@ -42,26 +48,52 @@ func completionCommand() *cobra.Command {
 // valueList matches a flag's usage that starts with its possible values.
 var valueList = regexp.MustCompile(`^(?:one of|operations:) ([\w, -]+)`)
 
-// completeValues registers completion for flags whose usage lists their values. A list flag is completed item by
-// item.
+// flagValues returns the values to complete for a flag, and whether it also takes a file.
+func flagValues(f *pflag.Flag) (values []string, orFile bool) {
+	switch f.Name {
+	case "profile":
+		return accept.Names(), true
+	case "engine":
+		return settings.Engines(), false
+	case "memory":
+		return []string{bench.MemoryAuto, bench.MemoryGPU, reports.MemoryHost}, false
+	case "register":
+		return launch.RegisterModes(), false
+	}
+	if m := valueList.FindStringSubmatch(f.Usage); m != nil {
+		return strings.Split(m[1], ", "), false
+	}
+	return nil, true
+}
+
+// completeValues registers completion for the flags of cmd and its subcommands. A list flag is completed item by item.
 func completeValues(cmd *cobra.Command) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		m := valueList.FindStringSubmatch(f.Usage)
-		if m == nil {
-			return
-		}
-		values := strings.Split(m[1], ", ")
-		// This fails only for an unknown flag.
+		// This fails only for a flag that has its completion already.
 		_ = cmd.RegisterFlagCompletionFunc(f.Name, func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
-			var all []string
+			values, orFile := flagValues(f)
 			before := ""
 			if _, several := f.Value.(pflag.SliceValue); several {
 				before = typed[:strings.LastIndexByte(typed, ',')+1]
 			}
-			for _, v := range values {
-				all = append(all, before+v)
-			}
-			return all, cobra.ShellCompDirectiveNoFileComp
+			return completions(values, before, typed, orFile)
 		})
 	})
+	for _, sub := range cmd.Commands() {
+		completeValues(sub)
+	}
+}
+
+// completions returns the values that continue typed. If there is none and orFile is set, the shell completes a file.
+func completions(values []string, before, typed string, orFile bool) ([]string, cobra.ShellCompDirective) {
+	var all []string
+	for _, v := range values {
+		if strings.HasPrefix(before+v, typed) {
+			all = append(all, before+v)
+		}
+	}
+	if len(all) == 0 && orFile {
+		return nil, cobra.ShellCompDirectiveDefault
+	}
+	return all, cobra.ShellCompDirectiveNoFileComp
 }

@@ -114,9 +114,9 @@ A worker runs on each node, and the workers find each other by gossip. busbw run
 		ncclVariablesTopic(),
 	)
 	addHelpCommand(root)
+	completeValues(root)
 	for _, c := range append(root.Commands(), root) {
 		c.SetFlagErrorFunc(flagError)
-		completeValues(c)
 		if slices.Contains([]string{"report", "import", "compare", "results"}, c.Name()) {
 			c.PersistentPreRun = exitOnInterrupt
 		}

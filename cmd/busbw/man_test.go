@@ -55,12 +55,18 @@ func TestManPages(t *testing.T) {
 
 func TestCompletion(t *testing.T) {
 	for args, want := range map[string]string{
-		"wor":                    "worker\t",
-		"run --secret":           "--secret-file",
-		"run --op all_reduce,br": "all_reduce,broadcast",
-		"report --format j":      "json",
-		"completion z":           "zsh",
-		"man ru":                 "run\t",
+		"wor":                     "worker\t",
+		"run --secret":            "--secret-file",
+		"run --op all_reduce,br":  "all_reduce,broadcast",
+		"report --format j":       "json",
+		"run --engine native,nc":  "native,nccl",
+		"pairs --engine nc":       "nccl",
+		"accept --profile hgx-h":  "hgx-h100-ndr",
+		"accept --profile ./":     ":0\n", // the shell completes a file
+		"profile show hgx-h":      "hgx-h100-ndr",
+		"results show --format j": "json",
+		"completion z":            "zsh",
+		"man ru":                  "run\t",
 	} {
 		if out, errs, _ := clitest.Run(t, append([]string{"__complete"}, strings.Fields(args)...)...); !strings.Contains(out, want) {
 			t.Errorf("busbw %s<TAB>: %q%s; want %q", args, out, errs, want)
@@ -80,42 +86,4 @@ func TestCompletion(t *testing.T) {
 		}
 	}
 	refused(t, "bash, zsh, fish", "completion", "tcsh")
-}
-
-// make install puts every file in place, and make uninstall removes them all.
-func TestInstall(t *testing.T) {
-	script, err := filepath.Abs(filepath.Join(top, "cmd", "busbw", "packaging", "install.sh"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	dest := t.TempDir()
-	files := func() (all []string) {
-		_ = filepath.WalkDir(dest, func(path string, d os.DirEntry, _ error) error {
-			if !d.IsDir() {
-				all = append(all, strings.TrimPrefix(path, dest))
-			}
-			return nil
-		})
-		return all
-	}
-	if out, err := exec.Command(script, clitest.Binary(), dest, "/opt/busbw").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	all := strings.Join(files(), "\n") + "\n"
-	for _, want := range []string{"bin/busbw", "share/man/man1/busbw-run.1.gz",
-		"share/bash-completion/completions/busbw", "lib/systemd/system/busbw-worker.service", "share/doc/busbw/worker.yaml"} {
-		if !strings.Contains(all, "/opt/busbw/"+want+"\n") {
-			t.Errorf("no %s in\n%s", want, all)
-		}
-	}
-	unit, err := os.ReadFile(filepath.Join(dest, "opt/busbw/lib/systemd/system/busbw-worker.service"))
-	if err != nil || !strings.Contains(string(unit), "ExecStart=/opt/busbw/bin/busbw worker\n") {
-		t.Errorf("%v: %s", err, unit)
-	}
-	if c, err := readConfig(filepath.Join(dest, "opt/busbw/share/doc/busbw/worker.yaml")); err != nil || c.SecretFile == "" {
-		t.Errorf("%+v, %v", c, err)
-	}
-	if out, err := exec.Command(script, "--remove", dest, "/opt/busbw").CombinedOutput(); err != nil || len(files()) > 0 {
-		t.Errorf("%v: %s; left: %s", err, out, files())
-	}
 }

@@ -11,11 +11,13 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/goccy/go-yaml"
 	"github.com/spf13/cobra"
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/settings"
 	"busbw/reports"
+	"busbw/reports/output"
 	"busbw/reports/textfmt"
 )
 
@@ -44,25 +46,46 @@ that they must reach, each with its message size and source. busbw accept
 	return cmd
 }
 
+// listedProfile is an entry of busbw profile list.
+type listedProfile struct {
+	Name   string `json:"name"`
+	Limits int    `json:"limits"`
+	Title  string `json:"title"`
+}
+
 func profileList() *cobra.Command {
-	return &cobra.Command{
+	var format string
+	cmd := &cobra.Command{
 		Use: "list", Short: "List the built-in profiles", Example: "  busbw profile list", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := checkFormat(format, tableOrJSON()); err != nil {
+				return err
+			}
+			var all []listedProfile
 			rows := [][]string{{"NAME", "LIMITS", "HARDWARE"}}
 			for _, n := range accept.Names() {
 				p, err := accept.Builtin(n)
 				if err != nil {
 					return err
 				}
+				all = append(all, listedProfile{n, len(p.Limits), p.Title})
 				rows = append(rows, []string{n, strconv.Itoa(len(p.Limits)), p.Title})
+			}
+			if format == jsonFormat {
+				return output.WriteJSON(cmd.OutOrStdout(), all)
 			}
 			return reports.WriteColumns(cmd.OutOrStdout(), rows)
 		},
 	}
+	formatFlag(cmd.Flags(), &format, "one of "+strings.Join(tableOrJSON(), ", "))
+	return cmd
 }
 
+const profileJSONUsage = "print JSON with the same keys; --profile reads it too"
+
 func profileShow() *cobra.Command {
-	return &cobra.Command{
+	var asJSON bool
+	cmd := &cobra.Command{
 		Use: "show NAME|FILE", Short: "Show a profile as YAML", Example: "  busbw profile show hgx-a100-hdr",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
@@ -71,12 +94,20 @@ func profileShow() *cobra.Command {
 			}
 			return nil
 		},
+		ValidArgsFunction: func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+			return completions(accept.Names(), "", typed, true)
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			text, err := accept.Text(args[0])
-			if err != nil { // not built in: show the file, if it is a valid profile
-				if _, err = readProfile(args[0]); err == nil {
-					text, err = settings.ReadFile(args[0])
-				}
+			p, err := readProfile(args[0])
+			if err != nil {
+				return usageError{err}
+			}
+			if asJSON {
+				return writeProfile(cmd.OutOrStdout(), p, true)
+			}
+			text, err := accept.Text(args[0]) // with its comments
+			if err != nil {
+				text, err = settings.ReadFile(args[0])
 			}
 			if err != nil {
 				return usageError{err}
@@ -85,6 +116,23 @@ func profileShow() *cobra.Command {
 			return err
 		},
 	}
+	cmd.Flags().BoolVar(&asJSON, "json", false, profileJSONUsage)
+	return cmd
+}
+
+func writeProfile(out io.Writer, p *accept.Profile, asJSON bool) error {
+	text, err := p.YAML()
+	if err != nil {
+		return err
+	}
+	if !asJSON {
+		_, err = out.Write(text)
+		return err
+	}
+	if text, err = yaml.YAMLToJSON(text); err != nil {
+		return err
+	}
+	return output.WriteJSON(out, json.RawMessage(text))
 }
 
 // readProfile loads a profile from a file if name contains a slash or a dot, and otherwise a built-in one.
@@ -104,7 +152,7 @@ func readProfile(name string) (*accept.Profile, error) {
 }
 
 func profileLearn() *cobra.Command {
-	name, margin := "", 0.0
+	name, margin, asJSON := "", 0.0, false
 	cmd := &cobra.Command{
 		Use: "learn FILE…", Short: "Derive a profile from the results of healthy nodes",
 		Long: `Derive a profile from the results of busbw run, pairs or accept on healthy nodes.
@@ -140,21 +188,17 @@ passed, cause a warning.`,
 				warnings = append(warnings, acceptanceWarnings(a)...)
 			}
 			warn(cmd.ErrOrStderr(), warnings)
-			text, err := p.YAML()
-			if err != nil {
-				return err
-			}
-			_, err = cmd.OutOrStdout().Write(text)
-			return err
+			return writeProfile(cmd.OutOrStdout(), p, asJSON)
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "learned", "name of the profile, without spaces")
 	cmd.Flags().Float64Var(&margin, "margin", accept.Margin, "minimum distance of each limit below the median: 0.05 is 5 %")
+	cmd.Flags().BoolVar(&asJSON, "json", false, profileJSONUsage)
 	return cmd
 }
 
-// maxReportBytes bounds an acceptance's report.json. That of 512 nodes has a few MB.
-const maxReportBytes = 64 << 20
+// maxReportBytes bounds an acceptance's report.json.
+const maxReportBytes = 256 << 20
 
 // acceptanceWarnings returns a warning if the report.json beside a results file shows that not all nodes passed.
 func acceptanceWarnings(results string) []string {

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -13,7 +12,6 @@ import (
 
 	"busbw/reports"
 	"busbw/reports/store"
-	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
@@ -21,7 +19,7 @@ import (
 const acceptances = "acceptance"
 
 func resultsCommand() *cobra.Command {
-	dir := "results"
+	dir, format := "results", ""
 	cmd := &cobra.Command{
 		Use:   "results",
 		Short: "List, show, prune and archive stored results",
@@ -41,8 +39,14 @@ prune and archive do not touch sweeps and acceptances.`,
   busbw results prune --older 720h
   busbw results archive                      # compress plain files with zstd`,
 		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return listResults(cmd.OutOrStdout(), resultDirs(cmd)...) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := checkFormat(format, tableOrJSON()); err != nil {
+				return err
+			}
+			return listResults(cmd.OutOrStdout(), format, resultDirs(cmd)...)
+		},
 	}
+	formatFlag(cmd.Flags(), &format, "one of "+strings.Join(tableOrJSON(), ", "))
 	cmd.PersistentFlags().StringVar(&dir, "dir", dir, "directory of results files (list and show also search acceptance)")
 	cmd.AddCommand(showCommand(), pruneCommand(&dir), archiveCommand(&dir))
 	return cmd
@@ -64,66 +68,6 @@ func resultDirs(cmd *cobra.Command) []string {
 		return []string{dir.DefValue} // so that the error names it
 	}
 	return dirs
-}
-
-func listResults(out io.Writer, dirs ...string) error {
-	var text strings.Builder
-	for _, dir := range dirs {
-		files, err := store.History(dir)
-		if err != nil {
-			return err
-		}
-		if len(files) > 0 {
-			draw := terminal.HistoryTable
-			if terminal.HasWidth(out) {
-				draw = terminal.For(out).HistoryTable
-			}
-			table, err := draw(files)
-			if err != nil {
-				return err
-			}
-			text.WriteString(table)
-		}
-		if err := listSubdirs(&text, dir); err != nil {
-			return err
-		}
-	}
-	if text.Len() == 0 {
-		return fmt.Errorf("%s: no results files (.jsonl, .jsonl.zst), sweeps or acceptances; "+
-			"busbw run writes to results/ and busbw accept to %s/; use --dir for another directory",
-			strings.Join(dirs, ", "), acceptances)
-	}
-	_, err := io.WriteString(out, text.String())
-	return err
-}
-
-// listSubdirs lists the sweeps and acceptances in dir.
-func listSubdirs(text *strings.Builder, dir string) error {
-	sweeps, err := store.Sweeps(dir)
-	if err != nil {
-		return err
-	}
-	if len(sweeps) > 0 {
-		text.WriteString("sweeps (show one: busbw results show DIR; continue it: busbw sweep --resume DIR):\n")
-	}
-	for _, name := range sweeps {
-		fmt.Fprintf(text, "  %s\n", quoteIfUnsafe(filepath.Join(dir, name)))
-	}
-	accepted, err := store.Acceptances(dir)
-	if err != nil {
-		return err
-	}
-	if len(accepted) > 0 {
-		text.WriteString("acceptances (show one: busbw results show DIR; as a page: busbw report --format html DIR):\n")
-	}
-	for _, a := range accepted {
-		verdict := "cannot be read"
-		if a.Err == nil {
-			verdict = fmt.Sprintf("%s (%s)", a.Report.Verdict(), reports.Tally(a.Report.Findings))
-		}
-		fmt.Fprintf(text, "  %s: %s\n", quoteIfUnsafe(filepath.Join(dir, a.Name)), verdict)
-	}
-	return nil
 }
 
 // quoteIfUnsafe quotes a name that contains control characters or anything else that needs an escape.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/measure"
 	"busbw/reports"
+	"busbw/reports/output"
 	"busbw/reports/textfmt"
 )
 
@@ -20,7 +22,14 @@ import (
 type watchFlags struct {
 	placeFlags
 	measure.WatchOptions
-	from string
+	from   string
+	format string
+}
+
+// watchReport is the output of busbw watch --json.
+type watchReport struct {
+	Conclusion reports.Conclusion `json:"conclusion"`
+	drift.Report
 }
 
 func watchCommand() *cobra.Command {
@@ -50,6 +59,9 @@ a missing node.`,
 			if err := f.check(); err != nil {
 				return usageError{err}
 			}
+			if err := checkFormat(f.format, tableOrJSON()); err != nil {
+				return err
+			}
 			if f.from != "" {
 				kept, warnings, err := reports.ReadFile(f.from)
 				if err != nil {
@@ -75,6 +87,7 @@ a missing node.`,
 	fl.StringVar(&f.History, "history", "watch.jsonl.zst", "history file, which the next busbw watch continues")
 	fl.VarP((*size)(&f.Bytes), "bytes", "b", "message size")
 	fl.StringVar(&f.Memory, "memory", bench.MemoryAuto, pairMemoryUsage)
+	formatFlag(fl, &f.format, "one of "+strings.Join(tableOrJSON(), ", "))
 	f.addNodeFlags(cmd, "4x1")
 	fl.Lookup("ranks").Usage = "rails: " + fl.Lookup("ranks").Usage
 	return cmd
@@ -104,7 +117,11 @@ func (f *watchFlags) conclude(out io.Writer, log *drift.Log) error {
 		return errors.New("no test was run: fewer than two nodes were idle")
 	}
 	c := reports.Conclusion{Verdict: reports.Pass}
-	found := concludeTime(out, &c, r)
+	details := out
+	if f.format == jsonFormat {
+		details = io.Discard
+	}
+	found := concludeTime(details, &c, r)
 	if len(r.Gone) > 0 && f.cluster.join != nil {
 		c.Next = restart(r.Gone)
 	}
@@ -113,11 +130,14 @@ func (f *watchFlags) conclude(out io.Writer, log *drift.Log) error {
 			c.Next = f.command("pairs") + " --only " + textfmt.ShellQuote(x.Node)
 		}
 	}
-	if err := c.Write(out); err != nil {
-		return err
+	var err error
+	if f.format == jsonFormat {
+		err = output.WriteJSON(out, watchReport{c, *r})
+	} else {
+		err = c.Write(out)
 	}
-	if found {
+	if err == nil && found {
 		return errFound
 	}
-	return nil
+	return err
 }
