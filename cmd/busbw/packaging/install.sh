@@ -13,14 +13,29 @@ if [ "$busbw" = --remove ]; then
   rm -rf "$root/share/doc/busbw"
   exit
 fi
-install -Dm755 "$busbw" "$root/bin/busbw"
-mkdir -p "$root/share/man/man1" "$root/share/bash-completion/completions" "$root/share/zsh/site-functions" "$root/share/fish/vendor_completions.d" "$(dirname "$unit")"
-"$pages" man --dir "$root/share/man/man1"
-gzip -9nf "$root"/share/man/man1/busbw*.1
-"$pages" completion bash >"$root/share/bash-completion/completions/busbw"
-"$pages" completion zsh >"$root/share/zsh/site-functions/_busbw"
-"$pages" completion fish >"$root/share/fish/vendor_completions.d/busbw.fish"
-sed "s,/usr/bin/busbw,$3/bin/busbw," "$here/busbw-worker.service" >"$unit"
-install -Dm644 "$here/worker.yaml" "$root/share/doc/busbw/worker.yaml"
-install -Dm644 "$here/../../../LICENSE" "$root/share/doc/busbw/copyright"
-chmod -R u=rwX,go=rX "$root/share/man/man1" "$root/share/bash-completion" "$root/share/zsh" "$root/share/fish" "$(dirname "$unit")"
+# The prefix may hold a user's private files, so only new files and directories get their modes from here.
+umask 022
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+put() { # put MODE FILE DESTINATION
+  mkdir -p "$(dirname "$3")"
+  install -m "$1" "$2" "$3"
+}
+"$pages" man --dir "$work"
+gzip -9n "$work"/*.1
+for shell in bash zsh fish; do
+  "$pages" completion $shell >"$work/$shell"
+done
+program=$(printf %s "$3/bin/busbw" | sed 's/[\\&|]/\\&/g')
+sed "s|/usr/bin/busbw|$program|" "$here/busbw-worker.service" >"$work/unit"
+
+put 755 "$busbw" "$root/bin/busbw"
+for page in "$work"/*.1.gz; do
+  put 644 "$page" "$root/share/man/man1/${page##*/}"
+done
+put 644 "$work/bash" "$root/share/bash-completion/completions/busbw"
+put 644 "$work/zsh" "$root/share/zsh/site-functions/_busbw"
+put 644 "$work/fish" "$root/share/fish/vendor_completions.d/busbw.fish"
+put 644 "$work/unit" "$unit"
+put 644 "$here/worker.yaml" "$root/share/doc/busbw/worker.yaml"
+put 644 "$here/../../../LICENSE" "$root/share/doc/busbw/copyright"
