@@ -6,7 +6,9 @@ LDFLAGS := -X main.version=$(VERSION)
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath '-toolexec=env GOGC=off GOMEMLIMIT=512MiB'
 # The NVML binding wraps functions that NVIDIA has deprecated.
 export CGO_CFLAGS ?= -g -O2 -Wno-deprecated-declarations
-LINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+# Building the linter takes minutes, so CI passes the same version from conda-forge as LINT.
+LINT_VERSION := 2.12.2
+LINT ?= go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(LINT_VERSION)
 
 .PHONY: build scale run test test-all race lint nocgo arm64 ptx nvidia kernels gpu-kit test-gpu test-rdma test-accept test-nodes test-links bench-rdma bench-peers plan-proof page echarts demo clean
 
@@ -22,8 +24,11 @@ install: bin/busbw ## program, manual pages, completion and systemd unit (PREFIX
 uninstall: ## remove those
 	cmd/busbw/packaging/install.sh --remove "$(DESTDIR)" "$(PREFIX)"
 
-bin/busbw:
+# It is rebuilt only after a change, so that sudo make install needs no Go. A directory changes when a file is deleted.
+SOURCES = go.mod go.sum $(shell find cmd coordinator worker collectives rdma reports \( -name testdata -o -name pagetest \) -prune -o ! -name '*_test.go' -print)
+bin/busbw: $(SOURCES)
 	$(MAKE) build
+	touch $@
 
 # .deb, .rpm and .tar.gz of what make build has built, for this machine's architecture and C library, in bin/packages.
 .PHONY: packages release
@@ -89,10 +94,20 @@ race: ## the race detector
 	  '^\s*go (func|[a-zA-Z.]+)\(|"sync(/atomic)?"' ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
 
 lint: ## golangci-lint, and the module's files
-	go run $(LINT) run
+	$(LINT) run
 	GOARCH=arm64 CGO_ENABLED=0 go vet ./...
 	go mod tidy -diff
 	go mod verify
+
+# The releases are built from the git history.
+RELEASES := 89571d8 4f6211a
+.PHONY: test-releases
+test-releases: $(RELEASES:%=.cache/releases/busbw-%) ## workers and coordinators of earlier releases with this one
+	BUSBW_RELEASES=$(CURDIR)/.cache/releases go test -count=1 -vet=off -run TestEarlierReleases $(E2E)
+
+.cache/releases/busbw-%:
+	d=$$(mktemp -d); trap "rm -rf $$d" EXIT; git archive -o $$d/source.tar $* && tar -C $$d -xf $$d/source.tar && \
+	  go build -C $$d -ldflags '-w -X main.version=$*' -o $(CURDIR)/$@ ./cmd/busbw
 
 .PHONY: apidiff
 apidiff: ## the exported API of collectives and reports against that of each release
