@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
 
 	"busbw/coordinator/document"
+	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/textio"
 )
 
@@ -18,6 +20,7 @@ type Cluster struct {
 	Nodes  int    `yaml:"nodes"`
 	GPUs   int    `yaml:"gpus_per_node"`
 	NICs   int    `yaml:"nics_per_node"` // default: one per GPU
+	GPU    string `yaml:"gpu"`           // a product or generation; default: from NVLink.GBps
 	NVLink NVLink `yaml:"nvlink"`
 	NIC    NIC    `yaml:"nic"`
 	Leaf   Leaf   `yaml:"leaf"`
@@ -27,6 +30,7 @@ type Cluster struct {
 	Channels    int   `yaml:"channels"`    // default 1; if absent, Fastest also tries more
 	anyChannels bool  // Channels was absent
 	SHARP       Bool  `yaml:"sharp"`
+	Overhead    Range `yaml:"overhead_us"` // the fixed cost of a collective of NCCL
 }
 
 // NVLink describes the links between GPUs that need no NIC.
@@ -39,11 +43,14 @@ type NVLink struct {
 
 // NIC describes the network between nodes.
 type NIC struct {
-	GBps       Range `yaml:"gb_per_s"` // per NIC and direction
-	Efficiency Range `yaml:"efficiency"`
-	Latency    Range `yaml:"latency_us"`
-	Rails      bool  `yaml:"rail_optimized"` // a leaf connects the same NIC of many nodes, not all NICs of a node
+	GBps       Range  `yaml:"gb_per_s"` // per NIC and direction
+	Efficiency Range  `yaml:"efficiency"`
+	Latency    Range  `yaml:"latency_us"`
+	Rails      bool   `yaml:"rail_optimized"` // a leaf connects the same NIC of many nodes, not all NICs of a node
+	Fabric     string `yaml:"fabric"`         // one of ncclmodel.Fabrics, in any case; default: unknown
 }
+
+func (n *NIC) fabric() ncclmodel.Fabric { return ncclmodel.Fabric(strings.ToLower(n.Fabric)) }
 
 // Leaf describes the leaf switches. The zero value is a single non-blocking switch.
 type Leaf struct {
@@ -146,7 +153,9 @@ const (
 	maxChannels = 64
 )
 
-// Default efficiencies and latencies.
+const defaultChunk = 512 << 10
+
+// Default efficiencies and latencies of the native engine.
 //   - NVLink: rings measured on A100 to B200 reach 76 to 82 % of the link rate.
 //   - NIC: from 73 % (four B200 nodes) to 98 % (ib_write_bw on a 400 Gb/s port).
 //   - Latencies: the base and per-hop values of NCCL's tuning table for the Simple protocol.
@@ -169,7 +178,7 @@ func (c *Cluster) applyDefaults() error {
 		c.Leaf.Oversubscription = 1
 	}
 	if c.Chunk == 0 {
-		c.Chunk = 512 << 10
+		c.Chunk = defaultChunk
 	}
 	if c.Channels == 0 {
 		c.Channels, c.anyChannels = 1, true
@@ -207,6 +216,7 @@ func (c *Cluster) applyDefaults() error {
 		{"nvlink.efficiency", c.NVLink.Efficiency, 0.01, 1}, {"nic.efficiency", c.NIC.Efficiency, 0.01, 1},
 		{"nvlink.latency_us", c.NVLink.Latency, 0, maxLatency}, {"nic.latency_us", c.NIC.Latency, 0, maxLatency},
 		{"leaf.latency_us", c.Leaf.Latency, 0, maxLatency}, {"combine_gb_per_s", c.CombineGBps, 0, maxGBps},
+		{"overhead_us", c.Overhead, 0, maxLatency},
 	} {
 		if !r.r.isSet() { // reported later if a prediction needs it
 			continue
@@ -214,7 +224,7 @@ func (c *Cluster) applyDefaults() error {
 		if r.r.invalid != "" {
 			return fmt.Errorf("%s is %.60s: expected a number or [low, high]", r.field, r.r.invalid)
 		}
-		if r.r.hasTimeUnit && !strings.HasSuffix(r.field, "latency_us") {
+		if r.r.hasTimeUnit && !strings.HasSuffix(r.field, "_us") {
 			return fmt.Errorf("%s is a time: expected a number without a unit", r.field)
 		}
 		if !(r.r.Low >= r.low && r.r.High <= r.high) || r.r.Low > r.r.High {
@@ -226,11 +236,16 @@ func (c *Cluster) applyDefaults() error {
 
 // checkConsistency returns an error for fields that contradict each other.
 func (c *Cluster) checkConsistency() error {
+	_, knownGPU := ncclmodel.GenerationOf(c.GPU)
 	switch o := c.Leaf.Oversubscription; {
+	case c.GPU != "" && !knownGPU:
+		return fmt.Errorf("gpu is %.60q: expected a product such as H100 or MI300X, or ampere, hopper, blackwell, amd or pcie", c.GPU)
+	case c.NIC.Fabric != "" && !slices.Contains(ncclmodel.Fabrics(), c.NIC.fabric()):
+		return fmt.Errorf("nic.fabric is %.60q: expected infiniband, roce, efa, slingshot or tcp", c.NIC.Fabric)
 	case c.SHARP.invalid != "":
-		return fmt.Errorf("sharp is %.60s: expected no", c.SHARP.invalid)
-	case c.SHARP.Yes:
-		return errors.New("sharp: reductions in switches are not modelled; set it to no, or omit it, to predict without them")
+		return fmt.Errorf("sharp is %.60s: expected true or false", c.SHARP.invalid)
+	case c.SHARP.Yes && c.NIC.Fabric != "" && c.NIC.fabric() != ncclmodel.InfiniBand:
+		return fmt.Errorf("sharp needs InfiniBand, but nic.fabric is %s", c.NIC.Fabric)
 	case !(o >= 1 && o <= 1000):
 		return fmt.Errorf("leaf.oversubscription is %g: expected 1 (none) to 1000", o)
 	case c.Leaf.Nodes < 0 || c.Leaf.Nodes > maxNodes:

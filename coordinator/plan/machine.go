@@ -113,6 +113,9 @@ func (m *Machine) fabric(op collectives.Op, algorithm string, nodes int, e scena
 	if err := m.CheckNodes(nodes); err != nil {
 		return f, err
 	}
+	if m.SHARP.Yes {
+		return f, fmt.Errorf("%w: sharp: the native engine does not reduce in switches; omit it, or use --engine nccl", ErrDescription)
+	}
 	ranks, domain := nodes*m.GPUs, m.NVLink.Domain
 	f.CombineGBps = e.value(m.CombineGBps, true)
 	near, far := PathModel(nil), PathModel(nil)

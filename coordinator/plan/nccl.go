@@ -1,0 +1,105 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"busbw/collectives"
+	"busbw/coordinator/plan/ncclmodel"
+)
+
+// NCCLSystem returns the cluster as the model of NCCL sees it, with the likely value of each range.
+func (c *Cluster) NCCLSystem() ncclmodel.System { return c.ncclSystem(likelyCase) }
+
+func (c *Cluster) ncclSystem(e scenario) ncclmodel.System {
+	s := ncclmodel.System{
+		Fabric: c.NIC.fabric(), SHARP: c.SHARP.Yes, GPUs: c.GPUs, NICs: c.NICs, Domain: c.NVLink.Domain,
+		NVLinkGBps: e.value(c.NVLink.GBps, true), NICGBps: e.value(c.NIC.GBps, true),
+		Leaf:  ncclmodel.Leaf{Nodes: c.Leaf.Nodes, Oversubscription: c.Leaf.Oversubscription, Latency: e.value(c.Leaf.Latency, false)},
+		Links: ncclmodel.DefaultLinks(c.NIC.fabric()),
+	}
+	if s.GPU, _ = ncclmodel.GenerationOf(c.GPU); s.GPU == "" {
+		s.GPU, s.GPUGuessed = ncclmodel.GenerationAt(likelyCase.value(c.NVLink.GBps, true)), true
+	}
+	// The defaults of a description are those of the native engine. Descriptions that were copied from an example
+	// state them too, and do not mean to replace the fitted values.
+	for _, f := range []struct {
+		value          *float64
+		stated, native Range
+		fast           bool
+	}{
+		{&s.Links.NVLinkEfficiency, c.NVLink.Efficiency, nvlinkEfficiency, true},
+		{&s.Links.NICEfficiency, c.NIC.Efficiency, nicEfficiency, true},
+		{&s.Links.NVLinkLatency, c.NVLink.Latency, nvlinkLatency, false},
+		{&s.Links.NICLatency, c.NIC.Latency, nicLatency, false},
+		{&s.Links.Overhead, c.Overhead, Range{}, false},
+	} {
+		if f.stated.isSet() && f.stated != f.native {
+			*f.value = e.value(f.stated, f.fast)
+		}
+	}
+	return s
+}
+
+// PredictNCCL predicts what NCCL takes on the described cluster. It does not use m.Measured.
+func (m *Machine) PredictNCCL(op collectives.Op, asked int64, nodes int) (Prediction, error) {
+	p := Prediction{Op: op, Nodes: nodes, Ranks: nodes * m.GPUs, Asked: asked}
+	if err := m.checkNCCL(op, asked, nodes); err != nil {
+		return p, err
+	}
+	p.Bytes = RoundSize(op, asked, p.Ranks)
+	system := m.NCCLSystem()
+	likely := system.Predict(op, p.Bytes, nodes)
+	p.Algorithm, p.Note = likely.Choice.String(), likely.Note
+	p.Seconds, p.Low, p.High = likely.Seconds, likely.Low, likely.High
+	for _, e := range []scenario{bestCase, worstCase} {
+		if end := m.ncclSystem(e); end != system {
+			q := end.Predict(op, p.Bytes, nodes)
+			p.Low, p.High = min(p.Low, q.Low), max(p.High, q.High)
+		}
+	}
+	p.Terms = ncclTerms(likely.Shares)
+	return p, nil
+}
+
+func (c *Cluster) checkNCCL(op collectives.Op, bytes int64, nodes int) error {
+	if err := c.CheckNodes(nodes); err != nil {
+		return err
+	}
+	switch ranks := nodes * c.GPUs; {
+	case bytes < 1:
+		return fmt.Errorf("%s of %d B: expected at least 1", op, bytes)
+	case min(ranks, c.NVLink.Domain) > 1 && !c.NVLink.GBps.isSet():
+		return fmt.Errorf("%w: nvlink.gb_per_s is missing", ErrDescription)
+	case ranks > c.NVLink.Domain && !c.NIC.GBps.isSet():
+		return fmt.Errorf("%w: nic.gb_per_s is missing", ErrDescription)
+	}
+	return nil
+}
+
+func ncclTerms(s ncclmodel.Shares) []Term {
+	terms := []Term{{"NVLink", s.NVLink}, {"NIC", s.NIC}, {"leaf uplinks", s.Uplinks}, {"latency", s.Latency}}
+	terms = slices.DeleteFunc(terms, func(t Term) bool { return t.Share < 0.005 })
+	slices.SortStableFunc(terms, func(a, b Term) int { return cmp.Compare(b.Share, a.Share) })
+	return terms
+}
+
+// Assumptions returns what PredictNCCL assumes or ignores in the description, one sentence each.
+func (m *Machine) Assumptions() []string {
+	var all []string
+	s := m.NCCLSystem()
+	if s.GPUGuessed {
+		all = append(all, fmt.Sprintf("gpu is not stated: %s, from nvlink.gb_per_s; the interval is wider", s.GPU))
+	}
+	if s.Fabric == "" && m.NIC.GBps.isSet() {
+		all = append(all, "nic.fabric is not stated: InfiniBand or RoCE; the interval includes slower fabrics")
+	}
+	if s.GPU == ncclmodel.AMD {
+		all = append(all, "RCCL is modelled as NCCL without NVLS; its algorithm and protocol may differ")
+	}
+	if m.CombineGBps.isSet() || !m.anyChannels || m.Chunk != defaultChunk {
+		all = append(all, "combine_gb_per_s, chunk_bytes and channels apply only to --engine native")
+	}
+	return all
+}

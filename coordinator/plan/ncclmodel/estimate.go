@@ -1,0 +1,200 @@
+package ncclmodel
+
+import (
+	"math"
+	"math/bits"
+
+	"busbw/collectives"
+)
+
+// Estimate is the likely time of a collective.
+type Estimate struct {
+	Choice  Choice
+	Seconds float64
+	Shares  Shares
+}
+
+// Shares splits a time into fractions that add up to 1.
+type Shares struct {
+	Latency              float64 // the fixed cost, the hops and the filling of pipelines
+	NVLink, NIC, Uplinks float64
+}
+
+// Estimate returns the likely time of a collective of at least one byte. The size is that of nccl-tests.
+func (s *System) Estimate(op collectives.Op, bytes int64, nodes int) Estimate {
+	p := fitted()
+	return s.estimate(&p, op, bytes, nodes)
+}
+
+// estimate interpolates between powers of two. NCCL can be faster just above a change of algorithm than below it,
+// at sizes that differ between releases. So the time stays level until the new algorithm catches up.
+func (s *System) estimate(p *parameters, op collectives.Op, bytes int64, nodes int) Estimate {
+	j := s.job(nodes)
+	if j.ranks == 1 {
+		return Estimate{Choice: Choice{Ring, Simple}, Seconds: s.Links.Overhead * 1e-6, Shares: Shares{Latency: 1}}
+	}
+	candidates := j.candidates(op)
+	e := j.time(p, op, j.choose(op, candidates, bytes), float64(bytes))
+	top := min(bits.Len64(uint64(bytes))-1, 61)
+	below, c := 0.0, j.choose(op, candidates, 1)
+	for i := range top + 1 {
+		next := j.choose(op, candidates, 2<<i)
+		if next != c || i == top {
+			below = max(below, j.time(p, op, c, math.Ldexp(1, i)).Seconds)
+		}
+		c = next
+	}
+	if bytes == 1<<top {
+		e.Seconds = below
+		return e
+	}
+	above := max(below, j.time(p, op, c, math.Ldexp(2, top)).Seconds)
+	e.Seconds = below + (above-below)*(math.Ldexp(float64(bytes), -top)-1)
+	return e
+}
+
+// load holds the time that each kind of link needs for one byte of a collective, in ns.
+type load struct{ nvlink, nic, uplinks float64 }
+
+func (j *job) time(p *parameters, op collectives.Op, c *candidate, bytes float64) Estimate {
+	var l load
+	var latency float64 // µs
+	if c.Algorithm == P2P {
+		l, latency = j.p2pLoad(p, op), j.p2pLatency(p, op)
+	} else {
+		l, latency = j.load(p, op, c.Algorithm), j.latency(op, c.Choice, j.fittedHops(p, c.Choice))
+	}
+	network := max(l.nic, l.uplinks)
+	perByte, nvlinkShare := overlap(l.nvlink, network, p.linkOverlap)
+	perByte /= 1e3 * c.share // µs
+	transfer := bytes * perByte
+
+	var total, latencyShare float64
+	if inFlight := j.bytesInFlight(p, op, c.Choice); inFlight > 0 {
+		total = latency + transfer + perByte*bytes*inFlight/(bytes+inFlight)
+		latencyShare = 1 - transfer/total
+	} else {
+		total, latencyShare = overlap(latency, transfer, p.stepOverlap)
+	}
+
+	shares := Shares{Latency: latencyShare, NVLink: (1 - latencyShare) * nvlinkShare}
+	if rest := (1 - latencyShare) * (1 - nvlinkShare); l.uplinks > l.nic {
+		shares.Uplinks = rest
+	} else {
+		shares.NIC = rest
+	}
+	return Estimate{Choice: c.Choice, Seconds: total * 1e-6, Shares: shares}
+}
+
+// overlap returns the time of two activities and the share of the first. With exponent 1 their times add up, and
+// with a large one the longer hides the shorter.
+func overlap(a, b, exponent float64) (total, share float64) {
+	switch {
+	case b == 0:
+		return a, 1
+	case a == 0:
+		return b, 0
+	case a < b:
+		total, share = overlap(b, a, exponent)
+		return total, 1 - share
+	}
+	sum := 1 + math.Pow(b/a, exponent)
+	return a * math.Pow(sum, 1/exponent), 1 / sum
+}
+
+// linkLoad converts bytes to times. The bytes are those that one GPU sends over NVLink, and that leave one domain
+// and one leaf.
+func (j *job) linkLoad(gpu, domain, leaf float64) (l load) {
+	if j.local > 1 {
+		l.nvlink = gpu / (j.NVLinkGBps * j.Links.NVLinkEfficiency)
+	}
+	if j.domains > 1 {
+		l.nic = domain / (j.network() * j.Links.NICEfficiency)
+	}
+	if j.leaves > 1 {
+		l.uplinks = leaf / (j.uplinks() * j.Links.NICEfficiency)
+	}
+	return l
+}
+
+// load assumes that ranks are numbered leaf by leaf: a ring leaves a leaf once, and a double binary tree twice.
+func (j *job) load(p *parameters, op collectives.Op, a Algorithm) load {
+	tree := min(j.domains-1, 2) / p.treeEfficiency
+	switch a {
+	case Tree:
+		return j.linkLoad(2*j.nvlinkHops()/p.treeEfficiency, tree, tree*min(j.leaves-1, 2))
+	case NVLSTree:
+		return j.linkLoad(j.nvlsVolume(p), tree, tree*min(j.leaves-1, 2))
+	case CollNetChain:
+		return j.linkLoad(2*j.nvlinkHops(), j.ringVolume(op), 1)
+	case NVLS: // with SHARP, NCCL expects the NICs to be as busy as in a ring
+		return j.linkLoad(j.nvlsVolume(p), j.ringVolume(op), 1)
+	case PAT: // its last step sends half of the data to a distant rank
+		volume := j.ringVolume(op) / patShare
+		return j.linkLoad(0, volume, volume*j.leafRanks/2)
+	}
+	volume := j.ringVolume(op)
+	return j.linkLoad(volume*j.nvlinkHops(), volume, volume)
+}
+
+// nvlsVolume returns the bytes of a ring that take as long as one byte through the NVSwitch.
+func (j *job) nvlsVolume(p *parameters) float64 { return 1 / (p.nvlsEfficiency * j.GPU.limits().nvls) }
+
+// bytesInFlight returns what a full pipeline holds, or 0 for algorithms whose links all work from the start.
+func (j *job) bytesInFlight(p *parameters, op collectives.Op, c Choice) float64 {
+	levels := math.Log2(j.domains)
+	switch {
+	case c.Algorithm == NVLS, c.Algorithm == NVLSTree:
+		if j.SHARP && c.Algorithm == NVLS {
+			levels = min(levels, 1)
+		}
+		return p.nvlsChunk * j.local * (1 + levels)
+	case c.Algorithm == Tree:
+		return p.treeChunk * j.graph().channels * (j.local - 1 + levels)
+	case c.Algorithm == CollNetChain:
+		return p.treeChunk * j.graph().channels * j.local
+	case c.Algorithm == Ring && op.Rooted():
+		return p.treeChunk * j.graph().channels * (j.ranks - 1)
+	}
+	return 0
+}
+
+// fittedHops scales NCCL's times to the System's latencies.
+func (j *job) fittedHops(p *parameters, c Choice) hops {
+	h, ll := j.ncclHops(c), Choice{Tree, LL}.latencies()
+	network := j.Links.NICLatency / ll.network
+	return hops{
+		base:    j.Links.Overhead + max(0, h.base-ll.base),
+		local:   h.local * j.Links.NVLinkLatency / ll.nvlink,
+		network: h.network * network,
+		post:    p.ringStep * Choice{Tree, c.Protocol}.latencies().network * network,
+		leaf:    j.Leaf.Latency,
+		levels:  math.Log2(j.domains),
+	}
+}
+
+// p2pLoad assumes PXN: data crosses rails over NVLink, so only traffic between groups of leaves uses uplinks.
+func (j *job) p2pLoad(p *parameters, op collectives.Op) load {
+	near, far := (j.local-1)/j.ranks, (j.ranks-j.local)/j.ranks
+	beyondLeaf := (j.ranks - j.leafRanks) / j.ranks
+	oneNIC := min(j.local, max(1, j.nics)) // a GPU uses only its own part of the domain's NICs
+	var l load
+	switch op {
+	case collectives.AllToAll:
+		l = j.linkLoad(near, j.local*far, j.leafRanks*beyondLeaf)
+	case collectives.SendRecv:
+		l = j.linkLoad(1, max(oneNIC, j.network()/peerGBps), 1)
+	default:
+		l = j.linkLoad(near, oneNIC*far, beyondLeaf)
+	}
+	return load{l.nvlink / p.p2pEfficiency, l.nic / p.p2pEfficiency, l.uplinks / p.p2pEfficiency}
+}
+
+func (j *job) p2pLatency(p *parameters, op collectives.Op) float64 {
+	near, far := j.local-1, j.ranks-j.local
+	if op == collectives.SendRecv {
+		near, far = min(near, 1), min(far, 1)
+	}
+	latency := j.Links.Overhead + near*j.Links.NVLinkLatency + min(1, j.leaves-1)*j.Leaf.Latency
+	return latency + (min(far, 1)+far*p.peerCost)*j.Links.NICLatency
+}

@@ -1,0 +1,146 @@
+package ncclmodel
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// Generation is a family of GPUs that NCCL tunes alike.
+type Generation string
+
+// The generations. PCIe is any GPU without NVLink, and AMD any GPU that runs RCCL.
+const (
+	Ampere    Generation = "ampere"
+	Hopper    Generation = "hopper"
+	Blackwell Generation = "blackwell"
+	AMD       Generation = "amd"
+	PCIe      Generation = "pcie"
+)
+
+// GenerationOf returns the generation with this name, or that of a product such as "NVIDIA H100 80GB HBM3".
+func GenerationOf(name string) (Generation, bool) {
+	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+	for _, g := range []struct {
+		generation Generation
+		products   []string
+	}{
+		{PCIe, []string{"pcie", "rtx", "l4", "l20", "l40", "l40s", "a10", "a10g", "a40", "t4"}},
+		{Ampere, []string{"ampere", "a100", "a800"}},
+		{Hopper, []string{"hopper", "h100", "h200", "h800", "h20", "gh200"}},
+		{Blackwell, []string{"blackwell", "b100", "b200", "b300", "gb200", "gb300"}},
+		{AMD, []string{"amd", "instinct", "mi210", "mi250", "mi250x", "mi300a", "mi300x", "mi325x", "mi350x", "mi355x"}},
+	} {
+		if slices.ContainsFunc(words, func(w string) bool { return slices.Contains(g.products, w) }) {
+			return g.generation, true
+		}
+	}
+	return "", false
+}
+
+// GenerationAt returns the generation whose data sheet is nearest to a rate between GPUs, in GB/s per direction.
+func GenerationAt(gbps float64) Generation {
+	switch {
+	case gbps < 100:
+		return PCIe
+	case gbps < 350:
+		return Ampere // 300
+	case math.Abs(gbps-7*64) < 1, math.Abs(gbps-7*76.8) < 3: // seven links of Infinity Fabric: MI300X, MI355X
+		return AMD
+	case gbps < 650:
+		return Hopper // 450
+	}
+	return Blackwell // 900
+}
+
+// Fabric is the kind of network between nodes. The zero value is unknown, and is timed as InfiniBand.
+type Fabric string
+
+// The fabrics.
+const (
+	InfiniBand Fabric = "infiniband"
+	RoCE       Fabric = "roce"
+	EFA        Fabric = "efa"
+	Slingshot  Fabric = "slingshot"
+	TCP        Fabric = "tcp" // with GPUDirect, as TCPX and TCPXO
+)
+
+// Fabrics returns the known fabrics.
+func Fabrics() []Fabric { return []Fabric{InfiniBand, RoCE, EFA, Slingshot, TCP} }
+
+// usesPlugin reports whether NCCL reaches the fabric through a network plugin instead of its own verbs transport.
+func (f Fabric) usesPlugin() bool { return f == EFA || f == Slingshot || f == TCP }
+
+// System is a cluster of identical nodes. Rates are those of the data sheets, in GB/s per direction.
+type System struct {
+	GPU        Generation
+	GPUGuessed bool // GPU comes from GenerationAt, which widens the interval
+	Fabric     Fabric
+	SHARP      bool
+	GPUs, NICs int     // per node
+	Domain     int     // GPUs per NVLink domain
+	NVLinkGBps float64 // per GPU
+	NICGBps    float64 // per NIC
+	Leaf       Leaf
+	Links      Links
+}
+
+// Leaf describes the leaf switches. The zero value is one non-blocking switch.
+type Leaf struct {
+	Nodes            int
+	Oversubscription float64
+	Latency          float64 // µs, added to a hop between leaves
+}
+
+// Links holds the constants that a description may state, or that may be fitted to a cluster's own measurements.
+// They do not affect NCCL's choice. Latencies are those of protocol LL; the others are in NCCL's proportions to them.
+type Links struct {
+	NVLinkEfficiency float64 // share of NVLinkGBps that a ring reaches
+	NICEfficiency    float64 // share of NICGBps that a ring reaches
+	NVLinkLatency    float64 // µs per hop
+	NICLatency       float64 // µs per hop of a tree
+	Overhead         float64 // µs per collective
+}
+
+// DefaultLinks returns the constants fitted to published measurements on a fabric.
+func DefaultLinks(f Fabric) Links { return fitted().links(f) }
+
+// job is a System on a number of nodes. As in NCCL, an NVLink domain counts as one node.
+type job struct {
+	*System
+	ranks, domains float64
+	local          float64 // ranks per domain
+	nics           float64 // per domain; below 1 if domains share a NIC
+	leaves         float64
+	leafRanks      float64
+}
+
+func (s *System) job(nodes int) job {
+	j := job{System: s, ranks: float64(nodes * s.GPUs), leaves: 1}
+	j.local = min(float64(s.Domain), j.ranks)
+	j.domains = j.ranks / j.local
+	j.nics = j.local * float64(s.NICs) / float64(s.GPUs)
+	j.leafRanks = j.ranks
+	if s.Leaf.Nodes > 0 && nodes > s.Leaf.Nodes {
+		j.leaves = math.Ceil(float64(nodes) / float64(s.Leaf.Nodes))
+		j.leafRanks = float64(s.Leaf.Nodes * s.GPUs)
+	}
+	return j
+}
+
+// network returns the line rate of one domain's NICs in GB/s.
+func (j *job) network() float64 { return j.nics * j.NICGBps }
+
+// uplinks returns the line rate of one leaf's uplinks in GB/s. With rails, a leaf is the group of one leaf per rail.
+func (j *job) uplinks() float64 {
+	return j.leafRanks / j.local * j.network() / max(1, j.Leaf.Oversubscription)
+}
+
+// nvlinkHops returns the share of the hops of a ring or chain that use NVLink.
+func (j *job) nvlinkHops() float64 {
+	if j.domains == 1 {
+		return 1
+	}
+	return (j.local - 1) / j.local
+}
