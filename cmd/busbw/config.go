@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/document"
+	"busbw/reports/textio"
 )
 
 // configPath is the default configuration file.
@@ -32,6 +32,8 @@ type config struct {
 	DataPorts  string   `yaml:"data-ports"`
 	Bind       string   `yaml:"bind"` // only for busbw worker; other commands need another port
 	Ranks      int      `yaml:"ranks"`
+	// TrustedDirs is only for busbw worker. It is nil if the key is absent.
+	TrustedDirs *nameList `yaml:"trusted-dirs"`
 }
 
 // A nameList is a YAML list, or one comma-separated string.
@@ -43,7 +45,7 @@ func (n *nameList) UnmarshalYAML(decode func(any) error) error {
 	var all []string
 	if decode(&all) != nil {
 		if err := decode(&one); err != nil {
-			return errors.New("join: expected a list of HOST or HOST:PORT")
+			return errors.New("expected a list of HOST or HOST:PORT for join, and of directories for trusted-dirs")
 		}
 		all = []string{one}
 	}
@@ -58,12 +60,9 @@ func readConfig(path string) (c config, err error) {
 		return c, fmt.Errorf("settings: %w", err)
 	}
 	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxConfig+1))
+	text, err := textio.ReadAll(f, maxConfig)
 	if err != nil {
-		return c, fmt.Errorf("settings: %w", err)
-	}
-	if len(text) > maxConfig {
-		return c, fmt.Errorf("settings: %s has more than %d KiB: too large for a settings file", path, maxConfig>>10)
+		return c, fmt.Errorf("settings: %s: %w", path, err)
 	}
 	if err := document.Decode(text, &c); err != nil && !errors.Is(err, document.ErrEmpty) {
 		return c, fmt.Errorf("settings: %s: %w", path, err)
@@ -83,6 +82,9 @@ func (c config) values() map[string]string {
 		"advertise": c.Advertise, "data-ports": c.DataPorts, "bind": c.Bind}
 	if c.Ranks > 0 {
 		v["ranks"] = fmt.Sprint(c.Ranks)
+	}
+	if c.TrustedDirs != nil {
+		v["trusted-dirs"] = cmp.Or(string(*c.TrustedDirs), "none") // an empty list must not lift the restriction
 	}
 	return v
 }
@@ -144,6 +146,7 @@ func (c *clusterFlags) settings(fl *pflag.FlagSet) map[string]func(string) error
 	}
 	if c.command == "worker" { // other commands need another port
 		all["bind"], all["ranks"] = text(&c.bind), fl.Lookup("ranks").Value.Set
+		all["trusted-dirs"] = fl.Lookup("trusted-dirs").Value.Set
 	}
 	return all
 }

@@ -102,6 +102,9 @@ func (f *placeFlags) gather(ctx context.Context, errs io.Writer) (measure.Cluste
 	}
 	options := measure.GatherOptions{Nodes: f.nodes, Timeout: f.wait, AllowFewer: f.allowFewer, Ranks: f.ranks, Errs: errs}
 	members, dead, err := measure.GatherWorkers(ctx, c, options)
+	if err == nil {
+		err = cluster.CheckReleases(c.Self(), members)
+	}
 	if err != nil {
 		c.Close()
 		return nil, nil, err

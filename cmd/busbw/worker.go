@@ -20,7 +20,7 @@ import (
 func workerCommand() *cobra.Command {
 	var c clusterFlags
 	var ranks int
-	var name, least, metrics string
+	var name, least, metrics, trusted string
 	var level slog.Level
 	cmd := &cobra.Command{
 		Use:   "worker",
@@ -28,8 +28,11 @@ func workerCommand() *cobra.Command {
 		Long: `Run on a node. The worker joins the cluster and, when busbw run asks, starts a
 process with this node's ranks. It runs one job at a time, and survives a job's crash.
 
+Its NCCL_*, FI_*, OFI_NCCL_*, UCX_* and SHARP_* variables are defaults for every job.
+Without --trusted-dirs, whoever has the secret can make it write or load any file.
+
 It logs membership changes and jobs to standard error, with each job's owner,
-duration and outcome.`,
+variables, duration and outcome.`,
 		Example: `  busbw worker                                            # with /etc/busbw/worker.yaml
   busbw worker --secret-file key                          # the first node
   busbw worker --secret-file key --join 10.0.0.1          # the others
@@ -55,6 +58,10 @@ duration and outcome.`,
 				(err != nil || port == "" || host != "" && net.ParseIP(host) == nil) {
 				return usageError{fmt.Errorf("--metrics %q: expected ADDRESS:PORT, or :PORT for every address of this node", metrics)}
 			}
+			dirs, err := agent.ParseTrustedDirs(trusted)
+			if err != nil {
+				return usageError{fmt.Errorf("%s %q: %w", c.sourceOf("trusted-dirs"), trusted, err)}
+			}
 			secret, err := cluster.ReadSecret(c.secretFile)
 			if err != nil {
 				return err
@@ -62,6 +69,7 @@ duration and outcome.`,
 			return agent.Serve(cmd.Context(), agent.Options{
 				Secret: secret, Seeds: c.join, Bind: c.gossipAddr(cluster.GossipPort), Ports: c.ports(), Want: c.addressRules(), Ranks: ranks,
 				Name: name, Version: version, Log: logger(cmd.ErrOrStderr(), level), Out: cmd.ErrOrStderr(), Metrics: metrics,
+				TrustedDirs: dirs,
 			})
 		},
 	}
@@ -70,6 +78,8 @@ duration and outcome.`,
 	cmd.Flags().StringVar(&metrics, "metrics", "", "serve /metrics (Prometheus) and /healthz at ADDRESS:PORT, without authentication")
 	cmd.Flags().IntVar(&ranks, "ranks", 0, "ranks that this node offers (default: one per NVIDIA GPU, or else one per CPU)")
 	cmd.Flags().StringVar(&name, "name", "", "name to show instead of the host name")
+	cmd.Flags().StringVar(&trusted, "trusted-dirs", "",
+		"DIR,DIR or none: jobs may name files, libraries and plugins only in these directories (default: anywhere)")
 	return cmd
 }
 

@@ -39,7 +39,7 @@ type Bench struct {
 	session       commander
 	req           *Request
 	addrs         []string
-	fileSettings  map[string]string // settings from the nodes' NCCL configuration files
+	defaults      nodeDefaults      // variables that the nodes set
 	network       map[string]string // interface and address family of the nodes' sockets
 	machines      []string
 	addrsSent     bool  // every node has received addrs and machines
@@ -101,7 +101,7 @@ func (s *Bench) Open(ctx context.Context, session commander, req *Request) (fact
 			textfmt.Clean(replies[i].Version, cluster.MaxVersion))
 		s.notes, facts = append(s.notes, mixed), append(facts, mixed)
 	}
-	facts = append(append(facts, s.collectFileSettings(replies)...), s.chooseTransport(replies)...)
+	facts = append(append(facts, s.collectDefaults(replies)...), s.chooseTransport(replies)...)
 	if len(s.Calibration.limits) != len(replies) || s.Calibration.gpu != s.gpu {
 		s.Calibration = Calibration{gpu: s.gpu, chosen: s.Calibration.chosen, Straggler: s.Calibration.Straggler}
 	}

@@ -1,20 +1,21 @@
 package bench
 
 import (
-	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
-	"busbw/coordinator/settings"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
 // Bounds on the effective settings that a node may report.
 const (
-	maxEffective    = 32 // number of names
-	maxEffectiveLen = 100
+	maxEffective    = 320 // number of names: NCCL reports each variable that it reads
+	maxEffectiveLen = 300
+	maxWarningsLen  = 16 << 10 // bytes of the warnings of all nodes
 )
 
 // inapplicableInHostMemory marks the GPU settings that differ from their default as not applicable.
@@ -30,18 +31,33 @@ func inapplicableInHostMemory(values map[string]string) map[string]string {
 
 // mergeEffective merges one node's effective settings into all. Values that differ between nodes are joined: "1/2".
 func mergeEffective(all, more map[string]string) map[string]string {
-	for k, v := range more {
-		k, v = textfmt.Clean(k, maxEffectiveLen), textfmt.Clean(v, maxEffectiveLen)
+	for k, whole := range more {
+		if all == nil {
+			all = map[string]string{}
+		}
+		k, v := textfmt.Clean(k, maxEffectiveLen), textfmt.Clean(whole, maxEffectiveLen)
 		old, ok := all[k]
 		switch {
 		case !ok && len(all) >= maxEffective:
+		case k == record.NCCLWarnings:
+			all[k] = mergeWarnings(old, whole)
 		case !ok:
-			if all == nil {
-				all = map[string]string{}
-			}
 			all[k] = v
 		case !strings.Contains("/"+old+"/", "/"+v+"/") && len(old) < maxEffectiveLen:
 			all[k] = old + "/" + v
+		}
+	}
+	return all
+}
+
+// mergeWarnings adds the warnings of a node that no other node had. Each is kept whole or not at all.
+func mergeWarnings(all, more string) string {
+	for w := range strings.SplitSeq(textfmt.Clean(more, maxWarningsLen), record.WarningSeparator) {
+		switch {
+		case all == "":
+			all = w
+		case len(all)+len(w) < maxWarningsLen && !slices.Contains(strings.Split(all, record.WarningSeparator), w):
+			all += record.WarningSeparator + w
 		}
 	}
 	return all
@@ -60,35 +76,4 @@ func socketSettings(r launch.OpenReply) map[string]string {
 		}
 	}
 	return out
-}
-
-// collectFileSettings records the settings from the nodes' NCCL configuration files and returns header lines for
-// them.
-func (s *Bench) collectFileSettings(nodes []launch.OpenReply) (facts []string) {
-	by := map[string][]string{}
-	var order []string
-	for i, n := range nodes {
-		for _, f := range n.Files[:min(len(n.Files), settings.MaxFileSettings)] {
-			if !settings.IsSupported(f.Name) {
-				continue
-			}
-			s.fileSettings = mergeEffective(s.fileSettings, map[string]string{f.Name: f.String()[len(f.Name)+1:]})
-			text := textfmt.Clean(f.String(), 300)
-			if by[text] == nil {
-				order = append(order, text)
-			}
-			by[text] = append(by[text], s.Nodes[i].Host)
-		}
-	}
-	for _, text := range order {
-		on := "all nodes"
-		if hosts := by[text]; len(hosts) < len(nodes) {
-			on = textfmt.Clean(strings.Join(hosts[:min(len(hosts), 4)], ", "), 300)
-			if len(hosts) > 4 {
-				on += fmt.Sprintf(" and %d more", len(hosts)-4)
-			}
-		}
-		facts = append(facts, "set on "+on+": "+text)
-	}
-	return facts
 }

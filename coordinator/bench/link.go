@@ -70,7 +70,7 @@ func (p *LinkTester) Open(ctx context.Context, session commander, settings map[s
 		return nil, fmt.Errorf("link tests need an active RDMA port on every member, but %d of %d have none: %s",
 			len(without), len(replies), strings.Join(without[:min(8, len(without))], "; "))
 	}
-	facts = append(p.collectFileSettings(replies), p.chooseTransport(replies)...)
+	facts = append(p.collectDefaults(replies), p.chooseTransport(replies)...)
 	if p.verbs == nil {
 		return nil, errors.New(strings.Join(facts, "; "))
 	}
@@ -164,7 +164,7 @@ func (p *LinkTester) record(t launch.PairTest, ab [2]int, times launch.PairTimes
 		Verbs: new(*p.verbs),
 	}
 	maps.Copy(r.Config, p.req.Settings)
-	r.Effective = p.fileSettings
+	r.Effective = p.defaults.effective
 	r.Verbs.Rails = []string{p.verbs.Rails[ab[0]], p.verbs.Rails[ab[1]]}
 	switch kind := strings.TrimSuffix(t.Kind, naming.Latency); {
 	case kind == "read" && kind != t.Kind:

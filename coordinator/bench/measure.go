@@ -58,7 +58,7 @@ func (s *Bench) Measure(ctx context.Context, c Case) (res reports.Result, err er
 		res.Effective = mergeEffective(res.Effective, inapplicableInHostMemory(s.req.Settings))
 	}
 	if !c.nccl {
-		res.Effective = mergeEffective(res.Effective, s.fileSettings)
+		res.Effective = mergeEffective(res.Effective, s.defaults.effective)
 	}
 	for i, r := range replies {
 		if r.Refused != "" {
@@ -209,6 +209,7 @@ func (s *Bench) NewResult(c Case) reports.Result {
 	if c.nccl {
 		res.Engine, res.Algorithm, res.Config = c.engine(), c.engine(), s.req.NCCL
 	}
+	s.defaults.addTo(&res)
 	if c.op.Blocked() {
 		res.Count /= int64(res.Ranks) // as nccl-tests counts them
 	}

@@ -46,9 +46,9 @@ func (r *Request) CheckSameSetup(kept []reports.Result, nodes []launch.Node) err
 		if i < 0 || !slices.Contains(r.Engines, engine) && (engine != reports.NativeEngine || len(r.Engines) > 0) {
 			continue // this engine is not both stored and requested
 		}
-		names, stored, values := append(settings.Names(), RailsKey), withDefaults(kept[i].Config), r.Settings
+		names, stored, values := append(settings.Names(), RailsKey), withDefaults(jobConfig(kept[i])), r.Settings
 		if engine == reports.NCCLEngine {
-			names, stored, values = ncclNamesOf(kept[i].Config, r.NCCL), kept[i].Config, r.NCCL
+			names, stored, values = ncclNamesOf(jobConfig(kept[i]), r.NCCL), jobConfig(kept[i]), r.NCCL
 		} else if values != nil && values[ncclenv.BuffSizeName] == "" {
 			values[ncclenv.BuffSizeName] = stored[ncclenv.BuffSizeName]
 		}

@@ -329,16 +329,16 @@ func (g *Gossip) Caller(cs *tls.ConnectionState) (name string, ok bool) {
 	return textfmt.Clean(c.Subject.CommonName, MaxHost), ok
 }
 
-// Alive reports whether gossip lists the member with this certificate as alive.
-func (g *Gossip) Alive(f Fingerprint) bool {
+// Member returns the member with this certificate, and whether gossip lists it.
+func (g *Gossip) Member(f Fingerprint) (Member, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, m := range g.members {
 		if m.Fingerprint == f {
-			return m.State == StateAlive
+			return m.Member, true
 		}
 	}
-	return false
+	return Member{}, false
 }
 
 // NotifyJoin, NotifyUpdate and NotifyLeave are memberlist's callbacks.

@@ -15,7 +15,15 @@ type Release struct {
 
 // CompatibleWith reports whether two releases are compatible. One without a protocol number is compatible only with itself.
 func (r Release) CompatibleWith(o Release) bool {
-	return r.Version == o.Version || r.Protocol > 0 && r.Protocol == o.Protocol
+	return r.Protocol == o.Protocol && (r.Protocol > 0 || r.Version == o.Version)
+}
+
+// versus returns the version, and the protocol too if o has the same version, as development builds do.
+func (r Release) versus(o Release) string {
+	if r.Version == o.Version {
+		return fmt.Sprintf("%s (protocol %d)", r.Version, r.Protocol)
+	}
+	return r.Version
 }
 
 // CheckReleases returns an error if a node's release is incompatible with the other nodes or with the coordinator, self.
@@ -25,9 +33,9 @@ func CheckReleases(self Member, nodes []Member) error {
 		if !r.CompatibleWith(first) {
 			return ReleaseMismatch(m.Host, r, nodes[0].Host, first)
 		}
-		if own := (Release{self.Version, self.Protocol}); r.Protocol > 0 && own.Protocol > 0 && !r.CompatibleWith(own) {
+		if own := (Release{self.Version, self.Protocol}); !r.CompatibleWith(own) {
 			return fmt.Errorf("this is busbw %s and node %s runs %s, which does not work with it: install one version everywhere",
-				own.Version, m.Host, r.Version)
+				own.versus(r), m.Host, r.versus(own))
 		}
 	}
 	return nil
@@ -36,5 +44,5 @@ func CheckReleases(self Member, nodes []Member) error {
 // ReleaseMismatch returns the error for two nodes with incompatible releases.
 func ReleaseMismatch(a string, ra Release, b string, rb Release) error {
 	return fmt.Errorf("node %s runs busbw %s and node %s runs %s, which do not work together: install one version everywhere",
-		a, ra.Version, b, rb.Version)
+		a, ra.versus(rb), b, rb.versus(ra))
 }

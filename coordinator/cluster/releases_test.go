@@ -42,7 +42,9 @@ func TestTogether(t *testing.T) {
 		{at("s", "1", 2), []Member{at("a", "1", 2), at("b", "2", 3)}, "node b runs busbw 2 and node a runs 1"},
 		{at("s", "3", 3), []Member{at("a", "1", 2), at("b", "2", 2)}, "this is busbw 3 and node a runs 1"},
 		{at("s", "1", 2), []Member{at("a", "1", 2), at("b", "0", 0)}, "node b runs busbw 0"}, // an older release
-		{at("s", "1", 2), []Member{at("a", "0", 0), at("b", "0", 0)}, ""},
+		{at("s", "1", 2), []Member{at("a", "0", 0), at("b", "0", 0)}, "this is busbw 1 and node a runs 0"},
+		{at("s", "0", 0), []Member{at("a", "1", 2)}, "this is busbw 0 and node a runs 1"},
+		{at("s", "dev", 2), []Member{at("a", "dev", 0)}, "busbw dev (protocol 2) and node a runs dev (protocol 0)"},
 		{at("s", "1", 2), nil, ""},
 	} {
 		err := CheckReleases(c.self, c.nodes)

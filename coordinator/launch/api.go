@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"busbw/coordinator/cluster"
+	"busbw/coordinator/settings"
 	"busbw/reports/textfmt"
 )
 
@@ -67,6 +68,9 @@ type NodeInfo struct {
 	Net     cluster.Choice `json:"net"`
 	Job     string         `json:"job,omitempty"` // the running job, if any
 	Busy    *Activity      `json:"busy,omitempty"`
+	GPUs    int            `json:"gpus,omitempty"` // NVIDIA GPUs on its PCI bus
+	// Defaults are the variables that it sets for a job that sets none.
+	Defaults []settings.FileSetting `json:"defaults,omitempty"`
 }
 
 // Activity describes the job that a worker is busy with.

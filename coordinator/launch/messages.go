@@ -3,10 +3,8 @@ package launch
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 	"time"
 
-	"busbw/collectives/ncclenv"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/settings"
 )
@@ -29,8 +27,8 @@ type Spec struct {
 	Settings map[string]string `json:"settings"`
 	// NCCL replaces Settings in the runner's environment for the nccl engine. It holds only what the user set.
 	NCCL map[string]string `json:"nccl,omitzero"` // empty but not nil if the user set nothing
-	// Given names the variables that the user set. A node's nccl.conf files may set the others, and Files lists
-	// those that they did.
+	// Given names the variables that the user set. A node's worker and nccl.conf files may set the others, and
+	// Files lists those that they did.
 	Given []string               `json:"given,omitempty"`
 	Files []settings.FileSetting `json:"files,omitempty"`
 	// Ports is the range in which the node's worker lets its runner listen.
@@ -131,21 +129,4 @@ type Progress struct {
 	// They are -1 for idle ranks.
 	Arrived  []int64 `json:"arrived,omitempty"`
 	Finished []int64 `json:"finished,omitempty"`
-}
-
-// ApplyConfFiles fills in the per-node variables that the user did not set from this node's nccl.conf files, as
-// NCCL does.
-func (p *Spec) ApplyConfFiles(home string) error {
-	p.Files = nil
-	for _, s := range settings.ReadConfFiles(settings.ConfFilePaths(ncclenv.From(p.Variables()).ConfFile, home)) {
-		if !settings.IsPerNode(s.Name) || slices.Contains(p.Given, s.Name) || p.Settings == nil {
-			continue
-		}
-		if _, _, err := settings.Parse([]string{s.Name + "=" + s.Value}); err != nil {
-			return fmt.Errorf("%s: %w", s.File, err)
-		}
-		p.Settings[s.Name] = s.Value
-		p.Files = append(p.Files, s)
-	}
-	return nil
 }

@@ -40,7 +40,7 @@ func TestApplyConfFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := Spec{Settings: values, Given: tc.given}
-		if err := p.ApplyConfFiles(home); err != nil || fmt.Sprint(p.Files) != tc.want {
+		if err := p.ApplyDefaults(nil, home); err != nil || fmt.Sprint(p.Files) != tc.want {
 			t.Errorf("given %v, file %q: %v, %v; want %s", tc.given, tc.named, p.Files, err, tc.want)
 		}
 		for _, f := range p.Files {
@@ -50,7 +50,7 @@ func TestApplyConfFiles(t *testing.T) {
 		}
 	}
 	bad := Spec{Settings: map[string]string{"NCCL_CONF_FILE": write("bad.conf", "NCCL_P2P_LEVEL=near\n")}}
-	if err := bad.ApplyConfFiles(home); err == nil || !strings.Contains(err.Error(), "bad.conf: NCCL_P2P_LEVEL") {
+	if err := bad.ApplyDefaults(nil, home); err == nil || !strings.Contains(err.Error(), "bad.conf: NCCL_P2P_LEVEL") {
 		t.Errorf("a value that cannot be: %v", err)
 	}
 	// Run-wide variables come from the coordinator's files.

@@ -10,11 +10,12 @@ import (
 	"busbw/collectives/ncclenv"
 )
 
-// A FileSetting is a variable set by an nccl.conf file on a node.
+// A FileSetting is a variable that a node sets for a job: in an nccl.conf file, or in its worker's environment.
 type FileSetting struct {
-	Name  string `json:"name"`
-	Value string `json:"value"`
-	File  string `json:"file"`
+	Name   string `json:"name"`
+	Value  string `json:"value"`
+	File   string `json:"file"`             // a path, or record.WorkerEnvironment
+	Unused bool   `json:"unused,omitempty"` // the native engine does not apply it
 }
 
 func (f FileSetting) String() string { return f.Name + "=" + f.Value + " by " + f.File }
@@ -34,8 +35,11 @@ func ConfFilePaths(named, home string) (files []string) {
 // Limits on the size of one file, and on the settings taken from all files.
 const (
 	maxConfBytes    = 1 << 20
-	MaxFileSettings = 64
+	maxFileSettings = 64
 )
+
+// MaxNodeSettings limits the FileSettings of one node.
+const MaxNodeSettings = maxVariables + maxFileSettings
 
 // ReadConfFiles returns the first value of each supported variable in the files. Everything else is skipped,
 // because it may be a secret.
@@ -49,12 +53,12 @@ func ReadConfFiles(files []string) (out []FileSetting) {
 		f.Close()
 		for line := range strings.Lines(string(b)) {
 			name, v, ok := strings.Cut(strings.TrimRight(line, "\r\n"), "=")
-			name = currentName(name)
-			if !ok || strings.HasPrefix(line, "#") || name == ncclenv.ConfFileName || !IsSupported(name) || len(out) == MaxFileSettings ||
+			name = CurrentName(name)
+			if !ok || strings.HasPrefix(line, "#") || name == ncclenv.ConfFileName || !IsSupported(name) || len(out) == maxFileSettings ||
 				slices.ContainsFunc(out, func(s FileSetting) bool { return s.Name == name }) {
 				continue
 			}
-			out = append(out, FileSetting{name, strings.TrimSpace(v), file})
+			out = append(out, FileSetting{Name: name, Value: strings.TrimSpace(v), File: file})
 		}
 	}
 	return out
@@ -67,11 +71,11 @@ func IsPerNode(name string) bool {
 	return ok && v.Group != ncclenv.GroupRun
 }
 
-// NamesSetIn returns the supported variables that an environment sets.
+// NamesSetIn returns the current names of the NCCL variables that an environment sets.
 func NamesSetIn(env []string) (names []string) {
 	for _, kv := range env {
-		if name, _, _ := strings.Cut(kv, "="); IsSupported(name) {
-			names = append(names, currentName(name))
+		if name, _, _ := strings.Cut(kv, "="); strings.HasPrefix(name, "NCCL_") {
+			names = append(names, CurrentName(name))
 		}
 	}
 	return names
@@ -89,4 +93,9 @@ func addConfFiles(env []string) (all, notes []string) {
 		}
 	}
 	return all, notes
+}
+
+// IsRunWide reports whether the native engine needs one value of a variable for all nodes before it plans a run.
+func IsRunWide(name string) bool {
+	return IsSupported(name) && !IsPerNode(name) && name != ncclenv.ConfFileName
 }

@@ -297,7 +297,7 @@ func (m *Matrix) variableName(name string) string {
 	if m.Engine == reports.NCCLEngine {
 		return name
 	}
-	return currentName(name)
+	return CurrentName(name)
 }
 
 // checkName returns an error if the variable cannot be set for the engine.

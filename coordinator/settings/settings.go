@@ -65,7 +65,7 @@ func Parse(env []string) (values map[string]string, notes []string, err error) {
 	}
 	for _, kv := range env {
 		name, value, _ := strings.Cut(kv, "=")
-		if !strings.HasPrefix(name, "NCCL_") {
+		if !strings.HasPrefix(name, "NCCL_") || isSplitVariable(name) {
 			continue
 		}
 		v, ok := ncclenv.Lookup(name)
@@ -99,8 +99,8 @@ func IsSupported(name string) bool {
 	return ok
 }
 
-// currentName maps the old name of a variable to its current one.
-func currentName(name string) string {
+// CurrentName maps the old name of a variable to its current one.
+func CurrentName(name string) string {
 	if v, ok := ncclenv.Lookup(name); ok {
 		return v.Name
 	}
@@ -128,20 +128,6 @@ func nativeExports(effective map[string]string) (lines []string) {
 
 // Engines returns the values of --engine: native runs busbw's own schedules, nccl each node's NCCL library.
 func Engines() []string { return []string{reports.NativeEngine, reports.NCCLEngine} }
-
-// maxNCCLValue limits the length of a variable's value.
-const maxNCCLValue = 4096
-
-// NCCLEnviron returns the NCCL_* variables of this process, for runners of the nccl engine. It adds no defaults.
-func NCCLEnviron() map[string]string {
-	set := map[string]string{}
-	for _, kv := range os.Environ() {
-		if name, v, _ := strings.Cut(kv, "="); strings.HasPrefix(name, "NCCL_") && len(set) < 256 && len(v) < maxNCCLValue {
-			set[name] = v
-		}
-	}
-	return set
-}
 
 // ForNCCL returns the settings of a run that uses only the nccl engine. busbw itself needs just the choice of
 // network interface; all other variables go to NCCL unchanged.

@@ -11,15 +11,23 @@ import (
 	"unicode"
 
 	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
 
 // Effective parses a log written with NCCL_DEBUG=INFO and returns entries for a record's Effective map: the network,
-// the number of channels of each transport, NICs without GPUDirect RDMA, the first warnings, and the variables that
+// the number of channels of each transport, NICs without GPUDirect RDMA, the warnings, and the variables that
 // NCCL read.
 func Effective(r io.Reader) map[string]string {
 	l := New()
-	eachLine(r, func(line []byte, number int) { l.Parse(line, number) })
+	var noGDR, warnings []string
+	eachLine(r, func(line []byte, number int) {
+		l.Parse(line, number)
+		if w := warningOf(line); w != "" && len(warnings) < maxKept {
+			warnings = textfmt.AppendUnique(warnings, w)
+		}
+	})
 	effective := map[string]string{}
 	maps.Copy(effective, l.Env)
 	put := func(key, value string) {
@@ -27,17 +35,13 @@ func Effective(r io.Reader) map[string]string {
 			effective[key] = value
 		}
 	}
-	var noGDR, warnings []string
 	for _, x := range l.noGDR {
 		noGDR = append(noGDR, x.String())
-	}
-	for _, w := range l.warnings[:min(len(l.warnings), 3)] {
-		warnings = append(warnings, w.Text)
 	}
 	put("nccl network", l.network.Text)
 	put(reports.NCCLTransports, l.Transports())
 	put("nccl GPUDirect RDMA off", strings.Join(noGDR, ", "))
-	put("nccl warnings", strings.Join(warnings, "; "))
+	put(record.NCCLWarnings, strings.Join(warnings, record.WarningSeparator))
 	return effective
 }
 
@@ -50,21 +54,23 @@ func (l *Log) Transports() string {
 	return strings.Join(transports, ", ")
 }
 
-// LastWarnings returns the last three distinct warnings of a log, oldest first. Each is cut to 200 bytes, and
-// unprintable characters are replaced with question marks.
+// maxWarning is the size in bytes of the buffer in which NCCL formats a line (src/debug.cc).
+const maxWarning = 1024
+
+// warningOf returns the message of a warning, without time, host, process and place in NCCL's source. It returns ""
+// for other lines.
+func warningOf(line []byte) string {
+	_, level, message := split(line)
+	if level != levelWarn {
+		return ""
+	}
+	return textfmt.Clean(string(message), maxWarning)
+}
+
+// LastWarnings returns the messages of the last three distinct warnings of a log, oldest first.
 func LastWarnings(r io.Reader) (last []string) {
 	eachLine(r, func(line []byte, _ int) {
-		_, level, message := split(line)
-		if level != levelWarn {
-			return
-		}
-		w := strings.TrimSpace(strings.Map(func(c rune) rune {
-			if unicode.IsPrint(c) {
-				return c
-			}
-			return '?'
-		}, string(message[:min(len(message), 200)])))
-		if !slices.Contains(last, w) {
+		if w := warningOf(line); w != "" && !slices.Contains(last, w) {
 			last = append(last[max(0, len(last)-2):], w)
 		}
 	})

@@ -1,6 +1,7 @@
 package nccllog
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -24,6 +25,18 @@ gpu-a:1:2 [0] NCCL INFO NCCL_PROTO set by environment to LL
 	}
 	if !strings.Contains(got["nccl GPUDirect RDMA off"], "mlx5_1") {
 		t.Errorf("%q", got)
+	}
+}
+
+// A warning that every rank logs is kept once, whole and without its prefix.
+func TestEffectiveWarnings(t *testing.T) {
+	long := strings.TrimSpace(strings.Repeat("Call to ibv_modify_qp failed; ", 20))
+	var log strings.Builder
+	for i, w := range []string{"first", long, long, "third", "fourth", "first"} {
+		fmt.Fprintf(&log, "\n[2026-03-01 10:00:0%d] gpu-a:41:4%[1]d [%[1]d] misc/ibvwrap.cc:302 NCCL WARN %s\n", i, w)
+	}
+	if got, want := Effective(strings.NewReader(log.String()))["nccl warnings"], "first | "+long+" | third | fourth"; got != want {
+		t.Errorf("%q, want %q", got, want)
 	}
 }
 
@@ -61,7 +74,7 @@ func TestLastWarnings(t *testing.T) {
 		log.WriteString("gpu-a:1:2 [0] misc/socket.cc:50 NCCL WARN " + w + "\ngpu-a:1:2 [0] NCCL INFO transport.cc:1 -> 2\n")
 	}
 	got := LastWarnings(strings.NewReader(log.String()))
-	if len(got) != 3 || got[0] != "connect refused" || got[1] != "no route" || len(got[2]) > 200 {
+	if len(got) != 3 || got[0] != "connect refused" || got[1] != "no route" || got[2] != strings.TrimSpace(strings.Repeat("long ", 100)) {
 		t.Errorf("%q", got)
 	}
 	if got := LastWarnings(strings.NewReader("")); got != nil {

@@ -85,6 +85,7 @@ type Result struct {
 	Stated     *Stated           `json:"stated,omitempty"`    // the values printed in an imported log
 	Config     map[string]string `json:"config,omitempty"`    // settings in effect, by NCCL's or busbw's name
 	Effective  map[string]string `json:"effective,omitempty"` // their effects, as the ranks report them; see docs/results.md
+	Defaults   NodeSettings      `json:"defaults,omitempty"`  // the variables that nodes set, not the job
 	Notes      []string          `json:"notes,omitempty"`
 	Hosts      []string          `json:"hosts,omitempty"`       // by node
 	RankNodes  []int             `json:"rank_nodes,omitempty"`  // training job: the index in Hosts of each rank's node
@@ -109,6 +110,12 @@ type RunnerUp struct {
 
 // GPUModel is the key in Result.Effective for the model of the GPUs that held the buffers.
 const GPUModel = "gpu model"
+
+// NCCLWarnings is the key in Result.Effective for NCCL's distinct warnings, which WarningSeparator joins.
+const (
+	NCCLWarnings     = "nccl warnings"
+	WarningSeparator = " | "
+)
 
 // Pair is two nodes that were measured together, by their indices in Result.Hosts. Rank 0 of the group is on A and
 // rank 1 on B. Rail is the local index of both ranks.

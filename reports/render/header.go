@@ -102,9 +102,22 @@ func writeRunHeader(b *bytes.Buffer, run []record.Result, detailed bool) {
 	if detailed || imported || onlyPredicted {
 		writeSettings(b, run)
 	}
+	for _, line := range defaultsLines(run) {
+		row("defaults", "%s", line)
+	}
 	for _, n := range commonNotes(run) {
 		row("note", "%s", textfmt.SanitizeText(n))
 	}
+}
+
+// defaultsLines describes the variables that nodes set, for the first result of each launch and engine.
+func defaultsLines(run []record.Result) (lines []string) {
+	for i := range run {
+		if r := &run[i]; i == 0 || r.Launch != run[i-1].Launch || r.Engine != run[i-1].Engine {
+			lines = textfmt.AppendUnique(lines, r.Defaults.Lines(r.Hosts)...)
+		}
+	}
+	return lines
 }
 
 // periodText returns when a run began and ended, or "" if that is unknown.

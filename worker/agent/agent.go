@@ -1,11 +1,13 @@
 package agent
 
 import (
+	"cmp"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"os"
 	"regexp"
@@ -16,6 +18,7 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/settings"
 )
 
 // An agent serves a worker's HTTPS API and runs one job at a time.
@@ -24,19 +27,20 @@ type agent struct {
 	self cluster.Self
 	// caller returns the name of a connection's peer, and whether it is a member.
 	caller func(*tls.ConnectionState) (name string, ok bool)
-	alive  func(cluster.Fingerprint) bool // false for a member that left or died
+	member func(cluster.Fingerprint) (cluster.Member, bool) // as gossip lists it
 	parts  launch.PartCache
 
 	driverMu      sync.Mutex // held while the GPU driver is queried
 	driverTimeout time.Duration
 	checkMu       sync.Mutex // one check at a time
 
-	mu       sync.Mutex
-	job      *job      // the latest job, running or not
-	past     []pastJob // the last maxPast jobs
-	closing  bool
-	loggers  sync.WaitGroup // goroutines that log the end of a job
-	exporter *exporter      // nil if metrics are off
+	mu        sync.Mutex
+	job       *job      // the latest job, running or not
+	past      []pastJob // the last maxPast jobs
+	variables string    // of the latest job, as logged
+	closing   bool
+	loggers   sync.WaitGroup // goroutines that log the end of a job
+	exporter  *exporter      // nil if metrics are off
 }
 
 func (a *agent) handler() http.Handler {
@@ -80,7 +84,15 @@ func (a *agent) handleStart(w http.ResponseWriter, r *http.Request) {
 	if !validID.MatchString(p.Command) {
 		p.Command = "" // it is only informational
 	}
-	if err := p.ApplyConfFiles(os.Getenv("HOME")); err != nil {
+	f, _ := cluster.PeerFingerprint(r.TLS)
+	name, _ := a.caller(r.TLS)
+	own, variables := settings.NCCLEnviron(), describeVariables(p)
+	if err := cmp.Or(a.checkRelease(f), a.opts.TrustedDirs.restrict(p.Settings, own), a.opts.TrustedDirs.restrict(p.NCCL, own)); err != nil {
+		a.opts.Log.Warn("job refused", "by", name, "command", p.Command, "variables", variables, "error", err)
+		refuse(w, http.StatusForbidden, err)
+		return
+	}
+	if err := p.ApplyDefaults(own, os.Getenv("HOME")); err != nil {
 		refuse(w, http.StatusUnprocessableEntity, err)
 		return
 	}
@@ -90,8 +102,6 @@ func (a *agent) handleStart(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p.Nodes[p.Node].Addr, p.Nodes[p.Node].Rails = choice.Addr.String(), choice.Rails
-	f, _ := cluster.PeerFingerprint(r.TLS)
-	name, _ := a.caller(r.TLS)
 
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -121,15 +131,20 @@ func (a *agent) handleStart(w http.ResponseWriter, r *http.Request) {
 		return // the coordinator was interrupted and has already ended the job
 	}
 	p.Ports = a.opts.Ports
-	j, err := startJob(id, a.opts.Runner, p)
+	j, err := startJob(id, a.opts, p)
 	if err != nil {
 		a.opts.Log.Error("job not started", "by", name, "command", p.Command, "error", err)
 		refuse(w, http.StatusInternalServerError, err)
 		return
 	}
 	j.owner, j.ownerName, j.command, j.yields = f, name, p.Command, p.Preemptible
-	a.opts.Log.Log(r.Context(), j.logLevel(), "job started", "job", id, "by", name, "command", p.Command,
-		"ranks", p.Nodes[p.Node].Ranks, "nodes", len(p.Nodes))
+	level := j.logLevel()
+	if variables != a.variables {
+		level = slog.LevelInfo // also for a preemptible job
+	}
+	a.variables = variables
+	a.opts.Log.Log(r.Context(), level, "job started", "job", id, "by", name, "command", p.Command,
+		"ranks", p.Nodes[p.Node].Ranks, "nodes", len(p.Nodes), "variables", variables)
 	a.loggers.Go(func() {
 		end := j.logEnd(a.opts.Log)
 		if a.exporter != nil {
@@ -156,7 +171,18 @@ func (a *agent) isBusyFor(f cluster.Fingerprint) bool {
 	case j.owner == f || j.yields || !j.stoppedFor(stopByOwner) || time.Since(j.ended) > reservation || !j.hasCommands():
 		return false
 	}
-	return a.alive(j.owner)
+	owner, listed := a.member(j.owner)
+	return listed && owner.State == cluster.StateAlive
+}
+
+// checkRelease returns an error if the member f runs an incompatible release. Releases that do not check this
+// themselves can call only after gossip has announced them.
+func (a *agent) checkRelease(f cluster.Fingerprint) error {
+	owner, listed := a.member(f)
+	if !listed {
+		return nil
+	}
+	return cluster.CheckReleases(owner, []cluster.Member{a.self.Member})
 }
 
 // reservation is how long a node stays reserved for a command's next launch, which follows after some analysis.

@@ -37,7 +37,7 @@ func requestFrom(cert, method, path, body string) *http.Request {
 
 // TestRequests checks who may make which request, and the responses to the others.
 func TestRequests(t *testing.T) {
-	members := map[string]bool{"alice": true, "bob": true, "carol": true}
+	members := map[string]bool{"alice": true, "bob": true, "carol": true, "old": true}
 	a := &agent{
 		opts: Options{Runner: []string{os.Args[0], RunnerVerb}, Version: "test", Log: testLogger(t)},
 		self: cluster.Self{Choice: cluster.Choice{DataAddr: cluster.DataAddr{Iface: "lo", Addr: netip.MustParseAddr("127.0.0.1")},
@@ -50,8 +50,12 @@ func TestRequests(t *testing.T) {
 			return name, members[name]
 		},
 	}
-	a.alive = func(f cluster.Fingerprint) bool {
-		return members["alice"] && f == sha256.Sum256([]byte("alice"))
+	a.self.Protocol = cluster.Protocol
+	a.member = func(f cluster.Fingerprint) (cluster.Member, bool) {
+		if f == sha256.Sum256([]byte("old")) {
+			return cluster.Member{Version: "0.1", State: cluster.StateAlive}, true
+		}
+		return cluster.Member{Protocol: cluster.Protocol, State: cluster.StateAlive}, members["alice"] && f == sha256.Sum256([]byte("alice"))
 	}
 	defer a.stopAll("test")
 	h := a.handler()
@@ -73,6 +77,7 @@ func TestRequests(t *testing.T) {
 		{"alice", "POST", "/v1/job", strings.Replace(text, `"r"`, `"../r"`, 1), 400, "not valid"},
 		{"alice", "POST", "/v1/job", strings.Replace(text, `"node":0`, `"node":1`, 1), 400, "node 1 of 1"},
 		{"alice", "POST", "/v1/job", strings.Replace(text, `"lo"`, `"nosuch"`, 1), 422, "NCCL_SOCKET_IFNAME=nosuch excludes"},
+		{"old", "POST", "/v1/job", text, 403, "this is busbw 0.1 and node"},
 		{"alice", "DELETE", "/v1/job/cut-0", "", 404, "no such job"}, // a stop that overtakes its start
 		{"alice", "POST", "/v1/job", strings.Replace(text, `"r"`, `"cut"`, 1), 410, "has already ended"},
 		{"alice", "POST", "/v1/job", text, 200, `"data":{"i":"lo","a":"127.0.0.1"}`},
@@ -116,7 +121,7 @@ func TestRequests(t *testing.T) {
 // The job ends with its event stream, so the stream has only one reader.
 func TestOneReader(t *testing.T) {
 	p := launch.Spec{Run: "r", Nodes: []launch.Node{{Ranks: 1}}}
-	j, err := startJob("r-0", []string{os.Args[0], RunnerVerb}, p)
+	j, err := startJob("r-0", Options{Runner: []string{os.Args[0], RunnerVerb}}, p)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,7 +139,7 @@ func TestOneReader(t *testing.T) {
 // A runner can be stopped even if nobody reads its events.
 func TestUnreadEvents(t *testing.T) {
 	p := launch.Spec{Run: "r", Nodes: []launch.Node{{Ranks: 1}}}
-	j, err := startJob("r-0", []string{os.Args[0], RunnerVerb}, p)
+	j, err := startJob("r-0", Options{Runner: []string{os.Args[0], RunnerVerb}}, p)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,8 +163,8 @@ func TestUnreadEvents(t *testing.T) {
 // Errors that a runner reports while it is being stopped are only consequences.
 func TestErrorsAfterStopAreDropped(t *testing.T) {
 	p := launch.Spec{Run: "r", Nodes: []launch.Node{{Ranks: 1}}}
-	j, err := startJob("r-0", []string{"sh",
-		"-c", `trap "" TERM; read -r plan; read -r more; echo '{"kind":"failed","error":{"text":"was the worker stopped?"}}'`}, p)
+	j, err := startJob("r-0", Options{Runner: []string{"sh",
+		"-c", `trap "" TERM; read -r plan; read -r more; echo '{"kind":"failed","error":{"text":"was the worker stopped?"}}'`}}, p)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,7 +181,7 @@ func TestErrorsAfterStopAreDropped(t *testing.T) {
 
 func TestNoRunner(t *testing.T) {
 	p := launch.Spec{Run: "r", Nodes: []launch.Node{{Ranks: 1}}}
-	if _, err := startJob("r-0", []string{"/nonexistent/runner"}, p); err == nil || !strings.Contains(err.Error(), "/nonexistent/runner") {
+	if _, err := startJob("r-0", Options{Runner: []string{"/nonexistent/runner"}}, p); err == nil || !strings.Contains(err.Error(), "/nonexistent/runner") {
 		t.Errorf("%v", err)
 	}
 }
@@ -187,7 +192,7 @@ func TestLargeSpec(t *testing.T) {
 	for i := range 5000 {
 		p.Nodes = append(p.Nodes, launch.Node{Host: fmt.Sprintf("node-%d.example", i), Addr: "10.0.0.1", Ranks: 8})
 	}
-	j, err := startJob("r-0", []string{os.Args[0], RunnerVerb}, p)
+	j, err := startJob("r-0", Options{Runner: []string{os.Args[0], RunnerVerb}}, p)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -241,7 +246,7 @@ func TestListen(t *testing.T) {
 // Only the kind of a stop marks a job as preempted, whatever its text.
 func TestPreemptionIsReported(t *testing.T) {
 	for _, kind := range []stopKind{stopAborted, stopByOwner, stopPreempted} {
-		j, err := startJob("r-0", []string{os.Args[0], RunnerVerb}, launch.Spec{Run: "r", Nodes: []launch.Node{{Ranks: 1}}})
+		j, err := startJob("r-0", Options{Runner: []string{os.Args[0], RunnerVerb}}, launch.Spec{Run: "r", Nodes: []launch.Node{{Ranks: 1}}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -268,8 +273,10 @@ func TestRelayedSpec(t *testing.T) {
 			opts:   Options{Runner: []string{os.Args[0], RunnerVerb}, Log: testLogger(t)},
 			self:   cluster.Self{Choice: cluster.Choice{DataAddr: cluster.DataAddr{Iface: "lo", Addr: netip.MustParseAddr("127.0.0.1")}}},
 			caller: func(*tls.ConnectionState) (string, bool) { return "alice", true },
-			alive:  func(cluster.Fingerprint) bool { return true },
-			parts:  launch.PartCache{ID: id},
+			member: func(cluster.Fingerprint) (cluster.Member, bool) {
+				return cluster.Member{State: cluster.StateAlive}, true
+			},
+			parts: launch.PartCache{ID: id},
 		}
 		t.Cleanup(func() { a.stopAll("test") })
 		return a

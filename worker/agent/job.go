@@ -16,7 +16,6 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/worker/node"
 )
 
 const (
@@ -54,12 +53,12 @@ type job struct {
 }
 
 // startJob starts a runner and sends it the spec.
-func startJob(id string, argv []string, p launch.Spec) (*job, error) {
+func startJob(id string, o Options, p launch.Spec) (*job, error) {
 	j := &job{id: id, node: p.Node, since: time.Now(), heartbeat: p.HeartbeatInterval(),
 		events: make(chan launch.Event, 64), done: make(chan struct{})}
 	j.touchOwner()
-	j.cmd = exec.Command(argv[0], argv[1:]...)
-	j.cmd.Env = node.Environment(p.Variables())
+	j.cmd = exec.Command(o.Runner[0], o.Runner[1:]...)
+	j.cmd.Env, j.cmd.Dir = runnerEnvironment(p), o.TrustedDirs.workDir()
 	j.cmd.Stderr, j.cmd.WaitDelay = &j.stderr, time.Second
 	stdin, err := j.cmd.StdinPipe()
 	if err != nil {

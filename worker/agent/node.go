@@ -29,8 +29,10 @@ import (
 func (a *agent) handleNode(w http.ResponseWriter, _ *http.Request) {
 	info := launch.NodeInfo{
 		Host: a.self.Host, Version: a.opts.Version, OS: runtime.GOOS + "/" + runtime.GOARCH,
-		CPU: cpuModel(), CPUs: runtime.NumCPU(), Net: a.self.Choice,
+		CPU: cpuModel(), CPUs: runtime.NumCPU(), Net: a.self.Choice, Defaults: defaults(),
 	}
+	gpus, _ := topo.GPUs(os.DirFS("/")) // an unreadable bus counts as having no GPUs
+	info.GPUs = node.CountVendor(gpus, reports.NVIDIA)
 	var u unix.Utsname
 	if unix.Uname(&u) == nil {
 		info.OS = unix.ByteSliceToString(u.Sysname[:]) + " " + unix.ByteSliceToString(u.Release[:]) + " " + unix.ByteSliceToString(u.Machine[:])

@@ -39,7 +39,9 @@ type Options struct {
 	Out     io.Writer // receives the startup message
 	Runner  []string  // command line of a runner; default this program
 	Metrics string    // address for /metrics and /healthz, such as "127.0.0.1:9401"; empty for none
-	// Guest, if not 0, makes the worker exit when all coordinators have left, or when none has joined for this
+	// TrustedDirs limits the files that jobs may name.
+	TrustedDirs TrustedDirs
+	// ExitAfter, if not 0, makes the worker exit when all coordinators have left, or when none has joined for this
 	// long.
 	ExitAfter time.Duration
 }
@@ -78,7 +80,7 @@ func Serve(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return fmt.Errorf("worker: %w", err)
 	}
-	a := &agent{opts: o, self: self, caller: g.Caller, alive: g.Alive, driverTimeout: node.DriverTimeout}
+	a := &agent{opts: o, self: self, caller: g.Caller, member: g.Member, driverTimeout: node.DriverTimeout}
 	if a.parts.ID, err = cluster.NewCaller(o.Secret, self.Host); err != nil {
 		return errors.Join(fmt.Errorf("worker: %w", err), g.Leave())
 	}

@@ -24,7 +24,16 @@ import (
 )
 
 // Open loads the library and returns its name and version. The error is ErrAbsent, ErrTooOld or an *Error.
-func Open() (l Library, err error) {
+func Open() (Library, error) { return OpenFile("") }
+
+// OpenFile is Open for the library at path. It searches only if path is empty.
+func OpenFile(path string) (l Library, err error) {
+	if path != "" {
+		if err := load(path); err != nil {
+			return Library{}, err
+		}
+		return describe(path)
+	}
 	var absent []error
 	for _, l.Name = range libraries {
 		if err = load(l.Name); !errors.Is(err, ErrAbsent) {
@@ -38,10 +47,14 @@ func Open() (l Library, err error) {
 	if err != nil {
 		return Library{}, err
 	}
+	return describe(l.Name)
+}
+
+// describe returns the loaded library, which has this name.
+func describe(name string) (Library, error) {
 	var v C.int
-	err = resultError(l.Name+": query its version", C.nccl_version(&v), nil)
-	l.Version = int(v)
-	return l, err
+	err := resultError(name+": query its version", C.nccl_version(&v), nil)
+	return Library{Name: name, Version: int(v)}, err
 }
 
 func load(library string) error {

@@ -13,6 +13,9 @@ func Open() (Library, error) {
 	return Library{}, fmt.Errorf("%w: this busbw was built without cgo", ErrAbsent)
 }
 
+// OpenFile fails like Open.
+func OpenFile(string) (Library, error) { return Open() }
+
 // NewID is never reached.
 func NewID() (ID, error) { return ID{}, ErrAbsent }
 

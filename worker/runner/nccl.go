@@ -9,10 +9,10 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/settings"
 	"busbw/reports"
 	"busbw/worker/gpu"
 	"busbw/worker/nccl"
-	"busbw/worker/node"
 )
 
 // ncclEngine is the state of the NCCL library in this process.
@@ -35,9 +35,6 @@ func (r *runner) openNCCL(b launch.NCCLBody) (any, error) {
 	}
 	reply := launch.NCCLReply{Version: r.nccl.library.String(), IDs: make([][]byte, len(b.Groups)),
 		Notes: confFileNotes(r.root, homeDir(), r.nccl.library.Version)}
-	for _, kv := range node.PluginVariables() {
-		reply.Notes = append(reply.Notes, "the worker's environment sets "+reports.RedactSetting(kv))
-	}
 	for i, g := range b.Groups {
 		if len(g) == 0 || launch.NodeOf(r.spec.Nodes, g[0]) != r.spec.Node {
 			continue
@@ -62,7 +59,7 @@ func (r *runner) loadNCCL() (err error) {
 	if err := r.nccl.log.open(); err != nil {
 		return err
 	}
-	r.nccl.library, err = nccl.Open()
+	r.nccl.library, err = nccl.OpenFile(settings.LibraryFile(r.spec.NCCL[settings.LibraryName]))
 	return err
 }
 

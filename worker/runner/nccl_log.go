@@ -195,6 +195,9 @@ func (l *ncclLog) recentWarnings(text string) string {
 func (r *runner) ncclEffective() map[string]string {
 	effective := r.nccl.log.effectiveSettings()
 	effective[record.NCCLVersion] = r.nccl.library.String()
+	if r.spec.NCCL[settings.LibraryName] != "" {
+		effective["nccl library"] = r.nccl.library.Name
+	}
 	return effective
 }
 

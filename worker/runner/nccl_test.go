@@ -13,7 +13,6 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/nccl/nccltest"
-	"busbw/worker/node"
 )
 
 func onFakeNCCL(t *testing.T, env ...string) bool {
@@ -29,11 +28,8 @@ func ncclRequest(t *testing.T, engines ...string) *bench.Request {
 // Every operation runs on both engines in every scope with correct data, and results hold NCCL's effective
 // settings.
 func TestEveryCaseOnNCCL(t *testing.T) {
-	if !onFakeNCCL(t, "FAKECUDA_DEVICES=4", "FI_PROVIDER=efa", "UCX_AUTH_TOKEN=hush") {
+	if !onFakeNCCL(t, "FAKECUDA_DEVICES=4") {
 		return
-	}
-	if env := node.Environment(nil); !slices.Contains(env, "FI_PROVIDER=efa") {
-		t.Errorf("a runner's environment has nothing for NCCL's network plugin: %q", env)
 	}
 	req := ncclRequest(t, "native", "nccl")
 	req.Sizes = []int64{64, 40_000}
@@ -52,11 +48,6 @@ func TestEveryCaseOnNCCL(t *testing.T) {
 		if r.Effective["nccl network"] != "Socket" || !strings.Contains(r.Effective["nccl channels"], "P2P/direct × ") ||
 			r.Effective["nccl version"] != "2.23.4" {
 			t.Errorf("took effect: %v", r.Effective)
-		}
-		// once per node
-		if notes := strings.Join(r.Notes, ";"); strings.Count(notes, "sets FI_PROVIDER=efa") != 2 ||
-			!strings.Contains(notes, "UCX_AUTH_TOKEN=(redacted)") || strings.Contains(notes, "hush") {
-			t.Errorf("%s: notes %q", r.Scope, r.Notes)
 		}
 		want := "Ring Simple"
 		if r.Bytes < 32768 {

@@ -1,0 +1,122 @@
+package bench
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"busbw/coordinator/launch"
+	"busbw/coordinator/settings"
+	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// nodeDefaults holds the variables that the nodes set for a launch, as the results of each engine record them.
+type nodeDefaults struct {
+	native, nccl record.NodeSettings
+	effective    map[string]string // for Effective on the native engine
+}
+
+// Bounds on the variables that nodes report.
+const (
+	maxDefaultLen   = 1000  // bytes of a name, value or source
+	maxDefaultCount = 10000 // distinct values of all nodes
+)
+
+// collectDefaults records the variables that the nodes' workers and NCCL configuration files set, and returns header
+// lines for them.
+func (s *Bench) collectDefaults(nodes []launch.OpenReply) (facts []string) {
+	var hosts []string
+	for _, n := range s.Nodes {
+		hosts = append(hosts, n.Host)
+	}
+	d := &s.defaults
+	for _, v := range groupByValue(nodes) {
+		if !v.Unused {
+			d.effective = mergeEffective(d.effective, map[string]string{settings.CurrentName(v.Name): v.Value + " by " + v.From})
+		}
+		if !v.Unused || !s.req.OnNCCL() {
+			d.native = append(d.native, v)
+		}
+		if v.From == record.WorkerEnvironment && s.req.OnNCCL() {
+			v.Unused = false
+			d.nccl = append(d.nccl, v)
+		}
+	}
+	return textfmt.AppendUnique(d.nccl.Lines(hosts), d.native.Lines(hosts)...)
+}
+
+// groupByValue returns each distinct setting of the nodes, with the nodes that have it.
+func groupByValue(nodes []launch.OpenReply) (all record.NodeSettings) {
+	index := map[settings.FileSetting]int{}
+	for node, n := range nodes {
+		for _, f := range n.Files[:min(len(n.Files), settings.MaxNodeSettings)] {
+			i, seen := index[f]
+			if !seen && (len(all) == maxDefaultCount || !settings.IsVariable(f.Name)) {
+				continue
+			}
+			if !seen {
+				i = len(all)
+				index[f] = i
+				all = append(all, record.NodeSetting{Name: textfmt.Clean(f.Name, maxDefaultLen), Value: textfmt.Clean(f.Value, maxDefaultLen),
+					From: textfmt.Clean(f.File, maxDefaultLen), Unused: f.Unused})
+			}
+			all[i].Nodes = append(all[i].Nodes, node)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b record.NodeSetting) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), len(b.Nodes)-len(a.Nodes))
+	})
+	for i := range all {
+		if len(all[i].Nodes) == len(nodes) {
+			all[i].Nodes = nil
+		}
+	}
+	return all
+}
+
+// addTo adds the defaults to a result. Those of the workers also go into Config, where comparisons look for differences.
+func (d *nodeDefaults) addTo(res *reports.Result) {
+	res.Defaults = d.native
+	if res.OnNCCL() {
+		res.Defaults = d.nccl
+	}
+	if len(res.Defaults) == 0 {
+		return
+	}
+	config := map[string]string{}
+	maps.Copy(config, res.Config)
+	for _, v := range res.Defaults {
+		switch name := configName(res, v); {
+		case name == "":
+		case v.Nodes == nil:
+			config[name] = v.Value
+		default:
+			config[name] = record.DiffersByNode
+		}
+	}
+	res.Config = config
+}
+
+// configName returns the key in a result's Config that a node's setting replaces, or "" if there is none.
+func configName(res *reports.Result, v record.NodeSetting) string {
+	switch {
+	case v.From != record.WorkerEnvironment || v.Unused:
+		return ""
+	case res.OnNCCL():
+		return v.Name
+	case settings.IsRunWide(v.Name): // the request has it
+		return ""
+	}
+	return settings.CurrentName(v.Name)
+}
+
+// jobConfig returns a result's Config without the values that addTo added.
+func jobConfig(res reports.Result) map[string]string {
+	config := maps.Clone(res.Config)
+	for _, v := range res.Defaults {
+		delete(config, configName(&res, v))
+	}
+	return config
+}
