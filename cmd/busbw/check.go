@@ -128,7 +128,7 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 	var err error
 	switch {
 	case len(f.from) > 0:
-		found, err = f.checkCaptures(cmd.InOrStdin())
+		found, err = f.checkCaptures(cmd.InOrStdin(), cmd.ErrOrStderr())
 	case len(f.cluster.join) > 0:
 		found, err = f.checkCluster(cmd.Context(), cmd.ErrOrStderr())
 	default:
@@ -244,8 +244,10 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]report
 }
 
 // checkCaptures checks the saved output in --from.
-func (f *checkFlags) checkCaptures(stdin io.Reader) ([]reports.Finding, error) {
-	return capture.CheckFiles(f.from, capture.CheckOptions{Stdin: stdin, Gbps: f.rate, Compare: compareFact})
+func (f *checkFlags) checkCaptures(stdin io.Reader, errs io.Writer) ([]reports.Finding, error) {
+	return capture.CheckFiles(f.from, capture.CheckOptions{
+		Stdin: stdin, Gbps: f.rate, Compare: compareFact, Warn: func(warnings []string) { warn(errs, warnings) },
+	})
 }
 
 // compareFact compares a fact of saved output by the rules for live nodes.

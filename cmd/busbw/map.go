@@ -17,13 +17,11 @@ import (
 
 	"busbw/coordinator/cables"
 	"busbw/reports"
+	"busbw/reports/atomicfile"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 	"busbw/worker/capture"
 )
-
-// maxMapBytes is the size limit of a stored map.
-const maxMapBytes = 4 << 20
 
 // cableMap is the map's default file. busbw pairs and accept read the leaf switches from it.
 const cableMap = "cables.csv"
@@ -102,7 +100,7 @@ func (f *mapFlags) valid() error {
 }
 
 func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
-	texts, err := readTexts(f.from)
+	texts, err := readTexts(f.from, errs)
 	if err != nil {
 		return err
 	}
@@ -144,7 +142,7 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 			cables.AddModules(now, cmp.Or(node, name), part)
 		}
 	}
-	changes, err := f.save(now)
+	changes, err := f.save(now, errs)
 	if err != nil {
 		return err
 	}
@@ -152,8 +150,9 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 }
 
 // save writes the map and returns the changes since the previous one.
-func (f *mapFlags) save(now []cables.Cable) (changes []cables.Change, err error) {
-	text, err := textio.ReadFile(f.file, maxMapBytes)
+func (f *mapFlags) save(now []cables.Cable, errs io.Writer) (changes []cables.Change, err error) {
+	text, warnings, err := textio.ReadNames(f.file, cables.MaxFileBytes)
+	warn(errs, warnings)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
@@ -167,22 +166,31 @@ func (f *mapFlags) save(now []cables.Cable) (changes []cables.Change, err error)
 		if len(changes) == 0 {
 			return nil, nil
 		}
-		if err := os.Rename(f.file, f.file+".old"); err != nil {
-			return nil, err
+		if err := atomicfile.Replace(f.file+".old", func(w io.Writer) error { return copyFile(w, f.file) }); err != nil {
+			return nil, fmt.Errorf("%w; use --file to store the map elsewhere", err)
 		}
 	}
-	file, err := os.Create(f.file)
-	if err != nil {
+	if err := atomicfile.Replace(f.file, func(w io.Writer) error { return cables.WriteCSV(w, now) }); err != nil {
 		return nil, fmt.Errorf("%w; use --file to store the map elsewhere", err)
 	}
-	return changes, errors.Join(cables.WriteCSV(file, now), file.Close())
+	return changes, nil
+}
+
+func copyFile(w io.Writer, name string) error {
+	file, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	_, err = io.Copy(w, file)
+	return err
 }
 
 // namedText is a file's content and its name without the extension.
 type namedText struct{ name, text string }
 
 // readTexts reads files, and every file in directories.
-func readTexts(names []string) (out []namedText, err error) {
+func readTexts(names []string, errs io.Writer) (out []namedText, err error) {
 	for _, name := range names {
 		files := []string{name}
 		if info, err := os.Stat(name); err == nil && info.IsDir() {
@@ -191,7 +199,8 @@ func readTexts(names []string) (out []namedText, err error) {
 			}
 		}
 		for _, file := range files {
-			text, err := textio.ReadFile(file, capture.MaxBytes)
+			text, warnings, err := textio.ReadNames(file, capture.MaxBytes)
+			warn(errs, warnings)
 			if err != nil {
 				return nil, err
 			}
@@ -222,7 +231,7 @@ func (f *mapFlags) show(out, errs io.Writer, now []cables.Cable, changes []cable
 	}
 	if len(changes) > 0 {
 		fmt.Fprintf(notes, "to measure only these nodes again: busbw pairs --only %s --join …\n",
-			textfmt.ShellQuote(reports.Printable(strings.Join(cables.ChangedNodes(changes), ","))))
+			textfmt.ShellQuote(strings.Join(cables.ChangedNodes(changes), ",")))
 	}
 	if len(wrong) == 0 {
 		return nil

@@ -79,7 +79,7 @@ func TestAFileForEachPort(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	found, err := (&checkFlags{from: []string{"."}}).checkCaptures(nil)
+	found, err := (&checkFlags{from: []string{"."}}).checkCaptures(nil, io.Discard)
 	failed := ""
 	for _, f := range found {
 		if f.Verdict == reports.Fail || f.Node != "gpu1" {

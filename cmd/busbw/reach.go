@@ -47,7 +47,7 @@ func (f *placeFlags) targetFlags() string {
 	if s := f.cluster.targetFlags(); s != "" || f.local == "" {
 		return s
 	}
-	return "--local " + f.local
+	return "--local " + textfmt.ShellQuote(f.local)
 }
 
 // command returns another busbw command for the same nodes.

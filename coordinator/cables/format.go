@@ -97,8 +97,11 @@ func ParseCSV(text []byte, name string) ([]Cable, error) {
 			if n, err := strconv.Atoi(trimFraction(cell("rail"))); err == nil {
 				c.Rail = n
 			}
-			if c.Node != "" && c.Leaf != "" && len(out) < maxCables {
+			if c.Node != "" && c.Leaf != "" {
 				out = append(out, c)
+			}
+			if len(out) > maxCables {
+				return nil, fmt.Errorf("%s: more than %d cables", name, maxCables)
 			}
 		}
 	}

@@ -32,8 +32,11 @@ type Cable struct {
 	unnamed bool   // the fabric's description identifies no node and NIC
 }
 
-// maxCables limits memory use. It is far above the size of any fabric.
-const maxCables = 1 << 18
+// Limits of a map. A row with all columns has about 130 bytes.
+const (
+	maxCables    = 1 << 18
+	MaxFileBytes = 64 << 20
+)
 
 // Join gives each cable the node's own name for its NIC, and the NIC's PCI address, GPU and rail. It sorts the
 // cables by node and device. Nodes without a topology keep the fabric's names, and their rails are numbered in the
@@ -229,8 +232,10 @@ func Diff(before, now []Cable) []Change {
 
 // ChangedNodes returns the distinct nodes of changes.
 func ChangedNodes(changes []Change) (out []string) {
+	seen := map[string]bool{}
 	for _, c := range changes {
-		if !slices.Contains(out, c.Node) {
+		if !seen[c.Node] {
+			seen[c.Node] = true
 			out = append(out, c.Node)
 		}
 	}

@@ -14,8 +14,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/lexer"
-	"github.com/goccy/go-yaml/token"
 
 	"busbw/reports/textio"
 )
@@ -28,9 +26,6 @@ const (
 	maxMessage = 160
 	maxQuote   = 60
 )
-
-// ErrAlias is returned for a document with aliases, because a few lines of them can expand to gigabytes.
-var ErrAlias = errors.New("aliases (*name) are not supported: write the value out")
 
 // Decode decodes the single document in text, which may be a fenced block in Markdown. Unknown fields and values of
 // the wrong type are errors that name the field. It recovers from the YAML library's panics on malformed input.
@@ -47,10 +42,8 @@ func Decode(text []byte, into any) (err error) {
 	if err != nil {
 		return err
 	}
-	for _, t := range lexer.Tokenize(string(text)) {
-		if t.Type == token.AliasType {
-			return fmt.Errorf("[%d:%d] %w", t.Position.Line, t.Position.Column, ErrAlias)
-		}
+	if err := checkLimits(text); err != nil {
+		return err
 	}
 	d := yaml.NewDecoder(bytes.NewReader(text), yaml.Strict())
 	var all, more any

@@ -80,6 +80,10 @@ func formatTime(t time.Time) string { return t.Local().Format("2 Jan 15:04:05") 
 // minRounds is the least number of rounds in which a slowdown can be detected.
 const minRounds = minBaselineRounds + minAbruptRounds
 
+// RoundsNeeded returns the least number of rounds in which a slowdown of any node can be detected, if each round tests
+// at most the given number of pairs.
+func RoundsNeeded(nodes, pairs int) int { return minRounds * max(1, (nodes/2+pairs-1)/pairs) }
+
 // HasEnoughRounds reports whether there were enough rounds to detect a slowdown.
 func (r *Report) HasEnoughRounds() bool { return r.Rounds >= minRounds }
 

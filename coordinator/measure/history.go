@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/reports"
+	"busbw/reports/store"
 )
 
 // openHistory reads a history file and opens it for appending, creating it if necessary. If the file is full, its
@@ -31,21 +31,7 @@ func openHistory(name string) (*reports.Writer, []reports.Result, error) {
 		return w, kept, err
 	}
 	kept = slices.Clone(kept[len(kept)/2:])
-	part := name + ".part" + "-" + NewID() + ".jsonl.zst"
-	w, err := reports.Create(part)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, r := range kept {
-		err = errors.Join(err, w.Write(r))
-	}
-	if err = errors.Join(err, w.Close()); err == nil {
-		err = os.Rename(part, name)
-	}
-	if err != nil {
-		return nil, nil, errors.Join(err, os.Remove(part))
-	}
-	w, err = reports.Append(name)
+	w, err := store.Rewrite(name, kept)
 	return w, kept, err
 }
 

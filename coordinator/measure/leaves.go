@@ -18,8 +18,8 @@ type Leaves struct {
 	File   string            // the file given with --leaves, if any
 }
 
-// maxLeavesBytes bounds the size of a --leaves file.
-const maxLeavesBytes = 4 << 20
+// maxLeavesBytes bounds the size of a --leaves file, which may be a cable map (cables.MaxFileBytes).
+const maxLeavesBytes = 64 << 20
 
 // ReadLeaves parses a file that maps nodes to leaf switches: "NODE LEAF" lines, or a table with such columns.
 func ReadLeaves(name string) (map[string]string, error) {

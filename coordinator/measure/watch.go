@@ -66,6 +66,7 @@ func (w *watcher) loop(ctx context.Context) error {
 	terminal.Notice(w.Errs, fmt.Sprintf("watching %s; history of %s in %s (Ctrl-C stops and prints the conclusion)",
 		textfmt.Count(len(w.members), "node"), textfmt.Count(w.log.Rounds(), "test"), w.opts.History))
 	w.reportAbsent()
+	w.warnIfTooShort(w.opts.Every)
 	var end <-chan time.Time
 	if w.opts.Length > 0 {
 		end = time.After(w.opts.Length)
@@ -93,6 +94,7 @@ type watcher struct {
 	lastState      map[string]*launch.NodeState // by worker ID
 	reportedTooFew bool                         // "too few idle nodes" was printed
 	warnedOfMemory bool                         // a fallback to host memory was printed
+	warnedOfLength bool                         // "too short for a verdict" was printed
 	failingHosts   map[string]bool              // hosts whose tests fail
 	roster         roster
 	lastFullPing   time.Time
@@ -220,7 +222,39 @@ func (w *watcher) testIdleNodes(ctx context.Context) (pause time.Duration, err e
 		}
 		w.file, w.records, w.log = file, len(kept), DriftLog(kept).InheritFrom(w.log)
 	}
-	return max(w.opts.Every, time.Duration(float64(took)*100/w.opts.Share)) - time.Since(began), nil
+	interval := max(w.opts.Every, time.Duration(float64(took)*100/w.opts.Share), time.Since(began))
+	if w.log.Rounds() == w.log.Earlier+1 { // only now is it known how long a test takes
+		w.warnIfTooShort(interval)
+	}
+	return interval - time.Since(began), nil
+}
+
+// warnIfTooShort warns, once, if the watch will end before it can give a verdict.
+func (w *watcher) warnIfTooShort(interval time.Duration) {
+	if text := w.opts.tooShort(len(w.members), w.log.Earlier, interval); text != "" && !w.warnedOfLength {
+		terminal.Notice(w.Errs, "busbw: warning: "+text)
+		w.warnedOfLength = true
+	}
+}
+
+// tooShort explains why rounds at the given interval, with the earlier ones of the history, are too few. It returns ""
+// if they are enough.
+func (o WatchOptions) tooShort(nodes, earlier int, interval time.Duration) string {
+	missing := drift.RoundsNeeded(nodes, maxWatchPairs) - earlier
+	if o.Length == 0 || interval <= 0 {
+		return ""
+	}
+	rounds := int((o.Length-1)/interval) + 1
+	if rounds >= missing {
+		return ""
+	}
+	flag := "lower --every"
+	if interval > o.Every {
+		flag = "raise --share"
+	}
+	return fmt.Sprintf("--for %s is too short for a verdict: it allows %s, and %d are needed to detect a slowdown of any of %s; "+
+		"use --for %s or more, or %s", o.Length, textfmt.Count(rounds, "round"), missing, textfmt.Count(nodes, "node"),
+		(time.Duration(missing)*interval + time.Second - 1).Truncate(time.Second), flag)
 }
 
 // measureRound measures disjoint pairs on every rail at once, in one direction and then in the other.

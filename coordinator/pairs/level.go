@@ -42,21 +42,25 @@ const (
 
 // Level is the typical bandwidth of one Way and the threshold for slow. Bandwidths are in GB/s.
 type Level struct {
-	Way       Way     `json:"way"`
-	Samples   int     `json:"samples"`
-	Typical   float64 `json:"typical_gb_per_s"`           // median of the healthy samples
-	Noise     float64 `json:"noise_gb_per_s"`             // robust standard deviation
-	Slow      float64 `json:"slow_gb_per_s"`              // threshold for a port
-	SlowPair  float64 `json:"odd_gb_per_s"`               // threshold for a single pair, whose noise must not flag a path
-	Absolute  float64 `json:"limit_gb_per_s,omitempty"`   // absolute limit; 0 if there is none
-	Relative  bool    `json:"relative"`                   // nodes are also judged against each other
-	Below     bool    `json:"typical_is_below,omitempty"` // the typical pair is below the limit
-	Noisy     bool    `json:"noisy,omitempty"`            // the samples are too noisy to judge nodes against each other
-	Reasoning string  `json:"slow_is"`                    // describes the threshold Slow
-	source    string  // of the absolute limit
-	margin    float64 // fraction below Typical from which a sample is slow
-	fewNodes  bool    // fewer than minNodes nodes were measured
+	Way        Way     `json:"way"`
+	Samples    int     `json:"samples"`
+	Typical    float64 `json:"typical_gb_per_s"`           // median of the healthy samples
+	Noise      float64 `json:"noise_gb_per_s"`             // robust standard deviation
+	Slow       float64 `json:"slow_gb_per_s"`              // threshold for a port
+	SlowPair   float64 `json:"odd_gb_per_s"`               // threshold for a single pair, whose noise must not flag a path
+	Absolute   float64 `json:"limit_gb_per_s,omitempty"`   // absolute limit; 0 if there is none
+	Relative   bool    `json:"relative"`                   // nodes are also judged against each other
+	Below      bool    `json:"typical_is_below,omitempty"` // the typical pair is below the limit
+	Noisy      bool    `json:"noisy,omitempty"`            // the samples are too noisy to judge nodes against each other
+	Reasoning  string  `json:"slow_is"`                    // describes the threshold Slow
+	source     string  // of the absolute limit
+	margin     float64 // fraction below Typical from which a sample is slow
+	fewNodes   bool    // fewer than minNodes nodes were measured
+	undirected bool    // see Table.Undirected
 }
+
+// Label returns the way of the level in words, or "per pair" if its values have no direction.
+func (lv Level) Label() string { return lv.Way.label(lv.undirected) }
 
 // findLevel returns the level of way w, or false if it has no samples. The healthy samples may be a minority. A
 // port's best sample shows what the port can do, so the level is sought near the median of those.
@@ -104,7 +108,7 @@ func (t *Table) findLevel(w Way, l Limits) (Level, bool) {
 			healthy = worked
 		}
 	}
-	lv := Level{Way: w, Samples: len(all), Typical: median(healthy), Absolute: limit}
+	lv := Level{Way: w, undirected: t.Undirected, Samples: len(all), Typical: median(healthy), Absolute: limit}
 	lv.Noise = stdDev(healthy, lv.Typical)
 	lv.Below = lv.Absolute > 0 && lv.Typical < lv.Absolute
 	lv.fewNodes = nodes < minNodes

@@ -154,6 +154,7 @@ func (c *locator) flag(cu Culprit, units []int) {
 		c.explained[u] = true
 	}
 	cu.Want, cu.Way, cu.OneMachine, cu.GPUs = c.lv.Slow, c.lv.Way, c.t.OneMachine, c.t.GPUs
+	cu.undirected = c.t.Undirected
 	if c.lv.Noisy && (c.lv.Absolute == 0 || c.lv.Below) && cu.Kind != All &&
 		(cu.GBps > beyondNoise*c.lv.Slow || c.lv.TooFewNodes() && cu.GBps > severeShare*c.lv.Typical) {
 		cu.downgrade("the measurements of all nodes are too noisy for a verdict")
@@ -179,7 +180,7 @@ func (c *locator) flag(cu Culprit, units []int) {
 func (c *locator) flagAllPairs() {
 	typical, limit := formatDistinct(c.lv.Typical, c.lv.Absolute)
 	c.flag(Culprit{Kind: All, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh, GBps: c.lv.Typical, Why: []string{
-		fmt.Sprintf("the typical pair reaches %s %s, and the limit is %s", typical, c.lv.Way, limit),
+		fmt.Sprintf("the typical pair reaches %s %s, and the limit is %s", typical, c.lv.Label(), limit),
 	}}, nil)
 	c.report.Culprits[len(c.report.Culprits)-1].Want = c.lv.Absolute
 }

@@ -66,7 +66,7 @@ func (c *locator) flagPaths() {
 	if len(once) > maxUnconfirmedPaths {
 		// Chance may explain this many. Report only their number until they are measured again.
 		c.report.Notes = append(c.report.Notes, fmt.Sprintf("%d paths were slow (%s) in a single measurement that was not repeated",
-			len(once), c.lv.Way))
+			len(once), c.lv.Label()))
 		named := c.slowestSaved(once)
 		slow = append(slices.DeleteFunc(slow, func(r *route) bool { return r.timesAlone == 0 }), named...)
 		for _, r := range slices.DeleteFunc(once, func(r *route) bool { return slices.Contains(named, r) }) {

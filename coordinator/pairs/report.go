@@ -50,7 +50,12 @@ type Culprit struct {
 	Wrong           bool            `json:"wrong_data,omitempty"`  // validation failed, so its bandwidth counts as 0
 	Steady          bool            `json:"steady,omitempty"`      // it has the same bandwidth with every partner
 	Latency         Latency         `json:"latency,omitempty"`     // of small messages
+
+	undirected bool // see Table.Undirected
 }
+
+// Label returns the way in which the culprit is slow in words, or "per pair" if the values have no direction.
+func (c *Culprit) Label() string { return c.Way.label(c.undirected) }
 
 // Latency describes the small-message latency of a slow port. It is "" if unknown.
 type Latency string
@@ -200,7 +205,7 @@ func (c *Culprit) got() string {
 		return "wrong data"
 	}
 	got, _ := formatDistinct(c.GBps, c.Want)
-	return got + " " + c.Way.String()
+	return got + " " + c.Label()
 }
 
 // want returns what the culprit should reach.

@@ -224,7 +224,7 @@ func (t *Table) warnFarBelowLineRate(r *Report) {
 	}
 	r.Fabric = append(r.Fabric, reports.Finding{ID: findingid.LineRate, Verdict: reports.Warn, Subject: "the typical pair",
 		Got: fmt.Sprintf("%s %s, %.2g %% of the line rate of %s",
-			formatGBps(lv.Typical), lv.Way, 100*lv.Typical/t.LineGBps, formatGBps(t.LineGBps)),
+			formatGBps(lv.Typical), lv.Label(), 100*lv.Typical/t.LineGBps, formatGBps(t.LineGBps)),
 		Want: fmt.Sprintf("at least %.0f %%", 100*straggler.LineRate.Limit(1)),
 		Remedy: "check what all nodes share: the transport, rate limits, PCIe slots and the message size; " +
 			"if this rate is expected, state it with --min"})

@@ -19,6 +19,14 @@ func directions() []Way { return []Way{OneWay, Both} }
 
 func (w Way) String() string { return [...]string{"one way", "both ways"}[w] }
 
+// label returns the words that follow a bandwidth of this way in a report.
+func (w Way) label(undirected bool) string {
+	if undirected && w == Both {
+		return "per pair"
+	}
+	return w.String()
+}
+
 // MarshalText implements encoding.TextMarshaler.
 func (w Way) MarshalText() ([]byte, error) { return []byte(w.String()), nil }
 

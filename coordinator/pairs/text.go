@@ -24,7 +24,7 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 	t = cmp.Or(r.judged, t)
 	for _, lv := range r.Levels {
 		fmt.Fprintf(&b, "%s: %d measurements, typical %s, noise %s%.1f %%; slow means %s",
-			lv.Way, lv.Samples, formatGBps(lv.Typical), reports.TerminalOf(w).Text("±"), 100*lv.Noise/lv.Typical, lv.Reasoning)
+			lv.Label(), lv.Samples, formatGBps(lv.Typical), reports.TerminalOf(w).Text("±"), 100*lv.Noise/lv.Typical, lv.Reasoning)
 		if lv.Absolute > 0 && lv.Slow != lv.Absolute { // the threshold is not the limit
 			fmt.Fprintf(&b, "; the limit is %s (%s)", formatGBps(lv.Absolute), lv.source)
 		}
@@ -148,7 +148,7 @@ func (t *Table) writeMatrix(b *strings.Builder, lv Level, rail int, color bool) 
 	n := len(t.Nodes)
 	if n > maxHeatMapNodes {
 		if rail == 0 {
-			fmt.Fprintf(b, "%s: %d nodes do not fit on a screen; --format json has every pair\n", lv.Way, n)
+			fmt.Fprintf(b, "%s: %d nodes do not fit on a screen; --format json has every pair\n", lv.Label(), n)
 		}
 		return
 	}
@@ -171,7 +171,7 @@ func (t *Table) writeMatrix(b *strings.Builder, lv Level, rail int, color bool) 
 	if t.Rails > 1 {
 		fmt.Fprintf(b, "rail %d, ", rail)
 	}
-	fmt.Fprintf(b, "%s, GB/s", lv.Way)
+	fmt.Fprintf(b, "%s, GB/s", lv.Label())
 	if lv.Way == OneWay {
 		b.WriteString(" (row sends to column)")
 	}

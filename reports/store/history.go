@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/atomicfile"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -139,17 +140,7 @@ func writeIndex(dir string, all []record.HistoryEntry) {
 	if err != nil {
 		return
 	}
-	f, err := os.CreateTemp(dir, indexFile+".*.part")
-	if err != nil {
-		return // the directory is not writable
-	}
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Chmod(0o644), f.Close()); err == nil {
-		err = os.Rename(f.Name(), filepath.Join(dir, indexFile))
-	}
-	if err != nil {
-		os.Remove(f.Name())
-	}
+	_ = atomicfile.Replace(filepath.Join(dir, indexFile), atomicfile.Text(text)) // the directory may not be writable
 }
 
 // Find returns the path of the results file in dir whose name or run id begins with prefix.

@@ -121,6 +121,9 @@ func decode(line []byte) (res record.Result, err error) {
 			return res, err
 		}
 	}
+	if hasNullInList(line) {
+		return res, errNullInList
+	}
 	return res, res.Check()
 }
 

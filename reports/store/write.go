@@ -13,6 +13,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"busbw/reports/atomicfile"
 	"busbw/reports/record"
 )
 
@@ -48,7 +49,8 @@ func Create(name string) (*Writer, error) {
 	if err != nil {
 		return nil, createError(name, err)
 	}
-	return newWriter(f, name)
+	w := &Writer{file: f, name: name}
+	return w, w.writeTo(f)
 }
 
 // createError gives the absolute path, so that the user sees which directory is at fault.
@@ -85,62 +87,79 @@ func Append(name string) (*Writer, error) {
 		return nil, fmt.Errorf("results file: %w", err)
 	}
 	defer old.Close()
-	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.part")
+	return rewrite(name, func(w *Writer) error { return w.copyLines(old) })
+}
+
+// Rewrite replaces the contents of a results file by results, and opens it to continue after them.
+func Rewrite(name string, results []record.Result) (*Writer, error) {
+	return rewrite(name, func(w *Writer) error {
+		for _, r := range results {
+			line, err := Encode(r)
+			if err == nil {
+				err = w.writeLine(line)
+			}
+			if err != nil {
+				return err
+			}
+			w.records++
+		}
+		return nil
+	})
+}
+
+// rewrite replaces a file by the lines that fill writes, and opens it for more. Those get a zstd frame of their own.
+func rewrite(name string, fill func(*Writer) error) (*Writer, error) {
+	records := 0
+	err := atomicfile.Replace(name, func(out io.Writer) error {
+		w := &Writer{name: name}
+		if err := w.writeTo(out); err != nil {
+			return err
+		}
+		err := fill(w)
+		if err == nil && w.zstd != nil {
+			err = w.zstd.Close()
+		}
+		records = w.records
+		return err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("results file: %w", err)
 	}
-	w, err := newWriter(f, name)
-	if err == nil {
-		err = w.takeOver(old)
-	}
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {
-		f.Close()
-		os.Remove(f.Name())
-		return nil, err
+		return nil, fmt.Errorf("results file: %w", err)
 	}
-	return w, nil
+	w := &Writer{file: f, name: name, records: records}
+	return w, w.writeTo(f)
 }
 
-// takeOver copies the complete lines of old, valid or not, and replaces it.
-func (w *Writer) takeOver(old *os.File) error {
-	info, err := old.Stat()
-	if err != nil {
-		return fmt.Errorf("results file: %w", err)
-	}
-	err = eachLine(old, w.name, func(_ int, line []byte, complete bool) error {
+// copyLines copies the complete lines of old, valid or not.
+func (w *Writer) copyLines(old io.Reader) error {
+	err := eachLine(old, w.name, func(_ int, line []byte, complete bool) error {
 		if !complete && !json.Valid(line) {
 			return nil
 		}
 		w.records++
 		return w.writeLine(line)
 	})
-	var torn *truncatedError
-	if err != nil && !errors.As(err, &torn) {
-		return err
+	if _, torn := errors.AsType[*truncatedError](err); torn {
+		return nil
 	}
-	if err := w.flush(); err != nil {
-		return err
-	}
-	if err := w.file.Chmod(info.Mode().Perm()); err != nil {
-		return fmt.Errorf("results file: %w", err)
-	}
-	if err := os.Rename(w.file.Name(), w.name); err != nil {
-		return fmt.Errorf("results file: %w", err)
-	}
-	return nil
+	return err
 }
 
-func newWriter(f *os.File, name string) (*Writer, error) {
-	w := &Writer{file: f, out: f, name: name}
-	if strings.HasSuffix(name, ".zst") {
+// writeTo directs the lines to out, through zstd if the name asks for it.
+func (w *Writer) writeTo(out io.Writer) error {
+	w.out = out
+	if strings.HasSuffix(w.name, ".zst") {
 		// One goroutine and a small window, so as not to disturb the benchmark.
-		z, err := zstd.NewWriter(f, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
+		z, err := zstd.NewWriter(out, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
 		if err != nil {
-			return nil, fmt.Errorf("results file %s: %w", name, err)
+			return fmt.Errorf("results file %s: %w", w.name, err)
 		}
 		w.zstd, w.out = z, z
 	}
-	return w, nil
+	return nil
 }
 
 // Name returns the name of the file.

@@ -175,8 +175,8 @@ func TestDiskFull(t *testing.T) {
 		t.Skip(err)
 	}
 	for _, name := range []string{"a.jsonl", "a.jsonl.zst"} {
-		w, err := newWriter(f, name)
-		if err != nil {
+		w := &Writer{file: f, name: name}
+		if err := w.writeTo(f); err != nil {
 			t.Fatal(err)
 		}
 		err = w.Write(recordtest.Sample("intra", "ring", 2, 8, 1e-6))

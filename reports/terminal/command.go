@@ -10,7 +10,7 @@ import (
 func programs(name string) (subcommands []string, ok bool) {
 	switch name {
 	case "busbw":
-		return strings.Fields("accept check compare completion config help import link map members pairs plan profile report " +
+		return strings.Fields("accept check compare completion help import link man map members pairs plan profile report " +
 			"results run sweep topo version watch worker"), true
 	case "ip":
 		return []string{"link", "addr", "address", "route", "rule", "neigh"}, true
@@ -28,7 +28,7 @@ func programs(name string) (subcommands []string, ok bool) {
 // endsCommand reports whether a word is English that follows a command in a sentence.
 func endsCommand(word string) bool {
 	return slices.Contains([]string{
-		"a", "after", "again", "and", "are", "as", "at", "before", "does", "for", "from", "has", "if", "in", "is", "lists", "of", "or",
+		"a", "after", "again", "and", "are", "as", "at", "before", "does", "for", "from", "has", "if", "in", "is", "lists", "of", "on", "or",
 		"prints", "says", "shows", "that", "the", "to", "under", "was", "when", "which", "with", "#",
 	}, word)
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
@@ -26,7 +27,8 @@ var ErrBomb = fmt.Errorf("it expands to more than %d times its size, like a deco
 // binaryFormat is a kind of file that is not text, recognized by its magic bytes.
 type binaryFormat struct {
 	name, magic string
-	at          int // offset of the magic bytes
+	at          int      // offset of the magic bytes
+	has         []string // if not nil, one of these follows in the first block
 	open        func(io.Reader) (io.Reader, func() error, error)
 	advice      string // advice for the user if open is nil
 }
@@ -39,8 +41,9 @@ func binaryFormats() []binaryFormat {
 		{name: "bzip2", magic: "BZh", open: func(r io.Reader) (io.Reader, func() error, error) { return bzip2.NewReader(r), nil, nil }},
 		{name: "compressed with xz", magic: "\xfd7zXZ\x00", advice: "unpack it first: xz -d FILE"},
 		{name: "compressed with lz4", magic: "\x04\x22\x4d\x18", advice: "unpack it first: lz4 -d FILE"},
-		{name: "a zip archive or a workbook", magic: "PK\x03\x04", advice: "unpack it first; save a sheet as CSV"},
-		{name: "an old Excel workbook", magic: "\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", advice: "save the sheet as CSV"},
+		{name: "a workbook", magic: zipMagic, has: workbookMembers(), advice: "save it as CSV"},
+		{name: "a zip archive", magic: zipMagic, advice: "unpack it first and give the files in it"},
+		{name: "an old Excel workbook", magic: "\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", advice: "save it as CSV"},
 		{name: "a tar archive", magic: "ustar", at: 257, advice: "unpack it first and give the files in it"},
 		{name: "a PDF", magic: "%PDF-", advice: "copy the text out of it"},
 		{name: "an image", magic: "\x89PNG\r\n\x1a\n", advice: "copy the text itself"},
@@ -49,11 +52,26 @@ func binaryFormats() []binaryFormat {
 	}
 }
 
+const zipMagic = "PK\x03\x04"
+
+// workbookMembers are names and contents by which a zip archive is a workbook of Excel, LibreOffice or Numbers.
+func workbookMembers() []string {
+	return []string{"xl/workbook.", "xl/worksheets/", "xl/_rels/", "xl/theme/", "xl/drawings/", "opendocument.spreadsheet", "Index/Document.iwa"}
+}
+
 const headBytes = 512 // enough for all magic bytes
 
-func detectBinary(head []byte) *binaryFormat {
+// detectBinary returns the format of a stream, or nil for text. A later read returns the errors of the stream.
+func detectBinary(in *bufio.Reader) *binaryFormat {
+	head, _ := in.Peek(headBytes)
 	for _, p := range binaryFormats() {
-		if len(head) > p.at && bytes.HasPrefix(head[p.at:], []byte(p.magic)) {
+		if len(head) <= p.at || !bytes.HasPrefix(head[p.at:], []byte(p.magic)) {
+			continue
+		}
+		if p.has != nil {
+			head, _ = in.Peek(blockBytes)
+		}
+		if p.has == nil || slices.ContainsFunc(p.has, func(s string) bool { return bytes.Contains(head, []byte(s)) }) {
 			return &p
 		}
 	}
@@ -65,8 +83,7 @@ func detectBinary(head []byte) *binaryFormat {
 func decompress(r io.Reader) (out *bufio.Reader, done func() error, err error) {
 	raw := &countingReader{in: r}
 	in := bufio.NewReaderSize(raw, blockBytes)
-	head, _ := in.Peek(headBytes) // a later read returns the error
-	p := detectBinary(head)
+	p := detectBinary(in)
 	if p == nil {
 		return in, nil, nil
 	}
@@ -78,17 +95,15 @@ func decompress(r io.Reader) (out *bufio.Reader, done func() error, err error) {
 		return nil, nil, fmt.Errorf("%s: %w", p.name, err)
 	}
 	out = bufio.NewReaderSize(&bombGuard{in: text, name: p.name, packed: raw}, blockBytes)
-	if inner, _ := out.Peek(headBytes); len(inner) > 0 {
-		if q := detectBinary(inner); q != nil {
-			if done != nil {
-				err = done()
-			}
-			what := q.advice
-			if q.open != nil {
-				what = "unpack it first"
-			}
-			return nil, nil, errors.Join(fmt.Errorf("%s of %s, not of a text: %s", p.name, q.name, what), err)
+	if q := detectBinary(out); q != nil {
+		if done != nil {
+			err = done()
 		}
+		what := q.advice
+		if q.open != nil {
+			what = "unpack it first"
+		}
+		return nil, nil, errors.Join(fmt.Errorf("%s of %s, not of a text: %s", p.name, q.name, what), err)
 	}
 	return out, done, nil
 }

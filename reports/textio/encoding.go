@@ -20,7 +20,7 @@ type wideDecoder struct {
 }
 
 // newDecoder detects the encoding of a text, with or without a byte-order mark, and returns a reader of UTF-8.
-func newDecoder(in *bufio.Reader, name string) io.Reader {
+func newDecoder(in *bufio.Reader, name string, warnings *[]string) io.Reader {
 	head, _ := in.Peek(64)
 	switch {
 	case bytes.HasPrefix(head, []byte{0xff, 0xfe, 0, 0}):
@@ -32,7 +32,7 @@ func newDecoder(in *bufio.Reader, name string) io.Reader {
 	case bytes.HasPrefix(head, []byte{0xfe, 0xff}), isUnmarkedUTF16(head, 0):
 		return &wideDecoder{in: in, unit: 2, order: binary.BigEndian}
 	}
-	return newRecoder(in, name)
+	return newRecoder(in, name, warnings)
 }
 
 // isUnmarkedUTF16 reports whether most byte pairs of head have a NUL at index zero (0 or 1), and none at the other

@@ -89,7 +89,8 @@ func cleanFile(t []byte, name string) []byte {
 		}
 		t = text
 	}
-	text := Text{in: newCleaner(newDecoder(bufio.NewReaderSize(bytes.NewReader(t), blockBytes), name))}
+	var text Text
+	text.in = newCleaner(newDecoder(bufio.NewReaderSize(bytes.NewReader(t), blockBytes), name, &text.warnings))
 	clean, err := text.All(2 * maxCleaned)
 	if err != nil {
 		return t

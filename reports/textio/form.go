@@ -3,6 +3,8 @@ package textio
 import (
 	"errors"
 	"strings"
+
+	"busbw/reports/lazyregexp"
 )
 
 // Form is the syntax of a table.
@@ -97,6 +99,9 @@ func hasOnlyDecimalCommas(t string) bool {
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
+// errorCell matches a row that begins with what a spreadsheet shows in place of a value. It is no comment.
+var errorCell = lazyregexp.New(`^#(?:#{2,}|N/A|NAME\?|[A-Z/0]+!)[,;\t]`)
+
 // rows splits lines into cells. A quoted cell may span lines.
 func (f Form) rows(lines []line) []row {
 	rows := make([]row, 0, len(lines))
@@ -112,6 +117,7 @@ func (f Form) rows(lines []line) []row {
 			}
 		}
 		named, remark := strings.CutPrefix(strings.TrimLeft(t, " \t"), "#")
+		remark = remark && !(f.Sep != ' ' && errorCell.MatchString(t))
 		if remark {
 			t = strings.TrimLeft(named, " \t")
 		}

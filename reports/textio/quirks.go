@@ -3,9 +3,7 @@ package textio
 import (
 	"bufio"
 	"fmt"
-	"io"
 	"math"
-	"os"
 	"slices"
 	"unicode"
 	"unicode/utf8"
@@ -45,16 +43,16 @@ func codePages() []codePage {
 type recoder struct {
 	in       *bufio.Reader
 	name     string
-	warnings io.Writer
-	pass     int    // buffered bytes to pass on unchanged
-	out      []byte // converted text that has not been read yet
+	warnings *[]string // of the Text
+	pass     int       // buffered bytes to pass on unchanged
+	out      []byte    // converted text that has not been read yet
 	page     *codePage
 	decided  bool // page is decided; nil means Windows-1252
 	warned   bool
 }
 
-func newRecoder(in *bufio.Reader, name string) *recoder {
-	return &recoder{in: in, name: name, warnings: os.Stderr}
+func newRecoder(in *bufio.Reader, name string, warnings *[]string) *recoder {
+	return &recoder{in: in, name: name, warnings: warnings}
 }
 
 func (r *recoder) Read(p []byte) (int, error) {
@@ -202,9 +200,9 @@ func (r *recoder) detect(block []byte) {
 		return
 	}
 	r.warned = true
-	fmt.Fprintf(r.warnings, "busbw: warning: %s: the bytes %q are not UTF-8, and their code page is uncertain: read as %q; save "+
-		"the text as UTF-8\n",
-		r.name, words[0], Clean([]byte(words[0])))
+	*r.warnings = append(*r.warnings, fmt.Sprintf(
+		"%s: the bytes %q are not UTF-8, and their code page is uncertain: read as %q; save the text as UTF-8",
+		r.name, words[0], Clean([]byte(words[0]))))
 }
 
 const (

@@ -1,7 +1,6 @@
 package textio
 
 import (
-	"bufio"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -11,14 +10,15 @@ import (
 
 func recoded(t *testing.T, text string) (got, warnings string) {
 	t.Helper()
-	var b strings.Builder
-	r := newRecoder(bufio.NewReaderSize(iotest.HalfReader(strings.NewReader(text)), blockBytes), "f")
-	r.warnings = &b
-	clean, err := (&Text{in: newCleaner(r)}).All(1 << 20)
+	in, err := New(iotest.HalfReader(strings.NewReader(text)), "f")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(clean), b.String()
+	clean, err := in.All(1 << 20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(clean), strings.Join(append(in.TakeWarnings(), ""), "\n")
 }
 
 func TestCodePages(t *testing.T) {

@@ -3,6 +3,7 @@ package textio
 import (
 	"slices"
 	"strings"
+	"unicode"
 
 	"busbw/reports/lazyregexp"
 )
@@ -12,6 +13,7 @@ type Table struct {
 	Form
 	Above     []Row    // unsplit lines above it: titles, units, comments
 	Columns   []string // names; "" for an unnamed column
+	Units     []string // of each column, if a row below the header gives them; otherwise nil
 	HasHeader bool     // the text has a header; otherwise only "time" and "index" columns are named
 	IsMatrix  bool     // it is a matrix: rows and columns have the same names, and a cell is from row to column
 	Rows      []Row    // each has one cell per column, "" if missing
@@ -41,6 +43,10 @@ func Tables(text []byte) ([]Table, error) {
 		case n > 0:
 			t.setHeader(rows[i], n)
 			i++
+			if form.isUnitsRow(rows, i) {
+				t.addUnits(rows[i].Cells)
+				i++
+			}
 		case len(rows[i].Cells) < 2 || len(rows[i].Cells) != width || rows[i].comment:
 			t.Above = append(t.Above, Row{rows[i].Line, []string{lines[rows[i].at].text}})
 			i++
@@ -88,7 +94,7 @@ func (f Form) headerWidth(rows []row, i int) int {
 	if isFailedRow(h, next) {
 		return 0
 	}
-	if len(h) < 2 || !f.hasNumber(next) && !f.headsFailures(rows, i) {
+	if len(h) < 2 || !f.hasNumber(next) && !f.headsFailures(rows, i) && !f.headsGaps(rows, i) {
 		return 0
 	}
 	return width
@@ -110,6 +116,50 @@ func (f Form) headsFailures(rows []row, i int) bool {
 		}
 	}
 	return false
+}
+
+// headsGaps reports whether row i is a header although the next row has no number: that has units or a heading, or its
+// value is missing.
+func (f Form) headsGaps(rows []row, i int) bool {
+	const maxSparse = 8
+	h, first := rows[i].Cells, i+1
+	if isSparse(h) {
+		return false
+	}
+	for f.Sep != ' ' && first < min(len(rows)-1, i+maxSparse) && (isSparse(rows[first].Cells) || f.isUnitsRow(rows, first)) {
+		first++
+	}
+	c := rows[first].Cells
+	if len(c) > len(h) || rows[i].comment && len(c) < len(h) || similarRows(h, c) {
+		return false
+	}
+	return f.hasNumber(c) && (first+1 == len(rows) || !f.isMatrixHeader(rows, first)) ||
+		first+1 < len(rows) && (len(c) < len(h) || slices.ContainsFunc(c, isBlank)) && similarRows(c, rows[first+1].Cells)
+}
+
+// isBlank reports whether a cell is empty, or says that it is.
+func isBlank(cell string) bool {
+	return strings.EqualFold(cell, "n/a") || !strings.ContainsFunc(cell, func(c rune) bool { return unicode.IsLetter(c) || unicode.IsDigit(c) })
+}
+
+// isSparse reports whether at most one cell of a row is filled.
+func isSparse(cells []string) bool {
+	first := slices.IndexFunc(cells, func(c string) bool { return !isBlank(c) })
+	return !slices.ContainsFunc(cells[first+1:], func(c string) bool { return !isBlank(c) })
+}
+
+var unitCell = lazyregexp.New(`(?i)^[(\[]?(?:[kmgt]?i?(?:b|bits?|bytes?)(?:/s|ps|/sec)?|[nuµμm]?s|m|%)[)\]]?$`)
+
+// isUnitsRow reports whether row i, below a header, has only units and blanks.
+func (f Form) isUnitsRow(rows []row, i int) bool {
+	return f.Sep != ' ' && i+1 < len(rows) && len(rows[i].Cells) > 1 && isBlank(rows[i].Cells[0]) &&
+		!slices.ContainsFunc(rows[i].Cells, func(c string) bool { return !isBlank(c) && !unitCell.MatchString(c) })
+}
+
+// addUnits records the units of the columns.
+func (t *Table) addUnits(cells []string) {
+	t.Units = make([]string, len(t.Columns))
+	copy(t.Units, cells)
 }
 
 // isMatrixHeader reports whether the rows below row i are named like its columns.
@@ -163,7 +213,7 @@ func (t *Table) addRows(rows []row, i int) int {
 			continue
 		case len(c) > width, t.IsMatrix && !names[strings.ToLower(c[0])], t.Sep == ' ' && len(c) < width,
 			len(c) < 2 && !t.IsMatrix, i > begin && t.headerWidth(rows, i) > 0 &&
-				(t.isMatrixHeader(rows, i) || !similarRows(c, rows[i-1].Cells)):
+				(t.isMatrixHeader(rows, i) || !t.isRow(c)):
 			return i
 		}
 		if missing := width - len(c); missing > 0 {
@@ -172,6 +222,19 @@ func (t *Table) addRows(rows []row, i int) int {
 		t.Rows = append(t.Rows, Row{rows[i].Line, c})
 	}
 	return i
+}
+
+// isRow reports whether cells without a number belong to the table, and are not the header of another.
+func (t *Table) isRow(cells []string) bool {
+	if t.HasHeader && t.Sep != ' ' && isSparse(cells) {
+		return true
+	}
+	for _, r := range slices.Backward(t.Rows[max(0, len(t.Rows)-3):]) { // the last may be a heading or a total
+		if similarRows(cells, r.Cells) {
+			return true
+		}
+	}
+	return false
 }
 
 // guessColumns names the time and index columns of a table without a header.

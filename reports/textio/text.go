@@ -23,6 +23,8 @@ type Text struct {
 	at    int
 	err   error // from the source; returned once buf is empty
 	close []func() error
+
+	warnings []string
 }
 
 // ErrTooLong means that a text exceeds the caller's limit.
@@ -62,21 +64,30 @@ func New(r io.Reader, name string) (*Text, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	t := &Text{Name: name, in: newCleaner(newDecoder(in, name))}
+	t := &Text{Name: name}
+	t.in = newCleaner(newDecoder(in, name, &t.warnings))
 	if done != nil {
 		t.close = append(t.close, done)
 	}
 	return t, nil
 }
 
-// ReadFile returns the clean text of a file, or [ErrTooLong] if it has more than limit bytes.
+// ReadFile returns the clean text of a file, or [ErrTooLong] if it has more than limit bytes. It is for texts in which
+// only ASCII matters: see [ReadNames].
 func ReadFile(name string, limit int) ([]byte, error) {
+	text, _, err := ReadNames(name, limit)
+	return text, err
+}
+
+// ReadNames is [ReadFile] for a text with names in it. It warns if their code page is uncertain.
+func ReadNames(name string, limit int) (text []byte, warnings []string, err error) {
 	t, err := Open(name)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer t.Close()
-	return t.All(limit)
+	text, err = t.All(limit)
+	return text, t.TakeWarnings(), err
 }
 
 var errIsDir = errors.New("it is a directory; give a file in it")
@@ -97,6 +108,13 @@ func ReadAll(r io.Reader, limit int) ([]byte, error) {
 		return nil, errIsDir
 	}
 	return b, err
+}
+
+// TakeWarnings returns the warnings about what was read since the last call, in the form "name: text".
+func (t *Text) TakeWarnings() []string {
+	taken := t.warnings
+	t.warnings = nil
+	return taken
 }
 
 // Close releases the decompressor, and closes the file if [Open] opened it.

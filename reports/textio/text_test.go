@@ -213,8 +213,10 @@ func TestBounds(t *testing.T) {
 
 func TestBinaryFiles(t *testing.T) {
 	for magic, want := range map[string]string{
-		"PK\x03\x04 workbook": "save a sheet as CSV",
-		"\xfd7zXZ\x00 ":       "xz -d",
+		"PK\x03\x04[Content_Types].xml" + strings.Repeat("x", 2000) + "xl/workbook.xml": "a workbook, not a text: save it as CSV",
+		"PK\x03\x04mimetypeapplication/vnd.oasis.opendocument.spreadsheet":              "a workbook, not a text: save it as CSV",
+		"PK\x03\x04logs/gpu01.txt": "a zip archive, not a text: unpack it",
+		"\xfd7zXZ\x00 ":            "xz -d",
 		string(encodings["gzip"](strings.Repeat("x", 257) + "ustar")): "tar archive",
 	} {
 		if _, err := New(strings.NewReader(magic), "file"); err == nil || !strings.Contains(err.Error(), want) {

@@ -42,12 +42,19 @@ type Reading struct {
 	// Counters are not judged yet either, because another file may hold their second reading: pass them to
 	// ib.CheckCounters.
 	Counters []ib.Counters
+	// Warnings are about the file, not about what it shows.
+	Warnings []string
 }
 
 // Read parses and judges a capture. gbps is the expected rate of RDMA ports, or 0 if it is unknown. device names
 // the RDMA device that the output describes, if known; mlxlink does not print it.
 func Read(r io.Reader, device string, gbps float64) (got Reading, err error) {
-	b, err := textio.ReadAll(r, MaxBytes)
+	in, err := textio.New(r, "the text")
+	if err != nil {
+		return got, err
+	}
+	defer in.Close()
+	b, err := in.All(MaxBytes)
 	if err != nil {
 		return got, err
 	}
@@ -63,7 +70,7 @@ func Read(r io.Reader, device string, gbps float64) (got Reading, err error) {
 	if len(got.Findings)+len(got.Modules)+len(got.Counters) == 0 {
 		return got, ErrNothing
 	}
-	got.Facts = collectFacts(all)
+	got.Facts, got.Warnings = collectFacts(all), in.TakeWarnings()
 	return got, nil
 }
 

@@ -21,8 +21,9 @@ import (
 
 // CheckOptions configure CheckFiles.
 type CheckOptions struct {
-	Stdin io.Reader // read for the name "-"
-	Gbps  float64   // expected rate of RDMA ports; 0 if unknown
+	Stdin io.Reader               // read for the name "-"
+	Gbps  float64                 // expected rate of RDMA ports; 0 if unknown
+	Warn  func(warnings []string) // receives the warnings about each file; may be nil
 
 	// Compare judges one fact that should be equal on all nodes. It receives only the nodes that report the fact.
 	Compare func(fact string, byNode map[string]string) []reports.Finding
@@ -77,11 +78,18 @@ func readFile(name string, o CheckOptions) (Reading, error) {
 		defer file.Close()
 		in, label = file, name
 	}
-	got, err := Read(in, deviceOf(name), o.Gbps)
+	text, err := textio.New(in, label)
 	if err != nil {
-		return got, fmt.Errorf("%s: %w", label, err)
+		return Reading{}, err
 	}
-	return got, nil
+	got, err := Read(text, deviceOf(name), o.Gbps)
+	if err != nil && !errors.Is(err, textio.ErrTooLong) { // that one names the file
+		err = fmt.Errorf("%s: %w", label, err)
+	}
+	if o.Warn != nil {
+		o.Warn(got.Warnings)
+	}
+	return got, err
 }
 
 // dateCounters sets the time of the counters in a file. In a directory, names do not show the order of readings.

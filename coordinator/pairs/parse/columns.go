@@ -2,11 +2,9 @@ package parse
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/lazyregexp"
@@ -53,6 +51,9 @@ func (r *parser) parseHeaded(t *textio.Table) (known bool, err error) {
 	if c.value < 0 {
 		return r.rejectLatencies(t), nil
 	}
+	if r.dropTotals(t, c); len(t.Rows) == 0 {
+		return true, nil
+	}
 	if !slices.ContainsFunc(t.Rows, func(row textio.Row) bool { return cell(row, c.gpus) != cell(t.Rows[0], c.gpus) }) {
 		c.gpus = -1
 	}
@@ -74,7 +75,11 @@ func (r *parser) parseHeaded(t *textio.Table) (known bool, err error) {
 		return true, nil
 	}
 	unit := r.unit
-	if f, ok := unitOf("x " + t.Columns[c.value]); ok {
+	name := t.Columns[c.value]
+	if t.Units != nil {
+		name += " " + t.Units[c.value]
+	}
+	if f, ok := unitOf("x " + name); ok {
 		r.unit = f
 	}
 	defer func() { r.unit = unit }()
@@ -117,10 +122,10 @@ func bandwidthColumn(names []string) int {
 // guessNodeColumns returns two columns whose cells are names of the same pattern, whatever their headers, or -1,
 // -1.
 func guessNodeColumns(t *textio.Table, c columns) (a, b int) {
+	taken := append(dateColumns(t), c.value, c.rail, c.bytes, c.op)
 	for i := range t.Columns {
 		for j := i + 1; j < len(t.Columns); j++ {
-			if !slices.Contains([]int{c.value, c.rail, c.bytes, c.op}, i) &&
-				!slices.Contains([]int{c.value, c.rail, c.bytes, c.op}, j) &&
+			if !slices.Contains(taken, i) && !slices.Contains(taken, j) &&
 				!slices.ContainsFunc(t.Rows, func(row textio.Row) bool {
 					x, y := row.Cells[i], row.Cells[j]
 					_, number := t.Number(x)
@@ -289,57 +294,6 @@ func (r *parser) cellBandwidth(text, unit string) (float64, bool) {
 		return v, v >= 0
 	}
 	return 0, textio.IsFailure(text)
-}
-
-// outdatedRows returns the rows whose test was repeated on a later day. The best of all days would hide a slowdown.
-func (r *parser) outdatedRows(t *textio.Table, c columns, ends []entry) (old map[int]bool, err error) {
-	date := t.Column(headerIn("date", "day", "timestamp", "datetime", "testdate", "rundate"))
-	if date < 0 {
-		date = t.Column(headerIn("time"))
-	}
-	for _, layout := range []string{"2006-1-2", "2006/1/2", "20060102", "2.1.2006", "1/2/2006", "2/1/2006"} {
-		rows, ok := outdatedByLayout(t, c, ends, date, layout)
-		if !ok {
-			continue
-		}
-		if old != nil && !maps.Equal(old, rows) {
-			return nil, fmt.Errorf("the column %s has ambiguous dates (day or month first): expected dates such as 2026-12-01",
-				t.Columns[date])
-		}
-		old = rows
-	}
-	if len(old) > 0 {
-		r.notes = append(r.notes, fmt.Sprintf("skipped %d rows from earlier days: only the latest day of each pair is used", len(old)))
-	}
-	return old, nil
-}
-
-// outdatedByLayout is outdatedRows for one date layout. ok is false if a date does not match it.
-func outdatedByLayout(t *textio.Table, c columns, ends []entry, date int, layout string) (old map[int]bool, ok bool) {
-	type test struct {
-		entry
-		device, op, bytes string
-	}
-	of := func(i int) test {
-		return test{ends[i], cell(t.Rows[i], c.rail), c.test(t, t.Rows[i]), cell(t.Rows[i], c.bytes)}
-	}
-	var days []int64
-	latest := map[test]int64{}
-	for i, row := range t.Rows {
-		text, _, _ := strings.Cut(strings.Replace(cell(row, date), "T", " ", 1), " ")
-		day, err := time.Parse(layout, text)
-		if err != nil {
-			return nil, false
-		}
-		days, latest[of(i)] = append(days, day.Unix()), max(latest[of(i)], day.Unix())
-	}
-	old = map[int]bool{}
-	for i, day := range days {
-		if day < latest[of(i)] {
-			old[i] = true
-		}
-	}
-	return old, true
 }
 
 var (

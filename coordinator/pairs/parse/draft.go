@@ -19,6 +19,7 @@ type draft struct {
 	arrows  int            // number of lines with an arrow
 	dropped [][2]string    // nodes of the rows without a usable value
 	failed  []int          // indexes of the samples whose row reports a failure
+	dates   []dateMark
 }
 
 // node returns the index of a node, adding it if necessary. Host names are case-insensitive.
@@ -102,7 +103,7 @@ func (r *parser) inferDirection(t *draft) {
 		from = to
 	}
 	how := "read as one value per direction: from the first node (the row) to the second (the column)"
-	if t.arrows == 0 && (2*twice < len(t.Bandwidth)*9/10 || differ == 0) {
+	if t.arrows == 0 && (!inBothOrders(2*twice, len(t.Bandwidth)) || differ == 0) {
 		t.Undirected = true
 		how = "read as one value per pair, without a direction"
 		if differ == 0 {
@@ -120,6 +121,9 @@ func (r *parser) inferDirection(t *draft) {
 		r.notes = append(r.notes, how)
 	}
 }
+
+// inBothOrders reports whether nearly all values belong to pairs that appear in both orders.
+func inBothOrders(values, all int) bool { return values >= all*9/10 }
 
 // addFailed adds a pair whose test gave no result.
 func (r *parser) addFailed(t *draft, v entry) error {
@@ -158,9 +162,12 @@ func (r *parser) zeroFailedRows(t *draft) {
 // looksLikeNodes reports whether two words are node names: both are already known, or they are numbered names of
 // one series.
 func (t *draft) looksLikeNodes(a, b string) bool {
-	_, knownA := t.index[strings.ToLower(a)]
-	_, knownB := t.index[strings.ToLower(b)]
-	return knownA && knownB || textio.NamePattern(a) == textio.NamePattern(b) && strings.ContainsAny(a, "0123456789")
+	return t.knows(a) && t.knows(b) || textio.NamePattern(a) == textio.NamePattern(b) && hasDigit(a)
+}
+
+func (t *draft) knows(name string) bool {
+	_, ok := t.index[strings.ToLower(name)]
+	return ok
 }
 
 // drop records the nodes of a row without a usable value.

@@ -105,6 +105,7 @@ func (g *collector) readFile(name string, stdin io.Reader) (err error) {
 		return err
 	}
 	defer text.Close()
+	defer func() { g.notes = append(g.notes, text.TakeWarnings()...) }()
 	start := text.Peek(64 << 10)
 	bare, _ := stripPrefixes(start)
 	switch log := ncclLogMarker.Match(start) && !isGrepOutput(bare); {

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	logStart       = lazyregexp.New(`^(?:\[?\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}\]? )?(?:[\sA-Z-]*\[ *\d+/\d+\])?`)
+	logStart       = lazyregexp.New(`^[\sA-Z-]*\[ *\d+/\d+\]`)
 	railLine       = lazyregexp.New(`(?i)^\W*rail\W*(\d{1,3})\W*$`)
 	unitWord       = lazyregexp.New(`(?i)(?:\b|_)([GMK])(i?)(B|b|bit|bits|byte|bytes)(?:_?(?:/s|ps|/sec)|_per_s(?:ec)?)\b`)
 	numberWithUnit = lazyregexp.New(`^((?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d{1,3})?)([A-Za-z/]*)$`)
@@ -41,7 +41,11 @@ func (r *parser) parseLine(n int, text string) error {
 		r.rail = rail
 		return nil
 	}
+	r.inSummary = r.inSummary || summaryHeading.MatchString(text)
 	body, remark, _ := strings.Cut(text, "#")
+	if r.markDate(n) {
+		_, body = textio.CutDate(body)
+	}
 	body = logStart.ReplaceAllString(body, "")
 	if r.form.Comma {
 		body = decimal.ReplaceAllString(body, "$1.$2")
@@ -83,6 +87,10 @@ func (r *parser) parseLine(n int, text string) error {
 		}) && !unitWord.MatchString(text) {
 			r.skipLine(n, text, "not two nodes and a value")
 		}
+		return nil
+	}
+	if r.isSummaryLine(body, from, to) {
+		r.skipLine(n, text, "a summary, not a pair")
 		return nil
 	}
 	if gbps <= 0 {

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/lazyregexp"
 	"busbw/reports/lineprefix"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
@@ -12,9 +11,6 @@ import (
 
 // prefixSample is the number of leading lines that decide whether a text has launcher prefixes.
 const prefixSample = 200
-
-// dateHeader matches the header of a table with a date column, whose values look like the timestamps of a log.
-var dateHeader = lazyregexp.New(`(?i)^[^:]*\b(?:(?:test_?|run_?)?date|day|time|timestamp|datetime)\b`)
 
 // stripPrefixes removes the prefixes of srun, mpirun, kubectl, pdsh and the like from text. If several hosts ran a GPU
 // test at once, their lines are grouped by host, and note lists the hosts in that order.
@@ -42,11 +38,15 @@ func stripPrefixes(text []byte) (stripped []byte, note string) {
 	return stripped[:len(stripped)-1], note
 }
 
-// hasDateColumn reports whether lines contain the header of a table with a date column.
+// hasDateColumn reports whether lines contain the header of a table with a date column, whose values look like the
+// timestamps of a log.
 func hasDateColumn(lines []string) bool {
 	return slices.ContainsFunc(lines, func(line string) bool {
 		p, _ := lineprefix.Cut(line)
-		return p.Kind == lineprefix.None && dateHeader.MatchString(line) && bandwidthColumn(strings.Fields(line)) >= 0
+		before, _, _ := strings.Cut(line, ":")
+		names := strings.Fields(separators.Replace(before))
+		return p.Kind == lineprefix.None && (dateHeader.MatchString(before) || slices.ContainsFunc(names, timeHeader.MatchString)) &&
+			bandwidthColumn(strings.Fields(line)) >= 0
 	})
 }
 

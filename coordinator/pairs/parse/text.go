@@ -37,6 +37,7 @@ func Read(in io.Reader) (found []*pairs.Table, notes []string, err error) {
 	if len(bytes.TrimSpace(text)) == 0 {
 		return nil, nil, fmt.Errorf("%w: %w", textio.ErrEmpty, ErrNoTable)
 	}
+	raw := text
 	text, prefixNote := stripPrefixes(text)
 	own, rows, isJSON, err := parseJSON(text)
 	if err != nil {
@@ -65,6 +66,11 @@ func Read(in io.Reader) (found []*pairs.Table, notes []string, err error) {
 		return nil, nil, fmt.Errorf("pair table: %w", err)
 	}
 	r := &parser{lines: strings.Split(string(text), "\n"), unit: 1}
+	r.numbered, tables = hasNumberedPair(r.lines), joinDated(tables)
+	r.rawLines = r.lines
+	if !isJSON && len(raw) != len(text) && bytes.Count(raw, []byte("\n")) == len(r.lines)-1 {
+		r.rawLines = strings.Split(string(raw), "\n")
+	}
 	if prefixNote != "" {
 		r.notes = append(r.notes, prefixNote)
 	}
@@ -89,6 +95,9 @@ func Read(in io.Reader) (found []*pairs.Table, notes []string, err error) {
 			continue
 		}
 		r.zeroFailedRows(d)
+		if err := r.dropOutdated(d); err != nil {
+			return nil, r.notes, err
+		}
 		r.foldDevices(d)
 		d.findUnmeasured()
 		r.rescaleIfMegabytes(d, text)
@@ -96,6 +105,7 @@ func Read(in io.Reader) (found []*pairs.Table, notes []string, err error) {
 		if err := d.Check(); err != nil {
 			return nil, r.notes, err
 		}
+		r.noteRepeats(d)
 		out = append(out, d.Table)
 	}
 	if r.failed > 0 {
@@ -143,6 +153,7 @@ func hasNumberedNodes(tables []*pairs.Table) bool {
 // parser holds the state for parsing one text.
 type parser struct {
 	lines        []string
+	rawLines     []string // with their prefixes, which may have dates
 	form         textio.Form
 	tables       []*draft
 	unit         float64 // factor to GB/s for values without a unit
@@ -150,6 +161,7 @@ type parser struct {
 	inLatencies  bool // the current section has latencies
 	gpus         bool // the text is from a program that tests the GPUs of one node
 	platform     *pairs.Platform
+	lastMarked   int    // the last line that was searched for a date
 	modelAt      int    // number of lines searched for the platform
 	title        string // the last title line
 	titlePending bool   // the title's matrix has not come yet, so other text does not replace it
@@ -159,6 +171,8 @@ type parser struct {
 	taken        int    // number of those that were pairs
 	hasHeader    bool   // a table with a header was found
 	strict       bool   // the text has such a table, so other lines count only with numbered nodes
+	numbered     bool   // the text has pairs of numbered nodes
+	inSummary    bool   // a heading has announced a summary
 	missing      error  // why a table with a header had no pairs
 	notes        []string
 	skipped      textio.Warnings

@@ -1,0 +1,316 @@
+package parse
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"busbw/coordinator/pairs"
+	"busbw/reports/lazyregexp"
+	"busbw/reports/straggler"
+	"busbw/reports/textio"
+)
+
+// A pair that was measured more than once is judged by its best value. Over several days, that would hide a slowdown,
+// so only the latest day counts. Dates that are needed and cannot be read are an error.
+
+// ErrDates means that the latest measurement of a pair cannot be told from an earlier one.
+var ErrDates = errors.New("only the latest day of each pair counts, so write dates such as 2026-12-01")
+
+var dateHeader = lazyregexp.New(`(?i)(?:^|[^\pL]|test|run|start|end)(?:date|day|time ?stamp|datetime|datum|fecha|дата)(?:$|[^\pL])|日付|日期|날짜`)
+
+// testKey identifies the measurements that repeat each other.
+type testKey struct {
+	from, to string // in lower case
+	rail     int
+	variant  string // device, test and size
+}
+
+func (k testKey) reversed() testKey {
+	k.from, k.to = k.to, k.from
+	return k
+}
+
+// datedValue is a measurement with its date as written.
+type datedValue struct {
+	index int // of the row or sample
+	line  int
+	key   testKey
+	date  string
+}
+
+// outdated returns the indexes of the values whose test was repeated on a later day.
+func outdated(values []datedValue) (old map[int]bool, err error) {
+	repeats := repeatedTests(values)
+	if len(repeats) == 0 {
+		return nil, nil
+	}
+	dates := map[string]bool{}
+	for _, v := range values {
+		dates[v.date] = true
+	}
+	for _, order := range textio.DateOrders(slices.Collect(maps.Keys(dates))) {
+		rows, err := outdatedInOrder(repeats, order)
+		if err != nil {
+			return nil, err
+		}
+		if old != nil && !maps.Equal(old, rows) {
+			first := repeats[0][0]
+			return nil, fmt.Errorf("line %d: ambiguous dates such as %q (day, month or year first): %w", first.line, first.date, ErrDates)
+		}
+		old = rows
+	}
+	return old, nil
+}
+
+// repeatedTests groups the values by test, and returns the groups with different dates. As in inferDirection, the order of
+// two nodes matters only if nearly all pairs appear in both.
+func repeatedTests(values []datedValue) (groups [][]datedValue) {
+	keys, twice := map[testKey]bool{}, 0
+	for _, v := range values {
+		if !keys[v.key] {
+			twice += 2 * bit(keys[v.key.reversed()])
+			keys[v.key] = true
+		}
+	}
+	at := map[testKey]int{}
+	for _, v := range values {
+		if !inBothOrders(twice, len(keys)) && v.key.from > v.key.to {
+			v.key = v.key.reversed()
+		}
+		i, ok := at[v.key]
+		if !ok {
+			i, at[v.key], groups = len(groups), len(groups), append(groups, nil)
+		}
+		groups[i] = append(groups[i], v)
+	}
+	return slices.DeleteFunc(groups, func(g []datedValue) bool {
+		return !slices.ContainsFunc(g, func(v datedValue) bool { return v.date != g[0].date })
+	})
+}
+
+func outdatedInOrder(repeats [][]datedValue, order textio.DateOrder) (map[int]bool, error) {
+	old, days := map[int]bool{}, map[string]textio.Day{}
+	for _, group := range repeats {
+		var latest textio.Day
+		for _, v := range group {
+			day, ok := days[v.date]
+			if !ok {
+				if day, ok = textio.ParseDay(v.date, order); !ok {
+					return nil, unreadableDate(v)
+				}
+				days[v.date] = day
+			}
+			latest = max(latest, day)
+		}
+		for _, v := range group {
+			if days[v.date] < latest {
+				old[v.index] = true
+			}
+		}
+	}
+	return old, nil
+}
+
+func unreadableDate(v datedValue) error {
+	switch {
+	case v.date == "":
+		return fmt.Errorf("line %d: no date: %w", v.line, ErrDates)
+	case textio.IsDate(v.date):
+		return fmt.Errorf("line %d: %.40q has day and month in another order than other dates: %w", v.line, v.date, ErrDates)
+	}
+	return fmt.Errorf("line %d: %.40q is not a date with day, month and year: %w", v.line, v.date, ErrDates)
+}
+
+// dateColumns returns the columns that are named as dates, and then those that hold dates under any other name.
+func dateColumns(t *textio.Table) []int {
+	var named, others []int
+	for i, name := range t.Columns {
+		switch {
+		case baselineColumn.MatchString(normalizeHeader(name)):
+		case dateHeader.MatchString(name):
+			named = append(named, i)
+		case holdsDates(t, i):
+			others = append(others, i)
+		}
+	}
+	return append(named, others...)
+}
+
+var (
+	version    = lazyregexp.New(`^(?:\d\.\d+\.\d\d?|\d+\.\d\.\d\d?)$`)
+	timeHeader = lazyregexp.New(`(?i)^(?:time|ts|when|epoch|unix.?time|start(?:ed)?|end(?:ed)?|finished)$`)
+)
+
+// holdsDates reports whether most of the first cells of a column are dates. A serial number is not enough, since a time in
+// µs looks the same.
+func holdsDates(t *textio.Table, column int) bool {
+	const enough, minStamp = 16, 20000101
+	cells, dates := 0, 0
+	for i := 0; i < len(t.Rows) && cells < enough; i++ {
+		c := t.Rows[i].Cells[column]
+		cells += bit(c != "")
+		if v, isNumber := t.Number(c); isNumber {
+			_, ok := textio.ParseDay(c, textio.YearFirst)
+			dates += bit(ok && v >= minStamp && timeHeader.MatchString(t.Columns[column]))
+		} else {
+			dates += bit(textio.IsDate(c) && !version.MatchString(c))
+		}
+	}
+	return 2*dates > cells
+}
+
+// outdatedRows returns the rows whose test was repeated on a later day, by the first column of dates that tells.
+func (r *parser) outdatedRows(t *textio.Table, c columns, ends []entry) (map[int]bool, error) {
+	var failed error
+	for _, column := range dateColumns(t) {
+		var values []datedValue
+		for i, row := range t.Rows {
+			if v := ends[i]; v.from != "" && v.to != "" {
+				size, _ := parseSize(t, cell(row, c.bytes))
+				variant := cell(row, c.rail) + "\n" + c.test(t, row) + "\n" + strconv.FormatFloat(size, 'g', -1, 64)
+				key := testKey{strings.ToLower(v.from), strings.ToLower(v.to), v.rail, variant}
+				values = append(values, datedValue{i, row.Line, key, row.Cells[column]})
+			}
+		}
+		old, err := outdated(values)
+		if len(old) > 0 {
+			r.noteOutdated(len(old))
+			return old, nil
+		}
+		if err != nil && failed == nil {
+			failed = fmt.Errorf("the column %s, %w", cmp.Or(t.Columns[column], strconv.Itoa(column+1)), err)
+		}
+	}
+	return nil, failed
+}
+
+func (r *parser) noteOutdated(rows int) {
+	r.notes = append(r.notes, fmt.Sprintf("skipped %d rows from earlier days: only the latest day of each pair is used", rows))
+}
+
+// joinDated joins the parts of a table with dates that a heading, a remark or a repeated header has split, so that
+// their days are compared.
+func joinDated(tables []textio.Table) (joined []textio.Table) {
+	for _, t := range tables {
+		if n := len(joined); n > 0 && continues(&joined[n-1], &t) {
+			first := &joined[n-1]
+			first.Above, first.Rows = append(first.Above, t.Above...), append(first.Rows, t.Rows...)
+			continue
+		}
+		joined = append(joined, t)
+	}
+	return joined
+}
+
+// continues reports whether next has more rows of first, a table with dates.
+func continues(first, next *textio.Table) bool {
+	if !first.HasHeader || first.IsMatrix || next.IsMatrix || len(next.Columns) != len(first.Columns) ||
+		next.HasHeader && !slices.Equal(next.Columns, first.Columns) ||
+		slices.ContainsFunc(next.Above, func(l textio.Row) bool { return railLine.MatchString(l.Cells[0]) || unitWord.MatchString(l.Cells[0]) }) {
+		return false
+	}
+	return slices.ContainsFunc(dateColumns(first), func(column int) bool {
+		return next.HasHeader || slices.ContainsFunc(next.Rows, func(row textio.Row) bool {
+			_, isNumber := textio.ParseDay(row.Cells[column], textio.YearFirst)
+			return isNumber || textio.IsDate(row.Cells[column])
+		})
+	})
+}
+
+// dateMark is a date in a line or a heading. It holds for the samples from first on, until the next mark.
+type dateMark struct {
+	first, line int
+	date        string
+}
+
+// markDate marks what follows with the date in line n, which is outside of tables with a header, or in the comments above it.
+// It reports whether line n has a date.
+func (r *parser) markDate(n int) (found bool) {
+	if r.gpus || n < 1 {
+		return false
+	}
+	first := n
+	for first > r.lastMarked+1 && (r.lines[first-2] == "" || strings.HasPrefix(r.lines[first-2], "#")) {
+		first--
+	}
+	r.lastMarked = n
+	for i := first; i <= n; i++ {
+		body, _, _ := strings.Cut(strings.TrimLeft(r.rawLines[i-1], "# "), "#") // a date in a remark is not that of the value
+		date, _ := textio.CutDate(body)
+		if found = date != ""; !found {
+			continue
+		}
+		if t := r.table(""); len(t.dates) == 0 || t.dates[len(t.dates)-1].date != date {
+			t.dates = append(t.dates, dateMark{len(t.Bandwidth), i, date})
+		}
+	}
+	return found
+}
+
+// dropOutdated removes the samples that were repeated under a later date mark.
+func (r *parser) dropOutdated(t *draft) error {
+	if len(t.dates) < 2 {
+		return nil
+	}
+	var values []datedValue
+	for k, mark := range t.dates {
+		end := len(t.Bandwidth)
+		if k+1 < len(t.dates) {
+			end = t.dates[k+1].first
+		}
+		for i := mark.first; i < end; i++ {
+			s := &t.Bandwidth[i]
+			values = append(values, datedValue{i, mark.line, testKey{from: t.Nodes[s.A], to: t.Nodes[s.B], rail: s.Rail}, mark.date})
+		}
+	}
+	old, err := outdated(values)
+	if len(old) == 0 {
+		return err
+	}
+	for i := range old {
+		t.Bandwidth[i].Value = 0
+	}
+	t.Bandwidth = slices.DeleteFunc(t.Bandwidth, func(s pairs.Sample) bool { return s.Value == 0 })
+	r.noteOutdated(len(old))
+	return nil
+}
+
+// noteRepeats says if the best value of a pair hides a much slower one. No date has told which is the current one.
+func (r *parser) noteRepeats(t *draft) {
+	var slow, fast *pairs.Sample // of the pair that differs most
+	n := 0
+	for _, way := range []pairs.Way{pairs.OneWay, pairs.Both} {
+		order := t.SortedIndexes(way)
+		for from, to := 0, 0; from < len(order); from = to {
+			low, high := &t.Bandwidth[order[from]], &t.Bandwidth[order[from]]
+			for ; to < len(order) && samePair(low, &t.Bandwidth[order[to]]); to++ {
+				if s := &t.Bandwidth[order[to]]; s.Value < low.Value {
+					low = s
+				} else if s.Value > high.Value {
+					high = s
+				}
+			}
+			if low.Value >= straggler.SinglePair.Limit(high.Value) {
+				continue
+			}
+			if n++; slow == nil || low.Value/high.Value < slow.Value/fast.Value {
+				slow, fast = low, high
+			}
+		}
+	}
+	if n > 0 {
+		r.notes = append(r.notes, fmt.Sprintf("the best value of a pair counts, and hides a much slower one in %d of them, such as "+
+			"%s with %s (%.4g and %.4g GB/s); of dates such as 2026-12-01, only the latest would count",
+			n, t.Nodes[slow.A], t.Nodes[slow.B], fast.Value, math.Round(100*slow.Value)/100))
+	}
+}
+
+func samePair(a, b *pairs.Sample) bool {
+	return a.Rail == b.Rail && (a.A == b.A && a.B == b.B || a.Way == pairs.Both && a.A == b.B && a.B == b.A)
+}
