@@ -1,18 +1,19 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
-// tunerOps maps operations to their names in the file of NCCL's CSV tuner plugin (ext-tuner/example).
-var tunerOps = map[string]string{"all_reduce": "allreduce", "broadcast": "broadcast", "reduce": "reduce",
-	"all_gather": "allgather", "reduce_scatter": "reducescatter"}
+// tunerOps are the operations that a tuner can affect. The file spells them without the underscore.
+var tunerOps = []string{"all_reduce", "broadcast", "reduce", "all_gather", "reduce_scatter"}
 
 // tunerAlgorithms and tunerProtocols map the names in NCCL's log to those of the file.
 var (
@@ -22,34 +23,94 @@ var (
 	tunerProtocols = []string{"ll", "ll128", "simple"}
 )
 
-// tunerVariables are the settings that a tuner file can express, as an algorithm, a protocol and a channel count.
-var tunerVariables = []string{"NCCL_ALGO", "NCCL_PROTO", "NCCL_MIN_NCHANNELS", "NCCL_MAX_NCHANNELS",
-	"NCCL_MIN_CTAS", "NCCL_MAX_CTAS", "NCCL_NCHANNELS_PER_NET_PEER"}
+// The settings that a tuner file can express, as an algorithm, a protocol and a channel count.
+var (
+	choiceVariables  = []string{"NCCL_ALGO", "NCCL_PROTO"}
+	channelVariables = []string{"NCCL_MIN_NCHANNELS", "NCCL_MAX_NCHANNELS", "NCCL_MIN_CTAS", "NCCL_MAX_CTAS"}
+)
 
-// tunerChoice is a line of the tuner file without its size range.
-type tunerChoice struct{ algorithm, protocol, channels string }
+const tunerHeader = `# For busbw's tuner plugin: set NCCL_TUNER_PLUGIN to libnccl-tuner-busbw.so and NCCL_TUNER_CONFIG_FILE to this file.
+# Every node needs the same file. NCCL keeps its own choice wherever no line applies, and its own count for channels 0.
+# collective_type,min_bytes,max_bytes,algorithm,protocol,channels,nNodes,nRanks
+`
 
-// Tuner returns a file for NCCL's CSV tuner plugin that gives each size its significant winner. All other sizes get
-// NCCL's own choice, because the plugin uses one channel for a size without a line. won is the number of lines with
-// a winner. text is empty if NCCL's log shows no choices.
+// tunerFallback begins with the line at which busbw's plugin stops reading (worker/nccl/tuner).
+const tunerFallback = `# busbw: end
+# The rest is only for NVIDIA's example plugin, which uses one channel wherever no line applies.
+# These lines repeat what NCCL chose in the baseline.
+`
+
+const tunerClosing = `# The closing lines restore NCCL's channel count for all other operations, sizes and communicators.
+# They also force ring/simple there, which can be much slower than NCCL's own choice.
+`
+
+// maxTunerName is the length in bytes to which comments cut a variant's name. NVIDIA's plugin would take the rest of a
+// line of more than 255 bytes for a line of its own.
+const maxTunerName = 120
+
+// anyCount matches every number of nodes or ranks.
+const anyCount = -1
+
+// tunerChoice is an algorithm, a protocol and a channel count, which is 0 for NCCL's own.
+type tunerChoice struct {
+	algorithm, protocol string
+	channels            int
+}
+
+// tunerLine is a line of the file.
+type tunerLine struct {
+	tunerChoice
+	op           string
+	from, to     uint64 // bytes, inclusive
+	nodes, ranks int
+}
+
+func (l tunerLine) String() string {
+	op := strings.ReplaceAll(l.op, "_", "")
+	return fmt.Sprintf("%s,%d,%d,%s,%s,%d,%d,%d\n", op, l.from, l.to, l.algorithm, l.protocol, l.channels, l.nodes, l.ranks)
+}
+
+// tunedRange covers adjacent measured sizes with the same winner and choice.
+type tunedRange struct {
+	tunerLine     // without a choice if the baseline won, or if the file cannot express the winner
+	winner    int // index of a trial
+}
+
+// Tuner returns a file for a tuner plugin that gives each range of measured sizes its significant winner, and leaves
+// all else to NCCL. won is the number of such ranges. text is empty if NCCL's log shows no choices.
 func (t *Tuning) Tuner(trials []Trial) (text string, won int) {
-	var b strings.Builder
+	var winners, fallback strings.Builder
 	for _, head := range t.tunedHeads() {
-		var bands []*Band
-		for i := range t.Bands {
-			if t.Bands[i].Head == head {
-				bands = append(bands, &t.Bands[i])
+		ranges, own := t.tunedRanges(head, trials)
+		for _, r := range ranges {
+			if r.winner == 0 {
+				continue
 			}
+			name := textfmt.SanitizeText(trials[r.winner].Name)
+			name = strings.ToValidUTF8(name[:min(len(name), maxTunerName)], "")
+			fmt.Fprintf(&winners, "# %s from %s to %s: %s is significantly faster",
+				r.op, textfmt.Size(int64(r.from)), textfmt.Size(int64(r.to)), name)
+			if r.algorithm == "" {
+				winners.WriteString(", but this file cannot express its settings\n")
+				continue
+			}
+			winners.WriteString("\n" + r.String())
+			won++
 		}
-		lines, n := t.tunerLines(bands, trials)
-		b.WriteString(lines)
-		won += n
+		for _, l := range closeGaps(own) {
+			fallback.WriteString(l.String())
+		}
 	}
-	if b.Len() == 0 {
+	if won == 0 && fallback.Len() == 0 {
 		return "", 0
 	}
-	return "# NCCL_TUNER_CONFIG_FILE names this file to NCCL's CSV tuner plugin (ext-tuner/example in NCCL's sources).\n" +
-		"# collective_type,min_bytes,max_bytes,algorithm,protocol,channels,nNodes,nRanks\n" + b.String(), won
+	fallback.WriteString(tunerClosing)
+	for _, op := range tunerOps {
+		l := tunerLine{op: op, to: math.MaxUint64, nodes: anyCount, ranks: anyCount}
+		l.algorithm, l.protocol = "ring", "simple"
+		fallback.WriteString(l.String())
+	}
+	return tunerHeader + winners.String() + tunerFallback + fallback.String(), won
 }
 
 // tunedHeads returns the first Head of each operation and scope that a tuner file supports.
@@ -57,7 +118,7 @@ func (t *Tuning) tunedHeads() (heads []string) {
 	seen := map[string]bool{}
 	for _, b := range t.Bands {
 		k := fmt.Sprint(b.firstRow.Op, b.firstRow.Scope)
-		if tunerOps[b.firstRow.Op] != "" && !seen[k] {
+		if slices.Contains(tunerOps, b.firstRow.Op) && !seen[k] {
 			seen[k] = true
 			heads = append(heads, b.Head)
 		}
@@ -65,71 +126,78 @@ func (t *Tuning) tunedHeads() (heads []string) {
 	return heads
 }
 
-func (t *Tuning) tunerLines(bands []*Band, trials []Trial) (text string, won int) {
-	type line struct {
-		from, to int64
-		tunerChoice
-		why    string
-		winner bool
-	}
-	var lines []line
-	nodes, ranks := 0, 0
-	for _, band := range bands {
-		for _, size := range band.sizesOf(trials[0].Results) {
-			base, r := loggedChoice(trials[0].Results, band, size)
-			if r == nil {
+// tunedRanges returns the ranges of one table, and NCCL's own choice at each of its sizes.
+func (t *Tuning) tunedRanges(head string, trials []Trial) (ranges []tunedRange, own []tunerLine) {
+	for i := range t.Bands {
+		band := &t.Bands[i]
+		if band.Head != head {
+			continue
+		}
+		for _, base := range band.onePerSize(trials[0].Results) {
+			next := tunedRange{tunerLine: lineFor(base), winner: band.Winner}
+			if choice, ok := loggedChoice(band, trials[0].Results, base.Bytes); ok {
+				l := next.tunerLine
+				l.algorithm, l.protocol = choice.algorithm, choice.protocol
+				own = append(own, l)
+			}
+			if band.Winner > 0 {
+				next.tunerChoice = winningChoice(band, trials, base)
+			}
+			if n := len(ranges) - 1; n >= 0 && ranges[n].winner == next.winner && ranges[n].tunerChoice == next.tunerChoice {
+				ranges[n].to = next.to
 				continue
 			}
-			ranks, nodes = r.Ranks, r.Nodes
-			if r.Scope == record.IntraScope {
-				nodes = 1
-			}
-			l := line{from: size, to: size, tunerChoice: base, why: "NCCL's own choice"}
-			if w := band.Winner; w > 0 {
-				if c, r := loggedChoice(trials[w].Results, band, size); r != nil && fitsTunerFile(r, trials[0].Results) {
-					l.winner = true
-					l.tunerChoice, l.why = c, textfmt.SanitizeText(trials[w].Name)+" is significantly faster"
-				} else {
-					l.why += "; " + textfmt.SanitizeText(trials[w].Name) + " is faster, but this file cannot express its settings"
-				}
-			}
-			if n := len(lines); n > 0 && lines[n-1].tunerChoice == l.tunerChoice && lines[n-1].why == l.why {
-				lines[n-1].to = size
-				continue
-			}
-			lines = append(lines, l)
+			ranges = append(ranges, next)
 		}
 	}
-	var b strings.Builder
-	for i, l := range lines {
-		if l.winner {
-			won++
-		}
-		from, to := l.from, l.to
-		if i == 0 {
-			from = 0
-		}
-		if i+1 < len(lines) {
-			to = lines[i+1].from - 1
-		} else {
-			to = max(to, math.MaxUint32) // the plugin's documented value for "all larger sizes"
-		}
-		fmt.Fprintf(&b, "# measured from %s to %s: %s\n%s,%d,%d,%s,%s,%s,%d,%d\n",
-			textfmt.Size(l.from), textfmt.Size(l.to), l.why, tunerOps[bands[0].firstRow.Op], from, to,
-			l.algorithm, l.protocol, l.channels, nodes, ranks)
-	}
-	return b.String(), won
+	return ranges, own
 }
 
-// sizesOf returns the sorted sizes of results that fall into the band.
-func (b *Band) sizesOf(results []record.Result) (sizes []int64) {
+// lineFor returns a line for the size and communicator of r, without a choice.
+func lineFor(r *record.Result) tunerLine {
+	l := tunerLine{op: r.Op, from: uint64(r.Bytes), to: uint64(r.Bytes), nodes: r.Nodes, ranks: r.Ranks}
+	switch {
+	case r.Scope == record.IntraScope:
+		l.nodes = 1
+	case r.Split != nil, len(r.Blocks) > 0: // a group need not span all nodes
+		l.nodes = anyCount
+	case strings.Contains(r.Effective[record.NCCLTransports], "MNNVL"): // NCCL counts an NVLink domain as one node
+		l.nodes = anyCount
+	}
+	return l
+}
+
+// closeGaps merges lines of single sizes so that they cover everything up to the last. The last one gets no upper
+// bound if its protocol is the one for large sizes.
+func closeGaps(sizes []tunerLine) (lines []tunerLine) {
+	for _, l := range sizes {
+		n := len(lines) - 1
+		switch {
+		case n < 0:
+			l.from = 0
+		case lines[n].tunerChoice == l.tunerChoice:
+			lines[n].to = l.to
+			continue
+		default:
+			lines[n].to = l.from - 1
+		}
+		lines = append(lines, l)
+	}
+	if n := len(lines) - 1; n >= 0 && lines[n].protocol == "simple" {
+		lines[n].to = math.MaxUint64
+	}
+	return lines
+}
+
+// onePerSize returns the first of results for each size of the band, sorted by size.
+func (b *Band) onePerSize(results []record.Result) (firsts []*record.Result) {
 	for i := range results {
-		if r := &results[i]; b.has(r) && !slices.Contains(sizes, r.Bytes) {
-			sizes = append(sizes, r.Bytes)
+		if b.has(&results[i]) {
+			firsts = append(firsts, &results[i])
 		}
 	}
-	slices.Sort(sizes)
-	return sizes
+	slices.SortStableFunc(firsts, func(x, y *record.Result) int { return cmp.Compare(x.Bytes, y.Bytes) })
+	return slices.CompactFunc(firsts, func(x, y *record.Result) bool { return x.Bytes == y.Bytes })
 }
 
 func (b *Band) has(r *record.Result) bool {
@@ -137,32 +205,72 @@ func (b *Band) has(r *record.Result) bool {
 		r.Dtype == b.firstRow.Dtype && r.RequestedBytes() >= b.From && r.RequestedBytes() <= b.To && r.Error == ""
 }
 
-// loggedChoice returns what NCCL chose at a size, according to its log. r is nil if the log shows no single choice.
-func loggedChoice(results []record.Result, b *Band, size int64) (c tunerChoice, r *record.Result) {
+// loggedChoice returns what NCCL chose at a size, if its log shows a single choice. The choice for a group of
+// collectives (-m) does not count, because NCCL makes it for the sum of their sizes.
+func loggedChoice(b *Band, results []record.Result, size int64) (c tunerChoice, ok bool) {
 	for i := range results {
-		if r := &results[i]; b.has(r) && r.Bytes == size {
-			c := tunerChoice{tunerAlgorithms[strings.ToLower(r.Effective[record.NCCLAlgorithm])],
-				strings.ToLower(r.Effective[record.NCCLProtocol]), r.Effective[record.NCCLChannels]}
-			if c.algorithm != "" && slices.Contains(tunerProtocols, c.protocol) && c.channels != "" &&
-				strings.Trim(c.channels, "0123456789") == "" {
-				return c, r
-			}
+		r := &results[i]
+		if !b.has(r) || r.Bytes != size || r.Aggregate > 1 {
+			continue
+		}
+		c.algorithm = tunerAlgorithms[strings.ToLower(r.Effective[record.NCCLAlgorithm])]
+		c.protocol = strings.ToLower(r.Effective[record.NCCLProtocol])
+		c.channels = loggedChannels(r)
+		if c.algorithm != "" && slices.Contains(tunerProtocols, c.protocol) {
+			return c, true
 		}
 	}
-	return c, nil
+	return tunerChoice{}, false
 }
 
-// fitsTunerFile reports whether r differs from the baseline only in tunerVariables.
-func fitsTunerFile(r *record.Result, base []record.Result) bool {
-	if len(base) == 0 {
-		return false
+// loggedChannels returns the channel count in NCCL's log, or 0 if it shows no single one.
+func loggedChannels(r *record.Result) int {
+	n, _ := strconv.Atoi(r.Effective[record.NCCLChannels])
+	return max(n, 0)
+}
+
+// winningChoice returns the choice that reproduces the band's winner at the size of base, or the zero value if there
+// is none.
+func winningChoice(b *Band, trials []Trial, base *record.Result) tunerChoice {
+	results := trials[b.Winner].Results
+	choice, ok := loggedChoice(b, results, base.Bytes)
+	if !ok {
+		return tunerChoice{}
 	}
-	for _, m := range []map[string]string{r.Config, base[0].Config} {
-		for k := range m {
-			if r.Config[k] != base[0].Config[k] && !slices.Contains(tunerVariables, k) {
-				return false
+	setsChannels := false
+	for _, name := range changedSettings(b.onePerSize(results)[0].Config, base.Config) {
+		switch {
+		case slices.Contains(choiceVariables, name):
+		case slices.Contains(channelVariables, name):
+			setsChannels = true
+		default:
+			return tunerChoice{}
+		}
+	}
+	if !setsChannels {
+		choice.channels = 0 // NCCL's own count also suits the sizes between the measured ones
+		return choice
+	}
+	available := 0 // a tuner cannot add channels to those that the communicator has
+	for i := range trials[0].Results {
+		if r := &trials[0].Results[i]; r.Scope == base.Scope {
+			available = max(available, loggedChannels(r))
+		}
+	}
+	if choice.channels == 0 || choice.channels > available {
+		return tunerChoice{}
+	}
+	return choice
+}
+
+// changedSettings returns the names whose values differ. A name may occur twice.
+func changedSettings(a, b map[string]string) (names []string) {
+	for _, config := range []map[string]string{a, b} {
+		for name := range config {
+			if a[name] != b[name] {
+				names = append(names, name)
 			}
 		}
 	}
-	return true
+	return names
 }
