@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -134,13 +135,15 @@ func (t *Tuning) tunedRanges(head string, trials []Trial) (ranges []tunedRange, 
 			continue
 		}
 		for _, base := range band.onePerSize(trials[0].Results) {
-			next := tunedRange{tunerLine: lineFor(base), winner: band.Winner}
+			next := tunedRange{tunerLine: lineFor(base)}
 			if choice, ok := loggedChoice(band, trials[0].Results, base.Bytes); ok {
 				l := next.tunerLine
 				l.algorithm, l.protocol = choice.algorithm, choice.protocol
 				own = append(own, l)
 			}
-			if band.Winner > 0 {
+			// A band's winner is faster on average, but need not be at each of its sizes.
+			if band.medianTime(trials[band.Winner].Results, base.Bytes) < band.medianTime(trials[0].Results, base.Bytes) {
+				next.winner = band.Winner
 				next.tunerChoice = winningChoice(band, trials, base)
 			}
 			if n := len(ranges) - 1; n >= 0 && ranges[n].winner == next.winner && ranges[n].tunerChoice == next.tunerChoice {
@@ -155,13 +158,8 @@ func (t *Tuning) tunedRanges(head string, trials []Trial) (ranges []tunedRange, 
 
 // lineFor returns a line for the size and communicator of r, without a choice.
 func lineFor(r *record.Result) tunerLine {
-	l := tunerLine{op: r.Op, from: uint64(r.Bytes), to: uint64(r.Bytes), nodes: r.Nodes, ranks: r.Ranks}
-	switch {
-	case r.Scope == record.IntraScope:
-		l.nodes = 1
-	case r.Split != nil, len(r.Blocks) > 0: // a group need not span all nodes
-		l.nodes = anyCount
-	case strings.Contains(r.Effective[record.NCCLTransports], "MNNVL"): // NCCL counts an NVLink domain as one node
+	l := tunerLine{op: r.Op, from: uint64(r.Bytes), to: uint64(r.Bytes), nodes: r.NodesPerGroup(), ranks: r.Ranks}
+	if strings.Contains(r.Effective[record.NCCLTransports], "MNNVL") { // NCCL counts an NVLink domain as one node
 		l.nodes = anyCount
 	}
 	return l
@@ -200,6 +198,20 @@ func (b *Band) onePerSize(results []record.Result) (firsts []*record.Result) {
 	return slices.CompactFunc(firsts, func(x, y *record.Result) bool { return x.Bytes == y.Bytes })
 }
 
+// medianTime returns the median over launches of the time at a size, or NaN if there is none.
+func (b *Band) medianTime(results []record.Result, size int64) float64 {
+	var times []float64
+	for i := range results {
+		if r := &results[i]; b.has(r) && r.Bytes == size && len(r.Seconds) > 0 {
+			times = append(times, stats.Median(r.Seconds))
+		}
+	}
+	if len(times) == 0 {
+		return math.NaN()
+	}
+	return stats.Median(times)
+}
+
 func (b *Band) has(r *record.Result) bool {
 	return r.Op == b.firstRow.Op && r.Scope == b.firstRow.Scope && r.InPlace == b.firstRow.InPlace &&
 		r.Dtype == b.firstRow.Dtype && r.RequestedBytes() >= b.From && r.RequestedBytes() <= b.To && r.Error == ""
@@ -234,11 +246,12 @@ func loggedChannels(r *record.Result) int {
 func winningChoice(b *Band, trials []Trial, base *record.Result) tunerChoice {
 	results := trials[b.Winner].Results
 	choice, ok := loggedChoice(b, results, base.Bytes)
-	if !ok {
+	winner := b.onePerSize(results)[0]
+	if !ok || winner.Algorithm != base.Algorithm || winner.Variant() != base.Variant() { // registration, CUDA graphs
 		return tunerChoice{}
 	}
 	setsChannels := false
-	for _, name := range changedSettings(b.onePerSize(results)[0].Config, base.Config) {
+	for _, name := range changedSettings(winner.Config, base.Config) {
 		switch {
 		case slices.Contains(choiceVariables, name):
 		case slices.Contains(channelVariables, name):
