@@ -20,8 +20,8 @@ type Device interface {
 	// buffers of this rank or of a rank that shares its memory. k is nil for a copy. If ranks > 0, the result is
 	// divided by it. Pass does not retain the slices.
 	Pass(dst, src []unsafe.Pointer, bytes int64, k *reduce.Kernels, ranks int) error
-	// Mark records a mark for the step at the current end of the queue. Steps increase within a run. If a mark has
-	// been overwritten, a later one replaces it.
+	// Mark records a mark for the step at the current end of the queue. Steps increase within a run, from 0 in a run
+	// that Rank.Queue starts. If a mark has been overwritten, a later one replaces it.
 	Mark(step int32) error
 	// After makes all work queued from now on wait for the other device's mark.
 	After(other Device, step int32) error
@@ -34,6 +34,8 @@ type deviceState struct {
 	dev   Device   // nil for host memory
 	after []uint64 // by local rank: the latest progress that the queue waits for
 	mark  int32    // the last marked step of this run
+	// queuing is true in a run that Queue has started: queues need not be empty when it starts or ends.
+	queuing bool
 }
 
 // markTable holds, at index step % length, the first mark that includes the step. The host queues work far ahead of
@@ -48,6 +50,42 @@ func (r *Rank) On(d Device) {
 	if r.self.marks == nil {
 		r.self.marks = new(markTable)
 	}
+}
+
+// Queue is Run without the wait for the device: the run is ordered after earlier ones, and is complete when Wait
+// returns. It still waits for other ranks to queue their steps, and for the network. All members must choose Queue
+// for the same runs, and call Wait before the next Run or Barrier. In host memory, Queue is Run.
+func (r *Rank) Queue(p *Program, b Buffers) error {
+	if r.dev == nil {
+		return r.Run(p, b)
+	}
+	if len(r.shared.ranks) > 1 { // peers must not touch the buffers before the earlier runs are done
+		if err := r.dev.Mark(0); err != nil {
+			return r.failQueue(errors.Join(err, r.dev.Drain()))
+		}
+	}
+	r.queuing = true
+	err := r.Run(p, b)
+	r.queuing = false
+	return err
+}
+
+// Wait returns when the runs that Queue has started are complete. An error is fatal, like that of Run.
+func (r *Rank) Wait() error {
+	if r.dev == nil {
+		return nil
+	}
+	return r.failQueue(r.drain())
+}
+
+// failQueue names the rank in an error of its queue, and aborts all ranks.
+func (r *Rank) failQueue(err error) error {
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("rank %d: queued collectives: %w", r.globalRank(), err)
+	r.abort.Set(err)
+	return err
 }
 
 // queueTask is runTask on a device.
@@ -91,26 +129,46 @@ func (r *Rank) markDevice(steps int32) error {
 }
 
 // queueWait makes the device queue wait until local rank q has executed want steps, which q has already queued.
-// Queues are empty at the start and end of a run.
+// Unless the run is queued, q's queue is empty at its start and end. If q is in a later run, its marks may be of that
+// run, which is safe.
 func (r *Rank) queueWait(q, want int32) error {
 	word := r.seen[q]
 	ended := word>>32 != r.run || uint32(word) == allStepsDone
-	if want == 0 || ended || r.after[q] >= progressAt(r.run, want) {
+	if !r.queuing && (want == 0 || ended) || r.after[q] >= progressAt(r.run, want) {
 		return nil
 	}
 	other := &r.shared.ranks[q]
 	if other.dev == nil {
 		return fmt.Errorf("rank %d has no device buffers: %w", r.team.Global[r.shared.locals[q]], errors.ErrUnsupported)
 	}
-	mark := other.marks[int(want)%len(other.marks)].Load()
+	mark := int32(0)
+	if want > 0 {
+		mark = other.marks[int(want)%len(other.marks)].Load()
+	}
 	r.after[q] = progressAt(r.run, mark)
 	return r.dev.After(other.dev, mark)
 }
 
-// runOnDevice queues the rank's program and waits for it to finish, even after an error, so that nothing still uses
-// the buffers. It then lets the link release what the device has read.
+// runOnDevice queues the rank's program and, unless the run is queued, waits for it to finish. It always waits after
+// an error, so that nothing still uses the buffers.
 func (r *Rank) runOnDevice(p *Program) error {
-	err := errors.Join(r.execute(p), r.dev.Drain())
+	err := r.execute(p)
+	if err == nil && r.queuing {
+		r.onOwnQueues = true
+		err = r.markDevice(max(r.mark, int32(p.c.Schedule.Len(r.team.Me))) + 1) // covers the steps that have no mark yet
+	}
+	switch {
+	case err != nil:
+		return errors.Join(err, r.dev.Drain())
+	case r.queuing:
+		return nil
+	}
+	return r.drain()
+}
+
+// drain waits for the device, and then lets the link release what the device has read.
+func (r *Rank) drain() error {
+	err := r.dev.Drain()
 	if err == nil && r.wire != nil {
 		return r.wire.Poll()
 	}

@@ -36,7 +36,7 @@ const (
 	decideQueue  = iota + 1 // each member queues its own program
 	decideRecord            // each member records its own program
 	decideRetry             // the recording is unusable: queue the program as the next run
-	decideDone              // the replay has completed the run
+	decideDone              // the replay has completed the run, or is queued
 )
 
 // savedRecording is a recording of one program on one set of buffers. The first member holds it.
@@ -52,6 +52,7 @@ type replayState struct {
 	recordings    []*savedRecording // only at the first member
 	recorded      uint64            // the value that replayControl.added must reach
 	recordErr     error             // why recording has stopped
+	onOwnQueues   bool              // members have queued runs on their own devices since the last replay
 }
 
 // Replay enables recording, if all members are on devices in this process. A program is recorded when it first runs
@@ -62,6 +63,9 @@ func (r *Rank) Replay(limit int) {
 		r.maxRecordings = limit
 	}
 }
+
+// Replaying reports whether Replay has enabled recording. All members give the same answer.
+func (r *Rank) Replaying() bool { return r.maxRecordings > 0 }
 
 // Forget frees all recordings.
 func (r *Rank) Forget() (err error) {
@@ -118,12 +122,16 @@ func (r *Rank) runRecorded(p *Program) error {
 	fallback := uint64(decideQueue) // the decision if the replay fails
 	if k == nil {
 		if r.recordErr == nil && len(r.recordings) < r.maxRecordings {
+			if err := r.drainQueued(); err != nil {
+				return err
+			}
 			r.recordErr = dev.Record(dev)
 		}
 		if r.recordErr != nil || len(r.recordings) >= r.maxRecordings {
 			r.decide(decideQueue)
 			return r.runOnDevice(p)
 		}
+		r.queuing = false
 		r.decide(decideRecord)
 		if err := r.execute(p); err != nil {
 			return err
@@ -142,7 +150,13 @@ func (r *Rank) runRecorded(p *Program) error {
 		r.recordings = append(r.recordings, k)
 		fallback = decideRetry
 	}
+	if err := r.queueAfterMembers(); err != nil {
+		return err
+	}
 	if err := k.recording.Replay(); err != nil { // none of the work has run
+		if err := r.drainQueued(); err != nil { // earlier replays use the recordings
+			return err
+		}
 		r.recordErr = errors.Join(err, r.Forget())
 		r.decide(fallback)
 		if fallback == decideRetry {
@@ -150,22 +164,64 @@ func (r *Rank) runRecorded(p *Program) error {
 		}
 		return r.runOnDevice(p)
 	}
-	if err := r.dev.Drain(); err != nil {
+	if err := r.endReplay(); err != nil {
 		return err
 	}
 	r.decide(decideDone)
 	return nil
 }
 
+// replayedMark is the mark with which the first member ends a queued replay.
+const replayedMark = 1
+
+// endReplay waits for a replay or, in a queued run, marks its end for the other members' devices.
+func (r *Rank) endReplay() error {
+	if r.queuing {
+		return r.dev.Mark(replayedMark)
+	}
+	return r.dev.Drain()
+}
+
+// drainQueued waits for earlier queued runs. A recording cannot depend on work outside it, so the run that is
+// recorded is never queued.
+func (r *Rank) drainQueued() error {
+	if !r.queuing {
+		return nil
+	}
+	return r.dev.Drain()
+}
+
+// queueAfterMembers orders a replay after the runs that other members have queued on their own devices.
+func (r *Rank) queueAfterMembers() error {
+	if !r.queuing || !r.onOwnQueues {
+		return nil
+	}
+	r.onOwnQueues = false
+	for q := 1; q < len(r.shared.ranks); q++ {
+		if err := r.dev.After(r.shared.ranks[q].dev, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // followRecording is runRecorded for the other members.
 func (r *Rank) followRecording(p *Program) error {
 	c, err := r.awaitDecision(decideQueue, decideRecord, decideDone)
-	if err != nil || c == decideDone {
+	switch {
+	case err != nil:
 		return err
-	}
-	if c == decideQueue {
+	case c == decideDone && r.queuing:
+		return r.dev.After(r.shared.ranks[0].dev, replayedMark)
+	case c == decideDone:
+		return nil
+	case c == decideQueue:
 		return r.runOnDevice(p)
 	}
+	if err := r.drainQueued(); err != nil {
+		return err
+	}
+	r.queuing = false
 	dev := r.dev.(Recorder)
 	if err := dev.Record(r.shared.ranks[0].dev.(Recorder)); err != nil {
 		return err

@@ -216,6 +216,11 @@ func runOn(r *collectives.Rank, c collectives.Case, ranks, me, times int, s Stor
 			return err
 		}
 	}
+	if s != nil && !r.Replaying() { // a replay is not ordered with the copies that runQueued makes on other devices
+		if err := m.runQueued(r, p, c, ranks, me); err != nil {
+			return fmt.Errorf("queued: %w", err)
+		}
+	}
 	if err := r.Barrier(); err != nil {
 		return err
 	}

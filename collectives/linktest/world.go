@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -315,4 +316,38 @@ func (m *memory) check(c collectives.Case, ranks, rank int) error {
 		return fmt.Errorf("rank %d: byte %d of %d is wrong", rank, at, len(want))
 	}
 	return nil
+}
+
+// runQueued queues two runs on the same buffers and waits once. Before each run, the device restores all
+// buffers from a copy. So the result is right only if each run waits for the peers' earlier work, and
+// no peer still uses a rank's buffers when its run has ended.
+func (m *memory) runQueued(r *collectives.Rank, p *collectives.Program, c collectives.Case, ranks, rank int) error {
+	m.fill(c, ranks, rank)
+	saved := &memory{areas: slices.Clone(m.areas)}
+	if err := saved.allocOnDevice(m.store); err != nil {
+		return err
+	}
+	if err := saved.toDevice(); err != nil {
+		return err
+	}
+	for _, a := range m.areas {
+		if err := m.store.Put(a.device, bytes.Repeat([]byte{0x55}, len(a.device))); err != nil {
+			return err
+		}
+	}
+	for range 2 {
+		for i, a := range m.areas {
+			dst, src := unsafe.Pointer(&a.device[0]), unsafe.Pointer(&saved.areas[i].device[0])
+			if err := m.store.Pass([]unsafe.Pointer{dst}, []unsafe.Pointer{src}, int64(len(a.device)), nil, 0); err != nil {
+				return err
+			}
+		}
+		if err := r.Queue(p, collectives.Buffers{In: m.address(m.in), Out: m.address(m.out), Work: m.address(m.work)}); err != nil {
+			return err
+		}
+	}
+	if err := r.Wait(); err != nil {
+		return err
+	}
+	return errors.Join(m.fromDevice(), m.check(c, ranks, rank), saved.free())
 }

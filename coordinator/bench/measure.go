@@ -88,7 +88,7 @@ func (s *Bench) Measure(ctx context.Context, c Case) (res reports.Result, err er
 	if s.verbs != nil && res.Over(reports.LinkVerbs) {
 		res.Verbs = s.verbsOf(c)
 	}
-	res.Notes = append(res.Notes, s.gpuNotes...)
+	res.Notes = slices.Concat(res.Notes, s.gpuNotes, s.timingNotes(c))
 	if res.Link != reports.LinkMemory && res.Link != reports.LinkNone && !s.gpu || res.Over(reports.LinkTCP) ||
 		res.Over(reports.LinkVerbs) {
 		res.Notes = append(res.Notes, s.notes...)
@@ -133,6 +133,7 @@ func (s *Bench) caseBody(c Case) launch.CaseBody {
 		Scope: c.scope, Op: c.op.String(), Algorithm: c.algo, Dtype: c.dtype.String(), Redop: c.redop.String(),
 		Root: c.params.Root, Count: c.count, InPlace: c.inPlace, Pieces: c.pieces, Channels: c.params.Channels,
 		Rotate: s.req.Rotate, HugePages: s.req.Huge, Verbs: s.verbs != nil, Islands: s.islands, Graph: !s.req.NoGraph && s.gpu,
+		Captured: s.req.capturedIterations(), Unalign: s.req.Unalign, NullStream: s.req.NullStream,
 	}
 	if c.register != launch.RegisterNone {
 		body.Register = c.register
@@ -222,6 +223,7 @@ func (s *Bench) NewResult(c Case) reports.Result {
 	if s.gpu {
 		res.Memory = "cuda"
 	}
+	s.describeTiming(&res)
 	for _, n := range s.Nodes {
 		res.Hosts = append(res.Hosts, n.Host)
 	}

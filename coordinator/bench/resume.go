@@ -10,6 +10,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // CheckResumable returns an error unless all records come from a single busbw run.
@@ -41,6 +42,9 @@ func (r *Request) CheckSameSetup(kept []reports.Result, nodes []launch.Node) err
 	if had, have := first.Ranks*first.Groups, launch.Ranks(nodes); had != have {
 		return fmt.Errorf("it was measured with %d ranks, and this cluster has %d", had, have)
 	}
+	if err := r.adoptTiming(kept); err != nil {
+		return err
+	}
 	for _, engine := range settings.Engines() {
 		i := slices.IndexFunc(kept, func(k reports.Result) bool { return k.Engine == engine || engine == reports.NCCLEngine && k.OnNCCL() })
 		if i < 0 || !slices.Contains(r.Engines, engine) && (engine != reports.NativeEngine || len(r.Engines) > 0) {
@@ -56,6 +60,22 @@ func (r *Request) CheckSameSetup(kept []reports.Result, nodes []launch.Node) err
 			if a, b := stored[name], values[name]; a != b {
 				return fmt.Errorf("it was measured with %s=%q, and now it is %q", name, a, b)
 			}
+		}
+	}
+	return nil
+}
+
+// adoptTiming continues the timing of an earlier release, which waited for the GPU after every collective: its -z 0
+// goes on as -z 2. Its -m has no equivalent.
+func (r *Request) adoptTiming(kept []reports.Result) error {
+	for _, k := range kept {
+		switch {
+		case k.GPUWait != record.WaitPerCollective || k.Aggregate != r.Aggregate:
+		case k.Aggregate > 1:
+			return fmt.Errorf("an earlier release measured it with a wait after each collective, and -m %d now waits once for all",
+				k.Aggregate)
+		case r.Mode == reports.Pipelined && r.GraphLaunches == 0:
+			r.Mode = reports.Blocking
 		}
 	}
 	return nil
@@ -85,7 +105,7 @@ func (r *Request) CheckSameCases(kept []reports.Result, nodes []launch.Node, cas
 		k.Launch, k.Memory = 0, "" // all launches have the same cases, and the memory type is chosen later
 		return launch.ResultKey(k)
 	}
-	s, made := Bench{Nodes: nodes, req: r}, map[string]bool{}
+	s, made := Bench{Nodes: nodes, req: r, gpu: kept[0].Memory != reports.MemoryHost}, map[string]bool{}
 	for _, c := range cases {
 		made[key(s.NewResult(c))] = true
 	}

@@ -249,6 +249,7 @@ func (t *PairTester) newStreamResult(c Case, begun time.Time, inGPU bool) report
 	res := s.NewResult(c)
 	res.Time, res.Pairs, res.Settled = begun, nil, true
 	res.Op, res.Algorithm, res.Auto, res.Mode = naming.WriteBandwidth, "rc", false, reports.Pipelined
+	res.GPUWait = ""
 	res.Dtype, res.Bytes, res.Count, res.Asked, res.InPlace = "uint8", c.bytes, c.bytes, 0, false
 	res.Link, res.Verbs, res.Effective = reports.LinkVerbs, s.verbsOf(c), mergeEffective(nil, s.defaults.effective)
 	res.Notes = slices.Concat(s.notes, t.Warnings)

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // timeCase warms up, runs the timed iterations and stores their times in res.
@@ -24,19 +26,25 @@ func (s *Bench) timeCase(ctx context.Context, c Case, res *reports.Result) error
 	}
 	ranks := make([][]float64, launch.Ranks(s.Nodes)) // each rank's median of each batch
 	var starts []nodeStarts
+	samples := s.req.Iterations
+	if s.req.GraphLaunches > 0 { // a sample is a launch of the graph
+		samples = s.req.GraphLaunches
+		last.mean *= float64(s.req.capturedIterations())
+	}
 	spent, typical := 0.0, last.median // seconds: total so far, and per iteration
+	cpu := 0.0                         // the hosts' seconds per collective, summed over the samples
 	for {
-		n := s.req.Iterations - len(res.Seconds)
-		if s.req.Iterations == 0 {
+		n := samples - len(res.Seconds)
+		if samples == 0 {
 			n = s.nextBatchSize(len(res.Seconds), spent, typical, last.mean, reports.IsNoisy(res.Seconds))
 		}
 		if n <= 0 {
 			break
 		}
-		// Limit a batch to about two seconds, so that an interruption takes effect quickly.
-		if last, err = s.runBatch(ctx, min(n, max(1, int(2/max(last.mean, 1e-9)))), last.mean, true); err != nil {
+		if last, err = s.runBatch(ctx, min(n, last.maxBatch()), last.mean, true); err != nil {
 			return err
 		}
+		cpu += last.cpuSeconds * float64(len(last.seconds))
 		res.Seconds = append(res.Seconds, last.seconds...)
 		res.Start = ""
 		if last.agreed {
@@ -55,7 +63,49 @@ func (s *Bench) timeCase(ctx context.Context, c Case, res *reports.Result) error
 		}
 	}
 	res.Skew = medianSkew(starts)
+	if s.req.CPUTime {
+		res.CPUSeconds = new(cpu / float64(len(res.Seconds)))
+	}
 	return nil
+}
+
+// defaultCaptured is the number of iterations in the graph of -G without -n: nccl-tests' default for -n.
+const defaultCaptured = 20
+
+// capturedIterations returns the number of iterations in the CUDA graph of -G, or 0 if there is none.
+func (r *Request) capturedIterations() int {
+	if r.GraphLaunches == 0 {
+		return 0
+	}
+	return cmp.Or(r.Iterations, defaultCaptured)
+}
+
+// describeTiming records how a case's iterations are separated.
+func (s *Bench) describeTiming(res *reports.Result) {
+	switch {
+	case !s.gpu && res.Mode == reports.Blocking: // in host memory, every collective is complete when it returns
+		res.Mode = reports.Pipelined
+	case s.gpu && res.Mode == reports.Pipelined:
+		res.GPUWait = record.WaitPerBatch
+	case s.gpu:
+		res.GPUWait = record.WaitPerIteration
+	}
+}
+
+// timingNotes returns notes on the options of nccl-tests that a case cannot follow exactly.
+func (s *Bench) timingNotes(c Case) (notes []string) {
+	switch {
+	case s.req.GraphLaunches == 0 || c.nccl:
+	case s.gpu:
+		notes = append(notes, "-G: the native engine has one CUDA graph per collective, and only inside a node; "+
+			"--engine nccl captures all iterations")
+	default:
+		notes = append(notes, "-G: host memory has no CUDA graphs; each sample covers the iterations of one launch")
+	}
+	if s.req.NullStream && !s.gpu {
+		notes = append(notes, "-y has no effect in host memory")
+	}
+	return notes
 }
 
 // startAgreed is the Start of a result whose ranks began each iteration at an agreed time.
@@ -95,14 +145,14 @@ func (s *Bench) warmUp(ctx context.Context, res *reports.Result) (last batchTime
 	}
 	res.Warmup = 1
 	if s.req.Warmup >= 0 { // a fixed count, which includes the first iteration
-		for left, half := s.req.Warmup-1, (s.req.Warmup+1)/2; left > 0; left -= half {
-			half = min(half, left)
-			b, err := s.runBatch(ctx, half, last.mean, false)
+		for res.Warmup < s.req.Warmup {
+			n := min((s.req.Warmup+1)/2, s.req.Warmup-res.Warmup, last.maxBatch())
+			b, err := s.runBatch(ctx, n, last.mean, false)
 			if err != nil {
 				return b, err
 			}
 			res.Settled = res.Warmup > 1 && (mediansAgree(last, b) || intervalsOverlap(last, b))
-			res.Warmup += half
+			res.Warmup += n
 			last = b
 		}
 		return last, nil
@@ -147,17 +197,24 @@ func medianInterval(sample []float64) [2]float64 {
 
 // batchTimes is a batch with the replies of all nodes merged.
 type batchTimes struct {
-	seconds      []float64 // per iteration: the time of the slowest rank
+	seconds      []float64 // per iteration: the time of the slowest rank, or as Request.Average says
 	perIteration float64   // collectives per iteration, times the number of turns
 	median       float64   // seconds per whole iteration
 	mean         float64   // seconds per whole iteration
+	cpuSeconds   float64   // per collective: the slowest host's time before its final wait
 	ranks        []float64 // median of each global rank
 	starts       []nodeStarts
 	agreed       bool // on all nodes, the ranks started at an agreed time
 }
 
-func (s *Bench) runBatch(ctx context.Context, iters int, per float64, starts bool) (m batchTimes, err error) {
-	body := launch.BatchBody{Iterations: iters, Mode: s.req.Mode, Aggregate: s.req.Aggregate, Starts: starts}
+// maxBatch returns the number of iterations like these that take about two seconds. With batches of that length, an
+// interruption takes effect quickly, and ranks that wait only once still show progress.
+func (m batchTimes) maxBatch() int { return max(1, int(2/max(m.mean, 1e-9))) }
+
+// runBatch runs iterations that take about per seconds each. timed is false for the warm-up.
+func (s *Bench) runBatch(ctx context.Context, iters int, per float64, timed bool) (m batchTimes, err error) {
+	body := launch.BatchBody{Iterations: iters, Mode: s.req.Mode, Aggregate: s.req.Aggregate, Starts: timed,
+		Replay: timed && s.req.GraphLaunches > 0, Average: s.req.Average}
 	timeout := s.req.Timeout
 	if timeout == 0 {
 		timeout = -commandGrace - time.Duration(20*per*float64(time.Second)) // negative: counted from the last progress of any rank
@@ -166,15 +223,18 @@ func (s *Bench) runBatch(ctx context.Context, iters int, per float64, starts boo
 	if err != nil {
 		return m, err
 	}
-	m.seconds, m.agreed = make([]float64, iters), true
+	all := launch.BatchReply{Seconds: make([]float64, iters)}
+	m.seconds, m.agreed = all.Seconds, true
 	for i, r := range replies {
 		if len(r.Seconds) != iters || len(r.RankP50) != s.Nodes[i].Ranks {
 			return m, fmt.Errorf("node %s replied with %d samples of %d ranks, expected %d of %d",
 				s.Nodes[i].Host, len(r.Seconds), len(r.RankP50), iters, s.Nodes[i].Ranks)
 		}
-		for j, t := range r.Seconds {
-			m.seconds[j] = max(m.seconds[j], t)
+		if body.Average == "" {
+			r.Ranks = 1 // the maximum needs no weights
 		}
+		all.Add(body.Average, r.Seconds, r.Ranks)
+		m.cpuSeconds = max(m.cpuSeconds, r.CPUSeconds)
 		m.ranks = append(m.ranks, r.RankP50...)
 		m.agreed = m.agreed && r.Agreed
 		for _, g := range r.Starts {
@@ -182,6 +242,9 @@ func (s *Bench) runBatch(ctx context.Context, iters int, per float64, starts boo
 		}
 	}
 	m.perIteration = float64(s.req.Aggregate * turns)
+	if body.Replay {
+		m.perIteration *= float64(s.req.capturedIterations())
+	}
 	m.median = reports.Median(m.seconds) * m.perIteration
 	for _, t := range m.seconds {
 		m.mean += t * m.perIteration / float64(iters)

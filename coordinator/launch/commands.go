@@ -3,6 +3,7 @@ package launch
 import (
 	"busbw/coordinator/settings"
 	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // The commands that a runner understands, in the order of a run, with the types of their bodies and replies.
@@ -165,6 +166,26 @@ type BatchReply struct {
 	// Starts holds the start times of up to 256 iterations for each group with local ranks. They are in seconds, on
 	// the clock of the group's first rank or relative to the agreed start.
 	Starts []GroupStarts `json:"starts,omitempty"`
+}
+
+// Add merges the times of more ranks into Seconds. average is BatchBody.Average; seconds combines that many ranks.
+func (r *BatchReply) Add(average string, seconds []float64, ranks int) {
+	if ranks < 1 {
+		return
+	}
+	for i, s := range seconds {
+		switch {
+		case r.Ranks == 0:
+			r.Seconds[i] = s
+		case average == record.AverageMean:
+			r.Seconds[i] += (s - r.Seconds[i]) * float64(ranks) / float64(r.Ranks+ranks)
+		case average == record.AverageMin:
+			r.Seconds[i] = min(r.Seconds[i], s)
+		default:
+			r.Seconds[i] = max(r.Seconds[i], s)
+		}
+	}
+	r.Ranks += ranks
 }
 
 // GroupStarts holds the earliest and latest start among a group's local ranks, per iteration.

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,7 +22,7 @@ type Differ struct {
 
 // chosenDimensions are the dimensions that a user chooses, besides the settings in Config. They split a case into
 // rows if they vary within one side.
-var chosenDimensions = []string{"algorithm", "engine", "memory", "mode", "aggregate", "ranks", "nodes", "groups", "hosts"}
+var chosenDimensions = []string{"algorithm", "engine", "memory", "mode", "aggregate", "options", "ranks", "nodes", "groups", "hosts"}
 
 // nodeDimensions describe which nodes took part. Together they count as one difference.
 var nodeDimensions = []string{"ranks", "nodes", "groups", "hosts"}
@@ -47,7 +48,12 @@ func dimension(r *record.Result, what string) string {
 	case "mode":
 		return r.Mode
 	case "aggregate":
+		if r.Aggregate > 1 && r.GPUWait == record.WaitPerCollective {
+			return strconv.Itoa(r.Aggregate) + " with a wait after each"
+		}
 		return strconv.Itoa(r.Aggregate)
+	case "options":
+		return cmp.Or(strings.ReplaceAll(r.Variant(), ", ", " "), "none")
 	case "ranks":
 		return strconv.Itoa(r.Ranks)
 	case "nodes":

@@ -164,6 +164,7 @@ func Read(r io.Reader, name string, emit func(reports.Result) error) (*Text, err
 	text.Worlds, text.More = sink.Runs, sink.MoreRuns
 	text.Findings, text.Calls = sink.Findings, sink.Calls
 	text.Warnings = append(text.Warnings, sink.Warnings()...)
+	text.Warnings = append(text.Warnings, in.TakeWarnings()...)
 	return text, err
 }
 

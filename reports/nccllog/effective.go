@@ -106,6 +106,7 @@ func eachLine(r io.Reader, f func(line []byte, number int)) {
 //	2.27  AllReduce [Symmetric]: 8192 Bytes -> Kernel AllReduce_AGxLL_R nchannels 8 nthreads 512 nWorks 1
 func Tuning(r io.Reader) map[string]string {
 	chosen := map[string]string{}
+	var previous []byte
 	add := func(key, value string) {
 		switch old := chosen[key]; {
 		case value == "":
@@ -117,9 +118,10 @@ func Tuning(r io.Reader) map[string]string {
 	}
 	eachLine(r, func(line []byte, _ int) {
 		_, choice, ok := bytes.Cut(line[:min(len(line), 1024)], []byte(" Bytes -> "))
-		if !ok {
+		if !ok || bytes.Equal(choice, previous) { // a group repeats its line for each collective
 			return
 		}
+		previous = append(previous[:0], choice...)
 		words := strings.Fields(string(choice))
 		for i, word := range words {
 			next := ""

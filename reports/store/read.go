@@ -124,6 +124,7 @@ func decode(line []byte) (res record.Result, err error) {
 	if hasNullInList(line) {
 		return res, errNullInList
 	}
+	res.UpgradeTiming()
 	return res, res.Check()
 }
 

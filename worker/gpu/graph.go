@@ -96,6 +96,7 @@ func (q *RankContext) Recording() (collectives.Recording, error) {
 
 // Replay queues the graph on the lead's stream.
 func (g *Graph) Replay() error {
+	g.s.queued++
 	return g.s.g.check("launch a graph", C.gpu_graph_launch(g.s.g.ctx, g.x, g.s.s))
 }
 

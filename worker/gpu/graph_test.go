@@ -3,8 +3,10 @@
 package gpu
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"runtime"
 	"slices"
 	"strconv"
@@ -14,6 +16,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/worker/gpu/gputest"
 )
 
 // skippingRank is a rank that skips its waits for other ranks if on is set.
@@ -204,6 +207,45 @@ func TestRefusedWhileRecording(t *testing.T) {
 			}
 			if n, why := m.ranks[0].Replays(); n != 0 || why == nil {
 				t.Errorf("%d recordings, %v", n, why)
+			}
+		})
+	}
+}
+
+// Queued runs keep their order without a wait, also where replays alternate with runs on the ranks' own streams.
+// Each run reduces the result of the one before.
+func TestQueuedRunsStayInOrder(t *testing.T) {
+	for _, c := range []struct {
+		recordings int
+		fail       string
+	}{{0, ""}, {1, ""}, {2, ""}, {2, "cuGraphLaunch:4:2"}, {2, "cuGraphInstantiateWithFlags:2:2"}} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			if !onFake(t, "FAKECUDA_DEVICES=3", "FAKECUDA_LAZY=1", "FAKECUDA_FAIL="+c.fail) {
+				return
+			}
+			const n, runs = 3, 10
+			m := newTeam(t, n, c.recordings)
+			value := func(x float32) []byte { return binary.LittleEndian.AppendUint32(nil, math.Float32bits(x)) }
+			ok(t, m.each(func(i int) error { return m.gpus[i].Fill(m.bufs[i].In, value(1)) }))
+			before := gputest.Waits()
+			ok(t, m.each(func(i int) error {
+				b := m.bufs[i]
+				for range runs {
+					if err := m.ranks[i].Queue(m.progs[i], b); err != nil {
+						return err
+					}
+					b.In, b.Out = b.Out, b.In
+				}
+				return m.ranks[i].Wait()
+			}))
+			// Recording takes a wait of each rank, and one for the first replay.
+			if got, want := gputest.Waits()-before, n+c.recordings*(n+1); c.fail == "" && got != want {
+				t.Errorf("%d waits, want %d", got, want)
+			}
+			for i := range n {
+				if wrong, _, err := m.gpus[i].Check(m.bufs[i].In, value(float32(math.Pow(n, runs))), 4); wrong != 0 || err != nil {
+					t.Errorf("rank %d: %d wrong elements, %v", i, wrong, err)
+				}
 			}
 		})
 	}

@@ -26,6 +26,7 @@ type RankContext struct {
 	host     *Memory             // bounce buffer for Put, Get, Fill and Check
 	dev      *Memory             // scratch for Fill and Check
 	capture  *capture            // nil unless a graph is being captured
+	stamps   []*Event            // a ring of timed events; see ReserveStamps
 	fork     *Event              // forks and joins the streams of a capture
 }
 
@@ -194,6 +195,9 @@ func (q *RankContext) Done() (bool, error) { return q.s.Done() }
 // Stream returns the rank's CUstream, for other libraries.
 func (q *RankContext) Stream() unsafe.Pointer { return q.s.Handle() }
 
+// UseDefaultStream chooses between CUDA's default stream and the rank's own. Nothing may be queued.
+func (q *RankContext) UseDefaultStream(on bool) { q.s.useDefault(on) }
+
 // Set fills device memory with a byte.
 func (q *RankContext) Set(b []byte, v byte) error { return errors.Join(q.s.Set(b, v), q.s.Sync()) }
 
@@ -226,6 +230,9 @@ func (q *RankContext) Close() (err error) {
 	err = errors.Join(err, q.timeline.close())
 	if q.fork != nil {
 		err = errors.Join(err, q.fork.Close())
+	}
+	for _, e := range q.stamps {
+		err = errors.Join(err, e.Close())
 	}
 	for _, m := range append(q.mem, q.host, q.dev) {
 		err = errors.Join(err, m.Free())

@@ -4,6 +4,8 @@ package gpu
 
 // #cgo noescape gpu_launch
 // #cgo nocallback gpu_launch
+// #cgo noescape gpu_event_elapsed
+// #cgo nocallback gpu_event_elapsed
 // #include "cuda.h"
 import "C"
 
@@ -16,8 +18,9 @@ import (
 
 // Stream is an in-order queue of device work.
 type Stream struct {
-	g *Device
-	s C.CUstream
+	g   *Device
+	s   C.CUstream // own, or nil for the default stream
+	own C.CUstream
 
 	queued uint64 // kernels, copies and waits so far
 }
@@ -25,15 +28,24 @@ type Stream struct {
 // Stream creates a non-blocking stream: it does not synchronize with the default stream.
 func (g *Device) Stream() (*Stream, error) {
 	s := &Stream{g: g}
-	if err := g.check("create a stream", C.gpu_stream(g.ctx, &s.s)); err != nil {
+	if err := g.check("create a stream", C.gpu_stream(g.ctx, &s.own)); err != nil {
 		return nil, err
 	}
+	s.s = s.own
 	return s, nil
 }
 
 // Close destroys the stream once its work has finished.
 func (s *Stream) Close() error {
-	return s.g.check("destroy a stream", C.gpu_stream_destroy(s.g.ctx, s.s))
+	return s.g.check("destroy a stream", C.gpu_stream_destroy(s.g.ctx, s.own))
+}
+
+// useDefault makes the stream, which must be idle, stand for the device's default stream, or for its own again.
+func (s *Stream) useDefault(on bool) {
+	s.s = s.own
+	if on {
+		s.s = nil
+	}
 }
 
 // Handle returns the CUstream, for other libraries.

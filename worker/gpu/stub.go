@@ -107,3 +107,13 @@ func (*RankContext) Done() (bool, error) { return true, ErrAbsent }
 func (*RankContext) Stream() unsafe.Pointer { return nil }
 
 func (g *Device) OwnTimes(int64, time.Duration) ([]float64, error) { return nil, errNone }
+
+func (*RankContext) UseDefaultStream(bool)                     {}
+func (*RankContext) ReserveStamps(int) error                   { return errNone }
+func (*RankContext) Stamp(int) error                           { return errNone }
+func (*RankContext) Reached(int) (bool, error)                 { return false, errNone }
+func (*RankContext) Interval(int) (time.Duration, error)       { return 0, errNone }
+func (*RankContext) Record(collectives.Recorder) error         { return errNone }
+func (*RankContext) Kept() error                               { return errNone }
+func (*RankContext) Recording() (collectives.Recording, error) { return nil, errNone }
+func (*RankContext) AwaitStamp(int) error                      { return errNone }

@@ -77,6 +77,13 @@ func resultError(what string, r C.nccl_result, c C.ncclComm_t) error {
 	return &Error{what, int(r), C.GoString(C.nccl_error_text(r)), C.GoString(C.nccl_last_error(c))}
 }
 
+// CanReopenLog reports whether the library supports ReopenLog, as it does since 2.24.
+func CanReopenLog() bool { return C.nccl_can_reopen_log() != 0 }
+
+// ReopenLog makes NCCL read its NCCL_DEBUG variables again and reopen its log file, which truncates it. No other
+// thread may be in a call to NCCL.
+func ReopenLog() { C.nccl_reopen_log() }
+
 // NewID creates a communicator's unique id. It starts NCCL's bootstrap in this process, which must live until every
 // rank has joined.
 func NewID() (id ID, err error) {
@@ -228,9 +235,22 @@ func (k *Comm) Queue(ctx context.Context, c Call, stream unsafe.Pointer) error {
 	return k.finishCall(ctx, c, r)
 }
 
+// StartGroup begins a group on the calling thread. NCCL launches the collectives that follow together, at EndGroup.
+func (k *Comm) StartGroup(ctx context.Context, c Call) error {
+	return k.finishCall(ctx, c, C.nccl_group(0))
+}
+
+// EndGroup launches the group's collectives.
+func (k *Comm) EndGroup(ctx context.Context, c Call) error {
+	if k.gone.Load() {
+		return ErrGone // the group refers to the freed communicator
+	}
+	return k.finishCall(ctx, c, C.nccl_group(1))
+}
+
 // queueGroup builds an operation from a group of sends and receives.
 func (k *Comm) queueGroup(ctx context.Context, c Call, block int64, t C.int, st C.nccl_stream) error {
-	if err := k.finishCall(ctx, c, C.nccl_group(0)); err != nil {
+	if err := k.StartGroup(ctx, c); err != nil {
 		return err
 	}
 	size := block * int64(c.Dtype.Size())

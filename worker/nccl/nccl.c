@@ -15,6 +15,7 @@ static struct {
   nccl_result (*CommWindowDeregister)(ncclComm_t, void *);
   const char *(*GetErrorString)(nccl_result);
   const char *(*GetLastError)(ncclComm_t); // 2.13
+  void (*ResetDebugInit)(void);            // 2.24
 } api;
 static void *library;
 
@@ -39,8 +40,18 @@ int nccl_load(const char *name, char *why, int n) {
   api.CommWindowDeregister = (nccl_result(*)(ncclComm_t, void *))dlsym(h, "ncclCommWindowDeregister");
   api.GetErrorString = (const char *(*)(nccl_result))dlsym(h, "ncclGetErrorString");
   api.GetLastError = (const char *(*)(ncclComm_t))dlsym(h, "ncclGetLastError");
+  api.ResetDebugInit = (void (*)(void))dlsym(h, "ncclResetDebugInit");
+  if (!api.ResetDebugInit) // deprecated since 2.28, which added this name
+    api.ResetDebugInit = (void (*)(void))dlsym(h, "ncclResetDebugInitInternal");
   library = h;
   return 0;
+}
+
+int nccl_can_reopen_log(void) { return api.ResetDebugInit != NULL; }
+void nccl_reopen_log(void) {
+  api.ResetDebugInit();
+  api.GroupStart(); // the reset takes effect at the next call that may log; an empty group does nothing else
+  api.GroupEnd();
 }
 
 nccl_result nccl_version(int *v) { return api.GetVersion(v); }

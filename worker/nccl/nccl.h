@@ -47,6 +47,8 @@ typedef struct {
 
 // nccl_load opens a library: 0, 1 (not there) or 2 (a symbol is missing), with why.
 int nccl_load(const char *name, char *why, int n);
+int nccl_can_reopen_log(void);
+void nccl_reopen_log(void);
 nccl_result nccl_version(int *v);
 nccl_result nccl_unique_id(char *id);
 // nccl_init creates a blocking communicator, and returns when all ranks have joined. Since 2.23 a non-blocking one

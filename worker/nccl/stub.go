@@ -47,3 +47,15 @@ func Alloc(int64) (unsafe.Pointer, error) { return nil, ErrAbsent }
 
 // Free is never reached.
 func Free(unsafe.Pointer) error { return ErrAbsent }
+
+// StartGroup is never reached.
+func (*Comm) StartGroup(context.Context, Call) error { return ErrAbsent }
+
+// EndGroup is never reached.
+func (*Comm) EndGroup(context.Context, Call) error { return ErrAbsent }
+
+// CanReopenLog reports false, because there is no library.
+func CanReopenLog() bool { return false }
+
+// ReopenLog is never reached.
+func ReopenLog() {}

@@ -4,11 +4,13 @@ package runner
 
 import (
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/coordinator/launch"
 	"busbw/reports"
 )
 
@@ -19,13 +21,16 @@ func TestCollectivesAllocateNothing(t *testing.T) {
 		name, memory, engine string
 		nodes                []int
 		fake, settings       []string
+		queued               bool // many iterations of -z 0 instead of one with -m
 	}{
-		{"memory and TCP", reports.MemoryHost, reports.NativeEngine, []int{2, 1}, nil, nil},
-		{"TCP with helpers", reports.MemoryHost, reports.NativeEngine, []int{1, 1}, nil, []string{"NCCL_SOCKET_NTHREADS=2"}},
-		{"GPUs", "gpu", reports.NativeEngine, []int{2}, nil, nil},
-		{"GPUs and TCP", "gpu", reports.NativeEngine, []int{2, 1}, nil, nil},
-		{"GPUs without peer access", "gpu", reports.NativeEngine, []int{2}, []string{"FAKECUDA_P2P=none"}, nil},
-		{"NCCL", "gpu", reports.NCCLEngine, []int{2}, nil, nil},
+		{"memory and TCP", reports.MemoryHost, reports.NativeEngine, []int{2, 1}, nil, nil, false},
+		{"TCP with helpers", reports.MemoryHost, reports.NativeEngine, []int{1, 1}, nil, []string{"NCCL_SOCKET_NTHREADS=2"}, false},
+		{"GPUs", "gpu", reports.NativeEngine, []int{2}, nil, nil, false},
+		{"GPUs and TCP", "gpu", reports.NativeEngine, []int{2, 1}, nil, nil, false},
+		{"GPUs without peer access", "gpu", reports.NativeEngine, []int{2}, []string{"FAKECUDA_P2P=none"}, nil, false},
+		{"NCCL", "gpu", reports.NCCLEngine, []int{2}, nil, nil, false},
+		{"NCCL, queued", "gpu", reports.NCCLEngine, []int{2}, nil, nil, true},
+		{"GPUs, queued", "gpu", reports.NativeEngine, []int{2}, nil, nil, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if !onFakeNCCL(t, append(c.fake, "FAKECUDA_DEVICES=4")...) { // reruns the test in its own process
@@ -34,7 +39,6 @@ func TestCollectivesAllocateNothing(t *testing.T) {
 			req := withScopes(testRequest(t, c.settings...), reports.GlobalScope)
 			req.Ops, req.Algorithms, req.Sizes = []collectives.Op{collectives.AllReduce, collectives.AllToAll}, []string{"ring", "direct"}, []int64{4096}
 			req.Memory, req.Engines, req.NCCL = c.memory, []string{c.engine}, map[string]string{}
-			// NCCL logs a line per call until its log is read, which happens after validation.
 			req.Redop, req.InPlace, req.Iterations, req.Checks, req.SkipLimits = reduce.Avg, []bool{false}, 1, 1, true
 			plan := testSpec(req.Settings, c.nodes...)
 			cases, _, err := req.Cases(plan.Nodes)
@@ -51,16 +55,22 @@ func TestCollectivesAllocateNothing(t *testing.T) {
 			var profile heapProfile
 			for _, one := range cases {
 				const extra = 250 // collectives in the warm-up, and as many timed
-				measure := func(aggregate int) {
-					req.Aggregate = aggregate
+				measure := func(n int) {
+					req.Aggregate = n
+					if c.queued {
+						req.Mode, req.Aggregate, req.Iterations, req.Warmup = launch.Pipelined, 1, n, n
+					}
 					if r, err := s.Measure(t.Context(), one); err != nil || r.Error != "" {
 						t.Fatalf("%s: %v %s", one, err, r.Error)
 					}
 				}
-				measure(1)                                   // sets up connections and buffers
+				measure(1)                                   // sets up connections, buffers and events
 				base := profile.count(func() { measure(1) }) // the fixed cost of the commands
 				total := 0
 				for site, n := range profile.count(func() { measure(1 + extra) }) {
+					if c.queued && !onDataPath(site) {
+						continue // more iterations may take more batches, each with a command
+					}
 					n -= base[site]
 					total += n
 					// The profile sees one tiny object per 16 bytes, so even a byte per collective reaches this limit.
@@ -75,6 +85,12 @@ func TestCollectivesAllocateNothing(t *testing.T) {
 			}
 		})
 	}
+}
+
+// onDataPath reports whether an allocation site is code that the ranks run.
+func onDataPath(site string) bool {
+	return slices.ContainsFunc([]string{"busbw/collectives", "busbw/worker/gpu", "busbw/worker/nccl", "busbw/worker/runner.(*rank)"},
+		func(prefix string) bool { return strings.HasPrefix(site, prefix) })
 }
 
 // heapProfile attributes the allocations of this process to functions.

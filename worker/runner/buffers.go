@@ -23,7 +23,7 @@ type slots struct {
 	needOut       int64
 	needWork      int64
 	count         int
-	inAt, outAt   int64 // in place: offsets of input and output in their common buffer
+	inAt, outAt   int64 // offsets of input and output in their slots; in place, they share one
 	inPlace       bool
 	nccl          bool // they will be registered with NCCL
 }
@@ -54,13 +54,19 @@ func (s *slots) plan(k *rank, c *activeCase, rotate bool, ranks int) {
 			s.outAt = int64(k.me) * block
 		}
 	}
-	s.strideIn, s.strideOut, s.strideWork = stride(s.needIn), stride(s.needOut), stride(s.needWork)
+	if s.needIn > 0 {
+		s.inAt += c.unalign
+	}
+	if s.needOut > 0 {
+		s.outAt += c.unalign
+	}
+	s.strideIn, s.strideOut, s.strideWork = stride(s.inAt+s.needIn), stride(s.outAt+s.needOut), stride(s.needWork)
 	if s.inPlace {
 		s.strideOut, s.strideIn = stride(max(s.inAt+s.needIn, s.outAt+s.needOut)), 0
 	}
 	s.count, s.nccl = 1, c.register != ""
 	if s.nccl { // sizes must be equal on all ranks
-		all := stride(c.Count * int64(c.Dtype.Size()))
+		all := stride(c.unalign + c.Count*int64(c.Dtype.Size()))
 		s.strideOut = all
 		if !s.inPlace {
 			s.strideIn = all
@@ -124,7 +130,7 @@ func (s *slots) at(i int) collectives.Buffers {
 		b.Out = s.out.Span(n*s.strideOut+s.outAt, s.needOut)
 		return b
 	}
-	b.In, b.Out = s.in.Span(n*s.strideIn, s.needIn), s.out.Span(n*s.strideOut, s.needOut)
+	b.In, b.Out = s.in.Span(n*s.strideIn+s.inAt, s.needIn), s.out.Span(n*s.strideOut+s.outAt, s.needOut)
 	return b
 }
 
@@ -277,6 +283,7 @@ const (
 
 // freeGraphs frees the rank's CUDA graphs.
 func (k *rank) freeGraphs() error {
+	k.recorded = false
 	if k.exec == nil {
 		return nil
 	}

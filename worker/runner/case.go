@@ -21,8 +21,11 @@ import (
 // activeCase is the case that the ranks are prepared to run.
 type activeCase struct {
 	collectives.Case
-	groups [][]int // global ranks
-	nccl   bool    // it runs on NCCL
+	groups   [][]int // global ranks
+	nccl     bool    // it runs on NCCL
+	onGPUs   bool    // its buffers are in GPU memory
+	captured int     // iterations in the CUDA graph of -G; 0: none
+	unalign  int64   // offset of the input and output, in bytes
 	// register is how its buffers are registered with NCCL, or "".
 	register  string
 	ctx       context.Context // the runner's context
@@ -33,6 +36,7 @@ type activeCase struct {
 const (
 	maxIterations = 1_000_000
 	maxAggregate  = 100_000
+	maxUnalign    = 1 << 30 // elements
 )
 
 // prepareCase sets up the schedule, connections, programs and buffers for a case.
@@ -48,7 +52,8 @@ func (r *runner) prepareCase(ctx context.Context, b launch.CaseBody) (any, error
 	if r.onNCCL.Store(c.nccl); c.nccl {
 		r.resetNCCLCounts()
 	}
-	if b.Islands != nil && b.Graph && c.Count*int64(c.Dtype.Size()) <= graphBytes {
+	// CUDA cannot capture the default stream.
+	if c.onGPUs && b.Graph && !b.NullStream && (c.captured > 0 || c.Count*int64(c.Dtype.Size()) <= graphBytes) {
 		c.graphSets = graphSets
 	}
 	if err := r.connect(ctx, c, b); err != nil {
@@ -115,7 +120,11 @@ func (r *runner) parseCase(b launch.CaseBody) (*activeCase, error) {
 	if n := len(r.spec.Nodes); len(r.machines) != n || len(r.addrs) != n {
 		return nil, fmt.Errorf("invalid case: %d addresses and %d machines for %d nodes", len(r.addrs), len(r.machines), n)
 	}
-	c := &activeCase{nccl: b.NCCL != nil, register: b.Register}
+	if b.Captured < 0 || b.Captured > maxIterations || b.Unalign < 0 || b.Unalign > maxUnalign {
+		return nil, fmt.Errorf("invalid case: a graph of %d iterations and an offset of %d elements: expected 0 to %d and 0 to %d",
+			b.Captured, b.Unalign, maxIterations, maxUnalign)
+	}
+	c := &activeCase{nccl: b.NCCL != nil, onGPUs: b.Islands != nil, captured: b.Captured, register: b.Register}
 	var err error
 	if c.groups, err = launch.GroupsOf(b, r.spec.Nodes); err != nil {
 		return nil, err
@@ -137,6 +146,7 @@ func (r *runner) parseCase(b launch.CaseBody) (*activeCase, error) {
 		return nil, err
 	}
 	c.Root, c.Count, c.InPlace = b.Root, b.Count, b.InPlace
+	c.unalign = int64(b.Unalign) * int64(c.Dtype.Size())
 	for _, k := range r.ranks {
 		k.group = slices.IndexFunc(c.groups, func(g []int) bool { return slices.Contains(g, k.global) })
 		if k.group < 0 { // idle in this case
@@ -202,6 +212,7 @@ func (r *runner) connect(ctx context.Context, c *activeCase, b launch.CaseBody) 
 		}
 		k.exec.KeepTime(machineClock, k.multiMachine)
 		if b.Islands != nil {
+			k.gpuCtx.UseDefaultStream(b.NullStream)
 			k.exec.On(k.gpuCtx)
 			k.exec.Replay(c.graphSets)
 		}
@@ -252,7 +263,7 @@ func (r *runner) requireCase() error {
 	return nil
 }
 
-func validateBatch(b launch.BatchBody) error {
+func validateBatch(b launch.BatchBody, c *activeCase) error {
 	switch {
 	case b.Iterations < 1 || b.Iterations > maxIterations:
 		return fmt.Errorf("%d iterations: expected 1 to %d", b.Iterations, maxIterations)
@@ -260,6 +271,8 @@ func validateBatch(b launch.BatchBody) error {
 		return fmt.Errorf("%d collectives in an iteration: expected 1 to %d", b.Aggregate, maxAggregate)
 	case !slices.Contains([]string{launch.Barrier, launch.BarrierTimed, launch.Blocking, launch.Pipelined}, b.Mode):
 		return fmt.Errorf("unknown timing mode %q", b.Mode)
+	case b.Replay && (c.captured == 0 || b.Mode != launch.Pipelined):
+		return fmt.Errorf("cannot replay a graph of %d iterations in timing mode %s", c.captured, b.Mode)
 	}
 	return nil
 }

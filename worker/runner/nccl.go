@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -141,22 +142,64 @@ func (r *runner) abortNCCL() {
 	}
 }
 
-// runNCCL runs the case's collective on NCCL and waits for it. The wait also ends if the communicator reports an
-// error or the run is aborted. The coordinator detects a hung rank by its missing reply.
-func (k *rank) runNCCL(c *activeCase, abort *collectives.Abort, b collectives.Buffers) error {
-	call := nccl.Call{Op: c.Op, Dtype: c.Dtype, Redop: c.Redop, Root: c.Root, Count: c.Count, In: b.In, Out: b.Out}
+// ncclCall returns the case's collective on the given buffers.
+func (c *activeCase) ncclCall(b collectives.Buffers) nccl.Call {
+	return nccl.Call{Op: c.Op, Dtype: c.Dtype, Redop: c.Redop, Root: c.Root, Count: c.Count, In: b.In, Out: b.Out}
+}
+
+// queueNCCL queues n collectives as one NCCL group: the first on b, the others on the next buffers.
+func (k *rank) queueNCCL(c *activeCase, abort *collectives.Abort, b collectives.Buffers, n int) error {
 	comm := k.comm.Load()
 	if comm == nil {
 		return k.ncclError(abort, nccl.ErrGone)
 	}
-	if err := comm.Queue(c.ctx, call, k.gpuCtx.Stream()); err != nil {
-		return k.ncclError(abort, err)
+	call := c.ncclCall(b)
+	if n > 1 {
+		if err := comm.StartGroup(c.ctx, call); err != nil {
+			return k.ncclError(abort, err)
+		}
 	}
-	k.arrived.Add(1)
+	err := comm.Queue(c.ctx, call, k.gpuCtx.Stream())
+	for i := 1; i < n && err == nil; i++ {
+		err = comm.Queue(c.ctx, c.ncclCall(k.nextBuffers()), k.gpuCtx.Stream())
+	}
+	if n > 1 {
+		err = cmp.Or(err, comm.EndGroup(c.ctx, call))
+	}
+	if err == nil {
+		k.arrived.Add(1)
+	}
+	return k.ncclError(abort, err)
+}
+
+// captureNCCL returns a CUDA graph of the NCCL calls that queue makes. NCCL cannot end a communicator while a graph
+// refers to it, so the caller closes the graph before it replies.
+func (k *rank) captureNCCL(abort *collectives.Abort, queue func() error) (collectives.Recording, error) {
+	if err := k.gpuCtx.Record(k.gpuCtx); err != nil {
+		return nil, k.ncclError(abort, fmt.Errorf("-G: %w", err))
+	}
+	queueErr := queue()
+	graph, err := k.gpuCtx.Recording()
+	switch {
+	case queueErr != nil && err == nil:
+		return nil, errors.Join(queueErr, graph.Close())
+	case queueErr != nil:
+		return nil, queueErr
+	case err != nil:
+		return nil, k.ncclError(abort, fmt.Errorf("-G: %w", err))
+	}
+	return graph, nil
+}
+
+// awaitNCCL polls until done reports true. The wait also ends if the communicator reports an error or the run is
+// aborted. The coordinator detects a hung rank by its missing reply.
+func (k *rank) awaitNCCL(abort *collectives.Abort, done func() (bool, error)) error {
+	comm := k.comm.Load()
+	if comm == nil {
+		return k.ncclError(abort, nccl.ErrGone)
+	}
 	for i := 1; ; i++ {
-		done, err := k.gpuCtx.Done()
-		if done || err != nil {
-			k.finished.Add(1)
+		if yes, err := done(); yes || err != nil {
 			return k.ncclError(abort, err)
 		}
 		if i%faultCheckInterval != 0 {

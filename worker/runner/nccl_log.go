@@ -2,19 +2,13 @@ package runner
 
 import (
 	"bufio"
-	"cmp"
-	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"maps"
 	"os"
 	"os/user"
 	"slices"
-	"strconv"
 	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/settings"
@@ -24,17 +18,14 @@ import (
 )
 
 // ncclLog is NCCL's debug log (NCCL_DEBUG_FILE). It is a memfd, so nothing is left behind if the process is killed.
-// NCCL writes one line per collective, which costs a microsecond or more, so the log is redirected to /dev/null
-// during timing.
+// NCCL writes one line per collective, which costs a microsecond or more, so the log is muted during timing.
 type ncclLog struct {
 	file   *os.File // nil if the user set NCCL_DEBUG_FILE
 	path   string
 	joined int64 // offset at which the ranks joined their communicators
 	began  int64 // offset at which the case began
 	env    map[string]string
-	fd     int      // NCCL's descriptor; valid after the first mute
-	null   *os.File // not nil after the first mute
-	muted  bool
+	muting
 }
 
 // maxLogBytes limits how much of the log is read for one case.
@@ -52,23 +43,15 @@ func (l *ncclLog) open() error {
 	if _, set := os.LookupEnv("NCCL_DEBUG_FILE"); set {
 		return nil
 	}
-	// Kernels may refuse an executable memfd (vm.memfd_noexec=2). Those before 6.3 do not know the flag.
-	fd, err := unix.MemfdCreate("busbw-nccl-log", unix.MFD_CLOEXEC|unix.MFD_NOEXEC_SEAL)
-	if errors.Is(err, unix.EINVAL) {
-		fd, err = unix.MemfdCreate("busbw-nccl-log", unix.MFD_CLOEXEC)
+	var err error
+	if l.file, l.path, err = newLogFile(); err != nil {
+		return err
 	}
-	if err != nil {
-		return fmt.Errorf("NCCL's log: %w", err)
-	}
-	l.file, l.path = os.NewFile(uintptr(fd), "NCCL's log"), fmt.Sprintf("/proc/self/fd/%d", fd)
 	os.Setenv("NCCL_DEBUG_FILE", l.path)
 	return nil
 }
 
 func (l *ncclLog) close() {
-	if l.null != nil {
-		l.null.Close()
-	}
 	if l.file != nil {
 		l.file.Close()
 		os.Unsetenv("NCCL_DEBUG_FILE")
@@ -95,56 +78,6 @@ func (l *ncclLog) markJoin() error {
 func (l *ncclLog) markCase() error {
 	l.began = l.size()
 	return l.unmute()
-}
-
-func (l *ncclLog) unmute() error {
-	if !l.muted {
-		return nil
-	}
-	f, err := os.OpenFile(l.path, os.O_WRONLY|os.O_APPEND, 0)
-	if err != nil {
-		return fmt.Errorf("NCCL's log: %w", err)
-	}
-	defer f.Close()
-	l.muted = false
-	return unix.Dup3(int(f.Fd()), l.fd, unix.O_CLOEXEC)
-}
-
-// mute redirects NCCL's output to /dev/null. It is called once NCCL has logged its choices for the size.
-func (l *ncclLog) mute() error {
-	if l.muted || l.file == nil {
-		return nil
-	}
-	if l.null == nil {
-		fd, ok := l.findLibraryFD()
-		if !ok {
-			return nil // NCCL has not opened the log
-		}
-		null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
-		if err != nil {
-			return err
-		}
-		l.fd, l.null = fd, null
-	}
-	if err := unix.Dup3(int(l.null.Fd()), l.fd, unix.O_CLOEXEC); err != nil {
-		return fmt.Errorf("NCCL's log: %w", err)
-	}
-	l.muted = true
-	return nil
-}
-
-// findLibraryFD returns the descriptor with which NCCL opened the log.
-func (l *ncclLog) findLibraryFD() (fd int, ok bool) {
-	own, err := l.file.Stat()
-	all, _ := os.ReadDir("/proc/self/fd")
-	for _, e := range all {
-		name := "/proc/self/fd/" + e.Name()
-		if to, failed := os.Stat(name); err == nil && failed == nil && name != l.path && os.SameFile(own, to) {
-			fd, err = strconv.Atoi(e.Name())
-			return fd, err == nil
-		}
-	}
-	return 0, false
 }
 
 // effectiveSettings returns what NCCL logged about its network, its transports, the variables that it read, and its
@@ -234,12 +167,4 @@ func homeDir() string {
 		return ""
 	}
 	return u.HomeDir
-}
-
-// muteNCCL mutes the log if the case runs on NCCL. It returns err, or else its own error.
-func (r *runner) muteNCCL(err error) error {
-	if r.active == nil || !r.active.nccl {
-		return err
-	}
-	return cmp.Or(err, r.nccl.log.mute())
 }

@@ -14,6 +14,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/gpu"
 	"busbw/worker/nccl"
 	"busbw/worker/topo"
@@ -40,15 +41,17 @@ type rank struct {
 	group      int // index of its group in the case, or -1
 	me         int // index within the group
 	slots      slots
-	next       int // slot of the next run
+	next       int  // slot of the next run
+	recorded   bool // the case's CUDA graphs are recorded
 
 	arrived, finished atomic.Int64 // NCCL calls in this case
 
 	multiMachine bool // the group spans machines, whose clocks differ
 
-	seconds []float64                // per iteration of the last batch
-	events  []collectives.TraceEvent // from the last traced run
-	starts  []float64                // in seconds; see launch.BatchReply.Starts
+	seconds    []float64                // per iteration of the last batch
+	cpuSeconds float64                  // per collective of the last batch, before its final wait
+	events     []collectives.TraceEvent // from the last traced run
+	starts     []float64                // in seconds; see launch.BatchReply.Starts
 }
 
 // maxStarts is the number of iterations per batch whose start time is reported.
@@ -118,12 +121,40 @@ func (k *rank) nextBuffers() collectives.Buffers {
 	return b
 }
 
-// runCollective runs the case once on its engine.
-func (k *rank) runCollective(c *activeCase, abort *collectives.Abort, b collectives.Buffers) error {
-	if c.nccl {
-		return k.runNCCL(c, abort, b)
+// runIteration runs n collectives on the case's engine, and waits for them once. The first uses b, the others the
+// next buffers.
+func (k *rank) runIteration(c *activeCase, abort *collectives.Abort, b collectives.Buffers, n int) error {
+	if n == 1 && !c.nccl {
+		return k.exec.Run(k.program, b)
 	}
-	return k.exec.Run(k.program, b)
+	if err := k.queueIteration(c, abort, b, n); err != nil {
+		return err
+	}
+	return k.wait(c, abort)
+}
+
+// queueIteration is runIteration without the wait for the GPU.
+func (k *rank) queueIteration(c *activeCase, abort *collectives.Abort, b collectives.Buffers, n int) error {
+	if c.nccl {
+		return k.queueNCCL(c, abort, b, n)
+	}
+	err := k.exec.Queue(k.program, b)
+	for i := 1; i < n && err == nil; i++ {
+		err = k.exec.Queue(k.program, k.nextBuffers())
+	}
+	return err
+}
+
+// wait returns when all queued collectives are complete.
+func (k *rank) wait(c *activeCase, abort *collectives.Abort) error {
+	if !c.nccl {
+		return k.exec.Wait()
+	}
+	err := k.awaitNCCL(abort, k.gpuCtx.Done)
+	if err == nil {
+		k.finished.Store(k.arrived.Load())
+	}
+	return err
 }
 
 // runBatch runs and times iterations on all ranks.
@@ -131,7 +162,7 @@ func (r *runner) runBatch(b launch.BatchBody) (any, error) {
 	if err := r.requireCase(); err != nil {
 		return nil, err
 	}
-	if err := validateBatch(b); err != nil {
+	if err := validateBatch(b, r.active); err != nil {
 		return nil, err
 	}
 	if b.Skip {
@@ -139,7 +170,10 @@ func (r *runner) runBatch(b launch.BatchBody) (any, error) {
 	}
 	r.collectGarbage()
 	demoteSysmon()
-	if err := r.muteNCCL(r.onActiveRanks(func(k *rank) error { return k.run(r.active, b, r.abort) })); err != nil {
+	err := r.runMuting(func() error {
+		return r.onActiveRanks(func(k *rank) error { return k.run(r.active, b, r.abort) })
+	})
+	if err != nil {
 		return nil, err
 	}
 	reply := launch.BatchReply{Seconds: make([]float64, b.Iterations), Agreed: b.Mode == launch.Barrier}
@@ -148,9 +182,10 @@ func (r *runner) runBatch(b launch.BatchBody) (any, error) {
 			reply.RankP50, reply.RankMin = append(reply.RankP50, 0), append(reply.RankMin, 0)
 			continue
 		}
-		for i, s := range k.seconds {
-			reply.Seconds[i] = max(reply.Seconds[i], s)
+		if b.Average != record.AverageRank0 || k.group == 0 && k.me == 0 {
+			reply.Add(b.Average, k.seconds, 1)
 		}
+		reply.CPUSeconds = max(reply.CPUSeconds, k.cpuSeconds)
 		reply.RankP50 = append(reply.RankP50, reports.Median(k.seconds))
 		reply.RankMin = append(reply.RankMin, slices.Min(k.seconds))
 		reply.Starts = addStarts(reply.Starts, k)
@@ -204,7 +239,7 @@ func (r *runner) trace() (any, error) {
 			return collectives.ErrQueued
 		}
 		if err = k.exec.Barrier(); err == nil {
-			err = k.runCollective(r.active, r.abort, k.nextBuffers())
+			err = k.runIteration(r.active, r.abort, k.nextBuffers(), 1)
 		}
 		if err == nil {
 			k.events, err = k.exec.Trace(k.program, k.slots.at(k.next))

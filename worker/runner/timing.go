@@ -29,6 +29,14 @@ func timedFrom(start, now, late time.Duration) time.Duration {
 // run times a batch on the rank's thread. It allocates only before timing.
 func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) error {
 	k.seconds, k.starts = make([]float64, b.Iterations), nil
+	if c.onGPUs && (b.Mode == launch.Pipelined || b.Aggregate > 1) {
+		if err := k.recordGraphs(c); err != nil {
+			return err
+		}
+	}
+	if c.onGPUs && b.Mode == launch.Pipelined {
+		return k.runQueued(c, b, abort)
+	}
 	offset := 0.0
 	if b.Starts {
 		var err error
@@ -36,7 +44,7 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) 
 			return err
 		}
 	}
-	if b.Mode == launch.Pipelined {
+	if b.Mode == launch.Pipelined || b.Mode == launch.Blocking {
 		if err := k.exec.Barrier(); err != nil {
 			return err
 		}
@@ -45,7 +53,8 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) 
 	if c.Op == collectives.Broadcast || c.Op == collectives.Scatter {
 		first = c.Root // the others wait for the root's data
 	}
-	each := 1 / float64(b.Aggregate)
+	n := c.collectivesPerSample(b)
+	each := 1 / float64(n)
 	t1 := machineClock()
 	for i := range k.seconds {
 		t0, began, buffers := t1, 0.0, k.nextBuffers() // choosing buffers is not part of the collective
@@ -59,17 +68,14 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) 
 			t0 = timedFrom(start, machineClock(), late)
 		case launch.BarrierTimed:
 			t0 = machineClock()
-			if err := k.exec.BarrierFrom(first); err != nil {
-				return err
+			for range n { // nccl-tests has one for each collective, all before the group is launched
+				if err := k.exec.BarrierFrom(first); err != nil {
+					return err
+				}
 			}
 		}
-		for n := range b.Aggregate {
-			if n > 0 {
-				buffers = k.nextBuffers()
-			}
-			if err := k.runCollective(c, abort, buffers); err != nil {
-				return err
-			}
+		if err := k.runIteration(c, abort, buffers, n); err != nil {
+			return err
 		}
 		t1 = machineClock()
 		if i < len(k.starts) {
@@ -80,7 +86,19 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) 
 		}
 		k.seconds[i] = (t1 - t0).Seconds() * each
 	}
+	k.cpuSeconds = 0 // the thread is busy until each iteration is complete
+	for _, s := range k.seconds {
+		k.cpuSeconds += s / float64(b.Iterations)
+	}
 	return nil
+}
+
+// collectivesPerSample returns the number of collectives that one sample of the batch covers.
+func (c *activeCase) collectivesPerSample(b launch.BatchBody) int {
+	if b.Replay {
+		return c.captured * b.Aggregate
+	}
+	return b.Aggregate
 }
 
 // recordStarts makes the rank record its start times, and returns how far its clock is behind that of the group's

@@ -32,7 +32,7 @@ func (r *runner) validate(b launch.CheckBody) (any, error) {
 			if err := k.exec.Barrier(); err != nil {
 				return err
 			}
-			if err := k.runCollective(r.active, r.abort, bufs); err != nil {
+			if err := k.runValidated(r.active, r.abort, bufs); err != nil {
 				return err
 			}
 			n, at, err := k.compare(r.active, bufs.Out)
@@ -47,7 +47,7 @@ func (r *runner) validate(b launch.CheckBody) (any, error) {
 			}
 			return nil
 		})
-		if err := r.muteNCCL(err); err != nil {
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -58,6 +58,21 @@ func (r *runner) validate(b launch.CheckBody) (any, error) {
 		}
 	}
 	return reply, nil
+}
+
+// runValidated runs the collective that is validated. With -G, NCCL's runs in a CUDA graph, as the timed ones do.
+func (k *rank) runValidated(c *activeCase, abort *collectives.Abort, b collectives.Buffers) error {
+	if !c.nccl || c.captured == 0 {
+		return k.runIteration(c, abort, b, 1)
+	}
+	graph, err := k.captureNCCL(abort, func() error { return k.queueNCCL(c, abort, b, 1) })
+	if err != nil {
+		return err
+	}
+	if err = k.ncclError(abort, graph.Replay()); err == nil {
+		err = k.wait(c, abort)
+	}
+	return errors.Join(err, graph.Close())
 }
 
 // block returns the elements per rank of an operation that splits its buffer.

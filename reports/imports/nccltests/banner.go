@@ -14,11 +14,11 @@ import (
 
 // banner is the line "# nThread 1 nGpus 1 minBytes ...". Missing values are -1.
 type banner struct {
-	threads, gpus, min, max, step, factor, warmup, iters, agg, validation, graph int64
+	threads, gpus, min, max, step, factor, warmup, iters, agg, validation, graph, unalign int64
 }
 
 var bannerKeys = lazyregexp.New(`(nThread|nGpus|minBytes|maxBytes|step|warmup iters|agg iters|iters|validation` +
-	`|graph):?\s+(\d{1,18})(\(\w+\))?`)
+	`|graph|unalign):?\s+(\d{1,18})(\(\w+\))?`)
 
 func parseBanner(line []byte) (b banner, ok bool) {
 	if !bytes.Contains(line, []byte("nThread")) || !bytes.Contains(line, []byte("nGpus")) {
@@ -27,7 +27,7 @@ func parseBanner(line []byte) (b banner, ok bool) {
 	b = banner{threads: -1, gpus: -1, min: -1, max: -1, step: -1, factor: -1, warmup: -1, iters: -1, agg: -1, validation: -1, graph: -1}
 	for _, m := range bannerKeys.FindAllSubmatch(line, 20) {
 		n, _ := token.Int(m[2])
-		if k := string(m[1]); k != "validation" && k != "graph" && bytes.HasSuffix(line, m[0]) {
+		if k := string(m[1]); k != "validation" && k != "graph" && k != "unalign" && bytes.HasSuffix(line, m[0]) {
 			n = -1 // the line was truncated, possibly within this number
 		}
 		switch string(m[1]) {
@@ -55,6 +55,8 @@ func parseBanner(line []byte) (b banner, ok bool) {
 			b.validation = n
 		case "graph":
 			b.graph = n
+		case "unalign":
+			b.unalign = n
 		}
 	}
 	return b, true
@@ -168,12 +170,13 @@ func blockingMode(line []byte) string {
 	switch {
 	case !bytes.Contains(line, []byte("Blocking Enabled")):
 		return ""
-	case bytes.Contains(line, []byte("not timed")) || bytes.Contains(line, []byte("untimed")):
+	case bytes.Contains(line, []byte("not timed")) || bytes.Contains(line, []byte("untimed")) ||
+		bytes.Contains(line, []byte("excludes barrier")):
 		return reports.Barrier
-	case bytes.Contains(line, []byte("barrier")):
-		return "barrier-timed"
+	case bytes.Contains(line, []byte("barrier")) && !bytes.Contains(line, []byte("no barrier")):
+		return reports.BarrierTimed
 	}
-	return reports.Pipelined
+	return reports.Blocking
 }
 
 var (

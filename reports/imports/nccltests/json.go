@@ -11,6 +11,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"busbw/reports"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/nccllog"
@@ -304,7 +305,7 @@ func (j *report) emit(s *parser.Sink, cut bool) {
 	if c := &j.config; j.hasConfig {
 		blk.banners = append(blk.banners,
 			banner{min: c.Min, max: c.Max, warmup: c.Warmup, iters: c.Iterations, agg: c.Aggregated, gpus: -1})
-		blk.mode = map[string]string{"1": "barrier-timed", "3": "barrier"}[c.Blocking.String()]
+		blk.mode = map[string]string{"1": reports.BarrierTimed, "2": reports.Blocking, "3": reports.Barrier}[c.Blocking.String()]
 		for _, d := range c.Devices {
 			if len(blk.devices) < parser.MaxRanks && d.Rank >= 0 && d.Rank < parser.MaxRanks {
 				blk.devices = append(blk.devices, device{rank: d.Rank, group: d.Group, pid: d.Pid, index: d.Device,

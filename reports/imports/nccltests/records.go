@@ -169,6 +169,7 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) reports.Result
 	if len(blk.banners) > 0 {
 		b := blk.banners[0]
 		r.Warmup, r.Aggregate = int(max(b.warmup, 0)&0xffffff), int(max(b.agg, 1)&0xffffff)
+		r.GraphLaunches, r.Unalign = int(max(b.graph, 0)&0xffffff), int(b.unalign&0xffffff)
 	}
 	maps.Copy(r.Config, blk.exports)
 	maps.Copy(r.Config, blk.cmd.env)

@@ -73,7 +73,8 @@ func (s *namedReader) parseBusbwHeading(t []byte) bool {
 			r.Root = &n
 		case first == "algorithm":
 			r.Auto = rest == "auto"
-		case rest == "" && (first == "barrier" || first == "barrier-timed" || first == "pipelined" || first == "ping-pong"):
+		case rest == "" && (first == "barrier" || first == "barrier-timed" || first == "pipelined" || first == "blocking" ||
+			first == "ping-pong"):
 			r.Mode = first
 		}
 	}

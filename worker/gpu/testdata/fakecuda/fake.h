@@ -66,6 +66,7 @@ extern const struct model *fake_model; // NULL: none
 #define TIMED (fake_model && fake_model->timed())
 extern int fake_devices;
 extern long fake_live;
+extern long fake_waits; // synchronizations of a stream, and queries that found it idle
 #define LIVE(n) __atomic_add_fetch(&fake_live, n, __ATOMIC_RELAXED)
 extern struct CUctx_st fake_ctx[DEVICES];
 extern __thread CUcontext fake_current;

@@ -6,6 +6,7 @@
 
 pthread_mutex_t stream_lock = PTHREAD_MUTEX_INITIALIZER;
 #define lock stream_lock
+long fake_waits;
 static pthread_cond_t fired = PTHREAD_COND_INITIALIZER;
 
 void *fake_at(u64 a) { return (void *)(a - host_from < host_size ? a + host_shift : a); }
@@ -67,7 +68,25 @@ static void *work(void *arg) {
   return NULL;
 }
 
-#define STREAM(s) if (!(s) || (s)->magic != 0x57ea || (s)->dev != fake_current->dev) return CU_INVALID_HANDLE
+static CUstream new_stream(void) {
+  CUstream s = calloc(1, sizeof *s);
+  s->magic = 0x57ea, s->dev = fake_current->dev, s->tail = &s->head;
+  pthread_cond_init(&s->more, NULL);
+  pthread_cond_init(&s->less, NULL);
+  return pthread_create(&s->thread, NULL, work, s) ? NULL : s;
+}
+// or_default returns s, or for NULL the default stream of the current device.
+static CUstream or_default(CUstream s) {
+  static CUstream defaults[DEVICES];
+  static pthread_mutex_t once = PTHREAD_MUTEX_INITIALIZER;
+  if (s) return s;
+  pthread_mutex_lock(&once);
+  if (!defaults[fake_current->dev]) defaults[fake_current->dev] = new_stream();
+  s = defaults[fake_current->dev];
+  pthread_mutex_unlock(&once);
+  return s;
+}
+#define STREAM(s) if (!((s) = or_default(s)) || (s)->magic != 0x57ea || (s)->dev != fake_current->dev) return CU_INVALID_HANDLE
 #define EVENT(e) if (!(e) || (e)->magic != 0xe7e7) return CU_INVALID_HANDLE
 static CUresult push(CUstream s, const struct task *t) { // lock is held
   struct task *q = malloc(sizeof *q);
@@ -89,11 +108,8 @@ CUresult fake_queue(CUstream s, struct task t) {
 CUresult cuStreamCreate(CUstream *out, unsigned flags) {
   ENTER;
   if (flags != CU_STREAM_NON_BLOCKING) return CU_INVALID_VALUE;
-  CUstream s = calloc(1, sizeof *s);
-  s->magic = 0x57ea, s->dev = fake_current->dev, s->tail = &s->head;
-  pthread_cond_init(&s->more, NULL);
-  pthread_cond_init(&s->less, NULL);
-  if (pthread_create(&s->thread, NULL, work, s)) return CU_OUT_OF_MEMORY;
+  CUstream s = new_stream();
+  if (!s) return CU_OUT_OF_MEMORY;
   *out = s, LIVE(1);
   return CU_OK;
 }
@@ -110,6 +126,7 @@ CUresult cuStreamDestroy_v2(CUstream s) {
 }
 CUresult cuStreamSynchronize(CUstream s) {
   ENTER; STREAM(s);
+  __atomic_add_fetch(&fake_waits, 1, __ATOMIC_RELAXED);
   if (TIMED) return fake_model->synchronize(s->ticket), s->error;
   pthread_mutex_lock(&lock);
   if (s->graph) return fake_invalid(s);
@@ -130,6 +147,7 @@ CUresult cuStreamQuery(CUstream s) {
   if (s->graph) return fake_invalid(s);
   want(s, s->put);
   CUresult r = s->error ? s->error : s->done < s->put ? CU_NOT_READY : CU_OK;
+  if (!r) __atomic_add_fetch(&fake_waits, 1, __ATOMIC_RELAXED);
   pthread_mutex_unlock(&lock);
   return r;
 }
@@ -247,6 +265,7 @@ CUresult fake_call(CUstream s, void (*call)(void *), void *arg) {
   ENTER; STREAM(s);
   return fake_queue(s, (struct task){.what = CALL, .call = call, .arg = arg});
 }
-int fake_on(CUstream s) { return s->dev; }
+int fake_on(CUstream s) { return or_default(s)->dev; }
+int fake_capturing(CUstream s) { return s && s->graph; }
 int fake_device(void) { return fake_current && fake_current->refs ? fake_current->dev : -1; }
-void *fake_memory(CUstream s, u64 a, u64 n) { return fake_reach(s->dev, a, n) ? NULL : fake_at(a); }
+void *fake_memory(CUstream s, u64 a, u64 n) { return fake_reach(fake_on(s), a, n) ? NULL : fake_at(a); }

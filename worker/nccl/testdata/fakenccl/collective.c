@@ -16,7 +16,10 @@ enum { ALLREDUCE, REDUCE, BROADCAST, ALLGATHER, REDUCESCATTER, GROUP };
 static const char *const names[] = {"AllReduce", "Reduce", "Broadcast", "AllGather", "ReduceScatter", "Send"}; // as NCCL writes them
 static const char *const ours[] = {"all_reduce", "reduce", "broadcast", "all_gather", "reduce_scatter", "send"};
 
-struct work { int what; char *s, *d; size_t bytes; int t, op, root; ncclComm_t c; struct piece p[PIECES]; int n; };
+struct work { int what; char *s, *d; size_t bytes; int t, op, root; ncclComm_t c; struct piece p[PIECES]; int n, captured; };
+
+long fake_launches; // for tests that count: a call outside a group, or a whole group
+static __thread int depth, grouped;
 
 enum { PROD = 1, AVG = 4, FLOATS = 6 }; // FLOATS: the first type that has fractions
 
@@ -87,7 +90,8 @@ static void hang(ncclComm_t c) {
   while (!fake_gone(c)) usleep(1000);
 }
 static void run(void *arg) {
-  struct work *w = arg;
+  struct work copy = *(struct work *)arg, *w = &copy;
+  if (!w->captured) free(arg); // a graph runs it again
   ncclComm_t c = w->c;
   const char *wrong = fake_knob("FAKENCCL_WRONG"), *stall = fake_knob("FAKENCCL_STALL"), *async = fake_knob("FAKENCCL_ASYNC");
   size_t name = strlen(ours[w->what]);
@@ -108,7 +112,6 @@ static void run(void *arg) {
     __atomic_store_n(&c->error, r, __ATOMIC_RELEASE);
     hang(c); // as a kernel does whose peer is gone
   }
-  free(w);
 }
 
 // told is the choice that NCCL writes for each collective, as its versions do.
@@ -141,7 +144,9 @@ static int start(struct work w, void *stream, size_t in, size_t out) {
   const char *block = fake_knob("FAKENCCL_BLOCK");
   if (block && fake_for("FAKENCCL_BLOCK", w.c->rank) && (!strchr(block, ':') || (size_t)atol(strchr(block, ':') + 1) == w.bytes)) hang(w.c);
   struct work *q = malloc(sizeof *q);
-  *q = w;
+  *q = w, q->captured = fake_capturing(stream);
+  if (depth) grouped = 1;
+  else __atomic_add_fetch(&fake_launches, 1, __ATOMIC_RELAXED);
   if (fake_call(stream, run, q)) return fake_fail(CUDA, "%s", "stream");
   return w.c->blocks ? 0 : (usleep(2000), NCCL_IN_PROGRESS); // a thread is made for each call
 }
@@ -172,14 +177,14 @@ int ncclReduceScatter(const void *s, void *d, size_t n, int t, int op, ncclComm_
 #ifndef WITHOUT_SEND
 // Sends and receives of a group move on together.
 static __thread struct work group;
-static __thread int depth;
 static __thread void *group_stream;
-int ncclGroupStart(void) { depth++; return 0; }
+int ncclGroupStart(void) { fake_finish_reset(), depth++; return 0; }
 int ncclGroupEnd(void) {
-  if (--depth || !group.n) return 0;
   struct work w = group;
   group.n = 0;
-  return start(w, group_stream, 0, 0);
+  int r = w.n ? start(w, group_stream, 0, 0) : 0; // nested groups move on one after another
+  if (!--depth && grouped) grouped = 0, __atomic_add_fetch(&fake_launches, 1, __ATOMIC_RELAXED);
+  return r;
 }
 static int queued(int send, void *at, size_t n, int t, int peer, ncclComm_t c, void *st) {
   if (!depth || group.n == PIECES || !c || peer < 0 || peer >= c->n) return fake_fail(USAGE, "%s", "send or receive");

@@ -10,19 +10,35 @@ void *(*fake_memory)(void *, uint64_t, uint64_t);
 static const char *(*text)(const char *);
 static char last[256]; // of any thread, as NCCL's
 static pthread_mutex_t last_lock = PTHREAD_MUTEX_INITIALIZER;
-int (*fake_on)(void *), (*fake_device)(void);
+int (*fake_on)(void *), (*fake_capturing)(void *), (*fake_device)(void);
 int (*fake_alloc)(uint64_t *, size_t), (*fake_free)(uint64_t);
+
+long fake_lines; // for tests that count: lines formatted
+static FILE *log_file;
+static int reset;
+static pthread_mutex_t log_lock = PTHREAD_MUTEX_INITIALIZER;
+
+// open_log opens the log once and keeps it, as NCCL does, until a reset.
+static FILE *open_log(void) {
+  const char *file = getenv("NCCL_DEBUG_FILE");
+  pthread_mutex_lock(&log_lock);
+  if (reset && log_file && log_file != stdout) fclose(log_file);
+  if (reset || !log_file) log_file = file ? fopen(file, "w") : stdout;
+  reset = 0;
+  pthread_mutex_unlock(&log_lock);
+  return log_file;
+}
+void ncclResetDebugInit(void) { reset = 1; }
+void fake_finish_reset(void) {
+  if (reset) open_log();
+}
 
 // written is a line as NCCL's debug file has them, from the first on in one file.
 static void written(int rank, const char *level, const char *line) {
-  static FILE *f;
-  static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-  const char *file = getenv("NCCL_DEBUG_FILE");
   char all[700];
-  pthread_mutex_lock(&lock); // opened once and kept, as NCCL does
-  if (!f) f = file ? fopen(file, "w") : stdout;
-  pthread_mutex_unlock(&lock);
+  FILE *f = open_log();
   if (!f) return;
+  __atomic_add_fetch(&fake_lines, 1, __ATOMIC_RELAXED);
   snprintf(all, sizeof all, "fakehost:%d:%d [%d] %s %s\n", getpid(), gettid(), rank, level, line);
   fputs(all, f);
   fflush(f);
@@ -44,6 +60,7 @@ void fake_begin(void) {
     fake_call = (int (*)(void *, void (*)(void *), void *))dlsym(cuda, "fake_call");
     fake_memory = (void *(*)(void *, uint64_t, uint64_t))dlsym(cuda, "fake_memory");
     fake_on = (int (*)(void *))dlsym(cuda, "fake_on");
+    fake_capturing = (int (*)(void *))dlsym(cuda, "fake_capturing");
     fake_device = (int (*)(void))dlsym(cuda, "fake_device");
     fake_alloc = (int (*)(uint64_t *, size_t))dlsym(cuda, "cuMemAlloc_v2");
     fake_free = (int (*)(uint64_t))dlsym(cuda, "cuMemFree_v2");

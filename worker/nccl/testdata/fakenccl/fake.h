@@ -56,4 +56,5 @@ extern char fake_algorithm[32], fake_protocol[32];
 extern int (*fake_call)(void *stream, void (*call)(void *), void *arg);
 extern void *(*fake_memory)(void *stream, uint64_t at, uint64_t n);
 extern int (*fake_alloc)(uint64_t *at, size_t n), (*fake_free)(uint64_t at);
-extern int (*fake_on)(void *stream), (*fake_device)(void);
+extern int (*fake_on)(void *stream), (*fake_capturing)(void *stream), (*fake_device)(void);
+void fake_finish_reset(void); // of the log

@@ -1,0 +1,121 @@
+package runner
+
+import (
+	"errors"
+	"fmt"
+
+	"busbw/collectives"
+	"busbw/coordinator/launch"
+)
+
+// maxQueued is the number of iterations by which a rank's thread may be ahead of its GPU. It bounds the timing
+// events. The thread then waits for the oldest iteration only, so the GPU never runs out of work.
+const maxQueued = 1024
+
+// runQueued times a batch as nccl-tests does with -z 0: it queues all iterations and waits once. Events between the
+// iterations give their times.
+func (k *rank) runQueued(c *activeCase, b launch.BatchBody, abort *collectives.Abort) (err error) {
+	if err := k.gpuCtx.ReserveStamps(maxQueued + 1); err != nil {
+		return k.gpuError(abort, err)
+	}
+	iterations := c.collectivesPerSample(b) / b.Aggregate
+	queue := func() (err error) {
+		for i := 0; i < iterations && err == nil; i++ {
+			err = k.queueIteration(c, abort, k.nextBuffers(), b.Aggregate)
+		}
+		return err
+	}
+	if !b.Replay || !c.nccl {
+		return k.timeQueued(c, b, abort, queue)
+	}
+	graph, err := k.captureNCCL(abort, queue)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, graph.Close()) }()
+	return k.timeQueued(c, b, abort, func() error {
+		if err := graph.Replay(); err != nil {
+			return k.ncclError(abort, err)
+		}
+		k.arrived.Add(1)
+		return nil
+	})
+}
+
+// timeQueued calls queue for each sample of the batch, and then waits.
+func (k *rank) timeQueued(c *activeCase, b launch.BatchBody, abort *collectives.Abort, queue func() error) error {
+	if err := k.exec.Barrier(); err != nil {
+		return err
+	}
+	each := 1 / float64(c.collectivesPerSample(b))
+	start := machineClock()
+	if err := k.gpuCtx.Stamp(0); err != nil {
+		return k.gpuError(abort, err)
+	}
+	for i := range k.seconds {
+		if oldest := i - maxQueued; oldest >= 0 {
+			if err := k.awaitStamp(c, abort, oldest+1); err != nil {
+				return err
+			}
+			if err := k.readSample(abort, oldest, each); err != nil {
+				return err
+			}
+		}
+		if err := queue(); err != nil {
+			return err
+		}
+		if err := k.gpuCtx.Stamp(i + 1); err != nil {
+			return k.gpuError(abort, err)
+		}
+	}
+	k.cpuSeconds = (machineClock() - start).Seconds() * each / float64(b.Iterations)
+	if err := k.wait(c, abort); err != nil {
+		return err
+	}
+	for i := max(0, b.Iterations-maxQueued); i < b.Iterations; i++ {
+		if err := k.readSample(abort, i, each); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitStamp waits until the GPU has passed a stamp.
+func (k *rank) awaitStamp(c *activeCase, abort *collectives.Abort, i int) error {
+	if !c.nccl {
+		return k.gpuError(abort, k.gpuCtx.AwaitStamp(i)) // native work never waits for the network, so it ends
+	}
+	return k.awaitNCCL(abort, func() (bool, error) { return k.gpuCtx.Reached(i) })
+}
+
+// readSample stores the time of a complete iteration, scaled by each.
+func (k *rank) readSample(abort *collectives.Abort, i int, each float64) error {
+	d, err := k.gpuCtx.Interval(i)
+	k.seconds[i] = d.Seconds() * each
+	return k.gpuError(abort, err)
+}
+
+// gpuError names the rank in an error of its GPU, and ends the other ranks' waits.
+func (k *rank) gpuError(abort *collectives.Abort, err error) error {
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("rank %d: time the iterations: %w", k.global, err)
+	abort.Set(err)
+	return err
+}
+
+// recordGraphs makes the native engine record the CUDA graphs of all buffer sets, once per case. Recording waits for
+// the GPU, so it must not fall among queued iterations.
+func (k *rank) recordGraphs(c *activeCase) error {
+	if k.recorded || c.nccl || !k.exec.Replaying() {
+		return nil
+	}
+	k.recorded = true
+	for range c.graphSets {
+		if err := k.exec.Run(k.program, k.nextBuffers()); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,190 @@
+//go:build linux && cgo
+
+package runner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/collectives"
+	"busbw/collectives/reduce"
+	"busbw/coordinator/bench"
+	"busbw/coordinator/launch"
+	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/worker/gpu/gputest"
+)
+
+// gpuPaths are the ways in which GPU ranks run a collective.
+var gpuPaths = []struct {
+	name, engine string
+	nodes        []int
+	noGraph      bool
+}{
+	{"NCCL", reports.NCCLEngine, []int{2}, false},
+	{"native graphs", reports.NativeEngine, []int{2}, false},
+	{"native", reports.NativeEngine, []int{3}, true},
+	{"native between nodes", reports.NativeEngine, []int{2, 1}, false},
+}
+
+// oneCase opens a launch for a small AllReduce, and returns a function that measures it as req then says.
+func oneCase(t *testing.T, req *bench.Request, nodes []int) func() reports.Result {
+	req.Scopes, req.Ops = []string{reports.GlobalScope}, []collectives.Op{collectives.AllReduce}
+	req.Algorithms, req.Sizes, req.InPlace, req.Rotate = []string{"ring"}, []int64{96}, []bool{false}, true
+	spec := testSpec(req.Settings, nodes...)
+	cases, _, err := req.Cases(spec.Nodes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, _, err := openBench(t, spec, req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func() reports.Result {
+		t.Helper()
+		r, err := s.Measure(t.Context(), cases[0])
+		if err != nil || r.Error != "" || r.Check() != nil || req.Checks > 0 && *r.Wrong != 0 {
+			t.Fatalf("%v %s, wrong %v, %v", err, r.Error, deref(r.Wrong), r.Check())
+		}
+		return r
+	}
+}
+
+// More iterations add no wait for the GPU with -z 0, and otherwise one each, whatever -m is.
+func TestWaitsOfEachMode(t *testing.T) {
+	for _, path := range gpuPaths {
+		t.Run(path.name, func(t *testing.T) {
+			if !onFakeNCCL(t, "FAKECUDA_DEVICES=3", "FAKECUDA_LAZY=1") {
+				return
+			}
+			req := ncclRequest(t, path.engine)
+			req.NoGraph, req.Checks = path.noGraph, 1
+			measure := oneCase(t, req, path.nodes)
+			measure() // opens connections
+			for _, c := range []struct {
+				mode, wait       string
+				aggregate, waits int // waits per rank and iteration
+			}{
+				{launch.Pipelined, record.WaitPerBatch, 1, 0},
+				{launch.Pipelined, record.WaitPerBatch, 3, 0},
+				{launch.Blocking, record.WaitPerIteration, 1, 1},
+				{launch.Blocking, record.WaitPerIteration, 3, 1},
+				{launch.BarrierTimed, record.WaitPerIteration, 3, 1},
+				{launch.Barrier, record.WaitPerIteration, 3, 1},
+			} {
+				req.Mode, req.Aggregate = c.mode, c.aggregate
+				waits := func(iterations int) int {
+					req.Iterations = iterations
+					before := gputest.Waits()
+					if r := measure(); r.Mode != c.mode || r.GPUWait != c.wait || len(r.Seconds) != iterations {
+						t.Errorf("%+v: mode %s, wait %s, %d samples", c, r.Mode, r.GPUWait, len(r.Seconds))
+					}
+					return gputest.Waits() - before
+				}
+				const few, more = 16, 4 // the first 16 may record graphs
+				ranks := launch.Ranks(testSpec(nil, path.nodes...).Nodes)
+				if path.name == "native graphs" && c.aggregate == 1 {
+					ranks = 1 // one rank replays a single collective and waits for all
+				}
+				// A busy machine cuts the iterations into more batches, each with a wait, so the fewest of some tries counts.
+				base, got := waits(few), waits(few+more)
+				for try := 0; got-base != more*ranks*c.waits && try < 3; try++ {
+					base, got = min(base, waits(few)), min(got, waits(few+more))
+				}
+				if got-base != more*ranks*c.waits {
+					t.Errorf("%+v: %d more iterations took %d more waits, want %d", c, more, got-base, more*ranks*c.waits)
+				}
+			}
+		})
+	}
+}
+
+// More iterations than may be queued at once all get a time.
+func TestLongQueue(t *testing.T) {
+	for _, path := range gpuPaths {
+		t.Run(path.name, func(t *testing.T) {
+			if testing.Short() && len(path.nodes)+path.nodes[0] > 3 {
+				t.Skip("slow")
+			}
+			if !onFakeNCCL(t, "FAKECUDA_DEVICES=3") {
+				return
+			}
+			req := ncclRequest(t, path.engine)
+			req.NoGraph, req.Mode, req.Iterations, req.Warmup, req.CPUTime = path.noGraph, launch.Pipelined, maxQueued+100, 20, true
+			r := oneCase(t, req, path.nodes)()
+			if len(r.Seconds) != req.Iterations || slices.Min(r.Seconds) <= 0 || r.CPUSeconds == nil || *r.CPUSeconds <= 0 {
+				t.Errorf("%d samples from %g s, CPU time %v", len(r.Seconds), slices.Min(r.Seconds), r.CPUSeconds)
+			}
+		})
+	}
+}
+
+// -G gives one sample for each launch of the graph, and its iterations add no wait.
+func TestGraphLaunches(t *testing.T) {
+	for _, path := range gpuPaths {
+		t.Run(path.name, func(t *testing.T) {
+			if !onFakeNCCL(t, "FAKECUDA_DEVICES=3") {
+				return
+			}
+			req := ncclRequest(t, path.engine)
+			req.NoGraph, req.Mode, req.Iterations, req.Aggregate, req.GraphLaunches = path.noGraph, launch.Pipelined, 5, 2, 3
+			if r := oneCase(t, req, path.nodes)(); len(r.Seconds) != 3 || r.GraphLaunches != 3 {
+				t.Errorf("%d samples of %d launches", len(r.Seconds), r.GraphLaunches)
+			}
+		})
+	}
+}
+
+// Data is right in misaligned buffers (-u), and on the default stream (-y).
+func TestUnalignedOnDefaultStream(t *testing.T) {
+	if !onFakeNCCL(t, "FAKECUDA_DEVICES=3") {
+		return
+	}
+	for _, req := range []*bench.Request{testRequest(t), ncclRequest(t, reports.NativeEngine, reports.NCCLEngine)} {
+		req.Algorithms, req.Sizes, req.Dtype, req.Checks = []string{"auto"}, []int64{12_288}, reduce.Half, 1
+		req.Unalign, req.NullStream, req.Mode = 3, true, launch.Pipelined
+		measureSample(t, testSpec(nil, 3), withScopes(req, reports.GlobalScope), 12)
+	}
+}
+
+func TestUnalignedSlots(t *testing.T) {
+	c := &activeCase{groups: [][]int{{0, 1}}, unalign: 12}
+	c.Op, c.Dtype, c.Count = collectives.AllGather, reduce.Float, 2048
+	for _, c.InPlace = range []bool{false, true} {
+		k := &rank{me: 1, program: new(collectives.Program)}
+		k.slots.plan(k, c, true, 1<<20)
+		if err := k.slots.allocate(false, nil); err != nil {
+			t.Fatal(err)
+		}
+		b := k.slots.at(k.slots.count - 1)
+		if at := fmt.Sprintf("%p %p", b.In, b.Out); !strings.Contains(at, "00c ") || !strings.HasSuffix(at, "00c") {
+			t.Errorf("in place %t: buffers at %s, want 12 bytes into a page", c.InPlace, at)
+		}
+		k.slots.free()
+	}
+}
+
+// -m is one group, -G calls NCCL only while it captures, and NCCL formats no line of its log for a timed iteration.
+func TestCallsOfNCCL(t *testing.T) {
+	if !onFakeNCCL(t) {
+		return
+	}
+	req := ncclRequest(t, reports.NCCLEngine)
+	req.Mode, req.Iterations, req.Aggregate, req.Checks = launch.Pipelined, 10, 4, 0
+	measure := oneCase(t, req, []int{2})
+	measure() // logs the start
+	for _, req.GraphLaunches = range []int{0, 3} {
+		launches, lines := gputest.Counter("libnccl.so.2", "fake_launches"), gputest.Counter("libnccl.so.2", "fake_lines")
+		if r := measure(); r.Effective[reports.NCCLAlgorithm] == "" {
+			t.Errorf("no algorithm in %v", r.Effective)
+		}
+		if got := gputest.Counter("libnccl.so.2", "fake_launches") - launches; got != 2*(req.Warmup+req.Iterations) {
+			t.Errorf("-G %d: %d launches by 2 ranks, want one for each iteration", req.GraphLaunches, got)
+		}
+		if got := gputest.Counter("libnccl.so.2", "fake_lines") - lines; got != req.Aggregate {
+			t.Errorf("-G %d: %d lines, want those of the first untimed iteration", req.GraphLaunches, got)
+		}
+	}
+}
