@@ -12,13 +12,14 @@ LINT ?= go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(LINT_VE
 
 .PHONY: build scale run test test-all race lint nocgo arm64 ptx nvidia kernels gpu-kit test-gpu test-rdma test-accept test-nodes test-links bench-rdma bench-peers plan-proof page echarts demo clean
 
-build: ## bin/busbw
+build: ## bin/busbw, and the tuner plugin for NCCL
 	go build -ldflags '$(LDFLAGS)' -o bin/busbw ./cmd/busbw
+	worker/nccl/tuner/build.sh bin/libnccl-tuner-busbw.so
 
 # The program with its manual pages, shell completion and systemd unit. PREFIX=/usr is for packages, DESTDIR for an image of their files.
 PREFIX ?= /usr/local
 .PHONY: install uninstall
-install: bin/busbw ## program, manual pages, completion and systemd unit (PREFIX, DESTDIR)
+install: bin/busbw ## program, tuner plugin, manual pages, completion and systemd unit (PREFIX, DESTDIR)
 	cmd/busbw/packaging/install.sh bin/busbw "$(DESTDIR)" "$(PREFIX)"
 
 uninstall: ## remove those
@@ -50,7 +51,7 @@ test-packages: packages ## install and run the packages (root)
 	cmd/busbw/packaging/try-deb.sh $(DEBIAN) bin/packages
 	cmd/busbw/packaging/sysroot.sh .cache/sysroot arm64
 	CGO_ENABLED=1 GOARCH=arm64 CC=$(CURDIR)/.cache/sysroot/cc-arm64 go build -ldflags '-s -w $(LDFLAGS)' -o bin/busbw-arm64 ./cmd/busbw
-	cmd/busbw/packaging/package.sh $(CURDIR)/bin/busbw-arm64 arm64 $(VERSION) $(CURDIR)/bin/packages $(CURDIR)/bin/busbw
+	CC=$(CURDIR)/.cache/sysroot/cc-arm64 cmd/busbw/packaging/package.sh $(CURDIR)/bin/busbw-arm64 arm64 $(VERSION) $(CURDIR)/bin/packages $(CURDIR)/bin/busbw
 	cmd/busbw/packaging/try-arm64.sh bin/packages .cache/sysroot
 
 test-slurm: bin/busbw ## the scripts under a real Slurm (root)

@@ -32,14 +32,15 @@ func TestInstall(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	all := strings.Join(files(), "\n") + "\n"
-	for _, want := range []string{"bin/busbw", "share/man/man1/busbw-run.1.gz",
+	for _, want := range []string{"bin/busbw", "lib/busbw/libnccl-tuner-busbw.so", "share/man/man1/busbw-run.1.gz",
 		"share/bash-completion/completions/busbw", "lib/systemd/system/busbw-worker.service", "share/doc/busbw/worker.yaml"} {
 		if !strings.Contains(all, "/opt/busbw/"+want+"\n") {
 			t.Errorf("no %s in\n%s", want, all)
 		}
 	}
 	unit, err := os.ReadFile(filepath.Join(dest, "opt/busbw/lib/systemd/system/busbw-worker.service"))
-	if err != nil || !strings.Contains(string(unit), "ExecStart=/opt/busbw/bin/busbw worker\n") {
+	if err != nil || !strings.Contains(string(unit), "ExecStart=/opt/busbw/bin/busbw worker\n") ||
+		!strings.Contains(string(unit), "\nEnvironment=BUSBW_TRUSTED_DIRS=/opt/busbw/lib/busbw,") {
 		t.Errorf("%v: %s", err, unit)
 	}
 	if c, err := readConfig(filepath.Join(dest, "opt/busbw/share/doc/busbw/worker.yaml")); err != nil || c.SecretFile == "" {

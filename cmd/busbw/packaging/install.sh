@@ -1,15 +1,17 @@
 #!/bin/sh
 # install.sh BUSBW DESTDIR PREFIX [PAGES] installs the binary and its supporting files. PAGES is a busbw binary that
-# runs on this machine and generates the manual pages and shell completions (default: BUSBW).
+# runs on this machine and generates the manual pages and shell completions (default: BUSBW). $CC compiles the
+# tuner plugin, and must be for the architecture of BUSBW (default: gcc).
 # install.sh --remove DESTDIR PREFIX removes the installed files and keeps the configuration.
 set -eu
 busbw=$1 root=$2$3 pages=${4:-$1}
-here=$(dirname "$0")
+here=$(dirname "$0") plugin=libnccl-tuner-busbw.so
 unit=$root/lib/systemd/system/busbw-worker.service
 [ "$3" != /usr ] || unit=$2/lib/systemd/system/busbw-worker.service # older distributions look only there
 if [ "$busbw" = --remove ]; then
   rm -f "$root/bin/busbw" "$root"/share/man/man1/busbw.1.gz "$root"/share/man/man1/busbw-*.1.gz "$root/share/bash-completion/completions/busbw" \
-    "$root/share/zsh/site-functions/_busbw" "$root/share/fish/vendor_completions.d/busbw.fish" "$unit"
+    "$root/share/zsh/site-functions/_busbw" "$root/share/fish/vendor_completions.d/busbw.fish" "$unit" "$root/lib/busbw/$plugin"
+  [ ! -d "$root/lib/busbw" ] || rmdir --ignore-fail-on-non-empty "$root/lib/busbw"
   rm -rf "$root/share/doc/busbw"
   exit
 fi
@@ -26,10 +28,12 @@ gzip -9n "$work"/*.1
 for shell in bash zsh fish; do
   "$pages" completion $shell >"$work/$shell"
 done
-program=$(printf %s "$3/bin/busbw" | sed 's/[\\&|]/\\&/g')
-sed "s|/usr/bin/busbw|$program|" "$here/busbw-worker.service" >"$work/unit"
+"$here/../../../worker/nccl/tuner/build.sh" "$work/$plugin"
+prefix=$(printf %s "$3" | sed 's/[\\&|]/\\&/g')
+sed "s|=/usr/bin/busbw|=$prefix/bin/busbw|; s|=/usr/lib/busbw|=$prefix/lib/busbw|" "$here/busbw-worker.service" >"$work/unit"
 
 put 755 "$busbw" "$root/bin/busbw"
+put 644 "$work/$plugin" "$root/lib/busbw/$plugin"
 for page in "$work"/*.1.gz; do
   put 644 "$page" "$root/share/man/man1/${page##*/}"
 done

@@ -1,6 +1,6 @@
 #!/bin/bash
 # package.sh BUSBW ARCH DESCRIBED OUT [PAGES] builds the .deb, .rpm and .tar.gz of a binary in OUT. DESCRIBED is the
-# output of git describe. PAGES is a busbw binary that runs on this machine, needed if BUSBW does not.
+# output of git describe. PAGES is a busbw binary that runs on this machine, needed if BUSBW does not. $CC is as for install.sh.
 set -euo pipefail
 busbw=$1 arch=$2 described=$3 out=$4
 cd "$(dirname "$0")/../../.."
@@ -16,6 +16,7 @@ trap 'rm -rf "$work"' EXIT
 mkdir -p "$out"
 name=busbw-$version-linux-$arch
 $here/install.sh "$busbw" "$work/$name" /usr "${5:-$busbw}"
+unset CC # nfpm runs on this machine
 for kind in deb rpm; do
   VERSION=$version ARCH=$arch GLIBC=${glibc#GLIBC_} ROOT=$work/$name go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0 \
     package --config $here/nfpm.yaml --packager $kind --target "$out" >/dev/null

@@ -11,8 +11,8 @@ rm -rf "$out"
 mkdir -p "$out"
 for arch in "$host" $([ "$host" = amd64 ] && echo arm64 || echo amd64); do
   CGO_ENABLED=1 GOARCH=$arch CC=$sysroot/cc-$arch go build -trimpath -ldflags "-s -w -X main.version=$described" -o "$work/busbw-$arch" ./cmd/busbw
-  cmd/busbw/packaging/package.sh "$work/busbw-$arch" "$arch" "$described" "$out" "$work/busbw-$host"
-  cmd/busbw/packaging/image.sh "$work/busbw-$arch" "$arch" "$described" "$out/busbw-$arch-image.tar"
+  CC=$sysroot/cc-$arch cmd/busbw/packaging/package.sh "$work/busbw-$arch" "$arch" "$described" "$out" "$work/busbw-$host"
+  CC=$sysroot/cc-$arch cmd/busbw/packaging/image.sh "$work/busbw-$arch" "$arch" "$described" "$out/busbw-$arch-image.tar"
   go run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0 bin -json -output "$out/busbw-$arch.cdx.json" "$work/busbw-$arch"
 done
 cd "$out"

@@ -5,6 +5,7 @@ set -euo pipefail
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 dpkg-deb -x "$1"/busbw_*_arm64.deb "$work"
+readelf -h "$work/usr/lib/busbw/libnccl-tuner-busbw.so" | grep AArch64 || { echo "the tuner plugin is not for arm64"; exit 1; }
 mkdir -p "$work"/{dev,proc,tmp}
 cp -a "$2"/arm64/lib "$work" # the C library of Debian 11
 unshare --user --map-root-user --mount --pid --fork --kill-child --mount-proc bash -ec '
