@@ -33,8 +33,7 @@ var published = []struct {
 	{"GB200 20×72, 16 GiB", 20, 72, 839, 16 << 30, 84.6e-3, false, false, false},
 }
 
-// This test pins which published times are within the analytic bounds and the predicted range.
-// docs/plan-accuracy.md lists them and explains the others.
+// This test pins which published times are within the analytic bounds and the native engine's range.
 func TestPublishedTables(t *testing.T) {
 	for _, c := range published {
 		g, k, s := float64(c.perDomain), float64(c.domains), float64(c.bytes)
@@ -93,16 +92,7 @@ var ten = []struct {
 	{collectives.AllToAll, 8, 1 << 30, 21.2e-3, 0.08, true},
 }
 
-// asRings converts the hierarchical time on k nodes of g GPUs to that of NCCL's rings over all NICs. They send
-// (n-1)/n of S instead of (k-1)/k. For the Simple protocol, NCCL's tuning.cc adds 8.4 µs, 14 µs per inter-node
-// step and 3.4 µs per other step.
-func asRings(seconds float64, k, g int) float64 {
-	n := k * g
-	bytes := float64(n-1) / float64(n) / (float64(k-1) / float64(k))
-	return seconds*bytes + 8.4e-6 + 14e-6*float64(k-1) + 3.4e-6*float64(n-k)
-}
-
-// docs/plan-accuracy.md has the table that this test logs.
+// This test pins the native engine's predictions, which are for busbw's schedules and not for NCCL's.
 func TestTenNodes(t *testing.T) {
 	for _, c := range ten {
 		m := mustRead(t, fmt.Sprintf("nodes: 10\ngpus_per_node: %d\nnvlink: {gb_per_s: 450}\nnic: {gb_per_s: 50, "+
@@ -112,19 +102,8 @@ func TestTenNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 		off, inside := p.Seconds/c.seconds-1, c.seconds >= p.Low*0.999 && c.seconds <= p.High*1.001
-		t.Logf("| %s, %d GPUs a node, %d GiB | %.4g ms | %s | %.4g ms | %.4g – %.4g ms | %+.0f %% |",
-			c.op, c.perNode, c.bytes>>30, c.seconds*1e3, p.Algorithm, p.Seconds*1e3, p.Low*1e3, p.High*1e3, 100*off)
 		if math.Abs(off-c.off) > 0.01 || inside != c.inside {
 			t.Errorf("%s of %d GiB, %d GPUs a node: off by %.1f %%, inside is %t", c.op, c.bytes>>30, c.perNode, 100*off, inside)
-		}
-		if c.op != collectives.AllGather && c.op != collectives.ReduceScatter {
-			continue // NCCL has other algorithms than rings for these
-		}
-		low, ring, high := asRings(p.Low, 10, c.perNode), asRings(p.Seconds, 10, c.perNode), asRings(p.High, 10, c.perNode)
-		t.Logf("| %s, %d GiB, as NCCL's rings | %.4g ms | %.4g ms | %.4g – %.4g ms | %+.0f %% |",
-			c.op, c.bytes>>30, c.seconds*1e3, ring*1e3, low*1e3, high*1e3, 100*(ring/c.seconds-1))
-		if c.seconds < low || c.seconds > high {
-			t.Errorf("%s of %d GiB: measured %.4g s, as rings %.4g to %.4g s", c.op, c.bytes>>30, c.seconds, low, high)
 		}
 	}
 }

@@ -147,10 +147,14 @@ func (j *job) treeRates(g graph) [3]float64 {
 	if j.domains == 1 {
 		payload = 7.0 / 9
 	}
+	share := 0.5 // the data goes up and down
+	if j.domains > 1 && (j.GPU == Hopper || j.GPU == Blackwell) {
+		share *= plainTreeShare
+	}
 	return [3]float64{
-		LL:     min(gbps/3.8, j.llLimit()) / 2,
-		LL128:  min(gbps*payload, g.channels*limits.treeLL128.at(j.domains)) / 2,
-		Simple: gbps / 2,
+		LL:     min(gbps/3.8, j.llLimit()) * share,
+		LL128:  min(gbps*payload, g.channels*limits.treeLL128.at(j.domains)) * share,
+		Simple: gbps * share,
 	}
 }
 
@@ -175,7 +179,7 @@ func (j *job) nvlsRate(op collectives.Op, a Algorithm) float64 {
 		each *= (j.local - 1) / j.local
 	}
 	if j.domains > 1 {
-		nic := graphNICShare * min(j.network(), j.network()/j.local*maxNVLSHeads) / heads
+		nic := graphNICShare * j.network() * min(1, maxNVLSHeads/j.local) / heads
 		if a == NVLSTree && j.domains == 2 {
 			nic *= 2
 		}

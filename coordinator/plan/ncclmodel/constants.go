@@ -75,11 +75,15 @@ type limits struct {
 	nvls      float64 // efficiency; 0: no NVLS
 }
 
-// limits returns those of Ampere for AMD and PCIe, which have no NVLS either. RCCL's own tables are not modelled.
+// limits returns those of Ampere for PCIe. RCCL's own tables are not modelled: AMD has Hopper's, whose links are as fast.
 func (g Generation) limits() limits {
 	switch g {
 	case Hopper:
 		return limits{60, 141, 36.7, byDomains{36.7, 36.7, 29}, byDomains{38.7, 41.4, 36}, byDomains{0, 57.7, 45.5}, 0.85}
+	case AMD:
+		l := Hopper.limits()
+		l.nvls = 0
+		return l
 	case Blackwell:
 		return limits{96, 282, 40, byDomains{55.6, 31.67, 20}, byDomains{70, 42.8, 24}, byDomains{0, 96, 80}, 0.74}
 	}
@@ -91,10 +95,12 @@ const (
 	graphNICShare    = 0.96 // 48 of 50 GB/s
 	maxGraphChannels = 32
 	maxNVLSHeads     = 32
-	patShare         = 0.75   // of a ring's bandwidth
-	patRankLatency   = 2.8    // µs
-	ringPlateau      = 1.4    // on the latency of Ring/Simple all_reduce between nodes
-	peerGBps         = 2 * 14 // two channels to a peer on the network, of 14 GB/s each
+	simpleChunk      = 512 << 10 // bytes: one of the 8 steps of a 4 MiB buffer
+	plainTreeShare   = 0.85      // if one GPU per node does all of a tree's networking
+	patShare         = 0.75      // of a ring's bandwidth
+	patRankLatency   = 2.8       // µs
+	ringPlateau      = 1.4       // on the latency of Ring/Simple all_reduce between nodes
+	peerGBps         = 2 * 14    // two channels to a peer on the network, of 14 GB/s each
 )
 
 // treeShare returns the share of its bandwidth that NCCL expects a tree to reach at a size.

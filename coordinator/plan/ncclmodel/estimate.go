@@ -64,16 +64,16 @@ func (j *job) time(p *parameters, op collectives.Op, c *candidate, bytes float64
 	} else {
 		l, latency = j.load(p, op, c.Algorithm), j.latency(op, c.Choice, j.fittedHops(p, c.Choice))
 	}
+	l.nvlink *= 1 + p.rackLoss*max(0, math.Log2(j.local/8))
 	network := max(l.nic, l.uplinks)
 	perByte, nvlinkShare := overlap(l.nvlink, network, p.linkOverlap)
 	perByte /= 1e3 * c.share // µs
 	transfer := bytes * perByte
 
-	var total, latencyShare float64
-	if inFlight := j.bytesInFlight(p, op, c.Choice); inFlight > 0 {
-		total = latency + transfer + perByte*bytes*inFlight/(bytes+inFlight)
-		latencyShare = 1 - transfer/total
-	} else {
+	inFlight := j.bytesInFlight(p, op, c.Choice)
+	total := latency + transfer + perByte*bytes*inFlight/(bytes+inFlight)
+	latencyShare := 1 - transfer/total
+	if c.Choice == (Choice{Ring, Simple}) && j.domains > 1 && !op.Rooted() { // it has several slices in flight at each step
 		total, latencyShare = overlap(latency, transfer, p.stepOverlap)
 	}
 
@@ -119,12 +119,12 @@ func (j *job) linkLoad(gpu, domain, leaf float64) (l load) {
 
 // load assumes that ranks are numbered leaf by leaf: a ring leaves a leaf once, and a double binary tree twice.
 func (j *job) load(p *parameters, op collectives.Op, a Algorithm) load {
-	tree := min(j.domains-1, 2) / p.treeEfficiency
+	tree := min(j.domains-1, 2)
 	switch a {
 	case Tree:
-		return j.linkLoad(2*j.nvlinkHops()/p.treeEfficiency, tree, tree*min(j.leaves-1, 2))
+		return j.linkLoad(2*j.nvlinkHops(), tree, tree*min(j.leaves-1, 2))
 	case NVLSTree:
-		return j.linkLoad(j.nvlsVolume(p), tree, tree*min(j.leaves-1, 2))
+		return j.linkLoad(j.nvlsVolume(p), tree*max(1, j.local/maxNVLSHeads), tree*min(j.leaves-1, 2))
 	case CollNetChain:
 		return j.linkLoad(2*j.nvlinkHops(), j.ringVolume(op), 1)
 	case NVLS: // with SHARP, NCCL expects the NICs to be as busy as in a ring
@@ -141,12 +141,13 @@ func (j *job) load(p *parameters, op collectives.Op, a Algorithm) load {
 func (j *job) nvlsVolume(p *parameters) float64 { return 1 / (p.nvlsEfficiency * j.GPU.limits().nvls) }
 
 // bytesInFlight returns what a full pipeline holds, or 0 for algorithms whose links all work from the start.
+// Up to that much data takes twice as long, since the stages wait for each other.
 func (j *job) bytesInFlight(p *parameters, op collectives.Op, c Choice) float64 {
 	levels := math.Log2(j.domains)
 	switch {
 	case c.Algorithm == NVLS, c.Algorithm == NVLSTree:
-		if j.SHARP && c.Algorithm == NVLS {
-			levels = min(levels, 1)
+		if c.Algorithm == NVLS {
+			levels = min(levels, 1) // SHARP
 		}
 		return p.nvlsChunk * j.local * (1 + levels)
 	case c.Algorithm == Tree:
@@ -154,20 +155,29 @@ func (j *job) bytesInFlight(p *parameters, op collectives.Op, c Choice) float64 
 	case c.Algorithm == CollNetChain:
 		return p.treeChunk * j.graph().channels * j.local
 	case c.Algorithm == Ring && op.Rooted():
-		return p.treeChunk * j.graph().channels * (j.ranks - 1)
+		return simpleChunk * j.graph().channels * (j.ranks - 1)
 	}
 	return 0
 }
 
-// fittedHops scales NCCL's times to the System's latencies.
+// fittedHops adjusts NCCL's times to the System's latencies.
 func (j *job) fittedHops(p *parameters, c Choice) hops {
 	h, ll := j.ncclHops(c), Choice{Tree, LL}.latencies()
-	network := j.Links.NICLatency / ll.network
+	// As in NCCL, a link's extra latency is added to a hop, and twice with Simple, which also waits for a flush.
+	hop := func(us, link, assumed float64) float64 {
+		switch {
+		case link < assumed:
+			return us * link / assumed
+		case c.Protocol == Simple:
+			return us + 2*(link-assumed)
+		}
+		return us + link - assumed
+	}
 	return hops{
 		base:    j.Links.Overhead + max(0, h.base-ll.base),
-		local:   h.local * j.Links.NVLinkLatency / ll.nvlink,
-		network: h.network * network,
-		post:    p.ringStep * Choice{Tree, c.Protocol}.latencies().network * network,
+		local:   hop(h.local, j.Links.NVLinkLatency, ll.nvlink),
+		network: hop(h.network, j.Links.NICLatency, ll.network),
+		post:    p.ringStep * hop(Choice{Tree, c.Protocol}.latencies().network, j.Links.NICLatency, ll.network),
 		leaf:    j.Leaf.Latency,
 		levels:  math.Log2(j.domains),
 	}

@@ -23,53 +23,82 @@ func (s *System) Predict(op collectives.Op, bytes int64, nodes int) Prediction {
 const (
 	always       = iota
 	latencyBound // the share of latency in the time: 1 for small sizes, 0 for large ones
-	scale        // doublings of the number of NVLink domains, in tens
+	scale        // doublings of the ranks beyond 64, up to 5, as a share of 5
 	ringOp       // all_gather, reduce_scatter, broadcast and reduce
 	p2pOp        // alltoall, gather, scatter and sendrecv
+	rack         // the NVLink domain spans nodes
 	pluginFabric
+	efaLatencyBound   // latencyBound, on EFA
+	otherLatencyBound // latencyBound, on Slingshot and TCP
 	featureCount
 )
 
 type features [featureCount]float64
 
 func (j *job) features(op collectives.Op, e Estimate) features {
-	f := features{always: 1, latencyBound: e.Shares.Latency, scale: math.Log2(j.domains) / 10}
+	f := features{always: 1, latencyBound: e.Shares.Latency, scale: max(0, min(math.Log2(j.ranks/64), 5)) / 5}
 	switch {
 	case isP2P(op):
 		f[p2pOp] = 1
 	case op != collectives.AllReduce:
 		f[ringOp] = 1
 	}
-	if j.domains > 1 && j.Fabric.usesPlugin() {
-		f[pluginFabric] = 1
+	if j.local > float64(j.GPUs) {
+		f[rack] = 1
+	}
+	switch {
+	case j.domains == 1:
+	case j.Fabric == EFA:
+		f[pluginFabric], f[efaLatencyBound] = 1, e.Shares.Latency
+	case j.Fabric.usesPlugin():
+		f[pluginFabric], f[otherLatencyBound] = 1, e.Shares.Latency
 	}
 	return f
 }
 
 // errorModel predicts the error of an Estimate, as the logarithm of measured over predicted time.
 type errorModel struct {
-	weights        features // the typical error is the sum of weight × feature
-	faster, slower float64  // the ends of the interval, in typical errors
+	weights        features
+	faster, slower float64 // the ends of the interval, in typical errors
 }
 
-// fittedErrors returns the fit to the errors on clusters that were left out. TestFittedValues prints it.
+// fittedErrors returns the fit to the errors on clusters that were left out. TestAccuracy repeats it.
 func fittedErrors() errorModel {
-	return errorModel{weights: features{0.03, 0.2, 0.2, 0.03, 0.05, 0.1}, faster: 1.5, slower: 2.5}
+	return errorModel{
+		weights: features{
+			always:            0.04,
+			latencyBound:      0.169,
+			scale:             0.185,
+			ringOp:            0.009,
+			p2pOp:             0.077,
+			rack:              0.092,
+			pluginFabric:      0.035,
+			efaLatencyBound:   0.225,
+			otherLatencyBound: 0.765,
+		},
+		faster: 1.36,
+		slower: 2.5,
+	}
 }
 
-func (m *errorModel) typical(f features) (sum float64) {
+func (m *errorModel) sum(f features) (sum float64) {
 	for i, w := range m.weights {
 		sum += w * f[i]
 	}
 	return sum
 }
 
-// Margins for what the published tables cannot show. They are assumptions, not fits.
+func (m *errorModel) typical(f features) float64 {
+	return max(minTypicalError, min(m.sum(f), maxTypicalError))
+}
+
+// Margins that are assumed, not fitted.
 const (
+	minTypicalError  = 0.08 // vendors publish their good runs, which agree better than clusters do
+	maxTypicalError  = 0.7  // a factor of 2; a wider interval would be of no use
 	guessedGPUMargin = 1.25 // on the typical error
 	untestedError    = 0.15 // added to the typical error
-	// rackAllToAll is how much slower than predicted an alltoall between racks has been published, rounded up.
-	rackAllToAll = 4
+	rackAllToAll     = 4    // an alltoall between racks has been published almost this much slower than predicted
 )
 
 func (s *System) predict(p *parameters, errs *errorModel, op collectives.Op, bytes int64, nodes int) Prediction {
@@ -87,6 +116,11 @@ func (s *System) predict(p *parameters, errs *errorModel, op collectives.Op, byt
 	if j.domains == 1 {
 		return out
 	}
+	if s.Fabric == "" && s.Links == p.links(s.Fabric) {
+		plugin := *s
+		plugin.Links = p.links(EFA)
+		out.High *= plugin.estimate(p, op, bytes, nodes).Seconds / out.Seconds
+	}
 	switch {
 	case op == collectives.AllToAll && s.Domain > s.GPUs:
 		out.High = max(out.High, rackAllToAll*out.Seconds)
@@ -96,11 +130,11 @@ func (s *System) predict(p *parameters, errs *errorModel, op collectives.Op, byt
 		halved.Links.NICEfficiency *= 2
 		out.Low = min(out.Low, halved.estimate(p, op, bytes, nodes).Seconds)
 		out.Note = "SHARP can halve the load on the NICs, but the one published table shows no such gain; the interval has both"
-	}
-	if s.Fabric == "" && s.Links == p.links(s.Fabric) {
-		plugin := *s
-		plugin.Fabric, plugin.Links = EFA, p.links(EFA)
-		out.High = max(out.High, plugin.predict(p, errs, op, bytes, nodes).High)
+	case out.Note != "":
+	case s.Fabric.usesPlugin():
+		out.Note = "published latencies on EFA, Slingshot and TCP differ tenfold, so the interval of small sizes is wide"
+	case j.ranks > 256:
+		out.Note = "few tables are published beyond 256 GPUs, and twenty GB200 racks took twice the predicted time"
 	}
 	out.Low = min(max(out.Low, j.wireTime(op, bytes)), out.Seconds)
 	return out

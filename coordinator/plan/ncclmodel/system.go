@@ -94,7 +94,7 @@ type Leaf struct {
 }
 
 // Links holds the constants that a description may state, or that may be fitted to a cluster's own measurements.
-// They do not affect NCCL's choice. Latencies are those of protocol LL; the others are in NCCL's proportions to them.
+// They do not affect NCCL's choice. Latencies are those of protocol LL; the others follow from them.
 type Links struct {
 	NVLinkEfficiency float64 // share of NVLinkGBps that a ring reaches
 	NICEfficiency    float64 // share of NICGBps that a ring reaches
@@ -104,7 +104,10 @@ type Links struct {
 }
 
 // DefaultLinks returns the constants fitted to published measurements on a fabric.
-func DefaultLinks(f Fabric) Links { return fitted().links(f) }
+func DefaultLinks(f Fabric) Links {
+	p := fitted()
+	return p.links(f)
+}
 
 // job is a System on a number of nodes. As in NCCL, an NVLink domain counts as one node.
 type job struct {
