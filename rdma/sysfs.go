@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"busbw/rdma/naming"
+	"busbw/reports/textfmt"
 )
 
 // HCA is an RDMA device as shown by /sys/class/infiniband/NAME. Attributes that are missing there are nil or "".
@@ -259,7 +260,8 @@ func MarkHidden(root fs.FS, hcas []HCA) error {
 		if n == "" {
 			h.Hidden = "it has no node in /dev/infiniband: the module ib_uverbs is not loaded"
 		} else if _, err := fs.Stat(root, path.Join("dev/infiniband", n)); err != nil {
-			h.Hidden = "hidden from this container: /dev/infiniband/" + n + " is missing (docker: --device=/dev/infiniband/" + n + ")"
+			h.Hidden = "hidden from this container: /dev/infiniband/" + n + " is missing (docker: --device=/dev/infiniband/" +
+				textfmt.ShellQuote(n) + ")"
 		}
 	}
 	return nil

@@ -132,14 +132,18 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 			"or a leaf switch's LLDP neighbors that include nodes (inter-switch links are ignored)",
 			strings.Join(f.from, ", "))
 	}
+	if len(found) > cables.MaxCables {
+		return fmt.Errorf("%s: more than %d cables: map one part of the fabric at a time", strings.Join(f.from, ", "), cables.MaxCables)
+	}
 	now := cables.Join(found, nodes)
+	index := cables.Index(now)
 	for _, t := range texts {
 		for node, part := range capture.ByNode(t.text) {
 			name, device := capture.SplitFileName(t.name)
 			if device != "" {
 				part = "Device: " + device + "\n" + part
 			}
-			cables.AddModules(now, cmp.Or(node, name), part)
+			index.AddModules(cmp.Or(node, name), part)
 		}
 	}
 	changes, err := f.save(now, errs)

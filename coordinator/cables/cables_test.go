@@ -104,7 +104,7 @@ func boolToInt(x bool) int {
 // TestChanged checks that a saved map can be read back and compared with a newer one.
 func TestChanged(t *testing.T) {
 	before := Join(ParseFabric(fabric(3, straight)), nodes(3))
-	AddModules(before, "gpu-00", "$ mlxlink -d ibp0s0 -m\nCable Type : Passive copper cable\nCable Length [m] : "+
+	Index(before).AddModules("gpu-00", "$ mlxlink -d ibp0s0 -m\nCable Type : Passive copper cable\nCable Length [m] : "+
 		"2\nVendor Serial Number : MT2345\n")
 	before[1].Serial = "=1+1"
 	var text bytes.Buffer

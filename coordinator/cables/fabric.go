@@ -47,7 +47,7 @@ func ParseFabric(text string) (out []Cable) {
 		}
 		c := Cable{Port: nic.Port, Leaf: sw.leaf, LeafPort: strconv.Itoa(sw.Port)}
 		c.Node, c.Device = splitDescription(nic.Description)
-		if seen[c] || c.Leaf == "" || c.Device == "" || len(out) == maxCables {
+		if seen[c] || c.Leaf == "" || c.Device == "" || len(out) > MaxCables {
 			continue
 		}
 		seen[c] = true

@@ -100,8 +100,8 @@ func ParseCSV(text []byte, name string) ([]Cable, error) {
 			if c.Node != "" && c.Leaf != "" {
 				out = append(out, c)
 			}
-			if len(out) > maxCables {
-				return nil, fmt.Errorf("%s: more than %d cables", name, maxCables)
+			if len(out) > MaxCables {
+				return nil, fmt.Errorf("%s: more than %d cables", name, MaxCables)
 			}
 		}
 	}

@@ -53,7 +53,7 @@ func parseSwitch(leaf, text string) (out []Cable) {
 	lines := splitLines(text)
 	for _, n := range slices.Concat(parseLinuxNeighbors(text), parseWideTable(lines), parseTightTable(lines),
 		parseNexusTable(lines), parseDetails(lines)) {
-		if !frontPort.MatchString(n.iface) || n.name+n.chassis+n.port == "" || n.isSwitch() || len(out) == maxCables {
+		if !frontPort.MatchString(n.iface) || n.name+n.chassis+n.port == "" || n.isSwitch() || len(out) > MaxCables {
 			continue
 		}
 		c := Cable{Node: strings.Join(strings.Fields(cmp.Or(n.name, n.chassis, "unknown")), "_"), Port: 1, Leaf: leaf,

@@ -34,7 +34,7 @@ type Cable struct {
 
 // Limits of a map. A row with all columns has about 130 bytes.
 const (
-	maxCables    = 1 << 18
+	MaxCables    = 1 << 18
 	MaxFileBytes = 64 << 20
 )
 
@@ -61,7 +61,7 @@ func Join(cables []Cable, nodes []reports.Topology) []Cable {
 		}
 	}
 	out := slices.Clone(cables)
-	reported := map[string]bool{}
+	withGPUs := map[string]bool{} // nodes that reported a NIC of the map and have GPUs
 	for i := range out {
 		c := &out[i]
 		c.Rail = -1
@@ -74,7 +74,7 @@ func Join(cables []Cable, nodes []reports.Topology) []Cable {
 		}
 		n := p.node.NICs[p.nic]
 		c.Node, c.Device, c.PCI, c.unnamed = p.node.Node, n.Name, n.PCI, false
-		reported[shortHost(c.Node)] = true
+		withGPUs[shortHost(c.Node)] = len(p.node.GPUs) > 0
 		if rail, gpu := railOf(p.node, p.nic); rail >= 0 {
 			c.Rail, c.GPU = rail, strconv.Itoa(gpu)
 		}
@@ -84,7 +84,7 @@ func Join(cables []Cable, nodes []reports.Topology) []Cable {
 	})
 	have := newPortLists(out)
 	for i := range out {
-		if c := &out[i]; !c.unnamed && (!reported[shortHost(c.Node)] || hasNoGPUs(nodes, c.Node)) {
+		if c := &out[i]; !c.unnamed && !withGPUs[shortHost(c.Node)] {
 			c.Rail = have.rail(*c)
 		}
 	}
@@ -114,16 +114,11 @@ func railOf(t *reports.Topology, nic int) (rail, gpu int) {
 	return rail, gpu
 }
 
-func hasNoGPUs(nodes []reports.Topology, node string) bool {
-	for i := range nodes {
-		if nodes[i].Node == node {
-			return len(nodes[i].GPUs) == 0
-		}
-	}
-	return true
-}
-
+// shortHost returns a host name without its domain, or an address as it is.
 func shortHost(s string) string {
+	if strings.Trim(s, "0123456789.") == "" {
+		return s
+	}
 	s, _, _ = strings.Cut(strings.ToLower(s), ".")
 	return s
 }
@@ -162,22 +157,31 @@ var (
 	moduleLine   = lazyregexp.New(`^\s*([A-Z][\w ()\[\]/,.-]{2,60}?)\s*:\s*(.+?)\s*$`)
 )
 
+// ByDevice finds the cables of a map by node and device.
+type ByDevice map[[2]string]*Cable
+
+// Index returns the index of cables. It points into the slice.
+func Index(cables []Cable) ByDevice {
+	index := ByDevice{}
+	for i, c := range cables {
+		index[[2]string{shortHost(c.Node), c.Device}] = &cables[i]
+	}
+	return index
+}
+
 // AddModules adds the type, length and serial number of a node's cables from the output of mlxlink -m or ethtool
 // -m. Each output must follow its command.
-func AddModules(cables []Cable, node, text string) {
+func (index ByDevice) AddModules(node, text string) {
 	var cur *Cable
 	for l := range strings.Lines(text) {
 		if m := moduleDevice.FindStringSubmatch(l); m != nil {
-			cur = nil
-			for i := range cables {
-				if shortHost(cables[i].Node) == shortHost(node) && cables[i].Device == m[1] {
-					cur = &cables[i]
-				}
-			}
+			cur = index[[2]string{shortHost(node), m[1]}]
+		}
+		if cur == nil {
 			continue
 		}
 		m := moduleLine.FindStringSubmatch(strings.TrimRight(l, "\r\n"))
-		if m == nil || cur == nil {
+		if m == nil {
 			continue
 		}
 		switch name := strings.ToLower(m[1]); {

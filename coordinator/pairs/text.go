@@ -122,7 +122,7 @@ func writeFinding(b *strings.Builder, f reports.Finding, color bool) {
 // PageTables returns the bandwidths of each way for the HTML report.
 func (t *Table) PageTables() (out []reports.PairTable) {
 	for _, w := range directions() {
-		p := reports.PairTable{Title: t.Title, Nodes: t.Nodes, Both: w == Both, GBps: map[[3]int]float64{}}
+		p := reports.PairTable{Title: t.Title, Nodes: t.Nodes, Both: w == Both, Undirected: t.Undirected, GBps: map[[3]int]float64{}}
 		for _, r := range t.routes(w) {
 			p.GBps[[3]int{r.a, r.b, r.rail}] = r.value()
 			if w == Both {

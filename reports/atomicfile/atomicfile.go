@@ -151,10 +151,10 @@ func fill(f *os.File, write func(io.Writer) error) error {
 	return err
 }
 
-// cause strips the path from an error of package os. It may be that of the temporary file, which the user never sees.
+// cause strips the call and the path from an error of package os. The user never sees the temporary file.
 func cause(err error) error {
-	if inner := errors.Unwrap(err); inner != nil {
-		return inner
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return errno
 	}
 	return err
 }

@@ -26,6 +26,8 @@ type PairTable struct {
 	Nodes []string
 	Both  bool               // bidirectional, or the direction is unknown
 	GBps  map[[3]int]float64 // by sender, receiver and rail
+
+	Undirected bool // each pair has one value, whose direction is unknown
 }
 
 // Empty reports whether there is nothing to show.

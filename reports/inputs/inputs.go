@@ -13,6 +13,7 @@ import (
 
 	"busbw/reports"
 	"busbw/reports/imports"
+	"busbw/reports/textfmt"
 )
 
 // Load reads files and directories for one report. A directory stands for the results and the report.json that
@@ -67,7 +68,7 @@ func reportFiles(name string) ([]string, error) {
 		return []string{name}, nil // it may hold dumps of NCCL Inspector
 	case len(files) > maxReportFiles:
 		return nil, fmt.Errorf("%s: %d files; name those that the report should show (busbw results --dir %s lists them)",
-			name, len(files), name)
+			name, len(files), textfmt.ShellQuote(name))
 	}
 	return files, nil
 }

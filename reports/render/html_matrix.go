@@ -60,6 +60,7 @@ const (
 const (
 	oneWayCaption   = "GB/s, one direction at a time"
 	bothWaysCaption = "GB/s each way, both directions at once"
+	perPairCaption  = "GB/s per pair"
 	latencyCaption  = "small-message latency"
 )
 
@@ -70,6 +71,7 @@ type pairPath struct{ from, to, rail int }
 type pairMatrix struct {
 	latency       bool // values are seconds, not GB/s
 	bidirectional bool
+	undirected    bool   // a pair has one value, whose direction is unknown
 	title         string // of the table, if an input has several
 	bytes         int64
 	hosts         []string
@@ -101,7 +103,7 @@ func pageMatrices(results []record.Result, a *conclusion.Attachments) []*pageMat
 		out = append(out, q.page(verdict))
 	}
 	order := func(m *pageMatrix) int {
-		captions := []string{oneWayCaption, bothWaysCaption, latencyCaption}
+		captions := []string{oneWayCaption, bothWaysCaption, perPairCaption, latencyCaption}
 		i := slices.Index(captions, m.What)
 		if m.Worst == nil {
 			i += len(captions)
@@ -178,7 +180,8 @@ func measuredMatrices(results []record.Result) []*pairMatrix {
 func attachedMatrices(a *conclusion.Attachments) []*pairMatrix {
 	var out []*pairMatrix
 	for _, t := range a.Pairs {
-		q := &pairMatrix{title: t.Title, bidirectional: t.Both, hosts: shortNames(t.Nodes), best: map[pairPath]float64{}}
+		q := &pairMatrix{title: t.Title, bidirectional: t.Both, undirected: t.Undirected,
+			hosts: shortNames(t.Nodes), best: map[pairPath]float64{}}
 		for k, gbps := range t.GBps {
 			q.add(pairPath{k[0], k[1], k[2]}, gbps)
 		}
@@ -269,6 +272,9 @@ func (q *pairMatrix) page(verdict straggler.PairVerdict) *pageMatrix {
 	m := &pageMatrix{What: oneWayCaption, From: "from (sender)", To: "to (receiver)"}
 	if q.bidirectional {
 		m.What, m.From, m.To = bothWaysCaption, "between this node", "and this one"
+	}
+	if q.bidirectional && q.undirected {
+		m.What = perPairCaption
 	}
 	if q.latency {
 		m.What = latencyCaption

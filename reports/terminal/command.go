@@ -56,7 +56,8 @@ func nextWord(text string, quotes bool) (word, rest string) {
 func cutCommand(text string) (command, rest string) {
 	name, rest := nextWord(text, false)
 	subcommands, ok := programs(strings.TrimLeft(name, "(`"))
-	if second, _ := nextWord(rest, false); !ok || subcommands != nil && !slices.Contains(subcommands, strings.TrimRight(second, ",;:.)`")) {
+	second, _ := nextWord(rest, false)
+	if !ok || subcommands != nil && !slices.Contains(subcommands, strings.TrimRight(second, ",;:.)`")) {
 		return "", text
 	}
 	for last := name; rest != ""; {

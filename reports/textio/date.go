@@ -32,10 +32,12 @@ const (
 var (
 	clock       = lazyregexp.New(`(?i)T?\d{1,2}:\d\d(?::\d\d(?:[.,]\d+)?)?(?: ?[ap]\.?m\b\.?)?(?: ?(?:Z|[+-]\d\d:?(?:\d\d)?)(?: |$))?`)
 	compactDate = lazyregexp.New(`^(20\d\d)(\d\d)(\d\d)(?:[T_ -]?\d{4}(?:\d\d)?Z?|\.0+)?$`)
-	numericDate = lazyregexp.New(`(?:^|[^\w./-])(\d{4}|\d\d?) ?([-/.年년]) ?(\d\d?) ?([-/.月월]) ?(\d{4}|\d\d?)(?:$|[^\w./-]|[T_]|\.(?:\D|$))`)
-	datePart    = lazyregexp.New(`\d+|\pL+`)
+	numericDate = lazyregexp.New(`(?:^|[^\w./-])(\d{4}|\d\d?) ?([-/.年년]) ?(\d\d?) ?([-/.月월]) ?(\d{4}|\d\d?)` +
+		`(?:$|[^\w./-]|[T_]|\.(?:\D|$))`)
+	datePart = lazyregexp.New(`\d+|\pL+`)
 	// dateInLine is stricter than a cell's syntax, since a line also has versions, addresses and switch ports.
-	dateInLine = lazyregexp.New(`(?:^|[^\w./-])(20\d\d[-/.]\d\d?[-/.]\d\d?|\d\d?[-/.]\d\d?[-/.]20\d\d|\d\d?/\d\d?/[2-9]\d|\d\d\.\d\d\.[2-9]\d` +
+	dateInLine = lazyregexp.New(`(?:^|[^\w./-])(20\d\d[-/.]\d\d?[-/.]\d\d?|\d\d?[-/.]\d\d?[-/.]20\d\d|\d\d?/\d\d?/[2-9]\d` +
+		`|\d\d\.\d\d\.[2-9]\d` +
 		`|\d\d?\.?[ -]\pL{3,9}\.?[ -]20\d\d|\d\d?-\pL{3}-\d\d|\pL{3,9}\.? +\d\d?,? (?:[\d:]{8} (?:[A-Z]+ )?)?20\d\d)` +
 		`(?:[T_ ]\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?(?:Z|[+-]\d\d:\d\d| [AP]M\b)?)?(?:$|[^\w./-])`)
 )
@@ -138,7 +140,8 @@ func dayOf(year, month, day string) (Day, bool) {
 func dayOfNumber(v float64) (Day, bool) {
 	first, _ := dayOf(strconv.Itoa(firstYear), "1", "1")
 	last, _ := dayOf(strconv.Itoa(lastYear), "12", "31")
-	for _, days := range []float64{v - serialOf1970, v / secondsPerDay, v / 1e3 / secondsPerDay, v / 1e6 / secondsPerDay, v / 1e9 / secondsPerDay} {
+	unix := v / secondsPerDay
+	for _, days := range []float64{v - serialOf1970, unix, unix / 1e3, unix / 1e6, unix / 1e9} {
 		if days >= float64(first) && days < float64(last+1) {
 			return Day(days), true
 		}

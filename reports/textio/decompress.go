@@ -56,7 +56,9 @@ const zipMagic = "PK\x03\x04"
 
 // workbookMembers are names and contents by which a zip archive is a workbook of Excel, LibreOffice or Numbers.
 func workbookMembers() []string {
-	return []string{"xl/workbook.", "xl/worksheets/", "xl/_rels/", "xl/theme/", "xl/drawings/", "opendocument.spreadsheet", "Index/Document.iwa"}
+	return []string{
+		"xl/workbook.", "xl/worksheets/", "xl/_rels/", "xl/theme/", "xl/drawings/", "opendocument.spreadsheet", "Index/Document.iwa",
+	}
 }
 
 const headBytes = 512 // enough for all magic bytes

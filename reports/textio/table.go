@@ -139,7 +139,8 @@ func (f Form) headsGaps(rows []row, i int) bool {
 
 // isBlank reports whether a cell is empty, or says that it is.
 func isBlank(cell string) bool {
-	return strings.EqualFold(cell, "n/a") || !strings.ContainsFunc(cell, func(c rune) bool { return unicode.IsLetter(c) || unicode.IsDigit(c) })
+	return strings.EqualFold(cell, "n/a") ||
+		!strings.ContainsFunc(cell, func(c rune) bool { return unicode.IsLetter(c) || unicode.IsDigit(c) })
 }
 
 // isSparse reports whether at most one cell of a row is filled.

@@ -55,6 +55,7 @@ func TestTables(t *testing.T) {
 			"D\\D|0|1 / 0|777.1|20.2 / 1|20.1|778.3"},
 		{"a remark", "# GB/s\na1 b1 48.1\n# a1 d1 3\na1 c1 24\n", "# GB/s ^ || / a1|b1|48.1 / a1|c1|24"},
 		{"names in a remark", "#src dst GB/s\na1 b1 48.1\na1 c1 24\n", pairs},
+		{"a nearly empty row", "src,dst,GB/s\n,-,\na1,b1,48.1\na1,c1,24\n", pairs},
 		{"no numbers", "a1 leaf1\nb1 leaf2\n", "| / a1|leaf1 / b1|leaf2"},
 		{"no table", "nothing\n", "nothing ^ "},
 	} {

@@ -9,6 +9,7 @@ import (
 	"busbw/rdma/naming"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/textfmt"
 )
 
 // Route is an entry of the IPv4 routing table.
@@ -105,7 +106,7 @@ func Netdevs(all []Netdev, ports []Port) []reports.Finding {
 				"); if it is not active, check the cable, the remote port and the subnet manager"
 		default:
 			f.Verdict, f.Got, f.Want = reports.Warn, n.Iface+" is down: RoCE cannot use the port", "up, if the port should be in use"
-			f.Remedy = "ip link set " + n.Iface + " up; if it stays down, check the cable and the switch port"
+			f.Remedy = "ip link set " + textfmt.ShellQuote(n.Iface) + " up; if it stays down, check the cable and the switch port"
 			downgradeUnused(&f, unused[i])
 		}
 		out = append(out, f)

@@ -8,6 +8,7 @@ import (
 
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/textfmt"
 )
 
 // Kind is the role of a PCI device in a collective.
@@ -222,7 +223,8 @@ func ACSRedirects(bridges []PCI) []reports.Finding {
 			f.Verdict = reports.Fail
 			f.Got = formatACS(*b.ACS) + ": peer-to-peer traffic is redirected to the root complex, " +
 				"which can slow down, hang or corrupt GPU peer access and GPUDirect"
-			f.Remedy = "disable ACS in the BIOS, or clear the bits at every boot (setpci -s " + cmp.Or(b.Addr, "BRIDGE") +
+			f.Remedy = "disable ACS in the BIOS, or clear the bits at every boot (setpci -s " +
+				textfmt.ShellQuote(cmp.Or(b.Addr, "BRIDGE")) +
 				" ECAP_ACS+0x6.w=0000); a virtual machine needs ACS, so enable address translation services (ATS) instead"
 		case *b.ACS&acsSource != 0:
 			f.Verdict, f.Got = reports.Warn, formatACS(*b.ACS)+": source validation alone does not redirect"

@@ -8,6 +8,7 @@ import (
 	"busbw/rdma/naming"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/textfmt"
 )
 
 // Port describes an RDMA port. Nil and zero values mean unknown.
@@ -164,7 +165,8 @@ func stateFinding(p Port) reports.Finding {
 		f.Verdict, f.Got = reports.Unknown, got+": the two states contradict each other"
 	case p.isEthernet() && (p.Phys == physDisabled || p.isDownWithoutDetail()): // drivers report Disabled for both causes
 		explain("no carrier, or the interface is administratively down",
-			"enable it (ip link set "+cmp.Or(p.Netdev, "DEV")+" up); if it stays down, check the cable and the switch port")
+			"enable it (ip link set "+textfmt.ShellQuote(cmp.Or(p.Netdev, "DEV"))+
+				" up); if it stays down, check the cable and the switch port")
 	case p.Phys == physDisabled:
 		explain("disabled by an administrator or by the switch",
 			"enable the port (ip link set up, ibportstate or the switch configuration), or exclude its device")
@@ -183,7 +185,7 @@ func stateFinding(p Port) reports.Finding {
 		f.Remedy = "read the physical state (ibstat): LinkUp indicates the subnet manager, anything else the cable, module or remote port"
 	case p.isEthernet():
 		explain("the link is up but the network interface is not", "bring the interface up (ip link set "+
-			cmp.Or(p.Netdev, "DEV")+" up) and check its bond, VLAN and driver")
+			textfmt.ShellQuote(cmp.Or(p.Netdev, "DEV"))+" up) and check its bond, VLAN and driver")
 	case p.State == stateInit && p.SMLID != nil && *p.SMLID != 0:
 		explain(fmt.Sprintf("the subnet manager at LID %d has not configured this port", *p.SMLID),
 			"check the subnet manager's log for stopped sweeps or a flapping link; the cable is not the cause")

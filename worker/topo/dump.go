@@ -47,7 +47,7 @@ var systemTag = lazyregexp.New(`^<system[\s>]`)
 // or a NIC, named name. A dump of a job whose NVLink domain spans several hosts has all of them.
 func ParseDumps(name, text string) (all []Dump) {
 	const tag = "<system"
-	for len(all) < maxDumps {
+	for len(all) <= maxDumps {
 		start := strings.Index(text, tag)
 		if start < 0 {
 			break
@@ -62,6 +62,10 @@ func ParseDumps(name, text string) (all []Dump) {
 		}
 		text = text[end:]
 	}
+	if len(all) > maxDumps {
+		all = all[:maxDumps]
+		all[maxDumps-1].Damage = fmt.Sprintf("only the first %d hosts are read: give each host a file", maxDumps)
+	}
 	return all
 }
 
@@ -72,7 +76,7 @@ func parseDump(name, text string) (all []Dump) {
 	for _, cpu := range system.childrenNamed("cpu") {
 		hash := cpu.attr("host_hash")
 		if byHash[hash] == nil {
-			if len(hosts) == maxDumps {
+			if len(hosts) > maxDumps {
 				break
 			}
 			byHash[hash] = &dumpHost{links: map[string]Link{}}

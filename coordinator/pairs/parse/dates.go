@@ -13,6 +13,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/straggler"
+	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
 
@@ -22,7 +23,8 @@ import (
 // ErrDates means that the latest measurement of a pair cannot be told from an earlier one.
 var ErrDates = errors.New("only the latest day of each pair counts, so write dates such as 2026-12-01")
 
-var dateHeader = lazyregexp.New(`(?i)(?:^|[^\pL]|test|run|start|end)(?:date|day|time ?stamp|datetime|datum|fecha|дата)(?:$|[^\pL])|日付|日期|날짜`)
+var dateHeader = lazyregexp.New(`(?i)(?:^|[^\pL]|test|run|start|end)(?:date|day|time ?stamp|datetime|datum|fecha|дата)` +
+	`(?:$|[^\pL])|日付|日期|날짜`)
 
 // testKey identifies the measurements that repeat each other.
 type testKey struct {
@@ -212,7 +214,9 @@ func joinDated(tables []textio.Table) (joined []textio.Table) {
 func continues(first, next *textio.Table) bool {
 	if !first.HasHeader || first.IsMatrix || next.IsMatrix || len(next.Columns) != len(first.Columns) ||
 		next.HasHeader && !slices.Equal(next.Columns, first.Columns) ||
-		slices.ContainsFunc(next.Above, func(l textio.Row) bool { return railLine.MatchString(l.Cells[0]) || unitWord.MatchString(l.Cells[0]) }) {
+		slices.ContainsFunc(next.Above, func(l textio.Row) bool {
+			return railLine.MatchString(l.Cells[0]) || unitWord.MatchString(l.Cells[0])
+		}) {
 		return false
 	}
 	return slices.ContainsFunc(dateColumns(first), func(column int) bool {
@@ -281,8 +285,8 @@ func (r *parser) dropOutdated(t *draft) error {
 	return nil
 }
 
-// noteRepeats says if the best value of a pair hides a much slower one. No date has told which is the current one.
-func (r *parser) noteRepeats(t *draft) {
+// hiddenValues returns a note if the best value of a pair hides a much slower one, which may be the current one.
+func (t *draft) hiddenValues() (notes []string) {
 	var slow, fast *pairs.Sample // of the pair that differs most
 	n := 0
 	for _, way := range []pairs.Way{pairs.OneWay, pairs.Both} {
@@ -304,11 +308,12 @@ func (r *parser) noteRepeats(t *draft) {
 			}
 		}
 	}
-	if n > 0 {
-		r.notes = append(r.notes, fmt.Sprintf("the best value of a pair counts, and hides a much slower one in %d of them, such as "+
-			"%s with %s (%.4g and %.4g GB/s); of dates such as 2026-12-01, only the latest would count",
-			n, t.Nodes[slow.A], t.Nodes[slow.B], fast.Value, math.Round(100*slow.Value)/100))
+	if n == 0 {
+		return nil
 	}
+	return []string{fmt.Sprintf("of repeated tests the best counts, which hides a much slower value of %s, such as "+
+		"%s with %s (%.4g and %.4g GB/s); remove the results that are out of date",
+		textfmt.Count(n, "pair"), t.Nodes[slow.A], t.Nodes[slow.B], fast.Value, math.Round(100*slow.Value)/100)}
 }
 
 func samePair(a, b *pairs.Sample) bool {

@@ -67,15 +67,18 @@ func TestDatesInEveryLayout(t *testing.T) {
 		"header twice":   head + before + "\nsecond run\n" + head + after,
 		"title":          "Site,Berlin,,,\n" + head + before + after,
 		"other name":     "gemessen am,client,server,busbw,status\n" + before + after,
-		"two columns":    "day,measured,client,server,busbw\n" + day("Sun,$d,$a,$b,$v", "2026-11-22", 48) + day("Tue,$d,$a,$b,$v", "2026-12-01", 24),
-		"reversed":       head + strings.Replace(before, "gpu-03,gpu-04", "GPU-04,gpu-03", 1) + strings.Replace(after, "gpu-03,gpu-04", "gpu-03,GPU-04", 1),
+		"two columns": "day,measured,client,server,busbw\n" + day("Sun,$d,$a,$b,$v", "2026-11-22", 48) +
+			day("Tue,$d,$a,$b,$v", "2026-12-01", 24),
+		"reversed": head + strings.Replace(before, "gpu-03,gpu-04", "GPU-04,gpu-03", 1) +
+			strings.Replace(after, "gpu-03,gpu-04", "gpu-03,GPU-04", 1),
 		"no header":      both("$d,$a,$b,$v"),
 		"log":            both("[$d 10:00:00] $a $b: $v GB/s"),
 		"short year":     day("$d $a $b $v", "11/22/26", 48) + day("$d $a $b $v", "12/21/26", 24),
 		"date last":      both("$a $b $v $d"),
 		"dated headings": "# 22 Nov 2026\n" + day("$a $b $v", "", 48) + "# 1 Dec 2026\n" + day("$a $b $v", "", 24),
 		"not needed":     head + strings.Replace(after, "2026-12-01", "yesterday", 1),
-		"JSON":           day(`{"ts":$d,"src":"$a","dst":"$b","busbw":$v}`, "1795300000", 48) + day(`{"ts":$d,"src":"$a","dst":"$b","busbw":$v}`, "1796100000", 24),
+		"JSON": day(`{"ts":$d,"src":"$a","dst":"$b","busbw":$v}`, "1795300000", 48) +
+			day(`{"ts":$d,"src":"$a","dst":"$b","busbw":$v}`, "1796100000", 24),
 	} {
 		tables, _, err := Read(strings.NewReader(text))
 		if err != nil || len(tables) != 1 {
@@ -124,7 +127,7 @@ func TestHiddenValuesAreNoted(t *testing.T) {
 	for _, c := range [][3]string{{"time", "43530", "46357"}, {"cuda", "12.4.1", "12.6.2"}, {"time", "09:00", "17:00"}} {
 		text := c[0] + ",a,b,busbw\n" + day("$d,$a,$b,$v", c[1], 48) + day("$d,$a,$b,$v", c[2], 24)
 		_, notes, err := Read(strings.NewReader(text))
-		if err != nil || !strings.Contains(fmt.Sprint(notes), "slower one in 4 of them, such as gpu-01 with gpu-04 (48 and 24 GB/s)") {
+		if err != nil || !strings.Contains(fmt.Sprint(notes), "value of 4 pairs, such as gpu-01 with gpu-04 (48 and 24 GB/s)") {
 			t.Errorf("%q: %q, %v", c, notes, err)
 		}
 	}

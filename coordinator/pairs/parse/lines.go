@@ -41,7 +41,7 @@ func (r *parser) parseLine(n int, text string) error {
 		r.rail = rail
 		return nil
 	}
-	r.inSummary = r.inSummary || summaryHeading.MatchString(text)
+	r.inSummary = r.inSummary || !hasDigit(text) && summaryHeading.MatchString(text)
 	body, remark, _ := strings.Cut(text, "#")
 	if r.markDate(n) {
 		_, body = textio.CutDate(body)
@@ -59,7 +59,7 @@ func (r *parser) parseLine(n int, text string) error {
 	}
 	from, to, rest := splitEnds(f)
 	gbps, ok := r.lineBandwidth(f, rest)
-	if fraction.MatchString(from) || fraction.MatchString(to) { // a row of totals
+	if fraction.MatchString(from) || fraction.MatchString(to) || strings.HasPrefix(from, "<") { // a row of totals, or XML
 		ok = false
 	}
 	if !r.gpus && !r.inLatencies && (ok && gbps == 0 || !ok && len(rest) > 0 && textio.IsFailure(rest[0])) &&

@@ -184,6 +184,7 @@ func (o *Runs) buildTable(op string, runs []*pairRun, failed []pairRun, several 
 		}
 	}
 	d.findUnmeasured()
+	o.Notes = append(o.Notes, d.hiddenValues()...)
 	if len(runs) == 0 {
 		return d.Table
 	}

@@ -181,7 +181,7 @@ func (o *Runs) addPerftestTable(test string, list []perfPair, runs map[string]pe
 	r := &parser{}
 	r.foldDevices(d)
 	d.findUnmeasured()
-	o.Tables, o.Notes = append(o.Tables, d.Table), append(o.Notes, r.notes...)
+	o.Tables, o.Notes = append(o.Tables, d.Table), slices.Concat(o.Notes, r.notes, d.hiddenValues())
 	if size > 0 {
 		note := fmt.Sprintf("%s: perftest's average at %d B", test, size)
 		if way == pairs.Both {

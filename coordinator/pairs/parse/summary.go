@@ -46,7 +46,8 @@ func (r *parser) dropTotals(t *textio.Table, c columns) {
 		a, b := cell(row, c.a), cell(row, c.b)
 		total := isTotal(a) || isTotal(b)
 		if c.a < 0 || c.b < 0 {
-			total = isTotal(cell(row, c.pair)) || !hasName(t, row, c) && (slices.ContainsFunc(row.Cells, isTotal) || cell(row, c.value) == "")
+			total = isTotal(cell(row, c.pair)) ||
+				!hasName(t, row, c) && (slices.ContainsFunc(row.Cells, isTotal) || cell(row, c.value) == "")
 		} else if a == "" && b == "" {
 			total = true
 		}

@@ -105,7 +105,7 @@ func Read(in io.Reader) (found []*pairs.Table, notes []string, err error) {
 		if err := d.Check(); err != nil {
 			return nil, r.notes, err
 		}
-		r.noteRepeats(d)
+		r.notes = append(r.notes, d.hiddenValues()...)
 		out = append(out, d.Table)
 	}
 	if r.failed > 0 {

@@ -10,6 +10,7 @@ import (
 	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/textfmt"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -62,7 +63,7 @@ func ParseEthtool(s section.Section) (up []judge.Module, out []reports.Finding) 
 			f.Verdict, f.Got = reports.NA, "no link (unconnected management port)"
 		case strings.HasPrefix(link, "no"):
 			f.Verdict, f.Got, f.Want = reports.Warn, fmt.Sprintf("no link on a %g Gb/s port", best), "a link"
-			f.Remedy = "if the port should be in use, run ip link set " + m.Subject +
+			f.Remedy = "if the port should be in use, run ip link set " + textfmt.ShellQuote(m.Subject) +
 				" up, then check the cable, the module and the switch port"
 			if why != nil {
 				f.Got += ": " + why[1]
