@@ -29,7 +29,7 @@ func allowedImports() map[string]string {
 		"coordinator/drift":       "coordinator/pairs",
 		"coordinator/pairs/parse": "coordinator/pairs reports/imports",
 		"coordinator/pairs":       "reports",
-		"coordinator/plan":        "coordinator/document reports",
+		"coordinator/plan":        "coordinator/accept",
 		"coordinator/cables":      "reports",
 		"coordinator/document":    "",
 

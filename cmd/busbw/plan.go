@@ -17,7 +17,9 @@ import (
 	"busbw/coordinator/plan"
 	"busbw/reports"
 	"busbw/reports/imports"
-	"busbw/reports/terminal"
+	"busbw/reports/inputs"
+	"busbw/reports/output"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -26,6 +28,9 @@ type planFlags struct {
 	series        sizeFlags
 	like          []string
 	whatIf        string
+	profile       string
+	engine        string
+	metric        string
 	ops, algos    []string
 	nodes         []int
 	stepBytes     size
@@ -42,18 +47,19 @@ func planCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan [CLUSTER.yaml]",
 		Short: "Predict collectives from a cluster description or a smaller run",
-		Long: `Predict the time of collectives from a cluster description in YAML, from the results of a smaller
-cluster (--like), or from both. With both, the results supply the latencies and bandwidths.
-busbw simulates the schedules of busbw run on a model of links, shared NICs and leaf uplinks
-(docs/plan.md).
+		Long: `Predict the time of collectives from a cluster description in YAML, from a hardware profile, or
+from the results of a smaller cluster (--like). Results can be combined with either, and then supply
+the latencies and bandwidths. busbw models what NCCL runs. With --engine native, it simulates its
+own schedules instead (docs/plan.md).
 
 Every prediction has a range and names its bottleneck. With --like, predictions beyond twice the
 measured scale are marked. --output writes ordinary results for busbw report and busbw compare.`,
-		Example: `  busbw plan --example > cluster.yaml             # a description with comments
-  busbw plan cluster.yaml --sizes 2G --nodes 64,512
+		Example: `  busbw plan --profile hgx-h100-ndr --nodes 16,64,512
+  busbw plan --example > cluster.yaml             # a description with comments
+  busbw plan cluster.yaml --sizes 2G --nodes 64,512 --format csv
   busbw plan cluster.yaml --what-if four-nics.yaml --op all_reduce,alltoall
   busbw plan cluster.yaml --step-bytes 14G --compute 300ms --overlap 0.8 --nodes 8,64,512
-  busbw plan --like results/RUN.jsonl.zst --nodes 16,32
+  busbw plan --like nodes-2.log,nodes-4.log,nodes-8.log --nodes 64,256
   busbw plan --like results/RUN.jsonl.zst --check  # prediction error`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -70,23 +76,25 @@ measured scale are marked. --output writes ordinary results for busbw report and
 	fl := cmd.Flags()
 	fl.SortFlags = false
 	fl.StringSliceVar(&f.ops, "op", []string{"all_reduce"}, "operations: "+joinNames(collectives.Ops()))
-	fl.StringSliceVar(&f.algos, "algo", []string{"best"}, "algorithms, or best for the fastest predicted")
+	fl.StringVar(&f.engine, "engine", "", "nccl, or native for busbw's own schedules (default: nccl; with --like, as measured)")
+	fl.StringSliceVar(&f.algos, "algo", []string{record.BestAlgorithm}, "best for the engine's choice, or schedules, which imply --engine native")
 	fl.VarP(&f.series.minBytes, "minbytes", "b", "smallest size")
 	fl.VarP(&f.series.maxBytes, "maxbytes", "e", "largest size")
 	fl.IntVarP(&f.series.factor, "stepfactor", "f", 8, "size multiplier; 1 uses -i instead")
 	fl.VarP(&f.series.stepBytes, "stepbytes", "i", "size increment, with -f 1")
 	fl.StringSliceVar(&f.series.sizes, "sizes", nil, "list of sizes, instead of -b, -e, -f and -i")
 	fl.IntSliceVar(&f.nodes, "nodes", nil, "node counts (default: as in each description, or as measured)")
-	fl.StringSliceVar(&f.like, "like", nil, "results files or nccl-tests logs to fit latencies and bandwidths to")
+	fl.StringVar(&f.profile, "profile", "", "hardware profile, a name (busbw profile list) or a file, instead of a description")
+	fl.StringSliceVar(&f.like, "like", nil, "results files, acceptances or nccl-tests logs to fit latencies and bandwidths to")
 	fl.StringVar(&f.whatIf, "what-if", "", "second description to compare with")
 	fl.Var(&f.stepBytes, "step-bytes", "training step: bytes communicated, instead of sizes")
 	fl.IntVar(&f.buckets, "buckets", 1, "training step: number of collectives that the bytes are split into")
 	fl.DurationVar(&f.compute, "compute", 0, "training step: compute time")
 	fl.Float64Var(&f.overlap, "overlap", 0, "training step: fraction of the communication that can overlap compute, 0 to 1")
-	fl.BoolVar(&f.check, "check", false, "with --like: fit half of the results and report the error on the rest")
+	fl.BoolVar(&f.check, "check", false, "with --like: fit some of the results and report the error on the rest")
 	fl.BoolVar(&f.sample, "example", false, "print an example description")
-	others := slices.DeleteFunc(reports.Formats(), func(s string) bool { return s == reports.TableFormat })
-	formatFlag(fl, &f.format, "table, or a results format: "+strings.Join(others, ", "))
+	fl.StringVar(&f.metric, "metric", string(plan.AutoMetric), "one of auto, busbw, time: what the cells show; auto is time below 1 MiB")
+	formatFlag(fl, &f.format, "one of "+strings.Join(reports.Formats(), ", "))
 	fl.StringVar(&f.output, "output", "", "file to write the predictions to, as results")
 	return cmd
 }
@@ -99,19 +107,29 @@ func (f *planFlags) validate(files []string) error {
 	switch {
 	case len(files) > 1:
 		return fmt.Errorf("busbw plan takes one description, got %d; pass a second one with --what-if", len(files))
-	case len(files) == 0 && len(f.like) == 0:
-		return errors.New("busbw plan needs a description (busbw plan --example prints one) or --like FILE")
+	case len(files) == 0 && len(f.like) == 0 && f.profile == "":
+		return errors.New("busbw plan needs a description (busbw plan --example prints one), --profile NAME or --like FILE")
+	case len(files) == 1 && f.profile != "":
+		return errors.New("--profile replaces the description: give one of them")
+	case !slices.Contains(plan.Metrics(), plan.Metric(f.metric)):
+		return fmt.Errorf("--metric %q: expected auto, busbw or time", f.metric)
 	case f.check && len(f.like) == 0:
 		return errors.New("--check needs results: --like FILE")
-	case f.whatIf != "" && (f.stepBytes > 0 || f.format != reports.TableFormat || f.output != ""):
-		return errors.New("--what-if prints its own table: omit --step-bytes, --format and --output")
 	case f.stepBytes == 0 && (f.compute != 0 || f.overlap != 0 || f.buckets != 1):
 		return errors.New("--compute, --overlap and --buckets require --step-bytes")
 	}
 	if f.stepBytes > 0 {
-		return plan.Step{Bytes: int64(f.stepBytes), Buckets: f.buckets, Compute: f.compute, Overlap: f.overlap}.Check()
+		return f.step().Check()
 	}
 	return nil
+}
+
+// step returns the training step, or nil if there is none.
+func (f *planFlags) step() *plan.Step {
+	if f.stepBytes == 0 {
+		return nil
+	}
+	return &plan.Step{Bytes: int64(f.stepBytes), Buckets: f.buckets, Compute: f.compute, Overlap: f.overlap}
 }
 
 // readDescription reads a cluster description. An invalid one is a usage error.
@@ -134,219 +152,114 @@ func readDescription(name string) (*plan.Cluster, error) {
 	return c, nil
 }
 
-// machine returns the cluster described in file, if any, with paths fitted to the --like results, if any.
-func (f *planFlags) machine(file string, measured []reports.Result) (*plan.Machine, error) {
-	var c *plan.Cluster
-	if file != "" {
-		var err error
-		if c, err = readDescription(file); err != nil {
-			return nil, err
-		}
+// request turns the flags into a request, and reads the files that they name.
+func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, err error) {
+	q = &plan.Request{
+		Engine: f.engine, Algorithms: f.algos, Nodes: f.nodes, Curve: f.format == output.HTMLFormat, Step: f.step(), Progress: errs,
 	}
-	if len(f.like) == 0 {
-		return c.Described(), nil
-	}
-	m, err := plan.Calibrate(measured, c)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", strings.Join(f.like, ", "), err)
-	}
-	return m, nil
-}
-
-func (f *planFlags) predict(ctx context.Context, out, errs io.Writer, files []string) error {
-	var measured []reports.Result
-	for _, name := range f.like {
-		file, err := imports.Load(name)
-		if err != nil {
-			return err
-		}
-		if len(file.Results) == 0 {
-			return fmt.Errorf("%s: no results found: --like needs the results file of a busbw run, or an nccl-tests log", name)
-		}
-		warn(errs, file.Warnings)
-		measured = append(measured, file.Results...)
-	}
-	if f.check {
-		return checkPlan(out, measured)
-	}
-	m, err := f.machine(strings.Join(files, ""), measured)
-	if err != nil {
-		return err
-	}
-	planned, err := f.cases(m)
-	if err != nil {
-		return usageError{err}
-	}
-	if err := f.printMachine(out, m); err != nil {
-		return err
-	}
-	if f.whatIf == "" {
-		got, err := predictCases(ctx, errs, m, planned)
-		return f.show(out, errs, m, got, err)
-	}
-	n, err := f.machine(f.whatIf, measured)
-	if err != nil {
-		return err
-	}
-	if err := f.printMachine(out, n); err != nil {
-		return err
-	}
-	a, err := predictCases(ctx, errs, m, planned)
-	if err != nil {
-		return err
-	}
-	if planned, err = f.cases(n); err != nil { // without --nodes, each description has its own node count
-		return usageError{err}
-	}
-	b, err := predictCases(ctx, errs, n, planned)
-	if err != nil {
-		return err
-	}
-	return plan.WriteComparison(out, a, b, m.Name, n.Name)
-}
-
-// checkPlan prints how well half of the results predict the rest.
-func checkPlan(out io.Writer, measured []reports.Result) error {
-	h, err := plan.CrossValidate(measured)
-	if err != nil {
-		return err
-	}
-	return h.Write(out)
-}
-
-// planCase is one row to predict.
-type planCase struct {
-	op        collectives.Op
-	algorithm string // or "best"
-	bytes     int64  // rounded to whole blocks
-	asked     int64
-	nodes     int
-}
-
-// cases expands the flags into rows and validates them.
-func (f *planFlags) cases(m *plan.Machine) (all []planCase, err error) {
-	sizes := []int64{max(1, int64(f.stepBytes)/int64(f.buckets))}
-	if f.stepBytes == 0 {
-		if sizes, err = f.series.sizeList(); err != nil {
-			return nil, err
-		}
-	}
-	nodes := f.nodes
-	if nodes == nil {
-		nodes = []int{m.Nodes}
+	if q.Sizes, err = f.series.sizeList(); err != nil {
+		return nil, usageError{err}
 	}
 	for _, name := range f.ops {
 		op, err := collectives.ParseOp(name)
 		if err != nil {
+			return nil, usageError{err}
+		}
+		q.Ops = append(q.Ops, op)
+	}
+	if len(files) > 0 {
+		if q.Cluster, err = readDescription(files[0]); err != nil {
 			return nil, err
 		}
-		for _, algo := range f.algos {
-			if algo != "best" {
-				if algo, err = collectives.Resolve(op, algo); err != nil {
-					return nil, err
-				}
-			}
-			for _, n := range nodes {
-				if err := m.CheckNodes(n); err != nil {
-					return nil, fmt.Errorf("--nodes %d: %w", n, err)
-				}
-				for _, bytes := range sizes {
-					if bytes < 1 {
-						return nil, fmt.Errorf("size %d: expected at least 1 byte", bytes)
-					}
-					all = append(all, planCase{op, algo, plan.RoundSize(op, bytes, n*m.GPUs), bytes, n})
-				}
-			}
+	}
+	if f.profile != "" {
+		profile, err := optionalProfile(f.profile)
+		if err != nil {
+			return nil, err
 		}
+		if q.Cluster, err = plan.FromProfile(profile); err != nil {
+			return nil, usageError{err}
+		}
+		q.Curve = true
+	}
+	if f.whatIf != "" {
+		if q.WhatIf, err = readDescription(f.whatIf); err != nil {
+			return nil, err
+		}
+	}
+	q.Like, err = readMeasurements(errs, f.like)
+	return q, err
+}
+
+// readMeasurements reads the results of --like: files, logs and the directories of acceptances.
+func readMeasurements(errs io.Writer, names []string) (all []reports.Result, err error) {
+	for _, name := range names {
+		load := imports.Load
+		if info, err := os.Stat(name); err == nil && info.IsDir() {
+			load = func(dir string) (imports.Loaded, error) { return inputs.Load([]string{dir}) }
+		}
+		file, err := load(name)
+		if err != nil {
+			return nil, err
+		}
+		if len(file.Results) == 0 {
+			return nil, fmt.Errorf("%s: no results found: --like needs the results file of a busbw run, or an nccl-tests log", name)
+		}
+		warn(errs, file.Warnings)
+		all = append(all, file.Results...)
 	}
 	return all, nil
 }
 
-// predictCases predicts each case. It returns partial results along with an error.
-func predictCases(ctx context.Context, errs io.Writer, m *plan.Machine, planned []planCase) (got []plan.Prediction, err error) {
-	bar := terminal.NewBar(errs, len(planned), "simulating")
-	defer bar.Clear()
-	told := map[string]bool{}
-	for _, c := range planned {
-		if ctx.Err() != nil {
-			return got, ctx.Err()
-		}
-		bar.Describe(fmt.Sprintf("simulating %s %s, %s on %s",
-			c.op, c.algorithm, reports.SizeText(c.asked), textfmt.Count(c.nodes, "node")))
-		var p plan.Prediction
-		var skipped []string
-		if c.algorithm == "best" {
-			p, skipped, err = m.Fastest(c.op, c.asked, c.nodes)
-		} else {
-			p, err = m.Predict(c.op, c.algorithm, c.bytes, c.nodes)
-		}
-		for _, name := range skipped {
-			note := fmt.Sprintf("%s %s on %s takes too many steps to simulate and is skipped", c.op, name, textfmt.Count(c.nodes, "node"))
-			if !told[note] {
-				told[note] = true
-				fmt.Fprintln(errs, "busbw: note:", note)
-			}
-		}
-		if errors.Is(err, plan.ErrDescription) {
-			return got, usageError{fmt.Errorf("%s: %w", m.Name, err)}
-		}
-		if err != nil {
-			return got, err
-		}
-		p.Asked = c.asked
-		got = append(got, p)
-		bar.Step()
-	}
-	return got, nil
-}
-
-// printMachine prints the model before the slow simulations start.
-func (f *planFlags) printMachine(out io.Writer, m *plan.Machine) error {
-	if f.format != reports.TableFormat {
-		return nil
-	}
-	if err := m.WriteSummary(out); err != nil || m.Measured == nil || f.whatIf != "" {
+func (f *planFlags) predict(ctx context.Context, out, errs io.Writer, files []string) error {
+	q, err := f.request(errs, files)
+	if err != nil {
 		return err
 	}
-	return m.WriteFits(out)
+	if f.check {
+		h, err := q.Check()
+		if err != nil {
+			return f.explain(err)
+		}
+		return h.Write(out)
+	}
+	report, err := q.Run(ctx)
+	warn(errs, report.Warnings)
+	if report.Len() > 0 {
+		if err := f.show(out, errs, report); err != nil {
+			return err
+		}
+	}
+	return f.explain(err)
 }
 
-// show prints and stores the predictions. err is the error that ended them early, if any.
-func (f *planFlags) show(out, errs io.Writer, m *plan.Machine, got []plan.Prediction, err error) error {
-	var records []reports.Result
-	run, now := measure.NewID(), time.Now()
-	for i := range got {
-		r := got[i].Record(run, "predicted by busbw "+version, now)
-		r.Config = map[string]string{"cluster": m.Name}
-		records = append(records, r)
-	}
-	if len(got) > 0 {
-		if serr := f.print(out, got, records); serr != nil {
-			return serr
-		}
-	}
-	if f.output != "" && len(got) > 0 {
-		if werr := writeResults(f.output, records); werr != nil {
-			return werr
-		}
-		fmt.Fprintf(errs, "%s kept in %s\n", textfmt.Count(len(records), "prediction"), f.output)
-	}
-	if errors.Is(err, context.Canceled) {
+// explain gives an error of the predictions its exit status and its subject.
+func (f *planFlags) explain(err error) error {
+	switch {
+	case errors.Is(err, plan.ErrRequest), errors.Is(err, plan.ErrDescription):
+		return usageError{err}
+	case errors.Is(err, plan.ErrNoMeasurements):
+		return fmt.Errorf("%s: %w", strings.Join(f.like, ", "), err)
+	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted: the completed predictions are shown")
 	}
 	return err
 }
 
-func (f *planFlags) print(out io.Writer, got []plan.Prediction, records []reports.Result) error {
-	if f.format != reports.TableFormat {
-		return reports.Render(out, f.format, records)
+// show prints and stores the predictions.
+func (f *planFlags) show(out, errs io.Writer, report *plan.Report) error {
+	origin := plan.Origin{Run: measure.NewID(), Source: "predicted by busbw " + version, Time: time.Now()}
+	if err := report.Write(out, plan.Output{Format: f.format, Metric: plan.Metric(f.metric), Origin: origin}); err != nil {
+		return err
 	}
-	fmt.Fprintln(out)
-	if f.stepBytes == 0 {
-		return plan.WriteTable(out, got)
+	if f.output == "" {
+		return nil
 	}
-	step := plan.Step{Op: got[0].Op, Bytes: int64(f.stepBytes), Buckets: f.buckets, Compute: f.compute, Overlap: f.overlap}
-	return step.WriteTable(out, got)
+	if err := writeResults(f.output, report.Records(origin)); err != nil {
+		return err
+	}
+	fmt.Fprintf(errs, "%s kept in %s\n", textfmt.Count(report.Len(), "prediction"), f.output)
+	return nil
 }
 
 // writeResults writes records to a new file.

@@ -3,14 +3,17 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/csv"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/plan"
 	"busbw/reports"
+	"busbw/reports/terminal"
 )
 
 // planned runs busbw plan in this process.
@@ -36,29 +39,92 @@ func describeIn(t *testing.T, text string) string {
 
 const fourNodes = "name: four\nnodes: 4\ngpus_per_node: 4\nnvlink: {gb_per_s: 400}\nnic: {gb_per_s: 50}\n"
 
+// The default output fits 80 columns and has the range and the bottleneck, whatever is asked for.
 func TestPlanTables(t *testing.T) {
+	t.Setenv("COLUMNS", "200")
 	c := describeIn(t, fourNodes)
-	out, code, err := planned(t, c, "--sizes", "1M,16M", "--nodes", "2,4", "--algo", "ring,hierarchical")
-	if code != exitOK || strings.Count(out, "hierarchical") != 4 || !strings.Contains(out, "NIC") || !strings.Contains(out, "TIME RANGE") {
-		t.Errorf("%d %v\n%s", code, err, out)
-	}
 	two := describeIn(t, strings.Replace(fourNodes, "nic:", "nics_per_node: 2\nnic:", 1))
-	out, code, err = planned(t, c, "--what-if", two, "--sizes", "64M", "--algo", "hierarchical")
-	if code != exitOK || !strings.Contains(out, "B/A") || !strings.Contains(out, "×1.") {
-		t.Errorf("%d %v\n%s", code, err, out)
-	}
 	pod := describeIn(t, "name: pod\nnodes: 8\ngpus_per_node: 2\nnvlink: {domain: 8, gb_per_s: 400}\nnic: {gb_per_s: 50}\n")
-	out, code, err = planned(t, c, "--what-if", pod, "--sizes", "64M", "--algo", "hierarchical")
-	if code != exitOK || !strings.Contains(out, "4, 8") || strings.Contains(out, "different numbers of ranks") {
-		t.Errorf("each with its own nodes: %d %v\n%s", code, err, out)
+	for _, x := range []struct {
+		args, want []string
+	}{
+		{[]string{c}, []string{"NCCL, modelled", "all_reduce: busbw in GB/s\n"}},
+		{[]string{c, "--engine", "native", "--sizes", "1M", "--metric", "time"}, []string{"own schedules", "all_reduce: time"}},
+		{[]string{c, "--sizes", "1M,16M", "--nodes", "2,4", "--algo", "ring,hierarchical"},
+			[]string{"own schedules", "all_reduce ring: ", "all_reduce hierarchical: ", "NIC"}},
+		{[]string{"--profile", "hgx-h100-ndr", "--op", "all_reduce,alltoall", "-b", "8", "-f", "2",
+			"--nodes", "1,2,4,8,16,32,64,128,256,512,1024,1250"}, []string{"time below 1 MiB", " 10000\n", "alltoall: "}},
+		{[]string{"--profile", "gb200-nvl72"}, []string{"NVLink domains of 72", " 1152\n"}},
+		{[]string{c, "--what-if", two, "--sizes", "64M", "--algo", "hierarchical"}, []string{"B/A", "×1.", "2 NICs per node"}},
+		{[]string{c, "--what-if", pod, "--sizes", "64M"}, []string{"4, 8"}},
+		{[]string{c, "--what-if", pod, "--sizes", "64M", "--nodes", "4"}, []string{"16, 8", "different numbers of ranks"}},
+		{[]string{c, "--step-bytes", "64M", "--compute", "3ms", "--overlap", "0.5", "--op", "all_gather,reduce_scatter"},
+			[]string{"exposed", "step: all_gather of 64 MiB", "step: reduce_scatter of 64 MiB"}},
+	} {
+		out, code, err := planned(t, x.args...)
+		for _, want := range append(x.want, "range", "\nbottleneck ") {
+			if code != exitOK || !strings.Contains(out, want) {
+				t.Errorf("%q: exit %d, %v; no %q in\n%s", x.args, code, err, want, out)
+			}
+		}
+		for line := range strings.Lines(out) {
+			if terminal.Width(strings.TrimSuffix(line, "\n")) > 80 {
+				t.Errorf("%q: too wide: %s", x.args, line)
+			}
+		}
 	}
-	out, code, err = planned(t, c, "--what-if", pod, "--sizes", "64M", "--algo", "hierarchical", "--nodes", "4")
-	if code != exitOK || !strings.Contains(out, "16, 8") || !strings.Contains(out, "different numbers of ranks") {
-		t.Errorf("as many nodes: %d %v\n%s", code, err, out)
+	for want, args := range map[string][]string{"TIME RANGE": nil, "B/A RANGE": {"--what-if", two}, "EXPOSED": {"--step-bytes", "1G"}} {
+		if out, code, err := planned(t, append(args, c, "--format", "detail")...); code != exitOK || !strings.Contains(out, want) {
+			t.Errorf("detail %q: exit %d, %v\n%s", args, code, err, out)
+		}
 	}
-	out, code, err = planned(t, c, "--step-bytes", "64M", "--compute", "3ms", "--overlap", "0.5", "--algo", "rails")
-	if code != exitOK || !strings.Contains(out, "EXPOSED") {
-		t.Errorf("%d %v\n%s", code, err, out)
+}
+
+// plannedRows returns the rows of busbw plan's CSV by their headings.
+func plannedRows(t *testing.T, args ...string) (rows []map[string]string) {
+	t.Helper()
+	out, _, err := planned(t, append(args, "--format", "csv")...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines, err := csv.NewReader(strings.NewReader(out)).ReadAll()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, line := range lines[1:] {
+		row := map[string]string{}
+		for i, cell := range line {
+			row[lines[0][i]] = cell
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+func TestPlanCSV(t *testing.T) {
+	c := describeIn(t, fourNodes)
+	number := func(row map[string]string, column string) float64 {
+		v, err := strconv.ParseFloat(row[column], 64)
+		if err != nil {
+			t.Fatalf("%s of %v: %v", column, row, err)
+		}
+		return v
+	}
+	slow := describeIn(t, strings.NewReplacer("four", "=slow", "50", "5").Replace(fourNodes))
+	rows := plannedRows(t, c, "--what-if", slow, "--sizes", "4G")
+	a, b := rows[0], rows[1]
+	if a["cluster"] != "four" || b["cluster"] != "'=slow" || b["bottleneck"] != "NIC" || b["extrapolated"] != "false" ||
+		b["predicted_engine"] != "nccl" || a["time_ratio"] != "" || number(b, "time_ratio") != number(b, "time_s")/number(a, "time_s") {
+		t.Errorf("%v", rows)
+	}
+	if bus := number(a, "busbw_gb_per_s"); number(a, "busbw_low_gb_per_s") >= bus || number(a, "busbw_high_gb_per_s") <= bus {
+		t.Errorf("range of busbw: %v", a)
+	}
+	s := plannedRows(t, c, "--step-bytes", "4G", "--buckets", "4", "--compute", "1s", "--overlap", "0.5")[0]
+	all := 4 * number(s, "time_s")
+	if s["step_bytes"] != "4294967296" || number(s, "communication_s") != all || number(s, "exposed_s") != all/2 ||
+		number(s, "step_s") != 1+all/2 || number(s, "exposed_share") != all/2/(1+all/2) || number(s, "step_high_s") <= 1+all/2 {
+		t.Errorf("%v", s)
 	}
 }
 
@@ -98,7 +164,11 @@ func TestPlanWrongUse(t *testing.T) {
 		{"require --step-bytes", []string{c, "--compute", "1s"}},
 		{"--check needs results", []string{c, "--check"}},
 		{"unknown format", []string{c, "--format", "xml"}},
-		{"omit", []string{c, "--what-if", c, "--format", "csv"}},
+		{"unknown engine", []string{c, "--engine", "mpi"}},
+		{"is for --engine native", []string{c, "--engine", "nccl", "--algo", "ring"}},
+		{"--metric", []string{c, "--metric", "algbw"}},
+		{"one of them", []string{c, "--profile", "hgx-h100-ndr"}},
+		{"hgx-h100-ndr", []string{"--profile", "hgx-h100"}},
 	} {
 		if _, code, err := planned(t, x.args...); code != exitUsage || !strings.Contains(err.Error(), x.want) {
 			t.Errorf("%q: exit %d, %v; want %q", x.args, code, err, x.want)
@@ -122,8 +192,26 @@ func TestPlanLikeLog(t *testing.T) {
 1000000 250000 float sum -1 106.0 9.43 14.15 0
 100000000 25000000 float sum -1 10006 9.99 14.99 0
 `)
-	out, errs, status := clitest.Run(t, "plan", "--like", log, "--nodes", "4", "--sizes", "64M", "--op", "all_reduce")
-	if status != exitOK || !strings.Contains(out, "one path") || !strings.Contains(out, " 14.9") {
+	out, errs, status := clitest.Run(t, "plan", "--like", log, "--nodes", "4", "--sizes", "64M", "--engine", "native")
+	if status != exitOK || !strings.Contains(out, "cannot separate NVLink") || !strings.Contains(out, " 15.00") {
+		t.Errorf("status %d: %s%s", status, out, errs)
+	}
+	rows := plannedRows(t, "--like", log, "--nodes", "2,64", "--sizes", "100000000")
+	if !strings.HasPrefix(rows[0]["busbw_gb_per_s"], "14.99") || rows[0]["extrapolated"] != "false" || rows[1]["extrapolated"] != "true" ||
+		rows[1]["predicted_engine"] != "nccl" {
+		t.Errorf("%v", rows)
+	}
+}
+
+// The acceptance of an earlier release ran on one machine, and measured its collectives at one size.
+func TestPlanLikeAcceptance(t *testing.T) {
+	dir, err := filepath.Abs("testdata/releases/4f6211a/acceptance")
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, errs, status := clitest.Run(t, "plan", "--like", dir, "--nodes", "16", "--sizes", "8,1M")
+	if status != exitOK || !strings.Contains(out, "from pair tests") || !strings.Contains(out, "non-blocking") ||
+		!strings.Contains(errs, "came from loopback") {
 		t.Errorf("status %d: %s%s", status, out, errs)
 	}
 }

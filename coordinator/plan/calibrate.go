@@ -12,6 +12,7 @@ import (
 	"busbw/collectives"
 	"busbw/collectives/ncclenv"
 	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Measured holds the path models fitted to measurements. Resources that ranks share (cores, memory, switches) make
@@ -24,6 +25,8 @@ type Measured struct {
 	errorFactors       map[string]Range  // range of measured/predicted time, by caseName
 	times              map[caseKey]Range // measured seconds
 	onePath            bool              // the network is known only from logs over all ranks, which mix it with NVLink
+	noise              float64           // median relative half-width of the confidence intervals
+	links              []string          // paths that come from other tests than collectives
 	Skipped            []string          // results that could not be used, and why
 }
 
@@ -57,13 +60,18 @@ func Calibrate(results []reports.Result, layout *Cluster) (*Machine, error) {
 	perNode := 1
 	paths := map[string][]point{}
 	var figures []reports.Measurement
-	for _, f := range reports.Measurements(results) {
+	var noise []float64
+	for _, f := range reports.Measurements(typicalGroups(results)) {
+		if f.Scope == record.PairScope || f.Scope == record.DeviceScope {
+			continue
+		}
 		path, p, err := pointOf(&f)
 		if err != nil {
 			m.skip(err.Error())
 			continue
 		}
 		figures = append(figures, f)
+		noise = append(noise, uncertainty(&f))
 		m.Ranks, m.Nodes = max(m.Ranks, f.Ranks), max(m.Nodes, f.Nodes)
 		if path == reports.IntraScope {
 			perNode = max(perNode, f.Ranks)
@@ -80,12 +88,27 @@ func Calibrate(results []reports.Result, layout *Cluster) (*Machine, error) {
 			paths[path] = append(paths[path], p)
 		}
 	}
-	if len(paths) == 0 {
-		return nil, fmt.Errorf("%w: no valid, timed result of scope intra or cross with a known algorithm%s",
+	pairs := pairTestsOf(results)
+	if len(paths) == 0 && !pairs.gbps.isSet() {
+		return nil, fmt.Errorf("%w: no valid, timed result of scope intra or cross with a known algorithm, and no pair test%s",
 			ErrNoMeasurements, strings.Join(append([]string{""}, m.Skipped...), "; skipped: "))
 	}
 	if len(paths[reports.CrossScope]) > 0 {
 		delete(paths, reports.GlobalScope)
+	}
+	if len(noise) > 0 {
+		m.noise = reports.Median(noise)
+	} else {
+		perNode = pairs.rails
+	}
+	c, err := layoutOrMeasured(layout, Cluster{Nodes: max(1, m.Nodes), GPUs: perNode}, results)
+	if err != nil {
+		return nil, err
+	}
+	if pairs.gbps.isSet() {
+		if err := m.describeLinks(c, pairs, paths); err != nil {
+			return nil, err
+		}
 	}
 	m.onePath = len(paths[reports.GlobalScope]) > 0
 	for _, path := range []string{reports.IntraScope, reports.CrossScope, reports.GlobalScope} {
@@ -93,17 +116,37 @@ func Calibrate(results []reports.Result, layout *Cluster) (*Machine, error) {
 			return nil, err
 		}
 	}
-	c := layout
-	if c == nil {
-		c = &Cluster{Name: "as measured", Nodes: max(1, m.Nodes), GPUs: perNode}
-		if err := c.applyDefaults(); err != nil {
-			return nil, fmt.Errorf("%w: the results describe an impossible cluster: %w", ErrNoMeasurements, err)
-		}
-	}
 	machine := c.Described()
 	machine.Measured = m
 	machine.recordErrors(figures)
 	return machine, nil
+}
+
+// layoutOrMeasured returns a copy of layout or, if it is nil, the measured cluster with all nodes of the results.
+func layoutOrMeasured(layout *Cluster, measured Cluster, results []reports.Result) (*Cluster, error) {
+	if layout != nil {
+		return new(*layout), nil
+	}
+	measured.Name = "as measured"
+	for i := range results {
+		if len(results[i].Pairs) > 0 {
+			measured.Nodes = max(measured.Nodes, results[i].Nodes)
+		}
+	}
+	if err := measured.applyDefaults(); err != nil {
+		return nil, fmt.Errorf("%w: the results describe an impossible cluster: %w", ErrNoMeasurements, err)
+	}
+	return &measured, nil
+}
+
+// uncertainty returns the relative half-width of a measurement's confidence interval. With too few samples for one,
+// it is that of their extremes.
+func uncertainty(f *reports.Measurement) float64 {
+	ends := [2]float64{f.Stats.Min, f.Stats.Max}
+	if f.Stats.Interval != nil {
+		ends = *f.Stats.Interval
+	}
+	return max(ends[1]-f.Stats.Median, f.Stats.Median-ends[0], 0) / f.Stats.Median
 }
 
 // recordTime stores a measured time, so that the range predicted for the same case includes it.
@@ -178,10 +221,15 @@ func (m *Measured) skip(why string) {
 	}
 }
 
+const variantsSkipped = "results of a split, or measured with -G, -u, -y or -a"
+
 // pointOf converts a measurement to a point of the path "intra", "cross", or "global" for both.
 func pointOf(f *reports.Measurement) (path string, p point, err error) {
 	if !f.Timed || f.HasWrongData() || f.IsPrediction() || f.Stats.Median <= 0 {
 		return "", p, errors.New("results that failed, have wrong data or no times, or are predictions")
+	}
+	if f.Variant() != "" {
+		return "", p, errors.New(variantsSkipped)
 	}
 	if p.op, err = collectives.ParseOp(f.Op); err != nil {
 		return "", p, err

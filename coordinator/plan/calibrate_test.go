@@ -79,9 +79,9 @@ func TestCalibrationFindsThePath(t *testing.T) {
 		nodes     int
 		want      string
 	}{
-		{"ring", 1 << 20, 17, "17 ranks are more than twice the measured 8"},
-		{"ring", 1 << 26, 8, "64 MiB is outside the measured 64 B to 16 MiB"},
-		{"ring", 32, 8, "32 B is outside"},
+		{"ring", 1 << 20, 17, "more than twice the measured 8 nodes"},
+		{"ring", 1 << 26, 8, "measured only from 64 B to 16 MiB"},
+		{"ring", 32, 8, "measured only from 64 B"},
 		{"halving", 1 << 20, 8, "all_reduce halving between nodes was not measured"},
 	} {
 		p, err := m.Predict(collectives.AllReduce, c.algorithm, c.bytes, c.nodes)

@@ -3,10 +3,12 @@ package plan
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 
 	"busbw/collectives"
 	"busbw/reports"
+	"busbw/reports/textfmt"
 )
 
 // predictMeasured predicts the time of a measured case, without a range. ok is false if the case cannot be
@@ -51,6 +53,41 @@ func (m *Measured) errorFactor(op collectives.Op, algorithm string) Range {
 	return all
 }
 
+// The narrowest range of a prediction from measurements, as fractions of its time. Both are assumptions: two runs
+// differ by some percent, and each doubling of the nodes may add a switch or a slower node.
+const (
+	minUncertainty         = 0.05
+	uncertaintyPerDoubling = 0.10
+)
+
+// doublings returns how often measured must be doubled to reach nodes.
+func doublings(measured, nodes int) float64 {
+	return max(0, math.Log2(float64(nodes)/float64(max(1, measured))))
+}
+
+// widen makes the range of p cover the errors of the fit, a measurement of the same case, the noise of the
+// measurements and the distance from them. A fit of two points has no errors, however noisy they are.
+func (m *Measured) widen(p *Prediction) {
+	spread := m.errorFactor(p.Op, p.Algorithm)
+	least := (1 + max(m.noise, minUncertainty)) * math.Pow(1+uncertaintyPerDoubling, doublings(m.Nodes, p.Nodes))
+	p.Low, p.High = min(p.Low*spread.Low, p.Seconds/least), max(p.High*spread.High, p.Seconds*least)
+	if t, ok := m.times[caseKey{caseName(p.Op, p.Algorithm), p.Nodes, p.Ranks, p.Bytes}]; ok {
+		p.Low, p.High = min(p.Low, t.Low), max(p.High, t.High)
+	}
+}
+
+// outsideSizes says that a size is not among the measured ones.
+func outsideSizes(what string, smallest, largest int64) string {
+	if smallest == largest {
+		return fmt.Sprintf("%s was measured only at %s", what, reports.SizeText(smallest))
+	}
+	return fmt.Sprintf("%s was measured only from %s to %s", what, reports.SizeText(smallest), reports.SizeText(largest))
+}
+
+func beyondNodes(measured int) string {
+	return "more than twice the measured " + textfmt.Count(max(1, measured), "node")
+}
+
 // extrapolations lists the ways in which a prediction goes beyond the measurements: an unmeasured algorithm or
 // size, or more than twice the ranks or nodes.
 func (m *Measured) extrapolations(p Prediction) (why []string) {
@@ -59,14 +96,13 @@ func (m *Measured) extrapolations(p Prediction) (why []string) {
 	case notMeasured:
 		why = append(why, k+" was not measured")
 	case otherSizes:
-		why = append(why, fmt.Sprintf("%s: %s is outside the measured %s to %s",
-			k, reports.SizeText(p.Bytes), reports.SizeText(m.minBytes[k]), reports.SizeText(m.maxBytes[k])))
+		why = append(why, outsideSizes(k, m.minBytes[k], m.maxBytes[k]))
 	}
-	if p.Ranks > 2*m.Ranks {
-		why = append(why, fmt.Sprintf("%d ranks are more than twice the measured %d", p.Ranks, m.Ranks))
-	}
-	if p.Nodes > 2*max(m.Nodes, 1) {
-		why = append(why, fmt.Sprintf("%d nodes are more than twice the measured %d", p.Nodes, m.Nodes))
+	switch {
+	case p.Nodes > 2*max(m.Nodes, 1):
+		why = append(why, beyondNodes(m.Nodes))
+	case p.Ranks > 2*m.Ranks:
+		why = append(why, fmt.Sprintf("more than twice the measured %d ranks", m.Ranks))
 	}
 	return why
 }

@@ -14,16 +14,74 @@ import (
 // Holdout is the result of CrossValidate.
 type Holdout struct {
 	Fitted, Predicted int
+	How               string    // which results were fitted
 	Errors            []float64 // |predicted/measured − 1| of each
 	Inside            int       // number of measured times within the predicted range
 	Uncertainty       []float64 // relative half-width of each measured median's confidence interval
 	ErrorsByScope     map[string][]float64
 }
 
+// Check fits the request's model to a part of its measurements, and reports the errors on the rest.
+func (q *Request) Check() (Holdout, error) {
+	engine, err := q.engine()
+	if err != nil {
+		return Holdout{}, err
+	}
+	if engine == reports.NCCLEngine {
+		return crossValidateNCCL(q.Like, q.Cluster)
+	}
+	return CrossValidate(q.Like)
+}
+
+// crossValidateNCCL predicts the largest number of nodes from the smaller ones. Without two numbers above one, it
+// predicts every other size.
+func crossValidateNCCL(results []reports.Result, layout *Cluster) (Holdout, error) {
+	h := Holdout{How: "every other size", ErrorsByScope: map[string][]float64{}}
+	all, err := fitNCCL(results, layout)
+	if err != nil {
+		return h, err
+	}
+	sizes := map[int64]bool{}
+	for _, p := range all.points {
+		sizes[p.Bytes] = true
+	}
+	fitSize := everyOther(sizes)
+	held := func(p ncclPoint) bool { return !fitSize[p.Bytes] }
+	domain := all.machine.NVLink.Domain
+	if slices.ContainsFunc(all.points, func(p ncclPoint) bool { return p.Nodes > 1 && p.Ranks > domain && p.Nodes < all.nodes }) {
+		h.How, held = fmt.Sprintf("those on fewer than %d nodes", all.nodes), func(p ncclPoint) bool { return p.Nodes == all.nodes }
+	}
+	part := &ncclFit{points: slices.DeleteFunc(slices.Clone(all.points), held)}
+	h.Fitted = len(part.points)
+	if err := part.fit(results, layout); err != nil {
+		return h, err
+	}
+	for _, m := range all.points {
+		if !held(m) || m.Ranks != m.Nodes*part.machine.GPUs {
+			continue
+		}
+		p, err := part.predict(m.op, m.Bytes, m.Nodes)
+		if err != nil {
+			return h, err
+		}
+		scope := reports.GlobalScope
+		if m.Nodes == 1 {
+			scope = reports.IntraScope
+		}
+		h.Predicted++
+		off := math.Abs(p.Seconds/m.Seconds - 1)
+		h.Errors, h.ErrorsByScope[scope] = append(h.Errors, off), append(h.ErrorsByScope[scope], off)
+		if m.Seconds >= p.Low && m.Seconds <= p.High {
+			h.Inside++
+		}
+	}
+	return h, nil
+}
+
 // CrossValidate fits every other size and rank count, including the first and last, and predicts the remaining
 // results.
 func CrossValidate(results []reports.Result) (Holdout, error) {
-	h := Holdout{ErrorsByScope: map[string][]float64{}}
+	h := Holdout{How: "every other size and rank count", ErrorsByScope: map[string][]float64{}}
 	sizes, ranks := map[int64]bool{}, map[int]bool{}
 	var figures []reports.Measurement
 	for _, f := range reports.Measurements(results) {
@@ -59,7 +117,9 @@ func CrossValidate(results []reports.Result) (Holdout, error) {
 		off := math.Abs(p.Seconds/f.Stats.Median - 1)
 		h.Errors = append(h.Errors, off)
 		h.ErrorsByScope[f.Scope] = append(h.ErrorsByScope[f.Scope], off)
-		if s := m.Measured.errorFactor(p.Op, p.Algorithm); f.Stats.Median >= p.Seconds*s.Low && f.Stats.Median <= p.Seconds*s.High {
+		p.Low, p.High = p.Seconds, p.Seconds
+		m.Measured.widen(&p)
+		if f.Stats.Median >= p.Low && f.Stats.Median <= p.High {
 			h.Inside++
 		}
 	}
@@ -87,7 +147,7 @@ func (h Holdout) Write(w io.Writer) error {
 		_, err := fmt.Fprintf(w, "%d results were fitted and none is left to predict: measure more sizes or numbers of ranks\n", h.Fitted)
 		return err
 	}
-	fmt.Fprintf(w, "fitted %d results (every other size and rank count) and predicted the other %d\n", h.Fitted, h.Predicted)
+	fmt.Fprintf(w, "fitted %d results (%s) and predicted the other %d\n", h.Fitted, h.How, h.Predicted)
 	var rows [][]string
 	row := func(name string, off []float64) {
 		sorted := slices.Sorted(slices.Values(off))

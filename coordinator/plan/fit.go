@@ -145,6 +145,9 @@ func fitBand(part []point) Band {
 		for _, p := range part {
 			if t := alpha*p.a + g*p.g; t > 0 {
 				ratio := (a1*p.a + g1*p.g) / t
+				if a1 == 0 || g1 == minInverseGBps { // the refit has lost a term: as for a single size
+					ratio = min(max(ratio, 0.5), 2)
+				}
 				change = Range{Low: min(change.Low, ratio), High: max(change.High, ratio)}
 			}
 		}

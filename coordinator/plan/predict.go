@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
-	"time"
 
 	"busbw/collectives"
-	"busbw/reports"
 )
 
 // Prediction is the predicted time of one operation, size and number of nodes.
@@ -59,11 +56,7 @@ func (m *Machine) predict(op collectives.Op, algorithm string, bytes int64, node
 	p.Low, p.Seconds, p.High = times[0], times[1], times[2]
 	p.Terms = shares(terms, times[1], times[3:])
 	if m.Measured != nil {
-		spread := m.Measured.errorFactor(op, algorithm)
-		p.Low, p.High = min(p.Low*spread.Low, p.Seconds), max(p.High*spread.High, p.Seconds)
-		if t, ok := m.Measured.times[caseKey{caseName(op, algorithm), nodes, p.Ranks, bytes}]; ok {
-			p.Low, p.High = min(p.Low, t.Low), max(p.High, t.High)
-		}
+		m.Measured.widen(&p)
 		p.Extrapolated = m.Measured.extrapolations(p)
 	}
 	return p, nil
@@ -170,41 +163,6 @@ func shares(terms []perturbation, seconds float64, slow []float64) (all []Term) 
 	}
 	slices.SortStableFunc(all, func(a, b Term) int { return cmp.Compare(b.Share, a.Share) })
 	return all
-}
-
-// Record converts the prediction to a result that is marked as predicted, for use in reports and comparisons.
-func (p *Prediction) Record(run, source string, now time.Time) reports.Result {
-	r := reports.Result{
-		Format: reports.Format, Time: now.UTC(), Run: run, Op: p.Op.String(), Algorithm: p.Algorithm,
-		Engine: reports.ModelEngine, Scope: reports.GlobalScope,
-		Dtype: "float", Ranks: p.Ranks, Nodes: p.Nodes, Groups: 1, Bytes: p.Bytes, Count: p.Bytes / 4, Mode: reports.Barrier, Aggregate: 1,
-		Predicted: &p.Seconds, Expected: &[2]float64{p.Low, p.High}, Source: source,
-	}
-	if p.asked() != p.Bytes {
-		r.Asked = p.Asked
-	}
-	if p.Nodes == 1 {
-		r.Scope = reports.IntraScope
-	}
-	if p.Op.Reduces() {
-		r.Redop = "sum"
-	}
-	if p.Op.Rooted() {
-		r.Root = new(int)
-	}
-	if p.Op.Blocked() {
-		r.Count /= int64(p.Ranks)
-	}
-	if b := p.bottlenecks(); b != "" {
-		r.Notes = append(r.Notes, "bound by "+b)
-	}
-	if p.Note != "" {
-		r.Notes = append(r.Notes, p.Note)
-	}
-	if len(p.Extrapolated) > 0 {
-		r.Notes = append(r.Notes, "extrapolated: "+strings.Join(p.Extrapolated, "; "))
-	}
-	return r
 }
 
 // asked returns the size that the user requested.

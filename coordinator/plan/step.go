@@ -6,13 +6,13 @@ import (
 	"io"
 	"time"
 
-	"busbw/collectives"
 	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // Step is a training step: a computation, and Buckets consecutive collectives with Bytes in total.
 type Step struct {
-	Op      collectives.Op
 	Bytes   int64
 	Buckets int
 	Compute time.Duration
@@ -42,12 +42,25 @@ func (t Step) Exposed(communication float64) float64 {
 	return communication - hidden
 }
 
-// WriteTable prints the step's time for each prediction.
-func (t Step) WriteTable(w io.Writer, predictions []Prediction) error {
-	fmt.Fprintf(w, "training step: %s of %s in %d bucket%s, computation %v, %s of the communication can overlap it\n",
-		t.Op, reports.SizeText(t.Bytes), t.Buckets, plural(t.Buckets), t.Compute, reports.ShareText(t.Overlap))
+// of returns the step whose collectives each take the predicted time.
+func (t Step) of(p *Prediction) *record.ModelStep {
+	exposed := func(seconds float64) float64 { return t.Exposed(seconds * float64(t.Buckets)) }
+	return &record.ModelStep{
+		Bytes: t.Bytes, Buckets: t.Buckets, Compute: t.Compute.Seconds(), Overlap: t.Overlap,
+		Exposed: record.Estimate{Likely: exposed(p.Seconds), Low: exposed(p.Low), High: exposed(p.High)},
+	}
+}
+
+func (t Step) title(s *Series) string {
+	return fmt.Sprintf("training step: %s of %s in %s, computation %v, %s of the communication can overlap it",
+		s.title(), reports.SizeText(t.Bytes), textfmt.Count(t.Buckets, "bucket"), t.Compute, reports.ShareText(t.Overlap))
+}
+
+// writeTable prints the step's time for each prediction.
+func (t Step) writeTable(w io.Writer, s *Series) error {
+	fmt.Fprintln(w, t.title(s))
 	var rows [][]string
-	for _, p := range predictions {
+	for _, p := range s.Predictions {
 		of := func(f func(float64) float64) Range {
 			return Range{Low: f(p.Low * float64(t.Buckets)), High: f(p.High * float64(t.Buckets))}
 		}
@@ -63,6 +76,6 @@ func (t Step) WriteTable(w io.Writer, predictions []Prediction) error {
 	if err := reports.Draw(w, heads, "rrlrrrlrll", rows); err != nil {
 		return err
 	}
-	fmt.Fprintln(w, "EXPOSED: communication that the step waits for. SHARE: EXPOSED / STEP.")
-	return writeFootnotes(w, predictions)
+	_, err := fmt.Fprintln(w, "EXPOSED: communication that the step waits for. SHARE: EXPOSED / STEP.")
+	return err
 }

@@ -1,62 +1,53 @@
 package plan
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 
 	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/terminal"
+	"busbw/reports/textfmt"
 )
 
-// WriteSummary prints the machine and the source of its path models.
-func (m *Machine) WriteSummary(w io.Writer) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "cluster    %s: nodes of %d rank%s", m.title(), m.GPUs, plural(m.GPUs))
-	if m.NVLink.Domain != m.GPUs {
-		fmt.Fprintf(&b, ", NVLink domains of %d", m.NVLink.Domain)
+// writeDetail writes a row for each case, after the basis and the fits of the designs.
+func (r *Report) writeDetail(b *bytes.Buffer, term terminal.Terminal) error {
+	w := &printer{Buffer: b, term: term}
+	var all []Prediction
+	for _, d := range r.Designs {
+		w.facts(d.basis)
+		for _, s := range d.Series {
+			all = append(all, s.Predictions...)
+		}
 	}
-	if m.NICs != m.GPUs {
-		fmt.Fprintf(&b, ", %d NIC%s per node", m.NICs, plural(m.NICs))
-	}
-	if m.Leaf.Nodes > 0 {
-		fmt.Fprintf(&b, ", leaves of %d nodes, oversubscription %g:1", m.Leaf.Nodes, m.Leaf.Oversubscription)
-	}
-	if m.NIC.Rails {
-		b.WriteString(", rail-optimised")
+	first := r.Designs[0]
+	if first.machine.Measured != nil && len(first.machine.Measured.Fits) > 0 {
+		if err := first.machine.WriteFits(b); err != nil {
+			return err
+		}
 	}
 	b.WriteByte('\n')
-	if m.Measured != nil {
-		fmt.Fprintf(&b, "paths      fitted to measurements of up to %d ranks and %d node%s\n",
-			m.Measured.Ranks, max(1, m.Measured.Nodes), plural(m.Measured.Nodes))
-		if m.Measured.onePath {
-			b.WriteString("note       a log over all ranks cannot separate NVLink from the network, so both are modelled as one path\n")
-			b.WriteString("           a few nodes can reach a higher busbw than the network delivers to many\n")
+	var err error
+	switch {
+	case r.Step != nil:
+		for _, d := range r.Designs {
+			for _, s := range d.Series {
+				err = errors.Join(err, r.Step.writeTable(b, &s))
+			}
 		}
-		for _, why := range m.Measured.Skipped {
-			fmt.Fprintf(&b, "skipped    %s\n", why)
-		}
-	} else {
-		b.WriteString("paths      from the cluster description, not measured\n")
+	case len(r.Designs) > 1:
+		err = r.writeComparison(b)
+	default:
+		err = writeTable(b, all)
 	}
-	for _, x := range []struct {
-		name string
-		way  PathModel
-	}{{"NVLink", m.Intra}, {"NIC", m.Cross}} {
-		if x.way != nil && m.Measured == nil {
-			fmt.Fprintf(&b, "%-10s latency %s, %s GB/s per rank and direction\n",
-				x.name, rangeText(x.way[0].Alpha, reports.TimeText), rangeText(x.way[0].GBps, reports.RateText))
-		}
-	}
-	_, err := io.WriteString(w, b.String())
+	writeFootnotes(b, all)
+	fmt.Fprintln(b, first.rangeMeaning(), "BUSBW: GB/s (1e9 B/s).")
 	return err
-}
-
-func (m *Machine) title() string {
-	if m.Name == "" {
-		return "unnamed"
-	}
-	return reports.Clean(m.Name)
 }
 
 // WriteFits prints the fits of a calibrated machine.
@@ -75,9 +66,12 @@ func (m *Machine) WriteFits(w io.Writer) error {
 					upTo = "larger"
 				}
 			}
-			rate := rangeText(b.GBps, reports.RateText)
-			if b.GBps.Low >= 1/minInverseGBps {
+			rate := rangeText(b.GBps, rateText)
+			switch unbounded := 0.01 / minInverseGBps; { // a borrowed fit scales the bound
+			case b.GBps.Low >= unbounded:
 				rate = "—"
+			case b.GBps.High >= unbounded:
+				rate = "at least " + rateText(b.GBps.Low)
 			}
 			alpha := rangeText(b.Alpha, reports.TimeText)
 			switch {
@@ -107,8 +101,8 @@ func (m *Machine) WriteFits(w io.Writer) error {
 	return err
 }
 
-// WriteTable prints one row per prediction.
-func WriteTable(w io.Writer, predictions []Prediction) error {
+// writeTable prints one row per prediction.
+func writeTable(w io.Writer, predictions []Prediction) error {
 	var rows [][]string
 	for _, p := range predictions {
 		bus := Range{Low: p.busbw(p.High), High: p.busbw(p.Low)}
@@ -117,48 +111,49 @@ func WriteTable(w io.Writer, predictions []Prediction) error {
 			rangeText(bus, rateText), p.bottlenecks()})
 	}
 	heads := []string{"OP", "NODES", "RANKS", "SIZE", "ALGORITHM", "TIME", "TIME RANGE", "BUSBW", "BUSBW RANGE", "BOUND BY"}
-	if err := reports.Draw(w, heads, "lrrrlrlrll", rows); err != nil {
-		return err
-	}
-	if err := writeFootnotes(w, predictions); err != nil {
-		return err
-	}
-	_, err := fmt.Fprintln(w, "BUSBW: GB/s (1e9 B/s).")
-	return err
+	return reports.Draw(w, heads, "lrrrlrlrll", rows)
 }
 
-// WriteComparison prints the predictions for two machines side by side. Uncertain values are assumed to be equal on
-// both, so best is compared with best and worst with worst.
-func WriteComparison(w io.Writer, a, b []Prediction, nameA, nameB string) error {
+const differentRanks = "A and B have different numbers of ranks; use --nodes to choose other cluster sizes."
+
+// writeComparison prints the predictions for two designs side by side.
+func (r *Report) writeComparison(w io.Writer) error {
 	var rows [][]string
 	same := true
-	for i, p := range a {
-		q := b[i]
-		change := Range{Low: q.Seconds / p.Seconds, High: q.Seconds / p.Seconds}
-		for _, x := range []float64{q.Low / p.Low, q.High / p.High} {
-			change = Range{Low: min(change.Low, x), High: max(change.High, x)}
+	for at, s := range r.Designs[1].Series {
+		for i := range s.Predictions {
+			p, q := r.baseline(at, i), &s.Predictions[i]
+			ratio := r.ratio(p, q)
+			same = same && p.Ranks == q.Ranks
+			rows = append(rows, []string{p.Op.String(), pairText(p.Nodes, q.Nodes), pairText(p.Ranks, q.Ranks),
+				reports.SizeText(p.asked()), p.Algorithm, reports.TimeText(p.Seconds) + p.extrapolationMark(), p.timeRange(),
+				q.Algorithm, reports.TimeText(q.Seconds) + q.extrapolationMark(), q.timeRange(),
+				ratioText(ratio), rangeText(Range{Low: ratio.Low, High: ratio.High}, threeDigits), q.bottlenecks()})
 		}
-		sure := ""
-		if change.Low < 1 && change.High > 1 {
-			sure = "~"
-		}
-		same = same && p.Ranks == q.Ranks
-		rows = append(rows, []string{p.Op.String(), pairText(p.Nodes, q.Nodes), pairText(p.Ranks, q.Ranks),
-			reports.SizeText(p.asked()), p.Algorithm, reports.TimeText(p.Seconds) + p.extrapolationMark(), p.timeRange(),
-			q.Algorithm, reports.TimeText(q.Seconds) + q.extrapolationMark(), q.timeRange(),
-			fmt.Sprintf("×%.3g", q.Seconds/p.Seconds) + sure,
-			rangeText(change, func(x float64) string { return fmt.Sprintf("%.3g", x) }), q.bottlenecks()})
 	}
-	fmt.Fprintf(w, "A: %s. B: %s.\n", nameA, nameB)
+	fmt.Fprintf(w, "A: %s. B: %s.\n", r.Designs[0].Name, r.Designs[1].Name)
 	heads := []string{"OP", "NODES", "RANKS", "SIZE", "A", "A TIME", "A RANGE", "B", "B TIME", "B RANGE", "B/A", "B/A RANGE", "B BOUND BY"}
 	if err := reports.Draw(w, heads, "lrrrlrllrlrll", rows); err != nil {
 		return err
 	}
 	if !same {
-		fmt.Fprintln(w, "A and B have different numbers of ranks; use --nodes to choose other cluster sizes.")
+		fmt.Fprintln(w, differentRanks)
 	}
-	fmt.Fprintln(w, "B/A: ratio of the times. ~: the range includes 1, so either may be faster.")
-	return writeFootnotes(w, append(append([]Prediction(nil), a...), b...))
+	_, err := fmt.Fprintln(w, "B/A: ratio of the times. ~: the range includes 1, so either may be faster.")
+	return err
+}
+
+func includesOne(ratio record.Estimate) bool { return ratio.Low < 1 && ratio.High > 1 }
+
+// ratioText formats a ratio, with "~" if its range includes 1.
+func ratioText(ratio record.Estimate) string {
+	switch {
+	case ratio.Likely == 0:
+		return textfmt.None
+	case includesOne(ratio):
+		return "×" + threeDigits(ratio.Likely) + "~"
+	}
+	return "×" + threeDigits(ratio.Likely)
 }
 
 // pairText formats a value of A and B, once if they are equal.
@@ -170,34 +165,41 @@ func pairText(a, b int) string {
 }
 
 // writeFootnotes explains the marks in a table.
-func writeFootnotes(w io.Writer, predictions []Prediction) error {
-	var b strings.Builder
-	seen, most := map[string]bool{}, 0.0
+func writeFootnotes(b *bytes.Buffer, predictions []Prediction) {
+	for _, why := range extrapolations(predictions) {
+		fmt.Fprintf(b, "*  extrapolated: %s\n", why)
+	}
+	for _, note := range notesOf(predictions) {
+		fmt.Fprintln(b, note)
+	}
+}
+
+// extrapolations returns the distinct ways in which predictions go beyond the measurements.
+func extrapolations(predictions []Prediction) (all []string) {
 	for _, p := range predictions {
-		for _, why := range p.Extrapolated {
-			if !seen[why] && len(seen) < 12 {
-				seen[why] = true
-				fmt.Fprintf(&b, "*  extrapolated: %s\n", why)
-			}
-		}
+		all = textfmt.AppendUnique(all, p.Extrapolated...)
 	}
+	return all
+}
+
+// notesOf returns the distinct notes of the predictions, after one on sizes that rounding has changed.
+func notesOf(predictions []Prediction) []string {
+	var notes []string
+	rounding := 0.0
 	for _, p := range predictions {
-		if p.Note != "" && !seen[p.Note] {
-			seen[p.Note] = true
-			fmt.Fprintln(&b, p.Note)
+		if p.Note != "" {
+			notes = append(notes, p.Note)
 		}
+		rounding = max(rounding, math.Abs(float64(p.Bytes)/float64(p.asked())-1))
 	}
-	for _, p := range predictions {
-		if off := max(p.asked(), p.Bytes) - min(p.asked(), p.Bytes); off > 0 {
-			most = max(most, float64(off)/float64(p.asked()))
-		}
+	switch {
+	case rounding > 1:
+		notes = slices.Insert(notes, 0, "sizes are as requested; the smallest are raised to one byte per rank")
+	case rounding > 0.001: // less does not show in the table
+		notes = slices.Insert(notes, 0,
+			"sizes are as requested; rounding to one equal block per rank changes them by up to "+reports.ShareText(rounding))
 	}
-	if most > 0.001 { // less does not show in the table
-		fmt.Fprintf(&b, "SIZE: as requested; rounding to one equal block per rank changes it by up to %s.\n", reports.ShareText(most))
-	}
-	b.WriteString("RANGE: with all uncertain inputs at their best and at their worst.\n")
-	_, err := io.WriteString(w, b.String())
-	return err
+	return distinct(notes)
 }
 
 func (p *Prediction) extrapolationMark() string {
@@ -224,7 +226,15 @@ func rateText(gbps float64) string {
 	if gbps == 0 {
 		return "—"
 	}
-	return reports.RateText(gbps)
+	return textfmt.PreciseRate(gbps)
+}
+
+// bottleneck returns the name of the largest term, or "" if there is none.
+func (p *Prediction) bottleneck() string {
+	if len(p.Terms) == 0 {
+		return ""
+	}
+	return p.Terms[0].Name
 }
 
 // bottlenecks lists the two largest terms.

@@ -72,6 +72,7 @@ type Result struct {
 	RunnerUp   *RunnerUp   `json:"runner_up,omitempty"`      // the second choice of auto
 	// Expected is the interval of a prediction without a measurement: low and high, in seconds.
 	Expected *[2]float64 `json:"expected,omitempty"`
+	Model    *Model      `json:"model,omitempty"` // absent unless busbw plan wrote the record
 	Limit    *Limit      `json:"limit,omitempty"`
 	Verbs    *Verbs      `json:"verbs,omitempty"` // absent if no data went over RC queue pairs
 	// Staged is the share, 0 to 1, of the bytes that GPU ranks sent without peer access that passed through
@@ -246,6 +247,9 @@ func (r *Result) Check() error {
 			return fmt.Errorf("pair %d of %d is %+v, with %d hosts and %d groups: expected two of the hosts for each group",
 				i, len(r.Pairs), p, n, r.Groups)
 		}
+	}
+	if err := r.Model.check(); err != nil {
+		return err
 	}
 	if r.Stated != nil {
 		if err := r.Stated.check(); err != nil {

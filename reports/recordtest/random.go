@@ -23,6 +23,11 @@ func Random(r *rand.Rand) record.Result {
 	if res.RunnerUp != nil {
 		res.RunnerUp.Slower = 1 + r.Float64()
 	}
+	if res.Model != nil {
+		for i := range res.Model.Measured {
+			res.Model.Measured[i] = record.ModelPoint{Nodes: 1 + i, Ranks: 8, Bytes: 1 + r.Int64N(1<<40), Seconds: 1 + r.Float64()}
+		}
+	}
 	if res.Limit != nil {
 		res.Limit.GBps = 1 + r.Float64()
 	}

@@ -121,7 +121,7 @@ func csvColumns() []csvColumn {
 }
 
 func writeCSV(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) error {
-	cols := csvColumns()
+	cols := append(csvColumns(), modelColumns(results)...)
 	row := make([]string, len(cols))
 	for i, c := range cols {
 		row[i] = c.heading

@@ -67,6 +67,7 @@ type page struct {
 	Matrices []*pageMatrix
 	Accept   []pageAccept // verdicts of busbw accept
 	Checks   *pageChecks  // nil if there are no findings
+	Plans    []pagePlan   // predictions of busbw plan
 	Runs     []pageRun
 	Folded   bool // collapse the runs, which are only evidence for the verdict
 
@@ -158,13 +159,19 @@ type pageTable struct {
 // newPage builds the data of the template.
 func newPage(results []record.Result, a *conclusion.Attachments) *page {
 	c := a.Conclude(results)
+	plans := pagePlans(results)
+	results = slices.DeleteFunc(slices.Clone(results), func(r record.Result) bool { return r.IsPrediction() })
 	p := &page{
+		Plans: plans, Charts: len(plans) > 0,
 		Class: verdictClass(c.Verdict), About: describeRun(results, a), Causes: pageCauses(a), Matrices: pageMatrices(results, a),
 		Accept: pageAcceptances(a.Accepted, a.WorstAcceptance()), Checks: newPageChecks(otherFindings(a)), Runs: runPages(results),
 		Odd: textfmt.PrintableAll(a.Odd), Details: detailsOf(results, a),
 	}
 	p.Title = strings.Join(append([]string{"busbw"}, p.About...), ", ")
 	p.Heading, p.Summary = headline(&c)
+	if len(plans) > 0 && len(results) == 0 && a.Empty() {
+		p.headPlans()
+	}
 	if p.Class == verdictClass(record.Pass) && c.Next == conclusion.NextPairs { // the data is right, but something is slow
 		p.Class = verdictClass(record.Warn)
 	}

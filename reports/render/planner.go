@@ -69,7 +69,13 @@ func writePlanner(b *bytes.Buffer, results []record.Result, _ terminal.Terminal)
 				mark = "?"
 			}
 			if m.IsPrediction() {
-				c.algorithm += ", predicted"
+				c.algorithm, mark = c.algorithm+", predicted", ""
+			}
+			if m.Model != nil {
+				limit = cmp.Or(textfmt.SanitizeCell(m.Model.Bottleneck), limit)
+				if len(m.Model.Extrapolated) > 0 {
+					mark = "*"
+				}
 			}
 			rows = append(rows, []string{textfmt.Size(p.size), terminal.CountCell(p.nodes), terminal.CountCell(p.ranks),
 				c.scope, c.algorithm, c.time, c.interval, c.algbw, c.busbw + mark, c.limit, c.share, limit})
@@ -82,7 +88,7 @@ func writePlanner(b *bytes.Buffer, results []record.Result, _ terminal.Terminal)
 	}
 	b.WriteString("Each row has the best algorithm and run. GB: 1e9 bytes. RANKS: per group. SHARE: busbw / limit. ?: noisy.\n")
 	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return m.IsPrediction() }) {
-		b.WriteString("In predicted rows, 95% CI holds the model's range instead.\n")
+		b.WriteString("In predicted rows, 95% CI holds the model's range instead. *: extrapolated.\n")
 	}
 	if omitted > 0 {
 		fmt.Fprintf(b, "Left out: %s without a bandwidth (wrong data, failed, or a single rank).\n", textfmt.Count(omitted, "result"))

@@ -73,6 +73,13 @@ func memorySize(r *record.Result) int {
 	if r.RunnerUp != nil {
 		n += int(unsafe.Sizeof(*r.RunnerUp)) + len(r.RunnerUp.Algorithm)
 	}
+	if m := r.Model; m != nil {
+		n += int(unsafe.Sizeof(*m)+unsafe.Sizeof(*m.Step)+unsafe.Sizeof(*m.Ratio)) + len(m.Measured)*int(unsafe.Sizeof(m.Measured[0]))
+		n += len(m.Engine) + len(m.Algorithm) + len(m.Bottleneck) + len(m.Note) + stringsSize(m.Extrapolated)
+		for _, f := range m.Basis {
+			n += int(unsafe.Sizeof(f)) + len(f.Label) + len(f.Text)
+		}
+	}
 	if r.Stated != nil {
 		n += int(unsafe.Sizeof(*r.Stated)) + len(r.Stated.Time)
 	}

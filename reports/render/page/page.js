@@ -75,6 +75,63 @@
     });
   }
 
+  // predicted returns the chart of a plan against x, "nodes" or "bytes". Each of the chosen values of the other has a curve.
+  function predicted(at, data, x, y) {
+    const bus = y === 'bus', by = x === 'nodes' ? 'bytes' : 'nodes', series = [];
+    const label = { bytes, nodes: (n) => n + (n === 1 ? ' node' : ' nodes') };
+    const palette = ['intra', 'cross', 'global', 'pairs', 'bad', 'warn'].map(css);
+    const value = (p) => bus ? p.bus : p.time;
+    const of = (points, key) => (points || []).filter((p) => p[by] === key && value(p) > 0).sort((a, b) => a[x] - b[x]);
+    const cross = 'path://M0 2L2 0L5 3L8 0L10 2L7 5L10 8L8 10L5 7L2 10L0 8L3 5Z';
+    const dots = (name, points, color) => points.length && series.push({
+      name, type: 'scatter', symbol: cross, symbolSize: 10, itemStyle: { color, opacity: 1 }, z: 3,
+      data: points.map((p) => ({ value: [p[x], value(p)], text: p.text })),
+    });
+    const keys = data.curves[by];
+    keys.forEach((key, i) => {
+      const name = label[by](key), color = palette[i % palette.length], points = of(data.points, key);
+      const ends = (p) => bus ? [p.busLo, p.busHi] : p.range;
+      const ranged = points.filter((p) => p.range && ends(p)[0] > 0);
+      series.push({
+        name, type: 'line', symbol: 'circle', symbolSize: 10, showAllSymbol: true, lineStyle: { color, width: 2 }, itemStyle: { color },
+        data: points.map((p) => ({ value: [p[x], value(p)], text: p.text, symbol: p.shape,
+          itemStyle: p.unsure ? { color: css('card'), borderColor: color, borderWidth: 2 } : undefined })),
+      });
+      series.push({ // the band is drawn once, with its first point
+        name, type: 'custom', silent: true, tooltip: { show: false }, encode: { x: 0, y: [1, 2] }, z: 1, itemStyle: { color },
+        data: ranged.map((p) => [p[x], ...ends(p)]),
+        renderItem: (params, api) => {
+          if (params.dataIndex > 0) return null;
+          const edge = (end) => ranged.map((p) => api.coord([p[x], ends(p)[end]]));
+          const style = ranged.length > 1 ? { fill: color, opacity: 0.16 } : { stroke: color, lineWidth: 10, opacity: 0.25 };
+          return { type: 'polygon', shape: { points: [...edge(0), ...edge(1).reverse()] }, style };
+        },
+      });
+      dots(name, of(data.measured, key), color);
+    });
+    if (by === 'nodes') { // measurements on other numbers of nodes
+      const others = [...new Set((data.measured || []).map((p) => p.nodes))].filter((n) => !keys.includes(n));
+      others.slice(keys.length - palette.length || others.length).forEach((n, i) =>
+        dots(label.nodes(n) + ', measured', of(data.measured, n), palette[keys.length + i]));
+    }
+    const seen = series.flatMap((s) => s.data.map((p) => (p.value || p)[0]));
+    const power = (round, n) => 2 ** round(Math.log2(n));
+    const least = Math.min(...seen), most = Math.max(...seen), counts = [...new Set(seen)];
+    const ticks = x === 'nodes' ? { customValues: counts } : {};
+    return Object.assign(base(), {
+      tooltip: Object.assign(base().tooltip, { trigger: 'item', formatter: (p) => escape(p.data.text), extraCssText: 'white-space: normal; max-width: 20rem' }),
+      legend: legend(at, series),
+      grid: { left: 72, right: 24, top: legendHeight(at, series), bottom: 44 },
+      xAxis: axis({
+        type: 'log', logBase: 2, min: x === 'nodes' ? least / 1.3 : power(Math.ceil, least) / 2, max: x === 'nodes' ? most * 1.3 : power(Math.floor, most) * 2,
+        name: x === 'nodes' ? 'nodes' : 'size', nameLocation: 'middle', nameGap: 28, axisTick: ticks, splitLine: { show: false },
+        axisLabel: { color: css('soft'), formatter: x === 'nodes' ? (n) => Math.round(n) : bytes, hideOverlap: true, ...ticks },
+      }),
+      yAxis: axis({ type: bus ? 'value' : 'log', name: bus ? 'busbw, GB/s' : 'time', nameLocation: 'middle', nameGap: 56, axisLine: { show: false }, axisLabel: { color: css('soft'), formatter: bus ? (v) => +v.toPrecision(3) : time } }),
+      series,
+    });
+  }
+
   function dist(data, size) {
     const rows = (data.dist.find((d) => d.size === size) || { rows: [] }).rows;
     const names = rows.map((r) => r.name);
@@ -103,6 +160,8 @@
     const y = () => (group.querySelector('.show input:checked') || { value: 'bus' }).value;
     const add = (selector, option) => group.querySelectorAll(selector).forEach((at) => charts.push({ at, group, option: () => option(at) }));
     add('.chart.sizes', (at) => sizes(at, data, y()));
+    add('.chart.by-nodes', (at) => predicted(at, data, 'nodes', y()));
+    add('.chart.by-size', (at) => predicted(at, data, 'bytes', y()));
     add('.chart.dist', () => dist(data, size()));
     group.addEventListener('change', () => charts.filter((c) => c.group === group && c.chart).forEach(draw));
     const select = group.querySelector('select');

@@ -1,0 +1,108 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+const loopbackWarning = "the results came from loopback: all their nodes were one machine, so the predictions say nothing about " +
+	"a network; measure real nodes with busbw run --join"
+
+// onLoopback reports whether a result between nodes was measured on a single machine.
+func onLoopback(results []reports.Result) bool {
+	return slices.ContainsFunc(results, func(r reports.Result) bool {
+		return r.Nodes > 1 && (r.OneMachine || r.Limit != nil && r.Limit.Name == record.LoopbackLimit)
+	})
+}
+
+// describe returns what the predictions of a design rest on. described is false if only measurements define it.
+func (d *Design) describe(described, loopback bool) []record.ModelFact {
+	var facts []record.ModelFact
+	add := func(label string, texts ...string) {
+		for _, text := range texts {
+			facts = append(facts, record.ModelFact{Label: label, Text: text})
+		}
+	}
+	m := d.machine
+	add("cluster", m.summary())
+	switch {
+	case d.like != nil:
+		add("engine", "NCCL, modelled and fitted to "+d.like.source())
+		add("fitted", d.like.parameters())
+		add("assumed", d.like.assumed...)
+		add("fabric", m.fabricBeyond(d.like.nodes, described))
+		add("skipped", d.like.skipped...)
+	case m.Measured != nil:
+		add("engine", fmt.Sprintf("busbw's own schedules, simulated on paths fitted to measurements of up to %d ranks and %s",
+			m.Measured.Ranks, textfmt.Count(max(1, m.Measured.Nodes), "node")))
+		if m.Measured.onePath {
+			add("note", "a log over all ranks cannot separate NVLink from the network, so both are modelled as one path; "+
+				"a few nodes can reach a higher busbw than the network delivers to many")
+		}
+		add("paths", m.Measured.links...)
+		add("fabric", m.fabricBeyond(m.Measured.Nodes, described))
+		add("skipped", m.Measured.Skipped...)
+	case d.Engine == reports.NCCLEngine:
+		add("engine", "NCCL, modelled from the description, not measured")
+		add("assumed", m.Assumptions()...)
+	default:
+		add("engine", "busbw's own schedules, simulated from the description, not measured")
+		add("NVLink", m.Intra.summary()...)
+		add("NIC", m.Cross.summary()...)
+	}
+	if loopback {
+		add("warning", loopbackWarning)
+	}
+	return facts
+}
+
+func (m *Machine) title() string {
+	if m.Name == "" {
+		return "unnamed"
+	}
+	return reports.Clean(m.Name)
+}
+
+// summary describes the nodes and switches in one line.
+func (m *Machine) summary() string {
+	parts := []string{m.title() + ": nodes of " + textfmt.Count(m.GPUs, "rank")}
+	if m.NVLink.Domain != m.GPUs {
+		parts = append(parts, fmt.Sprintf("NVLink domains of %d", m.NVLink.Domain))
+	}
+	if m.NICs != m.GPUs {
+		parts = append(parts, textfmt.Count(m.NICs, "NIC")+" per node")
+	}
+	if m.Leaf.Nodes > 0 {
+		parts = append(parts, fmt.Sprintf("leaves of %d nodes, oversubscription %g:1", m.Leaf.Nodes, m.Leaf.Oversubscription))
+	}
+	if m.NIC.Rails {
+		parts = append(parts, "rail-optimised")
+	}
+	return strings.Join(parts, ", ")
+}
+
+// summary describes a path of a description. It returns nothing if the path is not described.
+func (w PathModel) summary() []string {
+	if w == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("latency %s, %s GB/s per rank and direction",
+		rangeText(w[0].Alpha, reports.TimeText), rangeText(w[0].GBps, rateText))}
+}
+
+// fabricBeyond states the network that is assumed beyond the measured nodes.
+func (m *Machine) fabricBeyond(measured int, described bool) string {
+	text := fmt.Sprintf("beyond the %s measured, ", textfmt.Count(max(1, measured), "node"))
+	switch {
+	case m.Leaf.Nodes > 0:
+		return text + fmt.Sprintf("as described: leaves of %d nodes, oversubscription %g:1", m.Leaf.Nodes, m.Leaf.Oversubscription)
+	case described:
+		return text + "assumed to be non-blocking: the description has no leaves"
+	}
+	return text + "assumed to be non-blocking, with no further switch latency; to change that, add a description with leaves"
+}

@@ -1,0 +1,382 @@
+package plan
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/terminal"
+	"busbw/reports/textfmt"
+)
+
+// Metric is what the cells of a grid show.
+type Metric string
+
+// The metrics. AutoMetric shows the time of sizes below 1 MiB, whose bandwidth is near zero, and otherwise the busbw.
+const (
+	AutoMetric  Metric = "auto"
+	BusbwMetric Metric = "busbw"
+	TimeMetric  Metric = "time"
+)
+
+// Metrics returns all metrics.
+func Metrics() []Metric { return []Metric{AutoMetric, BusbwMetric, TimeMetric} }
+
+func (m Metric) showsTime(p *Prediction) bool {
+	return m == TimeMetric || m != BusbwMetric && p.asked() < 1<<20
+}
+
+// gridWidth bounds the lines of the default output, so that it can be pasted into a mail or a ticket.
+const gridWidth = 80
+
+// printer writes the default output.
+type printer struct {
+	*bytes.Buffer
+	term   terminal.Terminal
+	metric Metric
+}
+
+// writeGrids writes a grid for each design and series, and then the grids that compare two designs.
+func (r *Report) writeGrids(b *bytes.Buffer, term terminal.Terminal, metric Metric) {
+	term.Width = min(term.Width, gridWidth)
+	w := &printer{Buffer: b, term: term, metric: metric}
+	for i, d := range r.Designs {
+		if i > 0 {
+			w.WriteByte('\n')
+		}
+		if len(r.Designs) > 1 {
+			w.fact("design", "AB"[i:i+1])
+		}
+		w.facts(d.basis)
+		for _, s := range d.Series {
+			w.WriteByte('\n')
+			if r.Step != nil {
+				w.stepTable(r.Step, &s)
+			} else {
+				w.series(&s)
+			}
+			w.explain(&s)
+		}
+	}
+	if len(r.Designs) > 1 {
+		w.ratios(r)
+	}
+	w.WriteByte('\n')
+	w.line(r.Designs[0].rangeMeaning())
+	w.line("GB: 1e9 bytes. --format detail has a row for each case.")
+}
+
+// rangeMeaning says where the ranges of a design come from.
+func (d *Design) rangeMeaning() string {
+	switch {
+	case d.like != nil, d.machine.Measured != nil:
+		return "Ranges cover the scatter of the measurements, and widen beyond them."
+	case d.Engine == reports.NCCLEngine:
+		return "Ranges come from the model's errors on published measurements."
+	}
+	return "Ranges span all uncertain inputs at their best and at their worst."
+}
+
+func (w *printer) line(text string) { w.term.Wrap(w.Buffer, "", "", text) }
+
+func (w *printer) fact(label, text string) {
+	const indent = 11
+	w.term.Wrap(w.Buffer, fmt.Sprintf("%-*s", indent, label), strings.Repeat(" ", indent), text)
+}
+
+// facts writes facts. A label that repeats is written once.
+func (w *printer) facts(facts []record.ModelFact) {
+	for i, f := range facts {
+		if i > 0 && facts[i-1].Label == f.Label {
+			f.Label = ""
+		}
+		w.fact(f.Label, f.Text)
+	}
+}
+
+func (s *Series) title() string {
+	if s.Algorithm == record.BestAlgorithm {
+		return s.Op.String()
+	}
+	return caseName(s.Op, s.Algorithm)
+}
+
+// series writes the grid of the predictions, and below it that of their ranges.
+func (w *printer) series(s *Series) {
+	timed := func(p Prediction) bool { return w.metric.showsTime(&p) }
+	unit := "busbw in GB/s"
+	if !slices.ContainsFunc(s.Predictions, func(p Prediction) bool { return !timed(p) }) {
+		unit = "time"
+	} else if slices.ContainsFunc(s.Predictions, timed) {
+		unit += "; time below 1 MiB"
+	}
+	w.line(s.title() + ": " + unit)
+	g := newGrid(s.Predictions, func(i int) string {
+		p := &s.Predictions[i]
+		if w.metric.showsTime(p) {
+			return shortTimes(p.Seconds) + cmp.Or(p.extrapolationMark(), " ")
+		}
+		return rateText(p.busbw(p.Seconds)) + cmp.Or(p.extrapolationMark(), " ")
+	})
+	w.grid(g.withHeads(s.Predictions, "nodes", "ranks"))
+	w.WriteByte('\n')
+	w.line("range")
+	g = newGrid(s.Predictions, func(i int) string {
+		p := &s.Predictions[i]
+		if w.metric.showsTime(p) {
+			return shortTimes(p.Low, p.High) + " "
+		}
+		if p.busbw(p.Seconds) == 0 {
+			return textfmt.None + " "
+		}
+		return shortRange(p.busbw(p.High), p.busbw(p.Low)) + " "
+	})
+	w.grid(g.withHeads(s.Predictions, "nodes"))
+}
+
+// explain writes the bottlenecks, the algorithms and the meaning of the marks.
+func (w *printer) explain(s *Series) {
+	w.WriteByte('\n')
+	facts := bottleneckFacts(s.Predictions)
+	if s.Algorithm == record.BestAlgorithm {
+		var names []string
+		for _, p := range s.Predictions {
+			names = textfmt.AppendUnique(names, p.Algorithm)
+		}
+		facts = append(facts, record.ModelFact{Label: "algorithms", Text: strings.Join(names, ", ")})
+	}
+	for _, why := range extrapolations(s.Predictions) {
+		facts = append(facts, record.ModelFact{Label: "*", Text: "extrapolated: " + why})
+	}
+	const maxNotes = 4
+	notes := notesOf(s.Predictions)
+	if len(notes) > maxNotes {
+		notes = append(notes[:maxNotes-1], fmt.Sprintf("--format detail has %d more notes", len(notes)-maxNotes+1))
+	}
+	for _, note := range notes {
+		facts = append(facts, record.ModelFact{Label: "note", Text: note})
+	}
+	w.facts(facts)
+}
+
+// bottleneckFacts describes how the bottleneck changes with the size, in one fact for each run of node counts that agree.
+func bottleneckFacts(predictions []Prediction) []record.ModelFact {
+	var texts []string
+	var counts [][]string
+	for _, column := range columnsOf(predictions) {
+		text, nodes := bottleneckBySize(column), strconv.Itoa(column[0].Nodes)
+		if last := len(texts) - 1; last >= 0 && texts[last] == text {
+			counts[last] = append(counts[last], nodes)
+			continue
+		}
+		texts, counts = append(texts, text), append(counts, []string{nodes})
+	}
+	var facts []record.ModelFact
+	for i, text := range texts {
+		if text == "" {
+			continue
+		}
+		if len(texts) > 1 {
+			noun := " nodes: "
+			if slices.Equal(counts[i], []string{"1"}) {
+				noun = " node: "
+			}
+			text = strings.Join(counts[i], ", ") + noun + text
+		}
+		facts = append(facts, record.ModelFact{Label: "bottleneck", Text: text})
+	}
+	return facts
+}
+
+// bottleneckBySize returns a text such as "latency up to 8 MiB, then NIC".
+func bottleneckBySize(column []Prediction) string {
+	column = slices.SortedFunc(slices.Values(column), func(a, b Prediction) int { return cmp.Compare(a.asked(), b.asked()) })
+	var parts []string
+	for i := range len(column) - 1 {
+		if value := column[i].bottleneck(); value != column[i+1].bottleneck() {
+			parts = append(parts, value+" up to "+reports.SizeText(column[i].asked())+", ")
+		}
+	}
+	if len(parts) > 0 {
+		parts = append(parts, "then ")
+	}
+	return strings.Join(parts, "") + column[len(column)-1].bottleneck()
+}
+
+// columnsOf splits the predictions of a series by their number of nodes.
+func columnsOf(predictions []Prediction) (columns [][]Prediction) {
+	from := 0
+	for i := range predictions {
+		if i+1 == len(predictions) || predictions[i+1].Nodes != predictions[i].Nodes {
+			columns = append(columns, predictions[from:i+1])
+			from = i + 1
+		}
+	}
+	return columns
+}
+
+// ratios writes the time of the second design relative to the first.
+func (w *printer) ratios(r *Report) {
+	sameRanks, unsure := true, false
+	for at, s := range r.Designs[1].Series {
+		what := "time"
+		if r.Step != nil {
+			what = "time of the step"
+		}
+		w.WriteByte('\n')
+		w.line(fmt.Sprintf("%s: B/A, the %s of B divided by that of A, and its range", s.title(), what))
+		g := newGrid(s.Predictions, func(i int) string {
+			a, b := r.baseline(at, i), &s.Predictions[i]
+			ratio := r.ratio(a, b)
+			sameRanks, unsure = sameRanks && a.Ranks == b.Ranks, unsure || includesOne(ratio)
+			if low, high := threeDigits(ratio.Low), threeDigits(ratio.High); low != high {
+				return ratioText(ratio) + " (" + low + "–" + high + ") "
+			}
+			return ratioText(ratio) + " "
+		})
+		nodes, ranks, i := []string{"nodes"}, []string{"ranks"}, 0
+		for _, column := range columnsOf(s.Predictions) {
+			a := r.baseline(at, i)
+			nodes, ranks = append(nodes, pairText(a.Nodes, column[0].Nodes)+" "), append(ranks, pairText(a.Ranks, column[0].Ranks)+" ")
+			i += len(column)
+		}
+		g.heads = [][]string{nodes, ranks}
+		w.grid(g)
+	}
+	if unsure {
+		w.fact("~", "the range includes 1, so either may be faster")
+	}
+	if !sameRanks {
+		w.fact("note", differentRanks)
+	}
+}
+
+// stepTable writes the time of a training step for each number of nodes.
+func (w *printer) stepTable(t *Step, s *Series) {
+	w.line(t.title(s))
+	g := grid{heads: [][]string{{"nodes", "ranks", "communication ", "exposed", "step", "range of step", "share"}}}
+	for i := range s.Predictions {
+		p := &s.Predictions[i]
+		step := t.of(p)
+		seconds := step.Seconds()
+		g.rows = append(g.rows, []string{
+			strconv.Itoa(p.Nodes), strconv.Itoa(p.Ranks), reports.TimeText(p.Seconds*float64(t.Buckets)) + cmp.Or(p.extrapolationMark(), " "),
+			reports.TimeText(step.Exposed.Likely), reports.TimeText(seconds.Likely), shortTimes(seconds.Low, seconds.High),
+			reports.ShareText(step.ExposedShare()),
+		})
+	}
+	w.grid(g)
+	w.line("exposed: communication that the step waits for. share: exposed / step.")
+}
+
+// grid is a table of right-aligned cells, whose first column names the rows.
+type grid struct {
+	heads, rows [][]string
+}
+
+// newGrid returns a grid with a row for each size and a column for each number of nodes. cell formats a prediction.
+func newGrid(predictions []Prediction, cell func(i int) string) grid {
+	var g grid
+	columns := columnsOf(predictions)
+	for row, p := range columns[0] {
+		cells := []string{reports.SizeText(p.asked())}
+		for column := range columns {
+			text := "" // an interrupted run leaves the last column incomplete
+			if row < len(columns[column]) {
+				text = cell(column*len(columns[0]) + row)
+			}
+			cells = append(cells, text)
+		}
+		g.rows = append(g.rows, cells)
+	}
+	return g
+}
+
+// withHeads heads the columns with their numbers of nodes and, if there is a second label, of ranks.
+func (g grid) withHeads(predictions []Prediction, labels ...string) grid {
+	for row, label := range labels {
+		cells := []string{label}
+		for _, column := range columnsOf(predictions) {
+			cells = append(cells, strconv.Itoa([]int{column[0].Nodes, column[0].Ranks}[row])+" ")
+		}
+		g.heads = append(g.heads, cells)
+	}
+	return g
+}
+
+// grid writes g. Columns that do not fit continue in further blocks below.
+func (w *printer) grid(g grid) {
+	const gap = 2
+	all := slices.Concat(g.heads, g.rows)
+	widths := make([]int, len(all[0]))
+	for _, row := range all {
+		for i, cell := range row {
+			row[i] = w.term.Text(cell)
+			widths[i] = max(widths[i], terminal.Width(row[i]))
+		}
+	}
+	for from := 1; from < len(widths); {
+		to, width := from+1, widths[0]+gap+widths[from]
+		for ; to < len(widths) && width+gap+widths[to] <= w.term.Width; to++ {
+			width += gap + widths[to]
+		}
+		if from > 1 {
+			w.WriteByte('\n')
+		}
+		for i, row := range all {
+			if i == len(g.heads) {
+				w.WriteString(w.term.Text(strings.Repeat("─", width)) + "\n")
+			}
+			line := padLeft(row[0], widths[0])
+			for column := from; column < to; column++ {
+				line += padLeft(row[column], gap+widths[column])
+			}
+			w.WriteString(strings.TrimRight(line, " ") + "\n")
+		}
+		from = to
+	}
+}
+
+func padLeft(text string, width int) string {
+	return strings.Repeat(" ", width-terminal.Width(text)) + text
+}
+
+// threeDigits formats v with three significant digits and no exponent.
+func threeDigits(v float64) string {
+	decimals := 0
+	if v > 0 {
+		decimals = max(0, 2-int(math.Floor(math.Log10(v/0.9995))))
+	}
+	return strconv.FormatFloat(v, 'f', decimals, 64)
+}
+
+// shortRange formats one number, or a range without spaces.
+func shortRange(values ...float64) string {
+	var texts []string
+	for _, v := range values {
+		texts = textfmt.AppendUnique(texts, threeDigits(v))
+	}
+	return strings.Join(texts, "–")
+}
+
+// shortTimes formats a time, or a range of times in the unit of the lower.
+func shortTimes(seconds ...float64) string {
+	name, unit := "µs", 1e-6
+	switch {
+	case seconds[0] >= 0.9995:
+		name, unit = "s", 1
+	case seconds[0] >= 0.9995e-3:
+		name, unit = "ms", 1e-3
+	}
+	var values []float64
+	for _, t := range seconds {
+		values = append(values, t/unit)
+	}
+	return shortRange(values...) + " " + name
+}

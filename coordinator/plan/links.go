@@ -1,0 +1,144 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+
+	"busbw/collectives"
+	"busbw/rdma/naming"
+	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/stats"
+)
+
+// pairTests is what the pair tests of an acceptance, or of busbw pairs, say about the network. Its ranges are the
+// quartiles of the pairs, so that a few faulty ports do not count.
+type pairTests struct {
+	gbps    Range // per rail, one way, at the largest size; zero if there was no such test
+	latency Range // µs, one way; zero if there was no such test
+	rails   int
+}
+
+// maxLatencyBytes is the largest message whose time counts as pure latency.
+const maxLatencyBytes = 64
+
+func pairTestsOf(results []reports.Result) (t pairTests) {
+	var rates, latencies []float64
+	var largest int64
+	for i := range results {
+		r := &results[i]
+		if r.Scope != record.PairScope || r.Error != "" {
+			continue
+		}
+		oneWay := r.Op == naming.WriteBandwidth || r.Op == collectives.Broadcast.String()
+		if oneWay && r.Bytes > largest {
+			rates, largest = nil, r.Bytes
+		}
+		for _, p := range (&reports.Measurement{Result: *r}).PairTimes() {
+			t.rails = max(t.rails, p.Rail+1)
+			switch {
+			case r.Bytes <= maxLatencyBytes && r.Op != naming.WriteBandwidth:
+				latencies = append(latencies, p.Seconds*1e6)
+			case oneWay && r.Bytes == largest:
+				rates = append(rates, float64(r.Bytes)/p.Seconds/1e9)
+			}
+		}
+	}
+	t.gbps, t.latency = quartiles(rates), quartiles(latencies)
+	return t
+}
+
+func quartiles(values []float64) Range {
+	if len(values) == 0 {
+		return Range{}
+	}
+	slices.Sort(values)
+	return Range{Low: stats.NearestRank(values, 0.25), High: stats.NearestRank(values, 0.75)}
+}
+
+func (t pairTests) String() string {
+	text := fmt.Sprintf("from pair tests, %s GB/s per rail", rangeText(t.gbps, rateText))
+	if t.latency.isSet() {
+		text += ", latency " + rangeText(t.latency.scaled(1e-6), reports.TimeText)
+	}
+	return text
+}
+
+// perNIC returns the rate of one of a cluster's NICs. The rails of a node share its NICs.
+func (t pairTests) perNIC(c *Cluster) Range {
+	return t.gbps.scaled(max(1, float64(t.rails)/float64(c.NICs)))
+}
+
+// typicalGroups turns the results of an acceptance's blocks into results over all ranks of one block. Their time is
+// that of the median block, because the slowest may have a faulty node. It does the same for its tests of single nodes.
+func typicalGroups(results []reports.Result) []reports.Result {
+	out := slices.Clone(results)
+	for i := range out {
+		r := &out[i]
+		switch {
+		case len(r.Blocks) > 0 && r.Scope != reports.CrossScope && len(r.Blocks[0]) > 0:
+			r.Scope, r.Nodes = reports.GlobalScope, len(r.Blocks[0])
+		case r.Scope != reports.IntraScope || r.Verb != acceptVerb:
+			continue
+		}
+		if r.Groups > 1 && r.Ranks > 0 && len(r.RankP50) == r.Groups*r.Ranks && len(r.Seconds) > 0 {
+			var times []float64
+			for group := range slices.Chunk(r.RankP50, r.Ranks) {
+				times = append(times, slices.Max(group))
+			}
+			r.Seconds = []float64{reports.Median(times)}
+		}
+		if r.Scope == reports.GlobalScope {
+			r.Groups, r.Blocks = 1, nil
+		}
+	}
+	return out
+}
+
+const acceptVerb = "accept"
+
+// narrowSizes is the ratio of sizes below which results are too alike to separate latency from bandwidth.
+const narrowSizes = 16
+
+func hasNarrowSizes(points []point) bool {
+	return !slices.ContainsFunc(points, func(p point) bool {
+		return p.bytes >= narrowSizes*points[0].bytes || points[0].bytes >= narrowSizes*p.bytes
+	})
+}
+
+// describeLinks writes the paths into c that an acceptance has measured at about one size, and removes their points.
+// The network is that of the pair tests. Within a node, the latency is the description's or the default.
+func (m *Measured) describeLinks(c *Cluster, t pairTests, paths map[string][]point) error {
+	whole := Range{Low: 1, High: 1}
+	if hasNarrowSizes(paths[reports.CrossScope]) && hasNarrowSizes(paths[reports.GlobalScope]) {
+		delete(paths, reports.CrossScope)
+		delete(paths, reports.GlobalScope)
+		c.NIC.GBps, c.NIC.Efficiency = t.perNIC(c), whole
+		if t.latency.isSet() {
+			c.NIC.Latency = t.latency
+		}
+		m.links = append(m.links, "between nodes: "+t.String())
+		m.Nodes, m.Ranks = max(m.Nodes, 2), max(m.Ranks, 2)
+	}
+	inside := paths[reports.IntraScope]
+	switch {
+	case c.NVLink.Domain == 1 || !hasNarrowSizes(inside):
+	case len(inside) > 0:
+		var rates []float64
+		for _, p := range inside {
+			atOneGBps, err := p.simulate(0, 1)
+			if err != nil {
+				return err
+			}
+			rates = append(rates, atOneGBps/p.seconds)
+		}
+		delete(paths, reports.IntraScope)
+		c.NVLink.GBps, c.NVLink.Efficiency = quartiles(rates), whole
+		m.links = append(m.links, fmt.Sprintf("within a node: %s GB/s from collectives of one size; the latency is not measured",
+			rangeText(c.NVLink.GBps, rateText)))
+	case !c.NVLink.GBps.isSet():
+		c.NVLink.GBps, c.NVLink.Efficiency = t.gbps.scaled(float64(t.rails)), whole
+		m.links = append(m.links, "within a node: not measured; assumed to be as fast as all rails of a node together")
+	}
+	return nil
+}

@@ -1,0 +1,277 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"busbw/collectives"
+	"busbw/coordinator/plan/ncclmodel"
+	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// ncclFit is the model of NCCL with its rates and latencies fitted to a cluster's own measurements.
+type ncclFit struct {
+	machine    *Machine
+	system     ncclmodel.System
+	covariance matrix // of the logarithms of the fitted constants
+	points     []ncclPoint
+	nodes      int  // most that were measured together
+	noNetwork  bool // neither measured nor described
+	assumed    []string
+	skipped    []string
+}
+
+// ncclPoint is a case that NCCL ran. Its time is the median of all results for it, in place or not.
+type ncclPoint struct {
+	record.ModelPoint
+	op       collectives.Op
+	extremes Range            // seconds, including the confidence intervals
+	choice   ncclmodel.Choice // as the model expects it
+	residual float64          // ln(measured / fitted)
+}
+
+const rcclEngine = "rccl"
+
+func isNCCLCollective(r reports.Result) bool {
+	return (r.OnNCCL() || r.Engine == rcclEngine) && r.Scope != record.PairScope && r.Scope != record.DeviceScope
+}
+
+// ncclPoints returns the usable results of NCCL, sorted by operation, nodes, ranks and size, and why others are not.
+func ncclPoints(results []reports.Result) (points []ncclPoint, skipped []string) {
+	results = slices.DeleteFunc(typicalGroups(results), func(r reports.Result) bool { return !isNCCLCollective(r) })
+	for _, f := range reports.Measurements(results) {
+		op, err := collectives.ParseOp(f.Op)
+		nodes := f.Nodes
+		switch f.Scope {
+		case reports.IntraScope:
+			nodes = 1
+		case reports.CrossScope:
+			nodes = f.Ranks
+		}
+		why := ""
+		switch {
+		case !f.Timed || f.HasWrongData() || f.IsPrediction() || f.Stats.Median <= 0:
+			why = "results that failed or have wrong data"
+		case err != nil:
+			why = "results of unknown operations"
+		case f.Variant() != "":
+			why = variantsSkipped
+		case f.Scope == "" || nodes < 1:
+			why = "logs that do not list all ranks with their hosts"
+		case f.Ranks < 2 || f.Bytes < 1 || f.Ranks%nodes != 0:
+			why = "results of 0 B, of one rank, or of nodes with different numbers of ranks"
+		}
+		if why != "" {
+			skipped = textfmt.AppendUnique(skipped, why)
+			continue
+		}
+		t, spread := f.Stats.Median, 1+uncertainty(&f)
+		points = append(points, ncclPoint{
+			ModelPoint: record.ModelPoint{Nodes: nodes, Ranks: f.Ranks, Bytes: f.RequestedBytes(), Seconds: t},
+			op:         op, extremes: Range{Low: t / spread, High: t * spread},
+		})
+	}
+	return mergePoints(points), skipped
+}
+
+// mergePoints sorts points and merges those of a case. Sizes within 10 % are one case, which bounds the time of a fit.
+func mergePoints(points []ncclPoint) (merged []ncclPoint) {
+	slices.SortFunc(points, func(a, b ncclPoint) int { return cmp.Or(compareRuns(&a, &b), cmp.Compare(a.Bytes, b.Bytes)) })
+	for len(points) > 0 {
+		p := points[0]
+		var times []float64
+		for ; len(points) > 0 && compareRuns(&p, &points[0]) == 0 && points[0].Bytes-p.Bytes <= p.Bytes/10; points = points[1:] {
+			if q := &points[0]; q.Bytes == p.Bytes {
+				times = append(times, q.Seconds)
+				p.extremes = Range{Low: min(p.extremes.Low, q.extremes.Low), High: max(p.extremes.High, q.extremes.High)}
+			}
+		}
+		p.Seconds = reports.Median(times)
+		merged = append(merged, p)
+	}
+	return merged
+}
+
+func compareRuns(a, b *ncclPoint) int {
+	return cmp.Or(cmp.Compare(a.op, b.op), cmp.Compare(a.Nodes, b.Nodes), cmp.Compare(a.Ranks, b.Ranks))
+}
+
+// fitNCCL fits the model to results. layout describes the cluster to predict for; if it is nil, the measured one is used.
+func fitNCCL(results []reports.Result, layout *Cluster) (*ncclFit, error) {
+	points, skipped := ncclPoints(results)
+	if len(points) == 0 && !pairTestsOf(results).gbps.isSet() {
+		return nil, fmt.Errorf("%w: no valid, timed result of NCCL, and no pair test%s",
+			ErrNoMeasurements, strings.Join(append([]string{""}, skipped...), "; skipped: "))
+	}
+	f := &ncclFit{points: points, skipped: skipped}
+	return f, f.fit(results, layout)
+}
+
+// How far a constant may be from its starting value without evidence, as a standard deviation of its logarithm.
+const (
+	statedRateDeviation  = 0.1
+	guessedRateDeviation = 0.5
+	latencyDeviation     = 0.5
+)
+
+// fit fits the constants to f.points. The results supply the GPU's name and the pair tests.
+func (f *ncclFit) fit(results []reports.Result, layout *Cluster) error {
+	pairs := pairTestsOf(results)
+	measured := Cluster{GPUs: 1, GPU: gpuName(results)}
+	for _, p := range f.points {
+		f.nodes, measured.GPUs = max(f.nodes, p.Nodes), max(measured.GPUs, p.Ranks/p.Nodes)
+	}
+	if pairs.gbps.isSet() {
+		f.nodes, measured.GPUs = max(f.nodes, 2), max(measured.GPUs, min(pairs.rails, maxGPUsFromRails))
+	}
+	measured.Nodes = f.nodes
+	if domain := rackDomain(measured.GPU, measured.GPUs, f.nodes); layout == nil && domain > 0 {
+		measured.NVLink.Domain = domain
+		f.assumed = append(f.assumed, fmt.Sprintf("NVLink domains of %d GPUs, from the GPU's name", domain))
+	}
+	c, err := layoutOrMeasured(layout, measured, results)
+	if err != nil {
+		return err
+	}
+	c.GPU = cmp.Or(c.GPU, measured.GPU)
+	if pairs.gbps.isSet() {
+		c.NIC.GBps = pairs.gbps.scaled(float64(pairs.rails) / float64(c.NICs) / pairEfficiency)
+		f.assumed = append(f.assumed, "the network's rate is "+pairs.String())
+	}
+	deviations := vector{statedRateDeviation, statedRateDeviation, latencyDeviation, latencyDeviation, latencyDeviation}
+	nvlink, nic := typicalRates(c.GPU)
+	guessNVLink, guessNIC := !c.NVLink.GBps.isSet(), !c.NIC.GBps.isSet()
+	if guessNVLink {
+		c.NVLink.GBps, deviations[0] = Range{Low: nvlink, High: nvlink}, guessedRateDeviation
+	}
+	if guessNIC {
+		c.NIC.GBps, deviations[1] = Range{Low: nic, High: nic}, guessedRateDeviation
+		f.noNetwork = !slices.ContainsFunc(f.points, func(p ncclPoint) bool { return p.Nodes > 1 && p.Nodes*c.GPUs > c.NVLink.Domain })
+	}
+	f.machine, f.system = c.Described(), c.NCCLSystem()
+	// NCCL chooses by the line rates. Those that were guessed are corrected by the fit, which is then repeated.
+	start := f.system.Links
+	for range 2 {
+		if !guessNVLink && !guessNIC {
+			break
+		}
+		f.regress(deviations)
+		if guessNVLink {
+			f.system.NVLinkGBps *= f.system.Links.NVLinkEfficiency / start.NVLinkEfficiency
+		}
+		if guessNIC {
+			f.system.NICGBps *= f.system.Links.NICEfficiency / start.NICEfficiency
+		}
+		f.system.Links = start
+	}
+	f.regress(deviations)
+	for i := range f.points {
+		p := &f.points[i]
+		p.residual, p.choice = f.residual(&f.system, p), f.system.Choose(p.op, p.Bytes, p.Nodes)
+	}
+	return nil
+}
+
+const (
+	pairEfficiency   = 0.98 // share of the line rate that ib_write_bw reaches on a 400 Gb/s port
+	maxGPUsFromRails = 8    // nodes with more rails have several for each GPU
+)
+
+// gpuName returns the first name of a GPU in the results that the model knows, or "".
+func gpuName(results []reports.Result) string {
+	for i := range results {
+		name := cmp.Or(results[i].Effective[record.GPUModel], results[i].Config["gpu"])
+		if _, ok := ncclmodel.GenerationOf(name); ok {
+			return name
+		}
+	}
+	return ""
+}
+
+// rackDomain returns the GPUs in an NVLink domain of GB200 and GB300, or 0. Jobs use 18 or 16 nodes of each rack.
+func rackDomain(gpu string, perNode, nodes int) int {
+	if !strings.Contains(gpu, "GB200") && !strings.Contains(gpu, "GB300") {
+		return 0
+	}
+	for _, rack := range []int{18, 16} {
+		if nodes <= rack || nodes%rack == 0 {
+			return rack * perNode
+		}
+	}
+	return 0
+}
+
+// typicalRates returns the GB/s of NVLink, and of the NIC, that a GPU of this name usually has. A fit starts there.
+func typicalRates(gpu string) (nvlink, nic float64) {
+	generation, _ := ncclmodel.GenerationOf(gpu)
+	switch generation {
+	case ncclmodel.PCIe:
+		return 32, 25
+	case ncclmodel.Ampere:
+		return 300, 25
+	case ncclmodel.Blackwell:
+		return 900, 50
+	case ncclmodel.AMD:
+		return 7 * 64, 50
+	}
+	return 450, 50
+}
+
+// residual returns ln(measured / modelled) for a point, which may have used fewer or more GPUs of each node.
+func (f *ncclFit) residual(s *ncclmodel.System, p *ncclPoint) float64 {
+	used := *s
+	if gpus := p.Ranks / p.Nodes; gpus != s.GPUs {
+		used.GPUs, used.NICs = gpus, max(1, s.NICs*gpus/s.GPUs)
+		used.Domain = max(min(s.Domain, gpus), s.Domain/s.GPUs*gpus)
+	}
+	return math.Log(p.Seconds / used.Estimate(p.op, RoundSize(p.op, p.Bytes, p.Ranks), p.Nodes).Seconds)
+}
+
+// scaled returns s with each constant multiplied by the exponential of its element of x.
+func scaled(s ncclmodel.System, x vector) *ncclmodel.System {
+	l := &s.Links
+	for i, constant := range []*float64{&l.NVLinkEfficiency, &l.NICEfficiency, &l.NVLinkLatency, &l.NICLatency, &l.Overhead} {
+		*constant *= math.Exp(x[i])
+	}
+	return &s
+}
+
+// regress replaces the constants of f.system by those that fit the points best.
+func (f *ncclFit) regress(deviations vector) {
+	var x vector
+	x, f.covariance = robustFit(len(f.points), deviations, func(x vector, residuals []float64) {
+		s := scaled(f.system, x)
+		for i := range f.points {
+			residuals[i] = f.residual(s, &f.points[i])
+		}
+	})
+	f.system = *scaled(f.system, x)
+}
+
+// source says what the model was fitted to.
+func (f *ncclFit) source() string {
+	if len(f.points) == 0 {
+		return "pair tests"
+	}
+	return textfmt.Count(len(f.points), "measured case") + " on up to " + textfmt.Count(f.nodes, "node")
+}
+
+// parameters lists the fitted constants.
+func (f *ncclFit) parameters() string {
+	s := &f.system
+	parts := []string{shortTimes(s.Links.Overhead*1e-6) + " per collective"}
+	if s.Domain > 1 {
+		parts = append(parts, fmt.Sprintf("NVLink %s GB/s and %s per hop",
+			threeDigits(s.NVLinkGBps*s.Links.NVLinkEfficiency), shortTimes(s.Links.NVLinkLatency*1e-6)))
+	}
+	if !f.noNetwork {
+		parts = append(parts, fmt.Sprintf("network %s GB/s per node and %s per hop",
+			threeDigits(float64(s.NICs)*s.NICGBps*s.Links.NICEfficiency), shortTimes(s.Links.NICLatency*1e-6)))
+	}
+	return strings.Join(parts, "; ")
+}

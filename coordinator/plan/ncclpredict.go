@@ -1,0 +1,205 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"busbw/collectives"
+	"busbw/coordinator/plan/ncclmodel"
+	"busbw/reports"
+	"busbw/reports/textfmt"
+)
+
+// measuredRun is the points of one operation and number of nodes, sorted by size.
+type measuredRun []ncclPoint
+
+// trustedDoublings is the number of doublings of the measured nodes after which a range includes the whole error that
+// the model has on published measurements.
+const trustedDoublings = 3
+
+// predict returns the fitted model's time, corrected by what the model missed in the nearest measurements.
+func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int) (Prediction, error) {
+	m := f.machine
+	p := Prediction{Op: op, Nodes: nodes, Ranks: nodes * m.GPUs, Asked: asked, Bytes: RoundSize(op, asked, nodes*m.GPUs)}
+	if f.noNetwork && p.Ranks > m.NVLink.Domain {
+		return p, fmt.Errorf("%w %s: no result crosses the network; measure more nodes, or add a description or --profile",
+			ErrRequest, textfmt.Count(nodes, "node"))
+	}
+	model := f.system.Predict(op, p.Bytes, nodes)
+	p.Algorithm, p.Terms = model.Choice.String(), ncclTerms(model.Shares)
+	runs := f.runsLike(op, nodes)
+	p.Extrapolated = f.extrapolations(&p, runs)
+
+	// All of these are logarithms of factors on the time. novelty is the share of the model's own error that applies.
+	correction, scatter, novelty := 0.0, Range{}, 1.0
+	if len(runs) > 0 {
+		correction, scatter = correct(runs, model.Choice, asked, nodes)
+		nearest := runs[len(runs)-1]
+		unlike := f.latencyShareChange(nearest, asked)
+		correction *= 1 - unlike
+		novelty = min(1, max(unlike, doublings(nearest[0].Nodes, nodes)/trustedDoublings, doublings(nodes, runs[0][0].Nodes)))
+	}
+	own := math.Hypot(math.Log1p(minUncertainty), f.deviation(&p, model.Seconds))
+	p.Seconds = model.Seconds * math.Exp(correction)
+	p.Low = p.Seconds / math.Exp(math.Hypot(math.Hypot(own, scatter.Low), novelty*math.Log(model.Low/model.Seconds)))
+	p.High = p.Seconds * math.Exp(math.Hypot(math.Hypot(own, scatter.High), novelty*math.Log(model.High/model.Seconds)))
+	if novelty == 1 {
+		p.Note = model.Note
+	}
+	if from, to := f.erraticSizes(op); len(runs) > 0 && asked >= from/2 && asked/2 <= to && to > 0 {
+		p.Note = fmt.Sprintf("the measurements of %s are erratic between %s and %s: a larger size took much less time than a smaller; "+
+			"ranges are wide there", op, reports.SizeText(from), reports.SizeText(to))
+	}
+	return p, nil
+}
+
+// runsLike returns the runs of op that a prediction for nodes rests on: that of the same nodes, the two around it, or
+// the two nearest. Runs within an NVLink domain say nothing about the network, and the reverse.
+func (f *ncclFit) runsLike(op collectives.Op, nodes int) (runs []measuredRun) {
+	m := f.machine
+	inDomain := func(nodes int) bool { return nodes*m.GPUs <= m.NVLink.Domain }
+	for _, p := range f.points {
+		if p.op != op || p.Ranks != p.Nodes*m.GPUs || inDomain(p.Nodes) != inDomain(nodes) {
+			continue
+		}
+		if len(runs) == 0 || runs[len(runs)-1][0].Nodes != p.Nodes {
+			runs = append(runs, nil)
+		}
+		runs[len(runs)-1] = append(runs[len(runs)-1], p)
+	}
+	i, same := slices.BinarySearchFunc(runs, nodes, func(r measuredRun, nodes int) int { return cmp.Compare(r[0].Nodes, nodes) })
+	switch {
+	case same:
+		return runs[i : i+1]
+	case i == len(runs):
+		return runs[max(0, i-2):]
+	}
+	return runs[max(0, i-1) : i+1]
+}
+
+// correct returns the residual to expect for a case, and by how much the residuals around it are lower and higher.
+// On measured nodes it reproduces the measurements. Elsewhere NCCL changes its algorithm at other sizes, so it takes
+// the median of the nearest sizes that had the same algorithm and protocol.
+func correct(runs []measuredRun, choice ncclmodel.Choice, bytes int64, nodes int) (residual float64, scatter Range) {
+	first, last := runs[0], runs[len(runs)-1]
+	var near []ncclPoint
+	if first[0].Nodes == nodes {
+		near = first.around(bytes, 1)
+		a, b := near[0], near[len(near)-1]
+		residual = a.residual
+		if a.Bytes != b.Bytes {
+			residual += (b.residual - a.residual) * logShare(float64(a.Bytes), float64(bytes), float64(b.Bytes))
+		}
+	} else {
+		below, above := first.withChoice(choice, bytes), last.withChoice(choice, bytes)
+		near = slices.Concat(below, above, first.around(bytes, nearSizes), last.around(bytes, nearSizes))
+		residual = medianResidual(above)
+		if first[0].Nodes < nodes && nodes < last[0].Nodes {
+			share := logShare(float64(first[0].Nodes), float64(nodes), float64(last[0].Nodes))
+			residual = share*residual + (1-share)*medianResidual(below)
+		}
+	}
+	for _, p := range near {
+		scatter.Low = min(scatter.Low, p.residual+math.Log(p.extremes.Low/p.Seconds)-residual)
+		scatter.High = max(scatter.High, p.residual+math.Log(p.extremes.High/p.Seconds)-residual)
+	}
+	return residual, scatter
+}
+
+// logShare returns how far x is from a to b, on a logarithmic scale.
+func logShare(a, x, b float64) float64 { return math.Log(x/a) / math.Log(b/a) }
+
+func medianResidual(points []ncclPoint) float64 {
+	var all []float64
+	for _, p := range points {
+		all = append(all, p.residual)
+	}
+	return reports.Median(all)
+}
+
+// nearSizes is the factor within which sizes count as near.
+const nearSizes = 4
+
+// withChoice returns the points that ran with an algorithm and protocol, around the size that is nearest to bytes.
+// If there are none, it returns those of the algorithm with other protocols, or else those around bytes.
+func (r measuredRun) withChoice(choice ncclmodel.Choice, bytes int64) []ncclPoint {
+	same := slices.DeleteFunc(slices.Clone(r), func(p ncclPoint) bool { return p.choice != choice })
+	if len(same) == 0 {
+		same = slices.DeleteFunc(slices.Clone(r), func(p ncclPoint) bool { return p.choice.Algorithm != choice.Algorithm })
+	}
+	if len(same) == 0 {
+		return r.around(bytes, nearSizes)
+	}
+	return same.around(min(max(bytes, same[0].Bytes), same[len(same)-1].Bytes), nearSizes)
+}
+
+// around returns the points within a factor of a size, and at least the size's own or its neighbours.
+func (r measuredRun) around(bytes, factor int64) []ncclPoint {
+	to, same := slices.BinarySearchFunc(r, bytes, func(p ncclPoint, bytes int64) int { return cmp.Compare(p.Bytes, bytes) })
+	from := to
+	if !same {
+		from, to = max(0, to-1), min(to, len(r)-1)
+	}
+	for from > 0 && r[from-1].Bytes >= bytes/factor {
+		from--
+	}
+	for to+1 < len(r) && r[to+1].Bytes/factor <= bytes {
+		to++
+	}
+	return r[from : to+1]
+}
+
+// latencyShareChange returns how unlike a size is to the nearest in a run: 0 within the run's sizes, and 1 if one is
+// all latency and the other all bandwidth.
+func (f *ncclFit) latencyShareChange(r measuredRun, bytes int64) float64 {
+	share := func(bytes int64) float64 { return f.system.Estimate(r[0].op, bytes, r[0].Nodes).Shares.Latency }
+	return math.Abs(share(bytes) - share(min(max(bytes, r[0].Bytes), r[len(r)-1].Bytes)))
+}
+
+// deviation returns the standard deviation of the logarithm of a modelled time that the fitted constants leave open.
+// It is large if, for example, NVLink has limited all measurements and the network limits the prediction.
+func (f *ncclFit) deviation(p *Prediction, seconds float64) float64 {
+	const delta = 1e-4
+	var slope vector
+	for i := range slope {
+		var x vector
+		x[i] = delta
+		slope[i] = math.Log(scaled(f.system, x).Estimate(p.Op, p.Bytes, p.Nodes).Seconds/seconds) / delta
+	}
+	return math.Sqrt(max(0, slope.dot(f.covariance.times(slope))))
+}
+
+// erraticSizes returns the range of sizes that took over 1.5 times as long as a larger size, or zeros.
+func (f *ncclFit) erraticSizes(op collectives.Op) (from, to int64) {
+	fastest := math.Inf(1) // of the larger sizes
+	for i, p := range slices.Backward(f.points) {
+		if i+1 < len(f.points) && compareRuns(&p, &f.points[i+1]) != 0 {
+			fastest = math.Inf(1)
+		}
+		if p.op == op && p.extremes.Low > 1.5*fastest {
+			from, to = min(cmp.Or(from, p.Bytes), p.Bytes), max(to, p.Bytes)
+		}
+		fastest = min(fastest, p.extremes.High)
+	}
+	return from, to
+}
+
+func (f *ncclFit) extrapolations(p *Prediction, runs []measuredRun) (why []string) {
+	what := p.Op.String() + " over the network"
+	if p.Ranks <= f.machine.NVLink.Domain {
+		what = p.Op.String() + " within an NVLink domain"
+	}
+	if len(runs) == 0 {
+		return []string{fmt.Sprintf("%s was not measured with %s per node", what, textfmt.Count(f.machine.GPUs, "rank"))}
+	}
+	last := runs[len(runs)-1]
+	if smallest, largest := last[0].Bytes, last[len(last)-1].Bytes; p.Asked < smallest || p.Asked-largest > largest/10 {
+		why = append(why, outsideSizes(what, smallest, largest))
+	}
+	if p.Nodes > 2*last[0].Nodes {
+		why = append(why, beyondNodes(last[0].Nodes))
+	}
+	return why
+}

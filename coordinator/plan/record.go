@@ -1,0 +1,152 @@
+package plan
+
+import (
+	"bytes"
+	"cmp"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"busbw/collectives"
+	"busbw/reports"
+	"busbw/reports/output"
+	"busbw/reports/record"
+	"busbw/reports/terminal"
+)
+
+// Output says how a report is written.
+type Output struct {
+	Format string // one of reports.Formats
+	Metric Metric // of the default format
+	Origin Origin
+}
+
+// Origin identifies the records of a report.
+type Origin struct {
+	Run    string // id of the first design; that of the second is derived from it
+	Source string
+	Time   time.Time
+}
+
+// Write writes the report. The formats table and detail are its own; all others are those of its records.
+func (r *Report) Write(w io.Writer, o Output) error {
+	var b bytes.Buffer
+	switch o.Format {
+	case output.TableFormat:
+		r.writeGrids(&b, terminal.For(w), o.Metric)
+	case output.DetailFormat:
+		if err := r.writeDetail(&b, terminal.For(w)); err != nil {
+			return err
+		}
+	default:
+		return reports.Render(w, o.Format, r.Records(o.Origin))
+	}
+	_, err := w.Write(b.Bytes())
+	return err
+}
+
+// Records returns the predictions as results. Each design is a run of its own.
+func (r *Report) Records(o Origin) []reports.Result {
+	var all []reports.Result
+	for design, d := range r.Designs {
+		run := o.Run + []string{"", "-what-if"}[design]
+		for at, s := range d.Series {
+			for i := range s.Predictions {
+				p := &s.Predictions[i]
+				result := p.Record(run, o.Source, o.Time)
+				result.Config = map[string]string{record.ClusterName: d.Name}
+				result.Model = &record.Model{Engine: d.Engine, Algorithm: s.Algorithm, Extrapolated: p.Extrapolated, Note: p.Note}
+				m := result.Model
+				if len(p.Terms) > 0 {
+					m.Bottleneck, m.BottleneckShare = p.Terms[0].Name, p.Terms[0].Share
+				}
+				if i == 0 && at == 0 {
+					m.Basis = d.basis
+				}
+				if i == 0 {
+					m.Measured = d.measured(&s)
+				}
+				if r.Step != nil {
+					m.Step = r.Step.of(p)
+				}
+				if design > 0 {
+					if ratio := r.ratio(r.baseline(at, i), p); ratio.Likely > 0 {
+						m.Ratio = &ratio
+					}
+				}
+				all = append(all, result)
+			}
+		}
+	}
+	return all
+}
+
+// maxMeasuredPoints bounds the measurements that a record carries. A sweep with a fixed step has thousands.
+const maxMeasuredPoints = 1000
+
+// measured returns the fastest measurement of each case that the series could have predicted.
+func (d *Design) measured(s *Series) []record.ModelPoint {
+	var points []record.ModelPoint
+	switch {
+	case d.like != nil:
+		for _, p := range d.like.points {
+			if p.op == s.Op {
+				points = append(points, p.ModelPoint)
+			}
+		}
+	case d.machine.Measured != nil:
+		for _, algorithm := range collectives.Algorithms(s.Op) {
+			for k, t := range d.machine.Measured.times {
+				if k.name == caseName(s.Op, algorithm) && (s.Algorithm == algorithm || s.Algorithm == record.BestAlgorithm) {
+					points = append(points, record.ModelPoint{Nodes: k.nodes, Ranks: k.ranks, Bytes: k.bytes, Seconds: t.Low})
+				}
+			}
+		}
+	}
+	points = slices.DeleteFunc(points, func(p record.ModelPoint) bool { return p.Ranks != p.Nodes*d.machine.GPUs })
+	slices.SortFunc(points, func(a, b record.ModelPoint) int {
+		return cmp.Or(cmp.Compare(a.Nodes, b.Nodes), cmp.Compare(a.Bytes, b.Bytes), cmp.Compare(a.Seconds, b.Seconds))
+	})
+	points = slices.CompactFunc(points, func(a, b record.ModelPoint) bool { return a.Nodes == b.Nodes && a.Bytes == b.Bytes })
+	var thinned []record.ModelPoint
+	for i := 0; i < len(points); i += 1 + len(points)/maxMeasuredPoints {
+		thinned = append(thinned, points[i])
+	}
+	return thinned
+}
+
+// Record converts the prediction to a result that is marked as predicted, for use in reports and comparisons.
+func (p *Prediction) Record(run, source string, now time.Time) reports.Result {
+	r := reports.Result{
+		Format: reports.Format, Time: now.UTC(), Run: run, Op: p.Op.String(), Algorithm: p.Algorithm,
+		Engine: reports.ModelEngine, Scope: reports.GlobalScope,
+		Dtype: "float", Ranks: p.Ranks, Nodes: p.Nodes, Groups: 1, Bytes: p.Bytes, Count: p.Bytes / 4, Mode: reports.Barrier, Aggregate: 1,
+		Predicted: &p.Seconds, Expected: &[2]float64{p.Low, p.High}, Source: source,
+	}
+	if p.asked() != p.Bytes {
+		r.Asked = p.Asked
+	}
+	if p.Nodes == 1 {
+		r.Scope = reports.IntraScope
+	}
+	if p.Op.Reduces() {
+		r.Redop = "sum"
+	}
+	if p.Op.Rooted() {
+		r.Root = new(int)
+	}
+	if p.Op.Blocked() {
+		r.Count /= int64(p.Ranks)
+	}
+	if b := p.bottlenecks(); b != "" {
+		r.Notes = append(r.Notes, "bound by "+b)
+	}
+	if p.Note != "" {
+		r.Notes = append(r.Notes, p.Note)
+	}
+	if len(p.Extrapolated) > 0 {
+		r.Notes = append(r.Notes, "extrapolated: "+strings.Join(p.Extrapolated, "; "))
+	}
+	return r
+}

@@ -1,0 +1,279 @@
+package plan
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"busbw/collectives"
+	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/terminal"
+	"busbw/reports/textfmt"
+)
+
+// Request says what to predict. It needs Cluster, Like or both.
+type Request struct {
+	Cluster *Cluster
+	WhatIf  *Cluster         // a second design to compare with; may be nil
+	Like    []reports.Result // measurements to fit the model to
+	// Engine is reports.NCCLEngine or reports.NativeEngine. If it is empty, it is native for a named algorithm or for
+	// measurements without NCCL, and otherwise NCCL.
+	Engine     string
+	Ops        []collectives.Op
+	Algorithms []string // record.BestAlgorithm, or schedules of the native engine
+	Nodes      []int    // nil: those of each design
+	Curve      bool     // without Nodes, also predict the powers of two below the design's nodes
+	Sizes      []int64
+	Step       *Step     // replaces Sizes; may be nil
+	Progress   io.Writer // shows a progress bar if it is a terminal; may be nil
+}
+
+// ErrRequest means that a request asks for something that cannot be predicted.
+var ErrRequest = errors.New("cannot predict")
+
+// Report holds the predictions for one design, or for two that are compared.
+type Report struct {
+	Designs  []*Design
+	Step     *Step
+	Warnings []string
+}
+
+// Design is a cluster and its predictions.
+type Design struct {
+	Name   string
+	Engine string
+	Series []Series
+
+	machine *Machine
+	like    *ncclFit // nil unless the NCCL model was fitted to measurements
+	basis   []record.ModelFact
+}
+
+// Series holds the predictions of one operation and requested algorithm, by number of nodes and then by size.
+type Series struct {
+	Op          collectives.Op
+	Algorithm   string
+	Predictions []Prediction
+}
+
+// Run makes the predictions. If it fails midway, it returns those that it has along with the error.
+func (q *Request) Run(ctx context.Context) (*Report, error) {
+	r := &Report{Step: q.Step}
+	engine, err := q.engine()
+	if err != nil {
+		return r, err
+	}
+	if onLoopback(q.Like) {
+		r.Warnings = append(r.Warnings, loopbackWarning)
+	}
+	clusters := []*Cluster{q.Cluster}
+	if q.WhatIf != nil {
+		clusters = append(clusters, q.WhatIf)
+	}
+	for _, c := range clusters {
+		d, err := newDesign(engine, c, q.Like)
+		if err != nil {
+			return &Report{}, err
+		}
+		if d.Series, err = q.cases(d.machine); err != nil {
+			return &Report{}, fmt.Errorf("%w: %w", ErrRequest, err)
+		}
+		r.Designs = append(r.Designs, d)
+	}
+	if len(r.Designs) == 2 && r.Designs[0].Name == r.Designs[1].Name {
+		r.Designs[1].Name += " (what if)"
+	}
+	return r, r.predict(ctx, cmp.Or(q.Progress, io.Discard))
+}
+
+// engine returns the engine whose collectives are predicted.
+func (q *Request) engine() (string, error) {
+	named := slices.IndexFunc(q.Algorithms, func(name string) bool { return name != record.BestAlgorithm })
+	switch {
+	case q.Engine == reports.NCCLEngine && named >= 0:
+		return "", fmt.Errorf("%w: --algo %s is for --engine native; NCCL chooses its own algorithms", ErrRequest, q.Algorithms[named])
+	case q.Engine == reports.NCCLEngine, q.Engine == reports.NativeEngine:
+		return q.Engine, nil
+	case q.Engine != "":
+		return "", fmt.Errorf("%w: unknown engine %q: expected nccl or native", ErrRequest, q.Engine)
+	case named >= 0, len(q.Like) > 0 && !slices.ContainsFunc(q.Like, isNCCLCollective):
+		return reports.NativeEngine, nil
+	}
+	return reports.NCCLEngine, nil
+}
+
+// newDesign returns the model of a cluster, fitted to the results if there are any. c may then be nil.
+func newDesign(engine string, c *Cluster, results []reports.Result) (*Design, error) {
+	d := &Design{Engine: engine}
+	var err error
+	switch {
+	case len(results) == 0:
+		d.machine = c.Described()
+	case engine == reports.NCCLEngine:
+		if d.like, err = fitNCCL(results, c); err == nil {
+			d.machine = d.like.machine
+		}
+	default:
+		d.machine, err = Calibrate(results, c)
+	}
+	if err != nil {
+		return nil, err
+	}
+	d.Name = d.machine.title()
+	d.basis = d.describe(c != nil, onLoopback(results))
+	return d, nil
+}
+
+// cases validates the request for a machine, and returns its cases as predictions without times.
+func (q *Request) cases(m *Machine) ([]Series, error) {
+	sizes := q.Sizes
+	if q.Step != nil {
+		sizes = []int64{q.Step.Bytes / int64(q.Step.Buckets)}
+	}
+	if i := slices.IndexFunc(sizes, func(bytes int64) bool { return bytes < 1 }); i >= 0 {
+		return nil, fmt.Errorf("size %d: expected at least 1 byte", sizes[i])
+	}
+	counts := q.nodeCounts(m)
+	for _, nodes := range counts {
+		if err := m.CheckNodes(nodes); err != nil {
+			return nil, fmt.Errorf("--nodes %d: %w", nodes, err)
+		}
+	}
+	var all []Series
+	for _, op := range distinct(q.Ops) {
+		for _, name := range distinct(q.Algorithms) {
+			s := Series{Op: op, Algorithm: name}
+			if name != record.BestAlgorithm {
+				var err error
+				if s.Algorithm, err = collectives.Resolve(op, name); err != nil {
+					return nil, err
+				}
+			}
+			for _, nodes := range counts {
+				for _, bytes := range distinct(sizes) {
+					s.Predictions = append(s.Predictions, Prediction{Op: op, Nodes: nodes, Asked: bytes})
+				}
+			}
+			all = append(all, s)
+		}
+	}
+	return all, nil
+}
+
+func (q *Request) nodeCounts(m *Machine) []int {
+	if q.Nodes != nil {
+		return distinct(q.Nodes)
+	}
+	var counts []int
+	if q.Curve && q.WhatIf == nil {
+		domain := max(1, m.NVLink.Domain/m.GPUs)
+		for nodes := 2; nodes < min(domain, m.Nodes); nodes *= 2 {
+			counts = append(counts, nodes)
+		}
+		for nodes := max(2, domain); nodes < m.Nodes; nodes *= 2 {
+			counts = append(counts, nodes)
+		}
+	}
+	return append(counts, m.Nodes)
+}
+
+// distinct returns the values without repetitions, in their order.
+func distinct[T comparable](values []T) []T {
+	var out []T
+	seen := map[T]bool{}
+	for _, v := range values {
+		if !seen[v] {
+			seen[v] = true
+			out = append(out, v)
+		}
+	}
+	return out
+}
+
+// predict fills in the times of all cases. After an error, it removes the cases that have none.
+func (r *Report) predict(ctx context.Context, progress io.Writer) (err error) {
+	bar := terminal.NewBar(progress, r.Len(), "predicting")
+	defer bar.Clear()
+	for _, d := range r.Designs {
+		for i := range d.Series {
+			s := &d.Series[i]
+			done := 0
+			for ; err == nil && done < len(s.Predictions); done++ {
+				p := &s.Predictions[done]
+				bar.Describe(fmt.Sprintf("predicting %s of %s on %s", p.Op, reports.SizeText(p.Asked), textfmt.Count(p.Nodes, "node")))
+				if err = ctx.Err(); err == nil {
+					err = r.predictCase(d, s.Algorithm, p)
+				}
+				if err != nil {
+					break
+				}
+				bar.Step()
+			}
+			s.Predictions = s.Predictions[:done]
+		}
+		d.Series = slices.DeleteFunc(d.Series, func(s Series) bool { return len(s.Predictions) == 0 })
+	}
+	return err
+}
+
+// predictCase completes p, which has its operation, nodes and requested size.
+func (r *Report) predictCase(d *Design, algorithm string, p *Prediction) (err error) {
+	m, op, asked, nodes := d.machine, p.Op, p.Asked, p.Nodes
+	var skipped []string
+	switch {
+	case d.like != nil:
+		*p, err = d.like.predict(op, asked, nodes)
+	case d.Engine == reports.NCCLEngine:
+		*p, err = m.PredictNCCL(op, asked, nodes)
+	case algorithm == record.BestAlgorithm:
+		*p, skipped, err = m.Fastest(op, asked, nodes)
+	default:
+		*p, err = m.Predict(op, algorithm, RoundSize(op, asked, nodes*m.GPUs), nodes)
+	}
+	p.Asked = asked
+	for _, name := range skipped {
+		r.Warnings = textfmt.AppendUnique(r.Warnings,
+			fmt.Sprintf("%s %s on %s takes too many steps to simulate and is skipped", op, name, textfmt.Count(nodes, "node")))
+	}
+	if errors.Is(err, ErrDescription) {
+		return fmt.Errorf("%s: %w", d.Name, err)
+	}
+	return err
+}
+
+// Len returns the number of predictions.
+func (r *Report) Len() (n int) {
+	for _, d := range r.Designs {
+		for _, s := range d.Series {
+			n += len(s.Predictions)
+		}
+	}
+	return n
+}
+
+// baseline returns the prediction of the first design that a prediction of the second is compared with.
+func (r *Report) baseline(series, i int) *Prediction {
+	return &r.Designs[0].Series[series].Predictions[i]
+}
+
+// ratio returns the time of b divided by that of a; for a training step, that of the whole step. Uncertain values are
+// assumed to be equal in both designs, so best is compared with best and worst with worst.
+func (r *Report) ratio(a, b *Prediction) record.Estimate {
+	x, y := a.estimate(), b.estimate()
+	if r.Step != nil {
+		x, y = r.Step.of(a).Seconds(), r.Step.of(b).Seconds()
+	}
+	all := []float64{y.Likely / x.Likely, y.Low / x.Low, y.High / x.High}
+	if slices.Contains([]float64{x.Likely, x.Low, x.High}, 0) { // a single rank takes no time
+		return record.Estimate{}
+	}
+	return record.Estimate{Likely: all[0], Low: slices.Min(all), High: slices.Max(all)}
+}
+
+func (p *Prediction) estimate() record.Estimate {
+	return record.Estimate{Likely: p.Seconds, Low: p.Low, High: p.High}
+}
