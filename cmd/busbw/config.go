@@ -25,15 +25,14 @@ const maxConfig = 64 << 10
 // config holds the flags that all commands on a machine share. Each key is the name of a flag, and has a BUSBW_*
 // variable.
 type config struct {
-	SecretFile string   `yaml:"secret-file"`
-	Join       nameList `yaml:"join"`
-	Iface      string   `yaml:"iface"`
-	Advertise  string   `yaml:"advertise"`
-	DataPorts  string   `yaml:"data-ports"`
-	Bind       string   `yaml:"bind"` // only for busbw worker; other commands need another port
-	Ranks      int      `yaml:"ranks"`
-	// TrustedDirs is only for busbw worker. It is nil if the key is absent.
-	TrustedDirs *nameList `yaml:"trusted-dirs"`
+	SecretFile  string   `yaml:"secret-file"`
+	Join        nameList `yaml:"join"`
+	Iface       string   `yaml:"iface"`
+	Advertise   string   `yaml:"advertise"`
+	DataPorts   string   `yaml:"data-ports"`
+	Bind        string   `yaml:"bind"` // only for busbw worker; other commands need another port
+	Ranks       int      `yaml:"ranks"`
+	TrustedDirs nameList `yaml:"trusted-dirs"` // only for busbw worker
 }
 
 // A nameList is a YAML list, or one comma-separated string.
@@ -67,6 +66,12 @@ func readConfig(path string) (c config, err error) {
 	if err := document.Decode(text, &c); err != nil && !errors.Is(err, document.ErrEmpty) {
 		return c, fmt.Errorf("settings: %s: %w", path, err)
 	}
+	var keys map[string]any
+	if document.Decode(text, &keys) == nil {
+		if _, set := keys["trusted-dirs"]; set && c.TrustedDirs == "" {
+			c.TrustedDirs = "none" // an empty list must not lift the restriction
+		}
+	}
 	if c.SecretFile != "" && !filepath.IsAbs(c.SecretFile) {
 		c.SecretFile = filepath.Join(filepath.Dir(path), c.SecretFile)
 	}
@@ -79,12 +84,9 @@ func readConfig(path string) (c config, err error) {
 // values returns the configuration by flag name.
 func (c config) values() map[string]string {
 	v := map[string]string{"secret-file": c.SecretFile, "join": string(c.Join), "iface": c.Iface,
-		"advertise": c.Advertise, "data-ports": c.DataPorts, "bind": c.Bind}
+		"advertise": c.Advertise, "data-ports": c.DataPorts, "bind": c.Bind, "trusted-dirs": string(c.TrustedDirs)}
 	if c.Ranks > 0 {
 		v["ranks"] = fmt.Sprint(c.Ranks)
-	}
-	if c.TrustedDirs != nil {
-		v["trusted-dirs"] = cmp.Or(string(*c.TrustedDirs), "none") // an empty list must not lift the restriction
 	}
 	return v
 }

@@ -62,6 +62,24 @@ func TestConfig(t *testing.T) {
 	}
 }
 
+// A file pasted from a web page has no-break spaces. A list of trusted directories that is empty trusts none.
+func TestConfigValues(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "worker.yaml")
+	for _, c := range []struct{ text, key, want string }{
+		{"secret-file:\u00a0/key\njoin:\u00a0[a,\u00a0b]", "secret-file", "/key"},
+		{"trusted-dirs: [/a, /b]", "trusted-dirs", "/a,/b"},
+		{"trusted-dirs: []", "trusted-dirs", "none"},
+		{"trusted-dirs:\n# - /a", "trusted-dirs", "none"},
+		{"join: a", "trusted-dirs", ""},
+	} {
+		clitest.WriteFile(t, path, c.text)
+		if got, err := readConfig(path); err != nil || got.values()[c.key] != c.want {
+			t.Errorf("%q: %v, %v; want %s %q", c.text, got.values(), err, c.key, c.want)
+		}
+	}
+	refused(t, "expected absolute directories", "worker", "--config=", "--secret-file", "key", "--trusted-dirs", "lib")
+}
+
 func TestConfigRefused(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "worker.yaml")
 	for text, want := range map[string]string{

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/settings"
 	"busbw/reports"
@@ -22,6 +23,7 @@ type sweepFlags struct {
 	placeFlags
 	measure.SweepOptions
 	env, files     []string
+	axes           [3]settings.Axis // --library, --register and --graphs
 	matrix, margin string
 	format, resume string
 }
@@ -45,9 +47,10 @@ called faster if the difference is significant after correcting for all tests, a
 --margin and the noise. Failed validation or a result above the line rate disqualifies a variant.
 
 The effective settings are read back from the ranks. A variant without effect is reported as such
-and cannot win. With --engine nccl, any NCCL_* variable can be swept: each launch starts new
-processes, and the effective values come from NCCL's log. For the native engine's variables, see
-busbw help nccl-variables.
+and cannot win. With --engine nccl, any NCCL_*, FI_*, OFI_NCCL_* or UCX_* variable can be swept,
+plugins included, and so can the library itself, buffer registration and CUDA graphs. Each launch
+starts new processes, and the effective values come from NCCL's log. The default engine is busbw's
+own, whose results do not carry over to NCCL; for its variables, see busbw help nccl-variables.
 
 Results are stored in a directory, one file per variant, which busbw compare and busbw report read.
 Continue an interrupted sweep with --resume.
@@ -60,6 +63,7 @@ A --matrix file is YAML (see docs/sweep.md):
 Exit status: 0 success, 1 error, 2 usage error, 3 validation failed.`,
 		Example: `  busbw sweep --env NCCL_ALGO=Ring,Tree --env NCCL_MIN_CTAS=1,2,4 --budget 10m
   busbw sweep --engine nccl --env NCCL_ALGO=Ring,Tree,NVLS --env NCCL_PROTO=LL,Simple
+  busbw sweep --engine nccl --library /opt/nccl-2.27/lib,/opt/nccl-2.30/lib --register none,local
   busbw sweep --matrix settings.yaml --op all_reduce,broadcast --launches 10
   busbw sweep --file old=old.env --file new=new.env --join 10.0.0.1 --secret-file key
   busbw sweep --resume results/20261130-101500-3f2a-sweep`,
@@ -69,6 +73,14 @@ Exit status: 0 success, 1 error, 2 usage error, 3 validation failed.`,
 	fl := cmd.Flags()
 	fl.SortFlags = false
 	fl.StringArrayVar(&f.env, "env", nil, "NAME=VALUE,VALUE: a variable and its values; repeat the flag to try every combination")
+	for i, axis := range []struct{ name, help string }{
+		{settings.LibraryName, "PATH,PATH: NCCL libraries to try, each a libnccl.so.2 or its directory on the nodes"},
+		{settings.RegisterName, "ways to register the buffers with NCCL to try: " + strings.Join(launch.RegisterModes(), ", ")},
+		{settings.GraphsName, "CUDA graphs to try: off, on, or on NCCL the launches of a graph, as for -G"},
+	} {
+		f.axes[i].Name = axis.name
+		fl.StringSliceVar(&f.axes[i].Values, axis.name, nil, axis.help)
+	}
 	fl.StringVar(&f.matrix, "matrix", "", "YAML file that defines the variants")
 	fl.StringArrayVar(&f.files, "file", nil, "NAME=FILE: a named variant, from a file of NAME=VALUE or -x NAME=VALUE lines")
 	fl.StringVar(&f.Manifest.Engine, "engine", reports.NativeEngine, "one of "+strings.Join(settings.SweptEngines(), ", "))
@@ -124,8 +136,8 @@ func (f *sweepFlags) loadResumed(fl *pflag.FlagSet) error {
 	switch {
 	case f.Dir != "" && f.Dir != f.resume:
 		return usageError{errors.New("--resume writes to the directory that it reads: omit --output")}
-	case f.matrix != "" || f.env != nil || f.files != nil:
-		return usageError{errors.New("--resume keeps the sweep's variants: omit --matrix, --env and --file")}
+	case f.matrix != "" || f.env != nil || f.files != nil || slices.ContainsFunc(f.axes[:], func(a settings.Axis) bool { return a.Values != nil }):
+		return usageError{errors.New("--resume keeps the sweep's variants: omit --matrix, --env and --file, --library, --register and --graphs")}
 	}
 	if err := restoreFlags(kept, fl); err != nil {
 		return usageError{fmt.Errorf("%s: %w", f.resume, err)}
@@ -139,7 +151,7 @@ func (f *sweepFlags) loadResumed(fl *pflag.FlagSet) error {
 // it applies to one invocation only.
 func isUnstoredFlag(flag string) bool {
 	return slices.Contains([]string{"resume", "output", "budget", "format", "json", "launches", "aa",
-		"seed", "env", "matrix", "file", "engine"}, flag)
+		"seed", "env", "matrix", "file", "engine", settings.LibraryName, settings.RegisterName, settings.GraphsName}, flag)
 }
 
 // marginOf returns the --margin with which a sweep was started.

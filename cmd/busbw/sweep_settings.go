@@ -7,11 +7,15 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
 
 	"busbw/collectives/ncclenv"
+	"busbw/coordinator/bench"
+	"busbw/coordinator/launch"
+	"busbw/coordinator/measure"
 	"busbw/coordinator/settings"
 	"busbw/reports"
 )
@@ -25,18 +29,47 @@ func (f *sweepFlags) plan(fl *pflag.FlagSet) error {
 	case f.Budget < 0:
 		return errors.New("--budget cannot be negative")
 	}
-	if !f.Resume {
-		matrix, err := f.settings()
-		if err != nil {
-			return err
-		}
-		m.Engine, m.Flags, m.Version = matrix.Engine, storedFlags(fl), version
-		if m.Variants, f.Notes, err = matrix.Variants(os.Environ()); err != nil {
-			return err
-		}
+	if f.Resume {
+		return f.buildRequests(fl)
 	}
-	f.engines = []string{m.Engine}
+	matrix, err := f.settings()
+	if err != nil {
+		return err
+	}
+	m.Engine, m.Flags, m.Version = matrix.Engine, storedFlags(fl), version
+	f.Replan = func(nodesSet []string) (measure.SweepOptions, error) {
+		matrix.NodesSet = nodesSet
+		err := f.expand(matrix, fl)
+		return f.SweepOptions, err
+	}
+	return f.expand(matrix, fl)
+}
+
+// expand turns a matrix into variants and their requests.
+func (f *sweepFlags) expand(matrix *settings.Matrix, fl *pflag.FlagSet) error {
+	f.engines = []string{matrix.Engine}
+	base, err := f.request(fl)
+	if err != nil {
+		return err
+	}
+	matrix.Options = optionsOf(base)
+	if f.Manifest.Variants, f.Notes, err = matrix.Variants(os.Environ()); err != nil {
+		return err
+	}
+	return f.buildRequests(fl)
+}
+
+// buildRequests builds the request of each variant.
+func (f *sweepFlags) buildRequests(fl *pflag.FlagSet) error {
+	m := &f.Manifest
+	f.engines, f.Requests = []string{m.Engine}, nil
 	named := slices.ContainsFunc(f.algos, func(a string) bool { return a != reports.AutoAlgorithm })
+	// A graph holds all iterations, so nothing can wait between them. The other variants must be timed alike.
+	pipelined := m.Engine == reports.NCCLEngine && !fl.Changed("blocking") &&
+		slices.ContainsFunc(m.Variants, func(v settings.Variant) bool { return v.Settings[settings.GraphsName] != "" })
+	if pipelined {
+		f.Notes = append(f.Notes, "all variants are timed with -z 0, which CUDA graphs need")
+	}
 	for _, v := range m.Variants {
 		if _, set := v.Env[ncclenv.AlgoName]; set && named && m.Engine == reports.NativeEngine {
 			return fmt.Errorf("%s: NCCL_ALGO has no effect with --algo %s: remove one of them", v.Name, strings.Join(f.algos, ","))
@@ -46,12 +79,10 @@ func (f *sweepFlags) plan(fl *pflag.FlagSet) error {
 			return err
 		}
 		req.Verb = "sweep"
-		if req.OnNCCL() {
-			req.NCCL = v.Settings
-		} else {
-			maps.Copy(req.Settings, v.Settings)
-			req.Given = slices.Collect(maps.Keys(v.Env))
+		if pipelined {
+			req.Mode = launch.Pipelined
 		}
+		applyVariant(req, v)
 		if err := req.Valid(); err != nil {
 			return fmt.Errorf("%s: %w", v.Name, err)
 		}
@@ -60,9 +91,50 @@ func (f *sweepFlags) plan(fl *pflag.FlagSet) error {
 	return f.checkPlacement(f.Requests[0])
 }
 
+// optionsOf returns the options of a request that a sweep can vary, as a matrix spells them.
+func optionsOf(req *bench.Request) map[string]string {
+	options := map[string]string{settings.RegisterName: launch.RegisterNone, settings.GraphsName: settings.GraphsOff}
+	if len(req.Register) > 0 {
+		options[settings.RegisterName] = req.Register[0]
+	}
+	switch {
+	case req.OnNCCL() && req.GraphLaunches > 1:
+		options[settings.GraphsName] = strconv.Itoa(req.GraphLaunches)
+	case req.GraphLaunches > 0, !req.OnNCCL() && !req.NoGraph:
+		options[settings.GraphsName] = settings.GraphsOn
+	}
+	return options
+}
+
+// applyVariant gives a request the variables and options of a variant.
+func applyVariant(req *bench.Request, v settings.Variant) {
+	variables := map[string]string{}
+	for name, value := range v.Settings {
+		switch {
+		case name == settings.RegisterName:
+			req.Register = []string{value}
+		case name != settings.GraphsName:
+			variables[name] = value
+		case value == settings.GraphsOff:
+			req.GraphLaunches, req.NoGraph = 0, true
+		case req.OnNCCL():
+			launches, _ := strconv.Atoi(value) // 0 for settings.GraphsOn
+			req.GraphLaunches, req.NoGraph = max(1, launches), false
+		default:
+			req.NoGraph = false
+		}
+	}
+	if req.OnNCCL() {
+		req.NCCL = variables
+		return
+	}
+	maps.Copy(req.Settings, variables)
+	req.Given = slices.AppendSeq(slices.Clone(v.Given), maps.Keys(v.Env)) // manifests of older releases have only Env
+}
+
 // settings returns the matrix that --matrix, --env and --file describe.
 func (f *sweepFlags) settings() (m *settings.Matrix, err error) {
-	m = &settings.Matrix{}
+	m = &settings.Matrix{Engine: f.Manifest.Engine}
 	if f.matrix != "" {
 		file, err := os.Open(f.matrix)
 		if err != nil {
@@ -75,12 +147,9 @@ func (f *sweepFlags) settings() (m *settings.Matrix, err error) {
 			}
 			return settings.ReadFile(name)
 		}
-		if m, err = settings.ReadMatrix(file, beside, os.LookupEnv); err != nil {
+		if m, err = settings.ReadMatrix(file, m.Engine, beside, os.LookupEnv); err != nil {
 			return nil, fmt.Errorf("%s: %w", f.matrix, err)
 		}
-	}
-	if m.Engine == "" {
-		m.Engine = f.Manifest.Engine
 	}
 	for _, e := range f.env {
 		a, err := settings.ParseAxis(e)
@@ -88,6 +157,11 @@ func (f *sweepFlags) settings() (m *settings.Matrix, err error) {
 			return nil, fmt.Errorf("--env %w", err)
 		}
 		m.Axes = append(m.Axes, a)
+	}
+	for _, a := range f.axes {
+		if a.Values != nil {
+			m.Axes = append(m.Axes, a)
+		}
 	}
 	for _, n := range f.files {
 		name, path, ok := strings.Cut(n, "=")

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"busbw/coordinator/measure"
 	"busbw/reports"
+	"busbw/reports/atomicfile"
 	"busbw/reports/textfmt"
 )
 
@@ -24,12 +24,22 @@ func keepTuner(errs io.Writer, dir string, t *reports.Tuning, trials []reports.T
 		return nil
 	}
 	path := filepath.Join(dir, tunerName)
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+	if err := atomicfile.Replace(path, atomicfile.Text(text)); err != nil {
 		return err
 	}
-	fmt.Fprintf(errs, "%s in %s, for NCCL's CSV tuner plugin (set NCCL_TUNER_CONFIG_FILE to this file)\n",
-		textfmt.Count(won, "range"), path)
+	fmt.Fprintf(errs, "%s in %s; to give each its winner, switch on busbw's tuner plugin:\n", textfmt.Count(won, "range"), path)
+	for _, line := range tunerLines(path) {
+		fmt.Fprintln(errs, "  "+line)
+	}
 	return nil
+}
+
+// renderSweep writes the report of a sweep. A table begins with what the sweep does not show.
+func renderSweep(out io.Writer, s *measure.SweepResult, t *reports.Tuning, format string) error {
+	if format == reports.TableFormat && s.IsNativeOnGPUs() {
+		fmt.Fprintf(out, "note: %s\n\n", measure.NativeSweepNote)
+	}
+	return t.Render(out, format)
 }
 
 // showSweep renders the results so far of the sweep in dir, and says how to resume it. It writes nothing to dir,
@@ -48,7 +58,7 @@ func showSweep(out, errs io.Writer, dir, format string) error {
 	case err != nil:
 		return fmt.Errorf("%s: %w", dir, err)
 	case t != nil:
-		if err := t.Render(out, format); err != nil {
+		if err := renderSweep(out, s, t, format); err != nil {
 			return err
 		}
 	}
@@ -56,10 +66,10 @@ func showSweep(out, errs io.Writer, dir, format string) error {
 	switch {
 	case done < planned:
 		fmt.Fprintf(errs, "%d of %s saved; unless it is still running, continue with busbw sweep --resume %s\n",
-			done, textfmt.Count(planned, "launch"), quoteIfUnsafe(dir))
+			done, textfmt.Count(planned, "launch"), textfmt.ShellQuote(dir))
 	default:
 		fmt.Fprintf(errs, "all %s saved; busbw compare and busbw report read the files in %s\n",
-			textfmt.Count(planned, "launch"), quoteIfUnsafe(dir))
+			textfmt.Count(planned, "launch"), textfmt.ShellQuote(dir))
 	}
 	if t != nil && format == reports.TableFormat {
 		c := t.Conclude()
@@ -84,7 +94,7 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 	canceled := errors.Is(err, context.Canceled)
 	t, wrong, terr := s.Compare(margin)
 	if terr == nil && t != nil {
-		terr = t.Render(out, f.format)
+		terr = renderSweep(out, s, t, f.format)
 		if s.Manifest.Engine == reports.NCCLEngine {
 			terr = errors.Join(terr, keepTuner(errs, s.Dir, t, s.Trials()))
 		}
@@ -99,13 +109,13 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 	}
 	switch {
 	case canceled:
-		return errors.Join(terr, fmt.Errorf("interrupted: continue with busbw sweep --resume %s", s.Dir))
+		return errors.Join(terr, fmt.Errorf("interrupted: continue with busbw sweep --resume %s", textfmt.ShellQuote(s.Dir)))
 	case err != nil, terr != nil:
 		return errors.Join(terr, err)
 	case wrong:
 		return errFound
 	case !s.HasComparison():
-		return fmt.Errorf("no setting was compared with another: continue with busbw sweep --resume %s and a larger --budget", s.Dir)
+		return fmt.Errorf("no setting was compared with another: continue with busbw sweep --resume %s and a larger --budget", textfmt.ShellQuote(s.Dir))
 	}
 	return nil
 }

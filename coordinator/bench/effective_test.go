@@ -64,3 +64,12 @@ func TestSettingsOnHost(t *testing.T) {
 		t.Error("a level that there is not")
 	}
 }
+
+func TestWarningsOfNodesStayWhole(t *testing.T) {
+	long := strings.Repeat("x", 900)
+	all := mergeEffective(nil, map[string]string{"nccl warnings": "a | " + long})
+	all = mergeEffective(all, map[string]string{"nccl warnings": long + " | b/c"})
+	if got := all["nccl warnings"]; got != "a | "+long+" | b/c" {
+		t.Errorf("%q", got)
+	}
+}

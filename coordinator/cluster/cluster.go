@@ -220,7 +220,7 @@ func (c *Cluster) describeUnusable() string {
 func (c *Cluster) Close() error { return c.gossip.Leave() }
 
 // Shutdown stops gossip without announcing it, for a cluster whose other members are gone.
-func (c *Cluster) Shutdown() error { return c.gossip.list.Shutdown() }
+func (c *Cluster) Shutdown() error { return c.gossip.shutdown() }
 
 // ReplyTimeout is how long a worker may take to reply, even if the others are fast.
 const ReplyTimeout = 5 * time.Second

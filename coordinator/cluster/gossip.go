@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -36,23 +37,30 @@ type GossipOptions struct {
 	Ports  Ports          // used if Bind has port 0
 	Log    *slog.Logger
 
-	adjust func(*memberlist.Config) // for tests
+	// For tests.
+	adjust       func(*memberlist.Config)
+	pollInterval time.Duration // replaces secretPollInterval
 }
 
 // Gossip is one member's view of the cluster.
 type Gossip struct {
 	list          *memberlist.Memberlist
-	secret        Secret
+	keyring       *memberlist.Keyring
 	self          Member
 	seeds         []string
 	log           *slog.Logger
 	meta          metaDelegate
 	unknownCaller chan struct{} // signaled when a member calls before gossip has announced it
+	stopped       chan struct{}
+	stop          func() // closes stopped
 
-	mu      sync.Mutex
-	members map[string]*memberEntry
-	gone    int           // members that are dead or have left
-	changed chan struct{} // closed at the next change
+	mu         sync.Mutex
+	secret     Secret
+	caller     *Identity
+	keyRetired bool // a key that was accepted is no longer
+	members    map[string]*memberEntry
+	gone       int           // members that are dead or have left
+	changed    chan struct{} // closed at the next change
 }
 
 // A memberEntry is a member and the time of its last state change.
@@ -67,7 +75,8 @@ func StartGossip(o GossipOptions) (*Gossip, error) {
 	rand.Read(id[:])
 	o.Self.ID, o.Self.State = hex.EncodeToString(id[:]), StateAlive
 	g := &Gossip{secret: o.Secret, self: o.Self, log: o.Log, members: map[string]*memberEntry{},
-		changed: make(chan struct{}), unknownCaller: make(chan struct{}, 1)}
+		changed: make(chan struct{}), unknownCaller: make(chan struct{}, 1), stopped: make(chan struct{}), keyring: &memberlist.Keyring{}}
+	g.stop = sync.OnceFunc(func() { close(g.stopped) })
 	for _, s := range o.Seeds {
 		seed, err := parseSeed(s)
 		if err != nil {
@@ -79,9 +88,11 @@ func StartGossip(o GossipOptions) (*Gossip, error) {
 	if err != nil {
 		return nil, err
 	}
-	key, err := o.Secret.gossipKey()
-	if err != nil {
-		return nil, fmt.Errorf("gossip key: %w", err)
+	if _, err := installKeys(g.keyring, o.Secret); err != nil {
+		return nil, err
+	}
+	if g.caller, err = NewCaller(o.Secret, o.Self.Host); err != nil {
+		return nil, err
 	}
 	at := o.Self.Data.Addr
 	bind := o.Bind.Addr()
@@ -95,7 +106,7 @@ func StartGossip(o GossipOptions) (*Gossip, error) {
 	cfg.Name = o.Self.ID
 	cfg.BindAddr, cfg.BindPort = bind.String(), int(o.Bind.Port())
 	cfg.AdvertiseAddr, cfg.AdvertisePort = at.String(), int(o.Bind.Port())
-	cfg.SecretKey = key
+	cfg.Keyring = g.keyring
 	g.meta.text.Store(&text)
 	cfg.Delegate, cfg.Events = &g.meta, g
 	cfg.Logger = log.New(&logFilter{log: o.Log, name: g.host, last: map[string]time.Time{}}, "", 0)
@@ -118,6 +129,9 @@ func StartGossip(o GossipOptions) (*Gossip, error) {
 		return nil, fmt.Errorf("gossip on %s: %w (is another worker running? another port: --bind)",
 			net.JoinHostPort(cfg.BindAddr, strconv.Itoa(cfg.BindPort)), err)
 	}
+	if o.Secret.path != "" {
+		go g.followSecret(o.Secret.path, cmp.Or(o.pollInterval, secretPollInterval))
+	}
 	return g, nil
 }
 
@@ -138,6 +152,12 @@ func (g *Gossip) Leave() error {
 		_ = g.list.UpdateNode(leaveTimeout)
 		_ = g.list.Leave(leaveTimeout)
 	}
+	return g.shutdown()
+}
+
+// shutdown closes the ports without an announcement.
+func (g *Gossip) shutdown() error {
+	g.stop()
 	return g.list.Shutdown()
 }
 
@@ -306,7 +326,8 @@ func (g *Gossip) Changed() <-chan struct{} {
 }
 
 // Caller returns the name of a connection's peer, and whether it is a member. A peer that gossip has not announced
-// yet is accepted if its certificate proves that it has the secret.
+// yet is accepted if its certificate proves that it has the secret. Once a key is retired, every peer needs that
+// proof, because gossip still lists the members that joined with that key.
 func (g *Gossip) Caller(cs *tls.ConnectionState) (name string, ok bool) {
 	f, ok := PeerFingerprint(cs)
 	if !ok {
@@ -314,12 +335,12 @@ func (g *Gossip) Caller(cs *tls.ConnectionState) (name string, ok bool) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	c := cs.PeerCertificates[0]
 	for _, m := range g.members {
 		if m.Fingerprint == f {
-			return m.String(), m.State != StateLeft
+			return m.String(), m.State != StateLeft && (!g.keyRetired || g.secret.verifyProof(c))
 		}
 	}
-	c := cs.PeerCertificates[0]
 	if ok = g.secret.verifyProof(c); ok {
 		select {
 		case g.unknownCaller <- struct{}{}:

@@ -106,7 +106,7 @@ func TestSettle(t *testing.T) {
 	defer cancel()
 	for range n {
 		g := gossip(t, secret, RoleWorker, "same", seed.Addr())
-		defer g.list.Shutdown() // avoids 64 announcements
+		defer g.shutdown() // avoids 64 announcements
 		all = append(all, g)
 		go g.KeepJoined(ctx)
 	}
@@ -356,7 +356,7 @@ func droppedBy(t *testing.T, seed *Gossip, secret Secret) (*Gossip, *droppingTra
 		disableGossip(c)
 		c.Transport, c.AdvertisePort = d, d.GetAutoBindPort()
 	}, newTestIdentity(t), secret, RoleWorker, "late", seed.Addr())
-	t.Cleanup(func() { g.list.Shutdown() })
+	t.Cleanup(func() { g.shutdown() })
 	return g, d
 }
 

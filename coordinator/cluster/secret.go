@@ -15,6 +15,8 @@ import (
 	"io/fs"
 	"os"
 	"os/user"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 
@@ -23,7 +25,20 @@ import (
 
 // A Secret is the key that all members of a cluster share. It prints as a placeholder, so that logs and errors
 // never show it.
-type Secret struct{ bytes []byte }
+type Secret struct {
+	bytes    []byte
+	accepted [][]byte // other keys that peers may use, while the key is being replaced
+	path     string   // the file to watch for changes; empty if it is not a regular file
+}
+
+// Suffixes of the optional files beside a secret's file, whose keys are accepted too.
+const (
+	newKeySuffix = ".accept-new"
+	oldKeySuffix = ".accept-old"
+)
+
+// keys returns the key to send with, followed by the others that are accepted.
+func (s Secret) keys() [][]byte { return append([][]byte{s.bytes}, s.accepted...) }
 
 func (Secret) String() string   { return "(secret)" }
 func (Secret) GoString() string { return "(secret)" }
@@ -33,48 +48,99 @@ const (
 	maxSecret = 4 << 10 // bytes; anything longer is the wrong file
 )
 
-// ReadSecret reads a secret from a file, ignoring surrounding whitespace. Only the owner may have access to the
-// file, except that a file owned by root may be group-readable.
+// ReadSecret reads a secret from a file, and the accepted keys from the files beside it.
 func ReadSecret(path string) (Secret, error) {
+	var s Secret
+	suffixes := []string{""}
+	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+		s.path = path
+		suffixes = []string{newKeySuffix, "", oldKeySuffix} // the way that a key moves, so none is missed while it does
+	}
+	for _, suffix := range suffixes {
+		key, err := readKey(path + suffix)
+		switch {
+		case suffix != "" && errors.Is(err, fs.ErrNotExist):
+		case err != nil:
+			return Secret{}, err
+		case suffix == "":
+			s.bytes = key
+		default:
+			s.accepted = append(s.accepted, key)
+		}
+	}
+	return s, nil
+}
+
+// readKey reads a key from a file, ignoring surrounding whitespace. Only the owner may have access to the file, except
+// that a file owned by root may be group-readable.
+func readKey(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Secret{}, fmt.Errorf("secret: %w; all nodes need the same one; make it once: openssl rand -hex 32 > %s && chmod 600 %[2]s",
-			err, textfmt.ShellQuote(path))
+		return nil, fmt.Errorf("secret: %w; all nodes need the same one; make it once: openssl rand -hex 32 > %s && %s",
+			err, textfmt.ShellQuote(path), protectCommand(path))
+	}
+	if errors.Is(err, fs.ErrPermission) && isServiceKey(path) {
+		return nil, fmt.Errorf("secret: %w (%s); the service and the members of group %s can read it after: %s",
+			err, describeOwner(path), serviceUser, protectCommand(path))
 	}
 	if errors.Is(err, fs.ErrPermission) {
-		return Secret{}, fmt.Errorf("secret: %w; run busbw as a user or group that may read it (%s)", err, describeOwner(path))
+		return nil, fmt.Errorf("secret: %w; run busbw as a user or group that may read it (%s)", err, describeOwner(path))
 	}
 	if err != nil {
-		return Secret{}, fmt.Errorf("secret: %w", err)
+		return nil, fmt.Errorf("secret: %w", err)
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return Secret{}, fmt.Errorf("secret: %w", err)
+		return nil, fmt.Errorf("secret: %w", err)
 	}
 	if info.IsDir() {
-		return Secret{}, fmt.Errorf("secret %s: is a directory, not a file", path)
+		return nil, fmt.Errorf("secret %s: is a directory, not a file", path)
 	}
 	others := fs.FileMode(0o077)
 	if st, ok := info.Sys().(*syscall.Stat_t); ok && st.Uid == 0 {
 		others = 0o037 // the administrator may let a group read it
 	}
 	if mode := info.Mode().Perm(); mode&others != 0 {
-		return Secret{}, fmt.Errorf("secret %s: other users can read or change it (mode %04o): chmod 600 %s", path, mode, path)
+		return nil, fmt.Errorf("secret %s: other users can read or change it (mode %04o): %s", path, mode, protectCommand(path))
 	}
 	b, err := io.ReadAll(io.LimitReader(f, maxSecret+1))
 	if err != nil {
-		return Secret{}, fmt.Errorf("secret: %w", err)
+		return nil, fmt.Errorf("secret: %w", err)
 	}
 	if len(b) > maxSecret {
-		return Secret{}, fmt.Errorf("secret %s: more than %d bytes; is this the right file?", path, maxSecret)
+		return nil, fmt.Errorf("secret %s: more than %d bytes; is this the right file?", path, maxSecret)
 	}
 	b = bytes.TrimSpace(b)
 	if len(b) < minSecret {
-		return Secret{}, fmt.Errorf("secret %s: %d bytes are too few, expected %d or more (make one: openssl rand -hex 32)",
+		return nil, fmt.Errorf("secret %s: %d bytes are too few, expected %d or more (make one: openssl rand -hex 32)",
 			path, len(b), minSecret)
 	}
-	return Secret{b}, nil
+	return b, nil
+}
+
+// The user and group of the systemd unit, and the directory of its key.
+const (
+	serviceUser = "busbw"
+	serviceDir  = "/etc/busbw"
+)
+
+// isServiceKey reports whether the service reads the key at path. Root then owns it.
+func isServiceKey(path string) bool {
+	if abs, err := filepath.Abs(path); err == nil && filepath.Dir(abs) == serviceDir {
+		return true
+	}
+	u, err := user.Current()
+	return err == nil && u.Username == serviceUser
+}
+
+// protectCommand returns the command that gives a key file its owner and mode. Mode 600 would lock the service out.
+func protectCommand(path string) string {
+	quoted := textfmt.ShellQuote(path)
+	if isServiceKey(path) {
+		return "chown root:" + serviceUser + " " + quoted + " && chmod 640 " + quoted
+	}
+	return "chmod 600 " + quoted
 }
 
 // describeOwner returns the owner, group and mode of a file, as far as they are visible.
@@ -102,7 +168,7 @@ func describeOwner(path string) string {
 func WriteSecret(dir string) (path string, s Secret, err error) {
 	var raw [32]byte
 	rand.Read(raw[:])
-	s = Secret{[]byte(hex.EncodeToString(raw[:]))}
+	s = Secret{bytes: []byte(hex.EncodeToString(raw[:]))}
 	f, err := os.CreateTemp(dir, "secret-*") // mode 0600
 	if err != nil {
 		return "", s, fmt.Errorf("secret: %w", err)
@@ -121,8 +187,8 @@ func WriteSecret(dir string) (path string, s Secret, err error) {
 
 // gossipKey derives memberlist's AES-256 key. The label separates it from other keys derived from the secret (RFC
 // 5869, info).
-func (s Secret) gossipKey() ([]byte, error) {
-	return hkdf.Key(sha256.New, s.bytes, nil, "busbw gossip key v1", 32)
+func gossipKey(secret []byte) ([]byte, error) {
+	return hkdf.Key(sha256.New, secret, nil, "busbw gossip key v1", 32)
 }
 
 // proof returns a MAC that shows other members that the owner of a public key has the secret.
@@ -136,12 +202,14 @@ func (s Secret) proof(pub ed25519.PublicKey) ([]byte, error) {
 	return mac.Sum(nil), nil
 }
 
-// verifyProof reports whether a certificate carries a valid proof.
+// verifyProof reports whether a certificate carries a proof of one of the accepted keys.
 func (s Secret) verifyProof(c *x509.Certificate) bool {
 	pub, ok := c.PublicKey.(ed25519.PublicKey)
 	if !ok {
 		return false
 	}
-	want, err := s.proof(pub)
-	return err == nil && hmac.Equal(want, c.SubjectKeyId)
+	return slices.ContainsFunc(s.keys(), func(key []byte) bool {
+		want, err := Secret{bytes: key}.proof(pub)
+		return err == nil && hmac.Equal(want, c.SubjectKeyId)
+	})
 }

@@ -89,7 +89,7 @@ func TestSecretDoesNotPrint(t *testing.T) {
 // The key must not change, since members of different releases have to agree on it. The expected value is RFC 5869
 // with SHA-256 and no salt, computed with Python's hmac.
 func TestGossipKey(t *testing.T) {
-	key, err := Secret{[]byte("0123456789abcdef")}.gossipKey()
+	key, err := gossipKey([]byte("0123456789abcdef"))
 	if got := hex.EncodeToString(key); err != nil || got != "7f382ec411d596615c9c863ea6e595f1e2fdf460f71cbb972d09a6e314dfe1c6" {
 		t.Errorf("key %s, %v", got, err)
 	}

@@ -60,12 +60,13 @@ func isRelayFailure(err error) bool {
 
 // A PartCache holds the last part that a worker received, and serves it to other workers.
 type PartCache struct {
-	ID   *cluster.Identity // proves to other workers that this one has the secret
+	ID   func() *cluster.Identity // proves to other workers that this one has the secret
 	last atomic.Pointer[cachedPart]
 
 	mu              sync.Mutex
 	from            *remote // source of the last part, which usually serves the next too
 	fromFingerprint cluster.Fingerprint
+	fromID          *cluster.Identity // with which from connects
 }
 
 type cachedPart struct {
@@ -102,11 +103,12 @@ func (p *PartCache) fetch(ctx context.Context, part *SharedPart, of cluster.Fing
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	p.mu.Lock()
-	if p.from == nil || p.fromFingerprint != of {
+	if id := p.ID(); p.from == nil || p.fromFingerprint != of || p.fromID != id {
 		if p.from != nil {
 			p.from.close()
 		}
-		p.from, p.fromFingerprint = newRemote(p.ID, "another worker", cluster.Member{API: part.From, Fingerprint: of}), of
+		p.from = newRemote(id, "another worker", cluster.Member{API: part.From, Fingerprint: of})
+		p.fromFingerprint, p.fromID = of, id
 	}
 	r := p.from
 	p.mu.Unlock()

@@ -104,7 +104,7 @@ func startFakeWorkers(t *testing.T, n int, got *atomic.Int64, kind func(i int, n
 		if err != nil {
 			t.Fatal(err)
 		}
-		one := &fakeWorker{answers: make(chan Event, 4), got: got, parts: PartCache{ID: id}}
+		one := &fakeWorker{answers: make(chan Event, 4), got: got, parts: PartCache{ID: func() *cluster.Identity { return id }}}
 		if kind != nil {
 			kind(i, one)
 		}

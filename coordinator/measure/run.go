@@ -43,6 +43,7 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 	}
 	s.printNotes(o.Request.Notes)
 	err = s.withCluster(ctx, id, func(l *launcher) error {
+		l.adoptDefaults(ctx, o.Request)
 		w, err := o.planWorkload(l, file)
 		if err != nil {
 			return err

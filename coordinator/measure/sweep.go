@@ -15,6 +15,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -27,6 +28,8 @@ type SweepOptions struct {
 	Budget   time.Duration    // 0: no limit
 	Dir      string           // "": a new directory in ./results
 	Resume   bool             // Manifest was read from Dir
+	// Replan, if not nil, returns the options of a new sweep again, for nodes that set the named variables themselves.
+	Replan func(nodesSet []string) (SweepOptions, error)
 }
 
 // sweep is the state of a running sweep.
@@ -39,12 +42,12 @@ type sweep struct {
 	failures    map[int]int     // number of failed launches, by variant
 	aaLimit     int             // number of A/A launches that fit the budget
 	bar         *terminal.Bar
+	noted       bool // NativeSweepNote was printed
 }
 
 // Sweep runs the launches of a sweep that are not stored yet. The result is nil if the sweep could not start.
 func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, err error) {
 	began := time.Now()
-	setup.printNotes(o.Notes)
 	s := &sweep{SweepResult: SweepResult{Dir: o.Dir, Manifest: o.Manifest}, opts: o}
 	defer func() { err = errors.Join(err, s.close()) }()
 	if o.Resume {
@@ -68,6 +71,9 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 	}
 	err = setup.withCluster(ctx, s.Manifest.Run, func(l *launcher) error {
 		s.launcher = l
+		if err := cmp.Or(s.adaptToNodes(ctx), ctx.Err()); err != nil {
+			return err
+		}
 		if err := s.prepare(); err != nil {
 			return err
 		}
@@ -91,9 +97,49 @@ func (s *sweep) create(now time.Time) (unused func(), err error) {
 	s.Dir = cmp.Or(s.Dir, filepath.Join("results", now.Format("20060102-150405")+"-"+m.Run+"-sweep"))
 	if _, err := os.Stat(filepath.Join(s.Dir, ManifestName)); err == nil {
 		return nil, UsageError{fmt.Errorf("%s already holds a sweep: continue it with --resume %s, or choose another --output",
-			s.Dir, s.Dir)}
+			s.Dir, textfmt.ShellQuote(s.Dir))}
 	}
 	return makeOutputDir(s.Dir, "--output")
+}
+
+// NativeSweepNote says what a sweep of the native engine is not good for.
+const NativeSweepNote = "this sweep measures busbw's own schedules (the native engine), so its result does not carry over to NCCL; " +
+	"to sweep NCCL, add --engine nccl, or engine: nccl in a matrix"
+
+// noteNativeOnGPUs prints NativeSweepNote once, if the sweep is on the native engine.
+func (s *sweep) noteNativeOnGPUs() {
+	if s.Manifest.Engine != reports.NCCLEngine && !s.noted {
+		s.noted = true
+		s.printNotes([]string{NativeSweepNote})
+	}
+}
+
+// adaptToNodes takes the workers' own variables into account, and prints the notes that precede the sweep.
+func (s *sweep) adaptToNodes(ctx context.Context) (err error) {
+	first := s.describe(ctx, s.members[0])
+	if first.GPUs > 0 {
+		s.noteNativeOnGPUs()
+	}
+	var names []string
+	for _, d := range first.Defaults {
+		if d.File == record.WorkerEnvironment || s.Manifest.Engine != reports.NCCLEngine { // a job cannot unset what NCCL's files set
+			names = append(names, d.Name)
+		}
+	}
+	if s.opts.Replan != nil && names != nil {
+		if s.opts, err = s.opts.Replan(names); err != nil {
+			return UsageError{err}
+		}
+		s.Manifest.Variants = s.opts.Manifest.Variants
+	}
+	s.printNotes(s.opts.Notes)
+	if s.Manifest.Engine != reports.NCCLEngine {
+		shared := s.sharedDefaults(ctx, first)
+		for _, req := range s.opts.Requests {
+			adopt(req, shared)
+		}
+	}
+	return nil
 }
 
 // prepare expands each variant into cases for the nodes that joined.
@@ -206,7 +252,7 @@ func (s *sweep) runLaunches(ctx context.Context, began time.Time) error {
 			continue // cut by the budget
 		}
 		if b := s.opts.Budget; b > 0 && len(s.launchTimes) > 0 && time.Since(began)+s.typicalLaunchTime() > b {
-			fmt.Fprintf(s.Errs, "busbw: note: the budget of %s is used up; continue with --resume %s\n", b, s.Dir)
+			fmt.Fprintf(s.Errs, "busbw: note: the budget of %s is used up; continue with --resume %s\n", b, textfmt.ShellQuote(s.Dir))
 			return nil
 		}
 		if x.launch >= s.Manifest.AALaunches+s.Manifest.Launches*len(s.Manifest.Variants) || s.failures[x.variant] > 1 {
@@ -247,7 +293,7 @@ func (s *sweep) fitBudget(began time.Time, next sweepLaunch) error {
 		return fmt.Errorf("the budget of %s is too short: a launch takes %s, and two launches of all %d variants take %s; "+
 			"use fewer variants or sizes, or continue with --resume %s --budget %s",
 			s.opts.Budget, roundDuration(s.typicalLaunchTime()), len(s.Manifest.Variants),
-			roundDuration(2*whole), s.Dir, (2*whole*5/4 + 10*time.Second).Round(time.Second))
+			roundDuration(2*whole), textfmt.ShellQuote(s.Dir), (2*whole*5/4 + 10*time.Second).Round(time.Second))
 	case n < s.Manifest.Launches:
 		fmt.Fprintf(s.Errs, "busbw: note: a launch takes %s, so the budget of %s allows %s per variant instead of %d, "+
 			"which would need %s more\n",
@@ -289,6 +335,9 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 		for _, r := range w.req.FailedResults(s.Manifest.Run, x.launch, w.nodes, s.Source, w.cases[len(got):], err) {
 			got = append(got, omitDefaults(r, w.omitted))
 		}
+	}
+	if len(got) > 0 && got[0].InGPU() { // the first node may have had no GPU on its PCI bus, as in some virtual machines
+		s.noteNativeOnGPUs()
 	}
 	s.launchTimes = append(s.launchTimes, time.Since(start))
 	if err := s.files[x.file].add(x.launch, got); err != nil {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"busbw/coordinator/settings"
 	"busbw/reports"
+	"busbw/reports/atomicfile"
 	"busbw/reports/store"
 )
 
@@ -70,11 +70,7 @@ func (m *Manifest) write(dir string) error {
 	if err != nil {
 		return err
 	}
-	part := filepath.Join(dir, ManifestName+".part")
-	if err := os.WriteFile(part, append(text, '\n'), 0o644); err != nil {
-		return fmt.Errorf("sweep: %w", err)
-	}
-	return os.Rename(part, filepath.Join(dir, ManifestName))
+	return atomicfile.Replace(filepath.Join(dir, ManifestName), atomicfile.Text(append(text, '\n')))
 }
 
 // variantFile holds the results of one variant, or of the A/A launches.
@@ -197,6 +193,11 @@ func (s *SweepResult) Trials() (trials []reports.Trial) {
 		trials = append(trials, reports.Trial{Name: v.Name, Lines: lines, Results: s.files[i].results})
 	}
 	return trials
+}
+
+// IsNativeOnGPUs reports whether the sweep measured the native engine in GPU memory.
+func (s *SweepResult) IsNativeOnGPUs() bool {
+	return slices.ContainsFunc(s.files[0].results, func(r reports.Result) bool { return r.InGPU() && !r.OnNCCL() })
 }
 
 // HasComparison reports whether at least two variants have results.

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/document"
 	"busbw/reports"
+	"busbw/reports/lazyregexp"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
@@ -35,7 +37,11 @@ type Matrix struct {
 	Axes    []Axis              // every combination of their values is a variant
 	Exclude []map[string]string // a combination that has all values of an entry is skipped
 	Named   []Variant           // in addition to the combinations
-	notes   []string            // remarks on the input
+	Options map[string]string   // the values of RegisterName and GraphsName that the flags give to the baseline
+	// NodesSet names the variables that the nodes set themselves. A variant that sets one differs from a variant that
+	// does not, even if its value is the default.
+	NodesSet []string
+	notes    []string // remarks on the input
 }
 
 // An Axis is a variable and the values to try.
@@ -49,6 +55,8 @@ type Variant struct {
 	Name     string            `json:"name"`
 	Env      map[string]string `json:"env,omitempty"` // requested changes to the baseline
 	Settings map[string]string `json:"settings"`      // effective value of every supported variable
+	// Given names the variables that it sets for the native engine. The nodes may set the others.
+	Given []string `json:"given,omitempty"`
 }
 
 // BaseName is the name of variant 0.
@@ -68,8 +76,8 @@ type matrixFile struct {
 }
 
 // ReadMatrix parses the YAML of a matrix. It calls read for the files that variants name, and lookup for variables
-// that those files pass on without a value.
-func ReadMatrix(r io.Reader, read func(name string) ([]byte, error), lookup func(string) (string, bool)) (*Matrix, error) {
+// that those files pass on without a value. engine applies if the matrix names none.
+func ReadMatrix(r io.Reader, engine string, read func(name string) ([]byte, error), lookup func(string) (string, bool)) (*Matrix, error) {
 	text, err := textio.ReadAll(r, maxMatrix)
 	if err != nil {
 		return nil, err
@@ -78,7 +86,7 @@ func ReadMatrix(r io.Reader, read func(name string) ([]byte, error), lookup func
 	if err := document.Decode(text, &f); err != nil && !errors.Is(err, document.ErrEmpty) {
 		return nil, err
 	}
-	m := &Matrix{Engine: f.Engine, Base: f.Base, Exclude: f.Exclude}
+	m := &Matrix{Engine: cmp.Or(f.Engine, engine), Base: f.Base, Exclude: f.Exclude}
 	for _, item := range f.Matrix {
 		name, ok := item.Key.(string)
 		values, list := item.Value.([]any)
@@ -140,7 +148,7 @@ func (m *Matrix) Variants(env []string) (all []Variant, notes []string, err erro
 	}
 	base := map[string]string{}
 	for _, kv := range env {
-		if k, v, _ := strings.Cut(kv, "="); strings.HasPrefix(k, "NCCL_") && m.checkName(k) == nil {
+		if k, v, _ := strings.Cut(kv, "="); IsVariable(k) && (m.checkName(k) == nil || isSplitVariable(k) && m.Engine == reports.NCCLEngine) {
 			base[m.variableName(k)] = v
 		}
 	}
@@ -156,7 +164,13 @@ func (m *Matrix) Variants(env []string) (all []Variant, notes []string, err erro
 		if v.Settings, err = m.effective(with); err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", v.Name, err)
 		}
-		if i := slices.IndexFunc(all, func(o Variant) bool { return maps.Equal(o.Settings, v.Settings) }); i >= 0 {
+		maps.DeleteFunc(v.Settings, func(name, value string) bool {
+			return IsOption(name) && value == m.Options[name] || m.Engine == reports.NCCLEngine && value == "" && !slices.Contains(m.NodesSet, name)
+		})
+		if m.Engine != reports.NCCLEngine {
+			v.Given = slices.DeleteFunc(slices.Sorted(maps.Keys(with)), IsOption)
+		}
+		if i := slices.IndexFunc(all, func(o Variant) bool { return m.equal(o, v) }); i >= 0 {
 			notes = append(notes, fmt.Sprintf("%s has the same settings as %s and is measured once", v.Name, all[i].Name))
 			continue
 		}
@@ -169,6 +183,13 @@ func (m *Matrix) Variants(env []string) (all []Variant, notes []string, err erro
 		return nil, nil, fmt.Errorf("nothing to compare: give settings with --env NAME=VALUE,VALUE or --matrix FILE%s", parenthesize(notes))
 	}
 	return all, notes, nil
+}
+
+// equal reports whether two variants run with the same settings.
+func (m *Matrix) equal(a, b Variant) bool {
+	return maps.Equal(a.Settings, b.Settings) && !slices.ContainsFunc(m.NodesSet, func(name string) bool {
+		return slices.Contains(a.Given, CurrentName(name)) != slices.Contains(b.Given, CurrentName(name))
+	})
 }
 
 func parenthesize(notes []string) string {
@@ -303,14 +324,22 @@ func (m *Matrix) variableName(name string) string {
 // checkName returns an error if the variable cannot be set for the engine.
 func (m *Matrix) checkName(name string) error {
 	switch {
+	case name == GraphsName:
+	case isSplitVariable(name):
+		return errors.New("it forms the groups of all variants alike: use --split")
+	case m.Engine != reports.NCCLEngine && IsPassed(name) && !strings.HasPrefix(name, "NCCL_"), m.Engine != reports.NCCLEngine && IsOption(name):
+		return fmt.Errorf("not a setting of the %s engine: add --engine nccl", m.Engine)
 	case m.Engine != reports.NCCLEngine && !IsSupported(name):
 		return fmt.Errorf("not a setting of the %s engine, which supports %s; --engine nccl accepts every NCCL variable",
 			m.Engine, strings.Join(Names(), ", "))
-	case m.Engine != reports.NCCLEngine:
+	case m.Engine != reports.NCCLEngine, name == RegisterName, name == LibraryName, name == LibraryPathName:
 	case slices.Contains(Reserved, name):
-		return fmt.Errorf("reserved: busbw sets it to read the effective settings from NCCL's log")
-	case !isNCCLName(name):
-		return fmt.Errorf("not an NCCL variable: expected NCCL_ followed by capitals, digits and underscores")
+		return errors.New("reserved: busbw sets it to read the effective settings from NCCL's log")
+	case name == "LD_PRELOAD":
+		return errors.New("not passed to the nodes: choose the NCCL library with --library")
+	case !IsVariable(name) || !variableSyntax.MatchString(name):
+		return fmt.Errorf("not an NCCL variable: expected NCCL_, %s followed by capitals, digits and underscores, or %s, %s, %s or %s",
+			strings.Join(pluginPrefixes, ", "), LibraryPathName, LibraryName, RegisterName, GraphsName)
 	}
 	return nil
 }
@@ -318,31 +347,30 @@ func (m *Matrix) checkName(name string) error {
 // Reserved lists the variables that busbw sets itself, to read the effective settings from NCCL's log.
 var Reserved = []string{"NCCL_DEBUG", "NCCL_DEBUG_FILE", "NCCL_DEBUG_SUBSYS", "NCCL_CONF_FILE"}
 
-func isNCCLName(name string) bool {
-	rest, ok := strings.CutPrefix(name, "NCCL_")
-	return ok && rest != "" && len(name) <= 64 && !strings.ContainsFunc(rest, func(c rune) bool {
-		return c != '_' && (c < 'A' || c > 'Z') && (c < '0' || c > '9')
-	})
-}
+var variableSyntax = lazyregexp.New(`^[A-Z]+_[A-Z0-9_]{1,80}$`)
 
-// effective returns the effective settings for an environment.
-func (m *Matrix) effective(env map[string]string) (map[string]string, error) {
+// effective returns the effective settings for an environment. On NCCL, an empty value unsets a node's default.
+func (m *Matrix) effective(env map[string]string) (values map[string]string, err error) {
+	values = map[string]string{}
 	if m.Engine != reports.NCCLEngine {
 		var list []string
 		for k, v := range env {
 			list = append(list, k+"="+v)
 		}
 		slices.Sort(list)
-		values, _, err := Parse(list)
-		return values, err
-	}
-	values := map[string]string{}
-	for k, v := range env {
-		if len(v) >= maxNCCLValue || strings.Contains(v, "\x00") {
-			return nil, fmt.Errorf("%s has a value of %d bytes: expected fewer than %d, and no NUL byte", k, len(v), maxNCCLValue)
+		if values, _, err = Parse(list); err != nil {
+			return nil, err
 		}
-		if v != "" {
-			values[k] = v
+	}
+	for k, v := range env {
+		switch {
+		case m.Engine != reports.NCCLEngine && !IsOption(k), v == "" && !IsVariable(k):
+		case len(v) >= maxNCCLValue || strings.Contains(v, "\x00"):
+			return nil, fmt.Errorf("%s has a value of %d bytes: expected fewer than %d, and no NUL byte", k, len(v), maxNCCLValue)
+		default:
+			if values[k], err = m.normalize(k, v); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return values, nil
@@ -352,23 +380,28 @@ func (m *Matrix) effective(env map[string]string) (map[string]string, error) {
 func Effective(engine string, settings map[string]string) (map[string]string, error) {
 	m := &Matrix{Engine: engine}
 	for k := range settings {
-		if err := m.checkName(k); err != nil && engine == reports.NCCLEngine {
+		if err := m.checkName(k); err != nil && engine == reports.NCCLEngine && !isSplitVariable(k) {
 			return nil, fmt.Errorf("%s: %w", textfmt.Clean(k, 64), err)
 		}
 	}
 	return m.effective(settings)
 }
 
-// exportLines returns the shell lines that apply an engine's settings.
+// exportLines returns the shell lines that apply an engine's settings. Comments come last, so that the lines can be joined.
 func exportLines(engine string, effective map[string]string) (lines []string) {
 	if engine != reports.NCCLEngine {
-		return nativeExports(effective)
+		lines = nativeExports(effective)
 	}
-	for k, v := range effective {
-		lines = append(lines, "export "+k+"="+textfmt.ShellQuote(v))
+	var comments []string
+	for _, name := range slices.Sorted(maps.Keys(effective)) {
+		switch {
+		case IsOption(name):
+			comments = append(comments, exportLine(name, effective[name]))
+		case engine == reports.NCCLEngine:
+			lines = append(lines, exportLine(name, effective[name]))
+		}
 	}
-	slices.Sort(lines)
-	return lines
+	return append(lines, comments...)
 }
 
 // Exports returns the shell lines that select a variant. Stored sweeps hold ncclenv.HostBuffSize for variants that

@@ -35,7 +35,7 @@ func siteFile(name string) ([]byte, error) {
 }
 
 func TestMatrix(t *testing.T) {
-	m, err := ReadMatrix(strings.NewReader(matrixText), siteFile, emptyEnv)
+	m, err := ReadMatrix(strings.NewReader(matrixText), "", siteFile, emptyEnv)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +96,7 @@ func TestMatrixRefuses(t *testing.T) {
 		"matrix: {NCCL_ALGO: [Ring]}\nexclude:\n !0 00\n":                                  "expected a list",
 		"matrix: {NCCL_ALGO: [}":                                                           "[1:",
 	} {
-		m, err := ReadMatrix(strings.NewReader(text), func(string) ([]byte, error) { return nil, errors.New("nowhere") }, emptyEnv)
+		m, err := ReadMatrix(strings.NewReader(text), "", func(string) ([]byte, error) { return nil, errors.New("nowhere") }, emptyEnv)
 		if err == nil {
 			if m.Engine == "" {
 				m.Engine = "native"
@@ -172,7 +172,7 @@ func FuzzMatrix(f *testing.F) {
 	f.Add([]byte(matrixText))
 	f.Add([]byte("a: &a [1]\nb: [*a, *a]\nmatrix: {NCCL_ALGO: *a}"))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		m, err := ReadMatrix(strings.NewReader(string(text)), siteFile, emptyEnv)
+		m, err := ReadMatrix(strings.NewReader(string(text)), "", siteFile, emptyEnv)
 		if err != nil {
 			return
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
@@ -15,8 +16,9 @@ import (
 
 // Limits on one file.
 const (
-	maxLines = 1000 // each of variables, commands and branches
-	maxNotes = 50
+	maxLines       = 1000 // each of variables, commands and branches
+	maxNotes       = 50
+	maxScriptBytes = 1 << 20
 )
 
 // AddFile adds the settings found in a list of variables, a job script, a launcher's command line or an MPIJob's
@@ -45,6 +47,10 @@ func (m *Matrix) AddFile(overrides Variant, file string, text []byte, lookup fun
 		for _, name := range slices.Sorted(maps.Keys(c.vars)) {
 			v := c.vars[name]
 			where := fmt.Sprintf("line %d: %s ", v.line, textfmt.Clean(name, maxName))
+			if isPluginVariable(name) && m.Engine != reports.NCCLEngine {
+				notes = append(notes, where+"is ignored: it applies only with --engine nccl")
+				continue
+			}
 			if _, given := overrides.Env[name]; !given && v.doubt.kind != known {
 				return errors.New(where + v.doubt.text())
 			}
@@ -104,10 +110,10 @@ func ReadFile(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !info.Mode().IsRegular() || info.Size() > 1<<20 {
+	if !info.Mode().IsRegular() || info.Size() > maxScriptBytes {
 		return nil, fmt.Errorf("%s is not a settings file: expected a regular file of at most 1 MiB", path)
 	}
-	return textio.ReadFile(path, 1<<20)
+	return textio.ReadFile(path, maxScriptBytes)
 }
 
 var (
@@ -117,7 +123,7 @@ var (
 	option            = lazyregexp.New(`^["']?-`)
 	printCommand      = lazyregexp.New(`^(?:echo|printf|log\w*|grep|sed)\s`)
 	defaultAssignment = lazyregexp.New(`^:\s+"?(\$\{(\w+):?=.*\})"?$`)
-	yamlValue         = lazyregexp.New(`^(?:value:|\{|NCCL_\w+:)`)
+	yamlValue         = lazyregexp.New(`^(?:value:|\{|(?:NCCL|FI|OFI_NCCL|UCX|SHARP)_\w+:)`)
 	externalSource    = lazyregexp.New(`^envFrom:|\{\{.*\b(?:range|toYaml|include)\b.*(?:[Ee]nv|ENV)|^(?:source|\.) +\S*(?:nccl|NCCL)[^/\s]*$`)
 	// confLine matches values that nccl.conf takes whole but a shell would split.
 	confLine = lazyregexp.New(`(?m)^(NCCL_\w+)=([\w,^]*:?[\w,^]+(?:;\w+:[\w,^]+)+|AWS Libfabric)$`)
@@ -272,8 +278,8 @@ func (s *script) assign(to variables, set []textio.Setting, overwrite bool) erro
 			continue
 		case strings.HasPrefix(a.Name, "NCCL_") && !isSetting(a.Name) && !had:
 			s.note("%s is ignored: NCCL does not read it", name)
-		case strings.HasPrefix(a.Name, "FI_") && !had:
-			s.note("%s is ignored: only NCCL's settings are compared, not libfabric's", name)
+		case (a.Name == LibraryPathName || a.Name == "LD_PRELOAD") && !had && strings.Contains(strings.ToLower(a.Value), "nccl"):
+			s.note("%s is ignored: choose the NCCL library with --library, or with library: in a matrix", name)
 		case a.Bare && had:
 			v = old
 			v.local = false
@@ -326,10 +332,14 @@ var (
 	// foreignName matches variables that scripts, builds and PyTorch use but NCCL does not read.
 	foreignName = lazyregexp.New(`^NCCL_(?:TIMEOUT|BLOCKING_WAIT|ASYNC_ERROR_HANDLING|AVOID_RECORD_STREAMS|(?:\w+_)?TESTS?(?:_\w+)?|` +
 		`(?:\w+_)?(?:HOME|ROOT|DIR|VERSION|ARGS|OPTS|EXE|CONTAINER|IMAGE)|PATH|ENV|\w*[a-z]\w*)$`)
-	paramExpansion = lazyregexp.New(`^([A-Za-z_]\w*|\d)(?:(:?[-=])([^{]*))?$`)
+	foreignPluginName = lazyregexp.New(`^(?:FI|OFI_NCCL|UCX|SHARP)_(?:HOME|ROOT|DIR|PATH|VERSION|ARGS|OPTS|ENV)$`)
+	paramExpansion    = lazyregexp.New(`^([A-Za-z_]\w*|\d)(?:(:?[-=])([^{]*))?$`)
 )
 
 func isSetting(name string) bool {
+	if isPluginVariable(name) {
+		return variableSyntax.MatchString(name) && !foreignPluginName.MatchString(name)
+	}
 	return strings.HasPrefix(name, "NCCL_") && !foreignName.MatchString(name)
 }
 

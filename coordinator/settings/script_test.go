@@ -65,10 +65,11 @@ func TestConditionsAreNoted(t *testing.T) {
 
 func TestUnreadSettingsAreNoted(t *testing.T) {
 	for text, want := range map[string]string{
-		"{{- range $k, $v := .Values.env }}": "other files",
-		"envFrom:":                           "other files",
-		"source ./nccl-env.sh":               "other files",
-		"export FI_PROVIDER=efa":             "libfabric",
+		"{{- range $k, $v := .Values.env }}":  "other files",
+		"envFrom:":                            "other files",
+		"source ./nccl-env.sh":                "other files",
+		"export FI_PROVIDER=efa":              "only with --engine nccl",
+		"export LD_PRELOAD=/opt/libnccl.so.2": "--library",
 	} {
 		if _, notes, err := firstVariant([]byte(text), emptyEnv); !strings.Contains(fmt.Sprint(notes), want) ||
 			want == "other files" && len(notes) != 1 {

@@ -276,7 +276,7 @@ func TestRelayedSpec(t *testing.T) {
 			member: func(cluster.Fingerprint) (cluster.Member, bool) {
 				return cluster.Member{State: cluster.StateAlive}, true
 			},
-			parts: launch.PartCache{ID: id},
+			parts: launch.PartCache{ID: func() *cluster.Identity { return id }},
 		}
 		t.Cleanup(func() { a.stopAll("test") })
 		return a
@@ -301,10 +301,10 @@ func TestRelayedSpec(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		srv := &http.Server{Handler: first.handler(), TLSConfig: first.parts.ID.ServerTLS(func(*tls.ConnectionState) bool { return true })}
+		srv := &http.Server{Handler: first.handler(), TLSConfig: first.parts.ID().ServerTLS(func(*tls.ConnectionState) bool { return true })}
 		go srv.ServeTLS(l, "", "")
 		defer srv.Close()
-		part.From, part.Fingerprint = netip.MustParseAddrPort(l.Addr().String()), first.parts.ID.Fingerprint.String()
+		part.From, part.Fingerprint = netip.MustParseAddrPort(l.Addr().String()), first.parts.ID().Fingerprint.String()
 		want := http.StatusFailedDependency
 		if known {
 			want = http.StatusOK

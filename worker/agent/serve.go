@@ -81,9 +81,7 @@ func Serve(ctx context.Context, o Options) (err error) {
 		return fmt.Errorf("worker: %w", err)
 	}
 	a := &agent{opts: o, self: self, caller: g.Caller, member: g.Member, driverTimeout: node.DriverTimeout}
-	if a.parts.ID, err = cluster.NewCaller(o.Secret, self.Host); err != nil {
-		return errors.Join(fmt.Errorf("worker: %w", err), g.Leave())
-	}
+	a.parts.ID = g.CallerIdentity
 	if o.Metrics != "" {
 		m, err := a.serveMetrics(o.Metrics)
 		if err != nil {

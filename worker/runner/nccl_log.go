@@ -20,11 +20,14 @@ import (
 // ncclLog is NCCL's debug log (NCCL_DEBUG_FILE). It is a memfd, so nothing is left behind if the process is killed.
 // NCCL writes one line per collective, which costs a microsecond or more, so the log is muted during timing.
 type ncclLog struct {
-	file   *os.File // nil if the user set NCCL_DEBUG_FILE
-	path   string
-	joined int64 // offset at which the ranks joined their communicators
-	began  int64 // offset at which the case began
-	env    map[string]string
+	file    *os.File // nil until it is opened
+	copy    *logCopy // nil unless the user set NCCL_DEBUG_FILE
+	copyErr error    // why that file was not created; as in NCCL, the run continues
+	joins   int      // calls of markJoin
+	path    string
+	joined  int64 // offset at which the ranks joined their communicators
+	began   int64 // offset at which the case began
+	env     map[string]string
 	muting
 }
 
@@ -34,27 +37,38 @@ const maxLogBytes = 4 << 20
 // open sets the variables that NCCL must see at startup. It disables nccl.conf files where possible; confFileNotes
 // reports those that still apply.
 func (l *ncclLog) open() error {
-	defaults := map[string]string{ncclenv.ConfFileName: os.DevNull, "NCCL_DEBUG": "INFO", "NCCL_DEBUG_SUBSYS": "INIT,ENV,NET,TUNING"}
-	for name, value := range defaults {
-		if _, set := os.LookupEnv(name); !set {
-			os.Setenv(name, value)
-		}
+	if _, set := os.LookupEnv(ncclenv.ConfFileName); !set {
+		os.Setenv(ncclenv.ConfFileName, os.DevNull)
 	}
-	if _, set := os.LookupEnv("NCCL_DEBUG_FILE"); set {
+	if l.file != nil {
 		return nil
 	}
+	l.copy, l.copyErr = openLogCopy(os.Getenv(debugLevelName), os.Getenv(debugFileName))
+	level, subsystems := "INFO", neededSubsystems
+	if l.copy != nil && !l.copy.onlyWarnings { // only then does anybody read more
+		subsystems = withNeededSubsystems(os.Getenv(debugSubsysName))
+		if strings.EqualFold(os.Getenv(debugLevelName), "TRACE") {
+			level = "TRACE"
+		}
+	}
+	os.Setenv(debugLevelName, level)
+	os.Setenv(debugSubsysName, subsystems)
 	var err error
 	if l.file, l.path, err = newLogFile(); err != nil {
 		return err
 	}
-	os.Setenv("NCCL_DEBUG_FILE", l.path)
+	os.Setenv(debugFileName, l.path)
 	return nil
 }
 
 func (l *ncclLog) close() {
+	if l.copy != nil {
+		l.copy.update(l.file)
+		l.copy.file.Close()
+	}
 	if l.file != nil {
 		l.file.Close()
-		os.Unsetenv("NCCL_DEBUG_FILE")
+		os.Unsetenv(debugFileName)
 	}
 }
 
@@ -71,11 +85,15 @@ func (l *ncclLog) size() int64 {
 
 // markJoin records that the ranks are about to join communicators, and markCase that they are about to run a size.
 func (l *ncclLog) markJoin() error {
-	l.joined = l.size()
+	if l.joins > 0 { // the lines of NCCL's own start count for the first communicators
+		l.joined = l.size()
+	}
+	l.joins++
 	return l.unmute()
 }
 
 func (l *ncclLog) markCase() error {
+	l.copy.update(l.file)
 	l.began = l.size()
 	return l.unmute()
 }
@@ -84,12 +102,10 @@ func (l *ncclLog) markCase() error {
 // choices for this size.
 func (l *ncclLog) effectiveSettings() map[string]string {
 	size := l.size()
-	switch {
-	case l.file == nil:
-		return map[string]string{"nccl log": "not read: NCCL_DEBUG_FILE was set"}
-	case size == 0:
+	if size == 0 {
 		return map[string]string{"nccl log": "not written"}
 	}
+	l.copy.update(l.file)
 	part := func(from int64) io.Reader {
 		return io.NewSectionReader(l.file, from, max(0, min(size-from, maxLogBytes)))
 	}
@@ -103,6 +119,9 @@ func (l *ncclLog) effectiveSettings() map[string]string {
 		}
 	}
 	maps.Copy(effective, l.env)
+	if l.copyErr != nil {
+		effective["nccl log"] = "not saved: " + l.copyErr.Error()
+	}
 	for _, own := range settings.Reserved {
 		delete(effective, own) // set by busbw
 	}
@@ -114,14 +133,15 @@ func (l *ncclLog) effectiveSettings() map[string]string {
 // only the last warning.
 func (l *ncclLog) recentWarnings(text string) string {
 	const tail = 64 << 10 // bytes; the warnings of a failure are at the end
-	size := l.size()      // 0 if the log is elsewhere or empty
+	size := l.size()
+	l.copy.update(l.file)
 	from := max(0, size-tail)
 	warnings := slices.DeleteFunc(nccllog.LastWarnings(io.NewSectionReader(l.file, from, size-from)),
 		func(w string) bool { return strings.Contains(text, w) })
 	if len(warnings) == 0 {
 		return ""
 	}
-	return "; NCCL warned: " + strings.Join(warnings, "; ")
+	return "; NCCL warned: " + strings.Join(warnings, record.WarningSeparator)
 }
 
 // ncclEffective returns the effective settings from the log, and NCCL's version.

@@ -1,0 +1,51 @@
+package launch
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"busbw/coordinator/settings"
+)
+
+// The job comes first, then the worker's environment, then the node's files.
+func TestWorkerDefaults(t *testing.T) {
+	conf := filepath.Join(t.TempDir(), "site.conf")
+	if err := os.WriteFile(conf, []byte("NCCL_IB_TC=7\nNCCL_IB_TIMEOUT=22\nNCCL_NET_GDR_LEVEL=PIX\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	own := map[string]string{"NCCL_CONF_FILE": conf, "NCCL_IB_TC": "106", "NCCL_IB_SL": "3", "NCCL_IB_GDR_LEVEL": "SYS", "NCCL_ALGO": "Tree",
+		"NCCL_PROTO": "LL", "NCCL_P2P_LEVEL": "near", "FI_PROVIDER": "efa", "UCX_AUTH_TOKEN": "hush"}
+	apply := func(nccl map[string]string) (p Spec, listed string) {
+		values, _, _ := settings.Parse(nil)
+		p = Spec{Settings: values, NCCL: nccl, Given: []string{"NCCL_IB_SL"}}
+		if err := p.ApplyDefaults(own, ""); err != nil {
+			t.Fatal(err)
+		}
+		for _, f := range p.Files {
+			listed += fmt.Sprintf("%s:%t ", strings.TrimPrefix(f.Name, "NCCL_"), !f.Unused)
+		}
+		return p, listed
+	}
+	p, listed := apply(nil)
+	for name, want := range map[string]string{"NCCL_IB_TC": "106", "NCCL_IB_SL": "0", "NCCL_IB_TIMEOUT": "22", "NCCL_NET_GDR_LEVEL": "SYS",
+		"NCCL_ALGO": "", "NCCL_P2P_LEVEL": ""} {
+		if p.Settings[name] != want {
+			t.Errorf("native: %s=%q, want %q", name, p.Settings[name], want)
+		}
+	}
+	if want := "ALGO:false CONF_FILE:true IB_GDR_LEVEL:true IB_TC:true P2P_LEVEL:false PROTO:false IB_TIMEOUT:true "; listed != want {
+		t.Errorf("native: lists %s, want %s", listed, want)
+	}
+
+	job := map[string]string{"NCCL_IB_SL": "0", "NCCL_PROTO": "", "FI_PROVIDER": "tcp"}
+	want := maps.Clone(own)
+	maps.Copy(want, job)
+	p, listed = apply(job)
+	if !maps.Equal(p.NCCL, want) || strings.Contains(listed, "PROTO") || strings.Contains(fmt.Sprint(p.Files), "hush") {
+		t.Errorf("NCCL gets %v, want %v; listed: %v", p.NCCL, want, p.Files)
+	}
+}
