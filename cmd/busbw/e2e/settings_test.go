@@ -109,7 +109,7 @@ func TestWorkerVariables(t *testing.T) {
 
 	kept := writeKey(t, "2")
 	_, output, status = runOn(t, seed, key, "run --engine nccl", "NCCL_DEBUG_FILE="+kept)
-	if text, _ := os.ReadFile(kept); status != exitError || len(text) != 64 {
+	if text, _ := os.ReadFile(kept); status != exitFail || len(text) != 64 {
 		t.Errorf("exit %d, and the file has %q", status, text)
 	}
 	wantAll(t, output, "NCCL_DEBUG_FILE="+kept+" is refused", "--trusted-dirs "+trusted)
@@ -199,7 +199,7 @@ func TestKeyRotation(t *testing.T) {
 			t.Fatalf("after %s on %v: exit %d: %s", step.logged, step.workers, status, output)
 		}
 	}
-	if _, output, status := runOn(t, seed, old, "run"); status != exitError || !strings.Contains(output, "different secret") {
+	if _, output, status := runOn(t, seed, old, "run"); status != exitFail || !strings.Contains(output, "different secret") {
 		t.Errorf("the old key: exit %d: %s", status, output)
 	}
 	if slices.ContainsFunc(logs, func(l *launch.Tail) bool { return strings.Contains(l.String(), "member lost") }) {
