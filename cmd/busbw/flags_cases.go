@@ -9,52 +9,40 @@ import (
 	"github.com/spf13/pflag"
 
 	"busbw/collectives"
-	"busbw/collectives/reduce"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/rdma"
 	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // caseFlags select what busbw run and busbw sweep measure, and how.
 type caseFlags struct {
 	sizeFlags
-	iters, warmup               int
-	agg, checks, root, blocking int
-	redop, dtype, inPlace       string
-	ops, algos, scopes, rails   []string
-	noRotate, huge, noGraph     bool
-	time, timeout               time.Duration
-	memory                      string
-	engines, register           []string
+	ncclTestsFlags
+	inPlace, split            string
+	splitRule                 record.SplitRule // set by resolveSplit
+	ops, algos, scopes, rails []string
+	noRotate, huge, noGraph   bool
+	time                      time.Duration
+	memory                    string
+	engines, register         []string
 }
 
 // addCaseFlags registers the flags. Those whose default differs between commands take it from f.
 func (f *caseFlags) addCaseFlags(fl *pflag.FlagSet) {
-	fl.VarP(&f.minBytes, "minbytes", "b", "smallest size")
-	fl.VarP(&f.maxBytes, "maxbytes", "e", "largest size")
-	fl.IntVarP(&f.factor, "stepfactor", "f", f.factor, "size multiplier; 1 uses -i instead (the default of nccl-tests)")
-	fl.VarP(&f.stepBytes, "stepbytes", "i", "size increment (implies -f 1)")
+	f.addNCCLTestsFlags(fl)
 	fl.StringSliceVar(&f.sizes, "sizes", nil, "list of sizes, instead of -b, -e, -f and -i")
-	fl.IntVarP(&f.iters, "iters", "n", 0, "timed iterations per size (0: as many as fit --time)")
-	fl.IntVarP(&f.warmup, "warmup_iters", "w", -1, "warm-up iterations (-1: until two windows agree within 5 %)")
-	fl.IntVarP(&f.agg, "agg_iters", "m", 1, "collectives per timed iteration")
-	fl.IntVarP(&f.checks, "check", "c", 1, "validation rounds per size (0: none)")
-	fl.StringVarP(&f.redop, "redop", "o", "sum", "reduction: "+joinNames(reduce.Ops()))
-	fl.StringVarP(&f.dtype, "datatype", "d", "float", "element type: "+joinNames(reduce.Dtypes()))
-	fl.IntVarP(&f.root, "root", "r", 0, "root rank of broadcast, reduce, gather, scatter")
-	fl.IntVarP(&f.blocking, "blocking", "z", 3,
-		"0 or 2: back-to-back iterations; 1: a timed barrier in each; 3: an untimed barrier before each")
 	fl.StringSliceVar(&f.ops, "op", f.ops, "operations: "+joinNames(collectives.Ops()))
 	fl.StringSliceVar(&f.algos, "algo", []string{reports.AutoAlgorithm}, "algorithms, or auto (busbw run --help lists them)")
 	fl.StringSliceVar(&f.scopes, "scope", f.scopes,
 		"intra: within a node; cross: between nodes, one rank of each per group; global: all ranks")
+	fl.StringVar(&f.split, "split", "", "cut scope global into groups by a `rule` such as \"AND 0x7\" or \"DIV 8\" "+
+		"(default: "+splitMaskVariable+" or "+splitVariable+")")
 	fl.StringVar(&f.inPlace, "inplace", "", "out, in or both (default out; both for --format nccl)")
 	fl.DurationVar(&f.time, "time", f.time,
 		"time per size if -n is 0; extended up to 4 times while the median is uncertain by more than 10 %")
-	fl.DurationVar(&f.timeout, "timeout", 0,
-		"timeout for a batch of iterations, and for NCCL's setup and validation (0: derived from the expected time)")
 	fl.BoolVar(&f.noRotate, "no-rotate", false, "reuse the same buffers in every iteration, so that they can stay in the caches")
 	fl.BoolVar(&f.huge, "huge", true, "request transparent huge pages")
 	fl.BoolVar(&f.noGraph, "no-graph", false, "on GPUs, launch each kernel of a small size separately instead of replaying a CUDA graph")
@@ -68,7 +56,7 @@ func (f *caseFlags) addCaseFlags(fl *pflag.FlagSet) {
 func newCaseFlags() caseFlags {
 	return caseFlags{
 		sizeFlags: sizeFlags{minBytes: 8, maxBytes: 64 << 20, stepBytes: 1 << 20, factor: 8}, time: 250 * time.Millisecond,
-		ops: []string{"all_reduce", "broadcast"}, scopes: launch.Scopes(),
+		ops: []string{"all_reduce", "broadcast"}, scopes: launch.Scopes(), ncclTestsFlags: newNCCLTestsFlags(),
 	}
 }
 
@@ -78,8 +66,7 @@ func (f *caseFlags) request(fl *pflag.FlagSet) (*bench.Request, error) {
 		f.factor = 1
 	}
 	r := &bench.Request{
-		Verb: reports.RunVerb, Scopes: f.scopes, Root: f.root, Iterations: f.iters, Time: f.time, Warmup: f.warmup, Aggregate: f.agg,
-		Checks: f.checks, Rotate: !f.noRotate, Huge: f.huge, Timeout: f.timeout, Algorithms: f.algos,
+		Verb: reports.RunVerb, Scopes: f.scopes, Time: f.time, Rotate: !f.noRotate, Huge: f.huge, Algorithms: f.algos,
 		Memory: f.memory, NoGraph: f.noGraph, Engines: f.engines, Register: f.register,
 	}
 	var err error
@@ -92,15 +79,6 @@ func (f *caseFlags) request(fl *pflag.FlagSet) (*bench.Request, error) {
 			return nil, err
 		}
 		r.Ops = append(r.Ops, op)
-	}
-	if r.Dtype, err = reduce.ParseDtype(f.dtype); err != nil {
-		return nil, err
-	}
-	if r.Redop, err = reduce.ParseOp(f.redop); err != nil {
-		return nil, err
-	}
-	if r.Mode, err = timingMode(f.blocking); err != nil {
-		return nil, err
 	}
 	if r.InPlace, err = f.inPlaceModes(); err != nil {
 		return nil, err
@@ -129,6 +107,9 @@ func (f *caseFlags) request(fl *pflag.FlagSet) (*bench.Request, error) {
 	if r.OnNCCL() {
 		r.NCCL = settings.NCCLEnviron()
 	}
+	if err := f.applyNCCLTests(fl, r); err != nil {
+		return nil, err
+	}
 	return r, r.Valid()
 }
 
@@ -142,17 +123,4 @@ func (f *caseFlags) inPlaceModes() ([]bool, error) {
 		return []bool{true}, nil
 	}
 	return nil, fmt.Errorf("--inplace %q: expected out, in or both", f.inPlace)
-}
-
-// timingMode returns the timing mode for a value of nccl-tests' -z.
-func timingMode(z int) (string, error) {
-	switch z {
-	case 0, 2:
-		return launch.Pipelined, nil
-	case 1:
-		return launch.BarrierTimed, nil
-	case 3:
-		return launch.Barrier, nil
-	}
-	return "", fmt.Errorf("-z %d: expected 0, 1, 2 or 3", z)
 }

@@ -70,12 +70,16 @@ func (f *placeFlags) setup(errs io.Writer) measure.Setup {
 	return measure.Setup{Gather: gather, Ranks: f.ranks, Source: "busbw " + version, Errs: errs}
 }
 
+// maxLocalNodes bounds the workers that --local starts.
+const maxLocalNodes = 256
+
 // parseLocal parses NODESxRANKS.
 func parseLocal(s string) (nodes, ranks int, err error) {
 	n, err := fmt.Sscanf(strings.ToLower(s), "%dx%d", &nodes, &ranks)
 	if err != nil || n != 2 || fmt.Sprintf("%dx%d", nodes, ranks) != strings.ToLower(s) ||
-		nodes < 1 || ranks < 1 || nodes > 256 || ranks > 1024 {
-		return 0, 0, fmt.Errorf("--local %q: expected NODESxRANKS, for example 2x2; at most 256 nodes of 1024 ranks", s)
+		nodes < 1 || ranks < 1 || nodes > maxLocalNodes || ranks > cluster.MaxRanks {
+		return 0, 0, fmt.Errorf("--local %q: expected NODESxRANKS, for example 2x2; at most %d nodes of %d ranks",
+			s, maxLocalNodes, cluster.MaxRanks)
 	}
 	return nodes, ranks, nil
 }

@@ -48,9 +48,10 @@ With --engine nccl, the NCCL library reads its variables itself.
 
 // layeredHelp is the help of a command with many flags: the common ones come first, the details last.
 type layeredHelp struct {
-	summary     string
-	commonFlags []string // in the order shown
-	details     string
+	summary        string
+	commonFlags    []string // in the order shown
+	ncclTestsFlags []string // rarely needed, and shown last
+	details        string
 }
 
 // apply sets the help of cmd, and the description in its manual page.
@@ -60,12 +61,15 @@ func (h layeredHelp) apply(cmd *cobra.Command) {
 }
 
 func (h layeredHelp) print(cmd *cobra.Command, _ []string) {
-	var common, other pflag.FlagSet // the zero value keeps the order of insertion
+	var common, other, last pflag.FlagSet // the zero value keeps the order of insertion
 	for _, name := range h.commonFlags {
 		common.AddFlag(cmd.Flag(name))
 	}
+	for _, name := range h.ncclTestsFlags {
+		last.AddFlag(cmd.Flag(name))
+	}
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if !slices.Contains(h.commonFlags, f.Name) {
+		if !slices.Contains(h.commonFlags, f.Name) && !slices.Contains(h.ncclTestsFlags, f.Name) {
 			other.AddFlag(f)
 		}
 	})
@@ -75,7 +79,9 @@ func (h layeredHelp) print(cmd *cobra.Command, _ []string) {
 		"Common flags:\n" + common.FlagUsagesWrapped(helpWidth),
 		"Examples:\n" + cmd.Example + "\n",
 		"Other flags:\n" + other.FlagUsagesWrapped(helpWidth),
-		h.details,
 	}
-	fmt.Fprintln(cmd.OutOrStdout(), strings.Join(sections, "\n"))
+	if last.HasFlags() {
+		sections = append(sections, "More flags of nccl-tests (docs/nccl-tests.md):\n"+last.FlagUsagesWrapped(helpWidth))
+	}
+	fmt.Fprintln(cmd.OutOrStdout(), strings.Join(append(sections, h.details), "\n"))
 }

@@ -59,7 +59,7 @@ func main() {
 
 func run(ctx context.Context, args []string) int {
 	root := rootCommand()
-	root.SetArgs(args)
+	root.SetArgs(getoptArgs(root, args))
 	root.SetOut(ignoreBrokenPipe(os.Stdout))
 	root.SetErr(ignoreBrokenPipe(os.Stderr))
 	if len(args) > 0 && !strings.HasPrefix(args[0], "-") && !strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {

@@ -3,9 +3,10 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
+
+	"busbw/reports/atomicfile"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -47,7 +48,7 @@ make install include the pages.`,
 
 // writeManPages writes the pages of a command and all of its subcommands.
 func writeManPages(c *cobra.Command, dir string) error {
-	if err := os.WriteFile(filepath.Join(dir, manName(c)+".1"), []byte(manPage(c)), 0o644); err != nil {
+	if err := atomicfile.Replace(filepath.Join(dir, manName(c)+".1"), atomicfile.Text(manPage(c))); err != nil {
 		return err
 	}
 	for _, sub := range c.Commands() {

@@ -134,7 +134,7 @@ func expectedStatuses(line string) []int {
 
 // checkUsage checks the command and its flags, and with whole also the number of arguments.
 func checkUsage(args []string, whole bool) error {
-	c, rest, err := rootCommand().Find(args)
+	c, rest, err := rootCommand().Find(getoptArgs(rootCommand(), args))
 	if err == nil && c.HasParent() == (len(args) == 0) {
 		err = errors.New("no such command")
 	}

@@ -1,20 +1,21 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/reports"
+	"busbw/reports/atomicfile"
+	"busbw/reports/render"
 	"busbw/reports/textfmt"
 )
 
@@ -23,7 +24,6 @@ type runFlags struct {
 	caseFlags
 	placeFlags
 	measure.RunOptions
-	perIter       bool
 	format, trace string
 	minGBps       float64 // GB/s
 	profile       string
@@ -31,7 +31,10 @@ type runFlags struct {
 }
 
 func runCommand() *cobra.Command {
-	f := runFlags{caseFlags: newCaseFlags()}
+	return (&runFlags{caseFlags: newCaseFlags()}).newCommand()
+}
+
+func (f *runFlags) newCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run",
 		Short: "Measure collectives and compare them with the hardware limits",
@@ -48,11 +51,10 @@ func runCommand() *cobra.Command {
 	fl.SortFlags = false
 	f.addCaseFlags(fl)
 	fl.Lookup("algo").Usage = "algorithms (listed below), or auto"
-	fl.BoolVarP(&f.perIter, "per_iter", "I", false, "show the minimum, p99, maximum and variation of the iteration times")
 	fl.StringSliceVar(&f.engines, "engine", []string{reports.NativeEngine},
 		"native: busbw's own schedules; nccl: the NCCL library of each node, in GPU memory; native,nccl: both")
 	fl.StringSliceVar(&f.register, "register", []string{launch.RegisterNone},
-		"how buffers are registered with NCCL: "+strings.Join(launch.RegisterModes(), ", ")+" (nccl-tests' -R 0, 1, 2)")
+		"how buffers are registered with NCCL: "+strings.Join(launch.RegisterModes(), ", ")+" (-R 0, 1, 2)")
 	fl.IntVar(&f.Launches, "launches", 1, "number of times to start all ranks afresh; each launch is one independent sample")
 	fl.DurationVar(&f.Repeat, "repeat", 0,
 		"repeat for this long (for example 24h) and report what slowed down, when, and what changed with it")
@@ -74,11 +76,12 @@ func runCommand() *cobra.Command {
 func runHelp() layeredHelp {
 	return layeredHelp{
 		summary: `Measure collectives on a cluster of workers or, without --join, on a small cluster on this machine.
-One-letter flags are those of nccl-tests. Sizes take K, M, G, T (or KiB …), powers of 1024.`,
+Every flag of nccl-tests works. Sizes take K, M, G, T (or KiB …), powers of 1024.`,
 		commonFlags: []string{
 			"join", "secret-file", "nodes", "local", "op", "algo", "scope",
 			"minbytes", "maxbytes", "stepfactor", "sizes", "engine", "format", "output",
 		},
+		ncclTestsFlags: rareNCCLTestsFlags(),
 		details: `Operations and their algorithms (auto picks one by size; a = b: a is an alias of b).
 Operation names ignore case, "_" and "-": AllReduce, all-reduce.
 ` + algorithmsHelp() + `
@@ -92,31 +95,39 @@ was missed, or with --repeat something got slower or failed.`,
 	}
 }
 
-func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
-	out, errs := cmd.OutOrStdout(), cmd.ErrOrStderr()
-	if f.format == reports.NCCLFormat {
-		f.inPlace = cmp.Or(f.inPlace, "both")
+// resolve completes the flags from the environment, validates them and builds the request.
+func (f *runFlags) resolve(fl *pflag.FlagSet, errs io.Writer) (err error) {
+	if err := f.cluster.resolve(fl); err != nil {
+		return err
 	}
-	if f.Request, err = f.request(cmd.Flags()); err != nil {
+	if err := f.resolveNCCLTests(fl, &f.placeFlags, errs); err != nil {
+		return err
+	}
+	if err := f.applyOutputFlags(fl); err != nil {
 		return usageError{err}
 	}
-	if err := f.cluster.resolve(cmd.Flags()); err != nil {
-		return err
+	if f.Request, err = f.request(fl); err != nil {
+		return usageError{err}
 	}
 	if err := f.valid(); err != nil {
 		return usageError{err}
 	}
-	if f.format == reports.TableFormat && f.perIter {
-		f.format = reports.DetailFormat // it has the columns of -I
+	return nil
+}
+
+func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
+	out, errs := cmd.OutOrStdout(), cmd.ErrOrStderr()
+	if err := f.resolve(cmd.Flags(), errs); err != nil {
+		return err
 	}
 	if f.format == reports.DetailFormat {
-		live := reports.NewLive(out, f.perIter)
+		live := render.NewLiveWith(out, f.outputOptions())
 		f.Row = func(r reports.Result) { _ = live.Row(r) } // results are stored even if the output is closed
 	}
 	var got measure.Outcome
 	var end error
 	err = withTrace(f.trace, f.Request, errs, func() { got, end = measure.Run(cmd.Context(), f.setup(errs), f.RunOptions) })
-	return errors.Join(f.show(out, errs, got, end), err)
+	return errors.Join(f.writeJSONReports(errs, got.Results), f.show(out, errs, got, end), err)
 }
 
 // valid validates the flags before anything is started.
@@ -133,8 +144,8 @@ func (f *runFlags) valid() error {
 			return err
 		}
 	}
-	if f.Launches < 1 || f.Launches > 1000 {
-		return fmt.Errorf("--launches %d: expected 1 to 1000", f.Launches)
+	if f.Launches < 1 || f.Launches > maxLaunches {
+		return fmt.Errorf("--launches %d: expected 1 to %d", f.Launches, maxLaunches)
 	}
 	if f.Repeat < 0 || f.Repeat > 0 && f.Launches > 1 {
 		return fmt.Errorf("--repeat %s: expected a duration such as 24h, without --launches (failed launches are restarted anyway)",
@@ -149,18 +160,17 @@ func withTrace(path string, req *bench.Request, errs io.Writer, do func()) error
 		do()
 		return nil
 	}
-	f, err := os.Create(path)
-	if err != nil {
-		return fmt.Errorf("--trace: %w", err)
-	}
-	t := reports.NewTraceWriter(f)
 	n := 0
-	req.Trace = func(l reports.Timeline) error {
-		n++
-		return t.Write(l)
-	}
-	do()
-	if err := errors.Join(t.Close(), f.Close()); err != nil {
+	err := atomicfile.Replace(path, func(w io.Writer) error {
+		t := reports.NewTraceWriter(w)
+		req.Trace = func(l reports.Timeline) error {
+			n++
+			return t.Write(l)
+		}
+		do()
+		return t.Close()
+	})
+	if err != nil {
 		return fmt.Errorf("--trace: %w", err)
 	}
 	if n > 0 {

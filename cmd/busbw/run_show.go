@@ -12,6 +12,7 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/reports"
 	"busbw/reports/conclusion"
+	"busbw/reports/render"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -26,7 +27,7 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 	case errors.Is(end, context.Canceled) && got.Stored.Records == 0:
 		return measure.ErrInterrupted
 	case errors.Is(end, context.Canceled):
-		return fmt.Errorf("interrupted: to continue, repeat the command with --resume %s", got.Stored.Path)
+		return fmt.Errorf("interrupted: to continue, repeat the command with --resume %s", textfmt.ShellQuote(got.Stored.Path))
 	case end != nil:
 		return end
 	case reports.HasWrongData(got.Results), missed:
@@ -45,7 +46,12 @@ func (f *runFlags) print(out, errs io.Writer, got measure.Outcome, interrupted b
 	if f.loadedProfile != nil {
 		limits = f.loadedProfile.Rates(got.Results)
 	}
-	if err := reports.RenderWith(out, f.format, got.Results, reports.Attachments{Findings: limits}); err != nil {
+	if f.format == reports.NCCLFormat {
+		err = render.WriteNCCLTests(out, got.Results, f.outputOptions())
+	} else {
+		err = reports.RenderWith(out, f.format, got.Results, reports.Attachments{Findings: limits})
+	}
+	if err != nil {
 		return false, err
 	}
 	if got.Stored.Records > 0 {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// size is a byte count on the command line: 8, 64K, 1M, 16G, 2T, or with KiB, MiB, GiB, TiB. All units are powers
+// size is a byte count on the command line: 8, 64K, 1.5M, 16G, 2T, or with KiB, MiB, GiB, TiB. All units are powers
 // of 1024, as in nccl-tests.
 type size int64
 
@@ -27,14 +27,18 @@ func parseSize(s string) (int64, error) {
 			break
 		}
 	}
-	n, err := strconv.ParseInt(strings.TrimSpace(t), 10, 64)
-	if err != nil || n < 0 {
-		return 0, fmt.Errorf("size %q: expected a whole number of bytes with an optional K, M, G or T, for example 8, 64K, 1MiB", s)
+	t = strings.TrimSpace(t)
+	if n, err := strconv.ParseInt(t, 10, 64); err == nil && n >= 0 && n <= math.MaxInt64/mult {
+		return n * mult, nil
 	}
-	if n > math.MaxInt64/mult {
+	x, err := strconv.ParseFloat(t, 64) // nccl-tests takes 0.5G and 1e9, and rounds down
+	if err != nil || !(x >= 0) {
+		return 0, fmt.Errorf("size %q: expected a number of bytes with an optional K, M, G or T, for example 8, 64K, 1MiB", s)
+	}
+	if x *= float64(mult); x >= math.MaxInt64 {
 		return 0, fmt.Errorf("size %q is too large", s)
 	}
-	return n * mult, nil
+	return int64(x), nil
 }
 
 func (z *size) Set(s string) error {
@@ -54,22 +58,24 @@ func (z *size) String() string {
 	return strconv.FormatInt(int64(*z), 10)
 }
 
+// maxSizes bounds the sizes of a series.
+const maxSizes = 10000
+
 // sweepSizes returns the sizes from minBytes to maxBytes. As in nccl-tests, it multiplies by factor if that is
 // above 1, and otherwise adds step.
 func sweepSizes(minBytes, maxBytes, step int64, factor int) ([]int64, error) {
 	if minBytes > maxBytes {
 		return nil, fmt.Errorf("-b %d is more than -e %d", minBytes, maxBytes)
 	}
-	if factor < 1 {
+	if factor < 0 {
 		return nil, fmt.Errorf("-f %d: expected a factor above 1, or 1 to add -i", factor)
 	}
-	const most = 10000
 	var out []int64
 	for n := minBytes; ; {
 		out = append(out, n)
-		if len(out) > most {
+		if len(out) > maxSizes {
 			return nil, fmt.Errorf("the sweep from %d to %d has over %d sizes: use a larger step (-i) or a factor (-f 2)",
-				minBytes, maxBytes, most)
+				minBytes, maxBytes, maxSizes)
 		}
 		switch {
 		case n == maxBytes:

@@ -7,12 +7,12 @@ import (
 
 func TestParseSize(t *testing.T) {
 	for in, want := range map[string]int64{"8": 8, "64K": 64 << 10, "64k": 64 << 10, "1MiB": 1 << 20,
-		"1mb": 1 << 20, "2G": 2 << 30, "3T": 3 << 40, "0": 0, "5B": 5} {
+		"1mb": 1 << 20, "2G": 2 << 30, "3T": 3 << 40, "0": 0, "5B": 5, "1.5M": 3 << 19, "1e9": 1e9} {
 		if got, err := parseSize(in); err != nil || got != want {
 			t.Errorf("%q is %d, %v; want %d", in, got, err, want)
 		}
 	}
-	for _, in := range []string{"", "K", "-1", "1.5M", "9999999T", "1X", "8 8"} {
+	for _, in := range []string{"", "K", "-1", "nan", "inf", "9999999T", "1X", "8 8"} {
 		if got, err := parseSize(in); err == nil {
 			t.Errorf("%q gave %d, want an error", in, got)
 		}
@@ -37,6 +37,7 @@ func TestSweepSizes(t *testing.T) {
 		{8, 60, 0, 2, []int64{8, 16, 32}},
 		{8, 8, 0, 1, []int64{8}},
 		{0, 4, 0, 2, []int64{0, 1, 2, 4}},
+		{8, 30, 10, 0, []int64{8, 18, 28}},
 		{8, 30, 10, 1, []int64{8, 18, 28}},
 		{1 << 62, 1<<63 - 1, 0, 4, []int64{1 << 62}},
 	} {
@@ -45,7 +46,7 @@ func TestSweepSizes(t *testing.T) {
 			t.Errorf("%+v: %v, %v", c, got, err)
 		}
 	}
-	for _, c := range [][4]int64{{64, 8, 1, 2}, {8, 64, 0, 1}, {8, 64, 1, 0}, {0, 1 << 40, 1, 1}} {
+	for _, c := range [][4]int64{{64, 8, 1, 2}, {8, 64, 0, 1}, {8, 64, 1, -1}, {0, 1 << 40, 1, 1}} {
 		if got, err := sweepSizes(c[0], c[1], c[2], int(c[3])); err == nil {
 			t.Errorf("%v: %v, want an error", c, got[:3])
 		}

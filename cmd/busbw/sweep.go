@@ -108,6 +108,9 @@ func (f *sweepFlags) run(cmd *cobra.Command, _ []string) error {
 	if err := cmp.Or(f.cluster.resolve(cmd.Flags()), checkFormat(f.format, reports.TuningFormats())); err != nil {
 		return err
 	}
+	if err := f.resolveNCCLTests(cmd.Flags(), cmd.ErrOrStderr()); err != nil {
+		return err
+	}
 	margin, err := percent(f.margin)
 	if err != nil {
 		return usageError{fmt.Errorf("--margin %q: %w", f.margin, err)}

@@ -53,7 +53,7 @@ func (f *sweepFlags) expand(matrix *settings.Matrix, fl *pflag.FlagSet) error {
 		return err
 	}
 	matrix.Options = optionsOf(base)
-	if f.Manifest.Variants, f.Notes, err = matrix.Variants(os.Environ()); err != nil {
+	if f.Manifest.Variants, f.Notes, err = matrix.Variants(f.environ()); err != nil {
 		return err
 	}
 	return f.buildRequests(fl)

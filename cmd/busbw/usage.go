@@ -19,8 +19,7 @@ import (
 	"busbw/reports/textio"
 )
 
-// flagError rewords a flag parsing error. It adds a hint for a misspelled flag, or for a flag of nccl-tests that
-// busbw does not have.
+// flagError rewords a flag parsing error. It adds a hint for a misspelled flag.
 func flagError(c *cobra.Command, err error) error {
 	var value *pflag.InvalidValueError
 	var absent *pflag.NotExistError
@@ -42,10 +41,6 @@ func flagError(c *cobra.Command, err error) error {
 		}
 		err = fmt.Errorf("%s %q: %s", name, value.GetValue(), want)
 	case errors.As(err, &absent):
-		if hint := ncclTestsHints[absent.GetSpecifiedName()]; hint != "" {
-			err = fmt.Errorf("%w: %s", err, hint)
-			break
-		}
 		var known []string
 		c.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, f.Name) })
 		if name := document.Nearest(absent.GetSpecifiedName(), known); name != "" && len(absent.GetSpecifiedName()) > 1 {
@@ -62,23 +57,6 @@ func formatFlag(fl *pflag.FlagSet, format *string, usage string) {
 		*format = "json"
 		return nil
 	})
-}
-
-// ncclTestsHints maps flags of nccl-tests to their equivalent in busbw.
-var ncclTestsHints = map[string]string{
-	"g":             "set the ranks per node with --ranks, or use --local NODESxRANKS",
-	"t":             "set the ranks per node with --ranks, or use --local NODESxRANKS",
-	"ngpus":         "set the ranks per node with --ranks, or use --local NODESxRANKS",
-	"nthreads":      "set the ranks per node with --ranks, or use --local NODESxRANKS",
-	"J":             "results are always stored; --output names the file",
-	"output_file":   "results are always stored; --output names the file",
-	"N":             "repeat everything with --launches",
-	"run_cycles":    "repeat everything with --launches",
-	"T":             "use --timeout, with its unit",
-	"a":             "the slowest rank's time is reported, and every rank's median is stored",
-	"average":       "the slowest rank's time is reported, and every rank's median is stored",
-	"parallel_init": "ranks always start in parallel",
-	"p":             "ranks always start in parallel",
 }
 
 // algorithmsHelp lists the algorithms, one operation per line.

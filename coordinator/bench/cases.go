@@ -12,6 +12,7 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/reports"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // Case describes one measurement, which becomes one Result.
@@ -30,6 +31,7 @@ type Case struct {
 	groups       [][]int
 	customGroups bool           // groups is explicit rather than derived from the scope
 	split        *record.Split  // set if the groups are those of Request.Split
+	unlike       bool           // with split: params describes only the first group
 	pairs        []reports.Pair // in scope "pairs": the pair of each group
 	blocks       [][]int        // in scope "blocks": the nodes of each group
 	port         int            // in pair tests: the one RDMA port that each rank uses, counted from 1; 0: all
@@ -52,17 +54,22 @@ func (c Case) String() string {
 // size returns the bytes of the case's buffer, after rounding.
 func (c Case) size() int64 { return c.count * int64(c.dtype.Size()) }
 
+// maxCases bounds the cases of a request, which -d all, -o all and -r all multiply. It is the number of records that
+// a results file may have.
+const maxCases = 1 << 18
+
 // Cases expands the request into the cases for these nodes, in the order in which they run. The notes explain what
 // is skipped. It returns an error if nothing can run as requested.
 func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err error) {
 	for _, scope := range r.Scopes {
-		if r.SkipDuplicateScope && scope == reports.GlobalScope && slices.Contains(r.Scopes, reports.CrossScope) && oneRankPerNode(nodes) {
-			notes = append(notes, "with one rank per node, scopes global and cross are the same: measured once, as cross")
-			continue
-		}
-		groups, err := launch.Groups(scope, nodes)
+		g, err := r.groupingOf(scope, nodes)
 		if err != nil {
 			return nil, nil, err
+		}
+		duplicate := scope == reports.GlobalScope && g.split == nil && slices.Contains(r.Scopes, reports.CrossScope) && oneRankPerNode(nodes)
+		if r.SkipDuplicateScope && duplicate {
+			notes = append(notes, "with one rank per node, scopes global and cross are the same: measured once, as cross")
+			continue
 		}
 		if why := skipReason(scope, nodes); why != "" {
 			if len(r.Scopes) > 1 {
@@ -71,18 +78,22 @@ func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err 
 			}
 			notes = append(notes, why+"; a single rank has no bandwidth")
 		}
+		notes = append(notes, g.notes()...)
+		ranks := len(g.groups[0])
 		for _, op := range r.Ops {
-			if op.Rooted() && r.Root >= len(groups[0]) {
-				return nil, nil, fmt.Errorf("root %d: scope %s has ranks 0 to %d", r.Root, scope, len(groups[0])-1)
+			if op.Rooted() && r.Root >= ranks {
+				return nil, nil, fmt.Errorf("root %d: a group of scope %s has ranks 0 to %d", r.Root, scope, ranks-1)
 			}
-			cs, ns, err := r.casesOf(scope, op, groups, nodes)
-			if err != nil {
-				return nil, nil, err
-			}
-			cases = append(cases, r.forEngines(cs)...)
-			for _, n := range ns {
-				if !slices.Contains(notes, n) {
-					notes = append(notes, n)
+			first := r.firstCase(g, op, nodes)
+			for _, c := range r.eachArgument(first) {
+				cs, ns, err := r.casesOf(c)
+				if err != nil {
+					return nil, nil, err
+				}
+				cases, notes = append(cases, r.forEngines(cs)...), textfmt.AppendUnique(notes, ns...)
+				if len(cases) > maxCases {
+					return nil, nil, fmt.Errorf("more than %d results, which is the limit of a results file: "+
+						"give fewer sizes, types, reductions or roots", maxCases)
 				}
 			}
 		}
@@ -110,12 +121,42 @@ func skipReason(scope string, nodes []launch.Node) string {
 	return ""
 }
 
-func (r *Request) casesOf(scope string, op collectives.Op, groups [][]int, nodes []launch.Node) (cases []Case, notes []string, err error) {
-	n := len(groups[0])
-	p := collectives.Params{Ranks: n, Root: r.Root, Nodes: make([]int, n), Channels: r.env().MinCTAs}
-	for i, g := range groups[0] {
-		p.Nodes[i] = launch.NodeOf(nodes, g)
+// firstCase returns a case of an operation that still lacks its algorithm and size.
+func (r *Request) firstCase(g grouping, op collectives.Op, nodes []launch.Node) Case {
+	c := Case{scope: g.scope, op: op, dtype: r.Dtype, redop: r.Redop, groups: g.groups}
+	c.split, c.customGroups, c.unlike = g.split, g.split != nil, g.unlike
+	c.params = collectives.Params{Ranks: len(g.groups[0]), Root: r.Root, Channels: r.env().MinCTAs}
+	for _, rank := range g.groups[0] {
+		c.params.Nodes = append(c.params.Nodes, launch.NodeOf(nodes, rank))
 	}
+	return c
+}
+
+// eachArgument returns c with each requested type, reduction and root that its operation has, in the order of nccl-tests.
+func (r *Request) eachArgument(c Case) (cases []Case) {
+	dtypes, redops, roots := []reduce.Dtype{r.Dtype}, []reduce.Op{r.Redop}, []int{r.Root}
+	if r.AllDtypes {
+		dtypes = reduce.Dtypes()
+	}
+	if r.AllRedops && c.op.Reduces() {
+		redops = []reduce.Op{reduce.Sum, reduce.Prod, reduce.Max, reduce.Min, reduce.Avg}
+	}
+	if r.AllRoots && c.op.Rooted() {
+		roots = launch.RankRange(0, c.params.Ranks)
+	}
+	for _, c.dtype = range dtypes {
+		for _, c.redop = range redops {
+			for _, c.params.Root = range roots {
+				cases = append(cases, c)
+			}
+		}
+	}
+	return cases
+}
+
+// casesOf returns like with each requested algorithm, size and placement.
+func (r *Request) casesOf(like Case) (cases []Case, notes []string, err error) {
+	op, p, n := like.op, like.params, like.params.Ranks
 	shm := !r.env().SHMDisable
 	local := shm && !slices.ContainsFunc(p.Nodes, func(x int) bool { return x != p.Nodes[0] })
 	allowed, err := settings.AllowedAlgorithms(r.env().Algo, op)
@@ -151,17 +192,16 @@ func (r *Request) casesOf(scope string, op collectives.Op, groups [][]int, nodes
 		}
 		ran++
 		for _, bytes := range r.Sizes {
-			c := Case{scope: scope, op: op, algo: algo, auto: name == reports.AutoAlgorithm,
-				dtype: r.Dtype, redop: r.Redop, candidates: fit, bytes: bytes, groups: groups, params: p}
-			c.count = elementCount(op, bytes, int64(r.Dtype.Size()), int64(n))
+			c := like
+			c.algo, c.auto, c.candidates, c.bytes = algo, name == reports.AutoAlgorithm, fit, bytes
+			c.count = elementCount(op, bytes, int64(c.dtype.Size()), int64(n))
 			if c.count == 0 && bytes > 0 {
 				notes = append(notes,
-					fmt.Sprintf("%s of %d B is skipped: %d ranks need at least %d B", op, bytes, n, minBytes(op, r.Dtype, n)))
+					fmt.Sprintf("%s of %d B is skipped: %d ranks need at least %d B", op, bytes, n, minBytes(op, c.dtype, n)))
 				continue
 			}
-			size := c.count * int64(r.Dtype.Size())
 			if c.auto {
-				c.algo = defaultAlgorithm(op, p, size, local, fit)
+				c.algo = defaultAlgorithm(op, p, c.size(), local, fit)
 			}
 			c.pieces = r.piecesOf(c, false)
 			for _, c.inPlace = range r.InPlace {
@@ -349,7 +389,7 @@ func (r *Request) PairCase(nodes []launch.Node, pairs []reports.Pair, d Directio
 }
 
 // CountSeries returns the number of distinct cases when sizes are ignored: the combinations of scope, operation,
-// requested algorithm and in-place.
+// type, reduction, root, requested algorithm and in-place.
 func CountSeries(cases []Case) int {
 	seen := map[string]bool{}
 	for _, c := range cases {
@@ -357,7 +397,7 @@ func CountSeries(cases []Case) int {
 		if c.auto {
 			algo = reports.AutoAlgorithm
 		}
-		seen[fmt.Sprint(c.scope, c.op, algo, c.inPlace)] = true
+		seen[fmt.Sprint(c.scope, c.op, algo, c.inPlace, c.dtype, c.redop, c.params.Root)] = true
 	}
 	return len(seen)
 }

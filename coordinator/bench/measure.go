@@ -254,7 +254,7 @@ func (s *Bench) limitOf(c Case) *reports.Limit {
 		m.WireHow += fmt.Sprintf(", 1 in %d of them in use", s.railsPerRank())
 	}
 	name, how, gbps, ok := m.Bound(c.op, len(c.groups[0]), k, s.concurrentGroups(c, k), len(s.Nodes))
-	if !ok || s.mixedSharing {
+	if !ok || s.mixedSharing || c.unlike {
 		return nil
 	}
 	l := &reports.Limit{Name: name, GBps: gbps, How: how}
@@ -274,7 +274,7 @@ func (s *Bench) limitOf(c Case) *reports.Limit {
 // concurrentGroups returns how many of a case's groups, on k nodes each, run at once. Groups on one machine take
 // turns if they have more ranks than it has CPUs; each then has the full memory bandwidth.
 func (s *Bench) concurrentGroups(c Case, k int) int {
-	if k > 1 || s.gpu || len(s.opened) == 0 {
+	if k > 1 || c.unlike || s.gpu || len(s.opened) == 0 {
 		return len(c.groups)
 	}
 	most := max(1, s.opened[0].CPUs/len(c.groups[0])) // groups per machine
@@ -306,7 +306,7 @@ func (s *Bench) verifyAndPredict(c Case) (*float64, error) {
 		}
 		s.proved[key] = true
 	}
-	if s.fabric.Intra == nil {
+	if s.fabric.Intra == nil || c.unlike {
 		return nil, nil
 	}
 	f := s.fabric

@@ -12,6 +12,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Request describes what to measure.
@@ -27,8 +28,12 @@ type Request struct {
 	Dtype              reduce.Dtype
 	Redop              reduce.Op
 	Root               int
-	InPlace            []bool // false: out of place
-	Iterations         int    // timed iterations per size; 0: as many as fit Time
+	AllDtypes          bool             // measure every type instead of Dtype
+	AllRedops          bool             // measure every reduction instead of Redop
+	AllRoots           bool             // measure every root instead of Root
+	Split              record.SplitRule // cuts scope global into groups
+	InPlace            []bool           // false: out of place
+	Iterations         int              // timed iterations per size; 0: as many as fit Time
 	Time               time.Duration
 	Warmup             int // iterations; −1: until two windows agree
 	Aggregate          int // collectives per timed iteration
@@ -107,7 +112,7 @@ func (r *Request) Valid() error {
 	case r.Checks < 0 || r.Checks > 1000:
 		return fmt.Errorf("-c %d: expected 0 to 1000 rounds", r.Checks)
 	case r.Root < 0:
-		return fmt.Errorf("-r %d: expected a rank, 0 or more", r.Root)
+		return fmt.Errorf("-r %d: expected a rank, or all", r.Root)
 	case r.Time <= 0 || r.Timeout < 0:
 		return fmt.Errorf("--time must be above 0 and --timeout not negative")
 	}

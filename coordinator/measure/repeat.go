@@ -23,6 +23,7 @@ type repeater struct {
 	file       *resultFile
 	progress   *progress
 	deadline   time.Time
+	forever    bool // the length is Forever
 	roundStart time.Time
 }
 
@@ -34,11 +35,14 @@ const (
 	maxRetryDelay = time.Minute           // between failing launches
 )
 
+// Forever is the RunOptions.Repeat of nccl-tests' -N 0. The run lasts until it is interrupted, and passes every round to Row.
+const Forever = 100 * 365 * 24 * time.Hour
+
 // repeat measures for the given duration or until ctx is canceled. A failed launch is restarted with exponential
 // backoff, unless nothing has been measured yet.
 func (l *launcher) repeat(ctx context.Context, w workload, length time.Duration, file *resultFile, show *progress) (Outcome, error) {
 	r := &repeater{launcher: l, driftMonitor: newDriftMonitor(l.Errs), workload: w, file: file,
-		progress: show, deadline: time.Now().Add(length)}
+		progress: show, deadline: time.Now().Add(length), forever: length == Forever}
 	r.log = DriftLog(file.stored)
 	for _, k := range file.stored {
 		r.nextLaunch = max(r.nextLaunch, k.Launch+1)
@@ -95,9 +99,12 @@ func (r *repeater) runRounds(ctx context.Context, b *bench.Bench) error {
 		}
 		if n == 0 {
 			r.progress.bar.Clear()
+			until := r.deadline.Format("2 Jan 15:04:05")
+			if r.forever {
+				until = "interrupted"
+			}
 			terminal.Notice(r.out, fmt.Sprintf("a round of %s takes %s; repeating until %s (Ctrl-C stops and prints the conclusion)",
-				textfmt.Count(len(cases), "size"),
-				time.Since(r.roundStart).Round(10*time.Millisecond), r.deadline.Format("2 Jan 15:04:05")))
+				textfmt.Count(len(cases), "size"), time.Since(r.roundStart).Round(10*time.Millisecond), until))
 		}
 		r.recordSuccess()
 		r.reportChanges()
@@ -131,6 +138,9 @@ func (r *repeater) runRound(ctx context.Context, b *bench.Bench, cases []bench.C
 			if n == 0 {
 				r.progress.row(res)
 			} else {
+				if r.forever && r.progress.live != nil {
+					r.progress.live(res)
+				}
 				res.RankP50 = nil // too large for thousands of ranks and rounds
 			}
 			res.Thin(storedSamples)
@@ -171,6 +181,7 @@ func pairRequest(like *bench.Request, each time.Duration) *bench.Request {
 	req.Aggregate = 1
 	req.Checks = 0
 	req.Mode = reports.Barrier
+	req.GraphLaunches, req.Unalign, req.NullStream, req.Average, req.CPUTime = 0, 0, false, "", false
 	return &req
 }
 

@@ -65,15 +65,14 @@ func (c *Conclusion) Write(w io.Writer) error {
 	for i, row := range c.Rows() {
 		label := fmt.Sprintf("%-*s", labelWidth, row[0])
 		text := textfmt.SanitizeText(row[1])
+		if row[0] == NextLabel {
+			text = textfmt.Printable(row[1]) // a command must stay whole
+		}
 		if i == 0 && c.Verdict == record.Pass {
 			text = term.Verdict(record.Pass, text)
 		}
 		for _, word := range []string{"WRONG", "MISSED", "FAILED", "FAIL:"} {
 			text = strings.Replace(text, word, term.Verdict(record.Fail, word), 1)
-		}
-		if row[0] == NextLabel && strings.HasPrefix(text, "busbw ") { // a command stays on one line, to be copied
-			b.WriteString(label + term.Text(text) + "\n")
-			continue
 		}
 		term.Wrap(&b, label, strings.Repeat(" ", labelWidth), text)
 	}

@@ -192,7 +192,7 @@ func speedOf(all []headline) string {
 	for _, h := range all {
 		var parts []string
 		for _, m := range h {
-			parts = append(parts, joinWords(h.label(m), speedText(m), stagingText(m)))
+			parts = append(parts, joinWords(h.label(m), speedText(m), slowestGroupText(m), stagingText(m)))
 		}
 		parts = append(parts, h.ratios()...)
 		ops = append(ops, fmt.Sprintf("%s %s: %s", textfmt.SanitizeCell(h[0].Op), h[0].SizeText(), strings.Join(parts, ", ")))
@@ -211,6 +211,14 @@ func speedText(m *record.Measurement) string {
 		return textfmt.PreciseRate(gbps) + " GB/s"
 	}
 	return textfmt.Time(m.Stats.Median)
+}
+
+// slowestGroupText names the slowest group of a split, or returns "".
+func slowestGroupText(m *record.Measurement) string {
+	if g, ok := m.SlowestGroup(); ok {
+		return fmt.Sprintf("(split %s, slowest: group %d)", m.SplitRule(), g)
+	}
+	return ""
 }
 
 // stagingText returns how much of the GPU traffic went through host memory, or "" if none is known to have.

@@ -67,6 +67,8 @@ func (m *Measurement) Timing() string {
 	switch {
 	case m.IsPrediction():
 		return "predicted"
+	case m.Stated == nil && m.Average != "":
+		return m.averageTiming()
 	case !m.IsSummary() && m.Stated == nil:
 		return NativeTiming
 	case !m.IsSummary():
@@ -76,4 +78,9 @@ func (m *Measurement) Timing() string {
 }
 
 // IsMedian reports whether the time of m is a median of iterations.
-func (m *Measurement) IsMedian() bool { return !m.IsSummary() || m.Stated.Time == StatedMedian }
+func (m *Measurement) IsMedian() bool {
+	if m.IsSummary() {
+		return m.Stated.Time == StatedMedian
+	}
+	return m.Average == ""
+}

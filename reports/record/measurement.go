@@ -20,6 +20,8 @@ type Measurement struct {
 	Stats    stats.Stats // times in seconds
 	Timed    bool        // Stats is valid; for a prediction, it holds the predicted time and interval
 	Faults   []error     // errors of the failed launches, in order
+	// GroupSeconds holds the time of each group of a split; nil for other results.
+	GroupSeconds []float64
 }
 
 // maxSkew is the largest start skew, as a fraction of the time, at which ranks still measure the network and not
@@ -51,7 +53,7 @@ func MergeLaunches(launches []Result) Measurement {
 	m := Measurement{Result: launches[0]}
 	var all, medians []float64
 	var notes []string
-	var skews []float64
+	var skews, queueing []float64
 	m.Settled, m.Wrong, m.AtLeast = true, nil, false
 	for _, r := range launches {
 		if r.Error != "" {
@@ -77,15 +79,21 @@ func MergeLaunches(launches []Result) Measurement {
 		if r.Skew != nil {
 			skews = append(skews, *r.Skew)
 		}
+		if r.CPUSeconds != nil {
+			queueing = append(queueing, *r.CPUSeconds)
+		}
 		all = append(all, r.Seconds...)
-		medians = append(medians, stats.Median(r.Seconds))
+		medians = append(medians, r.LaunchTime())
 	}
-	m.Staged = mergeStaged(launches)
+	m.Staged, m.GroupSeconds = mergeStaged(launches), mergeGroupTimes(launches)
 	m.Notes, m.Skew = notes, nil
+	if len(queueing) > 0 {
+		m.CPUSeconds = new(stats.Median(queueing))
+	}
 	if len(skews) > 0 {
 		m.Skew = new(stats.Median(skews))
 	}
-	if m.Stats, m.Timed = stats.Describe(all); m.Timed && m.Launches > 1 {
+	if m.Stats, m.Timed = stats.Describe(all); m.Timed && (m.Launches > 1 || m.Average != "") {
 		overLaunches, _ := stats.Describe(medians)
 		m.Stats.Median, m.Stats.Interval = overLaunches.Median, overLaunches.Interval
 	}

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -231,9 +232,6 @@ func (r *Result) Check() error {
 		return fmt.Errorf("skew of %g s: expected a time", *r.Skew)
 	case r.CPUSeconds != nil && !isValidTime(*r.CPUSeconds):
 		return fmt.Errorf("CPU time of %g s: expected a time", *r.CPUSeconds)
-	case r.Split != nil && (len(r.Split.Names) != r.Groups || r.Split.Nodes < 1 || r.Split.Nodes > r.Nodes):
-		return fmt.Errorf("a split has %d names and groups of %d nodes: expected %d names and 1 to %d nodes",
-			len(r.Split.Names), r.Split.Nodes, r.Groups, r.Nodes)
 	case r.Predicted != nil && !isValidTime(*r.Predicted):
 		return fmt.Errorf("prediction of %g s: expected a time", *r.Predicted)
 	case r.RunnerUp != nil && !(r.RunnerUp.Slower >= MinNumber && r.RunnerUp.Slower <= MaxNumber):
@@ -271,7 +269,7 @@ func (r *Result) Check() error {
 			return fmt.Errorf("rank_p99[%d] is %g: expected a time", i, s)
 		}
 	}
-	return r.checkNodeIndices()
+	return cmp.Or(r.checkSplit(), r.checkNodeIndices())
 }
 
 // checkNodeIndices checks that blocks and port faults refer to hosts of the result.

@@ -2,31 +2,34 @@ package record
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/stats"
 )
 
-// Split describes the groups into which NCCL_TESTS_SPLIT cut the global scope.
-type Split struct {
-	Rule  string   `json:"rule"`  // in its normal form: "AND 0x7", "DIV 8"
-	Nodes int      `json:"nodes"` // that one group spans
-	Names []string `json:"names"` // by group: "group 3 (rank 3 of gpu01 to gpu64)"
-}
-
-// Values of Result.Average: nccl-tests' -a 0, 1 and 2.
+// Values of Result.Average: nccl-tests' -a 0 to 3. The time of such a result is the mean of its iterations.
 const (
 	AverageRank0 = "rank0"
 	AverageMean  = "mean"
 	AverageMin   = "min"
+	AverageMax   = "max"
 )
 
-// Variant describes the split and the options of nccl-tests that set r apart from a plain measurement:
-// "split AND 0x7, -G 4". It returns "" if there are none. Results of different variants are different cases.
-func (r *Result) Variant() string {
+// Averages returns the values of Result.Average, in the order of nccl-tests' -a.
+func Averages() []string { return []string{AverageRank0, AverageMean, AverageMin, AverageMax} }
+
+// Variant identifies the split and the options of nccl-tests that set r apart from a plain measurement:
+// "split MOD 8, -G 4". It returns "" if there are none. Results of different variants are different cases.
+func (r *Result) Variant() string { return r.describeVariant(r.SplitRule().normal()) }
+
+// VariantText is like Variant, with the split as the user gave it.
+func (r *Result) VariantText() string { return r.describeVariant(r.SplitRule()) }
+
+func (r *Result) describeVariant(rule SplitRule) string {
 	var parts []string
 	if r.Split != nil {
-		parts = append(parts, "split "+textfmt.SanitizeCell(r.Split.Rule))
+		parts = append(parts, "split "+rule.String())
 	}
 	if r.GraphLaunches != 0 {
 		parts = append(parts, fmt.Sprintf("-G %d", r.GraphLaunches))
@@ -38,7 +41,33 @@ func (r *Result) Variant() string {
 		parts = append(parts, "-y 1")
 	}
 	if r.Average != "" {
-		parts = append(parts, "-a "+textfmt.SanitizeCell(r.Average))
+		parts = append(parts, fmt.Sprintf("-a %d", slices.Index(Averages(), r.Average)))
 	}
 	return strings.Join(parts, ", ")
+}
+
+// LaunchTime returns the time of one launch in seconds: the median of its iterations, or their mean with -a.
+// r must have samples.
+func (r *Result) LaunchTime() float64 {
+	if r.Average == "" {
+		return stats.Median(r.Seconds)
+	}
+	sum := 0.0
+	for _, s := range r.Seconds {
+		sum += s
+	}
+	return sum / float64(len(r.Seconds))
+}
+
+// averageTiming describes the time of a result that was measured with -a.
+func (r *Result) averageTiming() string {
+	switch r.Average {
+	case AverageRank0:
+		return "mean of rank 0"
+	case AverageMin:
+		return "mean of the fastest rank"
+	case AverageMax:
+		return "mean of the slowest rank"
+	}
+	return "mean of all ranks"
 }

@@ -50,6 +50,13 @@ func Random(r *rand.Rand) record.Result {
 		res.Hosts = []string{"a", "b", "c"}
 		res.PortFaults[i].Node = i % 3
 	}
+	if res.Split != nil {
+		res.Nodes = max(res.Nodes, 1)
+		res.Split = &record.Split{Rule: "AND 0x7", Nodes: res.Nodes}
+		for range res.Groups {
+			res.Split.Names = append(res.Split.Names, "a to c")
+		}
+	}
 	if res.Staged != nil {
 		*res.Staged = min(*res.Staged, 1)
 	}

@@ -14,6 +14,8 @@ import (
 // cells holds the formatted values of a measurement, for live lines and tables.
 type cells struct {
 	scope, algorithm, time, interval, tail, min, max, outliers, algbw, busbw, limit, share, predicted, wrong string
+
+	ended string // only in live lines
 }
 
 func formatCells(m *record.Measurement, color bool) cells {

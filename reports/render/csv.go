@@ -3,6 +3,7 @@ package render
 import (
 	"bytes"
 	"encoding/csv"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -122,6 +123,9 @@ func csvColumns() []csvColumn {
 
 func writeCSV(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) error {
 	cols := append(csvColumns(), modelColumns(results)...)
+	if slices.ContainsFunc(results, func(r record.Result) bool { return r.Variant() != "" }) {
+		cols = append(cols, csvColumn{"variant", func(r *record.Result, _ *record.Measurement) string { return r.VariantText() }})
+	}
 	row := make([]string, len(cols))
 	for i, c := range cols {
 		row[i] = c.heading

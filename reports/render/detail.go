@@ -28,10 +28,15 @@ func detailLegend(measurements []record.Measurement) string {
 	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return hasStaged(&m) }) {
 		lines = append(lines, "STAGED: "+stagedMeaning+".")
 	}
+	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return hasCPUTime(&m) }) {
+		lines = append(lines, "CPU TIME: the time that the host takes to queue one collective.")
+	}
 	lines = append(lines, "?: "+noisyMeaning+".",
 		textfmt.None+": not measured, unknown, or not applicable (a single rank has no bandwidth).")
 	return "\n" + strings.Join(lines, "\n") + "\n"
 }
+
+func hasCPUTime(m *record.Measurement) bool { return m.CPUSeconds != nil }
 
 // noisyMeaning explains the mark "?".
 const noisyMeaning = "noisy (start skew or 95% CI over 10 % of the time, or the warm-up did not settle)"
@@ -79,16 +84,18 @@ func withoutNotes(run []record.Result, notes []string) []record.Measurement {
 // writeAllRows writes a row for each measurement.
 func (s *resultTable) writeAllRows(b *bytes.Buffer, term terminal.Terminal) error {
 	heads := []string{"SIZE", "SCOPE", "ALGORITHM", "TIME", s.intervalHeading(), "TAIL", "MIN", "MAX",
-		"OUTLIERS", "ALGBW", "BUSBW", "LIMIT", "SHARE", "INTRA/CROSS", "PREDICTED", "#WRONG", "STAGED", "NETWORK"}
-	align := []byte("lllrrrrrrrrrrrrrrl")
+		"OUTLIERS", "ALGBW", "BUSBW", "LIMIT", "SHARE", "INTRA/CROSS", "PREDICTED", "#WRONG", "STAGED", "CPU TIME", slowestHeading, "NETWORK"}
+	align := []byte("lllrrrrrrrrrrrrrrrll")
 	some := func(has func(m *record.Measurement) bool) bool { return slices.ContainsFunc(s.measurements, has) }
 	show := map[string]bool{
 		"INTRA/CROSS": len(s.scopes) > 1, "ALGORITHM": some(func(m *record.Measurement) bool { return m.Algorithm != "" }),
-		"LIMIT":     some(func(m *record.Measurement) bool { return m.Limit != nil }),
-		"SHARE":     some(func(m *record.Measurement) bool { return m.Limit != nil }),
-		"NETWORK":   some(func(m *record.Measurement) bool { return congestionText(&m.Result) != "" }),
-		"STAGED":    some(hasStaged),
-		"PREDICTED": some(func(m *record.Measurement) bool { return m.Predicted != nil }),
+		"LIMIT":        some(func(m *record.Measurement) bool { return m.Limit != nil }),
+		"SHARE":        some(func(m *record.Measurement) bool { return m.Limit != nil }),
+		"NETWORK":      some(func(m *record.Measurement) bool { return congestionText(&m.Result) != "" }),
+		"STAGED":       some(hasStaged),
+		"CPU TIME":     some(hasCPUTime),
+		slowestHeading: some(hasSlowestGroup),
+		"PREDICTED":    some(func(m *record.Measurement) bool { return m.Predicted != nil }),
 	}
 	keep := func(row []string) (out []string) {
 		for i, c := range row {
@@ -115,7 +122,7 @@ func (s *resultTable) writeAllRows(b *bytes.Buffer, term terminal.Terminal) erro
 		c := formatCells(m, term.Colour)
 		rows = append(rows, keep([]string{first, c.scope, s.algorithm(m), c.time, c.interval, c.tail, c.min, c.max,
 			c.outliers, c.algbw, c.busbw, c.limit, c.share, intraCrossCell(m, intra), c.predicted, c.wrong, stagedCell(m),
-			congestionText(&m.Result)}))
+			optionalTime(m.CPUSeconds), slowestCell(m), congestionText(&m.Result)}))
 	}
 	var sides []string
 	for _, c := range align {

@@ -203,6 +203,7 @@ func (s *resultTable) page(varying []string, samples map[string][]float64) pageG
 	if m.Aggregate > 1 {
 		g.Detail += fmt.Sprintf(", %d at a time", m.Aggregate)
 	}
+	g.Detail += variantSuffix(m)
 	if engines := s.engineNames(); engines != record.NativeEngine {
 		g.Detail += ", " + engines
 	}

@@ -127,6 +127,7 @@ func junitCaseOf(m *record.Measurement) junitCase {
 		Class: strings.ReplaceAll(textfmt.Words("busbw", m.Op, m.Scope), " ", "."),
 		Name:  textfmt.Words(size, place, m.RequestedAlgorithm(), m.Dtype, m.Redop, many(m.Ranks, "rank"), many(m.Nodes, "node")),
 	}
+	c.Name += variantSuffix(m)
 	if m.Timed {
 		c.Seconds = output.CSVFloat(&m.Stats.Median)
 	}

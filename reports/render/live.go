@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"busbw/reports/record"
 	"busbw/reports/terminal"
@@ -14,12 +15,12 @@ import (
 
 // Live prints a line for each result as it is measured.
 type Live struct {
-	w            io.Writer
-	perIteration bool // also show the extremes and outliers
-	term         terminal.Terminal
-	columns      []liveColumn
-	heading      string          // of the previous row
-	printed      map[string]bool // remarks that were already printed
+	w       io.Writer
+	skip    int // leading samples that the columns of the iterations leave out
+	term    terminal.Terminal
+	columns []liveColumn
+	heading string          // of the previous row
+	printed map[string]bool // remarks that were already printed
 }
 
 // liveColumn is a column of Live. Those with the highest dropOrder are dropped first to fit the terminal.
@@ -49,10 +50,18 @@ func liveColumns() []liveColumn {
 
 // NewLive returns a Live that prints to w. perIteration adds the minimum, maximum and outliers of the iterations.
 func NewLive(w io.Writer, perIteration bool) *Live {
-	l := &Live{w: w, perIteration: perIteration, term: terminal.For(w), columns: liveColumns(), printed: map[string]bool{}}
-	if !perIteration {
+	return NewLiveWith(w, NCCLTestsOptions{PerIteration: perIteration})
+}
+
+// NewLiveWith is like NewLive, with all the options of nccl-tests.
+func NewLiveWith(w io.Writer, o NCCLTestsOptions) *Live {
+	l := &Live{w: w, skip: o.Skip, term: terminal.For(w), columns: liveColumns(), printed: map[string]bool{}}
+	if !o.PerIteration {
 		l.columns = slices.DeleteFunc(l.columns,
 			func(c liveColumn) bool { return slices.Contains([]string{"MIN", "MAX", "OUTLIERS"}, c.heading) })
+	}
+	if o.Timestamps {
+		l.columns = append(l.columns, liveColumn{"TIMESTAMP", -len(time.DateTime), 0, func(c *cells) string { return c.ended }})
 	}
 	for {
 		width, maxOrder := sizeWidth+2, 0 // 2 for the mark " ?"
@@ -75,8 +84,11 @@ func (l *Live) Row(r record.Result) error {
 	var b bytes.Buffer
 	m := record.MergeLaunches([]record.Result{r})
 	place := m.Placement()
-	head := fmt.Sprintf("%s %s, %s, %s, launch %d", textfmt.SanitizeCell(m.Op), textfmt.Words(m.Dtype, m.Redop), place,
-		textfmt.SanitizeCell(m.Mode), m.Launch)
+	if m.Root != nil && *m.Root > 0 {
+		place += fmt.Sprintf(", root %d", *m.Root)
+	}
+	head := fmt.Sprintf("%s %s, %s, %s%s, launch %d", textfmt.SanitizeCell(m.Op), textfmt.Words(m.Dtype, m.Redop), place,
+		textfmt.SanitizeCell(m.Mode), variantSuffix(&m), m.Launch)
 	if head != l.heading {
 		if l.heading != "" {
 			b.WriteByte('\n')
@@ -86,6 +98,12 @@ func (l *Live) Row(r record.Result) error {
 		l.writeLine(&b, "SIZE", func(c liveColumn) string { return c.heading }, "")
 	}
 	c := formatCells(&m, l.term.Colour)
+	c.ended = timestamp(r.Ended)
+	if skip := skippable(l.skip, r.Seconds); skip > 0 {
+		r.Seconds = r.Seconds[skip:]
+		rest := formatCells(new(record.MergeLaunches([]record.Result{r})), false)
+		c.tail, c.min, c.max, c.outliers = rest.tail, rest.min, rest.max, rest.outliers
+	}
 	if m.Auto {
 		c.algorithm = "auto: " + c.algorithm
 	}

@@ -84,6 +84,9 @@ func writeMarkdownRun(b *bytes.Buffer, run []record.Result) {
 		for scope := range strings.Lines(scopes) {
 			fmt.Fprintf(b, "- %s\n", output.EscapeMarkdown(strings.Join(strings.Fields(scope), " ")))
 		}
+		for _, line := range s.slowestGroupLines() {
+			fmt.Fprintf(b, "- %s\n", output.EscapeMarkdown(line))
+		}
 		b.WriteByte('\n')
 		s.writeMarkdown(b)
 	}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"io"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -29,26 +31,56 @@ import (
 // placementPair holds the out-of-place and in-place halves of a row. A half that was not measured is nil.
 type placementPair struct{ out, in *record.Measurement }
 
-// writeNCCLTests writes one block for each test, which corresponds to one invocation of an nccl-tests program. Many
-// parsers read only the first, so the order is global, cross, intra.
-func writeNCCLTests(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) error {
-	measurements := record.Measurements(results)
-	byTest := map[string][]*record.Measurement{}
-	var order []string
+// NCCLTestsOptions are the flags of nccl-tests that only change its output.
+type NCCLTestsOptions struct {
+	EachCycle    bool // -N: rows for each launch, instead of their median
+	Timestamps   bool // -S
+	PerIteration bool // -I
+	Skip         int  // -K: leading samples that PerIteration leaves out
+}
+
+// NCCLTest holds what one invocation of an nccl-tests program measures: one operation on one set of ranks.
+type NCCLTest struct {
+	measurements []*record.Measurement
+	options      NCCLTestsOptions
+}
+
+// NCCLTests divides results into tests. Many parsers read only the first, so the order is global, cross, intra.
+func NCCLTests(results []record.Result, o NCCLTestsOptions) (tests []NCCLTest) {
+	var measurements []record.Measurement
+	if o.EachCycle {
+		for i := range results {
+			measurements = append(measurements, record.MergeLaunches(results[i:i+1]))
+		}
+	} else {
+		measurements = record.Measurements(results)
+	}
+	index := map[string]int{}
 	for i := range measurements {
 		k := testKey(&measurements[i])
-		if byTest[k] == nil {
-			order = append(order, k)
+		if _, seen := index[k]; !seen {
+			index[k], tests = len(tests), append(tests, NCCLTest{options: o})
 		}
-		byTest[k] = append(byTest[k], &measurements[i])
+		tests[index[k]].measurements = append(tests[index[k]].measurements, &measurements[i])
 	}
-	slices.SortStableFunc(order, func(a, b string) int {
-		return scopeWidthOrder(byTest[a][0].Scope) - scopeWidthOrder(byTest[b][0].Scope)
+	slices.SortStableFunc(tests, func(a, b NCCLTest) int {
+		return scopeWidthOrder(a.measurements[0].Scope) - scopeWidthOrder(b.measurements[0].Scope)
 	})
-	for _, k := range order {
-		writeNCCLTest(b, byTest[k])
+	return tests
+}
+
+// WriteNCCLTests writes the format "nccl": one block of text for each test.
+func WriteNCCLTests(w io.Writer, results []record.Result, o NCCLTestsOptions) error {
+	var b bytes.Buffer
+	for _, t := range NCCLTests(results, o) {
+		t.writeText(&b)
 	}
-	return nil
+	_, err := w.Write(b.Bytes())
+	return err
+}
+
+func writeNCCLTests(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) error {
+	return WriteNCCLTests(b, results, NCCLTestsOptions{})
 }
 
 // scopeWidthOrder orders scopes from widest to narrowest. Imports without a scope come first.
@@ -56,58 +88,69 @@ func scopeWidthOrder(scope string) int {
 	return slices.Index([]string{record.GlobalScope, record.CrossScope, record.IntraScope}, scope)
 }
 
-// testKey is equal for measurements that differ only in size and placement. It also ignores an algorithm that was
-// chosen per size, as NCCL does.
+// testKey is equal for measurements that differ only in size, placement, type, reduction and root. It also ignores an
+// algorithm that was chosen per size, as NCCL does.
 func testKey(m *record.Measurement) string {
 	r := m.Result
 	r.Bytes, r.InPlace, r.Algorithm = 0, false, m.RequestedAlgorithm()
+	r.Dtype, r.Redop, r.Root = "", "", nil
 	return r.Key()
 }
 
-func writeNCCLTest(b *bytes.Buffer, measurements []*record.Measurement) {
-	m := measurements[0]
-	for _, g := range measurements {
-		if g.Timed {
-			m = g
-			break
+// Name tells a test from the others of its run, and can be part of a file name: "broadcast.cross.native.auto".
+func (t NCCLTest) Name() string {
+	m := t.measurements[0]
+	return strings.ReplaceAll(strings.Join(slices.Compact([]string{m.Op, m.Scope, m.Engine, m.RequestedAlgorithm()}), "."), " ", "_")
+}
+
+// title returns the name of the program of nccl-tests.
+func (t NCCLTest) title() string {
+	return strings.ReplaceAll(textfmt.SanitizeCell(t.measurements[0].Op), " ", "_") + "_perf"
+}
+
+// typical returns the measurement whose settings stand for the test.
+func (t NCCLTest) typical() *record.Measurement {
+	return t.measurements[max(0, slices.IndexFunc(t.measurements, func(m *record.Measurement) bool { return m.Timed }))]
+}
+
+// sizes returns the distinct sizes in ascending order.
+func (t NCCLTest) sizes() (sizes []int64) {
+	for _, m := range t.measurements {
+		sizes = append(sizes, m.Bytes)
+	}
+	slices.Sort(sizes)
+	return slices.Compact(sizes)
+}
+
+// timedRows returns the rows in the order of nccl-tests: by type, reduction and root, then by cycle, then by size.
+func (t NCCLTest) timedRows() (rows []placementPair) {
+	index := map[[3]string]int{}
+	var series []map[int][]*record.Measurement // by cycle
+	for _, m := range t.measurements {
+		redop, root := redopAndRoot(m)
+		k := [3]string{m.Dtype, redop, root}
+		if _, seen := index[k]; !seen {
+			index[k], series = len(series), append(series, map[int][]*record.Measurement{})
+		}
+		cycle := 0
+		if t.options.EachCycle {
+			cycle = m.Launch
+		}
+		series[index[k]][cycle] = append(series[index[k]][cycle], m)
+	}
+	for _, cycles := range series {
+		for _, cycle := range slices.Sorted(maps.Keys(cycles)) {
+			rows = append(rows, pairPlacements(cycles[cycle])...)
 		}
 	}
-	title := strings.ReplaceAll(textfmt.SanitizeCell(m.Op), " ", "_") + "_perf"
-	rows := pairPlacements(measurements)
-	fmt.Fprintf(b, "# Collective test starting: %s\n", title)
-	fmt.Fprintf(b, "# nThread 1 nGpus 1 minBytes %d maxBytes %d step: %s "+
-		"warmup iters: %d iters: %d agg iters: %d validation: %d graph: 0 unalign: 0\n",
-		rows[0].bytes(), rows[len(rows)-1].bytes(), stepText(rows), m.Warmup, m.Iterations(), max(m.Aggregate, 1),
-		validationIterations(measurements))
-	fmt.Fprintf(b, "# %s: engine %s, algorithm %s, scope %s, link %s, %s, %s; times: %s\n",
-		textfmt.SanitizeCell(m.Source), textfmt.SanitizeCell(m.Engine), textfmt.SanitizeCell(m.RequestedAlgorithm()),
-		textfmt.SanitizeCell(m.Scope), textfmt.SanitizeCell(m.Link), textfmt.SanitizeCell(m.Mode),
-		groupsText(&m.Result), m.Timing())
-	fmt.Fprint(b, "#\n# Using devices\n")
-	writeDevices(b, m)
-	b.WriteString("#\n" +
-		"#                                                              out-of-place                       in-place          \n")
-	heads := "# %10s  %12s  %8s  %6s  %6s  %7s  %6s  %6s  %6s  %7s  %6s  %6s  %6s \n"
-	fmt.Fprintf(b, heads, "size", "count", "type", "redop", "root", "time", "algbw", "busbw", "#wrong", "time", "algbw",
-		"busbw", "#wrong")
-	fmt.Fprintf(b, heads, "(B)", "(elements)", "", "", "", "(us)", "(GB/s)", "(GB/s)", "", "(us)", "(GB/s)", "(GB/s)", "")
-	var sum float64
-	var wrong int64
-	var n int
-	for _, h := range rows {
-		if !h.timed() {
-			continue
-		}
-		m := h.either()
-		redop, root := "none", "-1"
-		if m.Redop != "" {
-			redop = textfmt.SanitizeCell(m.Redop)
-		}
-		if m.Root != nil {
-			root = strconv.Itoa(*m.Root)
-		}
-		fmt.Fprintf(b, "%12d  %12d  %8s  %6s  %6s%s%s\n", m.Bytes, m.Count, textfmt.SanitizeCell(m.Dtype), redop, root,
-			placementColumns(h.out), placementColumns(h.in))
+	return slices.DeleteFunc(rows, func(h placementPair) bool { return !h.timed() })
+}
+
+// totals returns the wrong elements and the mean busbw, or nil if there is none. nccl-tests prints the arithmetic mean
+// over all rows and both placements.
+func (t NCCLTest) totals() (wrong int64, meanBusbw *float64) {
+	sum, n := 0.0, 0
+	for _, h := range t.timedRows() {
 		for _, m := range []*record.Measurement{h.out, h.in} {
 			if m == nil {
 				continue
@@ -121,23 +164,131 @@ func writeNCCLTest(b *bytes.Buffer, measurements []*record.Measurement) {
 			}
 		}
 	}
+	if n > 0 {
+		meanBusbw = new(sum / float64(n))
+	}
+	return wrong, meanBusbw
+}
+
+// failures describes the sizes that could not be measured.
+func (t NCCLTest) failures() (texts []string) {
+	for _, m := range t.measurements {
+		for _, err := range m.Faults {
+			texts = append(texts, fmt.Sprintf("FAILED %s %s: %s", bytesText(&m.Result), textfmt.SanitizeCell(m.Algorithm),
+				textfmt.SanitizeText(err.Error())))
+		}
+	}
+	return texts
+}
+
+// iterationStats returns the summary of -I, or nil if it is off or m has no samples.
+func (t NCCLTest) iterationStats(m *record.Measurement) *iterationStats {
+	if !t.options.PerIteration || m == nil || len(m.Seconds) == 0 {
+		return nil
+	}
+	return describeIterations(m.Seconds, t.options.Skip)
+}
+
+// redopAndRoot returns these two columns.
+func redopAndRoot(m *record.Measurement) (redop, root string) {
+	root = "-1"
+	if m.Root != nil {
+		root = strconv.Itoa(*m.Root)
+	}
+	return cmp.Or(textfmt.SanitizeCell(m.Redop), "none"), root
+}
+
+// origin returns the comment that says who measured the test, and how. busbw import reads it.
+func (t NCCLTest) origin() string {
+	m := t.typical()
+	return fmt.Sprintf("# %s: engine %s, algorithm %s, scope %s, link %s, %s, %s; times: %s",
+		textfmt.SanitizeCell(m.Source), textfmt.SanitizeCell(m.Engine), textfmt.SanitizeCell(m.RequestedAlgorithm()),
+		textfmt.SanitizeCell(m.Scope), textfmt.SanitizeCell(m.Link), textfmt.SanitizeCell(m.Mode),
+		groupsText(&m.Result), m.Timing())
+}
+
+func (t NCCLTest) writeText(b *bytes.Buffer) {
+	m, sizes := t.typical(), t.sizes()
+	fmt.Fprintf(b, "# Collective test starting: %s\n", t.title())
+	fmt.Fprintf(b, "# nThread 1 nGpus 1 minBytes %d maxBytes %d step: %s "+
+		"warmup iters: %d iters: %d agg iters: %d validation: %d graph: %d unalign: %d\n",
+		sizes[0], sizes[len(sizes)-1], stepText(sizes), m.Warmup, m.Iterations(), max(m.Aggregate, 1),
+		validationIterations(t.measurements), m.GraphLaunches, m.Unalign)
+	fmt.Fprintln(b, t.origin())
+	fmt.Fprint(b, "#\n# Using devices\n")
+	writeDevices(b, m)
+	t.writeColumnHeadings(b)
+	rows := t.timedRows()
+	for _, h := range rows {
+		m := h.either()
+		redop, root := redopAndRoot(m)
+		fmt.Fprintf(b, "%12d  %12d  %8s  %6s  %6s", m.Bytes, m.Count, textfmt.SanitizeCell(m.Dtype), redop, root)
+		b.WriteString(placementColumns(h.out) + t.iterationColumns(h.out) + placementColumns(h.in) + t.iterationColumns(h.in))
+		if t.options.Timestamps {
+			fmt.Fprintf(b, "%21s", timestamp(cmp.Or(h.in, h.out).Ended))
+		}
+		b.WriteByte('\n')
+	}
+	if len(rows) > 0 {
+		last := rows[len(rows)-1].either()
+		if g, ok := last.SlowestGroup(); ok {
+			fmt.Fprintf(b, "# split %s: slowest at %s: %s\n", last.SplitRule(), bytesText(&last.Result), last.GroupName(g))
+		}
+	}
+	wrong, meanBusbw := t.totals()
 	verdict, mean := "OK", "nan"
 	if wrong > 0 {
 		verdict = "FAILED"
 	}
-	if n > 0 {
-		// nccl-tests prints the arithmetic mean over all sizes and both placements.
-		mean = fmt.Sprintf("%.6g", sum/float64(n))
+	if meanBusbw != nil {
+		mean = fmt.Sprintf("%.6g", *meanBusbw)
 	}
 	fmt.Fprintf(b, "# Out of bounds values : %d %s\n# Avg bus bandwidth    : %s \n", wrong, verdict, mean)
-	fmt.Fprintf(b, "#\n# Collective test concluded: %s\n#\n", title)
-	for _, m := range measurements {
-		for _, err := range m.Faults {
-			fmt.Fprintf(b, "# error: FAILED %s %s: %s\n", bytesText(&m.Result), textfmt.SanitizeCell(m.Algorithm),
-				textfmt.SanitizeText(err.Error()))
-		}
+	fmt.Fprintf(b, "#\n# Collective test concluded: %s\n#\n", t.title())
+	for _, text := range t.failures() {
+		fmt.Fprintf(b, "# error: %s\n", text)
 	}
 	b.WriteByte('\n')
+}
+
+func (t NCCLTest) writeColumnHeadings(b *bytes.Buffer) {
+	timeLabel := "time"
+	if hasCPUTime(t.typical()) {
+		timeLabel = "cputime"
+	}
+	places := "                   out-of-place                       in-place          "
+	names := fmt.Sprintf(placementFormat, timeLabel, "algbw", "busbw", "#wrong")
+	units := fmt.Sprintf(placementFormat, "(us)", "(GB/s)", "(GB/s)", "")
+	if t.options.PerIteration {
+		places = "                      out-of-place (+ per-iteration)                                in-place (+ per-iteration)"
+		names += fmt.Sprintf(iterationFormat, "i_min", "i_max", "i_p99", "i_cv%")
+		units += fmt.Sprintf(iterationFormat, "(us)", "(us)", "(us)", "(%)")
+	}
+	stampName, stampUnit := "", ""
+	if t.options.Timestamps {
+		stampName, stampUnit = fmt.Sprintf("%19s", "timestamp"), "  %Y-%m-%d %H:%M:%S"
+	}
+	const heads = "# %10s  %12s  %8s  %6s  %6s%s%[6]s %s\n"
+	fmt.Fprintf(b, "#\n#%43s%s\n", "", places)
+	fmt.Fprintf(b, heads, "size", "count", "type", "redop", "root", names, stampName)
+	fmt.Fprintf(b, heads, "(B)", "(elements)", "", "", "", units, stampUnit)
+}
+
+// Formats of the columns of one placement, and of those that -I adds.
+const (
+	placementFormat = "  %7s  %6s  %6s  %6s"
+	iterationFormat = "  %7s  %7s  %7s  %7s"
+)
+
+// iterationColumns formats the columns of -I, or returns "" without it.
+func (t NCCLTest) iterationColumns(m *record.Measurement) string {
+	switch s := t.iterationStats(m); {
+	case s != nil:
+		return fmt.Sprintf(iterationFormat, fitWidth(s.Min, 7), fitWidth(s.Max, 7), fitWidth(s.P99, 7), fitWidth(s.CV, 7))
+	case t.options.PerIteration:
+		return fmt.Sprintf(iterationFormat, "N/A", "N/A", "N/A", "N/A")
+	}
+	return ""
 }
 
 // pairPlacements joins the out-of-place and in-place measurements of each size, sorted by size. A second
@@ -227,6 +378,9 @@ func placementColumns(m *record.Measurement) string {
 	us, alg, bus, wrong := "N/A", "N/A", "N/A", "N/A"
 	if m != nil && m.Timed {
 		us = fitWidth(m.Stats.Median*1e6, 7)
+		if hasCPUTime(m) {
+			us = fitWidth(*m.CPUSeconds*1e6, 7)
+		}
 		a, b := ncclBandwidths(m)
 		if a != nil {
 			alg = fitWidth(*a, 6)
@@ -238,7 +392,7 @@ func placementColumns(m *record.Measurement) string {
 			wrong = fmt.Sprintf("%.6g", float64(*m.Wrong))
 		}
 	}
-	return fmt.Sprintf("  %7s  %6s  %6s  %6s", us, alg, bus, wrong)
+	return fmt.Sprintf(placementFormat, us, alg, bus, wrong)
 }
 
 // fitWidth formats v with as many decimals as fit the width, at most 2. It uses an exponent if the integer part
@@ -254,12 +408,12 @@ func fitWidth(v float64, width int) string {
 
 // stepText returns the step between sizes as the banner prints it. For a single size, nccl-tests prints its default
 // of 1 MiB.
-func stepText(rows []placementPair) string {
-	if len(rows) < 2 || rows[0].bytes() < 1 {
+func stepText(sizes []int64) string {
+	if len(sizes) < 2 || sizes[0] < 1 {
 		return "1048576(bytes)"
 	}
-	a, b := rows[0].bytes(), rows[1].bytes()
-	if len(rows) > 2 && rows[2].bytes()-b == b-a {
+	a, b := sizes[0], sizes[1]
+	if len(sizes) > 2 && sizes[2]-b == b-a {
 		return fmt.Sprintf("%d(bytes)", b-a)
 	}
 	return fmt.Sprintf("%d(factor)", b/a)
@@ -278,27 +432,44 @@ func validationIterations(measurements []*record.Measurement) int {
 // maxDevices bounds the list of devices; nccl-tests cuts its list too.
 const maxDevices = 4096
 
-// writeDevices lists the ranks in global order, in the layout that parsers expect. Records have no process id or
-// bus address. So the line has no "Pid", as in nccl-tests 1, and the brackets hold the memory type. The line ends
-// with the GPU model, if known.
-func writeDevices(b *bytes.Buffer, m *record.Measurement) {
+// ncclDevice is an entry of the list of devices.
+type ncclDevice struct {
+	Rank   int    `json:"rank"`
+	Group  int    `json:"group"`
+	Host   string `json:"hostname"`
+	Device int    `json:"device"`
+	Memory string `json:"device_hex"` // replaces the bus address
+	Model  string `json:"device_info"`
+}
+
+// devicesOf returns up to maxDevices ranks in global order.
+func devicesOf(m *record.Measurement) (devices []ncclDevice) {
 	total := m.Ranks * max(m.Groups, 1)
 	per := total
 	if m.Nodes > 0 && total%m.Nodes == 0 {
 		per = total / m.Nodes
 	}
-	model := cmp.Or(textfmt.SanitizeCell(m.Effective[record.GPUModel]), "memory")
+	model, split := cmp.Or(textfmt.SanitizeCell(m.Effective[record.GPUModel]), "memory"), m.SplitRule()
 	for rank := range min(total, maxDevices) {
 		node, local := rank/per, rank%per
-		group := map[string]int{record.IntraScope: node, record.CrossScope: local}[m.Scope]
+		group := map[string]int{record.IntraScope: node, record.CrossScope: local, record.GlobalScope: split.Color(rank)}[m.Scope]
 		host := "unknown"
 		if node < len(m.Hosts) {
 			host = shortHost(m.Hosts[node])
 		}
-		fmt.Fprintf(b, "#  Rank %2d Group %2d on %10s device %2d [%s] %s\n", rank, group, host, local,
-			cmp.Or(textfmt.SanitizeCell(m.Memory), "unknown"), model)
+		devices = append(devices, ncclDevice{rank, group, host, local, cmp.Or(textfmt.SanitizeCell(m.Memory), "unknown"), model})
 	}
-	if total > maxDevices {
+	return devices
+}
+
+// writeDevices lists the ranks in the layout that parsers expect. Records have no process id or bus address. So the
+// line has no "Pid", as in nccl-tests 1, and the brackets hold the memory type. The line ends with the GPU model, if
+// known.
+func writeDevices(b *bytes.Buffer, m *record.Measurement) {
+	for _, d := range devicesOf(m) {
+		fmt.Fprintf(b, "#  Rank %2d Group %2d on %10s device %2d [%s] %s\n", d.Rank, d.Group, d.Host, d.Device, d.Memory, d.Model)
+	}
+	if m.Ranks*max(m.Groups, 1) > maxDevices {
 		b.WriteString("#  ...\n")
 	}
 }

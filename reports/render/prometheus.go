@@ -164,6 +164,7 @@ func metricLabels(m *record.Measurement) []label {
 	add("groups", strconv.Itoa(max(m.Groups, 1)))
 	add("in_place", strconv.FormatBool(m.InPlace))
 	add("mode", m.Mode)
+	add("variant", m.Variant())
 	if m.IsPrediction() {
 		add("predicted", "true")
 	}

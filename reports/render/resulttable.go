@@ -133,6 +133,7 @@ func (s *resultTable) writeDetailHeading(b *bytes.Buffer, varying []string) {
 	if m.Aggregate > 1 {
 		fmt.Fprintf(b, ", %d at a time", m.Aggregate)
 	}
+	b.WriteString(variantSuffix(m))
 	if s.auto {
 		b.WriteString(", algorithm auto")
 	}
@@ -229,6 +230,9 @@ func (s *resultTable) writeRemarks(b *bytes.Buffer) {
 	}
 	for _, r := range order {
 		fmt.Fprintf(b, "  %s: %s\n", r, s.listRows(rows[r], 3))
+	}
+	for _, line := range s.slowestGroupLines() {
+		fmt.Fprintf(b, "  %s\n", line)
 	}
 	s.writeModelError(b)
 	if outliers > 0 {

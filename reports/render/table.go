@@ -38,6 +38,9 @@ func writeTable(b *bytes.Buffer, results []record.Result, term terminal.Terminal
 			if err := g.Draw(b, term); err != nil {
 				return err
 			}
+			for _, line := range s.slowestGroupLines() {
+				term.Wrap(b, "  ", "    ", line)
+			}
 			notes.write(b, term)
 			hasRatio = hasRatio || s.hasRatio()
 			heading := s.intervalHeading()
@@ -100,6 +103,7 @@ func (s *resultTable) writeHeading(b *bytes.Buffer, varying []string, term termi
 	if m.Aggregate > 1 {
 		text += fmt.Sprintf(", %d at a time", m.Aggregate)
 	}
+	text += variantSuffix(m)
 	for _, k := range varying {
 		text += ", " + textfmt.Setting(k, record.Redact(m.Config)[k])
 	}
@@ -130,6 +134,7 @@ func (s *resultTable) singleScopeTable(notes *footnotes, term terminal.Terminal)
 		_, bus := m.Busbw()
 		return alg && !bus
 	})
+	hasSplit := some(hasSlowestGroup)
 	interval := s.intervalHeading()
 	t := &terminal.Table{}
 	for i, m := range s.measurements {
@@ -164,6 +169,7 @@ func (s *resultTable) singleScopeTable(notes *footnotes, term terminal.Terminal)
 		add(hasLimit, number("SHARE", 2), c.share)
 		add(onlyPredicted, number("PREDICTED", 4), c.predicted)
 		add(true, number("#WRONG", 1), c.wrong)
+		add(hasSplit, terminal.Column{Heading: slowestHeading}, slowestCell(m))
 		add(len(notes.texts) > 0, terminal.Column{Heading: "NOTE"}, notes.letters(m))
 		t.Rows = append(t.Rows, row)
 	}

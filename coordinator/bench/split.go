@@ -1,0 +1,122 @@
+package bench
+
+import (
+	"fmt"
+	"slices"
+
+	"busbw/coordinator/launch"
+	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// grouping is the groups of ranks of one scope.
+type grouping struct {
+	scope  string
+	groups [][]int
+	split  *record.Split // set if Request.Split cut the scope into several groups
+	unlike bool          // the groups are spread over their nodes in different ways
+}
+
+// groupingOf returns the groups of a scope, after Request.Split.
+func (r *Request) groupingOf(scope string, nodes []launch.Node) (grouping, error) {
+	groups, err := launch.Groups(scope, nodes)
+	whole := grouping{scope: scope, groups: groups}
+	if err != nil || scope != reports.GlobalScope {
+		return whole, err
+	}
+	if groups = r.Split.Groups(launch.Ranks(nodes)); len(groups) < 2 {
+		return whole, nil
+	}
+	var places []place // by global rank
+	for node, n := range nodes {
+		for local := range n.Ranks {
+			places = append(places, place{node, local})
+		}
+	}
+	g := grouping{scope: scope, groups: groups, split: &record.Split{Rule: r.Split.String()}}
+	first := ranksPerNode(groups[0], places)
+	for i, group := range groups {
+		if len(group) != len(groups[0]) {
+			return g, fmt.Errorf("split %s of %d ranks: group 0 would have %d ranks and group %d would have %d, "+
+				"but groups that run side by side need the same size", r.Split, len(places), len(groups[0]), i, len(group))
+		}
+		counts := ranksPerNode(group, places)
+		g.unlike = g.unlike || !slices.Equal(counts, first)
+		g.split.Nodes = max(g.split.Nodes, len(counts))
+		g.split.Names = append(g.split.Names, groupName(group, places, nodes))
+	}
+	return g, nil
+}
+
+// notes returns the header lines of a split.
+func (g grouping) notes() (notes []string) {
+	if g.split == nil {
+		return nil
+	}
+	notes = append(notes, fmt.Sprintf("split %s: scope global runs as %d groups of %s, side by side",
+		g.split.Rule, len(g.groups), textfmt.Count(len(g.groups[0]), "rank")))
+	if len(g.groups[0]) == 1 {
+		notes[0] += "; a single rank has no bandwidth"
+	}
+	if g.unlike {
+		notes = append(notes, "these groups are spread over their nodes in different ways, so they have no common limit or prediction")
+	}
+	return notes
+}
+
+// place locates a global rank.
+type place struct{ node, local int }
+
+// ranksPerNode returns how many ranks a group has on each of its nodes.
+func ranksPerNode(group []int, places []place) (counts []int) {
+	for i, rank := range group {
+		if i == 0 || places[rank].node != places[group[i-1]].node {
+			counts = append(counts, 0)
+		}
+		counts[len(counts)-1]++
+	}
+	return counts
+}
+
+// groupName says where the ranks of a group are: "gpu02", "local rank 3 of gpu01 to gpu64".
+func groupName(group []int, places []place, nodes []launch.Node) string {
+	var own, locals []int
+	for _, rank := range group {
+		own, locals = append(own, places[rank].node), append(locals, places[rank].local)
+	}
+	own = slices.Compact(own)
+	slices.Sort(locals)
+	locals = slices.Compact(locals)
+	hosts := series(own, func(node int) string { return nodes[node].Host })
+	number := func(n int) string { return fmt.Sprint(n) }
+	switch {
+	case len(own)*len(locals) != len(group):
+		return "ranks " + series(group, number) + " on " + hosts
+	case !slices.ContainsFunc(own, func(node int) bool { return nodes[node].Ranks != len(locals) }):
+		return hosts
+	case len(locals) == 1:
+		return "local rank " + number(locals[0]) + " of " + hosts
+	}
+	return "local ranks " + series(locals, number) + " of " + hosts
+}
+
+// series abbreviates ascending numbers: "0 to 7", "1, 3, 5, 7", "1, 3, 5, ..., 63".
+func series(numbers []int, name func(int) string) string {
+	const listed = 3
+	n := len(numbers)
+	text := name(numbers[0])
+	if n > 2 && numbers[n-1]-numbers[0] == n-1 {
+		return text + " to " + name(numbers[n-1])
+	}
+	for _, number := range numbers[1:min(n, listed)] {
+		text += ", " + name(number)
+	}
+	if n > listed+1 {
+		text += ", ..."
+	}
+	if n > listed {
+		text += ", " + name(numbers[n-1])
+	}
+	return text
+}

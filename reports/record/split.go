@@ -1,0 +1,178 @@
+package record
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"busbw/reports/stats"
+	"busbw/reports/textfmt"
+)
+
+// Split describes the groups into which a SplitRule cut the global scope. They are in the order of their colors.
+type Split struct {
+	Rule  string   `json:"rule"`  // as SplitRule.String returns it
+	Nodes int      `json:"nodes"` // the most that one group spans
+	Names []string `json:"names"` // by group, where its ranks are: "local rank 3 of gpu01 to gpu64"
+}
+
+// SplitRule computes a color from a global rank, as NCCL_TESTS_SPLIT does. Ranks of one color form a group. The zero
+// value gives all ranks the same color.
+type SplitRule struct {
+	op    splitOp
+	value uint64
+}
+
+type splitOp int
+
+const (
+	splitAnd splitOp = iota
+	splitOr
+	splitMod
+	splitDiv
+)
+
+// spellings returns the name and the symbol of an operation.
+func (o splitOp) spellings() [2]string {
+	return [...][2]string{{"AND", "&"}, {"OR", "|"}, {"MOD", "%"}, {"DIV", "/"}}[o]
+}
+
+// ParseSplit parses a value of NCCL_TESTS_SPLIT: an operation and a decimal, hexadecimal, octal or binary number.
+func ParseSplit(text string) (SplitRule, error) {
+	upper := strings.ToUpper(strings.TrimSpace(text))
+	for op := splitAnd; op <= splitDiv; op++ {
+		for _, spelling := range op.spellings() {
+			number, ok := strings.CutPrefix(upper, spelling)
+			if !ok {
+				continue
+			}
+			value, err := strconv.ParseUint(strings.TrimSpace(number), 0, 32)
+			if err == nil && (value > 0 || op == splitAnd || op == splitOr) {
+				return SplitRule{op, value}, nil
+			}
+		}
+	}
+	return SplitRule{}, errors.New(`expected AND or OR with a mask, or MOD or DIV with a number above 0, such as "AND 0x7" or "DIV 8"`)
+}
+
+// ParseSplitMask parses a value of NCCL_TESTS_SPLIT_MASK. It is hexadecimal, with or without 0x.
+func ParseSplitMask(text string) (SplitRule, error) {
+	digits := strings.TrimPrefix(strings.ToLower(strings.TrimSpace(text)), "0x")
+	value, err := strconv.ParseUint(digits, 16, 64)
+	if err != nil {
+		return SplitRule{}, errors.New("expected a hexadecimal mask, such as 0x7")
+	}
+	return SplitRule{splitAnd, uint64(uint32(value))}, nil // no rank has a higher bit
+}
+
+// String returns the rule in the syntax of ParseSplit: "AND 0x7", "DIV 8".
+func (s SplitRule) String() string {
+	if s.op == splitAnd || s.op == splitOr {
+		return fmt.Sprintf("%s %#x", s.op.spellings()[0], s.value)
+	}
+	return fmt.Sprintf("%s %d", s.op.spellings()[0], s.value)
+}
+
+// Color returns the color of a global rank. nccl-tests prints it as the rank's group.
+func (s SplitRule) Color(rank int) int {
+	switch r := uint64(rank); s.op {
+	case splitOr:
+		return int(r | s.value)
+	case splitMod:
+		return int(r % s.value)
+	case splitDiv:
+		return int(r / s.value)
+	default:
+		return int(r & s.value)
+	}
+}
+
+// Groups returns the global ranks of each group, in the order of the colors.
+func (s SplitRule) Groups(ranks int) [][]int {
+	byColor := map[int][]int{}
+	for rank := range ranks {
+		byColor[s.Color(rank)] = append(byColor[s.Color(rank)], rank)
+	}
+	var groups [][]int
+	for _, color := range slices.Sorted(maps.Keys(byColor)) {
+		groups = append(groups, byColor[color])
+	}
+	return groups
+}
+
+// normal returns the same rule for the two that form the same groups: AND 0x7 is MOD 8, and OR 0x7 is DIV 8.
+func (s SplitRule) normal() SplitRule {
+	lowBits := s.value&(s.value+1) == 0
+	switch {
+	case lowBits && s.op == splitAnd:
+		return SplitRule{splitMod, s.value + 1}
+	case lowBits && s.op == splitOr:
+		return SplitRule{splitDiv, s.value + 1}
+	}
+	return s
+}
+
+// SplitRule returns the rule that formed the groups of r. Without a split, it is the zero value.
+func (r *Result) SplitRule() SplitRule {
+	if r.Split == nil {
+		return SplitRule{}
+	}
+	rule, _ := ParseSplit(r.Split.Rule) // Check has parsed it
+	return rule
+}
+
+// checkSplit checks that a split describes the groups of its result.
+func (r *Result) checkSplit() error {
+	s := r.Split
+	if s == nil {
+		return nil
+	}
+	if _, err := ParseSplit(s.Rule); err != nil {
+		return fmt.Errorf("split %.40q: %w", s.Rule, err)
+	}
+	if len(s.Names) != r.Groups || s.Nodes < 1 || s.Nodes > r.Nodes {
+		return fmt.Errorf("a split has %d names and groups of %d nodes: expected %d names and 1 to %d nodes",
+			len(s.Names), s.Nodes, r.Groups, r.Nodes)
+	}
+	return nil
+}
+
+// GroupName identifies group g of a split in a sentence: "group 3 (local rank 3 of gpu01 to gpu64)".
+func (r *Result) GroupName(g int) string {
+	return fmt.Sprintf("group %d (%s)", g, textfmt.Sanitize(r.Split.Names[g], 200))
+}
+
+// SlowestGroup returns the index of the slowest group of a split. ok is false if the groups have no valid times.
+func (m *Measurement) SlowestGroup() (group int, ok bool) {
+	if len(m.GroupSeconds) == 0 || m.HasWrongData() {
+		return 0, false
+	}
+	return slices.Index(m.GroupSeconds, slices.Max(m.GroupSeconds)), true
+}
+
+// mergeGroupTimes returns the time of each group of a split: that of its slowest rank, as the median of the launches.
+// It returns nil for other results.
+func mergeGroupTimes(launches []Result) []float64 {
+	var byGroup [][]float64
+	for i := range launches {
+		r := &launches[i]
+		if r.Split == nil || r.Error != "" || len(r.RankP50) == 0 || len(r.RankP50) != r.Ranks*r.Groups ||
+			len(r.Split.Names) != r.Groups {
+			continue
+		}
+		if byGroup == nil {
+			byGroup = make([][]float64, r.Groups)
+		}
+		for g := range min(r.Groups, len(byGroup)) {
+			byGroup[g] = append(byGroup[g], slices.Max(r.RankP50[g*r.Ranks:(g+1)*r.Ranks]))
+		}
+	}
+	var merged []float64
+	for _, times := range byGroup {
+		merged = append(merged, stats.Median(times))
+	}
+	return merged
+}
