@@ -82,9 +82,9 @@ func (c *Cluster) checkNCCL(op collectives.Op, bytes int64, nodes int) error {
 }
 
 func ncclTerms(s ncclmodel.Shares) []Term {
-	terms := []Term{{"NVLink", s.NVLink}, {"NIC", s.NIC}, {"leaf uplinks", s.Uplinks}, {"latency", s.Latency}}
+	terms := []Term{{s.Link, s.NVLink}, {"NIC", s.NIC}, {"leaf uplinks", s.Uplinks}, {"latency", s.Latency}}
 	if min(s.NVLink, s.NIC) > 0.8*max(s.NVLink, s.NIC) { // as on HGX H100; the model cannot tell which is ahead
-		terms[0], terms[1] = Term{"NIC and NVLink", s.NVLink + s.NIC}, Term{}
+		terms[0], terms[1] = Term{"NIC and " + s.Link, s.NVLink + s.NIC}, Term{}
 	}
 	terms = slices.DeleteFunc(terms, func(t Term) bool { return t.Share < 0.005 })
 	slices.SortStableFunc(terms, func(a, b Term) int { return cmp.Compare(b.Share, a.Share) })

@@ -32,6 +32,7 @@ func TestNCCLFollowsTheDescription(t *testing.T) {
 		{"gb_per_s: 50", "gb_per_s: 50, efficiency: [0.73, 0.98]", 16 << 30, Range{Low: 1, High: 1}, "NIC and NVLink"}, // as in old examples
 		{"450", "450, efficiency: 0.2", 16 << 30, Range{Low: 3, High: 4}, "NVLink"},
 		{"gpu: H100", "gpu: H100\nleaf: {nodes: 2, oversubscription: 8}", 16 << 30, Range{Low: 3, High: 8}, "leaf uplinks"},
+		{"H100\nnvlink: {gb_per_s: 450", "L40S\nnvlink: {gb_per_s: 31.5", 16 << 30, Range{Low: 10, High: 15}, "PCIe"},
 		{"InfiniBand", "efa", 8, Range{Low: 1.5, High: 4}, "latency"},
 		{"gb_per_s: 50", "gb_per_s: 50, latency_us: 2", 8, Range{Low: 0.1, High: 0.5}, "latency"},
 		{"gpu: H100", "gpu: H100\noverhead_us: 1000", 8, Range{Low: 5, High: 20}, "latency"},

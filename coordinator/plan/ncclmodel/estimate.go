@@ -18,6 +18,7 @@ type Estimate struct {
 type Shares struct {
 	Latency              float64 // the fixed cost, the hops and the filling of pipelines
 	NVLink, NIC, Uplinks float64
+	Link                 string // the name of what stands for NVLink on these GPUs
 }
 
 // Estimate returns the likely time of a collective of at least one byte. The size is that of nccl-tests.
@@ -77,7 +78,7 @@ func (j *job) time(p *parameters, op collectives.Op, c *candidate, bytes float64
 		total, latencyShare = overlap(latency, transfer, p.stepOverlap)
 	}
 
-	shares := Shares{Latency: latencyShare, NVLink: (1 - latencyShare) * nvlinkShare}
+	shares := Shares{Latency: latencyShare, NVLink: (1 - latencyShare) * nvlinkShare, Link: j.GPU.link()}
 	if rest := (1 - latencyShare) * (1 - nvlinkShare); l.uplinks > l.nic {
 		shares.Uplinks = rest
 	} else {

@@ -54,6 +54,16 @@ func GenerationAt(gbps float64) Generation {
 	return Blackwell // 900
 }
 
+func (g Generation) link() string {
+	switch g {
+	case PCIe:
+		return "PCIe"
+	case AMD:
+		return "xGMI"
+	}
+	return "NVLink"
+}
+
 // Fabric is the kind of network between nodes. The zero value is unknown, and is timed as InfiniBand.
 type Fabric string
 
