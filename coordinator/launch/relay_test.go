@@ -115,7 +115,7 @@ func startFakeWorkers(t *testing.T, n int, got *atomic.Int64, kind func(i int, n
 		members = append(members, cluster.Member{
 			ID: fmt.Sprintf("%032x", i), Host: fmt.Sprintf("gpu%04d", i), Role: cluster.RoleWorker,
 			API: netip.MustParseAddrPort(l.Addr().String()), Fingerprint: id.Fingerprint,
-			Ranks: 8, Machine: cluster.MachineID(), Data: cluster.DataAddr{Iface: "lo", Addr: loopback.Addr()}, State: cluster.StateAlive,
+			Protocol: cluster.Protocol, Ranks: 8, Machine: cluster.MachineID(), Data: cluster.DataAddr{Iface: "lo", Addr: loopback.Addr()}, State: cluster.StateAlive,
 		})
 	}
 	return members

@@ -14,7 +14,6 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/reports"
-	"busbw/worker/nccl/nccltest"
 )
 
 // startWorkerWith starts a worker with one rank and more variables. It returns its gossip address and its log.
@@ -129,9 +128,10 @@ func TestSweepOfLibraries(t *testing.T) {
 		return
 	}
 	key, trusted := writeKey(t, "1"), t.TempDir()
-	library, err := os.ReadFile(filepath.Join(nccltest.Library(t, ncclDir), "libnccl.so.2"))
-	if err = errors.Join(err, os.WriteFile(trusted+"/libnccl.so.2", library, 0o644)); err != nil {
-		t.Fatal(err)
+	for _, dir := range filepath.SplitList(os.Getenv("LD_LIBRARY_PATH")) {
+		if library, err := os.ReadFile(filepath.Join(dir, "libnccl.so.2")); err == nil {
+			clitest.WriteFile(t, trusted+"/libnccl.so.2", string(library))
+		}
 	}
 	seed, _ := startWorkerWith(t, "a", key, "", "CUDA_VISIBLE_DEVICES=0", "BUSBW_TRUSTED_DIRS="+trusted)
 	_, log := startWorkerWith(t, "b", key, seed, "CUDA_VISIBLE_DEVICES=1")
