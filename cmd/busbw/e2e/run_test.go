@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -479,5 +480,60 @@ func TestStartsWhenBoundAtOnce(t *testing.T) {
 	}
 	if len(undefined) > 0 {
 		t.Errorf("go-nvml calls more than worker/nvml/calls.c defines: add %s", strings.Join(undefined, ", "))
+	}
+}
+
+// The text and the JSON report have a row for each reduction, root and cycle, and busbw import reads both as one test.
+func TestCommandLineOfNCCLTests(t *testing.T) {
+	t.Parallel()
+	line := "run --op reduce --scope global -b8 -e 16 -f2 -t 2 -g1 --iters 3 -w 1 -d half --op all -r -1 -N 2 -u 1 -z 0 -a 1 " +
+		"-C 0 -S 1 -I 1 -K 1 -T 60 -J out.json --format nccl"
+	cmd, out, errs := clitest.Command(t, strings.Fields(line)...)
+	if err := cmd.Run(); err != nil {
+		t.Fatalf("%v\n%s", err, errs)
+	}
+	const rows = 2 * 5 * 2 * 2 // sizes, reductions, roots, cycles
+	row := regexp.MustCompile(`(?m)^ +\d+ +\d+ +half +\w+ +[01]( +[\d.]+){16} +\d{4}-\d\d-\d\d \d\d:\d\d:\d\d$`)
+	if n := len(row.FindAllString(out.String(), -1)); n != rows || !strings.Contains(out.String(), "unalign: 1") {
+		t.Errorf("%d rows, want %d:\n%s", n, rows, out)
+	}
+	if err := os.WriteFile(filepath.Join(cmd.Dir, "out.log"), out.Bytes(), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"out.log", "out.json"} {
+		text, errs, status := clitest.Run(t, "import", filepath.Join(cmd.Dir, name))
+		for _, want := range []string{"1 run (communicator) of 2 ranks", fmt.Sprintf("%d results", 2*rows), "host memory"} {
+			if status != exitOK || !strings.Contains(text+errs, want) {
+				t.Errorf("%s: exit %d, want %q in\n%s%s", name, status, want, text, errs)
+			}
+		}
+	}
+}
+
+func TestSplitMask(t *testing.T) {
+	t.Parallel()
+	checkSplitMask(t, reports.NativeEngine)
+}
+
+func TestSplitMaskOnNCCL(t *testing.T) {
+	t.Parallel()
+	if onNCCL(t) {
+		checkSplitMask(t, reports.NCCLEngine)
+	}
+}
+
+func checkSplitMask(t *testing.T, engine string) {
+	line := "run --local 2x2 --op all_reduce --scope global --sizes 64 -n 3 -w 1 -g 1 --engine " + engine
+	cmd, out, errs := clitest.Command(t, strings.Fields(line)...)
+	cmd.Env = append(cmd.Env, "NCCL_TESTS_SPLIT_MASK=0x1", "NCCL_TESTS_SPLIT=DIV 2")
+	if err := cmd.Run(); err != nil || strings.Contains(errs.String(), "not applicable") {
+		t.Fatalf("%v\n%s", err, errs)
+	}
+	r := clitest.Results(t, cmd.Dir)[0]
+	if r.Engine != engine || r.Groups != 2 || r.Ranks != 2 || r.Wrong == nil || *r.Wrong != 0 {
+		t.Errorf("want 2 valid groups of 2 ranks: %+v", r)
+	}
+	if !regexp.MustCompile(`slowest at 64 B: group [01] \(local rank [01] of local0, local1\)`).MatchString(out.String()) {
+		t.Errorf("the table does not name the slowest group:\n%s", out)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"busbw/reports"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
+	"busbw/reports/lazyregexp"
 	"busbw/reports/nccllog"
 )
 
@@ -157,12 +158,13 @@ type report struct {
 }
 
 type reportConfig struct {
-	Warmup     int64       `json:"warmup_iters"`
-	Iterations int64       `json:"iterations"`
-	Aggregated int64       `json:"aggregated_iterations"`
-	Blocking   json.Number `json:"blocking_collectives"`
-	Min        int64       `json:"minimum_bytes"`
-	Max        int64       `json:"maximum_bytes"`
+	Warmup     int64  `json:"warmup_iters"`
+	Iterations int64  `json:"iterations"`
+	Aggregated int64  `json:"aggregated_iterations"`
+	Blocking   any    `json:"blocking_collectives"` // "true" or "false"
+	Busbw      string `json:"busbw"`                // the header line, if busbw wrote the report
+	Min        int64  `json:"minimum_bytes"`
+	Max        int64  `json:"maximum_bytes"`
 	Devices    []struct {
 		Rank, Group, Pid, Device int64
 		Hostname                 string
@@ -283,6 +285,18 @@ func (j *report) addRow(s *parser.Sink, o *token.Object, halves [2]half) {
 	j.rows = append(j.rows, r)
 }
 
+// blockingArgument matches -z in a command line.
+var blockingArgument = lazyregexp.New(`\s(?:-z ?|--blocking[ =])(\d)\b`)
+
+// blockingMode returns the timing mode, or "" for the default. The configuration only says whether -z is above 0.
+func (j *report) blockingMode() string {
+	z := fmt.Sprint(j.config.Blocking)
+	if m := blockingArgument.FindStringSubmatch(strings.Join(j.args, " ")); m != nil {
+		z = m[1]
+	}
+	return map[string]string{"1": reports.BarrierTimed, "2": reports.Blocking, "true": reports.Blocking, "3": reports.Barrier}[z]
+}
+
 // emit converts the report into a block, as if it had been text, and emits that.
 func (j *report) emit(s *parser.Sink, cut bool) {
 	if !j.hasConfig && len(j.rows) == 0 {
@@ -305,7 +319,10 @@ func (j *report) emit(s *parser.Sink, cut bool) {
 	if c := &j.config; j.hasConfig {
 		blk.banners = append(blk.banners,
 			banner{min: c.Min, max: c.Max, warmup: c.Warmup, iters: c.Iterations, agg: c.Aggregated, gpus: -1})
-		blk.mode = map[string]string{"1": reports.BarrierTimed, "2": reports.Blocking, "3": reports.Barrier}[c.Blocking.String()]
+		blk.mode = j.blockingMode()
+		if m := busbwHeader.FindStringSubmatch(c.Busbw); m != nil {
+			blk.busbwHeader = m[1:]
+		}
 		for _, d := range c.Devices {
 			if len(blk.devices) < parser.MaxRanks && d.Rank >= 0 && d.Rank < parser.MaxRanks {
 				blk.devices = append(blk.devices, device{rank: d.Rank, group: d.Group, pid: d.Pid, index: d.Device,

@@ -276,11 +276,11 @@ func (s *Reader) emitRows(base reports.Result, blk *block, run *runRows, c *infe
 		iters = max(blk.banners[0].iters, 0)
 	}
 	bad := badHalves(run, blk.layout.delta)
-	out := base
+	out, cycles := base, run.cycles()
 	for i := range run.rows {
 		r := &run.rows[i]
 		if run.period > 0 {
-			out.Launch = i / run.period
+			out.Launch = i / run.period % cycles
 		}
 		if r.tuning[0] != "" {
 			out.Algorithm = strings.ToLower(r.tuning[0])

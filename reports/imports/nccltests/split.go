@@ -99,11 +99,19 @@ func (r *row) key() rowKey {
 }
 
 // cycles returns how often the sweep was run.
-func (s *runRows) cycles() int {
-	if s.period == 0 {
+func (s *runRows) cycles() int { return countCycles(s.rows, s.period) }
+
+// countCycles returns how often the first sweep is repeated. With -d all, -o all or -r -1, the cycles of the next type,
+// reduction or root follow.
+func countCycles(rows []row, period int) int {
+	if period == 0 {
 		return 1
 	}
-	return (len(s.rows) + s.period - 1) / s.period
+	n := 1
+	for n*period < len(rows) && rows[n*period].key() == rows[0].key() {
+		n++
+	}
+	return n
 }
 
 // period returns the number of rows after which the sweep repeats (-N), or 0.
@@ -116,8 +124,12 @@ func (blk *block) period() int {
 	if period == 0 || period == 1 && (len(blk.banners) == 0 || blk.banners[0].min != blk.banners[0].max) {
 		return 0
 	}
+	cycles := countCycles(blk.rows, period)
 	for i := period; i < len(blk.rows); i++ {
-		if blk.rows[i].key() != blk.rows[i-period].key() {
+		now, before := blk.rows[i].key(), blk.rows[i-period].key()
+		repeats := now == before
+		now.size = before.size
+		if firstCycle := i/period%cycles == 0; firstCycle && now == before || !firstCycle && !repeats {
 			return 0
 		}
 	}
