@@ -73,7 +73,21 @@ func groupByValue(nodes []launch.OpenReply) (all record.NodeSettings) {
 			all[i].Nodes = nil
 		}
 	}
-	return all
+	return mergeRareValues(all)
+}
+
+// mergeRareValues keeps every result small if each of thousands of nodes has its own value, as of NCCL_HOSTID.
+func mergeRareValues(all record.NodeSettings) (kept record.NodeSettings) {
+	for _, v := range all {
+		first := len(kept) - 1 - record.MaxNodeValues
+		if first < 0 || kept[first].Name != v.Name {
+			kept = append(kept, v)
+			continue
+		}
+		rest := &kept[len(kept)-1]
+		rest.Value, rest.Nodes = record.DiffersByNode, append(rest.Nodes, v.Nodes...)
+	}
+	return kept
 }
 
 // addTo adds the defaults to a result. Those of the workers also go into Config, where comparisons look for differences.

@@ -45,6 +45,9 @@ func TestDefaultsOfManyNodes(t *testing.T) {
 	if res.Config["FI_PROVIDER"] != "efa" || res.Config["NCCL_IB_TC"] != record.DiffersByNode || len(job) != 1 {
 		t.Errorf("config %v of the job %v", res.Config, job)
 	}
+	if len(res.Defaults) != 2+2+record.MaxNodeValues+1 {
+		t.Errorf("each result has %d entries", len(res.Defaults))
+	}
 	if got := jobConfig(res); !maps.Equal(got, job) {
 		t.Errorf("a resumed run would have to set %v", got)
 	}

@@ -25,11 +25,12 @@ type NodeSetting struct {
 // NodeSettings has one entry for each value of each variable, sorted by name and then by falling number of nodes.
 type NodeSettings []NodeSetting
 
-// Bounds on what Lines shows.
-const (
-	maxShownValues   = 4   // per variable
-	maxShownValueLen = 200 // characters
-)
+// MaxNodeValues is the number of values that are kept of one variable. One more entry, whose Value is DiffersByNode,
+// stands for the others.
+const MaxNodeValues = 4
+
+// maxShownValueLen limits the characters of a value in a header.
+const maxShownValueLen = 200
 
 // Lines describes the settings for a header. Those of all nodes share a line for each source. Each variable that
 // differs between nodes has its own line, which names them.
@@ -69,7 +70,7 @@ func (all NodeSettings) describeValues(hosts []string) string {
 				names = append(names, hosts[n])
 			}
 		}
-		if i < maxShownValues {
+		if i < MaxNodeValues {
 			parts = append(parts, s.text()+" on "+hostsText(names)+s.origin())
 		} else {
 			others = append(others, names...)

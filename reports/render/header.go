@@ -102,9 +102,6 @@ func writeRunHeader(b *bytes.Buffer, run []record.Result, detailed bool) {
 	if detailed || imported || onlyPredicted {
 		writeSettings(b, run)
 	}
-	for _, line := range defaultsLines(run) {
-		row("defaults", "%s", line)
-	}
 	for _, n := range commonNotes(run) {
 		row("note", "%s", textfmt.SanitizeText(n))
 	}
@@ -214,8 +211,8 @@ type headerRow struct {
 	Label, Text string
 }
 
-// headerRows returns the engine, the memory, the scopes, and how to compare the run with nccl-tests. Imports and
-// predictions get only the scopes, and link tests nothing.
+// headerRows returns the engine, the memory, the nodes' variables, the scopes, and how to compare the run with
+// nccl-tests. Imports and predictions get only the scopes, and link tests only the variables.
 func headerRows(run []record.Result) []headerRow {
 	var measured []*record.Result
 	for i := range run {
@@ -224,14 +221,17 @@ func headerRows(run []record.Result) []headerRow {
 			measured = append(measured, r)
 		}
 	}
-	if len(measured) == 0 {
-		return scopeRows(run)
+	var rows []headerRow
+	if len(measured) > 0 {
+		rows = []headerRow{{"engine", engineText(measured)}, {"memory", memoryText(measured)}}
 	}
-	rows := []headerRow{
-		{"engine", engineText(measured)},
-		{"memory", memoryText(measured)},
+	for _, line := range defaultsLines(run) {
+		rows = append(rows, headerRow{"defaults", line})
 	}
 	rows = append(rows, scopeRows(run)...)
+	if len(measured) == 0 {
+		return rows
+	}
 	rows = append(rows, headerRow{"nccl-tests", ncclTestsText(measured)})
 	if slices.ContainsFunc(measured, bypassesNVLinkFabric) {
 		text := "the native engine measures the NICs between nodes, not the multi-node NVLink"
