@@ -43,7 +43,9 @@ Without one, nodes are compared with each other, which needs at least five.
 
 --out receives passing_nodes.txt and failing_nodes.txt (one short name per
 line: srun --exclude=$(paste -sd, failing_nodes.txt)), report.json, report.md,
-report.html, junit.xml and results.jsonl.zst.
+report.html, junit.xml and results.jsonl.zst. Scripts that drain or taint nodes
+read node_status.txt: there a node is "failed" only if it has a fault of its
+own, and "unverified" if the set-up may be the cause.
 
 Exit status: 0 all nodes passed, 1 error, 2 invalid usage, 3 a node or the
 cluster failed or could not be verified (a stage did not complete, or the pair
@@ -57,6 +59,7 @@ intra tests with one rank, are listed and do not affect the status.`,
 			if err := f.cluster.resolve(cmd.Flags()); err != nil {
 				return err
 			}
+			f.cluster.joinWait = f.wait // its workers are often started with it
 			if err := f.valid(); err != nil {
 				return usageError{err}
 			}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/netip"
 	"os"
 	"strconv"
@@ -17,6 +18,7 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/measure"
 )
 
 // clusterFlags select the cluster to join, and how to reach it.
@@ -32,6 +34,9 @@ type clusterFlags struct {
 	busy       time.Duration
 	noConfig   bool              // --config "": read no configuration file
 	slurmFlags string            // under Slurm: the flags that repeat this setup in another step
+	srun       string            // under Slurm: the command that starts such a step
+	joinWait   time.Duration     // how long to wait for a seed; 0: the default
+	awaitName  bool              // a seed's name may not resolve yet
 	command    string            // name of the command
 	from       map[string]string // source of each value that no flag set; nil: not loaded yet
 }
@@ -81,6 +86,9 @@ func (c *clusterFlags) resolve(fl *pflag.FlagSet) error {
 	if c.join != nil {
 		if fl.Changed("local") {
 			return usageError{fmt.Errorf("--local starts workers on this machine, and --join uses those of a cluster: omit one of them")}
+		}
+		if wait, err := fl.GetDuration("wait"); err == nil && fl.Changed("wait") {
+			c.joinWait, c.awaitName = wait, true
 		}
 		return nil
 	}
@@ -143,9 +151,13 @@ func (c *clusterFlags) joinCluster(ctx context.Context, errs io.Writer) (*launch
 		return nil, err
 	}
 	waiting := func(why error, patience time.Duration) { fmt.Fprintf(errs, "%v; trying for %s\n", why, patience) }
+	timeout := c.joinWait
+	if c.awaitName {
+		timeout = measure.AwaitName(ctx, net.DefaultResolver.LookupHost, c.join, timeout, waiting)
+	}
 	joined, err := cluster.Join(ctx, cluster.JoinOptions{
 		Secret: secret, Seeds: c.join, Bind: c.gossipAddr(0), Ports: c.ports(), Want: c.addressRules(), Version: version,
-		Log: logger(errs, slog.LevelWarn), Waiting: waiting,
+		Log: logger(errs, slog.LevelWarn), Timeout: timeout, Waiting: waiting,
 	})
 	if err != nil {
 		return nil, err

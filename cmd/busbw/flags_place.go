@@ -39,7 +39,7 @@ func (f *placeFlags) addNodeFlags(cmd *cobra.Command, local string) {
 // addWaitFlags registers the flags of commands that wait for their workers.
 func (f *placeFlags) addWaitFlags(fl *pflag.FlagSet) {
 	fl.IntVar(&f.nodes, "nodes", 0, "workers to wait for, with --join (0: use those that are present)")
-	fl.DurationVar(&f.wait, "wait", 2*time.Minute, "how long to wait for --nodes workers")
+	fl.DurationVar(&f.wait, "wait", 2*time.Minute, "how long to wait for the first worker and for --nodes workers")
 	fl.DurationVar(&f.cluster.busy, "wait-busy", 0,
 		"how long to wait for workers that another command is using, with --join (0: fail at once)")
 }
@@ -100,11 +100,13 @@ func (f *placeFlags) gather(ctx context.Context, errs io.Writer) (measure.Cluste
 		}
 		return l, l.Started, nil
 	}
+	deadline := time.Now().Add(f.wait)
 	c, err := f.cluster.joinCluster(ctx, errs)
 	if err != nil {
 		return nil, nil, err
 	}
-	options := measure.GatherOptions{Nodes: f.nodes, Timeout: f.wait, AllowFewer: f.allowFewer, Ranks: f.ranks, Errs: errs}
+	left := max(time.Until(deadline), min(f.wait, measure.GossipSettleTime))
+	options := measure.GatherOptions{Nodes: f.nodes, Timeout: left, AllowFewer: f.allowFewer, Ranks: f.ranks, Errs: errs}
 	members, dead, err := measure.GatherWorkers(ctx, c, options)
 	if err == nil {
 		err = cluster.CheckReleases(c.Self(), members)

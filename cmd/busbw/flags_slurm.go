@@ -1,19 +1,27 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"os"
+	"os/exec"
+	"runtime"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/slurm"
+	"busbw/reports"
 	"busbw/worker/agent"
+	"busbw/worker/node"
+	"busbw/worker/topo"
 )
 
 // underSlurm makes a command derive its cluster flags from the Slurm job step that it runs in, if there is one and
@@ -31,7 +39,10 @@ func underSlurm(cmd *cobra.Command, c *clusterFlags) {
 			return usageError{err}
 		case !ok:
 			return run()
-		case step.Tasks == 1:
+		case step.Task == 0: // all tasks have the same request, and thousands of warnings would hide the output
+			warnOfShortfalls(cmd.Context(), step, cmd.ErrOrStderr())
+		}
+		if step.Tasks == 1 {
 			return c.runOnlyTask(cmd, step, run)
 		}
 		if err := c.setFromStep(cmd, step); err != nil {
@@ -42,6 +53,45 @@ func underSlurm(cmd *cobra.Command, c *clusterFlags) {
 		}
 		return c.runFirstTask(cmd, step, run)
 	}
+}
+
+// warnOfShortfalls warns if the step may use fewer CPUs or GPUs than this node has.
+func warnOfShortfalls(ctx context.Context, step slurm.Step, errs io.Writer) {
+	root := os.DirFS("/")
+	gpus, _ := topo.GPUs(root) // nothing is known to be missing if the bus cannot be read
+	has := slurm.Resources{CPUs: onlineCPUs(), GPUs: len(gpus)}
+	task := slurm.Resources{CPUs: runtime.NumCPU(), GPUs: step.Granted.GPUs}
+	if task.GPUs == 0 { // Slurm may not manage the GPUs, or not hide the others
+		has.GPUs = node.CountVendor(gpus, reports.NVIDIA)
+		if has.GPUs > 0 {
+			task.GPUs = cudaDevices(ctx)
+		}
+	}
+	for _, warning := range slurm.Shortfalls(task, has) {
+		fmt.Fprintln(errs, "busbw: warning:", warning)
+	}
+}
+
+// onlineCPUs returns the number of this machine's CPUs, whatever the affinity of the process, or 0 if it is unknown.
+func onlineCPUs() int {
+	text, _ := os.ReadFile("/sys/devices/system/cpu/online")
+	cpus, _ := topo.ParseCPUs(strings.TrimSpace(string(text)))
+	return len(cpus)
+}
+
+// cudaDevices returns the number of GPUs that CUDA can use. The driver may hang or crash, so a subprocess asks it.
+func cudaDevices(ctx context.Context) int {
+	exe, err := os.Executable()
+	if err != nil {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, node.DriverTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, exe, agent.RunnerVerb, agent.CUDAVerb)
+	cmd.WaitDelay = time.Second
+	out, _ := cmd.Output() // empty after an error
+	n, _ := strconv.Atoi(strings.TrimSpace(string(out)))
+	return n
 }
 
 // runOnlyTask measures the only node of a step, with as many ranks as a worker there would offer.
@@ -71,6 +121,7 @@ func (c *clusterFlags) setFromStep(cmd *cobra.Command, step slurm.Step) error {
 		return fmt.Errorf("%w; the %d nodes of this Slurm step become one cluster (use --local to measure each separately)",
 			err, step.Tasks)
 	}
+	c.srun = step.Srun()
 	c.slurmFlags = strings.TrimSpace(c.otherFlags())
 	if c.bind == "" {
 		c.bind = ":" + strconv.Itoa(step.GossipPort(c.ports()))
@@ -88,7 +139,7 @@ func (c *clusterFlags) runFirstTask(cmd *cobra.Command, step slurm.Step, run fun
 	seed := c.stepSeed(step)
 	worker, err := slurm.StartWorker([]string{
 		"--secret-file=" + c.secretFile, "--advertise=" + c.advertise, "--iface=" + c.iface,
-		"--bind=" + c.bind, "--data-ports=" + c.dataPorts,
+		"--bind=" + c.bind, "--data-ports=" + c.dataPorts, "--name=" + step.Node,
 	}, cmd.ErrOrStderr())
 	if err != nil {
 		return err
@@ -122,6 +173,6 @@ func (c *clusterFlags) runOtherTask(cmd *cobra.Command, step slurm.Step) error {
 	errs := cmd.ErrOrStderr()
 	return agent.Serve(cmd.Context(), agent.Options{
 		Secret: secret, Seeds: []string{c.stepSeed(step)}, Bind: c.gossipAddr(0), Ports: c.ports(), Want: c.addressRules(),
-		Version: version, Log: logger(errs, slog.LevelWarn), Out: errs, ExitAfter: slurm.JoinTimeout,
+		Name: step.Node, Version: version, Log: logger(errs, slog.LevelWarn), Out: errs, ExitAfter: slurm.JoinTimeout,
 	})
 }

@@ -32,6 +32,9 @@ func (c *clusterFlags) otherFlags() (s string) {
 // withLauncher returns a command as the user must type it. The workers of a Slurm step exit with it, so the next command
 // needs srun again.
 func (c *clusterFlags) withLauncher(command string) string {
+	if remedy, rest, ok := strings.Cut(command, "; then busbw "); ok {
+		return remedy + "; then " + c.withLauncher("busbw "+rest)
+	}
 	if c.slurmFlags == "" || !strings.HasPrefix(command, "busbw ") || strings.HasPrefix(command, "busbw report ") ||
 		strings.HasPrefix(command, "busbw profile ") {
 		return command
@@ -39,7 +42,7 @@ func (c *clusterFlags) withLauncher(command string) string {
 	if strings.HasPrefix(command, "busbw check ") {
 		command = strings.Replace(command, " "+c.slurmFlags, "", 1)
 	}
-	return "srun --ntasks-per-node=1 " + command
+	return c.srun + " " + command
 }
 
 // targetFlags returns the flags for the measured nodes, including local workers.

@@ -5,12 +5,16 @@ import "testing"
 // A suggested command has all the cluster flags of the current one.
 func TestReach(t *testing.T) {
 	f := placeFlags{cluster: clusterFlags{join: []string{"a:1", "b"}, secretFile: "my key", bind: "10.0.0.9:0", dataPorts: "7950-7999", iface: "=eth0", advertise: "10.0.0.9"}}
-	const flags = " --secret-file 'my key' --advertise 10.0.0.9 --iface =eth0 --data-ports 7950-7999 --bind 10.0.0.9:0"
+	const flags = " --secret-file 'my key' --advertise 10.0.0.9 --iface '=eth0' --data-ports 7950-7999 --bind 10.0.0.9:0"
 	if got, want := f.command("pairs"), "busbw pairs --join a:1,b"+flags; got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
+	f.cluster.srun = "srun --ntasks-per-node=1"
 	f.cluster.slurmFlags = f.cluster.otherFlags()[1:] // the workers of a Slurm step exit with it
 	if got, want := f.cluster.withLauncher(f.command("pairs")), "srun --ntasks-per-node=1 busbw pairs"+flags; got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+	if got, want := f.cluster.withLauncher("repair it; then busbw pairs"), "repair it; then srun --ntasks-per-node=1 busbw pairs"; got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

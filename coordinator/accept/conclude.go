@@ -43,7 +43,7 @@ func (in *Input) conclude(r *Report) reports.Conclusion {
 	} else if r.Verdict == reports.Fail {
 		c.Behind = "no single node, NIC or cable is the cause: each passed its own tests"
 		if in.Profile != nil {
-			c.Next = "busbw profile show " + in.Profile.Name + "  # check that it matches these nodes"
+			c.Next = "busbw profile show " + textfmt.ShellQuote(in.Profile.Name) + "  # check that it matches these nodes"
 		}
 	} else {
 		c.Behind = "none"
@@ -293,7 +293,7 @@ func (in *Input) speedText() string {
 	var s []string
 	if in.Pairs != nil && len(in.Pairs.Levels) > 0 {
 		lv := in.Pairs.Levels[0]
-		text := fmt.Sprintf("%s %s between two nodes", formatSpeed(lv.Typical), lv.Way)
+		text := fmt.Sprintf("%s %s between two nodes", formatSpeed(lv.Typical), lv.Label())
 		if in.Table != nil && in.Table.GPUs {
 			text = fmt.Sprintf("%s between two GPUs", formatSpeed(lv.Typical))
 		}

@@ -382,7 +382,7 @@ func (in *Input) diagnosePort(c *pairs.Culprit) Diagnosis {
 	gbps := c.GBps * 8
 	got, typical := formatRates(gbps, in.typical(c.Way)*8)
 	d := Diagnosis{Node: node, Subject: c.Subject()}
-	d.Because = []string{fmt.Sprintf("pair tests, %s: %s Gb/s, while the others reach %s", c.Way, got, typical)}
+	d.Because = []string{fmt.Sprintf("pair tests, %s: %s Gb/s, while the others reach %s", c.Label(), got, typical)}
 	late := c.Latency == pairs.Late
 	if c.Latency == pairs.Normal {
 		d.Not = append(d.Not, "latency is normal, so there is no sign of retransmissions")

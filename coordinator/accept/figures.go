@@ -73,6 +73,8 @@ func (p *Profile) groupsOf(r *reports.Result, op collectives.Op) (out []figure) 
 			out = append(out, block)
 		}
 		return out
+	case r.Split != nil:
+		return nil // no limit is for the groups of a split
 	case isImported(r) && r.Groups > 1 && r.Scope != reports.IntraScope && r.Scope != reports.CrossScope:
 		return nil // a log of split communicators does not show the nodes of each
 	}

@@ -62,6 +62,7 @@ type Report struct {
 
 	otherDiagnoses []Diagnosis     // diagnoses that belong to no culprit of the pair tests
 	unpaired       map[string]bool // nodes for which the pair tests gave no finding of their own
+	untestable     map[string]bool // nodes of another type than the profile, or whose devices could not be used
 }
 
 // NodeReport is the verdict on one node.
@@ -113,7 +114,7 @@ func (in *Input) fallbackReport(err error) *Report {
 }
 
 func (in *Input) judge() *Report {
-	r := &Report{Stages: in.Stages, SetupFault: in.SetupFault, unpaired: map[string]bool{}}
+	r := &Report{Stages: in.Stages, SetupFault: in.SetupFault, unpaired: map[string]bool{}, untestable: in.untestable()}
 	r.Diagnoses, r.otherDiagnoses = Explain(in)
 	all := slices.Clone(in.Findings)
 	if in.Profile != nil {
@@ -252,7 +253,7 @@ func PairFindings(nodes []string, r *pairs.Report) (out []reports.Finding) {
 		f := reports.Finding{ID: findingid.Pairs, Verdict: reports.Pass, Node: n, Subject: "all rails, with every partner"}
 		if len(r.Levels) > 0 {
 			lv := r.Levels[0]
-			f.Got = fmt.Sprintf("typical for the cluster: %s %s", formatSpeed(lv.Typical), lv.Way)
+			f.Got = fmt.Sprintf("typical for the cluster: %s %s", formatSpeed(lv.Typical), lv.Label())
 			f.Want = fmt.Sprintf("at least %s: slow is %s", formatSpeed(lv.Slow), lv.Reasoning)
 		}
 		out = append(out, f)

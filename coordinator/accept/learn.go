@@ -50,6 +50,9 @@ func Learn(name string, results []reports.Result, margin float64) (*Profile, []s
 		if r.OnNCCL() && r.Engine != reports.NCCLEngine { // registered buffers, which an acceptance does not use
 			continue
 		}
+		if r.Variant() != "" { // an acceptance does not measure that way
+			continue
+		}
 		if !slices.Contains([]string{reports.IntraScope, reports.CrossScope, reports.GlobalScope}, r.Scope) {
 			continue
 		}

@@ -70,7 +70,7 @@ func (in *Input) slowestPorts() map[string][]reports.Finding {
 	for _, lv := range in.Pairs.Levels {
 		best := bestOfPorts(t, lv.Way)
 		for i, node := range t.Nodes {
-			m := record.Measured{Test: "pairs, " + lv.Way.String(), Unit: "GB/s"}
+			m := record.Measured{Test: "pairs, " + lv.Label(), Unit: "GB/s"}
 			if lv.Relative || lv.Absolute > 0 {
 				m.Limit = lv.Slow
 			}

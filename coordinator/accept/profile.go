@@ -22,6 +22,9 @@ import (
 	"busbw/reports/textio"
 )
 
+// maxLimits is the largest number of limits in a profile.
+const maxLimits = 1000
+
 //go:embed profiles/*.yaml
 var profileFiles embed.FS
 
@@ -227,8 +230,8 @@ func (p *Profile) validate() error {
 		return fmt.Errorf("warn_percent %g: expected 0 to 100", *p.WarnPercent)
 	case p.MaxOversubscription != 0 && !(p.MaxOversubscription >= 1 && p.MaxOversubscription <= 1e9):
 		return fmt.Errorf("max_oversubscription %g: expected a ratio of at least 1", p.MaxOversubscription)
-	case len(p.Limits) > 1000:
-		return fmt.Errorf("%d limits: expected at most 1000", len(p.Limits))
+	case len(p.Limits) > maxLimits:
+		return fmt.Errorf("%d limits: expected at most %d", len(p.Limits), maxLimits)
 	}
 	if p.GPUs != nil {
 		if _, err := regexp.Compile(p.GPUs.Product); err != nil {

@@ -17,27 +17,6 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// Passing returns the short names of the nodes that passed, with or without warnings.
-func (r *Report) Passing() []string { return r.shortNames(reports.Pass, reports.Warn) }
-
-// Failing returns the short names of all other nodes, including those whose verdict is unknown. After a setup
-// fault, which is not theirs, those are left out.
-func (r *Report) Failing() []string {
-	if r.SetupFault != "" {
-		return r.shortNames(reports.Fail)
-	}
-	return r.shortNames(reports.Fail, reports.Unknown, reports.NA)
-}
-
-func (r *Report) shortNames(verdicts ...reports.Verdict) (out []string) {
-	for _, n := range r.Nodes {
-		if name, _, _ := strings.Cut(n.Node, "."); slices.Contains(verdicts, n.Verdict) && !slices.Contains(out, name) {
-			out = append(out, name)
-		}
-	}
-	return out
-}
-
 // worstFirst returns a copy of fs, sorted by verdict.
 func worstFirst(fs []reports.Finding) []reports.Finding {
 	order := []reports.Verdict{reports.Fail, reports.Unknown, reports.Warn, reports.Pass, reports.NA}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/reports"
+	"busbw/reports/atomicfile"
 	"busbw/reports/findingid"
 	"busbw/reports/textfmt"
 )
@@ -239,29 +239,32 @@ func (a *AcceptResult) writeHTML(w io.Writer) error {
 	return reports.RenderWith(w, reports.HTMLFormat, a.results, around)
 }
 
+// writeStatuses writes a line "STATUS NAME" for each node, for scripts that drain or taint nodes.
+func (a *AcceptResult) writeStatuses(w io.Writer) error {
+	for _, s := range a.Statuses() {
+		if _, err := fmt.Fprintln(w, s.Status, s.Node); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // writeFiles writes all report files. It continues after an error and returns all errors.
 func (a *AcceptResult) writeFiles() (failed error) {
 	lines := func(names []string) func(io.Writer) error {
-		return func(w io.Writer) error {
-			_, err := io.WriteString(w, strings.Join(append(names, ""), "\n"))
-			return err
-		}
+		return atomicfile.Text(strings.Join(append(names, ""), "\n"))
 	}
 	for _, part := range []struct {
 		name  string
 		write func(io.Writer) error
 	}{
-		{"failing_nodes.txt", lines(a.Failing())}, {"passing_nodes.txt", lines(a.Passing())},
+		{"failing_nodes.txt", lines(a.Failing())}, {"passing_nodes.txt", lines(a.Passing())}, {"node_status.txt", a.writeStatuses},
 		{"report.json", a.writeJSON}, {"report.md", a.WriteMarkdown}, {"report.html", a.writeHTML}, {"junit.xml", a.writeJUnit},
 	} {
-		path := filepath.Join(a.Dir, part.name)
-		file, err := os.Create(path)
-		if err == nil {
-			err = errors.Join(reports.Guard("writing "+part.name, func() error { return part.write(file) }), file.Close())
-		}
-		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("%s: %w", path, err))
-		}
+		err := atomicfile.Replace(filepath.Join(a.Dir, part.name), func(w io.Writer) error {
+			return reports.Guard("writing "+part.name, func() error { return part.write(w) })
+		})
+		failed = errors.Join(failed, err)
 	}
 	return failed
 }

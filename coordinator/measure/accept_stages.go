@@ -33,8 +33,8 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 	if err != nil {
 		return nil, err
 	}
-	a.input.Findings = append(a.input.Findings, found...)
-	fits, hardware := 0, len(a.input.Findings)
+	fits := 0
+	var hardware []reports.Finding
 	var left []cluster.Member
 	topologies, errs := a.fetchTopologies(ctx, members)
 	for i, m := range members {
@@ -45,7 +45,7 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 			left = append(left, m)
 		}
 		if err := errs[i]; err != nil {
-			a.input.Findings = append(a.input.Findings, reports.Finding{ID: findingid.Hardware,
+			hardware = append(hardware, reports.Finding{ID: findingid.Hardware,
 				Verdict: reports.Unknown, Node: m.Host, Subject: "devices", Got: err.Error(), Want: "a reply from the worker"})
 			continue
 		}
@@ -54,15 +54,20 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 			continue
 		}
 		f, ok := wanted.Hardware(t)
-		a.input.Findings = append(a.input.Findings, f...)
+		hardware = append(hardware, f...)
 		if ok {
 			fits++
 		}
 	}
-	if wanted != nil && (fits == 0 || allDifferAlike(a.input.Findings[hardware:], len(a.input.Topologies))) {
-		return nil, a.rejectProfile(a.input.Findings[hardware:])
+	if wanted == nil || fits > 0 && !allDifferAlike(hardware, len(a.input.Topologies)) {
+		a.input.Findings = slices.Concat(a.input.Findings, found, hardware)
+		return left, nil
 	}
-	return left, nil
+	if gbps > 0 { // the ports were judged against the rate of the wrong profile
+		found, err = a.CheckNodes(ctx, members, a.opts.Watch, 0, nil)
+	}
+	a.input.Findings = append(a.input.Findings, found...)
+	return nil, cmp.Or(err, a.rejectProfile(hardware))
 }
 
 // allDifferAlike reports whether several nodes all miss the profile in the same way, as with another type of NIC.
@@ -84,6 +89,7 @@ func (a *acceptRun) rejectProfile(differences []reports.Finding) error {
 			differences[i].Verdict = reports.Unknown
 		}
 	}
+	a.input.Findings = append(a.input.Findings, differences...)
 	why := "no node has the hardware of profile " + a.opts.Profile.Name
 	a.input.SetupFault = why
 	a.input.Findings = append(a.input.Findings, reports.Finding{ID: findingid.Hardware, Verdict: reports.Fail, Subject: "profile",

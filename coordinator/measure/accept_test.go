@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"busbw/coordinator/accept"
+	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports"
@@ -105,6 +106,7 @@ func TestAccept(t *testing.T) {
 		stages  string // checks, devices, intra-node, pairs, collectives, soak
 		verdict reports.Verdict
 		failing string // nodes that did not pass, which includes those without a verdict
+		failed  string // those of them that a scheduler takes out of service
 		last    int    // nodes in the last launch
 	}{
 		{name: "healthy", change: func(*simcluster.Cluster, *AcceptOptions) {}, stages: "rrrrr", verdict: reports.Pass, last: 6},
@@ -116,14 +118,14 @@ func TestAccept(t *testing.T) {
 		{
 			name:   "slow sender is left out of the collectives",
 			change: func(c *simcluster.Cluster, _ *AcceptOptions) { c.Bandwidth = slowSender(3, 0) },
-			stages: "rrrrr", verdict: reports.Fail, failing: "gpu003", last: 5,
+			stages: "rrrrr", verdict: reports.Fail, failing: "gpu003", failed: "gpu003", last: 5,
 		},
 		{
 			name: "failed check",
 			change: func(c *simcluster.Cluster, _ *AcceptOptions) {
 				c.Findings = []reports.Finding{{ID: findingid.PCIeLink, Verdict: reports.Fail, Node: "gpu001"}}
 			},
-			stages: "rrrrr", verdict: reports.Fail, failing: "gpu001", last: 5,
+			stages: "rrrrr", verdict: reports.Fail, failing: "gpu001", failed: "gpu001", last: 5,
 		},
 		{
 			name:   "crashing node is dropped",
@@ -133,7 +135,7 @@ func TestAccept(t *testing.T) {
 		{
 			name:   "node without RDMA is dropped",
 			change: func(c *simcluster.Cluster, _ *AcceptOptions) { c.EditReply = withoutRDMA(4) },
-			stages: "rrrrr", verdict: reports.Fail, failing: "gpu004", last: 5,
+			stages: "rrrrr", verdict: reports.Fail, failing: "gpu004", failed: "gpu004", last: 5,
 		},
 		{
 			name: "expected and dead nodes fail",
@@ -183,7 +185,7 @@ func TestAccept(t *testing.T) {
 			change: func(c *simcluster.Cluster, o *AcceptOptions) {
 				o.Soak, c.Bandwidth = 15*time.Minute, slowSender(3, 9*time.Minute)
 			},
-			stages: "rrrrrr", verdict: reports.Fail, failing: "gpu003", last: 6,
+			stages: "rrrrrr", verdict: reports.Fail, failing: "gpu003", failed: "gpu003", last: 6,
 		},
 	} {
 		simulate(t, c.name, func(t *testing.T) {
@@ -208,6 +210,9 @@ func TestAccept(t *testing.T) {
 			if err != nil || strings.Join(strings.Fields(string(text)), " ") != c.failing {
 				t.Errorf("failing_nodes.txt: %q, %v", text, err)
 			}
+			if failed := failedNodes(t, o.Out); failed != c.failed {
+				t.Errorf("failed in node_status.txt: %q, want %q", failed, c.failed)
+			}
 		})
 	}
 }
@@ -226,6 +231,57 @@ func TestAcceptWritesReportsWhenInterrupted(t *testing.T) {
 			if info, err := os.Stat(filepath.Join(o.Out, name)); err != nil || info.Size() == 0 {
 				t.Errorf("%s is missing or empty: %v", name, err)
 			}
+		}
+	})
+}
+
+// failedNodes returns the nodes that node_status.txt lists as failed.
+func failedNodes(t *testing.T, dir string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(dir, "node_status.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for line := range strings.Lines(string(text)) {
+		if name, ok := strings.CutPrefix(strings.TrimSpace(line), "failed "); ok {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, " ")
+}
+
+// hdrCluster has ports of 200 Gb/s, which fail a check that expects more.
+type hdrCluster struct{ *simcluster.Cluster }
+
+func (hdrCluster) CheckNodes(_ context.Context, members []cluster.Member, _ time.Duration, gbps float64, _ func(string, error),
+) (out []reports.Finding, err error) {
+	for _, m := range members {
+		f := reports.Finding{ID: findingid.RDMAPortRate, Verdict: reports.Pass, Node: m.Host}
+		if gbps > 200 {
+			f.Verdict = reports.Fail
+		}
+		out = append(out, f)
+	}
+	return out, nil
+}
+
+func TestRateOfAWrongProfileFailsNoPort(t *testing.T) {
+	simulate(t, "NDR profile", func(t *testing.T) {
+		sim, o := newCluster(t, 4, 2), newAcceptOptions(t)
+		o.Profile = &accept.Profile{Name: "ndr", NICs: &accept.NICs{Count: 8, Gbps: 400}}
+		s := setupOn(sim, t.Output())
+		gather := s.Gather
+		s.Gather = func(ctx context.Context) (Cluster, []cluster.Member, error) {
+			_, members, err := gather(ctx)
+			return hdrCluster{sim}, members, err
+		}
+		got, err := Accept(t.Context(), s, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got.SetupFault == "" || len(got.Failing())+len(got.Passing()) > 0 {
+			t.Errorf("set-up fault %q, failing %q, passing %q", got.SetupFault, got.Failing(), got.Passing())
 		}
 	})
 }

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"busbw/coordinator/cluster"
@@ -145,4 +147,46 @@ func AwaitWorkers(ctx context.Context, wait WaitFunc, n int, errs io.Writer) ([]
 	}
 	fmt.Fprintln(errs, text)
 	return wait(ctx, n, progress)
+}
+
+// nameRetryDelay is the pause between two queries for a name that does not exist yet.
+const nameRetryDelay = time.Second
+
+// AwaitName waits up to timeout until the name of any seed resolves, and returns the time that is left, at least
+// nameRetryDelay. The name of a Kubernetes Service has no address until its first pod runs. waiting is called once,
+// if no name resolves at first.
+func AwaitName(ctx context.Context, lookup func(context.Context, string) ([]string, error), seeds []string, timeout time.Duration,
+	waiting func(why error, timeout time.Duration),
+) time.Duration {
+	deadline := time.Now().Add(timeout)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	for first := true; ctx.Err() == nil; first = false {
+		err := resolveAny(ctx, lookup, seeds)
+		if err == nil {
+			break
+		}
+		if first {
+			waiting(err, timeout)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(nameRetryDelay):
+		}
+	}
+	return max(time.Until(deadline).Round(time.Second), nameRetryDelay)
+}
+
+// resolveAny returns nil if one of the seeds is an address or has one, and otherwise the last error.
+func resolveAny(ctx context.Context, lookup func(context.Context, string) ([]string, error), seeds []string) (err error) {
+	for _, seed := range seeds {
+		host, _, noPort := net.SplitHostPort(seed)
+		if noPort != nil {
+			host = strings.Trim(seed, "[]")
+		}
+		if _, err = lookup(ctx, host); err == nil {
+			break
+		}
+	}
+	return err
 }

@@ -108,3 +108,29 @@ func TestGatherNotesTooManyRanks(t *testing.T) {
 		t.Errorf("%s", s)
 	}
 }
+
+// The name of a Service appears with its first pod. Waiting for it takes from the time for joining.
+func TestAwaitName(t *testing.T) {
+	for _, c := range []struct {
+		appears, left time.Duration
+		notes         int
+	}{
+		{0, time.Minute, 0},
+		{40 * time.Second, 20 * time.Second, 1},
+		{time.Hour, nameRetryDelay, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began, notes := time.Now(), 0
+			lookup := func(_ context.Context, host string) ([]string, error) {
+				if host != "busbw" || time.Since(began) < c.appears {
+					return nil, errInjected
+				}
+				return []string{"127.0.0.1"}, nil
+			}
+			left := AwaitName(t.Context(), lookup, []string{"other", "busbw:7000"}, time.Minute, func(error, time.Duration) { notes++ })
+			if took := time.Since(began); left != c.left || notes != c.notes || took != min(c.appears, time.Minute) {
+				t.Errorf("a name after %s: %s left after %s, %d notes", c.appears, left, took, notes)
+			}
+		})
+	}
+}

@@ -28,10 +28,14 @@ const (
 
 // Step is a job step with one task per node, as seen by one of its tasks.
 type Step struct {
-	Task      int    // the number of this task, from 0
-	Tasks     int    // the number of tasks, and of nodes
-	FirstHost string // the name of the step's first node
-	hash      int    // of the job and step IDs
+	Task      int       // the number of this task, from 0
+	Tasks     int       // the number of tasks, and of nodes
+	FirstHost string    // the name of the step's first node
+	Node      string    // Slurm's name of this task's node, which may differ from the host name; "" if unknown
+	Granted   Resources // what the step has on this node; 0 if Slurm does not say
+	hash      int       // of the job and step IDs
+	nodeList  string
+	partition string
 }
 
 // CurrentStep returns the step that this process is a task of, from the variables that srun(1) lists under
@@ -48,6 +52,10 @@ func CurrentStep(getenv func(string) string) (s Step, ok bool, err error) {
 		Task:      number("SLURM_PROCID"),
 		Tasks:     number("SLURM_STEP_NUM_TASKS"),
 		FirstHost: firstHost(getenv("SLURM_STEP_NODELIST")),
+		Node:      getenv("SLURMD_NODENAME"),
+		Granted:   Resources{CPUs: max(0, number("SLURM_CPUS_ON_NODE")), GPUs: max(0, number("SLURM_GPUS_ON_NODE"))},
+		nodeList:  getenv("SLURM_STEP_NODELIST"),
+		partition: getenv("SLURM_JOB_PARTITION"),
 		hash:      number("SLURM_JOB_ID")*7 + number("SLURM_STEP_ID"),
 	}
 	if s.Tasks < 1 || s.Task < 0 || getenv("SLURM_STEP_ID") == "" {

@@ -24,7 +24,7 @@ func TestCurrentStep(t *testing.T) {
 		"SLURM_STEP_NUM_TASKS": "2", "SLURM_STEP_NUM_NODES": "2", "SLURM_STEP_NODELIST": "d[1-2]",
 	}
 	get := func(name string) string { return env[name] }
-	if s, ok, err := CurrentStep(get); !ok || err != nil || s != (Step{Task: 1, Tasks: 2, FirstHost: "d1", hash: 49}) {
+	if s, ok, err := CurrentStep(get); !ok || err != nil || s != (Step{Task: 1, Tasks: 2, FirstHost: "d1", hash: 49, nodeList: "d[1-2]"}) {
 		t.Errorf("%+v, %t, %v", s, ok, err)
 	}
 	env["SLURM_STEP_NUM_TASKS"] = "16"

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/accept"
@@ -133,5 +134,33 @@ func TestAcceptSoak(t *testing.T) {
 	if status != exitFound || err != nil || !strings.Contains(string(failing), "n2\n") ||
 		strings.Count(string(failing), "\n") != 1 || !strings.Contains(out.String(), "times as long since") {
 		t.Errorf("exit %d, %v, failing: %q\n%s%s", status, err, failing, errs, out)
+	}
+}
+
+// A job and its workers are often started together, and the workers may take longer than the usual 10 s of joining.
+func TestAcceptWaitsForItsFirstWorker(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits 11 s")
+	}
+	t.Parallel()
+	key, seed := filepath.Join(t.TempDir(), "key"), freePort(t)
+	if err := os.WriteFile(key, []byte(strings.Repeat("0123456789abcdef", 4)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cmd, out, errs := clitest.Command(t, "accept", "--join", seed, "--secret-file", key, "--bind", "127.0.0.1:0", "--nodes", "1",
+		"--wait", "1m", "--bytes", "64K", "--time", "1ms", "--watch", "0s")
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(11 * time.Second)
+	worker, _, _ := clitest.Command(t, "worker", "--secret-file", key, "--bind", seed, "--ranks", "1", "--name", "late")
+	if err := worker.Start(); err != nil {
+		t.Fatal(err)
+	}
+	err := cmd.Wait()
+	_ = worker.Process.Kill()
+	_ = worker.Wait()
+	if !strings.Contains(errs.String(), "trying for 1m0s") || !strings.Contains(out.String(), "\nlate ") {
+		t.Errorf("%v\n%s%s", err, out, errs)
 	}
 }

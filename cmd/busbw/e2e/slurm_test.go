@@ -70,7 +70,7 @@ func slurmScript(t *testing.T, busbw string, args ...string) (out, changed strin
 	}
 	for name, text := range map[string]string{
 		"busbw":    busbw,
-		"srun":     `shift; exec "$@"`, // its own flag, then the command
+		"srun":     `while [[ $1 = --* ]]; do shift; done; exec "$@"`, // its own flags, then the command
 		"scontrol": `case $1 in show) tr , '\n' <<<"$3" ;; *) printf '%s\n' "$@" >` + dir + "/changed ;; esac",
 	} {
 		clitest.WriteFile(t, filepath.Join(dir, "bin", name), "#!/bin/bash\n"+text)
@@ -111,12 +111,19 @@ func TestSlurmHealth(t *testing.T) {
 		!strings.HasPrefix(changed, "update\nNodeName=gpu7\nState=DRAIN\nReason=busbw: mlx5_0 port 1: DOWN") {
 		t.Errorf("a port is down: exit %d: %s%s", status, out, changed)
 	}
+	clitest.WriteFile(t, filepath.Join(port, "state"), "4: ACTIVE")
+	clitest.WriteFile(t, filepath.Join(port, "phys_state"), "5: LinkUp")
+	clitest.WriteFile(t, filepath.Join(root, "proc/self/limits"), "Max locked memory         65536                65536                bytes\n")
+	if out, changed, status := slurmScript(t, check, "busbw-health.sh"); status != 0 || !strings.Contains(out, "memlock:") || changed != "" {
+		t.Errorf("the script's own limit is low: exit %d: %s%s", status, out, changed)
+	}
 	if out, changed, status := slurmScript(t, "exit 1", "busbw-health.sh"); status != 0 || !strings.Contains(out, "could not be checked") || changed != "" {
 		t.Errorf("no check: exit %d: %s%s", status, out, changed)
 	}
 }
 
-// The acceptance job names the nodes to exclude, including those that never joined, and drains them on request.
+// The acceptance job names the nodes to exclude, including those that never joined. That may be a fault of the set-up,
+// so it does not drain them.
 func TestSlurmAccept(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes some seconds")
@@ -128,8 +135,7 @@ shift
 done
 exec ` + clitest.Binary() + ` "${a[@]}" --local 2x1 --bytes 64K --time 5ms --watch 0s` // two workers here take no secret
 	out, changed, status := slurmScript(t, local, "busbw-accept.sbatch", "hgx-h100-ndr")
-	if status != exitFound || !strings.Contains(out, "exclude: --exclude=") ||
-		!strings.Contains(changed, "gone") || !strings.Contains(changed, "State=DRAIN\nReason=busbw accept, job 42") {
+	if status != exitFound || !strings.Contains(out, "exclude: --exclude=gone\n") || changed != "" {
 		t.Errorf("exit %d: %s\n%s", status, out, changed)
 	}
 }

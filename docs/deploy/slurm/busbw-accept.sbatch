@@ -1,6 +1,7 @@
 #!/bin/bash
 #SBATCH --job-name=busbw-accept
 #SBATCH --exclusive
+#SBATCH --mem=0
 #SBATCH --ntasks-per-node=1
 #SBATCH --time=30
 # Runs the acceptance test on the nodes of a partition. Submit it from a directory that all nodes share:
@@ -8,8 +9,8 @@
 #   sbatch --partition=new --nodes=64 busbw-accept.sbatch hgx-h100-ndr
 #
 # The argument is a profile (see busbw profile list). Reports are written to acceptance/JOB, and
-# the job's output ends with the nodes to exclude. DRAIN=1 also drains those nodes, which
-# requires permission to update nodes:
+# the job's output ends with the nodes to exclude. DRAIN=1 also drains those that have a fault
+# of their own, which requires permission to update nodes:
 #
 #   sbatch --export=ALL,DRAIN=1 …
 profile=${1:?name a profile: busbw profile list}
@@ -19,13 +20,18 @@ key=$out.key # a secret for this job only
 (umask 077 && head -c 32 /dev/urandom | od -An -tx1 | tr -d ' \n' >"$key")
 trap 'rm -f "$key"' EXIT
 nodes=$(scontrol show hostnames "$SLURM_JOB_NODELIST" | paste -sd,)
-srun --kill-on-bad-exit=0 busbw accept --config= --secret-file "$key" --profile "$profile" --expect "$nodes" --out "$out"
+# A step does not inherit the GPUs that come with --exclusive, so it asks for them unless the job did.
+gpus=${SLURM_GPUS_ON_NODE:+--gpus-per-node=$SLURM_GPUS_ON_NODE}
+[ -z "${SLURM_GPUS:-}${SLURM_GPUS_PER_TASK:-}${SLURM_GPUS_PER_SOCKET:-}" ] || gpus=
+# Without --propagate=NONE, the tasks would have the submitter's limit on locked memory.
+srun --kill-on-bad-exit=0 --cpu-bind=none --propagate=NONE $gpus \
+  busbw accept --config= --secret-file "$key" --profile "$profile" --expect "$nodes" --out "$out"
 status=$?
 if [ -s "$out/failing_nodes.txt" ]; then
-  bad=$(paste -sd, "$out/failing_nodes.txt")
-  echo "exclude: --exclude=$bad"
-  if [ "${DRAIN:-}" = 1 ]; then
-    scontrol update "NodeName=$bad" State=DRAIN "Reason=busbw accept, job $SLURM_JOB_ID"
+  echo "exclude: --exclude=$(paste -sd, "$out/failing_nodes.txt")"
+  faulty=$(sed -n 's/^failed //p' "$out/node_status.txt" | paste -sd,)
+  if [ "${DRAIN:-}" = 1 ] && [ -n "$faulty" ]; then
+    scontrol update "NodeName=$faulty" State=DRAIN "Reason=busbw accept, job $SLURM_JOB_ID"
   fi
 fi
 exit $status
