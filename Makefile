@@ -69,10 +69,14 @@ release: ## packages and images for amd64 and arm64
 	cmd/busbw/packaging/sysroot.sh .cache/sysroot amd64 arm64
 	cmd/busbw/packaging/release.sh $(VERSION) $(CURDIR)/.cache/sysroot $(CURDIR)/bin/release
 
-# The Kubernetes manifests, decoded strictly into the API's own types; a module of its own, so that busbw needs none of them.
-.PHONY: manifests
-manifests: ## test the Kubernetes manifests and the Helm chart
-	cd docs/deploy/kubernetes && go test -count=1 ./...
+# The manifests and the chart on a real API server, with real kubectl and Helm. It needs micromamba for those (700 MB in .cache), iproute2,
+# and root or user namespaces. The servers listen on the loopback of their own network namespace, and end with the test.
+KUBERNETES := $(CURDIR)/.cache/kubernetes
+.PHONY: test-kubernetes
+test-kubernetes: bin/busbw ## the manifests and the Helm chart on a real API server
+	cmd/busbw/kubetest/fetch.sh $(KUBERNETES)
+	BUSBW_KUBERNETES=$(KUBERNETES)/bin go test -count=1 -timeout 10m -v \
+	  -exec 'unshare --user --map-root-user --net --pid --fork --kill-child --mount-proc' ./cmd/busbw/kubetest -busbw $(CURDIR)/bin/busbw
 
 # The main job: two nodes with two ranks each on this machine.
 run: build ## measure a small cluster on this machine

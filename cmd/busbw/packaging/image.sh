@@ -1,6 +1,7 @@
 #!/bin/bash
 # image.sh BUSBW ARCH VERSION OUT builds a container image as an OCI archive (a tar file with an image layout). It uses
 # tar and gzip, and needs no container engine, registry or root. The image has two layers: Debian packages, then busbw.
+# CC is the C compiler for ARCH, which builds NCCL's tuner plugin (default: gcc).
 # The output is reproducible given the same packages and SOURCE_DATE_EPOCH (default: the time of the last commit).
 set -euo pipefail
 busbw=$1 arch=$2 version=$3 out=$(realpath -m "$4")
@@ -34,11 +35,13 @@ rm -rf base/usr/lib/*/gconv base/usr/share/{gcc,gdb,man,lintian,info,bug,base-fi
 find base/usr/share/doc -xtype l -delete
 find base/usr/share/doc -type d -empty -delete
 ln -s busybox base/usr/bin/sh
+ln -s busybox base/usr/bin/tar # for kubectl cp
 echo 'include /etc/ld.so.conf.d/*.conf' >base/etc/ld.so.conf # container runtimes add the driver's libraries
 echo 'hosts: files dns' >base/etc/nsswitch.conf
 printf 'root:x:0:0:root:/root:/bin/sh\nbusbw:x:%s:%s::/tmp:/bin/sh\n' $user $user >base/etc/passwd
 printf 'root:x:0:\nbusbw:x:%s:\n' $user >base/etc/group
 install -m 755 "$busbw" own/usr/bin/busbw
+"$here/../../../worker/nccl/tuner/build.sh" own/usr/lib/busbw/libnccl-tuner-busbw.so
 install -m 644 "$here/../../../LICENSE" own/usr/share/doc/busbw/copyright
 
 blob() { # moves a file into the blob store, and prints its digest and size

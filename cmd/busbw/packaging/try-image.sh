@@ -13,5 +13,6 @@ process() { jq -r ".process.$1" "$work/image/config.json"; }
 user=$(process user.uid):$(process user.gid) program=$(process 'args[0]')
 [ "$user" != 0:0 ] || { echo "the image's user is root" >&2; exit 1; }
 "$here/enter.sh" "$work/image/rootfs" "$user" "$program" run --local 2x2 --op all_reduce,broadcast --sizes 8,16K --time 20ms
-"$here/enter.sh" "$work/image/rootfs" "$user" sh -c 'busbw version' # the Kubernetes job needs a shell
+"$here/enter.sh" "$work/image/rootfs" "$user" sh -ec 'busbw version | cat; test -r /usr/lib/busbw/libnccl-tuner-busbw.so' # the Kubernetes job needs a shell
+"$here/enter.sh" "$work/image/rootfs" "$user" /usr/bin/tar -C /etc -cf /dev/null passwd # and kubectl cp needs tar
 du -sh "$work/image/rootfs" "$1"

@@ -1,64 +1,79 @@
-# Runs the acceptance test, then labels each node busbw/accept=passed or failed. Failed nodes
-# also get a taint of the same name, which keeps new pods off them.
+# Runs the acceptance test, then labels each node busbw/accept=passed or failed. Failed nodes also get a taint of the
+# same name, which keeps new pods off them. The steps are the scripts in helm/scripts.
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: busbw-accept
+  labels: {app: busbw-accept}
 spec:
   backoffLimit: 0
   template:
+    metadata:
+      labels: {app: busbw-accept}
     spec:
       restartPolicy: Never
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       serviceAccountName: busbw-accept
+      # As for the workers: such a node reaches the others, and its worker can read the reports.
+      nodeSelector:
+        nvidia.com/gpu.present: "true"
+      tolerations:
+        - {key: nvidia.com/gpu, operator: Exists}
+        - {key: busbw/accept, operator: Exists}
       initContainers:
+        - name: count
+          image: kubectl
+          command: [sh, /scripts/count.sh]
+          env:
+            - {name: WAIT, value: 5m} # for the workers' pods to run
+          volumeMounts:
+            - {name: scripts, mountPath: /scripts, readOnly: true}
+            - {name: out, mountPath: /out}
         - name: accept
           image: busbw
-          # Exit status 3 means that some nodes failed. The job continues, so that they are labeled.
-          command:
-            - sh
-            - -c
-            - busbw accept --secret-file=/etc/busbw/key --join=busbw --profile="$PROFILE" --out=/out || [ $? = 3 ]
+          command: [sh, /scripts/accept.sh]
           env:
             - {name: PROFILE, value: hgx-h100-ndr}
+            - {name: PORT, value: "7946"} # as in workers.yaml
+            - {name: WAIT, value: 5m} # for the workers to join
+            - name: POD
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
           securityContext:
             runAsUser: 0 # to read the secret
           volumeMounts:
-            - {name: secret, mountPath: /etc/busbw, readOnly: true}
+            - {name: scripts, mountPath: /scripts, readOnly: true}
             - {name: out, mountPath: /out}
+            - {name: secret, mountPath: /etc/busbw, readOnly: true}
+            - {name: reports, mountPath: /reports}
       containers:
         - name: label
           image: kubectl
-          command:
-            - sh
-            - -ec
-            - |
-              all=$(kubectl get nodes -o name)
-              each() { # prints the nodes listed in a file, whose names have no domain
-                while read -r name; do echo "$all" | grep -E "^node/$name(\.|$)"; done < /out/$1_nodes.txt
-              }
-              for node in $(each passing); do
-                kubectl label "$node" busbw/accept=passed --overwrite
-                kubectl taint "$node" busbw/accept- || true # the taint may not exist
-              done
-              for node in $(each failing); do
-                kubectl label "$node" busbw/accept=failed --overwrite
-                kubectl taint "$node" busbw/accept=failed:NoSchedule --overwrite
-              done
+          command: [sh, /scripts/label.sh]
+          env:
+            - name: POD
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: NODE
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
           volumeMounts:
-            - {name: out, mountPath: /out, readOnly: true}
+            - {name: scripts, mountPath: /scripts, readOnly: true}
+            - {name: out, mountPath: /out}
       volumes:
+        - name: scripts
+          configMap: {name: busbw-accept}
+        - name: out # what one step passes to the next
+          emptyDir: {}
         - name: secret
           secret: {secretName: busbw, defaultMode: 0400}
-        - name: out
-          emptyDir: {}
+        - name: reports # outlives the pod; a persistentVolumeClaim also outlives the node
+          hostPath: {path: /var/lib/busbw/acceptance, type: DirectoryOrCreate}
 ---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: busbw-accept
 ---
+# RBAC cannot limit patch to labels and taints: the token can change any node's metadata and spec.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -75,6 +90,29 @@ metadata:
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
+  name: busbw-accept
+subjects:
+  - kind: ServiceAccount
+    name: busbw-accept
+    namespace: busbw
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: busbw-accept
+rules:
+  - apiGroups: [apps]
+    resources: [daemonsets]
+    resourceNames: [busbw-worker]
+    verbs: [get, list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: busbw-accept
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
   name: busbw-accept
 subjects:
   - kind: ServiceAccount

@@ -1,8 +1,9 @@
 # Before running kubectl apply -k . in this directory:
 #   1. Create the cluster's secret: openssl rand -hex 32 > key
 #   2. Set the image names below. busbw is any image with the binary, e.g. installed from the .deb.
-#      kubectl is any image with kubectl and a shell.
+#      kubectl is any image with kubectl, sh, sed and grep.
 #   3. Set the profile in accept.yaml (see busbw profile list).
+# A Job cannot be changed. Before applying again: kubectl --namespace=busbw delete job busbw-accept
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: busbw
@@ -10,6 +11,9 @@ resources: [namespace.yaml, workers.yaml, accept.yaml]
 secretGenerator:
   - name: busbw
     files: [key]
+configMapGenerator:
+  - name: busbw-accept
+    files: [helm/scripts/count.sh, helm/scripts/accept.sh, helm/scripts/label.sh]
 generatorOptions:
   disableNameSuffixHash: true
 images:

@@ -16,6 +16,7 @@ spec:
       hostNetwork: true # the fabric's interfaces are in the host's network namespace
       dnsPolicy: ClusterFirstWithHostNet
       automountServiceAccountToken: false
+      runtimeClassName: nvidia # the GPU Operator's; remove it if kubectl get runtimeclass does not list it
       nodeSelector:
         nvidia.com/gpu.present: "true" # set by GPU Feature Discovery
       tolerations:
@@ -24,23 +25,28 @@ spec:
       containers:
         - name: worker
           image: busbw
-          command: [busbw, worker, --secret-file=/etc/busbw/key, --join=busbw, --name=$(NODE)]
+          command: [busbw, worker, --secret-file=/etc/busbw/key, "--join=busbw:$(PORT)", "--bind=:$(PORT)", --name=$(NODE)]
           env:
+            - {name: PORT, value: "7946"} # for gossip; MetalLB's speaker uses the same. accept.yaml has it too.
             - name: NODE
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - {name: NVIDIA_VISIBLE_DEVICES, value: all} # for NVIDIA's container runtime
             - {name: NVIDIA_DRIVER_CAPABILITIES, value: "compute,utility"}
+            - {name: BUSBW_TRUSTED_DIRS, value: "/usr/lib/busbw,/etc/busbw/nccl"} # jobs may name only files that are here
           securityContext:
             runAsUser: 0 # overrides the image's non-root user
             privileged: true # for /dev/infiniband, GPUs and unlimited locked memory
           volumeMounts:
             - {name: secret, mountPath: /etc/busbw, readOnly: true}
             - {name: shm, mountPath: /dev/shm}
+            - {name: reports, mountPath: /reports, readOnly: true}
       volumes:
         - name: secret
           secret: {secretName: busbw, defaultMode: 0400}
         - name: shm # NCCL's shared memory transport
           emptyDir: {medium: Memory, sizeLimit: 8Gi}
+        - name: reports # of acceptance jobs that ran on this node, for kubectl cp
+          hostPath: {path: /var/lib/busbw/acceptance, type: DirectoryOrCreate}
 ---
 # The DNS name through which workers and commands join the cluster. It resolves to all workers.
 apiVersion: v1

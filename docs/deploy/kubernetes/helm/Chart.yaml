@@ -2,5 +2,5 @@ apiVersion: v2
 name: busbw
 description: Measures collectives of GPU clusters, and accepts their nodes
 type: application
-version: 1.0.0
+version: 1.1.0
 kubeVersion: ">=1.25.0-0"

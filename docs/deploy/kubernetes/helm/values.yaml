@@ -1,4 +1,4 @@
-# image is any image with busbw, such as the one from "make image". kubectlImage is any image with kubectl and a shell.
+# image is any image with busbw, such as the one from "make image". kubectlImage is any image with kubectl, sh, sed and grep.
 image: busbw:latest
 kubectlImage: kubectl:latest
 imagePullSecrets: [] # [{name: registry}]
@@ -7,13 +7,28 @@ imagePullSecrets: [] # [{name: registry}]
 key: ""
 secret: ""
 
-# The nodes that run a worker.
+# The nodes that run a worker. The job runs on one of them.
 nodeSelector:
   nvidia.com/gpu.present: "true" # set by GPU Feature Discovery
 tolerations:
   - {key: nvidia.com/gpu, operator: Exists}
   - {key: busbw/accept, operator: Exists} # nodes that failed are measured again
 resources: {} # per worker
+
+# The workers' runtime class. auto is nvidia if the cluster has that class, as under the GPU Operator, and otherwise none.
+# helm template cannot see the cluster, so there auto is none. "" is always none.
+runtimeClassName: auto
+
+# The gossip port on each node, TCP and UDP. MetalLB's speaker also uses 7946.
+port: 7946
+
+# Added to the workers and to busbw accept, in the form of a pod's fields: for NCCL, its variables, or a profile.
+env: [] # [{name: LD_LIBRARY_PATH, value: /opt/nccl/lib}]
+volumes: [] # [{name: nccl, hostPath: {path: /opt/nccl/lib}}]
+volumeMounts: [] # [{name: nccl, mountPath: /opt/nccl/lib, readOnly: true}]
+
+# The directories in which a job may name files, libraries and plugins (busbw worker --trusted-dirs).
+trustedDirs: [/usr/lib/busbw, /etc/busbw/nccl]
 
 # The resource name of an RDMA device plugin, e.g. rdma/hca_shared_devices_a. If set, workers run unprivileged:
 # they get /dev/infiniband from the plugin, and may lock memory.
@@ -23,3 +38,7 @@ rdmaResource: ""
 accept:
   enabled: true
   profile: hgx-h100-ndr # see busbw profile list
+  args: [] # further flags of busbw accept: [--soak=30m]
+  wait: 5m # for the workers' pods to run, and again for the workers to join
+  reportsPath: /var/lib/busbw/acceptance # on the job's node
+  reportsClaim: "" # the name of a PersistentVolumeClaim to use instead

@@ -1,13 +1,4 @@
-{{- if .Values.accept.enabled }}
-# Equivalent to ../../accept.yaml, whose comments explain the settings.
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: busbw-accept
-spec:
-  backoffLimit: 0
-  template:
-    spec:
+{{- define "busbw.acceptPod" }}
       restartPolicy: Never
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
@@ -15,46 +6,91 @@ spec:
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{ toJson . }}
       {{- end }}
+      nodeSelector: {{ toJson .Values.nodeSelector }}
+      tolerations: {{ toJson .Values.tolerations }}
       initContainers:
+        - name: count
+          image: {{ .Values.kubectlImage | quote }}
+          command: [sh, /scripts/count.sh]
+          env:
+            - {name: WAIT, value: {{ include "busbw.wait" . | quote }}}
+          volumeMounts:
+            - {name: scripts, mountPath: /scripts, readOnly: true}
+            - {name: out, mountPath: /out}
         - name: accept
           image: {{ .Values.image | quote }}
-          command:
-            - sh
-            - -c
-            - busbw accept --secret-file=/etc/busbw/key --join=busbw --profile="$PROFILE" --out=/out || [ $? = 3 ]
+          command: [sh, /scripts/accept.sh]
+          {{- with .Values.accept.args }}
+          args: {{ toJson . }}
+          {{- end }}
           env:
             - {name: PROFILE, value: {{ .Values.accept.profile | quote }}}
+            - {name: PORT, value: {{ include "busbw.port" . | quote }}}
+            - {name: WAIT, value: {{ include "busbw.wait" . | quote }}}
+            - name: POD
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            {{- range .Values.env }}
+            - {{ toJson . }}
+            {{- end }}
           securityContext:
             runAsUser: 0
           volumeMounts:
-            - {name: secret, mountPath: /etc/busbw, readOnly: true}
+            - {name: scripts, mountPath: /scripts, readOnly: true}
             - {name: out, mountPath: /out}
+            - {name: secret, mountPath: /etc/busbw, readOnly: true}
+            - {name: reports, mountPath: /reports}
+            {{- range .Values.volumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       containers:
         - name: label
           image: {{ .Values.kubectlImage | quote }}
-          command:
-            - sh
-            - -ec
-            - |
-              all=$(kubectl get nodes -o name)
-              each() { # prints the nodes listed in a file, whose names have no domain
-                while read -r name; do echo "$all" | grep -E "^node/$name(\.|$)"; done < /out/$1_nodes.txt
-              }
-              for node in $(each passing); do
-                kubectl label "$node" busbw/accept=passed --overwrite
-                kubectl taint "$node" busbw/accept- || true # the taint may not exist
-              done
-              for node in $(each failing); do
-                kubectl label "$node" busbw/accept=failed --overwrite
-                kubectl taint "$node" busbw/accept=failed:NoSchedule --overwrite
-              done
+          command: [sh, /scripts/label.sh]
+          env:
+            - name: POD
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: NODE
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
           volumeMounts:
-            - {name: out, mountPath: /out, readOnly: true}
+            - {name: scripts, mountPath: /scripts, readOnly: true}
+            - {name: out, mountPath: /out}
       volumes:
-        - name: secret
-          secret: {secretName: {{ .Values.secret | default "busbw" | quote }}, defaultMode: 0400}
+        - name: scripts
+          configMap: {name: busbw-accept}
         - name: out
           emptyDir: {}
+        - name: secret
+          secret: {secretName: {{ .Values.secret | default "busbw" | quote }}, defaultMode: 0400}
+        - {{ include "busbw.reports" . }}
+        {{- range .Values.volumes }}
+        - {{ toJson . }}
+        {{- end }}
+{{- end }}
+{{- if .Values.accept.enabled }}
+{{- $pod := include "busbw.acceptPod" . }}
+{{- $scripts := (.Files.Glob "scripts/*").AsConfig }}
+{{- $workers := include (print .Template.BasePath "/workers.yaml") . }}
+# Equivalent to ../../accept.yaml, whose comments explain the settings.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  # A Job cannot be changed, so an upgrade that changes it or the workers replaces it by one with another name.
+  name: busbw-accept-{{ print $pod $scripts $workers | sha256sum | trunc 8 }}
+  labels: {app: busbw-accept}
+spec:
+  backoffLimit: 0
+  template:
+    metadata:
+      labels: {app: busbw-accept}
+    spec:
+      {{- $pod }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: busbw-accept
+data:
+  {{- $scripts | nindent 2 }}
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -77,6 +113,29 @@ metadata:
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
+  name: busbw-accept
+subjects:
+  - kind: ServiceAccount
+    name: busbw-accept
+    namespace: {{ .Release.Namespace }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: busbw-accept
+rules:
+  - apiGroups: [apps]
+    resources: [daemonsets]
+    resourceNames: [busbw-worker]
+    verbs: [get, list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: busbw-accept
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
   name: busbw-accept
 subjects:
   - kind: ServiceAccount

@@ -1,4 +1,5 @@
 # Equivalent to ../../workers.yaml, whose comments explain the settings.
+{{- $reportsOnHost := and .Values.accept.enabled (not .Values.accept.reportsClaim) }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -18,17 +19,32 @@ spec:
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{ toJson . }}
       {{- end }}
+      {{- with include "busbw.runtimeClassName" . }}
+      runtimeClassName: {{ quote . }}
+      {{- end }}
       nodeSelector: {{ toJson .Values.nodeSelector }}
       tolerations: {{ toJson .Values.tolerations }}
       containers:
         - name: worker
           image: {{ .Values.image | quote }}
-          command: [busbw, worker, --secret-file=/etc/busbw/key, --join=busbw, --name=$(NODE)]
+          command: [busbw, worker, --secret-file=/etc/busbw/key, "--join=busbw:$(PORT)", "--bind=:$(PORT)", --name=$(NODE)]
           env:
+            - {name: PORT, value: {{ include "busbw.port" . | quote }}}
             - name: NODE
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
-            - {name: NVIDIA_VISIBLE_DEVICES, value: all}
-            - {name: NVIDIA_DRIVER_CAPABILITIES, value: "compute,utility"}
+            {{- $own := list (dict "name" "NVIDIA_VISIBLE_DEVICES" "value" "all") }}
+            {{- $own = append $own (dict "name" "NVIDIA_DRIVER_CAPABILITIES" "value" "compute,utility") }}
+            {{- $own = append $own (dict "name" "BUSBW_TRUSTED_DIRS" "value" (include "busbw.trustedDirs" .)) }}
+            {{- $given := dict }}
+            {{- range .Values.env }}{{ $_ := set $given .name true }}{{ end }}
+            {{- range $own }}
+            {{- if not (hasKey $given .name) }}
+            - {{ toJson . }}
+            {{- end }}
+            {{- end }}
+            {{- range .Values.env }}
+            - {{ toJson . }}
+            {{- end }}
           {{- $resources := deepCopy .Values.resources }}
           {{- with .Values.rdmaResource }}
           {{- $resources = mergeOverwrite $resources (dict "limits" (dict . 1)) }}
@@ -46,11 +62,23 @@ spec:
           volumeMounts:
             - {name: secret, mountPath: /etc/busbw, readOnly: true}
             - {name: shm, mountPath: /dev/shm}
+            {{- if $reportsOnHost }}
+            - {name: reports, mountPath: /reports, readOnly: true}
+            {{- end }}
+            {{- range .Values.volumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - name: secret
           secret: {secretName: {{ .Values.secret | default "busbw" | quote }}, defaultMode: 0400}
         - name: shm
           emptyDir: {medium: Memory, sizeLimit: 8Gi}
+        {{- if $reportsOnHost }}
+        - {{ include "busbw.reports" . }}
+        {{- end }}
+        {{- range .Values.volumes }}
+        - {{ toJson . }}
+        {{- end }}
 ---
 apiVersion: v1
 kind: Service
@@ -61,4 +89,4 @@ spec:
   publishNotReadyAddresses: true
   selector: {app: busbw-worker}
   ports:
-    - {name: gossip, port: 7946}
+    - {name: gossip, port: {{ include "busbw.port" . }}}

@@ -1,0 +1,9 @@
+# The Job's first step: waits for the workers' pods, and writes how many there should be to /out/count.
+set -eu
+kubectl rollout status daemonset/busbw-worker --timeout="$WAIT" || echo "not all workers run; continuing with those that join" >&2
+count=$(kubectl get daemonset/busbw-worker -o 'jsonpath={.status.desiredNumberScheduled}')
+if [ "${count:-0}" = 0 ]; then
+  echo "no node is selected for a worker: check nodeSelector and tolerations" >&2
+  exit 1
+fi
+echo "$count" >/out/count
