@@ -279,8 +279,8 @@ func (x pathSamples) model(largeBytes int64) (p collectives.Path) {
 // timeExchange returns the median time for every rank to send a message to the next rank of its group, over about
 // 20 ms of iterations.
 func (s *Bench) timeExchange(ctx context.Context, groups [][]int, bytes int64, mode string) (seconds float64, err error) {
-	c := Case{scope: "paths", op: collectives.SendRecv, algo: "direct", dtype: s.req.Dtype, redop: s.req.Redop, groups: groups, customGroups: true,
-		params: collectives.Params{Ranks: len(groups[0]), Channels: 1}, pieces: 1}
+	c := Case{scope: "paths", op: collectives.SendRecv, algo: "direct", dtype: s.req.Dtype, redop: s.req.Redop,
+		groups: groups, customGroups: true, params: collectives.Params{Ranks: len(groups[0]), Channels: 1}, pieces: 1}
 	c.bytes = bytes
 	c.count = bytes / int64(s.req.Dtype.Size())
 	body := s.caseBody(c)

@@ -66,8 +66,8 @@ func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err 
 		if err != nil {
 			return nil, nil, err
 		}
-		duplicate := scope == reports.GlobalScope && g.split == nil && slices.Contains(r.Scopes, reports.CrossScope) && oneRankPerNode(nodes)
-		if r.SkipDuplicateScope && duplicate {
+		duplicate := scope == reports.GlobalScope && g.split == nil && oneRankPerNode(nodes)
+		if r.SkipDuplicateScope && duplicate && slices.Contains(r.Scopes, reports.CrossScope) {
 			notes = append(notes, "with one rank per node, scopes global and cross are the same: measured once, as cross")
 			continue
 		}

@@ -84,7 +84,8 @@ func withoutNotes(run []record.Result, notes []string) []record.Measurement {
 // writeAllRows writes a row for each measurement.
 func (s *resultTable) writeAllRows(b *bytes.Buffer, term terminal.Terminal) error {
 	heads := []string{"SIZE", "SCOPE", "ALGORITHM", "TIME", s.intervalHeading(), "TAIL", "MIN", "MAX",
-		"OUTLIERS", "ALGBW", "BUSBW", "LIMIT", "SHARE", "INTRA/CROSS", "PREDICTED", "#WRONG", "STAGED", "CPU TIME", slowestHeading, "NETWORK"}
+		"OUTLIERS", "ALGBW", "BUSBW", "LIMIT", "SHARE", "INTRA/CROSS", "PREDICTED", "#WRONG", "STAGED",
+		"CPU TIME", slowestHeading, "NETWORK"}
 	align := []byte("lllrrrrrrrrrrrrrrrll")
 	some := func(has func(m *record.Measurement) bool) bool { return slices.ContainsFunc(s.measurements, has) }
 	show := map[string]bool{

@@ -77,7 +77,8 @@ type ncclJSONHalf struct {
 // WriteJSON writes the test as nccl-tests' -J does. args is the command line.
 func (t NCCLTest) WriteJSON(w io.Writer, args []string) error {
 	m := t.typical()
-	j := ncclJSON{Version: ncclJSONVersion, Args: args, Env: []string{}, Results: []ncclJSONRow{}, Errors: append([]string{}, t.failures()...)}
+	j := ncclJSON{Version: ncclJSONVersion, Args: args, Env: []string{}, Results: []ncclJSONRow{}}
+	j.Errors = append([]string{}, t.failures()...) // a list even if it is empty
 	var results []record.Result
 	for _, each := range t.measurements {
 		results = append(results, each.Result)
