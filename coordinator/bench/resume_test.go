@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports"
@@ -79,5 +80,45 @@ func TestResumesTakesTheDefaultForAMissingSetting(t *testing.T) {
 	want := name + `="1", and now it is "0"`
 	if err := resume(name + "=0"); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("with another value: %v; want %q", err, want)
+	}
+}
+
+// What an earlier release stored as pipelined on GPUs goes on as -z 2, whichever of the two the command names.
+func TestResumesEarlierTiming(t *testing.T) {
+	nodes := []launch.Node{{Host: "a", Ranks: 2}}
+	request := func(mode string, aggregate int) *Request {
+		return &Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{"ring"}, Scopes: []string{"intra"},
+			Sizes: []int64{8, 64}, InPlace: []bool{false}, Planned: 2, Mode: mode, Aggregate: aggregate, Engines: []string{reports.NCCLEngine}}
+	}
+	for _, c := range []struct {
+		earlier, gpu bool
+		mode         string
+		aggregate    int
+		resumes      bool
+	}{
+		{true, true, reports.Pipelined, 1, true},
+		{true, true, reports.Blocking, 1, true},
+		{true, true, reports.Barrier, 1, false},
+		{true, true, reports.Blocking, 4, false},
+		{true, false, reports.Blocking, 4, true},
+		{false, true, reports.Pipelined, 4, true},
+		{false, true, reports.Blocking, 1, false},
+	} {
+		r := request(c.mode, c.aggregate)
+		cases, _, err := r.Cases(nodes)
+		if err != nil {
+			t.Fatal(err)
+		}
+		kept := []reports.Result{(&Bench{Nodes: nodes, req: request(reports.Pipelined, c.aggregate), gpu: c.gpu}).NewResult(cases[0])}
+		if c.earlier {
+			kept[0].GPUWait = ""
+		}
+		kept[0].UpgradeTiming()
+		if err = r.CheckSameSetup(kept, nodes); err == nil {
+			err = r.CheckSameCases(kept, nodes, cases)
+		}
+		if (err == nil) != c.resumes {
+			t.Errorf("%+v: %v", c, err)
+		}
 	}
 }

@@ -48,19 +48,21 @@ type Row struct {
 // Cell is the measurement of one side in a row. Change is the change of speed against the baseline: 0.05 is 5 %
 // faster.
 type Cell struct {
-	Launches   int         `json:"launches"`
-	Runs       int         `json:"runs"`
-	Seconds    *float64    `json:"seconds,omitempty"`  // median of the launches' medians
-	Interval   *[2]float64 `json:"interval,omitempty"` // 95% CI of the median, in s; needs 6 launches
-	Busbw      *float64    `json:"busbw_gb_per_s,omitempty"`
-	Change     *float64    `json:"change,omitempty"`
-	Between    *[2]float64 `json:"change_interval,omitempty"` // 95% CI of Change, by bootstrap
-	P          *float64    `json:"p,omitempty"`               // Mann–Whitney test over launches, Holm-adjusted over the rows
-	Verdict    string      `json:"verdict,omitempty"`         // against the baseline: Faster, Slower, ...
-	Why        string      `json:"why,omitempty"`             // the reason for the verdict, if it needs one
-	speeds     []float64   // one per launch
-	launches   []launchID  // parallel to speeds
-	runMedians []float64   // median speed of each run
+	Launches int         `json:"launches"`
+	Runs     int         `json:"runs"`
+	Seconds  *float64    `json:"seconds,omitempty"`  // median of the launches' medians
+	Interval *[2]float64 `json:"interval,omitempty"` // 95% CI of the median, in s; needs 6 launches
+	Busbw    *float64    `json:"busbw_gb_per_s,omitempty"`
+	Change   *float64    `json:"change,omitempty"`
+	Between  *[2]float64 `json:"change_interval,omitempty"` // 95% CI of Change, by bootstrap
+	P        *float64    `json:"p,omitempty"`               // Mann–Whitney test over launches, Holm-adjusted over the rows
+	Verdict  string      `json:"verdict,omitempty"`         // against the baseline: Faster, Slower, ...
+	Why      string      `json:"why,omitempty"`             // the reason for the verdict, if it needs one
+	// Inconclusive qualifies the verdict Same: noise hides differences of more than 20 %.
+	Inconclusive bool       `json:"inconclusive,omitempty"`
+	speeds       []float64  // one per launch
+	launches     []launchID // parallel to speeds
+	runMedians   []float64  // median speed of each run
 }
 
 // invalid reports whether the cell has no measurement to compare.

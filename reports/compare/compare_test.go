@@ -240,8 +240,7 @@ func TestCompareThreeThingsChanged(t *testing.T) {
 		x.Verdict != TooFew {
 		t.Errorf("the build alone: differ %+v, %+v; expected 7.8 times, of one launch each", c.Differ, x)
 	}
-	if got := c.Conclude().Speed; !strings.Contains(got, " is 7.8 times as fast as ") ||
-		!strings.HasSuffix(got, "(one run each; repeat for a confidence interval)") {
+	if got := c.Conclude().Speed; !strings.Contains(got, ": 7.8 times as fast, measured once (") {
 		t.Errorf("conclusion: %s", got)
 	}
 	for _, w := range c.Warnings {
@@ -395,8 +394,8 @@ func TestRegistrationIsAnEffect(t *testing.T) {
 func TestConcludeCompare(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	quick := map[int64]float64{1 << 10: 1, 1 << 20: 1, 64 << 20: 1.5}
-	for launches, want := range map[int]string{10: "quick is faster than base at 1 of 3 sizes: +",
-		2: "(only 2 launches; repeat for a confidence interval)"} {
+	for launches, want := range map[int]string{10: "quick is faster than base at 1 of 3 sizes: ",
+		2: "% faster, measured twice (all_reduce of 64 MiB"} {
 		c := mustCompare(t, []Side{{"base", trial(r, "base", launches, nil, "1").Results},
 			{"quick", trial(r, "quick", launches, quick, "8").Results}}, CompareOptions{Margin: 0.02})
 		if end := c.Conclude(); !strings.Contains(end.Speed, want) || (end.Next != "") != (launches < 6) {
@@ -404,7 +403,7 @@ func TestConcludeCompare(t *testing.T) {
 		}
 	}
 	got := mustTune(t, []Trial{trial(r, "base", 10, nil, "1"), trial(r, "quick", 10, quick, "8")}, nil)
-	if end := got.Conclude(); !strings.HasPrefix(end.Speed, "quick is the best single setting: +") ||
+	if end := got.Conclude(); !strings.HasPrefix(end.Speed, "quick is the best single setting: ") ||
 		!strings.Contains(end.Next, "export NCCL_X=quick") {
 		t.Errorf("%+v", end)
 	}
@@ -423,13 +422,13 @@ func TestCompareNamesItsRow(t *testing.T) {
 	}
 	c := mustCompare(t, []Side{{"a", side(1e-5)}, {"b", side(2e-5)}}, CompareOptions{Margin: 0.02})
 	end := c.Conclude()
-	if !strings.Contains(end.Speed, "in all_reduce float sum, out of place, scope cross, algorithm=ring, 8 B (one run each") ||
+	if !strings.Contains(end.Speed, "2 times as slow, measured once (all_reduce float sum, out of place, scope intra, algorithm=tree, 8 B)") ||
 		end.Next != "the same command with --launches 6, for both" {
 		t.Errorf("%+v", end)
 	}
 	c = mustCompare(t, []Side{{"a", side(1e-5)[:1]}, {"b", side(1e-5)[:1]}}, CompareOptions{Margin: 0.02})
 	end = c.Conclude()
-	if !strings.Contains(end.Speed, " in all_reduce of 8 B, scope intra (one run each") {
+	if !strings.Contains(end.Speed, "(all_reduce of 8 B, scope intra)") {
 		t.Errorf("%+v", end)
 	}
 }

@@ -1,7 +1,10 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
+	"math"
+	"slices"
 	"strings"
 
 	"busbw/reports/conclusion"
@@ -13,8 +16,7 @@ import (
 // Conclude summarizes how each variant compares with the baseline.
 func (c *Comparison) Conclude() conclusion.Conclusion {
 	out := conclusion.Conclusion{Verdict: record.Pass}
-	var speeds []string
-	wrong, few := "", false
+	wrong := ""
 	for i := range c.Rows {
 		for side := range c.Rows[i].Cells {
 			if x := &c.Rows[i].Cells[side]; wrong == "" && (x.Verdict == Wrong || x.Verdict == Beyond) {
@@ -26,25 +28,104 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 	if wrong != "" {
 		out.Verdict, out.Data = record.Fail, wrong
 	}
+	var all []outcome
 	for side := 1; side < len(c.Sides); side++ {
-		text, short := c.outcome(side)
-		speeds, few = append(speeds, text), few || short
+		all = append(all, c.outcome(side))
 	}
-	const shown = 3
-	if n := len(speeds); n > shown {
-		speeds = append(speeds[:shown:shown], fmt.Sprintf("%d more variants: see the tables", n-shown))
-	}
-	out.Speed = strings.Join(speeds, "; ")
-	if c.sequential {
-		out.Note = "measured at different times: a change in the machine would look the same"
-	}
-	if few {
-		out.Next = c.repeatAdvice()
-		if wrong == "" {
-			out.Verdict = record.Unknown
+	slices.SortStableFunc(all, func(a, b outcome) int { return cmp.Compare(b.size, a.size) })
+	out.Speed = c.speedText(all)
+	var notes []string
+	few, noisy := slices.ContainsFunc(all, func(o outcome) bool { return o.few }), false
+	for _, o := range all {
+		noisy = noisy || o.inconclusive()
+		if o.hidden != "" && !o.inconclusive() && len(notes) < maxSentences {
+			notes = append(notes, fmt.Sprintf("%s is %s", c.label(o.side), o.hidden))
 		}
 	}
+	switch {
+	case few:
+		out.Next = c.repeatAdvice()
+	case noisy || notes != nil:
+		out.Next = c.noiseAdvice()
+	}
+	if wrong == "" && (few || noisy) {
+		out.Verdict = record.Unknown
+	}
+	if c.sequential {
+		notes = append(notes, "measured at different times: a change in the machine would look the same")
+	}
+	out.Note = strings.Join(notes, "; ")
 	return out
+}
+
+func (c *Comparison) label(side int) string { return textfmt.SanitizeCell(c.Sides[side].Label) }
+
+// Up to maxSentences variants get a sentence each. Of more, the first does, and up to maxListed others are listed.
+const (
+	maxSentences = 2
+	maxListed    = 8
+)
+
+// speedText describes the variants, which are sorted by their largest change, and names the best side.
+func (c *Comparison) speedText(all []outcome) string {
+	var parts, listed []string
+	for i, o := range all {
+		switch {
+		case i == 0 || len(all) <= maxSentences:
+			parts = append(parts, o.sentence)
+		case i <= maxListed:
+			listed = append(listed, c.label(o.side)+" "+o.brief)
+		case i == maxListed+1:
+			listed = append(listed, fmt.Sprintf("%d more with smaller changes", len(all)-i))
+		}
+	}
+	if best, ok := c.best(all); ok && (len(all) > 1 || all[0].mixed) {
+		parts = slices.Insert(parts, 1, "best over all sizes: "+c.label(best))
+	}
+	if listed != nil {
+		parts = append(parts, "largest changes of the others: "+strings.Join(listed, ", "))
+	}
+	return strings.Join(parts, "; ")
+}
+
+// best returns the side with the highest mean speed. Only the baseline and variants that are faster somewhere count,
+// and none with an invalid result. ok is false if no side stands out.
+func (c *Comparison) best(all []outcome) (side int, ok bool) {
+	mean := math.Inf(-1)
+	baselineValid := !c.disqualified(0)
+	if baselineValid {
+		mean = 0
+	}
+	for _, o := range all {
+		if o.faster && o.mean > mean && !c.disqualified(o.side) {
+			side, mean = o.side, o.mean
+		}
+	}
+	if side > 0 {
+		return side, true
+	}
+	return 0, baselineValid && !slices.ContainsFunc(all, outcome.inconclusive) &&
+		slices.ContainsFunc(all, func(o outcome) bool { return o.size > 0 })
+}
+
+// disqualified reports whether a side has a wrong, impossible or failed result.
+func (c *Comparison) disqualified(side int) bool {
+	return slices.ContainsFunc(c.Rows, func(r Row) bool {
+		v := r.Cells[side].Verdict
+		return v == Wrong || v == Beyond || v == Failed
+	})
+}
+
+// noiseAdvice returns what to change if noise hides differences.
+func (c *Comparison) noiseAdvice() string {
+	most := 0
+	for _, s := range c.Sides {
+		most = max(most, s.Launches)
+	}
+	if len(c.importTimings) > 0 {
+		return fmt.Sprintf("measure again on idle nodes, %d times each, with more iterations (-n)", 2*most)
+	}
+	return fmt.Sprintf("measure again on idle nodes, with --launches %d and a longer --time", 2*most)
 }
 
 // repeatAdvice returns how to get enough launches. Results do not record their command line, so it is prose.
@@ -73,137 +154,141 @@ func (c *Comparison) rowName(r *Row) string {
 	return name
 }
 
-// outcome compares a variant with the baseline in one sentence. few reports whether it needs more launches.
-func (c *Comparison) outcome(side int) (text string, few bool) {
-	counts := map[string]int{}           // rows by verdict
-	sizes := map[string]map[int64]bool{} // sizes by verdict; "" has all
-	var at *Row                          // the row to quote: the largest size, preferring significant ones
-	better := func(a, b *Row) bool {
-		x, y := a.Cells[side].Verdict, b.Cells[side].Verdict
-		if shown := func(v string) bool { return v == Faster || v == Slower }; shown(x) != shown(y) {
-			return shown(x)
-		}
-		return a.Bytes > b.Bytes
-	}
-	judged := 0
+// An outcome is how a variant compares with the baseline over all rows.
+type outcome struct {
+	side     int
+	sentence string
+	brief    string  // its largest change, to follow its name in a list
+	size     float64 // magnitude of its largest change that is not known to be noise; 0 if there is none
+	mean     float64 // of the logarithms of its speed ratios
+	faster   bool    // at some size, as far as is known
+	mixed    bool    // it is also slower at some size
+	few      bool    // it has too few launches for a test
+	hidden   string  // where noise hides large differences, or ""
+}
+
+// inconclusive reports whether noise hides large differences, and no other was found.
+func (o outcome) inconclusive() bool { return o.hidden != "" && o.size == 0 }
+
+// magnitude makes changes of speed comparable: twice as fast is as large as half as fast.
+func magnitude(change float64) float64 { return math.Abs(math.Log1p(change)) }
+
+// largestChange returns the row with a variant's largest change, or nil. Significant changes come first, and those
+// that were tested in vain last.
+func (c *Comparison) largestChange(side int) (at *Row) {
+	weight := map[string]int{Faster: 1, Slower: 1, Same: -1}
 	for i := range c.Rows {
-		r := &c.Rows[i]
-		x := &r.Cells[side]
-		counts[x.Verdict]++
+		x := &c.Rows[i].Cells[side]
 		if x.Change == nil {
 			continue
 		}
-		for _, v := range []string{"", x.Verdict} {
-			if sizes[v] == nil {
-				sizes[v] = map[int64]bool{}
+		if at != nil {
+			y := &at.Cells[side]
+			if cmp.Or(cmp.Compare(weight[x.Verdict], weight[y.Verdict]), cmp.Compare(magnitude(*x.Change), magnitude(*y.Change))) < 0 {
+				continue
 			}
-			sizes[v][r.Bytes] = true
 		}
-		judged++
-		if at == nil || better(r, at) {
-			at = r
+		at = &c.Rows[i]
+	}
+	return at
+}
+
+// outcome compares a variant with the baseline.
+func (c *Comparison) outcome(side int) outcome {
+	o := outcome{side: side}
+	a, b := c.label(0), c.label(side)
+	at := c.largestChange(side)
+	if at == nil {
+		o.sentence, o.brief = fmt.Sprintf("%s has nothing to compare with %s", b, a), "(nothing to compare)"
+		return o
+	}
+	all, faster, slower, noisy := map[int64]bool{}, map[int64]bool{}, map[int64]bool{}, map[int64]bool{} // sizes
+	rows, hidden := 0, 0.0
+	for i := range c.Rows {
+		x, size := &c.Rows[i].Cells[side], c.Rows[i].Bytes
+		if x.Change == nil {
+			continue
+		}
+		all[size] = true
+		o.mean += math.Log1p(*x.Change)
+		rows++
+		untested := x.Verdict == TooFew || x.Verdict == Guessed
+		switch {
+		case x.Verdict == Faster, untested && *x.Change > c.Margin:
+			faster[size] = true
+		case x.Verdict == Slower, untested && *x.Change < -c.Margin:
+			slower[size] = true
+		case x.Inconclusive:
+			noisy[size], hidden = true, max(hidden, reach(*x.Between))
 		}
 	}
-	a, b := textfmt.SanitizeCell(c.Sides[0].Label), textfmt.SanitizeCell(c.Sides[side].Label)
-	if at == nil {
-		return fmt.Sprintf("%s has nothing to compare with %s", b, a), false
+	o.mean /= float64(rows)
+	o.faster, o.mixed = len(faster) > 0, len(faster) > 0 && len(slower) > 0
+	sizes := textfmt.Count(len(all), "size")
+	if len(noisy) > 0 {
+		o.hidden = fmt.Sprintf("inconclusive at %d of %s: %s", len(noisy), sizes, hiddenText(hidden))
 	}
 	cell := &at.Cells[side]
-	ratio := fmt.Sprintf("%s is %s %s in %s", b, speedRatioText(*cell.Change), a, c.rowName(at))
-	change := changeText(*cell.Change) + " in " + c.rowName(at)
-	faster, slower, all := len(sizes[Faster]), len(sizes[Slower]), textfmt.Count(len(sizes[""]), "size")
+	o.size, o.brief = magnitude(*cell.Change), changeText(*cell.Change)
+	change := ratioText(*cell.Change) + " in " + c.rowName(at)
 	switch {
-	case counts[TooFew] == judged:
-		return fmt.Sprintf("%s (%s; repeat for a confidence interval)", ratio, launchesText(&at.Cells[0], cell)), true
-	case counts[Guessed] == judged:
-		return ratio + " (a prediction)", false
-	case faster == 0 && slower == 0:
-		return fmt.Sprintf("no significant difference between %s and %s (%s)", b, a, all), false
-	case slower == 0:
-		return fmt.Sprintf("%s is faster than %s at %d of %s: %s", b, a, faster, all, change), false
-	case faster == 0:
-		return fmt.Sprintf("%s is slower than %s at %d of %s: %s", b, a, slower, all, change), false
+	case cell.Verdict == TooFew, cell.Verdict == Guessed:
+		how, where := "predicted", c.rowName(at)
+		if o.few = cell.Verdict == TooFew; o.few {
+			how = measuredText(min(at.Cells[0].Launches, cell.Launches))
+		}
+		if len(all) > 1 {
+			where += fmt.Sprintf("; %s on average over %s", changeText(math.Expm1(o.mean)), sizes)
+		}
+		o.sentence = fmt.Sprintf("%s against %s: %s, %s (%s)", b, a, ratioText(*cell.Change), how, where)
+	case cell.Verdict == Same && o.hidden != "":
+		o.sentence, o.brief, o.size = fmt.Sprintf("%s against %s is %s", b, a, o.hidden), "(inconclusive)", 0
+	case cell.Verdict == Same:
+		o.sentence = fmt.Sprintf("no significant difference between %s and %s (%s)", b, a, sizes)
+		o.brief, o.size = "(not significant)", 0
+	case len(slower) == 0:
+		o.sentence = fmt.Sprintf("%s is faster than %s at %d of %s: %s", b, a, len(faster), sizes, change)
+	case len(faster) == 0:
+		o.sentence = fmt.Sprintf("%s is slower than %s at %d of %s: %s", b, a, len(slower), sizes, change)
+	default:
+		o.sentence = fmt.Sprintf("%s is faster than %s at %d of %s and slower at %d: %s", b, a, len(faster), sizes, len(slower), change)
 	}
-	return fmt.Sprintf("%s is faster than %s at %d of %s and slower at %d: %s", b, a, faster, all, slower, change), false
+	return o
 }
 
-// Conclude returns the best setting of a sweep, and how to set it.
-func (t *Tuning) Conclude() conclusion.Conclusion {
-	c := conclusion.Conclusion{Verdict: record.Pass}
-	var out, inert []string
-	for i := range t.Settings {
-		if t.Settings[i].Out != "" {
-			out = append(out, t.label(i))
+// ratioText describes a relative change of speed: "6 times as fast", "15.0 % slower".
+func ratioText(change float64) string {
+	times := func(ratio float64) string {
+		if ratio >= 10 {
+			return fmt.Sprintf("%.0f times", ratio)
 		}
-		if i > 0 && t.Settings[i].Inert {
-			inert = append(inert, t.label(i))
-		}
+		return strings.TrimSuffix(fmt.Sprintf("%.1f", ratio), ".0") + " times"
 	}
-	if len(out) > 0 {
-		c.Verdict, c.Data = record.Fail, "FAILED with "+textfmt.List(out, 3)+": disqualified, regardless of speed"
-	}
-	noise := t.Margin
-	for i := range t.Bands {
-		if n := t.Bands[i].Noise; n != nil {
-			noise = max(noise, *n)
-		}
-	}
-	if len(inert) > 0 {
-		c.Behind = "no effect of " + textfmt.List(inert, 3)
-	}
-	if t.Tests == 0 {
-		if c.Verdict == record.Pass {
-			c.Verdict = record.Unknown
-		}
-		c.Speed = fmt.Sprintf("no result yet: each setting needs %d launches", stats.MinSamplesForInterval)
-		return c
-	}
-	c.Note = fmt.Sprintf("differences below %s cannot be told from noise", textfmt.Percent(noise))
-	best, won := 0, 0
-	if len(t.One) > 0 {
-		best = t.One[0].Setting
-	}
-	var most *Entry
-	var where string
-	for i := range t.Bands {
-		b := &t.Bands[i]
-		for j := range b.Entries {
-			if e := &b.Entries[j]; e.Setting == best && e.Verdict == Faster {
-				won++
-				if most == nil || *e.Change > *most.Change {
-					most, where = e, b.sizes()
-				}
-			}
-		}
-	}
-	if best == 0 || most == nil {
-		c.Speed = "no setting is significantly faster than the baseline"
-		c.Next = "keep the current settings"
-		return c
-	}
-	c.Speed = fmt.Sprintf("%s is the best single setting: %s at %s, faster in %d of %d size ranges",
-		t.label(best), changeText(*most.Change), where, won, len(t.Bands))
-	c.Next = textfmt.SanitizeText(strings.Join(t.Settings[best].Lines, "; "))
-	return c
-}
-
-// speedRatioText describes a relative change of speed, to be followed by the name of the baseline.
-func speedRatioText(change float64) string {
 	switch {
 	case change >= 1:
-		return fmt.Sprintf("%.1f times as fast as", 1+change)
+		return times(1+change) + " as fast"
+	case change <= -0.5:
+		return times(1/(1+change)) + " as slow"
 	case change >= 0.0005:
-		return fmt.Sprintf("%.1f %% faster than", 100*change)
+		return fmt.Sprintf("%.1f %% faster", 100*change)
 	case change <= -0.0005:
-		return fmt.Sprintf("%.1f %% slower than", -100*change)
+		return fmt.Sprintf("%.1f %% slower", -100*change)
 	}
-	return "as fast as"
+	return "equally fast"
 }
 
-// launchesText describes the sample sizes of two cells that are too small for a confidence interval.
-func launchesText(baseline, variant *Cell) string {
-	if baseline.Launches == 1 && variant.Launches == 1 {
-		return "one run each"
+// measuredText describes a number of launches that is too small for a confidence interval.
+func measuredText(launches int) string {
+	switch launches {
+	case 1:
+		return "measured once"
+	case 2:
+		return "measured twice"
 	}
-	return "only " + textfmt.Count(min(baseline.Launches, variant.Launches), "launch")
+	return fmt.Sprintf("measured only %d times", launches)
+}
+
+// hiddenText describes the largest change that noise may hide.
+func hiddenText(change float64) string {
+	return "noise hides differences of up to " + textfmt.Percent(change)
 }

@@ -147,7 +147,12 @@ func (c *Comparison) findDifferences(sides []Side, cases map[string][][]record.R
 					if rs[j].Engine == record.MPIEngine && strings.HasPrefix(d, "NCCL_") {
 						continue // MPI does not read NCCL's settings
 					}
-					v := dimension(&rs[j], d)
+					r := &rs[j]
+					if d == "options" && r.Average == record.AverageMean && len(c.importTimings) > 0 {
+						r = new(*r)
+						r.Average = "" // it is the default of nccl-tests, whose logs do not show -a
+					}
+					v := dimension(r, d)
 					values[i] = textfmt.AppendUnique(values[i], v)
 					if first == nil {
 						first = &v
@@ -165,6 +170,7 @@ func (c *Comparison) findDifferences(sides []Side, cases map[string][][]record.R
 		}
 		c.Differ = append(c.Differ, one)
 	}
+	c.findLoggedDifferences(sides)
 	c.warnOfConfounders(sides)
 }
 

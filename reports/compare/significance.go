@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -24,6 +25,13 @@ const (
 	Failed  = "FAILED"   // this size has no measurement
 	Guessed = "forecast" // one side is a prediction
 )
+
+// maxHidden is the largest change of speed that "no significant difference" may hide. If noise could hide more, the
+// result is inconclusive. It is a judgement: a setting that gains 20 % is one that nobody would want to miss.
+const maxHidden = 0.2
+
+// reach returns the largest change of speed, in either direction, that a confidence interval of a change contains.
+func reach(between [2]float64) float64 { return max(-between[0], between[1]) }
 
 // verdictFor returns the verdict for the confidence interval of a speed ratio (above 1 is faster) and a p-value
 // that is adjusted over all rows.
@@ -74,6 +82,9 @@ func (c *Comparison) judge(side int) {
 		b.Verdict = verdictFor([2]float64{1 + b.Between[0], 1 + b.Between[1]}, q, c.Margin)
 		if b.Verdict != Same && runRangesOverlap(a, b) {
 			b.Verdict, b.Why = Same, "within the variation between runs"
+		}
+		if b.Inconclusive = b.Verdict == Same && reach(*b.Between) > maxHidden; b.Inconclusive {
+			b.Why = "inconclusive: " + cmp.Or(b.Why, hiddenText(reach(*b.Between)))
 		}
 	}
 	if tests > 0 && least*float64(tests) >= significanceLevel {

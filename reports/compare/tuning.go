@@ -48,14 +48,16 @@ type Tried struct {
 // Band is a range of sizes of one operation in one scope. A launch is scored by the geometric mean of its speed
 // over these sizes, relative to the baseline.
 type Band struct {
-	Head     string   `json:"head"` // the title of its table: operation, type and scope
-	From     int64    `json:"from_bytes"`
-	To       int64    `json:"to_bytes"`
-	Noise    *float64 `json:"noise,omitempty"` // difference between two sets of baseline launches (A/A); 0.03 is 3 %
-	Entries  []Entry  `json:"entries"`         // the baseline, then the fastest first
-	Winner   int      `json:"winner"`          // index of a setting; 0 if none is significantly faster than the baseline
-	Tied     []int    `json:"tied,omitempty"`  // settings that are not significantly slower than the winner
-	firstRow Row      // has the operation, type, placement and scope of all its rows
+	Head    string   `json:"head"` // the title of its table: operation, type and scope
+	From    int64    `json:"from_bytes"`
+	To      int64    `json:"to_bytes"`
+	Noise   *float64 `json:"noise,omitempty"` // difference between two sets of baseline launches (A/A); 0.03 is 3 %
+	Entries []Entry  `json:"entries"`         // the baseline, then the fastest first
+	Winner  int      `json:"winner"`          // index of a setting; 0 if none is significantly faster than the baseline
+	Tied    []int    `json:"tied,omitempty"`  // settings that are not significantly slower than the winner
+	// Inconclusive is true if the band has no winner, and noise hides differences of more than 20 %.
+	Inconclusive bool `json:"inconclusive,omitempty"`
+	firstRow     Row  // has the operation, type, placement and scope of all its rows
 }
 
 // Entry is one setting in a band.
@@ -171,6 +173,20 @@ func (b *Band) sizes() string {
 // where returns the full name of the band.
 func (b *Band) where() string { return strings.Join([]string{b.Head, b.sizes()}, ", ") }
 
+// hidden returns the largest change of speed that may have gone unnoticed in the band: its noise, or what the
+// interval of a setting without a significant difference contains.
+func (b *Band) hidden() (change float64) {
+	if b.Noise != nil {
+		change = *b.Noise
+	}
+	for _, e := range b.Entries {
+		if e.Verdict == Same {
+			change = max(change, reach(*e.Between))
+		}
+	}
+	return change
+}
+
 // firstError returns the first error among results, or "".
 func firstError(results []record.Result) string {
 	for _, r := range results {
@@ -203,7 +219,7 @@ func (t *Tuning) inspectSetting(i int, rows []Row, cases map[string][][]record.R
 		}
 		both++
 		for k := range mine[0].Config {
-			if mine[0].Engine == record.NCCLEngine && mine[0].Config[k] != base[0].Config[k] &&
+			if mine[0].OnNCCL() && strings.HasPrefix(k, "NCCL_") && mine[0].Config[k] != base[0].Config[k] &&
 				mine[0].Effective[k] == "" && len(mine[0].Effective) > 0 && !slices.Contains(s.Unheard, k) {
 				s.Unheard = append(s.Unheard, k)
 			}
@@ -239,6 +255,14 @@ func effects(base, mine *record.Result) (all []string) {
 	}
 	say("algorithm", base.Algorithm, mine.Algorithm)
 	say("link", base.Link, mine.Link)
+	say("options", base.Variant(), mine.Variant())
+	if mine.OnNCCL() { // the library itself and its plugins' variables can change anything, and NCCL logs none of it
+		for _, k := range settingNames([]Side{{Results: []record.Result{*base, *mine}}}) {
+			if !strings.HasPrefix(k, "NCCL_") && base.Config[k] != mine.Config[k] {
+				all = append(all, textfmt.SanitizeCell(k)+" differs, which NCCL's log cannot confirm")
+			}
+		}
+	}
 	names := map[string]string{}
 	for _, m := range []map[string]string{base.Effective, mine.Effective} {
 		for k := range m {
@@ -457,6 +481,7 @@ func (t *Tuning) pickWinner(b *Band) {
 		}
 	}
 	b.Winner = best.Setting
+	b.Inconclusive = t.Tests > 0 && b.Winner == 0 && b.hidden() > maxHidden
 	for _, e := range b.Entries {
 		if e.Setting == best.Setting || len(e.scores) == 0 {
 			continue

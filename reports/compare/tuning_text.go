@@ -81,9 +81,12 @@ func (t *Tuning) outcome(b *Band) string {
 		tied = append(tied, t.label(i))
 	}
 	text := b.sizes() + ": "
-	if b.Winner == 0 {
+	switch {
+	case b.Inconclusive:
+		text += "inconclusive: " + hiddenText(b.hidden())
+	case b.Winner == 0:
 		text += "no setting is significantly faster than the baseline"
-	} else {
+	default:
 		text += t.label(b.Winner) + " wins"
 		if len(tied) > 0 {
 			text += "; not significantly slower: " + strings.Join(tied, ", ")
@@ -126,6 +129,8 @@ func (t *Tuning) recommendation() (lines []string) {
 	switch {
 	case t.Tests == 0:
 		return []string{"no result yet: no setting has the 6 launches that a significance test needs; resume the sweep"}
+	case len(t.One) == 1 && t.One[0].Setting == 0 && t.inconclusiveText() != "":
+		return []string{"best single setting: unknown; " + t.inconclusiveText() + "; " + t.noiseAdvice()}
 	case len(t.One) == 1 && t.One[0].Setting == 0:
 		lines = append(lines, "best single setting: the baseline; no other is significantly faster at any size")
 		shown[0] = true
@@ -153,7 +158,7 @@ func (t *Tuning) recommendation() (lines []string) {
 				lines = append(lines, "    # nothing to set: the defaults")
 			}
 			for _, l := range t.Settings[i].Lines {
-				lines = append(lines, "    "+textfmt.SanitizeText(l))
+				lines = append(lines, "    "+textfmt.Printable(l))
 			}
 		}
 	}

@@ -117,6 +117,9 @@ const (
 	NCCLGDR            = "nccl-gdr"
 	NCCLPath           = "nccl-path"
 	NCCLNVLS           = "nccl-nvls"
+	NCCLAffinity       = "nccl-affinity"
+	NCCLTuner          = "nccl-tuner"
+	Libfabric          = "libfabric"
 	NCCLDiag           = "nccl-diag"
 	NCCLWarn           = "nccl-warn"
 	NCCLMessage        = "nccl-message"
@@ -273,6 +276,9 @@ func All() []Entry {
 		{NCCLGDR, "NCCL disabled GPUDirect RDMA"},
 		{NCCLPath, "NCCL used host memory instead of peer access between the GPUs of a node"},
 		{NCCLNVLS, "NCCL has no NVLink SHARP (NVLS) channels"},
+		{NCCLAffinity, "the threads of several GPUs are bound to one core, or to fewer CPUs than there are GPUs"},
+		{NCCLTuner, "a tuner plugin was in use, or the requested one was not loaded"},
+		{Libfabric, "NCCL's libfabric plugin did not start, cannot register memory, or takes a slow path"},
 		{NCCLDiag, "results of NCCL's own diagnostics"},
 		{NCCLWarn, "a warning of NCCL in an imported log"},
 		{NCCLMessage, "an unrecognized warning of NCCL in saved output"},

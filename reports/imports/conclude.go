@@ -58,6 +58,9 @@ func (e *Ends) Join(o Ends) {
 	e.bad = e.bad || o.bad
 }
 
+// explainSpeed lists the warnings that the conclusion names even if there are results, because they may explain them.
+var explainSpeed = []string{findingid.SlowDevice, findingid.NCCLAffinity, findingid.NCCLTuner, findingid.Libfabric}
+
 // cause returns why a text has no good result, and what to do about it. In order of precedence: the ranks formed no
 // communicator, a run's own error, a failure or warning among the findings, a straggler.
 func (t *Text) cause() (cause, next string) {
@@ -78,7 +81,7 @@ func (t *Text) cause() (cause, next string) {
 	}
 	for _, v := range []reports.Verdict{reports.Fail, reports.Warn} {
 		for i := range t.Findings {
-			if f := &t.Findings[i]; f.Verdict == v && (v == reports.Fail || t.Records == 0 || f.ID == findingid.SlowDevice) {
+			if f := &t.Findings[i]; f.Verdict == v && (v == reports.Fail || t.Records == 0 || slices.Contains(explainSpeed, f.ID)) {
 				return of(f)
 			}
 		}

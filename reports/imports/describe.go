@@ -22,7 +22,7 @@ func (t *Text) Bad() bool {
 		}
 	}
 	for _, f := range t.Findings {
-		if f.Verdict == reports.Fail || f.ID == findingid.NCCLWarn && t.Records == 0 {
+		if f.Verdict == reports.Fail || (f.ID == findingid.NCCLWarn || f.ID == findingid.Libfabric) && t.Records == 0 {
 			return true
 		}
 	}

@@ -401,3 +401,48 @@ func TestReadsWhatWeWrite(t *testing.T) {
 		}
 	}
 }
+
+// The conclusion names what NCCL's log shows to be slow or broken, also if there are results.
+func TestCausesFromNCCLLog(t *testing.T) {
+	const (
+		banner = "# nThread 1 nGpus 2 minBytes 1048576 maxBytes 2097152 step: 2(factor) warmup iters: 5 iters: 20 validation: 1\n"
+		end    = "# Out of bounds values : 0 OK\n# Avg bus bandwidth    : 10.4858\n"
+		prefix = "gpu01:7:8 [0] NCCL "
+		lost   = prefix + "WARN NET/OFI Request 0x1 completed with error. RC: 103. Error: Unresponsive receiver.\n"
+	)
+	rows := sweepOf(2, 100, 200)
+	bound := prefix + "INFO Setting affinity for GPU 0 to 01\n" + prefix + "INFO Setting affinity for GPU 1 to 01\n"
+	for _, c := range []struct {
+		text, cause, next string
+		bad               bool
+	}{
+		{banner + bound + rows + end, "2 GPUs are bound to one core", "--bind-to none", false},
+		{banner + sweepOf(2, 100) + lost, "did not reach its peer", "security group", true},
+		{lost, "did not reach its peer", "security group", true},
+	} {
+		text, results := importText(t, c.text)
+		var ends Ends
+		ends.Add(text)
+		if got := ends.Conclude(results); !strings.Contains(got.Behind, c.cause) || !strings.Contains(got.Next, c.next) || text.Bad() != c.bad {
+			t.Errorf("%s\n%+v, bad %t", c.text, got, text.Bad())
+		}
+	}
+	_, results := importText(t, banner+bound+rows+end+banner+rows+end)
+	if first, last := results[0].Effective, results[len(results)-1].Effective; len(first) == 0 || len(last) > 0 {
+		t.Errorf("the first test has %v, the second %v", first, last)
+	}
+}
+
+func TestBlockingModes(t *testing.T) {
+	for line, want := range map[string]string{
+		"wait and barrier after each inner iteration (-m) ":                        reports.BarrierTimed,
+		"wait after each inner iteration (-m), no barrier ":                        reports.Blocking,
+		"wait and barrier after each outer iteration (-n); time excludes barrier ": reports.Barrier,
+	} {
+		_, results := importText(t, "# nThread 1 nGpus 2 minBytes 1048576 maxBytes 1048576 step: 2(factor) warmup iters: 5 iters: 20 "+
+			"validation: 1 graph: 0 unalign: 3\n# Blocking Enabled: "+line+"\n"+sweepOf(2, 100))
+		if r := results[0]; r.Mode != want || r.Unalign != 3 {
+			t.Errorf("%s: mode %s, -u %d; want %s, 3", line, r.Mode, r.Unalign, want)
+		}
+	}
+}

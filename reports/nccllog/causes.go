@@ -140,6 +140,17 @@ var causes = []*Cause{
 	cause(findingid.PeerLost, reports.Fail, lazyregexp.New(`(NET/OFI) .*completed with error`),
 		"a libfabric request failed: the peer has exited, or the network did not deliver it",
 		"read the earliest error of all ranks; check the NICs' counters and, on EFA, the security group"),
+	cause(findingid.Libfabric, reports.Fail, lazyregexp.New(`(NET/OFI) .*(?:Unable to|Could not|Couldn't) register memory`),
+		"libfabric could not register memory: the locked-memory limit, or GPU memory that the NIC's driver cannot access",
+		"raise the limit where the ranks run (ulimit -l unlimited); check that the NIC's driver supports GPUDirect RDMA"),
+	cause(findingid.Libfabric, reports.Warn,
+		lazyregexp.New(`(NET/OFI) (?:aws-ofi-nccl initialization failed|Initializing plugin failed|Failed to initialize \w+ protocol`+
+			`|OFI fi_getinfo\(\) call failed|Couldn't (?:open a|create) fabric)`),
+		"the libfabric plugin did not start, so NCCL uses another network, or sockets",
+		"fi_info lists the providers that work; check FI_PROVIDER, the NIC's driver, and the devices of a container"),
+	cause(findingid.GPUDirect, reports.Warn, lazyregexp.New(`(NET/OFI) GDR disabled on GDR-supported instance`),
+		"libfabric does not use GPUDirect RDMA, although this instance type supports it",
+		"use an EFA driver and a libfabric with CUDA support; leave FI_EFA_USE_DEVICE_RDMA unset"),
 	cause(findingid.NCCLNetwork, reports.Fail, lazyregexp.New(`(socketFinalizeAccept): wrong type`),
 		"some ranks use RDMA and others sockets",
 		`compare the "Using network" lines of all nodes; give all of them the same devices and NCCL_IB_DISABLE`),
@@ -193,7 +204,7 @@ var mayHaveCause = lazyregexp.AnyWord(
 	"interface found", "ibv_", "no route", "unreachable", "call to connect", "watchdog", "out of memory", "domain type",
 	"governor", "could not read", "ibpanic", "ib devices", "hcas found", "nvidia-smi has", "nvml", "no devices were",
 	"inforom", ": connect ", "wrong type", "nvls", "nvlink sharp", "open device", "health system", "got async", "remote peer",
-	"completed with error",
+	"net/ofi",
 )
 
 var badRegistration = lazyregexp.New(`(ibv_reg_\w+) failed with error (?:Invalid argument|Bad address)`)

@@ -17,8 +17,8 @@ import (
 )
 
 // Effective parses a log written with NCCL_DEBUG=INFO and returns entries for a record's Effective map: the network,
-// the number of channels of each transport, NICs without GPUDirect RDMA, the warnings, and the variables that
-// NCCL read.
+// the number of channels of each transport, NICs without GPUDirect RDMA, the warnings, the variables that
+// NCCL read, and [Log.Surroundings].
 func Effective(r io.Reader) map[string]string {
 	l := New()
 	var noGDR, warnings []string
@@ -28,7 +28,7 @@ func Effective(r io.Reader) map[string]string {
 			warnings = textfmt.AppendUnique(warnings, w)
 		}
 	})
-	effective := map[string]string{}
+	effective := l.Surroundings()
 	maps.Copy(effective, l.Env)
 	put := func(key, value string) {
 		if value != "" {

@@ -64,7 +64,13 @@ func (l *Log) Findings(file string, singleNode bool) (findings []reports.Finding
 			Remedy: "normal before Hopper (H100), and on nodes without NVSwitch",
 		}, "nvls", l.nvlsLine)
 	}
-	return append(findings, l.warningFindings(file)...)
+	if l.crowded.gpus > 0 {
+		findings = append(findings, l.crowded.finding(file))
+	}
+	if f, ok := l.tunerFinding(file); ok {
+		findings = append(findings, f)
+	}
+	return append(findings, l.warningFindings(file, singleNode)...)
 }
 
 // nicsWithoutGDR returns the NICs for which GPUDirect RDMA is disabled, unless their host's channels all use it.
@@ -78,13 +84,19 @@ func (l *Log) nicsWithoutGDR() (names []string) {
 }
 
 // warningFindings returns NCCL's first warnings, each with its cause if that is known.
-func (l *Log) warningFindings(file string) (findings []reports.Finding) {
+func (l *Log) warningFindings(file string, singleNode bool) (findings []reports.Finding) {
 	const maxShown = 5
 	for i, w := range l.warnings[:min(len(l.warnings), maxShown)] {
 		f := reports.Finding{ID: findingid.NCCLWarn, Verdict: reports.Warn, Subject: "NCCL", Got: w.Text}
 		if w.cause != nil {
 			f.Got, f.Remedy = w.cause.What+": "+w.Text, w.cause.Remedy
 			f.Evidence = []reports.Evidence{w.Evidence(file)}
+			if w.libfabric && !w.cause.Fatal() {
+				f.ID = findingid.Libfabric
+			}
+			if w.cause.ID == findingid.Libfabric && !w.cause.Fatal() && (singleNode || l.network.Text == "IB") {
+				f.Verdict, f.Got, f.Remedy = reports.NA, f.Got+"; but the job did not need it", ""
+			}
 			if l.finished && RefutedByResults(w.cause.ID) {
 				f.Verdict, f.Got, f.Remedy = reports.NA, f.Got+RanAnyway, ""
 			}

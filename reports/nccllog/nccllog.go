@@ -27,13 +27,17 @@ type Log struct {
 	Version    string            // of NCCL
 	OFIVersion string            // of aws-ofi-nccl
 	LastHost   string            // host that wrote the last line
-	Env        map[string]string // variables that NCCL read since the caller last cleared this map
+	Env        map[string]string // variables that NCCL read since EndJob
 
 	settings map[string]Quote // variables in the whole log
 	network  Quote            // "IB", "Socket" or the name of a plugin
 	channels map[string]int   // number of channels by transport, such as "NET/IB/0/GDRDMA"
 	noGDR    []hostNIC        // NICs for which GPUDirect RDMA is disabled
 	noNVLS   bool
+
+	job                        job
+	crowded                    crowding // the worst of all jobs
+	tuner, tunerAsked, noTuner Quote    // the plugin in use, the one requested, and a line that says that there is none
 
 	// Evidence that refutes findings.
 	netChannels Channels
@@ -66,7 +70,8 @@ func quote(text []byte, line int) Quote {
 
 type warning struct {
 	Quote
-	cause *Cause // nil if unknown
+	cause     *Cause // nil if unknown
+	libfabric bool   // it comes from the libfabric plugin
 }
 
 // New returns an empty Log.
@@ -87,6 +92,7 @@ func (l *Log) Parse(line []byte, number int) (rest []byte) {
 	rest = l.parseHead(head)
 	if level == levelWarn {
 		l.parseWarning(line[len(rest):], number)
+		l.parseLibfabricError(message)
 	} else {
 		l.parseInfo(message, number)
 	}
@@ -142,7 +148,7 @@ func (l *Log) parseHead(head []byte) (before []byte) {
 }
 
 func (l *Log) parseWarning(line []byte, number int) {
-	w := warning{Quote: quote(line, number)}
+	w := warning{Quote: quote(line, number), libfabric: bytes.Contains(line, []byte("NET/OFI "))}
 	if l.completion.Text == "" {
 		if _, ok := ParseCompletion(w.Text); ok {
 			l.completion = w.Quote
@@ -187,6 +193,10 @@ func (l *Log) parseInfo(message []byte, number int) {
 		l.parseChannel(message, number)
 		return
 	}
+	if l.parseAffinity(message, number) {
+		return
+	}
+	l.parseTuner(message, number)
 	if name, value, ok := parseSetting(message); ok {
 		l.set(name, Quote{value, number})
 		return
@@ -218,6 +228,8 @@ func (l *Log) parseInfo(message []byte, number int) {
 		l.nvlsLine = number
 	case bytes.HasPrefix(message, []byte("NET/OFI ")) && ofiVersion.Match(message):
 		l.OFIVersion = string(ofiVersion.FindSubmatch(message)[1])
+	case bytes.HasPrefix(message, []byte("NET/OFI ")) && providerPattern.Match(message):
+		l.job.provider = string(providerPattern.FindSubmatch(message)[1])
 	case bytes.Contains(message, []byte("NCCL version ")):
 		if _, version, ok := ParseVersion(message); ok && len(version) < 80 {
 			l.Version = version

@@ -36,7 +36,7 @@ const mapEntryBytes = 64
 func memorySize(r *record.Result) int {
 	n := int(unsafe.Sizeof(*r)) + 8*(cap(r.Seconds)+cap(r.RankP50)+cap(r.RankNodes)) + cap(r.Pairs)*int(unsafe.Sizeof(record.Pair{}))
 	for _, s := range [...]string{r.Run, r.Verb, r.Op, r.Algorithm, r.Engine, r.Scope, r.Link, r.Memory, r.Dtype, r.Redop,
-		r.Mode, r.Start, r.Source, r.Error} {
+		r.Mode, r.GPUWait, r.Average, r.Start, r.Source, r.Error} {
 		n += len(s)
 	}
 	n += 8 * cap(r.RankP99)
@@ -48,6 +48,12 @@ func memorySize(r *record.Result) int {
 		for _, v := range item.Values {
 			n += int(unsafe.Sizeof(v)) + len(v.Value) + stringsSize(v.Nodes)
 		}
+	}
+	for _, d := range r.Defaults {
+		n += int(unsafe.Sizeof(d)) + len(d.Name) + len(d.Value) + len(d.From) + 8*cap(d.Nodes)
+	}
+	if r.Split != nil {
+		n += int(unsafe.Sizeof(*r.Split)) + len(r.Split.Rule) + stringsSize(r.Split.Names)
 	}
 	for _, f := range r.PortFaults {
 		n += int(unsafe.Sizeof(f)) + len(f.Error)

@@ -55,8 +55,7 @@ func inflate(v reflect.Value, long string, n int) bool {
 
 func TestBudgetIsBounded(t *testing.T) {
 	var h MemoryBudget
-	small := recordtest.Random(rand.New(rand.NewPCG(1, 1)))
-	small.Seconds, small.Notes = nil, nil
+	small := recordtest.Sample("cross", "ring", 2, 8, 1e-6)
 	for range maxRecords {
 		if err := h.Add(&small); err != nil {
 			t.Fatalf("%d records of %d bytes: %v", h.records, memorySize(&small), err)

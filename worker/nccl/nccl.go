@@ -64,7 +64,7 @@ func (e *Error) Error() string {
 	if e.Last != "" {
 		s += ": " + e.Last
 	}
-	if hint := hints[e.Code]; hint != "" {
+	if hint := hints[e.Code]; hint != "" && (e.Code != invalidUsage || e.Last == "") { // NCCL's own reason beats a guess
 		s += "; " + hint
 	}
 	return s
@@ -75,10 +75,10 @@ func (e *Error) Consequence() bool { return e.Code == 6 }
 
 // hints are the usual causes of result codes (NCCL user guide, Troubleshooting).
 var hints = map[int]string{
-	1: "a CUDA call failed: see the node's kernel log for an Xid",
-	2: "a system call failed: NCCL's warnings tell which",
-	5: "often ranks that called different operations, or one GPU in two ranks",
-	6: "another rank ended or its network failed: look there first",
+	1:            "a CUDA call failed: see the node's kernel log for an Xid",
+	2:            "a system call failed: NCCL's warnings tell which",
+	invalidUsage: "often ranks that called different operations, or one GPU in two ranks",
+	6:            "another rank ended or its network failed: look there first",
 }
 
 // IDBytes is the size of ncclUniqueId.
@@ -143,3 +143,6 @@ type Call struct {
 	Count   int64 // elements of the whole buffer S
 	In, Out []byte
 }
+
+// invalidUsage is ncclInvalidUsage.
+const invalidUsage = 5

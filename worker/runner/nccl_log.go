@@ -135,7 +135,7 @@ func (l *ncclLog) recentWarnings(text string) string {
 	const tail = 64 << 10 // bytes; the warnings of a failure are at the end
 	size := l.size()
 	l.copy.update(l.file)
-	from := max(0, size-tail)
+	from := max(size-tail, l.joined, l.began) // NCCL warns of harmless things at every start
 	warnings := slices.DeleteFunc(nccllog.LastWarnings(io.NewSectionReader(l.file, from, size-from)),
 		func(w string) bool { return strings.Contains(text, w) })
 	if len(warnings) == 0 {

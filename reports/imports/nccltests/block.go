@@ -198,7 +198,7 @@ func (s *Reader) Finish() {
 	for i := range runs {
 		s.emitRun(blk, &runs[i], len(runs))
 	}
-	clear(s.NCCL.Env)
+	s.NCCL.EndJob()
 	if !s.Labelled { // with labels, another process's test may still be open
 		s.failures.first = ""
 	}

@@ -160,6 +160,8 @@ func (j *Job) Report(s *parser.Sink) {
 	incomplete := slices.ContainsFunc(s.Runs, func(w parser.TestRun) bool { return w.State != parser.Complete })
 	if len(s.Runs) > 0 && !incomplete && len(j.failures.kinds) == 0 {
 		j.NCCL.SetFinished()
+	} else if f, ok := j.NCCL.LibfabricFinding(s.Name); ok && len(j.failures.kinds) == 0 { // otherwise it explains one of those
+		s.Findings = append(s.Findings, f)
 	}
 	s.Findings = append(s.Findings, j.failures.findings(s.Name, j.NCCL)...)
 	s.Findings = append(s.Findings, j.NCCL.Findings(s.Name, singleNode(s.Runs))...)

@@ -147,8 +147,12 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) reports.Result
 		Ranks: w.Ranks[0], Nodes: len(w.Hosts), Groups: w.Groups, Hosts: w.Hosts,
 		Config: map[string]string{}, Link: s.NCCL.Link(),
 	}
+	effective := s.NCCL.Surroundings()
 	if transports := s.NCCL.Transports(); transports != "" {
-		r.Effective = map[string]string{reports.NCCLTransports: transports}
+		effective[reports.NCCLTransports] = transports
+	}
+	if len(effective) > 0 {
+		r.Effective = effective
 	}
 	if w.Tool == RCCLTool {
 		r.Engine, r.Memory = "rccl", "hip"

@@ -1,0 +1,123 @@
+package nccllog
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"busbw/reports"
+	"busbw/reports/findingid"
+	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// job is what a log shows about the surroundings of its current job.
+type job struct {
+	affinity        affinity
+	tuner           string // the plugin's name, record.NoTuner, or "" if unknown
+	provider        string // of libfabric
+	libfabricErrors []string
+}
+
+// EndJob forgets what belongs to one job of a log that has several. Findings still cover the whole log.
+func (l *Log) EndJob() {
+	clear(l.Env)
+	l.job = job{}
+}
+
+// Surroundings returns entries for a record's Effective map: the current job's tuner, its CPU affinity, and
+// libfabric's provider and errors, as far as the log shows them.
+func (l *Log) Surroundings() map[string]string {
+	all := map[string]string{
+		record.NCCLTuner: l.job.tuner, record.NCCLAffinity: l.job.affinity.String(), record.LibfabricProvider: l.job.provider,
+		record.LibfabricErrors: strings.Join(slices.Sorted(slices.Values(l.job.libfabricErrors)), "; "),
+	}
+	if worst := l.job.affinity.worst; worst.gpus > 0 {
+		all[record.NCCLSharedCPUs] = worst.String()
+	}
+	maps.DeleteFunc(all, func(_, v string) bool { return v == "" })
+	return all
+}
+
+// The wordings are those of NCCL 2.19 to 2.30 (tuner.cc, tuner_v*.cc, plugin_open.cc).
+var (
+	tunerLoaded = lazyregexp.New(`^(?:TUNER/Plugin: Using tuner plugin (.{1,80})|TUNER/Plugin: Using (.{1,80}) \(v\d+\)` +
+		`|Using tuner plugin: '(.{1,80})')`)
+	tunerAbsent = lazyregexp.New(`[Uu]sing (?:internal|default) tuner|^TUNER/Plugin: Could not find|^External tuner plugin .* is unsupported`)
+	tunerNamed  = lazyregexp.New(`^(?:TUNER/Plugin: )?NCCL_TUNER_PLUGIN set (?:by environment )?to (\S{1,200})`)
+)
+
+// parseTuner notes what a line says about the tuner plugin. NCCL tries several names, so a plugin that it loads
+// outweighs those that it does not find.
+func (l *Log) parseTuner(message []byte, number int) {
+	if !bytes.Contains(message, []byte("uner")) && !bytes.Contains(message, []byte("TUNER")) {
+		return
+	}
+	if m := tunerNamed.FindSubmatch(message); m != nil {
+		l.tunerAsked = quote(m[1], number)
+	} else if m := tunerLoaded.FindSubmatch(message); m != nil {
+		l.tuner = quote(slices.Concat(m[1:]...), number)
+		l.job.tuner = l.tuner.Text
+	} else if tunerAbsent.Match(message) {
+		l.job.tuner = cmp.Or(l.job.tuner, record.NoTuner)
+		l.noTuner = quote(message, number)
+	}
+}
+
+// tunerFinding returns a finding if a tuner plugin was in use, or was asked for in vain.
+func (l *Log) tunerFinding(file string) (f reports.Finding, ok bool) {
+	f = reports.Finding{ID: findingid.NCCLTuner, Subject: "tuner plugin"}
+	switch asked := l.tunerAsked.Text; {
+	case l.tuner.Text != "":
+		f.Verdict, f.Got = reports.NA, l.tuner.Text+" may override NCCL's choice of algorithm, protocol and channels"
+		f.Evidence, f.Remedy = []reports.Evidence{l.tuner.Evidence(file)}, "to see its effect, measure without it and use busbw compare"
+	case asked != "" && !strings.EqualFold(asked, "none") && l.noTuner.Text != "":
+		f.Verdict, f.Got, f.Want = reports.Warn, asked+" was not loaded, so NCCL chose by itself", "the plugin of NCCL_TUNER_PLUGIN"
+		f.Evidence = []reports.Evidence{l.noTuner.Evidence(file)}
+		f.Remedy = "give NCCL_TUNER_PLUGIN a path that exists on every node, of a plugin built for this NCCL"
+	default:
+		return f, false
+	}
+	return f, true
+}
+
+// The wordings are those of aws-ofi-nccl, which connects NCCL to libfabric.
+var (
+	providerPattern = lazyregexp.New(`^NET/OFI Selected [Pp]rovider is ([\w;]{1,40})`)
+	// errorText finds libfabric's own words. Other messages are cut before their first number, such as an address.
+	errorText  = lazyregexp.New(`(?i)\berror: (?:\d+ \()?([a-z][^.,()]{0,79})`)
+	firstWords = lazyregexp.New(`^([A-Za-z]\D{0,79})`)
+)
+
+// parseLibfabricError notes a warning of the libfabric plugin, in words that are the same in every run.
+func (l *Log) parseLibfabricError(message []byte) {
+	const maxErrors = 4
+	_, text, ok := bytes.Cut(message, []byte("NET/OFI "))
+	if !ok || len(l.job.libfabricErrors) == maxErrors {
+		return
+	}
+	text = text[:min(len(text), maxQuote)]
+	m := errorText.FindSubmatch(text)
+	if m == nil {
+		m = firstWords.FindSubmatch(text)
+	}
+	if m != nil {
+		l.job.libfabricErrors = textfmt.AppendUnique(l.job.libfabricErrors, strings.TrimRight(string(m[1]), " .:"))
+	}
+}
+
+// LibfabricFinding returns libfabric's first fatal error as the reason for a test that did not finish.
+func (l *Log) LibfabricFinding(file string) (f reports.Finding, ok bool) {
+	i := slices.IndexFunc(l.warnings, func(w warning) bool { return w.libfabric && w.cause != nil && w.cause.Fatal() })
+	if i < 0 {
+		return f, false
+	}
+	w := l.warnings[i]
+	return reports.Finding{
+		ID: findingid.TestFailure, Verdict: reports.Fail, Subject: cmp.Or(Host(w.Text), "the network"), Got: w.cause.What,
+		Evidence: []reports.Evidence{w.Evidence(file)}, Remedy: w.cause.Remedy,
+	}, true
+}
