@@ -105,7 +105,7 @@ func (p *page) try(t *testing.T, line string) error {
 	}
 	for _, w := range words(line) {
 		if i := slices.Index(w, "busbw"); i >= 0 && joins {
-			if err := p.joins(t, w[i+1:]); err != nil {
+			if err := errors.Join(p.joins(t, w[i+1:]), p.measureHere(t, w[i+1:])); err != nil {
 				return err
 			}
 		} else if i >= 0 {
@@ -116,6 +116,22 @@ func (p *page) try(t *testing.T, line string) error {
 		if err := checkDeveloperCommand(w); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// measureHere writes the results file of a run on a cluster by a run on this machine, if a later line reads it.
+func (p *page) measureHere(t *testing.T, args []string) error {
+	i := slices.Index(args, "--output")
+	if args[0] != "run" || i < 0 || strings.Count(strings.Join(p.lines, "\n"), args[i+1]) < 2 {
+		return nil
+	}
+	line := "busbw run --output " + args[i+1]
+	if slices.Contains(args, "--launches") {
+		line += " --launches 6"
+	}
+	if out, err := p.sh(t, quickWrapper, line); err != nil {
+		return fmt.Errorf("%s: %w\n%s", line, err, out)
 	}
 	return nil
 }

@@ -125,7 +125,7 @@ func newCell(rs []record.Result, byBusbw bool, o CompareOptions) (c Cell) {
 	for _, l := range order {
 		t := 0.0
 		if len(samples[l]) > 0 {
-			t = stats.Median(samples[l])
+			t = (&record.Result{Seconds: samples[l], Average: of[l].Average}).LaunchTime()
 		}
 		v, ok := speedAt(of[l], t, byBusbw)
 		if !ok {

@@ -28,6 +28,7 @@ type Comparison struct {
 	Rows          []Row      `json:"rows"`
 	Nodes         []NodeRow  `json:"nodes,omitempty"` // per-node comparison of jobs with tests
 	importTimings []string   // how the imported tools measure their times
+	averaged      bool       // some side was measured with -a
 	sequential    bool       // a variant was measured before or after the baseline, not interleaved with it
 }
 
@@ -81,6 +82,7 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 	c := &Comparison{Margin: o.Margin}
 	for _, s := range sides {
 		for _, m := range record.Measurements(s.Results) {
+			c.averaged = c.averaged || m.Average != ""
 			if m.Stated != nil && m.Timed && len(c.importTimings) <= maxTimings {
 				c.importTimings = textfmt.AppendUnique(c.importTimings, m.Timing())
 			}

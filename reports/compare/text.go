@@ -193,6 +193,9 @@ func (c *Comparison) totals(rows []Row) (lines []string) {
 
 func (c *Comparison) legend() []string {
 	times := "median of the launches' medians"
+	if c.averaged {
+		times += " (with -a, of their means)"
+	}
 	if len(c.importTimings) > 0 {
 		times += "; for imports: " + strings.Join(c.importTimings, "; or ")
 	}

@@ -28,7 +28,7 @@ func (l *ncclLog) mute() error {
 		return nil
 	}
 	if !l.redirected {
-		l.level = os.Getenv("NCCL_DEBUG")
+		l.level = os.Getenv(debugLevelName)
 		changed, err := l.setLevel("WARN")
 		if changed || err != nil {
 			l.muted = changed
@@ -66,15 +66,15 @@ func (l *ncclLog) setLevel(level string) (changed bool, err error) {
 		return false, err
 	}
 	defer scratch.Close()
-	if err := errors.Join(os.Setenv("NCCL_DEBUG", level), os.Setenv("NCCL_DEBUG_FILE", path)); err != nil {
+	if err := errors.Join(os.Setenv(debugLevelName, level), os.Setenv(debugFileName, path)); err != nil {
 		return false, err
 	}
 	nccl.ReopenLog()
 	fd, ok := findOtherFD(scratch)
 	if !ok { // this NCCL has kept its log; it must not find a stale name later
-		return true, os.Setenv("NCCL_DEBUG_FILE", l.path)
+		return true, os.Setenv(debugFileName, l.path)
 	}
-	return true, errors.Join(redirect(fd, l.path), os.Setenv("NCCL_DEBUG_FILE", l.path))
+	return true, errors.Join(redirect(fd, l.path), os.Setenv(debugFileName, l.path))
 }
 
 // newLogFile returns a file in memory, and the path by which NCCL can open it.
