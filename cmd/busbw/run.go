@@ -39,7 +39,8 @@ func (f *runFlags) newCommand() *cobra.Command {
 		Use:   "run",
 		Short: "Measure collectives and compare them with the hardware limits",
 		Example: `  busbw run                                              # 2 nodes × 2 ranks on this machine
-  srun --ntasks-per-node=1 busbw run --secret-file key   # on every node of a Slurm job
+  salloc -N 2 --exclusive --mem=0 --gpus-per-node=8 \
+    srun --ntasks-per-node=1 --cpu-bind=none --propagate=NONE busbw run --secret-file key
   busbw run --local 1x4 --op all_reduce --algo ring,tree -b 8 -e 1G -f 2
   busbw run --join 10.0.0.1 --nodes 16 --secret-file key --scope intra,cross
   busbw run --join 10.0.0.1 --secret-file key --sizes 8,256M --repeat 24h
