@@ -190,6 +190,13 @@ nvidia: ## test against NVIDIA's assembler and libraries
 	go build -ldflags $(BESIDE) -o $(NVIDIA)/busbw ./cmd/busbw
 	BUSBW_NVIDIA=$(NVIDIA) go test -count=1 -v -ldflags $(BESIDE) -exec 'unshare --user --map-root-user' ./worker/nvidiatest
 
+# The program on real releases of NCCL, whose kernels do not run. micromamba fetches them into a cache that git ignores:
+# 610 MB, and 1.4 GB unpacked. x86-64 only.
+.PHONY: test-nccl
+test-nccl: ## the NCCL engine and the tuner plugin on the real NCCL, without a GPU (micromamba)
+	worker/nccl/realtest/fetch.sh .cache/nccl
+	BUSBW_REAL_NCCL=$(CURDIR)/.cache/nccl go test -count=1 -vet=off -timeout 10m ./worker/nccl/realtest
+
 # What NVIDIA's assembler makes of the device kernels, as a table, and whether it keeps within its bounds.
 kernels: ## registers and predicted speed of the GPU kernels
 	worker/nvidiatest/fetch.sh $(NVIDIA)

@@ -168,7 +168,7 @@ func TestNCCLRefuses(t *testing.T) {
 		"id":     {[]string{"FAKENCCL_FAIL=GetUniqueId:2"}, []string{"make a unique id", "unhandled system error (2)"}},
 		"async":  {[]string{"FAKENCCL_ASYNC=1:1"}, []string{"rank 1", "unhandled cuda error (1)", "Xid"}},
 		"call":   {[]string{"FAKENCCL_FAIL=AllReduce:5"}, []string{"all_reduce", "invalid usage (5)"}},
-		"algo":   {[]string{"FAKENCCL_VERSION=22803", "NCCL_ALGO=NVLS"}, []string{"no algorithm/protocol available"}},
+		"algo":   {[]string{"FAKENCCL_VERSION=22803", "NCCL_ALGO=NVLS"}, []string{"No algorithm/protocol available"}},
 		"old":    {[]string{"WITHOUT"}, []string{"too old", "it has no ncclGroupStart", "2.8 or later"}},
 		"absent": {[]string{"ABSENT"}, []string{"no NCCL library", "libnccl.so.2", "librccl.so.1", "LD_LIBRARY_PATH"}},
 	} {
@@ -313,7 +313,7 @@ func TestSweepNCCL(t *testing.T) {
 	if lines := strings.Join(ll.Lines, ";"); lines != "export NCCL_BUFFSIZE=1048576;export NCCL_PROTO=LL" {
 		t.Errorf("the lines to set it are %s", lines)
 	}
-	if no := got.Settings[3]; no.Launches != 0 || !strings.Contains(no.Why, "no algorithm/protocol available") {
+	if no := got.Settings[3]; no.Launches != 0 || !strings.Contains(no.Why, "No algorithm/protocol available") {
 		t.Errorf("what cannot run: %+v", no)
 	}
 	again, out, errs := clitest.Command(t, "sweep", "--resume", "sweep")

@@ -114,17 +114,22 @@ static void run(void *arg) {
   }
 }
 
-// told is the choice that NCCL writes for each collective, as its versions do.
+// told is the choice that NCCL writes for each collective, as its versions do. Only AllReduce has a tree. Before 2.24,
+// NCCL falls back on a ring if NCCL_ALGO leaves nothing.
 static int told(struct work *w, size_t count) {
   static const char *algos[] = {"TREE", "RING"}, *protos[] = {"LL", "LL128", "SIMPLE"};
-  int version, a = count * widths[w->t] < 32768 ? 0 : 1, p = a ? 2 : 0;
+  int version, small = count * widths[w->t] < 32768, has_tree = w->what == ALLREDUCE;
+  int a = small && has_tree ? 0 : 1, p = small ? 0 : 2, channels = small ? 2 : 24;
   ncclGetVersion(&version);
-  if (fake_algorithm[0]) a = !strcasecmp(fake_algorithm, "Ring") ? 1 : !strcasecmp(fake_algorithm, "Tree") ? 0 : -1;
+  if (fake_algorithm[0]) a = !strcasecmp(fake_algorithm, "Ring") ? 1 : !strcasecmp(fake_algorithm, "Tree") && has_tree ? 0 : -1;
   if (fake_protocol[0]) p = !strcasecmp(fake_protocol, "LL") ? 0 : !strcasecmp(fake_protocol, "LL128") ? 1 : 2;
-  if (a < 0) return fake_fail(USAGE, "%s", "no algorithm/protocol available for function"); // 2.24 and later fall back on none
+  if (a < 0 && version >= 22400) return fake_fail(USAGE, "No algorithm/protocol available for function %s", names[w->what]);
+  if (a < 0) a = 1;
+  const char *limit = getenv("NCCL_MAX_CTAS");
+  if (limit && atoi(limit) > 0 && atoi(limit) < channels) channels = atoi(limit);
   long bytes = count * widths[w->t];
   if (w->c->rank) return 0;
-  if (version >= 22400) fake_log(w->c, "TUNING", "%s: %ld Bytes -> Algo %s proto %s channel{Lo..Hi}={0..%d}", names[w->what], bytes, algos[a], protos[p], a ? 23 : 1);
+  if (version >= 22400) fake_log(w->c, "TUNING", "%s: %ld Bytes -> Algo %s proto %s channel{Lo..Hi}={0..%d}", names[w->what], bytes, algos[a], protos[p], channels - 1);
   else if (version >= 22300) fake_log(w->c, "TUNING", "%s: %ld Bytes -> Algo %d proto %d time %f", names[w->what], bytes, a, p, 12.5);
   else if (version >= 22000) fake_log(w->c, "TUNING", "%ld Bytes -> Algo %d proto %d time %f", bytes, a, p, 12.5);
   return 0;

@@ -122,6 +122,21 @@ int ncclGetUniqueId(ncclUniqueId *id) {
   return 0;
 }
 
+// check_list refuses a variable with an unknown name in its list, as NCCL does since 2.24. Lists by function are not checked.
+static int check_list(const char *variable, const char *known) {
+  const char *value = getenv(variable);
+  char list[128], word[sizeof list + 2], *rest = list;
+  int version;
+  ncclGetVersion(&version);
+  if (!value || version < 22400 || strchr(value, ':')) return 0;
+  snprintf(list, sizeof list, "%s", value + (value[0] == '^'));
+  for (const char *name; (name = strsep(&rest, ","));) {
+    snprintf(word, sizeof word, " %s ", name);
+    if (*name && !strcasestr(known, word)) return fake_fail(USAGE, "Unrecognized element token \"%s\"", name);
+  }
+  return 0;
+}
+
 int ncclCommInitRankConfig(ncclComm_t *out, int n, ncclUniqueId id, int rank, nccl_config *k) {
   int refused = fake_refused("CommInitRank"), port;
   pthread_once(&once, fake_begin);
@@ -132,6 +147,8 @@ int ncclCommInitRankConfig(ncclComm_t *out, int n, ncclUniqueId id, int rank, nc
   if (k && (k->magic != 0xcafebeefu || k->size != sizeof *k)) return fake_fail(INVALID, "%s", "ncclConfig_t argument not initialized");
   if (!fake_call || !fake_memory || !fake_on || !fake_device) return fake_fail(CUDA, "%s", "no CUDA driver is loaded");
   if (fake_device() < 0) return fake_fail(CUDA, "%s", "this thread has no GPU's context");
+  if (check_list("NCCL_ALGO", " Tree Ring CollNetDirect CollNetChain NVLS NVLSTree PAT ")) return USAGE;
+  if (check_list("NCCL_PROTO", " LL LL128 Simple ")) return USAGE;
   const char *debug = getenv("NCCL_DEBUG");
   if (!rank && debug && !strcmp(debug, "VERSION")) printf("NCCL version 2.23.4+cuda12.6\n"), fflush(stdout); // whatever NCCL_DEBUG_FILE says
   ncclComm_t c = calloc(1, sizeof *c);

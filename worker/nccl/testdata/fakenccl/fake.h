@@ -3,6 +3,8 @@
 // libcuda's memory, and collectives run in its streams, so a hung collective keeps its stream busy until the
 // communicator is aborted. As in NCCL, NCCL_ALGO and NCCL_PROTO are read once per process, and each rank needs its
 // own GPU: that of the joining thread's context. The log has the format of the version that the fake reports.
+// worker/nccl/realtest compares it with real releases. It is stricter in one way: a communicator with registered
+// buffers cannot be destroyed.
 //
 //   FAKENCCL_VERSION=22304
 //   FAKENCCL_WRONG=all_reduce[:rank]  one bit of the operation's result is wrong

@@ -1,0 +1,89 @@
+package realtest
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/cmd/busbw/clitest"
+	"busbw/coordinator/measure"
+	"busbw/reports"
+)
+
+// variant is a variant of a sweep, as its report and its records show it.
+type variant struct {
+	reports.Tried
+	results []reports.Result
+}
+
+// sweep launches each variant twice, and returns them by name. The baseline's name is "".
+func (m machine) sweep(line string, more ...string) map[string]variant {
+	m.Helper()
+	o := m.busbw(line, append(more, strings.Fields("--launches 2 --aa 0 --format json --output sweep")...)...)
+	var report reports.Tuning
+	if err := json.Unmarshal([]byte(o.stdout), &report); err != nil || o.status != 0 {
+		m.Fatalf("exit %d, %v\n%s", o.status, err, o.all)
+	}
+	stored, err := measure.ReadSweep(filepath.Join(o.dir, "sweep"))
+	if err != nil {
+		m.Fatal(err)
+	}
+	variants := map[string]variant{}
+	for i, trial := range stored.Trials() {
+		if i == 0 {
+			trial.Name = ""
+		}
+		variants[trial.Name] = variant{Tried: report.Settings[i], results: trial.Results}
+	}
+	return variants
+}
+
+func TestSweepRecordsWhatWasSet(t *testing.T) {
+	m := newMachine(t, newest)
+	variants := m.sweep("sweep --local 1x2 --sizes 1M,4M --env NCCL_ALGO=Ring,Tree --env NCCL_PROTO=LL,LL128,Simple --env NCCL_MAX_CTAS=2,4")
+	delete(variants, "")
+	if len(variants) != 2*3*2 {
+		t.Errorf("%d variants", len(variants))
+	}
+	for name, v := range variants {
+		if len(v.results) != 2*2 || v.Inert || v.Unheard != nil {
+			t.Errorf("%s: %d results, %+v", name, len(v.results), v.Tried)
+		}
+		for _, r := range v.results {
+			if want := (choice{r.Config["NCCL_ALGO"], r.Config["NCCL_PROTO"], r.Config["NCCL_MAX_CTAS"]}); choiceOf(r) != want {
+				t.Errorf("%s at %d B: NCCL chose %v, expected %v", name, r.Bytes, choiceOf(r), want)
+			}
+		}
+	}
+}
+
+func TestSweepReportsUselessVariants(t *testing.T) {
+	m := newMachine(t, newest)
+	clitest.WriteFile(t, m.path("matrix.yaml"), `variants:
+  - {name: misspelt, env: {NCCL_PROTOCOL: LL}}
+  - {name: no-infiniband, env: {NCCL_IB_QPS_PER_CONNECTION: 4}}
+  - {name: default, env: {NCCL_ALGO: Ring}}
+  - {name: refused-at-init, env: {NCCL_ALGO: Rings}}
+  - {name: refused-at-call, env: {NCCL_ALGO: CollNetChain}}
+  - {name: more-channels, env: {NCCL_MIN_CTAS: 32}}`)
+	variants := m.sweep("sweep --local 1x2 --sizes 4M --matrix", m.path("matrix.yaml"))
+	for name, unheard := range map[string][]string{
+		"misspelt":      {"NCCL_PROTOCOL"},
+		"no-infiniband": {"NCCL_IB_QPS_PER_CONNECTION"},
+		"default":       nil,
+	} {
+		if v := variants[name]; !v.Inert || !slices.Equal(v.Unheard, unheard) {
+			t.Errorf("%s: %+v", name, v.Tried)
+		}
+	}
+	for name, why := range map[string]string{"refused-at-init": "Rings", "refused-at-call": "No algorithm/protocol"} {
+		if v := variants[name]; v.Launches != 0 || !strings.Contains(v.Why, why) {
+			t.Errorf("%s: %+v", name, v.Tried)
+		}
+	}
+	if v := variants["more-channels"]; v.Launches != 2 || v.Inert || choiceOf(v.results[0]).channels != "32" {
+		t.Errorf("%+v", v)
+	}
+}

@@ -1,0 +1,90 @@
+package realtest
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"busbw/cmd/busbw/clitest"
+	"busbw/reports"
+	"busbw/worker/nccl/tuner"
+)
+
+func buildTuner(t *testing.T, path string) {
+	t.Helper()
+	if out, err := exec.Command("../tuner/build.sh", path).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}
+
+// compareTuned checks that the results with a tuner have the choices of those without, except where listed has one.
+func compareTuned(t *testing.T, without, with []reports.Result, listed func(reports.Result) (choice, bool)) {
+	t.Helper()
+	for i, r := range with {
+		own, got := choiceOf(without[i]), choiceOf(r)
+		want, ok := listed(r)
+		if !ok {
+			want = own
+		}
+		if own.channels == "" { // NCCL logs them since 2.24
+			want.channels = ""
+		}
+		if got != want || got.algorithm == "" || ok && got == own {
+			t.Errorf("%s of %d B, %s: NCCL chose %v, and %v without the tuner; expected %v", r.Op, r.Bytes, r.Scope, got, own, want)
+		}
+	}
+}
+
+func TestTunerChangesOnlyListedSizes(t *testing.T) {
+	for _, version := range []string{newest, older, oldest} {
+		t.Run(version, func(t *testing.T) {
+			m := newMachine(t, version)
+			buildTuner(t, m.path(tuner.Library))
+			clitest.WriteFile(t, m.path("tuner.conf"), `allreduce,1048576,2097152,tree,ll128,3,1,4
+allgather,2097152,2097152,ring,simple,5,-1,-1
+reducescatter,0,4194304,ring,ll,1,2,4
+broadcast,0,4194304,tree,simple,1,1,4
+allreduce,0,4194304,collnet_chain,simple,1,1,4
+reduce,0,18446744073709551615,ring,simple,0,-1,-1`)
+			const run = "run --local 1x4 --scope global --sizes 1K,1008K,1M,2M,2064K,4M --op " + tunedOps
+			without := m.measure(5*6, run)
+			with := m.measure(5*6, "NCCL_TUNER_PLUGIN="+m.path(tuner.Library)+" NCCL_TUNER_CONFIG_FILE="+m.path("tuner.conf")+" "+run)
+			compareTuned(t, without, with, func(r reports.Result) (choice, bool) {
+				if r.Op == "all_reduce" {
+					return choice{"Tree", "LL128", "3"}, r.Bytes == 1<<20 || r.Bytes == 2<<20
+				}
+				return choice{"Ring", "Simple", "5"}, r.Op == "all_gather" && r.Bytes == 2<<20
+			})
+		})
+	}
+}
+
+// The whole path of a user: a sweep on two hosts, the lines that it prints, and a run with them. The winner is
+// planted, because the kernels do not run.
+func TestSweepPrintsWorkingTunerLines(t *testing.T) {
+	m := newMachine(t, newest, "REALNCCL_FASTER_WITH=NCCL_PROTO")
+	program := clitest.Binary()
+	t.Setenv("BUSBW_TEST_BINARY", m.path("bin/busbw"))
+	if out, err := exec.Command("install", "-D", program, clitest.Binary()).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	buildTuner(t, m.path("lib/busbw/"+tuner.Library))
+
+	o := m.busbw("sweep --local 2x1 --sizes 1M,4M --env NCCL_PROTO=LL --aa 0")
+	var env []string
+	for line := range strings.Lines(o.all) {
+		if _, variable, ok := strings.Cut(line, "export NCCL_TUNER_"); ok {
+			env = append(env, "NCCL_TUNER_"+variable)
+		}
+	}
+	if o.status != 0 || len(env) != 2 {
+		t.Fatalf("exit %d, lines %q\n%s", o.status, env, o.all)
+	}
+
+	m = newMachine(t, newest)
+	const run = "run --local 2x1 --scope global --sizes 1K,512K,1M,2M,4M,8M --op all_reduce,all_gather"
+	without, with := m.measure(2*6, run), m.measure(2*6, strings.Join(env, " ")+run)
+	compareTuned(t, without, with, func(r reports.Result) (choice, bool) {
+		return choice{"Ring", "LL", "2"}, r.Op == "all_reduce" && r.Bytes >= 1<<20 && r.Bytes <= 4<<20
+	})
+}
