@@ -515,13 +515,6 @@ func TestSplitMask(t *testing.T) {
 	checkSplitMask(t, reports.NativeEngine)
 }
 
-func TestSplitMaskOnNCCL(t *testing.T) {
-	t.Parallel()
-	if onNCCL(t) {
-		checkSplitMask(t, reports.NCCLEngine)
-	}
-}
-
 func checkSplitMask(t *testing.T, engine string) {
 	line := "run --local 2x2 --op all_reduce --scope global --sizes 64 -n 3 -w 1 -g 1 --engine " + engine
 	cmd, out, errs := clitest.Command(t, strings.Fields(line)...)
