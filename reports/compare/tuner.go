@@ -141,8 +141,7 @@ func (t *Tuning) tunedRanges(head string, trials []Trial) (ranges []tunedRange, 
 				l.algorithm, l.protocol = choice.algorithm, choice.protocol
 				own = append(own, l)
 			}
-			// A band's winner is faster on average, but need not be at each of its sizes.
-			if band.medianTime(trials[band.Winner].Results, base.Bytes) < band.medianTime(trials[0].Results, base.Bytes) {
+			if band.Winner > 0 && t.winsInEveryTable(band, trials, base) {
 				next.winner = band.Winner
 				next.tunerChoice = winningChoice(band, trials, base)
 			}
@@ -154,6 +153,30 @@ func (t *Tuning) tunedRanges(head string, trials []Trial) (ranges []tunedRange, 
 		}
 	}
 	return ranges, own
+}
+
+// winsInEveryTable reports whether the band's winner is the faster one, with one choice, in each table that measured
+// the operation, scope and size of base. A line applies to every type, reduction, root and placement. And a band's
+// winner is faster on average, but need not be at each of its sizes.
+func (t *Tuning) winsInEveryTable(band *Band, trials []Trial, base *record.Result) bool {
+	baseline, winner := trials[0].Results, trials[band.Winner].Results
+	choice := winningChoice(band, trials, base)
+	for i := range t.Bands {
+		other := &t.Bands[i]
+		if other.firstRow.Op != base.Op || other.firstRow.Scope != base.Scope {
+			continue
+		}
+		for _, r := range other.onePerSize(baseline) {
+			if r.RequestedBytes() != base.RequestedBytes() {
+				continue
+			}
+			faster := other.medianTime(winner, r.Bytes) < other.medianTime(baseline, r.Bytes)
+			if other.Winner != band.Winner || !faster || winningChoice(other, trials, r) != choice {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // lineFor returns a line for the size and communicator of r, without a choice.
@@ -213,8 +236,10 @@ func (b *Band) medianTime(results []record.Result, size int64) float64 {
 }
 
 func (b *Band) has(r *record.Result) bool {
-	return r.Op == b.firstRow.Op && r.Scope == b.firstRow.Scope && r.InPlace == b.firstRow.InPlace &&
-		r.Dtype == b.firstRow.Dtype && r.RequestedBytes() >= b.From && r.RequestedBytes() <= b.To && r.Error == ""
+	row := &b.firstRow
+	sameRoot := r.Root == nil || row.Root == nil || *r.Root == *row.Root
+	return r.Op == row.Op && r.Scope == row.Scope && r.InPlace == row.InPlace && r.Dtype == row.Dtype && r.Redop == row.Redop &&
+		sameRoot && r.RequestedBytes() >= b.From && r.RequestedBytes() <= b.To && r.Error == ""
 }
 
 // loggedChoice returns what NCCL chose at a size, if its log shows a single choice. The choice for a group of
@@ -246,8 +271,11 @@ func loggedChannels(r *record.Result) int {
 func winningChoice(b *Band, trials []Trial, base *record.Result) tunerChoice {
 	results := trials[b.Winner].Results
 	choice, ok := loggedChoice(b, results, base.Bytes)
+	if !ok {
+		return tunerChoice{}
+	}
 	winner := b.onePerSize(results)[0]
-	if !ok || winner.Algorithm != base.Algorithm || winner.Variant() != base.Variant() { // registration, CUDA graphs
+	if winner.Algorithm != base.Algorithm || winner.Variant() != base.Variant() { // registration, CUDA graphs
 		return tunerChoice{}
 	}
 	setsChannels := false

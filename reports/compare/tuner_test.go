@@ -116,3 +116,23 @@ func TestTunerIgnoresGroups(t *testing.T) {
 		t.Errorf("%d won in\n%s", won, text)
 	}
 }
+
+func TestTunerNeedsAllTablesToAgree(t *testing.T) {
+	tree := map[string]string{"NCCL_ALGO": "Tree"}
+	trials := []Trial{tunerTrial("base", "Ring", "24", nil), tunerTrial("v", "Tree", "24", tree, 1<<20, 1<<30)}
+	for i, more := range []Trial{tunerTrial("base", "Ring", "24", nil), tunerTrial("v", "Tree", "24", tree, 1<<30)} {
+		for _, r := range more.Results {
+			r.Redop = "max"
+			trials[i].Results = append(trials[i].Results, r)
+		}
+	}
+	tuning, err := Tune(trials, nil, 0.02)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, _ := tuning.Tuner(trials)
+	own, _, _ := strings.Cut(text, "# busbw: end\n")
+	if want := "allreduce,1073741824,1073741824,tree,simple,0,2,16\n"; withoutComments(own) != want {
+		t.Errorf("expected %q in\n%s", want, own)
+	}
+}
