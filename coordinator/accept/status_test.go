@@ -24,7 +24,8 @@ func TestListsKeepNamesApart(t *testing.T) {
 			r.Nodes = append(r.Nodes, NodeReport{Node: name, Verdict: reports.Pass})
 		}
 		r.Nodes = append(r.Nodes, NodeReport{Node: c.bad, Verdict: reports.Fail})
-		if passing, failing := strings.Join(r.Passing(), " "), strings.Join(r.Failing(), " "); passing != c.passing || failing != c.failing {
+		passing, failing := strings.Join(r.Passing(), " "), strings.Join(r.Failing(), " ")
+		if passing != c.passing || failing != c.failing {
 			t.Errorf("%+v: passing %q, failing %q", c, passing, failing)
 		}
 	}

@@ -32,7 +32,8 @@ func TestSrunRepeatsTheStep(t *testing.T) {
 		"SLURM_STEP_NODELIST": "d[1-2]", "SLURM_JOB_PARTITION": "new", "SLURM_CPUS_ON_NODE": "224", "SLURM_GPUS_ON_NODE": "8",
 	}
 	s, _, err := CurrentStep(func(name string) string { return env[name] })
-	const want = "srun --partition=new --nodelist='d[1-2]' --ntasks-per-node=1 --cpus-per-task=224 --gpus-per-node=8 --mem=0 --propagate=NONE"
+	const want = "srun --partition=new --nodelist='d[1-2]' --ntasks-per-node=1 " +
+		"--cpus-per-task=224 --gpus-per-node=8 --mem=0 --propagate=NONE"
 	if got := s.Srun(); err != nil || got != want {
 		t.Errorf("%v\ngot  %s\nwant %s", err, got, want)
 	}

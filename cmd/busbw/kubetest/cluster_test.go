@@ -104,7 +104,8 @@ func (c cluster) read(name string) string {
 
 func (c cluster) writeConfig(name, token string) {
 	c.write(name, fmt.Sprintf(`{"apiVersion": "v1", "kind": "Config", "current-context": "c",
-"contexts": [{"name": "c", "context": {"cluster": "c", "user": "u", "namespace": "busbw"}}], "users": [{"name": "u", "user": {"token": %q}}],
+"contexts": [{"name": "c", "context": {"cluster": "c", "user": "u", "namespace": "busbw"}}],
+"users": [{"name": "u", "user": {"token": %q}}],
 "clusters": [{"name": "c", "cluster": {"server": "https://127.0.0.1:6443", "certificate-authority": "certs/apiserver.crt"}}]}`, token))
 }
 

@@ -94,7 +94,8 @@ func logOf(p pod, name string) string { return filepath.Join("pods", p.Metadata.
 
 // start starts a container. All nodes share one loopback interface, so a listener on all addresses gets addr instead.
 func (c cluster) start(p pod, k container, volumes map[string]string, addr string) *exec.Cmd {
-	env := []string{"PATH=/image:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/tmp", "KUBERNETES_SERVICE_HOST=127.0.0.1", "KUBERNETES_SERVICE_PORT=6443"}
+	env := []string{"PATH=/image:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/tmp",
+		"KUBERNETES_SERVICE_HOST=127.0.0.1", "KUBERNETES_SERVICE_PORT=6443"}
 	replace := []string{"--bind=:", "--bind=" + addr + ":"}
 	fields := map[string]string{"metadata.name": p.Metadata.Name, "spec.nodeName": p.Spec.NodeName}
 	for _, e := range k.Env {

@@ -3,6 +3,7 @@ package kubetest
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -33,6 +34,7 @@ func TestKubernetes(t *testing.T) {
 		{"the chart refuses bad values", cluster.testChartRefuses},
 		{"the chart's values", cluster.testChartValues},
 		{"a wrong profile changes no node", cluster.testWrongProfile},
+		{"many nodes, and names that are none", cluster.testManyNodes},
 		{"what the token may do", cluster.testToken},
 		{"upgrade from the released chart", cluster.testUpgrade},
 		{"a node with a port down is tainted", cluster.testTaint},
@@ -153,9 +155,26 @@ func (c cluster) testWrongProfile() {
 	c.expectNodes("")
 }
 
+// testManyNodes runs the last step alone, with the Job's token and more nodes than one call of kubectl takes.
+func (c cluster) testManyNodes() {
+	status := "failed gone\nfailed gpu01.rack.\nfailed .*\nunverified gpu01\n"
+	var names, want []string
+	for i := range 12 {
+		name := fmt.Sprintf("many%02d", i)
+		names, want = append(names, name), append(want, name+"=passed")
+		status += "passed " + name + "\n"
+	}
+	c.must("for n in " + strings.Join(names, " ") + `; do printf -- '---\n{apiVersion: v1, kind: Node, metadata: {name: %s}}\n' $n; done |
+kubectl create -f -`)
+	c.write("out/node_status.txt", status)
+	c.writeConfig("job.conf", strings.TrimSpace(c.must("kubectl create token busbw-accept")))
+	c.must("sed 's,/out/,out/,g' helm/scripts/label.sh >label.sh; KUBECONFIG=job.conf NODE=a POD=b sh label.sh")
+	c.expectNodes(strings.Join(want, " "))
+	c.must("kubectl delete nodes --wait=false -l busbw/accept")
+}
+
 // testToken checks each statement of the manual about the Job's token.
 func (c cluster) testToken() {
-	c.writeConfig("job.conf", strings.TrimSpace(c.must("kubectl create token busbw-accept")))
 	const kubectl = "kubectl --kubeconfig job.conf "
 	c.must(kubectl + "cordon gpu01;" + kubectl + "uncordon gpu01;" + kubectl + "taint --dry-run=server node gpu01 any:NoExecute")
 	for _, line := range []string{
@@ -217,7 +236,8 @@ volumeMounts: [{name: nccl, mountPath: /opt/nccl/lib}, {name: profile, mountPath
 accept: {profile: /profile/nodes.yaml, args: [--ranks=1, --bytes=64K, --time=1ms, --watch=0s]}
 `)
 	for name, text := range map[string]string{
-		"state": "1: DOWN", "phys_state": "2: Polling", "rate": "400 Gb/sec (4X NDR)", "link_layer": "InfiniBand", "lid": "0x1", "sm_lid": "0x1",
+		"state": "1: DOWN", "phys_state": "2: Polling", "rate": "400 Gb/sec (4X NDR)", "link_layer": "InfiniBand",
+		"lid": "0x1", "sm_lid": "0x1",
 	} {
 		c.write(brokenPort+"/ports/1/"+name, text)
 	}
