@@ -61,7 +61,7 @@ func readConfig(path string) (c config, err error) {
 	defer f.Close()
 	text, err := textio.ReadAll(f, maxConfig)
 	if err != nil {
-		return c, fmt.Errorf("settings: %s: %w", path, err)
+		return c, fmt.Errorf("settings: %w", err)
 	}
 	if err := document.Decode(text, &c); err != nil && !errors.Is(err, document.ErrEmpty) {
 		return c, fmt.Errorf("settings: %s: %w", path, err)

@@ -139,7 +139,8 @@ func (f *sweepFlags) loadResumed(fl *pflag.FlagSet) error {
 	switch {
 	case f.Dir != "" && f.Dir != f.resume:
 		return usageError{errors.New("--resume writes to the directory that it reads: omit --output")}
-	case f.matrix != "" || f.env != nil || f.files != nil || slices.ContainsFunc(f.axes[:], func(a settings.Axis) bool { return a.Values != nil }):
+	case f.matrix != "" || f.env != nil || f.files != nil ||
+		slices.ContainsFunc(f.axes[:], func(a settings.Axis) bool { return a.Values != nil }):
 		return usageError{errors.New("--resume keeps the sweep's variants: omit --matrix, --env and --file, --library, --register and --graphs")}
 	}
 	if err := restoreFlags(kept, fl); err != nil {

@@ -115,7 +115,8 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 	case wrong:
 		return errFound
 	case !s.HasComparison():
-		return fmt.Errorf("no setting was compared with another: continue with busbw sweep --resume %s and a larger --budget", textfmt.ShellQuote(s.Dir))
+		return fmt.Errorf("no setting was compared with another: continue with busbw sweep --resume %s and a larger --budget",
+			textfmt.ShellQuote(s.Dir))
 	}
 	return nil
 }

@@ -53,6 +53,9 @@ func (r *Request) CheckSameSetup(kept []reports.Result, nodes []launch.Node) err
 		names, stored, values := append(settings.Names(), RailsKey), withDefaults(jobConfig(kept[i])), r.Settings
 		if engine == reports.NCCLEngine {
 			names, stored, values = ncclNamesOf(jobConfig(kept[i]), r.NCCL), jobConfig(kept[i]), r.NCCL
+			if !slices.ContainsFunc(ncclNamesOf(kept[i].Config), settings.IsPluginVariable) { // older releases recorded none
+				names = slices.DeleteFunc(names, settings.IsPluginVariable)
+			}
 		} else if values != nil && values[ncclenv.BuffSizeName] == "" {
 			values[ncclenv.BuffSizeName] = stored[ncclenv.BuffSizeName]
 		}

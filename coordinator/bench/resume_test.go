@@ -42,8 +42,11 @@ func TestResumesUnderTheSameSettings(t *testing.T) {
 		nccl    map[string]string
 		want    string
 	}{
-		"nccl alone":        {both[1:], []string{"nccl"}, map[string]string{"NCCL_PROTO": "LL"}, ""},
-		"nccl with its log": {both[1:], []string{"nccl"}, map[string]string{"NCCL_PROTO": "LL", "NCCL_DEBUG": "INFO"}, ""},
+		"nccl alone":           {both[1:], []string{"nccl"}, map[string]string{"NCCL_PROTO": "LL"}, ""},
+		"nccl with its log":    {both[1:], []string{"nccl"}, map[string]string{"NCCL_PROTO": "LL", "NCCL_DEBUG": "INFO"}, ""},
+		"older release on EFA": {both[1:], []string{"nccl"}, map[string]string{"NCCL_PROTO": "LL", "FI_PROVIDER": "efa"}, ""},
+		"other provider": {[]reports.Result{rec("nccl", map[string]string{"FI_PROVIDER": "tcp"})}, []string{"nccl"},
+			map[string]string{"FI_PROVIDER": "efa"}, `FI_PROVIDER="tcp"`},
 		"nccl, one more": {both[1:], []string{"nccl"}, map[string]string{"NCCL_PROTO": "LL", "NCCL_ALGO": "Ring"},
 			`NCCL_ALGO="", and now it is "Ring"`},
 		"both, the second other": {both, []string{"native", "nccl"}, nil, `NCCL_PROTO="LL", and now it is ""`},

@@ -327,7 +327,7 @@ func (m *Matrix) checkName(name string) error {
 	case name == GraphsName:
 	case isSplitVariable(name):
 		return errors.New("it forms the groups of all variants alike: use --split")
-	case m.Engine != reports.NCCLEngine && IsPassed(name) && !strings.HasPrefix(name, "NCCL_"), m.Engine != reports.NCCLEngine && IsOption(name):
+	case m.Engine != reports.NCCLEngine && (IsOption(name) || IsPassed(name) && !strings.HasPrefix(name, "NCCL_")):
 		return fmt.Errorf("not a setting of the %s engine: add --engine nccl", m.Engine)
 	case m.Engine != reports.NCCLEngine && !IsSupported(name):
 		return fmt.Errorf("not a setting of the %s engine, which supports %s; --engine nccl accepts every NCCL variable",

@@ -10,7 +10,8 @@ import (
 // exportsOf returns the lines of each variant of a matrix, or its error.
 func exportsOf(text string, nodesSet ...string) []string {
 	script := func(string) ([]byte, error) {
-		return []byte("export FI_PROVIDER=efa\nexport UCX_HOME=/opt/ucx\nmpirun -x OFI_NCCL_PROTOCOL=RDMA -x UCX_TLS=rc,sm all_reduce_perf -b 8\n"), nil
+		return []byte("export FI_PROVIDER=efa\nexport UCX_HOME=/opt/ucx\n" +
+			"mpirun -x OFI_NCCL_PROTOCOL=RDMA -x UCX_TLS=rc,sm all_reduce_perf -b 8\n"), nil
 	}
 	m, err := ReadMatrix(strings.NewReader(text), "nccl", script, emptyEnv)
 	if err != nil {
@@ -34,12 +35,13 @@ func exportsOf(text string, nodesSet ...string) []string {
 func TestWhatASweepVaries(t *testing.T) {
 	const more = "${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
 	for text, want := range map[string][]string{
-		"matrix: {FI_EFA_USE_DEVICE_RDMA: [0, 1]}":        {"", "export FI_EFA_USE_DEVICE_RDMA=0", "export FI_EFA_USE_DEVICE_RDMA=1"},
-		"matrix: {NCCL_NET_PLUGIN: [none, '']}":           {"", "export NCCL_NET_PLUGIN=none"},
-		"matrix: {library: [/a/libnccl.so.2, '/b c/']}":   {"", "export LD_PRELOAD=/a/libnccl.so.2", "export LD_LIBRARY_PATH='/b c'" + more},
-		"matrix: {LD_LIBRARY_PATH: [/a]}":                 {"", "export LD_LIBRARY_PATH=/a" + more},
-		"matrix: {register: [none, 1, local]}":            {"", "# register the buffers: local (nccl-tests -R 1)"},
-		"matrix: {graphs: [off, 0, 20], UCX_TLS: [rc]}":   {"", "export UCX_TLS=rc", "export UCX_TLS=rc; # replay the collectives from a CUDA graph (nccl-tests -G 20)"},
+		"matrix: {FI_EFA_USE_DEVICE_RDMA: [0, 1]}":      {"", "export FI_EFA_USE_DEVICE_RDMA=0", "export FI_EFA_USE_DEVICE_RDMA=1"},
+		"matrix: {NCCL_NET_PLUGIN: [none, '']}":         {"", "export NCCL_NET_PLUGIN=none"},
+		"matrix: {library: [/a/libnccl.so.2, '/b c/']}": {"", "export LD_PRELOAD=/a/libnccl.so.2", "export LD_LIBRARY_PATH='/b c'" + more},
+		"matrix: {LD_LIBRARY_PATH: [/a]}":               {"", "export LD_LIBRARY_PATH=/a" + more},
+		"matrix: {register: [none, 1, local]}":          {"", "# register the buffers: local (nccl-tests -R 1)"},
+		"matrix: {graphs: [off, 0, 20], UCX_TLS: [rc]}": {"", "export UCX_TLS=rc",
+			"export UCX_TLS=rc; # replay the collectives from a CUDA graph (nccl-tests -G 20)"},
 		"variants: [{name: job, file: job.sh}]":           {"", "export FI_PROVIDER=efa; export OFI_NCCL_PROTOCOL=RDMA; export UCX_TLS=rc,sm"},
 		"{engine: native, matrix: {graphs: [true, off]}}": {"", "# replay the collectives from a CUDA graph (nccl-tests -G 1)"},
 	} {
@@ -65,7 +67,8 @@ func TestWhatASweepVaries(t *testing.T) {
 
 // A variant that restores a default is not the baseline if the nodes set that variable.
 func TestVariantsBeneathNodeDefaults(t *testing.T) {
-	if got := exportsOf("matrix: {NCCL_ALGO: ['', Ring]}", "NCCL_ALGO"); !slices.Equal(got, []string{"", "unset NCCL_ALGO", "export NCCL_ALGO=Ring"}) {
+	got := exportsOf("matrix: {NCCL_ALGO: ['', Ring]}", "NCCL_ALGO")
+	if !slices.Equal(got, []string{"", "unset NCCL_ALGO", "export NCCL_ALGO=Ring"}) {
 		t.Errorf("on NCCL: %q", got)
 	}
 	const native = "{engine: native, matrix: {NCCL_IB_QPS_PER_CONNECTION: [1, 2]}}"

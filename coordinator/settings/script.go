@@ -47,7 +47,7 @@ func (m *Matrix) AddFile(overrides Variant, file string, text []byte, lookup fun
 		for _, name := range slices.Sorted(maps.Keys(c.vars)) {
 			v := c.vars[name]
 			where := fmt.Sprintf("line %d: %s ", v.line, textfmt.Clean(name, maxName))
-			if isPluginVariable(name) && m.Engine != reports.NCCLEngine {
+			if IsPluginVariable(name) && m.Engine != reports.NCCLEngine {
 				notes = append(notes, where+"is ignored: it applies only with --engine nccl")
 				continue
 			}
@@ -337,7 +337,7 @@ var (
 )
 
 func isSetting(name string) bool {
-	if isPluginVariable(name) {
+	if IsPluginVariable(name) {
 		return variableSyntax.MatchString(name) && !foreignPluginName.MatchString(name)
 	}
 	return strings.HasPrefix(name, "NCCL_") && !foreignName.MatchString(name)

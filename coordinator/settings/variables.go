@@ -16,13 +16,14 @@ const (
 // SHARP.
 var pluginPrefixes = []string{"FI_", "OFI_NCCL_", "UCX_", "SHARP_"}
 
-func isPluginVariable(name string) bool {
+// IsPluginVariable reports whether name is a variable of a network plugin.
+func IsPluginVariable(name string) bool {
 	return slices.ContainsFunc(pluginPrefixes, func(p string) bool { return strings.HasPrefix(name, p) })
 }
 
 // IsVariable reports whether name is a variable of NCCL or of its network plugins.
 func IsVariable(name string) bool {
-	return (strings.HasPrefix(name, "NCCL_") || isPluginVariable(name)) && !strings.ContainsAny(name, "=\x00")
+	return (strings.HasPrefix(name, "NCCL_") || IsPluginVariable(name)) && !strings.ContainsAny(name, "=\x00")
 }
 
 // isSplitVariable reports whether name is one of nccl-tests' variables that form groups. The coordinator applies them.

@@ -181,7 +181,8 @@ func TestErrorsAfterStopAreDropped(t *testing.T) {
 
 func TestNoRunner(t *testing.T) {
 	p := launch.Spec{Run: "r", Nodes: []launch.Node{{Ranks: 1}}}
-	if _, err := startJob("r-0", Options{Runner: []string{"/nonexistent/runner"}}, p); err == nil || !strings.Contains(err.Error(), "/nonexistent/runner") {
+	if _, err := startJob("r-0", Options{Runner: []string{"/nonexistent/runner"}}, p); err == nil ||
+		!strings.Contains(err.Error(), "/nonexistent/runner") {
 		t.Errorf("%v", err)
 	}
 }

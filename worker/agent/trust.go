@@ -87,14 +87,15 @@ func (t TrustedDirs) restrict(job, own map[string]string) error {
 }
 
 // What the name of a variable says about its value. The sources are NCCL 2.30 (src/debug.cc, graph/xml.cc,
-// misc/param.cc, misc/ibvsymbols.cc, plugin/plugin_open.cc, plugins/), libfabric's fabric(7) and UCX's global_opts.c.
+// misc/param.cc, misc/ibvsymbols.cc, plugin/plugin_open.cc, plugins/) and UCX's global_opts.c.
 var (
 	// installLocation is set by environment modules for builds and scripts. No library reads it.
-	installLocation = lazyregexp.New(`^(?:NCCL|OFI_NCCL|UCX|SHARP)_(?:HOME|ROOT|DIR|PATH|(?:LIB|INCLUDE|ROOT|INSTALL)_DIR|TESTS_(?:HOME|DIR))$`)
-	pluginVariable  = lazyregexp.New(`^NCCL_([A-Z]+)_PLUGIN$`)
-	inputVariable   = lazyregexp.New(`^NCCL_(?:CONF_FILE|TOPO_FILE|GRAPH_FILE|IBVERBS_LIB|\w+_CONFIG_(?:FILE|PATH))$`)
-	outputVariable  = lazyregexp.New(`^(?:NCCL_(?:DEBUG|TOPO_DUMP|GRAPH_DUMP)_FILE|UCX_LOG_FILE)$`)
-	dirsVariable    = lazyregexp.New(`^(?:LD_LIBRARY_PATH|FI_PROVIDER_PATH|UCX_(?:MODULE|CONFIG)_DIR)$`)
+	installLocation = lazyregexp.New(
+		`^(?:NCCL|OFI_NCCL|UCX|SHARP)_(?:HOME|ROOT|DIR|PATH|(?:LIB|INCLUDE|ROOT|INSTALL)_DIR|TESTS_(?:HOME|DIR))$`)
+	pluginVariable = lazyregexp.New(`^NCCL_([A-Z]+)_PLUGIN$`)
+	inputVariable  = lazyregexp.New(`^NCCL_(?:CONF_FILE|TOPO_FILE|GRAPH_FILE|IBVERBS_LIB|\w+_CONFIG_(?:FILE|PATH))$`)
+	outputVariable = lazyregexp.New(`^(?:NCCL_(?:DEBUG|TOPO_DUMP|GRAPH_DUMP)_FILE|UCX_LOG_FILE)$`)
+	dirsVariable   = lazyregexp.New(`^(?:LD_LIBRARY_PATH|FI_PROVIDER_PATH|UCX_(?:MODULE|CONFIG)_DIR)$`)
 	// otherFileVariable may name a file or a program, which may be read, written or run.
 	otherFileVariable = lazyregexp.New(
 		`(?i)(?:FILES?|FILE_?NAME|PATHS?|DIRS?|DIRECTORY|LIBS?|LIBRARY|PLUGINS?|PRELOAD|DEST|LOCATION|OUTPUT|COMMAND|CMD|SCRIPT|MAIL_TO)$`)

@@ -154,6 +154,15 @@ func TestSweepOfLibraries(t *testing.T) {
 		}
 	}
 	wantAll(t, log.String(), "FI_PROVIDER=efa")
+	tuning, _, err := s.Compare(0.02)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, arm := range tuning.Settings {
+		if arm.Name != "elsewhere" && (arm.Launches != 2 || arm.Inert || arm.Unheard != nil) {
+			t.Errorf("this arm could not win: %+v", arm)
+		}
+	}
 
 	_, output, _ = runOn(t, seed, key, "sweep --aa 0 --launches 2 --env NCCL_ALGO=Tree")
 	if strings.Count(output, "does not carry over to NCCL; to sweep NCCL, add --engine nccl") != 2 {
