@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/measure"
@@ -152,5 +153,54 @@ func TestPageNamesThePart(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// treeLogs writes the logs of nccl-tests for 2, 4 and 8 nodes of two GPUs. Their latency gains 10 µs with each
+// doubling, and their busbw reaches 45 GB/s.
+func treeLogs(t *testing.T) (names []string) {
+	t.Helper()
+	for i, nodes := range []int{2, 4, 8} {
+		var log strings.Builder
+		for rank := range 2 * nodes {
+			fmt.Fprintf(&log, "# Rank %d Pid 5 on gpu%02d device %d [0x01] NVIDIA H200\n", rank, rank/2, rank%2)
+		}
+		factor := 2 - 1/float64(nodes)
+		for bytes := 8.0; bytes <= 2<<30; bytes *= 16 {
+			us := float64(20+10*i) + bytes*factor/45e3
+			fmt.Fprintf(&log, "%.0f %.0f float sum -1 %.1f %.2f %.2f 0\n", bytes, bytes/4, us, bytes/us/1e3, factor*bytes/us/1e3)
+		}
+		names = append(names, describeIn(t, log.String()))
+	}
+	return names
+}
+
+// The pages of plans and of logs have charts, although their results have no limit. The browser test opens them.
+func TestHTMLOfPlansAndLogs(t *testing.T) {
+	logs, c := treeLogs(t), describeIn(t, fourNodes)
+	hostile := describeIn(t, strings.Replace(fourNodes, "four", `'</script><img src=x onerror=alert(1)>'`, 1))
+	for _, x := range []struct {
+		name       string
+		args, want []string
+	}{
+		{"plan", []string{"plan", "--profile", "hgx-h100-ndr", "--op", "all_reduce,alltoall"},
+			[]string{"Predicted cluster: hgx-h100-ndr", "4 GiB on 64 nodes: ", "chart by-nodes", "chart by-size", "bound by NIC"}},
+		{"plan-like", []string{"plan", "--like", strings.Join(logs, ","), "--nodes", "2,8,64,256", "-b", "8", "-e", "2G", "-f", "16"},
+			[]string{"✕ measured", "measured: 2 GiB on 4 nodes", "Hollow: extrapolated", "non-blocking"}},
+		{"plan-step", []string{"plan", c, "--what-if", hostile, "--step-bytes", "1G", "--compute", "30ms", "--algo", "ring"},
+			[]string{"Training step: 1 GiB", "Time / first design", "&lt;/script&gt;&lt;img"}},
+		{"log", []string{"report", logs[0]}, []string{"chart sizes"}},
+	} {
+		page, errs, status := clitest.Run(t, append(x.args, "--format", "html")...)
+		for _, want := range x.want {
+			if status != exitOK || !strings.Contains(page, want) || strings.Contains(page, "<img") {
+				t.Errorf("%s: status %d, no %q on the page, or markup from the input; %s", x.name, status, want, errs)
+			}
+		}
+		if to := os.Getenv("BUSBW_PAGES"); to != "" {
+			if err := os.WriteFile(filepath.Join(to, x.name+".html"), []byte(page), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
 	}
 }

@@ -222,3 +222,20 @@ func TestPlanRefusesLogsWithoutRows(t *testing.T) {
 		t.Errorf("status %d: %s", status, errs)
 	}
 }
+
+// NCCL's trees gain a fixed time with each doubling, where a ring would take 1.4 ms on 256 nodes.
+func TestPlanLikeTrees(t *testing.T) {
+	like := strings.Join(treeLogs(t), ",")
+	row := plannedRows(t, "--like", like, "--nodes", "256", "--sizes", "8")[0]
+	var us []float64
+	for _, column := range []string{"median_low_s", "time_s", "median_high_s"} {
+		seconds, _ := strconv.ParseFloat(row[column], 64)
+		us = append(us, seconds*1e6)
+	}
+	if us[0] > 90 || us[1] < 80 || us[1] > 100 || us[2] < 90 {
+		t.Errorf("%.0f µs, expected 90", us)
+	}
+	if out, _, err := planned(t, "--like", like, "--check"); err != nil || !strings.Contains(out, "fewer than 8 nodes") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,6 +50,7 @@ func (d *Design) describe(described, loopback bool) []record.ModelFact {
 		add("skipped", m.Measured.Skipped...)
 	case d.Engine == reports.NCCLEngine:
 		add("engine", "NCCL, modelled from the description, not measured")
+		add("links", m.rates())
 		add("assumed", m.Assumptions()...)
 	default:
 		add("engine", "busbw's own schedules, simulated from the description, not measured")
@@ -84,6 +86,21 @@ func (m *Machine) summary() string {
 		parts = append(parts, "rail-optimised")
 	}
 	return strings.Join(parts, ", ")
+}
+
+// rates lists the line rates of a description.
+func (m *Machine) rates() string {
+	var parts []string
+	if r := m.NVLink.GBps; r.isSet() {
+		parts = append(parts, shortRange(r.Low, r.High)+" GB/s per GPU")
+	}
+	if r := m.NIC.GBps; r.isSet() {
+		parts = append(parts, fmt.Sprintf("%s of %s GB/s per node", textfmt.Count(m.NICs, "NIC"), shortRange(r.Low, r.High)))
+		if m.Leaf.Nodes == 0 {
+			parts = append(parts, "non-blocking network")
+		}
+	}
+	return cmp.Or(strings.Join(parts, ", "), "none")
 }
 
 // summary describes a path of a description. It returns nothing if the path is not described.

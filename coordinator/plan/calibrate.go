@@ -127,7 +127,7 @@ func layoutOrMeasured(layout *Cluster, measured Cluster, results []reports.Resul
 	if layout != nil {
 		return new(*layout), nil
 	}
-	measured.Name = "as measured"
+	measured.Name = "like the measured one"
 	for i := range results {
 		if len(results[i].Pairs) > 0 {
 			measured.Nodes = max(measured.Nodes, results[i].Nodes)
@@ -277,7 +277,8 @@ func pointOf(f *reports.Measurement) (path string, p point, err error) {
 	if err != nil {
 		return "", p, err
 	}
-	if collectives.Steps(p.op, s, p.bytes, collectives.Fabric{Intra: collectives.Uniform(0, 1)}) > 1_000_000 {
+	fitted := path != reports.GlobalScope || f.IsImported()
+	if fitted && collectives.Steps(p.op, s, p.bytes, collectives.Fabric{Intra: collectives.Uniform(0, 1)}) > 1_000_000 {
 		return "", p, errors.New("results with too many steps to calibrate from")
 	}
 	_, p.message = s.Shape().Span(p.op, 0, p.bytes, 1)

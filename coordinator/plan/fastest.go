@@ -9,6 +9,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/reports"
+	"busbw/reports/textfmt"
 )
 
 // scalableAlgorithms returns the algorithms of op that do not flood the network by sending n times the bytes or
@@ -94,7 +95,7 @@ func (m *Machine) Fastest(op collectives.Op, asked int64, nodes int) (p Predicti
 	if guess != p.Algorithm {
 		p.Note = fmt.Sprintf("%s of %s on %d node%s: %s might take only %s, but the measurements do not cover it: "+
 			"measure it (busbw run --algo %s)",
-			op, reports.SizeText(asked), nodes, plural(nodes), guess, reports.TimeText(fastest), guess)
+			op, reports.SizeText(asked), nodes, plural(nodes), guess, reports.TimeText(fastest), textfmt.ShellQuote(guess))
 	}
 	return p, skipped, err
 }

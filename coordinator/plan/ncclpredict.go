@@ -24,7 +24,7 @@ func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int) (Prediction
 	m := f.machine
 	p := Prediction{Op: op, Nodes: nodes, Ranks: nodes * m.GPUs, Asked: asked, Bytes: RoundSize(op, asked, nodes*m.GPUs)}
 	if f.noNetwork && p.Ranks > m.NVLink.Domain {
-		return p, fmt.Errorf("%w %s: no result crosses the network; measure more nodes, or add a description or --profile",
+		return p, fmt.Errorf("%w: %s: no result crosses the network; measure more nodes, or add a description or --profile",
 			ErrRequest, textfmt.Count(nodes, "node"))
 	}
 	model := f.system.Predict(op, p.Bytes, nodes)
@@ -93,12 +93,11 @@ func correct(runs []measuredRun, choice ncclmodel.Choice, bytes int64, nodes int
 			residual += (b.residual - a.residual) * logShare(float64(a.Bytes), float64(bytes), float64(b.Bytes))
 		}
 	} else {
-		below, above := first.withChoice(choice, bytes), last.withChoice(choice, bytes)
-		near = slices.Concat(below, above, first.around(bytes, nearSizes), last.around(bytes, nearSizes))
-		residual = medianResidual(above)
+		near = slices.Concat(last.withChoice(choice, bytes), first.around(bytes, nearSizes), last.around(bytes, nearSizes))
+		residual = last.expectedResidual(choice, bytes)
 		if first[0].Nodes < nodes && nodes < last[0].Nodes {
 			share := logShare(float64(first[0].Nodes), float64(nodes), float64(last[0].Nodes))
-			residual = share*residual + (1-share)*medianResidual(below)
+			residual = share*residual + (1-share)*first.expectedResidual(choice, bytes)
 		}
 	}
 	for _, p := range near {
@@ -122,12 +121,21 @@ func medianResidual(points []ncclPoint) float64 {
 // nearSizes is the factor within which sizes count as near.
 const nearSizes = 4
 
+// expectedResidual returns the residual of an algorithm and protocol. Other sizes can show that it is slower than
+// modelled, but only this size can show that it is faster.
+func (r measuredRun) expectedResidual(choice ncclmodel.Choice, bytes int64) float64 {
+	return max(medianResidual(r.withChoice(choice, bytes)), min(0, medianResidual(r.around(bytes, nearSizes))))
+}
+
 // withChoice returns the points that ran with an algorithm and protocol, around the size that is nearest to bytes.
-// If there are none, it returns those of the algorithm with other protocols, or else those around bytes.
+// If there are none, it returns those of the algorithm with other protocols, or else those around bytes. LL is for
+// such small sizes that it says nothing about the others.
 func (r measuredRun) withChoice(choice ncclmodel.Choice, bytes int64) []ncclPoint {
 	same := slices.DeleteFunc(slices.Clone(r), func(p ncclPoint) bool { return p.choice != choice })
 	if len(same) == 0 {
-		same = slices.DeleteFunc(slices.Clone(r), func(p ncclPoint) bool { return p.choice.Algorithm != choice.Algorithm })
+		same = slices.DeleteFunc(slices.Clone(r), func(p ncclPoint) bool {
+			return p.choice.Algorithm != choice.Algorithm || p.choice.Protocol == ncclmodel.LL
+		})
 	}
 	if len(same) == 0 {
 		return r.around(bytes, nearSizes)

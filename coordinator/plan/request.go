@@ -142,6 +142,10 @@ func (q *Request) cases(m *Machine) ([]Series, error) {
 		if err := m.CheckNodes(nodes); err != nil {
 			return nil, fmt.Errorf("--nodes %d: %w", nodes, err)
 		}
+		if m.Measured == nil && nodes*m.GPUs > m.NVLink.Domain && !m.NIC.GBps.isSet() {
+			return nil, fmt.Errorf("%s on %s: it has no network, because a description's nic.gb_per_s is missing, or a profile's nics",
+				m.title(), textfmt.Count(nodes, "node"))
+		}
 	}
 	var all []Series
 	for _, op := range distinct(q.Ops) {

@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { chromium } from 'playwright-core';
 
-const axe = createRequire(import.meta.url).resolve('axe-core/axe.min.js');
+const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 const [out, ...files] = process.argv.slice(2);
 mkdirSync(out, { recursive: true });
 const server = createServer((request, response) => {
@@ -20,72 +20,129 @@ const browser = await chromium.launch({
   executablePath: process.env.CHROMIUM || '/usr/bin/chromium',
   args: ['--no-sandbox', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync'],
 });
+const wide = { width: 1280, height: 900 }, narrow = { width: 390, height: 844 };
 const faults = [];
 
-for (const file of files) {
-  const name = basename(file, '.html');
-  const fault = (text) => faults.push(`${name}: ${text}`);
-  for (const [view, options] of Object.entries({
-    light: { colorScheme: 'light', viewport: { width: 1280, height: 900 } },
-    dark: { colorScheme: 'dark', viewport: { width: 1280, height: 900 } },
-    narrow: { colorScheme: 'light', viewport: { width: 390, height: 844 } },
-    'narrow-dark': { colorScheme: 'dark', viewport: { width: 390, height: 844 } },
-  })) {
-    // axe is injected past the page's own policy; the policy's effect is
-    // checked by listening for requests.
-    const context = await browser.newContext({ ...options, bypassCSP: true });
-    const page = await context.newPage();
-    page.on('console', (m) => ['error', 'warning'].includes(m.type()) && fault(`${view}: console ${m.type()}: ${m.text()}`));
-    page.on('pageerror', (e) => fault(`${view}: ${e}`));
-    page.on('request', (r) => r.url() !== `${origin}/${name}.html` && !r.url().startsWith('data:') && !r.url().endsWith('/favicon.ico') && fault(`${view}: it requests ${r.url()}`));
-    const start = Date.now();
-    await page.goto(`${origin}/${name}.html`);
-    console.log(`${name} ${view}: open after ${Date.now() - start} ms, ${(readFileSync(file).length / 1e6).toFixed(2)} MB`);
-    if (readFileSync(file).length > 2e6) fault('over 2 MB');
-    const drawn = async () => { // charts are drawn when they scroll into view
-      for (const chart of await page.locator('.chart:visible').all()) {
-        await chart.scrollIntoViewIfNeeded();
-        await chart.locator('svg').waitFor({ timeout: 10000 });
-      }
-    };
-    await drawn();
-    await page.evaluate(() => scrollTo(0, 0));
-    await page.screenshot({ path: `${out}/${name}-${view}.png`, fullPage: true });
-    await page.evaluate(() => document.querySelectorAll('details').forEach((d) => { d.open = true; }));
-    await drawn();
-    const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-    if (wide > 0) fault(`${view}: ${wide} px wider than the window`);
-    await page.addScriptTag({ path: axe });
-    const found = await page.evaluate(() => axe.run());
-    for (const v of found.violations) fault(`${view}: axe ${v.id}: ${v.help}: ${v.nodes.slice(0, 2).map((n) => n.target).join(' ')}`);
-    if (view === 'light' && await page.locator('.chart').count()) {
-      const chart = page.locator('.chart.sizes').first();
-      if (await chart.count()) {
-        const before = await chart.innerHTML();
-        await page.locator('.show input[value=time]').first().check();
-        if (await chart.innerHTML() === before) fault('choosing time changes nothing');
-        await page.locator('.show input[value=bus]').first().check();
-        const select = page.locator('select').first();
-        if (await select.locator('option').count() > 1) {
-          const box = page.locator('.chart.dist').first();
-          const had = await box.innerHTML();
-          await select.selectOption({ index: 0 });
-          if (await box.innerHTML() === had) fault('choosing a size changes nothing');
-        }
-        const dot = chart.locator('path[transform*=matrix]').last();
-        await chart.scrollIntoViewIfNeeded();
-        const place = await dot.boundingBox();
-        if (place) await page.mouse.move(place.x + place.width / 2, place.y + place.height / 2);
-        await page.waitForTimeout(200);
-        if (!/GB\/s/.test(await chart.innerText())) fault('no value under the pointer');
-        await page.mouse.move(0, 0);
-      }
-      await page.keyboard.press('Tab');
-      await page.pdf({ path: `${out}/${name}-print.pdf`, format: 'A4' });
-    }
-    await context.close();
+// These three functions run in the page.
+
+// drawCharts scrolls to each visible chart, which draws it, and returns those that show no data.
+async function drawCharts() {
+  const frame = () => new Promise(requestAnimationFrame);
+  const blank = [];
+  await frame();
+  for (const [i, at] of [...document.querySelectorAll('.chart')].entries()) {
+    if (!at.checkVisibility()) continue;
+    for (const end = Date.now() + 10000; !at.querySelector('svg path') && Date.now() < end; await frame()) at.scrollIntoView();
+    const chart = echarts.getInstanceByDom(at), box = at.getBoundingClientRect();
+    const isInside = (point) => chart.containPixel('grid', chart.convertToPixel('grid', point));
+    const hasData = chart?.getOption()?.series.some((s) => s.type === 'boxplot' ? s.data.length : s.data.some((p) => p.value && isInside(p.value)));
+    if (!hasData || !at.querySelector('svg path') || !box.width || !box.height) blank.push(`chart ${i} (${at.className})`);
+  }
+  scrollTo(0, 0);
+  return blank;
+}
+
+// dropRepetitions keeps three of any siblings with the same structure, because axe's time grows with the elements.
+function dropRepetitions() {
+  const shape = (e) => e.tagName + (e.getAttribute('class') || '') + '(' + [...new Set([...e.children].map(shape))] + ')';
+  for (const parent of document.querySelectorAll('tbody, ul, .cells svg, .cols, .rows')) {
+    const seen = {};
+    for (const e of [...parent.children]) if ((seen[shape(e)] = (seen[shape(e)] || 0) + 1) > 3) e.remove();
   }
 }
+
+// placeOfPoint returns where the last point of a chart's first curve is in the window.
+function placeOfPoint(at) {
+  at.scrollIntoView({ block: 'center' });
+  const chart = echarts.getInstanceByDom(at), box = at.getBoundingClientRect();
+  const [x, y] = chart.convertToPixel('grid', chart.getOption().series[0].data.at(-1).value);
+  return [box.x + x, box.y + y];
+}
+
+// operate uses the controls and the pointer on the first chart of each kind.
+async function operate(page, fault) {
+  for (const kind of ['sizes', 'by-nodes', 'by-size']) {
+    const chart = page.locator(`.chart.${kind}`).first();
+    if (!await chart.count()) continue;
+    const choose = (value) => page.locator(`section.group:has(.chart.${kind}) input[value=${value}]`).first().evaluate((e) => e.click());
+    const before = await chart.textContent();
+    await choose('time');
+    if (await chart.textContent() === before) fault(`${kind}: choosing time changes nothing`);
+    for (const blank of await page.evaluate(drawCharts)) fault(`time: ${blank} is blank`);
+    await choose('bus');
+    await page.mouse.move(...await chart.evaluate(placeOfPoint));
+    await chart.getByText(/busbw \S+ GB\/s/).waitFor({ timeout: 5000 }).catch(() => fault(`${kind}: no value under the pointer`));
+    await page.mouse.move(0, 0);
+  }
+  const select = page.locator('select').first();
+  if (await select.locator('option').count() > 1) {
+    const box = page.locator('.chart.dist').first();
+    const had = await box.textContent();
+    await select.selectOption({ index: 0 });
+    if (await box.textContent() === had) fault('choosing a size changes nothing');
+  }
+  await page.keyboard.press('Tab');
+}
+
+// check opens a page once, and then changes the window and the color scheme. Layout does not depend on the scheme,
+// and colors do not depend on the width.
+async function check(page, file, printed) {
+  const name = basename(file, '.html');
+  const fault = (text) => faults.push(`${name}: ${text}`);
+  page.removeAllListeners();
+  page.on('console', (m) => ['error', 'warning'].includes(m.type()) && fault(`console ${m.type()}: ${m.text()}`));
+  page.on('pageerror', (e) => fault(`${e}`));
+  page.on('request', (r) => r.url() !== `${origin}/${name}.html` && !r.url().startsWith('data:') && fault(`it requests ${r.url()}`));
+  const drawn = async (view) => {
+    for (const blank of await page.evaluate(drawCharts)) fault(`${view}: ${blank} is blank`);
+    const over = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+    if (over > 0) fault(`${view}: ${over} px wider than the window`);
+  };
+  const accessible = async (view, options) => {
+    const found = await page.evaluate((o) => {
+      o.resultTypes = ['violations'];
+      return axe.run(o).then((r) => r.violations);
+    }, options);
+    for (const v of found) fault(`${view}: axe ${v.id}: ${v.help}: ${v.nodes.slice(0, 2).map((n) => n.target).join(' ')}`);
+  };
+  const shoot = (view, fullPage) => page.screenshot({ path: `${out}/${name}-${view}.png`, fullPage });
+
+  const start = Date.now(), size = readFileSync(file).length;
+  if (size > 2e6) fault('over 2 MB');
+  await page.emulateMedia({ colorScheme: 'light' });
+  await page.setViewportSize(wide);
+  await page.goto(`${origin}/${name}.html`);
+  const opened = Date.now() - start;
+  await drawn('light');
+  await shoot('light', true);
+  await page.evaluate(() => document.querySelectorAll('details').forEach((d) => { d.open = true; }));
+  await drawn('unfolded');
+  await operate(page, fault);
+  const charts = await page.evaluate(() => [...new Set([...document.querySelectorAll('.chart')].map((c) => c.className))].join());
+  if (charts && !printed.has(charts)) {
+    printed.add(charts);
+    await page.pdf({ path: `${out}/${name}-print.pdf`, format: 'A4' });
+  }
+  await page.setViewportSize(narrow);
+  await page.emulateMedia({ colorScheme: 'dark' });
+  await drawn('narrow-dark');
+  await shoot('narrow-dark', false);
+
+  await page.evaluate(dropRepetitions);
+  await page.evaluate(axe);
+  await accessible('narrow-dark', {});
+  await page.setViewportSize(wide);
+  await page.emulateMedia({ colorScheme: 'light' });
+  await accessible('light', { runOnly: ['color-contrast', 'link-in-text-block'] });
+  console.log(`${name}: ${(size / 1e6).toFixed(2)} MB, open after ${opened} ms, checked after ${Date.now() - start} ms`);
+}
+
+// axe runs past the page's own policy; the policy's effect is checked by listening for requests.
+const queue = [...files], printed = new Set();
+await Promise.all([1, 2].map(async () => {
+  const page = await (await browser.newContext({ bypassCSP: true })).newPage();
+  while (queue.length) await check(page, queue.shift(), printed);
+}));
 await browser.close();
 server.close();
 for (const f of faults) console.error(f);

@@ -116,7 +116,7 @@ func (p *page) headPlans() {
 			p.Summary = append(p.Summary, pageLine{g.Heading, []pageText{{Text: text}}})
 		}
 	}
-	p.About, p.Heading = []string{"plan"}, "Predicted, not measured: "+strings.Join(names, " against ")
+	p.About, p.Heading = []string{"plan"}, "Predicted cluster: "+strings.Join(names, " against ")
 	p.Title = "busbw plan, " + strings.Join(names, ", ")
 }
 

@@ -84,7 +84,7 @@
     const of = (points, key) => (points || []).filter((p) => p[by] === key && value(p) > 0).sort((a, b) => a[x] - b[x]);
     const cross = 'path://M0 2L2 0L5 3L8 0L10 2L7 5L10 8L8 10L5 7L2 10L0 8L3 5Z';
     const dots = (name, points, color) => points.length && series.push({
-      name, type: 'scatter', symbol: cross, symbolSize: 10, itemStyle: { color, opacity: 1 }, z: 3,
+      name, type: 'scatter', symbol: cross, symbolSize: 11, itemStyle: { color, opacity: 1, borderColor: css('ink'), borderWidth: 1 }, z: 3,
       data: points.map((p) => ({ value: [p[x], value(p)], text: p.text })),
     });
     const keys = data.curves[by];
@@ -115,15 +115,13 @@
         dots(label.nodes(n) + ', measured', of(data.measured, n), palette[keys.length + i]));
     }
     const seen = series.flatMap((s) => s.data.map((p) => (p.value || p)[0]));
-    const power = (round, n) => 2 ** round(Math.log2(n));
-    const least = Math.min(...seen), most = Math.max(...seen), counts = [...new Set(seen)];
-    const ticks = x === 'nodes' ? { customValues: counts } : {};
+    const ticks = { customValues: [...new Set(seen)].sort((a, b) => a - b) };
     return Object.assign(base(), {
       tooltip: Object.assign(base().tooltip, { trigger: 'item', formatter: (p) => escape(p.data.text), extraCssText: 'white-space: normal; max-width: 20rem' }),
       legend: legend(at, series),
       grid: { left: 72, right: 24, top: legendHeight(at, series), bottom: 44 },
       xAxis: axis({
-        type: 'log', logBase: 2, min: x === 'nodes' ? least / 1.3 : power(Math.ceil, least) / 2, max: x === 'nodes' ? most * 1.3 : power(Math.floor, most) * 2,
+        type: 'log', logBase: 2, min: ticks.customValues[0] / 1.4, max: ticks.customValues.at(-1) * 1.4,
         name: x === 'nodes' ? 'nodes' : 'size', nameLocation: 'middle', nameGap: 28, axisTick: ticks, splitLine: { show: false },
         axisLabel: { color: css('soft'), formatter: x === 'nodes' ? (n) => Math.round(n) : bytes, hideOverlap: true, ...ticks },
       }),

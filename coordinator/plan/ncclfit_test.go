@@ -1,0 +1,265 @@
+package plan
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/collectives"
+	"busbw/coordinator/accept"
+	"busbw/rdma/naming"
+	"busbw/reports"
+	"busbw/reports/record"
+)
+
+// alpsMicroseconds returns published times of all_reduce by number of nodes, each with four GH200 on Slingshot. The
+// sizes double from 8 B to 4 GiB, out of place and then, up to 8 nodes, in place. 0 stands for wrong data.
+// Source: github.com/boeschf/nccl-benchmark-on-alps-2025, results/nccl-tests_nccl-2.23.4-1-aws-1.13.0-v0.
+func alpsMicroseconds() map[int][]float64 {
+	return map[int][]float64{
+		1: {
+			7.84, 8.01, 8.39, 8.93, 8.98, 9.4, 9.37, 9.36, 9.36, 9.49, 9.83, 10.73, 10.86, 11.02, 11.35,
+			11.68, 14.49, 18.49, 30.01, 43.47, 62.5, 101.9, 179.4, 337.2, 635.6, 1230.6, 2410.1, 4766, 9514.4, 19002,
+			8.05, 8.03, 8.5, 8.83, 8.88, 8.93, 8.98, 8.83, 9.07, 9.09, 9.47, 10.21, 10.5, 10.64, 10.96,
+			11.21, 13.33, 18.38, 29.97, 42.86, 61.65, 99.08, 177.6, 335, 635.7, 1229, 2412.5, 4757.3, 9512.8, 19023,
+		},
+		2: {
+			18.74, 18.67, 18.29, 18.84, 21, 21.67, 22, 23.11, 24.94, 38.03, 42.88, 50.63, 50.82, 139.9, 193.9,
+			347.9, 674.2, 921.4, 129.2, 188.8, 299.9, 437.1, 631.8, 1087, 1841.2, 3319.8, 6260, 12158, 23928, 47498,
+			18.69, 18.55, 18.48, 18.97, 20.77, 21.37, 21.61, 23.15, 24.83, 37.75, 41.89, 42.82, 44.09, 137.9, 188.2,
+			348.5, 655.3, 912.3, 127.8, 188.6, 303.2, 428.4, 629.7, 1087.9, 1841.9, 3320.1, 6259.8, 12158, 23922, 47465,
+		},
+		4: {
+			30.94, 30.26, 29.79, 30.61, 34.79, 35.65, 35.72, 39.05, 42.32, 74.26, 90.59, 103.2, 103.1, 137.2, 294.9,
+			382, 838.9, 1481, 210.5, 313.4, 522, 2106, 1347.4, 1428.4, 2828.9, 5567.2, 10957, 21952, 43660, 87057,
+			30.68, 30.36, 29.96, 86.5, 34.21, 35.14, 35.83, 38.44, 42.13, 72.78, 84.07, 178, 86.47, 115.6, 258.9,
+			399.6, 824.8, 1475.5, 210.8, 311.6, 512.2, 2080.8, 1358.8, 1479.3, 2825.4, 5575.8, 10943, 22192, 43674, 87246,
+		},
+		8: {
+			42.76, 41.67, 41.11, 42.39, 47.75, 51.17, 51.19, 54.56, 59.87, 157.7, 129, 152.2, 154.7, 203.7, 362.3,
+			518.1, 794.4, 255.6, 309.6, 455.5, 685.9, 2249, 0, 2797.5, 3012.2, 6091.1, 11538, 22776, 45898, 90329,
+			42.12, 41.59, 40.85, 92.57, 46.73, 49.28, 49.6, 53.84, 59.2, 107.7, 178.1, 126.9, 134.9, 190.4, 246.1,
+			514.1, 812.2, 250.8, 337.3, 467.4, 718.3, 2296.4, 0, 2713.2, 3027, 5792.8, 11495, 22744, 45871, 90376,
+		},
+		64: {
+			128.9, 152.7, 75.51, 121.3, 90.82, 100.8, 100.3, 102.1, 156.7, 212.7, 247.3, 298.7, 301.4, 385.8, 512.5,
+			524.1, 371.5, 400.8, 526.1, 761.1, 1204, 1806.1, 2281, 3321.3, 5926.2, 9949.1, 22836, 24612, 46693, 92781,
+		},
+		256: {
+			114.8, 169.8, 113.2, 129.1, 128.6, 139.5, 136, 155.7, 164.4, 286.5, 330.8, 403.7, 427.1, 545.2, 694.4,
+			939.2, 1062.2, 0, 1714.6, 2218.1, 3358.6, 4448.7, 5462.8, 7263.9, 11405, 18873, 32740, 60446, 65537, 97870,
+		},
+	}
+}
+
+func ncclResult(op collectives.Op, nodes, gpus int, bytes int64, seconds float64) reports.Result {
+	return reports.Result{
+		Format: 1, Op: op.String(), Engine: reports.NCCLEngine, Scope: reports.GlobalScope, Nodes: nodes, Ranks: nodes * gpus, Groups: 1,
+		Bytes: bytes, Seconds: []float64{seconds}, Effective: map[string]string{record.GPUModel: "NVIDIA GH200 120GB"},
+	}
+}
+
+func alpsResults(counts ...int) (all []reports.Result) {
+	for _, nodes := range counts {
+		for i, us := range alpsMicroseconds()[nodes] {
+			if r := ncclResult(collectives.AllReduce, nodes, 4, 8<<(i%30), us*1e-6); us > 0 {
+				r.InPlace = i >= 30
+				all = append(all, r)
+			}
+		}
+	}
+	return all
+}
+
+func mustFitNCCL(t *testing.T, results []reports.Result, layout *Cluster) *ncclFit {
+	t.Helper()
+	f, err := fitNCCL(results, layout)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+func (f *ncclFit) mustPredict(t *testing.T, op collectives.Op, bytes int64, nodes int) Prediction {
+	t.Helper()
+	p, err := f.predict(op, bytes, nodes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !(p.Low < p.Seconds/1.04 && p.High > p.Seconds*1.04 && p.High < 100*p.Low) {
+		t.Errorf("%s of %d B on %d nodes: %g s in %g to %g", op, bytes, nodes, p.Seconds, p.Low, p.High)
+	}
+	return p
+}
+
+// Logs of up to 8 nodes predict 8 B, and all sizes from 128 MiB, within a factor of 2 on 64 and 256 nodes.
+func TestLikeAlps(t *testing.T) {
+	f := mustFitNCCL(t, alpsResults(1, 2, 4, 8), nil)
+	inside := 0
+	for _, r := range alpsResults(64, 256) {
+		p, took := f.mustPredict(t, collectives.AllReduce, r.Bytes, r.Nodes), r.Seconds[0]
+		t.Logf("%s on %d nodes, %s: predicted / measured %.2f", reports.SizeText(r.Bytes), r.Nodes, p.Algorithm, p.Seconds/took)
+		if (r.Bytes == 8 || r.Bytes >= 128<<20) && (p.Seconds < took/2 || p.Seconds > 2*took) || len(p.Extrapolated) != 1 {
+			t.Errorf("%d B on %d nodes took %g s: %+v", r.Bytes, r.Nodes, took, p)
+		}
+		if p.Low <= took && took <= p.High {
+			inside++
+		}
+	}
+	t.Logf("%d of 60 are inside their ranges", inside)
+	if inside < 48 {
+		t.Error("expected 80 %")
+	}
+	for _, r := range alpsResults(1, 4) {
+		if p := f.mustPredict(t, collectives.AllReduce, r.Bytes, r.Nodes); r.Seconds[0] < p.Low || r.Seconds[0] > p.High {
+			t.Errorf("a measured case took %g s: %+v", r.Seconds[0], p)
+		}
+	}
+	erratic, calm := f.mustPredict(t, collectives.AllReduce, 512<<10, 16), f.mustPredict(t, collectives.AllReduce, 4<<30, 16)
+	if erratic.High/erratic.Low < 3 || !strings.Contains(erratic.Note, "erratic") || calm.High/calm.Low > 1.5 || calm.Note != "" {
+		t.Errorf("erratic: %+v\ncalm: %+v", erratic, calm)
+	}
+	if p := f.mustPredict(t, collectives.AllToAll, 1<<30, 4); len(p.Extrapolated) != 1 {
+		t.Errorf("an operation that was not measured: %+v", p)
+	}
+}
+
+// Two nodes reach 158 GB/s, which the network does not deliver to more. Their erratic small sizes do not spoil large ones.
+func TestLikeTwoNodes(t *testing.T) {
+	for _, counts := range [][]int{{2}, {1, 2}, {2, 4}} {
+		f := mustFitNCCL(t, alpsResults(counts...), nil)
+		for _, nodes := range []int{8, 64} {
+			p, took := f.mustPredict(t, collectives.AllReduce, 4<<30, nodes), alpsMicroseconds()[nodes][29]*1e-6
+			if took < p.Low || took > p.High || p.High/p.Low > 2.5 {
+				t.Errorf("from %d nodes: %d took %g s: %+v", counts, nodes, took, p)
+			}
+		}
+	}
+}
+
+// The fit finds the constants that made the measurements, despite an outlier, and carries them to another layout.
+func TestFitFindsTheLinks(t *testing.T) {
+	c, err := Read(strings.NewReader("{nodes: 8, gpus_per_node: 8, gpu: H100, nvlink: {gb_per_s: 450}, nic: {gb_per_s: 50}, " +
+		"leaf: {nodes: 8, oversubscription: 4}}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	truth := scaled(c.NCCLSystem(), vector{-0.1, -0.7, 0.4, 0.9, 0.5})
+	var results []reports.Result
+	for _, nodes := range []int{1, 2, 4, 8} {
+		for bytes := int64(8); bytes <= 8<<30; bytes *= 4 {
+			results = append(results, ncclResult(collectives.AllReduce, nodes, 8, bytes, truth.Estimate(collectives.AllReduce, bytes, nodes).Seconds))
+		}
+	}
+	results[40].Seconds[0] *= 10
+	f := mustFitNCCL(t, results, c)
+	near(t, "NIC efficiency", f.system.Links.NICEfficiency, truth.Links.NICEfficiency, 0.03)
+	near(t, "NIC latency", f.system.Links.NICLatency, truth.Links.NICLatency, 0.05)
+	p := f.mustPredict(t, collectives.AllToAll, 8<<30, 64)
+	near(t, "alltoall", p.Seconds, truth.Estimate(collectives.AllToAll, 8<<30, 64).Seconds, 0.05)
+	if p.bottleneck() != "leaf uplinks" {
+		t.Errorf("bottleneck %q", p.bottleneck())
+	}
+}
+
+func TestOneNodeSaysNothingAboutTheNetwork(t *testing.T) {
+	if _, err := mustFitNCCL(t, alpsResults(1), nil).predict(collectives.AllReduce, 1<<20, 2); !errors.Is(err, ErrRequest) {
+		t.Errorf("error %v", err)
+	}
+}
+
+// acceptance returns the results of accepting 16 nodes with 8 ports of 48 GB/s, one of them with a slow port.
+// Its collectives have one size.
+func acceptance(engine, algorithm string) []reports.Result {
+	pairs := func(op string, bytes int64, seconds float64) reports.Result {
+		r := reports.Result{Format: 1, Op: op, Scope: record.PairScope, Nodes: 16, Ranks: 2, Bytes: bytes, Seconds: []float64{4 * seconds}}
+		for i := range 64 {
+			r.Pairs = append(r.Pairs, record.Pair{A: i / 8, B: 8 + i/8, Rail: i % 8})
+			r.RankP50 = append(r.RankP50, seconds, seconds)
+		}
+		r.RankP50[0] *= 4
+		return r
+	}
+	const bytes = 8 << 30
+	groups := func(scope string, nodes int, busbw float64) reports.Result {
+		seconds := bytes * (2 - 2/float64(8*nodes)) / busbw / 1e9
+		r := ncclResult(collectives.AllReduce, nodes, 8, bytes, 4*seconds)
+		r.Verb, r.Engine, r.Algorithm, r.Scope, r.Nodes, r.Groups = acceptVerb, engine, algorithm, scope, 16, 16/nodes
+		r.RankP50 = slices.Repeat([]float64{seconds}, 128)
+		r.RankP50[0] *= 4
+		if scope == record.BlockScope {
+			r.Blocks = slices.Repeat([][]int{make([]int, nodes)}, r.Groups)
+		}
+		return r
+	}
+	return []reports.Result{
+		pairs(naming.WriteLatency, 8, 3e-6), pairs(naming.WriteBandwidth, 8<<20, (8<<20)/48e9),
+		groups(reports.IntraScope, 1, 370), groups(record.BlockScope, 4, 335),
+	}
+}
+
+// An acceptance predicts healthy nodes, at sizes and scales that it did not measure.
+func TestLikeAcceptance(t *testing.T) {
+	for engine, algorithm := range map[string]string{reports.NCCLEngine: "nccl", reports.NativeEngine: "hierarchical"} {
+		q := Request{
+			Like: acceptance(engine, algorithm), Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{record.BestAlgorithm},
+			Nodes: []int{16}, Sizes: []int64{1 << 20, 8 << 30},
+		}
+		r, err := q.Run(t.Context())
+		if err != nil {
+			t.Fatal(engine, err)
+		}
+		d := r.Designs[0]
+		large := d.Series[0].Predictions[1]
+		// The pair tests allow 406 GB/s, and the blocks reached 335.
+		bus, least := large.busbw(large.Seconds), large.busbw(large.High)
+		if d.Engine != engine || large.Ranks != 128 || bus < 300 || bus > 407 || least > 340 || len(r.Warnings) > 0 {
+			t.Errorf("%s: engine %s, %.0f GB/s: %+v; %q", engine, d.Engine, bus, large, r.Warnings)
+		}
+	}
+}
+
+// Two sizes fit a line exactly, which says nothing about its error.
+func TestTwoNoisyPointsGiveARange(t *testing.T) {
+	results := chosen(measured(t, collectives.Uniform(9e-6, 3), "cross", []int{3}, 0), map[int64]string{1 << 10: "ring", 4 << 20: "ring"})
+	for _, r := range results {
+		r.Seconds[0] *= 1.16
+	}
+	m, err := Calibrate(results, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for nodes, least := range map[int]float64{3: 1.3, 512: 4} {
+		if p, err := m.Predict(collectives.AllReduce, "ring", 16<<20, nodes); err != nil || p.High/p.Low < least {
+			t.Errorf("%d nodes: %g to %g s, %v", nodes, p.Low, p.High, err)
+		}
+	}
+}
+
+// A rate that the measurements do not bound is printed as a bound, not as a range up to the fit's limit.
+func TestUnboundedRateIsNotARange(t *testing.T) {
+	band := Band{Alpha: Range{Low: 1e-6, High: 2e-6}, GBps: Range{Low: 0.004, High: 1 / minInverseGBps}}
+	m := Machine{Measured: &Measured{Fits: []Fit{{Path: "cross", Ranks: 3, Model: PathModel{band}}}}}
+	var b strings.Builder
+	if err := m.WriteFits(&b); err != nil || !strings.Contains(b.String(), "at least 0.0040") {
+		t.Errorf("%v\n%s", err, b.String())
+	}
+}
+
+func TestEveryProfilePredicts(t *testing.T) {
+	for _, name := range accept.Names() {
+		profile, err := accept.Builtin(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, err := FromProfile(profile)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p, err := c.Described().PredictNCCL(collectives.AllReduce, 8<<30, c.Nodes)
+		if err != nil || c.GPU == "" || (profile.NICs != nil) != (c.Nodes > 1) || p.busbw(p.Seconds) > 1.25*c.NVLink.GBps.High {
+			t.Errorf("%s: %+v, %+v, %v", name, c, p, err)
+		}
+	}
+}
