@@ -126,6 +126,9 @@ func (p *page) measureHere(t *testing.T, args []string) error {
 	if args[0] != "run" || i < 0 || strings.Count(strings.Join(p.lines, "\n"), args[i+1]) < 2 {
 		return nil
 	}
+	if err := os.RemoveAll(filepath.Join(p.dir, args[i+1])); err != nil { // the run that was ended has left it empty
+		return err
+	}
 	line := "busbw run --output " + args[i+1]
 	if slices.Contains(args, "--launches") {
 		line += " --launches 6"

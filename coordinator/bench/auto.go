@@ -248,7 +248,7 @@ func (s *Bench) samplePath(ctx context.Context, groups [][]int) (x pathSamples, 
 		mode  string
 	}{
 		{&x.tiny, tinyMessage, launch.Barrier},
-		{&x.pipelined, tinyMessage, launch.Pipelined},
+		{&x.pipelined, tinyMessage, launch.Blocking},
 		{&x.middle, middleMessage, launch.Barrier},
 		{&x.large, s.largeBytes(), launch.Barrier},
 	} {
@@ -284,7 +284,7 @@ func (s *Bench) timeExchange(ctx context.Context, groups [][]int, bytes int64, m
 	c.bytes = bytes
 	c.count = bytes / int64(s.req.Dtype.Size())
 	body := s.caseBody(c)
-	body.Rotate, body.HugePages, body.Redop = false, false, reduce.Sum.String()
+	body.Rotate, body.HugePages, body.Redop, body.Captured = false, false, reduce.Sum.String(), 0
 	replies, err := s.prepare(ctx, c, body, commandGrace)
 	if err != nil {
 		return 0, fmt.Errorf("measuring the paths between ranks: %w", err)

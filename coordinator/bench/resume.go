@@ -114,9 +114,9 @@ func (r *Request) CheckSameCases(kept []reports.Result, nodes []launch.Node, cas
 	}
 	for _, k := range kept {
 		if !made[key(k)] {
-			return fmt.Errorf("it holds %s %s %s of %d B (%s, %s, -m %d), which this command does not measure",
+			return fmt.Errorf("it holds %s %s %s of %d B (%s, %s, %s), which this command does not measure",
 				k.Scope, k.Op, k.Algorithm, k.Bytes,
-				strings.TrimSpace(k.Dtype+" "+k.Redop), k.Mode, k.Aggregate)
+				strings.TrimSpace(k.Dtype+" "+k.Redop), k.Mode, strings.TrimSpace(fmt.Sprintf("-m %d %s", k.Aggregate, k.VariantText())))
 		}
 	}
 	return nil

@@ -219,7 +219,7 @@ func (t *Tuning) inspectSetting(i int, rows []Row, cases map[string][][]record.R
 		}
 		both++
 		for k := range mine[0].Config {
-			if mine[0].OnNCCL() && strings.HasPrefix(k, "NCCL_") && mine[0].Config[k] != base[0].Config[k] &&
+			if mine[0].OnNCCL() && isLogged(k) && mine[0].Config[k] != "" && mine[0].Config[k] != base[0].Config[k] &&
 				mine[0].Effective[k] == "" && len(mine[0].Effective) > 0 && !slices.Contains(s.Unheard, k) {
 				s.Unheard = append(s.Unheard, k)
 			}
@@ -246,6 +246,11 @@ func (t *Tuning) inspectSetting(i int, rows []Row, cases map[string][][]record.R
 	slices.Sort(s.Unheard)
 }
 
+// isLogged reports whether NCCL itself reads a setting, and so logs it.
+func isLogged(name string) bool {
+	return strings.HasPrefix(name, "NCCL_") && name != "NCCL_TUNER_CONFIG_FILE"
+}
+
 // effects lists what the ranks report differently from the baseline.
 func effects(base, mine *record.Result) (all []string) {
 	say := func(what, a, b string) {
@@ -258,7 +263,7 @@ func effects(base, mine *record.Result) (all []string) {
 	say("options", base.Variant(), mine.Variant())
 	if mine.OnNCCL() { // the library itself and its plugins' variables can change anything, and NCCL logs none of it
 		for _, k := range settingNames([]Side{{Results: []record.Result{*base, *mine}}}) {
-			if !strings.HasPrefix(k, "NCCL_") && base.Config[k] != mine.Config[k] {
+			if !isLogged(k) && base.Config[k] != mine.Config[k] {
 				all = append(all, textfmt.SanitizeCell(k)+" differs, which NCCL's log cannot confirm")
 			}
 		}

@@ -5,7 +5,8 @@ import "busbw/collectives"
 // UpgradeTiming describes the timing of a record of an earlier release in today's terms. Those releases waited for
 // the GPU after every collective, so their Pipelined is Blocking, and their Aggregate was not queued together.
 func (r *Result) UpgradeTiming() {
-	if r.GPUWait != "" || r.Memory != "cuda" || r.IsImported() || r.IsPrediction() || r.Mode != Pipelined && r.Aggregate <= 1 {
+	onGPUs := r.Memory != "" && r.Memory != MemoryHost
+	if r.GPUWait != "" || !onGPUs || r.IsImported() || r.IsPrediction() || r.Mode != Pipelined && r.Aggregate <= 1 {
 		return
 	}
 	if _, err := collectives.ParseOp(r.Op); err != nil {

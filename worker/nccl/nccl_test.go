@@ -278,7 +278,8 @@ func TestTwoRanksOnOneGPU(t *testing.T) {
 	all.Wait()
 	for rank, err := range errs {
 		var e *Error
-		if !errors.As(err, &e) || e.Code != 5 || !strings.Contains(err.Error(), "Duplicate GPU detected") || !strings.Contains(err.Error(), "one GPU in two ranks") {
+		if !errors.As(err, &e) || e.Code != 5 || !strings.Contains(err.Error(), "Duplicate GPU detected") ||
+			strings.Contains(err.Error(), hints[invalidUsage]) {
 			t.Errorf("rank %d: %v", rank, err)
 		}
 	}

@@ -29,8 +29,8 @@ var gpuPaths = []struct {
 	{"native between nodes", reports.NativeEngine, []int{2, 1}, false},
 }
 
-// oneCase opens a launch for a small AllReduce, and returns a function that measures it as req then says.
-func oneCase(t *testing.T, req *bench.Request, nodes []int) func() reports.Result {
+// openOneCase opens a launch for a small AllReduce.
+func openOneCase(t *testing.T, req *bench.Request, nodes []int) (*bench.Bench, bench.Case) {
 	req.Scopes, req.Ops = []string{reports.GlobalScope}, []collectives.Op{collectives.AllReduce}
 	req.Algorithms, req.Sizes, req.InPlace, req.Rotate = []string{"ring"}, []int64{96}, []bool{false}, true
 	spec := testSpec(req.Settings, nodes...)
@@ -42,9 +42,15 @@ func oneCase(t *testing.T, req *bench.Request, nodes []int) func() reports.Resul
 	if err != nil {
 		t.Fatal(err)
 	}
+	return s, cases[0]
+}
+
+// oneCase is openOneCase, and returns a function that measures the case as req then says.
+func oneCase(t *testing.T, req *bench.Request, nodes []int) func() reports.Result {
+	s, one := openOneCase(t, req, nodes)
 	return func() reports.Result {
 		t.Helper()
-		r, err := s.Measure(t.Context(), cases[0])
+		r, err := s.Measure(t.Context(), one)
 		if err != nil || r.Error != "" || r.Check() != nil || req.Checks > 0 && *r.Wrong != 0 {
 			t.Fatalf("%v %s, wrong %v, %v", err, r.Error, deref(r.Wrong), r.Check())
 		}
@@ -186,5 +192,32 @@ func TestCallsOfNCCL(t *testing.T) {
 		if got := gputest.Counter("libnccl.so.2", "fake_lines") - lines; got != req.Aggregate {
 			t.Errorf("-G %d: %d lines, want those of the first untimed iteration", req.GraphLaunches, got)
 		}
+	}
+}
+
+// A failure among queued iterations ends the batch on all ranks, with its cause.
+func TestFailureWhileQueued(t *testing.T) {
+	for _, c := range []struct {
+		engine, fault string
+		graph         int
+	}{
+		{reports.NativeEngine, "FAKECUDA_FAIL=cuGraphLaunch:25:700,cuLaunchKernel:110:700", 0},
+		{reports.NativeEngine, "FAKECUDA_FAIL=cuEventRecord:300:700", 0},
+		{reports.NativeEngine, "FAKECUDA_FAIL=cuEventElapsedTime:9:700", 0},
+		{reports.NCCLEngine, "FAKECUDA_FAIL=cuEventRecord:30:700", 0},
+		{reports.NCCLEngine, "FAKECUDA_FAIL=cuGraphLaunch:3:700", 4},
+		{reports.NCCLEngine, "FAKECUDA_FAIL=cuGraphInstantiateWithFlags:2:700", 4},
+	} {
+		t.Run(c.engine+" "+c.fault, func(t *testing.T) {
+			if !onFakeNCCL(t, c.fault) {
+				return
+			}
+			req := ncclRequest(t, c.engine)
+			req.Mode, req.Iterations, req.GraphLaunches, req.Checks = launch.Pipelined, 100, c.graph, 0
+			s, one := openOneCase(t, req, []int{2})
+			if _, err := s.Measure(t.Context(), one); err == nil || !strings.Contains(err.Error(), "ILLEGAL_ADDRESS") {
+				t.Errorf("%v, want the driver's error", err)
+			}
+		})
 	}
 }
