@@ -139,3 +139,19 @@ func TestLoggedDifferences(t *testing.T) {
 		}
 	}
 }
+
+// A case that fails with a setting has no log, which says nothing about what NCCL read or chose.
+func TestFailedCaseIsOneEffect(t *testing.T) {
+	r := rand.New(rand.NewPCG(13, 14))
+	trials := []Trial{trial(r, "base", 1, nil, "1"), trial(r, "tree", 1, nil, "1")}
+	for _, tr := range trials {
+		for i := range tr.Results {
+			tr.Results[i].Engine, tr.Results[i].Effective["NCCL_X"] = record.NCCLEngine, tr.Name
+		}
+	}
+	failed := &trials[1].Results[0]
+	failed.Error, failed.Seconds, failed.Effective = "no algorithm", nil, map[string]string{record.GPUModel: "H100"}
+	if s := mustTune(t, trials, nil).Settings[1]; s.Unheard != nil || !slices.Equal(s.Effects, []string{"fails in 1 of 3 cases"}) {
+		t.Errorf("%+v", s)
+	}
+}

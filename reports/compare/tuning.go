@@ -212,12 +212,22 @@ func (t *Tuning) inspectSetting(i int, rows []Row, cases map[string][][]record.R
 	}
 	counts, both := map[string]int{}, 0
 	var seen []string
+	note := func(effect string) {
+		counts[effect]++
+		seen = textfmt.AppendUnique(seen, effect)
+	}
 	for _, k := range order {
 		base, mine := cases[k][0], cases[k][i]
 		if len(base) == 0 || len(mine) == 0 {
 			continue
 		}
 		both++
+		if base[0].Error != "" || mine[0].Error != "" { // a failed case reports nothing else
+			if base[0].Error == "" {
+				note("fails")
+			}
+			continue
+		}
 		for k := range mine[0].Config {
 			if mine[0].OnNCCL() && isLogged(k) && mine[0].Config[k] != "" && mine[0].Config[k] != base[0].Config[k] &&
 				mine[0].Effective[k] == "" && len(mine[0].Effective) > 0 && !slices.Contains(s.Unheard, k) {
@@ -225,10 +235,7 @@ func (t *Tuning) inspectSetting(i int, rows []Row, cases map[string][][]record.R
 			}
 		}
 		for _, d := range effects(&base[0], &mine[0]) {
-			counts[d]++
-			if counts[d] == 1 {
-				seen = append(seen, d)
-			}
+			note(d)
 		}
 	}
 	const shown = 6
