@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -68,14 +67,6 @@ func resultDirs(cmd *cobra.Command) []string {
 		return []string{dir.DefValue} // so that the error names it
 	}
 	return dirs
-}
-
-// quoteIfUnsafe quotes a name that contains control characters or anything else that needs an escape.
-func quoteIfUnsafe(name string) string {
-	if q := strconv.Quote(name); q != `"`+name+`"` {
-		return q
-	}
-	return name
 }
 
 func showCommand() *cobra.Command {
