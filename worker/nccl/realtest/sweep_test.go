@@ -87,3 +87,16 @@ func TestSweepReportsUselessVariants(t *testing.T) {
 		t.Errorf("%+v", v)
 	}
 }
+
+func TestSweepKeepsTheOperationsThatRun(t *testing.T) {
+	m := newMachine(t, newest)
+	v := m.sweep("sweep --local 1x2 --sizes 1M --op broadcast,all_reduce --env NCCL_ALGO=Tree")["NCCL_ALGO=Tree"]
+	if len(v.results) != 2*2 || v.Unheard != nil {
+		t.Errorf("%d results, %+v", len(v.results), v.Tried)
+	}
+	for _, r := range v.results {
+		if hasTree := r.Op == "all_reduce"; hasTree != (r.Error == "") || hasTree != (choiceOf(r).algorithm == "Tree") {
+			t.Errorf("%s: choice %v, error %q", r.Op, choiceOf(r), r.Error)
+		}
+	}
+}
