@@ -94,7 +94,8 @@ async function check(page, file, printed) {
   page.on('pageerror', (e) => fault(`${e}`));
   page.on('request', (r) => r.url() !== `${origin}/${name}.html` && !r.url().startsWith('data:') && fault(`it requests ${r.url()}`));
   const drawn = async (view) => {
-    for (const blank of await page.evaluate(drawCharts)) fault(`${view}: ${blank} is blank`);
+    const blank = await page.evaluate(drawCharts);
+    if (blank.length) throw new Error(`${view}: blank: ${blank.join(', ')}`);
     const over = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
     if (over > 0) fault(`${view}: ${over} px wider than the window`);
   };
@@ -141,7 +142,7 @@ async function check(page, file, printed) {
 const queue = [...files], printed = new Set();
 await Promise.all([1, 2].map(async () => {
   const page = await (await browser.newContext({ bypassCSP: true })).newPage();
-  while (queue.length) await check(page, queue.shift(), printed);
+  for (let file; (file = queue.shift());) await check(page, file, printed).catch((e) => faults.push(`${basename(file, '.html')}: ${e.message}`));
 }));
 await browser.close();
 server.close();
