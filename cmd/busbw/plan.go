@@ -77,7 +77,8 @@ measured scale are marked. --output writes ordinary results for busbw report and
 	fl.SortFlags = false
 	fl.StringSliceVar(&f.ops, "op", []string{"all_reduce"}, "operations: "+joinNames(collectives.Ops()))
 	fl.StringVar(&f.engine, "engine", "", "nccl, or native for busbw's own schedules (default: nccl; with --like, as measured)")
-	fl.StringSliceVar(&f.algos, "algo", []string{record.BestAlgorithm}, "best for the engine's choice, or schedules, which imply --engine native")
+	fl.StringSliceVar(&f.algos, "algo", []string{record.BestAlgorithm},
+		"best for the engine's choice, or schedules, which imply --engine native")
 	fl.VarP(&f.series.minBytes, "minbytes", "b", "smallest size")
 	fl.VarP(&f.series.maxBytes, "maxbytes", "e", "largest size")
 	fl.IntVarP(&f.series.factor, "stepfactor", "f", 8, "size multiplier; 1 uses -i instead")
@@ -111,6 +112,8 @@ func (f *planFlags) validate(files []string) error {
 		return errors.New("busbw plan needs a description (busbw plan --example prints one), --profile NAME or --like FILE")
 	case len(files) == 1 && f.profile != "":
 		return errors.New("--profile replaces the description: give one of them")
+	case len(f.ops) == 0 || len(f.algos) == 0:
+		return errors.New("--op and --algo need at least one name")
 	case !slices.Contains(plan.Metrics(), plan.Metric(f.metric)):
 		return fmt.Errorf("--metric %q: expected auto, busbw or time", f.metric)
 	case f.check && len(f.like) == 0:

@@ -166,6 +166,7 @@ func TestPlanWrongUse(t *testing.T) {
 		{"unknown format", []string{c, "--format", "xml"}},
 		{"unknown engine", []string{c, "--engine", "mpi"}},
 		{"is for --engine native", []string{c, "--engine", "nccl", "--algo", "ring"}},
+		{"at least one name", []string{c, "--op="}},
 		{"--metric", []string{c, "--metric", "algbw"}},
 		{"one of them", []string{c, "--profile", "hgx-h100-ndr"}},
 		{"hgx-h100-ndr", []string{"--profile", "hgx-h100"}},

@@ -266,7 +266,8 @@ func (w *printer) stepTable(t *Step, s *Series) {
 		step := t.of(p)
 		seconds := step.Seconds()
 		g.rows = append(g.rows, []string{
-			strconv.Itoa(p.Nodes), strconv.Itoa(p.Ranks), reports.TimeText(p.Seconds*float64(t.Buckets)) + cmp.Or(p.extrapolationMark(), " "),
+			strconv.Itoa(p.Nodes), strconv.Itoa(p.Ranks),
+			reports.TimeText(p.Seconds*float64(t.Buckets)) + cmp.Or(p.extrapolationMark(), " "),
 			reports.TimeText(step.Exposed.Likely), reports.TimeText(seconds.Likely), shortTimes(seconds.Low, seconds.High),
 			reports.ShareText(step.ExposedShare()),
 		})

@@ -149,7 +149,8 @@ func TestFitFindsTheLinks(t *testing.T) {
 	var results []reports.Result
 	for _, nodes := range []int{1, 2, 4, 8} {
 		for bytes := int64(8); bytes <= 8<<30; bytes *= 4 {
-			results = append(results, ncclResult(collectives.AllReduce, nodes, 8, bytes, truth.Estimate(collectives.AllReduce, bytes, nodes).Seconds))
+			seconds := truth.Estimate(collectives.AllReduce, bytes, nodes).Seconds
+			results = append(results, ncclResult(collectives.AllReduce, nodes, 8, bytes, seconds))
 		}
 	}
 	results[40].Seconds[0] *= 10

@@ -10,6 +10,9 @@ import (
 // Extrapolating from fewer nodes matches the full simulation: a tree's time grows equally with each doubling, a
 // chain's with each node.
 func TestExtrapolationFromFewerNodes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("full simulations take seconds")
+	}
 	m := mustRead(t, small+"leaf: {nodes: 2, oversubscription: 2, latency_us: 1}\n").Described()
 	counts := []int{200, 256}
 	if testing.Short() {

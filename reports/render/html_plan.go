@@ -311,7 +311,8 @@ func stepRows(series []*record.Measurement) *pageTable {
 			textfmt.Size(s.Bytes), textfmt.Count(s.Buckets, "bucket"), textfmt.Time(s.Compute), textfmt.Percent(s.Overlap))
 		step := s.Seconds()
 		t.Rows = append(t.Rows, []string{
-			strconv.Itoa(m.Nodes), textfmt.Time(float64(s.Buckets) * m.Stats.Median), textfmt.Time(s.Exposed.Likely), textfmt.Time(step.Likely),
+			strconv.Itoa(m.Nodes), textfmt.Time(float64(s.Buckets) * m.Stats.Median),
+			textfmt.Time(s.Exposed.Likely), textfmt.Time(step.Likely),
 			spanText(&[2]float64{step.Low, step.High}, textfmt.Time), textfmt.Percent(s.ExposedShare()),
 		})
 	}
