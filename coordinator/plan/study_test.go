@@ -14,11 +14,7 @@ func TestExtrapolationFromFewerNodes(t *testing.T) {
 		t.Skip("full simulations take seconds")
 	}
 	m := mustRead(t, small+"leaf: {nodes: 2, oversubscription: 2, latency_us: 1}\n").Described()
-	counts := []int{200, 256}
-	if testing.Short() {
-		counts = counts[:1]
-	}
-	for _, nodes := range counts {
+	for _, nodes := range []int{200, 256} {
 		every(func(op collectives.Op, algorithm string) {
 			for _, bytes := range []int64{1 << 10, 1 << 20} {
 				s, err := m.study(op, algorithm, RoundSize(op, bytes, 4*nodes), nodes)
