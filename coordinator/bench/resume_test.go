@@ -91,7 +91,8 @@ func TestResumesEarlierTiming(t *testing.T) {
 	nodes := []launch.Node{{Host: "a", Ranks: 2}}
 	request := func(mode string, aggregate int) *Request {
 		return &Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{"ring"}, Scopes: []string{"intra"},
-			Sizes: []int64{8, 64}, InPlace: []bool{false}, Planned: 2, Mode: mode, Aggregate: aggregate, Engines: []string{reports.NCCLEngine}}
+			Sizes: []int64{8, 64}, InPlace: []bool{false}, Planned: 2, Mode: mode, Aggregate: aggregate,
+			Engines: []string{reports.NCCLEngine}}
 	}
 	for _, c := range []struct {
 		earlier, gpu bool

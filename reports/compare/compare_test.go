@@ -422,7 +422,8 @@ func TestCompareNamesItsRow(t *testing.T) {
 	}
 	c := mustCompare(t, []Side{{"a", side(1e-5)}, {"b", side(2e-5)}}, CompareOptions{Margin: 0.02})
 	end := c.Conclude()
-	if !strings.Contains(end.Speed, "2 times as slow, measured once (all_reduce float sum, out of place, scope intra, algorithm=tree, 8 B)") ||
+	if !strings.Contains(end.Speed,
+		"2 times as slow, measured once (all_reduce float sum, out of place, scope intra, algorithm=tree, 8 B)") ||
 		end.Next != "the same command with --launches 6, for both" {
 		t.Errorf("%+v", end)
 	}

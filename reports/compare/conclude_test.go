@@ -13,7 +13,8 @@ import (
 
 // once returns a side of one launch at two sizes, with these speeds.
 func once(label string, small, large float64) Side {
-	s := Side{label, []record.Result{recordtest.Sample("cross", "ring", 2, 8, 1e-5/small), recordtest.Sample("cross", "ring", 2, 1<<30, 1/large)}}
+	s := Side{label, []record.Result{recordtest.Sample("cross", "ring", 2, 8, 1e-5/small),
+		recordtest.Sample("cross", "ring", 2, 1<<30, 1/large)}}
 	for i := range s.Results {
 		s.Results[i].Run = label
 	}
@@ -27,7 +28,8 @@ func TestConclusionLeadsWithTheLargestChange(t *testing.T) {
 		variants   []Side
 		lead, best string
 	}{
-		{[]Side{once("b", .8, .8), once("c", 1.2, 1.2), once("d", 1.4, 1.4), once("e", 7.9, 8)}, "e against a: 8 times as fast, measured once", "e"},
+		{[]Side{once("b", .8, .8), once("c", 1.2, 1.2), once("d", 1.4, 1.4), once("e", 7.9, 8)},
+			"e against a: 8 times as fast, measured once", "e"},
 		{[]Side{once("b", 1.2, 1.2), once("c", .1, .1)}, "c against a: 10 times as slow, measured once", "b"},
 		{[]Side{once("b", .9, .9), once("c", .8, .8)}, "c against a: 20.0 % slower", "a"},
 		{[]Side{once("b", 2, .1)}, "b against a: 10 times as slow, measured once (all_reduce of 1 GiB", "a"},
@@ -64,7 +66,8 @@ func TestNoiseIsInconclusive(t *testing.T) {
 			[]record.Verdict{c.Verdict, s.Verdict}
 	}
 	compared, swept, verdicts := conclude()
-	if strings.Contains(compared+swept, "inconclusive") || !strings.Contains(swept, "keep the current") || slices.Contains(verdicts, record.Unknown) {
+	if strings.Contains(compared+swept, "inconclusive") || !strings.Contains(swept, "keep the current") ||
+		slices.Contains(verdicts, record.Unknown) {
 		t.Errorf("with 1 %% noise: %q, %q, %v", compared, swept, verdicts)
 	}
 	base, other, again = noisy(r, base), noisy(r, other), noisy(r, again)
@@ -89,7 +92,8 @@ func TestSweepLeadsWithTheLargestChange(t *testing.T) {
 	}{
 		{10, all(1.2), all(0.25), []string{"b is 4", "a is the best single setting"}},
 		{1, all(1.2), all(6), []string{"b is 6", "measured once", "best so far: b"}},
-		{10, map[int64]float64{1 << 10: 1.3, 64 << 20: 0.5}, nil, []string{"a is ", "the baseline is the best single", "use a only for jobs of 1 KiB"}},
+		{10, map[int64]float64{1 << 10: 1.3, 64 << 20: 0.5}, nil,
+			[]string{"a is ", "the baseline is the best single", "use a only for jobs of 1 KiB"}},
 	} {
 		end := mustTune(t, []Trial{trial(r, "base", c.launches, nil, "1"), trial(r, "a", c.launches, c.a, "2"),
 			trial(r, "b", c.launches, c.b, "3")}, nil).Conclude()

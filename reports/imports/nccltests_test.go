@@ -423,7 +423,8 @@ func TestCausesFromNCCLLog(t *testing.T) {
 		text, results := importText(t, c.text)
 		var ends Ends
 		ends.Add(text)
-		if got := ends.Conclude(results); !strings.Contains(got.Behind, c.cause) || !strings.Contains(got.Next, c.next) || text.Bad() != c.bad {
+		if got := ends.Conclude(results); !strings.Contains(got.Behind, c.cause) || !strings.Contains(got.Next, c.next) ||
+			text.Bad() != c.bad {
 			t.Errorf("%s\n%+v, bad %t", c.text, got, text.Bad())
 		}
 	}

@@ -46,8 +46,9 @@ func (l *Log) Surroundings() map[string]string {
 var (
 	tunerLoaded = lazyregexp.New(`^(?:TUNER/Plugin: Using tuner plugin (.{1,80})|TUNER/Plugin: Using (.{1,80}) \(v\d+\)` +
 		`|Using tuner plugin: '(.{1,80})')`)
-	tunerAbsent = lazyregexp.New(`[Uu]sing (?:internal|default) tuner|^TUNER/Plugin: Could not find|^External tuner plugin .* is unsupported`)
-	tunerNamed  = lazyregexp.New(`^(?:TUNER/Plugin: )?NCCL_TUNER_PLUGIN set (?:by environment )?to (\S{1,200})`)
+	tunerAbsent = lazyregexp.New(`[Uu]sing (?:internal|default) tuner|^TUNER/Plugin: Could not find` +
+		`|^External tuner plugin .* is unsupported`)
+	tunerNamed = lazyregexp.New(`^(?:TUNER/Plugin: )?NCCL_TUNER_PLUGIN set (?:by environment )?to (\S{1,200})`)
 )
 
 // parseTuner notes what a line says about the tuner plugin. NCCL tries several names, so a plugin that it loads

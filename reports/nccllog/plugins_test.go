@@ -73,15 +73,19 @@ func TestSurroundings(t *testing.T) {
 		{[]string{"TUNER/Plugin: Could not find: libnccl-tuner.so. Using internal tuner plugin."}, tuner("none"), nil},
 		{[]string{"TUNER/Plugin: Failed to find ncclTunerPlugin_v4 symbol.", "TUNER/Plugin: Using tuner plugin site"},
 			tuner("site"), remark("nccl-tuner")},
-		{[]string{"TUNER/Plugin: Using nccl_ofi_tuner (v3)", "TUNER/Plugin: Could not find: x"}, tuner("nccl_ofi_tuner"), remark("nccl-tuner")},
+		{[]string{"TUNER/Plugin: Using nccl_ofi_tuner (v3)", "TUNER/Plugin: Could not find: x"},
+			tuner("nccl_ofi_tuner"), remark("nccl-tuner")},
 		{[]string{"Using tuner plugin: 'old'"}, tuner("old"), remark("nccl-tuner")},
-		{[]string{"NCCL_TUNER_PLUGIN set by environment to /x.so", "TUNER/Plugin: Could not find: /x.so"}, tuner("none"), warn("nccl-tuner")},
+		{[]string{"NCCL_TUNER_PLUGIN set by environment to /x.so", "TUNER/Plugin: Could not find: /x.so"},
+			tuner("none"), warn("nccl-tuner")},
 
-		{[]string{"NET/OFI Selected provider is efa, fabric is efa (found 4 nics)"}, map[string]string{record.LibfabricProvider: "efa"}, nil},
+		{[]string{"NET/OFI Selected provider is efa, fabric is efa (found 4 nics)"},
+			map[string]string{record.LibfabricProvider: "efa"}, nil},
 		{[]string{"WARN NET/OFI Request 0x7f01 completed with error. RC: 103. Error: Unresponsive receiver. Completed length: 0"},
 			map[string]string{record.LibfabricErrors: "Unresponsive receiver"}, warn("nccl-warn")},
 		{[]string{failed}, map[string]string{record.LibfabricErrors: "aws-ofi-nccl initialization failed"}, warn("libfabric")},
-		{[]string{failed, "Using network IB"}, map[string]string{record.LibfabricErrors: "aws-ofi-nccl initialization failed"}, remark("libfabric")},
+		{[]string{failed, "Using network IB"},
+			map[string]string{record.LibfabricErrors: "aws-ofi-nccl initialization failed"}, remark("libfabric")},
 	} {
 		l := parsed(c.lines...)
 		if got := l.Surroundings(); !maps.Equal(got, c.want) {

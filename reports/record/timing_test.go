@@ -11,8 +11,9 @@ func TestUpgradeTiming(t *testing.T) {
 		change     func(*record.Result)
 		mode, wait string
 	}{
-		"earlier -z 0":       {func(*record.Result) {}, record.Blocking, record.WaitPerCollective},
-		"earlier -z 3 -m 4":  {func(r *record.Result) { r.Mode, r.Aggregate = record.Barrier, 4 }, record.Barrier, record.WaitPerCollective},
+		"earlier -z 0": {func(*record.Result) {}, record.Blocking, record.WaitPerCollective},
+		"earlier -z 3 -m 4": {func(r *record.Result) { r.Mode, r.Aggregate = record.Barrier, 4 },
+			record.Barrier, record.WaitPerCollective},
 		"earlier -z 3":       {func(r *record.Result) { r.Mode = record.Barrier }, record.Barrier, ""},
 		"today's -z 0":       {func(r *record.Result) { r.GPUWait = record.WaitPerBatch }, record.Pipelined, record.WaitPerBatch},
 		"host memory":        {func(r *record.Result) { r.Memory = record.MemoryHost }, record.Pipelined, ""},

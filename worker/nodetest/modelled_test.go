@@ -286,3 +286,21 @@ func printScale(t *testing.T) {
 		fmt.Printf("| %.0f | %.1f | %.1f | %.1f | %.0f |\n", nodes, 1e3*calls, 1e3*nvlink, 1e3*port, gbps)
 	}
 }
+
+// At a large size a wait costs next to nothing, so the events of -z 0 must give the time that the host's clock gives
+// with -z 2, inside a node and between nodes.
+func TestModelledQueuedIterations(t *testing.T) {
+	c := startModelled(t, 2)
+	for _, scope := range []string{reports.IntraScope, reports.GlobalScope} {
+		var seconds [2]float64
+		for i, z := range []string{"0", "2"} {
+			r := c.command(t, nil, "run", "--scope", scope, "--op", "all_reduce", "--algo", "hierarchical", "--sizes", "1G",
+				"-c", "0", "-w", "1", "-n", "5", "-z", z)
+			seconds[i] = reports.Median(r.Seconds)
+		}
+		t.Logf("%s: -z 0 takes %.4g s, -z 2 %.4g s", scope, seconds[0], seconds[1])
+		if ratio := seconds[0] / seconds[1]; !(math.Abs(ratio-1) <= 0.03) {
+			t.Errorf("%s: -z 0 takes %.3f of the time of -z 2, want the same within 3 %%", scope, ratio)
+		}
+	}
+}
