@@ -50,6 +50,7 @@ func Random(r *rand.Rand) record.Result {
 		res.Hosts = []string{"a", "b", "c"}
 		res.PortFaults[i].Node = i % 3
 	}
+	res.UpgradeTiming() // as reading does
 	if res.Split != nil {
 		res.Nodes = max(res.Nodes, 1)
 		res.Split = &record.Split{Rule: "AND 0x7", Nodes: res.Nodes}
