@@ -81,7 +81,7 @@ type tunedRange struct {
 // all else to NCCL. won is the number of such ranges. text is empty if NCCL's log shows no choices.
 func (t *Tuning) Tuner(trials []Trial) (text string, won int) {
 	var winners, fallback strings.Builder
-	for _, head := range t.tunedHeads() {
+	for _, head := range t.tunedHeads(trials[0].Results) {
 		ranges, own := t.tunedRanges(head, trials)
 		for _, r := range ranges {
 			if r.winner == 0 {
@@ -114,12 +114,18 @@ func (t *Tuning) Tuner(trials []Trial) (text string, won int) {
 	return tunerHeader + winners.String() + tunerFallback + fallback.String(), won
 }
 
-// tunedHeads returns the first Head of each operation and scope that a tuner file supports.
-func (t *Tuning) tunedHeads() (heads []string) {
-	seen := map[string]bool{}
+// tunedHeads returns the first Head of each operation and communicator that a tuner file supports. Two scopes can
+// have communicators that a tuner cannot tell apart: intra and global on one node, or cross and a split.
+func (t *Tuning) tunedHeads(baseline []record.Result) (heads []string) {
+	seen := map[tunerLine]bool{}
 	for _, b := range t.Bands {
-		k := fmt.Sprint(b.firstRow.Op, b.firstRow.Scope)
-		if slices.Contains(tunerOps, b.firstRow.Op) && !seen[k] {
+		measured := b.onePerSize(baseline)
+		if len(measured) == 0 || !slices.Contains(tunerOps, b.firstRow.Op) {
+			continue
+		}
+		k := lineFor(measured[0])
+		k.from, k.to = 0, 0
+		if !seen[k] {
 			seen[k] = true
 			heads = append(heads, b.Head)
 		}
@@ -156,18 +162,18 @@ func (t *Tuning) tunedRanges(head string, trials []Trial) (ranges []tunedRange, 
 }
 
 // winsInEveryTable reports whether the band's winner is the faster one, with one choice, in each table that measured
-// the operation, scope and size of base. A line applies to every type, reduction, root and placement. And a band's
-// winner is faster on average, but need not be at each of its sizes.
+// the operation, communicator and size of base. A line applies to every type, reduction, root and placement. And a
+// band's winner is faster on average, but need not be at each of its sizes.
 func (t *Tuning) winsInEveryTable(band *Band, trials []Trial, base *record.Result) bool {
 	baseline, winner := trials[0].Results, trials[band.Winner].Results
 	choice := winningChoice(band, trials, base)
 	for i := range t.Bands {
 		other := &t.Bands[i]
-		if other.firstRow.Op != base.Op || other.firstRow.Scope != base.Scope {
+		if other.firstRow.Op != base.Op {
 			continue
 		}
 		for _, r := range other.onePerSize(baseline) {
-			if r.RequestedBytes() != base.RequestedBytes() {
+			if r.RequestedBytes() != base.RequestedBytes() || !lineFor(base).covers(r) {
 				continue
 			}
 			faster := other.medianTime(winner, r.Bytes) < other.medianTime(baseline, r.Bytes)
@@ -186,6 +192,12 @@ func lineFor(r *record.Result) tunerLine {
 		l.nodes = anyCount
 	}
 	return l
+}
+
+// covers reports whether the line applies to the communicator of r.
+func (l tunerLine) covers(r *record.Result) bool {
+	own := lineFor(r)
+	return l.ranks == own.ranks && (l.nodes == own.nodes || l.nodes == anyCount || own.nodes == anyCount && l.nodes == 1)
 }
 
 // closeGaps merges lines of single sizes so that they cover everything up to the last. The last one gets no upper
@@ -226,7 +238,7 @@ func (b *Band) medianTime(results []record.Result, size int64) float64 {
 	var times []float64
 	for i := range results {
 		if r := &results[i]; b.has(r) && r.Bytes == size && len(r.Seconds) > 0 {
-			times = append(times, stats.Median(r.Seconds))
+			times = append(times, r.LaunchTime())
 		}
 	}
 	if len(times) == 0 {

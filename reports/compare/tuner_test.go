@@ -117,22 +117,54 @@ func TestTunerIgnoresGroups(t *testing.T) {
 	}
 }
 
+// A second table, in which the variant wins only at 1 GiB, joins one in which it also wins at 1 MiB.
 func TestTunerNeedsAllTablesToAgree(t *testing.T) {
-	tree := map[string]string{"NCCL_ALGO": "Tree"}
-	trials := []Trial{tunerTrial("base", "Ring", "24", nil), tunerTrial("v", "Tree", "24", tree, 1<<20, 1<<30)}
-	for i, more := range []Trial{tunerTrial("base", "Ring", "24", nil), tunerTrial("v", "Tree", "24", tree, 1<<30)} {
-		for _, r := range more.Results {
-			r.Redop = "max"
-			trials[i].Results = append(trials[i].Results, r)
+	const small, large = "allreduce,1048576,1048576,tree,simple,0,", "allreduce,1073741824,1073741824,tree,simple,0,"
+	split := func(r *record.Result) {
+		r.Nodes, r.Groups, r.Split = 8, 4, &record.Split{Rule: "DIV 16", Nodes: 2, Names: make([]string, 4)}
+	}
+	for name, c := range map[string]struct {
+		first, second func(*record.Result)
+		want          string
+	}{
+		"reductions": {second: func(r *record.Result) { r.Redop = "max" }, want: large + "2,16\n"},
+		"types":      {second: func(r *record.Result) { r.Dtype = "half" }, want: large + "2,16\n"},
+		"types of a split": {first: split, want: large + "2,16\n", second: func(r *record.Result) {
+			split(r)
+			r.Dtype = "half"
+		}},
+		"intra and global on one node": {first: func(r *record.Result) { r.Nodes = 1 },
+			second: func(r *record.Result) { r.Nodes, r.Scope = 1, record.IntraScope }, want: large + "1,16\n"},
+		"cross and a split with its groups": {
+			first: func(r *record.Result) {
+				r.Nodes, r.Groups, r.Split = 16, 8, &record.Split{Rule: "AND 0x7", Nodes: 16, Names: make([]string, 8)}
+			},
+			second: func(r *record.Result) { r.Nodes, r.Groups, r.Scope = 16, 8, record.CrossScope }, want: large + "16,16\n"},
+		"other communicators": {first: split, want: large + "1,8\n" + small + "2,16\n" + large + "2,16\n",
+			second: func(r *record.Result) { r.Nodes, r.Groups, r.Ranks, r.Scope = 8, 8, 8, record.IntraScope }},
+	} {
+		tree := map[string]string{"NCCL_ALGO": "Tree"}
+		trials := []Trial{{Name: "base"}, {Name: "v"}}
+		add := func(change func(*record.Result), faster ...int64) {
+			for i, more := range []Trial{tunerTrial("base", "Ring", "24", nil), tunerTrial("v", "Tree", "24", tree, faster...)} {
+				for _, r := range more.Results {
+					if change != nil {
+						change(&r)
+					}
+					trials[i].Results = append(trials[i].Results, r)
+				}
+			}
 		}
-	}
-	tuning, err := Tune(trials, nil, 0.02)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, _ := tuning.Tuner(trials)
-	own, _, _ := strings.Cut(text, "# busbw: end\n")
-	if want := "allreduce,1073741824,1073741824,tree,simple,0,2,16\n"; withoutComments(own) != want {
-		t.Errorf("expected %q in\n%s", want, own)
+		add(c.first, 1<<20, 1<<30)
+		add(c.second, 1<<30)
+		tuning, err := Tune(trials, nil, 0.02)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, _ := tuning.Tuner(trials)
+		own, _, _ := strings.Cut(text, "# busbw: end\n")
+		if !slices.Equal(slices.Sorted(strings.Lines(withoutComments(own))), slices.Sorted(strings.Lines(c.want))) {
+			t.Errorf("%s: expected %q in\n%s", name, c.want, own)
+		}
 	}
 }
