@@ -79,8 +79,9 @@ func (c *Comparison) speedText(all []outcome) string {
 			listed = append(listed, fmt.Sprintf("%d more with smaller changes", len(all)-i))
 		}
 	}
-	if best, ok := c.best(all); ok && (len(all) > 1 || all[0].mixed) {
-		parts = slices.Insert(parts, 1, "best over all sizes: "+c.label(best))
+	common, over := c.commonRows(all)
+	if best, ok := c.best(all, common); ok && (len(all) > 1 || all[0].mixed) {
+		parts = slices.Insert(parts, 1, "best over "+over+": "+c.label(best))
 	}
 	if listed != nil {
 		parts = append(parts, "largest changes of the others: "+strings.Join(listed, ", "))
@@ -88,17 +89,50 @@ func (c *Comparison) speedText(all []outcome) string {
 	return strings.Join(parts, "; ")
 }
 
-// best returns the side with the highest mean speed. Only the baseline and variants that are faster somewhere count,
-// and none with an invalid result. ok is false if no side stands out.
-func (c *Comparison) best(all []outcome) (side int, ok bool) {
-	mean := math.Inf(-1)
+// contenders returns the variants that can be the best: those that are faster somewhere, and have no invalid result.
+func (c *Comparison) contenders(all []outcome) (sides []int) {
+	for _, o := range all {
+		if o.faster && !c.disqualified(o.side) {
+			sides = append(sides, o.side)
+		}
+	}
+	return sides
+}
+
+// commonRows returns the rows in which every contender has a change, and their name in a sentence.
+func (c *Comparison) commonRows(all []outcome) (rows []*Row, name string) {
+	sides := c.contenders(all)
+	name = "all sizes"
+	for i := range c.Rows {
+		r := &c.Rows[i]
+		has := func(side int) bool { return r.Cells[side].Change != nil }
+		switch {
+		case !slices.ContainsFunc(sides, func(side int) bool { return !has(side) }):
+			rows = append(rows, r)
+		case slices.ContainsFunc(sides, has):
+			name = "the sizes that all have"
+		}
+	}
+	return rows, name
+}
+
+// best returns the baseline or the contender with the highest mean speed over rows. ok is false if no side stands out.
+func (c *Comparison) best(all []outcome, rows []*Row) (side int, ok bool) {
+	if len(rows) == 0 {
+		return 0, false
+	}
+	most := math.Inf(-1)
 	baselineValid := !c.disqualified(0)
 	if baselineValid {
-		mean = 0
+		most = 0
 	}
-	for _, o := range all {
-		if o.faster && o.mean > mean && !c.disqualified(o.side) {
-			side, mean = o.side, o.mean
+	for _, contender := range c.contenders(all) {
+		sum := 0.0
+		for _, r := range rows {
+			sum += math.Log1p(*r.Cells[contender].Change)
+		}
+		if sum > most {
+			side, most = contender, sum
 		}
 	}
 	if side > 0 {

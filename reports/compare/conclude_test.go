@@ -119,6 +119,45 @@ func TestPluginVariableCanWin(t *testing.T) {
 	}
 }
 
+// NCCL's log shows that it read NCCL_IB_QPS_PER_CONNECTION, but not what that changes.
+func TestVariableThatNCCLReadCanWin(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		speed       float64
+		read, inert bool
+	}{
+		{"NCCL_IB_QPS_PER_CONNECTION", 2, true, false},
+		{"NCCL_IB_QPS_PER_CONNECTION", 1, true, true},
+		{"NCCL_IB_QPS_PER_CONECTION", 2, false, true},
+		{"NCCL_MAX_CTAS", 2, true, true},
+	} {
+		r := rand.New(rand.NewPCG(11, 12))
+		trials := []Trial{trial(r, "base", 10, nil, "1"), trial(r, "v", 10, map[int64]float64{64 << 20: c.speed}, "1")}
+		for i := range trials[0].Results {
+			base, mine := &trials[0].Results[i], &trials[1].Results[i]
+			base.Engine, base.Config = record.NCCLEngine, nil
+			mine.Engine, mine.Config = record.NCCLEngine, map[string]string{c.name: "4"}
+			if c.read {
+				mine.Effective[c.name] = "4"
+			}
+		}
+		got := mustTune(t, trials, nil)
+		if s := got.Settings[1]; s.Inert != c.inert || (got.bestSetting() == 1) == c.inert {
+			t.Errorf("%+v: %+v, best %d", c, s, got.bestSetting())
+		}
+	}
+}
+
+// A log of only the large sizes must not win because it lacks those at which the others gain little.
+func TestBestSideIsJudgedOnCommonSizes(t *testing.T) {
+	short := once("c", 1, 2)
+	short.Results = short.Results[1:]
+	got := mustCompare(t, []Side{once("a", 1, 1), once("b", 1, 3), short}, CompareOptions{Margin: 0.02}).Conclude().Speed
+	if want := "best over the sizes that all have: b"; !strings.Contains(got, want) {
+		t.Errorf("%q lacks %q", got, want)
+	}
+}
+
 func TestLoggedDifferences(t *testing.T) {
 	crowded := map[string]string{record.NCCLAffinity: "4 GPUs share 1 CPU", record.NCCLSharedCPUs: "4 GPUs share 1 CPU"}
 	for _, c := range []struct {

@@ -43,6 +43,7 @@ type Tried struct {
 	Effects  []string `json:"effects,omitempty"` // what the ranks report differently from the baseline
 	Inert    bool     `json:"inert,omitempty"`   // the ranks report no difference
 	Unheard  []string `json:"unheard,omitempty"` // its variables that NCCL's log never mentions
+	opaque   []string // its variables that NCCL read, and whose effect the log need not show
 }
 
 // Band is a range of sizes of one operation in one scope. A launch is scored by the geometric mean of its speed
@@ -234,6 +235,7 @@ func (t *Tuning) inspectSetting(i int, rows []Row, cases map[string][][]record.R
 				s.Unheard = append(s.Unheard, k)
 			}
 		}
+		s.opaque = textfmt.AppendUnique(s.opaque, opaqueVariables(&base[0], &mine[0])...)
 		for _, d := range effects(&base[0], &mine[0]) {
 			note(d)
 		}
@@ -256,6 +258,19 @@ func (t *Tuning) inspectSetting(i int, rows []Row, cases map[string][][]record.R
 // isLogged reports whether NCCL itself reads a setting, and so logs it.
 func isLogged(name string) bool {
 	return strings.HasPrefix(name, "NCCL_") && name != "NCCL_TUNER_CONFIG_FILE"
+}
+
+// opaqueVariables returns the variables in which two results on NCCL differ and that NCCL read, except those whose
+// whole effect is the logged choice. NCCL_IB_QPS_PER_CONNECTION or NCCL_BUFFSIZE change only the speed.
+func opaqueVariables(base, mine *record.Result) (names []string) {
+	for _, name := range changedSettings(base.Config, mine.Config) {
+		isChoice := slices.Contains(choiceVariables, name) || slices.Contains(channelVariables, name)
+		if mine.OnNCCL() && !isChoice && base.Effective[name] != mine.Effective[name] {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // effects lists what the ranks report differently from the baseline.
@@ -453,6 +468,10 @@ func (t *Tuning) judge() {
 		e := at[i]
 		e.P = new(q)
 		e.Verdict = verdictFor([2]float64{1 + e.Between[0], 1 + e.Between[1]}, q, floors[i])
+		if s := &t.Settings[e.Setting]; s.Inert && s.opaque != nil && (e.Verdict == Faster || e.Verdict == Slower) {
+			s.Inert = false
+			s.Effects = []string{"NCCL read " + textfmt.SanitizeText(strings.Join(s.opaque, ", ")) + "; only the speed shows the effect"}
+		}
 	}
 	if need := LeastLaunches(max(t.Tests, 1)); t.Tests > 0 && fewest < need {
 		t.Warnings = append(t.Warnings,
