@@ -127,7 +127,7 @@ func TestNCCLTestsRefusals(t *testing.T) {
 		"-J absent/out.json":                    "no such file",
 		"--out x":                               "unknown flag",
 		"--split 7":                             "AND 0x7",
-		"--split MOD3":                          "same size",
+		"--local 1x4 --split MOD3 -r 1":         "has ranks 0 to 0",
 		"-d all -o all -r all -b 8 -e 64K -i 8": "limit of a results file",
 	} {
 		if _, err := parseRun(line); !errors.As(err, new(usageError)) || !strings.Contains(err.Error(), reason) {

@@ -32,6 +32,7 @@ type Case struct {
 	customGroups bool           // groups is explicit rather than derived from the scope
 	split        *record.Split  // set if the groups are those of Request.Split
 	unlike       bool           // with split: params describes only the first group
+	smaller      [][]int        // with split: for each smaller size of a group, the nodes of the ranks of the first such group
 	pairs        []reports.Pair // in scope "pairs": the pair of each group
 	blocks       [][]int        // in scope "blocks": the nodes of each group
 	port         int            // in pair tests: the one RDMA port that each rank uses, counted from 1; 0: all
@@ -79,12 +80,11 @@ func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err 
 			notes = append(notes, why+"; a single rank has no bandwidth")
 		}
 		notes = append(notes, g.notes()...)
-		ranks := len(g.groups[0])
 		for _, op := range r.Ops {
-			if op.Rooted() && r.Root >= ranks {
+			first := r.firstCase(g, op, nodes)
+			if ranks := first.minRanks(); op.Rooted() && r.Root >= ranks {
 				return nil, nil, fmt.Errorf("root %d: a group of scope %s has ranks 0 to %d", r.Root, scope, ranks-1)
 			}
-			first := r.firstCase(g, op, nodes)
 			for _, c := range r.eachArgument(first) {
 				cs, ns, err := r.casesOf(c)
 				if err != nil {
@@ -97,6 +97,10 @@ func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err 
 				}
 			}
 		}
+	}
+	if r.NoFP8 != "" {
+		cases = slices.DeleteFunc(cases, func(c Case) bool { return c.nccl && (c.dtype == reduce.F8E4M3 || c.dtype == reduce.F8E5M2) })
+		notes = append(notes, "-d all leaves out f8e4m3 and f8e5m2 on NCCL, as nccl-tests does; "+r.NoFP8)
 	}
 	if len(cases) == 0 {
 		why := cmp.Or(strings.Join(notes, "; "), "no size was given")
@@ -126,10 +130,19 @@ func (r *Request) firstCase(g grouping, op collectives.Op, nodes []launch.Node) 
 	c := Case{scope: g.scope, op: op, dtype: r.Dtype, redop: r.Redop, groups: g.groups}
 	c.split, c.customGroups, c.unlike = g.split, g.split != nil, g.unlike
 	c.params = collectives.Params{Ranks: len(g.groups[0]), Root: r.Root, Channels: r.env().MinCTAs}
-	for _, rank := range g.groups[0] {
-		c.params.Nodes = append(c.params.Nodes, launch.NodeOf(nodes, rank))
+	c.params.Nodes = nodesOf(g.groups[0], nodes)
+	for _, group := range g.smaller {
+		c.smaller = append(c.smaller, nodesOf(group, nodes))
 	}
 	return c
+}
+
+// nodesOf returns the node of each rank of a group.
+func nodesOf(group []int, nodes []launch.Node) (of []int) {
+	for _, rank := range group {
+		of = append(of, launch.NodeOf(nodes, rank))
+	}
+	return of
 }
 
 // eachArgument returns c with each requested type, reduction and root that its operation has, in the order of nccl-tests.
@@ -142,7 +155,7 @@ func (r *Request) eachArgument(c Case) (cases []Case) {
 		redops = []reduce.Op{reduce.Sum, reduce.Prod, reduce.Max, reduce.Min, reduce.Avg}
 	}
 	if r.AllRoots && c.op.Rooted() {
-		roots = launch.RankRange(0, c.params.Ranks)
+		roots = launch.RankRange(0, c.minRanks())
 	}
 	for _, c.dtype = range dtypes {
 		for _, c.redop = range redops {
@@ -189,6 +202,9 @@ func (r *Request) casesOf(like Case) (cases []Case, notes []string, err error) {
 				notes = append(notes, err.Error())
 				continue
 			}
+		}
+		if name == reports.AutoAlgorithm {
+			fit = like.fitSmallerGroups(fit)
 		}
 		ran++
 		for _, bytes := range r.Sizes {

@@ -29,6 +29,12 @@ func (s *Bench) Measure(ctx context.Context, c Case) (res reports.Result, err er
 		if res.Predicted, err = s.verifyAndPredict(c); err != nil {
 			return res, err
 		}
+		for _, own := range c.smallerCases() {
+			own.pieces = s.req.piecesOf(own, s.gpu)
+			if _, err := s.verifyAndPredict(own); err != nil {
+				return res, err
+			}
+		}
 	}
 	body := s.caseBody(c)
 	if c.nccl {
@@ -143,6 +149,9 @@ func (s *Bench) caseBody(c Case) launch.CaseBody {
 	}
 	if c.customGroups {
 		body.Groups = c.groups
+	}
+	for _, own := range c.smallerCases() {
+		body.Smaller = append(body.Smaller, launch.GroupShape{Ranks: own.params.Ranks, Count: own.count, Pieces: s.req.piecesOf(own, s.gpu)})
 	}
 	return body
 }

@@ -72,6 +72,20 @@ func (s *Bench) ncclUniqueIDs(ctx context.Context, c Case) ([][]byte, error) {
 	return ids, nil
 }
 
+// WhyNoFP8 returns why some node's NCCL cannot reduce 8-bit floats, or "".
+func (s *Bench) WhyNoFP8(ctx context.Context) (string, error) {
+	replies, err := ask[launch.NCCLReply](ctx, s, launch.KindNCCL, func(int) any { return launch.NCCLBody{Probe: true} }, commandGrace)
+	if err != nil {
+		return "", err
+	}
+	for i, r := range replies {
+		if r.NoFP8 != "" {
+			return launch.NodeName(s.Nodes, i) + ": " + textfmt.Clean(r.NoFP8, 200), nil
+		}
+	}
+	return "", nil
+}
+
 // setNCCLWireLimit sets NCCL's inter-node limit and returns header lines. NCCL uses every active port that it may,
 // regardless of the number of ranks.
 func (s *Bench) setNCCLWireLimit(nodes []launch.OpenReply) []string {

@@ -29,6 +29,7 @@ type Request struct {
 	Redop              reduce.Op
 	Root               int
 	AllDtypes          bool             // measure every type instead of Dtype
+	NoFP8              string           // with AllDtypes: why the 8-bit floats are left out on NCCL; "": they are measured
 	AllRedops          bool             // measure every reduction instead of Redop
 	AllRoots           bool             // measure every root instead of Root
 	Split              record.SplitRule // cuts scope global into groups

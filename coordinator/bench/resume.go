@@ -39,7 +39,7 @@ func (r *Request) CheckSameSetup(kept []reports.Result, nodes []launch.Node) err
 	if !slices.Equal(first.Hosts, hosts) {
 		return fmt.Errorf("it was measured on %s, and this cluster is %s", strings.Join(first.Hosts, ", "), strings.Join(hosts, ", "))
 	}
-	if had, have := first.Ranks*first.Groups, launch.Ranks(nodes); had != have {
+	if had, have := first.TotalRanks(), launch.Ranks(nodes); had != have {
 		return fmt.Errorf("it was measured with %d ranks, and this cluster has %d", had, have)
 	}
 	if err := r.adoptTiming(kept); err != nil {

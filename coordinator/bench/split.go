@@ -4,18 +4,19 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/reports"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // grouping is the groups of ranks of one scope.
 type grouping struct {
-	scope  string
-	groups [][]int
-	split  *record.Split // set if Request.Split cut the scope into several groups
-	unlike bool          // the groups are spread over their nodes in different ways
+	scope   string
+	groups  [][]int       // the first is the largest
+	smaller [][]int       // the first group of each other size
+	split   *record.Split // set if Request.Split cut the scope into several groups
+	unlike  bool          // the groups are spread over their nodes in different ways
 }
 
 // groupingOf returns the groups of a scope, after Request.Split.
@@ -36,17 +37,58 @@ func (r *Request) groupingOf(scope string, nodes []launch.Node) (grouping, error
 	}
 	g := grouping{scope: scope, groups: groups, split: &record.Split{Rule: r.Split.String()}}
 	first := ranksPerNode(groups[0], places)
-	for i, group := range groups {
-		if len(group) != len(groups[0]) {
-			return g, fmt.Errorf("split %s of %d ranks: group 0 would have %d ranks and group %d would have %d, "+
-				"but groups that run side by side need the same size", r.Split, len(places), len(groups[0]), i, len(group))
+	var sizes []int
+	for _, group := range groups {
+		if len(group) != len(groups[0]) && !slices.Contains(sizes, len(group)) {
+			g.smaller = append(g.smaller, group)
 		}
+		sizes = append(sizes, len(group))
 		counts := ranksPerNode(group, places)
 		g.unlike = g.unlike || !slices.Equal(counts, first)
 		g.split.Nodes = max(g.split.Nodes, len(counts))
 		g.split.Names = append(g.split.Names, groupName(group, places, nodes))
 	}
+	if g.smaller != nil {
+		g.split.Ranks = sizes
+	}
 	return g, nil
+}
+
+// smallerCases returns c as its groups with fewer ranks run it, one for each number of ranks. Like nccl-tests, each
+// rounds the size for itself.
+func (c Case) smallerCases() (cases []Case) {
+	for _, nodes := range c.smaller {
+		own := c
+		own.params.Ranks, own.params.Nodes, own.smaller = len(nodes), nodes, nil
+		own.count = elementCount(c.op, c.bytes, int64(c.dtype.Size()), int64(len(nodes)))
+		cases = append(cases, own)
+	}
+	return cases
+}
+
+// fitSmallerGroups returns the algorithms that the smaller groups can run too, or all if there is none. With MOD 3 on
+// two nodes of 8, group 0 has three ranks on each and could run a hierarchical one, but group 1 could not.
+func (c Case) fitSmallerGroups(algorithms []string) []string {
+	fit := slices.Clone(algorithms)
+	for _, own := range c.smallerCases() {
+		fit = slices.DeleteFunc(fit, func(name string) bool {
+			_, err := collectives.New(c.op, name, own.params)
+			return err != nil
+		})
+	}
+	if len(fit) == 0 {
+		return algorithms
+	}
+	return fit
+}
+
+// minRanks returns the number of ranks of the case's smallest group.
+func (c Case) minRanks() int {
+	n := c.params.Ranks
+	for _, nodes := range c.smaller {
+		n = min(n, len(nodes))
+	}
+	return n
 }
 
 // notes returns the header lines of a split.
@@ -55,11 +97,15 @@ func (g grouping) notes() (notes []string) {
 		return nil
 	}
 	notes = append(notes, fmt.Sprintf("split %s: scope global runs as %d groups of %s, side by side",
-		g.split.Rule, len(g.groups), textfmt.Count(len(g.groups[0]), "rank")))
+		g.split.Rule, len(g.groups), g.split.RanksText(len(g.groups[0]))))
 	if len(g.groups[0]) == 1 {
 		notes[0] += "; a single rank has no bandwidth"
 	}
-	if g.unlike {
+	switch {
+	case g.smaller != nil:
+		notes = append(notes, "as in nccl-tests, size and busbw are computed for group 0, the largest; "+
+			"groups of different sizes have no common limit or prediction")
+	case g.unlike:
 		notes = append(notes, "these groups are spread over their nodes in different ways, so they have no common limit or prediction")
 	}
 	return notes

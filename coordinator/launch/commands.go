@@ -94,6 +94,8 @@ type CaseBody struct {
 	Verbs     bool     `json:"verbs"`              // use queue pairs instead of TCP between processes
 	Reopen    bool     `json:"reopen,omitempty"`   // replace the links, because some node needs other queue pairs
 	Graph     bool     `json:"graph,omitempty"`    // in GPU memory, run small sizes as CUDA graphs
+	// Smaller describes the groups that have fewer ranks than the first, one entry for each number of ranks.
+	Smaller []GroupShape `json:"smaller,omitempty"`
 	// Captured is the number of iterations in the CUDA graph of nccl-tests' -G; 0: no such graph.
 	Captured   int  `json:"captured,omitempty"`
 	Unalign    int  `json:"unalign,omitempty"`     // offset of the input and output, in elements
@@ -104,6 +106,23 @@ type CaseBody struct {
 	Register string `json:"register,omitempty"`
 	// Islands holds GPUs.Islands of every node. If it is set, the buffers are in GPU memory.
 	Islands [][]int `json:"islands,omitempty"`
+}
+
+// GroupShape replaces the Count and Pieces of a CaseBody in the groups of a number of ranks.
+type GroupShape struct {
+	Ranks  int   `json:"ranks"`
+	Count  int64 `json:"count"`
+	Pieces int   `json:"pieces"`
+}
+
+// ShapeOf returns the shape of the groups of a number of ranks. ok is false unless they are among the smaller ones.
+func (b *CaseBody) ShapeOf(ranks int) (shape GroupShape, ok bool) {
+	for _, s := range b.Smaller {
+		if s.Ranks == ranks {
+			return s, true
+		}
+	}
+	return GroupShape{Ranks: ranks, Count: b.Count, Pieces: b.Pieces}, false
 }
 
 // NeedsReply reports whether a node's ranks need other connections or receive buffers than they have.
@@ -353,8 +372,9 @@ type NCCLBody struct {
 
 // NCCLReply holds one ID per group. An ID that another node creates is empty.
 type NCCLReply struct {
-	None    string   `json:"none,omitempty"` // with Probe: why the node cannot use NCCL
-	Version string   `json:"version"`        // "2.23.4"
+	None    string   `json:"none,omitempty"`   // with Probe: why the node cannot use NCCL
+	Version string   `json:"version"`          // "2.23.4"
+	NoFP8   string   `json:"no_fp8,omitempty"` // why this NCCL cannot reduce 8-bit floats on the node's GPUs
 	IDs     [][]byte `json:"ids"`
 	Notes   []string `json:"notes,omitempty"` // settings from the node's nccl.conf files
 }

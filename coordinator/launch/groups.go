@@ -60,7 +60,7 @@ func GroupsOf(b CaseBody, nodes []Node) ([][]int, error) {
 	}
 	seen := make([]bool, Ranks(nodes))
 	for i, g := range b.Groups {
-		if len(g) != len(b.Groups[0]) {
+		if _, smaller := b.ShapeOf(len(g)); len(g) == 0 || len(g) != len(b.Groups[0]) && !smaller {
 			return nil, fmt.Errorf("scope %s: group 0 has %d ranks and group %d has %d", b.Scope, len(b.Groups[0]), i, len(g))
 		}
 		for _, r := range g {

@@ -11,6 +11,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/settings"
 	"busbw/reports"
 )
 
@@ -44,7 +45,7 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 	s.printNotes(o.Request.Notes)
 	err = s.withCluster(ctx, id, func(l *launcher) error {
 		l.adoptDefaults(ctx, o.Request)
-		w, err := o.planWorkload(l, file)
+		w, err := o.planWorkload(ctx, l, file)
 		if err != nil {
 			return err
 		}
@@ -85,7 +86,7 @@ func newWorkload(req *bench.Request, nodes []launch.Node) (workload, error) {
 }
 
 // planWorkload expands the request into cases. With --resume, it verifies that they continue the stored run.
-func (o RunOptions) planWorkload(l *launcher, file *resultFile) (w workload, err error) {
+func (o RunOptions) planWorkload(ctx context.Context, l *launcher, file *resultFile) (w workload, err error) {
 	req := o.Request
 	nodes, err := launch.Nodes(l.members, l.Ranks)
 	if err != nil {
@@ -98,6 +99,7 @@ func (o RunOptions) planWorkload(l *launcher, file *resultFile) (w workload, err
 		l.known.Restore(file.stored)
 		req.MaxPorts = bench.PortsPerRank(file.stored) // earlier releases used one port per rank
 	}
+	l.fitDtypes(ctx, nodes, req)
 	req.SkipDuplicateScope = true
 	w, err = newWorkload(req, nodes)
 	if n := len(file.stored); err == nil && n > 0 && file.stored[0].Planned > n && file.stored[0].Planned != len(w.cases)*o.Launches {
@@ -113,6 +115,31 @@ func (o RunOptions) planWorkload(l *launcher, file *resultFile) (w workload, err
 		return w, resumeError(file.Path, err)
 	}
 	return w, nil
+}
+
+// fitDtypes leaves the 8-bit floats out of -d all on NCCL, in all requests, if a node's GPUs or one of the libraries
+// cannot reduce them. The cases depend on that, so a short launch asks each library first. If that launch fails, so
+// will the measuring one, which reports why.
+func (l *launcher) fitDtypes(ctx context.Context, nodes []launch.Node, requests ...*bench.Request) {
+	known, knownFor := l.known, l.knownFor
+	why, asked := "", map[string]bool{}
+	for _, req := range requests {
+		library := req.NCCL[settings.LibraryName] + ":" + req.NCCL[settings.LibraryPathName]
+		if !req.AllDtypes || !req.OnNCCL() || asked[library] || why != "" {
+			continue
+		}
+		asked[library] = true
+		probe := *req
+		probe.SkipLimits = true
+		_ = l.launchOnce(ctx, l.members, nodes, &probe, func(ctx context.Context, b *bench.Bench) (err error) {
+			why, err = b.WhyNoFP8(ctx)
+			return err
+		})
+		l.known, l.knownFor, l.nextLaunch = known, knownFor, 0
+	}
+	for _, req := range requests {
+		req.NoFP8 = why
+	}
 }
 
 // resumeError explains that the run in a file differs from the requested one.

@@ -116,10 +116,42 @@ func TestSplitLayouts(t *testing.T) {
 			}
 		})
 	}
-	simulate(t, "unequal groups", func(t *testing.T) {
-		_, err := Run(t.Context(), setupOn(newCluster(t, 2, 8), t.Output()), splitOptions(t, "MOD 3"))
-		if !errors.As(err, new(UsageError)) || !strings.Contains(err.Error(), "group 0 would have 6 ranks") {
-			t.Errorf("got %v", err)
+}
+
+// DIV 32 leaves a group of two nodes at the end of ten.
+func TestSplitIntoUnequalGroups(t *testing.T) {
+	simulate(t, "a slow port in the small group", func(t *testing.T) {
+		sim, o := newCluster(t, 10, 8), splitOptions(t, "DIV 32")
+		sim.SlowPorts = map[simcluster.Port]float64{{Node: 9, Rail: 5}: 0.5}
+		out, err := Run(t.Context(), setupOn(sim, t.Output()), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		stored := readResults(t, out.Stored.Path)
+		if r := stored[0]; r.Ranks != 32 || r.TotalRanks() != 80 || r.Limit != nil || r.Predicted != nil {
+			t.Errorf("%d of %d ranks, limit %v, prediction %v", r.Ranks, r.TotalRanks(), r.Limit, r.Predicted)
+		}
+		for _, format := range []string{reports.TableFormat, reports.NCCLFormat} {
+			var b strings.Builder
+			err := reports.Render(&b, format, stored)
+			for _, want := range []string{"3 groups of 16 to 32 ranks", "group 2 (gpu008, gpu009)"} {
+				if err != nil || !strings.Contains(b.String(), want) {
+					t.Errorf("format %s lacks %q (%v):\n%s", format, want, err, &b)
+				}
+			}
+		}
+		o.Output, o.Resume = "", out.Stored.Path
+		if _, err := Run(t.Context(), setupOn(sim, t.Output()), o); err != nil {
+			t.Errorf("resume: %v", err)
+		}
+	})
+	simulate(t, "only group 0 is spread evenly", func(t *testing.T) {
+		o := splitOptions(t, "MOD 3")
+		o.Request.Ops, o.Request.Sizes = collectives.Ops(), []int64{1 << 10, 1 << 20, 1 << 30}
+		o.Request.Algorithms = []string{reports.AutoAlgorithm}
+		out, err := Run(t.Context(), setupOn(newCluster(t, 2, 8), t.Output()), o)
+		if want := 3 * len(o.Request.Ops); err != nil || len(out.Results) != want {
+			t.Errorf("%d of %d results: %v", len(out.Results), want, err)
 		}
 	})
 }

@@ -74,7 +74,7 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 		if err := cmp.Or(s.adaptToNodes(ctx), ctx.Err()); err != nil {
 			return err
 		}
-		if err := s.prepare(); err != nil {
+		if err := s.prepare(ctx); err != nil {
 			return err
 		}
 		out = &s.SweepResult
@@ -143,7 +143,7 @@ func (s *sweep) adaptToNodes(ctx context.Context) (err error) {
 }
 
 // prepare expands each variant into cases for the nodes that joined.
-func (s *sweep) prepare() error {
+func (s *sweep) prepare(ctx context.Context) error {
 	nodes, err := launch.Nodes(s.members, s.Ranks)
 	if err != nil {
 		return err
@@ -152,6 +152,7 @@ func (s *sweep) prepare() error {
 	for _, f := range s.files {
 		stored = append(stored, f.results...)
 	}
+	s.fitDtypes(ctx, nodes, s.opts.Requests...)
 	for i, req := range s.opts.Requests {
 		w, err := newWorkload(req, nodes)
 		if err != nil {

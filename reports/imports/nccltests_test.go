@@ -447,3 +447,31 @@ func TestBlockingModes(t *testing.T) {
 		}
 	}
 }
+
+// NCCL_TESTS_SPLIT="DIV 3" on four ranks. The rows have the busbw of the three ranks of group 0.
+func TestGroupsOfDifferentSizes(t *testing.T) {
+	const log = `# Collective test starting: all_reduce_perf
+# nThread 1 nGpus 1 minBytes 1048576 maxBytes 1048576 step: 2(factor) warmup iters: 1 iters: 20 agg iters: 1 validation: 1 graph: 0
+# Using devices
+#  Rank  0 Group  0 Pid     10 on      gpu01 device  0 [0x18] NVIDIA H100
+#  Rank  1 Group  0 Pid     11 on      gpu01 device  1 [0x2a] NVIDIA H100
+#  Rank  2 Group  0 Pid     12 on      gpu02 device  0 [0x18] NVIDIA H100
+#  Rank  3 Group  1 Pid     13 on      gpu02 device  1 [0x2a] NVIDIA H100
+#       size         count      type   redop    root     time   algbw   busbw #wrong     time   algbw   busbw #wrong
+#        (B)    (elements)                               (us)  (GB/s)  (GB/s)            (us)  (GB/s)  (GB/s)
+     1048576        262144     float     sum      -1    34.95   30.00   40.00      0    34.95   30.00   40.00      0
+# Out of bounds values : 0 OK
+# Avg bus bandwidth    : 40
+`
+	var all []reports.Result
+	_, err := Read(strings.NewReader(log), "log", func(r reports.Result) error {
+		all = append(all, r)
+		return nil
+	})
+	if err != nil || len(all) != 2 {
+		t.Fatalf("%d results: %v", len(all), err)
+	}
+	if r := all[0]; r.Ranks != 3 || r.Groups != 2 || r.Nodes != 2 || r.Scope != reports.GlobalScope {
+		t.Errorf("%d groups of %d ranks on %d nodes, scope %s", r.Groups, r.Ranks, r.Nodes, r.Scope)
+	}
+}

@@ -17,6 +17,35 @@ type Split struct {
 	Rule  string   `json:"rule"`  // as SplitRule.String returns it
 	Nodes int      `json:"nodes"` // the most that one group spans
 	Names []string `json:"names"` // by group, where its ranks are: "local rank 3 of gpu01 to gpu64"
+	// Ranks holds the number of ranks of each group, if they differ. Result.Ranks is then that of group 0, the largest.
+	Ranks []int `json:"ranks,omitempty"`
+}
+
+// RanksText returns the size of the groups, of which the first has the given ranks: "8 ranks", "5 to 6 ranks". s may be nil.
+func (s *Split) RanksText(first int) string {
+	if s == nil || len(s.Ranks) == 0 {
+		return textfmt.Count(first, "rank")
+	}
+	return fmt.Sprintf("%d to %d ranks", slices.Min(s.Ranks), first)
+}
+
+// GroupRanks returns the number of ranks of group g.
+func (r *Result) GroupRanks(g int) int {
+	if r.Split == nil || g >= len(r.Split.Ranks) {
+		return r.Ranks
+	}
+	return r.Split.Ranks[g]
+}
+
+// TotalRanks returns the number of ranks of all groups.
+func (r *Result) TotalRanks() (n int) {
+	if r.Split == nil || len(r.Split.Ranks) == 0 {
+		return r.Ranks * max(r.Groups, 1)
+	}
+	for _, ranks := range r.Split.Ranks {
+		n += ranks
+	}
+	return n
 }
 
 // SplitRule computes a color from a global rank, as NCCL_TESTS_SPLIT does. Ranks of one color form a group. The zero
@@ -137,6 +166,10 @@ func (r *Result) checkSplit() error {
 		return fmt.Errorf("a split has %d names and groups of %d nodes: expected %d names and 1 to %d nodes",
 			len(s.Names), s.Nodes, r.Groups, r.Nodes)
 	}
+	if len(s.Ranks) > 0 && (len(s.Ranks) != r.Groups || slices.Min(s.Ranks) < 1 || slices.Max(s.Ranks) != r.Ranks) {
+		return fmt.Errorf("a split has %d sizes from %d to %d: expected %d sizes from 1 to %d",
+			len(s.Ranks), slices.Min(s.Ranks), slices.Max(s.Ranks), r.Groups, r.Ranks)
+	}
 	return nil
 }
 
@@ -159,15 +192,17 @@ func mergeGroupTimes(launches []Result) []float64 {
 	var byGroup [][]float64
 	for i := range launches {
 		r := &launches[i]
-		if r.Split == nil || r.Error != "" || len(r.RankP50) == 0 || len(r.RankP50) != r.Ranks*r.Groups ||
+		if r.Split == nil || r.Error != "" || len(r.RankP50) == 0 || len(r.RankP50) != r.TotalRanks() ||
 			len(r.Split.Names) != r.Groups {
 			continue
 		}
 		if byGroup == nil {
 			byGroup = make([][]float64, r.Groups)
 		}
+		rest := r.RankP50
 		for g := range min(r.Groups, len(byGroup)) {
-			byGroup[g] = append(byGroup[g], slices.Max(r.RankP50[g*r.Ranks:(g+1)*r.Ranks]))
+			byGroup[g] = append(byGroup[g], slices.Max(rest[:r.GroupRanks(g)]))
+			rest = rest[r.GroupRanks(g):]
 		}
 	}
 	var merged []float64

@@ -61,6 +61,7 @@ func Random(r *rand.Rand) record.Result {
 	if res.Staged != nil {
 		*res.Staged = min(*res.Staged, 1)
 	}
+	res.UpgradeTiming() // as readers do
 	return res
 }
 

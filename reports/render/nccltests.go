@@ -444,7 +444,7 @@ type ncclDevice struct {
 
 // devicesOf returns up to maxDevices ranks in global order.
 func devicesOf(m *record.Measurement) (devices []ncclDevice) {
-	total := m.Ranks * max(m.Groups, 1)
+	total := m.TotalRanks()
 	per := total
 	if m.Nodes > 0 && total%m.Nodes == 0 {
 		per = total / m.Nodes
@@ -469,7 +469,7 @@ func writeDevices(b *bytes.Buffer, m *record.Measurement) {
 	for _, d := range devicesOf(m) {
 		fmt.Fprintf(b, "#  Rank %2d Group %2d on %10s device %2d [%s] %s\n", d.Rank, d.Group, d.Host, d.Device, d.Memory, d.Model)
 	}
-	if m.Ranks*max(m.Groups, 1) > maxDevices {
+	if m.TotalRanks() > maxDevices {
 		b.WriteString("#  ...\n")
 	}
 }
@@ -499,6 +499,9 @@ func bytesText(r *record.Result) string {
 func groupsText(r *record.Result) string {
 	if r.Ranks == 0 {
 		return "ranks unknown"
+	}
+	if r.TotalRanks() != r.Ranks*max(r.Groups, 1) {
+		return fmt.Sprintf("%d groups of %s", r.Groups, r.Split.RanksText(r.Ranks))
 	}
 	return fmt.Sprintf("%d x %d ranks", max(r.Groups, 1), r.Ranks)
 }

@@ -159,7 +159,7 @@ const maxVariants = 4
 
 // describeGroups returns the groups, the link and the limit of m.
 func describeGroups(m *record.Measurement) string {
-	w := fmt.Sprintf("%d group%s of %d rank%s", max(m.Groups, 1), textfmt.Plural(max(m.Groups, 1)), m.Ranks, textfmt.Plural(m.Ranks))
+	w := textfmt.Count(max(m.Groups, 1), "group") + " of " + m.Split.RanksText(m.Ranks)
 	if m.Ranks == 0 {
 		w = "an unknown number of ranks"
 	}

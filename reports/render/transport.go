@@ -194,7 +194,7 @@ func scopeLine(m *record.Measurement, transport string) string {
 
 // ranksText returns the number of ranks per group and the number of concurrent groups.
 func ranksText(m *record.Measurement) string {
-	ranks := textfmt.Count(m.Ranks, "rank")
+	ranks := m.Split.RanksText(m.Ranks)
 	switch {
 	case m.Ranks == 0:
 		return "an unknown number of ranks"

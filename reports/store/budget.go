@@ -53,7 +53,7 @@ func memorySize(r *record.Result) int {
 		n += int(unsafe.Sizeof(d)) + len(d.Name) + len(d.Value) + len(d.From) + 8*cap(d.Nodes)
 	}
 	if r.Split != nil {
-		n += int(unsafe.Sizeof(*r.Split)) + len(r.Split.Rule) + stringsSize(r.Split.Names)
+		n += int(unsafe.Sizeof(*r.Split)) + len(r.Split.Rule) + stringsSize(r.Split.Names) + 8*cap(r.Split.Ranks)
 	}
 	for _, f := range r.PortFaults {
 		n += int(unsafe.Sizeof(f)) + len(f.Error)

@@ -89,7 +89,7 @@ func describeFile(dir, file string, info fs.FileInfo) record.HistoryEntry {
 		launches[fmt.Sprintf("%s %d", r.Run, r.Launch)] = true
 		e.Records++
 		e.Source, e.Planned = r.Source, r.Planned
-		e.Ranks, e.Nodes = max(e.Ranks, r.Ranks*max(r.Groups, 1)), max(e.Nodes, r.Nodes)
+		e.Ranks, e.Nodes = max(e.Ranks, r.TotalRanks()), max(e.Nodes, r.Nodes)
 		if r.HasSize() && (!sized || r.RequestedBytes() < e.Least) {
 			e.Least, sized = r.RequestedBytes(), true
 		}

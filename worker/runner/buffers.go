@@ -43,10 +43,11 @@ func (s *slots) plan(k *rank, c *activeCase, rotate bool, ranks int) {
 	if c.nccl {
 		s.needWork = 0
 	}
-	s.needIn, s.needOut = c.sizes(k.me)
+	own := c.inGroup(k.group)
+	s.needIn, s.needOut = own.sizes(k.me)
 	s.inPlace, s.inAt, s.outAt = c.InPlace, 0, 0
 	if s.inPlace {
-		block := c.Count / int64(len(c.groups[0])) * int64(c.Dtype.Size())
+		block := own.block() * int64(c.Dtype.Size())
 		switch c.Op {
 		case collectives.AllGather, collectives.Gather:
 			s.inAt = int64(k.me) * block
@@ -66,7 +67,7 @@ func (s *slots) plan(k *rank, c *activeCase, rotate bool, ranks int) {
 	}
 	s.count, s.nccl = 1, c.register != ""
 	if s.nccl { // sizes must be equal on all ranks
-		all := stride(c.unalign + c.Count*int64(c.Dtype.Size()))
+		all := stride(c.unalign + own.Count*int64(c.Dtype.Size()))
 		s.strideOut = all
 		if !s.inPlace {
 			s.strideIn = all
@@ -86,7 +87,7 @@ func (s *slots) plan(k *rank, c *activeCase, rotate bool, ranks int) {
 
 // sizes returns the bytes of a rank's input and output (collectives/schedule/placement.go). A program may touch
 // less: in place, a rank's own block is already there.
-func (c *activeCase) sizes(me int) (in, out int64) {
+func (c groupCase) sizes(me int) (in, out int64) {
 	all := c.Count * int64(c.Dtype.Size())
 	block := c.block() * int64(c.Dtype.Size())
 	at := func(root bool, n int64) int64 {

@@ -20,16 +20,32 @@ import (
 
 // activeCase is the case that the ranks are prepared to run.
 type activeCase struct {
-	collectives.Case
-	groups   [][]int // global ranks
-	nccl     bool    // it runs on NCCL
-	onGPUs   bool    // its buffers are in GPU memory
-	captured int     // iterations in the CUDA graph of -G; 0: none
-	unalign  int64   // offset of the input and output, in bytes
+	collectives.Case                          // of the first group, which is the largest
+	groups           [][]int                  // global ranks
+	smaller          map[int]collectives.Case // of groups with fewer ranks, by their number
+	nccl             bool                     // it runs on NCCL
+	onGPUs           bool                     // its buffers are in GPU memory
+	captured         int                      // iterations in the CUDA graph of -G; 0: none
+	unalign          int64                    // offset of the input and output, in bytes
 	// register is how its buffers are registered with NCCL, or "".
 	register  string
 	ctx       context.Context // the runner's context
 	graphSets int             // buffer sets with a CUDA graph; 0 if graphs are not used
+}
+
+// groupCase is the collective of one group.
+type groupCase struct {
+	collectives.Case
+	ranks int
+}
+
+// inGroup returns the collective of group g.
+func (c *activeCase) inGroup(g int) groupCase {
+	ranks := len(c.groups[g])
+	if own, ok := c.smaller[ranks]; ok {
+		return groupCase{own, ranks}
+	}
+	return groupCase{c.Case, ranks}
 }
 
 // Limits on a coordinator's requests.
@@ -61,7 +77,7 @@ func (r *runner) prepareCase(ctx context.Context, b launch.CaseBody) (any, error
 	}
 	r.active = c
 	if err := r.onActiveRanks(func(k *rank) (err error) {
-		k.program, err = k.exec.Compile(c.Case)
+		k.program, err = k.exec.Compile(c.inGroup(k.group).Case)
 		return err
 	}); err != nil {
 		return nil, err
@@ -138,14 +154,19 @@ func (r *runner) parseCase(b launch.CaseBody) (*activeCase, error) {
 	if c.Redop, err = reduce.ParseOp(b.Redop); err != nil {
 		return nil, err
 	}
-	p := collectives.Params{Ranks: len(c.groups[0]), Root: b.Root, Pieces: b.Pieces, Channels: b.Channels}
-	for _, g := range c.groups[0] {
-		p.Nodes = append(p.Nodes, launch.NodeOf(r.spec.Nodes, g))
-	}
-	if c.Schedule, err = collectives.New(c.Op, b.Algorithm, p); err != nil {
+	c.Root, c.InPlace = b.Root, b.InPlace
+	if c.Case, err = r.withSchedule(c.Case, b, c.groups[0]); err != nil {
 		return nil, err
 	}
-	c.Root, c.Count, c.InPlace = b.Root, b.Count, b.InPlace
+	c.smaller = map[int]collectives.Case{}
+	for _, g := range c.groups {
+		if _, done := c.smaller[len(g)]; done || len(g) == len(c.groups[0]) {
+			continue
+		}
+		if c.smaller[len(g)], err = r.withSchedule(c.Case, b, g); err != nil {
+			return nil, err
+		}
+	}
 	c.unalign = int64(b.Unalign) * int64(c.Dtype.Size())
 	for _, k := range r.ranks {
 		k.group = slices.IndexFunc(c.groups, func(g []int) bool { return slices.Contains(g, k.global) })
@@ -159,6 +180,18 @@ func (r *runner) parseCase(b launch.CaseBody) (*activeCase, error) {
 		})
 	}
 	return c, nil
+}
+
+// withSchedule returns c with the count and the schedule of a group.
+func (r *runner) withSchedule(c collectives.Case, b launch.CaseBody, group []int) (_ collectives.Case, err error) {
+	shape, _ := b.ShapeOf(len(group))
+	p := collectives.Params{Ranks: len(group), Root: b.Root, Pieces: shape.Pieces, Channels: b.Channels}
+	for _, rank := range group {
+		p.Nodes = append(p.Nodes, launch.NodeOf(r.spec.Nodes, rank))
+	}
+	c.Count = shape.Count
+	c.Schedule, err = collectives.New(c.Op, b.Algorithm, p)
+	return c, err
 }
 
 // team returns a rank's group for the executor. Each GPU island counts as a separate process, and so does each rank
@@ -195,7 +228,7 @@ func (r *runner) connect(ctx context.Context, c *activeCase, b launch.CaseBody) 
 	return r.onActiveRanks(func(k *rank) (err error) {
 		t := r.team(c, k)
 		if t.Apart() && !b.Verbs {
-			peers := t.Peers(c.Schedule)
+			peers := t.Peers(c.inGroup(k.group).Schedule)
 			if b.Islands != nil {
 				peers = slices.DeleteFunc(peers, k.gpuLink.Here)
 			}

@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"busbw/collectives"
+	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports"
@@ -36,6 +37,9 @@ func (r *runner) openNCCL(b launch.NCCLBody) (any, error) {
 	}
 	reply := launch.NCCLReply{Version: r.nccl.library.String(), IDs: make([][]byte, len(b.Groups)),
 		Notes: confFileNotes(r.root, homeDir(), r.nccl.library.Version)}
+	if err := nccl.Offers(r.nccl.library.Version, r.minCompute(), 1, collectives.AllReduce, reduce.F8E4M3, reduce.Sum); err != nil {
+		reply.NoFP8 = err.Error()
+	}
 	for i, g := range b.Groups {
 		if len(g) == 0 || launch.NodeOf(r.spec.Nodes, g[0]) != r.spec.Node {
 			continue
@@ -47,6 +51,11 @@ func (r *runner) openNCCL(b launch.NCCLBody) (any, error) {
 		reply.IDs[i] = id[:]
 	}
 	return reply, nil
+}
+
+// minCompute returns the lowest compute capability of the ranks' GPUs.
+func (r *runner) minCompute() int {
+	return slices.MinFunc(r.gpus.own, func(a, b gpu.Info) int { return a.Compute() - b.Compute() }).Compute()
 }
 
 // loadNCCL sets up NCCL's environment and log, and then loads the library, unless that was done before.
@@ -70,8 +79,7 @@ func (r *runner) joinNCCL(ctx context.Context, c *activeCase, b launch.CaseBody)
 	if len(b.NCCL) != len(c.groups) {
 		return "", fmt.Errorf("%d ids for %d groups", len(b.NCCL), len(c.groups))
 	}
-	compute := slices.MinFunc(r.gpus.own, func(a, b gpu.Info) int { return a.Compute() - b.Compute() }).Compute()
-	if err := nccl.Offers(r.nccl.library.Version, compute, len(c.groups[0]), c.Op, c.Dtype, c.Redop); err != nil {
+	if err := nccl.Offers(r.nccl.library.Version, r.minCompute(), len(c.groups[0]), c.Op, c.Dtype, c.Redop); err != nil {
 		return err.Error(), nil
 	}
 	refused = r.whyNoRegistration(b)
@@ -142,8 +150,8 @@ func (r *runner) abortNCCL() {
 	}
 }
 
-// ncclCall returns the case's collective on the given buffers.
-func (c *activeCase) ncclCall(b collectives.Buffers) nccl.Call {
+// ncclCall returns the group's collective on the given buffers.
+func (c groupCase) ncclCall(b collectives.Buffers) nccl.Call {
 	return nccl.Call{Op: c.Op, Dtype: c.Dtype, Redop: c.Redop, Root: c.Root, Count: c.Count, In: b.In, Out: b.Out}
 }
 
@@ -153,7 +161,8 @@ func (k *rank) queueNCCL(c *activeCase, abort *collectives.Abort, b collectives.
 	if comm == nil {
 		return k.ncclError(abort, nccl.ErrGone)
 	}
-	call := c.ncclCall(b)
+	own := c.inGroup(k.group)
+	call := own.ncclCall(b)
 	if n > 1 {
 		if err := comm.StartGroup(c.ctx, call); err != nil {
 			return k.ncclError(abort, err)
@@ -161,7 +170,7 @@ func (k *rank) queueNCCL(c *activeCase, abort *collectives.Abort, b collectives.
 	}
 	err := comm.Queue(c.ctx, call, k.gpuCtx.Stream())
 	for i := 1; i < n && err == nil; i++ {
-		err = comm.Queue(c.ctx, c.ncclCall(k.nextBuffers()), k.gpuCtx.Stream())
+		err = comm.Queue(c.ctx, own.ncclCall(k.nextBuffers()), k.gpuCtx.Stream())
 	}
 	if n > 1 {
 		err = cmp.Or(err, comm.EndGroup(c.ctx, call))

@@ -59,7 +59,7 @@ func (m *mesh) planLinks(r *runner, c *activeCase) (replace bool) {
 	m.wanted = map[int][]int{}
 	last := r.first + r.spec.Nodes[r.spec.Node].Ranks
 	here := func(rank int) bool { return rank >= r.first && rank < last }
-	for _, g := range c.groups {
+	for i, g := range c.groups {
 		if !slices.ContainsFunc(g, here) {
 			continue
 		}
@@ -69,7 +69,7 @@ func (m *mesh) planLinks(r *runner, c *activeCase) (replace bool) {
 			if !here(me) {
 				continue
 			}
-			peers := slices.DeleteFunc(t.Peers(c.Schedule), func(p int) bool { return r.isLocalStagedPeer(me, p) })
+			peers := slices.DeleteFunc(t.Peers(c.inGroup(i).Schedule), func(p int) bool { return r.isLocalStagedPeer(me, p) })
 			if len(peers) == 0 {
 				continue
 			}

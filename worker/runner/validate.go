@@ -26,7 +26,7 @@ func (r *runner) validate(b launch.CheckBody) (any, error) {
 	for i := range b.Rounds {
 		err := r.onActiveRanks(func(k *rank) error {
 			bufs := k.slots.at(i % k.slots.count)
-			if err := k.fill(r.active, bufs); err != nil {
+			if err := k.fill(r.active.inGroup(k.group), bufs); err != nil {
 				return err
 			}
 			if err := k.exec.Barrier(); err != nil {
@@ -35,13 +35,13 @@ func (r *runner) validate(b launch.CheckBody) (any, error) {
 			if err := k.runValidated(r.active, r.abort, bufs); err != nil {
 				return err
 			}
-			n, at, err := k.compare(r.active, bufs.Out)
+			n, at, err := k.compare(r.active.inGroup(k.group), bufs.Out)
 			if err != nil {
 				return err
 			}
 			if l := k.global - r.first; n > 0 {
 				if wrong[l] == 0 {
-					first[l] = fmt.Sprintf("rank %d element %d of %d", k.global, at, r.active.Count)
+					first[l] = fmt.Sprintf("rank %d element %d of %d", k.global, at, r.active.inGroup(k.group).Count)
 				}
 				wrong[l] += n
 			}
@@ -76,11 +76,11 @@ func (k *rank) runValidated(c *activeCase, abort *collectives.Abort, b collectiv
 }
 
 // block returns the elements per rank of an operation that splits its buffer.
-func (c *activeCase) block() int64 { return c.Count / int64(len(c.groups[0])) }
+func (c groupCase) block() int64 { return c.Count / int64(c.ranks) }
 
 // fill writes a rank's input and poisons its output.
-func (k *rank) fill(c *activeCase, b collectives.Buffers) error {
-	n := len(c.groups[0])
+func (k *rank) fill(c groupCase, b collectives.Buffers) error {
+	n := c.ranks
 	if k.gpuCtx != nil {
 		period := reduce.Source(c.Dtype, k.me, 0, len(b.In))
 		if c.Op.Reduces() {
@@ -100,8 +100,8 @@ func (k *rank) fill(c *activeCase, b collectives.Buffers) error {
 }
 
 // compare counts the wrong elements in a rank's output, and returns the index of the first.
-func (k *rank) compare(c *activeCase, out []byte) (wrong, first int64, err error) {
-	n := len(c.groups[0])
+func (k *rank) compare(c groupCase, out []byte) (wrong, first int64, err error) {
+	n := c.ranks
 	if c.Op == collectives.AllToAll || ((c.Op == collectives.AllGather || c.Op == collectives.Gather) && len(out) > 0) {
 		return k.compareBlocks(c, out)
 	}
@@ -121,13 +121,13 @@ func (k *rank) compare(c *activeCase, out []byte) (wrong, first int64, err error
 
 // compareBlocks checks an output that has one block per rank. Block i is rank i's input or, in alltoall, its block
 // for this rank.
-func (k *rank) compareBlocks(c *activeCase, out []byte) (wrong, first int64, err error) {
+func (k *rank) compareBlocks(c groupCase, out []byte) (wrong, first int64, err error) {
 	bytes := c.block() * int64(c.Dtype.Size())
 	at := int64(0)
 	if c.Op == collectives.AllToAll {
 		at = int64(k.me) * c.block()
 	}
-	for i := range c.groups[0] {
+	for i := range c.ranks {
 		n, f, err := k.compareSource(c, out[int64(i)*bytes:int64(i+1)*bytes], i, at)
 		if err != nil {
 			return wrong, first, err
@@ -142,16 +142,16 @@ func (k *rank) compareBlocks(c *activeCase, out []byte) (wrong, first int64, err
 
 // compareResult compares out with the expected reduction from element from on, and compareSource with a rank's
 // input. Both run where the buffers are.
-func (k *rank) compareResult(c *activeCase, out []byte, from int64) (wrong, first int64, err error) {
+func (k *rank) compareResult(c groupCase, out []byte, from int64) (wrong, first int64, err error) {
 	if k.gpuCtx == nil {
-		wrong, first = reduce.Check(out, c.Dtype, c.Redop, len(c.groups[0]), from)
+		wrong, first = reduce.Check(out, c.Dtype, c.Redop, c.ranks, from)
 		return wrong, first, nil
 	}
-	wrong, first, err = k.gpuCtx.Check(out, reduce.Result(c.Dtype, c.Redop, len(c.groups[0]), from, len(out)), c.Dtype.Size())
+	wrong, first, err = k.gpuCtx.Check(out, reduce.Result(c.Dtype, c.Redop, c.ranks, from, len(out)), c.Dtype.Size())
 	return wrong, from + first, err
 }
 
-func (k *rank) compareSource(c *activeCase, out []byte, source int, from int64) (wrong, first int64, err error) {
+func (k *rank) compareSource(c groupCase, out []byte, source int, from int64) (wrong, first int64, err error) {
 	if k.gpuCtx == nil {
 		wrong, first = reduce.CheckSource(out, c.Dtype, source, from)
 		return wrong, first, nil

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/coordinator/bench"
 	"busbw/reports"
 )
 
@@ -513,6 +514,27 @@ func TestCommandLineOfNCCLTests(t *testing.T) {
 func TestSplitMask(t *testing.T) {
 	t.Parallel()
 	checkSplitMask(t, reports.NativeEngine)
+}
+
+func TestSplitIntoUnequalGroups(t *testing.T) {
+	t.Parallel()
+	checkUnequalGroups(t, reports.NativeEngine, "--local 3x2 --split DIV4 --algo "+strings.Join(bench.Algorithms(), ","), 4, 6)
+}
+
+// checkUnequalGroups validates every operation in groups that round the size differently.
+func checkUnequalGroups(t *testing.T, engine, flags string, first, total int) {
+	line := "run --op all_reduce,broadcast,reduce,all_gather,reduce_scatter,alltoall,gather,scatter,sendrecv " +
+		"--scope global --sizes 1000 --inplace both -n 1 -w 1 --engine " + engine + " " + flags
+	cmd, out, errs := clitest.Command(t, strings.Fields(line)...)
+	if err := cmd.Run(); err != nil {
+		t.Fatalf("%v\n%s\n%s", err, out, errs)
+	}
+	for _, r := range clitest.Results(t, cmd.Dir) {
+		unchecked := r.Wrong == nil && !r.InPlace
+		if r.Error != "" || unchecked || r.HasWrongData() || r.Ranks != first || r.TotalRanks() != total || len(r.RankP50) != total {
+			t.Errorf("want valid groups of up to %d ranks, %d in all: %+v", first, total, r)
+		}
+	}
 }
 
 func checkSplitMask(t *testing.T, engine string) {

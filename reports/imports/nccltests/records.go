@@ -20,7 +20,8 @@ import (
 // testRun is a run while it is being worked out.
 type testRun struct {
 	parser.TestRun
-	opInferred bool // Op follows from the numbers alone
+	opInferred   bool // Op follows from the numbers alone
+	unequalRanks int  // the ranks of all groups, if these differ in size
 }
 
 // emitRun emits one of the runs of a block and its records. beside is the number of runs in the block.
@@ -89,10 +90,14 @@ func (blk *block) maxBytes() int64 {
 // applyDevices records the hosts and groups of a device list. It returns the ranks per group, or 0 for an empty
 // list.
 func (w *testRun) applyDevices(list []device) (ranks int) {
-	groups := map[int64]bool{}
+	groups := map[int64]int{} // listed ranks
+	first := int64(0)         // the group of rank 0
 	for _, d := range list {
 		ranks = max(ranks, int(d.rank)+1)
-		groups[d.group] = true
+		groups[d.group]++
+		if d.rank == 0 {
+			first = d.group
+		}
 		if d.host != "" && len(w.Hosts) < parser.MaxHosts && !slices.Contains(w.Hosts, d.host) {
 			w.Hosts = append(w.Hosts, d.host)
 		}
@@ -104,6 +109,11 @@ func (w *testRun) applyDevices(list []device) (ranks int) {
 	w.RanksFrom = parser.Listed
 	if len(list) < ranks {
 		w.RanksFrom = fmt.Sprintf("from the highest of %d listed ranks", len(list))
+	}
+	if len(list) == ranks && groups[first]*w.Groups != ranks { // nccl-tests computes its rows for the group of rank 0
+		w.unequalRanks = ranks
+		w.Notes = append(w.Notes, fmt.Sprintf("the %d groups differ in size; the rows are those of the group of rank 0", w.Groups))
+		return groups[first]
 	}
 	if ranks%w.Groups == 0 {
 		ranks /= w.Groups
@@ -163,10 +173,10 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) reports.Result
 	if w.Ranks[0] != w.Ranks[1] {
 		r.Ranks = 0
 	}
-	if len(run.devices) > 0 && len(run.devices) < (w.Ranks[0]*max(w.Groups, 1)) {
+	if len(run.devices) > 0 && len(run.devices) < cmp.Or(w.unequalRanks, w.Ranks[0]*max(w.Groups, 1)) {
 		r.Nodes, r.Hosts = 0, nil // the device list is incomplete
 	}
-	r.Scope = parser.Scope(r.Ranks*r.Groups, r.Nodes)
+	r.Scope = parser.Scope(cmp.Or(w.unequalRanks, r.Ranks*r.Groups), r.Nodes)
 	if blk.mode != "" {
 		r.Mode = blk.mode
 	}
