@@ -16,8 +16,9 @@ import (
 func TestNoWordIsComparedAsLiteral(t *testing.T) {
 	// These compare what other programs wrote,
 	others := []string{"reports/imports", "reports/textio", "reports/nccllog", "reports/recordtest", "coordinator/pairs/parse", "rdma/ibdiag", "worker/capture", "coordinator/cables", "worker/gpu/gputest/ptxvm", "worker/topo/topologyfile.go", "coordinator/plan/cluster.go"}
-	// and these are names of columns and of a command, the same by chance.
-	chance := []string{`reports/compare/differences.go "memory"`, `reports/compare/differences.go "link"`, `cmd/busbw/flags_slurm.go "pairs"`}
+	// and these are names of columns, flags, settings and a command, the same by chance.
+	chance := []string{`reports/compare/differences.go "memory"`, `reports/compare/differences.go "link"`, `cmd/busbw/flags_slurm.go "pairs"`,
+		`cmd/busbw/completion.go "memory"`, `cmd/busbw/getopt.go "memory"`, `coordinator/plan/ncclfit.go "gpu"`}
 	files, names, literals := token.NewFileSet(), map[string]string{}, map[*ast.BasicLit]bool{}
 	compared := func(es ...ast.Expr) {
 		for _, e := range es {

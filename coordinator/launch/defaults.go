@@ -19,7 +19,7 @@ func (p *Spec) ApplyDefaults(own map[string]string, home string) error {
 	for _, name := range slices.Sorted(maps.Keys(own)) {
 		p.applyOwn(name, own)
 	}
-	named := cmp.Or(p.Variables()[ncclenv.ConfFileName], own[ncclenv.ConfFileName])
+	named := cmp.Or(ncclenv.From(p.Variables()).ConfFile, own[ncclenv.ConfFileName])
 	for _, s := range settings.ReadConfFiles(settings.ConfFilePaths(named, home)) {
 		if !settings.IsPerNode(s.Name) || p.Settings == nil || p.sets(s.Name) || own[s.Name] != "" ||
 			slices.ContainsFunc(p.Files, func(f settings.FileSetting) bool { return settings.CurrentName(f.Name) == s.Name }) {

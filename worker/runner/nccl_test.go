@@ -11,6 +11,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/bench"
+	"busbw/reports"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/nccl/nccltest"
 )
@@ -25,8 +26,7 @@ func ncclRequest(t *testing.T, engines ...string) *bench.Request {
 	return req
 }
 
-// Every operation runs on both engines in every scope with correct data, and results hold NCCL's effective
-// settings.
+// Every operation runs on both engines in every scope with correct data.
 func TestEveryCaseOnNCCL(t *testing.T) {
 	if !onFakeNCCL(t, "FAKECUDA_DEVICES=4") {
 		return
@@ -45,6 +45,25 @@ func TestEveryCaseOnNCCL(t *testing.T) {
 		if r.Algorithm != "nccl" || r.Link != "nccl" || r.Memory != "cuda" || r.Predicted != nil {
 			t.Errorf("%s %s: algorithm %s, link %s, memory %s, prediction %v", r.Scope, r.Op, r.Algorithm, r.Link, r.Memory, r.Predicted)
 		}
+	}
+	if engines["nccl"] == 0 || engines["nccl"] != engines["native"] {
+		t.Errorf("results by engine: %v", engines)
+	}
+}
+
+// Results hold NCCL's effective settings. NCCL has one log per process, so this test has one runner.
+func TestEffectiveSettingsOfNCCL(t *testing.T) {
+	if !onFakeNCCL(t, "FAKECUDA_DEVICES=4") {
+		return
+	}
+	req := ncclRequest(t, "nccl")
+	req.Sizes, req.InPlace, req.Scopes = []int64{64, 40_000}, []bool{false}, []string{reports.GlobalScope}
+	req.Ops = []collectives.Op{collectives.AllReduce, collectives.AllToAll}
+	results := measureAll(t, testSpec(nil, 4), req)
+	if len(results) != 4 {
+		t.Fatalf("%d results, want 4", len(results))
+	}
+	for _, r := range results {
 		if r.Effective["nccl network"] != "Socket" || !strings.Contains(r.Effective["nccl channels"], "P2P/direct × ") ||
 			r.Effective["nccl version"] != "2.23.4" {
 			t.Errorf("took effect: %v", r.Effective)
@@ -54,12 +73,9 @@ func TestEveryCaseOnNCCL(t *testing.T) {
 			want = "Tree LL"
 		}
 		choice := r.Effective["nccl algorithm"] + " " + r.Effective["nccl protocol"]
-		if r.Op == "all_reduce" && r.Scope == "global" && choice != want {
+		if r.Op == "all_reduce" && choice != want {
 			t.Errorf("all_reduce of %d B ran by %s", r.Bytes, choice)
 		}
-	}
-	if engines["nccl"] == 0 || engines["nccl"] != engines["native"] {
-		t.Errorf("results by engine: %v", engines)
 	}
 }
 
