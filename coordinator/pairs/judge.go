@@ -32,6 +32,7 @@ func Judge(t *Table, l Limits) (r *Report, err error) {
 			r = t.judgeFabric(l)
 			t.downgradeIfFewAreFaster(r)
 		}
+		r.doubtUnsteady(t.Unsteady)
 		r.noteUnmeasured(t.Unmeasured)
 		t.markWrongData(r)
 		return nil
@@ -188,6 +189,17 @@ func (t *Table) markWrongData(r *Report) {
 		c.Why = []string{"validation failed for " + textfmt.Count(n, "pair") + "; such a run counts as 0 GB/s"}
 		c.Fix = "run the same test within one node to rule out the network; check for ECC and Xid errors, and compare the settings"
 	}
+}
+
+// doubtUnsteady keeps nodes from passing by a best value that may be out of date.
+func (r *Report) doubtUnsteady(nodes []string) {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return !slices.Contains(r.Good, n) })
+	if len(nodes) == 0 {
+		return
+	}
+	r.Good = slices.DeleteFunc(r.Good, func(n string) bool { return slices.Contains(nodes, n) })
+	r.partial = true
+	r.Doubt = "repeated tests of " + textfmt.Some(nodes) + " are both fast and slow; add dates, or remove the older results"
 }
 
 // noteUnmeasured records the nodes that have no measurement, which keeps the table from passing.

@@ -56,6 +56,7 @@ type Table struct {
 	Platform   *Platform // of the GPUs, if the text names a known model
 	Test       GPUTest   // what a matrix of GPUs measures
 	Unmeasured []string  // nodes that the input names without a measurement
+	Unsteady   []string  // nodes that are both fast and slow in repeated tests, of which the latest is not known
 	LineGBps   float64   // line rate of a port; 0 if unknown
 	Bandwidth  []Sample
 	Latency    []Sample // of small messages; supporting evidence that never flags a part by itself

@@ -1,6 +1,7 @@
 package parse
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -12,14 +13,22 @@ import (
 )
 
 // columns holds the index of each known column of a table, or -1 if the table lacks it.
-type columns struct{ a, b, pair, rail, value, bytes, op, unit, status, reverse, gpus, wrong int }
+type columns struct {
+	a, b, pair, rail, value, bytes, op, unit, status, reverse, gpus, wrong int
+
+	title string // of the bandwidth column, if it is one of several tests
+}
 
 // test returns the name of the test that a row belongs to. Different tests are not compared.
 func (c columns) test(t *textio.Table, row textio.Row) string {
-	if c.gpus < 0 {
-		return cell(row, c.op)
+	name := cell(row, c.op)
+	if c.gpus >= 0 {
+		name += " " + t.Columns[c.gpus] + "=" + row.Cells[c.gpus]
 	}
-	return strings.TrimSpace(cell(row, c.op) + " " + t.Columns[c.gpus] + "=" + row.Cells[c.gpus])
+	if c.title != "" {
+		name += " " + c.title
+	}
+	return strings.TrimSpace(name)
 }
 
 // normalizeHeader returns a column name in lower case, without separators.
@@ -48,6 +57,9 @@ func (r *parser) parseHeaded(t *textio.Table) (known bool, err error) {
 		unit:   t.Column(headerIn("unit", "units", "bwunit", "bandwidthunit")),
 		status: t.Column(headerIn("status", "state", "result", "outcome", "verdict")),
 	}
+	if c.value < 0 && (c.a >= 0 && c.b >= 0 || c.pair >= 0) && !r.inLatencies {
+		c.value = t.Column(isSeriesHeader)
+	}
 	if c.value < 0 {
 		return r.rejectLatencies(t), nil
 	}
@@ -74,16 +86,27 @@ func (r *parser) parseHeaded(t *textio.Table) (known bool, err error) {
 			max(1, t.Rows[0].Line-1), strings.Join(t.Columns, ", "), ErrNoTable)
 		return true, nil
 	}
-	unit := r.unit
-	name := t.Columns[c.value]
-	if t.Units != nil {
-		name += " " + t.Units[c.value]
+	if err := checkMergedNodes(t, c); err != nil {
+		return true, err
 	}
-	if f, ok := unitOf("x " + name); ok {
-		r.unit = f
+	return true, r.parseBandwidthColumns(t, c)
+}
+
+// checkMergedNodes refuses a table in which many rows lack one of their nodes, as merged cells and pivot tables are saved.
+func checkMergedNodes(t *textio.Table, c columns) error {
+	for _, column := range []int{c.a, c.b} {
+		line, blanks := 0, 0
+		for _, row := range t.Rows {
+			if row.Cells[column] == "" && row.Cells[c.value] != "" {
+				line, blanks = cmp.Or(line, row.Line), blanks+1
+			}
+		}
+		if blanks > 1 && 4*blanks > len(t.Rows) {
+			return fmt.Errorf("the column %s, line %d: no node in %d rows: unmerge the cells, and repeat the name in each row",
+				t.Columns[column], line, blanks)
+		}
 	}
-	defer func() { r.unit = unit }()
-	return true, r.parseRows(t, c)
+	return nil
 }
 
 // bandwidthColumn returns the index of the bandwidth column, or -1. It prefers bus bandwidth to other kinds, means
@@ -91,32 +114,37 @@ func (r *parser) parseHeaded(t *textio.Table) (known bool, err error) {
 func bandwidthColumn(names []string) int {
 	best, most := -1, 0
 	for i, s := range names {
-		n, k := normalizeHeader(s), 0
-		_, unit := unitOf("x " + s)
-		switch {
-		case strings.Contains(n, "busbw"):
-			k = 8
-		case strings.Contains(n, "algbw"):
-			k = 5
-		case unit, strings.Contains(n, "bandwidth"), strings.Contains(n, "bw"), strings.Contains(n, "gbps"),
-			strings.Contains(n, "throughput"), n == "gb" || n == "gbs":
-			k = 6
-		case headerIn("value", "result", "rate", "speed")(s):
-			k = 3
-		}
-		if baselineColumn.MatchString(n) {
-			k = min(k, 4)
-		}
-		for _, extreme := range []string{"min", "max", "peak", "limit", "want", "expected", "threshold", "theoretical", "std", "dev"} {
-			if k > 1 && strings.Contains(n, extreme) {
-				k = 1
-			}
-		}
-		if k > most {
+		if k := bandwidthRank(s); k > most {
 			best, most = i, k
 		}
 	}
 	return best
+}
+
+// bandwidthRank returns how well a column's name fits a measured bandwidth, or 0 if it does not.
+func bandwidthRank(name string) (k int) {
+	n := normalizeHeader(name)
+	_, unit := unitOf("x " + name)
+	switch {
+	case strings.Contains(n, "busbw"):
+		k = 8
+	case strings.Contains(n, "algbw"):
+		k = 5
+	case unit, strings.Contains(n, "bandwidth"), strings.Contains(n, "bw"), strings.Contains(n, "gbps"),
+		strings.Contains(n, "throughput"), n == "gb" || n == "gbs":
+		k = 6
+	case headerIn("value", "result", "rate", "speed")(name):
+		k = 3
+	}
+	if baselineColumn.MatchString(n) {
+		k = min(k, 4)
+	}
+	for _, extreme := range []string{"min", "max", "peak", "limit", "want", "expected", "threshold", "theoretical", "std", "dev"} {
+		if k > 1 && strings.Contains(n, extreme) {
+			k = 1
+		}
+	}
+	return k
 }
 
 // guessNodeColumns returns two columns whose cells are names of the same pattern, whatever their headers, or -1,
@@ -141,14 +169,6 @@ func guessNodeColumns(t *textio.Table, c columns) (a, b int) {
 // parseRows parses the rows of a table with known columns. It keeps the largest size, and makes a table of each
 // test.
 func (r *parser) parseRows(t *textio.Table, c columns) error {
-	largest, smaller, most := map[string]float64{}, 0, 0.0
-	if c.bytes >= 0 {
-		for _, row := range t.Rows {
-			v, _ := parseSize(t, row.Cells[c.bytes])
-			test := c.test(t, row)
-			largest[test], most = max(largest[test], v), max(most, v)
-		}
-	}
 	r.seen += len(t.Rows)
 	ends, err := r.rowEnds(t, c)
 	if err != nil {
@@ -158,8 +178,19 @@ func (r *parser) parseRows(t *textio.Table, c columns) error {
 	if err != nil {
 		return err
 	}
+	largest, smaller, most := map[string]float64{}, 0, 0.0
+	for i, row := range t.Rows {
+		if c.bytes >= 0 && !old[i] {
+			v, _ := parseSize(t, row.Cells[c.bytes])
+			test := c.test(t, row)
+			largest[test], most = max(largest[test], v), max(most, v)
+		}
+	}
 	wrong := r.wrongRows(t, c, ends, old)
 	for i, row := range t.Rows {
+		if isDateHeading(row) && r.markDate(row.Line) {
+			continue
+		}
 		v, d := ends[i], r.table(c.test(t, row))
 		if old[i] {
 			r.taken++
@@ -209,7 +240,7 @@ func (r *parser) parseRows(t *textio.Table, c columns) error {
 var (
 	sizeColumn     = lazyregexp.New(`^(?:msg|message)?(?:size|[#n]?bytes)[(\[]?(?:bytes|b|[kmg]i?b)?[)\]]?$`)
 	sizeCell       = lazyregexp.New(`^([\d.,]+) ?([KMG]?)I?B?$`)
-	baselineColumn = lazyregexp.New(`baseline|reference|previous|before`)
+	baselineColumn = lazyregexp.New(`baseline|reference|previous|before|^old|[^h]old$`)
 	emphasis       = lazyregexp.New("\\*\\*|[`\u2600-\u2793\ufe0f\U0001f300-\U0001faff]")
 	timeColumn     = lazyregexp.New(`(?i)latency|(?:^|[\W_])(?:lat|rtt|[uµμmn]s(?:ec)?)(?:$|[\W_])`)
 )

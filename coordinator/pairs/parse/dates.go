@@ -30,7 +30,7 @@ var dateHeader = lazyregexp.New(`(?i)(?:^|[^\pL]|test|run|start|end)(?:date|day|
 type testKey struct {
 	from, to string // in lower case
 	rail     int
-	variant  string // device, test and size
+	variant  string // device and test
 }
 
 func (k testKey) reversed() testKey {
@@ -70,7 +70,7 @@ func outdated(values []datedValue) (old map[int]bool, err error) {
 	return old, nil
 }
 
-// repeatedTests groups the values by test, and returns the groups with different dates. As in inferDirection, the order of
+// repeatedTests groups the values by test, and returns the groups with different or lost dates. As in inferDirection, the order of
 // two nodes matters only if nearly all pairs appear in both.
 func repeatedTests(values []datedValue) (groups [][]datedValue) {
 	keys, twice := map[testKey]bool{}, 0
@@ -91,9 +91,17 @@ func repeatedTests(values []datedValue) (groups [][]datedValue) {
 		}
 		groups[i] = append(groups[i], v)
 	}
+	anyDate := slices.ContainsFunc(values, func(v datedValue) bool { return v.date != "" })
 	return slices.DeleteFunc(groups, func(g []datedValue) bool {
-		return !slices.ContainsFunc(g, func(v datedValue) bool { return v.date != g[0].date })
+		// Merged cells are saved empty, and the cells of a narrow column as ####.
+		lost := len(g) > 1 && anyDate && strings.Trim(g[0].date, "#") == "" && !isOneRun(g)
+		return !lost && !slices.ContainsFunc(g, func(v datedValue) bool { return v.date != g[0].date })
 	})
+}
+
+// isOneRun reports whether values are in consecutive rows, as the sizes of one test are.
+func isOneRun(values []datedValue) bool {
+	return values[len(values)-1].index-values[0].index == len(values)-1
 }
 
 func outdatedInOrder(repeats [][]datedValue, order textio.DateOrder) (map[int]bool, error) {
@@ -167,29 +175,46 @@ func holdsDates(t *textio.Table, column int) bool {
 	return 2*dates > cells
 }
 
-// outdatedRows returns the rows whose test was repeated on a later day, by the first column of dates that tells.
-func (r *parser) outdatedRows(t *textio.Table, c columns, ends []entry) (map[int]bool, error) {
-	var failed error
+// outdatedRows returns the rows whose test was repeated on a later day. All columns of dates that tell must agree.
+func (r *parser) outdatedRows(t *textio.Table, c columns, ends []entry) (old map[int]bool, failed error) {
+	first := ""
 	for _, column := range dateColumns(t) {
 		var values []datedValue
 		for i, row := range t.Rows {
 			if v := ends[i]; v.from != "" && v.to != "" {
-				size, _ := parseSize(t, cell(row, c.bytes))
-				variant := cell(row, c.rail) + "\n" + c.test(t, row) + "\n" + strconv.FormatFloat(size, 'g', -1, 64)
-				key := testKey{strings.ToLower(v.from), strings.ToLower(v.to), v.rail, variant}
+				key := testKey{strings.ToLower(v.from), strings.ToLower(v.to), v.rail, cell(row, c.rail) + "\n" + c.test(t, row)}
 				values = append(values, datedValue{i, row.Line, key, row.Cells[column]})
 			}
 		}
-		old, err := outdated(values)
-		if len(old) > 0 {
-			r.noteOutdated(len(old))
-			return old, nil
-		}
-		if err != nil && failed == nil {
-			failed = fmt.Errorf("the column %s, %w", cmp.Or(t.Columns[column], strconv.Itoa(column+1)), err)
+		name := cmp.Or(t.Columns[column], strconv.Itoa(column+1))
+		rows, err := outdated(values)
+		switch {
+		case err != nil:
+			failed = cmp.Or(failed, fmt.Errorf("the column %s, %w", name, err))
+		case len(old) == 0:
+			old, first = rows, name
+		case len(rows) > 0 && !maps.Equal(old, rows):
+			return nil, fmt.Errorf("the columns %s and %s differ in which test is the latest; remove one: %w", first, name, ErrDates)
 		}
 	}
-	return nil, failed
+	if len(old) == 0 {
+		return nil, failed
+	}
+	r.noteOutdated(len(old))
+	return old, nil
+}
+
+// isDateHeading reports whether a row has only one cell, and a date in it.
+func isDateHeading(row textio.Row) bool {
+	filled := 0
+	for _, c := range row.Cells {
+		filled += bit(c != "")
+	}
+	if filled != 1 {
+		return false
+	}
+	date, _ := textio.CutDate(strings.Join(row.Cells, ""))
+	return date != ""
 }
 
 func (r *parser) noteOutdated(rows int) {
@@ -250,11 +275,16 @@ func (r *parser) markDate(n int) (found bool) {
 		if found = date != ""; !found {
 			continue
 		}
-		if t := r.table(""); len(t.dates) == 0 || t.dates[len(t.dates)-1].date != date {
-			t.dates = append(t.dates, dateMark{len(t.Bandwidth), i, date})
-		}
+		r.table("").addDate(i, date)
 	}
 	return found
+}
+
+// addDate sets the date of the samples that follow.
+func (t *draft) addDate(line int, date string) {
+	if len(t.dates) == 0 || t.dates[len(t.dates)-1].date != date {
+		t.dates = append(t.dates, dateMark{len(t.Bandwidth), line, date})
+	}
 }
 
 // dropOutdated removes the samples that were repeated under a later date mark.
@@ -285,8 +315,10 @@ func (r *parser) dropOutdated(t *draft) error {
 	return nil
 }
 
-// hiddenValues returns a note if the best value of a pair hides a much slower one, which may be the current one.
+// hiddenValues returns a note if the best value of a pair hides a much slower one, which may be the current one. If that
+// applies to half of the repeated pairs of a port, its node is unsteady.
 func (t *draft) hiddenValues() (notes []string) {
+	repeated, hidden := make([]int, len(t.Nodes)*t.Rails), make([]int, len(t.Nodes)*t.Rails)
 	var slow, fast *pairs.Sample // of the pair that differs most
 	n := 0
 	for _, way := range []pairs.Way{pairs.OneWay, pairs.Both} {
@@ -300,7 +332,12 @@ func (t *draft) hiddenValues() (notes []string) {
 					high = s
 				}
 			}
-			if low.Value >= straggler.SinglePair.Limit(high.Value) {
+			hides := low.Value < straggler.SinglePair.Limit(high.Value)
+			for _, node := range []int{low.A, low.B} {
+				repeated[node*t.Rails+low.Rail] += bit(to-from > 1)
+				hidden[node*t.Rails+low.Rail] += bit(hides)
+			}
+			if !hides {
 				continue
 			}
 			if n++; slow == nil || low.Value/high.Value < slow.Value/fast.Value {
@@ -311,6 +348,16 @@ func (t *draft) hiddenValues() (notes []string) {
 	if n == 0 {
 		return nil
 	}
+	partners := 2 // one partner may be the slow end
+	if !t.Undirected {
+		partners++ // it counts in both directions
+	}
+	for port, k := range hidden {
+		if k >= partners && 2*k >= repeated[port] {
+			t.Unsteady = append(t.Unsteady, t.Nodes[port/t.Rails])
+		}
+	}
+	t.Unsteady = slices.Compact(t.Unsteady)
 	return []string{fmt.Sprintf("of repeated tests the best counts, which hides a much slower value of %s, such as "+
 		"%s with %s (%.4g and %.4g GB/s); remove the results that are out of date",
 		textfmt.Count(n, "pair"), t.Nodes[slow.A], t.Nodes[slow.B], fast.Value, math.Round(100*slow.Value)/100)}

@@ -100,6 +100,9 @@ func (r *parser) parseLine(n int, text string) error {
 	}
 	r.taken++
 	t := r.table("")
+	if len(rest) > 1 && !slices.ContainsFunc(rest, func(w string) bool { return !fraction.MatchString(w) }) {
+		r.skipped.Add("", fmt.Sprintf("line %d has several values, and only the first is used: name the columns in a header", n))
+	}
 	if _, wrong, _ := parseNCCLRow(rest); wrong {
 		gbps, t.WrongData = pairs.FailedGBps, append(t.WrongData, [2]string{from, to})
 	}

@@ -24,6 +24,9 @@ func (r *parser) parseMatrix(t *textio.Table) error {
 	if f, ok := unitOf("x " + t.Columns[0]); ok { // the corner cell
 		r.unit = f
 	}
+	if date, _ := textio.CutDate(t.Columns[0]); date != "" && len(t.Rows) > 0 && !r.gpus {
+		r.table("").addDate(t.Rows[0].Line-1, date)
+	}
 	title := r.title
 	r.titlePending = false
 	// rows receive in mpiGraph's second table and nvbandwidth's reads
@@ -62,7 +65,7 @@ func (r *parser) parseMatrix(t *textio.Table) error {
 	d.Bandwidth = slices.Grow(d.Bandwidth, min(pairs.MaxSamples-len(d.Bandwidth), len(t.Rows)*len(columns)))
 	filled := r.zerosAreUnmeasured(t)
 	for _, row := range t.Rows {
-		if summaryName.MatchString(row.Cells[0]) {
+		if row.Cells[0] == "" || summaryName.MatchString(row.Cells[0]) {
 			continue
 		}
 		from, err := d.node(name(row.Cells[0]))

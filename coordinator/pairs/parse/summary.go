@@ -43,6 +43,9 @@ func hasNumberedPair(lines []string) bool {
 // dropTotals removes the rows of a table that hold totals or no more than a heading.
 func (r *parser) dropTotals(t *textio.Table, c columns) {
 	t.Rows = slices.DeleteFunc(t.Rows, func(row textio.Row) bool {
+		if c.a >= 0 && c.b >= 0 && isDateHeading(row) {
+			return false
+		}
 		a, b := cell(row, c.a), cell(row, c.b)
 		total := isTotal(a) || isTotal(b)
 		if c.a < 0 || c.b < 0 {

@@ -198,6 +198,7 @@ func (r *parser) parseBlock(t *textio.Table) error {
 			return err
 		}
 	}
+	takeDateHeader(t)
 	switch {
 	case t.IsMatrix:
 		r.seen, r.taken = r.seen+len(t.Rows), r.taken+len(t.Rows)
