@@ -59,7 +59,7 @@ func (p *Profile) Hardware(t reports.Topology) (out []reports.Finding, fits bool
 			text := x.Name + " down"
 			if x.Up != nil && *x.Up && x.Gbps != nil {
 				text = fmt.Sprintf("%s %g Gb/s", x.Name, *x.Gbps)
-				if *x.Gbps >= n.Gbps && (n.Link == "" || x.Layer == n.Link) {
+				if n.matches(*x.Gbps, x.Layer) {
 					fast++
 				}
 			}
@@ -79,6 +79,11 @@ func (p *Profile) Hardware(t reports.Topology) (out []reports.Finding, fits bool
 		}
 	}
 	return out, fits
+}
+
+// matches reports whether a port has the rate and the link layer of the profile.
+func (n *NICs) matches(gbps float64, layer string) bool {
+	return gbps >= n.Gbps && (n.Link == "" || layer == n.Link)
 }
 
 // describePattern rewrites a product pattern for display: "H100.*(HBM3|SXM)" becomes "H100 … (HBM3 or SXM)".

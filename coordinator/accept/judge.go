@@ -62,7 +62,7 @@ type Report struct {
 
 	otherDiagnoses []Diagnosis     // diagnoses that belong to no culprit of the pair tests
 	unpaired       map[string]bool // nodes for which the pair tests gave no finding of their own
-	untestable     map[string]bool // nodes of another type than the profile, or whose devices could not be used
+	fit            map[string]fit  // by node
 }
 
 // NodeReport is the verdict on one node.
@@ -114,7 +114,7 @@ func (in *Input) fallbackReport(err error) *Report {
 }
 
 func (in *Input) judge() *Report {
-	r := &Report{Stages: in.Stages, SetupFault: in.SetupFault, unpaired: map[string]bool{}, untestable: in.untestable()}
+	r := &Report{Stages: in.Stages, SetupFault: in.SetupFault, unpaired: map[string]bool{}, fit: in.fits()}
 	r.Diagnoses, r.otherDiagnoses = Explain(in)
 	all := slices.Clone(in.Findings)
 	if in.Profile != nil {

@@ -47,103 +47,217 @@ func (r *Report) Statuses() (out []NodeStatus) {
 type failureKind int
 
 const (
-	ofNode    failureKind = iota // the node reports it about itself
-	ofWorker                     // the worker is missing, crashed, or lacks a library or a permission
-	ofCompare                    // it depends on the profile, the fabric, and what the worker may use
+	ofNode      failureKind = iota // the node reports it about itself
+	ofFabric                       // a switch or the subnet manager causes it on many nodes at once
+	ofInventory                    // the node has less than the profile lists
+	ofSpeed                        // it depends on the profile, the fabric, and what the worker may use
+	ofWorker                       // the worker is missing, or lacks a library or a permission
+	ofAnyNode                      // healthy nodes have it too: an extra NIC, a replaced cable, a killed process
 )
 
 func kindOf(id string) failureKind {
 	switch id {
-	case findingid.Member, findingid.NodeAnswer, findingid.NodesDistinct, findingid.Launch,
-		findingid.Memlock, findingid.MemlockRegister, findingid.Shm:
+	case findingid.RDMAPortState, findingid.RDMAPKey, findingid.RDMAGID, findingid.RDMAGIDIndex, findingid.RDMACounters,
+		findingid.GPUFabric:
+		return ofFabric
+	case findingid.Hardware, findingid.RDMAPortRate, findingid.GPUCount:
+		return ofInventory
+	case findingid.GPUDirect, findingid.NICLoopback, findingid.GPUCopy, findingid.GPUPeerCopy, findingid.Pairs, findingid.NodeSpeed,
+		findingid.BlockSpeed, findingid.Limit, findingid.Soak, findingid.GPUCompute:
+		return ofSpeed
+	case findingid.Member, findingid.NodeAnswer, findingid.NodesDistinct, findingid.Memlock, findingid.MemlockRegister, findingid.Shm:
 		return ofWorker
-	case findingid.Hardware, findingid.RDMAPortRate, findingid.GPUCount, findingid.GPUDirect, findingid.NodesEqual,
-		findingid.NICLoopback, findingid.GPUCopy, findingid.GPUPeerCopy, findingid.Pairs, findingid.NodeSpeed, findingid.BlockSpeed,
-		findingid.Limit, findingid.Soak, findingid.GPUCompute:
-		return ofCompare
+	case findingid.Launch, findingid.NodesEqual, findingid.KernelModule, findingid.KernelHung:
+		return ofAnyNode
 	}
 	return ofNode
 }
 
+// A symptom is a failure that may have one cause on all nodes that show it. For ports, the state is part of it.
+type symptom struct{ id, state string }
+
+func symptomOf(f *reports.Finding) symptom {
+	if f.ID == findingid.RDMAPortState {
+		return symptom{f.ID, f.Got}
+	}
+	return symptom{id: f.ID}
+}
+
+// A group is a set of nodes that are compared with each other.
+type group struct {
+	nodes    int
+	failures map[string]int // nodes by the id of a failed finding
+}
+
+func (g *group) add(failed map[string]bool) {
+	if g.nodes++; g.failures == nil {
+		g.failures = map[string]int{}
+	}
+	for id := range failed {
+		g.failures[id]++
+	}
+}
+
+// isRare reports whether at most half of the nodes have the failure.
+func (g *group) isRare(id string) bool { return 2*g.failures[id] <= g.nodes }
+
 // A census counts how the nodes of a report fared.
 type census struct {
-	tested     int            // nodes whose worker answered
-	passed     int            // nodes that passed, which shows that the set-up works
-	failures   map[string]int // nodes by the id of a failed finding
-	untestable map[string]bool
+	tested   group // nodes whose worker answered
+	ofType   group // those of the profile's type
+	measured group // those whose devices could be used
+
+	anyPassed    bool             // one of the measured nodes passed, which shows that the set-up works
+	complete     bool             // all stages ran, and no wrong data or failure under load is left without a culprit
+	central      map[symptom]bool // of the fabric: most nodes have it, on the same port
+	slowSwitches map[string]bool  // subjects of findings that the nodes of a leaf share
+	fit          map[string]fit
 }
 
 func (r *Report) takeCensus() *census {
-	c := &census{failures: map[string]int{}, untestable: r.untestable}
+	c := &census{complete: !r.hasSkippedStage(), central: map[symptom]bool{}, slowSwitches: map[string]bool{}, fit: r.fit}
+	type place struct {
+		symptom
+		port string
+	}
+	places := map[place]int{}
 	for _, n := range r.Nodes {
-		ids := map[string]bool{}
-		for _, f := range n.Findings {
-			if f.Verdict == reports.Fail && !ids[f.ID] {
-				ids[f.ID] = true
-				c.failures[f.ID]++
+		failed, at := map[string]bool{}, map[place]bool{}
+		for i := range n.Findings {
+			if f := &n.Findings[i]; f.Verdict == reports.Fail {
+				p := place{symptom: symptomOf(f)}
+				if f.ID == findingid.RDMAPortState {
+					p.port = f.Subject
+				}
+				places[p] += bit(!at[p])
+				failed[f.ID], at[p] = true, true
 			}
 		}
-		c.tested += bit(!ids[findingid.Member] && !ids[findingid.NodeAnswer])
-		c.passed += bit(n.Verdict == reports.Pass || n.Verdict == reports.Warn)
+		if failed[findingid.Member] || failed[findingid.NodeAnswer] {
+			continue
+		}
+		c.tested.add(failed)
+		if c.fit[n.Node] != otherType {
+			c.ofType.add(failed)
+		}
+		if c.fit[n.Node] == measurable {
+			c.measured.add(failed)
+			c.anyPassed = c.anyPassed || n.Verdict == reports.Pass || n.Verdict == reports.Warn
+		}
+	}
+	for p, nodes := range places {
+		c.central[p.symptom] = c.central[p.symptom] || nodes > 1 && 2*nodes > c.tested.nodes
+	}
+	for _, f := range r.Set {
+		switch {
+		case f.Verdict != reports.Fail:
+		case f.ID == findingid.Pairs:
+			c.slowSwitches[f.Subject] = true
+		case f.ID == findingid.Data, f.ID == findingid.Soak:
+			c.complete = false
+		}
 	}
 	return c
 }
 
 func (c *census) status(n *NodeReport) Status {
-	if (n.Verdict == reports.Pass || n.Verdict == reports.Warn) && !c.untestable[n.Node] {
+	if (n.Verdict == reports.Pass || n.Verdict == reports.Warn) && c.fit[n.Node] == measurable && c.complete {
 		return Passed
 	}
-	trusted := c.passed > 0 && !c.untestable[n.Node] && !slices.ContainsFunc(n.Findings, distortsTests)
-	for _, f := range n.Findings {
-		if f.Verdict != reports.Fail {
-			continue
-		}
-		alike := c.failures[f.ID]
-		switch kindOf(f.ID) {
-		case ofNode:
-			if alike == 1 || alike < c.tested { // what all nodes lack is central, such as a subnet manager
-				return Failed
-			}
-		case ofCompare:
-			if trusted && 2*alike <= c.tested {
-				return Failed
-			}
-		case ofWorker:
+	for i := range n.Findings {
+		if f := &n.Findings[i]; f.Verdict == reports.Fail && c.isOwnFault(n, f) {
+			return Failed
 		}
 	}
 	return Unverified
 }
 
-// distortsTests reports whether a finding explains why a healthy node would miss its limits.
-func distortsTests(f reports.Finding) bool {
-	if f.ID == findingid.GPUProcesses {
-		return f.Verdict == reports.Warn
+// isOwnFault reports whether only the node can explain the failure f.
+func (c *census) isOwnFault(n *NodeReport, f *reports.Finding) bool {
+	fit := c.fit[n.Node]
+	switch kindOf(f.ID) {
+	case ofNode:
+		if f.ID == findingid.GPUDriver && fit != unusableDevices { // any container with other libraries makes the driver complain
+			return false
+		}
+		alike := c.tested.failures[f.ID]
+		return alike == 1 || alike < c.tested.nodes // what all nodes have comes from their image or firmware
+	case ofFabric:
+		// A job's counters also rise when its peer fails.
+		return !c.central[symptomOf(f)] && (f.ID != findingid.RDMACounters || !slices.ContainsFunc(n.Findings, isBusy))
+	case ofInventory:
+		return fit != otherType && c.ofType.isRare(f.ID)
+	case ofSpeed:
+		return fit == measurable && c.anyPassed && c.measured.isRare(f.ID) && !slices.ContainsFunc(n.Findings, distortsTests) &&
+			(f.ID != findingid.Pairs || !c.slowSwitches[f.Subject])
+	case ofWorker, ofAnyNode:
 	}
-	return f.Verdict == reports.Fail && kindOf(f.ID) == ofWorker && f.ID != findingid.Launch // a bad part also ends launches
+	return false
 }
 
-// untestable returns the nodes that the profile is not for, and those whose worker could not use NVIDIA GPUs or RDMA
-// devices, as without libcuda or libibverbs.
-func (in *Input) untestable() map[string]bool {
+// isBusy reports whether a finding says that other processes use a GPU.
+func isBusy(f reports.Finding) bool {
+	return f.ID == findingid.GPUProcesses && f.Verdict == reports.Warn
+}
+
+// distortsTests reports whether a finding explains why a healthy node would miss its limits.
+func distortsTests(f reports.Finding) bool {
+	return isBusy(f) || f.Verdict == reports.Fail && kindOf(f.ID) == ofWorker
+}
+
+// fit tells how far the tests apply to a node.
+type fit int
+
+const (
+	measurable      fit = iota
+	unusableDevices     // its worker could not use NVIDIA GPUs or RDMA devices, as without libcuda or libibverbs
+	otherType           // the profile is not for it
+)
+
+// fits returns the fit of each node.
+func (in *Input) fits() map[string]fit {
 	copied := map[string]bool{}
 	for i := range in.Results {
 		if r := &in.Results[i]; r.Op == reports.HostToDevice && len(r.Hosts) == 1 {
 			copied[r.Hosts[0]] = true
 		}
 	}
-	out := map[string]bool{}
-	for _, t := range in.Topologies {
-		fits := true
-		if in.Profile != nil {
-			_, fits = in.Profile.Hardware(t)
-		}
-		hasGPUs := slices.ContainsFunc(t.GPUs, func(g reports.GPU) bool { return g.Vendor == reports.NVIDIA })
-		out[t.Node] = !fits || hasGPUs && !copied[t.Node]
-	}
+	out := map[string]fit{}
 	for _, f := range in.Findings {
 		if f.ID == findingid.MemlockRegister && f.Verdict == reports.Unknown {
-			out[f.Node] = true
+			out[f.Node] = unusableDevices
+		}
+	}
+	for _, t := range in.Topologies {
+		hasGPUs := slices.ContainsFunc(t.GPUs, func(g reports.GPU) bool { return g.Vendor == reports.NVIDIA })
+		switch {
+		case in.Profile != nil && !in.Profile.isFor(t):
+			out[t.Node] = otherType
+		case hasGPUs && !copied[t.Node], len(t.GPUs) == 0 && in.Profile != nil && in.Profile.GPUs != nil:
+			out[t.Node] = unusableDevices
 		}
 	}
 	return out
+}
+
+// isFor reports whether a node may be of the profile's type. It is not if it has other GPUs, or a full set of working ports
+// of which none is of the profile's kind.
+func (p *Profile) isFor(t reports.Topology) bool {
+	if _, fits := p.Hardware(t); !fits {
+		return false
+	}
+	if p.NICs == nil || p.NICs.Count == 0 {
+		return true
+	}
+	others := 0
+	for _, x := range t.NICs {
+		if !x.RDMA || x.Switches || x.Up == nil || !*x.Up || x.Gbps == nil {
+			continue
+		}
+		if p.NICs.matches(*x.Gbps, x.Layer) {
+			return true
+		}
+		others++
+	}
+	return others < p.NICs.Count
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/coordinator/pairs"
 	"busbw/reports"
 	"busbw/reports/findingid"
 )
@@ -38,7 +39,7 @@ func TestStatusBlamesNoNodeForTheSetup(t *testing.T) {
 	)
 	for _, c := range []struct {
 		name  string
-		nodes []string // the ids that fail on each; "?ID" is unknown, and "?" means that nothing was measured
+		nodes []string // the ids that fail on each; "ID@SUBJECT=GOT" has details, "?ID" is unknown, and "?" means that nothing was measured
 		want  string   // the first letter of each status
 	}{
 		{"one slow node", []string{"", limit, ""}, "pfp"},
@@ -50,7 +51,19 @@ func TestStatusBlamesNoNodeForTheSetup(t *testing.T) {
 		{"too few nodes to compare", []string{"?", "?"}, "uu"},
 		{"a port is down", []string{"?", port}, "uf"},
 		{"on the only node", []string{port}, "f"},
-		{"on most nodes", []string{port, port, "?"}, "ffu"},
+		{"other ports on most nodes", []string{port + "@1", port + "@2", "?"}, "ffu"},
+		{"one port on most nodes, as behind a dead switch", []string{port + "@1", port + "@1", "?"}, "uuu"},
+		{"no subnet manager, and a node without RDMA", []string{port + "@1=INIT", port + "@1=INIT", port + "@2=INIT", port + "@1=INIT", ""}, "uuuup"},
+		{"no subnet manager, and a bad cable", []string{port + "@1=INIT", port + "@1=INIT", port + "@1=DOWN"}, "uuf"},
+		{"Xid errors on most nodes", []string{findingid.GPUXid, findingid.GPUXid, ""}, "ffp"},
+		{"a GPU is missing where all have ACS", []string{findingid.PCIeACS, findingid.PCIeACS + " " + findingid.Hardware}, "uf"},
+		{"a GPU is missing on a busy node", []string{"", findingid.GPUProcesses + " " + findingid.Hardware}, "pf"},
+		{"an extra NIC", []string{"", "", findingid.NodesEqual}, "ppu"},
+		{"a cable was replaced", []string{"", "", findingid.KernelModule}, "ppu"},
+		{"a container had other libraries", []string{"", "", findingid.GPUDriver}, "ppu"},
+		{"the peer of a running job died", []string{"", "", findingid.GPUProcesses + " " + findingid.RDMACounters}, "ppu"},
+		{"errors on an idle port", []string{"", "", findingid.RDMACounters}, "ppf"},
+		{"a limit that all tested nodes miss", []string{limit, "?" + findingid.MemlockRegister, "?" + findingid.MemlockRegister}, "uuu"},
 		{"no subnet manager", []string{port, port, findingid.Member}, "uuu"},
 		{"a worker is missing", []string{"", "", findingid.Member, findingid.NodeAnswer}, "ppuu"},
 		{"a worker is killed", []string{"", "", findingid.Launch}, "ppu"},
@@ -69,7 +82,9 @@ func TestStatusBlamesNoNodeForTheSetup(t *testing.T) {
 			}
 			in.Findings = append(in.Findings, reports.Finding{ID: findingid.Governor, Verdict: reports.Pass, Node: node})
 			for _, id := range strings.Fields(ids) {
-				f := reports.Finding{ID: id, Verdict: reports.Fail, Node: node}
+				id, got, _ := strings.Cut(id, "=")
+				id, subject, _ := strings.Cut(id, "@")
+				f := reports.Finding{ID: id, Verdict: reports.Fail, Node: node, Subject: subject, Got: got}
 				if rest, ok := strings.CutPrefix(id, "?"); ok {
 					f.ID, f.Verdict = rest, reports.Unknown
 				}
@@ -113,6 +128,55 @@ func TestStatusOfUntestedGPUs(t *testing.T) {
 	in.Results = []reports.Result{{Op: reports.HostToDevice, Hosts: []string{"a"}}}
 	if got := statusLetters(Judge(in)); got != "pu" {
 		t.Errorf("%s, want pu", got)
+	}
+}
+
+// passingNodes returns an input in which each of n nodes has passed a check.
+func passingNodes(n int) (in Input) {
+	for i := range n {
+		in.Nodes = append(in.Nodes, fmt.Sprint("n", i))
+		in.Findings = append(in.Findings, reports.Finding{ID: findingid.Governor, Verdict: reports.Pass, Node: in.Nodes[i]})
+	}
+	return in
+}
+
+func TestStatusBehindASlowLeaf(t *testing.T) {
+	in := passingNodes(6)
+	in.Findings = append(in.Findings, PairFindings(in.Nodes, &pairs.Report{Culprits: []pairs.Culprit{
+		{Kind: pairs.Leaf, Leaf: "a", Verdict: reports.Fail, Nodes: in.Nodes[:2]},
+		{Kind: pairs.Node, Verdict: reports.Fail, Nodes: in.Nodes[2:3]},
+	}})...)
+	if got := statusLetters(Judge(in)); got != "uufppp" {
+		t.Errorf("%s, want uufppp", got)
+	}
+}
+
+// Nodes with the same GPUs on another fabric are of another type. One slow port among the right ones is a fault.
+func TestStatusOfOtherNICs(t *testing.T) {
+	in := passingNodes(4)
+	in.Profile = &Profile{Name: "ndr", NICs: &NICs{Count: 2, Gbps: 400}}
+	for i, rates := range [][]float64{{400, 400}, {400, 400}, {400, 200}, {200, 200}} {
+		node, up := reports.Topology{Node: in.Nodes[i]}, true
+		for _, gbps := range rates {
+			node.NICs = append(node.NICs, reports.NIC{RDMA: true, Up: &up, Gbps: &gbps})
+		}
+		found, _ := in.Profile.Hardware(node)
+		in.Topologies, in.Findings = append(in.Topologies, node), append(in.Findings, found...)
+	}
+	if got := statusLetters(Judge(in)); got != "ppfu" {
+		t.Errorf("%s, want ppfu", got)
+	}
+}
+
+// A node must not lose its taint while the test that it failed is outstanding.
+func TestStatusOfAnIncompleteAcceptance(t *testing.T) {
+	unfinished, corrupt := passingNodes(2), passingNodes(2)
+	unfinished.Stages = []Stage{{Name: "soak", Why: "the time budget was used up"}}
+	corrupt.Findings = append(corrupt.Findings, reports.Finding{ID: findingid.Data, Verdict: reports.Fail})
+	for _, in := range []Input{unfinished, corrupt} {
+		if got := statusLetters(Judge(in)); got != "uu" {
+			t.Errorf("%s, want uu: %+v", got, in)
+		}
 	}
 }
 

@@ -117,6 +117,26 @@ func TestSlurmHealth(t *testing.T) {
 	if out, changed, status := slurmScript(t, check, "busbw-health.sh"); status != 0 || !strings.Contains(out, "memlock:") || changed != "" {
 		t.Errorf("the script's own limit is low: exit %d: %s%s", status, out, changed)
 	}
+	clitest.WriteFile(t, filepath.Join(port, "state"), "2: INIT")
+	if out, changed, _ := slurmScript(t, check, "busbw-health.sh"); !strings.Contains(out, "INIT") || changed != "" {
+		t.Errorf("no subnet manager: %s%s", out, changed)
+	}
+	log := filepath.Join(root, "dmesg.txt")
+	harmless := "[901.0] mlx5_core 0000:1a:00.0: Port module event: module 0, Cable unplugged\n" +
+		"[902.0] NVRM: API mismatch: the client has the version 535.1\n[903.0] watchdog: BUG: soft lockup - CPU#3 stuck for 22s!\n"
+	for text, want := range map[string]bool{harmless: false, harmless + "[904.0] EDAC MC0: 1 UE memory read error\n": true} {
+		clitest.WriteFile(t, log, text)
+		out, changed, _ := slurmScript(t, "exec "+clitest.Binary()+" check --from "+log, "busbw-health.sh")
+		if (changed != "") != want || want && !strings.Contains(changed, "uncorrected memory error") {
+			t.Errorf("kernel log %q: %s%s", text, out, changed)
+		}
+	}
+	const full = "echo 'fail     gpudirect: no GPU memory could be allocated'; exit 3"
+	for script, want := range map[string]bool{full: true, "echo 'warn     gpu-processes: GPU 0: in use'; " + full: false} {
+		if out, changed, _ := slurmScript(t, script, "busbw-health.sh"); (changed != "") != want {
+			t.Errorf("%s: %s%s", script, out, changed)
+		}
+	}
 	if out, changed, status := slurmScript(t, "exit 1", "busbw-health.sh"); status != 0 || !strings.Contains(out, "could not be checked") || changed != "" {
 		t.Errorf("no check: exit %d: %s%s", status, out, changed)
 	}

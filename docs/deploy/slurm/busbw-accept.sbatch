@@ -4,6 +4,7 @@
 #SBATCH --mem=0
 #SBATCH --ntasks-per-node=1
 #SBATCH --time=30
+#SBATCH --no-requeue
 # Runs the acceptance test on the nodes of a partition. Submit it from a directory that all nodes share:
 #
 #   sbatch --partition=new --nodes=64 busbw-accept.sbatch hgx-h100-ndr
