@@ -279,6 +279,9 @@ func (in *Input) validationFindings() (out []reports.Finding) {
 	return out
 }
 
+// DeviceStage is the name of the stage that tests the ports and GPUs within each node.
+const DeviceStage = "devices of each node"
+
 // pairsStage is the name of the stage that tests each node's network.
 const pairsStage = "pairs"
 

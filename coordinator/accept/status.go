@@ -115,7 +115,9 @@ type census struct {
 }
 
 func (r *Report) takeCensus() *census {
-	c := &census{complete: !r.hasSkippedStage(), central: map[symptom]bool{}, slowSwitches: map[string]bool{}, fit: r.fit}
+	c := &census{central: map[symptom]bool{}, slowSwitches: map[string]bool{}, fit: r.fit}
+	// Whether the devices were tested is judged for each node, by its fit.
+	c.complete = !slices.ContainsFunc(r.Stages, func(s Stage) bool { return !s.Ran && !s.NA && s.Name != DeviceStage })
 	type place struct {
 		symptom
 		port string

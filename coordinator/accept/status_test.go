@@ -36,6 +36,7 @@ func TestStatusBlamesNoNodeForTheSetup(t *testing.T) {
 	const (
 		limit = findingid.Limit
 		port  = findingid.RDMAPortState
+		waits = port + "@1=INIT"
 	)
 	for _, c := range []struct {
 		name  string
@@ -53,8 +54,8 @@ func TestStatusBlamesNoNodeForTheSetup(t *testing.T) {
 		{"on the only node", []string{port}, "f"},
 		{"other ports on most nodes", []string{port + "@1", port + "@2", "?"}, "ffu"},
 		{"one port on most nodes, as behind a dead switch", []string{port + "@1", port + "@1", "?"}, "uuu"},
-		{"no subnet manager, and a node without RDMA", []string{port + "@1=INIT", port + "@1=INIT", port + "@2=INIT", port + "@1=INIT", ""}, "uuuup"},
-		{"no subnet manager, and a bad cable", []string{port + "@1=INIT", port + "@1=INIT", port + "@1=DOWN"}, "uuf"},
+		{"no subnet manager, and a node without RDMA", []string{waits, waits, port + "@2=INIT", waits, ""}, "uuuup"},
+		{"no subnet manager, and a bad cable", []string{waits, waits, port + "@1=DOWN"}, "uuf"},
 		{"Xid errors on most nodes", []string{findingid.GPUXid, findingid.GPUXid, ""}, "ffp"},
 		{"a GPU is missing where all have ACS", []string{findingid.PCIeACS, findingid.PCIeACS + " " + findingid.Hardware}, "uf"},
 		{"a GPU is missing on a busy node", []string{"", findingid.GPUProcesses + " " + findingid.Hardware}, "pf"},

@@ -95,7 +95,7 @@ func (a *acceptRun) runStages(ctx context.Context) error {
 	}
 	parts := []part{
 		{"checks", a.checkStage},
-		{deviceStageName, a.deviceStage},
+		{accept.DeviceStage, a.deviceStage},
 		{"each node by itself", a.intraNodeStage},
 		{"pairs", a.pairStage},
 		{"collectives", a.collectiveStage},
@@ -108,7 +108,7 @@ func (a *acceptRun) runStages(ctx context.Context) error {
 		switch {
 		case end != "":
 			stage.Why = end
-			if s.name == deviceStageName && a.haveNoDevices() {
+			if s.name == accept.DeviceStage && a.haveNoDevices() {
 				stage.Why, stage.NA = noDevicesReason, true
 			}
 		case ctx.Err() != nil:
@@ -152,10 +152,7 @@ func (a *acceptRun) runStages(ctx context.Context) error {
 	return ctx.Err()
 }
 
-const (
-	deviceStageName = "devices of each node"
-	noDevicesReason = "no node has an RDMA device or a GPU"
-)
+const noDevicesReason = "no node has an RDMA device or a GPU"
 
 // haveNoDevices reports whether every reachable node returned its topology and none has a device to test.
 func (a *acceptRun) haveNoDevices() bool {

@@ -138,6 +138,7 @@ func TestSummariesNameNoNodes(t *testing.T) {
 	for _, summary := range []string{
 		"Good Bandwidth Pairs (>= threshold): 3\nBad Bandwidth Pairs (< threshold): 2\nMaximum Bandwidth: 402.10\nMinimum Bandwidth: 150.20\n",
 		"Slowest node gpu-04: 24.0 GB/s\n", "Links checked: 10\nSpread percent = 50.0\n", "Total pairs 10\n",
+		"Link 0: 25.781 GB/s\n",
 	} {
 		for _, text := range []string{numbered + summary, summary + numbered, numbered + "== Summary ==\nSuspect gpu-04 24.0\n" + summary} {
 			if got := outcome(t, read(t, text)); got != slowNode {

@@ -14,6 +14,7 @@ var (
 	summaryHeading = lazyregexp.New(`(?i)^\W*(?:\pL+ ){0,3}(?:summary|statistics|stats|totals)\W*$`)
 	totalWord      = lazyregexp.New(`(?i)^(?:average|avg|mean|median|min|minimum|max|maximum|sum|(?:sub)?totals?|overall|std|stdd?ev` +
 		`|summe|gesamt(?:ergebnis)?|mittelwert|moyenne|promedio|итого):?$`)
+	partWord  = lazyregexp.New(`(?i)^(?:link|lane|port|gpu|rank|run|iteration) \d+$`)
 	labelWord = lazyregexp.New(`(?i)^(?:count|number|good|bad|slow(?:est)?|fast(?:est)?|best|worst|lowest|highest|passed|failed|threshold` +
 		`|expected|pairs|nodes|hosts|tests|elapsed|duration)$`)
 )
@@ -28,6 +29,8 @@ func (r *parser) isSummaryLine(text, a, b string) bool {
 	case t.looksLikeNodes(a, b):
 		return false
 	case totalWord.MatchString(a) || totalWord.MatchString(b), r.inSummary && len(t.Bandwidth) > 0:
+		return true
+	case labeled && partWord.MatchString(a+" "+b):
 		return true
 	case labelWord.MatchString(a) || labelWord.MatchString(b):
 		return labeled || newWords
