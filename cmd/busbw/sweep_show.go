@@ -102,7 +102,12 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 	fmt.Fprintf(errs, "every launch is saved in %s (seed %d)\n", s.Dir, s.Manifest.Seed)
 	if terr == nil && t != nil && f.format == reports.TableFormat {
 		c := t.Conclude()
-		if canceled || c.Next == "" {
+		done, planned := s.Launches()
+		switch {
+		case !canceled && c.Next != "":
+		case !canceled && done >= planned && f.Budget == 0: // a resume would have nothing to do
+			c.Next = "sweep again without --launches: busbw then runs as many as a verdict needs"
+		default:
 			c.Next = "busbw sweep --resume " + textfmt.ShellQuote(s.Dir)
 		}
 		terr = c.Write(out)
@@ -114,6 +119,8 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 		return errors.Join(terr, err)
 	case wrong:
 		return errFound
+	case t != nil && t.AllFailed():
+		return errors.New("no setting was compared with the baseline, because all failed")
 	case !s.HasComparison():
 		return fmt.Errorf("no setting was compared with another: continue with busbw sweep --resume %s and a larger --budget",
 			textfmt.ShellQuote(s.Dir))

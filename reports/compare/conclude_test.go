@@ -158,6 +158,21 @@ func TestBestSideIsJudgedOnCommonSizes(t *testing.T) {
 	}
 }
 
+func TestSweepNamesFailedSettings(t *testing.T) {
+	r := rand.New(rand.NewPCG(11, 12))
+	base, good, bad := trial(r, "base", 10, nil, "1"), trial(r, "good", 10, nil, "2"), trial(r, "bad", 2, nil, "1")
+	for i := range bad.Results {
+		bad.Results[i].Error, bad.Results[i].Seconds = "no such library", nil
+	}
+	some, all := mustTune(t, []Trial{base, good, bad}, nil), mustTune(t, []Trial{base, bad}, nil)
+	if c := some.Conclude(); some.AllFailed() || c.Behind != "some or all cases failed with bad" {
+		t.Errorf("one of two failed: %+v", c)
+	}
+	if c := all.Conclude(); !all.AllFailed() || c.Speed != nothingToCompare || !strings.Contains(c.Next, "sweep again") {
+		t.Errorf("all failed: %+v", c)
+	}
+}
+
 func TestLoggedDifferences(t *testing.T) {
 	crowded := map[string]string{record.NCCLAffinity: "4 GPUs share 1 CPU", record.NCCLSharedCPUs: "4 GPUs share 1 CPU"}
 	for _, c := range []struct {

@@ -44,6 +44,7 @@ type Tried struct {
 	Inert    bool     `json:"inert,omitempty"`   // the ranks report no difference
 	Unheard  []string `json:"unheard,omitempty"` // its variables that NCCL's log never mentions
 	opaque   []string // its variables that NCCL read, and whose effect the log need not show
+	failed   bool     // in some case
 }
 
 // Band is a range of sizes of one operation in one scope. A launch is scored by the geometric mean of its speed
@@ -143,8 +144,10 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 	slices.SortStableFunc(rows, compareRows)
 	for i := range t.Settings {
 		t.inspectSetting(i, rows, cases, order)
-		if s := &t.Settings[i]; s.Launches == 0 && s.Out == "" {
-			s.Why = firstError(trials[i].Results)
+		s, why := &t.Settings[i], firstError(trials[i].Results)
+		s.failed = why != ""
+		if s.Launches == 0 && s.Out == "" {
+			s.Why = why
 		}
 	}
 	for at := 0; at < len(rows); {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"busbw/reports/conclusion"
@@ -15,27 +16,45 @@ import (
 // Conclude returns the largest change and the best setting of a sweep, and how to set it.
 func (t *Tuning) Conclude() conclusion.Conclusion {
 	c := conclusion.Conclusion{Verdict: record.Pass}
-	var out, inert []string
+	var out, inert, failed, findings []string
 	for i := range t.Settings {
 		if t.Settings[i].Out != "" {
 			out = append(out, t.label(i))
 		}
-		if i > 0 && t.Settings[i].Inert {
+		switch s := &t.Settings[i]; {
+		case s.failed:
+			failed = append(failed, t.label(i))
+		case i > 0 && s.Inert && s.Launches > 0:
 			inert = append(inert, t.label(i))
 		}
 	}
-	if len(inert) > 0 {
-		c.Behind = "no effect of " + textfmt.List(inert, 3)
+	if len(failed) > 0 {
+		findings = append(findings, "some or all cases failed with "+textfmt.List(failed, 3))
 	}
-	if t.Tests == 0 {
+	if len(inert) > 0 {
+		findings = append(findings, "no effect of "+textfmt.List(inert, 3))
+	}
+	c.Behind = strings.Join(findings, "; ")
+	switch {
+	case t.AllFailed():
+		c.Verdict, c.Speed, c.Next = record.Unknown, nothingToCompare, "correct what the report lists after \"no result\", and sweep again"
+	case t.Tests == 0:
 		c.Verdict, c.Speed = record.Unknown, t.untestedText()
-	} else {
+	default:
 		t.concludeTested(&c)
 	}
 	if len(out) > 0 {
 		c.Verdict, c.Data = record.Fail, "FAILED with "+textfmt.List(out, 3)+": disqualified, regardless of speed"
 	}
 	return c
+}
+
+const nothingToCompare = "no result: every setting but the baseline failed"
+
+// AllFailed reports whether each setting but the baseline has only errors.
+func (t *Tuning) AllFailed() bool {
+	ran := func(s Tried) bool { return !s.failed || s.Launches > 0 || s.Out != "" }
+	return len(t.Settings) > 1 && !slices.ContainsFunc(t.Settings[1:], ran)
 }
 
 // largest returns the entry with the largest change among those that match, and its band, or nil. Settings without

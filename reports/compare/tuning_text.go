@@ -127,8 +127,10 @@ func (t *Tuning) settingLines() (lines []string) {
 func (t *Tuning) recommendation() (lines []string) {
 	shown := map[int]bool{}
 	switch {
+	case t.AllFailed():
+		return []string{nothingToCompare}
 	case t.Tests == 0:
-		return []string{"no result yet: no setting has the 6 launches that a significance test needs; resume the sweep"}
+		return []string{"no result yet: no setting has the 6 launches that a significance test needs"}
 	case len(t.One) == 1 && t.One[0].Setting == 0 && t.inconclusiveText() != "":
 		return []string{"best single setting: unknown; " + t.inconclusiveText() + "; " + t.noiseAdvice()}
 	case len(t.One) == 1 && t.One[0].Setting == 0:
