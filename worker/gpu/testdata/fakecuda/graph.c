@@ -3,7 +3,7 @@
 #include "fake.h"
 
 struct node { struct task t; set before; };
-struct CUgraph_st { int magic, n, dead, ended; CUstream origin; struct node *node; CUstream joined[64]; int njoined; };
+struct CUgraph_st { int magic, n, dead, ended, launches; CUstream origin; struct node *node; CUstream joined[64]; int njoined; };
 
 static int has(const set *s, int i) { return s->bit[i / 64] >> (i % 64) & 1; }
 static void put(set *s, int i) { s->bit[i / 64] |= 1ull << (i % 64); }
@@ -92,10 +92,14 @@ CUresult cuGraphInstantiateWithFlags(CUgraphExec *x, CUgraph g, unsigned long lo
   *x = (CUgraphExec)copy, LIVE(1);
   return CU_OK;
 }
+// release drops a launch, or the handle. As in CUDA, a graph that is destroyed in flight is freed when it completes.
+static void release(CUgraph g) {
+  if (__atomic_sub_fetch(&g->launches, 1, __ATOMIC_ACQ_REL) < 0) free(g->node); // the rest stays: events may still name it
+}
 static CUresult end(CUgraph g) {
   if (!g || g->magic != 0x96a) return CU_INVALID_HANDLE;
   g->magic = 0;
-  free(g->node); // the rest stays: events may still name it
+  release(g);
   return CU_OK;
 }
 CUresult cuGraphDestroy(CUgraph g) { ENTER; return end(g); }
@@ -108,7 +112,10 @@ CUresult cuGraphExecDestroy(CUgraphExec x) {
 CUresult cuGraphLaunch(CUgraphExec x, CUstream s) {
   ENTER;
   if (!x || ((CUgraph)x)->magic != 0x96a || !s || s->magic != 0x57ea || s->dev != fake_current->dev) return CU_INVALID_HANDLE;
-  return fake_queue(s, (struct task){.what = GRAPH, .arg = x});
+  __atomic_add_fetch(&((CUgraph)x)->launches, 1, __ATOMIC_ACQ_REL);
+  CUresult r = fake_queue(s, (struct task){.what = GRAPH, .arg = x});
+  if (r) release((CUgraph)x);
+  return r;
 }
 
 // play does the nodes in some order that only what is declared decides: of those
@@ -130,4 +137,5 @@ void fake_play(void *arg) {
   }
   seed++;
   free(done);
+  release(g);
 }
