@@ -14,7 +14,7 @@ type rails struct {
 }
 
 func buildRails(p Params, s Shape) (Schedule, error) {
-	s.Blocks = p.Ranks
+	s.Blocks, s.InRounds = p.Ranks, p.Ranks > 1
 	g, err := gridOf(p)
 	if err != nil {
 		return nil, err

@@ -48,6 +48,10 @@ type Shape struct {
 	// OnRails is set if a node has Period ranks, the schedule is also symmetric under rotation within a node, and
 	// ranks communicate across nodes only with ranks of the same local index.
 	OnRails bool
+	// InRounds is set if every rank first sends all pieces, and then works in rounds. In each, it receives the pieces
+	// in order and, except in the last, forwards each at once. A piece always has the same two peers, and in one round
+	// all ranks combine or none does.
+	InRounds bool
 }
 
 // Chunks returns the number of chunks in the buffer.

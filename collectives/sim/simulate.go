@@ -32,23 +32,35 @@ func SimulateWithin(op schedule.Op, s schedule.Schedule, bytes int64, f schedule
 	}
 	m := newModel(op, s, bytes, f)
 	m.limit = limit
-	w := walker[arrival]{s: s, period: m.period, send: m.send, receive: m.receive}
-	if m.railsSymmetric(shape) {
-		w = m.railWalker(s)
-	} else if m.sharedNIC || m.uplinks {
-		w.sendTime = m.sendTime
-	}
-	if err := w.run(); err != nil {
+	if err := m.run(s); err != nil {
 		return 0, fmt.Errorf("simulate %s: %w", op, err)
 	}
-	seconds := 0.0
-	for _, p := range m.ports {
-		seconds = max(seconds, p.clock)
-	}
+	seconds := m.seconds()
 	if seconds < math.MaxInt64/1e9 {
 		return seconds, nil
 	}
 	return 0, fmt.Errorf("simulate %s: the predicted time of %.3g s is out of range", op, seconds)
+}
+
+func (m *model) run(s schedule.Schedule) error {
+	w := walker[arrival]{s: s, period: m.period, send: m.send, receive: m.receive}
+	switch shape := s.Shape(); {
+	case m.canRunRounds(shape):
+		return m.runRounds(s)
+	case m.railsSymmetric(shape):
+		w = m.railWalker(s)
+	case m.sharedNIC || m.uplinks:
+		w.sendTime = m.sendTime
+	}
+	return w.run()
+}
+
+// seconds returns the latest clock of all ranks.
+func (m *model) seconds() (latest float64) {
+	for _, p := range m.ports {
+		latest = max(latest, p.clock)
+	}
+	return latest
 }
 
 // arrival holds the times, in seconds, at which the first and last byte of a message arrive if the receiver is

@@ -248,7 +248,10 @@ func (k *scheduleCache) get(nodes, pieces int, build func() (collectives.Schedul
 		if err != nil {
 			return nil, err
 		}
-		k.schedules[key] = cacheSteps(s)
+		if !s.Shape().InRounds { // of those, the simulator usually reads only the first and last steps
+			s = cacheSteps(s)
+		}
+		k.schedules[key] = s
 	}
 	return k.schedules[key], nil
 }
