@@ -100,12 +100,17 @@ measured scale are marked. --output writes ordinary results for busbw report and
 	return cmd
 }
 
+// likeHint is for those who write --like *.log, which makes all files but the first descriptions.
+const likeHint = "separate the files of --like with commas"
+
 // validate checks the flags without reading any file.
 func (f *planFlags) validate(files []string) error {
 	if err := checkFormat(f.format, reports.Formats()); err != nil {
 		return err
 	}
 	switch {
+	case len(files) > 1 && len(f.like) > 0:
+		return fmt.Errorf("busbw plan takes one description, got %d; %s", len(files), likeHint)
 	case len(files) > 1:
 		return fmt.Errorf("busbw plan takes one description, got %d; pass a second one with --what-if", len(files))
 	case len(files) == 0 && len(f.like) == 0 && f.profile == "":
@@ -171,7 +176,11 @@ func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, er
 		q.Ops = append(q.Ops, op)
 	}
 	if len(files) > 0 {
-		if q.Cluster, err = readDescription(files[0]); err != nil {
+		q.Cluster, err = readDescription(files[0])
+		if errors.Is(err, plan.ErrDescription) && len(f.like) > 0 {
+			return nil, fmt.Errorf("%w; if this file holds results, %s", err, likeHint)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

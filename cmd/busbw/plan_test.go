@@ -224,6 +224,16 @@ func TestPlanRefusesLogsWithoutRows(t *testing.T) {
 	}
 }
 
+func TestPlanExplainsFilesAfterLike(t *testing.T) {
+	logs := treeLogs(t)
+	for _, n := range []int{2, 3} {
+		_, code, err := planned(t, append([]string{"--like"}, logs[:n]...)...)
+		if code != exitUsage || !strings.Contains(err.Error(), likeHint) {
+			t.Errorf("%d files: exit %d, %v", n, code, err)
+		}
+	}
+}
+
 // NCCL's trees gain a fixed time with each doubling, where a ring would take 1.4 ms on 256 nodes.
 func TestPlanLikeTrees(t *testing.T) {
 	like := strings.Join(treeLogs(t), ",")

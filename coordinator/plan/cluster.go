@@ -262,6 +262,23 @@ func (c *Cluster) checkConsistency() error {
 	return c.CheckNodes(c.Nodes)
 }
 
+// doubtfulNICGBps is twice the rate of a port of 800 Gb/s, and the number in the name of one of 200 Gb/s.
+const doubtfulNICGBps = 200
+
+// doubtfulRates returns a warning for each rate that seems to be copied from a data sheet in another unit.
+func (c *Cluster) doubtfulRates() (warnings []string) {
+	if rate := c.NIC.GBps.Low; rate >= doubtfulNICGBps {
+		warnings = append(warnings, fmt.Sprintf("nic.gb_per_s is %g gigabytes per second; for a NIC of %g Gb/s, write %g", rate, rate, rate/8))
+	}
+	generation, known := ncclmodel.GenerationOf(c.GPU)
+	typical, _ := typicalRates(c.GPU)
+	if rate := c.NVLink.GBps.Low; known && generation != ncclmodel.PCIe && rate >= 2*typical {
+		warnings = append(warnings, fmt.Sprintf("nvlink.gb_per_s is %g per direction; if the data sheet adds both directions, write %g",
+			rate, rate/2))
+	}
+	return warnings
+}
+
 // CheckNodes returns an error if the cluster cannot have this number of nodes.
 func (c *Cluster) CheckNodes(nodes int) error {
 	switch {

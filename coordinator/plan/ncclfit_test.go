@@ -262,5 +262,15 @@ func TestEveryProfilePredicts(t *testing.T) {
 		if err != nil || c.GPU == "" || (profile.NICs != nil) != (c.Nodes > 1) || p.busbw(p.Seconds) > 1.25*c.NVLink.GBps.High {
 			t.Errorf("%s: %+v, %+v, %v", name, c, p, err)
 		}
+		if profile.NICs == nil {
+			continue
+		}
+		want := profile.NICs.Count
+		if name == "hgx-b300" { // 800 Gb/s per GPU
+			want = 16
+		}
+		if c.NICs != want || c.doubtfulRates() != nil {
+			t.Errorf("%s: %d ports, expected %d; warnings %q", name, c.NICs, want, c.doubtfulRates())
+		}
 	}
 }

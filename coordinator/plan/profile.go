@@ -7,6 +7,7 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/plan/ncclmodel"
+	"busbw/reports"
 )
 
 // profileDomains is the size of a profile's cluster, in NVLink domains, unless a request names the nodes.
@@ -33,7 +34,7 @@ func FromProfile(p *accept.Profile) (*Cluster, error) {
 		c.NVLink.GBps = exact(nvlink)
 	}
 	if n := p.NICs; n != nil {
-		c.Nodes, c.NICs, c.NIC.GBps = profileDomains*domainNodes, n.Count, exact(n.Gbps/8)
+		c.Nodes, c.NICs, c.NIC.GBps = profileDomains*domainNodes, portsOf(p), exact(n.Gbps/8)
 		switch {
 		case strings.Contains(p.Name, string(ncclmodel.EFA)): // its ports have no link layer that a profile could name
 			c.NIC.Fabric = string(ncclmodel.EFA)
@@ -47,6 +48,21 @@ func FromProfile(p *accept.Profile) (*Cluster, error) {
 		return nil, fmt.Errorf("%w: profile %s: %w", ErrDescription, p.Name, err)
 	}
 	return c, nil
+}
+
+// portsOf returns the ports of a node. A profile states the least number and the least rate that it accepts, but a
+// node may need more of one of them: hgx-b300 takes 8 × 800 or 16 × 400 Gb/s. Its limits per rank show that.
+func portsOf(p *accept.Profile) int {
+	ports := p.NICs.Count
+	for _, l := range p.Limits {
+		if !l.PerRank || l.Scope != reports.GlobalScope || l.Unit != "GB/s" {
+			continue
+		}
+		for ports > 0 && ports <= maxPerNode && float64(ports)*p.NICs.Gbps/8 < l.AtLeast*float64(p.GPUs.Count) {
+			ports *= 2
+		}
+	}
+	return ports
 }
 
 // pcieGBps returns the rate of a slot per direction. A lane of generation 3 has 8 GT/s with 128b/130b encoding, and

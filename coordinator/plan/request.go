@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"slices"
+	"sync"
 
 	"busbw/collectives"
 	"busbw/reports"
@@ -83,6 +85,11 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 			return &Report{}, fmt.Errorf("%w: %w", ErrRequest, err)
 		}
 		r.Designs = append(r.Designs, d)
+		if c != nil {
+			for _, text := range c.doubtfulRates() {
+				r.Warnings = append(r.Warnings, d.Name+": "+text)
+			}
+		}
 	}
 	if len(r.Designs) == 2 && r.Designs[0].Name == r.Designs[1].Name {
 		r.Designs[1].Name += " (what if)"
@@ -204,18 +211,9 @@ func (r *Report) predict(ctx context.Context, progress io.Writer) (err error) {
 	defer bar.Clear()
 	for _, d := range r.Designs {
 		for i := range d.Series {
-			s := &d.Series[i]
-			done := 0
-			for ; err == nil && done < len(s.Predictions); done++ {
-				p := &s.Predictions[done]
-				bar.Describe(fmt.Sprintf("predicting %s of %s on %s", p.Op, reports.SizeText(p.Asked), textfmt.Count(p.Nodes, "node")))
-				if err = ctx.Err(); err == nil {
-					err = r.predictCase(d, s.Algorithm, p)
-				}
-				if err != nil {
-					break
-				}
-				bar.Step()
+			s, done := &d.Series[i], 0
+			if err == nil {
+				done, err = r.predictSeries(ctx, d, s, bar)
 			}
 			s.Predictions = s.Predictions[:done]
 		}
@@ -224,10 +222,70 @@ func (r *Report) predict(ctx context.Context, progress io.Writer) (err error) {
 	return err
 }
 
-// predictCase completes p, which has its operation, nodes and requested size.
-func (r *Report) predictCase(d *Design, algorithm string, p *Prediction) (err error) {
+// predictSeries predicts several cases at once, and takes their outcomes in order. It returns the number of cases
+// before the first error.
+func (r *Report) predictSeries(ctx context.Context, d *Design, s *Series, bar *terminal.Bar) (int, error) {
+	type outcome struct {
+		Prediction
+		skipped []string
+		err     error
+	}
+	outcomes, todo := make([]chan outcome, len(s.Predictions)), make(chan int, len(s.Predictions))
+	for i := range outcomes {
+		outcomes[i] = make(chan outcome, 1)
+		todo <- i
+	}
+	close(todo)
+	var wait sync.WaitGroup
+	defer wait.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	for range d.casesAtOnce(s) {
+		wait.Go(func() {
+			for i := range todo {
+				o := outcome{Prediction: s.Predictions[i], err: ctx.Err()}
+				if o.err == nil {
+					o.skipped, o.err = d.predictCase(s.Algorithm, &o.Prediction)
+				}
+				outcomes[i] <- o
+			}
+		})
+	}
+	for i, p := range s.Predictions {
+		nodes := textfmt.Count(p.Nodes, "node")
+		bar.Describe(fmt.Sprintf("predicting %s of %s on %s", p.Op, reports.SizeText(p.Asked), nodes))
+		o := <-outcomes[i]
+		for _, name := range o.skipped {
+			r.Warnings = textfmt.AppendUnique(r.Warnings,
+				fmt.Sprintf("%s %s on %s takes too many steps to simulate and is skipped", p.Op, name, nodes))
+		}
+		if o.err != nil {
+			return i, o.err
+		}
+		s.Predictions[i] = o.Prediction
+		bar.Step()
+	}
+	return len(s.Predictions), nil
+}
+
+// ranksAtOnce bounds the ranks of the cases that are simulated at the same time, and so their memory.
+const ranksAtOnce = 80_000
+
+// casesAtOnce returns how many cases of a series are predicted at the same time. Only simulations are slow.
+func (d *Design) casesAtOnce(s *Series) int {
+	if d.Engine != reports.NativeEngine {
+		return 1
+	}
+	ranks := 1
+	for _, p := range s.Predictions {
+		ranks = max(ranks, p.Nodes*d.machine.GPUs)
+	}
+	return max(1, min(runtime.GOMAXPROCS(0), 8, ranksAtOnce/ranks))
+}
+
+// predictCase completes p, which has its operation, nodes and requested size. skipped is that of Machine.Fastest.
+func (d *Design) predictCase(algorithm string, p *Prediction) (skipped []string, err error) {
 	m, op, asked, nodes := d.machine, p.Op, p.Asked, p.Nodes
-	var skipped []string
 	switch {
 	case d.like != nil:
 		*p, err = d.like.predict(op, asked, nodes)
@@ -239,14 +297,10 @@ func (r *Report) predictCase(d *Design, algorithm string, p *Prediction) (err er
 		*p, err = m.Predict(op, algorithm, RoundSize(op, asked, nodes*m.GPUs), nodes)
 	}
 	p.Asked = asked
-	for _, name := range skipped {
-		r.Warnings = textfmt.AppendUnique(r.Warnings,
-			fmt.Sprintf("%s %s on %s takes too many steps to simulate and is skipped", op, name, textfmt.Count(nodes, "node")))
-	}
 	if errors.Is(err, ErrDescription) {
-		return fmt.Errorf("%s: %w", d.Name, err)
+		err = fmt.Errorf("%s: %w", d.Name, err)
 	}
-	return err
+	return skipped, err
 }
 
 // Len returns the number of predictions.
