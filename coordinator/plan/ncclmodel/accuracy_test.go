@@ -23,7 +23,8 @@ type outcome struct {
 
 func (o *outcome) relativeError() float64 { return o.Seconds/o.seconds - 1 }
 
-func outcomes(misses []miss) (all []outcome) {
+// outcomes returns the predictions from full descriptions, and from those that state only the rates.
+func outcomes(misses []miss) (all, fromRates []outcome) {
 	errs := map[string]errorModel{}
 	for _, x := range misses {
 		m, ok := errs[x.cluster]
@@ -32,8 +33,12 @@ func outcomes(misses []miss) (all []outcome) {
 			errs[x.cluster] = m
 		}
 		all = append(all, outcome{x.point, x.under(x.parameters).predict(x.parameters, &m, x.op, x.bytes, x.nodes)})
+		bare := x.point
+		bare.system.GPU, bare.system.GPUGuessed, bare.system.Fabric = GenerationAt(x.system.NVLinkGBps), true, ""
+		bare.system.SHARP = false
+		fromRates = append(fromRates, outcome{x.point, bare.under(x.parameters).predict(x.parameters, &m, x.op, x.bytes, x.nodes)})
 	}
-	return all
+	return all, fromRates
 }
 
 // score summarizes outcomes.
@@ -72,6 +77,10 @@ type group struct {
 	keep func(*outcome) bool
 }
 
+func onVerbs(o *outcome) bool { return o.nodes > 1 && !o.system.Fabric.usesPlugin() }
+
+func onPlugin(o *outcome) bool { return o.nodes > 1 && o.system.Fabric.usesPlugin() }
+
 func groups(points []point) []group {
 	sizes := func(from, below int64) func(*outcome) bool {
 		return func(o *outcome) bool { return o.bytes >= from && o.bytes < below }
@@ -95,8 +104,8 @@ func groups(points []point) []group {
 		{"up to 8 GPUs", gpus(1, 8)},
 		{"9 to 99 GPUs", gpus(9, 99)},
 		{"100 GPUs or more", gpus(100, math.MaxInt)},
-		{"several nodes, InfiniBand or RoCE", func(o *outcome) bool { return o.nodes > 1 && !o.system.Fabric.usesPlugin() }},
-		{"several nodes, other fabrics", func(o *outcome) bool { return o.nodes > 1 && o.system.Fabric.usesPlugin() }},
+		{"several nodes, InfiniBand or RoCE", onVerbs},
+		{"several nodes, other fabrics", onPlugin},
 	}
 	for _, name := range clusters(points) {
 		all = append(all, group{name, func(o *outcome) bool { return o.cluster == name }})
@@ -111,7 +120,7 @@ func TestAccuracy(t *testing.T) {
 	}
 	points := readPublished(t)
 	misses := leaveOneOut(points)
-	all := outcomes(misses)
+	all, fromRates := outcomes(misses)
 	if *printPoints {
 		for _, o := range all {
 			t.Logf("%s %s, %d × %d GPUs, %d B: measured %.1f µs, predicted %.1f (%.1f to %.1f), %s", o.cluster, o.op, o.nodes,
@@ -122,8 +131,18 @@ func TestAccuracy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var rows []string
 	for _, g := range groups(points) {
-		row := scoreOf(all, g.keep).row(g.name)
+		rows = append(rows, scoreOf(all, g.keep).row(g.name))
+	}
+	for _, g := range []group{
+		{"only rates: all", func(*outcome) bool { return true }},
+		{"only rates: several nodes, InfiniBand or RoCE", onVerbs},
+		{"only rates: several nodes, other fabrics", onPlugin},
+	} {
+		rows = append(rows, scoreOf(fromRates, g.keep).row(g.name))
+	}
+	for _, row := range rows {
 		t.Log(row)
 		// Fused multiplications round differently on other CPUs.
 		if runtime.GOARCH == "amd64" && !strings.Contains(string(doc), row) {
