@@ -102,3 +102,16 @@ func TestUnitRunsNVIDIAModprobe(t *testing.T) {
 		t.Errorf("%v: %s", err, out)
 	}
 }
+
+func TestUnitQuotesThePrefix(t *testing.T) {
+	dest, prefix := t.TempDir(), "/opt/R&D 100%"
+	if out, err := exec.Command("packaging/install.sh", clitest.Binary(), dest, prefix).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	unit, err := os.ReadFile(filepath.Join(dest, prefix, "lib/systemd/system/busbw-worker.service"))
+	for _, want := range []string{`ExecStart="/opt/R&D 100%%/bin/busbw" worker`, `Environment="BUSBW_TRUSTED_DIRS=/opt/R&D 100%%/lib/busbw,`} {
+		if !strings.Contains(string(unit), want) {
+			t.Errorf("%v; no %s in\n%s", err, want, unit)
+		}
+	}
+}

@@ -29,8 +29,11 @@ for shell in bash zsh fish; do
   "$pages" completion $shell >"$work/$shell"
 done
 "$here/../../../worker/nccl/tuner/build.sh" "$work/$plugin"
-prefix=$(printf %s "$3" | sed 's/[\\&|]/\\&/g')
+prefix=$(printf %s "$3" | sed 's/%/%%/g; s/[\\&|]/\\&/g')
 sed "s|=/usr/bin/busbw|=$prefix/bin/busbw|; s|=/usr/lib/busbw|=$prefix/lib/busbw|" "$here/busbw-worker.service" >"$work/unit"
+case $3 in # systemd splits these lines at spaces
+*' '*) sed -i -E 's/^(ExecStart=)(.*)( worker)$/\1"\2"\3/; s/^(Environment=)(.*)/\1"\2"/' "$work/unit" ;;
+esac
 
 put 755 "$busbw" "$root/bin/busbw"
 put 644 "$work/$plugin" "$root/lib/busbw/$plugin"
