@@ -32,7 +32,8 @@ func Judge(t *Table, l Limits) (r *Report, err error) {
 			r = t.judgeFabric(l)
 			t.downgradeIfFewAreFaster(r)
 		}
-		r.doubtUnsteady(t.Unsteady)
+		r.doubtNodes(t.Unsteady, "repeated tests of %s are both fast and slow; add dates, or remove the older results")
+		r.doubtNodes(t.Incomplete, "values of %s could not be used; correct the cells with errors, and name all columns in a header")
 		r.noteUnmeasured(t.Unmeasured)
 		t.markWrongData(r)
 		return nil
@@ -191,15 +192,15 @@ func (t *Table) markWrongData(r *Report) {
 	}
 }
 
-// doubtUnsteady keeps nodes from passing by a best value that may be out of date.
-func (r *Report) doubtUnsteady(nodes []string) {
+// doubtNodes keeps nodes from passing by a part of their values. why has a %s for their names.
+func (r *Report) doubtNodes(nodes []string, why string) {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return !slices.Contains(r.Good, n) })
 	if len(nodes) == 0 {
 		return
 	}
 	r.Good = slices.DeleteFunc(r.Good, func(n string) bool { return slices.Contains(nodes, n) })
 	r.partial = true
-	r.Doubt = "repeated tests of " + textfmt.Some(nodes) + " are both fast and slow; add dates, or remove the older results"
+	r.Doubt = fmt.Sprintf(why, textfmt.Some(nodes))
 }
 
 // noteUnmeasured records the nodes that have no measurement, which keeps the table from passing.

@@ -57,6 +57,7 @@ type Table struct {
 	Test       GPUTest   // what a matrix of GPUs measures
 	Unmeasured []string  // nodes that the input names without a measurement
 	Unsteady   []string  // nodes that are both fast and slow in repeated tests, of which the latest is not known
+	Incomplete []string  // nodes with values that are unreadable, or slow but not used
 	LineGBps   float64   // line rate of a port; 0 if unknown
 	Bandwidth  []Sample
 	Latency    []Sample // of small messages; supporting evidence that never flags a part by itself

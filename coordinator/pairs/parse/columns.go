@@ -210,6 +210,7 @@ func (r *parser) parseRows(t *textio.Table, c columns) error {
 		var ok bool
 		if v.gbps, ok = r.rowBandwidth(row, c); !ok && !corrupt || v.from == "" || v.to == "" {
 			d.drop(v.from, v.to)
+			d.loseErrorCell(v.from, v.to, row.Cells[c.value])
 			r.skipLine(row.Line, strings.Join(row.Cells, " "), "not a bandwidth")
 			continue
 		}

@@ -20,6 +20,9 @@ type draft struct {
 	dropped [][2]string    // nodes of the rows without a usable value
 	failed  []int          // indexes of the samples whose row reports a failure
 	dates   []dateMark
+
+	lost      [][2]string // nodes of the values that are unreadable, or slow but not used
+	valueRows []valueRow
 }
 
 // node returns the index of a node, adding it if necessary. Host names are case-insensitive.
@@ -254,9 +257,11 @@ func (r *parser) foldDevices(t *draft) {
 		s.A, s.B, s.Rail = nodes[s.A], nodes[s.B], rails[devices[s.A]]
 		t.Rails = max(t.Rails, s.Rail+1)
 	}
-	for i, ends := range t.dropped {
-		for k, name := range ends {
-			t.dropped[i][k], _, _ = strings.Cut(name, ":")
+	for _, list := range [][][2]string{t.dropped, t.lost} {
+		for i, ends := range list {
+			for k, name := range ends {
+				list[i][k], _, _ = strings.Cut(name, ":")
+			}
 		}
 	}
 	t.Nodes, t.index = folded.Nodes, folded.index

@@ -59,6 +59,9 @@ func (r *parser) parseLine(n int, text string) error {
 	}
 	from, to, rest := splitEnds(f)
 	gbps, ok := r.lineBandwidth(f, rest)
+	if remark != "" && !r.gpus && !r.inLatencies && (!ok || remark[0] != '#') { // after a value, ### begins a comment
+		r.table("").loseErrorCell(from, to, strings.Fields(separators.Replace("#" + remark))[0])
+	}
 	if fraction.MatchString(from) || fraction.MatchString(to) || strings.HasPrefix(from, "<") { // a row of totals, or XML
 		ok = false
 	}
@@ -103,6 +106,7 @@ func (r *parser) parseLine(n int, text string) error {
 	if len(rest) > 1 && !slices.ContainsFunc(rest, func(w string) bool { return !fraction.MatchString(w) }) {
 		r.skipped.Add("", fmt.Sprintf("line %d has several values, and only the first is used: name the columns in a header", n))
 	}
+	r.keepValues(t, from, to, gbps, rest)
 	if _, wrong, _ := parseNCCLRow(rest); wrong {
 		gbps, t.WrongData = pairs.FailedGBps, append(t.WrongData, [2]string{from, to})
 	}

@@ -18,6 +18,9 @@ var (
 	connectivityTitle = lazyregexp.New(`(?i)connectivity`)
 )
 
+// notAvailable is what a lookup leaves in the cells of pairs that were not measured, such as one triangle.
+const notAvailable = "#N/A"
+
 // parseMatrix parses an N×N table whose rows send to its columns. Cells without a number were not measured. Each
 // GPU matrix becomes a table of its own.
 func (r *parser) parseMatrix(t *textio.Table) error {
@@ -80,6 +83,9 @@ func (r *parser) parseMatrix(t *textio.Table) error {
 			if v == 0 && from != to && (ok && !filled || !ok && textio.IsFailure(row.Cells[i+1])) {
 				v, ok = pairs.FailedGBps, true
 				r.failed++
+			}
+			if !ok && row.Cells[i+1] != notAvailable {
+				d.loseErrorCell(d.Nodes[from], d.Nodes[to], row.Cells[i+1])
 			}
 			if !ok || v <= 0 {
 				continue

@@ -98,8 +98,10 @@ func Read(in io.Reader) (found []*pairs.Table, notes []string, err error) {
 		if err := r.dropOutdated(d); err != nil {
 			return nil, r.notes, err
 		}
+		d.loseSlowValues()
 		r.foldDevices(d)
 		d.findUnmeasured()
+		d.findIncomplete()
 		r.rescaleIfMegabytes(d, text)
 		r.inferDirection(d)
 		if err := d.Check(); err != nil {
