@@ -193,7 +193,7 @@ func (s *sweep) planLaunches() error {
 	}
 	s.Manifest.Launches += s.Manifest.Launches % 2
 	fmt.Fprintf(s.Errs, "%s of %s, %s each, plus %d of the baseline to measure noise (A/A); seed %d\n",
-		textfmt.Count(len(s.Manifest.Variants), "variant"), textfmt.Count(len(cases), "size"),
+		textfmt.Count(len(s.Manifest.Variants), "variant"), textfmt.Count(len(cases), "case"),
 		textfmt.Count(s.Manifest.Launches, "launch"), s.Manifest.AALaunches, s.Manifest.Seed)
 	if s.Manifest.Launches < need {
 		fmt.Fprintf(s.Errs, "busbw: note: with %s per variant, no difference can be significant in %s; %d are needed\n",
@@ -217,6 +217,9 @@ func (s *sweep) close() error {
 	var errs []error
 	for _, f := range s.files {
 		errs = append(errs, f.w.Close())
+	}
+	if aa := len(s.Manifest.Variants); s.Manifest.AALaunches == 0 && aa < len(s.files) && len(s.files[aa].results) == 0 {
+		errs = append(errs, os.Remove(variantPaths(s.Dir, s.Manifest.Variants)[aa])) // busbw compare refuses an empty file
 	}
 	return errors.Join(errs...)
 }

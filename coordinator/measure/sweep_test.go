@@ -14,6 +14,7 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/settings"
 	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // The budget cuts the A/A launches first, to leave room for a comparison. The baseline alone is not one.
@@ -158,6 +159,32 @@ func TestSweepResume(t *testing.T) {
 		}
 		if tuning, wrong, err := got.Compare(0.02); err != nil || wrong || len(tuning.Settings) != 3 {
 			t.Errorf("comparison %+v, wrong data %t, %v", tuning, wrong, err)
+		}
+	})
+}
+
+// Every results file of a sweep can be given to busbw compare, and its tables name the split.
+func TestSweepOfSplitWithoutAA(t *testing.T) {
+	simulate(t, "--aa 0 --split", func(t *testing.T) {
+		o := newSweepOptions(t)
+		o.Manifest.AALaunches, o.Manifest.Launches = 0, 2
+		rule, err := record.ParseSplit("AND 0x1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, req := range o.Requests {
+			req.Scopes, req.Split = []string{reports.GlobalScope}, rule
+		}
+		s, err := Sweep(t.Context(), setupOn(newCluster(t, 2, 2), t.Output()), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if files, _ := filepath.Glob(filepath.Join(o.Dir, "*.zst")); len(files) != len(o.Requests) {
+			t.Errorf("%v; expected one file per variant", files)
+		}
+		tuning, _, err := s.Compare(0.02)
+		if err != nil || !strings.HasSuffix(tuning.Bands[0].Head, "scope global, split AND 0x1") {
+			t.Errorf("%+v, %v; expected the split in the heading", tuning, err)
 		}
 	})
 }

@@ -34,6 +34,9 @@ func newRow(of [][]record.Result, apart []string, o CompareOptions) Row {
 			r := &rs[0]
 			row = Row{Op: r.Op, Scope: r.Scope, Dtype: r.Dtype, Redop: r.Redop, Root: r.Root, InPlace: r.InPlace,
 				Bytes: roundedBytes(r), unsized: !r.HasSize()}
+			if r.Split != nil {
+				row.split = r.SplitRule().String()
+			}
 			for _, d := range apart {
 				if row.With == nil {
 					row.With = map[string]string{}

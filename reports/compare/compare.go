@@ -44,6 +44,7 @@ type Row struct {
 	With    map[string]string `json:"with,omitempty"`
 	Cells   []Cell            `json:"cells"` // one per side
 	unsized bool              // Bytes is unknown, because the test failed before its first row
+	split   string            // the rule that formed the groups of the first side, if any
 }
 
 // Cell is the measurement of one side in a row. Change is the change of speed against the baseline: 0.05 is 5 %

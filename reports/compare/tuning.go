@@ -389,6 +389,9 @@ func (t *Tuning) scoreBand(rows []Row, twice int) (b Band, ok bool) {
 		return b, false
 	}
 	b = Band{firstRow: rows[0], Head: rows[0].title(), From: rows[0].Bytes, To: rows[len(rows)-1].Bytes}
+	if rows[0].split != "" {
+		b.Head += ", split " + rows[0].split
+	}
 	for i := range t.Settings {
 		e := Entry{Setting: i, Verdict: t.Settings[i].Out}
 		for j := range rows {
