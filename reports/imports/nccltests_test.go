@@ -474,4 +474,7 @@ func TestGroupsOfDifferentSizes(t *testing.T) {
 	if r := all[0]; r.Ranks != 3 || r.Groups != 2 || r.Nodes != 2 || r.Scope != reports.GlobalScope {
 		t.Errorf("%d groups of %d ranks on %d nodes, scope %s", r.Groups, r.Ranks, r.Nodes, r.Scope)
 	}
+	if got := all[0].GroupSizeText(); got != "different sizes (3 ranks in the first)" {
+		t.Errorf("2 groups of %s", got)
+	}
 }

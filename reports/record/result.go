@@ -189,6 +189,8 @@ type Stated struct {
 	P999        *float64 `json:"p999_s,omitempty"`
 	Max         *float64 `json:"max_s,omitempty"`
 	Stdev       *float64 `json:"stdev_s,omitempty"`
+	// UnequalGroups is true if the groups differ in size. The numbers and Result.Ranks are then those of the first.
+	UnequalGroups bool `json:"unequal_groups,omitempty"`
 }
 
 func (s *Stated) check() error {

@@ -29,6 +29,19 @@ func (s *Split) RanksText(first int) string {
 	return fmt.Sprintf("%d to %d ranks", slices.Min(s.Ranks), first)
 }
 
+// GroupSizeText returns the size of the groups of r, to follow "2 groups of".
+func (r *Result) GroupSizeText() string {
+	if r.HasUnequalGroups() && r.Split == nil {
+		return "different sizes (" + textfmt.Count(r.Ranks, "rank") + " in the first)"
+	}
+	return r.Split.RanksText(r.Ranks)
+}
+
+// HasUnequalGroups reports whether the groups of r differ in size.
+func (r *Result) HasUnequalGroups() bool {
+	return r.Split != nil && len(r.Split.Ranks) > 0 || r.Stated != nil && r.Stated.UnequalGroups
+}
+
 // GroupRanks returns the number of ranks of group g.
 func (r *Result) GroupRanks(g int) int {
 	if r.Split == nil || g >= len(r.Split.Ranks) {

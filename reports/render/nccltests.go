@@ -500,8 +500,8 @@ func groupsText(r *record.Result) string {
 	if r.Ranks == 0 {
 		return "ranks unknown"
 	}
-	if r.TotalRanks() != r.Ranks*max(r.Groups, 1) {
-		return fmt.Sprintf("%d groups of %s", r.Groups, r.Split.RanksText(r.Ranks))
+	if r.HasUnequalGroups() {
+		return fmt.Sprintf("%d groups of %s", r.Groups, r.GroupSizeText())
 	}
 	return fmt.Sprintf("%d x %d ranks", max(r.Groups, 1), r.Ranks)
 }

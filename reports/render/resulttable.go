@@ -159,7 +159,7 @@ const maxVariants = 4
 
 // describeGroups returns the groups, the link and the limit of m.
 func describeGroups(m *record.Measurement) string {
-	w := textfmt.Count(max(m.Groups, 1), "group") + " of " + m.Split.RanksText(m.Ranks)
+	w := textfmt.Count(max(m.Groups, 1), "group") + " of " + m.GroupSizeText()
 	if m.Ranks == 0 {
 		w = "an unknown number of ranks"
 	}

@@ -194,13 +194,13 @@ func scopeLine(m *record.Measurement, transport string) string {
 
 // ranksText returns the number of ranks per group and the number of concurrent groups.
 func ranksText(m *record.Measurement) string {
-	ranks := m.Split.RanksText(m.Ranks)
+	ranks := m.GroupSizeText()
 	switch {
 	case m.Ranks == 0:
 		return "an unknown number of ranks"
 	case m.Groups <= 1:
 		return ranks
-	case m.Scope == record.IntraScope:
+	case m.Scope == record.IntraScope && !m.HasUnequalGroups():
 		return ranks + " per node"
 	}
 	return fmt.Sprintf("%d groups of %s", m.Groups, ranks)

@@ -319,7 +319,7 @@ func (s *Reader) emitRows(base reports.Result, blk *block, run *runRows, c *infe
 			wrong, checked := wrongElements(blk, run, x, bad[halfIndex{i, h}])
 			x.fillRecord(&out, c.unit, wrong, checked)
 			out.AtLeast = blk.layout.delta && checked && wrong > 0
-			out.Stated.Iterations = iters
+			out.Stated.Iterations, out.Stated.UnequalGroups = iters, w.unequalRanks > 0
 			if r.iterations > 0 {
 				out.Stated.Iterations = r.iterations
 			}
@@ -356,11 +356,11 @@ func (s *Reader) emitEmpty(base reports.Result, blk *block, run *runRows, w *tes
 	switch {
 	case w.State == parser.Summary && lo > 0 && lo == hi && w.Average != nil:
 		base.Bytes = lo
-		base.Stated = &reports.Stated{Busbw: w.Average}
+		base.Stated = &reports.Stated{Busbw: w.Average, UnequalGroups: w.unequalRanks > 0}
 		base.Wrong = w.Wrong
 		base.Notes = append(slices.Clip(base.Notes), "the text has only the average of one size, and no time")
 	case w.State == parser.Hang || w.State == parser.Failed:
-		base.Bytes, base.Stated = max(lo, 0), &reports.Stated{}
+		base.Bytes, base.Stated = max(lo, 0), &reports.Stated{UnequalGroups: w.unequalRanks > 0}
 		base.Error = w.Error
 	default:
 		return
