@@ -7,7 +7,7 @@ import (
 	"busbw/reports/findingid"
 )
 
-// Status tells a scheduler what to do with a node. Unlike a verdict, it blames a node only if no fault of the set-up
+// Status is what a scheduler should do with a node. Unlike a verdict, it blames a node only if no fault of the set-up
 // can explain the failure.
 type Status string
 
@@ -207,7 +207,7 @@ func distortsTests(f reports.Finding) bool {
 	return isBusy(f) || f.Verdict == reports.Fail && kindOf(f.ID) == ofWorker
 }
 
-// fit tells how far the tests apply to a node.
+// fit is how far the tests apply to a node.
 type fit int
 
 const (
