@@ -32,6 +32,7 @@ type Case struct {
 	customGroups bool           // groups is explicit rather than derived from the scope
 	split        *record.Split  // set if the groups are those of Request.Split
 	unlike       bool           // with split: params describes only the first group
+	offRail      string         // with split: a group that no algorithm keeps on its rails, or ""
 	smaller      [][]int        // with split: for each smaller size of a group, the nodes of the ranks of the first such group
 	pairs        []reports.Pair // in scope "pairs": the pair of each group
 	blocks       [][]int        // in scope "blocks": the nodes of each group
@@ -128,7 +129,7 @@ func skipReason(scope string, nodes []launch.Node) string {
 // firstCase returns a case of an operation that still lacks its algorithm and size.
 func (r *Request) firstCase(g grouping, op collectives.Op, nodes []launch.Node) Case {
 	c := Case{scope: g.scope, op: op, dtype: r.Dtype, redop: r.Redop, groups: g.groups}
-	c.split, c.customGroups, c.unlike = g.split, g.split != nil, g.unlike
+	c.split, c.customGroups, c.unlike, c.offRail = g.split, g.split != nil, g.unlike, g.offRail
 	c.params = collectives.Params{Ranks: len(g.groups[0]), Root: r.Root, Channels: r.env().MinCTAs}
 	c.params.Nodes = nodesOf(g.groups[0], nodes)
 	for _, group := range g.smaller {
@@ -180,7 +181,7 @@ func (r *Request) casesOf(like Case) (cases []Case, notes []string, err error) {
 	if candidates == nil {
 		candidates = collectives.Algorithms(op)
 	}
-	crossing := r.crossRailForbidden(p)
+	crossing := r.crossRailForbidden(like)
 	ran := 0
 	for _, name := range r.Algorithms {
 		algo := name
@@ -198,7 +199,7 @@ func (r *Request) casesOf(like Case) (cases []Case, notes []string, err error) {
 			fit = []string{algo}
 		}
 		if crossing != nil {
-			if fit, err = railAligned(op, p, fit, crossing); err != nil {
+			if fit, err = like.keepOnRails(fit, crossing); err != nil {
 				notes = append(notes, err.Error())
 				continue
 			}
@@ -346,8 +347,8 @@ func (r *Request) CaseOfBlocks(nodes []launch.Node, blocks [][]int, op collectiv
 	if allowed == nil {
 		c.candidates = collectives.Algorithms(op)
 	}
-	if why := r.crossRailForbidden(c.params); why != nil {
-		if c.candidates, err = railAligned(op, c.params, c.candidates, why); err != nil {
+	if why := r.crossRailForbidden(c); why != nil {
+		if c.candidates, err = c.keepOnRails(c.candidates, why); err != nil {
 			return c, err
 		}
 	}

@@ -45,14 +45,14 @@ func (s *Bench) FitToRails(cases []Case) ([]Case, error) {
 	}
 	for i := range cases {
 		c := &cases[i]
-		if l, ok := layoutOf(c.params); c.nccl || ok && (l.Nodes == 1 || l.PerNode == 1) {
+		if c.nccl || !c.mayCrossRails() {
 			continue
 		}
 		candidates := c.candidates
 		if !c.auto {
 			candidates = []string{c.algo}
 		}
-		fit, err := railAligned(c.op, c.params, candidates, s.railsIsolated)
+		fit, err := c.keepOnRails(candidates, s.railsIsolated)
 		if err != nil {
 			return nil, err
 		}
@@ -65,16 +65,39 @@ func (s *Bench) FitToRails(cases []Case) ([]Case, error) {
 	return cases, nil
 }
 
-// crossRailForbidden returns an error if NCCL_CROSS_NIC forbids traffic between rails and the group spans several
-// rails and nodes.
-func (r *Request) crossRailForbidden(p collectives.Params) error {
-	if r.env().CrossNIC != "0" {
-		return nil
-	}
-	if l, ok := layoutOf(p); ok && (l.Nodes == 1 || l.PerNode == 1) {
+// crossRailForbidden returns an error if NCCL_CROSS_NIC forbids traffic between rails and the case may have some.
+func (r *Request) crossRailForbidden(c Case) error {
+	if r.env().CrossNIC != "0" || !c.mayCrossRails() {
 		return nil
 	}
 	return errors.New("NCCL_CROSS_NIC is 0")
+}
+
+// spansRails reports whether a group has several nodes, and several ranks on one of them.
+func spansRails(p collectives.Params) bool {
+	l, even := layoutOf(p)
+	return !even || l.Nodes > 1 && l.PerNode > 1
+}
+
+// mayCrossRails reports whether some algorithm sends between rails in some group of the case.
+func (c Case) mayCrossRails() bool {
+	return c.offRail != "" || spansRails(c.params) || slices.ContainsFunc(c.smallerCases(), Case.mayCrossRails)
+}
+
+// keepOnRails is railAligned for all groups of the case.
+func (c Case) keepOnRails(candidates []string, why error) (_ []string, err error) {
+	if c.offRail != "" {
+		return nil, fmt.Errorf("split %s: %s needs traffic between rails, but %w", c.split.Rule, c.offRail, why)
+	}
+	for _, own := range append([]Case{c}, c.smallerCases()...) {
+		if !spansRails(own.params) {
+			continue
+		}
+		if candidates, err = railAligned(c.op, own.params, candidates, why); err != nil {
+			return nil, err
+		}
+	}
+	return candidates, nil
 }
 
 // railAligned returns the candidates that send between nodes only to the same local rank. If there are none, the

@@ -17,6 +17,7 @@ type grouping struct {
 	smaller [][]int       // the first group of each other size
 	split   *record.Split // set if Request.Split cut the scope into several groups
 	unlike  bool          // the groups are spread over their nodes in different ways
+	offRail string        // the first group that no algorithm keeps on its rails, or ""
 }
 
 // groupingOf returns the groups of a scope, after Request.Split.
@@ -38,15 +39,21 @@ func (r *Request) groupingOf(scope string, nodes []launch.Node) (grouping, error
 	g := grouping{scope: scope, groups: groups, split: &record.Split{Rule: r.Split.String()}}
 	first := ranksPerNode(groups[0], places)
 	var sizes []int
-	for _, group := range groups {
-		if len(group) != len(groups[0]) && !slices.Contains(sizes, len(group)) {
+	scheduled := map[int][]int{len(groups[0]): first} // by size: the ranks per node for which the schedule is made
+	for i, group := range groups {
+		counts := ranksPerNode(group, places)
+		if scheduled[len(group)] == nil {
+			scheduled[len(group)] = counts
 			g.smaller = append(g.smaller, group)
 		}
 		sizes = append(sizes, len(group))
-		counts := ranksPerNode(group, places)
 		g.unlike = g.unlike || !slices.Equal(counts, first)
 		g.split.Nodes = max(g.split.Nodes, len(counts))
 		g.split.Names = append(g.split.Names, groupName(group, places, nodes))
+		onRails := len(counts) == 1 || sameLocalRanks(group, places) && (counts[0] == 1 || slices.Equal(counts, scheduled[len(group)]))
+		if !onRails && g.offRail == "" {
+			g.offRail = fmt.Sprintf("group %d (%s)", i, g.split.Names[i])
+		}
 	}
 	if g.smaller != nil {
 		g.split.Ranks = sizes
@@ -125,6 +132,15 @@ func ranksPerNode(group []int, places []place) (counts []int) {
 	return counts
 }
 
+// sameLocalRanks reports whether a group has the same local ranks on each of its nodes.
+func sameLocalRanks(group []int, places []place) bool {
+	nodes, locals := map[int]bool{}, map[int]bool{}
+	for _, rank := range group {
+		nodes[places[rank].node], locals[places[rank].local] = true, true
+	}
+	return len(nodes)*len(locals) == len(group)
+}
+
 // groupName says where the ranks of a group are: "gpu02", "local rank 3 of gpu01 to gpu64".
 func groupName(group []int, places []place, nodes []launch.Node) string {
 	var own, locals []int
@@ -137,7 +153,7 @@ func groupName(group []int, places []place, nodes []launch.Node) string {
 	hosts := series(own, func(node int) string { return nodes[node].Host })
 	number := func(n int) string { return fmt.Sprint(n) }
 	switch {
-	case len(own)*len(locals) != len(group):
+	case !sameLocalRanks(group, places):
 		return "ranks " + series(group, number) + " on " + hosts
 	case !slices.ContainsFunc(own, func(node int) bool { return nodes[node].Ranks != len(locals) }):
 		return hosts
