@@ -99,6 +99,8 @@ var (
 	// otherFileVariable may name a file or a program, which may be read, written or run.
 	otherFileVariable = lazyregexp.New(
 		`(?i)(?:FILES?|FILE_?NAME|PATHS?|DIRS?|DIRECTORY|LIBS?|LIBRARY|PLUGINS?|PRELOAD|DEST|LOCATION|OUTPUT|COMMAND|CMD|SCRIPT|MAIL_TO)$`)
+	// countSetting is a number of things, although its name may end like that of a file: UCX_IB_NUM_PATHS=2.
+	countSetting = lazyregexp.New(`^\w+_NUM_PATHS=(?:\d+|auto)$`)
 	// fileValue is a path, a library, or one of UCX's destinations.
 	fileValue = lazyregexp.New(`/|\.\.$|\.so\b|file:`)
 	rateValue = lazyregexp.New(`^[\d.]+[KMGT]?[bB]/s$`)
@@ -136,6 +138,8 @@ func (t TrustedDirs) resolve(name, value string) (string, error) {
 		return t.output(value)
 	case dirsVariable.MatchString(name):
 		return resolveList(value, ":", t.inside)
+	case countSetting.MatchString(name + "=" + value):
+		return value, nil
 	case otherFileVariable.MatchString(name), fileValue.MatchString(value) && !isSubnetOrRate(value):
 		return "", errOwnOnly
 	}

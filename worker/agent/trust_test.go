@@ -52,6 +52,7 @@ func TestTrustedValues(t *testing.T) {
 		"NCCL_NET_PLUGIN_REF_COUNT=1":             "=",
 		"UCX_TCP_MAX_BW=2200MB/s":                 "=",
 		"UCX_IB_PATH_MTU=4096":                    "=",
+		"UCX_IB_NUM_PATHS=2":                      "=",
 		"FI_PROVIDER=efa":                         "=",
 		"NCCL_NET_PLUGIN=/opt/site.so":            "=",
 		"NCCL_NET_PLUGIN=none":                    "=",
@@ -90,6 +91,7 @@ func TestUntrustedValues(t *testing.T) {
 		"NCCL_TOPO_FILE=@/lib", "NCCL_GRAPH_FILE=@/lib/none.xml", "NCCL_INSPECTOR_DUMP_DIR=@/lib", "NCCL_PROFILE_DUMP_FILE=p",
 		"library=@/other", "library=@/lib", "LD_LIBRARY_PATH=@/lib:", "LD_LIBRARY_PATH=@/lib:@/other", "FI_PROVIDER_PATH=+@/lib",
 		"FI_LOG_LOCATION=x", "FI_OFI_HOOK_MONITOR_BASEPATH=x", "UCX_MODULE_DIR=@/other", "UCX_GDB_COMMAND=gdb", "UCX_STATS_DEST=file:x",
+		"UCX_IB_NUM_PATHS=x.so",
 		"UCX_ERROR_MAIL_TO=root", "NCCL_NEW_FILE=1", "NCCL_NEW=@/lib/tuner.conf", "OFI_NCCL_NEW=a.so", "SHARP_NEW=file:x", "NCCL_ALGO=a\nb",
 	} {
 		name, value, _ := strings.Cut(strings.ReplaceAll(setting, "@", root), "=")
