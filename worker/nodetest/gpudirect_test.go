@@ -56,6 +56,20 @@ func TestRanksWithoutPeers(t *testing.T) {
 	}
 }
 
+// Groups of different sizes get the right data over queue pairs, with iterations that are queued. DIV 5 leaves a single rank.
+func TestUnequalGroupsOverQueuePairs(t *testing.T) {
+	p := platform("hgx-h100")
+	join := startWith(t, []string{"--ranks", "2"}, New(p, 1), New(p, 2), New(p, 3))
+	for _, c := range []struct{ memory, rule string }{{"host", "%4"}, {"gpu", "%4"}, {"gpu", "/5"}} {
+		const flags = "run --nodes 3 -n 2 -w 0 -z 0 --no-rotate --scope global --op all_reduce,alltoall,gather --sizes 60000 --format json"
+		args := append(strings.Fields(flags), "--memory", c.memory, "--split", c.rule)
+		code, out, errs := outside(t, t.TempDir(), append(args, join...)...)
+		if code != 0 || strings.Count(out, `"wrong":0`) < 3 || !strings.Contains(out, `"verbs":{`) {
+			t.Errorf("%+v: exit status %d\n%s%s", c, code, out, errs)
+		}
+	}
+}
+
 // The limit of an intra run is the interconnect of the machine's GPUs.
 func TestLimit(t *testing.T) {
 	for _, p := range Platforms() {

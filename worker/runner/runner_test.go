@@ -159,8 +159,8 @@ func measureSample(t *testing.T, spec launch.Spec, req *bench.Request, n int) (a
 		if err := r.Check(); err != nil {
 			t.Errorf("%s: the record is not valid: %v", c, err)
 		}
-		if len(r.Seconds) != req.Iterations || len(r.RankP50) != r.Ranks*r.Groups {
-			t.Errorf("%s: %d samples, %d rank medians; want %d, %d", c, len(r.Seconds), len(r.RankP50), req.Iterations, r.Ranks*r.Groups)
+		if len(r.Seconds) != req.Iterations || len(r.RankP50) != r.TotalRanks() {
+			t.Errorf("%s: %d samples, %d rank medians; want %d, %d", c, len(r.Seconds), len(r.RankP50), req.Iterations, r.TotalRanks())
 		}
 		all = append(all, r)
 	}

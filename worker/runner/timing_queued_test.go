@@ -178,10 +178,10 @@ func TestCallsOfNCCL(t *testing.T) {
 		return
 	}
 	req := ncclRequest(t, reports.NCCLEngine)
-	req.Mode, req.Iterations, req.Aggregate, req.Checks = launch.Pipelined, 10, 4, 0
+	req.Mode, req.Iterations, req.Aggregate, req.Checks = launch.Pipelined, 2, 4, 0 // few, so that a busy machine needs one batch too
 	measure := oneCase(t, req, []int{2})
 	measure() // logs the start
-	for _, req.GraphLaunches = range []int{0, 3} {
+	for _, req.GraphLaunches = range []int{0, 2} {
 		launches, lines := gputest.Counter("libnccl.so.2", "fake_launches"), gputest.Counter("libnccl.so.2", "fake_lines")
 		if r := measure(); r.Effective[reports.NCCLAlgorithm] == "" {
 			t.Errorf("no algorithm in %v", r.Effective)
@@ -219,5 +219,37 @@ func TestFailureWhileQueued(t *testing.T) {
 				t.Errorf("%v, want the driver's error", err)
 			}
 		})
+	}
+}
+
+// With -G, no rank launches the graph of the validation until all have theirs. Here one never has.
+func TestValidatedGraphsLaunchTogether(t *testing.T) {
+	if !onFakeNCCL(t, "FAKECUDA_DEVICES=4", "FAKECUDA_FAIL=cuGraphInstantiateWithFlags:4:700") {
+		return
+	}
+	req := ncclRequest(t, reports.NCCLEngine)
+	req.Mode, req.GraphLaunches, req.Checks = launch.Pipelined, 1, 1
+	s, one := openOneCase(t, req, []int{4})
+	if _, err := s.Measure(t.Context(), one); err == nil || !strings.Contains(err.Error(), "ILLEGAL_ADDRESS") {
+		t.Errorf("%v, want the driver's error", err)
+	}
+	if n := gputest.Counter("libcuda.so.1", "fake_graph_launches"); n != 0 {
+		t.Errorf("%d ranks have launched", n)
+	}
+}
+
+// Groups of different sizes get the right data in GPU memory, inside and between nodes, down to a single rank.
+func TestUnequalGroupsOnGPUs(t *testing.T) {
+	if !onFakeNCCL(t, "FAKECUDA_DEVICES=5") {
+		return
+	}
+	for _, rule := range []string{"DIV 3", "MOD 2", "DIV 4"} {
+		req := withScopes(ncclRequest(t, reports.NativeEngine, reports.NCCLEngine), reports.GlobalScope)
+		req.Sizes, req.Mode, req.Aggregate, req.Checks = []int64{1200}, launch.Pipelined, 2, 1
+		var err error
+		if req.Split, err = record.ParseSplit(rule); err != nil {
+			t.Fatal(err)
+		}
+		measureSample(t, testSpec(nil, 2, 3), req, 4)
 	}
 }

@@ -69,7 +69,11 @@ func (k *rank) runValidated(c *activeCase, abort *collectives.Abort, b collectiv
 	if err != nil {
 		return err
 	}
-	if err = k.ncclError(abort, graph.Replay()); err == nil {
+	// As for the timed graph, no rank launches until all have instantiated: that allocates, which can wait for a peer's kernel.
+	if err = k.exec.Barrier(); err == nil {
+		err = k.ncclError(abort, graph.Replay())
+	}
+	if err == nil {
 		err = k.wait(c, abort)
 	}
 	return errors.Join(err, graph.Close())

@@ -109,9 +109,11 @@ CUresult cuGraphExecDestroy(CUgraphExec x) {
   if (!r) LIVE(-1);
   return r;
 }
+long fake_graph_launches; // calls of cuGraphLaunch
 CUresult cuGraphLaunch(CUgraphExec x, CUstream s) {
   ENTER;
   if (!x || ((CUgraph)x)->magic != 0x96a || !s || s->magic != 0x57ea || s->dev != fake_current->dev) return CU_INVALID_HANDLE;
+  __atomic_add_fetch(&fake_graph_launches, 1, __ATOMIC_RELAXED);
   __atomic_add_fetch(&((CUgraph)x)->launches, 1, __ATOMIC_ACQ_REL);
   CUresult r = fake_queue(s, (struct task){.what = GRAPH, .arg = x});
   if (r) release((CUgraph)x);
