@@ -109,6 +109,9 @@ func mtuList(mtus map[int]string) string {
 // needsReconnect asks the nodes whether a case needs other queue pairs than their ranks have.
 func (s *Bench) needsReconnect(ctx context.Context, c Case, body launch.CaseBody) (bool, error) {
 	kind := fmt.Sprint(c.scope, c.groups, c.op, c.algo, c.params, c.pieces, c.nccl)
+	for _, own := range body.Smaller { // their pieces, and so their peers, change at other sizes
+		kind += fmt.Sprint(" ", own.Pieces)
+	}
 	if s.connected[kind] {
 		return false, nil
 	}

@@ -118,6 +118,12 @@ func TestNeedsReconnect(t *testing.T) {
 	if len(d.asked) != 2 {
 		t.Errorf("%d questions to two nodes", len(d.asked))
 	}
+	for _, pieces := range []int{1, 2} { // a tree has other peers with two pieces
+		body := launch.CaseBody{Smaller: []launch.GroupShape{{Ranks: 16, Pieces: pieces}}}
+		if more, err := s.needsReconnect(t.Context(), Case{algo: "tree"}, body); !more || err != nil {
+			t.Errorf("a smaller group with %d pieces: %t, %v", pieces, more, err)
+		}
+	}
 }
 
 func TestCollectCounters(t *testing.T) {
