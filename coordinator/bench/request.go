@@ -40,6 +40,7 @@ type Request struct {
 	Aggregate          int // collectives per timed iteration
 	Checks             int // validation rounds per size; 0: none
 	Mode               string
+	WaitEach           bool              // wait for the GPU after each collective of an iteration; see AdoptTiming
 	GraphLaunches      int               // -G: replays of a CUDA graph of the iterations; 0: no graph
 	Unalign            int               // -u: offset of the buffers, in elements
 	NullStream         bool              // -y: use CUDA's default stream

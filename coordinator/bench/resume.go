@@ -42,9 +42,7 @@ func (r *Request) CheckSameSetup(kept []reports.Result, nodes []launch.Node) err
 	if had, have := first.TotalRanks(), launch.Ranks(nodes); had != have {
 		return fmt.Errorf("it was measured with %d ranks, and this cluster has %d", had, have)
 	}
-	if err := r.adoptTiming(kept); err != nil {
-		return err
-	}
+	r.AdoptTiming(kept)
 	for _, engine := range settings.Engines() {
 		i := slices.IndexFunc(kept, func(k reports.Result) bool { return k.Engine == engine || engine == reports.NCCLEngine && k.OnNCCL() })
 		if i < 0 || !slices.Contains(r.Engines, engine) && (engine != reports.NativeEngine || len(r.Engines) > 0) {
@@ -68,20 +66,16 @@ func (r *Request) CheckSameSetup(kept []reports.Result, nodes []launch.Node) err
 	return nil
 }
 
-// adoptTiming continues the timing of an earlier release, which waited for the GPU after every collective: its -z 0
-// goes on as -z 2. Its -m has no equivalent.
-func (r *Request) adoptTiming(kept []reports.Result) error {
-	for _, k := range kept {
-		switch {
-		case k.GPUWait != record.WaitPerCollective || k.Aggregate != r.Aggregate:
-		case k.Aggregate > 1:
-			return fmt.Errorf("an earlier release measured it with a wait after each collective, and -m %d now waits once for all",
-				k.Aggregate)
-		case r.Mode == reports.Pipelined && r.GraphLaunches == 0:
-			r.Mode = reports.Blocking
-		}
+// AdoptTiming continues the timing of stored results of an earlier release, which waited for the GPU after every
+// collective. Its -z 0 goes on as -z 2.
+func (r *Request) AdoptTiming(kept []reports.Result) {
+	if !slices.ContainsFunc(kept, func(k reports.Result) bool { return k.GPUWait == record.WaitPerCollective }) {
+		return
 	}
-	return nil
+	r.WaitEach = true
+	if r.Mode == reports.Pipelined {
+		r.Mode = reports.Blocking
+	}
 }
 
 // withDefaults returns a native record's settings, with the default for each

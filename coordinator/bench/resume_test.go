@@ -103,7 +103,8 @@ func TestResumesEarlierTiming(t *testing.T) {
 		{true, true, reports.Pipelined, 1, true},
 		{true, true, reports.Blocking, 1, true},
 		{true, true, reports.Barrier, 1, false},
-		{true, true, reports.Blocking, 4, false},
+		{true, true, reports.Pipelined, 4, true},
+		{true, true, reports.Blocking, 4, true},
 		{true, false, reports.Blocking, 4, true},
 		{false, true, reports.Pipelined, 4, true},
 		{false, true, reports.Blocking, 1, false},
@@ -123,6 +124,10 @@ func TestResumesEarlierTiming(t *testing.T) {
 		}
 		if (err == nil) != c.resumes {
 			t.Errorf("%+v: %v", c, err)
+		}
+		next := (&Bench{Nodes: nodes, req: r, gpu: c.gpu}).NewResult(cases[1])
+		if c.resumes && (next.Mode != kept[0].Mode || next.GPUWait != kept[0].GPUWait) {
+			t.Errorf("%+v: %s with a wait per %q goes on as %s, %q", c, kept[0].Mode, kept[0].GPUWait, next.Mode, next.GPUWait)
 		}
 	}
 }

@@ -85,6 +85,8 @@ func (s *Bench) describeTiming(res *reports.Result) {
 	switch {
 	case !s.gpu && res.Mode == reports.Blocking: // in host memory, every collective is complete when it returns
 		res.Mode = reports.Pipelined
+	case s.gpu && s.req.WaitEach:
+		res.GPUWait = record.WaitPerCollective
 	case s.gpu && res.Mode == reports.Pipelined:
 		res.GPUWait = record.WaitPerBatch
 	case s.gpu:
@@ -214,7 +216,7 @@ func (m batchTimes) maxBatch() int { return max(1, int(2/max(m.mean, 1e-9))) }
 // runBatch runs iterations that take about per seconds each. timed is false for the warm-up.
 func (s *Bench) runBatch(ctx context.Context, iters int, per float64, timed bool) (m batchTimes, err error) {
 	body := launch.BatchBody{Iterations: iters, Mode: s.req.Mode, Aggregate: s.req.Aggregate, Starts: timed,
-		Replay: timed && s.req.GraphLaunches > 0, Average: s.req.Average}
+		Replay: timed && s.req.GraphLaunches > 0, Average: s.req.Average, WaitEach: s.req.WaitEach}
 	timeout := s.req.Timeout
 	if timeout == 0 {
 		timeout = -commandGrace - time.Duration(20*per*float64(time.Second)) // negative: counted from the last progress of any rank

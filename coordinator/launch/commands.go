@@ -155,6 +155,8 @@ type BatchBody struct {
 	Starts     bool   `json:"starts"` // synchronize clocks, then report when iterations began
 	// Replay makes each iteration a launch of the graph of CaseBody.Captured iterations.
 	Replay bool `json:"replay,omitempty"`
+	// WaitEach waits for the GPU after each collective, and makes BarrierTimed one barrier per iteration.
+	WaitEach bool `json:"wait_each,omitempty"`
 	// Average is how BatchReply.Seconds combines the ranks: a value of Result.Average.
 	Average string `json:"average,omitempty"`
 	// Skip makes the node reply at once, to leave the CPUs to other nodes of its machine. Older releases measure

@@ -180,7 +180,7 @@ func pairRequest(like *bench.Request, each time.Duration) *bench.Request {
 	req.Warmup = 2
 	req.Aggregate = 1
 	req.Checks = 0
-	req.Mode = reports.Barrier
+	req.Mode, req.WaitEach = reports.Barrier, false
 	req.GraphLaunches, req.Unalign, req.NullStream, req.Average, req.CPUTime = 0, 0, false, "", false
 	return &req
 }

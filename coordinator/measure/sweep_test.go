@@ -188,3 +188,38 @@ func TestSweepOfSplitWithoutAA(t *testing.T) {
 		}
 	})
 }
+
+// A sweep that an earlier release began on GPUs with -z 0 -m 4 goes on with a wait after each collective.
+func TestSweepResumesEarlierTiming(t *testing.T) {
+	simulate(t, "on GPUs", func(t *testing.T) {
+		sim, o := newCluster(t, 2, 1), newSweepOptions(t)
+		sim.GPUs = &simcluster.GPUs{}
+		for _, req := range o.Requests {
+			req.Memory, req.Mode, req.Aggregate, req.WaitEach = "gpu", reports.Blocking, 4, true // as such results are read
+		}
+		if _, err := Sweep(interruptAt(t, sim, launch.KindCase, 11), setupOn(sim, t.Output()), o); !errors.Is(err, context.Canceled) {
+			t.Fatal(err)
+		}
+		manifest, err := ReadManifest(o.Dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.Manifest, o.Resume = *manifest, true
+		for _, req := range o.Requests {
+			req.Mode, req.WaitEach = reports.Pipelined, false
+		}
+		sim = newCluster(t, 2, 1)
+		sim.GPUs = &simcluster.GPUs{}
+		got, err := Sweep(t.Context(), setupOn(sim, t.Output()), o)
+		if err != nil || launchCounts(t, o.Dir) != "6 6 6 2" {
+			t.Fatalf("stored %s, %v", launchCounts(t, o.Dir), err)
+		}
+		for _, f := range got.files {
+			for _, r := range f.results {
+				if r.Mode != reports.Blocking || r.GPUWait != record.WaitPerCollective {
+					t.Fatalf("launch %d: %s with a wait per %s", r.Launch, r.Mode, r.GPUWait)
+				}
+			}
+		}
+	})
+}

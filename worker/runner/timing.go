@@ -29,7 +29,7 @@ func timedFrom(start, now, late time.Duration) time.Duration {
 // run times a batch on the rank's thread. It allocates only before timing.
 func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) error {
 	k.seconds, k.starts = make([]float64, b.Iterations), nil
-	if c.onGPUs && (b.Mode == launch.Pipelined || b.Aggregate > 1) {
+	if c.onGPUs && (b.Mode == launch.Pipelined || b.Aggregate > 1 && !b.WaitEach) {
 		if err := k.recordGraphs(c); err != nil {
 			return err
 		}
@@ -55,6 +55,10 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) 
 	}
 	n := c.collectivesPerSample(b)
 	each := 1 / float64(n)
+	together := n // collectives per wait
+	if b.WaitEach {
+		together = 1
+	}
 	t1 := machineClock()
 	for i := range k.seconds {
 		t0, began, buffers := t1, 0.0, k.nextBuffers() // choosing buffers is not part of the collective
@@ -68,13 +72,17 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) 
 			t0 = timedFrom(start, machineClock(), late)
 		case launch.BarrierTimed:
 			t0 = machineClock()
-			for range n { // nccl-tests has one for each collective, all before the group is launched
+			for range together { // nccl-tests has one for each collective, all before the group is launched
 				if err := k.exec.BarrierFrom(first); err != nil {
 					return err
 				}
 			}
 		}
-		if err := k.runIteration(c, abort, buffers, n); err != nil {
+		err := k.runIteration(c, abort, buffers, together)
+		for done := together; done < n && err == nil; done++ {
+			err = k.runIteration(c, abort, k.nextBuffers(), 1)
+		}
+		if err != nil {
 			return err
 		}
 		t1 = machineClock()

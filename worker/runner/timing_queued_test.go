@@ -58,7 +58,8 @@ func oneCase(t *testing.T, req *bench.Request, nodes []int) func() reports.Resul
 	}
 }
 
-// More iterations add no wait for the GPU with -z 0, and otherwise one each, whatever -m is.
+// More iterations add no wait for the GPU with -z 0, and otherwise one each, whatever -m is. A resumed run of an
+// earlier release waits for each collective.
 func TestWaitsOfEachMode(t *testing.T) {
 	for _, path := range gpuPaths {
 		t.Run(path.name, func(t *testing.T) {
@@ -79,8 +80,10 @@ func TestWaitsOfEachMode(t *testing.T) {
 				{launch.Blocking, record.WaitPerIteration, 3, 1},
 				{launch.BarrierTimed, record.WaitPerIteration, 3, 1},
 				{launch.Barrier, record.WaitPerIteration, 3, 1},
+				{launch.Blocking, record.WaitPerCollective, 3, 3},
+				{launch.BarrierTimed, record.WaitPerCollective, 3, 3},
 			} {
-				req.Mode, req.Aggregate = c.mode, c.aggregate
+				req.Mode, req.Aggregate, req.WaitEach = c.mode, c.aggregate, c.wait == record.WaitPerCollective
 				waits := func(iterations int) int {
 					req.Iterations = iterations
 					before := gputest.Waits()
@@ -91,7 +94,7 @@ func TestWaitsOfEachMode(t *testing.T) {
 				}
 				const few, more = 16, 4 // the first 16 may record graphs
 				ranks := launch.Ranks(testSpec(nil, path.nodes...).Nodes)
-				if path.name == "native graphs" && c.aggregate == 1 {
+				if path.name == "native graphs" && (c.aggregate == 1 || req.WaitEach) {
 					ranks = 1 // one rank replays a single collective and waits for all
 				}
 				// A busy machine cuts the iterations into more batches, each with a wait, so the fewest of some tries counts.
