@@ -175,6 +175,13 @@ func treeLogs(t *testing.T) (names []string) {
 	return names
 }
 
+func TestHTMLOfOneNodeCountHasNoChartAgainstNodes(t *testing.T) {
+	page, errs, status := clitest.Run(t, "plan", "--profile", "hgx-h100-ndr", "--nodes", "64", "--format", "html")
+	if status != exitOK || strings.Contains(page, "chart by-nodes") || !strings.Contains(page, "chart by-size") {
+		t.Errorf("status %d, expected a chart against size and none against nodes; %s", status, errs)
+	}
+}
+
 // The pages of plans and of logs have charts, although their results have no limit. The browser test opens them.
 func TestHTMLOfPlansAndLogs(t *testing.T) {
 	logs, c := treeLogs(t), describeIn(t, fourNodes)

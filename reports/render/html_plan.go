@@ -25,6 +25,7 @@ type planGroup struct {
 	Shapes              []headerRow // the symbol of each bottleneck
 	HasBusbw            bool
 	Extrapolated        bool
+	ByNodes             bool // there are several numbers of nodes to chart against
 	Notes               []string
 	Chart               planChart
 	Grid, All           *pageTable
@@ -147,6 +148,7 @@ func newPlanGroup(id, cluster string, series []*record.Measurement, measured []r
 	large := sizes[min(len(sizes)-1, max(0, slices.IndexFunc(sizes, func(n int64) bool { return n >= 1<<20 }))):]
 	g.Chart.Curves = planCurves{Bytes: evenlySpaced(large, maxCurves), Nodes: evenlySpaced(nodes, maxCurves)}
 	g.Chart.Measured = measuredPoints(series, measured)
+	g.ByNodes = len(nodes) > 1
 	g.Grid, g.All, g.Step = planGrid(series, sizes, nodes), planRows(series), stepRows(series)
 	for _, t := range []*pageTable{g.Grid, g.All, g.Step} {
 		if t != nil { // screen readers need a unique label for each region
