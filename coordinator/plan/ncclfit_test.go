@@ -274,3 +274,13 @@ func TestEveryProfilePredicts(t *testing.T) {
 		}
 	}
 }
+
+func TestFabricOfAProfile(t *testing.T) {
+	for name, want := range map[string]string{"aws-p5-efa": "efa", "p5_EFA2": "efa", "default": "infiniband"} {
+		p := &accept.Profile{Name: name, GPUs: &accept.GPUs{Count: 8, NVLinkGBps: 450}}
+		p.NICs = &accept.NICs{Count: 8, Gbps: 400, Link: "InfiniBand"}
+		if c, err := FromProfile(p); err != nil || c.NIC.Fabric != want {
+			t.Errorf("%s: %+v, %v; expected the fabric %s", name, c, err, want)
+		}
+	}
+}
