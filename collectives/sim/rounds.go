@@ -89,10 +89,12 @@ func (m *model) lanes(s schedule.Schedule) [][]lane {
 		cost := &m.kinds[m.kind[piece]]
 		all[piece] = make([]lane, len(m.ports))
 		for r := range m.ports {
-			from, to := int(s.Step(r, lastRound+piece).Peer), int(s.Step(r, piece).Peer)
-			in, out := pathKind(&m.f, r, from), m.route(cost, r, to)
+			var from, to move
+			m.resolve(&from, r, s.Step(r, lastRound+piece))
+			m.resolve(&to, r, s.Step(r, piece))
+			in, out := from.path, m.route(r, &to, cost)
 			all[piece][r] = lane{
-				from: int32(m.representative(from)), in: uint8(min(in, 1)), out: uint8(min(out.kind, 1)),
+				from: from.peer, in: min(in, 1), out: uint8(min(out.kind, 1)),
 				receiveTransfer: cost.transfer[in], alpha: out.alpha, transfer: out.transfer,
 			}
 		}

@@ -38,7 +38,7 @@ func TestRoundsEqualTheWalk(t *testing.T) {
 		}
 		for _, bytes := range []int64{100, 64 * int64(ranks), 1 << 30} { // the small sizes have empty pieces
 			for _, f.CombineGBps = range []float64{0, 100} {
-				if newModel(schedule.AllReduce, s, bytes, f).canRunRounds(s.Shape()) {
+				if mustSimulator(t, schedule.AllReduce, s, f).newModel(bytes, f).canRunRounds(s.Shape()) {
 					inRounds++
 				}
 				want, err := Simulate(schedule.AllReduce, walked{s}, bytes, f)

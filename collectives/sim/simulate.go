@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -26,31 +27,53 @@ var ErrSlower = errors.New("the simulated time exceeds the limit")
 // SimulateWithin is like Simulate, but returns ErrSlower as soon as a rank's clock passes limit seconds. That is
 // cheaper when the caller only looks for the fastest algorithm.
 func SimulateWithin(op schedule.Op, s schedule.Schedule, bytes int64, f schedule.Fabric, limit float64) (float64, error) {
-	shape := s.Shape()
-	if err := validateFabric(&f, shape.Ranks); err != nil {
-		return 0, fmt.Errorf("simulate %s: %w", op, err)
+	x, err := NewSimulator(op, s, f)
+	if err != nil {
+		return 0, err
 	}
-	m := newModel(op, s, bytes, f)
-	m.limit = limit
-	if err := m.run(s); err != nil {
-		return 0, fmt.Errorf("simulate %s: %w", op, err)
-	}
-	seconds := m.seconds()
-	if seconds < math.MaxInt64/1e9 {
-		return seconds, nil
-	}
-	return 0, fmt.Errorf("simulate %s: the predicted time of %.3g s is out of range", op, seconds)
+	return x.Within(bytes, f, limit)
 }
 
-func (m *model) run(s schedule.Schedule) error {
-	w := walker[arrival]{s: s, period: m.period, send: m.send, receive: m.receive}
-	switch shape := s.Shape(); {
-	case m.canRunRounds(shape):
-		return m.runRounds(s)
-	case m.railsSymmetric(shape):
-		w = m.railWalker(s)
-	case m.sharedNIC || m.uplinks:
-		w.sendTime = m.sendTime
+// posted is a message of a walk.
+type posted struct {
+	arrival
+	number int32
+}
+
+// walk simulates a schedule step by step. If record is not nil, it gets every move.
+func (m *model) walk(s schedule.Schedule, record func(rank int, v *move)) error {
+	var v move
+	begin := func(rank int, st schedule.Step, message int32) *messageCost {
+		m.resolve(&v, rank, st)
+		v.message = message
+		if record != nil {
+			record(rank, &v)
+		}
+		return m.costOf(&v)
+	}
+	w := walker[posted]{s: s, period: m.period}
+	w.send = func(rank int, st schedule.Step) (posted, error) {
+		p := posted{number: m.messages}
+		m.messages++
+		if cost := begin(rank, st, p.number); cost.bytes > 0 {
+			p.arrival = m.send(rank, &v, cost)
+		}
+		return p, nil
+	}
+	w.receive = func(rank int, st schedule.Step, p posted) error {
+		if cost := begin(rank, st, p.number); cost.bytes > 0 && m.receive(rank, &v, cost, p.arrival) > m.limit {
+			return ErrSlower
+		}
+		return nil
+	}
+	if m.walked < len(m.ports) {
+		w.keepToOneRail()
+	}
+	if m.ordered[spine] {
+		w.sendTime = func(rank int, st schedule.Step) (float64, bool) {
+			v.chunk = int32(fastMod(int(st.Chunk), len(m.kind)))
+			return m.sendTime(rank), m.ordered[pathKind(&m.f, rank, int(st.Peer))] && m.costOf(&v).bytes > 0
+		}
 	}
 	return w.run()
 }
@@ -90,6 +113,12 @@ func newServerGroup(of []int) serverGroup {
 	return serverGroup{index, make([]server, count)}
 }
 
+// idle returns the same servers, all free.
+func (s *serverGroup) idle() serverGroup { return serverGroup{s.of, make([]server, len(s.servers))} }
+
+// shared reports whether any ranks share a server.
+func (s *serverGroup) shared() bool { return len(s.servers) < len(s.of) }
+
 func (s *serverGroup) at(rank int) *server { return &s.servers[s.of[rank]] }
 
 // messageCost is the cost of a message of one size.
@@ -104,11 +133,14 @@ type messageCost struct {
 // model is the state of one simulation.
 type model struct {
 	f         schedule.Fabric
-	limit     float64 // seconds
-	period    int     // 0 if all ranks are simulated
+	limit     float64         // seconds
+	period    int             // 0 if all ranks are simulated
+	walked    int             // ranks that take steps: one for each port, or only rank 0 if the rails are symmetric
+	ordered   [pathKinds]bool // sends on such a path use a shared resource, and so start in order of time
 	kinds     []messageCost
 	kind      []int32 // index in kinds of chunk c, at c % len(kind)
 	ports     []port
+	messages  int32 // sent by a walk
 	sharedNIC bool
 	uplinks   bool       // leaf uplinks are limited
 	leafModel *leafModel // nil if leaves are modelled exactly
@@ -116,21 +148,21 @@ type model struct {
 	leaves    serverGroup
 }
 
-func newModel(op schedule.Op, s schedule.Schedule, bytes int64, f schedule.Fabric) *model {
+func (x *Simulator) newModel(bytes int64, f schedule.Fabric) *model {
 	if f.Spine == nil {
 		f.Spine = f.Cross
 	}
-	shape := s.Shape()
-	period, mixed := symmetry(op, s, bytes, &f)
+	op, shape := x.op, x.s.Shape()
 	m := &model{
-		f:       f,
-		period:  period,
-		uplinks: f.UplinkGBps > 0 && f.Leaf != nil,
-		nics:    newServerGroup(f.NIC),
-		leaves:  newServerGroup(f.Leaf),
+		f:         f,
+		period:    x.periodAt(bytes),
+		sharedNIC: x.nics.shared(),
+		uplinks:   f.UplinkGBps > 0 && f.Leaf != nil,
+		nics:      x.nics.idle(),
+		leaves:    x.leaves.idle(),
 	}
-	if mixed {
-		m.leafModel = newLeafModel(&m.f, period)
+	if x.mixed && m.period > 0 {
+		m.leafModel = x.leafModel()
 	}
 	chunks := shape.Chunks()
 	if m.period > 0 || blocksAreEqual(op, shape, bytes) {
@@ -148,12 +180,14 @@ func newModel(op schedule.Op, s schedule.Schedule, bytes int64, f schedule.Fabri
 		}
 		m.kind[c] = k
 	}
-	ranks := shape.Ranks
-	if m.period > 0 {
-		ranks = m.period
+	m.walked = cmp.Or(m.period, shape.Ranks)
+	m.ports = make([]port, m.walked)
+	switch {
+	case m.period > 0 && x.symmetric():
+		m.walked = 1
+	case m.sharedNIC || m.uplinks:
+		m.ordered[cross], m.ordered[spine] = m.sharedNIC || m.leafModel != nil, true
 	}
-	m.ports = make([]port, ranks)
-	m.sharedNIC = len(m.nics.servers) < len(m.nics.of)
 	return m
 }
 
@@ -174,11 +208,16 @@ func (m *model) cost(b float64) messageCost {
 	return x
 }
 
-func (m *model) costOf(st schedule.Step) *messageCost {
-	if len(m.kinds) == 1 {
-		return &m.kinds[0]
+func (m *model) costOf(v *move) *messageCost { return &m.kinds[m.kind[v.chunk]] }
+
+// resolve sets v to the move of a rank's step.
+func (m *model) resolve(v *move, rank int, st schedule.Step) {
+	peer := int(st.Peer)
+	v.kind, v.path = st.Kind, uint8(pathKind(&m.f, rank, peer))
+	v.peer, v.chunk = int32(m.representative(peer)), int32(fastMod(int(st.Chunk), len(m.kind)))
+	if m.leafModel != nil && v.kind == schedule.Send && v.path != intra {
+		v.leaving = m.leafModel.uplinkShare(rank, peer)
 	}
-	return &m.kinds[m.kind[fastMod(int(st.Chunk), len(m.kind))]]
 }
 
 // representative returns the simulated rank that is equivalent to r.
@@ -192,18 +231,11 @@ func (m *model) representative(r int) int {
 // Steps returns an upper bound on the steps that Simulate would walk. Its running time is proportional: tens of
 // millions take seconds.
 func Steps(op schedule.Op, s schedule.Schedule, bytes int64, f schedule.Fabric) float64 {
-	shape := s.Shape()
-	if validateFabric(&f, shape.Ranks) != nil {
+	x, err := NewSimulator(op, s, f)
+	if err != nil {
 		return 0
 	}
-	if period, _ := symmetry(op, s, bytes, &f); period > 0 {
-		return float64(period) * float64(s.Len(0))
-	}
-	steps := 0.0
-	for r := range shape.Ranks {
-		steps += float64(s.Len(r))
-	}
-	return steps
+	return x.Steps(bytes)
 }
 
 // Kinds of path, used as array indices.
@@ -263,8 +295,8 @@ type route struct {
 	alpha, transfer, uplink float64
 }
 
-func (m *model) route(x *messageCost, rank, peer int) route {
-	way := pathKind(&m.f, rank, peer)
+func (m *model) route(rank int, v *move, x *messageCost) route {
+	way := int(v.path)
 	if m.leafModel == nil || way == intra {
 		t := route{kind: way, alpha: x.alpha[way], transfer: x.transfer[way]}
 		if way == spine {
@@ -272,39 +304,32 @@ func (m *model) route(x *messageCost, rank, peer int) route {
 		}
 		return t
 	}
-	leave := m.leafModel.uplinkShare(rank, peer)
+	leave := float64(v.leaving)
 	between := func(of *[pathKinds]float64) float64 { return of[cross] + leave*(of[spine]-of[cross]) }
 	return route{cross, between(&x.alpha), between(&x.transfer), leave * m.leafModel.members[rank] * x.uplink}
 }
 
-// sendTime returns when a rank can start a send, and whether the send uses a shared resource.
-func (m *model) sendTime(rank int, st schedule.Step) (at float64, matters bool) {
-	way := pathKind(&m.f, rank, int(st.Peer))
-	if way == intra || !m.sharedNIC && way == cross && m.leafModel == nil || m.costOf(st).bytes == 0 {
-		return 0, false
-	}
+// sendTime returns when a rank can start a send to another node.
+func (m *model) sendTime(rank int) float64 {
 	p := &m.ports[rank]
-	return max(p.clock, p.sendFree[1]), true
+	return later(p.clock, p.sendFree[1])
 }
 
-func (m *model) send(rank int, st schedule.Step) (arrival, error) {
-	x := m.costOf(st)
-	if x.bytes == 0 {
-		return arrival{}, nil
-	}
-	p, t := &m.ports[rank], m.route(x, rank, int(st.Peer))
+// send sends a message that is not empty.
+func (m *model) send(rank int, v *move, x *messageCost) arrival {
+	p, t := &m.ports[rank], m.route(rank, v, x)
 	free := &p.sendFree[min(t.kind, 1)]
-	start := max(p.clock, *free)
+	start := later(p.clock, *free)
 	if t.kind == intra || !m.sharedNIC && t.uplink == 0 {
 		*free = start + t.transfer
-		return arrival{start + t.alpha, start + t.alpha + t.transfer}, nil
+		return arrival{start + t.alpha, start + t.alpha + t.transfer}
 	}
 	// Cut-through: each stage starts when the first byte has arrived and the stage is free, and ends no earlier
 	// than the previous stage.
 	first, last := start, start
 	pass := func(free *float64, takes float64) {
-		first = max(first, *free)
-		last = max(last, first+takes)
+		first = later(first, *free)
+		last = later(last, first+takes)
 		*free = first + takes
 	}
 	if m.sharedNIC {
@@ -315,32 +340,26 @@ func (m *model) send(rank int, st schedule.Step) (arrival, error) {
 	*free = last
 	if t.uplink > 0 {
 		pass(&m.leaves.at(rank).out, t.uplink)
-		pass(&m.leaves.at(m.representative(int(st.Peer))).in, t.uplink)
+		pass(&m.leaves.at(int(v.peer)).in, t.uplink)
 	}
 	if m.sharedNIC {
-		pass(&m.nics.at(m.representative(int(st.Peer))).in, t.transfer)
+		pass(&m.nics.at(int(v.peer)).in, t.transfer)
 	}
-	return arrival{first + t.alpha, last + t.alpha}, nil
+	return arrival{first + t.alpha, last + t.alpha}
 }
 
-func (m *model) receive(rank int, st schedule.Step, a arrival) error {
-	x := m.costOf(st)
-	if x.bytes == 0 {
-		return nil
-	}
-	p, way := &m.ports[rank], pathKind(&m.f, rank, int(st.Peer))
+// receive receives a message that is not empty, and returns the rank's clock.
+func (m *model) receive(rank int, v *move, x *messageCost, a arrival) float64 {
+	p, way := &m.ports[rank], v.path
 	last := a.last
 	if way == intra || !m.sharedNIC {
 		free := &p.receiveFree[min(way, 1)]
-		last = max(last, max(a.first, *free)+x.transfer[way])
+		last = later(last, later(a.first, *free)+x.transfer[way])
 		*free = last
 	}
-	p.clock = max(p.clock, last)
-	if st.Kind == schedule.Combine {
+	p.clock = later(p.clock, last)
+	if v.kind == schedule.Combine {
 		p.clock += x.combine
 	}
-	if p.clock > m.limit {
-		return ErrSlower
-	}
-	return nil
+	return p.clock
 }

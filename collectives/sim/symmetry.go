@@ -1,6 +1,9 @@
 package sim
 
 import (
+	"math"
+	"sync/atomic"
+
 	"busbw/collectives/schedule"
 )
 
@@ -12,7 +15,7 @@ const fewSteps = 50_000
 
 // symmetry returns how many ranks represent all others, or 0 if all must be simulated. mixed reports whether that
 // needs the leafModel approximation.
-func symmetry(op schedule.Op, s schedule.Schedule, bytes int64, f *schedule.Fabric) (period int, mixed bool) {
+func symmetry(s schedule.Schedule, f *schedule.Fabric) (period int, mixed bool) {
 	shape := s.Shape()
 	steps := float64(s.Len(0))
 	period = fabricPeriod(f, shape.Period, shape.Ranks)
@@ -23,10 +26,16 @@ func symmetry(op schedule.Op, s schedule.Schedule, bytes int64, f *schedule.Fabr
 			period, mixed = p, true
 		}
 	}
-	if period > 0 && !blocksAreEqual(op, shape, bytes) && float64(shape.Ranks)*steps <= fullSteps {
-		return 0, false
-	}
 	return period, mixed
+}
+
+// periodAt returns the period for a size. It is 0 if the blocks differ and all ranks have few steps.
+func (x *Simulator) periodAt(bytes int64) int {
+	shape := x.s.Shape()
+	if !blocksAreEqual(x.op, shape, bytes) && float64(shape.Ranks)*float64(x.s.Len(0)) <= fullSteps {
+		return 0
+	}
+	return x.period
 }
 
 // blocksAreEqual reports whether corresponding pieces of all blocks have the same size, to within 0.1 %.
@@ -110,20 +119,21 @@ func shiftPreserves(of []int32, k int, stay bool) bool {
 
 // railsSymmetric reports whether rank 0 can also represent the other ranks of its node. They must do the same steps
 // (Shape.OnRails), on identical rails that share nothing.
-func (m *model) railsSymmetric(shape schedule.Shape) bool {
+func (x *Simulator) railsSymmetric(f *schedule.Fabric) bool {
+	shape := x.s.Shape()
 	perNode := shape.Period
-	if !shape.OnRails || m.period == 0 || m.period != perNode || m.sharedNIC {
+	if !shape.OnRails || x.period == 0 || x.period != perNode || x.nics.shared() {
 		return false
 	}
 	for r := range shape.Ranks {
-		if near := pathKind(&m.f, 0, r) == intra; near != (r < perNode) {
+		if near := pathKind(f, 0, r) == intra; near != (r < perNode) {
 			return false
 		}
 	}
 	// Leaves are numbered in order of appearance, so those of one node must be consecutive.
-	for r := 0; r < len(m.leaves.of); r += perNode {
-		first := int(m.leaves.of[r])
-		for i, leaf := range m.leaves.of[r : r+perNode] {
+	for r := 0; r < len(x.leaves.of); r += perNode {
+		first := int(x.leaves.of[r])
+		for i, leaf := range x.leaves.of[r : r+perNode] {
 			if first%perNode != 0 || int(leaf) != first+i {
 				return false
 			}
@@ -148,36 +158,36 @@ func (o *oneRail) Step(rank, i int) schedule.Step {
 	return st
 }
 
-// railWalker returns a walker for rank 0 alone. It shares nothing, so sends need no ordering by time.
-func (m *model) railWalker(s schedule.Schedule) walker[arrival] {
-	o := &oneRail{s, int32(m.period), int32(s.Shape().Ranks - m.period)}
-	receive := func(rank int, st schedule.Step, a arrival) error {
+// keepToOneRail makes w walk rank 0 alone. It shares nothing, so sends need no ordering by time.
+func (w *walker[P]) keepToOneRail() {
+	o, receive := &oneRail{w.s, int32(w.period), int32(w.s.Shape().Ranks - w.period)}, w.receive
+	w.s, w.period = o, 1
+	w.receive = func(rank int, st schedule.Step, p P) error {
 		if st.Peer > o.lastNode {
 			st.Peer -= o.lastNode
 		}
-		return m.receive(rank, st, a)
+		return receive(rank, st, p)
 	}
-	return walker[arrival]{s: o, period: 1, send: m.send, receive: receive}
 }
 
 // leafModel estimates the load on leaf uplinks when only one node is simulated. A simulated message represents one
 // from each equivalent rank, and only a share of those leave their leaf switch. That share pays for the longer
 // path, and loads the uplink once for each equivalent rank under the leaf.
 type leafModel struct {
-	f       *schedule.Fabric
+	leaf    []int // by rank
 	period  int
-	members []float64 // by simulated rank: equivalent ranks per leaf
-	span    int       // ranks further apart than this are on different leaves
-	shares  []float32 // cache of uplinkShare by rank and distance; -1 if not computed yet
+	members []float64       // by simulated rank: equivalent ranks per leaf
+	span    int             // ranks further apart than this are on different leaves
+	shares  []atomic.Uint32 // cache of uplinkShare by rank and distance: 1 + its bits, or 0 if not computed yet
 }
 
 // leafSamples is the number of equivalent ranks that uplinkShare samples, enough for an error of a few thousandths.
 const leafSamples = 1 << 10
 
-func newLeafModel(f *schedule.Fabric, period int) *leafModel {
-	n := len(f.Leaf)
-	x := &leafModel{f: f, period: period, members: make([]float64, period)}
-	leafOf, leaves := denseIDs(f.Leaf)
+func newLeafModel(leaf []int, period int) *leafModel {
+	n := len(leaf)
+	x := &leafModel{leaf: leaf, period: period, members: make([]float64, period)}
+	leafOf, leaves := denseIDs(leaf)
 	first := make([]int, 0, leaves) // first rank of each leaf
 	for r, leaf := range leafOf {
 		if int(leaf) == len(first) {
@@ -194,16 +204,13 @@ func newLeafModel(f *schedule.Fabric, period int) *leafModel {
 		}
 	}
 	x.span = min(x.span, n/2+1)
-	x.shares = make([]float32, period*(2*x.span+1))
-	for i := range x.shares {
-		x.shares[i] = -1
-	}
+	x.shares = make([]atomic.Uint32, period*(2*x.span+1))
 	return x
 }
 
 // uplinkShare returns the share of the messages equivalent to rank → peer that leave their leaf switch.
-func (x *leafModel) uplinkShare(rank, peer int) float64 {
-	n := len(x.f.Leaf)
+func (x *leafModel) uplinkShare(rank, peer int) float32 {
+	n := len(x.leaf)
 	far := schedule.Mod(peer-rank, n)
 	if far > n/2 {
 		far -= n
@@ -212,8 +219,8 @@ func (x *leafModel) uplinkShare(rank, peer int) float64 {
 		return 1
 	}
 	share := &x.shares[rank*(2*x.span+1)+far+x.span]
-	if *share >= 0 {
-		return float64(*share)
+	if known := share.Load(); known > 0 {
+		return math.Float32frombits(known - 1)
 	}
 	equivalents := n / x.period
 	sampled := min(equivalents, leafSamples)
@@ -223,10 +230,11 @@ func (x *leafModel) uplinkShare(rank, peer int) float64 {
 			i = i * 7919 % equivalents // a prime stride does not align with the leaves
 		}
 		r := rank + i*x.period
-		if x.f.Leaf[r] != x.f.Leaf[schedule.Mod(r+far, n)] {
+		if x.leaf[r] != x.leaf[schedule.Mod(r+far, n)] {
 			leave++
 		}
 	}
-	*share = float32(leave) / float32(sampled)
-	return float64(*share)
+	leaving := float32(leave) / float32(sampled)
+	share.Store(1 + math.Float32bits(leaving))
+	return leaving
 }

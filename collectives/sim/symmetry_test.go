@@ -173,7 +173,7 @@ func TestRailSymmetryIsExact(t *testing.T) {
 		for _, op := range []schedule.Op{schedule.AllReduce, schedule.AllGather, schedule.ReduceScatter} {
 			for _, name := range []string{"hierarchical", "hier-halving"} {
 				s := scheduletest.MustNew(t, op, name, schedule.Params{Ranks: ranks, Nodes: byRank(node), Pieces: 3})
-				if alike := newModel(op, s, bytes, f).railsSymmetric(s.Shape()); alike != c.alike {
+				if alike := mustSimulator(t, op, s, f).symmetric(); alike != c.alike {
 					t.Errorf("%s, %s %s: rails are alike: %v", c.name, op, name, alike)
 				}
 				got, err := Simulate(op, s, bytes, f)
@@ -221,7 +221,7 @@ func TestLeafModelMatchesFullSimulation(t *testing.T) {
 			bytes := int64(1<<28) / int64(n) / 64 * int64(n) * 64
 			p.Pieces = schedule.Pieces(op, name, p, bytes, 512<<10)
 			s := scheduletest.MustNew(t, op, name, p)
-			if _, approximated := symmetry(op, s, bytes, &f); !approximated || float64(n)*float64(s.Len(0)) > 400_000 {
+			if mustSimulator(t, op, s, f).newModel(bytes, f).leafModel == nil || float64(n)*float64(s.Len(0)) > 400_000 {
 				return
 			}
 			mixed++

@@ -21,6 +21,16 @@ type Holdout struct {
 	ErrorsByScope     map[string][]float64
 }
 
+// add counts the prediction of a measured time in seconds.
+func (h *Holdout) add(scope string, p *Prediction, measured float64) {
+	h.Predicted++
+	off := math.Abs(p.Seconds/measured - 1)
+	h.Errors, h.ErrorsByScope[scope] = append(h.Errors, off), append(h.ErrorsByScope[scope], off)
+	if measured >= p.Low && measured <= p.High {
+		h.Inside++
+	}
+}
+
 // Check fits the request's model to a part of its measurements, and reports the errors on the rest.
 func (q *Request) Check() (Holdout, error) {
 	engine, err := q.engine()
@@ -68,12 +78,7 @@ func crossValidateNCCL(results []reports.Result, layout *Cluster) (Holdout, erro
 		if m.Nodes == 1 {
 			scope = reports.IntraScope
 		}
-		h.Predicted++
-		off := math.Abs(p.Seconds/m.Seconds - 1)
-		h.Errors, h.ErrorsByScope[scope] = append(h.Errors, off), append(h.ErrorsByScope[scope], off)
-		if m.Seconds >= p.Low && m.Seconds <= p.High {
-			h.Inside++
-		}
+		h.add(scope, &p, m.Seconds)
 	}
 	return h, nil
 }
@@ -86,14 +91,14 @@ func CrossValidate(results []reports.Result) (Holdout, error) {
 	var figures []reports.Measurement
 	for _, f := range reports.Measurements(results) {
 		if _, _, err := pointOf(&f); err == nil {
-			sizes[requestedBytes(&f.Result)], ranks[f.Ranks] = true, true
+			sizes[f.RequestedBytes()], ranks[f.Ranks] = true, true
 			figures = append(figures, f)
 		}
 	}
 	fitSize, fitRanks := everyOther(sizes), everyOther(ranks)
 	var fit []reports.Result
 	for _, r := range results {
-		if fitSize[requestedBytes(&r)] && fitRanks[r.Ranks] {
+		if fitSize[r.RequestedBytes()] && fitRanks[r.Ranks] {
 			fit = append(fit, r)
 		}
 	}
@@ -102,7 +107,7 @@ func CrossValidate(results []reports.Result) (Holdout, error) {
 		return h, err
 	}
 	for _, f := range figures {
-		if fitSize[requestedBytes(&f.Result)] && fitRanks[f.Ranks] {
+		if fitSize[f.RequestedBytes()] && fitRanks[f.Ranks] {
 			h.Fitted++
 			continue
 		}
@@ -110,24 +115,15 @@ func CrossValidate(results []reports.Result) (Holdout, error) {
 		if !ok {
 			continue
 		}
-		h.Predicted++
 		if i := f.Stats.Interval; i != nil {
 			h.Uncertainty = append(h.Uncertainty, max(i[1]-f.Stats.Median, f.Stats.Median-i[0])/f.Stats.Median)
 		}
-		off := math.Abs(p.Seconds/f.Stats.Median - 1)
-		h.Errors = append(h.Errors, off)
-		h.ErrorsByScope[f.Scope] = append(h.ErrorsByScope[f.Scope], off)
 		p.Low, p.High = p.Seconds, p.Seconds
 		m.Measured.widen(&p)
-		if f.Stats.Median >= p.Low && f.Stats.Median <= p.High {
-			h.Inside++
-		}
+		h.add(f.Scope, &p, f.Stats.Median)
 	}
 	return h, nil
 }
-
-// requestedBytes returns the size before rounding to whole blocks, which is the same for all operations.
-func requestedBytes(r *reports.Result) int64 { return cmp.Or(r.Asked, r.Bytes) }
 
 // everyOther returns the first, third, fifth, … and last key in sorted order.
 func everyOther[T cmp.Ordered](all map[T]bool) map[T]bool {

@@ -25,17 +25,31 @@ const pruneFactor = 3
 // Fastest predicts with the fastest algorithm. skipped lists those that might be faster but are too large to
 // simulate.
 func (m *Machine) Fastest(op collectives.Op, asked int64, nodes int) (p Prediction, skipped []string, err error) {
-	defer func() { p.Asked = asked }()
 	bytes := RoundSize(op, asked, nodes*m.GPUs)
+	w, err := m.simulators.winner(winnerKey{op, bytes, nodes}, func() (winner, error) { return m.findWinner(op, bytes, nodes) })
+	w.Asked = asked
+	if w.Note != "" {
+		w.Note = fmt.Sprintf("%s of %s on %s: %s", op, reports.SizeText(asked), textfmt.Count(nodes, "node"), w.Note)
+	}
+	return w.Prediction, w.skipped, err
+}
+
+// winner is the result of Fastest for a rounded size. Its note does not name the case.
+type winner struct {
+	Prediction
+	skipped []string
+}
+
+func (m *Machine) findWinner(op collectives.Op, bytes int64, nodes int) (p winner, err error) {
 	var unfit error
 	var all []*study
 	for _, name := range m.candidates(op, bytes, nodes) {
-		s, err := m.study(op, name, bytes, nodes)
+		s, err := m.estimateStudy(op, name, bytes, nodes)
 		switch {
 		case errors.Is(err, ErrOneSize):
 			unfit = err
 		case err != nil:
-			return p, nil, err
+			return winner{}, err
 		default:
 			all = append(all, s)
 		}
@@ -55,16 +69,19 @@ func (m *Machine) Fastest(op collectives.Op, asked int64, nodes int) (p Predicti
 		if s.estimate > pruneFactor*limit {
 			continue
 		}
+		if err := s.prepare(); err != nil {
+			return winner{}, err
+		}
 		t, err := s.timeWithin(limit, likelyCase, nil)
 		if errors.Is(err, collectives.ErrSlower) {
 			continue
 		}
 		if errors.Is(err, ErrTooLarge) {
-			skipped = append(skipped, s.algorithm)
+			p.skipped = append(p.skipped, s.algorithm)
 			continue
 		}
 		if err != nil {
-			return p, nil, err
+			return winner{}, err
 		}
 		if now < known || now == known && t < least {
 			least, known, p.Algorithm = t, now, s.algorithm
@@ -74,30 +91,29 @@ func (m *Machine) Fastest(op collectives.Op, asked int64, nodes int) (p Predicti
 		}
 	}
 	if p.Algorithm == "" && unfit != nil {
-		return p, skipped, unfit
+		return p, unfit
 	}
 	if p.Algorithm == "" {
-		return p, skipped, fmt.Errorf("%s of %d B on %d nodes: %w, whatever the algorithm", op, bytes, nodes, ErrTooLarge)
+		return p, fmt.Errorf("%s of %d B on %d nodes: %w, whatever the algorithm", op, bytes, nodes, ErrTooLarge)
 	}
 	wide, algorithm, seconds, err := m.tryMoreChannels(all, least)
 	if err != nil {
-		return p, skipped, err
+		return p, err
 	}
 	one := p.Algorithm
 	if wide.Channels != m.Channels {
 		p.Algorithm, guess = algorithm, algorithm
 	}
-	p, err = wide.predict(op, p.Algorithm, bytes, nodes, seconds)
+	p.Prediction, err = wide.predict(op, p.Algorithm, bytes, nodes, seconds)
 	if wide.Channels != m.Channels {
-		p.Note = fmt.Sprintf("%s of %s on %d node%s: %s uses %d channels; with 1 channel, the fastest (%s) would take %s",
-			op, reports.SizeText(asked), nodes, plural(nodes), p.Algorithm, wide.Channels, one, reports.TimeText(least))
+		p.Note = fmt.Sprintf("%s uses %d channels; with 1 channel, the fastest (%s) would take %s",
+			p.Algorithm, wide.Channels, one, reports.TimeText(least))
 	}
 	if guess != p.Algorithm {
-		p.Note = fmt.Sprintf("%s of %s on %d node%s: %s might take only %s, but the measurements do not cover it: "+
-			"measure it (busbw run --algo %s)",
-			op, reports.SizeText(asked), nodes, plural(nodes), guess, reports.TimeText(fastest), textfmt.ShellQuote(guess))
+		p.Note = fmt.Sprintf("%s might take only %s, but the measurements do not cover it: measure it (busbw run --algo %s)",
+			guess, reports.TimeText(fastest), textfmt.ShellQuote(guess))
 	}
-	return p, skipped, err
+	return p, err
 }
 
 // tryMoreChannels checks whether four channels beat seconds, the best time with one: while one channel waits for
@@ -120,10 +136,10 @@ func (m *Machine) tryMoreChannels(all []*study, seconds float64) (best *Machine,
 		if s.estimate > pruneFactor*limit {
 			continue
 		}
-		if err := s.prepare(); err != nil {
+		if err := cmp.Or(one.prepare(), s.prepare()); err != nil {
 			return nil, "", 0, err
 		}
-		if s.pieces == one.pieces && one.tree { // same schedule as with one channel
+		if s.pieces == one.pieces && one.ignoresChannels { // same schedule as with one channel
 			continue
 		}
 		t, err := s.timeWithin(limit, likelyCase, nil)

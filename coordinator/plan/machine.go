@@ -13,6 +13,8 @@ type Machine struct {
 	Cluster
 	Intra, Cross PathModel // from the description; nil: not described
 	Measured     *Measured // overrides the description; nil: no measurements
+
+	simulators *simulatorCache // nil: none are kept
 }
 
 // PathModel is a path's latency and bandwidth by message size, in the best, likely and worst case.
@@ -137,29 +139,42 @@ func (m *Machine) fabric(op collectives.Op, algorithm string, nodes int, e scena
 	} else if far, err = m.pathModel(reports.CrossScope, op, algorithm, (ranks+domain-1)/domain); err != nil {
 		return f, err
 	}
-	f.Cross, f.Node = far.path(e), mapRanks(ranks, func(r int) int { return r / domain })
+	at := m.simulators.placement(nodes, ports, func() placement { return m.place(ranks, ports) })
+	f.Cross, f.Node, f.NIC, f.Leaf = far.path(e), at.node, at.nic, at.leaf
 	if domain == 1 {
 		f.Intra = f.Cross // there is no intra-node path
-	}
-	nic := func(r int) int { return r * ports / m.GPUs }
-	if ports < m.GPUs {
-		f.NIC = mapRanks(ranks, nic)
 	}
 	if m.Leaf.Nodes == 0 {
 		return f, nil
 	}
 	f.Spine = far.withExtraLatency(m.Leaf.Latency).path(e)
 	onLeaf := m.Leaf.Nodes * ports
-	leaf := func(r int) int { return r / m.GPUs / m.Leaf.Nodes }
 	if m.NIC.Rails {
 		onLeaf = m.Leaf.Nodes
-		leaf = func(r int) int { return r/m.GPUs/m.Leaf.Nodes*ports + nic(r)%ports }
 	}
-	f.Leaf = mapRanks(ranks, leaf)
 	if m.Leaf.Oversubscription > 1 {
 		f.UplinkGBps = float64(onLeaf) * f.Cross[len(f.Cross)-1].GBps / m.Leaf.Oversubscription
 	}
 	return f, nil
+}
+
+// placement holds the slices of a collectives.Fabric. Fabrics share them, so they must not be changed.
+type placement struct{ node, nic, leaf []int }
+
+// place assigns ranks to NVLink domains, NICs and leaves. ports is the number of NICs of a node.
+func (m *Machine) place(ranks, ports int) placement {
+	p := placement{node: mapRanks(ranks, func(r int) int { return r / m.NVLink.Domain })}
+	nic := func(r int) int { return r * ports / m.GPUs }
+	if ports < m.GPUs {
+		p.nic = mapRanks(ranks, nic)
+	}
+	switch {
+	case m.Leaf.Nodes > 0 && m.NIC.Rails:
+		p.leaf = mapRanks(ranks, func(r int) int { return r/m.GPUs/m.Leaf.Nodes*ports + nic(r)%ports })
+	case m.Leaf.Nodes > 0:
+		p.leaf = mapRanks(ranks, func(r int) int { return r / m.GPUs / m.Leaf.Nodes })
+	}
+	return p
 }
 
 // onePath reports whether all ranks communicate over the single path fitted to logs over all ranks.

@@ -29,7 +29,7 @@ func likely(t *testing.T, m *Machine, op collectives.Op, algorithm string, bytes
 	if err != nil {
 		t.Fatal(err)
 	}
-	if steps, err := s.steps(nodes, s.pieces, f); err != nil || steps > 100_000 {
+	if x, bytes, err := s.simulator(nodes, s.pieces, f); err != nil || x.Steps(bytes) > 100_000 {
 		return 0, 0
 	}
 	seconds, err = s.time(likelyCase, nil)

@@ -37,7 +37,7 @@ func (m *Machine) Predict(op collectives.Op, algorithm string, bytes int64, node
 // predict is Predict for a caller that may know the likely time in seconds already; 0 means unknown.
 func (m *Machine) predict(op collectives.Op, algorithm string, bytes int64, nodes int, likely float64) (Prediction, error) {
 	p := Prediction{Op: op, Algorithm: algorithm, Nodes: nodes, Ranks: nodes * m.GPUs, Bytes: bytes}
-	s, err := m.study(op, algorithm, bytes, nodes)
+	s, err := m.withSimulators().study(op, algorithm, bytes, nodes)
 	if err != nil {
 		return p, err
 	}
@@ -72,7 +72,6 @@ type simulation struct {
 // times runs simulations in parallel.
 func (s *study) times(all []simulation) ([]float64, error) {
 	times, errs := make([]float64, len(all)), make([]error, len(all))
-	s.cache = &scheduleCache{schedules: map[[2]int]collectives.Schedule{}}
 	var wait sync.WaitGroup
 	free := make(chan struct{}, runtime.GOMAXPROCS(0))
 	for i, x := range all {

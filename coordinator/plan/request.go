@@ -130,6 +130,7 @@ func newDesign(engine string, c *Cluster, results []reports.Result) (*Design, er
 	if err != nil {
 		return nil, err
 	}
+	d.machine = d.machine.withSimulators()
 	d.Name = d.machine.title()
 	d.basis = d.describe(c != nil, onLoopback(results))
 	return d, nil

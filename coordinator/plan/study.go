@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"sync"
 
 	"busbw/collectives"
+	"busbw/collectives/sim"
 )
 
 // ErrTooLarge means that a simulation would take too long.
@@ -19,7 +19,7 @@ type study struct {
 	algorithm string
 	bytes     int64
 	nodes     int
-	pieces    int
+	pieces    int     // 0 until the study is prepared
 	estimate  float64 // seconds by formula; 0: no formula
 	// If morePieces is not 0, only fewPieces and morePieces pieces are simulated. Once the pipeline is full, each
 	// further piece adds the same time.
@@ -28,8 +28,7 @@ type study struct {
 	// then added extrapolation times.
 	smallNodes, largeNodes int
 	extrapolation          float64
-	tree                   bool // not a ring or chain, so more channels only mean more pieces
-	cache                  *scheduleCache
+	ignoresChannels        bool // more channels only mean more pieces, whereas a ring or chain also sends both ways
 }
 
 // Simulating cheapSteps takes some hundredths of a second, and maxSteps some seconds.
@@ -65,6 +64,9 @@ func (m *Machine) estimateStudy(op collectives.Op, algorithm string, bytes int64
 
 // prepare decides how many nodes and pieces are simulated.
 func (s *study) prepare() error {
+	if s.pieces > 0 {
+		return nil
+	}
 	m, op, nodes := s.m, s.op, s.nodes
 	if op == collectives.AllToAll && nodes*m.GPUs > maxAllToAllRanks {
 		// Each additional node adds the same time.
@@ -73,25 +75,27 @@ func (s *study) prepare() error {
 		s.extrapolation = float64(nodes-s.largeNodes) / float64(s.largeNodes-s.smallNodes)
 	}
 	s.pieces = s.piecesOn(s.simulatedNodes())
-	whole, _, err := s.schedule(s.simulatedNodes(), 1)
-	if err != nil {
-		return err
-	}
-	if whole.Shape().Period > 0 {
-		return nil
-	}
-	s.tree = !whole.Shape().Line
-	// A tree's pipeline is full after about as many pieces as the tree is deep. Periodic schedules are rings and
-	// need no such shortcut.
-	full := 4 * int(math.Ceil(math.Log2(float64(nodes*m.GPUs+1))))
 	f, err := m.fabric(op, s.algorithm, s.simulatedNodes(), likelyCase)
 	if err != nil {
 		return err
 	}
-	steps, err := s.steps(s.simulatedNodes(), s.pieces, f)
+	whole, _, err := s.simulator(s.simulatedNodes(), 1, f)
 	if err != nil {
 		return err
 	}
+	if whole.Shape().Period > 0 {
+		s.ignoresChannels = whole.Shape().InRounds || whole.Shape().OnRails
+		return nil
+	}
+	s.ignoresChannels = !whole.Shape().Line
+	// A tree's pipeline is full after about as many pieces as the tree is deep. Periodic schedules are rings and
+	// need no such shortcut.
+	full := 4 * int(math.Ceil(math.Log2(float64(nodes*m.GPUs+1))))
+	all, bytes, err := s.simulator(s.simulatedNodes(), s.pieces, f)
+	if err != nil {
+		return err
+	}
+	steps := all.Steps(bytes)
 	if steps > cheapSteps && s.pieces > full {
 		s.morePieces = max(full, int(cheapSteps/steps*float64(s.pieces))) &^ 1
 		s.fewPieces = s.morePieces / 2 &^ 1
@@ -155,21 +159,19 @@ func (s *study) piecesOn(nodes int) int {
 	return max(collectives.Pieces(s.op, s.algorithm, s.params(nodes), s.bytesOn(nodes), s.m.Chunk), s.m.Channels)
 }
 
-func (s *study) schedule(nodes, pieces int) (collectives.Schedule, int64, error) {
-	sched, err := s.cache.get(nodes, pieces, func() (collectives.Schedule, error) {
+// simulator returns the simulator for a number of nodes and pieces, and the size that keeps the pieces as large as
+// they are in the case. f is the fabric of those nodes, in any scenario.
+func (s *study) simulator(nodes, pieces int, f collectives.Fabric) (*sim.Simulator, int64, error) {
+	x, err := s.m.simulators.get(simulatorKey{s.op, s.algorithm, nodes, pieces, min(pieces, s.m.Channels)}, func() (*sim.Simulator, error) {
 		p := s.params(nodes)
 		p.Pieces = pieces
-		return collectives.New(s.op, s.algorithm, p)
+		sched, err := collectives.New(s.op, s.algorithm, p)
+		if err != nil {
+			return nil, err
+		}
+		return sim.NewSimulator(s.op, sched, f)
 	})
-	return sched, int64(float64(s.bytesOn(nodes)) * float64(pieces) / float64(s.pieces)), err
-}
-
-func (s *study) steps(nodes, pieces int, f collectives.Fabric) (float64, error) {
-	sched, bytes, err := s.schedule(nodes, pieces)
-	if err != nil {
-		return 0, err
-	}
-	return collectives.Steps(s.op, sched, bytes, f), nil
+	return x, int64(float64(s.bytesOn(nodes)) * float64(pieces) / float64(s.pieces)), err
 }
 
 // time simulates the case in a scenario. change, if not nil, modifies the fabric.
@@ -206,14 +208,14 @@ func (s *study) simulateNodes(nodes int, limit float64, e scenario, change func(
 		change(&f)
 	}
 	of := func(pieces int) (float64, error) {
-		sched, bytes, err := s.schedule(nodes, pieces)
+		x, bytes, err := s.simulator(nodes, pieces, f)
 		if err != nil {
 			return 0, err
 		}
-		if steps := collectives.Steps(s.op, sched, bytes, f); steps > maxSteps {
+		if steps := x.Steps(bytes); steps > maxSteps {
 			return 0, fmt.Errorf("%s %s of %d B on %d nodes: %w (%.0f million)", s.op, s.algorithm, s.bytes, nodes, ErrTooLarge, steps/1e6)
 		}
-		return collectives.SimulateWithin(s.op, sched, bytes, f, limit)
+		return x.Within(bytes, f, limit)
 	}
 	if s.morePieces == 0 {
 		return of(s.pieces)
@@ -227,77 +229,4 @@ func (s *study) simulateNodes(nodes int, limit float64, e scenario, change func(
 		return 0, err
 	}
 	return more + (more-few)/float64(s.morePieces-s.fewPieces)*float64(s.pieces-s.morePieces), nil
-}
-
-// scheduleCache holds the schedules of a study that is simulated many times, by number of nodes and pieces.
-type scheduleCache struct {
-	mu        sync.Mutex
-	schedules map[[2]int]collectives.Schedule
-}
-
-// get returns the cached schedule, building it on first use. A nil cache always builds.
-func (k *scheduleCache) get(nodes, pieces int, build func() (collectives.Schedule, error)) (collectives.Schedule, error) {
-	if k == nil {
-		return build()
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	key := [2]int{nodes, pieces}
-	if k.schedules[key] == nil {
-		s, err := build()
-		if err != nil {
-			return nil, err
-		}
-		if !s.Shape().InRounds { // of those, the simulator usually reads only the first and last steps
-			s = cacheSteps(s)
-		}
-		k.schedules[key] = s
-	}
-	return k.schedules[key], nil
-}
-
-// cachedSchedule stores the steps of a schedule's first ranks: those of one period if the schedule is periodic.
-type cachedSchedule struct {
-	collectives.Schedule
-	ranks []cachedRank
-}
-
-// cachedRank is filled on first use, because some ranks are never simulated.
-type cachedRank struct {
-	once  sync.Once
-	steps []collectives.Step
-}
-
-// maxCachedSteps steps take 24 MB.
-const maxCachedSteps = 2_000_000
-
-func cacheSteps(s collectives.Schedule) *cachedSchedule {
-	l, ranks, all := &cachedSchedule{Schedule: s}, s.Shape().Ranks, 0
-	if s.Shape().Period > 0 {
-		ranks = s.Shape().Period
-	}
-	for rank := range ranks {
-		all += s.Len(rank)
-		if all > maxCachedSteps {
-			ranks = rank
-			break
-		}
-	}
-	l.ranks = make([]cachedRank, ranks)
-	return l
-}
-
-// Step implements collectives.Schedule.
-func (l *cachedSchedule) Step(rank, i int) collectives.Step {
-	if rank >= len(l.ranks) {
-		return l.Schedule.Step(rank, i)
-	}
-	r := &l.ranks[rank]
-	r.once.Do(func() {
-		r.steps = make([]collectives.Step, l.Len(rank))
-		for i := range r.steps {
-			r.steps[i] = l.Schedule.Step(rank, i)
-		}
-	})
-	return r.steps[i]
 }

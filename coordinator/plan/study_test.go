@@ -28,7 +28,7 @@ func TestExtrapolationFromFewerNodes(t *testing.T) {
 				if s.reduceNodes(4 * cheapSteps); s.extrapolation == 0 {
 					continue
 				}
-				if sched, _, err := s.schedule(nodes, 1); err != nil || sched.Shape().Period > 0 {
+				if sched, err := collectives.New(op, algorithm, s.params(nodes)); err != nil || sched.Shape().Period > 0 {
 					continue // periodic schedules are never reduced
 				}
 				some, err := s.time(likelyCase, nil)

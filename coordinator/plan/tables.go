@@ -35,7 +35,10 @@ func (r *Report) writeDetail(b *bytes.Buffer, term terminal.Terminal) error {
 	var err error
 	switch {
 	case r.Step != nil:
-		for _, d := range r.Designs {
+		for i, d := range r.Designs {
+			if len(r.Designs) > 1 {
+				fmt.Fprintf(b, "%c: %s.\n", 'A'+i, d.Name)
+			}
 			for _, s := range d.Series {
 				err = errors.Join(err, r.Step.writeTable(b, &s))
 			}
@@ -252,11 +255,4 @@ func rangeText(r Range, text func(float64) string) string {
 		return low
 	}
 	return low + " – " + high
-}
-
-func plural(n int) string {
-	if n == 1 {
-		return ""
-	}
-	return "s"
 }
