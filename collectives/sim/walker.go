@@ -2,11 +2,12 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 
 	"busbw/collectives/schedule"
 )
 
-// maxInFlight limits the messages in flight during a walk, and so its memory (about 600 MB). A ring of 10 000 ranks
+// maxInFlight limits the messages in flight during a walk, and so its memory (about 800 MB). A ring of 10 000 ranks
 // has about 10 000. Only schedules that start with n² messages exceed the limit, from about 4000 ranks.
 const maxInFlight = 1 << 24
 
@@ -212,6 +213,9 @@ func (w *walker[P]) post(r int, st schedule.Step) error {
 			return fmt.Errorf("more than %d messages are in flight at once: too many to simulate", maxInFlight)
 		}
 		m = int32(len(w.messages))
+		if len(w.messages) == cap(w.messages) { // append grows large slices by a quarter, and so copies five times as much
+			w.messages = slices.Grow(w.messages, len(w.messages))
+		}
 		w.messages = append(w.messages, walkMessage[P]{})
 	}
 	w.inFlight++
