@@ -53,8 +53,8 @@ func TestSweep(t *testing.T) {
 	}
 	judge(out.Bytes())
 	files, _ := filepath.Glob(filepath.Join(cmd.Dir, "sweep", "*.jsonl.zst"))
-	if len(files) != 4 {
-		t.Fatalf("%q; want a file for each setting and one for A/A", files)
+	if len(files) != 3 {
+		t.Fatalf("%q; want a file for each setting, and none for A/A with --aa 0", files)
 	}
 
 	// busbw results shows the sweep by any of its names, both finished and with a launch missing.
