@@ -88,8 +88,11 @@ test: ## the quick tests, including the main job
 
 # The end-to-end tests come last and alone, because some judge how fast each node is. Many wait for timeouts.
 E2E := ./cmd/busbw/e2e
+# After make test, AFTER_TEST=1 leaves out the packages whose tests are the same with and without -short.
+ALL_PACKAGES = $$(go list ./...)
+LONG_PACKAGES = $$(grep -rlE --include='*.go' 'testing\.Short\(\)|/(gputest|linktest)"' ./cmd ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
 test-all: ## all tests; as root also those in network namespaces
-	go test -vet=off -timeout 25m $$(go list ./... | grep -v /e2e)
+	go test -vet=off -timeout 25m $$(printf '%s\n' $(if $(AFTER_TEST),$(LONG_PACKAGES),$(ALL_PACKAGES)) | grep -v /e2e)
 	go test -vet=off -timeout 25m -parallel 4 $(E2E)
 
 # The packages with goroutines, locks or atomics. The tests of cmd/busbw run the program in another process.
@@ -98,9 +101,10 @@ race: ## the race detector
 	GORACE=atexit_sleep_ms=0 go test -race -short -vet=off -timeout 25m $$(grep -rlE --include='*.go' \
 	  '^\s*go (func|[a-zA-Z.]+)\(|"sync(/atomic)?"' ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
 
+# Only collectives has code for each architecture. make test-packages builds the whole program for arm64.
 lint: ## golangci-lint, and the module's files
 	$(LINT) run
-	GOARCH=arm64 CGO_ENABLED=0 go vet ./...
+	GOARCH=arm64 CGO_ENABLED=0 go vet ./collectives/...
 	go mod tidy -diff
 	go mod verify
 
