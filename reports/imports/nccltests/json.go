@@ -288,7 +288,7 @@ func (j *report) addRow(s *parser.Sink, o *token.Object, halves [2]half) {
 // blockingArgument matches -z in a command line.
 var blockingArgument = lazyregexp.New(`\s(?:-z ?|--blocking[ =])(\d)\b`)
 
-// blockingMode returns the timing mode, or "" for the default. The configuration only says whether -z is above 0.
+// blockingMode returns the timing mode, or "" for the default. The configuration records only whether -z is above 0.
 func (j *report) blockingMode() string {
 	z := fmt.Sprint(j.config.Blocking)
 	if m := blockingArgument.FindStringSubmatch(strings.Join(j.args, " ")); m != nil {
