@@ -77,7 +77,7 @@ intra tests with one rank, are listed and do not affect the status.`,
 	f.addWaitFlags(fl)
 	fl.Lookup("wait").Usage += "; then continue with those that joined"
 	fl.StringVar(&f.Out, "out", "", "directory for the reports (default acceptance/TIME-ID)")
-	formatFlag(fl, &f.format, "output format: "+strings.Join(measure.AcceptFormats().Names(), ", "))
+	formatFlag(fl, &f.format, measure.AcceptFormats().Names())
 	pairTestFlags(fl, &f.PairTests, 15*time.Minute, "from the profile")
 	fl.Lookup("bytes").Usage += "; unless given, collectives in GPU memory use 1G"
 	fl.StringVar(&f.Memory, "memory", bench.MemoryAuto, "memory of the buffers: auto (GPU memory if there are GPUs), gpu, or host (no NCCL)")

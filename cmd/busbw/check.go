@@ -79,7 +79,7 @@ node, or one text as written by ansible, pdsh, srun -l, salt, kubectl or a shell
 	fl.DurationVar(&f.wait, "wait", 2*time.Minute, "with --nodes: how long to wait for them")
 	fl.StringVar(&f.root, "root", "/", "directory with a copy of a machine's /sys, /proc and /etc")
 	fl.StringSliceVar(&f.from, "from", nil, "files or directories with saved output of other programs; - for standard input")
-	formatFlag(fl, &f.format, "output: "+strings.Join(reports.FindingFormats(), ", "))
+	formatFlag(fl, &f.format, reports.FindingFormats())
 	fl.DurationVar(&f.watch, "watch", time.Second,
 		"interval between two readings of the port counters; at most 1m with --join; 0 reads once")
 	fl.Float64Var(&f.rate, "rate", 0, "expected rate of every active RDMA port in Gb/s (default: compare the ports with each other)")

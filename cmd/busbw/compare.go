@@ -60,7 +60,7 @@ regression under --fail-if.`,
 	fl.StringVar(&f.margin, "margin", "2%", "smallest change that counts as a difference")
 	fl.StringVar(&f.failIf, "fail-if", "", "slower=5%: exit 3 if a size is significantly slower by that much, or has no valid result")
 	fl.StringVar(&f.wire, "wire", "", "line rate per rank in GB/s, for results that do not record one")
-	formatFlag(fl, &f.format, "one of "+strings.Join(reports.CompareFormats(), ", "))
+	formatFlag(fl, &f.format, reports.CompareFormats())
 	return cmd
 }
 

@@ -2,12 +2,12 @@ package main
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"busbw/collectives"
 	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
@@ -45,12 +45,22 @@ func completionCommand() *cobra.Command {
 	}
 }
 
-// valueList matches a flag's usage that starts with its possible values.
-var valueList = regexp.MustCompile(`^(?:one of|operations:) ([\w, -]+)`)
+// valuesAnnotation is the key of a flag's annotation that lists its possible values.
+const valuesAnnotation = "values"
+
+// setValues declares the possible values of a flag, if they differ between commands.
+func setValues(fl *pflag.FlagSet, name string, values []string) {
+	fl.Lookup(name).Annotations = map[string][]string{valuesAnnotation: values}
+}
 
 // flagValues returns the values to complete for a flag, and whether it also takes a file.
 func flagValues(f *pflag.Flag) (values []string, orFile bool) {
+	if values, ok := f.Annotations[valuesAnnotation]; ok {
+		return values, false
+	}
 	switch f.Name {
+	case "op":
+		return valueNames(collectives.Ops()), false
 	case "profile":
 		return accept.Names(), true
 	case "engine":
@@ -59,9 +69,6 @@ func flagValues(f *pflag.Flag) (values []string, orFile bool) {
 		return []string{bench.MemoryAuto, bench.MemoryGPU, reports.MemoryHost}, false
 	case "register":
 		return launch.RegisterModes(), false
-	}
-	if m := valueList.FindStringSubmatch(f.Usage); m != nil {
-		return strings.Split(m[1], ", "), false
 	}
 	return nil, true
 }

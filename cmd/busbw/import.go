@@ -62,8 +62,8 @@ communicator, the log has only warnings of NCCL, or a limit of --profile was mis
 			return importFiles(cmd.OutOrStdout(), cmd.ErrOrStderr(), files, format, output, p)
 		},
 	}
-	formatFlag(cmd.Flags(), &format,
-		"one of "+strings.Join(reports.Formats(), ", ")+"; except with table, the summary goes to standard error")
+	formatFlag(cmd.Flags(), &format, reports.Formats())
+	cmd.Flags().Lookup("format").Usage += "; except with table, the summary goes to standard error"
 	cmd.Flags().StringVarP(&output, "output", "o", output, "results file to write the records to")
 	cmd.Flags().StringVar(&profile, "profile", "", profileUsage)
 	return cmd

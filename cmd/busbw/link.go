@@ -81,7 +81,7 @@ Exit status: 0 success, 1 error, 2 usage error, 3 --min was missed.`,
 	fl.StringSliceVar(&f.Rails, "rails", nil, "RDMA port (NAME or NAME:PORT) of each node (default: the nearest to its first rank)")
 	fl.Float64Var(&f.minGBps, "min", 0,
 		"minimum GB/s of every pair in each bandwidth test, at its best size; exit status 3 if missed (0: none)")
-	formatFlag(fl, &f.format, "one of "+strings.Join(reports.Formats(), ", "))
+	formatFlag(fl, &f.format, reports.Formats())
 	fl.StringVar(&f.Output, "output", "", "results file (default results/TIME-ID.jsonl.zst)")
 	underSlurm(cmd, &f.cluster)
 	return cmd

@@ -65,6 +65,9 @@ func TestCompletion(t *testing.T) {
 		"accept --profile ./":     ":0\n", // the shell completes a file
 		"profile show hgx-h":      "hgx-h100-ndr",
 		"results show --format j": "json",
+		"accept --format ju":      "junit",
+		"check --format j":        "json",
+		"plan --metric b":         "busbw",
 		"completion z":            "zsh",
 		"man ru":                  "run\t",
 	} {

@@ -82,7 +82,7 @@ same directory. The exit status is 3 if a cable is miswired, missing or slower t
 	fl.StringSliceVar(&f.from, "from", nil,
 		"files or directories with output of ibnetdiscover, iblinkinfo, lldpctl, show lldp, mlxlink -m, ethtool -m")
 	fl.StringVar(&f.file, "file", cableMap, "the map to compare with and overwrite; the previous one is kept as FILE.old")
-	formatFlag(fl, &f.format, "one of "+strings.Join(mapFormats().Names(), ", "))
+	formatFlag(fl, &f.format, mapFormats().Names())
 	f.cluster.add(cmd)
 	return cmd
 }

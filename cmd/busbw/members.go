@@ -59,7 +59,7 @@ refuses), 2 usage error, 3 a member cannot be used.`,
 		},
 	}
 	c.add(cmd)
-	formatFlag(cmd.Flags(), &format, "one of table, json")
+	formatFlag(cmd.Flags(), &format, tableOrJSON())
 	return cmd
 }
 

@@ -92,7 +92,7 @@ workers of one machine without --min); 1 error; 2 usage error; 3 something is sl
 	f.addNodeFlags(cmd, "4x1")
 	fl.Lookup("ranks").Usage = "rails: " + fl.Lookup("ranks").Usage
 	f.addWaitFlags(fl)
-	formatFlag(fl, &f.format, "one of "+strings.Join(pairFormats().Names(), ", "))
+	formatFlag(fl, &f.format, pairFormats().Names())
 	fl.StringVar(&f.Output, "output", "", "results file (default results/TIME-ID.jsonl.zst)")
 	underSlurm(cmd, &f.cluster)
 	return cmd

@@ -95,7 +95,8 @@ measured scale are marked. --output writes ordinary results for busbw report and
 	fl.BoolVar(&f.check, "check", false, "with --like: fit some of the results and report the error on the rest")
 	fl.BoolVar(&f.sample, "example", false, "print an example description")
 	fl.StringVar(&f.metric, "metric", string(plan.AutoMetric), "one of auto, busbw, time: what the cells show; auto is time below 1 MiB")
-	formatFlag(fl, &f.format, "one of "+strings.Join(reports.Formats(), ", "))
+	setValues(fl, "metric", valueNames(plan.Metrics()))
+	formatFlag(fl, &f.format, reports.Formats())
 	fl.StringVar(&f.output, "output", "", "file to write the predictions to, as results")
 	return cmd
 }

@@ -77,7 +77,7 @@ func profileList() *cobra.Command {
 			return reports.WriteColumns(cmd.OutOrStdout(), rows)
 		},
 	}
-	formatFlag(cmd.Flags(), &format, "one of "+strings.Join(tableOrJSON(), ", "))
+	formatFlag(cmd.Flags(), &format, tableOrJSON())
 	return cmd
 }
 

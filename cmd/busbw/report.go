@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -52,7 +51,7 @@ failed check, or misses a limit of --profile.`,
 			return renderWithProfile(cmd.OutOrStdout(), cmd.ErrOrStderr(), files, format, plot, p)
 		},
 	}
-	formatFlag(cmd.Flags(), &format, "one of "+strings.Join(reports.Formats(), ", "))
+	formatFlag(cmd.Flags(), &format, reports.Formats())
 	cmd.Flags().BoolVar(&plot, "plot", false, "also plot busbw and time against size in the terminal")
 	cmd.Flags().StringVar(&profile, "profile", "", profileUsage)
 	return cmd

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -45,7 +44,7 @@ prune and archive do not touch sweeps and acceptances.`,
 			return listResults(cmd.OutOrStdout(), format, resultDirs(cmd)...)
 		},
 	}
-	formatFlag(cmd.Flags(), &format, "one of "+strings.Join(tableOrJSON(), ", "))
+	formatFlag(cmd.Flags(), &format, tableOrJSON())
 	cmd.PersistentFlags().StringVar(&dir, "dir", dir, "directory of results files (list and show also search acceptance)")
 	cmd.AddCommand(showCommand(), pruneCommand(&dir), archiveCommand(&dir))
 	return cmd
@@ -93,7 +92,7 @@ settings are better so far and how to continue; other formats show its launches.
 			return renderFiles(cmd.OutOrStdout(), cmd.ErrOrStderr(), []string{path}, format, false)
 		},
 	}
-	formatFlag(cmd.Flags(), &format, "one of "+strings.Join(reports.Formats(), ", "))
+	formatFlag(cmd.Flags(), &format, reports.Formats())
 	return cmd
 }
 

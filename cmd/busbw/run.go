@@ -61,7 +61,7 @@ func (f *runFlags) newCommand() *cobra.Command {
 		"repeat for this long (for example 24h) and report what slowed down, when, and what changed with it")
 	f.addNodeFlags(cmd, "2x2")
 	f.addWaitFlags(fl)
-	formatFlag(fl, &f.format, "one of "+strings.Join(reports.Formats(), ", "))
+	formatFlag(fl, &f.format, reports.Formats())
 	fl.Float64Var(&f.minGBps, "min", 0,
 		"minimum busbw in GB/s of each operation and scope, at its best size; exit status 3 if missed (0: none)")
 	fl.StringVar(&f.profile, "profile", "",

@@ -67,7 +67,7 @@ from most nodes, is flagged as an anomaly. The exit status is 3 if there is one.
 	fl.StringSliceVar(&f.roots, "root", nil, "directory with a copy of a machine's /sys and /proc; several are compared")
 	fl.StringSliceVar(&f.files, "from", nil,
 		"file or directory with the output of nvidia-smi topo -m, or NCCL's topology XML (- for standard input); several are compared")
-	formatFlag(fl, &f.format, "one of table, json")
+	formatFlag(fl, &f.format, tableOrJSON())
 	return cmd
 }
 

@@ -51,8 +51,9 @@ func flagError(c *cobra.Command, err error) error {
 }
 
 // formatFlag registers --format, and --json as short for --format json.
-func formatFlag(fl *pflag.FlagSet, format *string, usage string) {
-	fl.StringVar(format, "format", reports.TableFormat, usage)
+func formatFlag(fl *pflag.FlagSet, format *string, formats []string) {
+	fl.StringVar(format, "format", reports.TableFormat, "one of "+strings.Join(formats, ", "))
+	setValues(fl, "format", formats)
 	fl.BoolFunc("json", "the same as --format json", func(string) error {
 		*format = "json"
 		return nil
@@ -72,13 +73,15 @@ func algorithmsHelp() string {
 	return b.String()
 }
 
-func joinNames[T fmt.Stringer](all []T) string {
-	var s []string
+// valueNames returns the values of an enumeration as the user types them.
+func valueNames[T comparable](all []T) (names []string) {
 	for _, v := range all {
-		s = append(s, v.String())
+		names = append(names, fmt.Sprint(v))
 	}
-	return strings.Join(s, ", ")
+	return names
 }
+
+func joinNames[T fmt.Stringer](all []T) string { return strings.Join(valueNames(all), ", ") }
 
 // checkFormat validates --format.
 func checkFormat(format string, formats []string) error {

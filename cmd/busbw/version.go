@@ -41,7 +41,7 @@ func versionCommand() *cobra.Command {
 			return nil
 		},
 	}
-	formatFlag(cmd.Flags(), &format, "one of table, json")
+	formatFlag(cmd.Flags(), &format, tableOrJSON())
 	return cmd
 }
 

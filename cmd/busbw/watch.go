@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -87,7 +86,7 @@ a missing node.`,
 	fl.StringVar(&f.History, "history", "watch.jsonl.zst", "history file, which the next busbw watch continues")
 	fl.VarP((*size)(&f.Bytes), "bytes", "b", "message size")
 	fl.StringVar(&f.Memory, "memory", bench.MemoryAuto, pairMemoryUsage)
-	formatFlag(fl, &f.format, "one of "+strings.Join(tableOrJSON(), ", "))
+	formatFlag(fl, &f.format, tableOrJSON())
 	f.addNodeFlags(cmd, "4x1")
 	fl.Lookup("ranks").Usage = "rails: " + fl.Lookup("ranks").Usage
 	return cmd

@@ -8,6 +8,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -271,7 +272,7 @@ func (s *Bench) setWireLimit(nodes []launch.OpenReply, replies []launch.LimitsRe
 		}
 	}
 	s.machine.Wire = least * float64(len(nodes)) // all nodes send at once
-	s.machine.WireName, s.machine.WireHow = nicRate, "speed that the kernel reports for "+nodes[where].Iface
+	s.machine.WireName, s.machine.WireHow = record.LineRateLimit, "speed that the kernel reports for "+nodes[where].Iface
 	return []string{fmt.Sprintf("NIC line rate: %.2f GB/s per node (%s, slowest on %s)", least, nodes[where].Iface, s.Nodes[where].Host)}
 }
 
@@ -293,7 +294,7 @@ func (s *Bench) setRDMAWireLimit(nodes []launch.OpenReply) []string {
 		return []string{fmt.Sprintf("NIC line rate: node %s does not know the rate of %s, so results between nodes have no limit",
 			s.Nodes[where].Host, how)}
 	}
-	s.machine.Wire, s.machine.WireName, s.machine.WireHow = least*float64(len(nodes)), nicRate, how
+	s.machine.Wire, s.machine.WireName, s.machine.WireHow = least*float64(len(nodes)), record.LineRateLimit, how
 	return []string{fmt.Sprintf("NIC line rate: %.2f GB/s per node (%s, slowest on %s)", least, how, s.Nodes[where].Host)}
 }
 

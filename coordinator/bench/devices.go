@@ -68,7 +68,7 @@ func (s *Bench) deviceResult(node int, t launch.DeviceTest, bytes int64) reports
 	case launch.NICLoopback:
 		r.Algorithm, r.Link = "rc", reports.LinkVerbs
 		if t.LineGBps != nil && *t.LineGBps > 0 && !math.IsInf(*t.LineGBps, 0) {
-			r.Limit = &reports.Limit{Name: nicRate, GBps: *t.LineGBps, How: "port rate reported by the kernel"}
+			r.Limit = &reports.Limit{Name: record.LineRateLimit, GBps: *t.LineGBps, How: "port rate reported by the kernel"}
 		}
 	case launch.GPUToGPU:
 		r.Link = "cuda"

@@ -8,6 +8,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/rdma/naming"
 	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -56,9 +57,6 @@ func crossBytes(op collectives.Op, n, k int) float64 {
 	}
 }
 
-// nicRate is the name of the limit set by a node's NICs, which are full duplex.
-const nicRate = "NIC line rate"
-
 // rootBytes returns what the root's node must send or receive among k nodes, in units of S. It is 0 for operations
 // without a root.
 func rootBytes(op collectives.Op, k int) float64 {
@@ -78,7 +76,7 @@ type Machine struct {
 	Memory    float64 // reads plus writes of one machine
 	MemoryHow string
 	Wire      float64 // between nodes, summed over all nodes
-	WireName  string  // reports.LoopbackLimit or nicRate
+	WireName  string  // reports.LoopbackLimit or record.LineRateLimit
 	WireHow   string
 	Peer      float64 // from one GPU to the others of its node: NVLink, XGMI or PCIe
 	PeerName  string
@@ -114,7 +112,7 @@ func (m Machine) Bound(op collectives.Op, n, k, groups, nodes int) (name, how st
 			return "", "", 0, false // the wire may be the limit, and its rate is unknown
 		}
 		t := cross / m.Wire
-		if m.WireName == nicRate { // loopback is bound by CPU time, regardless of direction
+		if m.WireName == record.LineRateLimit { // loopback is bound by CPU time, regardless of direction
 			t = max(t, rootBytes(op, k)*float64(groups*k)/m.Wire)
 		}
 		if t > worst {

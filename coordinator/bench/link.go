@@ -12,6 +12,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/rdma/naming"
 	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -145,7 +146,7 @@ func linkLimit(a, b launch.Rail) *reports.Limit {
 	ga, how := railRate([]launch.Rail{a}, mtu)
 	gb, _ := railRate([]launch.Rail{b}, mtu)
 	if g := min(ga, gb); g > 0 {
-		return &reports.Limit{Name: nicRate, GBps: g, How: how}
+		return &reports.Limit{Name: record.LineRateLimit, GBps: g, How: how}
 	}
 	return nil
 }

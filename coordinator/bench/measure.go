@@ -256,7 +256,7 @@ func (s *Bench) limitOf(c Case) *reports.Limit {
 	k := len(slices.Compact(slices.Clone(c.params.Nodes))) // ranks are numbered node-major
 	m := s.machine
 	if c.nccl {
-		m.Wire, m.WireName, m.WireHow = s.ncclWire, nicRate, s.ncclHow
+		m.Wire, m.WireName, m.WireHow = s.ncclWire, record.LineRateLimit, s.ncclHow
 	}
 	if c.port > 0 {
 		m.Wire /= float64(s.railsPerRank())
@@ -272,7 +272,7 @@ func (s *Bench) limitOf(c Case) *reports.Limit {
 		l.Rate = m.Memory
 	case reports.LoopbackLimit:
 		l.Rate = m.Wire
-	case nicRate:
+	case record.LineRateLimit:
 		l.Rate, l.Each = m.Wire/float64(len(s.Nodes)), "node"
 	case m.PeerName:
 		l.Rate, l.Each = m.Peer, "rank"

@@ -11,7 +11,8 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"strings"
+	"net"
+	"reflect"
 	"time"
 
 	"busbw/reports/textfmt"
@@ -131,7 +132,13 @@ func PeerFingerprint(cs *tls.ConnectionState) (Fingerprint, bool) {
 }
 
 // IsCertificateRejected reports whether err is the bad_certificate alert (RFC 8446) that ErrUnknownMember causes at
-// the peer. It must match the text, because crypto/tls does not export received alerts.
+// the peer. crypto/tls does not export the type of a received alert, so its number is read by reflection.
 func IsCertificateRejected(err error) bool {
-	return strings.Contains(err.Error(), "remote error: tls: bad certificate")
+	const badCertificate = 42
+	received, ok := errors.AsType[*net.OpError](err)
+	if !ok {
+		return false
+	}
+	alert := reflect.ValueOf(received.Err)
+	return alert.Kind() == reflect.Uint8 && alert.Uint() == badCertificate
 }

@@ -18,9 +18,6 @@ const Scope = reports.PairScope
 // ErrNoPairs means that the results contain no pair tests.
 var ErrNoPairs = errors.New("the results contain no pair tests (busbw pairs writes them)")
 
-// LineRateLimit is the name of the limit of a result whose ports' line rate is known.
-const LineRateLimit = "NIC line rate"
-
 // maxFaultNotes bounds the notes about ports that cannot use GPU memory. GPUFaults lists them all.
 const maxFaultNotes = 8
 
@@ -62,7 +59,7 @@ func FromResults(results []reports.Result) (*Table, []string, error) {
 		if r.Verbs != nil && len(r.Hosts) > 0 && len(r.Verbs.Rails)%len(r.Hosts) == 0 {
 			t.ports = r.Verbs.Rails
 		}
-		if r.Root != nil && r.Limit != nil && r.Limit.Name == LineRateLimit && !t.OneMachine {
+		if r.Root != nil && r.Limit != nil && r.Limit.Name == record.LineRateLimit && !t.OneMachine {
 			t.LineGBps = min(cmp.Or(t.LineGBps, r.Limit.GBps), r.Limit.GBps) // fewer pairs can share a higher limit
 		}
 		for _, s := range samplesOf(r) {

@@ -50,10 +50,14 @@ const (
 	WatchVerb = "watch"
 )
 
-// Names of the limits that busbw measures. All other limits are rated values.
+// Values of Limit.Name. busbw measures the first two; the others are rated values.
 const (
 	MemoryLimit   = "memory bandwidth"
 	LoopbackLimit = "loopback stream"
+	LineRateLimit = "NIC line rate"
+	NVLinkLimit   = "NVLink"
+	XGMILimit     = "XGMI"
+	PCIeLimit     = "PCIe"
 )
 
 // Values of Diagnosis.Sure.

@@ -103,7 +103,7 @@ func (l *Limit) Label() string {
 
 // IsPeerLink reports whether the limit is the link between the GPUs of a node.
 func (l *Limit) IsPeerLink() bool {
-	return l.Name == "NVLink" || l.Name == PathXGMI || l.Name == "PCIe"
+	return l.Name == NVLinkLimit || l.Name == XGMILimit || l.Name == PCIeLimit
 }
 
 // LimitText returns the name and value of the limit. It adds "per rank" if groups share the hardware, or if each
@@ -116,7 +116,7 @@ func (m *Measurement) LimitText() string {
 }
 
 // IsLineRate reports whether the limit is the line rate of a NIC or port.
-func (l *Limit) IsLineRate() bool { return strings.Contains(l.Name, "rate") }
+func (l *Limit) IsLineRate() bool { return l.Name == LineRateLimit }
 
 // ReliableLimit returns the limit to compare the busbw with. It returns nil if there is none, or if the busbw is so far
 // above a measured limit that the measurement of the limit must have been disturbed.

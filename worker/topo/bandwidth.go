@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // pcieEfficiency is the share of the PCIe line rate that carries data: 256-byte packets have 24 bytes of overhead,
@@ -11,7 +12,7 @@ import (
 const pcieEfficiency = 256.0 / 280 * 0.97
 
 // PeerBandwidth returns the bandwidth in GB/s at which each of the given GPUs can send to the others while all do. name is
-// "NVLink", "XGMI" or "PCIe", and how explains the value. ok is false with fewer than two GPUs, or if their rates
+// that of the limit (NVLink, XGMI or PCIe), and how explains the value. ok is false with fewer than two GPUs, or if their rates
 // are unknown.
 func PeerBandwidth(t reports.Topology, gpus []int) (name string, gbps float64, how string, ok bool) {
 	if len(gpus) < 2 {
@@ -50,9 +51,9 @@ func PeerBandwidth(t reports.Topology, gpus []int) (name string, gbps float64, h
 	}
 	if bonded {
 		if len(t.GPUs[at].XGMI) > 0 {
-			return "XGMI", lowest, fmt.Sprintf("links of GPU%d to the others, as reported by amdgpu", at), true
+			return record.XGMILimit, lowest, fmt.Sprintf("links of GPU%d to the others, as reported by amdgpu", at), true
 		}
-		return "NVLink", lowest, fmt.Sprintf("active links of GPU%d, payload per direction", at), true
+		return record.NVLinkLimit, lowest, fmt.Sprintf("active links of GPU%d, payload per direction", at), true
 	}
 	return peerPCIe(t, gpus)
 }
@@ -82,6 +83,6 @@ func peerPCIe(t reports.Topology, gpus []int) (name string, gbps float64, how st
 			at, lowest, link = i, r, l
 		}
 	}
-	return "PCIe", lowest, fmt.Sprintf("PCIe Gen%d x%d of GPU%d, %.0f %% of its line rate for data",
+	return record.PCIeLimit, lowest, fmt.Sprintf("PCIe Gen%d x%d of GPU%d, %.0f %% of its line rate for data",
 		link.Gen(), link.Lanes, at, 100*pcieEfficiency), true
 }
