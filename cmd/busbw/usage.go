@@ -74,7 +74,7 @@ func algorithmsHelp() string {
 }
 
 // valueNames returns the values of an enumeration as the user types them.
-func valueNames[T comparable](all []T) (names []string) {
+func valueNames[T any](all []T) (names []string) {
 	for _, v := range all {
 		names = append(names, fmt.Sprint(v))
 	}
