@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -12,6 +13,7 @@ import (
 	"busbw/reports"
 	"busbw/reports/atomicfile"
 	"busbw/reports/textfmt"
+	"busbw/worker/nccl/tuner"
 )
 
 // tunerName is the default file name of NCCL's CSV tuner plugin.
@@ -126,4 +128,19 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 			textfmt.ShellQuote(s.Dir))
 	}
 	return nil
+}
+
+// tunerLines returns the shell lines that make NCCL apply a tuner file with busbw's plugin.
+func tunerLines(file string) []string {
+	if absolute, err := filepath.Abs(file); err == nil {
+		file = absolute
+	}
+	lines := []string{"# Every node needs both files at these paths."}
+	executable, err := os.Executable()
+	plugin, found := tuner.Find(executable)
+	if err != nil || !found {
+		plugin = tuner.Packaged
+		lines = append(lines, "# The plugin was not installed with this busbw: it comes with the packages and with make install.")
+	}
+	return append(lines, "export NCCL_TUNER_PLUGIN="+textfmt.ShellQuote(plugin), "export NCCL_TUNER_CONFIG_FILE="+textfmt.ShellQuote(file))
 }
