@@ -9,6 +9,8 @@ import (
 	"io"
 	"math"
 	"math/rand/v2"
+	"os"
+	"os/exec"
 	"reflect"
 	"strings"
 	"testing"
@@ -31,8 +33,31 @@ type pipeLaunch struct {
 }
 
 func newPipes(t *testing.T, spec launch.Spec) *pipeLaunch {
-	return pipesTo(t, spec, func(in io.Reader, out io.Writer) error { return Run("test", in, out) })
+	return pipesTo(t, spec, runHere)
 }
+
+// runnerVariable makes the test binary a runner.
+const runnerVariable = "BUSBW_TEST_RUNNER"
+
+func TestMain(m *testing.M) {
+	if os.Getenv(runnerVariable) == "" {
+		os.Exit(m.Run())
+	}
+	if err := Run("test", os.Stdin, os.Stdout); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+// runInChild runs a runner in its own process, as a worker does.
+func runInChild(in io.Reader, out io.Writer) error {
+	cmd := exec.Command(os.Args[0])
+	cmd.Env = append(os.Environ(), runnerVariable+"=1")
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, os.Stderr
+	return cmd.Run()
+}
+
+func runHere(in io.Reader, out io.Writer) error { return Run("test", in, out) }
 
 // pipesTo starts run as the runner of each node.
 func pipesTo(t *testing.T, spec launch.Spec, run func(io.Reader, io.Writer) error) *pipeLaunch {
@@ -142,7 +167,11 @@ func measureSample(t *testing.T, spec launch.Spec, req *bench.Request, n int) (a
 		rand.New(rand.NewPCG(1, 0)).Shuffle(len(cases), reflect.Swapper(cases))
 		cases = cases[:n]
 	}
-	p := newPipes(t, spec)
+	run := runHere
+	if req.OnNCCL() && len(spec.Nodes) > 1 { // NCCL has one log per process, which runners would reopen under each other
+		run = runInChild
+	}
+	p := pipesTo(t, spec, run)
 	s := &bench.Bench{Run: "test", Nodes: spec.Nodes, Source: "busbw test", Token: make([]byte, 32)}
 	if _, err := s.Open(t.Context(), p, req); err != nil {
 		t.Fatal(err)
