@@ -107,6 +107,9 @@ func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err 
 		why := cmp.Or(strings.Join(notes, "; "), "no size was given")
 		return nil, notes, fmt.Errorf("nothing to measure: %s", why)
 	}
+	for i := range cases { // last, because it is slow and a request may have too many cases
+		cases[i].pieces = r.piecesOf(cases[i], false)
+	}
 	return cases, notes, nil
 }
 
@@ -168,7 +171,7 @@ func (r *Request) eachArgument(c Case) (cases []Case) {
 	return cases
 }
 
-// casesOf returns like with each requested algorithm, size and placement.
+// casesOf returns like with each requested algorithm, size and placement, but without its pieces.
 func (r *Request) casesOf(like Case) (cases []Case, notes []string, err error) {
 	op, p, n := like.op, like.params, like.params.Ranks
 	shm := !r.env().SHMDisable
@@ -220,7 +223,6 @@ func (r *Request) casesOf(like Case) (cases []Case, notes []string, err error) {
 			if c.auto {
 				c.algo = defaultAlgorithm(op, p, c.size(), local, fit)
 			}
-			c.pieces = r.piecesOf(c, false)
 			for _, c.inPlace = range r.InPlace {
 				cases = append(cases, c)
 			}
