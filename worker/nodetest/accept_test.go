@@ -16,16 +16,22 @@ import (
 // hardware of the built-in profile, and the given limits.
 func runAcceptance(t *testing.T, dir, profile, limits string, join []string) (found []reports.Finding, said string) {
 	t.Helper()
-	_, shipped, _ := outside(t, dir, "profile", "show", profile)
-	facts, _, _ := strings.Cut(shipped, "limits:")
-	if err := os.WriteFile(filepath.Join(dir, "own.yaml"), []byte(facts+limits), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeProfile(t, dir, profile, limits)
 	a := runAccept(t, dir, append(strings.Fields("--nodes 2 --profile ./own.yaml --time 2ms --bytes 64K --watch 100ms"), join...))
 	if a.code != 0 {
 		t.Errorf("exit %d", a.code)
 	}
 	return a.findings, a.output
+}
+
+// writeProfile writes dir/own.yaml, with the hardware of a built-in profile and the given limits.
+func writeProfile(t *testing.T, dir, profile, limits string) {
+	t.Helper()
+	_, shipped, _ := outside(t, dir, "profile", "show", profile)
+	facts, _, _ := strings.Cut(shipped, "limits:")
+	if err := os.WriteFile(filepath.Join(dir, "own.yaml"), []byte(facts+limits), 0o600); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // acceptance is the outcome of busbw accept.
@@ -69,16 +75,20 @@ const testLimits = `limits:
   - {test: pair both ways, at_least: 0.001, unit: GB/s, source: 'this test'}
 `
 
-// learnLimits returns the limits that busbw learns from the acceptance in dir. It uses the widest margin, because
-// the speed of the ranks on two cores depends on the scheduler.
+// learnLimits returns the limits that busbw learns from the acceptance in dir.
 func learnLimits(t *testing.T, dir string) string {
 	t.Helper()
-	code, profile, errs := outside(t, dir, "profile", "learn", "out/results.jsonl.zst", "--name", "own", "--margin", "0.99")
+	code, profile, errs := outside(t, dir, "profile", "learn", "out/results.jsonl.zst", "--name", "own")
 	_, limits, _ := strings.Cut(profile, "\nlimits:")
 	if code != 0 || !strings.Contains(limits, "nic loopback") {
 		t.Fatalf("exit %d\n%s%s", code, profile, errs)
 	}
 	return "limits:" + limits
+}
+
+// withoutRates lowers each limit to almost nothing.
+func withoutRates(limits string) string {
+	return regexp.MustCompile(`at_least: [\d.e+-]+`).ReplaceAllString(limits, "at_least: 0.0000001")
 }
 
 var digits = regexp.MustCompile(` \d+`)
@@ -96,8 +106,9 @@ func TestAccept(t *testing.T) {
 			join := start(t, first, second)
 			dir := t.TempDir()
 			found, said := runAcceptance(t, dir, p.Profile, testLimits, join)
-			if p.Name == "hgx-h100" { // again, with learned limits
-				found, said = runAcceptance(t, t.TempDir(), p.Profile, learnLimits(t, dir), join)
+			// Each learned limit finds its result. The rates of the fakes depend on the scheduler, so checkLearnedLimits judges rates.
+			if p.Name == "hgx-h100" {
+				found, said = runAcceptance(t, t.TempDir(), p.Profile, withoutRates(learnLimits(t, dir)), join)
 			}
 			facts := map[string]int{}
 			for _, f := range found {

@@ -13,16 +13,21 @@ import (
 
 var allPlatforms = flag.Bool("all-platforms", false, "judge every NVIDIA platform by its shipped limits, not only HGX H100")
 
-// acceptModelled runs an acceptance of two machines on the timing model, with the shipped profile. The model runs at
-// the hardware's rates, so no limit is scaled. NCCL is not installed, because its fake has no clock.
-func acceptModelled(t *testing.T, first, second *Machine) acceptance {
+// startForAcceptance starts two machines on the timing model. The model runs at the hardware's rates, so no limit is
+// scaled. NCCL is not installed, because its fake has no clock.
+func startForAcceptance(t *testing.T, first, second *Machine) modelled {
 	t.Helper()
 	first.WithoutNCCL, second.WithoutNCCL = true, true
-	c := startModelledMachines(t, first, second)
+	return startModelledMachines(t, first, second)
+}
+
+// accept runs an acceptance in dir.
+func (c modelled) accept(t *testing.T, dir, profile string) acceptance {
+	t.Helper()
 	// 5 ms is the shortest time with which the copies are large enough for their limits.
 	// --bytes repeats the default, but also shortens busbw's own collectives, which have no limits.
-	flags := strings.Fields("--time 5ms --bytes 16M --watch 100ms --profile " + first.Profile)
-	a := runAccept(t, t.TempDir(), append(flags, c.join...))
+	flags := strings.Fields("--time 5ms --bytes 16M --watch 100ms --profile " + profile)
+	a := runAccept(t, dir, append(flags, c.join...))
 	t.Log(a.output)
 	return a
 }
@@ -39,7 +44,8 @@ func TestShippedLimits(t *testing.T) {
 			continue
 		}
 		t.Run(p.Name, func(t *testing.T) {
-			a := acceptModelled(t, New(p, 1), New(p, 2))
+			c, dir := startForAcceptance(t, New(p, 1), New(p, 2)), t.TempDir()
+			a := c.accept(t, dir, p.Profile)
 			want := 0
 			if p.Name == "l40s" { // its profile has no limits, and two nodes are too few to compare: the verdict is unknown
 				want = 3
@@ -56,7 +62,26 @@ func TestShippedLimits(t *testing.T) {
 					t.Errorf("%+v", f)
 				}
 			}
+			if p.Name == "hgx-h100" {
+				checkLearnedLimits(t, c, p.Profile, dir)
+			}
 		})
+	}
+}
+
+// checkLearnedLimits checks that machines pass the limits of their earlier acceptance, with the default margin.
+func checkLearnedLimits(t *testing.T, c modelled, profile, earlier string) {
+	t.Helper()
+	dir := t.TempDir()
+	writeProfile(t, dir, profile, learnLimits(t, earlier))
+	a := c.accept(t, dir, "./own.yaml")
+	if a.code != 0 {
+		t.Errorf("exit %d", a.code)
+	}
+	for _, f := range a.findings {
+		if f.Verdict == reports.Warn || f.Verdict == reports.Fail || f.Verdict == reports.Unknown && f.ID == findingid.Limit {
+			t.Errorf("%+v", f)
+		}
 	}
 }
 
@@ -80,7 +105,7 @@ func TestRateFaults(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			healthy, faulty := New(platform("hgx-h100"), 1), New(platform("hgx-h100"), 2)
 			c.plant(faulty)
-			a := acceptModelled(t, healthy, faulty)
+			a := startForAcceptance(t, healthy, faulty).accept(t, t.TempDir(), healthy.Profile)
 			if a.code != 3 {
 				t.Errorf("exit %d", a.code)
 			}
