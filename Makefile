@@ -41,22 +41,26 @@ packages: bin/busbw ## .deb, .rpm and .tar.gz for this machine
 # scripts under a real Slurm of three nodes in network namespaces. As root; Debian's packages: mmdebstrap umoci jq iproute2 rpm2cpio cpio
 # qemu-user-static gcc-aarch64-linux-gnu.
 DEBIAN := .cache/debian
+SYSROOT := $(CURDIR)/.cache/sysroot
 .PHONY: test-image test-packages test-slurm
 test-image: image ## run the container image (root)
 	cmd/busbw/packaging/try-image.sh bin/busbw-image.tar
 
-test-packages: packages ## install and run the packages (root)
+test-packages: packages bin/busbw-arm64 $(DEBIAN) ## install and run the packages (root)
 	cmd/busbw/packaging/try.sh bin/packages
-	cmd/busbw/packaging/root.sh $(DEBIAN)
 	cmd/busbw/packaging/try-deb.sh $(DEBIAN) bin/packages
-	cmd/busbw/packaging/sysroot.sh .cache/sysroot arm64
-	CGO_ENABLED=1 GOARCH=arm64 CC=$(CURDIR)/.cache/sysroot/cc-arm64 go build -ldflags '-s -w $(LDFLAGS)' -o bin/busbw-arm64 ./cmd/busbw
-	CC=$(CURDIR)/.cache/sysroot/cc-arm64 cmd/busbw/packaging/package.sh $(CURDIR)/bin/busbw-arm64 arm64 $(VERSION) $(CURDIR)/bin/packages $(CURDIR)/bin/busbw
-	cmd/busbw/packaging/try-arm64.sh bin/packages .cache/sysroot
+	CC=$(SYSROOT)/cc-arm64 cmd/busbw/packaging/package.sh $(CURDIR)/bin/busbw-arm64 arm64 $(VERSION) $(CURDIR)/bin/packages $(CURDIR)/bin/busbw
+	cmd/busbw/packaging/try-arm64.sh bin/packages $(SYSROOT)
 
-test-slurm: bin/busbw ## the scripts under a real Slurm (root)
-	cmd/busbw/packaging/root.sh $(DEBIAN)
+test-slurm: bin/busbw $(DEBIAN) ## the scripts under a real Slurm (root)
 	cmd/busbw/packaging/try-slurm.sh $(DEBIAN) bin/busbw
+
+$(DEBIAN):
+	cmd/busbw/packaging/root.sh $@
+
+bin/busbw-arm64: bin/busbw
+	cmd/busbw/packaging/sysroot.sh $(SYSROOT) arm64
+	CGO_ENABLED=1 GOARCH=arm64 CC=$(SYSROOT)/cc-arm64 go build -ldflags '-s -w $(LDFLAGS)' -o $@ ./cmd/busbw
 
 # A container image for this machine's architecture, as an OCI archive: bin/busbw-image.tar. It needs no engine.
 .PHONY: image
@@ -66,8 +70,8 @@ image: ## a container image
 
 # The same for amd64 and arm64 and every distribution since Debian 11, with container images, checksums and a bill of materials, in bin/release.
 release: ## packages and images for amd64 and arm64
-	cmd/busbw/packaging/sysroot.sh .cache/sysroot amd64 arm64
-	cmd/busbw/packaging/release.sh $(VERSION) $(CURDIR)/.cache/sysroot $(CURDIR)/bin/release
+	cmd/busbw/packaging/sysroot.sh $(SYSROOT) amd64 arm64
+	cmd/busbw/packaging/release.sh $(VERSION) $(SYSROOT) $(CURDIR)/bin/release
 
 # The manifests and the chart on a real API server, with real kubectl and Helm. It needs micromamba for those (700 MB in .cache), iproute2,
 # and root or user namespaces. The servers listen on the loopback of their own network namespace, and end with the test.
@@ -84,26 +88,27 @@ run: build ## measure a small cluster on this machine
 
 # Needs no root and passes on a busy machine. make lint runs go vet.
 test: ## the quick tests, including the main job
-	go test -short -vet=off ./...
+	go test -short -vet=off ./... ./.ci/longtests
 
 # The end-to-end tests come last and alone, because some judge how fast each node is. Many wait for timeouts.
 E2E := ./cmd/busbw/e2e
-# After make test, AFTER_TEST=1 leaves out the packages whose tests are the same with and without -short.
+# After make test, AFTER_TEST=1 leaves out the tests that are the same with and without -short.
 ALL_PACKAGES = $$(go list ./...)
-LONG_PACKAGES = $$(grep -rlE --include='*.go' 'testing\.Short\(\)|/(gputest|linktest)"' ./cmd ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
+LONG_PACKAGES = $$(grep -rlE --include='*.go' 'testing\.Short\(\)|/linktest"' ./cmd ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
 test-all: ## all tests; as root also those in network namespaces
-	go test -vet=off -timeout 25m $$(printf '%s\n' $(if $(AFTER_TEST),$(LONG_PACKAGES),$(ALL_PACKAGES)) | grep -v /e2e)
-	go test -vet=off -timeout 25m -parallel 4 $(E2E)
+	set -e; tests=$(if $(AFTER_TEST),$$(go run ./.ci/longtests),.); \
+	  go test -vet=off -timeout 25m -run "$$tests" $$(printf '%s\n' $(if $(AFTER_TEST),$(LONG_PACKAGES),$(ALL_PACKAGES)) | grep -v /e2e); \
+	  go test -vet=off -timeout 25m -run "$$tests" -parallel 4 $(E2E)
 
 # The packages with goroutines, locks or atomics. The tests of cmd/busbw run the program in another process.
+CONCURRENT = $$(grep -rlE --include='*.go' '^\s*go (func|[a-zA-Z.]+)\(|"sync(/atomic)?"' ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
 # Without GORACE, each process that a test starts would sleep for a second at exit.
 race: ## the race detector
-	GORACE=atexit_sleep_ms=0 go test -race -short -vet=off -timeout 25m $$(grep -rlE --include='*.go' \
-	  '^\s*go (func|[a-zA-Z.]+)\(|"sync(/atomic)?"' ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
+	GORACE=atexit_sleep_ms=0 go test -race -short -vet=off -timeout 25m $(CONCURRENT)
 
 # Only collectives has code for each architecture. make test-packages builds the whole program for arm64.
 lint: ## golangci-lint, and the module's files
-	$(LINT) run
+	$(LINT) run ./... ./.ci/longtests
 	GOARCH=arm64 CGO_ENABLED=0 go vet ./collectives/...
 	go mod tidy -diff
 	go mod verify
@@ -123,8 +128,18 @@ apidiff: ## the exported API of collectives and reports against that of each rel
 	.ci/apidiff
 
 # Only the packages that have other code without cgo; the end-to-end tests cover the rest.
+NOCGO := $(E2E) ./rdma/... ./worker/...
 nocgo: ## the tests without cgo
-	CGO_ENABLED=0 go test -short -vet=off $(E2E) ./rdma/... ./worker/...
+	CGO_ENABLED=0 go test -short -vet=off $(NOCGO)
+
+# None of this has a time limit, so CI runs it whenever the timed tests leave a core idle.
+.PHONY: prepare
+prepare: packages bin/busbw-arm64 $(DEBIAN) $(RELEASES:%=.cache/releases/busbw-%) ## download and compile for the other targets (root)
+	worker/nvidiatest/fetch.sh $(NVIDIA)
+	worker/nccl/realtest/fetch.sh .cache/nccl
+	cmd/busbw/kubetest/fetch.sh $(KUBERNETES)
+	go list -race -export -deps -test $(CONCURRENT) >/dev/null
+	CGO_ENABLED=0 go list -export -deps -test ./cmd/busbw $(NOCGO) >/dev/null
 
 # RDMA on real kernel verbs: emulated machines with Soft-RoCE devices, 4 minutes on an idle machine with 2 cores.
 test-rdma: ## RDMA in the laboratory

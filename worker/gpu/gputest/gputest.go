@@ -1,7 +1,7 @@
 package gputest
 
 import (
-	"fmt"
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -45,7 +45,8 @@ func OnFakeBy(t *testing.T, cmd *exec.Cmd, gpuDir string, env ...string) bool {
 	for part := range strings.SplitSeq(t.Name(), "/") {
 		run = append(run, "^"+regexp.QuoteMeta(part)+"$")
 	}
-	args := []string{"-test.run=" + strings.Join(run, "/"), "-test.count=1", fmt.Sprintf("-test.short=%t", testing.Short())}
+	short := flag.Lookup("test.short").Value.String() // with testing.Short, .ci/longtests would list every caller
+	args := []string{"-test.run=" + strings.Join(run, "/"), "-test.count=1", "-test.short=" + short}
 	cmd.Args = append(cmd.Args, args...)
 	for _, kv := range env {
 		if more, ok := strings.CutPrefix(kv, Libraries); ok {

@@ -1,0 +1,153 @@
+// Command longtests prints the tests that -short may change, as a pattern for go test -run. The others do the same
+// with and without -short, so CI does not repeat them after make test.
+//
+// It reads the source below the current directory. A test is listed if it refers to testing.Short through any chain
+// of declarations. Names are not resolved by scope, and a type includes all of its methods, so it errs towards
+// listing too many.
+package main
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const module = "busbw"
+
+// symbol is a top-level name in a package, or in the external tests of that package.
+type symbol struct{ pkg, name string }
+
+// graph holds the symbols that refer to each symbol.
+type graph map[symbol][]symbol
+
+func main() {
+	tests, err := longTests(os.DirFS("."))
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "longtests:", err)
+		os.Exit(1)
+	}
+	fmt.Printf("^(%s)$\n", strings.Join(tests, "|"))
+}
+
+// longTests returns the sorted names of the tests that refer to testing.Short.
+func longTests(source fs.FS) (tests []string, err error) {
+	users := graph{}
+	err = fs.WalkDir(source, ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && name != "." && (entry.Name() == "testdata" || entry.Name()[0] == '.'):
+			return fs.SkipDir
+		case path.Ext(name) != ".go":
+			return nil
+		}
+		text, err := fs.ReadFile(source, name)
+		if err != nil {
+			return err
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution)
+		if err == nil {
+			users.addFile(path.Join(module, path.Dir(name)), file)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for s := range users.reach(symbol{"testing", "Short"}) {
+		if isTest(s.name) {
+			tests = append(tests, s.name)
+		}
+	}
+	slices.Sort(tests)
+	return slices.Compact(tests), nil
+}
+
+func isTest(name string) bool {
+	return name != "TestMain" && slices.ContainsFunc([]string{"Test", "Fuzz", "Example"}, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+// addFile adds the references of a file in pkg. Each test refers to its package's TestMain.
+func (g graph) addFile(pkg string, file *ast.File) {
+	imports := map[string]string{}
+	for _, spec := range file.Imports {
+		imported, _ := strconv.Unquote(spec.Path.Value) // the parser has checked it
+		if spec.Name != nil {
+			imports[spec.Name.Name] = imported
+		} else {
+			imports[path.Base(imported)] = imported
+		}
+	}
+	add := func(name string, declaration ast.Node) {
+		ast.Inspect(declaration, func(n ast.Node) bool {
+			var used symbol
+			switch n := n.(type) {
+			case *ast.Ident:
+				used = symbol{pkg, n.Name}
+			case *ast.SelectorExpr:
+				if x, ok := n.X.(*ast.Ident); ok {
+					used = symbol{imports[x.Name], n.Sel.Name}
+				}
+			}
+			if used.pkg != "" {
+				g[used] = append(g[used], symbol{pkg, name})
+			}
+			return true
+		})
+	}
+	ast.Inspect(file, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.FuncDecl:
+			add(owner(n), n)
+			if main := (symbol{pkg, "TestMain"}); isTest(owner(n)) {
+				g[main] = append(g[main], symbol{pkg, owner(n)})
+			}
+		case *ast.TypeSpec:
+			add(n.Name.Name, n)
+		case *ast.ValueSpec:
+			for _, name := range n.Names {
+				if name.Name != "_" {
+					add(name.Name, n)
+				}
+			}
+		default:
+			return true
+		}
+		return false
+	})
+}
+
+// owner returns the name of a function, or of a method's type.
+func owner(f *ast.FuncDecl) string {
+	if f.Recv != nil {
+		for n := range ast.Preorder(f.Recv.List[0].Type) {
+			if name, ok := n.(*ast.Ident); ok {
+				return name.Name
+			}
+		}
+	}
+	return f.Name.Name
+}
+
+// reach returns s and all symbols that refer to it, directly or not.
+func (g graph) reach(s symbol) map[symbol]bool {
+	found := map[symbol]bool{}
+	var visit func(symbol)
+	visit = func(s symbol) {
+		if !found[s] {
+			found[s] = true
+			for _, user := range g[s] {
+				visit(user)
+			}
+		}
+	}
+	visit(s)
+	return found
+}

@@ -1,0 +1,37 @@
+package main
+
+import (
+	"slices"
+	"testing"
+	"testing/fstest"
+)
+
+func TestLongTests(t *testing.T) {
+	got, err := longTests(fstest.MapFS{
+		"helper/helper.go": {Data: []byte(`package helper
+import "testing"
+type Suite[T any] struct{}
+func (*Suite[T]) Run() { _ = testing.Short() }
+func New() *Suite[int] { return nil }
+func Plain() {}`)},
+		"a/a_test.go": {Data: []byte(`package a_test
+import ("testing"; h "busbw/helper")
+var table = []func() bool{short}
+func short() bool { return testing.Short() }
+func TestDirect(t *testing.T) { if testing.Short() {} }
+func FuzzByVariable(f *testing.F) { _ = table }
+func TestByMethod(t *testing.T) { h.New().Run() }
+func TestSame(t *testing.T) { h.Plain(); t.Run("", nil) }`)},
+		"b/b_test.go": {Data: []byte(`package b
+func short() {}
+func TestOtherPackage() { short() }`)},
+		"c/c_test.go": {Data: []byte(`package c
+import "testing"
+func TestMain(m *testing.M) { _ = testing.Short() }
+func TestByMain(t *testing.T) {}`)},
+		"b/testdata/broken.go": {Data: []byte(`not Go`)},
+	})
+	if want := []string{"FuzzByVariable", "TestByMain", "TestByMethod", "TestDirect"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
+	}
+}
