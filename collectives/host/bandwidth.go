@@ -18,17 +18,22 @@ type Rate struct {
 	How  string
 }
 
-// memoryBytes is the total working set of MemoryBandwidth. It exceeds the caches of one socket.
-const memoryBytes = 512 << 20
+// UncachedBytes is the total working set of MemoryBandwidth. It exceeds the caches of one socket.
+const UncachedBytes = 512 << 20
 
 // MemoryBandwidth measures the total traffic, read plus written, of threads that copy memory with non-temporal
 // stores for the duration d. It returns the best of several windows, because other load can only lower the rate.
 func MemoryBandwidth(threads int, d time.Duration) (Rate, error) {
+	return CopyBandwidth(threads, UncachedBytes, d)
+}
+
+// CopyBandwidth is MemoryBandwidth with a total working set of at most the given bytes.
+func CopyBandwidth(threads int, bytes int64, d time.Duration) (Rate, error) {
 	have, err := MemoryAvailable()
 	if err != nil {
 		return Rate{}, err
 	}
-	each := min(int64(memoryBytes), have/4) / int64(2*threads) &^ (2<<20 - 1)
+	each := min(bytes, have/4) / int64(2*threads) &^ (2<<20 - 1)
 	if each < 8<<20 {
 		return Rate{}, fmt.Errorf("too little free memory: %d threads would get %d bytes each, and need 8 MiB to exceed the caches",
 			threads, each)

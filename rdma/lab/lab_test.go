@@ -57,7 +57,7 @@ func TestMain(m *testing.M) {
 var binaries = sync.OnceValue(func() error {
 	for _, args := range [][]string{
 		{"test", "-c", "-o", filepath.Join(built, "rdma.test"), "busbw/rdma"}, {"build", "-o", filepath.Join(built, "node"), "busbw/rdma/lab/node"},
-		{"build", "-ldflags", "-s -w", "-o", filepath.Join(built, "busbw"), "busbw/cmd/busbw"},
+		{"build", "-tags=quicklimits", "-ldflags", "-s -w", "-o", filepath.Join(built, "busbw"), "busbw/cmd/busbw"},
 	} {
 		cmd := exec.Command("go", args...)
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=1")

@@ -18,7 +18,7 @@ func Build(root, to string, goFlags ...string) error {
 	}
 	nvmlInclude := filepath.Join(strings.TrimSpace(string(nvmlDir)), "pkg/nvml")
 	verbsVersions := filepath.Join(root, "rdma/testdata/fakeverbs/versions")
-	commands := [][]string{slices.Concat([]string{"go", "build", "-ldflags=-w"}, goFlags,
+	commands := [][]string{slices.Concat([]string{"go", "build", "-ldflags=-w", "-tags=quicklimits"}, goFlags,
 		[]string{"-o", filepath.Join(to, "busbw"), filepath.Join(root, "cmd/busbw")})}
 	for _, lib := range []struct {
 		name, sources string

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"busbw/collectives"
+	"busbw/collectives/host"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/worker/node"
@@ -101,7 +102,8 @@ func (r *runner) measureLimits(b launch.LimitsBody) (any, error) {
 		reply.MemoryGBps, reply.MemoryHow = rate, how
 		return reply, err
 	}
-	mem, err := collectives.MemoryBandwidth(b.Threads, d)
+	bytes, d := hostLimitEffort(b.Threads, d)
+	mem, err := host.CopyBandwidth(b.Threads, bytes, d)
 	if err != nil {
 		return nil, fmt.Errorf("memory bandwidth: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,9 +22,12 @@ import (
 // binaryVariable holds the program's path, so that tests that run themselves again do not rebuild it.
 const binaryVariable = "BUSBW_TEST_BINARY"
 
-// Main builds the program, runs the tests and returns their exit code.
+// QuickLimits is a build flag that saves a second in each launch: the limits of the host are measured briefly.
+const QuickLimits = "-tags=quicklimits"
+
+// Main builds the program with buildFlags, runs the tests and returns their exit code.
 // If BUSBW_TEST_BINARY is set, that program is tested instead.
-func Main(m *testing.M) int {
+func Main(m *testing.M, buildFlags ...string) int {
 	os.Setenv("LC_ALL", "C.UTF-8") // in other locales, busbw prints ASCII instead of arrows and lines
 	if Binary() != "" {
 		return m.Run()
@@ -35,7 +39,7 @@ func Main(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	path := filepath.Join(dir, "busbw")
-	build := exec.Command("go", "build", "-ldflags=-w", "-o", path, "busbw/cmd/busbw")
+	build := exec.Command("go", slices.Concat([]string{"build", "-ldflags=-w", "-o", path}, buildFlags, []string{"busbw/cmd/busbw"})...)
 	if out, err := build.CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "build busbw: %v\n%s", err, out)
 		return 1

@@ -18,4 +18,4 @@ const (
 	exitFound = 3
 )
 
-func TestMain(m *testing.M) { os.Exit(clitest.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(clitest.Main(m, clitest.QuickLimits)) }

@@ -1,0 +1,15 @@
+//go:build !quicklimits
+
+package runner
+
+import (
+	"time"
+
+	"busbw/collectives/host"
+)
+
+// hostLimitEffort returns the working set and the duration with which the limits of host memory and loopback are
+// measured.
+func hostLimitEffort(_ int, requested time.Duration) (bytes int64, d time.Duration) {
+	return host.UncachedBytes, requested
+}
