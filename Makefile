@@ -98,7 +98,7 @@ LONG_PACKAGES = $$(grep -rlE --include='*.go' 'testing\.Short\(\)|/linktest"' ./
 test-all: ## all tests; as root also those in network namespaces
 	set -e; tests=$(if $(AFTER_TEST),$$(go run ./.ci/longtests),.); \
 	  go test -vet=off -timeout 25m -run "$$tests" $$(printf '%s\n' $(if $(AFTER_TEST),$(LONG_PACKAGES),$(ALL_PACKAGES)) | grep -v /e2e); \
-	  go test -vet=off -timeout 25m -run "$$tests" -parallel 4 $(E2E)
+	  go test -vet=off -timeout 25m -run "$$tests" -parallel 6 $(E2E)
 
 # The packages with goroutines, locks or atomics. The tests of cmd/busbw run the program in another process.
 CONCURRENT = $$(grep -rlE --include='*.go' '^\s*go (func|[a-zA-Z.]+)\(|"sync(/atomic)?"' ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
@@ -134,7 +134,7 @@ nocgo: ## the tests without cgo
 
 # None of this has a time limit, so CI runs it whenever the timed tests leave a core idle.
 .PHONY: prepare
-prepare: packages bin/busbw-arm64 $(DEBIAN) $(RELEASES:%=.cache/releases/busbw-%) ## download and compile for the other targets (root)
+prepare: bin/busbw-arm64 $(DEBIAN) $(RELEASES:%=.cache/releases/busbw-%) ## download and compile for the other targets (root)
 	worker/nvidiatest/fetch.sh $(NVIDIA)
 	worker/nccl/realtest/fetch.sh .cache/nccl
 	cmd/busbw/kubetest/fetch.sh $(KUBERNETES)
@@ -259,8 +259,8 @@ comma := ,
 # What --algo auto chooses beside the best algorithm by name: shared memory, loopback,
 # limited links in network namespaces (root), and queue pairs in the laboratory.
 .PHONY: bench-auto
-bench-auto: ## --algo auto beside the best algorithm
-	BUSBW_AUTO=6 go test -count=1 -timeout 30m -run TestAutoBesideAll -v $(E2E)
+bench-auto: build ## --algo auto beside the best algorithm
+	BUSBW_TEST_BINARY=$(CURDIR)/bin/busbw BUSBW_AUTO=6 go test -count=1 -timeout 30m -run TestAutoBesideAll -v $(E2E)
 
 # How far predictions are off on this machine: the table in docs/plan-accuracy.md.
 plan-proof: build ## how far predictions are off

@@ -56,7 +56,7 @@ layers=() plain=()
 for layer in base own; do
   pack -C $layer -cf $layer.tar .
   plain+=("\"sha256:$(sha256sum <$layer.tar | cut -d' ' -f1)\"")
-  gzip -9n $layer.tar
+  gzip -n $layer.tar
   layers+=("{\"mediaType\":\"application/vnd.oci.image.layer.v1.tar+gzip\",$(blob $layer.tar.gz)}")
 done
 list() { local IFS=,; echo "$*"; }

@@ -21,4 +21,4 @@ for kind in deb rpm; do
   VERSION=$version ARCH=$arch GLIBC=${glibc#GLIBC_} ROOT=$work/$name go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0 \
     package --config $here/nfpm.yaml --packager $kind --target "$out" >/dev/null
 done
-tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$(git log -1 --format=%ct)" -c "$name" | gzip -9n >"$out/$name.tar.gz"
+tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$(git log -1 --format=%ct)" -c "$name" | gzip -n >"$out/$name.tar.gz"
