@@ -18,13 +18,17 @@ type Rate struct {
 	How  string
 }
 
-// UncachedBytes is the total working set of MemoryBandwidth. It exceeds the caches of one socket.
-const UncachedBytes = 512 << 20
+// minCopyBytes is the smallest buffer that a thread copies.
+const minCopyBytes = 8 << 20
+
+// UncachedBytes returns the total working set of MemoryBandwidth. It exceeds the caches of one socket, and those of
+// each thread.
+func UncachedBytes(threads int) int64 { return max(512<<20, int64(threads)*2*minCopyBytes) }
 
 // MemoryBandwidth measures the total traffic, read plus written, of threads that copy memory with non-temporal
 // stores for the duration d. It returns the best of several windows, because other load can only lower the rate.
 func MemoryBandwidth(threads int, d time.Duration) (Rate, error) {
-	return CopyBandwidth(threads, UncachedBytes, d)
+	return CopyBandwidth(threads, UncachedBytes(threads), d)
 }
 
 // CopyBandwidth is MemoryBandwidth with a total working set of at most the given bytes.
@@ -34,7 +38,7 @@ func CopyBandwidth(threads int, bytes int64, d time.Duration) (Rate, error) {
 		return Rate{}, err
 	}
 	each := min(bytes, have/4) / int64(2*threads) &^ (2<<20 - 1)
-	if each < 8<<20 {
+	if each < minCopyBytes {
 		return Rate{}, fmt.Errorf("too little free memory: %d threads would get %d bytes each, and need 8 MiB to exceed the caches",
 			threads, each)
 	}

@@ -26,3 +26,15 @@ func TestBestWindow(t *testing.T) {
 		sender.Wait()
 	})
 }
+
+// A node with one rank on each of many cores can measure its memory.
+func TestMemoryBandwidthOfManyThreads(t *testing.T) {
+	const threads = 40
+	if have, err := MemoryAvailable(); err != nil || have < 8*UncachedBytes(threads) {
+		t.Skipf("too little memory: %d B, %v", have, err)
+	}
+	rate, err := MemoryBandwidth(threads, 5*time.Millisecond)
+	if want := "copy by 40 threads, read plus write, 640 MiB"; err != nil || rate.How != want {
+		t.Errorf("%q, %v; want %q", rate.How, err, want)
+	}
+}

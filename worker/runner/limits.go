@@ -10,6 +10,6 @@ import (
 
 // hostLimitEffort returns the working set and the duration with which the limits of host memory and loopback are
 // measured.
-func hostLimitEffort(_ int, requested time.Duration) (bytes int64, d time.Duration) {
-	return host.UncachedBytes, requested
+func hostLimitEffort(threads int, requested time.Duration) (bytes int64, d time.Duration) {
+	return host.UncachedBytes(threads), requested
 }
