@@ -63,6 +63,8 @@ const maxCases = 1 << 18
 // Cases expands the request into the cases for these nodes, in the order in which they run. The notes explain what
 // is skipped. It returns an error if nothing can run as requested.
 func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err error) {
+	var native [][]Case // one list for each call of casesOf
+	total := 0
 	for _, scope := range r.Scopes {
 		g, err := r.groupingOf(scope, nodes)
 		if err != nil {
@@ -91,13 +93,22 @@ func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err 
 				if err != nil {
 					return nil, nil, err
 				}
-				cases, notes = append(cases, r.forEngines(cs)...), textfmt.AppendUnique(notes, ns...)
-				if len(cases) > maxCases {
+				native, notes = append(native, cs), textfmt.AppendUnique(notes, ns...)
+				if total += len(r.forEngines(cs)); total > maxCases {
 					return nil, nil, fmt.Errorf("more than %d results, which is the limit of a results file: "+
 						"give fewer sizes, types, reductions or roots", maxCases)
 				}
 			}
 		}
+	}
+	for _, cs := range native { // after the check of maxCases, because each count builds a schedule
+		for placements := range slices.Chunk(cs, max(1, len(r.InPlace))) {
+			pieces := r.piecesOf(placements[0], false)
+			for i := range placements {
+				placements[i].pieces = pieces
+			}
+		}
+		cases = append(cases, r.forEngines(cs)...)
 	}
 	if r.NoFP8 != "" {
 		cases = slices.DeleteFunc(cases, func(c Case) bool { return c.nccl && (c.dtype == reduce.F8E4M3 || c.dtype == reduce.F8E5M2) })
@@ -106,9 +117,6 @@ func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err 
 	if len(cases) == 0 {
 		why := cmp.Or(strings.Join(notes, "; "), "no size was given")
 		return nil, notes, fmt.Errorf("nothing to measure: %s", why)
-	}
-	for i := range cases { // last, because it is slow and a request may have too many cases
-		cases[i].pieces = r.piecesOf(cases[i], false)
 	}
 	return cases, notes, nil
 }
