@@ -136,7 +136,7 @@ func PeerFingerprint(cs *tls.ConnectionState) (Fingerprint, bool) {
 func IsCertificateRejected(err error) bool {
 	const badCertificate = 42
 	received, ok := errors.AsType[*net.OpError](err)
-	if !ok {
+	if !ok || received.Op != "remote error" { // an alert that this side sent has another Op
 		return false
 	}
 	alert := reflect.ValueOf(received.Err)
