@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"busbw/reports"
+	"busbw/reports/findingid"
 )
 
 // runAcceptance runs an acceptance, which must exit with 0, and returns its findings and output. It uses the
@@ -109,6 +110,11 @@ func TestAccept(t *testing.T) {
 			// Each learned limit finds its result. The rates of the fakes depend on the scheduler, so checkLearnedLimits judges rates.
 			if p.Name == "hgx-h100" {
 				found, said = runAcceptance(t, t.TempDir(), p.Profile, withoutRates(learnLimits(t, dir)), join)
+				for _, f := range found {
+					if f.ID == findingid.Limit && f.Verdict != reports.Pass {
+						t.Errorf("%+v", f)
+					}
+				}
 			}
 			facts := map[string]int{}
 			for _, f := range found {

@@ -16,6 +16,7 @@ import (
 // Every query of the Grafana dashboard returns a series from a real Prometheus that scrapes a worker with GPUs and
 // RDMA ports.
 func TestDashboard(t *testing.T) {
+	t.Parallel()
 	program, err := exec.LookPath("prometheus")
 	if err != nil {
 		t.Fatalf("%v: .ci/run takes it from Debian's package", err)

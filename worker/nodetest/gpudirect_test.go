@@ -11,6 +11,7 @@ import (
 // Transfers of several pieces between two HGX H100 nodes pass validation, with GPUDirect on both nodes or on one.
 // The result records the path.
 func TestDataBetweenGPUNodes(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name    string
 		peermem string // of the second node
@@ -46,6 +47,7 @@ func TestDataBetweenGPUNodes(t *testing.T) {
 
 // A rank may have remote peers in one case and none in the next, or none in the first.
 func TestRanksWithoutPeers(t *testing.T) {
+	t.Parallel()
 	p := platform("hgx-h100")
 	join := startWith(t, []string{"--ranks", "3"}, New(p, 1), New(p, 2))
 	for _, memory := range []string{"host", "gpu"} {
@@ -58,6 +60,7 @@ func TestRanksWithoutPeers(t *testing.T) {
 
 // Groups of different sizes get the right data over queue pairs, with iterations that are queued. DIV 5 leaves a single rank.
 func TestUnequalGroupsOverQueuePairs(t *testing.T) {
+	t.Parallel()
 	p := platform("hgx-h100")
 	join := startWith(t, []string{"--ranks", "2"}, New(p, 1), New(p, 2), New(p, 3))
 	for _, c := range []struct{ memory, rule string }{{"host", "%4"}, {"gpu", "%4"}, {"gpu", "/5"}} {
@@ -72,6 +75,7 @@ func TestUnequalGroupsOverQueuePairs(t *testing.T) {
 
 // The limit of an intra run is the interconnect of the machine's GPUs.
 func TestLimit(t *testing.T) {
+	t.Parallel()
 	for _, p := range Platforms() {
 		t.Run(p.Name, func(t *testing.T) {
 			code, out, errs := run(t, New(p, 1), "run", "--local", "1x2", "--op", "all_reduce", "--sizes", "64K", "--time", "2ms", "--format", "json", "--output", "out.jsonl")
@@ -96,6 +100,7 @@ func TestLimit(t *testing.T) {
 
 // A rank with four ports passes validation between GPUs, with GPUDirect and through host memory.
 func TestPortsOfOneRank(t *testing.T) {
+	t.Parallel()
 	p := platform("hgx-h100")
 	join := start(t, New(p, 1), New(p, 2))
 	for level, direct := range map[string]string{"SYS": "peer memory", "LOC": "off"} {

@@ -126,6 +126,7 @@ func TestDualPort(t *testing.T) {
 
 // If one node cannot use a port, all nodes run with one port per rank, and the result names the port.
 func TestDualPortDegraded(t *testing.T) {
+	t.Parallel()
 	for name, fault := range map[string]struct{ file, text, note string }{
 		"down":          {"state", "1: DOWN", "has only mlx5_2:1 (mlx5_3:1: down"},
 		"at half rate":  {"rate", "100 Gb/sec (2X HDR)", "mlx5_3:1 (100 Gb/s InfiniBand)"},
@@ -148,6 +149,7 @@ func TestDualPortDegraded(t *testing.T) {
 
 // A run that began with one port per rank, as all runs of earlier releases did, is resumed with one.
 func TestDualPortResume(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	faulty := New(dualPort(hgxH100), 2)
 	faulty.Put(faulty.Port("mlx5_3")+"/state", "1: DOWN")
@@ -161,6 +163,7 @@ func TestDualPortResume(t *testing.T) {
 
 // A result in GPU memory reports a data-direct interface that was not used.
 func TestDataDirect(t *testing.T) {
+	t.Parallel()
 	first := New(dualPort(hgxH100), 1)
 	first.Put(first.Port("mlx5_1")+"/data_direct", "1")
 	results, _ := measure(t, t.TempDir(), strings.Replace(shortRun, "host", "gpu", 1), start(t, first, New(dualPort(hgxH100), 2)))

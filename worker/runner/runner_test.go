@@ -53,7 +53,15 @@ func TestMain(m *testing.M) {
 func runInChild(in io.Reader, out io.Writer) error {
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), runnerVariable+"=1")
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, os.Stderr
+	cmd.Stdout, cmd.Stderr = out, os.Stderr
+	commands, err := cmd.StdinPipe() // with cmd.Stdin, Run would wait for input even after a crash
+	if err != nil {
+		return err
+	}
+	go func() {
+		_, _ = io.Copy(commands, in)
+		commands.Close()
+	}()
 	return cmd.Run()
 }
 
