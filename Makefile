@@ -92,19 +92,21 @@ test: ## the quick tests, including the main job
 
 # The end-to-end tests come last and alone, because some judge how fast each node is. Many wait for timeouts.
 E2E := ./cmd/busbw/e2e
+# The targets that give figures for the manual do not use the tests' own build, whose limits are inaccurate.
+NORMAL_BUILD := BUSBW_TEST_BINARY=$(CURDIR)/bin/busbw
 # After make test, AFTER_TEST=1 leaves out the tests that are the same with and without -short.
-ALL_PACKAGES = $$(go list ./...)
-LONG_PACKAGES = $$(grep -rlE --include='*.go' 'testing\.Short\(\)|/linktest"' ./cmd ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
 test-all: ## all tests; as root also those in network namespaces
-	set -e; tests=$(if $(AFTER_TEST),$$(go run ./.ci/longtests),.); \
-	  go test -vet=off -timeout 25m -run "$$tests" $$(printf '%s\n' $(if $(AFTER_TEST),$(LONG_PACKAGES),$(ALL_PACKAGES)) | grep -v /e2e); \
+	set -ef; list=$(if $(AFTER_TEST),$$(go run ./.ci/longtests),". $$(go list ./...)"); set -- $$list; tests=$$1; shift; \
+	  go test -vet=off -timeout 25m -run "$$tests" $$(printf '%s\n' "$$@" | grep -v /e2e); \
 	  go test -vet=off -timeout 25m -run "$$tests" -parallel 6 $(E2E)
 
 # The packages with goroutines, locks or atomics. The tests of cmd/busbw run the program in another process.
 CONCURRENT = $$(grep -rlE --include='*.go' '^\s*go (func|[a-zA-Z.]+)\(|"sync(/atomic)?"' ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
+# These tests are slow under the race detector, and have only one goroutine.
+SEQUENTIAL := TestPrefilterPassesMatches|TestCheckFindsEveryMutation|TestCheckFindsRandomMutations
 # Without GORACE, each process that a test starts would sleep for a second at exit.
 race: ## the race detector
-	GORACE=atexit_sleep_ms=0 go test -race -short -vet=off -timeout 25m $(CONCURRENT)
+	GORACE=atexit_sleep_ms=0 go test -race -short -vet=off -timeout 25m -skip '$(SEQUENTIAL)' $(CONCURRENT)
 
 # Only collectives has code for each architecture. make test-packages builds the whole program for arm64.
 lint: ## golangci-lint, and the module's files
@@ -171,27 +173,27 @@ bench-gpu: ## modelled bandwidth of the GPU data path (root)
 # busbw pairs on LINKS random clusters with slowed links, starting at seed FROM. Each takes about 20 s.
 LINKS := 100
 FROM := 0
-test-links: ## how many slow links busbw pairs finds (root)
-	go test -count=1 -timeout 60m -v -run TestFaultsInLinks $(E2E) -links $(LINKS) -links-from $(FROM)
+test-links: build ## how many slow links busbw pairs finds (root)
+	$(NORMAL_BUILD) go test -count=1 -timeout 60m -v -run TestFaultsInLinks $(E2E) -links $(LINKS) -links-from $(FROM)
 
 # BEHIND runs for each node count, in which busbw run must name a slow node, NIC or direction. Each takes up to 40 s.
 .PHONY: test-behind
 BEHIND := 12
-test-behind: ## how many slow nodes busbw run names (root)
-	go test -count=1 -timeout 60m -v -run TestRunNamesStraggler $(E2E) -behind $(BEHIND)
+test-behind: build ## how many slow nodes busbw run names (root)
+	$(NORMAL_BUILD) go test -count=1 -timeout 60m -v -run TestRunNamesStraggler $(E2E) -behind $(BEHIND)
 
 # One node of four is killed, stopped, cut off or loses packets during a run, in network namespaces, as root: the table in docs/operating.md.
 .PHONY: faults
-faults: ## what happens when a node fails during a run (root)
-	go test -count=1 -timeout 5m -v -run 'TestFaultMatrix|TestLossyNode|TestPairsFindATinyLink' $(E2E)
+faults: build ## what happens when a node fails during a run (root)
+	$(NORMAL_BUILD) go test -count=1 -timeout 5m -v -run 'TestFaultMatrix|TestLossyNode|TestPairsFindATinyLink' $(E2E)
 
 # The coordinator's cost for these node counts: the table in docs/scale.md.
 SCALE := 128 512 2000
 # Its last line: MANY real workers on this machine, a tenth of which are killed. Needs 16 GB of memory.
 MANY := 256
-scale: ## what thousands of nodes cost
+scale: build ## what thousands of nodes cost
 	BUSBW_SCALE="$(SCALE)" go test -count=1 -timeout 20m -p 1 -run TestScale -v ./coordinator/cluster ./coordinator/launch
-	BUSBW_MANY="$(MANY)" go test -count=1 -timeout 20m -run TestManyWorkers -v $(E2E)
+	$(NORMAL_BUILD) BUSBW_MANY="$(MANY)" go test -count=1 -timeout 20m -run TestManyWorkers -v $(E2E)
 
 # The device kernels for GPUs; the results are in the repository (Debian's clang-19).
 # .maxntid: without it a driver's compiler may give a thread more registers than blocks of that size can have. .minnctapersm: four of them
@@ -260,7 +262,7 @@ comma := ,
 # limited links in network namespaces (root), and queue pairs in the laboratory.
 .PHONY: bench-auto
 bench-auto: build ## --algo auto beside the best algorithm
-	BUSBW_TEST_BINARY=$(CURDIR)/bin/busbw BUSBW_AUTO=6 go test -count=1 -timeout 30m -run TestAutoBesideAll -v $(E2E)
+	$(NORMAL_BUILD) BUSBW_AUTO=6 go test -count=1 -timeout 30m -run TestAutoBesideAll -v $(E2E)
 
 # How far predictions are off on this machine: the table in docs/plan-accuracy.md.
 plan-proof: build ## how far predictions are off

@@ -1,5 +1,5 @@
-// Command longtests prints the tests that -short may change, as a pattern for go test -run. The others do the same
-// with and without -short, so CI does not repeat them after make test.
+// Command longtests prints the tests that -short may change: a pattern for go test -run, and then their packages.
+// The other tests do the same with and without -short, so CI does not repeat them after make test.
 //
 // It reads the source below the current directory. A test is listed if it refers to testing.Short through any chain
 // of declarations. Names are not resolved by scope, and a type includes all of its methods, so it errs towards
@@ -21,23 +21,26 @@ import (
 
 const module = "busbw"
 
-// symbol is a top-level name in a package, or in the external tests of that package.
-type symbol struct{ pkg, name string }
+// symbol is a top-level name in a package.
+type symbol struct {
+	pkg, name string
+	inTest    bool // declared in a _test.go file, so only such files can refer to it
+}
 
 // graph holds the symbols that refer to each symbol.
 type graph map[symbol][]symbol
 
 func main() {
-	tests, err := longTests(os.DirFS("."))
+	tests, packages, err := longTests(os.DirFS("."))
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "longtests:", err)
 		os.Exit(1)
 	}
-	fmt.Printf("^(%s)$\n", strings.Join(tests, "|"))
+	fmt.Printf("^(%s)$\n%s\n", strings.Join(tests, "|"), strings.Join(packages, "\n"))
 }
 
-// longTests returns the sorted names of the tests that refer to testing.Short.
-func longTests(source fs.FS) (tests []string, err error) {
+// longTests returns the sorted names of the tests that refer to testing.Short, and their packages.
+func longTests(source fs.FS) (tests, packages []string, err error) {
 	users := graph{}
 	err = fs.WalkDir(source, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
@@ -54,20 +57,21 @@ func longTests(source fs.FS) (tests []string, err error) {
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution)
 		if err == nil {
-			users.addFile(path.Join(module, path.Dir(name)), file)
+			users.addFile(path.Join(module, path.Dir(name)), strings.HasSuffix(name, "_test.go"), file)
 		}
 		return err
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	for s := range users.reach(symbol{"testing", "Short"}) {
-		if isTest(s.name) {
-			tests = append(tests, s.name)
+	for s := range users.reach(symbol{pkg: "testing", name: "Short"}) {
+		if s.inTest && isTest(s.name) {
+			tests, packages = append(tests, s.name), append(packages, s.pkg)
 		}
 	}
 	slices.Sort(tests)
-	return slices.Compact(tests), nil
+	slices.Sort(packages)
+	return slices.Compact(tests), slices.Compact(packages), nil
 }
 
 func isTest(name string) bool {
@@ -75,7 +79,7 @@ func isTest(name string) bool {
 }
 
 // addFile adds the references of a file in pkg. Each test refers to its package's TestMain.
-func (g graph) addFile(pkg string, file *ast.File) {
+func (g graph) addFile(pkg string, inTest bool, file *ast.File) {
 	imports := map[string]string{}
 	for _, spec := range file.Imports {
 		imported, _ := strconv.Unquote(spec.Path.Value) // the parser has checked it
@@ -90,14 +94,18 @@ func (g graph) addFile(pkg string, file *ast.File) {
 			var used symbol
 			switch n := n.(type) {
 			case *ast.Ident:
-				used = symbol{pkg, n.Name}
+				used = symbol{pkg: pkg, name: n.Name}
 			case *ast.SelectorExpr:
 				if x, ok := n.X.(*ast.Ident); ok {
-					used = symbol{imports[x.Name], n.Sel.Name}
+					used = symbol{pkg: imports[x.Name], name: n.Sel.Name}
 				}
 			}
 			if used.pkg != "" {
-				g[used] = append(g[used], symbol{pkg, name})
+				user := symbol{pkg, name, inTest}
+				g[used] = append(g[used], user)
+				if used.inTest = true; inTest && used.pkg == pkg {
+					g[used] = append(g[used], user)
+				}
 			}
 			return true
 		})
@@ -106,8 +114,8 @@ func (g graph) addFile(pkg string, file *ast.File) {
 		switch n := n.(type) {
 		case *ast.FuncDecl:
 			add(owner(n), n)
-			if main := (symbol{pkg, "TestMain"}); isTest(owner(n)) {
-				g[main] = append(g[main], symbol{pkg, owner(n)})
+			if main := (symbol{pkg, "TestMain", true}); isTest(owner(n)) {
+				g[main] = append(g[main], symbol{pkg, owner(n), inTest})
 			}
 		case *ast.TypeSpec:
 			add(n.Name.Name, n)

@@ -7,7 +7,7 @@ import (
 )
 
 func TestLongTests(t *testing.T) {
-	got, err := longTests(fstest.MapFS{
+	got, packages, err := longTests(fstest.MapFS{
 		"helper/helper.go": {Data: []byte(`package helper
 import "testing"
 type Suite[T any] struct{}
@@ -21,7 +21,9 @@ func short() bool { return testing.Short() }
 func TestDirect(t *testing.T) { if testing.Short() {} }
 func FuzzByVariable(f *testing.F) { _ = table }
 func TestByMethod(t *testing.T) { h.New().Run() }
-func TestSame(t *testing.T) { h.Plain(); t.Run("", nil) }`)},
+func TestSame(t *testing.T) { h.Plain(); Same(); t.Run("", nil) }`)},
+		"a/a.go": {Data: []byte(`package a
+func Same() { short := 1; _ = short }`)},
 		"b/b_test.go": {Data: []byte(`package b
 func short() {}
 func TestOtherPackage() { short() }`)},
@@ -33,5 +35,8 @@ func TestByMain(t *testing.T) {}`)},
 	})
 	if want := []string{"FuzzByVariable", "TestByMain", "TestByMethod", "TestDirect"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v; want %v", got, err, want)
+	}
+	if want := []string{"busbw/a", "busbw/c"}; !slices.Equal(packages, want) {
+		t.Errorf("packages %v, want %v", packages, want)
 	}
 }

@@ -83,12 +83,16 @@ func with(t *testing.T, names ...string) string {
 	return dir
 }
 
+// fastKernel has options that save a sixth of the time. With norandmaps, QEMU can reuse translated code in each new
+// process. The others turn off hardening and self-tests.
+const fastKernel = "norandmaps init_on_alloc=0 randomize_kstack_offset=off hardened_usercopy=off cryptomgr.notests audit=0 lsm=capability nowatchdog"
+
 // boot runs a command on each of n machines. It returns their output, and whether all commands succeeded.
 func boot(t *testing.T, n int, dir string, env []string, commands ...string) (said []string, ok bool) {
 	t.Helper()
 	cmd := exec.Command("./run.sh", append([]string{strconv.Itoa(n), dir}, commands...)...)
 	// a limit for hangs: a busy host slows the machines many times over
-	cmd.Env = append(append(os.Environ(), "TIMEOUT=300"), env...)
+	cmd.Env = append(append(os.Environ(), "TIMEOUT=300", "APPEND="+fastKernel), env...)
 	out, err := cmd.CombinedOutput()
 	said = strings.Split(string(out), "--- node ")
 	if len(said) != n+1 {

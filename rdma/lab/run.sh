@@ -104,8 +104,6 @@ for i in $(seq "$nodes"); do printf '%s\n' "${!i:-${!#}}" > "$run/lab/.cmd.$i"; 
 
 pids=(); trap 'for p in "${pids[@]}"; do kill "$p" 2>/dev/null || true; done; rm -rf "$run"' EXIT
 start=$EPOCHREALTIME
-# QEMU reuses translated code only at the same address. The other options turn off hardening and self-tests.
-faster="norandmaps init_on_alloc=0 randomize_kstack_offset=off hardened_usercopy=off cryptomgr.notests audit=0 lsm=capability nowatchdog"
 for i in $(seq "$nodes"); do
   net=() # node 1 is the hub of a star of unix sockets
   if [ "$nodes" = 1 ]; then net=(-netdev user,id=n,restrict=on)
@@ -120,7 +118,7 @@ for i in $(seq "$nodes"); do
   out=0; share=(); if [ -n "$OUT" ]; then mkdir -p "$OUT"; out=1; share=(-virtfs "local,path=$OUT,mount_tag=out,security_model=none"); fi
   timeout --foreground "$TIMEOUT" nice -n "$NICE" qemu-system-x86_64 -accel tcg,thread=multi -machine pc,hpet=off -cpu "$CPU" -smp "$SMP" -m "$MEM" -nodefaults -no-user-config -display none -no-reboot \
     -kernel "$WORK/kernel" -initrd "$run/initrd" -serial "file:$run/node$i.log" \
-    -append "console=ttyS0 quiet panic=-1 mitigations=off tsc=reliable no_timer_check random.trust_cpu=on nokaslr $faster $clock lab.id=$i lab.nodes=$nodes lab.mtu=$MTU lab.out=$out $APPEND" \
+    -append "console=ttyS0 quiet panic=-1 mitigations=off tsc=reliable no_timer_check random.trust_cpu=on nokaslr $clock lab.id=$i lab.nodes=$nodes lab.mtu=$MTU lab.out=$out $APPEND" \
     "${net[@]}" -device "virtio-net-pci,netdev=n,romfile=,mac=02:00:0a:4d:00:0$i" "${share[@]}" 2>"$run/qemu$i.err" &
   pids+=($!)
 done

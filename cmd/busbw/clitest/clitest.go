@@ -22,7 +22,7 @@ import (
 // binaryVariable holds the program's path, so that tests that run themselves again do not rebuild it.
 const binaryVariable = "BUSBW_TEST_BINARY"
 
-// QuickLimits is a build flag that saves a second in each launch: the limits of the host are measured briefly.
+// QuickLimits is a build flag that saves time in each measurement: the limits of the host are measured only roughly.
 const QuickLimits = "-tags=quicklimits"
 
 // Main builds the program with buildFlags, runs the tests and returns their exit code.
