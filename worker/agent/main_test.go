@@ -185,6 +185,7 @@ func fakeRunner(in io.Reader, out io.Writer) error {
 			syscall.Kill(os.Getpid(), syscall.SIGKILL)
 		case "freeze":
 			syscall.Kill(os.Getpid(), syscall.SIGSTOP)
+			time.Sleep(time.Hour) // another thread may take the signal, and this one must not answer meanwhile
 		case "garbage":
 			fmt.Fprintln(out, "this is no event")
 		case "fail":
