@@ -75,7 +75,7 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 	if err != nil {
 		return err
 	}
-	all, around := loaded.Results, loaded.Around
+	all, around := loaded.Results, loaded.Attachments
 	shown := around
 	if len(around.Accepted) == 0 && (format == reports.HTMLFormat || format == reports.MarkdownFormat) {
 		shown.Add(accept.AttachmentsOfResults(all))

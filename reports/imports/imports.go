@@ -24,16 +24,16 @@ import (
 
 // Text is what a log contains, apart from its records.
 type Text struct {
-	Name     string
-	Lines    int
-	Records  int
-	Own      bool    // the text is a results file of busbw, not a log
-	Worlds   []World // the runs, in order
-	More     int     // runs beyond the first 1000, which are not listed
-	Findings []reports.Finding
-	Around   reports.Attachments // the contents of a JSON report of busbw check, topo or accept
-	Warnings []string            // "name:line: text" for what was skipped or is doubtful
-	Calls    []*PerfCall         // where each perftest ran
+	Name        string
+	Lines       int
+	Records     int
+	Own         bool    // the text is a results file of busbw, not a log
+	Worlds      []World // the runs, in order
+	More        int     // runs beyond the first 1000, which are not listed
+	Findings    []reports.Finding
+	Attachments reports.Attachments // the contents of a JSON report of busbw check, topo or accept
+	Warnings    []string            // "name:line: text" for what was skipped or is doubtful
+	Calls       []*PerfCall         // where each perftest ran
 
 	straggler string // the worst straggler of a training job, in words
 }
@@ -57,10 +57,10 @@ const (
 
 // Loaded is the contents of a file.
 type Loaded struct {
-	Results  []reports.Result
-	Around   reports.Attachments // findings and topologies
-	Warnings []string
-	Ends     Ends // how the runs of a log ended
+	Results     []reports.Result
+	Attachments reports.Attachments // findings and topologies
+	Warnings    []string
+	Ends        Ends // how the runs of a log ended
 }
 
 // Load reads a whole file into memory: a results file, another benchmark's text or JSON, or a JSON report of
@@ -82,9 +82,9 @@ func Load(name string) (l Loaded, err error) {
 	})
 	l.Results = slices.Concat(blocks...)
 	if text != nil {
-		l.Around, l.Warnings = text.Around, text.Warnings
+		l.Attachments, l.Warnings = text.Attachments, text.Warnings
 		l.Ends.Add(text)
-		l.Around.Findings = append(l.Around.Findings, text.Findings...)
+		l.Attachments.Findings = append(l.Attachments.Findings, text.Findings...)
 		for _, w := range text.Worlds {
 			for _, n := range w.Notes {
 				l.Warnings = append(l.Warnings, w.Run+": "+n)
@@ -151,7 +151,7 @@ func Read(r io.Reader, name string, emit func(reports.Result) error) (*Text, err
 		text.Warnings, err = readRecords(sink, in)
 	case formatReport:
 		text.Own = true
-		text.Around, err = reports.ReadAttachments(in, name)
+		text.Attachments, err = reports.ReadAttachments(in, name)
 	case formatJSON:
 		text.straggler, err = readJSON(sink, in)
 	case formatText:

@@ -36,10 +36,10 @@ func Load(names []string) (all imports.Loaded, err error) {
 				all.Results = append(all.Results, l.Results...)
 			}
 			all.Ends.Join(l.Ends)
-			all.Around.Add(l.Around)
+			all.Attachments.Add(l.Attachments)
 		}
 	}
-	if len(all.Results) == 0 && all.Around.Empty() {
+	if len(all.Results) == 0 && all.Attachments.Empty() {
 		return all, fmt.Errorf("%s: %w", strings.Join(names, ", "), errNoResults)
 	}
 	return all, nil
