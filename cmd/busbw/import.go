@@ -116,7 +116,7 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 			warn(errs, text.Warnings)
 			found = found || text.Bad()
 			ends.Add(text)
-			if text.Records == 0 && len(text.Worlds) == 0 && len(text.Findings) == 0 {
+			if text.Records == 0 && len(text.Runs) == 0 && len(text.Findings) == 0 {
 				empty = append(empty, name)
 			}
 		}

@@ -21,8 +21,8 @@ type Ends struct {
 
 // Add adds the runs of a text.
 func (e *Ends) Add(t *Text) {
-	for i := range t.Worlds {
-		w := &t.Worlds[i]
+	for i := range t.Runs {
+		w := &t.Runs[i]
 		if w.Failed {
 			e.wrong++
 		}
@@ -70,8 +70,8 @@ func (t *Text) cause() (cause, next string) {
 	if len(t.Findings) > 0 && t.Findings[0].ID == findingid.SeparateWorlds && t.Findings[0].Verdict == reports.Fail {
 		return of(&t.Findings[0])
 	}
-	for i := range t.Worlds {
-		w := &t.Worlds[i]
+	for i := range t.Runs {
+		w := &t.Runs[i]
 		switch {
 		case w.Cause != "":
 			return w.Cause, w.Remedy

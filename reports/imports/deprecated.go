@@ -20,3 +20,8 @@ func NCCLWarnings(r io.Reader) []string { return nccllog.LastWarnings(r) }
 //
 // Deprecated: use [nccllog.Tuning].
 func NCCLChoice(r io.Reader) map[string]string { return nccllog.Tuning(r) }
+
+// World is the former name of Run.
+//
+// Deprecated: use [Run].
+type World = Run

@@ -16,8 +16,8 @@ import (
 // Bad reports whether a run failed, hung or found wrong data, or the ranks did not form one communicator.
 // In a text without any result, a warning of NCCL also counts as a failure.
 func (t *Text) Bad() bool {
-	for i := range t.Worlds {
-		if t.Worlds[i].Bad() {
+	for i := range t.Runs {
+		if t.Runs[i].Bad() {
 			return true
 		}
 	}
@@ -34,14 +34,14 @@ func (t *Text) Describe(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s\n", t.Name, t.headline())
 	count := map[string]int{} // runs with each note
-	for i := range t.Worlds {
-		for _, n := range t.Worlds[i].Notes {
+	for i := range t.Runs {
+		for _, n := range t.Runs[i].Notes {
 			count[n]++
 		}
 	}
 	var common []string
-	for i := range t.Worlds {
-		describeRun(&b, &t.Worlds[i], i+1, func(note string) bool {
+	for i := range t.Runs {
+		describeRun(&b, &t.Runs[i], i+1, func(note string) bool {
 			if count[note] <= maxRepeated {
 				return false
 			}
@@ -74,7 +74,7 @@ func (t *Text) Describe(w io.Writer) error {
 
 // headline returns the first line of the summary.
 func (t *Text) headline() string {
-	n := len(t.Worlds) + t.More
+	n := len(t.Runs) + t.More
 	switch {
 	case t.Own:
 		return fmt.Sprintf("a results file of busbw with %d result%s", t.Records, textfmt.Plural(t.Records))
@@ -88,7 +88,7 @@ func (t *Text) headline() string {
 		s = fmt.Sprintf("%d runs (communicators)", n)
 	}
 	var tools, sizes []string
-	for _, w := range t.Worlds {
+	for _, w := range t.Runs {
 		tools = appendNew(tools, w.Tool)
 		sizes = appendNew(sizes, describeRanks(&w))
 	}
@@ -113,7 +113,7 @@ func appendNew(list []string, s string) []string {
 }
 
 // describeRanks returns the size of a run in words.
-func describeRanks(w *World) string {
+func describeRanks(w *Run) string {
 	s := parser.FormatRanks("", w.Ranks[0], w.Ranks[1])
 	if s == "" {
 		return "an unknown number of ranks"
@@ -128,7 +128,7 @@ func describeRanks(w *World) string {
 const maxRepeated = 4
 
 // describeRun writes the lines of a run, without the notes that are printed elsewhere.
-func describeRun(b *strings.Builder, w *World, number int, elsewhere func(note string) bool) {
+func describeRun(b *strings.Builder, w *Run, number int, elsewhere func(note string) bool) {
 	op := w.Op
 	if op == "" {
 		op = "operation unknown"

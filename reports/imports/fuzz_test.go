@@ -45,8 +45,8 @@ func checkAnyInput(t *testing.T, text []byte) {
 	if err != nil {
 		return
 	}
-	if len(got.Worlds) > parser.MaxRuns || len(got.Warnings) > 50 {
-		t.Fatalf("%d worlds, %d warnings", len(got.Worlds), len(got.Warnings))
+	if len(got.Runs) > parser.MaxRuns || len(got.Warnings) > 50 {
+		t.Fatalf("%d worlds, %d warnings", len(got.Runs), len(got.Warnings))
 	}
 	var b strings.Builder
 	if err := got.Describe(&b); err != nil {

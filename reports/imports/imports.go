@@ -27,9 +27,9 @@ type Text struct {
 	Name        string
 	Lines       int
 	Records     int
-	Own         bool    // the text is a results file of busbw, not a log
-	Worlds      []World // the runs, in order
-	More        int     // runs beyond the first 1000, which are not listed
+	Own         bool  // the text is a results file of busbw, not a log
+	Runs        []Run // the runs, in order
+	More        int   // runs beyond the first 1000, which are not listed
 	Findings    []reports.Finding
 	Attachments reports.Attachments // the contents of a JSON report of busbw check, topo or accept
 	Warnings    []string            // "name:line: text" for what was skipped or is doubtful
@@ -38,13 +38,13 @@ type Text struct {
 	straggler string // the worst straggler of a training job, in words
 }
 
-// World is one run: what one call of a benchmark printed for one communicator.
-type World = parser.TestRun
+// Run is one run: what one call of a benchmark printed for one communicator.
+type Run = parser.TestRun
 
 // PerfCall is what a log shows about where one end of a perftest ran.
 type PerfCall = parser.PerfCall
 
-// The values of World.State.
+// The values of Run.State.
 const (
 	Complete  = parser.Complete
 	Summary   = parser.Summary   // a summary without rows
@@ -85,7 +85,7 @@ func Load(name string) (l Loaded, err error) {
 		l.Attachments, l.Warnings = text.Attachments, text.Warnings
 		l.Ends.Add(text)
 		l.Attachments.Findings = append(l.Attachments.Findings, text.Findings...)
-		for _, w := range text.Worlds {
+		for _, w := range text.Runs {
 			for _, n := range w.Notes {
 				l.Warnings = append(l.Warnings, w.Run+": "+n)
 			}
@@ -161,7 +161,7 @@ func Read(r io.Reader, name string, emit func(reports.Result) error) (*Text, err
 		err = sink.Err()
 	}
 	text.Lines, text.Records = sink.LineNo, sink.Records
-	text.Worlds, text.More = sink.Runs, sink.MoreRuns
+	text.Runs, text.More = sink.Runs, sink.MoreRuns
 	text.Findings, text.Calls = sink.Findings, sink.Calls
 	text.Warnings = append(text.Warnings, sink.Warnings()...)
 	text.Warnings = append(text.Warnings, in.TakeWarnings()...)

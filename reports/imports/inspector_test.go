@@ -45,7 +45,7 @@ func TestInspector(t *testing.T) {
 	}
 	var all []reports.Result
 	text, err := File(dir, func(r reports.Result) error { all = append(all, r); return nil })
-	if err != nil || len(all) != 2 || len(text.Worlds) != 1 || text.Bad() {
+	if err != nil || len(all) != 2 || len(text.Runs) != 1 || text.Bad() {
 		t.Fatalf("%d records, %+v, %v", len(all), text, err)
 	}
 	r := all[0]
@@ -56,7 +56,7 @@ func TestInspector(t *testing.T) {
 	if r := all[1]; r.Op != "reduce_scatter" || r.Bytes != 8<<20 {
 		t.Errorf("%+v", r)
 	}
-	if notes := strings.Join(text.Worlds[0].Notes, "\n"); !strings.Contains(notes,
+	if notes := strings.Join(text.Runs[0].Notes, "\n"); !strings.Contains(notes,
 		"straggler rank 5 of 8 on node1: the other ranks spend 75 %") {
 		t.Error(notes)
 	}

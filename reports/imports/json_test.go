@@ -19,10 +19,10 @@ const jsonV3 = `{"version":3,"start_time":"2026-11-30 10:15:00","args":["./all_r
 
 func TestNcclJSON(t *testing.T) {
 	text, all := importText(t, jsonV3)
-	if len(text.Worlds) != 1 || len(all) != 1 {
+	if len(text.Runs) != 1 || len(all) != 1 {
 		t.Fatalf("%+v, %d records", text, len(all))
 	}
-	w, r := text.Worlds[0], all[0]
+	w, r := text.Runs[0], all[0]
 	if w.Op != "all_reduce" || w.State != Complete || *w.Average != 41.297762 || *w.Wrong != 0 || w.Ranks != [2]int{2, 2} ||
 		strings.Join(w.Hosts, " ") != "gpu-a gpu-b" {
 		t.Errorf("%+v", w)
@@ -46,17 +46,17 @@ func TestNcclJSON(t *testing.T) {
 		`"nwrong":7.0`).Replace(jsonV3)
 	a, b := strings.Index(v1, `"out_of_place_per_iter"`), strings.Index(v1, `"in_place"`)
 	text, all = importText(t, v1[:a]+v1[b:])
-	if w := text.Worlds[0]; *w.Average != 41.297762 || !w.Failed || !text.Bad() || *all[0].Wrong != 7 ||
+	if w := text.Runs[0]; *w.Average != 41.297762 || !w.Failed || !text.Bad() || *all[0].Wrong != 7 ||
 		len(all[0].Seconds) != 1 || all[0].Seconds[0] != 812.5e-6 {
 		t.Errorf("version 1: %+v, %+v", w, all[0])
 	}
 	// A truncated report gives its complete rows.
 	text, all = importText(t, jsonV3[:strings.Index(jsonV3, `"out_of_bounds"`)])
-	if len(all) != 1 || text.Worlds[0].State != NoSummary || len(text.Warnings) == 0 {
+	if len(all) != 1 || text.Runs[0].State != NoSummary || len(text.Warnings) == 0 {
 		t.Errorf("cut off: %+v, %d records", text, len(all))
 	}
 	// Two reports in one file.
-	if text, all = importText(t, jsonV3+"\n"+jsonV3); len(text.Worlds) != 2 || len(all) != 2 || all[0].Run == all[1].Run {
+	if text, all = importText(t, jsonV3+"\n"+jsonV3); len(text.Runs) != 2 || len(all) != 2 || all[0].Run == all[1].Run {
 		t.Errorf("two reports: %+v", text)
 	}
 }
@@ -65,7 +65,7 @@ func TestOtherJSON(t *testing.T) {
 	text, all := importText(t,
 		`[{"numCycle":0,"name":"AllReduce","nodes":1,"ranks":8,"ranksPerNode":8,"gpusPerRank":1,"size":1048576,"type":"float","redop":"sum","inPlace":0,"time":55.1,"algBw":19.03,"busBw":33.3,"wrong":"0"},
 {"name":"all_reduce","nodes":1,"ranks":8,"size":1048576,"type":"float","redop":"sum","inPlace":1,"time":54.9,"algBw":19.1,"busBw":33.42,"wrong":"2"}]`)
-	if len(all) != 2 || len(text.Worlds) != 1 || !text.Bad() || all[0].InPlace || !all[1].InPlace ||
+	if len(all) != 2 || len(text.Runs) != 1 || !text.Bad() || all[0].InPlace || !all[1].InPlace ||
 		all[1].Op != "all_reduce" || *all[1].Wrong != 2 || all[0].Ranks != 8 || !near(all[0].Seconds[0], 55.1e-6) {
 		t.Errorf("%+v, %+v", text, all)
 	}
@@ -93,7 +93,7 @@ func TestOtherJSON(t *testing.T) {
 		t.Errorf("perftest in MiB/s: %+v", all)
 	}
 	for _, nothing := range []string{`{}`, `[]`, `[{}]`, `{"a":[1,2,{"size":"x"}]}`, `{"results":`, `{"results":[{"size":1`} {
-		if text, all := importText(t, nothing); len(all) != 0 || len(text.Worlds) > 1 {
+		if text, all := importText(t, nothing); len(all) != 0 || len(text.Runs) > 1 {
 			t.Errorf("%s: %+v", nothing, text)
 		}
 	}
@@ -124,7 +124,7 @@ func TestRcclFiles(t *testing.T) {
 {"name":"AllReduce","nodes":2,"ranks":16,"size":1048576,"type":"float","redop":"sum","inPlace":1,"time":55.66,"algBw":18.839,"busBw":35.323}]}`,
 	} {
 		got, all := importText(t, text)
-		if len(got.Worlds) != 1 || len(all) != 2 || len(got.Warnings) > 0 || got.Worlds[0].Rows != 2 {
+		if len(got.Runs) != 1 || len(all) != 2 || len(got.Warnings) > 0 || got.Runs[0].Rows != 2 {
 			t.Errorf("%s: %+v, %d records", what, got, len(all))
 			continue
 		}
@@ -151,8 +151,8 @@ func TestRcclWorlds(t *testing.T) {
 		}
 	}
 	got, all := importText(t, text)
-	if len(got.Worlds) != 2 || len(all) != 12 || !got.Bad() || got.Worlds[0].Op != "all_reduce" || got.Worlds[1].Op != "all_gather" ||
-		!got.Worlds[0].Failed || all[3].Launch != 1 || *all[5].Wrong != 2 || all[0].Run == all[6].Run || got.Worlds[1].Rows != 6 {
+	if len(got.Runs) != 2 || len(all) != 12 || !got.Bad() || got.Runs[0].Op != "all_reduce" || got.Runs[1].Op != "all_gather" ||
+		!got.Runs[0].Failed || all[3].Launch != 1 || *all[5].Wrong != 2 || all[0].Run == all[6].Run || got.Runs[1].Rows != 6 {
 		t.Errorf("%+v, %+v", got, all)
 	}
 }
@@ -183,7 +183,7 @@ func TestCyclesFromZero(t *testing.T) {
 		}
 	}
 	got, all := importText(t, text)
-	if len(got.Worlds) != 1 || len(all) != 30 || all[29].Launch != 2 || all[0].Launch != 0 {
+	if len(got.Runs) != 1 || len(all) != 30 || all[29].Launch != 2 || all[0].Launch != 0 {
 		t.Errorf("%+v, %d records", got, len(all))
 	}
 }

@@ -54,7 +54,7 @@ func each(text string, change func(i int, line string) string) string {
 // Prefixes of launchers, log collectors and mail programs do not change the records.
 func TestPrefixes(t *testing.T) {
 	want, records := importText(t, plainLog)
-	if len(want.Worlds) != 1 || len(records) != 6 || len(want.Warnings) > 0 || want.Worlds[0].State != Complete {
+	if len(want.Runs) != 1 || len(records) != 6 || len(want.Warnings) > 0 || want.Runs[0].State != Complete {
 		t.Fatalf("%+v", want)
 	}
 	for what, prefix := range map[string]func(i int) string{
@@ -104,9 +104,9 @@ func TestPrefixes(t *testing.T) {
 func same(t *testing.T, what, text string, want *Text, records []reports.Result) {
 	t.Helper()
 	got, all := importText(t, text)
-	if len(got.Worlds) != len(want.Worlds) || len(all) != len(records) {
-		t.Errorf("%s: %d worlds, %d records, %q, want %d and %d", what, len(got.Worlds), len(all), got.Warnings,
-			len(want.Worlds), len(records))
+	if len(got.Runs) != len(want.Runs) || len(all) != len(records) {
+		t.Errorf("%s: %d worlds, %d records, %q, want %d and %d", what, len(got.Runs), len(all), got.Warnings,
+			len(want.Runs), len(records))
 		return
 	}
 	for i := range all {
@@ -115,7 +115,7 @@ func same(t *testing.T, what, text string, want *Text, records []reports.Result)
 			return
 		}
 	}
-	a, b := got.Worlds[0], want.Worlds[0]
+	a, b := got.Runs[0], want.Runs[0]
 	a.Line = b.Line
 	if !reflect.DeepEqual(a, b) {
 		t.Errorf("%s: world\n got %+v\nwant %+v", what, a, b)
@@ -130,7 +130,7 @@ func TestInterruptedTables(t *testing.T) {
 		"srun: warning: can't run 1 processes on 2 nodes\n", "\n", "mlx5: some driver's words\n", "WARNING: something 12 of 13\n"}
 	for i, n := range noise {
 		got, all := importText(t, each(plainLog, func(_ int, line string) string { return strings.TrimSuffix(n, "\n") + "\n" + line }))
-		if len(got.Worlds) != 1 || len(all) != len(records) || got.Worlds[0].State != Complete || *all[5].Stated.Busbw != 35.93 {
+		if len(got.Runs) != 1 || len(all) != len(records) || got.Runs[0].State != Complete || *all[5].Stated.Busbw != 35.93 {
 			t.Errorf("noise %d: %+v, %d records", i, got, len(all))
 		}
 	}
@@ -143,8 +143,8 @@ func TestInterruptedTables(t *testing.T) {
 			return line
 		})
 		got, all := importText(t, wrapped)
-		if len(got.Worlds) != 1 || len(all) != len(records) {
-			t.Errorf("wrapped at %d: %d worlds, %d of %d records, %q\n%s", w, len(got.Worlds), len(all), len(records),
+		if len(got.Runs) != 1 || len(all) != len(records) {
+			t.Errorf("wrapped at %d: %d worlds, %d of %d records, %q\n%s", w, len(got.Runs), len(all), len(records),
 				got.Warnings, wrapped)
 			continue
 		}
@@ -158,7 +158,7 @@ func TestInterruptedTables(t *testing.T) {
 	// A launcher's tag inside a row: the process wrote it in two pieces.
 	tagged := each(plainLog, func(_ int, line string) string { return "[1,0]<stdout>:" + line })
 	got, all := importText(t, strings.Replace(tagged, "      -1    69.91", "      -1[1,0]<stdout>:    69.91", 1))
-	if len(got.Worlds) != 1 || len(all) != 6 {
+	if len(got.Runs) != 1 || len(all) != 6 {
 		t.Errorf("tag inside a row: %+v, %d records", got, len(all))
 	}
 }
@@ -178,8 +178,8 @@ func TestCutAnywhere(t *testing.T) {
 				t.Fatalf("cut at %d: record %d is %+v of %+v", cut, i, all[i], text)
 			}
 		}
-		if len(text.Worlds) > 1 {
-			t.Fatalf("cut at %d: %d worlds", cut, len(text.Worlds))
+		if len(text.Runs) > 1 {
+			t.Fatalf("cut at %d: %d worlds", cut, len(text.Runs))
 		}
 	}
 }
@@ -189,7 +189,7 @@ func TestLabelInsideRow(t *testing.T) {
 	text, records := importText(t, `[0]      1048576        262144     float     sum      -1[0]     100.0   10.49   18.35      0[0]     100.0   10.49   18.35      0
 [0]      2097152        524288     float     sum      -1[0]     150.0   13.98   24.47      0[0]     150.0   13.98   24.47      0
 `)
-	if len(text.Worlds) != 1 || text.Worlds[0].Rows != 2 || len(records) != 4 || *records[3].Stated.Busbw != 24.47 {
+	if len(text.Runs) != 1 || text.Runs[0].Rows != 2 || len(records) != 4 || *records[3].Stated.Busbw != 24.47 {
 		t.Errorf("got %+v and %d records, want two rows", text, len(records))
 	}
 }
@@ -217,13 +217,13 @@ const slowInPlace = `# Using devices
 `
 
 func TestPdshRunsATestOnEachNode(t *testing.T) {
-	if got, _ := importText(t, onHosts(slowInPlace)); got.Bad() || len(got.Worlds) != 3 {
+	if got, _ := importText(t, onHosts(slowInPlace)); got.Bad() || len(got.Runs) != 3 {
 		t.Errorf("%+v", got)
 	}
 }
 
 func TestUnequalHalves(t *testing.T) {
-	if got, _ := importText(t, slowInPlace); !strings.Contains(fmt.Sprint(got.Worlds[0].Notes), "in place is much slower") {
+	if got, _ := importText(t, slowInPlace); !strings.Contains(fmt.Sprint(got.Runs[0].Notes), "in place is much slower") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -76,7 +76,7 @@ func TestLayouts(t *testing.T) {
 			"142.86       0\n", "all_reduce", 2, 412.30, 142.42, 0, false},
 	} {
 		text, all := importText(t, c.text)
-		if len(text.Worlds) != 1 || len(all) != c.n || text.Worlds[0].Op != c.op || text.Worlds[0].Rows != 1 {
+		if len(text.Runs) != 1 || len(all) != c.n || text.Runs[0].Op != c.op || text.Runs[0].Rows != 1 {
 			t.Errorf("%s: %+v, %d records", c.what, text, len(all))
 			continue
 		}
@@ -100,26 +100,26 @@ func TestConsecutiveRuns(t *testing.T) {
 		"1048576     float", "524288     float").Replace(plainLog)
 	text, all := importText(t,
 		"$ mpirun -np 2 all_reduce_perf -b 1M -e 4M -f 2\n"+plainLog+"$ mpirun -np 2 all_gather_perf -b 1M -e 4M -f 2\n"+gather+plainLog)
-	if len(text.Worlds) != 3 || len(all) != 18 || len(text.Findings) > 0 || text.Bad() {
+	if len(text.Runs) != 3 || len(all) != 18 || len(text.Findings) > 0 || text.Bad() {
 		t.Fatalf("%+v", text)
 	}
 	for i, op := range []string{"all_reduce", "all_gather", "all_reduce"} {
-		if w := text.Worlds[i]; w.Op != op || w.Ranks != [2]int{2, 2} || w.State != Complete || w.Beside != 1 {
+		if w := text.Runs[i]; w.Op != op || w.Ranks != [2]int{2, 2} || w.State != Complete || w.Beside != 1 {
 			t.Errorf("%d: %+v", i, w)
 		}
 	}
 	// The first was killed after two rows, the second came from the next job.
 	cut := strings.Index(plainLog, "     4194304")
 	text, all = importText(t, plainLog[:cut]+plainLog)
-	if len(text.Worlds) != 2 || len(all) != 10 || text.Worlds[0].State != NoSummary || text.Worlds[1].State != Complete ||
-		text.Worlds[1].Beside != 1 {
+	if len(text.Runs) != 2 || len(all) != 10 || text.Runs[0].State != NoSummary || text.Runs[1].State != Complete ||
+		text.Runs[1].Beside != 1 {
 		t.Errorf("%+v", text)
 	}
 	// The first hung before its first row.
 	cut = strings.Index(plainLog, "     1048576")
 	text, all = importText(t,
 		plainLog[:cut]+"slurmstepd: error: *** STEP 12.0 ON gpu-a CANCELLED AT 2026-11-30T10:00:00 DUE TO TIME LIMIT ***\n")
-	if len(text.Worlds) != 1 || len(all) != 1 || text.Worlds[0].State != Failed || all[0].Error == "" ||
+	if len(text.Runs) != 1 || len(all) != 1 || text.Runs[0].State != Failed || all[0].Error == "" ||
 		all[0].Seconds != nil || all[0].Bytes != 1048576 {
 		t.Errorf("%+v", text)
 	}
@@ -157,7 +157,7 @@ func TestSeparateWorlds(t *testing.T) {
 	for what, text := range map[string]string{"in turns": strings.Join(turns, "\n") + "\n",
 		"Open MPI": strings.Join(tagged, "\n") + "\n", "srun -l": srun} {
 		got, all := importText(t, text)
-		if len(got.Worlds) != 3 || len(all) != 18 || !got.Bad() || len(got.Findings) != 1 ||
+		if len(got.Runs) != 3 || len(all) != 18 || !got.Bad() || len(got.Findings) != 1 ||
 			!strings.Contains(got.Findings[0].Got, "3 separate runs of 2 ranks, not one of 6") {
 			t.Errorf("%s: %d records, %+v", what, len(all), got)
 			continue
@@ -179,7 +179,7 @@ func TestSeparateWorlds(t *testing.T) {
 	}
 	// Consecutive runs on different hosts may be intended.
 	got, _ := importText(t, strings.Join(append(worlds[0], worlds[1]...), "\n")+"\n")
-	if len(got.Worlds) != 2 || got.Worlds[0].Hosts[0] != "node-a" || got.Worlds[1].Hosts[0] != "node-bb" || got.Bad() ||
+	if len(got.Runs) != 2 || got.Runs[0].Hosts[0] != "node-a" || got.Runs[1].Hosts[0] != "node-bb" || got.Bad() ||
 		len(got.Findings) != 1 || !strings.Contains(got.Findings[0].Got, "2 runs of the same test one after another") {
 		t.Errorf("%+v", got)
 	}
@@ -198,7 +198,7 @@ func TestRanksFromNumbers(t *testing.T) {
 	for _, n := range []int{2, 3, 4, 8, 16, 31, 64, 100, 128, 500, 1000, 4096} {
 		for _, us := range []float64{9000.1, 52345.6} {
 			text, all := importText(t, row(n, us))
-			w := text.Worlds[0]
+			w := text.Runs[0]
 			if w.Op != "all_reduce" || w.Ranks[0] > n || w.Ranks[1] >= 0 && w.Ranks[1] < n || w.Ranks[0] == 0 ||
 				n <= 16 && w.Ranks[0] != w.Ranks[1] {
 				t.Errorf("%d ranks, %g µs: %+v", n, us, w)
@@ -255,11 +255,11 @@ func TestInference(t *testing.T) {
 			"# Avg bus bandwidth : 40\n# Collective test concluded: all_reduce_perf\n", "all_reduce", 16, ""},
 	} {
 		text, all := importText(t, c.text)
-		if len(text.Worlds) != 1 || len(all) == 0 {
+		if len(text.Runs) != 1 || len(all) == 0 {
 			t.Errorf("%s: %+v", c.name, text)
 			continue
 		}
-		w := text.Worlds[0]
+		w := text.Runs[0]
 		found := false
 		for want := range strings.SplitSeq(c.note, "|") {
 			found = found || strings.Contains(strings.Join(w.Notes, "\n"), want)
@@ -300,8 +300,8 @@ func TestLinesAroundATable(t *testing.T) {
 	text, rs := importText(t, "+ export FI_PROVIDER=efa\nexport OFI_NCCL_PROTOCOL=RDMA WIFI_NAME=x\n"+
 		"1000000 250000 float sum -1 100.0 10.00 10.00 0 100.0 10.00 10.00 0\n# Out of bounds values : 0 OK\n# Avg bus bandwidth : 10\n"+
 		"* `# Out of bounds values : 0 OK` is what we hoped for\n")
-	if len(text.Worlds) != 1 || fmt.Sprint(rs[0].Config) != "map[FI_PROVIDER:efa OFI_NCCL_PROTOCOL:RDMA]" {
-		t.Errorf("%d worlds with %v", len(text.Worlds), rs[0].Config)
+	if len(text.Runs) != 1 || fmt.Sprint(rs[0].Config) != "map[FI_PROVIDER:efa OFI_NCCL_PROTOCOL:RDMA]" {
+		t.Errorf("%d worlds with %v", len(text.Runs), rs[0].Config)
 	}
 }
 
@@ -310,8 +310,8 @@ func TestNothingMovesInPlace(t *testing.T) {
 	for _, n := range []int{1, 2, 4} {
 		rows += fmt.Sprintf("%d %d float none 0 %d.0 250.00 250.00 0 1.00 %d.0 %[4]d.0 0\n", n*1e8, n*25e6, n*400, n*1e5)
 	}
-	if text, _ := importText(t, rows); strings.Contains(fmt.Sprint(text.Worlds[0].Notes), "much slower") {
-		t.Error(text.Worlds[0].Notes)
+	if text, _ := importText(t, rows); strings.Contains(fmt.Sprint(text.Runs[0].Notes), "much slower") {
+		t.Error(text.Runs[0].Notes)
 	}
 }
 
@@ -382,7 +382,7 @@ func TestReadsWhatWeWrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	text, got := importText(t, b.String())
-	if len(text.Worlds) != 3 || len(got) != len(all) || len(text.Warnings) > 0 || text.Bad() {
+	if len(text.Runs) != 3 || len(got) != len(all) || len(text.Warnings) > 0 || text.Bad() {
 		t.Fatalf("%d of %d records, %+v\n%s", len(got), len(all), text, b.String())
 	}
 	for i, r := range got {
@@ -395,7 +395,7 @@ func TestReadsWhatWeWrite(t *testing.T) {
 			t.Errorf("got %+v\nwant %+v", r, w)
 		}
 	}
-	for _, w := range text.Worlds {
+	for _, w := range text.Runs {
 		if w.OpFrom != "named in the text" || w.Ranks != [2]int{4, 4} || w.State != Complete {
 			t.Errorf("%+v", w)
 		}

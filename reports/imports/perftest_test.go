@@ -34,11 +34,11 @@ func TestPerftest(t *testing.T) {
 			"status 10, remote access error"},
 	} {
 		text, all := importText(t, c.text)
-		if len(text.Worlds) != c.worlds || len(all) != max(c.rows, 1) {
+		if len(text.Runs) != c.worlds || len(all) != max(c.rows, 1) {
 			t.Errorf("%s: %d records, %+v", c.name, len(all), text)
 			continue
 		}
-		w, r := text.Worlds[0], all[0]
+		w, r := text.Runs[0], all[0]
 		if w.State != c.state || w.Rows != c.rows || r.Memory != c.memory ||
 			!strings.Contains(strings.Join(append(w.Says, w.Notes...), "\n")+w.Error, c.says) {
 			t.Errorf("%s: %+v in %s", c.name, w, r.Memory)
@@ -52,7 +52,7 @@ func TestPerftest(t *testing.T) {
 // Descriptions of rows are not notes, because report and compare print notes as warnings.
 func TestRowsAreNotWarnings(t *testing.T) {
 	text, _ := importText(t, perfHead+perfRow)
-	if w := text.Worlds[0]; len(w.Notes) > 0 || len(w.Says) != 1 {
+	if w := text.Runs[0]; len(w.Notes) > 0 || len(w.Says) != 1 {
 		t.Errorf("%+v", w)
 	}
 }
@@ -72,9 +72,9 @@ func TestPerftestLoop(t *testing.T) {
 			t.Errorf("%s: %q, want %q", row, got, want)
 		}
 	}
-	if text, _ := importText(t, run("mlx5_0", "65536 0 0.00 0.00 0.000")); text.Worlds[0].State != Failed ||
-		!strings.HasPrefix(text.Worlds[0].Error, "0 iterations") {
-		t.Errorf("%+v", text.Worlds)
+	if text, _ := importText(t, run("mlx5_0", "65536 0 0.00 0.00 0.000")); text.Runs[0].State != Failed ||
+		!strings.HasPrefix(text.Runs[0].Error, "0 iterations") {
+		t.Errorf("%+v", text.Runs)
 	}
 }
 
@@ -84,7 +84,7 @@ func TestEndsInOneFile(t *testing.T) {
 	const row = "65536 1000 97.00 96.00 0.183105\n"
 	text, rs := importText(t, title+title+head+head+row+row)
 	if text.Bad() || len(rs) != 1 || rs[0].Op != "read_bw" {
-		t.Errorf("%+v", text.Worlds)
+		t.Errorf("%+v", text.Runs)
 	}
 	if text, _ := importText(t, title+head+title+head+row); !text.Bad() {
 		t.Error("a test that hung before another passes")

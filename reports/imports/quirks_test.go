@@ -227,7 +227,7 @@ func TestWrappings(t *testing.T) {
 	}
 	// A truncated average is ignored.
 	got, _ := importText(t, plainLog[:strings.Index(plainLog, "29.7567")+2])
-	if w := got.Worlds[0]; w.Average != nil || len(w.Notes) > 0 {
+	if w := got.Runs[0]; w.Average != nil || len(w.Notes) > 0 {
 		t.Errorf("cut in the average: %+v", w)
 	}
 	// rccl-tests marks bad values with an asterisk.
@@ -283,10 +283,10 @@ func TestNamesBeforeLines(t *testing.T) {
 // A run that misses NCCL_TESTS_MIN_BW fails.
 func TestMinimumBandwidth(t *testing.T) {
 	got, _ := importText(t, strings.Replace(plainLog, "29.7567 ", "29.7567 FAILED", 1))
-	if !got.Bad() || !got.Worlds[0].Low || got.Worlds[0].Failed {
-		t.Errorf("%+v", got.Worlds)
+	if !got.Bad() || !got.Runs[0].Low || got.Runs[0].Failed {
+		t.Errorf("%+v", got.Runs)
 	}
 	if got, _ := importText(t, strings.Replace(plainLog, "29.7567 ", "29.7567 OK", 1)); got.Bad() {
-		t.Errorf("%+v", got.Worlds)
+		t.Errorf("%+v", got.Runs)
 	}
 }

@@ -38,7 +38,7 @@ func TestTableInAnyForm(t *testing.T) {
 		"Markdown": "# Results\n\n" + head + "\n|" + strings.Repeat("---|", 13) + "\n" + body,
 	} {
 		text, got := importText(t, text)
-		if len(got) != len(want) || len(text.Worlds) != 1 {
+		if len(got) != len(want) || len(text.Runs) != 1 {
 			t.Errorf("%s: %d records, want %d; %+v", name, len(got), len(want), text)
 			continue
 		}
@@ -96,7 +96,7 @@ func TestUnrecognizedInput(t *testing.T) {
 		"services:\n  - name: x\n    time: 3\n",
 	} {
 		got, all := importText(t, text)
-		if len(got.Worlds) > 0 || len(all) > 0 || got.Bad() ||
+		if len(got.Runs) > 0 || len(all) > 0 || got.Bad() ||
 			!slices.ContainsFunc(got.Warnings, func(w string) bool { return strings.Contains(w, "expected") }) {
 			t.Errorf("%q: %+v", text, got)
 		}

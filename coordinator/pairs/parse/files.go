@@ -216,7 +216,7 @@ func (g *collector) readMixed(name string, in io.Reader) error {
 }
 
 // truncatedRuns returns the tests of a log that end before their summary.
-func truncatedRuns(worlds []imports.World) (cuts []TruncatedRun) {
+func truncatedRuns(worlds []imports.Run) (cuts []TruncatedRun) {
 	for _, w := range worlds {
 		if w.State == imports.NoSummary {
 			cuts = append(cuts, TruncatedRun{Run: w.Run, Why: w.EndedBy})
@@ -238,7 +238,7 @@ func (g *collector) readLog(name string, text io.Reader) error {
 	}
 	g.notes = append(g.notes, read.Warnings...)
 	g.results = append(g.results, rs...)
-	g.cuts = append(g.cuts, truncatedRuns(read.Worlds)...)
+	g.cuts = append(g.cuts, truncatedRuns(read.Runs)...)
 	if len(rs) == 0 && len(read.Findings) > 0 {
 		g.failures[name] = read.Findings[0].Got
 	}
