@@ -180,8 +180,9 @@ func newCell(rs []record.Result, byBusbw bool, o CompareOptions) (c Cell) {
 	case len(c.speeds) == 0 && len(faults) > 0:
 		c.Verdict, c.Why = Failed, faults[0]
 	case c.Busbw != nil && limit > 0 && *c.Busbw > limit*wireSlack:
-		c.Verdict, c.Why = Beyond, fmt.Sprintf("%s GB/s exceeds the %s GB/s of the %s: check the data and the byte counts",
-			textfmt.Rate(*c.Busbw), textfmt.Rate(limit), name)
+		got, most := textfmt.Distinct(*c.Busbw, limit)
+		c.Verdict = Beyond
+		c.Why = fmt.Sprintf("%s GB/s exceeds the %s GB/s of the %s: check the data and the byte counts", got, most, name)
 	case len(faults) > 0:
 		c.Why = fmt.Sprintf("%d of %d launches failed: %s", len(faults), len(faults)+c.Launches, faults[0])
 	}

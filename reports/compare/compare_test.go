@@ -423,8 +423,9 @@ func TestCompareNamesItsRow(t *testing.T) {
 	c := mustCompare(t, []Side{{"a", side(1e-5)}, {"b", side(2e-5)}}, CompareOptions{Margin: 0.02})
 	end := c.Conclude()
 	if !strings.Contains(end.Speed,
-		"2 times as slow, measured once (all_reduce float sum, out of place, scope intra, algorithm=tree, 8 B)") ||
-		end.Next != "the same command with --launches 6, for both" {
+		"2 times as slow, measured once (all_reduce float sum, out of place, scope intra, algorithm=tree, 8 B; "+
+			"-29.3 % on average over all 4 cases)") ||
+		end.Next != "repeat the busbw run of both with --launches 6" {
 		t.Errorf("%+v", end)
 	}
 	c = mustCompare(t, []Side{{"a", side(1e-5)[:1]}, {"b", side(1e-5)[:1]}}, CompareOptions{Margin: 0.02})
@@ -461,5 +462,32 @@ func TestNothingInCommonNamesUnknownValues(t *testing.T) {
 		CompareOptions{Margin: 0.02})
 	if err == nil || !strings.Contains(err.Error(), "scope is intra in a and unknown in b") {
 		t.Errorf("%v", err)
+	}
+}
+
+func TestOnlyChangedAlgorithmsAreListed(t *testing.T) {
+	sides := twoSettings()
+	for i := range sides[1].Results {
+		if r := &sides[1].Results[i]; r.Bytes == 8 {
+			r.Algorithm = "tree"
+		}
+	}
+	preamble := func() []string { return mustCompare(t, sides, CompareOptions{}).preamble() }
+	if want := "as a result: chosen algorithm: ring → tree"; !slices.Contains(preamble(), want) {
+		t.Errorf("%q lacks %q", preamble(), want)
+	}
+	for i := range sides[1].Results {
+		sides[1].Results[i].Config = sides[0].Results[0].Config
+	}
+	if want := "differs: chosen algorithm: ring → tree"; !slices.Contains(preamble(), want) {
+		t.Errorf("with equal settings, %q lacks %q", preamble(), want)
+	}
+	for _, s := range sides {
+		for i := range s.Results {
+			s.Results[i].Algorithm = []string{"ring", "tree"}[i%2]
+		}
+	}
+	if c := mustCompare(t, sides, CompareOptions{}); len(c.Differ) > 0 {
+		t.Errorf("both vary between launches in the same way, but differ in %+v", c.Differ)
 	}
 }

@@ -81,7 +81,11 @@ func (c *Comparison) speedText(all []outcome) string {
 	}
 	common, over := c.commonRows(all)
 	if best, ok := c.best(all, common); ok && (len(all) > 1 || all[0].mixed) {
-		parts = slices.Insert(parts, 1, "best over "+over+": "+c.label(best))
+		text := "best over " + over + ": " + c.label(best)
+		if slices.ContainsFunc(all, func(o outcome) bool { return o.few }) {
+			text += " (too few launches to confirm)"
+		}
+		parts = slices.Insert(parts, 1, text)
 	}
 	if listed != nil {
 		parts = append(parts, "largest changes of the others: "+strings.Join(listed, ", "))
@@ -171,7 +175,7 @@ func (c *Comparison) repeatAdvice() string {
 	if len(c.importTimings) > 0 { // imported results
 		return fmt.Sprintf("measure %s again, %d times from a fresh start", both, stats.MinSamplesForInterval)
 	}
-	return fmt.Sprintf("the same command with --launches %d, for %s", stats.MinSamplesForInterval, both)
+	return fmt.Sprintf("repeat the busbw run of %s with --launches %d", both, stats.MinSamplesForInterval)
 }
 
 // rowName names a row in a sentence. It uses the full table title only if the short name is ambiguous.
@@ -271,8 +275,8 @@ func (c *Comparison) outcome(side int) outcome {
 		if o.few = cell.Verdict == TooFew; o.few {
 			how = measuredText(min(at.Cells[0].Launches, cell.Launches))
 		}
-		if len(all) > 1 {
-			where += fmt.Sprintf("; %s on average over %s", changeText(math.Expm1(o.mean)), sizes)
+		if rows > 1 {
+			where += fmt.Sprintf("; %s on average over all %d cases", changeText(math.Expm1(o.mean)), rows)
 		}
 		o.sentence = fmt.Sprintf("%s against %s: %s, %s (%s)", b, a, ratioText(*cell.Change), how, where)
 	case cell.Verdict == Same && o.hidden != "":

@@ -36,7 +36,7 @@ func TestConclusionLeadsWithTheLargestChange(t *testing.T) {
 		{[]Side{once("b", 6, 1.1), wrong}, "w against a: 9 times", "b"},
 	} {
 		got := mustCompare(t, append([]Side{once("a", 1, 1)}, c.variants...), CompareOptions{Margin: 0.02}).Conclude().Speed
-		if !strings.HasPrefix(got, c.lead) || !strings.Contains(got, "; best over all sizes: "+c.best) {
+		if !strings.HasPrefix(got, c.lead) || !strings.Contains(got, "; best over all sizes: "+c.best+" (too few launches to confirm)") {
 			t.Errorf("%q: want %q first, and %s as the best", got, c.lead, c.best)
 		}
 		for _, v := range c.variants {

@@ -138,33 +138,25 @@ func (c *Comparison) findDifferences(sides []Side, cases map[string][][]record.R
 		if slices.Contains(apart, d) {
 			continue
 		}
+		one := Differ{What: d, Follows: slices.Contains(derivedDimensions[1:], d)}
 		values := make([][]string, len(sides))
 		differ := false
 		for _, k := range order {
-			var first *string
-			for i, rs := range cases[k] {
-				for j := range rs {
-					if rs[j].Engine == record.MPIEngine && strings.HasPrefix(d, "NCCL_") {
-						continue // MPI does not read NCCL's settings
-					}
-					r := &rs[j]
-					if d == "options" && r.Average == record.AverageMean && len(c.importTimings) > 0 {
-						r = new(*r)
-						r.Average = "" // it is the default of nccl-tests, whose logs do not show -a
-					}
-					v := dimension(r, d)
+			inCase := c.valuesInCase(cases[k], d)
+			changed := !sameSets(inCase)
+			differ = differ || changed
+			if one.Follows && !changed {
+				continue // each size has its own algorithm, and the unchanged ones would hide the change
+			}
+			for i := range inCase {
+				for _, v := range inCase[i] {
 					values[i] = textfmt.AppendUnique(values[i], v)
-					if first == nil {
-						first = &v
-					}
-					differ = differ || *first != v
 				}
 			}
 		}
 		if !differ {
 			continue
 		}
-		one := Differ{What: d, Follows: slices.Contains(derivedDimensions[1:], d)}
 		for _, v := range values {
 			one.Values = append(one.Values, strings.Join(v, ", "))
 		}
@@ -172,6 +164,39 @@ func (c *Comparison) findDifferences(sides []Side, cases map[string][][]record.R
 	}
 	c.findLoggedDifferences(sides)
 	c.warnOfConfounders(sides)
+}
+
+// valuesInCase returns the distinct values of dimension d that each side has in the results of one case.
+func (c *Comparison) valuesInCase(results [][]record.Result, d string) [][]string {
+	values := make([][]string, len(results))
+	for i, rs := range results {
+		for j := range rs {
+			r := &rs[j]
+			if r.Engine == record.MPIEngine && strings.HasPrefix(d, "NCCL_") {
+				continue // MPI does not read NCCL's settings
+			}
+			if d == "options" && r.Average == record.AverageMean && len(c.importTimings) > 0 {
+				r = new(*r)
+				r.Average = "" // it is the default of nccl-tests, whose logs do not show -a
+			}
+			values[i] = textfmt.AppendUnique(values[i], dimension(r, d))
+		}
+	}
+	return values
+}
+
+// sameSets reports whether all lists that are not empty have the same values, in any order.
+func sameSets(lists [][]string) bool {
+	var first []string
+	for _, list := range lists {
+		sorted := slices.Sorted(slices.Values(list))
+		if len(first) == 0 {
+			first = sorted
+		} else if len(sorted) > 0 && !slices.Equal(sorted, first) {
+			return false
+		}
+	}
+	return true
 }
 
 // explainNoOverlap returns why the sides have no case in common.

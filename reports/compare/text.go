@@ -54,9 +54,10 @@ func (c *Comparison) preamble() (lines []string) {
 	if len(c.Differ) == 0 {
 		lines = append(lines, "differs: nothing that the results record")
 	}
+	hasCause := slices.ContainsFunc(c.Differ, func(d Differ) bool { return !d.Follows })
 	for _, d := range c.Differ {
 		text := "differs: "
-		if d.Follows {
+		if d.Follows && hasCause {
 			text = "as a result: "
 		}
 		lines = append(lines, text+textfmt.SanitizeCell(d.What)+": "+textfmt.SanitizeText(strings.Join(markEmpty(d.Values), " → ")))
@@ -173,7 +174,13 @@ func (c *Comparison) totals(rows []Row) (lines []string) {
 		}
 		text := textfmt.SanitizeCell(c.Sides[side].Label) + ":"
 		for _, v := range []string{Faster, Slower, Same, TooFew, Guessed, Wrong, Beyond, Failed} {
-			if counts[v] > 0 {
+			switch {
+			case counts[v] == 0:
+			case v == TooFew:
+				text += fmt.Sprintf(" %d with too few launches,", counts[v])
+			case v == Same:
+				text += fmt.Sprintf(" %d not significant,", counts[v])
+			default:
 				text += fmt.Sprintf(" %d %s,", counts[v], v)
 			}
 		}
