@@ -241,9 +241,9 @@ func pointOf(f *reports.Measurement) (path string, p point, err error) {
 	if err != nil {
 		return "", p, err
 	}
-	const mostRanks = 1024
-	if f.Ranks < 2 || f.Ranks > mostRanks || f.Bytes < 1 {
-		return "", p, fmt.Errorf("results of 0 B, of one rank or of more than %d", mostRanks)
+	const maxRanks = 1024
+	if f.Ranks < 2 || f.Ranks > maxRanks || f.Bytes < 1 {
+		return "", p, fmt.Errorf("results of 0 B, of one rank or of more than %d", maxRanks)
 	}
 	path = f.Scope
 	switch {
