@@ -74,7 +74,7 @@ func (f *runFlags) print(out, errs io.Writer, got measure.Outcome, interrupted b
 	return missed, nil
 }
 
-// failed returns an error if any size could not be measured.
+// failed returns an error if any case could not be measured.
 func failed(all []reports.Result) error {
 	n, first := 0, ""
 	for _, r := range all {
@@ -88,7 +88,7 @@ func failed(all []reports.Result) error {
 	if n == 0 {
 		return nil
 	}
-	return fmt.Errorf("%d of %s could not be measured: %s", n, textfmt.Count(len(all), "size"), first)
+	return fmt.Errorf("%d of %s could not be measured: %s", n, textfmt.Count(len(all), "case"), first)
 }
 
 // conclude summarizes the results, checks them against --min and the profile, and fills in the next command with

@@ -62,7 +62,7 @@ func (p *LinkTester) Open(ctx context.Context, session commander, settings map[s
 	var without []string
 	for i, r := range replies {
 		if r.RDMA.None != "" || len(r.RDMA.Rails) == 0 {
-			without = append(without, fmt.Sprintf("%s has no RDMA: %s", launch.NodeName(p.Nodes, i), textfmt.Clean(r.RDMA.None, 400)))
+			without = append(without, fmt.Sprintf("%s cannot use RDMA: %s", launch.NodeName(p.Nodes, i), textfmt.Clean(r.RDMA.None, 400)))
 			continue
 		}
 		p.rails = append(p.rails, r.RDMA.Rails[0])

@@ -77,7 +77,7 @@ func TestPairNeedsRDMA(t *testing.T) {
 		Rails: []launch.Rail{rail("a:1", "InfiniBand", 4096, 50)}}},
 		{RDMA: launch.RDMA{None: "it has no RDMA device"}}}}
 	_, err := p.Open(t.Context(), d, nil, nil)
-	if err == nil || !strings.Contains(err.Error(), "1 of 2 have none: node 1 (nb) has no RDMA: it has no RDMA device") {
+	if err == nil || !strings.Contains(err.Error(), "1 of 2 have none: node 1 (nb) cannot use RDMA: it has no RDMA device") {
 		t.Error(err)
 	}
 }

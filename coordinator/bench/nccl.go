@@ -86,8 +86,8 @@ func (s *Bench) WhyNoFP8(ctx context.Context) (string, error) {
 	return "", nil
 }
 
-// setNCCLWireLimit sets NCCL's inter-node limit and returns header lines. NCCL uses every active port that it may,
-// regardless of the number of ranks.
+// setNCCLWireLimit sets NCCL's inter-node limit and returns header lines. NCCL uses every active port that its
+// settings allow, regardless of the number of ranks.
 func (s *Bench) setNCCLWireLimit(nodes []launch.OpenReply) []string {
 	if !s.req.OnNCCL() || len(nodes) < 2 {
 		return nil

@@ -27,7 +27,7 @@ func (s *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 		switch name := launch.NodeName(s.Nodes, i); {
 		case why != "":
 		case n.RDMA.None != "" || len(n.RDMA.Rails) != s.Nodes[i].Ranks:
-			why = fmt.Sprintf("%s has no RDMA: %s", name, textfmt.Clean(n.RDMA.None, 400))
+			why = fmt.Sprintf("%s cannot use RDMA: %s", name, textfmt.Clean(n.RDMA.None, 400))
 		case n.RDMA.Rails[0].Layer != nodes[0].RDMA.Rails[0].Layer:
 			why = fmt.Sprintf("%s is on %s, %s on %s", name, textfmt.Clean(n.RDMA.Rails[0].Layer, 20),
 				launch.NodeName(s.Nodes, 0), textfmt.Clean(nodes[0].RDMA.Rails[0].Layer, 20))

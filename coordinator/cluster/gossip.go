@@ -177,7 +177,7 @@ func (g *Gossip) Join() error {
 }
 
 // errAnnounced means that a busy seed dropped the join, but now knows this member.
-var errAnnounced = errors.New("the seed is busy and will send the member list later")
+var errAnnounced = errors.New("the seed is too busy to send the member list")
 
 // joinOrAnnounce joins. If the seed is too busy for a state exchange, it only announces this member with a ping,
 // which carries pending broadcasts. That is all that a coordinator waits for.

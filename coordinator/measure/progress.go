@@ -65,7 +65,7 @@ func (s *progress) advance() {
 	// Live rows already show the progress.
 	if s.live == nil && time.Since(s.lastLine) > 10*time.Second {
 		s.lastLine = time.Now()
-		fmt.Fprintf(s.errs, "launch %d: %d of %s measured\n", s.launch, s.done, textfmt.Count(s.cases, "size"))
+		fmt.Fprintf(s.errs, "launch %d: %d of %s measured\n", s.launch, s.done, textfmt.Count(s.cases, "case"))
 	}
 }
 

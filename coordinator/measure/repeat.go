@@ -104,7 +104,7 @@ func (r *repeater) runRounds(ctx context.Context, b *bench.Bench) error {
 				until = "interrupted"
 			}
 			terminal.Notice(r.out, fmt.Sprintf("a round of %s takes %s; repeating until %s (Ctrl-C stops and prints the conclusion)",
-				textfmt.Count(len(cases), "size"), time.Since(r.roundStart).Round(10*time.Millisecond), until))
+				textfmt.Count(len(cases), "case"), time.Since(r.roundStart).Round(10*time.Millisecond), until))
 		}
 		r.recordSuccess()
 		r.reportChanges()

@@ -78,7 +78,7 @@ func (d *Design) rangeMeaning() string {
 	case d.like != nil, d.machine.Measured != nil:
 		return "Ranges cover the scatter of the measurements, and widen beyond them."
 	case d.Engine == reports.NCCLEngine:
-		return "Ranges come from the model's errors on published measurements."
+		return "Ranges aim to hold 9 of 10 results, from the model's errors on published ones."
 	}
 	return "Ranges span all uncertain inputs at their best and at their worst."
 }

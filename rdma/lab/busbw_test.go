@@ -154,7 +154,7 @@ func TestBusbwOddities(t *testing.T) {
 	}.start(t, program(t))
 	for _, want := range []string{
 		"MTU STATUS 0", "ROW STATUS 1", "rxe0 port 1 has no GID at index 9 (NCCL_IB_GID_INDEX)", "RAIL STATUS 1", `rail "mlx5_0" (--rails) is not an active RDMA port`,
-		"TCP STATUS 0", "has no RDMA: NCCL_IB_DISABLE is 1", "LINK STATUS 0", "BOTH STATUS 0", "GID STATUS 1", "reported GID_CHANGE", "GID index 2", "is no longer 10.78.0.1",
+		"TCP STATUS 0", "cannot use RDMA: NCCL_IB_DISABLE is 1", "LINK STATUS 0", "BOTH STATUS 0", "GID STATUS 1", "reported GID_CHANGE", "GID index 2", "is no longer 10.78.0.1",
 	} {
 		if !strings.Contains(said[0], want) {
 			t.Errorf("no %q", want)
@@ -164,7 +164,7 @@ func TestBusbwOddities(t *testing.T) {
 		!strings.Contains(strings.Join(r[0].Notes, ";"), "MTUs differ: 1024 on node 1 (node2), 4096 on node 0 (node1)") {
 		t.Errorf("ports of MTU 4096 and 1024: %+v", r)
 	}
-	if r := kept["tcp"]; len(r) != 1 || r[0].Link != "tcp" || !strings.Contains(strings.Join(r[0].Notes, ";"), "not RDMA: node 0 (node1) has no RDMA: NCCL_IB_DISABLE is 1") {
+	if r := kept["tcp"]; len(r) != 1 || r[0].Link != "tcp" || !strings.Contains(strings.Join(r[0].Notes, ";"), "not RDMA: node 0 (node1) cannot use RDMA: NCCL_IB_DISABLE is 1") {
 		t.Errorf("RDMA disabled: %+v", r)
 	}
 	if r := kept["gid"]; len(r) == 0 || *r[0].Wrong != 0 || !strings.Contains(r[0].Verbs.Rails[0], "10.78.0.1 v2") {
@@ -216,7 +216,7 @@ func TestBusbwFaults(t *testing.T) {
 			during: map[int]string{2: "until [ -e /out/next ]; do usleep 200000; done; rdma link delete rxe0;"},
 		}, []string{
 			"16.0 MiB of locked memory", "this process may lock 9216000 bytes", "LimitMEMLOCK=infinity", "locked STATUS 1",
-			"link between nodes: tcp (node 1 (node2) has no RDMA: it has no RDMA device)", "none STATUS 0",
+			"link between nodes: tcp (node 1 (node2) cannot use RDMA: it has no RDMA device)", "none STATUS 0",
 			"link tests need an active RDMA port on every member, but 1 of 2 have none", "link STATUS 1",
 		}, []string{"locked", "none"}},
 	} {

@@ -67,7 +67,11 @@ func tableLegend(measurements []record.Measurement, hasRatio bool, intervals []s
 	}
 	text += " BUSBW: GB/s."
 	if some(func(m *record.Measurement) bool { return m.Limit != nil }) {
-		text += " SHARE: busbw / limit."
+		text += " SHARE: busbw / limit"
+		if some(func(m *record.Measurement) bool { return m.Limit != nil && m.ReliableLimit() == nil }) {
+			text += " (" + textfmt.None + " where busbw is far above a measured limit, as for sizes that stay in caches)"
+		}
+		text += "."
 	}
 	if hasRatio {
 		text += " RATIO: " + ratioMeaning + "."

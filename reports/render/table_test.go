@@ -430,3 +430,15 @@ func TestPlot(t *testing.T) {
 		t.Errorf("%v %s", err, b.String())
 	}
 }
+
+func TestLegendExplainsAMissingShare(t *testing.T) {
+	t.Setenv("COLUMNS", "400")
+	r := recordtest.Sample("intra", "ring", 2, 1<<20, 1e-3) // about 1 GB/s
+	for limit, explained := range map[float64]bool{0.1: true, 10: false} {
+		r.Limit = &record.Limit{Name: record.MemoryLimit, GBps: limit}
+		text := string(render(t, "table", []record.Result{r}))
+		if strings.Contains(text, "far above a measured limit") != explained {
+			t.Errorf("limit of %g GB/s: expected an explanation: %t\n%s", limit, explained, text)
+		}
+	}
+}

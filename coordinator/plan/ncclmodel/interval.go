@@ -134,7 +134,7 @@ func (s *System) predict(p *parameters, errs *errorModel, op collectives.Op, byt
 	case s.Fabric.usesPlugin():
 		out.Note = "published latencies on EFA, Slingshot and TCP differ tenfold, so the interval of small sizes is wide"
 	case j.ranks > 256:
-		out.Note = "few tables are published beyond 256 GPUs, and twenty GB200 racks took twice the predicted time"
+		out.Note = "less certain beyond 256 GPUs: few tables are published, and one (of GB200) took twice the predicted time"
 	}
 	out.Low = min(max(out.Low, j.wireTime(op, bytes)), out.Seconds)
 	return out
