@@ -29,12 +29,12 @@ type pairDocument struct {
 
 // pairValue is one measured value.
 type pairValue struct {
-	A     int       `json:"a"` // index into nodes
-	B     int       `json:"b"`
-	Rail  int       `json:"rail"`
-	Way   pairs.Way `json:"way"`
-	GBps  float64   `json:"gb_per_s"`
-	Alone bool      `json:"alone,omitempty"` // nothing else ran
+	A         int             `json:"a"` // index into nodes
+	B         int             `json:"b"`
+	Rail      int             `json:"rail"`
+	Direction pairs.Direction `json:"way"`
+	GBps      float64         `json:"gb_per_s"`
+	Alone     bool            `json:"alone,omitempty"` // nothing else ran
 }
 
 // judgedTable is a table with its report.
@@ -116,7 +116,7 @@ func pairsJSON(out io.Writer, all []explained) error {
 			d.Verdict = reports.Fail
 		}
 		for _, s := range e.Table.Bandwidth {
-			d.Pairs = append(d.Pairs, pairValue{s.A, s.B, s.Rail, s.Way, s.Value, s.Alone})
+			d.Pairs = append(d.Pairs, pairValue{s.A, s.B, s.Rail, s.Direction, s.Value, s.Alone})
 		}
 		docs = append(docs, d)
 	}

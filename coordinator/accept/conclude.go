@@ -234,7 +234,7 @@ func (in *Input) belowLimit() (which string) {
 			return ""
 		}
 		which = cmp.Or(which, "every")
-		if slices.ContainsFunc(in.Table.Bandwidth, func(s pairs.Sample) bool { return s.Way == c.Way && s.Value >= c.Want }) {
+		if slices.ContainsFunc(in.Table.Bandwidth, func(s pairs.Sample) bool { return s.Direction == c.Direction && s.Value >= c.Want }) {
 			which = "the typical"
 		}
 	}
@@ -261,7 +261,7 @@ func (in *Input) followUpCommand(verb string) string {
 		}
 		for _, lv := range in.Pairs.Levels {
 			flag, value := " --min ", "GB/s"
-			if lv.Way == pairs.Both && !in.Table.Undirected {
+			if lv.Direction == pairs.Both && !in.Table.Undirected {
 				flag = " --min-both "
 			}
 			if lv.Absolute > 0 {
@@ -334,7 +334,7 @@ func (in *Input) limitText() string {
 	if r == nil && in.Pairs != nil && len(in.Pairs.Levels) > 0 {
 		v = in.Pairs.Levels[0].Typical
 		i := slices.IndexFunc(in.Results, func(r reports.Result) bool {
-			return r.Scope == pairs.Scope && r.Bytes == pairBytes(in.Results) && (r.Root != nil) == (in.Pairs.Levels[0].Way == pairs.OneWay)
+			return r.Scope == pairs.Scope && r.Bytes == pairBytes(in.Results) && (r.Root != nil) == (in.Pairs.Levels[0].Direction == pairs.OneWay)
 		})
 		if i >= 0 {
 			r = &in.Results[i]

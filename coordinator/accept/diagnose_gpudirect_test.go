@@ -36,7 +36,7 @@ func TestHostMemoryTellsGPUDirectFromTheCable(t *testing.T) {
 		t.Fatal(err)
 	}
 	probes := report.HostProbes(table)
-	if len(probes) != 1 || probes[0].A != 2 || probes[0].Way != pairs.OneWay {
+	if len(probes) != 1 || probes[0].A != 2 || probes[0].Direction != pairs.OneWay {
 		t.Fatalf("probes %+v, expected one from n2", probes)
 	}
 	for _, inHost := range []float64{48, 20} {

@@ -13,9 +13,9 @@ import (
 )
 
 // typical returns the typical pair bandwidth of a test, in GB/s per direction.
-func (in *Input) typical(w pairs.Way) float64 {
+func (in *Input) typical(w pairs.Direction) float64 {
 	for _, lv := range in.Pairs.Levels {
-		if lv.Way == w {
+		if lv.Direction == w {
 			return lv.Typical
 		}
 	}
@@ -76,7 +76,7 @@ func (in *Input) rateFault(node string, d *Diagnosis) bool {
 
 // placementFault: the NIC or the ranks are on the wrong socket, or the PCIe path or the CPU is misconfigured.
 func (in *Input) placementFault(node string, d *Diagnosis, c *pairs.Culprit) bool {
-	share := c.GBps / in.typical(c.Way)
+	share := c.GBps / in.typical(c.Direction)
 	for _, w := range []struct {
 		ids   []string
 		cause string
@@ -103,7 +103,7 @@ func (in *Input) placementFault(node string, d *Diagnosis, c *pairs.Culprit) boo
 // slotByRate: the bandwidth matches a slower slot, although no finding confirms it.
 func (in *Input) slotByRate(d *Diagnosis, c *pairs.Culprit) bool {
 	gbps := c.GBps * 8
-	name := slotsMatching(gbps, in.typical(c.Way)*8)
+	name := slotsMatching(gbps, in.typical(c.Direction)*8)
 	if name == "" {
 		return false
 	}
@@ -130,7 +130,7 @@ func (in *Input) partialWidth(d *Diagnosis, c *pairs.Culprit) bool {
 		from, to float64
 		name     string
 	}{{0.42, 0.60, "about half"}, {0.21, 0.29, "a quarter"}} {
-		if s := c.GBps / in.typical(c.Way); s >= p.from && s <= p.to {
+		if s := c.GBps / in.typical(c.Direction); s >= p.from && s <= p.to {
 			d.Cause = fmt.Sprintf("%s of the typical bandwidth: lanes of a port or slot are down, or some NICs are unused", p.name)
 			d.Sure = reports.ConfidenceLow
 			d.Do = "count the NICs in use; compare the lanes of the port and slot with a healthy node's"
@@ -380,7 +380,7 @@ func (in *Input) slowPorts() (out []Diagnosis) {
 func (in *Input) diagnosePort(c *pairs.Culprit) Diagnosis {
 	node := c.Nodes[0]
 	gbps := c.GBps * 8
-	got, typical := formatRates(gbps, in.typical(c.Way)*8)
+	got, typical := formatRates(gbps, in.typical(c.Direction)*8)
 	d := Diagnosis{Node: node, Subject: c.Subject()}
 	d.Because = []string{fmt.Sprintf("pair tests, %s: %s Gb/s, while the others reach %s", c.Label(), got, typical)}
 	late := c.Latency == pairs.Late

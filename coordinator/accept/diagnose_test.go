@@ -12,10 +12,10 @@ import (
 // if the slowdown is inconclusive, or the nodes share a machine.
 func TestDiagnosisConfidence(t *testing.T) {
 	input := func(change func(*pairs.Culprit)) Input {
-		c := pairs.Culprit{Kind: pairs.Port, Nodes: []string{"n2"}, Verdict: reports.Warn, Confidence: "low", Way: pairs.Both, GBps: 10, Want: 18, Latency: pairs.Late}
+		c := pairs.Culprit{Kind: pairs.Port, Nodes: []string{"n2"}, Verdict: reports.Warn, Confidence: "low", Direction: pairs.Both, GBps: 10, Want: 18, Latency: pairs.Late}
 		change(&c)
 		return Input{Nodes: []string{"n0", "n1", "n2"}, Findings: []reports.Finding{finding("n2", "pcie-link", "mlx5_0", "16.0 GT/s PCIe x8")}, Pairs: &pairs.Report{
-			Levels: []pairs.Level{{Way: pairs.OneWay, Typical: 48}, {Way: pairs.Both, Typical: 20}}, Culprits: []pairs.Culprit{c}}}
+			Levels: []pairs.Level{{Direction: pairs.OneWay, Typical: 48}, {Direction: pairs.Both, Typical: 20}}, Culprits: []pairs.Culprit{c}}}
 	}
 	ds := Diagnose(input(func(*pairs.Culprit) {}))
 	if len(ds) != 1 || ds[0].Sure != "low" || !strings.Contains(ds[0].Because[0], "both ways: 80 Gb/s, while the others reach 160") {

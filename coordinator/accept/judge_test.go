@@ -33,7 +33,7 @@ func cluster(nodes, rails int, slow map[port]float64, latency map[port]float64) 
 				v := min(f(slow, p[0], r, 48), f(slow, p[1], r, 48))
 				l := max(f(latency, p[0], r, 2e-6), f(latency, p[1], r, 2e-6))
 				in.Table.Bandwidth = append(in.Table.Bandwidth, pairs.Sample{A: p[0], B: p[1], Rail: r, Value: v}, pairs.Sample{A: p[1], B: p[0], Rail: r, Value: v})
-				in.Table.Latency = append(in.Table.Latency, pairs.Sample{A: p[0], B: p[1], Rail: r, Way: pairs.Both, Value: l})
+				in.Table.Latency = append(in.Table.Latency, pairs.Sample{A: p[0], B: p[1], Rail: r, Direction: pairs.Both, Value: l})
 			}
 		}
 	}

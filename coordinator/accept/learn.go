@@ -101,12 +101,12 @@ func Learn(name string, results []reports.Result, margin float64) (*Profile, []s
 		for _, lv := range rep.Levels {
 			var vs []float64
 			for _, s := range t.Bandwidth {
-				if s.Way == lv.Way {
+				if s.Direction == lv.Direction {
 					vs = append(vs, s.Value)
 				}
 			}
 			l := Limit{Test: pairTest, Memory: limitMemory(in.memory()), Bytes: Size(pairBytes(results))}
-			if lv.Way == pairs.Both {
+			if lv.Direction == pairs.Both {
 				l.Test = bothWaysTest
 			}
 			if slices.Contains(links(), in.link()) {

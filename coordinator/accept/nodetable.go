@@ -68,7 +68,7 @@ func (in *Input) slowestPorts() map[string][]reports.Finding {
 	}
 	t := in.Table
 	for _, lv := range in.Pairs.Levels {
-		best := bestOfPorts(t, lv.Way)
+		best := bestOfPorts(t, lv.Direction)
 		for i, node := range t.Nodes {
 			m := record.Measured{Test: "pairs, " + lv.Label(), Unit: "GB/s"}
 			if lv.Relative || lv.Absolute > 0 {
@@ -88,14 +88,14 @@ func (in *Input) slowestPorts() map[string][]reports.Finding {
 
 // bestOfPorts returns the best bandwidth of each node's ports: that of rail r at 2r when it sends, and at 2r+1 when
 // it receives. In tests of both ways, only the former is set.
-func bestOfPorts(t *pairs.Table, way pairs.Way) [][]float64 {
+func bestOfPorts(t *pairs.Table, direction pairs.Direction) [][]float64 {
 	best := make([][]float64, len(t.Nodes))
 	for i := range best {
 		best[i] = make([]float64, 2*t.Rails)
 	}
-	receives := bit(way == pairs.OneWay)
+	receives := bit(direction == pairs.OneWay)
 	for _, s := range t.Bandwidth {
-		if s.Way == way {
+		if s.Direction == direction {
 			from, to := &best[s.A][2*s.Rail], &best[s.B][2*s.Rail+receives]
 			*from, *to = max(*from, s.Value), max(*to, s.Value)
 		}

@@ -70,7 +70,7 @@ func gotAndWant(f reports.Finding) string {
 // suspectOf describes a culprit of the pair tests.
 func (in *Input) suspectOf(c *pairs.Culprit) suspect {
 	b := suspect{who: strings.Join(c.Nodes, " or "), nodes: c.Nodes, remedy: c.Fix}
-	typical := in.typical(c.Way)
+	typical := in.typical(c.Direction)
 	others := "the others at"
 	if in.Table != nil && len(c.Nodes) >= len(in.Table.Nodes) { // there are no others
 		others = "the typical pair at"

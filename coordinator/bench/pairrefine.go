@@ -34,7 +34,7 @@ func (p *PairRounds) Refine(ctx context.Context, all []reports.Result) (*pairs.T
 			break
 		}
 		pair := []reports.Pair{{A: probe.A, B: probe.B, Rail: probe.Rail}}
-		res, err := p.measureInHost(ctx, pair, directionsOf(probe.Way)[0], len(all)+len(probes)-i)
+		res, err := p.measureInHost(ctx, pair, directionsOf(probe.Direction)[0], len(all)+len(probes)-i)
 		if err != nil {
 			return t, r, all, err
 		}
@@ -44,7 +44,7 @@ func (p *PairRounds) Refine(ctx context.Context, all []reports.Result) (*pairs.T
 }
 
 // directionsOf returns the tests that measure a pair completely in way w, first the one from A to B.
-func directionsOf(w pairs.Way) []Direction {
+func directionsOf(w pairs.Direction) []Direction {
 	if w == pairs.Both {
 		return []Direction{Both}
 	}
@@ -59,7 +59,7 @@ func (p *PairRounds) survey(ctx context.Context, all []reports.Result) ([]report
 	}
 	t.Leaf = p.Leaf
 	kind := pairs.KindOf(all)
-	err = pairs.Survey(t, p.Limits(kind.Link, kind.Memory), func(round [][2]int, w pairs.Way) error {
+	err = pairs.Survey(t, p.Limits(kind.Link, kind.Memory), func(round [][2]int, w pairs.Direction) error {
 		for _, d := range directionsOf(w) {
 			if time.Now().After(p.Deadline) {
 				return ErrBudget
@@ -102,7 +102,7 @@ func (p *PairRounds) settle(ctx context.Context, all []reports.Result) (*pairs.T
 			}
 		}
 		if len(round) > 0 && time.Now().Before(p.Deadline) {
-			ways := directionsOf(r.Together[0].Way)
+			ways := directionsOf(r.Together[0].Direction)
 			for _, d := range ways {
 				res, err := p.measurePairs(ctx, round, d, len(all)+len(ways)*p.Bench.railsPerRank())
 				if err != nil {
@@ -118,7 +118,7 @@ func (p *PairRounds) settle(ctx context.Context, all []reports.Result) (*pairs.T
 				r.Notes = append(r.Notes, "the time budget ran out before all suspects were measured again")
 				return t, r, all, nil
 			}
-			d := directionsOf(probe.Way)[0]
+			d := directionsOf(probe.Direction)[0]
 			res, err := p.measurePairs(ctx, []reports.Pair{{A: probe.A, B: probe.B, Rail: probe.Rail}}, d, len(all)+len(r.Next))
 			if err != nil {
 				return t, r, all, err

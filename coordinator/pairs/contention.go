@@ -8,9 +8,9 @@ import (
 
 // roundTest holds the samples of one test, which were measured at the same time.
 type roundTest struct {
-	way     Way
-	samples []Sample // a part of Table.Bandwidth
-	pairs   int      // distinct pairs of nodes
+	direction Direction
+	samples   []Sample // a part of Table.Bandwidth
+	pairs     int      // distinct pairs of nodes
 }
 
 // roundTests returns the tests of t that ran on all rails at once. A test of fewer rails loads the nodes less, so
@@ -26,19 +26,19 @@ func (t *Table) roundTests() (tests []roundTest) {
 			seen[t.Bandwidth[to].A] = first.Test
 		}
 		if first.Test != 0 && pairs > 0 && first.Value > FailedGBps {
-			tests = append(tests, roundTest{first.Way, t.Bandwidth[from:to], pairs})
+			tests = append(tests, roundTest{first.Direction, t.Bandwidth[from:to], pairs})
 			rails = max(rails, (to-from)/pairs)
 		}
 	}
 	return slices.DeleteFunc(tests, func(x roundTest) bool { return 2*len(x.samples) <= rails*x.pairs })
 }
 
-// peakLevel returns the bandwidth of the fastest pairs of way w, or 0 if there are none. On an oversubscribed fabric
+// peakLevel returns the bandwidth of the fastest pairs of direction w, or 0 if there are none. On an oversubscribed fabric
 // they may be as few as one in a thousand.
-func peakLevel(tests []roundTest, w Way) float64 {
+func peakLevel(tests []roundTest, w Direction) float64 {
 	var values []float64
 	for _, x := range tests {
-		if x.way != w {
+		if x.direction != w {
 			continue
 		}
 		for i := range x.samples {
@@ -63,7 +63,7 @@ type contention struct {
 	t     *Table
 	tests []roundTest
 	rail  int        // on which the evidence is clearest
-	rate  [2]float64 // GB/s of a healthy port, by Way
+	rate  [2]float64 // GB/s of a healthy port, by Direction
 	best  []float64  // highest GB/s of each unit
 
 	alone, together float64 // GB/s of the witnesses in a bidirectional test
@@ -123,7 +123,7 @@ func (c *contention) noisy() bool {
 func (c *contention) findWitnesses() bool {
 	alone := map[railPath]float64{}
 	for _, x := range c.tests {
-		if x.way == Both && x.pairs == 1 {
+		if x.direction == Both && x.pairs == 1 {
 			for _, s := range x.samples {
 				path := railPath{pairOf(s.A, s.B), s.Rail}
 				alone[path] = max(alone[path], s.Value)
@@ -135,7 +135,7 @@ func (c *contention) findWitnesses() bool {
 	}
 	slow := map[railPath][]float64{}
 	for _, x := range c.tests {
-		if x.way != Both || x.pairs == 1 {
+		if x.direction != Both || x.pairs == 1 {
 			continue
 		}
 		for _, s := range x.samples {
@@ -167,12 +167,12 @@ func (c *contention) findWitnesses() bool {
 // contended reports whether s is slow although both of its ports were faster in another test.
 func (c *contention) contended(s Sample) bool {
 	u := c.t.units(s)
-	return straggler.SharedLink.Slow(s.Value, min(c.best[u[0]], c.best[u[1]], c.rate[s.Way]))
+	return straggler.SharedLink.Slow(s.Value, min(c.best[u[0]], c.best[u[1]], c.rate[s.Direction]))
 }
 
 // fast reports whether s is as fast as a healthy port.
 func (c *contention) fast(s Sample) bool {
-	return !straggler.PairBandwidth.Slow(s.Value, c.rate[s.Way])
+	return !straggler.PairBandwidth.Slow(s.Value, c.rate[s.Direction])
 }
 
 // lightPairs returns how many pairs can run at once without contention: a quarter of what the links carry, since
@@ -184,7 +184,7 @@ func (c *contention) lightPairs() int {
 // counts reports whether a sample of test x shows what its ports can do, whatever else ran.
 func (c *contention) counts(x *roundTest, s Sample) bool {
 	// Half of the margin keeps mild contention out of the level.
-	if x.pairs <= c.lightPairs() || s.Value >= (1-straggler.PairBandwidth.Margin()/2)*c.rate[s.Way] {
+	if x.pairs <= c.lightPairs() || s.Value >= (1-straggler.PairBandwidth.Margin()/2)*c.rate[s.Direction] {
 		return true
 	}
 	if c.groups == nil || !c.groups.reliable {
@@ -194,7 +194,7 @@ func (c *contention) counts(x *roundTest, s Sample) bool {
 	if a < 0 || b < 0 {
 		return false
 	}
-	return a == b || s.Value < min(c.groups.fairShare(a, s.Rail), c.groups.fairShare(b, s.Rail))*c.rate[s.Way]/2
+	return a == b || s.Value < min(c.groups.fairShare(a, s.Rail), c.groups.fairShare(b, s.Rail))*c.rate[s.Direction]/2
 }
 
 // withoutContention returns the table by which the nodes are judged: t without the samples that a shared link may

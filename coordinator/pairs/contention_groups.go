@@ -72,7 +72,7 @@ func (c *contention) edges() [][]edge {
 	}
 	least := max(minWitnesses, (slices.Max(slow)+1)/2)
 	for i, x := range c.tests {
-		if x.way != Both || slow[i] < least { // one direction may leave an uplink half empty
+		if x.direction != Both || slow[i] < least { // one direction may leave an uplink half empty
 			continue
 		}
 		for _, s := range x.samples {
@@ -271,9 +271,9 @@ func (c *contention) loads(g *grouping, x *roundTest) []linkLoad {
 	for _, s := range x.samples {
 		for _, l := range c.links(g, s) {
 			if l >= 0 {
-				loads[l].ports += s.Value / c.rate[s.Way]
+				loads[l].ports += s.Value / c.rate[s.Direction]
 				loads[l].flows = loads[l].flows.plus(!c.fast(s))
-				loads[l].understated = loads[l].understated || s.Way == Both && !c.fast(s) && !c.contended(s)
+				loads[l].understated = loads[l].understated || s.Direction == Both && !c.fast(s) && !c.contended(s)
 			}
 		}
 	}
@@ -289,7 +289,7 @@ func (c *contention) links(g *grouping, s Sample) [2]int {
 		links[0] = 2 * (a*c.t.Rails + s.Rail)
 	}
 	if b >= 0 && a != b {
-		links[1] = 2*(b*c.t.Rails+s.Rail) + bit(s.Way == OneWay)
+		links[1] = 2*(b*c.t.Rails+s.Rail) + bit(s.Direction == OneWay)
 	}
 	return links
 }

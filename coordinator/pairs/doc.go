@@ -2,7 +2,7 @@
 // bandwidth between pairs of its nodes. It is arithmetic only: package bench measures the pairs, and package parse
 // reads them from other programs' output.
 //
-// [Judge] handles each [Way] in three steps:
+// [Judge] handles each [Direction] in three steps:
 //   - It finds the level of the healthy pairs and the threshold for slow (level.go). The margins come from package
 //     straggler.
 //   - It looks for groups of nodes that are slow with each other (partition.go), and classifies each side of each

@@ -71,7 +71,7 @@ func (f *fakeCluster) one(a, b, rail int) float64 {
 	return v
 }
 
-func (f *fakeCluster) sample(a, b, rail int, w Way, alone bool) Sample {
+func (f *fakeCluster) sample(a, b, rail int, w Direction, alone bool) Sample {
 	v := f.one(a, b, rail)
 	if w == Both {
 		v = 0.97 * min(v, f.one(b, a, rail))
@@ -80,7 +80,7 @@ func (f *fakeCluster) sample(a, b, rail int, w Way, alone bool) Sample {
 	if !alone && f.rng.Float64() < f.tail {
 		v *= 0.6 + 0.35*f.rng.Float64()
 	}
-	return Sample{A: a, B: b, Rail: rail, Way: w, Value: v, Alone: alone}
+	return Sample{A: a, B: b, Rail: rail, Direction: w, Value: v, Alone: alone}
 }
 
 // measured returns the table of the given number of rounds.
@@ -103,7 +103,7 @@ func (f *fakeCluster) measured(rounds int) *Table {
 }
 
 // addRound tests pairs at once on every rail; for OneWay, each direction in turn.
-func (f *fakeCluster) addRound(table *Table, round [][2]int, w Way) {
+func (f *fakeCluster) addRound(table *Table, round [][2]int, w Direction) {
 	for from := range 1 + bit(w == OneWay) {
 		var test []Sample
 		for _, p := range round {
@@ -127,7 +127,7 @@ func addTest(table *Table, samples []Sample) {
 // run measures as busbw pairs does: first the rounds, then what each report proposes.
 func (f *fakeCluster) run(t testing.TB, rounds int) *Report {
 	table := f.measured(rounds)
-	err := Survey(table, f.limit, func(round [][2]int, w Way) error {
+	err := Survey(table, f.limit, func(round [][2]int, w Direction) error {
 		f.addRound(table, round, w)
 		return nil
 	})
@@ -141,9 +141,9 @@ func (f *fakeCluster) run(t testing.TB, rounds int) *Report {
 		}
 		if len(rep.Together) > 0 {
 			for _, p := range rep.Together {
-				table.Bandwidth = append(table.Bandwidth, f.sample(p.A, p.B, p.Rail, p.Way, false))
-				if p.Way == OneWay {
-					table.Bandwidth = append(table.Bandwidth, f.sample(p.B, p.A, p.Rail, p.Way, false))
+				table.Bandwidth = append(table.Bandwidth, f.sample(p.A, p.B, p.Rail, p.Direction, false))
+				if p.Direction == OneWay {
+					table.Bandwidth = append(table.Bandwidth, f.sample(p.B, p.A, p.Rail, p.Direction, false))
 				}
 			}
 			f.extra++
@@ -157,7 +157,7 @@ func (f *fakeCluster) run(t testing.TB, rounds int) *Report {
 			break
 		}
 		for _, p := range rep.Next {
-			table.Bandwidth = append(table.Bandwidth, f.sample(p.A, p.B, p.Rail, p.Way, true))
+			table.Bandwidth = append(table.Bandwidth, f.sample(p.A, p.B, p.Rail, p.Direction, true))
 		}
 	}
 	return rep

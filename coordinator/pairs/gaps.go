@@ -95,7 +95,7 @@ func (c *locator) flagGap(p *partition, name string, gaps []*gap) {
 		fmt.Sprintf("%d of the %d paths between them are slow (%s, typical %s), and the paths within each group are fast",
 			slow, all, formatGBps(gbps), formatGBps(c.lv.Typical)),
 	}}
-	if c.lv.Way == OneWay && forward != backward && len(gaps) == 1 {
+	if c.lv.Direction == OneWay && forward != backward && len(gaps) == 1 {
 		from, to := gaps[0].a, gaps[0].b
 		if backward {
 			from, to = to, from
@@ -152,7 +152,7 @@ func (c *locator) downgradeIfByDesign(cu *Culprit) {
 func (c *locator) proposeGapProbes(gaps []*gap) {
 	if _, shared := gapBandwidth(gaps); shared && len(gaps) == 1 && len(gaps[0].slow) <= maxProbes/2 {
 		for _, r := range gaps[0].slow {
-			c.report.Next = append(c.report.Next, c.t.probe(r.a, r.b, r.rail, c.lv.Way))
+			c.report.Next = append(c.report.Next, c.t.probe(r.a, r.b, r.rail, c.lv.Direction))
 		}
 	}
 	for _, g := range gaps {
@@ -160,7 +160,7 @@ func (c *locator) proposeGapProbes(gaps []*gap) {
 			continue
 		}
 		for _, r := range g.toProbe {
-			c.report.Next = append(c.report.Next, c.t.probe(r.a, r.b, r.rail, c.lv.Way))
+			c.report.Next = append(c.report.Next, c.t.probe(r.a, r.b, r.rail, c.lv.Direction))
 		}
 	}
 }
@@ -219,7 +219,7 @@ func (c *locator) flagIfTooSparse() bool {
 	st := make([]state, len(c.t.Nodes)*c.t.Rails*int(numSides))
 	for i := range c.routes {
 		r := &c.routes[i]
-		for _, u := range c.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Way: c.lv.Way}) {
+		for _, u := range c.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Direction: c.lv.Direction}) {
 			if st[u] == unmeasured {
 				st[u] = unexplainedSlow
 			}
@@ -236,7 +236,7 @@ func (c *locator) flagIfTooSparse() bool {
 		if r.value() < fast {
 			vs = append(vs, r.value())
 		}
-		us := c.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Way: c.lv.Way})
+		us := c.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Direction: c.lv.Direction})
 		if st[us[0]] == good && st[us[1]] == good {
 			all[r.rail]++
 			slow[r.rail] += bit(r.value() < fast && gapOf(c.partitions, r.a, r.b, r.rail) == nil)

@@ -22,7 +22,7 @@ func (t *Table) judgeHostCopies() *Report {
 		r.Levels = append(r.Levels, lv)
 		for _, s := range t.Bandwidth {
 			gpu := t.Nodes[max(s.A, s.B)]
-			if s.Way != w {
+			if s.Direction != w {
 				continue
 			}
 			if s.Value >= lv.Slow {
@@ -30,7 +30,7 @@ func (t *Table) judgeHostCopies() *Report {
 				continue
 			}
 			cu := Culprit{Kind: Node, Nodes: []string{gpu}, Verdict: reports.Warn, Confidence: reports.ConfidenceMedium,
-				Way: w, GBps: s.Value, Want: lv.Slow, GPUs: true,
+				Direction: w, GBps: s.Value, Want: lv.Slow, GPUs: true,
 				Why: []string{fmt.Sprintf("%.0f %% of the typical GPU's bandwidth to or from the host (%s)",
 					100*s.Value/lv.Typical, formatGBps(lv.Typical))},
 				Fix: "compare its PCIe link with the others' under load (nvidia-smi -q, GPU Link Info); " +
@@ -93,7 +93,7 @@ func (t *Table) judgeGPUs() *Report {
 			continue
 		}
 		cu := Culprit{Kind: Path, Nodes: []string{t.Nodes[a], t.Nodes[b]}, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh, GPUs: true,
-			Way: t.Bandwidth[0].Way, GBps: best[a], Want: straggler.NVLinkBridge.Limit(top),
+			Direction: t.Bandwidth[0].Direction, GBps: best[a], Want: straggler.NVLinkBridge.Limit(top),
 			Why: []string{fmt.Sprintf("the GPUs are bridged in pairs, and this pair reaches %.0f %% of the best one (%s)",
 				100*best[a]/top, formatGBps(top))},
 			Fix: "count their active links (nvidia-smi nvlink -s); reseat or replace their NVLink bridges"}
@@ -112,7 +112,7 @@ func (t *Table) downgradeIfSymmetric(r *Report) {
 	of := make([][]float64, len(t.Nodes))
 	for _, s := range t.Bandwidth {
 		of[s.A] = append(of[s.A], s.Value)
-		if s.Way == Both {
+		if s.Direction == Both {
 			of[s.B] = append(of[s.B], s.Value)
 		}
 	}

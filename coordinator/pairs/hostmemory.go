@@ -31,7 +31,7 @@ func (r *Report) HostProbes(t *Table) (probes []Probe) {
 		if slowest == nil {
 			continue
 		}
-		if p := t.probe(slowest.A, slowest.B, slowest.Rail, slowest.Way); !slices.Contains(probes, p) {
+		if p := t.probe(slowest.A, slowest.B, slowest.Rail, slowest.Direction); !slices.Contains(probes, p) {
 			probes = append(probes, p)
 		}
 	}
@@ -40,7 +40,7 @@ func (r *Report) HostProbes(t *Table) (probes []Probe) {
 
 // Covers reports whether s tests a port of c in the direction in which it is slow.
 func (c *Culprit) Covers(t *Table, s Sample) bool {
-	if s.Way != c.Way || c.Rails != nil && !slices.Contains(c.Rails, s.Rail) {
+	if s.Direction != c.Direction || c.Rails != nil && !slices.Contains(c.Rails, s.Rail) {
 		return false
 	}
 	return c.Kind == All || c.Side != Receiving && slices.Contains(c.Nodes, t.Nodes[s.A]) ||

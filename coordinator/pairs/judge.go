@@ -53,13 +53,13 @@ func (t *Table) judge(l Limits) *Report {
 		if ambiguous { // the bidirectional samples would not help
 			break
 		}
-		if !slices.ContainsFunc(t.Bandwidth, func(s Sample) bool { return s.Way == w }) {
+		if !slices.ContainsFunc(t.Bandwidth, func(s Sample) bool { return s.Direction == w }) {
 			continue
 		}
 		view := *t
 		if w == Both && len(r.Levels) > 0 {
 			view.Bandwidth = slices.DeleteFunc(slices.Clone(t.Bandwidth), func(s Sample) bool {
-				return s.Way == Both && (explained[s.A*t.Rails+s.Rail] || explained[s.B*t.Rails+s.Rail] ||
+				return s.Direction == Both && (explained[s.A*t.Rails+s.Rail] || explained[s.B*t.Rails+s.Rail] ||
 					known[railPath{pairOf(s.A, s.B), s.Rail}] || gapOf(partitions, s.A, s.B, s.Rail) != nil ||
 					uplinks[leafPairOf(t.leaf(s.A), t.leaf(s.B))])
 			})
@@ -162,7 +162,7 @@ func (t *Table) allFailed() bool {
 // allFailedReport returns the report for a table in which every test failed, so that no part can be singled out.
 func (t *Table) allFailedReport(l Limits) *Report {
 	return &Report{Culprits: []Culprit{{Kind: All, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh,
-		Way: t.Bandwidth[0].Way, Want: t.limit(t.Bandwidth[0].Way, l), OneMachine: t.OneMachine, GPUs: t.GPUs,
+		Direction: t.Bandwidth[0].Direction, Want: t.limit(t.Bandwidth[0].Direction, l), OneMachine: t.OneMachine, GPUs: t.GPUs,
 		Why: []string{fmt.Sprintf("all %d tests failed or measured 0 GB/s: "+
 			"check what they share, such as the program, its settings, the interface or a firewall", len(t.Bandwidth))}}}}
 }
@@ -225,7 +225,7 @@ func (t *Table) annotationNotes(lv Level) (notes []string) {
 		marked, slow := 0, 0
 		for i := range t.Bandwidth {
 			s := &t.Bandwidth[i]
-			if s.Way != lv.Way {
+			if s.Direction != lv.Direction {
 				continue
 			}
 			if s.Annotation == m {

@@ -188,7 +188,7 @@ func threeWorkers(both [3]float64) *Table {
 	for i, p := range [][2]int{{0, 1}, {0, 2}, {1, 2}} {
 		v := map[int]float64{0: 2.5, 1: 1.6, 2: 1.62}[i]
 		t.Bandwidth = append(t.Bandwidth, Sample{A: p[0], B: p[1], Value: v}, Sample{A: p[1], B: p[0], Value: v * 1.02},
-			Sample{A: p[0], B: p[1], Way: Both, Value: both[i]})
+			Sample{A: p[0], B: p[1], Direction: Both, Value: both[i]})
 	}
 	return t
 }
@@ -200,7 +200,7 @@ func TestNoiseOfFewSamples(t *testing.T) {
 		t.Fatal(err)
 	}
 	lv := r.Levels[1]
-	if lv.Way != Both || lv.Typical != 1.57 || lv.Noise < 0.3 || !lv.Noisy {
+	if lv.Direction != Both || lv.Typical != 1.57 || lv.Noise < 0.3 || !lv.Noisy {
 		t.Errorf("%+v; expected 1.57 GB/s as typical, scattering by their range", lv)
 	}
 }

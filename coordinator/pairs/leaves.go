@@ -58,7 +58,7 @@ func (c *locator) flagLeaves() {
 func (c *locator) flagSwitch(g switchPorts) {
 	var slow []int
 	var flagged []string // the slow sides
-	for _, s := range sidesOf(c.lv.Way) {
+	for _, s := range sidesOf(c.lv.Direction) {
 		var us []int
 		measured, nodes := 0, map[int]bool{}
 		for _, n := range g.nodes {
@@ -90,7 +90,7 @@ func (c *locator) flagSwitch(g switchPorts) {
 	if len(g.rails) < c.t.Rails {
 		cu.Rails = g.rails
 	}
-	if len(flagged) < len(sidesOf(c.lv.Way)) {
+	if len(flagged) < len(sidesOf(c.lv.Direction)) {
 		cu.Side = flagged[0]
 	}
 	for _, n := range g.nodes {
@@ -112,7 +112,7 @@ func (c *locator) flagSwitch(g switchPorts) {
 func (c *locator) checkWithinLeaf(g switchPorts, cu *Culprit) {
 	var inside []float64
 	for _, s := range c.t.Bandwidth {
-		if s.Way == c.lv.Way && slices.Contains(g.nodes, s.A) && slices.Contains(g.nodes, s.B) && slices.Contains(g.rails, s.Rail) {
+		if s.Direction == c.lv.Direction && slices.Contains(g.nodes, s.A) && slices.Contains(g.nodes, s.B) && slices.Contains(g.rails, s.Rail) {
 			inside = append(inside, s.Value)
 		}
 	}
@@ -120,7 +120,7 @@ func (c *locator) checkWithinLeaf(g switchPorts, cu *Culprit) {
 		cu.Confidence = reports.ConfidenceMedium
 		cu.Why = append(cu.Why, "no two of its nodes were paired, so the cause may be its uplinks")
 		for _, k := range []int{0, len(g.nodes) - 2} {
-			c.report.Next = append(c.report.Next, c.t.probe(g.nodes[k], g.nodes[k+1], g.rails[0], c.lv.Way))
+			c.report.Next = append(c.report.Next, c.t.probe(g.nodes[k], g.nodes[k+1], g.rails[0], c.lv.Direction))
 		}
 		return
 	}

@@ -17,15 +17,15 @@ type Limits struct {
 	Oversubscription float64
 }
 
-// limit returns the limit for the samples of way w. Either limit applies to values without a direction. The
+// limit returns the limit for the samples of direction w. Either limit applies to values without a direction. The
 // bidirectional limit also applies to a table with only unidirectional samples, which should be at least as fast.
-func (t *Table) limit(w Way, l Limits) float64 {
+func (t *Table) limit(w Direction, l Limits) float64 {
 	switch {
 	case w == Both && t.Undirected:
 		return cmp.Or(l.BothGBps, l.GBps)
 	case w == Both:
 		return l.BothGBps
-	case !slices.ContainsFunc(t.Bandwidth, func(s Sample) bool { return s.Way == Both }):
+	case !slices.ContainsFunc(t.Bandwidth, func(s Sample) bool { return s.Direction == Both }):
 		return cmp.Or(l.GBps, l.BothGBps)
 	}
 	return l.GBps
@@ -40,36 +40,36 @@ const (
 	healthyShare = 0.8
 )
 
-// Level is the typical bandwidth of one Way and the threshold for slow. Bandwidths are in GB/s.
+// Level is the typical bandwidth of one Direction and the threshold for slow. Bandwidths are in GB/s.
 type Level struct {
-	Way        Way     `json:"way"`
-	Samples    int     `json:"samples"`
-	Typical    float64 `json:"typical_gb_per_s"`           // median of the healthy samples
-	Noise      float64 `json:"noise_gb_per_s"`             // robust standard deviation
-	Slow       float64 `json:"slow_gb_per_s"`              // threshold for a port
-	SlowPair   float64 `json:"odd_gb_per_s"`               // threshold for a single pair, whose noise must not flag a path
-	Absolute   float64 `json:"limit_gb_per_s,omitempty"`   // absolute limit; 0 if there is none
-	Relative   bool    `json:"relative"`                   // nodes are also judged against each other
-	Below      bool    `json:"typical_is_below,omitempty"` // the typical pair is below the limit
-	Noisy      bool    `json:"noisy,omitempty"`            // the samples are too noisy to judge nodes against each other
-	Reasoning  string  `json:"slow_is"`                    // describes the threshold Slow
-	source     string  // of the absolute limit
-	margin     float64 // fraction below Typical from which a sample is slow
-	fewNodes   bool    // fewer than minNodes nodes were measured
-	undirected bool    // see Table.Undirected
+	Direction  Direction `json:"way"`
+	Samples    int       `json:"samples"`
+	Typical    float64   `json:"typical_gb_per_s"`           // median of the healthy samples
+	Noise      float64   `json:"noise_gb_per_s"`             // robust standard deviation
+	Slow       float64   `json:"slow_gb_per_s"`              // threshold for a port
+	SlowPair   float64   `json:"odd_gb_per_s"`               // threshold for a single pair, whose noise must not flag a path
+	Absolute   float64   `json:"limit_gb_per_s,omitempty"`   // absolute limit; 0 if there is none
+	Relative   bool      `json:"relative"`                   // nodes are also judged against each other
+	Below      bool      `json:"typical_is_below,omitempty"` // the typical pair is below the limit
+	Noisy      bool      `json:"noisy,omitempty"`            // the samples are too noisy to judge nodes against each other
+	Reasoning  string    `json:"slow_is"`                    // describes the threshold Slow
+	source     string    // of the absolute limit
+	margin     float64   // fraction below Typical from which a sample is slow
+	fewNodes   bool      // fewer than minNodes nodes were measured
+	undirected bool      // see Table.Undirected
 }
 
-// Label returns the way of the level in words, or "per pair" if its values have no direction.
-func (lv Level) Label() string { return lv.Way.label(lv.undirected) }
+// Label returns the direction of the level in words, or "per pair" if its values have no direction.
+func (lv Level) Label() string { return lv.Direction.label(lv.undirected) }
 
-// findLevel returns the level of way w, or false if it has no samples. The healthy samples may be a minority. A
+// findLevel returns the level of direction w, or false if it has no samples. The healthy samples may be a minority. A
 // port's best sample shows what the port can do, so the level is sought near the median of those.
-func (t *Table) findLevel(w Way, l Limits) (Level, bool) {
+func (t *Table) findLevel(w Direction, l Limits) (Level, bool) {
 	best := make([]float64, len(t.Nodes)*t.Rails*int(numSides))
 	all := make([]float64, 0, len(t.Bandwidth))
 	for i := range t.Bandwidth {
 		s := &t.Bandwidth[i]
-		if s.Way != w {
+		if s.Direction != w {
 			continue
 		}
 		all = append(all, s.Value)
@@ -108,7 +108,7 @@ func (t *Table) findLevel(w Way, l Limits) (Level, bool) {
 			healthy = worked
 		}
 	}
-	lv := Level{Way: w, undirected: t.Undirected, Samples: len(all), Typical: median(healthy), Absolute: limit}
+	lv := Level{Direction: w, undirected: t.Undirected, Samples: len(all), Typical: median(healthy), Absolute: limit}
 	lv.Noise = stdDev(healthy, lv.Typical)
 	lv.Below = lv.Absolute > 0 && lv.Typical < lv.Absolute
 	lv.fewNodes = nodes < minNodes

@@ -18,7 +18,7 @@ const beyondNoise = 0.6
 // An example is a port that fell back to a hundredth of its rate.
 const severeShare = 0.1
 
-// locator holds the state of the analysis of one Way.
+// locator holds the state of the analysis of one Direction.
 type locator struct {
 	t             *Table
 	lv            Level
@@ -40,7 +40,7 @@ type locator struct {
 	report        *Report
 }
 
-// locate finds the culprits among the routes of one Way.
+// locate finds the culprits among the routes of one Direction.
 func (t *Table) locate(lv Level, routes []route, before []*partition, few bool) *locator {
 	c := &locator{
 		t: t, sparse: few, earlier: before, lv: lv, routes: routes, report: &Report{},
@@ -53,7 +53,7 @@ func (t *Table) locate(lv Level, routes []route, before []*partition, few bool) 
 		}
 	}
 	slow := c.slowLeafPairs()
-	c.observed = t.observations(lv.Way, func(s *Sample) bool {
+	c.observed = t.observations(lv.Direction, func(s *Sample) bool {
 		a, b := t.leaf(s.A), t.leaf(s.B)
 		return gapOf(c.partitions, s.A, s.B, s.Rail) != nil || len(slow) > 0 && slow[leafPairOf(a, b)]
 	})
@@ -153,7 +153,7 @@ func (c *locator) flag(cu Culprit, units []int) {
 	for _, u := range units {
 		c.explained[u] = true
 	}
-	cu.Want, cu.Way, cu.OneMachine, cu.GPUs = c.lv.Slow, c.lv.Way, c.t.OneMachine, c.t.GPUs
+	cu.Want, cu.Direction, cu.OneMachine, cu.GPUs = c.lv.Slow, c.lv.Direction, c.t.OneMachine, c.t.GPUs
 	cu.undirected = c.t.Undirected
 	if c.lv.Noisy && (c.lv.Absolute == 0 || c.lv.Below) && cu.Kind != All &&
 		(cu.GBps > beyondNoise*c.lv.Slow || c.lv.TooFewNodes() && cu.GBps > severeShare*c.lv.Typical) {

@@ -16,16 +16,16 @@ const maxInSummary = 3
 func (r *Report) MatrixVerdicts(t *Table) []straggler.PairVerdict {
 	var verdicts []straggler.PairVerdict
 	for _, w := range directions() {
-		if !slices.ContainsFunc(t.Bandwidth, func(s Sample) bool { return s.Way == w }) {
+		if !slices.ContainsFunc(t.Bandwidth, func(s Sample) bool { return s.Direction == w }) {
 			continue
 		}
 		// A part that is slow in one direction is left out of the bidirectional analysis, but is slow there too.
-		culprits := slices.DeleteFunc(slices.Clone(r.Culprits), func(c Culprit) bool { return c.Way > w || !c.established() })
+		culprits := slices.DeleteFunc(slices.Clone(r.Culprits), func(c Culprit) bool { return c.Direction > w || !c.established() })
 		v := straggler.PairVerdict{
 			Title: t.Title, Bidirectional: w == Both,
 			Passed: r.Verdict() == reports.Pass, Summary: r.summary(t, culprits), Nodes: slowNodes(t, culprits, w),
 		}
-		if i := slices.IndexFunc(r.Levels, func(lv Level) bool { return lv.Way == w }); i >= 0 {
+		if i := slices.IndexFunc(r.Levels, func(lv Level) bool { return lv.Direction == w }); i >= 0 {
 			v.Typical, v.SlowBelow = r.Levels[i].Typical, r.Levels[i].Slow
 		}
 		verdicts = append(verdicts, v)
@@ -94,7 +94,7 @@ func (t *Table) portName(c *Culprit) string {
 }
 
 // slowNodes returns the nodes whose row or column a matrix highlights.
-func slowNodes(t *Table, culprits []Culprit, w Way) []straggler.SlowNode {
+func slowNodes(t *Table, culprits []Culprit, w Direction) []straggler.SlowNode {
 	var nodes []straggler.SlowNode
 	for i, name := range t.Nodes {
 		n := straggler.SlowNode{Index: i}

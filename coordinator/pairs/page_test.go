@@ -16,7 +16,7 @@ func sixNodes(slow float64) *Table {
 	for a := range 6 {
 		t.Nodes = append(t.Nodes, fmt.Sprintf("gpu-%02d", a+1))
 		for b := range a {
-			s := Sample{A: b, B: a, Way: Both, Value: 49}
+			s := Sample{A: b, B: a, Direction: Both, Value: 49}
 			if a == 3 || b == 3 {
 				s.Value = slow
 			}

@@ -38,7 +38,7 @@ func showsGap(routes tally) bool { return routes.slow >= minGapPairs && routes.n
 // add counts the route r, which goes from group b to group a if reversed is set.
 func (g *gap) add(r *route, reversed bool, lv *Level) {
 	slow := r.value() < lv.SlowPair
-	if reversed && lv.Way == OneWay {
+	if reversed && lv.Direction == OneWay {
 		g.backward = g.backward.plus(slow)
 	} else {
 		g.forward = g.forward.plus(slow)
@@ -76,7 +76,7 @@ func (c *locator) findPartitions() {
 
 // findPartition returns the partition on one rail, or on all rails if rail is -1. It returns nil if there is none.
 func (c *locator) findPartition(rail int) *partition {
-	if p := c.findPartitionBy(rail, false); p != nil || c.lv.Way == Both {
+	if p := c.findPartitionBy(rail, false); p != nil || c.lv.Direction == Both {
 		return p
 	}
 	return c.findPartitionBy(rail, true)
@@ -161,7 +161,7 @@ func (c *locator) proposeGroupProbes(met *components, rail int) bool {
 	pairs := met.pairsToMeasure()
 	if len(c.report.Together) == 0 { // otherwise the nodes are taken by another rail's pairs
 		for _, x := range pairs {
-			c.report.Together = append(c.report.Together, c.t.probe(x[0], x[1], max(rail, 0), c.lv.Way))
+			c.report.Together = append(c.report.Together, c.t.probe(x[0], x[1], max(rail, 0), c.lv.Direction))
 		}
 	}
 	return len(pairs) == 0
@@ -360,7 +360,7 @@ func (p *partition) findGaps(c *locator) {
 	slices.SortFunc(p.gaps, func(x, y *gap) int { return cmp.Or(x.a-y.a, x.b-y.b) })
 }
 
-// gap returns the gap between two nodes, from this Way or the earlier one, or nil.
+// gap returns the gap between two nodes, from this Direction or the earlier one, or nil.
 func (c *locator) gap(a, b, rail int) *gap {
 	if g := gapOf(c.partitions, a, b, rail); g != nil {
 		return g

@@ -25,7 +25,7 @@ func (c *locator) flagPaths() {
 		if gapOf(c.partitions, r.a, r.b, r.rail) != nil {
 			continue
 		}
-		us := c.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Way: c.lv.Way})
+		us := c.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Direction: c.lv.Direction})
 		if c.state[us[0]] != good || c.state[us[1]] != good {
 			continue
 		}
@@ -70,7 +70,7 @@ func (c *locator) flagPaths() {
 		named := c.slowestSaved(once)
 		slow = append(slices.DeleteFunc(slow, func(r *route) bool { return r.timesAlone == 0 }), named...)
 		for _, r := range slices.DeleteFunc(once, func(r *route) bool { return slices.Contains(named, r) }) {
-			c.report.Next = append(c.report.Next, c.t.probe(r.a, r.b, r.rail, c.lv.Way))
+			c.report.Next = append(c.report.Next, c.t.probe(r.a, r.b, r.rail, c.lv.Direction))
 		}
 	}
 	for _, r := range slow {
@@ -118,7 +118,7 @@ func (c *locator) flagPath(p indexPair, slow []*route) {
 		if c.t.Rails > 1 && !slices.Contains(cu.Rails, r.rail) {
 			cu.Rails = append(cu.Rails, r.rail)
 		}
-		p := c.t.probe(r.a, r.b, r.rail, c.lv.Way)
+		p := c.t.probe(r.a, r.b, r.rail, c.lv.Direction)
 		p.repeat = r.timesAlone > 0 && r.timesAlone < confirmations
 		cu.Try = append(cu.Try, p)
 	}
@@ -128,7 +128,7 @@ func (c *locator) flagPath(p indexPair, slow []*route) {
 		return
 	}
 	from, to := p.a, p.b
-	if len(dirs) == 1 && c.lv.Way == OneWay {
+	if len(dirs) == 1 && c.lv.Direction == OneWay {
 		cu.Side = sends.String()
 		for d := range dirs {
 			from, to = d.a, d.b
@@ -184,7 +184,7 @@ func (c *locator) flagPartlySlowPorts(routes, slow []*route) []*route {
 			for _, r := range slow {
 				if (r.a == n || r.b == n) && r.rail == rail {
 					mine, vs = append(mine, r), append(vs, r.value())
-					p := c.t.probe(r.a, r.b, r.rail, c.lv.Way)
+					p := c.t.probe(r.a, r.b, r.rail, c.lv.Direction)
 					p.repeat = r.timesAlone > 0
 					if r.timesAlone < confirmations {
 						try = append(try, p)
@@ -223,7 +223,7 @@ func (c *locator) flagPartlySlowPorts(routes, slow []*route) []*route {
 // couldBeChance reports whether some port of the cluster could be slow with this many partners by chance, given how
 // many of the other routes are slow.
 func (c *locator) couldBeChance(slow, partners, others, routes int) bool {
-	p := float64(len(sidesOf(c.lv.Way))*others) / float64(max(1, routes)) // a partner is slow if either direction is
+	p := float64(len(sidesOf(c.lv.Direction))*others) / float64(max(1, routes)) // a partner is slow if either direction is
 	likely := float64(len(c.t.Nodes) * c.t.Rails)
 	for i := range slow {
 		likely *= p * float64(partners-i) / float64(i+1)

@@ -58,7 +58,7 @@ func (c *locator) wholeNode(n int, slow map[int][]int) (bool, []int, string) {
 	measured, flagged := 0, map[side]int{}
 	for r := range c.t.Rails {
 		seen := false
-		for _, s := range sidesOf(c.lv.Way) {
+		for _, s := range sidesOf(c.lv.Direction) {
 			u := c.t.unit(n, r, s)
 			seen = seen || c.state[u] != unmeasured
 			if (c.state[u] == bad || c.state[u] == suspect) && !c.explained[u] {
@@ -71,8 +71,8 @@ func (c *locator) wholeNode(n int, slow map[int][]int) (bool, []int, string) {
 		}
 	}
 	for s, k := range flagged {
-		if k == measured && len(slow) >= (measured+1)/2 && (measured > 1 || len(flagged) == len(sidesOf(c.lv.Way))) {
-			if len(flagged) == len(sidesOf(c.lv.Way)) && (c.lv.Way == OneWay || !c.hasOneWaySamples()) {
+		if k == measured && len(slow) >= (measured+1)/2 && (measured > 1 || len(flagged) == len(sidesOf(c.lv.Direction))) {
+			if len(flagged) == len(sidesOf(c.lv.Direction)) && (c.lv.Direction == OneWay || !c.hasOneWaySamples()) {
 				return true, units, ""
 			}
 			return true, units, s.String()
@@ -92,7 +92,7 @@ func (c *locator) sideOf(us []int) string {
 
 // hasOneWaySamples reports whether the table has unidirectional samples.
 func (c *locator) hasOneWaySamples() bool {
-	return slices.ContainsFunc(c.t.Bandwidth, func(s Sample) bool { return s.Way == OneWay })
+	return slices.ContainsFunc(c.t.Bandwidth, func(s Sample) bool { return s.Direction == OneWay })
 }
 
 // withGoodPartners returns the observations of the units with good partners. These are the evidence against the
@@ -220,7 +220,7 @@ func (c *locator) flagUndecided() {
 					todo = append(todo, p)
 				}
 			}
-			if n, r, _ := c.t.splitUnit(u); c.lv.Way == OneWay { // the other side of the same port
+			if n, r, _ := c.t.splitUnit(u); c.lv.Direction == OneWay { // the other side of the same port
 				for _, s := range []side{sends, receives} {
 					if o := c.t.unit(n, r, s); !in[o] && !c.explained[o] && (c.state[o] == unexplainedSlow || c.state[o] == suspect) {
 						in[o] = true

@@ -7,15 +7,15 @@ import (
 
 // Probe is a proposed measurement.
 type Probe struct {
-	A      int    `json:"a"`
-	B      int    `json:"b"`
-	Rail   int    `json:"rail"`
-	Way    Way    `json:"way"`  // from A to B, or both directions
-	Name   string `json:"text"` // for display
-	repeat bool   // run it even if it has already run alone
+	A         int       `json:"a"`
+	B         int       `json:"b"`
+	Rail      int       `json:"rail"`
+	Direction Direction `json:"way"`  // from A to B, or both directions
+	Name      string    `json:"text"` // for display
+	repeat    bool      // run it even if it has already run alone
 }
 
-func (t *Table) probe(a, b, rail int, w Way) Probe {
+func (t *Table) probe(a, b, rail int, w Direction) Probe {
 	link := " with "
 	if w == OneWay {
 		link = " → "
@@ -24,7 +24,7 @@ func (t *Table) probe(a, b, rail int, w Way) Probe {
 	if t.Rails > 1 {
 		s += fmt.Sprintf(" rail %d", rail)
 	}
-	return Probe{A: a, B: b, Rail: rail, Way: w, Name: s}
+	return Probe{A: a, B: b, Rail: rail, Direction: w, Name: s}
 }
 
 // maxProbes is the most measurements that a report proposes. More suspects cannot be settled pair by pair.
@@ -74,7 +74,7 @@ func (c *locator) propose(node, partner, rail int, s side) {
 	if s == receives {
 		node, partner = partner, node
 	}
-	c.report.Next = append(c.report.Next, c.t.probe(node, partner, rail, c.lv.Way))
+	c.report.Next = append(c.report.Next, c.t.probe(node, partner, rail, c.lv.Direction))
 }
 
 // dedupProbes collects the culprits' probes in r.Next, and removes duplicates and those that have already run.
@@ -85,16 +85,16 @@ func (r *Report) dedupProbes(t *Table) {
 	done := map[Probe]bool{}
 	for _, s := range t.Bandwidth {
 		if s.Alone {
-			done[Probe{A: s.A, B: s.B, Rail: s.Rail, Way: s.Way}] = true
-			if s.Way == Both {
-				done[Probe{A: s.B, B: s.A, Rail: s.Rail, Way: s.Way}] = true
+			done[Probe{A: s.A, B: s.B, Rail: s.Rail, Direction: s.Direction}] = true
+			if s.Direction == Both {
+				done[Probe{A: s.B, B: s.A, Rail: s.Rail, Direction: s.Direction}] = true
 			}
 		}
 	}
 	var next []Probe
 	again := map[Probe]bool{}
 	for _, p := range r.Next {
-		k := Probe{A: p.A, B: p.B, Rail: p.Rail, Way: p.Way}
+		k := Probe{A: p.A, B: p.B, Rail: p.Rail, Direction: p.Direction}
 		if (!done[k] || p.repeat && !again[k]) && len(next) < maxProbes {
 			done[k], again[k] = true, true
 			next = append(next, p)
@@ -143,7 +143,7 @@ func (c *locator) probesWithNewPartners(us []int) (try []Probe) {
 		if s == receives {
 			a, b = best, n
 		}
-		try = append(try, c.t.probe(a, b, r, c.lv.Way))
+		try = append(try, c.t.probe(a, b, r, c.lv.Direction))
 	}
 	return try
 }
@@ -155,7 +155,7 @@ func (c *locator) repeatProbes(us []int) (try []Probe) {
 		for _, m := range c.observed[u] {
 			p, _, _ := c.t.splitUnit(int(m.partner))
 			if m.value < c.lv.Slow && s != receives && len(try) < 4 {
-				try = append(try, c.t.probe(n, p, r, c.lv.Way))
+				try = append(try, c.t.probe(n, p, r, c.lv.Direction))
 			}
 		}
 	}
@@ -171,7 +171,7 @@ func (c *locator) proposeWithinLeaves() {
 		for _, ns := range p.members {
 			for i, n := range ns {
 				for r := range c.t.Rails {
-					for _, s := range sidesOf(c.lv.Way) {
+					for _, s := range sidesOf(c.lv.Direction) {
 						if c.state[c.t.unit(n, r, s)] == unmeasured && (p.rail < 0 || p.rail == r) && len(ns) > 1 {
 							c.propose(n, ns[(i+1)%len(ns)], r, s)
 						}

@@ -35,7 +35,7 @@ type Culprit struct {
 	Side            string          `json:"side,omitempty"`  // Sending, Receiving or BothSides; "" for every direction
 	Verdict         reports.Verdict `json:"verdict"`
 	Confidence      string          `json:"sure"` // confidence: "high", "medium" or "low"
-	Way             Way             `json:"way"`  // of the tests in which it is slow
+	Direction       Direction       `json:"way"`  // of the tests in which it is slow
 	GBps            float64         `json:"gb_per_s"`
 	Want            float64         `json:"want_gb_per_s"`
 	Why             []string        `json:"why"`
@@ -54,8 +54,8 @@ type Culprit struct {
 	undirected bool // see Table.Undirected
 }
 
-// Label returns the way in which the culprit is slow in words, or "per pair" if the values have no direction.
-func (c *Culprit) Label() string { return c.Way.label(c.undirected) }
+// Label returns the direction in which the culprit is slow in words, or "per pair" if the values have no direction.
+func (c *Culprit) Label() string { return c.Direction.label(c.undirected) }
 
 // Latency describes the small-message latency of a slow port. It is "" if unknown.
 type Latency string

@@ -81,9 +81,9 @@ func FromResults(results []reports.Result) (*Table, []string, error) {
 // samplesOf returns the samples of a pair test: GB/s, or seconds if it measures latency.
 func samplesOf(r reports.Result) (samples []Sample) {
 	for i, p := range r.Pairs {
-		s := Sample{A: p.A, B: p.B, Rail: p.Rail, Way: Both, Alone: len(r.Pairs) == 1, Value: FailedGBps}
+		s := Sample{A: p.A, B: p.B, Rail: p.Rail, Direction: Both, Alone: len(r.Pairs) == 1, Value: FailedGBps}
 		if r.Root != nil {
-			s.Way = OneWay
+			s.Direction = OneWay
 			if *r.Root == 1 {
 				s.A, s.B = s.B, s.A
 			}
@@ -187,11 +187,11 @@ func newestOfHistory(results []reports.Result) []reports.Result {
 	if i < 0 || results[i].Verb != reports.WatchVerb && results[i].Verb != reports.RunVerb {
 		return results
 	}
-	type way struct {
+	type path struct {
 		a, b       string
 		rail, root int
 	}
-	last, hosts, had := results[i], []string{}, map[way]int{}
+	last, hosts, had := results[i], []string{}, map[path]int{}
 	kind := KindOf(results)
 	at := func(host string) int {
 		n := slices.Index(hosts, host)
@@ -209,7 +209,7 @@ func newestOfHistory(results []reports.Result) []reports.Result {
 		var ps []reports.Pair
 		var times []float64
 		for k, p := range r.Pairs {
-			w := way{r.Hosts[p.A], r.Hosts[p.B], p.Rail, *r.Root}
+			w := path{r.Hosts[p.A], r.Hosts[p.B], p.Rail, *r.Root}
 			if w.a > w.b {
 				w.a, w.b, w.root = w.b, w.a, 1-w.root
 			}

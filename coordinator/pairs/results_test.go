@@ -29,7 +29,7 @@ func TestFromResults(t *testing.T) {
 		t.Fatalf("%+v, %q", table, notes)
 	}
 	back := table.Bandwidth[1]
-	if back.A != 1 || back.B != 0 || back.Way != OneWay || back.Rail != 2 || !back.Alone || back.Value < 4.29 || back.Value > 4.3 {
+	if back.A != 1 || back.B != 0 || back.Direction != OneWay || back.Rail != 2 || !back.Alone || back.Value < 4.29 || back.Value > 4.3 {
 		t.Errorf("%+v; expected 4.29 GB/s from the second node to the first", back)
 	}
 	if _, _, err := FromResults([]reports.Result{{Scope: "global"}}); !errors.Is(err, ErrNoPairs) {

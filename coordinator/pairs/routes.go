@@ -15,8 +15,8 @@ type route struct {
 // value returns the best bandwidth of the route, since interference only ever slows a measurement.
 func (r *route) value() float64 { return max(r.alone, r.concurrent) }
 
-// routes merges the samples of way w into routes, sorted by node pair, then rail.
-func (t *Table) routes(w Way) []route {
+// routes merges the samples of direction w into routes, sorted by node pair, then rail.
+func (t *Table) routes(w Direction) []route {
 	order := t.SortedIndexes(w)
 	out := make([]route, 0, len(order))
 	key := func(i int32) railPath {
@@ -59,16 +59,16 @@ func bit(b bool) int {
 	return 0
 }
 
-// SortedIndexes returns the indexes of the bandwidth samples of way w, sorted by node pair, rail and direction.
+// SortedIndexes returns the indexes of the bandwidth samples of direction w, sorted by node pair, rail and direction.
 // There may be millions, so it uses a radix sort and moves the keys along with the indexes.
-func (t *Table) SortedIndexes(w Way) []int32 {
+func (t *Table) SortedIndexes(w Direction) []int32 {
 	type keyed struct {
 		key    [3]int32
 		sample int32
 	}
 	at := make([]keyed, 0, len(t.Bandwidth))
 	for i := range t.Bandwidth {
-		if s := &t.Bandwidth[i]; s.Way == w {
+		if s := &t.Bandwidth[i]; s.Direction == w {
 			railAndDirection := 2*s.Rail + bit(w == OneWay && s.A > s.B)
 			key := [3]int32{int32(railAndDirection), int32(max(s.A, s.B)), int32(min(s.A, s.B))} // one digit per pass
 			at = append(at, keyed{key, int32(i)})

@@ -84,7 +84,7 @@ func (f *leafFabric) shares(flows [][2]int, rail int) []float64 {
 }
 
 // test measures the pairs at once on the rails from first up to end.
-func (f *leafFabric) test(pairs [][2]int, w Way, first, end int) {
+func (f *leafFabric) test(pairs [][2]int, w Direction, first, end int) {
 	f.tests++
 	flows := slices.Clone(pairs)
 	if w == Both {
@@ -111,7 +111,7 @@ func reversed(pairs [][2]int) (out [][2]int) {
 	return out
 }
 
-func (f *leafFabric) measure(pairs [][2]int, w Way) error {
+func (f *leafFabric) measure(pairs [][2]int, w Direction) error {
 	f.test(pairs, w, 0, f.rails)
 	if w == OneWay {
 		f.test(reversed(pairs), w, 0, f.rails)
@@ -140,7 +140,7 @@ func (f *leafFabric) run(t *testing.T) (r *Report, extra int) {
 			break
 		}
 		for _, p := range r.Next {
-			f.test([][2]int{{p.A, p.B}}, p.Way, p.Rail, p.Rail+1)
+			f.test([][2]int{{p.A, p.B}}, p.Direction, p.Rail, p.Rail+1)
 		}
 	}
 	return r, f.tests - regular
@@ -229,7 +229,7 @@ func TestContendedPortsDoNotPass(t *testing.T) {
 		_ = f.measure(round, Both)
 	}
 	left := 4
-	err := Survey(f.table, f.limit, func(pairs [][2]int, w Way) error {
+	err := Survey(f.table, f.limit, func(pairs [][2]int, w Direction) error {
 		left--
 		if left < 0 {
 			return io.EOF

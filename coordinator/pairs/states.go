@@ -31,7 +31,7 @@ func (t *Table) splitUnit(u int) (node, rail int, s side) {
 
 // units returns the two units that a sample tests.
 func (t *Table) units(s Sample) [2]int {
-	if s.Way == Both {
+	if s.Direction == Both {
 		return [2]int{t.unit(s.A, s.Rail, duplex), t.unit(s.B, s.Rail, duplex)}
 	}
 	return [2]int{t.unit(s.A, s.Rail, sends), t.unit(s.B, s.Rail, receives)}
@@ -57,14 +57,14 @@ type observation struct {
 	value   float64
 }
 
-// observations returns the observations of each unit for way w. It leaves out samples across a gap, which are no
+// observations returns the observations of each unit for direction w. It leaves out samples across a gap, which are no
 // evidence about the units.
-func (t *Table) observations(w Way, across func(*Sample) bool) [][]observation {
+func (t *Table) observations(w Direction, across func(*Sample) bool) [][]observation {
 	units := len(t.Nodes) * t.Rails * int(numSides)
 	count := make([]int, units)
 	all := 0
 	for i := range t.Bandwidth {
-		if s := &t.Bandwidth[i]; s.Way == w && !across(s) {
+		if s := &t.Bandwidth[i]; s.Direction == w && !across(s) {
 			u := t.units(*s)
 			count[u[0]]++
 			count[u[1]]++
@@ -77,7 +77,7 @@ func (t *Table) observations(w Way, across func(*Sample) bool) [][]observation {
 		met[u], storage = storage[:0:n], storage[n:]
 	}
 	for i := range t.Bandwidth {
-		if s := &t.Bandwidth[i]; s.Way == w && !across(s) {
+		if s := &t.Bandwidth[i]; s.Direction == w && !across(s) {
 			u := t.units(*s)
 			addObservation(&met[u[0]], u[1], s)
 			addObservation(&met[u[1]], u[0], s)
@@ -191,7 +191,7 @@ func (s side) opposite() side {
 	return duplex
 }
 
-func sidesOf(w Way) []side {
+func sidesOf(w Direction) []side {
 	if w == Both {
 		return []side{duplex}
 	}

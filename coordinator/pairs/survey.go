@@ -9,7 +9,7 @@ import (
 
 // MeasureFunc tests disjoint pairs of nodes at once, on every rail, and adds the samples to the table. For OneWay it
 // tests each direction in turn.
-type MeasureFunc func(pairs [][2]int, w Way) error
+type MeasureFunc func(pairs [][2]int, w Direction) error
 
 // Bounds on the extra tests of a survey.
 const (
@@ -78,7 +78,7 @@ func match(nodes []int, suits func(a, b int) bool) (round [][2]int) {
 // slowestRound returns the bidirectional test with the most samples below level on one rail, and those samples.
 func slowestRound(tests []roundTest, rails int, level float64) (round roundTest, slow []Sample) {
 	for _, x := range tests {
-		if x.way != Both {
+		if x.direction != Both {
 			continue
 		}
 		byRail := make([][]Sample, rails)

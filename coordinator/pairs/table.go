@@ -6,21 +6,21 @@ import (
 	"busbw/reports"
 )
 
-// Way is the direction mode of a test: unidirectional or bidirectional.
-type Way uint8
+// Direction is how the data of a test flows: unidirectional or bidirectional.
+type Direction uint8
 
 const (
-	OneWay Way = iota // from A to B
-	Both              // both directions at once; A and B are interchangeable
+	OneWay Direction = iota // from A to B
+	Both                    // both directions at once; A and B are interchangeable
 )
 
 // directions returns both modes, in the order in which they are judged.
-func directions() []Way { return []Way{OneWay, Both} }
+func directions() []Direction { return []Direction{OneWay, Both} }
 
-func (w Way) String() string { return [...]string{"one way", "both ways"}[w] }
+func (w Direction) String() string { return [...]string{"one way", "both ways"}[w] }
 
-// label returns the words that follow a bandwidth of this way in a report.
-func (w Way) label(undirected bool) string {
+// label returns the words that follow a bandwidth of this direction in a report.
+func (w Direction) label(undirected bool) string {
 	if undirected && w == Both {
 		return "per pair"
 	}
@@ -28,13 +28,13 @@ func (w Way) label(undirected bool) string {
 }
 
 // MarshalText implements encoding.TextMarshaler.
-func (w Way) MarshalText() ([]byte, error) { return []byte(w.String()), nil }
+func (w Direction) MarshalText() ([]byte, error) { return []byte(w.String()), nil }
 
 // Sample is one measured transfer between two nodes.
 type Sample struct {
 	A, B       int // indexes into Table.Nodes
 	Rail       int // index of the NIC on both nodes
-	Way        Way
+	Direction  Direction
 	Alone      bool    // nothing else ran at the same time
 	Test       int     // samples with the same number ran at the same time; 0 if unknown
 	Value      float64 // GB/s per direction, or seconds in Table.Latency

@@ -119,7 +119,7 @@ func writeFinding(b *strings.Builder, f reports.Finding, color bool) {
 	}
 }
 
-// PageTables returns the bandwidths of each way for the HTML report.
+// PageTables returns the bandwidths of each direction for the HTML report.
 func (t *Table) PageTables() (out []reports.PairTable) {
 	for _, w := range directions() {
 		p := reports.PairTable{Title: t.Title, Nodes: t.Nodes, Both: w == Both, Undirected: t.Undirected, GBps: map[[3]int]float64{}}
@@ -143,7 +143,7 @@ func colorize(s string, fail bool) string {
 	return "\x1b[33m" + s + "\x1b[0m"
 }
 
-// writeMatrix writes the matrix of one rail and way: as numbers if they fit, else as a heat map.
+// writeMatrix writes the matrix of one rail and direction: as numbers if they fit, else as a heat map.
 func (t *Table) writeMatrix(b *strings.Builder, lv Level, rail int, color bool) {
 	n := len(t.Nodes)
 	if n > maxHeatMapNodes {
@@ -154,12 +154,12 @@ func (t *Table) writeMatrix(b *strings.Builder, lv Level, rail int, color bool) 
 	}
 	cells := map[indexPair]float64{}
 	again := false
-	for _, r := range t.routes(lv.Way) {
+	for _, r := range t.routes(lv.Direction) {
 		if r.rail != rail {
 			continue
 		}
 		cells[indexPair{r.a, r.b}] = r.value()
-		if lv.Way == Both {
+		if lv.Direction == Both {
 			cells[indexPair{r.b, r.a}] = r.value()
 		}
 		again = again || r.timesAlone > 0 && r.concurrent > 0
@@ -172,7 +172,7 @@ func (t *Table) writeMatrix(b *strings.Builder, lv Level, rail int, color bool) 
 		fmt.Fprintf(b, "rail %d, ", rail)
 	}
 	fmt.Fprintf(b, "%s, GB/s", lv.Label())
-	if lv.Way == OneWay {
+	if lv.Direction == OneWay {
 		b.WriteString(" (row sends to column)")
 	}
 	if again {

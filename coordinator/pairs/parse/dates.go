@@ -321,8 +321,8 @@ func (t *draft) hiddenValues() (notes []string) {
 	repeated, hidden := make([]int, len(t.Nodes)*t.Rails), make([]int, len(t.Nodes)*t.Rails)
 	var slow, fast *pairs.Sample // of the pair that differs most
 	n := 0
-	for _, way := range []pairs.Way{pairs.OneWay, pairs.Both} {
-		order := t.SortedIndexes(way)
+	for _, direction := range []pairs.Direction{pairs.OneWay, pairs.Both} {
+		order := t.SortedIndexes(direction)
 		for from, to := 0, 0; from < len(order); from = to {
 			low, high := &t.Bandwidth[order[from]], &t.Bandwidth[order[from]]
 			for ; to < len(order) && samePair(low, &t.Bandwidth[order[to]]); to++ {
@@ -364,5 +364,5 @@ func (t *draft) hiddenValues() (notes []string) {
 }
 
 func samePair(a, b *pairs.Sample) bool {
-	return a.Rail == b.Rail && (a.A == b.A && a.B == b.B || a.Way == pairs.Both && a.A == b.B && a.B == b.A)
+	return a.Rail == b.Rail && (a.A == b.A && a.B == b.B || a.Direction == pairs.Both && a.A == b.B && a.B == b.A)
 }

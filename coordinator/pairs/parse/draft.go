@@ -74,7 +74,7 @@ func (t *draft) addByIndex(a, b int, v entry) error {
 		t.failed = append(t.failed, len(t.Bandwidth))
 	}
 	t.Rails = max(t.Rails, v.rail+1)
-	t.Bandwidth = append(t.Bandwidth, pairs.Sample{A: a, B: b, Rail: v.rail, Way: pairs.Both, Value: v.gbps, Annotation: v.annotation})
+	t.Bandwidth = append(t.Bandwidth, pairs.Sample{A: a, B: b, Rail: v.rail, Direction: pairs.Both, Value: v.gbps, Annotation: v.annotation})
 	return nil
 }
 
@@ -117,7 +117,7 @@ func (r *parser) inferDirection(t *draft) {
 		}
 	} else {
 		for i := range t.Bandwidth {
-			t.Bandwidth[i].Way = pairs.OneWay
+			t.Bandwidth[i].Direction = pairs.OneWay
 		}
 	}
 	if !slices.Contains(r.notes, how) {

@@ -29,7 +29,7 @@ type document struct {
 	Nodes []string
 	Pairs []struct {
 		A, B, Rail int
-		Way        string
+		Direction  string   `json:"way"`
 		GBps       *float64 `json:"gb_per_s"`
 		Alone      bool
 	}
@@ -43,9 +43,9 @@ func (d *document) tables() (out []*pairs.Table) {
 		if p.GBps == nil {
 			return nil
 		}
-		s := pairs.Sample{A: p.A, B: p.B, Rail: p.Rail, Way: pairs.Both, Value: *p.GBps, Alone: p.Alone}
-		if p.Way == pairs.OneWay.String() {
-			s.Way = pairs.OneWay
+		s := pairs.Sample{A: p.A, B: p.B, Rail: p.Rail, Direction: pairs.Both, Value: *p.GBps, Alone: p.Alone}
+		if p.Direction == pairs.OneWay.String() {
+			s.Direction = pairs.OneWay
 		}
 		t.Rails = max(t.Rails, p.Rail+1)
 		t.Bandwidth = append(t.Bandwidth, s)

@@ -25,11 +25,11 @@ var ErrNoPerfPairs = errors.New("no pair in the output of perftest: expected a b
 
 // perfRun is the result of one perftest run.
 type perfRun struct {
-	test     string // equal for comparable runs
-	way      pairs.Way
-	gbps     map[int64]float64 // by size
-	failed   string
-	unusable bool // a latency or loopback test
+	test      string // equal for comparable runs
+	direction pairs.Direction
+	gbps      map[int64]float64 // by size
+	failed    string
+	unusable  bool // a latency or loopback test
 }
 
 func perfRuns(results []reports.Result) map[string]perfRun {
@@ -44,7 +44,7 @@ func perfRuns(results []reports.Result) map[string]perfRun {
 				run.test += ", " + n + " queue pairs"
 			}
 			if r.Config["bidirectional"] != "" {
-				run.test, run.way = run.test+", bidirectional", pairs.Both
+				run.test, run.direction = run.test+", bidirectional", pairs.Both
 			}
 		}
 		if r.Stated != nil && r.Stated.Algbw != nil {
@@ -147,8 +147,8 @@ func (p *perfPair) ports(devices []string) (ports [][2]string) {
 // addPerftestTable adds the table of one test. Runs with results must come first in list, because a failure counts
 // only for a pair without a result.
 func (o *Runs) addPerftestTable(test string, list []perfPair, runs map[string]perfRun) error {
-	way, size, devices := runs[list[0].run].way, commonSize(list, runs), devicesOf(list)
-	d := &draft{Table: &pairs.Table{Rails: 1, Title: test, Undirected: way == pairs.Both, Saved: true}, index: map[string]int{}}
+	direction, size, devices := runs[list[0].run].direction, commonSize(list, runs), devicesOf(list)
+	d := &draft{Table: &pairs.Table{Rails: 1, Title: test, Undirected: direction == pairs.Both, Saved: true}, index: map[string]int{}}
 	met := map[[2]string]bool{}
 	var short []string
 	for _, p := range list {
@@ -176,7 +176,7 @@ func (o *Runs) addPerftestTable(test string, list []perfPair, runs map[string]pe
 		}
 	}
 	for i := range d.Bandwidth {
-		d.Bandwidth[i].Way = way
+		d.Bandwidth[i].Direction = direction
 	}
 	r := &parser{}
 	r.foldDevices(d)
@@ -184,7 +184,7 @@ func (o *Runs) addPerftestTable(test string, list []perfPair, runs map[string]pe
 	o.Tables, o.Notes = append(o.Tables, d.Table), slices.Concat(o.Notes, r.notes, d.hiddenValues())
 	if size > 0 {
 		note := fmt.Sprintf("%s: perftest's average at %d B", test, size)
-		if way == pairs.Both {
+		if direction == pairs.Both {
 			note += ", halved to give the bandwidth per direction"
 		} else if slices.ContainsFunc(list, func(p perfPair) bool { return p.guessed }) {
 			note += "; the first node named is assumed to be the client; otherwise, swap sending and receiving"
