@@ -376,7 +376,8 @@ func (in *Input) Attachments(why []Diagnosis) reports.Attachments {
 	return a
 }
 
-// AttachmentsOfResults is like Around for stored results. It is empty if they contain no pair test.
+// AttachmentsOfResults judges the pair tests in stored results, and returns their conclusion, findings and diagnoses.
+// It is empty if the results contain no pair test.
 func AttachmentsOfResults(results []reports.Result) reports.Attachments {
 	t, _, err := pairs.FromResults(results)
 	if err != nil {

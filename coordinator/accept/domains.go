@@ -32,9 +32,9 @@ func domainSizes(nodes []string, domains map[string]string) []int {
 	return slices.AppendSeq(alone, maps.Values(count))
 }
 
-// domainOf returns the Limit.Domain that holds for a figure. If no node reports its domain, as in a log, the nodes
+// domainOf returns the Limit.Domain that holds for a measurement. If no node reports its domain, as in a log, the nodes
 // are taken to fill as few domains as possible.
-func (p *Profile) domainOf(g *figure, domains map[string]string) string {
+func (p *Profile) domainOf(g *measurement, domains map[string]string) string {
 	if p.domainNodes() < 2 || g.nodes < 2 {
 		return ""
 	}
@@ -53,11 +53,11 @@ func (p *Profile) domainOf(g *figure, domains map[string]string) string {
 }
 
 // domainFindings judges the nodes of an acceptance as parts of NVLink domains, if the profile has such domains.
-func (in *Input) domainFindings(figures []figure) []reports.Finding {
+func (in *Input) domainFindings(measurements []measurement) []reports.Finding {
 	if in.Profile.domainNodes() < 2 || len(in.Nodes) < 2 {
 		return nil
 	}
-	out := mnnvlFindings(figures)
+	out := mnnvlFindings(measurements)
 	if len(out) == 0 {
 		out = append(out, reports.Finding{ID: findingid.Limit, Verdict: reports.Unknown, Subject: mnnvlSubject,
 			Got: "no log of NCCL shows the transport between two nodes of one domain", Want: mnnvlWant})
@@ -87,10 +87,10 @@ const (
 )
 
 // mnnvlFindings judges the transports that NCCL logged between nodes of one NVLink domain.
-func mnnvlFindings(figures []figure) []reports.Finding {
+func mnnvlFindings(measurements []measurement) []reports.Finding {
 	f := reports.Finding{ID: findingid.Limit, Verdict: reports.Pass, Subject: mnnvlSubject, Want: mnnvlWant}
 	without := map[string]bool{}
-	for _, g := range figures {
+	for _, g := range measurements {
 		transports := g.result.Effective[reports.NCCLTransports]
 		switch {
 		case g.domain == "" || transports == "":

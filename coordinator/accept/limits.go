@@ -64,20 +64,20 @@ func (l *Limit) appliesToPairs(link, memory string, bytes int64) bool {
 // for another set of nodes, or another limit judged the same pair test.
 func (in *Input) limitFindings() (out []reports.Finding) {
 	p := in.Profile
-	figures := in.figures()
+	measurements := in.measurements()
 	for i := range p.Limits {
 		l := &p.Limits[i]
 		if _, err := collectives.ParseOp(l.Test); err != nil {
 			out = append(out, in.otherLimit(l)...)
 			continue
 		}
-		judged := l.pick(figures, true)
+		judged := l.pick(measurements, true)
 		out = append(out, p.collectiveFindings(l, judged)...)
 		if len(judged) == 0 && in.needs(l) {
 			out = append(out, l.unmeasured("not measured"))
 		}
 	}
-	return append(out, in.domainFindings(figures)...)
+	return append(out, in.domainFindings(measurements)...)
 }
 
 // needs reports whether the acceptance should have measured a limit on an operation.
@@ -91,12 +91,12 @@ func (in *Input) needs(l *Limit) bool {
 
 // collectiveFindings returns a finding for each node in the intra scope. Otherwise it returns findings for the set:
 // one for each block that does not pass, and one for the slowest of those that do.
-func (p *Profile) collectiveFindings(l *Limit, figures []figure) (out []reports.Finding) {
-	var slowest *figure
+func (p *Profile) collectiveFindings(l *Limit, measurements []measurement) (out []reports.Finding) {
+	var slowest *measurement
 	passed := 0
-	for i := range figures {
-		g := &figures[i]
-		f := p.judgeFigure(l, g)
+	for i := range measurements {
+		g := &measurements[i]
+		f := p.judgeMeasurement(l, g)
 		switch {
 		case l.Scope == reports.IntraScope:
 		case f.Verdict == reports.Pass:
@@ -111,7 +111,7 @@ func (p *Profile) collectiveFindings(l *Limit, figures []figure) (out []reports.
 		out = append(out, f)
 	}
 	if slowest != nil {
-		f := p.judgeFigure(l, slowest)
+		f := p.judgeMeasurement(l, slowest)
 		if passed > 1 {
 			f.Got += fmt.Sprintf(", the slowest of %d blocks that reach the limit", passed)
 		}
@@ -120,8 +120,8 @@ func (p *Profile) collectiveFindings(l *Limit, figures []figure) (out []reports.
 	return out
 }
 
-// judgeFigure compares a figure with the limit for its size and ranks.
-func (p *Profile) judgeFigure(l *Limit, g *figure) reports.Finding {
+// judgeMeasurement compares a measurement with the limit for its size and ranks.
+func (p *Profile) judgeMeasurement(l *Limit, g *measurement) reports.Finding {
 	node := ""
 	if l.Scope == reports.IntraScope && len(g.hosts) == 1 {
 		node = g.hosts[0]
@@ -157,14 +157,14 @@ func JudgeBlocks(in Input) (out []Block) {
 	if in.Profile == nil {
 		return nil
 	}
-	figures := in.figures()
+	measurements := in.measurements()
 	for i := range in.Profile.Limits {
 		l := &in.Profile.Limits[i]
 		if l.Scope != reports.GlobalScope {
 			continue
 		}
-		for _, g := range l.pick(figures, true) {
-			f := in.Profile.judgeFigure(l, &g)
+		for _, g := range l.pick(measurements, true) {
+			f := in.Profile.judgeMeasurement(l, &g)
 			out = append(out, Block{Hosts: g.hosts, Op: g.op, Limit: l, GBps: g.gbps, Want: f.Want, Failed: f.Verdict == reports.Fail})
 		}
 	}

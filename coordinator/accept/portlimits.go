@@ -7,23 +7,23 @@ import (
 	"busbw/reports"
 )
 
-// portFigure is a bandwidth in GB/s or a latency in seconds of one port, with one partner.
-type portFigure struct {
+// portMeasurement is a bandwidth in GB/s or a latency in seconds of one port, with one partner.
+type portMeasurement struct {
 	owner string // the node, or the run of a log
 	node  string // "" in a log
 	port  string
 	value float64
 }
 
-// portFindings judges a limit on pairs or on loopback by the best figure of each port, so that a slow partner does
+// portFindings judges a limit on pairs or on loopback by the best measurement of each port, so that a slow partner does
 // not count against it. There is one finding for the worst port of each node, or for each test of a log.
 func (p *Profile) portFindings(l *Limit, results []reports.Result) (out []reports.Finding) {
-	better := func(a, b portFigure) bool { return (a.value < b.value) == (l.Test == latencyTest) }
+	better := func(a, b portMeasurement) bool { return (a.value < b.value) == (l.Test == latencyTest) }
 	type key struct{ owner, port string }
-	best := map[key]portFigure{}
+	best := map[key]portMeasurement{}
 	var ports []key
 	for i := range results {
-		for _, g := range l.portFigures(&results[i]) {
+		for _, g := range l.portMeasurements(&results[i]) {
 			k := key{g.owner, g.port}
 			old, seen := best[k]
 			if !seen {
@@ -34,7 +34,7 @@ func (p *Profile) portFindings(l *Limit, results []reports.Result) (out []report
 			}
 		}
 	}
-	worst := map[string]portFigure{}
+	worst := map[string]portMeasurement{}
 	var owners []string
 	for _, k := range ports {
 		old, seen := worst[k.owner]
@@ -59,12 +59,12 @@ func (p *Profile) portFindings(l *Limit, results []reports.Result) (out []report
 	return out
 }
 
-// portFigures returns the figures of a result to which the limit applies.
-func (l *Limit) portFigures(r *reports.Result) (out []portFigure) {
+// portMeasurements returns the measurements of a result to which the limit applies.
+func (l *Limit) portMeasurements(r *reports.Result) (out []portMeasurement) {
 	if r.Error != "" || r.HasWrongData() || portTest(r) != l.Test || !l.appliesToPairs(r.Link, r.Memory, r.Bytes) {
 		return nil
 	}
-	add := func(g portFigure, seconds float64) {
+	add := func(g portMeasurement, seconds float64) {
 		g.value = seconds
 		if l.Test != latencyTest {
 			g.value = float64(r.Bytes) / seconds / 1e9
@@ -74,7 +74,7 @@ func (l *Limit) portFigures(r *reports.Result) (out []portFigure) {
 		}
 	}
 	if r.Scope != reports.PairScope {
-		g := portFigure{owner: r.Run, port: r.Config[reports.DeviceName]}
+		g := portMeasurement{owner: r.Run, port: r.Config[reports.DeviceName]}
 		switch {
 		case l.Percentile == 99 && r.Stated != nil && r.Stated.P99 != nil:
 			add(g, *r.Stated.P99)
@@ -92,7 +92,7 @@ func (l *Limit) portFigures(r *reports.Result) (out []portFigure) {
 	}
 	for i, pair := range r.Pairs {
 		for end, n := range []int{pair.A, pair.B} {
-			g := portFigure{owner: r.Hosts[n], node: r.Hosts[n], port: fmt.Sprintf("rail %d", pair.Rail)}
+			g := portMeasurement{owner: r.Hosts[n], node: r.Hosts[n], port: fmt.Sprintf("rail %d", pair.Rail)}
 			if l.Test == pairTest && end == *r.Root {
 				g.port += ", sending"
 			} else if l.Test == pairTest {

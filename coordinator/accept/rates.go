@@ -17,7 +17,7 @@ import (
 // Rates judges the results of runs or logs against the profile's limits: per node for the intra scope, otherwise for
 // the set. For each limit, the best result of a run counts. A test to which no limit applies is unknown.
 func (p *Profile) Rates(results []reports.Result) (out []reports.Finding) {
-	figures := p.figures(results, nil, true)
+	measurements := p.measurements(results, nil, true)
 	judged := map[testKey]bool{}
 	for i := range p.Limits {
 		l := &p.Limits[i]
@@ -25,19 +25,19 @@ func (p *Profile) Rates(results []reports.Result) (out []reports.Finding) {
 			out = append(out, p.portFindings(l, results)...)
 			out = append(out, p.deviceRates(l, results)...)
 			for k := range results {
-				if r := &results[k]; l.appliesToDevice(r) || len(l.portFigures(r)) > 0 {
+				if r := &results[k]; l.appliesToDevice(r) || len(l.portMeasurements(r)) > 0 {
 					judged[testOf(r)] = true
 				}
 			}
 			continue
 		}
-		for _, g := range l.pick(figures, false) {
+		for _, g := range l.pick(measurements, false) {
 			judged[testOf(g.result)] = true
-			f := p.judgeFigure(l, &g)
+			f := p.judgeMeasurement(l, &g)
 			if g.guessed {
 				f.Got += ", taken as " + textfmt.Count(g.nodes, "node")
 			}
-			out = append(out, warnOfCollapse(f, l, &g, figures))
+			out = append(out, warnOfCollapse(f, l, &g, measurements))
 		}
 	}
 	for i := range out {
@@ -45,7 +45,7 @@ func (p *Profile) Rates(results []reports.Result) (out []reports.Finding) {
 			out[i].Remedy = "run busbw accept with this profile to find the slow part; check that the profile matches this hardware"
 		}
 	}
-	if nvlink := mnnvlFindings(figures); len(out) > 0 || reports.Worst(nvlink) == reports.Fail {
+	if nvlink := mnnvlFindings(measurements); len(out) > 0 || reports.Worst(nvlink) == reports.Fail {
 		out = append(out, nvlink...)
 		out = append(out, p.otherModels(results)...)
 	}
@@ -57,10 +57,10 @@ func (p *Profile) Rates(results []reports.Result) (out []reports.Finding) {
 const collapseShare = 0.7
 
 // warnOfCollapse turns the pass of a test's best size into a warning if its largest size is far below the limit.
-func warnOfCollapse(f reports.Finding, l *Limit, best *figure, figures []figure) reports.Finding {
+func warnOfCollapse(f reports.Finding, l *Limit, best *measurement, measurements []measurement) reports.Finding {
 	last := best
-	for i := range figures {
-		g := &figures[i]
+	for i := range measurements {
+		g := &measurements[i]
 		if g.group == best.group && l.covers(g) && (g.bytes > last.bytes || g.bytes == last.bytes && g.gbps > last.gbps) {
 			last = g
 		}

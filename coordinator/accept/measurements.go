@@ -12,8 +12,8 @@ import (
 	"busbw/reports/record"
 )
 
-// figure is the bus bandwidth of one group of ranks at one size.
-type figure struct {
+// measurement is the bus bandwidth of one group of ranks at one size.
+type measurement struct {
 	result  *reports.Result
 	op      collectives.Op
 	scope   string
@@ -21,19 +21,19 @@ type figure struct {
 	nodes   int
 	guessed bool   // nodes follows from the profile's GPUs per node
 	domain  string // InsideDomain, BetweenDomains, or "" if neither limit can hold
-	group   string // equal for the figures of one group, at all sizes
+	group   string // equal for the measurements of one group, at all sizes
 	bytes   int64
 	gbps    float64
 }
 
-// figures returns the figures of an acceptance.
-func (in *Input) figures() []figure {
-	return in.Profile.figures(in.Results, Domains(in.Topologies), false)
+// measurements returns the measurements of an acceptance.
+func (in *Input) measurements() []measurement {
+	return in.Profile.measurements(in.Results, Domains(in.Topologies), false)
 }
 
-// figures returns the valid figures of the results. domains is as from Domains, and may be empty. With byRun, groups
+// measurements returns the valid measurements of the results. domains is as from Domains, and may be empty. With byRun, groups
 // of different runs are distinct.
-func (p *Profile) figures(results []reports.Result, domains map[string]string, byRun bool) (out []figure) {
+func (p *Profile) measurements(results []reports.Result, domains map[string]string, byRun bool) (out []measurement) {
 	for i := range results {
 		r := &results[i]
 		op, err := collectives.ParseOp(r.Op)
@@ -56,17 +56,17 @@ func (p *Profile) figures(results []reports.Result, domains map[string]string, b
 }
 
 // groupsOf returns the scope, nodes and bandwidth of each group of a result that can be told apart.
-func (p *Profile) groupsOf(r *reports.Result, op collectives.Op) (out []figure) {
+func (p *Profile) groupsOf(r *reports.Result, op collectives.Op) (out []measurement) {
 	each := groupBusbw(r, op)
 	switch {
 	case r.Scope == reports.IntraScope && len(each) > 0:
 		for g, v := range each[:min(len(each), len(r.Hosts))] {
-			out = append(out, figure{scope: r.Scope, hosts: r.Hosts[g : g+1], nodes: 1, gbps: v})
+			out = append(out, measurement{scope: r.Scope, hosts: r.Hosts[g : g+1], nodes: 1, gbps: v})
 		}
 		return out
 	case r.Scope == reports.BlockScope:
 		for g, v := range each[:min(len(each), len(r.Blocks))] {
-			block := figure{scope: r.Scope, nodes: len(r.Blocks[g]), gbps: v}
+			block := measurement{scope: r.Scope, nodes: len(r.Blocks[g]), gbps: v}
 			for _, n := range r.Blocks[g] {
 				block.hosts = append(block.hosts, r.Hosts[n])
 			}
@@ -78,7 +78,7 @@ func (p *Profile) groupsOf(r *reports.Result, op collectives.Op) (out []figure) 
 	case isImported(r) && r.Groups > 1 && r.Scope != reports.IntraScope && r.Scope != reports.CrossScope:
 		return nil // a log of split communicators does not show the nodes of each
 	}
-	g := figure{scope: r.Scope, hosts: r.Hosts, nodes: r.Nodes}
+	g := measurement{scope: r.Scope, hosts: r.Hosts, nodes: r.Nodes}
 	if len(r.Seconds) > 0 {
 		g.gbps, _ = busbw(op, r.Ranks, r.Bytes, reports.Median(r.Seconds))
 	} else if r.Stated != nil && r.Stated.Busbw != nil {
@@ -90,7 +90,7 @@ func (p *Profile) groupsOf(r *reports.Result, op collectives.Op) (out []figure) 
 			g.scope = cmp.Or(r.Scope, reports.IntraScope)
 		}
 	}
-	return []figure{g}
+	return []measurement{g}
 }
 
 func isImported(r *reports.Result) bool { return strings.HasPrefix(r.Source, record.ImportedSource) }
@@ -112,8 +112,8 @@ func excludesNVLS(r *reports.Result) bool {
 	return r.Config["NCCL_NVLS_ENABLE"] == "0" || algorithms != "" && strings.Contains(algorithms, "nvls") == excluding
 }
 
-// covers reports whether a figure was measured under the limit's conditions.
-func (l *Limit) covers(g *figure) bool {
+// covers reports whether a measurement was measured under the limit's conditions.
+func (l *Limit) covers(g *measurement) bool {
 	scope := g.scope == l.Scope || g.scope == reports.BlockScope && l.isForBlocks() || g.scope == reports.CrossScope && l.PerRank
 	nodes := g.nodes
 	if g.scope == reports.IntraScope {
@@ -122,13 +122,13 @@ func (l *Limit) covers(g *figure) bool {
 	return scope && l.coversNodes(nodes) && (l.Domain == "" || l.Domain == g.domain) && l.coversSize(g.bytes) && l.matchesTest(g.result)
 }
 
-// pick returns the figure that counts for each group to which the limit applies: the mean if the limit is for one,
+// pick returns the measurement that counts for each group to which the limit applies: the mean if the limit is for one,
 // and otherwise the best. With ownSize, the size that an acceptance measures for the limit goes before the others.
-func (l *Limit) pick(figures []figure, ownSize bool) (out []figure) {
-	byGroup := map[string][]figure{}
+func (l *Limit) pick(measurements []measurement, ownSize bool) (out []measurement) {
+	byGroup := map[string][]measurement{}
 	var order []string
-	for i := range figures {
-		if g := &figures[i]; l.covers(g) {
+	for i := range measurements {
+		if g := &measurements[i]; l.covers(g) {
 			if byGroup[g.group] == nil {
 				order = append(order, g.group)
 			}
@@ -149,18 +149,18 @@ func (l *Limit) pick(figures []figure, ownSize bool) (out []figure) {
 	return out
 }
 
-func fastest(figures []figure) figure {
-	return slices.MaxFunc(figures, func(a, b figure) int { return cmp.Compare(a.gbps, b.gbps) })
+func fastest(measurements []measurement) measurement {
+	return slices.MaxFunc(measurements, func(a, b measurement) int { return cmp.Compare(a.gbps, b.gbps) })
 }
 
-// meanAt returns the mean of the best figure at each size, and whether every size has one. It is the arithmetic
+// meanAt returns the mean of the best measurement at each size, and whether every size has one. It is the arithmetic
 // mean, as in the "Avg bus bandwidth" of nccl-tests.
-func meanAt(figures []figure, sizes []int64) (mean figure, complete bool) {
+func meanAt(measurements []measurement, sizes []int64) (mean measurement, complete bool) {
 	sum := 0.0
 	for _, size := range sizes {
-		at := slices.DeleteFunc(slices.Clone(figures), func(g figure) bool { return !isRounded(g.bytes, size) })
+		at := slices.DeleteFunc(slices.Clone(measurements), func(g measurement) bool { return !isRounded(g.bytes, size) })
 		if len(at) == 0 {
-			return figure{}, false
+			return measurement{}, false
 		}
 		mean = fastest(at)
 		sum += mean.gbps
@@ -169,8 +169,8 @@ func meanAt(figures []figure, sizes []int64) (mean figure, complete bool) {
 	return mean, true
 }
 
-// at returns the limit for the size and ranks of a figure, as a plain bandwidth.
-func (l *Limit) at(g *figure) Limit {
+// at returns the limit for the size and ranks of a measurement, as a plain bandwidth.
+func (l *Limit) at(g *measurement) Limit {
 	out := *l
 	if !l.PerRank && !l.hasLatency() {
 		return out
