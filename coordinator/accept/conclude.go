@@ -39,7 +39,7 @@ func (in *Input) conclude(r *Report) reports.Conclusion {
 		if why == "" && len(r.Gaps) > 0 {
 			why, c.Next = r.Gaps[0], ""
 		}
-		c.Behind = "inconclusive: " + oneLine(cmp.Or(why, "nothing was verified"))
+		c.Behind = "inconclusive: " + in.withUnconfirmedNode(oneLine(cmp.Or(why, "nothing was verified")))
 	} else if r.Verdict == reports.Fail {
 		c.Behind = "no single node, NIC or cable is the cause: each passed its own tests"
 		if in.Profile != nil {
@@ -136,7 +136,7 @@ func ConcludePairs(in Input) reports.Conclusion {
 	} else if f := in.fabricFault(); f != nil && f.Verdict == c.Verdict {
 		c.Behind, c.Next = oneLine(f.Subject+": "+gotAndWant(*f)), oneLine(f.Remedy)
 	} else if c.Verdict == reports.Unknown {
-		c.Behind = "inconclusive: " + cmp.Or(r.Doubt, "these measurements neither flag nor clear any part")
+		c.Behind = "inconclusive: " + in.withUnconfirmedNode(cmp.Or(r.Doubt, "these measurements neither flag nor clear any part"))
 		c.Next = in.followUpCommand("pairs")
 		if len(good) == len(all) && len(r.Culprits) > 0 {
 			if cu := &r.Culprits[0]; cu.GPUs && cu.Kind == pairs.Uplink {

@@ -115,6 +115,20 @@ func (in *Input) suspectOf(c *pairs.Culprit) suspect {
 	return b
 }
 
+// withUnconfirmedNode puts the node that looks slow in a set too small to confirm it, if there is one, before doubt.
+func (in *Input) withUnconfirmedNode(doubt string) string {
+	if in.Pairs == nil || !slices.ContainsFunc(in.Pairs.Levels, func(lv pairs.Level) bool { return lv.TooFewNodes() && !lv.Noisy }) {
+		return doubt
+	}
+	for i := range in.Pairs.Culprits {
+		if c := &in.Pairs.Culprits[i]; (c.Kind == pairs.Node || c.Kind == pairs.Port) && !c.OneMachine {
+			s := in.suspectOf(c)
+			return oneLine(s.who+s.what) + ", but " + doubt
+		}
+	}
+	return doubt
+}
+
 // summarizeSuspects describes the first suspect and names the others.
 func summarizeSuspects(bs []suspect) string {
 	if len(bs) == 0 {

@@ -109,7 +109,7 @@ func (t *Table) judge(l Limits) *Report {
 		if lv.Noisy {
 			r.Notes = append(r.Notes,
 				fmt.Sprintf("%s: the measurements are so noisy that only pairs below %s are flagged; other traffic or load is likely",
-					w, formatGBps(lv.SlowPair)))
+					lv.Label(), formatGBps(lv.SlowPair)))
 		}
 		r.Culprits = append(r.Culprits, c.report.Culprits...)
 		r.Next = append(r.Next, c.report.Next...)

@@ -56,6 +56,7 @@ type Level struct {
 	source     string    // of the absolute limit
 	margin     float64   // fraction below Typical from which a sample is slow
 	fewNodes   bool      // fewer than minNodes nodes were measured
+	tentative  bool      // the level leaves out a node whose few pairs may be slow by chance
 	undirected bool      // see Table.Undirected
 }
 
@@ -108,7 +109,13 @@ func (t *Table) findLevel(w Direction, l Limits) (Level, bool) {
 			healthy = worked
 		}
 	}
-	lv := Level{Direction: w, undirected: t.Undirected, Samples: len(all), Typical: median(healthy), Absolute: limit}
+	tentative := false
+	if limit == 0 && nodes < minNodes && !t.OneMachine { // workers that compete for CPUs differ by chance
+		if s, ok := t.splitSlowNode(w); ok {
+			healthy, tentative = s.others, s.couldBeChance()
+		}
+	}
+	lv := Level{Direction: w, undirected: t.Undirected, Samples: len(all), Typical: median(healthy), Absolute: limit, tentative: tentative}
 	lv.Noise = stdDev(healthy, lv.Typical)
 	lv.Below = lv.Absolute > 0 && lv.Typical < lv.Absolute
 	lv.fewNodes = nodes < minNodes

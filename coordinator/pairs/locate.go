@@ -159,6 +159,9 @@ func (c *locator) flag(cu Culprit, units []int) {
 		(cu.GBps > beyondNoise*c.lv.Slow || c.lv.TooFewNodes() && cu.GBps > severeShare*c.lv.Typical) {
 		cu.downgrade("the measurements of all nodes are too noisy for a verdict")
 	}
+	if c.lv.tentative {
+		cu.downgrade("so few pairs can differ this much by chance")
+	}
 	if c.lv.TooFewNodes() {
 		cu.Confidence = reports.ConfidenceLow
 		if cu.Verdict != reports.Unknown {

@@ -37,6 +37,7 @@ const (
 	GPUCompute
 	SharedLink
 	LineRate
+	SmallSet
 
 	numEvidence
 )
@@ -172,6 +173,11 @@ var thresholds = [numEvidence]Threshold{
 		What:   "bandwidth of the typical pair without a limit, against the line rate of its ports (a warning)",
 		Metric: Bandwidth, Margin: 0.40,
 		Reason: "headers cost some percent; half of the PCIe lanes leave a 400 Gb/s port 56 %",
+	},
+	SmallSet: {
+		What:   "best pair of one of three or four nodes, against the slowest pair of the others",
+		Metric: Bandwidth, Margin: 0.30, Median: Upper,
+		Reason: "so few values hardly show their noise, and smaller gaps occur by chance; half of the lanes cost more",
 	},
 }
 

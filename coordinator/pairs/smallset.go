@@ -1,0 +1,77 @@
+package pairs
+
+import (
+	"cmp"
+	"slices"
+
+	"busbw/reports/straggler"
+)
+
+// Among three or four nodes, one node takes part in half of the pairs or more. If it is slow, a median or a robust
+// deviation of all pairs takes it for noise. Its pairs are therefore compared with the rest.
+
+// slowNodeSplit divides the bandwidths of a small set into those of its slowest node and the rest.
+type slowNodeSplit struct{ own, others []float64 }
+
+// splitSlowNode returns the split if one node is clearly slower with every partner than the others are with each
+// other. The table must have samples of direction w.
+func (t *Table) splitSlowNode(w Direction) (slowNodeSplit, bool) {
+	routes := t.routes(w)
+	slowest := slices.MinFunc(routes, func(a, b route) int { return cmp.Compare(a.value(), b.value()) })
+	for _, node := range []int{slowest.a, slowest.b} {
+		var s slowNodeSplit
+		partners := map[indexPair]bool{}
+		for _, r := range routes {
+			if r.a == node || r.b == node {
+				s.own = append(s.own, r.value())
+				partners[pairOf(r.a, r.b)] = true
+			} else {
+				s.others = append(s.others, r.value())
+			}
+		}
+		if len(partners) > 1 && len(s.others) > 0 && s.hasTwoLevels() {
+			return s, true
+		}
+	}
+	return slowNodeSplit{}, false
+}
+
+// hasTwoLevels reports whether the gap between the node and the others is wide against their noise.
+func (s slowNodeSplit) hasTwoLevels() bool {
+	best, typical := slices.Max(s.own), median(s.others)
+	gap := slices.Min(s.others) - best
+	switch {
+	case !straggler.PairBandwidth.Slow(best, typical):
+		return false
+	case straggler.PairBandwidth.NoisyMargin(stdDev(s.others, typical)/typical) > maxTrustedMargin:
+		return false // the others form no level
+	case s.isSevere(), s.isFar() && len(s.others) > 1 && isSteady(s.others):
+		return true // however much the node's own values vary
+	}
+	return standsApart(gap, typical, s.others) && standsApart(gap, typical, s.own)
+}
+
+// couldBeChance reports whether healthy, noisy nodes show such a split now and then.
+func (s slowNodeSplit) couldBeChance() bool {
+	switch {
+	case s.isSevere(), len(s.others) >= minSamples:
+		return false
+	case len(s.others) == 1:
+		return true
+	case isSteady(s.own) && isSteady(s.others):
+		return !straggler.SinglePair.Slow(slices.Max(s.own), slices.Min(s.others))
+	}
+	return !s.isFar()
+}
+
+func (s slowNodeSplit) isFar() bool {
+	return straggler.SmallSet.Slow(slices.Max(s.own), slices.Min(s.others))
+}
+
+func (s slowNodeSplit) isSevere() bool { return slices.Max(s.own) < severeShare*slices.Min(s.others) }
+
+// steadySpread is the ratio of the highest to the lowest of some bandwidths below which they count as equal.
+const steadySpread = 1.03
+
+// isSteady reports whether the values are nearly equal.
+func isSteady(v []float64) bool { return slices.Max(v) < steadySpread*slices.Min(v) }
