@@ -46,7 +46,7 @@ func (in *Input) conclude(r *Report) reports.Conclusion {
 			c.Next = "busbw profile show " + textfmt.ShellQuote(in.Profile.Name) + "  # check that it matches these nodes"
 		}
 	} else {
-		c.Behind = "none"
+		c.Behind, c.Next = in.openPairs()
 		if why, do := r.commonWarning(); why != "" {
 			c.Behind, c.Next = "warning: "+why, do
 		}
@@ -151,9 +151,18 @@ func ConcludePairs(in Input) reports.Conclusion {
 			c.Next = in.nextStep([]suspect{{nodes: r.Unmeasured}})
 		}
 	} else {
-		c.Behind = "none"
+		c.Behind, c.Next = in.openPairs()
 	}
 	return c
+}
+
+// openPairs returns the findings and the next step of a test that flagged nothing.
+func (in *Input) openPairs() (findings, next string) {
+	if in.Pairs == nil || in.Pairs.Open == nil {
+		return "none", ""
+	}
+	o := in.Pairs.Open
+	return oneLine("undecided: " + o.String()), oneLine("measure " + o.Slowest.Name + " again, alone")
 }
 
 // speedsInvalid follows every report of wrong data.
@@ -186,7 +195,7 @@ func (in *Input) pairSummary(verdict reports.Verdict, noun string, good, all []s
 		clauses = append(clauses, formatShare(suspected, len(all), noun, "may be slow"))
 	}
 	if len(unknown) > 0 {
-		clause := formatShare(unknown, len(all), noun, notVerified)
+		clause := formatUnverified(unknown, len(all), noun)
 		if len(good) == 0 && slices.ContainsFunc(in.Pairs.Levels, func(lv pairs.Level) bool { return lv.Noisy && lv.Absolute == 0 }) {
 			clause += ": the measurements are too noisy"
 		}
@@ -194,6 +203,9 @@ func (in *Input) pairSummary(verdict reports.Verdict, noun string, good, all []s
 	}
 	if len(failed)+len(suspected)+len(unknown) == 0 {
 		clauses = append(clauses, formatAll(len(all), noun)+" passed")
+	}
+	if o := in.Pairs.Open; o != nil && verdict == reports.Pass {
+		clauses = append(clauses, textfmt.Count(o.Count, "pair")+" undecided")
 	}
 	return strings.Join(clauses, "; ")
 }

@@ -2,6 +2,7 @@ package accept
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -49,9 +50,9 @@ func TestConcludeLimits(t *testing.T) {
 		limits              pairs.Limits
 		says, next, accepts string
 	}{
-		{"few, measured", "--local 4x1", 4, pairs.Limits{}, "UNKNOWN: all 4 nodes could not be verified",
+		{"few, measured", "--local 4x1", 4, pairs.Limits{}, "UNKNOWN: none of 4 nodes could be verified",
 			"busbw pairs --local 4x1 --min GB/s  # what each pair must reach", "busbw accept --local 4x1 --min GB/s  # what each pair must reach"},
-		{"few, read", "", 4, pairs.Limits{}, "UNKNOWN: all 4 nodes could not be verified", "busbw pairs --from FILE --min GB/s  # what each pair must reach", ""},
+		{"few, read", "", 4, pairs.Limits{}, "UNKNOWN: none of 4 nodes could be verified", "busbw pairs --from FILE --min GB/s  # what each pair must reach", ""},
 		{"few, and a limit", "--local 4x1", 4, pairs.Limits{GBps: 40}, "PASS: all 4 nodes passed", "", ""},
 		{"all below", "--local 6x1", 6, pairs.Limits{GBps: 90}, "FAIL: every pair is below the limit; no single node is the cause", "", ""},
 	} {
@@ -267,6 +268,55 @@ func TestSummary(t *testing.T) {
 		r.Verdict = r.overallVerdict()
 		if got := r.summary(); got != c.want {
 			t.Errorf("%v: got %q, want %q", c.nodes, got, c.want)
+		}
+	}
+}
+
+// judgeText judges a table of all pairs of n nodes at 49 GB/s, except those in slow. It returns the report and the conclusion.
+func judgeText(t *testing.T, n int, slow map[string]float64, l pairs.Limits) (string, reports.Conclusion) {
+	t.Helper()
+	var text, report strings.Builder
+	for b := range n {
+		for a := range b {
+			pair := fmt.Sprintf("n%d n%d", a, b)
+			fmt.Fprintln(&text, pair, cmp.Or(slow[pair], 49))
+		}
+	}
+	tables, _, err := parse.Read(strings.NewReader(text.String()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := pairs.Judge(tables[0], l)
+	if err == nil {
+		err = r.WriteText(&report, tables[0], false)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return report.String(), ConcludePairs(Input{Nodes: tables[0].Nodes, Table: tables[0], Pairs: r})
+}
+
+// What looks slow but is not flagged is named in the conclusion, and the report states the threshold that applies.
+func TestConclusionNamesWhatIsOpen(t *testing.T) {
+	for _, c := range []struct {
+		name                     string
+		nodes                    int
+		slow                     map[string]float64
+		limit                    float64
+		report, result, findings string
+	}{
+		{"one pair", 8, map[string]float64{"n1 n4": 45.5}, 0, "a single pair is flagged only below 44.10 GB/s (10 %",
+			"PASS: all 8 nodes passed; 1 pair undecided", "undecided: n1 with n4 reaches 45.50 GB/s, below 46.55 GB/s"},
+		{"just below the limit", 8, map[string]float64{"n1 n4": 47.5, "n2 n3": 47}, 48, "a single pair is flagged only below 41.65 GB/s (15 %",
+			"PASS: all 8 nodes passed; 2 pairs undecided", "undecided: n2 with n3 reaches 47.00 GB/s, below 48.00 GB/s, the slowest of 2"},
+		{"healthy", 8, nil, 0, "no slow node, NIC, cable or path was found", "PASS: all 8 nodes passed", "none"},
+		{"one of three nodes", 3, map[string]float64{"n0 n2": 25, "n1 n2": 25}, 0, "UNKNOWN  node: n2",
+			"UNKNOWN: none of 3 nodes could be verified", "inconclusive: n2 runs at 25.00 GB/s, the others at 49.00 (51 %), but fewer"},
+		{"two nodes", 2, nil, 0, "per pair: 1 measurement, ", "UNKNOWN: none of 2 nodes could be verified", "inconclusive: fewer"},
+	} {
+		report, got := judgeText(t, c.nodes, c.slow, pairs.Limits{GBps: c.limit})
+		if !strings.Contains(report, c.report) || got.Nodes != c.result || !strings.HasPrefix(got.Behind, c.findings) {
+			t.Errorf("%s: %+v\n%s", c.name, got, report)
 		}
 	}
 }

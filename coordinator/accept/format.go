@@ -57,6 +57,14 @@ func formatShare(names []string, total int, noun, outcome string) string {
 	return oneLine(fmt.Sprintf("%d of %s %s (%s)", len(names), textfmt.Count(total, noun), outcome, textfmt.Some(names)))
 }
 
+// formatUnverified returns a clause on the nodes that neither passed nor failed.
+func formatUnverified(names []string, total int, noun string) string {
+	if len(names) == total && total > 1 {
+		return "none of " + textfmt.Count(total, noun) + " could be verified"
+	}
+	return formatShare(names, total, noun, notVerified)
+}
+
 // formatRate formats a rate with few digits, but never as 0.
 func formatRate(v float64) string {
 	if v < 10 {

@@ -293,7 +293,7 @@ func (in *Input) unpairedFindings(node string, fs []reports.Finding) (out []repo
 			slices.ContainsFunc(fs, func(f reports.Finding) bool { return f.ID == findingid.Pairs || f.Verdict == reports.Fail }) {
 			continue
 		}
-		f := reports.Finding{ID: findingid.Pairs, Verdict: reports.Unknown, Node: node, Subject: "pairs",
+		f := reports.Finding{ID: findingid.Pairs, Verdict: reports.Unknown, Node: node, Subject: "bandwidth to other nodes",
 			Got: "inconclusive", Want: "the bandwidth of the other nodes, or a limit",
 			Remedy: "specify a profile or --min, and measure longer (--time) when nothing else runs"}
 		if !s.Ran {

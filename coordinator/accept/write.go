@@ -152,7 +152,7 @@ func (r *Report) summary() string {
 		clauses = append(clauses, oneLine(clause))
 	}
 	if len(unknown) > 0 {
-		clauses = append(clauses, formatShare(unknown, total, "node", notVerified))
+		clauses = append(clauses, formatUnverified(unknown, total, "node"))
 	}
 	switch {
 	case len(clauses) > 0:

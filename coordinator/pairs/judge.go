@@ -47,6 +47,7 @@ func (t *Table) judge(l Limits) *Report {
 	known := map[railPath]bool{}   // paths flagged so far
 	uplinks := map[leafPair]bool{} // uplinks between known leaves flagged so far
 	var partitions []*partition    // partitions found so far
+	open := map[indexPair]bool{}   // pairs left open so far
 	healthy := make([]bool, len(t.Nodes))
 	margin, ambiguous := 0.0, false
 	for _, w := range directions() {
@@ -97,6 +98,8 @@ func (t *Table) judge(l Limits) *Report {
 		}
 		ambiguous = ambiguous || c.ambiguous
 		lv = c.lv
+		lv.singlePair = c.singlePairRule()
+		r.noteOpenPairs(c, open)
 		margin = max(margin, lv.margin)
 		r.Levels = append(r.Levels, lv)
 		r.Notes = append(append(r.Notes, t.annotationNotes(lv)...), c.report.Notes...)

@@ -53,6 +53,7 @@ type Level struct {
 	Below      bool      `json:"typical_is_below,omitempty"` // the typical pair is below the limit
 	Noisy      bool      `json:"noisy,omitempty"`            // the samples are too noisy to judge nodes against each other
 	Reasoning  string    `json:"slow_is"`                    // describes the threshold Slow
+	singlePair string    // describes the threshold for one pair, if a pair lies between the two
 	source     string    // of the absolute limit
 	margin     float64   // fraction below Typical from which a sample is slow
 	fewNodes   bool      // fewer than minNodes nodes were measured

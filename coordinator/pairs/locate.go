@@ -35,6 +35,7 @@ type locator struct {
 	goodRoutes    int          // routes between good ports
 	bimodal       bool         // the slow ones among those form a level of their own
 	slowRoutes    []*route     // slow routes between good ports that no uplink explains
+	openRoutes    []*route     // routes between good ports that are below Level.Slow, and that no culprit explains
 	sparse        bool         // too few pairs were measured for groups to be evident
 	ambiguous     bool         // slow groups and slow nodes cannot be told apart
 	report        *Report

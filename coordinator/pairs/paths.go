@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"busbw/reports"
-	"busbw/reports/straggler"
 )
 
 // confirmations is how often a path must be slow when measured alone before it fails. Interference may hit one
@@ -56,7 +55,13 @@ func (c *locator) flagPaths() {
 	c.bimodal = isBimodal(routes, c.lv.SlowPair)
 	slow = c.flagPartlySlowPorts(routes, slow)
 	// Both directions and all rails of a pair count as one path.
-	done := map[indexPair]bool{}
+	done, flagged := map[indexPair]bool{}, map[indexPair]bool{}
+	open := slices.Clone(slow)
+	for _, r := range routes {
+		if v := r.value(); v >= c.lv.SlowPair && v < c.lv.Slow { // below the limit, but close to the typical pair
+			open = append(open, r)
+		}
+	}
 	var once []*route
 	for _, r := range slow {
 		if r.timesAlone == 0 {
@@ -79,8 +84,9 @@ func (c *locator) flagPaths() {
 			continue
 		}
 		done[p] = true
-		c.flagPath(p, slow)
+		flagged[p] = c.flagPath(p, slow)
 	}
+	c.openRoutes = slices.DeleteFunc(open, func(r *route) bool { return flagged[pairOf(r.a, r.b)] })
 }
 
 // isBimodal reports whether the routes below odd form a level of their own, separated from the rest by a clear gap.
@@ -101,8 +107,8 @@ func isBimodal(routes []*route, odd float64) bool {
 	return standsApart(slices.Min(fast)-best, median(fast), fast)
 }
 
-// flagPath flags one pair of nodes with all its slow routes.
-func (c *locator) flagPath(p indexPair, slow []*route) {
+// flagPath flags one pair of nodes with all its slow routes. It returns false if the evidence is too weak.
+func (c *locator) flagPath(p indexPair, slow []*route) bool {
 	cu := Culprit{Kind: Path, Verdict: reports.Warn, Confidence: reports.ConfidenceMedium}
 	dirs := map[indexPair]bool{}
 	var vs []float64
@@ -114,7 +120,7 @@ func (c *locator) flagPath(p indexPair, slow []*route) {
 		dirs[indexPair{r.a, r.b}] = true
 		vs = append(vs, r.value())
 		alone = max(alone, r.timesAlone)
-		clearlySlow = clearlySlow || straggler.SinglePair.Slow(r.value(), c.lv.Typical) || c.isolatedSlow(r)
+		clearlySlow = clearlySlow || c.singlePairEvidence().Slow(r.value(), c.lv.Typical)
 		if c.t.Rails > 1 && !slices.Contains(cu.Rails, r.rail) {
 			cu.Rails = append(cu.Rails, r.rail)
 		}
@@ -125,7 +131,7 @@ func (c *locator) flagPath(p indexPair, slow []*route) {
 	if alone < confirmations && !clearlySlow {
 		// Among many pairs, some are slightly below the level by chance.
 		c.report.Next = append(c.report.Next, cu.Try...)
-		return
+		return false
 	}
 	from, to := p.a, p.b
 	if len(dirs) == 1 && c.lv.Direction == OneWay {
@@ -143,6 +149,7 @@ func (c *locator) flagPath(p indexPair, slow []*route) {
 		cu.Why = append(cu.Why, fmt.Sprintf("also slow in %d measurements alone", alone))
 	}
 	c.flag(cu, nil)
+	return true
 }
 
 // flagPartlySlowPorts flags ports that are slow with several partners and fast with others, as with one bad link of
@@ -245,13 +252,8 @@ func (c *locator) slowestSaved(once []*route) []*route {
 		return nil
 	}
 	once = slices.DeleteFunc(slices.Clone(once), func(r *route) bool {
-		return !c.isolatedSlow(r) && !straggler.SinglePair.Slow(r.value(), c.lv.Typical)
+		return !c.singlePairEvidence().Slow(r.value(), c.lv.Typical)
 	})
 	slices.SortStableFunc(once, func(a, b *route) int { return cmp.Compare(a.value(), b.value()) })
 	return once[:min(len(once), maxSavedPaths)]
-}
-
-// isolatedSlow reports whether a saved route between nodes is slow and clearly apart from the noise of the others.
-func (c *locator) isolatedSlow(r *route) bool {
-	return c.t.Saved && !c.t.GPUs && c.bimodal && straggler.IsolatedPair.Slow(r.value(), c.lv.Typical)
 }

@@ -86,6 +86,7 @@ type Report struct {
 
 	Sharing *Sharing          `json:"oversubscription,omitempty"` // nil unless pairs are faster alone than together
 	Fabric  []reports.Finding `json:"fabric,omitempty"`           // findings about the whole set that flag no part
+	Open    *OpenPairs        `json:"-"`                          // nil if there are none
 
 	partial bool   // some ports were measured only under contention, or with conflicting results
 	judged  *Table // the samples by which the nodes were judged; nil: all

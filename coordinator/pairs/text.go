@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"busbw/reports"
+	"busbw/reports/textfmt"
 )
 
 // The most nodes that fit on a screen, as a matrix of numbers and as a heat map.
@@ -23,10 +24,13 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 	var b strings.Builder
 	t = cmp.Or(r.judged, t)
 	for _, lv := range r.Levels {
-		fmt.Fprintf(&b, "%s: %d measurements, typical %s, noise %s%.1f %%; slow means %s",
-			lv.Label(), lv.Samples, formatGBps(lv.Typical), reports.TerminalOf(w).Text("±"), 100*lv.Noise/lv.Typical, lv.Reasoning)
+		fmt.Fprintf(&b, "%s: %s, typical %s, noise %s%.1f %%; slow means %s",
+			lv.Label(), textfmt.Count(lv.Samples, "measurement"), formatGBps(lv.Typical), reports.TerminalOf(w).Text("±"), 100*lv.Noise/lv.Typical, lv.Reasoning)
 		if lv.Absolute > 0 && lv.Slow != lv.Absolute { // the threshold is not the limit
 			fmt.Fprintf(&b, "; the limit is %s (%s)", formatGBps(lv.Absolute), lv.source)
+		}
+		if lv.singlePair != "" {
+			b.WriteString("; " + lv.singlePair)
 		}
 		b.WriteByte('\n')
 	}
@@ -69,6 +73,8 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 		fmt.Fprintf(&b, "inconclusive: no straggler, but %s\n", cmp.Or(r.Doubt, "no node passed"))
 	case len(r.Culprits) > 0 && !r.Found():
 		b.WriteString("inconclusive: these measurements neither confirm nor rule out a fault\n")
+	case len(r.Culprits) == 0 && r.Open != nil:
+		fmt.Fprintf(&b, "nothing is flagged, but %s\n", r.Open)
 	case len(r.Culprits) == 0:
 		what := "node, NIC, cable or path"
 		if t.GPUs {

@@ -1,0 +1,65 @@
+package pairs
+
+import (
+	"fmt"
+
+	"busbw/reports/straggler"
+	"busbw/reports/textfmt"
+)
+
+// OpenPairs describes the pairs that are below the threshold for a port, but that no culprit explains: one
+// measurement of one pair needs a wider margin.
+type OpenPairs struct {
+	Count   int
+	Slowest Probe
+	GBps    float64 // of the slowest
+	Slow    float64 // the threshold that it misses, in GB/s
+}
+
+// String names the slowest pair and counts the others.
+func (o *OpenPairs) String() string {
+	got, slow := formatDistinct(o.GBps, o.Slow)
+	text := fmt.Sprintf("%s reaches %s, below %s", o.Slowest.Name, got, slow)
+	if o.Count > 1 {
+		text += ", the slowest of " + textfmt.Count(o.Count, "such pair")
+	}
+	return text
+}
+
+// noteOpenPairs adds the open routes of c to r.Open. seen holds the pairs that are counted already.
+func (r *Report) noteOpenPairs(c *locator, seen map[indexPair]bool) {
+	for _, o := range c.openRoutes {
+		if r.Open == nil {
+			r.Open = &OpenPairs{}
+		}
+		if r.Open.Count == 0 || o.value()/c.lv.Slow < r.Open.GBps/r.Open.Slow {
+			r.Open.Slowest, r.Open.GBps, r.Open.Slow = c.t.probe(o.a, o.b, o.rail, c.lv.Direction), o.value(), c.lv.Slow
+		}
+		seen[pairOf(o.a, o.b)] = true
+		r.Open.Count = len(seen)
+	}
+}
+
+// singlePairRule states what it takes to flag one pair. It returns "" if no pair is open, so that the threshold for
+// a port explains the verdict.
+func (c *locator) singlePairRule() string {
+	if len(c.openRoutes) == 0 {
+		return ""
+	}
+	limit := min(c.lv.SlowPair, c.singlePairEvidence().Limit(c.lv.Typical))
+	rule := fmt.Sprintf("a single pair is flagged only below %s (%.0f %% below the typical pair)",
+		formatGBps(limit), 100*(1-limit/c.lv.Typical))
+	if !c.t.Saved && limit < c.lv.SlowPair {
+		rule += fmt.Sprintf(", or below %s in %d measurements alone", formatGBps(c.lv.SlowPair), confirmations)
+	}
+	return rule
+}
+
+// singlePairEvidence returns the kind of evidence that one measurement of a pair is. A saved pair of nodes counts
+// for more if it is clearly apart from the noise of the others.
+func (c *locator) singlePairEvidence() straggler.Evidence {
+	if c.t.Saved && !c.t.GPUs && c.bimodal {
+		return straggler.IsolatedPair
+	}
+	return straggler.SinglePair
+}
