@@ -11,6 +11,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
+	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
 
@@ -143,10 +144,6 @@ func newDevicePeers(rs []*reports.Result) devicePeers {
 	return devicePeers{newPeerGroup(gbps), len(rs)}
 }
 
-// minLoopbackShare is the share of its line rate below which a port's loopback gets a warning. A slot with half the
-// lanes, or of the previous generation, yields less.
-const minLoopbackShare = 0.6
-
 // nodeMemoryKey returns a key that is equal for tests of one node in one kind of memory.
 func nodeMemoryKey(r *reports.Result) string { return fmt.Sprint(r.InGPU(), r.Hosts[0]) }
 
@@ -159,7 +156,7 @@ func commonBottleneck(r *reports.Result, nodePorts []*reports.Result) float64 {
 			faster = append(faster, deviceGBps(o))
 		}
 	}
-	if len(faster) == 0 || minLoopbackShare*reports.Median(faster) > deviceGBps(r) {
+	if len(faster) == 0 || straggler.LoopbackRate.Slow(deviceGBps(r), reports.Median(faster)) {
 		return 0
 	}
 	return reports.Median(faster)
@@ -203,12 +200,12 @@ func deviceFinding(p *Profile, r *reports.Result, peers devicePeers, nodePorts [
 		f.Got += nearLimitText
 	case limit != nil:
 		f.Want = limit.want()
-	case r.Limit != nil && v < minLoopbackShare*r.Limit.GBps && commonBottleneck(r, nodePorts) > 0:
+	case r.Limit != nil && straggler.LoopbackRate.Slow(v, r.Limit.GBps) && commonBottleneck(r, nodePorts) > 0:
 		f.Want = fmt.Sprintf("about what the node's faster ports reach, %s: they share a bottleneck, so it is not this port's slot",
 			formatSpeed(commonBottleneck(r, nodePorts)))
-	case r.Limit != nil && v < minLoopbackShare*r.Limit.GBps:
+	case r.Limit != nil && straggler.LoopbackRate.Slow(v, r.Limit.GBps):
 		f.Verdict, f.Remedy = reports.Warn, remedy
-		f.Want = fmt.Sprintf("at least %.0f %% of the port's %.0f Gb/s", 100*minLoopbackShare, 8*r.Limit.GBps)
+		f.Want = fmt.Sprintf("at least %.0f %% of the port's %.0f Gb/s", straggler.LoopbackRate.Limit(100), 8*r.Limit.GBps)
 	case len(peers.gbps) < minPeers:
 		f.Want = fmt.Sprintf("no limit is known, and too few such devices to compare (%d)", len(peers.gbps))
 	case peers.isNoisy():

@@ -25,6 +25,16 @@ const (
 	allAlike = "all-alike"
 )
 
+// These match a measured rate to a cause. Package straggler decides whether it is slow.
+const (
+	// A port at half of its rate carries this share of the full rate, after headers and noise.
+	minHalfRateShare, maxHalfRateShare = 0.4, 0.55
+	// maxShareWithoutNVLink is about what PCIe leaves of a node's NVLink bandwidth.
+	maxShareWithoutNVLink = 1.0 / 8
+	// lineRateTolerance is the factor by which timing errors may lift a bandwidth above the line rate.
+	lineRateTolerance = 1.02
+)
+
 // rule derives diagnoses from the evidence. Its name becomes their ID.
 type rule struct {
 	name string
@@ -172,7 +182,7 @@ func (in *Input) allAlike() (out []Diagnosis) {
 		case name != "":
 			d.Cause, d.Sure = fmt.Sprintf("probably every node's slot: %.0f Gb/s is what %s carries", gbps, name), reports.ConfidenceMedium
 			d.Do = "read the NICs' current_link_speed and width under load; a wrong BIOS setting would affect all nodes"
-		case in.Profile != nil && in.Profile.NICs != nil && gbps < 0.55*in.Profile.NICs.Gbps && gbps > 0.4*in.Profile.NICs.Gbps:
+		case in.Profile != nil && in.Profile.NICs != nil && gbps < maxHalfRateShare*in.Profile.NICs.Gbps && gbps > minHalfRateShare*in.Profile.NICs.Gbps:
 			d.Cause, d.Sure = "half of the port rate on all nodes: a switch or speed setting of the previous generation", reports.ConfidenceLow
 		}
 		d.Sure = minConfidence(d.Sure, c.Confidence)
@@ -202,7 +212,7 @@ func (in *Input) slowGPUDirect() (out []Diagnosis) {
 				continue
 			}
 			slow, fast := reports.Median(dev.Seconds), reports.Median(host.Seconds)
-			if slow < 1.3*fast {
+			if !straggler.GPUMemoryTime.Slow(slow, fast) {
 				continue
 			}
 			d := Diagnosis{Subject: "GPUDirect RDMA", Sure: reports.ConfidenceMedium,
@@ -241,7 +251,7 @@ func (in *Input) nvlinkUnused() (out []Diagnosis) {
 				continue
 			}
 			for g, v := range groupBusbw(r, op) {
-				if v <= 0 || v > l.value()/8 || g >= len(r.Hosts) ||
+				if v <= 0 || v > maxShareWithoutNVLink*l.value() || g >= len(r.Hosts) ||
 					slices.ContainsFunc(out, func(d Diagnosis) bool { return d.Node == r.Hosts[g] }) {
 					continue
 				}
@@ -315,7 +325,7 @@ func (in *Input) aboveLineRate() (out []Diagnosis) {
 	}
 	wire := max(in.Profile.NICs.Gbps/8, in.Table.LineGBps) // the profile's rate is a minimum
 	for _, s := range in.Table.Bandwidth {
-		if s.Value > 1.02*wire {
+		if s.Value > lineRateTolerance*wire {
 			measured, lineRate := textfmt.Distinct(s.Value, wire)
 			return []Diagnosis{{Subject: in.Table.Nodes[s.A] + " – " + in.Table.Nodes[s.B],
 				Cause:   "the bandwidth exceeds the port rate: the profile is for other hardware, or the data did not arrive",

@@ -10,6 +10,23 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/straggler"
+)
+
+// These match the rate of a slow port to a cause. Package straggler decides whether it is slow.
+const (
+	// slotTolerance is the share by which a slot's payload rate varies with payload size and read requests.
+	slotTolerance = 0.07
+	// minSlotHeadroom is how many times faster than a slot the healthy ports must be, or it may be their slot too.
+	minSlotHeadroom = 1.2
+	// minGuessedSlotGbps keeps a rate alone from suggesting a slot so slow that hardly any NIC is in one.
+	minGuessedSlotGbps = 50
+	// maxPlacementShare is the most of the typical bandwidth at which a finding on placement counts as the cause. Such
+	// findings are common on healthy nodes, and a smaller loss is noise.
+	maxPlacementShare = 0.97
+	// minLoopbackHeadroom is how many times faster than its pairs a port's loopback must be to put the cause outside
+	// the node. Closer rates may have the same bottleneck.
+	minLoopbackHeadroom = 1.15
 )
 
 // typical returns the typical pair bandwidth of a test, in GB/s per direction.
@@ -47,10 +64,10 @@ func (in *Input) slotFault(c *pairs.Culprit, d *Diagnosis, gbps float64) bool {
 	d.Do = "reseat the card, or move it to a full-speed slot"
 	if s, ok := slotOf(best); ok {
 		switch {
-		case gbps > s.gbps*1.07:
+		case gbps > s.gbps*(1+slotTolerance):
 			d.Because = d.Because[:len(d.Because)-1] // the port is faster than that slot, so it is another card's
 			return false
-		case gbps < s.gbps*0.93:
+		case gbps < s.gbps*(1-slotTolerance):
 			d.Cause = fmt.Sprintf("PCIe slot (%s carries %.0f Gb/s) and a second cause, because %.0f Gb/s is even less",
 				s.name, s.gbps, gbps)
 			d.Sure = reports.ConfidenceMedium
@@ -90,7 +107,7 @@ func (in *Input) placementFault(node string, d *Diagnosis, c *pairs.Culprit) boo
 		{[]string{findingid.Governor}, "CPU frequency: the governor saves power"},
 	} {
 		found := in.problems(node, w.ids...)
-		if len(found) == 0 || share > 0.97 {
+		if len(found) == 0 || share > maxPlacementShare {
 			continue
 		}
 		d.Cause, d.Sure, d.Do = w.cause, reports.ConfidenceMedium, found[0].Remedy
@@ -117,7 +134,7 @@ func (in *Input) slotByRate(d *Diagnosis, c *pairs.Culprit) bool {
 func slotsMatching(gbps, typical float64) string {
 	var names []string
 	for _, s := range pcieSlots() {
-		if s.gbps >= 50 && matchesSlot(gbps, s.gbps) && typical > 1.2*s.gbps {
+		if s.gbps >= minGuessedSlotGbps && matchesSlot(gbps, s.gbps) && typical > minSlotHeadroom*s.gbps {
 			names = append(names, s.name)
 		}
 	}
@@ -185,13 +202,13 @@ func (in *Input) loopbackOf(c *pairs.Culprit) (*reports.Result, *reports.Finding
 
 // loopbackClears reports whether a port's loopback is fast enough to rule out its slot, its NIC and the memory.
 func loopbackClears(r *reports.Result, f *reports.Finding, c *pairs.Culprit) bool {
-	return f != nil && f.Verdict == reports.Pass && deviceGBps(r) > 1.15*c.GBps
+	return f != nil && f.Verdict == reports.Pass && deviceGBps(r) > minLoopbackHeadroom*c.GBps
 }
 
 // loopbackFault fills in d and returns true if the port is slow in loopback too, so that the cause is within the
 // node.
 func (in *Input) loopbackFault(d *Diagnosis, r *reports.Result, f *reports.Finding, c *pairs.Culprit) bool {
-	if f == nil || f.Verdict == reports.Pass || f.Verdict == reports.Unknown || deviceGBps(r) > 1.15*c.GBps {
+	if f == nil || f.Verdict == reports.Pass || f.Verdict == reports.Unknown || deviceGBps(r) > minLoopbackHeadroom*c.GBps {
 		return false
 	}
 	d.Because = append(d.Because, formatEvidence(*f))
@@ -302,7 +319,7 @@ func (in *Input) slowDevices() (out []Diagnosis) {
 			seen[findings[k].Node+findings[k].Subject] {
 			continue
 		}
-		if v := deviceGBps(r); r.Limit == nil && v > 0.93*in.expectedGbps(r)/8 { // too small a difference to diagnose
+		if r.Limit == nil && !straggler.DeviceDiagnosis.Slow(deviceGBps(r), in.expectedGbps(r)/8) {
 			continue
 		}
 		numSlow[peerKey(r)]++
@@ -340,8 +357,8 @@ func pcieSlots() []pcieSlot {
 	}
 }
 
-// matchesSlot reports whether a rate is within 7 % of a slot's payload rate.
-func matchesSlot(gbps, slot float64) bool { return math.Abs(gbps-slot) <= 0.07*slot }
+// matchesSlot reports whether a rate is close to a slot's payload rate.
+func matchesSlot(gbps, slot float64) bool { return math.Abs(gbps-slot) <= slotTolerance*slot }
 
 // slotOf returns the slot of a pcie-link finding.
 func slotOf(f reports.Finding) (pcieSlot, bool) {

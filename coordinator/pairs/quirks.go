@@ -60,17 +60,13 @@ func (t *Table) DowngradeIfBimodal(r *Report, other *Table, its *Report) {
 	}
 }
 
-// minStagedShare is the least fraction of the typical bandwidth that healthy GPUs reach with P2P disabled. Two GPUs
-// behind one PCIe switch share its uplink and get about half.
-const minStagedShare = 0.4
-
 // downgradeKnownPatterns makes culprits inconclusive that p2pBandwidthLatencyTest also shows on healthy machines.
 func (t *Table) downgradeKnownPatterns(r *Report) {
 	for i := range r.Culprits {
 		c := &r.Culprits[i]
 		share := c.GBps / r.Levels[0].Typical
 		switch p := t.Platform; {
-		case t.Test == StagedCopy && c.Kind == Path && share > minStagedShare:
+		case t.Test == StagedCopy && c.Kind == Path && !straggler.StagedCopy.Slow(c.GBps, r.Levels[0].Typical):
 			r.Doubt = "copies through host memory are slower between GPUs that share a PCIe switch"
 		case t.Test == BidirectionalCopy && p != nil && p.dip.minShare > 0 && share > p.dip.minShare:
 			r.Doubt = "this test can be 20 % slower on some healthy " + p.Name + " GPUs; use the unidirectional matrix"

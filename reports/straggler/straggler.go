@@ -38,6 +38,10 @@ const (
 	SharedLink
 	LineRate
 	SmallSet
+	StagedCopy
+	GPUMemoryTime
+	DeviceDiagnosis
+	LoopbackRate
 
 	numEvidence
 )
@@ -178,6 +182,26 @@ var thresholds = [numEvidence]Threshold{
 		What:   "best pair of one of three or four nodes, against the slowest pair of the others",
 		Metric: Bandwidth, Margin: 0.30, Median: Upper,
 		Reason: "so few values hardly show their noise, and smaller gaps occur by chance; half of the lanes cost more",
+	},
+	StagedCopy: {
+		What:   "copy bandwidth between two GPUs with P2P disabled, against all pairs",
+		Metric: Bandwidth, Margin: 0.60, Median: Upper,
+		Reason: "two healthy GPUs behind one PCIe switch share its uplink and get about half",
+	},
+	GPUMemoryTime: {
+		What:   "time of a collective between nodes in GPU memory, against the same in host memory",
+		Metric: Duration, Margin: 0.30,
+		Reason: "with GPUDirect both use the same NICs at the same rate; the margin allows for kernel launches and noise",
+	},
+	DeviceDiagnosis: {
+		What:   "bandwidth of a flagged device without a line rate, against its peers or its limit (for a diagnosis)",
+		Metric: Bandwidth, Margin: 0.07,
+		Reason: "slots are matched to rates within 7 %, so a smaller loss points to no cause",
+	},
+	LoopbackRate: {
+		What:   "loopback bandwidth of a port without a limit, against its line rate or the node's faster ports (a warning)",
+		Metric: Bandwidth, Margin: 0.40,
+		Reason: "a slot with half of the lanes, or of the previous generation, costs more",
 	},
 }
 

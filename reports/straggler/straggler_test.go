@@ -35,6 +35,11 @@ func TestSlow(t *testing.T) {
 		{Drift, 104.9, 105.1},
 		{DriftSpike, 129.9, 130.1},
 		{PeerBandwidth, 95.1, 94.9},
+		{SmallSet, 70.1, 69.9},
+		{StagedCopy, 40.1, 39.9},
+		{GPUMemoryTime, 129.9, 130.1},
+		{DeviceDiagnosis, 93.1, 92.9},
+		{LoopbackRate, 60.1, 59.9},
 	} {
 		if e := c.evidence; e.Slow(c.healthy, 100) || e.Slow(100, 100) || !e.Slow(c.slow, 100) {
 			t.Errorf("%s: the limit is %g, expected between %g and %g", thresholds[e].What, e.Limit(100), c.healthy, c.slow)
