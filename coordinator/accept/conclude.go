@@ -87,8 +87,10 @@ func (r *Report) commonWarning() (why, do string) {
 		return "", ""
 	}
 	f := commonest[0]
-	f.Got, _, _ = strings.Cut(f.Got, "; ") // the list of findings has the rest
-	why = strings.TrimPrefix(f.Node+": ", ": ") + f.Subject + ": " + gotAndWant(f)
+	why = f.Subject + ": " + gotAndWant(f)
+	if f.Node != "" {
+		why = f.Node + ": " + why
+	}
 	if n := len(commonest) - 1; n > 0 {
 		why += fmt.Sprintf("; and %d more of this kind", n)
 	}

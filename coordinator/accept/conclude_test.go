@@ -113,7 +113,7 @@ func TestConcludeWarning(t *testing.T) {
 	}
 	in.Findings = append(in.Findings, reports.Finding{ID: "governor", Verdict: reports.Warn, Node: "n4", Subject: "governor", Got: "powersave", Remedy: "set it"})
 	c := Judge(in).Conclusion
-	if want := "warning: n0: host name n0: 127.0.1.1: loopback, expected an address that other nodes reach; " +
+	if want := "warning: n0: host name n0: 127.0.1.1: loopback; nobody reaches it, expected an address that other nodes reach; " +
 		"and 1 more of this kind; other warnings are listed above"; c.Verdict != reports.Warn || c.Behind != want || c.Next != "give it its address" {
 		t.Errorf("%+v", c)
 	}
@@ -318,5 +318,25 @@ func TestConclusionNamesWhatIsOpen(t *testing.T) {
 		if !strings.Contains(report, c.report) || got.Nodes != c.result || !strings.HasPrefix(got.Behind, c.findings) {
 			t.Errorf("%s: %+v\n%s", c.name, got, report)
 		}
+	}
+}
+
+// Summaries leave out the source of a limit and the name of the row's node, but no other text that looks like them.
+func TestSummariesUseFields(t *testing.T) {
+	limit := reports.Finding{Verdict: reports.Fail, Subject: "all_reduce", Got: "300 GB/s"}
+	expectation{"at least 380 Gb/s (47.50 GB/s)", "a vendor"}.setIn(&limit)
+	var c reports.Conclusion
+	c.CheckProfile("mine", []reports.Finding{limit})
+	for _, got := range []string{gotAndWant(limit), c.Speed} {
+		if !strings.HasSuffix(got, ", expected at least 380 Gb/s (47.50 GB/s)") {
+			t.Errorf("a limit: %q", got)
+		}
+	}
+	if got := gotAndWant(reports.Finding{Got: "on", Want: "identity (iommu=pt) or off"}); got != "on, expected identity (iommu=pt) or off" {
+		t.Errorf("a check: %q", got)
+	}
+	r := Judge(cluster(6, 2, map[port]float64{{2, 0}: 24, {2, 1}: 24}, nil))
+	if got := r.Nodes[2].shortReason(); !strings.HasPrefix(got, "24.00 GB/s") {
+		t.Errorf("a slow node: %q", got)
 	}
 }

@@ -191,15 +191,17 @@ func deviceFinding(p *Profile, r *reports.Result, peers devicePeers, nodePorts [
 	}
 	switch {
 	case limit != nil && v < limit.value():
-		f.Verdict, f.Want, f.Remedy = reports.Fail, limit.want(), remedy
+		f.Verdict, f.Remedy = reports.Fail, remedy
+		limit.expectation().setIn(&f)
 	case peers.isSlow(v):
 		f.Verdict, f.Remedy = reports.Fail, remedy
 		f.Got, f.Want = peers.compare(v, "such devices")
 	case limit != nil && v < p.warnLevel(limit):
-		f.Verdict, f.Want, f.Remedy = reports.Warn, limit.want(), nearLimitRemedy
+		f.Verdict, f.Remedy = reports.Warn, nearLimitRemedy
+		limit.expectation().setIn(&f)
 		f.Got += nearLimitText
 	case limit != nil:
-		f.Want = limit.want()
+		limit.expectation().setIn(&f)
 	case r.Limit != nil && straggler.LoopbackRate.Slow(v, r.Limit.GBps) && commonBottleneck(r, nodePorts) > 0:
 		f.Want = fmt.Sprintf("about what the node's faster ports reach, %s: they share a bottleneck, so it is not this port's slot",
 			formatSpeed(commonBottleneck(r, nodePorts)))

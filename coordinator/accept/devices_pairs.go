@@ -72,6 +72,7 @@ func compareNVLinkPairs(pairs []gpuPair) {
 				if p.has(gpu) && !p.failed() && peers.isSlow(p.gbps) {
 					p.finding.Verdict, p.finding.Remedy = reports.Fail, peerCopyRemedy
 					p.finding.Got, p.finding.Want = peers.compare(p.gbps, "other pairs of the node")
+					p.finding.BareWant = "" // the limit no longer decides
 					p.finding.Measured.Limit = peers.limit()
 				}
 			}

@@ -137,6 +137,14 @@ func TestDiagnosisOfDevices(t *testing.T) {
 	if ds := Diagnose(in); len(ds) != 1 || !strings.HasPrefix(ds[0].Cause, "PCIe slot: GPU 0000:13:00.0 runs as Gen5 x8") || ds[0].Sure != "high" {
 		t.Errorf("%+v", ds)
 	}
+	// If the rate fits no slot, the address of the finding decides, whatever its subject says.
+	in.Results[3] = hostToDeviceResult("n0", 3, 20)
+	for address, want := range map[string]bool{"0000:13:00.1": true, "0000:14:00.0": false, "": false} {
+		in.Findings[0].Slot.PCI = address
+		if ds := Diagnose(in); len(ds) != 1 || strings.HasPrefix(ds[0].Cause, "PCIe slot: ") != want {
+			t.Errorf("a slot at %q: %+v", address, ds)
+		}
+	}
 }
 
 // A test without a result is n/a if the node has no such device, and unknown if it has.

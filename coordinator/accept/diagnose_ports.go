@@ -227,9 +227,9 @@ const slowDeviceRemedy = "check the speed and width of the device's PCIe link an
 // finding supplies one.
 func (in *Input) deviceCause(r *reports.Result, f *reports.Finding, fallback string) (cause, sure, remedy string) {
 	gbps := 8 * deviceGBps(r)
-	at, _, _ := strings.Cut(in.addressOf(r), ".") // the functions of a card share a slot
+	address := in.addressOf(r)
 	for _, x := range in.problems(f.Node, findingid.PCIeLink) {
-		if s, ok := slotOf(x); ok && (at != "" && strings.Contains(x.Subject, at) || matchesSlot(gbps, s.gbps)) {
+		if s, ok := slotOf(x); ok && (sameCard(address, x.Slot.PCI) || matchesSlot(gbps, s.gbps)) {
 			return fmt.Sprintf("PCIe slot: %s runs as %s, which carries %.0f Gb/s", x.Subject, s.name, s.gbps), reports.ConfidenceHigh, x.Remedy
 		}
 	}
@@ -242,6 +242,13 @@ func (in *Input) deviceCause(r *reports.Result, f *reports.Finding, fallback str
 		}
 	}
 	return "the device, its slot or its path to memory: this test stays within the node", reports.ConfidenceMedium, fallback
+}
+
+// sameCard reports whether two PCI addresses are known and differ at most in the function. They then share a slot.
+func sameCard(a, b string) bool {
+	cardA, _, _ := strings.Cut(a, ".")
+	cardB, _, _ := strings.Cut(b, ".")
+	return cardA != "" && cardA == cardB
 }
 
 // expectedGbps returns the rate that a device should reach: its line rate if known, otherwise the higher of its

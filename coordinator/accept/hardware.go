@@ -13,12 +13,14 @@ import (
 // type, so that the profile's limits do not apply.
 func (p *Profile) Hardware(t reports.Topology) (out []reports.Finding, fits bool) {
 	fits = true
-	add := func(subject string, v reports.Verdict, got, want, remedy string) {
-		out = append(out, reports.Finding{ID: findingid.Hardware, Verdict: v, Node: t.Node, Subject: subject, Got: got, Want: want,
-			Evidence: []reports.Evidence{{From: "busbw topo", Value: got}}, Remedy: remedy})
+	add := func(subject string, v reports.Verdict, got string, want expectation, remedy string) {
+		f := reports.Finding{ID: findingid.Hardware, Verdict: v, Node: t.Node, Subject: subject, Got: got,
+			Evidence: []reports.Evidence{{From: "busbw topo", Value: got}}, Remedy: remedy}
+		want.setIn(&f)
+		out = append(out, f)
 	}
 	if g := p.GPUs; g != nil {
-		want := fmt.Sprintf("%d × %s (%s)", g.Count, describePattern(g.Product), g.Source)
+		want := expectation{fmt.Sprintf("%d × %s", g.Count, describePattern(g.Product)), g.Source}
 		product := regexp.MustCompile(g.Product) // validate has compiled it
 		match := 0
 		var names []string
@@ -49,7 +51,7 @@ func (p *Profile) Hardware(t reports.Topology) (out []reports.Finding, fits bool
 		}
 	}
 	if n := p.NICs; n != nil && n.Count > 0 {
-		want := fmt.Sprintf("%d active ports of %g Gb/s %s (%s)", n.Count, n.Gbps, n.Link, n.Source)
+		want := expectation{fmt.Sprintf("%d active ports of %g Gb/s %s", n.Count, n.Gbps, n.Link), n.Source}
 		fast := 0
 		var names []string
 		for _, x := range t.NICs {
@@ -93,7 +95,7 @@ func describePattern(expression string) string {
 
 // checkNVLinks compares each GPU's active NVLinks with the profile.
 func (p *Profile) checkNVLinks(t reports.Topology, product *regexp.Regexp,
-	add func(subject string, v reports.Verdict, got, want, remedy string)) {
+	add func(subject string, v reports.Verdict, got string, want expectation, remedy string)) {
 	for _, x := range t.GPUs {
 		if !product.MatchString(x.Name) {
 			continue
@@ -107,7 +109,7 @@ func (p *Profile) checkNVLinks(t reports.Topology, product *regexp.Regexp,
 				}
 			}
 		}
-		want := fmt.Sprintf("%d links (%s)", p.GPUs.NVLinks, p.GPUs.Source)
+		want := expectation{fmt.Sprintf("%d links", p.GPUs.NVLinks), p.GPUs.Source}
 		subject := fmt.Sprintf("GPU %d NVLink", x.Index)
 		switch {
 		case !reported:

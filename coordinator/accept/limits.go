@@ -144,12 +144,13 @@ func nominalSize(bytes int64) Size {
 
 // Block is a set of nodes that an acceptance judged against a limit on an operation.
 type Block struct {
-	Hosts  []string
-	Op     collectives.Op
-	Limit  *Limit
-	GBps   float64 // busbw; the best of repeated measurements
-	Want   string  // the limit for this block, with its source
-	Failed bool
+	Hosts    []string
+	Op       collectives.Op
+	Limit    *Limit
+	GBps     float64 // busbw; the best of repeated measurements
+	Want     string  // the limit for this block, with its source
+	BareWant string  // without its source
+	Failed   bool
 }
 
 // JudgeBlocks judges each set of several nodes that was measured against each limit that applies to it.
@@ -165,7 +166,8 @@ func JudgeBlocks(in Input) (out []Block) {
 		}
 		for _, g := range l.pick(measurements, true) {
 			f := in.Profile.judgeMeasurement(l, &g)
-			out = append(out, Block{Hosts: g.hosts, Op: g.op, Limit: l, GBps: g.gbps, Want: f.Want, Failed: f.Verdict == reports.Fail})
+			out = append(out, Block{Hosts: g.hosts, Op: g.op, Limit: l, GBps: g.gbps, Want: f.Want, BareWant: f.BareWant,
+				Failed: f.Verdict == reports.Fail})
 		}
 	}
 	return out
@@ -215,14 +217,25 @@ func (l *Limit) describe() string {
 }
 
 func (l *Limit) unmeasured(why string) reports.Finding {
-	return reports.Finding{ID: findingid.Limit, Verdict: reports.Unknown, Subject: l.describe(), Got: why, Want: l.want()}
+	f := reports.Finding{ID: findingid.Limit, Verdict: reports.Unknown, Subject: l.describe(), Got: why}
+	l.expectation().setIn(&f)
+	return f
 }
 
-func (l *Limit) want() string { return l.Text() + " (" + l.Source + ")" }
+// expectation is an expected value and its source.
+type expectation struct{ value, source string }
+
+// setIn makes e the expected value of f.
+func (e expectation) setIn(f *reports.Finding) {
+	f.Want, f.BareWant = e.value+" ("+e.source+")", e.value
+}
+
+func (l *Limit) expectation() expectation { return expectation{l.Text(), l.Source} }
 
 // finding compares v, in GB/s or seconds, with the limit.
 func (p *Profile) finding(l *Limit, node string, v float64) reports.Finding {
-	f := reports.Finding{ID: findingid.Limit, Verdict: reports.Pass, Node: node, Subject: l.describe(), Want: l.want()}
+	f := reports.Finding{ID: findingid.Limit, Verdict: reports.Pass, Node: node, Subject: l.describe()}
+	l.expectation().setIn(&f)
 	f.Measured = l.measured(v)
 	want := l.value()
 	f.Got = formatSpeedAgainst(v, want)

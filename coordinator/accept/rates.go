@@ -167,9 +167,10 @@ func (p *Profile) otherModels(results []reports.Result) (out []reports.Finding) 
 		}
 		model := cmp.Or(r.Effective[record.GPUModel], r.Config[importedGPUKey])
 		if !seen[model] && !product.MatchString(model) {
-			out = append(out, reports.Finding{ID: findingid.Hardware, Verdict: reports.Warn, Subject: "GPUs", Got: model,
-				Want:   fmt.Sprintf("%s (%s)", describePattern(p.GPUs.Product), p.GPUs.Source),
-				Remedy: "the profile is for another GPU model; see busbw profile list"})
+			f := reports.Finding{ID: findingid.Hardware, Verdict: reports.Warn, Subject: "GPUs", Got: model,
+				Remedy: "the profile is for another GPU model; see busbw profile list"}
+			expectation{describePattern(p.GPUs.Product), p.GPUs.Source}.setIn(&f)
+			out = append(out, f)
 		}
 		seen[model] = true
 	}

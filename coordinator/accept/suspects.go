@@ -60,7 +60,7 @@ func (in *Input) suspects(nodes []NodeReport, ds []Diagnosis) (out []suspect) {
 
 // gotAndWant returns a finding's observed and expected value, without the source of the latter.
 func gotAndWant(f reports.Finding) string {
-	want, _, _ := strings.Cut(f.Want, " (")
+	want := f.ShortWant()
 	if want == "" {
 		return f.Got
 	}
@@ -100,7 +100,10 @@ func (in *Input) suspectOf(c *pairs.Culprit) suspect {
 			b.who, b.what, b.remedy = "inconclusive", ": either some nodes are slow, or the paths between groups of nodes are", c.Decide
 		}
 	default:
-		b.who, b.what, b.remedy = string(c.Kind)+" "+strings.TrimPrefix(c.Subject(), string(c.Kind)+" "), " runs "+rates, c.Remedy()
+		b.who, b.what, b.remedy = c.Subject(), " runs "+rates, c.Remedy()
+		if c.Kind == pairs.Path { // the subject of a leaf or an uplink names its kind
+			b.who = "path " + b.who
+		}
 	}
 	switch {
 	case c.Wrong && c.Kind == pairs.All:

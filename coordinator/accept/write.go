@@ -120,10 +120,9 @@ func (n *NodeReport) shortReason() string {
 	if len(all) == 0 {
 		return n.passText()
 	}
-	got, _, _ := strings.Cut(all[0].Got, "; ")
-	why := got
-	if all[0].Subject != "node "+n.Node {
-		why = all[0].Subject + ": " + got
+	why := all[0].Got
+	if !all[0].WholeNode {
+		why = all[0].Subject + ": " + why
 	}
 	if more := len(all) - 1; more > 0 {
 		why += fmt.Sprintf("; and %d more", more)

@@ -443,8 +443,8 @@ func (b *blockRun) findCulprits(ctx context.Context, p *blockPlan) (culprits []s
 		b.input.Findings = append(b.input.Findings, reports.Finding{ID: findingid.Limit, Verdict: reports.Fail, Node: host,
 			Subject: fmt.Sprintf("%s %s in blocks of %d nodes", missed[i].Op, b.path, p.nodes),
 			Got:     fmt.Sprintf("%.4g GB/s with %s, which passed without it", missed[i].GBps, textfmt.Some(partners)),
-			Want:    missed[i].Want,
-			Remedy:  "compare its NCCL settings, GPUDirect RDMA and PCIe ACS with those of a healthy node"})
+			Want:    missed[i].Want, BareWant: missed[i].BareWant,
+			Remedy: "compare its NCCL settings, GPUDirect RDMA and PCIe ACS with those of a healthy node"})
 	}
 	return culprits, nil
 }

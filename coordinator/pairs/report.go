@@ -164,11 +164,10 @@ func (c *Culprit) What() string {
 
 // fullSubject returns the kind and the name of the culprit.
 func (c *Culprit) fullSubject() string {
-	what, which := c.What(), c.Subject()
-	if strings.HasPrefix(strings.TrimPrefix(which, "the ")+" ", what+" ") { // the name already begins with the kind
-		return which
+	if c.Kind == All || c.Kind == Leaf || c.Kind == Uplink && !c.GPUs { // the name already begins with the kind
+		return c.Subject()
 	}
-	return what + " " + which
+	return c.What() + " " + c.Subject()
 }
 
 // implicates reports whether c keeps the node from passing.
@@ -184,6 +183,7 @@ func (r *Report) Findings() (out []reports.Finding) {
 			Want: c.want(), Remedy: c.Remedy()}
 		if len(c.Nodes) == 1 {
 			f.Node = c.Nodes[0]
+			f.WholeNode = c.Kind == Node && !c.GPUs && len(c.Rails) == 0 && c.Side == ""
 		}
 		if c.Members != "" {
 			f.Got += " (" + c.Members + ")"

@@ -153,7 +153,8 @@ func (s *Sharing) finding() reports.Finding {
 		add("the group of %s is unknown", textfmt.Some(s.Ungrouped))
 	}
 	if s.Expected > 0 {
-		f.Want = fmt.Sprintf("at most %g:1 (--max-oversubscription, or the profile)", s.Expected)
+		f.BareWant = fmt.Sprintf("at most %g:1", s.Expected)
+		f.Want = f.BareWant + " (--max-oversubscription, or the profile)"
 	}
 	switch {
 	case len(s.Groups) == 0:

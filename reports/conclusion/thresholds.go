@@ -89,9 +89,8 @@ func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (misse
 		text = fmt.Sprintf("no limit of profile %s is missed, but see its %s", textfmt.SanitizeCell(profile), textfmt.Count(warned, "warning"))
 	case len(below) > 0:
 		f := below[0]
-		want, _, _ := strings.Cut(f.Want, " (") // drop the source of the limit
 		text = fmt.Sprintf("MISSED profile %s: %s, expected %s",
-			textfmt.SanitizeCell(profile), describeFinding(&f), textfmt.SanitizeText(want))
+			textfmt.SanitizeCell(profile), describeFinding(&f), textfmt.SanitizeText(f.ShortWant()))
 		if n := len(below); n > 1 {
 			text += fmt.Sprintf("; %d of %d limits are missed", n, judged)
 		}

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,12 +35,20 @@ type Finding struct {
 	Slot     *Slot      `json:"slot,omitempty"`   // set by the check pcie-link
 
 	Measured Measured `json:"-"` // for the table of nodes; zero unless a rate or latency was measured
+
+	// These shorten the summaries of the command that made the finding. They are not stored.
+	BareWant  string `json:"-"` // Want without its source; "" if it names none
+	WholeNode bool   `json:"-"` // Subject is Node itself
 }
+
+// ShortWant returns the expected value, without its source if that is known.
+func (f Finding) ShortWant() string { return cmp.Or(f.BareWant, f.Want) }
 
 // Slot is the speed and width of a PCIe link.
 type Slot struct {
 	GTs   float64 `json:"gt_per_s"` // per lane
 	Lanes int     `json:"lanes"`
+	PCI   string  `json:"pci,omitempty"` // address of the device: "0000:3b:00.0"
 }
 
 // Evidence is a value and its source.

@@ -145,7 +145,7 @@ func linkFinding(d, above PCI) reports.Finding {
 	f.Evidence = append(f.Evidence, d.evidence("current_link_speed, current_link_width", f.Got),
 		d.evidence("max_link_speed, max_link_width", f.Want))
 	if d.Speed > 0 && d.Width > 0 {
-		f.Slot = &reports.Slot{GTs: d.Speed, Lanes: d.Width}
+		f.Slot = &reports.Slot{GTs: d.Speed, Lanes: d.Width, PCI: d.Addr}
 	}
 	speed, width, slot := d.MaxSpeed, d.MaxWidth, false
 	if above.MaxSpeed > 0 && above.MaxSpeed < speed {
