@@ -11,6 +11,7 @@ import (
 	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
 
@@ -52,10 +53,6 @@ func (p *Profile) Rates(results []reports.Result) (out []reports.Finding) {
 	return append(out, p.unjudged(results, judged)...)
 }
 
-// collapseShare is the share of a limit below which the largest size of a passing test gets a warning.
-// Healthy clusters dip at single sizes, but in no published table that far.
-const collapseShare = 0.7
-
 // warnOfCollapse turns the pass of a test's best size into a warning if its largest size is far below the limit.
 func warnOfCollapse(f reports.Finding, l *Limit, best *measurement, measurements []measurement) reports.Finding {
 	last := best
@@ -65,7 +62,7 @@ func warnOfCollapse(f reports.Finding, l *Limit, best *measurement, measurements
 			last = g
 		}
 	}
-	if limit := l.at(last); f.Verdict == reports.Pass && last.gbps < collapseShare*limit.value() {
+	if limit := l.at(last); f.Verdict == reports.Pass && straggler.LargestSize.Slow(last.gbps, limit.value()) {
 		f.Verdict = reports.Warn
 		f.Got += fmt.Sprintf(", but only %s GB/s at %s", textfmt.PreciseRate(last.gbps), last.result.SizeText())
 		f.Remedy = "large sizes should not be slower: repeat the test, and look for congestion or throttling"

@@ -42,6 +42,7 @@ const (
 	GPUMemoryTime
 	DeviceDiagnosis
 	LoopbackRate
+	LargestSize
 
 	numEvidence
 )
@@ -202,6 +203,11 @@ var thresholds = [numEvidence]Threshold{
 		What:   "loopback bandwidth of a port without a limit, against its line rate or the node's faster ports (a warning)",
 		Metric: Bandwidth, Margin: 0.40,
 		Reason: "a slot with half of the lanes, or of the previous generation, costs more",
+	},
+	LargestSize: {
+		What:   "bandwidth at the largest size of a test whose best size passes, against its limit (a warning)",
+		Metric: Bandwidth, Margin: 0.30,
+		Reason: "healthy clusters dip at single sizes, but in no published table that far",
 	},
 }
 

@@ -40,6 +40,7 @@ func TestSlow(t *testing.T) {
 		{GPUMemoryTime, 129.9, 130.1},
 		{DeviceDiagnosis, 93.1, 92.9},
 		{LoopbackRate, 60.1, 59.9},
+		{LargestSize, 70.1, 69.9},
 	} {
 		if e := c.evidence; e.Slow(c.healthy, 100) || e.Slow(100, 100) || !e.Slow(c.slow, 100) {
 			t.Errorf("%s: the limit is %g, expected between %g and %g", thresholds[e].What, e.Limit(100), c.healthy, c.slow)
