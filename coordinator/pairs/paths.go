@@ -142,8 +142,9 @@ func (c *locator) flagPath(p indexPair, slow []*route) bool {
 	}
 	cu.Nodes = []string{c.t.Nodes[from], c.t.Nodes[to]}
 	cu.GBps = median(vs)
+	got, _ := formatDistinct(cu.GBps, c.lv.Slow)
 	cu.Why = []string{fmt.Sprintf("%s (%.0f %% of the typical %s) between them, and both are fast with other nodes; slow means %s",
-		formatGBps(cu.GBps), 100*cu.GBps/c.lv.Typical, formatGBps(c.lv.Typical), c.lv.Reasoning)}
+		got, 100*cu.GBps/c.lv.Typical, formatGBps(c.lv.Typical), c.lv.Reasoning)}
 	if alone >= confirmations {
 		cu.Verdict, cu.Confidence, cu.Try = reports.Fail, reports.ConfidenceHigh, nil
 		cu.Why = append(cu.Why, fmt.Sprintf("also slow in %d measurements alone", alone))

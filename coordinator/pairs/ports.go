@@ -144,9 +144,10 @@ func (c *locator) portCulprit(k Kind, node int, rails []int, side string, us []i
 	if k == Node && c.t.Rails > 1 && len(rails) == 0 {
 		what = "each of its rails"
 	}
+	got, _ := formatDistinct(cu.GBps, c.lv.Slow)
 	cu.Why = append(cu.Why,
 		fmt.Sprintf("%s reaches %s (%.0f %% of the typical %s) with %d partners that are fast with other nodes; slow means %s",
-			what, formatGBps(cu.GBps), 100*cu.GBps/c.lv.Typical, formatGBps(c.lv.Typical), len(partners), c.lv.Reasoning))
+			what, got, 100*cu.GBps/c.lv.Typical, formatGBps(c.lv.Typical), len(partners), c.lv.Reasoning))
 	cu.Steady = len(partners) > 1 && isSteady(vs) && vs[0] > FailedGBps
 	if cu.Steady {
 		cu.Why = append(cu.Why, "the same bandwidth with every partner, within 3 %: a fixed bottleneck, not congestion")

@@ -289,11 +289,16 @@ func (q *pairMatrix) page(verdict straggler.PairVerdict) *pageMatrix {
 
 	scale := q.colorScale(verdict)
 	cells := q.cells(scale)
-	m.drawCells(q, cells)
+	m.drawCells(q, cells, scale)
 	m.drawNodes(q, verdict.Nodes)
-	m.Worst = q.slowestPaths(m, cells)
+	shaded := q.shadedCells(cells)
+	m.Worst = q.slowestPaths(m, shaded, scale)
 
-	m.Key = q.legend(scale)
+	printed := shaded[:min(len(shaded), maxSlowPaths)]
+	if len(q.hosts) <= maxNumbered {
+		printed = cells
+	}
+	m.Key = q.legend(scale, printed)
 	if n := len(q.hosts); len(cells) < n*(n-1) {
 		m.Key = append(m.Key, pageHeat{"blank", "not measured"})
 	}
@@ -320,7 +325,7 @@ func (q *pairMatrix) rangeTitle() string {
 // nodesPerCell returns how many nodes share a row of the drawing.
 func (q *pairMatrix) nodesPerCell() int { return (len(q.hosts) + maxCells - 1) / maxCells }
 
-func (m *pageMatrix) drawCells(q *pairMatrix, cells []matrixCell) {
+func (m *pageMatrix) drawCells(q *pairMatrix, cells []matrixCell, scale colorScale) {
 	n, each := len(q.hosts), q.nodesPerCell()
 	m.Side = (n + each - 1) / each
 	m.Many = m.Side > maxNumbered/2
@@ -329,7 +334,7 @@ func (m *pageMatrix) drawCells(q *pairMatrix, cells []matrixCell) {
 		i := c.from/each*m.Side + c.to/each
 		shades[i] = max(shades[i], c.shade)
 		if n <= maxNumbered {
-			label := pageTick{At: cellCenter(c.to, n), Down: cellCenter(c.from, n), Text: q.number(c.value), Slow: c.shade > 1}
+			label := pageTick{At: cellCenter(c.to, n), Down: cellCenter(c.from, n), Text: q.numberUnlike(c.value, scale.limits), Slow: c.shade > 1}
 			m.Values = append(m.Values, label)
 		}
 	}
@@ -406,31 +411,41 @@ func (q *pairMatrix) ticks(flagged []int) []pageTick {
 	return out
 }
 
-func (q *pairMatrix) legend(scale colorScale) []pageHeat {
+// legend returns the key to the shades. printed are the cells whose values the page shows.
+func (q *pairMatrix) legend(scale colorScale, printed []matrixCell) []pageHeat {
+	values := append([]float64{scale.reference}, scale.limits...)
+	for _, c := range printed {
+		values = append(values, c.value)
+	}
 	side := "below"
 	if q.latency {
 		side = "above"
 	}
-	key := []pageHeat{{"h0", fmt.Sprintf("%s: %s %s", scale.label, q.number(scale.reference), q.unit())}}
+	key := []pageHeat{{"h0", fmt.Sprintf("%s: %s %s", scale.label, q.numberUnlike(scale.reference, scale.limits), q.unit())}}
 	for i, limit := range scale.limits {
 		if i+1 < len(scale.limits) && scale.limits[i+1] == limit {
 			continue // no cell has this shade
 		}
-		key = append(key, pageHeat{fmt.Sprintf("h%d", i+1), fmt.Sprintf("%s %s %s", side, q.number(limit), q.unit())})
+		key = append(key, pageHeat{fmt.Sprintf("h%d", i+1), fmt.Sprintf("%s %s %s", side, q.numberUnlike(limit, values), q.unit())})
 	}
 	return key
 }
 
-// slowestPaths lists the shaded cells, slowest first. It returns nil if there are none.
-func (q *pairMatrix) slowestPaths(m *pageMatrix, cells []matrixCell) *pageTable {
+// shadedCells returns the cells that have a shade, slowest first.
+func (q *pairMatrix) shadedCells(cells []matrixCell) []matrixCell {
 	shaded := slices.DeleteFunc(slices.Clone(cells), func(c matrixCell) bool { return c.shade == 0 })
+	slices.SortStableFunc(shaded, func(a, b matrixCell) int { return q.compare(a.value, b.value) })
+	return shaded
+}
+
+// slowestPaths lists the first of the shaded cells. It returns nil if there are none.
+func (q *pairMatrix) slowestPaths(m *pageMatrix, shaded []matrixCell, scale colorScale) *pageTable {
 	if len(shaded) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(shaded, func(a, b matrixCell) int { return q.compare(a.value, b.value) })
 	t := &pageTable{Name: "Slowest paths", Heads: []string{"from", "to", "port", q.unit()}}
 	for _, c := range shaded[:min(len(shaded), maxSlowPaths)] {
-		t.Rows = append(t.Rows, []string{q.hosts[c.from], q.hosts[c.to], q.port(c.from, c.rail), q.number(c.value)})
+		t.Rows = append(t.Rows, []string{q.hosts[c.from], q.hosts[c.to], q.port(c.from, c.rail), q.numberUnlike(c.value, scale.limits)})
 	}
 	t.Caption = fmt.Sprintf("%d of the %s in the matrix", len(t.Rows), textfmt.Count(len(shaded), "shaded path"))
 	t.Label = t.Name + ", " + m.What
@@ -452,6 +467,26 @@ func (q *pairMatrix) unit() string {
 		return "µs"
 	}
 	return "GB/s"
+}
+
+// numberUnlike is like number, with more digits if v would look equal to one of the others that differs from it.
+func (q *pairMatrix) numberUnlike(v float64, others []float64) string {
+	const roundingError = 1e-9 // relative; a limit is a product
+	factor := 1.0
+	if q.latency {
+		factor = 1e6
+	}
+	short := q.number(v)
+	text := short
+	for _, o := range others {
+		if math.Abs(v-o) <= roundingError*v || q.number(o) != short {
+			continue
+		}
+		if long, _ := textfmt.Distinct(factor*v, factor*o); len(long) > len(text) {
+			text = long
+		}
+	}
+	return text
 }
 
 // number formats a value in q's unit, short enough for a cell.
