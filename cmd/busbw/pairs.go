@@ -139,7 +139,7 @@ func (f *pairFlags) run(ctx context.Context, out io.Writer, s measure.Setup) err
 func (f *pairFlags) judge(files []string, in io.Reader, out io.Writer) error {
 	g, err := parse.Files(files, in)
 	if err != nil {
-		return fmt.Errorf("--from %w", err)
+		return fmt.Errorf("--from %w", withOtherCommand(err))
 	}
 	var judged []judgedTable
 	for _, t := range g.Tables {

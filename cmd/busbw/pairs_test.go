@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -53,5 +54,22 @@ func TestJUnitOfUndecidedPairs(t *testing.T) {
 	if out, _, _ := clitest.Run(t, "pairs", "--from", file, "--format", "junit"); !strings.Contains(out, "<skipped") ||
 		!strings.Contains(out, "fewer than 5 nodes") {
 		t.Error(out)
+	}
+}
+
+// A text without pairs is refused, with the command that reads it.
+func TestPairsNamesTheCommandForOtherFormats(t *testing.T) {
+	for _, c := range []struct{ text, want string }{
+		{"Switch: 0x00000000000000b1 leaf1:\n" +
+			"   7    1[  ] ==( 4X        53.125 Gbps Active/  LinkUp)==>      11    1[  ] \"n1 HCA-1\" ( )\n", ": use busbw check --from -"},
+		{" elements   min (us)   p50 (us)   p99 (us)   max (us)   avg (GB/s)    samples\n" +
+			"     1000        210        220        230        240        0.018         10\n" +
+			"   100000        910        920        930        940        0.435         10\n", ": use busbw import -"},
+		{"hello\n", "node names in its header"},
+	} {
+		f := pairFlags{format: "table"}
+		if err := f.judge([]string{"-"}, strings.NewReader(c.text), io.Discard); err == nil || !strings.HasSuffix(err.Error(), c.want) {
+			t.Errorf("%q: %v; expected %q", c.text, err, c.want)
+		}
 	}
 }

@@ -25,6 +25,22 @@ type collector struct {
 	notes    []string
 	failures map[string]string // by file: the error in a log without results
 	measured bool              // the results include pair tests of busbw
+	first    NoPairsError      // the first file, in case none has pairs
+}
+
+// NoPairsError means that no file holds pair measurements.
+type NoPairsError struct {
+	File  string // the first file
+	Start []byte // the beginning of its text, by which a caller may recognize another format
+	err   error
+}
+
+func (e *NoPairsError) Error() string { return e.err.Error() }
+func (e *NoPairsError) Unwrap() error { return e.err }
+
+// noPairs returns err as a NoPairsError.
+func (g *collector) noPairs(err error) error {
+	return &NoPairsError{File: g.first.File, Start: g.first.Start, err: err}
 }
 
 // Files parses the named files and all files in the named directories; "-" is stdin. They may hold text tables,
@@ -47,7 +63,11 @@ func Files(names []string, stdin io.Reader) (*Input, error) {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	if unknown, err = g.addPerftestTables(unknown); err != nil {
+	unknown, err = g.addPerftestTables(unknown)
+	if errors.Is(err, ErrNoPerfPairs) {
+		err = g.noPairs(err)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", names[0], err)
 	}
 	if len(g.results) > 0 && !g.measured { // a log without results belongs to a failed run
@@ -69,10 +89,10 @@ func Files(names []string, stdin io.Reader) (*Input, error) {
 	switch {
 	case len(g.tables) > 0:
 	case last != nil && len(files) == 1:
-		return nil, fmt.Errorf("%s: %w", names[0], last)
+		return nil, fmt.Errorf("%s: %w", names[0], g.noPairs(last))
 	default:
-		return nil, fmt.Errorf("%s: %w, and there is no two-node log of nccl-tests in %s",
-			names[0], pairs.ErrNoPairs, textfmt.Count(len(files), "file"))
+		return nil, g.noPairs(fmt.Errorf("%s: %w, and there is no two-node log of nccl-tests in %s",
+			names[0], pairs.ErrNoPairs, textfmt.Count(len(files), "file")))
 	}
 	if len(unknown) > 0 {
 		g.notes = append(g.notes, fmt.Sprintf("skipped %s without pairs: %s",
@@ -107,6 +127,9 @@ func (g *collector) readFile(name string, stdin io.Reader) (err error) {
 	defer text.Close()
 	defer func() { g.notes = append(g.notes, text.TakeWarnings()...) }()
 	start := text.Peek(64 << 10)
+	if g.first.File == "" {
+		g.first.File, g.first.Start = name, bytes.Clone(start)
+	}
 	bare, _ := stripPrefixes(start)
 	switch log := ncclLogMarker.Match(start) && !isGrepOutput(bare); {
 	case log && gpuMatrixMarker.Match(start):

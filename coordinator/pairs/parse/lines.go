@@ -65,6 +65,7 @@ func (r *parser) parseLine(n int, text string) error {
 	if fraction.MatchString(from) || fraction.MatchString(to) || strings.HasPrefix(from, "<") { // a row of totals, or XML
 		ok = false
 	}
+	ok = ok && couldBePair(from, to, rest)
 	if !r.gpus && !r.inLatencies && (ok && gbps == 0 || !ok && len(rest) > 0 && textio.IsFailure(rest[0])) &&
 		r.table("").looksLikeNodes(from, to) {
 		r.taken++

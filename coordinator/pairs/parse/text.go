@@ -94,6 +94,9 @@ func Read(in io.Reader) (found []*pairs.Table, notes []string, err error) {
 			}
 			continue
 		}
+		if !r.hasHeader && !d.GPUs && d.hasValuesAsNodes() {
+			continue
+		}
 		r.zeroFailedRows(d)
 		if err := r.dropOutdated(d); err != nil {
 			return nil, r.notes, err

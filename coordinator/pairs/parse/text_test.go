@@ -235,3 +235,29 @@ func subjects(r *pairs.Report) (out []string) {
 	slices.Sort(out)
 	return out
 }
+
+// Lines of other tools that begin with two words and a number are no pairs.
+func TestOtherTextsAreRefused(t *testing.T) {
+	for name, text := range map[string]string{
+		"links of a switch": "7 1[  ] ==( 4X 53.125 Gbps Active/  LinkUp)==> 11 1[  ] \"n1 HCA-1\" ( )\n" +
+			"7 2[  ] ==( 4X 53.125 Gbps Active/  LinkUp)==> 12 1[  ] \"n2 HCA-1\" ( )\n",
+		"GUIDs and LIDs":  "0x00000000000000a1 11 53.125 Gbps\n0x00000000000000a2 12 53.125 Gbps\n",
+		"sizes and times": "256 910 0.28\n4096 950 4.31\n65536 1800 36.4\n",
+		"sizes and counts": "1024 512 half sum -1 20.0 0.05\n2048 1024 half sum -1 21.0 0.10\n4096 2048 half sum -1 22.0 0.19\n" +
+			"8192 4096 half sum -1 23.0 0.36\n",
+		"a damaged row": "4194304 1048576 float sum -1 x 100.0 41.9 73.4 0 100.0 41.9 73.4 0\n",
+		"counters":      "mlx5_0/rx_errors: 0 700\nmlx5_1/rx_errors: 0 900\n",
+		"a report":      "FAIL  node: n4: 24.0 GB/s\nFAIL  node: n5: 24.1 GB/s\n",
+		"a sentence":    "n1 and n2 were moved into rack 12 last week\n",
+	} {
+		if tables, _, err := Read(strings.NewReader(text)); !errors.Is(err, ErrNoTable) {
+			t.Errorf("%s: %+v, %v", name, tables, err)
+		}
+	}
+	for _, text := range []string{"0 1 48\n2 3 48\n", "632 641 88.3 GB/s ok\n404 699 86.8 GB/s ok\n", "1 50 48\n1 900 48\n50 900 48\n",
+		"src dst busbw\n1 500 48\n2 900 48\n", "head n1 48\nhead n2 48\n", "n1 n2 reached a rate of 48.5\n"} {
+		if table := read(t, text); len(table.Bandwidth) == 0 {
+			t.Errorf("%q has no pairs", text)
+		}
+	}
+}
