@@ -86,7 +86,7 @@ var fieldCases = []struct {
 		[]runSummary{{"all_reduce", 72, "slurm-gb200-000-001", 5, Complete, 745.53, 0, "NVIDIA Graphics Device"}}, 10, []record{
 			{1, 8589934592, true, 20006, 429.37, 846.82, 0}, {1, 536870912, false, 1806.7, 297.16, 586.06, 0}}, "", ""},
 	{"nccl-info-inside-table-dip.txt", []runSummary{{"all_reduce", 16, "", 6, Complete, 25.6327, 0,
-		"dips at 67108864 B: 19.1 GB/s, 41 %|both in place and out of place"}}, 12, []record{
+		"dips at 64 MiB: 19.1 GB/s, 41 %|both in place and out of place"}}, 12, []record{
 		{1, 268435456, false, 11812, 22.72, 42.61, 0}, {1, 8388608, true, 1202.2, 6.98, 13.08, 0}}, "", ""},
 	{"human-edited-scaling-table.txt", []runSummary{{"all_reduce", 8, "", 1, Bare, -1, -1, "p4dn"}, {"all_reduce", 16, "", 1, Bare, -1, -1, ""},
 		{"all_reduce", 24, "", 1, Bare, -1, -1, ""}, {"all_reduce", 32, "", 1, Bare, -1, -1, ""}}, 8, []record{

@@ -246,7 +246,7 @@ func TestInference(t *testing.T) {
 		{"one rank", newHead + sweepOf(1, 5, 6), "all_reduce", 1, "one rank"},
 		{"alltoall of 2021", "# size count type redop time algbw busbw error time algbw busbw error\n" +
 			"1048576 32768 float 50.00 20.97 18.35 0e+00 50.00 20.97 18.35 1e+00\n", "alltoall", 8, "redop is blank"},
-		{"a fall that lasts", newHead + sweepOf(16, 50, 60, 80, 400, 800), "all_reduce", 16, "falls at 8388608 B and stays low"},
+		{"a fall that lasts", newHead + sweepOf(16, 50, 60, 80, 400, 800), "all_reduce", 16, "falls at 8 MiB and stays low"},
 		{"less memory than asked for", "# nThread 1 nGpus 1 minBytes 1048576 maxBytes 8388608 step: 2(factor) warmup iters: 5 iters: " +
 			"20 agg iters: 1 validation: 1 graph: 0\n# Reducing maxBytes to 2097152 due to memory limitation\n" + newHead +
 			sweepOf(16, 50, 60),
