@@ -33,7 +33,8 @@ messages and several tests, and may be truncated.
 The output lists the runs (communicators) in each file with their ranks, then the results,
 and ends with a conclusion: validation, speed, findings and the next step. Values that the
 log lacks stay unknown, and inferred values are marked. The records written with --output
-work in busbw report and busbw compare like those of busbw run.
+work in busbw report and busbw compare like those of busbw run. The formats html, md and
+junit include the findings and the conclusion.
 
 With --profile, each test is shown beside the limit for its size and number of nodes.
 
@@ -89,7 +90,9 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 	var unshown []reports.Result       // the other records beyond maxShown, if a profile is to judge them
 	var ends imports.Ends
 	found, more := false, 0
+	var findings []reports.Finding
 	var empty []string // files with nothing to import
+	stored := recordStore{file: file}
 	for _, name := range files {
 		text, err := imports.File(name, func(r reports.Result) error {
 			wrong := r.Wrong != nil && *r.Wrong > 0
@@ -104,18 +107,20 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 					unshown = append(unshown, r)
 				}
 			}
-			if file != nil {
-				return file.Write(r)
-			}
-			return nil
+			return stored.add(r)
 		})
 		if text != nil {
+			err = errors.Join(err, stored.flush(text.FailureNote()))
 			if err := text.Describe(head); err != nil {
 				return err
 			}
 			warn(errs, text.Warnings)
 			found = found || text.Bad()
 			ends.Add(text)
+			for _, f := range text.Findings {
+				f.Node = text.Name
+				findings = append(findings, f)
+			}
 			if text.Records == 0 && len(text.Runs) == 0 && len(text.Findings) == 0 {
 				empty = append(empty, name)
 			}
@@ -131,11 +136,18 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 		fmt.Fprintf(errs, "busbw: warning: %s: nothing to import\n", name)
 	}
 	limits := judgeByProfile(profile, slices.Concat(shown, unshown))
-	if len(shown) > 0 {
+	end := ends.Conclude(slices.Concat(shown, hidden))
+	limits.conclude(&end)
+	attached := reports.Attachments{Findings: limits.attached(format)}
+	isReport := reports.ShowsAttachments(format) && !isTerminalFormat(format)
+	if isReport {
+		attached = ends.Attach(end, slices.Concat(findings, limits.findings))
+	}
+	if len(shown) > 0 || isReport {
 		if format == reports.TableFormat {
 			fmt.Fprintln(out)
 		}
-		if err := reports.RenderWith(out, format, shown, reports.Attachments{Findings: limits.attached(format)}); err != nil {
+		if err := reports.RenderWith(out, format, shown, attached); err != nil {
 			return err
 		}
 	}
@@ -149,14 +161,46 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 		return err
 	}
 	if format == reports.TableFormat {
-		c := ends.Conclude(append(shown, hidden...))
-		limits.conclude(&c)
-		if err := c.Write(out); err != nil {
+		if err := end.Write(out); err != nil {
 			return err
 		}
 	}
 	if found || limits.missed() {
 		return errFound
+	}
+	return nil
+}
+
+// recordStore writes the records of --output. It holds back up to maxShown records, until the outcome of their log is known.
+type recordStore struct {
+	file    *reports.Writer // nil without --output
+	pending []reports.Result
+}
+
+func (s *recordStore) add(r reports.Result) error {
+	if s.file == nil {
+		return nil
+	}
+	if len(s.pending) == maxShown {
+		if err := s.flush(""); err != nil {
+			return err
+		}
+	}
+	s.pending = append(s.pending, r)
+	return nil
+}
+
+// flush writes the pending records, and adds note to those that have no error of their own.
+func (s *recordStore) flush(note string) error {
+	pending := s.pending
+	s.pending = s.pending[:0]
+	for _, r := range pending {
+		if note != "" && r.Error == "" {
+			r.Notes = append(slices.Clip(r.Notes), note)
+		}
+		if err := s.file.Write(r); err != nil {
+			return err
+		}
 	}
 	return nil
 }

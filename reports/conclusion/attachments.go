@@ -14,7 +14,7 @@ type Attachments struct {
 	Topologies []record.Topology // one per node
 	Odd        []string          // differences between the topologies of the nodes
 	Diagnoses  []record.Diagnosis
-	Said       *Conclusion // conclusion of the pair tests; nil if there is none
+	Said       *Conclusion // conclusion of the pair tests or of an import; nil if there is none
 	Pairs      []PairTable // parsed from other programs; measured pairs are in the results
 
 	PairVerdicts []straggler.PairVerdict // on the pair matrices, both measured and in Pairs
@@ -68,7 +68,7 @@ func (a *Attachments) Verdict() record.Verdict {
 	return record.Worst(a.Findings)
 }
 
-// Conclude returns the conclusion of the worst acceptance, else that of the pair tests, else that of the results
+// Conclude returns the conclusion of the worst acceptance, else Said, else that of the results
 // and checks. Wrong data always makes it fail.
 func (a *Attachments) Conclude(results []record.Result) Conclusion {
 	measured := FromResults(results)

@@ -64,9 +64,7 @@ var explainSpeed = []string{findingid.SlowDevice, findingid.NCCLAffinity, findin
 // cause returns why a text has no good result, and what to do about it. In order of precedence: the ranks formed no
 // communicator, a run's own error, a failure or warning among the findings, a straggler.
 func (t *Text) cause() (cause, next string) {
-	of := func(f *reports.Finding) (string, string) {
-		return f.Subject + ": " + strings.TrimPrefix(f.Got, f.Subject+": "), f.Remedy
-	}
+	of := func(f *reports.Finding) (string, string) { return summarize(f), f.Remedy }
 	if len(t.Findings) > 0 && t.Findings[0].ID == findingid.SeparateWorlds && t.Findings[0].Verdict == reports.Fail {
 		return of(&t.Findings[0])
 	}
@@ -90,6 +88,20 @@ func (t *Text) cause() (cause, next string) {
 		return t.straggler, stragglerRemedy
 	}
 	return "", ""
+}
+
+// summarize returns "subject: value".
+func summarize(f *reports.Finding) string {
+	return f.Subject + ": " + strings.TrimPrefix(f.Got, f.Subject+": ")
+}
+
+// FailureNote returns a note for the stored records of a bad text, since a results file has no findings.
+// It returns "" if the text is not bad, or has no other fault than wrong data.
+func (t *Text) FailureNote() string {
+	if cause, _ := t.cause(); cause != "" && t.Bad() {
+		return "the imported log FAILED: " + cause
+	}
+	return ""
 }
 
 // Conclude extends [reports.Conclude] with the runs that have no result.
@@ -131,6 +143,36 @@ func (e *Ends) Conclude(results []reports.Result) reports.Conclusion {
 		c.Next = "let the test run to its end, and import its whole output"
 	}
 	return c
+}
+
+// Attach returns the findings of an import and its conclusion c, for a page or a JUnit report. These are read without the
+// exit status and the summary, so a failure or warning becomes the first line of the conclusion.
+func (e *Ends) Attach(c reports.Conclusion, findings []reports.Finding) reports.Attachments {
+	worst := reports.Worst(findings)
+	reason := "" // the first of the worst findings
+	if i := slices.IndexFunc(findings, func(f reports.Finding) bool { return f.Verdict == worst }); i >= 0 {
+		reason = summarize(&findings[i])
+	}
+	switch {
+	case e.wrong > 0:
+		reason = "wrong data in " + tests(e.wrong)
+	case e.failed+e.hung > 0:
+		reason = tests(e.failed+e.hung) + " failed or hung"
+	case e.bad && e.cause != "":
+		reason = e.cause
+	case worst != reports.Fail && c.Verdict == reports.Fail:
+		reason = "a test has wrong data or no result"
+	}
+	switch {
+	case worst == reports.Fail || c.Verdict == reports.Fail:
+		c.Verdict, c.Nodes = reports.Fail, "FAIL: "+reason
+	case worst == reports.Warn:
+		c.Verdict, c.Nodes = reports.Warn, "WARN: "+reason
+	}
+	if c.Behind == reason {
+		c.Behind = ""
+	}
+	return reports.Attachments{Said: &c, Findings: findings}
 }
 
 func tests(n int) string { return textfmt.Count(n, "test") }

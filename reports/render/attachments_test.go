@@ -78,7 +78,7 @@ func TestRenderWith(t *testing.T) {
 		for _, results := range [][]record.Result{nil, recordtest.TwoNodeRun()} {
 			var b strings.Builder
 			err := RenderWith(&b, f, results, a)
-			fits := ShowsAttachments(f) || f == "junit" && results == nil
+			fits := ShowsAttachments(f) || f == "junit"
 			if (err == nil) != (fits || results != nil) {
 				t.Errorf("%s with %d results: %v", f, len(results), err)
 			}

@@ -199,6 +199,24 @@ func junitFindings(fs []record.Finding) junitSuites {
 	return all
 }
 
+// junitConclusion returns one test case, which fails if the conclusion does.
+func junitConclusion(c *conclusion.Conclusion) junitSuites {
+	var text strings.Builder
+	for _, row := range c.Rows() {
+		fmt.Fprintf(&text, "%s: %s\n", row[0], textfmt.Printable(row[1]))
+	}
+	test := junitCase{Class: "busbw", Name: "conclusion"}
+	failures := 0
+	if c.Verdict == record.Fail {
+		first, _ := headline(c)
+		test.Failure, failures = &junitMsg{Message: first, Text: text.String()}, 1
+	} else {
+		test.Out = text.String()
+	}
+	suite := junitSuite{Name: "busbw conclusion", Tests: 1, Failures: failures, Cases: []junitCase{test}}
+	return junitSuites{Tests: 1, Failures: failures, Suites: []junitSuite{suite}}
+}
+
 // acceptanceFindings returns the verdicts of all acceptances as findings.
 func acceptanceFindings(a *conclusion.Attachments) (out []record.Finding) {
 	for i := range a.Accepted {

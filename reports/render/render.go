@@ -52,9 +52,11 @@ func writeJSONLines(b *bytes.Buffer, results []record.Result, _ terminal.Termina
 	return nil
 }
 
-// ShowsAttachments reports whether a format can show findings and topologies next to results.
+// ShowsAttachments reports whether a format can show findings next to results.
 func ShowsAttachments(format string) bool {
-	return slices.Contains([]string{output.TableFormat, output.DetailFormat, output.HTMLFormat, output.MarkdownFormat}, format)
+	return slices.Contains([]string{
+		output.TableFormat, output.DetailFormat, output.HTMLFormat, output.MarkdownFormat, output.JUnitFormat,
+	}, format)
 }
 
 // ErrNoPlace is the error for a format that cannot show findings and topologies.
@@ -63,13 +65,15 @@ var ErrNoPlace = errors.New("the format cannot show findings")
 // RenderWith is like Render, but also shows the attachments if the format can. Other formats show only the results,
 // and return ErrNoPlace if there are none.
 //
-// junit shows findings if there are no results. junit and prom always include the verdicts of acceptances and
-// profiles.
+// junit and prom include the verdicts of acceptances and profiles.
 func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.Attachments) error {
 	judged := len(a.Accepted) > 0 || slices.ContainsFunc(a.Findings, record.Finding.IsProfileLimit)
 	switch {
-	case name == output.JUnitFormat && judged:
+	case name == output.JUnitFormat && !a.Empty():
 		all := junitFindings(acceptanceFindings(&a))
+		if a.Said != nil && len(a.Accepted) == 0 {
+			all.add(junitConclusion(a.Said))
+		}
 		all.add(junitFindings(a.Findings))
 		all.add(junitResults(results))
 		return all.write(w)
@@ -82,7 +86,7 @@ func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.
 		return writeVerdictMetrics(w, &a)
 	case a.Empty(), !ShowsAttachments(name) && len(results) > 0:
 		return Render(w, name, results)
-	case !ShowsAttachments(name) && name != output.JUnitFormat:
+	case !ShowsAttachments(name):
 		return fmt.Errorf("%w: use html, md, table, detail or junit instead of %s", ErrNoPlace, name)
 	case name == output.HTMLFormat, name == output.MarkdownFormat:
 		var b bytes.Buffer
@@ -99,15 +103,10 @@ func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.
 		}
 		fmt.Fprintln(w)
 	}
-	if name != output.JUnitFormat {
-		for i := range a.Accepted {
-			fmt.Fprintln(w, acceptanceText(&a.Accepted[i]))
-		}
+	for i := range a.Accepted {
+		fmt.Fprintln(w, acceptanceText(&a.Accepted[i]))
 	}
 	if len(a.Findings) > 0 {
-		if name == output.JUnitFormat {
-			return WriteFindings(w, output.JUnitFormat, a.Findings)
-		}
 		shown := slices.DeleteFunc(slices.Clone(a.Findings),
 			func(f record.Finding) bool { return f.Verdict == record.Pass || f.Verdict == record.NA })
 		fmt.Fprintf(w, "checks: %s\n", record.Tally(a.Findings))
