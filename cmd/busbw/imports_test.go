@@ -37,7 +37,7 @@ func allowedImports() map[string]string {
 		"worker/runner":  "coordinator/launch worker/node worker/nccl reports/nccllog",
 		"worker/check":   "worker/node worker/capture",
 		"worker/node":    "worker/gpu worker/nvml worker/topo",
-		"worker/capture": "worker/topo reports/nccllog",
+		"worker/capture": "worker/topo reports/imports",
 		"worker/topo":    "worker/judge",
 		"worker/judge":   "rdma reports",
 		"worker/nvml":    "reports",

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -52,8 +53,15 @@ func FromFindings(fs []record.Finding, next string) Conclusion {
 		return c
 	}
 	c.Nodes += "; checks: " + record.Tally(fs)
+	benchmark := slices.IndexFunc(fs, isUnjudgedBenchmark)
+	if benchmark >= 0 {
+		c.Data = "not checked: the input holds a benchmark table, which only busbw import judges"
+		c.Next = textfmt.Printable(fs[benchmark].Remedy)
+	}
 	if c.Verdict != record.Fail && c.Verdict != record.Warn {
-		c.Behind = "none"
+		if benchmark < 0 {
+			c.Behind = "none"
+		}
 		return c
 	}
 	groups := slices.DeleteFunc(GroupFindings(fs), func(g FindingGroup) bool { return g.Verdict != c.Verdict })
@@ -67,6 +75,8 @@ func FromFindings(fs []record.Finding, next string) Conclusion {
 	}
 	return c
 }
+
+func isUnjudgedBenchmark(f record.Finding) bool { return f.ID == findingid.Benchmark }
 
 // readiness returns the sentence that follows the verdict of a set of findings.
 func readiness(verdict record.Verdict, fs []record.Finding) string {
@@ -93,6 +103,8 @@ func readiness(verdict record.Verdict, fs []record.Finding) string {
 	switch {
 	case verdict == record.Pass:
 		text = ready
+	case verdict == record.Warn && slices.ContainsFunc(fs, isUnjudgedBenchmark):
+		text = "there are warnings, and some checks could not be made"
 	case verdict == record.Warn:
 		text = ready + ", with warnings"
 	case verdict == record.NA:

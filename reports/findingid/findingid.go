@@ -138,6 +138,7 @@ const (
 	SeparateWorlds     = "separate-worlds"
 	SlowDevice         = "slow-device"
 	Output             = "output"
+	Benchmark          = "benchmark"
 )
 
 // Comparisons between nodes.
@@ -297,6 +298,7 @@ func All() []Entry {
 		{SeparateWorlds, "the processes of an imported benchmark ran separately, not as one communicator"},
 		{SlowDevice, "a device in imported perftest results is slower than the others"},
 		{Output, "saved output that is truncated, repeated or not recognized"},
+		{Benchmark, "saved output has a benchmark's results, which only busbw import judges"},
 
 		{NodeMissing, "fewer workers joined than expected"},
 		{NodeAnswer, "a worker did not respond"},

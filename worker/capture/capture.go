@@ -26,7 +26,7 @@ const MaxBytes = section.MaxBytes
 // CheckOutput is the ID of findings about the captured text itself rather than about the machine.
 const CheckOutput = findingid.Output
 
-// ErrInterrupted is returned for a capture that contains no recognized output.
+// ErrNothing is returned for a capture that contains no recognized output.
 var ErrNothing = errors.New("no recognized output (busbw check --help lists the formats; " +
 	"use busbw import for benchmark logs and busbw pairs --from for pair tables)")
 
@@ -42,6 +42,8 @@ type Reading struct {
 	// Counters are not judged yet either, because another file may hold their second reading: pass them to
 	// ib.CheckCounters.
 	Counters []ib.Counters
+	// Benchmark means that the text also holds the output of a benchmark, which is not judged.
+	Benchmark bool
 	// Warnings are about the file, not about what it shows.
 	Warnings []string
 }
@@ -71,6 +73,7 @@ func Read(r io.Reader, device string, gbps float64) (got Reading, err error) {
 		return got, ErrNothing
 	}
 	got.Facts, got.Warnings = collectFacts(all), in.TakeWarnings()
+	got.Benchmark = hasBenchmark(text)
 	return got, nil
 }
 

@@ -38,6 +38,7 @@ func CheckFiles(names []string, o CheckOptions) ([]reports.Finding, error) {
 	}
 	all := collection{facts: map[string]map[string]string{}}
 	recognized := false
+	var benchmarks []reports.Finding
 	for i, node := range nodeNames(files) {
 		got, err := readFile(files[i], o)
 		switch {
@@ -53,6 +54,9 @@ func CheckFiles(names []string, o CheckOptions) ([]reports.Finding, error) {
 				dateCounters(got.Counters, files[i])
 			}
 			all.add(node, got)
+			if got.Benchmark {
+				benchmarks = append(benchmarks, unjudgedBenchmark(files[i]))
+			}
 		}
 	}
 	if !recognized {
@@ -65,7 +69,7 @@ func CheckFiles(names []string, o CheckOptions) ([]reports.Finding, error) {
 	if !markUnjudged(found) {
 		return nil, fmt.Errorf("%s: nothing could be checked: %s", strings.Join(names, ", "), firstReason(found))
 	}
-	return found, nil
+	return append(found, benchmarks...), nil
 }
 
 func readFile(name string, o CheckOptions) (Reading, error) {

@@ -1,0 +1,35 @@
+package capture
+
+import (
+	"errors"
+	"strings"
+
+	"busbw/reports"
+	"busbw/reports/findingid"
+	"busbw/reports/imports"
+	"busbw/reports/textfmt"
+)
+
+// hasBenchmark reports whether busbw import would find a test in the text.
+func hasBenchmark(text string) bool {
+	found := false
+	// An error means either the first record, or a text that is no benchmark.
+	read, _ := imports.Read(strings.NewReader(text), "the text", func(reports.Result) error {
+		found = true
+		return errors.New("one record is enough")
+	})
+	return found || read != nil && len(read.Runs) > 0
+}
+
+// unjudgedBenchmark returns the finding for a file with a benchmark. Without it, a failed test would look like a pass.
+func unjudgedBenchmark(file string) reports.Finding {
+	subject := file
+	if file == "-" {
+		subject = "standard input"
+	}
+	return reports.Finding{
+		ID: findingid.Benchmark, Subject: subject, Verdict: reports.Unknown,
+		Got:    "holds a benchmark table, whose validation and speed were not judged; busbw import does that",
+		Remedy: "busbw import " + textfmt.ShellQuote(file),
+	}
+}
