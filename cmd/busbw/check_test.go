@@ -41,3 +41,37 @@ func TestCheckDoesNotClearBenchmarks(t *testing.T) {
 		}
 	}
 }
+
+func TestImportAndCheckNameTheSameCause(t *testing.T) {
+	for line, says := range map[string][]string{
+		"NCCL WARN Call to ibv_create_cq failed":                                    {"locked-memory limit is the usual cause", "LimitMEMLOCK"},
+		"NCCL WARN Call to ibv_reg_mr failed with error Cannot allocate memory":     {"memory could not be registered", "LimitMEMLOCK"},
+		"NCCL WARN Call to ibv_reg_mr failed with error Bad address":                {"not because of a limit", "load nvidia_peermem"},
+		"nvls.cc:301 NCCL WARN Cuda failure 1 'invalid argument'":                   {"(NVLS) could not be set up", "restart the fabric manager"},
+		"NCCL WARN Cuda failure 'invalid device ordinal'":                           {"more ranks than GPUs", "the GPU is not at fault"},
+		"NCCL WARN NET/IB : mlx5_0:1 Got async event : port error":                  {"port went down during the run", "check the cable"},
+		"NCCL WARN NET/IB : Got completion with error 12, opcode 0":                 {"transport retry counter exceeded"},
+		"NCCL INFO NET/IB : No device found.":                                       {"no RDMA device is visible", "/dev/infiniband"},
+		"NCCL INFO Call to connect returned Connection refused, retrying":           {"socket could not be reached", "which address the peer"},
+		"NCCL INFO Bootstrap : Using docker0:172.17.0.1<0>":                         {"a host-local bridge", "select a reachable interface"},
+		"NCCL INFO NET/Socket : Using [0]veth1:fe80::1%veth1<0>":                    {"a link-local address", "select a reachable interface"},
+		"NCCL INFO NET/IB : GPU Direct RDMA Disabled for HCA 0 'mlx5_0'":            {"check whether nvidia_peermem", "NCCL 2.23.4 or later"},
+		"NCCL INFO GPU Direct RDMA Disabled for GPU 1b000 / HCA 2 (distance 7 > 4)": {"too far from the GPU", "NCCL_NET_GDR_LEVEL"},
+		"NCCL INFO Channel 00/0 : 0[0] -> 1[0] [send] via NET/IB/0":                 {"staged through host memory", "check lsmod"},
+		"timed out connecting: Connection refused, remote=[127.0.1.1]:41231":        {"peer at a loopback address", "/etc/hosts"},
+		"a: Test CUDA failure common.cu:8 'invalid device ordinal'":                 {"more ranks than GPUs", "the GPU is not at fault"},
+		"a: Test CUDA failure common.cu:8 'no CUDA-capable device is detected'":     {"the node shows 0 GPUs", "run nvidia-smi"},
+		"Invalid number of GPUs: 8 requested but only 4 were found.":                {"fewer GPUs than the test needs", "must not exceed"},
+	} {
+		if strings.Contains(line, "NCCL ") {
+			line = logPrefix + line
+		}
+		imported, _ := importLog(t, line+"\n", reports.TableFormat, "")
+		_, checked := checkLog(t, line+"\n")
+		for _, want := range says {
+			if !strings.Contains(imported, want) || !strings.Contains(checked, want) {
+				t.Errorf("%s: expected %q from both\nimport: %s\ncheck: %s", line, want, imported, checked)
+			}
+		}
+	}
+}

@@ -81,3 +81,30 @@ func TestStoredRecordsNoteTheFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestImportReportsEachCauseOnce(t *testing.T) {
+	otherRank := strings.ReplaceAll(logNVLS, "[0]", "[1]")
+	out, _ := importLog(t, logHeader+logNVLS+otherRank, "table", "")
+	if summary, _, _ := strings.Cut(out, "\n\n"); strings.Count(summary, "(NVLS) could not be set up") != 1 {
+		t.Errorf("got\n%s", out)
+	}
+}
+
+func TestImportWeighsHints(t *testing.T) {
+	const (
+		bridge   = logPrefix + "NCCL INFO Bootstrap : Using docker0:172.17.0.1<0>\n"
+		noDevice = logPrefix + "NCCL INFO NET/IB : No device found.\n"
+	)
+	for _, harmless := range []string{bridge, noDevice + logPrefix + "NCCL INFO Using network Libfabric\n"} {
+		if out, _ := importLog(t, harmless+logPassed, "table", ""); strings.Contains(out, "WARN") {
+			t.Errorf("%s gives\n%s", harmless, out)
+		}
+	}
+	for line, want := range map[string]string{
+		bridge: "next        select a reachable interface", logPrefix + "NCCL WARN Call to ibv_create_cq failed\n": "next        read the limit",
+	} {
+		if out, _ := importLog(t, logHeader+line, "table", ""); !strings.Contains(out, want) {
+			t.Errorf("a hang after %s gives\n%s", line, out)
+		}
+	}
+}

@@ -39,7 +39,7 @@ func allowedImports() map[string]string {
 		"worker/node":    "worker/gpu worker/nvml worker/topo",
 		"worker/capture": "worker/topo reports/imports",
 		"worker/topo":    "worker/judge",
-		"worker/judge":   "rdma reports",
+		"worker/judge":   "rdma reports/nccllog",
 		"worker/nvml":    "reports",
 		"worker/gpu":     "collectives",
 		"worker/nccl":    "collectives",

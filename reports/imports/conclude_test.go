@@ -21,7 +21,7 @@ func TestConclude(t *testing.T) {
 		{"hash-stripped-truncated-mid-row.txt", "nothing was measured; 1 test without a summary (truncated or still running)",
 			"", "to its end"},
 		{"perftest-mr-fail-gpu-memory.txt", "nothing was measured; 5 tests FAILED", "GPU memory registration failed", ""},
-		{"gpu-count-mismatch.txt", "nothing was measured; 1 test FAILED", "invalid device ordinal", "more ranks were started"},
+		{"gpu-count-mismatch.txt", "nothing was measured; 1 test FAILED", "invalid device ordinal", "check the placement of ranks"},
 		{"rank-dies-mid-collective.txt", "nothing was measured", "Connection closed by remote peer", "check that peer first"},
 	} {
 		text, all := read(t, c.file)

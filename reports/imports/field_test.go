@@ -116,7 +116,7 @@ var fieldCases = []struct {
 	{"env-leftover-p2p-level-loc.txt", nil, 0, nil,
 		"nccl-env NCCL_P2P_LEVEL LOC|nccl-path path between GPUs of a node SHM on 2 channels|nccl-nvls NVLink SHARP 0 nvls channels", ""},
 	{"gpu-count-mismatch.txt", []runSummary{{"", 0, "", 0, Failed, -1, -1, ""}}, 1, nil,
-		"rank 13 on 10.0.0.138, rank 15 on 10.0.0.138, rank 8 on 10.0.0.138|more ranks were started|no usable GPU|8 requested " +
+		"rank 13 on 10.0.0.138, rank 15 on 10.0.0.138, rank 8 on 10.0.0.138|more ranks than GPUs|found no GPU|8 requested " +
 			"but only 4|rank 1 with exit code 2", ""},
 	{"rank-dies-mid-collective.txt", nil, 0, nil, "Connection closed by remote peer node-a|check that peer first", ""},
 	{"gloo-benchmark-table-and-stall.txt", []runSummary{{"", 0, "", 7, NoSummary, -1, -1, "one sample|last size is 10000"},

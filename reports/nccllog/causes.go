@@ -30,6 +30,8 @@ func cause(id string, verdict reports.Verdict, pattern *lazyregexp.Pattern, what
 const (
 	noRDMADevice      = "no RDMA device is visible, so traffic goes over sockets"
 	socketUnreachable = "a peer's socket could not be reached: wrong interface, a firewall, or the peer has exited"
+	memlockRemedy     = "read the limit of a rank's process (/proc/PID/limits) and raise it where that starts: " +
+		"systemd unit (LimitMEMLOCK=infinity), limits.conf and a new login, container (--ulimit memlock=-1 --cap-add=IPC_LOCK)"
 )
 
 // causes lists the messages that one line explains. The first row that matches counts.
@@ -184,10 +186,23 @@ var causes = []*Cause{
 // contextCauses lists messages that busbw check judges together with other lines, such as the output of ulimit or
 // the messages of the lost peer. [Diagnose] knows them too, with what the line alone shows.
 var contextCauses = []*Cause{
-	cause(findingid.Memlock, reports.Fail,
-		lazyregexp.New(`(ibv_(?:reg_mr\w*|reg_dmabuf_mr|create_cq|create_qp|alloc_pd))\b.*Cannot allocate memory`),
+	cause(findingid.Memlock, reports.Fail, outOfLockedMemory,
 		"memory could not be registered: the locked-memory limit is the usual cause",
-		"raise the limit where the ranks run: LimitMEMLOCK=infinity, limits.conf, or --ulimit memlock=-1 for a container"),
+		memlockRemedy),
+	FailedAllocation(),
+	cause(findingid.RendezvousLoopback, reports.Fail, loopbackPeer,
+		"a rank tried to reach its peer at a loopback address, to which the peer's host name resolves",
+		"select an address (--advertise, --iface, GLOO_SOCKET_IFNAME, NCCL_SOCKET_IFNAME), "+
+			"or map the host name to its network address in /etc/hosts; later exceptions are consequences"),
+	cause(findingid.GPUCount, reports.Fail, lazyregexp.New(`invalid device ordinal`),
+		"a rank requested a GPU that does not exist: the node has more ranks than GPUs",
+		"check the placement of ranks (slots, hosts, ranks per node); the GPU is not at fault"),
+	cause(findingid.GPUCount, reports.Fail, lazyregexp.New(`no CUDA-capable device`),
+		"a rank found no GPU: the node shows 0 GPUs",
+		"run nvidia-smi on that node; check the driver, the container's GPU access (--gpus) and CUDA_VISIBLE_DEVICES"),
+	cause(findingid.GPUCount, reports.Fail, lazyregexp.New(`Invalid number of GPUs`),
+		"the node has fewer GPUs than the test needs",
+		"ranks per node × GPUs per rank must not exceed the node's GPUs"),
 	cause(findingid.RDMAEvent, reports.Fail, lazyregexp.New(`Got async (?:error )?event.*(?:port error|fatal)`),
 		"an RDMA port went down during the run",
 		"check the cable, the module and the switch port; watch link_downed and the switch's log"),
@@ -204,18 +219,34 @@ var mayHaveCause = lazyregexp.AnyWord(
 	"interface found", "ibv_", "no route", "unreachable", "call to connect", "watchdog", "out of memory", "domain type",
 	"governor", "could not read", "ibpanic", "ib devices", "hcas found", "nvidia-smi has", "nvml", "no devices were",
 	"inforom", ": connect ", "wrong type", "nvls", "nvlink sharp", "open device", "health system", "got async", "remote peer",
-	"net/ofi",
+	"net/ofi", "allocate mr", "failed to create", "failed to register", "remote=", "device ordinal", "cuda-capable", "number of gpus",
 )
 
-var badRegistration = lazyregexp.New(`(ibv_reg_\w+) failed with error (?:Invalid argument|Bad address)`)
+// allocatingVerb matches the calls of libibverbs that lock memory.
+const allocatingVerb = `(ibv_(?:reg_mr\w*|reg_dmabuf_mr|create_cq|create_qp|alloc_pd))\b`
 
-// IsBadRegistration reports whether line shows a failed memory registration that the locked-memory limit cannot explain.
-func IsBadRegistration(line string) bool { return badRegistration.MatchString(line) }
+var (
+	badRegistration   = lazyregexp.New(`(ibv_reg_\w+) failed with error (?:Invalid argument|Bad address)`)
+	failedAllocation  = lazyregexp.New(allocatingVerb + `.*failed`)
+	outOfLockedMemory = lazyregexp.New(`(?:` + allocatingVerb + `|[Cc]ouldn'?t allocate MR|Failed to (?:create|register) (?:CQ|MR))` +
+		`.*(?:Cannot allocate memory|errno 12\b|error[ =]12\b)`)
+)
+
+// FailedAllocation returns the cause for a call of libibverbs that locks memory and failed without a reason.
+func FailedAllocation() *Cause {
+	return cause(findingid.Memlock, reports.Fail, failedAllocation,
+		"a queue or memory region could not be created; the message gives no reason, but the locked-memory limit is the usual cause",
+		memlockRemedy)
+}
+
+// IsOutOfMemory reports whether the message says that a call of libibverbs lacked memory, and not only that it failed.
+func (c *Cause) IsOutOfMemory() bool { return c.pattern == outOfLockedMemory }
 
 // Diagnosis is the cause of one line.
 type Diagnosis struct {
 	*Cause
-	Subject string // the host that wrote the line and what the message is about; may be empty
+	Subject string // the host that wrote the line, and Object; may be empty
+	Object  string // what the message is about, such as a call or an address; may be empty
 }
 
 // Diagnose returns the cause of a known error message.
@@ -228,7 +259,8 @@ func lookUp(line string, tables ...[]*Cause) (d Diagnosis, ok bool) {
 	for _, table := range tables {
 		for _, c := range table {
 			if m := c.pattern.FindStringSubmatch(line); m != nil {
-				return Diagnosis{c, strings.TrimSpace(Host(line) + " " + cmp.Or(m[1:]...))}, true
+				object := cmp.Or(m[1:]...)
+				return Diagnosis{c, strings.TrimSpace(Host(line) + " " + object), object}, true
 			}
 		}
 	}
@@ -236,7 +268,7 @@ func lookUp(line string, tables ...[]*Cause) (d Diagnosis, ok bool) {
 }
 
 // CauseFindings returns one finding for each cause and subject in the output of a node, for busbw check.
-// It leaves out lost peers, port events and the locked-memory limit, which the caller judges in context.
+// It leaves out contextCauses, which the caller judges in context.
 func CauseFindings(node string, lines []string) []reports.Finding {
 	const maxFindings = 4096
 	type key struct{ id, subject, what string }

@@ -35,8 +35,10 @@ func Effective(r io.Reader) map[string]string {
 			effective[key] = value
 		}
 	}
-	for _, x := range l.noGDR {
-		noGDR = append(noGDR, x.String())
+	for _, x := range l.gdr.disabled {
+		if !x.TooFar { // true of most pairs of a healthy node
+			noGDR = append(noGDR, x.String())
+		}
 	}
 	put("nccl network", l.network.Text)
 	put(reports.NCCLTransports, l.Transports())

@@ -22,7 +22,8 @@ func (q Quote) Evidence(file string) reports.Evidence {
 
 // Findings returns what the log shows to be slow or wrong: harmful settings, slow transports and NCCL's warnings.
 // file names the log in the evidence. singleNode means that every job in the log is known to have run on one node.
-func (l *Log) Findings(file string, singleNode bool) (findings []reports.Finding) {
+// reported are the caller's own findings, whose causes are not repeated.
+func (l *Log) Findings(file string, singleNode bool, reported ...reports.Finding) (findings []reports.Finding) {
 	add := func(f reports.Finding, what string, line int) {
 		f.Evidence = []reports.Evidence{Quote{what, line}.Evidence(file)}
 		findings = append(findings, f)
@@ -43,13 +44,8 @@ func (l *Log) Findings(file string, singleNode bool) (findings []reports.Finding
 				"libibverbs, port state)",
 		}, "network", l.network.Line)
 	}
-	if noGDR := l.nicsWithoutGDR(); len(noGDR) > 0 {
-		add(reports.Finding{
-			ID: findingid.NCCLGDR, Verdict: reports.Warn, Subject: "GPUDirect RDMA",
-			Got: "disabled for " + strings.Join(noGDR, ", "), Want: "enabled",
-			Remedy: "load nvidia_peermem and check that it is registered (/sys/kernel/mm/memory_peers), or use dma-buf; " +
-				"NCCL before 2.23 does not recognize every module name",
-		}, "gdr", l.noGDRLine)
+	if f, ok := l.gpuDirectFinding(file, singleNode); ok {
+		findings = append(findings, f)
 	}
 	p2pDisabled := l.settings["NCCL_P2P_DISABLE"].Text != "" || l.settings["NCCL_P2P_LEVEL"].Text == "LOC"
 	if shm := l.channelsVia("SHM"); shm > 0 && p2pDisabled {
@@ -70,42 +66,78 @@ func (l *Log) Findings(file string, singleNode bool) (findings []reports.Finding
 	if f, ok := l.tunerFinding(file); ok {
 		findings = append(findings, f)
 	}
-	return append(findings, l.warningFindings(file, singleNode)...)
+	return slices.Concat(findings, l.warningFindings(file, singleNode, reported), l.hintFindings(file, singleNode))
 }
 
-// nicsWithoutGDR returns the NICs for which GPUDirect RDMA is disabled, unless their host's channels all use it.
-func (l *Log) nicsWithoutGDR() (names []string) {
-	for _, x := range l.noGDR {
-		if !l.netChannels.AllDirect(x.host) {
-			names = append(names, x.String())
+// gpuDirectFinding returns a warning if NCCL disabled GPUDirect RDMA or did not use it, unless a setting asked for that.
+func (l *Log) gpuDirectFinding(file string, singleNode bool) (f reports.Finding, ok bool) {
+	f = reports.Finding{ID: findingid.NCCLGDR, Verdict: reports.Warn, Subject: "GPUDirect RDMA", Want: "enabled"}
+	nics := l.gdr.Disabled()
+	tooFar := OnlyTooFar(nics)
+	_, requested := l.requested(findingid.GPUDirect)
+	switch {
+	case requested, tooFar && singleNode:
+		return f, false
+	case len(nics) > 0:
+		var names []string
+		for _, nic := range nics {
+			names = append(names, nic.String())
+		}
+		why, remedy := ExplainDisabled(tooFar, l.Version)
+		f.Got, f.Remedy = "disabled for "+strings.Join(names, ", ")+"; "+why, remedy
+		f.Evidence = []reports.Evidence{Quote{"gdr", l.noGDRLine}.Evidence(file)}
+	case l.gdr.Staged && !l.gdr.Used:
+		f.Got, f.Remedy = StagedChannels, StagedRemedy
+		f.Evidence = []reports.Evidence{Quote{"via", l.gdr.stagedLine}.Evidence(file)}
+	default:
+		return f, false
+	}
+	return f, true
+}
+
+// newWarnings returns the first warning of each cause, and all of unknown cause. It leaves out what reported quotes.
+func (l *Log) newWarnings(file string, reported []reports.Finding) (warnings []warning) {
+	isQuoted := func(w warning) bool {
+		return slices.ContainsFunc(reported, func(f reports.Finding) bool { return slices.Contains(f.Evidence, w.Evidence(file)) })
+	}
+	seen := map[*Cause]bool{}
+	for _, w := range l.warnings {
+		seen[w.cause] = seen[w.cause] || isQuoted(w)
+	}
+	for _, w := range l.warnings {
+		if !isQuoted(w) && (w.cause == nil || !seen[w.cause]) {
+			seen[w.cause] = true
+			warnings = append(warnings, w)
 		}
 	}
-	return names
+	return warnings
 }
 
 // warningFindings returns NCCL's first warnings, each with its cause if that is known.
-func (l *Log) warningFindings(file string, singleNode bool) (findings []reports.Finding) {
-	const maxShown = 5
-	for i, w := range l.warnings[:min(len(l.warnings), maxShown)] {
+func (l *Log) warningFindings(file string, singleNode bool, reported []reports.Finding) (findings []reports.Finding) {
+	warnings := l.newWarnings(file, reported)
+	for _, w := range warnings[:min(len(warnings), maxShown)] {
 		f := reports.Finding{ID: findingid.NCCLWarn, Verdict: reports.Warn, Subject: "NCCL", Got: w.Text}
-		if w.cause != nil {
+		request, isRequest := ParseCompletion(w.Text)
+		switch {
+		case w.cause != nil:
 			f.Got, f.Remedy = w.cause.What+": "+w.Text, w.cause.Remedy
 			f.Evidence = []reports.Evidence{w.Evidence(file)}
 			if w.libfabric && !w.cause.Fatal() {
 				f.ID = findingid.Libfabric
 			}
-			if w.cause.ID == findingid.Libfabric && !w.cause.Fatal() && (singleNode || l.network.Text == "IB") {
-				f.Verdict, f.Got, f.Remedy = reports.NA, f.Got+"; but the job did not need it", ""
+			if excuse := l.excuse(w.cause, singleNode); excuse != "" {
+				f.Verdict, f.Got, f.Remedy = reports.NA, f.Got+excuse, ""
 			}
-			if l.finished && RefutedByResults(w.cause.ID) {
-				f.Verdict, f.Got, f.Remedy = reports.NA, f.Got+RanAnyway, ""
-			}
-		} else if i == 0 && len(l.warnings) > 1 {
+		case isRequest && request.Failed():
+			what, meaning := request.explain()
+			f.Got, f.Remedy, f.Evidence = what+": "+w.Text, meaning, []reports.Evidence{w.Evidence(file)}
+		case w.Quote == l.warnings[0].Quote && len(l.warnings) > 1:
 			f.Remedy = "start with this warning: the first one is usually closest to the cause"
 		}
 		findings = append(findings, f)
 	}
-	if more := len(l.warnings) - maxShown; more > 0 {
+	if more := len(warnings) - maxShown; more > 0 {
 		findings = append(findings, reports.Finding{
 			ID: findingid.NCCLWarn, Verdict: reports.Warn, Subject: "NCCL",
 			Got: fmt.Sprintf("%d more warnings", more+l.droppedWarnings),
@@ -114,16 +146,20 @@ func (l *Log) warningFindings(file string, singleNode bool) (findings []reports.
 	return findings
 }
 
+func (c Completion) explain() (what, meaning string) {
+	name, meaning := completion.Describe(c.Status)
+	return fmt.Sprintf("a work request failed with status %d, %s", c.Status, name), meaning
+}
+
 // CompletionFinding returns the first failed RDMA work request as the reason for a failed test.
 func (l *Log) CompletionFinding(file string) (f reports.Finding, ok bool) {
 	c, ok := ParseCompletion(l.completion.Text)
 	if !ok {
 		return reports.Finding{}, false
 	}
-	name, meaning := completion.Describe(c.Status)
+	what, meaning := c.explain()
 	return reports.Finding{
-		ID: findingid.TestFailure, Verdict: reports.Fail, Subject: "the network",
-		Got:      fmt.Sprintf("a work request failed with status %d, %s", c.Status, name),
+		ID: findingid.TestFailure, Verdict: reports.Fail, Subject: "the network", Got: what,
 		Evidence: []reports.Evidence{l.completion.Evidence(file)}, Remedy: meaning,
 	}, true
 }

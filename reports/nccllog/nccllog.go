@@ -9,7 +9,6 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"busbw/reports/lazyregexp"
@@ -19,7 +18,9 @@ import (
 const (
 	maxKept      = 64 // warnings, transports and NICs
 	maxVariables = 256
-	maxQuote     = 300 // bytes of a line
+	maxQuote     = 300  // bytes of a line
+	maxExamined  = 2000 // bytes of a line
+	maxShown     = 5    // findings for warnings, and for hints
 )
 
 // Log is what NCCL's own lines show about a job. The zero value is not usable; call [New].
@@ -32,7 +33,7 @@ type Log struct {
 	settings map[string]Quote // variables in the whole log
 	network  Quote            // "IB", "Socket" or the name of a plugin
 	channels map[string]int   // number of channels by transport, such as "NET/IB/0/GDRDMA"
-	noGDR    []hostNIC        // NICs for which GPUDirect RDMA is disabled
+	gdr      GPUDirect
 	noNVLS   bool
 
 	job                        job
@@ -40,8 +41,9 @@ type Log struct {
 	tuner, tunerAsked, noTuner Quote    // the plugin in use, the one requested, and a line that says that there is none
 
 	// Evidence that refutes findings.
-	netChannels Channels
 	setByPlugin []string
+	initialized bool // a communicator
+	hasRows     bool
 	finished    bool
 
 	// Line numbers for evidence.
@@ -49,14 +51,11 @@ type Log struct {
 
 	warnings        []warning // distinct, in order
 	droppedWarnings int
+	hints           []hint     // one for each cause
 	completion      Quote      // the first failed work request
 	cause           *Diagnosis // the first known cause of a failure
 	causeQuote      Quote
 }
-
-type hostNIC struct{ host, nic string }
-
-func (x hostNIC) String() string { return strings.TrimSpace(x.host + " " + x.nic) }
 
 // Quote is a text from a log with its line number. Line is 0 if the text does not come from a line.
 type Quote struct {
@@ -93,8 +92,8 @@ func (l *Log) Parse(line []byte, number int) (rest []byte) {
 	if level == levelWarn {
 		l.parseWarning(line[len(rest):], number)
 		l.parseLibfabricError(message)
-	} else {
-		l.parseInfo(message, number)
+	} else if !l.parseInfo(message, number) {
+		l.parseHint(line[len(rest):], number)
 	}
 	return rest
 }
@@ -172,13 +171,15 @@ func (l *Log) Observe(line []byte, number int) {
 
 // diagnose returns the cause of a line, or nil, and records it if it is the log's first failure.
 func (l *Log) diagnose(line []byte, number int) *Cause {
-	const maxExamined = 2000
 	d, ok := Diagnose(string(line[:min(len(line), maxExamined)]))
 	if !ok {
 		return nil
 	}
 	if l.cause == nil && d.Fatal() {
 		l.cause, l.causeQuote = &d, quote(line, number)
+	}
+	if l.job.cause == nil && d.Fatal() {
+		l.job.cause = d.Cause
 	}
 	return d.Cause
 }
@@ -188,24 +189,25 @@ var (
 	libraryVersion = lazyregexp.New(`\b(NCCL|RCCL) version\s*:?\s*(\d[\w.+-]*)`)
 )
 
-func (l *Log) parseInfo(message []byte, number int) {
+// parseInfo reports whether a message of level INFO is one of those that describe the job.
+func (l *Log) parseInfo(message []byte, number int) bool {
 	if bytes.HasPrefix(message, []byte("Channel ")) {
 		l.parseChannel(message, number)
-		return
+		return true
 	}
 	if l.parseAffinity(message, number) {
-		return
+		return true
 	}
 	l.parseTuner(message, number)
 	if name, value, ok := parseSetting(message); ok {
 		l.set(name, Quote{value, number})
-		return
+		return true
 	}
 	if bytes.Contains(message, []byte("Using network ")) {
 		if name, ok := ParseNetwork(string(message)); ok {
 			l.network = Quote{name, number}
 		}
-		return
+		return true
 	}
 	if bytes.HasPrefix(message, []byte("NET/")) && bytes.Contains(message, []byte("NCCL_")) {
 		name, ok := ParsePluginSetting(string(message))
@@ -213,16 +215,11 @@ func (l *Log) parseInfo(message []byte, number int) {
 			l.setByPlugin = append(l.setByPlugin, name)
 		}
 	}
-	if _, nic, ok := bytes.Cut(message, []byte("GPU Direct RDMA Disabled for HCA")); ok {
-		nic = bytes.TrimPrefix(nic, []byte(" "))
-		name := hostNIC{l.LastHost, string(nic[:min(len(nic), 60)])}
-		if len(l.noGDR) < maxKept && !slices.Contains(l.noGDR, name) {
-			l.noGDR = append(l.noGDR, name)
+	switch {
+	case bytes.Contains(message, []byte("GPU Direct RDMA ")):
+		if l.gdr.parseDecision(l.LastHost, message) {
 			l.noGDRLine = number
 		}
-		return
-	}
-	switch {
 	case bytes.Contains(message, []byte(" nvls channels")):
 		l.noNVLS = bytes.Contains(message, []byte(" 0 nvls"))
 		l.nvlsLine = number
@@ -234,7 +231,10 @@ func (l *Log) parseInfo(message []byte, number int) {
 		if _, version, ok := ParseVersion(message); ok && len(version) < 80 {
 			l.Version = version
 		}
+	default:
+		return false
 	}
+	return true
 }
 
 // parseChannel counts a line such as "Channel 00/0 : 0[0] -> 1[1] via P2P/CUMEM/read".
@@ -244,9 +244,7 @@ func (l *Log) parseChannel(message []byte, number int) {
 		return
 	}
 	via := message[i+len(" via "):]
-	if bytes.HasPrefix(via, []byte("NET/")) {
-		l.netChannels.Add(l.LastHost, bytes.Contains(via, []byte("/GDRDMA")))
-	}
+	l.gdr.addChannel(l.LastHost, via, number)
 	transport, _, _ := bytes.Cut(via, []byte(" "))
 	transport, _, _ = bytes.Cut(transport, []byte("("))
 	if n, ok := l.channels[string(transport)]; ok || len(l.channels) < maxKept {
@@ -269,6 +267,9 @@ func (l *Log) set(name string, value Quote) {
 
 // SetFinished records that every job in the log ran to its end, which refutes the warnings that claim otherwise.
 func (l *Log) SetFinished() { l.finished = true }
+
+// SetHasRows records that a job in the log printed results.
+func (l *Log) SetHasRows() { l.hasRows = true }
 
 // FirstWarning returns NCCL's first warning, or "".
 func (l *Log) FirstWarning() string {
@@ -336,52 +337,4 @@ func FormatVersion(code int64) string {
 		major = 1000
 	}
 	return fmt.Sprintf("%d.%d.%d", code/major, code%major/100, code%100)
-}
-
-var (
-	hostPattern       = lazyregexp.New(`^(?:\[\S+\] ?)?([\w.-]+):\d+:\d+ \[\d+\]`)
-	asyncEventPattern = lazyregexp.New(`Got async (?:error )?event ?:? ?(.*)$`)
-	closedPattern     = lazyregexp.New(`^(?:.*?\s)?(\S+?):\d+:\d+ .*Connection closed by remote peer (\S+?)<`)
-	completionPattern = lazyregexp.New(`(?:([\w.-]+):\d+:\d+ \[.*)?Got completion (?:from peer ([\w:.%-]+)(?:<\d+>)? )?` +
-		`.*?with (?:status=|error )(?:\w+\()?(\d{1,3})`)
-)
-
-// Host returns the host that wrote one of NCCL's lines, or "" for any other line.
-func Host(line string) string {
-	if m := hostPattern.FindStringSubmatch(line); m != nil {
-		return m[1]
-	}
-	return ""
-}
-
-// ParseAsyncEvent returns the asynchronous event of an RDMA port that a line reports, such as "port error".
-func ParseAsyncEvent(line string) (event string, ok bool) {
-	if m := asyncEventPattern.FindStringSubmatch(line); m != nil {
-		return m[1], true
-	}
-	return "", false
-}
-
-// ParseClosedConnection parses a line in which host reports that peer closed a socket.
-func ParseClosedConnection(line string) (host, peer string, ok bool) {
-	if m := closedPattern.FindStringSubmatch(line); m != nil {
-		return m[1], m[2], true
-	}
-	return "", "", false
-}
-
-// Completion is a failed RDMA work request.
-type Completion struct {
-	Host, Peer string // empty if the line does not name them
-	Status     int    // enum ibv_wc_status; see package rdma/completion
-}
-
-// ParseCompletion parses a line that reports a failed work request.
-func ParseCompletion(line string) (c Completion, ok bool) {
-	m := completionPattern.FindStringSubmatch(line)
-	if m == nil {
-		return Completion{}, false
-	}
-	status, err := strconv.Atoi(m[3])
-	return Completion{m[1], m[2], status}, err == nil
 }

@@ -20,6 +20,10 @@ type job struct {
 	tuner           string // the plugin's name, record.NoTuner, or "" if unknown
 	provider        string // of libfabric
 	libfabricErrors []string
+
+	cause       *Cause // the first fatal one
+	badAddress  hint   // the first
+	initialized bool
 }
 
 // EndJob forgets what belongs to one job of a log that has several. Findings still cover the whole log.

@@ -60,21 +60,65 @@ func SettingRefuted(s Setting, setByPlugin []string, network string) bool {
 	return false
 }
 
-// Channels records for each host whether its network channels use GPUDirect RDMA. The zero value is ready to use.
-type Channels struct{ allDirect map[string]bool }
-
-// Add records a network channel. direct means that its line has GDRDMA.
-func (c *Channels) Add(host string, direct bool) {
-	const maxHosts = 1 << 16
-	if c.allDirect == nil {
-		c.allDirect = map[string]bool{}
-	}
-	earlier, known := c.allDirect[host]
-	if known || len(c.allDirect) < maxHosts {
-		c.allDirect[host] = direct && (earlier || !known)
-	}
+// A Request is a setting that asks for what would otherwise be a fault.
+type Request struct {
+	Setting
+	Why string
 }
 
-// AllDirect reports whether a host has network channels and all use GPUDirect RDMA. A NIC for which NCCL disabled it is then not
-// in use, or only far from some GPUs.
-func (c *Channels) AllDirect(host string) bool { return c.allDirect[host] }
+// requests lists, by finding id, the settings that make it expected.
+var requests = map[string][]Request{
+	findingid.RDMADevice:  overSockets("traffic goes over sockets"),
+	findingid.RDMALibrary: overSockets("traffic goes over sockets"),
+	findingid.GPUDirect: append(overSockets("without RDMA there is no GPUDirect"),
+		Request{Setting{"NCCL_NET_GDR_LEVEL", "LOC"}, "GPUDirect is off"}, Request{Setting{"NCCL_NET_GDR_LEVEL", "0"}, "GPUDirect is off"}),
+	findingid.Shm: {{Setting{"NCCL_SHM_DISABLE", "1"}, "shared memory is not used"}},
+}
+
+func overSockets(why string) []Request {
+	return []Request{{Setting{"NCCL_IB_DISABLE", "1"}, why}, {Setting{"NCCL_NET", "Socket"}, why}, {Setting{"NCCL_NET", "socket"}, why}}
+}
+
+// RequestedBy returns the setting of a job that asks for what a finding reports. value returns "" for a variable that is not set.
+func RequestedBy(id string, value func(name string) string) (r Request, ok bool) {
+	for _, r := range requests[id] {
+		if value(r.Name) == r.Value {
+			return r, true
+		}
+	}
+	return r, false
+}
+
+// Remark returns the words that end the text of the finding.
+func (r Request) Remark() string {
+	return ": requested by " + r.Name + "=" + r.Value + " (" + r.Why + ")"
+}
+
+func (l *Log) requested(id string) (Request, bool) {
+	return RequestedBy(id, func(name string) string { return l.settings[name].Text })
+}
+
+// excuse returns the words that end the text of a finding if the rest of the log shows that its cause did no harm, or "".
+func (l *Log) excuse(c *Cause, singleNode bool) string {
+	const notNeeded = "; but the job did not need it"
+	if r, ok := l.requested(c.ID); ok {
+		return r.Remark()
+	}
+	network := l.network.Text
+	switch c.ID {
+	case findingid.Libfabric:
+		if !c.Fatal() && (singleNode || network == "IB") {
+			return notNeeded
+		}
+	case findingid.RDMADevice, findingid.RDMALibrary:
+		if singleNode || network == "IB" || IsPlugin(network) {
+			return notNeeded
+		}
+	}
+	ranAnyway := RefutedByResults(c.ID) || c.ID == findingid.Memlock && l.channelsVia("NET/IB") > 0 && network != "Socket" ||
+		c.ID == findingid.GPUDirect && l.gdr.AllDirect()
+	if l.finished && ranAnyway {
+		return RanAnyway
+	}
+	return ""
+}

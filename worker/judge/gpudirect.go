@@ -2,11 +2,10 @@ package judge
 
 import (
 	"cmp"
-	"fmt"
-	"strings"
 
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/nccllog"
 )
 
 // GPUDirect is the evidence on whether NICs can read and write GPU memory.
@@ -21,6 +20,7 @@ type GPUDirect struct {
 	Why           string   // why the registration failed, or was not tried
 	Obstacle      Obstacle // set if it was not tried
 	Disabled      []string // HCAs for which NCCL reported GPUDirect as disabled
+	TooFar        bool     // it did so only because of their distance from a GPU
 	Staged        bool     // NCCL's log has channels without GDRDMA
 	Used          bool     // NCCL's log has channels with GDRDMA
 	NCCL          string   // version
@@ -98,14 +98,13 @@ func GPUDirectRDMA(d GPUDirect) []reports.Finding {
 			f.Verdict = reports.Warn
 		}
 	case d.Staged && !d.Used && !off && !is(d.Module, false) && !is(d.Registered, false):
-		f.Verdict, f.Got = reports.Warn, "NCCL's RDMA channels are staged through host memory (no GDRDMA in their log lines)"
-		f.Remedy = "check lsmod (nvidia_peermem), dma-buf support, NCCL_NET_GDR_LEVEL and the GPU–NIC distance"
-	case off && is(d.Module, true) && versionBefore(d.NCCL, 2, 23):
+		f.Verdict, f.Got, f.Remedy = reports.Warn, nccllog.StagedChannels, nccllog.StagedRemedy
+	case off && !d.TooFar && is(d.Module, true) && nccllog.MissesPeermem(d.NCCL):
 		f.Verdict, f.Got = reports.Fail, "software mismatch: the module is loaded, but NCCL "+d.NCCL+" looks for its old name"
-		f.Remedy = "use NCCL 2.23.4 or later; the module itself is fine"
+		f.Remedy = nccllog.UpgradeForGDR + "; the module itself is fine"
 	case off:
-		f.Verdict, f.Got = reports.Fail, "NCCL disabled GPUDirect for "+joinNames(d.Disabled)+"; the reason is not reported"
-		f.Remedy = "check lsmod (nvidia_peermem), /sys/kernel/mm/memory_peers/*/version and the NCCL version"
+		why, remedy := nccllog.ExplainDisabled(d.TooFar, d.NCCL)
+		f.Verdict, f.Got, f.Remedy = reports.Fail, "NCCL disabled GPUDirect for "+joinNames(d.Disabled)+"; "+why, remedy
 	case is(d.Registered, true):
 		f.Got = "a peer memory module is registered, but registering GPU memory was not tested"
 	case is(d.DMABuf, true):
@@ -116,13 +115,4 @@ func GPUDirectRDMA(d GPUDirect) []reports.Finding {
 		f.Got = "no evidence either way"
 	}
 	return []reports.Finding{f}
-}
-
-// versionBefore reports whether a version such as "2.22.3" is valid and older than major.minor.
-func versionBefore(version string, major, minor int) bool {
-	var a, b int
-	if n, _ := fmt.Sscanf(strings.TrimPrefix(version, "v"), "%d.%d", &a, &b); n < 2 {
-		return false
-	}
-	return a < major || a == major && b < minor
 }

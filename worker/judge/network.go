@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"strings"
 
 	"busbw/rdma/naming"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/nccllog"
 	"busbw/reports/textfmt"
 )
 
@@ -115,54 +115,28 @@ func Netdevs(all []Netdev, ports []Port) []reports.Finding {
 }
 
 // Address is an interface address that a process announced to its peers.
-type Address struct {
-	Iface string
-	Addr  netip.Addr
-}
-
-// localBridgePrefixes are the name prefixes of interfaces that have the same address on many machines.
-var localBridgePrefixes = []string{"docker", "virbr", "br-", "cni", "podman", "lxcbr", "lxdbr", "flannel", "cali", "weave", "nerdctl"}
-
-// problem returns why other nodes cannot reach the address, or "" if they can. The interface name matters only for
-// host-local bridges: a container's uplink may well be called veth0.
-func (a Address) problem() string {
-	ip := a.Addr.Unmap()
-	switch {
-	case ip.IsLoopback():
-		return "a loopback address, which other nodes cannot reach"
-	case ip.IsLinkLocalUnicast():
-		return "a link-local address, which is not routable and needs an interface name"
-	case ip.IsUnspecified():
-		return "no address"
-	}
-	for _, p := range localBridgePrefixes {
-		if strings.HasPrefix(a.Iface, p) {
-			return "a host-local bridge: every node has this address, so connections never leave the node"
-		}
-	}
-	return ""
-}
+type Address = nccllog.Address
 
 // Interfaces judges the addresses that a job announced to its peers.
 func Interfaces(as []Address, node string, from Origin) []reports.Finding {
 	var out []reports.Finding
 	var good []string
 	for _, a := range as {
-		if a.problem() == "" {
+		if a.Problem() == "" {
 			good = append(good, a.Iface+" "+a.Addr.String())
 		}
 	}
 	for _, a := range as {
-		why := a.problem()
+		why := a.Problem()
 		if why == "" {
 			continue
 		}
 		f := reports.Finding{ID: findingid.Interface, Node: node, Subject: cmp.Or(a.Iface, "address"),
 			Verdict: reports.Fail, Got: a.Addr.String() + ": " + why, Want: "an address that other nodes can reach"}
 		f.Evidence = []reports.Evidence{from.evidence(a.Iface, a.Addr)}
-		f.Remedy = "select a reachable interface (NCCL_SOCKET_IFNAME, --iface)"
+		f.Remedy = nccllog.SelectInterface
 		if len(good) > 0 {
-			f.Remedy = "select a reachable interface (NCCL_SOCKET_IFNAME, --iface), such as " + joinNames(good)
+			f.Remedy += ", such as " + joinNames(good)
 		}
 		out = append(out, f)
 	}

@@ -37,14 +37,14 @@ const (
 )
 
 // failureMessages lists the lines with which tests and launchers report a failure. The first match counts.
-// Where the remedy is empty, the table of causes in package nccllog may have one.
+// A remedy applies only if the table of causes in package nccllog does not know the line.
 var failureMessages = []struct {
 	text   string
 	kind   failureKind
 	remedy string
 }{
-	{"invalid device ordinal", failDeviceOrdinal, "more ranks were started on a node than it has GPUs: check how the launcher placed them"},
-	{"no CUDA-capable device", failNoDevice, "the node has no usable GPU: check the driver, CUDA_VISIBLE_DEVICES and the container"},
+	{"invalid device ordinal", failDeviceOrdinal, ""},
+	{"no CUDA-capable device", failNoDevice, ""},
 	{"system not yet initialized", failFabric, ""},
 	{"CUDA driver version is insufficient", failDriver, ""},
 	{"Test CUDA failure", failRuntime, ""},
@@ -53,7 +53,7 @@ var failureMessages = []struct {
 	{"Test NCCL failure", failNCCL, ""},
 	{"Test timeout", failTimeout, "a collective exceeded the timeout set with -T"},
 	{"Test failure", failTest, ""},
-	{"Invalid number of GPUs", failGPUCount, "fewer GPUs than processes × -t × -g on a node"},
+	{"Invalid number of GPUs", failGPUCount, ""},
 	{"Segmentation fault", failSegv, "the tool itself crashed; this may follow from an earlier error"},
 	{"CUDA DMA-BUF cannot be used without CUDA", failUsage, "wrong order of options: --use_cuda before --use_cuda_dmabuf"},
 	{"Couldn't allocate MR", failRegistration, ""},
@@ -76,7 +76,7 @@ type failures struct {
 	first        string // the first message since the last test ended
 	fromLauncher bool   // first is the launcher's, so a message of the test replaces it
 
-	exitRank, exitCode string // of the first process that mpirun saw fail
+	exit nccllog.Exit
 }
 
 // failure is all messages of one kind.
@@ -89,23 +89,14 @@ type failure struct {
 	who    []string // ranks or hosts, in order
 }
 
-var (
-	failingHost = lazyregexp.New(`^\s*([\w.-]+): Test `)
-	processName = lazyregexp.New(`Process name: \[\[\d+,\d+\],(\d+)\]`)
-	exitCode    = lazyregexp.New(`Exit code:\s+(\d+)`)
-)
+var failingHost = lazyregexp.New(`^\s*([\w.-]+): Test `)
 
 // parseFailure handles a line that reports a failure, and reports whether t was one.
 func (s *Reader) parseFailure(t []byte) bool {
 	t = t[:min(len(t), 2000)]
 	s.NCCL.Observe(t, s.LineNo)
 	f := &s.failures
-	if m := processName.FindSubmatch(t); m != nil {
-		f.exitRank, f.exitCode = string(m[1]), ""
-		return true
-	}
-	if m := exitCode.FindSubmatch(t); m != nil && f.exitRank != "" && f.exitCode == "" {
-		f.exitCode = string(m[1])
+	if f.exit.Parse(t) {
 		return true
 	}
 	for _, message := range failureMessages {
@@ -157,6 +148,9 @@ func (j *Job) Report(s *parser.Sink) {
 	if f, ok := j.NCCL.CompletionFinding(s.Name); ok && unfinished {
 		s.Findings = append(s.Findings, f)
 	}
+	if slices.ContainsFunc(s.Runs, func(w parser.TestRun) bool { return w.Rows > 0 || w.State == parser.Summary }) {
+		j.NCCL.SetHasRows()
+	}
 	incomplete := slices.ContainsFunc(s.Runs, func(w parser.TestRun) bool { return w.State != parser.Complete })
 	if len(s.Runs) > 0 && !incomplete && len(j.failures.kinds) == 0 {
 		j.NCCL.SetFinished()
@@ -164,7 +158,7 @@ func (j *Job) Report(s *parser.Sink) {
 		s.Findings = append(s.Findings, f)
 	}
 	s.Findings = append(s.Findings, j.failures.findings(s.Name, j.NCCL)...)
-	s.Findings = append(s.Findings, j.NCCL.Findings(s.Name, singleNode(s.Runs))...)
+	s.Findings = append(s.Findings, j.NCCL.Findings(s.Name, singleNode(s.Runs), s.Findings...)...)
 }
 
 // singleNode reports whether every run is known to have used one host.
@@ -190,10 +184,10 @@ func (f *failures) findings(file string, log *nccllog.Log) (findings []reports.F
 		}
 		own, known := nccllog.Diagnose(k.text)
 		switch {
-		case k.remedy != "":
 		case known && own.Fatal():
 			found.Got, found.Remedy = own.What+": "+found.Got, own.Remedy
 			haveCause = haveCause && own.Cause != cause.Cause
+		case k.remedy != "":
 		case haveCause && (k.kind == failNCCL || k.kind == failTest || k.kind == failLauncher):
 			found.Got, found.Remedy = cause.What+": "+found.Got, cause.Remedy
 			found.Evidence = append(found.Evidence, causeLine.Evidence(file))
@@ -205,12 +199,12 @@ func (f *failures) findings(file string, log *nccllog.Log) (findings []reports.F
 		}
 		findings = append(findings, found)
 	}
-	if f.exitRank != "" {
-		got := "the first process to fail was rank " + f.exitRank
-		if f.exitCode != "" {
-			got += " with exit code " + f.exitCode
+	if f.exit.Rank != "" {
+		got := "the first process to fail was rank " + f.exit.Rank
+		if f.exit.Code != "" {
+			got += " with exit code " + f.exit.Code
 		}
-		if meaning := exitMeanings[f.exitCode]; meaning != "" {
+		if meaning := exitMeanings[f.exit.Code]; meaning != "" {
 			got += " (nccl-tests: " + meaning + ")"
 		}
 		findings = append(findings, reports.Finding{ID: findingid.TestFailure, Verdict: reports.Fail, Subject: "launcher", Got: got})

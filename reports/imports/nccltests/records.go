@@ -243,6 +243,7 @@ const (
 // resolveState determines how the run ended, and why.
 func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	failure := cmp.Or(s.failures.first, blk.err, s.NCCL.FailedCompletion())
+	cause := s.NCCL.HangCause(len(w.Hosts) > 1)
 	switch {
 	case w.Rows > 0 && (run.validation != nil || run.average != nil):
 		w.State = parser.Complete
@@ -260,6 +261,8 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	case w.Beside > 1:
 		w.State = parser.NoSummary
 		w.Notes = append(w.Notes, "the text has none of its rows")
+	case cause != nil:
+		w.Fail(parser.Hang, hung+"; "+cause.What, cause.Remedy)
 	case len(w.Hosts) > 1:
 		w.Fail(parser.Hang, hung, suspectNetwork)
 	default:

@@ -8,38 +8,28 @@ import (
 	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/nccllog"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
 
 var (
-	ncclInterfaces  = lazyregexp.New(`NCCL INFO (?:Bootstrap ?: ?Using|NET/Socket ?: ?Using|NET ?: ?Using interface)\s*(.*)$`)
-	ncclAddress     = lazyregexp.New(`(?:\[\d+\])?([A-Za-z][\w.@-]{0,31}):([0-9a-fA-F:.]+(?:%[\w.-]+)?)<\d+>`)
 	interfaceHeader = lazyregexp.New(`^(?:\d+:\s+)?([a-zA-Z][\w.@-]{0,31}?)(?:@\S+)?:?\s+(?:Link encap|flags=|<[A-Z_,]+>|mtu\b)`)
 	inetAddress     = lazyregexp.New(`\binet6? (?:addr: ?)?([0-9a-fA-F:.]+)`)
 	connectFailed   = lazyregexp.New(`connect(?:\(\))? to ([0-9a-fA-F:.]+) failed:? (.*)$`)
-	remoteAddress   = lazyregexp.New(`remote=\[?([0-9a-fA-F:.]+?)\]?:\d+`)
 	rankAndSize     = lazyregexp.New(`\(?rank=(\d+), ?size=(\d+)`)
 	hostsLine       = lazyregexp.New(`^\s*(127\.\d+\.\d+\.\d+|::1)\s+(\S.*)$`)
 )
 
 func checkAddresses(s section.Section) []reports.Finding {
 	var as []judge.Address
-	add := func(name, addr string) {
-		addr, _, _ = strings.Cut(addr, "%")
-		if a, err := netip.ParseAddr(addr); err == nil {
-			if x := (judge.Address{Iface: name, Addr: a}); !slices.Contains(as, x) && len(as) < 256 {
-				as = append(as, x)
-			}
-		}
-	}
 	owner := map[string]string{} // address → interface, from ifconfig or ip addr
 	iface := ""
 	var out []reports.Finding
 	for _, l := range s.Lines {
-		if m := ncclInterfaces.FindStringSubmatch(l); m != nil {
-			for _, x := range ncclAddress.FindAllStringSubmatch(m[1], 64) {
-				add(x[1], x[2])
+		for _, a := range nccllog.ParseAddresses(l) {
+			if !slices.Contains(as, a) && len(as) < section.MaxItems {
+				as = append(as, a)
 			}
 		}
 		if m := interfaceHeader.FindStringSubmatch(l); m != nil {
@@ -83,25 +73,19 @@ func otherInterfaces(owner map[string]string, bad string) string {
 // cause of all later failures.
 func checkLoopbackPeer(s section.Section) []reports.Finding {
 	for i, l := range s.Lines {
-		m := remoteAddress.FindStringSubmatch(l)
-		if m == nil {
+		if !strings.Contains(l, "remote=") {
 			continue
 		}
-		a, err := netip.ParseAddr(m[1])
-		if err != nil || !a.Unmap().IsLoopback() {
+		d, ok := nccllog.Diagnose(l)
+		if !ok || d.ID != findingid.RendezvousLoopback {
 			continue
 		}
-		f := reports.Finding{ID: findingid.RendezvousLoopback, Node: s.Node, Subject: "announced address",
-			Verdict: reports.Fail, Want: "an address that other nodes can reach",
-			Got:      m[1] + ": a rank tried to reach its peer at a loopback address, to which the peer's host name resolves",
-			Evidence: []reports.Evidence{{From: "message", Value: section.Shorten(l)}},
-			Remedy: "select an address (--advertise, --iface, GLOO_SOCKET_IFNAME, NCCL_SOCKET_IFNAME), " +
-				"or map the host name to its network address in /etc/hosts; " +
-				"later exceptions are consequences"}
+		f := reports.Finding{ID: d.ID, Node: s.Node, Subject: "announced address", Verdict: d.Verdict,
+			Got: d.Object + ": " + d.What, Want: "an address that other nodes can reach", Remedy: d.Remedy,
+			Evidence: []reports.Evidence{{From: "message", Value: section.Shorten(l)}}}
 		for _, near := range s.Lines[i:min(i+3, len(s.Lines))] {
 			if r := rankAndSize.FindStringSubmatch(near); r != nil {
-				f.Got = m[1] + ": rank " + r[1] + " of " + r[2] +
-					" tried to reach its peer at a loopback address, to which the peer's host name resolves"
+				f.Got += " (rank " + r[1] + " of " + r[2] + ")"
 				f.Evidence = append(f.Evidence, reports.Evidence{From: "message", Value: section.Shorten(near)})
 				break
 			}

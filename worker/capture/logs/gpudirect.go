@@ -1,7 +1,6 @@
 package logs
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -9,6 +8,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/nccllog"
+	"busbw/reports/textfmt"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -21,27 +21,25 @@ var (
 	modNotFound       = lazyregexp.New(`(?i)modprobe: .*?(nvidia.peermem|nv_peer_mem).*(?:not found|invalid argument)`)
 	memoryPeerMissing = lazyregexp.New(`memory_peers/\S*\s*:?\s*.*No such file`)
 	memoryPeerVersion = lazyregexp.New(`memory_peers/(nv\w*)/version[:=\s]+(\d[\w.-]*)`)
-	gdrDisabled       = lazyregexp.New(`(?i)GPU Direct RDMA Disabled for (?:HCA|GPU)\s*(\d+)?\s*'?([\w.-]*)'?`)
-	gdrEnabled        = lazyregexp.New(`(?i)via NET/[\w -]+/\d+(?:\(\d+\))?/GDRDMA|GPU Direct RDMA Enabled for`)
-	gdrStaged         = lazyregexp.New(`via NET/IB/\d+(?:\(\d+\))?(?:\s|$)`)
-	ncclVersion       = lazyregexp.New(`NCCL(?: version)?:? +v?(\d+\.\d+(?:\.\d+)?)`)
-	ncclNet           = lazyregexp.New(`NCCL INFO (?:NET/IB : Using|Using network IB)`)
+	versionRemark     = lazyregexp.New(`NCCL(?: version)?:? +v?(\d+\.\d+(?:\.\d+)?)`)
 	cudaWorks         = lazyregexp.New(`--use_cuda[ =]\S*\s+works`)
-	dmabufAvailable   = lazyregexp.New(`(?i)(?:DMA-?BUF is (?:available|supported)|Using DMABUF)`)
 )
 
 // CheckGPUDirect checks what logs and module lists show about GPUDirect RDMA.
 func CheckGPUDirect(s section.Section) []reports.Finding {
-	d := judge.GPUDirect{Node: s.Node, Origin: "output"}
-	yes, no := true, false
-	searched, recognized := false, false
-	var channels nccllog.Channels
-	for _, l := range s.Lines {
-		if strings.Contains(l, " via NET/") {
-			channels.Add(hostOf(l), !isStagedChannel(l))
-		}
+	lines := append([]string{s.Heading}, s.Lines...)
+	nccl := nccllog.ParseGPUDirect(lines)
+	disabled := nccl.Disabled()
+	d := judge.GPUDirect{Node: s.Node, Origin: "output", Used: nccl.Used, Staged: nccl.Staged, TooFar: nccllog.OnlyTooFar(disabled)}
+	for _, nic := range disabled {
+		d.Disabled = textfmt.AppendUnique(d.Disabled, nic.Device())
 	}
-	for _, l := range append([]string{s.Heading}, s.Lines...) {
+	yes, no := true, false
+	if nccl.DMABuf {
+		d.DMABuf = &yes
+	}
+	searched, recognized := false, d.Used || d.Staged || len(disabled) > 0
+	for _, l := range lines {
 		switch {
 		case peermemModule.MatchString(l), lsmodRemark.MatchString(l):
 			d.Module, recognized = &yes, true
@@ -59,22 +57,8 @@ func CheckGPUDirect(s section.Section) []reports.Finding {
 			}
 		case memoryPeerVersion.MatchString(l):
 			d.Registered, recognized = &yes, true
-		case dmabufAvailable.MatchString(l):
-			d.DMABuf = &yes
 		}
-		if m := gdrDisabled.FindStringSubmatch(l); m != nil && !channels.AllDirect(hostOf(l)) {
-			recognized = true
-			if name := cmp.Or(m[2], "HCA "+m[1]); !slices.Contains(d.Disabled, name) && len(d.Disabled) < 64 {
-				d.Disabled = append(d.Disabled, name)
-			}
-		}
-		if gdrStaged.MatchString(l) {
-			d.Staged, recognized = true, true
-		}
-		if gdrEnabled.MatchString(l) {
-			d.Used, recognized = true, true
-		}
-		if m := ncclVersion.FindStringSubmatch(l); m != nil && d.NCCL == "" {
+		if m := versionRemark.FindStringSubmatch(l); m != nil && d.NCCL == "" {
 			d.NCCL = m[1]
 		}
 	}
@@ -85,7 +69,7 @@ func CheckGPUDirect(s section.Section) []reports.Finding {
 		return nil
 	}
 	out := judge.GPUDirectRDMA(d)
-	if _, m := s.Grep(ncclNet); m != nil && !d.Used {
+	if nccl.RDMA && !d.Used {
 		out[0].Evidence = append(out[0].Evidence,
 			reports.Evidence{From: "NCCL", Value: "uses RDMA, but only GDRDMA in its channel lines would prove GPUDirect"})
 	}

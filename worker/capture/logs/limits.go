@@ -25,12 +25,11 @@ var (
 	limitSystemd  = lazyregexp.New(`^\s*LimitMEMLOCK(?:Soft)?=(\d+|infinity)\s*$`)
 	limitPrlimit  = lazyregexp.New(`^\s*MEMLOCK\s+max locked-in-memory.*?\s(\d+|unlimited)\s+(\d+|unlimited)\s+bytes`)
 	capEff        = lazyregexp.New(`^\s*CapEff:\s*([0-9a-fA-F]{8,16})\s*$`)
-	verbsFailed   = lazyregexp.New(`ibv_(?:reg_mr\w*|reg_dmabuf_mr|create_cq|create_qp|alloc_pd)\b.*(?:Cannot allocate memory|failed)` +
-		`|[Cc]ouldn'?t allocate MR|Failed to (?:create|register) (?:CQ|MR).*memory`)
-	noMemory = lazyregexp.New(`Cannot allocate memory|errno 12\b|error 12\b`)
+	// allocationFailed matches the words of other programs than NCCL.
+	allocationFailed = lazyregexp.New(`[Cc]ouldn'?t allocate MR|Failed to (?:create|register) (?:CQ|MR).*memory`)
 )
 
-// limitWords is a fast filter: every line that the patterns above match contains one of these words.
+// limitWords is a fast filter: every line about the limit contains one of these words.
 var limitWords = []string{"locked", "ulimit", "emlock", "MEMLOCK", "CapEff", "ibv_", "llocate MR", "Failed to "}
 
 // limitUnknown marks a limit that the output has not shown yet. -1 means unlimited.
@@ -48,7 +47,8 @@ func checkMemlock(s section.Section) []reports.Finding {
 			m.Bytes, m.Origin = n, from
 		}
 	}
-	suspect, message := "", ""
+	suspect, message := "", "" // a failure without a reason, and one for lack of memory
+	cause := nccllog.FailedAllocation()
 	afterUlimit := false
 	for _, l := range s.Lines {
 		if afterUlimit {
@@ -89,12 +89,12 @@ func checkMemlock(s section.Section) []reports.Finding {
 				m.Privileged = &p
 			}
 		}
-		if verbsFailed.MatchString(l) && !nccllog.IsBadRegistration(l) && message == "" && suspect == "" {
-			if noMemory.MatchString(l) {
-				message = l
-			} else {
-				suspect = l
-			}
+		switch d, known := nccllog.Diagnose(l); {
+		case message != "" || suspect != "":
+		case known && d.IsOutOfMemory():
+			cause, message = d.Cause, l
+		case known && d.ID == findingid.Memlock, allocationFailed.MatchString(l):
+			suspect = l
 		}
 	}
 	if suspect != "" && registersGPUMemory(s) {
@@ -102,18 +102,11 @@ func checkMemlock(s section.Section) []reports.Finding {
 	}
 	m.Refused = section.Shorten(cmp.Or(message, suspect))
 	if m.Bytes == limitUnknown {
-		if message == "" && suspect == "" {
+		if m.Refused == "" {
 			return nil
 		}
-		why := "memory could not be registered: the locked-memory limit is the usual cause"
-		if message == "" {
-			why = "a queue could not be created; the message gives no reason, but the locked-memory limit is the usual cause"
-		}
-		return []reports.Finding{{ID: findingid.Memlock, Node: s.Node, Subject: "locked memory", Verdict: reports.Fail,
-			Got: why, Want: "unlimited",
-			Evidence: []reports.Evidence{{From: "message", Value: m.Refused}},
-			Remedy: "read the limit of a rank's process (/proc/PID/limits) and raise it where that starts: " +
-				"systemd unit (LimitMEMLOCK=infinity), limits.conf and a new login, container (--ulimit memlock=-1 --cap-add=IPC_LOCK)"}}
+		return []reports.Finding{{ID: cause.ID, Node: s.Node, Subject: "locked memory", Verdict: cause.Verdict,
+			Got: cause.What, Want: "unlimited", Remedy: cause.Remedy, Evidence: []reports.Evidence{{From: "message", Value: m.Refused}}}}
 	}
 	if m.Bytes < 0 && suspect != "" && message == "" {
 		m.Refused = "" // the limit is not the cause

@@ -82,10 +82,9 @@ func eventFinding(node, event, line string) reports.Finding {
 	if host := nccllog.Host(line); host != "" {
 		f.Subject = "RDMA port of " + host
 	}
-	if strings.Contains(event, "port error") || strings.Contains(event, "fatal") {
-		f.Verdict = reports.Fail
-		f.Got = "the port went down during the run (" + section.Shorten(event) + "), even if its counters are clean"
-		f.Remedy = "check the cable, the module and the switch port; watch link_downed and the switch's log"
+	if d, ok := nccllog.Diagnose(line); ok && d.ID == findingid.RDMAEvent {
+		f.Verdict, f.Remedy = d.Verdict, d.Remedy
+		f.Got = d.What + " (" + section.Shorten(event) + "), even if its counters are clean"
 	}
 	return f
 }
@@ -116,10 +115,7 @@ type lostPeer struct {
 // checkLostPeers finds the peer that other ranks lost and that logged nothing itself. Only a rank's first failed
 // completion is a cause; flush errors follow from it.
 func checkLostPeers(s section.Section) (out []reports.Finding) {
-	const (
-		maxPeers, maxReporters = 1024, 64
-		success, flushed       = 0, 5 // of enum ibv_wc_status
-	)
+	const maxPeers, maxReporters = 1024, 64
 	var peers []*lostPeer
 	byName := map[string]*lostPeer{}
 	hasMessages := map[string]bool{}
@@ -144,7 +140,7 @@ func checkLostPeers(s section.Section) (out []reports.Finding) {
 		if host, peer, ok := nccllog.ParseClosedConnection(l); ok {
 			report(peer, host, l)
 		}
-		if c, ok := nccllog.ParseCompletion(l); ok && c.Status != success && c.Status != flushed {
+		if c, ok := nccllog.ParseCompletion(l); ok && c.Failed() {
 			report(cmp.Or(c.Peer, unnamedPeer), cmp.Or(c.Host, "a rank"), l)
 		}
 	}
@@ -185,12 +181,6 @@ func (p *lostPeer) finding(node string, hasMessages bool) reports.Finding {
 
 func isAddress(s string) bool { return strings.Trim(s, "0123456789abcdefABCDEF:.") == "" }
 
-var (
-	ncclWarning = lazyregexp.New(`NCCL WARN (\S.*)`)
-	ncclError   = lazyregexp.New(`NCCL INFO (\S+:\d+ -> [1-6])\b|\b(nccl(?:System|Internal|UnhandledCuda` +
-		`|Remote)Error: .*|ncclInvalidUsage: .*|Test NCCL failure .*)`)
-)
-
 // isQuoted reports whether a finding has the line as evidence.
 func isQuoted(found []reports.Finding, line string) bool {
 	return slices.ContainsFunc(found, func(f reports.Finding) bool {
@@ -205,31 +195,43 @@ func UnexplainedError(s section.Section, found []reports.Finding) []reports.Find
 	}
 	closed := s.Mentions("Abort COMPLETE", "Destroy COMPLETE") // sockets that NCCL closes at shutdown report error 3
 	survived := survivedLines(s)
-	for _, form := range []*lazyregexp.Pattern{ncclWarning, ncclError} {
+	for _, warnings := range []bool{true, false} {
+		parse := nccllog.ParseError
+		if warnings {
+			parse = nccllog.ParseWarning
+		}
 		known := map[string]bool{} // other ranks repeat the message
 		for i, l := range s.Lines {
 			if !section.ContainsAny(l, []string{"NCCL WARN", ".cc:", ".c:", ".h:", "Error: ", "Usage: ", "NCCL failure"}) {
 				continue
 			}
-			m := form.FindStringSubmatch(l)
-			if m == nil || closed && strings.Contains(l, "socket.cc") && strings.HasSuffix(l, "-> 3") {
+			text, ok := parse(l)
+			if !ok || closed && strings.Contains(l, "socket.cc") && strings.HasSuffix(l, "-> 3") {
 				continue
 			}
 			if survived[i] { // only a warning that no rule knows is worth a look
-				if _, explained := nccllog.Diagnose(l); explained || form == ncclError {
+				if _, explained := nccllog.Diagnose(l); explained || !warnings {
 					continue
 				}
 			}
-			text := strings.Join(m[1:], "")
 			known[text] = known[text] || isQuoted(found, l)
 			if !known[text] {
-				return []reports.Finding{{ID: findingid.NCCLMessage, Node: s.Node, Subject: "NCCL", Verdict: reports.Warn,
-					Want:     "no such message",
-					Got:      "error of unknown cause: " + section.Shorten(text),
-					Evidence: []reports.Evidence{{From: "NCCL", Value: section.Shorten(l)}},
-					Remedy:   "run with NCCL_DEBUG=INFO and read the logs of all ranks: the earliest warning is the cause"}}
+				return []reports.Finding{messageFinding(s.Node, l, text, found)}
 			}
 		}
 	}
 	return nil
+}
+
+// messageFinding returns a warning about an error of NCCL. It names the usual cause, unless a finding has judged that cause.
+func messageFinding(node, line, message string, found []reports.Finding) reports.Finding {
+	f := reports.Finding{ID: findingid.NCCLMessage, Node: node, Subject: "NCCL", Verdict: reports.Warn,
+		Got: "error of unknown cause: " + section.Shorten(message), Want: "no such message",
+		Evidence: []reports.Evidence{{From: "NCCL", Value: section.Shorten(line)}},
+		Remedy:   "run with NCCL_DEBUG=INFO and read the logs of all ranks: the earliest warning is the cause"}
+	d, ok := nccllog.Diagnose(line)
+	if ok && !slices.ContainsFunc(found, func(other reports.Finding) bool { return other.ID == d.ID }) {
+		f.Got, f.Remedy = d.What+": "+section.Shorten(message), d.Remedy
+	}
+	return f
 }

@@ -3,6 +3,7 @@ package logs
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	"busbw/reports"
 	"busbw/reports/findingid"
@@ -17,30 +18,12 @@ var (
 		`(?:[a-z]+ +)?(?:-?\d+ +)?\d[\d.e+]* +\d+\.\d+`)
 	// endOfAttempt matches a line after which results belong to another attempt: a fatal error, or a shell prompt.
 	endOfAttempt = lazyregexp.New(`Test (?:NCCL |CUDA |HIP )?failure|mpirun (?:detected|noticed)|srun: error|Traceback \(|^\S*\$ \S`)
-	ncclProcess  = lazyregexp.New(`([\w.-]+:\d+):\d+ \[\d+\] `)
 )
 
 const (
 	testHeader  = "# nThread"
 	testSummary = "Avg bus bandwidth"
 )
-
-// processOf returns "host:pid" for one of NCCL's lines, and "" for any other.
-func processOf(line string) string {
-	if !strings.Contains(line, " NCCL ") {
-		return ""
-	}
-	if m := ncclProcess.FindStringSubmatch(line); m != nil {
-		return m[1]
-	}
-	return ""
-}
-
-// hostOf returns the host that wrote one of NCCL's lines, whatever prefix the line has.
-func hostOf(line string) string {
-	host, _, _ := strings.Cut(processOf(line), ":")
-	return host
-}
 
 // survivedLines marks the lines that did not stop a job. These are the lines that results of the same test follow, and those
 // that its processes print while they shut down.
@@ -54,7 +37,7 @@ func survivedLines(s section.Section) []bool {
 	closing := false // the summary has been printed
 	processes := map[string]bool{}
 	for i, l := range s.Lines {
-		process := processOf(l)
+		process := nccllog.Process(l)
 		isSummary := strings.Contains(l, testSummary)
 		switch {
 		case strings.Contains(l, testHeader):
@@ -92,11 +75,11 @@ func markBootstrapped(s section.Section, survived []bool) {
 	initialized := map[string]bool{}
 	for i, l := range slices.Backward(s.Lines) {
 		switch {
-		case strings.Contains(l, "Init COMPLETE"):
-			initialized[processOf(l)] = true
-		case strings.Contains(l, "NCCL INFO Bootstrap"):
-			survived[i] = survived[i] || initialized[processOf(l)]
-			delete(initialized, processOf(l))
+		case nccllog.IsInitComplete(l):
+			initialized[nccllog.Process(l)] = true
+		case nccllog.IsBootstrap(l):
+			survived[i] = survived[i] || initialized[nccllog.Process(l)]
+			delete(initialized, nccllog.Process(l))
 		}
 	}
 }
@@ -143,12 +126,13 @@ func checkWithOutcome(s section.Section, check func(section.Section) []reports.F
 // CheckMessages finds the error messages in nccllog's table of causes, and reports each once per subject.
 func CheckMessages(s section.Section) []reports.Finding {
 	check := func(s section.Section) []reports.Finding { return nccllog.CauseFindings(s.Node, s.Lines) }
-	direct := s.Mentions("/GDRDMA") && !slices.ContainsFunc(s.Lines, isStagedChannel)
-	return checkWithOutcome(s, check, func(id string) bool { return nccllog.RefutedByResults(id) || id == findingid.GPUDirect && direct })
-}
-
-func isStagedChannel(line string) bool {
-	return strings.Contains(line, " via NET/") && !strings.Contains(line, "/GDRDMA")
+	allDirect := sync.OnceValue(func() bool {
+		gdr := nccllog.ParseGPUDirect(s.Lines)
+		return gdr.AllDirect()
+	})
+	return checkWithOutcome(s, check, func(id string) bool {
+		return nccllog.RefutedByResults(id) || id == findingid.GPUDirect && allDirect()
+	})
 }
 
 // CheckLostPeers finds the peer that other ranks lost and that logged nothing itself.

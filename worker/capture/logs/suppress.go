@@ -12,25 +12,6 @@ import (
 	"busbw/worker/capture/section"
 )
 
-// A suppression is a setting that requests what a finding would otherwise report as a fault.
-type suppression struct {
-	setting string
-	values  []string // the values that have this effect
-	id      string   // ID of the finding
-	why     string
-}
-
-var suppressions = []suppression{
-	{"NCCL_IB_DISABLE", []string{"1"}, findingid.RDMADevice, "traffic goes over sockets"},
-	{"NCCL_IB_DISABLE", []string{"1"}, findingid.RDMALibrary, "traffic goes over sockets"},
-	{"NCCL_IB_DISABLE", []string{"1"}, findingid.GPUDirect, "without RDMA there is no GPUDirect"},
-	{"NCCL_NET", []string{"Socket", "socket"}, findingid.RDMALibrary, "traffic goes over sockets"},
-	{"NCCL_NET", []string{"Socket", "socket"}, findingid.RDMADevice, "traffic goes over sockets"},
-	{"NCCL_NET", []string{"Socket", "socket"}, findingid.GPUDirect, "without RDMA there is no GPUDirect"},
-	{"NCCL_NET_GDR_LEVEL", []string{"LOC", "0"}, findingid.GPUDirect, "GPUDirect is off"},
-	{"NCCL_SHM_DISABLE", []string{"1"}, findingid.Shm, "shared memory is not used"},
-}
-
 // ParseSettings returns the NCCL variables that are set in a section. The last assignment wins.
 func ParseSettings(s section.Section) map[string]string {
 	set := map[string]string{}
@@ -57,14 +38,9 @@ func SuppressRequested(found []reports.Finding, set map[string]string) []reports
 		if f.Verdict != reports.Warn && f.Verdict != reports.Fail {
 			continue
 		}
-		for _, e := range suppressions {
-			if v, ok := set[e.setting]; ok && e.id == f.ID && slices.Contains(e.values, v) {
-				f.Verdict, f.Want = reports.NA, ""
-				f.Got += ": requested by " + e.setting + "=" + v + " (" + e.why + ")"
-				f.Evidence = append(f.Evidence, reports.Evidence{From: "setting", Value: e.setting + "=" + v})
-				f.Remedy = ""
-				break
-			}
+		if r, ok := nccllog.RequestedBy(f.ID, func(name string) string { return set[name] }); ok {
+			f.Verdict, f.Got, f.Want, f.Remedy = reports.NA, f.Got+r.Remark(), "", ""
+			f.Evidence = append(f.Evidence, reports.Evidence{From: "setting", Value: r.Name + "=" + r.Value})
 		}
 	}
 	return found
@@ -95,7 +71,6 @@ func SuppressOnOtherNetwork(s section.Section, found []reports.Finding) []report
 }
 
 var (
-	worldSize      = lazyregexp.New(`\bn[Rr]anks (\d{1,7})(?: nNodes (\d+))?`)
 	listedRank     = lazyregexp.New(`Rank +\d+ .*\bon +(\S+) +device`)
 	gpusPerProcess = lazyregexp.New(`_perf\b.* -g ?(\d{1,3})\b`)
 )
@@ -116,12 +91,11 @@ func isSingleNode(s section.Section) bool {
 		if m := gpusPerProcess.FindStringSubmatch(l); m != nil {
 			gpus, _ = strconv.Atoi(m[1])
 		}
-		if m := worldSize.FindStringSubmatch(l); m != nil {
-			n, _ := strconv.Atoi(m[1])
-			largest = max(largest, n)
-			if m[2] == "1" {
-				local = max(local, n)
-			} else if m[2] != "" {
+		if ranks, nodes, ok := nccllog.ParseCommunicator(l); ok {
+			largest = max(largest, ranks)
+			if nodes == 1 {
+				local = max(local, ranks)
+			} else if nodes > 1 {
 				return false
 			}
 		}
