@@ -90,6 +90,13 @@ func TestImportReportsEachCauseOnce(t *testing.T) {
 	}
 }
 
+func TestInferredRanksGetNoExtraNote(t *testing.T) {
+	out, _ := importLog(t, "$ all_reduce_perf\n"+logRow+logSummary, "table", "")
+	if summary, _, _ := strings.Cut(out, "\n\n"); strings.Count(summary, "from busbw/algbw") != 1 {
+		t.Errorf("got\n%s", out)
+	}
+}
+
 func TestImportWeighsHints(t *testing.T) {
 	const (
 		bridge   = logPrefix + "NCCL INFO Bootstrap : Using docker0:172.17.0.1<0>\n"

@@ -99,7 +99,7 @@ func (a *Attachments) addChecks(c Conclusion, measured bool) Conclusion {
 	if !measured || slices.Index(record.Verdicts, v) < slices.Index(record.Verdicts, c.Verdict) {
 		c.Verdict = v
 	}
-	c.Nodes = "checks: " + record.Tally(a.Findings)
+	c.Nodes = "checks: " + Tally(a.Findings)
 	i := slices.IndexFunc(a.Findings, func(f record.Finding) bool { return f.Verdict == v && (v == record.Fail || v == record.Warn) })
 	if i >= 0 {
 		f := &a.Findings[i]

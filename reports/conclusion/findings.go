@@ -45,6 +45,9 @@ func GroupFindings(fs []record.Finding) (out []FindingGroup) {
 	return out
 }
 
+// Tally counts findings as text and HTML show them: one cause on many devices of a node counts once.
+func Tally(fs []record.Finding) string { return record.Tally(findingmerge.Findings(fs)) }
+
 // FromFindings summarizes the findings of checks. next is the step to suggest if no finding has a remedy, or "".
 func FromFindings(fs []record.Finding, next string) Conclusion {
 	c := Conclusion{Verdict: record.Worst(fs), Next: next}
@@ -52,7 +55,7 @@ func FromFindings(fs []record.Finding, next string) Conclusion {
 	if len(fs) == 0 {
 		return c
 	}
-	c.Nodes += "; checks: " + record.Tally(fs)
+	c.Nodes += "; checks: " + Tally(fs)
 	benchmark := slices.IndexFunc(fs, isUnjudgedBenchmark)
 	if benchmark >= 0 {
 		c.Data = "not checked: the input holds a benchmark table, which only busbw import judges"

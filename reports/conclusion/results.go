@@ -86,7 +86,7 @@ func (c *Conclusion) setValidation(measurements []record.Measurement) {
 		c.Verdict, c.Data = record.Unknown, "nothing was measured"
 	case len(wrong) > 0:
 		c.Verdict = record.Fail
-		c.Data = fmt.Sprintf("FAILED: wrong data in %d of %s, first in %s", len(wrong), textfmt.Count(n, "result"), wrong[0].Name())
+		c.Data = fmt.Sprintf("FAILED: wrong data in %d of %s, first in %s", len(wrong), textfmt.Count(n, "result"), nameOf(wrong[0]))
 	case predicted == n:
 		c.Verdict, c.Data = record.NA, textfmt.Count(n, "result")+" predicted, not measured"
 	case checked == 0:
@@ -99,7 +99,7 @@ func (c *Conclusion) setValidation(measurements []record.Measurement) {
 	if len(incomplete) > 0 {
 		c.Verdict = record.Fail
 		c.Data += fmt.Sprintf("; FAILED to complete %d of %s, first %s", len(incomplete), textfmt.Count(n, "measurement"),
-			incomplete[0].Name())
+			nameOf(incomplete[0]))
 	}
 }
 
@@ -182,6 +182,24 @@ func (h headline) engineLabel(m *record.Measurement) string {
 	return ""
 }
 
+// testName returns the operation and size of m, as far as they are known: "all_reduce 8 GiB".
+func testName(m *record.Measurement) string {
+	switch op := textfmt.SanitizeCell(m.Op); {
+	case m.Op != record.UnknownOp && m.HasSize():
+		return op + " " + m.SizeText()
+	case m.Op != record.UnknownOp:
+		return op
+	case m.HasSize():
+		return m.SizeText() + " (operation unknown)"
+	}
+	return "a test of unknown operation and size"
+}
+
+// nameOf identifies m in a sentence.
+func nameOf(m *record.Measurement) string {
+	return joinWords(testName(m), textfmt.Words(m.Scope, m.Algorithm))
+}
+
 // joinWords joins the words that are not empty.
 func joinWords(words ...string) string {
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " ")
@@ -195,7 +213,7 @@ func speedOf(all []headline) string {
 			parts = append(parts, joinWords(h.label(m), speedText(m), slowestGroupText(m), stagingText(m)))
 		}
 		parts = append(parts, h.ratios()...)
-		ops = append(ops, fmt.Sprintf("%s %s: %s", textfmt.SanitizeCell(h[0].Op), h[0].SizeText(), strings.Join(parts, ", ")))
+		ops = append(ops, testName(h[0])+": "+strings.Join(parts, ", "))
 	}
 	return strings.Join(ops, "; ")
 }
@@ -298,7 +316,7 @@ func speedOfImports(measurements []record.Measurement) string {
 	byTest := map[string][]*record.Measurement{}
 	for _, run := range runs {
 		for _, m := range slices.Concat(headlines(byRun[run])...) {
-			test := joinWords(textfmt.SanitizeCell(m.Op), m.SizeText(), textfmt.SanitizeCell(m.Scope))
+			test := joinWords(testName(m), textfmt.SanitizeCell(m.Scope))
 			if m.Ranks > 2 {
 				test += fmt.Sprintf(", %d ranks", m.Ranks)
 			}

@@ -2,7 +2,7 @@
 // many ports or GPUs of a node into one, such as "mlx5_[0-7] port 1: 13.98–14.05 GB/s".
 //
 // Two findings have the same cause if their id and verdict are equal, and their texts differ only in words that
-// contain digits: device names, addresses and values. Merging affects only presentation. Verdicts, counts and
+// contain digits: device names, addresses and values. Merging affects only presentation. Verdicts and
 // machine-readable formats use the original findings.
 package findingmerge
 

@@ -24,6 +24,9 @@ const (
 	ModelEngine  = "model"          // a prediction
 )
 
+// UnknownOp is the operation of an imported record whose text does not reveal one.
+const UnknownOp = "unknown"
+
 // AutoAlgorithm selects the algorithm that the model predicts to be fastest.
 const AutoAlgorithm = "auto"
 

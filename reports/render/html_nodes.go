@@ -113,7 +113,7 @@ func newPageChecks(fs []record.Finding) *pageChecks {
 	}
 	const maxEvidence = 6
 	groups := conclusion.GroupFindings(fs)
-	c := &pageChecks{Tally: record.Tally(fs), More: max(0, len(groups)-maxChecks)}
+	c := &pageChecks{Tally: conclusion.Tally(fs), More: max(0, len(groups)-maxChecks)}
 	var rest [][]string
 	for _, f := range groups[:len(groups)-c.More] {
 		p := pageCheck{

@@ -109,7 +109,7 @@ func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.
 	if len(a.Findings) > 0 {
 		shown := slices.DeleteFunc(slices.Clone(a.Findings),
 			func(f record.Finding) bool { return f.Verdict == record.Pass || f.Verdict == record.NA })
-		fmt.Fprintf(w, "checks: %s\n", record.Tally(a.Findings))
+		fmt.Fprintf(w, "checks: %s\n", conclusion.Tally(a.Findings))
 		if len(shown) > 0 {
 			if err := WriteFindings(w, output.TableFormat, shown); err != nil {
 				return err

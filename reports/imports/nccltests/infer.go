@@ -311,7 +311,9 @@ func (w *testRun) resolveRanks(blk *block, run *runRows, c *inference, op collec
 		if op.Blocked() && c.perRank > 1 {
 			w.RanksFrom = "from size/count"
 		}
-		w.Notef("the ranks are not listed;%s %s", parser.FormatRanks(" ", lo, hi), w.RanksFrom)
+		if lo != hi { // the record then lacks them
+			w.Notef("the ranks are not listed;%s %s", parser.FormatRanks(" ", lo, hi), w.RanksFrom)
+		}
 	case !known && c.perRank > 1 && c.perRank <= parser.MaxRanks && c.fits(collectives.AllGather, int(c.perRank)):
 		w.Ranks, w.RanksFrom = [2]int{int(c.perRank), int(c.perRank)}, "from size/count"
 	case zeroBusbw(run.rows): // with several ranks, busbw is at least half of algbw

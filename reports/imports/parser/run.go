@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -54,7 +55,7 @@ const (
 )
 
 // UnknownOp is the operation of a record whose text does not reveal one.
-const UnknownOp = "unknown"
+const UnknownOp = record.UnknownOp
 
 // Texts that several tools use.
 const (

@@ -35,13 +35,13 @@ func CheckEvents(s section.Section) (out []reports.Finding) {
 			settings[setting] = true
 			f := reports.Finding{
 				ID: findingid.NCCLSetting, Node: s.Node, Subject: setting.Name, Verdict: reports.Warn,
-				Got: setting.Name + "=" + setting.Value + ": " + effect, Want: "unset",
+				Got: "set to " + setting.Value + ": " + effect, Want: "unset",
 				Evidence: []reports.Evidence{{From: "setting", Value: section.Shorten(l)}},
 				Remedy:   "unset it and measure again before you suspect the hardware",
 			}
 			if nccllog.SettingRefuted(setting, byPlugin, network) {
 				f.Verdict, f.Want, f.Remedy = reports.NA, "", ""
-				f.Got = setting.Name + "=" + setting.Value + ": normal with this network plugin"
+				f.Got = "set to " + setting.Value + ": normal with this network plugin"
 			}
 			out = append(out, f)
 		}
