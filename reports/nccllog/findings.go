@@ -95,18 +95,24 @@ func (l *Log) gpuDirectFinding(file string, singleNode bool) (f reports.Finding,
 	return f, true
 }
 
-// newWarnings returns the first warning of each cause, and all of unknown cause. It leaves out what reported quotes.
+// newWarnings returns the first warning of each cause and object, and all of unknown cause. It leaves out what reported quotes.
 func (l *Log) newWarnings(file string, reported []reports.Finding) (warnings []warning) {
 	isQuoted := func(w warning) bool {
 		return slices.ContainsFunc(reported, func(f reports.Finding) bool { return slices.Contains(f.Evidence, w.Evidence(file)) })
 	}
-	seen := map[*Cause]bool{}
+	type key struct {
+		cause  *Cause
+		object string
+	}
+	seen := map[key]bool{}
 	for _, w := range l.warnings {
-		seen[w.cause] = seen[w.cause] || isQuoted(w)
+		if isQuoted(w) {
+			seen[key{w.cause, w.object}] = true
+		}
 	}
 	for _, w := range l.warnings {
-		if !isQuoted(w) && (w.cause == nil || !seen[w.cause]) {
-			seen[w.cause] = true
+		if k := (key{w.cause, w.object}); !isQuoted(w) && (w.cause == nil || !seen[k]) {
+			seen[k] = true
 			warnings = append(warnings, w)
 		}
 	}

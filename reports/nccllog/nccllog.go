@@ -70,6 +70,7 @@ func quote(text []byte, line int) Quote {
 type warning struct {
 	Quote
 	cause     *Cause // nil if unknown
+	object    string // of its Diagnosis
 	libfabric bool   // it comes from the libfabric plugin
 }
 
@@ -157,7 +158,8 @@ func (l *Log) parseWarning(line []byte, number int) {
 	case len(l.warnings) == maxKept:
 		l.droppedWarnings++
 	case !slices.ContainsFunc(l.warnings, func(old warning) bool { return old.Text == w.Text }):
-		w.cause = l.diagnose(line, number)
+		d := l.diagnose(line, number)
+		w.cause, w.object = d.Cause, d.Object
 		l.warnings = append(l.warnings, w)
 	}
 }
@@ -169,11 +171,11 @@ func (l *Log) Observe(line []byte, number int) {
 	}
 }
 
-// diagnose returns the cause of a line, or nil, and records it if it is the log's first failure.
-func (l *Log) diagnose(line []byte, number int) *Cause {
+// diagnose returns the diagnosis of a line, which may have no cause, and records it if it is the log's first failure.
+func (l *Log) diagnose(line []byte, number int) Diagnosis {
 	d, ok := Diagnose(string(line[:min(len(line), maxExamined)]))
 	if !ok {
-		return nil
+		return d
 	}
 	if l.cause == nil && d.Fatal() {
 		l.cause, l.causeQuote = &d, quote(line, number)
@@ -181,7 +183,7 @@ func (l *Log) diagnose(line []byte, number int) *Cause {
 	if l.job.cause == nil && d.Fatal() {
 		l.job.cause = d.Cause
 	}
-	return d.Cause
+	return d
 }
 
 var (

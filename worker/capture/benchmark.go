@@ -29,7 +29,7 @@ func unjudgedBenchmark(file string) reports.Finding {
 	}
 	return reports.Finding{
 		ID: findingid.Benchmark, Subject: subject, Verdict: reports.Unknown,
-		Got:    "holds a benchmark table, whose validation and speed were not judged; busbw import does that",
+		Got:    "holds a benchmark table or error, which was not judged; busbw import judges it",
 		Remedy: "busbw import " + textfmt.ShellQuote(file),
 	}
 }
