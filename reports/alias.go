@@ -6,7 +6,7 @@ import (
 
 	"busbw/reports/compare"
 	"busbw/reports/conclusion"
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/stats"
@@ -381,28 +381,28 @@ func NewTraceWriter(w io.Writer) *TraceWriter { return render.NewTraceWriter(w) 
 
 // Types of package [output].
 type (
-	FormatList[T any] = output.FormatList[T]
+	FormatList[T any] = fmtutil.FormatList[T]
 )
 
 // Constants of package [output].
 const (
-	TableFormat      = output.TableFormat
-	DetailFormat     = output.DetailFormat
-	PlannerFormat    = output.PlannerFormat
-	NCCLFormat       = output.NCCLFormat
-	CSVFormat        = output.CSVFormat
-	JSONFormat       = output.JSONFormat
-	HTMLFormat       = output.HTMLFormat
-	MarkdownFormat   = output.MarkdownFormat
-	JUnitFormat      = output.JUnitFormat
-	PrometheusFormat = output.PrometheusFormat
+	TableFormat      = fmtutil.TableFormat
+	DetailFormat     = fmtutil.DetailFormat
+	PlannerFormat    = fmtutil.PlannerFormat
+	NCCLFormat       = fmtutil.NCCLFormat
+	CSVFormat        = fmtutil.CSVFormat
+	JSONFormat       = fmtutil.JSONFormat
+	HTMLFormat       = fmtutil.HTMLFormat
+	MarkdownFormat   = fmtutil.MarkdownFormat
+	JUnitFormat      = fmtutil.JUnitFormat
+	PrometheusFormat = fmtutil.PrometheusFormat
 )
 
-// WriteJSON calls [output.WriteJSON].
-func WriteJSON[T any](w io.Writer, v T) error { return output.WriteJSON(w, v) }
+// WriteJSON calls [fmtutil.WriteJSON].
+func WriteJSON[T any](w io.Writer, v T) error { return fmtutil.WriteJSON(w, v) }
 
-// PlainCell calls [output.EscapeCSV].
-func PlainCell(s string) string { return output.EscapeCSV(s) }
+// PlainCell calls [fmtutil.EscapeCSV].
+func PlainCell(s string) string { return fmtutil.EscapeCSV(s) }
 
 // Types of package [terminal].
 type (

@@ -18,7 +18,7 @@ import (
 	"busbw/reports"
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -164,7 +164,7 @@ func readDescription(name string) (*plan.Cluster, error) {
 // request turns the flags into a request, and reads the files that they name.
 func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, err error) {
 	q = &plan.Request{
-		Engine: f.engine, Algorithms: f.algos, Nodes: f.nodes, Curve: f.format == output.HTMLFormat, Step: f.step(), Progress: errs,
+		Engine: f.engine, Algorithms: f.algos, Nodes: f.nodes, Curve: f.format == fmtutil.HTMLFormat, Step: f.step(), Progress: errs,
 	}
 	if q.Sizes, err = f.series.sizeList(); err != nil {
 		return nil, usageError{err}

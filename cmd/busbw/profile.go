@@ -17,7 +17,7 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/settings"
 	"busbw/reports"
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/textfmt"
 )
 
@@ -72,7 +72,7 @@ func profileList() *cobra.Command {
 				rows = append(rows, []string{n, strconv.Itoa(len(p.Limits)), p.Title})
 			}
 			if format == jsonFormat {
-				return output.WriteJSON(cmd.OutOrStdout(), all)
+				return fmtutil.WriteJSON(cmd.OutOrStdout(), all)
 			}
 			return reports.WriteColumns(cmd.OutOrStdout(), rows)
 		},
@@ -132,7 +132,7 @@ func writeProfile(out io.Writer, p *accept.Profile, asJSON bool) error {
 	if text, err = yaml.YAMLToJSON(text); err != nil {
 		return err
 	}
-	return output.WriteJSON(out, json.RawMessage(text))
+	return fmtutil.WriteJSON(out, json.RawMessage(text))
 }
 
 // readProfile loads a profile from a file if name contains a slash or a dot, and otherwise a built-in one.

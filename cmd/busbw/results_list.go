@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"busbw/reports"
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/reports/terminal"
@@ -81,7 +81,7 @@ func listResults(out io.Writer, format string, dirs ...string) error {
 			strings.Join(dirs, ", "), acceptances)
 	}
 	if format == jsonFormat {
-		return output.WriteJSON(out, listings)
+		return fmtutil.WriteJSON(out, listings)
 	}
 	for _, l := range listings {
 		if err := l.write(out); err != nil {

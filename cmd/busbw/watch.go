@@ -13,7 +13,7 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/measure"
 	"busbw/reports"
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/textfmt"
 )
 
@@ -131,7 +131,7 @@ func (f *watchFlags) conclude(out io.Writer, log *drift.Log) error {
 	}
 	var err error
 	if f.format == jsonFormat {
-		err = output.WriteJSON(out, watchReport{c, *r})
+		err = fmtutil.WriteJSON(out, watchReport{c, *r})
 	} else {
 		err = c.Write(out)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/reports"
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 )
@@ -33,9 +33,9 @@ type Origin struct {
 func (r *Report) Write(w io.Writer, o Output) error {
 	var b bytes.Buffer
 	switch o.Format {
-	case output.TableFormat:
+	case fmtutil.TableFormat:
 		r.writeGrids(&b, terminal.For(w), o.Metric)
-	case output.DetailFormat:
+	case fmtutil.DetailFormat:
 		if err := r.writeDetail(&b, terminal.For(w)); err != nil {
 			return err
 		}

@@ -12,18 +12,18 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
-func compareFormats() output.FormatList[*Comparison] {
-	return output.FormatList[*Comparison]{
-		{output.TableFormat, output.Buffered(compareTable)},
-		{output.MarkdownFormat, output.Buffered(compareMarkdown)},
-		{output.JSONFormat, output.WriteJSON[*Comparison]},
-		{output.CSVFormat, output.Buffered(compareCSV)},
+func compareFormats() fmtutil.FormatList[*Comparison] {
+	return fmtutil.FormatList[*Comparison]{
+		{fmtutil.TableFormat, fmtutil.Buffered(compareTable)},
+		{fmtutil.MarkdownFormat, fmtutil.Buffered(compareMarkdown)},
+		{fmtutil.JSONFormat, fmtutil.WriteJSON[*Comparison]},
+		{fmtutil.CSVFormat, fmtutil.Buffered(compareCSV)},
 	}
 }
 
@@ -253,26 +253,26 @@ func verdictColor(word string) record.Verdict {
 
 func compareMarkdown(b *bytes.Buffer, c *Comparison, _ terminal.Terminal) error {
 	for _, l := range c.preamble() {
-		fmt.Fprintf(b, "- %s\n", output.EscapeMarkdown(l))
+		fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(l))
 	}
 	err := cmp.Or(c.tables(markdownTables(b, compareHeads, "|---|---|--:|--:|--:|--:|--:|--:|--:|---|")),
 		c.nodeTables(markdownTables(b, nodeHeads, "|---|---|--:|--:|--:|---|")))
-	fmt.Fprintf(b, "\n%s\n", output.EscapeMarkdown(strings.Join(c.legend(), " ")))
+	fmt.Fprintf(b, "\n%s\n", fmtutil.EscapeMarkdown(strings.Join(c.legend(), " ")))
 	return err
 }
 
 // markdownTables returns a function that writes a Markdown table with its title and footer.
 func markdownTables(b *bytes.Buffer, heads []string, rule string) func(string, [][]string, []string) error {
 	return func(head string, rows [][]string, foot []string) error {
-		fmt.Fprintf(b, "\n### %s\n\n", output.EscapeMarkdown(head))
-		output.WriteMarkdownRow(b, heads)
+		fmt.Fprintf(b, "\n### %s\n\n", fmtutil.EscapeMarkdown(head))
+		fmtutil.WriteMarkdownRow(b, heads)
 		b.WriteString(rule + "\n")
 		for _, r := range rows {
-			output.WriteMarkdownRow(b, r)
+			fmtutil.WriteMarkdownRow(b, r)
 		}
 		b.WriteByte('\n')
 		for _, f := range foot {
-			fmt.Fprintf(b, "- %s\n", output.EscapeMarkdown(f))
+			fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(f))
 		}
 		return nil
 	}
@@ -293,13 +293,13 @@ func compareCSV(b *bytes.Buffer, c *Comparison, _ terminal.Terminal) error {
 		for j := range r.Cells {
 			x := &r.Cells[j]
 			row := []string{textfmt.SanitizeText(r.Op), textfmt.SanitizeText(r.Scope), textfmt.SanitizeText(r.Dtype),
-				textfmt.SanitizeText(r.Redop), output.CSVInt(r.Root), strconv.FormatBool(r.InPlace), strings.Join(with, " "),
+				textfmt.SanitizeText(r.Redop), fmtutil.CSVInt(r.Root), strconv.FormatBool(r.InPlace), strings.Join(with, " "),
 				r.sizeBytes(), textfmt.SanitizeText(c.Sides[j].Label), strconv.Itoa(x.Launches),
-				strconv.Itoa(x.Runs), output.CSVFloat(x.Seconds), output.CSVBound(x.Interval, 0), output.CSVBound(x.Interval, 1),
-				output.CSVFloat(x.Busbw), output.CSVFloat(x.Change), output.CSVBound(x.Between, 0),
-				output.CSVBound(x.Between, 1), output.CSVFloat(x.P), x.Verdict, textfmt.SanitizeText(x.Why)}
+				strconv.Itoa(x.Runs), fmtutil.CSVFloat(x.Seconds), fmtutil.CSVBound(x.Interval, 0), fmtutil.CSVBound(x.Interval, 1),
+				fmtutil.CSVFloat(x.Busbw), fmtutil.CSVFloat(x.Change), fmtutil.CSVBound(x.Between, 0),
+				fmtutil.CSVBound(x.Between, 1), fmtutil.CSVFloat(x.P), x.Verdict, textfmt.SanitizeText(x.Why)}
 			for k := range row {
-				row[k] = output.EscapeCSV(row[k])
+				row[k] = fmtutil.EscapeCSV(row[k])
 			}
 			w.Write(row)
 		}

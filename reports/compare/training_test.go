@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 )
 
@@ -41,7 +41,7 @@ func TestJobByNode(t *testing.T) {
 			t.Errorf("row %d: %+v, expected %+v", i, got, want)
 		}
 	}
-	for _, format := range []string{output.TableFormat, output.MarkdownFormat} {
+	for _, format := range []string{fmtutil.TableFormat, fmtutil.MarkdownFormat} {
 		var b strings.Builder
 		err := c.Render(&b, format)
 		if s := b.String(); err != nil || !strings.Contains(s, "n200") || !strings.Contains(s, "295 more rows") ||

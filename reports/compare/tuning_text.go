@@ -8,17 +8,17 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/stats"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
-func tuningFormats() output.FormatList[*Tuning] {
-	return output.FormatList[*Tuning]{
-		{output.TableFormat, output.Buffered(tuningTable)},
-		{output.MarkdownFormat, output.Buffered(tuningMarkdown)},
-		{output.JSONFormat, output.WriteJSON[*Tuning]},
+func tuningFormats() fmtutil.FormatList[*Tuning] {
+	return fmtutil.FormatList[*Tuning]{
+		{fmtutil.TableFormat, fmtutil.Buffered(tuningTable)},
+		{fmtutil.MarkdownFormat, fmtutil.Buffered(tuningMarkdown)},
+		{fmtutil.JSONFormat, fmtutil.WriteJSON[*Tuning]},
 	}
 }
 
@@ -218,22 +218,22 @@ func tuningTable(b *bytes.Buffer, t *Tuning, term terminal.Terminal) error {
 func tuningMarkdown(b *bytes.Buffer, t *Tuning, _ terminal.Terminal) error {
 	list := func(lines []string) {
 		for _, l := range lines {
-			fmt.Fprintf(b, "- %s\n", output.EscapeMarkdown(l))
+			fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(l))
 		}
 	}
 	list(t.settingLines())
 	err := t.tables(func(head string, rows [][]string, foot []string) error {
-		fmt.Fprintf(b, "\n### %s\n\n", output.EscapeMarkdown(head))
-		output.WriteMarkdownRow(b, tuningHeads)
+		fmt.Fprintf(b, "\n### %s\n\n", fmtutil.EscapeMarkdown(head))
+		fmtutil.WriteMarkdownRow(b, tuningHeads)
 		b.WriteString("|---|---|--:|--:|--:|--:|---|\n")
 		for _, r := range rows {
-			output.WriteMarkdownRow(b, r)
+			fmtutil.WriteMarkdownRow(b, r)
 		}
 		b.WriteByte('\n')
 		list(foot)
 		return nil
 	})
-	fmt.Fprintf(b, "\n%s\n\n", output.EscapeMarkdown(t.legend()))
+	fmt.Fprintf(b, "\n%s\n\n", fmtutil.EscapeMarkdown(t.legend()))
 	list(append([]string{t.driftText()}, t.Warnings...))
 	fmt.Fprintf(b, "\n```\n%s\n```\n", strings.ReplaceAll(strings.Join(t.recommendation(), "\n"), "```", "'''"))
 	return err

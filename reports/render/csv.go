@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -42,16 +42,16 @@ func csvColumns() []csvColumn {
 		{"memory", func(r *record.Result, _ *record.Measurement) string { return r.Memory }},
 		{"dtype", func(r *record.Result, _ *record.Measurement) string { return r.Dtype }},
 		{"redop", func(r *record.Result, _ *record.Measurement) string { return r.Redop }},
-		{"root", func(r *record.Result, _ *record.Measurement) string { return output.CSVInt(r.Root) }},
-		{"ranks", func(r *record.Result, _ *record.Measurement) string { return output.CSVCount(r.Ranks) }},
-		{"nodes", func(r *record.Result, _ *record.Measurement) string { return output.CSVCount(r.Nodes) }},
-		{"groups", func(r *record.Result, _ *record.Measurement) string { return output.CSVCount(r.Groups) }},
+		{"root", func(r *record.Result, _ *record.Measurement) string { return fmtutil.CSVInt(r.Root) }},
+		{"ranks", func(r *record.Result, _ *record.Measurement) string { return fmtutil.CSVCount(r.Ranks) }},
+		{"nodes", func(r *record.Result, _ *record.Measurement) string { return fmtutil.CSVCount(r.Nodes) }},
+		{"groups", func(r *record.Result, _ *record.Measurement) string { return fmtutil.CSVCount(r.Groups) }},
 		{"bytes", func(r *record.Result, _ *record.Measurement) string { return sizeIfKnown(r, r.Bytes) }},
 		{"asked_bytes", func(r *record.Result, _ *record.Measurement) string { return sizeIfKnown(r, r.RequestedBytes()) }},
-		{"count", func(r *record.Result, _ *record.Measurement) string { return output.CSVCount(r.Count) }},
+		{"count", func(r *record.Result, _ *record.Measurement) string { return fmtutil.CSVCount(r.Count) }},
 		{"in_place", func(r *record.Result, _ *record.Measurement) string { return strconv.FormatBool(r.InPlace) }},
 		{"mode", func(r *record.Result, _ *record.Measurement) string { return r.Mode }},
-		{"aggregate", func(r *record.Result, _ *record.Measurement) string { return output.CSVCount(r.Aggregate) }},
+		{"aggregate", func(r *record.Result, _ *record.Measurement) string { return fmtutil.CSVCount(r.Aggregate) }},
 		{"warmup", func(r *record.Result, _ *record.Measurement) string {
 			if r.Warmup > 0 {
 				return strconv.Itoa(r.Warmup)
@@ -68,7 +68,7 @@ func csvColumns() []csvColumn {
 			return ifMeasuredHere(r, "0")
 		}},
 		{"time_s", func(_ *record.Result, m *record.Measurement) string {
-			return output.CSVOptional(m.Stats.Median, m.Timed)
+			return fmtutil.CSVOptional(m.Stats.Median, m.Timed)
 		}},
 		{"time_is", func(_ *record.Result, m *record.Measurement) string {
 			if !m.Timed {
@@ -78,21 +78,21 @@ func csvColumns() []csvColumn {
 		}},
 		{"min_s", func(_ *record.Result, m *record.Measurement) string {
 			shortest, _ := m.Extremes()
-			return output.CSVFloat(shortest)
+			return fmtutil.CSVFloat(shortest)
 		}},
 		{"median_s", func(_ *record.Result, m *record.Measurement) string {
-			return output.CSVOptional(m.Stats.Median, m.Timed && m.IsMedian())
+			return fmtutil.CSVOptional(m.Stats.Median, m.Timed && m.IsMedian())
 		}},
-		{"median_low_s", func(_ *record.Result, m *record.Measurement) string { return output.CSVBound(m.Stats.Interval, 0) }},
-		{"median_high_s", func(_ *record.Result, m *record.Measurement) string { return output.CSVBound(m.Stats.Interval, 1) }},
-		{"p99_s", func(_ *record.Result, m *record.Measurement) string { return output.CSVFloat(m.P99()) }},
+		{"median_low_s", func(_ *record.Result, m *record.Measurement) string { return fmtutil.CSVBound(m.Stats.Interval, 0) }},
+		{"median_high_s", func(_ *record.Result, m *record.Measurement) string { return fmtutil.CSVBound(m.Stats.Interval, 1) }},
+		{"p99_s", func(_ *record.Result, m *record.Measurement) string { return fmtutil.CSVFloat(m.P99()) }},
 		{"max_s", func(_ *record.Result, m *record.Measurement) string {
 			_, longest := m.Extremes()
-			return output.CSVFloat(longest)
+			return fmtutil.CSVFloat(longest)
 		}},
-		{"outliers", func(_ *record.Result, m *record.Measurement) string { return output.CSVInt(m.Outliers()) }},
-		{"algbw_gb_per_s", func(_ *record.Result, m *record.Measurement) string { return output.CSVOptional(m.Algbw()) }},
-		{"busbw_gb_per_s", func(_ *record.Result, m *record.Measurement) string { return output.CSVOptional(m.Busbw()) }},
+		{"outliers", func(_ *record.Result, m *record.Measurement) string { return fmtutil.CSVInt(m.Outliers()) }},
+		{"algbw_gb_per_s", func(_ *record.Result, m *record.Measurement) string { return fmtutil.CSVOptional(m.Algbw()) }},
+		{"busbw_gb_per_s", func(_ *record.Result, m *record.Measurement) string { return fmtutil.CSVOptional(m.Busbw()) }},
 		{"limit", func(r *record.Result, _ *record.Measurement) string {
 			if r.Limit == nil {
 				return ""
@@ -103,18 +103,18 @@ func csvColumns() []csvColumn {
 			if r.Limit == nil {
 				return ""
 			}
-			return output.CSVFloat(&r.Limit.GBps)
+			return fmtutil.CSVFloat(&r.Limit.GBps)
 		}},
-		{"limit_share", func(_ *record.Result, m *record.Measurement) string { return output.CSVOptional(m.Share()) }},
-		{"predicted_s", func(r *record.Result, _ *record.Measurement) string { return output.CSVFloat(r.Predicted) }},
-		{"skew_s", func(r *record.Result, _ *record.Measurement) string { return output.CSVFloat(r.Skew) }},
+		{"limit_share", func(_ *record.Result, m *record.Measurement) string { return fmtutil.CSVOptional(m.Share()) }},
+		{"predicted_s", func(r *record.Result, _ *record.Measurement) string { return fmtutil.CSVFloat(r.Predicted) }},
+		{"skew_s", func(r *record.Result, _ *record.Measurement) string { return fmtutil.CSVFloat(r.Skew) }},
 		{"wrong", func(r *record.Result, _ *record.Measurement) string {
 			if r.AtLeast {
 				return ""
 			}
-			return output.CSVInt(r.Wrong)
+			return fmtutil.CSVInt(r.Wrong)
 		}},
-		{"wrong_at_least", func(r *record.Result, _ *record.Measurement) string { return output.CSVInt(r.Wrong) }},
+		{"wrong_at_least", func(r *record.Result, _ *record.Measurement) string { return fmtutil.CSVInt(r.Wrong) }},
 		{"notes", func(_ *record.Result, m *record.Measurement) string { return strings.Join(m.Remarks(), "; ") }},
 		{"error", func(r *record.Result, _ *record.Measurement) string { return r.Error }},
 		{"source", func(r *record.Result, _ *record.Measurement) string { return r.Source }},
@@ -137,7 +137,7 @@ func writeCSV(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) err
 	for at := range results {
 		m := record.MergeLaunches(results[at : at+1])
 		for i, c := range cols {
-			row[i] = output.EscapeCSV(textfmt.SanitizeText(c.value(&results[at], &m)))
+			row[i] = fmtutil.EscapeCSV(textfmt.SanitizeText(c.value(&results[at], &m)))
 		}
 		if err := w.Write(row); err != nil {
 			return err

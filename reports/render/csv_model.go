@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 )
 
@@ -43,11 +43,11 @@ func predictionColumns() []csvColumn {
 	return []csvColumn{
 		modelColumn("cluster", func(m *record.Measurement) string { return m.Config[record.ClusterName] }),
 		modelColumn("predicted_engine", func(m *record.Measurement) string { return m.Model.Engine }),
-		modelColumn("busbw_low_gb_per_s", func(m *record.Measurement) string { return output.CSVBound(busbwRange(m), 0) }),
-		modelColumn("busbw_high_gb_per_s", func(m *record.Measurement) string { return output.CSVBound(busbwRange(m), 1) }),
+		modelColumn("busbw_low_gb_per_s", func(m *record.Measurement) string { return fmtutil.CSVBound(busbwRange(m), 0) }),
+		modelColumn("busbw_high_gb_per_s", func(m *record.Measurement) string { return fmtutil.CSVBound(busbwRange(m), 1) }),
 		modelColumn("bottleneck", func(m *record.Measurement) string { return m.Model.Bottleneck }),
 		modelColumn("bottleneck_share", func(m *record.Measurement) string {
-			return output.CSVOptional(m.Model.BottleneckShare, m.Model.Bottleneck != "")
+			return fmtutil.CSVOptional(m.Model.BottleneckShare, m.Model.Bottleneck != "")
 		}),
 		modelColumn("extrapolated", func(m *record.Measurement) string { return strconv.FormatBool(len(m.Model.Extrapolated) > 0) }),
 		modelColumn("extrapolation", func(m *record.Measurement) string { return strings.Join(m.Model.Extrapolated, "; ") }),
@@ -92,6 +92,6 @@ func ratioColumn(heading string, value func(*record.Estimate) float64) csvColumn
 		if m.Model.Ratio == nil {
 			return ""
 		}
-		return output.CSVOptional(value(m.Model.Ratio), true)
+		return fmtutil.CSVOptional(value(m.Model.Ratio), true)
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -202,9 +202,9 @@ func (d details) writeMarkdown(b *bytes.Buffer) {
 		b.WriteString("\n## Failures\n")
 	}
 	for _, f := range d.Failures {
-		fmt.Fprintf(b, "\n**%s**: %s", output.EscapeMarkdown(f.Part), output.EscapeMarkdown(f.Got))
+		fmt.Fprintf(b, "\n**%s**: %s", fmtutil.EscapeMarkdown(f.Part), fmtutil.EscapeMarkdown(f.Got))
 		if f.Want != "" {
-			b.WriteString(", expected " + output.EscapeMarkdown(f.Want))
+			b.WriteString(", expected " + fmtutil.EscapeMarkdown(f.Want))
 		}
 		fmt.Fprintf(b, "\n\n    %s\n", f.Command) // no character can end an indented code block of one line
 	}
@@ -260,9 +260,9 @@ func writeMarkdownTable(b *bytes.Buffer, heads []string, rows [][]string) {
 		return
 	}
 	b.WriteByte('\n')
-	output.WriteMarkdownRow(b, heads)
+	fmtutil.WriteMarkdownRow(b, heads)
 	b.WriteString(strings.Repeat("|---", len(heads)) + "|\n")
 	for _, r := range rows {
-		output.WriteMarkdownRow(b, r)
+		fmtutil.WriteMarkdownRow(b, r)
 	}
 }

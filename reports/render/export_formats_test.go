@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
 )
@@ -124,7 +124,7 @@ func TestNoFormulas(t *testing.T) {
 		}
 	}
 	for _, number := range []string{"-1", "-2.5e-06", "", "12"} {
-		if got := output.EscapeCSV(number); got != number {
+		if got := fmtutil.EscapeCSV(number); got != number {
 			t.Errorf("%q became %q", number, got)
 		}
 	}

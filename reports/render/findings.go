@@ -8,17 +8,17 @@ import (
 	"strings"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
-func findingFormats() output.FormatList[[]record.Finding] {
-	return output.FormatList[[]record.Finding]{
-		{output.TableFormat, writeFindingsText},
-		{output.JSONFormat, writeFindingsJSON},
-		{output.JUnitFormat, writeFindingsJUnit},
+func findingFormats() fmtutil.FormatList[[]record.Finding] {
+	return fmtutil.FormatList[[]record.Finding]{
+		{fmtutil.TableFormat, writeFindingsText},
+		{fmtutil.JSONFormat, writeFindingsJSON},
+		{fmtutil.JUnitFormat, writeFindingsJUnit},
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
 	"busbw/reports/straggler"
@@ -194,7 +194,7 @@ func TestNoisyResultsFlagNoNode(t *testing.T) {
 		if !strings.HasPrefix(c.Behind, "inconclusive: ") || strings.Contains(c.Behind, "gpu3") || c.Next != "" {
 			t.Errorf("%s: %+v", reason, c)
 		}
-		expectText(t, reason, string(render(t, output.HTMLFormat, results)), []string{"inconclusive: "}, []string{"straggler gpu3"})
+		expectText(t, reason, string(render(t, fmtutil.HTMLFormat, results)), []string{"inconclusive: "}, []string{"straggler gpu3"})
 
 		rails := recordtest.Modify(results, func(r *record.Result) { r.Scope = record.CrossScope })
 		if c := conclusion.FromResults(rails); c.Behind != "" {
@@ -207,7 +207,7 @@ func TestNoisyResultsFlagNoNode(t *testing.T) {
 func TestMatrixWithoutVerdictIsNeutral(t *testing.T) {
 	for _, settled := range []bool{true, false} {
 		results := recordtest.Modify(pages()["pairs"], func(r *record.Result) { r.Settled = settled })
-		page := string(render(t, output.HTMLFormat, results))
+		page := string(render(t, fmtutil.HTMLFormat, results))
 		expectText(t, "page", page, []string{"Pair bandwidth: 1.02 to 2.24 GB/s", "median: "},
 			[]string{"is slow", `<path class="band"`, `<span class="slow"`})
 	}
@@ -247,7 +247,7 @@ func TestMatrixDrawsTheVerdict(t *testing.T) {
 			Said:  &conclusion.Conclusion{Verdict: c.overall, Nodes: strings.ToUpper(string(c.overall))},
 			Pairs: []conclusion.PairTable{table}, PairVerdicts: c.verdicts,
 		}
-		for _, format := range []string{output.HTMLFormat, output.MarkdownFormat} {
+		for _, format := range []string{fmtutil.HTMLFormat, fmtutil.MarkdownFormat} {
 			var b strings.Builder
 			if err := RenderWith(&b, format, nil, a); err != nil {
 				t.Fatal(err)

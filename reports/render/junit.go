@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -129,7 +129,7 @@ func junitCaseOf(m *record.Measurement) junitCase {
 	}
 	c.Name += variantSuffix(m)
 	if m.Timed {
-		c.Seconds = output.CSVFloat(&m.Stats.Median)
+		c.Seconds = fmtutil.CSVFloat(&m.Stats.Median)
 	}
 	share, limited := m.Share()
 	switch {

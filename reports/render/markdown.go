@@ -8,7 +8,7 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/findingmerge"
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -25,33 +25,33 @@ func writeMarkdown(b *bytes.Buffer, results []record.Result, _ terminal.Terminal
 func writeMarkdownWith(b *bytes.Buffer, results []record.Result, a *conclusion.Attachments) {
 	c := a.Conclude(results)
 	first, _ := headline(&c)
-	fmt.Fprintf(b, "# %s\n", output.EscapeMarkdown(first))
+	fmt.Fprintf(b, "# %s\n", fmtutil.EscapeMarkdown(first))
 	if about := describeRun(results, a); len(about) > 0 {
-		fmt.Fprintf(b, "\n%s\n", output.EscapeMarkdown(strings.Join(about, " · ")))
+		fmt.Fprintf(b, "\n%s\n", fmtutil.EscapeMarkdown(strings.Join(about, " · ")))
 	}
 	for i, r := range c.Rows() {
 		if i == 1 {
 			b.WriteByte('\n')
 		}
 		if i > 0 {
-			fmt.Fprintf(b, "- **%s**: %s\n", r[0], output.EscapeMarkdown(textfmt.Printable(r[1])))
+			fmt.Fprintf(b, "- **%s**: %s\n", r[0], fmtutil.EscapeMarkdown(textfmt.Printable(r[1])))
 		}
 	}
 	detailsOf(results, a).writeMarkdown(b)
 	if causes := pageCauses(a); len(causes) > 0 {
 		b.WriteString("\n## Diagnosis\n\n| part | cause | fix | confidence |\n|---|---|---|---|\n")
 		for _, c := range causes {
-			output.WriteMarkdownRow(b, []string{c.Who, c.What, c.Do, c.Confidence})
+			fmtutil.WriteMarkdownRow(b, []string{c.Who, c.What, c.Do, c.Confidence})
 		}
 	}
 	for _, m := range pageMatrices(results, a) {
-		fmt.Fprintf(b, "\n## %s\n\n%s\n", output.EscapeMarkdown(m.Title), output.EscapeMarkdown(m.What))
+		fmt.Fprintf(b, "\n## %s\n\n%s\n", fmtutil.EscapeMarkdown(m.Title), fmtutil.EscapeMarkdown(m.What))
 		if m.Worst != nil {
 			b.WriteByte('\n')
-			output.WriteMarkdownRow(b, m.Worst.Heads)
+			fmtutil.WriteMarkdownRow(b, m.Worst.Heads)
 			b.WriteString("|---|---|---|---:|\n")
 			for _, r := range m.Worst.Rows {
-				output.WriteMarkdownRow(b, r)
+				fmtutil.WriteMarkdownRow(b, r)
 			}
 		}
 	}
@@ -60,7 +60,7 @@ func writeMarkdownWith(b *bytes.Buffer, results []record.Result, a *conclusion.A
 	if len(bad) > 0 {
 		b.WriteString("\n## Checks\n\n| verdict | node | subject | found | expected | fix |\n|---|---|---|---|---|---|\n")
 		for _, f := range bad {
-			output.WriteMarkdownRow(b, textfmt.PrintableAll([]string{string(f.Verdict), f.Node, f.Subject, f.Got, f.Want, f.Remedy}))
+			fmtutil.WriteMarkdownRow(b, textfmt.PrintableAll([]string{string(f.Verdict), f.Node, f.Subject, f.Got, f.Want, f.Remedy}))
 		}
 	}
 	for _, run := range splitRuns(results) {
@@ -69,7 +69,7 @@ func writeMarkdownWith(b *bytes.Buffer, results []record.Result, a *conclusion.A
 }
 
 func writeMarkdownRun(b *bytes.Buffer, run []record.Result) {
-	fmt.Fprintf(b, "\n## Run %s\n\n```\n", output.EscapeMarkdown(textfmt.Sanitize(run[0].Run, 80)))
+	fmt.Fprintf(b, "\n## Run %s\n\n```\n", fmtutil.EscapeMarkdown(textfmt.Sanitize(run[0].Run, 80)))
 	writeRunHeader(b, run, true)
 	b.WriteString("```\n")
 	notes := commonNotes(run)
@@ -80,12 +80,12 @@ func writeMarkdownRun(b *bytes.Buffer, run []record.Result) {
 		var head bytes.Buffer
 		s.writeDetailHeading(&head, varying)
 		title, scopes, _ := strings.Cut(head.String(), "\n")
-		fmt.Fprintf(b, "\n### %s\n\n", output.EscapeMarkdown(title))
+		fmt.Fprintf(b, "\n### %s\n\n", fmtutil.EscapeMarkdown(title))
 		for scope := range strings.Lines(scopes) {
-			fmt.Fprintf(b, "- %s\n", output.EscapeMarkdown(strings.Join(strings.Fields(scope), " ")))
+			fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(strings.Join(strings.Fields(scope), " ")))
 		}
 		for _, line := range s.slowestGroupLines() {
-			fmt.Fprintf(b, "- %s\n", output.EscapeMarkdown(line))
+			fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(line))
 		}
 		b.WriteByte('\n')
 		s.writeMarkdown(b)
@@ -104,7 +104,7 @@ func (s *resultTable) writeMarkdown(b *bytes.Buffer) {
 		"|---:|---|---|---:|---:|---:|---:|---:|---:|---:|---:|---|\n")
 	for _, m := range s.measurements {
 		c := formatCells(m, false)
-		output.WriteMarkdownRow(b, []string{m.SizeText(), c.scope, s.algorithm(m), c.time, c.interval, c.algbw, c.busbw,
+		fmtutil.WriteMarkdownRow(b, []string{m.SizeText(), c.scope, s.algorithm(m), c.time, c.interval, c.algbw, c.busbw,
 			c.limit, c.share, intraCrossCell(m, intra), c.wrong, strings.Join(remarkTexts(m), "; ")})
 	}
 }

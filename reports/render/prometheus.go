@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/terminal"
@@ -158,9 +158,9 @@ func metricLabels(m *record.Measurement) []label {
 	add("memory", m.Memory)
 	add("dtype", m.Dtype)
 	add("redop", m.Redop)
-	add("root", output.CSVInt(m.Root))
-	add("ranks", output.CSVCount(m.Ranks))
-	add("nodes", output.CSVCount(m.Nodes))
+	add("root", fmtutil.CSVInt(m.Root))
+	add("ranks", fmtutil.CSVCount(m.Ranks))
+	add("nodes", fmtutil.CSVCount(m.Nodes))
 	add("groups", strconv.Itoa(max(m.Groups, 1)))
 	add("in_place", strconv.FormatBool(m.InPlace))
 	add("mode", m.Mode)

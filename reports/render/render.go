@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/output"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/reports/terminal"
@@ -17,18 +17,18 @@ import (
 )
 
 // formats returns the table of output formats. The first is the default.
-func formats() output.FormatList[[]record.Result] {
-	return output.FormatList[[]record.Result]{
-		{output.TableFormat, output.Buffered(writeTable)},
-		{output.DetailFormat, output.Buffered(writeDetail)},
-		{output.PlannerFormat, output.Buffered(writePlanner)},
-		{output.NCCLFormat, output.Buffered(writeNCCLTests)},
-		{output.CSVFormat, output.Buffered(writeCSV)},
-		{output.JSONFormat, output.Buffered(writeJSONLines)},
-		{output.HTMLFormat, output.Buffered(writeHTML)},
-		{output.MarkdownFormat, output.Buffered(writeMarkdown)},
-		{output.JUnitFormat, output.Buffered(writeJUnit)},
-		{output.PrometheusFormat, output.Buffered(writePrometheus)},
+func formats() fmtutil.FormatList[[]record.Result] {
+	return fmtutil.FormatList[[]record.Result]{
+		{fmtutil.TableFormat, fmtutil.Buffered(writeTable)},
+		{fmtutil.DetailFormat, fmtutil.Buffered(writeDetail)},
+		{fmtutil.PlannerFormat, fmtutil.Buffered(writePlanner)},
+		{fmtutil.NCCLFormat, fmtutil.Buffered(writeNCCLTests)},
+		{fmtutil.CSVFormat, fmtutil.Buffered(writeCSV)},
+		{fmtutil.JSONFormat, fmtutil.Buffered(writeJSONLines)},
+		{fmtutil.HTMLFormat, fmtutil.Buffered(writeHTML)},
+		{fmtutil.MarkdownFormat, fmtutil.Buffered(writeMarkdown)},
+		{fmtutil.JUnitFormat, fmtutil.Buffered(writeJUnit)},
+		{fmtutil.PrometheusFormat, fmtutil.Buffered(writePrometheus)},
 	}
 }
 
@@ -55,7 +55,7 @@ func writeJSONLines(b *bytes.Buffer, results []record.Result, _ terminal.Termina
 // ShowsAttachments reports whether a format can show findings next to results.
 func ShowsAttachments(format string) bool {
 	return slices.Contains([]string{
-		output.TableFormat, output.DetailFormat, output.HTMLFormat, output.MarkdownFormat, output.JUnitFormat,
+		fmtutil.TableFormat, fmtutil.DetailFormat, fmtutil.HTMLFormat, fmtutil.MarkdownFormat, fmtutil.JUnitFormat,
 	}, format)
 }
 
@@ -69,7 +69,7 @@ var ErrNoPlace = errors.New("the format cannot show findings")
 func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.Attachments) error {
 	judged := len(a.Accepted) > 0 || slices.ContainsFunc(a.Findings, record.Finding.IsProfileLimit)
 	switch {
-	case name == output.JUnitFormat && !a.Empty():
+	case name == fmtutil.JUnitFormat && !a.Empty():
 		all := junitFindings(acceptanceFindings(&a))
 		if a.Said != nil && len(a.Accepted) == 0 {
 			all.add(junitConclusion(a.Said))
@@ -77,7 +77,7 @@ func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.
 		all.add(junitFindings(a.Findings))
 		all.add(junitResults(results))
 		return all.write(w)
-	case name == output.PrometheusFormat && judged:
+	case name == fmtutil.PrometheusFormat && judged:
 		if len(results) > 0 {
 			if err := Render(w, name, results); err != nil {
 				return err
@@ -88,9 +88,9 @@ func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.
 		return Render(w, name, results)
 	case !ShowsAttachments(name):
 		return fmt.Errorf("%w: use html, md, table, detail or junit instead of %s", ErrNoPlace, name)
-	case name == output.HTMLFormat, name == output.MarkdownFormat:
+	case name == fmtutil.HTMLFormat, name == fmtutil.MarkdownFormat:
 		var b bytes.Buffer
-		if name == output.MarkdownFormat {
+		if name == fmtutil.MarkdownFormat {
 			writeMarkdownWith(&b, results, &a)
 		} else if err := writePage(&b, results, a); err != nil {
 			return fmt.Errorf("format html: %w", err)
@@ -111,7 +111,7 @@ func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.
 			func(f record.Finding) bool { return f.Verdict == record.Pass || f.Verdict == record.NA })
 		fmt.Fprintf(w, "checks: %s\n", conclusion.Tally(a.Findings))
 		if len(shown) > 0 {
-			if err := WriteFindings(w, output.TableFormat, shown); err != nil {
+			if err := WriteFindings(w, fmtutil.TableFormat, shown); err != nil {
 				return err
 			}
 		}

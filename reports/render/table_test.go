@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"busbw/reports/conclusion"
+	"busbw/reports/fmtutil"
 	"busbw/reports/goldentest"
-	"busbw/reports/output"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
 	"busbw/reports/terminal"
@@ -113,7 +113,7 @@ func TestGPUClusterTables(t *testing.T) {
 			recordtest.HGXH100(16).Run(record.NativeEngine, record.NCCLEngine),
 			recordtest.NVL72().Run(record.NativeEngine, record.NCCLEngine),
 		} {
-			text.Write(render(t, output.TableFormat, results))
+			text.Write(render(t, fmtutil.TableFormat, results))
 			end := conclusion.FromResults(results)
 			if err := end.Write(&text); err != nil {
 				t.Fatal(err)
@@ -132,16 +132,16 @@ func TestRatio(t *testing.T) {
 	results := recordtest.HGXH100(16).Run(record.NativeEngine)
 	for _, width := range []string{"60", "80", "200"} {
 		t.Setenv("COLUMNS", width)
-		table := render(t, output.TableFormat, results)
+		table := render(t, fmtutil.TableFormat, results)
 		if !regexp.MustCompile(`1 GiB .* 360\.0 .* 48\.00 .*7\.50 .*336\.0`).Match(table) {
 			t.Errorf("%s columns: no ratio in\n%s", width, table)
 		}
 	}
 	for format, want := range map[string]string{
-		output.TableFormat:    "RATIO: intra busbw / cross busbw",
-		output.DetailFormat:   "48.00 49.68 97 % 7.50",
-		output.MarkdownFormat: "| 97 % | 7.50 |",
-		output.HTMLFormat:     "intra (NVLink) / cross (GPUDirect RDMA) = 7.50<",
+		fmtutil.TableFormat:    "RATIO: intra busbw / cross busbw",
+		fmtutil.DetailFormat:   "48.00 49.68 97 % 7.50",
+		fmtutil.MarkdownFormat: "| 97 % | 7.50 |",
+		fmtutil.HTMLFormat:     "intra (NVLink) / cross (GPUDirect RDMA) = 7.50<",
 	} {
 		expectText(t, format, flatten(render(t, format, results)), []string{want}, nil)
 	}
@@ -154,17 +154,17 @@ func TestRatio(t *testing.T) {
 
 func TestRatioOfNoisyResults(t *testing.T) {
 	results := recordtest.Modify(recordtest.HGXH100(2).Run(record.NativeEngine), func(r *record.Result) { r.Settled = r.Scope != record.CrossScope })
-	expectText(t, "table", string(render(t, output.TableFormat, results)), []string{"7.50?"}, nil)
-	expectText(t, "page", string(render(t, output.HTMLFormat, results)), []string{"= 7.50 (noisy)", "ratio 7.50 (noisy)"}, nil)
+	expectText(t, "table", string(render(t, fmtutil.TableFormat, results)), []string{"7.50?"}, nil)
+	expectText(t, "page", string(render(t, fmtutil.HTMLFormat, results)), []string{"= 7.50 (noisy)", "ratio 7.50 (noisy)"}, nil)
 }
 
 func TestNoRatioWithoutBothScopes(t *testing.T) {
 	noIntra := recordtest.InScope(recordtest.HGXH100(2).Run(record.NativeEngine), record.CrossScope, record.GlobalScope)
-	expectText(t, "table", string(render(t, output.TableFormat, noIntra)), nil, []string{"RATIO"})
+	expectText(t, "table", string(render(t, fmtutil.TableFormat, noIntra)), nil, []string{"RATIO"})
 
 	wrong := slices.DeleteFunc(recordtest.HGXH100(2).Run(record.NativeEngine), func(r record.Result) bool { return r.Bytes != 1<<30 })
 	wrong[0].Wrong = new(int64(1))
-	for _, format := range []string{output.TableFormat, output.HTMLFormat} {
+	for _, format := range []string{fmtutil.TableFormat, fmtutil.HTMLFormat} {
 		expectText(t, format, string(render(t, format, wrong)), nil, []string{"7.50", "intra/cross ratio"})
 	}
 }
@@ -261,7 +261,7 @@ func TestHeader(t *testing.T) {
 			absent:  []string{"own schedules"},
 		},
 	} {
-		for _, format := range []string{output.TableFormat, output.DetailFormat, output.MarkdownFormat, output.HTMLFormat} {
+		for _, format := range []string{fmtutil.TableFormat, fmtutil.DetailFormat, fmtutil.MarkdownFormat, fmtutil.HTMLFormat} {
 			text := html.UnescapeString(flatten(render(t, format, c.results)))
 			expectText(t, c.name+" as "+format, text, c.want, c.absent)
 		}
@@ -296,7 +296,7 @@ func TestScopeLinesNameLinksAndLimits(t *testing.T) {
 			"8 ranks per node over host memory (100 % staged through host memory); limit: PCIe",
 		}},
 	} {
-		expectText(t, c.name, flatten(render(t, output.TableFormat, c.results)), c.want, nil)
+		expectText(t, c.name, flatten(render(t, fmtutil.TableFormat, c.results)), c.want, nil)
 	}
 }
 
@@ -329,13 +329,13 @@ func TestGPUDirectOnlyIfNothingWasStaged(t *testing.T) {
 		for i := range results {
 			results[i].Link, results[i].Staged = c.link, c.staged[i]
 		}
-		expectText(t, c.name, flatten(render(t, output.TableFormat, results)), []string{"over " + c.want + "; limit"}, nil)
+		expectText(t, c.name, flatten(render(t, fmtutil.TableFormat, results)), []string{"over " + c.want + "; limit"}, nil)
 	}
 }
 
 func TestOlderResultsAreNotCalledGPUDirect(t *testing.T) {
 	older := recordtest.Modify(recordtest.HGXH100(2).Run(record.NativeEngine, record.NCCLEngine), func(r *record.Result) { r.Staged = nil })
-	for _, format := range []string{output.TableFormat, output.DetailFormat, output.MarkdownFormat, output.HTMLFormat} {
+	for _, format := range []string{fmtutil.TableFormat, fmtutil.DetailFormat, fmtutil.MarkdownFormat, fmtutil.HTMLFormat} {
 		expectText(t, format, string(render(t, format, older)), nil, []string{"GPUDirect", "STAGED", "Staged"})
 	}
 }
@@ -343,13 +343,13 @@ func TestOlderResultsAreNotCalledGPUDirect(t *testing.T) {
 func TestStagedInDetail(t *testing.T) {
 	results := recordtest.HGXH100(2).Run(record.NativeEngine)
 	results[7].Staged = new(0.37) // cross, 1 GiB
-	text := render(t, output.DetailFormat, results)
+	text := render(t, fmtutil.DetailFormat, results)
 	for _, row := range []string{`#WRONG +STAGED`, `1 GiB +intra .* 0 +—`, `cross .* 48\.00 .* 0 +37 %`, `global .* 0 +0 %`} {
 		if !regexp.MustCompile(`(?m)` + row + ` *$`).Match(text) {
 			t.Errorf("no row %s in\n%s", row, text)
 		}
 	}
-	page := string(render(t, output.HTMLFormat, results))
+	page := string(render(t, fmtutil.HTMLFormat, results))
 	expectText(t, "page", page, []string{"<td>37 %</td>", "between nodes: RDMA (37 % staged through host memory)"}, nil)
 }
 
