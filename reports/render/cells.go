@@ -163,3 +163,15 @@ func isRetransmitCounter(counter string) bool {
 	}
 	return false
 }
+
+// operationTitle returns the operation, type and reduction of m, as a table's heading begins.
+func operationTitle(m *record.Measurement) string {
+	op := m.Op
+	if op == record.UnknownOp {
+		op = "unknown operation"
+		if m.Dtype != "" {
+			op += ","
+		}
+	}
+	return textfmt.Words(op, m.Dtype, m.Redop)
+}

@@ -116,7 +116,7 @@ func (s *resultTable) sort() {
 func (s *resultTable) writeDetailHeading(b *bytes.Buffer, varying []string) {
 	m := s.measurements[0]
 	place := m.Placement()
-	fmt.Fprintf(b, "%s, %s", textfmt.Words(m.Op, m.Dtype, m.Redop), place)
+	fmt.Fprintf(b, "%s, %s", operationTitle(m), place)
 	if m.Root != nil {
 		fmt.Fprintf(b, ", root %d", *m.Root)
 	}

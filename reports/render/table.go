@@ -86,7 +86,7 @@ func tableLegend(measurements []record.Measurement, hasRatio bool, intervals []s
 // writeHeading writes the settings that all rows share, and describes each scope.
 func (s *resultTable) writeHeading(b *bytes.Buffer, varying []string, term terminal.Terminal) {
 	m := s.measurements[0]
-	text := textfmt.Words(m.Op, m.Dtype, m.Redop)
+	text := operationTitle(m)
 	if m.InPlace {
 		text += ", in place"
 	}

@@ -442,3 +442,13 @@ func TestLegendExplainsAMissingShare(t *testing.T) {
 		}
 	}
 }
+
+func TestHeadingOfAnUnknownOperation(t *testing.T) {
+	r := recordtest.Sample("intra", "ring", 2, 1<<20, 1e-3)
+	r.Op = record.UnknownOp
+	for _, format := range []string{"table", "detail"} {
+		if text := string(render(t, format, []record.Result{r})); !strings.Contains(text, "unknown operation, float sum") {
+			t.Errorf("%s:\n%s", format, text)
+		}
+	}
+}
