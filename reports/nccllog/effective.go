@@ -21,6 +21,7 @@ import (
 // NCCL read, and [Log.Surroundings].
 func Effective(r io.Reader) map[string]string {
 	l := New()
+	l.skipHints = true // a runner reads its log after each size
 	var noGDR, warnings []string
 	eachLine(r, func(line []byte, number int) {
 		l.Parse(line, number)

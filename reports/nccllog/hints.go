@@ -17,11 +17,14 @@ type hint struct {
 
 // parseHint looks for a known cause or an unreachable address in a line of level INFO.
 func (l *Log) parseHint(line []byte, number int) {
-	if bytes.Contains(line, []byte("opCount")) { // printed for each collective
+	if bytes.Contains(line, []byte("opCount")) || bytes.Contains(line, []byte(" Bytes -> ")) { // printed for each collective
 		return
 	}
 	if bytes.Contains(line, []byte(initComplete)) {
 		l.job.initialized, l.initialized = true, true
+		return
+	}
+	if l.skipHints {
 		return
 	}
 	text := string(line[:min(len(line), maxExamined)])

@@ -52,6 +52,7 @@ type Log struct {
 	warnings        []warning // distinct, in order
 	droppedWarnings int
 	hints           []hint     // one for each cause
+	skipHints       bool       // they are costly to find, and only findings need them
 	completion      Quote      // the first failed work request
 	cause           *Diagnosis // the first known cause of a failure
 	causeQuote      Quote
