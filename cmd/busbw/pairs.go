@@ -46,8 +46,9 @@ Over RDMA, pairs stream writes as ib_write_bw does, from GPU memory if there are
 GPUs. A slow port is measured again in host memory, which tells a GPUDirect problem
 from one of the cable. --engine nccl measures the pairs with NCCL instead.
 
-A pair is slow if it is below --min or, with five or more nodes, well below the
-other pairs. If all pairs are equally slow, only --min shows it.
+A pair is slow if it is below --min, or well below the other pairs. Among fewer than
+five nodes, the latter is at most a warning. If all pairs are equally slow, only --min
+shows it.
 
 --from judges existing measurements in files or directories: busbw results; tables
 with two nodes and a bandwidth per row; lines "nodeA nodeB GB/s" ("a -> b" gives

@@ -145,8 +145,7 @@ func (r *Row) title() string {
 	if r.InPlace {
 		place = "in place"
 	}
-	text := fmt.Sprintf("%s %s, %s", textfmt.SanitizeCell(r.Op),
-		strings.TrimSpace(textfmt.SanitizeCell(r.Dtype)+" "+textfmt.SanitizeCell(r.Redop)), place)
+	text := textfmt.Words(r.Op, r.Dtype, r.Redop) + ", " + place
 	if r.Root != nil {
 		text += fmt.Sprintf(", root %d", *r.Root)
 	}

@@ -425,7 +425,7 @@ func TestCompareNamesItsRow(t *testing.T) {
 	if !strings.Contains(end.Speed,
 		"2 times as slow, measured once (all_reduce float sum, out of place, scope intra, algorithm=tree, 8 B; "+
 			"-29.3 % on average over all 4 cases)") ||
-		end.Next != "repeat the busbw run of both with --launches 6" {
+		end.Next != "measure both again, 6 times, as with busbw run --launches 6" {
 		t.Errorf("%+v", end)
 	}
 	c = mustCompare(t, []Side{{"a", side(1e-5)[:1]}, {"b", side(1e-5)[:1]}}, CompareOptions{Margin: 0.02})

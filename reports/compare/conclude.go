@@ -175,7 +175,7 @@ func (c *Comparison) repeatAdvice() string {
 	if len(c.importTimings) > 0 { // imported results
 		return fmt.Sprintf("measure %s again, %d times from a fresh start", both, stats.MinSamplesForInterval)
 	}
-	return fmt.Sprintf("repeat the busbw run of %s with --launches %d", both, stats.MinSamplesForInterval)
+	return fmt.Sprintf("measure %s again, %d times, as with busbw run --launches %[2]d", both, stats.MinSamplesForInterval)
 }
 
 // rowName names a row in a sentence. It uses the full table title only if the short name is ambiguous.

@@ -36,11 +36,11 @@ func TestCompareCommand(t *testing.T) {
 		code int
 		want string // in either stream
 	}{
-		{"old.jsonl.zst same.jsonl", exitOK, "2 ~"},
+		{"old.jsonl.zst same.jsonl", exitOK, "2 not significant"},
 		{"old.jsonl.zst slow.jsonl", exitOK, "2 slower"},
 		{"before=old.jsonl.zst after=slow.jsonl --fail-if slower=5%", exitFound, "regression: after"},
 		{"old.jsonl.zst slow.jsonl --fail-if slower=20%", exitOK, "2 slower"},
-		{"old.jsonl.zst slow.jsonl --margin 30%", exitOK, "2 ~"},
+		{"old.jsonl.zst slow.jsonl --margin 30%", exitOK, "2 not significant"},
 		{"old.jsonl.zst few.jsonl", exitOK, "n<6"},
 		{"old.jsonl.zst few.jsonl --fail-if slower=5%", exitFail, "no size could be tested"},
 		{"old.jsonl.zst wrong.jsonl", exitFound, "WRONG"},

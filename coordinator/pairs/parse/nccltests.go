@@ -107,8 +107,8 @@ func FromRuns(results []reports.Result, cuts ...TruncatedRun) Runs {
 	}
 	out.assignFailures()
 	if len(others) > 0 {
-		out.Notes = append(out.Notes, fmt.Sprintf("skipped %d runs that are not between two nodes: %.200s",
-			len(others), strings.Join(slices.Sorted(maps.Keys(others)), ", ")))
+		out.Notes = append(out.Notes, fmt.Sprintf("skipped %s not between two nodes: %.200s",
+			textfmt.Count(len(others), "run"), strings.Join(slices.Sorted(maps.Keys(others)), ", ")))
 	}
 	return out
 }
@@ -188,7 +188,7 @@ func (o *Runs) buildTable(op string, runs []*pairRun, failed []pairRun, several 
 	if len(runs) == 0 {
 		return d.Table
 	}
-	o.Notes = append(o.Notes, fmt.Sprintf("%s: busbw of %d two-node runs, at %d B", op, len(runs), size))
+	o.Notes = append(o.Notes, fmt.Sprintf("%s: busbw of %s, at %s", op, textfmt.Count(len(runs), "two-node run"), textfmt.Size(size)))
 	if own > 0 {
 		o.Notes = append(o.Notes, fmt.Sprintf("%s: %d runs lack that size, so their largest is used", op, own))
 	}
