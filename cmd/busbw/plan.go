@@ -16,9 +16,9 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/plan"
 	"busbw/reports"
+	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
