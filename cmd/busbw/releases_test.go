@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -41,10 +42,12 @@ func TestFilesOfReleases(t *testing.T) {
 		"worker settings": checkStoredWorkerSettings,
 	}
 	maps.Copy(second, first)
-	for release, checks := range map[string]checks{"89571d8": first, "4f6211a": second} {
+	third := checks{"node statuses": checkStoredStatuses} // package tuner reads its tuner file
+	maps.Copy(third, second)
+	for release, checks := range map[string]checks{"89571d8": first, "4f6211a": second, "133c6168": third} {
 		for name, check := range checks {
 			t.Run(release+"/"+name, func(t *testing.T) {
-				files := releaseFiles{dir: t.TempDir()}
+				files := releaseFiles{release: release, dir: t.TempDir()}
 				if err := os.CopyFS(files.dir, os.DirFS(filepath.Join("testdata", "releases", release))); err != nil {
 					t.Fatal(err)
 				}
@@ -55,7 +58,7 @@ func TestFilesOfReleases(t *testing.T) {
 }
 
 // releaseFiles is a writable copy of one release's files.
-type releaseFiles struct{ dir string }
+type releaseFiles struct{ release, dir string }
 
 func (f releaseFiles) path(name string) string { return filepath.Join(f.dir, name) }
 
@@ -182,6 +185,14 @@ func checkStoredAcceptance(t *testing.T, f releaseFiles) {
 	}
 }
 
+// Scripts read node_status.txt, so the same acceptance must write the same file today.
+func checkStoredStatuses(t *testing.T, f releaseFiles) {
+	f.run(t, exitOK, "accept --local 2x1 --bytes 8K --time 1ms --watch 0s --min 0.000001 --min-both 0.000001 --out today")
+	if got, want := f.read(t, "today/node_status.txt"), f.read(t, "acceptance/node_status.txt"); !bytes.Equal(got, want) {
+		t.Errorf("node_status.txt has\n%s\nthe release wrote\n%s", got, want)
+	}
+}
+
 func checkStoredProfile(t *testing.T, f releaseFiles) {
 	profile, err := readProfile(f.path("profile.yaml"))
 	if err != nil {
@@ -211,10 +222,12 @@ func checkStoredCluster(t *testing.T, f releaseFiles) {
 }
 
 func checkStoredHistory(t *testing.T, f releaseFiles) {
-	const name, count = "watch.jsonl.zst", 14
+	const name = "watch.jsonl.zst"
+	rounds := map[string]int{"4f6211a": 7, "133c6168": 9}[f.release]
+	count := 2 * rounds
 	stored := f.results(t, name, count)
-	if out := f.run(t, exitOK, "watch --from "+name); !strings.Contains(out, "7 rounds") {
-		t.Errorf("want 7 rounds in\n%s", out)
+	if out := f.run(t, exitOK, "watch --from "+name); !strings.Contains(out, fmt.Sprint(rounds, " rounds")) {
+		t.Errorf("want %d rounds in\n%s", rounds, out)
 	}
 	cmd, _, _ := clitest.Command(t, "watch", "--local", "2x1", "--every", "1s", "--share", "100", "--history", f.path(name))
 	log := &launch.Tail{}

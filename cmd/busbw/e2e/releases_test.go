@@ -76,8 +76,8 @@ func refusedByName(t *testing.T, coordinator, old release, args []string) {
 	status := clitest.ExitCode(cmd.Run())
 	text := strings.Join(strings.Fields(out.String()+errs.String()), " ")
 	want := exitFail
-	if coordinator == old && args[0] == "accept" {
-		want = exitFound // the released accept reports the refusal as each node's reason
+	if coordinator == old && args[0] == "accept" && old.version != "133c6168" {
+		want = exitFound // the first two releases report the refusal as each node's reason
 	}
 	if status != want || !strings.Contains(text, old.version) || !strings.Contains(text, "install one version everywhere") {
 		t.Errorf("%s: exit %d, want %d and a refusal that names %s:\n%s%s", args[0], status, want, old.version, out, errs)

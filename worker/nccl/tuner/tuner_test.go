@@ -157,6 +157,15 @@ var invalidLines = []string{
 	strings.Repeat(",", 100_000),
 }
 
+func TestFileOfRelease(t *testing.T) {
+	const file = "../../../cmd/busbw/testdata/releases/133c6168/nccl_tuner.conf"
+	answers, warnings := buildAsker(t).ask(t, 4, file,
+		collective{op: allReduce, bytes: 8 << 10}, collective{op: allReduce, bytes: 4 << 20}, collective{op: allReduce, bytes: 1 << 30})
+	if got, want := strings.Join(answers, ", "), "0, 0/2 0, 0"; got != want || warnings != "" {
+		t.Errorf("answers %s, want %s; warnings %q", got, want, warnings)
+	}
+}
+
 func TestBadFilesChangeNothing(t *testing.T) {
 	plugin := buildAsker(t)
 	pipe := filepath.Join(t.TempDir(), "pipe")
