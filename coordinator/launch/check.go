@@ -83,10 +83,7 @@ func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch
 	for i := range members {
 		name := nodes[i].Host
 		if errs[i] != nil {
-			out = append(out, reports.Finding{ID: findingid.NodeAnswer, Verdict: reports.Fail, Node: name,
-				Subject: "worker", Got: "did not answer: " + errs[i].Error(), Want: "an answer",
-				Evidence: []reports.Evidence{{From: "HTTPS " + members[i].API.String(), Value: errs[i].Error()}},
-				Remedy:   "check that the node is up, and that its worker is running and reachable"})
+			out = append(out, NoAnswer(name, members[i], errs[i]))
 			continue
 		}
 		a := answers[i]
@@ -104,6 +101,14 @@ func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch
 		out = append(out, skew[i].finding(name))
 	}
 	return append(out, CompareFacts(facts)...), ctx.Err()
+}
+
+// NoAnswer returns the finding about a node whose worker did not answer.
+func NoAnswer(node string, m cluster.Member, why error) reports.Finding {
+	return reports.Finding{ID: findingid.NodeAnswer, Verdict: reports.Fail, Node: node,
+		Subject: "worker", Got: "did not answer: " + why.Error(), Want: "an answer",
+		Evidence: []reports.Evidence{{From: "HTTPS " + m.API.String(), Value: why.Error()}},
+		Remedy:   "check that the node is up, and that its worker is running and reachable"}
 }
 
 // A clockOffset is how far a node's clock is ahead of ours. Its uncertainty is half the round-trip time.

@@ -24,13 +24,53 @@ type Failure struct {
 	Gone      []int     // lost nodes
 }
 
-// nodeError is the error of a request to one node of a launch.
-type nodeError struct {
-	error
-	node int
+// A StartError is the error of a launch that did not start on some nodes. It wraps the error of the first.
+type StartError struct {
+	first error
+	Nodes []int // where it did not start; not empty
 }
 
-func (e *nodeError) Unwrap() error { return e.error }
+func (e *StartError) Unwrap() error { return e.first }
+
+func (e *StartError) Error() string {
+	switch others := len(e.Nodes) - 1; others {
+	case 0:
+		return e.first.Error()
+	case 1:
+		return e.first.Error() + " (and one more node)"
+	default:
+		return fmt.Sprintf("%v (and %d more nodes)", e.first, others)
+	}
+}
+
+// JoinNodeErrors returns a StartError for the errors of a request to each node, or nil if there is none.
+func JoinNodeErrors(errs []error) error {
+	e := &StartError{}
+	for i, err := range errs {
+		if err != nil {
+			e.first, e.Nodes = cmp.Or(e.first, err), append(e.Nodes, i)
+		}
+	}
+	if e.first == nil {
+		return nil
+	}
+	return e
+}
+
+// LostContact reports whether a launch failed because the coordinator and a worker did not hear from each other.
+// Such an error says nothing about what was being measured.
+func LostContact(err error) bool {
+	if f, ok := errors.AsType[*Failure](err); ok {
+		return f.Unreachable || f.WasOrphaned()
+	}
+	_, atStart := errors.AsType[*StartError](err)
+	return atStart && IsTransient(err)
+}
+
+// WasOrphaned reports whether a worker ended the launch because the coordinator was silent.
+func (f *Failure) WasOrphaned() bool {
+	return f.Orphaned || slices.ContainsFunc(f.Witnesses, func(w Fault) bool { return w.Orphaned })
+}
 
 // FailedNode returns the index of the node that an error of a launch is attributed to.
 func FailedNode(err error) (node int, ok bool) {
@@ -40,8 +80,8 @@ func FailedNode(err error) (node int, ok bool) {
 		}
 		return f.Node, f.Node >= 0
 	}
-	if e, ok := errors.AsType[*nodeError](err); ok {
-		return e.node, true
+	if e, ok := errors.AsType[*StartError](err); ok {
+		return e.Nodes[0], true
 	}
 	return 0, false
 }

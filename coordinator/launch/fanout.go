@@ -1,7 +1,6 @@
 package launch
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,24 +76,11 @@ func (s *Session) forEachNode(ctx context.Context, overdue time.Duration, do fun
 			if g := (*silenceError)(nil); errors.As(err, &g) || errors.Is(err, context.Canceled) && errors.As(context.Cause(ctx), &g) {
 				err = fmt.Errorf("%s: %w (stopped, or a firewall drops packets): %w", s.remotes[i].name, ErrSilent, g)
 			}
-			errs[i] = &nodeError{error: err, node: i}
+			errs[i] = err
 		})
 	}
 	wg.Wait()
-	var first error
-	failed := 0
-	for _, err := range errs {
-		if err != nil {
-			first, failed = cmp.Or(first, err), failed+1
-		}
-	}
-	switch {
-	case failed == 2:
-		return fmt.Errorf("%w (and one more node)", first)
-	case failed > 2:
-		return fmt.Errorf("%w (and %d more nodes)", first, failed-1)
-	}
-	return first
+	return JoinNodeErrors(errs)
 }
 
 // A watchdog cancels overdue requests. Once half of the nodes have replied, a request may take ten times as long as

@@ -149,7 +149,7 @@ func (j *Job) Tick(at time.Duration) []Command {
 		}
 		if at-h >= silence {
 			j.gone[i] = true
-			j.recordFault(at, Fault{Node: i, Rank: -1, Peer: -1, lost: true,
+			j.recordFault(at, Fault{Node: i, Rank: -1, Peer: -1, lost: true, Unreachable: true,
 				Text: fmt.Sprintf("no heartbeat for %s (machine down, worker stopped, or network cut)",
 					(at - h).Round(100*time.Millisecond))})
 		}

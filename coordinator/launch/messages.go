@@ -116,6 +116,8 @@ type Fault struct {
 	Text        string `json:"text"`
 	Consequence bool   `json:"consequence,omitempty"`
 	Preempted   bool   `json:"preempted,omitempty"` // the worker ended a job with Spec.Preemptible to start another
+	Orphaned    bool   `json:"orphaned,omitempty"`  // the worker ended the job because its coordinator was silent
+	Unreachable bool   `json:"-"`                   // the coordinator no longer hears from the worker
 
 	lost bool // the node's runner or worker is gone
 }

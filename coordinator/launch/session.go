@@ -283,7 +283,7 @@ func (s *Session) reportLost(i int, err error) {
 	if isConnectionBroken(err) && !cluster.IsCertificateRejected(err) || errors.Is(err, syscall.ECONNREFUSED) {
 		text = "its worker ended the connection (killed, or its machine is down)"
 	}
-	s.deliver(Event{Node: i, Kind: EventLost, Error: &Fault{Node: i, Rank: -1, Peer: -1, Text: text}})
+	s.deliver(Event{Node: i, Kind: EventLost, Error: &Fault{Node: i, Rank: -1, Peer: -1, Text: text, Unreachable: true}})
 }
 
 func (s *Session) deliver(e Event) {

@@ -58,6 +58,27 @@ func (c *Client) States(ctx context.Context, members []cluster.Member) []*NodeSt
 	return out
 }
 
+// Ping reports for each member whether its worker answers. Workers of all releases do. A restarted worker is a new
+// member.
+func (c *Client) Ping(ctx context.Context, members []cluster.Member) []bool {
+	out := make([]bool, len(members))
+	var wg sync.WaitGroup
+	few := make(chan struct{}, MaxParallelQueries)
+	for i, m := range members {
+		wg.Go(func() {
+			few <- struct{}{}
+			defer func() { <-few }()
+			ctx, cancel := context.WithTimeout(ctx, cluster.ReplyTimeout)
+			defer cancel()
+			r := newRemote(c.Identity(), "node "+m.String(), m)
+			defer r.close()
+			out[i] = r.callWithRetry(ctx, http.MethodGet, PathTime, nil, nil) == nil
+		})
+	}
+	wg.Wait()
+	return out
+}
+
 // Readings returns a node's gauges and, if before is not nil, the increase of its counters since then.
 func (s *NodeState) Readings(node string, before *NodeState) (out []reports.Reading) {
 	for _, g := range s.Gauges[:min(len(s.Gauges), maxReadings)] {

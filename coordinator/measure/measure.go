@@ -27,6 +27,7 @@ type Cluster interface {
 		done func(node string, err error)) ([]reports.Finding, error)
 	Topology(context.Context, cluster.Member) (reports.Topology, error)
 	States(context.Context, []cluster.Member) []*launch.NodeState
+	Ping(context.Context, []cluster.Member) []bool
 	Workers() []cluster.Member
 	Close() error
 }

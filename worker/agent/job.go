@@ -215,7 +215,8 @@ func (j *job) explainExit(err error) error {
 }
 
 func (j *job) reportLost(why error) {
-	f := &launch.Fault{Node: j.node, Rank: -1, Peer: -1, Text: why.Error(), Preempted: j.stoppedFor(stopPreempted)}
+	f := &launch.Fault{Node: j.node, Rank: -1, Peer: -1, Text: why.Error(), Preempted: j.stoppedFor(stopPreempted),
+		Orphaned: j.stoppedFor(stopOrphaned)}
 	j.emit(launch.Event{Node: j.node, Kind: launch.EventLost, Error: f})
 }
 
@@ -261,7 +262,7 @@ func (j *job) watch(ownerTimeout time.Duration) {
 			timeout = max(timeout, firstReadTimeout)
 		}
 		if quiet := time.Since(time.Unix(0, j.ownerSeen.Load())); quiet > timeout {
-			j.stop(stopReason{stopAborted, fmt.Sprintf("its coordinator was silent for %s", quiet.Round(time.Second))})
+			j.stop(stopReason{stopOrphaned, fmt.Sprintf("its coordinator was silent for %s", quiet.Round(time.Second))})
 			return
 		}
 		switch {
@@ -326,6 +327,7 @@ const (
 	stopAborted   stopKind = iota // the owner is gone, or the worker is stopping
 	stopByOwner                   // the normal end of a job
 	stopPreempted                 // another job needs the node
+	stopOrphaned                  // the owner was silent for too long
 )
 
 // stoppedFor reports whether the job was stopped for a reason of this kind.

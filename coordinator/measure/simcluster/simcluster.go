@@ -76,6 +76,11 @@ type Cluster struct {
 	// EditReply can replace a node's reply to a command.
 	EditReply func(c Command, node int, reply any) any
 
+	// Done is called after each command that succeeded, with the numbers of the launch's nodes.
+	Done func(c Command, nodes []int)
+
+	history *timeline // nil: nothing happens; see History.Start
+
 	Commands map[string]int // number of commands sent, by kind
 	Launches []launch.Spec  // launches that started
 	Running  int            // launches that are not closed yet
@@ -96,24 +101,32 @@ func NodeFailure(spec launch.Spec, node int) error {
 	return &launch.Failure{Fault: fault, Nodes: spec.Nodes, Suspect: -1}
 }
 
-// number returns the number of a member's node, which is its ID.
-func number(m cluster.Member) int {
+// maxNodes bounds the number of a node. A member's ID is that number, plus maxNodes for each restart of its worker.
+const maxNodes = 1_000_000
+
+// identify returns the number of a member's node, and how often its worker had restarted.
+func identify(m cluster.Member) (node, restarts int) {
 	n, err := strconv.Atoi(m.ID)
 	if err != nil {
 		panic(err)
 	}
-	return n
+	return n % maxNodes, n / maxNodes
+}
+
+func number(m cluster.Member) int {
+	node, _ := identify(m)
+	return node
 }
 
 // Workers returns the nodes that are not absent.
 func (c *Cluster) Workers() []cluster.Member {
 	var members []cluster.Member
 	for i := range c.Nodes {
-		if c.Absent != nil && c.Absent(i) {
+		if c.Absent != nil && c.Absent(i) || c.history.isUnlisted(i) {
 			continue
 		}
 		members = append(members, cluster.Member{
-			ID: fmt.Sprintf("%032d", i), Host: Host(i), Role: cluster.RoleWorker, Ranks: c.Ranks,
+			ID: fmt.Sprintf("%032d", i+maxNodes*c.history.restarts(i)), Host: Host(i), Role: cluster.RoleWorker, Ranks: c.Ranks,
 			Data: cluster.DataAddr{Addr: netip.AddrFrom4([4]byte{10, 0, byte(i / 250), byte(i%250 + 1)})},
 		})
 	}
@@ -121,14 +134,23 @@ func (c *Cluster) Workers() []cluster.Member {
 }
 
 // States returns the State of each member.
-func (c *Cluster) States(_ context.Context, members []cluster.Member) []*launch.NodeState {
+func (c *Cluster) States(ctx context.Context, members []cluster.Member) []*launch.NodeState {
 	states := make([]*launch.NodeState, len(members))
-	if c.State != nil {
-		for i, m := range members {
-			states[i] = c.State(number(m))
+	for i, err := range c.history.request(ctx, members, 0, requestTimeout) {
+		if c.State != nil && err == nil {
+			states[i] = c.State(number(members[i]))
 		}
 	}
 	return states
+}
+
+// Ping reports which members answer.
+func (c *Cluster) Ping(ctx context.Context, members []cluster.Member) []bool {
+	answers := make([]bool, len(members))
+	for i, err := range c.history.request(ctx, members, 0, cluster.ReplyTimeout) {
+		answers[i] = err == nil
+	}
+	return answers
 }
 
 // Close sets Closed.
@@ -137,17 +159,30 @@ func (c *Cluster) Close() error {
 	return nil
 }
 
-// CheckNodes returns Findings.
+// CheckNodes returns Findings, and those of the history.
 func (c *Cluster) CheckNodes(
-	_ context.Context, _ []cluster.Member, watch time.Duration, _ float64, _ func(string, error),
+	ctx context.Context, members []cluster.Member, watch time.Duration, _ float64, done func(string, error),
 ) ([]reports.Finding, error) {
-	time.Sleep(watch + checksTime)
-	return c.Findings, nil
+	found := slices.Clone(c.Findings)
+	for i, err := range c.history.request(ctx, members, watch+checksTime, watch+checksTime+2*cluster.ReplyTimeout) {
+		m := members[i]
+		if done != nil {
+			done(m.Host, err)
+		}
+		if err != nil {
+			found = append(found, launch.NoAnswer(m.Host, m, err))
+		} else {
+			found = append(found, c.history.check(number(m))...)
+		}
+	}
+	return found, ctx.Err()
 }
 
 // Topology returns the topology of a member's node.
-func (c *Cluster) Topology(_ context.Context, m cluster.Member) (reports.Topology, error) {
-	time.Sleep(topologyTime)
+func (c *Cluster) Topology(ctx context.Context, m cluster.Member) (reports.Topology, error) {
+	if err := c.history.request(ctx, []cluster.Member{m}, topologyTime, 2*cluster.ReplyTimeout)[0]; err != nil {
+		return reports.Topology{}, err
+	}
 	if c.TopologyOf != nil {
 		return c.TopologyOf(m.Host), nil
 	}
@@ -160,7 +195,10 @@ func (c *Cluster) Launch(ctx context.Context, members []cluster.Member, spec lau
 	if err := s.begin(ctx, KindStart); err != nil {
 		return nil, err
 	}
-	time.Sleep(startTime)
+	if err := c.history.start(ctx, members); err != nil {
+		return nil, err
+	}
+	s.checked = c.history.now()
 	for _, m := range members {
 		s.nodes = append(s.nodes, number(m))
 	}
@@ -178,6 +216,8 @@ type session struct {
 	rankTime map[int]float64 // seconds of that case by rank; absent for idle ranks
 	slowest  float64
 	streams  streamState
+	checked  time.Duration // the events until then have not ended the launch
+	failure  error         // that has ended it
 }
 
 func (s *session) Close() error {
@@ -231,7 +271,12 @@ func (s *session) Do(ctx context.Context, kind string, body func(int) any, _ tim
 		replies = append(replies, text)
 		longest = max(longest, took)
 	}
-	time.Sleep(fanOutTime + longest)
+	if err := s.run(ctx, kind, fanOutTime+longest); err != nil {
+		return nil, err
+	}
+	if done := s.cluster.Done; done != nil {
+		done(Command{Kind: kind, Spec: s.spec, Case: s.current}, s.nodes)
+	}
 	return replies, nil
 }
 
@@ -293,6 +338,7 @@ func (s *session) testDevices(i int, b launch.DevicesBody) (launch.DevicesReply,
 			Seconds: []float64{t, t},
 		})
 	}
+	reply.Tests = append(reply.Tests, s.testCopies(i, b)...)
 	const memories = 2 // real nodes test each port in host and in GPU memory
 	return reply, duration(float64(s.cluster.Ranks) * memories * (b.Seconds + 0.1))
 }
@@ -338,6 +384,15 @@ func (s *session) portOf(rank int) Port {
 	return Port{Node: s.nodes[rank/s.cluster.Ranks], Rail: rank % s.cluster.Ranks}
 }
 
+// portRate returns the GB/s that a port reaches at the moment.
+func (c *Cluster) portRate(p Port) float64 {
+	fraction := c.history.fraction(SlowPort, p)
+	if slow, ok := c.SlowPorts[p]; ok {
+		fraction = min(fraction, slow)
+	}
+	return fraction * LineRate
+}
+
 // collectiveTime returns the seconds of one collective in a group, which runs at the rate of its slowest port.
 func (s *session) collectiveTime(group []int) float64 {
 	if s.cluster.Bandwidth != nil {
@@ -345,9 +400,7 @@ func (s *session) collectiveTime(group []int) float64 {
 	}
 	rate := LineRate
 	for _, rank := range group {
-		if fraction, ok := s.cluster.SlowPorts[s.portOf(rank)]; ok {
-			rate = min(rate, fraction*LineRate)
-		}
+		rate = min(rate, s.cluster.portRate(s.portOf(rank)))
 	}
 	return (4e-6 + 2*s.bytes()/rate/1e9) * noise(group, 0.004)
 }

@@ -80,11 +80,5 @@ func (s *session) streamRate(from, to Port) float64 {
 	if s.cluster.Bandwidth != nil {
 		return s.cluster.Bandwidth(from.Node, to.Node, from.Rail)
 	}
-	rate := LineRate
-	for _, p := range []Port{from, to} {
-		if fraction, ok := s.cluster.SlowPorts[p]; ok {
-			rate = min(rate, fraction*LineRate)
-		}
-	}
-	return rate
+	return min(s.cluster.portRate(from), s.cluster.portRate(to))
 }
