@@ -48,7 +48,13 @@ func main() {
 		// rather than ignored, because child processes would inherit the latter.
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // nohup(1) ignores it
+		signals = append(signals, syscall.SIGHUP)
+		// Whoever closes a terminal sends SIGHUP more than once, and that must not count as a second Ctrl-C.
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), signals...)
 	// A second Ctrl-C kills the process. timeout(1) and job managers signal the process and then its group, which
 	// must count as one signal.
 	context.AfterFunc(ctx, func() { time.AfterFunc(duplicateSignalWindow, stop) })

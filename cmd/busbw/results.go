@@ -26,10 +26,11 @@ acceptance/, or in --dir. Results files come first, newest first, with their
 command, ranks, nodes, best busbw and wrong data. Sweeps and acceptances follow.
 
 "3 of 12" results means that the run was interrupted; run --resume FILE
-continues it. "unfinished" means that it was killed or is still running.
+continues it. "running" means that a command is writing the file, and
+"unfinished" that it was killed.
 
 index.json in the directory is only a cache and may be deleted at any time.
-prune and archive do not touch sweeps and acceptances.`,
+prune and archive do not touch sweeps, acceptances and running files.`,
 		Example: `  busbw results
   busbw results show 3f2a1b9c                # a prefix of a run id or file name
   busbw results show acceptance/20261130-101500-3f2a

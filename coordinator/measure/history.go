@@ -12,27 +12,31 @@ import (
 	"busbw/reports/store"
 )
 
-// openHistory reads a history file and opens it for appending, creating it if necessary. If the file is full, its
-// older half is dropped.
+// openHistory reads a history file and opens it for appending, creating it if necessary.
 func openHistory(name string) (*reports.Writer, []reports.Result, error) {
-	kept, _, err := reports.ReadFile(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		w, err := reports.Create(name)
-		return w, nil, err
+	w, kept, err := store.Continue(name, func(kept []reports.Result) error {
+		if i := slices.IndexFunc(kept, func(r reports.Result) bool { return r.Verb != reports.WatchVerb }); i >= 0 {
+			return UsageError{fmt.Errorf("%s holds results of busbw %s: choose another --history", name, kept[i].Verb)}
+		}
+		return nil
+	})
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		w, err = reports.Create(name)
+	case errors.Is(err, store.ErrLocked):
+		err = fmt.Errorf("history %s: %w; stop that watch, or choose another --history", name, store.ErrLocked)
 	}
-	if err != nil {
-		return nil, nil, err
-	}
-	if i := slices.IndexFunc(kept, func(r reports.Result) bool { return r.Verb != reports.WatchVerb }); i >= 0 {
-		return nil, nil, UsageError{fmt.Errorf("%s holds results of busbw %s: choose another --history", name, kept[i].Verb)}
-	}
-	if len(kept) < maxHistoryRecords {
-		w, err := reports.Append(name)
-		return w, kept, err
-	}
-	kept = slices.Clone(kept[len(kept)/2:])
-	w, err := store.Rewrite(name, kept)
 	return w, kept, err
+}
+
+// halveHistory drops the older half of a history, and returns the rest.
+func halveHistory(w *reports.Writer) ([]reports.Result, error) {
+	all, _, err := reports.ReadFile(w.Name())
+	if err != nil {
+		return nil, err
+	}
+	kept := all[len(all)/2:]
+	return kept, w.Rewrite(kept)
 }
 
 // caseKey identifies a case across rounds and launches.

@@ -15,6 +15,8 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/reports"
+	"busbw/reports/atomicfile"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
@@ -35,39 +37,33 @@ type resultFile struct {
 }
 
 // openResults opens the file to resume, or creates output. If both are empty, it creates a file in ./results.
-func openResults(id, output, resume string) (*resultFile, error) {
-	r := &resultFile{StoredFile: StoredFile{Path: output}, seen: map[string]bool{}}
-	if resume != "" {
-		if output != "" && output != resume {
-			return nil, UsageError{fmt.Errorf("--resume appends to the file that it reads: omit --output")}
-		}
-		kept, _, err := reports.ReadFile(resume)
-		if err != nil {
-			return nil, err
-		}
-		if err = bench.CheckResumable(kept); err == nil && len(kept) == 0 {
+func openResults(id, output, resume string) (r *resultFile, err error) {
+	if resume == "" {
+		path := cmp.Or(output, filepath.Join("results", time.Now().Format("20060102-150405")+"-"+id+".jsonl.zst"))
+		r = &resultFile{StoredFile: StoredFile{Path: path}}
+		r.w, err = reports.Create(path)
+		return r, err
+	}
+	if output != "" && output != resume {
+		return nil, UsageError{fmt.Errorf("--resume appends to the file that it reads: omit --output")}
+	}
+	w, stored, err := store.Continue(resume, func(stored []reports.Result) error {
+		err := bench.CheckResumable(stored)
+		if err == nil && len(stored) == 0 {
 			err = errors.New("it holds no results of busbw run")
 		}
 		if err != nil {
-			return nil, UsageError{fmt.Errorf("cannot resume %s: %w; omit --resume to start a new run", resume, err)}
+			return UsageError{fmt.Errorf("cannot resume %s: %w; omit --resume to start a new run", resume, err)}
 		}
-		r.Path, r.stored, r.Records = resume, kept, len(kept)
-		for _, k := range kept {
-			r.seen[launch.ResultKey(k)] = k.Error == ""
-		}
-	}
-	if r.Path == "" {
-		r.Path = filepath.Join("results", time.Now().Format("20060102-150405")+"-"+id+".jsonl.zst")
-	}
-	open := reports.Create
-	if resume != "" {
-		open = reports.Append
-	}
-	w, err := open(r.Path)
+		return nil
+	})
 	if err != nil {
 		return nil, err
 	}
-	r.w = w
+	r = &resultFile{StoredFile: StoredFile{Path: resume, Records: len(stored)}, w: w, stored: stored, seen: map[string]bool{}}
+	for _, k := range stored {
+		r.seen[launch.ResultKey(k)] = k.Error == ""
+	}
 	return r, nil
 }
 
@@ -82,23 +78,38 @@ func (r *resultFile) write(res reports.Result) error {
 }
 
 // Close closes the file, and removes it if it is empty.
-func (r *resultFile) Close() error {
-	err := r.w.Close()
-	if r.Records == 0 {
-		err = errors.Join(err, os.Remove(r.Path))
-	}
-	return err
-}
+func (r *resultFile) Close() error { return r.w.CloseOrRemove() }
 
-// makeOutputDir creates a command's output directory. flag is the option that selects another one, for the error
-// message. The returned function removes the directory if it is still empty.
-func makeOutputDir(dir, flag string) (unused func(), err error) {
+// directoryLock is the file that a command locks in its output directory. NFS cannot lock the directory itself.
+const directoryLock = ".lock"
+
+// IsRunning reports whether a sweep or an acceptance is writing to dir.
+func IsRunning(dir string) bool { return atomicfile.IsLocked(filepath.Join(dir, directoryLock)) }
+
+// makeOutputDir creates and locks a command's output directory. flag is the option that selects another one, for the error
+// message. The returned function unlocks the directory, and removes it if it is still empty.
+func makeOutputDir(dir, flag string) (release func(), err error) {
+	whole, _ := filepath.Abs(dir)
+	whole = cmp.Or(whole, dir)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		whole, _ := filepath.Abs(dir)
 		return nil, fmt.Errorf("cannot create the results directory: %w; choose another with %s",
-			&fs.PathError{Op: "mkdir", Path: cmp.Or(whole, dir), Err: withoutPath(err)}, flag)
+			&fs.PathError{Op: "mkdir", Path: whole, Err: withoutPath(err)}, flag)
 	}
-	return func() { _ = os.Remove(dir) }, nil // fails unless the directory is empty
+	name := filepath.Join(dir, directoryLock)
+	lock, err := atomicfile.Lock(name, os.O_CREATE)
+	if errors.Is(err, store.ErrLocked) {
+		return nil, fmt.Errorf("directory %s: %w; stop that command, or let it finish", dir, store.ErrLocked)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot write results to %s: %w; choose another directory with %s", whole, withoutPath(err), flag)
+	}
+	return func() {
+		_ = os.Remove(name)
+		_ = atomicfile.Unlock(lock)
+		if info, err := os.Lstat(dir); err == nil && info.IsDir() { // not a symbolic link to it
+			_ = os.Remove(dir) // fails unless it is empty
+		}
+	}, nil
 }
 
 // withoutPath strips the path from a file system error.

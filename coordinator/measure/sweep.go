@@ -49,6 +49,14 @@ type sweep struct {
 func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, err error) {
 	began := time.Now()
 	s := &sweep{SweepResult: SweepResult{Dir: o.Dir, Manifest: o.Manifest}, opts: o}
+	if !o.Resume {
+		s.create(began)
+	}
+	release, err := makeOutputDir(s.Dir, "--output")
+	if err != nil {
+		return nil, err
+	}
+	defer release()
 	defer func() { err = errors.Join(err, s.close()) }()
 	if o.Resume {
 		if err := s.open(); err != nil {
@@ -62,12 +70,9 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 				"busbw: note: the sweep began with --budget %s; without --budget, the remaining %s will run with no time limit\n",
 				s.Manifest.Budget, textfmt.Count(len(s.remaining()), "launch"))
 		}
-	} else {
-		unused, err := s.create(began)
-		if err != nil {
-			return nil, err
-		}
-		defer unused()
+	} else if _, err := os.Stat(filepath.Join(s.Dir, ManifestName)); err == nil {
+		return nil, UsageError{fmt.Errorf("%s already holds a sweep: continue it with --resume %s, or choose another --output",
+			s.Dir, textfmt.ShellQuote(s.Dir))}
 	}
 	err = setup.withCluster(ctx, s.Manifest.Run, func(l *launcher) error {
 		s.launcher = l
@@ -86,20 +91,14 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 	return out, err
 }
 
-// create initializes the manifest and the directory of a new sweep. The returned function removes the directory if
-// it is still empty.
-func (s *sweep) create(now time.Time) (unused func(), err error) {
+// create initializes the manifest of a new sweep, and names its directory.
+func (s *sweep) create(now time.Time) {
 	m := &s.Manifest
 	m.Format, m.Run, m.Began, m.Seed = 1, NewID(), now.UTC(), cmp.Or(m.Seed, uint64(now.UnixNano()))
 	if s.opts.Budget > 0 {
 		m.Budget = s.opts.Budget.String()
 	}
 	s.Dir = cmp.Or(s.Dir, filepath.Join("results", now.Format("20060102-150405")+"-"+m.Run+"-sweep"))
-	if _, err := os.Stat(filepath.Join(s.Dir, ManifestName)); err == nil {
-		return nil, UsageError{fmt.Errorf("%s already holds a sweep: continue it with --resume %s, or choose another --output",
-			s.Dir, textfmt.ShellQuote(s.Dir))}
-	}
-	return makeOutputDir(s.Dir, "--output")
 }
 
 // NativeSweepNote says what a sweep of the native engine is not good for.
@@ -204,9 +203,6 @@ func (s *sweep) planLaunches() error {
 }
 
 func (s *sweep) open() (err error) {
-	if err := os.MkdirAll(s.Dir, 0o755); err != nil {
-		return fmt.Errorf("sweep: %w", err)
-	}
 	if err := s.Manifest.write(s.Dir); err != nil {
 		return err
 	}
@@ -216,11 +212,12 @@ func (s *sweep) open() (err error) {
 
 func (s *sweep) close() error {
 	var errs []error
-	for _, f := range s.files {
-		errs = append(errs, f.w.Close())
-	}
-	if aa := len(s.Manifest.Variants); s.Manifest.AALaunches == 0 && aa < len(s.files) && len(s.files[aa].results) == 0 {
-		errs = append(errs, os.Remove(variantPaths(s.Dir, s.Manifest.Variants)[aa])) // busbw compare refuses an empty file
+	for i, f := range s.files {
+		if i == len(s.Manifest.Variants) && s.Manifest.AALaunches == 0 {
+			errs = append(errs, f.w.CloseOrRemove()) // busbw compare refuses an empty file
+		} else {
+			errs = append(errs, f.w.Close())
+		}
 	}
 	return errors.Join(errs...)
 }

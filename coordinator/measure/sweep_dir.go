@@ -131,10 +131,8 @@ func slug(s string) string {
 
 // add stores the results of a complete launch.
 func (t *variantFile) add(launch int, results []reports.Result) error {
-	for _, r := range results {
-		if err := t.w.Write(r); err != nil {
-			return err
-		}
+	if err := t.w.WriteAll(results); err != nil {
+		return err
 	}
 	t.results, t.done[launch] = append(t.results, results...), true
 	return nil

@@ -1,10 +1,10 @@
 package measure
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -54,11 +54,7 @@ func Watch(ctx context.Context, s Setup, o WatchOptions) (log *drift.Log, err er
 		w.launcher, l.yields = l, true
 		return w.loop(ctx)
 	})
-	closeKeepingError(w.file, &err)
-	if w.records == 0 {
-		os.Remove(o.History) // it is empty
-	}
-	return w.log, err
+	return w.log, cmp.Or(err, w.file.CloseOrRemove())
 }
 
 func (w *watcher) loop(ctx context.Context) error {
@@ -213,14 +209,11 @@ func (w *watcher) testIdleNodes(ctx context.Context) (pause time.Duration, err e
 	w.reportRecovery(plan, w.reportGPUFaults(got))
 	w.reportChanges()
 	if w.records > maxHistoryRecords {
-		if err := w.file.Close(); err != nil {
-			return 0, err
-		}
-		file, kept, err := openHistory(w.opts.History)
+		kept, err := halveHistory(w.file)
 		if err != nil {
 			return 0, err
 		}
-		w.file, w.records, w.log = file, len(kept), DriftLog(kept).InheritFrom(w.log)
+		w.records, w.log = len(kept), DriftLog(kept).InheritFrom(w.log)
 	}
 	interval := max(w.opts.Every, time.Duration(float64(took)*100/w.opts.Share), time.Since(began))
 	if w.log.Rounds() == w.log.Earlier+1 { // only now is it known how long a test takes

@@ -1,8 +1,10 @@
 // Package atomicfile replaces files so that a reader finds the old content or the new one, whatever fails in between.
+// It also has the lock that keeps one command from replacing the file that another is writing.
 package atomicfile
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"io"
@@ -21,7 +23,7 @@ const maxLinks = 40
 // renames it. After an error, the old file is unchanged, or still absent, and no other file is left.
 //
 // The file keeps its mode, and its owner if the process may set that. A symbolic link is followed, and stays. Devices,
-// pipes and open descriptors such as /dev/stdout cannot be replaced, and are written to.
+// pipes and open descriptors such as /dev/stdout cannot be replaced, and are written to. A locked file is refused.
 //
 // The writer is buffered, and Replace reports its errors even if write ignores them. Errors are of type *fs.PathError.
 func Replace(name string, write func(io.Writer) error) error {
@@ -30,6 +32,31 @@ func Replace(name string, write func(io.Writer) error) error {
 		return nil
 	}
 	return &fs.PathError{Op: "write", Path: name, Err: err}
+}
+
+// ReplaceLocked is Replace for a file that the caller has locked. It returns the new file as Lock does, and unlocks the old
+// one. At no moment does the name lead to a file that is not locked. After an error, the caller still has the old file.
+func ReplaceLocked(old *os.File, name string, write func(io.Writer) error) (*os.File, error) {
+	target, err := resolve(name)
+	info, statErr := old.Stat()
+	if err := cmp.Or(err, statErr); err != nil {
+		return nil, &fs.PathError{Op: "write", Path: name, Err: cause(err)}
+	}
+	var next *os.File
+	err = writeAndRename(target, info, write, func(complete string) (err error) {
+		if next, err = Lock(complete, 0); err != nil {
+			return err
+		}
+		if err = os.Rename(complete, target); err != nil {
+			_ = Unlock(next)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, &fs.PathError{Op: "write", Path: name, Err: err}
+	}
+	_ = Unlock(old) // it has no name any more
+	return next, nil
 }
 
 // Text returns a function for Replace that writes text.
@@ -45,9 +72,10 @@ func replace(name string, write func(io.Writer) error) error {
 	if err != nil {
 		return cause(err)
 	}
+	rename := func(complete string) error { return renameUnlessLocked(complete, target) }
 	old, err := open(target) // also proves that the user may change the file
 	if errors.Is(err, fs.ErrNotExist) {
-		return writeAndRename(target, nil, write)
+		return writeAndRename(target, nil, write, rename)
 	}
 	if err != nil {
 		return cause(err)
@@ -60,7 +88,21 @@ func replace(name string, write func(io.Writer) error) error {
 	if !info.Mode().IsRegular() || inProc(target) {
 		return fill(old, write)
 	}
-	return writeAndRename(target, info, write)
+	if IsLocked(target) { // write may take hours
+		return ErrLocked
+	}
+	return writeAndRename(target, info, write, rename)
+}
+
+func renameUnlessLocked(from, to string) error {
+	old, err := Guard(to)
+	if errors.Is(err, ErrLocked) {
+		return ErrLocked
+	}
+	if err == nil {
+		defer Unlock(old)
+	}
+	return os.Rename(from, to)
 }
 
 // resolve follows symbolic links, also to a file that does not exist yet. It stops in /proc, where a link is no path.
@@ -100,8 +142,8 @@ func open(name string) (*os.File, error) {
 	return os.NewFile(dup, name), nil
 }
 
-// writeAndRename replaces a regular file. old describes it, or is nil if there is none.
-func writeAndRename(name string, old fs.FileInfo, write func(io.Writer) error) error {
+// writeAndRename replaces a regular file. old describes it, or is nil if there is none. rename gives the complete file its name.
+func writeAndRename(name string, old fs.FileInfo, write func(io.Writer) error, rename func(complete string) error) error {
 	dir, mode := filepath.Dir(name), fs.FileMode(0o666)
 	if old != nil {
 		mode = old.Mode().Perm()
@@ -124,7 +166,7 @@ func writeAndRename(name string, old fs.FileInfo, write func(io.Writer) error) e
 	if err := f.Close(); err != nil {
 		return cause(err)
 	}
-	if err := os.Rename(f.Name(), name); err != nil {
+	if err := rename(f.Name()); err != nil {
 		return cause(err)
 	}
 	if d, err := os.Open(dir); err == nil {

@@ -26,5 +26,6 @@ type HistoryEntry struct {
 	Failed   int       `json:"failed"`            // records without a result
 	Planned  int       `json:"planned,omitempty"` // records planned for the last run; 0 if unknown
 	Cut      bool      `json:"cut,omitempty"`     // the file is truncated: its run was killed or is still running
+	Running  bool      `json:"running,omitempty"` // a command is writing the file
 	Problem  string    `json:"problem,omitempty"` // why the file could not be read
 }

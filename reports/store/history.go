@@ -50,6 +50,9 @@ func History(dir string) ([]record.HistoryEntry, error) {
 	if stale {
 		writeIndex(dir, all)
 	}
+	for i := range all {
+		all[i].Running = atomicfile.IsLocked(filepath.Join(dir, all[i].File))
+	}
 	return all, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"busbw/reports/atomicfile"
 	"busbw/reports/record"
 )
 
@@ -18,19 +19,24 @@ type PruneOptions struct {
 	DryRun    bool          // select the files, but do not delete them
 }
 
-// Prune deletes old results files from dir and returns them, with the number of files that dir had. Unreadable files
-// are kept. After an error, pruned lists the files that were deleted before it.
+// Prune deletes old results files from dir and returns them, with the number of files that dir had. Unreadable files,
+// and those that a command is writing, are kept. After an error, pruned lists the files that were deleted before it.
 func Prune(dir string, o PruneOptions) (pruned []record.HistoryEntry, total int, err error) {
 	all, err := History(dir)
 	if err != nil {
 		return nil, 0, err
 	}
 	for i, e := range all {
-		if i < o.Keep || e.Problem != "" || o.OlderThan > 0 && time.Since(e.Time) < o.OlderThan {
+		tooNew := i < o.Keep || o.OlderThan > 0 && time.Since(e.Time) < o.OlderThan
+		if tooNew || e.Problem != "" || e.Running {
 			continue
 		}
 		if !o.DryRun {
-			if err := os.Remove(filepath.Join(dir, e.File)); err != nil {
+			err := removeUnlessLocked(filepath.Join(dir, e.File))
+			if errors.Is(err, ErrLocked) { // it was resumed in the meantime
+				continue
+			}
+			if err != nil {
 				return pruned, len(all), fmt.Errorf("prune: %w", err)
 			}
 		}
@@ -42,8 +48,17 @@ func Prune(dir string, o PruneOptions) (pruned []record.HistoryEntry, total int,
 	return pruned, len(all), err
 }
 
-// ArchiveAll compresses the readable plain results files in dir. It returns the names of the archives and the bytes
-// saved, also after an error.
+func removeUnlessLocked(name string) error {
+	f, err := atomicfile.Guard(name)
+	if err != nil {
+		return err
+	}
+	defer atomicfile.Unlock(f)
+	return os.Remove(name)
+}
+
+// ArchiveAll compresses the readable plain results files in dir, except those that a command is writing. It returns the
+// names of the archives and the bytes saved, also after an error.
 func ArchiveAll(dir string) (archives []string, saved int64, err error) {
 	all, err := History(dir)
 	if err != nil {
@@ -54,6 +69,9 @@ func ArchiveAll(dir string) (archives []string, saved int64, err error) {
 			continue
 		}
 		archive, n, err := Archive(dir, e.File)
+		if errors.Is(err, ErrLocked) {
+			continue
+		}
 		if err != nil {
 			return archives, saved, err
 		}
@@ -65,14 +83,14 @@ func ArchiveAll(dir string) (archives []string, saved int64, err error) {
 }
 
 // Archive compresses a plain results file with zstd, and removes it once the archive is complete. It returns the
-// name of the archive and the bytes saved.
+// name of the archive and the bytes saved. If a command is writing the file, the error matches ErrLocked.
 func Archive(dir, file string) (archive string, saved int64, err error) {
 	from := filepath.Join(dir, file)
-	in, err := os.Open(from)
+	in, err := atomicfile.Guard(from)
 	if err != nil {
 		return "", 0, fmt.Errorf("archive: %w", err)
 	}
-	defer in.Close()
+	defer atomicfile.Unlock(in)
 	w, err := Create(from + ".zst")
 	if err != nil {
 		return "", 0, err
@@ -81,7 +99,13 @@ func Archive(dir, file string) (archive string, saved int64, err error) {
 		if string(line) == longLine {
 			return fmt.Errorf("%s:%d: the line is %s and would be lost in an archive", from, n, longLine)
 		}
-		return w.writeLine(line)
+		if err := w.lines.write(line); err != nil {
+			return err
+		}
+		if err := w.commit(false); err != nil {
+			return w.writeError(err)
+		}
+		return nil
 	})
 	if err = errors.Join(err, w.Close()); err != nil {
 		os.Remove(from + ".zst")

@@ -1,32 +1,39 @@
 package store
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
-	"strings"
+	"syscall"
 	"time"
-
-	"github.com/klauspost/compress/zstd"
 
 	"busbw/reports/atomicfile"
 	"busbw/reports/record"
 )
 
 // Writer appends results to a file as JSON lines, compressed with zstd if the name ends in ".zst". It flushes each
-// record, so the file is readable up to the last complete record however the run ends.
+// record, so the file is readable up to the last complete record however the run ends. The file is locked until Close.
 type Writer struct {
 	file     *os.File
-	zstd     *zstd.Encoder // nil for a plain file
-	out      io.Writer     // file or zstd
+	lines    *lineEncoder // writes to pending
+	pending  bytes.Buffer // not yet in the file
 	name     string
-	records  int // records in the file
+	records  int   // lines in the file
+	size     int64 // bytes in the file
+	linked   bool  // the file system counts the names of the file
 	lastSync time.Time
+	failed   error // of a write; nothing is written after it
 }
+
+// ErrLocked is the error for a results file that a running command is writing.
+var ErrLocked = atomicfile.ErrLocked
 
 // syncInterval bounds what a crash of the machine can lose. Syncing every record would be too slow: a sync takes
 // milliseconds on some disks, and an import can have a hundred thousand records.
@@ -42,15 +49,20 @@ func Create(name string) (*Writer, error) {
 		return nil, fmt.Errorf("results file: %s is %s; give the name of a file that does not exist yet", name,
 			describeMode(info.Mode()))
 	}
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
-	if errors.Is(err, fs.ErrExist) {
-		return nil, fmt.Errorf("results file %s exists: choose another name, or resume it: %w", name, fs.ErrExist)
-	}
-	if err != nil {
+	f, err := atomicfile.Lock(name, os.O_CREATE|os.O_EXCL)
+	switch {
+	case errors.Is(err, fs.ErrExist) && atomicfile.IsLocked(name):
+		return nil, fmt.Errorf("results file %s: %w: choose another name: %w", name, ErrLocked, fs.ErrExist)
+	case errors.Is(err, fs.ErrExist):
+		return nil, fmt.Errorf("results file %s exists: choose another name: %w", name, fs.ErrExist)
+	case err != nil:
 		return nil, createError(name, err)
 	}
-	w := &Writer{file: f, name: name}
-	return w, w.writeTo(f)
+	w := &Writer{name: name}
+	if err := w.appendTo(f); err != nil {
+		return nil, errors.Join(err, atomicfile.Unlock(f))
+	}
+	return w, nil
 }
 
 // createError gives the absolute path, so that the user sees which directory is at fault.
@@ -76,90 +88,95 @@ func describeMode(m os.FileMode) string {
 	return "a device or a pipe, not a file"
 }
 
-// Append opens a results file to continue after its last complete record, or creates it. A truncated zstd frame
-// cannot be continued, so Append copies the complete lines to a new file that replaces the old one.
+// Append opens a results file to continue after its last complete record, or creates it. If a running command is
+// writing the file, the error matches ErrLocked.
 func Append(name string) (*Writer, error) {
-	old, err := os.Open(name)
+	w, err := reopen(name, func(io.Reader) error { return nil })
 	if errors.Is(err, fs.ErrNotExist) {
 		return Create(name)
 	}
+	return w, err
+}
+
+// Continue is like Append for a file that exists, and also returns its results. It reads them under the lock, so none
+// can be added unseen. If check returns an error for them, the file stays as it is.
+func Continue(name string, check func([]record.Result) error) (w *Writer, stored []record.Result, err error) {
+	w, err = reopen(name, func(old io.Reader) (err error) {
+		if stored, _, err = Read(old, name); err != nil {
+			return err
+		}
+		return check(stored)
+	})
+	return w, stored, err
+}
+
+// reopen locks a file and passes it to inspect. A truncated zstd frame cannot be continued, so reopen then copies the
+// complete lines to a new file that replaces the old one.
+func reopen(name string, inspect func(io.Reader) error) (*Writer, error) {
+	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("results file: %s is %s", name, describeMode(info.Mode()))
+	}
+	old, err := atomicfile.Lock(name, 0)
+	if errors.Is(err, ErrLocked) {
+		return nil, fmt.Errorf("results file %s: %w; stop that command, or let it finish", name, ErrLocked)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("results file: %w", err)
 	}
-	defer old.Close()
-	return rewrite(name, func(w *Writer) error { return w.copyLines(old) })
+	w := &Writer{name: name, file: old}
+	content := func() io.Reader { return io.NewSectionReader(old, 0, math.MaxInt64) }
+	err = inspect(content())
+	if err == nil {
+		err = w.replace(func(e *lineEncoder) error { return e.copyLines(content(), name) })
+	}
+	if err != nil {
+		_ = atomicfile.Unlock(w.file) // nothing was written to it
+		return nil, err
+	}
+	return w, nil
 }
 
-// Rewrite replaces the contents of a results file by results, and opens it to continue after them.
-func Rewrite(name string, results []record.Result) (*Writer, error) {
-	return rewrite(name, func(w *Writer) error {
-		for _, r := range results {
-			line, err := Encode(r)
-			if err == nil {
-				err = w.writeLine(line)
-			}
-			if err != nil {
-				return err
-			}
-			w.records++
-		}
-		return nil
-	})
+// Rewrite replaces the contents of the file by results. After an error, the file is unchanged.
+func (w *Writer) Rewrite(results []record.Result) error {
+	return w.replace(func(e *lineEncoder) error { return e.writeResults(results) })
 }
 
-// rewrite replaces a file by the lines that fill writes, and opens it for more. Those get a zstd frame of their own.
-func rewrite(name string, fill func(*Writer) error) (*Writer, error) {
-	records := 0
-	err := atomicfile.Replace(name, func(out io.Writer) error {
-		w := &Writer{name: name}
-		if err := w.writeTo(out); err != nil {
+// replace replaces the file by the lines that fill writes. Later lines get a zstd frame of their own.
+func (w *Writer) replace(fill func(*lineEncoder) error) error {
+	lines := 0
+	next, err := atomicfile.ReplaceLocked(w.file, w.name, func(out io.Writer) error {
+		e, err := newLineEncoder(out, w.name)
+		if err != nil {
 			return err
 		}
-		err := fill(w)
-		if err == nil && w.zstd != nil {
-			err = w.zstd.Close()
-		}
-		records = w.records
+		err = cmp.Or(fill(e), e.close())
+		lines = e.lines
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("results file: %w", err)
+		return fmt.Errorf("results file: %w", err)
 	}
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND, 0)
+	w.records = lines
+	return w.appendTo(next)
+}
+
+// appendTo makes w continue at the end of a locked file.
+func (w *Writer) appendTo(f *os.File) error {
+	w.file = f
+	info, err := f.Stat()
+	if err == nil {
+		w.size, w.linked = info.Size(), hasLinks(info)
+		w.lines, err = newLineEncoder(&w.pending, w.name)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("results file: %w", err)
+		w.failed = w.writeError(err)
 	}
-	w := &Writer{file: f, name: name, records: records}
-	return w, w.writeTo(f)
+	return w.failed
 }
 
-// copyLines copies the complete lines of old, valid or not.
-func (w *Writer) copyLines(old io.Reader) error {
-	err := eachLine(old, w.name, func(_ int, line []byte, complete bool) error {
-		if !complete && !json.Valid(line) {
-			return nil
-		}
-		w.records++
-		return w.writeLine(line)
-	})
-	if _, torn := errors.AsType[*truncatedError](err); torn {
-		return nil
-	}
-	return err
-}
-
-// writeTo directs the lines to out, through zstd if the name asks for it.
-func (w *Writer) writeTo(out io.Writer) error {
-	w.out = out
-	if strings.HasSuffix(w.name, ".zst") {
-		// One goroutine and a small window, so as not to disturb the benchmark.
-		z, err := zstd.NewWriter(out, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
-		if err != nil {
-			return fmt.Errorf("results file %s: %w", w.name, err)
-		}
-		w.zstd, w.out = z, z
-	}
-	return nil
+func hasLinks(info fs.FileInfo) bool {
+	s, ok := info.Sys().(*syscall.Stat_t)
+	return ok && s.Nlink > 0
 }
 
 // Name returns the name of the file.
@@ -167,69 +184,80 @@ func (w *Writer) Name() string { return w.name }
 
 // Write appends a record and flushes it. It also syncs the file, at most once per second. After an error, the
 // earlier records are intact.
-func (w *Writer) Write(r record.Result) error {
-	line, err := Encode(r)
+func (w *Writer) Write(r record.Result) error { return w.WriteAll([]record.Result{r}) }
+
+// WriteAll is like Write for several records. It stores all of them or none.
+func (w *Writer) WriteAll(results []record.Result) error {
+	if w.failed != nil {
+		return w.failed
+	}
+	lines := make([][]byte, len(results))
+	for i, r := range results {
+		var err error
+		if lines[i], err = Encode(r); err != nil {
+			return fmt.Errorf("results file %s: %w", w.name, err)
+		}
+	}
+	var err error
+	for _, line := range lines {
+		err = cmp.Or(err, w.lines.write(line))
+	}
+	if err = cmp.Or(err, w.lines.flush()); err == nil {
+		err = w.commit(time.Since(w.lastSync) >= syncInterval)
+	}
 	if err != nil {
-		return fmt.Errorf("results file %s: %w", w.name, err)
+		w.failed = w.writeError(err)
+		return w.failed
 	}
-	if err := w.writeLine(line); err != nil {
+	w.records += len(results)
+	return nil
+}
+
+// errUnlinked can only happen to a file that was not locked, or by a program that ignores the lock.
+var errUnlinked = errors.New("it was deleted or replaced while it was being written")
+
+// commit moves the pending bytes to the file. If that fails, it takes back what was written of them.
+func (w *Writer) commit(sync bool) error {
+	n, err := w.pending.WriteTo(w.file)
+	if err == nil && sync {
+		w.lastSync, err = time.Now(), w.file.Sync()
+	}
+	if err != nil {
+		_ = w.file.Truncate(w.size) // readers also cope with a part of a record
 		return err
 	}
-	if err := w.flush(); err != nil {
-		return err
-	}
-	w.records++
-	return nil
-}
-
-func (w *Writer) writeLine(line []byte) error {
-	if _, err := w.out.Write(append(line, '\n')); err != nil {
-		return w.writeError(err)
+	w.size += n
+	if info, err := w.file.Stat(); err == nil && w.linked && !hasLinks(info) {
+		return errUnlinked
 	}
 	return nil
-}
-
-func (w *Writer) flush() error {
-	if w.zstd != nil {
-		if err := w.zstd.Flush(); err != nil {
-			return w.writeError(err)
-		}
-	}
-	if now := time.Now(); now.Sub(w.lastSync) >= syncInterval {
-		w.lastSync = now
-		if err := w.sync(); err != nil {
-			return w.writeError(err)
-		}
-	}
-	return nil
-}
-
-// sync commits the file to disk. It skips pipes and terminals, which would return an error.
-func (w *Writer) sync() error {
-	if info, err := w.file.Stat(); err != nil || !info.Mode().IsRegular() {
-		return nil
-	}
-	return w.file.Sync()
 }
 
 func (w *Writer) writeError(err error) error {
-	if w.records == 0 {
+	if w.records == 0 || errors.Is(err, errUnlinked) {
 		return fmt.Errorf("results file %s: cannot write: %w", w.name, withoutPath(err))
 	}
 	return fmt.Errorf("results file %s: cannot write; the earlier records are intact: %w", w.name, withoutPath(err))
 }
 
-// Close finishes the file and commits it to disk.
+// Close finishes the file, commits it to disk and unlocks it. It does not repeat the error of a write.
 func (w *Writer) Close() error {
-	var errs []error
-	if w.zstd != nil {
-		errs = append(errs, w.zstd.Close())
+	var err error
+	if w.failed == nil {
+		err = cmp.Or(w.lines.close(), w.commit(true))
 	}
-	errs = append(errs, w.sync(), w.file.Close())
-	if err := errors.Join(errs...); err != nil {
+	if err := cmp.Or(err, atomicfile.Unlock(w.file)); err != nil {
 		return w.writeError(err)
 	}
 	return nil
+}
+
+// CloseOrRemove is like Close, but removes a file without any line. It does so under the lock.
+func (w *Writer) CloseOrRemove() error {
+	if w.records > 0 || errors.Is(w.failed, errUnlinked) {
+		return w.Close()
+	}
+	return errors.Join(os.Remove(w.name), atomicfile.Unlock(w.file))
 }
 
 // Encode returns r as it is stored: one line of JSON in the current format, with secrets redacted.

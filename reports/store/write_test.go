@@ -176,7 +176,7 @@ func TestDiskFull(t *testing.T) {
 	}
 	for _, name := range []string{"a.jsonl", "a.jsonl.zst"} {
 		w := &Writer{file: f, name: name}
-		if err := w.writeTo(f); err != nil {
+		if err := w.appendTo(f); err != nil {
 			t.Fatal(err)
 		}
 		err = w.Write(recordtest.Sample("intra", "ring", 2, 8, 1e-6))

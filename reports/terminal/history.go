@@ -65,7 +65,10 @@ func recordsText(e *record.HistoryEntry) string {
 	if e.Records < e.Planned {
 		s += fmt.Sprintf(" of %d", e.Planned)
 	}
-	if e.Cut {
+	switch {
+	case e.Running:
+		s += ", running"
+	case e.Cut:
 		s += ", unfinished"
 	}
 	return s
