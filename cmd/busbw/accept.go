@@ -24,6 +24,7 @@ type acceptFlags struct {
 	placeFlags
 	measure.AcceptOptions
 	profile, format string
+	expect          hostlist
 }
 
 func acceptCommand() *cobra.Command {
@@ -73,7 +74,7 @@ intra tests with one rank, are listed and do not affect the status.`,
 	fl := cmd.Flags()
 	fl.SortFlags = false
 	fl.StringVar(&f.profile, "profile", "", "profile of the nodes: a name (busbw profile list) or a file")
-	fl.StringSliceVar(&f.Expect, "expect", nil, "expected host names; missing ones are reported and fail")
+	fl.Var(&f.expect, "expect", "nodes that must take part; missing ones are reported and fail")
 	f.addWaitFlags(fl)
 	fl.Lookup("wait").Usage += "; then continue with those that joined"
 	fl.StringVar(&f.Out, "out", "", "directory for the reports (default acceptance/TIME-ID)")
@@ -125,7 +126,18 @@ func (f *acceptFlags) valid() (err error) {
 			return err
 		}
 	}
+	f.chooseNodes()
 	return cmp.Or(checkFormat(f.format, measure.AcceptFormats().Names()), readPairTests(&f.PairTests), f.checkPlacement(nil))
+}
+
+// chooseNodes sets the nodes that must take part, and those to wait for.
+func (f *acceptFlags) chooseNodes() {
+	f.Expect = f.cluster.selection().Filter(f.expect.names)
+	if f.nodes > 0 {
+		f.named = f.Expect
+	} else {
+		f.Expect = append(f.Expect, f.cluster.listedNodes()...)
+	}
 }
 
 func (f *acceptFlags) run(ctx context.Context, out io.Writer, s measure.Setup) error {

@@ -76,7 +76,7 @@ node, or one text as written by ansible, pdsh, srun -l, salt, kubectl or a shell
 	fl := cmd.Flags()
 	f.cluster.add(cmd)
 	fl.IntVar(&f.nodes, "nodes", 0, "with --join: number of workers to wait for; missing ones are reported")
-	fl.DurationVar(&f.wait, "wait", 2*time.Minute, "with --nodes: how long to wait for them")
+	fl.DurationVar(&f.wait, "wait", 2*time.Minute, "how long to wait for the workers of --nodes or --nodelist")
 	fl.StringVar(&f.root, "root", "/", "directory with a copy of a machine's /sys, /proc and /etc")
 	fl.StringSliceVar(&f.from, "from", nil, "files or directories with saved output of other programs; - for standard input")
 	formatFlag(fl, &f.format, reports.FindingFormats())
@@ -208,25 +208,16 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]report
 		return nil, err
 	}
 	defer c.Close()
-	var found []reports.Finding
-	var ws []cluster.Member
-	if f.nodes > 0 {
-		wait, cancel := context.WithTimeout(ctx, f.wait)
-		defer cancel()
-		ws, err = measure.AwaitWorkers(wait, c.WaitWorkers, f.nodes, errs)
-		if err != nil {
-			found = append(found, reports.Finding{ID: findingid.NodeMissing, Verdict: reports.Fail, Subject: "workers",
-				Got: fmt.Sprintf("%d of %d", len(ws), f.nodes), Want: fmt.Sprint(f.nodes),
-				Evidence: []reports.Evidence{{From: "gossip", Value: err.Error()}},
-				Remedy:   "start the missing workers; busbw members shows the current members"})
-		}
-	} else if err := pause(ctx, gossipSettleTime); err != nil {
+	options := measure.GatherOptions{Nodes: f.nodes, Timeout: f.wait, AllowFewer: true, Errs: errs}
+	ws, _, err := f.cluster.gatherWorkers(ctx, c, options)
+	found := f.missingWorkers(ws, c.Members())
+	if err != nil && (len(found) == 0 || ctx.Err() != nil) {
 		return nil, err
-	} else if ws = c.Workers(); len(ws) == 0 {
-		return nil, errors.New("the cluster has no workers: start busbw worker on each node; busbw members shows the current members")
 	}
+	alive := c.Workers()
 	for _, m := range c.Members() {
-		if m.Role == cluster.RoleWorker && (m.Problem != "" || m.State == cluster.StateDead) {
+		restarted := slices.ContainsFunc(alive, func(w cluster.Member) bool { return w.Host == m.Host })
+		if m.Role == cluster.RoleWorker && (m.Problem != "" || m.State == cluster.StateDead && !restarted) {
 			found = append(found, reports.Finding{ID: findingid.NodeAnswer, Verdict: reports.Fail, Node: m.String(),
 				Subject: "worker", Got: strings.Trim(m.State+": "+m.Problem, ": "), Want: "alive and usable",
 				Evidence: []reports.Evidence{{From: "gossip", Value: m.State}},
@@ -241,6 +232,26 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]report
 		}
 	})
 	return append(found, more...), err
+}
+
+// missingWorkers returns a failure if there are fewer workers than --nodes, or else one for each node of --nodelist
+// that is no member.
+func (f *checkFlags) missingWorkers(workers, members []cluster.Member) (found []reports.Finding) {
+	missing := reports.Finding{ID: findingid.NodeMissing, Verdict: reports.Fail, Subject: "workers",
+		Got: fmt.Sprintf("%d of %d", len(workers), f.nodes), Want: fmt.Sprint(f.nodes),
+		Evidence: []reports.Evidence{{From: "gossip", Value: textfmt.Count(len(workers), "worker") + " joined"}},
+		Remedy:   "start the missing workers; busbw members shows the current members"}
+	if len(workers) < f.nodes {
+		return append(found, missing)
+	}
+	if f.nodes == 0 {
+		members = slices.DeleteFunc(members, func(m cluster.Member) bool { return m.Role == cluster.RoleRun || m.State == cluster.StateLeft })
+		for _, name := range cluster.NewNames(f.cluster.listedNodes()).Missing(members) {
+			missing.Node, missing.Subject, missing.Got, missing.Want = name, "worker", "no worker has this name", "a member of the cluster"
+			found = append(found, missing)
+		}
+	}
+	return found
 }
 
 // checkCaptures checks the saved output in --from.

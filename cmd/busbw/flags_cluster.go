@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -23,22 +24,23 @@ import (
 
 // clusterFlags select the cluster to join, and how to reach it.
 type clusterFlags struct {
-	join       []string
-	secretFile string
-	advertise  string
-	iface      string
-	bind       string
-	dataPorts  string // FROM-TO
-	config     string // configuration file
-	host       string // name of the single node that --local starts; empty: local0, …
-	busy       time.Duration
-	noConfig   bool              // --config "": read no configuration file
-	slurmFlags string            // under Slurm: the flags that repeat this setup in another step
-	srun       string            // under Slurm: the command that starts such a step
-	joinWait   time.Duration     // how long to wait for a seed; 0: the default
-	awaitName  bool              // a seed's name may not resolve yet
-	command    string            // name of the command
-	from       map[string]string // source of each value that no flag set; nil: not loaded yet
+	join              []string
+	secretFile        string
+	advertise         string
+	iface             string
+	bind              string
+	dataPorts         string // FROM-TO
+	config            string // configuration file
+	host              string // name of the single node that --local starts; empty: local0, …
+	nodelist, exclude hostlist
+	busy              time.Duration
+	noConfig          bool              // --config "": read no configuration file
+	slurmFlags        string            // under Slurm: the flags that repeat this setup in another step
+	srun              string            // under Slurm: the command that starts such a step
+	joinWait          time.Duration     // how long to wait for a seed; 0: the default
+	awaitName         bool              // a seed's name may not resolve yet
+	command           string            // name of the command
+	from              map[string]string // source of each value that no flag set; nil: not loaded yet
 }
 
 func (c *clusterFlags) add(cmd *cobra.Command) {
@@ -53,9 +55,15 @@ func (c *clusterFlags) add(cmd *cobra.Command) {
 		"FROM-TO: port range for all listeners except gossip, for firewalls (default: any free ports)")
 	fl.StringVar(&c.config, "config", "", "configuration file (default $BUSBW_CONFIG, else "+configPath+" if it exists; \"\": none)")
 	fl.StringVar(&c.bind, "bind", "", "IP:PORT or :PORT to listen on for gossip (default: every address; busbw run: any port)")
+	if c.command != "worker" {
+		c.addSelectionFlags(fl)
+	}
 }
 
 func (c *clusterFlags) valid() error {
+	if c.nodelist.given && len(c.listedNodes()) == 0 { // an empty variable or file must not select the whole cluster
+		return usageError{errors.New("--nodelist names no node, or only those of --exclude")}
+	}
 	if c.secretFile == "" {
 		return usageError{fmt.Errorf("joining a cluster requires --secret-file (or BUSBW_SECRET_FILE, or secret-file in %s)", configPath)}
 	}
@@ -95,7 +103,9 @@ func (c *clusterFlags) resolve(fl *pflag.FlagSet) error {
 	if c.config != "" {
 		return usageError{fmt.Errorf("--config %s has no join entry: add one, or use --join", c.config)}
 	}
-	for _, name := range []string{"nodes", "ranks", "wait", "wait-busy", "secret-file", "advertise", "iface", "bind", "data-ports"} {
+	for _, name := range []string{
+		"nodes", "nodelist", "exclude", "ranks", "wait", "wait-busy", "secret-file", "advertise", "iface", "bind", "data-ports",
+	} {
 		if !fl.Changed(name) {
 			continue
 		}
@@ -157,7 +167,7 @@ func (c *clusterFlags) joinCluster(ctx context.Context, errs io.Writer) (*launch
 	}
 	joined, err := cluster.Join(ctx, cluster.JoinOptions{
 		Secret: secret, Seeds: c.join, Bind: c.gossipAddr(0), Ports: c.ports(), Want: c.addressRules(), Version: version,
-		Log: logger(errs, slog.LevelWarn), Timeout: timeout, Waiting: waiting,
+		Log: logger(errs, slog.LevelWarn), Timeout: timeout, Waiting: waiting, Select: c.selection(),
 	})
 	if err != nil {
 		return nil, err

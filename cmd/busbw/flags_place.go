@@ -26,6 +26,7 @@ type placeFlags struct {
 	nodes, ranks int
 	wait         time.Duration
 	allowFewer   bool     // continue with fewer than --nodes workers
+	named        []string // nodes of --only and --expect, which are awaited and never left out
 	deadHosts    []string // hosts whose worker was found dead
 }
 
@@ -38,8 +39,8 @@ func (f *placeFlags) addNodeFlags(cmd *cobra.Command, local string) {
 
 // addWaitFlags registers the flags of commands that wait for their workers.
 func (f *placeFlags) addWaitFlags(fl *pflag.FlagSet) {
-	fl.IntVar(&f.nodes, "nodes", 0, "workers to wait for, with --join (0: use those that are present)")
-	fl.DurationVar(&f.wait, "wait", 2*time.Minute, "how long to wait for the first worker and for --nodes workers")
+	fl.IntVar(&f.nodes, "nodes", 0, "workers to wait for and use, with --join; the first by name (0: all that are present)")
+	fl.DurationVar(&f.wait, "wait", 2*time.Minute, "how long to wait for the first worker, and for those of --nodes or --nodelist")
 	fl.DurationVar(&f.cluster.busy, "wait-busy", 0,
 		"how long to wait for workers that another command is using, with --join (0: fail at once)")
 }
@@ -106,8 +107,8 @@ func (f *placeFlags) gather(ctx context.Context, errs io.Writer) (measure.Cluste
 		return nil, nil, err
 	}
 	left := max(time.Until(deadline), min(f.wait, measure.GossipSettleTime))
-	options := measure.GatherOptions{Nodes: f.nodes, Timeout: left, AllowFewer: f.allowFewer, Ranks: f.ranks, Errs: errs}
-	members, dead, err := measure.GatherWorkers(ctx, c, options)
+	options := measure.GatherOptions{Nodes: f.nodes, Named: f.named, Timeout: left, AllowFewer: f.allowFewer, Ranks: f.ranks, Errs: errs}
+	members, dead, err := f.cluster.gatherWorkers(ctx, c, options)
 	if err == nil {
 		err = cluster.CheckReleases(c.Self(), members)
 	}

@@ -156,8 +156,9 @@ func (c *clusterFlags) runFirstTask(cmd *cobra.Command, step slurm.Step, run fun
 	if err := fl.Set("join", seed); err != nil {
 		return err
 	}
-	if !fl.Changed("nodes") {
-		if err := fl.Set("nodes", strconv.Itoa(step.Tasks)); err != nil {
+	if !fl.Changed("nodes") && !c.nodelist.given {
+		excluded := len(step.Nodes()) - len(c.selection().Filter(step.Nodes()))
+		if err := fl.Set("nodes", strconv.Itoa(step.Tasks-excluded)); err != nil {
 			return err
 		}
 	}

@@ -52,6 +52,7 @@ refuses), 2 usage error, 3 a member cannot be used.`,
 			if err := pause(cmd.Context(), gossipSettleTime); err != nil {
 				return err
 			}
+			c.noteUnknownNames(cl, cmd.ErrOrStderr(), c.listedNodes())
 			if err := printMembers(cmd.OutOrStdout(), queryMembers(cmd.Context(), cl), format == reports.JSONFormat); err != nil {
 				return err
 			}

@@ -27,6 +27,7 @@ type pairFlags struct {
 	placeFlags
 	measure.PairOptions
 	format, from string
+	only         hostlist
 }
 
 func pairsCommand() *cobra.Command {
@@ -85,7 +86,7 @@ workers of one machine without --min); 1 error; 2 usage error; 3 something is sl
 	fl := cmd.Flags()
 	fl.SortFlags = false
 	fl.StringVar(&f.from, "from", "", "judge this file or directory, and any further arguments, instead of measuring (- for stdin)")
-	fl.StringSliceVar(&f.Only, "only", nil, "measure only these nodes, with three or four others as partners")
+	fl.Var(&f.only, "only", "measure only these nodes, with three or four others as partners")
 	pairTestFlags(fl, &f.PairTests, 10*time.Minute, "unknown")
 	fl.StringVar(&f.Memory, "memory", bench.MemoryAuto, pairMemoryUsage)
 	fl.StringVar(&f.Engine, "engine", reports.NativeEngine,
@@ -104,6 +105,7 @@ func (f *pairFlags) validate() error {
 	if err := cmp.Or(checkFormat(f.format, pairFormats().Names()), readPairTests(&f.PairTests)); err != nil {
 		return err
 	}
+	f.Only, f.named = f.only.names, f.only.names
 	switch {
 	case f.from == "":
 		return f.checkPlacement(nil)

@@ -79,7 +79,7 @@ func runHelp() layeredHelp {
 		summary: `Measure collectives on a cluster of workers or, without --join, on a small cluster on this machine.
 Every flag of nccl-tests works. Sizes take K, M, G, T (or KiB …), powers of 1024.`,
 		commonFlags: []string{
-			"join", "secret-file", "nodes", "local", "op", "algo", "scope",
+			"join", "secret-file", "nodes", "nodelist", "local", "op", "algo", "scope",
 			"minbytes", "maxbytes", "stepfactor", "sizes", "engine", "format", "output",
 		},
 		ncclTestsFlags: rareNCCLTestsFlags(),

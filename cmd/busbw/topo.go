@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"busbw/coordinator/cluster"
+	"busbw/coordinator/measure"
 	"busbw/reports"
 	"busbw/reports/textfmt"
 	"busbw/worker/capture"
@@ -183,9 +184,13 @@ func (f *topoFlags) queryCluster(ctx context.Context, errs io.Writer) (r topoRep
 	if err := pause(ctx, gossipSettleTime); err != nil {
 		return r, err
 	}
+	f.cluster.noteUnknownNames(c, errs, nil)
 	ws := c.Workers()
+	if absent := cluster.NewNames(f.cluster.listedNodes()).Missing(ws); len(absent) > 0 {
+		r.Unreachable = append(r.Unreachable, measure.NoSuchWorkerError(absent).Error())
+	}
 	if len(ws) == 0 {
-		return r, fmt.Errorf("the cluster has no workers: start busbw worker on each node; busbw members shows the current members")
+		return r, f.cluster.noWorkersError(c)
 	}
 	fmt.Fprintf(errs, "querying %s\n", textfmt.Count(len(ws), "worker"))
 	ts, failed := make([]reports.Topology, len(ws)), make([]error, len(ws))

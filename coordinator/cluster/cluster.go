@@ -22,6 +22,7 @@ type JoinOptions struct {
 	Bind    netip.AddrPort // gossip address; port 0 for any
 	Ports   Ports          // gossip port range, if Bind has port 0
 	Want    AddrPreference // selects the advertised address
+	Select  Selection      // the workers that the command sees
 	Version string
 	Log     *slog.Logger
 	Timeout time.Duration                          // how long to wait for a seed; default 10 s
@@ -30,8 +31,9 @@ type JoinOptions struct {
 
 // A Cluster is a coordinator's view of the cluster.
 type Cluster struct {
-	gossip *Gossip
-	id     *Identity
+	gossip    *Gossip
+	id        *Identity
+	selection Selection
 }
 
 // Join joins a cluster as a member without ranks. It returns once a seed has answered.
@@ -49,7 +51,7 @@ func Join(ctx context.Context, o JoinOptions) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{gossip: g, id: id}
+	c := &Cluster{gossip: g, id: id, selection: o.Select}
 	wait := o.Timeout
 	if wait == 0 {
 		wait = 10 * time.Second
@@ -118,8 +120,15 @@ func NewSelf(role, version string, seeds []string, bind netip.AddrPort, w AddrPr
 	return Self{m, w.Toward, c}, nil
 }
 
-// Members returns all members, including those that recently left or died.
-func (c *Cluster) Members() []Member { return c.gossip.Members() }
+// Members returns the coordinators and the selected workers, including those that recently left or died.
+func (c *Cluster) Members() []Member { return slices.DeleteFunc(c.gossip.Members(), c.isLeftOut) }
+
+// LeftOut returns the workers that are not selected.
+func (c *Cluster) LeftOut() []Member {
+	return slices.DeleteFunc(c.gossip.Members(), func(m Member) bool { return !c.isLeftOut(m) })
+}
+
+func (c *Cluster) isLeftOut(m Member) bool { return m.Role != RoleRun && !c.selection.Selects(m) }
 
 // Self returns this member.
 func (c *Cluster) Self() Member { return c.gossip.Self() }

@@ -80,8 +80,7 @@ func readKey(path string) ([]byte, error) {
 			err, textfmt.ShellQuote(path), protectCommand(path))
 	}
 	if errors.Is(err, fs.ErrPermission) && isServiceKey(path) {
-		return nil, fmt.Errorf("secret: %w (%s); the service and the members of group %s can read it after: %s",
-			err, describeOwner(path), serviceUser, protectCommand(path))
+		return nil, fmt.Errorf("secret: %w (%s); %s", err, describeOwner(path), serviceKeyRemedy(path, inServiceGroup()))
 	}
 	if errors.Is(err, fs.ErrPermission) {
 		return nil, fmt.Errorf("secret: %w; run busbw as a user or group that may read it (%s)", err, describeOwner(path))
@@ -141,6 +140,25 @@ func protectCommand(path string) string {
 		return "chown root:" + serviceUser + " " + quoted + " && chmod 640 " + quoted
 	}
 	return "chmod 600 " + quoted
+}
+
+// inServiceGroup reports whether this process has the service's group.
+func inServiceGroup() bool {
+	g, err := user.LookupGroup(serviceUser)
+	if err != nil {
+		return false
+	}
+	groups, _ := os.Getgroups() // without them, the primary group decides
+	return slices.ContainsFunc(append(groups, os.Getegid()), func(id int) bool { return strconv.Itoa(id) == g.Gid })
+}
+
+// serviceKeyRemedy returns how a user who may not read the service's key gets access. For a member of its group, the
+// file must be at fault.
+func serviceKeyRemedy(path string, member bool) string {
+	if member {
+		return fmt.Sprintf("the service and the members of group %s can read it after: %s", serviceUser, protectCommand(path))
+	}
+	return fmt.Sprintf("join group %[1]s and log in again: sudo usermod -aG %[1]s \"$USER\"", serviceUser)
 }
 
 // describeOwner returns the owner, group and mode of a file, as far as they are visible.

@@ -94,3 +94,14 @@ func TestGossipKey(t *testing.T) {
 		t.Errorf("key %s, %v", got, err)
 	}
 }
+
+// The package installs the key for group busbw, so changing its owner does not help another user.
+func TestServiceKeyRemedy(t *testing.T) {
+	const key = serviceDir + "/secret"
+	if got := serviceKeyRemedy(key, false); !strings.Contains(got, "usermod -aG busbw") || strings.Contains(got, "chown") {
+		t.Errorf("outside the group: %s", got)
+	}
+	if got := serviceKeyRemedy(key, true); !strings.Contains(got, "chown root:busbw "+key) {
+		t.Errorf("in the group: %s", got)
+	}
+}

@@ -176,8 +176,8 @@ func (a *acceptRun) checkMembership() []cluster.Member {
 	if f.DeadHosts != nil {
 		f.Expect = slices.Concat(f.Expect, f.DeadHosts())
 	}
-	for _, e := range f.Expect {
-		if !slices.ContainsFunc(a.input.Nodes, func(n string) bool { return n == e || strings.HasPrefix(n, e+".") }) {
+	for _, e := range cluster.NewNames(f.Expect).Missing(a.members) {
+		if !slices.ContainsFunc(a.input.Nodes[len(a.members):], func(n string) bool { return cluster.SameNode(n, e) }) {
 			a.input.Nodes = append(a.input.Nodes, e)
 			a.input.Findings = append(a.input.Findings,
 				reports.Finding{ID: findingid.Member, Verdict: reports.Fail, Node: e, Subject: "worker",

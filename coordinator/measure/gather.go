@@ -28,63 +28,125 @@ type Membership interface {
 // GatherOptions configure GatherWorkers.
 type GatherOptions struct {
 	Nodes      int           // number of workers to wait for; 0: use those that are present
-	Timeout    time.Duration // for Nodes workers to join
+	Named      []string      // nodes to wait for, or for Nodes of them; they are never left out
+	Timeout    time.Duration // for the workers to join
 	AllowFewer bool          // continue with fewer workers, and do not wait for dead ones
 	Ranks      int           // per node; 0: as many as each worker offers
 	Errs       io.Writer     // receives progress and notes
 }
 
+// ErrNoWorkers is returned if a command finds no worker that it may use.
+var ErrNoWorkers = errors.New("no worker is in the cluster: start busbw worker on each node; busbw members lists the members")
+
 // GatherWorkers returns the workers to measure on, and the hosts whose worker gossip listed but is dead.
 func GatherWorkers(ctx context.Context, m Membership, o GatherOptions) (workers []cluster.Member, dead []string, err error) {
-	g := &gatherer{GatherOptions: o, membership: m}
-	if o.Nodes > 0 {
-		workers, err = g.waitForNodes(ctx)
-	} else {
-		workers, err = g.takePresent(ctx)
+	g := &gatherer{GatherOptions: o, membership: m, named: cluster.NewNames(o.Named)}
+	if err := g.wait(ctx); err != nil {
+		return nil, g.dead, err
 	}
-	if err == nil {
-		g.noteOversubscribed(workers)
+	if workers = g.choose(m.Workers()); len(workers) == 0 {
+		return nil, g.dead, ErrNoWorkers
 	}
-	return workers, g.dead, err
+	g.noteOversubscribed(workers)
+	return workers, g.dead, nil
 }
 
 // gatherer is the state of GatherWorkers.
 type gatherer struct {
 	GatherOptions
 	membership Membership
+	named      cluster.Names
 	dead       []string
 }
 
-func (g *gatherer) waitForNodes(ctx context.Context) ([]cluster.Member, error) {
-	wait, cancel := context.WithTimeout(ctx, g.Timeout)
+// wait returns when no worker is missing, and all that are listed listen.
+func (g *gatherer) wait(ctx context.Context) error {
+	limited, cancel := context.WithTimeout(ctx, g.Timeout)
 	defer cancel()
-	for {
-		want := g.Nodes
-		if g.AllowFewer {
-			want = max(1, want-len(g.dead), min(want, len(g.membership.Workers())))
+	if g.Nodes == 0 {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(GossipSettleTime):
 		}
-		workers, err := AwaitWorkers(wait, g.membership.WaitWorkers, want, g.Errs)
-		if err != nil && g.AllowFewer && len(workers) > 0 && ctx.Err() == nil {
-			return workers, nil
+	}
+	for first := true; ; first = false {
+		workers := g.membership.Workers()
+		want := len(workers) + g.missing(workers)
+		if want == len(workers) && !(first && g.Nodes > 0) { // the first wait prints how many have joined
+			if !g.removeDead(ctx, workers) {
+				return nil
+			}
+			continue
 		}
-		if err != nil || !g.removeDead(wait, workers) {
-			return workers, err
+		if want == len(workers) {
+			want = g.Nodes
+		}
+		if err := g.await(limited, want); err != nil {
+			return g.afterTimeout(ctx, err)
 		}
 	}
 }
 
-func (g *gatherer) takePresent(ctx context.Context) ([]cluster.Member, error) {
-	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-time.After(GossipSettleTime):
+// missing returns the number of workers that must still join.
+func (g *gatherer) missing(workers []cluster.Member) int {
+	absent := len(g.absent(workers))
+	if g.Nodes == 0 {
+		return absent
 	}
-	g.removeDead(ctx, g.membership.Workers())
+	lacking := g.Nodes - len(workers)
+	if g.AllowFewer {
+		lacking = max(1, g.Nodes-len(g.dead)) - len(workers)
+	}
+	spareNames := max(0, len(g.Named)-g.Nodes)
+	return max(0, lacking, absent-spareNames)
+}
+
+// absent returns the named nodes that may still join.
+func (g *gatherer) absent(workers []cluster.Member) []string {
+	if g.AllowFewer {
+		workers = slices.Clip(workers)
+		for _, host := range g.dead {
+			workers = append(workers, cluster.Member{Host: host})
+		}
+	}
+	return g.named.Missing(workers)
+}
+
+// afterTimeout returns the error of a wait that ended with err, or nil if the command goes on.
+func (g *gatherer) afterTimeout(ctx context.Context, err error) error {
 	workers := g.membership.Workers()
-	if len(workers) == 0 {
-		return nil, errors.New("no worker is in the cluster: start busbw worker on each node; busbw members lists the members")
+	absent := g.absent(workers)
+	switch {
+	case ctx.Err() != nil:
+		return err
+	case g.AllowFewer && len(workers) > 0:
+		g.removeDead(ctx, workers)
+		return nil
+	case len(absent) > 0:
+		return NoSuchWorkerError(absent)
 	}
-	return workers, nil
+	return err
+}
+
+// NoSuchWorkerError returns the error for names that match no worker.
+func NoSuchWorkerError(names []string) error {
+	return fmt.Errorf("no worker is named %s: start busbw worker there, or correct the name; busbw members lists the workers",
+		textfmt.Hostlist(names))
+}
+
+// choose returns the named workers, and the first others up to a total of Nodes. It prints those that it leaves out.
+func (g *gatherer) choose(workers []cluster.Member) []cluster.Member {
+	if g.Nodes == 0 {
+		return workers
+	}
+	named, others := g.named.Split(workers)
+	surplus := others[min(len(others), max(0, g.Nodes-len(named))):]
+	if len(surplus) > 0 {
+		fmt.Fprintf(g.Errs, "busbw: note: --nodes %d leaves out %s: %s; choose with --nodelist or --exclude\n",
+			g.Nodes, textfmt.Count(len(surplus), "worker"), textfmt.Hostlist(hostNames(surplus)))
+	}
+	return without(workers, surplus)
 }
 
 // removeDead removes the listed workers that no longer listen, and reports whether there were any.
@@ -118,35 +180,35 @@ func (g *gatherer) noteOversubscribed(workers []cluster.Member) {
 	}
 }
 
-// WaitFunc is the type of Membership.WaitWorkers.
-type WaitFunc func(ctx context.Context, n int, progress func(have int)) ([]cluster.Member, error)
-
-// AwaitWorkers waits for n workers until ctx ends, and prints their number whenever it changes. If some are still
+// await waits for n workers until ctx ends, and prints their number whenever it changes. If some are still
 // missing after GossipSettleTime, it prints once how long it will wait and what the user can do.
-func AwaitWorkers(ctx context.Context, wait WaitFunc, n int, errs io.Writer) ([]cluster.Member, error) {
+func (g *gatherer) await(ctx context.Context, n int) error {
 	printed := -1
 	progress := func(have int) {
-		if have != printed {
-			fmt.Fprintf(errs, "%d of %s joined\n", have, textfmt.Count(n, "worker"))
+		if have = min(have, n); have != printed {
+			fmt.Fprintf(g.Errs, "%d of %s joined\n", have, textfmt.Count(n, "worker"))
 		}
 		printed = have
 	}
 	soon, cancel := context.WithTimeout(ctx, GossipSettleTime)
 	defer cancel()
-	workers, err := wait(soon, n, progress)
+	workers, err := g.membership.WaitWorkers(soon, n, progress)
 	if err == nil || ctx.Err() != nil {
-		return workers, err
+		return err
 	}
-	text := "waiting"
-	if end, ok := ctx.Deadline(); ok {
-		text += " up to " + time.Until(end).Round(time.Second).String()
+	end, _ := ctx.Deadline()
+	text := fmt.Sprintf("waiting up to %s for %d more: ", time.Until(end).Round(time.Second), n-len(workers))
+	switch absent := g.absent(workers); {
+	case len(absent) > 0:
+		text += "no worker is named " + textfmt.Hostlist(absent)
+	case len(workers) > 0:
+		text += fmt.Sprintf("start busbw worker on the missing nodes, or use --nodes %d", len(workers))
+	default:
+		text += "start busbw worker on the missing nodes"
 	}
-	text += fmt.Sprintf(" for %d more: start busbw worker on the missing nodes", n-len(workers))
-	if len(workers) > 0 {
-		text += fmt.Sprintf(", or use --nodes %d", len(workers))
-	}
-	fmt.Fprintln(errs, text)
-	return wait(ctx, n, progress)
+	fmt.Fprintln(g.Errs, text)
+	_, err = g.membership.WaitWorkers(ctx, n, progress)
+	return err
 }
 
 // nameRetryDelay is the pause between two queries for a name that does not exist yet.

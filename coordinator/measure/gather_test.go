@@ -1,8 +1,8 @@
 package measure
 
 import (
-	"bytes"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -12,53 +12,67 @@ import (
 	"busbw/coordinator/cluster"
 )
 
-// If workers are missing, the timeout and a remedy are printed once.
-func TestAwaitWorkers(t *testing.T) {
-	for _, c := range []struct {
-		comes time.Duration // the second of two workers
-		want  string
-	}{
-		{time.Second, "1 of 2 workers joined\n2 of 2 workers joined\n"},
-		{20 * time.Second, "1 of 2 workers joined\nwaiting up to 58s for 1 more: start busbw worker on the missing nodes, " +
-			"or use --nodes 1\n2 of 2 workers joined\n"},
-		{time.Hour, "1 of 2 workers joined\nwaiting up to 58s for 1 more: start busbw worker on the missing nodes, or use --nodes 1\n"},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			second := time.Now().Add(c.comes)
-			come := func(ctx context.Context, n int, progress func(int)) ([]cluster.Member, error) {
-				progress(1)
-				select {
-				case <-ctx.Done():
-					return make([]cluster.Member, 1), ctx.Err()
-				case <-time.After(time.Until(second)):
-				}
-				progress(2)
-				return make([]cluster.Member, n), nil
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-			var errs bytes.Buffer
-			ws, err := AwaitWorkers(ctx, come, 2, &errs)
-			if errs.String() != c.want || (err == nil) != (c.comes < time.Minute) || err == nil && len(ws) != 2 {
-				t.Errorf("after %s: %d workers, %v\n%s", c.comes, len(ws), err, &errs)
-			}
-		})
-	}
-}
-
-// fakeMembership lists all of its workers at once, including dead ones until they are buried.
+// fakeMembership lists its workers, including a dead one until it is buried.
 type fakeMembership struct {
 	workers []cluster.Member
 	dead    string // host
+	late    string // a host that joins at lateAt
+	lateAt  time.Time
 }
 
-func (f *fakeMembership) Workers() []cluster.Member { return slices.Clone(f.workers) }
+func (f *fakeMembership) Workers() []cluster.Member {
+	return slices.DeleteFunc(slices.Clone(f.workers), func(m cluster.Member) bool { return m.Host == f.late && time.Now().Before(f.lateAt) })
+}
 
-func (f *fakeMembership) WaitWorkers(ctx context.Context, n int, _ func(int)) ([]cluster.Member, error) {
-	if len(f.workers) < n {
-		<-ctx.Done()
+func (f *fakeMembership) WaitWorkers(ctx context.Context, n int, progress func(int)) ([]cluster.Member, error) {
+	for {
+		workers := f.Workers()
+		progress(len(workers))
+		if len(workers) >= n {
+			return workers[:n], nil
+		}
+		select {
+		case <-ctx.Done():
+			return workers, ctx.Err()
+		case <-time.After(time.Second):
+		}
 	}
-	return f.Workers(), ctx.Err()
+}
+
+// Workers a to d are present, and e joins after 20 s.
+func TestGatherWaitsAndChooses(t *testing.T) {
+	for _, c := range []struct {
+		name            string
+		options         GatherOptions
+		workers, output string // output includes the error
+		took            time.Duration
+	}{
+		{"the first", GatherOptions{Nodes: 2}, "a b", "2 of 2 workers joined\nbusbw: note: --nodes 2 leaves out 2 workers: c, d;", 0},
+		{"a late one", GatherOptions{Nodes: 5}, "a b c d e", "4 of 5 workers joined\nwaiting up to 58s for 1 more: " +
+			"start busbw worker on the missing nodes, or use --nodes 4\n5 of 5 workers joined\n", 20 * time.Second},
+		{"named ones first", GatherOptions{Nodes: 3, Named: []string{"D", "c"}}, "a c d", "leaves out 1 worker: b;", 0},
+		{"more names than nodes", GatherOptions{Nodes: 1, Named: []string{"c", "d", "x"}}, "c d", "leaves out 2 workers: a, b;", 0},
+		{"a late name", GatherOptions{Nodes: 2, Named: []string{"d", "e"}}, "d e", "for 1 more: no worker is named e\n", 20 * time.Second},
+		{"names alone", GatherOptions{Named: []string{"e"}}, "a b c d e", "no worker is named e\n", 20 * time.Second},
+		{"a wrong name", GatherOptions{Named: []string{"a", "x"}}, "", "no worker is named x: start busbw worker there", time.Minute},
+		{"fewer allowed", GatherOptions{Named: []string{"x"}, AllowFewer: true}, "a b c d e", "no worker is named x\n", time.Minute},
+	} {
+		simulate(t, c.name, func(t *testing.T) {
+			began := time.Now()
+			m := &fakeMembership{late: "e", lateAt: began.Add(20 * time.Second)}
+			for _, host := range strings.Fields("a b c d e") {
+				m.workers = append(m.workers, cluster.Member{ID: host, Host: host})
+			}
+			var output strings.Builder
+			c.options.Timeout, c.options.Errs = time.Minute, &output
+			workers, _, err := GatherWorkers(t.Context(), m, c.options)
+			fmt.Fprint(&output, err)
+			got := strings.Join(hostNames(workers), " ")
+			if took := time.Since(began); got != c.workers || took != c.took || !strings.Contains(output.String(), c.output) {
+				t.Errorf("%q after %s:\n%s", got, took, &output)
+			}
+		})
+	}
 }
 
 func (f *fakeMembership) MarkUnreachableDead(context.Context, []cluster.Member) int {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"busbw/coordinator/cluster"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
@@ -95,16 +96,6 @@ func columnIndex(cells []string, words ...string) int {
 	return slices.IndexFunc(cells, func(c string) bool { return slices.Contains(words, strings.ToLower(strings.TrimSpace(c))) })
 }
 
-// sameNode reports whether two names refer to the same node. Case is ignored, and one name may lack the domain.
-func sameNode(a, b string) bool {
-	if strings.EqualFold(a, b) {
-		return true
-	}
-	x, _, full := strings.Cut(a, ".")
-	y, _, whole := strings.Cut(b, ".")
-	return full != whole && strings.EqualFold(x, y) && strings.Trim(x, "0123456789") != ""
-}
-
 // For returns the leaf of each node, or nil if none is known. The note describes names that do not match.
 func (f Leaves) For(nodes []string) (leaves []string, note string) {
 	if f.ByNode == nil {
@@ -121,7 +112,7 @@ func (f Leaves) For(nodes []string) (leaves []string, note string) {
 		leaf := ""
 		k, _, _ := strings.Cut(strings.ToLower(n), ".")
 		for _, name := range append([]string{n}, short[k]...) {
-			if l, ok := f.ByNode[name]; ok && sameNode(name, n) {
+			if l, ok := f.ByNode[name]; ok && cluster.SameNode(name, n) {
 				leaf, used[name] = l, true
 				break
 			}

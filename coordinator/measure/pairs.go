@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"busbw/collectives/reduce"
@@ -85,20 +84,11 @@ func (f PairOptions) selectMembers(members []cluster.Member) (out []cluster.Memb
 	if f.Only == nil {
 		return members, nil
 	}
-	var others []cluster.Member
-	met := map[string]bool{}
-	for _, m := range members {
-		i := slices.IndexFunc(f.Only, func(name string) bool { return sameNode(name, m.Host) || name == m.String() })
-		if i < 0 {
-			others = append(others, m)
-			continue
-		}
-		met[f.Only[i]] = true
-		out = append(out, m)
+	only := cluster.NewNames(f.Only)
+	if missing := only.Missing(members); len(missing) > 0 {
+		return nil, fmt.Errorf("--only: %w", NoSuchWorkerError(missing))
 	}
-	if missing := slices.DeleteFunc(slices.Clone(f.Only), func(n string) bool { return met[n] }); len(missing) > 0 {
-		return nil, fmt.Errorf("--only: no worker is named %s", textfmt.Some(missing))
-	}
+	out, others := only.Split(members)
 	return append(out, others[:min(len(others), max(3, 5-len(out)))]...), nil
 }
 

@@ -10,11 +10,11 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
 	"busbw/coordinator/cluster"
+	"busbw/reports/textfmt"
 )
 
 // JoinTimeout is how long the other tasks of a step wait for the first.
@@ -51,7 +51,6 @@ func CurrentStep(getenv func(string) string) (s Step, ok bool, err error) {
 	s = Step{
 		Task:      number("SLURM_PROCID"),
 		Tasks:     number("SLURM_STEP_NUM_TASKS"),
-		FirstHost: firstHost(getenv("SLURM_STEP_NODELIST")),
 		Node:      getenv("SLURMD_NODENAME"),
 		Granted:   Resources{CPUs: max(0, number("SLURM_CPUS_ON_NODE")), GPUs: max(0, number("SLURM_GPUS_ON_NODE"))},
 		nodeList:  getenv("SLURM_STEP_NODELIST"),
@@ -65,29 +64,18 @@ func CurrentStep(getenv func(string) string) (s Step, ok bool, err error) {
 		return s, false, fmt.Errorf("this Slurm step has %d tasks on %d nodes, but busbw needs one task per node: "+
 			"use srun --ntasks-per-node=1, and --ranks for the ranks per node", s.Tasks, nodes)
 	}
-	if s.FirstHost == "" {
+	names := s.Nodes()
+	if len(names) == 0 {
 		return s, false, fmt.Errorf("SLURM_STEP_NODELIST=%q names no node", getenv("SLURM_STEP_NODELIST"))
 	}
+	s.FirstHost = names[0]
 	return s, true, nil
 }
 
-// firstHost returns the first name of a Slurm host list such as "gpu[003-010,012],login", or "" if it is malformed.
-func firstHost(list string) string {
-	var b strings.Builder
-	for len(list) > 0 && list[0] != ',' {
-		if list[0] != '[' {
-			b.WriteByte(list[0])
-			list = list[1:]
-			continue
-		}
-		inside, rest, ok := strings.Cut(list[1:], "]")
-		if !ok {
-			return ""
-		}
-		b.WriteString(inside[:strings.IndexAny(inside+"-", ",-")])
-		list = rest
-	}
-	return b.String()
+// Nodes returns the names of the step's nodes, or nil if their list is malformed.
+func (s Step) Nodes() []string {
+	names, _ := textfmt.ParseHostlist(s.nodeList)
+	return names
 }
 
 // GossipPort returns the default gossip port of the step's workers. It depends on the job and step, so that it does

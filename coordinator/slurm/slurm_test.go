@@ -7,17 +7,6 @@ import (
 	"busbw/coordinator/cluster"
 )
 
-func TestFirstHost(t *testing.T) {
-	for list, want := range map[string]string{
-		"gpu1": "gpu1", "gpu[003-010,012]": "gpu003", "gpu[7,9],login": "gpu7", "a,b": "a", "r[1-2]n[04-06]-ib": "r1n04-ib",
-		"": "", "gpu[1": "", "x[]y": "xy",
-	} {
-		if got := firstHost(list); got != want {
-			t.Errorf("%q begins with %q, want %q", list, got, want)
-		}
-	}
-}
-
 func TestCurrentStep(t *testing.T) {
 	env := map[string]string{
 		"SLURM_JOB_ID": "7", "SLURM_STEP_ID": "0", "SLURM_PROCID": "1",

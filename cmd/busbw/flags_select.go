@@ -1,0 +1,112 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"busbw/coordinator/cluster"
+	"busbw/coordinator/launch"
+	"busbw/coordinator/measure"
+	"busbw/reports/textfmt"
+	"busbw/reports/textio"
+)
+
+// maxHostFile limits the size of a file of node names, in bytes.
+const maxHostFile = 4 << 20
+
+// hostlist is a flag with node names in Slurm's notation. As for srun, a value with a slash is a file of such names.
+// Repeating the flag adds names.
+type hostlist struct {
+	names []string
+	given bool
+}
+
+func (*hostlist) Type() string { return "hosts" }
+
+// String returns the names, never the file, which may have changed when a command is resumed or repeated.
+func (h *hostlist) String() string { return textfmt.HostlistArgument(h.names) }
+
+func (h *hostlist) Set(list string) (err error) {
+	if strings.Contains(list, "/") && !strings.Contains(list, `"`) {
+		if list, err = readHostFile(list); err != nil {
+			return err
+		}
+	}
+	names, err := textfmt.ParseHostlist(h.String() + "," + list)
+	h.names, h.given = names, true
+	return err
+}
+
+// readHostFile returns the text of a file without its comments.
+func readHostFile(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	text, err := textio.ReadAll(f, maxHostFile)
+	var list strings.Builder
+	for line := range strings.Lines(string(text)) {
+		names, _, _ := strings.Cut(line, "#")
+		list.WriteString(names + "\n")
+	}
+	return list.String(), err
+}
+
+func (c *clusterFlags) addSelectionFlags(fl *pflag.FlagSet) {
+	fl.Var(&c.nodelist, "nodelist", "use only these nodes of the cluster: gpu[01-16,20],login, or ./FILE with such names")
+	fl.Var(&c.exclude, "exclude", "leave out these nodes of the cluster, written as for --nodelist")
+}
+
+func (c *clusterFlags) selection() cluster.Selection {
+	return cluster.NewSelection(c.nodelist.names, c.exclude.names)
+}
+
+// listedNodes returns the names of --nodelist that are not excluded.
+func (c *clusterFlags) listedNodes() []string { return c.selection().Filter(c.nodelist.names) }
+
+// gatherWorkers waits for the workers of o. If o asks for neither a number nor names, it waits for those of --nodelist.
+func (c *clusterFlags) gatherWorkers(ctx context.Context, cl *launch.Client, o measure.GatherOptions,
+) (workers []cluster.Member, dead []string, err error) {
+	optional := c.listedNodes()
+	if o.Nodes == 0 && len(o.Named) == 0 {
+		o.Named, optional = optional, nil
+	}
+	workers, dead, err = measure.GatherWorkers(ctx, cl, o)
+	c.noteUnknownNames(cl, o.Errs, optional)
+	if errors.Is(err, measure.ErrNoWorkers) {
+		err = c.noWorkersError(cl)
+	}
+	return workers, dead, err
+}
+
+// noteUnknownNames prints the names of --exclude that match no worker, and those of listed, which are from --nodelist.
+// They may be misspelled, or nodes that are down.
+func (c *clusterFlags) noteUnknownNames(cl *launch.Client, errs io.Writer, listed []string) {
+	workers := slices.Concat(cl.Workers(), cl.LeftOut())
+	note := func(flag string, names []string) {
+		if unknown := cluster.NewNames(names).Missing(workers); len(unknown) > 0 {
+			fmt.Fprintf(errs, "busbw: note: %s: no worker is named %s\n", flag, textfmt.Hostlist(unknown))
+		}
+	}
+	note("--nodelist", listed)
+	note("--exclude", c.exclude.names)
+}
+
+// noWorkersError explains why a command has no worker.
+func (c *clusterFlags) noWorkersError(cl *launch.Client) error {
+	switch {
+	case c.nodelist.given:
+		return measure.NoSuchWorkerError(c.listedNodes())
+	case len(cl.LeftOut()) > 0:
+		return errors.New("--exclude leaves out every worker of the cluster")
+	}
+	return measure.ErrNoWorkers
+}
