@@ -48,6 +48,9 @@ another machine's files (--root), every worker of a cluster (--join), or the sav
 programs (--from). The checks change nothing and do not need root; a value that only root can read
 is reported as "unknown". The exit status is 3 if a check fails.
 
+Each node gets the status that busbw accept would give it for these checks: passed, failed (a fault of
+its own) or unverified. --format status prints a line "STATUS NAME REASON" for each, for scripts.
+
 --from reads:
   RDMA     ibstat, ibstatus, ibv_devinfo, ibdev2netdev, rdma link, show_gids, ibportstate,
            iblinkinfo (also -l), ibnetdiscover (also -p), ibqueryerrors, perfquery, ibdiagnet
@@ -79,7 +82,7 @@ node, or one text as written by ansible, pdsh, srun -l, salt, kubectl or a shell
 	fl.DurationVar(&f.wait, "wait", 2*time.Minute, "how long to wait for the workers of --nodes or --nodelist")
 	fl.StringVar(&f.root, "root", "/", "directory with a copy of a machine's /sys, /proc and /etc")
 	fl.StringSliceVar(&f.from, "from", nil, "files or directories with saved output of other programs; - for standard input")
-	formatFlag(fl, &f.format, reports.FindingFormats())
+	formatFlag(fl, &f.format, f.formats().Names())
 	fl.DurationVar(&f.watch, "watch", time.Second,
 		"interval between two readings of the port counters; at most 1m with --join; 0 reads once")
 	fl.Float64Var(&f.rate, "rate", 0, "expected rate of every active RDMA port in Gb/s (default: compare the ports with each other)")
@@ -88,7 +91,7 @@ node, or one text as written by ansible, pdsh, srun -l, salt, kubectl or a shell
 }
 
 func (f *checkFlags) valid() error {
-	if err := checkFormat(f.format, reports.FindingFormats()); err != nil {
+	if err := checkFormat(f.format, f.formats().Names()); err != nil {
 		return err
 	}
 	if f.watch < 0 || f.watch > time.Hour {
@@ -137,7 +140,7 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	if err := f.print(cmd.OutOrStdout(), found); err != nil {
+	if err := f.formats().Write(cmd.OutOrStdout(), f.format, found); err != nil {
 		return err
 	}
 	if err := cmd.Context().Err(); err != nil {
@@ -147,33 +150,6 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 		return errFound
 	}
 	return nil
-}
-
-// print writes the findings. Without --all, a table omits passes and checks that do not apply.
-func (f *checkFlags) print(out io.Writer, found []reports.Finding) error {
-	shown := found
-	if f.format == reports.TableFormat && !f.all {
-		shown = slices.DeleteFunc(slices.Clone(found), func(x reports.Finding) bool {
-			return x.Verdict == reports.Pass || x.Verdict == reports.NA
-		})
-	}
-	if len(shown) > 0 || f.format != reports.TableFormat {
-		if err := reports.WriteFindings(out, f.format, shown); err != nil {
-			return err
-		}
-	}
-	if f.format != reports.TableFormat {
-		return nil
-	}
-	next := "" // shown if nothing failed
-	switch {
-	case len(f.cluster.join) > 0:
-		next = "busbw accept " + f.cluster.targetFlags()
-	case len(shown) < len(found):
-		next = "--all lists the other findings"
-	}
-	end := reports.ConcludeFindings(found, next)
-	return end.Write(out)
 }
 
 // checkLocal checks this node, or a copy of another node's files.

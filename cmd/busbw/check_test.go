@@ -18,7 +18,7 @@ func checkLog(t *testing.T, text string) (found []reports.Finding, table string)
 		t.Fatalf("%s: %v", text, err)
 	}
 	var out bytes.Buffer
-	if err := f.print(&out, found); err != nil {
+	if err := f.writeTable(&out, found); err != nil {
 		t.Fatal(err)
 	}
 	return found, strings.Join(strings.Fields(out.String()), " ")

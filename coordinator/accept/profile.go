@@ -60,8 +60,9 @@ type GPUs struct {
 // NICs describes the NICs of a node that carry collectives.
 type NICs struct {
 	Count  int     `yaml:"count"`
-	Gbps   float64 `yaml:"gbps"` // per port, Gb/s
-	Link   string  `yaml:"link"` // "InfiniBand", "Ethernet", or "" for either
+	Gbps   float64 `yaml:"gbps"`             // per port, Gb/s
+	Link   string  `yaml:"link"`             // "InfiniBand", "Ethernet", or "" for either
+	Fabric string  `yaml:"fabric,omitempty"` // for predictions, as nic.fabric of busbw plan; "": it follows from Link
 	Source string  `yaml:"source"`
 }
 

@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"cmp"
 	"slices"
 
 	"busbw/reports"
@@ -20,8 +21,9 @@ const (
 
 // NodeStatus is the status of a node, under the full name of its worker.
 type NodeStatus struct {
-	Node   string
-	Status Status
+	Node   string `json:"node,omitempty"`
+	Status Status `json:"status"`
+	Reason string `json:"reason,omitempty"` // set by CheckStatuses
 }
 
 // Statuses returns each node name once. If workers share a name, the worst counts.
@@ -35,7 +37,7 @@ func (r *Report) Statuses() (out []NodeStatus) {
 		switch {
 		case !seen:
 			index[n.Node] = len(out)
-			out = append(out, NodeStatus{n.Node, status})
+			out = append(out, NodeStatus{Node: n.Node, Status: status})
 		case slices.Index(order, status) > slices.Index(order, out[at].Status):
 			out[at].Status = status
 		}
@@ -43,42 +45,12 @@ func (r *Report) Statuses() (out []NodeStatus) {
 	return out
 }
 
-// A failureKind groups finding ids by what else than the node can make them fail.
-type failureKind int
-
-const (
-	ofNode      failureKind = iota // the node reports it about itself
-	ofFabric                       // a switch or the subnet manager causes it on many nodes at once
-	ofInventory                    // the node has less than the profile lists
-	ofSpeed                        // it depends on the profile, the fabric, and what the worker may use
-	ofWorker                       // the worker is missing, or lacks a library or a permission
-	ofAnyNode                      // healthy nodes have it too: an extra NIC, a replaced cable, a killed process
-)
-
-func kindOf(id string) failureKind {
-	switch id {
-	case findingid.RDMAPortState, findingid.RDMAPKey, findingid.RDMAGID, findingid.RDMAGIDIndex, findingid.RDMACounters,
-		findingid.GPUFabric:
-		return ofFabric
-	case findingid.Hardware, findingid.RDMAPortRate, findingid.GPUCount:
-		return ofInventory
-	case findingid.GPUDirect, findingid.NICLoopback, findingid.GPUCopy, findingid.GPUPeerCopy, findingid.Pairs, findingid.NodeSpeed,
-		findingid.BlockSpeed, findingid.Limit, findingid.Soak, findingid.GPUCompute:
-		return ofSpeed
-	case findingid.Member, findingid.NodeAnswer, findingid.NodesDistinct, findingid.Memlock, findingid.MemlockRegister, findingid.Shm:
-		return ofWorker
-	case findingid.Launch, findingid.NodesEqual, findingid.KernelModule, findingid.KernelHung:
-		return ofAnyNode
-	}
-	return ofNode
-}
-
 // A symptom is a failure that may have one cause on all nodes that show it. For ports, the state is part of it.
 type symptom struct{ id, state string }
 
 func symptomOf(f *reports.Finding) symptom {
 	if f.ID == findingid.RDMAPortState {
-		return symptom{f.ID, f.Got}
+		return symptom{f.ID, cmp.Or(f.State, f.Got)} // workers of earlier releases send no state
 	}
 	return symptom{id: f.ID}
 }
@@ -112,10 +84,13 @@ type census struct {
 	central      map[symptom]bool // of the fabric: most nodes have it, on the same port
 	slowSwitches map[string]bool  // subjects of findings that the nodes of a leaf share
 	fit          map[string]fit
+	hasProfile   bool
+	ids          findingid.Index
 }
 
 func (r *Report) takeCensus() *census {
 	c := &census{central: map[symptom]bool{}, slowSwitches: map[string]bool{}, fit: r.fit}
+	c.hasProfile, c.ids = r.Profile != "", findingid.NewIndex()
 	// Whether the devices were tested is judged for each node, by its fit.
 	c.complete = !slices.ContainsFunc(r.Stages, func(s Stage) bool { return !s.Ran && !s.NA && s.Name != DeviceStage })
 	type place struct {
@@ -129,7 +104,7 @@ func (r *Report) takeCensus() *census {
 			if f := &n.Findings[i]; f.Verdict == reports.Fail {
 				p := place{symptom: symptomOf(f)}
 				if f.ID == findingid.RDMAPortState {
-					p.port = f.Subject
+					p.port = cmp.Or(f.Device.String(), f.Subject)
 				}
 				places[p] += bit(!at[p])
 				failed[f.ID], at[p] = true, true
@@ -166,45 +141,10 @@ func (c *census) status(n *NodeReport) Status {
 	if (n.Verdict == reports.Pass || n.Verdict == reports.Warn) && c.fit[n.Node] == measurable && c.complete {
 		return Passed
 	}
-	for i := range n.Findings {
-		if f := &n.Findings[i]; f.Verdict == reports.Fail && c.isOwnFault(n, f) {
-			return Failed
-		}
+	if c.ownFault(n) != nil {
+		return Failed
 	}
 	return Unverified
-}
-
-// isOwnFault reports whether only the node can explain the failure f.
-func (c *census) isOwnFault(n *NodeReport, f *reports.Finding) bool {
-	fit := c.fit[n.Node]
-	switch kindOf(f.ID) {
-	case ofNode:
-		if f.ID == findingid.GPUDriver && fit != unusableDevices { // any container with other libraries makes the driver complain
-			return false
-		}
-		alike := c.tested.failures[f.ID]
-		return alike == 1 || alike < c.tested.nodes // what all nodes have comes from their image or firmware
-	case ofFabric:
-		// A job's counters also rise when its peer fails.
-		return !c.central[symptomOf(f)] && (f.ID != findingid.RDMACounters || !slices.ContainsFunc(n.Findings, isBusy))
-	case ofInventory:
-		return fit != otherType && c.ofType.isRare(f.ID)
-	case ofSpeed:
-		return fit == measurable && c.anyPassed && c.measured.isRare(f.ID) && !slices.ContainsFunc(n.Findings, distortsTests) &&
-			(f.ID != findingid.Pairs || !c.slowSwitches[f.Subject])
-	case ofWorker, ofAnyNode:
-	}
-	return false
-}
-
-// isBusy reports whether a finding says that other processes use a GPU.
-func isBusy(f reports.Finding) bool {
-	return f.ID == findingid.GPUProcesses && f.Verdict == reports.Warn
-}
-
-// distortsTests reports whether a finding explains why a healthy node would miss its limits.
-func distortsTests(f reports.Finding) bool {
-	return isBusy(f) || f.Verdict == reports.Fail && kindOf(f.ID) == ofWorker
 }
 
 // fit is how far the tests apply to a node.

@@ -283,4 +283,12 @@ func TestFabricOfAProfile(t *testing.T) {
 			t.Errorf("%s: %+v, %v; expected the fabric %s", name, c, err, want)
 		}
 	}
+	p, err := accept.Builtin("aws-p5-efa")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.Name = "site-p5"
+	if c, err := FromProfile(p); err != nil || c.NIC.Fabric != "efa" {
+		t.Errorf("a renamed profile: %+v, %v", c, err)
+	}
 }

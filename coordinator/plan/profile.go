@@ -3,9 +3,7 @@ package plan
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strings"
-	"unicode"
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/plan/ncclmodel"
@@ -38,7 +36,9 @@ func FromProfile(p *accept.Profile) (*Cluster, error) {
 	if n := p.NICs; n != nil {
 		c.Nodes, c.NICs, c.NIC.GBps = profileDomains*domainNodes, portsOf(p), exact(n.Gbps/8)
 		switch {
-		case hasWord(p.Name, string(ncclmodel.EFA)): // its ports have no link layer that a profile could name
+		case n.Fabric != "":
+			c.NIC.Fabric = n.Fabric
+		case isReleasedEFAProfile(p):
 			c.NIC.Fabric = string(ncclmodel.EFA)
 		case strings.EqualFold(n.Link, "InfiniBand"):
 			c.NIC.Fabric = string(ncclmodel.InfiniBand)
@@ -50,11 +50,6 @@ func FromProfile(p *accept.Profile) (*Cluster, error) {
 		return nil, fmt.Errorf("%w: profile %s: %w", ErrDescription, p.Name, err)
 	}
 	return c, nil
-}
-
-// hasWord reports whether a word stands in a name, between other characters than letters.
-func hasWord(name, word string) bool {
-	return slices.Contains(strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return !unicode.IsLetter(r) }), word)
 }
 
 // portsOf returns the ports of a node. A profile states the least number and the least rate that it accepts, but a

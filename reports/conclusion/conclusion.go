@@ -23,11 +23,15 @@ type Conclusion struct {
 	Change  string         `json:"change,omitempty"` // repeated measurements: what got slower, and since when
 	Note    string         `json:"note,omitempty"`   // a caveat that is neither a limit nor a finding
 	Next    string         `json:"next,omitempty"`   // a command or a manual step
+	Status  string         `json:"status,omitempty"` // checks: what a scheduler should do with the nodes
+
+	Slow bool `json:"-"` // something is slow, although no test failed
 }
 
 // Labels of the lines of a conclusion, as Rows returns them.
 const (
 	ResultLabel     = "result"
+	StatusLabel     = "status"
 	ValidationLabel = "validation"
 	SpeedLabel      = "speed"
 	LimitLabel      = "limit"
@@ -46,6 +50,7 @@ func (c *Conclusion) Rows() [][2]string {
 		}
 	}
 	add(ResultLabel, c.Nodes)
+	add(StatusLabel, c.Status)
 	add(ValidationLabel, c.Data)
 	add(SpeedLabel, c.Speed)
 	add(LimitLabel, c.Limit)

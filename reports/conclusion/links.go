@@ -48,7 +48,7 @@ func fromLinkTests(measurements []record.Measurement) Conclusion {
 			var suspect bool
 			c.Behind, suspect = findSlowLink(tests, median, format)
 			if suspect {
-				c.Next = NextPairs
+				c.Next, c.Slow = NextPairs, true
 			}
 		}
 	}

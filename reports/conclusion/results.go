@@ -56,7 +56,7 @@ func FromResults(results []record.Result) Conclusion {
 	case c.Verdict == record.Fail:
 		c.Next = NextResume
 	case slow || first.missesLineRate():
-		c.Next = NextPairs
+		c.Next, c.Slow = NextPairs, true
 	}
 	return c
 }

@@ -20,7 +20,7 @@ import (
 func TestChecksDoc(t *testing.T) {
 	const (
 		path   = "../../docs/checks.md"
-		header = "| id | meaning |\n|---|---|\n"
+		header = "| id | fault of | meaning |\n|---|---|---|\n"
 	)
 	page, err := os.ReadFile(path)
 	if err != nil {
@@ -32,7 +32,7 @@ func TestChecksDoc(t *testing.T) {
 	}
 	var rows []string
 	for _, e := range All() {
-		rows = append(rows, fmt.Sprintf("| `%s` | %s |\n", e.ID, e.Meaning))
+		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |\n", e.ID, e.Kind, e.Meaning))
 	}
 	want := strings.Join(rows, "")
 	if *goldentest.Update {
@@ -69,6 +69,9 @@ func TestListMatchesSource(t *testing.T) {
 	for _, e := range All() {
 		if listed[e.ID] || e.Meaning == "" {
 			t.Errorf("%q is listed twice, or has no meaning", e.ID)
+		}
+		if e.Kind == "" || e.Basis == "" {
+			t.Errorf("%q must declare its kind and basis", e.ID)
 		}
 		listed[e.ID] = true
 	}
@@ -136,7 +139,7 @@ func (s *source) add(file *ast.File) {
 		switch n := n.(type) {
 		case *ast.GenDecl:
 			for _, spec := range n.Specs {
-				if v, ok := spec.(*ast.ValueSpec); ok && n.Tok == token.CONST {
+				if v, ok := spec.(*ast.ValueSpec); ok && n.Tok == token.CONST && (pkg != "findingid" || v.Type == nil) { // ids are untyped
 					for i, value := range v.Values {
 						s.constants[pkg][v.Names[i].Name] = value
 					}

@@ -34,12 +34,22 @@ type Finding struct {
 	Remedy   string     `json:"remedy,omitempty"` // how to fix a warning or failure
 	Slot     *Slot      `json:"slot,omitempty"`   // set by the check pcie-link
 
+	// Findings of earlier releases have neither of these.
+	Device Device `json:"device,omitzero"` // the part that it is about; zero for the whole node
+	State  string `json:"state,omitempty"` // of a port, such as PortDown
+
 	Measured Measured `json:"-"` // for the table of nodes; zero unless a rate or latency was measured
 
 	// These shorten the summaries of the command that made the finding. They are not stored.
 	BareWant  string `json:"-"` // Want without its source; "" if it names none
 	WholeNode bool   `json:"-"` // Subject is Node itself
 }
+
+// States of a port on which decisions depend. The others are ARMED, ACTIVE and ACTIVE_DEFER.
+const (
+	PortDown = "DOWN"
+	PortInit = "INIT" // the link is up, and waits for the subnet manager
+)
 
 // ShortWant returns the expected value, without its source if that is known.
 func (f Finding) ShortWant() string { return cmp.Or(f.BareWant, f.Want) }

@@ -172,7 +172,7 @@ func newPage(results []record.Result, a *conclusion.Attachments) *page {
 	if len(plans) > 0 && len(results) == 0 && a.Empty() {
 		p.headPlans()
 	}
-	if p.Class == verdictClass(record.Pass) && c.Next == conclusion.NextPairs { // the data is right, but something is slow
+	if p.Class == verdictClass(record.Pass) && c.Slow {
 		p.Class = verdictClass(record.Warn)
 	}
 	p.Folded = len(p.Matrices)+len(p.Accept) > 0

@@ -16,6 +16,7 @@ import (
 	"busbw/rdma"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/node"
 )
@@ -180,6 +181,18 @@ func (s *snapshot) exists(name string) bool {
 
 func newFinding(id, subject string, v reports.Verdict, got string) reports.Finding {
 	return reports.Finding{ID: id, Subject: subject, Verdict: v, Got: got}
+}
+
+// about sets the device of findings.
+func about(d record.Device, fs []reports.Finding) []reports.Finding {
+	for i := range fs {
+		fs[i].Device = d
+	}
+	return fs
+}
+
+func portOf(h rdma.HCA, p rdma.Port) record.Device {
+	return record.Device{Name: h.Name, Port: p.Num, PCI: h.PCI}
 }
 
 func evidence(from, value string) []reports.Evidence {

@@ -10,6 +10,7 @@ import (
 
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/worker/capture"
 	"busbw/worker/judge"
 	"busbw/worker/node"
@@ -43,6 +44,9 @@ func checkGPUs(s *snapshot) []reports.Finding {
 		f := newFinding(findingid.GPUCount, "GPUs that the driver does not show", reports.Fail, strings.Join(lost, ", "))
 		f.Want, f.Remedy = "every GPU on the PCI bus", "check the kernel log for why the driver skipped it; reset the GPU or reboot"
 		f.Evidence = evidence("/"+pciDir, f.Got)
+		if len(lost) == 1 {
+			f.Device.PCI = lost[0]
+		}
 		out = append(out, f)
 	}
 	return out
@@ -140,14 +144,15 @@ func checkGPUDirect(s *snapshot) []reports.Finding {
 	for _, p := range probes {
 		x, yes := d, p.GPU != ""
 		x.Subject = fmt.Sprintf("%s port %d", p.HCA, p.Port)
+		port := record.Device{Name: p.HCA, Port: p.Port}
 		if noneRegistered { // not the fault of one port: report it once
-			x.Subject = "GPUDirect RDMA of all ports"
+			x.Subject, port = "GPUDirect RDMA of all ports", record.Device{}
 		}
 		x.Proved, x.Why, x.Obstacle = &yes, p.Why, p.Obstacle
 		if yes {
 			x.How = p.GPU
 		}
-		out = append(out, judge.GPUDirectRDMA(x)...)
+		out = append(out, about(port, judge.GPUDirectRDMA(x))...)
 		if noneRegistered {
 			break
 		}

@@ -11,6 +11,7 @@ import (
 
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/worker/judge"
 )
 
@@ -261,6 +262,7 @@ func checkNUMA(s *snapshot) []reports.Finding {
 		}
 		dir := "sys/class/infiniband/" + h.Name + "/device"
 		f := newFinding(findingid.NUMA, h.Name, reports.Pass, "one NUMA node")
+		f.Device = record.Device{Name: h.Name, PCI: h.PCI}
 		switch {
 		case nodes > 1 && h.NUMA == nil:
 			f.Verdict, f.Got, f.Want = reports.Warn, "its NUMA node is not reported", "the NUMA node of its socket"

@@ -122,7 +122,7 @@ func checkPKeys(s *snapshot) []reports.Finding {
 			for i, k := range p.PKeys {
 				t.Keys[i] = k
 			}
-			out = append(out, judge.PKeyTable(t)...)
+			out = append(out, about(portOf(h, p), judge.PKeyTable(t))...)
 		}
 	}
 	return out
@@ -138,7 +138,7 @@ func (s *snapshot) gidTables() []judge.GIDs {
 				out = append(out, judge.GIDs{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d",
 					h.Name, p.Num)), Node: s.Name,
 					Subject: fmt.Sprintf("%s port %d", h.Name, p.Num), Ethernet: p.LinkLayer == naming.Ethernet,
-					Rows: p.GIDs, Chosen: chosen})
+					Device: portOf(h, p), Rows: p.GIDs, Chosen: chosen})
 			}
 		}
 	}
@@ -148,7 +148,7 @@ func (s *snapshot) gidTables() []judge.GIDs {
 func checkGIDs(s *snapshot) []reports.Finding {
 	var out []reports.Finding
 	for _, t := range s.gidTables() {
-		out = append(out, judge.GIDTable(t)...)
+		out = append(out, about(t.Device, judge.GIDTable(t))...)
 	}
 	return append(out, judge.GIDAgreement(s.gidTables())...)
 }
@@ -171,7 +171,7 @@ func checkCounters(s *snapshot) []reports.Finding {
 			c := judge.Counters{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d/counters", h.Name, p.Num)),
 				Subject:  fmt.Sprintf("%s port %d", h.Name, p.Num),
 				Ethernet: p.LinkLayer == naming.Ethernet, Before: s.firstCounters[key], After: later[key], Interval: apart, Gbps: p.Gbps}
-			out = append(out, judge.CounterDeltas(c)...)
+			out = append(out, about(portOf(h, p), judge.CounterDeltas(c))...)
 		}
 	}
 	return out
@@ -196,7 +196,7 @@ func checkTemperatures(s *snapshot) []reports.Finding {
 				}
 				x := judge.Sensor{Origin: judge.Origin("/" + path.Join(at, name)),
 					Subject: strings.TrimSpace(d.Subject() + " " + cmp.Or(s.readValue(at, sensor+"_label"), sensor)),
-					C:       float64(now) / 1000}
+					Device:  d.Device(), C: float64(now) / 1000}
 				if limit, ok := s.readInt(at, sensor+"_crit"); ok && limit > 0 {
 					x.CriticalC = float64(limit) / 1000
 				}

@@ -7,12 +7,14 @@ import (
 	"busbw/rdma/naming"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // GIDs is the GID table of a port, without its empty entries.
 type GIDs struct {
 	Origin
 	Node, Subject string
+	Device        record.Device
 	Ethernet      bool
 	Rows          []rdma.GID
 	Chosen        int // the job's NCCL_IB_GID_INDEX; −1 if unknown

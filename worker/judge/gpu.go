@@ -8,11 +8,13 @@ import (
 
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // gpuFinding returns a passing finding about one GPU.
 func gpuFinding(id, node string, g reports.GPU) reports.Finding {
-	return reports.Finding{ID: id, Node: node, Subject: fmt.Sprintf("GPU %d", g.Index), Verdict: reports.Pass}
+	d := record.GPUDevice(g.Index, g.PCI)
+	return reports.Finding{ID: id, Node: node, Subject: d.Name, Device: d, Verdict: reports.Pass}
 }
 
 // GPUs checks that the GPUs of a node are of one model and that none seems to be missing. why is the reason if they

@@ -11,6 +11,7 @@ import (
 	"busbw/rdma/naming"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // Module describes a port and its cable, as mlxlink reports them.
@@ -341,6 +342,7 @@ func (m Module) judgeGauges(f *reports.Finding) {
 type Sensor struct {
 	Origin
 	Subject   string // "NIC 0000:3b:00.0 Module0"
+	Device    record.Device
 	C         float64
 	CriticalC float64 // 0 if unknown
 }
@@ -348,7 +350,7 @@ type Sensor struct {
 // Temperatures judges each sensor against its own critical temperature. A sensor without one is not judged.
 func Temperatures(ss []Sensor, node string) (out []reports.Finding) {
 	for _, s := range ss {
-		f := reports.Finding{ID: findingid.NICTemperature, Node: node, Subject: s.Subject, Verdict: reports.Pass,
+		f := reports.Finding{ID: findingid.NICTemperature, Node: node, Subject: s.Subject, Device: s.Device, Verdict: reports.Pass,
 			Got: formatNumber(s.C) + " °C", Evidence: []reports.Evidence{s.evidence("", formatNumber(s.C)+" °C")}}
 		const remedy = "check the airflow and the module (active cables and optics run hot); above its limit the NIC shuts the module down"
 		switch {

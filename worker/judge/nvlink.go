@@ -74,7 +74,7 @@ func NVLinks(gpus []reports.GPU, from Origin, node string, truncated map[int]boo
 	}
 	var out []reports.Finding
 	for _, g := range gpus {
-		f := reports.Finding{ID: findingid.GPUNVLink, Node: node, Subject: fmt.Sprintf("GPU %d", g.Index), Verdict: reports.Pass}
+		f := gpuFinding(findingid.GPUNVLink, node, g)
 		n, down := up(g)
 		wired, of, gbps, known := Wiring(g.Name)
 		f.Got = fmt.Sprintf("%d links up", n)

@@ -8,6 +8,7 @@ import (
 
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -40,6 +41,9 @@ type PCI struct {
 	Fatal, Correctable *uint64  // AER counts since boot
 	NonFatal           *uint64
 }
+
+// Device returns the device of findings.
+func (d PCI) Device() record.Device { return record.Device{PCI: d.Addr} }
 
 // Subject returns the name of the device in findings.
 func (d PCI) Subject() string {
@@ -140,7 +144,7 @@ func (d PCI) slotKey() string {
 }
 
 func linkFinding(d, above PCI) reports.Finding {
-	f := reports.Finding{ID: findingid.PCIeLink, Node: d.Node, Subject: d.Subject(), Verdict: reports.Pass}
+	f := reports.Finding{ID: findingid.PCIeLink, Node: d.Node, Subject: d.Subject(), Device: d.Device(), Verdict: reports.Pass}
 	f.Got, f.Want = formatLink(d.Speed, d.Width), formatLink(d.MaxSpeed, d.MaxWidth)
 	f.Evidence = append(f.Evidence, d.evidence("current_link_speed, current_link_width", f.Got),
 		d.evidence("max_link_speed, max_link_width", f.Want))
@@ -211,7 +215,7 @@ const (
 func ACSRedirects(bridges []PCI) []reports.Finding {
 	var out []reports.Finding
 	for _, b := range bridges {
-		f := reports.Finding{ID: findingid.PCIeACS, Node: b.Node, Subject: b.Subject(), Verdict: reports.Pass,
+		f := reports.Finding{ID: findingid.PCIeACS, Node: b.Node, Subject: b.Subject(), Device: b.Device(), Verdict: reports.Pass,
 			Want: "no redirection (ReqRedir, CmpltRedir, UpstreamFwd off)"}
 		switch {
 		case b.ACS == nil && b.ACSDenied:
@@ -260,7 +264,7 @@ func PCIeTransfers(devices []PCI) []reports.Finding {
 		if d.Kind != NIC && d.Kind != GPU {
 			continue
 		}
-		f := reports.Finding{ID: findingid.PCIeTransfers, Node: d.Node, Subject: d.Subject(), Verdict: reports.Pass,
+		f := reports.Finding{ID: findingid.PCIeTransfers, Node: d.Node, Subject: d.Subject(), Device: d.Device(), Verdict: reports.Pass,
 			Want: "payload of 256 B or the path's maximum, read request of at least 512 B, relaxed ordering on"}
 		if d.Payload == 0 || d.ReadReq == 0 {
 			f.Verdict, f.Got = reports.Unknown, "no permission to read its PCI capabilities"
@@ -300,12 +304,12 @@ func AERErrors(devices []PCI) []reports.Finding {
 	for _, d := range devices {
 		if d.Fatal == nil && d.NonFatal == nil && d.Correctable == nil {
 			if d.Kind == NIC || d.Kind == GPU {
-				out = append(out, reports.Finding{ID: findingid.PCIeAER, Node: d.Node, Subject: d.Subject(),
+				out = append(out, reports.Finding{ID: findingid.PCIeAER, Node: d.Node, Subject: d.Subject(), Device: d.Device(),
 					Verdict: reports.Unknown, Got: "no error counters: AER is disabled, or this is a virtual machine"})
 			}
 			continue
 		}
-		f := reports.Finding{ID: findingid.PCIeAER, Node: d.Node, Subject: d.Subject(), Verdict: reports.Pass,
+		f := reports.Finding{ID: findingid.PCIeAER, Node: d.Node, Subject: d.Subject(), Device: d.Device(), Verdict: reports.Pass,
 			Want: fmt.Sprintf("no uncorrected errors, at most %d corrected since boot", maxCorrectable)}
 		count := func(name string, v *uint64) uint64 {
 			if v == nil {

@@ -8,6 +8,7 @@ import (
 	"busbw/rdma/naming"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -36,6 +37,8 @@ type Port struct {
 // Subject returns the name of the port in findings.
 func (p Port) Subject() string { return fmt.Sprintf("%s port %d", p.Device, p.Num) }
 
+func (p Port) device() record.Device { return record.Device{Name: p.Device, Port: p.Num, PCI: p.PCI} }
+
 // Logical port states (InfiniBand specification 14.2.5.6, PortInfo).
 const (
 	stateUnknown = iota
@@ -59,7 +62,7 @@ const (
 
 // Names of the logical and physical port states.
 var (
-	stateNames     = []string{"unknown", "DOWN", "INIT", "ARMED", "ACTIVE", "ACTIVE_DEFER"}
+	stateNames     = []string{"unknown", record.PortDown, record.PortInit, "ARMED", "ACTIVE", "ACTIVE_DEFER"}
 	physStateNames = []string{"unknown", "Sleep", "Polling", "Disabled", "PortConfigurationTraining",
 		"LinkUp", "LinkErrorRecovery", "Phy Test"}
 )
@@ -141,6 +144,10 @@ func cardKey(p Port) string {
 func stateFinding(p Port) reports.Finding {
 	f := reports.Finding{ID: findingid.RDMAPortState, Node: p.Node, Subject: p.Subject(), Verdict: reports.Fail, Want: "ACTIVE, LinkUp"}
 	got := enumName(stateNames, p.State)
+	f.Device = p.device()
+	if p.State != stateUnknown {
+		f.State = got
+	}
 	if p.Phys != physUnknown {
 		got += ", " + enumName(physStateNames, p.Phys)
 	}

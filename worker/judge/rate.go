@@ -78,7 +78,7 @@ type peerRates struct {
 func (p Port) typeKey() string { return p.Layer + " " + p.Type + " " + p.Board }
 
 func rateFinding(p Port, want float64, peers *peerRates) reports.Finding {
-	f := reports.Finding{ID: findingid.RDMAPortRate, Node: p.Node, Subject: p.Subject(), Verdict: reports.Pass}
+	f := reports.Finding{ID: findingid.RDMAPortRate, Node: p.Node, Subject: p.Subject(), Device: p.device(), Verdict: reports.Pass}
 	if !p.isActive() {
 		f.Verdict, f.Got = reports.NA, "the port is not active, so its rate is stale"
 		if p.State == stateUnknown {
@@ -136,7 +136,7 @@ func rateFinding(p Port, want float64, peers *peerRates) reports.Finding {
 func MTUs(ports []Port) []reports.Finding {
 	var out []reports.Finding
 	for _, p := range ports {
-		f := reports.Finding{ID: findingid.RDMAMTU, Node: p.Node, Subject: p.Subject(), Verdict: reports.Pass, Want: "4096 B"}
+		f := reports.Finding{ID: findingid.RDMAMTU, Node: p.Node, Subject: p.Subject(), Device: p.device(), Verdict: reports.Pass, Want: "4096 B"}
 		mtu := p.MTU
 		switch {
 		case !p.isActive(), p.Switches:

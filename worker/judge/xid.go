@@ -8,6 +8,7 @@ import (
 
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // Xid is an error that the NVIDIA driver wrote to the kernel log.
@@ -72,7 +73,7 @@ func Xids(log []Xid, node string, from Origin) []reports.Finding {
 			continue
 		}
 		g := reports.Finding{ID: findingid.GPUXid, Node: node, Subject: "GPU " + cmp.Or(x.PCI, "at an unknown address"),
-			Verdict: reports.Warn, Want: "no Xid",
+			Device: record.Device{PCI: x.PCI}, Verdict: reports.Warn, Want: "no Xid",
 			Got: fmt.Sprintf("Xid %d × %d: unknown code", x.Code, count[k]), Remedy: "look it up in NVIDIA's Xid catalog",
 			Evidence: []reports.Evidence{from.evidence("", x.Line)}}
 		for _, c := range xidClasses {

@@ -114,7 +114,7 @@ func TestSlurmHealth(t *testing.T) {
 	clitest.WriteFile(t, filepath.Join(port, "state"), "4: ACTIVE")
 	clitest.WriteFile(t, filepath.Join(port, "phys_state"), "5: LinkUp")
 	clitest.WriteFile(t, filepath.Join(root, "proc/self/limits"), "Max locked memory         65536                65536                bytes\n")
-	if out, changed, status := slurmScript(t, check, "busbw-health.sh"); status != 0 || !strings.Contains(out, "memlock:") || changed != "" {
+	if out, changed, status := slurmScript(t, check, "busbw-health.sh"); status != 0 || !strings.Contains(out, "locked memory") || changed != "" {
 		t.Errorf("the script's own limit is low: exit %d: %s%s", status, out, changed)
 	}
 	clitest.WriteFile(t, filepath.Join(port, "state"), "2: INIT")
@@ -126,15 +126,9 @@ func TestSlurmHealth(t *testing.T) {
 		"[902.0] NVRM: API mismatch: the client has the version 535.1\n[903.0] watchdog: BUG: soft lockup - CPU#3 stuck for 22s!\n"
 	for text, want := range map[string]bool{harmless: false, harmless + "[904.0] EDAC MC0: 1 UE memory read error\n": true} {
 		clitest.WriteFile(t, log, text)
-		out, changed, _ := slurmScript(t, "exec "+clitest.Binary()+" check --from "+log, "busbw-health.sh")
+		out, changed, _ := slurmScript(t, "exec "+clitest.Binary()+` "$@" --from `+log, "busbw-health.sh")
 		if (changed != "") != want || want && !strings.Contains(changed, "uncorrected memory error") {
 			t.Errorf("kernel log %q: %s%s", text, out, changed)
-		}
-	}
-	const full = "echo 'fail     gpudirect: no GPU memory could be allocated'; exit 3"
-	for script, want := range map[string]bool{full: true, "echo 'warn     gpu-processes: GPU 0: in use'; " + full: false} {
-		if out, changed, _ := slurmScript(t, script, "busbw-health.sh"); (changed != "") != want {
-			t.Errorf("%s: %s%s", script, out, changed)
 		}
 	}
 	if out, changed, status := slurmScript(t, "exit 1", "busbw-health.sh"); status != 0 || !strings.Contains(out, "could not be checked") || changed != "" {

@@ -8,6 +8,7 @@ import (
 	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -19,6 +20,8 @@ var driverProgress = lazyregexp.New(`mlx5_core (\S+?):? .*(?:(firmware version|a
 
 // fallenOffBus matches Xid 79 without its number.
 var fallenOffBus = lazyregexp.New(`NVRM: .*GPU (?:at )?(?:PCI:)?([0-9a-fA-F:.]{7,}).* fallen off the bus`)
+
+var pciAddress = lazyregexp.New(`(?i)[0-9a-f]{4}:[0-9a-f]{2}:[0-9a-f]{2}(?:\.[0-7])?`)
 
 // kernelEvent is a known kernel message.
 type kernelEvent struct {
@@ -147,7 +150,7 @@ func Kernel(text, node string, from judge.Origin) (out []reports.Finding, releva
 			if count[k] == 1 {
 				first[k] = len(out)
 				out = append(out, reports.Finding{ID: e.id, Node: node, Subject: subject, Verdict: e.verdict, Got: e.meaning,
-					Remedy: e.remedy, Want: "none",
+					Remedy: e.remedy, Want: "none", Device: record.Device{PCI: strings.ToLower(pciAddress.FindString(subject))},
 					Evidence: []reports.Evidence{{From: string(from), Value: section.Shorten(line)}}})
 			}
 			break

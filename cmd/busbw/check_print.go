@@ -1,0 +1,90 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"busbw/coordinator/accept"
+	"busbw/reports"
+	"busbw/reports/textfmt"
+)
+
+// formats returns the output formats of busbw check.
+func (f *checkFlags) formats() reports.FormatList[[]reports.Finding] {
+	return reports.FormatList[[]reports.Finding]{
+		{Name: reports.TableFormat, Write: f.writeTable},
+		{Name: reports.JSONFormat, Write: writeCheckJSON},
+		{Name: reports.JUnitFormat, Write: func(w io.Writer, found []reports.Finding) error {
+			return reports.WriteFindings(w, reports.JUnitFormat, found)
+		}},
+		{Name: "status", Write: writeCheckStatuses},
+	}
+}
+
+// writeTable writes the findings and the conclusion. Without --all, it omits passes and checks that do not apply.
+func (f *checkFlags) writeTable(out io.Writer, found []reports.Finding) error {
+	shown := found
+	if !f.all {
+		shown = slices.DeleteFunc(slices.Clone(found), func(x reports.Finding) bool {
+			return x.Verdict == reports.Pass || x.Verdict == reports.NA
+		})
+	}
+	if err := reports.WriteFindings(out, reports.TableFormat, shown); err != nil {
+		return err
+	}
+	next := "" // shown if nothing failed
+	switch {
+	case len(f.cluster.join) > 0:
+		next = "busbw accept " + f.cluster.targetFlags()
+	case len(shown) < len(found):
+		next = "--all lists the other findings"
+	}
+	end := reports.ConcludeFindings(found, next)
+	end.Status = describeStatuses(accept.CheckStatuses(found))
+	return end.Write(out)
+}
+
+// describeStatuses returns the status of one node, or the nodes that have each status.
+func describeStatuses(all []accept.NodeStatus) string {
+	if len(all) == 1 {
+		return string(all[0].Status)
+	}
+	nodes := map[accept.Status][]string{}
+	for _, s := range all {
+		nodes[s.Status] = append(nodes[s.Status], s.Node)
+	}
+	var clauses []string
+	for _, status := range []accept.Status{accept.Failed, accept.Unverified, accept.Passed} {
+		if names := nodes[status]; len(names) > 0 {
+			clauses = append(clauses, fmt.Sprintf("%s: %s", status, textfmt.Hostlist(names)))
+		}
+	}
+	return strings.Join(clauses, "; ")
+}
+
+func writeCheckJSON(w io.Writer, found []reports.Finding) error {
+	enc := json.NewEncoder(w)
+	enc.SetIndent("", "  ")
+	enc.SetEscapeHTML(false)
+	return enc.Encode(struct {
+		Verdict  reports.Verdict     `json:"verdict"`
+		Statuses []accept.NodeStatus `json:"statuses,omitempty"`
+		Findings []reports.Finding   `json:"findings"`
+	}{reports.Worst(found), accept.CheckStatuses(found), append([]reports.Finding{}, found...)})
+}
+
+// writeCheckStatuses writes a line "STATUS NAME REASON" for each node. The name is one word, and "-" if there is none.
+func writeCheckStatuses(w io.Writer, found []reports.Finding) error {
+	for _, s := range accept.CheckStatuses(found) {
+		name := strings.Join(strings.Fields(textfmt.Printable(s.Node)), "_")
+		line := fmt.Sprint(s.Status, " ", cmp.Or(name, "-"), " ", textfmt.Printable(s.Reason))
+		if _, err := fmt.Fprintln(w, strings.TrimSpace(line)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
