@@ -5,6 +5,7 @@ package rdma
 import (
 	"errors"
 	"fmt"
+	"io"
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
@@ -77,45 +78,40 @@ func (b *Bundle) Connect(rank int, hello []byte) error {
 	return b.each(func(i int, l *Link) error { return l.Connect(rank, hello[i*len(hello)/n:(i+1)*len(hello)/n]) })
 }
 
-// Register registers host memory with all devices, or with none if one fails.
-func (b *Bundle) Register(mem []byte) error {
-	_, err := b.register(func(d *Device) (*Region, error) { return d.Register(mem) })
-	return err
+// Register registers host memory with all devices, or with none if one fails. The memory's owner closes the
+// registration before it unmaps the memory.
+func (b *Bundle) Register(mem []byte) (io.Closer, error) {
+	return b.register(func(d *Device) (*Region, error) { return d.Register(mem) })
 }
 
-// RegisterGPU is like Register for GPU memory; see Device.RegisterGPU. how is "" if a device rejected every method.
-func (b *Bundle) RegisterGPU(addr, size uint64, export func() (int, uint64, error)) (how string, tried []Attempt) {
-	how, _ = b.register(func(d *Device) (r *Region, err error) {
-		r, tried = d.RegisterGPU(addr, size, export)
-		if r == nil {
-			return nil, errors.ErrUnsupported // tried has the reasons
-		}
-		return r, nil
-	})
-	return how, tried
-}
-
-func (b *Bundle) register(with func(*Device) (*Region, error)) (how string, err error) {
-	var regions []*Region
-	for _, l := range b.links {
-		r, err := with(l.q.dev)
-		if err != nil {
-			for _, r := range regions {
-				err = errors.Join(err, r.Close())
-			}
-			return "", err
-		}
-		regions = append(regions, r)
-	}
-	for i, l := range b.links {
-		l.Use(regions[i])
+// RegisterGPU is like Register for GPU memory, and returns the method; see Device.RegisterGPU.
+func (b *Bundle) RegisterGPU(m GPUMemory) (how string, err error) {
+	regions, err := b.register(func(d *Device) (*Region, error) { return d.RegisterGPU(m) })
+	if err != nil {
+		return "", err
 	}
 	return regions[0].How, nil
 }
 
-// Forget undoes Register. No transfer may be using the memory.
-func (b *Bundle) Forget(mem []byte) error {
-	return b.each(func(_ int, l *Link) error { return l.Forget(mem) })
+func (b *Bundle) register(with func(*Device) (*Region, error)) (regions regionSet, err error) {
+	for _, l := range b.links {
+		r, err := l.use(with(l.q.dev))
+		if err != nil {
+			return nil, errors.Join(err, regions.Close())
+		}
+		regions = append(regions, r)
+	}
+	return regions, nil
+}
+
+// regionSet is regions that are closed together.
+type regionSet []*Region
+
+func (s regionSet) Close() (err error) {
+	for _, r := range s {
+		err = errors.Join(err, r.Close())
+	}
+	return err
 }
 
 // Attributes queries the queue pairs to a peer and returns their attributes per port.

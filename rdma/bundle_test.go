@@ -64,7 +64,9 @@ func bundles(t testing.TB, ranks, ports, qps int, cfg LinkConfig) []*Bundle {
 // registered returns memory that is registered with all devices of a bundle.
 func registered(t testing.TB, b *Bundle, n int) []byte {
 	mem, err := mapMemory(n)
-	must(t, errors.Join(err, b.Register(mem)))
+	must(t, err)
+	_, err = b.Register(mem)
+	must(t, err)
 	return mem
 }
 
@@ -132,4 +134,25 @@ func TestNoAllocationsOnFakeVerbs(t *testing.T) {
 			t.Errorf("%+v: %v allocations a message", l, n)
 		}
 	}
+}
+
+// Memory that overlaps a live region is refused, until that region is closed.
+func TestOverlapIsRefused(t *testing.T) {
+	if !onFakeVerbs(t, fourPorts()) {
+		return
+	}
+	b := bundles(t, 2, 2, 1, LinkConfig{})[0]
+	mem, err := mapMemory(4 << 12)
+	must(t, err)
+	first, err := b.Register(mem[1<<12 : 3<<12])
+	must(t, err)
+	for _, other := range [][]byte{mem, mem[:1<<12+1], mem[3<<12-1:], mem[2<<12:][:8]} {
+		if _, err := b.Register(other); !errors.Is(err, ErrOverlap) {
+			t.Errorf("%d bytes: %v", len(other), err)
+		}
+	}
+	next, err := b.Register(mem[3<<12:])
+	must(t, errors.Join(err, first.Close(), first.Close(), next.Close()))
+	_, err = b.Register(mem)
+	must(t, err)
 }

@@ -4,6 +4,7 @@ package rdma
 
 import (
 	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,10 +27,11 @@ func TestRegisterGPURefused(t *testing.T) {
 	if d.DMABuf() == nil {
 		t.Skipf("%s takes dma-bufs", d)
 	}
-	exported := false
-	region, tried := d.RegisterGPU(0x7f00deadb000, 4096, func() (int, uint64, error) { exported = true; return -1, 0, nil })
-	if region != nil || exported || len(tried) != 2 {
-		t.Fatalf("region %v, exported %t, tried %v", region, exported, tried)
+	var m unmappedMemory
+	region, err := d.RegisterGPU(&m)
+	tried, _ := errors.AsType[Refusal](err)
+	if region != nil || m.exported || len(tried) != 2 {
+		t.Fatalf("region %v, exported %t, %v", region, m.exported, err)
 	}
 	if tried[0].How != "dma-buf" || !errors.Is(tried[0].Err, syscall.EOPNOTSUPP) {
 		t.Errorf("dma-buf: %v", tried[0].Err)
@@ -222,4 +224,17 @@ func TestWithMaxInline(t *testing.T) {
 	if got, err := withMaxInline(device(-1)); got != nil || !errors.Is(err, syscall.EINVAL) {
 		t.Errorf("a device that refuses every size: %v, %v", got, err)
 	}
+}
+
+// unmappedMemory is GPU memory that no driver knows.
+type unmappedMemory struct{ exported bool }
+
+func (*unmappedMemory) Address() uint64    { return 0x7f00deadb000 }
+func (*unmappedMemory) Size() int64        { return 4096 }
+func (*unmappedMemory) PrepareRDMA() error { return nil }
+func (*unmappedMemory) Own(io.Closer)      {}
+
+func (m *unmappedMemory) Export() (int, uint64, error) {
+	m.exported = true
+	return -1, 0, nil
 }

@@ -3,6 +3,7 @@ package rdma
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"busbw/rdma/completion"
 )
@@ -135,8 +136,23 @@ func (a Attributes) String() string {
 	return s
 }
 
-// Attempt records one method of registering GPU memory and its result.
+// Attempt is a method of registering GPU memory, and why it failed.
 type Attempt struct {
 	How string
-	Err error // nil on success
+	Err error
 }
+
+// Refusal is the error if no method registers some GPU memory. Its data must then be staged in host memory.
+type Refusal []Attempt
+
+func (r Refusal) Error() string {
+	var all []string
+	for _, a := range r {
+		all = append(all, fmt.Sprintf("%s: %v", a.How, a.Err))
+	}
+	return strings.Join(all, "; ")
+}
+
+// ErrOverlap means that memory is registered with a link twice. Usually it was freed while it was registered, and its
+// address is in use again.
+var ErrOverlap = errors.New("it overlaps memory that is still registered")

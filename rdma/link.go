@@ -220,19 +220,27 @@ func (l *Link) Connect(rank int, hello []byte) error {
 }
 
 // Register registers host memory, so that spans in it are transferred without a copy. Peers can then write to all
-// of it, so register only the buffers of collectives. Close the link before unmapping the memory.
-func (l *Link) Register(mem []byte) error {
-	r, err := l.q.dev.Register(mem)
-	if err == nil {
-		l.Use(r)
-	}
-	return err
-}
+// of it, so register only the buffers of collectives. Close the region or the link before unmapping the memory.
+func (l *Link) Register(mem []byte) (*Region, error) { return l.use(l.q.dev.Register(mem)) }
 
-// Use is like Register for an existing region of the link's device, such as GPU memory. The link closes the region.
-func (l *Link) Use(r *Region) {
+// use adds a new region of the link's device. Regions are found by address, so one that overlaps another is closed.
+func (l *Link) use(r *Region, err error) (*Region, error) {
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(l.regions, r.overlaps) {
+		return nil, errors.Join(fmt.Errorf("rank %d: cannot use %d bytes at %#x: %w", l.cfg.Rank, r.Size, r.Addr, ErrOverlap), r.Close())
+	}
+	r.link = l
 	l.regions = append(l.regions, r)
 	l.gpu = l.gpu || r.gpu()
+	return r, nil
+}
+
+// forget undoes use.
+func (l *Link) forget(r *Region) {
+	l.regions = slices.DeleteFunc(l.regions, func(o *Region) bool { return o == r })
+	l.lastRegion, r.link = nil, nil
 }
 
 // onGPU returns the region of GPU memory that contains b, or nil.
@@ -244,18 +252,6 @@ func (l *Link) onGPU(b []byte) *Region {
 		return r
 	}
 	return nil
-}
-
-// Forget undoes Register. No transfer may be using the memory.
-func (l *Link) Forget(mem []byte) error {
-	a := address(mem)
-	i := slices.IndexFunc(l.regions, func(r *Region) bool { return r.Addr == a && r.Size == uint64(len(mem)) })
-	if i < 0 {
-		return fmt.Errorf("rank %d: %d bytes at %#x were not registered", l.cfg.Rank, len(mem), a)
-	}
-	r := l.regions[i]
-	l.regions, l.lastRegion = slices.Delete(l.regions, i, i+1), nil
-	return r.Close()
 }
 
 // region returns the registered region that contains a range, or nil.
@@ -310,9 +306,7 @@ func (l *Link) free() error {
 	if l.q != nil {
 		errs = append(errs, l.q.close())
 	}
-	for _, r := range l.regions {
-		errs = append(errs, r.Close())
-	}
+	errs = append(errs, regionSet(slices.Clone(l.regions)).Close())
 	for _, p := range l.peers {
 		errs = append(errs, p.inboxRegion.Close())
 	}

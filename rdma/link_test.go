@@ -98,7 +98,7 @@ func memory(t testing.TB, l *Link, n int) []byte {
 	t.Helper()
 	b, err := mapMemory(n)
 	if err == nil {
-		err = l.Register(b)
+		_, err = l.Register(b)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -20,6 +20,7 @@ type Region struct {
 	How        string // inHost, "dma-buf" or "peer memory"
 	LKey, RKey uint32
 	mr         *C.struct_rv_mr
+	link       *Link // that uses it, or nil
 }
 
 // inHost is Region.How for host memory.
@@ -72,30 +73,33 @@ func newRegion(mr *C.struct_rv_mr, addr, size uint64, how string) *Region {
 	return &Region{Addr: addr, Size: size, How: how, LKey: uint32(mr.lkey), RKey: uint32(mr.rkey), mr: mr}
 }
 
-// RegisterGPU registers GPU memory. It first tries the dma-buf that export returns, unless export is nil, and then
-// the address, which needs nvidia_peermem. It returns every attempt. If none succeeds, the region is nil and the
-// data must be staged in host memory.
-func (d *Device) RegisterGPU(addr, size uint64, export func() (fd int, offset uint64, err error)) (*Region, []Attempt) {
-	var tried []Attempt
-	if export != nil {
-		r, err := d.registerDMABuf(addr, size, export)
-		tried = append(tried, Attempt{"dma-buf", err})
-		if err == nil {
-			return r, tried
+// RegisterGPU registers GPU memory, which owns the region. It first tries a dma-buf, and then the address, which
+// needs nvidia_peermem. If neither works, the error is a Refusal.
+func (d *Device) RegisterGPU(m GPUMemory) (*Region, error) {
+	if err := m.PrepareRDMA(); err != nil {
+		return nil, Refusal{{"GPU driver", err}}
+	}
+	r, asDMABuf := d.registerDMABuf(m)
+	if asDMABuf != nil {
+		var err error
+		r, err = d.register(m.Address(), uint64(m.Size()), "peer memory")
+		if errors.Is(err, syscall.EFAULT) || errors.Is(err, syscall.EINVAL) {
+			err = fmt.Errorf("%w (nvidia_peermem is not loaded)", err)
+		}
+		if err != nil {
+			return nil, Refusal{{"dma-buf", asDMABuf}, {"peer memory", err}}
 		}
 	}
-	r, err := d.register(addr, size, "peer memory")
-	if errors.Is(err, syscall.EFAULT) || errors.Is(err, syscall.EINVAL) {
-		err = fmt.Errorf("%w (nvidia_peermem is not loaded)", err)
-	}
-	return r, append(tried, Attempt{"peer memory", err})
+	m.Own(r)
+	return r, nil
 }
 
-func (d *Device) registerDMABuf(addr, size uint64, export func() (int, uint64, error)) (*Region, error) {
+func (d *Device) registerDMABuf(m GPUMemory) (*Region, error) {
+	addr, size := m.Address(), uint64(m.Size())
 	if err := d.DMABuf(); err != nil {
 		return nil, err
 	}
-	fd, offset, err := export()
+	fd, offset, err := m.Export()
 	if err != nil {
 		return nil, fmt.Errorf("the GPU driver cannot export a dma-buf: %w", err)
 	}
@@ -127,10 +131,13 @@ func (d *Device) DMABuf() error {
 	return fmt.Errorf("%s: no dma-buf: %w", d.Rail, err)
 }
 
-// Close deregisters the region.
+// Close deregisters the region, and removes it from its link. No transfer may be using it. Later calls do nothing.
 func (r *Region) Close() error {
 	if r.mr == nil {
 		return nil
+	}
+	if r.link != nil {
+		r.link.forget(r)
 	}
 	n := C.rv_dereg(r.mr)
 	r.mr = nil
@@ -144,6 +151,8 @@ func (r *Region) Close() error {
 func (r *Region) contains(addr, n uint64) bool {
 	return addr-r.Addr < r.Size && n <= r.Size-(addr-r.Addr)
 }
+
+func (r *Region) overlaps(o *Region) bool { return r.Addr < o.Addr+o.Size && o.Addr < r.Addr+r.Size }
 
 // rlimitMemlock is RLIMIT_MEMLOCK (asm-generic/resource.h).
 const rlimitMemlock = 8

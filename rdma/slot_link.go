@@ -4,6 +4,7 @@ package rdma
 
 import (
 	"fmt"
+	"io"
 	"time"
 
 	"busbw/collectives"
@@ -55,10 +56,7 @@ func (b *Bundle) Slots(memory []byte, bytes, count int) (*SlotLink, error) {
 }
 
 // Register registers host memory that pieces are sent from.
-func (s *SlotLink) Register(memory []byte) error { return s.b.Register(memory) }
-
-// Forget undoes Register.
-func (s *SlotLink) Forget(memory []byte) error { return s.b.Forget(memory) }
+func (s *SlotLink) Register(memory []byte) (io.Closer, error) { return s.b.Register(memory) }
 
 // Reads reports whether p is GPU memory that the ports can read.
 func (s *SlotLink) Reads(p []byte) bool { return s.b.links[0].onGPU(p) != nil }

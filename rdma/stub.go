@@ -4,6 +4,7 @@ package rdma
 
 import (
 	"fmt"
+	"io"
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
@@ -50,9 +51,7 @@ func (r *Region) Close() error                            { return nil }
 func NewLink(*Device, LinkConfig) (*Link, error)          { return nil, Available() }
 func (l *Link) Hello(int) ([]byte, error)                 { return nil, Available() }
 func (l *Link) Connect(int, []byte) error                 { return Available() }
-func (l *Link) Register([]byte) error                     { return Available() }
-func (l *Link) Use(*Region)                               {}
-func (l *Link) Forget([]byte) error                       { return Available() }
+func (l *Link) Register([]byte) (*Region, error)          { return nil, Available() }
 func (l *Link) Attributes(int) ([]Attributes, error)      { return nil, Available() }
 func (l *Link) Send(int, []byte) error                    { return Available() }
 func (l *Link) WaitSent(int, uint64) error                { return Available() }
@@ -64,9 +63,7 @@ func (l *Link) Close() error                              { return nil }
 
 func (l *Link) Reduce(int, []byte, []byte, *reduce.Kernels) error { return Available() }
 
-func (d *Device) RegisterGPU(uint64, uint64, func() (int, uint64, error)) (*Region, []Attempt) {
-	return nil, []Attempt{{"any", Available()}}
-}
+func (d *Device) RegisterGPU(GPUMemory) (*Region, error) { return nil, Available() }
 
 func NewPair(*Device, PairConfig) (*Pair, error)  { return nil, Available() }
 func (p *Pair) Buffers() (source, target []byte)  { return nil, nil }
@@ -85,8 +82,7 @@ func NewBundle([]*Device, LinkConfig) (*Bundle, error)   { return nil, Available
 func (b *Bundle) Link() collectives.Link                 { return nil }
 func (b *Bundle) Hello(int) ([]byte, error)              { return nil, Available() }
 func (b *Bundle) Connect(int, []byte) error              { return Available() }
-func (b *Bundle) Register([]byte) error                  { return Available() }
-func (b *Bundle) Forget([]byte) error                    { return Available() }
+func (b *Bundle) Register([]byte) (io.Closer, error)     { return nil, Available() }
 func (b *Bundle) Attributes(int) ([][]Attributes, error) { return nil, Available() }
 func (b *Bundle) Drain() error                           { return nil }
 func (b *Bundle) Close() error                           { return nil }
@@ -95,8 +91,7 @@ func (b *Bundle) Close() error                           { return nil }
 type SlotLink struct{ collectives.Link }
 
 func (b *Bundle) Slots([]byte, int, int) (*SlotLink, error) { return nil, Available() }
-func (s *SlotLink) Register([]byte) error                   { return Available() }
-func (s *SlotLink) Forget([]byte) error                     { return Available() }
+func (s *SlotLink) Register([]byte) (io.Closer, error)      { return nil, Available() }
 func (s *SlotLink) Reads([]byte) bool                       { return false }
 func (s *SlotLink) WritesGPU(int) bool                      { return false }
 func (s *SlotLink) PieceBytes(int) (int, error)             { return 0, Available() }
@@ -106,6 +101,4 @@ func (s *SlotLink) Take(int, int) ([]byte, error)           { return nil, Availa
 func (s *SlotLink) Release(int) error                       { return Available() }
 func (s *SlotLink) Pause(int) error                         { return Available() }
 
-func (b *Bundle) RegisterGPU(uint64, uint64, func() (int, uint64, error)) (string, []Attempt) {
-	return "", []Attempt{{"any", Available()}}
-}
+func (b *Bundle) RegisterGPU(GPUMemory) (string, error) { return "", Available() }

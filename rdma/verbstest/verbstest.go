@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+
+	"busbw/worker/gpu/gputest"
 )
 
 // built holds the directory of the library, which is built at most once per process.
@@ -30,6 +32,7 @@ func Library(t testing.TB, rdmaDir string) string {
 		t.Fatal(built.err)
 	}
 	dir := t.TempDir()
+	gputest.Watch(t, dir)
 	if err := os.Symlink(filepath.Join(built.dir, library), filepath.Join(dir, library)); err != nil {
 		t.Fatal(err)
 	}

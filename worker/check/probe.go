@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -75,7 +74,7 @@ func PrintProbes(out io.Writer) error {
 
 // gpuMemory is the GPU memory that is registered with each port, or the reason why there is none.
 type gpuMemory struct {
-	node.GPURange
+	rdma.GPUMemory
 	free     func() error
 	obstacle judge.Obstacle
 	why      string
@@ -100,7 +99,7 @@ func allocateGPUMemory() gpuMemory {
 	if err != nil {
 		return gpuMemory{obstacle: judge.CUDAFailed, why: err.Error()}
 	}
-	return gpuMemory{GPURange: mem, free: free}
+	return gpuMemory{GPUMemory: mem, free: free}
 }
 
 func probePort(r rdma.Rail, set rdma.Settings, host []byte, mem gpuMemory) Probe {
@@ -125,17 +124,12 @@ func probePort(r rdma.Rail, set rdma.Settings, host []byte, mem gpuMemory) Probe
 	if p.Obstacle != "" {
 		return p
 	}
-	region, tried := d.RegisterGPU(mem.Address(), uint64(mem.Size()), mem.Export)
-	if region != nil {
-		p.GPU = region.How
-		region.Close()
+	if region, err = d.RegisterGPU(mem.GPUMemory); err != nil {
+		p.Why = err.Error()
 		return p
 	}
-	var all []string
-	for _, a := range tried {
-		all = append(all, fmt.Sprintf("%s: %v", a.How, a.Err))
-	}
-	p.Why = strings.Join(all, "; ")
+	p.GPU = region.How
+	region.Close()
 	return p
 }
 

@@ -6,7 +6,9 @@ package gpu
 import "C"
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"unsafe"
 )
 
@@ -101,6 +103,7 @@ type Memory struct {
 	size    int64
 	host    bool
 	release func() error // frees memory that another library allocated
+	owned   []io.Closer  // its registrations
 }
 
 // Alloc allocates device memory, aligned to 256 bytes or better.
@@ -144,10 +147,35 @@ func (m *Memory) Holds(b []byte) bool {
 	return m.p != nil && at >= from && at-from < uintptr(m.size)
 }
 
-// Free frees the memory. No queued work may still use it.
+// Own hands a registration of the memory over to it.
+func (m *Memory) Own(registration io.Closer) { m.owned = append(m.owned, registration) }
+
+// Register registers pinned host memory with a transport, and owns the registration.
+func (m *Memory) Register(with func([]byte) (io.Closer, error)) error {
+	registration, err := with(m.Span(0, m.size))
+	if err == nil && registration != nil {
+		m.Own(registration)
+	}
+	return err
+}
+
+// Deregister closes the memory's registrations. No transfer may be using them.
+func (m *Memory) Deregister() (err error) {
+	for _, r := range m.owned {
+		err = errors.Join(err, r.Close())
+	}
+	m.owned = nil
+	return err
+}
+
+// Free deregisters and frees the memory. No queued work may still use it.
 func (m *Memory) Free() error {
 	if m == nil || m.p == nil {
 		return nil
+	}
+	if err := m.Deregister(); err != nil {
+		m.p = nil // leaked: memory that is still registered must not be reused
+		return err
 	}
 	p := m.p
 	m.p = nil
@@ -160,11 +188,16 @@ func (m *Memory) Free() error {
 	return m.g.check("free memory", C.gpu_free(m.g.ctx, p))
 }
 
-// Export returns a dma-buf for a NIC to register, and the memory's offset in it. The caller closes fd. It also
-// makes the driver's copies of this memory synchronous, so that they are ordered before the NIC's accesses.
+// PrepareRDMA makes the driver's synchronous copies of this memory complete before they return. Every kind of
+// registration needs that (GPUDirect RDMA guide, Pinning GPU Memory).
+func (m *Memory) PrepareRDMA() error {
+	return m.g.check("order memory operations", C.gpu_sync_memops(m.g.ctx, m.p))
+}
+
+// Export returns a dma-buf for a NIC to register, and the memory's offset in it. The caller closes fd.
 func (m *Memory) Export() (fd int, off uint64, err error) {
-	if err := m.g.check("order memory operations", C.gpu_sync_memops(m.g.ctx, m.p)); err != nil {
-		return -1, 0, err
+	if !m.g.DMABuf {
+		return -1, 0, fmt.Errorf("%s reports no support (it needs NVIDIA's open kernel modules)", m.g.Info)
 	}
 	f, o := C.int(-1), C.uint64_t(0)
 	err = m.g.check("export a dma-buf", C.gpu_dma_buf(m.g.ctx, m.p, C.size_t(m.size), &f, &o))

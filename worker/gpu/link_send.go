@@ -34,10 +34,8 @@ func (q *sendQueue) heldByGPU(compute *timeline) bool {
 }
 
 // disconnect forgets a transport that has sent everything.
-func (p *peer) disconnect() (err error) {
-	if p.staging != nil {
-		err = errors.Join(p.via.Forget(p.staging.Span(0, p.staging.Size())), p.staging.Free())
-	}
+func (p *peer) disconnect() error {
+	err := p.staging.Free()
 	*p = peer{rank: p.rank, sendQueue: sendQueue{covered: p.covered + uint64(len(p.ends.waiting()))}}
 	return err
 }
@@ -146,7 +144,7 @@ func (l *Link) stage(p *peer, piece []byte) error {
 		if err != nil {
 			return err
 		}
-		if err := p.via.Register(m.Span(0, m.Size())); err != nil {
+		if err := m.Register(p.via.Register); err != nil {
 			return errors.Join(err, m.Free())
 		}
 		p.staging = m

@@ -4,6 +4,7 @@ package gpu
 
 import (
 	"fmt"
+	"io"
 	"time"
 	"unsafe"
 
@@ -54,6 +55,9 @@ func (q *RankContext) Put(_, _ []byte) error                          { return e
 func (m *Memory) Holds([]byte) bool                                   { return false }
 func (m *Memory) Address() uint64                                     { return 0 }
 func (m *Memory) Size() int64                                         { return 0 }
+func (m *Memory) PrepareRDMA() error                                  { return errNone }
+func (m *Memory) Own(io.Closer)                                       {}
+func (m *Memory) Deregister() error                                   { return errNone }
 func (m *Memory) Export() (int, uint64, error)                        { return -1, 0, errNone }
 func (q *RankContext) Fill([]byte, []byte) error                      { return errNone }
 func (q *RankContext) Mark(int32) error                               { return errNone }
@@ -84,6 +88,8 @@ func (q *RankContext) Pass(_, _ []unsafe.Pointer, _ int64, _ *reduce.Kernels, _ 
 func (l *Link) Reduce(int, []byte, []byte, *reduce.Kernels) error { return errNone }
 
 func NewLink(*RankContext, int, *Exchange, []int) (*Link, error) { return nil, errNone }
+
+func (m *Memory) Register(func([]byte) (io.Closer, error)) error { return errNone }
 
 // Adopt is never reached.
 func (q *RankContext) Adopt(unsafe.Pointer, int64, func() error) *Memory { return nil }

@@ -1,5 +1,7 @@
 package gpu
 
+import "io"
+
 // Transport carries pieces of GPU buffers between two ranks that have no peer access: over queue pairs
 // (rdma.SlotLink), over TCP, or within a process. Only Recv and Pause wait. One goroutine uses it.
 type Transport interface {
@@ -9,8 +11,8 @@ type Transport interface {
 	Reads(p []byte) bool
 	// WritesGPU reports whether pieces for the peer arrive in its GPU's memory.
 	WritesGPU(peer int) bool
-	Register(host []byte) error
-	Forget(host []byte) error
+	// Register returns the registration, or nil if the transport needs none.
+	Register(host []byte) (io.Closer, error)
 
 	// Post queues a piece, and Send a span of any host memory. Sent counts those of both that may be rewritten.
 	Post(peer int, piece []byte) error

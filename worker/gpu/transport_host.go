@@ -4,6 +4,7 @@ package gpu
 
 import (
 	"fmt"
+	"io"
 	"runtime"
 	"sync"
 	"syscall"
@@ -18,8 +19,8 @@ type hostOnly struct{ pieceBytes int }
 func (h hostOnly) PieceBytes(int) (int, error) { return h.pieceBytes, nil }
 func (hostOnly) Reads([]byte) bool             { return false }
 func (hostOnly) WritesGPU(int) bool            { return false }
-func (hostOnly) Register([]byte) error         { return nil }
-func (hostOnly) Forget([]byte) error           { return nil }
+
+func (hostOnly) Register([]byte) (io.Closer, error) { return nil, nil }
 
 // Exchange connects the ranks of one process that have no peer access. A receiver's GPU reads
 // each piece from the sender's staging buffer.

@@ -3,6 +3,7 @@
 package gpu
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -54,10 +55,8 @@ type verbsRank struct {
 }
 
 func (r *verbsRank) register(m *Memory) error {
-	if how, tried := r.bundle.RegisterGPU(m.Address(), uint64(m.Size()), m.Export); how == "" {
-		return fmt.Errorf("GPU memory is not registered: %v", tried)
-	}
-	return nil
+	_, err := r.bundle.RegisterGPU(m)
+	return err
 }
 
 func (r *verbsRank) Alloc(n int64) ([]byte, error) {
@@ -66,13 +65,6 @@ func (r *verbsRank) Alloc(n int64) ([]byte, error) {
 		err = r.register(r.spans[&span[0]])
 	}
 	return span, err
-}
-
-func (r *verbsRank) Free(span []byte) (err error) {
-	if r.node.reads {
-		err = r.bundle.Forget(span)
-	}
-	return errors.Join(err, r.store.Free(span))
 }
 
 func (r *verbsRank) After(other collectives.Device, step int32) error {
@@ -122,7 +114,7 @@ func newVerbsCluster(t *testing.T, nodes []verbsNode, perNode, ports int, env ma
 			ok(t, errors.Join(err, r.register(slots)))
 		} else {
 			slots, err = q.Device.AllocHost(size)
-			ok(t, errors.Join(err, r.bundle.Register(slots.Span(0, size))))
+			ok(t, errors.Join(err, slots.Register(r.bundle.Register)))
 		}
 		net, err := r.bundle.Slots(slots.Span(0, size), r.node.slots.Bytes, r.node.slots.Count)
 		ok(t, err)
@@ -130,6 +122,10 @@ func newVerbsCluster(t *testing.T, nodes []verbsNode, perNode, ports int, env ma
 		ok(t, errors.Join(err, r.link.Over(net)))
 		r.wire = collectives.NewWire(r.link, n)
 		c.ranks = append(c.ranks, r)
+		t.Cleanup(func() {
+			c.abort.Set(context.Canceled) // so that no link waits for a peer that is closed
+			ok(t, errors.Join(r.bundle.Close(), r.link.Close()))
+		})
 	}
 	for me, r := range c.ranks {
 		for _, p := range peers[me] {

@@ -5,14 +5,13 @@ package node
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"busbw/rdma"
 	"busbw/worker/gpu"
 )
 
-// GPUMemory allocates memory on a GPU and returns it with a function that frees it.
-func GPUMemory(ordinal int, size int64) (mem GPURange, free func() error, err error) {
+// GPUMemory allocates memory on a GPU and returns it with a function that deregisters and frees it.
+func GPUMemory(ordinal int, size int64) (mem rdma.GPUMemory, free func() error, err error) {
 	d, err := gpu.Open()
 	if err != nil {
 		return nil, nil, err
@@ -34,13 +33,9 @@ func RegisterGPU(d *rdma.Device, ordinal int, size int64) (*rdma.Region, func() 
 	if err != nil {
 		return nil, nil, err
 	}
-	region, tried := d.RegisterGPU(m.Address(), uint64(m.Size()), m.Export)
-	if region == nil {
-		var all []string
-		for _, a := range tried {
-			all = append(all, fmt.Sprintf("%s: %v", a.How, a.Err))
-		}
-		return nil, nil, errors.Join(fmt.Errorf("GPU memory cannot be registered: %s", strings.Join(all, "; ")), free())
+	region, err := d.RegisterGPU(m)
+	if err != nil {
+		return nil, nil, errors.Join(fmt.Errorf("GPU memory cannot be registered: %w", err), free())
 	}
-	return region, func() error { return errors.Join(region.Close(), free()) }, nil
+	return region, free, nil
 }

@@ -11,7 +11,7 @@ import (
 var errNoGPU = errors.New("this busbw was built without cgo")
 
 // GPUMemory always fails in a build without cgo.
-func GPUMemory(int, int64) (GPURange, func() error, error) { return nil, nil, errNoGPU }
+func GPUMemory(int, int64) (rdma.GPUMemory, func() error, error) { return nil, nil, errNoGPU }
 
 // RegisterGPU always fails in a build without cgo.
 func RegisterGPU(*rdma.Device, int, int64) (*rdma.Region, func() error, error) {

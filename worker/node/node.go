@@ -258,10 +258,3 @@ func LineRate(root fs.FS, iface string) *float64 {
 	gb := mbit / 8 / 1000
 	return &gb
 }
-
-// GPURange is an allocation in GPU memory.
-type GPURange interface {
-	Address() uint64
-	Size() int64
-	Export() (fd int, offset uint64, err error)
-}

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"busbw/worker/gpu/gputest"
 )
 
 // start starts a worker on each machine, all on loopback, and returns the flags that join them.
@@ -35,6 +37,7 @@ func startFrom(t *testing.T, built, network string, flags []string, ms ...*Machi
 	join := []string{"--secret-file", key, "--bind", "127.0.0.1:0", "--join"}
 	for i, m := range ms {
 		dir := t.TempDir()
+		gputest.Watch(t, dir+"/lib")
 		m.Net = network
 		if err := m.Write(dir, built); err != nil {
 			t.Fatal(err)

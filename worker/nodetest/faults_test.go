@@ -99,7 +99,7 @@ func faults() []fault {
 		{on: "hgx-h100", name: "nvidia_peermem not loaded", plant: func(m *Machine) {
 			m.Remove("sys/module/nvidia_peermem")
 			m.Remove("sys/kernel/mm/memory_peers")
-			m.CUDA = append([]string{"FAKECUDA_PEERMEM=0"}, m.CUDA...)
+			m.SetGPUDirect(NoGPUDirect)
 		}, check: "gpudirect", part: `GPUDirect`, remedy: "nvidia_peermem"},
 		{on: "hgx-h100", name: "the host's name is a loopback address",
 			plant: func(m *Machine) { m.Put("etc/hosts", "127.0.0.1 localhost\n127.0.1.1 "+m.Host) }, check: "host-name", part: hostNamePattern, remedy: "hosts"},

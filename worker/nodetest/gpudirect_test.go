@@ -13,13 +13,13 @@ import (
 func TestDataBetweenGPUNodes(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		name    string
-		peermem string // of the second node
-		staged  float64
-	}{{"GPUDirect on both", "FAKECUDA_PEERMEM=1", 0}, {"GPUDirect on one", "FAKECUDA_PEERMEM=0", 1}} {
+		name   string
+		second GPUDirect // the first node uses dma-buf
+		staged float64
+	}{{"GPUDirect on both", PeerMemory, 0}, {"GPUDirect on one", NoGPUDirect, 1}} {
 		t.Run(c.name, func(t *testing.T) {
 			a, b := New(platform("hgx-h100"), 1), New(platform("hgx-h100"), 2)
-			b.CUDA = append([]string{c.peermem}, b.CUDA...)
+			b.SetGPUDirect(c.second)
 			join := start(t, a, b)
 			for _, flags := range []string{
 				"--op all_reduce,broadcast --algo ring,tree --scope global --sizes 9000004",
@@ -102,7 +102,10 @@ func TestLimit(t *testing.T) {
 func TestPortsOfOneRank(t *testing.T) {
 	t.Parallel()
 	p := platform("hgx-h100")
-	join := start(t, New(p, 1), New(p, 2))
+	a, b := New(p, 1), New(p, 2)
+	a.SetGPUDirect(PeerMemory)
+	b.SetGPUDirect(PeerMemory)
+	join := start(t, a, b)
 	for level, direct := range map[string]string{"SYS": "peer memory", "LOC": "off"} {
 		code, out, errs := outsideWith(t, t.TempDir(), []string{"NCCL_NET_GDR_LEVEL=" + level}, append([]string{"run", "--nodes", "2", "--ranks", "1",
 			"--rails", "mlx5_0+mlx5_1+mlx5_2+mlx5_3", "--op", "all_reduce", "--scope", "global", "--sizes", "1000004",
@@ -114,5 +117,15 @@ func TestPortsOfOneRank(t *testing.T) {
 		if r.Wrong == nil || *r.Wrong != 0 || strings.Count(r.Verbs.Rails[1], "mlx5") != 4 || r.Effective["gpu direct rdma"] != direct {
 			t.Errorf("%s: %s", level, out)
 		}
+	}
+}
+
+// The default cases free buffers whose addresses the next case gets.
+func TestBuffersOfEarlierCases(t *testing.T) {
+	t.Parallel()
+	p := platform("hgx-h100")
+	args := append(strings.Fields("run --nodes 2 --ranks 1 --sizes 8,4K,256K -n 1 -w 0"), start(t, New(p, 1), New(p, 2))...)
+	if code, out, errs := outside(t, t.TempDir(), args...); code != 0 {
+		t.Errorf("exit status %d\n%s%s", code, out, errs)
 	}
 }

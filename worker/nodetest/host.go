@@ -2,6 +2,7 @@ package nodetest
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -104,11 +105,28 @@ func (m *Machine) addDrivers() {
 				g.Product, i, a))
 	}
 	m.CUDA = append(m.CUDA, fmt.Sprintf("FAKECUDA_DEVICES=%d", len(m.gpus)), fmt.Sprintf("FAKECUDA_CC=%d", g.CC),
-		"FAKECUDA_NAME="+g.Product, "FAKECUDA_PCI="+strings.ToUpper(strings.Join(m.gpus, ",")), "FAKECUDA_PEERMEM=1",
+		"FAKECUDA_NAME="+g.Product, "FAKECUDA_PCI="+strings.ToUpper(strings.Join(m.gpus, ",")),
 		"FAKECUDA_GBPS=3000") // so that GPU memory is not the limit
+	m.SetGPUDirect(DMABuf | PeerMemory)
 	if strings.Contains(g.RemoteEnd, "clique=") {
 		m.CUDA = append(m.CUDA, "FAKENCCL_MNNVL=1")
 	}
+}
+
+// GPUDirect is a set of methods by which NICs can register GPU memory.
+type GPUDirect int
+
+// busbw tries DMABuf first.
+const (
+	DMABuf GPUDirect = 1 << iota
+	PeerMemory
+	NoGPUDirect GPUDirect = 0
+)
+
+// SetGPUDirect sets the methods that the fake driver supports. The files of nvidia_peermem stay.
+func (m *Machine) SetGPUDirect(methods GPUDirect) {
+	dmabuf, peermem := fmt.Sprint("FAKECUDA_DMABUF=", methods&DMABuf), fmt.Sprint("FAKECUDA_PEERMEM=", methods&PeerMemory)
+	m.CUDA = slices.Insert(m.CUDA, 0, dmabuf, peermem) // the first line of a variable counts
 }
 
 // addAMDDriver adds the files of amdgpu and its compute topology (Linux drivers/gpu/drm/amd/amdkfd;

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"busbw/reports"
+	"busbw/worker/gpu/gputest"
 )
 
 // built is the directory of the program and the fake libraries, which are built once.
@@ -94,6 +95,7 @@ func run(t *testing.T, m *Machine, args ...string) (code int, out, errs string) 
 func install(t *testing.T, m *Machine) string {
 	t.Helper()
 	dir := t.TempDir()
+	gputest.Watch(t, dir+"/lib")
 	if err := m.Write(dir, built); err != nil {
 		t.Fatal(err)
 	}

@@ -98,7 +98,7 @@ func TestRateFaults(t *testing.T) {
 			m.Put(m.NICSlot("mlx5_4")+"/current_link_width", "8")
 			m.scale(partNIC, 4, 0.5)
 		}, `mlx5_4\b|rail 4\b|9c:00.0`, []string{findingid.PCIeLink, findingid.NICLoopback, findingid.Pairs}},
-		{"GPUDirect falls back to the host", func(m *Machine) { m.CUDA = slices.Insert(m.CUDA, 0, "FAKECUDA_PEERMEM=0") },
+		{"GPUDirect falls back to the host", func(m *Machine) { m.SetGPUDirect(NoGPUDirect) },
 			`GPUDirect|GPU memory`, []string{findingid.GPUDirect}},
 		{"NVLink of a GPU at half rate", func(m *Machine) { m.scale(partNVLink, 3, 0.5) }, `GPU 3\b`, []string{findingid.GPUPeerCopy}},
 	} {

@@ -3,6 +3,7 @@ package runner
 import (
 	"errors"
 	"fmt"
+	"io"
 	"sync/atomic"
 	"time"
 
@@ -135,7 +136,7 @@ func (s *slots) at(i int) collectives.Buffers {
 	return b
 }
 
-// A region is memory that successive cases reuse. It only grows.
+// A region is memory that successive cases reuse. It owns its registration.
 type region struct {
 	host           *collectives.HostBuffer
 	dev            *gpu.Memory      // used instead of host
@@ -144,6 +145,7 @@ type region struct {
 	huge           bool
 	nccl           bool // allocated by NCCL
 	registeredWith *rdma.Bundle
+	registration   io.Closer // of host; dev has its own
 }
 
 // Span returns n bytes at offset off.
@@ -154,33 +156,40 @@ func (g *region) Span(off, n int64) []byte {
 	return g.host.Span(off, n)
 }
 
-// free releases the memory.
-func (g *region) free() (err error) {
-	if g.dev != nil {
+// free deregisters and frees the memory.
+func (g *region) free() error {
+	err := g.deregister()
+	switch {
+	case err != nil: // leaked: memory that is still registered must not be reused
+	case g.dev != nil:
 		err = g.gpuCtx.Free(g.dev)
+	default:
+		g.host.Free()
 	}
-	g.host.Free()
 	*g = region{}
 	return err
 }
 
-// register registers the region with a link. It must be deregistered before it is freed.
+// register registers a region in host memory with a link.
 func (g *region) register(l *rdma.Bundle) error {
 	if l == nil || g.registeredWith == l || g.size == 0 {
 		return nil
 	}
-	if err := l.Register(g.Span(0, g.size)); err != nil {
-		return err
+	registration, err := l.Register(g.Span(0, g.size))
+	if err == nil {
+		g.registeredWith, g.registration = l, registration
 	}
-	g.registeredWith = l
-	return nil
+	return err
 }
 
 func (g *region) deregister() (err error) {
-	if g.registeredWith != nil {
-		err = g.registeredWith.Forget(g.Span(0, g.size))
-		g.registeredWith = nil
+	switch {
+	case g.dev != nil:
+		err = g.dev.Deregister()
+	case g.registration != nil:
+		err = g.registration.Close()
 	}
+	g.registeredWith, g.registration = nil, nil
 	return err
 }
 
@@ -189,7 +198,7 @@ func (g *region) grow(size int64, huge, nccl bool, gpuCtx *gpu.RankContext) (err
 	if size <= g.size && huge == g.huge && nccl == g.nccl && gpuCtx == g.gpuCtx {
 		return nil
 	}
-	if err := errors.Join(g.deregister(), g.free()); err != nil {
+	if err := g.free(); err != nil {
 		return err
 	}
 	switch {
@@ -208,11 +217,7 @@ func (g *region) grow(size int64, huge, nccl bool, gpuCtx *gpu.RankContext) (err
 
 func (s *slots) regions() []*region { return []*region{&s.in, &s.out, &s.work} }
 
-func (s *slots) free() {
-	for _, g := range s.regions() {
-		g.free() // nothing can be done about an error
-	}
-}
+func (s *slots) free() error { return errors.Join(s.in.free(), s.out.free(), s.work.free()) }
 
 // allocate allocates every rank's buffers on its own thread, so that they are NUMA-local. It disables rotation if
 // that does not fit. A size that still does not fit is refused before anything is allocated.
@@ -333,7 +338,9 @@ func (r *runner) allocateGPU(c *activeCase, b launch.CaseBody) (refused string, 
 	}
 	err = r.onActiveRanks(func(k *rank) error {
 		if k.slots.grownBytes() > k.slots.bytes() { // the buffers of an earlier case may not leave enough room
-			k.slots.free()
+			if err := k.slots.free(); err != nil {
+				return err
+			}
 		}
 		return k.slots.allocate(b.HugePages, k.gpuCtx)
 	})

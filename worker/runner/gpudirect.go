@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
@@ -90,9 +89,9 @@ func (k *rank) gpuSlots(size int64) (*gpu.Memory, error) {
 	if err != nil {
 		return nil, err
 	}
-	q.gdr.noSlots = k.registerGPU(memory)
-	if q.gdr.noSlots != "" {
-		return nil, k.gpuCtx.Free(memory)
+	q.gdr.noSlots, err = k.registerGPU(memory)
+	if q.gdr.noSlots != "" || err != nil {
+		return nil, errors.Join(err, k.gpuCtx.Free(memory))
 	}
 	q.freeSlots = func() error { return k.gpuCtx.Free(memory) }
 	return memory, nil
@@ -105,27 +104,25 @@ func (k *rank) hostSlots(size int64) (*gpu.Memory, error) {
 		return nil, err
 	}
 	k.queues.freeSlots = memory.Free
-	return memory, k.queues.link.Register(memory.Span(0, size))
+	return memory, memory.Register(k.queues.link.Register)
 }
 
-// registerGPU registers GPU memory with the rank's link. It returns why that failed, or "".
-func (k *rank) registerGPU(m *gpu.Memory) (why string) {
-	export := m.Export
-	if !k.gpuCtx.Device.Info.DMABuf {
-		export = nil
+// registerGPU registers GPU memory with the rank's link. refused is the reason if the devices cannot do that.
+func (k *rank) registerGPU(m *gpu.Memory) (refused string, err error) {
+	how, err := k.queues.link.RegisterGPU(m)
+	if refusal, ok := errors.AsType[rdma.Refusal](err); ok {
+		return refusal.Error(), nil
 	}
-	how, tried := k.queues.link.RegisterGPU(m.Address(), uint64(m.Size()), export)
-	if how == "" {
-		return formatAttempts(tried)
+	if err == nil {
+		k.queues.gdr.method = how
 	}
-	k.queues.gdr.method = how
-	return ""
+	return "", err
 }
 
 // registerGPUs lets the queue pairs read the ranks' buffers. Buffers that cannot be registered are staged through
 // host memory.
 func (r *runner) registerGPUs() error {
-	return r.onActiveRanks(func(k *rank) error {
+	return r.onActiveRanks(func(k *rank) (err error) {
 		q := &k.queues
 		q.gdr.readFailure = q.gdr.noReads
 		if q.link == nil || !r.team(r.active, k).Apart() || q.gdr.whyOff() != "" || q.gdr.noReads != "" {
@@ -135,23 +132,13 @@ func (r *runner) registerGPUs() error {
 			if g.dev == nil || g.size == 0 || g.registeredWith == q.link {
 				continue
 			}
-			q.gdr.readFailure = k.registerGPU(g.dev)
-			if q.gdr.readFailure != "" {
-				break
+			if q.gdr.readFailure, err = k.registerGPU(g.dev); q.gdr.readFailure != "" || err != nil {
+				return err
 			}
 			g.registeredWith = q.link
 		}
 		return nil
 	})
-}
-
-// formatAttempts lists each registration method and its error.
-func formatAttempts(tried []rdma.Attempt) string {
-	var all []string
-	for _, a := range tried {
-		all = append(all, fmt.Sprintf("%s: %v", a.How, a.Err))
-	}
-	return strings.Join(all, "; ")
 }
 
 // reportGDR adds the peer access level and the GDR state to a reply, with the reason if data is staged.

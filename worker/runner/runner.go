@@ -222,7 +222,7 @@ func (r *runner) stop() {
 			k.gpuLink.Close()
 		}
 		_ = k.freeGraphs() // the process is exiting
-		k.slots.free()
+		_ = k.slots.free()
 		if k.gpuCtx != nil {
 			k.gpuCtx.Close()
 		}

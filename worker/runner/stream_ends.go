@@ -47,22 +47,11 @@ func (k *rank) allocRegistered(r *runner, port *rdma.Device, size int64) (*gpuBu
 	if err != nil {
 		return nil, err
 	}
-	export := memory.Export
-	if !k.gpuCtx.Device.Info.DMABuf {
-		export = nil
-	}
-	region, tried := port.RegisterGPU(memory.Address(), uint64(memory.Size()), export)
-	if region == nil {
-		return nil, errors.Join(fmt.Errorf("GPU memory cannot be registered: %s", formatAttempts(tried)), k.gpuCtx.Free(memory))
+	region, err := port.RegisterGPU(memory)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("GPU memory cannot be registered: %w", err), k.gpuCtx.Free(memory))
 	}
 	return &gpuBuffer{memory, region}, nil
-}
-
-func (k *rank) freeRegistered(b *gpuBuffer) error {
-	if err := b.region.Close(); err != nil {
-		return err // memory that is still registered must not be reused
-	}
-	return k.gpuCtx.Free(b.memory)
 }
 
 // probeGPUDirect tries GPU memory on every port of every rank.
@@ -81,7 +70,7 @@ func (r *runner) probeGPUDirect() (any, error) {
 			if err != nil {
 				fault.Why = err.Error()
 			} else {
-				if err := k.freeRegistered(buffer); err != nil {
+				if err := k.gpuCtx.Free(buffer.memory); err != nil {
 					return err
 				}
 				fault.Why = near.whyTooFar(r.gpus.own[local], port.Rail.HCA.Name)
@@ -210,7 +199,7 @@ func (k *rank) closeStream() (err error) {
 		err = e.stream.Close()
 	}
 	if e.gpu != nil && err == nil {
-		err = k.freeRegistered(e.gpu)
+		err = k.gpuCtx.Free(e.gpu.memory)
 	}
 	e.stream, e.gpu, e.source, e.target = nil, nil, nil, nil
 	return err

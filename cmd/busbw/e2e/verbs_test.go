@@ -208,14 +208,7 @@ func TestPairsStreamInGPUMemory(t *testing.T) {
 // cudaDriver returns a directory with the fake CUDA driver and its configuration.
 func cudaDriver(t *testing.T, conf string) string {
 	t.Helper()
-	lib := t.TempDir()
-	if err := os.Symlink(filepath.Join(gputest.Library(t, "../../../worker/gpu"), "libcuda.so.1"), filepath.Join(lib, "libcuda.so.1")); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(lib, "fakecuda.conf"), []byte(conf), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return lib
+	return gputest.Install(t, gpuDir, conf)
 }
 
 // A watch streams from GPU memory, and continues its history in host memory.

@@ -28,7 +28,7 @@ func newAllReduce(w *job, bytes int64, pieces int) (*allReduce, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := w.links[i].Register(b.Span(0, 2*bytes)); err != nil {
+		if _, err := w.links[i].Register(b.Span(0, 2*bytes)); err != nil {
 			return nil, err
 		}
 		p, err := r.Compile(a.c)

@@ -21,6 +21,7 @@
 #define FAKEVERBS_H
 #define _GNU_SOURCE
 #include "../../verbs.h"
+#include "../../../worker/gpu/testdata/rules.h"
 #include "../../../worker/nodetest/testdata/model/model.h"
 #include <errno.h>
 #include <stdatomic.h>

@@ -33,14 +33,7 @@ func OnFakeBy(t *testing.T, cmd *exec.Cmd, gpuDir string, env ...string) bool {
 	if os.Getenv(child) == t.Name() {
 		return true
 	}
-	lib := t.TempDir()
-	if err := os.Symlink(filepath.Join(Library(t, gpuDir), "libcuda.so.1"), filepath.Join(lib, "libcuda.so.1")); err != nil {
-		t.Fatal(err)
-	}
-	// A file also reaches processes that start with a clean environment.
-	if err := os.WriteFile(filepath.Join(lib, "fakecuda.conf"), []byte(strings.Join(env, "\n")), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	lib := Install(t, gpuDir, env...)
 	var run []string
 	for part := range strings.SplitSeq(t.Name(), "/") {
 		run = append(run, "^"+regexp.QuoteMeta(part)+"$")
@@ -67,4 +60,37 @@ func OnFakeBy(t *testing.T, cmd *exec.Cmd, gpuDir string, env ...string) bool {
 func Library(t *testing.T, gpuDir string) string {
 	t.Helper()
 	return BuildLibrary(t, "libcuda.so.1", filepath.Join(gpuDir, "testdata", "fakecuda"), "-O1")
+}
+
+// Install returns a new directory for LD_LIBRARY_PATH with the fake driver and its settings (FAKECUDA_…). They are
+// in a file, which also reaches processes that start with a clean environment.
+func Install(t *testing.T, gpuDir string, settings ...string) string {
+	t.Helper()
+	lib := t.TempDir()
+	Watch(t, lib)
+	if err := os.Symlink(filepath.Join(Library(t, gpuDir), "libcuda.so.1"), filepath.Join(lib, "libcuda.so.1")); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(lib, "fakecuda.conf"), []byte(strings.Join(settings, "\n")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return lib
+}
+
+// Lenient is the environment variable with which the fakes only return an error for a broken rule.
+const Lenient = "FAKE_LENIENT=1"
+
+// BrokenRules returns the vendor's rules that any process has broken with the fakes in lib, one a line (testdata/rules.h).
+func BrokenRules(lib string) string {
+	text, _ := os.ReadFile(filepath.Join(lib, "broken-rules")) // usually there is no file
+	return string(text)
+}
+
+// Watch fails the test at its end if there are BrokenRules. Call it before starting the processes.
+func Watch(t testing.TB, lib string) {
+	t.Cleanup(func() {
+		if rules := BrokenRules(lib); rules != "" {
+			t.Errorf("broken rules:\n%s", rules)
+		}
+	})
 }

@@ -45,6 +45,7 @@ func newMachine(t *testing.T, version string, knobs ...string) machine {
 		t.Skip("make test-nccl runs this")
 	}
 	m := machine{T: t, dir: t.TempDir()}
+	gputest.Watch(t, m.dir)
 	driver := filepath.Join(gputest.Library(t, "../../gpu"), "libcuda.so.1")
 	for name, dir := range map[string]string{
 		"libcuda.so.1":         filepath.Dir(driver),

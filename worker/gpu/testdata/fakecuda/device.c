@@ -2,9 +2,6 @@
 #include "fake.h"
 
 #include <dlfcn.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 const struct model *fake_model;
@@ -12,11 +9,7 @@ int fake_devices;
 struct CUctx_st fake_ctx[DEVICES];
 __thread CUcontext fake_current;
 pthread_mutex_t fake_lock = PTHREAD_MUTEX_INITIALIZER;
-u64 host_from, host_size, host_shift;
-static struct range *ranges;
-static u64 memory; // bytes of a device
-static u64 drop(u64 at, int host);
-static int backing = -1, ready;
+static int ready;
 
 // Processes with an environment of their own find the knobs in a file.
 static char conf[4096];
@@ -76,19 +69,9 @@ CUresult cuInit(unsigned flags) {
   if (!ready) {
     fake_devices = fake_env("FAKECUDA_DEVICES", 2);
     if (fake_devices > DEVICES) fake_devices = DEVICES;
-    memory = (u64)fake_env("FAKECUDA_MEM", 256) << 20;
-    host_size = memory * fake_devices;
-    backing = memfd_create("fakecuda", MFD_CLOEXEC);
-    void *to = MAP_FAILED, *from = MAP_FAILED;
-    if (host_size && !ftruncate(backing, host_size)) {
-      to = mmap(NULL, host_size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_NORESERVE, backing, 0);
-      from = fake_env("FAKECUDA_PEERMEM", 0) ? mmap(NULL, host_size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_NORESERVE, backing, 0)
-                                             : mmap(NULL, host_size, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-      if (to == MAP_FAILED || from == MAP_FAILED) perror("fakecuda"), abort();
-    }
-    host_from = (u64)from, host_shift = (u64)to - (u64)from;
     for (int i = 0; i < fake_devices; i++) fake_ctx[i].dev = i;
-    if ((fake_model = model_load())) fake_model->gpu_memory(host_from, memory, fake_devices);
+    fake_model = model_load();
+    fake_reserve();
     ready = fake_devices > 0;
   }
   pthread_mutex_unlock(&fake_lock);
@@ -126,7 +109,7 @@ CUresult cuDeviceGetPCIBusId(char *s, int n, CUdevice d) { FREE_ENTER; DEVICE(d)
 }
 CUresult cuDeviceGetUuid(CUuuid *u, CUdevice d) { FREE_ENTER; DEVICE(d); memset(u, 0, 16); u->bytes[15] = d; return CU_OK; }
 CUresult cuDeviceGetUuid_v2(CUuuid *u, CUdevice d) { return cuDeviceGetUuid(u, d); }
-CUresult cuDeviceTotalMem_v2(size_t *n, CUdevice d) { FREE_ENTER; DEVICE(d); *n = memory; return CU_OK; }
+CUresult cuDeviceTotalMem_v2(size_t *n, CUdevice d) { FREE_ENTER; DEVICE(d); *n = fake_bytes; return CU_OK; }
 CUresult cuDeviceGetAttribute(int *v, int attr, CUdevice d) {
   FREE_ENTER; DEVICE(d);
   int cc = fake_env("FAKECUDA_CC", 90);
@@ -137,7 +120,8 @@ CUresult cuDeviceGetAttribute(int *v, int attr, CUdevice d) {
   case CU_ATTR_CC_MINOR: *v = cc % 10; break;
   case CU_ATTR_RDMA_FLUSH_OPTIONS: *v = fake_env("FAKECUDA_FLUSH", CU_FLUSH_BY_HOST); break;
   case CU_ATTR_RDMA_WRITES_ORDERING: *v = fake_env("FAKECUDA_ORDERING", cc >= 90 ? CU_FLUSH_TO_OWNER : 0); break;
-  case CU_ATTR_GPU_DIRECT_RDMA: case CU_ATTR_DMA_BUF: *v = fake_env("FAKECUDA_DMABUF", 0); break;
+  case CU_ATTR_GPU_DIRECT_RDMA: *v = fake_env("FAKECUDA_DMABUF", 0) || fake_env("FAKECUDA_PEERMEM", 0); break;
+  case CU_ATTR_DMA_BUF: *v = fake_env("FAKECUDA_DMABUF", 0); break;
   default: return CU_INVALID_VALUE;
   }
   return CU_OK;
@@ -181,10 +165,7 @@ CUresult cuDevicePrimaryCtxRelease_v2(CUdevice d) {
   fake_ctx[d].refs -= held, LIVE(-held);
   if (held && !fake_ctx[d].refs) { // the context ends, and what was made in it
     fake_ctx[d].peers = 0;
-    for (struct range *r = ranges, *next; r; r = next) {
-      next = r->next;
-      if (r->dev == d) drop(r->at, r->host);
-    }
+    fake_drop_all(d);
   }
   pthread_mutex_unlock(&fake_lock);
   return held ? CU_OK : CU_INVALID_CONTEXT;
@@ -194,113 +175,4 @@ CUresult cuCtxSetCurrent(CUcontext c) {
   if (c && (c < fake_ctx || c >= fake_ctx + DEVICES || !c->refs)) return CU_INVALID_CONTEXT;
   fake_current = c;
   return CU_OK;
-}
-
-static struct range *find(u64 at, u64 size) {
-  for (struct range *r = ranges; r; r = r->next)
-    if (at >= r->at && at - r->at <= r->size && size <= r->size - (at - r->at)) return r;
-  return NULL;
-}
-struct range *fake_find(u64 at, u64 size) {
-  pthread_mutex_lock(&fake_lock);
-  struct range *r = find(at, size);
-  pthread_mutex_unlock(&fake_lock);
-  return r;
-}
-CUresult fake_reach(int dev, u64 at, u64 size) {
-  if (!size) return CU_OK;
-  struct range *r = fake_find(at, size);
-  if (!r) return CU_ILLEGAL_ADDRESS;
-  return r->host || r->dev == dev || fake_ctx[dev].peers >> r->dev & 1 ? CU_OK : CU_ILLEGAL_ADDRESS;
-}
-
-static void add(u64 at, u64 size, int dev, int host) {
-  struct range *r = malloc(sizeof *r);
-  *r = (struct range){at, size, dev, host, ranges};
-  ranges = r, LIVE(1);
-}
-static u64 drop(u64 at, int host) {
-  for (struct range **r = &ranges; *r; r = &(*r)->next)
-    if ((*r)->at == at && (*r)->host == host) {
-      struct range *gone = *r;
-      u64 size = gone->size;
-      *r = gone->next;
-      free(gone), LIVE(-1);
-      return size;
-    }
-  return 0;
-}
-
-CUresult cuMemAlloc_v2(CUdeviceptr *p, size_t n) {
-  ENTER;
-  if (!n) return CU_INVALID_VALUE;
-  u64 from = host_from + memory * fake_current->dev, to = from + memory, at = from;
-  pthread_mutex_lock(&fake_lock);
-  for (struct range *r = ranges; r;) { // the first gap, with some of it left free behind
-    if (!r->host && at < r->at + r->size + 512 && r->at < at + n + 512) at = (r->at + r->size + 1023) & ~511ull, r = ranges;
-    else r = r->next;
-  }
-  int fits = n <= to - from && at <= to - n;
-  if (fits) add(at, n, fake_current->dev, 0);
-  if (fits && !fake_model) memset((void *)(at + host_shift), 0xdb, n);
-  pthread_mutex_unlock(&fake_lock);
-  *p = at;
-  return fits ? CU_OK : CU_OUT_OF_MEMORY;
-}
-CUresult cuMemFree_v2(CUdeviceptr p) {
-  ENTER;
-  pthread_mutex_lock(&fake_lock);
-  u64 size = drop(p, 0);
-  pthread_mutex_unlock(&fake_lock);
-  return size || !p ? CU_OK : CU_INVALID_VALUE;
-}
-CUresult cuMemGetInfo_v2(size_t *left, size_t *total) {
-  ENTER;
-  *left = *total = memory;
-  pthread_mutex_lock(&fake_lock);
-  for (struct range *r = ranges; r; r = r->next)
-    if (!r->host && r->dev == fake_current->dev) *left -= r->size;
-  pthread_mutex_unlock(&fake_lock);
-  return CU_OK;
-}
-CUresult cuMemHostAlloc(void **p, size_t n, unsigned flags) {
-  ENTER;
-  (void)flags;
-  void *q = mmap(NULL, n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  if (q == MAP_FAILED) return CU_OUT_OF_MEMORY;
-  pthread_mutex_lock(&fake_lock);
-  add((u64)q, n, fake_current->dev, 1);
-  pthread_mutex_unlock(&fake_lock);
-  if (fake_model) fake_model->pin((u64)q, n);
-  *p = q;
-  return CU_OK;
-}
-CUresult cuMemFreeHost(void *p) {
-  ENTER;
-  pthread_mutex_lock(&fake_lock);
-  u64 size = drop((u64)p, 1);
-  pthread_mutex_unlock(&fake_lock);
-  if (fake_model) fake_model->unpin((u64)p);
-  return size && !munmap(p, size) ? CU_OK : CU_INVALID_VALUE;
-}
-CUresult cuPointerSetAttribute(const void *v, int attr, CUdeviceptr p) {
-  ENTER;
-  struct range *r = fake_find(p, 1);
-  return r && !r->host && attr == CU_POINTER_SYNC_MEMOPS && *(const unsigned *)v == 1 ? CU_OK : CU_INVALID_VALUE;
-}
-CUresult cuMemGetHandleForAddressRange(void *h, CUdeviceptr p, size_t n, int type, unsigned long long flags) {
-  ENTER;
-  if (type != CU_HANDLE_DMA_BUF_FD || flags || (p | n) & 4095 || p - host_from >= host_size) return CU_INVALID_VALUE;
-  if (!fake_env("FAKECUDA_DMABUF", 0)) return CU_NOT_SUPPORTED;
-  // The fake for libibverbs maps the file from its position on, which is this handle's own.
-  char path[64];
-  snprintf(path, sizeof path, "/proc/self/fd/%d", backing);
-  *(int *)h = open(path, O_RDWR | O_CLOEXEC);
-  return lseek(*(int *)h, p - host_from, SEEK_SET) < 0 ? CU_INVALID_VALUE : CU_OK;
-}
-CUresult cuFlushGPUDirectRDMAWrites(int target, int scope) {
-  ENTER;
-  if (TIMED) fake_model->call(MODEL_FLUSH);
-  int can = fake_env("FAKECUDA_FLUSH", CU_FLUSH_BY_HOST) & CU_FLUSH_BY_HOST;
-  return can && target == CU_FLUSH_TARGET_CURRENT_CTX && scope == CU_FLUSH_TO_OWNER ? CU_OK : CU_INVALID_VALUE;
 }

@@ -11,7 +11,8 @@
 //   FAKECUDA_CORRUPT=1:40:8191: the 40th heat kernel on device 1 gets the last bit of thread 8191's checksum wrong
 //   FAKECUDA_P2P=all|none|pairs  FAKECUDA_DMABUF=0  FAKECUDA_FLUSH=1 (0: a flush of RDMA writes is refused)
 //   FAKECUDA_ORDERING=100: the device orders RDMA writes by itself (the default from compute capability 9.0 on)
-//   FAKECUDA_PEERMEM=1: its addresses can be read, so that an RDMA device registers them, as with nvidia_peermem
+//   FAKECUDA_PEERMEM=1: the fake libibverbs registers its addresses, as with nvidia_peermem
+//   FAKECUDA_MAPPED=1: its addresses can be read, so that a real RDMA device registers them
 //   FAKECUDA_JITTER=us: a random pause before what a stream does, now and then
 //   FAKECUDA_LAZY=1: a stream does nothing before somebody waits for it, and a graph's nodes go in any order that
 //     their dependencies allow: what no event declares does not hold
@@ -24,13 +25,21 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include "../rules.h"
 #include "../../cuda.h"
 #include "../../kernels/kernels.h"
 #include "../../../nodetest/testdata/model/model.h"
 
 enum { DEVICES = 16, KERNELS = 64 };
 struct CUctx_st { int dev, refs; unsigned peers; };
-struct range { u64 at, size; int dev, host; struct range *next; };
+struct range { // an allocation
+  u64 at, size;
+  int dev, host;
+  int pages;   // the file that holds device memory
+  int ordered; // CU_POINTER_ATTRIBUTE_SYNC_MEMOPS is set
+  int pins;    // registrations with NICs and NCCL
+  struct range *next;
+};
 enum { COPY, SET, RECORD, WAIT, KERNEL_RUN, CALL, GRAPH };
 enum { NODES = 4096 };
 typedef struct { u64 bit[NODES / 64]; } set; // of nodes of a graph
@@ -75,6 +84,9 @@ extern pthread_mutex_t fake_lock;
 const char *fake_text(const char *name); // of the environment, else of fakecuda.conf beside the library; NULL: not set
 int fake_env(const char *name, int otherwise);
 CUresult fake_enter(const char *function);
+extern u64 fake_bytes;         // of a device
+void fake_reserve(void);       // the addresses of all devices
+void fake_drop_all(int dev);   // its allocations; fake_lock is held
 struct range *fake_find(u64 at, u64 size);
 CUresult fake_reach(int dev, u64 at, u64 size); // may code on dev touch this range?
 const struct kernel *fake_kernel(const char *name);
