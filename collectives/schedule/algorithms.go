@@ -3,6 +3,7 @@ package schedule
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -12,6 +13,11 @@ type Params struct {
 	Nodes       []int // node of each rank; nil means a single node
 	Pieces      int   // per block; 0 means 1
 	Channels    int   // 0 means 1; capped at Pieces
+	// Rails has, for each NIC that a node is to use, the local index of one rank on it. With two or more, rings,
+	// trees and chains give each an equal share. They ignore Rails if the nodes have unequal numbers of ranks.
+	Rails []int
+	// OnDevices is set if GPUs execute the schedule. Their tasks cost more, so Pieces cuts larger pieces.
+	OnDevices bool
 }
 
 // algorithm is one implementation of an operation. build receives validated parameters and a shape in which it must
@@ -20,27 +26,54 @@ type algorithm struct {
 	op    Op
 	name  string
 	build func(p Params, s Shape) (Schedule, error)
-	// depth returns the depth of the pipeline in ranks. It is nil if pipelining does not help.
-	depth func(p Params) int
+	// depth returns the depth of the pipeline on nodes of perNode ranks. It is nil if pipelining does not help.
+	depth func(nodes, perNode int) int
 	// group returns the number of pieces that take different paths: only whole groups load all paths equally. It is
 	// nil if all pieces take the same path.
-	group    func(p Params) int
+	group    func(l Layout) int
 	estimate formula // used by auto and the planner to choose
 	traits   Trait
 	doc      string
+	onRails  *algorithm // replaces the algorithm on a layout with several rails; it has no op, name or doc
+}
+
+// on returns the form of the algorithm that runs on a layout.
+func (a algorithm) on(l Layout) algorithm {
+	if a.onRails == nil || l.Rails < 2 || l.Nodes < 2 {
+		return a
+	}
+	form := *a.onRails
+	form.op, form.name = a.op, a.name
+	return form
+}
+
+func ringOnRails(op Op) *algorithm {
+	return &algorithm{
+		build: railRingOf(op), group: Layout.rails, traits: railLocalIfEven,
+		estimate: formula{blocks: blockPerRank, seconds: railsTime},
+	}
+}
+
+func treeOnRails(build func(Params, Shape) (Schedule, error)) *algorithm {
+	return &algorithm{build: build, depth: railTreeDepth, traits: railLocal, estimate: formula{blocks: Layout.rails, seconds: railTreeTime}}
+}
+
+func chainOnRails(build func(Params, Shape) (Schedule, error)) *algorithm {
+	return &algorithm{build: build, depth: railChainDepth, traits: railLocal, estimate: formula{blocks: Layout.rails, seconds: railChainTime}}
 }
 
 // algorithms returns the table of all algorithms. The simplest one of each operation comes first.
 func algorithms() []algorithm {
 	return []algorithm{
 		{
-			op: AllReduce, name: "ring", build: ringOf(AllReduce),
+			op: AllReduce, name: "ring", build: ringOf(AllReduce), onRails: ringOnRails(AllReduce),
 			estimate: formula{blocks: blockPerRank, seconds: ringTime},
 			doc:      "reduce-scatter, then all-gather, around a ring: 2(n-1)/n of S per rank, 2(n-1) hops",
 		},
 		{
 			op: AllReduce, name: "tree", build: treeOf(AllReduce, doubleBinary), depth: treeDepth,
-			estimate: formula{blocks: oneBlock, depth: treeLevels, seconds: treeTime},
+			onRails:  treeOnRails(railTreeOf(AllReduce, doubleBinary)),
+			estimate: formula{blocks: oneBlock, seconds: treeTime},
 			doc:      "double binary tree, pipelined: each tree reduces and broadcasts every other piece",
 		},
 		{
@@ -66,8 +99,8 @@ func algorithms() []algorithm {
 			doc:      "hierarchical, with halving, then doubling, distances across nodes: log k hops instead of 2(k-1)",
 		},
 		{
-			op: AllReduce, name: "rails", build: buildRails, group: railsGroup,
-			estimate: formula{blocks: blockPerRank, seconds: railsTime},
+			op: AllReduce, name: "rails", build: buildRails, group: everyRail,
+			estimate: formula{blocks: blockPerRank, seconds: everyRailTime},
 			traits:   railLocalIfEven,
 			doc:      "a ring for each rank of a node, over all ranks, so that every NIC carries an equal part between nodes",
 		},
@@ -85,13 +118,15 @@ func algorithms() []algorithm {
 		},
 		{
 			op: Broadcast, name: "chain", build: treeOf(Broadcast, chain), depth: chainDepth,
-			estimate: formula{blocks: oneBlock, depth: chainLevels, seconds: chainTime},
+			onRails:  chainOnRails(railTreeOf(Broadcast, chain)),
+			estimate: formula{blocks: oneBlock, seconds: chainTime},
 			traits:   Linear,
 			doc:      "pipeline through all ranks in turn",
 		},
 		{
 			op: Broadcast, name: "tree", build: treeOf(Broadcast, doubleBinary), depth: treeDepth,
-			estimate: formula{blocks: oneBlock, depth: treeLevels, seconds: treeTime},
+			onRails:  treeOnRails(railTreeOf(Broadcast, doubleBinary)),
+			estimate: formula{blocks: oneBlock, seconds: treeTime},
 			doc:      "two complementary binary trees, pipelined, each for every other piece",
 		},
 		{
@@ -101,7 +136,7 @@ func algorithms() []algorithm {
 		},
 		{
 			op: Broadcast, name: "hierarchical", build: buildMultiRailBroadcast, depth: multiRailDepth,
-			estimate: formula{blocks: blockPerRail, depth: multiRailLevels, seconds: multiRailTime},
+			estimate: formula{blocks: blockPerLocalRank, seconds: multiRailTime},
 			traits:   railLocal,
 			doc:      "two trees of nodes for each rank of a node: every NIC carries its share",
 		},
@@ -113,13 +148,15 @@ func algorithms() []algorithm {
 		},
 		{
 			op: Reduce, name: "chain", build: treeOf(Reduce, chain), depth: chainDepth,
-			estimate: formula{blocks: oneBlock, depth: chainLevels, seconds: chainTime},
+			onRails:  chainOnRails(reversedOf(railTreeOf(Broadcast, chain))),
+			estimate: formula{blocks: oneBlock, seconds: chainTime},
 			traits:   Linear,
 			doc:      "pipeline through all ranks in turn",
 		},
 		{
 			op: Reduce, name: "tree", build: treeOf(Reduce, doubleBinary), depth: treeDepth,
-			estimate: formula{blocks: oneBlock, depth: treeLevels, seconds: treeTime},
+			onRails:  treeOnRails(reversedOf(railTreeOf(Broadcast, doubleBinary))),
+			estimate: formula{blocks: oneBlock, seconds: treeTime},
 			doc:      "two complementary binary trees, pipelined, each for every other piece",
 		},
 		{
@@ -129,7 +166,7 @@ func algorithms() []algorithm {
 		},
 		{
 			op: Reduce, name: "hierarchical", build: reversedOf(buildMultiRailBroadcast), depth: multiRailDepth,
-			estimate: formula{blocks: blockPerRail, depth: multiRailLevels, seconds: multiRailTime},
+			estimate: formula{blocks: blockPerLocalRank, seconds: multiRailTime},
 			traits:   railLocal,
 			doc:      "two trees of nodes for each rank of a node: every NIC carries its share",
 		},
@@ -140,7 +177,7 @@ func algorithms() []algorithm {
 			doc:      "every rank sends to the root",
 		},
 		{
-			op: AllGather, name: "ring", build: ringOf(AllGather),
+			op: AllGather, name: "ring", build: ringOf(AllGather), onRails: ringOnRails(AllGather),
 			estimate: formula{blocks: blockPerRank, seconds: ringTime},
 			doc:      "every block goes around the ring",
 		},
@@ -168,7 +205,7 @@ func algorithms() []algorithm {
 			doc:      "every rank sends its block to every other",
 		},
 		{
-			op: ReduceScatter, name: "ring", build: ringOf(ReduceScatter),
+			op: ReduceScatter, name: "ring", build: ringOf(ReduceScatter), onRails: ringOnRails(ReduceScatter),
 			estimate: formula{blocks: blockPerRank, seconds: ringTime},
 			doc:      "every block goes around the ring and ends at its owner",
 		},
@@ -320,6 +357,13 @@ func New(op Op, name string, p Params) (Schedule, error) {
 	if p, err = p.withDefaults(op); err != nil {
 		return nil, fmt.Errorf("%s %s: %w", op, name, err)
 	}
+	if len(p.Rails) > 0 {
+		l := p.layout()
+		if l.Rails > 0 && !distinctBelow(p.Rails, l.PerNode) {
+			return nil, fmt.Errorf("%s %s: rails %v: expected different local ranks from 0 to %d", op, name, p.Rails, l.PerNode-1)
+		}
+		a = a.on(l)
+	}
 	s, err := a.build(p, Shape{Ranks: p.Ranks, Pieces: p.Pieces, Channels: p.Channels})
 	if err != nil {
 		return nil, fmt.Errorf("%s %s: %w", op, name, err)
@@ -351,6 +395,20 @@ func (p Params) withDefaults(op Op) (Params, error) {
 	return p, nil
 }
 
+func distinctBelow(list []int, limit int) bool {
+	sorted := slices.Sorted(slices.Values(list))
+	return sorted[0] >= 0 && sorted[len(sorted)-1] < limit && len(slices.Compact(sorted)) == len(list)
+}
+
+// layout returns the ranks' nodes and rails. Unequal nodes count as a single one, without rails.
+func (p Params) layout() Layout {
+	l := Layout{Nodes: 1, PerNode: p.Ranks, OnDevices: p.OnDevices}
+	if g, err := gridOf(p); err == nil && g.nodes > 1 {
+		l.Nodes, l.PerNode, l.Rails = g.nodes, g.perNode, len(p.Rails)
+	}
+	return l
+}
+
 // Trait is a property of an algorithm. Callers test traits instead of comparing names.
 type Trait uint8
 
@@ -373,6 +431,18 @@ func HasTrait(op Op, name string, t Trait) bool {
 // IsRailLocal reports whether an algorithm, on nodes of perNode ranks each, sends across nodes only between ranks
 // of the same local index. Such an algorithm works even if the rails are not connected to each other.
 func IsRailLocal(op Op, name string, nodes, perNode int) bool {
+	return Layout{Nodes: nodes, PerNode: perNode}.IsRailLocal(op, name)
+}
+
+// IsRailLocal is the function IsRailLocal, for the form that an algorithm has on the layout's rails.
+func (l Layout) IsRailLocal(op Op, name string) bool {
 	a, err := findAlgorithm(op, name)
-	return err == nil && (nodes == 1 || perNode == 1 || a.traits&railLocal != 0 || a.traits&railLocalIfEven != 0 && nodes%2 == 0)
+	if err != nil {
+		return false
+	}
+	traits := a.on(l).traits
+	if l.Nodes%2 == 0 && traits&railLocalIfEven != 0 {
+		return true
+	}
+	return l.Nodes == 1 || l.PerNode == 1 || traits&railLocal != 0
 }

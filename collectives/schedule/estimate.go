@@ -10,7 +10,11 @@ type Layout struct {
 	NICs           int  // per node, shared equally; 0 means one per rank
 	Intra, Cross   Path // as in Fabric; Cross is unused with a single node
 	CombineGBps    float64
+	Rails          int  // the length of Params.Rails
+	OnDevices      bool // as in Params
 }
+
+func (l Layout) rails() int { return l.Rails }
 
 // Ranks returns the total number of ranks.
 func (l Layout) Ranks() int { return l.Nodes * l.PerNode }
@@ -55,6 +59,7 @@ func (l Layout) Estimate(op Op, algorithm string, bytes, chunkBytes int64, chann
 		if l.Ranks() < 2 || bytes <= 0 {
 			return 0, true
 		}
+		f = f.on(l)
 		return f.estimate.seconds(l.costsFor(f, bytes, chunkBytes, channels)), true
 	}
 	return 0, false
@@ -69,7 +74,7 @@ func (w hopCost) total() float64 { return w.alpha + w.transfer }
 // costs are the inputs of the formulas. Counts are floats to avoid conversions.
 type costs struct {
 	ranks, nodes, perNode float64
-	ranksPerNIC           float64
+	ranksPerNIC, rails    float64
 	pieces                float64 // per block
 	directions            float64 // in which pieces travel around a ring
 	intra, cross          hopCost // with an unshared NIC; cross equals intra on a single node
@@ -84,6 +89,7 @@ func (l Layout) costsFor(f algorithm, bytes, chunkBytes int64, channels int) cos
 		nodes:       float64(l.Nodes),
 		perNode:     float64(l.PerNode),
 		ranksPerNIC: float64(l.ranksPerNIC()),
+		rails:       float64(l.Rails),
 		directions:  1,
 		passes:      1,
 	}
@@ -93,17 +99,7 @@ func (l Layout) costsFor(f algorithm, bytes, chunkBytes int64, channels int) cos
 	blocks := f.estimate.blocks(l)
 	s := Shape{Ranks: l.Ranks(), Blocks: blocks, Pieces: 1}
 	block := s.BlockLen(f.op, bytes, 1)
-	pieces := int64(1)
-	if chunkBytes > 0 && f.traits&uncut == 0 {
-		pieces = max(1, (block+chunkBytes-1)/chunkBytes)
-	}
-	pieces = max(pieces, min(int64(channels), block/minPiece))
-	if f.estimate.depth != nil && l.Ranks() > 2 {
-		pieces = max(pieces, min(2*int64(f.estimate.depth(l)), block/minPiece))
-	}
-	if g := int64(l.PerNode); f.group != nil && l.Nodes > 1 && block >= g*minGroupPiece {
-		pieces = (pieces + g - 1) / g * g
-	}
+	pieces := f.pieces(l, block, chunkBytes, channels, math.MaxInt32)
 	if channels > 1 && pieces > 1 {
 		c.directions = 2
 	}

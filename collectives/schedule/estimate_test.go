@@ -1,6 +1,7 @@
 package schedule_test
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -36,10 +37,17 @@ func TestEstimateChoosesWell(t *testing.T) {
 		if n < 2 || op == AllToAll && n > 32 {
 			continue
 		}
+		var rails []int
+		if l.Nodes > 1 && l.NICs != 1 && l.PerNode > 1 && bytes%3 > 0 { // mostly a rail for each NIC
+			l.Rails = cmp.Or(l.NICs, l.PerNode)
+			for i := range l.Rails {
+				rails = append(rails, i*l.PerNode/l.Rails)
+			}
+		}
 		f := l.Fabric()
 		least, chosen, estimate := math.Inf(1), 0.0, math.Inf(1)
 		for _, name := range Algorithms(op) {
-			p := Params{Ranks: n, Nodes: f.Node}
+			p := Params{Ranks: n, Nodes: f.Node, Rails: rails}
 			p.Pieces = Pieces(op, name, p, bytes, 512<<10)
 			s := scheduletest.MustNew(t, op, name, p)
 			if sim.Steps(op, s, bytes, f) > 30_000 {

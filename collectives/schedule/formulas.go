@@ -9,19 +9,13 @@ import (
 // the bottleneck and the latency of the longest chain of messages.
 type formula struct {
 	blocks  func(Layout) int // Shape.Blocks
-	depth   func(Layout) int // like algorithm.depth
 	seconds func(costs) float64
 }
 
-func blockPerRank(l Layout) int { return l.Ranks() }
-func blockPerPair(l Layout) int { return l.Ranks() * l.Ranks() }
-func oneBlock(Layout) int       { return 1 }
-func blockPerRail(l Layout) int { return l.PerNode }
-func treeLevels(l Layout) int   { return bits.Len(uint(l.Ranks())) }
-func chainLevels(l Layout) int  { return l.Ranks() - 1 }
-func multiRailLevels(l Layout) int {
-	return l.PerNode + bits.Len(uint(l.Nodes))
-}
+func blockPerRank(l Layout) int      { return l.Ranks() }
+func blockPerPair(l Layout) int      { return l.Ranks() * l.Ranks() }
+func oneBlock(Layout) int            { return 1 }
+func blockPerLocalRank(l Layout) int { return l.PerNode }
 
 // floorLog returns ⌊log2 x⌋ for x ≥ 1.
 func floorLog(x float64) float64 { return float64(bits.Len(uint(x)) - 1) }
@@ -47,12 +41,45 @@ func ringTime(c costs) float64 {
 	return max((hops+c.pieces-1)*round, bytes)
 }
 
-// railsTime assumes that with one piece per NIC, every rank receives from another node at every hop.
+// railsPerNIC returns how many of the rails share a NIC.
+func (c costs) railsPerNIC() float64 { return max(1, c.rails*c.ranksPerNIC/c.perNode) }
+
+// railsTime assumes that with one piece per rank, every rank receives from another node at every hop.
 func railsTime(c costs) float64 {
-	hops := 2 * (c.ranks - 1)
-	crossing := min(1, c.pieces/c.perNode)
-	nic := max(1, c.pieces*c.ranksPerNIC/c.perNode)
-	return hops * max(c.busy(c.pieces, nic, c.pieces/2), (1-crossing)*c.intra.total()+crossing*c.cross.total())
+	hops := c.passes * (c.ranks - 1)
+	crossing := min(c.rails, c.pieces) / c.perNode
+	nic := max(1, c.pieces/c.rails*c.railsPerNIC())
+	return hops * max(c.busy(c.pieces, nic, c.pieces/c.passes), (1-crossing)*c.intra.total()+crossing*c.cross.total())
+}
+
+func everyRailTime(c costs) float64 {
+	c.rails = c.perNode
+	return railsTime(c)
+}
+
+// railTreeTime assumes that a node has two children in one tree and none in the other. Of two nodes, each is the
+// other's only child.
+func railTreeTime(c costs) float64 {
+	edges, load := floorLog(c.nodes), min(c.passes, c.nodes-1)
+	if c.passes == 1 {
+		edges = 1 + floorLog(c.nodes-1)
+	}
+	return c.railPipeline(c.passes*edges, load)
+}
+
+func railChainTime(c costs) float64 { return c.railPipeline(c.nodes-1, 1) }
+
+// railPipeline adds a stage within the first and the last node to so many hops between nodes. For each piece, a NIC
+// sends load pieces.
+func (c costs) railPipeline(hops, load float64) float64 {
+	inside := c.intra.alpha + (c.perNode-1)*max(c.intra.transfer, c.combine/c.passes)
+	across := c.cross.transfer * c.railsPerNIC()
+	fill := 2*inside + hops*(c.cross.alpha+across)
+	if c.passes == 1 { // the root's node also has a chain, and a hop from the root
+		fill = max(fill, inside+(c.perNode-1)*c.intra.total())
+		inside += c.intra.total()
+	}
+	return fill + (c.pieces-1)*max(c.passes*inside, load*across)
 }
 
 // hierarchicalTime assumes that blocks go around the ring of nodes one after another.

@@ -23,6 +23,10 @@ func TestPrintedSchedules(t *testing.T) {
 				}
 				printSchedule(&b, op, name, p, scheduletest.MustNew(t, op, name, p))
 			}
+			p := Params{Ranks: 6, Root: 2, Pieces: 2, Nodes: scheduletest.EvenNodes(6, 3), Rails: []int{0, 2}}
+			if s := scheduletest.MustNew(t, op, name, p); s.Shape().Rails == len(p.Rails) {
+				printSchedule(&b, op, name, p, s)
+			}
 		}
 		goldentest.Check(t, filepath.Join("testdata", op.String()+".golden"), b.Bytes())
 	}
@@ -36,6 +40,9 @@ func printSchedule(b *bytes.Buffer, op Op, name string, p Params, s Schedule) {
 	}
 	if p.Nodes != nil {
 		fmt.Fprintf(b, ", nodes %v", p.Nodes)
+	}
+	if p.Rails != nil {
+		fmt.Fprintf(b, ", rails %v", p.Rails)
 	}
 	fmt.Fprintln(b)
 	for r := range shape.Ranks {

@@ -103,13 +103,7 @@ func (s multiRailBroadcast) Step(rank, i int) Step {
 }
 
 // multiRailDepth returns the number of ranks that a piece passes: the chain plus the tree of nodes.
-func multiRailDepth(p Params) int {
-	g, err := gridOf(p)
-	if err != nil {
-		return 1
-	}
-	return g.perNode + bits.Len(uint(g.nodes))
-}
+func multiRailDepth(nodes, perNode int) int { return perNode + bits.Len(uint(nodes)) }
 
 // reversed turns a copying schedule into a reducing one by running it backwards: receives become sends, and sends
 // become combines. If every rank receives each chunk once or starts with it, every input is combined exactly once.

@@ -13,9 +13,9 @@ const (
 	// minPiece is the smallest piece worth pipelining. At 10 GB/s it takes 3 µs, about one hop plus the overhead
 	// of a step.
 	minPiece = 32 << 10
-	// minGroupPiece is minPiece for the pieces of a group. With all paths in use, every hop is as slow as one
-	// between nodes.
-	minGroupPiece = 32 << 10
+	// A GPU's task, with its launch and events, takes about 5 µs besides its bytes (an assumption). These are the
+	// bytes that NVLink and a 400 Gb/s port carry meanwhile. A piece that crosses nodes takes two tasks.
+	deviceTaskBytes, networkTaskBytes = 2 << 20, 512 << 10
 )
 
 // Pieces returns the number of pieces per block for S = bytes, or 1 if New would fail. It applies four rules:
@@ -23,40 +23,56 @@ const (
 //     stream long spans themselves. Pieces slowed a direct broadcast by 20 %, both at 16 MiB in memory and at 1 MiB
 //     over TCP.
 //   - There is a piece for each channel, and a pipeline gets twice as many pieces as it is deep, so that filling it
-//     adds only half the time. Neither makes pieces smaller than 32 KiB.
+//     adds only half the time. Neither makes pieces smaller than 32 KiB. On GPUs, a pipeline gets so many pieces
+//     that their tasks cost as much as filling it, which minimizes the sum.
 //   - If pieces take different paths, they come in whole groups, unless they would be smaller than 32 KiB.
 //   - No rank's program exceeds 262 144 steps. This rule overrides the others.
 func Pieces(op Op, name string, p Params, bytes, chunkBytes int64) int {
-	channels := int64(p.Channels)
+	channels := p.Channels
 	p.Pieces, p.Channels = 1, 1
 	s, err := New(op, name, p)
 	if err != nil {
 		return 1
 	}
-	shape := s.Shape()
-	block := shape.BlockLen(op, bytes, 1)
-	pieces := int64(1)
-	a, _ := findAlgorithm(op, name)
-	if chunkBytes > 0 && a.traits&uncut == 0 {
-		// Pieces are rounded up to a cache line, so round chunkBytes down.
-		limit := max(ChunkAlign, chunkBytes/ChunkAlign*ChunkAlign)
-		pieces = max(1, (block+limit-1)/limit)
-	}
-	pieces = max(pieces, min(channels, block/minPiece))
-	if a.depth != nil && p.Ranks > 2 { // two ranks have no pipeline to fill
-		pieces = max(pieces, min(2*int64(a.depth(p)), block/minPiece))
-	}
+	shape, l := s.Shape(), p.layout()
 	steps := 1
 	for r := range p.Ranks {
 		steps = max(steps, s.Len(r))
 	}
 	// The step count of the busiest rank grows at most linearly with the pieces.
 	limit := min(int64(maxSteps/steps), math.MaxInt32/int64(shape.Blocks))
+	a, _ := findAlgorithm(op, name)
+	return int(a.on(l).pieces(l, shape.BlockLen(op, bytes, 1), chunkBytes, channels, limit))
+}
+
+// pieces applies the rules of Pieces to a block of so many bytes. The result is at most limit, and at least 1.
+func (a algorithm) pieces(l Layout, block, chunkBytes int64, channels int, limit int64) int64 {
+	pieces := min(int64(channels), block/minPiece)
+	if chunkBytes > 0 && a.traits&uncut == 0 {
+		// Pieces are rounded up to a cache line, so round chunkBytes down.
+		largest := max(ChunkAlign, chunkBytes/ChunkAlign*ChunkAlign)
+		pieces = max(pieces, (block+largest-1)/largest)
+	}
+	if a.depth != nil && l.Ranks() > 2 { // two ranks have no pipeline to fill
+		pieces = max(pieces, l.pipelinePieces(a.depth(l.Nodes, l.PerNode), block))
+	}
 	pieces = min(pieces, limit)
 	if a.group != nil {
-		if g := int64(a.group(p)); block >= g*minGroupPiece && limit >= g {
-			pieces = min((pieces+g-1)/g, limit/g) * g
+		if g := int64(a.group(l)); block >= g*minPiece && limit >= g {
+			pieces = min((max(1, pieces)+g-1)/g, limit/g) * g
 		}
 	}
-	return int(max(1, pieces))
+	return max(1, pieces)
+}
+
+// pipelinePieces returns the number of pieces for a block that passes through depth stages.
+func (l Layout) pipelinePieces(depth int, block int64) int64 {
+	if !l.OnDevices {
+		return min(2*int64(depth), block/minPiece)
+	}
+	taskBytes := float64(deviceTaskBytes)
+	if l.Nodes > 1 {
+		taskBytes = networkTaskBytes
+	}
+	return int64(math.Sqrt(float64(depth-1) * float64(block) / taskBytes))
 }

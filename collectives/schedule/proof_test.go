@@ -45,6 +45,59 @@ func TestSchedulesAreProved(t *testing.T) {
 	})
 }
 
+// Rings, trees and chains on any set of rails are proved, and load the NICs of these rails equally and no others.
+func TestRailSchedules(t *testing.T) {
+	rng := rand.New(rand.NewPCG(3, 4))
+	scheduletest.Each(func(op Op, name string) {
+		if !slices.Contains([]string{"ring", "tree", "chain"}, name) {
+			return
+		}
+		for range 50 {
+			nodes, perNode := 2+rng.IntN(6), 2+rng.IntN(7)
+			p := Params{Ranks: nodes * perNode, Nodes: scheduletest.EvenNodes(nodes*perNode, perNode), Channels: 1}
+			p.Rails = rng.Perm(perNode)[:2+rng.IntN(perNode-1)]
+			p.Root, p.Pieces = rng.IntN(p.Ranks), 1+rng.IntN(9)
+			prove(t, op, name, p)
+
+			p.Pieces = len(p.Rails) * (1 + rng.IntN(3))
+			l := Layout{Nodes: nodes, PerNode: perNode, Rails: len(p.Rails)}
+			checkRailLoads(t, scheduletest.MustNew(t, op, name, p), l, l.IsRailLocal(op, name))
+
+			rng.Shuffle(p.Ranks, func(i, j int) { p.Nodes[i], p.Nodes[j] = p.Nodes[j], p.Nodes[i] })
+			prove(t, op, name, p)
+
+			p.Nodes[0] = nodes // unequal nodes have the schedule without rails
+			if s := scheduletest.MustNew(t, op, name, p); s.Shape().Rails != 0 {
+				t.Fatalf("%s %s %+v: shape %+v", op, name, p, s.Shape())
+			}
+		}
+	})
+}
+
+func checkRailLoads(t *testing.T, s Schedule, l Layout, railLocal bool) {
+	t.Helper()
+	for node := range l.Nodes {
+		var loads []int
+		for rank := node * l.PerNode; rank < (node+1)*l.PerNode; rank++ {
+			sent := 0
+			for i := range s.Len(rank) {
+				if st := s.Step(rank, i); st.Kind == Send && int(st.Peer)/l.PerNode != node {
+					sent++
+					if railLocal && int(st.Peer)%l.PerNode != rank%l.PerNode {
+						t.Fatalf("%+v: rank %d sends to rank %d of another rail", l, rank, st.Peer)
+					}
+				}
+			}
+			if sent > 0 {
+				loads = append(loads, sent)
+			}
+		}
+		if len(loads) > 0 && (len(loads) != l.Rails || slices.Min(loads) != slices.Max(loads)) {
+			t.Fatalf("%+v: the ranks of node %d send %v chunks", l, node, loads)
+		}
+	}
+}
+
 func prove(t *testing.T, op Op, name string, p Params) {
 	t.Helper()
 	s := scheduletest.MustNew(t, op, name, p)

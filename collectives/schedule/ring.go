@@ -16,19 +16,20 @@ type ring struct {
 
 func ringOf(op Op) func(Params, Shape) (Schedule, error) {
 	return func(p Params, s Shape) (Schedule, error) {
-		n := p.Ranks
-		s.Blocks, s.Period, s.Line = n, 1, s.Channels == 1
-		switch op {
-		case AllGather:
-			return ring{s, 0, n - 1, 0}, nil
-		case ReduceScatter:
-			return ring{s, n - 1, n - 1, 1}, nil
-		}
-		return allReduceRing(s), nil
+		s.Blocks, s.Period, s.Line = p.Ranks, 1, s.Channels == 1
+		return newRing(op, s), nil
 	}
 }
 
-func allReduceRing(s Shape) ring { return ring{s, s.Ranks - 1, 2 * (s.Ranks - 1), 1} }
+func newRing(op Op, s Shape) ring {
+	switch op {
+	case AllGather:
+		return ring{s, 0, s.Ranks - 1, 0}
+	case ReduceScatter:
+		return ring{s, s.Ranks - 1, s.Ranks - 1, 1}
+	}
+	return ring{s, s.Ranks - 1, 2 * (s.Ranks - 1), 1}
+}
 
 func (r ring) Shape() Shape { return r.shape }
 

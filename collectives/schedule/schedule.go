@@ -52,6 +52,9 @@ type Shape struct {
 	// in order and, except in the last, forwards each at once. A piece always has the same two peers, and in one round
 	// all ranks combine or none does.
 	InRounds bool
+	// Rails is the number of ranks of a node over which a ring or tree spreads its traffic between nodes, or 0. With
+	// InRounds, piece q leaves a node by rail q%Rails.
+	Rails int
 }
 
 // Chunks returns the number of chunks in the buffer.

@@ -191,6 +191,6 @@ func (t *tree) step(v int, x flow, piece, i int) Step {
 	return Step{Kind: kind, Peer: int32(Mod(peer+t.root, n)), Chunk: int32(piece)}
 }
 
-func treeDepth(p Params) int { return bits.Len(uint(p.Ranks)) }
+func treeDepth(nodes, perNode int) int { return bits.Len(uint(nodes * perNode)) }
 
-func chainDepth(p Params) int { return max(1, p.Ranks-1) }
+func chainDepth(nodes, perNode int) int { return max(1, nodes*perNode-1) }
