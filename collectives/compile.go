@@ -59,6 +59,11 @@ type compiler struct {
 	firstBlocking int // index of the first instruction that may block, or -1
 	sizes         thresholds
 	helpers       bool // waiting ranks may help with tasks
+	onDevice      bool
+	pushedBy      []int32 // by local rank: its step count once it has written all results that only the epilogue awaits
+	segments      bool    // the device takes tasks with several segments
+	batch         int     // the current one; see markBatch
+	batchStarts   []int   // the first instruction of each
 }
 
 func (r *Rank) compile(c Case) (*Program, error) {
@@ -87,6 +92,9 @@ func (r *Rank) compile(c Case) (*Program, error) {
 		firstBlocking: -1,
 		sizes:         r.hub.sizes,
 		helpers:       len(r.shared.ranks) > 1 && r.dev == nil,
+		onDevice:      r.dev != nil,
+		pushedBy:      make([]int32, len(r.shared.ranks)),
+		segments:      r.segmented != nil,
 	}
 	for i := range b.awaited {
 		b.awaited[i] = -1
@@ -165,6 +173,7 @@ func (b *compiler) build() error {
 	for i := 0; i < len(accesses); {
 		var n int
 		var err error
+		b.markBatch(&accesses[i])
 		switch t := &accesses[i]; {
 		case t.Kind == Send:
 			n, err = b.emitSends(accesses[i:], nil)
@@ -179,8 +188,10 @@ func (b *compiler) build() error {
 		}
 		i += n
 	}
+	end := len(b.p.code)
 	b.emitEpilogue()
 	b.markAverages()
+	b.fuseBatches(end)
 	b.emitLocalCopies()
 	return nil
 }
@@ -303,7 +314,7 @@ func (b *compiler) emitLinkRecv(t *access) {
 	b.emit(in)
 }
 
-// emitEpilogue copies results from scratch space to Out, and waits until no peer reads this rank's buffers.
+// emitEpilogue copies results from scratch space to Out, and waits until no peer uses this rank's buffers.
 func (b *compiler) emitEpilogue() {
 	steps := int32(b.c.Schedule.Len(b.me))
 	for chunk := range b.final {
@@ -314,7 +325,7 @@ func (b *compiler) emitEpilogue() {
 			b.emitTask(nil, []bufferRef{from}, []bufferRef{to}, size, steps)
 		}
 	}
-	want := make([]int32, len(b.awaited))
+	want := b.pushedBy
 	onLink := make([]bool, b.p.ranks)
 	for _, sends := range b.pending {
 		for _, l := range sends {

@@ -63,11 +63,7 @@ func (b *compiler) emitLocalRecvs(ts []access) (int, error) {
 			b.emit(instr{code: opAwaitEager, local: q.local, peer: int32(q.rank), chunk: t.Chunk, slot: s.slot, steps: b.stepsDone()})
 			src = append(src, bufferRef{off: int64(s.slot), local: q.local, where: inEagerSlot})
 		case t.Kind == Recv && s.push && b.isPushed(q, s, t):
-			b.await(q, int32(s.index+1), t.Chunk)
-			b.writer[t.Chunk] = -1
-			if t.reread {
-				b.p.code[len(b.p.code)-1].publish, b.p.code[len(b.p.code)-1].steps = true, int32(t.index+1)
-			}
+			b.awaitPush(q, s, t)
 			return 1, nil
 		default:
 			b.await(q, s.ready, t.Chunk)
@@ -79,12 +75,27 @@ func (b *compiler) emitLocalRecvs(ts []access) (int, error) {
 	b.waitForReaders(t.Chunk, set)
 	sortByRank(src, rank)
 	dst := []bufferRef{to}
-	if n == len(ts) || t.Kind == Recv || ts[n].Kind != Send || ts[n].Chunk != t.Chunk || ts[n].index != t.index+1 {
+	sentNext := n < len(ts) && ts[n].Kind == Send && ts[n].Chunk == t.Chunk && ts[n].index == t.index+1
+	if !sentNext || t.Kind == Recv && !b.onDevice { // a GPU's links carry both directions at once only within one task
 		b.emitTask(t, src, dst, size, int32(t.index+1))
 		return n, nil
 	}
 	sent, err := b.emitSends(ts[n:], &fusedPass{t: t, src: src, dst: dst, size: size})
 	return n + sent, err
+}
+
+// awaitPush waits for the peer's send s, which writes into our buffer for our receive t. On a device each wait costs
+// a driver call and holds up the queue, so for a result that no later step uses, one wait at the end does.
+func (b *compiler) awaitPush(q *peerAccesses, s, t *access) {
+	b.writer[t.Chunk] = -1
+	if b.onDevice && !t.reread && b.final[t.Chunk].written == int32(t.index+1) && t.loc == Out {
+		b.pushedBy[q.local] = int32(s.index + 1)
+		return
+	}
+	b.await(q, int32(s.index+1), t.Chunk)
+	if t.reread {
+		b.p.code[len(b.p.code)-1].publish, b.p.code[len(b.p.code)-1].steps = true, int32(t.index+1)
+	}
 }
 
 // isPushed reports whether the peer's send s writes directly into our buffer, for our receive t. The destination
@@ -179,6 +190,9 @@ func (b *compiler) emitSends(ts []access, before *fusedPass) (int, error) {
 	if before.dst != nil {
 		b.emitTask(before.t, before.src, before.dst, before.size, steps)
 		b.p.tasks[len(b.p.tasks)-1].stream = b.p.tasks[len(b.p.tasks)-1].stream && final
+	}
+	for i := range later {
+		later[i].steps = steps // the task has published them, and progress must not go back
 	}
 	b.emitAll(later)
 	if partial {

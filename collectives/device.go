@@ -29,11 +29,18 @@ type Device interface {
 	Drain() error
 }
 
+// segmentedDevice is a Device that queues several independent passes at the cost of one.
+type segmentedDevice interface {
+	// Passes is Pass for each of so many segments. The operands of one segment follow those of the previous one.
+	Passes(segments int, dst, src []unsafe.Pointer, bytes int64, k *reduce.Kernels, ranks int) error
+}
+
 // deviceState is the state of a rank whose buffers are on a device.
 type deviceState struct {
-	dev   Device   // nil for host memory
-	after []uint64 // by local rank: the latest progress that the queue waits for
-	mark  int32    // the last marked step of this run
+	dev       Device          // nil for host memory
+	segmented segmentedDevice // dev, if it is one
+	after     []uint64        // by local rank: the latest progress that the queue waits for
+	mark      int32           // the last marked step of this run
 	// queuing is true in a run that Queue has started: queues need not be empty when it starts or ends.
 	queuing bool
 }
@@ -46,6 +53,7 @@ type markTable [1024]atomic.Int32
 // must handle such memory. The team's other local ranks must also be on devices. On must be called before Compile.
 func (r *Rank) On(d Device) {
 	r.dev, r.self.dev = d, d
+	r.segmented, _ = d.(segmentedDevice)
 	r.after = make([]uint64, len(r.shared.ranks))
 	if r.self.marks == nil {
 		r.self.marks = new(markTable)
@@ -95,8 +103,11 @@ func (r *Rank) queueTask(t *task) error {
 	if t.finish {
 		ranks = t.p.ranks
 	}
-	if len(src) == 1 {
+	if len(src) == max(1, int(t.segments)) {
 		k, ranks = nil, 0
+	}
+	if t.segments > 1 {
+		return r.segmented.Passes(int(t.segments), dst, src, t.size, k, ranks)
 	}
 	return r.dev.Pass(dst, src, t.size, k, ranks)
 }

@@ -105,6 +105,8 @@ type task struct {
 	block  int64 // bytes per block; 0 if the task is not shared
 	stream bool  // use non-temporal stores, because the destinations are not read soon
 	finish bool  // the result is final, so avg divides it
+	// segments above 1 makes the task so many passes, each with its share of the sources and destinations.
+	segments int32
 }
 
 // instr is one instruction of a program. Running a program needs no map and no allocation, and interface calls only
@@ -204,6 +206,9 @@ func (p *Program) formatInstr(in *instr) string {
 	switch in.code {
 	case opTask:
 		t := &p.tasks[in.task]
+		if t.segments > 1 {
+			return fmt.Sprintf("%d passes of %d B from %v to %v", t.segments, t.size, p.refs[t.src:t.dst], p.refs[t.dst:t.end])
+		}
 		return fmt.Sprintf("pass %d B from %v to %v", t.size, p.refs[t.src:t.dst], p.refs[t.dst:t.end])
 	case opAwaitSteps:
 		return fmt.Sprintf("await step %d of local rank %d", in.want, in.local)

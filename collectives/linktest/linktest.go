@@ -44,6 +44,7 @@ func RunHub(t *testing.T) { Kit{}.Together(t) }
 func (k Kit) Apart(t *testing.T) {
 	t.Run("apart", func(t *testing.T) { k.testOperations(t, 1, []int{1, 2, 3, 4, 5, 8}) })
 	t.Run("beside a hub", func(t *testing.T) { k.testOperations(t, 2, []int{3, 4, 6, 7}) })
+	t.Run("rails", func(t *testing.T) { k.Rails(t, 2) })
 	t.Run("groups", func(t *testing.T) { k.testGroups(t, 1) })
 	t.Run("abort", func(t *testing.T) { k.testAbort(t, 1) })
 	t.Run("large", func(t *testing.T) { k.testLarge(t, 1) })
@@ -92,13 +93,33 @@ func (k Kit) testOperations(t *testing.T, perNode int, ranks []int) {
 							count *= int64(n)
 						}
 						turn++
-						if !w.testCase(t, op, name, count, turn) {
+						p := collectives.Params{Pieces: 1 + turn%3, Channels: 1 + turn%2}
+						if !w.testCase(t, op, name, p, count, turn) {
 							return
 						}
 					}
 				}
 			}
 		})
+	}
+}
+
+// Rails runs the rings, trees and chains for several NICs, on two nodes whose perNode ranks share a hub.
+func (k Kit) Rails(t *testing.T, perNode int) {
+	w, turn := k.newWorld(t, 2*perNode, perNode), 0
+	for _, rails := range [][]int{allRanks(perNode), {perNode - 1, 0}} {
+		for _, op := range collectives.Ops() {
+			for _, name := range collectives.Algorithms(op) {
+				p := collectives.Params{Ranks: w.n, Nodes: w.nodes, Pieces: 2*len(rails) + turn%2, Rails: rails}
+				if s, err := collectives.New(op, name, p); err != nil || s.Shape().Rails == 0 {
+					continue
+				}
+				turn++
+				if !w.testCase(t, op, name, p, int64(w.n*(1024+turn%3)), turn) {
+					return
+				}
+			}
+		}
 	}
 }
 
@@ -117,9 +138,9 @@ func (k Kit) counts(n int) []int64 {
 }
 
 // testCase runs one case, out of place and in place, and reports whether the world is still usable.
-func (w *world) testCase(t *testing.T, op collectives.Op, name string, count int64, turn int) bool {
+func (w *world) testCase(t *testing.T, op collectives.Op, name string, p collectives.Params, count int64, turn int) bool {
 	t.Helper()
-	p := collectives.Params{Ranks: w.n, Root: turn % w.n, Nodes: w.nodes, Pieces: 1 + turn%3, Channels: 1 + turn%2}
+	p.Ranks, p.Root, p.Nodes = w.n, turn%w.n, w.nodes
 	s, err := collectives.New(op, name, p)
 	if err != nil {
 		if errors.Is(err, collectives.ErrUneven) {

@@ -145,9 +145,9 @@ CUresult gpu_module(CUcontext c, CUmodule *m, const void *image, char *log, size
 CUresult gpu_module_unload(CUcontext c, CUmodule m) { IN(c, cu.ModuleUnload(m)); }
 CUresult gpu_function(CUcontext c, CUfunction *f, CUmodule m, const char *name) { IN(c, cu.ModuleGetFunction(f, m, name)); }
 CUresult gpu_blocks(CUcontext c, int *n, CUfunction f, int block) { IN(c, cu.OccupancyMaxActiveBlocksPerMultiprocessor(n, f, block, 0)); }
-CUresult gpu_launch(CUcontext c, CUfunction f, unsigned grid, unsigned block, CUstream s, const void *param) {
+CUresult gpu_launch(CUcontext c, CUfunction f, unsigned grid, unsigned rows, unsigned block, CUstream s, const void *param) {
   void *params[] = {(void *)param};
-  IN(c, cu.LaunchKernel(f, grid, 1, 1, block, 1, 1, 0, s, params, NULL));
+  IN(c, cu.LaunchKernel(f, grid, rows, 1, block, 1, 1, 0, s, params, NULL));
 }
 
 CUresult gpu_capture_begin(CUcontext c, CUstream s) {

@@ -135,7 +135,7 @@ CUresult gpu_module_unload(CUcontext c, CUmodule m);
 CUresult gpu_function(CUcontext c, CUfunction *f, CUmodule m, const char *name);
 CUresult gpu_blocks(CUcontext c, int *n, CUfunction f, int block); // resident blocks per multiprocessor
 // A kernel here takes one parameter, a struct, which is copied before this returns.
-CUresult gpu_launch(CUcontext c, CUfunction f, unsigned grid, unsigned block, CUstream s, const void *param);
+CUresult gpu_launch(CUcontext c, CUfunction f, unsigned grid, unsigned rows, unsigned block, CUstream s, const void *param);
 
 // Between begin and end, the work of a stream, and of streams that wait for its events, is captured instead of run.
 // Old drivers return CU_NOT_SUPPORTED.

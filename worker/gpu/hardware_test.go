@@ -33,7 +33,7 @@ func TestHardware(t *testing.T) {
 	}
 	n := hardware(t, os.Stdout, 64<<20, 256<<20)
 	for _, how := range []string{"through locked host memory", "over TCP between processes of four"} {
-		passed := t.Run(how, func(t *testing.T) { stagedKit(strings.HasPrefix(how, "over"), false).Apart(t) }) // TestStagedConformance runs this on the fake
+		passed := t.Run(how, func(t *testing.T) { stagedKit(strings.HasPrefix(how, "over"), 1).Apart(t) }) // TestStagedConformance runs this on the fake
 		fmt.Printf("| ranks without peer access, %s | %s |\n", how, outcome(passed))
 		n++
 	}

@@ -88,8 +88,8 @@ func (g *Device) lookUpKernels(m *Module, sm int) (k *Kernels, err error) {
 // Close unloads the kernels. None may still be queued.
 func (k *Kernels) Close() error { return k.mod.Close() }
 
-// maxOperands is PASS_MAX in kernels.h. The structs below mirror that header.
-const maxOperands = 16
+// These are PASS_MAX and SEGMENT_MAX in kernels.h. The structs below mirror that header.
+const maxOperands, segmentOperands = 16, 2
 
 type passParam struct {
 	bytes      uint64
@@ -121,10 +121,7 @@ func (k *Kernels) Combine(s *Stream, d reduce.Dtype, o reduce.Op, dst, src []uns
 	if bytes == 0 || len(dst) == 0 || len(src) == 0 {
 		return nil
 	}
-	if o == reduce.Avg {
-		o = reduce.Sum
-	}
-	f := k.pass[slices.Index(passOps[:], o)][d]
+	f := k.passFor(d, o)
 	var p passParam
 	p.bytes = uint64(bytes)
 	for {
@@ -155,6 +152,48 @@ func (k *Kernels) Combine(s *Stream, d reduce.Dtype, o reduce.Op, dst, src []uns
 		p.ns, p.src[0], p.ranks = 1, dst[0], 0
 		dst, f = dst[n:], k.pass[0][reduce.Uint8] // copy to the remaining destinations
 	}
+}
+
+func (k *Kernels) passFor(d reduce.Dtype, o reduce.Op) *Function {
+	if o == reduce.Avg {
+		o = reduce.Sum
+	}
+	return k.pass[slices.Index(passOps[:], o)][d]
+}
+
+// CombineSegments is Combine for each of several segments, in as few launches as their operands allow. The operands
+// of one segment follow those of the previous one. No segment may touch another's destinations.
+func (k *Kernels) CombineSegments(
+	s *Stream, d reduce.Dtype, o reduce.Op, segments int, dst, src []unsafe.Pointer, bytes int64, ranks int,
+) error {
+	ns, nd := len(src)/segments, len(dst)/segments
+	wholeVectors := bytes%16 == 0 && aligned(src) && aligned(dst)
+	if !wholeVectors || max(ns, nd) > segmentOperands || ranks > 0 { // the kernels have no rows for these
+		for i := range segments {
+			if err := k.Combine(s, d, o, dst[i*nd:][:nd], src[i*ns:][:ns], bytes, ranks); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	f := k.passFor(d, o)
+	p := passParam{bytes: uint64(bytes), ns: uint32(ns), nd: uint32(nd)}
+	for segments > 0 {
+		rows := min(segments, maxOperands/segmentOperands)
+		for row := range rows {
+			src = src[copy(p.src[row*segmentOperands:], src[:ns]):]
+			dst = dst[copy(p.dst[row*segmentOperands:], dst[:nd]):]
+		}
+		if err := s.launchRows(f, min(f.grid(bytes), max(1, f.maxBlocks/rows)), rows, threads, unsafe.Pointer(&p)); err != nil {
+			return err
+		}
+		segments -= rows
+	}
+	return nil
+}
+
+func aligned(operands []unsafe.Pointer) bool {
+	return !slices.ContainsFunc(operands, func(p unsafe.Pointer) bool { return uintptr(p)%16 != 0 })
 }
 
 // Fill queues a kernel that repeats the pattern period over dst. Both are device memory.

@@ -111,6 +111,42 @@ func TestPass(t *testing.T) {
 	}
 }
 
+// Each segment is a pass of its own, also where they need several launches.
+func TestSegments(t *testing.T) {
+	if !onFake(t) {
+		return
+	}
+	g := device(t, 0)
+	s, k := stream(t, g), kernels(t, g)
+	r := rand.New(rand.NewPCG(5, 6))
+	for _, c := range []struct{ segments, ns, nd, size, ranks int }{
+		{7, 1, 1, 1024, 0}, {8, 2, 1, 1008, 0}, {7, 2, 2, 16, 0}, {19, 2, 1, 512, 0}, {5, 3, 7, 64, 0}, {3, 2, 1, 100, 0}, {3, 2, 1, 64, 3},
+	} {
+		size, o := int64(c.size), reduce.Sum
+		if c.ranks > 0 {
+			o = reduce.Avg
+		}
+		var src, dst, want [][]byte
+		for range c.segments {
+			var in [][]byte
+			for range c.ns {
+				in = append(in, gputest.Random(r, c.size))
+				src = append(src, memory(t, s, in[len(in)-1]).Span(0, size))
+			}
+			for range c.nd {
+				dst = append(dst, memory(t, s, make([]byte, size)).Span(0, size))
+				want = append(want, gputest.Combined(reduce.Int32, o, in, c.ranks))
+			}
+		}
+		ok(t, k.CombineSegments(s, reduce.Int32, o, c.segments, gputest.Pointers(dst...), gputest.Pointers(src...), size, c.ranks))
+		for j := range dst {
+			if !bytes.Equal(get(t, s, dst[j]), want[j]) {
+				t.Errorf("%+v: destination %d is wrong", c, j)
+			}
+		}
+	}
+}
+
 // The device's fill and validation match collectives/reduce.
 func TestFillAndCheck(t *testing.T) {
 	if !onFake(t) {

@@ -125,6 +125,18 @@ func (q *RankContext) Pass(dst, src []unsafe.Pointer, bytes int64, k *reduce.Ker
 	return q.endCall(q.pass(dst, src, bytes, k, ranks))
 }
 
+// Passes queues several passes as one kernel. The operands of one segment follow those of the previous one.
+func (q *RankContext) Passes(segments int, dst, src []unsafe.Pointer, bytes int64, k *reduce.Kernels, ranks int) error {
+	if !q.beginCall() {
+		return nil
+	}
+	d, o := reduce.Uint8, reduce.Sum
+	if k != nil {
+		d, o = k.Dtype, k.Op
+	}
+	return q.endCall(q.k.CombineSegments(q.s, d, o, segments, dst, src, bytes, ranks))
+}
+
 func (q *RankContext) pass(dst, src []unsafe.Pointer, bytes int64, k *reduce.Kernels, ranks int) error {
 	switch {
 	case k != nil:

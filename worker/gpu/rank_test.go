@@ -131,21 +131,28 @@ func TestStagedConformance(t *testing.T) {
 			if !onFake(t, "FAKECUDA_DEVICES=8", "FAKECUDA_P2P=pairs") {
 				return
 			}
-			stagedKit(net, true).Apart(t)
+			stagedKit(net, 2).Apart(t)
 		})
 	}
 }
 
-// stagedKit places ranks round-robin on the devices, without peer access. With pairs, neighbours have it. With net,
+// The tasks of a ring's rails run as one kernel, with only the declared dependencies.
+func TestRailsOnGPUs(t *testing.T) {
+	if onFake(t, "FAKECUDA_DEVICES=8", "FAKECUDA_JITTER=60") {
+		stagedKit(false, 4).Rails(t, 4)
+	}
+}
+
+// stagedKit places ranks round-robin on the devices. So many neighbours as an island has have peer access. With net,
 // every four ranks act as one process.
-func stagedKit(net, pairs bool) linktest.Kit {
+func stagedKit(net bool, island int) linktest.Kit {
 	const piece = 4096 // so that spans take more than a window of them
 	var now []*store
 	return linktest.Kit{
 		Stores: func(t testing.TB, ranks int) (s []linktest.Store) {
 			now = rankStores(t, ranks, false)
 			for i, q := range now {
-				if j := i ^ 1; pairs && j < ranks {
+				for j := i - i%island; j < min(ranks, i-i%island+island); j++ {
 					if yes, why, err := q.EnablePeerAccess(now[j].Device); !yes || err != nil {
 						t.Fatal(why, err)
 					}

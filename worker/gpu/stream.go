@@ -212,8 +212,13 @@ func (m *Module) Function(name string) (*Function, error) {
 
 // Launch queues a kernel. param points to its parameter, which is copied at once and holds no Go pointers.
 func (s *Stream) Launch(f *Function, grid, block int, param unsafe.Pointer) error {
+	return s.launchRows(f, grid, 1, block, param)
+}
+
+// launchRows is Launch with a two-dimensional grid.
+func (s *Stream) launchRows(f *Function, grid, rows, block int, param unsafe.Pointer) error {
 	s.queued++
-	if r := C.gpu_launch(s.g.ctx, f.f, C.uint(grid), C.uint(block), s.s, param); r != 0 {
+	if r := C.gpu_launch(s.g.ctx, f.f, C.uint(grid), C.uint(rows), C.uint(block), s.s, param); r != 0 {
 		return s.g.check("launch kernel "+f.name, r)
 	}
 	return nil

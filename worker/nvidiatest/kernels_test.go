@@ -72,10 +72,11 @@ func assemble(t *testing.T, sm int) map[string]*sass {
 	return all
 }
 
-// loop returns the main loop of a two-source pass: the first that loads and stores 16 bytes at a time. divides
-// counts the instructions that only an average runs. rolled reports inner loops, with which the length does not
-// predict the time.
+// loop returns the main loop of a two-source pass: the second that loads and stores 16 bytes at a time. The first is
+// that of further segments. divides counts the instructions that only an average runs. rolled reports inner loops, with
+// which the length does not predict the time.
 func (k *sass) loop() (data []string, divides int, rolled bool) {
+	first := true
 	for end, text := range k.code {
 		from, ok := k.target(text)
 		if !ok || from > end {
@@ -83,6 +84,10 @@ func (k *sass) loop() (data []string, divides int, rolled bool) {
 		}
 		data = k.code[from : end+1]
 		if !slices.ContainsFunc(data, reLoad.MatchString) || !slices.ContainsFunc(data, reStore.MatchString) {
+			continue
+		}
+		if first {
+			first = false
 			continue
 		}
 		for i, text := range data {

@@ -7,7 +7,8 @@
 // as a vector V of words W: it loads all sources before it uses the first, and accumulates in four registers. The
 // unaligned head and tail, or everything if alignments differ, go element by element (type E). OP reduces two
 // words, DIV divides a word's elements by the rank count, and PREPARE sets up the divisor. The common case of two
-// sources and one or two destinations has its own unrolled loop.
+// sources and one or two destinations has its own unrolled loop. Further segments have a simpler one, so that their
+// addresses take no registers from it.
 #define PASS(NAME, E, W, V, OP, DIV, PREPARE)                                                 \
   static inline void one_##NAME(const struct pass *p, const struct by *by, u64 at) {          \
     W a = *AT(E, p->src[0] + at);                                                             \
@@ -31,7 +32,20 @@
     *AT(V, p->dst[0] + at) = a;                                                               \
     if (p->nd > 1) *AT(V, p->dst[1] + at) = a;                                                \
   }                                                                                           \
+  INLINED void segment_##NAME(const struct pass *p) {                                         \
+    const u64 *src = p->src + SEGMENT_MAX * segment(), *dst = p->dst + SEGMENT_MAX * segment(); \
+    ROLLED for (u64 at = 16 * thread_number(); at < p->bytes; at += 16 * thread_count()) {    \
+      V a = load_##V(src[0] + at);                                                            \
+      if (p->ns > 1) {                                                                        \
+        V v = load_##V(src[1] + at);                                                          \
+        UNROLL for (u32 i = 0; i < 16 / sizeof(W); i++) a[i] = OP(a[i], v[i]);                \
+      }                                                                                       \
+      *AT(V, dst[0] + at) = a;                                                                \
+      if (p->nd > 1) *AT(V, dst[1] + at) = a;                                                 \
+    }                                                                                         \
+  }                                                                                           \
   KERNEL NAME(struct pass p) {                                                                \
+    if (segment()) return segment_##NAME(&p);                                                 \
     u64 t = thread_number(), n = thread_count(), head = aligned(&p);                          \
     u64 end = head + ((p.bytes - head) & ~15ull), rest = head + p.bytes - end;                \
     u32 step = 16 * (u32)n;                                                                   \

@@ -19,8 +19,12 @@ typedef u64 v2u __attribute__((vector_size(16)));
 #define ROLLED
 #endif
 
+#define INLINED static inline __attribute__((always_inline))
+
 // Parameters of the kernels. worker/gpu/pass.go has the same structs.
-enum { PASS_MAX = 16 };
+enum { PASS_MAX = 16, SEGMENT_MAX = 2 };
+// Each row of the grid does one segment: a pass of its own, whose operands start at SEGMENT_MAX times its number.
+// With several rows, ns and nd are at most SEGMENT_MAX, ranks is 0, and bytes and all addresses are multiples of 16.
 struct pass { // dst[j] = src[0] op src[1] op …, for every j
   u64 bytes;
   u32 ns, nd;
@@ -45,6 +49,7 @@ static inline u32 tid(void) { return __nvvm_read_ptx_sreg_tid_x(); }
 static inline u32 threads(void) { return __nvvm_read_ptx_sreg_ntid_x(); }
 static inline u32 block(void) { return __nvvm_read_ptx_sreg_ctaid_x(); }
 static inline u32 blocks(void) { return __nvvm_read_ptx_sreg_nctaid_x(); }
+static inline u32 segment(void) { return __nvvm_read_ptx_sreg_ctaid_y(); }
 static inline void add_u64(GLOBAL u64 *p, u64 v) { __nvvm_atom_add_gen_ll((long long *)p, (long long)v); }
 static inline void min_u64(GLOBAL u64 *p, u64 v) { __nvvm_atom_min_gen_ull((u64 *)p, v); }
 static inline float fused(float a, float b, float c) { return __builtin_fmaf(a, b, c); } // a × b + c, rounded once
@@ -69,12 +74,13 @@ static inline v2u load_v2u(u64 a) {
 #else
 #define KERNEL void
 #define GLOBAL
-extern __thread u32 host_tid, host_threads, host_block, host_blocks;
+extern __thread u32 host_tid, host_threads, host_block, host_blocks, host_segment;
 extern u64 host_from, host_size, host_shift; // maps device addresses to host memory
 static inline u32 tid(void) { return host_tid; }
 static inline u32 threads(void) { return host_threads; }
 static inline u32 block(void) { return host_block; }
 static inline u32 blocks(void) { return host_blocks; }
+static inline u32 segment(void) { return host_segment; }
 static inline void add_u64(u64 *p, u64 v) { __atomic_fetch_add(p, v, __ATOMIC_RELAXED); }
 static inline void min_u64(u64 *p, u64 v) {
   u64 have = __atomic_load_n(p, __ATOMIC_RELAXED);

@@ -73,6 +73,8 @@ func (f *Func) value(name, ty string, wider bool) (value, error) {
 		return func(t *thread) uint64 { return uint64(t.launch.block) }, nil
 	case "%ctaid.x":
 		return func(t *thread) uint64 { return uint64(t.block) }, nil
+	case "%ctaid.y":
+		return func(t *thread) uint64 { return uint64(t.launch.vm.Row) }, nil
 	case "%nctaid.x":
 		return func(t *thread) uint64 { return uint64(t.launch.grid) }, nil
 	case f.param, f.table: // parameters and shared memory each have an address space that starts at 0

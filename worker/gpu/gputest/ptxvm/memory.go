@@ -16,6 +16,7 @@ type Buffer struct {
 
 // VM holds buffers and runs kernels over them.
 type VM struct {
+	Row     int // of a two-dimensional grid: the one that Launch runs
 	buffers []*Buffer
 	next    uint64
 }

@@ -76,7 +76,13 @@ func TestPasses(t *testing.T) {
 		}
 		for _, o := range reduce.Ops() {
 			for _, d := range reduce.Dtypes() {
-				for turn, c := range []struct{ ns, nd, n, shift, grid, block int }{{1, 2, 33, 0, 1, 32}, {2, 1, 300, 0, 2, 33}, {3, 1, 37, 1, 1, 8}, {2, 2, 19, 3, 3, 4}, {4, 1, 5, 0, 1, 1}} {
+				for turn, c := range []struct{ ns, nd, n, shift, grid, block, row int }{
+					{1, 2, 33, 0, 1, 32, 0}, {2, 1, 300, 0, 2, 33, 0}, {3, 1, 37, 1, 1, 8, 0}, {2, 2, 19, 3, 3, 4, 0}, {4, 1, 5, 0, 1, 1, 0},
+					{2, 2, 80, 0, 2, 2, 7}, {1, 1, 16, 0, 1, 3, 1},
+				} {
+					if c.row > 0 && o == reduce.Avg {
+						continue
+					}
 					size, off := c.n*d.Size(), c.shift*d.Size()
 					ranks := 0
 					if o == reduce.Avg {
@@ -104,7 +110,11 @@ func TestPasses(t *testing.T) {
 					if f == nil {
 						t.Fatalf("sm_%d has no %s of %s", sm, o, d)
 					}
-					if err := vm.Launch(f, c.grid, c.block, maxInstructions, pass(dst, src, size, ranks)); err != nil {
+					vm.Row = c.row // the operands of other rows are null
+					dst, src = append(make([]uint64, 2*c.row), dst...), append(make([]uint64, 2*c.row), src...)
+					param := pass(dst, src, size, ranks)
+					binary.LittleEndian.PutUint64(param[8:], uint64(c.ns)|uint64(c.nd)<<32)
+					if err := vm.Launch(f, c.grid, c.block, maxInstructions, param); err != nil {
 						t.Fatalf("sm_%d: %v", sm, err)
 					}
 					want := gputest.Combined(d, o, in, ranks)

@@ -90,6 +90,7 @@ void fake_drop_all(int dev);   // its allocations; fake_lock is held
 struct range *fake_find(u64 at, u64 size);
 CUresult fake_reach(int dev, u64 at, u64 size); // may code on dev touch this range?
 const struct kernel *fake_kernel(const char *name);
+#define OPERAND(j, n) ((j) / (n) * SEGMENT_MAX + (j) % (n)) // the index of the j-th in a pass whose rows have n each
 CUresult fake_check(int dev, const struct kernel *k, const void *param); // its ranges
 void fake_run(const struct kernel *k, const void *param);
 u64 fake_heat(int dev, const struct task *t); // runs t if it is a heat kernel, and returns its time in ns; otherwise 0

@@ -3,7 +3,7 @@
 
 #include <unistd.h>
 
-__thread u32 host_tid, host_threads, host_block, host_blocks;
+__thread u32 host_tid, host_threads, host_block, host_blocks, host_segment;
 #include "../../kernels/kernels.c"
 
 // A few threads show what many do.
@@ -45,9 +45,10 @@ CUresult fake_check(int dev, const struct kernel *k, const void *param) {
   }
   if (!strcmp(k->name, "heat")) return fake_reach(dev, ((const struct heat *)param)->sums, 8);
   const struct pass *p = param;
-  if (!p->ns || !p->nd || p->ns > PASS_MAX || p->nd > PASS_MAX) return CU_INVALID_VALUE;
-  for (u32 j = 0; j < p->ns && !r; j++) r = fake_reach(dev, p->src[j], p->bytes);
-  for (u32 j = 0; j < p->nd && !r; j++) r = fake_reach(dev, p->dst[j], p->bytes);
+  u32 rows = p->pad, most = rows > 1 ? SEGMENT_MAX : PASS_MAX;
+  if (!p->ns || !p->nd || p->ns > most || p->nd > most || rows * SEGMENT_MAX > PASS_MAX) return CU_INVALID_VALUE;
+  for (u32 j = 0; j < rows * p->ns && !r; j++) r = fake_reach(dev, p->src[OPERAND(j, p->ns)], p->bytes);
+  for (u32 j = 0; j < rows * p->nd && !r; j++) r = fake_reach(dev, p->dst[OPERAND(j, p->nd)], p->bytes);
   return r;
 }
 
@@ -55,8 +56,10 @@ void fake_run(const struct kernel *k, const void *param) {
   const char *bad = fake_text("FAKECUDA_BAD");
   if (bad && !strcmp(bad, k->name)) return;
   host_blocks = BLOCKS, host_threads = THREADS;
-  for (host_block = 0; host_block < BLOCKS; host_block++)
-    for (host_tid = 0; host_tid < THREADS; host_tid++) k->run(param);
+  u32 rows = k->param == sizeof(struct pass) ? ((const struct pass *)param)->pad : 1;
+  for (host_segment = rows; host_segment--;) // blocks may run in any order
+    for (host_block = 0; host_block < BLOCKS; host_block++)
+      for (host_tid = 0; host_tid < THREADS; host_tid++) k->run(param);
 }
 
 // The sums of all threads are read, so heat runs for the whole grid. Threads with the same seed have the same

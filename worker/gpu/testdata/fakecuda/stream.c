@@ -241,13 +241,17 @@ CUresult cuMemsetD8Async(CUdeviceptr d, unsigned char v, size_t n, CUstream s) {
 CUresult cuLaunchKernel(CUfunction f, unsigned gx, unsigned gy, unsigned gz, unsigned bx, unsigned by, unsigned bz, unsigned shared, CUstream s, void **params, void **extra) {
   ENTER; STREAM(s);
   if (!f || f->magic != 0xf0 || f->mod->dev != s->dev) return CU_INVALID_HANDLE;
-  if (!gx || !bx || bx > 1024 || gy != 1 || gz != 1 || by != 1 || bz != 1 || shared || extra) return CU_INVALID_VALUE;
+  if (!gx || !bx || bx > 1024 || !gy || gy > 65535 || gz != 1 || by != 1 || bz != 1 || shared || extra) return CU_INVALID_VALUE;
   if (bx > f->most) return CU_OUT_OF_RESOURCES;
   struct task t = {.what = KERNEL_RUN, .k = f->k, .n = (u64)gx * bx};
   memcpy(t.param, params[0], f->k->param);
+  if (f->k->param == sizeof(struct pass)) ((struct pass *)t.param)->pad = gy; // the task's copy keeps the rows there
   if (TIMED) { // collectives launch only passes
     const struct pass *p = params[0];
-    s->ticket = fake_model->kernel(s->ticket, s->dev, p->dst, p->nd, p->src, p->ns, p->bytes);
+    u64 dst[PASS_MAX], src[PASS_MAX];
+    for (u32 j = 0; j < gy * p->nd; j++) dst[j] = p->dst[OPERAND(j, p->nd)];
+    for (u32 j = 0; j < gy * p->ns; j++) src[j] = p->src[OPERAND(j, p->ns)];
+    s->ticket = fake_model->kernel(s->ticket, s->dev, dst, gy * p->nd, src, gy * p->ns, p->bytes);
     return fake_check(s->dev, t.k, t.param);
   }
   pthread_mutex_lock(&lock);

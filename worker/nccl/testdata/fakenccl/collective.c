@@ -3,7 +3,7 @@
 
 #include <strings.h>
 
-__thread u32 host_tid, host_threads, host_block, host_blocks;
+__thread u32 host_tid, host_threads, host_block, host_blocks, host_segment;
 u64 host_from, host_size, host_shift;
 #include "../../../gpu/kernels/kernels.c"
 

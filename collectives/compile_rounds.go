@@ -1,0 +1,97 @@
+package collectives
+
+import (
+	"slices"
+)
+
+// Rings on several rails advance in rounds, and a rank has one small task for each rail in every round. On a GPU
+// their launches would bound the time. So the tasks of a batch, which is one piece on each rail, become one task with
+// several segments. That cannot deadlock: the steps of a round depend only on earlier rounds.
+
+// markBatch records where a batch begins in the code, if access t is its first.
+func (b *compiler) markBatch(t *access) {
+	s := b.c.Schedule.Shape()
+	if !b.segments || !s.InRounds || s.Rails < 2 || t.index < s.Pieces {
+		return
+	}
+	round := (t.index - s.Pieces) / (2 * s.Pieces)
+	if batch := round*s.Pieces + int(t.Chunk)%s.Pieces/s.Rails; len(b.batchStarts) == 0 || batch != b.batch {
+		b.batch, b.batchStarts = batch, append(b.batchStarts, len(b.p.code))
+	}
+}
+
+// fuseBatches rewrites all batches. The last one ends at instruction end.
+func (b *compiler) fuseBatches(end int) {
+	if len(b.batchStarts) == 0 {
+		return
+	}
+	code, bounds := b.p.code, append(b.batchStarts, end)
+	b.p.code = slices.Clone(code[:bounds[0]])
+	for i := range b.batchStarts {
+		b.p.code = append(b.p.code, b.fuseBatch(code[bounds[i]:bounds[i+1]])...)
+	}
+	b.p.code = append(b.p.code, code[end:]...)
+}
+
+// fuseBatch returns a batch in this order: waits, tasks, sends of their results, and the other uses of the link. The
+// NIC thus works on this batch while the rank waits for the previous one to arrive.
+func (b *compiler) fuseBatch(batch []instr) []instr {
+	var waits, tasks, sends, rest []instr
+	published := int32(0)
+	for _, in := range batch {
+		if in.publish {
+			published, in.publish = max(published, in.steps), false
+		}
+		isSend := func(x instr) bool { return x.code == opLinkSend }
+		sameChunk := func(x instr) bool { return x.chunk == in.chunk }
+		switch {
+		case in.code == opAwaitSteps: // it covers the earlier ones for this rank
+			waits = append(slices.DeleteFunc(waits, func(x instr) bool { return x.code == opAwaitSteps && x.local == in.local }), in)
+		case in.code == opLinkWaitSent: // it moves before the sends of this batch
+			for _, x := range slices.Concat(sends, rest) {
+				if isSend(x) && x.peer == in.peer {
+					in.n--
+				}
+			}
+			waits = append(waits, in)
+		case in.code == opTask:
+			tasks = append(tasks, in)
+		case isSend(in) && !slices.ContainsFunc(rest, sameChunk) && !slices.ContainsFunc(rest, isSend): // sends keep their order
+			sends = append(sends, in)
+		default:
+			rest = append(rest, in)
+		}
+	}
+	fused := slices.Concat(waits, b.fuseTasks(tasks), sends, rest)
+	if published > 0 {
+		fused[len(fused)-1].publish, fused[len(fused)-1].steps = true, published
+	}
+	return fused
+}
+
+// fuseTasks joins the tasks that differ only in their operands.
+func (b *compiler) fuseTasks(tasks []instr) (fused []instr) {
+	p := b.p
+	for len(tasks) > 0 {
+		in, first := tasks[0], p.tasks[tasks[0].task]
+		var src, dst []bufferRef
+		segments := int32(0)
+		tasks = slices.DeleteFunc(tasks, func(x instr) bool {
+			t := &p.tasks[x.task]
+			sameOperands := t.dst-t.src == first.dst-first.src && t.end-t.dst == first.end-first.dst
+			if !sameOperands || t.size != first.size || t.finish != first.finish {
+				return false
+			}
+			src, dst = append(src, p.refs[t.src:t.dst]...), append(dst, p.refs[t.dst:t.end]...)
+			segments++
+			return true
+		})
+		t := &p.tasks[in.task]
+		t.src, t.dst, t.segments = int32(len(p.refs)), int32(len(p.refs)+len(src)), segments
+		p.refs = append(append(p.refs, src...), dst...)
+		t.end = int32(len(p.refs))
+		p.maxOperands = max(p.maxOperands, len(src)+len(dst))
+		fused = append(fused, in)
+	}
+	return fused
+}
