@@ -26,7 +26,7 @@ const (
 )
 
 // FromResults summarizes results. The speed line has each operation of the last run at its largest size, all_reduce
-// first. For imported logs, it has every run.
+// first, with each algorithm if the run compared several. For imported logs, it has every run.
 func FromResults(results []record.Result) Conclusion {
 	measurements := record.Measurements(results)
 	if len(measurements) > 0 && !slices.ContainsFunc(measurements, func(m record.Measurement) bool { return !m.LinkTest() }) {
@@ -103,8 +103,20 @@ func (c *Conclusion) setValidation(measurements []record.Measurement) {
 	}
 }
 
-// A headline is the fastest measurement of each scope and engine, for one operation at one size. It is not empty.
-type headline []*record.Measurement
+// A headline is one operation at one size.
+type headline struct {
+	fastest scopeResults // not empty
+	// compared has the results of each algorithm, if the user named several. An engine that chooses its own counts as one.
+	compared []algorithmResults
+}
+
+// scopeResults holds a measurement for each scope and engine.
+type scopeResults []*record.Measurement
+
+type algorithmResults struct {
+	name    string
+	results scopeResults
+}
 
 // headlines returns a headline for each operation of the last run, all_reduce first. Tests of pairs are left out. So
 // are tests of single links and devices, unless there is nothing else.
@@ -124,7 +136,7 @@ func headlines(measurements []record.Measurement) []headline {
 	var all, others []headline
 	for _, op := range ops {
 		h := newHeadline(byOp[op])
-		if h[0].LinkTest() || h[0].Scope == record.DeviceScope {
+		if m := h.fastest[0]; m.LinkTest() || m.Scope == record.DeviceScope {
 			others = append(others, h)
 		} else {
 			all = append(all, h)
@@ -152,6 +164,35 @@ func newHeadline(all []*record.Measurement) headline {
 		size = slices.MinFunc(all, bySize).RequestedBytes()
 	}
 	all = slices.DeleteFunc(slices.Clone(all), func(m *record.Measurement) bool { return m.RequestedBytes() != size })
+	return headline{fastest: fastestOf(all), compared: compareAlgorithms(all)}
+}
+
+// compareAlgorithms divides the measurements of one size by algorithm. It returns nil unless an engine ran several.
+func compareAlgorithms(all []*record.Measurement) (compared []algorithmResults) {
+	var engines []string
+	for _, m := range all {
+		engines = textfmt.AppendUnique(engines, m.Engine)
+	}
+	for _, engine := range engines {
+		own := slices.DeleteFunc(slices.Clone(all), func(m *record.Measurement) bool { return m.Engine != engine })
+		algorithms := record.ComparedAlgorithms(own, engine)
+		if len(algorithms) == 0 {
+			compared = append(compared, algorithmResults{engine, fastestOf(own)})
+		}
+		for _, name := range algorithms {
+			ran := slices.DeleteFunc(slices.Clone(own), func(m *record.Measurement) bool { return m.RequestedAlgorithm() != name })
+			compared = append(compared, algorithmResults{name, fastestOf(ran)})
+		}
+	}
+	if len(compared) == len(engines) {
+		return nil
+	}
+	return compared
+}
+
+// fastestOf returns the fastest measurement of each scope and engine.
+func fastestOf(all []*record.Measurement) scopeResults {
+	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b *record.Measurement) int {
 		return cmp.Or(
 			scopePriority(a.Scope)-scopePriority(b.Scope),
@@ -171,11 +212,11 @@ func scopePriority(scope string) int {
 }
 
 // label returns the scope of m, with its engine if h has several.
-func (h headline) label(m *record.Measurement) string {
+func (h scopeResults) label(m *record.Measurement) string {
 	return joinWords(textfmt.SanitizeCell(m.Scope), h.engineLabel(m))
 }
 
-func (h headline) engineLabel(m *record.Measurement) string {
+func (h scopeResults) engineLabel(m *record.Measurement) string {
 	if slices.ContainsFunc(h, func(other *record.Measurement) bool { return other.Engine != m.Engine }) {
 		return textfmt.SanitizeCell(m.Engine)
 	}
@@ -206,16 +247,26 @@ func joinWords(words ...string) string {
 }
 
 func speedOf(all []headline) string {
-	var ops []string
+	var tests []string
 	for _, h := range all {
-		var parts []string
-		for _, m := range h {
-			parts = append(parts, joinWords(h.label(m), speedText(m), slowestGroupText(m), stagingText(m)))
+		name := testName(h.fastest[0])
+		if h.compared == nil {
+			tests = append(tests, name+": "+h.fastest.speeds())
 		}
-		parts = append(parts, h.ratios()...)
-		ops = append(ops, testName(h[0])+": "+strings.Join(parts, ", "))
+		for _, a := range h.compared {
+			tests = append(tests, joinWords(name, textfmt.SanitizeCell(a.name))+": "+a.results.speeds())
+		}
 	}
-	return strings.Join(ops, "; ")
+	return strings.Join(tests, "; ")
+}
+
+// speeds lists the speed of each scope and engine, and the ratios of the scopes.
+func (h scopeResults) speeds() string {
+	var parts []string
+	for _, m := range h {
+		parts = append(parts, joinWords(h.label(m), speedText(m), slowestGroupText(m), stagingText(m)))
+	}
+	return strings.Join(append(parts, h.ratios()...), ", ")
 }
 
 // speedText returns the bandwidth of m, or its time if m is bound by latency.
@@ -248,7 +299,7 @@ func stagingText(m *record.Measurement) string {
 }
 
 // ratios returns the intra/cross ratio of each engine that has both scopes.
-func (h headline) ratios() []string {
+func (h scopeResults) ratios() []string {
 	var ratios []string
 	for _, cross := range h {
 		if cross.Scope != record.CrossScope || cross.RequestedBytes() < latencyBoundBytes {
@@ -267,12 +318,15 @@ func (h headline) ratios() []string {
 
 // limitText compares the first measurement that has a reliable limit with that limit.
 func (h headline) limitText(nameOp bool) string {
-	for _, m := range h {
+	for _, m := range h.fastest {
 		share, ok := m.Share()
 		if !ok || m.RequestedBytes() < latencyBoundBytes {
 			continue
 		}
-		subject := h.label(m)
+		subject := h.fastest.label(m)
+		if h.compared != nil && !m.OnNCCL() {
+			subject = joinWords(subject, textfmt.SanitizeCell(m.RequestedAlgorithm()))
+		}
 		if nameOp || subject == "" {
 			subject = joinWords(textfmt.SanitizeCell(m.Op), subject)
 		}
@@ -283,7 +337,7 @@ func (h headline) limitText(nameOp bool) string {
 
 // missesLineRate reports whether large messages between nodes stay well below the rated limit.
 func (h headline) missesLineRate() bool {
-	return slices.ContainsFunc(h, func(m *record.Measurement) bool {
+	return slices.ContainsFunc(h.fastest, func(m *record.Measurement) bool {
 		share, ok := m.Share()
 		return ok && m.Scope == record.CrossScope && !m.Limit.Measured() &&
 			m.RequestedBytes() >= bandwidthBoundBytes && share < healthyPortShare
@@ -315,7 +369,11 @@ func speedOfImports(measurements []record.Measurement) string {
 	}
 	byTest := map[string][]*record.Measurement{}
 	for _, run := range runs {
-		for _, m := range slices.Concat(headlines(byRun[run])...) {
+		var fastest []*record.Measurement
+		for _, h := range headlines(byRun[run]) {
+			fastest = append(fastest, h.fastest...)
+		}
+		for _, m := range fastest {
 			test := joinWords(testName(m), textfmt.SanitizeCell(m.Scope))
 			if m.Ranks > 2 {
 				test += fmt.Sprintf(", %d ranks", m.Ranks)

@@ -189,7 +189,7 @@ func (s *resultTable) writeComparison(b *bytes.Buffer, term terminal.Terminal) e
 	var rows [][]string
 	sums := make([]totals, len(s.engines))
 	s.eachSize(func(at, end int) {
-		more, best := s.comparisonRows(at, end, term.Colour)
+		more, best := s.comparisonRows(at, end, s.byEngine(), term.Colour)
 		rows = append(rows, more...)
 		for _, byScope := range best {
 			if len(byScope) < len(s.scopes) {
@@ -213,11 +213,11 @@ func (s *resultTable) writeComparison(b *bytes.Buffer, term terminal.Terminal) e
 	return nil
 }
 
-// comparisonRows returns the rows of one size. An engine's row has the algorithm, time, busbw and share of each
+// comparisonRows returns the rows of one size. The row of a series has the algorithm, time, busbw and share of each
 // scope, and the intra/cross ratio. Further rows have the ratios between engines.
-func (s *resultTable) comparisonRows(at, end int, color bool) (rows [][]string, best []map[string]*record.Measurement) {
-	for _, engine := range s.engines {
-		byScope := s.fastest(at, end, engine)
+func (s *resultTable) comparisonRows(at, end int, all seriesList, color bool) (rows [][]string, best []map[string]*record.Measurement) {
+	for _, v := range all {
+		byScope := s.fastest(at, end, v)
 		best = append(best, byScope)
 		var row []string
 		for _, scope := range s.scopes {
@@ -231,8 +231,8 @@ func (s *resultTable) comparisonRows(at, end int, color bool) (rows [][]string, 
 		}
 		rows = append(rows, append(row, scopeRatio(byScope)))
 	}
-	return s.labelRows(textfmt.Size(s.measurements[at].RequestedBytes()), rows,
-		func(i int, scope string) string { return optionalRatio(best[i][scope], best[0][scope]) }), best
+	return s.labelRows(textfmt.Size(s.measurements[at].RequestedBytes()), all, rows,
+		func(i int, scope string) string { return s.engineRatio(at, end, i, scope) }), best
 }
 
 // optionalRatio is like record.RatioText, but accepts nil.
@@ -243,13 +243,14 @@ func optionalRatio(m, g *record.Measurement) string {
 	return record.RatioText(m, g)
 }
 
-// labelRows prefixes the size and the engine to each row, and appends the ratios to the first engine. With a single
+// labelRows prefixes the size and the series to each row, and appends the ratios to the first engine. With a single
 // scope, it drops the intra/cross cell.
-func (s *resultTable) labelRows(size string, rows [][]string, quotient func(engine int, scope string) string) (out [][]string) {
-	add := func(engine string, row []string) {
+func (s *resultTable) labelRows(size string, all seriesList, rows [][]string,
+	quotient func(engine int, scope string) string) (out [][]string) {
+	add := func(label string, row []string) {
 		head := []string{size}
-		if len(s.engines) > 1 {
-			head = append(head, engine)
+		if len(all) > 1 {
+			head = append(head, label)
 		}
 		if len(s.scopes) == 1 {
 			row = row[:len(row)-1]
@@ -257,14 +258,14 @@ func (s *resultTable) labelRows(size string, rows [][]string, quotient func(engi
 		out, size = append(out, append(head, row...)), ""
 	}
 	for i, row := range rows {
-		add(textfmt.SanitizeCell(s.engines[i]), row)
+		add(all.label(all[i]), row)
 	}
-	for i := 1; i < len(rows); i++ {
+	for i := 1; i < len(s.engines); i++ {
 		var row []string
 		for _, scope := range s.scopes {
 			row = append(row, "", "", quotient(i, scope), "")
 		}
-		add(textfmt.SanitizeCell(s.engines[i]+"/"+s.engines[0]), append(row, ""))
+		add(s.engineRatioLabel(i), append(row, ""))
 	}
 	return out
 }
@@ -315,5 +316,5 @@ func (s *resultTable) totalRows(sums []totals) [][]string {
 		}
 		rows = append(rows, append(row, ratio(&sums[i], &sums[i], record.IntraScope, record.CrossScope)))
 	}
-	return s.labelRows("all", rows, func(i int, scope string) string { return ratio(&sums[i], &sums[0], scope, scope) })
+	return s.labelRows("all", s.byEngine(), rows, func(i int, scope string) string { return ratio(&sums[i], &sums[0], scope, scope) })
 }

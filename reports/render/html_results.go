@@ -237,16 +237,17 @@ func (s *resultTable) page(varying []string, samples map[string][]float64) pageG
 	return g
 }
 
-// bars compares the scopes and engines at the largest size that most of them have.
+// bars compares the scopes and series at the largest size that most of them have.
 func (s *resultTable) bars() *pageBars {
 	var out *pageBars
-	maxBars := 0
+	maxBars, all := 0, s.byAlgorithm()
 	s.eachSize(func(at, end int) {
 		var best []*record.Measurement
+		var labels []string // of their series
 		for _, scope := range s.scopes {
-			for _, engine := range s.engines {
-				if m := s.fastest(at, end, engine)[scope]; m != nil {
-					best = append(best, m)
+			for _, v := range all {
+				if m := s.fastest(at, end, v)[scope]; m != nil {
+					best, labels = append(best, m), append(labels, all.label(v))
 				}
 			}
 		}
@@ -258,7 +259,7 @@ func (s *resultTable) bars() *pageBars {
 		if len(s.engines) > 1 {
 			out.Name = s.engineNames() + " side by side"
 		}
-		out.Ratios = s.ratioSentences(at, end)
+		out.Ratios = s.ratioSentences(at, end, all)
 		full := 0.0
 		for _, m := range best {
 			bus, _ := m.Busbw()
@@ -267,16 +268,16 @@ func (s *resultTable) bars() *pageBars {
 				full = max(full, l.GBps)
 			}
 		}
-		for _, m := range best {
+		for i, m := range best {
 			bus, _ := m.Busbw()
 			b := pageBar{
 				Label: textfmt.SanitizeCell(m.Scope), Meaning: record.ScopeMeaning(m.Scope),
-				Transport: s.transport([]*record.Measurement{m}), Scope: s.seriesName(m.Scope, m.Engine),
+				Transport: s.transport([]*record.Measurement{m}), Scope: textfmt.Words(m.Scope, labels[i]),
 				Algorithm: chosenAlgorithm(&m.Result), Busbw: textfmt.PreciseRate(bus),
 				Share: textfmt.OptionalPercent(m.Share()), Width: percent(bus, full),
 			}
-			if len(s.engines) > 1 {
-				b.Label += ", " + textfmt.SanitizeCell(m.Engine)
+			if labels[i] != "" {
+				b.Label += ", " + labels[i]
 			}
 			if l := m.ReliableLimit(); l != nil {
 				b.Limit, b.LimitName, b.Mark = textfmt.PreciseRate(l.GBps), l.Label(), percent(l.GBps, full)
@@ -287,19 +288,19 @@ func (s *resultTable) bars() *pageBars {
 	return out
 }
 
-// ratioSentences returns each engine's intra/cross ratio at the size of s.measurements[at:end].
-func (s *resultTable) ratioSentences(at, end int) []string {
+// ratioSentences returns the intra/cross ratio of each series at the size of s.measurements[at:end].
+func (s *resultTable) ratioSentences(at, end int, all seriesList) []string {
 	var sentences []string
-	for _, engine := range s.engines {
-		best := s.fastest(at, end, engine)
+	for _, v := range all {
+		best := s.fastest(at, end, v)
 		ratio := scopeRatio(best)
 		if ratio == textfmt.None {
 			continue
 		}
 		text := fmt.Sprintf("%s / %s = %s", s.ratioOperand(best[record.IntraScope]),
 			s.ratioOperand(best[record.CrossScope]), record.SpellNoisy(ratio))
-		if len(s.engines) > 1 {
-			text = textfmt.SanitizeCell(engine) + ": " + text
+		if label := all.label(v); label != "" {
+			text = label + ": " + text
 		}
 		sentences = append(sentences, text)
 	}
@@ -317,15 +318,21 @@ func (s *resultTable) ratioOperand(m *record.Measurement) string {
 
 func percent(part, whole float64) float64 { return math.Round(1000*part/whole) / 10 }
 
-// comparisonTable returns the best result of each scope and engine by size, or nil if there is nothing to compare.
+// comparisonTable returns the result of each scope and series by size, or nil if there is nothing to compare.
 func (s *resultTable) comparisonTable() *pageTable {
 	if !s.isComparison() {
 		return nil
 	}
-	t := &pageTable{Name: "Scopes compared",
-		Caption: "Best algorithm of each scope: time, busbw in GB/s, share of the limit", Heads: []string{"Size"}}
+	t := &pageTable{Name: "Scopes compared", Caption: "Algorithm, time, busbw in GB/s and share of the limit", Heads: []string{"Size"}}
+	all := s.byAlgorithm()
+	if len(all) > 1 {
+		t.Heads = append(t.Heads, all.heading())
+	}
 	if len(s.engines) > 1 {
-		t.Name, t.Heads = "Engines compared", append(t.Heads, "Engine")
+		t.Name = "Engines compared"
+		if all.hasAlgorithms() {
+			t.Caption += ". " + engineRatioMeaning
+		}
 	}
 	for _, scope := range s.scopes {
 		n := textfmt.SanitizeCell(scope)
@@ -335,7 +342,7 @@ func (s *resultTable) comparisonTable() *pageTable {
 		t.Heads = append(t.Heads, "intra / cross")
 	}
 	s.eachSize(func(at, end int) {
-		rows, _ := s.comparisonRows(at, end, false)
+		rows, _ := s.comparisonRows(at, end, all, false)
 		for _, row := range rows {
 			row[0] = rows[0][0] // screen readers need a heading in every row
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/guptarohit/asciigraph"
@@ -20,18 +21,33 @@ const (
 	plotHeight = 12
 )
 
-// Plot draws busbw and time against size for a terminal. Both axes are logarithmic. Each curve shows the fastest
-// algorithm of a scope and engine.
+// maxPlotCurves is the number of colors and of symbols in plotOptions.
+const maxPlotCurves = 6
+
+// Plot draws busbw and time against size for a terminal. Both axes are logarithmic. There is a curve for each scope
+// and engine. If the run compared algorithms, each scope has its own plots, with a curve for each.
 func Plot(w io.Writer, results []record.Result) error {
 	var b bytes.Buffer
 	color := terminal.Colours(w)
+	draw := func(head string, all []plotCurve) {
+		for curves := range slices.Chunk(all, maxPlotCurves) {
+			plotSizes(&b, head+": busbw, GB/s, against size", curves, color, (*record.Measurement).Busbw, textfmt.Rate)
+			plotSizes(&b, head+": time against size", curves, color, func(m *record.Measurement) (float64, bool) {
+				return m.Stats.Median, m.Timed && !m.HasWrongData() && m.Stats.Median > 0
+			}, textfmt.Time)
+		}
+	}
 	for _, s := range resultTables(record.Measurements(results)) {
-		curves := s.plotCurves()
-		head := textfmt.SanitizeCell(s.measurements[0].Op)
-		plotSizes(&b, head+": busbw, GB/s, against size", curves, color, (*record.Measurement).Busbw, textfmt.Rate)
-		plotSizes(&b, head+": time against size", curves, color, func(m *record.Measurement) (float64, bool) {
-			return m.Stats.Median, m.Timed && !m.HasWrongData() && m.Stats.Median > 0
-		}, textfmt.Time)
+		op, all := s.measurements[0].Op, s.byAlgorithm()
+		var curves []plotCurve
+		for _, scope := range s.scopes {
+			if all.hasAlgorithms() {
+				draw(textfmt.Words(op, scope), s.plotCurves(scope, "", all))
+			} else {
+				curves = append(curves, s.plotCurves(scope, scope, all)...)
+			}
+		}
+		draw(textfmt.SanitizeCell(op), curves)
 	}
 	if b.Len() == 0 {
 		b.WriteString("\nNothing to plot: an operation needs at least two sizes.\n")
@@ -40,25 +56,24 @@ func Plot(w io.Writer, results []record.Result) error {
 	return err
 }
 
-// plotCurve holds the fastest measurement of one scope and engine at each size.
+// plotCurve holds the fastest measurement of one scope and series at each size.
 type plotCurve struct {
 	name    string
 	figures []*record.Measurement
 }
 
-func (s *resultTable) plotCurves() []plotCurve {
+// plotCurves returns the curves of a scope. Their names begin with prefix.
+func (s *resultTable) plotCurves(scope, prefix string, all seriesList) []plotCurve {
 	var out []plotCurve
-	for _, scope := range s.scopes {
-		for _, engine := range s.engines {
-			c := plotCurve{name: s.seriesName(scope, engine)}
-			s.eachSize(func(at, end int) {
-				if m := s.fastest(at, end, engine)[scope]; m != nil && m.RequestedBytes() > 0 && len(m.Pairs) == 0 {
-					c.figures = append(c.figures, m)
-				}
-			})
-			if len(c.figures) > 0 {
-				out = append(out, c)
+	for _, v := range all {
+		c := plotCurve{name: textfmt.Words(prefix, all.label(v))}
+		s.eachSize(func(at, end int) {
+			if m := s.fastest(at, end, v)[scope]; m != nil && m.RequestedBytes() > 0 && len(m.Pairs) == 0 {
+				c.figures = append(c.figures, m)
 			}
+		})
+		if len(c.figures) > 0 {
+			out = append(out, c)
 		}
 	}
 	return out

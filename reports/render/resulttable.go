@@ -90,14 +90,6 @@ func (s *resultTable) engineNames() string {
 	return textfmt.SanitizeCell(strings.Join(s.engines, " and "))
 }
 
-// seriesName returns the scope, and the engine if the table has several.
-func (s *resultTable) seriesName(scope, engine string) string {
-	if len(s.engines) > 1 {
-		scope += " " + engine
-	}
-	return textfmt.SanitizeCell(scope)
-}
-
 // sort orders by size, then scope, then algorithm as first measured.
 func (s *resultTable) sort() {
 	slices.SortStableFunc(s.scopes, func(a, b string) int { return record.ScopeOrder(a) - record.ScopeOrder(b) })
@@ -238,25 +230,6 @@ func (s *resultTable) writeRemarks(b *bytes.Buffer) {
 	if outliers > 0 {
 		fmt.Fprintf(b, "  %d of %d samples are outliers; they are included in the statistics\n", outliers, samples)
 	}
-}
-
-// fastest returns an engine's best valid measurement of each scope. s.measurements[at:end] are the rows of one
-// size.
-func (s *resultTable) fastest(at, end int, engine string) map[string]*record.Measurement {
-	best := map[string]*record.Measurement{}
-	for _, m := range s.measurements[at:end] {
-		bus, ok := m.Busbw()
-		if !ok || m.Engine != engine {
-			continue
-		}
-		if g := best[m.Scope]; g != nil {
-			if top, _ := g.Busbw(); top >= bus {
-				continue
-			}
-		}
-		best[m.Scope] = m
-	}
-	return best
 }
 
 // eachSize calls do for the rows of each size, smallest first.

@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,6 +41,9 @@ func writeTable(b *bytes.Buffer, results []record.Result, term terminal.Terminal
 			}
 			for _, line := range s.slowestGroupLines() {
 				term.Wrap(b, "  ", "    ", line)
+			}
+			if len(s.engines) > 1 && s.byAlgorithm().hasAlgorithms() {
+				term.Wrap(b, "  ", "  ", engineRatioMeaning+".")
 			}
 			notes.write(b, term)
 			hasRatio = hasRatio || s.hasRatio()
@@ -192,74 +196,94 @@ func markNoisy(m *record.Measurement, text string, some bool) string {
 	return text + " "
 }
 
-// sideBySideTable has the scopes side by side and a row for each engine, with the fastest algorithm at each size.
-func (s *resultTable) sideBySideTable(notes *footnotes, term terminal.Terminal) *terminal.Table {
-	marked := slices.ContainsFunc(s.measurements, (*record.Measurement).MarkedNoisy)
-	g := &terminal.Table{Columns: []terminal.Column{{Heading: "SIZE"}}}
-	if len(s.engines) > 1 {
-		g.Columns = append(g.Columns, terminal.Column{Heading: "ENGINE"})
+// The order in which a narrow terminal loses the columns of sideBySideTable, last first.
+const (
+	dropTime  = iota + 1
+	dropRatio // only beside the names of algorithms: the ratio follows from other columns, and a time does not
+	dropShare
+	dropAlgo
+	dropGlobalShare // makes room for the ratio
+)
+
+// sideBySideColumns returns the columns of sideBySideTable.
+func (s *resultTable) sideBySideColumns(all seriesList, notes *footnotes) []terminal.Column {
+	columns := []terminal.Column{{Heading: "SIZE"}}
+	if len(all) > 1 {
+		columns = append(columns, terminal.Column{Heading: strings.ToUpper(all.heading())})
+	}
+	ratio := terminal.Column{Heading: "RATIO", AlignRight: true}
+	if all.hasAlgorithms() {
+		ratio.DropOrder = dropRatio
 	}
 	for _, scope := range s.scopes {
 		group := textfmt.SanitizeCell(scope)
-		share := terminal.Column{Heading: "SHARE", Group: group, AlignRight: true, DropOrder: 2}
+		share := terminal.Column{Heading: "SHARE", Group: group, AlignRight: true, DropOrder: dropShare}
 		if scope == record.GlobalScope && s.hasRatio() {
-			share.DropOrder = 4 // makes room for the ratio
+			share.DropOrder = dropGlobalShare
 		}
-		g.Columns = append(g.Columns,
-			terminal.Column{Heading: "TIME", Group: group, AlignRight: true, DropOrder: 1},
+		columns = append(columns,
+			terminal.Column{Heading: "TIME", Group: group, AlignRight: true, DropOrder: dropTime},
 			terminal.Column{Heading: "BUSBW", Group: group, AlignRight: true},
-			share,
-			terminal.Column{Heading: "ALGO", Group: group, DropOrder: 3})
+			share)
+		if slices.ContainsFunc(all, tableSeries.chooses) {
+			columns = append(columns, terminal.Column{Heading: "ALGO", Group: group, DropOrder: dropAlgo})
+		}
 		if s.ratioFollows(scope) {
-			g.Columns = append(g.Columns, terminal.Column{Heading: "RATIO", AlignRight: true})
+			columns = append(columns, ratio)
 		}
 	}
 	if len(notes.texts) > 0 {
-		g.Columns = append(g.Columns, terminal.Column{Heading: "NOTE"})
+		columns = append(columns, terminal.Column{Heading: "NOTE"})
+	}
+	return columns
+}
+
+// scopeCells are the cells of one scope in a row of sideBySideTable.
+type scopeCells struct{ time, busbw, share, algorithm string }
+
+// sideBySideTable has the scopes side by side. Each size has a row for each series, and then the ratios of the engines.
+func (s *resultTable) sideBySideTable(notes *footnotes, term terminal.Terminal) *terminal.Table {
+	marked := slices.ContainsFunc(s.measurements, (*record.Measurement).MarkedNoisy)
+	all := s.byAlgorithm()
+	g := &terminal.Table{Columns: s.sideBySideColumns(all, notes)}
+	add := func(size, label, ratio, letters string, cellsOf func(scope string) scopeCells) {
+		row := []string{size}
+		if len(all) > 1 {
+			row = append(row, label)
+		}
+		for _, scope := range s.scopes {
+			c := cellsOf(scope)
+			row = append(row, c.time, c.busbw, c.share)
+			if slices.ContainsFunc(all, tableSeries.chooses) {
+				row = append(row, c.algorithm)
+			}
+			if s.ratioFollows(scope) {
+				row = append(row, ratio)
+			}
+		}
+		if len(notes.texts) > 0 {
+			row = append(row, letters)
+		}
+		g.Rows = append(g.Rows, row)
 	}
 	s.eachSize(func(at, end int) {
-		var first map[string]*record.Measurement // of the first engine
-		for i, engine := range s.engines {
-			row := []string{""}
-			if i == 0 {
-				row[0] = s.measurements[at].SizeText()
-			}
-			if len(s.engines) > 1 {
-				row = append(row, textfmt.SanitizeCell(engine))
-			}
-			best := s.fastest(at, end, engine)
-			if i == 0 {
-				first = best
-			}
-			for _, scope := range s.scopes {
-				m := best[scope]
+		size := s.measurements[at].SizeText()
+		for _, v := range all {
+			rows, best := s.rowsOf(at, end, v), s.fastest(at, end, v)
+			add(size, all.label(v), alignRatio(scopeRatio(best), marked), notes.letters(rows...), func(scope string) scopeCells {
+				m := cmp.Or(best[scope], firstOfScope(rows, scope)) // one without a bandwidth still has a time or a failure
 				if m == nil {
-					m = s.withoutBandwidth(at, end, engine, scope)
+					return scopeCells{time: textfmt.None, busbw: markNoisy(nil, textfmt.None, marked), share: textfmt.None}
 				}
-				if m == nil {
-					row = append(row, textfmt.None, markNoisy(m, textfmt.None, marked), textfmt.None, "")
-				} else {
-					c := formatCells(m, term.Colour)
-					row = append(row, c.time, markNoisy(m, c.busbw, marked), c.share, chosenAlgorithm(&m.Result))
-				}
-				if s.ratioFollows(scope) {
-					row = append(row, alignRatio(scopeRatio(best), marked))
-				}
-			}
-			if len(notes.texts) > 0 {
-				row = append(row, notes.letters(s.measurements[at:end]...))
-			}
-			g.Rows = append(g.Rows, row)
-			if i > 0 {
-				row = []string{"", textfmt.SanitizeCell(engine + "/" + s.engines[0])}
-				for _, scope := range s.scopes {
-					row = append(row, "", alignRatio(optionalRatio(best[scope], first[scope]), marked), "", "")
-					if s.ratioFollows(scope) {
-						row = append(row, "")
-					}
-				}
-				g.Rows = append(g.Rows, append(row, make([]string, len(g.Columns)-len(row))...))
-			}
+				c := formatCells(m, term.Colour)
+				return scopeCells{c.time, markNoisy(m, c.busbw, marked), c.share, chosenAlgorithm(&m.Result)}
+			})
+			size = ""
+		}
+		for i := 1; i < len(s.engines); i++ {
+			add("", s.engineRatioLabel(i), "", "", func(scope string) scopeCells {
+				return scopeCells{busbw: alignRatio(s.engineRatio(at, end, i, scope), marked)}
+			})
 		}
 	})
 	return g
@@ -278,11 +302,10 @@ func alignRatio(ratio string, marked bool) string {
 	return ratio
 }
 
-// withoutBandwidth returns any measurement of an engine and scope at one size. It is for cells that have none with
-// a bandwidth.
-func (s *resultTable) withoutBandwidth(at, end int, engine, scope string) *record.Measurement {
-	for _, m := range s.measurements[at:end] {
-		if m.Engine == engine && m.Scope == scope {
+// firstOfScope returns the first of the measurements that has a scope, or nil.
+func firstOfScope(measurements []*record.Measurement, scope string) *record.Measurement {
+	for _, m := range measurements {
+		if m.Scope == scope {
 			return m
 		}
 	}
