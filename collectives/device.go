@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"busbw/collectives/reduce"
+	"busbw/collectives/waits"
 )
 
 // Device executes the tasks of a rank whose buffers are in device (GPU) memory. Work is queued, and the rank
@@ -43,6 +44,7 @@ type deviceState struct {
 	mark      int32           // the last marked step of this run
 	// queuing is true in a run that Queue has started: queues need not be empty when it starts or ends.
 	queuing bool
+	waits   *waits.Meter // nil unless the device has one
 }
 
 // markTable holds, at index step % length, the first mark that includes the step. The host queues work far ahead of
@@ -52,8 +54,8 @@ type markTable [1024]atomic.Int32
 // On declares that the rank's buffers are on a device. Buffers then refer to device memory, and the rank's link
 // must handle such memory. The team's other local ranks must also be on devices. On must be called before Compile.
 func (r *Rank) On(d Device) {
-	r.dev, r.self.dev = d, d
 	r.segmented, _ = d.(segmentedDevice)
+	r.dev, r.self.dev, r.waits = d, d, meterOf(d)
 	r.after = make([]uint64, len(r.shared.ranks))
 	if r.self.marks == nil {
 		r.self.marks = new(markTable)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"unsafe"
+
+	"busbw/collectives/waits"
 )
 
 // Recorder is a Device that can record queued work and replay it with one call, like a CUDA graph. Launching a
@@ -84,6 +86,8 @@ func (r *Rank) Replays() (int, error) { return len(r.recordings), r.recordErr }
 
 // awaitDecision waits until the first member has made one of the given decisions for this run.
 func (r *Rank) awaitDecision(wanted ...uint64) (uint64, error) {
+	r.waits.Wait(waits.Peer)
+	defer r.waits.End()
 	w := backoff{r: r}
 	for i := 0; ; i++ {
 		if c := r.shared.replayCtl.decision.Load(); c>>3 == r.run {
@@ -113,7 +117,7 @@ func (r *Rank) runRecorded(p *Program) error {
 		return r.followRecording(p)
 	}
 	for q := range r.shared.ranks[1:] {
-		if err := r.awaitProgress(int32(q+1), progressAt(r.run, 0)); err != nil {
+		if err := r.awaitPeer(int32(q+1), progressAt(r.run, 0)); err != nil {
 			return err
 		}
 	}
@@ -245,10 +249,12 @@ func (r *Rank) awaitRecorded() error {
 	r.recorded += uint64(len(r.shared.ranks) - 1)
 	w := backoff{r: r}
 	for r.shared.replayCtl.added.Load() < r.recorded {
+		r.waits.Wait(waits.Peer)
 		if err := w.wait(); err != nil {
 			return err
 		}
 	}
+	r.waits.End()
 	r.waitingFor.Store(0)
 	return nil
 }

@@ -103,8 +103,9 @@ func (r *Rank) interpret(p *Program, code []instr) error {
 				err = r.queueTask(&p.tasks[in.task])
 			}
 		case opAwaitSteps:
-			err = r.awaitProgress(in.local, progressAt(r.run, in.want))
-			if r.dev != nil && err == nil {
+			if r.dev == nil {
+				err = r.awaitProgress(in.local, progressAt(r.run, in.want))
+			} else if err = r.awaitPeer(in.local, progressAt(r.run, in.want)); err == nil {
 				err = r.queueWait(in.local, in.want)
 			}
 		case opAwaitEager:

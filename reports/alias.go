@@ -25,6 +25,8 @@ type (
 	Limit          = record.Limit
 	Verbs          = record.Verbs
 	NVLinkUsage    = record.NVLinkUsage
+	Waits          = record.Waits
+	RankWaits      = record.RankWaits
 	Counter        = record.Counter
 	Reading        = record.Reading
 	Stated         = record.Stated

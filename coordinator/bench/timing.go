@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"busbw/collectives/waits"
 	"busbw/coordinator/launch"
 	"busbw/reports"
 	"busbw/reports/record"
@@ -26,6 +27,7 @@ func (s *Bench) timeCase(ctx context.Context, c Case, res *reports.Result) error
 	}
 	ranks := make([][]float64, launch.Ranks(s.Nodes)) // each rank's median of each batch
 	var starts []nodeStarts
+	var waited waitSums
 	samples := s.req.Iterations
 	if s.req.GraphLaunches > 0 { // a sample is a launch of the graph
 		samples = s.req.GraphLaunches
@@ -54,6 +56,7 @@ func (s *Bench) timeCase(ctx context.Context, c Case, res *reports.Result) error
 			ranks[i] = append(ranks[i], m)
 		}
 		starts = append(starts, last.starts...)
+		waited.add(last)
 		spent += last.mean * float64(len(last.seconds))
 		typical = reports.Median(res.Seconds) * last.perIteration
 	}
@@ -62,7 +65,7 @@ func (s *Bench) timeCase(ctx context.Context, c Case, res *reports.Result) error
 			res.RankP50 = append(res.RankP50, reports.Median(ranks[r]))
 		}
 	}
-	res.Skew = medianSkew(starts)
+	res.Skew, res.Waits = medianSkew(starts), waited.record(c.groups, s.Nodes)
 	if s.req.CPUTime {
 		res.CPUSeconds = new(cpu / float64(len(res.Seconds)))
 	}
@@ -199,12 +202,13 @@ func medianInterval(sample []float64) [2]float64 {
 
 // batchTimes is a batch with the replies of all nodes merged.
 type batchTimes struct {
-	seconds      []float64 // per iteration: the time of the slowest rank, or as Request.Average says
-	perIteration float64   // collectives per iteration, times the number of turns
-	median       float64   // seconds per whole iteration
-	mean         float64   // seconds per whole iteration
-	cpuSeconds   float64   // per collective: the slowest host's time before its final wait
-	ranks        []float64 // median of each global rank
+	seconds      []float64     // per iteration: the time of the slowest rank, or as Request.Average says
+	perIteration float64       // collectives per iteration, times the number of turns
+	median       float64       // seconds per whole iteration
+	mean         float64       // seconds per whole iteration
+	cpuSeconds   float64       // per collective: the slowest host's time before its final wait
+	ranks        []float64     // median of each global rank
+	waits        []waits.Times // of each global rank, if all nodes report them
 	starts       []nodeStarts
 	agreed       bool // on all nodes, the ranks started at an agreed time
 }
@@ -238,6 +242,9 @@ func (s *Bench) runBatch(ctx context.Context, iters int, per float64, timed bool
 		all.Add(body.Average, r.Seconds, r.Ranks)
 		m.cpuSeconds = max(m.cpuSeconds, r.CPUSeconds)
 		m.ranks = append(m.ranks, r.RankP50...)
+		if len(r.Waits) == len(r.RankP50) {
+			m.waits = append(m.waits, r.Waits...)
+		}
 		m.agreed = m.agreed && r.Agreed
 		for _, g := range r.Starts {
 			m.starts = append(m.starts, nodeStarts{node: i, GroupStarts: g})

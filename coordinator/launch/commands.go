@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"busbw/collectives/waits"
 	"busbw/coordinator/settings"
 	"busbw/reports"
 	"busbw/reports/record"
@@ -182,6 +183,9 @@ type BatchReply struct {
 	Ranks int `json:"ranks,omitempty"`
 	// CPUSeconds is the mean time that the slowest local rank spent on one collective before the final wait.
 	CPUSeconds float64 `json:"cpu_seconds,omitempty"`
+	// Waits divides each local rank's time in the collectives of the batch. It is absent in host memory, on NCCL and
+	// from older releases. The entry of a rank that is in no group means nothing.
+	Waits []waits.Times `json:"waits,omitempty"`
 	// Agreed is true if the ranks of a group agreed on each iteration's start time, and Seconds count from it.
 	Agreed bool `json:"agreed,omitempty"`
 	// Starts holds the start times of up to 256 iterations for each group with local ranks. They are in seconds, on

@@ -15,7 +15,7 @@ import (
 // launches, the median and its interval are therefore those of the launches' medians. The other statistics cover
 // all iterations.
 type Measurement struct {
-	Result               // settings and samples of the first launch; Wrong, Notes, Skew and Staged of all
+	Result               // settings and samples of the first launch; Wrong, Notes, Skew, Staged and Waits of all
 	Launches int         // launches that have samples
 	Stats    stats.Stats // times in seconds
 	Timed    bool        // Stats is valid; for a prediction, it holds the predicted time and interval
@@ -86,7 +86,7 @@ func MergeLaunches(launches []Result) Measurement {
 		medians = append(medians, r.LaunchTime())
 	}
 	m.Staged, m.GroupSeconds = mergeStaged(launches), mergeGroupTimes(launches)
-	m.Notes, m.Skew = notes, nil
+	m.Notes, m.Skew, m.Waits = notes, nil, mergeWaits(launches)
 	if len(queueing) > 0 {
 		m.CPUSeconds = new(stats.Median(queueing))
 	}

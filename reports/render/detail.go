@@ -31,6 +31,9 @@ func detailLegend(measurements []record.Measurement) string {
 	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return hasCPUTime(&m) }) {
 		lines = append(lines, "CPU TIME: the time that the host takes to queue one collective.")
 	}
+	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return hasWaits(&m) }) {
+		lines = append(lines, waitsLegend)
+	}
 	lines = append(lines, "?: "+noisyMeaning+".",
 		textfmt.None+": not measured, unknown, or not applicable (a single rank has no bandwidth).")
 	return "\n" + strings.Join(lines, "\n") + "\n"
@@ -63,6 +66,9 @@ func writeDetail(b *bytes.Buffer, results []record.Result, term terminal.Termina
 				return err
 			}
 			s.writeRemarks(&text)
+			if err := s.writeWaits(&text, term); err != nil {
+				return err
+			}
 		}
 	}
 	if len(results) > 0 {

@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"busbw/collectives"
+	"busbw/collectives/waits"
 )
 
 // Link carries spans of GPU memory to ranks without peer access. It is a collectives.Link.
@@ -152,8 +153,9 @@ func (l *Link) updateStreams() error {
 }
 
 // pause is one step of a wait for a peer. Only the peer's transport can wake a sleeping thread, so pause does not
-// sleep there while progress depends on a GPU or the exchange.
+// sleep there while progress depends on a GPU or the exchange. The caller ends the wait on the meter.
 func (l *Link) pause(p *peer) error {
+	l.gpu.waits.Wait(l.awaited(p))
 	local := len(l.releases.waiting()) > 0
 	for _, q := range l.sending {
 		local = local || q.heldByGPU(&l.gpu.timeline) || l.Here(q.rank)
@@ -167,7 +169,9 @@ func (l *Link) pause(p *peer) error {
 
 // throttle waits while the thread is too far ahead of the stream.
 func (l *Link) throttle() error {
+	defer l.gpu.waits.End()
 	for l.gpu.timeline.pending() > maxAhead {
+		l.gpu.waits.Wait(waits.Stream)
 		if err := errors.Join(l.updateStreams(), l.Poll(), l.idle.step(l.abort)); err != nil {
 			return err
 		}

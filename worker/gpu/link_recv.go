@@ -59,6 +59,9 @@ func (l *Link) take(p *peer, n int) ([]byte, error) {
 			return nil, err
 		}
 		slot, err := p.via.Take(p.rank, n)
+		if slot != nil {
+			l.gpu.waits.End()
+		}
 		switch {
 		case err != nil:
 			return nil, err

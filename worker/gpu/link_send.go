@@ -172,6 +172,7 @@ func (l *Link) waitSent(rank int, n uint64) error {
 	}
 	end := p.ends.pop(spans)
 	p.covered = n
+	defer l.gpu.waits.End()
 	for {
 		if err := l.Poll(); err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/waits"
 )
 
 // RankContext holds one rank's resources on a device: its stream, kernels and buffers. It is a collectives.Device.
@@ -28,6 +29,7 @@ type RankContext struct {
 	capture  *capture            // nil unless a graph is being captured
 	stamps   []*Event            // a ring of timed events; see ReserveStamps
 	fork     *Event              // forks and joins the streams of a capture
+	waits    waits.Meter
 }
 
 // bounceBytes is the size of the pinned buffer through which Put and Get copy.
@@ -173,6 +175,8 @@ func (q *RankContext) After(other collectives.Device, step int32) error {
 // Drain returns when everything queued is done.
 func (q *RankContext) Drain() error {
 	q.timeline.reset()
+	q.waits.Wait(waits.Stream)
+	defer q.waits.End()
 	return q.s.Sync()
 }
 

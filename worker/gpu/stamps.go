@@ -2,7 +2,11 @@
 
 package gpu
 
-import "time"
+import (
+	"time"
+
+	"busbw/collectives/waits"
+)
 
 // Stamps are timed events in a rank's stream. They time queued work without a wait between its parts.
 
@@ -27,7 +31,11 @@ func (q *RankContext) Stamp(i int) error { return q.s.Record(q.stamp(i)) }
 func (q *RankContext) Reached(i int) (bool, error) { return q.stamp(i).Done() }
 
 // AwaitStamp returns when the stream has passed stamp i.
-func (q *RankContext) AwaitStamp(i int) error { return q.stamp(i).Sync() }
+func (q *RankContext) AwaitStamp(i int) error {
+	q.waits.Wait(waits.Stream)
+	defer q.waits.End()
+	return q.stamp(i).Sync()
+}
 
 // Interval returns the time from stamp i to stamp i+1, which the stream must have passed.
 func (q *RankContext) Interval(i int) (time.Duration, error) { return q.stamp(i + 1).Since(q.stamp(i)) }

@@ -10,6 +10,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/waits"
 )
 
 // A build without cgo has no GPUs. Open fails, so the other functions are never reached.
@@ -114,6 +115,7 @@ func (*RankContext) Stream() unsafe.Pointer { return nil }
 
 func (g *Device) OwnTimes(int64, time.Duration) ([]float64, error) { return nil, errNone }
 
+func (*RankContext) Waits() *waits.Meter                       { return nil }
 func (*RankContext) UseDefaultStream(bool)                     {}
 func (*RankContext) ReserveStamps(int) error                   { return errNone }
 func (*RankContext) Stamp(int) error                           { return errNone }

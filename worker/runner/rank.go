@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/collectives"
+	"busbw/collectives/waits"
 	"busbw/coordinator/launch"
 	"busbw/reports"
 	"busbw/reports/record"
@@ -50,6 +51,7 @@ type rank struct {
 
 	seconds    []float64                // per iteration of the last batch
 	cpuSeconds float64                  // per collective of the last batch, before its final wait
+	waits      *waits.Meter             // of the last batch; nil in host memory and on NCCL
 	events     []collectives.TraceEvent // from the last traced run
 	starts     []float64                // in seconds; see launch.BatchReply.Starts
 }
@@ -178,6 +180,9 @@ func (r *runner) runBatch(b launch.BatchBody) (any, error) {
 	}
 	reply := launch.BatchReply{Seconds: make([]float64, b.Iterations), Agreed: b.Mode == launch.Barrier}
 	for _, k := range r.ranks {
+		if r.active.timesWaits() {
+			reply.Waits = append(reply.Waits, k.waits.Times())
+		}
 		if k.group < 0 {
 			reply.RankP50, reply.RankMin = append(reply.RankP50, 0), append(reply.RankMin, 0)
 			continue
@@ -247,7 +252,7 @@ func (r *runner) trace() (any, error) {
 		return err
 	})
 	if errors.Is(err, collectives.ErrQueued) {
-		return launch.TraceReply{Refused: err.Error()}, nil
+		return launch.TraceReply{Refused: err.Error() + "; --format detail shows what they waited for"}, nil
 	}
 	if err != nil {
 		return nil, err

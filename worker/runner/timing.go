@@ -29,6 +29,11 @@ func timedFrom(start, now, late time.Duration) time.Duration {
 // run times a batch on the rank's thread. It allocates only before timing.
 func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) error {
 	k.seconds, k.starts = make([]float64, b.Iterations), nil
+	k.waits = nil
+	if c.timesWaits() {
+		k.waits = k.gpuCtx.Waits()
+		k.waits.Reset(machineClock)
+	}
 	if c.onGPUs && (b.Mode == launch.Pipelined || b.Aggregate > 1 && !b.WaitEach) {
 		if err := k.recordGraphs(c); err != nil {
 			return err
@@ -78,6 +83,7 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) 
 				}
 			}
 		}
+		k.waits.Start()
 		err := k.runIteration(c, abort, buffers, together)
 		for done := together; done < n && err == nil; done++ {
 			err = k.runIteration(c, abort, k.nextBuffers(), 1)
@@ -86,6 +92,7 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) 
 			return err
 		}
 		t1 = machineClock()
+		k.waits.Stop(t1)
 		if i < len(k.starts) {
 			if b.Mode != launch.Barrier {
 				began = offset + t0.Seconds()
@@ -100,6 +107,9 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) 
 	}
 	return nil
 }
+
+// timesWaits reports whether the ranks record what they wait for. NCCL waits inside its kernels.
+func (c *activeCase) timesWaits() bool { return c.onGPUs && !c.nccl }
 
 // collectivesPerSample returns the number of collectives that one sample of the batch covers.
 func (c *activeCase) collectivesPerSample(b launch.BatchBody) int {

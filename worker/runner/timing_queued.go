@@ -48,6 +48,7 @@ func (k *rank) timeQueued(c *activeCase, b launch.BatchBody, abort *collectives.
 		return err
 	}
 	each := 1 / float64(c.collectivesPerSample(b))
+	k.waits.Start()
 	start := machineClock()
 	if err := k.gpuCtx.Stamp(0); err != nil {
 		return k.gpuError(abort, err)
@@ -72,6 +73,7 @@ func (k *rank) timeQueued(c *activeCase, b launch.BatchBody, abort *collectives.
 	if err := k.wait(c, abort); err != nil {
 		return err
 	}
+	k.waits.Stop(machineClock())
 	for i := max(0, b.Iterations-maxQueued); i < b.Iterations; i++ {
 		if err := k.readSample(abort, i, each); err != nil {
 			return err
