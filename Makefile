@@ -170,6 +170,12 @@ test-platforms: ## two modelled nodes of each NVIDIA platform against the built-
 bench-gpu: ## modelled bandwidth of the GPU data path (root)
 	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 60m -run 'TestBenchGPU$(BENCH)' -bench-gpu
 
+# Whole acceptances of simulated HGX H100 nodes: the table in docs/acceptance.md. ACCEPT lists the numbers of nodes.
+ACCEPT := 100 1024
+.PHONY: bench-accept
+bench-accept: ## CPU time of the coordinator in an acceptance
+	go test -count=1 -timeout 30m -v -run TestCostOfAnAcceptance ./coordinator/measure -cost-nodes '$(ACCEPT)'
+
 # busbw pairs on LINKS random clusters with slowed links, starting at seed FROM. Each takes about 20 s.
 LINKS := 100
 FROM := 0

@@ -74,10 +74,7 @@ func (in *Input) fabricFault() *reports.Finding {
 func (r *Report) commonWarning() (why, do string) {
 	var commonest []reports.Finding
 	of := map[string][]reports.Finding{} // by id
-	for _, f := range findingmerge.Findings(r.Findings()) {
-		if f.Verdict != reports.Warn {
-			continue
-		}
+	for _, f := range findingmerge.Findings(r.findingsWith(reports.Warn)) {
 		of[f.ID] = append(of[f.ID], f)
 		if fs := of[f.ID]; len(fs) > len(commonest) {
 			commonest = fs

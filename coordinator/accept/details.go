@@ -2,7 +2,6 @@ package accept
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"busbw/reports"
@@ -40,7 +39,7 @@ func (in *Input) uplinks() *record.Uplinks {
 
 // failures returns the failed findings. One that several nodes have is listed once.
 func (in *Input) failures(r *Report) (out []record.Failure) {
-	failed := slices.DeleteFunc(r.Findings(), func(f reports.Finding) bool { return f.Verdict != reports.Fail })
+	failed := r.findingsWith(reports.Fail)
 	ports := in.culpritPorts()
 	for _, g := range conclusion.GroupFindings(failed) {
 		part := g.Subject

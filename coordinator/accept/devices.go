@@ -11,6 +11,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
+	"busbw/reports/record"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
@@ -51,14 +52,24 @@ func deviceGBps(r *reports.Result) float64 {
 
 // Devices judges the device tests against a profile, which may be nil, and against each other. These tests stay
 // within a node, so a slow device is that node's fault.
-func Devices(p *Profile, results []reports.Result) (out []reports.Finding) {
+func Devices(p *Profile, results []reports.Result) []reports.Finding {
+	return shownFindings(mergedDevices(p, results))
+}
+
+// mergedDevices is judgeDevices with one finding for each part that explains failed copies between GPUs.
+func mergedDevices(p *Profile, results []reports.Result) []judgedDevice {
 	all := judgeDevices(p, results)
 	for _, pairs := range pairsByNode(all) {
 		mergeFailedPairs(pairs)
 	}
-	for _, d := range all {
-		if !d.hidden {
-			out = append(out, d.finding)
+	return all
+}
+
+func shownFindings(all []judgedDevice) (out []reports.Finding) {
+	out = slices.Grow(out, len(all))
+	for i := range all {
+		if !all[i].hidden {
+			out = append(out, all[i].finding)
 		}
 	}
 	return out
@@ -76,41 +87,42 @@ func SuspectDevices(p *Profile, results []reports.Result) (at []int) {
 
 // judgedDevice is the result of a device test and its finding.
 type judgedDevice struct {
-	index   int // among all results
-	result  *reports.Result
-	gbps    float64
-	finding reports.Finding
-	merged  bool // one finding stands for this and other results
-	hidden  bool // that finding is another result's
+	index    int // among all results
+	result   *reports.Result
+	gbps     float64
+	peerGBps float64 // the median of such devices
+	finding  reports.Finding
+	merged   bool // one finding stands for this and other results
+	hidden   bool // that finding is another result's
 }
 
 // judgeDevices judges each device test by itself.
 func judgeDevices(p *Profile, results []reports.Result) (out []judgedDevice) {
-	byPeerKey := map[string][]*reports.Result{} // by peerKey
-	for i := range results {
-		if r := &results[i]; r.Scope == reports.DeviceScope && len(r.Hosts) == 1 {
-			byPeerKey[peerKey(r)] = append(byPeerKey[peerKey(r)], r)
-		}
-	}
-	nodePorts := map[string][]*reports.Result{} // loopback results, by nodeMemoryKey
-	for _, rs := range byPeerKey {
-		for _, r := range rs {
-			if r.Op == reports.NICLoopback && r.Limit != nil && deviceGBps(r) > 0 {
-				nodePorts[nodeMemoryKey(r)] = append(nodePorts[nodeMemoryKey(r)], r)
-			}
-		}
-	}
-	peers := map[string]devicePeers{}
-	for name, rs := range byPeerKey {
-		peers[name] = newDevicePeers(rs)
-	}
+	byPeerKey := map[peerKey][]*reports.Result{}
+	nodePorts := map[nodeMemory][]*reports.Result{} // loopback results
+	var tests []int
 	for i := range results {
 		r := &results[i]
 		if r.Scope != reports.DeviceScope || len(r.Hosts) != 1 {
 			continue
 		}
-		if f, ok := deviceFinding(p, r, peers[peerKey(r)], nodePorts[nodeMemoryKey(r)]); ok {
-			out = append(out, judgedDevice{index: i, result: r, gbps: deviceGBps(r), finding: f})
+		tests = append(tests, i)
+		key := peerKeyOf(r)
+		byPeerKey[key] = append(byPeerKey[key], r)
+		if r.Op == reports.NICLoopback && r.Limit != nil && deviceGBps(r) > 0 {
+			nodePorts[nodeMemoryOf(r)] = append(nodePorts[nodeMemoryOf(r)], r)
+		}
+	}
+	peers := map[peerKey]devicePeers{}
+	for key, rs := range byPeerKey {
+		peers[key] = newDevicePeers(rs)
+	}
+	out = make([]judgedDevice, 0, len(tests))
+	for _, i := range tests {
+		r := &results[i]
+		alike := peers[peerKeyOf(r)]
+		if f, ok := deviceFinding(p, r, alike, nodePorts[nodeMemoryOf(r)]); ok {
+			out = append(out, judgedDevice{index: i, result: r, gbps: deviceGBps(r), peerGBps: alike.median, finding: f})
 		}
 	}
 	for _, pairs := range pairsByNode(out) {
@@ -119,13 +131,20 @@ func judgeDevices(p *Profile, results []reports.Result) (out []judgedDevice) {
 	return out
 }
 
-// peerKey returns a key that is equal for the same test on the same type of device.
-func peerKey(r *reports.Result) string {
-	line := 0.0
+// A peerKey is equal for the same test on the same type of device.
+type peerKey struct {
+	op, kind string
+	inGPU    bool
+	bytes    int64
+	lineGBps float64
+}
+
+func peerKeyOf(r *reports.Result) peerKey {
+	key := peerKey{op: r.Op, kind: r.Config[reports.DeviceKind], inGPU: r.InGPU(), bytes: r.Bytes}
 	if r.Limit != nil {
-		line = r.Limit.GBps
+		key.lineGBps = r.Limit.GBps
 	}
-	return fmt.Sprint(r.Op, r.InGPU(), r.Bytes, r.Config[reports.DeviceKind], line)
+	return key
 }
 
 // devicePeers are the results with the same peerKey.
@@ -144,8 +163,28 @@ func newDevicePeers(rs []*reports.Result) devicePeers {
 	return devicePeers{newPeerGroup(gbps), len(rs)}
 }
 
-// nodeMemoryKey returns a key that is equal for tests of one node in one kind of memory.
-func nodeMemoryKey(r *reports.Result) string { return fmt.Sprint(r.InGPU(), r.Hosts[0]) }
+// A nodeMemory is equal for tests of one node in one kind of memory.
+type nodeMemory struct {
+	node  string
+	inGPU bool
+}
+
+func nodeMemoryOf(r *reports.Result) nodeMemory { return nodeMemory{r.Hosts[0], r.InGPU()} }
+
+// devicesOf returns the device of a test, and the GPU at its other end if there is one. Results of earlier releases
+// have only a label.
+func devicesOf(r *reports.Result) (tested record.Device, others []record.Device) {
+	switch label := r.Config[reports.DeviceName]; {
+	case len(r.Devices) > 0:
+		return r.Devices[0], r.Devices[1:]
+	case r.Op == reports.NICLoopback:
+		return record.PortDevice(label), nil
+	case r.Op == reports.GPUToGPU && r.Config[record.SourceGPU] != "":
+		return record.Device{Name: r.Config[record.SourceGPU]}, []record.Device{{Name: r.Config[record.DestinationGPU]}}
+	default:
+		return record.Device{Name: label}, nil
+	}
+}
 
 // commonBottleneck returns the median bandwidth of the node's ports that have a higher line rate, if they are not
 // much faster than r. The bottleneck is then common to all, and not r's slot. Otherwise it returns 0.
@@ -170,6 +209,7 @@ func deviceFinding(p *Profile, r *reports.Result, peers devicePeers, nodePorts [
 	}
 	v := deviceGBps(r)
 	f.Node, f.Subject, f.Verdict, f.Got = r.Hosts[0], deviceSubject(r), reports.Pass, formatSpeed(v)
+	f.Device, _ = devicesOf(r)
 	f.Evidence = []reports.Evidence{{From: "transfers of " + Size(r.Bytes).String(), Value: fmt.Sprintf("median of %d", len(r.Seconds))}}
 	if v == 0 {
 		f.Verdict, f.Got, f.Want, f.Evidence = reports.Unknown, cmp.Or(r.Error, "no timing"), "a measurement", nil
@@ -224,16 +264,21 @@ func deviceLimit(p *Profile, r *reports.Result) *Limit {
 	if p == nil || r.Op == reports.NICLoopback && p.NICs != nil && r.Limit != nil && 8*r.Limit.GBps < 0.95*p.NICs.Gbps {
 		return nil
 	}
-	i := slices.IndexFunc(p.Limits, func(l Limit) bool { return l.appliesToDevice(r) })
-	if i < 0 {
-		return nil
+	test := deviceTestOf(r)
+	for i := range p.Limits {
+		if l := &p.Limits[i]; l.Test == test && l.appliesToDevice(r) {
+			return l
+		}
 	}
-	return &p.Limits[i]
+	return nil
 }
+
+// deviceTestOf returns the name that a profile has for a device test.
+func deviceTestOf(r *reports.Result) string { return strings.ReplaceAll(r.Op, "_", " ") }
 
 // appliesToDevice reports whether the limit applies to a device test.
 func (l *Limit) appliesToDevice(r *reports.Result) bool {
-	return r.Scope == reports.DeviceScope && l.Test == strings.ReplaceAll(r.Op, "_", " ") &&
+	return r.Scope == reports.DeviceScope && l.Test == deviceTestOf(r) &&
 		memoryMatches(l.Memory, r.Memory) && r.Bytes >= int64(l.Bytes) && l.AtLeast > 0
 }
 
@@ -265,17 +310,17 @@ func (in *Input) untestedDevices() (out []reports.Finding) {
 // WriteDevices writes a summary of the device tests, and the findings that did not pass.
 func WriteDevices(out io.Writer, results []reports.Result, findings []reports.Finding) error {
 	var b strings.Builder
-	var order []string
-	by := map[string][]float64{}
-	name := map[string]string{}
+	var order []peerKey
+	by := map[peerKey][]float64{}
+	name := map[peerKey]string{}
 	for i := range results {
 		r := &results[i]
 		if r.Scope != reports.DeviceScope || r.Op == reports.GPUToGPU && deviceGBps(r) == 0 {
 			continue
 		}
-		k := peerKey(r)
+		k := peerKeyOf(r)
 		if r.Op == reports.GPUToGPU { // one line for all pairs of GPUs
-			k = r.Op
+			k = peerKey{op: r.Op}
 		}
 		if by[k] == nil {
 			order, name[k] = append(order, k), strings.ReplaceAll(r.Op, "_", " ")

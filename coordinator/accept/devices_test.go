@@ -8,6 +8,7 @@ import (
 
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // loopbackResult returns the loopback result of a port. The rates are in Gb/s.
@@ -139,6 +140,7 @@ func TestDiagnosisOfDevices(t *testing.T) {
 	}
 	// If the rate fits no slot, the address of the finding decides, whatever its subject says.
 	in.Results[3] = hostToDeviceResult("n0", 3, 20)
+	in.Results[3].Devices = []record.Device{record.GPUDevice(3, "0000:13:00.0")}
 	for address, want := range map[string]bool{"0000:13:00.1": true, "0000:14:00.0": false, "": false} {
 		in.Findings[0].Slot.PCI = address
 		if ds := Diagnose(in); len(ds) != 1 || strings.HasPrefix(ds[0].Cause, "PCIe slot: ") != want {

@@ -68,11 +68,8 @@ func Diagnose(in Input) (out []Diagnosis) {
 
 // problems returns a node's failures and warnings that have one of the ids.
 func (in *Input) problems(node string, ids ...string) (out []reports.Finding) {
-	for _, f := range in.Findings {
-		if f.Node != node || f.Verdict != reports.Fail && f.Verdict != reports.Warn {
-			continue
-		}
-		if slices.ContainsFunc(ids, func(id string) bool { return f.ID == id }) {
+	for _, f := range in.index().problems[node] {
+		if slices.Contains(ids, f.ID) {
 			out = append(out, f)
 		}
 	}
@@ -197,20 +194,38 @@ func (in *Input) hasPairLimitFor(link string) bool {
 		func(l Limit) bool { return (l.Test == pairTest || l.Test == bothWaysTest) && l.Link == link })
 }
 
+// A memoryTest is a test that may run in host memory and in GPU memory.
+type memoryTest struct {
+	op, scope, hosts, device string
+	bytes                    int64
+	ranks                    int
+}
+
+// memoryTestOf returns the test of a result, and whether it sends enough over NICs to compare the memories.
+func memoryTestOf(r *reports.Result) (test memoryTest, ok bool) {
+	if r.Scope == reports.IntraScope || r.Scope == pairs.Scope || len(r.Seconds) == 0 || r.Bytes < 1<<20 {
+		return test, false
+	}
+	return memoryTest{r.Op, r.Scope, strings.Join(r.Hosts, "\n"), r.Config[reports.DeviceName], r.Bytes, r.Ranks}, true
+}
+
 // slowGPUDirect compares the same test over the same NICs in GPU memory and in host memory.
 func (in *Input) slowGPUDirect() (out []Diagnosis) {
+	inHost := map[memoryTest][]*reports.Result{}
+	for i := range in.Results {
+		if r := &in.Results[i]; !r.InGPU() {
+			if test, ok := memoryTestOf(r); ok {
+				inHost[test] = append(inHost[test], r)
+			}
+		}
+	}
 	for i := range in.Results {
 		dev := &in.Results[i]
-		if !dev.InGPU() || dev.Scope == reports.IntraScope || dev.Scope == pairs.Scope || len(dev.Seconds) == 0 || dev.Bytes < 1<<20 {
+		test, ok := memoryTestOf(dev)
+		if !ok || !dev.InGPU() {
 			continue
 		}
-		for k := range in.Results {
-			host := &in.Results[k]
-			if host.InGPU() || host.Op != dev.Op || host.Scope != dev.Scope || host.Bytes != dev.Bytes ||
-				host.Ranks != dev.Ranks || len(host.Seconds) == 0 || !slices.Equal(host.Hosts, dev.Hosts) ||
-				host.Config[reports.DeviceName] != dev.Config[reports.DeviceName] {
-				continue
-			}
+		for _, host := range inHost[test] {
 			slow, fast := reports.Median(dev.Seconds), reports.Median(host.Seconds)
 			if !straggler.GPUMemoryTime.Slow(slow, fast) {
 				continue

@@ -23,7 +23,7 @@ func (in *Input) gpuDirectFault(c *pairs.Culprit, d *Diagnosis) bool {
 		return false
 	}
 	host := 0.0
-	for _, s := range pairs.InHostMemory(in.Results) {
+	for _, s := range in.index().inHost {
 		if c.Covers(in.Table, s) {
 			host = max(host, s.Value)
 		}

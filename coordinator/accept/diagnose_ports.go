@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
 	"busbw/coordinator/pairs"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/straggler"
 )
 
@@ -157,66 +157,34 @@ func (in *Input) partialWidth(d *Diagnosis, c *pairs.Culprit) bool {
 	return false
 }
 
-// portName returns the RDMA port ("mlx5_0:1") of a node's rail in the pair tests, or "" if unknown.
-func (in *Input) portName(node string, rail int) string {
-	for i := len(in.Results) - 1; i >= 0; i-- {
-		r := &in.Results[i]
-		k := slices.Index(r.Hosts, node)
-		if r.Scope != pairs.Scope || r.Verbs == nil || k < 0 || len(r.Verbs.Rails)%len(r.Hosts) != 0 {
-			continue
-		}
-		per := len(r.Verbs.Rails) / len(r.Hosts)
-		if rail >= per {
-			return ""
-		}
-		name, _, _ := strings.Cut(r.Verbs.Rails[k*per+rail], " ")
-		return name
-	}
-	return ""
-}
-
-// loopbackOf returns the loopback result of a culprit's port, and its finding. They are nil if the culprit is not a
-// single port, or was not tested.
-func (in *Input) loopbackOf(c *pairs.Culprit) (*reports.Result, *reports.Finding) {
+// loopbackOf returns the loopback test of a culprit's port. It is nil if the culprit is not a single port, or was not
+// tested.
+func (in *Input) loopbackOf(c *pairs.Culprit) *judgedDevice {
 	rail := 0
 	if len(c.Rails) == 1 {
 		rail = c.Rails[0]
 	} else if len(c.Rails) > 1 || c.Kind != pairs.Port {
-		return nil, nil
+		return nil
 	}
-	name := in.portName(c.Nodes[0], rail)
-	for i := range in.Results {
-		r := &in.Results[i]
-		if r.Scope != reports.DeviceScope || r.Op != reports.NICLoopback || r.Config[reports.DeviceName] != name ||
-			r.InGPU() != inGPU(in.memory()) || !slices.Contains(r.Hosts, c.Nodes[0]) || deviceGBps(r) == 0 {
-			continue
-		}
-		for _, f := range Devices(in.Profile, in.Results) {
-			if f.Node == c.Nodes[0] && f.Subject == deviceSubject(r) {
-				return r, &f
-			}
-		}
-	}
-	return nil, nil
+	return in.index().loopbacks[loopback{c.Nodes[0], in.portName(c.Nodes[0], rail), inGPU(in.memory())}]
 }
 
-// loopbackClears reports whether a port's loopback is fast enough to rule out its slot, its NIC and the memory.
-func loopbackClears(r *reports.Result, f *reports.Finding, c *pairs.Culprit) bool {
-	return f != nil && f.Verdict == reports.Pass && deviceGBps(r) > minLoopbackHeadroom*c.GBps
+// outruns reports whether a loopback test is so much faster than its port's pairs that their bottleneck is outside the node.
+func (d *judgedDevice) outruns(c *pairs.Culprit) bool {
+	return d != nil && d.gbps > minLoopbackHeadroom*c.GBps
 }
 
-// loopbackFault fills in d and returns true if the port is slow in loopback too, so that the cause is within the
-// node.
-func (in *Input) loopbackFault(d *Diagnosis, r *reports.Result, f *reports.Finding, c *pairs.Culprit) bool {
-	if f == nil || f.Verdict == reports.Pass || f.Verdict == reports.Unknown || deviceGBps(r) > minLoopbackHeadroom*c.GBps {
+// loopbackFault fills in d and returns true if the port is as slow in loopback, so that the cause is within the node.
+func (in *Input) loopbackFault(d *Diagnosis, own *judgedDevice, c *pairs.Culprit) bool {
+	if own == nil || !isProblem(&own.finding) || own.outruns(c) {
 		return false
 	}
-	d.Because = append(d.Because, formatEvidence(*f))
+	d.Because = append(d.Because, formatEvidence(own.finding))
 	d.Not = append(d.Not, "not the cable, peer or switch: the port is slow in loopback, too")
 	if in.slotFault(c, d, c.GBps*8) {
 		return true
 	}
-	d.Cause, d.Sure, d.Do = in.deviceCause(r, f, slowDeviceRemedy)
+	d.Cause, d.Sure, d.Do = in.deviceCause(own, slowDeviceRemedy)
 	return true
 }
 
@@ -225,15 +193,16 @@ const slowDeviceRemedy = "check the speed and width of the device's PCIe link an
 
 // deviceCause diagnoses a slow device from its bandwidth and the node's PCIe findings. fallback is the remedy if no
 // finding supplies one.
-func (in *Input) deviceCause(r *reports.Result, f *reports.Finding, fallback string) (cause, sure, remedy string) {
-	gbps := 8 * deviceGBps(r)
-	address := in.addressOf(r)
+func (in *Input) deviceCause(d *judgedDevice, fallback string) (cause, sure, remedy string) {
+	gbps, f := 8*d.gbps, &d.finding
+	card := in.identify(f.Node, f.Device).Card()
 	for _, x := range in.problems(f.Node, findingid.PCIeLink) {
-		if s, ok := slotOf(x); ok && (sameCard(address, x.Slot.PCI) || matchesSlot(gbps, s.gbps)) {
+		s, ok := slotOf(x)
+		if ok && (card != "" && card == (record.Device{PCI: x.Slot.PCI}).Card() || matchesSlot(gbps, s.gbps)) {
 			return fmt.Sprintf("PCIe slot: %s runs as %s, which carries %.0f Gb/s", x.Subject, s.name, s.gbps), reports.ConfidenceHigh, x.Remedy
 		}
 	}
-	if name := slotsMatching(gbps, in.expectedGbps(r)); name != "" {
+	if name := slotsMatching(gbps, in.expectedGbps(d)); name != "" {
 		return fmt.Sprintf("probably the PCIe slot: %.0f Gb/s is what %s carries", gbps, name), reports.ConfidenceMedium, fallback
 	}
 	for _, id := range []string{findingid.PCIeShared, findingid.PCIeIOMMU, findingid.PCIeTransfers, findingid.NUMA} {
@@ -244,107 +213,64 @@ func (in *Input) deviceCause(r *reports.Result, f *reports.Finding, fallback str
 	return "the device, its slot or its path to memory: this test stays within the node", reports.ConfidenceMedium, fallback
 }
 
-// sameCard reports whether two PCI addresses are known and differ at most in the function. They then share a slot.
-func sameCard(a, b string) bool {
-	cardA, _, _ := strings.Cut(a, ".")
-	cardB, _, _ := strings.Cut(b, ".")
-	return cardA != "" && cardA == cardB
-}
-
 // expectedGbps returns the rate that a device should reach: its line rate if known, otherwise the higher of its
 // peers' median and the profile's limit.
-func (in *Input) expectedGbps(r *reports.Result) float64 {
-	if r.Limit != nil {
-		return 8 * r.Limit.GBps
+func (in *Input) expectedGbps(d *judgedDevice) float64 {
+	if d.result.Limit != nil {
+		return 8 * d.result.Limit.GBps
 	}
-	var vs []float64
-	for i := range in.Results {
-		if x := &in.Results[i]; x.Scope == reports.DeviceScope && peerKey(x) == peerKey(r) {
-			vs = append(vs, 8*deviceGBps(x))
-		}
+	want := d.peerGBps
+	if l := deviceLimit(in.Profile, d.result); l != nil {
+		want = max(want, l.value())
 	}
-	want := reports.Median(vs)
-	if l := deviceLimit(in.Profile, r); l != nil {
-		want = max(want, 8*l.value())
-	}
-	return want
-}
-
-// addressOf returns the PCI address of a result's device, or "" if unknown.
-func (in *Input) addressOf(r *reports.Result) string {
-	device := r.Config[reports.DeviceName]
-	if strings.HasPrefix(device, "GPU ") {
-		if i, j := strings.LastIndex(device, ", "), strings.LastIndex(device, ")"); i >= 0 && j > i {
-			return strings.ToLower(device[i+2 : j])
-		}
-		return ""
-	}
-	name, _, _ := strings.Cut(device, ":")
-	for _, t := range in.Topologies {
-		for _, n := range t.NICs {
-			if slices.Contains(r.Hosts, t.Node) && n.Name == name {
-				return n.PCI
-			}
-		}
-	}
-	return ""
+	return 8 * want
 }
 
 // slowDevices diagnoses the devices that are slow in their own tests, except the ports that slowPorts covers.
 func (in *Input) slowDevices() (out []Diagnosis) {
-	seen := map[string]bool{}
+	covered := map[*judgedDevice]bool{}
 	if in.Pairs != nil {
 		for i := range in.Pairs.Culprits {
-			c := &in.Pairs.Culprits[i]
-			if len(c.Nodes) != 1 || c.OneMachine || c.Verdict == reports.Unknown || c.Kind != pairs.Port && c.Kind != pairs.Node {
-				continue
-			}
-			if _, f := in.loopbackOf(c); f != nil {
-				seen[f.Node+f.Subject] = true
+			if c := &in.Pairs.Culprits[i]; isPortOrNode(c) && !c.OneMachine && c.Verdict != reports.Unknown {
+				covered[in.loopbackOf(c)] = true
 			}
 		}
 	}
-	findings := Devices(in.Profile, in.Results)
-	bySubject := map[string]int{} // index in findings, by node and subject
-	for k, f := range slices.Backward(findings) {
-		bySubject[f.Node+f.Subject] = k
-	}
-	type slowDevice struct {
-		result  *reports.Result
-		finding *reports.Finding
-	}
-	var slow []slowDevice
-	numMeasured, numSlow := map[string]int{}, map[string]int{} // by peerKey
-	for i := range in.Results {
-		r := &in.Results[i]
-		if r.Scope != reports.DeviceScope || r.Op == reports.GPUToGPU || len(r.Hosts) != 1 || deviceGBps(r) == 0 {
+	all := in.index().devices
+	var slow []*judgedDevice
+	numMeasured, numSlow := map[peerKey]int{}, map[peerKey]int{}
+	for i := range all {
+		d := &all[i]
+		if d.result.Op == reports.GPUToGPU || d.gbps == 0 {
 			continue
 		}
-		numMeasured[peerKey(r)]++
-		k, found := bySubject[r.Hosts[0]+deviceSubject(r)]
-		if !found || findings[k].Verdict != reports.Fail && findings[k].Verdict != reports.Warn ||
-			seen[findings[k].Node+findings[k].Subject] {
+		numMeasured[peerKeyOf(d.result)]++
+		if !isProblem(&d.finding) || covered[d] {
 			continue
 		}
-		if r.Limit == nil && !straggler.DeviceDiagnosis.Slow(deviceGBps(r), in.expectedGbps(r)/8) {
-			continue
+		if d.result.Limit != nil || straggler.DeviceDiagnosis.Slow(d.gbps, in.expectedGbps(d)/8) {
+			numSlow[peerKeyOf(d.result)]++
+			slow = append(slow, d)
 		}
-		numSlow[peerKey(r)]++
-		slow = append(slow, slowDevice{r, &findings[k]})
 	}
 	for _, s := range slow {
-		f, key := s.finding, peerKey(s.result)
+		f, key := s.finding, peerKeyOf(s.result)
 		fallback := slowDeviceRemedy
 		if n := numSlow[key]; n > 1 && n == numMeasured[key] {
 			fallback = fmt.Sprintf("all %d devices of this type are slow, so check what they have in common: "+
 				"BIOS settings, PCIe speed and width under load, payload size and IOMMU", n)
 		}
-		d := Diagnosis{Node: f.Node, Subject: f.Subject, Because: []string{formatEvidence(*f)}}
+		d := Diagnosis{Node: f.Node, Subject: f.Subject, Because: []string{formatEvidence(f)}}
 		d.Not = []string{"not a cable, peer or switch: the test uses none"}
-		d.Cause, d.Sure, d.Do = in.deviceCause(s.result, f, fallback)
+		d.Cause, d.Sure, d.Do = in.deviceCause(s, fallback)
 		out = append(out, d)
 	}
-	return append(out, peerCopyDiagnoses(findings)...)
+	return append(out, peerCopyDiagnoses(shownFindings(all))...)
+}
+
+// isPortOrNode reports whether a culprit is within one node.
+func isPortOrNode(c *pairs.Culprit) bool {
+	return len(c.Nodes) == 1 && (c.Kind == pairs.Port || c.Kind == pairs.Node)
 }
 
 // pcieSlot is a PCIe link and its RDMA payload rate in Gb/s, after 24 B of overhead per 256 B packet and 3 % for
@@ -385,7 +311,7 @@ func (in *Input) slowPorts() (out []Diagnosis) {
 	}
 	for i := range in.Pairs.Culprits {
 		c := &in.Pairs.Culprits[i]
-		if len(c.Nodes) != 1 || c.Kind != pairs.Node && c.Kind != pairs.Port {
+		if !isPortOrNode(c) {
 			continue
 		}
 		if c.OneMachine || c.GPUs || c.Verdict == reports.Unknown {
@@ -415,15 +341,15 @@ func (in *Input) diagnosePort(c *pairs.Culprit) Diagnosis {
 		d.Because = append(d.Because, "the same bandwidth with every partner")
 	}
 	errors := in.problems(node, findingid.RDMACounters)
-	loopback, own := in.loopbackOf(c)
-	good := loopbackClears(loopback, own, c)
+	own := in.loopbackOf(c)
+	good := own.outruns(c) && own.finding.Verdict == reports.Pass
 	if good {
 		d.Not = append(d.Not, fmt.Sprintf("not the slot, NIC or memory: the port reaches %s Gb/s in loopback",
-			formatRate(8*deviceGBps(loopback))))
+			formatRate(8*own.gbps)))
 	}
 	switch {
 	case in.gpuDirectFault(c, &d):
-	case in.loopbackFault(&d, loopback, own, c):
+	case in.loopbackFault(&d, own, c):
 	case !good && in.slotFault(c, &d, gbps):
 	case in.rateFault(node, &d):
 	case len(errors) > 0:

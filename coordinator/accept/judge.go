@@ -30,6 +30,8 @@ type Input struct {
 	Pairs  *pairs.Report
 	Stages []Stage
 
+	indexed *index // see Input.index
+
 	JoinFlags string            // the flags that reach these nodes ("--join 10.0.0.1 --secret-file key"); "" for imported data
 	Flags     map[string]string // by command: the flags that a suggested command keeps
 
@@ -115,43 +117,46 @@ func (in *Input) fallbackReport(err error) *Report {
 
 func (in *Input) judge() *Report {
 	r := &Report{Stages: in.Stages, SetupFault: in.SetupFault, unpaired: map[string]bool{}, fit: in.fits()}
+	devices := in.index().devices
 	r.Diagnoses, r.otherDiagnoses = Explain(in)
-	all := slices.Clone(in.Findings)
 	if in.Profile != nil {
 		r.Profile = in.Profile.Name
-		all = append(all, in.limitFindings()...)
 	}
-	all = append(all, Devices(in.Profile, in.Results)...)
-	all = append(all, in.untestedDevices()...)
-	all = append(all, in.peerFindings()...)
-	if in.Pairs != nil {
-		all = append(all, PairFindings(in.Nodes, in.pairsWithoutGPUFaults())...)
-	}
-	all = append(all, in.gpuMemoryFindings()...)
-	all = append(all, in.validationFindings()...)
+	byNode := map[string][]reports.Finding{}
 	for _, n := range in.Nodes {
-		nr := NodeReport{Node: n, Findings: []reports.Finding{}}
-		for _, f := range all {
-			if f.Node == n {
-				nr.Findings = append(nr.Findings, f)
+		byNode[n] = make([]reports.Finding, 0, (len(in.Findings)+len(devices))/len(in.Nodes)*9/8) // nodes have about equally many
+	}
+	for _, fs := range [][]reports.Finding{in.Findings, in.limitFindings(), shownFindings(devices), in.testFindings()} {
+		for i := range fs {
+			if own, isNode := byNode[fs[i].Node]; isNode {
+				byNode[fs[i].Node] = append(own, fs[i])
+			} else {
+				r.Set = append(r.Set, fs[i])
 			}
 		}
+	}
+	for _, n := range in.Nodes {
+		nr := NodeReport{Node: n, Findings: slices.Clip(byNode[n])} // workers may share a name
 		unpaired := in.unpairedFindings(n, nr.Findings)
 		r.unpaired[n] = len(unpaired) > 0
 		nr.Findings = append(nr.Findings, unpaired...)
 		nr.Verdict = nodeVerdict(nr.Findings)
 		r.Nodes = append(r.Nodes, nr)
 	}
-	for _, f := range all {
-		if !slices.Contains(in.Nodes, f.Node) {
-			r.Set = append(r.Set, f)
-		}
-	}
 	r.Verdict = r.overallVerdict()
 	r.Gaps = r.gaps()
 	r.Details = in.details(r)
 	r.Conclusion = in.conclude(r)
 	return r
+}
+
+// testFindings returns the findings of the measurements, except those of limits and of measured devices.
+func (in *Input) testFindings() []reports.Finding {
+	all := append(in.untestedDevices(), in.peerFindings()...)
+	if in.Pairs != nil {
+		all = append(all, PairFindings(in.Nodes, in.pairsWithoutGPUFaults())...)
+	}
+	return slices.Concat(all, in.gpuMemoryFindings(), in.validationFindings())
 }
 
 // nodeVerdict returns the verdict of a node. Any failure fails it. It is unknown if nothing passed or its pair
@@ -196,11 +201,28 @@ func (r *Report) overallVerdict() reports.Verdict {
 }
 
 // Findings returns the findings of all nodes and of the set.
-func (r *Report) Findings() (out []reports.Finding) {
+func (r *Report) Findings() []reports.Finding {
+	var all [][]reports.Finding
 	for _, n := range r.Nodes {
-		out = append(out, n.Findings...)
+		all = append(all, n.Findings)
 	}
-	return append(out, r.Set...)
+	return slices.Concat(append(all, r.Set)...)
+}
+
+// findingsWith is Findings for some verdicts. Nearly all findings of a large cluster are passes.
+func (r *Report) findingsWith(verdicts ...reports.Verdict) (out []reports.Finding) {
+	add := func(fs []reports.Finding) {
+		for i := range fs {
+			if slices.Contains(verdicts, fs[i].Verdict) {
+				out = append(out, fs[i])
+			}
+		}
+	}
+	for _, n := range r.Nodes {
+		add(n.Findings)
+	}
+	add(r.Set)
+	return out
 }
 
 // Verdicts returns the verdicts of the set and of each node as findings.
@@ -264,7 +286,11 @@ func PairFindings(nodes []string, r *pairs.Report) (out []reports.Finding) {
 // validationFindings returns a failure for each result with wrong data, and an unknown finding for each that has an
 // error.
 func (in *Input) validationFindings() (out []reports.Finding) {
-	for _, r := range in.Results {
+	for i := range in.Results {
+		r := &in.Results[i]
+		if r.Error == "" && !r.HasWrongData() {
+			continue
+		}
 		what := fmt.Sprintf("%s %s %s of %s", r.Scope, r.Op, r.Algorithm, Size(r.Bytes))
 		switch {
 		case r.Wrong != nil && *r.Wrong > 0:
@@ -353,8 +379,8 @@ func (r *Report) gaps() (out []string) {
 	type key struct{ id, subject, got string }
 	of := map[key]int{}
 	var order []key
-	for _, f := range r.Findings() {
-		if f.Verdict != reports.Unknown || r.repeatsStage(f) {
+	for _, f := range r.findingsWith(reports.Unknown) {
+		if r.repeatsStage(f) {
 			continue
 		}
 		k := key{f.ID, f.Subject, f.Got}

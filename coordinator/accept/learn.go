@@ -167,31 +167,31 @@ func limitMemory(memory string) string {
 
 // learnDevices adds a limit for each device test. If there are several types of device, the slowest sets it.
 func learnDevices(results []reports.Result, add func(l Limit, vs []float64, uncertainty float64)) {
-	by := map[string][]float64{}
+	by := map[peerKey][]float64{}
 	var representatives []*reports.Result
 	for i := range results {
 		r := &results[i]
 		if r.Scope != reports.DeviceScope || deviceGBps(r) == 0 {
 			continue
 		}
-		if by[peerKey(r)] == nil {
+		if by[peerKeyOf(r)] == nil {
 			representatives = append(representatives, r)
 		}
-		by[peerKey(r)] = append(by[peerKey(r)], deviceGBps(r))
+		by[peerKeyOf(r)] = append(by[peerKeyOf(r)], deviceGBps(r))
 	}
 	for i, r := range representatives {
 		slower := func(o *reports.Result) bool {
 			return o.Op == r.Op && limitMemory(o.Memory) == limitMemory(r.Memory) &&
-				reports.Median(by[peerKey(o)]) < reports.Median(by[peerKey(r)])
+				reports.Median(by[peerKeyOf(o)]) < reports.Median(by[peerKeyOf(r)])
 		}
 		same := func(o *reports.Result) bool {
 			return o.Op == r.Op && limitMemory(o.Memory) == limitMemory(r.Memory) &&
-				reports.Median(by[peerKey(o)]) == reports.Median(by[peerKey(r)])
+				reports.Median(by[peerKeyOf(o)]) == reports.Median(by[peerKeyOf(r)])
 		}
 		if slices.ContainsFunc(representatives, slower) || slices.ContainsFunc(representatives[:i], same) {
 			continue
 		}
-		add(Limit{Test: strings.ReplaceAll(r.Op, "_", " "), Memory: limitMemory(r.Memory), Bytes: Size(r.Bytes)}, by[peerKey(r)], 0)
+		add(Limit{Test: strings.ReplaceAll(r.Op, "_", " "), Memory: limitMemory(r.Memory), Bytes: Size(r.Bytes)}, by[peerKeyOf(r)], 0)
 	}
 }
 

@@ -64,6 +64,9 @@ func (l *Limit) appliesToPairs(link, memory string, bytes int64) bool {
 // for another set of nodes, or another limit judged the same pair test.
 func (in *Input) limitFindings() (out []reports.Finding) {
 	p := in.Profile
+	if p == nil {
+		return nil
+	}
 	measurements := in.measurements()
 	for i := range p.Limits {
 		l := &p.Limits[i]
@@ -291,6 +294,6 @@ func (in *Input) hasPairsFor(l *Limit) bool {
 }
 
 // link returns the link that the pair tests used.
-func (in *Input) link() string { return cmp.Or(pairs.KindOf(in.Results).Link, "an unknown link") }
+func (in *Input) link() string { return cmp.Or(in.index().pairKind.Link, "an unknown link") }
 
-func (in *Input) memory() string { return cmp.Or(pairs.KindOf(in.Results).Memory, reports.MemoryHost) }
+func (in *Input) memory() string { return cmp.Or(in.index().pairKind.Memory, reports.MemoryHost) }

@@ -36,8 +36,11 @@ func (in *Input) measurements() []measurement {
 func (p *Profile) measurements(results []reports.Result, domains map[string]string, byRun bool) (out []measurement) {
 	for i := range results {
 		r := &results[i]
+		if r.Scope == reports.PairScope || r.Scope == reports.DeviceScope {
+			continue
+		}
 		op, err := collectives.ParseOp(r.Op)
-		if err != nil || r.Error != "" || r.HasWrongData() || r.Scope == reports.PairScope {
+		if err != nil || r.Error != "" || r.HasWrongData() {
 			continue
 		}
 		for _, g := range p.groupsOf(r, op) {

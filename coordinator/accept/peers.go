@@ -78,9 +78,12 @@ func (in *Input) peerFindings() (out []reports.Finding) {
 	warned := map[string]bool{} // blocks, by their hosts
 	for i := range in.Results {
 		r := &in.Results[i]
+		ofNodes := r.Scope == reports.IntraScope && r.Groups == len(r.Hosts)
+		if !ofNodes && r.Scope != reports.BlockScope {
+			continue
+		}
 		op, err := collectives.ParseOp(r.Op)
-		if err != nil || r.Error != "" || r.Scope != reports.IntraScope && r.Scope != reports.BlockScope ||
-			r.Scope == reports.IntraScope && r.Groups != len(r.Hosts) {
+		if err != nil || r.Error != "" {
 			continue
 		}
 		vs := groupBusbw(r, op)

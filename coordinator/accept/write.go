@@ -88,9 +88,7 @@ func (r *Report) WriteTable(out io.Writer) error {
 	if _, err := out.Write(b.Bytes()); err != nil {
 		return err
 	}
-	shown := slices.DeleteFunc(r.Findings(), func(f reports.Finding) bool {
-		return f.Verdict == reports.Pass || f.Verdict == reports.NA || r.repeatsStage(f)
-	})
+	shown := slices.DeleteFunc(r.findingsWith(reports.Fail, reports.Warn, reports.Unknown), r.repeatsStage)
 	if len(shown) > 0 {
 		if err := reports.WriteFindings(out, reports.TableFormat, shown); err != nil {
 			return err

@@ -64,6 +64,9 @@ func (s *Bench) deviceResult(node int, t launch.DeviceTest, bytes int64) reports
 	for _, n := range t.Notes[:min(len(t.Notes), 8)] {
 		r.Notes = append(r.Notes, textfmt.Clean(n, 300))
 	}
+	for _, d := range t.Devices[:min(len(t.Devices), 2)] {
+		r.Devices = append(r.Devices, record.Device{Name: textfmt.Clean(d.Name, 100), Port: d.Port, PCI: textfmt.Clean(d.PCI, 40)})
+	}
 	switch t.Test {
 	case launch.NICLoopback:
 		r.Algorithm, r.Link = "rc", reports.LinkVerbs

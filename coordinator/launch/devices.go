@@ -1,6 +1,9 @@
 package launch
 
-import "busbw/reports"
+import (
+	"busbw/reports"
+	"busbw/reports/record"
+)
 
 // KindDevices makes all nodes test their own devices, one device at a time: DevicesBody → DevicesReply.
 const KindDevices = "devices"
@@ -40,6 +43,8 @@ type DeviceTest struct {
 	LineGBps *float64  `json:"line_gb_per_s,omitempty"`
 	Notes    []string  `json:"notes,omitempty"`
 	Error    string    `json:"error,omitempty"` // why the test failed or could not run
+
+	Devices []record.Device `json:"devices,omitempty"` // see record.Result; earlier releases send none
 }
 
 // GPUPair names the GPUs of a copy as DeviceTest.Device does.

@@ -79,6 +79,7 @@ type acceptRun struct {
 	file        *resultFile
 	deadline    time.Time
 	input       accept.Input
+	failures    accept.FailureTracker
 	unreachable int // nodes that answered neither the checks nor the topology query
 
 	abilities   map[string]bench.Abilities // by member ID; nil: not surveyed

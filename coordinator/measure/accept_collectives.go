@@ -82,10 +82,11 @@ func (a *acceptRun) limitTests(members []cluster.Member, p dataPath) []accept.Co
 
 // notFailed returns the members that have not failed so far.
 func (a *acceptRun) notFailed(members []cluster.Member) []cluster.Member {
-	in := a.input
-	in.Findings = slices.Concat(in.Findings, a.lost)
-	bad := accept.Judge(in).Quarantined()
-	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return slices.Contains(bad, m.Host) })
+	failed := a.failures.Failed(a.input)
+	for _, f := range a.lost {
+		failed[f.Node] = failed[f.Node] || f.Verdict == reports.Fail
+	}
+	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return failed[m.Host] })
 }
 
 // collectiveStage measures collectives between the nodes that have not failed. NCCL is first, because jobs use it

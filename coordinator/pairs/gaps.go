@@ -10,10 +10,8 @@ import (
 	"busbw/reports/straggler"
 )
 
-// groupName returns the name of group g: its leaf switches if they are known and hold no other group, else its
-// nodes.
-func (p *partition) groupName(c *locator, g int) string {
-	var leaves []string
+// groupLeaves returns the leaf switches of group g, if they are known and hold no other group.
+func (p *partition) groupLeaves(c *locator, g int) (leaves []string) {
 	for _, n := range p.members[g] {
 		l := c.t.leaf(n)
 		if l == "" {
@@ -29,8 +27,13 @@ func (p *partition) groupName(c *locator, g int) string {
 			leaves = nil // the leaf also holds another group
 		}
 	}
-	if leaves != nil {
-		slices.Sort(leaves)
+	slices.Sort(leaves)
+	return leaves
+}
+
+// groupName returns the name of group g: its leaf switches, or else its nodes.
+func (p *partition) groupName(c *locator, g int) string {
+	if leaves := p.groupLeaves(c, g); leaves != nil {
 		return strings.Join(leaves, ", ")
 	}
 	return fmt.Sprintf("{%s}", listNodes(c.t.Nodes, p.members[g]))
@@ -53,14 +56,15 @@ func (c *locator) flagGaps() {
 				n += bit(mine(x))
 			}
 			if k > 2 && n == k-1 {
-				c.flagGap(p, p.groupName(c, g)+" and all others", slices.DeleteFunc(slices.Clone(left), func(x *gap) bool {
+				c.flagGap(p, p.groupName(c, g)+" and all others", p.groupLeaves(c, g), slices.DeleteFunc(slices.Clone(left), func(x *gap) bool {
 					return !mine(x)
 				}))
 				left = slices.DeleteFunc(left, mine)
 			}
 		}
 		for _, x := range left {
-			c.flagGap(p, c.gapName(p.groupName(c, x.a), p.groupName(c, x.b)), []*gap{x})
+			leaves := slices.Concat(p.groupLeaves(c, x.a), p.groupLeaves(c, x.b))
+			c.flagGap(p, c.gapName(p.groupName(c, x.a), p.groupName(c, x.b)), leaves, []*gap{x})
 		}
 	}
 }
@@ -79,7 +83,7 @@ func (c *locator) gapName(a, b string) string {
 	return min(a, b) + " and " + max(a, b)
 }
 
-func (c *locator) flagGap(p *partition, name string, gaps []*gap) {
+func (c *locator) flagGap(p *partition, name string, leaves []string, gaps []*gap) {
 	slow := 0
 	var alone tally
 	all, forward, backward := 0, true, true
@@ -91,7 +95,7 @@ func (c *locator) flagGap(p *partition, name string, gaps []*gap) {
 		backward = backward && showsGap(g.backward)
 	}
 	gbps, _ := gapBandwidth(gaps)
-	cu := Culprit{Kind: Uplink, Leaf: name, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh, GBps: gbps, Why: []string{
+	cu := Culprit{Kind: Uplink, Leaf: name, leaves: leaves, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh, GBps: gbps, Why: []string{
 		fmt.Sprintf("%d of the %d paths between them are slow (%s, typical %s), and the paths within each group are fast",
 			slow, all, formatGBps(gbps), formatGBps(c.lv.Typical)),
 	}}
@@ -168,16 +172,16 @@ func (c *locator) proposeGapProbes(gaps []*gap) {
 // flagAllGaps reports that all groups are slow with each other: the links between them are slow or oversubscribed.
 func (c *locator) flagAllGaps(p *partition) {
 	gbps, _ := gapBandwidth(p.gaps)
-	var names []string
+	var names, leaves []string
 	for g := range p.members {
 		if g == 4 {
 			names = append(names, fmt.Sprintf("%d more", len(p.members)-g))
 			break
 		}
-		names = append(names, p.groupName(c, g))
+		names, leaves = append(names, p.groupName(c, g)), append(leaves, p.groupLeaves(c, g)...)
 	}
 	cu := Culprit{Kind: Uplink, Leaf: strings.Join(names, " and "), Verdict: reports.Warn, Confidence: reports.ConfidenceMedium,
-		GBps: gbps, Why: []string{
+		leaves: leaves, GBps: gbps, Why: []string{
 			fmt.Sprintf("%d groups of nodes are fast internally (%s) and slow with each other (%s)",
 				len(p.members), formatGBps(c.lv.Typical), formatGBps(gbps)),
 			"all groups are affected: the uplinks are slow, or oversubscribed by design",

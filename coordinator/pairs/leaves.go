@@ -125,7 +125,7 @@ func (c *locator) checkWithinLeaf(g switchPorts, cu *Culprit) {
 		return
 	}
 	if v := median(inside); v >= c.lv.Slow {
-		cu.Kind, cu.Leaf, cu.Nodes = Uplink, g.leaf+" and all others", nil
+		cu.Kind, cu.Leaf, cu.leaves, cu.Nodes = Uplink, g.leaf+" and all others", []string{g.leaf}, nil
 		cu.Why = []string{fmt.Sprintf("%s: its nodes are slow with those of other leaves (%s) and fast with each other (%s)",
 			g.leaf, formatGBps(cu.GBps), formatGBps(v))}
 	}
@@ -230,7 +230,7 @@ func (c *locator) flagUplinks(routes, slow []*route) []*route {
 				paths += count[k].all
 				return true
 			})
-			c.flag(Culprit{Kind: Uplink, Leaf: leaf + " and all others",
+			c.flag(Culprit{Kind: Uplink, Leaf: leaf + " and all others", leaves: []string{leaf},
 				Verdict: reports.Fail, Confidence: reports.ConfidenceHigh, GBps: median(vs), Why: []string{
 					fmt.Sprintf("its paths to all %d other leaves are slow (%d of %d, %s, typical %s), "+
 						"and its nodes are fast with each other",
@@ -240,7 +240,7 @@ func (c *locator) flagUplinks(routes, slow []*route) []*route {
 	}
 	for _, k := range ks {
 		c.flag(Culprit{Kind: Uplink, Leaf: k.a + " and " + k.b, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh,
-			GBps: median(found[k]), Why: []string{
+			leaves: []string{k.a, k.b}, GBps: median(found[k]), Why: []string{
 				fmt.Sprintf("%d of the %d paths between them are slow (%s, typical %s), and their nodes are fast with others",
 					count[k].slow, count[k].all, formatGBps(median(found[k])), formatGBps(c.lv.Typical)),
 			}}, nil)
@@ -248,10 +248,9 @@ func (c *locator) flagUplinks(routes, slow []*route) []*route {
 	return rest
 }
 
-// leafMembers lists the nodes on the leaves that uplink names, or returns "" if it names none.
-func (c *locator) leafMembers(uplink string) string {
+// leafMembers lists the nodes on some leaves, or returns "" if there are none.
+func (c *locator) leafMembers(named []string) string {
 	var parts []string
-	named := strings.Split(strings.ReplaceAll(uplink, " and ", ", "), ", ")
 	for _, l := range leavesOf(c.t.Leaf) {
 		if !slices.Contains(named, l) || len(parts) == maxListedLeaves {
 			continue

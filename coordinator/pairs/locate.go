@@ -175,7 +175,7 @@ func (c *locator) flag(cu Culprit, units []int) {
 			minNodes))
 	}
 	if cu.Kind == Uplink {
-		cu.Members = c.leafMembers(cu.Leaf)
+		cu.Members = c.leafMembers(cu.leaves)
 	}
 	c.report.Culprits = append(c.report.Culprits, cu)
 }

@@ -51,7 +51,8 @@ type Culprit struct {
 	Steady          bool            `json:"steady,omitempty"`      // it has the same bandwidth with every partner
 	Latency         Latency         `json:"latency,omitempty"`     // of small messages
 
-	undirected bool // see Table.Undirected
+	undirected bool     // see Table.Undirected
+	leaves     []string // of an uplink: those that Leaf names
 }
 
 // Label returns the direction in which the culprit is slow in words, or "per pair" if the values have no direction.

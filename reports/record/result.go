@@ -66,6 +66,7 @@ type Result struct {
 	RankP50    []float64   `json:"rank_p50,omitempty"`       // median of each rank in seconds, group-major
 	RankP99    []float64   `json:"rank_p99,omitempty"`       // latency tests of pairs: the 99th percentile, ordered like RankP50
 	PortFaults []PortFault `json:"port_faults,omitempty"`    // PairScope, with Error: the ports that could not use GPU memory
+	Devices    []Device    `json:"devices,omitempty"`        // DeviceScope: the tested device, then the GPU at the other end, if any
 	Skew       *float64    `json:"skew,omitempty"`           // median of (last start − first start), in seconds
 	Wrong      *int64      `json:"wrong,omitempty"`          // wrong elements; absent if not checked
 	AtLeast    bool        `json:"wrong_at_least,omitempty"` // Wrong is a lower bound: the log gives no count

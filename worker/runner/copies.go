@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/record"
 	"busbw/worker/gpu"
 	"busbw/worker/topo"
 )
@@ -17,6 +18,8 @@ type testedGPU struct {
 	device *gpu.Device // nil if err is set
 	err    error
 }
+
+func deviceOf(g gpu.Info) record.Device { return record.GPUDevice(g.Ordinal, strings.ToLower(g.PCI)) }
 
 // openGPUs opens the GPUs. The caller passes them to closeGPUs.
 func openGPUs(infos []gpu.Info) []testedGPU {
@@ -77,6 +80,7 @@ func (r *runner) testCopies(gpus []testedGPU, b launch.DevicesBody) (out []launc
 func testHostCopies(g testedGPU, b launch.DevicesBody) []launch.DeviceTest {
 	n, err := copyBytes(b, g)
 	in := launch.DeviceTest{Test: launch.HostToDevice, Device: g.String(), Kind: g.Name, Memory: "cuda", Bytes: n, Warmup: gpu.CopyWarmup}
+	in.Devices = []record.Device{deviceOf(g.Info)}
 	out := in
 	out.Test = launch.DeviceToHost
 	if err == nil {
@@ -101,7 +105,8 @@ func testPeerCopy(from, to testedGPU, b launch.DevicesBody) []launch.DeviceTest 
 	t := launch.DeviceTest{
 		Test: launch.GPUToGPU, Device: fmt.Sprintf("%s to GPU %d", from, to.Ordinal),
 		Kind: fmt.Sprintf("%s %d to %d", from.Name, from.Ordinal, to.Ordinal), Memory: "cuda", Warmup: gpu.CopyWarmup,
-		Pair: &launch.GPUPair{Source: from.String(), Destination: to.String(), NVLinkClass: to.device.NVLinkClass(from.device)},
+		Pair:    &launch.GPUPair{Source: from.String(), Destination: to.String(), NVLinkClass: to.device.NVLinkClass(from.device)},
+		Devices: []record.Device{deviceOf(from.Info), deviceOf(to.Info)},
 	}
 	if err == nil {
 		t.Bytes, err = copyBytes(b, from, to)

@@ -11,6 +11,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/gpu"
 	"busbw/worker/node"
 	"busbw/worker/topo"
@@ -90,6 +91,8 @@ func runOnCPUs(list string, f func()) {
 func (r *runner) testLoopback(rail rdma.Rail, s rdma.Settings, gpus []gpu.Info, uses []int, b launch.DevicesBody) []launch.DeviceTest {
 	near := topo.ReadDevice(r.root, rail.HCA.PCI)
 	out := launch.DeviceTest{Test: launch.NICLoopback, Device: rail.String(), Kind: rail.HCA.Type, Memory: reports.MemoryHost}
+	port := record.Device{Name: rail.HCA.Name, Port: rail.Port.Num, PCI: rail.HCA.PCI}
+	out.Devices = []record.Device{port}
 	test := func(t launch.DeviceTest, memory deviceMemory) (launch.DeviceTest, bool) {
 		runOnCPUs(near.CPUs, func() {
 			d, err := rdma.Open(rail, s)
@@ -115,6 +118,7 @@ func (r *runner) testLoopback(rail rdma.Rail, s rdma.Settings, gpus []gpu.Info, 
 	uses[g]++
 	mem := gpus[g]
 	out.Memory, out.Notes = "cuda", []string{"in the memory of " + mem.String()}
+	out.Devices = []record.Device{port, deviceOf(mem)}
 	device, _ := test(out, func(d *rdma.Device) (*rdma.Region, func() error, error) {
 		return node.RegisterGPU(d, mem.Ordinal, pairMemory(b.Bytes))
 	})

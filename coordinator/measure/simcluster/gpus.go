@@ -21,7 +21,6 @@ const (
 type GPUs struct {
 	NoCUDA, NoNCCL []int // nodes that lack the library
 	NoQueuePairs   bool  // only NCCL reaches the fabric, as on EFA
-	Copies         bool  // the device tests include copies from the host to each GPU
 	// Busbw returns the GB/s on NCCL of a group of whole nodes, while that many groups run. By default it is NCCLRate.
 	Busbw func(nodes []int, groups int) float64
 
@@ -39,25 +38,6 @@ func (s *session) openGPUs(i int) (g launch.GPUs) {
 	}
 	return g
 }
-
-// hostToDeviceRate is the bandwidth of a copy over PCIe 5 x16, in GB/s.
-const hostToDeviceRate = 55
-
-// testCopies returns the copies from the host to each GPU of the launch's node i.
-func (s *session) testCopies(i int, b launch.DevicesBody) (tests []launch.DeviceTest) {
-	if g := s.cluster.GPUs; g == nil || !g.Copies {
-		return nil
-	}
-	t := float64(b.CopyBytes) / hostToDeviceRate / 1e9
-	for _, name := range s.openGPUs(i).Own {
-		tests = append(tests, launch.DeviceTest{
-			Test: launch.HostToDevice, Device: name, Kind: gpuName, Memory: "cuda", Bytes: int64(b.CopyBytes), Warmup: 1, Seconds: []float64{t, t},
-		})
-	}
-	return tests
-}
-
-const gpuName = "NVIDIA H100 80GB HBM3"
 
 // missingNCCL returns why the launch's node i cannot use NCCL, or "".
 func (s *session) missingNCCL(i int) string {
@@ -116,6 +96,7 @@ func (s *session) gpuTime(group []int, groups int) float64 {
 	if nodes = slices.Compact(nodes); len(nodes) > 1 && s.current.NCCL != nil {
 		rate *= s.cluster.history.ncclFraction(nodes)
 	}
+	rate *= s.cluster.nvlinkShare(nodes)
 	n := float64(len(group))
 	bytes := s.bytes() * (n - 1) / n
 	if s.current.Op == "all_reduce" {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
-	"busbw/reports"
 )
 
 // An EventKind is something that can happen while a command runs.
@@ -186,14 +185,8 @@ func (h History) Start(ctx context.Context, dir string) (c *Cluster, command con
 	c = &Cluster{Nodes: h.Nodes, Ranks: h.Ranks, history: &timeline{History: h, began: time.Now(), dir: dir}}
 	c.State = func(int) *launch.NodeState { return &launch.NodeState{Time: time.Now()} }
 	if h.GPUs {
-		c.GPUs = &GPUs{NoCUDA: h.NoCUDA, NoNCCL: h.NoNCCL, Copies: true}
-		c.TopologyOf = func(host string) reports.Topology {
-			t := reports.Topology{Node: host, NICs: []reports.NIC{{Name: "mlx5_0", RDMA: true}}}
-			for i := range h.Ranks {
-				t.GPUs = append(t.GPUs, reports.GPU{Index: i, Vendor: reports.NVIDIA, Name: gpuName})
-			}
-			return t
-		}
+		c.GPUs = &GPUs{NoCUDA: h.NoCUDA, NoNCCL: h.NoNCCL}
+		c.TopologyOf = c.FullTopology
 	}
 	command, cancel := context.WithCancel(ctx)
 	var timers []*time.Timer

@@ -57,6 +57,10 @@ type Cluster struct {
 
 	// SlowPorts holds the fraction of LineRate that faulty ports reach. It is ignored if Bandwidth is set.
 	SlowPorts map[Port]float64
+	// SlowParts holds the fraction of their rate that faulty parts inside the nodes reach.
+	SlowParts map[Part]float64
+	// DownPorts have no link. Their ranks share the next port of the node.
+	DownPorts []Port
 	// Bandwidth returns the GB/s from one node to another on a rail.
 	Bandwidth func(from, to, rail int) float64
 	// Loopback returns the GB/s of a port that sends to itself.
@@ -325,24 +329,6 @@ func (s *session) open(i int) launch.OpenReply {
 	return reply
 }
 
-func (s *session) testDevices(i int, b launch.DevicesBody) (launch.DevicesReply, time.Duration) {
-	var reply launch.DevicesReply
-	for rail := range s.cluster.Ranks {
-		rate := LineRate
-		if s.cluster.Loopback != nil {
-			rate = s.cluster.Loopback(s.nodes[i], rail)
-		}
-		t := float64(b.Bytes) / rate / 1e9
-		reply.Tests = append(reply.Tests, launch.DeviceTest{
-			Test: launch.NICLoopback, Device: portName(rail), Kind: "MT4129", Memory: reports.MemoryHost, Warmup: 1,
-			Seconds: []float64{t, t},
-		})
-	}
-	reply.Tests = append(reply.Tests, s.testCopies(i, b)...)
-	const memories = 2 // real nodes test each port in host and in GPU memory
-	return reply, duration(float64(s.cluster.Ranks) * memories * (b.Seconds + 0.1))
-}
-
 func (s *session) runBatch(i int, b launch.BatchBody) (launch.BatchReply, time.Duration) {
 	times := make([]float64, s.cluster.Ranks)
 	for r := range times {
@@ -390,7 +376,7 @@ func (c *Cluster) portRate(p Port) float64 {
 	if slow, ok := c.SlowPorts[p]; ok {
 		fraction = min(fraction, slow)
 	}
-	return fraction * LineRate
+	return LineRate * min(fraction, c.share(NICSlot, p.Node, p.Rail))
 }
 
 // collectiveTime returns the seconds of one collective in a group, which runs at the rate of its slowest port.

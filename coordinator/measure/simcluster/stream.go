@@ -72,6 +72,9 @@ func (s *session) streamTime(i, rail int) float64 {
 	if s.streams.tests[i].Both {
 		rate = min(rate, s.streamRate(to, from))
 	}
+	if c := s.cluster; ends.GPU {
+		rate = min(rate, LineRate*c.share(GPUSlot, from.Node, rail), LineRate*c.share(GPUSlot, to.Node, rail))
+	}
 	return float64(ends.Bytes) / rate / 1e9 * noise(group, 0.004)
 }
 

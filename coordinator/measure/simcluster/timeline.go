@@ -120,6 +120,7 @@ func (t *timeline) check(node int) []reports.Finding {
 		return nil
 	}
 	f := reports.Finding{ID: findingid.PCIeLink, Verdict: reports.Pass, Node: Host(node), Subject: "mlx5_0", Got: "x16", Want: "x16"}
+	f.Device = NIC(0)
 	if t.active(FailedCheck, node, t.now()) != nil {
 		f.Verdict, f.Got, f.Remedy = reports.Fail, "x8", "reseat the card"
 	}

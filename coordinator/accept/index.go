@@ -1,0 +1,113 @@
+package accept
+
+import (
+	"strings"
+
+	"busbw/coordinator/pairs"
+	"busbw/reports"
+	"busbw/reports/record"
+)
+
+// An index finds the evidence about one node or device without a search through that of all nodes.
+type index struct {
+	problems  map[string][]reports.Finding // the failures and warnings of Input.Findings, by node
+	hardware  map[string]*reports.Topology // by node
+	devices   []judgedDevice
+	loopbacks map[loopback]*judgedDevice // those that were measured
+	ports     map[string][]string        // by node and rail of the pair tests: "mlx5_0:1"
+	pairKind  pairs.TestKind
+	inHost    []pairs.Sample // pairs that were measured again in host memory
+}
+
+type loopback struct {
+	node, port string
+	inGPU      bool
+}
+
+// index returns the index of the input, which must not change afterwards. So exported functions call it only on their
+// own copy of an Input.
+func (in *Input) index() *index {
+	if in.indexed != nil {
+		return in.indexed
+	}
+	x := newPairIndex(in.Results)
+	x.problems, x.loopbacks = map[string][]reports.Finding{}, map[loopback]*judgedDevice{}
+	x.devices = mergedDevices(in.Profile, in.Results)
+	x.hardware = map[string]*reports.Topology{}
+	for i := range in.Topologies {
+		x.hardware[in.Topologies[i].Node] = &in.Topologies[i]
+	}
+	for i := range in.Findings {
+		if f := &in.Findings[i]; isProblem(f) {
+			x.problems[f.Node] = append(x.problems[f.Node], *f)
+		}
+	}
+	for i := range x.devices {
+		if d := &x.devices[i]; d.result.Op == reports.NICLoopback && d.gbps > 0 {
+			x.loopbacks[loopback{d.finding.Node, d.result.Config[reports.DeviceName], d.result.InGPU()}] = d
+		}
+	}
+	in.indexed = x
+	return x
+}
+
+// newPairIndex returns an index of only the pair tests.
+func newPairIndex(results []reports.Result) *index {
+	return &index{ports: portNames(results), pairKind: pairs.KindOf(results), inHost: pairs.InHostMemory(results)}
+}
+
+func isProblem(f *reports.Finding) bool {
+	return f.Verdict == reports.Fail || f.Verdict == reports.Warn
+}
+
+// portNames returns the ports of each node's rails in its last pair test.
+func portNames(results []reports.Result) map[string][]string {
+	ports := map[string][]string{}
+	for i := len(results) - 1; i >= 0; i-- {
+		r := &results[i]
+		if r.Scope != pairs.Scope || r.Verbs == nil || len(r.Hosts) == 0 || len(r.Verbs.Rails)%len(r.Hosts) != 0 {
+			continue
+		}
+		per := len(r.Verbs.Rails) / len(r.Hosts)
+		for k, node := range r.Hosts {
+			if ports[node] != nil {
+				continue
+			}
+			for _, rail := range r.Verbs.Rails[k*per : (k+1)*per] {
+				name, _, _ := strings.Cut(rail, " ") // see record.Verbs
+				ports[node] = append(ports[node], name)
+			}
+		}
+	}
+	return ports
+}
+
+// portName returns the RDMA port ("mlx5_0:1") of a node's rail in the pair tests, or "" if unknown.
+func (in *Input) portName(node string, rail int) string {
+	if ports := in.index().ports[node]; rail < len(ports) {
+		return ports[rail]
+	}
+	return ""
+}
+
+// identify adds the name or the address of a device from its node's topology. The address decides, because CUDA and
+// the driver may number the GPUs differently.
+func (in *Input) identify(node string, d record.Device) record.Device {
+	t := in.index().hardware[node]
+	if t == nil {
+		return d
+	}
+	for _, g := range t.GPUs {
+		gpu := record.GPUDevice(g.Index, g.PCI)
+		if d.PCI != "" && d.Card() == gpu.Card() || d.PCI == "" && d.Name == gpu.Name {
+			return gpu
+		}
+	}
+	for _, n := range t.NICs {
+		nic := record.Device{Name: n.Name, Port: d.Port, PCI: n.PCI}
+		if d.Name == n.Name || d.Name == "" && d.PCI != "" && d.Card() == nic.Card() {
+			return nic
+		}
+	}
+	return d
+}
