@@ -6,17 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/reports"
-	"busbw/reports/textfmt"
 )
 
 // acceptFlags holds the flags of busbw accept.
@@ -24,11 +21,11 @@ type acceptFlags struct {
 	placeFlags
 	measure.AcceptOptions
 	profile, format string
-	expect          hostlist
+	expect, only    hostlist
 }
 
 func acceptCommand() *cobra.Command {
-	f := acceptFlags{placeFlags: placeFlags{allowFewer: true}}
+	f := acceptFlags{placeFlags: placeFlags{allowFewer: true, allowOne: true}}
 	cmd := &cobra.Command{
 		Use:   "accept",
 		Short: "Test nodes for acceptance, and diagnose those that fail",
@@ -41,6 +38,11 @@ NCCL, pairs and collectives also run on it.
 
 A profile sets the limits that the nodes must reach (busbw profile list).
 Without one, nodes are compared with each other, which needs at least five.
+On a node with GPUs, a profile without --join tests that node alone.
+
+--only accepts the named nodes alone, as after a repair. It measures them with
+other workers as partners, and replaces a partner that is faulty or busy. The
+verdict and the lists are about the named nodes.
 
 --out receives passing_nodes.txt and failing_nodes.txt (one short name per
 line: srun --exclude=$(paste -sd, failing_nodes.txt)), report.json, report.md,
@@ -54,6 +56,7 @@ tests were inconclusive). Other checks that are unknown or do not apply, such as
 intra tests with one rank, are listed and do not affect the status.`,
 		Example: `  busbw accept --join 10.0.0.1 --secret-file key --nodes 16 --profile hgx-h100-ndr
   busbw accept --join 10.0.0.1 --secret-file key --nodes 16 --profile ./mine.yaml --format md
+  busbw accept --join 10.0.0.1 --secret-file key --profile hgx-h100-ndr --only gpu-07
   busbw accept --local 2x2 --bytes 1M --min 0.5 --min-both 0.2`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -61,10 +64,13 @@ intra tests with one rank, are listed and do not affect the status.`,
 				return err
 			}
 			f.cluster.joinWait = f.wait // its workers are often started with it
+			if err := f.takeThisNode(cmd.Context(), cmd.Flags()); err != nil {
+				return err
+			}
 			if err := f.valid(); err != nil {
 				return usageError{err}
 			}
-			f.KeptFlags = keptFlags(cmd.Flags())
+			f.Invocation = invocation(cmd, f.targetFlags())
 			if !cmd.Flags().Changed("bytes") {
 				f.GPUBytes = measure.GPUCollectiveBytes
 			}
@@ -74,6 +80,7 @@ intra tests with one rank, are listed and do not affect the status.`,
 	fl := cmd.Flags()
 	fl.SortFlags = false
 	fl.StringVar(&f.profile, "profile", "", "profile of the nodes: a name (busbw profile list) or a file")
+	fl.Var(&f.only, "only", "accept only these nodes, with five or more healthy partners, as after a repair")
 	fl.Var(&f.expect, "expect", "nodes that must take part; missing ones are reported and fail")
 	f.addWaitFlags(fl)
 	fl.Lookup("wait").Usage += "; then continue with those that joined"
@@ -89,30 +96,6 @@ intra tests with one rank, are listed and do not affect the status.`,
 	return cmd
 }
 
-// keptFlags returns, for each command that a conclusion suggests, the flags that the user gave and that it must repeat.
-func keptFlags(fl *pflag.FlagSet) map[string]string {
-	given := func(names ...string) string {
-		var words []string
-		for _, name := range names {
-			if !fl.Changed(name) {
-				continue
-			}
-			value := fl.Lookup(name).Value
-			text := value.String()
-			if list, ok := value.(pflag.SliceValue); ok {
-				text = strings.Join(list.GetSlice(), ",")
-			}
-			words = append(words, "--"+name, textfmt.ShellQuote(text))
-		}
-		return strings.Join(words, " ")
-	}
-	shared := []string{"leaves", "bytes", "memory", "min", "min-both", "max-oversubscription", "ranks"}
-	return map[string]string{
-		"pairs":  given(shared...),
-		"accept": given(append([]string{"profile", "expect", "soak"}, shared...)...),
-	}
-}
-
 // valid checks the flags and loads the profile, before anything is started.
 func (f *acceptFlags) valid() (err error) {
 	if f.Watch < 0 || f.Watch > launch.MaxWatch {
@@ -126,28 +109,34 @@ func (f *acceptFlags) valid() (err error) {
 			return err
 		}
 	}
-	f.chooseNodes()
-	return cmp.Or(checkFormat(f.format, measure.AcceptFormats().Names()), readPairTests(&f.PairTests), f.checkPlacement(nil))
+	return cmp.Or(f.chooseNodes(), checkFormat(f.format, measure.AcceptFormats().Names()), readPairTests(&f.PairTests), f.checkPlacement(nil))
 }
 
 // chooseNodes sets the nodes that must take part, and those to wait for.
-func (f *acceptFlags) chooseNodes() {
+func (f *acceptFlags) chooseNodes() (err error) {
 	f.Expect = f.cluster.selection().Filter(f.expect.names)
-	if f.nodes > 0 {
+	switch {
+	case f.only.given && f.expect.given:
+		return errors.New("--only expects the nodes that it names: omit --expect")
+	case f.only.given:
+		f.Only, err = f.takeOnly(f.only)
+	case f.nodes > 0:
 		f.named = f.Expect
-	} else {
+	default:
 		f.Expect = append(f.Expect, f.cluster.listedNodes()...)
 	}
+	return err
 }
 
 func (f *acceptFlags) run(ctx context.Context, out io.Writer, s measure.Setup) error {
-	f.Nodes, f.ClusterFlags, f.AdaptCommand = f.nodes, f.targetFlags(), f.cluster.withLauncher
+	f.Nodes, f.AdaptCommand = f.nodes, f.cluster.withLauncher
 	f.DeadHosts = func() []string { return f.deadHosts }
+	began := time.Now()
 	got, end := measure.Accept(ctx, s, f.AcceptOptions)
 	if got == nil {
 		return end
 	}
-	fmt.Fprintf(s.Errs, "reports are in %s\n", got.Dir)
+	fmt.Fprintf(s.Errs, "took %s; reports are in %s\n", time.Since(began).Round(time.Second), got.Dir)
 	if err := measure.AcceptFormats().Write(out, f.format, got); err != nil {
 		return err
 	}

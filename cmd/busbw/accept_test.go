@@ -1,20 +1,23 @@
 package main
 
 import (
-	"maps"
+	"reflect"
 	"testing"
+
+	"busbw/coordinator/accept"
 )
 
 func TestSuggestedCommandsKeepFlags(t *testing.T) {
-	fl := acceptCommand().Flags()
-	if err := fl.Parse([]string{"--profile", "./my nodes.yaml", "--leaves", "leaves.txt", "-b", "2M", "--expect", "a,b", "--out", "x"}); err != nil {
+	cmd := acceptCommand()
+	err := cmd.Flags().Parse([]string{"--profile", "./my nodes.yaml", "--leaves", "leaves.txt", "-b", "2M", "--soak", "1h",
+		"--expect", "n[1-9]", "--nodes", "9", "--out", "x", "--json", "--join", "a", "--exclude", "b"})
+	if err != nil {
 		t.Fatal(err)
 	}
-	want := map[string]string{
-		"pairs":  "--leaves leaves.txt --bytes 2M",
-		"accept": "--profile './my nodes.yaml' --expect a,b --leaves leaves.txt --bytes 2M",
-	}
-	if got := keptFlags(fl); !maps.Equal(got, want) {
+	const shared = "--profile './my nodes.yaml' --leaves leaves.txt --bytes 2M"
+	want := accept.Invocation{JoinFlags: "--join a", ScopeFlags: "--expect 'n[1-9]' --nodes 9",
+		Flags: map[string]string{"pairs": shared, "accept": shared + " --soak 1h0m0s"}}
+	if got := invocation(cmd, "--join a"); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
@@ -36,6 +37,9 @@ type checkFlags struct {
 	watch   time.Duration
 	rate    float64
 	all     bool
+
+	profile       string
+	loadedProfile *accept.Profile // nil without --profile
 }
 
 func checkCommand() *cobra.Command {
@@ -85,7 +89,8 @@ node, or one text as written by ansible, pdsh, srun -l, salt, kubectl or a shell
 	formatFlag(fl, &f.format, f.formats().Names())
 	fl.DurationVar(&f.watch, "watch", time.Second,
 		"interval between two readings of the port counters; at most 1m with --join; 0 reads once")
-	fl.Float64Var(&f.rate, "rate", 0, "expected rate of every active RDMA port in Gb/s (default: compare the ports with each other)")
+	fl.StringVar(&f.profile, "profile", "", "the GPUs, NVLinks and ports that each node must have: a name (busbw profile list) or a file")
+	fl.Float64Var(&f.rate, "rate", 0, "expected rate of every active RDMA port in Gb/s (default: the profile's, or compare the ports)")
 	fl.BoolVar(&f.all, "all", false, "also list checks that passed or do not apply")
 	return cmd
 }
@@ -127,6 +132,9 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 	if err := f.valid(); err != nil {
 		return err
 	}
+	if err := f.loadProfile(cmd.ErrOrStderr()); err != nil {
+		return err
+	}
 	var found []reports.Finding
 	var err error
 	switch {
@@ -160,7 +168,7 @@ func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]reports.
 		if err != nil {
 			return nil, err
 		}
-		return check.Run(ctx, n, o), nil
+		return f.withHardware(check.Run(ctx, n, o), n.Topology), nil
 	}
 	exe, err := os.Executable()
 	if err != nil {
@@ -173,7 +181,7 @@ func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]reports.
 	if f.watch > 3*time.Second {
 		fmt.Fprintf(errs, "reading the counters twice, %s apart\n", f.watch)
 	}
-	return check.Run(ctx, n, o), nil
+	return f.withHardware(check.Run(ctx, n, o), n.Topology), nil
 }
 
 // checkCluster has every worker check its own node. If fewer than --nodes workers join, that is a finding, and the
@@ -207,6 +215,9 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]report
 			fmt.Fprintf(errs, "%d of %s answered\n", n, textfmt.Count(len(ws), "node"))
 		}
 	})
+	if err == nil && f.loadedProfile != nil {
+		more = append(more, measure.CheckHardware(ctx, c, ws, f.loadedProfile)...)
+	}
 	return append(found, more...), err
 }
 

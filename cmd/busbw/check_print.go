@@ -40,6 +40,9 @@ func (f *checkFlags) writeTable(out io.Writer, found []reports.Finding) error {
 	switch {
 	case len(f.cluster.join) > 0:
 		next = "busbw accept " + f.cluster.targetFlags()
+		if f.profile != "" {
+			next += " --profile " + textfmt.ShellQuote(f.profile)
+		}
 	case len(shown) < len(found):
 		next = "--all lists the other findings"
 	}

@@ -26,6 +26,7 @@ type placeFlags struct {
 	nodes, ranks int
 	wait         time.Duration
 	allowFewer   bool     // continue with fewer than --nodes workers
+	allowOne     bool     // --local may start a single node
 	named        []string // nodes of --only and --expect, which are awaited and never left out
 	deadHosts    []string // hosts whose worker was found dead
 }
@@ -59,7 +60,7 @@ func (f *placeFlags) checkPlacement(req *bench.Request) error {
 	case err != nil:
 	case req != nil:
 		_, _, err = req.Cases(slices.Repeat([]launch.Node{{Ranks: ranks}}, nodes))
-	case nodes < 2:
+	case nodes < 2 && !f.allowOne:
 		err = fmt.Errorf("--local %s: at least two nodes are needed", f.local)
 	}
 	return err

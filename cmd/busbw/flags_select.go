@@ -72,6 +72,18 @@ func (c *clusterFlags) selection() cluster.Selection {
 // listedNodes returns the names of --nodelist that are not excluded.
 func (c *clusterFlags) listedNodes() []string { return c.selection().Filter(c.nodelist.names) }
 
+// takeOnly returns the names of --only, and makes the command wait for them.
+func (f *placeFlags) takeOnly(only hostlist) ([]string, error) {
+	if only.given && len(only.names) == 0 {
+		return nil, errors.New("--only names no node")
+	}
+	if len(f.cluster.selection().Filter(only.names)) < len(only.names) {
+		return nil, errors.New("--only names a node that --nodelist or --exclude leaves out")
+	}
+	f.named = only.names
+	return only.names, nil
+}
+
 // gatherWorkers waits for the workers of o. If o asks for neither a number nor names, it waits for those of --nodelist.
 func (c *clusterFlags) gatherWorkers(ctx context.Context, cl *launch.Client, o measure.GatherOptions,
 ) (workers []cluster.Member, dead []string, err error) {

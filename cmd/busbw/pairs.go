@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/pairs"
@@ -26,8 +27,9 @@ import (
 type pairFlags struct {
 	placeFlags
 	measure.PairOptions
-	format, from string
-	only         hostlist
+	format, from, profile string
+	invocation            accept.Invocation
+	only                  hostlist
 }
 
 func pairsCommand() *cobra.Command {
@@ -47,9 +49,9 @@ Over RDMA, pairs stream writes as ib_write_bw does, from GPU memory if there are
 GPUs. A slow port is measured again in host memory, which tells a GPUDirect problem
 from one of the cable. --engine nccl measures the pairs with NCCL instead.
 
-A pair is slow if it is below --min, or well below the other pairs. Among fewer than
-five nodes, the latter is at most a warning. If all pairs are equally slow, only --min
-shows it.
+A pair is slow if it is below the limit of --min or --profile, or well below the other
+pairs. Among fewer than five nodes, the latter is at most a warning. If all pairs are
+equally slow, only a limit shows it.
 
 --from judges existing measurements in files or directories: busbw results; tables
 with two nodes and a bandwidth per row; lines "nodeA nodeB GB/s" ("a -> b" gives
@@ -77,6 +79,7 @@ workers of one machine without --min); 1 error; 2 usage error; 3 something is sl
 			if err := f.validate(); err != nil {
 				return usageError{err}
 			}
+			f.invocation = invocation(cmd, f.targetFlags())
 			if f.from != "" {
 				return f.judge(append([]string{f.from}, args...), cmd.InOrStdin(), cmd.OutOrStdout())
 			}
@@ -86,8 +89,9 @@ workers of one machine without --min); 1 error; 2 usage error; 3 something is sl
 	fl := cmd.Flags()
 	fl.SortFlags = false
 	fl.StringVar(&f.from, "from", "", "judge this file or directory, and any further arguments, instead of measuring (- for stdin)")
-	fl.Var(&f.only, "only", "measure only these nodes, with three or four others as partners")
-	pairTestFlags(fl, &f.PairTests, 10*time.Minute, "unknown")
+	fl.Var(&f.only, "only", "measure only these nodes, with five or more others as partners")
+	fl.StringVar(&f.profile, "profile", "", "profile with the limits of pairs and devices: a name (busbw profile list) or a file")
+	pairTestFlags(fl, &f.PairTests, 10*time.Minute, "from the profile")
 	fl.StringVar(&f.Memory, "memory", bench.MemoryAuto, pairMemoryUsage)
 	fl.StringVar(&f.Engine, "engine", reports.NativeEngine,
 		"native: RDMA writes, or TCP; nccl: collectives of two GPUs, which also cover EFA, Slingshot and NVLink between nodes")
@@ -101,11 +105,18 @@ workers of one machine without --min); 1 error; 2 usage error; 3 something is sl
 }
 
 // validate checks the flags before anything is started.
-func (f *pairFlags) validate() error {
+func (f *pairFlags) validate() (err error) {
 	if err := cmp.Or(checkFormat(f.format, pairFormats().Names()), readPairTests(&f.PairTests)); err != nil {
 		return err
 	}
-	f.Only, f.named = f.only.names, f.only.names
+	if f.Only, err = f.takeOnly(f.only); err != nil {
+		return err
+	}
+	if f.profile != "" {
+		if f.Profile, err = readProfile(f.profile); err != nil {
+			return err
+		}
+	}
 	switch {
 	case f.from == "":
 		return f.checkPlacement(nil)
@@ -144,12 +155,23 @@ func (f *pairFlags) judge(files []string, in io.Reader, out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("--from %w", withOtherCommand(err))
 	}
+	if f.Profile != nil && len(g.Results) == 0 {
+		return usageError{errors.New("--profile needs results of busbw, because a table does not say what was measured: use --min")}
+	}
+	kind := pairs.KindOf(g.Results)
+	f.Bytes = 0 // the size that was measured selects the limit
+	for _, r := range g.Results {
+		if r.Scope == pairs.Scope {
+			f.Bytes = max(f.Bytes, r.Bytes)
+		}
+	}
 	var judged []judgedTable
 	for _, t := range g.Tables {
-		l := f.Limits()
+		l := f.Limits(f.Profile, kind.Link, kind.Memory)
 		if l.GBps == 0 && l.BothGBps == 0 {
+			ratio := l.Oversubscription
 			l = t.Limit
-			l.Oversubscription = f.MaxOversubscription
+			l.Oversubscription = ratio
 		}
 		var note string
 		if !t.GPUs {

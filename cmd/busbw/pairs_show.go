@@ -67,9 +67,10 @@ func (f *pairFlags) show(out io.Writer, judged []judgedTable, results []reports.
 	var all []explained
 	for _, j := range judged {
 		lost = slices.Concat(lost, j.table.FailedRuns)
-		e := explained{lost: lost, alone: accept.Devices(nil, results)}
+		e := explained{lost: lost, alone: accept.Devices(f.Profile, results)}
 		e.Input = accept.Input{Nodes: j.table.Nodes, Table: j.table, Pairs: j.report, Results: results,
-			Findings: slices.Concat(lost, e.alone), JoinFlags: f.targetFlags()}
+			Findings: slices.Concat(lost, e.alone), Profile: f.Profile, Invocation: f.invocation}
+		j.report.Notes = append(j.report.Notes, e.UnusedProfileNotes()...)
 		worst := reports.Worst(e.Findings)
 		found = found || j.report.Found() || worst == reports.Fail || worst == reports.Warn
 		e.why, e.elsewhere = accept.Explain(&e.Input)

@@ -17,19 +17,20 @@ import (
 // conclude returns the conclusion of an acceptance.
 func (in *Input) conclude(r *Report) reports.Conclusion {
 	c := in.baseConclusion(r.Verdict)
-	c.Nodes = strings.ToUpper(string(r.Verdict)) + ": " + r.summary()
+	c.Nodes = strings.ToUpper(string(r.Verdict)) + ": " + r.summary() + in.partnersClause(r)
+	retest := in.newRetester(r.Nodes, r.Set)
 	if suspects := in.suspects(r.Nodes, r.Diagnoses); len(suspects) > 0 {
-		c.Behind, c.Next = summarizeSuspects(suspects), in.nextStep(suspects)
+		c.Behind, c.Next = summarizeSuspects(suspects), in.nextStep(suspects, retest)
 	} else if r.SetupFault != "" {
 		c.Behind = "a fault of the setup: " + oneLine(r.SetupFault)
 		causes := slices.DeleteFunc(worstFirst(slices.Concat(r.Set, r.Findings())), func(f reports.Finding) bool {
 			return f.Remedy == "" || f.ID != findingid.Hardware && f.ID != findingid.NCCL
 		})
 		if len(causes) > 0 {
-			c.Next = oneLine(causes[0].Remedy)
+			c.Next = thenRetest(causes[0].Remedy, retest.of(nil))
 		}
 	} else if f := in.fabricFault(); f != nil && f.Verdict == r.Verdict {
-		c.Behind, c.Next = oneLine(f.Subject+": "+gotAndWant(*f)), oneLine(f.Remedy)
+		c.Behind, c.Next = oneLine(f.Subject+": "+gotAndWant(*f)), thenRetest(f.Remedy, retest.of(nil))
 	} else if r.Verdict == reports.Unknown {
 		why := ""
 		if in.Pairs != nil {
@@ -42,17 +43,19 @@ func (in *Input) conclude(r *Report) reports.Conclusion {
 		c.Behind = "inconclusive: " + in.withUnconfirmedNode(oneLine(cmp.Or(why, "nothing was verified")))
 	} else if r.Verdict == reports.Fail {
 		c.Behind = "no single node, NIC or cable is the cause: each passed its own tests"
+		remedy := ""
 		if in.Profile != nil {
-			c.Next = "busbw profile show " + textfmt.ShellQuote(in.Profile.Name) + "  # check that it matches these nodes"
+			remedy = "check the switches, and that the profile matches these nodes (busbw profile show)"
 		}
+		c.Next = thenRetest(remedy, retest.of(nil))
 	} else {
 		c.Behind, c.Next = in.openPairs()
 		if why, do := r.commonWarning(); why != "" {
 			c.Behind, c.Next = "warning: "+why, do
 		}
 	}
-	if c.Data != "" {
-		c.Next = in.command("pairs") + "  # validates the data of each pair"
+	if c.Data != "" && len(retest.open) == 0 {
+		c.Next = thenRetest("find the part with busbw pairs, which validates the data of each pair", retest.of(nil))
 	}
 	return c
 }
@@ -130,10 +133,11 @@ func ConcludePairs(in Input) reports.Conclusion {
 		return c
 	}
 	c.Nodes = strings.ToUpper(string(c.Verdict)) + ": " + in.pairSummary(c.Verdict, noun, good, all)
+	retest := in.newRetester(failed, nil)
 	if suspects := in.suspects(failed, nil); len(suspects) > 0 {
-		c.Behind, c.Next = summarizeSuspects(suspects), in.nextStep(suspects)
+		c.Behind, c.Next = summarizeSuspects(suspects), in.nextStep(suspects, retest)
 	} else if f := in.fabricFault(); f != nil && f.Verdict == c.Verdict {
-		c.Behind, c.Next = oneLine(f.Subject+": "+gotAndWant(*f)), oneLine(f.Remedy)
+		c.Behind, c.Next = oneLine(f.Subject+": "+gotAndWant(*f)), thenRetest(f.Remedy, retest.of(nil))
 	} else if c.Verdict == reports.Unknown {
 		c.Behind = "inconclusive: " + in.withUnconfirmedNode(cmp.Or(r.Doubt, "these measurements neither flag nor clear any part"))
 		c.Next = in.followUpCommand("pairs")
@@ -147,7 +151,7 @@ func ConcludePairs(in Input) reports.Conclusion {
 			c.Next = "nvidia-smi topo -m  # shows the path between these GPUs"
 		}
 		if len(r.Unmeasured) > 0 {
-			c.Next = in.nextStep([]suspect{{nodes: r.Unmeasured}})
+			c.Next = in.nextStep([]suspect{{nodes: r.Unmeasured}}, retest)
 		}
 	} else {
 		c.Behind, c.Next = in.openPairs()
@@ -355,19 +359,6 @@ func (in *Input) limitText() string {
 		return ""
 	}
 	return fmt.Sprintf("%s: %.0f %% reached", r.Limit, 100*min(1, v/r.Limit.GBps))
-}
-
-// checkCommand returns the command that checks slots, ports, counters and settings.
-func (in *Input) checkCommand(nodes []string) string {
-	if in.JoinFlags == "" {
-		return "busbw check --watch 10s on " + strings.Join(nodes[:min(len(nodes), 4)], ", ") + ", under load"
-	}
-	return in.command("check") + " --watch 10s"
-}
-
-// command returns a busbw command line for the same nodes.
-func (in *Input) command(verb string) string {
-	return strings.TrimSpace("busbw " + verb + " " + cmp.Or(in.JoinFlags, "--join NODE --secret-file KEY") + " " + in.Flags[verb])
 }
 
 // Attachments returns the conclusion, findings and diagnoses of a pair test, for pages that show its results. The input

@@ -24,7 +24,8 @@ func TestConcludePairs(t *testing.T) {
 	}{
 		{"healthy", 48, nil, "--local 6x1", "PASS: all 6 nodes passed", "none", ""},
 		{"a third, and nothing read of the node", 16.1, nil, "--join 10.0.0.1 --secret-file key", "FAIL: 1 of 6 nodes failed (n2)",
-			"n2 rail 1 runs at 16.10 GB/s, the others at 48.00 (34 %)", "busbw check --join 10.0.0.1 --secret-file key --watch 10s"},
+			"n2 rail 1 runs at 16.10 GB/s, the others at 48.00 (34 %)",
+			"look for the cause on n2, under load (busbw check --watch 10s); then busbw pairs --join 10.0.0.1 --secret-file key --only n2"},
 		{"what a slot carries", 14, nil, "", "FAIL: 1 of 6 nodes failed (n2)",
 			"n2 rail 1 runs at 14.00 GB/s, the others at 48.00 (29 %); probably the PCIe slot: 112 Gb/s is what Gen3 x16 or Gen4 x8 or Gen5 x4 carries",
 			"read current_link_speed and current_link_width of the NIC and its upstream bridges, under load; then busbw pairs --join NODE --secret-file KEY --only n2"},
@@ -83,7 +84,7 @@ func TestConcludeAcceptance(t *testing.T) {
 		Bytes: 1 << 20, Seconds: []float64{1e-4}, Limit: &reports.Limit{Name: "NIC line rate", GBps: 50}}}
 	c := Judge(in).Conclusion
 	if !strings.HasPrefix(c.Nodes, "FAIL: the cluster failed, but no single node did: all_reduce, global: ") || c.Behind != "no single node, NIC or cable is the cause: each passed its own tests" ||
-		!strings.HasPrefix(c.Next, "busbw profile show mine") || c.Limit != "NIC line rate, 50.00 GB/s: 35 % reached" ||
+		!strings.HasSuffix(c.Next, "(busbw profile show); then busbw accept --join NODE --secret-file KEY") || c.Limit != "NIC line rate, 50.00 GB/s: 35 % reached" ||
 		!strings.Contains(c.Speed, "global all_reduce 17.48 GB/s over 6 nodes at 1 MiB") {
 		t.Errorf("%+v", c)
 	}
@@ -93,12 +94,12 @@ func TestConcludeAcceptance(t *testing.T) {
 	c = Judge(in).Conclusion
 	if c.Nodes != "FAIL: 2 of 6 nodes failed (n3, n5)" ||
 		c.Behind != "n3 runs at 14.00 GB/s, the others at 48.00 (29 %); PCIe slot: mlx5_0 runs as Gen4 x8, which carries 112 Gb/s; also n5" ||
-		c.Next != "reseat the card or move it to a full-speed slot; then busbw pairs --join a --secret-file k --only n3" {
+		c.Next != "reseat the card or move it to a full-speed slot; then busbw accept --join a --secret-file k --only n3,n5" {
 		t.Errorf("%+v", c)
 	}
 	n := int64(3)
 	in.Results = []reports.Result{{Scope: pairs.Scope, Wrong: &n}}
-	if c = Judge(in).Conclusion; c.Speed != "" || !strings.HasPrefix(c.Data, "FAILED: wrong data in 1 of 1 result;") || !strings.HasPrefix(c.Next, "busbw pairs --join a") {
+	if c = Judge(in).Conclusion; c.Speed != "" || !strings.HasPrefix(c.Data, "FAILED: wrong data in 1 of 1 result;") || !strings.HasSuffix(c.Next, "; then busbw accept --join a --secret-file k") {
 		t.Errorf("wrong data: %+v", c)
 	}
 }

@@ -1,14 +1,12 @@
 package accept
 
 import (
-	"fmt"
 	"strings"
 
 	"busbw/reports"
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // details returns what a vendor needs besides the verdicts.
@@ -40,7 +38,7 @@ func (in *Input) uplinks() *record.Uplinks {
 // failures returns the failed findings. One that several nodes have is listed once.
 func (in *Input) failures(r *Report) (out []record.Failure) {
 	failed := r.findingsWith(reports.Fail)
-	ports := in.culpritPorts()
+	ports, retest := in.culpritPorts(), in.newRetester(r.Nodes, r.Set)
 	for _, g := range conclusion.GroupFindings(failed) {
 		part := g.Subject
 		if port := ports[g.Subject]; g.ID == findingid.Pairs && port != "" {
@@ -49,7 +47,8 @@ func (in *Input) failures(r *Report) (out []record.Failure) {
 		if len(g.Nodes) == 1 { // the node is named separately
 			part = strings.Replace(part, " "+g.Node+" rail ", " of rail ", 1)
 		}
-		out = append(out, record.Failure{ID: g.ID, Nodes: g.Nodes, Part: part, Got: g.Got, Want: g.Want, Command: in.reproduce(g)})
+		command := retest.ofFailure(g.ID, g.Nodes)
+		out = append(out, record.Failure{ID: g.ID, Nodes: g.Nodes, Part: part, Got: g.Got, Want: g.Want, Command: command})
 	}
 	return out
 }
@@ -67,30 +66,6 @@ func (in *Input) culpritPorts() map[string]string {
 		}
 	}
 	return ports
-}
-
-// maxOnlyNodes is the most nodes that a suggested command names with --only.
-const maxOnlyNodes = 4
-
-// reproduce returns the command that repeats the test of a finding.
-func (in *Input) reproduce(g conclusion.FindingGroup) string {
-	switch g.ID {
-	case findingid.Pairs, findingid.NICLoopback, findingid.GPUCopy, findingid.GPUPeerCopy:
-		if n := len(g.Nodes); n > 0 && n < len(in.Nodes) && n <= maxOnlyNodes {
-			return in.command("pairs") + " --only " + textfmt.ShellQuote(strings.Join(g.Nodes, ","))
-		}
-		return in.command("pairs")
-	case findingid.Soak, findingid.GPUCompute, findingid.GPUCorruption:
-		return in.command("accept") // keeps --soak
-	case findingid.Limit, findingid.NodeSpeed, findingid.BlockSpeed, findingid.Collective, findingid.NCCL, findingid.Data,
-		findingid.Oversubscription, findingid.LineRate, findingid.Hardware, findingid.Launch, findingid.Member, findingid.NodeMissing:
-		return in.command("accept")
-	case findingid.RDMAPortRate:
-		if p := in.Profile; p != nil && p.NICs != nil && p.NICs.Gbps > 0 {
-			return fmt.Sprintf("%s --rate %g", in.command("check"), p.NICs.Gbps)
-		}
-	}
-	return in.command("check")
 }
 
 // AdaptCommands rewrites every command that the report suggests, for example to prefix a launcher.

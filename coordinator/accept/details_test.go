@@ -16,8 +16,9 @@ import (
 // copiesOf returns nodes with eight GPUs that copy at 55 GB/s. GPU 3 of node 1 reaches 27, and that node has an older
 // driver.
 func copiesOf(names []string) Input {
-	in := Input{Nodes: names, JoinFlags: "--join a", Flags: map[string]string{"pairs": " --profile p"},
-		Profile: &Profile{Name: "p", Limits: []Limit{{Test: "host to device", AtLeast: 50, Unit: "GB/s", Source: "test"}}}}
+	in := Input{Nodes: names, Stages: []Stage{{Name: DeviceStage, Ran: true}},
+		Invocation: Invocation{JoinFlags: "--join a", Flags: map[string]string{"accept": "--profile p"}},
+		Profile:    &Profile{Name: "p", Limits: []Limit{{Test: "host to device", AtLeast: 50, Unit: "GB/s", Source: "test"}}}}
 	for n, name := range names {
 		items := map[string]string{record.ItemDriver: "570.86", record.ItemKernel: "6.8.0"}
 		if n == 1 {
@@ -58,7 +59,7 @@ func TestDetails(t *testing.T) {
 	in.Results[0].Run, in.Results[0].Time = "3f2a", time.Date(2026, 11, 30, 10, 15, 0, 0, time.UTC)
 	r := Judge(in)
 	r.AdaptCommands(func(command string) string { return "srun " + command })
-	const command = "srun busbw pairs --join a  --profile p --only 'b;<i>'"
+	const command = "srun busbw accept --join a --profile p --only 'b;<i>'"
 	if len(r.Failures) != 1 || !slices.Equal(strings.Fields(r.Failures[0].Command), strings.Fields(command)) {
 		t.Errorf("failures %+v, expected one with the command %s", r.Failures, command)
 	}

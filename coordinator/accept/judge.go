@@ -32,8 +32,10 @@ type Input struct {
 
 	indexed *index // see Input.index
 
-	JoinFlags string            // the flags that reach these nodes ("--join 10.0.0.1 --secret-file key"); "" for imported data
-	Flags     map[string]string // by command: the flags that a suggested command keeps
+	Invocation
+
+	Partners, ReplacedPartners []string // with --only: those of Nodes that are no subject of the acceptance, and earlier ones
+	MaxOversubscription        float64  // stated ratio of a leaf's ports to its uplinks; 0: the profile's
 
 	SetupFault string // why the nodes could not be tested through no fault of theirs, such as a wrong profile
 }
@@ -55,7 +57,8 @@ type Report struct {
 	Run        string             `json:"run,omitempty"` // id of the results
 	Time       time.Time          `json:"time,omitzero"` // of the first result
 	Nodes      []NodeReport       `json:"nodes"`
-	Set        []reports.Finding  `json:"set,omitempty"` // findings that concern no single node
+	Partners   []NodeReport       `json:"partners,omitempty"` // with --only: the other nodes that took part
+	Set        []reports.Finding  `json:"set,omitempty"`      // findings that concern no single node
 	Diagnoses  []Diagnosis        `json:"diagnoses,omitempty"`
 	Stages     []Stage            `json:"stages"`
 	Gaps       []string           `json:"not_established,omitempty"` // what was not verified
@@ -109,6 +112,7 @@ func (in *Input) fallbackReport(err error) *Report {
 		}
 		r.Nodes = append(r.Nodes, nr)
 	}
+	r.setPartnersAside(in.Partners)
 	r.Verdict = r.overallVerdict()
 	r.Gaps = r.gaps()
 	r.Conclusion = in.conclude(r)
@@ -143,6 +147,7 @@ func (in *Input) judge() *Report {
 		nr.Verdict = nodeVerdict(nr.Findings)
 		r.Nodes = append(r.Nodes, nr)
 	}
+	r.setPartnersAside(in.Partners)
 	r.Verdict = r.overallVerdict()
 	r.Gaps = r.gaps()
 	r.Details = in.details(r)
@@ -408,7 +413,7 @@ func (r *Report) repeatsStage(f reports.Finding) bool {
 
 // Quarantined returns the nodes that failed. Unlike Failing, it excludes those whose verdict is unknown.
 func (r *Report) Quarantined() (out []string) {
-	for _, n := range r.Nodes {
+	for _, n := range slices.Concat(r.Nodes, r.Partners) {
 		if n.Verdict == reports.Fail {
 			out = append(out, n.Node)
 		}

@@ -288,6 +288,16 @@ func (in *Input) otherLimit(l *Limit) []reports.Finding {
 	return []reports.Finding{l.unmeasured(why)}
 }
 
+// UnusedProfileNotes returns a note if the profile has no limit for the pair tests as they ran.
+func (in *Input) UnusedProfileNotes() []string {
+	bytes := pairBytes(in.Results)
+	if l := in.Profile.PairLimits(in.link(), in.memory(), bytes); in.Profile == nil || l.GBps > 0 || l.BothGBps > 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("profile %s has no limit for pairs over %s in %s memory, with %s",
+		in.Profile.Name, in.link(), in.memory(), Size(bytes))}
+}
+
 // hasPairsFor reports whether the pair tests ran under the limit's conditions.
 func (in *Input) hasPairsFor(l *Limit) bool {
 	return in.Table != nil && l.appliesToPairs(in.link(), in.memory(), pairBytes(in.Results))

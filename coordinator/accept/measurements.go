@@ -2,6 +2,7 @@ package accept
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -24,11 +25,19 @@ type measurement struct {
 	group   string // equal for the measurements of one group, at all sizes
 	bytes   int64
 	gbps    float64
+
+	slowdown float64 // by which a stated oversubscription lowers its limits; 0 or 1: none
 }
 
 // measurements returns the measurements of an acceptance.
 func (in *Input) measurements() []measurement {
-	return in.Profile.measurements(in.Results, Domains(in.Topologies), false)
+	all, fabric := in.Profile.measurements(in.Results, Domains(in.Topologies), false), in.fabric()
+	for i := range all {
+		if g := &all[i]; g.domain != InsideDomain {
+			g.slowdown = fabric.slowdown(g.op, g.hosts)
+		}
+	}
+	return all
 }
 
 // measurements returns the valid measurements of the results. domains is as from Domains, and may be empty. With byRun, groups
@@ -175,13 +184,17 @@ func meanAt(measurements []measurement, sizes []int64) (mean measurement, comple
 // at returns the limit for the size and ranks of a measurement, as a plain bandwidth.
 func (l *Limit) at(g *measurement) Limit {
 	out := *l
-	if !l.PerRank && !l.hasLatency() {
+	if !l.PerRank && !l.hasLatency() && g.slowdown <= 1 {
 		return out
 	}
 	ranks := g.result.Ranks
 	gbps := l.value()
 	if l.PerRank {
 		gbps *= float64(ranks) / float64(max(1, g.nodes))
+	}
+	if g.slowdown > 1 {
+		gbps /= g.slowdown
+		out.Source += fmt.Sprintf("; divided by %.3g for the stated oversubscription", g.slowdown)
 	}
 	if factor, ok := g.op.BusFactor(ranks); ok && g.bytes > 0 {
 		gigabytes := factor * float64(g.bytes) / 1e9

@@ -98,7 +98,7 @@ func (r *Report) takeCensus() *census {
 		port string
 	}
 	places := map[place]int{}
-	for _, n := range r.Nodes {
+	for _, n := range slices.Concat(r.Nodes, r.Partners) {
 		failed, at := map[string]bool{}, map[place]bool{}
 		for i := range n.Findings {
 			if f := &n.Findings[i]; f.Verdict == reports.Fail {

@@ -152,12 +152,13 @@ func summarizeSuspects(bs []suspect) string {
 }
 
 // nextStep returns the remedy for the first suspect, and the command that verifies the repair.
-func (in *Input) nextStep(bs []suspect) string {
+func (in *Input) nextStep(bs []suspect, retest *retester) string {
 	b := &bs[0]
-	again := in.command("pairs")
-	if n := len(b.nodes); n > 0 && n < len(in.Nodes) && n <= maxOnlyNodes {
-		again += " --only " + textfmt.ShellQuote(strings.Join(b.nodes, ","))
+	var suspected []string
+	for _, s := range bs {
+		suspected = append(suspected, s.nodes...)
 	}
+	again := retest.ofAll(suspected)
 	switch {
 	case in.Table != nil && in.Table.Host:
 		return "nvidia-smi --query-gpu=index,pcie.link.gen.current,pcie.link.width.current --format=csv  # under load"
@@ -166,8 +167,8 @@ func (in *Input) nextStep(bs []suspect) string {
 	case in.Table != nil && in.Table.OneMachine && in.Stages == nil:
 		return again + " --time 500ms  # when nothing else runs on this machine"
 	case in.Stages == nil && b.remedy == "" && len(b.nodes) > 0: // only pairs ran, so the nodes have not been checked
-		return in.checkCommand(b.nodes)
+		return in.checkThenRetest(b.nodes, again)
 	}
 	do, _, _ := strings.Cut(b.remedy, "; ")
-	return oneLine(strings.TrimPrefix(do+"; then "+again, "; then "))
+	return thenRetest(do, again)
 }

@@ -25,15 +25,15 @@ import (
 type AcceptOptions struct {
 	PairTests
 	GPUBytes     int64                       // size of the collectives in GPU memory; 0: Bytes
-	KeptFlags    map[string]string           // by command: the flags that a suggested command keeps
+	Invocation   accept.Invocation           // for the commands that the report suggests
 	Profile      *accept.Profile             // nil: nodes are compared with each other
 	Nodes        int                         // expected number of nodes; 0: unknown
 	Expect       []string                    // expected host names
+	Only         []string                    // nodes to accept, for which partners are chosen; nil: all
 	DeadHosts    func() []string             // returns the hosts whose worker Gather found dead; may be nil
 	Watch        time.Duration               // interval between two readings of the port counters
 	Soak         time.Duration               // 0: no soak test
 	Out          string                      // report directory; "": a new one in ./acceptance
-	ClusterFlags string                      // flags that point another command at the same nodes
 	AdaptCommand func(command string) string // adapts a suggested command, for example by prefixing srun
 }
 
@@ -58,8 +58,12 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 	defer closeKeepingError(file, &err)
 	err = s.withCluster(ctx, id, func(l *launcher) error {
 		a := &acceptRun{launcher: l, opts: o, req: req, file: file, deadline: time.Now().Add(o.Budget)}
-		a.input.Profile, a.input.JoinFlags, a.input.Flags = o.Profile, o.ClusterFlags, o.KeptFlags
-		end := a.runStages(ctx)
+		a.input.Profile, a.input.Invocation, a.input.MaxOversubscription = o.Profile, o.Invocation, o.MaxOversubscription
+		var err error
+		if a.lineup, err = newLineup(l.members, o.Only); err != nil {
+			return err
+		}
+		end := a.runWithPartners(ctx)
 		judged := &AcceptResult{Report: accept.Judge(a.input), Dir: o.Out, results: a.input.Results}
 		judged.AdaptCommands(o.AdaptCommand)
 		if err := judged.writeFiles(); err != nil {
@@ -80,7 +84,8 @@ type acceptRun struct {
 	deadline    time.Time
 	input       accept.Input
 	failures    accept.FailureTracker
-	unreachable int // nodes that answered neither the checks nor the topology query
+	lineup      *lineup // nil without --only
+	unreachable int     // nodes that answered neither the checks nor the topology query
 
 	abilities   map[string]bench.Abilities // by member ID; nil: not surveyed
 	ncclVersion string                     // the one that most nodes have
@@ -88,6 +93,7 @@ type acceptRun struct {
 
 // runStages runs the stages in order and records the outcome of each.
 func (a *acceptRun) runStages(ctx context.Context) error {
+	a.announce()
 	members := a.checkMembership()
 	end := "" // why the remaining stages are skipped
 	type part struct {
@@ -104,7 +110,7 @@ func (a *acceptRun) runStages(ctx context.Context) error {
 	if a.opts.Soak > 0 {
 		parts = append(parts, part{"soak", a.soakStage})
 	}
-	for _, s := range parts {
+	for i, s := range parts {
 		stage := accept.Stage{Name: s.name}
 		switch {
 		case end != "":
@@ -117,7 +123,7 @@ func (a *acceptRun) runStages(ctx context.Context) error {
 		case time.Now().After(a.deadline):
 			stage.Why = fmt.Sprintf("the time budget of %s was used up", a.opts.Budget)
 		default:
-			fmt.Fprintf(a.Errs, "%s: %s\n", s.name, textfmt.Count(len(members), "node"))
+			fmt.Fprintf(a.Errs, "stage %d of %d, %s: %s\n", i+1, len(parts), s.name, textfmt.Count(len(members), "node"))
 			began := time.Now()
 			var left []cluster.Member
 			err := reports.Guard("the stage "+s.name, func() (err error) {
@@ -149,6 +155,9 @@ func (a *acceptRun) runStages(ctx context.Context) error {
 		a.input.Stages = append(a.input.Stages, stage)
 		a.input.Findings = append(a.input.Findings, a.lost...)
 		a.lost = nil
+		if end == "" && ctx.Err() == nil {
+			end = a.reviewLineup()
+		}
 	}
 	return ctx.Err()
 }
@@ -174,7 +183,9 @@ func (a *acceptRun) checkMembership() []cluster.Member {
 	for _, m := range a.members {
 		a.input.Nodes = append(a.input.Nodes, m.Host)
 	}
-	if f.DeadHosts != nil {
+	if len(f.Only) > 0 { // the others are only possible partners
+		f.Expect, f.Nodes = f.Only, 0
+	} else if f.DeadHosts != nil {
 		f.Expect = slices.Concat(f.Expect, f.DeadHosts())
 	}
 	for _, e := range cluster.NewNames(f.Expect).Missing(a.members) {

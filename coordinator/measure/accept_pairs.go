@@ -83,16 +83,8 @@ func (a *acceptRun) newPairRun(path dataPath, file *resultFile) *pairRun {
 	return p
 }
 
-// pairLimits returns the limits of the flags, or else those of the profile.
 func (a *acceptRun) pairLimits(link, memory string) pairs.Limits {
-	o := a.opts
-	l := o.Profile.PairLimits(link, memory, o.Bytes)
-	ratio := cmp.Or(o.MaxOversubscription, l.Oversubscription)
-	if o.MinGBps > 0 || o.MinBothGBps > 0 {
-		l = o.Limits()
-	}
-	l.Oversubscription = ratio
-	return l
+	return a.opts.Limits(a.opts.Profile, link, memory)
 }
 
 // pairsInHost tests members in host memory, with a few partners, and returns those that took part. The limits apply

@@ -36,7 +36,7 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 	fits := 0
 	var hardware []reports.Finding
 	var left []cluster.Member
-	topologies, errs := a.fetchTopologies(ctx, members)
+	topologies, errs := fetchTopologies(ctx, a.Cluster, members)
 	for i, m := range members {
 		t := topologies[i]
 		if _, no := unchecked.Load(m.Host); no && errs[i] != nil {
@@ -45,8 +45,7 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 			left = append(left, m)
 		}
 		if err := errs[i]; err != nil {
-			hardware = append(hardware, reports.Finding{ID: findingid.Hardware,
-				Verdict: reports.Unknown, Node: m.Host, Subject: "devices", Got: err.Error(), Want: "a reply from the worker"})
+			hardware = append(hardware, unknownHardware(m, err))
 			continue
 		}
 		a.input.Topologies = append(a.input.Topologies, t)
@@ -98,7 +97,7 @@ func (a *acceptRun) rejectProfile(differences []reports.Finding) error {
 }
 
 // fetchTopologies queries the nodes concurrently, because GPU drivers are slow to answer.
-func (a *acceptRun) fetchTopologies(ctx context.Context, members []cluster.Member) ([]reports.Topology, []error) {
+func fetchTopologies(ctx context.Context, c Cluster, members []cluster.Member) ([]reports.Topology, []error) {
 	out, errs := make([]reports.Topology, len(members)), make([]error, len(members))
 	var wg sync.WaitGroup
 	few := make(chan struct{}, launch.MaxParallelQueries)
@@ -106,7 +105,7 @@ func (a *acceptRun) fetchTopologies(ctx context.Context, members []cluster.Membe
 		wg.Go(func() {
 			few <- struct{}{}
 			defer func() { <-few }()
-			out[i], errs[i] = a.Topology(ctx, m)
+			out[i], errs[i] = c.Topology(ctx, m)
 		})
 	}
 	wg.Wait()

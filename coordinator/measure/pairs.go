@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"busbw/collectives/reduce"
+	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
@@ -34,22 +35,37 @@ type PairTests struct {
 // slow part.
 const ManyNodes = 32
 
+// roundsFor returns the number of rounds on so many nodes, or 0 for all pairs.
+func (f PairTests) roundsFor(nodes int) int {
+	if f.Rounds == 0 && nodes > ManyNodes {
+		return 12
+	}
+	return f.Rounds
+}
+
 // PairOptions configure busbw pairs.
 type PairOptions struct {
 	PairTests
-	Only   []string // nodes to measure, plus a few partners; nil: all
-	Output string   // results file
+	Profile *accept.Profile // nil: no limits but those of PairTests
+	Only    []string        // nodes to measure, plus a few partners; nil: all
+	Output  string          // results file
 }
 
-// Limits returns the absolute limits set by --min and --min-both.
-func (f PairTests) Limits() pairs.Limits {
-	l := pairs.Limits{GBps: f.MinGBps, BothGBps: f.MinBothGBps, Source: "--min", Oversubscription: f.MaxOversubscription}
+// Limits returns the limits of --min and --min-both, or else those that the profile, which may be nil, has for the link and memory.
+func (f PairTests) Limits(profile *accept.Profile, link, memory string) pairs.Limits {
+	l := profile.PairLimits(link, memory, f.Bytes)
+	l.Oversubscription = cmp.Or(f.MaxOversubscription, l.Oversubscription)
 	switch {
 	case f.MinBothGBps > 0 && f.MinGBps > 0:
 		l.Source = "--min and --min-both"
 	case f.MinBothGBps > 0:
 		l.Source = "--min-both"
+	case f.MinGBps > 0:
+		l.Source = "--min"
+	default:
+		return l
 	}
+	l.GBps, l.BothGBps = f.MinGBps, f.MinBothGBps
 	return l
 }
 
@@ -78,18 +94,17 @@ func (f PairTests) pairLaunch(like *bench.Request) (req *bench.Request, err erro
 	return req, err
 }
 
-// selectMembers returns the members named by --only and three others, or as many as make five. A slow pair implicates one end only if
-// the other end was fast with another partner.
-func (f PairOptions) selectMembers(members []cluster.Member) (out []cluster.Member, err error) {
-	if f.Only == nil {
-		return members, nil
-	}
-	only := cluster.NewNames(f.Only)
-	if missing := only.Missing(members); len(missing) > 0 {
+// selectMembers returns the members named by --only and their partners. A slow pair implicates one end only if the other
+// end was fast with another partner.
+func (f PairOptions) selectMembers(members []cluster.Member) ([]cluster.Member, error) {
+	if missing := cluster.NewNames(f.Only).Missing(members); len(missing) > 0 {
 		return nil, fmt.Errorf("--only: %w", NoSuchWorkerError(missing))
 	}
-	out, others := only.Split(members)
-	return append(out, others[:min(len(others), max(3, 5-len(out)))]...), nil
+	l, err := newLineup(members, f.Only)
+	if l == nil {
+		return members, err
+	}
+	return l.members(), nil
 }
 
 // PairResult is the result of Pairs.
@@ -103,6 +118,9 @@ type PairResult struct {
 
 // Pairs tests each node's devices, then pairs of nodes, and judges the results.
 func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err error) {
+	if o.Profile.PairsInHostMemory() && o.Memory != bench.MemoryGPU && o.Engine != reports.NCCLEngine {
+		o.Memory = reports.MemoryHost
+	}
 	req, err := o.request("pairs")
 	if err != nil {
 		return out, err
@@ -120,7 +138,8 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 		}
 		p := &pairRun{
 			launcher: l, opts: o.PairTests, req: req, file: file, deadline: time.Now().Add(o.Budget),
-			limits: func(_, _ string) pairs.Limits { return o.Limits() }, devices: &deviceRun{bytes: int(o.Bytes), time: o.Time},
+			limits:  func(link, memory string) pairs.Limits { return o.Limits(o.Profile, link, memory) },
+			devices: &deviceRun{bytes: int(o.Bytes), time: o.Time, profile: o.Profile},
 		}
 		_, err = p.measure(ctx, members)
 		out = PairResult{p.table, p.report, append(p.deviceResults, p.pairResults...), p.lost, file.StoredFile}
@@ -176,10 +195,7 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 			return err
 		}
 	}
-	rounds := p.opts.Rounds
-	if rounds == 0 && len(nodes) > ManyNodes {
-		rounds = 12
-	}
+	rounds := p.opts.roundsFor(len(nodes))
 	tester, err := bench.NewPairTester(ctx, b, p.req, p.opts.Bytes)
 	if err != nil {
 		return err

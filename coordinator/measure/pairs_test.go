@@ -63,9 +63,11 @@ func TestPairs(t *testing.T) {
 			verdict: reports.Pass, lost: "gpu005", measured: "gpu000 gpu001 gpu002 gpu003 gpu004",
 		},
 		{
-			name:    "--only adds three partners",
-			change:  func(_ *simcluster.Cluster, o *PairOptions) { o.Only = []string{"gpu004", "GPU005.example.org"} },
-			verdict: reports.Pass, measured: "gpu004 gpu005 gpu000 gpu001 gpu002",
+			name: "--only adds partners",
+			change: func(c *simcluster.Cluster, o *PairOptions) {
+				c.Nodes, o.Only = 9, []string{"gpu004", "GPU005.example.org"}
+			},
+			verdict: reports.Pass, measured: "gpu001 gpu002 gpu003 gpu004 gpu005 gpu006 gpu007",
 		},
 	} {
 		simulate(t, c.name, func(t *testing.T) {

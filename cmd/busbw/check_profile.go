@@ -1,0 +1,35 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+
+	"busbw/reports"
+)
+
+// loadProfile reads --profile. The rate of its ports is the default of --rate.
+func (f *checkFlags) loadProfile(errs io.Writer) (err error) {
+	if f.profile == "" {
+		return nil
+	}
+	if f.loadedProfile, err = readProfile(f.profile); err != nil {
+		return usageError{err}
+	}
+	if nics := f.loadedProfile.NICs; nics != nil {
+		f.rate = cmp.Or(f.rate, nics.Gbps)
+	}
+	if len(f.from) > 0 {
+		fmt.Fprintln(errs, "busbw: note: saved output may show a part of a node, so --profile sets only the rate of the ports")
+	}
+	return nil
+}
+
+// withHardware adds to the findings of a node how its GPUs, NVLinks and ports compare with the profile.
+func (f *checkFlags) withHardware(found []reports.Finding, topology func() reports.Topology) []reports.Finding {
+	if f.loadedProfile == nil {
+		return found
+	}
+	hardware, _ := f.loadedProfile.Hardware(topology())
+	return append(found, hardware...)
+}

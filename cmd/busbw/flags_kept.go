@@ -1,0 +1,48 @@
+package main
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"busbw/coordinator/accept"
+	"busbw/reports/textfmt"
+)
+
+// invocation returns the flags with which a suggested command repeats the test of cmd. join reaches its nodes.
+func invocation(cmd *cobra.Command, join string) accept.Invocation {
+	var joining cobra.Command // its flags are in join
+	new(clusterFlags).add(&joining)
+	scope := []string{"nodes", "expect", "only"}
+	isScope := func(name string) bool { return slices.Contains(scope, name) }
+	isKept := func(name string) bool {
+		ofOneRun := slices.Contains([]string{"local", "from", "out", "output", "format", "json"}, name)
+		return !ofOneRun && !isScope(name) && joining.Flags().Lookup(name) == nil
+	}
+	v := accept.Invocation{JoinFlags: join, ScopeFlags: givenFlags(cmd.Flags(), isScope), Flags: map[string]string{}}
+	for _, other := range []*cobra.Command{acceptCommand(), pairsCommand()} {
+		v.Flags[other.Name()] = givenFlags(cmd.Flags(), func(name string) bool { return isKept(name) && other.Flags().Lookup(name) != nil })
+	}
+	return v
+}
+
+// givenFlags returns the flags that the user gave and that keep accepts, quoted for a shell.
+func givenFlags(fl *pflag.FlagSet, keep func(name string) bool) string {
+	var words []string
+	fl.VisitAll(func(f *pflag.Flag) {
+		if !f.Changed || !keep(f.Name) {
+			return
+		}
+		value, separator := f.Value.String(), " "
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			value = strings.Join(list.GetSlice(), ",")
+		}
+		if f.NoOptDefVal != "" {
+			separator = "="
+		}
+		words = append(words, "--"+f.Name+separator+textfmt.ShellQuote(value))
+	})
+	return strings.Join(words, " ")
+}

@@ -1,0 +1,55 @@
+package accept
+
+import (
+	"slices"
+
+	"busbw/reports"
+	"busbw/reports/textfmt"
+)
+
+// setPartnersAside moves the partners of --only out of the report's nodes. They were judged like the others, so that
+// a fault is put on the right node, but no list accepts or rejects them.
+func (r *Report) setPartnersAside(partners []string) {
+	r.Nodes = slices.DeleteFunc(r.Nodes, func(n NodeReport) bool {
+		isPartner := slices.Contains(partners, n.Node)
+		if isPartner {
+			r.Partners = append(r.Partners, n)
+		}
+		return isPartner
+	})
+}
+
+// Unfit returns why a node would distort the test of another as its partner, or "".
+func (n *NodeReport) Unfit() string {
+	for _, f := range worstFirst(n.Findings) {
+		if f.Verdict == reports.Fail || isBusy(f) {
+			return oneLine(f.Subject + ": " + f.Got)
+		}
+	}
+	return ""
+}
+
+// AloneText says what the acceptance of a single node leaves open.
+const AloneText = "one node alone shows nothing about its cables, the switches or traffic between nodes"
+
+// partnersClause returns the end of the headline: the partners of --only, or that a single node had none.
+func (in *Input) partnersClause(r *Report) (clause string) {
+	if len(in.Nodes) == 1 {
+		return "; " + AloneText
+	}
+	var fit, unfit []string
+	for i := range r.Partners {
+		if n := &r.Partners[i]; n.Unfit() == "" {
+			fit = append(fit, n.Node)
+		} else {
+			unfit = append(unfit, n.Node)
+		}
+	}
+	if len(fit) > 0 {
+		clause += "; partners: " + textfmt.Hostlist(fit)
+	}
+	if unfit = slices.Concat(in.ReplacedPartners, unfit); len(unfit) > 0 {
+		clause += "; unfit as partners: " + textfmt.Hostlist(unfit)
+	}
+	return oneLine(clause)
+}

@@ -1,0 +1,159 @@
+package accept
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"busbw/coordinator/pairs"
+	"busbw/reports"
+	"busbw/reports/findingid"
+	"busbw/reports/textfmt"
+)
+
+// Invocation is how the user started a test. Its flags are quoted for a shell.
+type Invocation struct {
+	JoinFlags  string            // reach the nodes ("--join 10.0.0.1 --secret-file key"); "" for imported data
+	Flags      map[string]string // by command: the profile, the limits and the other flags that a suggested command keeps
+	ScopeFlags string            // --nodes, --expect and --only, which a re-test of single nodes replaces
+}
+
+const (
+	// ComparedNodes is the fewest nodes among which a faulty one stands out without limits.
+	ComparedNodes = 5
+	// minPartners is the number of partners of a node that is tested with --only. One of them may be faulty.
+	minPartners = ComparedNodes
+)
+
+// PartnersFor returns the number of partners for a test of so many nodes, which must remain a minority.
+func PartnersFor(nodes int) int { return max(minPartners, 2*nodes) }
+
+// verb returns the command that made the input.
+func (in *Input) verb() string {
+	if in.Stages == nil {
+		return "pairs"
+	}
+	return "accept"
+}
+
+// command returns a busbw command line for the same nodes.
+func (in *Input) command(verb string) string {
+	if verb == in.verb() {
+		return in.commandWith(verb, in.ScopeFlags)
+	}
+	return in.commandWith(verb, "")
+}
+
+func (in *Input) commandWith(verb, scope string) string {
+	words := []string{"busbw", verb, cmp.Or(in.JoinFlags, "--join NODE --secret-file KEY"), in.Flags[verb], scope}
+	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " ")
+}
+
+// A retester chooses the command that fails while a fault remains, and passes after the repair.
+type retester struct {
+	in     *Input
+	open   []string        // the nodes that failed or have no verdict, without partners
+	shared bool            // a fault belongs to no single node, so a few nodes may not show it
+	atSize map[string]bool // nodes that miss a limit only in larger blocks than --only forms
+}
+
+// newRetester returns the retester for the verdicts of the nodes and the findings that concern none of them.
+func (in *Input) newRetester(nodes []NodeReport, set []reports.Finding) *retester {
+	t := &retester{in: in, shared: in.SetupFault != "", atSize: map[string]bool{}}
+	failed := map[string]bool{}
+	for _, n := range nodes {
+		failed[n.Node] = n.Verdict == reports.Fail
+		if n.Verdict != reports.Pass && n.Verdict != reports.Warn && !slices.Contains(in.Partners, n.Node) {
+			t.open = append(t.open, n.Node)
+		}
+	}
+	if in.Pairs != nil {
+		t.shared = t.shared || slices.ContainsFunc(in.Pairs.Culprits, isSharedPart) || reports.Worst(in.Pairs.Fabric) == reports.Fail
+	}
+	missedLimits := 0
+	for _, f := range set {
+		switch {
+		case f.Verdict != reports.Fail:
+		case f.ID == findingid.Limit:
+			missedLimits++
+		default:
+			t.shared = true
+		}
+	}
+	if missedLimits > 0 && missedLimits > t.explainBlocks(failed) {
+		t.shared = true
+	}
+	return t
+}
+
+func isSharedPart(c pairs.Culprit) bool {
+	return (c.Verdict == reports.Fail || c.Verdict == reports.Warn) && slices.Contains([]pairs.Kind{pairs.All, pairs.Leaf, pairs.Uplink}, c.Kind)
+}
+
+// explainBlocks sets atSize, and returns the number of blocks that miss a limit and hold a failed node.
+func (t *retester) explainBlocks(failed map[string]bool) (explained int) {
+	smallest := map[string]int{}
+	for _, b := range JudgeBlocks(*t.in) {
+		culprits := slices.DeleteFunc(slices.Clone(b.Hosts), func(host string) bool { return !b.Failed || !failed[host] })
+		explained += min(1, len(culprits))
+		for _, host := range culprits {
+			smallest[host] = min(len(b.Hosts), cmp.Or(smallest[host], len(b.Hosts)))
+		}
+	}
+	for host, nodes := range smallest {
+		t.atSize[host] = nodes > 1+minPartners
+	}
+	return explained
+}
+
+// ofAll returns the re-test of everything that is wrong. suspected are further nodes to include.
+func (t *retester) ofAll(suspected []string) string {
+	if t.shared {
+		return t.of(nil)
+	}
+	return t.of(slices.Concat(t.open, suspected))
+}
+
+// ofFailure returns the re-test of one failure, which the nodes have.
+func (t *retester) ofFailure(id string, nodes []string) string {
+	if t.shared && id == findingid.Pairs { // the nodes may be those of a leaf
+		return t.of(nil)
+	}
+	return t.of(nodes)
+}
+
+// of returns the re-test of some nodes with healthy partners. Without nodes or partners, it repeats the whole test.
+func (t *retester) of(nodes []string) string {
+	in := t.in
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(in.Partners, n) })
+	faulty := union(nodes, t.open)
+	healthy := len(union(in.Nodes, faulty)) - len(faulty)
+	if len(nodes) == 0 || healthy == 0 || slices.ContainsFunc(nodes, func(n string) bool { return t.atSize[n] }) {
+		return in.command(in.verb())
+	}
+	if healthy+1 < ComparedNodes { // the other faulty nodes would be its partners
+		nodes = faulty
+	}
+	return in.commandWith(in.verb(), "--only "+textfmt.ShellQuote(textfmt.HostlistArgument(union(nodes, nil))))
+}
+
+// union returns the distinct names of a and b, sorted.
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+// thenRetest returns the next step of a conclusion: the remedy, if there is one, and the re-test.
+func thenRetest(remedy, retest string) string {
+	return strings.TrimPrefix(oneLine(remedy)+"; then "+retest, "; then ")
+}
+
+// checkThenRetest returns the next step for nodes that pair tests flagged without a cause. The checks look at slots,
+// ports, counters and settings.
+func (in *Input) checkThenRetest(nodes []string, retest string) string {
+	const check = "busbw check --watch 10s"
+	where := "on " + oneLine(textfmt.Some(nodes)) + ", under load"
+	if in.JoinFlags == "" { // the measurements were imported, so busbw cannot repeat them
+		return check + "  # " + where
+	}
+	return thenRetest("look for the cause "+where+" ("+check+")", retest)
+}

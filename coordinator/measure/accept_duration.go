@@ -1,0 +1,80 @@
+package measure
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"busbw/coordinator/accept"
+	"busbw/coordinator/pairs"
+	"busbw/reports"
+)
+
+// Assumed costs on HGX nodes. They follow package simcluster, and a test compares the sum with it. None was measured on GPUs.
+const (
+	checksCost       = 7 * time.Second
+	launchCost       = 4 * time.Second
+	deviceCost       = 100 * time.Millisecond // besides --time
+	pairRoundCost    = 5 * time.Second        // besides --time in each of pairDirections
+	ncclRoundCost    = 13 * time.Second
+	collectiveCost   = 3 * time.Second
+	communicatorCost = 3 * time.Second
+
+	pairDirections = 3 // each way, and both at once
+)
+
+// estimate returns about how long the acceptance of healthy nodes takes, with GPUs and NCCL unless they are ruled out.
+func (a *acceptRun) estimate() time.Duration {
+	o, nodes := a.opts, len(a.members)
+	if nodes == 0 {
+		return 0
+	}
+	times := func(n int, cost time.Duration) time.Duration { return time.Duration(n) * cost }
+	order, blocks := a.newNodeOrder(hostNames(a.members)), 0
+	for _, k := range order.growingSizes() {
+		blocks += len(cover(order.pools(k), k, true))
+	}
+	rounds := 0
+	if nodes > 1 {
+		rounds = len(pairs.Rounds(nodes, o.roundsFor(nodes)))
+		blocks += 2 // other operations on all nodes
+	}
+	const memories = 2
+	total := checksCost + o.Watch + launchCost + times(memories*a.ranksOf(a.members[0]), deviceCost+o.Time)
+	total += times(min(rounds, 1), launchCost) + times(rounds, pairRoundCost+pairDirections*o.Time)
+	path := times(min(nodes, 2), launchCost) + times(1+blocks, collectiveCost) // within the nodes, and between them
+	total += path
+	if o.Memory != reports.MemoryHost {
+		total += path + times(1+blocks, communicatorCost) + times(min(rounds, ncclPairRounds), ncclRoundCost)
+	}
+	for _, c := range o.Profile.Collectives(nodes, nil) {
+		if !c.InGPU || o.Memory != reports.MemoryHost {
+			total += times(len(c.Sizes), collectiveCost)
+		}
+	}
+	return min(total, o.Budget) + o.Soak
+}
+
+// announce prints what to expect of the acceptance.
+func (a *acceptRun) announce() {
+	text := "estimated duration: " + formatMinutes(a.estimate())
+	if a.opts.Soak > 0 {
+		text += " with the soak"
+	}
+	if a.opts.Memory != reports.MemoryHost {
+		text += "; less without GPUs or NCCL"
+	}
+	fmt.Fprintln(a.Errs, text+"; faults take longer")
+	if len(a.members) == 1 {
+		fmt.Fprintf(a.Errs, "busbw: note: %s; for those, start workers on several nodes and use --join\n", accept.AloneText)
+	}
+}
+
+// formatMinutes rounds d up to minutes: "4 min", "2 h 5 min".
+func formatMinutes(d time.Duration) string {
+	minutes := int(math.Ceil(d.Minutes()))
+	if minutes < 60 {
+		return fmt.Sprintf("%d min", minutes)
+	}
+	return fmt.Sprintf("%d h %d min", minutes/60, minutes%60)
+}

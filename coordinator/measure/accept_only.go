@@ -1,0 +1,199 @@
+package measure
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"busbw/coordinator/accept"
+	"busbw/coordinator/cluster"
+	"busbw/reports"
+)
+
+// maxPartnerChanges bounds the times that an acceptance starts again with other partners.
+const maxPartnerChanges = 4
+
+// A lineup is the nodes of --only and their partners.
+type lineup struct {
+	all      []cluster.Member // every worker, in node order
+	named    []cluster.Member
+	partners []cluster.Member
+	spares   []cluster.Member // best first
+	replaced []string
+	changed  bool // partners were replaced during this attempt
+	final    bool // this attempt is the last
+}
+
+// newLineup chooses partners for the named nodes: those with as many ranks, and of these the nearest in node order,
+// which are most likely in the same rack and NVLink domain. Without names, it returns nil.
+func newLineup(members []cluster.Member, only []string) (*lineup, error) {
+	if len(only) == 0 {
+		return nil, nil
+	}
+	l, names := &lineup{all: members}, cluster.NewNames(only)
+	if l.named, l.spares = names.Split(members); len(l.named) == 0 {
+		return nil, fmt.Errorf("--only: %w", NoSuchWorkerError(only))
+	}
+	distance := map[string]int{}
+	for _, order := range [][]cluster.Member{members, reversed(members)} {
+		steps := len(members)
+		for _, m := range order {
+			if steps++; names.Has(m) {
+				steps = 0
+			}
+			distance[m.ID] = min(steps, cmp.Or(distance[m.ID], steps))
+		}
+	}
+	for _, m := range l.spares {
+		if m.Ranks != l.named[0].Ranks {
+			distance[m.ID] += 2 * len(members)
+		}
+	}
+	slices.SortStableFunc(l.spares, func(x, y cluster.Member) int { return distance[x.ID] - distance[y.ID] })
+	l.fill()
+	return l, nil
+}
+
+func reversed(members []cluster.Member) []cluster.Member {
+	members = slices.Clone(members)
+	slices.Reverse(members)
+	return members
+}
+
+// fill adds spares until there are enough partners.
+func (l *lineup) fill() {
+	n := min(len(l.spares), accept.PartnersFor(len(l.named))-len(l.partners))
+	l.partners, l.spares = append(l.partners, l.spares[:n]...), l.spares[n:]
+}
+
+// members returns the named nodes and the partners in node order.
+func (l *lineup) members() []cluster.Member {
+	return without(l.all, without(l.all, slices.Concat(l.named, l.partners)))
+}
+
+// runWithPartners runs the stages. With --only it adds partners, and starts again without any that proves unfit, because a
+// faulty partner would fail the blocks that it shares with the named nodes, and lower what they are compared with.
+func (a *acceptRun) runWithPartners(ctx context.Context) error {
+	l := a.lineup
+	if l == nil {
+		return a.runStages(ctx)
+	}
+	first, launcher, older := *a, *a.launcher, a.resultFiles()
+	for changes := 0; ; changes++ {
+		a.members, l.changed, l.final = l.members(), false, changes == maxPartnerChanges
+		a.input.Partners, a.input.ReplacedPartners = hostNames(l.partners), slices.Clone(l.replaced)
+		fmt.Fprintf(a.Errs, "partners: %s\n", cmp.Or(strings.Join(a.input.Partners, ", "), "none"))
+		if err := a.runStages(ctx); err != nil || !l.changed {
+			return err
+		}
+		launcher.nextLaunch = a.nextLaunch
+		*a.launcher = launcher
+		*a = first
+		if err := a.discardResults(older); err != nil {
+			a.input.Stages = []accept.Stage{{Name: "starting again", Why: err.Error()}}
+			return err
+		}
+	}
+}
+
+// resultFiles returns the results files in the report directory.
+func (a *acceptRun) resultFiles() (paths []string) {
+	entries, _ := os.ReadDir(a.opts.Out) // the directory was just written to
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), ".jsonl.zst") {
+			paths = append(paths, filepath.Join(a.opts.Out, e.Name()))
+		}
+	}
+	return paths
+}
+
+// discardResults removes what was measured with unfit partners, so that the stored results match the report. older are
+// the files that were there before.
+func (a *acceptRun) discardResults(older []string) error {
+	err := a.file.Close()
+	for _, path := range a.resultFiles() {
+		if path == a.file.Path || !slices.Contains(older, path) {
+			err = errors.Join(err, os.Remove(path))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	file, err := openResults(a.runID, a.file.Path, "")
+	if err == nil {
+		*a.file = *file
+	}
+	return err
+}
+
+// reviewLineup is called between the stages. It returns why the remaining ones are pointless, or "".
+func (a *acceptRun) reviewLineup() string {
+	if a.lineup == nil {
+		return ""
+	}
+	r := accept.Judge(a.input)
+	partnersMatter := slices.ContainsFunc(r.Statuses(), func(s accept.NodeStatus) bool { return s.Status != accept.Failed })
+	anyLeft := slices.ContainsFunc(r.Nodes, func(n accept.NodeReport) bool { return n.Verdict != reports.Fail })
+	switch {
+	case partnersMatter && a.replacePartners(r):
+		return "partners were replaced"
+	case !anyLeft && a.input.Pairs != nil: // later stages would measure only the partners
+		return "the nodes of --only have failed"
+	}
+	return ""
+}
+
+// replacePartners replaces the unfit partners if enough remain, and reports whether it did.
+func (a *acceptRun) replacePartners(r *accept.Report) bool {
+	l := a.lineup
+	if l.final || time.Now().After(a.deadline) {
+		return false
+	}
+	var unfit []cluster.Member
+	var notes []string
+	for _, m := range l.partners {
+		if why := a.whyUnfit(m, r); why != "" {
+			unfit, notes = append(unfit, m), append(notes, fmt.Sprintf("%s is unfit as a partner: %s", m.Host, why))
+		}
+	}
+	nodes := len(l.named) + len(l.partners)
+	if len(unfit) == 0 || nodes-len(unfit)+len(l.spares) < min(nodes, a.nodesForAVerdict()) {
+		return false
+	}
+	a.printNotes(append(notes, "starting again without them"))
+	l.partners, l.replaced, l.changed = without(l.partners, unfit), append(l.replaced, hostNames(unfit)...), true
+	l.fill()
+	return true
+}
+
+// nodesForAVerdict returns the fewest nodes whose pairs can be judged: against limits, or else against each other.
+func (a *acceptRun) nodesForAVerdict() int {
+	if a.opts.Profile != nil || a.opts.MinGBps > 0 {
+		return 2
+	}
+	return accept.ComparedNodes
+}
+
+// whyUnfit returns why a partner is faulty, busy or lacks something that the named nodes are to be tested on, or "".
+func (a *acceptRun) whyUnfit(partner cluster.Member, r *accept.Report) string {
+	for i := range r.Partners {
+		if n := &r.Partners[i]; n.Node == partner.Host && n.Unfit() != "" {
+			return n.Unfit()
+		}
+	}
+	if a.abilities == nil || a.opts.Memory == reports.MemoryHost {
+		return ""
+	}
+	for _, path := range []dataPath{nativeInGPU, onNCCL} {
+		if why, _ := a.obstacle(partner, path); why != "" && len(a.able(a.lineup.named, path)) > 0 {
+			return why
+		}
+	}
+	return ""
+}

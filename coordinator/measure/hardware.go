@@ -1,0 +1,29 @@
+package measure
+
+import (
+	"context"
+
+	"busbw/coordinator/accept"
+	"busbw/coordinator/cluster"
+	"busbw/reports"
+	"busbw/reports/findingid"
+)
+
+// CheckHardware compares the GPUs, NVLinks and ports of each member with a profile.
+func CheckHardware(ctx context.Context, c Cluster, members []cluster.Member, profile *accept.Profile) (found []reports.Finding) {
+	topologies, errs := fetchTopologies(ctx, c, members)
+	for i, m := range members {
+		if errs[i] != nil {
+			found = append(found, unknownHardware(m, errs[i]))
+			continue
+		}
+		hardware, _ := profile.Hardware(topologies[i])
+		found = append(found, hardware...)
+	}
+	return found
+}
+
+func unknownHardware(m cluster.Member, err error) reports.Finding {
+	return reports.Finding{ID: findingid.Hardware, Verdict: reports.Unknown, Node: m.Host, Subject: "devices",
+		Got: err.Error(), Want: "a reply from the worker"}
+}
