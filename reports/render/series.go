@@ -97,7 +97,8 @@ func (s *resultTable) fastest(at, end int, v tableSeries) map[string]*record.Mea
 
 // engineRatio divides the busbw of engine i by that of the first engine, each with its fastest algorithm.
 func (s *resultTable) engineRatio(at, end, i int, scope string) string {
-	return optionalRatio(s.fastest(at, end, tableSeries{engine: s.engines[i]})[scope], s.fastest(at, end, tableSeries{engine: s.engines[0]})[scope])
+	engines := s.byEngine()
+	return optionalRatio(s.fastest(at, end, engines[i])[scope], s.fastest(at, end, engines[0])[scope])
 }
 
 // engineRatioLabel is the label of a row of engineRatio.

@@ -73,7 +73,8 @@ func TestEachNamedAlgorithmIsShown(t *testing.T) {
 			if own, _, _ = strings.Cut(own, ";"); !strings.Contains(own, m.Scope+" "+textfmt.PreciseRate(bus)+" GB/s") {
 				t.Fatalf("%s is not in the speed line: %s", m.Name(), speed)
 			}
-			if bar := m.Scope + " " + name + ": busbw " + textfmt.PreciseRate(bus); !record.HasWrongData(results) && !strings.Contains(page, bar) {
+			bar := m.Scope + " " + name + ": busbw " + textfmt.PreciseRate(bus)
+			if !record.HasWrongData(results) && !strings.Contains(page, bar) {
 				t.Fatalf("the page has no bar %q", bar)
 			}
 		}
@@ -86,7 +87,8 @@ func TestPlotHasACurveForEachAlgorithm(t *testing.T) {
 	if err := Plot(&b, algorithmRun(rand.New(rand.NewPCG(1, 1)), algorithms, []string{"intra", "global"})); err != nil {
 		t.Fatal(err)
 	}
-	expectText(t, "plot", b.String(), []string{"all_reduce intra: busbw", "all_reduce global: time", "* ring   o tree", "* hierarchical"}, nil)
+	want := []string{"all_reduce intra: busbw", "all_reduce global: time", "* ring   o tree", "* hierarchical"}
+	expectText(t, "plot", b.String(), want, nil)
 }
 
 // An import or a prediction may have another algorithm at each size. That is one series.

@@ -10,7 +10,8 @@ import (
 )
 
 // waitsLegend explains the table of writeWaits.
-const waitsLegend = "NIC, STREAM, PEER: share of a rank's time in which it waited for the network, its GPU, or another rank of its node.\n" +
+const waitsLegend = "NIC, STREAM, PEER: share of a rank's time in which it waited for the network, its GPU, " +
+	"or another rank of its node.\n" +
 	"DRIVER: the remainder, mostly driver calls. The slowest rank has the most time outside PEER."
 
 func hasWaits(m *record.Measurement) bool { return m.Waits != nil && !m.HasWrongData() }
