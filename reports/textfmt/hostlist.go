@@ -10,13 +10,13 @@ import (
 
 // Limits of a host list.
 const (
-	MaxHostlistNames = 1 << 16
+	maxHostlistNames = 1 << 16
 	maxHostName      = 255 // bytes, as in DNS
 )
 
 const hostSeparators = ", \t\r\n"
 
-var errTooManyHosts = fmt.Errorf("more than %d names", MaxHostlistNames)
+var errTooManyHosts = fmt.Errorf("more than %d names", maxHostlistNames)
 
 // ParseHostlist expands a list in Slurm's notation, such as "rack[1-2]-gpu[08-11,15],login", and drops repeated names.
 // Commas and white space separate names. Numbers are padded to the width of the first of their range. A name in double
@@ -27,7 +27,7 @@ func ParseHostlist(list string) (names []string, err error) {
 			return withoutRepeats(names), nil
 		}
 		var more []string
-		if more, list, err = nextHosts(list, MaxHostlistNames-len(names)); err != nil {
+		if more, list, err = nextHosts(list, maxHostlistNames-len(names)); err != nil {
 			return nil, err
 		}
 		names = append(names, more...)
