@@ -51,9 +51,9 @@ read node_status.txt: there a node is "failed" only if it has a fault of its
 own, and "unverified" if the set-up may be the cause.
 
 Exit status: 0 all nodes passed, 1 error, 2 invalid usage, 3 a node or the
-cluster failed or could not be verified (a stage did not complete, or the pair
-tests were inconclusive). Other checks that are unknown or do not apply, such as
-intra tests with one rank, are listed and do not affect the status.`,
+cluster failed or could not be verified (a required test did not run, or the
+pair tests were inconclusive). Other checks and limits that are unknown or do
+not apply are listed and do not affect the status.`,
 		Example: `  busbw accept --join 10.0.0.1 --secret-file key --nodes 16 --profile hgx-h100-ndr
   busbw accept --join 10.0.0.1 --secret-file key --nodes 16 --profile ./mine.yaml --format md
   busbw accept --join 10.0.0.1 --secret-file key --profile hgx-h100-ndr --only gpu-07
@@ -89,6 +89,8 @@ intra tests with one rank, are listed and do not affect the status.`,
 	pairTestFlags(fl, &f.PairTests, 15*time.Minute, "from the profile")
 	fl.Lookup("bytes").Usage += "; unless given, collectives in GPU memory use 1G"
 	fl.StringVar(&f.Memory, "memory", bench.MemoryAuto, "memory of the buffers: auto (GPU memory if there are GPUs), gpu, or host (no NCCL)")
+	fl.StringVar(&f.Engine, "engine", reports.NativeEngine,
+		"native: busbw's collectives, and NCCL's where it is installed; nccl: only NCCL's, which every node must have")
 	fl.DurationVar(&f.Watch, "watch", 2*time.Second, "time between two readings of the port counters, 0 to 1m (0: once)")
 	fl.DurationVar(&f.Soak, "soak", 0, "finish with a soak test of this length (30m) under GPU load, to find what degrades when hot")
 	f.addNodeFlags(cmd, "4x2")
@@ -143,7 +145,7 @@ func (f *acceptFlags) run(ctx context.Context, out io.Writer, s measure.Setup) e
 	switch {
 	case errors.Is(end, context.Canceled):
 		return errors.New("interrupted: the report covers only the tests that had finished")
-	case end == nil && (got.Verdict == reports.Fail || got.Verdict == reports.Unknown || len(got.Failing()) > 0):
+	case end == nil && !got.OK():
 		return errFound
 	}
 	return end

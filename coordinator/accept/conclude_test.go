@@ -257,7 +257,7 @@ func TestSummary(t *testing.T) {
 	}{
 		{[]reports.Verdict{pass}, false, "the node passed"},
 		{[]reports.Verdict{pass, warn}, false, "all 2 nodes passed, with warnings"},
-		{[]reports.Verdict{pass, pass}, true, "the acceptance is incomplete; all 2 nodes passed the stages that ran"},
+		{[]reports.Verdict{unknown, unknown}, true, "the acceptance is incomplete; none of 2 nodes could be verified"},
 		{[]reports.Verdict{fail, fail}, false, "all 2 nodes failed"},
 		{[]reports.Verdict{pass, fail, unknown}, false, "1 of 3 nodes failed (n1); 1 of 3 nodes could not be verified (n2)"},
 		{nil, false, "no node was tested"},

@@ -97,10 +97,10 @@ func TestPageOfManyNodes(t *testing.T) {
 	}
 }
 
-func TestSetupFaultRejectsNoUntestedNode(t *testing.T) {
+func TestSetupFaultFailsNoUntestedNode(t *testing.T) {
 	r := Judge(Input{Nodes: []string{"a", "b"}, SetupFault: "the profile is for other hardware",
 		Findings: []reports.Finding{{ID: findingid.Hardware, Verdict: reports.Fail, Subject: "profile", Got: "other GPUs"}}})
-	if len(r.Failing())+len(r.Passing()) > 0 || !strings.Contains(r.Conclusion.Nodes, r.SetupFault) {
+	if len(r.Quarantined())+len(r.Passing()) > 0 || len(r.Failing()) != 2 || !strings.Contains(r.Conclusion.Nodes, r.SetupFault) {
 		t.Errorf("failing %q, passing %q, conclusion %q", r.Failing(), r.Passing(), r.Conclusion.Nodes)
 	}
 }

@@ -38,6 +38,10 @@ type Input struct {
 	MaxOversubscription        float64  // stated ratio of a leaf's ports to its uplinks; 0: the profile's
 
 	SetupFault string // why the nodes could not be tested through no fault of theirs, such as a wrong profile
+	OwnError   string // an error of busbw's own tests that did not depend on the nodes
+
+	Untested   map[string]Untested // by node, if a stage was completed without it
+	HostMemory bool                // tests in GPU memory were waived
 }
 
 // Stage is a part of the acceptance and its outcome.
@@ -63,6 +67,7 @@ type Report struct {
 	Stages     []Stage            `json:"stages"`
 	Gaps       []string           `json:"not_established,omitempty"` // what was not verified
 	SetupFault string             `json:"setup_fault,omitempty"`     // see Input
+	Coverage   *Coverage          `json:"coverage,omitempty"`
 	record.Details
 
 	otherDiagnoses []Diagnosis     // diagnoses that belong to no culprit of the pair tests
@@ -74,6 +79,7 @@ type Report struct {
 type NodeReport struct {
 	Node     string            `json:"node"`
 	Verdict  reports.Verdict   `json:"verdict"`
+	Status   Status            `json:"status,omitempty"` // empty in files of earlier releases
 	Findings []reports.Finding `json:"findings"`
 }
 
@@ -87,6 +93,7 @@ func Judge(in Input) (r *Report) {
 	if err != nil {
 		r = in.fallbackReport(err)
 	}
+	in.addWhatIsOpen(r)
 	if len(in.Results) > 0 {
 		r.Run, r.Time = in.Results[0].Run, in.Results[0].Time
 	}
@@ -113,8 +120,7 @@ func (in *Input) fallbackReport(err error) *Report {
 		r.Nodes = append(r.Nodes, nr)
 	}
 	r.setPartnersAside(in.Partners)
-	r.Verdict = r.overallVerdict()
-	r.Gaps = r.gaps()
+	in.decide(r)
 	r.Conclusion = in.conclude(r)
 	return r
 }
@@ -148,8 +154,7 @@ func (in *Input) judge() *Report {
 		r.Nodes = append(r.Nodes, nr)
 	}
 	r.setPartnersAside(in.Partners)
-	r.Verdict = r.overallVerdict()
-	r.Gaps = r.gaps()
+	in.decide(r)
 	r.Details = in.details(r)
 	r.Conclusion = in.conclude(r)
 	return r
@@ -164,7 +169,7 @@ func (in *Input) testFindings() []reports.Finding {
 	return slices.Concat(all, in.gpuMemoryFindings(), in.validationFindings())
 }
 
-// nodeVerdict returns the verdict of a node. Any failure fails it. It is unknown if nothing passed or its pair
+// nodeVerdict returns the verdict of a node's findings. Any failure fails it. It is unknown if nothing passed or its pair
 // tests were inconclusive. Other unknown findings do not outweigh what passed.
 func nodeVerdict(fs []reports.Finding) reports.Verdict {
 	has := map[reports.Verdict]bool{}
@@ -180,29 +185,6 @@ func nodeVerdict(fs []reports.Finding) reports.Verdict {
 		return reports.Warn
 	}
 	return reports.Pass
-}
-
-// overallVerdict returns the verdict of the set: the worst of its nodes and shared parts, and at best unknown if a
-// stage was skipped.
-func (r *Report) overallVerdict() reports.Verdict {
-	var vs []reports.Verdict
-	for _, n := range r.Nodes {
-		vs = append(vs, n.Verdict)
-	}
-	if r.hasSkippedStage() {
-		vs = append(vs, reports.Unknown)
-	}
-	for _, f := range r.Set {
-		if f.Verdict == reports.Fail || f.Verdict == reports.Warn {
-			vs = append(vs, f.Verdict)
-		}
-	}
-	for _, v := range []reports.Verdict{reports.Fail, reports.Unknown, reports.Warn, reports.Pass} {
-		if slices.Contains(vs, v) {
-			return v
-		}
-	}
-	return reports.Unknown
 }
 
 // Findings returns the findings of all nodes and of the set.
@@ -347,11 +329,13 @@ func pairsInconclusive(fs []reports.Finding) bool {
 
 // hasSkippedStage reports whether an applicable stage did not run.
 func (r *Report) hasSkippedStage() bool {
-	return slices.ContainsFunc(r.Stages, func(s Stage) bool { return !s.Ran && !s.NA })
+	return slices.ContainsFunc(r.Stages, Stage.isIncomplete)
 }
 
+func (s Stage) isIncomplete() bool { return !s.Ran && !s.NA }
+
 // state returns the outcome of a stage as text.
-func (s *Stage) state() string {
+func (s Stage) state() string {
 	switch {
 	case s.Ran:
 		return "done"
@@ -377,7 +361,7 @@ func mergeStages(stages []Stage) (out []Stage) {
 // their number of nodes.
 func (r *Report) gaps() (out []string) {
 	for _, s := range mergeStages(r.Stages) {
-		if !s.Ran && !s.NA {
+		if s.isIncomplete() {
 			out = append(out, fmt.Sprintf("%s: %s", s.Name, cmp.Or(s.Why, "not completed")))
 		}
 	}
@@ -404,9 +388,12 @@ func (r *Report) gaps() (out []string) {
 	return out
 }
 
-// repeatsStage reports whether a finding only states that the pair tests did not
-// run, which the line of that stage reports once for all nodes.
+// repeatsStage reports whether a finding only states that a stage was not completed, which the line of that stage
+// reports once for all nodes.
 func (r *Report) repeatsStage(f reports.Finding) bool {
+	if f.ID == findingid.RequiredTest {
+		return r.hasSkippedStage()
+	}
 	skipped := slices.ContainsFunc(r.Stages, func(s Stage) bool { return s.Name == pairsStage && !s.Ran })
 	return skipped && f.ID == findingid.Pairs && r.unpaired[f.Node]
 }

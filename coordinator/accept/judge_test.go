@@ -111,7 +111,7 @@ func TestGaps(t *testing.T) {
 	}{
 		{"all done", func(*Input) {}, reports.Pass, 6, ""},
 		{"one rank each", func(in *Input) { in.Stages[1] = Stage{Name: "each node by itself", NA: true, Why: "one rank"} }, reports.Pass, 6, ""},
-		{"no time for collectives", func(in *Input) { in.Stages[3] = Stage{Name: "collectives", Why: "no time"} }, reports.Unknown, 6, "collectives: no time"},
+		{"no time for collectives", func(in *Input) { in.Stages[3] = Stage{Name: "collectives", Why: "no time"} }, reports.Unknown, 0, "collectives: no time"},
 		{"no pairs", func(in *Input) { in.Pairs, in.Stages[2] = nil, Stage{Name: "pairs", Why: "no time"} }, reports.Unknown, 0, "pairs: no time"},
 		{"scatter", func(in *Input) { in.Pairs.Good, in.Pairs.Doubt = nil, "the figures scatter too much" }, reports.Unknown, 0, "scatter too much"},
 		{"undecided", func(in *Input) {

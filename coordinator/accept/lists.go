@@ -4,31 +4,23 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-
-	"busbw/reports"
 )
 
 // Passing returns the short names of the nodes that passed, with or without warnings.
 func (r *Report) Passing() []string {
 	failing := map[string]bool{}
-	for _, name := range r.shortNames(reports.Fail, reports.Unknown, reports.NA) {
+	for _, name := range r.Failing() {
 		failing[name] = true // another worker may have the same name
 	}
-	return slices.DeleteFunc(r.shortNames(reports.Pass, reports.Warn), func(name string) bool { return failing[name] })
+	return slices.DeleteFunc(r.shortNames(true), func(name string) bool { return failing[name] })
 }
 
-// Failing returns the short names of all other nodes, including those whose verdict is unknown. After a setup
-// fault, which is not theirs, those are left out.
-func (r *Report) Failing() []string {
-	if r.SetupFault != "" {
-		return r.shortNames(reports.Fail)
-	}
-	return r.shortNames(reports.Fail, reports.Unknown, reports.NA)
-}
+// Failing returns the short names of all other nodes: those to avoid, also if they are dead or were not measured.
+func (r *Report) Failing() []string { return r.shortNames(false) }
 
-// shortNames returns the nodes that have one of the verdicts. A name loses its domain, as in Slurm, unless another node
-// would then have the same name.
-func (r *Report) shortNames(verdicts ...reports.Verdict) (out []string) {
+// shortNames returns the nodes that passed, or those that did not. A name loses its domain, as in Slurm, unless another
+// node would then have the same name.
+func (r *Report) shortNames(passed bool) (out []string) {
 	owner, ambiguous := map[string]string{}, map[string]bool{}
 	for _, n := range r.Nodes {
 		short := withoutDomain(n.Node)
@@ -43,7 +35,7 @@ func (r *Report) shortNames(verdicts ...reports.Verdict) (out []string) {
 		if ambiguous[name] {
 			name = n.Node
 		}
-		if slices.Contains(verdicts, n.Verdict) && !listed[name] {
+		if isPassing(n.Verdict) == passed && !listed[name] {
 			listed[name] = true
 			out = append(out, name)
 		}

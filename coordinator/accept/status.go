@@ -28,18 +28,17 @@ type NodeStatus struct {
 
 // Statuses returns each node name once. If workers share a name, the worst counts.
 func (r *Report) Statuses() (out []NodeStatus) {
-	c, index := r.takeCensus(), map[string]int{}
+	index := map[string]int{}
 	order := []Status{Passed, Unverified, Failed}
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
-		status := c.status(n)
 		at, seen := index[n.Node]
 		switch {
 		case !seen:
 			index[n.Node] = len(out)
-			out = append(out, NodeStatus{Node: n.Node, Status: status})
-		case slices.Index(order, status) > slices.Index(order, out[at].Status):
-			out[at].Status = status
+			out = append(out, NodeStatus{Node: n.Node, Status: n.Status})
+		case slices.Index(order, n.Status) > slices.Index(order, out[at].Status):
+			out[at].Status = n.Status
 		}
 	}
 	return out
@@ -80,7 +79,6 @@ type census struct {
 	measured group // those whose devices could be used
 
 	anyPassed    bool             // one of the measured nodes passed, which shows that the set-up works
-	complete     bool             // all stages ran, and no wrong data or failure under load is left without a culprit
 	central      map[symptom]bool // of the fabric: most nodes have it, on the same port
 	slowSwitches map[string]bool  // subjects of findings that the nodes of a leaf share
 	fit          map[string]fit
@@ -91,8 +89,6 @@ type census struct {
 func (r *Report) takeCensus() *census {
 	c := &census{central: map[symptom]bool{}, slowSwitches: map[string]bool{}, fit: r.fit}
 	c.hasProfile, c.ids = r.Profile != "", findingid.NewIndex()
-	// Whether the devices were tested is judged for each node, by its fit.
-	c.complete = !slices.ContainsFunc(r.Stages, func(s Stage) bool { return !s.Ran && !s.NA && s.Name != DeviceStage })
 	type place struct {
 		symptom
 		port string
@@ -119,32 +115,18 @@ func (r *Report) takeCensus() *census {
 		}
 		if c.fit[n.Node] == measurable {
 			c.measured.add(failed)
-			c.anyPassed = c.anyPassed || n.Verdict == reports.Pass || n.Verdict == reports.Warn
+			c.anyPassed = c.anyPassed || isPassing(n.Verdict)
 		}
 	}
 	for p, nodes := range places {
 		c.central[p.symptom] = c.central[p.symptom] || nodes > 1 && 2*nodes > c.tested.nodes
 	}
 	for _, f := range r.Set {
-		switch {
-		case f.Verdict != reports.Fail:
-		case f.ID == findingid.Pairs:
+		if f.Verdict == reports.Fail && f.ID == findingid.Pairs {
 			c.slowSwitches[f.Subject] = true
-		case f.ID == findingid.Data, f.ID == findingid.Soak:
-			c.complete = false
 		}
 	}
 	return c
-}
-
-func (c *census) status(n *NodeReport) Status {
-	if (n.Verdict == reports.Pass || n.Verdict == reports.Warn) && c.fit[n.Node] == measurable && c.complete {
-		return Passed
-	}
-	if c.ownFault(n) != nil {
-		return Failed
-	}
-	return Unverified
 }
 
 // fit is how far the tests apply to a node.
@@ -175,6 +157,7 @@ func (in *Input) fits() map[string]fit {
 		switch {
 		case in.Profile != nil && !in.Profile.isFor(t):
 			out[t.Node] = otherType
+		case in.HostMemory:
 		case hasGPUs && !copied[t.Node], len(t.GPUs) == 0 && in.Profile != nil && in.Profile.GPUs != nil:
 			out[t.Node] = unusableDevices
 		}

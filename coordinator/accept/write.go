@@ -29,9 +29,16 @@ func worstFirst(fs []reports.Finding) []reports.Finding {
 
 // reasons returns the findings that determined a node's verdict. A pass has none.
 func (n *NodeReport) reasons() (out []reports.Finding) {
-	left := n.Verdict == reports.Unknown && pairsInconclusive(n.Findings) // then only the pair findings count
+	only := "" // of the unknown findings, only those with this id count
+	switch {
+	case n.Verdict != reports.Unknown:
+	case pairsInconclusive(n.Findings):
+		only = findingid.Pairs
+	case slices.ContainsFunc(n.Findings, func(f reports.Finding) bool { return f.ID == findingid.RequiredTest }):
+		only = findingid.RequiredTest
+	}
 	for _, f := range n.Findings {
-		if f.Verdict == n.Verdict && n.Verdict != reports.Pass && (!left || f.ID == findingid.Pairs) {
+		if f.Verdict == n.Verdict && n.Verdict != reports.Pass && (only == "" || f.ID == only) {
 			out = append(out, f)
 		}
 	}
@@ -138,6 +145,8 @@ func (r *Report) summary() string {
 	var clauses []string
 	if r.SetupFault != "" {
 		clauses = append(clauses, oneLine(r.SetupFault))
+	} else if r.hasSkippedStage() {
+		clauses = append(clauses, "the acceptance is incomplete")
 	}
 	if len(failed) > 0 {
 		clauses = append(clauses, formatShare(failed, total, "node", "failed"))
@@ -155,12 +164,13 @@ func (r *Report) summary() string {
 	case len(clauses) > 0:
 	case total == 0:
 		clauses = []string{"no node was tested"}
-	case r.Verdict == reports.Unknown:
-		clauses = []string{"the acceptance is incomplete", formatAll(total, "node") + " passed the stages that ran"}
-	case r.Verdict == reports.Warn:
+	case r.Verdict == reports.Warn && r.Coverage == nil:
 		clauses = []string{formatAll(total, "node") + " passed, with warnings"}
 	default:
 		clauses = []string{formatAll(total, "node") + " passed"}
+	}
+	if r.Coverage != nil && !r.hasSkippedStage() {
+		clauses = append(clauses, r.Coverage.String())
 	}
 	if len(r.Gaps) > 0 && len(r.Passing()) > 0 {
 		clauses = append(clauses, "report.md lists what was not verified")

@@ -67,6 +67,34 @@ func LostContact(err error) bool {
 	return atStart && IsTransient(err)
 }
 
+// Suspects returns the nodes that an error of a launch is evidence against, if all workers still answer. There are none
+// if the coordinator was silent, or lost contact with several nodes at once. They are all nodes if each has failed by itself.
+func Suspects(err error) (nodes []int) {
+	if e, ok := errors.AsType[*StartError](err); ok && !IsTransient(err) {
+		return e.Nodes
+	}
+	f, ok := errors.AsType[*Failure](err)
+	if !ok || f.WasOrphaned() {
+		return nil
+	}
+	if f.Unreachable && (len(f.Nodes) == 1 || slices.ContainsFunc(f.Witnesses, func(w Fault) bool { return w.Unreachable })) {
+		return nil
+	}
+	for _, x := range append([]Fault{f.Fault}, f.Witnesses...) {
+		if !x.Consequence && x.Peer < 0 {
+			nodes = append(nodes, x.Node)
+		}
+	}
+	slices.Sort(nodes)
+	if nodes = slices.Compact(nodes); len(nodes) == len(f.Nodes) {
+		return nodes
+	}
+	if node, known := FailedNode(f); known {
+		return []int{node}
+	}
+	return nil
+}
+
 // WasOrphaned reports whether a worker ended the launch because the coordinator was silent.
 func (f *Failure) WasOrphaned() bool {
 	return f.Orphaned || slices.ContainsFunc(f.Witnesses, func(w Fault) bool { return w.Orphaned })

@@ -1,23 +1,21 @@
 package measure
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
+	"busbw/coordinator/launch"
 	"busbw/reports"
-	"busbw/reports/atomicfile"
 	"busbw/reports/findingid"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
@@ -38,9 +36,11 @@ type AcceptOptions struct {
 }
 
 // Accept runs the stages of an acceptance test and writes its reports. After an error or an interruption, the
-// stages that completed are still judged. The result is nil if no reports were written.
+// stages that completed are still judged. The result is nil if no stage began.
 func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, err error) {
-	req, err := o.request("accept")
+	native := o.PairTests // device and pair tests are not collectives, so --engine does not apply to them
+	native.Engine = reports.NativeEngine
+	req, err := native.request("accept")
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,10 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 		return nil, err
 	}
 	defer unused()
-	file, err := openResults(id, filepath.Join(o.Out, "results.jsonl.zst"), "")
+	if err := checkUnused(o.Out); err != nil {
+		return nil, err
+	}
+	file, err := openResults(id, filepath.Join(o.Out, resultsName), "")
 	if err != nil {
 		return nil, err
 	}
@@ -66,10 +69,7 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 		end := a.runWithPartners(ctx)
 		judged := &AcceptResult{Report: accept.Judge(a.input), Dir: o.Out, results: a.input.Results}
 		judged.AdaptCommands(o.AdaptCommand)
-		if err := judged.writeFiles(); err != nil {
-			return err
-		}
-		out = judged
+		out, end = judged, errors.Join(end, judged.writeFiles())
 		return end
 	})
 	return out, err
@@ -89,77 +89,133 @@ type acceptRun struct {
 
 	abilities   map[string]bench.Abilities // by member ID; nil: not surveyed
 	ncclVersion string                     // the one that most nodes have
+	hasNVIDIA   map[string]bool            // by member ID: its topology lists such a GPU
+	credits     map[credit]bool
 }
 
-// runStages runs the stages in order and records the outcome of each.
+// A part is a stage of an acceptance. It returns the members for the later stages, or nil for the same.
+type part struct {
+	name string
+	run  func(context.Context, []cluster.Member) ([]cluster.Member, error)
+}
+
+// runStages runs the stages in order and records the outcome of each. The error is that of an interrupt or a results file.
 func (a *acceptRun) runStages(ctx context.Context) error {
 	a.announce()
 	members := a.checkMembership()
-	end := "" // why the remaining stages are skipped
-	type part struct {
-		name string
-		run  func(context.Context, []cluster.Member) ([]cluster.Member, error)
-	}
+	a.hasNVIDIA, a.credits, a.input.HostMemory = map[string]bool{}, map[credit]bool{}, a.opts.Memory == reports.MemoryHost
 	parts := []part{
-		{"checks", a.checkStage},
+		{checksName, a.checkStage},
 		{accept.DeviceStage, a.deviceStage},
-		{"each node by itself", a.intraNodeStage},
-		{"pairs", a.pairStage},
-		{"collectives", a.collectiveStage},
+		{intraName, a.intraNodeStage},
+		{pairsName, a.pairStage},
+		{collectivesName, a.collectiveStage},
 	}
 	if a.opts.Soak > 0 {
-		parts = append(parts, part{"soak", a.soakStage})
+		parts = append(parts, part{soakName, a.soakStage})
 	}
+	var end error // why the remaining stages are skipped
 	for i, s := range parts {
 		stage := accept.Stage{Name: s.name}
-		switch {
-		case end != "":
-			stage.Why = end
-			if s.name == accept.DeviceStage && a.haveNoDevices() {
-				stage.Why, stage.NA = noDevicesReason, true
-			}
-		case ctx.Err() != nil:
-			stage.Why = "interrupted"
+		switch end = cmp.Or(end, ctx.Err()); {
+		case end != nil && s.name == accept.DeviceStage && a.haveNoDevices():
+			stage.Why, stage.NA = noDevicesReason, true
+		case end != nil:
+			stage.Why = whyText(end)
 		case time.Now().After(a.deadline):
 			stage.Why = fmt.Sprintf("the time budget of %s was used up", a.opts.Budget)
 		default:
 			fmt.Fprintf(a.Errs, "stage %d of %d, %s: %s\n", i+1, len(parts), s.name, textfmt.Count(len(members), "node"))
-			began := time.Now()
-			var left []cluster.Member
-			err := reports.Guard("the stage "+s.name, func() (err error) {
-				left, err = s.run(ctx, members)
-				return err
-			})
-			if errors.Is(err, context.Canceled) {
-				err = errors.New("interrupted")
-			}
-			stage.Seconds = time.Since(began).Seconds()
-			var no *skipError
-			var wrong *profileMismatchError
-			if errors.As(err, &wrong) { // the checks themselves completed
-				end, err = wrong.reason, nil
-			}
-			stage.Ran = err == nil
-			if err != nil {
-				stage.Why = err.Error()
-			}
-			stage.NA = errors.As(err, &no) && no.notApplicable
-			if left != nil {
-				members = left
-			}
-			if err != nil && !errors.As(err, &no) && end == "" && !errors.Is(err, bench.ErrBudget) {
-				// A stage that fails does not stop the later ones.
-				fmt.Fprintf(a.Errs, "%s: %v\n", s.name, err)
-			}
+			members, end = a.runStage(ctx, s, &stage, members)
 		}
 		a.input.Stages = append(a.input.Stages, stage)
-		a.input.Findings = append(a.input.Findings, a.lost...)
-		a.lost = nil
-		if end == "" && ctx.Err() == nil {
-			end = a.reviewLineup()
+		a.input.Findings, a.lost = append(a.input.Findings, a.lost...), nil
+		if end == nil && ctx.Err() == nil {
+			if why := a.reviewLineup(); why != "" {
+				end = errors.New(why)
+			}
 		}
 	}
-	return ctx.Err()
+	return a.finish(ctx, end)
+}
+
+// runStage runs one stage and fills in its outcome. It returns the members for the next, and an error if there is to be none.
+func (a *acceptRun) runStage(ctx context.Context, s part, stage *accept.Stage, members []cluster.Member) ([]cluster.Member, error) {
+	began := time.Now()
+	err := reports.Guard("the stage "+s.name, func() error {
+		left, err := s.run(ctx, members)
+		if left != nil {
+			members = left
+		}
+		return err
+	})
+	stage.Seconds = time.Since(began).Seconds()
+	skipped, isSkipped := errors.AsType[*skipError](err)
+	switch {
+	case err == nil, errors.As(err, new(*profileMismatchError)): // the checks themselves completed
+		stage.Ran = true
+	case isSkipped:
+		stage.Why, stage.NA = skipped.reason, skipped.notApplicable
+	default:
+		stage.Why = whyText(err)
+		fmt.Fprintf(a.Errs, "%s: %s\n", s.name, stage.Why)
+	}
+	if !endsAcceptance(err) {
+		err = nil
+	}
+	return a.remaining(members), err
+}
+
+// finish asks who has survived the last test, and records who missed one. end is why stages were skipped, if any were.
+func (a *acceptRun) finish(ctx context.Context, end error) error {
+	if end == nil {
+		if end = a.dropSilentAtEnd(ctx); end != nil {
+			a.input.Stages = append(a.input.Stages, accept.Stage{Name: "last answer of each node", Why: whyText(end)})
+		}
+	}
+	a.input.Findings, a.lost = append(a.input.Findings, a.lost...), nil
+	a.input.Untested = a.untested()
+	if isSetupError(end) {
+		a.input.SetupFault = end.Error()
+	}
+	if errors.As(end, new(*store.WriteError)) {
+		return end
+	}
+	if end != nil {
+		return ctx.Err()
+	}
+	return nil
+}
+
+func whyText(err error) string {
+	if errors.Is(err, context.Canceled) {
+		return "interrupted"
+	}
+	return err.Error()
+}
+
+// A setupError is a fault of the set-up that leaves nothing to test.
+type setupError struct{ reason string }
+
+func (e *setupError) Error() string { return e.reason }
+
+// isSetupError reports whether err is a setupError, or says that most workers refuse to launch, as for a forbidden variable.
+func isSetupError(err error) bool {
+	refused := errors.As(err, new(*commonError)) && errors.As(err, new(*launch.StartError)) && !launch.LostContact(err)
+	return refused || errors.As(err, new(*setupError)) || errors.As(err, new(*profileMismatchError))
+}
+
+// endsAcceptance reports whether later stages would only repeat an error. After any other, they still run.
+func endsAcceptance(err error) bool {
+	return isSetupError(err) || errors.Is(err, context.Canceled) || errors.Is(err, errNoContact) || errors.As(err, new(*store.WriteError))
+}
+
+// worstError returns the first of errs that ends the acceptance, or else the first.
+func worstError(errs []error) error {
+	if i := slices.IndexFunc(errs, endsAcceptance); i >= 0 {
+		return errs[i]
+	}
+	return cmp.Or(errs...)
 }
 
 const noDevicesReason = "no node has an RDMA device or a GPU"
@@ -209,71 +265,4 @@ func (a *acceptRun) checkMembership() []cluster.Member {
 func (a *acceptRun) record(r reports.Result) error {
 	a.input.Results = append(a.input.Results, r)
 	return a.file.write(r)
-}
-
-// AcceptResult is the result of an acceptance test whose reports were written to Dir.
-type AcceptResult struct {
-	*accept.Report
-	Dir     string
-	results []reports.Result
-}
-
-// AcceptFormats returns the output formats of an acceptance report.
-func AcceptFormats() reports.FormatList[*AcceptResult] {
-	return reports.FormatList[*AcceptResult]{
-		{Name: reports.TableFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.WriteTable(w) }},
-		{Name: reports.JSONFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeJSON(w) }},
-		{Name: reports.JUnitFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeJUnit(w) }},
-		{Name: reports.MarkdownFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.WriteMarkdown(w) }},
-		{Name: reports.HTMLFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeHTML(w) }},
-	}
-}
-
-func (a *AcceptResult) writeJSON(w io.Writer) error { return reports.WriteJSON(w, a.Report) }
-
-func (a *AcceptResult) writeJUnit(w io.Writer) error {
-	return reports.WriteFindings(w, reports.JUnitFormat, append(a.Verdicts(), a.Findings()...))
-}
-
-// writeHTML writes the same page that busbw report renders from the stored files.
-func (a *AcceptResult) writeHTML(w io.Writer) error {
-	var b bytes.Buffer
-	if err := a.writeJSON(&b); err != nil {
-		return err
-	}
-	around, err := reports.ReadAttachments(&b, "the report")
-	if err != nil {
-		return err
-	}
-	return reports.RenderWith(w, reports.HTMLFormat, a.results, around)
-}
-
-// writeStatuses writes a line "STATUS NAME" for each node, for scripts that drain or taint nodes.
-func (a *AcceptResult) writeStatuses(w io.Writer) error {
-	for _, s := range a.Statuses() {
-		if _, err := fmt.Fprintln(w, s.Status, s.Node); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// writeFiles writes all report files. It continues after an error and returns all errors.
-func (a *AcceptResult) writeFiles() (failed error) {
-	lines := func(names []string) func(io.Writer) error {
-		return atomicfile.Text(strings.Join(append(names, ""), "\n"))
-	}
-	for _, part := range []struct {
-		name  string
-		write func(io.Writer) error
-	}{
-		{"failing_nodes.txt", lines(a.Failing())}, {"passing_nodes.txt", lines(a.Passing())}, {"node_status.txt", a.writeStatuses},
-		{"report.json", a.writeJSON}, {"report.md", a.WriteMarkdown}, {"report.html", a.writeHTML}, {"junit.xml", a.writeJUnit},
-	} {
-		err := atomicfile.Replace(filepath.Join(a.Dir, part.name), func(w io.Writer) error {
-			return reports.Guard("writing "+part.name, func() error { return part.write(w) })
-		})
-		failed = errors.Join(failed, err)
-	}
-	return failed
 }

@@ -34,25 +34,40 @@ func (a *acceptRun) intraNodeStage(ctx context.Context, members []cluster.Member
 	if len(several) == 0 {
 		return nil, &skipError{"each node has only one rank, so there is no intra-node traffic", len(members) > 0}
 	}
+	a.credit(intraName, without(members, several))
 	var errs []error
-	for _, path := range []dataPath{nativeInHost, nativeInGPU, onNCCL} {
-		standard := a.hasStandardTests(several, path)
-		// Nodes with another number of ranks get a launch of their own.
-		for rest := a.able(several, path); len(rest) > 0; {
-			alike := a.withUsualRanks(rest)
-			rest = without(rest, alike)
-			tests := slices.DeleteFunc(a.limitTests(alike, path), func(c accept.Collective) bool { return c.Scope != reports.IntraScope })
-			if standard {
-				tests = slices.Insert(tests, 0, standardTest(collectives.AllReduce, 1))
-			}
-			if len(tests) == 0 {
-				continue
-			}
-			left, err := a.launchBlocks(ctx, alike, path, 1, func(ctx context.Context, b *blockRun) error { return b.measureAll(ctx, tests) })
-			members, errs = without(members, without(alike, left)), append(errs, err)
+	for _, path := range a.allowedPaths(nativeInHost, nativeInGPU, onNCCL) {
+		several = a.remaining(several)
+		errs = append(errs, a.measureIntra(ctx, a.able(several, path), path, a.hasStandardTests(several, path)))
+	}
+	return members, worstError(errs)
+}
+
+// measureIntra measures within each node on one path. Nodes with an unusual number of ranks get a launch of their own,
+// whose failure leaves only them untested.
+func (a *acceptRun) measureIntra(ctx context.Context, members []cluster.Member, path dataPath, standard bool) error {
+	for rest := members; len(rest) > 0; {
+		alike, usual := a.withUsualRanks(rest), len(rest) == len(members)
+		rest = without(rest, alike)
+		tests := slices.DeleteFunc(a.limitTests(alike, path), func(c accept.Collective) bool { return c.Scope != reports.IntraScope })
+		if standard {
+			tests = slices.Insert(tests, 0, standardTest(collectives.AllReduce, 1))
+		}
+		if len(tests) == 0 {
+			continue
+		}
+		left, err := a.launchBlocks(ctx, alike, path, 1, func(ctx context.Context, b *blockRun) error { return b.measureAll(ctx, tests) })
+		switch {
+		case err == nil:
+			a.creditPath(intraName, path, left)
+		case len(left) == 0: // they are gone
+		case usual || endsAcceptance(err):
+			return a.pathError(path, err)
+		default:
+			fmt.Fprintf(a.Errs, "%s: %v\n", intraName, err)
 		}
 	}
-	return members, cmp.Or(errs...)
+	return nil
 }
 
 // hasStandardTests reports whether a path is measured even if no limit needs it. Host memory is, unless all members
@@ -83,10 +98,7 @@ func (a *acceptRun) limitTests(members []cluster.Member, p dataPath) []accept.Co
 // notFailed returns the members that have not failed so far.
 func (a *acceptRun) notFailed(members []cluster.Member) []cluster.Member {
 	failed := a.failures.Failed(a.input)
-	for _, f := range a.lost {
-		failed[f.Node] = failed[f.Node] || f.Verdict == reports.Fail
-	}
-	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return failed[m.Host] })
+	return slices.DeleteFunc(a.remaining(members), func(m cluster.Member) bool { return failed[m.Host] })
 }
 
 // collectiveStage measures collectives between the nodes that have not failed. NCCL is first, because jobs use it
@@ -98,25 +110,25 @@ func (a *acceptRun) collectiveStage(ctx context.Context, members []cluster.Membe
 	}
 	alike := a.withUsualRanks(good)
 	for _, m := range without(good, alike) {
-		a.input.Findings = append(a.input.Findings, reports.Finding{ID: findingid.Collective, Verdict: reports.Warn, Node: m.Host,
+		a.input.Findings = append(a.input.Findings, reports.Finding{ID: findingid.Collective, Verdict: reports.Unknown, Node: m.Host,
 			Subject: "collectives between nodes", Got: "not measured: the node has " + textfmt.Count(a.ranksOf(m), "rank"),
 			Want: fmt.Sprintf("%d, as on the other nodes", a.ranksOf(alike[0])), Remedy: "check that its worker sees all GPUs, or give --ranks"})
 	}
 	var errs []error
-	for _, path := range []dataPath{onNCCL, nativeInGPU, nativeInHost} {
+	for _, path := range a.allowedPaths(onNCCL, nativeInGPU, nativeInHost) {
 		if able := a.able(alike, path); len(able) >= 2 && a.needsPath(alike, path) {
-			errs = append(errs, a.measurePath(ctx, able, path, a.hasStandardTests(alike, path)))
+			errs = append(errs, a.pathError(path, a.measurePath(ctx, able, path, a.hasStandardTests(alike, path))))
 			alike = a.notFailed(alike)
 		}
 	}
 	if len(errs) == 0 {
 		why := fmt.Sprintf("collectives need two like nodes that have not failed, found %d", len(alike))
 		if len(alike) >= 2 {
-			why = "--memory gpu: collectives need two nodes with GPUs"
+			why = "collectives need two nodes that can run " + a.requiredPath(alike[0]).String()
 		}
 		return nil, &skipError{why, len(a.members) < 2}
 	}
-	return nil, cmp.Or(errs...)
+	return nil, worstError(errs)
 }
 
 // needsPath reports whether anything between nodes is to be measured on a path.
@@ -151,7 +163,9 @@ func (a *acceptRun) measurePath(ctx context.Context, members []cluster.Member, p
 			return err
 		}
 		members = slices.DeleteFunc(slices.Clone(left), func(m cluster.Member) bool { return slices.Contains(culprits, m.Host) })
-		again = len(culprits) > 0
+		if again = len(culprits) > 0; !again {
+			a.creditPath(collectivesName, path, members)
+		}
 	}
 	return nil
 }
@@ -184,11 +198,7 @@ func (a *acceptRun) launchBlocks(
 	if err != nil {
 		return members, err
 	}
-	lost := len(a.lost)
-	left, err := a.launchDroppingFailed(ctx, members, req, func(ctx context.Context, s *bench.Bench) error {
-		if len(s.Nodes) < minNodes {
-			return errors.New("only one node is left")
-		}
+	return a.launchDroppingFailed(ctx, members, minNodes, req, func(ctx context.Context, s *bench.Bench) error {
 		b := &blockRun{acceptRun: a, bench: s, path: path, req: req, status: newStatus(a.Errs, "collectives "+path.String())}
 		defer b.status.Clear()
 		for _, n := range s.Nodes {
@@ -197,13 +207,6 @@ func (a *acceptRun) launchBlocks(
 		b.order = a.newNodeOrder(b.hosts)
 		return do(ctx, b)
 	})
-	if path != onNCCL {
-		return left, err
-	}
-	if err = a.blameNCCL(lost, err); err != nil {
-		return members, err
-	}
-	return left, nil
 }
 
 var errBudgetUsed = errors.New("the time budget ran out before all collectives were measured (--budget)")

@@ -184,7 +184,11 @@ func TestAcceptWithoutLibraries(t *testing.T) {
 			sim, o := gpuAcceptance(t, 6, 2, twoNodeLimits)
 			sim.GPUs = &c.gpus
 			got := mustAccept(t, sim, o)
-			expectVerdict(t, got, reports.Pass, "")
+			if c.onNCCL == 0 { // no limit was judged
+				expectVerdict(t, got, reports.Warn, "")
+			} else {
+				expectVerdict(t, got, reports.Pass, "")
+			}
 			unknown, onNCCL := 0, 0
 			for _, f := range got.Findings() {
 				if f.ID == findingid.NCCL && f.Verdict == reports.Unknown && f.Node != "" && f.Remedy != "" {
@@ -215,7 +219,7 @@ func TestAcceptWithoutLibraries(t *testing.T) {
 			if got := mustAccept(t, sim, o); len(broken) == 1 {
 				expectVerdict(t, got, reports.Fail, "gpu004")
 			} else {
-				expectVerdict(t, got, reports.Unknown, "")
+				expectVerdict(t, got, reports.Unknown, "gpu000 gpu001 gpu002 gpu003 gpu004 gpu005")
 			}
 		})
 	}

@@ -31,7 +31,7 @@ func h100s(t *testing.T, nodes int) (*simcluster.Cluster, AcceptOptions) {
 		}
 		return 370
 	}
-	o.Nodes, o.ClusterFlags = nodes, "--join 10.0.0.1 --secret-file key"
+	o.Nodes, o.Invocation.JoinFlags = nodes, "--join 10.0.0.1 --secret-file key"
 	return sim, o
 }
 

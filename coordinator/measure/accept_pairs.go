@@ -3,7 +3,6 @@ package measure
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -33,27 +32,25 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 	path := a.pairPath(members)
 	able := a.able(members, path)
 	if len(able) < 2 {
-		return nil, &skipError{fmt.Sprintf("--memory gpu: pair tests need two nodes with GPUs, found %d", len(able)), false}
+		return nil, &skipError{fmt.Sprintf("pair tests need two nodes that can run %s, found %d", path, len(able)), false}
 	}
 	others := without(members, able)
-	p, lost := a.newPairRun(path, a.file), len(a.lost)
+	p := a.newPairRun(path, a.file)
 	p.limits = a.pairLimits
 	left, err := p.measure(ctx, able)
 	a.input.Table, a.input.Pairs = p.table, p.report
 	a.input.Results = append(a.input.Results, p.pairResults...)
-	if path == onNCCL {
-		err = a.blameNCCL(lost, err)
-		if err != nil && ctx.Err() == nil && !errors.Is(err, bench.ErrBudget) {
-			a.input.SetupFault = "NCCL does not work between the nodes, and they have no RC queue pairs"
-		}
+	if path == onNCCL && isRunnerError(err) {
+		a.input.SetupFault = "NCCL does not work between the nodes, and they have no RC queue pairs"
 	}
 	if err != nil {
-		return without(members, without(able, left)), err
+		return nil, a.pathError(path, err)
 	}
-	if len(others) > 0 {
-		others, err = a.pairsInHost(ctx, others, a.notFailed(left), path != onNCCL)
+	a.credit(pairsName, left)
+	if others = a.remaining(others); len(others) > 0 && a.opts.Engine != reports.NCCLEngine {
+		err = a.pairsInHost(ctx, others, a.notFailed(left), path != onNCCL)
 	}
-	return without(members, without(members, slices.Concat(left, others))), err
+	return nil, a.pathError(nativeInHost, err)
 }
 
 // pairPath returns the path of the main pair test. Without RC queue pairs, as on EFA and Slingshot, only NCCL reaches
@@ -61,6 +58,8 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 func (a *acceptRun) pairPath(members []cluster.Member) dataPath {
 	queuePairs := slices.ContainsFunc(members, func(m cluster.Member) bool { return a.abilities[m.ID].QueuePairs })
 	switch {
+	case !queuePairs && a.opts.Engine == reports.NCCLEngine: // over TCP, pair tests are collectives of busbw
+		return onNCCL
 	case a.opts.Memory != bench.MemoryGPU && a.opts.Profile.PairsInHostMemory():
 		return nativeInHost
 	case !queuePairs && len(a.able(members, onNCCL)) >= 2:
@@ -74,6 +73,7 @@ func (a *acceptRun) pairPath(members []cluster.Member) dataPath {
 func (a *acceptRun) newPairRun(path dataPath, file *resultFile) *pairRun {
 	p := &pairRun{launcher: a.launcher, opts: a.opts.PairTests, req: a.req, file: file, deadline: a.deadline}
 	p.limits = func(_, _ string) pairs.Limits { return pairs.Limits{} }
+	p.opts.Engine = reports.NativeEngine
 	switch path {
 	case nativeInHost:
 		p.opts.Memory = reports.MemoryHost
@@ -87,9 +87,9 @@ func (a *acceptRun) pairLimits(link, memory string) pairs.Limits {
 	return a.opts.Limits(a.opts.Profile, link, memory)
 }
 
-// pairsInHost tests members in host memory, with a few partners, and returns those that took part. The limits apply
-// only if the main test used the same link.
-func (a *acceptRun) pairsInHost(ctx context.Context, members, partners []cluster.Member, sameLink bool) ([]cluster.Member, error) {
+// pairsInHost tests members in host memory, with a few partners. The limits apply only if
+// the main test used the same link.
+func (a *acceptRun) pairsInHost(ctx context.Context, members, partners []cluster.Member, sameLink bool) error {
 	all := slices.Concat(members, partners[:min(len(partners), hostPartners)])
 	found, left, err := a.extraPairs(ctx, all, nativeInHost, "pairs-host.jsonl.zst", func(p *pairRun) {
 		if sameLink {
@@ -102,7 +102,10 @@ func (a *acceptRun) pairsInHost(ctx context.Context, members, partners []cluster
 			a.input.Findings = append(a.input.Findings, f)
 		}
 	}
-	return without(left, partners), err
+	if err == nil {
+		a.credit(pairsName, left)
+	}
+	return err
 }
 
 // pairsOnNCCL tests the pairs of members on NCCL, unless the pair stage did. They are compared with the others of
@@ -111,7 +114,6 @@ func (a *acceptRun) pairsOnNCCL(ctx context.Context, members []cluster.Member) e
 	if a.pairPath(members) == onNCCL || a.newNodeOrder(hostNames(members)).hasSeveralDomains() {
 		return nil
 	}
-	lost := len(a.lost)
 	found, _, err := a.extraPairs(ctx, members, onNCCL, "pairs-nccl.jsonl.zst", func(p *pairRun) {
 		p.opts.Rounds = min(ncclPairRounds, cmp.Or(p.opts.Rounds, ncclPairRounds))
 	})
@@ -122,7 +124,7 @@ func (a *acceptRun) pairsOnNCCL(ctx context.Context, members []cluster.Member) e
 		}
 		a.input.Findings = append(a.input.Findings, f)
 	}
-	return a.blameNCCL(lost, err)
+	return err
 }
 
 // extraPairs runs a further pair test and returns its findings and the members that took part. It has its own file,

@@ -55,7 +55,7 @@ func (a *acceptRun) survey(ctx context.Context, members []cluster.Member) ([]clu
 	if err != nil {
 		return members, err
 	}
-	members, err = a.retryDroppingFailed(ctx, members, func(members []cluster.Member, nodes []launch.Node) (err error) {
+	members, err = a.retryDroppingFailed(ctx, members, 1, req, func(members []cluster.Member, nodes []launch.Node) (err error) {
 		session, b, err := a.start(ctx, members, nodes, req)
 		if err != nil {
 			return err
@@ -79,6 +79,10 @@ func (a *acceptRun) survey(ctx context.Context, members []cluster.Member) ([]clu
 	}
 	a.ncclVersion = mostFrequent(versions)
 	a.reportObstacles(members)
+	if a.opts.Engine == reports.NCCLEngine && len(a.able(members, onNCCL)) == 0 {
+		why, _ := a.obstacle(members[0], onNCCL)
+		return members, &setupError{"--engine nccl: no node can use NCCL: " + why}
+	}
 	return members, nil
 }
 
@@ -102,7 +106,7 @@ func (a *acceptRun) obstacle(m cluster.Member, p dataPath) (why, remedy string) 
 	switch {
 	case p == nativeInHost:
 	case !surveyed:
-		return "its GPUs were not looked for", "omit --memory host"
+		return "its GPUs were not looked for", ""
 	case can.NoGPUs != "":
 		return can.NoGPUs, "give the worker libcuda.so.1 and the GPUs: install the driver; in a container use the NVIDIA runtime; " +
 			"under Slurm request the GPUs"
@@ -156,6 +160,14 @@ func (a *acceptRun) reportObstacles(members []cluster.Member) {
 	}
 }
 
+// warnOfCoverage says at once, not only after minutes, if limits of the profile will not be judged for lack of NCCL.
+func (a *acceptRun) warnOfCoverage(members []cluster.Member) {
+	if n := a.opts.Profile.LimitsOnNCCL(); n > 0 && len(a.able(members, onNCCL)) == 0 {
+		fmt.Fprintf(a.Errs, "busbw: warning: without NCCL, %d of the profile's %s will not be judged\n",
+			n, textfmt.Count(len(a.opts.Profile.Limits), "limit"))
+	}
+}
+
 // withUsualRanks returns the members that have the most frequent number of ranks, as blocks require.
 func (a *acceptRun) withUsualRanks(members []cluster.Member) []cluster.Member {
 	var counts []int
@@ -168,26 +180,22 @@ func (a *acceptRun) withUsualRanks(members []cluster.Member) []cluster.Member {
 
 // without returns the members that are not in some.
 func without(members, some []cluster.Member) []cluster.Member {
-	ids := map[string]bool{}
+	ids := make(map[string]bool, len(some))
 	for _, m := range some {
 		ids[m.ID] = true
 	}
 	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return ids[m.ID] })
 }
 
-// blameNCCL revises the findings about the nodes that NCCL's launches dropped, a.lost[from:]. If NCCL failed without
-// them too, its set-up is at fault and they are cleared.
-func (a *acceptRun) blameNCCL(from int, err error) error {
-	if err == nil {
-		for i := from; i < len(a.lost); i++ {
-			a.lost[i].Got = "NCCL failed with this node, and worked without it"
-			a.lost[i].Remedy = "compare its NCCL settings and plugins with the others; reproduce with busbw run --engine nccl"
-		}
+// pathError returns the error of a test on a path, and records if busbw's own code may be its cause.
+func (a *acceptRun) pathError(path dataPath, err error) error {
+	switch {
+	case err == nil:
 		return nil
+	case path == onNCCL:
+		return fmt.Errorf("on NCCL: %w", err)
+	case isRunnerError(err):
+		a.input.OwnError = cmp.Or(a.input.OwnError, err.Error())
 	}
-	if len(a.lost) > from && len(a.lost[from].Evidence) > 0 {
-		err = fmt.Errorf("%s; without that node: %w", a.lost[from].Evidence[0].Value, err)
-	}
-	a.lost = a.lost[:from]
-	return fmt.Errorf("on NCCL: %w", err)
+	return err
 }

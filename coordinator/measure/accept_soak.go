@@ -3,7 +3,6 @@ package measure
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -24,8 +23,17 @@ import (
 // that appears only when the hardware is hot shows as a slowdown or ends the launch.
 func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]cluster.Member, error) {
 	good := a.notFailed(members)
-	if withGPUs := a.able(good, nativeInGPU); len(withGPUs) > 0 {
-		good = withGPUs // one node without would put all buffers into host memory
+	req, path := new(*a.req), nativeInHost
+	req.Memory = cmp.Or(a.opts.Memory, bench.MemoryAuto) // with one GPU per rank, this exercises NVLink too
+	switch withGPUs := a.able(good, nativeInGPU); {
+	case a.opts.Engine == reports.NCCLEngine:
+		var err error
+		if req, err = a.request(onNCCL); err != nil {
+			return nil, err
+		}
+		good, path = a.able(good, onNCCL), onNCCL
+	case len(withGPUs) > 0:
+		good, path = withGPUs, nativeInGPU // one node without would put all buffers into host memory
 	}
 	good = a.withUsualRanks(good)
 	if len(good) == 0 {
@@ -35,10 +43,8 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 	if err != nil {
 		return nil, err
 	}
-	req := *a.req
-	req.Memory = cmp.Or(a.opts.Memory, bench.MemoryAuto) // with one GPU per rank, this exercises NVLink too
 	w, burn := newDriftMonitor(a.Errs), newSoakBurn()
-	_, err = a.launchDroppingFailed(ctx, good, &req, func(ctx context.Context, s *bench.Bench) error {
+	left, err := a.launchDroppingFailed(ctx, good, min(2, len(good)), req, func(ctx context.Context, s *bench.Bench) error {
 		if err := burn.check(ctx, s); err != nil {
 			return err
 		}
@@ -51,7 +57,7 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 		}
 		order := pairs.Rounds(len(s.Nodes), 0)
 		for time.Since(burn.began) < a.opts.Soak {
-			if err := a.soakRound(ctx, s, &req, w, taking, order, file); err != nil {
+			if err := a.soakRound(ctx, s, req, w, taking, order, file); err != nil {
 				return err
 			}
 			w.reportChanges()
@@ -61,10 +67,13 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 		}
 		return nil
 	})
+	if err == nil {
+		a.credit(soakName, left)
+	}
 	r := w.log.Judge()
 	a.input.Findings = append(a.input.Findings, soakFindings(r)...)
 	a.input.Findings = append(a.input.Findings, burn.findings(a.input.Topologies)...)
-	return nil, errors.Join(err, file.Close())
+	return nil, cmp.Or(a.pathError(path, err), file.Close())
 }
 
 // membersOf returns the members that are among a launch's nodes.
@@ -104,7 +113,7 @@ func (a *acceptRun) soakRound(
 			return err
 		}
 	}
-	if len(s.Nodes) > 1 {
+	if len(s.Nodes) > 1 && a.opts.Engine != reports.NCCLEngine { // on NCCL, each round would create communicators
 		if err := measurePairs(ctx, s, req, order[n%len(order)], a.opts.Bytes, keep); err != nil {
 			return err
 		}

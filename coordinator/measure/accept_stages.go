@@ -8,11 +8,13 @@ import (
 	"slices"
 	"sync"
 
+	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/textfmt"
 )
 
 // checkStage runs the node checks and compares each node's devices with the profile. It returns a
@@ -23,28 +25,23 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 	if wanted != nil && wanted.NICs != nil {
 		gbps = wanted.NICs.Gbps
 	}
-	var unchecked sync.Map // keyed by host
-	found, err := a.CheckNodes(ctx, members, a.opts.Watch, gbps, func(node string, err error) {
-		if err != nil {
-			unchecked.Store(node, true)
-			fmt.Fprintf(a.Errs, "%s: %v\n", node, err)
-		}
-	})
+	answers, err := a.inspectUntilSteady(ctx, members, gbps)
 	if err != nil {
 		return nil, err
 	}
-	fits := 0
+	fits, found := 0, answers.findings
 	var hardware []reports.Finding
-	var left []cluster.Member
-	topologies, errs := fetchTopologies(ctx, a.Cluster, members)
 	for i, m := range members {
-		t := topologies[i]
-		if _, no := unchecked.Load(m.Host); no && errs[i] != nil {
-			a.unreachable++ // every launch that included it would fail
-		} else {
-			left = append(left, m)
+		t := answers.topologies[i]
+		switch unchecked, noTopology := answers.unchecked[m.Host], answers.errs[i] != nil; {
+		case unchecked && noTopology:
+			a.unreachable++
+			a.dropped = append(a.dropped, m) // every launch that included it would fail; the checks have a finding
+		case !unchecked && !noTopology:
+			a.credit(checksName, members[i:i+1])
 		}
-		if err := errs[i]; err != nil {
+		a.hasNVIDIA[m.ID] = slices.ContainsFunc(t.GPUs, func(g reports.GPU) bool { return g.Vendor == reports.NVIDIA })
+		if err := answers.errs[i]; err != nil {
 			hardware = append(hardware, unknownHardware(m, err))
 			continue
 		}
@@ -60,13 +57,66 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 	}
 	if wanted == nil || fits > 0 && !allDifferAlike(hardware, len(a.input.Topologies)) {
 		a.input.Findings = slices.Concat(a.input.Findings, found, hardware)
-		return left, nil
+		return nil, nil
 	}
 	if gbps > 0 { // the ports were judged against the rate of the wrong profile
 		found, err = a.CheckNodes(ctx, members, a.opts.Watch, 0, nil)
 	}
 	a.input.Findings = append(a.input.Findings, found...)
 	return nil, cmp.Or(err, a.rejectProfile(hardware))
+}
+
+// An inspection holds what the members have said about themselves.
+type inspection struct {
+	findings   []reports.Finding
+	unchecked  map[string]bool // by host
+	topologies []reports.Topology
+	errs       []error          // of the topologies
+	silent     []cluster.Member // those that gave no checks or no topology
+}
+
+// inspect runs the checks on all members, and fetches their topologies.
+func (a *acceptRun) inspect(ctx context.Context, members []cluster.Member, gbps float64) (in inspection, err error) {
+	var mu sync.Mutex
+	in.unchecked = map[string]bool{}
+	in.findings, err = a.CheckNodes(ctx, members, a.opts.Watch, gbps, func(node string, err error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if err != nil && ctx.Err() == nil {
+			in.unchecked[node] = true
+			fmt.Fprintf(a.Errs, "%s: %v\n", node, err)
+		}
+	})
+	if err != nil {
+		return in, err
+	}
+	in.topologies, in.errs = fetchTopologies(ctx, a.Cluster, members)
+	for i, m := range members {
+		if in.unchecked[m.Host] || in.errs[i] != nil {
+			in.silent = append(in.silent, m)
+		}
+	}
+	return in, ctx.Err()
+}
+
+// inspectUntilSteady repeats an inspection that workers missed which are alive, as after a stall of the coordinator.
+// Workers that miss two in a row, while others answer, are the cause themselves.
+func (a *acceptRun) inspectUntilSteady(ctx context.Context, members []cluster.Member, gbps float64) (inspection, error) {
+	var before []cluster.Member
+	for repeats := 0; ; repeats++ {
+		in, err := a.inspect(ctx, members, gbps)
+		if err != nil || len(in.silent) == 0 {
+			return in, err
+		}
+		gone, err := a.findSilent(ctx)
+		missed := without(in.silent, gone)
+		missedAgain := len(without(missed, before)) == 0 && len(in.silent) < len(members)
+		if err != nil || missedAgain || repeats == maxRepeats {
+			return in, err
+		}
+		fmt.Fprintf(a.Errs, "%s: repeated, because the workers of %s answer again\n", checksName, textfmt.Some(hostNames(missed)))
+		before = missed
+	}
 }
 
 // allDifferAlike reports whether several nodes all miss the profile in the same way, as with another type of NIC.
@@ -119,11 +169,18 @@ type profileMismatchError struct{ skipError }
 // points at the device.
 func (a *acceptRun) deviceStage(ctx context.Context, members []cluster.Member) ([]cluster.Member, error) {
 	members, surveyErr := a.survey(ctx, members)
+	if endsAcceptance(surveyErr) {
+		return nil, surveyErr
+	}
+	a.warnOfCoverage(members)
 	d := deviceRun{bytes: int(a.opts.Bytes), time: a.opts.Time, profile: a.opts.Profile}
-	left, err := a.launchDroppingFailed(ctx, members, a.req,
+	left, err := a.launchDroppingFailed(ctx, members, 1, a.req,
 		func(ctx context.Context, s *bench.Bench) error { return d.measure(ctx, s, a.record) })
 	a.input.NoDevices = d.untested
-	err = cmp.Or(err, surveyErr)
+	if err == nil {
+		a.credit(accept.DeviceStage, left)
+	}
+	err = cmp.Or(a.pathError(nativeInHost, err), surveyErr)
 	switch {
 	case err != nil || d.results > 0:
 	case a.haveNoDevices():

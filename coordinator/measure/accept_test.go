@@ -154,7 +154,7 @@ func TestAccept(t *testing.T) {
 			change: func(c *simcluster.Cluster, _ *AcceptOptions) {
 				c.Fail = failNth(launch.KindDevices, 1, func(simcluster.Command) error { return errInjected })
 			},
-			stages: "r-rrr", verdict: reports.Unknown, last: 6,
+			stages: "r-rrr", verdict: reports.Unknown, failing: all, last: 6,
 		},
 		{
 			name:   "budget ends during the device tests",
@@ -166,14 +166,14 @@ func TestAccept(t *testing.T) {
 			change: func(_ *simcluster.Cluster, o *AcceptOptions) {
 				o.Profile = &accept.Profile{Name: "hgx", GPUs: &accept.GPUs{Count: 8, Product: "H100"}}
 			},
-			stages: "r----", verdict: reports.Fail,
+			stages: "r----", verdict: reports.Fail, failing: all,
 		},
 		{
 			name: "profile of other NICs",
 			change: func(_ *simcluster.Cluster, o *AcceptOptions) {
 				o.Profile = &accept.Profile{Name: "hgx", NICs: &accept.NICs{Count: 8, Gbps: 800}}
 			},
-			stages: "r----", verdict: reports.Fail,
+			stages: "r----", verdict: reports.Fail, failing: all,
 		},
 		{
 			name:   "soak",
@@ -280,7 +280,7 @@ func TestRateOfAWrongProfileFailsNoPort(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got.SetupFault == "" || len(got.Failing())+len(got.Passing()) > 0 {
+		if got.SetupFault == "" || len(got.Quarantined())+len(got.Passing()) > 0 {
 			t.Errorf("set-up fault %q, failing %q, passing %q", got.SetupFault, got.Failing(), got.Passing())
 		}
 	})

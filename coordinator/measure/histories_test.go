@@ -3,6 +3,7 @@ package measure
 import (
 	"flag"
 	"fmt"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -24,6 +25,7 @@ func forEachHistory(t *testing.T, length func(simcluster.History) time.Duration,
 	default:
 		count = 200
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and collecting it took a quarter of the time
 	name := t.Name()
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		simulate(t, fmt.Sprint(seed), func(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/reports"
-	"busbw/reports/findingid"
 )
 
 // launcher runs launches on a cluster, one at a time.
@@ -24,54 +22,10 @@ type launcher struct {
 	nextLaunch int               // number of the next launch
 	known      bench.Calibration // measured by the last launch
 	knownFor   []cluster.Member  // the members that known applies to
-	lost       []reports.Finding
-	yields     bool     // launches yield to any other command
-	header     []string // header lines of the last launch
-}
-
-// maxLostNodes is the number of failed nodes that a launcher drops before it gives up.
-const maxLostNodes = 8
-
-// launchDroppingFailed runs do on a launch over members. If a node makes the launch fail, it retries without that
-// node. It returns the members of the last attempt.
-func (l *launcher) launchDroppingFailed(
-	ctx context.Context, members []cluster.Member, req *bench.Request, do func(ctx context.Context, s *bench.Bench) error,
-) ([]cluster.Member, error) {
-	return l.retryDroppingFailed(ctx, members, func(members []cluster.Member, nodes []launch.Node) error {
-		return l.launchOnce(ctx, members, nodes, req, do)
-	})
-}
-
-// retryDroppingFailed calls attempt until no single node makes it fail, and returns the members of the last call.
-func (l *launcher) retryDroppingFailed(
-	ctx context.Context, members []cluster.Member, attempt func([]cluster.Member, []launch.Node) error,
-) ([]cluster.Member, error) {
-	for {
-		if len(members) == 0 {
-			return nil, errors.New("no node is left to measure")
-		}
-		nodes, err := launch.Nodes(members, l.Ranks)
-		if err != nil {
-			return members, err
-		}
-		err = attempt(members, nodes)
-		var fail *launch.Failure
-		if !errors.As(err, &fail) || ctx.Err() != nil || len(l.lost) == maxLostNodes {
-			return members, err
-		}
-		culprit, known := launch.FailedNode(fail)
-		if !known {
-			return members, err
-		}
-		fmt.Fprintf(l.Errs, "%v; continuing without node %s\n", err, nodes[culprit].Host)
-		l.lost = append(l.lost, reports.Finding{
-			ID: findingid.Launch, Verdict: reports.Fail, Node: nodes[culprit].Host, Subject: "ranks of this node",
-			Got:  "the node made a launch fail",
-			Want: "no launch failure", Evidence: []reports.Evidence{{From: "launch", Value: fail.Error()}},
-			Remedy: "check that node's worker and its link; the other nodes were measured without it",
-		})
-		members = slices.Delete(slices.Clone(members), culprit, culprit+1)
-	}
+	dropped    []cluster.Member  // left out of all later launches
+	lost       []reports.Finding // about the dropped members
+	yields     bool              // launches yield to any other command
+	header     []string          // header lines of the last launch
 }
 
 // launchOnce starts a launch, prepares its nodes for req and runs do on it.

@@ -141,7 +141,13 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 			limits:  func(link, memory string) pairs.Limits { return o.Limits(o.Profile, link, memory) },
 			devices: &deviceRun{bytes: int(o.Bytes), time: o.Time, profile: o.Profile},
 		}
-		_, err = p.measure(ctx, members)
+		l.members = members
+		if _, err = p.measure(ctx, members); err == nil {
+			err = l.dropSilentAtEnd(ctx)
+		}
+		if isRunnerError(err) && o.Engine != reports.NCCLEngine {
+			err = fmt.Errorf("%w; busbw itself may be the cause: run busbw selftest on a node, or use --engine nccl", err)
+		}
 		out = PairResult{p.table, p.report, append(p.deviceResults, p.pairResults...), p.lost, file.StoredFile}
 		return err
 	})
@@ -171,16 +177,22 @@ func (p *pairRun) measure(ctx context.Context, members []cluster.Member) ([]clus
 		return members, UsageError{err}
 	}
 	p.req = req
-	return p.launchDroppingFailed(ctx, members, p.req, p.runLaunch)
+	began := time.Now()
+	members, err = p.launchDroppingFailed(ctx, members, 2, p.req, p.runLaunch)
+	if err != nil || p.report == nil || time.Until(p.deadline) < time.Since(began) {
+		return members, err
+	}
+	if node := p.report.SlowedMidway(p.table); node != "" {
+		fmt.Fprintf(p.Errs, "pairs: %s slowed down during the tests, so they are repeated\n", node)
+		return p.launchDroppingFailed(ctx, members, 2, p.req, p.runLaunch)
+	}
+	return members, nil
 }
 
 // runLaunch runs the device tests if requested, then all rounds, then the suspects again. Whatever was measured is
 // judged, even if the launch fails.
 func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 	nodes := b.Nodes
-	if len(nodes) < 2 {
-		return fmt.Errorf("pair tests need two nodes, but only %d can be measured", len(nodes))
-	}
 	var hosts []string
 	for _, n := range nodes {
 		hosts = append(hosts, n.Host)

@@ -122,8 +122,8 @@ func TestPairsEndEarly(t *testing.T) {
 		sim := newCluster(t, 16, 1)
 		sim.Fail = func(c simcluster.Command) error { return &launch.Failure{Nodes: c.Spec.Nodes, Suspect: -1} }
 		out, err := Pairs(t.Context(), setupOn(sim, t.Output()), newPairOptions(t))
-		if err == nil || len(out.Lost) != maxLostNodes || out.Report != nil {
-			t.Errorf("%v after %d lost nodes, want an error after %d", err, len(out.Lost), maxLostNodes)
+		if err == nil || len(out.Lost) > 0 || out.Report != nil || sim.Commands[simcluster.KindStart] != maxSuspects+1 {
+			t.Errorf("%v after %d launches, lost %v; want an error and no node blamed", err, sim.Commands[simcluster.KindStart], out.Lost)
 		}
 	})
 

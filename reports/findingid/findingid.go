@@ -171,6 +171,7 @@ const (
 	Soak             = "soak"
 	GPUCompute       = "gpu-compute"
 	GPUCorruption    = "gpu-corruption"
+	RequiredTest     = "required-test"
 	Acceptance       = "acceptance"
 )
 
@@ -327,6 +328,7 @@ func All() []Entry {
 		{Soak, Node, Measured, "bandwidth and errors under sustained load"},
 		{GPUCompute, Node, Measured, "compute rate of each GPU in the soak, against the GPUs of its model"},
 		{GPUCorruption, Node, Reported, "wrong results of each GPU in the soak (silent data corruption)"},
+		{RequiredTest, Setup, Reported, "a test that a node needs to pass did not run on it"},
 		{Acceptance, Busbw, Reported, "the verdict on a node or on all nodes, in JUnit output"},
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"busbw/reports/conclusion"
+	"busbw/reports/findingid"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
@@ -181,15 +182,19 @@ func junitFindings(fs []record.Finding) junitSuites {
 		if f.Remedy != "" {
 			text += "fix: " + textfmt.Printable(f.Remedy) + "\n"
 		}
-		switch f.Verdict {
-		case record.Fail:
+		switch {
+		case f.Verdict == record.Fail:
 			c.Failure = &junitMsg{Message: textfmt.Printable(f.Got), Text: text}
 			s.Failures++
 			all.Failures++
-		case record.Unknown, record.NA:
+		case f.Verdict == record.Unknown && f.ID == findingid.Acceptance: // what is not verified is not accepted
+			c.Error = &junitMsg{Message: textfmt.Printable(f.Got), Text: text}
+			s.Errors++
+			all.Errors++
+		case f.Verdict == record.Unknown, f.Verdict == record.NA:
 			c.Skipped = &junitMsg{Message: string(f.Verdict) + ": " + textfmt.Printable(f.Got)}
 			s.Skipped++
-		case record.Warn:
+		case f.Verdict == record.Warn:
 			c.Out = "warning\n" + text
 		}
 		s.Cases = append(s.Cases, c)

@@ -233,11 +233,16 @@ func (w *Writer) commit(sync bool) error {
 	return nil
 }
 
+// A WriteError means that a results file takes no more records, as on a full disk. It is no fault of what is measured.
+type WriteError struct{ error }
+
+func (e *WriteError) Unwrap() error { return e.error }
+
 func (w *Writer) writeError(err error) error {
 	if w.records == 0 || errors.Is(err, errUnlinked) {
-		return fmt.Errorf("results file %s: cannot write: %w", w.name, withoutPath(err))
+		return &WriteError{fmt.Errorf("results file %s: cannot write: %w", w.name, withoutPath(err))}
 	}
-	return fmt.Errorf("results file %s: cannot write; the earlier records are intact: %w", w.name, withoutPath(err))
+	return &WriteError{fmt.Errorf("results file %s: cannot write; the earlier records are intact: %w", w.name, withoutPath(err))}
 }
 
 // Close finishes the file, commits it to disk and unlocks it. It does not repeat the error of a write.

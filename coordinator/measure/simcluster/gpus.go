@@ -39,6 +39,16 @@ func (s *session) openGPUs(i int) (g launch.GPUs) {
 	return g
 }
 
+// burn returns the compute load of the launch's node i, at the FP32 rate of an H100.
+func (s *session) burn(i int) launch.GPUBurnReply {
+	gpus := s.openGPUs(i)
+	reply := launch.GPUBurnReply{None: gpus.None}
+	for _, name := range gpus.Own {
+		reply.Loads = append(reply.Loads, launch.GPULoad{Device: name, Kind: "H100", GFLOPS: 60_000, Threads: 1 << 18})
+	}
+	return reply
+}
+
 // missingNCCL returns why the launch's node i cannot use NCCL, or "".
 func (s *session) missingNCCL(i int) string {
 	if g := s.cluster.GPUs; g == nil || slices.Contains(g.NoCUDA, s.nodes[i]) || slices.Contains(g.NoNCCL, s.nodes[i]) {

@@ -304,6 +304,8 @@ func (s *session) answer(kind string, request any, i int) (reply any, took time.
 			return launch.CaseReply{Digest: "x", Link: reports.LinkNCCL}, caseTime
 		}
 		return launch.CaseReply{Digest: "x", Link: reports.LinkVerbs, Join: s.current.Reopen}, caseTime
+	case launch.KindGPUBurn:
+		return s.burn(i), 0
 	case launch.KindJoin:
 		return launch.JoinReply{QPs: 1, MTU: 4096}, joinTime
 	case launch.KindCheck:
@@ -323,7 +325,7 @@ func (s *session) open(i int) launch.OpenReply {
 	}
 	reply := launch.OpenReply{
 		Addr: fmt.Sprintf("10.0.%d.%d:1", i/250, i%250+1), Machine: fmt.Sprint("m", i), CPUs: 128,
-		RDMA: launch.RDMA{Here: true, Rails: rails}, GPUs: s.openGPUs(i),
+		RDMA: launch.RDMA{Here: true, Rails: rails}, GPUs: s.openGPUs(i), SupportsGPUBurn: s.cluster.history != nil,
 	}
 	if g := s.cluster.GPUs; g != nil && g.NoQueuePairs {
 		reply.RDMA = launch.RDMA{Here: true, None: "no port has RC queue pairs"}

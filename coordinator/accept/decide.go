@@ -1,0 +1,189 @@
+package accept
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"busbw/collectives"
+	"busbw/coordinator/pairs"
+	"busbw/reports"
+	"busbw/reports/findingid"
+	"busbw/reports/textfmt"
+)
+
+// Untested is a required test that did not run on a node.
+type Untested struct{ Test, Why, Remedy string }
+
+// Coverage counts the limits of a profile. A report has it only if one that applies was not judged.
+type Coverage struct {
+	Judged int `json:"judged"`
+	Limits int `json:"limits"`
+}
+
+func (c Coverage) String() string {
+	return fmt.Sprintf("%d of %s judged", c.Judged, textfmt.Count(c.Limits, "limit"))
+}
+
+// OK reports whether the acceptance succeeded, which is exit status 0. Every node has then passed.
+func (r *Report) OK() bool { return isPassing(r.Verdict) }
+
+func isPassing(v reports.Verdict) bool { return v == reports.Pass || v == reports.Warn }
+
+// decide is the one place that says who passes. It sets the status of each node and the verdict of the set, from which
+// all outputs follow. A node that has not failed, but may not go into service, becomes unknown: so its verdict is pass
+// or warn exactly if its status is Passed.
+func (in *Input) decide(r *Report) {
+	c, ofAll := r.takeCensus(), r.untestedOnAll()
+	for i := range r.Nodes {
+		n := &r.Nodes[i]
+		if u := cmp.Or(ofAll, in.untested(n.Node, r.fit[n.Node])); isPassing(n.Verdict) && u != (Untested{}) {
+			n.Verdict = reports.Unknown
+			n.Findings = append(n.Findings, reports.Finding{ID: findingid.RequiredTest, Verdict: reports.Unknown, Node: n.Node,
+				Subject: u.Test, Got: u.Why, Want: "a result of every required test", Remedy: u.Remedy})
+		}
+		switch {
+		case isPassing(n.Verdict):
+			n.Status = Passed
+		case c.ownFault(n) != nil:
+			n.Status = Failed
+		default:
+			n.Status = Unverified
+		}
+	}
+	r.Coverage = in.coverage(r)
+	r.Verdict = r.overallVerdict()
+	r.Gaps = r.gaps()
+}
+
+// untestedOnAll returns what keeps every node from passing, if anything does.
+func (r *Report) untestedOnAll() Untested {
+	if i := slices.IndexFunc(r.Stages, Stage.isIncomplete); i >= 0 {
+		return Untested{Test: r.Stages[i].Name, Why: "not completed"}
+	}
+	for _, f := range r.Set {
+		if f.Verdict == reports.Fail && (f.ID == findingid.Data || f.ID == findingid.Soak) {
+			return Untested{Test: f.Subject, Why: "it failed, and any node may be the cause", Remedy: f.Remedy}
+		}
+	}
+	return Untested{}
+}
+
+// untested returns what keeps one node from passing, if anything does.
+func (in *Input) untested(node string, f fit) Untested {
+	if u, ok := in.Untested[node]; ok {
+		return u
+	}
+	if in.isSuspected(node) {
+		return Untested{Test: pairsStage, Why: "it may be slow, but the evidence is weak", Remedy: "test it again with a profile or --min"}
+	}
+	switch f {
+	case unusableDevices:
+		return Untested{Test: DeviceStage, Why: "its worker could not use its GPUs or RDMA devices",
+			Remedy: "give the worker libcuda.so.1, libibverbs.so.1 and the devices"}
+	case otherType:
+		return Untested{Test: "profile", Why: "it is for another type of node", Remedy: "accept this node with its own profile"}
+	}
+	return Untested{}
+}
+
+// isSuspected reports whether the pair tests name a node or its port without being sure enough to fail it.
+func (in *Input) isSuspected(node string) bool {
+	return in.Pairs != nil && slices.ContainsFunc(in.Pairs.Culprits, func(c pairs.Culprit) bool {
+		return c.Verdict == reports.Warn && (c.Kind == pairs.Node || c.Kind == pairs.Port) && slices.Contains(c.Nodes, node)
+	})
+}
+
+// overallVerdict returns the verdict of the set: the worst of its nodes and shared parts. It is at best unknown if a
+// stage was not completed, and at best a warning if a limit was not judged.
+func (r *Report) overallVerdict() reports.Verdict {
+	var vs []reports.Verdict
+	for _, n := range r.Nodes {
+		vs = append(vs, n.Verdict)
+	}
+	if r.hasSkippedStage() || len(r.Nodes) == 0 {
+		vs = append(vs, reports.Unknown)
+	}
+	if r.Coverage != nil {
+		vs = append(vs, reports.Warn)
+	}
+	for _, f := range r.Set {
+		if f.Verdict == reports.Fail || f.Verdict == reports.Warn {
+			vs = append(vs, f.Verdict)
+		}
+	}
+	for _, v := range []reports.Verdict{reports.Fail, reports.Unknown, reports.Warn} {
+		if slices.Contains(vs, v) {
+			return v
+		}
+	}
+	return reports.Pass
+}
+
+// coverage returns nil if every limit that applies to these nodes was judged.
+func (in *Input) coverage(r *Report) *Coverage {
+	unmeasured := map[string]bool{}
+	for _, f := range r.Set {
+		if f.ID == findingid.Limit && f.Verdict == reports.Unknown {
+			unmeasured[f.Subject] = true
+		}
+	}
+	if len(unmeasured) == 0 || in.Profile == nil {
+		return nil
+	}
+	c := &Coverage{Limits: len(in.Profile.Limits)}
+	for i := range in.Profile.Limits {
+		l := &in.Profile.Limits[i]
+		_, notAnOperation := collectives.ParseOp(l.Test)
+		c.Judged += bit(!unmeasured[l.describe()] && (notAnOperation != nil || in.needs(l)))
+	}
+	return c
+}
+
+// LimitsOnNCCL returns the number of limits that only NCCL can be judged against. The profile may be nil.
+func (p *Profile) LimitsOnNCCL() (n int) {
+	if p == nil {
+		return 0
+	}
+	for _, l := range p.Limits {
+		n += bit(l.Engine == reports.NCCLEngine)
+	}
+	return n
+}
+
+// addWhatIsOpen completes a conclusion with what the acceptance could not test, and with the way to test it.
+func (in *Input) addWhatIsOpen(r *Report) {
+	c, noneFailed := &r.Conclusion, len(r.Quarantined()) == 0
+	switch {
+	case in.OwnError != "":
+		why := "busbw's own code may be the cause, so no node is blamed: " + oneLine(in.OwnError)
+		const next = "busbw selftest  # on one node; accept --engine nccl does without busbw's collectives"
+		if noneFailed {
+			c.Behind, c.Next = why, next
+		} else {
+			c.Note = why + "; " + next
+		}
+	case c.Next != "":
+	case r.OK() && r.Coverage != nil:
+		if f := r.firstWithRemedy(findingid.NCCL); f != nil {
+			c.Behind, c.Next = oneLine(fmt.Sprintf("warning: no %s: %s", f.Subject, f.Got)), oneLine(f.Remedy)
+		}
+	case r.Verdict == reports.Unknown:
+		c.Next = in.command("accept")
+		if f := r.firstWithRemedy(findingid.RequiredTest); f != nil && !r.hasSkippedStage() {
+			c.Behind, c.Next = oneLine(fmt.Sprintf("inconclusive: %s: %s: %s", f.Node, f.Subject, f.Got)), oneLine(f.Remedy)
+		}
+	}
+}
+
+// firstWithRemedy returns a node's unknown finding that has the id and a remedy, or nil.
+func (r *Report) firstWithRemedy(id string) *reports.Finding {
+	for _, n := range r.Nodes {
+		for i := range n.Findings {
+			if f := &n.Findings[i]; f.ID == id && f.Verdict == reports.Unknown && f.Remedy != "" {
+				return f
+			}
+		}
+	}
+	return nil
+}

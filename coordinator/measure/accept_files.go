@@ -1,0 +1,108 @@
+package measure
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"busbw/coordinator/accept"
+	"busbw/reports"
+	"busbw/reports/atomicfile"
+)
+
+// AcceptResult is the result of an acceptance test whose reports are in Dir.
+type AcceptResult struct {
+	*accept.Report
+	Dir     string
+	results []reports.Result
+}
+
+// AcceptFormats returns the output formats of an acceptance report.
+func AcceptFormats() reports.FormatList[*AcceptResult] {
+	return reports.FormatList[*AcceptResult]{
+		{Name: reports.TableFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.WriteTable(w) }},
+		{Name: reports.JSONFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeJSON(w) }},
+		{Name: reports.JUnitFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeJUnit(w) }},
+		{Name: reports.MarkdownFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.WriteMarkdown(w) }},
+		{Name: reports.HTMLFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeHTML(w) }},
+	}
+}
+
+func (a *AcceptResult) writeJSON(w io.Writer) error { return reports.WriteJSON(w, a.Report) }
+
+func (a *AcceptResult) writeJUnit(w io.Writer) error {
+	return reports.WriteFindings(w, reports.JUnitFormat, append(a.Verdicts(), a.Findings()...))
+}
+
+// writeHTML writes the same page that busbw report renders from the stored files.
+func (a *AcceptResult) writeHTML(w io.Writer) error {
+	var b bytes.Buffer
+	if err := a.writeJSON(&b); err != nil {
+		return err
+	}
+	around, err := reports.ReadAttachments(&b, "the report")
+	if err != nil {
+		return err
+	}
+	return reports.RenderWith(w, reports.HTMLFormat, a.results, around)
+}
+
+// writeStatuses writes a line "STATUS NAME" for each node, for scripts that drain or taint nodes.
+func (a *AcceptResult) writeStatuses(w io.Writer) error {
+	for _, s := range a.Statuses() {
+		if _, err := fmt.Fprintln(w, s.Status, s.Node); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// resultsName is the main results file of an acceptance.
+const resultsName = "results.jsonl.zst"
+
+// A reportFile is a file that an acceptance writes at its end.
+type reportFile struct {
+	name  string
+	write func(*AcceptResult, io.Writer) error
+}
+
+func reportFiles() []reportFile {
+	lines := func(names []string, w io.Writer) error {
+		return atomicfile.Text(strings.Join(append(names, ""), "\n"))(w)
+	}
+	return []reportFile{
+		{"failing_nodes.txt", func(a *AcceptResult, w io.Writer) error { return lines(a.Failing(), w) }},
+		{"passing_nodes.txt", func(a *AcceptResult, w io.Writer) error { return lines(a.Passing(), w) }},
+		{"node_status.txt", (*AcceptResult).writeStatuses},
+		{"report.json", (*AcceptResult).writeJSON},
+		{"report.md", (*AcceptResult).WriteMarkdown},
+		{"report.html", (*AcceptResult).writeHTML},
+		{"junit.xml", (*AcceptResult).writeJUnit},
+	}
+}
+
+// checkUnused returns an error if dir holds a file of an earlier acceptance. One that measured nothing has no results file.
+func checkUnused(dir string) error {
+	for _, f := range append(reportFiles(), reportFile{name: resultsName}) {
+		if info, err := os.Stat(filepath.Join(dir, f.name)); err == nil && info.Mode().IsRegular() {
+			return fmt.Errorf("%s has the %s of an earlier acceptance; choose another directory with --out: %w", dir, f.name, fs.ErrExist)
+		}
+	}
+	return nil
+}
+
+// writeFiles writes all report files. It continues after an error and returns all errors.
+func (a *AcceptResult) writeFiles() (failed error) {
+	for _, f := range reportFiles() {
+		err := atomicfile.Replace(filepath.Join(a.Dir, f.name), func(w io.Writer) error {
+			return reports.Guard("writing "+f.name, func() error { return f.write(a, w) })
+		})
+		failed = errors.Join(failed, err)
+	}
+	return failed
+}

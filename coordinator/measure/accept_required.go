@@ -1,0 +1,71 @@
+package measure
+
+import (
+	"slices"
+
+	"busbw/coordinator/accept"
+	"busbw/coordinator/bench"
+	"busbw/coordinator/cluster"
+	"busbw/reports"
+)
+
+// Names of the stages, apart from accept.DeviceStage.
+const (
+	checksName      = "checks"
+	intraName       = "each node by itself"
+	pairsName       = "pairs"
+	collectivesName = "collectives"
+	soakName        = "soak"
+)
+
+// A credit says that a member has completed the required tests of a stage.
+type credit struct{ stage, member string }
+
+// requiredPath returns the path on which a node's collectives must have run for it to pass.
+func (a *acceptRun) requiredPath(m cluster.Member) dataPath {
+	can, surveyed := a.abilities[m.ID]
+	switch {
+	case a.opts.Engine == reports.NCCLEngine:
+		return onNCCL
+	case a.opts.Memory == reports.MemoryHost:
+		return nativeInHost
+	case a.opts.Memory == bench.MemoryGPU, a.hasNVIDIA[m.ID], surveyed && can.NoGPUs == "":
+		return nativeInGPU
+	}
+	return nativeInHost
+}
+
+// allowedPaths returns those of paths that --engine permits.
+func (a *acceptRun) allowedPaths(paths ...dataPath) []dataPath {
+	return slices.DeleteFunc(paths, func(p dataPath) bool { return a.opts.Engine == reports.NCCLEngine && p != onNCCL })
+}
+
+// credit records that members have completed a stage.
+func (a *acceptRun) credit(stage string, members []cluster.Member) {
+	for _, m := range members {
+		a.credits[credit{stage, m.ID}] = true
+	}
+}
+
+// creditPath records that members have completed a stage on a path. It counts for those that require this path.
+func (a *acceptRun) creditPath(stage string, path dataPath, members []cluster.Member) {
+	a.credit(stage, slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return a.requiredPath(m) != path }))
+}
+
+// untested returns, by host, the first stage that was completed without a node's required tests.
+func (a *acceptRun) untested() map[string]accept.Untested {
+	out := map[string]accept.Untested{}
+	for _, m := range a.members {
+		i := slices.IndexFunc(a.input.Stages, func(s accept.Stage) bool { return s.Ran && !a.credits[credit{s.Name, m.ID}] })
+		if i < 0 {
+			continue
+		}
+		u := accept.Untested{Test: a.input.Stages[i].Name, Why: "the stage was completed without this node"}
+		path := a.requiredPath(m)
+		if why, remedy := a.obstacle(m, path); why != "" {
+			u = accept.Untested{Test: "tests " + path.String(), Why: why, Remedy: remedy}
+		}
+		out[m.Host] = u
+	}
+	return out
+}
