@@ -39,7 +39,8 @@ type checkFlags struct {
 	all     bool
 
 	profile       string
-	loadedProfile *accept.Profile // nil without --profile
+	loadedProfile *accept.Profile    // nil without --profile
+	topologies    []reports.Topology // that were compared with it
 }
 
 func checkCommand() *cobra.Command {
@@ -216,7 +217,9 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]report
 		}
 	})
 	if err == nil && f.loadedProfile != nil {
-		more = append(more, measure.CheckHardware(ctx, c, ws, f.loadedProfile)...)
+		var hardware []reports.Finding
+		hardware, f.topologies = measure.CheckHardware(ctx, c, ws, f.loadedProfile)
+		more = append(more, hardware...)
 	}
 	return append(found, more...), err
 }

@@ -17,11 +17,11 @@ import (
 func (f *checkFlags) formats() reports.FormatList[[]reports.Finding] {
 	return reports.FormatList[[]reports.Finding]{
 		{Name: reports.TableFormat, Write: f.writeTable},
-		{Name: reports.JSONFormat, Write: writeCheckJSON},
+		{Name: reports.JSONFormat, Write: f.writeJSON},
 		{Name: reports.JUnitFormat, Write: func(w io.Writer, found []reports.Finding) error {
 			return reports.WriteFindings(w, reports.JUnitFormat, found)
 		}},
-		{Name: "status", Write: writeCheckStatuses},
+		{Name: "status", Write: f.writeStatuses},
 	}
 }
 
@@ -47,8 +47,12 @@ func (f *checkFlags) writeTable(out io.Writer, found []reports.Finding) error {
 		next = "--all lists the other findings"
 	}
 	end := reports.ConcludeFindings(found, next)
-	end.Status = describeStatuses(accept.CheckStatuses(found))
+	end.Status = describeStatuses(f.statuses(found))
 	return end.Write(out)
+}
+
+func (f *checkFlags) statuses(found []reports.Finding) []accept.NodeStatus {
+	return accept.CheckStatuses(found, f.loadedProfile, f.topologies)
 }
 
 // describeStatuses returns the status of one node, or the nodes that have each status.
@@ -69,7 +73,7 @@ func describeStatuses(all []accept.NodeStatus) string {
 	return strings.Join(clauses, "; ")
 }
 
-func writeCheckJSON(w io.Writer, found []reports.Finding) error {
+func (f *checkFlags) writeJSON(w io.Writer, found []reports.Finding) error {
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
 	enc.SetEscapeHTML(false)
@@ -77,12 +81,12 @@ func writeCheckJSON(w io.Writer, found []reports.Finding) error {
 		Verdict  reports.Verdict     `json:"verdict"`
 		Statuses []accept.NodeStatus `json:"statuses,omitempty"`
 		Findings []reports.Finding   `json:"findings"`
-	}{reports.Worst(found), accept.CheckStatuses(found), append([]reports.Finding{}, found...)})
+	}{reports.Worst(found), f.statuses(found), append([]reports.Finding{}, found...)})
 }
 
-// writeCheckStatuses writes a line "STATUS NAME REASON" for each node. The name is one word, and "-" if there is none.
-func writeCheckStatuses(w io.Writer, found []reports.Finding) error {
-	for _, s := range accept.CheckStatuses(found) {
+// writeStatuses writes a line "STATUS NAME REASON" for each node. The name is one word, and "-" if there is none.
+func (f *checkFlags) writeStatuses(w io.Writer, found []reports.Finding) error {
+	for _, s := range f.statuses(found) {
 		name := strings.Join(strings.Fields(textfmt.Printable(s.Node)), "_")
 		line := fmt.Sprint(s.Status, " ", cmp.Or(name, "-"), " ", textfmt.Printable(s.Reason))
 		if _, err := fmt.Fprintln(w, strings.TrimSpace(line)); err != nil {

@@ -30,6 +30,6 @@ func (f *checkFlags) withHardware(found []reports.Finding, topology func() repor
 	if f.loadedProfile == nil {
 		return found
 	}
-	hardware, _ := f.loadedProfile.Hardware(topology())
-	return append(found, hardware...)
+	f.topologies = []reports.Topology{topology()}
+	return append(found, f.loadedProfile.CheckHardware(f.topologies[0])...)
 }

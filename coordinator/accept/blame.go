@@ -74,10 +74,16 @@ func (c *census) distortsTests(f reports.Finding) bool {
 }
 
 // CheckStatuses returns the status of each node after its checks alone, by the rules of an acceptance. If no finding
-// names a node, all are about one.
-func CheckStatuses(findings []reports.Finding) (out []NodeStatus) {
+// names a node, all are about one. profile may be nil; topologies are those that were compared with it.
+func CheckStatuses(findings []reports.Finding, profile *Profile, topologies []reports.Topology) (out []NodeStatus) {
 	in := Input{Findings: findings}
 	r := &Report{fit: in.fits()}
+	for _, t := range topologies {
+		r.Profile = profile.Name
+		if !profile.isFor(t) {
+			r.fit[t.Node] = otherType
+		}
+	}
 	unnamed := !slices.ContainsFunc(findings, func(f reports.Finding) bool { return f.Node != "" })
 	index := map[string]int{}
 	for _, f := range findings {

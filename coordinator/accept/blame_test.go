@@ -14,7 +14,7 @@ func TestCheckStatusIsThatOfAnAcceptance(t *testing.T) {
 		for _, nodes := range []int{1, 3} {
 			in := passingNodes(nodes)
 			in.Findings = append(in.Findings, reports.Finding{ID: e.ID, Verdict: reports.Fail, Node: "n0", Subject: "part", Got: "bad"})
-			checked, accepted := CheckStatuses(in.Findings)[0], Judge(in).Statuses()[0]
+			checked, accepted := CheckStatuses(in.Findings, nil, nil)[0], Judge(in).Statuses()[0]
 			if checked.Status != accepted.Status || checked.Status == Passed || checked.Reason != "part: bad" {
 				t.Errorf("%s on one of %d nodes: check %+v, accept %+v", e.ID, nodes, checked, accepted)
 			}
@@ -42,7 +42,7 @@ func TestCheckStatusOfTheLocalNode(t *testing.T) {
 		{reports.Finding{ID: findingid.Memlock}, Unverified, Unverified},
 	} {
 		c.failure.Verdict = reports.Fail
-		idle, inUse := CheckStatuses([]reports.Finding{c.failure}), CheckStatuses([]reports.Finding{c.failure, busy})
+		idle, inUse := CheckStatuses([]reports.Finding{c.failure}, nil, nil), CheckStatuses([]reports.Finding{c.failure, busy}, nil, nil)
 		if len(idle) != 1 || idle[0].Status != c.idle || inUse[0].Status != c.inUse {
 			t.Errorf("%+v: idle %v, in use %v", c, idle, inUse)
 		}

@@ -83,6 +83,15 @@ func (p *Profile) Hardware(t reports.Topology) (out []reports.Finding, fits bool
 	return out, fits
 }
 
+// CheckHardware is Hardware for busbw check. Another model of GPU fails there, because no later stage rejects the profile.
+func (p *Profile) CheckHardware(t reports.Topology) []reports.Finding {
+	found, fits := p.Hardware(t)
+	if !fits {
+		found[0].Verdict = reports.Fail // the one about the GPUs
+	}
+	return found
+}
+
 // matches reports whether a port has the rate and the link layer of the profile.
 func (n *NICs) matches(gbps float64, layer string) bool {
 	return gbps >= n.Gbps && (n.Link == "" || layer == n.Link)

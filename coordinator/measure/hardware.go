@@ -9,18 +9,18 @@ import (
 	"busbw/reports/findingid"
 )
 
-// CheckHardware compares the GPUs, NVLinks and ports of each member with a profile.
-func CheckHardware(ctx context.Context, c Cluster, members []cluster.Member, profile *accept.Profile) (found []reports.Finding) {
+// CheckHardware compares the GPUs, NVLinks and ports of each member with a profile. It also returns the topologies that it got.
+func CheckHardware(ctx context.Context, c Cluster, members []cluster.Member, profile *accept.Profile,
+) (found []reports.Finding, compared []reports.Topology) {
 	topologies, errs := fetchTopologies(ctx, c, members)
 	for i, m := range members {
 		if errs[i] != nil {
 			found = append(found, unknownHardware(m, errs[i]))
 			continue
 		}
-		hardware, _ := profile.Hardware(topologies[i])
-		found = append(found, hardware...)
+		found, compared = append(found, profile.CheckHardware(topologies[i])...), append(compared, topologies[i])
 	}
-	return found
+	return found, compared
 }
 
 func unknownHardware(m cluster.Member, err error) reports.Finding {
