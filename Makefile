@@ -10,7 +10,7 @@ export CGO_CFLAGS ?= -g -O2 -Wno-deprecated-declarations
 LINT_VERSION := 2.12.2
 LINT ?= go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(LINT_VERSION)
 
-.PHONY: build scale run test test-all race lint nocgo arm64 ptx nvidia kernels gpu-kit test-gpu test-rdma test-accept test-nodes test-links bench-rdma bench-peers plan-proof page echarts demo clean
+.PHONY: build scale run test test-all race lint nocgo arm64 ptx nvidia kernels test-gpu test-rdma test-accept test-nodes test-links bench-rdma bench-peers plan-proof page echarts demo clean
 
 build: ## bin/busbw, and the tuner plugin for NCCL
 	go build -ldflags '$(LDFLAGS)' -o bin/busbw ./cmd/busbw
@@ -160,6 +160,11 @@ test-ibsim: ## the InfiniBand tools on a simulated fabric (root)
 test-nodes: ## whole machines, healthy and with faults (root)
 	BUSBW_NODES=1 go test -count=1 -timeout 20m ./worker/nodetest $(NODES)
 
+# make test-nodes plants only some of these faults.
+.PHONY: test-selftest
+test-selftest: ## busbw selftest on every platform, and with a failure, a hang and a crash in each layer (root)
+	BUSBW_NODES=1 BUSBW_SELFTEST=1 go test -count=1 -timeout 30m -run Selftest ./worker/nodetest
+
 # make test-nodes does this for HGX H100 only.
 .PHONY: test-platforms
 test-platforms: ## two modelled nodes of each NVIDIA platform against the built-in limits (root)
@@ -248,12 +253,6 @@ rdma-budget: ## instructions and system calls for each message over queue pairs 
 test-gpu: build ## the tests that need a GPU
 	BUSBW_GPU=1 go test -count=1 -timeout 30m -v -p 1 -run '^TestHardware$$' ./worker/gpu ./worker/nccl
 	./bin/busbw topo || test $$? -eq 3 # a finding about the machine is no failure of busbw
-
-# The same for a machine with neither Go nor the internet: one directory to copy there; run.sh in it leaves a table and a log.
-gpu-kit: build ## the same as a directory to copy to a GPU node
-	rm -rf bin/gpu-kit && mkdir -p bin/gpu-kit
-	cp bin/busbw worker/gpu/kit/run.sh bin/gpu-kit
-	for p in gpu nccl; do go test -c -o bin/gpu-kit/$$p.test ./worker/$$p || exit 1; done
 
 # The reduction kernels of arm64, in emulation.
 arm64: ## the reduction kernels of arm64

@@ -8,7 +8,6 @@ package rdma
 import "C"
 
 import (
-	"errors"
 	"fmt"
 	"net/netip"
 	"os"
@@ -138,7 +137,7 @@ const (
 // transport.
 func (d *Device) checkQueuePairs() error {
 	if d.transport == transportIWARP {
-		return errors.New("iWARP devices connect queue pairs only through librdmacm, which busbw does not use")
+		return fmt.Errorf("%w that busbw can use: iWARP devices connect queue pairs only through librdmacm", ErrNoRC)
 	}
 	if d.Settings.PKey >= int(d.port.pkey_tbl_len) {
 		return fmt.Errorf("%w: NCCL_IB_PKEY=%d is an index into a table of %d keys", ErrSetting, d.Settings.PKey, int(d.port.pkey_tbl_len))
@@ -158,7 +157,7 @@ func (d *Device) checkQueuePairs() error {
 		err = syscall.EOPNOTSUPP
 	}
 	if err == syscall.EOPNOTSUPP || err == syscall.EINVAL {
-		return fmt.Errorf("the device has no RC queue pairs, which busbw needs (Amazon's EFA has only other types): %w", err)
+		return fmt.Errorf("%w, which busbw needs (Amazon's EFA has only other types): %w", ErrNoRC, err)
 	}
 	return fmt.Errorf("cannot create an RC queue pair: %w%s", err, memlockHint(err, 0))
 }

@@ -14,6 +14,9 @@ var ErrAbsent = errors.New("RDMA is not available here")
 // ErrSetting indicates that a setting requests something that this machine does not have.
 var ErrSetting = errors.New("a setting does not match this machine")
 
+// ErrNoRC indicates a type of device that busbw cannot use, however healthy it is.
+var ErrNoRC = errors.New("the device has no RC queue pairs")
+
 // ErrDead indicates that a peer's device no longer responds.
 var ErrDead = errors.New("no sign of life")
 
@@ -25,6 +28,7 @@ type Completion struct {
 	Device         string
 	Local, Remote  uint32 // queue pair numbers
 	LocalGID, Peer string // addresses
+	GPU            bool   // the queue pair carries GPU memory
 }
 
 const (
@@ -38,6 +42,9 @@ func (c *Completion) Error() string {
 		c.Op, c.Status, name, c.Vendor, c.Device, c.LocalGID, c.Local, c.Peer, c.Remote)
 	if means != "" {
 		s += ": " + means
+	}
+	if c.GPU {
+		s += "; " + completion.InGPUMemory(c.Status)
 	}
 	return s
 }

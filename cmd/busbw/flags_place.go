@@ -100,6 +100,7 @@ func (f *placeFlags) gather(ctx context.Context, errs io.Writer) (measure.Cluste
 		if err != nil {
 			return nil, nil, err
 		}
+		l.Stacks = errs // nobody can read the logs of these workers
 		return l, l.Started, nil
 	}
 	deadline := time.Now().Add(f.wait)

@@ -19,7 +19,8 @@ func allowedImports() map[string]string {
 		"cmd/busbw": "coordinator/measure coordinator/plan coordinator/cables coordinator/slurm coordinator/pairs/parse " +
 			"worker/agent worker/runner reports/inputs",
 
-		"coordinator/measure":     "coordinator/bench coordinator/accept coordinator/drift",
+		"coordinator/measure":     "coordinator/bench coordinator/accept coordinator/drift coordinator/selftest",
+		"coordinator/selftest":    "coordinator/launch",
 		"coordinator/bench":       "coordinator/launch coordinator/pairs",
 		"coordinator/launch":      "coordinator/cluster coordinator/settings",
 		"coordinator/slurm":       "coordinator/cluster",

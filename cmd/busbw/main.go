@@ -101,6 +101,7 @@ A worker runs on each node, and the workers find each other by gossip. busbw run
 		membersCommand(),
 		linkCommand(),
 		checkCommand(),
+		selftestCommand(),
 		reportCommand(),
 		planCommand(),
 		compareCommand(),

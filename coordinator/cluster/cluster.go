@@ -233,3 +233,10 @@ func (c *Cluster) Shutdown() error { return c.gossip.shutdown() }
 
 // ReplyTimeout is how long a worker may take to reply, even if the others are fast.
 const ReplyTimeout = 5 * time.Second
+
+// Secret returns the keys that are in use.
+func (c *Cluster) Secret() Secret {
+	c.gossip.mu.Lock()
+	defer c.gossip.mu.Unlock()
+	return c.gossip.secret
+}

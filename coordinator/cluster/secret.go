@@ -18,6 +18,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"busbw/reports/textfmt"
@@ -42,6 +43,16 @@ func (s Secret) keys() [][]byte { return append([][]byte{s.bytes}, s.accepted...
 
 func (Secret) String() string   { return "(secret)" }
 func (Secret) GoString() string { return "(secret)" }
+
+// Redact returns text without the secret's keys.
+func (s Secret) Redact(text string) string {
+	for _, key := range s.keys() {
+		if len(key) > 0 {
+			text = strings.ReplaceAll(text, string(key), s.String())
+		}
+	}
+	return text
+}
 
 const (
 	minSecret = 16      // bytes; a shorter one could be brute-forced offline from one captured packet

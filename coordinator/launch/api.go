@@ -15,6 +15,7 @@ import (
 //	GET    /v1/job/{id}/events    one Event per line until the runner exits; one reader only
 //	POST   /v1/job/{id}/command   Command → 204; KindPing is the owner's keepalive
 //	DELETE /v1/job/{id}           stop the runner → 204 once it has exited
+//	GET    /v1/job/{id}/log       → RunnerLog, once the runner has exited; only with Spec.Diagnose
 //	GET    /v1/node               → NodeInfo
 //	GET    /v1/state              → NodeState
 //	GET    /v1/topo               → reports.Topology

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -24,6 +25,7 @@ type Client struct {
 	BusyTimeout time.Duration                          // how long to wait for busy workers
 	Note        func(string)                           // optional; reports what slows a running launch
 	Waiting     func(why error, timeout time.Duration) // optional; called once if workers are busy
+	Stacks      io.Writer                              // optional; receives the faulting stack of a runner that crashes
 
 	mu       sync.Mutex
 	attempts map[string]int // starts so far, by the job ID of the first
@@ -48,7 +50,11 @@ func (c *Client) Start(ctx context.Context, members []cluster.Member, spec Spec)
 	spec.Given = append(settings.NamesSetIn(os.Environ()), spec.Given...)
 	spec.Command = c.Command
 	return c.startWhenFree(ctx, func() (*Session, error) {
-		return start(ctx, c.Identity(), c.Self(), members, c.nextAttempt(spec), c.Note)
+		s, err := start(ctx, c.Identity(), c.Self(), members, c.nextAttempt(spec), c.Note)
+		if err == nil {
+			s.stacks = c.Stacks
+		}
+		return s, err
 	})
 }
 

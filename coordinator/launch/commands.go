@@ -48,6 +48,9 @@ type OpenReply struct {
 	RDMA            RDMA                   `json:"rdma"`
 	Files           []settings.FileSetting `json:"files,omitempty"` // settings from the node's nccl.conf files
 	GPUs            GPUs                   `json:"gpus"`            // if requested
+
+	// Libraries holds, with Spec.Diagnose, the file names of the drivers' libraries: "libibverbs.so.1.14.50.0".
+	Libraries []string `json:"libraries,omitempty"`
 }
 
 // LimitsBody requests a machine's bandwidth limits. Of the nodes that share a machine, only one measures.
@@ -282,6 +285,8 @@ type RDMA struct {
 	Aside []string `json:"aside,omitempty"` // active ports that are not for data
 	Notes []string `json:"notes,omitempty"` // hidden ports, and settings with no effect or an unexpected one
 	Idle  []string `json:"idle,omitempty"`  // data ports that no rank uses
+	// Absent is true if None is no fault: the node has no device with RC queue pairs, or NCCL_IB_DISABLE is set.
+	Absent bool `json:"absent,omitempty"`
 	// DataDirect is true if a port in use has a data-direct interface.
 	DataDirect bool `json:"data_direct,omitempty"`
 	// Inactive describes the ports that are not active.
@@ -379,6 +384,7 @@ type NCCLBody struct {
 // NCCLReply holds one ID per group. An ID that another node creates is empty.
 type NCCLReply struct {
 	None    string   `json:"none,omitempty"`   // with Probe: why the node cannot use NCCL
+	Absent  bool     `json:"absent,omitempty"` // with None: the library is not installed
 	Version string   `json:"version"`          // "2.23.4"
 	NoFP8   string   `json:"no_fp8,omitempty"` // why this NCCL cannot reduce 8-bit floats on the node's GPUs
 	IDs     [][]byte `json:"ids"`

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"busbw/coordinator/cluster"
@@ -159,7 +160,11 @@ func (l *Local) Logs() string {
 // cluster ends, and workers have no state to save.
 func (l *Local) Close() error {
 	for _, w := range l.procs {
-		_ = w.cmd.Process.Kill() // it may have exited already
+		select {
+		case <-w.gone:
+		default: // its process group includes the queries of a driver, which may hang
+			_ = syscall.Kill(-w.cmd.Process.Pid, syscall.SIGKILL)
+		}
 	}
 	l.wait.Wait()
 	l.spawner.Close()

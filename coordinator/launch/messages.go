@@ -23,6 +23,11 @@ type Spec struct {
 	Colocated int `json:"beside,omitempty"`
 	// Preemptible is true if any other job may preempt this one.
 	Preemptible bool `json:"yields,omitempty"`
+	// Diagnose makes the worker keep the runner's log for Session.Log, with NCCL's lines and the stacks of a hang.
+	Diagnose bool `json:"diagnose,omitempty"`
+	// Twins gives the second half of each node's ranks the GPUs and ports of the first half, so that each device can be
+	// tried alone. With NCCL_SHM_DISABLE, even twins have no peer access: a port then sends to itself.
+	Twins bool `json:"twins,omitempty"`
 	// Settings holds the effective value of each variable in ncclenv.All.
 	Settings map[string]string `json:"settings"`
 	// NCCL replaces Settings in the runner's environment for the nccl engine. It holds only what the user set.
@@ -118,6 +123,7 @@ type Fault struct {
 	Preempted   bool   `json:"preempted,omitempty"` // the worker ended a job with Spec.Preemptible to start another
 	Orphaned    bool   `json:"orphaned,omitempty"`  // the worker ended the job because its coordinator was silent
 	Unreachable bool   `json:"-"`                   // the coordinator no longer hears from the worker
+	Stack       string `json:"stack,omitempty"`     // of a runner that crashed: the message and the faulting goroutine
 
 	lost bool // the node's runner or worker is gone
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -29,6 +30,7 @@ type Session struct {
 	started   []bool // per node: it may be running the job
 	began     time.Time
 	note      func(string) // optional; shows a warning to the user
+	stacks    io.Writer    // optional; receives the stack of a crash that ends a command
 
 	resultsMu     sync.Mutex       // guards the next two fields
 	servesMetrics []bool           // per node
@@ -149,12 +151,25 @@ func (s *Session) Do(ctx context.Context, kind string, body func(node int) any, 
 	}
 	select {
 	case r := <-a.done:
+		s.printStack(r.err)
 		return r.replies, r.err
 	case <-ctx.Done():
 		s.submit(context.Background(), &request{cancel: ctx.Err()})
 		r := <-a.done
 		return r.replies, r.err
 	}
+}
+
+// printStack prints the faulting stack if err is the crash of a runner, once. The caller holds doMu.
+func (s *Session) printStack(err error) {
+	f, ok := errors.AsType[*Failure](err)
+	if !ok || f.Stack == "" || s.stacks == nil {
+		return
+	}
+	for line := range strings.Lines(f.Stack) {
+		fmt.Fprintf(s.stacks, "%s: %s\n", NodeName(s.nodes, f.Node), textfmt.Clean(line, maxLineBytes))
+	}
+	s.stacks = nil
 }
 
 func (s *Session) submit(ctx context.Context, a *request) error {

@@ -49,6 +49,7 @@ func (a *agent) handler() http.Handler {
 	mux.HandleFunc("GET "+launch.PathJob+"/{id}/events", a.requireOwner(a.handleEvents))
 	mux.HandleFunc("POST "+launch.PathJob+"/{id}/command", a.requireOwner(a.handleCommand))
 	mux.HandleFunc("DELETE "+launch.PathJob+"/{id}", a.rememberStop(a.requireOwner(a.handleStop)))
+	mux.HandleFunc("GET "+launch.PathJob+"/{id}/log", a.requireOwner(a.handleLog))
 	mux.HandleFunc("GET "+launch.PathNode, a.handleNode)
 	mux.HandleFunc("GET "+launch.PathState, a.handleState)
 	mux.HandleFunc("GET "+launch.PathTopo, a.handleTopology)
@@ -282,6 +283,17 @@ func (a *agent) handleStop(w http.ResponseWriter, r *http.Request, j *job) {
 	}
 	j.stop(stopReason{stopByOwner, "its coordinator ended it"})
 	w.WriteHeader(http.StatusNoContent)
+}
+
+// handleLog returns the runner's output once it has exited.
+func (a *agent) handleLog(w http.ResponseWriter, _ *http.Request, j *job) {
+	if j.log == nil {
+		refuse(w, http.StatusNotFound, fmt.Errorf("job %s keeps no log", j.id))
+		return
+	}
+	flushHeader(w)
+	exited := j.wait(launch.ExitTimeout)
+	writeJSON(w, launch.RunnerLog{Text: j.redact(j.log.String()), Running: !exited})
 }
 
 // readSpec decodes the spec of a request, fetching its node list from another worker if needed. On failure it

@@ -16,13 +16,18 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/record"
 )
 
 const (
 	killDelay        = 2 * time.Second  // from SIGTERM to SIGKILL
 	firstReadTimeout = 15 * time.Second // for the owner to start reading events
 	frozenTimeout    = 2 * time.Second  // a runner that a signal stops for this long is lost
+	stackTimeout     = time.Second / 2  // from SIGQUIT to SIGKILL
 )
+
+// maxDiagnosisBytes is enough for the lines that NCCL logs while eight ranks start.
+const maxDiagnosisBytes = 512 << 10
 
 // A job is a runner process and its owner.
 type job struct {
@@ -38,6 +43,7 @@ type job struct {
 
 	cmd        *exec.Cmd
 	stderr     launch.Tail
+	log        *launch.Tail // with Spec.Diagnose: more of stderr
 	events     chan launch.Event
 	done       chan struct{} // closed once the runner has exited and its last event is queued
 	endErr     error         // this field and the next two are valid once done is closed
@@ -48,6 +54,7 @@ type job struct {
 	stdin      io.WriteCloser
 	lastSeq    uint64
 	hasReader  atomic.Bool
+	inCommand  atomic.Bool  // the runner has not answered the last command
 	ownerSeen  atomic.Int64 // Unix time in ns of the owner's last request
 	stopReason atomic.Pointer[stopReason]
 }
@@ -60,6 +67,10 @@ func startJob(id string, o Options, p launch.Spec) (*job, error) {
 	j.cmd = exec.Command(o.Runner[0], o.Runner[1:]...)
 	j.cmd.Env, j.cmd.Dir = runnerEnvironment(p), o.TrustedDirs.workDir()
 	j.cmd.Stderr, j.cmd.WaitDelay = &j.stderr, time.Second
+	if p.Diagnose {
+		j.log = &launch.Tail{Size: maxDiagnosisBytes}
+		j.cmd.Stderr = io.MultiWriter(&j.stderr, j.log)
+	}
 	stdin, err := j.cmd.StdinPipe()
 	if err != nil {
 		return nil, fmt.Errorf("runner: %w", err)
@@ -102,6 +113,7 @@ func (j *job) send(c launch.Command) error {
 			return nil
 		}
 		j.lastSeq = c.Seq
+		j.inCommand.Store(true)
 		_, err = j.stdin.Write(append(line, '\n'))
 	}
 	if err != nil {
@@ -128,6 +140,9 @@ func (j *job) relayEvents(stdout io.Reader) {
 		if garbage = json.Unmarshal(lines.Bytes(), &e); garbage != nil {
 			garbage = fmt.Errorf("its runner wrote an invalid event: %.100q", lines.Bytes())
 			break
+		}
+		if e.Seq > 0 {
+			j.inCommand.Store(false)
 		}
 		if e.Error != nil && j.stopReason.Load() != nil {
 			continue // a consequence of the stop, whose reason is reported at the end
@@ -159,6 +174,9 @@ func (j *job) relayEvents(stdout io.Reader) {
 func (j *job) logEnd(log *slog.Logger) string {
 	<-j.done
 	args := []any{"job", j.id, "by", j.ownerName, "command", j.command, "lasted", time.Since(j.since).Round(time.Millisecond)}
+	if j.stderr.Crash() != "" { // also after a failure or a stop: a driver may crash while the runner cleans up
+		log.Warn("runner crashed or hung", "job", j.id, "stderr", j.redact(j.stderr.String()))
+	}
 	switch {
 	case j.firstError != "":
 		log.Warn("job failed", append(args, "error", j.firstError)...)
@@ -170,9 +188,6 @@ func (j *job) logEnd(log *slog.Logger) string {
 	if j.yields {
 		log.Debug("job preempted", append(args, "why", j.endErr)...)
 		return "early"
-	}
-	if j.stderr.Crash() != "" {
-		args = append(args, "stderr", j.stderr.String())
 	}
 	log.Warn("job ended early", append(args, "error", j.endErr)...)
 	return "early"
@@ -209,14 +224,20 @@ func (j *job) explainExit(err error) error {
 		return fmt.Errorf("its runner crashed: %s (its worker's log has the rest)", why)
 	}
 	if stderr := j.stderr.String(); stderr != "" {
-		return fmt.Errorf("%s; stderr: %s", how, stderr)
+		return fmt.Errorf("%s; stderr: %s", how, j.redact(stderr))
 	}
 	return errors.New(how)
 }
 
+// redact removes the values of the runner's secret variables from its output.
+func (j *job) redact(text string) string { return record.RedactText(text, j.cmd.Env) }
+
 func (j *job) reportLost(why error) {
 	f := &launch.Fault{Node: j.node, Rank: -1, Peer: -1, Text: why.Error(), Preempted: j.stoppedFor(stopPreempted),
 		Orphaned: j.stoppedFor(stopOrphaned)}
+	if !j.stopping() {
+		f.Stack = j.stderr.Stack()
+	}
 	j.emit(launch.Event{Node: j.node, Kind: launch.EventLost, Error: f})
 }
 
@@ -286,6 +307,10 @@ func (j *job) stop(why stopReason) {
 	_ = j.cmd.Process.Signal(syscall.SIGCONT)
 	if j.wait(killDelay) {
 		return
+	}
+	if j.log != nil && j.inCommand.Load() {
+		_ = j.cmd.Process.Signal(syscall.SIGQUIT) // Go then prints where it hangs
+		j.wait(stackTimeout)
 	}
 	_ = j.cmd.Process.Kill()
 	<-j.done

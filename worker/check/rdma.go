@@ -22,9 +22,9 @@ func (s *snapshot) noDeviceFindings(id string) []reports.Finding {
 	switch {
 	case s.hcaErr != nil:
 		return []reports.Finding{newFinding(id, "RDMA devices", reports.Unknown, s.hcaErr.Error())}
-	case len(s.hcas) == 0 && id == findingid.RDMAPortState && len(s.mellanoxCards()) > 0:
+	case len(s.hcas) == 0 && id == findingid.RDMAPortState && len(topo.RDMACards(s.Root)) > 0:
 		f := newFinding(id, "RDMA devices", reports.Unknown,
-			fmt.Sprintf("no RDMA device, although RDMA NICs are on the PCI bus: %s", strings.Join(s.mellanoxCards(), ", ")))
+			fmt.Sprintf("no RDMA device, although RDMA NICs are on the PCI bus: %s", strings.Join(topo.RDMACards(s.Root), ", ")))
 		f.Evidence = evidence("/"+pciDir, f.Got)
 		f.Remedy = "load the NIC's RDMA driver (mlx5_ib, rdma-core's udev rules); " +
 			"a container needs /sys/class/infiniband and /dev/infiniband (--device=/dev/infiniband)"
@@ -33,19 +33,6 @@ func (s *snapshot) noDeviceFindings(id string) []reports.Finding {
 		return []reports.Finding{newFinding(id, "RDMA devices", reports.NA, "no RDMA device (/sys/class/infiniband is empty or absent)")}
 	}
 	return nil
-}
-
-// mellanoxCards returns the addresses of Mellanox NICs (vendor 0x15b3) on the PCI bus, without virtual functions.
-// All of them support RDMA.
-func (s *snapshot) mellanoxCards() (out []string) {
-	for _, addr := range s.listDir(pciDir) {
-		dir := pciDir + "/" + addr
-		if s.readValue(dir, "vendor") == "0x15b3" && strings.HasPrefix(s.readValue(dir, "class"), "0x02") &&
-			!topo.IsVirtualFunction(s.Root, addr) && len(out) < 16 {
-			out = append(out, addr)
-		}
-	}
-	return out
 }
 
 func (s *snapshot) ports() []judge.Port {

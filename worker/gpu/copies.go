@@ -6,6 +6,8 @@ package gpu
 import "C"
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -123,4 +125,37 @@ func (g *Device) timeCopies(d time.Duration, queue func(*Stream) error) (out []f
 			return out, nil
 		}
 	}
+}
+
+// TryCopies opens a device, copies a pattern to its memory and back, and compares it. It needs no kernel.
+func (d *Driver) TryCopies(ordinal int) (err error) {
+	const size, period = 1 << 20, 251 // a prime, so that a misplaced page is seen
+	g, err := d.Device(ordinal)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, g.Close()) }()
+	host, err := g.AllocHost(2 * size)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, host.Free()) }()
+	mem, err := g.Alloc(size)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, mem.Free()) }()
+	s, err := g.Stream()
+	if err != nil {
+		return err
+	}
+	sent, back := host.Span(0, size), host.Span(size, size)
+	for i := range sent {
+		sent[i], back[i] = byte(i%period+1), 0
+	}
+	err = cmp.Or(s.CopyIn(mem.Span(0, size), sent), s.CopyOut(back, mem.Span(0, size)), s.Sync(), s.Close())
+	if err == nil && !bytes.Equal(sent, back) {
+		err = fmt.Errorf("%s: wrong data after a copy to its memory and back", g.Info)
+	}
+	return err
 }

@@ -37,7 +37,6 @@ func TestHardware(t *testing.T) {
 		fmt.Printf("| ranks without peer access, %s | %s |\n", how, outcome(passed))
 		n++
 	}
-	compareModel(t, os.Stdout, 256<<20, 100)
 	fmt.Printf("%d run\n", n)
 }
 

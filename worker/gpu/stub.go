@@ -125,3 +125,6 @@ func (*RankContext) Record(collectives.Recorder) error         { return errNone 
 func (*RankContext) Kept() error                               { return errNone }
 func (*RankContext) Recording() (collectives.Recording, error) { return nil, errNone }
 func (*RankContext) AwaitStamp(int) error                      { return errNone }
+
+func (*Driver) TryCopies(int) error                                       { return errNone }
+func (*Driver) MeasureModel([]Info, int64, bool) ([]ModelConstant, error) { return nil, errNone }

@@ -43,7 +43,7 @@ func (r *runner) findGPUs() launch.GPUs {
 	r.gpus = gpuState{driver: d, exchange: gpu.NewExchange(r.slotsFor(len(r.ranks)-1).Bytes, r.abort)}
 	var reply launch.GPUs
 	for i := range r.ranks {
-		g := all[(before+i)%len(all)]
+		g := all[(before+i%r.distinctRanks())%len(all)]
 		if g.Compute() < gpu.MinCompute {
 			return launch.GPUs{None: fmt.Sprintf("%s has compute capability %d.%d, and busbw needs %d.0",
 				g, g.Major, g.Minor, gpu.MinCompute/10)}
@@ -111,6 +111,9 @@ func (r *runner) findIslands() (islands []int, notes []string, err error) {
 // whyNoPeerAccess returns why two local ranks have no peer access, or "".
 func (r *runner) whyNoPeerAccess(i, j int, near gpuTopology) (string, error) {
 	a, b := r.gpus.own[i], r.gpus.own[j]
+	if r.spec.Twins && r.env.SHMDisable {
+		return "each port sends to itself", nil
+	}
 	if a.Ordinal == b.Ordinal {
 		return "", nil // as in NCCL, no setting separates ranks on the same GPU
 	}

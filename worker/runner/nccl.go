@@ -31,7 +31,7 @@ func (r *runner) openNCCL(b launch.NCCLBody) (any, error) {
 	}
 	if err := r.loadNCCL(); err != nil {
 		if b.Probe {
-			return launch.NCCLReply{None: err.Error()}, nil
+			return launch.NCCLReply{None: err.Error(), Absent: errors.Is(err, nccl.ErrAbsent)}, nil
 		}
 		return nil, fmt.Errorf("engine nccl: %w", err)
 	}
@@ -68,6 +68,9 @@ func (r *runner) loadNCCL() (err error) {
 	}
 	if err := r.nccl.log.open(); err != nil {
 		return err
+	}
+	if l := &r.nccl.log; r.spec.Diagnose && l.stopCopying == nil {
+		l.stopCopying = copyToStderr(l.file)
 	}
 	r.nccl.library, err = nccl.OpenFile(settings.LibraryFile(r.spec.NCCL[settings.LibraryName]))
 	return err

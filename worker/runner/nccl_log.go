@@ -29,6 +29,8 @@ type ncclLog struct {
 	began   int64 // offset at which the case began
 	env     map[string]string
 	muting
+
+	stopCopying func() // nil unless the log is copied to standard error
 }
 
 // maxLogBytes limits how much of the log is read for one case.
@@ -62,6 +64,9 @@ func (l *ncclLog) open() error {
 }
 
 func (l *ncclLog) close() {
+	if l.stopCopying != nil {
+		l.stopCopying()
+	}
 	if l.copy != nil {
 		l.copy.update(l.file)
 		l.copy.file.Close()

@@ -55,6 +55,9 @@ func (r *runner) open(b launch.OpenBody) (any, error) {
 	}
 	reply.Files, reply.Inventory = r.spec.Files, r.inventory()
 	reply.RDMA, err = r.openRails(b.Rails, b.MaxPorts)
+	if r.spec.Diagnose {
+		reply.Libraries = r.loadedLibraries()
+	}
 	return reply, err
 }
 

@@ -46,6 +46,7 @@ func (r *runner) openRails(names []string, maxPorts int) (launch.RDMA, error) {
 		return reply, err
 	}
 	reply.Here = len(hcas) > 0
+	reply.Absent = s.Disable || r.lacksRDMA(hcas)
 	reply.Ports = r.portsOfNCCL(hcas)
 	switch {
 	case s.Disable:
@@ -82,7 +83,7 @@ func (r *runner) openRails(names []string, maxPorts int) (launch.RDMA, error) {
 		if errors.Is(err, rdma.ErrSetting) || len(names) > 0 {
 			return reply, err
 		}
-		reply.None = err.Error()
+		reply.None, reply.Absent = err.Error(), errors.Is(err, rdma.ErrNoRC)
 		return reply, nil
 	}
 	r.mesh = &mesh{}
@@ -202,7 +203,11 @@ func (r *runner) assignPorts(rails []rdma.Rail, names []string, s rdma.Settings,
 	if len(names) > 0 {
 		assigned.bundles, err = rdma.NamedRails(rails, names, len(r.ranks))
 	} else {
-		assigned.bundles, assigned.available = rdma.AssignBundles(data, at, r.allGPUPlaces(), maxPorts)
+		assigned.bundles, assigned.available = rdma.AssignBundles(data, at[:r.distinctRanks()], r.allGPUPlaces(), maxPorts)
+		for i := range len(at) - r.distinctRanks() { // twins
+			assigned.bundles = append(assigned.bundles, assigned.bundles[i])
+			assigned.available = append(assigned.available, assigned.available[i])
+		}
 		assigned.aside = aside
 	}
 	assigned.idle = rdma.Unused(data, assigned.bundles)

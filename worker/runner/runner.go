@@ -296,6 +296,12 @@ func (r *runner) handle(ctx context.Context, c launch.Command) (any, error) {
 		return decodeAndCall(c.Body, r.openNCCL)
 	case launch.KindGPUBurn:
 		return r.startGPUBurn()
+	case launch.KindDriver:
+		return r.tryDriver()
+	case launch.KindPaths:
+		return r.reportPaths()
+	case launch.KindModel:
+		return decodeAndCall(c.Body, r.measureModel)
 	case launch.KindExit:
 		return nil, nil
 	}

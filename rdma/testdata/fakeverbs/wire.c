@@ -134,6 +134,7 @@ int fake_answer(struct qp *q, struct send *s) {
     int need = op == RV_WR_READ ? RV_A_REMOTE_READ : RV_A_REMOTE_WRITE;
     if (!(p->access & need) || !(its = fake_hold(q->peer_keys, w->wr.rdma.rkey, p->pd, w->wr.rdma.remote_addr, n, need, &to))) status = REMOTE_ACCESS;
   }
+  if (!status && n) status = fake_fault(mine && from != s->s.addr, op != RV_WR_SEND && op != RV_WR_SEND_IMM && to != w->wr.rdma.remote_addr, p->pid != q->wire->pid, &n);
   if (!status && TIMED) {
     struct model_end here = {q->wire->pid, q->wire->device, s->s.addr};
     struct model_end there = {p->pid, p->device, op == RV_WR_SEND || op == RV_WR_SEND_IMM ? r.addr : w->wr.rdma.remote_addr};

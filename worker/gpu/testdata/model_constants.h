@@ -1,6 +1,6 @@
 // The modelled machine: an HGX H100 node with one NDR InfiniBand port below each GPU's PCIe switch.
 // Rates are GB/s, which is bytes per ns. Times are ns. Each value is published or an assumption;
-// none is measured by this project. `make test-gpu` prints measured values beside them.
+// none is measured by this project. The archive of `busbw selftest` has those of a real machine.
 #ifndef MODEL_CONSTANTS_H
 #define MODEL_CONSTANTS_H
 

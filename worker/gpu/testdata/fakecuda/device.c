@@ -43,6 +43,12 @@ int fake_env(const char *name, int otherwise) {
 
 static long calls; // of the driver, so far
 long fake_live;    // streams, events, modules, recordings and ranges of memory, and contexts held
+static CUresult planted(int code) {
+  while (code == -1) pause();
+  if (code == -2) *(volatile int *)0 = 0;
+  return code;
+}
+
 CUresult fake_enter(const char *function) {
   __atomic_add_fetch(&calls, 1, __ATOMIC_RELAXED);
   static struct { char name[48]; int calls; } seen[96];
@@ -57,7 +63,7 @@ CUresult fake_enter(const char *function) {
     char name[48];
     int at, code;
     for (; s && *s; s = strchr(s, ',') ? strchr(s, ',') + 1 : NULL)
-      if (sscanf(s, "%47[^:]:%d:%d", name, &at, &code) == 3 && !strcmp(name, function) && at == call) return code;
+      if (sscanf(s, "%47[^:]:%d:%d", name, &at, &code) == 3 && !strcmp(name, function) && at == call) return planted(code);
   }
   return ready || !strcmp(function, "cuInit") ? CU_OK : CU_NOT_INITIALIZED;
 }

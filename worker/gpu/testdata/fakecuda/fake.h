@@ -17,7 +17,7 @@
 //   FAKECUDA_LAZY=1: a stream does nothing before somebody waits for it, and a graph's nodes go in any order that
 //     their dependencies allow: what no event declares does not hold
 //   FAKECUDA_GRAPH=801: no stream begins to capture; FAKECUDA_CAPTURE=5: the fifth call that a graph would keep is refused and spoils it
-//   FAKECUDA_FAIL=cuMemAlloc_v2:3:2[,…]: the third call of it returns 2
+//   FAKECUDA_FAIL=cuMemAlloc_v2:3:2[,…]: the third call of it returns 2; with -1 it hangs, with -2 it crashes
 //   FAKECUDA_PTX=222: no module loads whose target is above sm_70; FAKECUDA_BAD=name: that kernel writes nothing; FAKECUDA_BLOCKS=3: so many fit a multiprocessor
 //
 // With the timing model on the library path (model.h), copies and kernels only take time.

@@ -83,6 +83,7 @@ int fake_refused(const char *function) {
   const char *s = fake_knob("FAKENCCL_FAIL");
   size_t n = strlen(function);
   if (!s || strncmp(s, function, n) || s[n] != ':') return 0;
+  if (atoi(s + n + 1) == -2) *(volatile int *)0 = 0;
   fake_fail(0, "what %s needs\x1b[2J is not there", function); // the cause: NCCL keeps only its last warning
   return fake_fail(atoi(s + n + 1), "%s was told to fail", function);
 }

@@ -12,10 +12,11 @@
 //   FAKENCCL_REFUSE=rank              it fails to join, and the others wait for it
 //   FAKENCCL_STALL=rank[:bytes]       it never takes part in a collective (of so many bytes)
 //   FAKENCCL_BLOCK=rank[:bytes]       it never comes back from the call of one
-//   FAKENCCL_FAIL=AllReduce:3         that function returns 3
+//   FAKENCCL_FAIL=AllReduce:3         that function returns 3; with -2 it crashes
 //   FAKENCCL_ASYNC=rank:6             the communicator reports 6 after its first collective
 //   FAKENCCL_UNREGISTERED=1           it registers nothing, and says that all is well
 //   FAKENCCL_MNNVL=1                  its log shows NVLink between nodes
+//   FAKENCCL_TCP=1                    its log shows the socket transport
 //   FAKENCCL_ABORTED=file             gets a line for each communicator that is aborted
 #define _GNU_SOURCE
 #include <dlfcn.h>

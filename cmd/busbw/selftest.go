@@ -1,0 +1,122 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"busbw/coordinator/measure"
+	"busbw/coordinator/selftest"
+	"busbw/reports"
+	"busbw/reports/atomicfile"
+	"busbw/worker/node"
+	"busbw/worker/topo"
+)
+
+// selftestFlags are the flags of busbw selftest.
+type selftestFlags struct {
+	placeFlags
+	defaultRun runFlags // only -e can be set
+	timeout    time.Duration
+}
+
+func selftestCommand() *cobra.Command {
+	f := &selftestFlags{defaultRun: runFlags{caseFlags: newCaseFlags()}}
+	runFlagSet := f.defaultRun.newCommand().Flags()
+	cmd := &cobra.Command{
+		Use:   "selftest",
+		Short: "Try each layer from the GPU driver to a whole run, and write an archive for a bug report",
+		Long: `Try each layer in a process of its own, with checked data: driver, kernels, peer
+copies, graphs, queue pairs, GPUDirect in both directions, NCCL and the default
+run. With --join, do so on every node and between two. It judges no speed.
+
+For the first layer that fails, it prints the cause and the setting that avoids
+it. Later layers run with that setting. What a machine lacks is n/a.
+
+busbw-selftest-TIME-ID.tar.zst in the current directory has the versions,
+topology, checks and logs, and no secret. Attach it to a bug report.
+
+Exit status: 0 no layer failed, 1 error, 2 usage error, 3 a layer failed.`,
+		Example: `  busbw selftest
+  busbw selftest --join 10.0.0.1 --secret-file key --nodes 16`,
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := f.resolve(cmd); err != nil {
+				return err
+			}
+			f.defaultRun.engines = []string{reports.NativeEngine, reports.NCCLEngine}
+			req, err := f.defaultRun.request(runFlagSet)
+			if err != nil {
+				return usageError{err}
+			}
+			out := cmd.OutOrStdout()
+			line := func(layer []selftest.Outcome) { _ = selftest.WriteLine(out, layer) } // the archive matters more
+			o := measure.SelftestOptions{Default: req, Timeout: f.timeout, Line: line}
+			return concludeSelftest(out, measure.Selftest(cmd.Context(), f.setup(cmd.ErrOrStderr()), o))
+		},
+	}
+	fl := cmd.Flags()
+	fl.SortFlags = false
+	fl.DurationVar(&f.timeout, "timeout", time.Minute, "time limit of each layer")
+	fl.VarP(&f.defaultRun.maxBytes, "maxbytes", "e", "largest size of the default run")
+	f.addNodeFlags(cmd, "")
+	fl.Lookup("local").Usage += " (default: one node, with a rank for each GPU)"
+	f.addWaitFlags(fl)
+	underSlurm(cmd, &f.cluster)
+	return cmd
+}
+
+// resolve completes and validates the flags.
+func (f *selftestFlags) resolve(cmd *cobra.Command) error {
+	if err := f.cluster.resolve(cmd.Flags()); err != nil {
+		return err
+	}
+	if f.timeout < time.Second {
+		return usageError{fmt.Errorf("--timeout %s: expected 1s or more", f.timeout)}
+	}
+	if f.cluster.join != nil {
+		if err := f.checkPlacement(nil); err != nil {
+			return usageError{err}
+		}
+		return nil
+	}
+	if f.local == "" {
+		gpus, _ := topo.GPUs(os.DirFS("/")) // not the driver, which may hang; the first layer counts its GPUs
+		f.local = fmt.Sprintf("1x%d", max(node.CountVendor(gpus, reports.NVIDIA), 2))
+		f.cluster.host, _ = os.Hostname()
+	}
+	if _, _, err := parseLocal(f.local); err != nil {
+		return usageError{err}
+	}
+	return nil
+}
+
+// concludeSelftest writes the archive and the closing lines, and returns the error for the exit status.
+func concludeSelftest(out io.Writer, r *selftest.Report) error {
+	if _, usage := errors.AsType[measure.UsageError](r.Ended); usage {
+		return r.Ended
+	}
+	path := r.ArchiveName()
+	if here := atomicfile.Replace(path, r.WriteArchive); here != nil {
+		path = filepath.Join(os.TempDir(), path)
+		r.Missing = append(r.Missing, "the archive is not in the current directory: "+here.Error())
+		if err := atomicfile.Replace(path, r.WriteArchive); err != nil {
+			return errors.Join(r.WriteConclusion(out, ""), here, err)
+		}
+	}
+	if err := r.WriteConclusion(out, path); err != nil {
+		return err
+	}
+	switch {
+	case len(r.Failures()) > 0:
+		return errFound
+	case len(r.Errors()) > 0:
+		return errors.New(r.Errors()[0].Text)
+	}
+	return r.Ended
+}

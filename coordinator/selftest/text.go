@@ -1,0 +1,160 @@
+package selftest
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"busbw/reports"
+	"busbw/reports/terminal"
+	"busbw/reports/textfmt"
+)
+
+const (
+	maxNamedNodes = 4
+	maxCauseBytes = 3000
+)
+
+// WriteLine prints the one line of a layer, from its outcomes on all nodes and between two.
+func WriteLine(w io.Writer, layer []Outcome) error {
+	term, top := terminal.For(w), worst(layer)
+	text := top.Text
+	switch {
+	case top.Status == Fail:
+		text = where(withStatus(layer, Fail))
+	case len(layer) > 1:
+		text = describeNodes(layer, top)
+	}
+	var with []string
+	for _, o := range layer {
+		if o.Status.Works() {
+			with = textfmt.AppendUnique(with, o.With...)
+		}
+	}
+	if top.Status.Works() && len(with) > 0 {
+		text += "; with " + strings.Join(with, " ")
+	}
+	color := map[Status]reports.Verdict{Fail: reports.Fail, Error: reports.Fail, Warn: reports.Warn, Pass: reports.Pass}[top.Status]
+	status := term.Verdict(color, fmt.Sprintf("%-*s", len(Skipped), top.Status))
+	_, err := fmt.Fprintf(w, "%-*s  %s  %s\n", len(GPUDirectWrite), top.Layer, status, term.Text(textfmt.SanitizeText(text)))
+	return err
+}
+
+// describeNodes returns the text of the worst outcome, and which nodes have which status.
+func describeNodes(layer []Outcome, top Outcome) string {
+	if !top.Status.Works() && len(withStatus(layer, top.Status)) == len(layer) {
+		return top.Text
+	}
+	parts := []string{top.Text + ", " + where(withStatus(layer, top.Status))}
+	for _, s := range []Status{Warn, Pass, Skipped, NA} {
+		if others := withStatus(layer, s); s != top.Status && len(others) > 0 {
+			parts = append(parts, string(s)+" "+where(others))
+		}
+	}
+	return strings.Join(parts, "; ")
+}
+
+// where names the nodes of outcomes: "on a, b", "on 16 nodes and between a and b".
+func where(outcomes []Outcome) string {
+	var alone, parts []string
+	for _, o := range outcomes {
+		if len(o.Nodes) == 1 {
+			alone = append(alone, o.Nodes[0])
+		} else {
+			parts = append(parts, "between "+strings.Join(o.Nodes, " and "))
+		}
+	}
+	switch {
+	case len(alone) > 1 && outcomes[0].Status == Pass:
+		parts = slices.Insert(parts, 0, "on "+textfmt.Count(len(alone), "node"))
+	case len(alone) > 0:
+		parts = slices.Insert(parts, 0, "on "+textfmt.List(alone, maxNamedNodes))
+	}
+	return strings.Join(parts, " and ")
+}
+
+// WriteConclusion prints the verdict, the first failure with its cause and the setting that avoids it, and the name of
+// the archive, unless that is empty.
+func (r *Report) WriteConclusion(w io.Writer, archive string) error {
+	var b bytes.Buffer
+	term := terminal.For(w)
+	row := func(label, text string) {
+		const labelWidth = len("archive  ")
+		if text != "" {
+			term.Wrap(&b, fmt.Sprintf("%-*s", labelWidth, label), strings.Repeat(" ", labelWidth), textfmt.Sanitize(r.redact(text), maxCauseBytes))
+		}
+	}
+	b.WriteByte('\n')
+	row("result", r.verdict())
+	for i, failed := range byLayer(r.Failures()) {
+		first := failed[0]
+		if i > 0 {
+			row("also", fmt.Sprintf("%s failed %s; avoid: %s", first.Layer, where(failed), r.avoidance(first)))
+			continue
+		}
+		row("cause", first.Text)
+		row("avoid", r.avoidance(first))
+	}
+	row("checks", r.failedChecks())
+	for _, missing := range r.Missing[:min(len(r.Missing), maxNamedNodes)] {
+		row("note", missing)
+	}
+	row("archive", archive)
+	_, err := w.Write(b.Bytes())
+	return err
+}
+
+func (r *Report) verdict() string {
+	if failed := byLayer(r.Failures()); failed != nil {
+		return fmt.Sprintf("FAIL: %s %s", failed[0][0].Layer, where(failed[0]))
+	}
+	if untried := byLayer(r.Errors()); untried != nil {
+		return fmt.Sprintf("INCOMPLETE: %s could not be tried %s", untried[0][0].Layer, where(untried[0]))
+	}
+	if r.Ended != nil {
+		return "INCOMPLETE: " + r.Ended.Error()
+	}
+	count := map[Status]int{}
+	for _, layer := range byLayer(r.Outcomes) {
+		count[worst(layer).Status]++
+	}
+	text := fmt.Sprintf("PASS: %s passed", textfmt.Count(count[Pass]+count[Warn], "layer"))
+	if count[Warn] > 0 {
+		text += fmt.Sprintf(" (%d with a warning)", count[Warn])
+	}
+	if count[NA] > 0 {
+		text += fmt.Sprintf(", %d n/a", count[NA])
+	}
+	return text
+}
+
+// avoidance returns the setting that avoids a failure, and whether the default run has confirmed that.
+func (r *Report) avoidance(failed Outcome) string {
+	if failed.Avoid == "" {
+		return "no setting is known that avoids it"
+	}
+	for _, o := range r.Outcomes {
+		covers := !slices.ContainsFunc(failed.Nodes, func(n string) bool { return !slices.Contains(o.Nodes, n) })
+		if o.Layer == DefaultRun && o.Status.Works() && covers && slices.Contains(o.With, failed.Avoid) {
+			return failed.Avoid + " (the default run passes with " + strings.Join(o.With, " ") + ")"
+		}
+	}
+	return failed.Avoid
+}
+
+// failedChecks names the first check that has failed, preferably on a node with a failed layer. It may be the cause.
+func (r *Report) failedChecks() string {
+	failed := slices.DeleteFunc(slices.Clone(r.Findings), func(f reports.Finding) bool { return f.Verdict != reports.Fail })
+	if len(failed) == 0 {
+		return ""
+	}
+	first := failed[0]
+	if layers := r.Failures(); len(layers) > 0 {
+		first = failed[max(0, slices.IndexFunc(failed, func(f reports.Finding) bool { return slices.Contains(layers[0].Nodes, f.Node) }))]
+	}
+	return fmt.Sprintf("%d failed, such as %s on %s: %s: %s; busbw check lists them",
+		len(failed), first.ID, cmp.Or(first.Node, "all nodes"), first.Subject, first.Got)
+}
