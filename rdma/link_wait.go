@@ -134,7 +134,9 @@ func (l *Link) rootCause(w *C.struct_rv_wc) error {
 
 func (l *Link) failure(w *C.struct_rv_wc) (*Completion, *peer) {
 	p := l.q.qps[uint64(w.wr_id)>>48&0x7fff].peer
-	return l.q.failure(w, p.gid), p
+	c := l.q.failure(w, p.gid)
+	c.GPU = l.gpu
+	return c, p
 }
 
 // waiter holds the state of one wait for a peer.

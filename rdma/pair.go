@@ -293,7 +293,9 @@ func (p *Pair) handleCompletion(w *C.struct_rv_wc) error {
 	}
 	switch {
 	case w.status != 0:
-		return p.peerError(p.dev.withEventCause(p.q.failure(w, p.peer.GID)))
+		c := p.q.failure(w, p.peer.GID)
+		c.GPU = p.data.gpu()
+		return p.peerError(p.dev.withEventCause(c))
 	case id&idRecv == 0:
 		x.done = widen(id>>idShift, x.done)
 	case lane < p.cfg.QPs:

@@ -37,3 +37,22 @@ func Describe(status int) (name, means string) {
 	}
 	return statuses[status].name, statuses[status].means
 }
+
+// Statuses that say nothing about the memory of a transfer.
+const (
+	flushed          = 5
+	retryExceeded    = 12
+	rnrRetryExceeded = 13
+)
+
+// InGPUMemory returns what to add to the cause of a status if the transfer was in GPU memory. There, protection and
+// access errors also occur with valid keys, on machines whose host memory works (linux-rdma/perftest#289).
+func InGPUMemory(status int) string {
+	const where = "the transfer was in GPU memory (GPUDirect RDMA)"
+	if status == flushed || status == retryExceeded || status == rnrRetryExceeded {
+		return where + ": busbw selftest tries host and GPU memory separately, busbw check examines the ports, " +
+			"and NCCL_NET_GDR_LEVEL=LOC avoids GPUDirect"
+	}
+	return where + ", where ACS, an IOMMU or the GPU's driver can also cause this: busbw selftest finds the layer that fails, " +
+		"busbw check looks for the cause, and NCCL_NET_GDR_LEVEL=LOC avoids GPUDirect"
+}
