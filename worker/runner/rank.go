@@ -113,6 +113,18 @@ func (r *runner) onRanks(ranks []*rank, f func(*rank) error) error {
 	return nil
 }
 
+// onWaitingRanks is onActiveRanks for work in which the ranks wait for each other. An error of one aborts the others,
+// which would otherwise wait until the command times out, and hide it.
+func (r *runner) onWaitingRanks(f func(*rank) error) error {
+	return r.onActiveRanks(func(k *rank) error {
+		err := f(k)
+		if err != nil {
+			r.abort.Set(err)
+		}
+		return err
+	})
+}
+
 // nextBuffers returns the next buffers in the rotation.
 func (k *rank) nextBuffers() collectives.Buffers {
 	b := k.slots.at(k.next)
@@ -173,7 +185,7 @@ func (r *runner) runBatch(b launch.BatchBody) (any, error) {
 	r.collectGarbage()
 	demoteSysmon()
 	err := r.runMuting(func() error {
-		return r.onActiveRanks(func(k *rank) error { return k.run(r.active, b, r.abort) })
+		return r.onWaitingRanks(func(k *rank) error { return k.run(r.active, b, r.abort) })
 	})
 	if err != nil {
 		return nil, err

@@ -24,7 +24,7 @@ func (r *runner) validate(b launch.CheckBody) (any, error) {
 	wrong := make([]int64, len(r.ranks))
 	first := make([]string, len(r.ranks))
 	for i := range b.Rounds {
-		err := r.onActiveRanks(func(k *rank) error {
+		err := r.onWaitingRanks(func(k *rank) error {
 			bufs := k.slots.at(i % k.slots.count)
 			if err := k.fill(r.active.inGroup(k.group), bufs); err != nil {
 				return err
