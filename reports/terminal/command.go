@@ -11,7 +11,7 @@ func programs(name string) (subcommands []string, ok bool) {
 	switch name {
 	case "busbw":
 		return strings.Fields("accept check compare completion help import link man map members pairs plan profile report " +
-			"results run sweep topo version watch worker"), true
+			"results run selftest sweep topo version watch worker"), true
 	case "ip":
 		return []string{"link", "addr", "address", "route", "rule", "neigh"}, true
 	case "rdma":
