@@ -4,17 +4,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"busbw/coordinator/cluster"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/selftest"
+	"busbw/rdma"
 	"busbw/reports"
 	"busbw/reports/atomicfile"
-	"busbw/worker/node"
 	"busbw/worker/topo"
 )
 
@@ -26,7 +28,7 @@ type selftestFlags struct {
 }
 
 func selftestCommand() *cobra.Command {
-	f := &selftestFlags{defaultRun: runFlags{caseFlags: newCaseFlags()}}
+	f := &selftestFlags{placeFlags: placeFlags{allowOne: true}, defaultRun: runFlags{caseFlags: newCaseFlags()}}
 	runFlagSet := f.defaultRun.newCommand().Flags()
 	cmd := &cobra.Command{
 		Use:   "selftest",
@@ -79,21 +81,24 @@ func (f *selftestFlags) resolve(cmd *cobra.Command) error {
 	if f.timeout < time.Second {
 		return usageError{fmt.Errorf("--timeout %s: expected 1s or more", f.timeout)}
 	}
-	if f.cluster.join != nil {
-		if err := f.checkPlacement(nil); err != nil {
-			return usageError{err}
-		}
-		return nil
-	}
-	if f.local == "" {
-		gpus, _ := topo.GPUs(os.DirFS("/")) // not the driver, which may hang; the first layer counts its GPUs
-		f.local = fmt.Sprintf("1x%d", max(node.CountVendor(gpus, reports.NVIDIA), 2))
+	if f.cluster.join == nil && f.local == "" {
+		f.local = fmt.Sprintf("1x%d", deviceCount(os.DirFS("/")))
 		f.cluster.host, _ = os.Hostname()
 	}
-	if _, _, err := parseLocal(f.local); err != nil {
+	if err := f.checkPlacement(nil); err != nil {
 		return usageError{err}
 	}
 	return nil
+}
+
+// deviceCount returns the number of GPUs, or else of RDMA devices but at least 2. It asks no driver, which may hang.
+func deviceCount(root fs.FS) int {
+	gpus, _ := topo.GPUs(root) // what cannot be read counts as absent
+	if len(gpus) > 0 {
+		return len(gpus)
+	}
+	hcas, _ := rdma.Devices(root)
+	return min(max(len(hcas), 2), cluster.MaxRanks)
 }
 
 // concludeSelftest writes the archive and the closing lines, and returns the error for the exit status.

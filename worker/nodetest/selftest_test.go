@@ -18,13 +18,10 @@ import (
 	"busbw/coordinator/selftest"
 )
 
-// selftestMachine returns an HGX H100 node whose GPU memory registers as a dma-buf.
+// selftestMachine returns an HGX H100 node with more lines in its fakecuda.conf.
 func selftestMachine(n int, cuda ...string) *Machine {
 	m := New(platform("hgx-h100"), n)
-	m.CUDA = slices.DeleteFunc(m.CUDA, func(line string) bool {
-		return strings.HasPrefix(line, "FAKECUDA_PEERMEM=") || strings.HasPrefix(line, "FAKECUDA_DMABUF=")
-	})
-	m.CUDA = slices.Concat(cuda, []string{"FAKECUDA_DMABUF=1"}, m.CUDA) // the first line counts
+	m.CUDA = slices.Concat(cuda, m.CUDA) // the first line counts
 	return m
 }
 
@@ -174,6 +171,7 @@ func selftestFaults() []selftestFault {
 			}
 		}
 	}
+	noGPUDirect := func(m *Machine) { m.SetGPUDirect(NoGPUDirect) }
 	return []selftestFault{
 		{name: "driver fails", cuda: "FAKECUDA_FAIL=cuInit:1:802", statuses: "Fssspsssp", cause: "fabricmanager"},
 		{name: "driver finds no GPU", cuda: "FAKECUDA_FAIL=cuInit:1:100", statuses: "Fssspsssp", cause: "8 NVIDIA GPUs on the PCI bus"},
@@ -194,7 +192,7 @@ func selftestFaults() []selftestFault {
 		{name: "queue pairs lose data", verbs: "any lose", statuses: "ppppFsspp", cause: "WRONG data"},
 		{name: "queue pairs hang", verbs: "any hang", statuses: "ppppFsspp", cause: hang},
 		{name: "queue pairs crash", verbs: "any crash", statuses: "ppppFsspp", cause: crash, inLog: "busbw/rdma"},
-		{name: "writes fall back", cuda: "FAKECUDA_DMABUF=0", statuses: "pppppFspp", cause: "was staged in host memory"},
+		{name: "writes fall back", plant: noGPUDirect, statuses: "pppppFspp", cause: "was staged in host memory"},
 		{name: "writes fail", verbs: "to-gpu 10", statuses: "pppppFspp", cause: "the transfer was in GPU memory"},
 		{name: "writes lose data", verbs: "to-gpu lose", statuses: "pppppFspp", cause: "WRONG data"},
 		{name: "writes hang", verbs: "to-gpu hang", statuses: "pppppFspp", cause: hang},
