@@ -72,7 +72,8 @@ func TestTailKeepsTheFaultingStack(t *testing.T) {
 			t.Fatalf("%s: expected a crash with long output, got %d bytes and %v", how, all.Len(), err)
 		}
 		log, stack := tail.String(), tail.Stack()
-		if !strings.Contains(log, "the last words\n") || !strings.Contains(log, stack) || !strings.HasSuffix(log, all.String()[all.Len()-1000:]) {
+		end := all.String()[all.Len()-1000:]
+		if !strings.Contains(log, "the last words\n") || !strings.Contains(log, stack) || !strings.HasSuffix(log, end) {
 			t.Errorf("%s: the log lacks a part:\n%s", how, log)
 		}
 		if len(log) > 2*tailSize+crashSize+10 {

@@ -281,7 +281,8 @@ func (t *trial) tryGPUDirect(
 		var all launch.GPUDirectUse
 		for _, p := range paths {
 			use := direction(p)
-			all = launch.GPUDirectUse{Ranks: all.Ranks + use.Ranks, Method: cmp.Or(all.Method, use.Method), WhyNot: cmp.Or(all.WhyNot, use.WhyNot)}
+			all.Ranks += use.Ranks
+			all.Method, all.WhyNot = cmp.Or(all.Method, use.Method), cmp.Or(all.WhyNot, use.WhyNot)
 		}
 		v := passed("%s %s, as %s", preposition, textfmt.Count(all.Ranks/2, "GPU"), all.Method) // each has a twin or a peer
 		switch {
@@ -316,7 +317,8 @@ func (t *trial) tryNCCL(ctx context.Context) (verdict, error) {
 			return verdict{}, err
 		}
 		if res := t.lastResult(); t.expectsRDMA() && bench.UsedSockets(*res) {
-			return verdict{}, fmt.Errorf("NCCL used TCP, although queue pairs work: %s; its log is in the archive", res.Effective[reports.NCCLTransports])
+			return verdict{}, fmt.Errorf("NCCL used TCP, although queue pairs work: %s; its log is in the archive",
+				res.Effective[reports.NCCLTransports])
 		}
 		return passed("%s on %s", t.nodes[0].Versions[record.ItemNCCL], textfmt.Count(t.ranks(), "GPU")), nil
 	})

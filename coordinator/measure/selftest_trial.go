@@ -208,7 +208,7 @@ func (t *trial) launch(ctx context.Context, name string, req *bench.Request, s s
 		return fmt.Errorf("%w; the archive has the stack", err)
 	}
 	if stuck != "" {
-		return errors.Join(err, fmt.Errorf("the runner on %s hangs in the kernel and cannot be killed: see the kernel log, and reboot", stuck))
+		return errors.Join(err, fmt.Errorf("the runner on %s cannot be killed: see the kernel log, and reboot", stuck))
 	}
 	return err
 }

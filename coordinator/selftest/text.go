@@ -83,8 +83,9 @@ func (r *Report) WriteConclusion(w io.Writer, archive string) error {
 	term := terminal.For(w)
 	row := func(label, text string) {
 		const labelWidth = len("archive  ")
+		text = textfmt.Sanitize(r.redact(strings.ReplaceAll(text, "\n", "; ")), maxCauseBytes)
 		if text != "" {
-			term.Wrap(&b, fmt.Sprintf("%-*s", labelWidth, label), strings.Repeat(" ", labelWidth), textfmt.Sanitize(r.redact(text), maxCauseBytes))
+			term.Wrap(&b, fmt.Sprintf("%-*s", labelWidth, label), strings.Repeat(" ", labelWidth), text)
 		}
 	}
 	b.WriteByte('\n')

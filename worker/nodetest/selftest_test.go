@@ -353,3 +353,13 @@ func TestSelftestOfEachPlatform(t *testing.T) {
 		})
 	}
 }
+
+// Nobody can read the log of a local worker, so busbw run prints the stack of a crash in the driver.
+func TestLocalRunPrintsTheFaultingStack(t *testing.T) {
+	t.Parallel()
+	code, _, errs := run(t, selftestMachine(1, "FAKECUDA_FAIL=cuLaunchKernel:1:-2"), "run", "--local", "1x2", "--sizes", "8")
+	if code != 1 {
+		t.Errorf("exit %d", code)
+	}
+	expectAll(t, errs, "its runner crashed: SIGSEGV", "signal arrived during cgo execution", "gpu_launch", "busbw/worker/runner")
+}

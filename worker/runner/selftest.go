@@ -132,7 +132,8 @@ func (r *runner) refusedNVLink() string {
 				continue
 			}
 			if why, _ := r.whyNoPeerAccess(i, j, near); why != "" { // findGPUs has reported any error
-				return fmt.Sprintf("data between GPUs %d and %d was staged in host memory: they have NVLink, but %s", b.Ordinal, a.Ordinal, why)
+				return fmt.Sprintf("data between GPUs %d and %d was staged in host memory: they have NVLink, but %s",
+					b.Ordinal, a.Ordinal, why)
 			}
 		}
 	}

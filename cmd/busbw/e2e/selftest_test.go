@@ -19,7 +19,8 @@ func TestSelftestOfAPlainMachine(t *testing.T) {
 	err := cmd.Run()
 	archives, _ := filepath.Glob(filepath.Join(cmd.Dir, "busbw-selftest-*.tar.zst"))
 	text := out.String()
-	if err != nil || len(archives) != 1 || !strings.Contains(text, "PASS: 1 layer passed, 8 n/a") || !strings.Contains(text, "and between local") {
+	passed := strings.Contains(text, "PASS: 1 layer passed, 8 n/a") && strings.Contains(text, "and between local")
+	if err != nil || len(archives) != 1 || !passed {
 		t.Errorf("%v, archives %q\n%s%s", err, archives, text, errs)
 	}
 }
