@@ -21,7 +21,8 @@ func invocation(cmd *cobra.Command, join string) accept.Invocation {
 		ofOneRun := slices.Contains([]string{"local", "from", "out", "output", "format", "json"}, name)
 		return !ofOneRun && !isScope(name) && joining.Flags().Lookup(name) == nil
 	}
-	v := accept.Invocation{JoinFlags: join, ScopeFlags: givenFlags(cmd.Flags(), isScope), Flags: map[string]string{}}
+	v := accept.Invocation{JoinFlags: join, ScopeFlags: givenFlags(cmd.Flags(), isScope), HasOnly: cmd.Flags().Changed("only"),
+		Flags: map[string]string{}}
 	for _, other := range []*cobra.Command{acceptCommand(), pairsCommand()} {
 		v.Flags[other.Name()] = givenFlags(cmd.Flags(), func(name string) bool { return isKept(name) && other.Flags().Lookup(name) != nil })
 	}

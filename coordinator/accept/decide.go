@@ -169,9 +169,10 @@ func (in *Input) addWhatIsOpen(r *Report) {
 			c.Behind, c.Next = oneLine(fmt.Sprintf("warning: no %s: %s", f.Subject, f.Got)), oneLine(f.Remedy)
 		}
 	case r.Verdict == reports.Unknown:
-		c.Next = in.command("accept")
+		retest := in.newRetester(r.Nodes, r.Set).ofAll(nil)
+		c.Next = retest
 		if f := r.firstWithRemedy(findingid.RequiredTest); f != nil && !r.hasSkippedStage() {
-			c.Behind, c.Next = oneLine(fmt.Sprintf("inconclusive: %s: %s: %s", f.Node, f.Subject, f.Got)), oneLine(f.Remedy)
+			c.Behind, c.Next = oneLine(fmt.Sprintf("inconclusive: %s: %s: %s", f.Node, f.Subject, f.Got)), thenRetest(f.Remedy, retest)
 		}
 	}
 }

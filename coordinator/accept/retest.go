@@ -16,6 +16,7 @@ type Invocation struct {
 	JoinFlags  string            // reach the nodes ("--join 10.0.0.1 --secret-file key"); "" for imported data
 	Flags      map[string]string // by command: the profile, the limits and the other flags that a suggested command keeps
 	ScopeFlags string            // --nodes, --expect and --only, which a re-test of single nodes replaces
+	HasOnly    bool              // --only is among them
 }
 
 const (
@@ -53,6 +54,7 @@ func (in *Input) commandWith(verb, scope string) string {
 type retester struct {
 	in     *Input
 	open   []string        // the nodes that failed or have no verdict, without partners
+	lost   []string        // those whose worker was missing or failed
 	shared bool            // a fault belongs to no single node, so a few nodes may not show it
 	atSize map[string]bool // nodes that miss a limit only in larger blocks than --only forms
 }
@@ -65,6 +67,9 @@ func (in *Input) newRetester(nodes []NodeReport, set []reports.Finding) *reteste
 		failed[n.Node] = n.Verdict == reports.Fail
 		if n.Verdict != reports.Pass && n.Verdict != reports.Warn && !slices.Contains(in.Partners, n.Node) {
 			t.open = append(t.open, n.Node)
+		}
+		if slices.ContainsFunc(n.Findings, isLoss) {
+			t.lost = append(t.lost, n.Node)
 		}
 	}
 	if in.Pairs != nil {
@@ -86,8 +91,13 @@ func (in *Input) newRetester(nodes []NodeReport, set []reports.Finding) *reteste
 	return t
 }
 
+func isLoss(f reports.Finding) bool {
+	return f.Verdict == reports.Fail && slices.Contains([]string{findingid.Member, findingid.Launch, findingid.NodeAnswer}, f.ID)
+}
+
 func isSharedPart(c pairs.Culprit) bool {
-	return (c.Verdict == reports.Fail || c.Verdict == reports.Warn) && slices.Contains([]pairs.Kind{pairs.All, pairs.Leaf, pairs.Uplink}, c.Kind)
+	flagged := c.Verdict == reports.Fail || c.Verdict == reports.Warn
+	return flagged && slices.Contains([]pairs.Kind{pairs.All, pairs.Leaf, pairs.Uplink}, c.Kind)
 }
 
 // explainBlocks sets atSize, and returns the number of blocks that miss a limit and hold a failed node.
@@ -129,12 +139,29 @@ func (t *retester) of(nodes []string) string {
 	faulty := union(nodes, t.open)
 	healthy := len(union(in.Nodes, faulty)) - len(faulty)
 	if len(nodes) == 0 || healthy == 0 || slices.ContainsFunc(nodes, func(n string) bool { return t.atSize[n] }) {
-		return in.command(in.verb())
+		return t.ofCluster()
 	}
 	if healthy+1 < ComparedNodes { // the other faulty nodes would be its partners
 		nodes = faulty
 	}
-	return in.commandWith(in.verb(), "--only "+textfmt.ShellQuote(textfmt.HostlistArgument(union(nodes, nil))))
+	return in.commandWith(in.verb(), hostFlag("--only", nodes))
+}
+
+// ofCluster repeats the whole test. It names the nodes that were lost, because a dead worker is soon no member any more,
+// and the others would pass without it.
+func (t *retester) ofCluster() string {
+	in := t.in
+	switch {
+	case len(t.lost) == 0 || in.HasOnly:
+		return in.command(in.verb())
+	case in.Stages == nil:
+		return in.commandWith(in.verb(), hostFlag("--only", union(in.Nodes, t.lost)))
+	}
+	return in.command(in.verb()) + " " + hostFlag("--expect", t.lost)
+}
+
+func hostFlag(flag string, nodes []string) string {
+	return flag + " " + textfmt.ShellQuote(textfmt.HostlistArgument(union(nodes, nil)))
 }
 
 // union returns the distinct names of a and b, sorted.

@@ -43,7 +43,9 @@ func (a *acceptRun) estimate() time.Duration {
 	total := checksCost + o.Watch + launchCost + times(memories*a.ranksOf(a.members[0]), deviceCost+o.Time)
 	total += times(min(rounds, 1), launchCost) + times(rounds, pairRoundCost+pairDirections*o.Time)
 	path := times(min(nodes, 2), launchCost) + times(1+blocks, collectiveCost) // within the nodes, and between them
-	total += path
+	if o.Engine != reports.NCCLEngine {
+		total += path
+	}
 	if o.Memory != reports.MemoryHost {
 		total += path + times(1+blocks, communicatorCost) + times(min(rounds, ncclPairRounds), ncclRoundCost)
 	}

@@ -32,6 +32,7 @@ func TestEstimatedDuration(t *testing.T) {
 		{6, 2, func(o *AcceptOptions) { o.Time = time.Second }},
 		{6, 2, func(o *AcceptOptions) { o.Memory = reports.MemoryHost }},
 		{5, 2, func(o *AcceptOptions) { o.Soak = 10 * time.Minute }},
+		{6, 2, func(o *AcceptOptions) { o.Engine = reports.NCCLEngine }},
 		{40, 2, func(*AcceptOptions) {}},
 	} {
 		simulate(t, fmt.Sprint(c.nodes), func(t *testing.T) {

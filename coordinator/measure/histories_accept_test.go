@@ -32,6 +32,7 @@ func TestHistoriesOfAccept(t *testing.T) {
 		blamesOnlyOnEvidence,
 		lostNodesCostNoVerdict,
 		formatsAgree,
+		retestShowsTheRepair,
 		keepsStoredFiles,
 	}
 	forEachHistory(t, acceptLength, func(t *testing.T, h simcluster.History) {
@@ -176,7 +177,7 @@ limits:
 func acceptOptions(h simcluster.History) AcceptOptions {
 	r := rand.New(rand.NewPCG(h.Seed, 1))
 	o := AcceptOptions{PairTests: drawPairTests(r), Watch: 2 * time.Second, GPUBytes: GPUCollectiveBytes, AdaptCommand: strings.Clone,
-		Invocation: accept.Invocation{JoinFlags: "--join 10.0.0.1 --secret-file key"}}
+		Invocation: simulatedInvocation()}
 	o.Budget = time.Hour
 	if r.IntN(8) == 0 {
 		o.Soak = 40 * time.Second

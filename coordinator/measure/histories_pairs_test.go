@@ -18,6 +18,7 @@ func TestHistoriesOfPairs(t *testing.T) {
 		pairsPassOnlyIfTested,
 		pairsBlameOnlyOnEvidence,
 		pairsGoOnWithoutLostNodes,
+		pairRetestShowsTheRepair,
 		pairsKeepTheirFile,
 	}
 	forEachHistory(t, pairsLength, func(t *testing.T, h simcluster.History) {

@@ -1,13 +1,11 @@
 package measure
 
 import (
-	"context"
 	"io"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
@@ -22,33 +20,39 @@ func simulatedInvocation() accept.Invocation {
 	return accept.Invocation{JoinFlags: "--join sim", Flags: map[string]string{"accept": "--kept flags", "pairs": "--kept flags"}}
 }
 
-// onlyOf returns the nodes of --only in a suggested command, or nil if it is for the whole cluster.
-func onlyOf(t *testing.T, verb, suggestion string) []string {
+// parseRetest returns the nodes of --only and --expect in a suggested command.
+func parseRetest(t *testing.T, verb, suggestion string) (only, expect []string) {
 	t.Helper()
 	_, rest, ok := strings.Cut(suggestion, "busbw "+verb+" --join sim --kept flags")
-	list, hasOnly := strings.CutPrefix(rest, " --only ")
+	flag, list, _ := strings.Cut(strings.TrimSpace(rest), " ")
 	names, err := textfmt.ParseHostlist(strings.Trim(list, "'"))
-	if !ok || err != nil || !hasOnly && rest != "" {
-		t.Fatalf("%q is no re-test by busbw %s", suggestion, verb)
+	switch {
+	case !ok || err != nil:
+	case flag == "--only":
+		return names, nil
+	case flag == "--expect" || flag == "":
+		return nil, names
 	}
-	return names
+	t.Fatalf("rule 6: %q is no re-test by busbw %s", suggestion, verb)
+	return nil, nil
 }
 
 // retestPasses runs a suggested acceptance with the options of the first, and reports whether its exit status is 0.
 func retestPasses(t *testing.T, sim *simcluster.Cluster, o AcceptOptions, suggestion string) (passed bool, headline string) {
 	t.Helper()
-	o.Only, o.Out = onlyOf(t, "accept", suggestion), t.TempDir()
+	o.Out = t.TempDir()
+	o.Only, o.Expect = parseRetest(t, "accept", suggestion)
 	got, err := Accept(t.Context(), setupOn(sim, io.Discard), o)
 	if err != nil {
 		return false, err.Error()
 	}
-	return (got.Verdict == reports.Pass || got.Verdict == reports.Warn) && len(got.Failing()) == 0, got.Conclusion.Nodes
+	return got.OK(), got.Conclusion.Nodes
 }
 
 // suggestions returns the distinct commands of a report.
 func suggestions(r *AcceptResult) (commands []string) {
-	_, next, _ := strings.Cut(r.Conclusion.Next, "busbw accept ")
-	commands = append(commands, "busbw accept "+next)
+	next := r.Conclusion.Next
+	commands = append(commands, next[max(0, strings.LastIndex(next, "busbw accept ")):])
 	for _, f := range r.Failures {
 		commands = textfmt.AppendUnique(commands, f.Command)
 	}
@@ -92,7 +96,7 @@ func TestRetestKeepsWhatShowsTheFault(t *testing.T) {
 			sim, o := healthyH100s(t, 8)
 			c.plant(sim)
 			got := mustAccept(t, sim, o)
-			if only := strings.Join(onlyOf(t, "accept", got.Conclusion.Next), " "); got.Verdict != reports.Fail || only != c.only {
+			if only, _ := parseRetest(t, "accept", got.Conclusion.Next); got.Verdict != reports.Fail || strings.Join(only, " ") != c.only {
 				t.Fatalf("%+v; want --only %q", got.Conclusion, c.only)
 			}
 			for _, command := range suggestions(got) {
@@ -200,140 +204,4 @@ func TestOversubscriptionScalesLimits(t *testing.T) {
 			expectVerdict(t, mustAccept(t, sim, o), c.want, "")
 		})
 	}
-}
-
-// lasting returns the faults of a history that need a repair, as present from the start.
-func lasting(h simcluster.History) simcluster.History {
-	h.Events = h.Of(simcluster.FailedCheck, simcluster.Crash, simcluster.SlowPort, simcluster.SlowNCCL, simcluster.Death)
-	for i := range h.Events {
-		h.Events[i].At = 0
-	}
-	return h
-}
-
-// repairedOn returns the history after the nodes were repaired. nil stands for all nodes and their set-up.
-func repairedOn(h simcluster.History, nodes []string) simcluster.History {
-	isRepaired := func(n int) bool { return nodes == nil || slices.Contains(nodes, simcluster.Host(n)) }
-	var events []simcluster.Event
-	for _, e := range h.Events {
-		if e.Nodes = slices.DeleteFunc(slices.Clone(e.Nodes), isRepaired); len(e.Nodes) > 0 {
-			events = append(events, e)
-		}
-	}
-	h.Events, h.NoCUDA = events, slices.DeleteFunc(slices.Clone(h.NoCUDA), isRepaired)
-	return h
-}
-
-// onHistory calls do with the cluster of a history.
-func onHistory(t *testing.T, h simcluster.History, dir string, do func(context.Context, *simcluster.Cluster)) {
-	sim, ctx, stop := h.Start(t.Context(), dir)
-	defer stop()
-	do(ctx, sim)
-}
-
-// retestOptions returns options under which every lasting fault can show: every other seed has limits.
-func retestOptions(t *testing.T, h simcluster.History) AcceptOptions {
-	o := defaultAcceptOptions(t)
-	o.Invocation, o.GPUBytes = simulatedInvocation(), GPUCollectiveBytes
-	if h.Nodes >= 5 && h.Seed%2 == 1 {
-		return o
-	}
-	o.MinGBps, o.MinBothGBps = 45, 40
-	if h.GPUs {
-		_, withLimits := gpuAcceptance(t, 0, 0, `limits:
-  - {test: all_reduce, scope: global, engine: nccl, memory: device, nodes: 2, max_nodes: 2, bytes: 1GiB, at_least: 350, unit: GB/s, source: a test}
-`)
-		o.Profile = withLimits.Profile
-	}
-	return o
-}
-
-// Each suggested command fails while the fault that it is for remains, and passes once its nodes are repaired.
-func TestHistoriesOfRetests(t *testing.T) {
-	forEachHistory(t, func(simcluster.History) time.Duration { return 3 * time.Minute }, func(t *testing.T, h simcluster.History) {
-		o, faults := retestOptions(t, h), lasting(h)
-		if len(faults.Events) == 0 {
-			return
-		}
-		var got *AcceptResult
-		onHistory(t, h, o.Out, func(ctx context.Context, sim *simcluster.Cluster) { got, _ = Accept(ctx, setupOn(sim, io.Discard), o) })
-		if got == nil || got.Verdict != reports.Fail {
-			return
-		}
-		for node := range h.Nodes { // a dead worker is missed only where it is expected
-			o.Expect = append(o.Expect, simcluster.Host(node))
-		}
-		for _, command := range suggestions(got) {
-			only := onlyOf(t, "accept", command)
-			if showsFault(faults, only, got.Quarantined()) {
-				onHistory(t, faults, "", func(_ context.Context, sim *simcluster.Cluster) {
-					if passed, headline := retestPasses(t, sim, o, command); passed {
-						t.Errorf("%s\nbefore the repair, %s: %s", got.Conclusion.Nodes, command, headline)
-					}
-				})
-			}
-			repaired := repairedOn(faults, only)
-			if !hasPartners(repaired, o) {
-				continue
-			}
-			onHistory(t, repaired, "", func(_ context.Context, sim *simcluster.Cluster) {
-				if passed, headline := retestPasses(t, sim, o, command); !passed {
-					t.Errorf("%s\nafter the repair, %s: %s", got.Conclusion.Nodes, command, headline)
-				}
-			})
-		}
-	})
-}
-
-// hasPartners reports whether enough nodes are healthy for a verdict: two with limits, and else five.
-func hasPartners(h simcluster.History, o AcceptOptions) bool {
-	healthy := 0
-	for node := range h.Nodes {
-		if !slices.ContainsFunc(h.Events, func(e simcluster.Event) bool { return slices.Contains(e.Nodes, node) }) {
-			healthy++
-		}
-	}
-	return healthy >= 5 || healthy >= 2 && o.MinGBps > 0
-}
-
-// showsFault reports whether one of the failed nodes has a lasting fault, and is among only unless that is nil.
-func showsFault(faults simcluster.History, only, failed []string) bool {
-	return slices.ContainsFunc(faults.Events, func(e simcluster.Event) bool {
-		return slices.ContainsFunc(e.Nodes, func(n int) bool {
-			host := simcluster.Host(n)
-			return slices.Contains(failed, host) && (only == nil || slices.Contains(only, host))
-		})
-	})
-}
-
-// The same holds for what busbw pairs suggests.
-func TestHistoriesOfPairRetests(t *testing.T) {
-	forEachHistory(t, func(simcluster.History) time.Duration { return time.Minute }, func(t *testing.T, h simcluster.History) {
-		h = lasting(h)
-		h.Events = h.Of(simcluster.Crash, simcluster.SlowPort)
-		conclude := func(h simcluster.History, only []string) (c reports.Conclusion) {
-			o := PairOptions{PairTests: retestOptions(t, h).PairTests, Only: only, Output: filepath.Join(t.TempDir(), "r.jsonl.zst")}
-			onHistory(t, h, "", func(ctx context.Context, sim *simcluster.Cluster) {
-				if got, _ := Pairs(ctx, setupOn(sim, io.Discard), o); got.Report != nil {
-					c = accept.ConcludePairs(accept.Input{Nodes: got.Table.Nodes, Table: got.Table, Pairs: got.Report, Results: got.Results,
-						Findings: slices.Concat(got.Lost, accept.Devices(nil, got.Results)), Invocation: simulatedInvocation()})
-				}
-			})
-			return c
-		}
-		if len(h.Events) == 0 {
-			return
-		}
-		first := conclude(h, nil)
-		if first.Verdict != reports.Fail {
-			return
-		}
-		only := onlyOf(t, "pairs", first.Next)
-		if c := conclude(h, only); c.Verdict == reports.Pass {
-			t.Errorf("before the repair, %s: %s", first.Next, c.Nodes)
-		}
-		if c := conclude(repairedOn(h, only), only); c.Verdict != reports.Pass {
-			t.Errorf("%s\nafter the repair, %s: %s", first.Nodes, first.Next, c.Nodes)
-		}
-	})
 }
