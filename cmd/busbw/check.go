@@ -149,6 +149,9 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+	if err := cmd.Context().Err(); err != nil && f.format != reports.TableFormat {
+		return err // a program would take the checks that have finished for all
+	}
 	if err := f.formats().Write(cmd.OutOrStdout(), f.format, found); err != nil {
 		return err
 	}

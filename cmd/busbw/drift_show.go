@@ -2,10 +2,9 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
-	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,60 +13,81 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// concludeTime adds the changes over time to c, and reports whether something is wrong. If there are several, it also
-// lists them on out.
-func concludeTime(out io.Writer, c *reports.Conclusion, r *drift.Report) (found bool) {
-	lines := r.Lines()
-	over := r.To.Sub(r.From).Round(time.Second)
-	if len(lines) == 0 {
-		c.Change = r.NoChangeText()
-		return false
+// changeList is the changes over time of one measurement, if they are too many for its conclusion.
+type changeList struct {
+	heading string
+	lines   []string
+}
+
+func (l changeList) write(out io.Writer) {
+	if len(l.lines) == 0 {
+		return
 	}
-	c.Change = lines[0]
+	var b bytes.Buffer
+	fmt.Fprintf(&b, "\n%s:\n", l.heading)
+	look := reports.TerminalOf(out)
+	for _, line := range l.lines {
+		look.Wrap(&b, "  ", "    ", reports.Printable(line))
+	}
+	out.Write(b.Bytes())
+}
+
+// concludeTime adds the changes over time to c.
+func concludeTime(c *reports.Conclusion, r *drift.Report) (all changeList) {
+	lines := r.Lines()
+	if len(lines) == 0 {
+		c.Change = cmp.Or(c.Change, r.NoChangeText())
+		if c.OK() && !r.HasEnoughRounds() {
+			c.Verdict = reports.Unknown
+		}
+		return all
+	}
+	if r.Found() || c.OK() {
+		c.Change = lines[0]
+	}
 	if r.Shared && len(r.Gone) == 0 && len(r.Findings) > 0 {
 		c.Change += "; the nodes are workers of one machine, so other load may be the cause"
 	}
+	c.Found = c.Found || r.Found()
+	switch {
+	case r.AllGone:
+		c.Fail("no worker responds")
+	case len(r.Gone) > 0:
+		c.Fail(textfmt.Count(len(r.Gone), "node") + " gone")
+	case len(r.Failed) > 0:
+		c.Fail("a test failed")
+	case r.Found():
+		c.Fail("something became slower")
+	}
 	if len(lines) > 1 {
-		history := ""
+		all = changeList{fmt.Sprintf("over %s, %s", r.To.Sub(r.From).Round(time.Second), textfmt.Count(r.Rounds, "round")), lines}
 		if r.Earlier > 0 {
-			history = fmt.Sprintf(", %d of them in the history", r.Earlier)
+			all.heading += fmt.Sprintf(", %d of them in the history", r.Earlier)
 		}
-		fmt.Fprintf(out, "\nover %s, %s%s:\n", over, textfmt.Count(r.Rounds, "round"), history)
-		look := reports.TerminalOf(out)
-		var b bytes.Buffer
-		for _, l := range lines {
-			look.Wrap(&b, "  ", "    ", reports.Printable(l))
-		}
-		out.Write(b.Bytes())
 	}
-	found = r.Found()
-	if found {
-		c.Verdict = reports.Fail
-	}
-	return found
+	return all
 }
 
-// changed is concludeTime for a repeated run. It also suggests the command that examines a node that became slower.
-func (f *runFlags) changed(out io.Writer, c *reports.Conclusion, over *drift.Report, path string) (found bool) {
-	found = concludeTime(out, c, over)
-	if len(over.Gone) > 0 {
-		c.Next = resumeCommand(os.Args, path)
-		if f.cluster.join != nil {
-			c.Next = restart(over.Gone) + ", then: " + c.Next
-		}
-		return found
+// nextAfterChange returns the next step for the missing or slower nodes of a joined cluster, or "".
+func (f *placeFlags) nextAfterChange(r *drift.Report) string {
+	switch {
+	case f.cluster.join == nil:
+		return ""
+	case r.AllGone:
+		return "check this machine's network and its key before the workers; busbw members shows whom it reaches"
+	case len(r.Gone) > 0:
+		return restart(r.Gone, r.Earlier > 0)
 	}
-	for _, x := range over.Findings {
-		if x.Node != "" && f.cluster.join != nil {
-			c.Next = f.cluster.withLauncher(f.command("pairs") + " --only " + textfmt.ShellQuote(x.Node))
-			break
+	for _, x := range r.Findings {
+		if x.Node != "" {
+			return f.cluster.withLauncher(f.command("pairs") + " --only " + textfmt.ShellQuote(x.Node))
 		}
 	}
-	return found
+	return ""
 }
 
 // restart returns the remedy for missing nodes.
-func restart(gone []drift.Absence) string {
+func restart(gone []drift.Absence, hasHistory bool) string {
 	var names []string
 	for _, a := range gone[:min(len(gone), 3)] {
 		names = append(names, a.Node)
@@ -76,7 +96,7 @@ func restart(gone []drift.Absence) string {
 		names = append(names, textfmt.Count(more, "other"))
 	}
 	do := "restart busbw worker on " + strings.Join(names, ", ")
-	if slices.ContainsFunc(gone, func(a drift.Absence) bool { return a.Earlier }) {
+	if hasHistory {
 		do += "; to continue without them, start a new history with --history FILE"
 	}
 	return do

@@ -12,6 +12,7 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/reports"
 	"busbw/reports/imports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -89,19 +90,18 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 	var shown, hidden []reports.Result // hidden: records with wrong data beyond maxShown
 	var unshown []reports.Result       // the other records beyond maxShown, if a profile is to judge them
 	var ends imports.Ends
-	found, more := false, 0
+	more := 0
 	var findings []reports.Finding
 	var empty []string // files with nothing to import
 	stored := recordStore{file: file}
 	for _, name := range files {
+		first := len(shown)
 		text, err := imports.File(name, func(r reports.Result) error {
-			wrong := r.Wrong != nil && *r.Wrong > 0
-			found = found || wrong
 			if len(shown) < maxShown {
 				shown = append(shown, r)
 			} else {
 				more++
-				if wrong && len(hidden) < maxShown {
+				if r.HasWrongData() && len(hidden) < maxShown {
 					hidden = append(hidden, r)
 				} else if profile != nil {
 					unshown = append(unshown, r)
@@ -110,12 +110,14 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 			return stored.add(r)
 		})
 		if text != nil {
-			err = errors.Join(err, stored.flush(text.FailureNote()))
+			err = errors.Join(err, stored.flush(text))
+			if format == reports.JSONFormat { // it is read like a results file
+				text.MarkFailed(shown[first:])
+			}
 			if err := text.Describe(head); err != nil {
 				return err
 			}
 			warn(errs, text.Warnings)
-			found = found || text.Bad()
 			ends.Add(text)
 			for _, f := range text.Findings {
 				f.Node = text.Name
@@ -136,13 +138,17 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 		fmt.Fprintf(errs, "busbw: warning: %s: nothing to import\n", name)
 	}
 	limits := judgeByProfile(profile, slices.Concat(shown, unshown))
-	end := ends.Conclude(slices.Concat(shown, hidden))
-	limits.conclude(&end)
+	end := concludeResults(record.WithoutRetried(record.WithoutIncidents(slices.Concat(shown, hidden))), ends, limits)
+	if more == 0 { // the input may be results of busbw
+		concludeHistory(&end, shown)
+	}
 	attached := reports.Attachments{Findings: limits.attached(format)}
 	isReport := reports.ShowsAttachments(format) && !isTerminalFormat(format)
 	if isReport {
 		attached = ends.Attach(end, slices.Concat(findings, limits.findings))
+		end = *attached.Said
 	}
+	attached.Final = &end
 	if len(shown) > 0 || isReport {
 		if format == reports.TableFormat {
 			fmt.Fprintln(out)
@@ -160,15 +166,7 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 	if err := limits.write(out, errs, format); err != nil {
 		return err
 	}
-	if format == reports.TableFormat {
-		if err := end.Write(out); err != nil {
-			return err
-		}
-	}
-	if found || limits.missed() {
-		return errFound
-	}
-	return nil
+	return exitError(&end, writeConclusion(out, errs, format, &end))
 }
 
 // recordStore writes the records of --output. It holds back up to maxShown records, until the outcome of their log is known.
@@ -182,7 +180,7 @@ func (s *recordStore) add(r reports.Result) error {
 		return nil
 	}
 	if len(s.pending) == maxShown {
-		if err := s.flush(""); err != nil {
+		if err := s.flush(nil); err != nil {
 			return err
 		}
 	}
@@ -190,17 +188,15 @@ func (s *recordStore) add(r reports.Result) error {
 	return nil
 }
 
-// flush writes the pending records, and adds note to those that have no error of their own.
-func (s *recordStore) flush(note string) error {
+// flush writes the pending records. text is their log, or nil if it has not ended yet.
+func (s *recordStore) flush(text *imports.Text) error {
 	pending := s.pending
 	s.pending = s.pending[:0]
-	for _, r := range pending {
-		if note != "" && r.Error == "" {
-			r.Notes = append(slices.Clip(r.Notes), note)
-		}
-		if err := s.file.Write(r); err != nil {
-			return err
-		}
+	if len(pending) == 0 {
+		return nil
 	}
-	return nil
+	if text != nil {
+		text.MarkFailed(pending)
+	}
+	return s.file.WriteAll(pending)
 }

@@ -73,8 +73,8 @@ func TestStoredRecordsNoteTheFailure(t *testing.T) {
 		stored := filepath.Join(t.TempDir(), "r.jsonl")
 		importLog(t, log, "table", stored)
 		var out bytes.Buffer
-		if err := renderFiles(&out, io.Discard, []string{stored}, "md", false); err != nil {
-			t.Fatal(err)
+		if err := renderFiles(&out, io.Discard, []string{stored}, "md", false); (err != nil) != want {
+			t.Fatalf("expected a failure: %v, got %v", want, err)
 		}
 		if strings.Contains(out.String(), "the imported log FAILED") != want {
 			t.Errorf("expected a note: %v, in\n%s", want, &out)

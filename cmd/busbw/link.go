@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/rdma"
 	"busbw/reports"
+	"busbw/reports/imports"
 	"busbw/reports/terminal"
 )
 
@@ -23,7 +25,6 @@ type linkFlags struct {
 	placeFlags
 	measure.LinkOptions
 	format    string
-	minGBps   float64 // GB/s
 	tests     []string
 	size      size
 	all, both bool
@@ -79,7 +80,7 @@ Exit status: 0 success, 1 error, 2 usage error, 3 --min was missed.`,
 	f.cluster.add(cmd)
 	f.addWaitFlags(fl)
 	fl.StringSliceVar(&f.Rails, "rails", nil, "RDMA port (NAME or NAME:PORT) of each node (default: the nearest to its first rank)")
-	fl.Float64Var(&f.minGBps, "min", 0,
+	fl.Float64Var(&f.MinGBps, "min", 0,
 		"minimum GB/s of every pair in each bandwidth test, at its best size; exit status 3 if missed (0: none)")
 	formatFlag(fl, &f.format, reports.Formats())
 	fl.StringVar(&f.Output, "output", "", "results file (default results/TIME-ID.jsonl.zst)")
@@ -107,8 +108,8 @@ func (f *linkFlags) pairTests() ([]launch.PairTest, error) {
 	case f.size < 1 || f.size > 1<<30:
 		return nil, fmt.Errorf("-s %d: expected 1 B to 1 GiB", f.size)
 	}
-	if !(f.minGBps >= 0 && f.minGBps < 1e9) {
-		return nil, fmt.Errorf("--min %g: expected GB/s, for example 45", f.minGBps)
+	if !(f.MinGBps >= 0 && f.MinGBps < 1e9) {
+		return nil, fmt.Errorf("--min %g: expected GB/s, for example 45", f.MinGBps)
 	}
 	if err := checkFormat(f.format, reports.Formats()); err != nil {
 		return nil, err
@@ -154,35 +155,25 @@ func (f *linkFlags) run(ctx context.Context, out, errs io.Writer) (err error) {
 	}
 	show := &linkScreen{out: out, live: f.format == reports.TableFormat}
 	f.Row = show.row
-	got, err := measure.Link(ctx, f.setup(errs), f.LinkOptions)
-	if !show.live && len(got.Results) > 0 {
-		err = errors.Join(err, reports.Render(out, f.format, got.Results))
+	got, end := measure.Link(ctx, f.setup(errs), f.LinkOptions)
+	return f.show(out, errs, got, end)
+}
+
+// show prints what the live rows lack, and returns the command's error. end is the error that ended it early, if any.
+func (f *linkFlags) show(out, errs io.Writer, got measure.Outcome, end error) (err error) {
+	if len(got.Results) == 0 {
+		return end
+	}
+	c := concludeResults(got.Results, imports.Ends{}, profileLimits{})
+	markEnd(&c, end)
+	if s := f.cluster.targetFlags(); s != "" {
+		c.Next = f.cluster.withLauncher(c.Next + " " + s)
+	}
+	if f.format != reports.TableFormat {
+		err = reports.RenderWith(out, f.format, slices.Concat(got.Results, got.Incidents), reports.Attachments{Final: &c})
 	}
 	if got.Stored.Records > 0 {
 		terminal.Notice(errs, got.Stored.String())
 	}
-	missed, cerr := f.conclude(got.Results, out, errs)
-	if err == nil && cerr == nil && missed {
-		return errFound
-	}
-	return errors.Join(err, cerr)
-}
-
-// conclude prints the conclusion and reports whether --min was missed.
-func (f *linkFlags) conclude(all []reports.Result, out, errs io.Writer) (missed bool, err error) {
-	if len(all) == 0 {
-		return false, nil
-	}
-	c := reports.Conclude(all)
-	missed = f.minGBps > 0 && c.Against(all, f.minGBps, "--min")
-	if s := f.cluster.targetFlags(); s != "" {
-		c.Next = f.cluster.withLauncher(c.Next + " " + s)
-	}
-	switch {
-	case f.format == reports.TableFormat || f.format == reports.DetailFormat:
-		return missed, c.Write(out)
-	case missed:
-		terminal.Notice(errs, "busbw: "+c.Speed)
-	}
-	return missed, nil
+	return exitError(&c, errors.Join(end, err, writeConclusion(out, errs, f.format, &c)))
 }

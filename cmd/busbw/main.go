@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"busbw/reports"
 	"busbw/worker/agent"
 )
 
@@ -66,7 +67,8 @@ func main() {
 func run(ctx context.Context, args []string) int {
 	root := rootCommand()
 	root.SetArgs(getoptArgs(root, args))
-	root.SetOut(ignoreBrokenPipe(os.Stdout))
+	out := ignoreBrokenPipe(os.Stdout)
+	root.SetOut(out)
 	root.SetErr(ignoreBrokenPipe(os.Stderr))
 	if len(args) > 0 && !strings.HasPrefix(args[0], "-") && !strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
 		// Otherwise cobra would parse the flags after an unknown command as flags of busbw itself.
@@ -74,7 +76,12 @@ func run(ctx context.Context, args []string) int {
 			return exitCode(noArgs(root, args[:1]))
 		}
 	}
-	return exitCode(root.ExecuteContext(ctx))
+	cmd, err := root.ExecuteContextC(ctx)
+	code := exitCode(err)
+	if format, _ := cmd.Flags().GetString("format"); code == exitFail && format == reports.JUnitFormat && isUnused(out) {
+		_ = writeErrorAsJUnit(out, err) // the error has been printed
+	}
+	return code
 }
 
 func rootCommand() *cobra.Command {

@@ -59,7 +59,8 @@ the direction); N×N tables; the matrices of nvbandwidth and
 p2pBandwidthLatencyTest; and two-node logs of nccl-tests or perftest.
 
 Exit status: 0 nothing is slow, or the result is UNKNOWN (too much noise, or few
-workers of one machine without --min); 1 error; 2 usage error; 3 something is slow.`,
+workers of one machine without --min); 1 error; 2 usage error; 3 something is slow,
+a node was lost, or the stored run is incomplete.`,
 		Example: `  busbw pairs --join 10.0.0.1 --secret-file key --nodes 16 --min 45
   busbw pairs --join 10.0.0.1 --secret-file key --engine nccl
   busbw pairs --local 3x2 --bytes 1M
@@ -137,16 +138,15 @@ func (f *pairFlags) run(ctx context.Context, out io.Writer, s measure.Setup) err
 		}
 		return end
 	}
-	found, err := f.show(out, []judgedTable{{got.Table, got.Report}}, got.Results, got.Lost)
-	switch {
-	case err != nil:
-		return err
-	case errors.Is(end, context.Canceled):
-		return errors.New("interrupted: the report covers only the completed measurements")
-	case end == nil && found:
-		return errFound
+	own := pairRecords{results: got.Results, lost: got.Lost}
+	if end != nil {
+		own.ended = measure.EndText(end)
 	}
-	return end
+	if errors.Is(end, context.Canceled) {
+		end = errors.New("interrupted: the report covers only the completed measurements")
+	}
+	c, err := f.show(out, []judgedTable{{got.Table, got.Report}}, own)
+	return exitError(c, errors.Join(err, end))
 }
 
 // judge reports on the existing measurements in files.
@@ -193,11 +193,8 @@ func (f *pairFlags) judge(files []string, in io.Reader, out io.Writer) error {
 	}
 	last := judged[len(judged)-1].report
 	last.Notes = append(last.Notes, g.Notes...)
-	found, err := f.show(out, judged, g.Results, nil)
-	if err == nil && found {
-		return errFound
-	}
-	return err
+	c, err := f.show(out, judged, storedPairRecords(slices.Concat(g.Results, g.Incidents)))
+	return exitError(c, err)
 }
 
 // pairMemoryUsage describes --memory of pair tests.

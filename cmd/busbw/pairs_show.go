@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/pairs"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/terminal"
+	"busbw/reports/textfmt"
 )
 
 // pairDocument is the JSON output for one table.
@@ -60,26 +63,83 @@ func pairFormats() reports.FormatList[[]explained] {
 	}
 }
 
-// show writes the tables in the requested format, and reports whether anything was found. results and lost belong to
-// the first table.
-func (f *pairFlags) show(out io.Writer, judged []judgedTable, results []reports.Result,
-	lost []reports.Finding) (found bool, err error) {
+// pairRecords is what busbw itself recorded with a table.
+type pairRecords struct {
+	results []reports.Result
+	lost    []reports.Finding
+	ended   string // why the command ended early; "" if it did not
+}
+
+// storedPairRecords returns the pairRecords of a results file.
+func storedPairRecords(records []reports.Result) pairRecords {
+	p := pairRecords{results: record.WithoutIncidents(records)}
+	for i := range records {
+		switch r := &records[i]; {
+		case !r.IsIncident():
+		case r.Incident.Kind == record.NodesDropped:
+			for _, node := range r.Incident.Nodes {
+				p.lost = append(p.lost, reports.Finding{ID: findingid.Launch, Verdict: r.Incident.Verdict, Node: node, Subject: "worker",
+					Got: "the tests went on without it", Evidence: []reports.Evidence{{From: "launch", Value: r.Error}}, Remedy: r.Incident.Remedy})
+			}
+		case r.Incident.Kind == record.EndedEarly:
+			p.ended = r.Error
+		}
+	}
+	return p
+}
+
+// explain returns the diagnoses and the conclusion of a table.
+func (f *pairFlags) explain(j judgedTable, own pairRecords) explained {
+	e := explained{lost: slices.Concat(own.lost, j.table.FailedRuns), alone: accept.Devices(f.Profile, own.results)}
+	e.Input = accept.Input{Nodes: j.table.Nodes, Table: j.table, Pairs: j.report, Results: own.results,
+		Findings: slices.Concat(e.lost, e.alone), Profile: f.Profile, Invocation: f.invocation}
+	j.report.Notes = append(j.report.Notes, e.UnusedProfileNotes()...)
+	e.why, e.elsewhere = accept.Explain(&e.Input)
+	e.end = accept.ConcludePairs(e.Input)
+	e.end.Next = f.cluster.withLauncher(e.end.Next)
+	e.why = slices.DeleteFunc(e.why, func(d accept.Diagnosis) bool { return d.Cause == accept.UnknownCause })
+
+	warning := slices.IndexFunc(e.Findings, func(x reports.Finding) bool { return x.Verdict == reports.Warn })
+	e.end.Found = j.report.Found() || warning >= 0
+	if warning >= 0 && e.end.Verdict != reports.Fail && !j.report.Found() {
+		x := &e.Findings[warning]
+		e.end.Verdict, e.end.Nodes = reports.Warn, "WARN: "+textfmt.Words(x.Node, x.Subject)+": "+x.Got
+	}
+	if own.ended != "" {
+		e.end.MarkIncomplete(own.ended)
+	}
+	return e
+}
+
+// explainStored judges the pair tests among stored records, without limits. ok is false if there are none.
+func explainStored(records []reports.Result) (e explained, ok bool) {
+	t, _, err := pairs.FromResults(records)
+	if err != nil {
+		return e, false
+	}
+	r, err := pairs.Judge(t, pairs.Limits{})
+	if err != nil {
+		return e, false
+	}
+	return new(pairFlags).explain(judgedTable{t, r}, storedPairRecords(records)), true
+}
+
+// show writes the tables in the requested format, and returns their conclusion. own belongs to the first table.
+func (f *pairFlags) show(out io.Writer, judged []judgedTable, own pairRecords) (*reports.Conclusion, error) {
 	var all []explained
 	for _, j := range judged {
-		lost = slices.Concat(lost, j.table.FailedRuns)
-		e := explained{lost: lost, alone: accept.Devices(f.Profile, results)}
-		e.Input = accept.Input{Nodes: j.table.Nodes, Table: j.table, Pairs: j.report, Results: results,
-			Findings: slices.Concat(lost, e.alone), Profile: f.Profile, Invocation: f.invocation}
-		j.report.Notes = append(j.report.Notes, e.UnusedProfileNotes()...)
-		worst := reports.Worst(e.Findings)
-		found = found || j.report.Found() || worst == reports.Fail || worst == reports.Warn
-		e.why, e.elsewhere = accept.Explain(&e.Input)
-		e.end = accept.ConcludePairs(e.Input)
-		e.end.Next = f.cluster.withLauncher(e.end.Next)
-		e.why = slices.DeleteFunc(e.why, func(d accept.Diagnosis) bool { return d.Cause == accept.UnknownCause })
-		all, results, lost = append(all, e), nil, nil
+		all, own = append(all, f.explain(j, own)), pairRecords{}
 	}
-	return found, pairFormats().Write(out, f.format, all)
+	return worstEnd(all), pairFormats().Write(out, f.format, all)
+}
+
+// worstEnd returns the conclusion of the first table that fails, else of the first that is not OK, else of the first.
+func worstEnd(all []explained) *reports.Conclusion {
+	i := slices.IndexFunc(all, func(e explained) bool { return e.end.Verdict == reports.Fail })
+	if i < 0 {
+		i = slices.IndexFunc(all, func(e explained) bool { return !e.end.OK() })
+	}
+	return &all[max(i, 0)].end
 }
 
 func pairsText(out io.Writer, all []explained) error {
@@ -97,7 +157,11 @@ func pairsText(out io.Writer, all []explained) error {
 			if l.Want == pairs.CorrectData {
 				what = "failed validation"
 			}
-			fmt.Fprintf(out, "FAIL  %s %s: %s\n", l.Node, what, l.Evidence[0].Value)
+			why := l.Got
+			if len(l.Evidence) > 0 {
+				why = l.Evidence[0].Value
+			}
+			fmt.Fprintln(out, textfmt.Printable(fmt.Sprintf("%s  %s %s: %s", strings.ToUpper(string(l.Verdict)), l.Node, what, why)))
 		}
 		if err := cmp.Or(err, e.end.Write(out)); err != nil {
 			return err
@@ -110,11 +174,8 @@ func pairsJSON(out io.Writer, all []explained) error {
 	var docs []pairDocument
 	for _, e := range all {
 		d := pairDocument{
-			Title: e.Table.Title, Verdict: e.Pairs.Verdict(), Conclusion: e.end, Nodes: e.Nodes,
+			Title: e.Table.Title, Verdict: e.end.Verdict, Conclusion: e.end, Nodes: e.Nodes,
 			Lost: e.lost, Devices: e.alone, Report: e.Pairs, Diagnoses: e.why, Pairs: []pairValue{},
-		}
-		if reports.Worst(slices.Concat(e.lost, e.alone)) == reports.Fail {
-			d.Verdict = reports.Fail
 		}
 		for _, s := range e.Table.Bandwidth {
 			d.Pairs = append(d.Pairs, pairValue{s.A, s.B, s.Rail, s.Direction, s.Value, s.Alone})
@@ -137,11 +198,11 @@ func pairsJUnit(out io.Writer, all []explained) error {
 		}
 		found = append(found, slices.Concat(of, e.lost, e.alone)...)
 	}
-	return reports.WriteFindings(out, reports.JUnitFormat, found)
+	return reports.RenderWith(out, reports.JUnitFormat, nil, reports.Attachments{Findings: found, Final: worstEnd(all)})
 }
 
 func pairsPage(out io.Writer, all []explained) error {
-	var page reports.Attachments
+	page := reports.Attachments{Final: worstEnd(all)}
 	for _, e := range all {
 		page.Add(e.Attachments(e.why))
 	}

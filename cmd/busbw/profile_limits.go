@@ -38,10 +38,6 @@ func judgeByProfile(p *accept.Profile, results []reports.Result) profileLimits {
 	return profileLimits{p.Name, p.Rates(results)}
 }
 
-func (l profileLimits) missed() bool {
-	return slices.ContainsFunc(l.findings, func(f reports.Finding) bool { return f.Verdict == reports.Fail })
-}
-
 func (l profileLimits) judgedAny() bool {
 	return slices.ContainsFunc(l.findings, func(f reports.Finding) bool { return f.Verdict != reports.Unknown })
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -9,7 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"busbw/coordinator/accept"
+	"busbw/coordinator/measure"
 	"busbw/reports"
+	"busbw/reports/atomicfile"
+	"busbw/reports/imports"
 	"busbw/reports/inputs"
 	"busbw/reports/textfmt"
 )
@@ -30,8 +34,8 @@ then shows the findings with their remedies, and the topology of GPUs and NICs.
 With --profile, each test is shown beside the limit for its size and number of
 nodes.
 
-Exit status: 0 success, 1 error, 2 usage error, 3 the input has wrong data or a
-failed check, or misses a limit of --profile.`,
+Exit status: 0 success, 1 error, 2 usage error, 3 the input has wrong data, a
+failure, something slow or an incomplete run, or misses a limit of --profile.`,
 		Example: `  busbw report results/20261130-101500-3f2a.jsonl.zst
   busbw report --plot results/20261130-101500-3f2a.jsonl.zst
   busbw report --profile hgx-h100-ndr FILE
@@ -63,26 +67,31 @@ failed check, or misses a limit of --profile.`,
 	return cmd
 }
 
-// renderFiles renders the results of all files as one report. It returns errFound for wrong data or a failed check.
+// renderFiles renders the results of all files as one report. It returns errFound unless its conclusion is OK.
 func renderFiles(out, errs io.Writer, files []string, format string, plot bool) error {
 	return renderWithProfile(out, errs, files, format, plot, nil)
 }
 
-// renderWithProfile is like renderFiles, and also returns errFound for a missed limit. profile may be nil.
+// renderWithProfile is like renderFiles, and also judges the results by a profile. profile may be nil.
 func renderWithProfile(out, errs io.Writer, files []string, format string, plot bool, profile *accept.Profile) error {
 	loaded, err := inputs.Load(files)
 	warn(errs, loaded.Warnings)
 	if err != nil {
 		return err
 	}
+	noteRunning(errs, files)
 	all, around := loaded.Results, loaded.Attachments
-	shown := around
-	if len(around.Accepted) == 0 && (format == reports.HTMLFormat || format == reports.MarkdownFormat) {
-		shown.Add(accept.AttachmentsOfResults(all))
-	}
 	limits := judgeByProfile(profile, all)
-	shown.Findings = slices.Concat(shown.Findings, limits.attached(format))
-	if err := reports.RenderWith(out, format, all, shown); errors.Is(err, reports.ErrNoPlace) {
+	c, shown, changes := concludeStored(files, loaded, limits)
+	if format != reports.HTMLFormat && format != reports.MarkdownFormat {
+		shown = around
+	}
+	shown.Final, shown.Findings = &c, slices.Concat(shown.Findings, limits.attached(format))
+	records := all
+	if format == reports.JSONFormat {
+		records = loaded.Records
+	}
+	if err := reports.RenderWith(out, format, records, shown); errors.Is(err, reports.ErrNoPlace) {
 		return usageError{err}
 	} else if err != nil {
 		return err
@@ -103,15 +112,64 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 	if err := limits.write(out, errs, format); err != nil {
 		return err
 	}
-	if len(all) > 0 && (format == reports.TableFormat || format == reports.DetailFormat) {
-		c := loaded.Ends.Conclude(all)
-		limits.conclude(&c)
-		if err := c.Write(out); err != nil {
+	if isTerminalFormat(format) {
+		for _, list := range changes {
+			list.write(out)
+		}
+	}
+	if len(loaded.Records) > 0 {
+		if err := writeConclusion(out, errs, format, &c); err != nil {
 			return err
 		}
 	}
-	if limits.missed() || reports.HasWrongData(all) || len(around.Findings) > 0 && reports.Worst(around.Findings) == reports.Fail {
-		return errFound
+	return exitError(&c, nil)
+}
+
+// concludeStored returns the conclusion that the commands which wrote the files came to, and what a page shows with it.
+func concludeStored(
+	files []string, loaded imports.Loaded, limits profileLimits,
+) (c reports.Conclusion, page reports.Attachments, changes []changeList) {
+	page = loaded.Attachments
+	c = concludeResults(loaded.Results, loaded.Ends, limits)
+	if worst := page.WorstAcceptance(); worst != nil { // it has judged its own results
+		c = page.Conclude(loaded.Results)
+		c.Incomplete = c.Incomplete || worst.Verdict == reports.Unknown // earlier releases did not store that
+		limits.conclude(&c)
+	} else if pairs, ok := explainStored(loaded.Records); ok {
+		page.Add(pairs.Attachments(pairs.why))
+		if c.OK() && len(measure.Repetitions(loaded.Records)) == 0 {
+			c = pairs.end
+			limits.conclude(&c)
+		} else if pairs.end.Failed() { // a watch judges only changes
+			c.Behind, c.Slow = pairs.end.Behind, true
+		}
 	}
-	return nil
+	changes = concludeHistory(&c, loaded.Records)
+	if checks := loaded.Attachments.Findings; reports.Worst(checks) == reports.Fail {
+		checked := reports.ConcludeFindings(checks, "")
+		if c.OK() {
+			c.Behind, c.Next = checked.Behind, checked.Next
+		}
+		c.Fail("checks: " + reports.Tally(checks))
+	}
+	if slices.Contains(files, "-") { // it may be a selection, made with jq
+		c.Note = cmp.Or(c.Note, missingResults(loaded.Results))
+	} else {
+		markMissing(&c, loaded.Results)
+	}
+	for _, dir := range files {
+		if sweep, err := measure.ReadSweep(dir); err == nil && sweep.Unfinished() != "" {
+			c.MarkIncomplete(sweep.Unfinished())
+		}
+	}
+	return c, page, changes
+}
+
+// noteRunning says which of the files and directories a command is still writing.
+func noteRunning(errs io.Writer, files []string) {
+	for _, name := range files {
+		if name != "-" && (atomicfile.IsLocked(name) || measure.IsRunning(name)) {
+			fmt.Fprintf(errs, "busbw: note: the command that writes %s is still running\n", textfmt.Printable(name))
+		}
+	}
 }

@@ -25,7 +25,6 @@ type runFlags struct {
 	placeFlags
 	measure.RunOptions
 	format, trace string
-	minGBps       float64 // GB/s
 	profile       string
 	loadedProfile *accept.Profile // nil without --profile
 }
@@ -62,7 +61,7 @@ func (f *runFlags) newCommand() *cobra.Command {
 	f.addNodeFlags(cmd, "2x2")
 	f.addWaitFlags(fl)
 	formatFlag(fl, &f.format, reports.Formats())
-	fl.Float64Var(&f.minGBps, "min", 0,
+	fl.Float64Var(&f.MinGBps, "min", 0,
 		"minimum busbw in GB/s of each operation and scope, at its best size; exit status 3 if missed (0: none)")
 	fl.StringVar(&f.profile, "profile", "",
 		"hardware profile, a name (busbw profile list) or a file; exit status 3 if a collective misses its limits")
@@ -128,7 +127,7 @@ func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
 	var got measure.Outcome
 	var end error
 	err = withTrace(f.trace, f.Request, errs, func() { got, end = measure.Run(cmd.Context(), f.setup(errs), f.RunOptions) })
-	return errors.Join(f.writeJSONReports(errs, got.Results), f.show(out, errs, got, end), err)
+	return f.show(out, errs, got, errors.Join(end, err, f.writeJSONReports(errs, got.Results)))
 }
 
 // valid validates the flags before anything is started.
@@ -136,8 +135,8 @@ func (f *runFlags) valid() error {
 	if err := checkFormat(f.format, reports.Formats()); err != nil {
 		return err
 	}
-	if !(f.minGBps >= 0 && f.minGBps < 1e9) {
-		return fmt.Errorf("--min %g: expected GB/s, for example 45", f.minGBps)
+	if !(f.MinGBps >= 0 && f.MinGBps < 1e9) {
+		return fmt.Errorf("--min %g: expected GB/s, for example 45", f.MinGBps)
 	}
 	if f.profile != "" {
 		var err error

@@ -1,17 +1,18 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"busbw/coordinator/measure"
 	"busbw/reports"
 	"busbw/reports/conclusion"
+	"busbw/reports/imports"
 	"busbw/reports/render"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -20,58 +21,52 @@ import (
 // show prints the outcome of a run and returns the command's error. end is the error that ended the run early, if
 // any.
 func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) error {
-	missed, err := f.print(out, errs, got, end != nil)
+	interrupted := errors.Is(end, context.Canceled)
 	switch {
-	case err != nil:
-		return err
-	case errors.Is(end, context.Canceled) && got.Stored.Records == 0:
+	case interrupted && got.Stored.Records == 0:
 		return measure.ErrInterrupted
-	case errors.Is(end, context.Canceled):
-		return fmt.Errorf("interrupted: to continue, repeat the command with --resume %s", textfmt.ShellQuote(got.Stored.Path))
-	case end != nil:
+	case len(got.Results) == 0:
 		return end
-	case reports.HasWrongData(got.Results), missed:
-		return errFound
 	}
-	return failed(got.Results)
+	limits := judgeByProfile(f.loadedProfile, got.Results)
+	c := concludeResults(got.Results, imports.Ends{}, limits)
+	var changes changeList
+	if got.Drift != nil {
+		changes = concludeTime(&c, got.Drift)
+	}
+	markEnd(&c, end)
+	c.Next = f.next(c.Next, got, end)
+	if err := f.print(out, errs, got, reports.Attachments{Findings: limits.findings, Final: &c}, changes); err != nil {
+		return err
+	}
+	switch {
+	case interrupted:
+		end = fmt.Errorf("interrupted: to continue, repeat the command with --resume %s", textfmt.ShellQuote(got.Stored.Path))
+	case end == nil && !c.Found && !reports.HasWrongData(got.Results):
+		end = failed(got.Results)
+	}
+	return exitError(&c, end)
 }
 
-// print writes the tables, the path of the results file and the conclusion. missed reports whether a limit was
-// missed or something got slower.
-func (f *runFlags) print(out, errs io.Writer, got measure.Outcome, interrupted bool) (missed bool, err error) {
-	if len(got.Results) == 0 {
-		return false, nil
-	}
-	var limits []reports.Finding
-	if f.loadedProfile != nil {
-		limits = f.loadedProfile.Rates(got.Results)
-	}
+// print writes the tables, the path of the results file and the conclusion.
+func (f *runFlags) print(out, errs io.Writer, got measure.Outcome, a reports.Attachments, changes changeList) (err error) {
 	if f.format == reports.NCCLFormat {
 		err = render.WriteNCCLTests(out, got.Results, f.outputOptions())
 	} else {
-		err = reports.RenderWith(out, f.format, got.Results, reports.Attachments{Findings: limits})
+		err = reports.RenderWith(out, f.format, slices.Concat(got.Results, got.Incidents), a)
 	}
 	if err != nil {
-		return false, err
+		return err
 	}
 	if got.Stored.Records > 0 {
 		terminal.Notice(errs, got.Stored.String())
 	}
-	forPeople := f.format == reports.TableFormat || f.format == reports.DetailFormat
-	if !forPeople {
-		out = errs
+	if isTerminalFormat(f.format) {
+		changes.write(out)
+	} else {
+		changes.write(errs)
 	}
-	c, missed := f.conclude(got.Results, limits, got.Stored.Path, interrupted)
-	if got.Drift != nil {
-		missed = f.changed(out, &c, got.Drift, got.Stored.Path) || missed
-	}
-	if forPeople {
-		return missed, c.Write(out)
-	}
-	if missed {
-		terminal.Notice(errs, "busbw: "+cmp.Or(c.Change, c.Speed))
-	}
-	return missed, nil
+	return writeConclusion(out, errs, f.format, a.Final)
 }
 
 // failed returns an error if any case could not be measured.
@@ -91,27 +86,28 @@ func failed(all []reports.Result) error {
 	return fmt.Errorf("%d of %s could not be measured: %s", n, textfmt.Count(len(all), "case"), first)
 }
 
-// conclude summarizes the results, checks them against --min and the profile, and fills in the next command with
-// the flags of this run.
-func (f *runFlags) conclude(all []reports.Result, limits []reports.Finding, path string,
-	interrupted bool) (c reports.Conclusion, missed bool) {
-	c = reports.Conclude(all)
-	if f.minGBps > 0 {
-		missed = c.Against(all, f.minGBps, "--min")
-	}
-	if f.loadedProfile != nil {
-		missed = c.Reached(f.loadedProfile.Name, limits) || missed
+// next fills in the next command with the flags of this run. general is the next step of its conclusion.
+func (f *runFlags) next(general string, got measure.Outcome, end error) string {
+	resume := f.cluster.withLauncher(resumeCommand(os.Args, got.Stored.Path))
+	if got.Drift != nil {
+		switch step := f.nextAfterChange(got.Drift); {
+		case len(got.Drift.Gone) > 0 && step != "":
+			return step + ", then: " + resume
+		case len(got.Drift.Gone) > 0:
+			return resume
+		case step != "" && end == nil:
+			return step
+		}
 	}
 	switch {
-	case interrupted || c.Next == conclusion.NextResume:
-		c.Next = resumeCommand(os.Args, path)
-	case c.Next == conclusion.NextPairs:
-		c.Next = f.command("pairs")
-	case c.Next == "":
-		c.Next = "busbw report --plot " + textfmt.ShellQuote(path)
+	case end != nil || general == conclusion.NextResume:
+		return resume
+	case general == conclusion.NextPairs:
+		general = f.command("pairs")
+	case general == "":
+		general = "busbw report --plot " + textfmt.ShellQuote(got.Stored.Path)
 	}
-	c.Next = f.cluster.withLauncher(c.Next)
-	return c, missed
+	return f.cluster.withLauncher(general)
 }
 
 // resumeCommand returns the command line that continues a run.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"sync/atomic"
 	"syscall"
 
 	"golang.org/x/term"
@@ -11,7 +12,10 @@ import (
 
 // pipeOutput is an output whose reader may exit early, as head does. Later writes are discarded, and the command
 // continues.
-type pipeOutput struct{ file *os.File }
+type pipeOutput struct {
+	file *os.File
+	used atomic.Bool
+}
 
 // ignoreBrokenPipe returns a writer for f that ignores a broken pipe. A terminal is returned as it is, so that progress bars
 // recognize it.
@@ -19,10 +23,17 @@ func ignoreBrokenPipe(f *os.File) io.Writer {
 	if term.IsTerminal(int(f.Fd())) {
 		return f
 	}
-	return pipeOutput{f}
+	return &pipeOutput{file: f}
 }
 
-func (p pipeOutput) Write(b []byte) (int, error) {
+// isUnused reports whether w is a file or a pipe to which nothing was written.
+func isUnused(w io.Writer) bool {
+	p, ok := w.(*pipeOutput)
+	return ok && !p.used.Load()
+}
+
+func (p *pipeOutput) Write(b []byte) (int, error) {
+	p.used.Store(true)
 	n, err := p.file.Write(b)
 	if errors.Is(err, syscall.EPIPE) {
 		return len(b), nil

@@ -31,8 +31,9 @@ type sweepFlags struct {
 // defaultMargin is the default of --margin.
 const defaultMargin = "2%"
 
-func sweepCommand() *cobra.Command {
-	f := sweepFlags{caseFlags: newCaseFlags()}
+func sweepCommand() *cobra.Command { return (&sweepFlags{caseFlags: newCaseFlags()}).newCommand() }
+
+func (f *sweepFlags) newCommand() *cobra.Command {
 	f.minBytes, f.factor, f.time = 1<<10, 16, 100*time.Millisecond
 	f.ops, f.scopes = []string{"all_reduce"}, []string{reports.GlobalScope}
 	cmd := &cobra.Command{
@@ -60,7 +61,7 @@ A --matrix file is YAML (see docs/sweep.md):
   exclude: [{NCCL_ALGO: Tree, NCCL_BUFFSIZE: 1048576}]
   variants: [{name: site, file: site.env}, {name: wide, env: {NCCL_MIN_CTAS: 4}}]
 
-Exit status: 0 success, 1 error, 2 usage error, 3 validation failed.`,
+Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
 		Example: `  busbw sweep --env NCCL_ALGO=Ring,Tree --env NCCL_MIN_CTAS=1,2,4 --budget 10m
   busbw sweep --engine nccl --env NCCL_ALGO=Ring,Tree,NVLS --env NCCL_PROTO=LL,Simple
   busbw sweep --engine nccl --library /opt/nccl-2.27/lib,/opt/nccl-2.30/lib --register none,local

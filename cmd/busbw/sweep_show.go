@@ -55,79 +55,80 @@ func showSweep(out, errs io.Writer, dir, format string) error {
 	if err != nil {
 		return fmt.Errorf("%s: its margin: %w", dir, err)
 	}
-	t, wrong, err := s.Compare(margin)
-	switch {
-	case err != nil:
+	t, err := s.Compare(margin)
+	if err != nil {
 		return fmt.Errorf("%s: %w", dir, err)
-	case t != nil:
+	}
+	if t != nil {
+		t.Incomplete = s.Unfinished()
 		if err := renderSweep(out, s, t, format); err != nil {
 			return err
 		}
 	}
 	done, planned := s.Launches()
+	saved := fmt.Sprintf("%d of %s saved", done, textfmt.Count(planned, "launch"))
 	switch {
+	case measure.IsRunning(dir):
+		fmt.Fprintf(errs, "%s; the sweep is still running\n", saved)
 	case done < planned:
-		fmt.Fprintf(errs, "%d of %s saved; unless it is still running, continue with busbw sweep --resume %s\n",
-			done, textfmt.Count(planned, "launch"), textfmt.ShellQuote(dir))
+		fmt.Fprintf(errs, "%s; continue with busbw sweep --resume %s\n", saved, textfmt.ShellQuote(dir))
 	default:
 		fmt.Fprintf(errs, "all %s saved; busbw compare and busbw report read the files in %s\n",
 			textfmt.Count(planned, "launch"), textfmt.ShellQuote(dir))
 	}
-	if t != nil && format == reports.TableFormat {
-		c := t.Conclude()
-		if err := c.Write(out); err != nil {
-			return err
-		}
-	}
-	switch {
-	case t == nil:
+	if t == nil {
 		return fmt.Errorf("%s: nothing to show: no launch of the baseline is saved yet", dir)
-	case wrong:
-		return errFound
 	}
-	return nil
+	c := t.Conclude()
+	if format == reports.TableFormat {
+		err = c.Write(out)
+	}
+	return exitError(&c, err)
 }
 
 // sweepFormat reports whether a sweep has its own report in format. Other formats show its launches as runs.
 func sweepFormat(format string) bool { return slices.Contains(reports.TuningFormats(), format) }
 
-// show prints the results of a sweep. err is the error that ended it, if any.
-func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin float64, err error) error {
-	canceled := errors.Is(err, context.Canceled)
-	t, wrong, terr := s.Compare(margin)
-	if terr == nil && t != nil {
-		terr = renderSweep(out, s, t, f.format)
+// show prints the results of a sweep. end is the error that ended it early, if any.
+func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin float64, end error) error {
+	t, err := s.Compare(margin)
+	done, planned := s.Launches()
+	var c reports.Conclusion
+	if err == nil && t != nil {
+		if end != nil {
+			t.Incomplete = fmt.Sprintf("the sweep ended after %d of %s", done, textfmt.Count(planned, "launch"))
+		}
+		c, err = t.Conclude(), renderSweep(out, s, t, f.format)
 		if s.Manifest.Engine == reports.NCCLEngine {
-			terr = errors.Join(terr, keepTuner(errs, s.Dir, t, s.Trials()))
+			err = errors.Join(err, keepTuner(errs, s.Dir, t, s.Trials()))
 		}
 	}
-	fmt.Fprintf(errs, "every launch is saved in %s (seed %d)\n", s.Dir, s.Manifest.Seed)
-	if terr == nil && t != nil && f.format == reports.TableFormat {
-		c := t.Conclude()
-		done, planned := s.Launches()
+	saved := "every launch is"
+	if end != nil {
+		saved = fmt.Sprintf("%d of %s", done, textfmt.Count(planned, "launch"))
+	}
+	fmt.Fprintf(errs, "%s saved in %s (seed %d)\n", saved, s.Dir, s.Manifest.Seed)
+	if err == nil && t != nil && f.format == reports.TableFormat {
 		switch {
-		case !canceled && c.Next != "":
-		case !canceled && done >= planned && f.Budget == 0: // a resume would have nothing to do
+		case end == nil && c.Next != "":
+		case end == nil && done >= planned && f.Budget == 0: // a resume would have nothing to do
 			c.Next = "sweep again without --launches: busbw then runs as many as a verdict needs"
 		default:
 			c.Next = "busbw sweep --resume " + textfmt.ShellQuote(s.Dir)
 		}
-		terr = c.Write(out)
+		err = c.Write(out)
 	}
 	switch {
-	case canceled:
-		return errors.Join(terr, fmt.Errorf("interrupted: continue with busbw sweep --resume %s", textfmt.ShellQuote(s.Dir)))
-	case err != nil, terr != nil:
-		return errors.Join(terr, err)
-	case wrong:
-		return errFound
-	case t != nil && t.AllFailed():
-		return errors.New("no setting was compared with the baseline, because all failed")
+	case errors.Is(end, context.Canceled):
+		end = fmt.Errorf("interrupted: continue with busbw sweep --resume %s", textfmt.ShellQuote(s.Dir))
+	case end != nil || c.Failed():
 	case !s.HasComparison():
-		return fmt.Errorf("no setting was compared with another: continue with busbw sweep --resume %s and a larger --budget",
+		end = fmt.Errorf("no setting was compared with another: continue with busbw sweep --resume %s and a larger --budget",
 			textfmt.ShellQuote(s.Dir))
+	case t != nil && t.AllFailed():
+		end = errors.New("no setting was compared with the baseline, because all failed")
 	}
-	return nil
+	return exitError(&c, errors.Join(err, end))
 }
 
 // tunerLines returns the shell lines that make NCCL apply a tuner file with busbw's plugin.

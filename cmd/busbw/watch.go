@@ -14,7 +14,6 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/reports"
 	"busbw/reports/fmtutil"
-	"busbw/reports/textfmt"
 )
 
 // watchFlags are the flags of busbw watch.
@@ -45,8 +44,8 @@ test holds a CUDA context on each GPU while it runs; --memory host opens no GPU.
 The measurements are kept in a history file, which the next busbw watch continues.
 busbw pairs --from reads it too.
 
-Exit status: 0 no slowdown; 1 error; 2 usage error; 3 a slowdown, a failed test or
-a missing node.`,
+Exit status: 0 no slowdown, or too few rounds to tell; 1 error; 2 usage error; 3 a slowdown, a
+failed test or a missing node, also earlier in the history.`,
 		Example: `  busbw watch --join 10.0.0.1 --secret-file key
   busbw watch --join 10.0.0.1 --secret-file key --for 10m
   busbw watch --from watch.jsonl.zst`,
@@ -67,14 +66,14 @@ a missing node.`,
 					return err
 				}
 				warn(cmd.ErrOrStderr(), warnings)
-				return f.conclude(cmd.OutOrStdout(), measure.DriftLog(kept))
+				return f.conclude(cmd.OutOrStdout(), measure.DriftLog(kept), nil)
 			}
 			f.Local = f.cluster.join == nil
 			log, err := measure.Watch(cmd.Context(), f.setup(cmd.ErrOrStderr()), f.WatchOptions)
-			if err != nil {
+			if log == nil {
 				return err
 			}
-			return f.conclude(cmd.OutOrStdout(), log)
+			return f.conclude(cmd.OutOrStdout(), log, err)
 		},
 	}
 	fl := cmd.Flags()
@@ -109,34 +108,21 @@ func (f *watchFlags) check() error {
 	return cmp.Or(checkPairMemory(f.Memory), f.checkPlacement(nil))
 }
 
-// conclude writes the conclusion of a history. It returns errFound if something is wrong.
-func (f *watchFlags) conclude(out io.Writer, log *drift.Log) error {
+// conclude writes the conclusion of a history. end is the error that ended the watch, if any.
+func (f *watchFlags) conclude(out io.Writer, log *drift.Log, end error) error {
 	r := log.Judge()
 	if r.Rounds == 0 && len(r.Gone) == 0 {
-		return errors.New("no test was run: fewer than two nodes were idle")
+		return cmp.Or(end, errors.New("no test was run: fewer than two nodes were idle"))
 	}
-	c := reports.Conclusion{Verdict: reports.Pass}
-	details := out
-	if f.format == jsonFormat {
-		details = io.Discard
-	}
-	found := concludeTime(details, &c, r)
-	if len(r.Gone) > 0 && f.cluster.join != nil {
-		c.Next = restart(r.Gone)
-	}
-	for _, x := range r.Findings {
-		if c.Next == "" && x.Node != "" && f.cluster.join != nil {
-			c.Next = f.command("pairs") + " --only " + textfmt.ShellQuote(x.Node)
-		}
-	}
+	c := reports.Conclusion{Verdict: reports.Pass, Next: f.nextAfterChange(r)}
+	changes := concludeTime(&c, r)
+	markEnd(&c, end)
 	var err error
 	if f.format == jsonFormat {
 		err = fmtutil.WriteJSON(out, watchReport{c, *r})
 	} else {
+		changes.write(out)
 		err = c.Write(out)
 	}
-	if err == nil && found {
-		return errFound
-	}
-	return err
+	return exitError(&c, errors.Join(end, err))
 }

@@ -377,19 +377,3 @@ func (in *Input) Attachments(why []Diagnosis) reports.Attachments {
 	}
 	return a
 }
-
-// AttachmentsOfResults judges the pair tests in stored results, and returns their conclusion, findings and diagnoses.
-// It is empty if the results contain no pair test.
-func AttachmentsOfResults(results []reports.Result) reports.Attachments {
-	t, _, err := pairs.FromResults(results)
-	if err != nil {
-		return reports.Attachments{}
-	}
-	r, err := pairs.Judge(t, pairs.Limits{})
-	if err != nil {
-		return reports.Attachments{}
-	}
-	in := Input{Nodes: t.Nodes, Table: t, Pairs: r, Results: results, Findings: Devices(nil, results)}
-	why, _ := Explain(&in)
-	return in.Attachments(why)
-}

@@ -133,8 +133,14 @@ func (c *Cluster) isLeftOut(m Member) bool { return m.Role != RoleRun && !c.sele
 // Self returns this member.
 func (c *Cluster) Self() Member { return c.gossip.Self() }
 
-// Identity returns the certificate that this member presents to workers.
-func (c *Cluster) Identity() *Identity { return c.id }
+// Identity returns the certificate that this member presents to workers. After a rotation of the key it is a
+// new one, which proves the new key.
+func (c *Cluster) Identity() *Identity {
+	if c.gossip.hasSwitchedKey() {
+		return c.gossip.CallerIdentity()
+	}
+	return c.id
+}
 
 // Addr returns the "IP:PORT" at which others can join this member.
 func (c *Cluster) Addr() string { return c.gossip.Addr() }

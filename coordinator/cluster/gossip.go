@@ -54,13 +54,14 @@ type Gossip struct {
 	stopped       chan struct{}
 	stop          func() // closes stopped
 
-	mu         sync.Mutex
-	secret     Secret
-	caller     *Identity
-	keyRetired bool // a key that was accepted is no longer
-	members    map[string]*memberEntry
-	gone       int           // members that are dead or have left
-	changed    chan struct{} // closed at the next change
+	mu          sync.Mutex
+	secret      Secret
+	caller      *Identity
+	keySwitched bool // it no longer sends with its first key
+	keyRetired  bool // a key that was accepted is no longer
+	members     map[string]*memberEntry
+	gone        int           // members that are dead or have left
+	changed     chan struct{} // closed at the next change
 }
 
 // A memberEntry is a member and the time of its last state change.

@@ -78,7 +78,9 @@ func (g *Gossip) setSecret(s Secret) error {
 	if err != nil {
 		return err
 	}
-	g.log.Info("keys changed", "accepted", len(s.keys()), "switched", !bytes.Equal(s.bytes, g.secret.bytes))
+	switched := !bytes.Equal(s.bytes, g.secret.bytes)
+	g.log.Info("keys changed", "accepted", len(s.keys()), "switched", switched)
+	g.keySwitched = g.keySwitched || switched
 	g.secret, g.caller, g.keyRetired = s, caller, g.keyRetired || removed
 	return nil
 }
@@ -88,4 +90,10 @@ func (g *Gossip) CallerIdentity() *Identity {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.caller
+}
+
+func (g *Gossip) hasSwitchedKey() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.keySwitched
 }

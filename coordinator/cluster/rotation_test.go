@@ -41,6 +41,8 @@ func TestRotation(t *testing.T) {
 		t.Fatal(err)
 	}
 	worker, _ := start(followed)
+	follower, firstID := start(followed)
+	command := &Cluster{gossip: follower, id: firstID}
 	accepts := func(id *Identity) bool {
 		_, ok := worker.Caller(&tls.ConnectionState{PeerCertificates: []*x509.Certificate{id.cert.Leaf}})
 		return ok
@@ -68,6 +70,7 @@ func TestRotation(t *testing.T) {
 		t.Errorf("during the rotation, both keys must work: %v", err)
 	}
 	step("retire the old key", os.Remove(path+oldKeySuffix), func() bool { return !accepts(oldID) })
+	step("a running command follows", nil, func() bool { return accepts(command.Identity()) })
 	if _, listed := worker.Member(oldID.Fingerprint); !listed || !errors.Is(oldMember.Join(), ErrSecret) || !accepts(nextID) {
 		t.Error("after the rotation, only the new key must work, although gossip still lists the old member")
 	}

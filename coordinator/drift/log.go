@@ -1,12 +1,15 @@
 package drift
 
 import (
+	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"time"
 
 	"busbw/coordinator/pairs"
 	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Log accumulates the rounds of a repeated measurement. For each round it keeps one number per case, transfer and
@@ -21,9 +24,10 @@ type Log struct {
 	sensors  []*sensor
 	bySensor map[string]*sensor
 	failed   []Failure
-	gone     []Absence
-	Earlier  int  // number of rounds from an earlier measurement
-	Shared   bool // the nodes are workers of one machine, so other load can explain a slowdown
+	gone     map[string]Absence // by node
+	hosts    map[string]bool    // that took part in a test
+	Earlier  int                // number of rounds from an earlier measurement
+	Shared   bool               // the nodes are workers of one machine, so other load can explain a slowdown
 }
 
 // caseSeries is the time of one case in every round.
@@ -46,7 +50,9 @@ type Failure struct {
 const maxFailures = 10_000
 
 // NewLog returns an empty log.
-func NewLog() *Log { return &Log{byKey: map[string]*caseSeries{}, bySensor: map[string]*sensor{}} }
+func NewLog() *Log {
+	return &Log{byKey: map[string]*caseSeries{}, bySensor: map[string]*sensor{}, gone: map[string]Absence{}, hosts: map[string]bool{}}
+}
 
 // Begin starts a round.
 func (l *Log) Begin(at time.Time) { l.at = append(l.at, at) }
@@ -66,8 +72,35 @@ func (l *Log) fail(at time.Time, what string, round int) {
 	}
 }
 
-// Add records a result of the current round. key identifies its case.
+// addIncident records a failure, or nodes that left or returned.
+func (l *Log) addIncident(r reports.Result) {
+	switch kind := r.Incident.Kind; kind {
+	case record.RoundFailed:
+		l.Fail(r.Time, r.Error)
+	case record.NotStarted:
+		l.Refuse(r.Time, r.Error)
+	case record.NodesGone, record.NodesMissing:
+		for _, node := range r.Incident.Nodes {
+			if _, known := l.gone[node]; !known {
+				l.gone[node] = Absence{Node: node, Since: r.Time, Earlier: kind == record.NodesMissing}
+			}
+		}
+	case record.NodesBack:
+		for _, node := range r.Incident.Nodes {
+			delete(l.gone, node)
+		}
+	}
+}
+
+// Add records a result or an incident of the current round. key identifies the case of a result.
 func (l *Log) Add(key string, r reports.Result) {
+	if r.IsIncident() {
+		l.addIncident(r)
+		return
+	}
+	for _, host := range r.Hosts {
+		l.hosts[host] = true
+	}
 	for _, s := range r.Readings {
 		l.addReading(s)
 	}
@@ -213,44 +246,37 @@ type Absence struct {
 	Earlier bool `json:"earlier,omitempty"`
 }
 
-// Leave records that a node no longer responds, and reports whether that is new.
-func (l *Log) Leave(node string, at time.Time) bool {
-	if l.Gone(node) {
-		return false
-	}
-	l.gone = append(l.gone, Absence{Node: node, Since: at})
-	return true
-}
-
-// Absent records and returns the nodes of earlier rounds that are missing from now.
-func (l *Log) Absent(now []string) (names []string) {
+// Missing returns the nodes of earlier rounds that are neither among now nor known to be gone.
+func (l *Log) Missing(now []string) (missing []Absence) {
 	last := make([]int, len(l.nodes)) // last round of each node
 	for _, s := range l.samples {
 		last[s.a], last[s.b] = max(last[s.a], s.round), max(last[s.b], s.round)
 	}
 	for i, n := range l.nodes {
 		if !slices.Contains(now, n) && !l.Gone(n) {
-			l.gone, names = append(l.gone, Absence{n, l.at[last[i]], true}), append(names, n)
+			missing = append(missing, Absence{n, l.at[last[i]], true})
 		}
 	}
-	slices.SortStableFunc(l.gone, func(a, b Absence) int { return a.Since.Compare(b.Since) })
-	return names
+	return missing
 }
 
 // Gone reports whether a node no longer responds.
 func (l *Log) Gone(node string) bool {
-	return slices.ContainsFunc(l.gone, func(a Absence) bool { return a.Node == node })
+	_, gone := l.gone[node]
+	return gone
 }
 
-// Return records that a node responds, and reports whether it was gone.
-func (l *Log) Return(node string) bool {
-	n := len(l.gone)
-	l.gone = slices.DeleteFunc(l.gone, func(a Absence) bool { return a.Node == node })
-	return len(l.gone) < n
+// Absences returns the nodes that no longer respond, in the order in which they left.
+func (l *Log) Absences() []Absence {
+	return slices.SortedFunc(maps.Values(l.gone), func(a, b Absence) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Node, b.Node)) })
 }
 
-// InheritFrom takes over the absences of old, whose newer rounds l contains, and returns l.
-func (l *Log) InheritFrom(old *Log) *Log {
-	l.gone, l.Earlier = old.gone, max(0, len(l.at)-(len(old.at)-old.Earlier))
-	return l
+// allGone reports whether several nodes took part, and none of them responds.
+func (l *Log) allGone() bool {
+	for host := range l.hosts {
+		if !l.Gone(host) {
+			return false
+		}
+	}
+	return len(l.hosts) > 1
 }

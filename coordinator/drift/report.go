@@ -30,7 +30,8 @@ type Report struct {
 	Earlier  int       `json:"earlier_rounds,omitempty"` // how many of them are from an earlier measurement
 	Began    time.Time `json:"began,omitzero"`           // the first round of this measurement
 	Gone     []Absence `json:"gone,omitempty"`
-	Findings []Finding `json:"findings"` // ongoing ones first
+	AllGone  bool      `json:"all_gone,omitempty"` // no node responds, so the fault may be the coordinator's
+	Findings []Finding `json:"findings"`           // ongoing ones first
 	Failed   []Failure `json:"failed,omitempty"`
 	Shared   bool      `json:"one_machine,omitempty"`
 }
@@ -51,8 +52,8 @@ func (r *Report) Found() bool {
 
 // Judge analyzes the log.
 func (l *Log) Judge() *Report {
-	r := &Report{Rounds: len(l.at), Failed: l.failed, Gone: slices.Clone(l.gone), Earlier: min(l.Earlier, len(l.at)),
-		Shared: l.Shared, Findings: []Finding{}}
+	r := &Report{Rounds: len(l.at), Failed: l.failed, Gone: l.Absences(), AllGone: l.allGone(),
+		Earlier: min(l.Earlier, len(l.at)), Shared: l.Shared, Findings: []Finding{}}
 	if len(l.at) == 0 {
 		return r
 	}

@@ -5,20 +5,21 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"busbw/reports/record"
 )
 
 // Missing nodes come first, those that disappeared together on one line. A node that came back is not reported.
 func TestGone(t *testing.T) {
 	l, at := NewLog(), time.Date(2026, 12, 21, 8, 0, 0, 0, time.Local)
 	l.Begin(at)
-	l.Leave("n0", at)
-	for _, n := range []string{"n1", "n2"} {
-		l.Leave(n, at.Add(time.Minute))
+	add := func(kind record.IncidentKind, after time.Duration, nodes ...string) {
+		l.Add("", record.NewIncident(kind, at.Add(after), "", nodes...))
 	}
-	l.Leave("n3", at.Add(time.Hour))
-	if l.Leave("n1", at.Add(time.Hour)) || !l.Return("n3") || l.Return("n3") {
-		t.Error("a node left or came back twice")
-	}
+	add(record.NodesGone, 0, "n0")
+	add(record.NodesGone, time.Minute, "n1", "n2")
+	add(record.NodesGone, time.Hour, "n1", "n3") // n1 keeps its time
+	add(record.NodesBack, 2*time.Hour, "n3")
 	r := l.Judge()
 	want := []string{"node n0 is gone since 21 Dec 08:00:00: no worker responds",
 		"2 nodes (n1, n2) are gone since 21 Dec 08:01:00: no worker responds"}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -61,7 +62,10 @@ func JoinNodeErrors(errs []error) error {
 // Such an error says nothing about what was being measured.
 func LostContact(err error) bool {
 	if f, ok := errors.AsType[*Failure](err); ok {
-		return f.Unreachable || f.WasOrphaned()
+		return f.Unreachable || f.Aborted || f.WasOrphaned()
+	}
+	if no, ok := errors.AsType[*refusalError](err); ok {
+		return no.status == http.StatusServiceUnavailable // the worker is stopping
 	}
 	_, atStart := errors.AsType[*StartError](err)
 	return atStart && IsTransient(err)

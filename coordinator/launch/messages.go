@@ -122,6 +122,7 @@ type Fault struct {
 	Consequence bool   `json:"consequence,omitempty"`
 	Preempted   bool   `json:"preempted,omitempty"` // the worker ended a job with Spec.Preemptible to start another
 	Orphaned    bool   `json:"orphaned,omitempty"`  // the worker ended the job because its coordinator was silent
+	Aborted     bool   `json:"aborted,omitempty"`   // the worker ended the job because it is stopping, or lost its connection
 	Unreachable bool   `json:"-"`                   // the coordinator no longer hears from the worker
 	Stack       string `json:"stack,omitempty"`     // of a runner that crashed: the message and the faulting goroutine
 

@@ -9,11 +9,12 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/store"
 )
 
 // openHistory reads a history file and opens it for appending, creating it if necessary.
-func openHistory(name string) (*reports.Writer, []reports.Result, error) {
+func openHistory(name string) (*resultFile, error) {
 	w, kept, err := store.Continue(name, func(kept []reports.Result) error {
 		if i := slices.IndexFunc(kept, func(r reports.Result) bool { return r.Verb != reports.WatchVerb }); i >= 0 {
 			return UsageError{fmt.Errorf("%s holds results of busbw %s: choose another --history", name, kept[i].Verb)}
@@ -26,18 +27,34 @@ func openHistory(name string) (*reports.Writer, []reports.Result, error) {
 	case errors.Is(err, store.ErrLocked):
 		err = fmt.Errorf("history %s: %w; stop that watch, or choose another --history", name, store.ErrLocked)
 	}
-	return w, kept, err
+	return &resultFile{StoredFile: StoredFile{Path: name}, w: w, stored: kept}, err
 }
 
-// halveHistory drops the older half of a history, and returns the rest.
-func halveHistory(w *reports.Writer) ([]reports.Result, error) {
+// halveHistory drops the older half of a history, except for the nodes that were gone at its end. It returns the rest.
+func halveHistory(w *reports.Writer) (kept []reports.Result, err error) {
 	all, _, err := reports.ReadFile(w.Name())
 	if err != nil {
 		return nil, err
 	}
-	kept := all[len(all)/2:]
+	half := len(all) / 2
+	for _, a := range DriftLog(all[:half]).Absences() {
+		r := absenceRecord(a)
+		r.Run, r.Verb, r.Source = all[half].Run, all[half].Verb, all[half].Source
+		kept = append(kept, r)
+	}
+	kept = append(kept, all[half:]...)
 	return kept, w.Rewrite(kept)
 }
+
+func absenceRecord(a drift.Absence) reports.Result {
+	kind := record.NodesGone
+	if a.Earlier {
+		kind = record.NodesMissing
+	}
+	return record.NewIncident(kind, a.Since, a.Node+": "+silentWorker, a.Node)
+}
+
+const silentWorker = "the worker does not answer"
 
 // caseKey identifies a case across rounds and launches.
 func caseKey(r reports.Result) string {
@@ -45,25 +62,89 @@ func caseKey(r reports.Result) string {
 	return launch.ResultKey(r) + " " + r.Engine
 }
 
-// DriftLog rebuilds a drift log from stored results. A new round begins when a case repeats.
-func DriftLog(kept []reports.Result) *drift.Log {
-	l, seen := drift.NewLog(), map[string]bool{}
-	for i, r := range kept {
-		key := caseKey(r)
-		test := key
-		if len(r.Pairs) > 0 { // ranks with several ports test each port in the same round
-			test += fmt.Sprint(" from rail ", r.Pairs[0].Rail)
-		}
-		begins := i == 0 || seen[test]
-		if i > 0 && r.Verb == reports.WatchVerb && r.Run != "" { // each test is a launch, whatever its kind
-			begins = r.Run != kept[i-1].Run || r.Launch != kept[i-1].Launch
-		}
-		if begins {
-			l.Begin(r.Time)
-			clear(seen)
-		}
-		seen[test] = true
-		l.Add(key, r)
+// roundLog is a drift log that finds the rounds among its records. A running command and a reader of its file both
+// use it, so they reach the same verdict.
+type roundLog struct {
+	*drift.Log
+	seen   map[string]bool // the tests of the current round
+	run    string          // of the current round
+	launch int
+}
+
+func newRoundLog(stored []reports.Result) *roundLog {
+	l := &roundLog{Log: drift.NewLog(), seen: map[string]bool{}}
+	for _, r := range stored {
+		l.add(r)
 	}
 	return l
+}
+
+func (l *roundLog) add(r reports.Result) {
+	key := caseKey(r)
+	test := fmt.Sprint(key, " for ", r.Asked)
+	if len(r.Pairs) > 0 { // ranks with several ports test each port in the same round
+		test += fmt.Sprint(" from rail ", r.Pairs[0].Rail)
+	}
+	if l.beginsRound(r, test) {
+		l.Begin(r.Time)
+		clear(l.seen)
+		l.run, l.launch = r.Run, r.Launch
+	}
+	l.seen[test] = true
+	l.Add(key, r)
+}
+
+func (l *roundLog) beginsRound(r reports.Result, test string) bool {
+	switch {
+	case r.IsIncident() && r.Incident.Kind != record.RoundFailed:
+		return false
+	case l.Rounds() == 0:
+		return true
+	case r.Verb == reports.WatchVerb && r.Run != "": // each test is a launch, whatever its kind
+		return r.Run != l.run || r.Launch != l.launch
+	case r.IsIncident(), r.Verb == reports.RunVerb && len(r.Pairs) > 0: // these end a round
+		return false
+	}
+	return l.seen[test]
+}
+
+// DriftLog rebuilds a drift log from stored records.
+func DriftLog(stored []reports.Result) *drift.Log { return newRoundLog(stored).Log }
+
+// Repetitions returns a drift log for each repeated run among stored records, and one for all records of watches.
+func Repetitions(stored []reports.Result) (logs []*drift.Log) {
+	byRun := map[string][]reports.Result{}
+	var runs []string
+	for _, r := range stored {
+		run := r.Run
+		switch {
+		case r.Verb == reports.WatchVerb:
+			run = ""
+		case r.Verb != reports.RunVerb || r.Planned > 0:
+			continue
+		}
+		if byRun[run] == nil {
+			runs = append(runs, run)
+		}
+		byRun[run] = append(byRun[run], r)
+	}
+	for _, run := range runs {
+		if isRepeated(byRun[run]) {
+			logs = append(logs, DriftLog(byRun[run]))
+		}
+	}
+	return logs
+}
+
+// isRepeated tells a repeated run from a single one of the first release, which planned no number of records either.
+func isRepeated(run []reports.Result) bool {
+	seen := map[string]bool{}
+	for _, r := range run {
+		key := fmt.Sprint(launch.ResultKey(r), r.Engine, r.Asked)
+		if r.Verb == reports.WatchVerb || r.IsIncident() || seen[key] {
+			return true
+		}
+		seen[key] = true
+	}
+	return false
 }

@@ -23,6 +23,7 @@ type LinkOptions struct {
 	Settings   map[string]string
 	Notes      []string             // notes about the settings
 	Output     string               // results file
+	MinGBps    float64              // stored with the results, for their conclusion
 	Row        func(reports.Result) // called with each result
 }
 
@@ -61,9 +62,9 @@ func Link(ctx context.Context, s Setup, o LinkOptions) (out Outcome, err error) 
 			fmt.Fprintln(s.Errs, t)
 		}
 		out.Results, err = o.measure(ctx, links, file)
-		return err
+		return l.recordEnd(file, reports.LinkVerb, err)
 	})
-	out.Stored = file.StoredFile
+	out.Stored, out.Incidents = file.StoredFile, file.incidents
 	return out, err
 }
 
@@ -75,6 +76,7 @@ func (f LinkOptions) measure(ctx context.Context, links *bench.LinkTester, file 
 		for _, t := range f.Tests {
 			got, err := links.Measure(ctx, t)
 			for _, r := range got {
+				r.Minimum = f.MinGBps
 				all = append(all, r)
 				f.Row(r)
 				if err := file.write(r); err != nil {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -12,26 +11,25 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/terminal"
+	"busbw/reports/textfmt"
 )
 
 // driftMonitor analyzes a measurement that is repeated for hours and prints changes as they appear.
 type driftMonitor struct {
-	log          *drift.Log
+	log          *roundLog
 	out          io.Writer
 	nextAnalysis int                      // round count at which the log is analyzed next
 	reported     map[string]drift.Finding // ongoing slowdowns that were printed
-	failing      bool
 
 	states      map[string]*launch.NodeState // previous state, by host
 	nextReading time.Time                    // earliest time to query the nodes again
-
-	hasAnswered map[string]bool // workers that have answered a state query, by ID
 }
 
 func newDriftMonitor(errs io.Writer) *driftMonitor {
-	return &driftMonitor{log: drift.NewLog(), out: errs, reported: map[string]drift.Finding{},
-		states: map[string]*launch.NodeState{}, hasAnswered: map[string]bool{}}
+	return &driftMonitor{log: newRoundLog(nil), out: errs, reported: map[string]drift.Finding{},
+		states: map[string]*launch.NodeState{}}
 }
 
 // logf prints a line with the time of day.
@@ -78,28 +76,6 @@ func (w *driftMonitor) reportChanges() {
 	}
 }
 
-// recordFailure logs an error that ended a round (began is true) or prevented it from starting. Only the first of
-// consecutive failures is printed.
-func (w *driftMonitor) recordFailure(err error, began bool) {
-	if began {
-		w.log.Fail(time.Now(), err.Error())
-	} else {
-		w.log.Refuse(time.Now(), err.Error())
-	}
-	if !w.failing {
-		w.logf("FAILED: " + err.Error())
-	}
-	w.failing = true
-}
-
-// recordSuccess prints a recovery if the previous round failed.
-func (w *driftMonitor) recordSuccess() {
-	if w.failing {
-		w.logf("recovered: rounds succeed again")
-	}
-	w.failing = false
-}
-
 // collectReadings queries the nodes' sensors and counters after a round. It skips rounds so that the queries take
 // at most a tenth of the time.
 func (w *driftMonitor) collectReadings(
@@ -112,59 +88,68 @@ func (w *driftMonitor) collectReadings(
 	for i, s := range c.States(ctx, members) {
 		if s != nil {
 			all = append(all, s.Readings(nodes[i].Host, w.states[nodes[i].Host])...)
-			w.states[nodes[i].Host], w.hasAnswered[members[i].ID] = s, true
+			w.states[nodes[i].Host] = s
 		}
 	}
 	w.nextReading = time.Now().Add(10 * time.Since(began))
 	return all
 }
 
-const (
-	pingTimeout         = 5 * time.Second       // for each of two attempts
-	pingIntervalPerNode = 50 * time.Millisecond // scales the interval between pings of all workers, to bound the load
-)
+// A recorder stores the records of a repeated measurement, and adds those that were stored to the monitor's log.
+type recorder struct {
+	*launcher
+	*driftMonitor
+	verb string
+	file *resultFile
+}
 
-// ping queries workers and prints which nodes have gone or returned. Workers of older releases never answer; they
-// count as present while gossip lists them.
-func (w *driftMonitor) ping(ctx context.Context, c Cluster, members []cluster.Member) {
-	alive := c.Workers()
-	in := func(m cluster.Member) bool {
-		return slices.ContainsFunc(alive, func(a cluster.Member) bool { return a.ID == m.ID })
+func (w *recorder) record(results ...reports.Result) error {
+	if err := w.file.write(results...); err != nil {
+		return err
 	}
-	silent := members
-	for range 2 { // one answer may be late
-		asked, cancel := context.WithTimeout(ctx, pingTimeout)
-		states := c.States(asked, silent)
-		cancel()
-		if ctx.Err() != nil {
-			return
-		}
-		var still []cluster.Member
-		for i, m := range silent {
-			switch {
-			case states[i] != nil:
-				w.hasAnswered[m.ID] = true
-				w.markReturned(m.Host)
-			case w.hasAnswered[m.ID] || !in(m):
-				still = append(still, m)
-			}
-		}
-		silent = still
+	for _, r := range results {
+		w.log.add(r)
 	}
-	var names []string
-	now := time.Now()
+	return nil
+}
+
+// recordIncident stores an incident of the latest launch.
+func (w *recorder) recordIncident(r reports.Result) error { return w.record(w.stamp(r, w.verb)) }
+
+// checkPresence pings members, and stores and prints which nodes have gone or returned. A node is present if any of its
+// workers answers, because gossip may list a restarted worker beside its predecessor.
+func (w *recorder) checkPresence(ctx context.Context, members []cluster.Member) error {
+	answering, silent := splitByAnswer(ctx, w.Cluster, members)
+	if ctx.Err() != nil {
+		return nil
+	}
+	present := map[string]bool{}
+	var back, gone []string
+	for _, m := range answering {
+		if w.log.Gone(m.Host) && !present[m.Host] {
+			back = append(back, m.Host)
+		}
+		present[m.Host] = true
+	}
 	for _, m := range silent {
-		if w.log.Leave(m.Host, now) {
-			names = append(names, m.Host)
+		if !present[m.Host] && !w.log.Gone(m.Host) {
+			gone = textfmt.AppendUnique(gone, m.Host)
 		}
 	}
-	if len(names) > 0 {
-		w.logf("GONE: " + strings.Join(names, ", ") + ": the worker does not answer")
+	var err error
+	for _, host := range back {
+		w.logf(host + " is back")
 	}
+	if len(back) > 0 {
+		err = w.recordIncident(record.NewIncident(record.NodesBack, time.Now(), "", back...))
+	}
+	if len(gone) > 0 {
+		text := strings.Join(gone, ", ") + ": " + silentWorker
+		w.logf("GONE: " + text)
+		err = cmp.Or(err, w.recordIncident(record.NewIncident(record.NodesGone, time.Now(), text, gone...)))
+	}
+	return err
 }
 
-func (w *driftMonitor) markReturned(node string) {
-	if w.log.Return(node) {
-		w.logf(node + " is back")
-	}
-}
+// stalledNote is printed for a test that ended because this process did not run.
+const stalledNote = "the workers did not hear from this command, as when it is suspended; the test is repeated"

@@ -149,7 +149,7 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 			err = fmt.Errorf("%w; busbw itself may be the cause: run busbw selftest on a node, or use --engine nccl", err)
 		}
 		out = PairResult{p.table, p.report, append(p.deviceResults, p.pairResults...), p.lost, file.StoredFile}
-		return err
+		return l.recordEnd(file, req.Verb, err, p.lost...)
 	})
 	return out, err
 }

@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,8 +9,10 @@ import (
 	"time"
 
 	"busbw/coordinator/bench"
+	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
 	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -17,10 +20,10 @@ import (
 // repeater measures the cases of a run in rounds (--repeat). With three or more nodes, each round ends with a short
 // pair test with rotating partners, which locates the slow node when the collectives slow down.
 type repeater struct {
-	*launcher
-	*driftMonitor
+	recorder
 	workload
-	file       *resultFile
+	failing    bool // the latest launch failed
+	rounds     int  // begun by this command
 	progress   *progress
 	deadline   time.Time
 	forever    bool // the length is Forever
@@ -38,42 +41,92 @@ const (
 // Forever is the RunOptions.Repeat of nccl-tests' -N 0. The run lasts until it is interrupted, and passes every round to Row.
 const Forever = 100 * 365 * 24 * time.Hour
 
-// repeat measures for the given duration or until ctx is canceled. A failed launch is restarted with exponential
-// backoff, unless nothing has been measured yet.
+// repeat measures for the given duration or until ctx is canceled. After an error, the outcome covers the stored rounds.
 func (l *launcher) repeat(ctx context.Context, w workload, length time.Duration, file *resultFile, show *progress) (Outcome, error) {
-	r := &repeater{launcher: l, driftMonitor: newDriftMonitor(l.Errs), workload: w, file: file,
+	r := &repeater{recorder: recorder{l, newDriftMonitor(l.Errs), reports.RunVerb, file}, workload: w,
 		progress: show, deadline: time.Now().Add(length), forever: length == Forever}
-	r.log = DriftLog(file.stored)
+	r.log = newRoundLog(file.stored)
 	for _, k := range file.stored {
 		r.nextLaunch = max(r.nextLaunch, k.Launch+1)
 	}
 	file.stored = nil
+	err := r.launchUntilDeadline(ctx)
+	if r.log.Rounds() == 0 {
+		return Outcome{}, cmp.Or(err, ErrInterrupted)
+	}
+	return Outcome{Drift: r.log.Judge(), Results: r.log.Results()}, err
+}
+
+// launchUntilDeadline restarts failed launches with exponential backoff. It gives up if nothing has been measured yet,
+// or if the failure is not the cluster's.
+func (r *repeater) launchUntilDeadline(ctx context.Context) error {
+	if len(r.log.Absences()) > 0 { // the run was resumed
+		if err := r.checkPresence(ctx, r.members); err != nil {
+			return err
+		}
+	}
 	pause := time.Second
-	var err error
 	for time.Now().Before(r.deadline) && ctx.Err() == nil {
-		before := r.log.Rounds()
-		err = r.launchOnce(ctx, l.members, w.nodes, w.req, r.runRounds)
-		if err == nil || ctx.Err() != nil {
+		before := r.rounds
+		err := r.launchOnce(ctx, r.members, r.nodes, r.req, r.runRounds)
+		switch {
+		case r.file.failed:
+			return err
+		case err == nil || ctx.Err() != nil:
 			continue
+		case wasOrphaned(err):
+			r.logf(stalledNote)
+			continue
+		case r.file.Records == 0, errors.As(err, new(UsageError)):
+			return err
 		}
-		if file.Records == 0 {
-			return Outcome{}, err
-		}
-		r.recordFailure(err, r.log.Rounds() > before)
-		if r.log.Rounds() > before+1 {
+		if r.rounds > before+1 {
 			pause = time.Second
 		}
-		r.ping(ctx, l.Cluster, l.members)
-		select {
-		case <-ctx.Done():
-		case <-time.After(min(pause, time.Until(r.deadline))):
+		if err := r.recordFailure(err, r.rounds > before); err != nil {
+			return err
+		}
+		if err := r.awaitWorkers(ctx, pause); err != nil {
+			return err
 		}
 		pause = min(2*pause, maxRetryDelay)
 	}
-	if r.log.Rounds() == 0 {
-		return Outcome{}, ErrInterrupted
+	return nil
+}
+
+// recordFailure stores an error that ended a round (began is true) or prevented it from starting. Only the first of
+// consecutive failures is printed.
+func (r *repeater) recordFailure(err error, began bool) error {
+	if !r.failing {
+		r.logf("FAILED: " + err.Error())
 	}
-	return Outcome{Drift: r.log.Judge(), Results: r.log.Results()}, nil
+	r.failing = true
+	kind := record.NotStarted
+	if began {
+		kind = record.RoundFailed
+	}
+	return r.recordIncident(record.NewIncident(kind, time.Now(), err.Error()))
+}
+
+// awaitWorkers pauses after a failed launch. Before and after, it looks for workers that are gone or were restarted.
+func (r *repeater) awaitWorkers(ctx context.Context, pause time.Duration) error {
+	if err := r.findWorkers(ctx); err != nil {
+		return err
+	}
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-time.After(min(pause, time.Until(r.deadline))):
+		return r.findWorkers(ctx)
+	}
+}
+
+func (r *repeater) findWorkers(ctx context.Context) (err error) {
+	r.members = withRestarted(ctx, r.Cluster, r.members)
+	if r.nodes, err = launch.Nodes(r.members, r.Ranks); err != nil {
+		return err
+	}
+	return r.checkPresence(ctx, r.members)
 }
 
 // runRounds runs rounds on one launch until the deadline or an error.
@@ -94,6 +147,7 @@ func (r *repeater) runRounds(ctx context.Context, b *bench.Bench) error {
 		if n == 0 {
 			r.progress.start(r.nodes, append(r.header, r.notes...), 0, len(cases))
 		}
+		r.rounds++
 		if err := r.runRound(ctx, b, cases, order, n); err != nil {
 			return err
 		}
@@ -106,7 +160,10 @@ func (r *repeater) runRounds(ctx context.Context, b *bench.Bench) error {
 			terminal.Notice(r.out, fmt.Sprintf("a round of %s takes %s; repeating until %s (Ctrl-C stops and prints the conclusion)",
 				textfmt.Count(len(cases), "case"), time.Since(r.roundStart).Round(10*time.Millisecond), until))
 		}
-		r.recordSuccess()
+		if r.failing {
+			r.logf("recovered: rounds succeed again")
+		}
+		r.failing = false
 		r.reportChanges()
 	}
 	return ctx.Err()
@@ -119,10 +176,10 @@ func (r *repeater) onNativeEngine() bool {
 // runRound measures every case once. The nodes' sensor readings are attached to the last result.
 func (r *repeater) runRound(ctx context.Context, b *bench.Bench, cases []bench.Case, order [][][2]int, n int) error {
 	r.roundStart = time.Now()
-	r.log.Begin(r.roundStart)
 	var last *reports.Result
 	keep := func(res reports.Result) error {
 		had := last
+		res.Minimum = r.minGBps
 		last = &res
 		if had == nil {
 			return nil
@@ -154,13 +211,13 @@ func (r *repeater) runRound(ctx context.Context, b *bench.Bench, cases []bench.C
 		return r.testPairs(ctx, b, order[n%len(order)], keep)
 	}
 	err := measure()
-	if last == nil {
+	if last == nil || r.file.failed {
 		return err
 	}
 	if err == nil {
 		last.Readings = r.collectReadings(ctx, r.Cluster, r.members, r.nodes)
 	}
-	return errors.Join(err, r.record(*last))
+	return cmp.Or(r.record(*last), err)
 }
 
 // testPairs runs the short pair test that ends a round.
@@ -208,9 +265,4 @@ func measurePairs(
 		}
 	}
 	return nil
-}
-
-func (r *repeater) record(res reports.Result) error {
-	r.log.Add(caseKey(res), res)
-	return r.file.write(res)
 }

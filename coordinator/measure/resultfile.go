@@ -2,6 +2,7 @@ package measure
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,6 +17,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/reports"
 	"busbw/reports/atomicfile"
+	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
@@ -23,7 +25,7 @@ import (
 // StoredFile describes a results file that was written.
 type StoredFile struct {
 	Path    string
-	Records int
+	Records int // without incidents
 }
 
 func (k StoredFile) String() string { return textfmt.Count(k.Records, "result") + " kept in " + k.Path }
@@ -31,9 +33,11 @@ func (k StoredFile) String() string { return textfmt.Count(k.Records, "result") 
 // resultFile receives the results of a run as they are measured.
 type resultFile struct {
 	StoredFile
-	w      *reports.Writer
-	stored []reports.Result // with --resume: the results that the file already held
-	seen   map[string]bool
+	w         *reports.Writer
+	stored    []reports.Result // with --resume: the results that the file already held
+	seen      map[string]bool
+	incidents []reports.Result // all that the file holds
+	failed    bool             // a write has failed
 }
 
 // openResults opens the file to resume, or creates output. If both are empty, it creates a file in ./results.
@@ -60,7 +64,8 @@ func openResults(id, output, resume string) (r *resultFile, err error) {
 	if err != nil {
 		return nil, err
 	}
-	r = &resultFile{StoredFile: StoredFile{Path: resume, Records: len(stored)}, w: w, stored: stored, seen: map[string]bool{}}
+	r = &resultFile{StoredFile: StoredFile{Path: resume}, w: w, stored: stored, seen: map[string]bool{}}
+	r.count(stored)
 	for _, k := range stored {
 		r.seen[launch.ResultKey(k)] = k.Error == ""
 	}
@@ -69,12 +74,60 @@ func openResults(id, output, resume string) (r *resultFile, err error) {
 
 func (r *resultFile) has(key string) bool { return r.seen[key] }
 
-func (r *resultFile) write(res reports.Result) error {
-	if err := r.w.Write(res); err != nil {
+// write stores all of the records or none.
+func (r *resultFile) write(records ...reports.Result) error {
+	if err := r.w.WriteAll(records); err != nil {
+		r.failed = true
 		return err
 	}
-	r.Records++
+	r.count(records)
 	return nil
+}
+
+func (r *resultFile) count(records []reports.Result) {
+	for _, res := range records {
+		if res.IsIncident() {
+			r.incidents = append(r.incidents, res)
+		} else {
+			r.Records++
+		}
+	}
+}
+
+// stamp completes the record of an incident in the latest launch.
+func (l *launcher) stamp(r reports.Result, verb string) reports.Result {
+	r.Run, r.Launch, r.Verb, r.Source = l.runID, max(0, l.nextLaunch-1), verb, l.Source
+	return r
+}
+
+// recordEnd stores the nodes that a command has dropped and the error that ends it, unless it has stored no result. It
+// returns that error.
+func (l *launcher) recordEnd(file *resultFile, verb string, end error, dropped ...reports.Finding) error {
+	var records []reports.Result
+	for _, f := range dropped {
+		why := f.Got
+		if len(f.Evidence) > 0 {
+			why = f.Evidence[0].Value
+		}
+		r := record.NewIncident(record.NodesDropped, time.Now(), why, f.Node)
+		r.Incident.Verdict, r.Incident.Remedy = f.Verdict, f.Remedy
+		records = append(records, l.stamp(r, verb))
+	}
+	if end != nil {
+		records = append(records, l.stamp(record.NewIncident(record.EndedEarly, time.Now(), EndText(end)), verb))
+	}
+	if len(records) == 0 || file.Records == 0 || file.failed {
+		return end
+	}
+	return errors.Join(end, file.write(records...))
+}
+
+// EndText says why a command ended early.
+func EndText(end error) string {
+	if errors.Is(end, context.Canceled) {
+		return "interrupted"
+	}
+	return end.Error()
 }
 
 // Close closes the file, and removes it if it is empty.

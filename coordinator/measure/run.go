@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -13,12 +14,16 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/store"
+	"busbw/reports/textfmt"
 )
 
 // RunOptions configure busbw run.
 type RunOptions struct {
 	Request        *bench.Request
 	Launches       int
+	MinGBps        float64              // stored with the results, for their conclusion
 	Repeat         time.Duration        // repeat for this long; 0: measure once
 	Output, Resume string               // results file to create, or to resume
 	Row            func(reports.Result) // called with each result; nil: only failures are printed
@@ -26,15 +31,19 @@ type RunOptions struct {
 
 // Outcome is the result of Run or Link.
 type Outcome struct {
-	Results []reports.Result
-	Stored  StoredFile
-	Drift   *drift.Report // set only with Repeat
+	Results   []reports.Result
+	Incidents []reports.Result // the records of the file that are no measurements
+	Stored    StoredFile
+	Drift     *drift.Report // set only with Repeat
 }
 
 // Run measures every case of a request in each launch.
 func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 	id := NewID()
 	file, err := openResults(id, o.Output, o.Resume)
+	if errors.Is(err, fs.ErrExist) && !errors.Is(err, store.ErrLocked) {
+		return out, fmt.Errorf("%w, or continue its run with --resume %s", err, textfmt.ShellQuote(o.Output))
+	}
 	if err != nil {
 		return out, err
 	}
@@ -56,6 +65,7 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 			return err
 		}
 		out.Results = file.stored
+		defer func() { out.Results = record.WithoutRetried(out.Results) }()
 		for number := 0; number < o.Launches && err == nil; number++ {
 			var got []reports.Result
 			got, err = l.measureLaunch(ctx, w, number, file, show)
@@ -63,7 +73,7 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 		}
 		return err
 	})
-	out.Stored = file.StoredFile
+	out.Stored, out.Incidents = file.StoredFile, file.incidents
 	return out, err
 }
 
@@ -74,6 +84,7 @@ type workload struct {
 	cases []bench.Case
 	notes []string // what is skipped, and why
 
+	minGBps float64
 	omitted []ncclenv.Variable // left out of new records, because the resumed ones lack them
 }
 
@@ -106,7 +117,7 @@ func (o RunOptions) planWorkload(ctx context.Context, l *launcher, file *resultF
 		req.SkipDuplicateScope = false // an older release began this run
 		w, err = newWorkload(req, nodes)
 	}
-	w.omitted = missingSettings(file.stored)
+	w.omitted, w.minGBps = missingSettings(file.stored), o.MinGBps
 	if err != nil || o.Repeat > 0 {
 		return w, err
 	}
@@ -170,13 +181,15 @@ func (l *launcher) measureLaunch(
 					continue
 				}
 				res, err := b.Measure(ctx, c)
-				lost = err != nil && c.OnNCCL() && ctx.Err() == nil && hung < maxNCCLFailures
+				mayGoOn := c.OnNCCL() && ctx.Err() == nil && hung < maxNCCLFailures
+				lost = err != nil && mayGoOn && !l.lostWorker(ctx, err)
 				if lost {
 					res.Error, res.Seconds = err.Error(), nil
 				} else if err != nil {
 					return caseError(c, err)
 				}
 				res = omitDefaults(res, w.omitted)
+				res.Minimum = w.minGBps
 				got = append(got, res)
 				show.row(res)
 				if err := file.write(res); err != nil {
@@ -204,7 +217,7 @@ func (w workload) prepareCases(ctx context.Context, b *bench.Bench) ([]bench.Cas
 // resultSink receives the results of a launch as they are measured.
 type resultSink interface {
 	has(key string) bool // reports whether a case was measured already
-	write(reports.Result) error
+	write(...reports.Result) error
 }
 
 // maxNCCLFailures is the number of cases per launch that may fail on NCCL before the run ends.

@@ -62,13 +62,13 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 		if err := s.open(); err != nil {
 			return nil, err
 		}
-		if len(s.remaining()) == 0 {
+		if len(s.missingLaunches()) == 0 {
 			return &s.SweepResult, nil
 		}
 		if s.Manifest.Budget != "" && o.Budget == 0 {
 			fmt.Fprintf(setup.Errs,
 				"busbw: note: the sweep began with --budget %s; without --budget, the remaining %s will run with no time limit\n",
-				s.Manifest.Budget, textfmt.Count(len(s.remaining()), "launch"))
+				s.Manifest.Budget, textfmt.Count(len(s.missingLaunches()), "launch"))
 		}
 	} else if _, err := os.Stat(filepath.Join(s.Dir, ManifestName)); err == nil {
 		return nil, UsageError{fmt.Errorf("%s already holds a sweep: continue it with --resume %s, or choose another --output",
@@ -225,8 +225,8 @@ func (s *sweep) close() error {
 // sweepLaunch is one launch of a sweep: the indexes of its file and variant, and its number.
 type sweepLaunch struct{ file, variant, launch int }
 
-// remaining returns the launches that are not stored yet, in order.
-func (s *sweep) remaining() (slots []sweepLaunch) {
+// missingLaunches returns the launches that are not stored yet, in order.
+func (s *SweepResult) missingLaunches() (slots []sweepLaunch) {
 	last := len(s.Manifest.Variants) // index of the A/A file
 	for i := range s.Manifest.AALaunches {
 		slots = append(slots, sweepLaunch{last, 0, i})
@@ -240,7 +240,7 @@ func (s *sweep) remaining() (slots []sweepLaunch) {
 // runLaunches runs the remaining launches that fit the budget.
 func (s *sweep) runLaunches(ctx context.Context, began time.Time) error {
 	s.failures, s.aaLimit = map[int]int{}, s.Manifest.AALaunches
-	slots := s.remaining()
+	slots := s.missingLaunches()
 	s.bar = terminal.NewBar(s.Errs, len(slots), "launches")
 	defer s.bar.Clear()
 	for i, x := range slots {
@@ -257,7 +257,7 @@ func (s *sweep) runLaunches(ctx context.Context, began time.Time) error {
 			fmt.Fprintf(s.Errs, "busbw: note: the budget of %s is used up; continue with --resume %s\n", b, textfmt.ShellQuote(s.Dir))
 			return nil
 		}
-		if x.launch >= s.Manifest.AALaunches+s.Manifest.Launches*len(s.Manifest.Variants) || s.failures[x.variant] > 1 {
+		if x.launch >= s.Manifest.AALaunches+s.Manifest.Launches*len(s.Manifest.Variants) || s.failures[x.variant] >= maxFailedLaunches {
 			continue // cut by the budget, or the variant failed twice
 		}
 		if err := s.runLaunch(ctx, x, len(slots)-i); err != nil {
@@ -321,20 +321,26 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 		own = slices.Concat(own, s.files[len(s.files)-1].results) // the A/A launches use the baseline
 	}
 	s.known.Restore(own) // keep auto's choices for this variant, not those of the previous one
-	got, err := s.launcher.measureLaunch(ctx, w, x.launch, discardSink{}, quiet)
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
+	file := s.files[x.file]
+	kept := file.partOf(x.launch)
+	got, err := s.launcher.measureLaunch(ctx, w, x.launch, kept, quiet)
 	if err != nil {
-		s.failures[x.variant]++
-		if x.variant == 0 || len(got) > len(w.cases) {
+		lost := s.lostWorker(ctx, err)
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case lost:
+			return fmt.Errorf("launch %d: %w; that is no result of a setting: when all workers are back and free, "+
+				"continue with busbw sweep --resume %s", x.launch, err, textfmt.ShellQuote(s.Dir))
+		case x.variant == 0 || len(kept)+len(got) > len(w.cases):
 			return fmt.Errorf("%s, launch %d: %w", name, x.launch, err)
 		}
+		s.failures[x.variant]++
 		fmt.Fprintf(s.Errs, "busbw: note: %s failed: %v\n", name, err)
-		if s.failures[x.variant] > 1 {
+		if s.failures[x.variant] >= maxFailedLaunches {
 			fmt.Fprintf(s.Errs, "busbw: note: %s failed twice and is not launched again\n", name)
 		}
-		for _, r := range w.req.FailedResults(s.Manifest.Run, x.launch, w.nodes, s.Source, w.cases[len(got):], err) {
+		for _, r := range w.req.FailedResults(s.Manifest.Run, x.launch, w.nodes, s.Source, w.cases[len(kept)+len(got):], err) {
 			got = append(got, omitDefaults(r, w.omitted))
 		}
 	}
@@ -342,7 +348,7 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 		s.noteNativeOnGPUs()
 	}
 	s.launchTimes = append(s.launchTimes, time.Since(start))
-	if err := s.files[x.file].add(x.launch, got); err != nil {
+	if err := file.add(x.launch, got); err != nil {
 		return err
 	}
 	if s.bar != nil {
@@ -357,10 +363,3 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 		x.launch, what, roundDuration(time.Since(start)), (s.typicalLaunchTime() * time.Duration(left-1)).Round(time.Second))
 	return nil
 }
-
-// discardSink is the resultSink of a sweep, which stores a launch only when it is complete.
-type discardSink struct{}
-
-func (discardSink) has(string) bool { return false }
-
-func (discardSink) write(reports.Result) error { return nil }

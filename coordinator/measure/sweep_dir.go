@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports"
 	"busbw/reports/atomicfile"
@@ -78,6 +79,8 @@ type variantFile struct {
 	results []reports.Result
 	done    map[int]bool // by launch number
 	w       *reports.Writer
+	// lost holds the errors that an earlier release stored for a lost worker. Their launches are not done.
+	lost []reports.Result
 }
 
 // variantPaths returns the results file of each variant, followed by that of the A/A launches.
@@ -96,8 +99,15 @@ func readVariantFile(path string) (*variantFile, error) {
 		return nil, err
 	}
 	for _, r := range kept {
-		t.results = append(t.results, r)
 		t.done[r.Launch] = true
+		if blamesSettingForLostWorker(r) {
+			t.lost = append(t.lost, r)
+		} else {
+			t.results = append(t.results, r)
+		}
+	}
+	for _, r := range t.lost {
+		delete(t.done, r.Launch)
 	}
 	return t, nil
 }
@@ -129,13 +139,37 @@ func slug(s string) string {
 	return strings.Trim(s[:min(len(s), 60)], "-.")
 }
 
-// add stores the results of a complete launch.
-func (t *variantFile) add(launch int, results []reports.Result) error {
-	if err := t.w.WriteAll(results); err != nil {
+// add stores the results that complete a launch. They replace its errors about a lost worker.
+func (t *variantFile) add(number int, results []reports.Result) (err error) {
+	lost := slices.DeleteFunc(slices.Clone(t.lost), func(r reports.Result) bool { return r.Launch == number })
+	if len(lost) < len(t.lost) {
+		err = t.w.Rewrite(slices.Concat(t.results, lost, results))
+	} else {
+		err = t.w.WriteAll(results)
+	}
+	if err != nil {
 		return err
 	}
-	t.results, t.done[launch] = append(t.results, results...), true
+	t.results, t.lost, t.done[number] = append(t.results, results...), lost, true
 	return nil
+}
+
+// storedPart holds the keys of the cases that were measured before a launch lost a worker. As a resultSink it discards the
+// others, because a sweep stores a launch only when it is complete.
+type storedPart map[string]bool
+
+func (p storedPart) has(key string) bool { return p[key] }
+
+func (storedPart) write(...reports.Result) error { return nil }
+
+func (t *variantFile) partOf(number int) storedPart {
+	part := storedPart{}
+	for _, r := range t.results {
+		if r.Launch == number {
+			part[launch.ResultKey(r)] = true
+		}
+	}
+	return part
 }
 
 // SweepResult is a sweep's directory with its stored launches.
@@ -170,18 +204,35 @@ func (s *SweepResult) Launches() (done, planned int) {
 	return done, s.Manifest.AALaunches + s.Manifest.Launches*len(s.Manifest.Variants)
 }
 
-// Compare compares the variants. It returns nil if the baseline has no results. wrong reports whether any result
-// failed validation.
-func (s *SweepResult) Compare(margin float64) (t *reports.Tuning, wrong bool, err error) {
+// Unfinished says how many launches are stored, if --resume would add some that no budget has cut. Otherwise it returns "".
+func (s *SweepResult) Unfinished() string {
+	waits := func(x sweepLaunch) bool { return s.files[x.variant].failedLaunches() < maxFailedLaunches }
+	if s.Manifest.Budget != "" || !slices.ContainsFunc(s.missingLaunches(), waits) {
+		return ""
+	}
+	done, planned := s.Launches()
+	return fmt.Sprintf("the sweep has %d of its %d launches", done, planned)
+}
+
+// maxFailedLaunches is the number of failures after which a command does not launch a variant again.
+const maxFailedLaunches = 2
+
+func (t *variantFile) failedLaunches() int {
+	failed := map[int]bool{}
+	for _, r := range t.results {
+		if r.Error != "" {
+			failed[r.Launch] = true
+		}
+	}
+	return len(failed)
+}
+
+// Compare compares the variants. It returns nil if the baseline has no results.
+func (s *SweepResult) Compare(margin float64) (*reports.Tuning, error) {
 	if len(s.files[0].results) == 0 {
-		return nil, false, nil
+		return nil, nil
 	}
-	trials := s.Trials()
-	for _, t := range trials {
-		wrong = wrong || reports.HasWrongData(t.Results)
-	}
-	t, err = reports.Tune(trials, s.files[len(s.Manifest.Variants)].results, margin)
-	return t, wrong, err
+	return reports.Tune(s.Trials(), s.files[len(s.Manifest.Variants)].results, margin)
 }
 
 // Trials returns the variants with their results.

@@ -15,6 +15,7 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/reports"
 	"busbw/reports/record"
+	"busbw/reports/store"
 )
 
 // The budget cuts the A/A launches first, to leave room for a comparison. The baseline alone is not one.
@@ -157,8 +158,8 @@ func TestSweepResume(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if tuning, wrong, err := got.Compare(0.02); err != nil || wrong || len(tuning.Settings) != 3 {
-			t.Errorf("comparison %+v, wrong data %t, %v", tuning, wrong, err)
+		if tuning, err := got.Compare(0.02); err != nil || len(tuning.Settings) != 3 {
+			t.Errorf("comparison %+v, %v", tuning, err)
 		}
 	})
 }
@@ -182,7 +183,7 @@ func TestSweepOfSplitWithoutAA(t *testing.T) {
 		if files, _ := filepath.Glob(filepath.Join(o.Dir, "*.zst")); len(files) != len(o.Requests) {
 			t.Errorf("%v; expected one file per variant", files)
 		}
-		tuning, _, err := s.Compare(0.02)
+		tuning, err := s.Compare(0.02)
 		if err != nil || !strings.HasSuffix(tuning.Bands[0].Head, "scope global, split AND 0x1") {
 			t.Errorf("%+v, %v; expected the split in the heading", tuning, err)
 		}
@@ -220,6 +221,42 @@ func TestSweepResumesEarlierTiming(t *testing.T) {
 					t.Fatalf("launch %d: %s with a wait per %s", r.Launch, r.Mode, r.GPUWait)
 				}
 			}
+		}
+	})
+}
+
+// Earlier releases stored a lost worker as the failure of a setting. A resume measures what that launch lacks.
+func TestSweepRepeatsTheLostLaunchOfARelease(t *testing.T) {
+	simulate(t, "after its first case", func(t *testing.T) {
+		o := newSweepOptions(t)
+		o.Manifest.Launches, o.Manifest.AALaunches = 2, 0
+		if _, err := Sweep(t.Context(), setupOn(newCluster(t, 2, 1), t.Output()), o); err != nil {
+			t.Fatal(err)
+		}
+		path := variantPaths(o.Dir, o.Manifest.Variants)[1]
+		w, old, err := store.Continue(path, func([]reports.Result) error { return nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := 1; i < 3; i++ {
+			old[i].Seconds, old[i].Error = nil, "node 1 (n2): its worker ended the connection (killed, or its machine is down), while measuring"
+		}
+		if err := errors.Join(w.Rewrite(old), w.Close()); err != nil {
+			t.Fatal(err)
+		}
+		manifest, err := ReadManifest(o.Dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.Manifest, o.Resume = *manifest, true
+		sim := newCluster(t, 2, 1)
+		if _, err := Sweep(t.Context(), setupOn(sim, t.Output()), o); err != nil || launchCounts(t, o.Dir) != "2 2 2 0" {
+			t.Fatalf("stored %s, %v", launchCounts(t, o.Dir), err)
+		}
+		now := readResults(t, path)
+		failed := slices.ContainsFunc(now, func(r reports.Result) bool { return r.Error != "" })
+		if failed || len(now) != len(old) || !now[0].Time.Equal(old[0].Time) || sim.Commands[launch.KindCheck] != 2 {
+			t.Errorf("%d cases were measured; the file has %+v", sim.Commands[launch.KindCheck], now)
 		}
 	})
 }

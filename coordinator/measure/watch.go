@@ -1,7 +1,6 @@
 package measure
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -29,7 +29,7 @@ type WatchOptions struct {
 	Local   bool          // the workers were started on this machine for this watch
 }
 
-// Watch tests idle nodes in pairs until o.Length has passed or ctx is canceled.
+// Watch tests idle nodes in pairs until o.Length has passed or ctx is canceled. The log is nil if it could not start.
 func Watch(ctx context.Context, s Setup, o WatchOptions) (log *drift.Log, err error) {
 	tests := PairTests{Memory: o.Memory}
 	req, err := tests.request(reports.WatchVerb)
@@ -40,28 +40,33 @@ func Watch(ctx context.Context, s Setup, o WatchOptions) (log *drift.Log, err er
 		return nil, err
 	}
 	req.SkipLimits = true
-	file, kept, err := openHistory(o.History)
+	file, err := openHistory(o.History)
 	if err != nil {
 		return nil, err
 	}
+	defer closeKeepingError(file, &err)
 	w := &watcher{
-		driftMonitor: newDriftMonitor(s.Errs), opts: o, req: pairRequest(req, pairTime), file: file, records: len(kept),
+		recorder: recorder{driftMonitor: newDriftMonitor(s.Errs), verb: reports.WatchVerb, file: file},
+		opts:     o, req: pairRequest(req, pairTime),
 		turns: drift.NewTurns(), lastState: map[string]*launch.NodeState{}, failingHosts: map[string]bool{}, roster: roster{},
 	}
-	w.log = DriftLog(kept)
+	w.log, file.Records, file.stored = newRoundLog(file.stored), len(file.stored), nil
 	w.log.Earlier, w.nextAnalysis = w.log.Rounds(), w.log.Rounds()
 	err = s.withCluster(ctx, NewID(), func(l *launcher) error {
 		w.launcher, l.yields = l, true
+		defer func() { log = w.log.Log }()
 		return w.loop(ctx)
 	})
-	return w.log, cmp.Or(err, w.file.CloseOrRemove())
+	return log, err
 }
 
 func (w *watcher) loop(ctx context.Context) error {
 	w.roster.update(w.members)
 	terminal.Notice(w.Errs, fmt.Sprintf("watching %s; history of %s in %s (Ctrl-C stops and prints the conclusion)",
 		textfmt.Count(len(w.members), "node"), textfmt.Count(w.log.Rounds(), "test"), w.opts.History))
-	w.reportAbsent()
+	if err := w.recordMissing(); err != nil {
+		return err
+	}
 	w.warnIfTooShort(w.opts.Every)
 	var end <-chan time.Time
 	if w.opts.Length > 0 {
@@ -72,20 +77,18 @@ func (w *watcher) loop(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		over = w.waitIdle(ctx, pause, end)
+		if over, err = w.waitIdle(ctx, pause, end); err != nil {
+			return err
+		}
 	}
-	w.probeWorkers(context.WithoutCancel(ctx), true)
-	return nil
+	return w.probeWorkers(context.WithoutCancel(ctx), true)
 }
 
 // watcher is the state of a running watch.
 type watcher struct {
-	*launcher
-	*driftMonitor
+	recorder
 	opts           WatchOptions
 	req            *bench.Request
-	file           *reports.Writer
-	records        int // number of records in file
 	turns          *drift.Turns
 	lastState      map[string]*launch.NodeState // by worker ID
 	reportedTooFew bool                         // "too few idle nodes" was printed
@@ -99,8 +102,9 @@ type watcher struct {
 const (
 	maxWatchPairs = 16 // per test, to keep the load on shared switches low
 	// maxHistoryRecords is the size at which the older half of a history is dropped.
-	maxHistoryRecords = 1 << 17
-	pollInterval      = time.Second // between two polls of the membership or of a new node's state
+	maxHistoryRecords   = 1 << 17
+	pollInterval        = time.Second           // between two polls of the membership or of a new node's state
+	pingIntervalPerNode = 50 * time.Millisecond // scales the interval between pings of all workers, to bound the load
 )
 
 // currentWorkers returns the workers that are in the cluster now. Local workers always count as present.
@@ -111,78 +115,100 @@ func (w *watcher) currentWorkers() []cluster.Member {
 	return w.Workers()
 }
 
-// testIdleNodes runs one test on the idle nodes and returns how long to wait before the next.
-func (w *watcher) testIdleNodes(ctx context.Context) (pause time.Duration, err error) {
-	members := w.currentWorkers()
+// idleNode is a node that a test may use.
+type idleNode struct {
+	member cluster.Member
+	node   launch.Node
+	state  *launch.NodeState
+}
+
+// findIdleNodes returns the idle nodes. unknown reports whether there are others whose traffic has only begun to be counted.
+func (w *watcher) findIdleNodes(ctx context.Context) (idle []idleNode, unknown bool, err error) {
+	listed := w.currentWorkers()
+	var members []cluster.Member
+	var states []*launch.NodeState
+	for i, s := range w.States(ctx, listed) {
+		if s != nil { // otherwise the worker does not answer, or runs an older release
+			members, states = append(members, listed[i]), append(states, s)
+		}
+	}
 	nodes, err := launch.Nodes(members, w.Ranks)
 	if err != nil {
-		return 0, err
+		return nil, false, err
 	}
-	states := w.States(ctx, members)
-	if ctx.Err() != nil {
-		return 0, nil
-	}
-	var free []int
-	var names []string
-	unknown := false
 	for i, s := range states {
-		if s == nil {
-			continue // the worker does not answer, or runs an older release
-		}
-		w.hasAnswered[members[i].ID] = true
 		before := w.lastState[members[i].ID]
-		if before == nil {
-			unknown, w.lastState[members[i].ID] = true, s
+		if before != nil && s.InUse(before) == "" {
+			idle = append(idle, idleNode{members[i], nodes[i], s})
 			continue
 		}
-		if s.InUse(before) == "" {
-			free, names = append(free, i), append(names, nodes[i].Host)
-		} else {
-			w.lastState[members[i].ID] = s // the next check counts its traffic from here
-		}
+		unknown = unknown || before == nil
+		w.lastState[members[i].ID] = s // the next check counts its traffic from here
 	}
-	if len(free) < 2 {
-		if unknown {
-			return pollInterval, nil
-		}
+	return idle, unknown, nil
+}
+
+// testIdleNodes runs one test on the idle nodes and returns how long to wait before the next.
+func (w *watcher) testIdleNodes(ctx context.Context) (pause time.Duration, err error) {
+	idle, unknown, err := w.findIdleNodes(ctx)
+	switch {
+	case err != nil || ctx.Err() != nil:
+		return 0, err
+	case len(idle) < 2 && unknown:
+		return pollInterval, nil
+	case len(idle) < 2:
 		if !w.reportedTooFew {
-			w.logf(fmt.Sprintf("waiting for two idle nodes: %d of %s idle", len(free), textfmt.Count(len(members), "node")))
+			w.logf(fmt.Sprintf("waiting for two idle nodes: %d of %s idle", len(idle), textfmt.Count(len(w.currentWorkers()), "node")))
 		}
 		w.reportedTooFew = true
 		return w.opts.Every, nil
 	}
 	w.reportedTooFew = false
-	began := time.Now()
-	var some []cluster.Member
-	var plan []launch.Node
-	var before []*launch.NodeState
-	var round [][2]int
+	var names []string
+	for _, n := range idle {
+		names = append(names, n.node.Host)
+	}
+	var t watchTest
 	for _, p := range w.turns.Next(names, maxWatchPairs) {
-		round = append(round, [2]int{len(plan), len(plan) + 1})
+		t.pairs = append(t.pairs, [2]int{len(t.nodes), len(t.nodes) + 1})
 		for _, i := range p {
-			some, plan, before = append(some, members[free[i]]), append(plan, nodes[free[i]]), append(before, states[free[i]])
+			t.members, t.nodes, t.before = append(t.members, idle[i].member), append(t.nodes, idle[i].node), append(t.before, idle[i].state)
 		}
 	}
+	return w.runTest(ctx, t)
+}
+
+// watchTest is one round of a watch.
+type watchTest struct {
+	members []cluster.Member
+	nodes   []launch.Node
+	before  []*launch.NodeState
+	pairs   [][2]int // of indexes into nodes
+}
+
+// runTest runs a test, stores its results or its failure, and returns how long to wait before the next.
+func (w *watcher) runTest(ctx context.Context, t watchTest) (pause time.Duration, err error) {
+	began := time.Now()
 	took := time.Duration(0)
 	var got []reports.Result
-	err = w.launchOnce(ctx, some, plan, w.req, func(ctx context.Context, s *bench.Bench) (err error) {
+	err = w.launchOnce(ctx, t.members, t.nodes, w.req, func(ctx context.Context, s *bench.Bench) (err error) {
 		began := time.Now()
 		defer func() { took = time.Since(began) }()
-		got, err = w.measureRound(ctx, s, round)
+		got, err = w.measureRound(ctx, s, t.pairs)
 		return err
 	})
 	if ctx.Err() != nil {
 		return 0, nil
 	}
 	jobStarted := false
-	for i, s := range w.States(ctx, some) {
+	for i, s := range w.States(ctx, t.members) {
 		if s == nil {
 			continue
 		}
 		if n := len(got); n > 0 {
-			got[n-1].Readings = append(got[n-1].Readings, s.Readings(plan[i].Host, before[i])...)
+			got[n-1].Readings = append(got[n-1].Readings, s.Readings(t.nodes[i].Host, t.before[i])...)
 		}
-		w.lastState[some[i].ID] = s
+		w.lastState[t.members[i].ID] = s
 		jobStarted = jobStarted || s.Processes > 0
 	}
 	var fail *launch.Failure
@@ -191,35 +217,41 @@ func (w *watcher) testIdleNodes(ctx context.Context) (pause time.Duration, err e
 		return w.opts.Every, nil // the job may have taken the GPU or its memory
 	case errors.Is(err, launch.ErrBusy), errors.As(err, &fail) && fail.WasPreempted():
 		return w.opts.Every, nil // another command wants the nodes and may have disturbed the results
+	case wasOrphaned(err):
+		w.logf(stalledNote)
+		return pollInterval, nil
 	case err != nil:
-		w.log.Begin(began)
-		w.log.Fail(began, err.Error())
-		w.reportFailure(err, plan)
-		w.ping(ctx, w.Cluster, some)
-		return w.opts.Every, nil
-	}
-	w.log.Begin(began)
-	for _, r := range got {
-		w.log.Add(caseKey(r), r)
-		if err := w.file.Write(r); err != nil {
+		w.reportFailure(err, t.nodes)
+		if err := w.recordIncident(record.NewIncident(record.RoundFailed, began, err.Error())); err != nil {
 			return 0, err
 		}
-		w.records++
+		return w.opts.Every, w.probeWorkers(ctx, true)
 	}
-	w.reportRecovery(plan, w.reportGPUFaults(got))
+	if err := w.record(got...); err != nil {
+		return 0, err
+	}
+	w.reportRecovery(t.nodes, w.reportGPUFaults(got))
 	w.reportChanges()
-	if w.records > maxHistoryRecords {
-		kept, err := halveHistory(w.file)
-		if err != nil {
-			return 0, err
-		}
-		w.records, w.log = len(kept), DriftLog(kept).InheritFrom(w.log)
-	}
 	interval := max(w.opts.Every, time.Duration(float64(took)*100/w.opts.Share), time.Since(began))
 	if w.log.Rounds() == w.log.Earlier+1 { // only now is it known how long a test takes
 		w.warnIfTooShort(interval)
 	}
-	return interval - time.Since(began), nil
+	return interval - time.Since(began), w.limitHistory()
+}
+
+// limitHistory drops the older half of a history that is full.
+func (w *watcher) limitHistory() error {
+	if w.file.Records <= maxHistoryRecords {
+		return nil
+	}
+	kept, err := halveHistory(w.file.w)
+	if err != nil {
+		return err
+	}
+	own := w.log.Rounds() - w.log.Earlier
+	w.file.Records, w.file.incidents, w.log = len(kept), nil, newRoundLog(kept)
+	w.log.Earlier, w.nextAnalysis = max(0, w.log.Rounds()-own), 0
+	return nil
 }
 
 // warnIfTooShort warns, once, if the watch will end before it can give a verdict.
@@ -314,73 +346,76 @@ func (w *watcher) reportRecovery(plan []launch.Node, stillFailing []string) {
 	}
 }
 
-// reportAbsent prints the nodes that appear in the history but not in the cluster.
-func (w *watcher) reportAbsent() {
+// recordMissing stores and prints the nodes that appear in the history but not in the cluster.
+func (w *watcher) recordMissing() error {
 	if w.opts.Local { // local workers are started anew for every watch
-		return
+		return nil
 	}
-	var here []string
+	var here, names []string
 	for _, m := range w.members {
 		here = append(here, m.Host)
 	}
-	if names := w.log.Absent(here); len(names) > 0 {
+	for _, a := range w.log.Missing(here) {
+		if err := w.recordIncident(absenceRecord(a)); err != nil {
+			return err
+		}
+	}
+	for _, a := range w.log.Absences() {
+		if !slices.Contains(here, a.Node) {
+			names = append(names, a.Node)
+		}
+	}
+	if len(names) > 0 {
 		w.logf("GONE since an earlier watch: " + strings.Join(names, ", "))
 	}
+	return nil
 }
 
-// roster holds the workers that took part in a watch, by ID. A restarted worker replaces its predecessor.
+// roster holds the latest worker of each node that took part in a watch, by host.
 type roster map[string]cluster.Member
 
-// update adds the current workers to the roster and returns those that are missing.
+// update adds the current workers to the roster, and returns the last workers of the nodes that now have none.
 func (r roster) update(now []cluster.Member) (out []cluster.Member) {
 	here := map[string]bool{}
-	fresh := map[string]int{} // number of new workers, by host
 	for _, m := range now {
-		here[m.ID] = true
-		if _, known := r[m.ID]; !known {
-			fresh[m.Host]++
-		}
-		r[m.ID] = m
+		here[m.Host], r[m.Host] = true, m
 	}
-	for id, m := range r {
-		switch {
-		case here[id]:
-		case fresh[m.Host] > 0:
-			fresh[m.Host]--
-			delete(r, id)
-		default:
+	for host, m := range r {
+		if !here[host] {
 			out = append(out, m)
 		}
 	}
-	slices.SortFunc(out, func(a, b cluster.Member) int { return strings.Compare(a.Host+a.ID, b.Host+b.ID) })
+	slices.SortFunc(out, func(a, b cluster.Member) int { return strings.Compare(a.Host, b.Host) })
 	return out
 }
 
 // waitIdle waits between two tests and meanwhile detects workers that leave or return. It reports whether the watch
 // is over.
-func (w *watcher) waitIdle(ctx context.Context, pause time.Duration, end <-chan time.Time) (over bool) {
+func (w *watcher) waitIdle(ctx context.Context, pause time.Duration, end <-chan time.Time) (over bool, err error) {
 	next, look := time.After(pause), time.NewTicker(pollInterval)
 	defer look.Stop()
 	for {
 		select {
 		case <-ctx.Done():
-			return true
+			return true, nil
 		case <-end:
-			return true
+			return true, nil
 		case <-next:
-			return false
+			return false, nil
 		case <-look.C:
 			all := time.Since(w.lastFullPing) > max(5*pollInterval, time.Duration(len(w.roster))*pingIntervalPerNode)
 			if all {
 				w.lastFullPing = time.Now()
 			}
-			w.probeWorkers(ctx, all)
+			if err := w.probeWorkers(ctx, all); err != nil {
+				return true, err
+			}
 		}
 	}
 }
 
 // probeWorkers pings the workers whose gossip state has just changed, or all workers if all is set.
-func (w *watcher) probeWorkers(ctx context.Context, all bool) {
+func (w *watcher) probeWorkers(ctx context.Context, all bool) error {
 	var ask []cluster.Member
 	now := w.currentWorkers()
 	for _, m := range w.roster.update(now) {
@@ -393,7 +428,5 @@ func (w *watcher) probeWorkers(ctx context.Context, all bool) {
 			ask = append(ask, m)
 		}
 	}
-	if len(ask) > 0 {
-		w.ping(ctx, w.Cluster, ask)
-	}
+	return w.checkPresence(ctx, ask)
 }

@@ -16,7 +16,7 @@ import (
 func TestWatchReportsEachFailedNodeOnce(t *testing.T) {
 	a, b, c := launch.Node{Host: "a", Ranks: 1}, launch.Node{Host: "b", Ranks: 1}, launch.Node{Host: "c", Ranks: 1}
 	var out strings.Builder
-	w := &watcher{driftMonitor: newDriftMonitor(&out), failingHosts: map[string]bool{}}
+	w := &watcher{recorder: recorder{driftMonitor: newDriftMonitor(&out)}, failingHosts: map[string]bool{}}
 	failWith := func(partner launch.Node) {
 		plan := []launch.Node{partner, b}
 		fault := launch.Fault{Node: 1, Rank: 1, Peer: 0, Text: "port down"}

@@ -28,7 +28,7 @@ const maxLatencyBytes = 4096
 // lost a node was restarted without it. Tests that failed or had wrong data are left out, with a note. A pair
 // that could not use GPU memory has FailedGBps.
 func FromResults(results []reports.Result) (*Table, []string, error) {
-	results = newestOfHistory(results)
+	results = newestOfHistory(record.WithoutIncidents(results))
 	t := &Table{Rails: 1}
 	var notes []string
 	kind := KindOf(results)

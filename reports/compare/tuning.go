@@ -30,6 +30,8 @@ type Tuning struct {
 	One      []Choice `json:"one_for_all,omitempty"` // candidates for a single setting, cheapest first
 	Drift    *Drift   `json:"drift,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
+	// Incomplete says why the sweep lacks launches. The caller sets it.
+	Incomplete string `json:"incomplete,omitempty"`
 }
 
 // Tried is a setting and its outcome.

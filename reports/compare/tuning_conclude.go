@@ -46,6 +46,9 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	if len(out) > 0 {
 		c.Verdict, c.Data = record.Fail, "FAILED with "+textfmt.List(out, 3)+": disqualified, regardless of speed"
 	}
+	if t.Incomplete != "" {
+		c.MarkIncomplete(t.Incomplete)
+	}
 	return c
 }
 

@@ -216,6 +216,9 @@ func tuningTable(b *bytes.Buffer, t *Tuning, term terminal.Terminal) error {
 }
 
 func tuningMarkdown(b *bytes.Buffer, t *Tuning, _ terminal.Terminal) error {
+	if t.Incomplete != "" {
+		fmt.Fprintf(b, "**INCOMPLETE**: %s\n\n", fmtutil.EscapeMarkdown(textfmt.Printable(t.Incomplete)))
+	}
 	list := func(lines []string) {
 		for _, l := range lines {
 			fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(l))

@@ -15,6 +15,7 @@ type Attachments struct {
 	Odd        []string          // differences between the topologies of the nodes
 	Diagnoses  []record.Diagnosis
 	Said       *Conclusion // conclusion of the pair tests or of an import; nil if there is none
+	Final      *Conclusion // of the command that shows the report, which has taken all the rest into account; may be nil
 	Pairs      []PairTable // parsed from other programs; measured pairs are in the results
 
 	PairVerdicts []straggler.PairVerdict // on the pair matrices, both measured and in Pairs
@@ -68,9 +69,15 @@ func (a *Attachments) Verdict() record.Verdict {
 	return record.Worst(a.Findings)
 }
 
-// Conclude returns the conclusion of the worst acceptance, else Said, else that of the results
+// Conclude returns Final, else the conclusion of the worst acceptance, else Said, else that of the results
 // and checks. Wrong data always makes it fail.
 func (a *Attachments) Conclude(results []record.Result) Conclusion {
+	switch {
+	case a.Final != nil && a.Final.Nodes == "" && len(a.Findings) > 0:
+		return a.addChecks(*a.Final, len(results) > 0)
+	case a.Final != nil:
+		return *a.Final
+	}
 	measured := FromResults(results)
 	worst := a.WorstAcceptance()
 	var c Conclusion

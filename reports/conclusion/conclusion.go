@@ -25,7 +25,39 @@ type Conclusion struct {
 	Next    string         `json:"next,omitempty"`   // a command or a manual step
 	Status  string         `json:"status,omitempty"` // checks: what a scheduler should do with the nodes
 
-	Slow bool `json:"-"` // something is slow, although no test failed
+	Found      bool `json:"found,omitempty"`      // something is slow or gone; that is a failure, even if the verdict is Warn
+	Incomplete bool `json:"incomplete,omitempty"` // the command did not measure all that it had to
+	Slow       bool `json:"-"`                    // something looks slow, but that is no failure
+}
+
+// OK reports whether the command succeeded. Its exit status, JUnit report and metrics all follow from this.
+func (c *Conclusion) OK() bool { return !c.Failed() && !c.Incomplete }
+
+// Failed reports whether the command found a problem.
+func (c *Conclusion) Failed() bool { return c.Verdict == record.Fail || c.Found }
+
+// Fail makes c a failure. The first line gives the reason, unless it already has another.
+func (c *Conclusion) Fail(reason string) {
+	switch {
+	case c.Verdict == record.Fail && c.Nodes != "":
+	case c.Incomplete:
+		c.Nodes = "FAIL: " + reason + "; " + c.Nodes
+	default:
+		c.Nodes = "FAIL: " + reason
+	}
+	c.Verdict = record.Fail
+}
+
+// MarkIncomplete says in the first line why the command did not finish. Unless c is a failure, its verdict is then unknown.
+func (c *Conclusion) MarkIncomplete(reason string) {
+	switch {
+	case c.Incomplete:
+	case c.Failed():
+		c.Nodes = strings.TrimPrefix(c.Nodes+"; INCOMPLETE: "+reason, "; ")
+	default:
+		c.Verdict, c.Nodes = record.Unknown, "INCOMPLETE: "+reason
+	}
+	c.Incomplete = true
 }
 
 // Labels of the lines of a conclusion, as Rows returns them.
@@ -76,7 +108,7 @@ func (c *Conclusion) Write(w io.Writer) error {
 		if i == 0 && c.Verdict == record.Pass {
 			text = term.Verdict(record.Pass, text)
 		}
-		for _, word := range []string{"WRONG", "MISSED", "FAILED", "FAIL:"} {
+		for _, word := range []string{"WRONG", "MISSED", "FAILED", "FAIL:", "INCOMPLETE:"} {
 			text = strings.Replace(text, word, term.Verdict(record.Fail, word), 1)
 		}
 		term.Wrap(&b, label, strings.Repeat(" ", labelWidth), text)

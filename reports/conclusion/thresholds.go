@@ -62,7 +62,8 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 	if below > 1 {
 		text += fmt.Sprintf("; %d of %d are below it", below, len(order))
 	}
-	c.Speed, c.Verdict = text, record.Fail
+	c.Speed, c.Found = text, true
+	c.Fail(fmt.Sprintf("%s %s GB/s is missed", source, want))
 	return true
 }
 
@@ -94,7 +95,8 @@ func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (misse
 		if n := len(below); n > 1 {
 			text += fmt.Sprintf("; %d of %d limits are missed", n, judged)
 		}
-		c.Verdict = record.Fail
+		c.Found = true
+		c.Fail("profile " + textfmt.SanitizeCell(profile) + " is missed")
 	}
 	c.Speed = strings.TrimPrefix(c.Speed+"; "+text, "; ")
 	return len(below) > 0

@@ -1,6 +1,7 @@
 package imports
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/imports/nccltests"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -21,6 +23,7 @@ type Ends struct {
 
 // Add adds the runs of a text.
 func (e *Ends) Add(t *Text) {
+	e.Join(t.stored)
 	for i := range t.Runs {
 		w := &t.Runs[i]
 		if w.Failed {
@@ -95,13 +98,46 @@ func summarize(f *reports.Finding) string {
 	return f.Subject + ": " + strings.TrimPrefix(f.Got, f.Subject+": ")
 }
 
-// FailureNote returns a note for the stored records of a bad text, since a results file has no findings.
-// It returns "" if the text is not bad, or has no other fault than wrong data.
-func (t *Text) FailureNote() string {
-	if cause, _ := t.cause(); cause != "" && t.Bad() {
-		return "the imported log FAILED: " + cause
+// MarkFailed adds to the records of a text why it is bad, since a results file has no findings. It does nothing
+// if the text is not bad, or has no other fault than wrong data.
+func (t *Text) MarkFailed(results []reports.Result) {
+	var ends Ends
+	ends.Add(t)
+	if !ends.bad || ends.cause == "" && ends.failed+ends.hung == 0 && reports.HasWrongData(results) {
+		return
 	}
-	return ""
+	cause := cmp.Or(ends.cause, ends.Reason(nil))
+	for i := range results {
+		if r := &results[i]; r.Error == "" && r.Stated != nil {
+			stated := *r.Stated // records may share it
+			stated.Failure, r.Stated = cause, &stated
+			r.Notes = append(slices.Clip(r.Notes), record.LogFailureNote+cause)
+		}
+	}
+}
+
+// addStored adds what a stored record says about the log from which it was imported.
+func (e *Ends) addStored(r *reports.Result) {
+	if cause := r.LogFailure(); cause != "" {
+		e.Join(Ends{bad: true, cause: cause})
+	} else if r.IsImported() && r.Error != "" {
+		e.Join(Ends{bad: true, failed: 1})
+	}
+}
+
+// Reason says why a conclusion of e and results fails.
+func (e *Ends) Reason(results []reports.Result) string {
+	switch {
+	case e.wrong > 0:
+		return "wrong data in " + tests(e.wrong)
+	case reports.HasWrongData(results):
+		return "wrong data"
+	case e.failed+e.hung > 0:
+		return tests(e.failed+e.hung) + " failed or hung"
+	case e.bad && e.cause != "":
+		return e.cause
+	}
+	return "a test has no result"
 }
 
 // Conclude extends [reports.Conclude] with the runs that have no result.
@@ -146,30 +182,13 @@ func (e *Ends) Conclude(results []reports.Result) reports.Conclusion {
 }
 
 // Attach returns the findings of an import and its conclusion c, for a page or a JUnit report. These are read without the
-// exit status and the summary, so a failure or warning becomes the first line of the conclusion.
+// exit status and the summary, so a warning too becomes the first line of the conclusion.
 func (e *Ends) Attach(c reports.Conclusion, findings []reports.Finding) reports.Attachments {
-	worst := reports.Worst(findings)
-	reason := "" // the first of the worst findings
-	if i := slices.IndexFunc(findings, func(f reports.Finding) bool { return f.Verdict == worst }); i >= 0 {
-		reason = summarize(&findings[i])
+	i := slices.IndexFunc(findings, func(f reports.Finding) bool { return f.Verdict == reports.Warn })
+	if c.OK() && i >= 0 {
+		c.Verdict, c.Nodes = reports.Warn, "WARN: "+summarize(&findings[i])
 	}
-	switch {
-	case e.wrong > 0:
-		reason = "wrong data in " + tests(e.wrong)
-	case e.failed+e.hung > 0:
-		reason = tests(e.failed+e.hung) + " failed or hung"
-	case e.bad && e.cause != "":
-		reason = e.cause
-	case worst != reports.Fail && c.Verdict == reports.Fail:
-		reason = "a test has wrong data or no result"
-	}
-	switch {
-	case worst == reports.Fail || c.Verdict == reports.Fail:
-		c.Verdict, c.Nodes = reports.Fail, "FAIL: "+reason
-	case worst == reports.Warn:
-		c.Verdict, c.Nodes = reports.Warn, "WARN: "+reason
-	}
-	if c.Behind == reason {
+	if _, reason, _ := strings.Cut(c.Nodes, ": "); c.Behind == reason {
 		c.Behind = ""
 	}
 	return reports.Attachments{Said: &c, Findings: findings}

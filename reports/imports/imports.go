@@ -18,6 +18,7 @@ import (
 	"busbw/reports/imports/inspector"
 	"busbw/reports/imports/parser"
 	"busbw/reports/lineprefix"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
@@ -35,6 +36,7 @@ type Text struct {
 	Warnings    []string            // "name:line: text" for what was skipped or is doubtful
 	Calls       []*PerfCall         // where each perftest ran
 
+	stored    Ends   // what the records of a results file say about their logs
 	straggler string // the worst straggler of a training job, in words
 }
 
@@ -57,7 +59,8 @@ const (
 
 // Loaded is the contents of a file.
 type Loaded struct {
-	Results     []reports.Result
+	Results     []reports.Result    // the measurements
+	Records     []reports.Result    // also the incidents, and failures that were measured again
 	Attachments reports.Attachments // findings and topologies
 	Warnings    []string
 	Ends        Ends // how the runs of a log ended
@@ -80,7 +83,8 @@ func Load(name string) (l Loaded, err error) {
 		*last = append(*last, r)
 		return nil
 	})
-	l.Results = slices.Concat(blocks...)
+	l.Records = slices.Concat(blocks...)
+	l.Results = record.WithoutRetried(record.WithoutIncidents(l.Records))
 	if text != nil {
 		l.Attachments, l.Warnings = text.Attachments, text.Warnings
 		l.Ends.Add(text)
@@ -144,7 +148,12 @@ func Read(r io.Reader, name string, emit func(reports.Result) error) (*Text, err
 	}
 	defer in.Close()
 	text := &Text{Name: name}
-	sink := parser.NewSink(name, emit)
+	sink := parser.NewSink(name, func(r reports.Result) error {
+		if text.Own {
+			text.stored.addStored(&r)
+		}
+		return emit(r)
+	})
 	switch detectFormat(in.Peek(headBytes)) {
 	case formatRecords:
 		text.Own = true

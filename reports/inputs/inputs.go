@@ -13,6 +13,7 @@ import (
 
 	"busbw/reports"
 	"busbw/reports/imports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -30,16 +31,17 @@ func Load(names []string) (all imports.Loaded, err error) {
 			if err != nil {
 				return all, err
 			}
-			if all.Results == nil {
-				all.Results = l.Results // avoid a copy in the usual case of one file
+			if all.Records == nil {
+				all.Records = l.Records // avoid a copy in the usual case of one file
 			} else {
-				all.Results = append(all.Results, l.Results...)
+				all.Records = append(all.Records, l.Records...)
 			}
 			all.Ends.Join(l.Ends)
 			all.Attachments.Add(l.Attachments)
 		}
 	}
-	if len(all.Results) == 0 && all.Attachments.Empty() {
+	all.Results = record.WithoutRetried(record.WithoutIncidents(all.Records))
+	if len(all.Records) == 0 && all.Attachments.Empty() {
 		return all, fmt.Errorf("%s: %w", strings.Join(names, ", "), errNoResults)
 	}
 	return all, nil
@@ -96,7 +98,7 @@ func readResultsDir(dir string, skip []fs.FileInfo) (all []reports.Result, warni
 		if err != nil {
 			return nil, warnings, err
 		}
-		all = append(all, results...)
+		all = append(all, record.WithoutRetried(record.WithoutIncidents(results))...)
 		warnings = append(warnings, more...)
 	}
 	if len(all) == 0 {

@@ -33,7 +33,7 @@ const maxSkew = 0.10
 func Measurements(results []Result) []Measurement {
 	byCase := map[string][]Result{}
 	var order []string
-	for _, r := range results {
+	for _, r := range WithoutIncidents(results) {
 		k := r.Key()
 		if byCase[k] == nil {
 			order = append(order, k)

@@ -91,13 +91,15 @@ type Result struct {
 	Effective  map[string]string `json:"effective,omitempty"` // their effects, as the ranks report them; see docs/results.md
 	Defaults   NodeSettings      `json:"defaults,omitempty"`  // the variables that nodes set, not the job
 	Notes      []string          `json:"notes,omitempty"`
-	Hosts      []string          `json:"hosts,omitempty"`       // by node
-	RankNodes  []int             `json:"rank_nodes,omitempty"`  // training job: the index in Hosts of each rank's node
-	OneMachine bool              `json:"one_machine,omitempty"` // all nodes share a machine and network namespace, so no NIC or cable is involved
-	Behind     *Straggler        `json:"behind,omitempty"`      // absent if the run did not probe pairs
-	Inventory  Inventory         `json:"inventory,omitempty"`   // only in the first record of a launch
-	Source     string            `json:"source"`                // "busbw VERSION"
-	Error      string            `json:"error,omitempty"`       // why this size has no result
+	Hosts      []string          `json:"hosts,omitempty"`        // by node
+	RankNodes  []int             `json:"rank_nodes,omitempty"`   // training job: the index in Hosts of each rank's node
+	OneMachine bool              `json:"one_machine,omitempty"`  // all nodes share a machine and network namespace, so no NIC or cable is involved
+	Behind     *Straggler        `json:"behind,omitempty"`       // absent if the run did not probe pairs
+	Inventory  Inventory         `json:"inventory,omitempty"`    // only in the first record of a launch
+	Minimum    float64           `json:"min_gb_per_s,omitempty"` // --min of the run
+	Incident   *Incident         `json:"incident,omitempty"`     // present if the record is no measurement
+	Source     string            `json:"source"`                 // "busbw VERSION"
+	Error      string            `json:"error,omitempty"`        // why this size has no result
 }
 
 // Straggler is the outcome of the short pair test before a run.
@@ -193,6 +195,8 @@ type Stated struct {
 	Stdev       *float64 `json:"stdev_s,omitempty"`
 	// UnequalGroups is true if the groups differ in size. The numbers and Result.Ranks are then those of the first.
 	UnequalGroups bool `json:"unequal_groups,omitempty"`
+	// Failure is why the log failed as a whole, although this size has a result.
+	Failure string `json:"failure,omitempty"`
 }
 
 func (s *Stated) check() error {
@@ -222,6 +226,8 @@ func (r *Result) Check() error {
 			r.Nodes, r.Groups, MaxRanks)
 	case r.Planned < 0:
 		return fmt.Errorf("%d records planned: expected no negative number", r.Planned)
+	case r.Minimum < 0 || r.Minimum > MaxNumber:
+		return fmt.Errorf("minimum of %g GB/s: expected 0 to %g", r.Minimum, MaxNumber)
 	case r.Bytes < 0 || r.Asked < 0 || r.Count < 0:
 		return fmt.Errorf("%d bytes, %d asked for, count %d: expected no negative number", r.Bytes, r.Asked, r.Count)
 	case r.Wrong != nil && *r.Wrong < 0:

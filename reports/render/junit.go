@@ -204,22 +204,45 @@ func junitFindings(fs []record.Finding) junitSuites {
 	return all
 }
 
-// junitConclusion returns one test case, which fails if the conclusion does.
+// junitReport returns the test cases of results and attachments. If the command did not succeed, at least one of them
+// has a failure or an error.
+func junitReport(results []record.Result, a *conclusion.Attachments) junitSuites {
+	all := junitSuites{Name: "busbw report"}
+	if !a.Empty() {
+		all = junitFindings(acceptanceFindings(a))
+	}
+	said := a.Said
+	if a.Final != nil && !a.Final.OK() {
+		said = a.Final
+	}
+	acceptanceSaysIt := len(a.Accepted) > 0 && (said == nil || said.OK() || all.Failures+all.Errors > 0)
+	if said != nil && !acceptanceSaysIt {
+		all.add(junitConclusion(said))
+	}
+	all.add(junitFindings(a.Findings))
+	all.add(junitResults(results))
+	return all
+}
+
+// junitConclusion returns one test case, which has a failure or an error unless the conclusion is OK.
 func junitConclusion(c *conclusion.Conclusion) junitSuites {
 	var text strings.Builder
 	for _, row := range c.Rows() {
 		fmt.Fprintf(&text, "%s: %s\n", row[0], textfmt.Printable(row[1]))
 	}
+	first, _ := headline(c)
 	test := junitCase{Class: "busbw", Name: "conclusion"}
-	failures := 0
-	if c.Verdict == record.Fail {
-		first, _ := headline(c)
-		test.Failure, failures = &junitMsg{Message: first, Text: text.String()}, 1
-	} else {
+	suite := junitSuite{Name: "busbw conclusion", Tests: 1}
+	switch {
+	case c.Failed():
+		test.Failure, suite.Failures = &junitMsg{Message: first, Text: text.String()}, 1
+	case c.Incomplete:
+		test.Error, suite.Errors = &junitMsg{Type: "incomplete", Message: first, Text: text.String()}, 1
+	default:
 		test.Out = text.String()
 	}
-	suite := junitSuite{Name: "busbw conclusion", Tests: 1, Failures: failures, Cases: []junitCase{test}}
-	return junitSuites{Tests: 1, Failures: failures, Suites: []junitSuite{suite}}
+	suite.Cases = []junitCase{test}
+	return junitSuites{Tests: 1, Failures: suite.Failures, Errors: suite.Errors, Suites: []junitSuite{suite}}
 }
 
 // acceptanceFindings returns the verdicts of all acceptances as findings.

@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -104,11 +105,48 @@ func writeGauge(w io.Writer, name, help string, samples []series[float64]) error
 // writePrometheus writes a file for node_exporter's textfile collector. If several runs have the same case, the
 // last one counts.
 func writePrometheus(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) error {
-	var all []series[*record.Measurement]
+	return writeMeasurementMetrics(b, measurementSeries(results))
+}
+
+// writeMetricsWith is writePrometheus with the verdicts.
+func writeMetricsWith(w io.Writer, results []record.Result, a *conclusion.Attachments) error {
+	var b bytes.Buffer
+	all := measurementSeries(results)
+	if err := errors.Join(writeMeasurementMetrics(&b, all), writeSuccess(&b, all, a), writeVerdictMetrics(&b, a)); err != nil {
+		return err
+	}
+	_, err := w.Write(b.Bytes())
+	return err
+}
+
+// writeSuccess writes the command's verdict with the labels of each measurement. Without labels, the files of two runs
+// could not be in one directory of the collector.
+func writeSuccess(w io.Writer, all []series[*record.Measurement], a *conclusion.Attachments) error {
+	if a.Final == nil {
+		return nil
+	}
+	value := 0.0
+	if a.Final.OK() {
+		value = 1
+	}
+	var samples []series[float64]
+	for _, s := range all {
+		samples = append(samples, series[float64]{s.labels, value})
+	}
+	if len(all) == 0 {
+		samples = []series[float64]{{nil, value}}
+	}
+	return writeGauge(w, "busbw_run_success", "Whether the command that wrote this file exits with status 0.", samples)
+}
+
+func measurementSeries(results []record.Result) (all []series[*record.Measurement]) {
 	for _, m := range splitPairs(record.Measurements(results)) {
 		all = append(all, series[*record.Measurement]{metricLabels(&m), &m})
 	}
-	all = lastOfEach(all)
+	return lastOfEach(all)
+}
+
+func writeMeasurementMetrics(b io.Writer, all []series[*record.Measurement]) error {
 	for _, metric := range metrics() {
 		var samples []series[float64]
 		for _, s := range all {

@@ -37,6 +37,9 @@ func Formats() []string { return formats().Names() }
 
 // Render writes results in one of the Formats. docs/results.md describes them.
 func Render(w io.Writer, name string, results []record.Result) error {
+	if name != fmtutil.JSONFormat {
+		results = record.WithoutIncidents(results)
+	}
 	return formats().Write(w, name, results)
 }
 
@@ -65,30 +68,25 @@ var ErrNoPlace = errors.New("the format cannot show findings")
 // RenderWith is like Render, but also shows the attachments if the format can. Other formats show only the results,
 // and return ErrNoPlace if there are none.
 //
-// junit and prom include the verdicts of acceptances and profiles.
+// junit and prom include the verdicts of acceptances and profiles, and the command's own.
 func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.Attachments) error {
+	if name != fmtutil.JSONFormat {
+		results = record.WithoutIncidents(results)
+	}
+	concluded := a.Final != nil
 	judged := len(a.Accepted) > 0 || slices.ContainsFunc(a.Findings, record.Finding.IsProfileLimit)
+	isPage := name == fmtutil.HTMLFormat || name == fmtutil.MarkdownFormat
 	switch {
-	case name == fmtutil.JUnitFormat && !a.Empty():
-		all := junitFindings(acceptanceFindings(&a))
-		if a.Said != nil && len(a.Accepted) == 0 {
-			all.add(junitConclusion(a.Said))
-		}
-		all.add(junitFindings(a.Findings))
-		all.add(junitResults(results))
+	case name == fmtutil.JUnitFormat && (concluded || !a.Empty()):
+		all := junitReport(results, &a)
 		return all.write(w)
-	case name == fmtutil.PrometheusFormat && judged:
-		if len(results) > 0 {
-			if err := Render(w, name, results); err != nil {
-				return err
-			}
-		}
-		return writeVerdictMetrics(w, &a)
-	case a.Empty(), !ShowsAttachments(name) && len(results) > 0:
+	case name == fmtutil.PrometheusFormat && (judged || concluded && (len(results) > 0 || a.Empty())):
+		return writeMetricsWith(w, results, &a)
+	case a.Empty() && !(concluded && isPage), !ShowsAttachments(name) && len(results) > 0:
 		return Render(w, name, results)
 	case !ShowsAttachments(name):
 		return fmt.Errorf("%w: use html, md, table, detail or junit instead of %s", ErrNoPlace, name)
-	case name == fmtutil.HTMLFormat, name == fmtutil.MarkdownFormat:
+	case isPage:
 		var b bytes.Buffer
 		if name == fmtutil.MarkdownFormat {
 			writeMarkdownWith(&b, results, &a)

@@ -55,6 +55,9 @@ func memorySize(r *record.Result) int {
 	if r.Split != nil {
 		n += int(unsafe.Sizeof(*r.Split)) + len(r.Split.Rule) + stringsSize(r.Split.Names) + 8*cap(r.Split.Ranks)
 	}
+	for _, d := range r.Devices {
+		n += int(unsafe.Sizeof(d)) + len(d.Name) + len(d.PCI)
+	}
 	for _, f := range r.PortFaults {
 		n += int(unsafe.Sizeof(f)) + len(f.Error)
 	}
@@ -87,7 +90,10 @@ func memorySize(r *record.Result) int {
 		}
 	}
 	if r.Stated != nil {
-		n += int(unsafe.Sizeof(*r.Stated)) + len(r.Stated.Time)
+		n += int(unsafe.Sizeof(*r.Stated)) + len(r.Stated.Time) + len(r.Stated.Failure)
+	}
+	if i := r.Incident; i != nil {
+		n += int(unsafe.Sizeof(*i)) + len(i.Kind) + stringsSize(i.Nodes) + len(i.Verdict) + len(i.Remedy)
 	}
 	if r.Behind != nil {
 		n += int(unsafe.Sizeof(*r.Behind)) + len(r.Behind.Text)

@@ -87,8 +87,14 @@ func describeFile(dir, file string, info fs.FileInfo) record.HistoryEntry {
 			e.Time = r.Time
 		}
 		e.Runs = textfmt.AppendUnique(e.Runs, r.Run)
-		e.Ops = textfmt.AppendUnique(e.Ops, r.Op)
 		e.Commands = textfmt.AppendUnique(e.Commands, commandOf(&r))
+		if r.Error != "" {
+			e.Failed++
+		}
+		if r.IsIncident() {
+			continue
+		}
+		e.Ops = textfmt.AppendUnique(e.Ops, r.Op)
 		launches[fmt.Sprintf("%s %d", r.Run, r.Launch)] = true
 		e.Records++
 		e.Source, e.Planned = r.Source, r.Planned
@@ -99,9 +105,6 @@ func describeFile(dir, file string, info fs.FileInfo) record.HistoryEntry {
 		e.Most = max(e.Most, r.RequestedBytes())
 		if r.HasWrongData() {
 			e.Wrong++
-		}
-		if r.Error != "" {
-			e.Failed++
 		}
 	}
 	e.Launches = len(launches)

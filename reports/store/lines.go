@@ -13,22 +13,26 @@ import (
 
 // lineEncoder writes the lines of a results file, plain or as one zstd frame.
 type lineEncoder struct {
-	out   io.Writer
-	zstd  *zstd.Encoder // nil for a plain file
-	lines int
+	out      io.Writer
+	compress bool
+	zstd     *zstd.Encoder // made for the first line, because it takes megabytes
+	lines    int
 }
 
 // newLineEncoder returns an encoder that compresses if name ends in ".zst".
-func newLineEncoder(out io.Writer, name string) (*lineEncoder, error) {
-	if !strings.HasSuffix(name, ".zst") {
-		return &lineEncoder{out: out}, nil
-	}
-	// One goroutine and a small window, so as not to disturb the benchmark.
-	z, err := zstd.NewWriter(out, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
-	return &lineEncoder{out: z, zstd: z}, err
+func newLineEncoder(out io.Writer, name string) *lineEncoder {
+	return &lineEncoder{out: out, compress: strings.HasSuffix(name, ".zst")}
 }
 
 func (e *lineEncoder) write(line []byte) error {
+	if e.compress && e.zstd == nil {
+		// One goroutine and little memory, so as not to disturb the benchmark.
+		z, err := zstd.NewWriter(e.out, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20), zstd.WithLowerEncoderMem(true))
+		if err != nil {
+			return err
+		}
+		e.zstd, e.out = z, z
+	}
 	e.lines++
 	_, err := e.out.Write(append(line, '\n'))
 	return err

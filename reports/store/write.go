@@ -52,9 +52,9 @@ func Create(name string) (*Writer, error) {
 	f, err := atomicfile.Lock(name, os.O_CREATE|os.O_EXCL)
 	switch {
 	case errors.Is(err, fs.ErrExist) && atomicfile.IsLocked(name):
-		return nil, fmt.Errorf("results file %s: %w: choose another name: %w", name, ErrLocked, fs.ErrExist)
+		return nil, fmt.Errorf("results file %s: %w, and %w; choose another name", name, fs.ErrExist, ErrLocked)
 	case errors.Is(err, fs.ErrExist):
-		return nil, fmt.Errorf("results file %s exists: choose another name: %w", name, fs.ErrExist)
+		return nil, fmt.Errorf("results file %s: %w; choose another name", name, fs.ErrExist)
 	case err != nil:
 		return nil, createError(name, err)
 	}
@@ -145,11 +145,8 @@ func (w *Writer) Rewrite(results []record.Result) error {
 func (w *Writer) replace(fill func(*lineEncoder) error) error {
 	lines := 0
 	next, err := atomicfile.ReplaceLocked(w.file, w.name, func(out io.Writer) error {
-		e, err := newLineEncoder(out, w.name)
-		if err != nil {
-			return err
-		}
-		err = cmp.Or(fill(e), e.close())
+		e := newLineEncoder(out, w.name)
+		err := cmp.Or(fill(e), e.close())
 		lines = e.lines
 		return err
 	})
@@ -162,16 +159,14 @@ func (w *Writer) replace(fill func(*lineEncoder) error) error {
 
 // appendTo makes w continue at the end of a locked file.
 func (w *Writer) appendTo(f *os.File) error {
-	w.file = f
+	w.file, w.lines = f, newLineEncoder(&w.pending, w.name)
 	info, err := f.Stat()
-	if err == nil {
-		w.size, w.linked = info.Size(), hasLinks(info)
-		w.lines, err = newLineEncoder(&w.pending, w.name)
-	}
 	if err != nil {
 		w.failed = w.writeError(err)
+		return w.failed
 	}
-	return w.failed
+	w.size, w.linked = info.Size(), hasLinks(info)
+	return nil
 }
 
 func hasLinks(info fs.FileInfo) bool {

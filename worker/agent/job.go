@@ -234,7 +234,7 @@ func (j *job) redact(text string) string { return record.RedactText(text, j.cmd.
 
 func (j *job) reportLost(why error) {
 	f := &launch.Fault{Node: j.node, Rank: -1, Peer: -1, Text: why.Error(), Preempted: j.stoppedFor(stopPreempted),
-		Orphaned: j.stoppedFor(stopOrphaned)}
+		Orphaned: j.stoppedFor(stopOrphaned), Aborted: j.stoppedFor(stopAborted)}
 	if !j.stopping() {
 		f.Stack = j.stderr.Stack()
 	}

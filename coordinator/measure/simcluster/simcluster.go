@@ -152,7 +152,7 @@ func (c *Cluster) States(ctx context.Context, members []cluster.Member) []*launc
 func (c *Cluster) Ping(ctx context.Context, members []cluster.Member) []bool {
 	answers := make([]bool, len(members))
 	for i, err := range c.history.request(ctx, members, 0, cluster.ReplyTimeout) {
-		answers[i] = err == nil
+		answers[i] = err == nil && (c.Absent == nil || !c.Absent(number(members[i])))
 	}
 	return answers
 }

@@ -18,14 +18,15 @@ import (
 
 // collector accumulates the content of several files.
 type collector struct {
-	tables   []*pairs.Table
-	results  []reports.Result
-	perf     *perfLogs
-	cuts     []TruncatedRun
-	notes    []string
-	failures map[string]string // by file: the error in a log without results
-	measured bool              // the results include pair tests of busbw
-	first    NoPairsError      // the first file, in case none has pairs
+	tables    []*pairs.Table
+	results   []reports.Result
+	incidents []reports.Result
+	perf      *perfLogs
+	cuts      []TruncatedRun
+	notes     []string
+	failures  map[string]string // by file: the error in a log without results
+	measured  bool              // the results include pair tests of busbw
+	first     NoPairsError      // the first file, in case none has pairs
 }
 
 // NoPairsError means that no file holds pair measurements.
@@ -98,14 +99,15 @@ func Files(names []string, stdin io.Reader) (*Input, error) {
 		g.notes = append(g.notes, fmt.Sprintf("skipped %s without pairs: %s",
 			textfmt.Count(len(unknown), "file"), textfmt.Some(unknown)))
 	}
-	return &Input{Tables: g.tables, Results: g.results, Notes: g.notes}, nil
+	return &Input{Tables: g.tables, Results: g.results, Incidents: g.incidents, Notes: g.notes}, nil
 }
 
 // Input is the content of the files given to [Files].
 type Input struct {
-	Tables  []*pairs.Table   // at least one
-	Results []reports.Result // the records behind the tables, if busbw measured the pairs itself
-	Notes   []string         // what was skipped or assumed
+	Tables    []*pairs.Table   // at least one
+	Results   []reports.Result // the records behind the tables, if busbw measured the pairs itself
+	Incidents []reports.Result // the records that are no measurements
+	Notes     []string         // what was skipped or assumed
 }
 
 // ncclLogMarker matches the output of nccl-tests and the records of busbw, but not pair tables.
@@ -253,7 +255,11 @@ func (g *collector) readLog(name string, text io.Reader) error {
 	var rs []reports.Result
 	held := reports.MemoryBudget{}
 	read, err := imports.Read(text, name, func(r reports.Result) error {
-		rs = append(rs, r)
+		if r.IsIncident() {
+			g.incidents = append(g.incidents, r)
+		} else {
+			rs = append(rs, r)
+		}
 		return held.Add(&r)
 	})
 	if err != nil {
