@@ -87,13 +87,14 @@ func (f *placeFlags) takeOnly(only hostlist) ([]string, error) {
 // gatherWorkers waits for the workers of o. If o asks for neither a number nor names, it waits for those of --nodelist.
 func (c *clusterFlags) gatherWorkers(ctx context.Context, cl *launch.Client, o measure.GatherOptions,
 ) (workers []cluster.Member, dead []string, err error) {
-	optional := c.listedNodes()
 	if o.Nodes == 0 && len(o.Named) == 0 {
-		o.Named, optional = optional, nil
+		o.Named = c.listedNodes()
 	}
 	workers, dead, err = measure.GatherWorkers(ctx, cl, o)
-	c.noteUnknownNames(cl, o.Errs, optional)
-	if errors.Is(err, measure.ErrNoWorkers) {
+	switch {
+	case err == nil:
+		c.noteUnknownNames(cl, o.Errs, c.listedNodes())
+	case errors.Is(err, measure.ErrNoWorkers):
 		err = c.noWorkersError(cl)
 	}
 	return workers, dead, err

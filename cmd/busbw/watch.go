@@ -31,7 +31,7 @@ type watchReport struct {
 }
 
 func watchCommand() *cobra.Command {
-	f := watchFlags{WatchOptions: measure.WatchOptions{Bytes: 4 << 20}}
+	f := watchFlags{placeFlags: placeFlags{allowFewer: true}, WatchOptions: measure.WatchOptions{Bytes: 4 << 20}}
 	cmd := &cobra.Command{
 		Use:   "watch",
 		Short: "Keep testing idle nodes in pairs, and report which become slower",

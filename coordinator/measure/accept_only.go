@@ -40,6 +40,9 @@ func newLineup(members []cluster.Member, only []string) (*lineup, error) {
 	if l.named, l.spares = names.Split(members); len(l.named) == 0 {
 		return nil, fmt.Errorf("--only: %w", NoSuchWorkerError(only))
 	}
+	if len(members) < 2 { // alone, it would pass whatever is wrong with its cables
+		return nil, fmt.Errorf("--only: no other worker is there to be a partner of %s", members[0].Host)
+	}
 	distance := map[string]int{}
 	for _, order := range [][]cluster.Member{members, reversed(members)} {
 		steps := len(members)

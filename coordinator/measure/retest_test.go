@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
@@ -202,6 +203,18 @@ func TestOversubscriptionScalesLimits(t *testing.T) {
 				return reply
 			}
 			expectVerdict(t, mustAccept(t, sim, o), c.want, "")
+		})
+	}
+}
+
+func TestOnlyNeedsItsNodeAndAPartner(t *testing.T) {
+	for only, want := range map[string]string{"gpu000": "no other worker", "gpu001": "no worker is named gpu001"} {
+		simulate(t, only, func(t *testing.T) {
+			sim, o := gpuAcceptance(t, 1, 2, "")
+			o.Only = []string{only}
+			if got, err := Accept(t.Context(), setupOn(sim, io.Discard), o); got != nil || !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%+v, %v", got, err)
+			}
 		})
 	}
 }

@@ -13,6 +13,9 @@ import (
 	"busbw/coordinator/accept"
 )
 
+// anyStatus stands for an exit status that depends on this machine's load or settings.
+const anyStatus = -1
+
 func TestChoosingNodes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for gossip in each command")
@@ -33,12 +36,13 @@ func TestChoosingNodes(t *testing.T) {
 		{"run --nodelist= " + quick, 2, "--nodelist names no node", "node 0"},
 		{"run --nodelist w[3-1]", 2, "ascending range", "node 0"},
 		{"members --exclude " + failing, 0, "--exclude: no worker is named down", "w0"},
+		{"watch --nodelist w[2-4] --for 1s", anyStatus, "--nodelist: no worker is named w4\nwatching 2 nodes", "w0"},
 		{"topo --exclude w[0-3]", 1, "--exclude leaves out every worker", "w0"},
 		{"check --nodelist w3,w4 --wait 1s --watch 0", 3, "no worker has this name", "w0"},
 		{"sweep --env NCCL_ALGO=Tree --launches 2 --aa 0 --exclude " + failing + " --nodes 2 --output " + sweep + quick, 0, "2 of 2", "w0"},
 	} {
 		out, errs, status := clitest.Run(t, slices.Concat(strings.Fields(c.command), join)...)
-		if all := out + errs; status != c.status || !strings.Contains(all, c.has) || strings.Contains(all, c.hasNot) {
+		if all := out + errs; c.status != anyStatus && status != c.status || !strings.Contains(all, c.has) || strings.Contains(all, c.hasNot) {
 			t.Errorf("busbw %s: status %d\n%s", c.command, status, all)
 		}
 	}
@@ -104,17 +108,17 @@ func TestProfileOfPairsAndCheck(t *testing.T) {
 		"limits:\n  - {test: pair, at_least: 1e6, unit: GB/s, source: a test}\n")
 	for _, c := range []struct {
 		args   []string
-		status int // -1: it depends on this machine
+		status int
 		has    string
 	}{
 		{append([]string{"pairs", "--bytes", "64K", "--time", "1ms", "--output", results, "--profile", profile}, join...), exitFound, "--profile " + profile},
 		{[]string{"pairs", "--from", results, "--profile", profile}, exitFound, "fast: a test"},
 		{[]string{"pairs", "--from", results, "--profile", "hgx-h100-ndr"}, exitOK, "profile hgx-h100-ndr has no limit for pairs over tcp"},
-		{[]string{"check", "--watch", "0", "--profile", profile, "--all"}, -1, "64 active ports of 800 Gb/s"},
-		{append([]string{"check", "--watch", "0", "--profile", profile, "--all"}, join...), -1, "64 active ports of 800 Gb/s"},
+		{[]string{"check", "--watch", "0", "--profile", profile, "--all"}, anyStatus, "64 active ports of 800 Gb/s"},
+		{append([]string{"check", "--watch", "0", "--profile", profile, "--all"}, join...), anyStatus, "64 active ports of 800 Gb/s"},
 	} {
 		out, errs, status := clitest.Run(t, c.args...)
-		if c.status >= 0 && status != c.status || !strings.Contains(strings.Join(strings.Fields(out), " "), c.has) {
+		if c.status != anyStatus && status != c.status || !strings.Contains(strings.Join(strings.Fields(out), " "), c.has) {
 			t.Errorf("busbw %s: status %d\n%s%s", c.args, status, out, errs)
 		}
 	}
