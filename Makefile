@@ -193,16 +193,18 @@ BEHIND := 12
 test-behind: build ## how many slow nodes busbw run names (root)
 	$(NORMAL_BUILD) go test -count=1 -timeout 60m -v -run TestRunNamesStraggler $(E2E) -behind $(BEHIND)
 
-# One node of four is killed, stopped, cut off or loses packets during a run, in network namespaces, as root: the table in docs/operating.md.
 .PHONY: test-histories
 FIRST_SEED ?= 1
 SEEDS ?= 10000
 test-histories: ## the rules for verdicts, on SEEDS random histories of each command
 	go test -count=1 -timeout 0 -run '^TestHistories' ./coordinator/measure -first-seed $(FIRST_SEED) -seeds $(SEEDS)
 
+# One node of four is killed, stopped, cut off or loses packets during a run, in network namespaces, as root: the table in docs/operating.md.
+# Then workers and commands are killed and stopped during accept, pairs, sweep, watch and run --repeat, on loopback.
 .PHONY: faults
-faults: build ## what happens when a node fails during a run (root)
+faults: build ## what happens when a node fails during a command (root)
 	$(NORMAL_BUILD) go test -count=1 -timeout 5m -v -run 'TestFaultMatrix|TestLossyNode|TestPairsFindATinyLink' $(E2E)
+	go test -count=1 -timeout 20m -v -run 'TestCommandFaults|TestHangup' $(E2E) -command-faults
 
 # The coordinator's cost for these node counts: the table in docs/scale.md.
 SCALE := 128 512 2000

@@ -216,6 +216,9 @@ func (w *Writer) commit(sync bool) error {
 	n, err := w.pending.WriteTo(w.file)
 	if err == nil && sync {
 		w.lastSync, err = time.Now(), w.file.Sync()
+		if errors.Is(err, syscall.EINVAL) { // the file system cannot sync
+			err = nil
+		}
 	}
 	if err != nil {
 		_ = w.file.Truncate(w.size) // readers also cope with a part of a record

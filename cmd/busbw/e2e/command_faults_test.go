@@ -173,6 +173,7 @@ const (
 	watchArgs  = "watch --every 1s --share 100 --bytes 64K"
 	repeatArgs = "run --nodes 3 --op all_reduce --scope global --sizes 64K --time 50ms --repeat 1h --output r.jsonl.zst"
 	pairsArgs  = "pairs --nodes 5 --bytes 64K --time 300ms --min 0.00001 --output p.jsonl.zst"
+	acceptArgs = "accept --nodes 4 --bytes 64K --time 2ms --watch 0 --min 0.00001 --min-both 0.00001 --out a"
 )
 
 // A closed terminal ends a command like SIGTERM, however often it sends SIGHUP. Under nohup the command goes on.
@@ -218,6 +219,11 @@ func TestCommandFaults(t *testing.T) {
 		{"repeat, command stalled", 3, repeatStalled},
 		{"pairs, two workers killed", 5, pairsLosesWorkers},
 		{"pairs, Ctrl-C", 5, pairsInterrupted},
+		{"accept, worker killed in a stage", 4, acceptLosesWorker},
+		{"accept, two workers killed in the soak", 4, acceptLosesWorkersInSoak},
+		{"accept, command stalled", 4, acceptStalled},
+		{"accept, Ctrl-C", 4, func(c *faultCluster) { acceptInterrupted(c, syscall.SIGINT) }},
+		{"accept, terminal closed", 4, func(c *faultCluster) { acceptInterrupted(c, syscall.SIGHUP) }},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(newFaultCluster(t, test.nodes)) })
 	}
@@ -325,4 +331,52 @@ func pairsInterrupted(c *faultCluster) {
 	run.send(syscall.SIGINT)
 	run.expect(exitFail, "INCOMPLETE: interrupted")
 	c.startAlone("report p.jsonl.zst").expect(exitFound, "INCOMPLETE: interrupted")
+}
+
+// checkLists checks the node lists of an acceptance, and that busbw report agrees with them.
+func (c *faultCluster) checkLists(passing, failing string) {
+	c.t.Helper()
+	for file, want := range map[string]string{"passing_nodes.txt": passing, "failing_nodes.txt": failing} {
+		text, err := os.ReadFile(filepath.Join(c.dir, "a", file))
+		if got := strings.Join(strings.Fields(string(text)), " "); err != nil || got != want {
+			c.t.Errorf("%s has %q, expected %q; %v", file, got, want, err)
+		}
+	}
+	status := exitFound
+	if failing == "" {
+		status = exitOK
+	}
+	c.startAlone("report a").expect(status)
+}
+
+func acceptLosesWorker(c *faultCluster) {
+	run := c.start(acceptArgs)
+	run.await(", collectives: ")
+	c.signal(syscall.SIGKILL, "n3")
+	run.expect(exitFound, "1 of 4 nodes failed (n3)")
+	c.checkLists("n1 n2 n4", "n3")
+}
+
+func acceptLosesWorkersInSoak(c *faultCluster) {
+	run := c.start(acceptArgs + " --soak 20s")
+	c.awaitResult("a/soak.jsonl.zst")
+	c.signal(syscall.SIGKILL, "n3", "n4")
+	run.expect(exitFound, "2 of 4 nodes failed (n3, n4)")
+	c.checkLists("n1 n2", "n3 n4")
+}
+
+func acceptStalled(c *faultCluster) {
+	run := c.start(acceptArgs + " --soak 30s")
+	c.awaitResult("a/soak.jsonl.zst")
+	run.stall()
+	run.expect(exitOK)
+	c.checkLists("n1 n2 n3 n4", "")
+}
+
+func acceptInterrupted(c *faultCluster, s syscall.Signal) {
+	run := c.start(acceptArgs)
+	run.await(", collectives: ")
+	run.send(s)
+	run.expect(exitFail)
+	c.checkLists("", "n1 n2 n3 n4")
 }

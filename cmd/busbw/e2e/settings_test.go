@@ -154,7 +154,7 @@ func TestSweepOfLibraries(t *testing.T) {
 		}
 	}
 	wantAll(t, log.String(), "FI_PROVIDER=efa")
-	tuning, _, err := s.Compare(0.02)
+	tuning, err := s.Compare(0.02)
 	if err != nil {
 		t.Fatal(err)
 	}
