@@ -164,7 +164,11 @@ func (in *Input) judge() *Report {
 func (in *Input) testFindings() []reports.Finding {
 	all := append(in.untestedDevices(), in.peerFindings()...)
 	if in.Pairs != nil {
-		all = append(all, PairFindings(in.Nodes, in.pairsWithoutGPUFaults())...)
+		paired := in.Nodes
+		if in.Table != nil {
+			paired = in.Table.Nodes
+		}
+		all = append(all, PairFindings(paired, in.pairsWithoutGPUFaults())...)
 	}
 	return slices.Concat(all, in.gpuMemoryFindings(), in.validationFindings())
 }

@@ -145,7 +145,8 @@ func (s *story) allMissTheLimit() bool {
 
 // mayAllMissTheLimit also holds if every pair that is left may have a slow port. All nodes then fail, and none is drained.
 func (s *story) mayAllMissTheLimit() bool {
-	return s.allMissTheLimit() || s.tests.MinGBps > 0 && len(s.unaffected()) < 2 && happened(s.Of(simcluster.SlowPort), s.ended)
+	paired := slices.DeleteFunc(s.unaffected(), func(node int) bool { return slices.Contains(s.NoCUDA, node) })
+	return s.allMissTheLimit() || s.tests.MinGBps > 0 && len(paired) < 2 && happened(s.Of(simcluster.SlowPort), s.ended)
 }
 
 // drawPairTests returns the options of a seed: no limit, one that healthy nodes reach, or one that none does.
@@ -326,7 +327,7 @@ func blamesOnlyOnEvidence(t *testing.T, s *acceptStory) {
 		}
 	}
 	if own := s.Of(simcluster.OwnError); len(own) == len(s.Events) && strings.Contains(s.progress.String(), "simulated error in busbw") {
-		if next := s.got.Conclusion.Next; !strings.Contains(next, "busbw selftest") || s.got.OK() {
+		if next := s.got.Conclusion.Next + s.got.Conclusion.Note; !strings.Contains(next, "busbw selftest") || s.got.OK() {
 			t.Errorf("rule 2: after an error of busbw: %s, next: %s", s.got.Verdict, next)
 		}
 	}

@@ -66,13 +66,13 @@ func playPairs(t *testing.T, h simcluster.History) *pairStory {
 	return s
 }
 
-// Rule 1. A command that returns an error exits with status 1, and calls its report incomplete.
+// Rule 1.
 func pairsPassOnlyIfTested(t *testing.T, s *pairStory) {
-	if s.err != nil {
-		return
-	}
-	if happened(s.Of(simcluster.Interrupt), s.lastCommand) {
+	if happened(s.Of(simcluster.Interrupt), s.ended) && s.err == nil {
 		t.Errorf("rule 1: no error after an interrupt")
+	}
+	if s.err != nil && s.end.Verdict == reports.Pass {
+		t.Errorf("rule 1: all nodes pass after an error")
 	}
 	for node := range s.Nodes {
 		host := simcluster.Host(node)

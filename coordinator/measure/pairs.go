@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"busbw/collectives/reduce"
@@ -145,6 +146,9 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 		if _, err = p.measure(ctx, members); err == nil {
 			err = l.dropSilentAtEnd(ctx)
 		}
+		if err != nil && p.report != nil {
+			p.report.Unfinished()
+		}
 		if isRunnerError(err) && o.Engine != reports.NCCLEngine {
 			err = fmt.Errorf("%w; busbw itself may be the cause: run busbw selftest on a node, or use --engine nccl", err)
 		}
@@ -177,17 +181,24 @@ func (p *pairRun) measure(ctx context.Context, members []cluster.Member) ([]clus
 		return members, UsageError{err}
 	}
 	p.req = req
-	began := time.Now()
-	members, err = p.launchDroppingFailed(ctx, members, 2, p.req, p.runLaunch)
-	if err != nil || p.report == nil || time.Until(p.deadline) < time.Since(began) {
-		return members, err
+	var slowed []string
+	for repeats := 0; ; repeats++ {
+		began := time.Now()
+		members, err = p.launchDroppingFailed(ctx, members, 2, p.req, p.runLaunch)
+		if err != nil || p.report == nil || repeats == maxPairRepeats || time.Until(p.deadline) < time.Since(began) {
+			return members, err
+		}
+		news := slices.DeleteFunc(p.report.SlowedMidway(p.table), func(node string) bool { return slices.Contains(slowed, node) })
+		if len(news) == 0 {
+			return members, nil
+		}
+		fmt.Fprintf(p.Errs, "pairs: repeated, because %s may have slowed down during the tests\n", textfmt.Some(news))
+		slowed = append(slowed, news...)
 	}
-	if node := p.report.SlowedMidway(p.table); node != "" {
-		fmt.Fprintf(p.Errs, "pairs: %s slowed down during the tests, so they are repeated\n", node)
-		return p.launchDroppingFailed(ctx, members, 2, p.req, p.runLaunch)
-	}
-	return members, nil
 }
+
+// maxPairRepeats bounds how often the pair tests start again because another port has slowed down meanwhile.
+const maxPairRepeats = 3
 
 // runLaunch runs the device tests if requested, then all rounds, then the suspects again. Whatever was measured is
 // judged, even if the launch fails.
@@ -262,6 +273,7 @@ func (p *pairRun) judgePartial(all []reports.Result, leaf []string) error {
 	if err != nil {
 		return err
 	}
+	r.Unfinished()
 	r.Notes = append(r.Notes, notes...)
 	p.table, p.report = t, r
 	return nil

@@ -9,12 +9,12 @@ import (
 // onsetShare is the share of a port's earlier bandwidth below which it has slowed down. It is far outside the noise of RDMA.
 const onsetShare = 0.8
 
-// SlowedMidway returns a node whose port slowed down during the tests and stayed slow, if the report leaves a node in
-// doubt. Earlier and later rounds then contradict each other, and only repeating all of them tells. It returns ""
-// if there is none, or if the nodes share a machine, whose other load explains it.
-func (r *Report) SlowedMidway(t *Table) string {
+// SlowedMidway returns the nodes with a port that was fast and then stayed slow, if the report leaves a node in doubt.
+// Earlier and later rounds then contradict each other, and only repeating all of them tells. It returns nil if the
+// nodes share a machine, whose other load explains it.
+func (r *Report) SlowedMidway(t *Table) (nodes []string) {
 	if t.OneMachine || !r.leavesDoubt(t) {
-		return ""
+		return nil
 	}
 	type port struct{ node, rail int }
 	type course struct {
@@ -37,14 +37,27 @@ func (r *Report) SlowedMidway(t *Table) string {
 			courses[at] = c
 		}
 	}
+	onPath := map[string]bool{} // a port that slows down in the last round looks like a slow path
+	for _, c := range r.Culprits {
+		for _, name := range c.Nodes {
+			onPath[name] = onPath[name] || c.Kind == Path
+		}
+	}
 	for node, name := range t.Nodes {
 		for rail := range t.Rails {
-			if len(courses[port{node, rail}].partners) > 1 {
-				return name
+			if n := len(courses[port{node, rail}].partners); n > 1 || n == 1 && onPath[name] {
+				nodes = append(nodes, name)
+				break
 			}
 		}
 	}
-	return ""
+	return nodes
+}
+
+// Unfinished withdraws what only all rounds could show: that a node is healthy, and that every pair is slow.
+func (r *Report) Unfinished() {
+	r.Good, r.Doubt = nil, "the pair tests did not finish"
+	r.Culprits = slices.DeleteFunc(r.Culprits, func(c Culprit) bool { return c.Kind == All })
 }
 
 // leavesDoubt reports whether a node has neither passed nor failed, or a part is only suspected.

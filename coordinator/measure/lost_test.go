@@ -1,0 +1,71 @@
+package measure
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/coordinator/accept"
+	"busbw/coordinator/launch"
+	"busbw/coordinator/measure/simcluster"
+	"busbw/reports"
+)
+
+// refusedBy returns a Fail function in which the workers of some nodes refuse every launch.
+func refusedBy(nodes ...int) func(simcluster.Command) error {
+	return func(c simcluster.Command) error {
+		errs := make([]error, len(c.Spec.Nodes))
+		for _, node := range nodes {
+			if i := slices.IndexFunc(c.Spec.Nodes, func(n launch.Node) bool { return n.Host == simcluster.Host(node) }); i >= 0 {
+				errs[i] = errors.New("NCCL_TOPO_FILE=/tmp/topo.xml is refused")
+			}
+		}
+		return launch.JoinNodeErrors(errs)
+	}
+}
+
+func TestAcceptWithRefusingWorkers(t *testing.T) {
+	simulate(t, "all", func(t *testing.T) {
+		sim, o := gpuAcceptance(t, 6, 2, "")
+		sim.Fail = refusedBy(0, 1, 2, 3, 4, 5)
+		got := mustAccept(t, sim, o)
+		if n := sim.Commands[simcluster.KindStart]; n != 1 || got.OK() || len(got.Passing())+len(got.Quarantined()) > 0 {
+			t.Errorf("%s after %d launches; passing %q, failed %q", got.Verdict, n, got.Passing(), got.Quarantined())
+		}
+		if !strings.Contains(got.Conclusion.Nodes, "NCCL_TOPO_FILE") {
+			t.Errorf("the headline does not name the variable: %s", got.Conclusion.Nodes)
+		}
+	})
+	simulate(t, "one", func(t *testing.T) {
+		sim, o := gpuAcceptance(t, 6, 2, "")
+		sim.Fail = refusedBy(4)
+		expectVerdict(t, mustAccept(t, sim, o), reports.Fail, "gpu004")
+	})
+}
+
+func TestAcceptSaysWhatWasCovered(t *testing.T) {
+	const limits = twoNodeLimits + "  - {test: pair, link: verbs, at_least: 40, unit: GB/s, source: a test}\n"
+	simulate(t, "without NCCL", func(t *testing.T) {
+		sim, o := gpuAcceptance(t, 3, 2, limits)
+		sim.GPUs.NoNCCL, o.MinBothGBps, o.MinGBps = []int{0, 1, 2}, 40, 40
+		var progress strings.Builder
+		got, err := Accept(t.Context(), setupOn(sim, &progress), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		early, _, _ := strings.Cut(progress.String(), intraName+":")
+		if c := got.Conclusion; !got.OK() || !strings.HasPrefix(c.Nodes, "WARN: all 3 nodes passed; 1 of 3 limits judged") ||
+			!strings.Contains(c.Next, "install NCCL") || !strings.Contains(early, "2 of the profile's 3 limits will not be judged") {
+			t.Errorf("%+v\n%s", c, early)
+		}
+	})
+	simulate(t, "--engine nccl without NCCL", func(t *testing.T) {
+		sim, o := gpuAcceptance(t, 3, 2, limits)
+		sim.GPUs.NoNCCL, o.Engine = []int{0, 1, 2}, reports.NCCLEngine
+		got := mustAccept(t, sim, o)
+		if got.OK() || len(sim.Launches) != 1 || got.Statuses()[0].Status != accept.Unverified || !strings.Contains(got.Conclusion.Next, "install NCCL") {
+			t.Errorf("after %d launches: %+v", len(sim.Launches), got.Conclusion)
+		}
+	})
+}
