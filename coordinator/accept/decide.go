@@ -154,6 +154,7 @@ func (p *Profile) LimitsOnNCCL() (n int) {
 // addWhatIsOpen completes a conclusion with what the acceptance could not test, and with the way to test it.
 func (in *Input) addWhatIsOpen(r *Report) {
 	c, noneFailed := &r.Conclusion, len(r.Quarantined()) == 0
+	c.Incomplete = r.hasSkippedStage() || r.Verdict == reports.Unknown
 	switch {
 	case in.OwnError != "":
 		why := "busbw's own code may be the cause, so no node is blamed: " + oneLine(in.OwnError)

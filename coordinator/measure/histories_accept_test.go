@@ -388,6 +388,7 @@ func formatsAgree(t *testing.T, s *acceptStory) {
 	headline := s.got.Conclusion.Nodes
 	expectAll(t, "the exit status is 0", s.got.OK(), map[string]bool{
 		"the nodes":        allPass && (s.got.OK() || doc.Verdict != reports.Fail),
+		"the conclusion":   s.got.Conclusion.OK(),
 		"the headline":     strings.HasPrefix(headline, "PASS") || strings.HasPrefix(headline, "WARN"),
 		"report.json":      doc.Verdict == reports.Pass || doc.Verdict == reports.Warn,
 		"junit.xml":        len(junit) == 0,

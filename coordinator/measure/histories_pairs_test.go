@@ -71,7 +71,7 @@ func pairsPassOnlyIfTested(t *testing.T, s *pairStory) {
 	if happened(s.Of(simcluster.Interrupt), s.ended) && s.err == nil {
 		t.Errorf("rule 1: no error after an interrupt")
 	}
-	if s.err != nil && s.end.Verdict == reports.Pass {
+	if s.err != nil && s.end.Verdict == reports.Pass && len(s.Of(simcluster.FullDisk)) == 0 { // closing the file may fail
 		t.Errorf("rule 1: all nodes pass after an error")
 	}
 	for node := range s.Nodes {

@@ -16,18 +16,18 @@ func (r *Report) SlowedMidway(t *Table) (nodes []string) {
 	if t.OneMachine || !r.leavesDoubt(t) {
 		return nil
 	}
-	type port struct{ node, rail int }
+	type port struct {
+		node, rail int
+		direction  Direction
+	}
 	type course struct {
 		best     float64
 		partners []int // with which it has been slow since it was last fast
 	}
 	courses := map[port]course{}
 	for _, s := range t.Bandwidth {
-		if s.Direction != OneWay {
-			continue
-		}
 		for _, ends := range [][2]int{{s.A, s.B}, {s.B, s.A}} {
-			at, partner := port{ends[0], s.Rail}, ends[1]
+			at, partner := port{ends[0], s.Rail, s.Direction}, ends[1]
 			c := courses[at]
 			if s.Value >= onsetShare*c.best {
 				c = course{best: max(c.best, s.Value)}
@@ -43,15 +43,13 @@ func (r *Report) SlowedMidway(t *Table) (nodes []string) {
 			onPath[name] = onPath[name] || c.Kind == Path
 		}
 	}
-	for node, name := range t.Nodes {
-		for rail := range t.Rails {
-			if n := len(courses[port{node, rail}].partners); n > 1 || n == 1 && onPath[name] {
-				nodes = append(nodes, name)
-				break
-			}
+	for at, c := range courses {
+		if name := t.Nodes[at.node]; len(c.partners) > 1 || len(c.partners) == 1 && onPath[name] {
+			nodes = append(nodes, name)
 		}
 	}
-	return nodes
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
 }
 
 // Unfinished withdraws what only all rounds could show: that a node is healthy, and that every pair is slow.
