@@ -86,9 +86,12 @@ func (b *compiler) emitLocalRecvs(ts []access) (int, error) {
 
 // awaitPush waits for the peer's send s, which writes into our buffer for our receive t. On a device each wait costs
 // a driver call and holds up the queue, so for a result that no later step uses, one wait at the end does.
+// A long pipeline awaits its first piece in place. That aligns the GPUs, whose reads and writes else compete for links.
 func (b *compiler) awaitPush(q *peerAccesses, s, t *access) {
 	b.writer[t.Chunk] = -1
-	if b.onDevice && !t.reread && b.final[t.Chunk].written == int32(t.index+1) && t.loc == Out {
+	isResult := t.loc == Out && !t.reread && b.final[t.Chunk].written == int32(t.index+1)
+	pieces := int32(b.c.Schedule.Shape().Pieces)
+	if aligns := pieces > 4 && t.Chunk%pieces == 0; b.onDevice && isResult && !aligns {
 		b.pushedBy[q.local] = int32(s.index + 1)
 		return
 	}

@@ -6,16 +6,23 @@ import (
 
 // Rings on several rails advance in rounds, and a rank has one small task for each rail in every round. On a GPU
 // their launches would bound the time. So the tasks of a batch, which is one piece on each rail, become one task with
-// several segments. That cannot deadlock: the steps of a round depend only on earlier rounds.
+// several segments. That cannot deadlock: the steps of a round depend only on earlier rounds. The same holds for
+// the root of a reduce, which collects a piece from each rail, and for which no rank waits before the end.
 
 // markBatch records where a batch begins in the code, if access t is its first.
 func (b *compiler) markBatch(t *access) {
 	s := b.c.Schedule.Shape()
-	if !b.segments || !s.InRounds || s.Rails < 2 || t.index < s.Pieces {
+	batch := int(t.Chunk) % s.Pieces
+	switch {
+	case !b.segments || s.Rails < 2:
+		return
+	case s.InRounds && t.index >= s.Pieces:
+		round := (t.index - s.Pieces) / (2 * s.Pieces)
+		batch = round*s.Pieces + batch/s.Rails
+	case b.c.Op != Reduce || b.me != b.c.Root:
 		return
 	}
-	round := (t.index - s.Pieces) / (2 * s.Pieces)
-	if batch := round*s.Pieces + int(t.Chunk)%s.Pieces/s.Rails; len(b.batchStarts) == 0 || batch != b.batch {
+	if len(b.batchStarts) == 0 || batch != b.batch {
 		b.batch, b.batchStarts = batch, append(b.batchStarts, len(b.p.code))
 	}
 }

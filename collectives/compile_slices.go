@@ -41,7 +41,7 @@ func (b *compiler) emitSlicedBroadcast() {
 
 // minDeviceSplit is the size in bytes from which slicing helps on GPUs. Below it, the root's links carry all copies
 // in less time than the ranks need to wait for each other's events.
-const minDeviceSplit = 256 << 10
+const minDeviceSplit = 128 << 10
 
 // slicesOnDevices reports whether the case is a large direct broadcast or reduce among GPUs with peer access.
 // Unsliced, it would move (n-1)S over the root's links and nothing over the others.

@@ -3,6 +3,7 @@ package schedule
 import (
 	"fmt"
 	"math"
+	"math/bits"
 	"slices"
 	"strings"
 )
@@ -84,6 +85,7 @@ func algorithms() []algorithm {
 		{
 			op: AllReduce, name: "doubling", build: buildDoubling,
 			estimate: formula{blocks: oneBlock, seconds: doublingTime},
+			traits:   railLocalIfPow2,
 			doc:      "recursive doubling of the whole buffer: log n hops, S bytes each",
 		},
 		{
@@ -420,12 +422,19 @@ const (
 	uncut                             // blocks go directly to their destination and are not split into pieces
 	railLocal                         // across nodes, only ranks of the same local index communicate
 	railLocalIfEven                   // railLocal if the number of nodes is even
+	railLocalIfPow2                   // railLocal if the ranks of a node are a power of two
 )
 
 // HasTrait reports whether an algorithm has a trait. It is false if the operation does not have the algorithm.
 func HasTrait(op Op, name string, t Trait) bool {
 	a, _ := findAlgorithm(op, name)
 	return a.traits&t != 0
+}
+
+// TakesRails reports whether Params.Rails changes an algorithm's schedule.
+func TakesRails(op Op, name string) bool {
+	a, _ := findAlgorithm(op, name)
+	return a.onRails != nil
 }
 
 // IsRailLocal reports whether an algorithm, on nodes of perNode ranks each, sends across nodes only between ranks
@@ -441,8 +450,12 @@ func (l Layout) IsRailLocal(op Op, name string) bool {
 		return false
 	}
 	traits := a.on(l).traits
-	if l.Nodes%2 == 0 && traits&railLocalIfEven != 0 {
-		return true
+	suffice := railLocal
+	if l.Nodes%2 == 0 {
+		suffice |= railLocalIfEven
 	}
-	return l.Nodes == 1 || l.PerNode == 1 || traits&railLocal != 0
+	if bits.OnesCount(uint(l.PerNode)) == 1 {
+		suffice |= railLocalIfPow2
+	}
+	return l.Nodes == 1 || l.PerNode == 1 || traits&suffice != 0
 }

@@ -78,6 +78,10 @@ func autoRules() []autoRule {
 // Auto returns the algorithm to use for S = bytes. local means that all ranks share memory. The result is one of
 // Algorithms(op), or "" if op is not an operation.
 func Auto(op Op, p Params, bytes int64, local bool) string {
+	// Two GPUs send as many bytes in one hop as the ring does in two. At 8 MiB, the second still takes 5 % (modelled).
+	if twoGPUs := p.OnDevices && !local && p.Ranks == 2; twoGPUs && op == AllReduce && bytes <= 8<<20 {
+		return "oneshot"
+	}
 	for _, c := range autoRules() {
 		if c.op == op && c.local == local && p.Ranks <= c.maxRanks && bytes <= c.maxBytes {
 			return c.algorithm

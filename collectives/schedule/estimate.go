@@ -12,6 +12,9 @@ type Layout struct {
 	CombineGBps    float64
 	Rails          int  // the length of Params.Rails
 	OnDevices      bool // as in Params
+	// TaskSeconds is the part of every message's transfer time that is the cost of a GPU's task. Messages within a node
+	// that are fused into one task pay it once.
+	TaskSeconds float64
 }
 
 func (l Layout) rails() int { return l.Rails }
@@ -52,17 +55,12 @@ func (l Layout) ranksPerNIC() int {
 // simulation. In 97 % of the cases, the algorithm with the lowest estimate is within 1 % of the fastest
 // (TestEstimateChoosesWell).
 func (l Layout) Estimate(op Op, algorithm string, bytes, chunkBytes int64, channels int) (seconds float64, known bool) {
-	for _, f := range algorithms() {
-		if f.op != op || f.name != algorithm {
-			continue
-		}
-		if l.Ranks() < 2 || bytes <= 0 {
-			return 0, true
-		}
-		f = f.on(l)
-		return f.estimate.seconds(l.costsFor(f, bytes, chunkBytes, channels)), true
+	a, err := findAlgorithm(op, algorithm)
+	if err != nil || l.Ranks() < 2 || bytes <= 0 {
+		return 0, err == nil
 	}
-	return 0, false
+	a = a.on(l)
+	return a.estimate.seconds(l.costsFor(a, bytes, chunkBytes, channels)), true
 }
 
 // hopCost is the time of one piece on one kind of path, in seconds: alpha until the first byte arrives, then
@@ -79,6 +77,8 @@ type costs struct {
 	directions            float64 // in which pieces travel around a ring
 	intra, cross          hopCost // with an unshared NIC; cross equals intra on a single node
 	combine               float64 // seconds per piece; 0 if nothing is combined
+	task                  float64 // Layout.TaskSeconds
+	reduces               bool
 	passes                float64 // 2 for all-reduce (combine, then copy), otherwise 1
 }
 
@@ -90,6 +90,8 @@ func (l Layout) costsFor(f algorithm, bytes, chunkBytes int64, channels int) cos
 		perNode:     float64(l.PerNode),
 		ranksPerNIC: float64(l.ranksPerNIC()),
 		rails:       float64(l.Rails),
+		task:        l.TaskSeconds,
+		reduces:     f.op.Reduces(),
 		directions:  1,
 		passes:      1,
 	}

@@ -29,6 +29,14 @@ func (c costs) busy(near, far, combined float64) float64 {
 	return max(near*c.intra.transfer, far*c.cross.transfer, combined*c.combine)
 }
 
+// fused returns the time to move, and if need be combine, so many pieces within a node in one task.
+func (c costs) fused(pieces float64) float64 {
+	if pieces == 0 {
+		return 0
+	}
+	return c.task + pieces*max(c.intra.transfer-c.task, c.combine/c.passes)
+}
+
 // ringTime assumes that each piece makes one hop per slot, and that a trip around the ring crosses every link once.
 func ringTime(c costs) float64 {
 	hops := c.passes * (c.ranks - 1)
@@ -49,7 +57,11 @@ func railsTime(c costs) float64 {
 	hops := c.passes * (c.ranks - 1)
 	crossing := min(c.rails, c.pieces) / c.perNode
 	nic := max(1, c.pieces/c.rails*c.railsPerNIC())
-	return hops * max(c.busy(c.pieces, nic, c.pieces/c.passes), (1-crossing)*c.intra.total()+crossing*c.cross.total())
+	busy := c.busy(c.pieces, nic, c.pieces/c.passes)
+	if c.task > 0 && c.pieces >= c.rails { // each group of pieces takes a task within the node, one for the link, and its events
+		busy = max(c.pieces/c.rails*(c.fused(c.rails)+2*c.task), nic*c.cross.transfer)
+	}
+	return hops * max(busy, (1-crossing)*c.intra.total()+crossing*c.cross.total())
 }
 
 func everyRailTime(c costs) float64 {
@@ -72,14 +84,15 @@ func railChainTime(c costs) float64 { return c.railPipeline(c.nodes-1, 1) }
 // railPipeline adds a stage within the first and the last node to so many hops between nodes. For each piece, a NIC
 // sends load pieces.
 func (c costs) railPipeline(hops, load float64) float64 {
-	inside := c.intra.alpha + (c.perNode-1)*max(c.intra.transfer, c.combine/c.passes)
+	inside := c.intra.alpha + c.fused(c.perNode-1)
 	across := c.cross.transfer * c.railsPerNIC()
 	fill := 2*inside + hops*(c.cross.alpha+across)
-	if c.passes == 1 { // the root's node also has a chain, and a hop from the root
-		fill = max(fill, inside+(c.perNode-1)*c.intra.total())
-		inside += c.intra.total()
+	each := max(c.passes*inside+c.task, load*across)
+	if c.passes == 1 { // in the root's node, a piece is fetched first
+		each = max(each, inside+c.intra.transfer-c.task)
+		fill += 2 * c.task // a GPU also waits for the events of all others, in the first node and in the last
 	}
-	return fill + (c.pieces-1)*max(c.passes*inside, load*across)
+	return fill + (c.pieces-1)*each
 }
 
 // hierarchicalTime assumes that blocks go around the ring of nodes one after another.
@@ -99,14 +112,15 @@ func hierHalvingTime(c costs) float64 {
 // withIntra adds the traffic within nodes to the time of one pass between nodes. The two overlap, except for one
 // piece at the start or end.
 func (c costs) withIntra(between float64) float64 {
-	inside := (c.perNode - 1) * max(c.intra.transfer, c.combine/c.passes)
+	inside := c.fused(c.perNode - 1)
 	switch {
 	case c.nodes == 1:
 		return c.passes * (c.intra.alpha + c.pieces*inside)
 	case c.perNode == 1:
 		return c.passes * between
 	}
-	return c.passes * (c.intra.alpha + inside + max(between, (c.nodes-1)*c.pieces*inside))
+	rest := (c.nodes*c.pieces-1)*inside + (c.nodes-1)*c.pieces*c.task // the link's tasks share a GPU's stream
+	return c.passes * (c.intra.alpha + max(inside, 2*c.task) + max(between, rest))
 }
 
 // halvingTime assumes that all blocks of a round go to one peer at once.
@@ -183,7 +197,11 @@ func binomialTime(c costs) float64 {
 	}
 	sends := float64(bits.Len(uint(c.ranks - 1)))
 	perPiece := (sends-near)*max(c.cross.transfer, c.combine) + near*max(c.intra.transfer, c.combine)
-	return far*c.cross.alpha + near*c.intra.alpha + c.pieces*perPiece
+	shared := 0.0
+	if c.task > 0 && !c.reduces { // a GPU posts its sends at once, so the first child's data is no earlier than the last's
+		shared = far * (far - 1) / 2 * (c.cross.transfer - c.task)
+	}
+	return far*c.cross.alpha + near*c.intra.alpha + c.pieces*perPiece + shared
 }
 
 // starTime assumes that all data passes through the root's ports.
@@ -191,6 +209,9 @@ func starTime(c costs) float64 {
 	near := c.perNode - 1
 	if c.nodes == 1 {
 		near = c.ranks - 1
+	}
+	if c.task > 0 && !c.reduces { // a GPU sends to other nodes without a task, and within its own in one
+		return c.cross.alpha + c.task + c.pieces*max(c.fused(near), (c.ranks-1-near)*(c.cross.transfer-c.task))
 	}
 	return c.cross.alpha + c.pieces*c.busy(near, c.ranks-1-near, c.ranks-1)
 }
@@ -206,7 +227,7 @@ func multiRailTime(c costs) float64 {
 		return treeTime(c)
 	}
 	edges := float64(bits.Len(uint(c.nodes - 1)))
-	inside := (c.perNode - 1) * max(c.intra.transfer, c.combine)
+	inside := (c.perNode-1)*max(c.intra.transfer, c.combine) + c.task
 	fill := (c.perNode-1)*c.intra.total() + c.intra.alpha*min(1, edges) + edges*c.cross.total()
 	if edges > 0 { // going up the tree, data waits at each node for the ranks that share a NIC
 		waits := 1.0

@@ -1,15 +1,15 @@
 package schedule
 
-// rails is several rings, each of which leaves a node through a different rank. The ring of rail q passes through a
-// node from local index q down to q+1 (wrapping around), and leaves there. The next node receives it at index q+1 and
-// passes it up to q. Both ends of a hop between nodes thus have the same index, and so are on the same rail.
+// rails is several rings, each of which leaves a node through a different rank. A ring enters a node at the local
+// index of its rail, descends through the others (wrapping around), and leaves at the index of the next rail. The next
+// node passes it the opposite way. Both ends of a hop between nodes thus have the same index, and so are on one rail.
 //
 // The pieces take the rings in turn, so all NICs carry equal shares, whereas a plain ring uses one NIC. With an odd
-// number of nodes the direction cannot alternate, so the ring enters every node at index q.
+// number of nodes the direction cannot alternate, so a ring passes every node the same way.
 type rails struct {
 	grid
 	ring       ring
-	entries    []int // q of each ring
+	paths      [][2][]int32 // by ring: the local index at each position in the first node, and the inverse
 	alternates bool
 	blocked    bool // a block belongs to a rank, not to a position on the ring
 }
@@ -30,9 +30,12 @@ func railRingOf(op Op) func(Params, Shape) (Schedule, error) {
 			return nil, err
 		}
 		s.Blocks, s.InRounds = p.Ranks, p.Ranks > 1
-		r := rails{grid: g, entries: p.Rails, alternates: g.nodes%2 == 0, blocked: op.Blocked()}
+		r := &rails{grid: g, alternates: g.nodes%2 == 0, blocked: op.Blocked()}
+		for i := range min(len(p.Rails), s.Pieces) {
+			r.paths = append(r.paths, pathThrough(g.perNode, p.Rails[i], p.Rails[(i+1)%len(p.Rails)]))
+		}
 		if g.nodes > 1 {
-			s.Rails = min(len(p.Rails), s.Pieces)
+			s.Rails = len(r.paths)
 		}
 		if g.inOrder() {
 			s.Period = g.perNode
@@ -45,13 +48,28 @@ func railRingOf(op Op) func(Params, Shape) (Schedule, error) {
 	}
 }
 
-func (r rails) Shape() Shape { return r.ring.shape }
+// pathThrough returns the local indices from entry to exit, and the position of each.
+func pathThrough(perNode, entry, exit int) [2][]int32 {
+	path, position := make([]int32, 0, perNode), make([]int32, perNode)
+	for i := range perNode {
+		if index := Mod(entry-i, perNode); index != exit {
+			path = append(path, int32(index))
+		}
+	}
+	path = append(path, int32(exit))
+	for i, index := range path {
+		position[index] = int32(i)
+	}
+	return [2][]int32{path, position}
+}
 
-func (r rails) Len(rank int) int { return r.ring.Len(rank) }
+func (r *rails) Shape() Shape { return r.ring.shape }
+
+func (r *rails) Len(rank int) int { return r.ring.Len(rank) }
 
 // Step sends all pieces first and then advances them together, hop by hop, so that every NIC is busy from the
 // start. A plain ring starts a piece only after the earlier ones have moved on.
-func (r rails) Step(rank, i int) Step {
+func (r *rails) Step(rank, i int) Step {
 	shape := r.ring.shape
 	kind, piece, hop := Send, i, -1
 	if i >= shape.Pieces {
@@ -70,23 +88,32 @@ func (r rails) Step(rank, i int) Step {
 			kind = Combine
 		}
 	}
-	peer, block := r.ring.at(kind, r.permute(int(r.position[rank]), piece, -1), hop)
+	peer, block := r.ring.at(kind, r.positionOf(rank, piece), hop)
 	if r.blocked {
-		block = int(r.members[r.permute(block, piece, 1)])
+		block = int(r.rankAt(block, piece))
 	}
-	return Step{kind, r.members[r.permute(peer, piece, 1)], int32(block*shape.Pieces + piece)}
+	return Step{kind, r.rankAt(peer, piece), int32(block*shape.Pieces + piece)}
 }
 
-// permute maps a position on the piece's ring to an index of r.members (way = 1), or back (way = -1). Even nodes
-// are traversed backwards, and that mapping is its own inverse.
-func (r rails) permute(at, piece, way int) int {
-	node, index, q := at/r.perNode, at%r.perNode, r.entries[piece%len(r.entries)]
+// rankAt returns the rank at a position on a piece's ring.
+func (r *rails) rankAt(pos, piece int) int32 {
+	node := pos / r.perNode
+	return r.members[node*r.perNode+int(r.paths[piece%len(r.paths)][0][r.inFirstNode(node, pos%r.perNode)])]
+}
+
+// positionOf is the inverse of rankAt.
+func (r *rails) positionOf(rank, piece int) int {
+	at := int(r.position[rank])
+	node := at / r.perNode
+	return node*r.perNode + r.inFirstNode(node, int(r.paths[piece%len(r.paths)][1][at%r.perNode]))
+}
+
+// inFirstNode converts between a position within a node and that of the same local index in the first node.
+func (r *rails) inFirstNode(node, pos int) int {
 	if r.alternates && node%2 == 1 {
-		index += way * (q + 1)
-	} else {
-		index = q - index
+		return r.perNode - 1 - pos
 	}
-	return node*r.perNode + Mod(index, r.perNode)
+	return pos
 }
 
 // everyRail returns the number of pieces that together leave a node once through each rank.

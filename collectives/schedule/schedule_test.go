@@ -114,7 +114,7 @@ func TestStepAllocatesNothing(t *testing.T) {
 func TestRailLocalMatchesSteps(t *testing.T) {
 	scheduletest.Each(func(op Op, name string) {
 		for _, nodes := range []int{1, 3, 4} {
-			for _, g := range []int{1, 3} {
+			for _, g := range []int{1, 3, 4} {
 				p := Params{Ranks: nodes * g, Nodes: scheduletest.EvenNodes(nodes*g, g), Pieces: 3}
 				s, crossed := scheduletest.MustNew(t, op, name, p), false
 				for r := range p.Ranks {
@@ -123,7 +123,8 @@ func TestRailLocalMatchesSteps(t *testing.T) {
 						crossed = crossed || p.Nodes[peer] != p.Nodes[r] && peer%g != r%g
 					}
 				}
-				if IsRailLocal(op, name, nodes, g) == crossed {
+				mayNotKnow := g == 4 && !crossed // a binomial tree from rank 0 happens to stay on its rails
+				if IsRailLocal(op, name, nodes, g) == crossed && !mayNotKnow {
 					t.Errorf("%s %s on %d nodes of %d: crosses rails %t, straight %t",
 						op, name, nodes, g, crossed, IsRailLocal(op, name, nodes, g))
 				}

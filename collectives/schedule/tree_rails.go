@@ -8,9 +8,6 @@ import (
 // railTree is a tree of nodes on each rail, so that every NIC carries an equal share. Block b belongs to the ranks of
 // local index Rails[b], and only they send it between nodes. On its way up the tree, a piece is first combined from
 // all ranks of the node. On its way down, it is then passed on to all of them.
-//
-// In the root's node of a broadcast, each owner fetches its block and passes it on, so the root sends S only once.
-// For the same reason the root's own block passes along a chain.
 type railTree struct {
 	grid
 	shape Shape
@@ -20,19 +17,18 @@ type railTree struct {
 
 // railRole is what the ranks of one local index do with each piece.
 type railRole struct {
-	block    int // the block that they own, or -1
-	up, down nodeSteps
-	// In the root's node of a broadcast, atRoot replaces down, and late follows when the chain has been passed.
-	atRoot, late nodeSteps
+	block    int        // the block that they own, or -1
+	up, down []nodeStep // within the node: before the steps up the tree, and after those down it
+	atRoot   [2]cycle   // broadcast: the whole program in the root's node
 }
 
-// nodeSteps are the steps within a node that precede and follow those between nodes.
-type nodeSteps struct{ before, after []nodeStep }
-
+// nodeStep is a step whose peer is a local index, or nextNode.
 type nodeStep struct {
 	kind        Kind
-	peer, block int // peer is a local index
+	peer, block int
 }
+
+const nextNode = -1
 
 func railTreeOf(op Op, k treeKind) func(Params, Shape) (Schedule, error) {
 	return func(p Params, s Shape) (Schedule, error) {
@@ -49,141 +45,177 @@ func railTreeOf(op Op, k treeKind) func(Params, Shape) (Schedule, error) {
 		t.shape.Ranks = g.nodes
 		r := &railTree{grid: g, shape: s, tree: t.placeRanks()}
 		for index := range g.perNode {
-			role := roleOf(index, g.perNode, p.Rails)
-			role.atRoot, role.late = rootNodeSteps(index, root%g.perNode, g.perNode, p.Rails)
+			n := nodeRank{index, g.perNode, p.Rails}
+			role := n.role()
+			if op != AllReduce {
+				role.atRoot = n.rootNodeProgram(root%g.perNode, s.Pieces)
+			}
 			r.roles = append(r.roles, role)
 		}
 		return r, nil
 	}
 }
 
-// withOthers returns a step with each rank of the node but self and skip, starting with self's neighbour.
-func withOthers(k Kind, block, self, skip, perNode int) (steps []nodeStep) {
-	for i := 1; i < perNode; i++ {
-		if peer := (self + i) % perNode; peer != skip {
+// nodeRank is a rank's place in its node.
+type nodeRank struct {
+	index, perNode int
+	rails          []int
+}
+
+// withOthers returns a step with each other rank of the node but skip, starting with the neighbour.
+func (n nodeRank) withOthers(k Kind, block, skip int) (steps []nodeStep) {
+	for i := 1; i < n.perNode; i++ {
+		if peer := (n.index + i) % n.perNode; peer != skip {
 			steps = append(steps, nodeStep{k, peer, block})
 		}
 	}
 	return steps
 }
 
-// withOwners returns a step with the owner of each block, other than self and skip.
-func withOwners(k Kind, self, skip int, rails []int) (steps []nodeStep) {
-	for i := range rails {
-		if block := (self + 1 + i) % len(rails); rails[block] != self && rails[block] != skip {
-			steps = append(steps, nodeStep{k, rails[block], block})
+// withOwners returns a step with each other rank that owns a block, but skip.
+func (n nodeRank) withOwners(k Kind, skip int) (steps []nodeStep) {
+	for i := range n.rails {
+		if block := (n.index + 1 + i) % len(n.rails); n.rails[block] != n.index && n.rails[block] != skip {
+			steps = append(steps, nodeStep{k, n.rails[block], block})
 		}
 	}
 	return steps
 }
 
-func roleOf(index, perNode int, rails []int) railRole {
-	r := railRole{block: slices.Index(rails, index)}
-	r.up.before = withOwners(Send, index, -1, rails)
+func (n nodeRank) role() railRole {
+	r := railRole{block: slices.Index(n.rails, n.index), up: n.withOwners(Send, -1)}
 	if r.block >= 0 {
-		r.up.before = append(r.up.before, withOthers(Combine, r.block, index, -1, perNode)...)
-		r.down.after = withOthers(Send, r.block, index, -1, perNode)
+		r.up = append(r.up, n.withOthers(Combine, r.block, -1)...)
+		r.down = n.withOthers(Send, r.block, -1)
 	}
-	r.down.after = append(r.down.after, withOwners(Recv, index, -1, rails)...)
+	r.down = append(r.down, n.withOwners(Recv, -1)...)
 	return r
 }
 
-// rootNodeSteps returns the steps of a rank in the node where a broadcast starts. The blocks of ranks further down the
-// chain are received late, or each piece would wait for the whole chain.
-func rootNodeSteps(index, root, perNode int, rails []int) (s, late nodeSteps) {
-	switch own := slices.Index(rails, index); {
-	case index == root:
-		s.after = withOwners(Send, root, -1, rails)
-	case own >= 0:
-		s.before, s.after = []nodeStep{{Recv, root, own}}, withOthers(Send, own, index, root, perNode)
-	}
-	for _, st := range withOwners(Recv, index, root, rails) {
+// rootNodeProgram returns a rank's steps in the node where a broadcast starts. So that the root sends S only once
+// within the node, each owner fetches its block and passes it on. For the pieces of the root's own block, the other
+// ranks take turns as its deputy. What they pass on is received at the end, so none of them waits for another.
+func (n nodeRank) rootNodeProgram(root, pieces int) (phases [2]cycle) {
+	own, roots := slices.Index(n.rails, n.index), slices.Index(n.rails, root)
+	for piece := range min(pieces, n.perNode-1) {
+		var first, last []nodeStep
 		switch {
-		case index == root:
-		case Mod(st.peer-root, perNode) < Mod(index-root, perNode):
-			s.after = append(s.after, st)
+		case n.index == root && own >= 0:
+			first = append([]nodeStep{{Send, nextNode, own}}, n.withOwners(Send, -1)...)
+		case n.index == root:
+			first = n.withOwners(Send, -1)
+		case own >= 0:
+			first = append([]nodeStep{{Recv, root, own}, {Send, nextNode, own}}, n.withOthers(Send, own, root)...)
+			fallthrough
 		default:
-			late.after = append(late.after, st)
+			last = n.withOwners(Recv, root)
 		}
+		switch deputy := (root + 1 + piece) % n.perNode; {
+		case roots < 0:
+		case n.index == root:
+			first = append(first, nodeStep{Send, deputy, roots})
+		case n.index == deputy:
+			first = slices.Concat(first, []nodeStep{{Recv, root, roots}}, n.withOthers(Send, roots, root))
+		default:
+			last = append(last, nodeStep{Recv, deputy, roots})
+		}
+		phases[0].add(first)
+		phases[1].add(last)
 	}
-	if chained := slices.Index(rails, root); chained >= 0 {
-		if index != root {
-			s.after = append(s.after, nodeStep{Recv, Mod(index-1, perNode), chained})
-		}
-		if next := (index + 1) % perNode; next != root {
-			s.after = append(s.after, nodeStep{Send, next, chained})
-		}
-	}
-	return s, late
+	return phases
+}
+
+// cycle holds the steps of the first pieces. The later pieces repeat them.
+type cycle struct {
+	steps []nodeStep
+	ends  []int // by piece: the steps up to its end
+}
+
+func (c *cycle) add(steps []nodeStep) {
+	c.steps = append(c.steps, steps...)
+	c.ends = append(c.ends, len(c.steps))
+}
+
+func (c *cycle) len(pieces int) int {
+	return (pieces-1)/len(c.ends)*len(c.steps) + c.ends[(pieces-1)%len(c.ends)]
+}
+
+func (c *cycle) step(i int) (s nodeStep, piece int) {
+	piece, _ = slices.BinarySearch(c.ends, i%len(c.steps)+1)
+	return c.steps[i%len(c.steps)], i/len(c.steps)*len(c.ends) + piece
 }
 
 func (r *railTree) Shape() Shape { return r.shape }
 
-// place returns a rank's node, that node's distance from the root's, and the rank's role.
-func (r *railTree) place(rank int) (node, v int, role *railRole) {
+// place returns the distance of a rank's node from the root's, and the rank's local index.
+func (r *railTree) place(rank int) (v, index int) {
 	at := int(r.position[rank])
-	node = at / r.perNode
-	return node, Mod(node-r.tree.root, r.nodes), &r.roles[at%r.perNode]
-}
-
-// inside returns a role's steps in a flow. A broadcast has no flows up the tree, so it marks the late ones as such.
-func (r *railTree) inside(v int, role *railRole, up bool) *nodeSteps {
-	broadcastRoot := v == 0 && !r.tree.up
-	switch {
-	case broadcastRoot && up:
-		return &role.late
-	case broadcastRoot:
-		return &role.atRoot
-	case up:
-		return &role.up
-	}
-	return &role.down
+	return Mod(at/r.perNode-r.tree.root, r.nodes), at % r.perNode
 }
 
 // flows returns the flows of a node in the tree, with the steps that a rank of this role has in each.
 func (r *railTree) flows(v int, role *railRole) (f [4]flow, count int) {
 	f, count = r.tree.flows(v)
-	if v == 0 && !r.tree.up {
-		for i, x := range f[:count] {
-			f[count+i] = flow{from: x.from + r.perNode, until: x.until + r.perNode, which: x.which, up: true}
-		}
-		count *= 2
-	}
 	for i := range f[:count] {
 		if role.block < 0 {
 			f[i].steps = 0
 		}
-		s := r.inside(v, role, f[i].up)
-		f[i].steps += len(s.before) + len(s.after)
+		if f[i].up {
+			f[i].steps += len(role.up)
+		} else {
+			f[i].steps += len(role.down)
+		}
 	}
 	return f, count
 }
 
 func (r *railTree) Len(rank int) int {
-	_, v, role := r.place(rank)
+	v, index := r.place(rank)
+	role := &r.roles[index]
+	if v == 0 && !r.tree.up {
+		return role.atRoot[0].len(r.shape.Pieces) + role.atRoot[1].len(r.shape.Pieces)
+	}
 	f, count := r.flows(v, role)
 	return allSteps(f[:count])
 }
 
 func (r *railTree) Step(rank, i int) Step {
-	node, v, role := r.place(rank)
-	f, count := r.flows(v, role)
-	x, piece, i := locateInFlows(f[:count], i)
-	s := r.inside(v, role, x.up)
-	var local nodeStep
-	switch firstAfter := x.steps - len(s.after); {
-	case i < len(s.before):
-		local = s.before[i]
-	case i >= firstAfter:
-		local = s.after[i-firstAfter]
-	default:
-		st := r.tree.step(v, x, piece, i-len(s.before))
-		st.Peer = r.members[int(r.position[rank])+(int(st.Peer)-node)*r.perNode]
-		st.Chunk += int32(role.block * r.shape.Pieces)
-		return st
+	v, index := r.place(rank)
+	role := &r.roles[index]
+	if v == 0 && !r.tree.up {
+		return r.rootNodeStep(index, i)
 	}
-	piece = piece*r.tree.trees() + x.which
-	return Step{local.kind, r.members[node*r.perNode+local.peer], int32(local.block*r.shape.Pieces + piece)}
+	f, count := r.flows(v, role)
+	x, turn, i := locateInFlows(f[:count], i)
+	piece := turn*r.tree.trees() + x.which
+	switch firstDown := x.steps - len(role.down); {
+	case x.up && i < len(role.up):
+		return r.stepWith(v, role.up[i], piece)
+	case x.up:
+		i -= len(role.up)
+	case i >= firstDown:
+		return r.stepWith(v, role.down[i-firstDown], piece)
+	}
+	st := r.tree.step(v, x, turn, i)
+	return r.stepWith(Mod(int(st.Peer)-r.tree.root, r.nodes), nodeStep{st.Kind, index, role.block}, piece)
+}
+
+func (r *railTree) rootNodeStep(index, i int) Step {
+	phase := &r.roles[index].atRoot[0]
+	if n := phase.len(r.shape.Pieces); i >= n {
+		phase, i = &r.roles[index].atRoot[1], i-n
+	}
+	s, piece := phase.step(i)
+	if s.peer != nextNode {
+		return r.stepWith(0, s, piece)
+	}
+	s.peer = index
+	return r.stepWith(r.tree.topo.child(0, r.nodes, piece%r.tree.trees(), 0), s, piece) // the root has one child in each tree
+}
+
+// stepWith returns a step with a rank of the node at distance v from the root's.
+func (r *railTree) stepWith(v int, s nodeStep, piece int) Step {
+	return Step{s.kind, r.members[Mod(v+r.tree.root, r.nodes)*r.perNode+s.peer], int32(s.block*r.shape.Pieces + piece)}
 }
 
 // The depths count a stage within the first node, the hops between nodes, and a stage within the last.
