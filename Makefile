@@ -173,7 +173,11 @@ test-platforms: ## two modelled nodes of each NVIDIA platform against the built-
 # The real program on fake HGX H100 nodes with a modelled clock, as root: the table in docs/performance.md. BENCH=/2x8 selects rows.
 .PHONY: bench-gpu
 bench-gpu: ## modelled bandwidth of the GPU data path (root)
-	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 60m -run 'TestBenchGPU$(BENCH)' -bench-gpu
+	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 60m -run 'TestBenchGPU$$$(BENCH)' -bench-gpu
+
+.PHONY: bench-gpu-auto
+bench-gpu-auto: ## --algo auto beside the best algorithm on the same model (root)
+	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 90m -run 'TestBenchGPUAuto$(BENCH)' -bench-gpu
 
 # Whole acceptances of simulated HGX H100 nodes: the table in docs/acceptance.md. ACCEPT lists the numbers of nodes.
 ACCEPT := 100 1024

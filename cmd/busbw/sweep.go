@@ -62,7 +62,7 @@ A --matrix file is YAML (see docs/sweep.md):
   variants: [{name: site, file: site.env}, {name: wide, env: {NCCL_MIN_CTAS: 4}}]
 
 Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
-		Example: `  busbw sweep --env NCCL_ALGO=Ring,Tree --env NCCL_MIN_CTAS=1,2,4 --budget 10m
+		Example: `  busbw sweep --env NCCL_ALGO=Ring,Tree --env NCCL_MAX_CTAS=1,2,4 --budget 10m
   busbw sweep --engine nccl --env NCCL_ALGO=Ring,Tree,NVLS --env NCCL_PROTO=LL,Simple
   busbw sweep --engine nccl --library /opt/nccl-2.27/lib,/opt/nccl-2.30/lib --register none,local
   busbw sweep --matrix settings.yaml --op all_reduce,broadcast --launches 10

@@ -60,6 +60,7 @@ const (
 	AlgoName         = "NCCL_ALGO"
 	BuffSizeName     = "NCCL_BUFFSIZE"
 	MinCTAsName      = "NCCL_MIN_CTAS"
+	MaxCTAsName      = "NCCL_MAX_CTAS"
 	SocketIfnameName = "NCCL_SOCKET_IFNAME"
 	SocketFamilyName = "NCCL_SOCKET_FAMILY"
 	ConfFileName     = "NCCL_CONF_FILE"
@@ -112,8 +113,8 @@ func (c *Config) table() []Variable {
 			Help: "buffer size in bytes; rings and trees send chunks of up to 1/8 of it (default 4 MiB, 32 MiB in GPU memory)"},
 		{Name: MinCTAsName, OldName: "NCCL_MIN_NCHANNELS", Default: "1", parse: decimal(&c.MinCTAs, 1, 64),
 			Help: "minimum number of channels"},
-		{Name: "NCCL_MAX_CTAS", OldName: "NCCL_MAX_NCHANNELS", Default: "64", parse: decimal(&c.MaxCTAs, 1, 64),
-			Help: "maximum number of channels"},
+		{Name: MaxCTAsName, OldName: "NCCL_MAX_NCHANNELS", Default: "64", parse: decimal(&c.MaxCTAs, 1, 64),
+			Help: "maximum number of channels; rings and trees have one for each NIC of a node"},
 		{Name: SocketIfnameName, Group: GroupAddress, parse: text(&c.SocketIfname),
 			Help: "network interfaces: prefixes, =exact, ^exclude; several are assigned to ranks round-robin"},
 		{Name: "NCCL_CROSS_NIC", parse: oneOf(&c.CrossNIC, "", "0", "1", "2"),

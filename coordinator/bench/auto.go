@@ -40,7 +40,7 @@ func chooseByModel(
 			continue
 		}
 		g := guess{name, t, t}
-		if crossNIC != "1" && !collectives.Straight(op, name, l.Nodes, l.PerNode) {
+		if crossNIC != "1" && !l.IsRailLocal(op, name) {
 			g.weighed *= crossRailPenalty
 		}
 		all = append(all, g)
@@ -91,6 +91,9 @@ func (s *Bench) resolveAuto(ctx context.Context, c Case) (Case, error) {
 func (s *Bench) chooseAlgorithm(ctx context.Context, c Case) (autoChoice, error) {
 	had := autoChoice{algorithm: c.algo}
 	l, ok := layoutOf(c.params)
+	if c.params.OnDevices = s.onDevices(); c.params.OnDevices {
+		had.algorithm = defaultAlgorithm(c.op, c.params, c.size(), l.Nodes == 1, c.candidates)
+	}
 	if l.Nodes > 1 && s.verbs == nil && !s.gpu {
 		if a := collectives.AutoOverTCP(c.op, c.params, c.size()); slices.Contains(c.candidates, a) {
 			had.algorithm = a
@@ -99,7 +102,7 @@ func (s *Bench) chooseAlgorithm(ctx context.Context, c Case) (autoChoice, error)
 	if l.Nodes == 1 && s.severalIslands() { // traffic between islands is staged through host memory
 		had.algorithm = defaultAlgorithm(c.op, c.params, c.size(), false, c.candidates)
 	}
-	loopback := l.PerNode == 1 && s.machine.Shared == len(s.Nodes)
+	loopback := l.PerNode == 1 && s.machine.Shared == len(s.Nodes) && !s.onDevices()
 	if !ok || l.Nodes == 1 || l.Ranks() == 2 || loopback || len(c.candidates) < 2 {
 		return had, nil // collectives.Auto has a measured table for these layouts
 	}
@@ -129,8 +132,14 @@ func (s *Bench) measuredLayout(c Case) (l collectives.Layout, ok bool) {
 	if l, ok = layoutOf(c.params); !ok || l.Nodes == 1 || s.Calibration.paths == nil {
 		return l, false
 	}
+	if l.OnDevices = s.onDevices(); l.OnDevices {
+		return s.Calibration.paths.layout(l, 0), true // a kernel combines while it reads
+	}
 	return s.Calibration.paths.layout(l, s.machine.Memory/3/float64(max(1, l.PerNode*s.machine.Shared))), true
 }
+
+// onDevices reports whether choices use the costs of GPUs.
+func (s *Bench) onDevices() bool { return s.gpu && !s.req.ReleasedSchedules }
 
 func choiceKey(scope, op string, bytes int64, ranks, nodes int, gpu bool) string {
 	return fmt.Sprintf("%s %s %d %d %d %t", scope, op, bytes, ranks, nodes, gpu)
@@ -157,7 +166,7 @@ func layoutOf(p collectives.Params) (l collectives.Layout, ok bool) {
 		}
 	}
 	l.Nodes = max(l.Nodes, 1)
-	l.PerNode = p.Ranks / l.Nodes
+	l.PerNode, l.Rails = p.Ranks/l.Nodes, len(p.Rails)
 	for i := range p.Nodes {
 		if p.Nodes[i] != p.Nodes[i/l.PerNode*l.PerNode] {
 			return l, false
@@ -170,7 +179,8 @@ func layoutOf(p collectives.Params) (l collectives.Layout, ok bool) {
 // by it.
 type pathModel struct {
 	cross, intra collectives.Path
-	ranksPerNIC  int // ranks of a node that share a NIC
+	ranksPerNIC  int     // ranks of a node that share a NIC
+	taskSeconds  float64 // of GPUs; see collectives.Layout
 }
 
 // Message sizes of the path measurement. largeMessage is the default chunk of a ring.
@@ -205,7 +215,7 @@ func (s *Bench) measurePaths(ctx context.Context) (*pathModel, error) {
 	if s.oversubscribed() { // ranks wait for a CPU, so messages do not overlap
 		all.pipelined = all.tiny
 	}
-	p.cross = all.model(s.largeBytes())
+	var inside pathSamples
 	if ranks > 1 {
 		alone, err := s.timeExchange(ctx, cross[:1], s.largeBytes(), launch.Barrier)
 		if err != nil {
@@ -217,10 +227,20 @@ func (s *Bench) measurePaths(ctx context.Context) (*pathModel, error) {
 		if err != nil {
 			return nil, err
 		}
-		inside, err := s.samplePath(ctx, intra)
-		if err != nil {
+		if inside, err = s.samplePath(ctx, intra); err != nil {
 			return nil, err
 		}
+	}
+	if s.onDevices() && !s.severalIslands() {
+		// Every sample ends with a wait for the GPU. Assume that this takes as long as the launch. A hop within a node
+		// has no such wait, because the streams wait for each other.
+		p.taskSeconds = min(all.tiny, cmp.Or(inside.tiny, all.tiny)) / 2
+		all.pipelined = p.taskSeconds
+		wait := inside.tiny - p.taskSeconds
+		inside = pathSamples{p.taskSeconds, p.taskSeconds, inside.middle - wait, inside.large - wait}
+	}
+	p.cross = all.model(s.largeBytes())
+	if ranks > 1 {
 		p.intra = inside.model(s.largeBytes())
 	}
 	return p, nil
@@ -321,7 +341,7 @@ func (s *Bench) timeExchange(ctx context.Context, groups [][]int, bytes int64, m
 
 // layout returns l with the measured paths. memory is the reduction rate in GB/s.
 func (p *pathModel) layout(l collectives.Layout, memory float64) collectives.Layout {
-	l.Cross, l.Intra = p.cross, p.intra
+	l.Cross, l.Intra, l.TaskSeconds = p.cross, p.intra, p.taskSeconds
 	if l.PerNode == 1 {
 		l.Intra = l.Cross
 		return l

@@ -45,14 +45,17 @@ func TestCrossNICIsKept(t *testing.T) {
 			Settings: map[string]string{"NCCL_CROSS_NIC": cross, "NCCL_MIN_CTAS": "1", "NCCL_BUFFSIZE": "4194304"}}
 	}
 	cases, _, err := req(collectives.AllReduce, "0", "auto").Cases(nodes(2, 2, 2))
-	if err != nil || !slices.Equal(cases[0].candidates, []string{"hierarchical", "hier-halving"}) || cases[0].algo != "hierarchical" {
+	if err != nil || !slices.Equal(cases[0].candidates, []string{"tree", "doubling", "hierarchical", "hier-halving"}) {
 		t.Errorf("%v, %v", cases, err)
 	}
 	if _, _, err = req(collectives.Gather, "0", "auto").Cases(nodes(2, 2)); err == nil ||
 		!strings.Contains(err.Error(), "gather needs traffic between rails, but NCCL_CROSS_NIC is 0") {
 		t.Error(err)
 	}
-	if _, _, err = req(collectives.AllGather, "0", "ring").Cases(nodes(2, 2)); err == nil ||
+	if cases, _, err = req(collectives.AllGather, "0", "ring").Cases(nodes(2, 2)); err != nil || len(cases[0].params.Rails) != 2 {
+		t.Errorf("rings through an even number of nodes stay on their rails: %v, %v", cases, err)
+	}
+	if _, _, err = req(collectives.AllGather, "0", "ring").Cases(nodes(2, 2, 2)); err == nil ||
 		!strings.Contains(err.Error(), "use hierarchical or hier-halving") {
 		t.Error(err)
 	}
@@ -90,7 +93,7 @@ func TestResumedRunsKeepTheirChoices(t *testing.T) {
 	}
 }
 
-// Two ranks use oneshot up to a larger size over TCP than over RDMA or on GPUs, if NCCL_ALGO allows it.
+// Two ranks use oneshot up to a larger size over TCP and on GPUs than over RDMA, if NCCL_ALGO allows it.
 func TestTwoRanksByLink(t *testing.T) {
 	for _, x := range []struct {
 		s             Bench
@@ -98,7 +101,8 @@ func TestTwoRanksByLink(t *testing.T) {
 		allowed, want string
 	}{
 		{Bench{}, 1 << 20, "", "oneshot"}, {Bench{}, 4 << 20, "", "ring"}, {Bench{}, 1 << 20, "Ring", "ring"},
-		{Bench{verbs: &reports.Verbs{}}, 1 << 20, "", "ring"}, {Bench{gpu: true}, 1 << 20, "", "ring"},
+		{Bench{verbs: &reports.Verbs{}}, 1 << 20, "", "ring"},
+		{Bench{gpu: true}, 8 << 20, "", "oneshot"}, {Bench{gpu: true}, 16 << 20, "", "ring"},
 	} {
 		x.s.Nodes, x.s.req = nodes(1, 1),
 			&Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{"auto"}, Scopes: []string{"cross"},

@@ -146,7 +146,7 @@ func (r *Request) firstCase(g grouping, op collectives.Op, nodes []launch.Node) 
 	for _, group := range g.smaller {
 		c.smaller = append(c.smaller, nodesOf(group, nodes))
 	}
-	return c
+	return r.withEveryRail(c)
 }
 
 // nodesOf returns the node of each rank of a group.
@@ -244,6 +244,7 @@ func (r *Request) casesOf(like Case) (cases []Case, notes []string, err error) {
 
 // piecesOf returns how many pieces the case's blocks have, in host or GPU memory.
 func (r *Request) piecesOf(c Case, gpu bool) int {
+	c.params.OnDevices = gpu && !r.ReleasedSchedules
 	return max(c.params.Channels, collectives.Pieces(c.op, c.algo, c.params, c.size(), r.chunkBytes(gpu)))
 }
 
@@ -345,6 +346,7 @@ func (r *Request) CaseOfBlocks(nodes []launch.Node, blocks [][]int, op collectiv
 	for i := range n {
 		c.params.Nodes[i] = i / per
 	}
+	c = r.withEveryRail(c)
 	c.count = elementCount(op, bytes, int64(r.Dtype.Size()), int64(n))
 	if c.count == 0 {
 		return c, fmt.Errorf("%s of %d B over %d ranks: needs at least %d B", op, bytes, n, minBytes(op, r.Dtype, n))

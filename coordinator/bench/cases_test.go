@@ -157,7 +157,7 @@ func TestBlockCaseCandidates(t *testing.T) {
 		}
 	}
 	r.Settings["NCCL_CROSS_NIC"] = "0"
-	c, err := r.BlockCase(ns, 4, collectives.AllReduce, 64<<20)
+	c, err := r.BlockCase(ns, 3, collectives.AllReduce, 64<<20) // rings through an odd number of nodes cross rails
 	if err != nil || c.algo == "ring" || slices.Contains(c.candidates, "ring") {
 		t.Errorf("across rails: %s of %v, %v", c.algo, c.candidates, err)
 	}

@@ -20,20 +20,14 @@ import (
 // that the launch is over.
 func (s *Bench) Measure(ctx context.Context, c Case) (res reports.Result, err error) {
 	defer func() { res.Ended, res.Inventory = time.Now().UTC(), s.takeInventory() }()
-	c, err = s.resolveAuto(ctx, c)
+	c, err = s.resolveAuto(ctx, s.withRails(c))
 	res = s.NewResult(c)
 	if err != nil {
 		return res, err
 	}
 	if !c.nccl {
-		if res.Predicted, err = s.verifyAndPredict(c); err != nil {
+		if err := s.analyze(c, &res); err != nil {
 			return res, err
-		}
-		for _, own := range c.smallerCases() {
-			own.pieces = s.req.piecesOf(own, s.gpu)
-			if _, err := s.verifyAndPredict(own); err != nil {
-				return res, err
-			}
 		}
 	}
 	body := s.caseBody(c)
@@ -137,7 +131,7 @@ func (s *Bench) Measure(ctx context.Context, c Case) (res reports.Result, err er
 func (s *Bench) caseBody(c Case) launch.CaseBody {
 	body := launch.CaseBody{
 		Scope: c.scope, Op: c.op.String(), Algorithm: c.algo, Dtype: c.dtype.String(), Redop: c.redop.String(),
-		Root: c.params.Root, Count: c.count, InPlace: c.inPlace, Pieces: c.pieces, Channels: c.params.Channels,
+		Root: c.params.Root, Count: c.count, InPlace: c.inPlace, Pieces: c.pieces, Channels: c.params.Channels, Rails: c.params.Rails,
 		Rotate: s.req.Rotate, HugePages: s.req.Huge, Verbs: s.verbs != nil, Islands: s.islands, Graph: !s.req.NoGraph && s.gpu,
 		Captured: s.req.capturedIterations(), Unalign: s.req.Unalign, NullStream: s.req.NullStream,
 	}
@@ -218,6 +212,8 @@ func (s *Bench) NewResult(c Case) reports.Result {
 	res.RunnerUp, res.Blocks = c.runnerUp, c.blocks
 	if c.nccl {
 		res.Engine, res.Algorithm, res.Config = c.engine(), c.engine(), s.req.NCCL
+	} else if !s.req.ReleasedSchedules {
+		res.Schedules = record.ScheduleVersion
 	}
 	s.defaults.addTo(&res)
 	if c.op.Blocked() {
@@ -293,22 +289,39 @@ func (s *Bench) concurrentGroups(c Case, k int) int {
 // maxSimulatedSteps bounds the schedules that are verified and simulated, to a few seconds of CPU time.
 const maxSimulatedSteps = 20_000_000
 
-// verifyAndPredict checks that a case's schedule is correct, and returns its predicted time on the measured
-// machine, or nil if there is no basis for one. Sizes with the same schedule are verified once.
-func (s *Bench) verifyAndPredict(c Case) (*float64, error) {
+// analyze verifies the schedules of a case, and records what follows from them.
+func (s *Bench) analyze(c Case, res *reports.Result) error {
+	for _, own := range c.smallerCases() {
+		own.pieces = s.req.piecesOf(own, s.gpu)
+		if _, _, err := s.verifyAndPredict(own); err != nil {
+			return err
+		}
+	}
+	sched, predicted, err := s.verifyAndPredict(c)
+	if err != nil {
+		return err
+	}
+	res.Predicted, res.NICs = predicted, s.nicUse(c, sched)
+	res.Notes = append(res.Notes, s.idleNICNotes(c, res.NICs)...)
+	return nil
+}
+
+// verifyAndPredict checks that a case's schedule is correct, and returns it with its predicted time on the
+// measured machine, or nil if there is no basis for one. Sizes with the same schedule are verified once.
+func (s *Bench) verifyAndPredict(c Case) (collectives.Schedule, *float64, error) {
 	p := c.params
 	p.Pieces = c.pieces
 	sched, err := collectives.New(c.op, c.algo, p)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if p.Ranks*sched.Len(0) > maxSimulatedSteps {
-		return nil, nil
+		return sched, nil, nil
 	}
 	key := fmt.Sprint(c.op, c.algo, p)
 	if !s.proved[key] {
 		if err := collectives.Check(c.op, sched, p.Root); err != nil {
-			return nil, fmt.Errorf("the schedule is wrong: %w", err)
+			return nil, nil, fmt.Errorf("the schedule is wrong: %w", err)
 		}
 		if s.proved == nil {
 			s.proved = map[string]bool{}
@@ -316,7 +329,7 @@ func (s *Bench) verifyAndPredict(c Case) (*float64, error) {
 		s.proved[key] = true
 	}
 	if s.fabric.Intra == nil || c.unlike {
-		return nil, nil
+		return sched, nil, nil
 	}
 	f := s.fabric
 	f.Node = p.Nodes
@@ -325,9 +338,9 @@ func (s *Bench) verifyAndPredict(c Case) (*float64, error) {
 	}
 	t, err := collectives.Simulate(c.op, sched, c.count*int64(c.dtype.Size()), f)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return &t, nil
+	return sched, &t, nil
 }
 
 // trace runs the current case once more and passes its timeline to Request.Trace.

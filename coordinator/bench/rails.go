@@ -44,6 +44,7 @@ func (s *Bench) FitToRails(cases []Case) ([]Case, error) {
 		return cases, nil
 	}
 	for i := range cases {
+		cases[i] = s.withRails(cases[i])
 		c := &cases[i]
 		if c.nccl || !c.mayCrossRails() {
 			continue
@@ -104,7 +105,7 @@ func (c Case) keepOnRails(candidates []string, why error) (_ []string, err error
 // error wraps why.
 func railAligned(op collectives.Op, p collectives.Params, candidates []string, why error) ([]string, error) {
 	l, even := layoutOf(p)
-	crosses := func(name string) bool { return !even || !collectives.Straight(op, name, l.Nodes, l.PerNode) }
+	crosses := func(name string) bool { return !even || !l.IsRailLocal(op, name) }
 	keep := slices.DeleteFunc(slices.Clone(candidates), crosses)
 	if len(keep) == 0 {
 		fit := slices.DeleteFunc(collectives.Algorithms(op), crosses)

@@ -42,7 +42,7 @@ func (r *Request) CheckSameSetup(kept []reports.Result, nodes []launch.Node) err
 	if had, have := first.TotalRanks(), launch.Ranks(nodes); had != have {
 		return fmt.Errorf("it was measured with %d ranks, and this cluster has %d", had, have)
 	}
-	r.AdoptTiming(kept)
+	r.AdoptRelease(kept)
 	for _, engine := range settings.Engines() {
 		i := slices.IndexFunc(kept, func(k reports.Result) bool { return k.Engine == engine || engine == reports.NCCLEngine && k.OnNCCL() })
 		if i < 0 || !slices.Contains(r.Engines, engine) && (engine != reports.NativeEngine || len(r.Engines) > 0) {
@@ -66,9 +66,12 @@ func (r *Request) CheckSameSetup(kept []reports.Result, nodes []launch.Node) err
 	return nil
 }
 
-// AdoptTiming continues the timing of stored results of an earlier release, which waited for the GPU after every
-// collective. Its -z 0 goes on as -z 2.
-func (r *Request) AdoptTiming(kept []reports.Result) {
+// AdoptRelease continues stored results of an earlier release with its schedules and its timing. If it waited for the
+// GPU after every collective, its -z 0 goes on as -z 2.
+func (r *Request) AdoptRelease(kept []reports.Result) {
+	r.ReleasedSchedules = slices.ContainsFunc(kept, func(k reports.Result) bool {
+		return k.Engine == reports.NativeEngine && k.Schedules < record.ScheduleVersion
+	})
 	if !slices.ContainsFunc(kept, func(k reports.Result) bool { return k.GPUWait == record.WaitPerCollective }) {
 		return
 	}

@@ -50,7 +50,7 @@ func TestSplitStaysOnRails(t *testing.T) {
 			for _, made := range cases {
 				for _, own := range append(made.smallerCases(), made) {
 					l, _ := layoutOf(own.params)
-					if l.Nodes > 1 && l.PerNode > 1 && !collectives.Straight(own.op, own.algo, l.Nodes, l.PerNode) {
+					if l.Nodes > 1 && l.PerNode > 1 && !l.IsRailLocal(own.op, own.algo) {
 						t.Errorf("%+v, NCCL_CROSS_NIC=%s: %s crosses rails on %+v", c, crossNIC, own.algo, l)
 					}
 				}

@@ -153,7 +153,7 @@ func (s *sweep) prepare(ctx context.Context) error {
 	}
 	s.fitDtypes(ctx, nodes, s.opts.Requests...)
 	for i, req := range s.opts.Requests {
-		req.AdoptTiming(stored)
+		req.AdoptRelease(stored)
 		w, err := newWorkload(req, nodes)
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.Manifest.Variants[i].Name, err)

@@ -25,6 +25,7 @@ type Measured struct {
 	errorFactors       map[string]Range  // range of measured/predicted time, by caseName
 	times              map[caseKey]Range // measured seconds
 	onePath            bool              // the network is known only from logs over all ranks, which mix it with NVLink
+	onDevices          bool              // results had the piece sizes of GPUs
 	noise              float64           // median relative half-width of the confidence intervals
 	links              []string          // paths that come from other tests than collectives
 	Skipped            []string          // results that could not be used, and why
@@ -50,6 +51,13 @@ type caseKey struct {
 	bytes        int64
 }
 
+// timedPoint is a measurement with its results of pointOf.
+type timedPoint struct {
+	*reports.Measurement
+	path  string
+	point point
+}
+
 // ErrNoMeasurements means that no result can be used for calibration.
 var ErrNoMeasurements = errors.New("nothing to calibrate from")
 
@@ -61,6 +69,7 @@ func Calibrate(results []reports.Result, layout *Cluster) (*Machine, error) {
 	paths := map[string][]point{}
 	var figures []reports.Measurement
 	var noise []float64
+	var timed []timedPoint
 	for _, f := range reports.Measurements(typicalGroups(results)) {
 		if f.Scope == record.PairScope || f.Scope == record.DeviceScope {
 			continue
@@ -78,7 +87,8 @@ func Calibrate(results []reports.Result, layout *Cluster) (*Machine, error) {
 		} else if f.Nodes > 0 {
 			perNode = max(perNode, f.Ranks*f.Groups/f.Nodes)
 		}
-		m.recordTime(&f, path, &p)
+		m.onDevices = m.onDevices || ranOnDevices(&f.Result)
+		timed = append(timed, timedPoint{&f, path, p})
 		k := caseWithScope(p.op, p.algorithm, path == reports.IntraScope)
 		if m.maxBytes[k] == 0 || p.bytes < m.minBytes[k] {
 			m.minBytes[k] = p.bytes
@@ -118,6 +128,14 @@ func Calibrate(results []reports.Result, layout *Cluster) (*Machine, error) {
 	}
 	machine := c.Described()
 	machine.Measured = m
+	if layout == nil {
+		machine.maxRails = measuredNICs(results)
+	}
+	for _, t := range timed {
+		if !machine.hasOtherSchedule(&t.Result, &t.point) {
+			m.recordTime(t.Measurement, t.path, &t.point)
+		}
+	}
 	machine.recordErrors(figures)
 	return machine, nil
 }
@@ -267,7 +285,7 @@ func pointOf(f *reports.Measurement) (path string, p point, err error) {
 	if n, err := strconv.Atoi(f.Config[ncclenv.MinCTAsName]); err == nil && n >= 1 && n <= maxChannels {
 		channels = n
 	}
-	params := collectives.Params{Ranks: p.ranks, Channels: channels}
+	params := collectives.Params{Ranks: p.ranks, Channels: channels, OnDevices: ranOnDevices(&f.Result)}
 	if p.crossNode {
 		params.Nodes = mapRanks(p.ranks, func(r int) int { return r })
 	}

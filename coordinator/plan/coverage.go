@@ -30,7 +30,7 @@ func (m *Machine) predictMeasured(f *reports.Measurement) (p Prediction, ok bool
 	if c.applyDefaults() != nil {
 		return p, false
 	}
-	like := Machine{Cluster: c, Intra: m.Intra, Cross: m.Cross, Measured: m.Measured}
+	like := Machine{Cluster: c, Intra: m.Intra, Cross: m.Cross, Measured: m.Measured, maxRails: railsOf(&f.Result)}
 	s, err := like.study(x.op, x.algorithm, x.bytes, c.Nodes)
 	if err != nil {
 		return p, false

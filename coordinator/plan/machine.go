@@ -14,6 +14,7 @@ type Machine struct {
 	Intra, Cross PathModel // from the description; nil: not described
 	Measured     *Measured // overrides the description; nil: no measurements
 
+	maxRails   int             // of rings and trees; 0: one for each NIC
 	simulators *simulatorCache // nil: none are kept
 }
 
@@ -187,8 +188,10 @@ func (m *Machine) layout(nodes int, f collectives.Fabric) collectives.Layout {
 	ranks := nodes * m.GPUs
 	domain := min(m.NVLink.Domain, ranks)
 	return collectives.Layout{Nodes: ranks / domain, PerNode: domain, NICs: max(1, domain*min(m.NICs, m.GPUs)/m.GPUs),
-		Intra: f.Intra, Cross: f.Cross, CombineGBps: f.CombineGBps}
+		Intra: f.Intra, Cross: f.Cross, CombineGBps: f.CombineGBps, Rails: len(m.rails(nodes)), OnDevices: m.onDevices()}
 }
+
+func (m *Machine) onDevices() bool { return m.Measured != nil && m.Measured.onDevices }
 
 func mapRanks(ranks int, of func(int) int) []int {
 	out := make([]int, ranks)

@@ -144,7 +144,7 @@ func (s *study) simulatedNodes() int {
 func (s *study) params(nodes int) collectives.Params {
 	domain := s.m.NVLink.Domain
 	return collectives.Params{Ranks: nodes * s.m.GPUs, Nodes: mapRanks(nodes*s.m.GPUs, func(r int) int { return r / domain }),
-		Channels: s.m.Channels}
+		Channels: s.m.Channels, Rails: s.m.rails(nodes), OnDevices: s.m.onDevices()}
 }
 
 // bytesOn returns the size that gives the same message sizes on another number of nodes.

@@ -491,3 +491,17 @@ func TestOnlyChangedAlgorithmsAreListed(t *testing.T) {
 		t.Errorf("both vary between launches in the same way, but differ in %+v", c.Differ)
 	}
 }
+
+// An earlier release's ring went through all ranks. A comparison with today's names that as a difference.
+func TestScheduleIsADifference(t *testing.T) {
+	old := recordtest.Sample("global", "ring", 16, 1<<30, 40e-3)
+	today := recordtest.Sample("global", "ring", 16, 1<<30, 5e-3)
+	today.Run, today.Schedules, today.NICs = "today", record.ScheduleVersion, &record.NICUse{Used: 8, Available: 8, Rails: 8}
+	c, err := Compare([]Side{{Label: "old", Results: []record.Result{old}}, {Label: "today", Results: []record.Result{today}}}, CompareOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(c.Differ) != 1 || !slices.Equal(c.Differ[0].Values, []string{"one through all ranks", "one for each of 8 NICs"}) {
+		t.Errorf("differences %+v", c.Differ)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -28,7 +29,9 @@ var chosenDimensions = []string{"algorithm", "engine", "memory", "mode", "aggreg
 var nodeDimensions = []string{"ranks", "nodes", "groups", "hosts"}
 
 // derivedDimensions are the version, and the dimensions that follow from others.
-var derivedDimensions = []string{"version", "link", "chosen algorithm"}
+var derivedDimensions = []string{"version", "link", "chosen algorithm", scheduleDimension}
+
+const scheduleDimension = "schedule"
 
 // heading is the Config key for a title written above a log. It is a name, not a setting.
 const heading = "heading"
@@ -71,6 +74,8 @@ func dimension(r *record.Result, what string) string {
 			return r.Algorithm
 		}
 		return ""
+	case scheduleDimension:
+		return scheduleOf(r)
 	}
 	if v, ok := r.Config[what]; ok {
 		if record.IsSecret(what) {
@@ -79,6 +84,19 @@ func dimension(r *record.Result, what string) string {
 		return v
 	}
 	return unset
+}
+
+// scheduleOf returns which form of a native ring, tree or chain ran, or "" for any other result. Releases before
+// record.ScheduleVersion had only the form through all ranks.
+func scheduleOf(r *record.Result) string {
+	op, err := schedule.ParseOp(r.Op)
+	switch {
+	case err != nil || r.Engine != record.NativeEngine || r.IsPrediction() || !schedule.TakesRails(op, r.Algorithm):
+		return ""
+	case r.NICs != nil && r.NICs.Rails > 1:
+		return fmt.Sprintf("one for each of %d NICs", r.NICs.Rails)
+	}
+	return "one through all ranks"
 }
 
 // settingNames returns the sorted names of the settings of all records.
@@ -174,6 +192,9 @@ func (c *Comparison) valuesInCase(results [][]record.Result, d string) [][]strin
 			r := &rs[j]
 			if r.Engine == record.MPIEngine && strings.HasPrefix(d, "NCCL_") {
 				continue // MPI does not read NCCL's settings
+			}
+			if d == scheduleDimension && scheduleOf(r) == "" {
+				continue
 			}
 			if d == "options" && r.Average == record.AverageMean && len(c.importTimings) > 0 {
 				r = new(*r)

@@ -48,6 +48,9 @@ type Result struct {
 
 	Split *Split `json:"split,omitempty"` // GlobalScope: how the ranks were cut into groups; absent: one group
 
+	Schedules int     `json:"schedule_version,omitempty"` // native engine: ScheduleVersion; absent in earlier releases
+	NICs      *NICUse `json:"nics,omitempty"`             // absent unless a group spans nodes and has several NICs on one
+
 	// Options of nccl-tests that change what is measured. Variant describes them.
 	GraphLaunches int    `json:"graph_launches,omitempty"` // -G: replays of a CUDA graph of the iterations
 	Unalign       int    `json:"unalign,omitempty"`        // -u: offset of the buffers, in elements
@@ -106,6 +109,17 @@ type Result struct {
 type Straggler struct {
 	Slow bool   `json:"slow"` // a node or NIC is slow
 	Text string `json:"text"` // which, and by how much
+}
+
+// ScheduleVersion is the version of the native engine's schedules. Since 1, rings and trees have a channel for each NIC,
+// and GPUs have their own piece sizes.
+const ScheduleVersion = 1
+
+// NICUse is how many of a node's NICs a schedule uses. A rank's bundle of ports counts as one.
+type NICUse struct {
+	Used      int `json:"used"` // in the direction that has the fewest
+	Available int `json:"available"`
+	Rails     int `json:"rails,omitempty"` // separate rings or trees; absent if one goes through all ranks
 }
 
 // RunnerUp is the algorithm that the model predicted to be second fastest.

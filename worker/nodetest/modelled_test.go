@@ -109,12 +109,17 @@ func (k collective) String() string {
 	return strings.TrimSpace(fmt.Sprintf("%dx%d %s %s %s %s", k.nodes, k.ranks, k.op, k.algo, k.size, strings.Join(k.env, " ")))
 }
 
-// run times a collective with driver calls that cost driverFactor times the model's constants.
-func (c modelled) run(t *testing.T, k collective, driverFactor float64) (reports.Result, counts) {
+// lockDriver makes the launches and event calls of a process take turns in later runs.
+func (c modelled) lockDriver(t *testing.T) {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(c.fabric, "driver-factor"), fmt.Append(nil, driverFactor), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(c.fabric, "driver-lock"), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// run times a collective.
+func (c modelled) run(t *testing.T, k collective) (reports.Result, counts) {
+	t.Helper()
 	r := c.command(t, k.env, "run", "--ranks", fmt.Sprint(k.ranks), "--scope", "global", "--op", k.op, "--algo", k.algo,
 		"--sizes", k.size, "-c", "0", "-w", "1", "-n", "3")
 	var n counts
@@ -158,7 +163,7 @@ func TestGPUDirectCounts(t *testing.T) {
 	} {
 		var syncs []float64
 		for _, k.size = range []string{"8M", "256M"} {
-			r, n := c.run(t, k, 1)
+			r, n := c.run(t, k)
 			if n.WireBytes < float64(r.Bytes) || n.WireHostBytes+n.MemcpyBytes > 0.01*n.WireBytes || r.Staged == nil || *r.Staged != 0 {
 				t.Errorf("%s: %+v, staged share %v", k, n, r.Staged)
 			}
@@ -177,7 +182,7 @@ func TestGPUDirectCounts(t *testing.T) {
 // NCCL_BUFFSIZE sets the size of the pieces.
 func TestStagedCounts(t *testing.T) {
 	k := collective{2, 1, "all_reduce", "ring", "64M", []string{"NCCL_NET_GDR_LEVEL=LOC", "NCCL_BUFFSIZE=4194304"}}
-	r, n := startModelled(t, 2).run(t, k, 1)
+	r, n := startModelled(t, 2).run(t, k)
 	if r.Staged == nil || *r.Staged != 1 || n.WireHostBytes != n.WireBytes || n.MemcpyBytes != 0 || n.Syncs != 1 {
 		t.Errorf("%+v, staged share %v", n, r.Staged)
 	}
@@ -188,7 +193,7 @@ func TestStagedCounts(t *testing.T) {
 
 // Before Hopper, every piece that the NIC has written is flushed before it is read.
 func TestFlushCounts(t *testing.T) {
-	_, n := startModelled(t, 2, "FAKECUDA_CC=80").run(t, collective{2, 1, "all_reduce", "ring", "64M", nil}, 1)
+	_, n := startModelled(t, 2, "FAKECUDA_CC=80").run(t, collective{2, 1, "all_reduce", "ring", "64M", nil})
 	if n.Flushes != 16 {
 		t.Errorf("%v flushes for 16 pieces", n.Flushes)
 	}
@@ -198,7 +203,7 @@ func TestFlushCounts(t *testing.T) {
 func TestNVLinkCounts(t *testing.T) {
 	c := startModelled(t, 1)
 	for _, op := range []string{"broadcast", "reduce"} {
-		r, n := c.run(t, collective{1, 8, op, "auto", "64M", nil}, 1)
+		r, n := c.run(t, collective{1, 8, op, "auto", "64M", nil})
 		if load := n.NVLinkBytes / float64(r.Bytes); load < 1 || load > 2.001 { // slices are rounded up to 64 bytes
 			t.Errorf("%s: the busiest GPU's links carry %.3f times the buffer", op, load)
 		}
@@ -208,8 +213,8 @@ func TestNVLinkCounts(t *testing.T) {
 // The model gives the same result twice.
 func TestModelRepeats(t *testing.T) {
 	c, k := startModelled(t, 2), collective{2, 8, "all_reduce", "hierarchical", "64M", nil}
-	first, _ := c.run(t, k, 1)
-	second, _ := c.run(t, k, 1)
+	first, _ := c.run(t, k)
+	second, _ := c.run(t, k)
 	if a, b := busbw(t, first), busbw(t, second); math.Abs(a/b-1) > 0.03 {
 		t.Errorf("%.1f GB/s, then %.1f", a, b)
 	}
@@ -236,6 +241,12 @@ func goals() []goal {
 		{collective{2, 8, "all_gather", "auto", "1G", nil}, 320},
 		{collective{2, 8, "reduce_scatter", "auto", "1G", nil}, 320},
 		{collective{2, 8, "all_reduce", "auto", "64M", nil}, 200},
+		{collective{2, 8, "all_reduce", "ring", "64M", nil}, 200},
+		{collective{2, 8, "all_reduce", "ring", "1G", nil}, 340},
+		{collective{2, 8, "all_reduce", "tree", "64M", nil}, 200},
+		{collective{2, 8, "all_reduce", "tree", "1G", nil}, 320},
+		{collective{2, 8, "broadcast", "auto", "64M", nil}, 180},
+		{collective{2, 8, "broadcast", "auto", "1G", nil}, 320},
 		{collective{2, 1, "broadcast", "auto", "1G", staged}, 0.70 * lineRate},
 		{collective{2, 1, "all_reduce", "auto", "1G", staged}, 0.45 * lineRate},
 	}
@@ -246,21 +257,22 @@ func TestBenchGPU(t *testing.T) {
 	if !*benchGPU {
 		t.Skip("a benchmark: make bench-gpu runs it")
 	}
-	fmt.Println("| modelled: nodes x GPUs, operation, algorithm, size | ran | busbw, GB/s | goal | with driver calls twice as expensive | through host memory | blocking waits |")
+	fmt.Println("| modelled: nodes x GPUs, operation, algorithm, size | ran | busbw, GB/s | goal | with one lock in the driver | through host memory | blocking waits |")
 	fmt.Println("|---|---|--:|--:|--:|--:|--:|")
 	for _, g := range goals() {
 		missed := false
 		t.Run(g.String(), func(t *testing.T) {
 			c := startModelled(t, g.nodes)
-			r, n := c.run(t, g.collective, 1)
-			slow, _ := c.run(t, g.collective, 2)
+			r, n := c.run(t, g.collective)
+			c.lockDriver(t)
+			slow, _ := c.run(t, g.collective)
 			gbps, kept := busbw(t, r), busbw(t, slow)/busbw(t, r)
 			host := "-"
 			if n.WireBytes > 0 {
 				host = fmt.Sprintf("%.0f %%", 100*n.WireHostBytes/n.WireBytes)
 			}
 			fmt.Printf("| %s | %s | %.1f | %.1f | %.0f %% | %s | %.0f |\n", g, r.Algorithm, gbps, g.gbps, 100*kept, host, n.Syncs)
-			missed = gbps < g.gbps || g.size == "1G" && kept < 0.85
+			missed = gbps < g.gbps || g.size == "1G" && kept < 0.80
 		})
 		if missed { // outside the subtest, whose failure prints the workers' logs
 			t.Errorf("%s is below its goal", g)
@@ -274,7 +286,7 @@ func TestBenchGPU(t *testing.T) {
 func printScale(t *testing.T) {
 	const size, chunk = 1 << 30, 4 << 20
 	const nvlinkGBps, portGBps = 370, lineRate * 4096 / (4096 + 26)
-	_, n := startModelled(t, 2).run(t, collective{2, 8, "all_reduce", "hierarchical", "1G", nil}, 1)
+	_, n := startModelled(t, 2).run(t, collective{2, 8, "all_reduce", "hierarchical", "1G", nil})
 	fmt.Printf("\nOn 2 nodes a rank makes %.0f launches, %.0f event calls and %.0f posts in %.2f ms.\n\n", n.Launches, n.Events, n.Posts, 1e3*n.BusySeconds)
 	fmt.Println("| by arithmetic: nodes | a rank's calls, ms | NVLink, ms | port, ms | busbw at most, GB/s |\n|--:|--:|--:|--:|--:|")
 	for _, nodes := range []float64{16, 64} {

@@ -185,7 +185,7 @@ func (r *runner) parseCase(b launch.CaseBody) (*activeCase, error) {
 // withSchedule returns c with the count and the schedule of a group.
 func (r *runner) withSchedule(c collectives.Case, b launch.CaseBody, group []int) (_ collectives.Case, err error) {
 	shape, _ := b.ShapeOf(len(group))
-	p := collectives.Params{Ranks: len(group), Root: b.Root, Pieces: shape.Pieces, Channels: b.Channels}
+	p := collectives.Params{Ranks: len(group), Root: b.Root, Pieces: shape.Pieces, Channels: b.Channels, Rails: b.Rails}
 	for _, rank := range group {
 		p.Nodes = append(p.Nodes, launch.NodeOf(r.spec.Nodes, rank))
 	}
@@ -340,7 +340,7 @@ func (r *runner) progress() *launch.Progress {
 // the connections of a local rank that has some.
 func (r *runner) effectiveSettings(c *activeCase) map[string]string {
 	shape := c.Schedule.Shape()
-	effective := map[string]string{"pieces": strconv.Itoa(shape.Pieces), "channels": strconv.Itoa(shape.Channels)}
+	effective := map[string]string{"pieces": strconv.Itoa(shape.Pieces), "channels": strconv.Itoa(max(shape.Channels, shape.Rails))}
 	for _, k := range r.ranks {
 		if k.link == nil || k.group < 0 || !r.team(c, k).Apart() {
 			continue

@@ -372,14 +372,17 @@ func TestEveryInterfaceCarriesItsShare(t *testing.T) {
 	// half of it to be combined and half of the result; of all-gather half is missing;
 	// the root's node sends everything.
 	crossing := map[string]float64{"all_reduce": 1, "all_gather": 0.5, "broadcast": 1}
-	share := func(algorithm, size string) map[string]float64 {
+	share := func(algorithm, size string, env ...string) map[string]float64 {
 		file := filepath.Join(t.TempDir(), "results.jsonl.zst")
 		args := []string{"run", "--op", "all_reduce,all_gather,broadcast", "--algo", algorithm, "--scope", "global", "--sizes", size, "-n", "5", "-w", "1", "--output", file}
 		cmd, out, errs := clitest.Command(t, append(args, join...)...)
-		cmd.Env = append(os.Environ(), "NCCL_SOCKET_IFNAME=rail", "NCCL_IB_DISABLE=1")
+		cmd.Env = append(append(os.Environ(), "NCCL_SOCKET_IFNAME=rail", "NCCL_IB_DISABLE=1"), env...)
 		f.inside(t, cmd, f.nodes-1)
 		if err := cmd.Run(); err != nil {
 			t.Fatalf("%v: %s%s", err, out, errs)
+		}
+		if idle := strings.Contains(out.String(), "uses 1 of a node's 4 NICs"); idle != (env != nil) {
+			t.Errorf("%s %s: a note on idle NICs is %t\n%s", algorithm, env, idle, out)
 		}
 		results, _, err := reports.ReadFile(file)
 		if err != nil || len(results) != len(crossing) {
@@ -404,8 +407,14 @@ func TestEveryInterfaceCarriesItsShare(t *testing.T) {
 			t.Errorf("%s reaches %.2f of all links together, want 0.85", op, got)
 		}
 	}
-	// A ring crosses between the nodes by one link each way.
-	for op, got := range share("ring", "2M") {
+	// A ring of 8 ranks sends 14/8 of S in all-reduce, and 7/8 in all-gather.
+	for op, got := range share("ring", "8M") {
+		if got *= map[string]float64{"all_reduce": 1.75, "all_gather": 1.75, "broadcast": 1}[op]; got < 0.75 {
+			t.Errorf("the rings' %s reaches %.2f of all links together, want 0.75", op, got)
+		}
+	}
+	// With one channel, it crosses between the nodes by one link each way.
+	for op, got := range share("ring", "2M", "NCCL_MAX_CTAS=1") {
 		if got > 1.1/links {
 			t.Errorf("a flat ring's %s reaches %.2f of all links together: more than one carries", op, got)
 		}

@@ -29,7 +29,7 @@
 #define COPY_NS 1500   // the same for a copy engine
 #define SIGNAL_NS 2000 // from an event to the start of a stream that waits for it
 
-// Assumptions: time on the calling thread. The test's driver cost factor multiplies these.
+// Assumptions: time on the calling thread.
 #define CALL_LAUNCH_NS 3000 // cuLaunchKernel, cuMemcpy*Async, cuMemset*Async
 #define CALL_EVENT_NS 700   // cuEventRecord, cuStreamWaitEvent
 #define CALL_QUERY_NS 500   // cuEventQuery, cuStreamQuery, and a synchronization that finds its work done

@@ -12,7 +12,9 @@
 struct state *state;
 char fabric[4000];
 static struct process *process; // this one
-static double driver_factor = 1;
+// With the file fabric/driver-lock, the launches and event calls of a process take turns, as if the driver had one lock.
+static int driver_lock;
+static double lock_free; // ns
 
 // attach maps the shared state. Processes with the same host name are one node.
 __attribute__((constructor)) static void attach(void) {
@@ -47,10 +49,8 @@ __attribute__((constructor)) static void attach(void) {
   flock(fd, LOCK_UN);
   close(fd);
 
-  snprintf(path, sizeof path, "%s/driver-factor", fabric);
-  FILE *f = fopen(path, "r");
-  if (f && fscanf(f, "%lf", &driver_factor) != 1) abort();
-  if (f) fclose(f);
+  snprintf(path, sizeof path, "%s/driver-lock", fabric);
+  driver_lock = !access(path, F_OK);
 }
 
 static int timed(void) { return self != NULL; }
@@ -72,8 +72,12 @@ static void call(enum model_call kind) {
     [MODEL_LAUNCH] = CALL_LAUNCH_NS, [MODEL_EVENT] = CALL_EVENT_NS, [MODEL_QUERY] = CALL_QUERY_NS,
     [MODEL_SYNC] = CALL_QUERY_NS, [MODEL_FLUSH] = CALL_FLUSH_NS,
   };
-  double ns = kind == MODEL_POST ? POST_NS : driver[kind] * driver_factor;
+  double ns = kind == MODEL_POST ? POST_NS : driver[kind];
   self->calls[kind]++;
+  if (driver_lock && kind != MODEL_POST && kind != MODEL_QUERY) {
+    lock_free = fmax(lock_free, self->clock) + ns;
+    ns = lock_free - self->clock;
+  }
   if (kind == MODEL_QUERY) {
     observe(ns);
     return;
@@ -88,7 +92,7 @@ static void synchronize(ticket t) {
   call(MODEL_SYNC);
   if (ended(t, 0)) return;
   while (!ended(t, 0)) observe(CALL_QUERY_NS);
-  spend(CALL_WAKE_NS * driver_factor);
+  spend(CALL_WAKE_NS);
 }
 
 static void gpu_memory(uint64_t base, uint64_t per_gpu, int gpus) {

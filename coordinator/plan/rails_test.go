@@ -1,0 +1,55 @@
+package plan
+
+import (
+	"fmt"
+	"testing"
+
+	"busbw/collectives"
+	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/recordtest"
+)
+
+const hgxDescription = "nodes: 4\ngpus_per_node: 8\nnvlink: {gb_per_s: 450}\nnic: {gb_per_s: 50}\n"
+
+// Rings and trees use every NIC, so the NICs bound them: twice as many make them nearly twice as fast.
+func TestRingsAndTreesUseEveryNIC(t *testing.T) {
+	for _, op := range []collectives.Op{collectives.AllReduce, collectives.Broadcast} {
+		for _, name := range []string{"ring", "tree"} {
+			var seconds []float64
+			for _, nics := range []int{2, 4} {
+				m := mustRead(t, hgxDescription+fmt.Sprintf("nics_per_node: %d\n", nics)).Described()
+				p, err := m.Predict(op, name, 1<<30, 4)
+				if err != nil {
+					t.Fatal(err)
+				}
+				seconds = append(seconds, p.Seconds)
+			}
+			near(t, fmt.Sprint(op, " ", name, " on twice the NICs"), seconds[1], seconds[0]/2, 0.15)
+		}
+	}
+}
+
+// An earlier release's ring through all ranks says nothing about the rings on eight NICs.
+func TestSingleRingOfReleaseIsNotExpectedAgain(t *testing.T) {
+	var results []reports.Result
+	for _, bytes := range []int64{1 << 10, 16 << 20, 256 << 20} {
+		for _, x := range []struct {
+			scope         string
+			ranks, groups int
+			gbps          float64
+		}{{record.IntraScope, 8, 2, 200}, {record.CrossScope, 2, 8, 49}, {record.GlobalScope, 16, 1, 26}} {
+			r := recordtest.Sample(x.scope, "ring", x.ranks, bytes, 5e-6*float64(x.ranks)+float64(bytes)/x.gbps/1e9)
+			r.Nodes, r.Groups = 2, x.groups
+			results = append(results, r)
+		}
+	}
+	m, err := Calibrate(results, mustRead(t, hgxDescription))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := m.Predict(collectives.AllReduce, "ring", 256<<20, 2)
+	if stored := float64(256<<20) / 26e9; err != nil || p.High > stored/2 {
+		t.Errorf("%.4f to %.4f s, %v; the single ring took %.4f s", p.Low, p.High, err, stored)
+	}
+}
