@@ -55,6 +55,11 @@ func (p *Profile) PairLimits(link, memory string, bytes int64) pairs.Limits {
 	return l
 }
 
+// LimitsPairs reports whether the profile, which may be nil, has a limit for the bandwidth of a pair.
+func (p *Profile) LimitsPairs() bool {
+	return p != nil && slices.ContainsFunc(p.Limits, func(l Limit) bool { return l.Test == pairTest })
+}
+
 func (l *Limit) appliesToPairs(link, memory string, bytes int64) bool {
 	return (l.Link == "" || l.Link == link) && (l.Engine != reports.NCCLEngine || link == reports.LinkNCCL) &&
 		memoryMatches(l.Memory, memory) && l.coversSize(bytes)

@@ -177,10 +177,10 @@ func (a *acceptRun) replacePartners(r *accept.Report) bool {
 
 // nodesForAVerdict returns the fewest nodes whose pairs can be judged: against limits, or else against each other.
 func (a *acceptRun) nodesForAVerdict() int {
-	if a.opts.Profile != nil || a.opts.MinGBps > 0 {
+	if a.opts.Profile.LimitsPairs() || a.opts.MinGBps > 0 {
 		return 2
 	}
-	return accept.ComparedNodes
+	return max(accept.ComparedNodes, 2*len(a.lineup.named)+1) // the named nodes may all be slow alike
 }
 
 // whyUnfit returns why a partner is faulty, busy or lacks something that the named nodes are to be tested on, or "".
