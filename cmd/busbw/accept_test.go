@@ -18,6 +18,6 @@ func TestSuggestedCommandsKeepFlags(t *testing.T) {
 	want := accept.Invocation{JoinFlags: "--join a", ScopeFlags: "--expect 'n[1-9]' --nodes 9",
 		Flags: map[string]string{"pairs": shared, "accept": shared + " --soak 1h0m0s"}}
 	if got := invocation(cmd, "--join a"); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

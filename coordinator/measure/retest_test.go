@@ -91,6 +91,14 @@ func TestRetestKeepsWhatShowsTheFault(t *testing.T) {
 			sim.SlowPorts = map[simcluster.Port]float64{{Node: 7, Rail: 5}: 0.96}
 		}},
 		{"every port", "", func(sim *simcluster.Cluster) { sim.Bandwidth = func(_, _, _ int) float64 { return 35 } }},
+		{"an uplink", "", func(sim *simcluster.Cluster) {
+			sim.Bandwidth = func(from, to, _ int) float64 {
+				if from/4 != to/4 {
+					return 20
+				}
+				return simcluster.LineRate
+			}
+		}},
 		{"only large groups", "", func(sim *simcluster.Cluster) { sim.GPUs.Busbw = slowFrom(8, 7) }},
 	} {
 		simulate(t, c.name, func(t *testing.T) {
