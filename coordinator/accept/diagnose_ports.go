@@ -166,6 +166,9 @@ func (in *Input) loopbackOf(c *pairs.Culprit) *judgedDevice {
 	} else if len(c.Rails) > 1 || c.Kind != pairs.Port {
 		return nil
 	}
+	if c.Down != "" {
+		return nil
+	}
 	return in.index().loopbacks[loopback{c.Nodes[0], in.portName(c.Nodes[0], rail), inGPU(in.memory())}]
 }
 
@@ -314,8 +317,8 @@ func (in *Input) slowPorts() (out []Diagnosis) {
 		if !isPortOrNode(c) {
 			continue
 		}
-		if c.OneMachine || c.GPUs || c.Verdict == reports.Unknown {
-			continue // no NIC or cable is involved, or the slowdown is inconclusive
+		if c.OneMachine || c.GPUs || c.Verdict == reports.Unknown || c.Down != "" {
+			continue // no NIC or cable is involved, or it is not known to be slow
 		}
 		d := in.diagnosePort(c)
 		if len(c.Rails) == 1 {

@@ -43,6 +43,11 @@ func (p *PairRounds) Refine(ctx context.Context, all []reports.Result) (*pairs.T
 	return t, r, all, nil
 }
 
+// isJudged reports whether a pair test adds samples to the table.
+func isJudged(r *reports.Result) bool {
+	return (r.Error == "" && !r.HasWrongData()) || len(r.PortFaults) > 0
+}
+
 // directionsOf returns the tests that measure a pair completely in way w, first the one from A to B.
 func directionsOf(w pairs.Direction) []Direction {
 	if w == pairs.Both {
@@ -123,7 +128,7 @@ func (p *PairRounds) settle(ctx context.Context, all []reports.Result) (*pairs.T
 			if err != nil {
 				return t, r, all, err
 			}
-			more = more || res[0].Error == "" && !res[0].HasWrongData() || len(res[0].PortFaults) > 0
+			more = more || len(res) > 0 && isJudged(&res[0])
 			all = append(slices.Clip(all), res...)
 		}
 		if !more {

@@ -40,15 +40,18 @@ func (p *PairRounds) Measure(ctx context.Context) (all []reports.Result, err err
 	for _, round := range rounds {
 		// Latency comes first. It runs in host memory, so a dead link ends the launch before it can look like a
 		// GPUDirect fault.
-		cases, err := p.tester().cases(p.Bench.OnEveryRail(round), Both, latencyBytes)
+		ps := p.Bench.OnEveryRail(round)
+		cases, err := p.cases(ps, Both, latencyBytes)
 		if err != nil {
 			return all, err
 		}
-		bandwidth, err := p.tester().RoundCases(round, ways...)
-		if err != nil {
-			return all, err
+		for _, d := range ways {
+			bandwidth, err := p.cases(ps, d, p.Bytes)
+			if err != nil {
+				return all, err
+			}
+			cases = append(cases, bandwidth...)
 		}
-		cases = append(cases, bandwidth...)
 		sortByPort(cases)
 		for _, c := range cases {
 			if time.Now().After(p.Deadline) {
@@ -87,7 +90,7 @@ type measureFunc func(context.Context, Case) ([]reports.Result, error)
 func (p *PairRounds) measureWith(
 	ctx context.Context, measure measureFunc, ps []reports.Pair, d Direction, expected int,
 ) (results []reports.Result, err error) {
-	cases, err := p.tester().cases(ps, d, p.Bytes)
+	cases, err := p.cases(ps, d, p.Bytes)
 	if err != nil {
 		return nil, err
 	}
@@ -99,6 +102,18 @@ func (p *PairRounds) measureWith(
 		results = append(results, more...)
 	}
 	return results, nil
+}
+
+// cases returns the tests of some pairs. It leaves out rails on a substitute port: they would take half of the
+// bandwidth of a healthy port, which then seems slow.
+func (p *PairRounds) cases(ps []reports.Pair, d Direction, bytes int64) ([]Case, error) {
+	if p.tester().streams() {
+		ps = p.Bench.onOwnPorts(ps)
+	}
+	if len(ps) == 0 {
+		return nil, nil
+	}
+	return p.tester().cases(ps, d, bytes)
 }
 
 // record measures a case and records its results.

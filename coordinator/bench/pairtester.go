@@ -100,7 +100,7 @@ func (t *PairTester) probeGPUDirect(ctx context.Context) error {
 			}
 			p := pairPort{node, f.Port*ranks + f.Rank}
 			t.noGPUDirect[p] = textfmt.Clean(f.Why, maxFaultText)
-			if f.TooFar {
+			if f.TooFar && s.railOf(node, p.rail).Replaces == "" {
 				far[p.rail]++
 			}
 		}

@@ -8,6 +8,8 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
+	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -116,4 +118,33 @@ func railAligned(op collectives.Op, p collectives.Params, candidates []string, w
 			op, strings.Join(candidates, " or "), why, strings.Join(fit, " or "))
 	}
 	return keep, nil
+}
+
+// substitutes returns the rails whose own port is down. A node that has no other rail is measured on these.
+func substitutes(nodes []launch.OpenReply) (out []record.Substitute) {
+	for node, n := range nodes {
+		if !slices.ContainsFunc(n.RDMA.Rails, func(r launch.Rail) bool { return r.Replaces == "" }) {
+			continue
+		}
+		for rail, r := range n.RDMA.Rails {
+			if r.Replaces != "" {
+				out = append(out, record.Substitute{Node: node, Rail: rail, Port: textfmt.Clean(r.Replaces, 128)})
+			}
+		}
+	}
+	return out
+}
+
+// onOwnPorts returns the pairs that have no substitute at either end.
+func (s *Bench) onOwnPorts(pairs []reports.Pair) []reports.Pair {
+	if s.verbs == nil || len(s.verbs.Substitutes) == 0 {
+		return pairs
+	}
+	down := map[pairPort]bool{}
+	for _, x := range s.verbs.Substitutes {
+		down[pairPort{x.Node, x.Rail}] = true
+	}
+	return slices.DeleteFunc(slices.Clone(pairs), func(p reports.Pair) bool {
+		return down[pairPort{p.A, p.Rail}] || down[pairPort{p.B, p.Rail}]
+	})
 }

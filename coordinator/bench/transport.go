@@ -47,7 +47,7 @@ func (s *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 		}
 		return facts
 	}
-	s.verbs = &reports.Verbs{}
+	s.verbs = &reports.Verbs{Substitutes: substitutes(nodes)}
 	mtus := map[int]string{}
 	for i, n := range nodes {
 		var own []string

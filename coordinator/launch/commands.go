@@ -321,6 +321,7 @@ type Rail struct {
 	LineGBps *float64 `json:"line_gb_per_s,omitempty"` // if known
 	Network  string   `json:"network,omitempty"`       // its network, if there is no route to those of the node's other ports
 	Members  []Rail   `json:"members,omitempty"`       // the ports of a bundle
+	Replaces string   `json:"replaces,omitempty"`      // the rank's own port, if that is down
 }
 
 // JoinReply describes the connected queue pairs.

@@ -34,9 +34,9 @@ type Culprit struct {
 	Rails           []int           `json:"rails,omitempty"` // nil for all rails, or the only one
 	Side            string          `json:"side,omitempty"`  // Sending, Receiving or BothSides; "" for every direction
 	Verdict         reports.Verdict `json:"verdict"`
-	Confidence      string          `json:"sure"` // confidence: "high", "medium" or "low"
-	Direction       Direction       `json:"way"`  // of the tests in which it is slow
-	GBps            float64         `json:"gb_per_s"`
+	Confidence      string          `json:"sure"`              // confidence: "high", "medium" or "low"
+	Direction       Direction       `json:"way"`               // of the tests in which it is slow
+	GBps            float64         `json:"gb_per_s,omitzero"` // absent if it is Down
 	Want            float64         `json:"want_gb_per_s"`
 	Why             []string        `json:"why"`
 	Cause           string          `json:"cause,omitempty"` // likely cause, from evidence other than pairs (see accept.Explain)
@@ -48,6 +48,7 @@ type Culprit struct {
 	GPUs            bool            `json:"gpus,omitempty"`        // the nodes are GPUs of one machine
 	Members         string          `json:"members,omitempty"`     // for an uplink, the nodes on its leaves
 	Wrong           bool            `json:"wrong_data,omitempty"`  // validation failed, so its bandwidth counts as 0
+	Down            string          `json:"down,omitempty"`        // the rail's port, if it is not active; the rail was not measured
 	Steady          bool            `json:"steady,omitempty"`      // it has the same bandwidth with every partner
 	Latency         Latency         `json:"latency,omitempty"`     // of small messages
 
@@ -206,6 +207,9 @@ func (c *Culprit) got() string {
 	if c.Wrong {
 		return "wrong data"
 	}
+	if c.Down != "" {
+		return "not measured, because " + c.Down + " is not active"
+	}
 	got, _ := formatDistinct(c.GBps, c.Want)
 	return got + " " + c.Label()
 }
@@ -214,6 +218,9 @@ func (c *Culprit) got() string {
 func (c *Culprit) want() string {
 	if c.Wrong {
 		return CorrectData
+	}
+	if c.Down != "" {
+		return "an active port"
 	}
 	if c.Want <= 0 {
 		return "a successful transfer"
@@ -226,6 +233,9 @@ func (c *Culprit) want() string {
 func (c *Culprit) Remedy() string {
 	if c.Fix != "" {
 		return c.Fix
+	}
+	if c.Down != "" {
+		return "check its cable and the switch port; busbw check shows its state"
 	}
 	if c.OneMachine && c.Kind != Undecided {
 		return "the nodes are workers of one machine: check for other load on its CPUs and memory, and for rate limits; " +

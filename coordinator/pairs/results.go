@@ -57,7 +57,7 @@ func FromResults(results []reports.Result) (*Table, []string, error) {
 			continue
 		}
 		if r.Verbs != nil && len(r.Hosts) > 0 && len(r.Verbs.Rails)%len(r.Hosts) == 0 {
-			t.ports = r.Verbs.Rails
+			t.ports, t.substitutes = r.Verbs.Rails, t.substitutesOf(&r)
 		}
 		if r.Root != nil && r.Limit != nil && r.Limit.Name == record.LineRateLimit && !t.OneMachine {
 			t.LineGBps = min(cmp.Or(t.LineGBps, r.Limit.GBps), r.Limit.GBps) // fewer pairs can share a higher limit

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Direction is how the data of a test flows: unidirectional or bidirectional.
@@ -66,8 +67,9 @@ type Table struct {
 	Saved       bool        // read from a file, so nothing can be measured again
 	CorruptLine int         // line at which a GPU test reported wrong data; 0 if none did
 
-	ports       []string // descriptions of the RDMA ports, by node and then rail; nil if unknown
-	uncontended bool     // the samples that a shared link may have slowed are left out, so they show no groups
+	ports       []string            // descriptions of the RDMA ports, by node and then rail; nil if unknown
+	substitutes []record.Substitute // rails that were not measured
+	uncontended bool                // the samples that a shared link may have slowed are left out, so they show no groups
 
 	FailedRuns []reports.Finding
 }

@@ -162,6 +162,15 @@ type Verbs struct {
 	QPs        int      `json:"qps"`        // per connection
 	MTU        int      `json:"mtu"`        // the smallest that any two peers agreed on, in bytes
 	Attributes []string `json:"attributes"` // distinct queue pair attributes, as the devices report them
+
+	Substitutes []Substitute `json:"substitutes,omitempty"`
+}
+
+// Substitute is a rail whose own port is down, so that its rank uses another. Pair tests do not measure it.
+type Substitute struct {
+	Node int    `json:"node"` // index in Result.Hosts
+	Rail int    `json:"rail"`
+	Port string `json:"port"` // the one that is down: "mlx5_2:1"
 }
 
 // NVLinkUsage is the NVLink traffic of the GPU that sent most. It covers the timed iterations and the barriers

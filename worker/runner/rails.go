@@ -91,6 +91,11 @@ func (r *runner) openRails(names []string, maxPorts int) (launch.RDMA, error) {
 		reply.Rails = append(reply.Rails, r.describeBundle(k.queues.devices))
 		reply.DataDirect = reply.DataDirect || slices.ContainsFunc(k.queues.devices, (*rdma.Device).HasDataDirect)
 	}
+	if len(names) == 0 && len(assigned.bundles[0]) == 1 {
+		for i, port := range rdma.Substitutes(hcas, s, slices.Concat(assigned.bundles...), assigned.places) {
+			reply.Rails[i].Replaces = port
+		}
+	}
 	for place := range r.ranks[0].queues.devices { // a port connects to the ports with the same index on other ranks
 		var devices []*rdma.Device
 		for _, k := range r.ranks {
@@ -178,6 +183,7 @@ func (r *runner) useAllPorts() {
 // A portAssignment assigns a node's ports to its ranks.
 type portAssignment struct {
 	bundles   [][]rdma.Rail // by local rank
+	places    []rdma.Place  // by local rank
 	available []int         // ports that each rank could use; nil if the user names them
 	idle      []string      // data ports that no rank uses
 	aside     []string      // describes the ports that are not for data
@@ -198,7 +204,7 @@ func (r *runner) assignPorts(rails []rdma.Rail, names []string, s rdma.Settings,
 	if err != nil {
 		return portAssignment{}, err
 	}
-	var assigned portAssignment
+	assigned := portAssignment{places: at}
 	data, aside := rdma.ComputeRails(rails, at, s)
 	if len(names) > 0 {
 		assigned.bundles, err = rdma.NamedRails(rails, names, len(r.ranks))

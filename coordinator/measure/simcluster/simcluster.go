@@ -321,7 +321,11 @@ func portName(rail int) string { return fmt.Sprintf("mlx5_%d:1", rail) }
 func (s *session) open(i int) launch.OpenReply {
 	rails := make([]launch.Rail, s.cluster.Ranks)
 	for r := range rails {
-		rails[r] = launch.Rail{Name: portName(r), Address: "LID 1", Layer: "InfiniBand", MTU: 4096, LineGBps: new(50.0)}
+		used := s.cluster.substitute(Port{s.nodes[i], r}).Rail
+		rails[r] = launch.Rail{Name: portName(used), Address: "LID 1", Layer: "InfiniBand", MTU: 4096, LineGBps: new(50.0)}
+		if used != r {
+			rails[r].Replaces = portName(r)
+		}
 	}
 	reply := launch.OpenReply{
 		Addr: fmt.Sprintf("10.0.%d.%d:1", i/250, i%250+1), Machine: fmt.Sprint("m", i), CPUs: 128,

@@ -24,7 +24,7 @@ func (s *session) answerStream(kind string, body func(int) any, i int) (reply an
 	outcomes := launch.StreamReply{Ends: make([]launch.StreamOutcome, s.cluster.Ranks)}
 	switch kind {
 	case launch.KindStreamProbe:
-		return launch.StreamProbeReply{}, caseTime, true
+		return s.probeGPUDirect(i), caseTime, true
 	case launch.KindStreamOpen:
 		if i == 0 {
 			s.streams = streamState{ends: map[int]launch.StreamOpenBody{}, tests: map[int]launch.StreamTest{}}
@@ -61,6 +61,17 @@ func (s *session) answerStream(kind string, body func(int) any, i int) (reply an
 		return outcomes, validateTime, true
 	}
 	return nil, 0, false
+}
+
+// probeGPUDirect reports the ranks of the launch's node i that use a substitute, which is too far from their GPU.
+func (s *session) probeGPUDirect(i int) (reply launch.StreamProbeReply) {
+	for _, p := range s.cluster.DownPorts {
+		if p.Node == s.nodes[i] {
+			why := "the path to " + portName(s.cluster.substitute(p).Rail) + " is beyond NCCL_NET_GDR_LEVEL"
+			reply.Faults = append(reply.Faults, launch.GPUDirectFault{Rank: p.Rail, Why: why, TooFar: true})
+		}
+	}
+	return reply
 }
 
 // streamTime returns the seconds per message of a client on the launch's node i.
