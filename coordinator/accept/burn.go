@@ -92,6 +92,7 @@ func (g *burnedGPU) resultFinding() reports.Finding {
 		ID: findingid.GPUCorruption, Verdict: reports.Pass, Node: g.first.Node, Subject: "results under load, " + g.first.Device,
 		Got: "no wrong result in " + textfmt.Count(g.readings, "check"), Want: "the same results as the CPU, bit for bit",
 	}
+	f.Device.Name = g.first.Device
 	if w := g.wrong; w.Wrong > 0 {
 		f.Verdict = reports.Fail
 		f.Got = fmt.Sprintf("wrong results in %d of %d threads, found after %s", w.Wrong, w.Threads, w.After.Round(time.Second))
@@ -104,6 +105,7 @@ func (g *burnedGPU) resultFinding() reports.Finding {
 func (g *burnedGPU) rateFinding(typical float64, peers int) reports.Finding {
 	const e = straggler.GPUCompute
 	f := reports.Finding{ID: findingid.GPUCompute, Verdict: reports.Pass, Node: g.first.Node, Subject: "compute rate, " + g.first.Device}
+	f.Device.Name = g.first.Device
 	if g.sustained == 0 {
 		f.Verdict, f.Got, f.Want = reports.Unknown, "no timing", "a measurement"
 		return f

@@ -10,7 +10,6 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports"
 	"busbw/reports/findingid"
-	"busbw/reports/findingmerge"
 	"busbw/reports/textfmt"
 )
 
@@ -19,8 +18,8 @@ func (in *Input) conclude(r *Report) reports.Conclusion {
 	c := in.baseConclusion(r.Verdict)
 	c.Nodes = strings.ToUpper(string(r.Verdict)) + ": " + r.summary() + in.partnersClause(r)
 	retest := in.newRetester(r.Nodes, r.Set)
-	if suspects := in.suspects(r.Nodes, r.Diagnoses); len(suspects) > 0 {
-		c.Behind, c.Next = summarizeSuspects(suspects), in.nextStep(suspects, retest)
+	if causes := namedCauses(r.Causes); len(causes) > 0 {
+		c.Behind, c.Next = summarizeCauses(causes), in.nextStep(causes, retest)
 	} else if r.SetupFault != "" {
 		c.Behind = "a fault of the setup: " + oneLine(r.SetupFault)
 		causes := slices.DeleteFunc(worstFirst(slices.Concat(r.Set, r.Findings())), func(f reports.Finding) bool {
@@ -50,8 +49,8 @@ func (in *Input) conclude(r *Report) reports.Conclusion {
 		c.Next = thenRetest(remedy, retest.of(nil))
 	} else {
 		c.Behind, c.Next = in.openPairs()
-		if why, do := r.commonWarning(); why != "" {
-			c.Behind, c.Next = "warning: "+why, do
+		if warnings := slices.DeleteFunc(slices.Clone(r.Causes), func(c Cause) bool { return c.Verdict != reports.Warn }); len(warnings) > 0 {
+			c.Behind, c.Next = "warning: "+summarizeCauses(warnings), oneLine(warnings[0].Remedy)
 		}
 	}
 	if c.Data != "" && len(retest.open) == 0 {
@@ -71,33 +70,6 @@ func (in *Input) fabricFault() *reports.Finding {
 		}
 	}
 	return nil
-}
-
-// commonWarning returns the most frequent warning and its remedy, or empty strings if there is none.
-func (r *Report) commonWarning() (why, do string) {
-	var commonest []reports.Finding
-	of := map[string][]reports.Finding{} // by id
-	for _, f := range findingmerge.Findings(r.findingsWith(reports.Warn)) {
-		of[f.ID] = append(of[f.ID], f)
-		if fs := of[f.ID]; len(fs) > len(commonest) {
-			commonest = fs
-		}
-	}
-	if len(commonest) == 0 {
-		return "", ""
-	}
-	f := commonest[0]
-	why = f.Subject + ": " + gotAndWant(f)
-	if f.Node != "" {
-		why = f.Node + ": " + why
-	}
-	if n := len(commonest) - 1; n > 0 {
-		why += fmt.Sprintf("; and %d more of this kind", n)
-	}
-	if len(of) > 1 {
-		why += "; other warnings are listed above"
-	}
-	return oneLine(why), oneLine(f.Remedy)
 }
 
 // ConcludePairs returns the conclusion of a pair test. The input needs the table, the report after Explain, any
@@ -134,8 +106,8 @@ func ConcludePairs(in Input) reports.Conclusion {
 	}
 	c.Nodes = strings.ToUpper(string(c.Verdict)) + ": " + in.pairSummary(c.Verdict, noun, good, all)
 	retest := in.newRetester(failed, nil)
-	if suspects := in.suspects(failed, nil); len(suspects) > 0 {
-		c.Behind, c.Next = summarizeSuspects(suspects), in.nextStep(suspects, retest)
+	if causes := namedCauses(in.causes(failed, nil, Diagnose(in))); len(causes) > 0 {
+		c.Behind, c.Next = summarizeCauses(causes), in.nextStep(causes, retest)
 	} else if f := in.fabricFault(); f != nil && f.Verdict == c.Verdict {
 		c.Behind, c.Next = oneLine(f.Subject+": "+gotAndWant(*f)), thenRetest(f.Remedy, retest.of(nil))
 	} else if c.Verdict == reports.Unknown {
@@ -151,7 +123,7 @@ func ConcludePairs(in Input) reports.Conclusion {
 			c.Next = "nvidia-smi topo -m  # shows the path between these GPUs"
 		}
 		if len(r.Unmeasured) > 0 {
-			c.Next = in.nextStep([]suspect{{nodes: r.Unmeasured}}, retest)
+			c.Next = in.nextStep([]Cause{{Nodes: r.Unmeasured}}, retest)
 		}
 	} else {
 		c.Behind, c.Next = in.openPairs()

@@ -93,8 +93,9 @@ func TestConcludeAcceptance(t *testing.T) {
 	in.Findings = []reports.Finding{finding("n3", "pcie-link", "mlx5_0", "16.0 GT/s PCIe x8"), finding("n5", "memlock", "locked memory", "64 KiB")}
 	c = Judge(in).Conclusion
 	if c.Nodes != "FAIL: 2 of 6 nodes failed (n3, n5)" ||
-		c.Behind != "n3 runs at 14.00 GB/s, the others at 48.00 (29 %); PCIe slot: mlx5_0 runs as Gen4 x8, which carries 112 Gb/s; also n5" ||
-		c.Next != "reseat the card or move it to a full-speed slot; then busbw accept --join a --secret-file k --only n3,n5" {
+		c.Behind != "n3 runs at 14.00 GB/s, the others at 48.00 (29 %); PCIe slot: mlx5_0 runs as Gen4 x8, which carries 112 Gb/s; also n5: locked memory" ||
+		c.Next != "reseat the card or move it to a full-speed slot; check the bifurcation and link speed in the BIOS; "+
+			"then busbw accept --join a --secret-file k --only n3,n5" {
 		t.Errorf("%+v", c)
 	}
 	n := int64(3)
@@ -104,7 +105,7 @@ func TestConcludeAcceptance(t *testing.T) {
 	}
 }
 
-// If there are only warnings, the conclusion names one with its remedy.
+// If there are only warnings, the conclusion names them, and the first one's remedy.
 func TestConcludeWarning(t *testing.T) {
 	in := cluster(6, 1, nil, nil)
 	in.Stages = []Stage{{Name: "pairs", Ran: true}}
@@ -115,7 +116,7 @@ func TestConcludeWarning(t *testing.T) {
 	in.Findings = append(in.Findings, reports.Finding{ID: "governor", Verdict: reports.Warn, Node: "n4", Subject: "governor", Got: "powersave", Remedy: "set it"})
 	c := Judge(in).Conclusion
 	if want := "warning: n0: host name n0: 127.0.1.1: loopback; nobody reaches it, expected an address that other nodes reach; " +
-		"and 1 more of this kind; other warnings are listed above"; c.Verdict != reports.Warn || c.Behind != want || c.Next != "give it its address" {
+		"also n1: host name n1; n4: governor"; c.Verdict != reports.Warn || c.Behind != want || c.Next != "give it its address" {
 		t.Errorf("%+v", c)
 	}
 }

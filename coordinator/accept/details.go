@@ -1,11 +1,8 @@
 package accept
 
 import (
-	"strings"
-
+	"busbw/coordinator/pairs"
 	"busbw/reports"
-	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
@@ -35,37 +32,26 @@ func (in *Input) uplinks() *record.Uplinks {
 	return u
 }
 
-// failures returns the failed findings. One that several nodes have is listed once.
+// failures returns the causes of the failures.
 func (in *Input) failures(r *Report) (out []record.Failure) {
-	failed := r.findingsWith(reports.Fail)
-	ports, retest := in.culpritPorts(), in.newRetester(r.Nodes, r.Set)
-	for _, g := range conclusion.GroupFindings(failed) {
-		part := g.Subject
-		if port := ports[g.Subject]; g.ID == findingid.Pairs && port != "" {
-			part += " (" + port + ")"
+	retest := in.newRetester(r.Nodes, r.Set)
+	for i := range r.Causes {
+		c := &r.Causes[i]
+		if c.Verdict != reports.Fail {
+			continue
 		}
-		if len(g.Nodes) == 1 { // the node is named separately
-			part = strings.Replace(part, " "+g.Node+" rail ", " of rail ", 1)
+		p := c.root
+		f := record.Failure{ID: c.ID, Part: p.subject(), Got: p.finding.Got, Want: p.finding.Want, Symptoms: c.Symptoms}
+		if p.finding.Node != "" || (p.culprit != nil && p.culprit.Kind != pairs.Path) { // they failed, and are no mere suspects
+			f.Nodes = c.Nodes
 		}
-		command := retest.ofFailure(g.ID, g.Nodes)
-		out = append(out, record.Failure{ID: g.ID, Nodes: g.Nodes, Part: part, Got: g.Got, Want: g.Want, Command: command})
+		if name := p.nameBesideSubject(); name != "" {
+			f.Part += " (" + name + ")"
+		}
+		f.Command = retest.ofFailure(c.ID, f.Nodes)
+		out = append(out, f)
 	}
 	return out
-}
-
-// culpritPorts returns the device names of the slow ports, by the subject of their findings.
-func (in *Input) culpritPorts() map[string]string {
-	ports := map[string]string{}
-	if in.Pairs == nil {
-		return ports
-	}
-	findings := in.Pairs.Findings()
-	for i, c := range in.Pairs.Culprits {
-		if len(c.Nodes) == 1 && len(c.Rails) == 1 {
-			ports[findings[i].Subject] = in.portName(c.Nodes[0], c.Rails[0])
-		}
-	}
-	return ports
 }
 
 // AdaptCommands rewrites every command that the report suggests, for example to prefix a launcher.

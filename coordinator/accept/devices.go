@@ -128,6 +128,11 @@ func judgeDevices(p *Profile, results []reports.Result) (out []judgedDevice) {
 	for _, pairs := range pairsByNode(out) {
 		compareNVLinkPairs(pairs)
 	}
+	for i := range out {
+		if d := &out[i]; isProblem(&d.finding) {
+			_, d.finding.Related = devicesOf(d.result)
+		}
+	}
 	return out
 }
 

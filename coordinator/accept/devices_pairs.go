@@ -25,6 +25,15 @@ type gpuPair struct {
 func (p gpuPair) has(gpu string) bool { return p.from == gpu || p.to == gpu }
 func (p gpuPair) failed() bool        { return p.finding.Verdict == reports.Fail }
 
+// device returns one of the pair's GPUs.
+func (p gpuPair) device(gpu string) record.Device {
+	from, to := devicesOf(p.result)
+	if gpu == p.to && len(to) > 0 {
+		return to[0]
+	}
+	return from
+}
+
 // pairsByNode returns the pairs of GPUs of each node.
 func pairsByNode(all []judgedDevice) map[string][]gpuPair {
 	out := map[string][]gpuPair{}
@@ -85,15 +94,17 @@ func compareNVLinkPairs(pairs []gpuPair) {
 func mergeFailedPairs(pairs []gpuPair) {
 	failed := slices.DeleteFunc(slices.Clone(pairs), func(p gpuPair) bool { return !p.failed() })
 	if gpus := gpusOf(pairs); len(failed) == len(pairs) && len(gpus) > 2 {
-		mergePairs(failed, fmt.Sprintf("all %d GPUs", len(gpus)), allLinksRemedy)
+		f := mergePairs(failed, fmt.Sprintf("all %d GPUs", len(gpus)), allLinksRemedy)
+		f.Device, f.Related = record.Device{Class: record.GPUs}, nil
 		return
 	}
 	for _, gpu := range gpusOf(failed) {
 		sends := allFailed(pairs, func(p gpuPair) bool { return p.from == gpu })
 		receives := allFailed(pairs, func(p gpuPair) bool { return p.to == gpu })
-		if sends || receives {
-			own := slices.DeleteFunc(slices.Clone(failed), func(p gpuPair) bool { return !p.has(gpu) || p.merged })
-			mergePairs(own, gpu, gpuLinksRemedy)
+		own := slices.DeleteFunc(slices.Clone(failed), func(p gpuPair) bool { return !p.has(gpu) || p.merged })
+		if (sends || receives) && len(own) > 0 {
+			f := mergePairs(own, gpu, gpuLinksRemedy)
+			f.Device, f.Related = own[0].device(gpu), nil
 		}
 	}
 	for i, p := range failed {
@@ -118,11 +129,8 @@ func allFailed(pairs []gpuPair, selected func(gpuPair) bool) bool {
 	return n >= 2
 }
 
-// mergePairs replaces the findings of the pairs by that of the slowest, with a new subject and remedy.
-func mergePairs(pairs []gpuPair, part, remedy string) {
-	if len(pairs) == 0 {
-		return
-	}
+// mergePairs replaces the findings of the pairs by that of the slowest, with a new subject and remedy, and returns it.
+func mergePairs(pairs []gpuPair, part, remedy string) *reports.Finding {
 	slowest := pairs[0]
 	var measured []float64
 	for _, p := range pairs {
@@ -142,6 +150,7 @@ func mergePairs(pairs []gpuPair, part, remedy string) {
 		value = formatRange(measured) + " GB/s; " + value
 	}
 	f.Evidence = slices.Insert(f.Evidence, 0, reports.Evidence{From: fmt.Sprintf("%d failed copy tests", len(pairs)), Value: value})
+	return f
 }
 
 // peerCopyDiagnoses returns a diagnosis for each failure of copies between GPUs. Its finding already names the part.

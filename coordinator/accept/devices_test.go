@@ -187,7 +187,7 @@ func TestOneCauseOnAllPorts(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := table.String()
-	if strings.Count(text, "diagnosis,") != 1 || strings.Contains(text, "mlx5_3") || strings.Contains(text, "swap the card") {
+	if strings.Count(text, "fix:") != 1 || strings.Contains(text, "mlx5_3") || strings.Contains(text, "swap the card") {
 		t.Errorf("the table repeats itself:\n%s", text)
 	}
 	const merged = "nic loopback, mlx5_[0-7]:1: 13.88–14.06 GB/s"

@@ -25,6 +25,12 @@ const (
 	allAlike = "all-alike"
 )
 
+// Names of the rules whose diagnoses become part of a Cause.
+const (
+	slowDevice   = "slow-device"
+	nvlinkUnused = "nvlink-unused"
+)
+
 // These match a measured rate to a cause. Package straggler decides whether it is slow.
 const (
 	// A port at half of its rate carries this share of the full rate, after headers and noise.
@@ -45,11 +51,11 @@ type rule struct {
 func rules() []rule {
 	return []rule{
 		{slowPort, (*Input).slowPorts},
-		{"slow-device", (*Input).slowDevices},
+		{slowDevice, (*Input).slowDevices},
 		{allAlike, (*Input).allAlike},
 		{"gdr", (*Input).slowGPUDirect},
 		{"gdr", (*Input).sharedGPUDirect},
-		{"nvlink-unused", (*Input).nvlinkUnused},
+		{nvlinkUnused, (*Input).nvlinkUnused},
 		{"slow-rank", (*Input).slowRank},
 		{"impossible", (*Input).aboveLineRate},
 	}
@@ -236,6 +242,9 @@ func (in *Input) slowGPUDirect() (out []Diagnosis) {
 					dev.Scope, dev.Op, Size(dev.Bytes), 100*(slow/fast-1))},
 				Not: []string{"not the network: host memory is fast over it"},
 				Do:  gpuDirectRemedy}
+			if dev.Scope == reports.DeviceScope && len(dev.Hosts) == 1 {
+				d.Node = dev.Hosts[0]
+			}
 			for _, f := range in.Findings {
 				if (f.Verdict == reports.Fail || f.Verdict == reports.Warn) &&
 					slices.Contains([]string{findingid.GPUDirect, findingid.PCIeACS, findingid.PCIeIOMMU, findingid.GPUNICDistance}, f.ID) {

@@ -8,6 +8,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/straggler"
 )
 
@@ -19,15 +20,7 @@ const (
 // gpuDirectFault fills in d and returns true if a culprit of tests in GPU memory is fast in host memory. If it is
 // slow there too, it only notes that.
 func (in *Input) gpuDirectFault(c *pairs.Culprit, d *Diagnosis) bool {
-	if in.Table == nil {
-		return false
-	}
-	host := 0.0
-	for _, s := range in.index().inHost {
-		if c.Covers(in.Table, s) {
-			host = max(host, s.Value)
-		}
-	}
+	host := in.hostGBps(c)
 	if host == 0 {
 		return false
 	}
@@ -43,6 +36,16 @@ func (in *Input) gpuDirectFault(c *pairs.Culprit, d *Diagnosis) bool {
 		d.Because = append(d.Because, formatEvidence(f))
 	}
 	return true
+}
+
+// hostGBps returns the best bandwidth of a culprit when it was measured again in host memory, or 0 if it was not.
+func (in *Input) hostGBps(c *pairs.Culprit) (gbps float64) {
+	for _, s := range in.index().inHost {
+		if in.Table != nil && c.Covers(in.Table, s) {
+			gbps = max(gbps, s.Value)
+		}
+	}
+	return gbps
 }
 
 // sharedGPUDirect diagnoses the culprits of several nodes that are fast in host memory.
@@ -73,7 +76,7 @@ func (in *Input) gpuMemoryFindings() (out []reports.Finding) {
 		}
 		node := in.Table.Nodes[f.Node]
 		out = append(out, reports.Finding{ID: findingid.GPUDirect, Verdict: reports.Fail, Node: node,
-			Subject: cmp.Or(in.portName(node, f.Rail), fmt.Sprint("rail ", f.Rail)), Got: f.Error,
+			Subject: cmp.Or(in.portName(node, f.Rail), railName(f.Rail)), Device: record.PortDevice(in.portName(node, f.Rail)), Got: f.Error,
 			Want: "RDMA to and from GPU memory", Remedy: gpuDirectRemedy})
 	}
 	return out

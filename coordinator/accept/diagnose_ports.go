@@ -337,9 +337,6 @@ func (in *Input) diagnosePort(c *pairs.Culprit) Diagnosis {
 	d := Diagnosis{Node: node, Subject: c.Subject()}
 	d.Because = []string{fmt.Sprintf("pair tests, %s: %s Gb/s, while the others reach %s", c.Label(), got, typical)}
 	late := c.Latency == pairs.Late
-	if c.Latency == pairs.Normal {
-		d.Not = append(d.Not, "latency is normal, so there is no sign of retransmissions")
-	}
 	if c.Steady {
 		d.Because = append(d.Because, "the same bandwidth with every partner")
 	}

@@ -7,20 +7,23 @@ import (
 
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // Hardware compares a node's GPUs, NVLinks and ports with the profile. fits is false if the node is of another
 // type, so that the profile's limits do not apply.
 func (p *Profile) Hardware(t reports.Topology) (out []reports.Finding, fits bool) {
 	fits = true
+	var device record.Device // of the findings that are added next
 	add := func(subject string, v reports.Verdict, got string, want expectation, remedy string) {
-		f := reports.Finding{ID: findingid.Hardware, Verdict: v, Node: t.Node, Subject: subject, Got: got,
+		f := reports.Finding{ID: findingid.Hardware, Verdict: v, Node: t.Node, Subject: subject, Device: device, Got: got,
 			Evidence: []reports.Evidence{{From: "busbw topo", Value: got}}, Remedy: remedy}
 		want.setIn(&f)
 		out = append(out, f)
 	}
 	if g := p.GPUs; g != nil {
 		want := expectation{fmt.Sprintf("%d × %s", g.Count, describePattern(g.Product)), g.Source}
+		device = record.Device{Class: record.GPUs}
 		product := regexp.MustCompile(g.Product) // validate has compiled it
 		match := 0
 		var names []string
@@ -47,11 +50,17 @@ func (p *Profile) Hardware(t reports.Topology) (out []reports.Finding, fits bool
 			add("GPUs", reports.Pass, got, want, "")
 		}
 		if g.NVLinks > 0 {
-			p.checkNVLinks(t, product, add)
+			for _, x := range t.GPUs {
+				if product.MatchString(x.Name) {
+					device = record.GPUDevice(x.Index, x.PCI)
+					p.checkNVLinks(x, add)
+				}
+			}
 		}
 	}
 	if n := p.NICs; n != nil && n.Count > 0 {
 		want := expectation{fmt.Sprintf("%d active ports of %g Gb/s %s", n.Count, n.Gbps, n.Link), n.Source}
+		device = record.Device{Class: record.NICs}
 		fast := 0
 		var names []string
 		for _, x := range t.NICs {
@@ -102,33 +111,27 @@ func describePattern(expression string) string {
 	return strings.NewReplacer(".*", " … ", "|", " or ", `\`, "").Replace(expression)
 }
 
-// checkNVLinks compares each GPU's active NVLinks with the profile.
-func (p *Profile) checkNVLinks(t reports.Topology, product *regexp.Regexp,
-	add func(subject string, v reports.Verdict, got string, want expectation, remedy string)) {
-	for _, x := range t.GPUs {
-		if !product.MatchString(x.Name) {
-			continue
-		}
-		up, reported := 0, false
-		for _, l := range x.NVLinks {
-			if l.Up != nil {
-				reported = true
-				if *l.Up {
-					up++
-				}
+// checkNVLinks compares a GPU's active NVLinks with the profile.
+func (p *Profile) checkNVLinks(x reports.GPU, add func(subject string, v reports.Verdict, got string, want expectation, remedy string)) {
+	up, reported := 0, false
+	for _, l := range x.NVLinks {
+		if l.Up != nil {
+			reported = true
+			if *l.Up {
+				up++
 			}
 		}
-		want := expectation{fmt.Sprintf("%d links", p.GPUs.NVLinks), p.GPUs.Source}
-		subject := fmt.Sprintf("GPU %d NVLink", x.Index)
-		switch {
-		case !reported:
-			add(subject, reports.Unknown, "not reported by the driver", want, "")
-		case up < p.GPUs.NVLinks:
-			add(subject, reports.Fail, fmt.Sprintf("%d up", up), want,
-				"restart the fabric manager; then reset the GPU; if the links stay down, suspect the baseboard")
-		default:
-			add(subject, reports.Pass, fmt.Sprintf("%d up", up), want, "")
-		}
+	}
+	want := expectation{fmt.Sprintf("%d links", p.GPUs.NVLinks), p.GPUs.Source}
+	subject := fmt.Sprintf("GPU %d NVLink", x.Index)
+	switch {
+	case !reported:
+		add(subject, reports.Unknown, "not reported by the driver", want, "")
+	case up < p.GPUs.NVLinks:
+		add(subject, reports.Fail, fmt.Sprintf("%d up", up), want,
+			"restart the fabric manager; then reset the GPU; if the links stay down, suspect the baseboard")
+	default:
+		add(subject, reports.Pass, fmt.Sprintf("%d up", up), want, "")
 	}
 }
 

@@ -90,7 +90,7 @@ func (in *Input) portName(node string, rail int) string {
 	return ""
 }
 
-// identify adds the name or the address of a device from its node's topology. The address decides, because CUDA and
+// identify adds the name, address and class of a device from its node's topology. The address decides, because CUDA and
 // the driver may number the GPUs differently.
 func (in *Input) identify(node string, d record.Device) record.Device {
 	t := in.index().hardware[node]
@@ -99,13 +99,14 @@ func (in *Input) identify(node string, d record.Device) record.Device {
 	}
 	for _, g := range t.GPUs {
 		gpu := record.GPUDevice(g.Index, g.PCI)
-		if d.PCI != "" && d.Card() == gpu.Card() || d.PCI == "" && d.Name == gpu.Name {
+		gpu.Class = record.GPUs
+		if (d.PCI != "" && d.Card() == gpu.Card()) || (d.PCI == "" && d.Name == gpu.Name) {
 			return gpu
 		}
 	}
 	for _, n := range t.NICs {
-		nic := record.Device{Name: n.Name, Port: d.Port, PCI: n.PCI}
-		if d.Name == n.Name || d.Name == "" && d.PCI != "" && d.Card() == nic.Card() {
+		nic := record.Device{Name: n.Name, Port: d.Port, PCI: n.PCI, Class: record.NICs}
+		if d.Name == n.Name || (d.Name == "" && d.PCI != "" && strings.EqualFold(d.PCI, n.PCI)) {
 			return nic
 		}
 	}

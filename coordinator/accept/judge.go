@@ -63,6 +63,7 @@ type Report struct {
 	Nodes      []NodeReport       `json:"nodes"`
 	Partners   []NodeReport       `json:"partners,omitempty"` // with --only: the other nodes that took part
 	Set        []reports.Finding  `json:"set,omitempty"`      // findings that concern no single node
+	Causes     []Cause            `json:"causes,omitempty"`
 	Diagnoses  []Diagnosis        `json:"diagnoses,omitempty"`
 	Stages     []Stage            `json:"stages"`
 	Gaps       []string           `json:"not_established,omitempty"` // what was not verified
@@ -121,6 +122,7 @@ func (in *Input) fallbackReport(err error) *Report {
 	}
 	r.setPartnersAside(in.Partners)
 	in.decide(r)
+	r.Causes = (&Input{Nodes: in.Nodes}).causes(r.Nodes, nil, nil) // without the measurements, which may panic again
 	r.Conclusion = in.conclude(r)
 	return r
 }
@@ -155,6 +157,7 @@ func (in *Input) judge() *Report {
 	}
 	r.setPartnersAside(in.Partners)
 	in.decide(r)
+	r.Causes = in.causes(slices.Concat(r.Nodes, r.Partners), r.Set, r.Diagnoses)
 	r.Details = in.details(r)
 	r.Conclusion = in.conclude(r)
 	return r
@@ -233,6 +236,7 @@ func PairFindings(nodes []string, r *pairs.Report) (out []reports.Finding) {
 		f := fs[i]
 		switch c.Kind {
 		case pairs.Leaf, pairs.Undecided, pairs.Path:
+			f.Nodes = c.Nodes
 			for _, n := range c.Nodes {
 				g := f
 				g.Node = n
@@ -248,6 +252,7 @@ func PairFindings(nodes []string, r *pairs.Report) (out []reports.Finding) {
 				out = append(out, f)
 			}
 		case pairs.All:
+			f.Nodes = nodes
 			for _, n := range nodes {
 				g := f
 				g.Node = n

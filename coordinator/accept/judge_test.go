@@ -141,7 +141,7 @@ func TestGaps(t *testing.T) {
 			strings.Contains(said, "report.md lists what was not verified") != (c.gap != "" && c.pass > 0) {
 			t.Errorf("%s: expected %q in\n%s\n%s", c.name, c.gap, &text, &md)
 		}
-		if c.name == "undecided" && !strings.Contains(said, "2.26 GB/s one way; expected at least 3.00 GB/s also on 1 more: n1") {
+		if c.name == "undecided" && !strings.Contains(said, "does not show which; expected at least 3.00 GB/s") {
 			t.Errorf("the expected value is missing:\n%s", &text)
 		}
 		if na := "each node by itself: not applicable (one rank)"; c.name == "one rank each" && !(strings.Contains(text.String(), na) && strings.Contains(md.String(), na)) {

@@ -11,6 +11,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -136,6 +137,11 @@ func (p *Profile) judgeMeasurement(l *Limit, g *measurement) reports.Finding {
 	}
 	at := l.at(g)
 	f := p.finding(&at, node, g.gbps)
+	if node != "" {
+		f.Device.Class = record.GPUs
+	} else if l.Scope != reports.IntraScope {
+		f.Nodes = g.hosts
+	}
 	if l.hasLatency() || l.PerRank { // the limit depends on these
 		f.Got += fmt.Sprintf(" at %s on %d ranks", nominalSize(g.bytes), g.result.Ranks)
 	}

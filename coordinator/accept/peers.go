@@ -146,6 +146,7 @@ func slowBlocks(r *reports.Result, blocks peerGroup, warned map[string]bool) (ou
 		warned[hosts] = true
 		f := reports.Finding{ID: findingid.BlockSpeed, Verdict: reports.Warn, Subject: what + " over " + hosts,
 			Remedy: "measure these nodes in other blocks; a part that they share, such as a leaf switch, may be slow"}
+		f.Nodes = blockHosts(r, g)
 		f.Got, f.Want = blocks.compare(v, "blocks")
 		out = append(out, f)
 	}

@@ -1,10 +1,9 @@
 package accept
 
 import (
-	"fmt"
-
 	"busbw/rdma/naming"
 	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // portMeasurement is a bandwidth in GB/s or a latency in seconds of one port, with one partner.
@@ -12,6 +11,7 @@ type portMeasurement struct {
 	owner string // the node, or the run of a log
 	node  string // "" in a log
 	port  string
+	rail  int // of a pair test
 	value float64
 }
 
@@ -45,9 +45,13 @@ func (p *Profile) portFindings(l *Limit, results []reports.Result) (out []report
 			worst[k.owner] = best[k]
 		}
 	}
+	names := portNames(results)
 	for _, owner := range owners {
 		g := worst[owner]
 		f := p.finding(l, g.node, g.value)
+		if own := names[g.node]; g.rail < len(own) {
+			f.Device = record.PortDevice(own[g.rail])
+		}
 		if g.port != "" {
 			f.Got += " on " + g.port
 		}
@@ -92,7 +96,7 @@ func (l *Limit) portMeasurements(r *reports.Result) (out []portMeasurement) {
 	}
 	for i, pair := range r.Pairs {
 		for end, n := range []int{pair.A, pair.B} {
-			g := portMeasurement{owner: r.Hosts[n], node: r.Hosts[n], port: fmt.Sprintf("rail %d", pair.Rail)}
+			g := portMeasurement{owner: r.Hosts[n], node: r.Hosts[n], port: railName(pair.Rail), rail: pair.Rail}
 			if l.Test == pairTest && end == *r.Root {
 				g.port += ", sending"
 			} else if l.Test == pairTest {

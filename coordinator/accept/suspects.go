@@ -9,53 +9,31 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports"
 	"busbw/reports/findingid"
-	"busbw/reports/findingmerge"
 	"busbw/reports/textfmt"
 )
 
-// suspect is a part that is slow or has failed, as the conclusion names it.
+// suspect is a culprit of the pair tests, as the conclusion names it.
 type suspect struct {
-	who    string   // "n3", "n3 mlx5_2:1"
-	what   string   // the problem and its likely cause; continues the sentence after who
-	remedy string   // "" if unknown
-	nodes  []string // the nodes to measure again afterwards
+	who    string // "n3", "leaf a"
+	part   string // " mlx5_2:1", or ""
+	what   string // the problem and its likely cause; continues the sentence after who
+	remedy string // "" if unknown
 }
 
-// suspects returns the culprits of the pair tests, followed by the nodes that failed for other reasons.
-func (in *Input) suspects(nodes []NodeReport, ds []Diagnosis) (out []suspect) {
-	named := map[string]bool{}
-	if in.Pairs != nil {
-		for i := range in.Pairs.Culprits {
-			c := &in.Pairs.Culprits[i]
-			who := strings.Join(c.Nodes, " ") + c.Leaf // both directions flag the same part
-			if c.Verdict != reports.Fail && c.Verdict != reports.Warn || named[who] {
-				continue
-			}
-			named[who] = true
-			out = append(out, in.suspectOf(c))
-		}
+// namedCauses returns the causes that the conclusion names: the failures and what the pair tests flag. If these are all
+// about the set as a whole, it returns none, because the conclusion has better words for each such case.
+func namedCauses(all []Cause) []Cause {
+	named := slices.DeleteFunc(slices.Clone(all), func(c Cause) bool {
+		isMinor := c.Verdict != reports.Fail && c.root.culprit == nil && !c.root.isUndecided()
+		return isMinor || c.ID == findingid.Data // wrong data has a line of its own
+	})
+	hasPart := slices.ContainsFunc(named, func(c Cause) bool {
+		return c.Verdict != reports.Unknown && (c.root.culprit != nil || c.root.finding.Node != "" || c.Undecided)
+	})
+	if !hasPart {
+		return nil
 	}
-	for i := range nodes {
-		n := &nodes[i]
-		if n.Verdict != reports.Fail || named[n.Node] {
-			continue
-		}
-		f := worstFirst(findingmerge.Findings(n.Findings))[0]
-		if f.ID == findingid.Pairs { // a leaf or all nodes, which the first loop covers
-			continue
-		}
-		named[n.Node] = true
-		b := suspect{who: n.Node, what: ": " + f.Subject + ": " + gotAndWant(f), remedy: f.Remedy, nodes: []string{n.Node}}
-		own := slices.DeleteFunc(slices.Clone(ds), func(d Diagnosis) bool {
-			return d.Node != n.Node || d.Cause == UnknownCause || d.Sure == reports.ConfidenceLow
-		})
-		if len(own) > 0 {
-			d := findingmerge.Diagnoses(own)[0]
-			b.what, b.remedy = ": "+subjectWithoutNode(d)+": "+d.Cause, d.Do
-		}
-		out = append(out, b)
-	}
-	return out
+	return named
 }
 
 // gotAndWant returns a finding's observed and expected value, without the source of the latter.
@@ -69,7 +47,10 @@ func gotAndWant(f reports.Finding) string {
 
 // suspectOf describes a culprit of the pair tests.
 func (in *Input) suspectOf(c *pairs.Culprit) suspect {
-	b := suspect{who: strings.Join(c.Nodes, " or "), nodes: c.Nodes, remedy: c.Fix}
+	b := suspect{who: strings.Join(c.Nodes, " or "), remedy: c.Fix}
+	if c.Down != "" {
+		return suspect{b.who, " " + c.Down, " is not active, so " + railName(c.Rails[0]) + " was not measured", c.Remedy()}
+	}
 	typical := in.typical(c.Direction)
 	others := "the others at"
 	if in.Table != nil && len(c.Nodes) >= len(in.Table.Nodes) { // there are no others
@@ -90,8 +71,8 @@ func (in *Input) suspectOf(c *pairs.Culprit) suspect {
 		}
 	case pairs.Node, pairs.Port:
 		if c.Kind == pairs.Port && len(c.Rails) > 0 {
-			port := cmp.Or(in.portName(c.Nodes[0], c.Rails[0]), fmt.Sprintf("rail %d", c.Rails[0]))
-			b.who += " " + port
+			port := cmp.Or(in.portName(c.Nodes[0], c.Rails[0]), railName(c.Rails[0]))
+			b.part = " " + port
 		}
 		b.what = " " + cmp.Or(verb, "runs") + " " + rates
 	case pairs.Undecided:
@@ -126,37 +107,38 @@ func (in *Input) withUnconfirmedNode(doubt string) string {
 	for i := range in.Pairs.Culprits {
 		if c := &in.Pairs.Culprits[i]; (c.Kind == pairs.Node || c.Kind == pairs.Port) && !c.OneMachine {
 			s := in.suspectOf(c)
-			return oneLine(s.who+s.what) + ", but " + doubt
+			return oneLine(s.who+s.part+s.what) + ", but " + doubt
 		}
 	}
 	return doubt
 }
 
-// summarizeSuspects describes the first suspect and names the others.
-func summarizeSuspects(bs []suspect) string {
-	if len(bs) == 0 {
-		return ""
-	}
-	s := bs[0].who + bs[0].what
+// maxNamedCauses is the most causes that the conclusion names. The report lists all.
+const maxNamedCauses = 8
+
+// summarizeCauses describes the first cause and names the others.
+func summarizeCauses(causes []Cause) string {
 	var more []string
-	for _, b := range bs[1:] {
-		more = append(more, b.who)
+	for i := 1; i < len(causes); i++ {
+		more = append(more, causes[i].brief())
 	}
-	if n := len(more); n > 4 {
-		more = append(more[:3], fmt.Sprintf("%d more", n-3))
+	if len(more) == 0 {
+		return causes[0].Text
 	}
-	if len(more) > 0 {
-		s += "; also " + strings.Join(more, ", ")
+	if len(causes) > maxNamedCauses {
+		more = append(more[:maxNamedCauses-2], fmt.Sprintf("%d more", len(causes)-maxNamedCauses+1))
 	}
-	return oneLine(s)
+	return causes[0].Text + "; also " + oneLine(strings.Join(more, "; "))
 }
 
-// nextStep returns the remedy for the first suspect, and the command that verifies the repair.
-func (in *Input) nextStep(bs []suspect, retest *retester) string {
-	b := &bs[0]
+// nextStep returns the remedy for the first cause, and the command that verifies the repair.
+func (in *Input) nextStep(causes []Cause, retest *retester) string {
+	b := &causes[0]
 	var suspected []string
-	for _, s := range bs {
-		suspected = append(suspected, s.nodes...)
+	for _, c := range causes {
+		if c.root == nil || !c.root.shared || (c.root.culprit != nil && c.root.culprit.Kind != pairs.All) {
+			suspected = append(suspected, c.Nodes...)
+		}
 	}
 	again := retest.ofAll(suspected)
 	switch {
@@ -166,9 +148,8 @@ func (in *Input) nextStep(bs []suspect, retest *retester) string {
 		return "nvidia-smi nvlink -s; nvidia-smi topo -m"
 	case in.Table != nil && in.Table.OneMachine && in.Stages == nil:
 		return again + " --time 500ms  # when nothing else runs on this machine"
-	case in.Stages == nil && b.remedy == "" && len(b.nodes) > 0: // only pairs ran, so the nodes have not been checked
-		return in.checkThenRetest(b.nodes, again)
+	case in.Stages == nil && b.Remedy == "" && len(b.Nodes) > 0 && len(suspected) > 0: // only pairs ran, so the nodes have not been checked
+		return in.checkThenRetest(b.Nodes, again)
 	}
-	do, _, _ := strings.Cut(b.remedy, "; ")
-	return thenRetest(do, again)
+	return thenRetest(b.Remedy, again)
 }

@@ -76,7 +76,8 @@ func (n *NodeReport) reason() string {
 	return strings.Join(s, "; ")
 }
 
-// WriteTable writes the report as text: the nodes, their findings, the diagnoses, the stages and the conclusion.
+// WriteTable writes the report as text: the nodes, the root causes, what is unknown, the stages and the conclusion. The
+// evidence is in the files.
 func (r *Report) WriteTable(out io.Writer) error {
 	look := reports.TerminalOf(out)
 	wide := 4
@@ -84,39 +85,109 @@ func (r *Report) WriteTable(out io.Writer) error {
 		wide = max(wide, utf8.RuneCountInString(oneLine(n.Node)))
 	}
 	var b bytes.Buffer
+	causes := r.causesByNode()
 	fmt.Fprintf(&b, "%-*s  VERDICT  REASON\n", wide, "NODE")
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
 		name := oneLine(n.Node) + strings.Repeat(" ", wide-utf8.RuneCountInString(oneLine(n.Node)))
+		reason := oneLine(strings.Join(causes[n.Node], "; "))
+		if reason == "" {
+			reason = n.shortReason()
+		}
 		look.Wrap(&b, fmt.Sprintf("%s  %s  ", name, look.Verdict(n.Verdict, fmt.Sprintf("%-7s", n.Verdict))),
-			strings.Repeat(" ", wide+11), n.shortReason())
+			strings.Repeat(" ", wide+11), reason)
 	}
 	b.WriteByte('\n')
-	if _, err := out.Write(b.Bytes()); err != nil {
-		return err
-	}
-	shown := slices.DeleteFunc(r.findingsWith(reports.Fail, reports.Warn, reports.Unknown), r.repeatsStage)
-	if len(shown) > 0 {
-		if err := reports.WriteFindings(out, reports.TableFormat, shown); err != nil {
-			return err
-		}
-	}
-	if err := WriteDiagnoses(out, r.otherDiagnoses); err != nil {
-		return err
-	}
-	b.Reset()
-	b.WriteByte('\n')
-	for _, s := range mergeStages(r.Stages) {
-		text := s.state()
-		if s.Why != "" {
-			text += " (" + oneLine(s.Why) + ")"
-		}
-		look.Wrap(&b, s.Name+": ", "  ", text)
-	}
+	writeCauses(&b, look, r.Causes)
+	r.writeUnknowns(&b, look)
+	writeDiagnoses(&b, look, r.openDiagnoses())
+	writeStages(&b, look, r.Stages)
 	if _, err := out.Write(b.Bytes()); err != nil {
 		return err
 	}
 	return r.Conclusion.Write(out)
+}
+
+// writeUnknowns writes what could not be checked or measured: the first finding of each id, and how many more there are.
+func (r *Report) writeUnknowns(b *bytes.Buffer, look reports.Terminal) {
+	unknown := slices.DeleteFunc(r.findingsWith(reports.Unknown), r.repeatsStage)
+	var ids []string
+	groups := map[string][]conclusion.FindingGroup{}
+	for _, g := range conclusion.GroupFindings(r.withoutCauses(unknown)) {
+		ids, groups[g.ID] = textfmt.AppendUnique(ids, g.ID), append(groups[g.ID], g)
+	}
+	for _, id := range ids {
+		g := groups[id][0]
+		text := strings.TrimPrefix(textfmt.Hostlist(g.Nodes)+": "+g.Subject+": "+g.Got, ": ")
+		if more := len(groups[id]) - 1; more > 0 {
+			text += fmt.Sprintf("; and %d more in report.md", more)
+		} else if g.BareWant != "" {
+			text += "; expected " + g.BareWant
+		}
+		look.Wrap(b, look.Verdict(reports.Unknown, "unknown ")+" ", "         ", oneLine(text))
+	}
+}
+
+// withoutCauses removes the findings that are among the report's causes and symptoms.
+func (r *Report) withoutCauses(fs []reports.Finding) []reports.Finding {
+	shown := map[identity]bool{}
+	for _, c := range r.Causes {
+		for _, p := range append(slices.Clip(c.symptoms), c.root) {
+			shown[identityOf(&p.finding)] = true
+		}
+	}
+	return slices.DeleteFunc(fs, func(f reports.Finding) bool { return shown[identityOf(&f)] })
+}
+
+// openDiagnoses returns the diagnoses that add to the causes. Those of a node with a failure are about its symptoms, and
+// those of single devices are part of their cause.
+func (r *Report) openDiagnoses() []Diagnosis {
+	failed := map[string]bool{}
+	for _, n := range r.Nodes {
+		failed[n.Node] = n.Verdict == reports.Fail
+	}
+	return slices.DeleteFunc(slices.Clone(r.otherDiagnoses), func(d Diagnosis) bool { return failed[d.Node] || d.ID == slowDevice })
+}
+
+// writeStages writes one line for the stages that are done, and one for each of the others.
+func writeStages(b *bytes.Buffer, look reports.Terminal, stages []Stage) {
+	if !bytes.HasSuffix(b.Bytes(), []byte("\n\n")) {
+		b.WriteByte('\n')
+	}
+	var done []string
+	for _, s := range stages {
+		if s.Ran {
+			done = append(done, s.Name)
+		}
+	}
+	if len(done) > 0 {
+		look.Wrap(b, "", "  ", strings.Join(done, ", ")+": done")
+	}
+	for _, s := range mergeStages(stages) {
+		text := s.state()
+		if s.Why != "" {
+			text += " (" + oneLine(s.Why) + ")"
+		}
+		if !s.Ran {
+			look.Wrap(b, s.Name+": ", "  ", text)
+		}
+	}
+}
+
+// causesByNode names the causes of each node that has a verdict of their kind.
+func (r *Report) causesByNode() map[string][]string {
+	verdicts, names := map[string]reports.Verdict{}, map[string][]string{}
+	for _, n := range r.Nodes {
+		verdicts[n.Node] = n.Verdict
+	}
+	for _, c := range r.Causes {
+		for _, node := range c.Nodes {
+			if c.Verdict == verdicts[node] && !c.root.shared {
+				names[node] = append(names[node], c.headline())
+			}
+		}
+	}
+	return names
 }
 
 // shortReason returns the first reason for a node's verdict and counts the others, which Table lists below.
@@ -183,22 +254,29 @@ const notVerified = "could not be verified"
 
 // WriteDiagnoses writes each diagnosis with its evidence and remedy.
 func WriteDiagnoses(out io.Writer, ds []Diagnosis) error {
-	var b strings.Builder
-	for _, d := range findingmerge.Diagnoses(ds) {
-		fmt.Fprintf(&b, "\ndiagnosis, %s: %s (confidence: %s)\n", oneLine(strings.TrimSpace(d.Node+" "+subjectWithoutNode(d))),
-			oneLine(d.Cause), d.Sure)
-		for _, x := range slices.Concat(d.Because, d.Not) {
-			fmt.Fprintf(&b, "  evidence: %s\n", oneLine(x))
-		}
-		fmt.Fprintf(&b, "  fix: %s\n", oneLine(d.Do))
-	}
-	_, err := io.WriteString(out, b.String())
+	var b bytes.Buffer
+	writeDiagnoses(&b, reports.TerminalOf(out), ds)
+	_, err := out.Write(b.Bytes())
 	return err
 }
 
-// subjectWithoutNode returns the subject without a leading node name.
-func subjectWithoutNode(d Diagnosis) string {
-	return strings.Trim(strings.TrimPrefix(d.Subject, d.Node), " ,")
+func writeDiagnoses(b *bytes.Buffer, look reports.Terminal, ds []Diagnosis) {
+	for _, d := range findingmerge.Diagnoses(ds) {
+		b.WriteByte('\n')
+		look.Wrap(b, "", "  ", oneLine(fmt.Sprintf("diagnosis, %s: %s (confidence: %s)", diagnosedPart(d), d.Cause, d.Sure)))
+		for _, x := range slices.Concat(d.Because, d.Not) {
+			look.Wrap(b, "  evidence: ", "    ", oneLine(x))
+		}
+		look.Wrap(b, "  fix: ", "    ", oneLine(d.Do))
+	}
+}
+
+// diagnosedPart returns the node and the subject of a diagnosis.
+func diagnosedPart(d Diagnosis) string {
+	if d.ID == slowPort { // the subject of a culprit names its node
+		return d.Subject
+	}
+	return strings.TrimSpace(d.Node + " " + d.Subject)
 }
 
 // WriteMarkdown writes the report as Markdown.
@@ -224,7 +302,7 @@ func (r *Report) WriteMarkdown(out io.Writer) error {
 	if len(r.Diagnoses) > 0 {
 		b.WriteString("\n## Diagnosis\n\n| part | cause | confidence | evidence | fix |\n|---|---|---|---|---|\n")
 		for _, d := range findingmerge.Diagnoses(r.Diagnoses) {
-			fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", cell(strings.TrimSpace(d.Node+" "+subjectWithoutNode(d))),
+			fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", cell(diagnosedPart(d)),
 				cell(d.Cause), d.Sure, cell(strings.Join(slices.Concat(d.Because, d.Not), "; ")), cell(d.Do))
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // NodeCheck is a worker's response to PathCheck.
@@ -183,6 +184,17 @@ func factRules() []factRule {
 	}
 }
 
+// countedDevices returns the devices whose number a fact depends on, so that one that is down explains a difference.
+func countedDevices(fact string) record.Device {
+	switch fact {
+	case "GPUs", "GPUs with NVLink":
+		return record.Device{Class: record.GPUs}
+	case "RDMA devices", "RDMA ports active", "RDMA port rates", "RDMA interface MTU", "RoCE GID row", "subnet manager":
+		return record.Device{Class: record.NICs}
+	}
+	return record.Device{}
+}
+
 func ruleFor(name string) factRule {
 	for _, f := range factRules() {
 		if f.name == name || strings.HasPrefix(name, f.name+" ") {
@@ -262,13 +274,14 @@ func checkEqual(f factRule, name string, by map[string][]string, n int) []report
 	if len(most)*2 <= n {
 		return []reports.Finding{{ID: findingid.NodesEqual, Verdict: withoutMajority(f.verdict), Subject: name,
 			Got: describeSplit(values, by), Want: "equal on all nodes", Evidence: evidence,
-			Remedy: "decide which is right; " + f.remedy}}
+			Device: countedDevices(name), Remedy: "decide which is right; " + f.remedy}}
 	}
 	var out []reports.Finding
 	for _, v := range values[1:] {
 		for _, node := range by[v] {
 			g := reports.Finding{ID: findingid.NodesEqual, Verdict: f.verdict, Node: node, Subject: name, Got: factText(v),
 				Want: fmt.Sprintf("%s, as on %d of %d nodes", factText(values[0]), len(most), n), Evidence: evidence, Remedy: f.remedy}
+			g.Device = countedDevices(name)
 			if v == "" {
 				g.Verdict, g.Remedy = reports.Unknown, ""
 			}

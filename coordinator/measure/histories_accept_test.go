@@ -33,6 +33,7 @@ func TestHistoriesOfAccept(t *testing.T) {
 		lostNodesCostNoVerdict,
 		formatsAgree,
 		retestShowsTheRepair,
+		namesRootCauses,
 		keepsStoredFiles,
 	}
 	forEachHistory(t, acceptLength, func(t *testing.T, h simcluster.History) {

@@ -48,7 +48,7 @@ type NodeCell struct {
 	Part    string  `json:"part,omitempty"`
 }
 
-// Failure is a failed test and the command that reproduces it.
+// Failure is the root cause of failed tests, and the command that reproduces it.
 type Failure struct {
 	ID      string   `json:"id"`              // of its finding
 	Nodes   []string `json:"nodes,omitempty"` // absent for a shared part
@@ -56,6 +56,8 @@ type Failure struct {
 	Got     string   `json:"got"`
 	Want    string   `json:"want,omitempty"`
 	Command string   `json:"command"`
+
+	Symptoms []string `json:"symptoms,omitempty"` // other failures that it explains
 }
 
 // Uplinks describes an oversubscribed fabric. Bandwidths are in GB/s per direction.

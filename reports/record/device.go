@@ -12,7 +12,18 @@ type Device struct {
 	Name string `json:"name,omitempty"` // "mlx5_2", "GPU 3"
 	Port int    `json:"port,omitempty"` // of an RDMA device, from 1
 	PCI  string `json:"pci,omitempty"`  // "0000:3b:00.0"; the kernel log omits the function
+
+	Class DeviceClass `json:"class,omitempty"` // set for all devices of a class, which have no name
 }
+
+// DeviceClass is a kind of device.
+type DeviceClass string
+
+// The classes.
+const (
+	NICs DeviceClass = "nic"
+	GPUs DeviceClass = "gpu"
+)
 
 // GPUDevice returns the Device of a GPU.
 func GPUDevice(index int, pci string) Device {

@@ -34,15 +34,18 @@ type Finding struct {
 	Remedy   string     `json:"remedy,omitempty"` // how to fix a warning or failure
 	Slot     *Slot      `json:"slot,omitempty"`   // set by the check pcie-link
 
-	// Findings of earlier releases have neither of these.
+	// Findings of earlier releases have none of these.
 	Device Device `json:"device,omitzero"` // the part that it is about; zero for the whole node
 	State  string `json:"state,omitempty"` // of a port, such as PortDown
+	// Related are the devices behind a bridge that has a problem, or the GPU at the other end of a device test that has one.
+	Related []Device `json:"related,omitempty"`
 
 	Measured Measured `json:"-"` // for the table of nodes; zero unless a rate or latency was measured
 
 	// These shorten the summaries of the command that made the finding. They are not stored.
-	BareWant  string `json:"-"` // Want without its source; "" if it names none
-	WholeNode bool   `json:"-"` // Subject is Node itself
+	BareWant  string   `json:"-"` // Want without its source; "" if it names none
+	WholeNode bool     `json:"-"` // Subject is Node itself
+	Nodes     []string `json:"-"` // if it is about several nodes together
 }
 
 // States of a port on which decisions depend. The others are ARMED, ACTIVE and ACTIVE_DEFER.

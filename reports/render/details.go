@@ -33,7 +33,7 @@ type details struct {
 	Inventory    []itemText
 }
 
-type failureText struct{ Part, Got, Want, Command string }
+type failureText struct{ Part, Got, Want, Symptoms, Command string }
 
 // itemText is one value of an inventory item.
 type itemText struct {
@@ -83,6 +83,7 @@ func newDetails(d *record.Details) details {
 		out.Failures = append(out.Failures, failureText{
 			Part: strings.TrimPrefix(nodeList(f.Nodes)+": ", ": ") + textfmt.SanitizeText(f.Part),
 			Got:  textfmt.SanitizeText(f.Got), Want: textfmt.SanitizeText(f.Want), Command: textfmt.Printable(f.Command),
+			Symptoms: textfmt.SanitizeText(strings.Join(f.Symptoms, "; ")),
 		})
 	}
 	return out
@@ -205,6 +206,9 @@ func (d details) writeMarkdown(b *bytes.Buffer) {
 		fmt.Fprintf(b, "\n**%s**: %s", fmtutil.EscapeMarkdown(f.Part), fmtutil.EscapeMarkdown(f.Got))
 		if f.Want != "" {
 			b.WriteString(", expected " + fmtutil.EscapeMarkdown(f.Want))
+		}
+		if f.Symptoms != "" {
+			b.WriteString("\n\nSymptoms: " + fmtutil.EscapeMarkdown(f.Symptoms))
 		}
 		fmt.Fprintf(b, "\n\n    %s\n", f.Command) // no character can end an indented code block of one line
 	}

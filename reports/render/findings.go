@@ -65,7 +65,11 @@ func writeFindingsText(w io.Writer, fs []record.Finding) error {
 			continue
 		}
 		var from []string
-		for _, e := range s.Evidence {
+		for i, e := range s.Evidence {
+			if i > 0 && e.From == s.Evidence[i-1].From {
+				from = append(from, textfmt.Printable(e.Value))
+				continue
+			}
 			from = append(from, textfmt.Printable(e.From)+": "+textfmt.Printable(e.Value))
 		}
 		if len(from) > 0 {

@@ -108,6 +108,9 @@ func Inspect(ctx context.Context, n *node.Node, o Options) (out []reports.Findin
 		fs := c.Run(s)
 		for i := range fs {
 			fs[i].Node = n.Name
+			if v := fs[i].Verdict; v == reports.Fail || v == reports.Warn {
+				fs[i].Related = s.devicesBehind(fs[i].Device.PCI)
+			}
 		}
 		out = append(out, fs...)
 	}

@@ -11,6 +11,7 @@ import (
 	"busbw/rdma"
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/topo"
 )
@@ -149,6 +150,17 @@ func (s *snapshot) devicesOfKind(k judge.Kind) []judge.PCI {
 	for _, d := range s.pci {
 		if d.Kind == k {
 			out = append(out, d)
+		}
+	}
+	return out
+}
+
+// devicesBehind returns the NICs and GPUs behind a bridge, one for each card.
+func (s *snapshot) devicesBehind(bridge string) (out []record.Device) {
+	for _, d := range s.pci {
+		isListed := slices.ContainsFunc(out, func(o record.Device) bool { return o.Card() == d.Device().Card() })
+		if d.Kind != judge.Bridge && slices.Contains(d.Path, bridge) && !isListed {
+			out = append(out, d.Device())
 		}
 	}
 	return out

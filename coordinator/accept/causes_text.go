@@ -1,0 +1,315 @@
+package accept
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"busbw/coordinator/pairs"
+	"busbw/reports"
+	"busbw/reports/findingid"
+	"busbw/reports/findingmerge"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// Cause is a root cause of failures or warnings.
+type Cause struct {
+	ID        string          `json:"id"` // of the finding that shows it
+	Verdict   reports.Verdict `json:"verdict"`
+	Nodes     []string        `json:"nodes,omitempty"`
+	Undecided bool            `json:"undecided,omitempty"` // the nodes are suspects: the evidence does not show which
+	Part      string          `json:"part,omitempty"`      // "mlx5_2", "GPU 3", a bridge's address; absent if it is no single device
+	Text      string          `json:"text"`
+	Remedy    string          `json:"remedy,omitempty"`
+	Symptoms  []string        `json:"symptoms,omitempty"` // the other findings that it explains, one text for each id
+
+	root     *problem
+	symptoms []*problem
+	who      string // its nodes, or the shared part
+	what     string // the rest of Text
+}
+
+// minAlike is the number of devices or nodes from which one fault on all of them is one cause, although its values differ.
+const minAlike = 4
+
+// causes returns the root causes of the findings, the most severe first.
+func (in *Input) causes(nodes []NodeReport, set []reports.Finding, ds []Diagnosis) (out []Cause) {
+	diagnoses := map[string][]Diagnosis{}
+	for _, d := range ds {
+		if d.Cause != UnknownCause && d.Sure != reports.ConfidenceLow {
+			diagnoses[d.Node] = append(diagnoses[d.Node], d)
+		}
+	}
+	for _, f := range in.findFaults(nodes, set) {
+		if c := in.describe(f, diagnoses[f.root.finding.Node]); !in.isOnlyOfPartners(&c) {
+			out = append(out, c)
+		}
+	}
+	out = mergeNodes(mergeDevices(out), len(in.Nodes))
+	for i := range out {
+		c := &out[i]
+		c.Text, c.Symptoms = oneLine(strings.TrimPrefix(c.who+c.what, ": ")), describeSymptoms(c.symptoms)
+	}
+	return out
+}
+
+// isOnlyOfPartners reports whether a cause concerns none of the nodes that --only names. The headline lists such partners.
+func (in *Input) isOnlyOfPartners(c *Cause) bool {
+	return !c.root.shared && slices.Contains(in.Partners, c.root.finding.Node)
+}
+
+// describe returns the cause of a fault. ds are the diagnoses of its node.
+func (in *Input) describe(fault *fault, ds []Diagnosis) Cause {
+	p := fault.root
+	f := &p.finding
+	c := Cause{ID: f.ID, Verdict: fault.verdict, Nodes: f.Nodes, Remedy: f.Remedy, root: p, symptoms: fault.symptoms}
+	if !p.shared {
+		c.Nodes, c.who = []string{f.Node}, f.Node
+		c.Part = p.part()
+	}
+	if p.culprit != nil {
+		s := in.suspectOf(p.culprit)
+		c.who, c.what, c.Remedy, c.Undecided = s.who+s.part, s.what, s.remedy, p.isUndecided()
+		return c
+	}
+	c.what = ": " + f.Subject + ": " + gotAndWant(*f)
+	if c.Undecided = in.hasSuspects(p); c.Undecided {
+		c.who, c.what = strings.Join(f.Nodes, " or "), c.what+"; the data does not show which, or whether it is the fabric"
+	}
+	if name := p.nameBesideSubject(); name != "" {
+		c.what = " " + name + c.what
+	}
+	if d := diagnosisOf(p, ds); d != nil {
+		c.what, c.Remedy = c.what+"; "+d.Cause, d.Do
+	}
+	for _, q := range fault.symptoms {
+		isSamePort := !q.shared && len(q.places) == 1 && (c.Part == "" || c.Part == q.part())
+		if isSamePort && p.limits(q) && q.culprit.CauseConfidence == reports.ConfidenceHigh { // its text has the slot and its effect
+			s := in.suspectOf(q.culprit)
+			c.what, c.Remedy = s.part+s.what, s.remedy
+			break
+		}
+	}
+	return c
+}
+
+// part names the device of a problem of one node, or returns "".
+func (p *problem) part() string {
+	switch {
+	case len(p.places) == 2 && p.finding.ID == findingid.GPUPeerCopy:
+		return p.places[0].Name + " or " + p.places[1].Name
+	case len(p.places) > 1 && p.culprit != nil:
+		return ""
+	}
+	return cmp.Or(p.places[0].Name, p.places[0].PCI)
+}
+
+// nameBesideSubject returns the name of a problem's device if its subject has only an address or a rail.
+func (p *problem) nameBesideSubject() string {
+	if p.shared || p.part() == "" || p.finding.Device.Name != "" {
+		return ""
+	}
+	if d := p.places[0].Device; d.Name != "" && (d.Port > 0 || d.PCI != "") {
+		return d.String()
+	}
+	return ""
+}
+
+// maxSuspects is the most nodes that are named as the suspects of a test that they failed together.
+const maxSuspects = 8
+
+// hasSuspects reports whether a problem of several nodes is one of a few, which no test has told apart.
+func (in *Input) hasSuspects(p *problem) bool {
+	n := len(p.finding.Nodes)
+	isBlock := p.finding.ID == findingid.Limit && n >= 2 && n <= maxSuspects && (n == 2 || n < len(in.Nodes))
+	return isBlock || p.isUndecided()
+}
+
+// diagnosisOf returns the diagnosis that adds a cause to a test's finding, or nil.
+func diagnosisOf(p *problem, ds []Diagnosis) *Diagnosis {
+	for i := range ds {
+		d := &ds[i]
+		switch {
+		case p.shared, p.finding.ID == findingid.GPUPeerCopy: // the latter's only restates it
+		case d.Subject == p.finding.Subject && p.depth.isTest():
+			return d
+		case d.ID == nvlinkUnused && p.depth == wholeTest && p.places[0].Class == record.GPUs:
+			return d
+		}
+	}
+	return nil
+}
+
+// groupCauses replaces each group of causes with equal keys by what merge returns, in the place of its first member.
+// Causes without a key stay.
+func groupCauses[K comparable](causes []Cause, key func(*Cause) (K, bool), merge func([]Cause) []Cause) (out []Cause) {
+	groups := map[K][]Cause{}
+	for i := range causes {
+		if k, ok := key(&causes[i]); ok {
+			groups[k] = append(groups[k], causes[i])
+		}
+	}
+	for i := range causes {
+		k, ok := key(&causes[i])
+		switch {
+		case !ok:
+			out = append(out, causes[i])
+		case len(groups[k]) == 1:
+			out = append(out, groups[k]...)
+		case groups[k] != nil:
+			out = append(out, merge(groups[k])...)
+		}
+		if ok {
+			delete(groups, k)
+		}
+	}
+	return out
+}
+
+// mergeDevices merges one fault on many devices of a node. The ranges of its values cover all nodes that have it.
+func mergeDevices(causes []Cause) []Cause {
+	type key struct {
+		id, node string
+		verdict  reports.Verdict
+	}
+	keyOf := func(c *Cause) (key, bool) {
+		return key{c.ID, c.root.finding.Node, c.root.finding.Verdict}, !c.root.shared && c.root.culprit == nil
+	}
+	var roots []reports.Finding
+	for i := range causes {
+		if _, ok := keyOf(&causes[i]); ok {
+			roots = append(roots, causes[i].root.finding)
+		}
+	}
+	merged := map[key][]reports.Finding{}
+	for _, f := range findingmerge.Findings(roots) {
+		k := key{f.ID, f.Node, f.Verdict}
+		merged[k] = append(merged[k], f)
+	}
+	return groupCauses(causes, keyOf, func(alike []Cause) []Cause {
+		k, _ := keyOf(&alike[0])
+		if len(merged[k]) > 1 {
+			return alike
+		}
+		all, f := alike[0], merged[k][0]
+		all.root, all.symptoms = &problem{finding: f, depth: all.root.depth, places: []place{{}}}, nil
+		var parts []string
+		for _, c := range alike {
+			parts, all.symptoms = append(parts, c.Part), append(all.symptoms, c.symptoms...)
+		}
+		all.Part, all.what = listParts(parts), ": "+f.Subject+": "+gotAndWant(f)
+		return []Cause{all}
+	})
+}
+
+// listParts lists devices as in a host list, or returns "" if they have no names.
+func listParts(parts []string) string {
+	if slices.Contains(parts, "") {
+		return ""
+	}
+	return textfmt.Hostlist(parts)
+}
+
+// mergeNodes merges one fault of the same part on several of so many nodes.
+func mergeNodes(causes []Cause, nodes int) []Cause {
+	type key struct {
+		id, part, subject, remedy string
+		verdict                   reports.Verdict
+	}
+	keyOf := func(c *Cause) (key, bool) {
+		return key{c.ID, c.Part, c.root.finding.Subject, c.Remedy, c.Verdict}, !c.root.shared && c.root.culprit == nil
+	}
+	return groupCauses(causes, keyOf, func(alike []Cause) []Cause {
+		all := alike[0]
+		differ := slices.ContainsFunc(alike, func(c Cause) bool { return c.what != all.what })
+		if differ && len(alike) < min(minAlike, nodes) {
+			return alike
+		}
+		if differ {
+			all.what += " (on " + all.who + "; the others are in the report)"
+		}
+		all.Nodes, all.symptoms = nil, nil
+		for _, c := range alike {
+			all.Nodes, all.symptoms = append(all.Nodes, c.Nodes...), append(all.symptoms, c.symptoms...)
+		}
+		all.who = textfmt.Hostlist(all.Nodes)
+		return []Cause{all}
+	})
+}
+
+// describeSymptoms returns a text for each id among the symptoms.
+func describeSymptoms(symptoms []*problem) (out []string) {
+	var ids []string
+	byID := map[string][]*problem{}
+	for _, p := range symptoms {
+		ids, byID[p.finding.ID] = textfmt.AppendUnique(ids, p.finding.ID), append(byID[p.finding.ID], p)
+	}
+	for _, id := range ids {
+		first := byID[id][0]
+		text := first.subject() + ": " + first.finding.Got
+		if first.depth == countCheck { // its value lists the healthy devices too
+			text = first.subject() + " (" + id + ")"
+		}
+		if more := len(byID[id]) - 1; more > 0 {
+			text += fmt.Sprintf(", and %d more", more)
+		}
+		out = append(out, oneLine(text))
+	}
+	return out
+}
+
+// subject returns the subject of a problem, without its node.
+func (p *problem) subject() string {
+	c := p.culprit
+	if c == nil || c.Kind != pairs.Port || len(c.Rails) != 1 {
+		return p.finding.Subject
+	}
+	return strings.TrimSuffix(string(c.Kind)+" of "+railName(c.Rails[0])+", "+c.Side, ", ")
+}
+
+func railName(rail int) string { return fmt.Sprint("rail ", rail) }
+
+// brief names a cause in a few words.
+func (c *Cause) brief() string {
+	switch {
+	case c.root.culprit != nil:
+		return c.who
+	case c.Part != "":
+		return c.who + " " + c.Part
+	}
+	return strings.TrimPrefix(c.who+": "+c.root.finding.Subject, ": ")
+}
+
+// headline names a cause of one node for the table of nodes: its part and the check, or else its finding.
+func (c *Cause) headline() string {
+	f := &c.root.finding
+	switch {
+	case c.Part != "":
+		return c.Part + ": " + c.ID
+	case f.WholeNode:
+		return f.Got
+	}
+	return f.Subject + ": " + f.Got
+}
+
+// writeCauses writes each cause with its symptoms and its remedy.
+func writeCauses(b *bytes.Buffer, look reports.Terminal, causes []Cause) {
+	const indent = "         "
+	for i := range causes {
+		c := &causes[i]
+		text := c.Text
+		if cu := c.root.culprit; cu != nil && cu.Kind != pairs.All {
+			text += "; expected " + oneLine(c.root.finding.Want)
+		}
+		look.Wrap(b, look.Verdict(c.Verdict, fmt.Sprintf("%-8s", c.Verdict))+" ", indent, text)
+		if len(c.Symptoms) > 0 {
+			look.Wrap(b, indent, indent, "symptoms: "+strings.Join(c.Symptoms, "; "))
+		}
+		if c.Remedy != "" {
+			look.Wrap(b, indent, indent, "fix: "+oneLine(c.Remedy))
+		}
+	}
+}
