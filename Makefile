@@ -168,7 +168,7 @@ test-selftest: ## busbw selftest on every platform, and with a failure, a hang a
 # make test-nodes does this for HGX H100 only.
 .PHONY: test-platforms
 test-platforms: ## two modelled nodes of each NVIDIA platform against the built-in limits (root)
-	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 20m -run 'TestShippedLimits|TestRateFaults' -all-platforms
+	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 20m -run 'TestShippedLimits|TestRateFaults|TestThreeFaults' -all-platforms
 
 # The real program on fake HGX H100 nodes with a modelled clock, as root: the table in docs/performance.md. BENCH=/2x8 selects rows.
 .PHONY: bench-gpu

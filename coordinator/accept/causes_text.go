@@ -109,7 +109,7 @@ func (p *problem) part() string {
 
 // nameBesideSubject returns the name of a problem's device if its subject has only an address or a rail.
 func (p *problem) nameBesideSubject() string {
-	if p.shared || p.part() == "" || p.finding.Device.Name != "" {
+	if isNamed := p.finding.Device.Name != "" && p.finding.ID != findingid.Pairs; p.shared || p.part() == "" || isNamed {
 		return ""
 	}
 	if d := p.places[0].Device; d.Name != "" && (d.Port > 0 || d.PCI != "") {

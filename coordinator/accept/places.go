@@ -139,7 +139,7 @@ func (in *Input) locate(p *problem, id findingid.Entry) {
 	own := in.placeOf(f.Node, device, s.class, s.area)
 	p.depth = s.depth
 	switch {
-	case f.ID == findingid.Limit && own.isSingle():
+	case s.depth == wholeTest && own.isSingle():
 		p.depth = partnerTest
 	case f.ID == findingid.Limit && own.Class == record.GPUs:
 		own.area = linkArea | chipArea

@@ -25,6 +25,8 @@ type PairTester struct {
 	inGPU       bool                // streams use GPU memory
 	noGPUDirect map[pairPort]string // why a port's pairs fail in GPU memory
 	ends        streamEnds
+	ranks       int           // that all nodes have; see local
+	slowest     float64       // seconds of the slowest pair that addPair has added to its result
 	overlap     time.Duration // the least time for a collective of several pairs
 }
 

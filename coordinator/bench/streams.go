@@ -27,7 +27,12 @@ type streamEnds struct {
 }
 
 // local returns the local rank that uses a rail.
-func (t *PairTester) local(rail int) int { return rail % t.bench.commonRanks() }
+func (t *PairTester) local(rail int) int {
+	if t.ranks == 0 {
+		t.ranks = t.bench.commonRanks()
+	}
+	return rail % t.ranks
+}
 
 // measureStreams runs a pair case as ib_write_bw or ib_write_lat would. Pairs that cannot use GPU memory get a record
 // of their own, which is the last.
@@ -235,8 +240,8 @@ func (t *PairTester) addPair(res *reports.Result, p reports.Pair, client int, ou
 	if !(out.Median > 0) || len(out.Seconds) == 0 {
 		return fmt.Errorf("%s returned no timing for a pair test", launch.NodeName(t.bench.Nodes, client))
 	}
-	if len(res.Pairs) == 0 || out.Median > slices.Max(res.RankP50) {
-		res.Seconds, res.Warmup = out.Seconds, out.Warmup
+	if len(res.Pairs) == 0 || out.Median > t.slowest {
+		res.Seconds, res.Warmup, t.slowest = out.Seconds, out.Warmup, out.Median
 	}
 	res.Pairs = append(res.Pairs, p)
 	res.RankP50 = append(res.RankP50, out.Median, out.Median)

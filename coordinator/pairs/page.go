@@ -1,6 +1,7 @@
 package pairs
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -70,6 +71,9 @@ func (c *Culprit) clause(t *Table) string {
 		return c.fullSubject() + " is slow"
 	}
 	name := t.portName(c)
+	if c.Down != "" {
+		return name + " is not active"
+	}
 	switch c.Side {
 	case Sending:
 		return name + " sends slowly"
@@ -83,10 +87,10 @@ func (c *Culprit) clause(t *Table) string {
 
 // portName returns the node of c with its slow port, by device name if that is known and else by rail.
 func (t *Table) portName(c *Culprit) string {
-	node, perNode := slices.Index(t.Nodes, c.Nodes[0]), len(t.ports)/len(t.Nodes)
-	if len(c.Rails) == 1 && c.Rails[0] < perNode {
-		device, _, _ := strings.Cut(t.ports[node*perNode+c.Rails[0]], " ") // "mlx5_0:1 GID 3: …"
-		return c.Nodes[0] + " " + device
+	if len(c.Rails) == 1 {
+		if device := cmp.Or(c.Down, t.railPort(slices.Index(t.Nodes, c.Nodes[0]), c.Rails[0])); device != "" {
+			return c.Nodes[0] + " " + device
+		}
 	}
 	bare := *c
 	bare.Side = ""

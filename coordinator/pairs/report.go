@@ -1,12 +1,14 @@
 package pairs
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -52,6 +54,7 @@ type Culprit struct {
 	Steady          bool            `json:"steady,omitempty"`      // it has the same bandwidth with every partner
 	Latency         Latency         `json:"latency,omitempty"`     // of small messages
 
+	port       string   // of the one rail of a NIC or cable: "mlx5_2:1"; "" if unknown
 	undirected bool     // see Table.Undirected
 	leaves     []string // of an uplink: those that Leaf names
 }
@@ -184,7 +187,7 @@ func (r *Report) Findings() (out []reports.Finding) {
 		f := reports.Finding{ID: findingid.Pairs, Verdict: c.Verdict, Subject: c.fullSubject(), Got: c.got(),
 			Want: c.want(), Remedy: c.Remedy()}
 		if len(c.Nodes) == 1 {
-			f.Node = c.Nodes[0]
+			f.Node, f.Device = c.Nodes[0], record.PortDevice(cmp.Or(c.Down, c.port))
 			f.WholeNode = c.Kind == Node && !c.GPUs && len(c.Rails) == 0 && c.Side == ""
 		}
 		if c.Members != "" {

@@ -2,6 +2,7 @@ package pairs
 
 import (
 	"slices"
+	"strings"
 
 	"busbw/reports"
 	"busbw/reports/record"
@@ -49,4 +50,23 @@ func (t *Table) flagSubstitutes(r *Report) {
 		}
 	}
 	r.doubtNodes(alone, "a rail of %s was not measured, because the ports of its partners are down")
+}
+
+// namePorts gives the culprits that are one port the name of that port.
+func (t *Table) namePorts(r *Report) {
+	for i := range r.Culprits {
+		if c := &r.Culprits[i]; c.Kind == Port && len(c.Nodes) == 1 && len(c.Rails) == 1 {
+			c.port = t.railPort(slices.Index(t.Nodes, c.Nodes[0]), c.Rails[0])
+		}
+	}
+}
+
+// railPort returns the port of a node's rail ("mlx5_0:1"), or "" if it is unknown.
+func (t *Table) railPort(node, rail int) string {
+	perNode := len(t.ports) / len(t.Nodes)
+	if node < 0 || rail >= perNode {
+		return ""
+	}
+	name, _, _ := strings.Cut(t.ports[node*perNode+rail], " ") // see record.Verbs
+	return name
 }

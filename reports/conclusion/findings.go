@@ -25,7 +25,11 @@ func GroupFindings(fs []record.Finding) (out []FindingGroup) {
 		id, subject, got, want string
 		verdict                record.Verdict
 	}
-	at := map[key]int{}
+	type member struct {
+		group int
+		node  string
+	}
+	at, listed := map[key]int{}, map[member]bool{}
 	for i := range fs {
 		f := &fs[i]
 		k := key{f.ID, f.Subject, f.Got, f.Want, f.Verdict}
@@ -35,7 +39,8 @@ func GroupFindings(fs []record.Finding) (out []FindingGroup) {
 			at[k] = n
 			out = append(out, FindingGroup{Finding: f})
 		}
-		if f.Node != "" && !slices.Contains(out[n].Nodes, f.Node) {
+		if m := (member{n, f.Node}); f.Node != "" && !listed[m] {
+			listed[m] = true
 			out[n].Nodes = append(out[n].Nodes, f.Node)
 		}
 	}

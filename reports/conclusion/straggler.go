@@ -116,9 +116,11 @@ func (s *groupRatios) add(r *record.Result) {
 	if s.ratios == nil {
 		s.ratios = make([][]float64, r.Groups)
 	}
-	for g := range r.Groups {
-		if other := peerTime(r, g); other > 0 {
-			s.ratios[g] = append(s.ratios[g], groupTime(r, g)/other)
+	times := groupTimes(r)
+	sorted := slices.Sorted(slices.Values(times))
+	for g, own := range times {
+		if other := medianWithout(sorted, own); other > 0 {
+			s.ratios[g] = append(s.ratios[g], own/other)
 		}
 	}
 	s.results = append(s.results, r)
@@ -145,13 +147,31 @@ func groupTime(r *record.Result, g int) float64 {
 	return stats.Median(r.RankP50[g*r.Ranks : (g+1)*r.Ranks])
 }
 
+func groupTimes(r *record.Result) []float64 {
+	times := make([]float64, r.Groups)
+	for g := range times {
+		times[g] = groupTime(r, g)
+	}
+	return times
+}
+
+// medianWithout returns the median of sorted values without one of them, or 0 if there is no other.
+func medianWithout(sorted []float64, left float64) float64 {
+	gap, _ := slices.BinarySearch(sorted, left)
+	at := func(i int) float64 {
+		if i >= gap {
+			i++
+		}
+		return sorted[i]
+	}
+	n := len(sorted) - 1
+	if n == 0 {
+		return 0
+	}
+	return (at((n-1)/2) + at(n/2)) / 2
+}
+
 // peerTime returns the median time of the groups other than g.
 func peerTime(r *record.Result, g int) float64 {
-	var times []float64
-	for i := range r.Groups {
-		if i != g {
-			times = append(times, groupTime(r, i))
-		}
-	}
-	return stats.Median(times)
+	return medianWithout(slices.Sorted(slices.Values(groupTimes(r))), groupTime(r, g))
 }

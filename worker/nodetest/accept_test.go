@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/coordinator/accept"
 	"busbw/reports"
 	"busbw/reports/findingid"
 )
@@ -39,20 +40,23 @@ func writeProfile(t *testing.T, dir, profile, limits string) {
 type acceptance struct {
 	code     int
 	findings []reports.Finding // of the nodes and of the set
-	output   string
+	causes   []accept.Cause
+	screen   string // standard output
+	output   string // and standard error
 }
 
 // runAccept runs busbw accept in dir, and has it write its reports to dir/out.
 func runAccept(t *testing.T, dir string, flags []string) acceptance {
 	t.Helper()
-	code, said, errs := outside(t, dir, append([]string{"accept", "--out", "out"}, flags...)...)
+	code, said, errs := outsideWith(t, dir, []string{"COLUMNS=120"}, append([]string{"accept", "--out", "out"}, flags...)...)
 	b, err := os.ReadFile(filepath.Join(dir, "out/report.json"))
 	if err != nil {
 		t.Fatalf("exit %d, %v\n%s%s", code, err, said, errs)
 	}
 	var r struct {
-		Nodes []struct{ Findings []reports.Finding }
-		Set   []reports.Finding
+		Nodes  []struct{ Findings []reports.Finding }
+		Set    []reports.Finding
+		Causes []accept.Cause
 	}
 	if err := json.Unmarshal(b, &r); err != nil {
 		t.Fatal(err)
@@ -61,7 +65,7 @@ func runAccept(t *testing.T, dir string, flags []string) acceptance {
 	for _, n := range r.Nodes {
 		found = append(found, n.Findings...)
 	}
-	return acceptance{code, append(found, r.Set...), said + errs}
+	return acceptance{code, append(found, r.Set...), r.Causes, said, said + errs}
 }
 
 // testLimits are limits that the fakes reach on two cores.

@@ -5,9 +5,11 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"busbw/reports"
 	"busbw/reports/goldentest"
 )
 
@@ -53,7 +55,7 @@ func faults() []fault {
 		{on: "hgx-h100", name: "fabric completed with an error on one GPU", plant: nvmlSettings("5.fabric_status=999"), check: "gpu-fabric", part: `GPU 5\b`, remedy: "fabric manager"},
 		{on: "hgx-h100", name: "fabric manager not started", plant: nvmlSettings("fabric=1"), check: "gpu-fabric", part: `^GPU [0-7]$`, times: 8, remedy: "start the fabric manager"},
 		{on: "hgx-h100", name: "a port at half rate", plant: port("mlx5_1", "rate", "200 Gb/sec (2X NDR)"), check: "rdma-port-rate", part: `mlx5_1\b`, remedy: "cable"},
-		{on: "hgx-h100", name: "a port down", plant: func(m *Machine) { port("mlx5_2", "state", "1: DOWN")(m); port("mlx5_2", "phys_state", "2: Polling")(m) },
+		{on: "hgx-h100", name: "a port down", plant: func(m *Machine) { takePortDown(m, "mlx5_2") },
 			check: "rdma-port-state", part: `mlx5_2\b`, remedy: "cable"},
 		{on: "hgx-h100", name: "a port in INIT", plant: func(m *Machine) {
 			port("mlx5_3", "state", "2: INIT")(m)
@@ -171,24 +173,27 @@ const hostNamePattern = `hgx-h100-01|host name`
 // The table of faults is in manual and starts with tableHeader.
 const (
 	manual      = "../../docs/fault-detection.md"
-	tableHeader = "| platform | planted fault | finding | detected | false positives |\n|---|---|---|---|---|\n"
+	tableHeader = "| platform | planted fault | finding | detected | false positives | the only cause in `accept` |\n|---|---|---|---|---|---|\n"
 )
 
 // checkFaultTable compares the results with the table in the manual. With -update, it rewrites the table.
 func checkFaultTable(t *testing.T, rows []faultResult) {
 	var b strings.Builder
 	b.WriteString(tableHeader)
-	named, falsely := 0, 0
-	for _, r := range rows {
-		yes := "no"
-		if r.detected {
-			yes = "yes"
-			named++
+	named, falsely, concluded := 0, 0, 0
+	count := func(n *int, yes bool) string {
+		if !yes {
+			return "no"
 		}
-		falsely += r.falsePositives
-		fmt.Fprintf(&b, "| %s | %s | `%s` | %s | %d |\n", r.platform, r.fault, r.by, yes, r.falsePositives)
+		*n++
+		return "yes"
 	}
-	fmt.Fprintf(&b, "| **all** | **%d faults** | | **%d** | **%d** |\n", len(rows), named, falsely)
+	for _, r := range rows {
+		falsely += r.falsePositives
+		fmt.Fprintf(&b, "| %s | %s | `%s` | %s | %d | %s |\n", r.platform, r.fault, r.by,
+			count(&named, r.detected), r.falsePositives, count(&concluded, r.onlyCause))
+	}
+	fmt.Fprintf(&b, "| **all** | **%d faults** | | **%d** | **%d** | **%d** |\n", len(rows), named, falsely, concluded)
 	text, err := os.ReadFile(manual)
 	if err != nil {
 		t.Fatal(err)
@@ -217,37 +222,50 @@ type faultResult struct {
 	by              string // id of the finding
 	detected        bool
 	falsePositives  int
+	onlyCause       bool // in the conclusion of an acceptance
 }
 
-// Each fault is reported with its part and remedy, and nothing else is flagged.
+// Each fault is reported with its part and remedy, and nothing else is flagged. An acceptance concludes the same.
 func TestFaults(t *testing.T) {
 	rows := make([]faultResult, len(faults()))
+	healthy := &healthyTopologies{byPlatform: map[string]reports.Topology{}}
 	t.Run("each", func(t *testing.T) {
 		for i, f := range faults() {
 			rows[i] = faultResult{platform: f.on, fault: f.name, by: f.check}
 			t.Run(f.on+"/"+f.name, func(t *testing.T) {
 				t.Parallel()
-				rows[i].detected, rows[i].falsePositives = f.plantAndCheck(t)
+				found, own := f.plantAndCheck(t)
+				rows[i].detected, rows[i].falsePositives = f.judgeChecks(t, found)
+				rows[i].onlyCause = f.isOnlyCause(t, simulateAcceptance(t, platform(f.on), found, own, healthy.of(t, f.on)))
 			})
 		}
 	})
 	checkFaultTable(t, rows)
 }
 
-func (f fault) plantAndCheck(t *testing.T) (named bool, falsely int) {
-	m := New(platform(f.on), 1)
-	var out string
+// plantAndCheck returns the warnings and failures of busbw check, and the topology of the faulty machine.
+func (f fault) plantAndCheck(t *testing.T) ([]reports.Finding, reports.Topology) {
+	number := 1
 	if f.cluster {
-		m = New(platform(f.on), 3)
-		f.plant(m)
-		join := start(t, New(platform(f.on), 1), New(platform(f.on), 2), m)
-		_, out, _ = outside(t, t.TempDir(), append([]string{"check", "--format", "json", "--watch", "100ms", "--nodes", "3"}, join...)...)
-	} else {
-		f.plant(m)
-		_, out, _ = run(t, m, "check", "--format", "json", "--watch", "100ms")
+		number = 3
 	}
+	m := New(platform(f.on), number)
+	f.plant(m)
+	dir := install(t, m)
+	own := topologyOf(t, dir, m)
+	args := []string{"check", "--format", "json", "--watch", "100ms"}
+	if !f.cluster {
+		_, out, _ := runIn(t, dir, m, args...)
+		return problems(t, out), own
+	}
+	join := start(t, New(platform(f.on), 1), New(platform(f.on), 2), m)
+	_, out, _ := outside(t, t.TempDir(), slices.Concat(args, []string{"--nodes", "3"}, join)...)
+	return problems(t, out), own
+}
+
+func (f fault) judgeChecks(t *testing.T, found []reports.Finding) (named bool, falsely int) {
 	part, times := regexp.MustCompile(f.part), 0
-	for _, x := range problems(t, out) {
+	for _, x := range found {
 		who := x.Subject
 		if f.cluster {
 			who = x.Node + " " + who

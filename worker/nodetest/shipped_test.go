@@ -92,15 +92,18 @@ func TestRateFaults(t *testing.T) {
 		plant func(*Machine)
 		part  string   // regular expression for what may be flagged
 		ids   []string // of the findings that must name it
+		cause string   // the part that the conclusion names
 	}{
-		{"a port 10 % slow", func(m *Machine) { m.scale(partPort, 5, 0.9) }, `mlx5_5\b|rail 5\b`, []string{findingid.NICLoopback, findingid.Pairs}},
+		{"a port 10 % slow", func(m *Machine) { m.scale(partPort, 5, 0.9) }, `mlx5_5\b|rail 5\b`, []string{findingid.NICLoopback, findingid.Pairs}, "mlx5_5"},
 		{"a NIC at x8", func(m *Machine) {
 			m.Put(m.NICSlot("mlx5_4")+"/current_link_width", "8")
 			m.scale(partNIC, 4, 0.5)
-		}, `mlx5_4\b|rail 4\b|9c:00.0`, []string{findingid.PCIeLink, findingid.NICLoopback, findingid.Pairs}},
+		}, `mlx5_4\b|rail 4\b|9c:00.0`, []string{findingid.PCIeLink, findingid.NICLoopback, findingid.Pairs}, "mlx5_4"},
 		{"GPUDirect falls back to the host", func(m *Machine) { m.SetGPUDirect(NoGPUDirect) },
-			`GPUDirect|GPU memory`, []string{findingid.GPUDirect}},
-		{"NVLink of a GPU at half rate", func(m *Machine) { m.scale(partNVLink, 3, 0.5) }, `GPU 3\b`, []string{findingid.GPUPeerCopy}},
+			`GPUDirect|GPU memory`, []string{findingid.GPUDirect}, ""},
+		{"NVLink of a GPU at half rate", func(m *Machine) { m.scale(partNVLink, 3, 0.5) }, `GPU 3\b`, []string{findingid.GPUPeerCopy}, "GPU 3"},
+		{"a port down", func(m *Machine) { takePortDown(m, "mlx5_2") },
+			`mlx5_2\b`, []string{findingid.RDMAPortState, findingid.Pairs}, "mlx5_2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			healthy, faulty := New(platform("hgx-h100"), 1), New(platform("hgx-h100"), 2)
@@ -109,6 +112,9 @@ func TestRateFaults(t *testing.T) {
 			if a.code != 3 {
 				t.Errorf("exit %d", a.code)
 			}
+			if got := a.failedParts(); !slices.Equal(got, []string{faulty.Host + " " + c.cause}) {
+				t.Errorf("the causes are %q, expected %q", got, c.cause)
+			}
 			part := regexp.MustCompile(c.part)
 			var ids []string
 			for _, f := range a.findings {
@@ -116,6 +122,8 @@ func TestRateFaults(t *testing.T) {
 				named := f.Verdict != reports.Pass && f.Node == faulty.Host && part.MatchString(f.Subject+": "+f.Got)
 				if named {
 					ids = append(ids, f.ID)
+				} else if f.ID == findingid.NodesEqual && f.Node == "" { // two nodes have no majority
+					continue
 				} else if f.Verdict == reports.Warn || f.Verdict == reports.Fail {
 					t.Errorf("not the planted fault: %+v", f)
 				}

@@ -393,8 +393,11 @@ func (s *session) collectiveTime(group []int) float64 {
 		return s.ringTime(group)
 	}
 	rate := LineRate
+	usesPorts := s.portOf(group[0]).Node != s.portOf(group[len(group)-1]).Node
 	for _, rank := range group {
-		rate = min(rate, s.cluster.portRate(s.portOf(rank)))
+		if usesPorts {
+			rate = min(rate, s.cluster.portRate(s.portOf(rank)))
+		}
 	}
 	return (4e-6 + 2*s.bytes()/rate/1e9) * noise(group, 0.004)
 }
