@@ -149,19 +149,25 @@ func (r *Report) openDiagnoses() []Diagnosis {
 	return slices.DeleteFunc(slices.Clone(r.otherDiagnoses), func(d Diagnosis) bool { return failed[d.Node] || d.ID == slowDevice })
 }
 
-// writeStages writes one line for the stages that are done, and one for each of the others.
+// writeStages writes the stages that are done side by side, and a line for each of the others.
 func writeStages(b *bytes.Buffer, look reports.Terminal, stages []Stage) {
 	if !bytes.HasSuffix(b.Bytes(), []byte("\n\n")) {
 		b.WriteByte('\n')
 	}
-	var done []string
+	line := ""
 	for _, s := range stages {
-		if s.Ran {
-			done = append(done, s.Name)
+		if !s.Ran {
+			continue
 		}
+		item := s.Name + ": " + s.state()
+		if line != "" && len(line)+len("; ")+len(item) > look.Width {
+			b.WriteString(line + "\n")
+			line = ""
+		}
+		line = strings.TrimPrefix(line+"; "+item, "; ")
 	}
-	if len(done) > 0 {
-		look.Wrap(b, "", "  ", strings.Join(done, ", ")+": done")
+	if line != "" {
+		b.WriteString(line + "\n")
 	}
 	for _, s := range mergeStages(stages) {
 		text := s.state()

@@ -265,7 +265,7 @@ func TestPairsWithADeadPort(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			end := accept.AttachmentsOfResults(got.Results).Said
+			end := accept.ConcludePairs(accept.Input{Nodes: got.Table.Nodes, Table: got.Table, Pairs: got.Report, Results: got.Results})
 			if want := "gpu001 mlx5_2:1 is not active, so rail 2 was not measured"; end.Verdict != reports.Fail || end.Behind != want {
 				t.Errorf("%+v", end)
 			}
