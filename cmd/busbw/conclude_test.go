@@ -145,9 +145,8 @@ func simulated(t *testing.T, cmd *cobra.Command, flags string, events []simclust
 	synctest.Test(t, func(t *testing.T) {
 		sim, ctx, stop := simcluster.History{Nodes: 5, Ranks: 1, Events: events}.Start(t.Context(), "")
 		defer stop()
-		do(ctx, measure.Setup{Errs: io.Discard, Source: "busbw test", Gather: func(context.Context) (measure.Cluster, []cluster.Member, error) {
-			return sim, sim.Workers(), nil
-		}})
+		gather := func(context.Context) (measure.Cluster, []cluster.Member, error) { return sim, sim.Workers(), nil }
+		do(ctx, measure.Setup{Errs: io.Discard, Source: "busbw test", Gather: gather})
 	})
 }
 
@@ -161,7 +160,8 @@ func runWith(flags string, events []simcluster.Event) func(*testing.T, string) (
 		cmd := f.newCommand()
 		var got measure.Outcome
 		var end error
-		simulated(t, cmd, "--op all_reduce --algo ring --scope global -n 5 --output "+path+" "+flags, events, func(ctx context.Context, s measure.Setup) {
+		args := "--op all_reduce --algo ring --scope global -n 5 --output " + path + " " + flags
+		simulated(t, cmd, args, events, func(ctx context.Context, s measure.Setup) {
 			if err := f.resolve(cmd.Flags(), io.Discard); err != nil {
 				t.Fatal(err)
 			}
@@ -188,7 +188,8 @@ func pairsWith(events []simcluster.Event) func(*testing.T, string) ([]string, sh
 
 func watchWith(events []simcluster.Event) func(*testing.T, string) ([]string, showFunc) {
 	return func(t *testing.T, path string) ([]string, showFunc) {
-		f := watchFlags{WatchOptions: measure.WatchOptions{Bytes: 4 << 20, Share: 100, Every: 20 * time.Second, Length: time.Minute, History: path}}
+		var f watchFlags
+		f.WatchOptions = measure.WatchOptions{Bytes: 4 << 20, Share: 100, Every: 20 * time.Second, Length: time.Minute, History: path}
 		var show showFunc
 		simulated(t, &cobra.Command{}, "", events, func(ctx context.Context, s measure.Setup) {
 			log, end := measure.Watch(ctx, s, f.WatchOptions)
@@ -205,7 +206,8 @@ func sweepWith(events []simcluster.Event) func(*testing.T, string) ([]string, sh
 	return func(t *testing.T, path string) (_ []string, show showFunc) {
 		f := &sweepFlags{caseFlags: newCaseFlags()}
 		cmd := f.newCommand()
-		simulated(t, cmd, "--env NCCL_IB_SL=1 --sizes 1K -n 5 --aa 0 --launches 2 --output "+path, events, func(ctx context.Context, s measure.Setup) {
+		args := "--env NCCL_IB_SL=1 --sizes 1K -n 5 --aa 0 --launches 2 --output " + path
+		simulated(t, cmd, args, events, func(ctx context.Context, s measure.Setup) {
 			if err := f.plan(cmd.Flags()); err != nil {
 				t.Fatal(err)
 			}
@@ -271,9 +273,11 @@ func pairTable() string {
 func outcomes() []outcome {
 	const sizes, repeat = "-b 1M -e 32M -f 2", "--sizes 4M --repeat 40s"
 	const runAt = 16 * time.Second // after its first results
-	report := []string{"report %s"}
+	report, ofSweep := []string{"report %s"}, []string{"report %s", "results show %s"}
+	ofImport := []string{"report %s", "import %s"}
 	ofPairs, ofWatch := []string{"report %s", "pairs --from %s"}, []string{"report %s", "watch --from %s"}
-	const slowPort = "CA 'mlx5_0'\n\tCA type: MT4129\n\tPort 1:\n\t\tState: Active\n\t\tPhysical state: LinkUp\n\t\tRate: 100\n\t\tLink layer: InfiniBand"
+	const slowPort = "CA 'mlx5_0'\n\tCA type: MT4129\n\tPort 1:\n\t\tState: Active\n" +
+		"\t\tPhysical state: LinkUp\n\t\tRate: 100\n\t\tLink layer: InfiniBand"
 	return []outcome{
 		{"run", exitOK, exitOK, false, runWith(sizes+" --min 1", nil), report},
 		{"run misses --min", exitFound, exitFound, false, runWith(sizes+" --min 9999", nil), report},
@@ -289,13 +293,13 @@ func outcomes() []outcome {
 		{"pairs loses a worker", exitFound, exitFound, false, pairsWith(at(10*time.Second, simcluster.Death)), ofPairs},
 		{"pairs is interrupted", exitFail, exitFound, true, pairsWith(at(15*time.Second, simcluster.Interrupt)), ofPairs},
 		{"pairs finds a slow path", exitFound, 0, false, onText("pairs --min 45 --from INPUT", pairTable()), nil},
-		{"sweep", exitOK, exitOK, false, sweepWith(nil), []string{"report %s", "results show %s"}},
-		{"sweep loses a worker", exitFail, exitFound, true, sweepWith(at(12*time.Second, simcluster.Death)), []string{"report %s", "results show %s"}},
+		{"sweep", exitOK, exitOK, false, sweepWith(nil), ofSweep},
+		{"sweep loses a worker", exitFail, exitFound, true, sweepWith(at(12*time.Second, simcluster.Death)), ofSweep},
 		{"link", exitOK, exitOK, false, linkWith(1, nil), report},
 		{"link misses --min", exitFound, exitFound, false, linkWith(45, nil), report},
 		{"link loses a worker", exitFail, exitFound, true, linkWith(0, errors.New("node b is gone")), report},
 		{"import", exitOK, exitOK, false, onText("import -o OUTPUT INPUT", logPassed), report},
-		{"import of a failed log", exitFound, exitFound, false, onText("import -o OUTPUT INPUT", logHeader+logRow+logNVLS), []string{"report %s", "import %s"}},
+		{"import of a failed log", exitFound, exitFound, false, onText("import -o OUTPUT INPUT", logHeader+logRow+logNVLS), ofImport},
 		{"report of a failed log", exitFound, 0, false, onText("report INPUT", logHeader+logRow+logNVLS), nil},
 		{"check", exitFound, 0, false, onText("check --rate 400 --from INPUT", slowPort), nil},
 	}

@@ -268,7 +268,9 @@ func (l *Log) Gone(node string) bool {
 
 // Absences returns the nodes that no longer respond, in the order in which they left.
 func (l *Log) Absences() []Absence {
-	return slices.SortedFunc(maps.Values(l.gone), func(a, b Absence) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Node, b.Node)) })
+	return slices.SortedFunc(maps.Values(l.gone), func(a, b Absence) int {
+		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Node, b.Node))
+	})
 }
 
 // allGone reports whether several nodes took part, and none of them responds.

@@ -400,18 +400,23 @@ func (w *watcher) waitIdle(ctx context.Context, pause time.Duration, end <-chan 
 			return true, nil
 		case <-end:
 			return true, nil
-		case <-next:
-			return false, nil
+		case <-next: // the pause may be shorter than the ticker's
+			return false, w.probeWorkersIfDue(ctx)
 		case <-look.C:
-			all := time.Since(w.lastFullPing) > max(5*pollInterval, time.Duration(len(w.roster))*pingIntervalPerNode)
-			if all {
-				w.lastFullPing = time.Now()
-			}
-			if err := w.probeWorkers(ctx, all); err != nil {
+			if err := w.probeWorkersIfDue(ctx); err != nil {
 				return true, err
 			}
 		}
 	}
+}
+
+// probeWorkersIfDue is probeWorkers, of all workers if their last ping is long enough ago.
+func (w *watcher) probeWorkersIfDue(ctx context.Context) error {
+	all := time.Since(w.lastFullPing) > max(5*pollInterval, time.Duration(len(w.roster))*pingIntervalPerNode)
+	if all {
+		w.lastFullPing = time.Now()
+	}
+	return w.probeWorkers(ctx, all)
 }
 
 // probeWorkers pings the workers whose gossip state has just changed, or all workers if all is set.

@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -10,6 +11,9 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/store"
 )
 
 // A failure counts against the node that failed, not against others that its message names.
@@ -206,4 +210,46 @@ func TestWatchContinuesItsHistory(t *testing.T) {
 			t.Errorf("%v, want a refusal and an unchanged file", err)
 		}
 	})
+}
+
+func TestWatchWithoutPausesNoticesAnAbsence(t *testing.T) {
+	simulate(t, "within seconds", func(t *testing.T) {
+		sim, o := newIdleCluster(t), newWatchOptions(t)
+		o.Every, o.Length = time.Millisecond, time.Minute
+		sim.Nodes = 3
+		takeDown(sim, 2, 10*time.Second, time.Hour)
+		began := time.Now()
+		log, err := Watch(t.Context(), setupOn(sim, t.Output()), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if gone := log.Absences(); len(gone) != 1 || gone[0].Since.Sub(began) > 20*time.Second {
+			t.Errorf("gone: %+v", gone)
+		}
+	})
+}
+
+// Dropping the older half of a history forgets no node that is still gone, and keeps the file locked.
+func TestHalvedHistoryKeepsAbsences(t *testing.T) {
+	file, err := openHistory(filepath.Join(t.TempDir(), "h.jsonl.zst"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	records := []reports.Result{
+		record.NewIncident(record.NodesGone, time.Now(), "", "a", "b"), record.NewIncident(record.NodesBack, time.Now(), "", "b"),
+	}
+	for i := range 8 {
+		records = append(records, reports.Result{Op: "write_bw", Ranks: 2, Verb: reports.WatchVerb, Run: "r", Launch: i})
+	}
+	if err := file.write(records...); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := halveHistory(file.w); err != nil {
+		t.Fatal(err)
+	}
+	log := DriftLog(readResults(t, file.Path))
+	if _, err := openHistory(file.Path); log.Rounds() != 5 || !log.Gone("a") || log.Gone("b") || !errors.Is(err, store.ErrLocked) {
+		t.Errorf("%d rounds, gone: %+v; a second watch: %v", log.Rounds(), log.Absences(), err)
+	}
 }
