@@ -170,6 +170,16 @@ test-selftest: ## busbw selftest on every platform, and with a failure, a hang a
 test-platforms: ## two modelled nodes of each NVIDIA platform against the built-in limits (root)
 	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 20m -run 'TestShippedLimits|TestRateFaults|TestThreeFaults' -all-platforms
 
+.PHONY: test-defaults
+test-defaults: ## run and accept without tuning flags on two fake HGX H100 nodes (root)
+	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 60m -v -run TestDefaults -defaults
+
+# Each takes a few seconds.
+.PHONY: test-sequences
+SEQUENCES := 120
+test-sequences: ## more random sequences of cases on fake GPUs and NICs (root)
+	cd worker/runner && go test -count=1 -timeout 60m -run TestRandomSequences -sequences $(SEQUENCES)
+
 # The real program on fake HGX H100 nodes with a modelled clock, as root: the table in docs/performance.md. BENCH=/2x8 selects rows.
 .PHONY: bench-gpu
 bench-gpu: ## modelled bandwidth of the GPU data path (root)

@@ -166,7 +166,7 @@ func TestDevices(t *testing.T) {
 }
 
 func TestCopies(t *testing.T) {
-	if !onFake(t, "FAKECUDA_JITTER=200") {
+	if !onFake(t, "FAKECUDA_JITTER=200", gputest.Lenient) {
 		return
 	}
 	a, b := device(t, 0), device(t, 1)

@@ -94,6 +94,17 @@ func (q *RankContext) Recording() (collectives.Recording, error) {
 	return g, nil
 }
 
+// AbandonCapture ends a capture that the rank leads and that a failed run has left open. Until then, none of its
+// streams may be synchronized or destroyed.
+func (q *RankContext) AbandonCapture() {
+	if q.capture == nil || q.capture.lead != q {
+		return
+	}
+	if graph, err := q.Recording(); err == nil { // usually the streams have not joined
+		_ = graph.Close()
+	}
+}
+
 // Replay queues the graph on the lead's stream.
 func (g *Graph) Replay() error {
 	g.s.queued++

@@ -250,3 +250,15 @@ func TestQueuedRunsStayInOrder(t *testing.T) {
 		})
 	}
 }
+
+// A run can end while ranks record a graph.
+func TestCloseDuringCapture(t *testing.T) {
+	if !onFake(t) {
+		return
+	}
+	lead, err := device(t, 0).NewRankContext()
+	ok(t, err)
+	other, err := device(t, 1).NewRankContext()
+	ok(t, errors.Join(err, lead.Record(lead), other.Record(lead)))
+	ok(t, errors.Join(lead.Close(), other.Close()))
+}

@@ -191,7 +191,7 @@ func TestFillAndCheck(t *testing.T) {
 
 // A pass reads a peer's memory where that is allowed, and fails where it is not.
 func TestPassOverPeers(t *testing.T) {
-	if !onFake(t) {
+	if !onFake(t, gputest.Lenient) {
 		return
 	}
 	a, b := device(t, 0), device(t, 1)

@@ -240,6 +240,7 @@ func (q *RankContext) Check(b, period []byte, elem int) (wrong, first int64, err
 
 // Close frees all of the rank's resources.
 func (q *RankContext) Close() (err error) {
+	q.AbandonCapture()
 	if q.s != nil {
 		err = q.s.Sync()
 	}

@@ -122,6 +122,7 @@ func (*RankContext) Stamp(int) error                           { return errNone 
 func (*RankContext) Reached(int) (bool, error)                 { return false, errNone }
 func (*RankContext) Interval(int) (time.Duration, error)       { return 0, errNone }
 func (*RankContext) Record(collectives.Recorder) error         { return errNone }
+func (*RankContext) AbandonCapture()                           {}
 func (*RankContext) Kept() error                               { return errNone }
 func (*RankContext) Recording() (collectives.Recording, error) { return nil, errNone }
 func (*RankContext) AwaitStamp(int) error                      { return errNone }

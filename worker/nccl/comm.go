@@ -95,9 +95,23 @@ func NewID() (id ID, err error) {
 type Comm struct {
 	c       C.ncclComm_t
 	rank, n int
-	gone    atomic.Bool // closed or aborted: NCCL has freed c
-	mu      sync.Mutex  // keeps c from being freed while asyncError reads it
+	gone    atomic.Bool  // closed or aborted: NCCL has freed c
+	mu      sync.Mutex   // keeps c from being freed while asyncError reads it
+	calls   atomic.Int32 // between enter and leave
+	aborted sync.Once
 }
+
+// enter begins a call that uses c, unless that is gone. leave ends it.
+func (k *Comm) enter() bool {
+	k.calls.Add(1)
+	if k.gone.Load() {
+		k.leave()
+		return false
+	}
+	return true
+}
+
+func (k *Comm) leave() { k.calls.Add(-1) }
 
 // asyncError returns the communicator's asynchronous result, which may be NCCL_IN_PROGRESS.
 func (k *Comm) asyncError(what string) (e C.nccl_result, err error) {
@@ -198,20 +212,31 @@ func (k *Comm) Close() error {
 	return resultError("leave", C.nccl_destroy(k.c), nil)
 }
 
-// Abort destroys the communicator without waiting for other ranks, and unblocks calls on other threads. Later calls
-// do nothing.
-func (k *Comm) Abort() error {
-	if !k.markGone() {
-		return nil
-	}
-	return resultError("abort", C.nccl_abort(k.c), nil)
+// stuckAfter is how long Abort waits for a call on another thread. A worker kills its runner after 2 s.
+const stuckAfter = time.Second
+
+// Abort destroys the communicator without waiting for other ranks. No thread may be in a call meanwhile (NCCL user
+// guide, Fault Tolerance), so it waits for that to return, unless it is stuck: then only the abort ends it. Later
+// calls only wait for the first.
+func (k *Comm) Abort() (err error) {
+	k.aborted.Do(func() {
+		if !k.markGone() {
+			return
+		}
+		for end := time.Now().Add(stuckAfter); k.calls.Load() > 0 && time.Now().Before(end); {
+			time.Sleep(time.Millisecond)
+		}
+		err = resultError("abort", C.nccl_abort(k.c), nil)
+	})
+	return err
 }
 
 // Queue enqueues a collective on a CUstream. If NCCL must connect ranks first, Queue waits for that, or for ctx.
 func (k *Comm) Queue(ctx context.Context, c Call, stream unsafe.Pointer) error {
-	if k.gone.Load() {
+	if !k.enter() {
 		return ErrGone
 	}
+	defer k.leave()
 	in, out := unsafe.Pointer(unsafe.SliceData(c.In)), unsafe.Pointer(unsafe.SliceData(c.Out))
 	t, o := C.int(dtypes[c.Dtype].id), C.int(redops[c.Redop].id)
 	all, block := C.size_t(c.Count), c.Count/int64(k.n)
@@ -242,9 +267,10 @@ func (k *Comm) StartGroup(ctx context.Context, c Call) error {
 
 // EndGroup launches the group's collectives.
 func (k *Comm) EndGroup(ctx context.Context, c Call) error {
-	if k.gone.Load() {
+	if !k.enter() {
 		return ErrGone // the group refers to the freed communicator
 	}
+	defer k.leave()
 	return k.finishCall(ctx, c, C.nccl_group(1))
 }
 

@@ -287,7 +287,7 @@ func TestTwoRanksOnOneGPU(t *testing.T) {
 
 // A thread without a GPU's context cannot join.
 func TestNoContext(t *testing.T) {
-	if !onFake(t) {
+	if !onFake(t, gputest.Lenient) {
 		return
 	}
 	if _, err := gpu.Open(); err != nil {
@@ -359,6 +359,32 @@ func TestVersions(t *testing.T) {
 	for _, op := range []collectives.Op{collectives.AllGather, collectives.Broadcast, collectives.AllToAll} {
 		if err := Offers(22400, 80, 8, op, reduce.F8E5M2, reduce.Avg); err != nil {
 			t.Error(op, err)
+		}
+	}
+}
+
+// An abort does not free the communicator under a call that is about to return.
+func TestAbortBesideCalls(t *testing.T) {
+	if !onFake(t, "NCCL_COMM_BLOCKING=0") { // a call then takes the fake 2 ms
+		return
+	}
+	d, err := gpu.Open()
+	if _, open := Open(); err != nil || open != nil {
+		t.Fatal(err, open)
+	}
+	for range 5 {
+		id, err := NewID()
+		err = errors.Join(err, play(d, 1, id, 0, func(k *Comm, seat *gpu.RankContext) error {
+			m, err := seat.Alloc(1024)
+			c := Call{Op: collectives.SendRecv, Dtype: reduce.Float, Count: 128, In: m.Span(0, 512), Out: m.Span(512, 512)}
+			time.AfterFunc(10*time.Millisecond, func() { _ = k.Abort() })
+			for err == nil {
+				err = k.Queue(t.Context(), c, seat.Stream())
+			}
+			return err
+		}))
+		if !errors.Is(err, ErrGone) {
+			t.Fatal(err)
 		}
 	}
 }

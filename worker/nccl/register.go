@@ -26,9 +26,10 @@ func Free(p unsafe.Pointer) error { return resultError("free memory", C.nccl_fre
 // symmetric memory together, with the same size. It returns ErrUnregistered if NCCL silently skips the
 // registration.
 func (k *Comm) Register(ctx context.Context, p unsafe.Pointer, size int64, symmetric bool) (release func() error, err error) {
-	if k.gone.Load() {
+	if !k.enter() {
 		return nil, ErrGone
 	}
+	defer k.leave()
 	handle := (*unsafe.Pointer)(C.calloc(1, C.size_t(unsafe.Sizeof(p)))) // C memory, because NCCL may write it after the call returns
 	defer C.free(unsafe.Pointer(handle))
 	way := C.int(0)
@@ -50,9 +51,10 @@ func (k *Comm) Register(ctx context.Context, p unsafe.Pointer, size int64, symme
 	}
 	h := *handle
 	return func() error {
-		if k.gone.Load() {
+		if !k.enter() {
 			return nil // freed with the communicator
 		}
+		defer k.leave()
 		return k.check("release memory", C.nccl_deregister(k.c, h, way))
 	}, nil
 }

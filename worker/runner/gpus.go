@@ -158,6 +158,18 @@ func (k *rank) bindGPU(r *runner, onNCCL bool) error {
 	return nil
 }
 
+// settleGPUs ends the work that a failed run has left in the ranks' streams. It reads other ranks' memory, so
+// freeing any before would fault a GPU, and leave an Xid in the kernel log of a healthy node.
+func (r *runner) settleGPUs() {
+	ranks := slices.DeleteFunc(slices.Clone(r.ranks), func(k *rank) bool { return k.gpuCtx == nil })
+	for _, k := range ranks {
+		k.gpuCtx.AbandonCapture()
+	}
+	for _, k := range ranks {
+		_ = k.gpuCtx.Drain() // after an error the context runs nothing more
+	}
+}
+
 // maxCopyBytes limits the copy that measures GPU memory bandwidth. It is many times the size of a GPU's caches.
 const maxCopyBytes = 512 << 20
 

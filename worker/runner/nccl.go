@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"unsafe"
 
 	"busbw/collectives"
@@ -146,11 +147,13 @@ func (r *runner) endNCCL() {
 
 // abortNCCL aborts the communicators, so that ranks blocked in NCCL return. Any thread may call it.
 func (r *runner) abortNCCL() {
+	var all sync.WaitGroup // each may wait for its rank, and that for another
 	for _, k := range r.ranks {
 		if comm := k.comm.Load(); comm != nil {
-			_ = comm.Abort() // there is nobody left to report to
+			all.Go(func() { _ = comm.Abort() }) // there is nobody left to report to
 		}
 	}
+	all.Wait()
 }
 
 // ncclCall returns the group's collective on the given buffers.

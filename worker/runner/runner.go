@@ -210,14 +210,12 @@ func (r *runner) stop() {
 	r.stopGPUBurn()
 	r.endNCCL()
 	r.useAllPorts() // so that all are closed
+	r.settleGPUs()
 	for _, k := range r.ranks {
 		if k.link != nil {
 			k.link.Close()
 		}
-		if k.gpuLink != nil {
-			_ = k.gpuLink.Over(nil) // its kernels and registrations must end before the slots are freed
-		}
-		k.queues.close()
+		k.queues.close() // first, because requests that are not complete still read the buffers
 		if k.gpuLink != nil {
 			k.gpuLink.Close()
 		}

@@ -68,6 +68,7 @@ int fake_port(const char *root, const char *device, int num, struct port *p) {
   }
   a->active_mtu = mtu_code(mtu ? mtu : 4096);
   p->ece = strtoul(text(dir, "ece", s, sizeof s), 0, 0);
+  p->late = atoi(text(dir, "late", s, sizeof s));
   if (atoi(text(dir, "grh_required", s, sizeof s))) a->flags |= GRH_REQUIRED;
   return 0;
 }
@@ -84,7 +85,7 @@ struct rv_device **ibv_get_device_list(int *n) {
     snprintf(dir, sizeof dir, "/sys/class/infiniband_verbs/%s", e->d_name);
     snprintf(node, sizeof node, "/dev/infiniband/%s", e->d_name);
     if (e->d_name[0] == '.' || !*text(dir, "ibdev", s, sizeof s) || access(node, F_OK)) continue;
-    struct rv_device *x = l[have] = calloc(1, sizeof *x);
+    struct rv_device *x = l[have] = calloc(1, sizeof(struct device));
     snprintf(x->name, sizeof x->name, "%s", s);
     snprintf(x->dev_name, sizeof x->dev_name, "%.63s", e->d_name);
     snprintf(x->dev_path, sizeof x->dev_path, "%.255s", dir);
@@ -97,17 +98,26 @@ struct rv_device **ibv_get_device_list(int *n) {
   if (n) *n = have;
   return l;
 }
-void ibv_free_device_list(struct rv_device **l) { free(l); } // the devices are kept: contexts may refer to them
+// Only the devices that were opened outlive the list (ibv_get_device_list(3)).
+void ibv_free_device_list(struct rv_device **l) {
+  static struct rv_device freed;
+  if (*l == &freed) return rule_broken(__func__, "no such list");
+  for (struct device **d = (struct device **)l; *d; d++)
+    if (!(*d)->opened) **d = (struct device){.gone = 1};
+  *l = &freed;
+}
 
 struct rv_context *ibv_open_device(struct rv_device *d) {
+  EXISTS(device, d, NULL);
   char node[400];
   snprintf(node, sizeof node, "/dev/infiniband/%s", d->dev_name);
   if (access(node, R_OK | W_OK)) return 0;
   struct context *c = calloc(1, sizeof *c);
+  ((struct device *)d)->opened = 1;
   c->c.device = d, c->c.cmd_fd = -1, c->c.num_comp_vectors = 1;
   c->c.async_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
   pthread_mutex_init(&c->c.mutex, 0);
-  c->c.ops.poll_cq = fake_poll, c->c.ops.req_notify_cq = fake_notify, c->c.ops.post_send = fake_post_send, c->c.ops.post_recv = fake_post_recv;
+  c->c.ops.poll_cq = ibv_poll_cq, c->c.ops.req_notify_cq = ibv_req_notify_cq, c->c.ops.post_send = ibv_post_send, c->c.ops.post_recv = ibv_post_recv;
   struct port p;
   while (!fake_port("", d->name, c->ports + 1, &p)) {
     c->was = realloc(c->was, (c->ports + 1) * sizeof p);
@@ -115,40 +125,58 @@ struct rv_context *ibv_open_device(struct rv_device *d) {
   }
   return &c->c;
 }
-int ibv_close_device(struct rv_context *c) {
-  if (c->async_fd >= 0) close(c->async_fd);
-  free(((struct context *)c)->was);
-  free(c);
+
+static __thread int unacknowledged; // asynchronous events
+#define ALL_ACKNOWLEDGED RULE(!unacknowledged, -1, "an asynchronous event was not acknowledged") // ibv_get_async_event(3)
+
+int ibv_close_device(struct rv_context *x) {
+  struct context *c = (struct context *)x;
+  EXISTS(context, x, -1);
+  RULE(!c->children, -1, "the context still has resources"); // ibv_open_device(3)
+  ALL_ACKNOWLEDGED;
+  if (x->async_fd >= 0) close(x->async_fd);
+  free(c->was);
+  c->gone = 1;
   return 0;
 }
+// The exported function fills only the old struct (libibverbs/verbs.c, _compat_ibv_port_attr).
 int ibv_query_port(struct rv_context *c, uint8_t num, struct rv_port_attr *a) {
+  EXISTS(context, c, EINVAL);
   struct port p;
   int r = fake_port("", c->device->name, num, &p);
-  *a = p.attr;
+  memcpy(a, &p.attr, offsetof(struct rv_port_attr, port_cap_flags2));
   return r;
 }
 // The other attributes are those of a ConnectX-7.
 int ibv_query_device(struct rv_context *c, struct rv_device_attr *a) {
+  EXISTS(context, c, EINVAL);
   char s[64];
   *a = (struct rv_device_attr){.max_mr_size = ~0ull, .page_size_cap = ~0xfffull, .vendor_id = 0x15b3, .max_qp = 131072, .max_qp_wr = 32768, .max_sge = 30, .max_sge_rd = 30, .max_cq = 1 << 24, .max_cqe = 4194303, .max_mr = 1 << 24, .max_pd = 1 << 23, .max_qp_rd_atom = 16};
   snprintf(a->fw_ver, sizeof a->fw_ver, "%s", text(c->device->ibdev_path, "fw_ver", s, sizeof s));
   return 0;
 }
 struct rv_pd *ibv_alloc_pd(struct rv_context *c) {
-  struct rv_pd *p = calloc(1, sizeof *p);
-  p->context = c, p->handle = fake_id();
-  return p;
+  EXISTS(context, c, NULL);
+  struct pd *p = calloc(1, sizeof *p);
+  p->p = (struct rv_pd){c, fake_id()};
+  ((struct context *)c)->children++;
+  return &p->p;
 }
-int ibv_dealloc_pd(struct rv_pd *p) {
-  for (struct key *k = fake_keys ? fake_keys->row : 0; k && k < fake_keys->row + fake_keys->last; k++)
-    if (k->key && k->pd == p->handle) return EBUSY;
-  free(p);
+int ibv_dealloc_pd(struct rv_pd *x) {
+  struct pd *p = (struct pd *)x;
+  EXISTS(pd, x, EINVAL);
+  RULE(!p->children, EBUSY, "it still has regions or queue pairs"); // ibv_alloc_pd(3)
+  ((struct context *)x->context)->children--;
+  p->gone = 1;
   return 0;
 }
 
 // Events are derived from changes in the ports' files since the last call.
 int ibv_get_async_event(struct rv_context *x, struct rv_async_event *e) {
   struct context *c = (struct context *)x;
+  EXISTS(context, x, -1);
+  RULE(fcntl(x->async_fd, F_GETFL) & O_NONBLOCK, -1, "the call would block until there is an event"); // ibv_get_async_event(3)
+  ALL_ACKNOWLEDGED;
   for (int i = 0; i < c->ports; i++) {
     struct port now, *was = &c->was[i];
     int type = 0;
@@ -157,9 +185,11 @@ int ibv_get_async_event(struct rv_context *x, struct rv_async_event *e) {
     else if (now.attr.lid != was->attr.lid) type = 11, was->attr.lid = now.attr.lid;
     else if (memcmp(now.pkey, was->pkey, sizeof now.pkey)) type = 12, memcpy(was->pkey, now.pkey, sizeof now.pkey);
     else if (memcmp(now.gid, was->gid, sizeof now.gid)) type = 18, memcpy(was->gid, now.gid, sizeof now.gid);
-    if (type) return e->element.port_num = i + 1, e->event_type = type, 0;
+    if (type) return unacknowledged++, e->element.port_num = i + 1, e->event_type = type, 0;
   }
   errno = EAGAIN;
   return -1;
 }
-void ibv_ack_async_event(struct rv_async_event *e) { (void)e; }
+void ibv_ack_async_event(struct rv_async_event *e) {
+  if (!e || unacknowledged-- < 1) rule_broken(__func__, "there is no event to acknowledge");
+}

@@ -3,7 +3,8 @@
 // /sys/class/infiniband_verbs, /sys/class/infiniband and /dev/infiniband, so that a
 // mount namespace with files of its own is another machine. It is as strict as a real
 // device: a state transition that lacks an attribute, or a wrong GID index, key, range,
-// P_Key, MTU or PSN, is rejected or gets no response.
+// P_Key, MTU or PSN, is rejected or gets no response. What only a faulty program does
+// also fails the test (rules.h). Comments name rdma-core's manual pages and sources, or Linux's.
 //
 // Queue pairs, completion queues and the table of registered memory are files that
 // all ends map, in the directory "fabric" next to the library. Processes that share it are
@@ -14,6 +15,7 @@
 //   active_mtu    "4096", or what the interface allows on RoCE
 //   ece           "0x5": options of enhanced connection establishment that the device has
 //   grh_required  "1": addresses need a global route (IBV_QPF_GRH_REQUIRED)
+//   late          "1": a request is executed some time after it is posted, and queue pairs overtake each other
 //
 // With the timing model on the library path (model.h), only short messages are copied, and a
 // completion appears when the model has carried its message.
@@ -40,6 +42,7 @@ struct port {
   uint8_t type[GIDS];    // 2: RoCE v2
   uint16_t pkey[PKEYS];
   uint32_t ece;
+  int late;
 };
 int fake_fault(int from_gpu, int to_gpu, int remote, uint64_t *n); // the status of a planted fault, or OK
 int fake_read(const char *path, char *to, int n); // reads the first line; -1 if the file is missing
@@ -57,7 +60,14 @@ uint32_t fake_id(void); // unique within the fabric
 void fake_new(pthread_mutex_t *m);
 void fake_lock(pthread_mutex_t *m); // succeeds even if the holder has died
 
-// Registered memory of a process.
+// The objects of a process are never freed, so that a use after their end is seen.
+#define EXISTS(type, object, otherwise) RULE((object) && !((struct type *)(object))->gone, otherwise, "no such " #type)
+struct device { struct rv_device d; int gone, opened; };
+struct pd { struct rv_pd p; int gone; _Atomic int children; };
+struct channel { struct rv_comp_channel c; int gone; uint32_t id; };
+
+// Registered memory of a process. A region's two keys need not be equal (ibv_reg_mr(3)): they differ in this bit.
+enum { REMOTE_KEY = 0x40 };
 struct key { _Atomic uint32_t key, busy; uint32_t pd; int access; uint64_t addr, size, where; }; // where: its address in the process
 struct keys { uint32_t last; struct key row[KEYS]; };
 extern struct keys *fake_keys;
@@ -69,7 +79,7 @@ void fake_drop(struct key *k);
 // A completion queue.
 struct entry { struct rv_wc wc; uint64_t qp, upto; ticket ticket; }; // qp: the owner's object, 0 if withdrawn; upto: the sends that it completes
 struct ring { pthread_mutex_t lock; uint64_t self; uint32_t channel, size, head, tail; int armed, overran; struct entry e[]; };
-struct cq { struct rv_cq q; uint32_t id; size_t bytes; struct ring *ring; _Atomic int stuck; struct qp *first; }; // stuck: queue pairs with waiting sends
+struct cq { struct rv_cq q; int gone; uint32_t id, events; size_t bytes; struct ring *ring; _Atomic int stuck; struct qp *first; }; // stuck: queue pairs with waiting sends
 void fake_complete(struct ring *r, struct entry e);
 
 // The part of a queue pair that both ends of a connection can see.
@@ -90,6 +100,7 @@ extern uint64_t fake_pulse;
 struct send { struct rv_send_wr w; struct rv_sge s; uint8_t data[256]; uint64_t upto; struct send *next; };
 struct qp {
   struct rv_qp q;
+  int gone;
   struct wire *wire;
   size_t bytes;
   pthread_mutex_t lock;
@@ -98,6 +109,7 @@ struct qp {
   uint32_t ece;                  // options that were set
   int all;                       // all sends are signaled
   uint64_t posted, retired;      // sends
+  uint32_t receives;             // posted, and not yet polled
   struct send *wait, **tail;     // not yet accepted by the peer
   uint64_t since, looked;        // since when the peer is unresponsive; last check of the ports
   int cut;                       // a port on the path is down
@@ -106,17 +118,20 @@ struct qp {
   struct ring *peer_cq;
   size_t peer_cq_bytes;
   struct keys *peer_keys;
-  struct qp *next;               // of the send completion queue
+  struct qp *next;               // of the completion queue
+  struct qp *next_late;
   uint64_t carried; // ns: when the wire becomes idle
   ticket ticket;    // its last message in the timing model
 };
-int fake_post_send(struct rv_qp *, struct rv_send_wr *, struct rv_send_wr **);
-int fake_post_recv(struct rv_qp *, struct rv_recv_wr *, struct rv_recv_wr **);
-int fake_poll(struct rv_cq *, int, struct rv_wc *);
-int fake_notify(struct rv_cq *, int);
+// These four are reached through a context's ops.
+int ibv_post_send(struct rv_qp *, struct rv_send_wr *, struct rv_send_wr **);
+int ibv_post_recv(struct rv_qp *, struct rv_recv_wr *, struct rv_recv_wr **);
+int ibv_poll_cq(struct rv_cq *, int, struct rv_wc *);
+int ibv_req_notify_cq(struct rv_cq *, int);
 int fake_answer(struct qp *q, struct send *s); // executes a request; returns a status, NO_ANSWER or NOT_READY
+void fake_late(struct qp *q, int on);          // has the device's thread execute its requests, or no longer
 void fake_forget(struct qp *q);                // the peer
 void fake_fail(struct qp *q);                  // enters the error state and flushes waiting requests
 
-struct context { struct rv_context c; uint32_t seen; struct port *was; int ports; };
+struct context { struct rv_context c; int gone, ports; _Atomic int children; struct port *was; };
 #endif

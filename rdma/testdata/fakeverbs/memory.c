@@ -76,36 +76,50 @@ static struct rv_mr *add(const char *function, struct rv_pd *p, uint64_t addr, s
     static uint32_t turn;
     if (i == fake_keys->last) fake_keys->last++;
     k->pd = p->handle, k->access = access, k->addr = addr, k->size = n, k->where = where;
-    uint32_t key = i << 8 | (++turn & 0x7f) | 0x80;
+    uint32_t key = i << 8 | 0x80 | ++turn % REMOTE_KEY; // as on mlx5, keys return: the index is reused, and only the low byte varies
     r = malloc(sizeof *r);
-    *r = (struct region){{p->context, p, (void *)addr, n, i, key, key}, kind, kind == HOST && mark(where), where, regions};
+    *r = (struct region){{p->context, p, (void *)addr, n, i, key, key | REMOTE_KEY}, kind, kind == HOST && mark(where), where, regions};
     regions = r;
     if (kind == HOST) locked += n;
     atomic_store(&k->key, key);
   }
   pthread_mutex_unlock(&lock);
   if (!r) return errno = ENOMEM, NULL;
+  ((struct pd *)p)->children++;
   pin_for_gpu(function, addr, 1);
   return &r->m;
 }
 
+// The rules of ibv_reg_mr(3). The kernel checks the page offsets (uverbs_cmd.c, uverbs_std_types_mr.c).
+#define REGION_RULES(start)                                                                                                    \
+  EXISTS(pd, p, NULL);                                                                                                         \
+  RULE(n, (errno = EINVAL, NULL), "the length is 0");                                                                          \
+  RULE(!(access & RV_A_REMOTE_WRITE) || access & RV_A_LOCAL_WRITE, (errno = EINVAL, NULL), "remote writes need local writes"); \
+  RULE((start) % PAGE == iova % PAGE, (errno = EINVAL, NULL), "the memory and its iova have different page offsets")
+
 struct rv_mr *ibv_reg_mr_iova2(struct rv_pd *p, void *a, size_t n, uint64_t iova, unsigned access) {
+  REGION_RULES((uint64_t)a);
   void *(*peer_memory)(void *, uint64_t) = gpu_driver("fake_peer_memory");
   char byte, *where = peer_memory ? peer_memory(a, n) : a;
-  for (int i = 0; i < 3 && n; i++) { // the first, middle and last byte must be mapped
+  for (int i = 0; i < 3; i++) { // the first, middle and last byte must be mapped
     struct iovec to = {&byte, 1}, from = {where + (n - 1) / 2 * i, 1};
     if (process_vm_readv(getpid(), &to, 1, &from, 1, 0) != 1) return errno = EFAULT, NULL;
   }
-  if ((access & RV_A_REMOTE_WRITE) && !(access & RV_A_LOCAL_WRITE)) return errno = EINVAL, NULL;
   if ((access & RV_A_REMOTE_WRITE) && p->context->device->transport_type > 1) return errno = EOPNOTSUPP, NULL; // as EFA without RDMA write
   return add(__func__, p, iova, n, (uint64_t)where, access, where == a ? HOST : PEER_MEMORY);
 }
-struct rv_mr *ibv_reg_mr(struct rv_pd *p, void *a, size_t n, int access) { return ibv_reg_mr_iova2(p, a, n, (uint64_t)a, access); }
+struct rv_mr *ibv_reg_mr(struct rv_pd *p, void *a, size_t n, int access) {
+  RULE(!(access & RV_A_RELAXED), (errno = EINVAL, NULL), "optional access flags need ibv_reg_mr_iova2"); // verbs.h, __ibv_reg_mr
+  return ibv_reg_mr_iova2(p, a, n, (uint64_t)a, access);
+}
 
 // The fake GPU driver exports a mappable file whose position is the start of the range.
 struct rv_mr *ibv_reg_dmabuf_mr(struct rv_pd *p, uint64_t off, size_t n, uint64_t iova, int fd, int access) {
+  REGION_RULES(off);
+  struct stat file;
   off_t base = lseek(fd, 0, SEEK_CUR);
-  if (base < 0) return errno = EBADF, NULL;
+  if (base < 0 || fstat(fd, &file)) return errno = EBADF, NULL;
+  RULE(base + off + n <= (uint64_t)file.st_size, (errno = EINVAL, NULL), "the range exceeds the dma-buf"); // umem_dmabuf.c
   uint64_t from = base + off, in_page = from % PAGE;
   char *at = mmap(0, n + in_page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, from - in_page);
   if (at == MAP_FAILED) return errno = EINVAL, NULL;
@@ -129,6 +143,7 @@ int ibv_dereg_mr(struct rv_mr *m) {
   pthread_mutex_unlock(&lock);
   RULE(r, EINVAL, "no such region");
   if (r->kind == DMA_BUF) munmap(page_of(r->where), m->length + r->where % PAGE);
+  ((struct pd *)m->pd)->children--;
   pin_for_gpu(__func__, (uint64_t)m->addr, -1);
   free(r);
   return 0;

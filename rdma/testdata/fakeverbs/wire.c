@@ -1,5 +1,6 @@
 // Execution of work requests.
 #include "fake.h"
+#include <sched.h>
 #include <stdio.h>
 #include <sys/uio.h>
 
@@ -15,6 +16,8 @@ void fake_forget(struct qp *q) {
   if (q->peer_keys) fake_unmap(q->peer_keys, sizeof *q->peer_keys);
   q->peer = 0, q->peer_cq = 0, q->peer_keys = 0;
 }
+
+static int is_late(const struct qp *q) { return q->wire->port.late && !fake_model; }
 
 static int same(const union rv_gid *a, const union rv_gid *b) { return !memcmp(a, b, 16); }
 
@@ -105,6 +108,13 @@ static int refuse(struct qp *q, int status) {
   return status;
 }
 
+// The peer's key does not cover a request (ibv_reg_mr(3)). That is no fault if the peer has just closed the connection.
+static int no_access(const struct wire *peer, const char *function) {
+  if (__atomic_load_n(&peer->magic, __ATOMIC_ACQUIRE) != WIRE) return NO_ANSWER;
+  rule_broken(function, "the peer's memory is not registered for that access with that key");
+  return REMOTE_ACCESS;
+}
+
 enum { SHORT_MESSAGE = 4096 }; // bytes: barrier tokens and control messages fit
 
 int fake_answer(struct qp *q, struct send *s) {
@@ -115,7 +125,8 @@ int fake_answer(struct qp *q, struct send *s) {
   if (!find(q)) return NO_ANSWER;
   if ((fresh || !n) && !alive(q)) return NO_ANSWER;
   struct wire *p = q->peer;
-  if (n && !(w->send_flags & RV_F_INLINE) && !(mine = fake_hold(fake_keys, s->s.lkey, q->q.pd->handle, s->s.addr, n, op == RV_WR_READ ? RV_A_LOCAL_WRITE : 0, &from))) return LOCAL_PROTECTION;
+  if (n && !(w->send_flags & RV_F_INLINE) && !(mine = fake_hold(fake_keys, s->s.lkey, q->q.pd->handle, s->s.addr, n, op == RV_WR_READ ? RV_A_LOCAL_WRITE : 0, &from)))
+    return rule_broken("ibv_post_send", "the buffer is not registered with that key until the request is executed"), LOCAL_PROTECTION; // ibv_post_send(3)
   int status = OK;
   struct recv r = {0};
   if (takes) { // a receive posted by the peer
@@ -129,10 +140,10 @@ int fake_answer(struct qp *q, struct send *s) {
     if (n > r.len) {
       fake_complete(q->peer_cq, (struct entry){{.wr_id = r.id, .status = LENGTH_ERROR, .qp_num = p->qpn}, 0, 0, 0});
       status = REMOTE_INVALID;
-    } else if (!(its = fake_hold(q->peer_keys, r.key, p->pd, r.addr, n, RV_A_LOCAL_WRITE, &to))) status = REMOTE_ACCESS;
+    } else if (!(its = fake_hold(q->peer_keys, r.key, p->pd, r.addr, n, RV_A_LOCAL_WRITE, &to))) status = no_access(p, "ibv_post_recv");
   } else if (!status && n) {
     int need = op == RV_WR_READ ? RV_A_REMOTE_READ : RV_A_REMOTE_WRITE;
-    if (!(p->access & need) || !(its = fake_hold(q->peer_keys, w->wr.rdma.rkey, p->pd, w->wr.rdma.remote_addr, n, need, &to))) status = REMOTE_ACCESS;
+    if (!(p->access & need) || !(its = fake_hold(q->peer_keys, w->wr.rdma.rkey ^ REMOTE_KEY, p->pd, w->wr.rdma.remote_addr, n, need, &to))) status = no_access(p, "ibv_post_send");
   }
   if (!status && n) status = fake_fault(mine && from != s->s.addr, op != RV_WR_SEND && op != RV_WR_SEND_IMM && to != w->wr.rdma.remote_addr, p->pid != q->wire->pid, &n);
   if (!status && TIMED) {
@@ -142,6 +153,8 @@ int fake_answer(struct qp *q, struct send *s) {
   }
   if (!status && n && (!fake_model || n <= SHORT_MESSAGE)) {
     uint64_t began = now();
+    if (is_late(q) && op != RV_WR_READ && its->access & RV_A_RELAXED) // bytes arrive in any order (ibv_reg_mr(3))
+      copy(q, (char *)from + n - 1, to + n - 1, 1, 0), sched_yield();
     status = copy(q, (void *)from, to, n, op == RV_WR_READ);
     carry(q, began, n);
   }
@@ -199,15 +212,61 @@ static int settle(struct qp *q, struct send *s) {
   return status ? 2 : 1;
 }
 
-int fake_post_send(struct rv_qp *x, struct rv_send_wr *w, struct rv_send_wr **bad) {
+// Executes a queue pair's waiting sends, at most the given number.
+static void advance(struct qp *q, unsigned most) {
+  pthread_mutex_lock(&q->lock);
+  int how = 1;
+  for (struct send *s; most-- && how == 1 && (s = q->wait) && (how = settle(q, s)); free(s))
+    if (!(q->wait = s->next)) q->tail = &q->wait, ((struct cq *)q->q.send_cq)->stuck--;
+  if (how == 2) flush(q);
+  pthread_mutex_unlock(&q->lock);
+}
+
+// A buffer is the device's until its completion is polled (ibv_post_send(3)), and only one queue pair's requests are
+// in order. So a late port executes a few requests at each poll. Its thread does the rest, for programs that do not poll.
+static struct { pthread_mutex_t lock; struct qp *first; int running; } late = {.lock = PTHREAD_MUTEX_INITIALIZER};
+static void *late_device(void *none) {
+  for (;; usleep(2000)) {
+    pthread_mutex_lock(&late.lock);
+    for (struct qp *q = late.first; q; q = q->next_late) advance(q, ~0u);
+    pthread_mutex_unlock(&late.lock);
+  }
+  return none;
+}
+void fake_late(struct qp *q, int on) {
+  if (!is_late(q)) return;
+  pthread_t thread;
+  pthread_mutex_lock(&late.lock);
+  if (!late.running++ && pthread_create(&thread, 0, late_device, 0)) abort();
+  struct qp **link = &late.first;
+  while (*link && *link != q) link = &(*link)->next_late;
+  *link = on ? q : q->next_late;
+  pthread_mutex_unlock(&late.lock);
+}
+
+// Returns the rule of ibv_post_send(3) that a request breaks, or NULL.
+static const char *check_send(const struct qp *q, const struct rv_send_wr *w) {
+  uint32_t n = w->num_sge ? w->sg_list->length : 0;
+  if (q->q.state < RV_QPS_RTS) return "the queue pair is not ready to send";
+  if (w->opcode > RV_WR_READ || w->num_sge > 1) return "unknown opcode, or more than max_send_sge buffers";
+  if (w->send_flags & RV_F_INLINE && (w->opcode == RV_WR_READ || n > q->cap.max_inline_data)) return "it cannot be inline";
+  if (n > q->wire->port.attr.max_msg_sz) return "it is longer than max_msg_sz";
+  if (w->opcode == RV_WR_READ && !q->attr.max_rd_atomic) return "max_rd_atomic allows no read";
+  return NULL;
+}
+
+// An entry of either queue is free once its completion, or a later one, is polled (providers/mlx5/cq.c).
+int ibv_post_send(struct rv_qp *x, struct rv_send_wr *w, struct rv_send_wr **bad) {
+  EXISTS(qp, x, EINVAL);
   struct qp *q = (struct qp *)x;
   int r = 0;
   for (struct rv_send_wr *each = w; each && TIMED; each = each->next) fake_model->call(MODEL_POST);
   pthread_mutex_lock(&q->lock);
   for (; w; w = w->next) {
     int in = w->send_flags & RV_F_INLINE;
-    if (x->state < RV_QPS_RTS || w->opcode > RV_WR_READ || w->num_sge > 1 || (in && w->num_sge && w->sg_list->length > q->cap.max_inline_data)) r = EINVAL;
-    else if (q->posted - q->retired >= q->cap.max_send_wr) r = ENOMEM;
+    const char *broken = check_send(q, w);
+    if (broken) rule_broken(__func__, broken), r = EINVAL;
+    else if (q->posted - q->retired >= q->cap.max_send_wr) rule_broken(__func__, "the send queue is full"), r = ENOMEM;
     if (r) {
       *bad = w;
       break;
@@ -219,7 +278,7 @@ int fake_post_send(struct rv_qp *x, struct rv_send_wr *w, struct rv_send_wr **ba
       done(q, &s, FLUSHED);
       continue;
     }
-    int how = q->wait ? 0 : settle(q, &s);
+    int how = q->wait || is_late(q) ? 0 : settle(q, &s);
     if (how == 2) flush(q);
     if (how) continue;
     struct send *keep = malloc(sizeof s);
@@ -230,19 +289,19 @@ int fake_post_send(struct rv_qp *x, struct rv_send_wr *w, struct rv_send_wr **ba
   pthread_mutex_unlock(&q->lock);
   return r;
 }
-int fake_post_recv(struct rv_qp *x, struct rv_recv_wr *w, struct rv_recv_wr **bad) {
+int ibv_post_recv(struct rv_qp *x, struct rv_recv_wr *w, struct rv_recv_wr **bad) {
+  EXISTS(qp, x, EINVAL);
   struct qp *q = (struct qp *)x;
   struct wire *p = q->wire;
-  int r = 0;
-  for (; w; w = w->next) {
+  for (; (*bad = w); w = w->next) {
+    RULE(x->state >= RV_QPS_INIT && w->num_sge <= 1, EINVAL, "the queue pair is in RESET, or there are more than max_recv_sge buffers");
+    RULE(q->receives < q->cap.max_recv_wr, ENOMEM, "the receive queue is full");
+    q->receives++;
     fake_lock(&p->lock);
-    uint32_t next = (p->tail + 1) % p->size;
     int gone = p->state == RV_QPS_ERR;
-    if (x->state < RV_QPS_INIT || w->num_sge > 1) r = EINVAL;
-    else if (next == p->head) r = ENOMEM;
-    else if (!gone) p->r[p->tail] = (struct recv){w->wr_id, w->num_sge ? w->sg_list->addr : 0, w->num_sge ? w->sg_list->length : 0, w->num_sge ? w->sg_list->lkey : 0}, p->tail = next;
+    struct rv_sge s = w->num_sge ? *w->sg_list : (struct rv_sge){0};
+    if (!gone) p->r[p->tail] = (struct recv){w->wr_id, s.addr, s.length, s.lkey}, p->tail = (p->tail + 1) % p->size;
     pthread_mutex_unlock(&p->lock);
-    if (r) return *bad = w, r;
     if (gone) fake_complete(((struct cq *)x->recv_cq)->ring, (struct entry){{.wr_id = w->wr_id, .status = FLUSHED, .opcode = RV_WC_RECV, .qp_num = x->qp_num}, 0, 0, 0});
   }
   return 0;
@@ -261,27 +320,32 @@ static int order_by_model(struct ring *r) {
   return due;
 }
 
-int fake_poll(struct rv_cq *x, int n, struct rv_wc *to) {
+// Only these fields of a failed completion are valid (ibv_poll_cq(3)).
+static struct rv_wc valid_part(const struct rv_wc *w) {
+  struct rv_wc part = *w;
+  if (w->status) memset(&part, 0xdb, sizeof part);
+  part.wr_id = w->wr_id, part.status = w->status, part.qp_num = w->qp_num, part.vendor_err = w->vendor_err;
+  return part;
+}
+
+int ibv_poll_cq(struct rv_cq *x, int n, struct rv_wc *to) {
+  EXISTS(cq, x, -1);
+  static __thread unsigned seed;
   struct cq *c = (struct cq *)x;
   struct ring *r = c->ring;
   int have = 0;
   if (TIMED) fake_model->poll();
-  for (struct qp *q = c->stuck ? c->first : 0; q; q = q->next) { // waiting sends may proceed
-    pthread_mutex_lock(&q->lock);
-    int how = 1;
-    for (struct send *s; how == 1 && (s = q->wait) && (how = settle(q, s)); free(s))
-      if (!(q->wait = s->next)) q->tail = &q->wait, c->stuck--;
-    if (how == 2) flush(q);
-    pthread_mutex_unlock(&q->lock);
-  }
+  for (struct qp *q = c->stuck ? c->first : 0; q; q = q->next) advance(q, is_late(q) ? rand_r(&seed) % 4 == 0 : ~0u);
   if (__atomic_load_n(&r->head, __ATOMIC_RELAXED) == __atomic_load_n(&r->tail, __ATOMIC_ACQUIRE)) return 0;
   fake_lock(&r->lock);
   for (int due = TIMED ? order_by_model(r) : (int)r->size; due-- && have < n && r->head != r->tail; r->head = (r->head + 1) % r->size) {
     struct entry *e = &r->e[r->head];
     if (!e->wc.qp_num) continue;
     if (e->qp) ((struct qp *)e->qp)->retired = e->upto;
-    to[have++] = e->wc;
+    for (struct qp *q = e->qp ? 0 : c->first; q; q = q->next) q->receives -= q->q.qp_num == e->wc.qp_num;
+    to[have++] = valid_part(&e->wc);
   }
   pthread_mutex_unlock(&r->lock);
-  return r->overran ? -1 : have;
+  RULE(!r->overran, -1, "the completion queue has overrun"); // ibv_poll_cq(3)
+  return have;
 }

@@ -65,12 +65,13 @@ CUresult fake_enter(const char *function) {
     for (; s && *s; s = strchr(s, ',') ? strchr(s, ',') + 1 : NULL)
       if (sscanf(s, "%47[^:]:%d:%d", name, &at, &code) == 3 && !strcmp(name, function) && at == call) return planted(code);
   }
-  return ready || !strcmp(function, "cuInit") ? CU_OK : CU_NOT_INITIALIZED;
+  if (ready || !strcmp(function, "cuInit")) return CU_OK;
+  return rule_broken(function, "cuInit has not succeeded"), CU_NOT_INITIALIZED;
 }
 
 CUresult cuInit(unsigned flags) {
   FREE_ENTER;
-  if (flags) return CU_INVALID_VALUE;
+  RULE(!flags, CU_INVALID_VALUE, "the flags must be 0"); // cuda.h
   pthread_mutex_lock(&fake_lock);
   if (!ready) {
     fake_devices = fake_env("FAKECUDA_DEVICES", 2);
@@ -98,15 +99,19 @@ CUresult cuGetErrorString(CUresult r, const char **s) {
   return CU_OK;
 }
 
-#define DEVICE(d) if ((d) < 0 || (d) >= fake_devices) return CU_INVALID_DEVICE
+// A device's handle is its ordinal, which NVIDIA's own code relies on (NCCL, src/allocator.cc). Only cuDeviceGet may be asked for others.
+#define DEVICE(d) RULE((d) >= 0 && (d) < fake_devices, CU_INVALID_DEVICE, "no such device")
 CUresult cuDeviceGetCount(int *n) { FREE_ENTER; *n = fake_devices; return CU_OK; }
-CUresult cuDeviceGet(CUdevice *d, int i) { FREE_ENTER; DEVICE(i); *d = i; return CU_OK; }
-CUresult cuDeviceGetName(char *s, int n, CUdevice d) { FREE_ENTER; DEVICE(d); 
+CUresult cuDeviceGet(CUdevice *d, int i) { FREE_ENTER; *d = i; return i >= 0 && i < fake_devices ? CU_OK : CU_INVALID_DEVICE; }
+CUresult cuDeviceGetName(char *s, int n, CUdevice d) {
+  FREE_ENTER; DEVICE(d);
   const char *name = fake_text("FAKECUDA_NAME");
   snprintf(s, n, "%s", name ? name : "Fake GPU");
   return CU_OK;
 }
-CUresult cuDeviceGetPCIBusId(char *s, int n, CUdevice d) { FREE_ENTER; DEVICE(d); 
+CUresult cuDeviceGetPCIBusId(char *s, int n, CUdevice d) {
+  FREE_ENTER; DEVICE(d);
+  RULE(n >= 13, CU_INVALID_VALUE, "the address needs 13 characters"); // cuda.h
   const char *at = fake_text("FAKECUDA_PCI");
   for (int i = 0; at && i < d; i++) at = strchr(at, ',') ? strchr(at, ',') + 1 : NULL;
   if (at) snprintf(s, n, "%.*s", (int)strcspn(at, ","), at);
@@ -114,7 +119,7 @@ CUresult cuDeviceGetPCIBusId(char *s, int n, CUdevice d) { FREE_ENTER; DEVICE(d)
   return CU_OK;
 }
 CUresult cuDeviceGetUuid(CUuuid *u, CUdevice d) { FREE_ENTER; DEVICE(d); memset(u, 0, 16); u->bytes[15] = d; return CU_OK; }
-CUresult cuDeviceGetUuid_v2(CUuuid *u, CUdevice d) { return cuDeviceGetUuid(u, d); }
+CUresult cuDeviceGetUuid_v2(CUuuid *u, CUdevice d) { DEVICE(d); return cuDeviceGetUuid(u, d); }
 CUresult cuDeviceTotalMem_v2(size_t *n, CUdevice d) { FREE_ENTER; DEVICE(d); *n = fake_bytes; return CU_OK; }
 CUresult cuDeviceGetAttribute(int *v, int attr, CUdevice d) {
   FREE_ENTER; DEVICE(d);
@@ -141,13 +146,14 @@ static int peers(int a, int b) {
 CUresult cuDeviceCanAccessPeer(int *can, CUdevice d, CUdevice p) { FREE_ENTER; DEVICE(d); DEVICE(p); *can = peers(d, p); return CU_OK; }
 CUresult cuDeviceGetP2PAttribute(int *v, int attr, CUdevice s, CUdevice d) {
   FREE_ENTER; DEVICE(s); DEVICE(d);
-  if (s == d) return CU_INVALID_DEVICE;
+  RULE(s != d, CU_INVALID_DEVICE, "the devices are the same"); // cuda.h
   *v = attr == CU_P2P_PERFORMANCE_RANK ? 0 : peers(s, d);
   return CU_OK;
 }
 CUresult cuCtxEnablePeerAccess(CUcontext peer, unsigned flags) {
   ENTER;
-  if (flags || !peer || !peer->refs) return CU_INVALID_VALUE;
+  RULE(!flags, CU_INVALID_VALUE, "the flags must be 0"); // cuda.h, as the next
+  RULE(peer && peer->refs && peer != fake_current, CU_INVALID_CONTEXT, "the peer is not another retained context");
   if (!peers(fake_current->dev, peer->dev)) return CU_PEER_ACCESS_UNSUPPORTED;
   pthread_mutex_lock(&fake_lock);
   int had = fake_current->peers >> peer->dev & 1;
@@ -169,16 +175,21 @@ CUresult cuDevicePrimaryCtxRelease_v2(CUdevice d) {
   pthread_mutex_lock(&fake_lock);
   int held = fake_ctx[d].refs > 0;
   fake_ctx[d].refs -= held, LIVE(-held);
-  if (held && !fake_ctx[d].refs) { // the context ends, and what was made in it
-    fake_ctx[d].peers = 0;
+  if (held && !fake_ctx[d].refs) { // the context is reset, which ends what was made in it (cuda.h)
+    fake_ctx[d].peers = 0, fake_ctx[d].resets++;
+    for (int i = 0; i < fake_devices; i++) fake_ctx[i].peers &= ~(1u << d); // access was granted to that context
     fake_drop_all(d);
   }
   pthread_mutex_unlock(&fake_lock);
-  return held ? CU_OK : CU_INVALID_CONTEXT;
+  RULE(held, CU_INVALID_CONTEXT, "the context is not retained"); // cuda.h
+  return CU_OK;
 }
 CUresult cuCtxSetCurrent(CUcontext c) {
   FREE_ENTER;
-  if (c && (c < fake_ctx || c >= fake_ctx + DEVICES || !c->refs)) return CU_INVALID_CONTEXT;
+  RULE(!c || (c >= fake_ctx && c < fake_ctx + DEVICES && c->refs), CU_INVALID_CONTEXT, "the context is not retained"); // cuda.h, cuDevicePrimaryCtxRetain
   fake_current = c;
   return CU_OK;
 }
+
+// The fake NCCL reports here, because all tests share its directory.
+void fake_broken(const char *function, const char *rule) { rule_broken(function, rule); }

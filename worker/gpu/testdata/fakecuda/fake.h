@@ -1,7 +1,7 @@
 // A fake libcuda.so.1 for tests. Device memory is host memory that only the fake can read: the addresses that it
 // returns are inaccessible, so a program that touches device memory crashes. A stream is a thread with a queue, and
-// a kernel is the host build of kernels.c. A wrong context, a foreign handle, an out-of-bounds range or an access
-// to a peer without peer access is an error.
+// a kernel is the host build of kernels.c. A call that breaks a rule of the driver's fails the test (rules.h).
+// "cuda.h" in comments is NVIDIA's, of CUDA 12.9, at the function in question; "guide" is the CUDA C++ Programming Guide.
 //
 //   FAKECUDA_DEVICES=2  FAKECUDA_CC=90  FAKECUDA_DRIVER=12080  FAKECUDA_MEM=256 (MiB a device)
 //   FAKECUDA_NAME=product  FAKECUDA_PCI=0000:19:00.0,… (of each device)
@@ -31,8 +31,23 @@
 #include "../../../nodetest/testdata/model/model.h"
 
 enum { DEVICES = 16, KERNELS = 64 };
-struct CUctx_st { int dev, refs; unsigned peers; };
+enum { STREAM_MAGIC = 0x57ea, EVENT_MAGIC = 0xe7e7, MODULE_MAGIC = 0x70d, FUNCTION_MAGIC = 0xf0, GRAPH_MAGIC = 0x96a, EXEC_MAGIC = 0xe8ec };
+struct CUctx_st { int dev, refs; unsigned peers, resets; };
+
+// HANDLE begins a stream, an event, a module or a graph. It is invalid once it is destroyed, or its context is reset
+// (cuda.h, cuDevicePrimaryCtxRelease). Its memory is never freed, so that a later use is seen.
+#define HANDLE int magic, dev; unsigned resets
+#define MAKE_VALID(h, kind) ((h)->magic = (kind), (h)->dev = fake_current->dev, (h)->resets = fake_current->resets)
+#define VALID(h, kind) ((h) && (h)->magic == (kind) && (h)->resets == fake_ctx[(h)->dev].resets)
+
+// A resource is what queued work needs until it has run: an allocation or a module.
+struct use { CUstream stream; u64 task; struct use *next; }; // the last task of a stream that needs it
+struct resource { int gone; struct use *uses; };
+enum { NEEDS = 256 };
+struct needs { int n; struct resource *of[NEEDS]; };
+
 struct range { // an allocation
+  struct resource resource;
   u64 at, size;
   int dev, host;
   int pages;   // the file that holds device memory
@@ -43,12 +58,25 @@ struct range { // an allocation
 enum { COPY, SET, RECORD, WAIT, KERNEL_RUN, CALL, GRAPH };
 enum { NODES = 4096 };
 typedef struct { u64 bit[NODES / 64]; } set; // of nodes of a graph
-struct CUevent_st { int magic, dev; unsigned flags; u64 recorded, fired; struct timespec when; u64 copied, heated; CUstream stream; u64 at; CUgraph graph; set after; ticket ticket; double model_ns; };
+struct CUevent_st {
+  HANDLE;
+  unsigned flags;
+  CUstream stream; // of the last record, which is its task number at; NULL: none
+  u64 at;
+  CUgraph graph; // that captured the last record, after these nodes
+  set after;
+  struct timespec when; // these three when the record ran
+  u64 copied, heated;
+  ticket ticket;
+  double model_ns;
+  CUevent next; // among the destroyed
+};
 struct task {
   int what;
-  u64 to, from, n, gen;
+  u64 to, from, n;
   unsigned char byte;
-  CUevent event;
+  CUevent event;   // RECORD
+  CUstream stream; // WAIT: until that has done n tasks
   const struct kernel *k;
   void (*call)(void *);
   void *arg;
@@ -56,8 +84,8 @@ struct task {
   struct task *next;
 };
 struct CUstream_st {
-  int magic, dev, quit;
-  pthread_t thread;
+  HANDLE;
+  int quit;
   pthread_cond_t more, less; // tasks were added, were done
   struct task *head, **tail;
   u64 put, done, wanted, copied; // tasks, and bytes
@@ -68,7 +96,7 @@ struct CUstream_st {
   ticket ticket;  // its last operation in the timing model
 };
 struct CUfunc_st { int magic; unsigned most; struct CUmod_st *mod; const struct kernel *k; }; // most threads of a block
-struct CUmod_st { int magic, dev, n; struct CUfunc_st f[KERNELS]; };
+struct CUmod_st { HANDLE; struct resource resource; int n; struct CUfunc_st f[KERNELS]; };
 struct kernel { const char *name; size_t param; void (*run)(const void *); };
 
 extern const struct model *fake_model; // NULL: none
@@ -88,7 +116,11 @@ extern u64 fake_bytes;         // of a device
 void fake_reserve(void);       // the addresses of all devices
 void fake_drop_all(int dev);   // its allocations; fake_lock is held
 struct range *fake_find(u64 at, u64 size);
-CUresult fake_reach(int dev, u64 at, u64 size); // may code on dev touch this range?
+CUresult fake_reach(int dev, u64 at, u64 size); // may code on dev touch this range? Then the next task needs it.
+void fake_need(struct resource *r);             // for the next task that this thread queues
+void fake_keep_needs(struct needs *to);         // moves them to a graph
+void fake_note_needs(CUstream s);               // they are those of its last task; NULL: forget them
+void fake_end(const char *function, struct resource *r); // fake_lock is held
 const struct kernel *fake_kernel(const char *name);
 #define OPERAND(j, n) ((j) / (n) * SEGMENT_MAX + (j) % (n)) // the index of the j-th in a pass whose rows have n each
 CUresult fake_check(int dev, const struct kernel *k, const void *param); // its ranges
@@ -98,19 +130,29 @@ void *fake_at(u64 a); // where this process finds a device's memory
 void fake_do(struct task *t);
 void fake_play(void *graph);
 CUresult fake_queue(CUstream s, struct task t);
-// These with stream_lock held; fake_invalid gives it back.
+// These with stream_lock held.
 extern pthread_mutex_t stream_lock;
 CUresult fake_keep(CUstream s, const struct task *t);
 CUresult fake_depend(CUstream s, CUevent e);
-CUresult fake_invalid(CUstream s);
+CUresult fake_invalid(const char *function, CUstream s);
 
-#define FREE_ENTER                             \
-  do {                                         \
-    CUresult e_ = fake_enter(__func__);        \
-    if (e_) return e_;                         \
+// Every function but those for the version and error texts needs cuInit first (cuda.h, cuInit).
+#define FREE_ENTER                      \
+  do {                                  \
+    CUresult e_ = fake_enter(__func__); \
+    if (e_) return e_;                  \
   } while (0)
-#define ENTER                                                                         \
-  do {                                                                                \
-    FREE_ENTER;                                                                       \
-    if (!fake_current || !fake_current->refs) return CU_INVALID_CONTEXT;              \
+// A context is current for one thread (cuda.h, cuCtxSetCurrent).
+#define ENTER                                                                                           \
+  do {                                                                                                  \
+    FREE_ENTER;                                                                                         \
+    RULE(fake_current && fake_current->refs, CU_INVALID_CONTEXT, "the thread has no retained context"); \
+  } while (0)
+// Work goes to a stream of the current context (guide, Stream and Event Behavior). NULL is the default stream.
+CUstream fake_or_default(CUstream s);
+#define STREAM(s)                                                                                   \
+  do {                                                                                              \
+    (s) = fake_or_default(s);                                                                       \
+    RULE(VALID(s, STREAM_MAGIC), CU_INVALID_HANDLE, "no such stream");                              \
+    RULE((s)->dev == fake_current->dev, CU_INVALID_HANDLE, "the stream is one of another context"); \
   } while (0)

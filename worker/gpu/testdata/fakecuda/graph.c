@@ -3,7 +3,17 @@
 #include "fake.h"
 
 struct node { struct task t; set before; };
-struct CUgraph_st { int magic, n, dead, ended, launches; CUstream origin; struct node *node; CUstream joined[64]; int njoined; };
+struct CUgraph_st { // also an executable graph
+  HANDLE;
+  int n, dead, ended, launches;
+  CUgraph source; // the graph that was captured; itself if it is that
+  int holders;    // of a source: itself and its executable graphs, until they are destroyed
+  CUstream origin;
+  struct node *node;
+  struct needs needs;
+  CUstream joined[64];
+  int njoined;
+};
 
 static int has(const set *s, int i) { return s->bit[i / 64] >> (i % 64) & 1; }
 static void put(set *s, int i) { s->bit[i / 64] |= 1ull << (i % 64); }
@@ -16,16 +26,17 @@ CUresult cuStreamBeginCapture_v2(CUstream s, int mode) {
   int refuse = fake_env("FAKECUDA_GRAPH", 0);
   if (refuse) return refuse;
   if (fake_model) return CU_NOT_SUPPORTED;
-  if (!s || s->magic != 0x57ea || s->dev != fake_current->dev || mode != CU_CAPTURE_RELAXED) return CU_INVALID_VALUE;
+  RULE(s, CU_CAPTURE_UNSUPPORTED, "the default stream cannot be captured"); // cuda.h, as the next two
+  STREAM(s);
+  RULE(!s->graph, CU_CAPTURE_UNMATCHED, "the stream is already being captured");
+  RULE(mode == CU_CAPTURE_RELAXED, CU_INVALID_VALUE, "in other modes the capture must end on its thread, which Go does not keep");
   pthread_mutex_lock(&stream_lock);
-  CUresult r = s->graph ? CU_CAPTURE_UNMATCHED : CU_OK;
-  if (!r) {
-    CUgraph g = calloc(1, sizeof *g);
-    g->magic = 0x96a, g->origin = s, g->node = calloc(NODES, sizeof *g->node), g->joined[g->njoined++] = s;
-    s->graph = g, memset(&s->after, 0, sizeof s->after);
-  }
+  CUgraph g = calloc(1, sizeof *g);
+  MAKE_VALID(g, GRAPH_MAGIC);
+  g->source = g, g->holders = 1, g->origin = s, g->node = calloc(NODES, sizeof *g->node), g->joined[g->njoined++] = s;
+  s->graph = g, memset(&s->after, 0, sizeof s->after);
   pthread_mutex_unlock(&stream_lock);
-  return r;
+  return CU_OK;
 }
 
 // refused says whether this call, of all that add to graphs, is the one that spoils its graph.
@@ -37,6 +48,7 @@ static int refused(CUgraph g) {
 
 CUresult fake_keep(CUstream s, const struct task *t) {
   CUgraph g = s->graph;
+  fake_keep_needs(&g->needs);
   if (!g->dead && refused(g)) return CU_CAPTURE_UNSUPPORTED;
   if (g->dead || g->n == NODES) return CU_CAPTURE_INVALIDATED;
   struct node *x = &g->node[g->n];
@@ -45,10 +57,13 @@ CUresult fake_keep(CUstream s, const struct task *t) {
   put(&s->after, g->n++);
   return CU_OK;
 }
+
+// The rules are in the guide, Prohibited and Unhandled Operations.
 CUresult fake_depend(CUstream s, CUevent e) {
-  if (!e->graph) return CU_CAPTURE_ISOLATION; // not part of it
-  if (e->graph->magic != 0x96a || e->graph->ended) return CU_CAPTURED_EVENT;
-  if (s->graph && s->graph != e->graph) return CU_CAPTURE_MERGE;
+  const char *wait = "cuStreamWaitEvent";
+  if (!e->graph) return rule_broken(wait, "a capture waits for work outside it"), CU_CAPTURE_ISOLATION;
+  if (e->graph->ended) return rule_broken(wait, "the event was last recorded in a capture that has ended"), CU_CAPTURED_EVENT;
+  if (s->graph && s->graph != e->graph) return rule_broken(wait, "it would merge two captures"), CU_CAPTURE_MERGE;
   if (e->graph->dead) return CU_CAPTURE_INVALIDATED;
   if (refused(e->graph)) return CU_CAPTURE_UNSUPPORTED;
   if (!s->graph) { // it takes part from now on
@@ -58,17 +73,21 @@ CUresult fake_depend(CUstream s, CUevent e) {
   unite(&s->after, &e->after);
   return CU_OK;
 }
-CUresult fake_invalid(CUstream s) {
+// It releases stream_lock.
+CUresult fake_invalid(const char *function, CUstream s) {
+  rule_broken(function, "the stream is being captured");
   s->graph->dead = 1;
   pthread_mutex_unlock(&stream_lock);
   return CU_CAPTURE_UNSUPPORTED;
 }
 
+// A capture that is invalid, or whose streams have not joined, ends too, without a graph (guide, Invalidation).
 CUresult cuStreamEndCapture(CUstream s, CUgraph *out) {
-  ENTER;
+  ENTER; STREAM(s);
+  RULE(s->graph && s->graph->origin == s, CU_CAPTURE_UNMATCHED, "no capture began on this stream"); // cuda.h
   pthread_mutex_lock(&stream_lock);
   CUgraph g = s->graph;
-  CUresult r = !g || g->origin != s ? CU_CAPTURE_UNMATCHED : g->dead ? CU_CAPTURE_INVALIDATED : CU_OK;
+  CUresult r = g->dead ? CU_CAPTURE_INVALIDATED : CU_OK;
   if (!r) { // every node must lie before the end of the origin
     set all = s->after;
     for (int i = g->n - 1; i >= 0; i--)
@@ -76,43 +95,58 @@ CUresult cuStreamEndCapture(CUstream s, CUgraph *out) {
     for (int i = 0; i < g->n; i++)
       if (!has(&all, i)) r = CU_CAPTURE_UNJOINED;
   }
-  for (int i = 0; g && i < g->njoined; i++) g->joined[i]->graph = NULL;
-  if (g) g->ended = 1;
+  for (int i = 0; i < g->njoined; i++) g->joined[i]->graph = NULL;
+  g->ended = 1;
+  if (r) g->magic = g->holders = 0, free(g->node);
   pthread_mutex_unlock(&stream_lock);
   *out = r ? NULL : g;
   return r;
 }
 CUresult cuGraphInstantiateWithFlags(CUgraphExec *x, CUgraph g, unsigned long long flags) {
   ENTER;
-  if (!g || g->magic != 0x96a || flags) return CU_INVALID_VALUE;
+  RULE(VALID(g, GRAPH_MAGIC) && g->ended, CU_INVALID_VALUE, "no such graph");
+  RULE(!flags, CU_INVALID_VALUE, "unknown flags");
   CUgraph copy = malloc(sizeof *copy);
-  *copy = *g;
+  *copy = *g, copy->magic = EXEC_MAGIC;
+  __atomic_add_fetch(&g->holders, 1, __ATOMIC_RELAXED);
   copy->node = malloc(NODES * sizeof *copy->node);
   memcpy(copy->node, g->node, g->n * sizeof *copy->node);
   *x = (CUgraphExec)copy, LIVE(1);
   return CU_OK;
 }
-// release drops a launch, or the handle. As in CUDA, a graph that is destroyed in flight is freed when it completes.
+// release drops a launch, or the handle. A graph that is destroyed in flight is freed when it completes (cuda.h).
 static void release(CUgraph g) {
   if (__atomic_sub_fetch(&g->launches, 1, __ATOMIC_ACQ_REL) < 0) free(g->node); // the rest stays: events may still name it
 }
 static CUresult end(CUgraph g) {
-  if (!g || g->magic != 0x96a) return CU_INVALID_HANDLE;
   g->magic = 0;
+  __atomic_sub_fetch(&g->source->holders, 1, __ATOMIC_RELEASE);
   release(g);
   return CU_OK;
 }
-CUresult cuGraphDestroy(CUgraph g) { ENTER; return end(g); }
+CUresult cuGraphDestroy(CUgraph g) {
+  ENTER;
+  RULE(VALID(g, GRAPH_MAGIC), CU_INVALID_VALUE, "no such graph");
+  return end(g);
+}
 CUresult cuGraphExecDestroy(CUgraphExec x) {
   ENTER;
-  CUresult r = end((CUgraph)x);
-  if (!r) LIVE(-1);
-  return r;
+  RULE(VALID((CUgraph)x, EXEC_MAGIC), CU_INVALID_VALUE, "no such graph");
+  return LIVE(-1), end((CUgraph)x);
 }
+// For the fake NCCL: whether a captured graph, or an executable one made of it, still exists.
+int fake_graph_exists(CUgraph g) { return __atomic_load_n(&g->holders, __ATOMIC_ACQUIRE) > 0; }
+
 long fake_graph_launches; // calls of cuGraphLaunch
 CUresult cuGraphLaunch(CUgraphExec x, CUstream s) {
-  ENTER;
-  if (!x || ((CUgraph)x)->magic != 0x96a || !s || s->magic != 0x57ea || s->dev != fake_current->dev) return CU_INVALID_HANDLE;
+  ENTER; STREAM(s);
+  RULE(VALID((CUgraph)x, EXEC_MAGIC), CU_INVALID_VALUE, "no such graph");
+  RULE(!s->graph, CU_CAPTURE_UNSUPPORTED, "the stream is being captured");
+  const struct needs *needs = &((CUgraph)x)->needs;
+  for (int i = 0; i < needs->n; i++) { // a node keeps addresses, not the memory (guide, Updating Instantiated Graphs)
+    RULE(!needs->of[i]->gone, CU_ILLEGAL_ADDRESS, "memory or a module of the graph was freed");
+    fake_need(needs->of[i]);
+  }
   __atomic_add_fetch(&fake_graph_launches, 1, __ATOMIC_RELAXED);
   __atomic_add_fetch(&((CUgraph)x)->launches, 1, __ATOMIC_ACQ_REL);
   CUresult r = fake_queue(s, (struct task){.what = GRAPH, .arg = x});

@@ -107,7 +107,7 @@ CUresult cuModuleLoadDataEx(CUmodule *out, const void *image, unsigned n, int *o
   if (sm > fake_env("FAKECUDA_CC", 90)) REFUSE(CU_NO_BINARY_FOR_GPU, "fake: sm_%d is more than the device", sm);
   if (refuse && sm > 70) REFUSE(refuse, "fake: refused");
   CUmodule m = calloc(1, sizeof *m);
-  m->magic = 0x70d, m->dev = fake_current->dev;
+  MAKE_VALID(m, MODULE_MAGIC);
   for (const char *e = ptx; (e = strstr(e, ".entry ")) && m->n < KERNELS;) {
     char name[64];
     unsigned align, size;
@@ -119,29 +119,32 @@ CUresult cuModuleLoadDataEx(CUmodule *out, const void *image, unsigned n, int *o
     unsigned most = 256; // what a compiler left alone fits into the registers of a block: 65536, at most 255 a thread
     const char *body = strchr(e, '{'), *said = strstr(e, ".maxntid ");
     if (said && body && said < body) sscanf(said, ".maxntid %u", &most);
-    m->f[m->n++] = (struct CUfunc_st){0xf0, most, m, k};
+    m->f[m->n++] = (struct CUfunc_st){FUNCTION_MAGIC, most, m, k};
   }
   if (!m->n) REFUSE(CU_INVALID_PTX, "fake: no kernel");
   *out = m, LIVE(1);
   return CU_OK;
 }
+// A module belongs to the context that loaded it (cuda.h).
+#define MODULE(m) RULE(VALID(m, MODULE_MAGIC) && (m)->dev == fake_current->dev, CU_INVALID_HANDLE, "no such module in this context")
 CUresult cuModuleUnload(CUmodule m) {
-  ENTER;
-  if (!m || m->magic != 0x70d) return CU_INVALID_HANDLE;
-  m->magic = 0;
-  free(m), LIVE(-1);
+  ENTER; MODULE(m);
+  pthread_mutex_lock(&fake_lock);
+  fake_end(__func__, &m->resource);
+  pthread_mutex_unlock(&fake_lock);
+  m->magic = 0, LIVE(-1);
   return CU_OK;
 }
 // As many as threads: registers are not known here. FAKECUDA_BLOCKS: fewer.
 CUresult cuOccupancyMaxActiveBlocksPerMultiprocessor(int *n, CUfunction f, int block, size_t shared) {
   ENTER;
-  if (!f || block < 1 || shared) return CU_INVALID_VALUE;
+  RULE(f && f->magic == FUNCTION_MAGIC && block > 0 && !shared, CU_INVALID_VALUE, "no such kernel or block");
+  MODULE(f->mod);
   *n = fake_env("FAKECUDA_BLOCKS", 2048 / block);
   return CU_OK;
 }
 CUresult cuModuleGetFunction(CUfunction *f, CUmodule m, const char *name) {
-  ENTER;
-  if (!m || m->magic != 0x70d || m->dev != fake_current->dev) return CU_INVALID_HANDLE;
+  ENTER; MODULE(m);
   for (int i = 0; i < m->n; i++)
     if (!strcmp(m->f[i].k->name, name)) return *f = &m->f[i], CU_OK;
   return CU_NOT_FOUND;

@@ -3,7 +3,6 @@
 
 #include <fcntl.h>
 #include <sys/mman.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 enum { PAGE = 4096, BLOCK = 2 << 20 };
@@ -50,8 +49,9 @@ struct range *fake_find(u64 at, u64 size) {
 CUresult fake_reach(int dev, u64 at, u64 size) {
   if (!size) return CU_OK;
   struct range *r = fake_find(at, size);
-  if (!r) return CU_ILLEGAL_ADDRESS;
-  return r->host || r->dev == dev || fake_ctx[dev].peers >> r->dev & 1 ? CU_OK : CU_ILLEGAL_ADDRESS;
+  if (!r || !(r->host || r->dev == dev || fake_ctx[dev].peers >> r->dev & 1)) return CU_ILLEGAL_ADDRESS; // cuda.h, cuCtxEnablePeerAccess
+  fake_need(&r->resource);
+  return CU_OK;
 }
 
 // add makes an allocation; fake_lock is held. Its memory is not cleared (cuda.h, cuMemAlloc). To save time, only its start shows that.
@@ -72,19 +72,20 @@ static void drop(const char *function, struct range *r) {
   // A dma-buf keeps the old pages (open-gpu-kernel-modules, nv-dmabuf.c), and nvidia_peermem keeps or revokes them
   // (nvidia-peermem.c). Either way the key no longer means the memory at its address.
   if (r->pins) rule_broken(function, "the memory is still registered");
+  fake_end(function, &r->resource);
   struct range **link = &ranges;
   while (*link != r) link = &(*link)->next;
   *link = r->next;
   if (!r->host) map_range(r, -1), close(r->pages);
   else munmap((void *)r->at, r->size);
   if (r->host && fake_model) fake_model->unpin(r->at);
-  free(r), LIVE(-1);
+  LIVE(-1); // r stays: a graph may name it
 }
 
 void fake_drop_all(int dev) {
   for (struct range *r = ranges, *next; r; r = next) {
     next = r->next;
-    if (r->dev == dev) drop("cuDevicePrimaryCtxRelease", r);
+    if (r->dev == dev) drop("cuDevicePrimaryCtxRelease_v2", r);
   }
 }
 
@@ -195,3 +196,6 @@ void fake_pin(const char *function, u64 at, int change) {
   if (r) r->pins += change;
   pthread_mutex_unlock(&fake_lock);
 }
+
+// fake_free is cuMemFree without a current context.
+CUresult fake_free(u64 at) { return give_back("cuMemFree_v2", at, 0); }

@@ -16,10 +16,12 @@ enum { ALLREDUCE, REDUCE, BROADCAST, ALLGATHER, REDUCESCATTER, GROUP };
 static const char *const names[] = {"AllReduce", "Reduce", "Broadcast", "AllGather", "ReduceScatter", "Send"}; // as NCCL writes them
 static const char *const ours[] = {"all_reduce", "reduce", "broadcast", "all_gather", "reduce_scatter", "send"};
 
-struct work { int what; char *s, *d; size_t bytes; int t, op, root; ncclComm_t c; struct piece p[PIECES]; int n, captured; };
+struct work { int what; char *s, *d; size_t bytes; int t, op, root; ncclComm_t c; struct piece p[PIECES]; int n, captured, registered; void *stream; struct work *next; };
 
 long fake_launches; // for tests that count: a call outside a group, or a whole group
-static __thread int depth, grouped;
+static __thread int depth;                        // of groups
+static __thread struct work *grouped, *last_grouped; // its calls
+int fake_in_group(void) { return depth; }
 
 enum { PROD = 1, AVG = 4, FLOATS = 6 }; // FLOATS: the first type that has fractions
 
@@ -89,6 +91,20 @@ static int spread(struct work *w, const char *s, char *d, size_t bytes, int root
 static void hang(ncclComm_t c) {
   while (!fake_gone(c)) usleep(1000);
 }
+
+// All ranks call the same collectives in the same order (guide, Collective Operations), all captured or none (Using NCCL
+// with CUDA Graphs), and all with registered buffers or none (User Buffer Registration). Each rank checks its predecessor.
+static int agree(struct work *w) {
+  ncclComm_t c = w->c;
+  size_t mine[] = {w->what, w->bytes, w->t, w->op, w->root, w->captured, w->registered}, its[sizeof mine / sizeof *mine];
+  struct piece p[] = {{1, (c->rank + 1) % c->n, (char *)mine, sizeof mine}, {0, (c->rank + c->n - 1) % c->n, (char *)its, sizeof its}};
+  char function[32];
+  int r = fake_move(c, p, 2);
+  if (r || !memcmp(mine, its, sizeof mine)) return r;
+  snprintf(function, sizeof function, "nccl%s", names[w->what]);
+  return fake_misuse(function, USAGE, "the ranks have called different collectives");
+}
+
 static void run(void *arg) {
   struct work copy = *(struct work *)arg, *w = &copy;
   if (!w->captured) free(arg); // a graph runs it again
@@ -97,8 +113,8 @@ static void run(void *arg) {
   size_t name = strlen(ours[w->what]);
   int bad = wrong && !strncmp(wrong, ours[w->what], name) && (!wrong[name] || (wrong[name] == ':' && atoi(wrong + name + 1) == c->rank));
   if (stall && fake_for("FAKENCCL_STALL", c->rank) && (!strchr(stall, ':') || (size_t)atol(strchr(stall, ':') + 1) == w->bytes)) hang(c);
-  int r = 0;
-  if (fake_gone(c)) r = REMOTE;
+  int r = fake_gone(c) ? REMOTE : w->what == GROUP ? 0 : agree(w);
+  if (r) {}
   else if (w->what == ALLREDUCE) r = reduced(w, w->s, w->d, w->bytes, -1, bad);
   else if (w->what == REDUCE) r = reduced(w, w->s, w->d, w->bytes, w->root, bad);
   else if (w->what == BROADCAST) r = spread(w, w->s, w->d, w->bytes, w->root, bad);
@@ -107,6 +123,7 @@ static void run(void *arg) {
     for (int o = 0; o < c->n && !r; o++) r = spread(w, w->s, w->d + o * w->bytes, w->bytes, o, bad);
   else // in place a rank's result lies in its input, but in its own block
     for (int o = 0; o < c->n && !r; o++) r = reduced(w, w->s + o * w->bytes, w->d, w->bytes, o, bad);
+  if (!w->captured) c->queued--;
   if (!r && async && fake_for("FAKENCCL_ASYNC", c->rank)) r = atoi(strchr(async, ':') + 1);
   if (r) {
     __atomic_store_n(&c->error, r, __ATOMIC_RELEASE);
@@ -135,48 +152,88 @@ static int told(struct work *w, size_t count) {
   return 0;
 }
 
-static int start(struct work w, void *stream, size_t in, size_t out) {
-  int refused = fake_refused(names[w.what]), error = w.c ? __atomic_load_n(&w.c->error, __ATOMIC_ACQUIRE) : 0;
+// launch puts a call into its stream.
+static int launch(struct work *w) {
+  ncclComm_t c = w->c;
+  void *graph = fake_capturing(w->stream);
+  int slot = 0;
+  while (graph && slot < GRAPHS - 1 && c->graphs[slot] && c->graphs[slot] != graph && fake_graph_exists(c->graphs[slot])) slot++;
+  if (graph) c->graphs[slot] = graph;
+  else c->queued++;
+  w->captured = graph != NULL, w->registered = c->registered > 0;
+  return fake_call(w->stream, run, w) ? fake_fail(CUDA, "%s", "stream") : 0;
+}
+// A non-blocking communicator makes a thread for each launch, and the caller must poll for its end (guide, ncclGroupEnd).
+static int launched(ncclComm_t c) {
+  __atomic_add_fetch(&fake_launches, 1, __ATOMIC_RELAXED);
+  if (c->blocks) return 0;
+  usleep(2000);
+  c->polls = 2;
+  return NCCL_IN_PROGRESS;
+}
+
+// Returns the rule that a call's arguments break, or NULL: src/misc/argcheck.cc, and the guide, In-place Operations.
+static const char *check_arguments(struct work *w, size_t in, size_t out) {
+  char *s = w->s, *d = w->d;
+  size_t own = w->c->rank * w->bytes;
+  int in_place = w->what == ALLGATHER ? s == d + own : w->what == REDUCESCATTER ? d == s + own : s == d;
+  if (w->op < 0 || w->op > AVG) return "no such reduction";
+  if ((w->what == REDUCE || w->what == BROADCAST) && (w->root < 0 || w->root >= w->c->n)) return "no such root";
+  if (fake_on(w->stream) != w->c->device) return "the stream is on another GPU than the communicator";
+  if (in && out && s < d + out && d < s + in && !in_place) return "the buffers overlap, but not as in place";
+  if (in && !(w->s = fake_memory(w->stream, (u64)s, in))) return "the source is no memory of this GPU";
+  if (out && !(w->d = fake_memory(w->stream, (u64)d, out))) return "the result is no memory of this GPU";
+  return NULL;
+}
+
+static int start(const char *function, struct work w, void *stream, size_t in, size_t out) {
+  int refused = fake_refused(names[w.what]), error = __atomic_load_n(&w.c->error, __ATOMIC_ACQUIRE);
   if (refused) return refused;
-  if (!w.c || w.c->magic != 0x4cc1) return fake_fail(INVALID, "%s", "no communicator");
-  if (error) return fake_fail(error == NCCL_IN_PROGRESS ? USAGE : error, "%s", "the communicator is not ready");
-  if (in && !(w.s = fake_memory(stream, (u64)w.s, in))) return fake_fail(INVALID, "%s", "the source is no memory of this GPU");
-  if (out && !(w.d = fake_memory(stream, (u64)w.d, out))) return fake_fail(INVALID, "%s", "the result is no memory of this GPU");
-  if (fake_on(stream) != w.c->device) return fake_fail(INVALID, "%s", "the stream is on another GPU than the communicator");
+  if (error) return fake_fail(error, "%s", "the communicator is not ready");
+  w.stream = stream;
+  const char *broken = check_arguments(&w, in, out);
+  if (broken) return fake_misuse(function, INVALID, broken);
   const char *cc = fake_knob("FAKECUDA_CC");
   if (cc && atoi(cc) < 90 && w.t >= 10 && (w.what == ALLREDUCE || w.what == REDUCE || w.what == REDUCESCATTER))
     return fake_fail(INVALID, "%s", "FP8 reduction support begins with sm90 capable devices.");
   const char *block = fake_knob("FAKENCCL_BLOCK");
-  if (block && fake_for("FAKENCCL_BLOCK", w.c->rank) && (!strchr(block, ':') || (size_t)atol(strchr(block, ':') + 1) == w.bytes)) hang(w.c);
+  if (block && fake_for("FAKENCCL_BLOCK", w.c->rank) && (!strchr(block, ':') || (size_t)atol(strchr(block, ':') + 1) == w.bytes)) {
+    w.c->stuck++;
+    return hang(w.c), REMOTE;
+  }
   struct work *q = malloc(sizeof *q);
-  *q = w, q->captured = fake_capturing(stream);
-  if (depth) grouped = 1;
-  else __atomic_add_fetch(&fake_launches, 1, __ATOMIC_RELAXED);
-  if (fake_call(stream, run, q)) return fake_fail(CUDA, "%s", "stream");
-  return w.c->blocks ? 0 : (usleep(2000), NCCL_IN_PROGRESS); // a thread is made for each call
+  *q = w;
+  if (!depth) return launch(q) ?: launched(w.c);
+  *(grouped ? &last_grouped->next : &grouped) = q, last_grouped = q; // nothing is in the stream before the group ends (guide, Group Calls)
+  return 0;
 }
-#define TOLD(w) do { struct work w_ = (w); int r_ = c && c->magic == 0x4cc1 ? told(&w_, n) : 0; if (r_) return r_; } while (0)
-#define WORK(what_, bytes_, root_, op_) struct work w = {.what = what_, .s = (char *)s, .d = d, .bytes = bytes_, .t = t, .op = op_, .root = root_, .c = c}; TOLD(w)
+#define KNOWN_TYPE(t) RULE((t) >= 0 && (t) < (int)(sizeof widths / sizeof *widths), INVALID, "no such type")
+#define WORK(what_, bytes_, root_, op_)                                                                               \
+  CALL(c);                                                                                                            \
+  KNOWN_TYPE(t);                                                                                                            \
+  struct work w = {.what = what_, .s = (char *)s, .d = d, .bytes = bytes_, .t = t, .op = op_, .root = root_, .c = c}; \
+  int unavailable = told(&w, n);                                                                                      \
+  if (unavailable) return unavailable
 
 int ncclAllReduce(const void *s, void *d, size_t n, int t, int op, ncclComm_t c, void *st) {
   WORK(ALLREDUCE, n * widths[t], -1, op);
-  return start(w, st, w.bytes, w.bytes);
+  return start(__func__, w, st, w.bytes, w.bytes);
 }
 int ncclReduce(const void *s, void *d, size_t n, int t, int op, int root, ncclComm_t c, void *st) {
   WORK(REDUCE, n * widths[t], root, op);
-  return start(w, st, w.bytes, c && c->rank == root ? w.bytes : 0);
+  return start(__func__, w, st, w.bytes, c->rank == root ? w.bytes : 0);
 }
 int ncclBroadcast(const void *s, void *d, size_t n, int t, int root, ncclComm_t c, void *st) {
   WORK(BROADCAST, n * widths[t], root, 0);
-  return start(w, st, c && c->rank == root ? w.bytes : 0, w.bytes);
+  return start(__func__, w, st, c->rank == root ? w.bytes : 0, w.bytes);
 }
 int ncclAllGather(const void *s, void *d, size_t n, int t, ncclComm_t c, void *st) {
   WORK(ALLGATHER, n * widths[t], -1, 0);
-  return start(w, st, w.bytes, c ? c->n * w.bytes : 0);
+  return start(__func__, w, st, w.bytes, c->n * w.bytes);
 }
 int ncclReduceScatter(const void *s, void *d, size_t n, int t, int op, ncclComm_t c, void *st) {
   WORK(REDUCESCATTER, n * widths[t], -1, op);
-  return start(w, st, c ? c->n * w.bytes : 0, w.bytes);
+  return start(__func__, w, st, c->n * w.bytes, w.bytes);
 }
 
 #ifndef WITHOUT_SEND
@@ -184,21 +241,42 @@ int ncclReduceScatter(const void *s, void *d, size_t n, int t, int op, ncclComm_
 static __thread struct work group;
 static __thread void *group_stream;
 int ncclGroupStart(void) { fake_finish_reset(), depth++; return 0; }
-int ncclGroupEnd(void) {
+static int end_sends(void) {
   struct work w = group;
   group.n = 0;
-  int r = w.n ? start(w, group_stream, 0, 0) : 0; // nested groups move on one after another
-  if (!--depth && grouped) grouped = 0, __atomic_add_fetch(&fake_launches, 1, __ATOMIC_RELAXED);
-  return r;
+  if (!w.n) return 0;
+  if (w.c->magic != MAGIC) return fake_misuse("ncclGroupEnd", INVALID, "no such communicator");
+  return start("ncclGroupEnd", w, group_stream, 0, 0); // nested groups move on one after another
 }
-static int queued(int send, void *at, size_t n, int t, int peer, ncclComm_t c, void *st) {
-  if (!depth || group.n == PIECES || !c || peer < 0 || peer >= c->n) return fake_fail(USAGE, "%s", "send or receive");
+int ncclGroupEnd(void) {
+  RULE(depth, USAGE, "this thread has begun no group"); // src/group.cc
+  int r = end_sends();
+  if (--depth || !grouped) return r;
+  struct work *w = grouped;
+  ncclComm_t c = w->c;
+  grouped = NULL;
+  CALL(c);
+  for (struct work *next; w && !r; w = next) next = w->next, r = launch(w);
+  return r ?: launched(c);
+}
+static int queued(const char *function, int send, void *at, size_t n, int t, int peer, ncclComm_t c, void *st) {
+  if (!depth || group.n == PIECES) // outside a group each waits for the peer (guide, Point-to-point communication)
+    return fake_misuse(function, USAGE, "the fake takes sends and receives only in a group");
+  if (peer < 0 || peer >= c->n) return fake_misuse(function, INVALID, "no such peer");
   char *here = fake_memory(st, (u64)at, n * widths[t]);
-  if (n && !here) return fake_fail(INVALID, "%s", "what is sent or received is no memory of this GPU");
+  if (n && !here) return fake_misuse(function, INVALID, "the buffer is no memory of this GPU");
   group.what = GROUP, group.c = c, group.t = t, group.bytes = n * widths[t], group_stream = st;
   group.p[group.n++] = (struct piece){send, peer, here, n * widths[t]};
   return 0;
 }
-int ncclSend(const void *s, size_t n, int t, int peer, ncclComm_t c, void *st) { return queued(1, (void *)s, n, t, peer, c, st); }
-int ncclRecv(void *d, size_t n, int t, int peer, ncclComm_t c, void *st) { return queued(0, d, n, t, peer, c, st); }
+int ncclSend(const void *s, size_t n, int t, int peer, ncclComm_t c, void *st) {
+  CALL(c);
+  KNOWN_TYPE(t);
+  return queued(__func__, 1, (void *)s, n, t, peer, c, st);
+}
+int ncclRecv(void *d, size_t n, int t, int peer, ncclComm_t c, void *st) {
+  CALL(c);
+  KNOWN_TYPE(t);
+  return queued(__func__, 0, d, n, t, peer, c, st);
+}
 #endif

@@ -8,9 +8,11 @@ char fake_algorithm[32], fake_protocol[32];
 int (*fake_call)(void *, void (*)(void *), void *);
 void *(*fake_memory)(void *, uint64_t, uint64_t);
 static const char *(*text)(const char *);
+static void (*broken)(const char *, const char *);
 static char last[256]; // of any thread, as NCCL's
 static pthread_mutex_t last_lock = PTHREAD_MUTEX_INITIALIZER;
-int (*fake_on)(void *), (*fake_capturing)(void *), (*fake_device)(void);
+int (*fake_on)(void *), (*fake_device)(void), (*fake_graph_exists)(void *);
+void *(*fake_capturing)(void *);
 int (*fake_alloc)(uint64_t *, size_t), (*fake_free)(uint64_t);
 
 long fake_lines; // for tests that count: lines formatted
@@ -60,10 +62,12 @@ void fake_begin(void) {
     fake_call = (int (*)(void *, void (*)(void *), void *))dlsym(cuda, "fake_call");
     fake_memory = (void *(*)(void *, uint64_t, uint64_t))dlsym(cuda, "fake_memory");
     fake_on = (int (*)(void *))dlsym(cuda, "fake_on");
-    fake_capturing = (int (*)(void *))dlsym(cuda, "fake_capturing");
+    fake_capturing = (void *(*)(void *))dlsym(cuda, "fake_capturing");
+    fake_graph_exists = (int (*)(void *))dlsym(cuda, "fake_graph_exists");
     fake_device = (int (*)(void))dlsym(cuda, "fake_device");
     fake_alloc = (int (*)(uint64_t *, size_t))dlsym(cuda, "cuMemAlloc_v2");
-    fake_free = (int (*)(uint64_t))dlsym(cuda, "cuMemFree_v2");
+    fake_free = (int (*)(uint64_t))dlsym(cuda, "fake_free");
+    broken = (void (*)(const char *, const char *))dlsym(cuda, "fake_broken");
     text = (const char *(*)(const char *))dlsym(cuda, "fake_text");
   }
   const char *a = getenv("NCCL_ALGO"), *p = getenv("NCCL_PROTO");
@@ -74,6 +78,12 @@ static pthread_once_t once = PTHREAD_ONCE_INIT;
 const char *fake_knob(const char *name) {
   pthread_once(&once, fake_begin);
   return text ? text(name) : getenv(name);
+}
+int fake_misuse(const char *function, int code, const char *rule) {
+  pthread_once(&once, fake_begin);
+  if (!broken) abort(); // without the driver, nothing works
+  broken(function, rule);
+  return fake_fail(code, "%s", rule);
 }
 int fake_for(const char *knob, int rank) {
   const char *s = fake_knob(knob);
@@ -143,11 +153,12 @@ int ncclCommInitRankConfig(ncclComm_t *out, int n, ncclUniqueId id, int rank, nc
   pthread_once(&once, fake_begin);
   if (refused) return refused;
   if (fake_for("FAKENCCL_REFUSE", rank)) return fake_fail(SYSTEM, "%s", "this rank is refused");
-  if (n < 1 || n > MOST || rank < 0 || rank >= n) return fake_fail(INVALID, "%s", "rank out of range");
+  RULE(n >= 1 && n <= MOST && rank >= 0 && rank < n, INVALID, "the rank is out of range"); // src/init.cc
+  RULE(!fake_in_group(), USAGE, "it cannot be in a group with other calls");                // guide, Group Calls
   for (int i = 64; i < 128; i++) if (id.internal[i] != (char)(i * 7)) return fake_fail(INVALID, "%s", "unique id damaged");
-  if (k && (k->magic != 0xcafebeefu || k->size != sizeof *k)) return fake_fail(INVALID, "%s", "ncclConfig_t argument not initialized");
+  RULE(!k || (k->magic == 0xcafebeefu && k->size == sizeof *k), INVALID, "ncclConfig_t is not initialized"); // src/init.cc
   if (!fake_call || !fake_memory || !fake_on || !fake_device) return fake_fail(CUDA, "%s", "no CUDA driver is loaded");
-  if (fake_device() < 0) return fake_fail(CUDA, "%s", "this thread has no GPU's context");
+  RULE(fake_device() >= 0, CUDA, "the thread has no current GPU"); // guide, ncclCommInitRank: it would silently take the first
   if (check_list("NCCL_ALGO", " Tree Ring CollNetDirect CollNetChain NVLS NVLSTree PAT ")) return USAGE;
   if (check_list("NCCL_PROTO", " LL LL128 Simple ")) return USAGE;
   const char *debug = getenv("NCCL_DEBUG");
@@ -155,7 +166,7 @@ int ncclCommInitRankConfig(ncclComm_t *out, int n, ncclUniqueId id, int rank, nc
   ncclComm_t c = calloc(1, sizeof *c);
   memcpy(&port, id.internal, sizeof port);
   memcpy(&c->cookie, id.internal + 8, sizeof c->cookie);
-  c->magic = 0x4cc1, c->n = n, c->rank = rank, c->device = fake_device(), c->error = NCCL_IN_PROGRESS, c->port = port;
+  c->magic = MAGIC, c->n = n, c->rank = rank, c->device = fake_device(), c->error = NCCL_IN_PROGRESS, c->port = port;
   memset(c->sockets, -1, sizeof c->sockets);
   *out = c;
   const char *set = fake_knob("NCCL_COMM_BLOCKING");
@@ -163,29 +174,45 @@ int ncclCommInitRankConfig(ncclComm_t *out, int n, ncclUniqueId id, int rank, nc
   if (pthread_create(&c->thread, 0, fake_join, c)) return fake_fail(SYSTEM, "%s", "no thread");
   return NCCL_IN_PROGRESS;
 }
-int ncclCommInitRank(ncclComm_t *out, int n, ncclUniqueId id, int rank) { return ncclCommInitRankConfig(out, n, id, rank, NULL); }
+int ncclCommInitRank(ncclComm_t *out, int n, ncclUniqueId id, int rank) {
+  RULE(out, INVALID, "the result is NULL");
+  return ncclCommInitRankConfig(out, n, id, rank, NULL);
+}
 int ncclCommGetAsyncError(ncclComm_t c, int *e) {
-  if (!c || c->magic != 0x4cc1) return fake_fail(INVALID, "%s", "no communicator");
-  *e = __atomic_load_n(&c->error, __ATOMIC_ACQUIRE);
+  COMM(c);
+  *e = c->polls && --c->polls ? NCCL_IN_PROGRESS : __atomic_load_n(&c->error, __ATOMIC_ACQUIRE);
+  return 0;
+}
+int fake_in_graph(ncclComm_t c) {
+  for (int i = 0; i < GRAPHS; i++)
+    if (c->graphs[i] && fake_graph_exists(c->graphs[i])) return 1;
   return 0;
 }
 static int leave(ncclComm_t c) {
-  if (!c || c->magic != 0x4cc1) return fake_fail(INVALID, "%s", "no communicator");
   if (!c->blocks) pthread_join(c->thread, 0);
   c->magic = 0;
   for (int p = 0; p < c->n; p++)
     if (c->sockets[p] >= 0) close(c->sockets[p]);
   return 0; // the rest stays: work in a stream may still look at it
 }
+// Both ends wait until the graphs with the communicator's collectives are destroyed (src/init.cc, commDestroySync).
+#define NO_GRAPH(c) RULE(!fake_in_graph(c), USAGE, "it would wait for ever for a graph to be destroyed")
 int ncclCommDestroy(ncclComm_t c) {
-  if (c && c->magic == 0x4cc1 && c->registered) return fake_fail(USAGE, "%s", "buffers are still registered");
+  CALL(c);
+  RULE(!c->registered, USAGE, "buffers are still registered"); // guide, User Buffer Registration
+  NO_GRAPH(c);
   return leave(c);
 }
+// No thread may be in a call meanwhile (guide, Fault Tolerance). The fake allows one that is stuck: nothing else ends its wait.
 int ncclCommAbort(ncclComm_t c) {
-  if (!c || c->magic != 0x4cc1) return fake_fail(INVALID, "%s", "no communicator");
+  COMM(c);
+  RULE(c->calls <= c->stuck, USAGE, "another thread is in a call on the communicator");
   __atomic_store_n(&c->aborted, 1, __ATOMIC_RELEASE);
   const char *told = fake_knob("FAKENCCL_ABORTED"); // a file that counts them
   FILE *f = told ? fopen(told, "a") : NULL;
   if (f) fprintf(f, "%d\n", c->rank), fclose(f);
+  for (int ms = 0; ms < 10000 && fake_in_graph(c); ms++) usleep(1000);
+  NO_GRAPH(c);
+  fake_deregister_all(c);
   return leave(c);
 }

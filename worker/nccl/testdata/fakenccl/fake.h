@@ -3,8 +3,8 @@
 // libcuda's memory, and collectives run in its streams, so a hung collective keeps its stream busy until the
 // communicator is aborted. As in NCCL, NCCL_ALGO and NCCL_PROTO are read once per process, and each rank needs its
 // own GPU: that of the joining thread's context. The log has the format of the version that the fake reports.
-// worker/nccl/realtest compares it with real releases. It is stricter in one way: a communicator with registered
-// buffers cannot be destroyed.
+// worker/nccl/realtest compares it with real releases. A call that breaks a rule of NCCL's fails the test
+// (worker/gpu/testdata/rules.h). "guide" in comments is NCCL's user guide.
 //
 //   FAKENCCL_VERSION=22304
 //   FAKENCCL_WRONG=all_reduce[:rank]  one bit of the operation's result is wrong
@@ -30,6 +30,7 @@
 #include "../../nccl.h"
 #include "../../../gpu/kernels/kernels.h"
 
+enum { MAGIC = 0x4cc1, GRAPHS = 64 };
 enum { MOST = 16, CHUNK = 1 << 15, PIECES = 4 * MOST, CUDA = 1, SYSTEM = 2, INTERNAL = 3, INVALID = 4, USAGE = 5, REMOTE = 6 };
 
 struct ncclComm {
@@ -38,12 +39,35 @@ struct ncclComm {
   uint64_t cookie;
   int registered;                              // handles that are not given back
   pthread_t thread;
+  _Atomic int calls, stuck; // threads in a call; those of them that wait for other ranks
+  _Atomic int queued;       // collectives that have not run
+  _Atomic int polls;        // of ncclCommGetAsyncError until a non-blocking call is complete
+  void *graphs[GRAPHS];     // that have captured its collectives
 };
 
 // piece is what goes to or comes from a peer. Pieces of one peer and direction
 // move in order, all others side by side.
 struct piece { int send, peer; char *at; size_t left; };
 
+int fake_misuse(const char *function, int code, const char *rule);
+#define RULE(holds, code, rule)                             \
+  do {                                                      \
+    if (!(holds)) return fake_misuse(__func__, code, rule); \
+  } while (0)
+#define COMM(c) RULE((c) && (c)->magic == MAGIC, INVALID, "no such communicator") // guide, ncclCommDestroy
+
+// CALL lasts to the end of the function. One thread at a time uses a communicator (guide, Thread Safety), and not
+// before its last call is complete (src/init.cc, ncclCommEnsureReady).
+#define CALL(c)                                                                    \
+  COMM(c);                                                                         \
+  __attribute__((cleanup(fake_call_ends))) ncclComm_t called = c;                  \
+  RULE(!called->calls++, USAGE, "another thread is in a call on the communicator"); \
+  RULE(!called->polls && called->error != NCCL_IN_PROGRESS, INVALID, "the last call on the communicator is in progress")
+static inline void fake_call_ends(ncclComm_t *c) { (*c)->calls--; }
+
+int fake_in_group(void);                // the calling thread is
+int fake_in_graph(ncclComm_t c);        // a graph with its collectives exists
+void fake_deregister_all(ncclComm_t c);
 int ncclGetVersion(int *v);
 int fake_fail(int code, const char *format, const char *what);
 int fake_refused(const char *function);        // the code that a test wants it to return, or 0
@@ -59,5 +83,6 @@ extern char fake_algorithm[32], fake_protocol[32];
 extern int (*fake_call)(void *stream, void (*call)(void *), void *arg);
 extern void *(*fake_memory)(void *stream, uint64_t at, uint64_t n);
 extern int (*fake_alloc)(uint64_t *at, size_t n), (*fake_free)(uint64_t at);
-extern int (*fake_on)(void *stream), (*fake_capturing)(void *stream), (*fake_device)(void);
+extern int (*fake_on)(void *stream), (*fake_device)(void), (*fake_graph_exists)(void *graph);
+extern void *(*fake_capturing)(void *stream); // its graph, or NULL
 void fake_finish_reset(void); // of the log

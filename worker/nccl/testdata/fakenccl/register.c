@@ -14,19 +14,38 @@ static int change(void *from, void *to) { // an entry of given
   pthread_mutex_unlock(&lock);
   return i < HANDLES;
 }
+// Reports whether memory is registered: in any way if symmetric is negative.
+static int is_registered(void *p, int symmetric) {
+  int found = 0;
+  pthread_mutex_lock(&lock);
+  for (struct handle *h = all; h < all + HANDLES; h++) found |= h->at == p && (symmetric < 0 || h->symmetric == symmetric);
+  pthread_mutex_unlock(&lock);
+  return found;
+}
+
+// The memory is on the thread's current GPU (src/allocator.cc).
 int ncclMemAlloc(void **p, size_t n) {
   uint64_t at = 0;
   fake_knob("");
-  if (!fake_alloc || fake_alloc(&at, n)) return fake_fail(CUDA, "%s", "no memory");
+  RULE(fake_device && fake_device() >= 0, CUDA, "the thread has no current GPU");
+  if (fake_alloc(&at, n)) return fake_fail(CUDA, "%s", "no memory");
   *p = (void *)at;
   return change(NULL, *p) ? 0 : fake_fail(INTERNAL, "%s", "too many allocations");
 }
-int ncclMemFree(void *p) { return change(p, NULL) && !fake_free((uint64_t)p) ? 0 : fake_fail(INVALID, "%s", "not of ncclMemAlloc"); }
+// It finds the memory's GPU by itself (src/allocator.cc).
+int ncclMemFree(void *p) {
+  RULE(p && change(p, p), INVALID, "it is not memory of ncclMemAlloc");
+  RULE(!is_registered(p, -1), INVALID, "the memory is still registered"); // guide, User Buffer Registration
+  change(p, NULL);
+  return fake_free((uint64_t)p) ? fake_fail(CUDA, "%s", "free") : 0;
+}
+
+// The guide, User Buffer Registration, asks for memory of ncclMemAlloc or its like.
+#define REGISTRABLE(p, n) RULE((p) && (n) && change(p, p), INVALID, "it is not memory of ncclMemAlloc")
 
 static int known(ncclComm_t c, void *p, size_t n, void **handle, int symmetric) {
   *handle = NULL;
   int r = 0, i = 0;
-  if (!p || !n || !change(p, p)) return fake_fail(INVALID, "%s", "no memory of ncclMemAlloc");
   if (fake_knob("FAKENCCL_UNREGISTERED")) return 0;
   if (symmetric) { // all ranks register the same size, or wait for ever: here they compare it
     size_t sizes[MOST];
@@ -37,8 +56,11 @@ static int known(ncclComm_t c, void *p, size_t n, void **handle, int symmetric) 
       q[m++] = (struct piece){1, k, (char *)&n, sizeof n};
       q[m++] = (struct piece){0, k, (char *)&sizes[k], sizeof n};
     }
-    if ((r = fake_move(c, q, m))) return fake_fail(r, "%s", "another rank is gone");
-    for (int k = 0; k < c->n; k++) if (k != c->rank && sizes[k] != n) return fake_fail(INVALID, "%s", "ranks register different sizes");
+    c->stuck++;
+    r = fake_move(c, q, m);
+    c->stuck--;
+    if (r) return fake_fail(r, "%s", "another rank is gone");
+    for (int k = 0; k < c->n; k++) if (k != c->rank && sizes[k] != n) return fake_misuse("ncclCommWindowRegister", INVALID, "ranks register different sizes");
   }
   pthread_mutex_lock(&lock);
   while (i < HANDLES && all[i].at) i++;
@@ -46,14 +68,36 @@ static int known(ncclComm_t c, void *p, size_t n, void **handle, int symmetric) 
   pthread_mutex_unlock(&lock);
   return i < HANDLES ? 0 : fake_fail(INTERNAL, "%s", "too many handles");
 }
-static int forget(ncclComm_t c, struct handle *h, int symmetric) {
-  if (h < all || h >= all + HANDLES || h->c != c || h->symmetric != symmetric) return fake_fail(INVALID, "%s", "no handle of this communicator");
-  h->at = NULL, c->registered--;
+int ncclCommRegister(ncclComm_t c, void *p, size_t n, void **handle) {
+  CALL(c);
+  REGISTRABLE(p, n);
+  return known(c, p, n, handle, 0);
+}
+int ncclCommWindowRegister(ncclComm_t c, void *p, size_t n, void **handle, int flags) {
+  CALL(c);
+  REGISTRABLE(p, n);
+  RULE(flags == 1, INVALID, "unknown flags");
+  RULE(!is_registered(p, 1), INVALID, "the memory already has a window"); // guide, ncclCommWindowRegister
+  return known(c, p, n, handle, 1);
+}
+
+static void forget(struct handle *h) { h->c->registered--, *h = (struct handle){0}; } // lock is held
+static int deregister(const char *function, ncclComm_t c, struct handle *h, int symmetric) {
+  if (h < all || h >= all + HANDLES || h->c != c || h->symmetric != symmetric) // src/register/register.cc
+    return fake_misuse(function, USAGE, "no handle of this communicator");
+  if (c->queued || fake_in_graph(c)) return fake_misuse(function, USAGE, "a collective may still use the memory"); // guide, ncclCommWindowDeregister
+  pthread_mutex_lock(&lock);
+  forget(h);
+  pthread_mutex_unlock(&lock);
   return 0;
 }
-int ncclCommRegister(ncclComm_t c, void *p, size_t n, void **handle) { return known(c, p, n, handle, 0); }
-int ncclCommDeregister(ncclComm_t c, void *h) { return forget(c, h, 0); }
-int ncclCommWindowRegister(ncclComm_t c, void *p, size_t n, void **handle, int flags) {
-  return flags == 1 ? known(c, p, n, handle, 1) : fake_fail(INVALID, "%s", "flags");
+int ncclCommDeregister(ncclComm_t c, void *h) { CALL(c); return deregister(__func__, c, h, 0); }
+int ncclCommWindowDeregister(ncclComm_t c, void *h) { CALL(c); return deregister(__func__, c, h, 1); }
+
+// The handles end with their communicator (src/register/register.cc, ncclRegCleanup).
+void fake_deregister_all(ncclComm_t c) {
+  pthread_mutex_lock(&lock);
+  for (struct handle *h = all; h < all + HANDLES; h++)
+    if (h->c == c) forget(h);
+  pthread_mutex_unlock(&lock);
 }
-int ncclCommWindowDeregister(ncclComm_t c, void *h) { return forget(c, h, 1); }

@@ -1,0 +1,56 @@
+package nodetest
+
+import (
+	"encoding/json"
+	"flag"
+	"strings"
+	"testing"
+
+	"busbw/reports"
+	"busbw/reports/record"
+)
+
+var defaults = flag.Bool("defaults", false, "run and accept two whole HGX H100 nodes without tuning flags")
+
+// What a user types first passes on two healthy nodes with eight ranks each. The model moves no data, so the run is
+// repeated without it, with one iteration for each size.
+func TestDefaults(t *testing.T) {
+	if !*defaults {
+		t.Skip("make test-defaults runs this")
+	}
+	p := platform("hgx-h100")
+	t.Run("run", func(t *testing.T) {
+		c := startForAcceptance(t, New(p, 1), New(p, 2))
+		code, out, errs := outside(t, t.TempDir(), append([]string{"run"}, c.join...)...)
+		t.Log(out, errs)
+		if code != 0 {
+			t.Errorf("exit status %d", code)
+		}
+	})
+	t.Run("accept", func(t *testing.T) {
+		c := startForAcceptance(t, New(p, 1), New(p, 2))
+		a := runAccept(t, t.TempDir(), append([]string{"--profile", p.Profile}, c.join...))
+		t.Log(a.output)
+		if a.code != 0 {
+			t.Errorf("exit status %d", a.code)
+		}
+	})
+	t.Run("data", func(t *testing.T) {
+		join := startWith(t, []string{"--ranks", "8"}, New(p, 1), New(p, 2))
+		code, out, errs := outside(t, t.TempDir(), append(strings.Fields("run --nodes 2 -n 1 -w 0 --format json"), join...)...)
+		if code != 0 || out == "" {
+			t.Fatalf("exit status %d\n%s%s", code, out, errs)
+		}
+		for line := range strings.Lines(out) {
+			var r reports.Result
+			if err := json.Unmarshal([]byte(line), &r); err != nil {
+				t.Fatal(err)
+			}
+			t.Log(r.Scope, r.Op, r.Algorithm, r.Bytes, r.Link)
+			direct := r.Scope == reports.IntraScope || r.Effective[record.GPURegistration] == "dma-buf"
+			if r.Wrong == nil || *r.Wrong != 0 || !direct {
+				t.Error(line)
+			}
+		}
+	})
+}
