@@ -40,10 +40,11 @@ func (q *RankContext) Record(lead collectives.Recorder) (err error) {
 		q.fork, err = q.Device.Event(false)
 	}
 	if l != q {
-		q.capture = l.capture
+		q.capture, q.joined = l.capture, false
 		if q.beginCall() {
 			if err == nil {
 				err = q.s.Wait(l.fork) // waiting on a captured event joins the stream to the capture
+				q.joined = err == nil
 			}
 			return q.endCall(err)
 		}
@@ -71,7 +72,7 @@ func (q *RankContext) Kept() error {
 	q.timeline.reset() // events of a graph must not be used outside it
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if q.fork != nil { // even a failed capture ends only after its streams have joined
+	if q.joined { // even a failed capture ends only after its streams have rejoined, and it may wait for no other
 		k.err = cmp.Or(k.err, errors.Join(q.s.Record(q.fork), k.lead.s.Wait(q.fork)))
 	}
 	return nil

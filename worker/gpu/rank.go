@@ -29,6 +29,7 @@ type RankContext struct {
 	capture  *capture            // nil unless a graph is being captured
 	stamps   []*Event            // a ring of timed events; see ReserveStamps
 	fork     *Event              // forks and joins the streams of a capture
+	joined   bool                // s is part of another rank's capture
 	waits    waits.Meter
 }
 
