@@ -101,7 +101,7 @@ func withStatus(all []Outcome, s Status) []Outcome {
 	return slices.DeleteFunc(slices.Clone(all), func(o Outcome) bool { return o.Status != s })
 }
 
-// worst returns the first outcome with the most severe status.
+// worst returns the outcome with the most severe status, and among those the first with the most settings.
 func worst(all []Outcome) Outcome {
 	order := []Status{Fail, Error, Warn, Pass, Skipped, NA}
 	return slices.MinFunc(all, func(a, b Outcome) int {

@@ -28,14 +28,8 @@ func WriteLine(w io.Writer, layer []Outcome) error {
 	case len(layer) > 1:
 		text = describeNodes(layer, top)
 	}
-	var with []string
-	for _, o := range layer {
-		if o.Status.Works() {
-			with = textfmt.AppendUnique(with, o.With...)
-		}
-	}
-	if top.Status.Works() && len(with) > 0 {
-		text += "; with " + strings.Join(with, " ")
+	if top.Status.Works() && len(top.With) > 0 && (top.Layer == NCCL || top.Layer == DefaultRun) { // the others need none
+		text += "; with " + strings.Join(top.With, " ")
 	}
 	color := map[Status]reports.Verdict{Fail: reports.Fail, Error: reports.Fail, Warn: reports.Warn, Pass: reports.Pass}[top.Status]
 	status := term.Verdict(color, fmt.Sprintf("%-*s", len(Skipped), top.Status))
