@@ -12,6 +12,12 @@ import (
 // Opened returns how each node described itself to Open.
 func (s *Bench) Opened() []launch.OpenReply { return s.opened }
 
+// NodesShareGPU reports whether ranks of the first two nodes are on the same GPU of one machine, which NCCL refuses.
+func (s *Bench) NodesShareGPU() bool {
+	return len(s.opened) > 1 && s.machines[0] == s.machines[1] &&
+		slices.ContainsFunc(s.opened[0].GPUs.IDs, func(id string) bool { return slices.Contains(s.opened[1].GPUs.IDs, id) })
+}
+
 // TryDriver makes each node find its GPUs and try their driver.
 func (s *Bench) TryDriver(ctx context.Context) ([]launch.DriverReply, error) {
 	return ask[launch.DriverReply](ctx, s, launch.KindDriver, func(int) any { return struct{}{} }, commandGrace)

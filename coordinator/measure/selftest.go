@@ -21,7 +21,7 @@ import (
 // SelftestOptions configure busbw selftest.
 type SelftestOptions struct {
 	Default *bench.Request           // that of busbw run without flags, with the variables for both engines
-	Timeout time.Duration            // for each layer
+	Timeout time.Duration            // for each step of a layer
 	Line    func([]selftest.Outcome) // called with the outcomes of each layer
 }
 

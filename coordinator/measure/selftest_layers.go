@@ -300,6 +300,9 @@ func (t *trial) tryNCCL(ctx context.Context) (verdict, error) {
 	t.setCases(req, []collectives.Op{collectives.AllReduce}, smallTrialBytes, largeTrialBytes)
 	req.Scopes = []string{reports.GlobalScope}
 	return t.run(ctx, req, shape{ranks: t.ranks()}, func(ctx context.Context, b *bench.Bench) (verdict, error) {
+		if b.NodesShareGPU() {
+			return absent("the two nodes share a GPU"), nil
+		}
 		libraries, err := b.ProbeNCCL(ctx)
 		if err != nil {
 			return verdict{}, err

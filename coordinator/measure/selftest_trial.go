@@ -250,7 +250,7 @@ func (t *trial) collectLogs(ctx context.Context, running launch.Running, name st
 	return stuck
 }
 
-// diagnosedCluster starts one launch whose logs are kept, and whose commands share one time limit.
+// diagnosedCluster starts one launch whose logs are kept, and whose commands have a time limit.
 type diagnosedCluster struct {
 	Cluster
 	twins   bool
@@ -263,11 +263,14 @@ func (c *diagnosedCluster) Launch(ctx context.Context, members []cluster.Member,
 	if c.running, err = c.Cluster.Launch(ctx, members, spec); err != nil {
 		return nil, err
 	}
-	return limitedLaunch{Running: c.running, timeout: c.timeout, deadline: time.Now().Add(c.timeout)}, nil
+	return limitedLaunch{Running: c.running, timeout: c.timeout, deadline: time.Now().Add(maxTimeouts * c.timeout)}, nil
 }
 
-// limitedLaunch gives each command the time that is left. Unlike a canceled context, its timeout names the ranks that
-// are late.
+// maxTimeouts is how many times its timeout a layer may take while it makes progress. On a busy machine it is slow, but
+// has not failed.
+const maxTimeouts = 5
+
+// limitedLaunch sets the timeout of each command. Unlike a canceled context, that names the ranks that are late.
 type limitedLaunch struct {
 	launch.Running
 	timeout  time.Duration
@@ -275,9 +278,14 @@ type limitedLaunch struct {
 }
 
 func (l limitedLaunch) Do(ctx context.Context, kind string, body func(int) any, _ time.Duration) ([]json.RawMessage, error) {
-	replies, err := l.Running.Do(ctx, kind, body, max(time.Until(l.deadline), time.Millisecond).Round(time.Millisecond))
-	if err != nil && ctx.Err() == nil && time.Until(l.deadline) < time.Millisecond {
-		err = fmt.Errorf("it hangs, or needs more than --timeout %s: %w", l.timeout, err)
+	began := time.Now()
+	timeout := min(l.timeout, max(l.deadline.Sub(began), time.Millisecond))
+	replies, err := l.Running.Do(ctx, kind, body, timeout)
+	switch {
+	case err == nil || ctx.Err() != nil || time.Since(began) < timeout:
+		return replies, err
+	case timeout < l.timeout:
+		return nil, fmt.Errorf("it is too slow: it took more than %d times --timeout %s", maxTimeouts, l.timeout)
 	}
-	return replies, err
+	return nil, fmt.Errorf("it hangs, or needs a longer --timeout: %w", err)
 }

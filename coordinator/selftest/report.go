@@ -105,7 +105,7 @@ func withStatus(all []Outcome, s Status) []Outcome {
 func worst(all []Outcome) Outcome {
 	order := []Status{Fail, Error, Warn, Pass, Skipped, NA}
 	return slices.MinFunc(all, func(a, b Outcome) int {
-		return cmp.Compare(slices.Index(order, a.Status), slices.Index(order, b.Status))
+		return cmp.Or(slices.Index(order, a.Status)-slices.Index(order, b.Status), len(b.With)-len(a.With))
 	})
 }
 

@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	maxNamedNodes = 4
-	maxCauseBytes = 3000
+	maxNamedNodes      = 4
+	maxCauseBytes      = 3000
+	maxLaterCauseBytes = 200 // the archive has the rest
 )
 
 // WriteLine prints the one line of a layer, from its outcomes on all nodes and between two.
@@ -87,7 +88,8 @@ func (r *Report) WriteConclusion(w io.Writer, archive string) error {
 	for i, failed := range byLayer(r.Failures()) {
 		first := failed[0]
 		if i > 0 {
-			row("also", fmt.Sprintf("%s failed %s; avoid: %s", first.Layer, where(failed), r.avoidance(first)))
+			row("also", fmt.Sprintf("%s failed %s: %s; avoid: %s",
+				first.Layer, where(failed), textfmt.Sanitize(r.redact(first.Text), maxLaterCauseBytes), r.avoidance(first)))
 			continue
 		}
 		row("cause", first.Text)

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -235,9 +236,9 @@ func (r *runner) bindGPUs(b launch.CaseBody) error {
 				continue
 			}
 			if yes, why, err := k.gpuCtx.EnablePeerAccess(o.gpuCtx.Device); err != nil || !yes {
-				return errors.Join(err, fmt.Errorf("rank %d: %s cannot access %s, although the driver reported peer access: %s; "+
+				return fmt.Errorf("rank %d: %s cannot access %s, although the driver reported peer access: %w; "+
 					"set NCCL_P2P_DISABLE=1 to run without it",
-					k.global, k.gpuCtx.Device, o.gpuCtx.Device, why))
+					k.global, k.gpuCtx.Device, o.gpuCtx.Device, cmp.Or(err, errors.New(why)))
 			}
 		}
 		return k.openGPULink(r)
