@@ -57,7 +57,7 @@ func TestImport(t *testing.T) {
 	}
 	cmd, out, errs = clitest.Command(t, "import", "-")
 	cmd.Stdin = strings.NewReader(readText(t, kept))
-	if err := cmd.Run(); clitest.ExitCode(err) != exitOK || !strings.Contains(out.String(), "a results file of busbw with 8 results") {
+	if err := cmd.Run(); clitest.ExitCode(err) != exitFound || !strings.Contains(out.String(), "a results file of busbw with 8 results") {
 		t.Errorf("%v\n%s%s", err, out, errs)
 	}
 	cmd, _, errs = clitest.Command(t, "report", "nowhere.jsonl")

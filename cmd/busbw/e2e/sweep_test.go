@@ -58,12 +58,12 @@ func TestSweep(t *testing.T) {
 	}
 
 	// busbw results shows the sweep by any of its names, both finished and with a launch missing.
-	show := func(want, format string, names ...string) {
+	show := func(status int, want, format string, names ...string) {
 		t.Helper()
 		for _, name := range names {
 			show, out, errs := clitest.Command(t, "results", "show", "--dir", ".", name, "--format", format)
 			show.Dir = cmd.Dir
-			if err := show.Run(); clitest.ExitCode(err) != exitOK || !strings.Contains(errs.String(), want) {
+			if err := show.Run(); clitest.ExitCode(err) != status || !strings.Contains(errs.String(), want) {
 				t.Fatalf("results show %s: exit %d, want %q\n%s\n%s", name, clitest.ExitCode(err), want, out, errs)
 			}
 			if format == "json" {
@@ -71,12 +71,12 @@ func TestSweep(t *testing.T) {
 			}
 		}
 	}
-	show("all 18 launches saved", "json", "sweep", "sw", "./sweep/")
-	show("", "csv", "sweep")
+	show(exitOK, "all 18 launches saved", "json", "sweep", "sw", "./sweep/")
+	show(exitOK, "", "csv", "sweep")
 
 	// --resume repeats a missing launch with the original flags. After that it has nothing to do.
 	loseLaunch(t, files[2])
-	show("17 of 18 launches saved; unless it is still running, continue with busbw sweep --resume sweep", "table", "sweep")
+	show(exitFound, "17 of 18 launches saved; continue with busbw sweep --resume sweep", "table", "sweep")
 	again, out, errs := clitest.Command(t, "sweep", "--resume", "sweep", "--format", "json")
 	again.Dir = cmd.Dir
 	if err := again.Run(); clitest.ExitCode(err) != exitOK || strings.Count(errs.String(), "\nlaunch ") != 1 {
