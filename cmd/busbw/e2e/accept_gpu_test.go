@@ -70,3 +70,23 @@ func TestAcceptGPUs(t *testing.T) {
 		}
 	}
 }
+
+// If busbw's kernels fail on every node, no node is blamed or passes, and the other tests still run.
+func TestAcceptWhenOwnKernelsFail(t *testing.T) {
+	if testing.Short() {
+		t.Skip("launches take a while")
+	}
+	if !gputest.OnFake(t, gpuDir, "FAKECUDA_DEVICES=2", "FAKECUDA_FAIL=cuLaunchKernel:1:719") {
+		return
+	}
+	cmd, out, errs := clitest.Command(t, "accept", "--local", "3x2", "--bytes", "64K", "--time", "1ms", "--watch", "0s",
+		"--min", "0.000001", "--min-both", "0.000001", "--format", "json")
+	status := clitest.ExitCode(cmd.Run())
+	var report accept.Report
+	if err := json.Unmarshal(out.Bytes(), &report); err != nil || status != exitFound {
+		t.Fatalf("exit %d, %v\n%s\n%s", status, err, out, errs)
+	}
+	if len(report.Passing())+len(report.Quarantined()) > 0 || !strings.Contains(report.Conclusion.Next, "busbw selftest") {
+		t.Errorf("passing %q, failed %q, %+v\n%s", report.Passing(), report.Quarantined(), report.Conclusion, errs)
+	}
+}
