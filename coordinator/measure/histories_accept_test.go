@@ -172,7 +172,8 @@ type acceptStory struct {
 
 const historyLimits = `name: history
 limits:
-  - {test: all_reduce, scope: global, engine: nccl, memory: device, nodes: 2, max_nodes: 2, bytes: 1GiB, at_least: 350, unit: GB/s, source: a test}
+  - {test: all_reduce, scope: global, engine: nccl, memory: device, nodes: 2, max_nodes: 2, bytes: 1GiB,
+     at_least: 350, unit: GB/s, source: a test}
 `
 
 // acceptOptions returns the options of a history, without Out.
@@ -270,7 +271,8 @@ func (s *acceptStory) isListed(t *testing.T, file, line string) bool {
 
 // requiredTests returns what must have run on a node that passes.
 func (s *acceptStory) requiredTests() []simulatedTest {
-	collective := simulatedTest{kind: launch.KindBatch, inGPU: s.GPUs && s.opts.Memory != reports.MemoryHost, nccl: s.opts.Engine == reports.NCCLEngine}
+	collective := simulatedTest{kind: launch.KindBatch, inGPU: s.GPUs && s.opts.Memory != reports.MemoryHost}
+	collective.nccl = s.opts.Engine == reports.NCCLEngine
 	tests := []simulatedTest{{kind: launch.KindDevices}, {kind: launch.KindStreamStop}}
 	if s.Ranks > 1 {
 		tests = append(tests, collective)

@@ -53,7 +53,8 @@ func playPairs(t *testing.T, h simcluster.History) *pairStory {
 	s.ended = time.Since(began)
 	findings := slices.Concat(s.got.Lost, accept.Devices(nil, s.got.Results))
 	if r := s.got.Report; r != nil {
-		s.end = accept.ConcludePairs(accept.Input{Nodes: s.got.Table.Nodes, Table: s.got.Table, Pairs: r, Results: s.got.Results, Findings: findings})
+		s.end = accept.ConcludePairs(accept.Input{Nodes: s.got.Table.Nodes, Table: s.got.Table, Pairs: r,
+			Results: s.got.Results, Findings: findings})
 		for _, f := range accept.PairFindings(s.got.Table.Nodes, r) {
 			s.verdicts[f.Node] = reports.Worst([]reports.Finding{f, {Verdict: s.verdicts[f.Node]}})
 		}

@@ -64,7 +64,8 @@ func TestAcceptSaysWhatWasCovered(t *testing.T) {
 		sim, o := gpuAcceptance(t, 3, 2, limits)
 		sim.GPUs.NoNCCL, o.Engine = []int{0, 1, 2}, reports.NCCLEngine
 		got := mustAccept(t, sim, o)
-		if got.OK() || len(sim.Launches) != 1 || got.Statuses()[0].Status != accept.Unverified || !strings.Contains(got.Conclusion.Next, "install NCCL") {
+		unverified := got.Statuses()[0].Status == accept.Unverified
+		if got.OK() || len(sim.Launches) != 1 || !unverified || !strings.Contains(got.Conclusion.Next, "install NCCL") {
 			t.Errorf("after %d launches: %+v", len(sim.Launches), got.Conclusion)
 		}
 	})

@@ -147,7 +147,9 @@ func drawTime(r *rand.Rand, least, most time.Duration) time.Duration {
 }
 
 func (h History) drawEvent(r *rand.Rand, within time.Duration) Event {
-	kinds := []EventKind{FailedCheck, Crash, SlowPort, SlowPort, Death, Death, Restart, Partition, Partition, Stall, Interrupt, FullDisk, OwnError}
+	kinds := []EventKind{
+		FailedCheck, Crash, SlowPort, SlowPort, Death, Death, Restart, Partition, Partition, Stall, Interrupt, FullDisk, OwnError,
+	}
 	paths := []Path{OwnCollectives, OwnStreams}
 	if h.GPUs {
 		kinds, paths = append(kinds, SlowNCCL), append(paths, OwnKernels)
