@@ -71,6 +71,7 @@ not apply are listed and do not affect the status.`,
 				return usageError{err}
 			}
 			f.Invocation = invocation(cmd, f.targetFlags())
+			f.Invocation.Expected = f.expect.names
 			if !cmd.Flags().Changed("bytes") {
 				f.GPUBytes = measure.GPUCollectiveBytes
 			}

@@ -17,6 +17,7 @@ type Invocation struct {
 	Flags      map[string]string // by command: the profile, the limits and the other flags that a suggested command keeps
 	ScopeFlags string            // --nodes, --expect and --only, which a re-test of single nodes replaces
 	HasOnly    bool              // --only is among them
+	Expected   []string          // the names of --expect
 }
 
 const (
@@ -54,7 +55,7 @@ func (in *Input) commandWith(verb, scope string) string {
 type retester struct {
 	in     *Input
 	open   []string        // the nodes that failed or have no verdict, without partners
-	lost   []string        // those whose worker was missing or failed
+	lost   []string        // those whose worker was missing or failed, unless --expect names them
 	shared bool            // a fault belongs to no single node, so a few nodes may not show it
 	atSize map[string]bool // nodes that miss a limit only in larger blocks than --only forms
 }
@@ -68,7 +69,7 @@ func (in *Input) newRetester(nodes []NodeReport, set []reports.Finding) *reteste
 		if n.Verdict != reports.Pass && n.Verdict != reports.Warn && !slices.Contains(in.Partners, n.Node) {
 			t.open = append(t.open, n.Node)
 		}
-		if slices.ContainsFunc(n.Findings, isLoss) {
+		if slices.ContainsFunc(n.Findings, isLoss) && !slices.Contains(in.Expected, n.Node) {
 			t.lost = append(t.lost, n.Node)
 		}
 	}

@@ -149,7 +149,7 @@ shift
 done
 exec ` + clitest.Binary() + ` "${a[@]}" --local 2x1 --bytes 64K --time 5ms --watch 0s` // two workers here take no secret
 	out, changed, status := slurmScript(t, local, "busbw-accept.sbatch", "hgx-h100-ndr")
-	if status != exitFound || !strings.Contains(out, "exclude: --exclude=gone\n") || changed != "" {
+	if status != exitFound || !strings.Contains(out, "exclude: --exclude=local0,local1,gone\n") || changed != "" {
 		t.Errorf("exit %d: %s\n%s", status, out, changed)
 	}
 }
