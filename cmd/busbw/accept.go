@@ -31,7 +31,7 @@ func acceptCommand() *cobra.Command {
 		Short: "Test nodes for acceptance, and diagnose those that fail",
 		Long: `Run an acceptance test. busbw checks each node (as busbw check does), measures
 its devices and the node alone, then all pairs of nodes, then collectives over
-growing blocks. A node that fails is excluded from later stages. The result is a
+growing blocks. A node that fails is excluded from these. The result is a
 verdict with evidence for each node and for the cluster, and a diagnosis of
 what is slow. Where there are GPUs, the tests use GPU memory. Where there is
 NCCL, pairs and collectives also run on it.
