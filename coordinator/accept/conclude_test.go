@@ -93,7 +93,8 @@ func TestConcludeAcceptance(t *testing.T) {
 	in.Findings = []reports.Finding{finding("n3", "pcie-link", "mlx5_0", "16.0 GT/s PCIe x8"), finding("n5", "memlock", "locked memory", "64 KiB")}
 	c = Judge(in).Conclusion
 	if c.Nodes != "FAIL: 2 of 6 nodes failed (n3, n5)" ||
-		c.Behind != "n3 runs at 14.00 GB/s, the others at 48.00 (29 %); PCIe slot: mlx5_0 runs as Gen4 x8, which carries 112 Gb/s; also n5: locked memory" ||
+		c.Behind != "n3 runs at 14.00 GB/s, the others at 48.00 (29 %); "+
+			"PCIe slot: mlx5_0 runs as Gen4 x8, which carries 112 Gb/s; also n5: locked memory" ||
 		c.Next != "reseat the card or move it to a full-speed slot; check the bifurcation and link speed in the BIOS; "+
 			"then busbw accept --join a --secret-file k --only n3,n5" {
 		t.Errorf("%+v", c)

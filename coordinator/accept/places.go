@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"cmp"
 	"slices"
 
 	"busbw/coordinator/pairs"
@@ -62,7 +63,7 @@ func scopeOf(id findingid.Entry) scope {
 		return scope{deviceCheck, nics, pathArea}
 	case findingid.Memlock, findingid.MemlockRegister:
 		return scope{deviceCheck, nics, pathArea | inventoryArea | workerArea}
-	case findingid.RDMAPortState, findingid.RDMAPortRate, findingid.RDMAMTU, findingid.RDMAGID:
+	case findingid.RDMAPortState, findingid.RDMAPortRate, findingid.RDMAMTU, findingid.NetdevMTU, findingid.RDMAGID:
 		return scope{deviceCheck, nics, linkArea | inventoryArea}
 	case findingid.RDMACounters, findingid.RDMAPKey, findingid.RDMAGIDIndex, findingid.RDMAModule, findingid.KernelModule,
 		findingid.KernelLink, findingid.KernelNoCable:
@@ -123,9 +124,7 @@ func (p place) meets(q place) bool {
 // placeOf returns the place of a node's device. class is that of the device if the topology does not tell.
 func (in *Input) placeOf(node string, d record.Device, class record.DeviceClass, a area) place {
 	d = in.identify(node, d)
-	if d.Class == "" && (d.Name != "" || d.PCI == "") { // a mere address is that of a bridge
-		d.Class = class
-	}
+	d.Class = cmp.Or(d.Class, class)
 	return place{d, a}
 }
 

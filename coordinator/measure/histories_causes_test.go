@@ -80,7 +80,10 @@ func namesRootCauses(t *testing.T, s *acceptStory) {
 
 // mayBeIn reports whether an event is a fault of a part.
 func (s *acceptStory) mayBeIn(e simcluster.Event, part string) bool {
-	return (e.Kind == simcluster.FailedCheck && part == simcluster.NIC(0).Name) || (e.Kind == simcluster.SlowPort && part == simcluster.NIC(e.Rail).Name)
+	if e.Kind == simcluster.FailedCheck {
+		return part == simcluster.NIC(0).Name
+	}
+	return e.Kind == simcluster.SlowPort && part == simcluster.NIC(e.Rail).Name
 }
 
 // expectFaultsNamed checks that the faults with which a node was delivered are among its causes, if they could be measured.
@@ -236,7 +239,8 @@ func TestScreenOfThreeFaults(t *testing.T) {
 	simulate(t, "accept", func(t *testing.T) {
 		sim, o := h100s(t, 4)
 		sim.GPUs.NoNCCL = []int{0, 1, 2, 3}
-		plantParts(sim, partFault{narrowNIC, 1, 4, 0.57, true}, partFault{slowNVLinks, 1, 3, 0.5, false}, partFault{kind: deadPort, node: 2, index: 2})
+		plantParts(sim, partFault{narrowNIC, 1, 4, 0.57, true}, partFault{slowNVLinks, 1, 3, 0.5, false},
+			partFault{kind: deadPort, node: 2, index: 2})
 		sim.Findings = append(sim.Findings, reports.Finding{
 			ID: findingid.GPUProcesses, Verdict: reports.Warn, Node: "gpu003", Subject: "GPU 6", Device: simcluster.GPU(6),
 			Got: "in use by processes [4711]", Want: "no other processes", Remedy: "stop these processes or wait for them; they distort measurements",

@@ -95,10 +95,11 @@ func (c *locator) flagGap(p *partition, name string, leaves []string, gaps []*ga
 		backward = backward && showsGap(g.backward)
 	}
 	gbps, _ := gapBandwidth(gaps)
-	cu := Culprit{Kind: Uplink, Leaf: name, leaves: leaves, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh, GBps: gbps, Why: []string{
+	cu := Culprit{Kind: Uplink, Leaf: name, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh, GBps: gbps, Why: []string{
 		fmt.Sprintf("%d of the %d paths between them are slow (%s, typical %s), and the paths within each group are fast",
 			slow, all, formatGBps(gbps), formatGBps(c.lv.Typical)),
 	}}
+	cu.leaves = leaves
 	if c.lv.Direction == OneWay && forward != backward && len(gaps) == 1 {
 		from, to := gaps[0].a, gaps[0].b
 		if backward {

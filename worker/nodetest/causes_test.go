@@ -115,14 +115,18 @@ func (f fault) isOnlyCause(t *testing.T, r *accept.Report) bool {
 		t.Fatal(err)
 	}
 	part := regexp.MustCompile(strings.NewReplacer("hgx-h100-03 ", "", "hgx-h200-03 ", "", `^GPU [0-7]$`, `GPU \[0-7\]`).Replace(f.part))
+	id, remedy := f.check, f.remedy
+	if f.counted {
+		id, remedy = findingid.Hardware, "missing GPU"
+	}
 	isFault := func(c accept.Cause) bool {
-		return c.ID == f.check && part.MatchString(c.Text) && slices.Equal(c.Nodes, []string{simcluster.Host(faultyNode)})
+		return c.ID == id && part.MatchString(c.Text) && slices.Equal(c.Nodes, []string{simcluster.Host(faultyNode)})
 	}
 	switch end := r.Conclusion; {
 	case len(r.Causes) != 1 || !isFault(r.Causes[0]):
-		t.Errorf("accept: expected %s as the only cause\n%s", f.check, &screen)
-	case !strings.HasSuffix(end.Behind, r.Causes[0].Text) || !strings.Contains(end.Next, f.remedy):
-		t.Errorf("accept: the conclusion lacks the cause or %q\n%s", f.remedy, &screen)
+		t.Errorf("accept: expected %s as the only cause\n%s", id, &screen)
+	case !strings.HasSuffix(end.Behind, r.Causes[0].Text) || !strings.Contains(end.Next, remedy):
+		t.Errorf("accept: the conclusion lacks the cause or %q\n%s", remedy, &screen)
 	case r.Nodes[0].Status != accept.Passed || r.Nodes[1].Status != accept.Passed:
 		t.Errorf("accept: a healthy node did not pass\n%s", &screen)
 	default:

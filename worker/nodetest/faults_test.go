@@ -21,6 +21,7 @@ type fault struct {
 	part     string // regular expression for the subject; no other may be flagged
 	times    int    // number of such findings; 0 for one or more
 	remedy   string // text that the remedy must contain
+	counted  bool   // check only warns, so in an acceptance it is a symptom of the profile's count
 	cluster  bool   // plant it on the third of three machines, and compare them
 }
 
@@ -135,7 +136,7 @@ func faults() []fault {
 			at := m.PCI("0019:01:00.0")
 			m.Remove("sys/bus/pci/devices/0019:01:00.0")
 			m.Remove(at)
-		}, check: "gpu-count", part: `GPUs`, remedy: "fallen off the bus"},
+		}, check: "gpu-count", part: `GPUs`, remedy: "fallen off the bus", counted: true},
 		{on: "vm-h100", name: "NCCL_TOPO_FILE names a missing file",
 			plant: func(m *Machine) { m.Remove("opt/microsoft/ndv5/topo.xml") }, check: "nccl-conf", part: `nccl.conf`, remedy: "NCCL_NET_GDR_LEVEL=SYS"},
 		{on: "l40s", name: "ACS on at a GPU's root port",
