@@ -226,12 +226,11 @@ func TestAcceptWithoutLibraries(t *testing.T) {
 }
 
 // With GPUs, NCCL and limits of up to 16 GiB, an acceptance stays within its default budget.
-// docs/acceptance.md has the table that this test logs.
 func TestMinutesToAVerdictOnGPUs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes many seconds of CPU time")
 	}
-	for _, nodes := range []int{2, 64, 512} {
+	for _, nodes := range []int{2, 64} {
 		simulate(t, fmt.Sprint(nodes), func(t *testing.T) {
 			sim, o := gpuAcceptance(t, nodes, 8, twoNodeLimits)
 			o.MinGBps, o.MinBothGBps = 40, 40

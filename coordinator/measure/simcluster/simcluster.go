@@ -167,9 +167,11 @@ func (c *Cluster) Close() error {
 func (c *Cluster) CheckNodes(
 	ctx context.Context, members []cluster.Member, watch time.Duration, _ float64, done func(string, error),
 ) ([]reports.Finding, error) {
-	found := slices.DeleteFunc(slices.Clone(c.Findings), func(f reports.Finding) bool {
-		return f.Node != "" && !slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Host == f.Node })
-	})
+	asked := map[string]bool{"": true}
+	for _, m := range members {
+		asked[m.Host] = true
+	}
+	found := slices.DeleteFunc(slices.Clone(c.Findings), func(f reports.Finding) bool { return !asked[f.Node] })
 	for i, err := range c.history.request(ctx, members, watch+checksTime, watch+checksTime+2*cluster.ReplyTimeout) {
 		m := members[i]
 		if done != nil {
