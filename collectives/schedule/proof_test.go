@@ -74,6 +74,40 @@ func TestRailSchedules(t *testing.T) {
 	})
 }
 
+// A step receives only what its peer has sent in an earlier batch, so a batch can run as one step.
+func TestBatchesWaitOnlyForEarlierOnes(t *testing.T) {
+	rng := rand.New(rand.NewPCG(5, 6))
+	for range 200 {
+		nodes, perNode := 1+rng.IntN(3), 2+rng.IntN(4)
+		p := Params{Ranks: nodes * perNode, Nodes: scheduletest.EvenNodes(nodes*perNode, perNode), Pieces: 1 + rng.IntN(12)}
+		p.Rails, p.Channels = rng.Perm(perNode)[:1+rng.IntN(perNode)], 1+rng.IntN(2)
+		op := []Op{AllReduce, AllGather, ReduceScatter}[rng.IntN(3)]
+		s := scheduletest.MustNew(t, op, "ring", p)
+		sent := map[[2]int][]int{} // by sender and receiver: the batch of each send
+		for rank := range p.Ranks {
+			for i := range s.Len(rank) {
+				if st := s.Step(rank, i); st.Kind == Send {
+					sent[[2]int{rank, int(st.Peer)}] = append(sent[[2]int{rank, int(st.Peer)}], s.(Batched).Batch(i))
+				}
+			}
+		}
+		for rank := range p.Ranks {
+			for i := range s.Len(rank) {
+				st, batch := s.Step(rank, i), s.(Batched).Batch(i)
+				if i > 0 && batch < s.(Batched).Batch(i-1) {
+					t.Fatalf("%s %+v: step %d goes back to batch %d", op, p, i, batch)
+				}
+				if from := [2]int{int(st.Peer), rank}; st.Kind != Send {
+					if sent[from][0] >= batch {
+						t.Fatalf("%s %+v: step %d of rank %d, in batch %d, waits for batch %d", op, p, i, rank, batch, sent[from][0])
+					}
+					sent[from] = sent[from][1:]
+				}
+			}
+		}
+	}
+}
+
 func checkRailLoads(t *testing.T, s Schedule, l Layout, railLocal bool) {
 	t.Helper()
 	for node := range l.Nodes {

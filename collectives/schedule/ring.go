@@ -49,6 +49,12 @@ func (r ring) Step(rank, i int) Step {
 	return Step{Kind: kind, Peer: int32(peer), Chunk: int32(block*r.shape.Pieces + piece)}
 }
 
+// Batch returns the step's slot; see locate.
+func (r ring) Batch(i int) int {
+	_, piece, hop := r.locate(i)
+	return piece + 1 + hop
+}
+
 // at returns the neighbour's position on the ring and the block that arrived at the given hop.
 func (r ring) at(k Kind, pos, hop int) (peer, block int) {
 	n := r.shape.Ranks

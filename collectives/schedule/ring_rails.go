@@ -95,6 +95,19 @@ func (r *rails) Step(rank, i int) Step {
 	return Step{kind, r.rankAt(peer, piece), int32(block*shape.Pieces + piece)}
 }
 
+// Batch puts one piece of each ring into a batch, in every round. The first sends are a batch of their own.
+func (r *rails) Batch(i int) int {
+	pieces := r.ring.shape.Pieces
+	if i < pieces {
+		return 0
+	}
+	round, piece := (i-pieces)/(2*pieces), (i-pieces)%(2*pieces)
+	if round < r.ring.hops-1 {
+		piece /= 2
+	}
+	return 1 + round*pieces + piece/len(r.paths)
+}
+
 // rankAt returns the rank at a position on a piece's ring.
 func (r *rails) rankAt(pos, piece int) int32 {
 	node := pos / r.perNode

@@ -68,6 +68,13 @@ type Schedule interface {
 	Step(rank, i int) Step
 }
 
+// Batched is a Schedule whose steps form batches. The steps of a batch are consecutive, concern different chunks but
+// for the send of a chunk just received, and wait only for earlier batches of other ranks. So they may run as one.
+type Batched interface {
+	// Batch returns the number of the batch of every rank's step i.
+	Batch(i int) int
+}
+
 // Mod returns a mod n in [0, n), for a ≥ -2n. It wraps rank numbers, usually without a division.
 func Mod(a, n int) int {
 	if a < 0 {

@@ -2,24 +2,26 @@ package collectives
 
 import (
 	"slices"
+
+	"busbw/collectives/schedule"
 )
 
-// Rings on several rails advance in rounds, and a rank has one small task for each rail in every round. On a GPU
-// their launches would bound the time. So the tasks of a batch, which is one piece on each rail, become one task with
-// several segments. That cannot deadlock: the steps of a round depend only on earlier rounds. The same holds for
-// the root of a reduce, which collects a piece from each rail, and for which no rank waits before the end.
+// A ring has many small tasks, and on a GPU their launches would bound the time. So the tasks of a batch
+// (schedule.Batched) become one task with several segments.
 
 // markBatch records where a batch begins in the code, if access t is its first.
 func (b *compiler) markBatch(t *access) {
 	s := b.c.Schedule.Shape()
-	batch := int(t.Chunk) % s.Pieces
+	batched, isRing := b.c.Schedule.(schedule.Batched)
+	var batch int
 	switch {
-	case !b.segments || s.Rails < 2:
+	case !b.segments:
 		return
-	case s.InRounds && t.index >= s.Pieces:
-		round := (t.index - s.Pieces) / (2 * s.Pieces)
-		batch = round*s.Pieces + batch/s.Rails
-	case b.c.Op != Reduce || b.me != b.c.Root:
+	case isRing && (s.Rails > 1 || len(b.awaited) == s.Ranks): // a single ring between nodes is bound by its NIC
+		batch = batched.Batch(t.index)
+	case s.Rails > 1 && b.c.Op == Reduce && b.me == b.c.Root: // it collects each rail's piece, and no rank waits for it
+		batch = int(t.Chunk) % s.Pieces
+	default:
 		return
 	}
 	if len(b.batchStarts) == 0 || batch != b.batch {
