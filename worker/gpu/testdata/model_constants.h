@@ -42,6 +42,6 @@
 #define CLOCK_NS 30 // clock_gettime
 #define YIELD_NS 250
 
-// Not modelled: busbw's own instructions, locks that threads share inside the driver, the depth of
+// Not modelled: busbw's own instructions, locks inside the driver (but see machine.c), the depth of
 // the driver's launch queue, CUDA graphs, congestion in the network, and the link between sockets.
 #endif
