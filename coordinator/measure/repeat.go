@@ -60,11 +60,6 @@ func (l *launcher) repeat(ctx context.Context, w workload, length time.Duration,
 // launchUntilDeadline restarts failed launches with exponential backoff. It gives up if nothing has been measured yet,
 // or if the failure is not the cluster's.
 func (r *repeater) launchUntilDeadline(ctx context.Context) error {
-	if len(r.log.Absences()) > 0 { // the run was resumed
-		if err := r.checkPresence(ctx, r.members); err != nil {
-			return err
-		}
-	}
 	pause := time.Second
 	for time.Now().Before(r.deadline) && ctx.Err() == nil {
 		before := r.rounds
@@ -131,6 +126,11 @@ func (r *repeater) findWorkers(ctx context.Context) (err error) {
 
 // runRounds runs rounds on one launch until the deadline or an error.
 func (r *repeater) runRounds(ctx context.Context, b *bench.Bench) error {
+	if len(r.log.Absences()) > 0 { // all have started, so they are back
+		if err := r.checkPresence(ctx, r.members); err != nil {
+			return err
+		}
+	}
 	cases, err := b.FitToRails(slices.Clone(r.cases))
 	if err != nil {
 		return UsageError{err}
