@@ -179,7 +179,7 @@ func (l *launcher) findSilent(ctx context.Context) ([]cluster.Member, error) {
 		switch {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
-		case len(answered) > 0:
+		case len(answered) > 0 || slices.Contains(l.Ping(ctx, l.dropped), true): // any answer shows that this machine is connected
 			silent, tries = without(silent, answered), tries+1
 			continue
 		case time.Now().After(deadline):
