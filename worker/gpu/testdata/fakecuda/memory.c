@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 enum { PAGE = 4096, BLOCK = 2 << 20 };
+enum { SPARE = 4 }; // a device has so many times as many addresses as bytes: a real one does not run out of addresses
 
 u64 host_from, host_size, host_shift, fake_bytes;
 static struct range *ranges; // under fake_lock
@@ -29,10 +30,10 @@ static void map_range(const struct range *r, int fd) {
 
 void fake_reserve(void) {
   fake_bytes = (u64)fake_env("FAKECUDA_MEM", 256) << 20;
-  if (!(host_size = fake_bytes * fake_devices)) return;
+  if (!(host_size = SPARE * fake_bytes * fake_devices)) return;
   host_from = map(0, host_size, -1);
   host_shift = map(0, host_size, -1) - host_from;
-  if (fake_model) fake_model->gpu_memory(host_from, fake_bytes, fake_devices);
+  if (fake_model) fake_model->gpu_memory(host_from, SPARE * fake_bytes, fake_devices);
 }
 
 static struct range *find(u64 at, u64 size) {
@@ -100,19 +101,26 @@ static CUresult give_back(const char *function, u64 at, int host) {
   return known ? CU_OK : CU_INVALID_VALUE;
 }
 
+static u64 free_bytes(void) { // fake_lock is held
+  u64 left = fake_bytes;
+  for (struct range *r = ranges; r; r = r->next)
+    if (!r->host && r->dev == fake_current->dev) left -= r->size;
+  return left;
+}
+
 // It reuses the lowest free address. Only 256 bytes of alignment are promised (CUDA programming guide, Device Memory
 // Accesses), and small allocations get no more.
 CUresult cuMemAlloc_v2(CUdeviceptr *p, size_t n) {
   ENTER;
   RULE(n, CU_INVALID_VALUE, "the size is 0"); // cuda.h
-  u64 skew = n < BLOCK ? 256 : 0, at = host_from + fake_bytes * fake_current->dev + skew, end = at - skew + fake_bytes;
+  u64 skew = n < BLOCK ? 256 : 0, at = host_from + SPARE * fake_bytes * fake_current->dev + skew, end = at - skew + SPARE * fake_bytes;
   pthread_mutex_lock(&fake_lock);
   for (struct range *r = ranges; r;) {
     u64 behind = page_end(r->at + r->size + 1);
     if (!r->host && at < behind && page_start(r->at) <= at + n) at = behind + skew, r = ranges;
     else r = r->next;
   }
-  int fits = at < end && n <= end - at;
+  int fits = n <= free_bytes() && at < end && n <= end - at;
   if (fits) add(*p = at, n, 0);
   pthread_mutex_unlock(&fake_lock);
   return fits ? CU_OK : CU_OUT_OF_MEMORY;
@@ -121,10 +129,8 @@ CUresult cuMemFree_v2(CUdeviceptr p) { ENTER; return give_back(__func__, p, 0); 
 
 CUresult cuMemGetInfo_v2(size_t *left, size_t *total) {
   ENTER;
-  *left = *total = fake_bytes;
   pthread_mutex_lock(&fake_lock);
-  for (struct range *r = ranges; r; r = r->next)
-    if (!r->host && r->dev == fake_current->dev) *left -= r->size;
+  *left = free_bytes(), *total = fake_bytes;
   pthread_mutex_unlock(&fake_lock);
   return CU_OK;
 }
