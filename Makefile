@@ -170,9 +170,10 @@ test-selftest: ## busbw selftest on every platform, and with a failure, a hang a
 test-platforms: ## two modelled nodes of each NVIDIA platform against the built-in limits (root)
 	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 20m -run 'TestShippedLimits|TestRateFaults|TestThreeFaults' -all-platforms
 
+# The modelled run takes over a minute of CPU for a small size, because it has thousands of iterations.
 .PHONY: test-defaults
 test-defaults: ## run and accept without tuning flags on two fake HGX H100 nodes (root)
-	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 60m -v -run TestDefaults -defaults
+	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 3h -v -run TestDefaults -defaults
 
 # Each takes a few seconds.
 .PHONY: test-sequences

@@ -36,7 +36,10 @@ func TestDefaults(t *testing.T) {
 		}
 	})
 	t.Run("data", func(t *testing.T) {
-		join := startWith(t, []string{"--ranks", "8"}, New(p, 1), New(p, 2))
+		a, b := New(p, 1), New(p, 2)
+		const memory = "FAKECUDA_MEM=768" // MiB: the buffers, and the slots for eight peers
+		a.CUDA, b.CUDA = append(a.CUDA, memory), append(b.CUDA, memory)
+		join := startWith(t, []string{"--ranks", "8"}, a, b)
 		code, out, errs := outside(t, t.TempDir(), append(strings.Fields("run --nodes 2 -n 1 -w 0 --format json"), join...)...)
 		if code != 0 || out == "" {
 			t.Fatalf("exit status %d\n%s%s", code, out, errs)

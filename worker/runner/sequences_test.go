@@ -183,7 +183,7 @@ func (s *sequence) interrupt(t *testing.T) {
 	}
 }
 
-// A rank that fails leaves work in its peers' streams. The runner ends without freeing what that uses.
+// After a driver error in the middle of a collective, the runner reports it and ends without breaking a rule.
 func TestEndAfterDriverError(t *testing.T) {
 	for _, call := range []string{"cuEventRecord:7", "cuStreamWaitEvent:9", "cuLaunchKernel:8", "cuLaunchKernel:14"} {
 		t.Run(call, func(t *testing.T) {
