@@ -22,8 +22,8 @@ import (
 // record, so the file is readable up to the last complete record however the run ends. The file is locked until Close.
 type Writer struct {
 	file     *os.File
-	lines    *lineEncoder // writes to pending
-	pending  bytes.Buffer // not yet in the file
+	lines    *lineEncoder  // writes to pending
+	pending  *bytes.Buffer // not yet in the file
 	name     string
 	records  int   // lines in the file
 	size     int64 // bytes in the file
@@ -159,7 +159,8 @@ func (w *Writer) replace(fill func(*lineEncoder) error) error {
 
 // appendTo makes w continue at the end of a locked file.
 func (w *Writer) appendTo(f *os.File) error {
-	w.file, w.lines = f, newLineEncoder(&w.pending, w.name)
+	w.file, w.pending = f, new(bytes.Buffer)
+	w.lines = newLineEncoder(w.pending, w.name)
 	info, err := f.Stat()
 	if err != nil {
 		w.failed = w.writeError(err)
