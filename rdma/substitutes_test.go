@@ -27,7 +27,8 @@ func TestSubstitutes(t *testing.T) {
 					down = append(down, fmt.Sprintf("mlx5_%d:1", i))
 				}
 				pci := fmt.Sprintf("0000:%d1:00.0", i)
-				hcas = append(hcas, HCA{Name: fmt.Sprint("mlx5_", i), PCI: pci, Path: bridge(i) + "/" + pci, NUMA: new(0), Ports: []Port{port}})
+				hcas = append(hcas, HCA{Name: fmt.Sprint("mlx5_", i), PCI: pci, Path: bridge(i) + "/" + pci, NUMA: new(0),
+					Ports: []Port{port}})
 				at = append(at, Place{Path: fmt.Sprint(bridge(i), "/gpu", i), NUMA: new(0)})
 			}
 			rails, _ := Rails(hcas, Settings{})

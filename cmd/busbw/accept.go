@@ -112,7 +112,8 @@ func (f *acceptFlags) valid() (err error) {
 			return err
 		}
 	}
-	return cmp.Or(f.chooseNodes(), checkFormat(f.format, measure.AcceptFormats().Names()), readPairTests(&f.PairTests), f.checkPlacement(nil))
+	return cmp.Or(f.chooseNodes(), checkFormat(f.format, measure.AcceptFormats().Names()), readPairTests(&f.PairTests),
+		f.checkPlacement(nil))
 }
 
 // chooseNodes sets the nodes that must take part, and those to wait for.

@@ -238,7 +238,9 @@ func (f *checkFlags) missingWorkers(workers, members []cluster.Member) (found []
 		return append(found, missing)
 	}
 	if f.nodes == 0 {
-		members = slices.DeleteFunc(members, func(m cluster.Member) bool { return m.Role == cluster.RoleRun || m.State == cluster.StateLeft })
+		members = slices.DeleteFunc(members, func(m cluster.Member) bool {
+			return m.Role == cluster.RoleRun || m.State == cluster.StateLeft
+		})
 		for _, name := range cluster.NewNames(f.cluster.listedNodes()).Missing(members) {
 			missing.Node, missing.Subject, missing.Got, missing.Want = name, "worker", "no worker has this name", "a member of the cluster"
 			found = append(found, missing)

@@ -63,7 +63,8 @@ var (
 func checkAgreement(format, text string, status int, incomplete bool) error {
 	ok := status == exitOK
 	heading := func(line string) error {
-		if !ok && !badHeading.MatchString(line) || ok && strings.Contains(line, "FAIL") || incomplete && !strings.Contains(line, "INCOMPLETE") {
+		if !ok && !badHeading.MatchString(line) || ok && strings.Contains(line, "FAIL") || incomplete &&
+			!strings.Contains(line, "INCOMPLETE") {
 			return fmt.Errorf("it begins with %q", line)
 		}
 		return nil

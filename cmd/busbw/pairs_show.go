@@ -79,7 +79,8 @@ func storedPairRecords(records []reports.Result) pairRecords {
 		case r.Incident.Kind == record.NodesDropped:
 			for _, node := range r.Incident.Nodes {
 				p.lost = append(p.lost, reports.Finding{ID: findingid.Launch, Verdict: r.Incident.Verdict, Node: node, Subject: "worker",
-					Got: "the tests went on without it", Evidence: []reports.Evidence{{From: "launch", Value: r.Error}}, Remedy: r.Incident.Remedy})
+					Got: "the tests went on without it", Evidence: []reports.Evidence{{From: "launch", Value: r.Error}},
+					Remedy: r.Incident.Remedy})
 			}
 		case r.Incident.Kind == record.EndedEarly:
 			p.ended = r.Error

@@ -60,7 +60,8 @@ func treeOnRails(build func(Params, Shape) (Schedule, error)) *algorithm {
 }
 
 func chainOnRails(build func(Params, Shape) (Schedule, error)) *algorithm {
-	return &algorithm{build: build, depth: railChainDepth, traits: railLocal, estimate: formula{blocks: Layout.rails, seconds: railChainTime}}
+	return &algorithm{build: build, depth: railChainDepth, traits: railLocal,
+		estimate: formula{blocks: Layout.rails, seconds: railChainTime}}
 }
 
 // algorithms returns the table of all algorithms. The simplest one of each operation comes first.

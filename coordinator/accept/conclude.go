@@ -49,7 +49,8 @@ func (in *Input) conclude(r *Report) reports.Conclusion {
 		c.Next = thenRetest(remedy, retest.of(nil))
 	} else {
 		c.Behind, c.Next = in.openPairs()
-		if warnings := slices.DeleteFunc(slices.Clone(r.Causes), func(c Cause) bool { return c.Verdict != reports.Warn }); len(warnings) > 0 {
+		warnings := slices.DeleteFunc(slices.Clone(r.Causes), func(c Cause) bool { return c.Verdict != reports.Warn })
+		if len(warnings) > 0 {
 			c.Behind, c.Next = "warning: "+summarizeCauses(warnings), oneLine(warnings[0].Remedy)
 		}
 	}

@@ -84,7 +84,8 @@ func TestConcludeAcceptance(t *testing.T) {
 		Bytes: 1 << 20, Seconds: []float64{1e-4}, Limit: &reports.Limit{Name: "NIC line rate", GBps: 50}}}
 	c := Judge(in).Conclusion
 	if !strings.HasPrefix(c.Nodes, "FAIL: the cluster failed, but no single node did: all_reduce, global: ") || c.Behind != "no single node, NIC or cable is the cause: each passed its own tests" ||
-		!strings.HasSuffix(c.Next, "(busbw profile show); then busbw accept --join NODE --secret-file KEY") || c.Limit != "NIC line rate, 50.00 GB/s: 35 % reached" ||
+		!strings.HasSuffix(c.Next, "(busbw profile show); then busbw accept --join NODE --secret-file KEY") ||
+		c.Limit != "NIC line rate, 50.00 GB/s: 35 % reached" ||
 		!strings.Contains(c.Speed, "global all_reduce 17.48 GB/s over 6 nodes at 1 MiB") {
 		t.Errorf("%+v", c)
 	}
@@ -101,7 +102,8 @@ func TestConcludeAcceptance(t *testing.T) {
 	}
 	n := int64(3)
 	in.Results = []reports.Result{{Scope: pairs.Scope, Wrong: &n}}
-	if c = Judge(in).Conclusion; c.Speed != "" || !strings.HasPrefix(c.Data, "FAILED: wrong data in 1 of 1 result;") || !strings.HasSuffix(c.Next, "; then busbw accept --join a --secret-file k") {
+	if c = Judge(in).Conclusion; c.Speed != "" || !strings.HasPrefix(c.Data, "FAILED: wrong data in 1 of 1 result;") ||
+		!strings.HasSuffix(c.Next, "; then busbw accept --join a --secret-file k") {
 		t.Errorf("wrong data: %+v", c)
 	}
 }

@@ -76,7 +76,8 @@ func (in *Input) gpuMemoryFindings() (out []reports.Finding) {
 		}
 		node := in.Table.Nodes[f.Node]
 		out = append(out, reports.Finding{ID: findingid.GPUDirect, Verdict: reports.Fail, Node: node,
-			Subject: cmp.Or(in.portName(node, f.Rail), railName(f.Rail)), Device: record.PortDevice(in.portName(node, f.Rail)), Got: f.Error,
+			Subject: cmp.Or(in.portName(node, f.Rail), railName(f.Rail)), Device: record.PortDevice(in.portName(node, f.Rail)),
+			Got:  f.Error,
 			Want: "RDMA to and from GPU memory", Remedy: gpuDirectRemedy})
 	}
 	return out

@@ -87,8 +87,9 @@ func TestWhenOneRingRemains(t *testing.T) {
 		"equal nodes":       {[][]int{own, own}, nil, 4, ""},
 		"a substitute port": {[][]int{own, {0, 1, 1, 3}}, nil, 3, "uses 3 of a node's 4 NICs"},
 		"unequal nodes":     {[][]int{own, own[:3]}, nil, 0, "different numbers of ranks"},
-		"resumed":           {[][]int{own, own}, []reports.Result{{Engine: reports.NativeEngine, Schedules: record.ScheduleVersion}}, 4, ""},
-		"resumed release":   {[][]int{own, own}, []reports.Result{{Engine: reports.NativeEngine}}, 0, "the release that began this run"},
+		"resumed": {[][]int{own, own}, []reports.Result{{Engine: reports.NativeEngine, Schedules: record.ScheduleVersion}}, 4,
+			""},
+		"resumed release": {[][]int{own, own}, []reports.Result{{Engine: reports.NativeEngine}}, 0, "the release that began this run"},
 	} {
 		req := globalRequest(collectives.AllReduce, "ring", 64)
 		req.AdoptRelease(x.stored)

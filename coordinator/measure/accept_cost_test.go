@@ -91,7 +91,8 @@ func measureCost(t *testing.T, nodes, faults int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("%.1f CPU-seconds; %d results; %s modelled", (cpuTime(t) - before).Seconds(), len(got.results), time.Since(began).Round(time.Second))
+	t.Logf("%.1f CPU-seconds; %d results; %s modelled", (cpuTime(t) - before).Seconds(), len(got.results),
+		time.Since(began).Round(time.Second))
 	if failed := len(got.Quarantined()); failed != faults || faults == 0 && got.Verdict != reports.Pass {
 		t.Errorf("%d nodes failed: %+v", failed, got.Conclusion)
 	}

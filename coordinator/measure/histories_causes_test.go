@@ -165,7 +165,8 @@ func plantParts(sim *simcluster.Cluster, faults ...partFault) {
 	var facts []launch.NodeFacts
 	for node, n := range active {
 		facts = append(facts, launch.NodeFacts{Node: simcluster.Host(node), Facts: map[string]string{
-			"RDMA ports active": fmt.Sprint(n), "RDMA port rates": fmt.Sprint(n, " × 400 Gb/s"), "RDMA interface MTU": fmt.Sprint(n, " × 4092"),
+			"RDMA ports active": fmt.Sprint(n), "RDMA port rates": fmt.Sprint(n, " × 400 Gb/s"),
+			"RDMA interface MTU": fmt.Sprint(n, " × 4092"),
 		}})
 	}
 	sim.Findings = append(sim.Findings, launch.CompareFacts(facts)...)
@@ -243,7 +244,8 @@ func TestScreenOfThreeFaults(t *testing.T) {
 			partFault{kind: deadPort, node: 2, index: 2})
 		sim.Findings = append(sim.Findings, reports.Finding{
 			ID: findingid.GPUProcesses, Verdict: reports.Warn, Node: "gpu003", Subject: "GPU 6", Device: simcluster.GPU(6),
-			Got: "in use by processes [4711]", Want: "no other processes", Remedy: "stop these processes or wait for them; they distort measurements",
+			Got: "in use by processes [4711]", Want: "no other processes",
+			Remedy: "stop these processes or wait for them; they distort measurements",
 		})
 		got := mustAccept(t, sim, o)
 		expectParts(t, got.Report, blamedPart{"gpu001", "mlx5_4"}, blamedPart{"gpu001", "GPU 3"}, blamedPart{"gpu002", "mlx5_2"})

@@ -43,7 +43,8 @@ type pairStory struct {
 
 func playPairs(t *testing.T, h simcluster.History) *pairStory {
 	dir := t.TempDir()
-	s := &pairStory{story: story{History: h, tests: drawPairTests(rand.New(rand.NewPCG(h.Seed, 1)))}, verdicts: map[string]reports.Verdict{}}
+	s := &pairStory{story: story{History: h, tests: drawPairTests(rand.New(rand.NewPCG(h.Seed, 1)))},
+		verdicts: map[string]reports.Verdict{}}
 	s.opts = PairOptions{PairTests: s.tests, Output: filepath.Join(dir, "pairs.jsonl")}
 	sim, ctx, stop := h.Start(t.Context(), dir)
 	defer stop()

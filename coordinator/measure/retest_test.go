@@ -158,12 +158,15 @@ func TestOnlyBesideFaultyPartners(t *testing.T) {
 					len(got.Statuses()) != 1 || (got.Verdict == reports.Fail) != faulty {
 					t.Errorf("faulty %t: %s; %+v", faulty, got.Conclusion.Nodes, got.Statuses())
 				}
-				if _, unfit, _ := strings.Cut(got.Conclusion.Nodes, "unfit"); !faulty && strings.Contains(unfit, "gpu005") == (name == "healthy") {
+				if _, unfit, _ := strings.Cut(got.Conclusion.Nodes, "unfit"); !faulty &&
+					strings.Contains(unfit, "gpu005") == (name == "healthy") {
 					t.Errorf("headline: %s", got.Conclusion.Nodes)
 				}
-				if stored, _, err := reports.ReadFile(filepath.Join(o.Out, "results.jsonl.zst")); err != nil || len(stored) < len(got.results) ||
+				if stored, _, err := reports.ReadFile(filepath.Join(o.Out, "results.jsonl.zst")); err != nil ||
+					len(stored) < len(got.results) ||
 					!faulty && name != "healthy" && slices.ContainsFunc(stored, func(r reports.Result) bool { return slices.Contains(r.Hosts, "gpu005") }) {
-					t.Errorf("%d results are stored, %d judged, or some are of the replaced partner: %v", len(stored), len(got.results), err)
+					t.Errorf("%d results are stored, %d judged, or some are of the replaced partner: %v", len(stored), len(got.results),
+						err)
 				}
 			})
 		}

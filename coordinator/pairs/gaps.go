@@ -56,9 +56,10 @@ func (c *locator) flagGaps() {
 				n += bit(mine(x))
 			}
 			if k > 2 && n == k-1 {
-				c.flagGap(p, p.groupName(c, g)+" and all others", p.groupLeaves(c, g), slices.DeleteFunc(slices.Clone(left), func(x *gap) bool {
-					return !mine(x)
-				}))
+				c.flagGap(p, p.groupName(c, g)+" and all others", p.groupLeaves(c, g),
+					slices.DeleteFunc(slices.Clone(left), func(x *gap) bool {
+						return !mine(x)
+					}))
 				left = slices.DeleteFunc(left, mine)
 			}
 		}

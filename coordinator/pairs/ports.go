@@ -195,7 +195,8 @@ func (c *locator) latencyEvidence(node int, rails []int) (Latency, string) {
 	if straggler.PairLatency.Slow(own, typical) {
 		return Late, fmt.Sprintf("latency is also high, %.1f µs (typical: %.1f µs), as with a bad cable", own*1e6, typical*1e6)
 	}
-	return Normal, fmt.Sprintf("latency is normal, %.1f µs (typical: %.1f µs), so there is no sign of retransmissions", own*1e6, typical*1e6)
+	return Normal, fmt.Sprintf("latency is normal, %.1f µs (typical: %.1f µs), so there is no sign of retransmissions", own*1e6,
+		typical*1e6)
 }
 
 // flagUndecided flags slow ports that cannot be told from their partners, because they had at most one good

@@ -23,7 +23,8 @@ func TestBusbwGPU(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, b := range map[string][]byte{"libcuda.so.1": driver, "fakecuda.conf": []byte("FAKECUDA_DEVICES=2\nFAKECUDA_MEM=64\nFAKECUDA_MAPPED=1")} {
+	for name, b := range map[string][]byte{"libcuda.so.1": driver,
+		"fakecuda.conf": []byte("FAKECUDA_DEVICES=2\nFAKECUDA_MEM=64\nFAKECUDA_MAPPED=1")} {
 		if err := os.WriteFile(filepath.Join(lib, name), b, 0o600); err != nil {
 			t.Fatal(err)
 		}

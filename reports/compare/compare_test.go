@@ -497,7 +497,8 @@ func TestScheduleIsADifference(t *testing.T) {
 	old := recordtest.Sample("global", "ring", 16, 1<<30, 40e-3)
 	today := recordtest.Sample("global", "ring", 16, 1<<30, 5e-3)
 	today.Run, today.Schedules, today.NICs = "today", record.ScheduleVersion, &record.NICUse{Used: 8, Available: 8, Rails: 8}
-	c, err := Compare([]Side{{Label: "old", Results: []record.Result{old}}, {Label: "today", Results: []record.Result{today}}}, CompareOptions{})
+	c, err := Compare([]Side{{Label: "old", Results: []record.Result{old}}, {Label: "today", Results: []record.Result{today}}},
+		CompareOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

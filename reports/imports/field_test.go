@@ -80,7 +80,8 @@ var fieldCases = []struct {
 	{"size-zero-rows.txt", []runSummary{{"reduce_scatter", 8, "", 7, NoSummary, -1, -1, "5 rows of size 0"}}, 14, []rowFields{
 		{1, 0, false, 5.70, 0, 0, 0}, {1, 128, false, 32.31, 0, 0, 0}, {1, 128, true, 25.35, 0.01, 0, 0}}, "", ""},
 	{"sendrecv-with-sum-and-na.txt",
-		[]runSummary{{"sendrecv", 2, "gpu-a gpu-b", 5, NoSummary, -1, -1, "does not name the operation|#wrong in place is N/A"}}, 10, []rowFields{
+		[]runSummary{{"sendrecv", 2, "gpu-a gpu-b", 5, NoSummary, -1, -1, "does not name the operation|#wrong in place is N/A"}}, 10,
+		[]rowFields{
 			{1, 256, false, 34.24, 0.01, 0.01, 0}, {1, 4096, true, 30.69, 0.13, 0.13, -1}}, "", ""},
 	{"gb200-nvl72-tail-only.txt",
 		[]runSummary{{"all_reduce", 72, "slurm-gb200-000-001", 5, Complete, 745.53, 0, "NVIDIA Graphics Device"}}, 10, []rowFields{

@@ -96,7 +96,7 @@ type Result struct {
 	Notes      []string          `json:"notes,omitempty"`
 	Hosts      []string          `json:"hosts,omitempty"`        // by node
 	RankNodes  []int             `json:"rank_nodes,omitempty"`   // training job: the index in Hosts of each rank's node
-	OneMachine bool              `json:"one_machine,omitempty"`  // all nodes share a machine and network namespace, so no NIC or cable is involved
+	OneMachine bool              `json:"one_machine,omitempty"`  // all nodes share a network namespace, so no NIC or cable is involved
 	Behind     *Straggler        `json:"behind,omitempty"`       // absent if the run did not probe pairs
 	Inventory  Inventory         `json:"inventory,omitempty"`    // only in the first record of a launch
 	Minimum    float64           `json:"min_gb_per_s,omitempty"` // --min of the run

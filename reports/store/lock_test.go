@@ -115,7 +115,8 @@ func TestWriterNoticesThatItsFileIsGone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(os.Rename(name, other), w.Write(numbered(0)), os.WriteFile(name, nil, 0o644), os.Rename(name, other)); err != nil {
+	if err := errors.Join(os.Rename(name, other), w.Write(numbered(0)), os.WriteFile(name, nil, 0o644),
+		os.Rename(name, other)); err != nil {
 		t.Fatal(err)
 	}
 	if err := w.Write(numbered(1)); !errors.Is(err, errUnlinked) {

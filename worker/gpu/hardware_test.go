@@ -33,7 +33,8 @@ func TestHardware(t *testing.T) {
 	}
 	n := hardware(t, os.Stdout, 64<<20, 256<<20)
 	for _, how := range []string{"through locked host memory", "over TCP between processes of four"} {
-		passed := t.Run(how, func(t *testing.T) { stagedKit(strings.HasPrefix(how, "over"), 1).Apart(t) }) // TestStagedConformance runs this on the fake
+		// TestStagedConformance runs this on the fake.
+		passed := t.Run(how, func(t *testing.T) { stagedKit(strings.HasPrefix(how, "over"), 1).Apart(t) })
 		fmt.Printf("| ranks without peer access, %s | %s |\n", how, outcome(passed))
 		n++
 	}

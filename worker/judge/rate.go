@@ -136,7 +136,8 @@ func rateFinding(p Port, want float64, peers *peerRates) reports.Finding {
 func MTUs(ports []Port) []reports.Finding {
 	var out []reports.Finding
 	for _, p := range ports {
-		f := reports.Finding{ID: findingid.RDMAMTU, Node: p.Node, Subject: p.Subject(), Device: p.device(), Verdict: reports.Pass, Want: "4096 B"}
+		f := reports.Finding{ID: findingid.RDMAMTU, Node: p.Node, Subject: p.Subject(), Device: p.device(), Verdict: reports.Pass,
+			Want: "4096 B"}
 		mtu := p.MTU
 		switch {
 		case !p.isActive(), p.Switches:

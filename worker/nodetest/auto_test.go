@@ -111,7 +111,8 @@ func judgeAuto(k collective, all curves) (misses []string) {
 			}
 			ratio = all.seconds(name, bytes) / all.seconds(name, 2*bytes)
 			if dip = max(dip, ratio); all.seconds(name, bytes)-resolution > 1.05*all.seconds(name, 2*bytes) {
-				misses = append(misses, fmt.Sprintf("%s of %s takes %.2f times as long as twice the size", name, textfmt.Size(bytes), ratio))
+				misses = append(misses, fmt.Sprintf("%s of %s takes %.2f times as long as twice the size", name, textfmt.Size(bytes),
+					ratio))
 			}
 		}
 	}

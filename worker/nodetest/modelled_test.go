@@ -257,7 +257,8 @@ func TestBenchGPU(t *testing.T) {
 	if !*benchGPU {
 		t.Skip("a benchmark: make bench-gpu runs it")
 	}
-	fmt.Println("| modelled: nodes x GPUs, operation, algorithm, size | ran | busbw, GB/s | goal | with one lock in the driver | through host memory | blocking waits |")
+	fmt.Println("| modelled: nodes x GPUs, operation, algorithm, size | ran | busbw, GB/s | goal | " +
+		"with one lock in the driver | through host memory | blocking waits |")
 	fmt.Println("|---|---|--:|--:|--:|--:|--:|")
 	for _, g := range goals() {
 		missed := false

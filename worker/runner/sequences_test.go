@@ -155,7 +155,8 @@ func TestRandomSequences(t *testing.T) {
 			r, err := s.bench.Measure(t.Context(), c)
 			defined := !r.InPlace || r.Op != "alltoall" && r.Op != "sendrecv" // in place, these are only timed
 			if err != nil || r.Error != "" || defined && deref(r.Wrong) != int64(0) {
-				t.Fatalf("case %d, %s in place %t: %v, wrong %v, error %q, notes %q", i, c, r.InPlace, err, deref(r.Wrong), r.Error, r.Notes)
+				t.Fatalf("case %d, %s in place %t: %v, wrong %v, error %q, notes %q", i, c, r.InPlace, err, deref(r.Wrong), r.Error,
+					r.Notes)
 			}
 			if r.Verbs != nil && !r.OnNCCL() {
 				methods = append(methods, r.Effective[record.GPURegistration])

@@ -42,7 +42,8 @@ func TestChoosingNodes(t *testing.T) {
 		{"sweep --env NCCL_ALGO=Tree --launches 2 --aa 0 --exclude " + failing + " --nodes 2 --output " + sweep + quick, 0, "2 of 2", "w0"},
 	} {
 		out, errs, status := clitest.Run(t, slices.Concat(strings.Fields(c.command), join)...)
-		if all := out + errs; c.status != anyStatus && status != c.status || !strings.Contains(all, c.has) || strings.Contains(all, c.hasNot) {
+		if all := out + errs; c.status != anyStatus && status != c.status || !strings.Contains(all, c.has) ||
+			strings.Contains(all, c.hasNot) {
 			t.Errorf("busbw %s: status %d\n%s", c.command, status, all)
 		}
 	}
@@ -111,7 +112,8 @@ func TestProfileOfPairsAndCheck(t *testing.T) {
 		status int
 		has    string
 	}{
-		{append([]string{"pairs", "--bytes", "64K", "--time", "1ms", "--output", results, "--profile", profile}, join...), exitFound, "--profile " + profile},
+		{append([]string{"pairs", "--bytes", "64K", "--time", "1ms", "--output", results, "--profile", profile}, join...), exitFound,
+			"--profile " + profile},
 		{[]string{"pairs", "--from", results, "--profile", profile}, exitFound, "fast: a test"},
 		{[]string{"pairs", "--from", results, "--profile", "hgx-h100-ndr"}, exitOK, "profile hgx-h100-ndr has no limit for pairs over tcp"},
 		{[]string{"check", "--watch", "0", "--profile", profile, "--all"}, anyStatus, "64 active ports of 800 Gb/s"},

@@ -114,7 +114,8 @@ func TestSlurmHealth(t *testing.T) {
 	clitest.WriteFile(t, filepath.Join(port, "state"), "4: ACTIVE")
 	clitest.WriteFile(t, filepath.Join(port, "phys_state"), "5: LinkUp")
 	clitest.WriteFile(t, filepath.Join(root, "proc/self/limits"), "Max locked memory         65536                65536                bytes\n")
-	if out, changed, status := slurmScript(t, check, "busbw-health.sh"); status != 0 || !strings.Contains(out, "locked memory") || changed != "" {
+	if out, changed, status := slurmScript(t, check, "busbw-health.sh"); status != 0 || !strings.Contains(out, "locked memory") ||
+		changed != "" {
 		t.Errorf("the script's own limit is low: exit %d: %s%s", status, out, changed)
 	}
 	clitest.WriteFile(t, filepath.Join(port, "state"), "2: INIT")

@@ -77,7 +77,8 @@ func TestPasses(t *testing.T) {
 		for _, o := range reduce.Ops() {
 			for _, d := range reduce.Dtypes() {
 				for turn, c := range []struct{ ns, nd, n, shift, grid, block, row int }{
-					{1, 2, 33, 0, 1, 32, 0}, {2, 1, 300, 0, 2, 33, 0}, {3, 1, 37, 1, 1, 8, 0}, {2, 2, 19, 3, 3, 4, 0}, {4, 1, 5, 0, 1, 1, 0},
+					{1, 2, 33, 0, 1, 32, 0}, {2, 1, 300, 0, 2, 33, 0}, {3, 1, 37, 1, 1, 8, 0}, {2, 2, 19, 3, 3, 4, 0},
+					{4, 1, 5, 0, 1, 1, 0},
 					{2, 2, 80, 0, 2, 2, 7}, {1, 1, 16, 0, 1, 3, 1},
 				} {
 					if c.row > 0 && o == reduce.Avg {
