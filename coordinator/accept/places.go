@@ -32,7 +32,7 @@ const (
 	deviceCheck               // a value that a device reports
 	bridgeCheck               // one of a PCIe bridge, which may repeat that of the device below it
 	countCheck                // a summary of a node's devices
-	gpuTest                   // copies between the host and one GPU
+	gpuTest                   // the memory of one GPU, with the host or a port
 	deviceTest                // the other tests of single devices
 	partnerTest               // a port with other nodes
 	wholeTest                 // all devices of a node
@@ -142,8 +142,8 @@ func (in *Input) locate(p *problem, id findingid.Entry) {
 		p.depth = partnerTest
 	case f.ID == findingid.Limit && own.Class == record.GPUs:
 		own.area = linkArea | chipArea
-	case f.ID == findingid.GPUDirect && own.isSingle(): // it also fails on a port that is down
-		own.area |= linkArea
+	case f.ID == findingid.GPUDirect && own.isSingle(): // an attempt, which also fails on a port that is down
+		p.depth, own.area = gpuTest, own.area|linkArea
 	case f.ID == findingid.Hardware && own.isSingle():
 		own.area |= linkArea
 	case s.depth == deviceCheck && len(f.Related) > 0:
