@@ -62,10 +62,19 @@ type nodeRank struct {
 	rails          []int
 }
 
+// around returns the place i steps from the rank's among so many. Sends go one way round and receives the other, so
+// that a rank first receives from the peer that serves it first.
+func (n nodeRank) around(k Kind, i, places int) int {
+	if k != Send {
+		i = -i
+	}
+	return Mod(n.index+i, places)
+}
+
 // withOthers returns a step with each other rank of the node but skip, starting with the neighbour.
 func (n nodeRank) withOthers(k Kind, block, skip int) (steps []nodeStep) {
 	for i := 1; i < n.perNode; i++ {
-		if peer := (n.index + i) % n.perNode; peer != skip {
+		if peer := n.around(k, i, n.perNode); peer != skip {
 			steps = append(steps, nodeStep{k, peer, block})
 		}
 	}
@@ -75,7 +84,7 @@ func (n nodeRank) withOthers(k Kind, block, skip int) (steps []nodeStep) {
 // withOwners returns a step with each other rank that owns a block, but skip.
 func (n nodeRank) withOwners(k Kind, skip int) (steps []nodeStep) {
 	for i := range n.rails {
-		if block := (n.index + 1 + i) % len(n.rails); n.rails[block] != n.index && n.rails[block] != skip {
+		if block := n.around(k, 1+i, len(n.rails)); n.rails[block] != n.index && n.rails[block] != skip {
 			steps = append(steps, nodeStep{k, n.rails[block], block})
 		}
 	}

@@ -53,3 +53,18 @@ func TestSingleRingOfReleaseIsNotExpectedAgain(t *testing.T) {
 		t.Errorf("%.4f to %.4f s, %v; the single ring took %.4f s", p.Low, p.High, err, stored)
 	}
 }
+
+// With a NIC for each GPU, a tree moves as many bytes within a node as hierarchical. If its ranks first waited for the
+// peer that serves them last, it would take twice as long.
+func TestTreeKeepsNVLinkBusy(t *testing.T) {
+	m := mustRead(t, hgxDescription).Described()
+	var seconds []float64
+	for _, name := range []string{"tree", "hierarchical"} {
+		p, err := m.Predict(collectives.AllReduce, name, 1<<30, 2)
+		if err != nil {
+			t.Fatal(err)
+		}
+		seconds = append(seconds, p.Seconds)
+	}
+	near(t, "tree beside hierarchical", seconds[0], seconds[1], 0.25)
+}
