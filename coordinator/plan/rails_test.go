@@ -68,3 +68,15 @@ func TestTreeKeepsNVLinkBusy(t *testing.T) {
 	}
 	near(t, "tree beside hierarchical", seconds[0], seconds[1], 0.25)
 }
+
+// Simulating fewer nodes must not shrink a few racks to one, which has no network.
+func TestRacksAreBoundByTheirNICs(t *testing.T) {
+	const bytes, rackGBps = 512 << 20, 72 * 1.0
+	m := mustRead(t, "nodes: 36\ngpus_per_node: 4\nnvlink: {domain: 72, gb_per_s: 900}\nnic: {gb_per_s: 1}\n").Described()
+	for _, name := range []string{"chain", "tree"} {
+		p, err := m.Predict(collectives.Broadcast, name, bytes, 36)
+		if least := bytes / (rackGBps * 1e9); err != nil || !(p.Low >= least) {
+			t.Errorf("%s: %g s, %v; the NICs need %g s", name, p.Low, err, least)
+		}
+	}
+}

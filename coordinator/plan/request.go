@@ -182,7 +182,7 @@ func (q *Request) nodeCounts(m *Machine) []int {
 	}
 	var counts []int
 	if q.Curve && q.WhatIf == nil {
-		domain := max(1, m.NVLink.Domain/m.GPUs)
+		domain := m.domainNodes()
 		for nodes := 2; nodes < min(domain, m.Nodes); nodes *= 2 {
 			counts = append(counts, nodes)
 		}

@@ -109,10 +109,11 @@ func (s *study) prepare() error {
 const maxAllToAllRanks = 16_384
 
 // reduceNodes simulates fewer nodes if there are too many steps. The time of a chain, or of a root that sends to
-// all, grows with each node; that of a tree grows with each doubling.
+// all, grows with each node; that of a tree grows with each doubling. At least four NVLink domains remain, so that
+// half of them still use the network.
 func (s *study) reduceNodes(steps float64) {
 	halved := 0
-	for steps > cheapSteps && s.nodes>>(halved+1) >= 4 {
+	for steps > cheapSteps && s.nodes>>(halved+1) >= 4*s.m.domainNodes() {
 		halved++
 		steps /= 2
 	}
@@ -129,9 +130,11 @@ func (s *study) reduceNodes(steps float64) {
 
 // roundToDomains rounds a number of nodes down to whole NVLink domains, and to at least one.
 func (m *Machine) roundToDomains(nodes int) int {
-	domain := max(1, m.NVLink.Domain/m.GPUs)
-	return max(1, nodes/domain) * domain
+	return max(1, nodes/m.domainNodes()) * m.domainNodes()
 }
+
+// domainNodes returns the number of nodes in an NVLink domain, and at least 1.
+func (m *Machine) domainNodes() int { return max(1, m.NVLink.Domain/m.GPUs) }
 
 // simulatedNodes returns the largest number of nodes that is simulated.
 func (s *study) simulatedNodes() int {
