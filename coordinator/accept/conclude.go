@@ -36,7 +36,7 @@ func (in *Input) conclude(r *Report) reports.Conclusion {
 			why = in.Pairs.Doubt
 		}
 		c.Next = in.followUpCommand("accept")
-		if why == "" && len(r.Gaps) > 0 {
+		if (why == "" || r.hasSkippedStage()) && len(r.Gaps) > 0 { // longer tests would not complete a stage
 			why, c.Next = r.Gaps[0], ""
 		}
 		c.Behind = "inconclusive: " + in.withUnconfirmedNode(oneLine(cmp.Or(why, "nothing was verified")))
