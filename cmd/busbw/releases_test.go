@@ -183,6 +183,17 @@ func checkStoredAcceptance(t *testing.T, f releaseFiles) {
 			}
 		}
 	}
+	// An acceptance that was killed or had a full disk leaves only its measurements.
+	err := os.Mkdir(f.path("killed"), 0o700)
+	if err == nil {
+		err = os.WriteFile(f.path("killed/results.jsonl.zst"), f.read(t, "acceptance/results.jsonl.zst"), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if out := f.run(t, exitFound, "report killed"); !strings.Contains(out, "INCOMPLETE: the acceptance has not stored a verdict") {
+		t.Errorf("an acceptance without its report does not say so:\n%s", out)
+	}
 }
 
 // Scripts read node_status.txt, so the same acceptance must write the same file today.

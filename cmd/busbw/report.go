@@ -161,6 +161,10 @@ func concludeStored(
 		if sweep, err := measure.ReadSweep(dir); err == nil && sweep.Unfinished() != "" {
 			c.MarkIncomplete(sweep.Unfinished())
 		}
+		if measure.LacksVerdict(dir, loaded.Records) {
+			c.MarkIncomplete("the acceptance has not stored a verdict, so no node has passed")
+			c.Next = "repeat busbw accept, unless it is still running"
+		}
 	}
 	return c, page, changes
 }

@@ -40,7 +40,7 @@ type AcceptOptions struct {
 func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, err error) {
 	native := o.PairTests // device and pair tests are not collectives, so --engine does not apply to them
 	native.Engine = reports.NativeEngine
-	req, err := native.request("accept")
+	req, err := native.request(acceptVerb)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"busbw/coordinator/accept"
@@ -62,8 +63,20 @@ func (a *AcceptResult) writeStatuses(w io.Writer) error {
 	return nil
 }
 
-// resultsName is the main results file of an acceptance.
-const resultsName = "results.jsonl.zst"
+const (
+	acceptVerb  = "accept"
+	resultsName = "results.jsonl.zst" // the main results file of an acceptance
+	reportName  = "report.json"       // the only file from which its verdict is read back
+)
+
+// LacksVerdict reports whether dir holds an acceptance that has not written its report: it is running, was killed, or had a
+// full disk. records are those that were read from dir.
+func LacksVerdict(dir string, records []reports.Result) bool {
+	_, resultsErr := os.Stat(filepath.Join(dir, resultsName))
+	_, reportErr := os.Stat(filepath.Join(dir, reportName))
+	return resultsErr == nil && errors.Is(reportErr, fs.ErrNotExist) &&
+		slices.ContainsFunc(records, func(r reports.Result) bool { return r.Verb == acceptVerb })
+}
 
 // A reportFile is a file that an acceptance writes at its end.
 type reportFile struct {
@@ -79,7 +92,7 @@ func reportFiles() []reportFile {
 		{"failing_nodes.txt", func(a *AcceptResult, w io.Writer) error { return lines(a.Failing(), w) }},
 		{"passing_nodes.txt", func(a *AcceptResult, w io.Writer) error { return lines(a.Passing(), w) }},
 		{"node_status.txt", (*AcceptResult).writeStatuses},
-		{"report.json", (*AcceptResult).writeJSON},
+		{reportName, (*AcceptResult).writeJSON},
 		{"report.md", (*AcceptResult).WriteMarkdown},
 		{"report.html", (*AcceptResult).writeHTML},
 		{"junit.xml", (*AcceptResult).writeJUnit},
