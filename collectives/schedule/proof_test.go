@@ -56,7 +56,7 @@ func TestRailSchedules(t *testing.T) {
 			nodes, perNode := 2+rng.IntN(6), 2+rng.IntN(7)
 			p := Params{Ranks: nodes * perNode, Nodes: scheduletest.EvenNodes(nodes*perNode, perNode), Channels: 1}
 			p.Rails = rng.Perm(perNode)[:2+rng.IntN(perNode-1)]
-			p.Root, p.Pieces = rng.IntN(p.Ranks), 1+rng.IntN(9)
+			p.Root, p.Pieces = rng.IntN(p.Ranks), 1+rng.IntN(24)
 			prove(t, op, name, p)
 
 			p.Pieces = len(p.Rails) * (1 + rng.IntN(3))

@@ -103,7 +103,7 @@ func (n nodeRank) role() railRole {
 
 // rootNodeProgram returns a rank's steps in the node where a broadcast starts. So that the root sends S only once
 // within the node, each owner fetches its block and passes it on. For the pieces of the root's own block, the other
-// ranks take turns as its deputy. What they pass on is received at the end, so none of them waits for another.
+// ranks take turns as its deputy. What they pass on is received in a second phase, so that none waits for a deputy.
 func (n nodeRank) rootNodeProgram(root, pieces int) (phases [2]cycle) {
 	own, roots := slices.Index(n.rails, n.index), slices.Index(n.rails, root)
 	for piece := range min(pieces, n.perNode-1) {
@@ -152,6 +152,24 @@ func (c *cycle) len(pieces int) int {
 func (c *cycle) step(i int) (s nodeStep, piece int) {
 	piece, _ = slices.BinarySearch(c.ends, i%len(c.steps)+1)
 	return c.steps[i%len(c.steps)], i/len(c.steps)*len(c.ends) + piece
+}
+
+// interleaved returns step i of two phases that take turns, a cycle at a time. The second is one cycle behind.
+func interleaved(phases *[2]cycle, pieces, i int) (s nodeStep, piece int) {
+	first, second := &phases[0], &phases[1]
+	a, b := len(first.steps), len(second.steps)
+	if i < a {
+		return first.step(i)
+	}
+	i -= a
+	turn := min(i/(a+b), max(0, (pieces-1)/len(first.ends)-1)) // the last turn has what is left of both
+	i -= turn * (a + b)
+	begun := (1 + turn) * a
+	ofFirst := min(a, first.len(pieces)-begun)
+	if i < ofFirst {
+		return first.step(begun + i)
+	}
+	return second.step(turn*b + i - ofFirst)
 }
 
 func (r *railTree) Shape() Shape { return r.shape }
@@ -210,11 +228,7 @@ func (r *railTree) Step(rank, i int) Step {
 }
 
 func (r *railTree) rootNodeStep(index, i int) Step {
-	phase := &r.roles[index].atRoot[0]
-	if n := phase.len(r.shape.Pieces); i >= n {
-		phase, i = &r.roles[index].atRoot[1], i-n
-	}
-	s, piece := phase.step(i)
+	s, piece := interleaved(&r.roles[index].atRoot, r.shape.Pieces, i)
 	if s.peer != nextNode {
 		return r.stepWith(0, s, piece)
 	}

@@ -30,6 +30,14 @@ func TestRingsAndTreesUseEveryNIC(t *testing.T) {
 	}
 }
 
+// The ranks of the root's node pass on their blocks while they receive those of the others.
+func TestBroadcastOverlapsInTheRootsNode(t *testing.T) {
+	p, err := mustRead(t, hgxDescription).Described().Predict(collectives.Broadcast, "tree", 1<<30, 2)
+	if gbps := (1 << 30) / p.Seconds / 1e9; err != nil || gbps < 300 {
+		t.Errorf("%.0f GB/s, %v", gbps, err)
+	}
+}
+
 // An earlier release's ring through all ranks says nothing about the rings on eight NICs.
 func TestSingleRingOfReleaseIsNotExpectedAgain(t *testing.T) {
 	var results []reports.Result
