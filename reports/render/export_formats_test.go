@@ -147,7 +147,7 @@ func TestVerdictsForPrograms(t *testing.T) {
 		t.Fatal(err)
 	}
 	var x junitSuites
-	if err := xml.Unmarshal(b.Bytes(), &x); err != nil || x.Tests != 4 || x.Failures != 2 || len(x.Suites) != 4 || x.Suites[3].Skipped != 1 {
+	if err := xml.Unmarshal(b.Bytes(), &x); err != nil || x.Tests != 4 || x.Failures != 2 || len(x.Suites) != 4 || x.Suites[3].Errors != 1 {
 		t.Errorf("%v: %s", err, &b)
 	}
 	b.Reset()

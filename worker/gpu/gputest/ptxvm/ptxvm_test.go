@@ -3,6 +3,7 @@ package ptxvm
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -223,6 +224,16 @@ func TestFaultsAreCaught(t *testing.T) {
 		if i := gputest.Differs(reduce.Float, c.Data, append(gputest.Combined(reduce.Float, reduce.Sum, [][]byte{a.Data[:396], b.Data[:396]}, 0), 0, 0, 0, 0)); i >= 0 {
 			return fmt.Errorf("element %d differs", i)
 		}
+		vm.Row = 1 // has a loop of its own
+		d := vm.Alloc(make([]byte, 384))
+		param := pass([]uint64{0, 0, d.Addr}, []uint64{0, 0, a.Addr, b.Addr}, 384, 0)
+		binary.LittleEndian.PutUint64(param[8:], 2|1<<32)
+		if err := vm.Launch(m.Funcs["sum_float"], 2, 8, 1<<16, param); err != nil {
+			return err
+		}
+		if !bytes.Equal(d.Data, c.Data[:384]) {
+			return errors.New("the second row differs")
+		}
 		return nil
 	}
 	if err := run(text); err != nil {
@@ -235,7 +246,7 @@ func TestFaultsAreCaught(t *testing.T) {
 		{"bra.uni \t$L__BB", "bra.uni \t$M__BB", "no label"},
 		{"ld.global.v4.u32", "ld.global.nc.v4.u32", "not known"},
 		{"ld.global.v4.u32", "ld.global.v2.u32", "registers for"},
-		{"[sum_float_param_0+8]", "[sum_float_param_1+8]", "no parameter"},
+		{", sum_float_param_0;", ", sum_float_param_1;", "sum_float_param_1"},
 		{".reg .f32", ".reg .b32", "is .b32"},
 		{"%tid.x", "%tid.y", "not declared"},
 		{"-16;", "-8;", ""},
