@@ -37,9 +37,11 @@ func concludeTime(c *reports.Conclusion, r *drift.Report) (all changeList) {
 	lines := r.Lines()
 	if len(lines) == 0 {
 		c.Change = cmp.Or(c.Change, r.NoChangeText())
-		if c.OK() && !r.HasEnoughRounds() {
-			c.Verdict = reports.Unknown
-		}
+	}
+	if c.OK() && !r.Found() && len(r.Findings) == 0 && !r.HasEnoughRounds() {
+		c.Verdict = reports.Unknown
+	}
+	if len(lines) == 0 {
 		return all
 	}
 	if r.Found() || c.OK() {

@@ -39,6 +39,9 @@ func (h *hostlist) Set(list string) (err error) {
 			return err
 		}
 	}
+	if _, err := os.Stat(list); err == nil && strings.HasSuffix(list, ".txt") {
+		return fmt.Errorf("%s is a file; to use the names in it, write %s", textfmt.Printable(list), textfmt.ShellQuote("./"+list))
+	}
 	names, err := textfmt.ParseHostlist(h.String() + "," + list)
 	h.names, h.given = names, true
 	return err

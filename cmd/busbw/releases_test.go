@@ -183,6 +183,13 @@ func checkStoredAcceptance(t *testing.T, f releaseFiles) {
 			}
 		}
 	}
+	// The measurements of a failed acceptance do not pass by themselves.
+	failed := bytes.ReplaceAll(f.read(t, "acceptance/report.json"), []byte(`"verdict": "pass"`), []byte(`"verdict": "fail"`))
+	failed = bytes.ReplaceAll(failed, []byte(`"verdict": "warn"`), []byte(`"verdict": "fail"`))
+	if err := os.WriteFile(f.path("acceptance/report.json"), failed, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f.run(t, exitFound, "report acceptance/results.jsonl.zst")
 	// An acceptance that was killed or had a full disk leaves only its measurements.
 	err := os.Mkdir(f.path("killed"), 0o700)
 	if err == nil {

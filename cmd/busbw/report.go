@@ -131,8 +131,12 @@ func concludeStored(
 ) (c reports.Conclusion, page reports.Attachments, changes []changeList) {
 	page = loaded.Attachments
 	c = concludeResults(loaded.Results, loaded.Ends, limits)
-	if worst := page.WorstAcceptance(); worst != nil { // it has judged its own results
-		c = page.Conclude(loaded.Results)
+	judged := page
+	if page.WorstAcceptance() == nil {
+		judged = failedAcceptancesBeside(files)
+	}
+	if worst := judged.WorstAcceptance(); worst != nil { // it has judged its own results
+		c = judged.Conclude(loaded.Results)
 		c.Incomplete = c.Incomplete || worst.Verdict == reports.Unknown // earlier releases did not store that
 		limits.conclude(&c)
 	} else if pairs, ok := explainStored(loaded.Records); ok {
@@ -167,6 +171,23 @@ func concludeStored(
 		}
 	}
 	return c, page, changes
+}
+
+// failedAcceptancesBeside returns the reports of those acceptances that did not pass, and of which only the results are
+// among files. A lost node or an interrupt leaves no trace in those.
+func failedAcceptancesBeside(files []string) (all reports.Attachments) {
+	for _, name := range files {
+		beside, ok := measure.ReportBeside(name)
+		if !ok {
+			continue
+		}
+		if report, err := imports.Load(beside); err == nil {
+			if a := report.Attachments.WorstAcceptance(); a != nil && (a.Verdict == reports.Fail || a.Verdict == reports.Unknown) {
+				all.Add(report.Attachments)
+			}
+		}
+	}
+	return all
 }
 
 // noteRunning says which of the files and directories a command is still writing.

@@ -164,11 +164,11 @@ func (in *Input) addWhatIsOpen(r *Report) {
 		} else {
 			c.Note = why + "; " + next
 		}
+	case r.OK() && r.Coverage != nil && r.firstWithRemedy(findingid.NCCL) != nil: // more is open than after any other warning
+		f := r.firstWithRemedy(findingid.NCCL)
+		c.Note = cmp.Or(c.Note, c.Behind)
+		c.Behind, c.Next = oneLine(fmt.Sprintf("warning: no %s: %s", f.Subject, f.Got)), oneLine(f.Remedy)
 	case c.Next != "":
-	case r.OK() && r.Coverage != nil:
-		if f := r.firstWithRemedy(findingid.NCCL); f != nil {
-			c.Behind, c.Next = oneLine(fmt.Sprintf("warning: no %s: %s", f.Subject, f.Got)), oneLine(f.Remedy)
-		}
 	case r.Verdict == reports.Unknown:
 		retest := in.newRetester(r.Nodes, r.Set).ofAll(nil)
 		c.Next = retest

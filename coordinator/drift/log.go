@@ -25,6 +25,7 @@ type Log struct {
 	bySensor map[string]*sensor
 	failed   []Failure
 	gone     map[string]Absence // by node
+	returned []Absence          // that have ended
 	hosts    map[string]bool    // that took part in a test
 	Earlier  int                // number of rounds from an earlier measurement
 	Shared   bool               // the nodes are workers of one machine, so other load can explain a slowdown
@@ -87,6 +88,9 @@ func (l *Log) addIncident(r reports.Result) {
 		}
 	case record.NodesBack:
 		for _, node := range r.Incident.Nodes {
+			if a, known := l.gone[node]; known && !a.Earlier && len(l.returned) < maxFailures {
+				l.returned = append(l.returned, a)
+			}
 			delete(l.gone, node)
 		}
 	}

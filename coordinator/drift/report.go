@@ -30,6 +30,7 @@ type Report struct {
 	Earlier  int       `json:"earlier_rounds,omitempty"` // how many of them are from an earlier measurement
 	Began    time.Time `json:"began,omitzero"`           // the first round of this measurement
 	Gone     []Absence `json:"gone,omitempty"`
+	Returned []Absence `json:"returned,omitempty"` // nodes that were gone and respond again
 	AllGone  bool      `json:"all_gone,omitempty"` // no node responds, so the fault may be the coordinator's
 	Findings []Finding `json:"findings"`           // ongoing ones first
 	Failed   []Failure `json:"failed,omitempty"`
@@ -52,7 +53,7 @@ func (r *Report) Found() bool {
 
 // Judge analyzes the log.
 func (l *Log) Judge() *Report {
-	r := &Report{Rounds: len(l.at), Failed: l.failed, Gone: l.Absences(), AllGone: l.allGone(),
+	r := &Report{Rounds: len(l.at), Failed: l.failed, Gone: l.Absences(), Returned: l.returned, AllGone: l.allGone(),
 		Earlier: min(l.Earlier, len(l.at)), Shared: l.Shared, Findings: []Finding{}}
 	if len(l.at) == 0 {
 		return r

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"busbw/reports/textfmt"
 )
 
 // Lines returns the report as text: missing nodes, ongoing slowdowns, past ones, then failures.
@@ -33,6 +35,14 @@ func (r *Report) Lines() (out []string) {
 			how = "could not continue"
 		}
 		out = append(out, fmt.Sprintf("%s, last at %s: %s", how, formatTime(last.At), last.What))
+	}
+	if n := len(r.Returned); n > 0 {
+		var names []string
+		for _, a := range r.Returned {
+			names = textfmt.AppendUnique(names, a.Node)
+		}
+		out = append(out, fmt.Sprintf("%s stopped responding and returned: %s, last at %s",
+			textfmt.Some(names), textfmt.Count(n, "absence"), formatTime(r.Returned[n-1].Since)))
 	}
 	return out
 }

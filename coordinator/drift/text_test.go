@@ -9,7 +9,7 @@ import (
 	"busbw/reports/record"
 )
 
-// Missing nodes come first, those that disappeared together on one line. A node that came back is not reported.
+// Missing nodes come first, those that disappeared together on one line. A node that came back is named last.
 func TestGone(t *testing.T) {
 	l, at := NewLog(), time.Date(2026, 12, 21, 8, 0, 0, 0, time.Local)
 	l.Begin(at)
@@ -22,7 +22,8 @@ func TestGone(t *testing.T) {
 	add(record.NodesBack, 2*time.Hour, "n3")
 	r := l.Judge()
 	want := []string{"node n0 is gone since 21 Dec 08:00:00: no worker responds",
-		"2 nodes (n1, n2) are gone since 21 Dec 08:01:00: no worker responds"}
+		"2 nodes (n1, n2) are gone since 21 Dec 08:01:00: no worker responds",
+		"n3 stopped responding and returned: 1 absence, last at 21 Dec 09:00:00"}
 	if !r.Found() || !slices.Equal(r.Lines(), want) {
 		t.Errorf("%q", r.Lines())
 	}

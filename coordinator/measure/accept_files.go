@@ -78,6 +78,11 @@ func LacksVerdict(dir string, records []reports.Result) bool {
 		slices.ContainsFunc(records, func(r reports.Result) bool { return r.Verb == acceptVerb })
 }
 
+// ReportBeside returns where the verdict of an acceptance is, if file has the name of its results.
+func ReportBeside(file string) (report string, ok bool) {
+	return filepath.Join(filepath.Dir(file), reportName), filepath.Base(file) == resultsName
+}
+
 // A reportFile is a file that an acceptance writes at its end.
 type reportFile struct {
 	name  string
