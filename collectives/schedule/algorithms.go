@@ -32,6 +32,7 @@ type algorithm struct {
 	// group returns the number of pieces that take different paths: only whole groups load all paths equally. It is
 	// nil if all pieces take the same path.
 	group    func(l Layout) int
+	minGroup int64   // bytes of a block below which its pieces are not rounded up to a group
 	estimate formula // used by auto and the planner to choose
 	traits   Trait
 	doc      string
@@ -50,7 +51,7 @@ func (a algorithm) on(l Layout) algorithm {
 
 func ringOnRails(op Op) *algorithm {
 	return &algorithm{
-		build: railRingOf(op), group: Layout.rails, traits: railLocalIfEven,
+		build: railRingOf(op), group: Layout.rails, minGroup: minRailsBlock, traits: railLocalIfEven,
 		estimate: formula{blocks: blockPerRank, seconds: railsTime},
 	}
 }

@@ -13,6 +13,9 @@ const (
 	// minPiece is the smallest piece worth pipelining. At 10 GB/s it takes 3 µs, about one hop plus the overhead
 	// of a step.
 	minPiece = 32 << 10
+	// minRailsBlock is the smallest block that a ring divides among rails. Every hop then waits for the network, and
+	// that takes about as long as one 400 Gb/s port needs for this block.
+	minRailsBlock = 256 << 10
 	// A GPU's task, with its launch and events, takes about 5 µs besides its bytes (an assumption). These are the
 	// bytes that NVLink and a 400 Gb/s port carry meanwhile. A piece that crosses nodes takes two tasks.
 	deviceTaskBytes, networkTaskBytes = 2 << 20, 512 << 10
@@ -58,7 +61,7 @@ func (a algorithm) pieces(l Layout, block, chunkBytes int64, channels int, limit
 	}
 	pieces = min(pieces, limit)
 	if a.group != nil {
-		if g := int64(a.group(l)); block >= g*minPiece && limit >= g {
+		if g := int64(a.group(l)); block >= max(g*minPiece, a.minGroup) && limit >= g {
 			pieces = min((max(1, pieces)+g-1)/g, limit/g) * g
 		}
 	}

@@ -49,7 +49,7 @@ func every(f func(op collectives.Op, algorithm string)) {
 }
 
 // comparableNodeCounts returns series of node counts on which an algorithm has the same structure. Halving,
-// doubling and trees change if the count is not a power of two, and rails changes if it is odd.
+// doubling and trees change if the count is not a power of two, and rings on rails change if it is odd.
 func comparableNodeCounts(op collectives.Op, algorithm string) [][]int {
 	switch algorithm {
 	case "halving", "hier-halving", "doubling", "tree", "binomial":
@@ -58,7 +58,7 @@ func comparableNodeCounts(op collectives.Op, algorithm string) [][]int {
 		if op == collectives.Broadcast || op == collectives.Reduce { // trees of nodes
 			return [][]int{{1, 2, 4, 8, 16}}
 		}
-	case "rails":
+	case "ring", "rails":
 		return [][]int{{1, 2, 4, 6, 8, 12, 16}, {1, 3, 5, 7, 9, 15}}
 	}
 	return [][]int{{1, 2, 3, 4, 5, 6, 7, 8, 12, 16}}
