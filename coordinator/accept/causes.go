@@ -60,6 +60,12 @@ func (f *fault) explains(q *problem, at place) bool {
 		return true
 	}
 	// A symptom passes its cause on to later tests: from a GPU's slot over the loopback in its memory to the pairs.
+	// It does so only in the areas of the cause: a slow slot does not explain slow NVLinks.
+	var areas area
+	for _, own := range f.root.places {
+		areas |= own.area
+	}
+	at.area &= areas
 	return q.depth.isTest() && slices.ContainsFunc(f.symptoms, func(p *problem) bool {
 		return !p.shared && p.depth.isTest() && p.depth < q.depth && p.places[0].isSingle() && p.explains(q, at)
 	})

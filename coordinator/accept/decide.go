@@ -3,6 +3,7 @@ package accept
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"busbw/collectives"
@@ -131,11 +132,17 @@ func (in *Input) coverage(r *Report) *Coverage {
 	if len(unmeasured) == 0 || in.Profile == nil {
 		return nil
 	}
-	c := &Coverage{Limits: len(in.Profile.Limits)}
+	c, open := &Coverage{Limits: len(in.Profile.Limits)}, maps.Clone(unmeasured)
 	for i := range in.Profile.Limits {
 		l := &in.Profile.Limits[i]
 		_, notAnOperation := collectives.ParseOp(l.Test)
+		if len(in.Nodes) > 1 && len(in.Nodes) < l.Nodes { // it is for larger sets
+			delete(open, l.describe())
+		}
 		c.Judged += bit(!unmeasured[l.describe()] && (notAnOperation != nil || in.needs(l)))
+	}
+	if len(open) == 0 {
+		return nil
 	}
 	return c
 }
