@@ -160,7 +160,7 @@ func (p *Profile) LimitsOnNCCL() (n int) {
 
 // addWhatIsOpen completes a conclusion with what the acceptance could not test, and with the way to test it.
 func (in *Input) addWhatIsOpen(r *Report) {
-	c, noneFailed := &r.Conclusion, len(r.Quarantined()) == 0
+	c, noneFailed := &r.Conclusion, len(r.Quarantined()) == 0 && namedCauses(r.Causes) == nil
 	c.Incomplete = r.hasSkippedStage() || r.Verdict == reports.Unknown
 	switch {
 	case in.OwnError != "":

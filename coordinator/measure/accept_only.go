@@ -161,7 +161,11 @@ func (a *acceptRun) replacePartners(r *accept.Report) bool {
 	var unfit []cluster.Member
 	var notes []string
 	for _, m := range l.partners {
-		if why := a.whyUnfit(m, r); why != "" {
+		why := whyFaulty(m, r)
+		if why == "" && len(unfit) < len(l.spares) { // it still serves for the other tests, so it stays unless it has a successor
+			why = a.whatIsLacking(m)
+		}
+		if why != "" {
 			unfit, notes = append(unfit, m), append(notes, fmt.Sprintf("%s is unfit as a partner: %s", m.Host, why))
 		}
 	}
@@ -183,13 +187,18 @@ func (a *acceptRun) nodesForAVerdict() int {
 	return max(accept.ComparedNodes, 2*len(a.lineup.named)+1) // the named nodes may all be slow alike
 }
 
-// whyUnfit returns why a partner is faulty, busy or lacks something that the named nodes are to be tested on, or "".
-func (a *acceptRun) whyUnfit(partner cluster.Member, r *accept.Report) string {
+// whyFaulty returns why a partner is faulty or busy, or "".
+func whyFaulty(partner cluster.Member, r *accept.Report) string {
 	for i := range r.Partners {
 		if n := &r.Partners[i]; n.Node == partner.Host && n.Unfit() != "" {
 			return n.Unfit()
 		}
 	}
+	return ""
+}
+
+// whatIsLacking returns why a partner cannot run something that the named nodes are to be tested on, or "".
+func (a *acceptRun) whatIsLacking(partner cluster.Member) string {
 	if a.abilities == nil || a.opts.Memory == reports.MemoryHost {
 		return ""
 	}

@@ -52,10 +52,10 @@ func (r *Report) SlowedMidway(t *Table) (nodes []string) {
 	return slices.Compact(nodes)
 }
 
-// Unfinished withdraws what only all rounds could show: that a node is healthy, and that every pair is slow.
+// Unfinished withdraws what only all rounds could show: that a node is healthy, and that every pair, or every pair of a leaf, is slow.
 func (r *Report) Unfinished() {
 	r.Good, r.Doubt = nil, "the pair tests did not finish"
-	r.Culprits = slices.DeleteFunc(r.Culprits, func(c Culprit) bool { return c.Kind == All })
+	r.Culprits = slices.DeleteFunc(r.Culprits, func(c Culprit) bool { return c.Kind == All || c.Kind == Leaf })
 }
 
 // leavesDoubt reports whether a node has neither passed nor failed, or a part is only suspected.
