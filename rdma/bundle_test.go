@@ -137,7 +137,7 @@ func TestNoAllocationsOnFakeVerbs(t *testing.T) {
 }
 
 // Memory that overlaps a live region is refused, until that region is closed.
-func TestOverlapIsRefused(t *testing.T) {
+func TestOverlapIsRefusedOnFakeVerbs(t *testing.T) {
 	if !onFakeVerbs(t, fourPorts()) {
 		return
 	}
