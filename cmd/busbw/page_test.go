@@ -99,7 +99,7 @@ func TestPageNamesThePart(t *testing.T) {
 			Remedy:   "reseat the card"}}},
 			want: []string{"FAIL: 3 of 64 nodes failed", "gpu041 mlx5_6:1 (rail 6), sending", "--only gpu041</code>"}},
 	} {
-		if os.Getenv("BUSBW_PAGES") == "" && c.name != "sender" && c.name != "two" {
+		if os.Getenv("BUSBW_PAGES") == "" && c.name != "sender" && c.name != "two" && c.name != "leaf" {
 			continue // takes seconds of CPU time
 		}
 		t.Run(c.name, func(t *testing.T) {

@@ -64,24 +64,24 @@ func (c *locator) flagGaps() {
 			}
 		}
 		for _, x := range left {
-			leaves := slices.Concat(p.groupLeaves(c, x.a), p.groupLeaves(c, x.b))
-			c.flagGap(p, c.gapName(p.groupName(c, x.a), p.groupName(c, x.b)), leaves, []*gap{x})
+			name, leaves := c.gapName(p, x)
+			c.flagGap(p, name, leaves, []*gap{x})
 		}
 	}
 }
 
-// gapName joins the names of two groups. If one is a single leaf and the other has all remaining leaves, it returns
-// "LEAF and all others".
-func (c *locator) gapName(a, b string) string {
-	leaves := len(leavesOf(c.t.Leaf))
-	if leaves > 2 {
-		for _, x := range [][2]string{{a, b}, {b, a}} {
-			if strings.Count(x[1], ", ") == leaves-2 && !strings.ContainsAny(x[0]+x[1], "{") && !strings.Contains(x[0], ", ") {
-				return x[0] + " and all others"
-			}
-		}
+// gapName joins the names of two groups, and returns the leaves that it names. If one group is a single leaf and the
+// other has all remaining leaves, the name is "LEAF and all others".
+func (c *locator) gapName(p *partition, x *gap) (name string, leaves []string) {
+	a, b := p.groupLeaves(c, x.a), p.groupLeaves(c, x.b)
+	if len(a) > len(b) {
+		a, b = b, a
 	}
-	return min(a, b) + " and " + max(a, b)
+	if len(a) == 1 && len(b) > 1 && len(b) == len(leavesOf(c.t.Leaf))-1 {
+		return a[0] + " and all others", a
+	}
+	one, other := p.groupName(c, x.a), p.groupName(c, x.b)
+	return min(one, other) + " and " + max(one, other), slices.Concat(a, b)
 }
 
 func (c *locator) flagGap(p *partition, name string, leaves []string, gaps []*gap) {
