@@ -13,7 +13,7 @@ import (
 var defaults = flag.Bool("defaults", false, "run and accept two whole HGX H100 nodes without tuning flags")
 
 // What a user types first passes on two healthy nodes with eight ranks each. The model moves no data, so the run is
-// repeated without it, with one iteration for each size.
+// repeated without it, at the sizes that fit.
 func TestDefaults(t *testing.T) {
 	if !*defaults {
 		t.Skip("make test-defaults runs this")
@@ -40,7 +40,7 @@ func TestDefaults(t *testing.T) {
 		const memory = "FAKECUDA_MEM=768" // MiB: the buffers, and the slots for eight peers
 		a.CUDA, b.CUDA = append(a.CUDA, memory), append(b.CUDA, memory)
 		join := startWith(t, []string{"--ranks", "8"}, a, b)
-		code, out, errs := outside(t, t.TempDir(), append(strings.Fields("run --nodes 2 -n 1 -w 0 --format json"), join...)...)
+		code, out, errs := outside(t, t.TempDir(), append(strings.Fields("run --nodes 2 --format json"), join...)...)
 		if code != 0 || out == "" {
 			t.Fatalf("exit status %d\n%s%s", code, out, errs)
 		}
