@@ -76,7 +76,7 @@ func TestAcceptWhenOwnKernelsFail(t *testing.T) {
 	if testing.Short() {
 		t.Skip("launches take a while")
 	}
-	if !gputest.OnFake(t, gpuDir, "FAKECUDA_DEVICES=2", "FAKECUDA_FAIL=cuLaunchKernel:1:719") {
+	if !gputest.OnFake(t, gpuDir, "FAKECUDA_DEVICES=2", "FAKECUDA_GBPS=3000", "FAKECUDA_FAIL=cuLaunchKernel:1:719") {
 		return
 	}
 	cmd, out, errs := clitest.Command(t, "accept", "--local", "3x2", "--bytes", "64K", "--time", "1ms", "--watch", "0s",
