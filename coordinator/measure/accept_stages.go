@@ -185,10 +185,32 @@ func (a *acceptRun) deviceStage(ctx context.Context, members []cluster.Member) (
 	case err != nil || d.results > 0:
 	case a.haveNoDevices():
 		err = &skipError{noDevicesReason, true}
+	case a.needNoDeviceTest():
+		err = &skipError{"no remaining node has a device that must be tested: " + d.untestedReasons(), true}
 	default:
 		err = &skipError{"no node has a port or a GPU that can be tested: " + d.untestedReasons(), false}
 	}
 	return a.dropNodesWithoutRDMA(left, d.untested), err
+}
+
+// needNoDeviceTest reports whether some nodes have not failed, and none of them has a device that must be tested.
+// The dead port of a failed node says nothing about them, and with --memory host neither do their GPUs.
+func (a *acceptRun) needNoDeviceTest() bool {
+	failed := map[string]bool{}
+	for _, f := range a.input.Findings {
+		failed[f.Node] = failed[f.Node] || f.Verdict == reports.Fail
+	}
+	var remaining []reports.Topology
+	for _, t := range a.input.Topologies {
+		if a.input.HostMemory {
+			t.GPUs = nil
+		}
+		if !failed[t.Node] {
+			remaining = append(remaining, t)
+		}
+	}
+	allKnown := len(a.input.Topologies) == len(a.members)-a.unreachable
+	return allKnown && len(remaining) > 0 && !accept.HaveDevices(remaining)
 }
 
 // dropNodesWithoutRDMA removes the nodes without a usable RDMA port, unless no node has one. A single such node
