@@ -162,15 +162,21 @@ profile wrong.yaml 1000000
 accept() { # accept STATUS PROFILE FLAG… runs the batch script as root, who may drain nodes, and expects an exit status
   local job
   rm -f job.log
-  job=$(sbatch --parsable -N 3 --output=job.log --export=ALL,DRAIN=1 "${@:3}" /mnt/busbw-accept.sbatch "$2")
+  job=$(sbatch --parsable -N 3 --output=job.log --export=ALL,DRAIN=1 "${@:3}" /mnt/busbw-accept.sbatch "$2" "${memory[@]}")
   wait_for 180 quiet # sbatch --wait would poll ever more slowly
   cat job.log
   whole_nodes 3
   scontrol show job "$job" | grep "ExitCode=$1:0" >/dev/null || die "the exit status is not $1"
   reports=acceptance/$job
 }
-say "accept three good nodes, which lack libcuda and NCCL"
-accept 3 ./nodes.yaml # incomplete without them
+say "nodes that lack libcuda are unverified, and are not drained"
+memory=()
+accept 3 ./nodes.yaml
+[ "$(grep -c '^unverified ' $reports/node_status.txt)" = 3 ] || die "not all nodes are unverified"
+[ -z "$(sinfo -hR)" ] || die "an unverified node was drained"
+say "accept three good nodes in host memory"
+memory=(--memory host)
+accept 0 ./nodes.yaml
 [ "$(sort $reports/passing_nodes.txt | paste -sd,)" = gpu1,gpu2,gpu3 ] || die "not all nodes passed"
 say "a profile of other hardware, or limits that no node reaches, drain nothing"
 accept 3 hgx-h100-ndr --gres=gpu:8

@@ -9,9 +9,9 @@
 #
 #   sbatch --partition=new --nodes=64 busbw-accept.sbatch hgx-h100-ndr
 #
-# The argument is a profile (see busbw profile list). Reports are written to acceptance/JOB, and
-# the job's output ends with the nodes to exclude. DRAIN=1 also drains those that have a fault
-# of their own, which requires permission to update nodes:
+# The arguments are a profile (see busbw profile list) and any further flags of busbw accept.
+# Reports are written to acceptance/JOB, and the job's output ends with the nodes to exclude.
+# DRAIN=1 also drains those that have a fault of their own, which requires permission to update nodes:
 #
 #   sbatch --export=ALL,DRAIN=1 …
 profile=${1:?name a profile: busbw profile list}
@@ -26,7 +26,7 @@ gpus=${SLURM_GPUS_ON_NODE:+--gpus-per-node=$SLURM_GPUS_ON_NODE}
 [ -z "${SLURM_GPUS:-}${SLURM_GPUS_PER_TASK:-}${SLURM_GPUS_PER_SOCKET:-}" ] || gpus=
 # Without --propagate=NONE, the tasks would have the submitter's limit on locked memory.
 srun --kill-on-bad-exit=0 --cpu-bind=none --propagate=NONE $gpus \
-  busbw accept --config= --secret-file "$key" --profile "$profile" --expect "$nodes" --out "$out"
+  busbw accept --config= --secret-file "$key" --profile "$profile" --expect "$nodes" --out "$out" "${@:2}"
 status=$?
 if [ -s "$out/failing_nodes.txt" ]; then
   echo "exclude: --exclude=$(paste -sd, "$out/failing_nodes.txt")"
