@@ -7,6 +7,7 @@ import (
 	"busbw/reports/compare"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
+	"busbw/reports/guard"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/stats"
@@ -18,6 +19,9 @@ import (
 // Types of package [record].
 type (
 	Result         = record.Result
+	Timeline       = record.Timeline
+	RankTrace      = record.RankTrace
+	TraceEvent     = record.TraceEvent
 	Straggler      = record.Straggler
 	RunnerUp       = record.RunnerUp
 	Pair           = record.Pair
@@ -334,9 +338,6 @@ func TuningFormats() []string { return compare.TuningFormats() }
 // Types of package [render].
 type (
 	Live        = render.Live
-	Timeline    = render.Timeline
-	RankTrace   = render.RankTrace
-	TraceEvent  = render.TraceEvent
 	TraceWriter = render.TraceWriter
 )
 
@@ -448,3 +449,9 @@ func Printable(s string) string { return textfmt.Printable(s) }
 
 // Hostlist calls [textfmt.Hostlist].
 func Hostlist(names []string) string { return textfmt.Hostlist(names) }
+
+// Fault is the error of [Guard].
+type Fault = guard.Fault
+
+// Guard calls [guard.Run].
+func Guard(stage string, do func() error) error { return guard.Run(stage, do) }

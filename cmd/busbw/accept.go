@@ -13,7 +13,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // acceptFlags holds the flags of busbw accept.
@@ -90,7 +90,7 @@ not apply are listed and do not affect the status.`,
 	pairTestFlags(fl, &f.PairTests, 15*time.Minute, "from the profile")
 	fl.Lookup("bytes").Usage += "; unless given, collectives in GPU memory use 1G"
 	fl.StringVar(&f.Memory, "memory", bench.MemoryAuto, "memory of the buffers: auto (GPU memory if there are GPUs), gpu, or host (no NCCL)")
-	fl.StringVar(&f.Engine, "engine", reports.NativeEngine,
+	fl.StringVar(&f.Engine, "engine", record.NativeEngine,
 		"native: busbw's collectives, and NCCL's where it is installed; nccl: only NCCL's, which every node must have")
 	fl.DurationVar(&f.Watch, "watch", 2*time.Second, "time between two readings of the port counters, 0 to 1m (0: once)")
 	fl.DurationVar(&f.Soak, "soak", 0, "finish with a soak test of this length (30m) under GPU load, to find what degrades when hot")

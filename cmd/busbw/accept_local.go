@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/agent"
 	"busbw/worker/node"
 	"busbw/worker/topo"
@@ -21,7 +21,7 @@ func (f *acceptFlags) takeThisNode(ctx context.Context, fl *pflag.FlagSet) (err 
 	}
 	gpus, _ := topo.GPUs(os.DirFS("/")) // an unreadable bus counts as having no GPUs
 	if ranks := len(gpus); ranks > 0 && f.profile != "" && !fl.Changed("local") {
-		if node.CountVendor(gpus, reports.NVIDIA) > 0 {
+		if node.CountVendor(gpus, record.NVIDIA) > 0 {
 			if ranks, err = agent.DefaultRanks(ctx); err != nil {
 				return err
 			}

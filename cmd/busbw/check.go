@@ -17,8 +17,9 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/worker/agent"
 	"busbw/worker/capture"
@@ -39,8 +40,8 @@ type checkFlags struct {
 	all     bool
 
 	profile       string
-	loadedProfile *accept.Profile    // nil without --profile
-	topologies    []reports.Topology // that were compared with it
+	loadedProfile *accept.Profile   // nil without --profile
+	topologies    []record.Topology // that were compared with it
 }
 
 func checkCommand() *cobra.Command {
@@ -136,7 +137,7 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 	if err := f.loadProfile(cmd.ErrOrStderr()); err != nil {
 		return err
 	}
-	var found []reports.Finding
+	var found []record.Finding
 	var err error
 	switch {
 	case len(f.from) > 0:
@@ -149,7 +150,7 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	if err := cmd.Context().Err(); err != nil && f.format != reports.TableFormat {
+	if err := cmd.Context().Err(); err != nil && f.format != fmtutil.TableFormat {
 		return err // a program would take the checks that have finished for all
 	}
 	if err := f.formats().Write(cmd.OutOrStdout(), f.format, found); err != nil {
@@ -158,14 +159,14 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 	if err := cmd.Context().Err(); err != nil {
 		return fmt.Errorf("interrupted: only the checks that had finished are shown: %w", err)
 	}
-	if reports.Worst(found) == reports.Fail {
+	if record.Worst(found) == record.Fail {
 		return errFound
 	}
 	return nil
 }
 
 // checkLocal checks this node, or a copy of another node's files.
-func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]reports.Finding, error) {
+func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]record.Finding, error) {
 	o := check.Options{Gbps: f.rate}
 	if f.root != "/" {
 		n, err := node.Read("", f.root)
@@ -190,7 +191,7 @@ func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]reports.
 
 // checkCluster has every worker check its own node. If fewer than --nodes workers join, that is a finding, and the
 // others are still checked.
-func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]reports.Finding, error) {
+func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]record.Finding, error) {
 	c, err := f.cluster.joinCluster(ctx, errs)
 	if err != nil {
 		return nil, err
@@ -206,9 +207,9 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]report
 	for _, m := range c.Members() {
 		restarted := slices.ContainsFunc(alive, func(w cluster.Member) bool { return w.Host == m.Host })
 		if m.Role == cluster.RoleWorker && (m.Problem != "" || m.State == cluster.StateDead && !restarted) {
-			found = append(found, reports.Finding{ID: findingid.NodeAnswer, Verdict: reports.Fail, Node: m.String(),
+			found = append(found, record.Finding{ID: findingid.NodeAnswer, Verdict: record.Fail, Node: m.String(),
 				Subject: "worker", Got: strings.Trim(m.State+": "+m.Problem, ": "), Want: "alive and usable",
-				Evidence: []reports.Evidence{{From: "gossip", Value: m.State}},
+				Evidence: []record.Evidence{{From: "gossip", Value: m.State}},
 				Remedy:   "check that the node is up and that its worker is running and reachable"})
 		}
 	}
@@ -220,7 +221,7 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]report
 		}
 	})
 	if err == nil && f.loadedProfile != nil {
-		var hardware []reports.Finding
+		var hardware []record.Finding
 		hardware, f.topologies = measure.CheckHardware(ctx, c, ws, f.loadedProfile)
 		more = append(more, hardware...)
 	}
@@ -229,10 +230,10 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]report
 
 // missingWorkers returns a failure if there are fewer workers than --nodes, or else one for each node of --nodelist
 // that is no member.
-func (f *checkFlags) missingWorkers(workers, members []cluster.Member) (found []reports.Finding) {
-	missing := reports.Finding{ID: findingid.NodeMissing, Verdict: reports.Fail, Subject: "workers",
+func (f *checkFlags) missingWorkers(workers, members []cluster.Member) (found []record.Finding) {
+	missing := record.Finding{ID: findingid.NodeMissing, Verdict: record.Fail, Subject: "workers",
 		Got: fmt.Sprintf("%d of %d", len(workers), f.nodes), Want: fmt.Sprint(f.nodes),
-		Evidence: []reports.Evidence{{From: "gossip", Value: textfmt.Count(len(workers), "worker") + " joined"}},
+		Evidence: []record.Evidence{{From: "gossip", Value: textfmt.Count(len(workers), "worker") + " joined"}},
 		Remedy:   "start the missing workers; busbw members shows the current members"}
 	if len(workers) < f.nodes {
 		return append(found, missing)
@@ -250,14 +251,14 @@ func (f *checkFlags) missingWorkers(workers, members []cluster.Member) (found []
 }
 
 // checkCaptures checks the saved output in --from.
-func (f *checkFlags) checkCaptures(stdin io.Reader, errs io.Writer) ([]reports.Finding, error) {
+func (f *checkFlags) checkCaptures(stdin io.Reader, errs io.Writer) ([]record.Finding, error) {
 	return capture.CheckFiles(f.from, capture.CheckOptions{
 		Stdin: stdin, Gbps: f.rate, Compare: compareFact, Warn: func(warnings []string) { warn(errs, warnings) },
 	})
 }
 
 // compareFact compares a fact of saved output by the rules for live nodes.
-func compareFact(fact string, byNode map[string]string) []reports.Finding {
+func compareFact(fact string, byNode map[string]string) []record.Finding {
 	var nodes []launch.NodeFacts
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
 		nodes = append(nodes, launch.NodeFacts{Node: node, Facts: map[string]string{fact: byNode[node]}})

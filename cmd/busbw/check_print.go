@@ -9,31 +9,34 @@ import (
 	"strings"
 
 	"busbw/coordinator/accept"
-	"busbw/reports"
+	"busbw/reports/conclusion"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/textfmt"
 )
 
 // formats returns the output formats of busbw check.
-func (f *checkFlags) formats() reports.FormatList[[]reports.Finding] {
-	return reports.FormatList[[]reports.Finding]{
-		{Name: reports.TableFormat, Write: f.writeTable},
-		{Name: reports.JSONFormat, Write: f.writeJSON},
-		{Name: reports.JUnitFormat, Write: func(w io.Writer, found []reports.Finding) error {
-			return reports.WriteFindings(w, reports.JUnitFormat, found)
+func (f *checkFlags) formats() fmtutil.FormatList[[]record.Finding] {
+	return fmtutil.FormatList[[]record.Finding]{
+		{Name: fmtutil.TableFormat, Write: f.writeTable},
+		{Name: fmtutil.JSONFormat, Write: f.writeJSON},
+		{Name: fmtutil.JUnitFormat, Write: func(w io.Writer, found []record.Finding) error {
+			return render.WriteFindings(w, fmtutil.JUnitFormat, found)
 		}},
 		{Name: "status", Write: f.writeStatuses},
 	}
 }
 
 // writeTable writes the findings and the conclusion. Without --all, it omits passes and checks that do not apply.
-func (f *checkFlags) writeTable(out io.Writer, found []reports.Finding) error {
+func (f *checkFlags) writeTable(out io.Writer, found []record.Finding) error {
 	shown := found
 	if !f.all {
-		shown = slices.DeleteFunc(slices.Clone(found), func(x reports.Finding) bool {
-			return x.Verdict == reports.Pass || x.Verdict == reports.NA
+		shown = slices.DeleteFunc(slices.Clone(found), func(x record.Finding) bool {
+			return x.Verdict == record.Pass || x.Verdict == record.NA
 		})
 	}
-	if err := reports.WriteFindings(out, reports.TableFormat, shown); err != nil {
+	if err := render.WriteFindings(out, fmtutil.TableFormat, shown); err != nil {
 		return err
 	}
 	next := "" // shown if nothing failed
@@ -46,12 +49,12 @@ func (f *checkFlags) writeTable(out io.Writer, found []reports.Finding) error {
 	case len(shown) < len(found):
 		next = "--all lists the other findings"
 	}
-	end := reports.ConcludeFindings(found, next)
+	end := conclusion.FromFindings(found, next)
 	end.Status = describeStatuses(f.statuses(found))
 	return end.Write(out)
 }
 
-func (f *checkFlags) statuses(found []reports.Finding) []accept.NodeStatus {
+func (f *checkFlags) statuses(found []record.Finding) []accept.NodeStatus {
 	return accept.CheckStatuses(found, f.loadedProfile, f.topologies)
 }
 
@@ -73,19 +76,19 @@ func describeStatuses(all []accept.NodeStatus) string {
 	return strings.Join(clauses, "; ")
 }
 
-func (f *checkFlags) writeJSON(w io.Writer, found []reports.Finding) error {
+func (f *checkFlags) writeJSON(w io.Writer, found []record.Finding) error {
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
 	enc.SetEscapeHTML(false)
 	return enc.Encode(struct {
-		Verdict  reports.Verdict     `json:"verdict"`
+		Verdict  record.Verdict      `json:"verdict"`
 		Statuses []accept.NodeStatus `json:"statuses,omitempty"`
-		Findings []reports.Finding   `json:"findings"`
-	}{reports.Worst(found), f.statuses(found), append([]reports.Finding{}, found...)})
+		Findings []record.Finding    `json:"findings"`
+	}{record.Worst(found), f.statuses(found), append([]record.Finding{}, found...)})
 }
 
 // writeStatuses writes a line "STATUS NAME REASON" for each node. The name is one word, and "-" if there is none.
-func (f *checkFlags) writeStatuses(w io.Writer, found []reports.Finding) error {
+func (f *checkFlags) writeStatuses(w io.Writer, found []record.Finding) error {
 	for _, s := range f.statuses(found) {
 		name := strings.Join(strings.Fields(textfmt.Printable(s.Node)), "_")
 		line := fmt.Sprint(s.Status, " ", cmp.Or(name, "-"), " ", textfmt.Printable(s.Reason))

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // loadProfile reads --profile. The rate of its ports is the default of --rate.
@@ -26,10 +26,10 @@ func (f *checkFlags) loadProfile(errs io.Writer) (err error) {
 }
 
 // withHardware adds to the findings of a node how its GPUs, NVLinks and ports compare with the profile.
-func (f *checkFlags) withHardware(found []reports.Finding, topology func() reports.Topology) []reports.Finding {
+func (f *checkFlags) withHardware(found []record.Finding, topology func() record.Topology) []record.Finding {
 	if f.loadedProfile == nil {
 		return found
 	}
-	f.topologies = []reports.Topology{topology()}
+	f.topologies = []record.Topology{topology()}
 	return append(found, f.loadedProfile.CheckHardware(f.topologies[0])...)
 }

@@ -6,13 +6,14 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
 )
 
 // checkLog returns the findings of busbw check --from on a text, and the table that it prints.
-func checkLog(t *testing.T, text string) (found []reports.Finding, table string) {
+func checkLog(t *testing.T, text string) (found []record.Finding, table string) {
 	t.Helper()
-	f := &checkFlags{from: []string{"-"}, format: reports.TableFormat}
+	f := &checkFlags{from: []string{"-"}, format: fmtutil.TableFormat}
 	found, err := f.checkCaptures(strings.NewReader(text), io.Discard)
 	if err != nil {
 		t.Fatalf("%s: %v", text, err)
@@ -66,7 +67,7 @@ func TestImportAndCheckNameTheSameCause(t *testing.T) {
 		if strings.Contains(line, "NCCL ") {
 			line = logPrefix + line
 		}
-		imported, _ := importLog(t, line+"\n", reports.TableFormat, "")
+		imported, _ := importLog(t, line+"\n", fmtutil.TableFormat, "")
 		_, checked := checkLog(t, line+"\n")
 		for _, want := range says {
 			if !strings.Contains(imported, want) || !strings.Contains(checked, want) {

@@ -10,7 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"busbw/reports"
+	"busbw/reports/compare"
+	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
 )
 
@@ -60,7 +61,7 @@ regression under --fail-if.`,
 	fl.StringVar(&f.margin, "margin", "2%", "smallest change that counts as a difference")
 	fl.StringVar(&f.failIf, "fail-if", "", "slower=5%: exit 3 if a size is significantly slower by that much, or has no valid result")
 	fl.StringVar(&f.wire, "wire", "", "line rate per rank in GB/s, for results that do not record one")
-	formatFlag(fl, &f.format, reports.CompareFormats())
+	formatFlag(fl, &f.format, compare.CompareFormats())
 	return cmd
 }
 
@@ -69,7 +70,7 @@ func (f *compareFlags) run(out, errs io.Writer, args []string) error {
 	if err != nil {
 		return usageError{err}
 	}
-	var sides []reports.Side
+	var sides []compare.Side
 	var from []string // the argument of each side
 	warnings := &dedupWriter{errs, map[string]bool{}}
 	if f.baseline != "" {
@@ -87,27 +88,27 @@ func (f *compareFlags) run(out, errs io.Writer, args []string) error {
 		sides, from = append(sides, s), append(from, a)
 	}
 	inputs.MakeLabelsUnique(sides, from)
-	c, err := reports.Compare(sides, o)
+	c, err := compare.Compare(sides, o)
 	if err != nil {
 		return err
 	}
 	if err := c.Render(out, f.format); err != nil {
 		return err
 	}
-	if f.format == reports.TableFormat {
+	if f.format == fmtutil.TableFormat {
 		end := c.Conclude()
 		if err := end.Write(out); err != nil {
 			return err
 		}
 	}
 	if f.failIf != "" && len(c.Sides) > len(sides) {
-		return fmt.Errorf("--fail-if: %w: the inputs share no setting; choose one run of each, as FILE#2", reports.ErrNothingInCommon)
+		return fmt.Errorf("--fail-if: %w: the inputs share no setting; choose one run of each, as FILE#2", compare.ErrNothingInCommon)
 	}
 	return f.verdict(errs, c, gate)
 }
 
 // verdict returns the error that sets the exit status of a comparison.
-func (f *compareFlags) verdict(errs io.Writer, c *reports.Comparison, gate float64) error {
+func (f *compareFlags) verdict(errs io.Writer, c *compare.Comparison, gate float64) error {
 	if f.failIf != "" {
 		found := c.Regressions(gate)
 		for _, r := range found {
@@ -122,7 +123,7 @@ func (f *compareFlags) verdict(errs io.Writer, c *reports.Comparison, gate float
 	}
 	for _, r := range c.Rows {
 		for _, x := range r.Cells {
-			if x.Verdict == reports.Wrong || x.Verdict == reports.Beyond {
+			if x.Verdict == compare.Wrong || x.Verdict == compare.Beyond {
 				return errFound
 			}
 		}
@@ -130,16 +131,16 @@ func (f *compareFlags) verdict(errs io.Writer, c *reports.Comparison, gate float
 	return nil
 }
 
-func (f *compareFlags) parse() (o reports.CompareOptions, gate float64, err error) {
-	if !slices.Contains(reports.CompareFormats(), f.format) {
-		return o, 0, fmt.Errorf("unknown format %q; the formats are %s", f.format, strings.Join(reports.CompareFormats(), ", "))
+func (f *compareFlags) parse() (o compare.CompareOptions, gate float64, err error) {
+	if !slices.Contains(compare.CompareFormats(), f.format) {
+		return o, 0, fmt.Errorf("unknown format %q; the formats are %s", f.format, strings.Join(compare.CompareFormats(), ", "))
 	}
 	if o.Margin, err = percent(f.margin); err != nil {
 		return o, 0, fmt.Errorf("--margin %q: %w", f.margin, err)
 	}
 	if f.failIf != "" {
 		what, v, _ := strings.Cut(f.failIf, "=")
-		if gate, err = percent(v); err != nil || what != reports.Slower {
+		if gate, err = percent(v); err != nil || what != compare.Slower {
 			return o, 0, fmt.Errorf("--fail-if %q: expected slower=PERCENT, for example slower=5%%", f.failIf)
 		}
 	}
@@ -161,7 +162,7 @@ func percent(s string) (float64, error) {
 }
 
 // readVariant reads one argument of compare and prints the warnings about it.
-func readVariant(errs io.Writer, arg string) (reports.Side, error) {
+func readVariant(errs io.Writer, arg string) (compare.Side, error) {
 	s, warnings, err := inputs.ReadVariant(arg)
 	warn(errs, warnings)
 	if errors.Is(err, inputs.ErrRunNumber) {
@@ -171,7 +172,7 @@ func readVariant(errs io.Writer, arg string) (reports.Side, error) {
 }
 
 // readBaseline reads the directory of --baseline and prints the warnings about it.
-func (f *compareFlags) readBaseline(errs io.Writer, args []string) (reports.Side, error) {
+func (f *compareFlags) readBaseline(errs io.Writer, args []string) (compare.Side, error) {
 	s, warnings, err := inputs.ReadBaseline(f.baseline, args)
 	warn(errs, warnings)
 	return s, err

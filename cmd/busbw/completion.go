@@ -12,7 +12,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // completionCommand returns the command that prints shell completion scripts.
@@ -66,7 +66,7 @@ func flagValues(f *pflag.Flag) (values []string, orFile bool) {
 	case "engine":
 		return settings.Engines(), false
 	case "memory":
-		return []string{bench.MemoryAuto, bench.MemoryGPU, reports.MemoryHost}, false
+		return []string{bench.MemoryAuto, bench.MemoryGPU, record.MemoryHost}, false
 	case "register":
 		return launch.RegisterModes(), false
 	}

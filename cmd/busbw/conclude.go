@@ -9,16 +9,17 @@ import (
 	"slices"
 
 	"busbw/coordinator/measure"
-	"busbw/reports"
 	"busbw/reports/conclusion"
+	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
 	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
 // exitError returns what a command returns after it has shown its conclusion. end is the error that ended it early, if any.
-func exitError(c *reports.Conclusion, end error) error {
+func exitError(c *conclusion.Conclusion, end error) error {
 	if end == nil && !c.OK() {
 		return errFound
 	}
@@ -26,7 +27,7 @@ func exitError(c *reports.Conclusion, end error) error {
 }
 
 // markEnd adds the error that ended a command early to its conclusion. end may be nil.
-func markEnd(c *reports.Conclusion, end error) {
+func markEnd(c *conclusion.Conclusion, end error) {
 	if end != nil {
 		c.MarkIncomplete(measure.EndText(end))
 	}
@@ -34,9 +35,9 @@ func markEnd(c *reports.Conclusion, end error) {
 
 // concludeResults is the conclusion that all commands draw from measurements, live or stored. ends is zero unless they come
 // from another benchmark's log.
-func concludeResults(results []reports.Result, ends imports.Ends, limits profileLimits) reports.Conclusion {
+func concludeResults(results []record.Result, ends imports.Ends, limits profileLimits) conclusion.Conclusion {
 	c := ends.Conclude(results)
-	if c.Verdict == reports.Fail {
+	if c.Verdict == record.Fail {
 		c.Fail(ends.Reason(results))
 	}
 	for _, run := range runsWithMinimum(results) {
@@ -47,7 +48,7 @@ func concludeResults(results []reports.Result, ends imports.Ends, limits profile
 }
 
 // runsWithMinimum returns the results of each run whose latest part had a --min.
-func runsWithMinimum(results []reports.Result) (runs [][]reports.Result) {
+func runsWithMinimum(results []record.Result) (runs [][]record.Result) {
 	var ids []string
 	for i := range results {
 		if results[i].Minimum > 0 {
@@ -55,7 +56,7 @@ func runsWithMinimum(results []reports.Result) (runs [][]reports.Result) {
 		}
 	}
 	for _, id := range ids {
-		run := slices.DeleteFunc(slices.Clone(results), func(r reports.Result) bool { return r.Run != id })
+		run := slices.DeleteFunc(slices.Clone(results), func(r record.Result) bool { return r.Run != id })
 		if run[len(run)-1].Minimum > 0 {
 			runs = append(runs, run)
 		}
@@ -65,7 +66,7 @@ func runsWithMinimum(results []reports.Result) (runs [][]reports.Result) {
 
 // concludeHistory adds what only all records of a file show: how its repetitions went, and that a command ended early.
 // It returns the changes over time, if there are too many for the conclusion.
-func concludeHistory(c *reports.Conclusion, records []reports.Result) (changes []changeList) {
+func concludeHistory(c *conclusion.Conclusion, records []record.Result) (changes []changeList) {
 	for _, log := range measure.Repetitions(records) {
 		changes = append(changes, concludeTime(c, log.Judge()))
 	}
@@ -73,7 +74,7 @@ func concludeHistory(c *reports.Conclusion, records []reports.Result) (changes [
 	return changes
 }
 
-func markStoredEnd(c *reports.Conclusion, records []reports.Result) {
+func markStoredEnd(c *conclusion.Conclusion, records []record.Result) {
 	for i := range records {
 		if r := &records[i]; r.IsIncident() && r.Incident.Kind == record.EndedEarly {
 			c.MarkIncomplete(r.Error)
@@ -82,7 +83,7 @@ func markStoredEnd(c *reports.Conclusion, records []reports.Result) {
 }
 
 // missingResults describes the first run that has fewer results than it planned, or returns "".
-func missingResults(results []reports.Result) string {
+func missingResults(results []record.Result) string {
 	have, planned := map[string]int{}, map[string]int{}
 	for i := range results {
 		r := &results[i]
@@ -98,10 +99,10 @@ func missingResults(results []reports.Result) string {
 }
 
 // markMissing adds to c that a stored run is incomplete.
-func markMissing(c *reports.Conclusion, results []reports.Result) {
+func markMissing(c *conclusion.Conclusion, results []record.Result) {
 	if text := missingResults(results); text != "" {
 		c.MarkIncomplete(text)
-		if !reports.HasWrongData(results) {
+		if !record.HasWrongData(results) {
 			c.Next = conclusion.NextResume
 		}
 	}
@@ -109,7 +110,7 @@ func markMissing(c *reports.Conclusion, results []reports.Result) {
 
 // writeConclusion ends the output of a command. Formats for programs have no place for it, so there what went wrong goes
 // to errs.
-func writeConclusion(out, errs io.Writer, format string, c *reports.Conclusion) error {
+func writeConclusion(out, errs io.Writer, format string, c *conclusion.Conclusion) error {
 	if isTerminalFormat(format) {
 		return c.Write(out)
 	}
@@ -127,7 +128,7 @@ func writeErrorAsJUnit(out io.Writer, err error) error {
 	if errors.Is(err, measure.ErrInterrupted) {
 		err = context.Canceled
 	}
-	var c reports.Conclusion
+	var c conclusion.Conclusion
 	markEnd(&c, err)
-	return reports.RenderWith(out, reports.JUnitFormat, nil, reports.Attachments{Final: &c})
+	return render.RenderWith(out, fmtutil.JUnitFormat, nil, conclusion.Attachments{Final: &c})
 }

@@ -23,8 +23,12 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
+	"busbw/reports/compare"
+	"busbw/reports/conclusion"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/render"
+	"busbw/reports/store"
 )
 
 // An outcome is one thing that happened to a command. It is shown in every format, live and from its file.
@@ -76,7 +80,7 @@ func checkAgreement(format, text string, status int, incomplete bool) error {
 		return ""
 	}
 	switch format {
-	case reports.JUnitFormat:
+	case fmtutil.JUnitFormat:
 		var suites struct {
 			Failures int `xml:"failures,attr"`
 			Errors   int `xml:"errors,attr"`
@@ -84,24 +88,24 @@ func checkAgreement(format, text string, status int, incomplete bool) error {
 		if err := xml.Unmarshal([]byte(text), &suites); err != nil || ok != (suites.Failures+suites.Errors == 0) {
 			return fmt.Errorf("%+v, %v", suites, err)
 		}
-	case reports.HTMLFormat:
+	case fmtutil.HTMLFormat:
 		return heading(last(pageHeading))
-	case reports.MarkdownFormat:
+	case fmtutil.MarkdownFormat:
 		if first, _, _ := strings.Cut(text, "\n"); strings.HasPrefix(first, "# ") {
 			return heading(first[2:])
 		} else if incomplete != strings.Contains(first, "INCOMPLETE") { // a sweep
 			return fmt.Errorf("it begins with %q", first)
 		}
-	case reports.TableFormat, reports.DetailFormat:
+	case fmtutil.TableFormat, fmtutil.DetailFormat:
 		return heading(last(resultLine))
-	case reports.PrometheusFormat:
+	case fmtutil.PrometheusFormat:
 		if value := last(successGauge); value == "" || ok != (value == "1") {
 			return fmt.Errorf("busbw_run_success is %q", value)
 		}
-	case reports.JSONFormat:
+	case fmtutil.JSONFormat:
 		var doc struct {
-			Verdict    reports.Verdict
-			Conclusion *reports.Conclusion
+			Verdict    record.Verdict
+			Conclusion *conclusion.Conclusion
 			Settings   []any // of a sweep
 			Incomplete string
 		}
@@ -109,8 +113,8 @@ func checkAgreement(format, text string, status int, incomplete bool) error {
 			return err
 		}
 		c := doc.Conclusion
-		wrongConclusion := c != nil && (c.OK() != ok || c.Incomplete != incomplete || !ok && c.Verdict == reports.Pass)
-		if wrongConclusion || !ok && doc.Verdict == reports.Pass || doc.Settings != nil && incomplete != (doc.Incomplete != "") {
+		wrongConclusion := c != nil && (c.OK() != ok || c.Incomplete != incomplete || !ok && c.Verdict == record.Pass)
+		if wrongConclusion || !ok && doc.Verdict == record.Pass || doc.Settings != nil && incomplete != (doc.Incomplete != "") {
 			return fmt.Errorf("verdict %q, conclusion %+v, incomplete %q", doc.Verdict, c, doc.Incomplete)
 		}
 	}
@@ -168,7 +172,7 @@ func runWith(flags string, events []simcluster.Event) func(*testing.T, string) (
 			}
 			got, end = measure.Run(ctx, s, f.RunOptions)
 		})
-		return reports.Formats(), func(format string, out io.Writer) error {
+		return render.Formats(), func(format string, out io.Writer) error {
 			f.format = format
 			return f.show(out, io.Discard, got, end)
 		}
@@ -218,26 +222,26 @@ func sweepWith(events []simcluster.Event) func(*testing.T, string) ([]string, sh
 				return f.show(out, io.Discard, got, 0.02, end)
 			}
 		})
-		return reports.TuningFormats(), show
+		return compare.TuningFormats(), show
 	}
 }
 
 // linkWith returns a link test of 10 GB/s, as measure.Link stores it.
 func linkWith(minimum float64, end error) func(*testing.T, string) ([]string, showFunc) {
 	return func(t *testing.T, path string) ([]string, showFunc) {
-		got := measure.Outcome{Results: []reports.Result{{Verb: reports.LinkVerb, Op: "write_bw", Ranks: 2, Nodes: 2, Bytes: 1e6,
+		got := measure.Outcome{Results: []record.Result{{Verb: record.LinkVerb, Op: "write_bw", Ranks: 2, Nodes: 2, Bytes: 1e6,
 			Seconds: []float64{1e-4}, Hosts: []string{"a", "b"}, Minimum: minimum}}}
 		if end != nil {
 			got.Incidents = append(got.Incidents, record.NewIncident(record.EndedEarly, time.Now(), end.Error()))
 		}
-		w, err := reports.Create(path)
+		w, err := store.Create(path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if err := errors.Join(w.WriteAll(slices.Concat(got.Results, got.Incidents)), w.Close()); err != nil {
 			t.Fatal(err)
 		}
-		return reports.Formats(), func(format string, out io.Writer) error {
+		return render.Formats(), func(format string, out io.Writer) error {
 			return (&linkFlags{format: format}).show(out, io.Discard, got, end)
 		}
 	}
@@ -331,10 +335,10 @@ func TestAllOutputsAgree(t *testing.T) {
 
 			// The records of --format json give the verdict to whoever reads them.
 			var records bytes.Buffer
-			if slices.Equal(formats, reports.Formats()) && statusOf(live(reports.JSONFormat, &records)) == o.status && o.readers != nil {
+			if slices.Equal(formats, render.Formats()) && statusOf(live(fmtutil.JSONFormat, &records)) == o.status && o.readers != nil {
 				clitest.WriteFile(t, path+".jsonl", records.String())
 				_, show := inProcess(t, "report "+path+".jsonl")
-				check("report of its JSON", []string{reports.TableFormat}, show, o.readBack)
+				check("report of its JSON", []string{fmtutil.TableFormat}, show, o.readBack)
 			}
 		})
 	}
@@ -344,7 +348,7 @@ func TestAllOutputsAgree(t *testing.T) {
 func TestEarlyErrorIsInJUnit(t *testing.T) {
 	for _, args := range []string{"report absent", "import absent", "pairs --from absent", "check --from absent", "run --resume absent"} {
 		out, _, status := clitest.Run(t, append(strings.Fields(args), "--format", "junit")...)
-		if err := checkAgreement(reports.JUnitFormat, out, status, true); err != nil || status != exitFail {
+		if err := checkAgreement(fmtutil.JUnitFormat, out, status, true); err != nil || status != exitFail {
 			t.Errorf("busbw %s: status %d, %v", args, status, err)
 		}
 	}

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"busbw/coordinator/drift"
-	"busbw/reports"
+	"busbw/reports/conclusion"
+	"busbw/reports/record"
+	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
@@ -25,21 +27,21 @@ func (l changeList) write(out io.Writer) {
 	}
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "\n%s:\n", l.heading)
-	look := reports.TerminalOf(out)
+	look := terminal.For(out)
 	for _, line := range l.lines {
-		look.Wrap(&b, "  ", "    ", reports.Printable(line))
+		look.Wrap(&b, "  ", "    ", textfmt.Printable(line))
 	}
 	out.Write(b.Bytes())
 }
 
 // concludeTime adds the changes over time to c.
-func concludeTime(c *reports.Conclusion, r *drift.Report) (all changeList) {
+func concludeTime(c *conclusion.Conclusion, r *drift.Report) (all changeList) {
 	lines := r.Lines()
 	if len(lines) == 0 {
 		c.Change = cmp.Or(c.Change, r.NoChangeText())
 	}
 	if c.OK() && !r.Found() && len(r.Findings) == 0 && !r.HasEnoughRounds() {
-		c.Verdict = reports.Unknown
+		c.Verdict = record.Unknown
 	}
 	if len(lines) == 0 {
 		return all

@@ -13,7 +13,6 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/rdma"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -35,7 +34,7 @@ func (f *caseFlags) addCaseFlags(fl *pflag.FlagSet) {
 	f.addNCCLTestsFlags(fl)
 	fl.StringSliceVar(&f.sizes, "sizes", nil, "list of sizes, instead of -b, -e, -f and -i")
 	fl.StringSliceVar(&f.ops, "op", f.ops, "operations: "+joinNames(collectives.Ops()))
-	fl.StringSliceVar(&f.algos, "algo", []string{reports.AutoAlgorithm}, "algorithms, or auto (busbw run --help lists them)")
+	fl.StringSliceVar(&f.algos, "algo", []string{record.AutoAlgorithm}, "algorithms, or auto (busbw run --help lists them)")
 	fl.StringSliceVar(&f.scopes, "scope", f.scopes,
 		"intra: within a node; cross: between nodes, one rank of each per group; global: all ranks")
 	fl.StringVar(&f.split, "split", "", "cut scope global into groups by a `rule` such as \"AND 0x7\" or \"DIV 8\" "+
@@ -66,7 +65,7 @@ func (f *caseFlags) request(fl *pflag.FlagSet) (*bench.Request, error) {
 		f.factor = 1
 	}
 	r := &bench.Request{
-		Verb: reports.RunVerb, Scopes: f.scopes, Time: f.time, Rotate: !f.noRotate, Huge: f.huge, Algorithms: f.algos,
+		Verb: record.RunVerb, Scopes: f.scopes, Time: f.time, Rotate: !f.noRotate, Huge: f.huge, Algorithms: f.algos,
 		Memory: f.memory, NoGraph: f.noGraph, Engines: f.engines, Register: f.register,
 	}
 	var err error
@@ -84,7 +83,7 @@ func (f *caseFlags) request(fl *pflag.FlagSet) (*bench.Request, error) {
 		return nil, err
 	}
 	switch {
-	case slices.Equal(f.engines, []string{reports.NCCLEngine}):
+	case slices.Equal(f.engines, []string{record.NCCLEngine}):
 		r.Settings, err = settings.ForNCCL()
 	case r.OnNCCL():
 		r.Settings, r.Notes, err = settings.ForBothEngines(settings.NCCLEnviron(), r.Ops)

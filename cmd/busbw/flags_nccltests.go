@@ -18,7 +18,6 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 )
@@ -161,7 +160,7 @@ func (f *caseFlags) ncclTestsNotes(fl *pflag.FlagSet) (notes []string) {
 	if _, set := os.LookupEnv(ctaPolicyVariable); set && f.ctaPolicy != unset {
 		notes = append(notes, fmt.Sprintf("-x %d has no effect: %s is set, and NCCL prefers it", f.ctaPolicy, ctaPolicyVariable))
 	}
-	if f.splitRule != (record.SplitRule{}) && !slices.Contains(f.scopes, reports.GlobalScope) {
+	if f.splitRule != (record.SplitRule{}) && !slices.Contains(f.scopes, record.GlobalScope) {
 		notes = append(notes, fmt.Sprintf("split %s has no effect: it cuts scope global, which --scope leaves out", f.splitRule))
 	}
 	return notes
@@ -247,7 +246,7 @@ func (f *caseFlags) applyNCCLTests(fl *pflag.FlagSet, r *bench.Request) error {
 	}
 	r.Split = f.splitRule
 	for _, name := range []string{"NCCL_TESTS_DEVICE", "NCCL_TESTS_MIN_BW"} {
-		if _, set := r.NCCL[name]; set && !slices.Contains(r.Engines, reports.NativeEngine) { // that engine has its own note
+		if _, set := r.NCCL[name]; set && !slices.Contains(r.Engines, record.NativeEngine) { // that engine has its own note
 			r.Notes = append(r.Notes, name+" is set but not applicable: only nccl-tests reads it")
 		}
 	}

@@ -18,7 +18,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/slurm"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/agent"
 	"busbw/worker/node"
 	"busbw/worker/topo"
@@ -62,7 +62,7 @@ func warnOfShortfalls(ctx context.Context, step slurm.Step, errs io.Writer) {
 	has := slurm.Resources{CPUs: onlineCPUs(), GPUs: len(gpus)}
 	task := slurm.Resources{CPUs: runtime.NumCPU(), GPUs: step.Granted.GPUs}
 	if task.GPUs == 0 { // Slurm may not manage the GPUs, or not hide the others
-		has.GPUs = node.CountVendor(gpus, reports.NVIDIA)
+		has.GPUs = node.CountVendor(gpus, record.NVIDIA)
 		if has.GPUs > 0 {
 			task.GPUs = cudaDevices(ctx)
 		}

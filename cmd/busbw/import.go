@@ -10,9 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"busbw/coordinator/accept"
-	"busbw/reports"
+	"busbw/reports/conclusion"
+	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
 	"busbw/reports/record"
+	"busbw/reports/render"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
@@ -54,7 +57,7 @@ communicator, the log has only warnings of NCCL, or a limit of --profile was mis
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, files []string) error {
-			if err := checkFormat(format, reports.Formats()); err != nil {
+			if err := checkFormat(format, render.Formats()); err != nil {
 				return err
 			}
 			p, err := optionalProfile(profile)
@@ -64,7 +67,7 @@ communicator, the log has only warnings of NCCL, or a limit of --profile was mis
 			return importFiles(cmd.OutOrStdout(), cmd.ErrOrStderr(), files, format, output, p)
 		},
 	}
-	formatFlag(cmd.Flags(), &format, reports.Formats())
+	formatFlag(cmd.Flags(), &format, render.Formats())
 	cmd.Flags().Lookup("format").Usage += "; except with table, the summary goes to standard error"
 	cmd.Flags().StringVarP(&output, "output", "o", output, "results file to write the records to")
 	cmd.Flags().StringVar(&profile, "profile", "", profileUsage)
@@ -72,9 +75,9 @@ communicator, the log has only warnings of NCCL, or a limit of --profile was mis
 }
 
 func importFiles(out, errs io.Writer, files []string, format, output string, profile *accept.Profile) (err error) {
-	var file *reports.Writer
+	var file *store.Writer
 	if output != "" {
-		if file, err = reports.Create(output); err != nil {
+		if file, err = store.Create(output); err != nil {
 			return err
 		}
 		defer func() {
@@ -84,19 +87,19 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 		}()
 	}
 	head := out
-	if format != reports.TableFormat {
+	if format != fmtutil.TableFormat {
 		head = errs
 	}
-	var shown, hidden []reports.Result // hidden: records with wrong data beyond maxShown
-	var unshown []reports.Result       // the other records beyond maxShown, if a profile is to judge them
+	var shown, hidden []record.Result // hidden: records with wrong data beyond maxShown
+	var unshown []record.Result       // the other records beyond maxShown, if a profile is to judge them
 	var ends imports.Ends
 	more := 0
-	var findings []reports.Finding
+	var findings []record.Finding
 	var empty []string // files with nothing to import
 	stored := recordStore{file: file}
 	for _, name := range files {
 		first := len(shown)
-		text, err := imports.File(name, func(r reports.Result) error {
+		text, err := imports.File(name, func(r record.Result) error {
 			if len(shown) < maxShown {
 				shown = append(shown, r)
 			} else {
@@ -111,7 +114,7 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 		})
 		if text != nil {
 			err = errors.Join(err, stored.flush(text))
-			if format == reports.JSONFormat { // it is read like a results file
+			if format == fmtutil.JSONFormat { // it is read like a results file
 				text.MarkFailed(shown[first:])
 			}
 			if err := text.Describe(head); err != nil {
@@ -142,18 +145,18 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 	if more == 0 { // the input may be results of busbw
 		concludeHistory(&end, shown)
 	}
-	attached := reports.Attachments{Findings: limits.attached(format)}
-	isReport := reports.ShowsAttachments(format) && !isTerminalFormat(format)
+	attached := conclusion.Attachments{Findings: limits.attached(format)}
+	isReport := render.ShowsAttachments(format) && !isTerminalFormat(format)
 	if isReport {
 		attached = ends.Attach(end, slices.Concat(findings, limits.findings))
 		end = *attached.Said
 	}
 	attached.Final = &end
 	if len(shown) > 0 || isReport {
-		if format == reports.TableFormat {
+		if format == fmtutil.TableFormat {
 			fmt.Fprintln(out)
 		}
-		if err := reports.RenderWith(out, format, shown, attached); err != nil {
+		if err := render.RenderWith(out, format, shown, attached); err != nil {
 			return err
 		}
 	}
@@ -171,11 +174,11 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 
 // recordStore writes the records of --output. It holds back up to maxShown records, until the outcome of their log is known.
 type recordStore struct {
-	file    *reports.Writer // nil without --output
-	pending []reports.Result
+	file    *store.Writer // nil without --output
+	pending []record.Result
 }
 
-func (s *recordStore) add(r reports.Result) error {
+func (s *recordStore) add(r record.Result) error {
 	if s.file == nil {
 		return nil
 	}

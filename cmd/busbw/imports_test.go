@@ -20,13 +20,13 @@ func allowedImports() map[string]string {
 			"worker/agent worker/runner reports/inputs",
 
 		"coordinator/measure":     "coordinator/bench coordinator/accept coordinator/drift coordinator/selftest",
-		"coordinator/selftest":    "coordinator/launch",
+		"coordinator/selftest":    "coordinator/launch reports/render",
 		"coordinator/bench":       "coordinator/launch coordinator/pairs",
 		"coordinator/launch":      "coordinator/cluster coordinator/settings",
 		"coordinator/slurm":       "coordinator/cluster",
 		"coordinator/cluster":     "",
-		"coordinator/settings":    "coordinator/document reports",
-		"coordinator/accept":      "coordinator/document coordinator/pairs",
+		"coordinator/settings":    "coordinator/document reports/record",
+		"coordinator/accept":      "coordinator/document coordinator/pairs reports/render",
 		"coordinator/drift":       "coordinator/pairs",
 		"coordinator/pairs/parse": "coordinator/pairs reports/imports",
 		"coordinator/pairs":       "reports",
@@ -34,21 +34,23 @@ func allowedImports() map[string]string {
 		"coordinator/cables":      "reports",
 		"coordinator/document":    "",
 
-		"worker/agent":   "coordinator/launch worker/check",
+		"worker/agent":   "coordinator/launch worker/check reports/render",
 		"worker/runner":  "coordinator/launch worker/node worker/nccl reports/nccllog",
 		"worker/check":   "worker/node worker/capture",
 		"worker/node":    "worker/gpu worker/nvml worker/topo",
 		"worker/capture": "worker/topo reports/imports",
-		"worker/topo":    "worker/judge",
+		"worker/topo":    "worker/judge reports",
 		"worker/judge":   "rdma reports/nccllog",
-		"worker/nvml":    "reports",
+		"worker/nvml":    "reports/record",
 		"worker/gpu":     "collectives",
 		"worker/nccl":    "collectives",
 
 		"reports/inputs":  "reports/imports",
-		"reports/imports": "reports/nccllog",
-		"reports/nccllog": "reports",
-		"reports":         "collectives",
+		"reports/imports": "reports/nccllog reports",
+		"reports/nccllog": "reports/record",
+		"reports/render":  "reports",
+		"reports":         "reports/record",
+		"reports/record":  "collectives",
 		"rdma":            "collectives",
 		"collectives":     "",
 	}
@@ -58,7 +60,8 @@ func allowedImports() map[string]string {
 func isLeaf(pkg string) bool {
 	return slices.Contains([]string{
 		"collectives/ncclenv", "rdma/completion", "rdma/ibdiag", "rdma/naming", "reports/atomicfile", "reports/findingid",
-		"reports/lazyregexp", "reports/lineprefix", "reports/stats", "reports/straggler", "reports/textfmt", "reports/textio",
+		"reports/guard", "reports/lazyregexp", "reports/lineprefix", "reports/stats", "reports/straggler", "reports/textfmt",
+		"reports/textio",
 	}, pkg)
 }
 
@@ -87,6 +90,9 @@ func imported(t *testing.T) map[string]string {
 		pkg, ours := strings.CutPrefix(words[0], "busbw/")
 		for _, w := range words[1:] {
 			dep, ok := strings.CutPrefix(w, "busbw/")
+			if w == "busbw/reports" {
+				t.Errorf("%s imports %s, which only has aliases for other programs: import the package that defines the name", pkg, w)
+			}
 			if from, to := component(pkg), component(dep); ours && ok && !isLeaf(dep) && from != to {
 				all[from] += " " + to
 			}

@@ -15,8 +15,10 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/settings"
 	"busbw/rdma"
-	"busbw/reports"
+	"busbw/reports/conclusion"
+	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
+	"busbw/reports/render"
 	"busbw/reports/terminal"
 )
 
@@ -82,7 +84,7 @@ Exit status: 0 success, 1 error, 2 usage error, 3 --min was missed.`,
 	fl.StringSliceVar(&f.Rails, "rails", nil, "RDMA port (NAME or NAME:PORT) of each node (default: the nearest to its first rank)")
 	fl.Float64Var(&f.MinGBps, "min", 0,
 		"minimum GB/s of every pair in each bandwidth test, at its best size; exit status 3 if missed (0: none)")
-	formatFlag(fl, &f.format, reports.Formats())
+	formatFlag(fl, &f.format, render.Formats())
 	fl.StringVar(&f.Output, "output", "", "results file (default results/TIME-ID.jsonl.zst)")
 	underSlurm(cmd, &f.cluster)
 	return cmd
@@ -111,7 +113,7 @@ func (f *linkFlags) pairTests() ([]launch.PairTest, error) {
 	if !(f.MinGBps >= 0 && f.MinGBps < 1e9) {
 		return nil, fmt.Errorf("--min %g: expected GB/s, for example 45", f.MinGBps)
 	}
-	if err := checkFormat(f.format, reports.Formats()); err != nil {
+	if err := checkFormat(f.format, render.Formats()); err != nil {
 		return nil, err
 	}
 	if f.cluster.join != nil {
@@ -153,7 +155,7 @@ func (f *linkFlags) run(ctx context.Context, out, errs io.Writer) (err error) {
 	if err != nil {
 		return usageError{err}
 	}
-	show := &linkScreen{out: out, live: f.format == reports.TableFormat}
+	show := &linkScreen{out: out, live: f.format == fmtutil.TableFormat}
 	f.Row = show.row
 	got, end := measure.Link(ctx, f.setup(errs), f.LinkOptions)
 	return f.show(out, errs, got, end)
@@ -169,8 +171,8 @@ func (f *linkFlags) show(out, errs io.Writer, got measure.Outcome, end error) (e
 	if s := f.cluster.targetFlags(); s != "" {
 		c.Next = f.cluster.withLauncher(c.Next + " " + s)
 	}
-	if f.format != reports.TableFormat {
-		err = reports.RenderWith(out, f.format, slices.Concat(got.Results, got.Incidents), reports.Attachments{Final: &c})
+	if f.format != fmtutil.TableFormat {
+		err = render.RenderWith(out, f.format, slices.Concat(got.Results, got.Incidents), conclusion.Attachments{Final: &c})
 	}
 	if got.Stored.Records > 0 {
 		terminal.Notice(errs, got.Stored.String())

@@ -7,7 +7,8 @@ import (
 	"strings"
 
 	"busbw/rdma/naming"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -24,19 +25,19 @@ type linkColumn struct {
 	head     string
 	width    int // including the space before it
 	minWidth int // narrower terminals omit the column
-	cell     func(r *reports.Result, s *reports.Stats) string
+	cell     func(r *record.Result, s *stats.Stats) string
 }
 
 func linkColumns(latency bool) []linkColumn {
-	p := func(share float64) func(*reports.Result, *reports.Stats) string {
-		return func(r *reports.Result, _ *reports.Stats) string {
-			if v, ok := reports.Percentile(r.Seconds, share); ok {
+	p := func(share float64) func(*record.Result, *stats.Stats) string {
+		return func(r *record.Result, _ *stats.Stats) string {
+			if v, ok := stats.Percentile(r.Seconds, share); ok {
 				return textfmt.Time(v)
 			}
 			return textfmt.None
 		}
 	}
-	interval := linkColumn{"95% CI", 8, 0, func(_ *reports.Result, s *reports.Stats) string {
+	interval := linkColumn{"95% CI", 8, 0, func(_ *record.Result, s *stats.Stats) string {
 		if s.Interval == nil || s.Median <= 0 {
 			return textfmt.None
 		}
@@ -44,27 +45,27 @@ func linkColumns(latency bool) []linkColumn {
 	}}
 	if latency {
 		return []linkColumn{
-			{"MIN", 11, 100, func(_ *reports.Result, s *reports.Stats) string { return textfmt.Time(s.Min) }},
-			{"MEDIAN", 11, 0, func(_ *reports.Result, s *reports.Stats) string { return textfmt.Time(s.Median) }},
+			{"MIN", 11, 100, func(_ *record.Result, s *stats.Stats) string { return textfmt.Time(s.Min) }},
+			{"MEDIAN", 11, 0, func(_ *record.Result, s *stats.Stats) string { return textfmt.Time(s.Median) }},
 			interval, {"P99", 11, 0, p(0.99)}, {"P99.9", 11, 100, p(0.999)},
-			{"MAX", 11, 0, func(_ *reports.Result, s *reports.Stats) string { return textfmt.Time(s.Max) }},
+			{"MAX", 11, 0, func(_ *record.Result, s *stats.Stats) string { return textfmt.Time(s.Max) }},
 		}
 	}
-	rate := func(r *reports.Result, s *reports.Stats) float64 { return float64(r.Bytes) / s.Median / 1e9 }
+	rate := func(r *record.Result, s *stats.Stats) float64 { return float64(r.Bytes) / s.Median / 1e9 }
 	return []linkColumn{
-		{"GB/s", 9, 0, func(r *reports.Result, s *reports.Stats) string { return textfmt.Rate(rate(r, s)) }},
+		{"GB/s", 9, 0, func(r *record.Result, s *stats.Stats) string { return textfmt.Rate(rate(r, s)) }},
 		interval,
-		{"SHARE", 8, 0, func(r *reports.Result, s *reports.Stats) string {
+		{"SHARE", 8, 0, func(r *record.Result, s *stats.Stats) string {
 			if r.Limit == nil || r.Limit.GBps <= 0 {
 				return textfmt.None
 			}
 			return textfmt.Percent(rate(r, s) / r.Limit.GBps)
 		}},
-		{"MESSAGES/s", 12, 0, func(_ *reports.Result, s *reports.Stats) string { return fmt.Sprintf("%.3g M", 1e-6/s.Median) }},
+		{"MESSAGES/s", 12, 0, func(_ *record.Result, s *stats.Stats) string { return fmt.Sprintf("%.3g M", 1e-6/s.Median) }},
 	}
 }
 
-func (s *linkScreen) row(r reports.Result) {
+func (s *linkScreen) row(r record.Result) {
 	if !s.live {
 		return
 	}
@@ -76,7 +77,7 @@ func (s *linkScreen) row(r reports.Result) {
 		room -= c.width
 	}
 	room = min(room, 48)
-	st, _ := reports.Describe(r.Seconds)
+	st, _ := stats.Describe(r.Seconds)
 	line := func(pair, size string, cell func(linkColumn) string) {
 		text := fmt.Sprintf("%-*s%10s", room, terminal.Shorten(term.Text(pair), room), size)
 		for _, c := range columns {

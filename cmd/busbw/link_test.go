@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"busbw/coordinator/measure"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestLinkFlags(t *testing.T) {
@@ -53,9 +53,9 @@ func TestLinkRows(t *testing.T) {
 		var b bytes.Buffer
 		s := &linkScreen{out: &b, live: true}
 		hosts := []string{strings.Repeat("gpu", 9) + "1.example.org", strings.Repeat("gpu", 9) + "2.example.org"}
-		s.row(reports.Result{Op: "write_bw", Bytes: 1 << 20, Seconds: []float64{1e-4, 1e-4, 1e-4, 1e-4, 1e-4, 1e-4},
-			Hosts: hosts, Limit: &reports.Limit{GBps: 20}})
-		s.row(reports.Result{Op: "write_lat", Bytes: 8, Seconds: []float64{1e-6, 2e-6}, Hosts: hosts})
+		s.row(record.Result{Op: "write_bw", Bytes: 1 << 20, Seconds: []float64{1e-4, 1e-4, 1e-4, 1e-4, 1e-4, 1e-4},
+			Hosts: hosts, Limit: &record.Limit{GBps: 20}})
+		s.row(record.Result{Op: "write_lat", Bytes: 8, Seconds: []float64{1e-6, 2e-6}, Hosts: hosts})
 		for _, want := range []string{"1 MiB    10.49   0.0 %    52 %      0.01 M", "1.500 µs       —          —"} {
 			if !strings.Contains(b.String(), want) {
 				t.Errorf("no %q in\n%s", want, b.String())

@@ -17,7 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"busbw/reports"
+	"busbw/reports/fmtutil"
 	"busbw/worker/agent"
 )
 
@@ -78,7 +78,7 @@ func run(ctx context.Context, args []string) int {
 	}
 	cmd, err := root.ExecuteContextC(ctx)
 	code := exitCode(err)
-	if format, _ := cmd.Flags().GetString("format"); code == exitFail && format == reports.JUnitFormat && isUnused(out) {
+	if format, _ := cmd.Flags().GetString("format"); code == exitFail && format == fmtutil.JUnitFormat && isUnused(out) {
 		_ = writeErrorAsJUnit(out, err) // the error has been printed
 	}
 	return code

@@ -16,8 +16,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"busbw/coordinator/cables"
-	"busbw/reports"
 	"busbw/reports/atomicfile"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 	"busbw/worker/capture"
@@ -37,15 +39,15 @@ type mapFlags struct {
 // mapReport is a cable map with its faults and its changes since the last one.
 type mapReport struct {
 	cables  []cables.Cable
-	wrong   []reports.Finding
+	wrong   []record.Finding
 	changes []cables.Change
 }
 
-func mapFormats() reports.FormatList[mapReport] {
-	return reports.FormatList[mapReport]{
-		{Name: reports.TableFormat, Write: func(w io.Writer, m mapReport) error { return cables.WriteTable(w, m.cables) }},
-		{Name: reports.CSVFormat, Write: func(w io.Writer, m mapReport) error { return cables.WriteCSV(w, m.cables) }},
-		{Name: reports.HTMLFormat, Write: func(w io.Writer, m mapReport) error {
+func mapFormats() fmtutil.FormatList[mapReport] {
+	return fmtutil.FormatList[mapReport]{
+		{Name: fmtutil.TableFormat, Write: func(w io.Writer, m mapReport) error { return cables.WriteTable(w, m.cables) }},
+		{Name: fmtutil.CSVFormat, Write: func(w io.Writer, m mapReport) error { return cables.WriteCSV(w, m.cables) }},
+		{Name: fmtutil.HTMLFormat, Write: func(w io.Writer, m mapReport) error {
 			return cables.WriteHTML(w, m.cables, m.wrong, m.changes, time.Now())
 		}},
 	}
@@ -104,7 +106,7 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 	if err != nil {
 		return err
 	}
-	var nodes []reports.Topology
+	var nodes []record.Topology
 	if len(f.cluster.join) > 0 {
 		r, err := (&topoFlags{cluster: f.cluster}).queryCluster(ctx, errs)
 		if err != nil {
@@ -116,7 +118,7 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 		nodes = r.Nodes
 	}
 	var found, fromSwitches []cables.Cable
-	var ofFabric []reports.Finding
+	var ofFabric []record.Finding
 	for _, t := range texts {
 		found = append(found, cables.ParseFabric(t.text)...)
 		ofFabric = slices.Concat(ofFabric, cables.Uplinks(t.text), cables.Unconfigured(t.text))
@@ -216,19 +218,19 @@ func readTexts(names []string, errs io.Writer) (out []namedText, err error) {
 }
 
 // show prints the map, its changes and its findings.
-func (f *mapFlags) show(out, errs io.Writer, now []cables.Cable, changes []cables.Change, ofFabric []reports.Finding) error {
-	wrong := slices.DeleteFunc(cables.Miswired(now), func(x reports.Finding) bool { return x.Verdict != reports.Fail })
+func (f *mapFlags) show(out, errs io.Writer, now []cables.Cable, changes []cables.Change, ofFabric []record.Finding) error {
+	wrong := slices.DeleteFunc(cables.Miswired(now), func(x record.Finding) bool { return x.Verdict != record.Fail })
 	wrong = slices.Concat(wrong, cables.Slow(now), ofFabric, cables.Missing(now), cables.Unnamed(now))
 	if err := mapFormats().Write(out, f.format, mapReport{now, wrong, changes}); err != nil {
 		return err
 	}
 	notes := out
-	if f.format != reports.TableFormat {
+	if f.format != fmtutil.TableFormat {
 		notes = errs
 	}
 	fmt.Fprintf(notes, "\n%s, saved in %s\n", textfmt.Count(len(now), "cable"), f.file)
 	for _, c := range changes[:min(len(changes), 20)] {
-		fmt.Fprintln(notes, "changed:", reports.Printable(c.What))
+		fmt.Fprintln(notes, "changed:", textfmt.Printable(c.What))
 	}
 	if len(changes) > 20 {
 		fmt.Fprintf(notes, "changed: %d more\n", len(changes)-20)
@@ -240,8 +242,8 @@ func (f *mapFlags) show(out, errs io.Writer, now []cables.Cable, changes []cable
 	if len(wrong) == 0 {
 		return nil
 	}
-	err := reports.WriteFindings(notes, "table", wrong)
-	if slices.ContainsFunc(wrong, func(x reports.Finding) bool { return x.Verdict == reports.Fail }) {
+	err := render.WriteFindings(notes, "table", wrong)
+	if slices.ContainsFunc(wrong, func(x record.Finding) bool { return x.Verdict == record.Fail }) {
 		return errors.Join(err, errFound)
 	}
 	return err

@@ -9,7 +9,8 @@ import (
 
 	"busbw/coordinator/cables"
 	"busbw/coordinator/measure"
-	"busbw/reports"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
 )
 
 // Two cables are exchanged between two calls: the second names them, as a fault and
@@ -82,7 +83,7 @@ func TestAFileForEachPort(t *testing.T) {
 	found, err := (&checkFlags{from: []string{"."}}).checkCaptures(nil, io.Discard)
 	failed := ""
 	for _, f := range found {
-		if f.Verdict == reports.Fail || f.Node != "gpu1" {
+		if f.Verdict == record.Fail || f.Node != "gpu1" {
 			failed += f.Node + " " + f.Subject
 		}
 	}
@@ -90,7 +91,7 @@ func TestAFileForEachPort(t *testing.T) {
 		t.Errorf("%v: %+v", err, found)
 	}
 	var out strings.Builder
-	m := mapFlags{from: []string{"."}, file: "cables.csv", format: reports.TableFormat}
+	m := mapFlags{from: []string{"."}, file: "cables.csv", format: fmtutil.TableFormat}
 	if err := m.run(t.Context(), &out, io.Discard); err != nil || !strings.Contains(out.String(), "AB12") {
 		t.Errorf("%v: %s", err, &out)
 	}
@@ -99,7 +100,7 @@ func TestAFileForEachPort(t *testing.T) {
 // A node's name comes from its adapter's description, which the node sets itself.
 func TestMapQuotesNodesInItsCommand(t *testing.T) {
 	var out strings.Builder
-	f := &mapFlags{format: reports.TableFormat}
+	f := &mapFlags{format: fmtutil.TableFormat}
 	err := f.show(&out, &out, nil, []cables.Change{{Node: "x$(y)"}}, nil)
 	if err != nil || !strings.Contains(out.String(), "--only 'x$(y)'") {
 		t.Errorf("%v:\n%s", err, out.String())

@@ -13,7 +13,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/fmtutil"
 	"busbw/reports/terminal"
 )
 
@@ -32,7 +32,7 @@ refuses), 2 usage error, 3 a member cannot be used.`,
   busbw members --join 10.0.0.1 --secret-file key --json`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkFormat(format, []string{reports.TableFormat, reports.JSONFormat}); err != nil {
+			if err := checkFormat(format, []string{fmtutil.TableFormat, fmtutil.JSONFormat}); err != nil {
 				return err
 			}
 			if err := c.applyEnvAndConfig(cmd.Flags()); err != nil {
@@ -53,7 +53,7 @@ refuses), 2 usage error, 3 a member cannot be used.`,
 				return err
 			}
 			c.noteUnknownNames(cl, cmd.ErrOrStderr(), c.listedNodes())
-			if err := printMembers(cmd.OutOrStdout(), queryMembers(cmd.Context(), cl), format == reports.JSONFormat); err != nil {
+			if err := printMembers(cmd.OutOrStdout(), queryMembers(cmd.Context(), cl), format == fmtutil.JSONFormat); err != nil {
 				return err
 			}
 			return cluster.CheckReleases(cl.Self(), cl.Workers())
@@ -122,7 +122,7 @@ func printMembers(out io.Writer, members []memberStatus, asJSON bool) error {
 		bad = bad || m.Problem != ""
 	}
 	if asJSON {
-		if err := reports.WriteJSON(out, members); err != nil {
+		if err := fmtutil.WriteJSON(out, members); err != nil {
 			return err
 		}
 	} else {
@@ -153,7 +153,7 @@ func printMembers(out io.Writer, members []memberStatus, asJSON bool) error {
 // writeMembersTable drops columns to fit a narrow terminal, unless a member cannot be used.
 func writeMembersTable(out io.Writer, heads []string, rows [][]string, bad bool) error {
 	if terminal.HasWidth(out) && !bad {
-		text, err := reports.TerminalOf(out).Table(heads, rows, 5, 7, 1, 6) // address, version, id, reason
+		text, err := terminal.For(out).Table(heads, rows, 5, 7, 1, 6) // address, version, id, reason
 		if err == nil {
 			_, err = io.WriteString(out, text)
 		}

@@ -19,7 +19,6 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -36,8 +35,8 @@ func defaultPairTests() (t measure.PairTests) {
 }
 
 // eightPorts returns the topology of a node with eight NDR ports.
-func eightPorts(host string) reports.Topology {
-	t := reports.Topology{Node: host, Inventory: map[string]string{
+func eightPorts(host string) record.Topology {
+	t := record.Topology{Node: host, Inventory: map[string]string{
 		record.ItemKernel: "6.8.0-52-generic", record.ItemNIC: "8 × MT4129 board MT_0000000838", record.ItemFirmware: "8 × 28.39.1002",
 	}}
 	if host == "gpu001" {
@@ -45,7 +44,7 @@ func eightPorts(host string) reports.Topology {
 	}
 	for i := range 8 {
 		t.NICs = append(t.NICs,
-			reports.NIC{Name: fmt.Sprintf("mlx5_%d", i), RDMA: true, Up: new(true), Gbps: new(400.0), Layer: "InfiniBand"})
+			record.NIC{Name: fmt.Sprintf("mlx5_%d", i), RDMA: true, Up: new(true), Gbps: new(400.0), Layer: "InfiniBand"})
 	}
 	return t
 }
@@ -93,9 +92,9 @@ func TestPageNamesThePart(t *testing.T) {
 				return 13.9
 			}
 			return simcluster.LineRate
-		}, Findings: []reports.Finding{{ID: "pcie-link", Verdict: reports.Fail, Node: "gpu017",
+		}, Findings: []record.Finding{{ID: "pcie-link", Verdict: record.Fail, Node: "gpu017",
 			Subject: "mlx5_3", Got: "16.0 GT/s PCIe x8", Want: "32.0 GT/s PCIe x16",
-			Evidence: []reports.Evidence{{From: "/sys/bus/pci/devices/0000:5e:00.0/current_link_speed", Value: "16.0 GT/s PCIe"}},
+			Evidence: []record.Evidence{{From: "/sys/bus/pci/devices/0000:5e:00.0/current_link_speed", Value: "16.0 GT/s PCIe"}},
 			Remedy:   "reseat the card"}}},
 			want: []string{"FAIL: 3 of 64 nodes failed", "gpu041 mlx5_6:1 (rail 6), sending", "--only gpu041</code>"}},
 	} {

@@ -20,7 +20,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
 	"busbw/coordinator/settings"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // pairFlags are the flags of busbw pairs.
@@ -94,7 +94,7 @@ a node was lost, or the stored run is incomplete.`,
 	fl.StringVar(&f.profile, "profile", "", "profile with the limits of pairs and devices: a name (busbw profile list) or a file")
 	pairTestFlags(fl, &f.PairTests, 10*time.Minute, "from the profile")
 	fl.StringVar(&f.Memory, "memory", bench.MemoryAuto, pairMemoryUsage)
-	fl.StringVar(&f.Engine, "engine", reports.NativeEngine,
+	fl.StringVar(&f.Engine, "engine", record.NativeEngine,
 		"native: RDMA writes, or TCP; nccl: collectives of two GPUs, which also cover EFA, Slingshot and NVLink between nodes")
 	f.addNodeFlags(cmd, "4x1")
 	fl.Lookup("ranks").Usage = "rails: " + fl.Lookup("ranks").Usage
@@ -236,7 +236,7 @@ func readPairTests(t *measure.PairTests) (err error) {
 		return errors.New("--rounds cannot be negative, and --budget and --time must be above 0")
 	case t.Engine != "" && !slices.Contains(settings.Engines(), t.Engine):
 		return fmt.Errorf("--engine %q: expected %s", t.Engine, strings.Join(settings.Engines(), " or "))
-	case t.Engine == reports.NCCLEngine && t.Memory == reports.MemoryHost:
+	case t.Engine == record.NCCLEngine && t.Memory == record.MemoryHost:
 		return errors.New("--engine nccl needs GPU memory: omit --memory host")
 	}
 	if err := checkPairMemory(t.Memory); err != nil {

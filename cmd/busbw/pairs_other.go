@@ -8,8 +8,8 @@ import (
 
 	"busbw/coordinator/pairs/parse"
 	"busbw/rdma/ibdiag"
-	"busbw/reports"
 	"busbw/reports/imports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/worker/capture"
 )
@@ -30,7 +30,7 @@ func withOtherCommand(err error) error {
 // recognize returns the kind of text that begins with start, and the command for it. Both are "" if it is unknown.
 func recognize(start []byte) (what, command string) {
 	// An error is expected where start cuts a record; what was read before it is enough.
-	text, _ := imports.Read(bytes.NewReader(start), "", func(reports.Result) error { return nil })
+	text, _ := imports.Read(bytes.NewReader(start), "", func(record.Result) error { return nil })
 	switch {
 	case text != nil && text.Own:
 		return "results of busbw", "report"

@@ -10,21 +10,23 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
 // pairDocument is the JSON output for one table.
 type pairDocument struct {
-	Title      string             `json:"title,omitempty"` // set if there are several tables
-	Verdict    reports.Verdict    `json:"verdict"`
-	Conclusion reports.Conclusion `json:"conclusion"`
-	Nodes      []string           `json:"nodes"`
-	Lost       []reports.Finding  `json:"lost,omitempty"`    // nodes that could not be measured
-	Devices    []reports.Finding  `json:"devices,omitempty"` // findings of each node's own device tests
+	Title      string                `json:"title,omitempty"` // set if there are several tables
+	Verdict    record.Verdict        `json:"verdict"`
+	Conclusion conclusion.Conclusion `json:"conclusion"`
+	Nodes      []string              `json:"nodes"`
+	Lost       []record.Finding      `json:"lost,omitempty"`    // nodes that could not be measured
+	Devices    []record.Finding      `json:"devices,omitempty"` // findings of each node's own device tests
 	*pairs.Report
 	Diagnoses []accept.Diagnosis `json:"diagnoses,omitempty"`
 	Pairs     []pairValue        `json:"pairs"`
@@ -49,37 +51,37 @@ type judgedTable struct {
 // explained is a judged table with its diagnoses and its conclusion.
 type explained struct {
 	accept.Input
-	lost, alone    []reports.Finding // about unmeasured nodes, and about each node's own devices
+	lost, alone    []record.Finding // about unmeasured nodes, and about each node's own devices
 	why, elsewhere []accept.Diagnosis
-	end            reports.Conclusion
+	end            conclusion.Conclusion
 }
 
-func pairFormats() reports.FormatList[[]explained] {
-	return reports.FormatList[[]explained]{
-		{Name: reports.TableFormat, Write: pairsText},
-		{Name: reports.JSONFormat, Write: pairsJSON},
-		{Name: reports.JUnitFormat, Write: pairsJUnit},
-		{Name: reports.HTMLFormat, Write: pairsPage},
+func pairFormats() fmtutil.FormatList[[]explained] {
+	return fmtutil.FormatList[[]explained]{
+		{Name: fmtutil.TableFormat, Write: pairsText},
+		{Name: fmtutil.JSONFormat, Write: pairsJSON},
+		{Name: fmtutil.JUnitFormat, Write: pairsJUnit},
+		{Name: fmtutil.HTMLFormat, Write: pairsPage},
 	}
 }
 
 // pairRecords is what busbw itself recorded with a table.
 type pairRecords struct {
-	results []reports.Result
-	lost    []reports.Finding
+	results []record.Result
+	lost    []record.Finding
 	ended   string // why the command ended early; "" if it did not
 }
 
 // storedPairRecords returns the pairRecords of a results file.
-func storedPairRecords(records []reports.Result) pairRecords {
+func storedPairRecords(records []record.Result) pairRecords {
 	p := pairRecords{results: record.WithoutIncidents(records)}
 	for i := range records {
 		switch r := &records[i]; {
 		case !r.IsIncident():
 		case r.Incident.Kind == record.NodesDropped:
 			for _, node := range r.Incident.Nodes {
-				p.lost = append(p.lost, reports.Finding{ID: findingid.Launch, Verdict: r.Incident.Verdict, Node: node, Subject: "worker",
-					Got: "the tests went on without it", Evidence: []reports.Evidence{{From: "launch", Value: r.Error}},
+				p.lost = append(p.lost, record.Finding{ID: findingid.Launch, Verdict: r.Incident.Verdict, Node: node, Subject: "worker",
+					Got: "the tests went on without it", Evidence: []record.Evidence{{From: "launch", Value: r.Error}},
 					Remedy: r.Incident.Remedy})
 			}
 		case r.Incident.Kind == record.EndedEarly:
@@ -100,11 +102,11 @@ func (f *pairFlags) explain(j judgedTable, own pairRecords) explained {
 	e.end.Next = f.cluster.withLauncher(e.end.Next)
 	e.why = slices.DeleteFunc(e.why, func(d accept.Diagnosis) bool { return d.Cause == accept.UnknownCause })
 
-	warning := slices.IndexFunc(e.Findings, func(x reports.Finding) bool { return x.Verdict == reports.Warn })
+	warning := slices.IndexFunc(e.Findings, func(x record.Finding) bool { return x.Verdict == record.Warn })
 	e.end.Found = j.report.Found() || warning >= 0
-	if warning >= 0 && e.end.Verdict != reports.Fail && !j.report.Found() {
+	if warning >= 0 && e.end.Verdict != record.Fail && !j.report.Found() {
 		x := &e.Findings[warning]
-		e.end.Verdict, e.end.Nodes = reports.Warn, "WARN: "+textfmt.Words(x.Node, x.Subject)+": "+x.Got
+		e.end.Verdict, e.end.Nodes = record.Warn, "WARN: "+textfmt.Words(x.Node, x.Subject)+": "+x.Got
 	}
 	if own.ended != "" {
 		e.end.MarkIncomplete(own.ended)
@@ -113,7 +115,7 @@ func (f *pairFlags) explain(j judgedTable, own pairRecords) explained {
 }
 
 // explainStored judges the pair tests among stored records, without limits. ok is false if there are none.
-func explainStored(records []reports.Result) (e explained, ok bool) {
+func explainStored(records []record.Result) (e explained, ok bool) {
 	t, _, err := pairs.FromResults(records)
 	if err != nil {
 		return e, false
@@ -126,7 +128,7 @@ func explainStored(records []reports.Result) (e explained, ok bool) {
 }
 
 // show writes the tables in the requested format, and returns their conclusion. own belongs to the first table.
-func (f *pairFlags) show(out io.Writer, judged []judgedTable, own pairRecords) (*reports.Conclusion, error) {
+func (f *pairFlags) show(out io.Writer, judged []judgedTable, own pairRecords) (*conclusion.Conclusion, error) {
 	var all []explained
 	for _, j := range judged {
 		all, own = append(all, f.explain(j, own)), pairRecords{}
@@ -135,8 +137,8 @@ func (f *pairFlags) show(out io.Writer, judged []judgedTable, own pairRecords) (
 }
 
 // worstEnd returns the conclusion of the first table that fails, else of the first that is not OK, else of the first.
-func worstEnd(all []explained) *reports.Conclusion {
-	i := slices.IndexFunc(all, func(e explained) bool { return e.end.Verdict == reports.Fail })
+func worstEnd(all []explained) *conclusion.Conclusion {
+	i := slices.IndexFunc(all, func(e explained) bool { return e.end.Verdict == record.Fail })
 	if i < 0 {
 		i = slices.IndexFunc(all, func(e explained) bool { return !e.end.OK() })
 	}
@@ -184,28 +186,28 @@ func pairsJSON(out io.Writer, all []explained) error {
 		docs = append(docs, d)
 	}
 	if len(docs) == 1 {
-		return reports.WriteJSON(out, docs[0])
+		return fmtutil.WriteJSON(out, docs[0])
 	}
-	return reports.WriteJSON(out, map[string][]pairDocument{"tables": docs})
+	return fmtutil.WriteJSON(out, map[string][]pairDocument{"tables": docs})
 }
 
 func pairsJUnit(out io.Writer, all []explained) error {
-	var found []reports.Finding
+	var found []record.Finding
 	for _, e := range all {
 		of := accept.PairFindings(e.Nodes, e.Pairs)
 		if len(of) == 0 { // an empty JUnit report would not give the reason
-			of = []reports.Finding{{ID: findingid.Pairs, Verdict: reports.Unknown, Subject: "all nodes",
+			of = []record.Finding{{ID: findingid.Pairs, Verdict: record.Unknown, Subject: "all nodes",
 				Got: cmp.Or(e.Pairs.Doubt, "inconclusive")}}
 		}
 		found = append(found, slices.Concat(of, e.lost, e.alone)...)
 	}
-	return reports.RenderWith(out, reports.JUnitFormat, nil, reports.Attachments{Findings: found, Final: worstEnd(all)})
+	return render.RenderWith(out, fmtutil.JUnitFormat, nil, conclusion.Attachments{Findings: found, Final: worstEnd(all)})
 }
 
 func pairsPage(out io.Writer, all []explained) error {
-	page := reports.Attachments{Final: worstEnd(all)}
+	page := conclusion.Attachments{Final: worstEnd(all)}
 	for _, e := range all {
 		page.Add(e.Attachments(e.why))
 	}
-	return reports.RenderWith(out, reports.HTMLFormat, all[0].Results, page)
+	return render.RenderWith(out, fmtutil.HTMLFormat, all[0].Results, page)
 }

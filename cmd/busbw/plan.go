@@ -15,11 +15,12 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/plan"
-	"busbw/reports"
 	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
+	"busbw/reports/render"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
@@ -96,7 +97,7 @@ measured scale are marked. --output writes ordinary results for busbw report and
 	fl.BoolVar(&f.sample, "example", false, "print an example description")
 	fl.StringVar(&f.metric, "metric", string(plan.AutoMetric), "one of auto, busbw, time: what the cells show; auto is time below 1 MiB")
 	setValues(fl, "metric", valueNames(plan.Metrics()))
-	formatFlag(fl, &f.format, reports.Formats())
+	formatFlag(fl, &f.format, render.Formats())
 	fl.StringVar(&f.output, "output", "", "file to write the predictions to, as results")
 	return cmd
 }
@@ -106,7 +107,7 @@ const likeHint = "separate the files of --like with commas"
 
 // validate checks the flags without reading any file.
 func (f *planFlags) validate(files []string) error {
-	if err := checkFormat(f.format, reports.Formats()); err != nil {
+	if err := checkFormat(f.format, render.Formats()); err != nil {
 		return err
 	}
 	switch {
@@ -205,7 +206,7 @@ func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, er
 }
 
 // readMeasurements reads the results of --like: files, logs and the directories of acceptances.
-func readMeasurements(errs io.Writer, names []string) (all []reports.Result, err error) {
+func readMeasurements(errs io.Writer, names []string) (all []record.Result, err error) {
 	for _, name := range names {
 		load := imports.Load
 		if info, err := os.Stat(name); err == nil && info.IsDir() {
@@ -276,8 +277,8 @@ func (f *planFlags) show(out, errs io.Writer, report *plan.Report) error {
 }
 
 // writeResults writes records to a new file.
-func writeResults(name string, records []reports.Result) (err error) {
-	w, err := reports.Create(name)
+func writeResults(name string, records []record.Result) (err error) {
+	w, err := store.Create(name)
 	if err != nil {
 		return err
 	}

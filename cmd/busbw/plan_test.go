@@ -12,7 +12,8 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/plan"
-	"busbw/reports"
+	"busbw/reports/render"
+	"busbw/reports/store"
 	"busbw/reports/terminal"
 )
 
@@ -134,13 +135,13 @@ func TestPlanRecords(t *testing.T) {
 	if _, code, err := planned(t, describeIn(t, fourNodes), "--sizes", "1M", "--algo", "ring", "--output", file); code != exitOK {
 		t.Fatal(err)
 	}
-	got, _, err := reports.ReadFile(file)
+	got, _, err := store.ReadFile(file)
 	if err != nil || len(got) != 1 || !got[0].IsPrediction() || got[0].Config["cluster"] != "four" ||
 		!strings.HasPrefix(got[0].Source, "predicted by busbw") {
 		t.Errorf("%+v, %v", got, err)
 	}
 	var b bytes.Buffer
-	if err := reports.Render(&b, "table", got); err != nil || !strings.Contains(b.String(), "not measured") {
+	if err := render.Render(&b, "table", got); err != nil || !strings.Contains(b.String(), "not measured") {
 		t.Errorf("%v\n%s", err, b.String())
 	}
 }

@@ -16,8 +16,10 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/settings"
-	"busbw/reports"
 	"busbw/reports/fmtutil"
+	"busbw/reports/record"
+	"busbw/reports/store"
+	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
@@ -74,7 +76,7 @@ func profileList() *cobra.Command {
 			if format == jsonFormat {
 				return fmtutil.WriteJSON(cmd.OutOrStdout(), all)
 			}
-			return reports.WriteColumns(cmd.OutOrStdout(), rows)
+			return terminal.WriteColumns(cmd.OutOrStdout(), rows)
 		},
 	}
 	formatFlag(cmd.Flags(), &format, tableOrJSON())
@@ -171,9 +173,9 @@ passed, cause a warning.`,
 			if !(margin >= 0 && margin < 1) {
 				return usageError{fmt.Errorf("--margin %g: expected a fraction of the median, 0 to 0.99, for example 0.1", margin)}
 			}
-			var all []reports.Result
+			var all []record.Result
 			for _, a := range args {
-				rs, warnings, err := reports.ReadFile(a)
+				rs, warnings, err := store.ReadFile(a)
 				if err != nil {
 					return err
 				}
@@ -216,15 +218,15 @@ func acceptanceWarnings(results string) []string {
 		return []string{fmt.Sprintf("%s: %v; cannot tell whether these nodes were accepted", name, err)}
 	}
 	n := len(rep.Passing())
-	if n == len(rep.Nodes) && (rep.Verdict == reports.Pass || rep.Verdict == reports.Warn) {
+	if n == len(rep.Nodes) && (rep.Verdict == record.Pass || rep.Verdict == record.Warn) {
 		return nil
 	}
 	w := fmt.Sprintf("%s: that acceptance ended with %s, %d of %s accepted: the profile is valid only if these nodes are healthy",
-		results, reports.Clean(string(rep.Verdict)), n, textfmt.Count(len(rep.Nodes), "node"))
+		results, textfmt.SanitizeCell(string(rep.Verdict)), n, textfmt.Count(len(rep.Nodes), "node"))
 	if bad := rep.Quarantined(); len(bad) > 0 {
 		bad = bad[:min(len(bad), 8)]
 		for i := range bad {
-			bad[i] = reports.Clean(bad[i])
+			bad[i] = textfmt.SanitizeCell(bad[i])
 		}
 		w += "; " + strings.Join(bad, ", ") + " failed"
 	}

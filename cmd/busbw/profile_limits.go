@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"busbw/coordinator/accept"
-	"busbw/reports"
+	"busbw/reports/conclusion"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -28,10 +30,10 @@ func optionalProfile(name string) (*accept.Profile, error) {
 // profileLimits are stored or imported results, judged by --profile. Without that flag it is zero, and shows nothing.
 type profileLimits struct {
 	name     string
-	findings []reports.Finding
+	findings []record.Finding
 }
 
-func judgeByProfile(p *accept.Profile, results []reports.Result) profileLimits {
+func judgeByProfile(p *accept.Profile, results []record.Result) profileLimits {
 	if p == nil {
 		return profileLimits{}
 	}
@@ -39,15 +41,15 @@ func judgeByProfile(p *accept.Profile, results []reports.Result) profileLimits {
 }
 
 func (l profileLimits) judgedAny() bool {
-	return slices.ContainsFunc(l.findings, func(f reports.Finding) bool { return f.Verdict != reports.Unknown })
+	return slices.ContainsFunc(l.findings, func(f record.Finding) bool { return f.Verdict != record.Unknown })
 }
 
 func isTerminalFormat(format string) bool {
-	return format == reports.TableFormat || format == reports.DetailFormat
+	return format == fmtutil.TableFormat || format == fmtutil.DetailFormat
 }
 
 // attached returns the findings for a format to render with the results. In the terminal, write shows them instead.
-func (l profileLimits) attached(format string) []reports.Finding {
+func (l profileLimits) attached(format string) []record.Finding {
 	if isTerminalFormat(format) {
 		return nil
 	}
@@ -70,7 +72,7 @@ func (l profileLimits) write(out, errs io.Writer, format string) error {
 			subject = f.Node + ": " + subject
 		}
 		label := "limit"
-		if f.Verdict == reports.Unknown {
+		if f.Verdict == record.Unknown {
 			label = "needs"
 		}
 		fmt.Fprintf(&b, "  %-8s %s\n           result  %s\n           %-7s %s\n", strings.ToUpper(string(f.Verdict)),
@@ -84,7 +86,7 @@ func (l profileLimits) write(out, errs io.Writer, format string) error {
 }
 
 // conclude adds the outcome to a conclusion.
-func (l profileLimits) conclude(c *reports.Conclusion) {
+func (l profileLimits) conclude(c *conclusion.Conclusion) {
 	if l.name != "" {
 		c.CheckProfile(l.name, l.findings)
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/fmtutil"
 )
 
 // A log without hosts is judged by import and report alike, and one to which no limit applies says so.
@@ -37,12 +37,12 @@ func TestLogAgainstProfile(t *testing.T) {
 			t.Fatal(err)
 		}
 		var out bytes.Buffer
-		err := importFiles(&out, &out, []string{log}, reports.TableFormat, "", profile)
+		err := importFiles(&out, &out, []string{log}, fmtutil.TableFormat, "", profile)
 		if !errors.Is(err, c.err) || !strings.Contains(out.String(), c.want) {
 			t.Errorf("import: %v, want %v and %q in\n%s", err, c.err, c.want, &out)
 		}
 		out.Reset()
-		err = renderWithProfile(&out, &out, []string{log}, reports.TableFormat, false, profile)
+		err = renderWithProfile(&out, &out, []string{log}, fmtutil.TableFormat, false, profile)
 		if !errors.Is(err, c.err) || !strings.Contains(out.String(), c.want) {
 			t.Errorf("report: %v, want %v and %q in\n%s", err, c.err, c.want, &out)
 		}

@@ -21,7 +21,10 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/cables"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/compare"
+	"busbw/reports/record"
+	"busbw/reports/render"
+	"busbw/reports/store"
 )
 
 // TestFilesOfReleases opens and resumes the files that earlier releases wrote.
@@ -73,9 +76,9 @@ func (f releaseFiles) run(t *testing.T, status int, args string) string {
 	return out.String()
 }
 
-func (f releaseFiles) results(t *testing.T, name string, count int) []reports.Result {
+func (f releaseFiles) results(t *testing.T, name string, count int) []record.Result {
 	t.Helper()
-	results, warnings, err := reports.ReadFile(f.path(name))
+	results, warnings, err := store.ReadFile(f.path(name))
 	if err != nil || len(warnings) > 0 || len(results) != count {
 		t.Fatalf("%s: %d results, want %d; warnings %q, error %v", name, len(results), count, warnings, err)
 	}
@@ -126,7 +129,7 @@ func decodeRecords(t *testing.T, r io.Reader) (records []map[string]any) {
 
 func checkStoredResults(t *testing.T, f releaseFiles) {
 	f.checkKeepsFields(t, "run.jsonl.zst", f.run(t, exitOK, "report --format json run.jsonl.zst"))
-	for _, format := range reports.Formats() {
+	for _, format := range render.Formats() {
 		out := f.run(t, exitOK, "report run.jsonl.zst --format "+format)
 		if !strings.Contains(strings.ReplaceAll(out, `\_`, "_"), "all_reduce") { // Markdown escapes it
 			t.Errorf("--format %s shows no all_reduce:\n%s", format, out)
@@ -157,7 +160,7 @@ func checkStoredInterruptedRun(t *testing.T, f releaseFiles) {
 func checkStoredSweep(t *testing.T, f releaseFiles) {
 	const name = "sweep/02-ALGO=Tree.jsonl.zst"
 	stored := f.results(t, name, 1)[0]
-	var tuning reports.Tuning
+	var tuning compare.Tuning
 	if err := json.Unmarshal([]byte(f.run(t, exitOK, "sweep --resume sweep --format json")), &tuning); err != nil {
 		t.Fatal(err)
 	}
@@ -229,7 +232,7 @@ func checkStoredProfile(t *testing.T, f releaseFiles) {
 }
 
 func checkStoredCluster(t *testing.T, f releaseFiles) {
-	var r reports.Result
+	var r record.Result
 	out := f.run(t, exitOK, "plan cluster.yaml --sizes 1G --algo hierarchical --format json")
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		t.Fatal(err)
@@ -253,10 +256,10 @@ func checkStoredHistory(t *testing.T, f releaseFiles) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	var results []reports.Result
+	var results []record.Result
 	for deadline := time.Now().Add(2 * time.Minute); len(results) <= count && time.Now().Before(deadline); {
 		time.Sleep(20 * time.Millisecond)
-		results, _, _ = reports.ReadFile(f.path(name)) // it may end in a partly written record
+		results, _, _ = store.ReadFile(f.path(name)) // it may end in a partly written record
 	}
 	if err := errors.Join(cmd.Process.Signal(os.Interrupt), cmd.Wait()); err != nil {
 		t.Errorf("%v\n%s", err, log)

@@ -11,10 +11,13 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/measure"
-	"busbw/reports"
 	"busbw/reports/atomicfile"
+	"busbw/reports/conclusion"
+	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
+	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/textfmt"
 )
 
@@ -51,7 +54,7 @@ failure, something slow or an incomplete run, or misses a limit of --profile.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, files []string) error {
-			if err := checkFormat(format, reports.Formats()); err != nil {
+			if err := checkFormat(format, render.Formats()); err != nil {
 				return err
 			}
 			p, err := optionalProfile(profile)
@@ -61,7 +64,7 @@ failure, something slow or an incomplete run, or misses a limit of --profile.`,
 			return renderWithProfile(cmd.OutOrStdout(), cmd.ErrOrStderr(), files, format, plot, p)
 		},
 	}
-	formatFlag(cmd.Flags(), &format, reports.Formats())
+	formatFlag(cmd.Flags(), &format, render.Formats())
 	cmd.Flags().BoolVar(&plot, "plot", false, "also plot busbw and time against size in the terminal")
 	cmd.Flags().StringVar(&profile, "profile", "", profileUsage)
 	return cmd
@@ -83,29 +86,29 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 	all, around := loaded.Results, loaded.Attachments
 	limits := judgeByProfile(profile, all)
 	c, shown, changes := concludeStored(files, loaded, limits)
-	if format != reports.HTMLFormat && format != reports.MarkdownFormat {
+	if format != fmtutil.HTMLFormat && format != fmtutil.MarkdownFormat {
 		shown = around
 	}
 	shown.Final, shown.Findings = &c, slices.Concat(shown.Findings, limits.attached(format))
 	records := all
-	if format == reports.JSONFormat {
+	if format == fmtutil.JSONFormat {
 		records = loaded.Records
 	}
-	if err := reports.RenderWith(out, format, records, shown); errors.Is(err, reports.ErrNoPlace) {
+	if err := render.RenderWith(out, format, records, shown); errors.Is(err, render.ErrNoPlace) {
 		return usageError{err}
 	} else if err != nil {
 		return err
 	}
-	if len(all) > 0 && !around.Empty() && !reports.ShowsAttachments(format) {
+	if len(all) > 0 && !around.Empty() && !render.ShowsAttachments(format) {
 		fmt.Fprintf(errs, "busbw: note: %s are not shown in %s; html, md, table and detail show them\n",
 			textfmt.Count(len(around.Findings), "finding"), format)
 	}
-	if format == reports.NCCLFormat && reports.LacksHalf(all) {
+	if format == fmtutil.NCCLFormat && render.LacksHalf(all) {
 		fmt.Fprintln(errs, "busbw: note: N/A marks sizes that were measured only in place or only out of place; "+
 			"programs that parse the text of nccl-tests expect both (busbw run --inplace both)")
 	}
 	if plot && len(all) > 0 {
-		if err := reports.Plot(out, all); err != nil {
+		if err := render.Plot(out, all); err != nil {
 			return err
 		}
 	}
@@ -128,7 +131,7 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 // concludeStored returns the conclusion that the commands which wrote the files came to, and what a page shows with it.
 func concludeStored(
 	files []string, loaded imports.Loaded, limits profileLimits,
-) (c reports.Conclusion, page reports.Attachments, changes []changeList) {
+) (c conclusion.Conclusion, page conclusion.Attachments, changes []changeList) {
 	page = loaded.Attachments
 	c = concludeResults(loaded.Results, loaded.Ends, limits)
 	judged := page
@@ -137,7 +140,7 @@ func concludeStored(
 	}
 	if worst := judged.WorstAcceptance(); worst != nil { // it has judged its own results
 		c = judged.Conclude(loaded.Results)
-		c.Incomplete = c.Incomplete || worst.Verdict == reports.Unknown // earlier releases did not store that
+		c.Incomplete = c.Incomplete || worst.Verdict == record.Unknown // earlier releases did not store that
 		limits.conclude(&c)
 	} else if pairs, ok := explainStored(loaded.Records); ok {
 		page.Add(pairs.Attachments(pairs.why))
@@ -149,12 +152,12 @@ func concludeStored(
 		}
 	}
 	changes = concludeHistory(&c, loaded.Records)
-	if checks := loaded.Attachments.Findings; reports.Worst(checks) == reports.Fail {
-		checked := reports.ConcludeFindings(checks, "")
+	if checks := loaded.Attachments.Findings; record.Worst(checks) == record.Fail {
+		checked := conclusion.FromFindings(checks, "")
 		if c.OK() {
 			c.Behind, c.Next = checked.Behind, checked.Next
 		}
-		c.Fail("checks: " + reports.Tally(checks))
+		c.Fail("checks: " + record.Tally(checks))
 	}
 	if slices.Contains(files, "-") { // it may be a selection, made with jq
 		c.Note = cmp.Or(c.Note, missingResults(loaded.Results))
@@ -175,14 +178,14 @@ func concludeStored(
 
 // failedAcceptancesBeside returns the reports of those acceptances that did not pass, and of which only the results are
 // among files. A lost node or an interrupt leaves no trace in those.
-func failedAcceptancesBeside(files []string) (all reports.Attachments) {
+func failedAcceptancesBeside(files []string) (all conclusion.Attachments) {
 	for _, name := range files {
 		beside, ok := measure.ReportBeside(name)
 		if !ok {
 			continue
 		}
 		if report, err := imports.Load(beside); err == nil {
-			if a := report.Attachments.WorstAcceptance(); a != nil && (a.Verdict == reports.Fail || a.Verdict == reports.Unknown) {
+			if a := report.Attachments.WorstAcceptance(); a != nil && (a.Verdict == record.Fail || a.Verdict == record.Unknown) {
 				all.Add(report.Attachments)
 			}
 		}

@@ -8,7 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"busbw/reports"
+	"busbw/reports/fmtutil"
+	"busbw/reports/render"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
@@ -70,7 +71,7 @@ func resultDirs(cmd *cobra.Command) []string {
 }
 
 func showCommand() *cobra.Command {
-	format := reports.TableFormat
+	format := fmtutil.TableFormat
 	cmd := &cobra.Command{
 		Use:   "show RUN",
 		Short: "Render one run, sweep or acceptance",
@@ -80,7 +81,7 @@ settings are better so far and how to continue; other formats show its launches.
 		Example: "  busbw results show 3f2a1b9c --format detail\n  busbw results show results/20261130-101500-3f2a-sweep",
 		Args:    oneArg("RUN, a path or a prefix of a run id, file name or directory name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkFormat(format, reports.Formats()); err != nil {
+			if err := checkFormat(format, render.Formats()); err != nil {
 				return err
 			}
 			path, err := store.Resolve(resultDirs(cmd), args[0])
@@ -93,7 +94,7 @@ settings are better so far and how to continue; other formats show its launches.
 			return renderFiles(cmd.OutOrStdout(), cmd.ErrOrStderr(), []string{path}, format, false)
 		},
 	}
-	formatFlag(cmd.Flags(), &format, reports.Formats())
+	formatFlag(cmd.Flags(), &format, render.Formats())
 	return cmd
 }
 

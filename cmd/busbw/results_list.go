@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/store"
@@ -18,7 +17,7 @@ import (
 const jsonFormat = "json"
 
 // tableOrJSON returns the formats of a command that has no others.
-func tableOrJSON() []string { return []string{reports.TableFormat, jsonFormat} }
+func tableOrJSON() []string { return []string{fmtutil.TableFormat, jsonFormat} }
 
 // resultsListing is what one directory holds. Names are relative to it.
 type resultsListing struct {
@@ -29,9 +28,9 @@ type resultsListing struct {
 }
 
 type listedAcceptance struct {
-	Name    string          `json:"name"`
-	Verdict reports.Verdict `json:"verdict,omitempty"`
-	Problem string          `json:"problem,omitempty"` // why its report cannot be read
+	Name    string         `json:"name"`
+	Verdict record.Verdict `json:"verdict,omitempty"`
+	Problem string         `json:"problem,omitempty"` // why its report cannot be read
 
 	tally string
 }
@@ -57,7 +56,7 @@ func readListing(dir string) (resultsListing, error) {
 			listed.Problem = a.Err.Error()
 		} else {
 			listed.Verdict = a.Report.Verdict()
-			listed.tally = reports.Tally(a.Report.Findings)
+			listed.tally = record.Tally(a.Report.Findings)
 		}
 		l.Acceptances = append(l.Acceptances, listed)
 	}

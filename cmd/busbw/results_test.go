@@ -11,7 +11,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/accept"
-	"busbw/reports"
+	"busbw/reports/fmtutil"
 	"busbw/reports/store"
 )
 
@@ -23,13 +23,13 @@ func TestResultsOfSweeps(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out strings.Builder
-	if err := listResults(&out, reports.TableFormat, dir); err == nil {
+	if err := listResults(&out, fmtutil.TableFormat, dir); err == nil {
 		t.Errorf("a directory without a manifest was listed: %s", out.String())
 	}
 	if err := os.WriteFile(filepath.Join(sweep, store.SweepManifest), []byte("{}"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := listResults(&out, reports.TableFormat, dir); err != nil || !strings.Contains(out.String(), "3f2a-sweep") {
+	if err := listResults(&out, fmtutil.TableFormat, dir); err != nil || !strings.Contains(out.String(), "3f2a-sweep") {
 		t.Errorf("%v %s", err, out.String())
 	}
 }

@@ -13,8 +13,9 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
-	"busbw/reports"
 	"busbw/reports/atomicfile"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/textfmt"
 )
@@ -51,7 +52,7 @@ func (f *runFlags) newCommand() *cobra.Command {
 	fl.SortFlags = false
 	f.addCaseFlags(fl)
 	fl.Lookup("algo").Usage = "algorithms (listed below), or auto"
-	fl.StringSliceVar(&f.engines, "engine", []string{reports.NativeEngine},
+	fl.StringSliceVar(&f.engines, "engine", []string{record.NativeEngine},
 		"native: busbw's own schedules; nccl: the NCCL library of each node, in GPU memory; native,nccl: both")
 	fl.StringSliceVar(&f.register, "register", []string{launch.RegisterNone},
 		"how buffers are registered with NCCL: "+strings.Join(launch.RegisterModes(), ", ")+" (-R 0, 1, 2)")
@@ -60,7 +61,7 @@ func (f *runFlags) newCommand() *cobra.Command {
 		"repeat for this long (for example 24h) and report what slowed down, when, and what changed with it")
 	f.addNodeFlags(cmd, "2x2")
 	f.addWaitFlags(fl)
-	formatFlag(fl, &f.format, reports.Formats())
+	formatFlag(fl, &f.format, render.Formats())
 	fl.Float64Var(&f.MinGBps, "min", 0,
 		"minimum busbw in GB/s of each operation and scope, at its best size; exit status 3 if missed (0: none)")
 	fl.StringVar(&f.profile, "profile", "",
@@ -120,9 +121,9 @@ func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
 	if err := f.resolve(cmd.Flags(), errs); err != nil {
 		return err
 	}
-	if f.format == reports.DetailFormat {
+	if f.format == fmtutil.DetailFormat {
 		live := render.NewLiveWith(out, f.outputOptions())
-		f.Row = func(r reports.Result) { _ = live.Row(r) } // results are stored even if the output is closed
+		f.Row = func(r record.Result) { _ = live.Row(r) } // results are stored even if the output is closed
 	}
 	var got measure.Outcome
 	var end error
@@ -132,7 +133,7 @@ func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
 
 // valid validates the flags before anything is started.
 func (f *runFlags) valid() error {
-	if err := checkFormat(f.format, reports.Formats()); err != nil {
+	if err := checkFormat(f.format, render.Formats()); err != nil {
 		return err
 	}
 	if !(f.MinGBps >= 0 && f.MinGBps < 1e9) {
@@ -162,8 +163,8 @@ func withTrace(path string, req *bench.Request, errs io.Writer, do func()) error
 	}
 	n := 0
 	err := atomicfile.Replace(path, func(w io.Writer) error {
-		t := reports.NewTraceWriter(w)
-		req.Trace = func(l reports.Timeline) error {
+		t := render.NewTraceWriter(w)
+		req.Trace = func(l record.Timeline) error {
 			n++
 			return t.Write(l)
 		}

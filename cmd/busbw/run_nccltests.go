@@ -12,8 +12,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"busbw/coordinator/measure"
-	"busbw/reports"
 	"busbw/reports/atomicfile"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/terminal"
 )
@@ -35,11 +36,11 @@ func (f *runFlags) applyOutputFlags(fl *pflag.FlagSet) error {
 	default:
 		f.Launches = f.cycles
 	}
-	if f.format == reports.NCCLFormat || f.jsonFile != "" {
+	if f.format == fmtutil.NCCLFormat || f.jsonFile != "" {
 		f.inPlace = cmp.Or(f.inPlace, "both")
 	}
-	if f.format == reports.TableFormat && (f.perIter || f.timestamps != 0 || f.cpuTime != 0 || f.cycles != 1) {
-		f.format = reports.DetailFormat // it has their columns, and a line for each launch
+	if f.format == fmtutil.TableFormat && (f.perIter || f.timestamps != 0 || f.cpuTime != 0 || f.cycles != 1) {
+		f.format = fmtutil.DetailFormat // it has their columns, and a line for each launch
 	}
 	return nil
 }
@@ -70,7 +71,7 @@ func checkJSONFile(path string) error {
 }
 
 // writeJSONReports writes the files of -J. A report holds one test, so each test but the first gets a file with a longer name.
-func (f *runFlags) writeJSONReports(errs io.Writer, results []reports.Result) error {
+func (f *runFlags) writeJSONReports(errs io.Writer, results []record.Result) error {
 	if f.jsonFile == "" {
 		return nil
 	}

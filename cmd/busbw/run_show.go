@@ -10,9 +10,10 @@ import (
 	"strings"
 
 	"busbw/coordinator/measure"
-	"busbw/reports"
 	"busbw/reports/conclusion"
+	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
+	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -36,24 +37,24 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 	}
 	markEnd(&c, end)
 	c.Next = f.next(c.Next, got, end)
-	if err := f.print(out, errs, got, reports.Attachments{Findings: limits.findings, Final: &c}, changes); err != nil {
+	if err := f.print(out, errs, got, conclusion.Attachments{Findings: limits.findings, Final: &c}, changes); err != nil {
 		return err
 	}
 	switch {
 	case interrupted:
 		end = fmt.Errorf("interrupted: to continue, repeat the command with --resume %s", textfmt.ShellQuote(got.Stored.Path))
-	case end == nil && !c.Found && !reports.HasWrongData(got.Results):
+	case end == nil && !c.Found && !record.HasWrongData(got.Results):
 		end = failed(got.Results)
 	}
 	return exitError(&c, end)
 }
 
 // print writes the tables, the path of the results file and the conclusion.
-func (f *runFlags) print(out, errs io.Writer, got measure.Outcome, a reports.Attachments, changes changeList) (err error) {
-	if f.format == reports.NCCLFormat {
+func (f *runFlags) print(out, errs io.Writer, got measure.Outcome, a conclusion.Attachments, changes changeList) (err error) {
+	if f.format == fmtutil.NCCLFormat {
 		err = render.WriteNCCLTests(out, got.Results, f.outputOptions())
 	} else {
-		err = reports.RenderWith(out, f.format, slices.Concat(got.Results, got.Incidents), a)
+		err = render.RenderWith(out, f.format, slices.Concat(got.Results, got.Incidents), a)
 	}
 	if err != nil {
 		return err
@@ -70,7 +71,7 @@ func (f *runFlags) print(out, errs io.Writer, got measure.Outcome, a reports.Att
 }
 
 // failed returns an error if any case could not be measured.
-func failed(all []reports.Result) error {
+func failed(all []record.Result) error {
 	n, first := 0, ""
 	for _, r := range all {
 		if r.Error != "" {

@@ -15,8 +15,8 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/selftest"
 	"busbw/rdma"
-	"busbw/reports"
 	"busbw/reports/atomicfile"
+	"busbw/reports/record"
 	"busbw/worker/topo"
 )
 
@@ -51,7 +51,7 @@ Exit status: 0 no layer failed, 1 error, 2 usage error, 3 a layer failed.`,
 			if err := f.resolve(cmd); err != nil {
 				return err
 			}
-			f.defaultRun.engines = []string{reports.NativeEngine, reports.NCCLEngine}
+			f.defaultRun.engines = []string{record.NativeEngine, record.NCCLEngine}
 			req, err := f.defaultRun.request(runFlagSet)
 			if err != nil {
 				return usageError{err}

@@ -14,7 +14,8 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/settings"
-	"busbw/reports"
+	"busbw/reports/compare"
+	"busbw/reports/record"
 )
 
 // sweepFlags are the flags of busbw sweep.
@@ -35,7 +36,7 @@ func sweepCommand() *cobra.Command { return (&sweepFlags{caseFlags: newCaseFlags
 
 func (f *sweepFlags) newCommand() *cobra.Command {
 	f.minBytes, f.factor, f.time = 1<<10, 16, 100*time.Millisecond
-	f.ops, f.scopes = []string{"all_reduce"}, []string{reports.GlobalScope}
+	f.ops, f.scopes = []string{"all_reduce"}, []string{record.GlobalScope}
 	cmd := &cobra.Command{
 		Use:   "sweep",
 		Short: "Compare NCCL settings and test the differences for significance",
@@ -84,7 +85,7 @@ Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
 	}
 	fl.StringVar(&f.matrix, "matrix", "", "YAML file that defines the variants")
 	fl.StringArrayVar(&f.files, "file", nil, "NAME=FILE: a named variant, from a file of NAME=VALUE or -x NAME=VALUE lines")
-	fl.StringVar(&f.Manifest.Engine, "engine", reports.NativeEngine, "one of "+strings.Join(settings.SweptEngines(), ", "))
+	fl.StringVar(&f.Manifest.Engine, "engine", record.NativeEngine, "one of "+strings.Join(settings.SweptEngines(), ", "))
 	setValues(fl, "engine", settings.SweptEngines())
 	fl.IntVar(&f.Manifest.Launches, "launches", 0, "launches per variant (0: enough for significance, at least 6)")
 	fl.IntVar(&f.Manifest.AALaunches, "aa", 6, "initial launches of the baseline, to measure noise (0: none)")
@@ -94,7 +95,7 @@ Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
 	f.addCaseFlags(fl)
 	f.addNodeFlags(cmd, "2x2")
 	f.addWaitFlags(fl)
-	formatFlag(fl, &f.format, reports.TuningFormats())
+	formatFlag(fl, &f.format, compare.TuningFormats())
 	fl.StringVar(&f.Dir, "output", "", "results directory (default results/TIME-ID-sweep)")
 	fl.StringVar(&f.resume, "resume", "", "resume the sweep in this directory, or show its report again if it is complete")
 	underSlurm(cmd, &f.cluster)
@@ -107,7 +108,7 @@ func (f *sweepFlags) run(cmd *cobra.Command, _ []string) error {
 			return err
 		}
 	}
-	if err := cmp.Or(f.cluster.resolve(cmd.Flags()), checkFormat(f.format, reports.TuningFormats())); err != nil {
+	if err := cmp.Or(f.cluster.resolve(cmd.Flags()), checkFormat(f.format, compare.TuningFormats())); err != nil {
 		return err
 	}
 	if err := f.resolveNCCLTests(cmd.Flags(), cmd.ErrOrStderr()); err != nil {
@@ -149,7 +150,7 @@ func (f *sweepFlags) loadResumed(fl *pflag.FlagSet) error {
 		return usageError{fmt.Errorf("%s: %w", f.resume, err)}
 	}
 	f.Manifest, f.Dir, f.Resume = *kept, f.resume, true
-	f.Manifest.Engine = cmp.Or(kept.Engine, reports.NativeEngine)
+	f.Manifest.Engine = cmp.Or(kept.Engine, record.NativeEngine)
 	return nil
 }
 

@@ -17,7 +17,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/settings"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // plan turns the flags into variants, and builds a request for each. A resumed sweep keeps its original variants.
@@ -63,15 +63,15 @@ func (f *sweepFlags) expand(matrix *settings.Matrix, fl *pflag.FlagSet) error {
 func (f *sweepFlags) buildRequests(fl *pflag.FlagSet) error {
 	m := &f.Manifest
 	f.engines, f.Requests = []string{m.Engine}, nil
-	named := slices.ContainsFunc(f.algos, func(a string) bool { return a != reports.AutoAlgorithm })
+	named := slices.ContainsFunc(f.algos, func(a string) bool { return a != record.AutoAlgorithm })
 	// A graph holds all iterations, so nothing can wait between them. The other variants must be timed alike.
-	pipelined := m.Engine == reports.NCCLEngine && !fl.Changed("blocking") &&
+	pipelined := m.Engine == record.NCCLEngine && !fl.Changed("blocking") &&
 		slices.ContainsFunc(m.Variants, func(v settings.Variant) bool { return v.Settings[settings.GraphsName] != "" })
 	if pipelined {
 		f.Notes = append(f.Notes, "all variants are timed with -z 0, which CUDA graphs need")
 	}
 	for _, v := range m.Variants {
-		if _, set := v.Env[ncclenv.AlgoName]; set && named && m.Engine == reports.NativeEngine {
+		if _, set := v.Env[ncclenv.AlgoName]; set && named && m.Engine == record.NativeEngine {
 			return fmt.Errorf("%s: NCCL_ALGO has no effect with --algo %s: remove one of them", v.Name, strings.Join(f.algos, ","))
 		}
 		req, err := f.request(fl)

@@ -10,8 +10,11 @@ import (
 	"slices"
 
 	"busbw/coordinator/measure"
-	"busbw/reports"
 	"busbw/reports/atomicfile"
+	"busbw/reports/compare"
+	"busbw/reports/conclusion"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/worker/nccl/tuner"
 )
@@ -20,7 +23,7 @@ import (
 const tunerName = "nccl_tuner.conf"
 
 // keepTuner writes a file for NCCL's tuner plugin that gives each size its winner, if there are any.
-func keepTuner(errs io.Writer, dir string, t *reports.Tuning, trials []reports.Trial) error {
+func keepTuner(errs io.Writer, dir string, t *compare.Tuning, trials []compare.Trial) error {
 	text, won := t.Tuner(trials)
 	if won == 0 {
 		return nil
@@ -37,8 +40,8 @@ func keepTuner(errs io.Writer, dir string, t *reports.Tuning, trials []reports.T
 }
 
 // renderSweep writes the report of a sweep. A table begins with what the sweep does not show.
-func renderSweep(out io.Writer, s *measure.SweepResult, t *reports.Tuning, format string) error {
-	if format == reports.TableFormat && s.IsNativeOnGPUs() {
+func renderSweep(out io.Writer, s *measure.SweepResult, t *compare.Tuning, format string) error {
+	if format == fmtutil.TableFormat && s.IsNativeOnGPUs() {
 		fmt.Fprintf(out, "note: %s\n\n", measure.NativeSweepNote)
 	}
 	return t.Render(out, format)
@@ -80,26 +83,26 @@ func showSweep(out, errs io.Writer, dir, format string) error {
 		return fmt.Errorf("%s: nothing to show: no launch of the baseline is saved yet", dir)
 	}
 	c := t.Conclude()
-	if format == reports.TableFormat {
+	if format == fmtutil.TableFormat {
 		err = c.Write(out)
 	}
 	return exitError(&c, err)
 }
 
 // sweepFormat reports whether a sweep has its own report in format. Other formats show its launches as runs.
-func sweepFormat(format string) bool { return slices.Contains(reports.TuningFormats(), format) }
+func sweepFormat(format string) bool { return slices.Contains(compare.TuningFormats(), format) }
 
 // show prints the results of a sweep. end is the error that ended it early, if any.
 func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin float64, end error) error {
 	t, err := s.Compare(margin)
 	done, planned := s.Launches()
-	var c reports.Conclusion
+	var c conclusion.Conclusion
 	if err == nil && t != nil {
 		if end != nil {
 			t.Incomplete = fmt.Sprintf("the sweep ended after %d of %s", done, textfmt.Count(planned, "launch"))
 		}
 		c, err = t.Conclude(), renderSweep(out, s, t, f.format)
-		if s.Manifest.Engine == reports.NCCLEngine {
+		if s.Manifest.Engine == record.NCCLEngine {
 			err = errors.Join(err, keepTuner(errs, s.Dir, t, s.Trials()))
 		}
 	}
@@ -108,7 +111,7 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 		saved = fmt.Sprintf("%d of %s", done, textfmt.Count(planned, "launch"))
 	}
 	fmt.Fprintf(errs, "%s saved in %s (seed %d)\n", saved, s.Dir, s.Manifest.Seed)
-	if err == nil && t != nil && f.format == reports.TableFormat {
+	if err == nil && t != nil && f.format == fmtutil.TableFormat {
 		switch {
 		case end == nil && c.Next != "":
 		case end == nil && done >= planned && f.Budget == 0: // a resume would have nothing to do

@@ -13,7 +13,8 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/measure"
-	"busbw/reports"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/worker/capture"
 	"busbw/worker/node"
@@ -30,9 +31,9 @@ type topoFlags struct {
 
 // topoReport is the output of busbw topo.
 type topoReport struct {
-	Nodes       []reports.Topology `json:"nodes"`
-	Odd         []string           `json:"odd,omitempty"` // differences between nodes
-	Unreachable []string           `json:"mute,omitempty"`
+	Nodes       []record.Topology `json:"nodes"`
+	Odd         []string          `json:"odd,omitempty"` // differences between nodes
+	Unreachable []string          `json:"mute,omitempty"`
 }
 
 func topoCommand() *cobra.Command {
@@ -60,7 +61,7 @@ from most nodes, is flagged as an anomaly. The exit status is 3 if there is one.
 			if err != nil {
 				return err
 			}
-			return r.print(cmd.OutOrStdout(), f.format == reports.JSONFormat)
+			return r.print(cmd.OutOrStdout(), f.format == fmtutil.JSONFormat)
 		},
 	}
 	f.cluster.add(cmd)
@@ -87,13 +88,13 @@ func (f *topoFlags) valid() error {
 			return err
 		}
 	}
-	return checkFormat(f.format, []string{reports.TableFormat, reports.JSONFormat})
+	return checkFormat(f.format, []string{fmtutil.TableFormat, fmtutil.JSONFormat})
 }
 
 // print writes the report. It returns errFound if there is an anomaly.
 func (r topoReport) print(out io.Writer, asJSON bool) error {
 	if asJSON {
-		if err := reports.WriteJSON(out, r); err != nil {
+		if err := fmtutil.WriteJSON(out, r); err != nil {
 			return err
 		}
 	} else if err := r.writeText(out); err != nil {
@@ -193,7 +194,7 @@ func (f *topoFlags) queryCluster(ctx context.Context, errs io.Writer) (r topoRep
 		return r, f.cluster.noWorkersError(c)
 	}
 	fmt.Fprintf(errs, "querying %s\n", textfmt.Count(len(ws), "worker"))
-	ts, failed := make([]reports.Topology, len(ws)), make([]error, len(ws))
+	ts, failed := make([]record.Topology, len(ws)), make([]error, len(ws))
 	var wait sync.WaitGroup
 	slots := make(chan struct{}, maxTopoRequests)
 	for i, m := range ws {

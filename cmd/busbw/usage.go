@@ -15,7 +15,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/document"
 	"busbw/coordinator/measure"
-	"busbw/reports"
+	"busbw/reports/fmtutil"
 	"busbw/reports/textio"
 )
 
@@ -52,7 +52,7 @@ func flagError(c *cobra.Command, err error) error {
 
 // formatFlag registers --format, and --json as short for --format json.
 func formatFlag(fl *pflag.FlagSet, format *string, formats []string) {
-	fl.StringVar(format, "format", reports.TableFormat, "one of "+strings.Join(formats, ", "))
+	fl.StringVar(format, "format", fmtutil.TableFormat, "one of "+strings.Join(formats, ", "))
 	setValues(fl, "format", formats)
 	fl.BoolFunc("json", "the same as --format json", func(string) error {
 		*format = "json"

@@ -12,7 +12,7 @@ import (
 
 	"busbw/collectives/reduce"
 	"busbw/rdma"
-	"busbw/reports"
+	"busbw/reports/fmtutil"
 	"busbw/worker/gpu"
 )
 
@@ -24,11 +24,11 @@ func versionCommand() *cobra.Command {
 		Example: "  busbw version",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkFormat(format, []string{reports.TableFormat, reports.JSONFormat}); err != nil {
+			if err := checkFormat(format, []string{fmtutil.TableFormat, fmtutil.JSONFormat}); err != nil {
 				return err
 			}
 			out := cmd.OutOrStdout()
-			if format == reports.JSONFormat {
+			if format == fmtutil.JSONFormat {
 				return json.NewEncoder(out).Encode(map[string]string{
 					"version": version, "go": runtime.Version(), "platform": runtime.GOOS + "/" + runtime.GOARCH,
 					"kernels": reduce.ISAs()[0], "rdma": rdmaState(os.DirFS("/")), "gpus": gpuState(),

@@ -12,8 +12,10 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/drift"
 	"busbw/coordinator/measure"
-	"busbw/reports"
+	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
+	"busbw/reports/record"
+	"busbw/reports/store"
 )
 
 // watchFlags are the flags of busbw watch.
@@ -26,7 +28,7 @@ type watchFlags struct {
 
 // watchReport is the output of busbw watch --json.
 type watchReport struct {
-	Conclusion reports.Conclusion `json:"conclusion"`
+	Conclusion conclusion.Conclusion `json:"conclusion"`
 	drift.Report
 }
 
@@ -61,7 +63,7 @@ failed test or a missing node, also earlier in the history.`,
 				return err
 			}
 			if f.from != "" {
-				kept, warnings, err := reports.ReadFile(f.from)
+				kept, warnings, err := store.ReadFile(f.from)
 				if err != nil {
 					return err
 				}
@@ -114,7 +116,7 @@ func (f *watchFlags) conclude(out io.Writer, log *drift.Log, end error) error {
 	if r.Rounds == 0 && len(r.Gone) == 0 {
 		return cmp.Or(end, errors.New("no test was run: fewer than two nodes were idle"))
 	}
-	c := reports.Conclusion{Verdict: reports.Pass, Next: f.nextAfterChange(r)}
+	c := conclusion.Conclusion{Verdict: record.Pass, Next: f.nextAfterChange(r)}
 	changes := concludeTime(&c, r)
 	markEnd(&c, end)
 	var err error

@@ -3,15 +3,14 @@ package accept
 import (
 	"slices"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
 // ownFault returns the first failure that only the node can explain, or nil.
-func (c *census) ownFault(n *NodeReport) *reports.Finding {
+func (c *census) ownFault(n *NodeReport) *record.Finding {
 	for i := range n.Findings {
-		if f := &n.Findings[i]; f.Verdict == reports.Fail && c.isOwnFault(n, f) {
+		if f := &n.Findings[i]; f.Verdict == record.Fail && c.isOwnFault(n, f) {
 			return f
 		}
 	}
@@ -19,7 +18,7 @@ func (c *census) ownFault(n *NodeReport) *reports.Finding {
 }
 
 // isOwnFault reports whether only the node can explain the failure f.
-func (c *census) isOwnFault(n *NodeReport, f *reports.Finding) bool {
+func (c *census) isOwnFault(n *NodeReport, f *record.Finding) bool {
 	id := c.ids[f.ID]
 	switch {
 	case id.Basis == findingid.Circumstantial:
@@ -40,7 +39,7 @@ func (c *census) isOwnFault(n *NodeReport, f *reports.Finding) bool {
 }
 
 // isOwnLink reports whether a failure of the fabric is in the node's own link to it.
-func (c *census) isOwnLink(n *NodeReport, f *reports.Finding) bool {
+func (c *census) isOwnLink(n *NodeReport, f *record.Finding) bool {
 	switch {
 	case f.State == record.PortInit && c.tested.nodes == 1: // no other node shows that a subnet manager runs
 		return false
@@ -51,7 +50,7 @@ func (c *census) isOwnLink(n *NodeReport, f *reports.Finding) bool {
 }
 
 // isSlowItself reports whether neither the limit, nor the set-up, nor a switch explains a failed test.
-func (c *census) isSlowItself(n *NodeReport, f *reports.Finding) bool {
+func (c *census) isSlowItself(n *NodeReport, f *record.Finding) bool {
 	switch {
 	case c.fit[n.Node] != measurable, slices.ContainsFunc(n.Findings, c.distortsTests):
 		return false
@@ -64,18 +63,18 @@ func (c *census) isSlowItself(n *NodeReport, f *reports.Finding) bool {
 }
 
 // isBusy reports whether a finding says that other processes use a GPU.
-func isBusy(f reports.Finding) bool {
-	return f.ID == findingid.GPUProcesses && f.Verdict == reports.Warn
+func isBusy(f record.Finding) bool {
+	return f.ID == findingid.GPUProcesses && f.Verdict == record.Warn
 }
 
 // distortsTests reports whether a finding explains why a healthy node would miss its limits.
-func (c *census) distortsTests(f reports.Finding) bool {
-	return isBusy(f) || f.Verdict == reports.Fail && c.ids[f.ID].Kind == findingid.Setup
+func (c *census) distortsTests(f record.Finding) bool {
+	return isBusy(f) || f.Verdict == record.Fail && c.ids[f.ID].Kind == findingid.Setup
 }
 
 // CheckStatuses returns the status of each node after its checks alone, by the rules of an acceptance. If no finding
 // names a node, all are about one. profile may be nil; topologies are those that were compared with it.
-func CheckStatuses(findings []reports.Finding, profile *Profile, topologies []reports.Topology) (out []NodeStatus) {
+func CheckStatuses(findings []record.Finding, profile *Profile, topologies []record.Topology) (out []NodeStatus) {
 	in := Input{Findings: findings}
 	r := &Report{fit: in.fits()}
 	for _, t := range topologies {
@@ -84,7 +83,7 @@ func CheckStatuses(findings []reports.Finding, profile *Profile, topologies []re
 			r.fit[t.Node] = otherType
 		}
 	}
-	unnamed := !slices.ContainsFunc(findings, func(f reports.Finding) bool { return f.Node != "" })
+	unnamed := !slices.ContainsFunc(findings, func(f record.Finding) bool { return f.Node != "" })
 	index := map[string]int{}
 	for _, f := range findings {
 		if f.Node == "" && !unnamed {
@@ -112,7 +111,7 @@ func (c *census) checkStatus(n *NodeReport) NodeStatus {
 		return NodeStatus{Node: n.Node, Status: Failed, Reason: oneLine(f.Subject + ": " + f.Got)}
 	}
 	switch {
-	case n.Verdict == reports.Fail, n.Verdict == reports.Unknown:
+	case n.Verdict == record.Fail, n.Verdict == record.Unknown:
 		return NodeStatus{Node: n.Node, Status: Unverified, Reason: n.shortReason()}
 	case c.fit[n.Node] != measurable:
 		return NodeStatus{Node: n.Node, Status: Unverified, Reason: "its RDMA devices could not be used"}

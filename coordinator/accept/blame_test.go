@@ -3,7 +3,6 @@ package accept
 import (
 	"testing"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -13,7 +12,7 @@ func TestCheckStatusIsThatOfAnAcceptance(t *testing.T) {
 	for _, e := range append(findingid.All(), findingid.Entry{ID: "of-a-later-release"}) {
 		for _, nodes := range []int{1, 3} {
 			in := passingNodes(nodes)
-			in.Findings = append(in.Findings, reports.Finding{ID: e.ID, Verdict: reports.Fail, Node: "n0", Subject: "part", Got: "bad"})
+			in.Findings = append(in.Findings, record.Finding{ID: e.ID, Verdict: record.Fail, Node: "n0", Subject: "part", Got: "bad"})
 			checked, accepted := CheckStatuses(in.Findings, nil, nil)[0], Judge(in).Statuses()[0]
 			if checked.Status != accepted.Status || checked.Status == Passed || checked.Reason != "part: bad" {
 				t.Errorf("%s on one of %d nodes: check %+v, accept %+v", e.ID, nodes, checked, accepted)
@@ -26,23 +25,23 @@ func TestCheckStatusIsThatOfAnAcceptance(t *testing.T) {
 }
 
 func TestCheckStatusOfTheLocalNode(t *testing.T) {
-	busy := reports.Finding{ID: findingid.GPUProcesses, Verdict: reports.Warn}
+	busy := record.Finding{ID: findingid.GPUProcesses, Verdict: record.Warn}
 	for _, c := range []struct {
-		failure     reports.Finding
+		failure     record.Finding
 		idle, inUse Status
 	}{
-		{reports.Finding{ID: findingid.RDMAPortState, State: record.PortDown}, Failed, Failed},
-		{reports.Finding{ID: findingid.RDMAPortState, State: record.PortInit}, Unverified, Unverified},
-		{reports.Finding{ID: findingid.RDMAPortRate}, Failed, Failed},
-		{reports.Finding{ID: findingid.GPUCount}, Failed, Failed},
-		{reports.Finding{ID: findingid.GPUDirect}, Failed, Unverified},
-		{reports.Finding{ID: findingid.RDMACounters}, Failed, Unverified},
-		{reports.Finding{ID: findingid.GPUDriver}, Unverified, Unverified},
-		{reports.Finding{ID: findingid.GPUDriver, Device: record.Device{PCI: "0000:3b:00.0"}}, Failed, Failed},
-		{reports.Finding{ID: findingid.Memlock}, Unverified, Unverified},
+		{record.Finding{ID: findingid.RDMAPortState, State: record.PortDown}, Failed, Failed},
+		{record.Finding{ID: findingid.RDMAPortState, State: record.PortInit}, Unverified, Unverified},
+		{record.Finding{ID: findingid.RDMAPortRate}, Failed, Failed},
+		{record.Finding{ID: findingid.GPUCount}, Failed, Failed},
+		{record.Finding{ID: findingid.GPUDirect}, Failed, Unverified},
+		{record.Finding{ID: findingid.RDMACounters}, Failed, Unverified},
+		{record.Finding{ID: findingid.GPUDriver}, Unverified, Unverified},
+		{record.Finding{ID: findingid.GPUDriver, Device: record.Device{PCI: "0000:3b:00.0"}}, Failed, Failed},
+		{record.Finding{ID: findingid.Memlock}, Unverified, Unverified},
 	} {
-		c.failure.Verdict = reports.Fail
-		idle, inUse := CheckStatuses([]reports.Finding{c.failure}, nil, nil), CheckStatuses([]reports.Finding{c.failure, busy}, nil, nil)
+		c.failure.Verdict = record.Fail
+		idle, inUse := CheckStatuses([]record.Finding{c.failure}, nil, nil), CheckStatuses([]record.Finding{c.failure, busy}, nil, nil)
 		if len(idle) != 1 || idle[0].Status != c.idle || inUse[0].Status != c.inUse {
 			t.Errorf("%+v: idle %v, in use %v", c, idle, inUse)
 		}

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
@@ -64,13 +64,13 @@ func (l *BurnLog) Add(r BurnReading) {
 		g.recent = slices.Delete(g.recent, 0, 1)
 	}
 	g.recent = append(g.recent, r.GFLOPS)
-	if median := reports.Median(g.recent); !full || median < g.sustained {
+	if median := stats.Median(g.recent); !full || median < g.sustained {
 		g.sustained, g.slowestAfter = median, r.After
 	}
 }
 
 // Findings returns two findings for each GPU: whether its results were right, and whether it kept up with its peers.
-func (l *BurnLog) Findings() (out []reports.Finding) {
+func (l *BurnLog) Findings() (out []record.Finding) {
 	rates := map[string][]float64{}
 	for _, g := range l.gpus {
 		if g.sustained > 0 {
@@ -87,14 +87,14 @@ func (l *BurnLog) Findings() (out []reports.Finding) {
 	return out
 }
 
-func (g *burnedGPU) resultFinding() reports.Finding {
-	f := reports.Finding{
-		ID: findingid.GPUCorruption, Verdict: reports.Pass, Node: g.first.Node, Subject: "results under load, " + g.first.Device,
+func (g *burnedGPU) resultFinding() record.Finding {
+	f := record.Finding{
+		ID: findingid.GPUCorruption, Verdict: record.Pass, Node: g.first.Node, Subject: "results under load, " + g.first.Device,
 		Got: "no wrong result in " + textfmt.Count(g.readings, "check"), Want: "the same results as the CPU, bit for bit",
 	}
 	f.Device.Name = g.first.Device
 	if w := g.wrong; w.Wrong > 0 {
-		f.Verdict = reports.Fail
+		f.Verdict = record.Fail
 		f.Got = fmt.Sprintf("wrong results in %d of %d threads, found after %s", w.Wrong, w.Threads, w.After.Round(time.Second))
 		f.Remedy = "take the GPU out of service: it computes wrong values without an error; send dcgmi diag -r 3 and nvidia-bug-report.sh to the vendor"
 	}
@@ -102,17 +102,17 @@ func (g *burnedGPU) resultFinding() reports.Finding {
 }
 
 // rateFinding compares the GPU's sustained rate with the typical one of the peers, which include it.
-func (g *burnedGPU) rateFinding(typical float64, peers int) reports.Finding {
+func (g *burnedGPU) rateFinding(typical float64, peers int) record.Finding {
 	const e = straggler.GPUCompute
-	f := reports.Finding{ID: findingid.GPUCompute, Verdict: reports.Pass, Node: g.first.Node, Subject: "compute rate, " + g.first.Device}
+	f := record.Finding{ID: findingid.GPUCompute, Verdict: record.Pass, Node: g.first.Node, Subject: "compute rate, " + g.first.Device}
 	f.Device.Name = g.first.Device
 	if g.sustained == 0 {
-		f.Verdict, f.Got, f.Want = reports.Unknown, "no timing", "a measurement"
+		f.Verdict, f.Got, f.Want = record.Unknown, "no timing", "a measurement"
 		return f
 	}
 	got, limit := textfmt.Distinct(g.sustained/1e3, e.Limit(typical)/1e3)
 	f.Got = got + " TFLOP/s"
-	f.Evidence = []reports.Evidence{{
+	f.Evidence = []record.Evidence{{
 		From:  "FP32 multiply-adds",
 		Value: fmt.Sprintf("lowest median of %s, after %s", textfmt.Count(len(g.recent), "reading"), g.slowestAfter.Round(time.Second)),
 	}}
@@ -125,7 +125,7 @@ func (g *burnedGPU) rateFinding(typical float64, peers int) reports.Finding {
 	_, median := textfmt.Distinct(e.Limit(typical)/1e3, typical/1e3)
 	f.Want = fmt.Sprintf("at least %s TFLOP/s: %.0f %% below the median of %d such GPUs, %s TFLOP/s", limit, 100*e.Margin(), peers, median)
 	if e.Slow(g.sustained, typical) {
-		f.Verdict = reports.Fail
+		f.Verdict = record.Fail
 		f.Remedy = "check the GPU's cooling, power limit and clocks (nvidia-smi -q -d TEMPERATURE,POWER,PERFORMANCE), and for other processes on it"
 	}
 	return f

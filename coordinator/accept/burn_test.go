@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestBurnLog(t *testing.T) {
@@ -37,7 +37,7 @@ func TestBurnLog(t *testing.T) {
 		}
 		var got []string
 		for i, f := range log.Findings() {
-			if f.Verdict == reports.Pass {
+			if f.Verdict == record.Pass {
 				continue
 			}
 			got = append(got, fmt.Sprint(f.Verdict, " ", f.ID))

@@ -5,14 +5,13 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
 // A problem is a finding that did not pass, and where its cause may be.
 type problem struct {
-	finding reports.Finding
+	finding record.Finding
 	culprit *pairs.Culprit // nil unless it is from the main pair test
 	shared  bool           // it is about several nodes, or about none
 	depth   depth
@@ -51,7 +50,7 @@ func (p *problem) limits(q *problem) bool {
 // A fault is a root cause and its symptoms.
 type fault struct {
 	root     *problem
-	verdict  reports.Verdict
+	verdict  record.Verdict
 	symptoms []*problem
 }
 
@@ -90,7 +89,7 @@ func explanation(faults []*fault, q *problem, places []place) *fault {
 }
 
 // findFaults groups the problems of the nodes and the set by their root cause. Failures come first.
-func (in *Input) findFaults(nodes []NodeReport, set []reports.Finding) (all []*fault) {
+func (in *Input) findFaults(nodes []NodeReport, set []record.Finding) (all []*fault) {
 	problems := in.problemsOf(nodes, set)
 	slices.SortStableFunc(problems, func(a, b *problem) int {
 		return cmp.Or(bit(a.shared)-bit(b.shared), compareVerdicts(a.finding.Verdict, b.finding.Verdict), cmp.Compare(a.depth, b.depth))
@@ -108,7 +107,7 @@ func (in *Input) findFaults(nodes []NodeReport, set []reports.Finding) (all []*f
 			f.add(p)
 			continue
 		}
-		if p.finding.Verdict == reports.Unknown && !p.isUndecided() {
+		if p.finding.Verdict == record.Unknown && !p.isUndecided() {
 			continue
 		}
 		f = &fault{root: p, verdict: p.finding.Verdict}
@@ -131,7 +130,7 @@ func (in *Input) findFaults(nodes []NodeReport, set []reports.Finding) (all []*f
 	return all
 }
 
-func compareVerdicts(a, b reports.Verdict) int {
+func compareVerdicts(a, b record.Verdict) int {
 	return slices.Index(record.Verdicts, a) - slices.Index(record.Verdicts, b)
 }
 
@@ -155,16 +154,16 @@ func (p *problem) isUndecided() bool {
 	if p.culprit != nil {
 		return p.culprit.Kind == pairs.Undecided
 	}
-	return p.finding.Verdict == reports.Unknown && len(p.finding.Nodes) > 1
+	return p.finding.Verdict == record.Unknown && len(p.finding.Nodes) > 1
 }
 
 // An identity is equal for the copies of a finding on several nodes.
 type identity struct{ id, subject, got string }
 
-func identityOf(f *reports.Finding) identity { return identity{f.ID, f.Subject, f.Got} }
+func identityOf(f *record.Finding) identity { return identity{f.ID, f.Subject, f.Got} }
 
 // problemsOf returns the problems among the findings. One that several nodes share is returned once.
-func (in *Input) problemsOf(nodes []NodeReport, set []reports.Finding) (out []*problem) {
+func (in *Input) problemsOf(nodes []NodeReport, set []record.Finding) (out []*problem) {
 	known := map[identity]*problem{}
 	if in.Pairs != nil {
 		r := in.pairsWithoutGPUFaults()
@@ -177,10 +176,10 @@ func (in *Input) problemsOf(nodes []NodeReport, set []reports.Finding) (out []*p
 		}
 	}
 	ids := findingid.NewIndex()
-	add := func(fs []reports.Finding, ofSet bool) {
+	add := func(fs []record.Finding, ofSet bool) {
 		for i := range fs {
 			f := &fs[i]
-			if !isProblem(f) && (f.Verdict != reports.Unknown || len(f.Nodes) == 0) {
+			if !isProblem(f) && (f.Verdict != record.Unknown || len(f.Nodes) == 0) {
 				continue
 			}
 			key := identityOf(f)
@@ -205,7 +204,7 @@ func (in *Input) problemsOf(nodes []NodeReport, set []reports.Finding) (out []*p
 	return out
 }
 
-func (in *Input) culpritProblem(c *pairs.Culprit, f reports.Finding) *problem {
+func (in *Input) culpritProblem(c *pairs.Culprit, f record.Finding) *problem {
 	p := &problem{finding: f, culprit: c, shared: !isPortOrNode(c), depth: partnerTest}
 	if !p.shared {
 		p.places = in.portPlaces(f.Node, c)
@@ -234,7 +233,7 @@ func (in *Input) nodeFaultBehind(p *problem, byNode map[string][]*fault, all []*
 			places = in.portPlaces(node, p.culprit)
 		}
 		f := explanation(byNode[node], p, places)
-		if f == nil || f.verdict != reports.Fail && f.root.culprit == nil { // healthy nodes have warnings too
+		if f == nil || f.verdict != record.Fail && f.root.culprit == nil { // healthy nodes have warnings too
 			unexplained++
 		} else if first == nil {
 			first = f

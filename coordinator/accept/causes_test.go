@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -12,7 +11,7 @@ import (
 // A node without GPUDirect has one fault, although each of its ports then fails in GPU memory.
 func TestGPUDirectOfAllPortsIsOneCause(t *testing.T) {
 	in := passingNodes(2)
-	all := reports.Finding{ID: findingid.GPUDirect, Verdict: reports.Fail, Node: "n1", Subject: "GPUDirect RDMA of all ports"}
+	all := record.Finding{ID: findingid.GPUDirect, Verdict: record.Fail, Node: "n1", Subject: "GPUDirect RDMA of all ports"}
 	in.Findings = append(in.Findings, all)
 	for i := range 3 {
 		port := all

@@ -8,23 +8,23 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
 	"busbw/reports/record"
+	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
 // Cause is a root cause of failures or warnings.
 type Cause struct {
-	ID        string          `json:"id"` // of the finding that shows it
-	Verdict   reports.Verdict `json:"verdict"`
-	Nodes     []string        `json:"nodes,omitempty"`
-	Undecided bool            `json:"undecided,omitempty"` // the nodes are suspects: the evidence does not show which
-	Part      string          `json:"part,omitempty"`      // "mlx5_2", "GPU 3", a bridge's address; absent if it is no single device
-	Text      string          `json:"text"`
-	Remedy    string          `json:"remedy,omitempty"`
-	Symptoms  []string        `json:"symptoms,omitempty"` // the other findings that it explains, one text for each id
+	ID        string         `json:"id"` // of the finding that shows it
+	Verdict   record.Verdict `json:"verdict"`
+	Nodes     []string       `json:"nodes,omitempty"`
+	Undecided bool           `json:"undecided,omitempty"` // the nodes are suspects: the evidence does not show which
+	Part      string         `json:"part,omitempty"`      // "mlx5_2", "GPU 3", a bridge's address; absent if it is no single device
+	Text      string         `json:"text"`
+	Remedy    string         `json:"remedy,omitempty"`
+	Symptoms  []string       `json:"symptoms,omitempty"` // the other findings that it explains, one text for each id
 
 	root     *problem
 	symptoms []*problem
@@ -36,10 +36,10 @@ type Cause struct {
 const minAlike = 4
 
 // causes returns the root causes of the findings, the most severe first.
-func (in *Input) causes(nodes []NodeReport, set []reports.Finding, ds []Diagnosis) (out []Cause) {
+func (in *Input) causes(nodes []NodeReport, set []record.Finding, ds []Diagnosis) (out []Cause) {
 	diagnoses := map[string][]Diagnosis{}
 	for _, d := range ds {
-		if d.Cause != UnknownCause && d.Sure != reports.ConfidenceLow {
+		if d.Cause != UnknownCause && d.Sure != record.ConfidenceLow {
 			diagnoses[d.Node] = append(diagnoses[d.Node], d)
 		}
 	}
@@ -87,7 +87,7 @@ func (in *Input) describe(fault *fault, ds []Diagnosis) Cause {
 	}
 	for _, q := range fault.symptoms {
 		isSamePort := !q.shared && len(q.places) == 1 && (c.Part == "" || c.Part == q.part())
-		if isSamePort && p.limits(q) && q.culprit.CauseConfidence == reports.ConfidenceHigh { // its text has the slot and its effect
+		if isSamePort && p.limits(q) && q.culprit.CauseConfidence == record.ConfidenceHigh { // its text has the slot and its effect
 			s := in.suspectOf(q.culprit)
 			c.what, c.Remedy = s.part+s.what, s.remedy
 			break
@@ -173,18 +173,18 @@ func groupCauses[K comparable](causes []Cause, key func(*Cause) (K, bool), merge
 func mergeDevices(causes []Cause) []Cause {
 	type key struct {
 		id, node string
-		verdict  reports.Verdict
+		verdict  record.Verdict
 	}
 	keyOf := func(c *Cause) (key, bool) {
 		return key{c.ID, c.root.finding.Node, c.root.finding.Verdict}, !c.root.shared && c.root.culprit == nil
 	}
-	var roots []reports.Finding
+	var roots []record.Finding
 	for i := range causes {
 		if _, ok := keyOf(&causes[i]); ok {
 			roots = append(roots, causes[i].root.finding)
 		}
 	}
-	merged := map[key][]reports.Finding{}
+	merged := map[key][]record.Finding{}
 	for _, f := range findingmerge.Findings(roots) {
 		k := key{f.ID, f.Node, f.Verdict}
 		merged[k] = append(merged[k], f)
@@ -217,7 +217,7 @@ func listParts(parts []string) string {
 func mergeNodes(causes []Cause, nodes int) []Cause {
 	type key struct {
 		id, part, subject, remedy string
-		verdict                   reports.Verdict
+		verdict                   record.Verdict
 	}
 	keyOf := func(c *Cause) (key, bool) {
 		return key{c.ID, c.Part, c.root.finding.Subject, c.Remedy, c.Verdict}, !c.root.shared && c.root.culprit == nil
@@ -296,7 +296,7 @@ func (c *Cause) headline() string {
 }
 
 // writeCauses writes each cause with its symptoms and its remedy.
-func writeCauses(b *bytes.Buffer, look reports.Terminal, causes []Cause) {
+func writeCauses(b *bytes.Buffer, look terminal.Terminal, causes []Cause) {
 	const indent = "         "
 	for i := range causes {
 		c := &causes[i]

@@ -8,13 +8,15 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
 // conclude returns the conclusion of an acceptance.
-func (in *Input) conclude(r *Report) reports.Conclusion {
+func (in *Input) conclude(r *Report) conclusion.Conclusion {
 	c := in.baseConclusion(r.Verdict)
 	c.Nodes = strings.ToUpper(string(r.Verdict)) + ": " + r.summary() + in.partnersClause(r)
 	retest := in.newRetester(r.Nodes, r.Set)
@@ -22,7 +24,7 @@ func (in *Input) conclude(r *Report) reports.Conclusion {
 		c.Behind, c.Next = summarizeCauses(causes), in.nextStep(causes, retest)
 	} else if r.SetupFault != "" {
 		c.Behind = "a fault of the setup: " + oneLine(r.SetupFault)
-		causes := slices.DeleteFunc(worstFirst(slices.Concat(r.Set, r.Findings())), func(f reports.Finding) bool {
+		causes := slices.DeleteFunc(worstFirst(slices.Concat(r.Set, r.Findings())), func(f record.Finding) bool {
 			return f.Remedy == "" || f.ID != findingid.Hardware && f.ID != findingid.NCCL
 		})
 		if len(causes) > 0 {
@@ -30,7 +32,7 @@ func (in *Input) conclude(r *Report) reports.Conclusion {
 		}
 	} else if f := in.fabricFault(); f != nil && f.Verdict == r.Verdict {
 		c.Behind, c.Next = oneLine(f.Subject+": "+gotAndWant(*f)), thenRetest(f.Remedy, retest.of(nil))
-	} else if r.Verdict == reports.Unknown {
+	} else if r.Verdict == record.Unknown {
 		why := ""
 		if in.Pairs != nil {
 			why = in.Pairs.Doubt
@@ -40,7 +42,7 @@ func (in *Input) conclude(r *Report) reports.Conclusion {
 			why, c.Next = r.Gaps[0], ""
 		}
 		c.Behind = "inconclusive: " + in.withUnconfirmedNode(oneLine(cmp.Or(why, "nothing was verified")))
-	} else if r.Verdict == reports.Fail {
+	} else if r.Verdict == record.Fail {
 		c.Behind = "no single node, NIC or cable is the cause: each passed its own tests"
 		remedy := ""
 		if in.Profile != nil {
@@ -49,7 +51,7 @@ func (in *Input) conclude(r *Report) reports.Conclusion {
 		c.Next = thenRetest(remedy, retest.of(nil))
 	} else {
 		c.Behind, c.Next = in.openPairs()
-		warnings := slices.DeleteFunc(slices.Clone(r.Causes), func(c Cause) bool { return c.Verdict != reports.Warn })
+		warnings := slices.DeleteFunc(slices.Clone(r.Causes), func(c Cause) bool { return c.Verdict != record.Warn })
 		if len(warnings) > 0 {
 			c.Behind, c.Next = "warning: "+summarizeCauses(warnings), oneLine(warnings[0].Remedy)
 		}
@@ -61,12 +63,12 @@ func (in *Input) conclude(r *Report) reports.Conclusion {
 }
 
 // fabricFault returns the most severe failure or warning about the fabric as a whole, or nil.
-func (in *Input) fabricFault() *reports.Finding {
+func (in *Input) fabricFault() *record.Finding {
 	if in.Pairs == nil {
 		return nil
 	}
 	for _, f := range worstFirst(in.Pairs.Fabric) {
-		if f.Verdict == reports.Fail || f.Verdict == reports.Warn {
+		if f.Verdict == record.Fail || f.Verdict == record.Warn {
 			return &f
 		}
 	}
@@ -75,14 +77,14 @@ func (in *Input) fabricFault() *reports.Finding {
 
 // ConcludePairs returns the conclusion of a pair test. The input needs the table, the report after Explain, any
 // other findings and, unless the table was imported, the results.
-func ConcludePairs(in Input) reports.Conclusion {
+func ConcludePairs(in Input) conclusion.Conclusion {
 	r := in.Pairs
 	c := in.baseConclusion(r.Verdict())
 	good, all := slices.Clone(r.Good), slices.Clone(in.Table.Nodes)
 	var failed []NodeReport // for other reasons than pair bandwidth
 	for _, f := range in.Findings {
-		if f.Verdict == reports.Fail {
-			c.Verdict = reports.Fail
+		if f.Verdict == record.Fail {
+			c.Verdict = record.Fail
 			if f.Subject == pairs.RunSubject { // a run of two nodes; the table shows which is at fault
 				continue
 			}
@@ -90,7 +92,7 @@ func ConcludePairs(in Input) reports.Conclusion {
 			if !slices.Contains(all, f.Node) { // it never took part
 				all = append(all, f.Node)
 			}
-			failed = append(failed, NodeReport{Node: f.Node, Verdict: f.Verdict, Findings: []reports.Finding{f}})
+			failed = append(failed, NodeReport{Node: f.Node, Verdict: f.Verdict, Findings: []record.Finding{f}})
 		}
 	}
 	noun := "node"
@@ -111,7 +113,7 @@ func ConcludePairs(in Input) reports.Conclusion {
 		c.Behind, c.Next = summarizeCauses(causes), in.nextStep(causes, retest)
 	} else if f := in.fabricFault(); f != nil && f.Verdict == c.Verdict {
 		c.Behind, c.Next = oneLine(f.Subject+": "+gotAndWant(*f)), thenRetest(f.Remedy, retest.of(nil))
-	} else if c.Verdict == reports.Unknown {
+	} else if c.Verdict == record.Unknown {
 		c.Behind = "inconclusive: " + in.withUnconfirmedNode(cmp.Or(r.Doubt, "these measurements neither flag nor clear any part"))
 		c.Next = in.followUpCommand("pairs")
 		if len(good) == len(all) && len(r.Culprits) > 0 {
@@ -145,8 +147,8 @@ func (in *Input) openPairs() (findings, next string) {
 const speedsInvalid = "; all speeds are invalid until that is fixed"
 
 // pairSummary states the verdict of a pair test. noun is "node" or "GPU", and good lists those of all that passed.
-func (in *Input) pairSummary(verdict reports.Verdict, noun string, good, all []string) string {
-	if which := in.belowLimit(); which != "" && reports.Worst(in.Findings) != reports.Fail {
+func (in *Input) pairSummary(verdict record.Verdict, noun string, good, all []string) string {
+	if which := in.belowLimit(); which != "" && record.Worst(in.Findings) != record.Fail {
 		return fmt.Sprintf("%s pair is below the limit; no single %s is the cause", which, noun)
 	}
 	failed, suspected, unknown := in.classifyNotPassed(good, all)
@@ -160,11 +162,11 @@ func (in *Input) pairSummary(verdict reports.Verdict, noun string, good, all []s
 		clauses = append(clauses, "the fabric is oversubscribed")
 	case fabric != nil && fabric.Verdict == verdict:
 		clauses = append(clauses, "the pairs are far below the line rate")
-	case verdict == reports.Fail:
+	case verdict == record.Fail:
 		clauses = append(clauses, "a test between "+noun+"s failed")
-	case verdict == reports.Warn && len(suspected) == 0:
+	case verdict == record.Warn && len(suspected) == 0:
 		clauses = append(clauses, paths+" may be slow")
-	case verdict == reports.Unknown && len(suspected)+len(unknown) == 0:
+	case verdict == record.Unknown && len(suspected)+len(unknown) == 0:
 		clauses = append(clauses, paths+" "+notVerified)
 	}
 	if len(suspected) > 0 {
@@ -180,7 +182,7 @@ func (in *Input) pairSummary(verdict reports.Verdict, noun string, good, all []s
 	if len(failed)+len(suspected)+len(unknown) == 0 {
 		clauses = append(clauses, formatAll(len(all), noun)+" passed")
 	}
-	if o := in.Pairs.Open; o != nil && verdict == reports.Pass {
+	if o := in.Pairs.Open; o != nil && verdict == record.Pass {
 		clauses = append(clauses, textfmt.Count(o.Count, "pair")+" undecided")
 	}
 	return strings.Join(clauses, "; ")
@@ -188,21 +190,21 @@ func (in *Input) pairSummary(verdict reports.Verdict, noun string, good, all []s
 
 // classifyNotPassed sorts the nodes of all that are not in good by their worst finding: fail, warn or any other.
 func (in *Input) classifyNotPassed(good, all []string) (failed, suspected, unknown []string) {
-	byNode := map[string][]reports.Finding{}
+	byNode := map[string][]record.Finding{}
 	for _, f := range PairFindings(all, in.Pairs) {
 		byNode[f.Node] = append(byNode[f.Node], f)
 	}
 	for _, f := range in.Findings {
-		if f.Verdict == reports.Fail && f.Subject != pairs.RunSubject {
+		if f.Verdict == record.Fail && f.Subject != pairs.RunSubject {
 			byNode[f.Node] = append(byNode[f.Node], f)
 		}
 	}
 	for _, n := range all {
-		switch worst := reports.Worst(byNode[n]); {
+		switch worst := record.Worst(byNode[n]); {
 		case slices.Contains(good, n):
-		case worst == reports.Fail:
+		case worst == record.Fail:
 			failed = append(failed, n)
-		case worst == reports.Warn:
+		case worst == record.Warn:
 			suspected = append(suspected, n)
 		default:
 			unknown = append(unknown, n)
@@ -231,8 +233,8 @@ func (in *Input) belowLimit() (which string) {
 
 // baseConclusion returns the parts of a conclusion that follow from the results alone. If validation failed, it
 // omits the speed.
-func (in *Input) baseConclusion(v reports.Verdict) reports.Conclusion {
-	c := reports.Conclusion{Verdict: v, Data: in.validationFailure()}
+func (in *Input) baseConclusion(v record.Verdict) conclusion.Conclusion {
+	c := conclusion.Conclusion{Verdict: v, Data: in.validationFailure()}
 	if c.Data == "" {
 		c.Speed, c.Limit = in.speedText(), in.limitText()
 	}
@@ -301,14 +303,14 @@ func (in *Input) speedText() string {
 
 // largestAllReduce returns the largest all_reduce over all nodes and its bus bandwidth in GB/s, or nil if none was
 // measured.
-func (in *Input) largestAllReduce() (best *reports.Result, gbps float64) {
+func (in *Input) largestAllReduce() (best *record.Result, gbps float64) {
 	for i := range in.Results {
 		r := &in.Results[i]
-		if r.Op != collectives.AllReduce.String() || r.Scope != reports.GlobalScope || r.Nodes < 2 ||
+		if r.Op != collectives.AllReduce.String() || r.Scope != record.GlobalScope || r.Nodes < 2 ||
 			r.Error != "" || best != nil && (r.Bytes < best.Bytes || r.Nodes < best.Nodes) {
 			continue
 		}
-		if v, ok := busbw(collectives.AllReduce, r.Ranks, r.Bytes, reports.Median(r.Seconds)); ok {
+		if v, ok := busbw(collectives.AllReduce, r.Ranks, r.Bytes, stats.Median(r.Seconds)); ok {
 			best, gbps = r, v
 		}
 	}
@@ -321,7 +323,7 @@ func (in *Input) limitText() string {
 	r, v := in.largestAllReduce()
 	if r == nil && in.Pairs != nil && len(in.Pairs.Levels) > 0 {
 		v = in.Pairs.Levels[0].Typical
-		i := slices.IndexFunc(in.Results, func(r reports.Result) bool {
+		i := slices.IndexFunc(in.Results, func(r record.Result) bool {
 			return r.Scope == pairs.Scope && r.Bytes == pairBytes(in.Results) && (r.Root != nil) == (in.Pairs.Levels[0].Direction == pairs.OneWay)
 		})
 		if i >= 0 {
@@ -336,9 +338,9 @@ func (in *Input) limitText() string {
 
 // Attachments returns the conclusion, findings and diagnoses of a pair test, for pages that show its results. The input
 // is that of ConcludePairs, and why is the result of Explain.
-func (in *Input) Attachments(why []Diagnosis) reports.Attachments {
+func (in *Input) Attachments(why []Diagnosis) conclusion.Attachments {
 	end := ConcludePairs(*in)
-	a := reports.Attachments{Said: &end, Findings: append(in.Pairs.Findings(), in.Findings...)}
+	a := conclusion.Attachments{Said: &end, Findings: append(in.Pairs.Findings(), in.Findings...)}
 	a.PairVerdicts = in.Pairs.MatrixVerdicts(in.Table)
 	for _, d := range why {
 		if d.Cause != UnknownCause {

@@ -9,7 +9,10 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
-	"busbw/reports"
+	"busbw/reports/conclusion"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
+	"busbw/reports/render"
 )
 
 // The conclusion of a pair test names the slow part, its bandwidth and a command.
@@ -17,7 +20,7 @@ func TestConcludePairs(t *testing.T) {
 	for _, c := range []struct {
 		name         string
 		slow         float64 // GB/s of n2 rail 1; 48 is healthy
-		findings     []reports.Finding
+		findings     []record.Finding
 		reach        string
 		nodes        string
 		behind, next string
@@ -30,7 +33,7 @@ func TestConcludePairs(t *testing.T) {
 			"n2 rail 1 runs at 14.00 GB/s, the others at 48.00 (29 %); probably the PCIe slot: 112 Gb/s is what Gen3 x16 or Gen4 x8 or Gen5 x4 carries",
 			"read current_link_speed and current_link_width of the NIC and its upstream bridges, under load; then busbw pairs --join NODE --secret-file KEY --only n2"},
 		{"a node that could not be measured",
-			48, []reports.Finding{{ID: "launch", Verdict: reports.Fail, Node: "n9", Subject: "ranks", Got: "no memory", Remedy: "ulimit -l unlimited"}}, "--local 6x1",
+			48, []record.Finding{{ID: "launch", Verdict: record.Fail, Node: "n9", Subject: "ranks", Got: "no memory", Remedy: "ulimit -l unlimited"}}, "--local 6x1",
 			"FAIL: 1 of 7 nodes failed (n9)", "n9: ranks: no memory", "ulimit -l unlimited; then busbw pairs --local 6x1 --only n9"},
 	} {
 		in := cluster(6, 2, map[port]float64{{2, 1}: c.slow}, nil)
@@ -64,7 +67,7 @@ func TestConcludeLimits(t *testing.T) {
 		if got.Nodes != c.says || c.next != "" && got.Next != c.next {
 			t.Errorf("%s: %+v, want\n%s\n%s", c.name, got, c.says, c.next)
 		}
-		if good := len(in.Pairs.Good); (good > 0) != (got.Verdict == reports.Pass) {
+		if good := len(in.Pairs.Good); (good > 0) != (got.Verdict == record.Pass) {
 			t.Errorf("%s: %d nodes are good, and the verdict is %s", c.name, good, got.Verdict)
 		}
 		if in.Stages = []Stage{{Name: "pairs", Ran: true}}; c.accepts != "" {
@@ -80,8 +83,8 @@ func TestConcludeAcceptance(t *testing.T) {
 	in := cluster(6, 1, nil, nil)
 	in.Stages = []Stage{{Name: "pairs", Ran: true}}
 	in.Profile = &Profile{Name: "mine", Limits: []Limit{{Test: "all_reduce", Scope: "global", AtLeast: 100, Unit: "GB/s", Source: "us"}}}
-	in.Results = []reports.Result{{Op: "all_reduce", Scope: "global", Ranks: 6, Groups: 1, Nodes: 6,
-		Bytes: 1 << 20, Seconds: []float64{1e-4}, Limit: &reports.Limit{Name: "NIC line rate", GBps: 50}}}
+	in.Results = []record.Result{{Op: "all_reduce", Scope: "global", Ranks: 6, Groups: 1, Nodes: 6,
+		Bytes: 1 << 20, Seconds: []float64{1e-4}, Limit: &record.Limit{Name: "NIC line rate", GBps: 50}}}
 	c := Judge(in).Conclusion
 	if !strings.HasPrefix(c.Nodes, "FAIL: the cluster failed, but no single node did: all_reduce, global: ") || c.Behind != "no single node, NIC or cable is the cause: each passed its own tests" ||
 		!strings.HasSuffix(c.Next, "(busbw profile show); then busbw accept --join NODE --secret-file KEY") ||
@@ -91,7 +94,7 @@ func TestConcludeAcceptance(t *testing.T) {
 	}
 	in = cluster(6, 1, map[port]float64{{3, 0}: 14}, nil)
 	in.Stages, in.JoinFlags = []Stage{{Name: "pairs", Ran: true}}, "--join a --secret-file k"
-	in.Findings = []reports.Finding{finding("n3", "pcie-link", "mlx5_0", "16.0 GT/s PCIe x8"), finding("n5", "memlock", "locked memory", "64 KiB")}
+	in.Findings = []record.Finding{finding("n3", "pcie-link", "mlx5_0", "16.0 GT/s PCIe x8"), finding("n5", "memlock", "locked memory", "64 KiB")}
 	c = Judge(in).Conclusion
 	if c.Nodes != "FAIL: 2 of 6 nodes failed (n3, n5)" ||
 		c.Behind != "n3 runs at 14.00 GB/s, the others at 48.00 (29 %); "+
@@ -101,7 +104,7 @@ func TestConcludeAcceptance(t *testing.T) {
 		t.Errorf("%+v", c)
 	}
 	n := int64(3)
-	in.Results = []reports.Result{{Scope: pairs.Scope, Wrong: &n}}
+	in.Results = []record.Result{{Scope: pairs.Scope, Wrong: &n}}
 	if c = Judge(in).Conclusion; c.Speed != "" || !strings.HasPrefix(c.Data, "FAILED: wrong data in 1 of 1 result;") ||
 		!strings.HasSuffix(c.Next, "; then busbw accept --join a --secret-file k") {
 		t.Errorf("wrong data: %+v", c)
@@ -113,13 +116,13 @@ func TestConcludeWarning(t *testing.T) {
 	in := cluster(6, 1, nil, nil)
 	in.Stages = []Stage{{Name: "pairs", Ran: true}}
 	for _, n := range in.Nodes[:2] {
-		in.Findings = append(in.Findings, reports.Finding{ID: "host-name", Verdict: reports.Warn, Node: n, Subject: "host name " + n,
+		in.Findings = append(in.Findings, record.Finding{ID: "host-name", Verdict: record.Warn, Node: n, Subject: "host name " + n,
 			Got: "127.0.1.1: loopback; nobody reaches it", Want: "an address that other nodes reach", Remedy: "give it its address"})
 	}
-	in.Findings = append(in.Findings, reports.Finding{ID: "governor", Verdict: reports.Warn, Node: "n4", Subject: "governor", Got: "powersave", Remedy: "set it"})
+	in.Findings = append(in.Findings, record.Finding{ID: "governor", Verdict: record.Warn, Node: "n4", Subject: "governor", Got: "powersave", Remedy: "set it"})
 	c := Judge(in).Conclusion
 	if want := "warning: n0: host name n0: 127.0.1.1: loopback; nobody reaches it, expected an address that other nodes reach; " +
-		"also n1: host name n1; n4: governor"; c.Verdict != reports.Warn || c.Behind != want || c.Next != "give it its address" {
+		"also n1: host name n1; n4: governor"; c.Verdict != record.Warn || c.Behind != want || c.Next != "give it its address" {
 		t.Errorf("%+v", c)
 	}
 }
@@ -179,10 +182,10 @@ func TestConcludeMatrices(t *testing.T) {
 }
 
 func TestConcludeWrongData(t *testing.T) {
-	var rs []reports.Result
+	var rs []record.Result
 	for i := range 6 {
 		for j := range i {
-			r := reports.Result{Run: fmt.Sprintf("n%d_n%d.log", i, j), Op: "all_reduce", Ranks: 2, Bytes: 1e9, Seconds: []float64{0.1}}
+			r := record.Result{Run: fmt.Sprintf("n%d_n%d.log", i, j), Op: "all_reduce", Ranks: 2, Bytes: 1e9, Seconds: []float64{0.1}}
 			if i == 5 {
 				r.Wrong = new(int64(2))
 			}
@@ -232,7 +235,7 @@ func TestPageOfImportedPairs(t *testing.T) {
 	}
 	in := Input{Nodes: tables[0].Nodes, Table: tables[0], Pairs: r}
 	var page bytes.Buffer
-	if err := reports.RenderWith(&page, reports.HTMLFormat, nil, in.Attachments(nil)); err != nil ||
+	if err := render.RenderWith(&page, fmtutil.HTMLFormat, nil, in.Attachments(nil)); err != nil ||
 		strings.Count(page.String(), `<figure class="matrix`) != 1 || !strings.Contains(page.String(), ">24.0<") {
 		t.Errorf("%v\n%.2000s", err, page.String())
 	}
@@ -240,12 +243,12 @@ func TestPageOfImportedPairs(t *testing.T) {
 
 // If only a limit of the whole set is missed, the summary blames no node.
 func TestSummaryOfClusterFailure(t *testing.T) {
-	r := &Report{Verdict: reports.Fail, Nodes: []NodeReport{{Node: "a", Verdict: reports.Pass}, {Node: "b", Verdict: reports.Pass}},
-		Set: []reports.Finding{{Verdict: reports.Fail, Subject: "all_reduce of 8 GiB", Got: "310 GB/s", Want: "340 GB/s"}}}
+	r := &Report{Verdict: record.Fail, Nodes: []NodeReport{{Node: "a", Verdict: record.Pass}, {Node: "b", Verdict: record.Pass}},
+		Set: []record.Finding{{Verdict: record.Fail, Subject: "all_reduce of 8 GiB", Got: "310 GB/s", Want: "340 GB/s"}}}
 	if got, want := r.summary(), "the cluster failed, but no single node did: all_reduce of 8 GiB: 310 GB/s, expected 340 GB/s"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
-	r.Nodes[1].Verdict = reports.Fail
+	r.Nodes[1].Verdict = record.Fail
 	if got := r.summary(); !strings.HasPrefix(got, "1 of 2 nodes failed (b)") {
 		t.Error(got)
 	}
@@ -253,17 +256,17 @@ func TestSummaryOfClusterFailure(t *testing.T) {
 
 // The summary agrees with the verdict that precedes it.
 func TestSummary(t *testing.T) {
-	const pass, warn, fail, unknown = reports.Pass, reports.Warn, reports.Fail, reports.Unknown
+	const pass, warn, fail, unknown = record.Pass, record.Warn, record.Fail, record.Unknown
 	for _, c := range []struct {
-		nodes   []reports.Verdict
+		nodes   []record.Verdict
 		skipped bool
 		want    string
 	}{
-		{[]reports.Verdict{pass}, false, "the node passed"},
-		{[]reports.Verdict{pass, warn}, false, "all 2 nodes passed, with warnings"},
-		{[]reports.Verdict{unknown, unknown}, true, "the acceptance is incomplete; none of 2 nodes could be verified"},
-		{[]reports.Verdict{fail, fail}, false, "all 2 nodes failed"},
-		{[]reports.Verdict{pass, fail, unknown}, false, "1 of 3 nodes failed (n1); 1 of 3 nodes could not be verified (n2)"},
+		{[]record.Verdict{pass}, false, "the node passed"},
+		{[]record.Verdict{pass, warn}, false, "all 2 nodes passed, with warnings"},
+		{[]record.Verdict{unknown, unknown}, true, "the acceptance is incomplete; none of 2 nodes could be verified"},
+		{[]record.Verdict{fail, fail}, false, "all 2 nodes failed"},
+		{[]record.Verdict{pass, fail, unknown}, false, "1 of 3 nodes failed (n1); 1 of 3 nodes could not be verified (n2)"},
 		{nil, false, "no node was tested"},
 	} {
 		r := &Report{Stages: []Stage{{Ran: !c.skipped}}}
@@ -278,7 +281,7 @@ func TestSummary(t *testing.T) {
 }
 
 // judgeText judges a table of all pairs of n nodes at 49 GB/s, except those in slow. It returns the report and the conclusion.
-func judgeText(t *testing.T, n int, slow map[string]float64, l pairs.Limits) (string, reports.Conclusion) {
+func judgeText(t *testing.T, n int, slow map[string]float64, l pairs.Limits) (string, conclusion.Conclusion) {
 	t.Helper()
 	var text, report strings.Builder
 	for b := range n {
@@ -328,16 +331,16 @@ func TestConclusionNamesWhatIsOpen(t *testing.T) {
 
 // Summaries leave out the source of a limit and the name of the row's node, but no other text that looks like them.
 func TestSummariesUseFields(t *testing.T) {
-	limit := reports.Finding{Verdict: reports.Fail, Subject: "all_reduce", Got: "300 GB/s"}
+	limit := record.Finding{Verdict: record.Fail, Subject: "all_reduce", Got: "300 GB/s"}
 	expectation{"at least 380 Gb/s (47.50 GB/s)", "a vendor"}.setIn(&limit)
-	var c reports.Conclusion
-	c.CheckProfile("mine", []reports.Finding{limit})
+	var c conclusion.Conclusion
+	c.CheckProfile("mine", []record.Finding{limit})
 	for _, got := range []string{gotAndWant(limit), c.Speed} {
 		if !strings.HasSuffix(got, ", expected at least 380 Gb/s (47.50 GB/s)") {
 			t.Errorf("a limit: %q", got)
 		}
 	}
-	if got := gotAndWant(reports.Finding{Got: "on", Want: "identity (iommu=pt) or off"}); got != "on, expected identity (iommu=pt) or off" {
+	if got := gotAndWant(record.Finding{Got: "on", Want: "identity (iommu=pt) or off"}); got != "on, expected identity (iommu=pt) or off" {
 		t.Errorf("a check: %q", got)
 	}
 	r := Judge(cluster(6, 2, map[port]float64{{2, 0}: 24, {2, 1}: 24}, nil))

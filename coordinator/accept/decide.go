@@ -8,8 +8,8 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -29,7 +29,7 @@ func (c Coverage) String() string {
 // OK reports whether the acceptance succeeded, which is exit status 0. Every node has then passed.
 func (r *Report) OK() bool { return isPassing(r.Verdict) }
 
-func isPassing(v reports.Verdict) bool { return v == reports.Pass || v == reports.Warn }
+func isPassing(v record.Verdict) bool { return v == record.Pass || v == record.Warn }
 
 // decide is the one place that says who passes. It sets the status of each node and the verdict of the set, from which
 // all outputs follow. A node that has not failed, but may not go into service, becomes unknown: so its verdict is pass
@@ -39,8 +39,8 @@ func (in *Input) decide(r *Report) {
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
 		if u := cmp.Or(ofAll, in.untested(n.Node, r.fit[n.Node])); isPassing(n.Verdict) && u != (Untested{}) {
-			n.Verdict = reports.Unknown
-			n.Findings = append(n.Findings, reports.Finding{ID: findingid.RequiredTest, Verdict: reports.Unknown, Node: n.Node,
+			n.Verdict = record.Unknown
+			n.Findings = append(n.Findings, record.Finding{ID: findingid.RequiredTest, Verdict: record.Unknown, Node: n.Node,
 				Subject: u.Test, Got: u.Why, Want: "a result of every required test", Remedy: u.Remedy})
 		}
 		switch {
@@ -63,7 +63,7 @@ func (r *Report) untestedOnAll() Untested {
 		return Untested{Test: r.Stages[i].Name, Why: "not completed"}
 	}
 	for _, f := range r.Set {
-		if f.Verdict == reports.Fail && (f.ID == findingid.Data || f.ID == findingid.Soak) {
+		if f.Verdict == record.Fail && (f.ID == findingid.Data || f.ID == findingid.Soak) {
 			return Untested{Test: f.Subject, Why: "it failed, and any node may be the cause", Remedy: f.Remedy}
 		}
 	}
@@ -91,41 +91,41 @@ func (in *Input) untested(node string, f fit) Untested {
 // isSuspected reports whether the pair tests name a node or its port without being sure enough to fail it.
 func (in *Input) isSuspected(node string) bool {
 	return in.Pairs != nil && slices.ContainsFunc(in.Pairs.Culprits, func(c pairs.Culprit) bool {
-		return c.Verdict == reports.Warn && (c.Kind == pairs.Node || c.Kind == pairs.Port) && slices.Contains(c.Nodes, node)
+		return c.Verdict == record.Warn && (c.Kind == pairs.Node || c.Kind == pairs.Port) && slices.Contains(c.Nodes, node)
 	})
 }
 
 // overallVerdict returns the verdict of the set: the worst of its nodes and shared parts. It is at best unknown if a
 // stage was not completed, and at best a warning if a limit was not judged.
-func (r *Report) overallVerdict() reports.Verdict {
-	var vs []reports.Verdict
+func (r *Report) overallVerdict() record.Verdict {
+	var vs []record.Verdict
 	for _, n := range r.Nodes {
 		vs = append(vs, n.Verdict)
 	}
 	if r.hasSkippedStage() || len(r.Nodes) == 0 {
-		vs = append(vs, reports.Unknown)
+		vs = append(vs, record.Unknown)
 	}
 	if r.Coverage != nil {
-		vs = append(vs, reports.Warn)
+		vs = append(vs, record.Warn)
 	}
 	for _, f := range r.Set {
-		if f.Verdict == reports.Fail || f.Verdict == reports.Warn {
+		if f.Verdict == record.Fail || f.Verdict == record.Warn {
 			vs = append(vs, f.Verdict)
 		}
 	}
-	for _, v := range []reports.Verdict{reports.Fail, reports.Unknown, reports.Warn} {
+	for _, v := range []record.Verdict{record.Fail, record.Unknown, record.Warn} {
 		if slices.Contains(vs, v) {
 			return v
 		}
 	}
-	return reports.Pass
+	return record.Pass
 }
 
 // coverage returns nil if every limit that applies to these nodes was judged.
 func (in *Input) coverage(r *Report) *Coverage {
 	unmeasured := map[string]bool{}
 	for _, f := range r.Set {
-		if f.ID == findingid.Limit && f.Verdict == reports.Unknown {
+		if f.ID == findingid.Limit && f.Verdict == record.Unknown {
 			unmeasured[f.Subject] = true
 		}
 	}
@@ -153,7 +153,7 @@ func (p *Profile) LimitsOnNCCL() (n int) {
 		return 0
 	}
 	for _, l := range p.Limits {
-		n += bit(l.Engine == reports.NCCLEngine)
+		n += bit(l.Engine == record.NCCLEngine)
 	}
 	return n
 }
@@ -161,7 +161,7 @@ func (p *Profile) LimitsOnNCCL() (n int) {
 // addWhatIsOpen completes a conclusion with what the acceptance could not test, and with the way to test it.
 func (in *Input) addWhatIsOpen(r *Report) {
 	c, noneFailed := &r.Conclusion, len(r.Quarantined()) == 0 && namedCauses(r.Causes) == nil
-	c.Incomplete = r.hasSkippedStage() || r.Verdict == reports.Unknown
+	c.Incomplete = r.hasSkippedStage() || r.Verdict == record.Unknown
 	switch {
 	case in.OwnError != "":
 		why := "busbw's own code may be the cause, so no node is blamed: " + oneLine(in.OwnError)
@@ -176,7 +176,7 @@ func (in *Input) addWhatIsOpen(r *Report) {
 		c.Note = cmp.Or(c.Note, c.Behind)
 		c.Behind, c.Next = oneLine(fmt.Sprintf("warning: no %s: %s", f.Subject, f.Got)), oneLine(f.Remedy)
 	case c.Next != "":
-	case r.Verdict == reports.Unknown:
+	case r.Verdict == record.Unknown:
 		retest := in.newRetester(r.Nodes, r.Set).ofAll(nil)
 		c.Next = retest
 		if f := r.firstWithRemedy(findingid.RequiredTest); f != nil && !r.hasSkippedStage() {
@@ -186,10 +186,10 @@ func (in *Input) addWhatIsOpen(r *Report) {
 }
 
 // firstWithRemedy returns a node's unknown finding that has the id and a remedy, or nil.
-func (r *Report) firstWithRemedy(id string) *reports.Finding {
+func (r *Report) firstWithRemedy(id string) *record.Finding {
 	for _, n := range r.Nodes {
 		for i := range n.Findings {
-			if f := &n.Findings[i]; f.ID == id && f.Verdict == reports.Unknown && f.Remedy != "" {
+			if f := &n.Findings[i]; f.ID == id && f.Verdict == record.Unknown && f.Remedy != "" {
 				return f
 			}
 		}

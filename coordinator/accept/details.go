@@ -2,7 +2,6 @@ package accept
 
 import (
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -37,7 +36,7 @@ func (in *Input) failures(r *Report) (out []record.Failure) {
 	retest := in.newRetester(r.Nodes, r.Set)
 	for i := range r.Causes {
 		c := &r.Causes[i]
-		if c.Verdict != reports.Fail {
+		if c.Verdict != record.Fail {
 			continue
 		}
 		p := c.root

@@ -8,9 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/render"
+	"busbw/reports/store"
 )
 
 // copiesOf returns nodes with eight GPUs that copy at 55 GB/s. GPU 3 of node 1 reaches 27, and that node has an older
@@ -24,14 +26,14 @@ func copiesOf(names []string) Input {
 		if n == 1 {
 			items[record.ItemDriver] = "550.54"
 		}
-		in.Topologies = append(in.Topologies, reports.Topology{Node: name, Inventory: items})
+		in.Topologies = append(in.Topologies, record.Topology{Node: name, Inventory: items})
 		for g := range 8 {
 			gbps := 55.0
 			if n == 1 && g == 3 {
 				gbps = 27
 			}
-			in.Results = append(in.Results, reports.Result{Scope: reports.DeviceScope, Op: reports.HostToDevice, Hosts: []string{name},
-				Bytes: 1e9, Seconds: []float64{1 / gbps}, Config: map[string]string{reports.DeviceName: fmt.Sprintf("GPU %d", g)}})
+			in.Results = append(in.Results, record.Result{Scope: record.DeviceScope, Op: record.HostToDevice, Hosts: []string{name},
+				Bytes: 1e9, Seconds: []float64{1 / gbps}, Config: map[string]string{record.DeviceName: fmt.Sprintf("GPU %d", g)}})
 		}
 	}
 	return in
@@ -41,12 +43,12 @@ func copiesOf(names []string) Input {
 func storedPage(t *testing.T, r *Report) string {
 	t.Helper()
 	var stored, page bytes.Buffer
-	if err := reports.WriteJSON(&stored, r); err != nil {
+	if err := fmtutil.WriteJSON(&stored, r); err != nil {
 		t.Fatal(err)
 	}
-	a, err := reports.ReadAttachments(&stored, "report.json")
+	a, err := store.ReadAttachments(&stored, "report.json")
 	if err == nil {
-		err = reports.RenderWith(&page, reports.HTMLFormat, nil, a)
+		err = render.RenderWith(&page, fmtutil.HTMLFormat, nil, a)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -99,7 +101,7 @@ func TestPageOfManyNodes(t *testing.T) {
 
 func TestSetupFaultFailsNoUntestedNode(t *testing.T) {
 	r := Judge(Input{Nodes: []string{"a", "b"}, SetupFault: "the profile is for other hardware",
-		Findings: []reports.Finding{{ID: findingid.Hardware, Verdict: reports.Fail, Subject: "profile", Got: "other GPUs"}}})
+		Findings: []record.Finding{{ID: findingid.Hardware, Verdict: record.Fail, Subject: "profile", Got: "other GPUs"}}})
 	if len(r.Quarantined())+len(r.Passing()) > 0 || len(r.Failing()) != 2 || !strings.Contains(r.Conclusion.Nodes, r.SetupFault) {
 		t.Errorf("failing %q, passing %q, conclusion %q", r.Failing(), r.Passing(), r.Conclusion.Nodes)
 	}

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
@@ -19,14 +19,14 @@ import (
 // deviceTests lists the tests of a node's own devices: the Op of their results, the id of their findings, and their
 // name.
 var deviceTests = []struct{ op, id, name string }{
-	{reports.NICLoopback, findingid.NICLoopback, "NIC loopback"},
-	{reports.HostToDevice, findingid.GPUCopy, "copies between host and GPU"},
-	{reports.DeviceToHost, findingid.GPUCopy, "copies between host and GPU"},
-	{reports.GPUToGPU, findingid.GPUPeerCopy, "copies between GPUs"},
+	{record.NICLoopback, findingid.NICLoopback, "NIC loopback"},
+	{record.HostToDevice, findingid.GPUCopy, "copies between host and GPU"},
+	{record.DeviceToHost, findingid.GPUCopy, "copies between host and GPU"},
+	{record.GPUToGPU, findingid.GPUPeerCopy, "copies between GPUs"},
 }
 
 // inGPU reports whether a result's Memory value denotes GPU memory.
-func inGPU(memory string) bool { return (&reports.Result{Memory: memory}).InGPU() }
+func inGPU(memory string) bool { return (&record.Result{Memory: memory}).InGPU() }
 
 // memoryMatches reports whether a limit's memory ("" for any) matches that of a result.
 func memoryMatches(limit, result string) bool {
@@ -34,17 +34,17 @@ func memoryMatches(limit, result string) bool {
 }
 
 // deviceSubject returns the subject of findings about a device test.
-func deviceSubject(r *reports.Result) string {
-	s := strings.ReplaceAll(r.Op, "_", " ") + ", " + r.Config[reports.DeviceName]
-	if r.Op == reports.NICLoopback && r.InGPU() {
+func deviceSubject(r *record.Result) string {
+	s := strings.ReplaceAll(r.Op, "_", " ") + ", " + r.Config[record.DeviceName]
+	if r.Op == record.NICLoopback && r.InGPU() {
 		s += ", GPU memory"
 	}
 	return s
 }
 
 // deviceGBps returns the bandwidth of a device's median transfer, or 0 if it was not measured.
-func deviceGBps(r *reports.Result) float64 {
-	if m := reports.Median(r.Seconds); r.Error == "" && len(r.Seconds) > 0 && m > 0 {
+func deviceGBps(r *record.Result) float64 {
+	if m := stats.Median(r.Seconds); r.Error == "" && len(r.Seconds) > 0 && m > 0 {
 		return float64(r.Bytes) / m / 1e9
 	}
 	return 0
@@ -52,12 +52,12 @@ func deviceGBps(r *reports.Result) float64 {
 
 // Devices judges the device tests against a profile, which may be nil, and against each other. These tests stay
 // within a node, so a slow device is that node's fault.
-func Devices(p *Profile, results []reports.Result) []reports.Finding {
+func Devices(p *Profile, results []record.Result) []record.Finding {
 	return shownFindings(mergedDevices(p, results))
 }
 
 // mergedDevices is judgeDevices with one finding for each part that explains failed copies between GPUs.
-func mergedDevices(p *Profile, results []reports.Result) []judgedDevice {
+func mergedDevices(p *Profile, results []record.Result) []judgedDevice {
 	all := judgeDevices(p, results)
 	for _, pairs := range pairsByNode(all) {
 		mergeFailedPairs(pairs)
@@ -65,7 +65,7 @@ func mergedDevices(p *Profile, results []reports.Result) []judgedDevice {
 	return all
 }
 
-func shownFindings(all []judgedDevice) (out []reports.Finding) {
+func shownFindings(all []judgedDevice) (out []record.Finding) {
 	out = slices.Grow(out, len(all))
 	for i := range all {
 		if !all[i].hidden {
@@ -76,9 +76,9 @@ func shownFindings(all []judgedDevice) (out []reports.Finding) {
 }
 
 // SuspectDevices returns the ascending indexes of the device results that were measured and do not pass.
-func SuspectDevices(p *Profile, results []reports.Result) (at []int) {
+func SuspectDevices(p *Profile, results []record.Result) (at []int) {
 	for _, d := range judgeDevices(p, results) {
-		if d.gbps > 0 && d.finding.Verdict != reports.Pass {
+		if d.gbps > 0 && d.finding.Verdict != record.Pass {
 			at = append(at, d.index)
 		}
 	}
@@ -88,28 +88,28 @@ func SuspectDevices(p *Profile, results []reports.Result) (at []int) {
 // judgedDevice is the result of a device test and its finding.
 type judgedDevice struct {
 	index    int // among all results
-	result   *reports.Result
+	result   *record.Result
 	gbps     float64
 	peerGBps float64 // the median of such devices
-	finding  reports.Finding
+	finding  record.Finding
 	merged   bool // one finding stands for this and other results
 	hidden   bool // that finding is another result's
 }
 
 // judgeDevices judges each device test by itself.
-func judgeDevices(p *Profile, results []reports.Result) (out []judgedDevice) {
-	byPeerKey := map[peerKey][]*reports.Result{}
-	nodePorts := map[nodeMemory][]*reports.Result{} // loopback results
+func judgeDevices(p *Profile, results []record.Result) (out []judgedDevice) {
+	byPeerKey := map[peerKey][]*record.Result{}
+	nodePorts := map[nodeMemory][]*record.Result{} // loopback results
 	var tests []int
 	for i := range results {
 		r := &results[i]
-		if r.Scope != reports.DeviceScope || len(r.Hosts) != 1 {
+		if r.Scope != record.DeviceScope || len(r.Hosts) != 1 {
 			continue
 		}
 		tests = append(tests, i)
 		key := peerKeyOf(r)
 		byPeerKey[key] = append(byPeerKey[key], r)
-		if r.Op == reports.NICLoopback && r.Limit != nil && deviceGBps(r) > 0 {
+		if r.Op == record.NICLoopback && r.Limit != nil && deviceGBps(r) > 0 {
 			nodePorts[nodeMemoryOf(r)] = append(nodePorts[nodeMemoryOf(r)], r)
 		}
 	}
@@ -144,8 +144,8 @@ type peerKey struct {
 	lineGBps float64
 }
 
-func peerKeyOf(r *reports.Result) peerKey {
-	key := peerKey{op: r.Op, kind: r.Config[reports.DeviceKind], inGPU: r.InGPU(), bytes: r.Bytes}
+func peerKeyOf(r *record.Result) peerKey {
+	key := peerKey{op: r.Op, kind: r.Config[record.DeviceKind], inGPU: r.InGPU(), bytes: r.Bytes}
 	if r.Limit != nil {
 		key.lineGBps = r.Limit.GBps
 	}
@@ -158,7 +158,7 @@ type devicePeers struct {
 	total     int // including those that failed
 }
 
-func newDevicePeers(rs []*reports.Result) devicePeers {
+func newDevicePeers(rs []*record.Result) devicePeers {
 	var gbps []float64
 	for _, r := range rs {
 		if v := deviceGBps(r); v > 0 {
@@ -174,17 +174,17 @@ type nodeMemory struct {
 	inGPU bool
 }
 
-func nodeMemoryOf(r *reports.Result) nodeMemory { return nodeMemory{r.Hosts[0], r.InGPU()} }
+func nodeMemoryOf(r *record.Result) nodeMemory { return nodeMemory{r.Hosts[0], r.InGPU()} }
 
 // devicesOf returns the device of a test, and the GPU at its other end if there is one. Results of earlier releases
 // have only a label.
-func devicesOf(r *reports.Result) (tested record.Device, others []record.Device) {
-	switch label := r.Config[reports.DeviceName]; {
+func devicesOf(r *record.Result) (tested record.Device, others []record.Device) {
+	switch label := r.Config[record.DeviceName]; {
 	case len(r.Devices) > 0:
 		return r.Devices[0], r.Devices[1:]
-	case r.Op == reports.NICLoopback:
+	case r.Op == record.NICLoopback:
 		return record.PortDevice(label), nil
-	case r.Op == reports.GPUToGPU && r.Config[record.SourceGPU] != "":
+	case r.Op == record.GPUToGPU && r.Config[record.SourceGPU] != "":
 		return record.Device{Name: r.Config[record.SourceGPU]}, []record.Device{{Name: r.Config[record.DestinationGPU]}}
 	default:
 		return record.Device{Name: label}, nil
@@ -193,40 +193,40 @@ func devicesOf(r *reports.Result) (tested record.Device, others []record.Device)
 
 // commonBottleneck returns the median bandwidth of the node's ports that have a higher line rate, if they are not
 // much faster than r. The bottleneck is then common to all, and not r's slot. Otherwise it returns 0.
-func commonBottleneck(r *reports.Result, nodePorts []*reports.Result) float64 {
+func commonBottleneck(r *record.Result, nodePorts []*record.Result) float64 {
 	var faster []float64
 	for _, o := range nodePorts {
 		if o.Limit.GBps > 1.5*r.Limit.GBps {
 			faster = append(faster, deviceGBps(o))
 		}
 	}
-	if len(faster) == 0 || straggler.LoopbackRate.Slow(deviceGBps(r), reports.Median(faster)) {
+	if len(faster) == 0 || straggler.LoopbackRate.Slow(deviceGBps(r), stats.Median(faster)) {
 		return 0
 	}
-	return reports.Median(faster)
+	return stats.Median(faster)
 }
 
-func deviceFinding(p *Profile, r *reports.Result, peers devicePeers, nodePorts []*reports.Result) (f reports.Finding, ok bool) {
+func deviceFinding(p *Profile, r *record.Result, peers devicePeers, nodePorts []*record.Result) (f record.Finding, ok bool) {
 	for _, t := range deviceTests {
 		if t.op == r.Op {
 			f.ID, ok = t.id, true
 		}
 	}
 	v := deviceGBps(r)
-	f.Node, f.Subject, f.Verdict, f.Got = r.Hosts[0], deviceSubject(r), reports.Pass, formatSpeed(v)
+	f.Node, f.Subject, f.Verdict, f.Got = r.Hosts[0], deviceSubject(r), record.Pass, formatSpeed(v)
 	f.Device, _ = devicesOf(r)
-	f.Evidence = []reports.Evidence{{From: "transfers of " + Size(r.Bytes).String(), Value: fmt.Sprintf("median of %d", len(r.Seconds))}}
+	f.Evidence = []record.Evidence{{From: "transfers of " + Size(r.Bytes).String(), Value: fmt.Sprintf("median of %d", len(r.Seconds))}}
 	if v == 0 {
-		f.Verdict, f.Got, f.Want, f.Evidence = reports.Unknown, cmp.Or(r.Error, "no timing"), "a measurement", nil
+		f.Verdict, f.Got, f.Want, f.Evidence = record.Unknown, cmp.Or(r.Error, "no timing"), "a measurement", nil
 		if len(peers.gbps) > 0 {
-			f.Verdict = reports.Fail
+			f.Verdict = record.Fail
 			f.Want = fmt.Sprintf("a successful transfer, as on %d of %d such devices", len(peers.gbps), peers.total)
 			f.Remedy = "check the device, its driver and its slot (busbw check); this test stays within the node"
 		}
 		return f, ok
 	}
 	remedy := "check the device's PCIe link (speed, width, sharing), payload size, IOMMU and NUMA node; this test uses no cable"
-	if r.Op == reports.GPUToGPU {
+	if r.Op == record.GPUToGPU {
 		remedy = peerCopyRemedy
 	}
 	limit := deviceLimit(p, r)
@@ -236,13 +236,13 @@ func deviceFinding(p *Profile, r *reports.Result, peers devicePeers, nodePorts [
 	}
 	switch {
 	case limit != nil && v < limit.value():
-		f.Verdict, f.Remedy = reports.Fail, remedy
+		f.Verdict, f.Remedy = record.Fail, remedy
 		limit.expectation().setIn(&f)
 	case peers.isSlow(v):
-		f.Verdict, f.Remedy = reports.Fail, remedy
+		f.Verdict, f.Remedy = record.Fail, remedy
 		f.Got, f.Want = peers.compare(v, "such devices")
 	case limit != nil && v < p.warnLevel(limit):
-		f.Verdict, f.Remedy = reports.Warn, nearLimitRemedy
+		f.Verdict, f.Remedy = record.Warn, nearLimitRemedy
 		limit.expectation().setIn(&f)
 		f.Got += nearLimitText
 	case limit != nil:
@@ -251,12 +251,12 @@ func deviceFinding(p *Profile, r *reports.Result, peers devicePeers, nodePorts [
 		f.Want = fmt.Sprintf("about what the node's faster ports reach, %s: they share a bottleneck, so it is not this port's slot",
 			formatSpeed(commonBottleneck(r, nodePorts)))
 	case r.Limit != nil && straggler.LoopbackRate.Slow(v, r.Limit.GBps):
-		f.Verdict, f.Remedy = reports.Warn, remedy
+		f.Verdict, f.Remedy = record.Warn, remedy
 		f.Want = fmt.Sprintf("at least %.0f %% of the port's %.0f Gb/s", straggler.LoopbackRate.Limit(100), 8*r.Limit.GBps)
 	case len(peers.gbps) < minPeers:
 		f.Want = fmt.Sprintf("no limit is known, and too few such devices to compare (%d)", len(peers.gbps))
 	case peers.isNoisy():
-		f.Verdict, f.Want = reports.Unknown, noiseText(peers.gbps, peers.margin/peers.median)
+		f.Verdict, f.Want = record.Unknown, noiseText(peers.gbps, peers.margin/peers.median)
 	default:
 		f.Got, f.Want = peers.compare(v, "such devices")
 	}
@@ -265,8 +265,8 @@ func deviceFinding(p *Profile, r *reports.Result, peers devicePeers, nodePorts [
 
 // deviceLimit returns the profile's limit for a device test, or nil. Loopback limits apply only to ports at the
 // profile's rate. Slower ports serve storage, or have a fault that the rate check reports.
-func deviceLimit(p *Profile, r *reports.Result) *Limit {
-	if p == nil || r.Op == reports.NICLoopback && p.NICs != nil && r.Limit != nil && 8*r.Limit.GBps < 0.95*p.NICs.Gbps {
+func deviceLimit(p *Profile, r *record.Result) *Limit {
+	if p == nil || r.Op == record.NICLoopback && p.NICs != nil && r.Limit != nil && 8*r.Limit.GBps < 0.95*p.NICs.Gbps {
 		return nil
 	}
 	test := deviceTestOf(r)
@@ -279,57 +279,57 @@ func deviceLimit(p *Profile, r *reports.Result) *Limit {
 }
 
 // deviceTestOf returns the name that a profile has for a device test.
-func deviceTestOf(r *reports.Result) string { return strings.ReplaceAll(r.Op, "_", " ") }
+func deviceTestOf(r *record.Result) string { return strings.ReplaceAll(r.Op, "_", " ") }
 
 // appliesToDevice reports whether the limit applies to a device test.
-func (l *Limit) appliesToDevice(r *reports.Result) bool {
-	return r.Scope == reports.DeviceScope && l.Test == deviceTestOf(r) &&
+func (l *Limit) appliesToDevice(r *record.Result) bool {
+	return r.Scope == record.DeviceScope && l.Test == deviceTestOf(r) &&
 		memoryMatches(l.Memory, r.Memory) && r.Bytes >= int64(l.Bytes) && l.AtLeast > 0
 }
 
 // untestedDevices returns a finding for each node and device test without a result.
-func (in *Input) untestedDevices() (out []reports.Finding) {
+func (in *Input) untestedDevices() (out []record.Finding) {
 	type nodeTest struct{ node, op string }
 	tested := map[nodeTest]bool{}
 	for i := range in.Results {
-		if r := &in.Results[i]; r.Scope == reports.DeviceScope && len(r.Hosts) == 1 {
+		if r := &in.Results[i]; r.Scope == record.DeviceScope && len(r.Hosts) == 1 {
 			tested[nodeTest{r.Hosts[0], r.Op}] = true
 		}
 	}
 	for _, t := range in.Topologies {
-		rdma := slices.ContainsFunc(t.NICs, func(n reports.NIC) bool { return n.RDMA })
-		if !tested[nodeTest{t.Node, reports.NICLoopback}] {
-			out = append(out, in.missingTest(t.Node, reports.NICLoopback, rdma, t.NoNICs))
+		rdma := slices.ContainsFunc(t.NICs, func(n record.NIC) bool { return n.RDMA })
+		if !tested[nodeTest{t.Node, record.NICLoopback}] {
+			out = append(out, in.missingTest(t.Node, record.NICLoopback, rdma, t.NoNICs))
 		}
 		why := ""
 		if len(t.GPUs) == 0 {
 			why = t.NoGPUs
 		}
-		if !tested[nodeTest{t.Node, reports.HostToDevice}] {
-			out = append(out, in.missingTest(t.Node, reports.HostToDevice, len(t.GPUs) > 0, why))
+		if !tested[nodeTest{t.Node, record.HostToDevice}] {
+			out = append(out, in.missingTest(t.Node, record.HostToDevice, len(t.GPUs) > 0, why))
 		}
 	}
 	return out
 }
 
 // WriteDevices writes a summary of the device tests, and the findings that did not pass.
-func WriteDevices(out io.Writer, results []reports.Result, findings []reports.Finding) error {
+func WriteDevices(out io.Writer, results []record.Result, findings []record.Finding) error {
 	var b strings.Builder
 	var order []peerKey
 	by := map[peerKey][]float64{}
 	name := map[peerKey]string{}
 	for i := range results {
 		r := &results[i]
-		if r.Scope != reports.DeviceScope || r.Op == reports.GPUToGPU && deviceGBps(r) == 0 {
+		if r.Scope != record.DeviceScope || r.Op == record.GPUToGPU && deviceGBps(r) == 0 {
 			continue
 		}
 		k := peerKeyOf(r)
-		if r.Op == reports.GPUToGPU { // one line for all pairs of GPUs
+		if r.Op == record.GPUToGPU { // one line for all pairs of GPUs
 			k = peerKey{op: r.Op}
 		}
 		if by[k] == nil {
 			order, name[k] = append(order, k), strings.ReplaceAll(r.Op, "_", " ")
-			if r.InGPU() && r.Op == reports.NICLoopback {
+			if r.InGPU() && r.Op == record.NICLoopback {
 				name[k] += " in GPU memory"
 			}
 			by[k] = []float64{}
@@ -341,11 +341,11 @@ func WriteDevices(out io.Writer, results []reports.Result, findings []reports.Fi
 	for _, k := range order {
 		if vs := by[k]; len(vs) > 0 {
 			fmt.Fprintf(&b, "\n%s: median %s GB/s over %s, range %s",
-				name[k], textfmt.PreciseRate(reports.Median(vs)), textfmt.Count(len(vs), "test"), formatRange(vs))
+				name[k], textfmt.PreciseRate(stats.Median(vs)), textfmt.Count(len(vs), "test"), formatRange(vs))
 		}
 	}
 	for _, g := range conclusion.GroupFindings(findingmerge.Findings(findings)) {
-		if g.Verdict != reports.Pass {
+		if g.Verdict != record.Pass {
 			line := fmt.Sprintf("%s  %s %s: %s", strings.ToUpper(string(g.Verdict)), textfmt.Hostlist(g.Nodes), g.Subject, g.Got)
 			if g.Want != "" {
 				line += ", expected " + g.Want
@@ -361,16 +361,16 @@ func WriteDevices(out io.Writer, results []reports.Result, findings []reports.Fi
 }
 
 // HaveDevices reports whether any node has, or may have, a device to test.
-func HaveDevices(ts []reports.Topology) bool {
-	return slices.ContainsFunc(ts, func(t reports.Topology) bool {
-		return t.NoNICs != "" || len(t.GPUs) > 0 || slices.ContainsFunc(t.NICs, func(n reports.NIC) bool { return n.RDMA })
+func HaveDevices(ts []record.Topology) bool {
+	return slices.ContainsFunc(ts, func(t record.Topology) bool {
+		return t.NoNICs != "" || len(t.GPUs) > 0 || slices.ContainsFunc(t.NICs, func(n record.NIC) bool { return n.RDMA })
 	})
 }
 
 // missingTest returns the finding of a node that has no result of a test: n/a if it has no such device, otherwise
 // unknown.
-func (in *Input) missingTest(node, op string, has bool, unknown string) reports.Finding {
-	f := reports.Finding{Node: node, Verdict: reports.NA, Got: "no such device"}
+func (in *Input) missingTest(node, op string, has bool, unknown string) record.Finding {
+	f := record.Finding{Node: node, Verdict: record.NA, Got: "no such device"}
 	for _, t := range deviceTests {
 		if t.op == op {
 			f.ID, f.Subject = t.id, t.name
@@ -379,9 +379,9 @@ func (in *Input) missingTest(node, op string, has bool, unknown string) reports.
 	why := cmp.Or(in.NoDevices[node][op], "not measured")
 	switch {
 	case has:
-		f.Verdict, f.Got = reports.Unknown, why
+		f.Verdict, f.Got = record.Unknown, why
 	case unknown != "":
-		f.Verdict, f.Got = reports.Unknown, unknown
+		f.Verdict, f.Got = record.Unknown, unknown
 	}
 	return f
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -23,7 +22,7 @@ type gpuPair struct {
 }
 
 func (p gpuPair) has(gpu string) bool { return p.from == gpu || p.to == gpu }
-func (p gpuPair) failed() bool        { return p.finding.Verdict == reports.Fail }
+func (p gpuPair) failed() bool        { return p.finding.Verdict == record.Fail }
 
 // device returns one of the pair's GPUs.
 func (p gpuPair) device(gpu string) record.Device {
@@ -79,7 +78,7 @@ func compareNVLinkPairs(pairs []gpuPair) {
 			peers := newPeerGroup(others)
 			for _, p := range alike {
 				if p.has(gpu) && !p.failed() && peers.isSlow(p.gbps) {
-					p.finding.Verdict, p.finding.Remedy = reports.Fail, peerCopyRemedy
+					p.finding.Verdict, p.finding.Remedy = record.Fail, peerCopyRemedy
 					p.finding.Got, p.finding.Want = peers.compare(p.gbps, "other pairs of the node")
 					p.finding.BareWant = "" // the limit no longer decides
 					p.finding.Measured.Limit = peers.limit()
@@ -130,7 +129,7 @@ func allFailed(pairs []gpuPair, selected func(gpuPair) bool) bool {
 }
 
 // mergePairs replaces the findings of the pairs by that of the slowest, with a new subject and remedy, and returns it.
-func mergePairs(pairs []gpuPair, part, remedy string) *reports.Finding {
+func mergePairs(pairs []gpuPair, part, remedy string) *record.Finding {
 	slowest := pairs[0]
 	var measured []float64
 	for _, p := range pairs {
@@ -145,20 +144,20 @@ func mergePairs(pairs []gpuPair, part, remedy string) *reports.Finding {
 	slowest.hidden = false
 	f := &slowest.finding
 	f.Subject, f.Remedy = "gpu to gpu, "+part, remedy
-	value := "the slowest is " + slowest.result.Config[reports.DeviceName]
+	value := "the slowest is " + slowest.result.Config[record.DeviceName]
 	if len(measured) > 0 {
 		value = formatRange(measured) + " GB/s; " + value
 	}
-	f.Evidence = slices.Insert(f.Evidence, 0, reports.Evidence{From: fmt.Sprintf("%d failed copy tests", len(pairs)), Value: value})
+	f.Evidence = slices.Insert(f.Evidence, 0, record.Evidence{From: fmt.Sprintf("%d failed copy tests", len(pairs)), Value: value})
 	return f
 }
 
 // peerCopyDiagnoses returns a diagnosis for each failure of copies between GPUs. Its finding already names the part.
-func peerCopyDiagnoses(findings []reports.Finding) (out []Diagnosis) {
+func peerCopyDiagnoses(findings []record.Finding) (out []Diagnosis) {
 	for _, f := range findings {
-		if f.ID == findingid.GPUPeerCopy && f.Verdict == reports.Fail {
+		if f.ID == findingid.GPUPeerCopy && f.Verdict == record.Fail {
 			out = append(out, Diagnosis{
-				Node: f.Node, Subject: f.Subject, Cause: "the GPU links that these copies use", Sure: reports.ConfidenceMedium,
+				Node: f.Node, Subject: f.Subject, Cause: "the GPU links that these copies use", Sure: record.ConfidenceMedium,
 				Because: []string{formatEvidence(f)}, Not: []string{"not a NIC or a network cable: the test uses none"}, Do: f.Remedy,
 			})
 		}

@@ -6,20 +6,19 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
 // peerCopyResults returns the results of all ordered pairs of a node's GPUs. A rate of 0 GB/s is an error.
-func peerCopyResults(node string, gpus int, class string, gbps func(from, to int) float64) (out []reports.Result) {
+func peerCopyResults(node string, gpus int, class string, gbps func(from, to int) float64) (out []record.Result) {
 	for from := range gpus {
 		for to := range gpus {
 			if from == to {
 				continue
 			}
-			r := reports.Result{Op: reports.GPUToGPU, Scope: reports.DeviceScope, Memory: "cuda", Bytes: 512 << 20, Hosts: []string{node},
+			r := record.Result{Op: record.GPUToGPU, Scope: record.DeviceScope, Memory: "cuda", Bytes: 512 << 20, Hosts: []string{node},
 				Config: map[string]string{
-					reports.DeviceName: fmt.Sprintf("GPU %d to GPU %d", from, to), reports.DeviceKind: fmt.Sprintf("H100 %d to %d", from, to),
+					record.DeviceName: fmt.Sprintf("GPU %d to GPU %d", from, to), record.DeviceKind: fmt.Sprintf("H100 %d to %d", from, to),
 					record.SourceGPU: fmt.Sprint("GPU ", from), record.DestinationGPU: fmt.Sprint("GPU ", to), record.NVLinkClass: class,
 				}}
 			noise := 1 + 0.002*float64((3*from+to)%5)
@@ -71,11 +70,11 @@ func TestPeerCopiesNameThePart(t *testing.T) {
 			var got []string
 			findings := Devices(p, results)
 			for _, f := range findings {
-				if f.Verdict == reports.Pass {
+				if f.Verdict == record.Pass {
 					continue
 				}
 				got = append(got, strings.TrimPrefix(f.Subject, "gpu to gpu, "))
-				if f.Node != "bad" || f.Verdict != reports.Fail || f.Want == "" || f.Remedy == "" {
+				if f.Node != "bad" || f.Verdict != record.Fail || f.Want == "" || f.Remedy == "" {
 					t.Errorf("%s: %+v", c.name, f)
 				}
 			}

@@ -6,22 +6,21 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
 // loopbackResult returns the loopback result of a port. The rates are in Gb/s.
-func loopbackResult(node, device, memory string, gbps, line float64) reports.Result {
-	r := reports.Result{Op: "nic_loopback", Scope: "devices", Link: "verbs", Memory: memory, Ranks: 1, Nodes: 1, Groups: 1, Bytes: 8 << 20, Hosts: []string{node},
-		Config: map[string]string{"device": device, "kind": "MT4129"}, Limit: &reports.Limit{Name: "NIC line rate", GBps: line / 8}}
+func loopbackResult(node, device, memory string, gbps, line float64) record.Result {
+	r := record.Result{Op: "nic_loopback", Scope: "devices", Link: "verbs", Memory: memory, Ranks: 1, Nodes: 1, Groups: 1, Bytes: 8 << 20, Hosts: []string{node},
+		Config: map[string]string{"device": device, "kind": "MT4129"}, Limit: &record.Limit{Name: "NIC line rate", GBps: line / 8}}
 	for range 6 {
 		r.Seconds = append(r.Seconds, float64(8<<20)/(gbps/8*1e9))
 	}
 	return r
 }
 
-func hostToDeviceResult(node string, gpu int, gbps float64) reports.Result {
+func hostToDeviceResult(node string, gpu int, gbps float64) record.Result {
 	r := loopbackResult(node, fmt.Sprintf("GPU %d (NVIDIA H100 80GB HBM3, 0000:1%d:00.0)", gpu, gpu), "cuda", 8*gbps, 0)
 	r.Op, r.Link, r.Limit, r.Config["kind"] = "host_to_device", "pcie", nil, "NVIDIA H100 80GB HBM3"
 	r.Bytes *= 64
@@ -38,7 +37,7 @@ func TestDevices(t *testing.T) {
 	}
 	banded := *p
 	banded.WarnPercent = nil
-	many := func(n int, rs ...reports.Result) []reports.Result {
+	many := func(n int, rs ...record.Result) []record.Result {
 		for i := range n {
 			rs = append(rs, loopbackResult(fmt.Sprintf("n%d", i+1), "mlx5_0:1", "host", 392, 400))
 		}
@@ -49,29 +48,29 @@ func TestDevices(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		p       *Profile
-		rs      []reports.Result
-		verdict reports.Verdict // of the first result
+		rs      []record.Result
+		verdict record.Verdict // of the first result
 		text    string
 	}{
-		{"one port, good", nil, []reports.Result{loopbackResult("n0", "mlx5_0:1", "host", 390, 400)}, reports.Pass, "too few such devices"},
-		{"one port, in half a slot", nil, []reports.Result{loopbackResult("n0", "mlx5_0:1", "host", 112, 400)}, reports.Warn, "60 % of the port's 400 Gb/s"},
-		{"slower than its peers", nil, many(7, loopbackResult("n0", "mlx5_0:1", "host", 300, 400)), reports.Fail, "median of 8"},
-		{"like its peers", nil, many(7, loopbackResult("n0", "mlx5_0:1", "host", 388, 400)), reports.Pass, "median of 8"},
-		{"another kind of port is no peer", nil, many(7, loopbackResult("n0", "mlx5_9:1", "host", 195, 200)), reports.Pass, "to compare (1)"},
-		{"fails by itself", nil, many(3, failed), reports.Fail, "3 of 4"},
-		{"fails as all do", nil, []reports.Result{failed, failed}, reports.Unknown, "a measurement"},
-		{"below the profile", p, []reports.Result{loopbackResult("n0", "mlx5_0:1", "cuda", 223, 400)}, reports.Fail, "Azure"},
-		{"a port for storage beside the profile's", p, []reports.Result{loopbackResult("n0", "mlx5_8:1", "cuda", 97, 100)}, reports.Pass, "no limit is known"},
-		{"such a port in a slow slot", p, []reports.Result{loopbackResult("n0", "mlx5_8:1", "cuda", 53, 100), loopbackResult("n0", "mlx5_0:1", "cuda", 392, 400)},
-			reports.Warn, "60 % of the port's 100 Gb/s"},
+		{"one port, good", nil, []record.Result{loopbackResult("n0", "mlx5_0:1", "host", 390, 400)}, record.Pass, "too few such devices"},
+		{"one port, in half a slot", nil, []record.Result{loopbackResult("n0", "mlx5_0:1", "host", 112, 400)}, record.Warn, "60 % of the port's 400 Gb/s"},
+		{"slower than its peers", nil, many(7, loopbackResult("n0", "mlx5_0:1", "host", 300, 400)), record.Fail, "median of 8"},
+		{"like its peers", nil, many(7, loopbackResult("n0", "mlx5_0:1", "host", 388, 400)), record.Pass, "median of 8"},
+		{"another kind of port is no peer", nil, many(7, loopbackResult("n0", "mlx5_9:1", "host", 195, 200)), record.Pass, "to compare (1)"},
+		{"fails by itself", nil, many(3, failed), record.Fail, "3 of 4"},
+		{"fails as all do", nil, []record.Result{failed, failed}, record.Unknown, "a measurement"},
+		{"below the profile", p, []record.Result{loopbackResult("n0", "mlx5_0:1", "cuda", 223, 400)}, record.Fail, "Azure"},
+		{"a port for storage beside the profile's", p, []record.Result{loopbackResult("n0", "mlx5_8:1", "cuda", 97, 100)}, record.Pass, "no limit is known"},
+		{"such a port in a slow slot", p, []record.Result{loopbackResult("n0", "mlx5_8:1", "cuda", 53, 100), loopbackResult("n0", "mlx5_0:1", "cuda", 392, 400)},
+			record.Warn, "60 % of the port's 100 Gb/s"},
 		{"such a port where no port is faster",
-			p, []reports.Result{loopbackResult("n0", "mlx5_8:1", "cuda", 53, 100), loopbackResult("n0", "mlx5_0:1", "cuda", 60, 400)}, reports.Pass, "faster ports reach, 7.50 GB/s"},
-		{"GPU slot at half", p, []reports.Result{hostToDeviceResult("n0", 3, 26)}, reports.Fail, "Azure"},
-		{"GPU slot whole", p, []reports.Result{hostToDeviceResult("n0", 3, 55)}, reports.Pass, "Azure"},
-		{"just above, without a warning band", p, []reports.Result{hostToDeviceResult("n0", 3, 49)}, reports.Pass, "Azure"},
-		{"just above", &banded, []reports.Result{hostToDeviceResult("n0", 3, 49)}, reports.Warn, "Azure"},
+			p, []record.Result{loopbackResult("n0", "mlx5_8:1", "cuda", 53, 100), loopbackResult("n0", "mlx5_0:1", "cuda", 60, 400)}, record.Pass, "faster ports reach, 7.50 GB/s"},
+		{"GPU slot at half", p, []record.Result{hostToDeviceResult("n0", 3, 26)}, record.Fail, "Azure"},
+		{"GPU slot whole", p, []record.Result{hostToDeviceResult("n0", 3, 55)}, record.Pass, "Azure"},
+		{"just above, without a warning band", p, []record.Result{hostToDeviceResult("n0", 3, 49)}, record.Pass, "Azure"},
+		{"just above", &banded, []record.Result{hostToDeviceResult("n0", 3, 49)}, record.Warn, "Azure"},
 		{"a slow GPU among fast ones, above the limit",
-			p, []reports.Result{hostToDeviceResult("n0", 3, 51), hostToDeviceResult("n1", 0, 56), hostToDeviceResult("n1", 1, 56), hostToDeviceResult("n1", 2, 56), hostToDeviceResult("n1", 3, 56)}, reports.Fail, "median of 5"},
+			p, []record.Result{hostToDeviceResult("n0", 3, 51), hostToDeviceResult("n1", 0, 56), hostToDeviceResult("n1", 1, 56), hostToDeviceResult("n1", 2, 56), hostToDeviceResult("n1", 3, 56)}, record.Fail, "median of 5"},
 	} {
 		f := Devices(c.p, c.rs)
 		if len(f) != len(c.rs) || f[0].Verdict != c.verdict || !strings.Contains(f[0].Want, c.text) || f[0].Node != "n0" {
@@ -83,7 +82,7 @@ func TestDevices(t *testing.T) {
 // A slow loopback rules out the cable, and a fast one rules out the slot.
 func TestDiagnosisOfDevices(t *testing.T) {
 	verbs := func(in *Input) {
-		r := reports.Result{Scope: "pairs", Link: "verbs", Memory: "host", Hosts: in.Nodes, Verbs: &reports.Verbs{}}
+		r := record.Result{Scope: "pairs", Link: "verbs", Memory: "host", Hosts: in.Nodes, Verbs: &record.Verbs{}}
 		for range in.Nodes {
 			for k := range 4 {
 				r.Verbs.Rails = append(r.Verbs.Rails, fmt.Sprintf("mlx5_%d:1 GID 3: 10.0.0.1 v2", k))
@@ -95,17 +94,17 @@ func TestDiagnosisOfDevices(t *testing.T) {
 		name     string
 		pair     float64 // Gb/s of node 2 rail 1
 		alone    float64 // Gb/s in loopback
-		findings []reports.Finding
+		findings []record.Finding
 		cause    string
 		not      string
 		sure     string
 	}{
 		{"slot, nothing read", 112, 112, nil, "probably the PCIe slot: 112 Gb/s", "not the cable", "medium"},
-		{"slot, read", 112, 112, []reports.Finding{finding("n2", "pcie-link", "NIC 0000:3b:00.0", "16 GT/s x8")}, "PCIe slot: NIC 0000:3b:00.0 runs as Gen4 x8", "not the cable", "high"},
+		{"slot, read", 112, 112, []record.Finding{finding("n2", "pcie-link", "NIC 0000:3b:00.0", "16 GT/s x8")}, "PCIe slot: NIC 0000:3b:00.0 runs as Gen4 x8", "not the cable", "high"},
 		{"cable at a slot's figure", 112, 390, nil, "cable, module or remote port", "not the slot", "medium"},
 		{"cable, and another card's slot is wrong",
-			112, 390, []reports.Finding{finding("n2", "pcie-link", "NIC 0000:9b:00.0", "16 GT/s x8")}, "cable, module or remote port", "not the slot", "medium"},
-		{"cable that counts errors", 150, 390, []reports.Finding{finding("n2", "rdma-counters", "mlx5_1 port 1", "+7")},
+			112, 390, []record.Finding{finding("n2", "pcie-link", "NIC 0000:9b:00.0", "16 GT/s x8")}, "cable, module or remote port", "not the slot", "medium"},
+		{"cable that counts errors", 150, 390, []record.Finding{finding("n2", "rdma-counters", "mlx5_1 port 1", "+7")},
 			"cable, module or remote port: the port's error counters show errors", "not the slot", "medium"},
 	} {
 		in := cluster(6, 4, map[port]float64{{2, 1}: c.pair / 8}, nil)
@@ -134,7 +133,7 @@ func TestDiagnosisOfDevices(t *testing.T) {
 	if ds := Diagnose(in); len(ds) != 1 || !strings.Contains(ds[0].Cause, "probably the PCIe slot: 224 Gb/s is what Gen4 x16 or Gen5 x8 carries") {
 		t.Errorf("%+v", ds)
 	}
-	in.Findings = []reports.Finding{finding("n0", "pcie-link", "GPU 0000:13:00.0", "32 GT/s x8")}
+	in.Findings = []record.Finding{finding("n0", "pcie-link", "GPU 0000:13:00.0", "32 GT/s x8")}
 	if ds := Diagnose(in); len(ds) != 1 || !strings.HasPrefix(ds[0].Cause, "PCIe slot: GPU 0000:13:00.0 runs as Gen5 x8") || ds[0].Sure != "high" {
 		t.Errorf("%+v", ds)
 	}
@@ -152,11 +151,11 @@ func TestDiagnosisOfDevices(t *testing.T) {
 // A test without a result is n/a if the node has no such device, and unknown if it has.
 func TestMissingDevices(t *testing.T) {
 	up := true
-	in := Input{Nodes: []string{"a", "b", "c"}, Results: []reports.Result{loopbackResult("a", "mlx5_0:1", "host", 390, 400)},
-		Topologies: []reports.Topology{
-			{Node: "a", NICs: []reports.NIC{{Name: "mlx5_0", RDMA: true, Up: &up}}},
-			{Node: "b", NICs: []reports.NIC{{Name: "eth0", Up: &up}}},
-			{Node: "c", NICs: []reports.NIC{{Name: "mlx5_0", RDMA: true}}, GPUs: []reports.GPU{{}}}},
+	in := Input{Nodes: []string{"a", "b", "c"}, Results: []record.Result{loopbackResult("a", "mlx5_0:1", "host", 390, 400)},
+		Topologies: []record.Topology{
+			{Node: "a", NICs: []record.NIC{{Name: "mlx5_0", RDMA: true, Up: &up}}},
+			{Node: "b", NICs: []record.NIC{{Name: "eth0", Up: &up}}},
+			{Node: "c", NICs: []record.NIC{{Name: "mlx5_0", RDMA: true}}, GPUs: []record.GPU{{}}}},
 		NoDevices: map[string]map[string]string{"c": {"nic_loopback": "no port can be used: mlx5_0:1: down"}}}
 	got := map[string]string{}
 	for _, f := range in.untestedDevices() {
@@ -176,7 +175,7 @@ func TestOneCauseOnAllPorts(t *testing.T) {
 	for i := range 16 {
 		node := in.Nodes[i/8]
 		in.Results = append(in.Results, loopbackResult(node, fmt.Sprintf("mlx5_%d:1", i%8), "host", 111+0.1*float64(i), 400))
-		in.Findings = append(in.Findings, reports.Finding{ID: findingid.Memlock, Verdict: reports.Pass, Node: node})
+		in.Findings = append(in.Findings, record.Finding{ID: findingid.Memlock, Verdict: record.Pass, Node: node})
 	}
 	r := Judge(in)
 	if n := len(Devices(nil, in.Results)); n != 16 || len(r.Diagnoses) != 16 {

@@ -7,14 +7,15 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
 
 // Diagnosis is the most likely cause of a slow measurement.
-type Diagnosis = reports.Diagnosis
+type Diagnosis = record.Diagnosis
 
 // UnknownCause is the Cause of a diagnosis that found no explanation.
 const UnknownCause = "unknown: no finding explains it"
@@ -73,7 +74,7 @@ func Diagnose(in Input) (out []Diagnosis) {
 }
 
 // problems returns a node's failures and warnings that have one of the ids.
-func (in *Input) problems(node string, ids ...string) (out []reports.Finding) {
+func (in *Input) problems(node string, ids ...string) (out []record.Finding) {
 	for _, f := range in.index().problems[node] {
 		if slices.Contains(ids, f.ID) {
 			out = append(out, f)
@@ -83,7 +84,7 @@ func (in *Input) problems(node string, ids ...string) (out []reports.Finding) {
 }
 
 // formatEvidence formats a finding as a reason for a diagnosis.
-func formatEvidence(f reports.Finding) string {
+func formatEvidence(f record.Finding) string {
 	s := fmt.Sprintf("%s: %s: %s", f.ID, f.Subject, f.Got)
 	if f.Want != "" {
 		s += ", expected " + f.Want
@@ -96,7 +97,7 @@ func formatEvidence(f reports.Finding) string {
 
 // minConfidence returns the lower of two confidence levels. A cause is never more certain than its effect.
 func minConfidence(a, b string) string {
-	degrees := []string{reports.ConfidenceLow, reports.ConfidenceMedium, reports.ConfidenceHigh}
+	degrees := []string{record.ConfidenceLow, record.ConfidenceMedium, record.ConfidenceHigh}
 	return degrees[max(0, min(slices.Index(degrees, a), slices.Index(degrees, b)))]
 }
 
@@ -163,7 +164,7 @@ func (in *Input) allAlike() (out []Diagnosis) {
 			continue
 		}
 		gbps := c.GBps * 8
-		d := Diagnosis{Subject: "every pair", Sure: reports.ConfidenceLow, Cause: "something that all nodes have in common", Because: c.Why,
+		d := Diagnosis{Subject: "every pair", Sure: record.ConfidenceLow, Cause: "something that all nodes have in common", Because: c.Why,
 			Not: []string{"not a single node, NIC or cable: all are equally slow"},
 			Do:  "compare settings, firmware and slots with a cluster that reaches the limit; check that the profile matches this hardware"}
 		name := slotsMatching(gbps, c.Want*8)
@@ -176,17 +177,17 @@ func (in *Input) allAlike() (out []Diagnosis) {
 		case c.OneMachine:
 			d.Cause = "the nodes are workers of one machine: they share its CPUs, memory and loopback interface"
 			d.Do = "measure between machines, or use a limit for one machine"
-		case link == reports.LinkTCP && in.Profile == nil:
+		case link == record.LinkTCP && in.Profile == nil:
 			d.Cause = "the pairs ran over TCP, which cannot reach a limit meant for RDMA"
 			d.Do = "see the run's header for why RDMA was not used; busbw check examines the ports"
-		case link == reports.LinkTCP && !in.hasPairLimitFor(link):
-			d.Cause, d.Sure = "the pairs ran over TCP, but the limit is for RDMA", reports.ConfidenceHigh
+		case link == record.LinkTCP && !in.hasPairLimitFor(link):
+			d.Cause, d.Sure = "the pairs ran over TCP, but the limit is for RDMA", record.ConfidenceHigh
 			d.Do = "see the run's header for why RDMA was not used; busbw check examines the ports"
 		case name != "":
-			d.Cause, d.Sure = fmt.Sprintf("probably every node's slot: %.0f Gb/s is what %s carries", gbps, name), reports.ConfidenceMedium
+			d.Cause, d.Sure = fmt.Sprintf("probably every node's slot: %.0f Gb/s is what %s carries", gbps, name), record.ConfidenceMedium
 			d.Do = "read the NICs' current_link_speed and width under load; a wrong BIOS setting would affect all nodes"
 		case in.Profile != nil && in.Profile.NICs != nil && gbps < maxHalfRateShare*in.Profile.NICs.Gbps && gbps > minHalfRateShare*in.Profile.NICs.Gbps:
-			d.Cause, d.Sure = "half of the port rate on all nodes: a switch or speed setting of the previous generation", reports.ConfidenceLow
+			d.Cause, d.Sure = "half of the port rate on all nodes: a switch or speed setting of the previous generation", record.ConfidenceLow
 		}
 		d.Sure = minConfidence(d.Sure, c.Confidence)
 		return []Diagnosis{d} // both directions have the same cause
@@ -208,16 +209,16 @@ type memoryTest struct {
 }
 
 // memoryTestOf returns the test of a result, and whether it sends enough over NICs to compare the memories.
-func memoryTestOf(r *reports.Result) (test memoryTest, ok bool) {
-	if r.Scope == reports.IntraScope || r.Scope == pairs.Scope || len(r.Seconds) == 0 || r.Bytes < 1<<20 {
+func memoryTestOf(r *record.Result) (test memoryTest, ok bool) {
+	if r.Scope == record.IntraScope || r.Scope == pairs.Scope || len(r.Seconds) == 0 || r.Bytes < 1<<20 {
 		return test, false
 	}
-	return memoryTest{r.Op, r.Scope, strings.Join(r.Hosts, "\n"), r.Config[reports.DeviceName], r.Bytes, r.Ranks}, true
+	return memoryTest{r.Op, r.Scope, strings.Join(r.Hosts, "\n"), r.Config[record.DeviceName], r.Bytes, r.Ranks}, true
 }
 
 // slowGPUDirect compares the same test over the same NICs in GPU memory and in host memory.
 func (in *Input) slowGPUDirect() (out []Diagnosis) {
-	inHost := map[memoryTest][]*reports.Result{}
+	inHost := map[memoryTest][]*record.Result{}
 	for i := range in.Results {
 		if r := &in.Results[i]; !r.InGPU() {
 			if test, ok := memoryTestOf(r); ok {
@@ -232,23 +233,23 @@ func (in *Input) slowGPUDirect() (out []Diagnosis) {
 			continue
 		}
 		for _, host := range inHost[test] {
-			slow, fast := reports.Median(dev.Seconds), reports.Median(host.Seconds)
+			slow, fast := stats.Median(dev.Seconds), stats.Median(host.Seconds)
 			if !straggler.GPUMemoryTime.Slow(slow, fast) {
 				continue
 			}
-			d := Diagnosis{Subject: "GPUDirect RDMA", Sure: reports.ConfidenceMedium,
+			d := Diagnosis{Subject: "GPUDirect RDMA", Sure: record.ConfidenceMedium,
 				Cause: "GPU memory does not reach the NICs directly: PCIe distance, ACS, the IOMMU, or no peer memory module",
 				Because: []string{fmt.Sprintf("%s %s of %s takes %.0f %% longer from GPU memory than from host memory over the same NICs",
 					dev.Scope, dev.Op, Size(dev.Bytes), 100*(slow/fast-1))},
 				Not: []string{"not the network: host memory is fast over it"},
 				Do:  gpuDirectRemedy}
-			if dev.Scope == reports.DeviceScope && len(dev.Hosts) == 1 {
+			if dev.Scope == record.DeviceScope && len(dev.Hosts) == 1 {
 				d.Node = dev.Hosts[0]
 			}
 			for _, f := range in.Findings {
-				if (f.Verdict == reports.Fail || f.Verdict == reports.Warn) &&
+				if (f.Verdict == record.Fail || f.Verdict == record.Warn) &&
 					slices.Contains([]string{findingid.GPUDirect, findingid.PCIeACS, findingid.PCIeIOMMU, findingid.GPUNICDistance}, f.ID) {
-					d.Sure = reports.ConfidenceHigh
+					d.Sure = record.ConfidenceHigh
 					d.Because = append(d.Because, strings.TrimSpace(f.Node+" ")+": "+formatEvidence(f))
 				}
 			}
@@ -266,7 +267,7 @@ func (in *Input) nvlinkUnused() (out []Diagnosis) {
 	}
 	for _, l := range in.Profile.Limits {
 		op, err := collectives.ParseOp(l.Test)
-		if err != nil || l.Scope != reports.IntraScope {
+		if err != nil || l.Scope != record.IntraScope {
 			continue
 		}
 		for i := range in.Results {
@@ -281,7 +282,7 @@ func (in *Input) nvlinkUnused() (out []Diagnosis) {
 				}
 				d := Diagnosis{Node: r.Hosts[g], Subject: "NVLink",
 					Cause: "NVLink is not used at all, because of a setting or the topology that NCCL sees",
-					Sure:  reports.ConfidenceMedium,
+					Sure:  record.ConfidenceMedium,
 					Because: []string{fmt.Sprintf("%s GB/s within the node, expected %g: "+
 						"%.0f times too slow, while a faulty link costs at most half", textfmt.PreciseRate(v), l.value(), l.value()/v)},
 					Not: []string{"not a faulty link"},
@@ -289,7 +290,7 @@ func (in *Input) nvlinkUnused() (out []Diagnosis) {
 				for _, name := range []string{"NCCL_TOPO_FILE", "NCCL_P2P_DISABLE", "NCCL_P2P_LEVEL",
 					"NCCL_GRAPH_FILE", "NCCL_SHM_DISABLE", "NCCL_NVLS_ENABLE"} {
 					if s := r.Config[name]; s != "" {
-						d.Sure = reports.ConfidenceHigh
+						d.Sure = record.ConfidenceHigh
 						d.Because = append(d.Because, fmt.Sprintf("%s=%s is set", name, s))
 					}
 				}
@@ -307,7 +308,7 @@ func (in *Input) slowRank() (out []Diagnosis) {
 	seen := map[string]int{} // index in out, by node and rank
 	for i := range in.Results {
 		r := &in.Results[i]
-		if r.Scope != reports.IntraScope || r.Groups != len(r.Hosts) || r.OneMachine || r.Start == "" ||
+		if r.Scope != record.IntraScope || r.Groups != len(r.Hosts) || r.OneMachine || r.Start == "" ||
 			r.Root != nil || r.Ranks < 4 || r.Bytes < 1<<20 || len(r.RankP50) != r.Ranks*r.Groups {
 			continue
 		}
@@ -327,14 +328,14 @@ func (in *Input) slowRank() (out []Diagnosis) {
 			why := fmt.Sprintf("%s of %s within the node: "+
 				"all ranks start together, and it takes %.2f times as long as the others", r.Op, Size(r.Bytes), p[at]/mid)
 			if k, ok := seen[node+who]; ok {
-				out[k].Sure = reports.ConfidenceMedium
+				out[k].Sure = record.ConfidenceMedium
 				out[k].Because = append(out[k].Because, why)
 				continue
 			}
 			seen[node+who] = len(out)
 			// A single occurrence may be chance.
 			out = append(out, Diagnosis{Node: node, Subject: who,
-				Cause: "a straggler: that rank's GPU or CPU core, or its path to the others", Sure: reports.ConfidenceLow,
+				Cause: "a straggler: that rank's GPU or CPU core, or its path to the others", Sure: record.ConfidenceLow,
 				Because: []string{why},
 				Do:      "check that device's clocks, throttling, errors and slot"})
 		}
@@ -344,7 +345,7 @@ func (in *Input) slowRank() (out []Diagnosis) {
 
 // aboveLineRate finds a pair that is faster than the profile's ports allow.
 func (in *Input) aboveLineRate() (out []Diagnosis) {
-	if in.Profile == nil || in.Profile.NICs == nil || in.Table == nil || in.link() != reports.LinkVerbs || in.Profile.NICs.Gbps == 0 {
+	if in.Profile == nil || in.Profile.NICs == nil || in.Table == nil || in.link() != record.LinkVerbs || in.Profile.NICs.Gbps == 0 {
 		return nil
 	}
 	wire := max(in.Profile.NICs.Gbps/8, in.Table.LineGBps) // the profile's rate is a minimum
@@ -353,7 +354,7 @@ func (in *Input) aboveLineRate() (out []Diagnosis) {
 			measured, lineRate := textfmt.Distinct(s.Value, wire)
 			return []Diagnosis{{Subject: in.Table.Nodes[s.A] + " – " + in.Table.Nodes[s.B],
 				Cause:   "the bandwidth exceeds the port rate: the profile is for other hardware, or the data did not arrive",
-				Sure:    reports.ConfidenceHigh,
+				Sure:    record.ConfidenceHigh,
 				Because: []string{fmt.Sprintf("%s GB/s measured, but the profile's ports carry %s", measured, lineRate)},
 				Do:      "check the profile and the validation result before trusting any measurement"}}
 		}

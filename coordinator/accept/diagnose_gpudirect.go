@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/straggler"
@@ -30,7 +29,7 @@ func (in *Input) gpuDirectFault(c *pairs.Culprit, d *Diagnosis) bool {
 		}
 		return false
 	}
-	d.Cause, d.Sure, d.Do = gpuDirectCause, reports.ConfidenceHigh, gpuDirectRemedy
+	d.Cause, d.Sure, d.Do = gpuDirectCause, record.ConfidenceHigh, gpuDirectRemedy
 	d.Not = []string{fmt.Sprintf("not the cable, port or switch: it reaches %s Gb/s in host memory", formatRate(8*host))}
 	for _, f := range in.problems(d.Node, findingid.GPUDirect, findingid.PCIeACS, findingid.PCIeIOMMU, findingid.GPUNICDistance) {
 		d.Because = append(d.Because, formatEvidence(f))
@@ -65,7 +64,7 @@ func (in *Input) sharedGPUDirect() (out []Diagnosis) {
 
 // gpuMemoryFindings returns a failure for each port that could not use GPU memory in the pair tests. The bandwidths
 // of two nodes cannot show on which one that was.
-func (in *Input) gpuMemoryFindings() (out []reports.Finding) {
+func (in *Input) gpuMemoryFindings() (out []record.Finding) {
 	if in.Table == nil {
 		return nil
 	}
@@ -75,7 +74,7 @@ func (in *Input) gpuMemoryFindings() (out []reports.Finding) {
 			continue
 		}
 		node := in.Table.Nodes[f.Node]
-		out = append(out, reports.Finding{ID: findingid.GPUDirect, Verdict: reports.Fail, Node: node,
+		out = append(out, record.Finding{ID: findingid.GPUDirect, Verdict: record.Fail, Node: node,
 			Subject: cmp.Or(in.portName(node, f.Rail), railName(f.Rail)), Device: record.PortDevice(in.portName(node, f.Rail)),
 			Got:  f.Error,
 			Want: "RDMA to and from GPU memory", Remedy: gpuDirectRemedy})
@@ -93,7 +92,7 @@ func (in *Input) pairsWithoutGPUFaults() *pairs.Report {
 	r.Culprits = slices.Clone(r.Culprits)
 	for i := range r.Culprits {
 		if c := &r.Culprits[i]; (c.Kind == pairs.All || c.Kind == pairs.Leaf) && c.GBps <= pairs.FailedGBps && !c.Wrong {
-			c.Verdict, c.Fix = reports.Unknown, "repair the ports that cannot use GPU memory, and measure again"
+			c.Verdict, c.Fix = record.Unknown, "repair the ports that cannot use GPU memory, and measure again"
 		}
 	}
 	return &r

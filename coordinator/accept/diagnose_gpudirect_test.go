@@ -7,19 +7,18 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
 // A port that is slow in GPU memory is measured again in host memory, and that decides the cause.
 func TestHostMemoryTellsGPUDirectFromTheCable(t *testing.T) {
 	hosts := []string{"n0", "n1", "n2", "n3", "n4", "n5"}
-	stream := func(from, to int, memory string, gbps float64) reports.Result {
+	stream := func(from, to int, memory string, gbps float64) record.Result {
 		seconds := 1 / gbps
-		return reports.Result{Scope: pairs.Scope, Op: naming.WriteBandwidth, Link: reports.LinkVerbs, Memory: memory, Hosts: hosts,
-			Bytes: 1e9, Root: new(0), Pairs: []reports.Pair{{A: from, B: to}}, RankP50: []float64{seconds, seconds}}
+		return record.Result{Scope: pairs.Scope, Op: naming.WriteBandwidth, Link: record.LinkVerbs, Memory: memory, Hosts: hosts,
+			Bytes: 1e9, Root: new(0), Pairs: []record.Pair{{A: from, B: to}}, RankP50: []float64{seconds, seconds}}
 	}
-	var rounds []reports.Result
+	var rounds []record.Result
 	for from := range hosts {
 		for to := range hosts {
 			if from != to {
@@ -40,7 +39,7 @@ func TestHostMemoryTellsGPUDirectFromTheCable(t *testing.T) {
 		t.Fatalf("probes %+v, expected one from n2", probes)
 	}
 	for _, inHost := range []float64{48, 20} {
-		results := append(slices.Clip(rounds), stream(2, probes[0].B, reports.MemoryHost, inHost))
+		results := append(slices.Clip(rounds), stream(2, probes[0].B, record.MemoryHost, inHost))
 		found := Diagnose(Input{Nodes: hosts, Table: table, Pairs: report, Results: results})
 		if len(found) != 1 || found[0].Node != "n2" {
 			t.Fatalf("%g GB/s in host memory: %+v, expected one diagnosis of n2", inHost, found)
@@ -54,8 +53,8 @@ func TestHostMemoryTellsGPUDirectFromTheCable(t *testing.T) {
 
 func TestPortWithoutGPUMemoryFailsOnlyItsNode(t *testing.T) {
 	hosts := []string{"n0", "n1"}
-	results := []reports.Result{{Scope: pairs.Scope, Op: naming.WriteBandwidth, Hosts: hosts, Bytes: 1 << 20, Root: new(0),
-		Pairs: []reports.Pair{{A: 0, B: 1}}, Error: "cannot register", PortFaults: []record.PortFault{{Node: 1, Error: "cannot register"}}}}
+	results := []record.Result{{Scope: pairs.Scope, Op: naming.WriteBandwidth, Hosts: hosts, Bytes: 1 << 20, Root: new(0),
+		Pairs: []record.Pair{{A: 0, B: 1}}, Error: "cannot register", PortFaults: []record.PortFault{{Node: 1, Error: "cannot register"}}}}
 	table, _, err := pairs.FromResults(results)
 	if err != nil {
 		t.Fatal(err)
@@ -65,7 +64,7 @@ func TestPortWithoutGPUMemoryFailsOnlyItsNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := Judge(Input{Nodes: hosts, Table: table, Pairs: report, Results: results})
-	if r.Nodes[0].Verdict != reports.Unknown || r.Nodes[1].Verdict != reports.Fail {
+	if r.Nodes[0].Verdict != record.Unknown || r.Nodes[1].Verdict != record.Fail {
 		t.Errorf("%+v, expected n0 unknown and n1 failed", r.Nodes)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/straggler"
@@ -50,7 +49,7 @@ func (in *Input) slotFault(c *pairs.Culprit, d *Diagnosis, gbps float64) bool {
 	for _, f := range found {
 		s, ok := slotOf(f)
 		if ok && matchesSlot(gbps, s.gbps) {
-			d.Cause, d.Sure = fmt.Sprintf("PCIe slot: %s runs as %s, which carries %.0f Gb/s", f.Subject, s.name, s.gbps), reports.ConfidenceHigh
+			d.Cause, d.Sure = fmt.Sprintf("PCIe slot: %s runs as %s, which carries %.0f Gb/s", f.Subject, s.name, s.gbps), record.ConfidenceHigh
 			d.Because = append(d.Because, formatEvidence(f))
 			d.Not = append(d.Not, "not the cable: the slot fully explains the bandwidth")
 			d.Do = "reseat the card or move it to a full-speed slot; check the bifurcation and link speed in the BIOS"
@@ -70,11 +69,11 @@ func (in *Input) slotFault(c *pairs.Culprit, d *Diagnosis, gbps float64) bool {
 		case gbps < s.gbps*(1-slotTolerance):
 			d.Cause = fmt.Sprintf("PCIe slot (%s carries %.0f Gb/s) and a second cause, because %.0f Gb/s is even less",
 				s.name, s.gbps, gbps)
-			d.Sure = reports.ConfidenceMedium
+			d.Sure = record.ConfidenceMedium
 			return true
 		}
 	}
-	d.Cause, d.Sure = "PCIe slot: a card of this node runs below its full speed or width", reports.ConfidenceMedium
+	d.Cause, d.Sure = "PCIe slot: a card of this node runs below its full speed or width", record.ConfidenceMedium
 	d.Not = append(d.Not, "the cable is not suspected until the slot is fixed")
 	return true
 }
@@ -85,7 +84,7 @@ func (in *Input) rateFault(node string, d *Diagnosis) bool {
 	if len(found) == 0 {
 		return false
 	}
-	d.Cause, d.Sure = "the port's rate or state: cable, module or firmware", reports.ConfidenceHigh
+	d.Cause, d.Sure = "the port's rate or state: cable, module or firmware", record.ConfidenceHigh
 	d.Because = append(d.Because, formatEvidence(found[0]))
 	d.Do = cmp.Or(found[0].Remedy, "swap the cable, then the module, then compare the firmware with a healthy node's")
 	return true
@@ -110,7 +109,7 @@ func (in *Input) placementFault(node string, d *Diagnosis, c *pairs.Culprit) boo
 		if len(found) == 0 || share > maxPlacementShare {
 			continue
 		}
-		d.Cause, d.Sure, d.Do = w.cause, reports.ConfidenceMedium, found[0].Remedy
+		d.Cause, d.Sure, d.Do = w.cause, record.ConfidenceMedium, found[0].Remedy
 		d.Because = append(d.Because, formatEvidence(found[0]))
 		return true
 	}
@@ -124,7 +123,7 @@ func (in *Input) slotByRate(d *Diagnosis, c *pairs.Culprit) bool {
 	if name == "" {
 		return false
 	}
-	d.Cause, d.Sure = fmt.Sprintf("probably the PCIe slot: %.0f Gb/s is what %s carries", gbps, name), reports.ConfidenceMedium
+	d.Cause, d.Sure = fmt.Sprintf("probably the PCIe slot: %.0f Gb/s is what %s carries", gbps, name), record.ConfidenceMedium
 	d.Not = append(d.Not, "probably not the cable: a slot explains this bandwidth")
 	d.Do = "read current_link_speed and current_link_width of the NIC and its upstream bridges, under load"
 	return true
@@ -149,7 +148,7 @@ func (in *Input) partialWidth(d *Diagnosis, c *pairs.Culprit) bool {
 	}{{0.42, 0.60, "about half"}, {0.21, 0.29, "a quarter"}} {
 		if s := c.GBps / in.typical(c.Direction); s >= p.from && s <= p.to {
 			d.Cause = fmt.Sprintf("%s of the typical bandwidth: lanes of a port or slot are down, or some NICs are unused", p.name)
-			d.Sure = reports.ConfidenceLow
+			d.Sure = record.ConfidenceLow
 			d.Do = "count the NICs in use; compare the lanes of the port and slot with a healthy node's"
 			return true
 		}
@@ -202,18 +201,18 @@ func (in *Input) deviceCause(d *judgedDevice, fallback string) (cause, sure, rem
 	for _, x := range in.problems(f.Node, findingid.PCIeLink) {
 		s, ok := slotOf(x)
 		if ok && (card != "" && card == (record.Device{PCI: x.Slot.PCI}).Card() || matchesSlot(gbps, s.gbps)) {
-			return fmt.Sprintf("PCIe slot: %s runs as %s, which carries %.0f Gb/s", x.Subject, s.name, s.gbps), reports.ConfidenceHigh, x.Remedy
+			return fmt.Sprintf("PCIe slot: %s runs as %s, which carries %.0f Gb/s", x.Subject, s.name, s.gbps), record.ConfidenceHigh, x.Remedy
 		}
 	}
 	if name := slotsMatching(gbps, in.expectedGbps(d)); name != "" {
-		return fmt.Sprintf("probably the PCIe slot: %.0f Gb/s is what %s carries", gbps, name), reports.ConfidenceMedium, fallback
+		return fmt.Sprintf("probably the PCIe slot: %.0f Gb/s is what %s carries", gbps, name), record.ConfidenceMedium, fallback
 	}
 	for _, id := range []string{findingid.PCIeShared, findingid.PCIeIOMMU, findingid.PCIeTransfers, findingid.NUMA} {
 		if xs := in.problems(f.Node, id); len(xs) > 0 {
-			return "within the node: " + xs[0].Subject + ": " + xs[0].Got, reports.ConfidenceMedium, xs[0].Remedy
+			return "within the node: " + xs[0].Subject + ": " + xs[0].Got, record.ConfidenceMedium, xs[0].Remedy
 		}
 	}
-	return "the device, its slot or its path to memory: this test stays within the node", reports.ConfidenceMedium, fallback
+	return "the device, its slot or its path to memory: this test stays within the node", record.ConfidenceMedium, fallback
 }
 
 // expectedGbps returns the rate that a device should reach: its line rate if known, otherwise the higher of its
@@ -234,7 +233,7 @@ func (in *Input) slowDevices() (out []Diagnosis) {
 	covered := map[*judgedDevice]bool{}
 	if in.Pairs != nil {
 		for i := range in.Pairs.Culprits {
-			if c := &in.Pairs.Culprits[i]; isPortOrNode(c) && !c.OneMachine && c.Verdict != reports.Unknown {
+			if c := &in.Pairs.Culprits[i]; isPortOrNode(c) && !c.OneMachine && c.Verdict != record.Unknown {
 				covered[in.loopbackOf(c)] = true
 			}
 		}
@@ -244,7 +243,7 @@ func (in *Input) slowDevices() (out []Diagnosis) {
 	numMeasured, numSlow := map[peerKey]int{}, map[peerKey]int{}
 	for i := range all {
 		d := &all[i]
-		if d.result.Op == reports.GPUToGPU || d.gbps == 0 {
+		if d.result.Op == record.GPUToGPU || d.gbps == 0 {
 			continue
 		}
 		numMeasured[peerKeyOf(d.result)]++
@@ -297,7 +296,7 @@ func pcieSlots() []pcieSlot {
 func matchesSlot(gbps, slot float64) bool { return math.Abs(gbps-slot) <= slotTolerance*slot }
 
 // slotOf returns the slot of a pcie-link finding.
-func slotOf(f reports.Finding) (pcieSlot, bool) {
+func slotOf(f record.Finding) (pcieSlot, bool) {
 	for _, s := range pcieSlots() {
 		if f.Slot != nil && s.gts == f.Slot.GTs && s.lanes == f.Slot.Lanes {
 			return s, true
@@ -317,7 +316,7 @@ func (in *Input) slowPorts() (out []Diagnosis) {
 		if !isPortOrNode(c) {
 			continue
 		}
-		if c.OneMachine || c.GPUs || c.Verdict == reports.Unknown || c.Down != "" {
+		if c.OneMachine || c.GPUs || c.Verdict == record.Unknown || c.Down != "" {
 			continue // no NIC or cable is involved, or it is not known to be slow
 		}
 		d := in.diagnosePort(c)
@@ -342,7 +341,7 @@ func (in *Input) diagnosePort(c *pairs.Culprit) Diagnosis {
 	}
 	errors := in.problems(node, findingid.RDMACounters)
 	own := in.loopbackOf(c)
-	good := own.outruns(c) && own.finding.Verdict == reports.Pass
+	good := own.outruns(c) && own.finding.Verdict == record.Pass
 	if good {
 		d.Not = append(d.Not, fmt.Sprintf("not the slot, NIC or memory: the port reaches %s Gb/s in loopback",
 			formatRate(8*own.gbps)))
@@ -353,30 +352,30 @@ func (in *Input) diagnosePort(c *pairs.Culprit) Diagnosis {
 	case !good && in.slotFault(c, &d, gbps):
 	case in.rateFault(node, &d):
 	case len(errors) > 0:
-		d.Cause, d.Sure = "cable, module or remote port: the port's error counters show errors", reports.ConfidenceMedium
+		d.Cause, d.Sure = "cable, module or remote port: the port's error counters show errors", record.ConfidenceMedium
 		d.Because = append(d.Because, formatEvidence(errors[0]))
 		d.Do = "swap the cable, then the remote port; watch the error counters at both ends"
 		if late {
-			d.Sure = reports.ConfidenceHigh
+			d.Sure = record.ConfidenceHigh
 			d.Because = append(d.Because, "latency is high, too")
 		}
 	case in.placementFault(node, &d, c):
 	case late:
-		d.Cause, d.Sure = "cable or module: high latency and low bandwidth suggest retransmissions or error correction", reports.ConfidenceMedium
+		d.Cause, d.Sure = "cable or module: high latency and low bandwidth suggest retransmissions or error correction", record.ConfidenceMedium
 		d.Do = "watch the error counters at both ends under load, then swap the cable"
 	case !good && in.slotByRate(&d, c):
 	case good && c.Side == "":
-		d.Cause, d.Sure = "cable, module or remote port: the port is fast in loopback and slow with every partner", reports.ConfidenceMedium
+		d.Cause, d.Sure = "cable, module or remote port: the port is fast in loopback and slow with every partner", record.ConfidenceMedium
 		d.Do = "swap the cable, then the remote port; compare the link rate at both ends"
 	case c.Side == pairs.Receiving:
-		d.Cause, d.Sure = "the receiver's PCIe or memory path: only receiving is slow", reports.ConfidenceLow
+		d.Cause, d.Sure = "the receiver's PCIe or memory path: only receiving is slow", record.ConfidenceLow
 		d.Do = "check the slot, payload size, relaxed ordering and NUMA node of that NIC; then its receive errors"
 	case c.Side == pairs.Sending:
-		d.Cause, d.Sure = "the sending side of one port or cable: only sending is slow", reports.ConfidenceLow
+		d.Cause, d.Sure = "the sending side of one port or cable: only sending is slow", record.ConfidenceLow
 		d.Do = "check that port's lanes and the peer's receive errors; then swap the cable"
 	case in.partialWidth(&d, c):
 	default:
-		d.Cause, d.Sure = UnknownCause, reports.ConfidenceLow
+		d.Cause, d.Sure = UnknownCause, record.ConfidenceLow
 		d.Do = "run busbw check --watch 10s on the node under load; swap the cable with a healthy node's and measure again: " +
 			"if the fault moves, it is the cable"
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -53,13 +53,13 @@ func (p *Profile) domainOf(g *measurement, domains map[string]string) string {
 }
 
 // domainFindings judges the nodes of an acceptance as parts of NVLink domains, if the profile has such domains.
-func (in *Input) domainFindings(measurements []measurement) []reports.Finding {
+func (in *Input) domainFindings(measurements []measurement) []record.Finding {
 	if in.Profile.domainNodes() < 2 || len(in.Nodes) < 2 {
 		return nil
 	}
 	out := mnnvlFindings(measurements)
 	if len(out) == 0 {
-		out = append(out, reports.Finding{ID: findingid.Limit, Verdict: reports.Unknown, Subject: mnnvlSubject,
+		out = append(out, record.Finding{ID: findingid.Limit, Verdict: record.Unknown, Subject: mnnvlSubject,
 			Got: "no log of NCCL shows the transport between two nodes of one domain", Want: mnnvlWant})
 	}
 	domains := Domains(in.Topologies)
@@ -69,7 +69,7 @@ func (in *Input) domainFindings(measurements []measurement) []reports.Finding {
 	}
 	for _, n := range in.Nodes {
 		if id, ok := domains[n]; len(domains) > 0 && count[id] < 2 {
-			f := reports.Finding{ID: findingid.Hardware, Verdict: reports.Warn, Node: n, Subject: "NVLink domain",
+			f := record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Node: n, Subject: "NVLink domain",
 				Got: "none reported", Want: fmt.Sprintf("a domain of up to %d nodes", in.Profile.domainNodes()),
 				Remedy: "compare ClusterUUID and CliqueId (nvidia-smi -q) with the other trays of its rack"}
 			if ok {
@@ -87,15 +87,15 @@ const (
 )
 
 // mnnvlFindings judges the transports that NCCL logged between nodes of one NVLink domain.
-func mnnvlFindings(measurements []measurement) []reports.Finding {
-	f := reports.Finding{ID: findingid.Limit, Verdict: reports.Pass, Subject: mnnvlSubject, Want: mnnvlWant}
+func mnnvlFindings(measurements []measurement) []record.Finding {
+	f := record.Finding{ID: findingid.Limit, Verdict: record.Pass, Subject: mnnvlSubject, Want: mnnvlWant}
 	without := map[string]bool{}
 	for _, g := range measurements {
-		transports := g.result.Effective[reports.NCCLTransports]
+		transports := g.result.Effective[record.NCCLTransports]
 		switch {
 		case g.domain == "" || transports == "":
 		case !strings.Contains(transports, mnnvlTransport):
-			f.Verdict, f.Got = reports.Fail, transports
+			f.Verdict, f.Got = record.Fail, transports
 			for _, n := range g.hosts {
 				without[n] = true
 			}
@@ -106,11 +106,11 @@ func mnnvlFindings(measurements []measurement) []reports.Finding {
 	if f.Got == "" {
 		return nil
 	}
-	if f.Verdict == reports.Fail {
+	if f.Verdict == record.Fail {
 		f.Remedy = "check that nvidia-imex runs on every tray, that each rank sees an IMEX channel, and that NCCL_MNNVL_ENABLE is not 0"
 	}
 	if len(without) > 0 {
 		f.Subject += " over " + textfmt.Some(slices.Sorted(maps.Keys(without)))
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }

@@ -5,19 +5,18 @@ import (
 	"regexp"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
 // Hardware compares a node's GPUs, NVLinks and ports with the profile. fits is false if the node is of another
 // type, so that the profile's limits do not apply.
-func (p *Profile) Hardware(t reports.Topology) (out []reports.Finding, fits bool) {
+func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) {
 	fits = true
 	var device record.Device // of the findings that are added next
-	add := func(subject string, v reports.Verdict, got string, want expectation, remedy string) {
-		f := reports.Finding{ID: findingid.Hardware, Verdict: v, Node: t.Node, Subject: subject, Device: device, Got: got,
-			Evidence: []reports.Evidence{{From: "busbw topo", Value: got}}, Remedy: remedy}
+	add := func(subject string, v record.Verdict, got string, want expectation, remedy string) {
+		f := record.Finding{ID: findingid.Hardware, Verdict: v, Node: t.Node, Subject: subject, Device: device, Got: got,
+			Evidence: []record.Evidence{{From: "busbw topo", Value: got}}, Remedy: remedy}
 		want.setIn(&f)
 		out = append(out, f)
 	}
@@ -36,18 +35,18 @@ func (p *Profile) Hardware(t reports.Topology) (out []reports.Finding, fits bool
 		got := countNames(names)
 		switch {
 		case len(t.GPUs) == 0 && t.NoGPUs != "":
-			add("GPUs", reports.Unknown, t.NoGPUs, want, "")
+			add("GPUs", record.Unknown, t.NoGPUs, want, "")
 		case len(t.GPUs) == 0:
 			fits = false
-			add("GPUs", reports.Fail, "none", want, "check that the profile matches this node, and that the GPU driver is loaded")
+			add("GPUs", record.Fail, "none", want, "check that the profile matches this node, and that the GPU driver is loaded")
 		case match == 0:
 			// The limits of one model do not apply to another.
 			fits = false
-			add("GPUs", reports.Unknown, got, want, "the profile is for another GPU model; see busbw profile list")
+			add("GPUs", record.Unknown, got, want, "the profile is for another GPU model; see busbw profile list")
 		case match < g.Count:
-			add("GPUs", reports.Fail, got, want, "check the kernel log (Xid 79) and the slot of the missing GPU")
+			add("GPUs", record.Fail, got, want, "check the kernel log (Xid 79) and the slot of the missing GPU")
 		default:
-			add("GPUs", reports.Pass, got, want, "")
+			add("GPUs", record.Pass, got, want, "")
 		}
 		if g.NVLinks > 0 {
 			for _, x := range t.GPUs {
@@ -78,25 +77,25 @@ func (p *Profile) Hardware(t reports.Topology) (out []reports.Finding, fits bool
 		}
 		switch {
 		case t.NoNICs != "":
-			add("NICs", reports.Unknown, t.NoNICs, want, "")
+			add("NICs", record.Unknown, t.NoNICs, want, "")
 		case fast < n.Count:
 			got := strings.Join(names, ", ")
 			if got == "" {
 				got = "no RDMA device"
 			}
-			add("NICs", reports.Fail, got, want, "run busbw check to see why a port is down or slow")
+			add("NICs", record.Fail, got, want, "run busbw check to see why a port is down or slow")
 		default:
-			add("NICs", reports.Pass, fmt.Sprintf("%d ports", fast), want, "")
+			add("NICs", record.Pass, fmt.Sprintf("%d ports", fast), want, "")
 		}
 	}
 	return out, fits
 }
 
 // CheckHardware is Hardware for busbw check. Another model of GPU fails there, because no later stage rejects the profile.
-func (p *Profile) CheckHardware(t reports.Topology) []reports.Finding {
+func (p *Profile) CheckHardware(t record.Topology) []record.Finding {
 	found, fits := p.Hardware(t)
 	if !fits {
-		found[0].Verdict = reports.Fail // the one about the GPUs
+		found[0].Verdict = record.Fail // the one about the GPUs
 	}
 	return found
 }
@@ -112,7 +111,7 @@ func describePattern(expression string) string {
 }
 
 // checkNVLinks compares a GPU's active NVLinks with the profile.
-func (p *Profile) checkNVLinks(x reports.GPU, add func(subject string, v reports.Verdict, got string, want expectation, remedy string)) {
+func (p *Profile) checkNVLinks(x record.GPU, add func(subject string, v record.Verdict, got string, want expectation, remedy string)) {
 	up, reported := 0, false
 	for _, l := range x.NVLinks {
 		if l.Up != nil {
@@ -126,12 +125,12 @@ func (p *Profile) checkNVLinks(x reports.GPU, add func(subject string, v reports
 	subject := fmt.Sprintf("GPU %d NVLink", x.Index)
 	switch {
 	case !reported:
-		add(subject, reports.Unknown, "not reported by the driver", want, "")
+		add(subject, record.Unknown, "not reported by the driver", want, "")
 	case up < p.GPUs.NVLinks:
-		add(subject, reports.Fail, fmt.Sprintf("%d up", up), want,
+		add(subject, record.Fail, fmt.Sprintf("%d up", up), want,
 			"restart the fabric manager; then reset the GPU; if the links stay down, suspect the baseboard")
 	default:
-		add(subject, reports.Pass, fmt.Sprintf("%d up", up), want, "")
+		add(subject, record.Pass, fmt.Sprintf("%d up", up), want, "")
 	}
 }
 

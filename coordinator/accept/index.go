@@ -4,14 +4,13 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
 // An index finds the evidence about one node or device without a search through that of all nodes.
 type index struct {
-	problems  map[string][]reports.Finding // the failures and warnings of Input.Findings, by node
-	hardware  map[string]*reports.Topology // by node
+	problems  map[string][]record.Finding // the failures and warnings of Input.Findings, by node
+	hardware  map[string]*record.Topology // by node
 	devices   []judgedDevice
 	loopbacks map[loopback]*judgedDevice // those that were measured
 	ports     map[string][]string        // by node and rail of the pair tests: "mlx5_0:1"
@@ -31,9 +30,9 @@ func (in *Input) index() *index {
 		return in.indexed
 	}
 	x := newPairIndex(in.Results)
-	x.problems, x.loopbacks = map[string][]reports.Finding{}, map[loopback]*judgedDevice{}
+	x.problems, x.loopbacks = map[string][]record.Finding{}, map[loopback]*judgedDevice{}
 	x.devices = mergedDevices(in.Profile, in.Results)
-	x.hardware = map[string]*reports.Topology{}
+	x.hardware = map[string]*record.Topology{}
 	for i := range in.Topologies {
 		x.hardware[in.Topologies[i].Node] = &in.Topologies[i]
 	}
@@ -43,8 +42,8 @@ func (in *Input) index() *index {
 		}
 	}
 	for i := range x.devices {
-		if d := &x.devices[i]; d.result.Op == reports.NICLoopback && d.gbps > 0 {
-			x.loopbacks[loopback{d.finding.Node, d.result.Config[reports.DeviceName], d.result.InGPU()}] = d
+		if d := &x.devices[i]; d.result.Op == record.NICLoopback && d.gbps > 0 {
+			x.loopbacks[loopback{d.finding.Node, d.result.Config[record.DeviceName], d.result.InGPU()}] = d
 		}
 	}
 	in.indexed = x
@@ -52,16 +51,16 @@ func (in *Input) index() *index {
 }
 
 // newPairIndex returns an index of only the pair tests.
-func newPairIndex(results []reports.Result) *index {
+func newPairIndex(results []record.Result) *index {
 	return &index{ports: portNames(results), pairKind: pairs.KindOf(results), inHost: pairs.InHostMemory(results)}
 }
 
-func isProblem(f *reports.Finding) bool {
-	return f.Verdict == reports.Fail || f.Verdict == reports.Warn
+func isProblem(f *record.Finding) bool {
+	return f.Verdict == record.Fail || f.Verdict == record.Warn
 }
 
 // portNames returns the ports of each node's rails in its last pair test.
-func portNames(results []reports.Result) map[string][]string {
+func portNames(results []record.Result) map[string][]string {
 	ports := map[string][]string{}
 	for i := len(results) - 1; i >= 0; i-- {
 		r := &results[i]

@@ -11,19 +11,20 @@ import (
 	"time"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
+	"busbw/reports/guard"
 	"busbw/reports/record"
 )
 
 // Input is the evidence about a set of nodes.
 type Input struct {
-	Nodes    []string          // names, in the order of the results' hosts
-	Profile  *Profile          // nil if there are no limits
-	Findings []reports.Finding // from the checks, and about failed measurements
-	Results  []reports.Result
+	Nodes    []string         // names, in the order of the results' hosts
+	Profile  *Profile         // nil if there are no limits
+	Findings []record.Finding // from the checks, and about failed measurements
+	Results  []record.Result
 
-	Topologies []reports.Topology           // of the nodes that responded
+	Topologies []record.Topology            // of the nodes that responded
 	NoDevices  map[string]map[string]string // why a device test was skipped, by node and test
 
 	Table  *pairs.Table // nil if no pair was measured
@@ -55,20 +56,20 @@ type Stage struct {
 
 // Report is the verdict on a set of nodes.
 type Report struct {
-	Verdict    reports.Verdict    `json:"verdict"`
-	Conclusion reports.Conclusion `json:"conclusion"`
-	Profile    string             `json:"profile,omitempty"`
-	Run        string             `json:"run,omitempty"` // id of the results
-	Time       time.Time          `json:"time,omitzero"` // of the first result
-	Nodes      []NodeReport       `json:"nodes"`
-	Partners   []NodeReport       `json:"partners,omitempty"` // with --only: the other nodes that took part
-	Set        []reports.Finding  `json:"set,omitempty"`      // findings that concern no single node
-	Causes     []Cause            `json:"causes,omitempty"`
-	Diagnoses  []Diagnosis        `json:"diagnoses,omitempty"`
-	Stages     []Stage            `json:"stages"`
-	Gaps       []string           `json:"not_established,omitempty"` // what was not verified
-	SetupFault string             `json:"setup_fault,omitempty"`     // see Input
-	Coverage   *Coverage          `json:"coverage,omitempty"`
+	Verdict    record.Verdict        `json:"verdict"`
+	Conclusion conclusion.Conclusion `json:"conclusion"`
+	Profile    string                `json:"profile,omitempty"`
+	Run        string                `json:"run,omitempty"` // id of the results
+	Time       time.Time             `json:"time,omitzero"` // of the first result
+	Nodes      []NodeReport          `json:"nodes"`
+	Partners   []NodeReport          `json:"partners,omitempty"` // with --only: the other nodes that took part
+	Set        []record.Finding      `json:"set,omitempty"`      // findings that concern no single node
+	Causes     []Cause               `json:"causes,omitempty"`
+	Diagnoses  []Diagnosis           `json:"diagnoses,omitempty"`
+	Stages     []Stage               `json:"stages"`
+	Gaps       []string              `json:"not_established,omitempty"` // what was not verified
+	SetupFault string                `json:"setup_fault,omitempty"`     // see Input
+	Coverage   *Coverage             `json:"coverage,omitempty"`
 	record.Details
 
 	otherDiagnoses []Diagnosis     // diagnoses that belong to no culprit of the pair tests
@@ -78,16 +79,16 @@ type Report struct {
 
 // NodeReport is the verdict on one node.
 type NodeReport struct {
-	Node     string            `json:"node"`
-	Verdict  reports.Verdict   `json:"verdict"`
-	Status   Status            `json:"status,omitempty"` // empty in files of earlier releases
-	Findings []reports.Finding `json:"findings"`
+	Node     string           `json:"node"`
+	Verdict  record.Verdict   `json:"verdict"`
+	Status   Status           `json:"status,omitempty"` // empty in files of earlier releases
+	Findings []record.Finding `json:"findings"`
 }
 
 // Judge combines all evidence into a verdict for each node and for the set. If it panics, no node passes, and the
 // findings of the checks are kept.
 func Judge(in Input) (r *Report) {
-	err := reports.Guard("judging the nodes", func() error {
+	err := guard.Run("judging the nodes", func() error {
 		r = in.judge()
 		return nil
 	})
@@ -109,14 +110,14 @@ func (in *Input) fallbackReport(err error) *Report {
 		r.Profile = in.Profile.Name
 	}
 	for _, n := range in.Nodes {
-		nr := NodeReport{Node: n, Verdict: reports.Unknown, Findings: []reports.Finding{}}
+		nr := NodeReport{Node: n, Verdict: record.Unknown, Findings: []record.Finding{}}
 		for _, f := range in.Findings {
 			if f.Node == n {
 				nr.Findings = append(nr.Findings, f)
 			}
 		}
-		if nodeVerdict(nr.Findings) == reports.Fail {
-			nr.Verdict = reports.Fail
+		if nodeVerdict(nr.Findings) == record.Fail {
+			nr.Verdict = record.Fail
 		}
 		r.Nodes = append(r.Nodes, nr)
 	}
@@ -134,11 +135,11 @@ func (in *Input) judge() *Report {
 	if in.Profile != nil {
 		r.Profile = in.Profile.Name
 	}
-	byNode := map[string][]reports.Finding{}
+	byNode := map[string][]record.Finding{}
 	for _, n := range in.Nodes {
-		byNode[n] = make([]reports.Finding, 0, (len(in.Findings)+len(devices))/len(in.Nodes)*9/8) // nodes have about equally many
+		byNode[n] = make([]record.Finding, 0, (len(in.Findings)+len(devices))/len(in.Nodes)*9/8) // nodes have about equally many
 	}
-	for _, fs := range [][]reports.Finding{in.Findings, in.limitFindings(), shownFindings(devices), in.testFindings()} {
+	for _, fs := range [][]record.Finding{in.Findings, in.limitFindings(), shownFindings(devices), in.testFindings()} {
 		for i := range fs {
 			if own, isNode := byNode[fs[i].Node]; isNode {
 				byNode[fs[i].Node] = append(own, fs[i])
@@ -164,7 +165,7 @@ func (in *Input) judge() *Report {
 }
 
 // testFindings returns the findings of the measurements, except those of limits and of measured devices.
-func (in *Input) testFindings() []reports.Finding {
+func (in *Input) testFindings() []record.Finding {
 	all := append(in.untestedDevices(), in.peerFindings()...)
 	if in.Pairs != nil {
 		paired := in.Nodes
@@ -178,25 +179,25 @@ func (in *Input) testFindings() []reports.Finding {
 
 // nodeVerdict returns the verdict of a node's findings. Any failure fails it. It is unknown if nothing passed or its pair
 // tests were inconclusive. Other unknown findings do not outweigh what passed.
-func nodeVerdict(fs []reports.Finding) reports.Verdict {
-	has := map[reports.Verdict]bool{}
+func nodeVerdict(fs []record.Finding) record.Verdict {
+	has := map[record.Verdict]bool{}
 	for _, f := range fs {
 		has[f.Verdict] = true
 	}
 	switch {
-	case has[reports.Fail]:
-		return reports.Fail
-	case !has[reports.Pass], pairsInconclusive(fs):
-		return reports.Unknown
-	case has[reports.Warn]:
-		return reports.Warn
+	case has[record.Fail]:
+		return record.Fail
+	case !has[record.Pass], pairsInconclusive(fs):
+		return record.Unknown
+	case has[record.Warn]:
+		return record.Warn
 	}
-	return reports.Pass
+	return record.Pass
 }
 
 // Findings returns the findings of all nodes and of the set.
-func (r *Report) Findings() []reports.Finding {
-	var all [][]reports.Finding
+func (r *Report) Findings() []record.Finding {
+	var all [][]record.Finding
 	for _, n := range r.Nodes {
 		all = append(all, n.Findings)
 	}
@@ -204,8 +205,8 @@ func (r *Report) Findings() []reports.Finding {
 }
 
 // findingsWith is Findings for some verdicts. Nearly all findings of a large cluster are passes.
-func (r *Report) findingsWith(verdicts ...reports.Verdict) (out []reports.Finding) {
-	add := func(fs []reports.Finding) {
+func (r *Report) findingsWith(verdicts ...record.Verdict) (out []record.Finding) {
+	add := func(fs []record.Finding) {
 		for i := range fs {
 			if slices.Contains(verdicts, fs[i].Verdict) {
 				out = append(out, fs[i])
@@ -220,17 +221,17 @@ func (r *Report) findingsWith(verdicts ...reports.Verdict) (out []reports.Findin
 }
 
 // Verdicts returns the verdicts of the set and of each node as findings.
-func (r *Report) Verdicts() []reports.Finding {
-	a := reports.Acceptance{Verdict: r.Verdict, Said: &r.Conclusion}
+func (r *Report) Verdicts() []record.Finding {
+	a := conclusion.Acceptance{Verdict: r.Verdict, Said: &r.Conclusion}
 	for _, n := range r.Nodes {
-		a.Nodes = append(a.Nodes, reports.NodeVerdict{Node: n.Node, Verdict: n.Verdict})
+		a.Nodes = append(a.Nodes, conclusion.NodeVerdict{Node: n.Node, Verdict: n.Verdict})
 	}
 	return a.Verdicts()
 }
 
 // PairFindings returns the findings of the pair tests: one for each culprit on each node that it affects, and a pass for
 // each healthy node.
-func PairFindings(nodes []string, r *pairs.Report) (out []reports.Finding) {
+func PairFindings(nodes []string, r *pairs.Report) (out []record.Finding) {
 	fs := r.Findings()
 	for i, c := range r.Culprits {
 		f := fs[i]
@@ -242,9 +243,9 @@ func PairFindings(nodes []string, r *pairs.Report) (out []reports.Finding) {
 				g.Node = n
 				switch {
 				case c.Kind == pairs.Undecided:
-					g.Verdict = reports.Unknown // one of several candidates
+					g.Verdict = record.Unknown // one of several candidates
 				case c.Kind == pairs.Path:
-					g.Verdict = reports.Warn // both ends are fast with other partners
+					g.Verdict = record.Warn // both ends are fast with other partners
 				}
 				out = append(out, g)
 			}
@@ -264,11 +265,11 @@ func PairFindings(nodes []string, r *pairs.Report) (out []reports.Finding) {
 	}
 	out = append(out, r.Fabric...)
 	for _, n := range r.Unmeasured {
-		out = append(out, reports.Finding{ID: findingid.Pairs, Verdict: reports.Unknown, Node: n,
+		out = append(out, record.Finding{ID: findingid.Pairs, Verdict: record.Unknown, Node: n,
 			Subject: "all its pairs", Got: "no measurement", Remedy: "measure it again"})
 	}
 	for _, n := range r.Good {
-		f := reports.Finding{ID: findingid.Pairs, Verdict: reports.Pass, Node: n, Subject: "all rails, with every partner"}
+		f := record.Finding{ID: findingid.Pairs, Verdict: record.Pass, Node: n, Subject: "all rails, with every partner"}
 		if len(r.Levels) > 0 {
 			lv := r.Levels[0]
 			f.Got = fmt.Sprintf("typical for the cluster: %s %s", formatSpeed(lv.Typical), lv.Label())
@@ -281,7 +282,7 @@ func PairFindings(nodes []string, r *pairs.Report) (out []reports.Finding) {
 
 // validationFindings returns a failure for each result with wrong data, and an unknown finding for each that has an
 // error.
-func (in *Input) validationFindings() (out []reports.Finding) {
+func (in *Input) validationFindings() (out []record.Finding) {
 	for i := range in.Results {
 		r := &in.Results[i]
 		if r.Error == "" && !r.HasWrongData() {
@@ -290,11 +291,11 @@ func (in *Input) validationFindings() (out []reports.Finding) {
 		what := fmt.Sprintf("%s %s %s of %s", r.Scope, r.Op, r.Algorithm, Size(r.Bytes))
 		switch {
 		case r.Wrong != nil && *r.Wrong > 0:
-			out = append(out, reports.Finding{ID: findingid.Data, Verdict: reports.Fail, Subject: what,
+			out = append(out, record.Finding{ID: findingid.Data, Verdict: record.Fail, Subject: what,
 				Got: fmt.Sprintf("%d wrong elements", *r.Wrong), Want: "none",
 				Remedy: "find the faulty part with busbw pairs, which validates each pair; until then all measurements are invalid"})
 		case r.Error != "" && len(r.PortFaults) == 0: // see gpuMemoryFindings
-			out = append(out, reports.Finding{ID: findingid.Collective, Verdict: reports.Unknown, Subject: what,
+			out = append(out, record.Finding{ID: findingid.Collective, Verdict: record.Unknown, Subject: what,
 				Got: r.Error, Want: "a measurement"})
 		}
 	}
@@ -309,13 +310,13 @@ const pairsStage = "pairs"
 
 // unpairedFindings returns an unknown finding for a node that the pair tests neither passed nor flagged. It returns
 // nil if the stage did not apply.
-func (in *Input) unpairedFindings(node string, fs []reports.Finding) (out []reports.Finding) {
+func (in *Input) unpairedFindings(node string, fs []record.Finding) (out []record.Finding) {
 	for _, s := range in.Stages {
 		if s.Name != pairsStage || s.NA ||
-			slices.ContainsFunc(fs, func(f reports.Finding) bool { return f.ID == findingid.Pairs || f.Verdict == reports.Fail }) {
+			slices.ContainsFunc(fs, func(f record.Finding) bool { return f.ID == findingid.Pairs || f.Verdict == record.Fail }) {
 			continue
 		}
-		f := reports.Finding{ID: findingid.Pairs, Verdict: reports.Unknown, Node: node, Subject: "bandwidth to other nodes",
+		f := record.Finding{ID: findingid.Pairs, Verdict: record.Unknown, Node: node, Subject: "bandwidth to other nodes",
 			Got: "inconclusive", Want: "the bandwidth of the other nodes, or a limit",
 			Remedy: "specify a profile or --min, and measure longer (--time) when nothing else runs"}
 		if !s.Ran {
@@ -329,11 +330,11 @@ func (in *Input) unpairedFindings(node string, fs []reports.Finding) (out []repo
 }
 
 // pairsInconclusive reports whether the pair tests left a node unknown and did not pass it.
-func pairsInconclusive(fs []reports.Finding) bool {
-	has := func(v reports.Verdict) bool {
-		return slices.ContainsFunc(fs, func(f reports.Finding) bool { return f.ID == findingid.Pairs && f.Verdict == v })
+func pairsInconclusive(fs []record.Finding) bool {
+	has := func(v record.Verdict) bool {
+		return slices.ContainsFunc(fs, func(f record.Finding) bool { return f.ID == findingid.Pairs && f.Verdict == v })
 	}
-	return has(reports.Unknown) && !has(reports.Pass)
+	return has(record.Unknown) && !has(record.Pass)
 }
 
 // hasSkippedStage reports whether an applicable stage did not run.
@@ -377,7 +378,7 @@ func (r *Report) gaps() (out []string) {
 	type key struct{ id, subject, got string }
 	of := map[key]int{}
 	var order []key
-	for _, f := range r.findingsWith(reports.Unknown) {
+	for _, f := range r.findingsWith(record.Unknown) {
 		if r.repeatsStage(f) {
 			continue
 		}
@@ -399,7 +400,7 @@ func (r *Report) gaps() (out []string) {
 
 // repeatsStage reports whether a finding only states that a stage was not completed, which the line of that stage
 // reports once for all nodes.
-func (r *Report) repeatsStage(f reports.Finding) bool {
+func (r *Report) repeatsStage(f record.Finding) bool {
 	if f.ID == findingid.RequiredTest {
 		return r.hasSkippedStage()
 	}
@@ -410,7 +411,7 @@ func (r *Report) repeatsStage(f reports.Finding) bool {
 // Quarantined returns the nodes that failed. Unlike Failing, it excludes those whose verdict is unknown.
 func (r *Report) Quarantined() (out []string) {
 	for _, n := range slices.Concat(r.Nodes, r.Partners) {
-		if n.Verdict == reports.Fail {
+		if n.Verdict == record.Fail {
 			out = append(out, n.Node)
 		}
 	}

@@ -8,8 +8,9 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/guard"
+	"busbw/reports/record"
 )
 
 type port struct{ node, rail int }
@@ -41,24 +42,24 @@ func cluster(nodes, rails int, slow map[port]float64, latency map[port]float64) 
 	return in
 }
 
-func finding(node, id, subject, got string) reports.Finding {
-	slots := map[string]*reports.Slot{"16.0 GT/s PCIe x8": {GTs: 16, Lanes: 8}, "16 GT/s x8": {GTs: 16, Lanes: 8},
+func finding(node, id, subject, got string) record.Finding {
+	slots := map[string]*record.Slot{"16.0 GT/s PCIe x8": {GTs: 16, Lanes: 8}, "16 GT/s x8": {GTs: 16, Lanes: 8},
 		"32 GT/s x8": {GTs: 32, Lanes: 8}, "Gen4 x8": {GTs: 16, Lanes: 8}, "Gen3 x8": {GTs: 8, Lanes: 8}, "Gen3 x16": {GTs: 8, Lanes: 16}}
-	return reports.Finding{ID: id, Verdict: reports.Fail, Node: node, Subject: subject, Got: got, Want: "what it can be", Slot: slots[got]}
+	return record.Finding{ID: id, Verdict: record.Fail, Node: node, Subject: subject, Got: got, Want: "what it can be", Slot: slots[got]}
 }
 
 func TestVerdicts(t *testing.T) {
 	in := cluster(6, 4, map[port]float64{{2, 1}: 24}, nil)
-	in.Findings = []reports.Finding{
-		{ID: "memlock", Verdict: reports.Pass, Node: "n1", Subject: "memlock"}, {ID: "governor", Verdict: reports.Warn, Node: "n1", Subject: "governor"},
-		{ID: "launch", Verdict: reports.Fail, Node: "n9.example.com", Subject: "ranks"}}
+	in.Findings = []record.Finding{
+		{ID: "memlock", Verdict: record.Pass, Node: "n1", Subject: "memlock"}, {ID: "governor", Verdict: record.Warn, Node: "n1", Subject: "governor"},
+		{ID: "launch", Verdict: record.Fail, Node: "n9.example.com", Subject: "ranks"}}
 	in.Nodes = append(in.Nodes, "n9.example.com", "silent")
 	rep := Judge(in)
-	got := map[string]reports.Verdict{}
+	got := map[string]record.Verdict{}
 	for _, n := range rep.Nodes {
 		got[n.Node] = n.Verdict
 	}
-	for n, v := range map[string]reports.Verdict{"n0": reports.Pass, "n1": reports.Warn, "n2": reports.Fail, "n9.example.com": reports.Fail, "silent": reports.Unknown} {
+	for n, v := range map[string]record.Verdict{"n0": record.Pass, "n1": record.Warn, "n2": record.Fail, "n9.example.com": record.Fail, "silent": record.Unknown} {
 		if got[n] != v {
 			t.Errorf("%s: %s, want %s", n, got[n], v)
 		}
@@ -83,7 +84,7 @@ func TestVerdicts(t *testing.T) {
 // If all pairs are equally slow, the set fails and no single node is blamed.
 func TestAllBelow(t *testing.T) {
 	in := cluster(6, 1, nil, nil)
-	in.Results = []reports.Result{{Scope: pairs.Scope, Link: "verbs", Memory: "host"}}
+	in.Results = []record.Result{{Scope: pairs.Scope, Link: "verbs", Memory: "host"}}
 	p, _ := Builtin("hgx-h100-ndr")
 	in.Profile = p
 	for i := range in.Table.Bandwidth {
@@ -94,7 +95,7 @@ func TestAllBelow(t *testing.T) {
 		t.Fatal(err)
 	}
 	rep := Judge(in)
-	if rep.Verdict != reports.Fail || len(rep.Passing()) != 0 || len(rep.Diagnoses) != 1 || !strings.Contains(rep.Diagnoses[0].Cause, "every node's slot") {
+	if rep.Verdict != record.Fail || len(rep.Passing()) != 0 || len(rep.Diagnoses) != 1 || !strings.Contains(rep.Diagnoses[0].Cause, "every node's slot") {
 		t.Errorf("%s, passing %v, %+v", rep.Verdict, rep.Passing(), rep.Diagnoses)
 	}
 }
@@ -105,27 +106,27 @@ func TestGaps(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(*Input)
-		set    reports.Verdict
+		set    record.Verdict
 		pass   int
 		gap    string
 	}{
-		{"all done", func(*Input) {}, reports.Pass, 6, ""},
-		{"one rank each", func(in *Input) { in.Stages[1] = Stage{Name: "each node by itself", NA: true, Why: "one rank"} }, reports.Pass, 6, ""},
-		{"no time for collectives", func(in *Input) { in.Stages[3] = Stage{Name: "collectives", Why: "no time"} }, reports.Unknown, 0, "collectives: no time"},
-		{"no pairs", func(in *Input) { in.Pairs, in.Stages[2] = nil, Stage{Name: "pairs", Why: "no time"} }, reports.Unknown, 0, "pairs: no time"},
-		{"scatter", func(in *Input) { in.Pairs.Good, in.Pairs.Doubt = nil, "the figures scatter too much" }, reports.Unknown, 0, "scatter too much"},
+		{"all done", func(*Input) {}, record.Pass, 6, ""},
+		{"one rank each", func(in *Input) { in.Stages[1] = Stage{Name: "each node by itself", NA: true, Why: "one rank"} }, record.Pass, 6, ""},
+		{"no time for collectives", func(in *Input) { in.Stages[3] = Stage{Name: "collectives", Why: "no time"} }, record.Unknown, 0, "collectives: no time"},
+		{"no pairs", func(in *Input) { in.Pairs, in.Stages[2] = nil, Stage{Name: "pairs", Why: "no time"} }, record.Unknown, 0, "pairs: no time"},
+		{"scatter", func(in *Input) { in.Pairs.Good, in.Pairs.Doubt = nil, "the figures scatter too much" }, record.Unknown, 0, "scatter too much"},
 		{"undecided", func(in *Input) {
 			in.Pairs.Good = in.Pairs.Good[2:]
-			in.Pairs.Culprits = []pairs.Culprit{{Kind: pairs.Undecided, Nodes: []string{"n0", "n1"}, Verdict: reports.Warn, GBps: 2.26, Want: 3}}
-		}, reports.Unknown, 4, "undecided n0 or n1: 2.26 GB/s one way (2 nodes)"},
+			in.Pairs.Culprits = []pairs.Culprit{{Kind: pairs.Undecided, Nodes: []string{"n0", "n1"}, Verdict: record.Warn, GBps: 2.26, Want: 3}}
+		}, record.Unknown, 4, "undecided n0 or n1: 2.26 GB/s one way (2 nodes)"},
 		{"a check could not read", func(in *Input) {
-			in.Findings = append(in.Findings, reports.Finding{ID: "gpu-copy", Verdict: reports.Unknown, Node: "n0", Subject: "GPUs", Got: "no driver"})
-		}, reports.Pass, 6, "GPUs: no driver"},
+			in.Findings = append(in.Findings, record.Finding{ID: "gpu-copy", Verdict: record.Unknown, Node: "n0", Subject: "GPUs", Got: "no driver"})
+		}, record.Pass, 6, "GPUs: no driver"},
 	} {
 		in := cluster(6, 1, nil, nil)
 		in.Stages = append([]Stage(nil), done...)
 		for _, n := range in.Nodes {
-			in.Findings = append(in.Findings, reports.Finding{ID: "memlock", Verdict: reports.Pass, Node: n, Subject: "memlock"})
+			in.Findings = append(in.Findings, record.Finding{ID: "memlock", Verdict: record.Pass, Node: n, Subject: "memlock"})
 		}
 		c.change(&in)
 		rep := Judge(in)
@@ -205,8 +206,8 @@ func TestSkippedPairsAreListedOnce(t *testing.T) {
 	in := cluster(6, 1, nil, nil)
 	in.Pairs = nil
 	in.Stages = []Stage{{Name: pairsStage, Why: "no time"}}
-	in.Findings = []reports.Finding{
-		{ID: findingid.Pairs, Verdict: reports.Unknown, Node: "n0", Subject: "rail 1", Got: "not done: port down"},
+	in.Findings = []record.Finding{
+		{ID: findingid.Pairs, Verdict: record.Unknown, Node: "n0", Subject: "rail 1", Got: "not done: port down"},
 	}
 	want := []string{"pairs: no time", "rail 1: not done: port down"}
 	if got := Judge(in).Gaps; !slices.Equal(got, want) {
@@ -218,13 +219,13 @@ func TestSkippedPairsAreListedOnce(t *testing.T) {
 func TestPanicInJudge(t *testing.T) {
 	in := Input{
 		Nodes: []string{"n0", "n1"}, Stages: []Stage{{Name: "pairs", Ran: true}},
-		Findings: []reports.Finding{{ID: "memlock", Verdict: reports.Fail, Node: "n0"}, {ID: "memlock", Verdict: reports.Pass, Node: "n1"}},
+		Findings: []record.Finding{{ID: "memlock", Verdict: record.Fail, Node: "n0"}, {ID: "memlock", Verdict: record.Pass, Node: "n1"}},
 	}
-	r := in.fallbackReport(reports.Guard("judging the nodes", func() error { panic("x") }))
+	r := in.fallbackReport(guard.Run("judging the nodes", func() error { panic("x") }))
 	if got := r.Failing(); !slices.Equal(got, []string{"n0", "n1"}) || len(r.Passing()) > 0 {
 		t.Errorf("failing %q; want both: nobody is known to be good", got)
 	}
-	if r.Nodes[0].Verdict != reports.Fail || r.Nodes[1].Verdict != reports.Unknown || r.Verdict != reports.Fail {
+	if r.Nodes[0].Verdict != record.Fail || r.Nodes[1].Verdict != record.Unknown || r.Verdict != record.Fail {
 		t.Errorf("%+v", r)
 	}
 	if !strings.Contains(strings.Join(r.Gaps, "; "), "judging the nodes: internal error in busbw (x") {

@@ -12,7 +12,8 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
@@ -20,7 +21,7 @@ import (
 // Learn derives a profile from the results of healthy nodes. Each limit is the median of the measurements that it
 // will judge, minus an allowance for noise. The allowance is at least margin times the median, and otherwise at
 // most half of it. The warnings name the limits that noise has made low.
-func Learn(name string, results []reports.Result, margin float64) (*Profile, []string, error) {
+func Learn(name string, results []record.Result, margin float64) (*Profile, []string, error) {
 	p := &Profile{Name: name, Title: "learned from known-good results", WarnPercent: new(0.0)} // a band would reach the median
 	if len(results) == 0 {
 		return nil, nil, fmt.Errorf("%w %s: no results to learn from", ErrProfile, name)
@@ -41,19 +42,19 @@ func Learn(name string, results []reports.Result, margin float64) (*Profile, []s
 		test, scope, memory, engine, link string
 		ranks                             int
 	}
-	largest := map[key][]reports.Result{}
+	largest := map[key][]record.Result{}
 	for _, r := range results {
 		k := key{r.Op, r.Scope, r.Memory, r.Engine, r.Link, r.Ranks}
 		if r.Scope == pairs.Scope || len(r.Seconds) == 0 || r.Error != "" || r.Wrong != nil && *r.Wrong > 0 || r.Source == "" {
 			continue
 		}
-		if r.OnNCCL() && r.Engine != reports.NCCLEngine { // registered buffers, which an acceptance does not use
+		if r.OnNCCL() && r.Engine != record.NCCLEngine { // registered buffers, which an acceptance does not use
 			continue
 		}
 		if r.Variant() != "" { // an acceptance does not measure that way
 			continue
 		}
-		if !slices.Contains([]string{reports.IntraScope, reports.CrossScope, reports.GlobalScope}, r.Scope) {
+		if !slices.Contains([]string{record.IntraScope, record.CrossScope, record.GlobalScope}, r.Scope) {
 			continue
 		}
 		if _, err := collectives.ParseOp(r.Op); err != nil {
@@ -61,7 +62,7 @@ func Learn(name string, results []reports.Result, margin float64) (*Profile, []s
 		}
 		switch old := largest[k]; {
 		case old == nil || r.Bytes > old[0].Bytes:
-			largest[k] = []reports.Result{r}
+			largest[k] = []record.Result{r}
 		case r.Bytes == old[0].Bytes:
 			largest[k] = append(old, r)
 		}
@@ -112,8 +113,8 @@ func Learn(name string, results []reports.Result, margin float64) (*Profile, []s
 			if slices.Contains(links(), in.link()) {
 				l.Link = in.link()
 			}
-			if in.link() == reports.LinkNCCL {
-				l.Engine = reports.NCCLEngine
+			if in.link() == record.LinkNCCL {
+				l.Engine = record.NCCLEngine
 			}
 			add(l, vs, 0)
 		}
@@ -128,21 +129,21 @@ func Learn(name string, results []reports.Result, margin float64) (*Profile, []s
 // learningSamples returns the bandwidths that a limit on this test will judge: one per node for the intra scope,
 // otherwise each result's median. uncertainty is the largest distance from such a median to the lower end of its
 // confidence interval.
-func learningSamples(rs []reports.Result) (vs []float64, uncertainty float64) {
+func learningSamples(rs []record.Result) (vs []float64, uncertainty float64) {
 	for i := range rs {
 		r := &rs[i]
 		op, err := collectives.ParseOp(r.Op)
 		if err != nil {
 			continue
 		}
-		if r.Scope == reports.IntraScope {
+		if r.Scope == record.IntraScope {
 			own := slices.DeleteFunc(groupBusbw(r, op), func(v float64) bool { return v <= 0 })
 			vs = append(vs, own...)
 			if len(own) > 0 {
 				continue
 			}
 		}
-		s, ok := reports.Describe(r.Seconds)
+		s, ok := stats.Describe(r.Seconds)
 		mid, okay := busbw(op, r.Ranks, r.Bytes, s.Median)
 		if !ok || !okay {
 			continue
@@ -166,12 +167,12 @@ func limitMemory(memory string) string {
 }
 
 // learnDevices adds a limit for each device test. If there are several types of device, the slowest sets it.
-func learnDevices(results []reports.Result, add func(l Limit, vs []float64, uncertainty float64)) {
+func learnDevices(results []record.Result, add func(l Limit, vs []float64, uncertainty float64)) {
 	by := map[peerKey][]float64{}
-	var representatives []*reports.Result
+	var representatives []*record.Result
 	for i := range results {
 		r := &results[i]
-		if r.Scope != reports.DeviceScope || deviceGBps(r) == 0 {
+		if r.Scope != record.DeviceScope || deviceGBps(r) == 0 {
 			continue
 		}
 		if by[peerKeyOf(r)] == nil {
@@ -180,13 +181,13 @@ func learnDevices(results []reports.Result, add func(l Limit, vs []float64, unce
 		by[peerKeyOf(r)] = append(by[peerKeyOf(r)], deviceGBps(r))
 	}
 	for i, r := range representatives {
-		slower := func(o *reports.Result) bool {
+		slower := func(o *record.Result) bool {
 			return o.Op == r.Op && limitMemory(o.Memory) == limitMemory(r.Memory) &&
-				reports.Median(by[peerKeyOf(o)]) < reports.Median(by[peerKeyOf(r)])
+				stats.Median(by[peerKeyOf(o)]) < stats.Median(by[peerKeyOf(r)])
 		}
-		same := func(o *reports.Result) bool {
+		same := func(o *record.Result) bool {
 			return o.Op == r.Op && limitMemory(o.Memory) == limitMemory(r.Memory) &&
-				reports.Median(by[peerKeyOf(o)]) == reports.Median(by[peerKeyOf(r)])
+				stats.Median(by[peerKeyOf(o)]) == stats.Median(by[peerKeyOf(r)])
 		}
 		if slices.ContainsFunc(representatives, slower) || slices.ContainsFunc(representatives[:i], same) {
 			continue
@@ -196,7 +197,7 @@ func learnDevices(results []reports.Result, add func(l Limit, vs []float64, unce
 }
 
 // pairBytes returns the message size of the pair bandwidth tests.
-func pairBytes(results []reports.Result) (n int64) {
+func pairBytes(results []record.Result) (n int64) {
 	for _, r := range results {
 		if r.Scope == pairs.Scope {
 			n = max(n, r.Bytes)

@@ -9,7 +9,6 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -62,13 +61,13 @@ func (p *Profile) LimitsPairs() bool {
 }
 
 func (l *Limit) appliesToPairs(link, memory string, bytes int64) bool {
-	return (l.Link == "" || l.Link == link) && (l.Engine != reports.NCCLEngine || link == reports.LinkNCCL) &&
+	return (l.Link == "" || l.Link == link) && (l.Engine != record.NCCLEngine || link == record.LinkNCCL) &&
 		memoryMatches(l.Memory, memory) && l.coversSize(bytes)
 }
 
 // limitFindings judges the limits of the profile. A limit without a matching measurement is unknown, unless it is
 // for another set of nodes, or another limit judged the same pair test.
-func (in *Input) limitFindings() (out []reports.Finding) {
+func (in *Input) limitFindings() (out []record.Finding) {
 	p := in.Profile
 	if p == nil {
 		return nil
@@ -100,15 +99,15 @@ func (in *Input) needs(l *Limit) bool {
 
 // collectiveFindings returns a finding for each node in the intra scope. Otherwise it returns findings for the set:
 // one for each block that does not pass, and one for the slowest of those that do.
-func (p *Profile) collectiveFindings(l *Limit, measurements []measurement) (out []reports.Finding) {
+func (p *Profile) collectiveFindings(l *Limit, measurements []measurement) (out []record.Finding) {
 	var slowest *measurement
 	passed := 0
 	for i := range measurements {
 		g := &measurements[i]
 		f := p.judgeMeasurement(l, g)
 		switch {
-		case l.Scope == reports.IntraScope:
-		case f.Verdict == reports.Pass:
+		case l.Scope == record.IntraScope:
+		case f.Verdict == record.Pass:
 			passed++
 			if slowest == nil || g.gbps < slowest.gbps {
 				slowest = g
@@ -130,16 +129,16 @@ func (p *Profile) collectiveFindings(l *Limit, measurements []measurement) (out 
 }
 
 // judgeMeasurement compares a measurement with the limit for its size and ranks.
-func (p *Profile) judgeMeasurement(l *Limit, g *measurement) reports.Finding {
+func (p *Profile) judgeMeasurement(l *Limit, g *measurement) record.Finding {
 	node := ""
-	if l.Scope == reports.IntraScope && len(g.hosts) == 1 {
+	if l.Scope == record.IntraScope && len(g.hosts) == 1 {
 		node = g.hosts[0]
 	}
 	at := l.at(g)
 	f := p.finding(&at, node, g.gbps)
 	if node != "" {
 		f.Device.Class = record.GPUs
-	} else if l.Scope != reports.IntraScope {
+	} else if l.Scope != record.IntraScope {
 		f.Nodes = g.hosts
 	}
 	if l.hasLatency() || l.PerRank { // the limit depends on these
@@ -175,20 +174,20 @@ func JudgeBlocks(in Input) (out []Block) {
 	measurements := in.measurements()
 	for i := range in.Profile.Limits {
 		l := &in.Profile.Limits[i]
-		if l.Scope != reports.GlobalScope {
+		if l.Scope != record.GlobalScope {
 			continue
 		}
 		for _, g := range l.pick(measurements, true) {
 			f := in.Profile.judgeMeasurement(l, &g)
 			out = append(out, Block{Hosts: g.hosts, Op: g.op, Limit: l, GBps: g.gbps, Want: f.Want, BareWant: f.BareWant,
-				Failed: f.Verdict == reports.Fail})
+				Failed: f.Verdict == record.Fail})
 		}
 	}
 	return out
 }
 
 // appliesTo reports whether a result of busbw was measured under the conditions of a limit inside a node.
-func (l *Limit) appliesTo(r *reports.Result) bool {
+func (l *Limit) appliesTo(r *record.Result) bool {
 	return r.Scope == l.Scope && l.matchesTest(r) && r.Nodes >= l.Nodes && l.coversSize(r.RequestedBytes()) &&
 		r.Error == "" && len(r.Seconds) > 0
 }
@@ -230,8 +229,8 @@ func (l *Limit) describe() string {
 	return strings.Join(parts, ", ")
 }
 
-func (l *Limit) unmeasured(why string) reports.Finding {
-	f := reports.Finding{ID: findingid.Limit, Verdict: reports.Unknown, Subject: l.describe(), Got: why}
+func (l *Limit) unmeasured(why string) record.Finding {
+	f := record.Finding{ID: findingid.Limit, Verdict: record.Unknown, Subject: l.describe(), Got: why}
 	l.expectation().setIn(&f)
 	return f
 }
@@ -240,15 +239,15 @@ func (l *Limit) unmeasured(why string) reports.Finding {
 type expectation struct{ value, source string }
 
 // setIn makes e the expected value of f.
-func (e expectation) setIn(f *reports.Finding) {
+func (e expectation) setIn(f *record.Finding) {
 	f.Want, f.BareWant = e.value+" ("+e.source+")", e.value
 }
 
 func (l *Limit) expectation() expectation { return expectation{l.Text(), l.Source} }
 
 // finding compares v, in GB/s or seconds, with the limit.
-func (p *Profile) finding(l *Limit, node string, v float64) reports.Finding {
-	f := reports.Finding{ID: findingid.Limit, Verdict: reports.Pass, Node: node, Subject: l.describe()}
+func (p *Profile) finding(l *Limit, node string, v float64) record.Finding {
+	f := record.Finding{ID: findingid.Limit, Verdict: record.Pass, Node: node, Subject: l.describe()}
 	l.expectation().setIn(&f)
 	f.Measured = l.measured(v)
 	want := l.value()
@@ -258,16 +257,16 @@ func (p *Profile) finding(l *Limit, node string, v float64) reports.Finding {
 		micros, _ := textfmt.Distinct(v*1e6, want*1e6)
 		f.Got = micros + " µs"
 		if v > want {
-			f.Verdict = reports.Fail
+			f.Verdict = record.Fail
 		}
 	case v < want:
-		f.Verdict = reports.Fail
+		f.Verdict = record.Fail
 	case v < p.warnLevel(l):
-		f.Verdict = reports.Warn
+		f.Verdict = record.Warn
 		f.Got += nearLimitText
 		f.Remedy = nearLimitRemedy
 	}
-	if f.Verdict == reports.Fail {
+	if f.Verdict == record.Fail {
 		f.Remedy = "see the diagnosis; check that the profile matches this hardware"
 	}
 	return f
@@ -275,7 +274,7 @@ func (p *Profile) finding(l *Limit, node string, v float64) reports.Finding {
 
 // otherLimit judges a limit on latency. For a limit on another pair test or on a device test, it returns an unknown
 // finding if that was not measured. Measured ones are judged by package pairs and by Devices.
-func (in *Input) otherLimit(l *Limit) []reports.Finding {
+func (in *Input) otherLimit(l *Limit) []record.Finding {
 	why := "no device was tested under these conditions"
 	switch l.Test {
 	case latencyTest:
@@ -292,11 +291,11 @@ func (in *Input) otherLimit(l *Limit) []reports.Finding {
 			why = fmt.Sprintf("pairs were measured over %s in %s memory, with %s", in.link(), in.memory(), Size(pairBytes(in.Results)))
 		}
 	default:
-		if slices.ContainsFunc(in.Results, func(r reports.Result) bool { return l.appliesToDevice(&r) }) {
+		if slices.ContainsFunc(in.Results, func(r record.Result) bool { return l.appliesToDevice(&r) }) {
 			return nil
 		}
 	}
-	return []reports.Finding{l.unmeasured(why)}
+	return []record.Finding{l.unmeasured(why)}
 }
 
 // UnusedProfileNotes returns a note if the profile has no limit for the pair tests as they ran.
@@ -317,4 +316,4 @@ func (in *Input) hasPairsFor(l *Limit) bool {
 // link returns the link that the pair tests used.
 func (in *Input) link() string { return cmp.Or(in.index().pairKind.Link, "an unknown link") }
 
-func (in *Input) memory() string { return cmp.Or(in.index().pairKind.Memory, reports.MemoryHost) }
+func (in *Input) memory() string { return cmp.Or(in.index().pairKind.Memory, record.MemoryHost) }

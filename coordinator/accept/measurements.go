@@ -9,13 +9,13 @@ import (
 	"strings"
 
 	"busbw/collectives"
-	"busbw/reports"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // measurement is the bus bandwidth of one group of ranks at one size.
 type measurement struct {
-	result  *reports.Result
+	result  *record.Result
 	op      collectives.Op
 	scope   string
 	hosts   []string // nil if a log does not name them
@@ -42,10 +42,10 @@ func (in *Input) measurements() []measurement {
 
 // measurements returns the valid measurements of the results. domains is as from Domains, and may be empty. With byRun, groups
 // of different runs are distinct.
-func (p *Profile) measurements(results []reports.Result, domains map[string]string, byRun bool) (out []measurement) {
+func (p *Profile) measurements(results []record.Result, domains map[string]string, byRun bool) (out []measurement) {
 	for i := range results {
 		r := &results[i]
-		if r.Scope == reports.PairScope || r.Scope == reports.DeviceScope {
+		if r.Scope == record.PairScope || r.Scope == record.DeviceScope {
 			continue
 		}
 		op, err := collectives.ParseOp(r.Op)
@@ -68,15 +68,15 @@ func (p *Profile) measurements(results []reports.Result, domains map[string]stri
 }
 
 // groupsOf returns the scope, nodes and bandwidth of each group of a result that can be told apart.
-func (p *Profile) groupsOf(r *reports.Result, op collectives.Op) (out []measurement) {
+func (p *Profile) groupsOf(r *record.Result, op collectives.Op) (out []measurement) {
 	each := groupBusbw(r, op)
 	switch {
-	case r.Scope == reports.IntraScope && len(each) > 0:
+	case r.Scope == record.IntraScope && len(each) > 0:
 		for g, v := range each[:min(len(each), len(r.Hosts))] {
 			out = append(out, measurement{scope: r.Scope, hosts: r.Hosts[g : g+1], nodes: 1, gbps: v})
 		}
 		return out
-	case r.Scope == reports.BlockScope:
+	case r.Scope == record.BlockScope:
 		for g, v := range each[:min(len(each), len(r.Blocks))] {
 			block := measurement{scope: r.Scope, nodes: len(r.Blocks[g]), gbps: v}
 			for _, n := range r.Blocks[g] {
@@ -87,29 +87,29 @@ func (p *Profile) groupsOf(r *reports.Result, op collectives.Op) (out []measurem
 		return out
 	case r.Split != nil:
 		return nil // no limit is for the groups of a split
-	case isImported(r) && r.Groups > 1 && r.Scope != reports.IntraScope && r.Scope != reports.CrossScope:
+	case isImported(r) && r.Groups > 1 && r.Scope != record.IntraScope && r.Scope != record.CrossScope:
 		return nil // a log of split communicators does not show the nodes of each
 	}
 	g := measurement{scope: r.Scope, hosts: r.Hosts, nodes: r.Nodes}
 	if len(r.Seconds) > 0 {
-		g.gbps, _ = busbw(op, r.Ranks, r.Bytes, reports.Median(r.Seconds))
+		g.gbps, _ = busbw(op, r.Ranks, r.Bytes, stats.Median(r.Seconds))
 	} else if r.Stated != nil && r.Stated.Busbw != nil {
 		g.gbps = *r.Stated.Busbw
 	}
-	if r.Nodes == 0 && p.GPUs != nil && p.GPUs.Count > 0 && r.Ranks > 0 && r.Ranks%p.GPUs.Count == 0 && r.Scope != reports.CrossScope {
-		g.nodes, g.guessed, g.scope = r.Ranks/p.GPUs.Count, true, cmp.Or(r.Scope, reports.GlobalScope)
+	if r.Nodes == 0 && p.GPUs != nil && p.GPUs.Count > 0 && r.Ranks > 0 && r.Ranks%p.GPUs.Count == 0 && r.Scope != record.CrossScope {
+		g.nodes, g.guessed, g.scope = r.Ranks/p.GPUs.Count, true, cmp.Or(r.Scope, record.GlobalScope)
 		if g.nodes == 1 {
-			g.scope = cmp.Or(r.Scope, reports.IntraScope)
+			g.scope = cmp.Or(r.Scope, record.IntraScope)
 		}
 	}
 	return []measurement{g}
 }
 
-func isImported(r *reports.Result) bool { return strings.HasPrefix(r.Source, record.ImportedSource) }
+func isImported(r *record.Result) bool { return strings.HasPrefix(r.Source, record.ImportedSource) }
 
 // matchesTest reports whether a result has the limit's operation, memory, engine, link and ranks. What a log does not
 // state is taken to match.
-func (l *Limit) matchesTest(r *reports.Result) bool {
+func (l *Limit) matchesTest(r *record.Result) bool {
 	imported := isImported(r)
 	engine := l.Engine == "" || l.Engine == r.Engine ||
 		imported && (r.Engine == "" || l.Engine == rcclEngine && r.OnNCCL()) // the tables of rccl-tests look like those of nccl-tests
@@ -118,7 +118,7 @@ func (l *Limit) matchesTest(r *reports.Result) bool {
 }
 
 // excludesNVLS reports whether the settings of a run keep NCCL from using NVLink SHARP.
-func excludesNVLS(r *reports.Result) bool {
+func excludesNVLS(r *record.Result) bool {
 	algorithms := strings.ToLower(r.Config["NCCL_ALGO"])
 	excluding := strings.Contains(algorithms, "^")
 	return r.Config["NCCL_NVLS_ENABLE"] == "0" || algorithms != "" && strings.Contains(algorithms, "nvls") == excluding
@@ -126,9 +126,9 @@ func excludesNVLS(r *reports.Result) bool {
 
 // covers reports whether a measurement was measured under the limit's conditions.
 func (l *Limit) covers(g *measurement) bool {
-	scope := g.scope == l.Scope || g.scope == reports.BlockScope && l.isForBlocks() || g.scope == reports.CrossScope && l.PerRank
+	scope := g.scope == l.Scope || g.scope == record.BlockScope && l.isForBlocks() || g.scope == record.CrossScope && l.PerRank
 	nodes := g.nodes
-	if g.scope == reports.IntraScope {
+	if g.scope == record.IntraScope {
 		nodes = max(1, g.result.Nodes)
 	}
 	return scope && l.coversNodes(nodes) && (l.Domain == "" || l.Domain == g.domain) && l.coversSize(g.bytes) && l.matchesTest(g.result)

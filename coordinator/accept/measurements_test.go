@@ -8,13 +8,13 @@ import (
 	"testing"
 
 	"busbw/collectives"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // blockResult returns an all_reduce on NCCL over equal blocks of the hosts, each at its own busbw.
-func blockResult(hosts []string, perNode int, bytes int64, gbps ...float64) reports.Result {
+func blockResult(hosts []string, perNode int, bytes int64, gbps ...float64) record.Result {
 	k := len(hosts) / len(gbps)
-	r := reports.Result{Op: "all_reduce", Scope: reports.BlockScope, Engine: reports.NCCLEngine, Memory: "cuda", Hosts: hosts,
+	r := record.Result{Op: "all_reduce", Scope: record.BlockScope, Engine: record.NCCLEngine, Memory: "cuda", Hosts: hosts,
 		Nodes: len(hosts), Ranks: k * perNode, Groups: len(gbps), Bytes: bytes}
 	factor, _ := collectives.AllReduce.BusFactor(r.Ranks)
 	for g, v := range gbps {
@@ -27,12 +27,12 @@ func blockResult(hosts []string, perNode int, bytes int64, gbps ...float64) repo
 	}
 	r.Seconds = []float64{slices.Max(r.RankP50)}
 	if len(gbps) == 1 {
-		r.Scope, r.Blocks = reports.GlobalScope, nil
+		r.Scope, r.Blocks = record.GlobalScope, nil
 	}
 	return r
 }
 
-func subjectsWith(v reports.Verdict, found []reports.Finding) (out []string) {
+func subjectsWith(v record.Verdict, found []record.Finding) (out []string) {
 	for _, f := range found {
 		if f.Verdict == v {
 			out = append(out, strings.TrimSpace(f.Node+" "+f.Subject))
@@ -49,7 +49,7 @@ func TestLimitForTwoNodes(t *testing.T) {
 	}
 	in.Results = append(in.Results, blockResult(in.Nodes, 8, 8<<30, 330))
 	want := []string{"all_reduce, global, device, nccl, 16 ranks, 2 nodes, mean of 1 GiB to 16 GiB over c, d"}
-	if got := subjectsWith(reports.Fail, in.limitFindings()); !slices.Equal(got, want) {
+	if got := subjectsWith(record.Fail, in.limitFindings()); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 	failed := slices.DeleteFunc(JudgeBlocks(in), func(b Block) bool { return !b.Failed })
@@ -60,11 +60,11 @@ func TestLimitForTwoNodes(t *testing.T) {
 
 // Without the new keys, nodes and bytes are minima, and the limit is for the whole set.
 func TestStoredLimitKeepsItsMeaning(t *testing.T) {
-	p := &Profile{Limits: []Limit{{Test: "all_reduce", Scope: reports.GlobalScope, Nodes: 2, Bytes: 1 << 20, AtLeast: 100, Unit: "GB/s"}}}
+	p := &Profile{Limits: []Limit{{Test: "all_reduce", Scope: record.GlobalScope, Nodes: 2, Bytes: 1 << 20, AtLeast: 100, Unit: "GB/s"}}}
 	hosts := strings.Fields("a b c d")
-	for gbps, want := range map[float64]reports.Verdict{90: reports.Fail, 102: reports.Warn, 110: reports.Pass} {
-		in := Input{Nodes: hosts, Profile: p, Results: []reports.Result{blockResult(hosts, 8, 1<<30, 1, 1), blockResult(hosts, 8, 1<<30, gbps)}}
-		if got := verdictsOf(in.limitFindings()); !slices.Equal(got, []reports.Verdict{want}) {
+	for gbps, want := range map[float64]record.Verdict{90: record.Fail, 102: record.Warn, 110: record.Pass} {
+		in := Input{Nodes: hosts, Profile: p, Results: []record.Result{blockResult(hosts, 8, 1<<30, 1, 1), blockResult(hosts, 8, 1<<30, gbps)}}
+		if got := verdictsOf(in.limitFindings()); !slices.Equal(got, []record.Verdict{want}) {
 			t.Errorf("%g GB/s: %v, want %s", gbps, got, want)
 		}
 	}
@@ -112,17 +112,17 @@ func TestRack(t *testing.T) {
 		in := Input{Profile: builtin(t, "gb200-nvl72")}
 		for n := range 18 {
 			in.Nodes = append(in.Nodes, fmt.Sprint("tray", n))
-			fabric := &reports.Fabric{State: reports.FabricCompleted, ClusterUUID: "ab-cd", CliqueID: new(7)}
-			in.Topologies = append(in.Topologies, reports.Topology{Node: in.Nodes[n], GPUs: []reports.GPU{{Fabric: fabric}}})
+			fabric := &record.Fabric{State: record.FabricCompleted, ClusterUUID: "ab-cd", CliqueID: new(7)}
+			in.Topologies = append(in.Topologies, record.Topology{Node: in.Nodes[n], GPUs: []record.GPU{{Fabric: fabric}}})
 		}
 		r := blockResult(in.Nodes, 4, 8<<30, c.gbps)
-		r.Effective = map[string]string{reports.NCCLTransports: c.transports}
-		in.Results = []reports.Result{r}
+		r.Effective = map[string]string{record.NCCLTransports: c.transports}
+		in.Results = []record.Result{r}
 		found := in.limitFindings()
-		if got := subjectsWith(reports.Fail, found); !slices.EqualFunc(got, c.want, strings.Contains) {
+		if got := subjectsWith(record.Fail, found); !slices.EqualFunc(got, c.want, strings.Contains) {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
-		if got := subjectsWith(reports.Warn, found); len(got) > 0 {
+		if got := subjectsWith(record.Warn, found); len(got) > 0 {
 			t.Errorf("%s: warnings %q", c.name, got)
 		}
 	}
@@ -131,19 +131,19 @@ func TestRack(t *testing.T) {
 // Only the node whose port is slow with every partner misses a limit on latency.
 func TestPairLatency(t *testing.T) {
 	in := Input{Nodes: strings.Fields("a b c"), Profile: builtin(t, "hgx-h100-ndr")}
-	for _, pair := range []reports.Pair{{A: 0, B: 1}, {A: 0, B: 2}, {A: 1, B: 2}} {
+	for _, pair := range []record.Pair{{A: 0, B: 1}, {A: 0, B: 2}, {A: 1, B: 2}} {
 		p99 := 3e-6
 		if pair.B == 2 {
 			p99 = 6e-6
 		}
-		in.Results = append(in.Results, reports.Result{Op: "write_lat", Scope: reports.PairScope, Link: reports.LinkVerbs, Bytes: 8,
-			Memory: reports.MemoryHost, Hosts: in.Nodes, Pairs: []reports.Pair{pair}, RankP50: []float64{2e-6, 2e-6}, RankP99: []float64{p99, p99}})
+		in.Results = append(in.Results, record.Result{Op: "write_lat", Scope: record.PairScope, Link: record.LinkVerbs, Bytes: 8,
+			Memory: record.MemoryHost, Hosts: in.Nodes, Pairs: []record.Pair{pair}, RankP50: []float64{2e-6, 2e-6}, RankP99: []float64{p99, p99}})
 	}
 	found := in.limitFindings()
-	if got := subjectsWith(reports.Fail, found); !slices.Equal(got, []string{"c pair latency, verbs, p99"}) {
+	if got := subjectsWith(record.Fail, found); !slices.Equal(got, []string{"c pair latency, verbs, p99"}) {
 		t.Errorf("failures: %q", got)
 	}
-	if got := subjectsWith(reports.Pass, found); len(got) != 2 {
+	if got := subjectsWith(record.Pass, found); len(got) != 2 {
 		t.Errorf("passes: %q", got)
 	}
 }
@@ -151,9 +151,9 @@ func TestPairLatency(t *testing.T) {
 // A test that reaches its limit at one size and collapses at larger ones gets a warning.
 func TestCollapseAtLargeSizes(t *testing.T) {
 	hosts := strings.Fields("a b c d")
-	for gbps, want := range map[float64]reports.Verdict{330: reports.Pass, 46: reports.Warn} {
-		found := builtin(t, "hgx-h100-ndr").Rates([]reports.Result{blockResult(hosts, 8, 1<<30, 340), blockResult(hosts, 8, 8<<30, gbps)})
-		if len(found) == 0 || reports.Worst(found) != want {
+	for gbps, want := range map[float64]record.Verdict{330: record.Pass, 46: record.Warn} {
+		found := builtin(t, "hgx-h100-ndr").Rates([]record.Result{blockResult(hosts, 8, 1<<30, 340), blockResult(hosts, 8, 8<<30, gbps)})
+		if len(found) == 0 || record.Worst(found) != want {
 			t.Errorf("%g GB/s at 8 GiB: %+v, want %s", gbps, found, want)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -61,8 +60,8 @@ func isWorse(a, b *record.NodeCell, atMost bool) bool {
 
 // slowestPorts returns, by node, a finding about its slowest port in each kind of pair test. A port's bandwidth is
 // the best with any partner, so that a slow partner or a shared uplink does not count against it.
-func (in *Input) slowestPorts() map[string][]reports.Finding {
-	out := map[string][]reports.Finding{}
+func (in *Input) slowestPorts() map[string][]record.Finding {
+	out := map[string][]record.Finding{}
 	if in.Table == nil || in.Pairs == nil {
 		return out
 	}
@@ -79,7 +78,7 @@ func (in *Input) slowestPorts() map[string][]reports.Finding {
 					m.Value, m.Part = v, fmt.Sprintf("rail %d", port/2)
 				}
 			}
-			f := reports.Finding{Verdict: in.portVerdict(node, m), Want: "slow is " + lv.Reasoning, Measured: m}
+			f := record.Finding{Verdict: in.portVerdict(node, m), Want: "slow is " + lv.Reasoning, Measured: m}
 			out[node] = append(out[node], f)
 		}
 	}
@@ -105,17 +104,17 @@ func bestOfPorts(t *pairs.Table, direction pairs.Direction) [][]float64 {
 
 // portVerdict returns the verdict on a node's slowest port. A low value alone does not fail it, because the pair
 // tests may have found the cause elsewhere.
-func (in *Input) portVerdict(node string, m record.Measured) reports.Verdict {
+func (in *Input) portVerdict(node string, m record.Measured) record.Verdict {
 	if m.Value >= m.Limit {
-		return reports.Pass
+		return record.Pass
 	}
-	var verdict reports.Verdict
+	var verdict record.Verdict
 	for _, c := range in.Pairs.Culprits {
-		if (c.Kind == pairs.All || c.Kind != pairs.Undecided && slices.Contains(c.Nodes, node)) && verdict != reports.Fail {
+		if (c.Kind == pairs.All || c.Kind != pairs.Undecided && slices.Contains(c.Nodes, node)) && verdict != record.Fail {
 			verdict = c.Verdict
 		}
 	}
-	return cmp.Or(verdict, reports.Unknown)
+	return cmp.Or(verdict, record.Unknown)
 }
 
 // measured returns v, in GB/s or seconds, beside the limit.
@@ -137,9 +136,9 @@ func (g peerGroup) measured(test string, v float64) record.Measured {
 
 // deviceMeasured returns a device's bandwidth beside the profile's limit, which may be nil. The limit that its peers
 // set replaces that if it is the only one, or the only one that is missed.
-func deviceMeasured(r *reports.Result, limit *Limit, peers peerGroup) record.Measured {
+func deviceMeasured(r *record.Result, limit *Limit, peers peerGroup) record.Measured {
 	m := peers.measured(deviceTestName(r), deviceGBps(r))
-	m.Part = r.Config[reports.DeviceName]
+	m.Part = r.Config[record.DeviceName]
 	if limit != nil && (m.Value < limit.value() || !peers.isSlow(m.Value)) {
 		m.Limit = limit.value()
 	}
@@ -147,9 +146,9 @@ func deviceMeasured(r *reports.Result, limit *Limit, peers peerGroup) record.Mea
 }
 
 // deviceTestName returns the name of a device test, without the device.
-func deviceTestName(r *reports.Result) string {
+func deviceTestName(r *record.Result) string {
 	name := strings.ReplaceAll(r.Op, "_", " ")
-	if r.Op == reports.NICLoopback && r.InGPU() {
+	if r.Op == record.NICLoopback && r.InGPU() {
 		name += ", GPU memory"
 	}
 	return name

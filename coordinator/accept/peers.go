@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"busbw/collectives"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
@@ -22,7 +22,7 @@ func busbw(op collectives.Op, n int, bytes int64, seconds float64) (float64, boo
 }
 
 // groupBusbw returns the bus bandwidth of each group of a result, by its slowest rank, or 0 where unknown.
-func groupBusbw(r *reports.Result, op collectives.Op) (out []float64) {
+func groupBusbw(r *record.Result, op collectives.Op) (out []float64) {
 	if len(r.RankP50) != r.Ranks*r.Groups || r.Ranks < 2 {
 		return nil
 	}
@@ -74,12 +74,12 @@ func (g peerGroup) compare(v float64, peers string) (got, want string) {
 }
 
 // peerFindings compares the nodes, or blocks of nodes, that ran the same collective at the same time.
-func (in *Input) peerFindings() (out []reports.Finding) {
+func (in *Input) peerFindings() (out []record.Finding) {
 	warned := map[string]bool{} // blocks, by their hosts
 	for i := range in.Results {
 		r := &in.Results[i]
-		ofNodes := r.Scope == reports.IntraScope && r.Groups == len(r.Hosts)
-		if !ofNodes && r.Scope != reports.BlockScope {
+		ofNodes := r.Scope == record.IntraScope && r.Groups == len(r.Hosts)
+		if !ofNodes && r.Scope != record.BlockScope {
 			continue
 		}
 		op, err := collectives.ParseOp(r.Op)
@@ -91,25 +91,25 @@ func (in *Input) peerFindings() (out []reports.Finding) {
 			continue
 		}
 		peers := newPeerGroup(vs)
-		if r.Scope == reports.BlockScope {
+		if r.Scope == record.BlockScope {
 			out = append(out, slowBlocks(r, peers, warned)...)
 			continue
 		}
 		subject := fmt.Sprintf("%s inside the node, %s", r.Op, Size(r.Bytes))
-		if r.Engine == reports.NCCLEngine {
+		if r.Engine == record.NCCLEngine {
 			subject += ", on NCCL"
 		}
 		for g, v := range vs {
-			f := reports.Finding{ID: findingid.NodeSpeed, Verdict: reports.Pass, Node: r.Hosts[g], Subject: subject}
+			f := record.Finding{ID: findingid.NodeSpeed, Verdict: record.Pass, Node: r.Hosts[g], Subject: subject}
 			f.Got, f.Want = peers.compare(v, "nodes")
 			f.Measured = peers.measured(subject, v)
 			switch {
 			case peers.isNoisy():
-				f.Verdict, f.Want = reports.Unknown, noiseText(vs, peers.margin/peers.median)
+				f.Verdict, f.Want = record.Unknown, noiseText(vs, peers.margin/peers.median)
 			case len(vs) < minPeers:
 				f.Want = fmt.Sprintf("no limit in the profile, and too few nodes to compare (%d)", len(vs))
 			case peers.isSlow(v):
-				f.Verdict = reports.Fail
+				f.Verdict = record.Fail
 				f.Remedy = "compare this node's NVLinks, PCIe links, clocks and memory with those of a healthy node"
 			}
 			out = append(out, f)
@@ -130,9 +130,9 @@ func noiseText(vs []float64, beyond float64) string {
 
 // slowBlocks warns about blocks of nodes that are slower than other blocks of the same size. Their nodes passed alone
 // and in pairs, so none of them is flagged.
-func slowBlocks(r *reports.Result, blocks peerGroup, warned map[string]bool) (out []reports.Finding) {
+func slowBlocks(r *record.Result, blocks peerGroup, warned map[string]bool) (out []record.Finding) {
 	what := r.Op
-	if r.Engine == reports.NCCLEngine {
+	if r.Engine == record.NCCLEngine {
 		what += " on NCCL"
 	}
 	for g, v := range blocks.gbps {
@@ -144,7 +144,7 @@ func slowBlocks(r *reports.Result, blocks peerGroup, warned map[string]bool) (ou
 			continue
 		}
 		warned[hosts] = true
-		f := reports.Finding{ID: findingid.BlockSpeed, Verdict: reports.Warn, Subject: what + " over " + hosts,
+		f := record.Finding{ID: findingid.BlockSpeed, Verdict: record.Warn, Subject: what + " over " + hosts,
 			Remedy: "measure these nodes in other blocks; a part that they share, such as a leaf switch, may be slow"}
 		f.Nodes = blockHosts(r, g)
 		f.Got, f.Want = blocks.compare(v, "blocks")
@@ -154,7 +154,7 @@ func slowBlocks(r *reports.Result, blocks peerGroup, warned map[string]bool) (ou
 }
 
 // blockHosts returns the nodes of group g of a result of blocks.
-func blockHosts(r *reports.Result, g int) (hosts []string) {
+func blockHosts(r *record.Result, g int) (hosts []string) {
 	if g < len(r.Blocks) {
 		for _, n := range r.Blocks[g] {
 			hosts = append(hosts, r.Hosts[n])

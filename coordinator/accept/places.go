@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -168,7 +167,7 @@ func (in *Input) hasNVLinks(node string) bool {
 	if t == nil || len(t.GPUs) == 0 || len(t.Bonds) > 0 {
 		return true
 	}
-	return slices.ContainsFunc(t.GPUs, func(g reports.GPU) bool { return len(g.NVLinks) > 0 })
+	return slices.ContainsFunc(t.GPUs, func(g record.GPU) bool { return len(g.NVLinks) > 0 })
 }
 
 // portPlaces returns the ports of a node that a culprit of the pair tests involves.

@@ -2,8 +2,8 @@ package accept
 
 import (
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // portMeasurement is a bandwidth in GB/s or a latency in seconds of one port, with one partner.
@@ -17,7 +17,7 @@ type portMeasurement struct {
 
 // portFindings judges a limit on pairs or on loopback by the best measurement of each port, so that a slow partner does
 // not count against it. There is one finding for the worst port of each node, or for each test of a log.
-func (p *Profile) portFindings(l *Limit, results []reports.Result) (out []reports.Finding) {
+func (p *Profile) portFindings(l *Limit, results []record.Result) (out []record.Finding) {
 	better := func(a, b portMeasurement) bool { return (a.value < b.value) == (l.Test == latencyTest) }
 	type key struct{ owner, port string }
 	best := map[key]portMeasurement{}
@@ -55,7 +55,7 @@ func (p *Profile) portFindings(l *Limit, results []reports.Result) (out []report
 		if g.port != "" {
 			f.Got += " on " + g.port
 		}
-		if f.Verdict == reports.Fail && l.Test == latencyTest {
+		if f.Verdict == record.Fail && l.Test == latencyTest {
 			f.Remedy = "check the port's cable and error counters, the CPU governor and the NUMA node; reproduce with busbw link"
 		}
 		out = append(out, f)
@@ -64,7 +64,7 @@ func (p *Profile) portFindings(l *Limit, results []reports.Result) (out []report
 }
 
 // portMeasurements returns the measurements of a result to which the limit applies.
-func (l *Limit) portMeasurements(r *reports.Result) (out []portMeasurement) {
+func (l *Limit) portMeasurements(r *record.Result) (out []portMeasurement) {
 	if r.Error != "" || r.HasWrongData() || portTest(r) != l.Test || !l.appliesToPairs(r.Link, r.Memory, r.Bytes) {
 		return nil
 	}
@@ -77,13 +77,13 @@ func (l *Limit) portMeasurements(r *reports.Result) (out []portMeasurement) {
 			out = append(out, g)
 		}
 	}
-	if r.Scope != reports.PairScope {
-		g := portMeasurement{owner: r.Run, port: r.Config[reports.DeviceName]}
+	if r.Scope != record.PairScope {
+		g := portMeasurement{owner: r.Run, port: r.Config[record.DeviceName]}
 		switch {
 		case l.Percentile == 99 && r.Stated != nil && r.Stated.P99 != nil:
 			add(g, *r.Stated.P99)
 		case len(r.Seconds) > 0: // a median above the limit of p99 misses it, too
-			add(g, reports.Median(r.Seconds))
+			add(g, stats.Median(r.Seconds))
 		}
 		return out
 	}
@@ -110,14 +110,14 @@ func (l *Limit) portMeasurements(r *reports.Result) (out []portMeasurement) {
 
 // portTest returns the test of a profile that a result measures on ports, or "". Besides busbw's pair tests, these
 // are the RDMA writes of perftest and of busbw link.
-func portTest(r *reports.Result) string {
-	pair := r.Scope == reports.PairScope
+func portTest(r *record.Result) string {
+	pair := r.Scope == record.PairScope
 	switch {
-	case r.Op == naming.WriteLatency && r.Scope != reports.IntraScope && r.Bytes <= maxLatencyBytes:
+	case r.Op == naming.WriteLatency && r.Scope != record.IntraScope && r.Bytes <= maxLatencyBytes:
 		return latencyTest
 	case pair && r.Bytes <= maxLatencyBytes, !pair && r.Op != naming.WriteBandwidth:
 		return ""
-	case r.Scope == reports.IntraScope:
+	case r.Scope == record.IntraScope:
 		return loopbackTest
 	case pair && r.Root == nil, r.Config["bidirectional"] == "true":
 		return bothWaysTest

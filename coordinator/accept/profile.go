@@ -18,7 +18,8 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/document"
 	"busbw/rdma/naming"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
 
@@ -131,9 +132,9 @@ const inDevice = "device"
 // rcclEngine is the engine of imported rccl-tests. busbw cannot run it.
 const rcclEngine = "rccl"
 
-func memories() []string { return []string{inDevice, reports.MemoryHost} }
+func memories() []string { return []string{inDevice, record.MemoryHost} }
 
-func links() []string { return []string{reports.LinkVerbs, reports.LinkTCP, reports.LinkMemory} }
+func links() []string { return []string{record.LinkVerbs, record.LinkTCP, record.LinkMemory} }
 
 // Tests returns the names of the tests that are not collective operations.
 func Tests() []string {
@@ -205,9 +206,9 @@ func (p *Profile) normalize() {
 	for i := range p.Limits {
 		l := &p.Limits[i]
 		l.Unit = document.MatchWord(l.Unit, units()...)
-		l.Scope = document.MatchWord(l.Scope, reports.IntraScope, reports.CrossScope, reports.GlobalScope)
+		l.Scope = document.MatchWord(l.Scope, record.IntraScope, record.CrossScope, record.GlobalScope)
 		l.Memory = document.MatchWord(l.Memory, memories()...)
-		l.Engine = document.MatchWord(l.Engine, reports.NativeEngine, reports.NCCLEngine, rcclEngine)
+		l.Engine = document.MatchWord(l.Engine, record.NativeEngine, record.NCCLEngine, rcclEngine)
 		l.Link = document.MatchWord(l.Link, links()...)
 		l.Domain = document.MatchWord(l.Domain, InsideDomain, BetweenDomains)
 	}
@@ -256,7 +257,7 @@ func (l *Limit) validate() error {
 	switch {
 	case !op && !slices.Contains(Tests(), l.Test):
 		return fmt.Errorf("unknown test: expected an operation (all_reduce, …) or one of %s", strings.Join(Tests(), ", "))
-	case op && !slices.Contains([]string{reports.IntraScope, reports.CrossScope, reports.GlobalScope}, l.Scope):
+	case op && !slices.Contains([]string{record.IntraScope, record.CrossScope, record.GlobalScope}, l.Scope):
 		return fmt.Errorf("scope %q: expected intra, cross or global", l.Scope)
 	case l.Memory != "" && !slices.Contains(memories(), l.Memory):
 		return fmt.Errorf("memory %q: expected device or host", l.Memory)
@@ -284,7 +285,7 @@ func (l *Limit) validateRanges() error {
 		return fmt.Errorf("max_nodes %d: expected at least 2, and at least nodes", l.MaxNodes)
 	case l.Domain != "" && l.Domain != InsideDomain && l.Domain != BetweenDomains:
 		return fmt.Errorf("nvlink_domain %q: expected inside or between", l.Domain)
-	case l.isForBlocks() && l.Scope != reports.GlobalScope:
+	case l.isForBlocks() && l.Scope != record.GlobalScope:
 		return fmt.Errorf("max_nodes, nvlink_domain and per_rank need scope global")
 	case l.MaxBytes != 0 && l.MaxBytes < l.Bytes:
 		return fmt.Errorf("max_bytes %s: expected at least bytes, %s", l.MaxBytes, l.Bytes)
@@ -376,4 +377,4 @@ func (z Size) MarshalYAML() ([]byte, error) {
 }
 
 // String formats the size as reports do: "1 MiB".
-func (z Size) String() string { return reports.SizeText(int64(z)) }
+func (z Size) String() string { return textfmt.Size(int64(z)) }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Values are accepted in any letter case and with either mu. An unknown value is a parse error, instead of failing
@@ -89,41 +89,41 @@ func TestHardware(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node := func(product string, gpus, links, nics int, gbps float64) reports.Topology {
-		x := reports.Topology{Node: "n0"}
+	node := func(product string, gpus, links, nics int, gbps float64) record.Topology {
+		x := record.Topology{Node: "n0"}
 		for i := range gpus {
-			g := reports.GPU{Index: i, Name: product}
+			g := record.GPU{Index: i, Name: product}
 			for k := range links {
 				up := true
-				g.NVLinks = append(g.NVLinks, reports.NVLink{Link: k, Up: &up})
+				g.NVLinks = append(g.NVLinks, record.NVLink{Link: k, Up: &up})
 			}
 			x.GPUs = append(x.GPUs, g)
 		}
 		for i := range nics {
 			up := true
-			x.NICs = append(x.NICs, reports.NIC{Name: fmt.Sprintf("mlx5_%d", i), RDMA: true, Up: &up, Gbps: &gbps, Layer: "InfiniBand"})
+			x.NICs = append(x.NICs, record.NIC{Name: fmt.Sprintf("mlx5_%d", i), RDMA: true, Up: &up, Gbps: &gbps, Layer: "InfiniBand"})
 		}
 		return x
 	}
 	sxm := "NVIDIA H100 80GB HBM3"
 	for _, c := range []struct {
 		name  string
-		t     reports.Topology
-		worst reports.Verdict
+		t     record.Topology
+		worst record.Verdict
 		fits  bool
 	}{
-		{"whole", node(sxm, 8, 18, 8, 400), reports.Pass, true},
-		{"a GPU is gone", node(sxm, 7, 18, 8, 400), reports.Fail, true},
-		{"links are down", node(sxm, 8, 17, 8, 400), reports.Fail, true},
-		{"ports at half rate", node(sxm, 8, 18, 8, 200), reports.Fail, true},
-		{"storage ports besides", node(sxm, 8, 18, 10, 400), reports.Pass, true},
-		{"another product", node("NVIDIA H100 NVL", 8, 12, 8, 400), reports.Unknown, false},
-		{"GPUs not known", reports.Topology{NoGPUs: "no driver", NoNICs: "none"}, reports.Unknown, true},
+		{"whole", node(sxm, 8, 18, 8, 400), record.Pass, true},
+		{"a GPU is gone", node(sxm, 7, 18, 8, 400), record.Fail, true},
+		{"links are down", node(sxm, 8, 17, 8, 400), record.Fail, true},
+		{"ports at half rate", node(sxm, 8, 18, 8, 200), record.Fail, true},
+		{"storage ports besides", node(sxm, 8, 18, 10, 400), record.Pass, true},
+		{"another product", node("NVIDIA H100 NVL", 8, 12, 8, 400), record.Unknown, false},
+		{"GPUs not known", record.Topology{NoGPUs: "no driver", NoNICs: "none"}, record.Unknown, true},
 	} {
 		fs, ok := p.Hardware(c.t)
-		got := reports.Pass
+		got := record.Pass
 		for _, f := range fs {
-			if f.Verdict == reports.Fail || f.Verdict == reports.Unknown && got != reports.Fail {
+			if f.Verdict == record.Fail || f.Verdict == record.Unknown && got != record.Fail {
 				got = f.Verdict
 			}
 		}

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"busbw/collectives"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -97,17 +96,17 @@ func publishedTables() []publishedTable {
 }
 
 // logRow returns a record as from a log that names no hosts. nodes may be 0.
-func logRow(name string, nodes, ranks int, bytes int64, gbps float64) reports.Result {
+func logRow(name string, nodes, ranks int, bytes int64, gbps float64) record.Result {
 	op, _ := collectives.ParseOp(name)
 	factor, _ := op.BusFactor(ranks)
-	r := reports.Result{Run: "log", Op: name, Engine: reports.NCCLEngine, Memory: "cuda", Ranks: ranks, Nodes: nodes, Groups: 1,
+	r := record.Result{Run: "log", Op: name, Engine: record.NCCLEngine, Memory: "cuda", Ranks: ranks, Nodes: nodes, Groups: 1,
 		Bytes: bytes - bytes%int64(16*ranks), Source: record.ImportedSource + "nccl-tests"}
 	r.Seconds = []float64{factor * float64(r.Bytes) / gbps / 1e9}
 	switch {
 	case nodes == 1:
-		r.Scope = reports.IntraScope
+		r.Scope = record.IntraScope
 	case nodes > 1:
-		r.Scope = reports.GlobalScope
+		r.Scope = record.GlobalScope
 	}
 	return r
 }
@@ -121,8 +120,8 @@ func builtin(t *testing.T, name string) *Profile {
 	return p
 }
 
-func verdictsOf(found []reports.Finding) []reports.Verdict {
-	var out []reports.Verdict
+func verdictsOf(found []record.Finding) []record.Verdict {
+	var out []record.Verdict
 	for _, f := range found {
 		out = append(out, f.Verdict)
 	}
@@ -143,7 +142,7 @@ func TestPublishedTables(t *testing.T) {
 				if nodes == 0 && c.ranks != c.nodes*p.GPUs.Count {
 					continue
 				}
-				var whole, slow []reports.Result
+				var whole, slow []record.Result
 				for i, gbps := range c.busbw {
 					bytes := c.firstMiB << (20 + i)
 					if gbps == 0 {
@@ -155,10 +154,10 @@ func TestPublishedTables(t *testing.T) {
 						continue
 					}
 					what := fmt.Sprintf("%s: %s, %d ranks, %d nodes, up to %s (%s)", name, c.op, c.ranks, nodes, Size(bytes), c.source)
-					if found := p.Rates(whole); !slices.Equal(verdictsOf(found), []reports.Verdict{reports.Pass}) {
+					if found := p.Rates(whole); !slices.Equal(verdictsOf(found), []record.Verdict{record.Pass}) {
 						t.Errorf("%s does not pass: %+v", what, found)
 					}
-					if found := p.Rates(slow); !slices.Contains(verdictsOf(found), reports.Fail) {
+					if found := p.Rates(slow); !slices.Contains(verdictsOf(found), record.Fail) {
 						t.Errorf("%s does not fail at 70 %%: %+v", what, found)
 					}
 				}
@@ -171,10 +170,10 @@ func TestPublishedTables(t *testing.T) {
 func TestPublishedRings(t *testing.T) {
 	for name, gbps := range map[string]float64{"hgx-h100-ndr": 370, "hgx-h200-ndr": 367.6, "hgx-b200-ndr": 682} {
 		for _, config := range []map[string]string{{"NCCL_ALGO": "Ring"}, {"NCCL_ALGO": "^NVLS"}, {"NCCL_NVLS_ENABLE": "0"}} {
-			for share, want := range map[float64]reports.Verdict{1: reports.Pass, 0.7: reports.Fail} {
+			for share, want := range map[float64]record.Verdict{1: record.Pass, 0.7: record.Fail} {
 				r := logRow("all_reduce", 1, 8, 16<<30, share*gbps)
 				r.Config = config
-				if got := verdictsOf(builtin(t, name).Rates([]reports.Result{r})); !slices.Equal(got, []reports.Verdict{want}) {
+				if got := verdictsOf(builtin(t, name).Rates([]record.Result{r})); !slices.Equal(got, []record.Verdict{want}) {
 					t.Errorf("%s, %v, at %g: %v, want %s", name, config, share, got, want)
 				}
 			}
@@ -184,10 +183,10 @@ func TestPublishedRings(t *testing.T) {
 
 // Azure's racks of GB300 reach 200 GB/s over InfiniBand alone (Azure/ai-infrastructure-on-azure).
 func TestPublishedRackWithoutNVLink(t *testing.T) {
-	for gbps, want := range map[float64]reports.Verdict{200: reports.Pass, 140: reports.Fail} {
+	for gbps, want := range map[float64]record.Verdict{200: record.Pass, 140: record.Fail} {
 		r := logRow("all_reduce", 18, 72, 16<<30, gbps)
 		r.Config = map[string]string{"NCCL_MNNVL_ENABLE": "0"}
-		if got := verdictsOf(builtin(t, "gb300-nvl72").Rates([]reports.Result{r})); !slices.Equal(got, []reports.Verdict{want}) {
+		if got := verdictsOf(builtin(t, "gb300-nvl72").Rates([]record.Result{r})); !slices.Equal(got, []record.Verdict{want}) {
 			t.Errorf("%g GB/s: %v, want %s", gbps, got, want)
 		}
 	}
@@ -199,20 +198,20 @@ func TestPublishedDevices(t *testing.T) {
 		profile, op string
 		gbps        float64
 	}{
-		{"hgx-a100-hdr", reports.HostToDevice, 26.0}, {"hgx-a100-hdr", reports.GPUToGPU, 276}, // NVIDIA/nvbandwidth
-		{"hgx-h100-ndr", reports.HostToDevice, 54.8}, {"hgx-h100-ndr", reports.DeviceToHost, 46.8}, // Voltage Park
-		{"hgx-h100-ndr", reports.GPUToGPU, 376}, {"hgx-h200-ndr", reports.GPUToGPU, 396.4}, // ml-engineering
-		{"hgx-h200-roce", reports.HostToDevice, 55.4}, {"hgx-h200-roce", reports.DeviceToHost, 55.1}, // ml-engineering
-		{"gb200-nvl72", reports.GPUToGPU, 746}, {"gb200-nvl72", reports.DeviceToHost, 193.5}, // ml-engineering; oci-gpu-quickstarts
+		{"hgx-a100-hdr", record.HostToDevice, 26.0}, {"hgx-a100-hdr", record.GPUToGPU, 276}, // NVIDIA/nvbandwidth
+		{"hgx-h100-ndr", record.HostToDevice, 54.8}, {"hgx-h100-ndr", record.DeviceToHost, 46.8}, // Voltage Park
+		{"hgx-h100-ndr", record.GPUToGPU, 376}, {"hgx-h200-ndr", record.GPUToGPU, 396.4}, // ml-engineering
+		{"hgx-h200-roce", record.HostToDevice, 55.4}, {"hgx-h200-roce", record.DeviceToHost, 55.1}, // ml-engineering
+		{"gb200-nvl72", record.GPUToGPU, 746}, {"gb200-nvl72", record.DeviceToHost, 193.5}, // ml-engineering; oci-gpu-quickstarts
 		{"gb200-nvl72", "write_bw", 380.0 / 8}, {"gb300-nvl72", "write_bw", 380.0 / 8}, // oci-gpu-quickstarts
 	} {
-		for share, want := range map[float64]reports.Verdict{1: reports.Pass, 0.7: reports.Fail} {
-			r := reports.Result{Op: c.op, Scope: reports.DeviceScope, Memory: "cuda", Hosts: []string{"a"}, Bytes: 512 << 20}
+		for share, want := range map[float64]record.Verdict{1: record.Pass, 0.7: record.Fail} {
+			r := record.Result{Op: c.op, Scope: record.DeviceScope, Memory: "cuda", Hosts: []string{"a"}, Bytes: 512 << 20}
 			if c.op == "write_bw" {
-				r.Scope, r.Memory, r.Link = reports.CrossScope, reports.MemoryHost, reports.LinkVerbs
+				r.Scope, r.Memory, r.Link = record.CrossScope, record.MemoryHost, record.LinkVerbs
 			}
 			r.Seconds = []float64{float64(r.Bytes) / (share * c.gbps) / 1e9}
-			if got := verdictsOf(builtin(t, c.profile).Rates([]reports.Result{r})); !slices.Equal(got, []reports.Verdict{want}) {
+			if got := verdictsOf(builtin(t, c.profile).Rates([]record.Result{r})); !slices.Equal(got, []record.Verdict{want}) {
 				t.Errorf("%s, %s at %g: %v, want %s", c.profile, c.op, share, got, want)
 			}
 		}
@@ -227,7 +226,7 @@ func TestPublishedDevices(t *testing.T) {
 				t.Errorf("%s: %s warns up to %g Gb/s", name, l.describe(), 8*p.warnLevel(&l))
 			}
 		}
-		inGPU := max(p.PairLimits(reports.LinkVerbs, "cuda", 16<<20).GBps, p.PairLimits(reports.LinkNCCL, "cuda", 16<<20).GBps)
+		inGPU := max(p.PairLimits(record.LinkVerbs, "cuda", 16<<20).GBps, p.PairLimits(record.LinkNCCL, "cuda", 16<<20).GBps)
 		if inGPU == 0 && !p.PairsInHostMemory() {
 			t.Errorf("%s has no limit for pairs", name)
 		}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"busbw/collectives"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/straggler"
@@ -17,7 +16,7 @@ import (
 
 // Rates judges the results of runs or logs against the profile's limits: per node for the intra scope, otherwise for
 // the set. For each limit, the best result of a run counts. A test to which no limit applies is unknown.
-func (p *Profile) Rates(results []reports.Result) (out []reports.Finding) {
+func (p *Profile) Rates(results []record.Result) (out []record.Finding) {
 	measurements := p.measurements(results, nil, true)
 	judged := map[testKey]bool{}
 	for i := range p.Limits {
@@ -42,11 +41,11 @@ func (p *Profile) Rates(results []reports.Result) (out []reports.Finding) {
 		}
 	}
 	for i := range out {
-		if out[i].Verdict == reports.Fail { // there is no diagnosis to refer to
+		if out[i].Verdict == record.Fail { // there is no diagnosis to refer to
 			out[i].Remedy = "run busbw accept with this profile to find the slow part; check that the profile matches this hardware"
 		}
 	}
-	if nvlink := mnnvlFindings(measurements); len(out) > 0 || reports.Worst(nvlink) == reports.Fail {
+	if nvlink := mnnvlFindings(measurements); len(out) > 0 || record.Worst(nvlink) == record.Fail {
 		out = append(out, nvlink...)
 		out = append(out, p.otherModels(results)...)
 	}
@@ -54,7 +53,7 @@ func (p *Profile) Rates(results []reports.Result) (out []reports.Finding) {
 }
 
 // warnOfCollapse turns the pass of a test's best size into a warning if its largest size is far below the limit.
-func warnOfCollapse(f reports.Finding, l *Limit, best *measurement, measurements []measurement) reports.Finding {
+func warnOfCollapse(f record.Finding, l *Limit, best *measurement, measurements []measurement) record.Finding {
 	last := best
 	for i := range measurements {
 		g := &measurements[i]
@@ -62,8 +61,8 @@ func warnOfCollapse(f reports.Finding, l *Limit, best *measurement, measurements
 			last = g
 		}
 	}
-	if limit := l.at(last); f.Verdict == reports.Pass && straggler.LargestSize.Slow(last.gbps, limit.value()) {
-		f.Verdict = reports.Warn
+	if limit := l.at(last); f.Verdict == record.Pass && straggler.LargestSize.Slow(last.gbps, limit.value()) {
+		f.Verdict = record.Warn
 		f.Got += fmt.Sprintf(", but only %s GB/s at %s", textfmt.PreciseRate(last.gbps), last.result.SizeText())
 		f.Remedy = "large sizes should not be slower: repeat the test, and look for congestion or throttling"
 	}
@@ -71,7 +70,7 @@ func warnOfCollapse(f reports.Finding, l *Limit, best *measurement, measurements
 }
 
 // deviceRates judges the device tests to which a limit applies.
-func (p *Profile) deviceRates(l *Limit, results []reports.Result) (out []reports.Finding) {
+func (p *Profile) deviceRates(l *Limit, results []record.Result) (out []record.Finding) {
 	for i := range results {
 		r := &results[i]
 		if len(r.Hosts) == 1 && l.appliesToDevice(r) && deviceLimit(p, r) == l && deviceGBps(r) > 0 {
@@ -89,11 +88,11 @@ type testKey struct {
 	ranks                  int
 }
 
-func testOf(r *reports.Result) testKey { return testKey{r.Run, r.Op, r.Scope, r.Engine, r.Ranks} }
+func testOf(r *record.Result) testKey { return testKey{r.Run, r.Op, r.Scope, r.Engine, r.Ranks} }
 
 // unjudged returns an unknown finding for each kind of test that no limit judged.
-func (p *Profile) unjudged(results []reports.Result, judged map[testKey]bool) (out []reports.Finding) {
-	largest := map[testKey]*reports.Result{}
+func (p *Profile) unjudged(results []record.Result, judged map[testKey]bool) (out []record.Finding) {
+	largest := map[testKey]*record.Result{}
 	var order []testKey
 	for i := range results {
 		r := &results[i]
@@ -115,7 +114,7 @@ func (p *Profile) unjudged(results []reports.Result, judged map[testKey]bool) (o
 		if r.Ranks > 0 {
 			parts[3] = textfmt.Count(r.Ranks, "rank")
 		}
-		f := reports.Finding{ID: findingid.Limit, Verdict: reports.Unknown, Got: "not judged: no limit applies", Want: p.limitsFor(r),
+		f := record.Finding{ID: findingid.Limit, Verdict: record.Unknown, Got: "not judged: no limit applies", Want: p.limitsFor(r),
 			Subject: strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ", "),
 			Remedy:  "measure under the conditions of a limit; busbw profile show lists them"}
 		if r.Error != "" || r.HasWrongData() {
@@ -127,7 +126,7 @@ func (p *Profile) unjudged(results []reports.Result, judged map[testKey]bool) (o
 }
 
 // limitsFor describes the conditions of the profile's limits for the test of a result.
-func (p *Profile) limitsFor(r *reports.Result) string {
+func (p *Profile) limitsFor(r *record.Result) string {
 	var same, other []string // by scope
 	for _, l := range p.Limits {
 		switch {
@@ -151,7 +150,7 @@ func (p *Profile) limitsFor(r *reports.Result) string {
 const importedGPUKey = "gpu"
 
 // otherModels warns about GPU models in the results that the profile is not for.
-func (p *Profile) otherModels(results []reports.Result) (out []reports.Finding) {
+func (p *Profile) otherModels(results []record.Result) (out []record.Finding) {
 	if p.GPUs == nil {
 		return nil
 	}
@@ -164,7 +163,7 @@ func (p *Profile) otherModels(results []reports.Result) (out []reports.Finding) 
 		}
 		model := cmp.Or(r.Effective[record.GPUModel], r.Config[importedGPUKey])
 		if !seen[model] && !product.MatchString(model) {
-			f := reports.Finding{ID: findingid.Hardware, Verdict: reports.Warn, Subject: "GPUs", Got: model,
+			f := record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Subject: "GPUs", Got: model,
 				Remedy: "the profile is for another GPU model; see busbw profile list"}
 			expectation{describePattern(p.GPUs.Product), p.GPUs.Source}.setIn(&f)
 			out = append(out, f)

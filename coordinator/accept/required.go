@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"busbw/collectives"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Collective is a measurement that the limits of a profile need.
@@ -54,7 +54,7 @@ func (l *Limit) blockNodes(nodes int, domains []int) int {
 	if nodes < l.Nodes {
 		return 0
 	}
-	if l.Scope == reports.IntraScope {
+	if l.Scope == record.IntraScope {
 		return 1
 	}
 	k := min(nodes, cmp.Or(l.MaxNodes, nodes))
@@ -91,7 +91,7 @@ func (l *Limit) sizes() []int64 {
 
 // Domains returns an id of each node's NVLink domain. Nodes whose GPUs report no domain are absent. A node with its
 // own NVSwitches reports a UUID of zeros, which names no domain.
-func Domains(topologies []reports.Topology) map[string]string {
+func Domains(topologies []record.Topology) map[string]string {
 	out := map[string]string{}
 	for _, t := range topologies {
 		for _, g := range t.GPUs {
@@ -118,7 +118,7 @@ func (p *Profile) PairsInHostMemory() bool {
 		if l.Test != pairTest && l.Test != bothWaysTest {
 			continue
 		}
-		if l.Memory != reports.MemoryHost {
+		if l.Memory != record.MemoryHost {
 			return false
 		}
 		host = true

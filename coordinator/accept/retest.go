@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -61,12 +61,12 @@ type retester struct {
 }
 
 // newRetester returns the retester for the verdicts of the nodes and the findings that concern none of them.
-func (in *Input) newRetester(nodes []NodeReport, set []reports.Finding) *retester {
+func (in *Input) newRetester(nodes []NodeReport, set []record.Finding) *retester {
 	t := &retester{in: in, shared: in.SetupFault != "", atSize: map[string]bool{}}
 	failed := map[string]bool{}
 	for _, n := range nodes {
-		failed[n.Node] = n.Verdict == reports.Fail
-		if n.Verdict != reports.Pass && n.Verdict != reports.Warn && !slices.Contains(in.Partners, n.Node) {
+		failed[n.Node] = n.Verdict == record.Fail
+		if n.Verdict != record.Pass && n.Verdict != record.Warn && !slices.Contains(in.Partners, n.Node) {
 			t.open = append(t.open, n.Node)
 		}
 		if slices.ContainsFunc(n.Findings, isLoss) && !slices.Contains(in.Expected, n.Node) {
@@ -74,12 +74,12 @@ func (in *Input) newRetester(nodes []NodeReport, set []reports.Finding) *reteste
 		}
 	}
 	if in.Pairs != nil {
-		t.shared = t.shared || slices.ContainsFunc(in.Pairs.Culprits, isSharedPart) || reports.Worst(in.Pairs.Fabric) == reports.Fail
+		t.shared = t.shared || slices.ContainsFunc(in.Pairs.Culprits, isSharedPart) || record.Worst(in.Pairs.Fabric) == record.Fail
 	}
 	missedLimits := 0
 	for _, f := range set {
 		switch {
-		case f.Verdict != reports.Fail:
+		case f.Verdict != record.Fail:
 		case f.ID == findingid.Limit:
 			missedLimits++
 		default:
@@ -92,12 +92,12 @@ func (in *Input) newRetester(nodes []NodeReport, set []reports.Finding) *reteste
 	return t
 }
 
-func isLoss(f reports.Finding) bool {
-	return f.Verdict == reports.Fail && slices.Contains([]string{findingid.Member, findingid.Launch, findingid.NodeAnswer}, f.ID)
+func isLoss(f record.Finding) bool {
+	return f.Verdict == record.Fail && slices.Contains([]string{findingid.Member, findingid.Launch, findingid.NodeAnswer}, f.ID)
 }
 
 func isSharedPart(c pairs.Culprit) bool {
-	flagged := c.Verdict == reports.Fail || c.Verdict == reports.Warn
+	flagged := c.Verdict == record.Fail || c.Verdict == record.Warn
 	return flagged && slices.Contains([]pairs.Kind{pairs.All, pairs.Leaf, pairs.Uplink}, c.Kind)
 }
 

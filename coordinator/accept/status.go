@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // Status is what a scheduler should do with a node. Unlike a verdict, it blames a node only if no fault of the set-up
@@ -47,7 +47,7 @@ func (r *Report) Statuses() (out []NodeStatus) {
 // A symptom is a failure that may have one cause on all nodes that show it. For ports, the state is part of it.
 type symptom struct{ id, state string }
 
-func symptomOf(f *reports.Finding) symptom {
+func symptomOf(f *record.Finding) symptom {
 	if f.ID == findingid.RDMAPortState {
 		return symptom{f.ID, cmp.Or(f.State, f.Got)} // workers of earlier releases send no state
 	}
@@ -97,7 +97,7 @@ func (r *Report) takeCensus() *census {
 	for _, n := range slices.Concat(r.Nodes, r.Partners) {
 		failed, at := map[string]bool{}, map[place]bool{}
 		for i := range n.Findings {
-			if f := &n.Findings[i]; f.Verdict == reports.Fail {
+			if f := &n.Findings[i]; f.Verdict == record.Fail {
 				p := place{symptom: symptomOf(f)}
 				if f.ID == findingid.RDMAPortState {
 					p.port = cmp.Or(f.Device.String(), f.Subject)
@@ -122,7 +122,7 @@ func (r *Report) takeCensus() *census {
 		c.central[p.symptom] = c.central[p.symptom] || nodes > 1 && 2*nodes > c.tested.nodes
 	}
 	for _, f := range r.Set {
-		if f.Verdict == reports.Fail && f.ID == findingid.Pairs {
+		if f.Verdict == record.Fail && f.ID == findingid.Pairs {
 			c.slowSwitches[f.Subject] = true
 		}
 	}
@@ -142,18 +142,18 @@ const (
 func (in *Input) fits() map[string]fit {
 	copied := map[string]bool{}
 	for i := range in.Results {
-		if r := &in.Results[i]; r.Op == reports.HostToDevice && len(r.Hosts) == 1 {
+		if r := &in.Results[i]; r.Op == record.HostToDevice && len(r.Hosts) == 1 {
 			copied[r.Hosts[0]] = true
 		}
 	}
 	out := map[string]fit{}
 	for _, f := range in.Findings {
-		if f.ID == findingid.MemlockRegister && f.Verdict == reports.Unknown {
+		if f.ID == findingid.MemlockRegister && f.Verdict == record.Unknown {
 			out[f.Node] = unusableDevices
 		}
 	}
 	for _, t := range in.Topologies {
-		hasGPUs := slices.ContainsFunc(t.GPUs, func(g reports.GPU) bool { return g.Vendor == reports.NVIDIA })
+		hasGPUs := slices.ContainsFunc(t.GPUs, func(g record.GPU) bool { return g.Vendor == record.NVIDIA })
 		switch {
 		case in.Profile != nil && !in.Profile.isFor(t):
 			out[t.Node] = otherType
@@ -167,7 +167,7 @@ func (in *Input) fits() map[string]fit {
 
 // isFor reports whether a node may be of the profile's type. It is not if it has other GPUs, or a full set of working ports
 // of which none is of the profile's kind.
-func (p *Profile) isFor(t reports.Topology) bool {
+func (p *Profile) isFor(t record.Topology) bool {
 	if _, fits := p.Hardware(t); !fits {
 		return false
 	}

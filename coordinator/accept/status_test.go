@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 func TestListsKeepNamesApart(t *testing.T) {
@@ -22,9 +22,9 @@ func TestListsKeepNamesApart(t *testing.T) {
 	} {
 		var r Report
 		for _, name := range strings.Fields(c.good) {
-			r.Nodes = append(r.Nodes, NodeReport{Node: name, Verdict: reports.Pass})
+			r.Nodes = append(r.Nodes, NodeReport{Node: name, Verdict: record.Pass})
 		}
-		r.Nodes = append(r.Nodes, NodeReport{Node: c.bad, Verdict: reports.Fail})
+		r.Nodes = append(r.Nodes, NodeReport{Node: c.bad, Verdict: record.Fail})
 		passing, failing := strings.Join(r.Passing(), " "), strings.Join(r.Failing(), " ")
 		if passing != c.passing || failing != c.failing {
 			t.Errorf("%+v: passing %q, failing %q", c, passing, failing)
@@ -81,16 +81,16 @@ func TestStatusBlamesNoNodeForTheSetup(t *testing.T) {
 			if ids == "?" {
 				continue
 			}
-			in.Findings = append(in.Findings, reports.Finding{ID: findingid.Governor, Verdict: reports.Pass, Node: node})
+			in.Findings = append(in.Findings, record.Finding{ID: findingid.Governor, Verdict: record.Pass, Node: node})
 			for _, id := range strings.Fields(ids) {
 				id, got, _ := strings.Cut(id, "=")
 				id, subject, _ := strings.Cut(id, "@")
-				f := reports.Finding{ID: id, Verdict: reports.Fail, Node: node, Subject: subject, Got: got}
+				f := record.Finding{ID: id, Verdict: record.Fail, Node: node, Subject: subject, Got: got}
 				if rest, ok := strings.CutPrefix(id, "?"); ok {
-					f.ID, f.Verdict = rest, reports.Unknown
+					f.ID, f.Verdict = rest, record.Unknown
 				}
 				if id == findingid.GPUProcesses {
-					f.Verdict = reports.Warn
+					f.Verdict = record.Warn
 				}
 				in.Findings = append(in.Findings, f)
 			}
@@ -107,10 +107,10 @@ func TestStatusOfAnotherTypeOfNode(t *testing.T) {
 	for i, model := range []string{"H100", "H100", "H100", "A100"} {
 		node := fmt.Sprint("n", i)
 		in.Nodes = append(in.Nodes, node)
-		in.Topologies = append(in.Topologies, reports.Topology{Node: node, GPUs: []reports.GPU{{Name: model}}})
-		f := reports.Finding{ID: findingid.Limit, Verdict: reports.Pass, Node: node}
+		in.Topologies = append(in.Topologies, record.Topology{Node: node, GPUs: []record.GPU{{Name: model}}})
+		f := record.Finding{ID: findingid.Limit, Verdict: record.Pass, Node: node}
 		if i >= 2 {
-			f.Verdict = reports.Fail
+			f.Verdict = record.Fail
 		}
 		in.Findings = append(in.Findings, f)
 	}
@@ -123,10 +123,10 @@ func TestStatusOfAnotherTypeOfNode(t *testing.T) {
 func TestStatusOfUntestedGPUs(t *testing.T) {
 	in := Input{Nodes: []string{"a", "b"}}
 	for _, node := range in.Nodes {
-		in.Topologies = append(in.Topologies, reports.Topology{Node: node, GPUs: []reports.GPU{{Vendor: reports.NVIDIA}}})
-		in.Findings = append(in.Findings, reports.Finding{ID: findingid.Governor, Verdict: reports.Pass, Node: node})
+		in.Topologies = append(in.Topologies, record.Topology{Node: node, GPUs: []record.GPU{{Vendor: record.NVIDIA}}})
+		in.Findings = append(in.Findings, record.Finding{ID: findingid.Governor, Verdict: record.Pass, Node: node})
 	}
-	in.Results = []reports.Result{{Op: reports.HostToDevice, Hosts: []string{"a"}}}
+	in.Results = []record.Result{{Op: record.HostToDevice, Hosts: []string{"a"}}}
 	if got := statusLetters(Judge(in)); got != "pu" {
 		t.Errorf("%s, want pu", got)
 	}
@@ -136,7 +136,7 @@ func TestStatusOfUntestedGPUs(t *testing.T) {
 func passingNodes(n int) (in Input) {
 	for i := range n {
 		in.Nodes = append(in.Nodes, fmt.Sprint("n", i))
-		in.Findings = append(in.Findings, reports.Finding{ID: findingid.Governor, Verdict: reports.Pass, Node: in.Nodes[i]})
+		in.Findings = append(in.Findings, record.Finding{ID: findingid.Governor, Verdict: record.Pass, Node: in.Nodes[i]})
 	}
 	return in
 }
@@ -144,8 +144,8 @@ func passingNodes(n int) (in Input) {
 func TestStatusBehindASlowLeaf(t *testing.T) {
 	in := passingNodes(6)
 	in.Findings = append(in.Findings, PairFindings(in.Nodes, &pairs.Report{Culprits: []pairs.Culprit{
-		{Kind: pairs.Leaf, Leaf: "a", Verdict: reports.Fail, Nodes: in.Nodes[:2]},
-		{Kind: pairs.Node, Verdict: reports.Fail, Nodes: in.Nodes[2:3]},
+		{Kind: pairs.Leaf, Leaf: "a", Verdict: record.Fail, Nodes: in.Nodes[:2]},
+		{Kind: pairs.Node, Verdict: record.Fail, Nodes: in.Nodes[2:3]},
 	}})...)
 	if got := statusLetters(Judge(in)); got != "uufppp" {
 		t.Errorf("%s, want uufppp", got)
@@ -157,9 +157,9 @@ func TestStatusOfOtherNICs(t *testing.T) {
 	in := passingNodes(4)
 	in.Profile = &Profile{Name: "ndr", NICs: &NICs{Count: 2, Gbps: 400}}
 	for i, rates := range [][]float64{{400, 400}, {400, 400}, {400, 200}, {200, 200}} {
-		node, up := reports.Topology{Node: in.Nodes[i]}, true
+		node, up := record.Topology{Node: in.Nodes[i]}, true
 		for _, gbps := range rates {
-			node.NICs = append(node.NICs, reports.NIC{RDMA: true, Up: &up, Gbps: &gbps})
+			node.NICs = append(node.NICs, record.NIC{RDMA: true, Up: &up, Gbps: &gbps})
 		}
 		found, _ := in.Profile.Hardware(node)
 		in.Topologies, in.Findings = append(in.Topologies, node), append(in.Findings, found...)
@@ -173,7 +173,7 @@ func TestStatusOfOtherNICs(t *testing.T) {
 func TestStatusOfAnIncompleteAcceptance(t *testing.T) {
 	unfinished, corrupt := passingNodes(2), passingNodes(2)
 	unfinished.Stages = []Stage{{Name: "soak", Why: "the time budget was used up"}}
-	corrupt.Findings = append(corrupt.Findings, reports.Finding{ID: findingid.Data, Verdict: reports.Fail})
+	corrupt.Findings = append(corrupt.Findings, record.Finding{ID: findingid.Data, Verdict: record.Fail})
 	for _, in := range []Input{unfinished, corrupt} {
 		if got := statusLetters(Judge(in)); got != "uu" {
 			t.Errorf("%s, want uu: %+v", got, in)

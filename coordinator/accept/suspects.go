@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -24,11 +24,11 @@ type suspect struct {
 // about the set as a whole, it returns none, because the conclusion has better words for each such case.
 func namedCauses(all []Cause) []Cause {
 	named := slices.DeleteFunc(slices.Clone(all), func(c Cause) bool {
-		isMinor := c.Verdict != reports.Fail && c.root.culprit == nil && !c.root.isUndecided()
+		isMinor := c.Verdict != record.Fail && c.root.culprit == nil && !c.root.isUndecided()
 		return isMinor || c.ID == findingid.Data // wrong data has a line of its own
 	})
 	hasPart := slices.ContainsFunc(named, func(c Cause) bool {
-		return c.Verdict != reports.Unknown && (c.root.culprit != nil || c.root.finding.Node != "" || c.Undecided)
+		return c.Verdict != record.Unknown && (c.root.culprit != nil || c.root.finding.Node != "" || c.Undecided)
 	})
 	if !hasPart {
 		return nil
@@ -37,7 +37,7 @@ func namedCauses(all []Cause) []Cause {
 }
 
 // gotAndWant returns a finding's observed and expected value, without the source of the latter.
-func gotAndWant(f reports.Finding) string {
+func gotAndWant(f record.Finding) string {
 	want := f.ShortWant()
 	if want == "" {
 		return f.Got
@@ -91,7 +91,7 @@ func (in *Input) suspectOf(c *pairs.Culprit) suspect {
 		b.what = " returned wrong data; no run passed validation"
 	case c.Wrong:
 		b.what = " returned wrong data"
-	case c.Cause != "" && c.CauseConfidence != reports.ConfidenceLow:
+	case c.Cause != "" && c.CauseConfidence != record.ConfidenceLow:
 		b.what += "; " + c.Cause
 	case in.Stages == nil && (c.Kind == pairs.Node || c.Kind == pairs.Port): // only a guess; the node's checks will show more
 		b.remedy = ""

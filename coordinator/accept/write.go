@@ -9,36 +9,37 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"busbw/reports"
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
+	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
 // worstFirst returns a copy of fs, sorted by verdict.
-func worstFirst(fs []reports.Finding) []reports.Finding {
-	order := []reports.Verdict{reports.Fail, reports.Unknown, reports.Warn, reports.Pass, reports.NA}
+func worstFirst(fs []record.Finding) []record.Finding {
+	order := []record.Verdict{record.Fail, record.Unknown, record.Warn, record.Pass, record.NA}
 	fs = slices.Clone(fs)
-	slices.SortStableFunc(fs, func(a, b reports.Finding) int {
+	slices.SortStableFunc(fs, func(a, b record.Finding) int {
 		return cmp.Compare(slices.Index(order, a.Verdict), slices.Index(order, b.Verdict))
 	})
 	return fs
 }
 
 // reasons returns the findings that determined a node's verdict. A pass has none.
-func (n *NodeReport) reasons() (out []reports.Finding) {
+func (n *NodeReport) reasons() (out []record.Finding) {
 	only := "" // of the unknown findings, only those with this id count
 	switch {
-	case n.Verdict != reports.Unknown:
+	case n.Verdict != record.Unknown:
 	case pairsInconclusive(n.Findings):
 		only = findingid.Pairs
-	case slices.ContainsFunc(n.Findings, func(f reports.Finding) bool { return f.ID == findingid.RequiredTest }):
+	case slices.ContainsFunc(n.Findings, func(f record.Finding) bool { return f.ID == findingid.RequiredTest }):
 		only = findingid.RequiredTest
 	}
 	for _, f := range n.Findings {
-		if f.Verdict == n.Verdict && n.Verdict != reports.Pass && (only == "" || f.ID == only) {
+		if f.Verdict == n.Verdict && n.Verdict != record.Pass && (only == "" || f.ID == only) {
 			out = append(out, f)
 		}
 	}
@@ -49,7 +50,7 @@ func (n *NodeReport) reasons() (out []reports.Finding) {
 func (n *NodeReport) passText() string {
 	k := 0
 	for _, f := range n.Findings {
-		k += bit(f.Verdict == reports.Pass)
+		k += bit(f.Verdict == record.Pass)
 	}
 	if k == 0 {
 		return "nothing was measured"
@@ -79,7 +80,7 @@ func (n *NodeReport) reason() string {
 // WriteTable writes the report as text: the nodes, the root causes, what is unknown, the stages and the conclusion. The
 // evidence is in the files.
 func (r *Report) WriteTable(out io.Writer) error {
-	look := reports.TerminalOf(out)
+	look := terminal.For(out)
 	wide := 4
 	for _, n := range r.Nodes {
 		wide = max(wide, utf8.RuneCountInString(oneLine(n.Node)))
@@ -109,8 +110,8 @@ func (r *Report) WriteTable(out io.Writer) error {
 }
 
 // writeUnknowns writes what could not be checked or measured: the first finding of each id, and how many more there are.
-func (r *Report) writeUnknowns(b *bytes.Buffer, look reports.Terminal) {
-	unknown := slices.DeleteFunc(r.findingsWith(reports.Unknown), r.repeatsStage)
+func (r *Report) writeUnknowns(b *bytes.Buffer, look terminal.Terminal) {
+	unknown := slices.DeleteFunc(r.findingsWith(record.Unknown), r.repeatsStage)
 	var ids []string
 	groups := map[string][]conclusion.FindingGroup{}
 	for _, g := range conclusion.GroupFindings(r.withoutCauses(unknown)) {
@@ -124,19 +125,19 @@ func (r *Report) writeUnknowns(b *bytes.Buffer, look reports.Terminal) {
 		} else if g.BareWant != "" {
 			text += "; expected " + g.BareWant
 		}
-		look.Wrap(b, look.Verdict(reports.Unknown, "unknown ")+" ", "         ", oneLine(text))
+		look.Wrap(b, look.Verdict(record.Unknown, "unknown ")+" ", "         ", oneLine(text))
 	}
 }
 
 // withoutCauses removes the findings that are among the report's causes and symptoms.
-func (r *Report) withoutCauses(fs []reports.Finding) []reports.Finding {
+func (r *Report) withoutCauses(fs []record.Finding) []record.Finding {
 	shown := map[identity]bool{}
 	for _, c := range r.Causes {
 		for _, p := range append(slices.Clip(c.symptoms), c.root) {
 			shown[identityOf(&p.finding)] = true
 		}
 	}
-	return slices.DeleteFunc(fs, func(f reports.Finding) bool { return shown[identityOf(&f)] })
+	return slices.DeleteFunc(fs, func(f record.Finding) bool { return shown[identityOf(&f)] })
 }
 
 // openDiagnoses returns the diagnoses that add to the causes. Those of a node with a failure are about its symptoms, and
@@ -144,13 +145,13 @@ func (r *Report) withoutCauses(fs []reports.Finding) []reports.Finding {
 func (r *Report) openDiagnoses() []Diagnosis {
 	failed := map[string]bool{}
 	for _, n := range r.Nodes {
-		failed[n.Node] = n.Verdict == reports.Fail
+		failed[n.Node] = n.Verdict == record.Fail
 	}
 	return slices.DeleteFunc(slices.Clone(r.otherDiagnoses), func(d Diagnosis) bool { return failed[d.Node] || d.ID == slowDevice })
 }
 
 // writeStages writes the stages that are done side by side, and a line for each of the others.
-func writeStages(b *bytes.Buffer, look reports.Terminal, stages []Stage) {
+func writeStages(b *bytes.Buffer, look terminal.Terminal, stages []Stage) {
 	if !bytes.HasSuffix(b.Bytes(), []byte("\n\n")) {
 		b.WriteByte('\n')
 	}
@@ -182,7 +183,7 @@ func writeStages(b *bytes.Buffer, look reports.Terminal, stages []Stage) {
 
 // causesByNode names the causes of each node that has a verdict of their kind.
 func (r *Report) causesByNode() map[string][]string {
-	verdicts, names := map[string]reports.Verdict{}, map[string][]string{}
+	verdicts, names := map[string]record.Verdict{}, map[string][]string{}
 	for _, n := range r.Nodes {
 		verdicts[n.Node] = n.Verdict
 	}
@@ -214,11 +215,11 @@ func (n *NodeReport) shortReason() string {
 
 // summary states the verdict, and claims no more than was tested.
 func (r *Report) summary() string {
-	byVerdict := map[reports.Verdict][]string{}
+	byVerdict := map[record.Verdict][]string{}
 	for _, n := range r.Nodes {
 		byVerdict[n.Verdict] = append(byVerdict[n.Verdict], n.Node)
 	}
-	failed, unknown, total := byVerdict[reports.Fail], byVerdict[reports.Unknown], len(r.Nodes)
+	failed, unknown, total := byVerdict[record.Fail], byVerdict[record.Unknown], len(r.Nodes)
 	var clauses []string
 	if r.SetupFault != "" {
 		clauses = append(clauses, oneLine(r.SetupFault))
@@ -227,7 +228,7 @@ func (r *Report) summary() string {
 	}
 	if len(failed) > 0 {
 		clauses = append(clauses, formatShare(failed, total, "node", "failed"))
-	} else if set := worstFirst(r.Set); r.SetupFault == "" && len(set) > 0 && set[0].Verdict == reports.Fail {
+	} else if set := worstFirst(r.Set); r.SetupFault == "" && len(set) > 0 && set[0].Verdict == record.Fail {
 		clause := fmt.Sprintf("the cluster failed, but no single node did: %s: %s", set[0].Subject, set[0].Got)
 		if set[0].Want != "" {
 			clause += ", expected " + set[0].Want
@@ -241,7 +242,7 @@ func (r *Report) summary() string {
 	case len(clauses) > 0:
 	case total == 0:
 		clauses = []string{"no node was tested"}
-	case r.Verdict == reports.Warn && r.Coverage == nil:
+	case r.Verdict == record.Warn && r.Coverage == nil:
 		clauses = []string{formatAll(total, "node") + " passed, with warnings"}
 	default:
 		clauses = []string{formatAll(total, "node") + " passed"}
@@ -261,12 +262,12 @@ const notVerified = "could not be verified"
 // WriteDiagnoses writes each diagnosis with its evidence and remedy.
 func WriteDiagnoses(out io.Writer, ds []Diagnosis) error {
 	var b bytes.Buffer
-	writeDiagnoses(&b, reports.TerminalOf(out), ds)
+	writeDiagnoses(&b, terminal.For(out), ds)
 	_, err := out.Write(b.Bytes())
 	return err
 }
 
-func writeDiagnoses(b *bytes.Buffer, look reports.Terminal, ds []Diagnosis) {
+func writeDiagnoses(b *bytes.Buffer, look terminal.Terminal, ds []Diagnosis) {
 	for _, d := range findingmerge.Diagnoses(ds) {
 		b.WriteByte('\n')
 		look.Wrap(b, "", "  ", oneLine(fmt.Sprintf("diagnosis, %s: %s (confidence: %s)", diagnosedPart(d), d.Cause, d.Sure)))
@@ -319,7 +320,7 @@ func (r *Report) WriteMarkdown(out io.Writer) error {
 		fmt.Fprintf(&b, "- %s\n", cell(g))
 	}
 	b.WriteString("\n## Findings\n\n| verdict | node | check | subject | found | expected | fix |\n|---|---|---|---|---|---|---|\n")
-	inNodeTable := func(f reports.Finding) bool { return f.Verdict == reports.Pass && f.Node != "" && f.Measured.Value > 0 }
+	inNodeTable := func(f record.Finding) bool { return f.Verdict == record.Pass && f.Node != "" && f.Measured.Value > 0 }
 	for _, f := range conclusion.GroupFindings(slices.DeleteFunc(r.Findings(), inNodeTable)) {
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s | %s |\n", f.Verdict, cell(textfmt.Hostlist(f.Nodes)), cell(f.ID),
 			cell(f.Subject), cell(f.Got), cell(f.Want), cell(f.Remedy))

@@ -11,13 +11,14 @@ import (
 	"busbw/collectives"
 	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // autoChoice is the algorithm that auto chose for a case.
 type autoChoice struct {
 	algorithm string
-	runnerUp  *reports.RunnerUp
+	runnerUp  *record.RunnerUp
 }
 
 // crossRailPenalty multiplies the estimate of an algorithm that crosses rails, unless NCCL_CROSS_NIC is 1. The
@@ -59,7 +60,7 @@ func chooseByModel(
 	}
 	c.algorithm = all[0].name
 	if len(all) > 1 {
-		c.runnerUp = &reports.RunnerUp{Algorithm: all[1].name, Slower: all[1].seconds / all[0].seconds}
+		c.runnerUp = &record.RunnerUp{Algorithm: all[1].name, Slower: all[1].seconds / all[0].seconds}
 	}
 	return c
 }
@@ -146,14 +147,14 @@ func choiceKey(scope, op string, bytes int64, ranks, nodes int, gpu bool) string
 }
 
 // Restore takes auto's choices and the straggler verdict from stored results. It discards all other choices.
-func (k *Calibration) Restore(results []reports.Result) {
+func (k *Calibration) Restore(results []record.Result) {
 	k.chosen = map[string]autoChoice{}
 	for _, r := range results {
 		k.Straggler = r.Behind
-		if !r.Auto || r.Engine != reports.NativeEngine {
+		if !r.Auto || r.Engine != record.NativeEngine {
 			continue
 		}
-		k.chosen[choiceKey(r.Scope, r.Op, r.Bytes, r.Ranks, r.Nodes, r.Memory != reports.MemoryHost)] = autoChoice{r.Algorithm, r.RunnerUp}
+		k.chosen[choiceKey(r.Scope, r.Op, r.Bytes, r.Ranks, r.Nodes, r.Memory != record.MemoryHost)] = autoChoice{r.Algorithm, r.RunnerUp}
 	}
 }
 
@@ -204,7 +205,7 @@ func (s *Bench) largeBytes() int64 {
 func (s *Bench) measurePaths(ctx context.Context) (*pathModel, error) {
 	p := &pathModel{ranksPerNIC: 1}
 	ranks := s.Nodes[0].Ranks
-	cross, err := launch.Groups(reports.CrossScope, s.Nodes)
+	cross, err := launch.Groups(record.CrossScope, s.Nodes)
 	if err != nil {
 		return nil, nil // the model needs the same number of ranks on every node
 	}
@@ -223,7 +224,7 @@ func (s *Bench) measurePaths(ctx context.Context) (*pathModel, error) {
 		}
 		free := max(alone-all.tiny, 1e-9)
 		p.ranksPerNIC = min(max(int(math.Round((all.large-all.tiny)/free)), 1), ranks)
-		intra, err := launch.Groups(reports.IntraScope, s.Nodes)
+		intra, err := launch.Groups(record.IntraScope, s.Nodes)
 		if err != nil {
 			return nil, err
 		}
@@ -336,7 +337,7 @@ func (s *Bench) timeExchange(ctx context.Context, groups [][]int, bytes int64, m
 		}
 		n = min(max(int(budget.Seconds()/max(slices.Min(times), 1e-7)), 3), 100)
 	}
-	return reports.Median(times), nil
+	return stats.Median(times), nil
 }
 
 // layout returns l with the measured paths. memory is the reduction rate in GB/s.

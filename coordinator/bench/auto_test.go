@@ -11,7 +11,7 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // hgx returns 16 nodes with 8 GPUs and a 400G NIC per GPU.
@@ -83,7 +83,7 @@ func TestResumedRunsKeepTheirChoices(t *testing.T) {
 	s := &Bench{Nodes: ns, req: r}
 	kept := s.NewResult(cases[0])
 	kept.Algorithm = "doubling"
-	s.Calibration.Restore([]reports.Result{kept})
+	s.Calibration.Restore([]record.Result{kept})
 	c, err := s.resolveAuto(context.Background(), cases[0])
 	if err != nil || c.algo != "doubling" {
 		t.Errorf("%s, %v", c.algo, err)
@@ -101,7 +101,7 @@ func TestTwoRanksByLink(t *testing.T) {
 		allowed, want string
 	}{
 		{Bench{}, 1 << 20, "", "oneshot"}, {Bench{}, 4 << 20, "", "ring"}, {Bench{}, 1 << 20, "Ring", "ring"},
-		{Bench{verbs: &reports.Verbs{}}, 1 << 20, "", "ring"},
+		{Bench{verbs: &record.Verbs{}}, 1 << 20, "", "ring"},
 		{Bench{gpu: true}, 8 << 20, "", "oneshot"}, {Bench{gpu: true}, 16 << 20, "", "ring"},
 	} {
 		x.s.Nodes, x.s.req = nodes(1, 1),
@@ -167,14 +167,14 @@ func TestIsolatedRails(t *testing.T) {
 }
 
 // resolveOnGPUs returns an all_reduce of 64 MiB on one node with 4 GPUs, as it would run, and its record.
-func resolveOnGPUs(t *testing.T, algorithm string, islands []int, stored []reports.Result, env ...string) (Case, reports.Result) {
+func resolveOnGPUs(t *testing.T, algorithm string, islands []int, stored []record.Result, env ...string) (Case, record.Result) {
 	t.Helper()
 	values, _, err := settings.Parse(env)
 	if err != nil {
 		t.Fatal(err)
 	}
 	nodes := []launch.Node{{Host: "a", Ranks: 4}}
-	req := &Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{algorithm}, Scopes: []string{reports.IntraScope},
+	req := &Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{algorithm}, Scopes: []string{record.IntraScope},
 		Sizes: []int64{64 << 20}, Dtype: reduce.Float, InPlace: []bool{false}, Settings: values}
 	if stored != nil {
 		if err := req.CheckSameSetup(stored, nodes); err != nil {
@@ -195,11 +195,11 @@ func resolveOnGPUs(t *testing.T, algorithm string, islands []int, stored []repor
 
 // GPUs get pieces of 4 MiB, unless NCCL_BUFFSIZE is set or a resumed run had another size.
 func TestPiecesOnGPUs(t *testing.T) {
-	old := []reports.Result{{Engine: reports.NativeEngine, Hosts: []string{"a"}, Ranks: 4, Groups: 1,
+	old := []record.Result{{Engine: record.NativeEngine, Hosts: []string{"a"}, Ranks: 4, Groups: 1,
 		Config: map[string]string{ncclenv.BuffSizeName: "4194304"}}}
 	for _, c := range []struct {
 		name     string
-		stored   []reports.Result
+		stored   []record.Result
 		env      []string
 		pieces   int
 		buffSize string
@@ -217,7 +217,7 @@ func TestPiecesOnGPUs(t *testing.T) {
 
 func TestAutoKnowsIslands(t *testing.T) {
 	for want, islands := range map[string][]int{"direct": {0, 0, 0, 0}, "ring": {0, 0, 1, 1}} {
-		if got, _ := resolveOnGPUs(t, reports.AutoAlgorithm, islands, nil); got.algo != want {
+		if got, _ := resolveOnGPUs(t, record.AutoAlgorithm, islands, nil); got.algo != want {
 			t.Errorf("islands %v: %s, expected %s", islands, got.algo, want)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -48,8 +48,8 @@ type Bench struct {
 	inventoried   bool // a result has the inventory
 	machine       Machine
 	fabric        collectives.Fabric
-	mixedSharing  bool           // only some nodes share a machine, so no limit is known
-	verbs         *reports.Verbs // set if nodes use RDMA; nil: TCP
+	mixedSharing  bool          // only some nodes share a machine, so no limit is known
+	verbs         *record.Verbs // set if nodes use RDMA; nil: TCP
 	bundles       bundles
 	notes         []string // added to every inter-node result
 	railsIsolated error    // why traffic cannot cross rails; nil: it can
@@ -141,9 +141,9 @@ func ask[T any](ctx context.Context, s *Bench, kind string, body func(int) any, 
 func (s *Bench) SetRequest(req *Request) { s.req = req }
 
 // Memories returns the values of --memory.
-func Memories() []string { return []string{MemoryAuto, reports.MemoryHost, MemoryGPU} }
+func Memories() []string { return []string{MemoryAuto, record.MemoryHost, MemoryGPU} }
 
-// Values of --memory besides reports.MemoryHost.
+// Values of --memory besides record.MemoryHost.
 const (
 	MemoryAuto = "auto" // GPU memory if every node has one GPU per rank
 	MemoryGPU  = "gpu"

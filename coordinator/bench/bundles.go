@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -120,7 +120,7 @@ func (s *Bench) idlePortLines(nodes []launch.OpenReply) []string {
 }
 
 // PortsPerRank returns the number of RDMA ports per rank that results were measured with, or 0 if none used RDMA.
-func PortsPerRank(results []reports.Result) int {
+func PortsPerRank(results []record.Result) int {
 	ports := 0
 	for _, r := range results {
 		if r.Verbs != nil && len(r.Verbs.Rails) > 0 {
@@ -161,18 +161,18 @@ func (s *Bench) railsPerRank() int {
 }
 
 // OnEveryRail returns the pairs of a round on every rail.
-func (s *Bench) OnEveryRail(round [][2]int) []reports.Pair {
-	var pairs []reports.Pair
+func (s *Bench) OnEveryRail(round [][2]int) []record.Pair {
+	var pairs []record.Pair
 	for _, nodes := range round {
 		for rail := range s.commonRanks() * s.railsPerRank() {
-			pairs = append(pairs, reports.Pair{A: nodes[0], B: nodes[1], Rail: rail})
+			pairs = append(pairs, record.Pair{A: nodes[0], B: nodes[1], Rail: rail})
 		}
 	}
 	return pairs
 }
 
 // PairCases returns the cases that test pairs: one for each port of a rank that the pairs use.
-func (s *Bench) PairCases(req *Request, pairs []reports.Pair, d Direction, bytes int64) ([]Case, error) {
+func (s *Bench) PairCases(req *Request, pairs []record.Pair, d Direction, bytes int64) ([]Case, error) {
 	if s.railsPerRank() == 1 {
 		c, err := req.PairCase(s.Nodes, pairs, d, bytes)
 		return []Case{c}, err
@@ -180,11 +180,11 @@ func (s *Bench) PairCases(req *Request, pairs []reports.Pair, d Direction, bytes
 	ranks := s.commonRanks()
 	var cases []Case
 	for port := range s.railsPerRank() {
-		var byRail, byRank []reports.Pair
+		var byRail, byRank []record.Pair
 		for _, p := range pairs {
 			if p.Rail/ranks == port {
 				byRail = append(byRail, p)
-				byRank = append(byRank, reports.Pair{A: p.A, B: p.B, Rail: p.Rail % ranks})
+				byRank = append(byRank, record.Pair{A: p.A, B: p.B, Rail: p.Rail % ranks})
 			}
 		}
 		if len(byRail) == 0 {
@@ -212,7 +212,7 @@ func (s *Bench) railOf(node, rail int) launch.Rail {
 }
 
 // verbsOf describes the queue pairs of a case. For a test of single ports it lists the ports by node and rail.
-func (s *Bench) verbsOf(c Case) *reports.Verbs {
+func (s *Bench) verbsOf(c Case) *record.Verbs {
 	verbs := *s.verbs
 	if c.port == 0 {
 		return &verbs

@@ -13,7 +13,7 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // twoRanks returns a node whose two ranks use width ports each. available holds the number that each could use.
@@ -104,10 +104,10 @@ func TestPairsFindSecondPort(t *testing.T) {
 	p := &PairRounds{
 		Bench: s, Request: &Request{Dtype: reduce.Float}, Bytes: 1 << 20, Deadline: time.Now().Add(time.Minute),
 		Limits: func(_, _ string) pairs.Limits { return pairs.Limits{} },
-		Record: func(reports.Result, int) error { return nil },
+		Record: func(record.Result, int) error { return nil },
 	}
-	p.measure = func(_ context.Context, c Case) (reports.Result, error) {
-		r := reports.Result{
+	p.measure = func(_ context.Context, c Case) (record.Result, error) {
+		r := record.Result{
 			Scope: pairs.Scope, Run: "r", Hosts: []string{"na", "nb", "nc", "nd"}, Pairs: c.pairs, Bytes: c.bytes, Verbs: s.verbsOf(c),
 		}
 		if c.op == collectives.Broadcast {
@@ -186,7 +186,7 @@ func TestProbeFindsSecondPort(t *testing.T) {
 func TestAddWarnings(t *testing.T) {
 	s := newTestBench(1, 1)
 	shared := make([]string, 0, 4)
-	first, second := reports.Result{Notes: shared}, reports.Result{Notes: shared}
+	first, second := record.Result{Notes: shared}, record.Result{Notes: shared}
 	s.addWarnings(&first, 1, []string{"mlx5_0 port 1 reported PKEY_CHANGE"})
 	for range 100 {
 		s.addWarnings(&second, 0, []string{"another event"})

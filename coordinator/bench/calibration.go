@@ -7,8 +7,8 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -30,11 +30,11 @@ type Calibration struct {
 	paths  *pathModel           // nil: not measured
 	chosen map[string]autoChoice
 	// Straggler is the verdict of ProbePairs, or nil if there is none.
-	Straggler *reports.Straggler
+	Straggler *record.Straggler
 }
 
 // remeasureLimits measures the limits again if a result exceeds its limit, and updates the result.
-func (s *Bench) remeasureLimits(ctx context.Context, c Case, res *reports.Result) error {
+func (s *Bench) remeasureLimits(ctx context.Context, c Case, res *record.Result) error {
 	for s.Calibration.futile < maxFutileRemeasures && !s.gpu && exceedsLimit(c, res) {
 		had := res.Limit.GBps
 		if _, err := s.measureLimits(ctx, s.opened); err != nil {
@@ -49,12 +49,12 @@ func (s *Bench) remeasureLimits(ctx context.Context, c Case, res *reports.Result
 }
 
 // exceedsLimit reports whether a valid result exceeds a measured limit by more than noise.
-func exceedsLimit(c Case, res *reports.Result) bool {
+func exceedsLimit(c Case, res *record.Result) bool {
 	if res.Limit == nil || !res.Limit.Measured() || len(res.Seconds) == 0 || res.Wrong != nil && *res.Wrong > 0 {
 		return false
 	}
 	factor, ok := c.op.BusFactor(res.Ranks)
-	return ok && factor*float64(res.Bytes)/reports.Median(res.Seconds)/1e9 > limitTolerance*res.Limit.GBps
+	return ok && factor*float64(res.Bytes)/stats.Median(res.Seconds)/1e9 > limitTolerance*res.Limit.GBps
 }
 
 // keepBestLimits merges new measurements into the calibration, keeping each node's highest rates.
@@ -258,7 +258,7 @@ func (s *Bench) setWireLimit(nodes []launch.OpenReply, replies []launch.LimitsRe
 		if r.LoopbackGBps == nil {
 			return []string{"loopback stream: not measured"}
 		}
-		s.machine.Wire, s.machine.WireName, s.machine.WireHow = *r.LoopbackGBps, reports.LoopbackLimit, r.LoopbackHow
+		s.machine.Wire, s.machine.WireName, s.machine.WireHow = *r.LoopbackGBps, record.LoopbackLimit, r.LoopbackHow
 		return []string{fmt.Sprintf("loopback stream: %.2f GB/s (%s)", *r.LoopbackGBps, r.LoopbackHow)}
 	}
 	least, where := 0.0, 0

@@ -10,7 +10,6 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -29,26 +28,26 @@ type Case struct {
 	count        int64
 	inPlace      bool
 	groups       [][]int
-	customGroups bool           // groups is explicit rather than derived from the scope
-	split        *record.Split  // set if the groups are those of Request.Split
-	unlike       bool           // with split: params describes only the first group
-	offRail      string         // with split: a group that no algorithm keeps on its rails, or ""
-	smaller      [][]int        // with split: for each smaller size of a group, the nodes of the ranks of the first such group
-	pairs        []reports.Pair // in scope "pairs": the pair of each group
-	blocks       [][]int        // in scope "blocks": the nodes of each group
-	port         int            // in pair tests: the one RDMA port that each rank uses, counted from 1; 0: all
+	customGroups bool          // groups is explicit rather than derived from the scope
+	split        *record.Split // set if the groups are those of Request.Split
+	unlike       bool          // with split: params describes only the first group
+	offRail      string        // with split: a group that no algorithm keeps on its rails, or ""
+	smaller      [][]int       // with split: for each smaller size of a group, the nodes of the ranks of the first such group
+	pairs        []record.Pair // in scope "pairs": the pair of each group
+	blocks       [][]int       // in scope "blocks": the nodes of each group
+	port         int           // in pair tests: the one RDMA port that each rank uses, counted from 1; 0: all
 	params       collectives.Params
 	pieces       int
 	// candidates are the algorithms that auto may choose; runnerUp is its second choice.
 	candidates []string
-	runnerUp   *reports.RunnerUp
+	runnerUp   *record.RunnerUp
 }
 
 // String describes the case in messages.
 func (c Case) String() string {
 	algo := c.algo
 	if c.auto {
-		algo = reports.AutoAlgorithm
+		algo = record.AutoAlgorithm
 	}
 	return fmt.Sprintf("%s %s %s of %d B", c.scope, c.op, algo, c.bytes)
 }
@@ -70,8 +69,8 @@ func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err 
 		if err != nil {
 			return nil, nil, err
 		}
-		duplicate := scope == reports.GlobalScope && g.split == nil && oneRankPerNode(nodes)
-		if r.SkipDuplicateScope && duplicate && slices.Contains(r.Scopes, reports.CrossScope) {
+		duplicate := scope == record.GlobalScope && g.split == nil && oneRankPerNode(nodes)
+		if r.SkipDuplicateScope && duplicate && slices.Contains(r.Scopes, record.CrossScope) {
 			notes = append(notes, "with one rank per node, scopes global and cross are the same: measured once, as cross")
 			continue
 		}
@@ -129,9 +128,9 @@ func oneRankPerNode(nodes []launch.Node) bool {
 // skipReason explains why a scope has no two ranks that could communicate, or returns "".
 func skipReason(scope string, nodes []launch.Node) string {
 	switch {
-	case scope == reports.IntraScope && nodes[0].Ranks < 2:
+	case scope == record.IntraScope && nodes[0].Ranks < 2:
 		return "scope intra needs two ranks per node, but each node has one"
-	case scope == reports.CrossScope && len(nodes) < 2:
+	case scope == record.CrossScope && len(nodes) < 2:
 		return "skipping scope cross: it needs at least 2 nodes"
 	}
 	return ""
@@ -196,7 +195,7 @@ func (r *Request) casesOf(like Case) (cases []Case, notes []string, err error) {
 	ran := 0
 	for _, name := range r.Algorithms {
 		algo := name
-		if name != reports.AutoAlgorithm {
+		if name != record.AutoAlgorithm {
 			if algo, err = collectives.Resolve(op, name); err != nil {
 				notes = append(notes, err.Error())
 				continue
@@ -206,7 +205,7 @@ func (r *Request) casesOf(like Case) (cases []Case, notes []string, err error) {
 			}
 		}
 		fit := candidates
-		if name != reports.AutoAlgorithm {
+		if name != record.AutoAlgorithm {
 			fit = []string{algo}
 		}
 		if crossing != nil {
@@ -215,13 +214,13 @@ func (r *Request) casesOf(like Case) (cases []Case, notes []string, err error) {
 				continue
 			}
 		}
-		if name == reports.AutoAlgorithm {
+		if name == record.AutoAlgorithm {
 			fit = like.fitSmallerGroups(fit)
 		}
 		ran++
 		for _, bytes := range r.Sizes {
 			c := like
-			c.algo, c.auto, c.candidates, c.bytes = algo, name == reports.AutoAlgorithm, fit, bytes
+			c.algo, c.auto, c.candidates, c.bytes = algo, name == record.AutoAlgorithm, fit, bytes
 			c.count = elementCount(op, bytes, int64(c.dtype.Size()), int64(n))
 			if c.count == 0 && bytes > 0 {
 				notes = append(notes,
@@ -297,7 +296,7 @@ func Algorithms() []string {
 }
 
 // BlockScope is the scope of cases whose groups are blocks of consecutive nodes.
-const BlockScope = reports.BlockScope
+const BlockScope = record.BlockScope
 
 // BlockCase returns a case that runs op on all ranks of each block of k consecutive nodes, on all blocks at once.
 // Leftover nodes stay idle. With k = 1 the scope is intra; with a single block it is global.
@@ -320,10 +319,10 @@ func (r *Request) CaseOfBlocks(nodes []launch.Node, blocks [][]int, op collectiv
 	k := len(blocks[0])
 	switch {
 	case k == 1:
-		c.scope = reports.IntraScope
+		c.scope = record.IntraScope
 		blocks = slices.SortedFunc(slices.Values(blocks), slices.Compare) // group g is node g
 	case k == len(nodes):
-		c.scope = reports.GlobalScope
+		c.scope = record.GlobalScope
 	default:
 		c.blocks = blocks
 	}
@@ -381,7 +380,7 @@ const (
 )
 
 // PairCase returns a case that tests disjoint pairs at once, with bytes in each active direction.
-func (r *Request) PairCase(nodes []launch.Node, pairs []reports.Pair, d Direction, bytes int64) (Case, error) {
+func (r *Request) PairCase(nodes []launch.Node, pairs []record.Pair, d Direction, bytes int64) (Case, error) {
 	c := Case{scope: launch.PairScope, op: collectives.Broadcast, auto: true, bytes: bytes, customGroups: true, pairs: pairs}
 	c.dtype, c.redop = r.Dtype, r.Redop
 	root := 0
@@ -424,7 +423,7 @@ func CountSeries(cases []Case) int {
 	for _, c := range cases {
 		algo := c.algo
 		if c.auto {
-			algo = reports.AutoAlgorithm
+			algo = record.AutoAlgorithm
 		}
 		seen[fmt.Sprint(c.scope, c.op, algo, c.inPlace, c.dtype, c.redop, c.params.Root)] = true
 	}
@@ -434,7 +433,7 @@ func CountSeries(cases []Case) int {
 // FailedResults returns records with the error why, for cases that a launch could not measure.
 func (r *Request) FailedResults(
 	run string, launch int, nodes []launch.Node, source string, cases []Case, why error,
-) (all []reports.Result) {
+) (all []record.Result) {
 	s := &Bench{Run: run, Launch: launch, Nodes: nodes, Source: source, req: r}
 	for _, c := range cases {
 		res := s.NewResult(c)

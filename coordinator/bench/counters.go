@@ -6,12 +6,12 @@ import (
 	"slices"
 
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
 // collectCounters adds the port counters that changed, and the NVLink traffic, to a result.
-func (s *Bench) collectCounters(ctx context.Context, res *reports.Result) error {
+func (s *Bench) collectCounters(ctx context.Context, res *record.Result) error {
 	replies, err := ask[launch.PortsReply](ctx, s, launch.KindPorts, func(int) any { return struct{}{} }, commandGrace)
 	if err != nil {
 		return err
@@ -19,11 +19,11 @@ func (s *Bench) collectCounters(ctx context.Context, res *reports.Result) error 
 	res.NVLink = s.busiestNVLink(replies)
 	res.Staged = stagedShare(replies)
 	s.noteDataDirect(res)
-	byName := map[string]*reports.Counter{}
+	byName := map[string]*record.Counter{}
 	var names []string
 	for i, r := range replies {
 		res.Effective = mergeEffective(res.Effective, r.Effective)
-		if res.OnNCCL() && res.Scope != reports.IntraScope && len(s.Nodes) > 1 && !usedOnlyRDMA(r.Effective) {
+		if res.OnNCCL() && res.Scope != record.IntraScope && len(s.Nodes) > 1 && !usedOnlyRDMA(r.Effective) {
 			res.Limit = nil // NCCL used a network whose rate is unknown
 		}
 		if r.Unread != "" {
@@ -38,7 +38,7 @@ func (s *Bench) collectCounters(ctx context.Context, res *reports.Result) error 
 				if len(names) == 256 {
 					continue // no real device has this many counters
 				}
-				c = &reports.Counter{Name: name}
+				c = &record.Counter{Name: name}
 				byName[name], names = c, append(names, name)
 			}
 			c.Saturated = c.Saturated || m.Saturated
@@ -72,7 +72,7 @@ func stagedShare(replies []launch.PortsReply) *float64 {
 }
 
 // noteDataDirect records that a result in GPU memory did not use the data-direct interface of the adapters.
-func (s *Bench) noteDataDirect(res *reports.Result) {
+func (s *Bench) noteDataDirect(res *record.Result) {
 	available := slices.ContainsFunc(s.opened, func(n launch.OpenReply) bool { return n.RDMA.DataDirect })
 	if !available || !s.gpu || res.Verbs == nil || res.OnNCCL() {
 		return
@@ -86,7 +86,7 @@ func (s *Bench) noteDataDirect(res *reports.Result) {
 const maxNotes = 32
 
 // addWarnings adds the non-fatal RDMA events of a node to the notes of a result.
-func (s *Bench) addWarnings(res *reports.Result, node int, warnings []string) {
+func (s *Bench) addWarnings(res *record.Result, node int, warnings []string) {
 	if len(warnings) == 0 || len(res.Notes) >= maxNotes {
 		return
 	}
@@ -96,7 +96,7 @@ func (s *Bench) addWarnings(res *reports.Result, node int, warnings []string) {
 
 // busiestNVLink returns the GPU with the highest NVLink transmit rate in the timed iterations, or nil if no GPU
 // counts that.
-func (s *Bench) busiestNVLink(replies []launch.PortsReply) (most *reports.NVLinkUsage) {
+func (s *Bench) busiestNVLink(replies []launch.PortsReply) (most *record.NVLinkUsage) {
 	for i, r := range replies {
 		for _, x := range r.Sent {
 			if !(x.Seconds > 1e-6 && x.Seconds < 1e9) {
@@ -106,7 +106,7 @@ func (s *Bench) busiestNVLink(replies []launch.PortsReply) (most *reports.NVLink
 			if most != nil && most.GBps >= rate {
 				continue
 			}
-			most = &reports.NVLinkUsage{Where: launch.NodeName(s.Nodes, i) + " " + textfmt.Clean(x.Device, 64), GBps: rate}
+			most = &record.NVLinkUsage{Where: launch.NodeName(s.Nodes, i) + " " + textfmt.Clean(x.Device, 64), GBps: rate}
 			if x.Carries >= 0.1 {
 				most.Share = new(rate / x.Carries)
 			}

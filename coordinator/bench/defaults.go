@@ -7,7 +7,6 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -91,7 +90,7 @@ func mergeRareValues(all record.NodeSettings) (kept record.NodeSettings) {
 }
 
 // addTo adds the defaults to a result. Those of the workers also go into Config, where comparisons look for differences.
-func (d *nodeDefaults) addTo(res *reports.Result) {
+func (d *nodeDefaults) addTo(res *record.Result) {
 	res.Defaults = d.native
 	if res.OnNCCL() {
 		res.Defaults = d.nccl
@@ -114,7 +113,7 @@ func (d *nodeDefaults) addTo(res *reports.Result) {
 }
 
 // configName returns the key in a result's Config that a node's setting replaces, or "" if there is none.
-func configName(res *reports.Result, v record.NodeSetting) string {
+func configName(res *record.Result, v record.NodeSetting) string {
 	switch {
 	case v.From != record.WorkerEnvironment || v.Unused:
 		return ""
@@ -127,7 +126,7 @@ func configName(res *reports.Result, v record.NodeSetting) string {
 }
 
 // jobConfig returns a result's Config without the values that addTo added.
-func jobConfig(res reports.Result) map[string]string {
+func jobConfig(res record.Result) map[string]string {
 	config := maps.Clone(res.Config)
 	for _, v := range res.Defaults {
 		delete(config, configName(&res, v))

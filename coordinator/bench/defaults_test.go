@@ -8,14 +8,13 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
 // The header stays short on 2048 nodes, and names the nodes that differ.
 func TestDefaultsOfManyNodes(t *testing.T) {
 	job := map[string]string{"NCCL_PROTO": "LL"}
-	s := Bench{req: &Request{Engines: []string{reports.NCCLEngine}, NCCL: job}}
+	s := Bench{req: &Request{Engines: []string{record.NCCLEngine}, NCCL: job}}
 	replies := make([]launch.OpenReply, 2048)
 	for i := range replies {
 		s.Nodes = append(s.Nodes, launch.Node{Host: fmt.Sprintf("gpu%04d", i)})
@@ -40,7 +39,7 @@ func TestDefaultsOfManyNodes(t *testing.T) {
 	if got := s.collectDefaults(replies); !slices.Equal(got, want) {
 		t.Errorf("header:\n%q\nwant\n%q", got, want)
 	}
-	res := reports.Result{Engine: reports.NCCLEngine, Config: job}
+	res := record.Result{Engine: record.NCCLEngine, Config: job}
 	s.defaults.addTo(&res)
 	if res.Config["FI_PROVIDER"] != "efa" || res.Config["NCCL_IB_TC"] != record.DiffersByNode || len(job) != 1 {
 		t.Errorf("config %v of the job %v", res.Config, job)

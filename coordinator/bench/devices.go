@@ -9,13 +9,12 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
 // DeviceScope is the scope of results that measure one device of one node.
-const DeviceScope = reports.DeviceScope
+const DeviceScope = record.DeviceScope
 
 // maxDeviceTests bounds the number of tests accepted from one node.
 const maxDeviceTests = 4096
@@ -24,7 +23,7 @@ const maxDeviceTests = 4096
 const timedDeviceTests = 16*17 + 2*32
 
 // Devices tests the NICs and GPUs of all nodes. none holds, by node, why a test could not run.
-func (s *Bench) Devices(ctx context.Context, b launch.DevicesBody) (all []reports.Result, none map[int][]launch.NoDevice, err error) {
+func (s *Bench) Devices(ctx context.Context, b launch.DevicesBody) (all []record.Result, none map[int][]launch.NoDevice, err error) {
 	begun := time.Now().UTC()
 	// A node with many devices takes long; its heartbeats show that it is alive.
 	replies, err := ask[launch.DevicesReply](ctx, s, launch.KindDevices, func(int) any { return b },
@@ -51,14 +50,14 @@ func (s *Bench) Devices(ctx context.Context, b launch.DevicesBody) (all []report
 	return all, none, nil
 }
 
-func (s *Bench) deviceResult(node int, t launch.DeviceTest, bytes int64) reports.Result {
-	r := reports.Result{
-		Format: reports.Format, Run: s.Run, Launch: s.Launch, Verb: s.req.Verb, Op: textfmt.Clean(t.Test, 40),
-		Algorithm: "copy", Engine: reports.NativeEngine, Scope: DeviceScope, Link: "pcie",
+func (s *Bench) deviceResult(node int, t launch.DeviceTest, bytes int64) record.Result {
+	r := record.Result{
+		Format: record.Format, Run: s.Run, Launch: s.Launch, Verb: s.req.Verb, Op: textfmt.Clean(t.Test, 40),
+		Algorithm: "copy", Engine: record.NativeEngine, Scope: DeviceScope, Link: "pcie",
 		Memory: textfmt.Clean(t.Memory, 20), Dtype: "uint8", Ranks: 1, Nodes: 1, Groups: 1, Bytes: bytes,
-		Count: bytes, Mode: reports.Pipelined, Aggregate: 1,
+		Count: bytes, Mode: record.Pipelined, Aggregate: 1,
 		Seconds: t.Seconds, Warmup: t.Warmup, Settled: t.Warmup > 0, Hosts: []string{s.Nodes[node].Host},
-		Config: map[string]string{reports.DeviceName: textfmt.Clean(t.Device, 200), reports.DeviceKind: textfmt.Clean(t.Kind, 100)},
+		Config: map[string]string{record.DeviceName: textfmt.Clean(t.Device, 200), record.DeviceKind: textfmt.Clean(t.Kind, 100)},
 		Source: s.Source, Error: textfmt.Clean(t.Error, 600),
 	}
 	for _, n := range t.Notes[:min(len(t.Notes), 8)] {
@@ -69,9 +68,9 @@ func (s *Bench) deviceResult(node int, t launch.DeviceTest, bytes int64) reports
 	}
 	switch t.Test {
 	case launch.NICLoopback:
-		r.Algorithm, r.Link = "rc", reports.LinkVerbs
+		r.Algorithm, r.Link = "rc", record.LinkVerbs
 		if t.LineGBps != nil && *t.LineGBps > 0 && !math.IsInf(*t.LineGBps, 0) {
-			r.Limit = &reports.Limit{Name: record.LineRateLimit, GBps: *t.LineGBps, How: "port rate reported by the kernel"}
+			r.Limit = &record.Limit{Name: record.LineRateLimit, GBps: *t.LineGBps, How: "port rate reported by the kernel"}
 		}
 	case launch.GPUToGPU:
 		r.Link = "cuda"

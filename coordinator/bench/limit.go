@@ -7,13 +7,12 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
 // A lower bound on time gives an upper bound on busbw. Three bounds hold for any algorithm, provided that ranks
-// reduce and switches do not (see reports.AboveWire):
+// reduce and switches do not (see record.AboveWire):
 //   - memory traffic: each input is read once and each output is written once;
 //   - the traffic on a GPU's links within its node;
 //   - the bytes that must cross between nodes.
@@ -76,7 +75,7 @@ type Machine struct {
 	Memory    float64 // reads plus writes of one machine
 	MemoryHow string
 	Wire      float64 // between nodes, summed over all nodes
-	WireName  string  // reports.LoopbackLimit or record.LineRateLimit
+	WireName  string  // record.LoopbackLimit or record.LineRateLimit
 	WireHow   string
 	Peer      float64 // from one GPU to the others of its node: NVLink, XGMI or PCIe
 	PeerName  string
@@ -94,7 +93,7 @@ func (m Machine) Bound(op collectives.Op, n, k, groups, nodes int) (name, how st
 	var worst float64 // seconds for S = 1 GB
 	if m.Memory > 0 {
 		machines := float64(nodes) / float64(max(1, m.Shared))
-		worst, name, how = memoryBytes(op, n)*float64(groups)/(m.Memory*machines), reports.MemoryLimit, m.MemoryHow
+		worst, name, how = memoryBytes(op, n)*float64(groups)/(m.Memory*machines), record.MemoryLimit, m.MemoryHow
 	}
 	// In every operation some rank sends or receives the bytes that busbw counts. So busbw is at most the rate of a
 	// rank's links: those within its node, plus its share of the wire if the group spans nodes.

@@ -12,7 +12,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // The limits of two nodes with eight H100 and 400 Gb/s per GPU.
@@ -156,7 +156,7 @@ func TestRemeasureLimits(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 2 { // two results
-			res := reports.Result{Ranks: 2, Bytes: 1e9, Seconds: []float64{1 / tc.bus}, Limit: s.limitOf(c)}
+			res := record.Result{Ranks: 2, Bytes: 1e9, Seconds: []float64{1 / tc.bus}, Limit: s.limitOf(c)}
 			if err := s.remeasureLimits(t.Context(), c, &res); err != nil || res.Limit == nil || math.Abs(res.Limit.GBps-tc.limit) > 1e-9 {
 				t.Fatalf("%v: limit %+v, %v; want %g GB/s", tc.gbps, res.Limit, err, tc.limit)
 			}

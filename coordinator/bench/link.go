@@ -11,7 +11,6 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -113,7 +112,7 @@ func (p *LinkTester) Connect(ctx context.Context, round [][2]int) error {
 }
 
 // Measure runs one test on all pairs of the round at once.
-func (p *LinkTester) Measure(ctx context.Context, t launch.PairTest) ([]reports.Result, error) {
+func (p *LinkTester) Measure(ctx context.Context, t launch.PairTest) ([]record.Result, error) {
 	begun := time.Now().UTC()
 	replies, err := ask[launch.PairTimes](ctx, &p.Bench, launch.KindPairTest, func(i int) any {
 		mine := t
@@ -125,7 +124,7 @@ func (p *LinkTester) Measure(ctx context.Context, t launch.PairTest) ([]reports.
 	if err != nil {
 		return nil, err
 	}
-	var out []reports.Result
+	var out []record.Result
 	for _, ab := range p.round {
 		r := p.record(t, ab, replies[ab[0]])
 		r.Time = begun
@@ -141,23 +140,23 @@ func (p *LinkTester) Measure(ctx context.Context, t launch.PairTest) ([]reports.
 }
 
 // linkLimit returns the payload rate between two ports, or nil if it is unknown.
-func linkLimit(a, b launch.Rail) *reports.Limit {
+func linkLimit(a, b launch.Rail) *record.Limit {
 	mtu := min(a.MTU, b.MTU)
 	ga, how := railRate([]launch.Rail{a}, mtu)
 	gb, _ := railRate([]launch.Rail{b}, mtu)
 	if g := min(ga, gb); g > 0 {
-		return &reports.Limit{Name: record.LineRateLimit, GBps: g, How: how}
+		return &record.Limit{Name: record.LineRateLimit, GBps: g, How: how}
 	}
 	return nil
 }
 
-func (p *LinkTester) record(t launch.PairTest, ab [2]int, times launch.PairTimes) reports.Result {
+func (p *LinkTester) record(t launch.PairTest, ab [2]int, times launch.PairTimes) record.Result {
 	a, b := p.rails[ab[0]], p.rails[ab[1]]
-	r := reports.Result{
-		Format: reports.Format, Run: p.Run, Verb: reports.LinkVerb, Op: t.Kind, Algorithm: "rc",
-		Engine: reports.NativeEngine, Scope: reports.CrossScope, Link: reports.LinkVerbs, Memory: reports.MemoryHost,
+	r := record.Result{
+		Format: record.Format, Run: p.Run, Verb: record.LinkVerb, Op: t.Kind, Algorithm: "rc",
+		Engine: record.NativeEngine, Scope: record.CrossScope, Link: record.LinkVerbs, Memory: record.MemoryHost,
 		Dtype: "uint8", Ranks: 2, Nodes: 2, Groups: len(p.round), Bytes: int64(t.Size), Count: int64(t.Size),
-		Mode: reports.Pipelined, Aggregate: 1,
+		Mode: record.Pipelined, Aggregate: 1,
 		Seconds: times.Seconds, Warmup: times.Warmup, Settled: times.Settled, Source: p.Source, Notes: p.notes,
 		Hosts: []string{p.Nodes[ab[0]].Host, p.Nodes[ab[1]].Host},
 		Config: map[string]string{"pair": p.Nodes[ab[0]].Host + " to " + p.Nodes[ab[1]].Host,
@@ -169,16 +168,16 @@ func (p *LinkTester) record(t launch.PairTest, ab [2]int, times launch.PairTimes
 	r.Verbs.Rails = []string{p.verbs.Rails[ab[0]], p.verbs.Rails[ab[1]]}
 	switch kind := strings.TrimSuffix(t.Kind, naming.Latency); {
 	case kind == "read" && kind != t.Kind:
-		r.Mode, r.Notes = reports.PingPong, append(r.Notes, "latency is the full round trip of a read")
+		r.Mode, r.Notes = record.PingPong, append(r.Notes, "latency is the full round trip of a read")
 	case kind != t.Kind:
-		r.Mode, r.Notes = reports.PingPong, append(r.Notes, "latency is half the round trip")
+		r.Mode, r.Notes = record.PingPong, append(r.Notes, "latency is half the round trip")
 	default:
 		if t.Both {
 			r.Notes = append(r.Notes, "both directions at once; bandwidth is per direction")
 		}
 		r.Limit = linkLimit(a, b)
 	}
-	if times.Messages > len(times.Seconds) && r.Mode == reports.PingPong {
+	if times.Messages > len(times.Seconds) && r.Mode == record.PingPong {
 		r.Notes = append(r.Notes,
 			fmt.Sprintf("the times of %d of %d messages were stored, evenly spaced", len(times.Seconds), times.Messages))
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Every node is tested with its successor, and no node is in two pairs at once.
@@ -39,7 +39,7 @@ func TestPairRecords(t *testing.T) {
 	p := &LinkTester{QPs: 2, Depth: 128,
 		rails: []launch.Rail{rail("a:1", "InfiniBand", 4096, 50), rail("b:1", "InfiniBand", 4096, 25)}, round: [][2]int{{0, 1}}}
 	p.Nodes, p.req = nodes(1, 1), request()
-	p.verbs = &reports.Verbs{Rails: []string{"a:1 LID 1", "b:1 LID 2"}, QPs: 2, MTU: 4096}
+	p.verbs = &record.Verbs{Rails: []string{"a:1 LID 1", "b:1 LID 2"}, QPs: 2, MTU: 4096}
 	d := &cannedReplies{replies: []launch.PairTimes{{Seconds: []float64{1e-3, 2e-3}, Messages: 200, Settled: true}, {}}}
 	p.session = d
 	rs, err := p.Measure(t.Context(), launch.PairTest{Kind: "write_bw", Both: true, Size: 1 << 20})

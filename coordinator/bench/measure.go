@@ -11,14 +11,13 @@ import (
 	"busbw/collectives"
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
 // Measure runs one case. If a node refuses the case or validation fails, the Result records that. An error means
 // that the launch is over.
-func (s *Bench) Measure(ctx context.Context, c Case) (res reports.Result, err error) {
+func (s *Bench) Measure(ctx context.Context, c Case) (res record.Result, err error) {
 	defer func() { res.Ended, res.Inventory = time.Now().UTC(), s.takeInventory() }()
 	c, err = s.resolveAuto(ctx, s.withRails(c))
 	res = s.NewResult(c)
@@ -85,15 +84,15 @@ func (s *Bench) Measure(ctx context.Context, c Case) (res reports.Result, err er
 			res.Link = r.Link // the node with the most kinds of peers names the link
 		}
 	}
-	if s.verbs != nil && res.Over(reports.LinkVerbs) {
+	if s.verbs != nil && res.Over(record.LinkVerbs) {
 		res.Verbs = s.verbsOf(c)
 	}
 	res.Notes = slices.Concat(res.Notes, s.gpuNotes, s.timingNotes(c))
-	if res.Link != reports.LinkMemory && res.Link != reports.LinkNone && !s.gpu || res.Over(reports.LinkTCP) ||
-		res.Over(reports.LinkVerbs) {
+	if res.Link != record.LinkMemory && res.Link != record.LinkNone && !s.gpu || res.Over(record.LinkTCP) ||
+		res.Over(record.LinkVerbs) {
 		res.Notes = append(res.Notes, s.notes...)
 	}
-	if res.Over(reports.LinkTCP) {
+	if res.Over(record.LinkTCP) {
 		res.Effective = mergeEffective(res.Effective, s.network)
 	}
 	var wrong *int64
@@ -110,7 +109,7 @@ func (s *Bench) Measure(ctx context.Context, c Case) (res reports.Result, err er
 	if err := s.timeCase(ctx, c, &res); err != nil {
 		return res, err
 	}
-	if res.Verbs != nil || res.Memory != reports.MemoryHost || res.Over(reports.LinkTCP) {
+	if res.Verbs != nil || res.Memory != record.MemoryHost || res.Over(record.LinkTCP) {
 		if err := s.collectCounters(ctx, &res); err != nil {
 			return res, err
 		}
@@ -196,11 +195,11 @@ func (s *Bench) validate(ctx context.Context, timeout time.Duration) (*int64, st
 }
 
 // NewResult returns the record of a case, without measurements.
-func (s *Bench) NewResult(c Case) reports.Result {
-	res := reports.Result{
+func (s *Bench) NewResult(c Case) record.Result {
+	res := record.Result{
 		Format: 1, Time: time.Now().UTC(), Run: s.Run, Launch: s.Launch, Verb: s.req.Verb,
 		Planned: s.req.Planned, Op: c.op.String(), Algorithm: c.algo, Auto: c.auto,
-		Engine: reports.NativeEngine, Scope: c.scope, Memory: reports.MemoryHost, Dtype: c.dtype.String(),
+		Engine: record.NativeEngine, Scope: c.scope, Memory: record.MemoryHost, Dtype: c.dtype.String(),
 		Ranks: len(c.groups[0]), Nodes: len(s.Nodes),
 		Groups: len(c.groups), Pairs: c.pairs, Bytes: c.count * int64(c.dtype.Size()), Count: c.count, InPlace: c.inPlace,
 		Mode: s.req.Mode, Aggregate: s.req.Aggregate, Config: s.config(), Source: s.Source,
@@ -248,7 +247,7 @@ func (s *Bench) config() map[string]string {
 }
 
 // limitOf returns the hardware limit of a case, or nil if it is unknown.
-func (s *Bench) limitOf(c Case) *reports.Limit {
+func (s *Bench) limitOf(c Case) *record.Limit {
 	k := len(slices.Compact(slices.Clone(c.params.Nodes))) // ranks are numbered node-major
 	m := s.machine
 	if c.nccl {
@@ -262,11 +261,11 @@ func (s *Bench) limitOf(c Case) *reports.Limit {
 	if !ok || s.mixedSharing || c.unlike {
 		return nil
 	}
-	l := &reports.Limit{Name: name, GBps: gbps, How: how}
+	l := &record.Limit{Name: name, GBps: gbps, How: how}
 	switch name {
-	case reports.MemoryLimit:
+	case record.MemoryLimit:
 		l.Rate = m.Memory
-	case reports.LoopbackLimit:
+	case record.LoopbackLimit:
 		l.Rate = m.Wire
 	case record.LineRateLimit:
 		l.Rate, l.Each = m.Wire/float64(len(s.Nodes)), "node"
@@ -290,7 +289,7 @@ func (s *Bench) concurrentGroups(c Case, k int) int {
 const maxSimulatedSteps = 20_000_000
 
 // analyze verifies the schedules of a case, and records what follows from them.
-func (s *Bench) analyze(c Case, res *reports.Result) error {
+func (s *Bench) analyze(c Case, res *record.Result) error {
 	for _, own := range c.smallerCases() {
 		own.pieces = s.req.piecesOf(own, s.gpu)
 		if _, _, err := s.verifyAndPredict(own); err != nil {
@@ -344,8 +343,8 @@ func (s *Bench) verifyAndPredict(c Case) (collectives.Schedule, *float64, error)
 }
 
 // trace runs the current case once more and passes its timeline to Request.Trace.
-func (s *Bench) trace(ctx context.Context, c Case, res *reports.Result) error {
-	title := fmt.Sprintf("%s %s %s, scope %s", res.Op, res.Algorithm, reports.SizeText(res.Bytes), res.Scope)
+func (s *Bench) trace(ctx context.Context, c Case, res *record.Result) error {
+	title := fmt.Sprintf("%s %s %s, scope %s", res.Op, res.Algorithm, textfmt.Size(res.Bytes), res.Scope)
 	if c.nccl {
 		res.Notes = append(res.Notes, "not traced: NCCL does not expose its steps")
 		return nil
@@ -354,14 +353,14 @@ func (s *Bench) trace(ctx context.Context, c Case, res *reports.Result) error {
 	if err != nil {
 		return err
 	}
-	t := reports.Timeline{Title: title}
+	t := record.Timeline{Title: title}
 	for i, r := range replies {
 		if r.Refused != "" {
 			res.Notes = append(res.Notes, "not traced: "+textfmt.Clean(r.Refused, 200))
 			return nil
 		}
 		for _, k := range r.Ranks {
-			t.Lanes = append(t.Lanes, reports.RankTrace{Node: i, Host: s.Nodes[i].Host, Rank: k.Rank, Moments: k.Moments})
+			t.Lanes = append(t.Lanes, record.RankTrace{Node: i, Host: s.Nodes[i].Host, Rank: k.Rank, Moments: k.Moments})
 		}
 	}
 	if len(t.Lanes) == 0 {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -16,13 +16,13 @@ import (
 func (c Case) engine() string {
 	switch {
 	case !c.nccl:
-		return reports.NativeEngine
+		return record.NativeEngine
 	case c.register == launch.RegisterLocal:
-		return reports.NCCLLocal
+		return record.NCCLLocal
 	case c.register == launch.RegisterSymmetric:
-		return reports.NCCLSymmetry
+		return record.NCCLSymmetry
 	}
-	return reports.NCCLEngine
+	return record.NCCLEngine
 }
 
 // ncclInitTimeout is how long the ranks of a communicator may wait for each other; thousands need more than a
@@ -105,7 +105,7 @@ func (s *Bench) setNCCLWireLimit(nodes []launch.OpenReply) []string {
 // usedOnlyRDMA reports whether a node's NCCL log shows inter-node traffic only over RDMA ports, and none over
 // multi-node NVLink (MNNVL), sockets or a plugin.
 func usedOnlyRDMA(effective map[string]string) (yes bool) {
-	for way := range strings.SplitSeq(effective[reports.NCCLTransports], ", ") {
+	for way := range strings.SplitSeq(effective[record.NCCLTransports], ", ") {
 		ports := strings.HasPrefix(way, "NET/IB/")
 		if strings.Contains(way, "MNNVL") || strings.HasPrefix(way, "NET/") && !ports {
 			return false
@@ -143,7 +143,7 @@ func (s *Bench) sharedGPUReason(c Case) string {
 const ncclIDBytes = 128
 
 // OnNCCL reports whether NCCL is among the request's engines.
-func (r *Request) OnNCCL() bool { return slices.Contains(r.Engines, reports.NCCLEngine) }
+func (r *Request) OnNCCL() bool { return slices.Contains(r.Engines, record.NCCLEngine) }
 
 // forEngines expands native cases to the requested engines. NCCL chooses its own algorithm, so it gets one case per
 // size and registration mode.
@@ -151,7 +151,7 @@ func (r *Request) forEngines(native []Case) (out []Case) {
 	if !r.OnNCCL() {
 		return native
 	}
-	if slices.Contains(r.Engines, reports.NativeEngine) {
+	if slices.Contains(r.Engines, record.NativeEngine) {
 		out = native
 	}
 	ways := r.Register

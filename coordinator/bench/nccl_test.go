@@ -13,7 +13,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // NCCL has an inter-node limit only if it used RDMA ports of known rate. The limit counts all ports, not only those
@@ -37,7 +37,7 @@ func TestLimitOfNCCL(t *testing.T) {
 	} {
 		effective := map[string]string{"nccl channels": ways}
 		s.session = &cannedReplies{replies: []launch.PortsReply{{Effective: effective}, {Effective: effective}}}
-		res := reports.Result{Engine: "nccl", Scope: "cross", Limit: s.limitOf(c)}
+		res := record.Result{Engine: "nccl", Scope: "cross", Limit: s.limitOf(c)}
 		if err := s.collectCounters(t.Context(), &res); err != nil {
 			t.Fatal(err)
 		}

@@ -9,14 +9,13 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
 // benchOnNICs returns an opened launch whose ranks are on these NICs, by node, and a case over all of them.
 func benchOnNICs(t *testing.T, req *Request, nics ...[]int) (*Bench, Case) {
 	t.Helper()
-	s := &Bench{req: req, verbs: &reports.Verbs{}}
+	s := &Bench{req: req, verbs: &record.Verbs{}}
 	var ranks []int
 	for _, node := range nics {
 		var opened launch.OpenReply
@@ -34,11 +33,11 @@ func benchOnNICs(t *testing.T, req *Request, nics ...[]int) (*Bench, Case) {
 }
 
 func globalRequest(op collectives.Op, algorithm string, maxCTAs int) *Request {
-	return &Request{Ops: []collectives.Op{op}, Algorithms: []string{algorithm}, Scopes: []string{reports.GlobalScope},
+	return &Request{Ops: []collectives.Op{op}, Algorithms: []string{algorithm}, Scopes: []string{record.GlobalScope},
 		Sizes: []int64{64 << 20}, InPlace: []bool{false}, Settings: map[string]string{"NCCL_MAX_CTAS": fmt.Sprint(maxCTAs)}}
 }
 
-func analyzed(t *testing.T, s *Bench, c Case) reports.Result {
+func analyzed(t *testing.T, s *Bench, c Case) record.Result {
 	t.Helper()
 	c, err := s.resolveAuto(t.Context(), s.withRails(c))
 	res := s.NewResult(c)
@@ -80,16 +79,16 @@ func TestWhenOneRingRemains(t *testing.T) {
 	own := []int{0, 1, 2, 3}
 	for name, x := range map[string]struct {
 		nics   [][]int
-		stored []reports.Result
+		stored []record.Result
 		rails  int
 		note   string
 	}{
 		"equal nodes":       {[][]int{own, own}, nil, 4, ""},
 		"a substitute port": {[][]int{own, {0, 1, 1, 3}}, nil, 3, "uses 3 of a node's 4 NICs"},
 		"unequal nodes":     {[][]int{own, own[:3]}, nil, 0, "different numbers of ranks"},
-		"resumed": {[][]int{own, own}, []reports.Result{{Engine: reports.NativeEngine, Schedules: record.ScheduleVersion}}, 4,
+		"resumed": {[][]int{own, own}, []record.Result{{Engine: record.NativeEngine, Schedules: record.ScheduleVersion}}, 4,
 			""},
-		"resumed release": {[][]int{own, own}, []reports.Result{{Engine: reports.NativeEngine}}, 0, "the release that began this run"},
+		"resumed release": {[][]int{own, own}, []record.Result{{Engine: record.NativeEngine}}, 0, "the release that began this run"},
 	} {
 		req := globalRequest(collectives.AllReduce, "ring", 64)
 		req.AdoptRelease(x.stored)

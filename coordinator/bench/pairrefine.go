@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Refine runs the extra measurements that a verdict needs, until none is left or the deadline passes: those that show
 // shared links, those that settle the suspects, and the slow parts again in host memory. It returns the final table
 // and report, and all results.
-func (p *PairRounds) Refine(ctx context.Context, all []reports.Result) (*pairs.Table, *pairs.Report, []reports.Result, error) {
+func (p *PairRounds) Refine(ctx context.Context, all []record.Result) (*pairs.Table, *pairs.Report, []record.Result, error) {
 	all, surveyErr := p.survey(ctx, all)
 	if surveyErr != nil {
 		p.Deadline = time.Time{} // only judge what there is
@@ -33,7 +33,7 @@ func (p *PairRounds) Refine(ctx context.Context, all []reports.Result) (*pairs.T
 		if time.Now().After(p.Deadline) {
 			break
 		}
-		pair := []reports.Pair{{A: probe.A, B: probe.B, Rail: probe.Rail}}
+		pair := []record.Pair{{A: probe.A, B: probe.B, Rail: probe.Rail}}
 		res, err := p.measureInHost(ctx, pair, directionsOf(probe.Direction)[0], len(all)+len(probes)-i)
 		if err != nil {
 			return t, r, all, err
@@ -44,7 +44,7 @@ func (p *PairRounds) Refine(ctx context.Context, all []reports.Result) (*pairs.T
 }
 
 // isJudged reports whether a pair test adds samples to the table.
-func isJudged(r *reports.Result) bool {
+func isJudged(r *record.Result) bool {
 	return (r.Error == "" && !r.HasWrongData()) || len(r.PortFaults) > 0
 }
 
@@ -57,7 +57,7 @@ func directionsOf(w pairs.Direction) []Direction {
 }
 
 // survey adds the measurements of [pairs.Survey] to all.
-func (p *PairRounds) survey(ctx context.Context, all []reports.Result) ([]reports.Result, error) {
+func (p *PairRounds) survey(ctx context.Context, all []record.Result) ([]record.Result, error) {
 	t, _, err := pairs.FromResults(all)
 	if err != nil {
 		return all, err
@@ -86,8 +86,8 @@ func (p *PairRounds) survey(ctx context.Context, all []reports.Result) ([]report
 
 // settle judges the results and measures what the judge asks for: first concurrent pairs that separate groups of
 // nodes, then each suspect alone.
-func (p *PairRounds) settle(ctx context.Context, all []reports.Result) (*pairs.Table, *pairs.Report, []reports.Result, error) {
-	asked := map[reports.Pair]bool{} // a pair that fails would be requested forever
+func (p *PairRounds) settle(ctx context.Context, all []record.Result) (*pairs.Table, *pairs.Report, []record.Result, error) {
+	asked := map[record.Pair]bool{} // a pair that fails would be requested forever
 	for {
 		t, notes, err := pairs.FromResults(all)
 		if err != nil {
@@ -100,9 +100,9 @@ func (p *PairRounds) settle(ctx context.Context, all []reports.Result) (*pairs.T
 			return t, nil, all, err
 		}
 		r.Notes = append(r.Notes, notes...)
-		var round []reports.Pair
+		var round []record.Pair
 		for _, probe := range r.Together {
-			if x := (reports.Pair{A: probe.A, B: probe.B, Rail: probe.Rail}); !asked[x] {
+			if x := (record.Pair{A: probe.A, B: probe.B, Rail: probe.Rail}); !asked[x] {
 				round, asked[x] = append(round, x), true
 			}
 		}
@@ -124,7 +124,7 @@ func (p *PairRounds) settle(ctx context.Context, all []reports.Result) (*pairs.T
 				return t, r, all, nil
 			}
 			d := directionsOf(probe.Direction)[0]
-			res, err := p.measurePairs(ctx, []reports.Pair{{A: probe.A, B: probe.B, Rail: probe.Rail}}, d, len(all)+len(r.Next))
+			res, err := p.measurePairs(ctx, []record.Pair{{A: probe.A, B: probe.B, Rail: probe.Rail}}, d, len(all)+len(r.Next))
 			if err != nil {
 				return t, r, all, err
 			}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // PairRounds tests the pairs of a launch's nodes on each rail: latency, each direction, and both directions at
@@ -21,9 +21,9 @@ type PairRounds struct {
 	Leaf     []string                               // leaf switch of each node; nil: unknown
 	Deadline time.Time                              // no measurement starts after it
 	// Record is called with each result and the expected total number of results.
-	Record func(r reports.Result, expected int) error
+	Record func(r record.Result, expected int) error
 
-	measure func(context.Context, Case) (reports.Result, error) // replaces Bench.Measure in tests
+	measure func(context.Context, Case) (record.Result, error) // replaces Bench.Measure in tests
 }
 
 // latencyBytes is the message size of the latency test.
@@ -33,7 +33,7 @@ const latencyBytes = 8
 var ErrBudget = errors.New("the time budget ran out before all rounds were measured; the verdict covers the completed ones")
 
 // Measure runs the rounds. It returns partial results along with an error.
-func (p *PairRounds) Measure(ctx context.Context) (all []reports.Result, err error) {
+func (p *PairRounds) Measure(ctx context.Context) (all []record.Result, err error) {
 	rounds := pairs.Rounds(len(p.Bench.Nodes), p.Rounds)
 	ways := []Direction{Forward, Reverse, Both}
 	expected := len(rounds) * (1 + len(ways)) * p.Bench.railsPerRank()
@@ -69,27 +69,27 @@ func (p *PairRounds) Measure(ctx context.Context) (all []reports.Result, err err
 
 // measurePairs tests pairs in one direction. It returns one result for each port of a rank that they use, and one
 // more for those that cannot use GPU memory.
-func (p *PairRounds) measurePairs(ctx context.Context, ps []reports.Pair, d Direction, expected int) ([]reports.Result, error) {
+func (p *PairRounds) measurePairs(ctx context.Context, ps []record.Pair, d Direction, expected int) ([]record.Result, error) {
 	return p.measureWith(ctx, p.measureCase, ps, d, expected)
 }
 
 // measureInHost is measurePairs in host memory, which tells a GPUDirect problem from one of the cable. It measures
 // nothing unless the pairs stream in GPU memory.
-func (p *PairRounds) measureInHost(ctx context.Context, ps []reports.Pair, d Direction, expected int) ([]reports.Result, error) {
+func (p *PairRounds) measureInHost(ctx context.Context, ps []record.Pair, d Direction, expected int) ([]record.Result, error) {
 	if !p.tester().inGPU {
 		return nil, nil
 	}
-	inHost := func(ctx context.Context, c Case) ([]reports.Result, error) {
+	inHost := func(ctx context.Context, c Case) ([]record.Result, error) {
 		return p.Tester.measureStreams(ctx, c, false)
 	}
 	return p.measureWith(ctx, inHost, ps, d, expected)
 }
 
-type measureFunc func(context.Context, Case) ([]reports.Result, error)
+type measureFunc func(context.Context, Case) ([]record.Result, error)
 
 func (p *PairRounds) measureWith(
-	ctx context.Context, measure measureFunc, ps []reports.Pair, d Direction, expected int,
-) (results []reports.Result, err error) {
+	ctx context.Context, measure measureFunc, ps []record.Pair, d Direction, expected int,
+) (results []record.Result, err error) {
 	cases, err := p.cases(ps, d, p.Bytes)
 	if err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func (p *PairRounds) measureWith(
 
 // cases returns the tests of some pairs. It leaves out rails on a substitute port: they would take half of the
 // bandwidth of a healthy port, which then seems slow.
-func (p *PairRounds) cases(ps []reports.Pair, d Direction, bytes int64) ([]Case, error) {
+func (p *PairRounds) cases(ps []record.Pair, d Direction, bytes int64) ([]Case, error) {
 	if p.tester().streams() {
 		ps = p.Bench.onOwnPorts(ps)
 	}
@@ -117,7 +117,7 @@ func (p *PairRounds) cases(ps []reports.Pair, d Direction, bytes int64) ([]Case,
 }
 
 // record measures a case and records its results.
-func (p *PairRounds) record(ctx context.Context, measure measureFunc, c Case, expected int) ([]reports.Result, error) {
+func (p *PairRounds) record(ctx context.Context, measure measureFunc, c Case, expected int) ([]record.Result, error) {
 	results, err := measure(ctx, c)
 	for i := 0; i < len(results) && err == nil; i++ {
 		err = p.Record(results[i], expected)
@@ -125,12 +125,12 @@ func (p *PairRounds) record(ctx context.Context, measure measureFunc, c Case, ex
 	return results, err
 }
 
-func (p *PairRounds) measureCase(ctx context.Context, c Case) ([]reports.Result, error) {
+func (p *PairRounds) measureCase(ctx context.Context, c Case) ([]record.Result, error) {
 	if p.measure == nil {
 		return p.tester().Measure(ctx, c)
 	}
 	r, err := p.measure(ctx, c)
-	return []reports.Result{r}, err
+	return []record.Result{r}, err
 }
 
 func (p *PairRounds) tester() *PairTester {

@@ -14,7 +14,7 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Twelve rounds cannot separate many groups of nodes, so Refine measures more concurrent pairs until the groups are
@@ -33,10 +33,10 @@ func TestRefineSeparatesGroups(t *testing.T) {
 		p := &PairRounds{
 			Bench: &Bench{Nodes: ns}, Request: &Request{Dtype: reduce.Float}, Bytes: 1 << 20, Rounds: 12,
 			Deadline: time.Now().Add(time.Minute),
-			Limits:   func(_, _ string) pairs.Limits { return pairs.Limits{} }, Record: func(reports.Result, int) error { return nil },
+			Limits:   func(_, _ string) pairs.Limits { return pairs.Limits{} }, Record: func(record.Result, int) error { return nil },
 		}
-		p.measure = func(_ context.Context, c Case) (reports.Result, error) {
-			r := reports.Result{Scope: pairs.Scope, Run: "r", Hosts: hosts, Pairs: c.pairs, Bytes: c.bytes}
+		p.measure = func(_ context.Context, c Case) (record.Result, error) {
+			r := record.Result{Scope: pairs.Scope, Run: "r", Hosts: hosts, Pairs: c.pairs, Bytes: c.bytes}
 			if c.op == collectives.Broadcast {
 				r.Root = new(c.params.Root)
 			}
@@ -105,11 +105,11 @@ func TestStreamsOnDualPorts(t *testing.T) {
 		nodes := &streamNodes{wrong: wrong}
 		req := &Request{Dtype: reduce.Float, Checks: 1}
 		s := &Bench{Nodes: []launch.Node{{Host: "a", Ranks: 2}, {Host: "b", Ranks: 2}}, session: nodes, req: req,
-			verbs: &reports.Verbs{}, bundles: bundles{width: 2}}
+			verbs: &record.Verbs{}, bundles: bundles{width: 2}}
 		rank := launch.Rail{Members: []launch.Rail{{Name: "first"}, {Name: "second"}}}
 		s.opened = slices.Repeat([]launch.OpenReply{{RDMA: launch.RDMA{Rails: []launch.Rail{rank, rank}}}}, 2)
 		p := &PairRounds{Bench: s, Request: req, Bytes: 1 << 20, Deadline: time.Now().Add(time.Minute),
-			Record: func(reports.Result, int) error { return nil }}
+			Record: func(record.Result, int) error { return nil }}
 		all, err := p.Measure(t.Context())
 		if err != nil {
 			t.Fatal(err)

@@ -9,7 +9,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -33,7 +33,7 @@ type PairTester struct {
 // ForPairs returns a copy of r for a launch that runs only pair tests.
 func (r *Request) ForPairs() *Request {
 	req := *r
-	req.Scopes = []string{reports.PairScope}
+	req.Scopes = []string{record.PairScope}
 	return &req
 }
 
@@ -142,7 +142,7 @@ func sortByPort(cases []Case) {
 }
 
 // cases returns one case for each port of a rank that the pairs use.
-func (t *PairTester) cases(pairs []reports.Pair, d Direction, bytes int64) ([]Case, error) {
+func (t *PairTester) cases(pairs []record.Pair, d Direction, bytes int64) ([]Case, error) {
 	cases, err := t.bench.PairCases(t.req, pairs, d, bytes)
 	for i := range cases {
 		c := &cases[i]
@@ -155,7 +155,7 @@ func (t *PairTester) cases(pairs []reports.Pair, d Direction, bytes int64) ([]Ca
 }
 
 // Measure runs one case. It returns one result, or two if some of its pairs cannot use GPU memory.
-func (t *PairTester) Measure(ctx context.Context, c Case) ([]reports.Result, error) {
+func (t *PairTester) Measure(ctx context.Context, c Case) ([]record.Result, error) {
 	if t.streams() {
 		return t.measureStreams(ctx, c, t.inGPU)
 	}
@@ -169,5 +169,5 @@ func (t *PairTester) Measure(ctx context.Context, c Case) ([]reports.Result, err
 	if err != nil {
 		return nil, err
 	}
-	return []reports.Result{r}, nil
+	return []record.Result{r}, nil
 }

@@ -12,7 +12,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
@@ -41,12 +41,12 @@ func (s *Bench) ShouldProbe() bool {
 }
 
 // ProbePairs looks for a node or NIC that is slow with every partner. It returns nil if it has no verdict.
-func (s *Bench) ProbePairs(ctx context.Context) (*reports.Straggler, error) {
+func (s *Bench) ProbePairs(ctx context.Context) (*record.Straggler, error) {
 	rails, bytes, times := s.distinctRails(), int64(minProbeBytes), minProbeMessages
 	send := func(lanes []flow) ([]float64, error) {
-		var ps []reports.Pair
+		var ps []record.Pair
 		for _, l := range lanes {
-			ps = append(ps, reports.Pair{A: l.from, B: l.to, Rail: rails[l.rail]})
+			ps = append(ps, record.Pair{A: l.from, B: l.to, Rail: rails[l.rail]})
 		}
 		rates, err := s.timePairs(ctx, ps, bytes, times)
 		for i, t := range rates {
@@ -79,12 +79,12 @@ var errProbeRefused = errors.New("a node refused the message size of the pair pr
 
 // timePairs sends messages from A to B in each pair and returns each pair's minimum time in seconds. The minimum is
 // robust, because other load only makes transfers slower.
-func (s *Bench) timePairs(ctx context.Context, ps []reports.Pair, bytes int64, times int) ([]float64, error) {
+func (s *Bench) timePairs(ctx context.Context, ps []record.Pair, bytes int64, times int) ([]float64, error) {
 	cases, err := s.PairCases(s.req, ps, Forward, bytes)
 	if err != nil {
 		return nil, err
 	}
-	byPair := map[reports.Pair]float64{}
+	byPair := map[record.Pair]float64{}
 	for _, c := range cases {
 		seconds, err := s.minTimes(ctx, c, times)
 		if err != nil {
@@ -358,21 +358,21 @@ func (p *portRates) slowNodes() (all []slowNode, unsettled bool) {
 
 // verdict describes the outcome of the probe. It returns nil if the same rail is slow on many nodes, which no
 // single node explains. name and port return the names to print.
-func (p *portRates) verdict(name func(node int) string, port func(node, rail int) string) *reports.Straggler {
+func (p *portRates) verdict(name func(node int) string, port func(node, rail int) string) *record.Straggler {
 	all, unsettled := p.slowNodes()
 	usual := p.typical()
 	switch {
 	case unsettled:
-		return &reports.Straggler{Text: "inconclusive: other load on the nodes or the network disturbed the pair probe"}
+		return &record.Straggler{Text: "inconclusive: other load on the nodes or the network disturbed the pair probe"}
 	case len(all) == 0:
-		return &reports.Straggler{Text: fmt.Sprintf("no straggler: every port reaches at least %.0f %% of the typical %.3g GB/s",
+		return &record.Straggler{Text: fmt.Sprintf("no straggler: every port reaches at least %.0f %% of the typical %.3g GB/s",
 			100*straggler.PortProbe.Limit(1), usual)}
 	case 3*len(all) > p.nodes:
 		if rail := all[0].rails; len(rail) == 1 &&
 			!slices.ContainsFunc(all, func(x slowNode) bool { return !slices.Equal(x.rails, rail) }) {
 			return nil
 		}
-		return &reports.Straggler{Text: fmt.Sprintf("no single straggler: %d of %d nodes reach less than %.0f %% of %.3g GB/s",
+		return &record.Straggler{Text: fmt.Sprintf("no single straggler: %d of %d nodes reach less than %.0f %% of %.3g GB/s",
 			len(all), p.nodes, 100*straggler.PortProbe.Limit(1), usual)}
 	}
 	var who []string
@@ -388,5 +388,5 @@ func (p *portRates) verdict(name func(node int) string, port func(node, rail int
 	if len(who) > 1 {
 		text += "; also " + textfmt.Some(who[1:])
 	}
-	return &reports.Straggler{Slow: true, Text: text}
+	return &record.Straggler{Slow: true, Text: text}
 }

@@ -8,7 +8,6 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -136,7 +135,7 @@ func substitutes(nodes []launch.OpenReply) (out []record.Substitute) {
 }
 
 // onOwnPorts returns the pairs that have no substitute at either end.
-func (s *Bench) onOwnPorts(pairs []reports.Pair) []reports.Pair {
+func (s *Bench) onOwnPorts(pairs []record.Pair) []record.Pair {
 	if s.verbs == nil || len(s.verbs.Substitutes) == 0 {
 		return pairs
 	}
@@ -144,7 +143,7 @@ func (s *Bench) onOwnPorts(pairs []reports.Pair) []reports.Pair {
 	for _, x := range s.verbs.Substitutes {
 		down[pairPort{x.Node, x.Rail}] = true
 	}
-	return slices.DeleteFunc(slices.Clone(pairs), func(p reports.Pair) bool {
+	return slices.DeleteFunc(slices.Clone(pairs), func(p record.Pair) bool {
 		return down[pairPort{p.A, p.Rail}] || down[pairPort{p.B, p.Rail}]
 	})
 }

@@ -11,7 +11,6 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -61,7 +60,7 @@ type Request struct {
 	Settings           map[string]string
 	Notes              []string // environment settings that do not apply
 	// Trace, if not nil, receives the timeline of one extra run of each case.
-	Trace func(reports.Timeline) error
+	Trace func(record.Timeline) error
 }
 
 // env returns the parsed Settings.
@@ -70,7 +69,7 @@ func (r *Request) env() ncclenv.Config { return ncclenv.From(r.Settings) }
 // Valid returns an error if the request is invalid on any cluster.
 func (r *Request) Valid() error {
 	for _, a := range r.Algorithms {
-		if a != reports.AutoAlgorithm && !isAlgorithm(a) {
+		if a != record.AutoAlgorithm && !isAlgorithm(a) {
 			return fmt.Errorf("unknown algorithm %q; the algorithms are auto, %s", a, strings.Join(Algorithms(), ", "))
 		}
 	}
@@ -92,7 +91,7 @@ func (r *Request) Valid() error {
 			return fmt.Errorf("--register %s requires --engine nccl", how)
 		}
 	}
-	if r.OnNCCL() && r.Memory == reports.MemoryHost {
+	if r.OnNCCL() && r.Memory == record.MemoryHost {
 		return fmt.Errorf("--engine nccl needs GPU memory: omit --memory host")
 	}
 	if r.Memory != "" && !slices.Contains(Memories(), r.Memory) {

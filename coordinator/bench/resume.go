@@ -9,17 +9,16 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
 // CheckResumable returns an error unless all records come from a single busbw run.
-func CheckResumable(kept []reports.Result) error {
+func CheckResumable(kept []record.Result) error {
 	for _, r := range kept {
 		switch {
 		case r.Verb == "" && r.Source != "":
 			return fmt.Errorf("it was not written by busbw run (source: %.60q)", r.Source)
-		case r.Verb != reports.RunVerb:
+		case r.Verb != record.RunVerb:
 			return fmt.Errorf("it was written by busbw %.20s, not busbw run", r.Verb)
 		case r.Run != kept[0].Run:
 			return fmt.Errorf("it holds several runs (%.20q and %.20q)", kept[0].Run, r.Run)
@@ -30,7 +29,7 @@ func CheckResumable(kept []reports.Result) error {
 
 // CheckSameSetup returns an error if the stored results were measured on other nodes or with other settings; a
 // table that mixed them would mislead. If the request has no NCCL_BUFFSIZE, it adopts the stored one.
-func (r *Request) CheckSameSetup(kept []reports.Result, nodes []launch.Node) error {
+func (r *Request) CheckSameSetup(kept []record.Result, nodes []launch.Node) error {
 	var hosts []string
 	for _, n := range nodes {
 		hosts = append(hosts, n.Host)
@@ -44,12 +43,12 @@ func (r *Request) CheckSameSetup(kept []reports.Result, nodes []launch.Node) err
 	}
 	r.AdoptRelease(kept)
 	for _, engine := range settings.Engines() {
-		i := slices.IndexFunc(kept, func(k reports.Result) bool { return k.Engine == engine || engine == reports.NCCLEngine && k.OnNCCL() })
-		if i < 0 || !slices.Contains(r.Engines, engine) && (engine != reports.NativeEngine || len(r.Engines) > 0) {
+		i := slices.IndexFunc(kept, func(k record.Result) bool { return k.Engine == engine || engine == record.NCCLEngine && k.OnNCCL() })
+		if i < 0 || !slices.Contains(r.Engines, engine) && (engine != record.NativeEngine || len(r.Engines) > 0) {
 			continue // this engine is not both stored and requested
 		}
 		names, stored, values := append(settings.Names(), RailsKey), withDefaults(jobConfig(kept[i])), r.Settings
-		if engine == reports.NCCLEngine {
+		if engine == record.NCCLEngine {
 			names, stored, values = ncclNamesOf(jobConfig(kept[i]), r.NCCL), jobConfig(kept[i]), r.NCCL
 			if !slices.ContainsFunc(ncclNamesOf(kept[i].Config), settings.IsPluginVariable) { // older releases recorded none
 				names = slices.DeleteFunc(names, settings.IsPluginVariable)
@@ -68,16 +67,16 @@ func (r *Request) CheckSameSetup(kept []reports.Result, nodes []launch.Node) err
 
 // AdoptRelease continues stored results of an earlier release with its schedules and its timing. If it waited for the
 // GPU after every collective, its -z 0 goes on as -z 2.
-func (r *Request) AdoptRelease(kept []reports.Result) {
-	r.ReleasedSchedules = slices.ContainsFunc(kept, func(k reports.Result) bool {
-		return k.Engine == reports.NativeEngine && k.Schedules < record.ScheduleVersion
+func (r *Request) AdoptRelease(kept []record.Result) {
+	r.ReleasedSchedules = slices.ContainsFunc(kept, func(k record.Result) bool {
+		return k.Engine == record.NativeEngine && k.Schedules < record.ScheduleVersion
 	})
-	if !slices.ContainsFunc(kept, func(k reports.Result) bool { return k.GPUWait == record.WaitPerCollective }) {
+	if !slices.ContainsFunc(kept, func(k record.Result) bool { return k.GPUWait == record.WaitPerCollective }) {
 		return
 	}
 	r.WaitEach = true
-	if r.Mode == reports.Pipelined {
-		r.Mode = reports.Blocking
+	if r.Mode == record.Pipelined {
+		r.Mode = record.Blocking
 	}
 }
 
@@ -94,18 +93,18 @@ func withDefaults(config map[string]string) map[string]string {
 
 // CheckSameCases returns an error if cases are not those of the interrupted run that stored the results. A complete
 // run may be extended by any cases.
-func (r *Request) CheckSameCases(kept []reports.Result, nodes []launch.Node, cases []Case) error {
+func (r *Request) CheckSameCases(kept []record.Result, nodes []launch.Node, cases []Case) error {
 	if len(kept) == 0 || kept[0].Planned <= len(kept) {
 		return nil
 	}
 	if had := kept[0].Planned; had != r.Planned {
 		return fmt.Errorf("that run planned %d results, but this command plans %d", had, r.Planned)
 	}
-	key := func(k reports.Result) string {
+	key := func(k record.Result) string {
 		k.Launch, k.Memory = 0, "" // all launches have the same cases, and the memory type is chosen later
 		return launch.ResultKey(k)
 	}
-	s, made := Bench{Nodes: nodes, req: r, gpu: kept[0].Memory != reports.MemoryHost}, map[string]bool{}
+	s, made := Bench{Nodes: nodes, req: r, gpu: kept[0].Memory != record.MemoryHost}, map[string]bool{}
 	for _, c := range cases {
 		made[key(s.NewResult(c))] = true
 	}

@@ -7,12 +7,12 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestResumable(t *testing.T) {
-	rec := func(verb, run string) reports.Result { return reports.Result{Verb: verb, Run: run, Source: "busbw 1"} }
-	for want, kept := range map[string][]reports.Result{
+	rec := func(verb, run string) record.Result { return record.Result{Verb: verb, Run: run, Source: "busbw 1"} }
+	for want, kept := range map[string][]record.Result{
 		"":             {rec("run", "a"), rec("run", "a")},
 		"sweep":        {rec("sweep", "a")},
 		"accept":       {rec("run", "a"), rec("accept", "a")},
@@ -32,12 +32,12 @@ func TestResumesUnderTheSameSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rec := func(engine string, config map[string]string) reports.Result {
-		return reports.Result{Engine: engine, Config: config, Hosts: []string{"a"}, Ranks: 2, Groups: 1}
+	rec := func(engine string, config map[string]string) record.Result {
+		return record.Result{Engine: engine, Config: config, Hosts: []string{"a"}, Ranks: 2, Groups: 1}
 	}
-	both := []reports.Result{rec("native", native), rec("nccl", map[string]string{"NCCL_PROTO": "LL"})}
+	both := []record.Result{rec("native", native), rec("nccl", map[string]string{"NCCL_PROTO": "LL"})}
 	for name, c := range map[string]struct {
-		kept    []reports.Result
+		kept    []record.Result
 		engines []string
 		nccl    map[string]string
 		want    string
@@ -45,15 +45,15 @@ func TestResumesUnderTheSameSettings(t *testing.T) {
 		"nccl alone":           {both[1:], []string{"nccl"}, map[string]string{"NCCL_PROTO": "LL"}, ""},
 		"nccl with its log":    {both[1:], []string{"nccl"}, map[string]string{"NCCL_PROTO": "LL", "NCCL_DEBUG": "INFO"}, ""},
 		"older release on EFA": {both[1:], []string{"nccl"}, map[string]string{"NCCL_PROTO": "LL", "FI_PROVIDER": "efa"}, ""},
-		"other provider": {[]reports.Result{rec("nccl", map[string]string{"FI_PROVIDER": "tcp"})}, []string{"nccl"},
+		"other provider": {[]record.Result{rec("nccl", map[string]string{"FI_PROVIDER": "tcp"})}, []string{"nccl"},
 			map[string]string{"FI_PROVIDER": "efa"}, `FI_PROVIDER="tcp"`},
 		"nccl, one more": {both[1:], []string{"nccl"}, map[string]string{"NCCL_PROTO": "LL", "NCCL_ALGO": "Ring"},
 			`NCCL_ALGO="", and now it is "Ring"`},
 		"both, the second other": {both, []string{"native", "nccl"}, nil, `NCCL_PROTO="LL", and now it is ""`},
 		"native of both":         {both, nil, nil, ""},
-		"native, other": {[]reports.Result{rec("native", map[string]string{"NCCL_IB_TC": "106"})},
+		"native, other": {[]record.Result{rec("native", map[string]string{"NCCL_IB_TC": "106"})},
 			nil, nil, `NCCL_IB_TC="106", and now it is "0"`},
-		"other ranks": {[]reports.Result{{Hosts: []string{"a"}, Ranks: 4, Groups: 1}}, nil, nil, "with 4 ranks"},
+		"other ranks": {[]record.Result{{Hosts: []string{"a"}, Ranks: 4, Groups: 1}}, nil, nil, "with 4 ranks"},
 	} {
 		r := &Request{Engines: c.engines, Settings: native, NCCL: c.nccl}
 		if err := r.CheckSameSetup(c.kept, nodes); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
@@ -69,7 +69,7 @@ func TestResumesTakesTheDefaultForAMissingSetting(t *testing.T) {
 		t.Fatal(err)
 	}
 	delete(stored, name)
-	kept := []reports.Result{{Engine: "native", Config: stored, Hosts: []string{"a"}, Ranks: 2, Groups: 1}}
+	kept := []record.Result{{Engine: "native", Config: stored, Hosts: []string{"a"}, Ranks: 2, Groups: 1}}
 	resume := func(env ...string) error {
 		values, _, err := settings.Parse(env)
 		if err != nil {
@@ -92,7 +92,7 @@ func TestResumesEarlierTiming(t *testing.T) {
 	request := func(mode string, aggregate int) *Request {
 		return &Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{"ring"}, Scopes: []string{"intra"},
 			Sizes: []int64{8, 64}, InPlace: []bool{false}, Planned: 2, Mode: mode, Aggregate: aggregate,
-			Engines: []string{reports.NCCLEngine}}
+			Engines: []string{record.NCCLEngine}}
 	}
 	for _, c := range []struct {
 		earlier, gpu bool
@@ -100,21 +100,21 @@ func TestResumesEarlierTiming(t *testing.T) {
 		aggregate    int
 		resumes      bool
 	}{
-		{true, true, reports.Pipelined, 1, true},
-		{true, true, reports.Blocking, 1, true},
-		{true, true, reports.Barrier, 1, false},
-		{true, true, reports.Pipelined, 4, true},
-		{true, true, reports.Blocking, 4, true},
-		{true, false, reports.Blocking, 4, true},
-		{false, true, reports.Pipelined, 4, true},
-		{false, true, reports.Blocking, 1, false},
+		{true, true, record.Pipelined, 1, true},
+		{true, true, record.Blocking, 1, true},
+		{true, true, record.Barrier, 1, false},
+		{true, true, record.Pipelined, 4, true},
+		{true, true, record.Blocking, 4, true},
+		{true, false, record.Blocking, 4, true},
+		{false, true, record.Pipelined, 4, true},
+		{false, true, record.Blocking, 1, false},
 	} {
 		r := request(c.mode, c.aggregate)
 		cases, _, err := r.Cases(nodes)
 		if err != nil {
 			t.Fatal(err)
 		}
-		kept := []reports.Result{(&Bench{Nodes: nodes, req: request(reports.Pipelined, c.aggregate), gpu: c.gpu}).NewResult(cases[0])}
+		kept := []record.Result{(&Bench{Nodes: nodes, req: request(record.Pipelined, c.aggregate), gpu: c.gpu}).NewResult(cases[0])}
 		if c.earlier {
 			kept[0].GPUWait = ""
 		}

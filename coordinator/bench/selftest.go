@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Opened returns how each node described itself to Open.
@@ -39,7 +39,7 @@ func (s *Bench) MeasureModel(ctx context.Context, b launch.ModelBody) ([]launch.
 }
 
 // UsedSockets reports whether NCCL's log of a result shows a channel over its socket transport.
-func UsedSockets(res reports.Result) bool {
-	return slices.ContainsFunc(strings.Split(res.Effective[reports.NCCLTransports], "NET/")[1:],
+func UsedSockets(res record.Result) bool {
+	return slices.ContainsFunc(strings.Split(res.Effective[record.NCCLTransports], "NET/")[1:],
 		func(network string) bool { return strings.HasPrefix(network, "Socket") })
 }

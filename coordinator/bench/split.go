@@ -6,7 +6,6 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -24,7 +23,7 @@ type grouping struct {
 func (r *Request) groupingOf(scope string, nodes []launch.Node) (grouping, error) {
 	groups, err := launch.Groups(scope, nodes)
 	whole := grouping{scope: scope, groups: groups}
-	if err != nil || scope != reports.GlobalScope {
+	if err != nil || scope != record.GlobalScope {
 		return whole, err
 	}
 	if groups = r.Split.Groups(launch.Ranks(nodes)); len(groups) < 2 {

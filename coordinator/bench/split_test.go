@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"busbw/collectives"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -29,8 +28,8 @@ func TestSplitStaysOnRails(t *testing.T) {
 		{"DIV 4", []int{4, 2, 2}, "group 1 "}, // it would run the schedule of a single node
 	} {
 		for _, crossNIC := range []string{"0", ""} {
-			s := &Bench{req: &Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{reports.AutoAlgorithm},
-				Scopes: []string{reports.GlobalScope}, Sizes: []int64{1 << 20}, InPlace: []bool{false},
+			s := &Bench{req: &Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{record.AutoAlgorithm},
+				Scopes: []string{record.GlobalScope}, Sizes: []int64{1 << 20}, InPlace: []bool{false},
 				Settings: map[string]string{"NCCL_CROSS_NIC": crossNIC, "NCCL_MIN_CTAS": "1", "NCCL_BUFFSIZE": "4194304"}}}
 			var err error
 			if s.req.Split, err = record.ParseSplit(c.rule); err != nil {

@@ -10,7 +10,6 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -20,7 +19,7 @@ type pairPort struct{ node, rail int }
 
 // streamEnds describes the queue pairs that the ranks have open for pair tests.
 type streamEnds struct {
-	pairs  []reports.Pair
+	pairs  []record.Pair
 	inGPU  bool
 	faults map[pairPort]string // ports whose stream in GPU memory could not be opened, or has failed
 	broken bool                // a stream has failed, so the next test opens them again
@@ -36,7 +35,7 @@ func (t *PairTester) local(rail int) int {
 
 // measureStreams runs a pair case as ib_write_bw or ib_write_lat would. Pairs that cannot use GPU memory get a record
 // of their own, which is the last.
-func (t *PairTester) measureStreams(ctx context.Context, c Case, inGPU bool) ([]reports.Result, error) {
+func (t *PairTester) measureStreams(ctx context.Context, c Case, inGPU bool) ([]record.Result, error) {
 	begun := time.Now().UTC()
 	if err := t.openEnds(ctx, c, inGPU); err != nil {
 		return nil, err
@@ -48,7 +47,7 @@ func (t *PairTester) measureStreams(ctx context.Context, c Case, inGPU bool) ([]
 		run = t.runStreams
 		running = slices.DeleteFunc(slices.Clone(c.pairs), t.isFaulty)
 	}
-	var results []reports.Result
+	var results []record.Result
 	if len(running) > 0 {
 		res := t.newStreamResult(c, begun, inGPU && !latency)
 		if err := run(ctx, c, running, &res); err != nil {
@@ -79,7 +78,7 @@ func (t *PairTester) faultOf(p pairPort) string {
 	return cmp.Or(t.noGPUDirect[p], t.ends.faults[p])
 }
 
-func (t *PairTester) isFaulty(p reports.Pair) bool {
+func (t *PairTester) isFaulty(p record.Pair) bool {
 	return t.faultOf(pairPort{p.A, p.Rail}) != "" || t.faultOf(pairPort{p.B, p.Rail}) != ""
 }
 
@@ -133,7 +132,7 @@ func (t *PairTester) timeout() time.Duration {
 }
 
 // clientAndServer returns the node of a pair that sends and measures, and the other.
-func clientAndServer(c Case, p reports.Pair) (client, server int) {
+func clientAndServer(c Case, p record.Pair) (client, server int) {
 	if c.params.Root == 1 {
 		return p.B, p.A
 	}
@@ -141,7 +140,7 @@ func clientAndServer(c Case, p reports.Pair) (client, server int) {
 }
 
 // testBodies returns a function that describes a test of some pairs to each node.
-func (t *PairTester) testBodies(c Case, pairs []reports.Pair) func(node int) any {
+func (t *PairTester) testBodies(c Case, pairs []record.Pair) func(node int) any {
 	bodies := make([]launch.StreamTest, len(t.bench.Nodes))
 	for i, n := range t.bench.Nodes {
 		bodies[i] = launch.StreamTest{Roles: make([]launch.StreamRole, n.Ranks), Both: c.op == collectives.SendRecv,
@@ -166,7 +165,7 @@ func (t *PairTester) askEnds(ctx context.Context, kind string, body func(int) an
 	return replies, err
 }
 
-func (t *PairTester) runLatency(ctx context.Context, c Case, pairs []reports.Pair, res *reports.Result) error {
+func (t *PairTester) runLatency(ctx context.Context, c Case, pairs []record.Pair, res *record.Result) error {
 	replies, err := t.askEnds(ctx, launch.KindStreamLatency, t.testBodies(c, pairs))
 	if err != nil {
 		return err
@@ -182,7 +181,7 @@ func (t *PairTester) runLatency(ctx context.Context, c Case, pairs []reports.Pai
 }
 
 // runStreams runs a bandwidth test. Every pair is timed while all others are streaming.
-func (t *PairTester) runStreams(ctx context.Context, c Case, pairs []reports.Pair, res *reports.Result) error {
+func (t *PairTester) runStreams(ctx context.Context, c Case, pairs []record.Pair, res *record.Result) error {
 	nothing := func(int) any { return struct{}{} }
 	if _, err := ask[struct{}](ctx, t.bench, launch.KindStreamStart, t.testBodies(c, pairs), t.timeout()); err != nil {
 		return err
@@ -236,7 +235,7 @@ func (t *PairTester) runStreams(ctx context.Context, c Case, pairs []reports.Pai
 }
 
 // addPair adds what a client measured to a result. As in a collective, the result's samples are the slowest pair's.
-func (t *PairTester) addPair(res *reports.Result, p reports.Pair, client int, out launch.StreamOutcome) error {
+func (t *PairTester) addPair(res *record.Result, p record.Pair, client int, out launch.StreamOutcome) error {
 	if !(out.Median > 0) || len(out.Seconds) == 0 {
 		return fmt.Errorf("%s returned no timing for a pair test", launch.NodeName(t.bench.Nodes, client))
 	}
@@ -249,27 +248,27 @@ func (t *PairTester) addPair(res *reports.Result, p reports.Pair, client int, ou
 }
 
 // newStreamResult returns the record of a test, without pairs and times.
-func (t *PairTester) newStreamResult(c Case, begun time.Time, inGPU bool) reports.Result {
+func (t *PairTester) newStreamResult(c Case, begun time.Time, inGPU bool) record.Result {
 	s := t.bench
 	res := s.NewResult(c)
 	res.Time, res.Pairs, res.Settled = begun, nil, true
-	res.Op, res.Algorithm, res.Auto, res.Mode = naming.WriteBandwidth, "rc", false, reports.Pipelined
+	res.Op, res.Algorithm, res.Auto, res.Mode = naming.WriteBandwidth, "rc", false, record.Pipelined
 	res.GPUWait = ""
 	res.Dtype, res.Bytes, res.Count, res.Asked, res.InPlace = "uint8", c.bytes, c.bytes, 0, false
-	res.Link, res.Verbs, res.Effective = reports.LinkVerbs, s.verbsOf(c), mergeEffective(nil, s.defaults.effective)
+	res.Link, res.Verbs, res.Effective = record.LinkVerbs, s.verbsOf(c), mergeEffective(nil, s.defaults.effective)
 	res.Notes = slices.Concat(s.notes, t.Warnings)
 	res.Limit = t.lineRate(c.pairs)
 	if !inGPU {
-		res.Memory = reports.MemoryHost
+		res.Memory = record.MemoryHost
 	}
 	if c.bytes == latencyBytes {
-		res.Op, res.Mode, res.Limit = naming.WriteLatency, reports.PingPong, nil
+		res.Op, res.Mode, res.Limit = naming.WriteLatency, record.PingPong, nil
 	}
 	return res
 }
 
 // lineRate returns the payload rate of the fastest of the pairs' links, or nil if no rate is known.
-func (t *PairTester) lineRate(pairs []reports.Pair) (limit *reports.Limit) {
+func (t *PairTester) lineRate(pairs []record.Pair) (limit *record.Limit) {
 	for _, p := range pairs {
 		a, b := t.bench.railOf(p.A, p.Rail), t.bench.railOf(p.B, p.Rail)
 		if l := linkLimit(a, b); l != nil && (limit == nil || l.GBps > limit.GBps) {
@@ -280,7 +279,7 @@ func (t *PairTester) lineRate(pairs []reports.Pair) (limit *reports.Limit) {
 }
 
 // faultResult returns the record of a case's pairs that cannot use GPU memory.
-func (t *PairTester) faultResult(c Case, begun time.Time) reports.Result {
+func (t *PairTester) faultResult(c Case, begun time.Time) record.Result {
 	res := t.newStreamResult(c, begun, true)
 	for _, p := range c.pairs {
 		if !t.isFaulty(p) {

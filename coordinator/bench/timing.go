@@ -9,18 +9,18 @@ import (
 
 	"busbw/collectives/waits"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // timeCase warms up, runs the timed iterations and stores their times in res.
-func (s *Bench) timeCase(ctx context.Context, c Case, res *reports.Result) error {
+func (s *Bench) timeCase(ctx context.Context, c Case, res *record.Result) error {
 	s.turnOf = s.assignTurns(c)
 	last, err := s.warmUp(ctx, res)
 	if err != nil {
 		return err
 	}
-	if res.Memory != reports.MemoryHost {
+	if res.Memory != record.MemoryHost {
 		if _, err := ask[struct{}](ctx, s, launch.KindMark, func(int) any { return struct{}{} }, commandGrace); err != nil {
 			return err
 		}
@@ -38,7 +38,7 @@ func (s *Bench) timeCase(ctx context.Context, c Case, res *reports.Result) error
 	for {
 		n := samples - len(res.Seconds)
 		if samples == 0 {
-			n = s.nextBatchSize(len(res.Seconds), spent, typical, last.mean, reports.IsNoisy(res.Seconds))
+			n = s.nextBatchSize(len(res.Seconds), spent, typical, last.mean, stats.IsNoisy(res.Seconds))
 		}
 		if n <= 0 {
 			break
@@ -58,11 +58,11 @@ func (s *Bench) timeCase(ctx context.Context, c Case, res *reports.Result) error
 		starts = append(starts, last.starts...)
 		waited.add(last)
 		spent += last.mean * float64(len(last.seconds))
-		typical = reports.Median(res.Seconds) * last.perIteration
+		typical = stats.Median(res.Seconds) * last.perIteration
 	}
 	for _, g := range c.groups {
 		for _, r := range g {
-			res.RankP50 = append(res.RankP50, reports.Median(ranks[r]))
+			res.RankP50 = append(res.RankP50, stats.Median(ranks[r]))
 		}
 	}
 	res.Skew, res.Waits = medianSkew(starts), waited.record(c.groups, s.Nodes)
@@ -84,13 +84,13 @@ func (r *Request) capturedIterations() int {
 }
 
 // describeTiming records how a case's iterations are separated.
-func (s *Bench) describeTiming(res *reports.Result) {
+func (s *Bench) describeTiming(res *record.Result) {
 	switch {
-	case !s.gpu && res.Mode == reports.Blocking: // in host memory, every collective is complete when it returns
-		res.Mode = reports.Pipelined
+	case !s.gpu && res.Mode == record.Blocking: // in host memory, every collective is complete when it returns
+		res.Mode = record.Pipelined
 	case s.gpu && s.req.WaitEach:
 		res.GPUWait = record.WaitPerCollective
-	case s.gpu && res.Mode == reports.Pipelined:
+	case s.gpu && res.Mode == record.Pipelined:
 		res.GPUWait = record.WaitPerBatch
 	case s.gpu:
 		res.GPUWait = record.WaitPerIteration
@@ -144,7 +144,7 @@ func (s *Bench) nextBatchSize(done int, spent, typical, mean float64, scatters b
 // warmUp runs untimed iterations and returns the last batch. It runs as many as requested or, by default, until the
 // medians of two consecutive batches agree within 5 % or the time is up. The result also counts as settled if the
 // last two batches do not differ significantly.
-func (s *Bench) warmUp(ctx context.Context, res *reports.Result) (last batchTimes, err error) {
+func (s *Bench) warmUp(ctx context.Context, res *record.Result) (last batchTimes, err error) {
 	if last, err = s.runBatch(ctx, 1, 0, false); err != nil {
 		return last, err
 	}
@@ -193,7 +193,7 @@ func intervalsOverlap(a, b batchTimes) bool {
 // medianInterval returns the 95 % confidence interval of the median, or the range of a sample that is too small for
 // one.
 func medianInterval(sample []float64) [2]float64 {
-	s, _ := reports.Describe(sample)
+	s, _ := stats.Describe(sample)
 	if s.Interval != nil {
 		return *s.Interval
 	}
@@ -254,7 +254,7 @@ func (s *Bench) runBatch(ctx context.Context, iters int, per float64, timed bool
 	if body.Replay {
 		m.perIteration *= float64(s.req.capturedIterations())
 	}
-	m.median = reports.Median(m.seconds) * m.perIteration
+	m.median = stats.Median(m.seconds) * m.perIteration
 	for _, t := range m.seconds {
 		m.mean += t * m.perIteration / float64(iters)
 	}
@@ -345,6 +345,6 @@ func medianSkew(starts []nodeStarts) *float64 {
 	if !flush() || len(all) == 0 {
 		return nil
 	}
-	m := reports.Median(all)
+	m := stats.Median(all)
 	return &m
 }

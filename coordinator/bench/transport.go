@@ -8,7 +8,7 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -47,7 +47,7 @@ func (s *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 		}
 		return facts
 	}
-	s.verbs = &reports.Verbs{Substitutes: substitutes(nodes)}
+	s.verbs = &record.Verbs{Substitutes: substitutes(nodes)}
 	mtus := map[int]string{}
 	for i, n := range nodes {
 		var own []string
@@ -92,7 +92,7 @@ func (s *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 // avoidStagedPairs moves pair tests over TCP to host memory, unless the user asked for GPU memory. Copies from and to
 // the GPU would be part of their time.
 func (s *Bench) avoidStagedPairs() {
-	if slices.Contains(s.req.Scopes, reports.PairScope) && s.req.Memory == MemoryAuto && !s.req.OnNCCL() {
+	if slices.Contains(s.req.Scopes, record.PairScope) && s.req.Memory == MemoryAuto && !s.req.OnNCCL() {
 		s.gpu, s.islands, s.gpuNotes = false, nil, nil
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // cannedReplies is a launch that returns the same replies to every command.
@@ -89,7 +89,7 @@ func TestChooseTransport(t *testing.T) {
 // Queue pairs are connected only after a case has created some, and the nodes' attributes are merged.
 func TestConnectQPs(t *testing.T) {
 	s := newTestBench(2, 1)
-	s.verbs = &reports.Verbs{}
+	s.verbs = &record.Verbs{}
 	d := &cannedReplies{replies: []launch.JoinReply{{QPs: 2, MTU: 4096, Attributes: []string{"b", "a"}},
 		{QPs: 2, MTU: 1024, Attributes: []string{"a"}}}}
 	s.session = d
@@ -138,7 +138,7 @@ func TestCollectCounters(t *testing.T) {
 				{Device: "GPU2", Bytes: 90e9, Seconds: 0, Carries: 450},
 				{Device: "GPU3", Bytes: 135e9, Seconds: 0.4, Carries: 450}}, Unread: "the driver is gone"},
 	}}
-	var res reports.Result
+	var res record.Result
 	err := s.collectCounters(t.Context(), &res)
 	got := res.Counters
 	if err != nil || len(got) != 2 {
@@ -157,10 +157,10 @@ func TestCollectCounters(t *testing.T) {
 	if u := s.busiestNVLink([]launch.PortsReply{{}, {}}); u != nil {
 		t.Errorf("no GPU counts, and the busiest is %+v", u)
 	}
-	if want := (reports.Counter{Name: "link_downed", Most: "node 1 (nb) mlx5_0:1", Saturated: true}); got[0] != want {
+	if want := (record.Counter{Name: "link_downed", Most: "node 1 (nb) mlx5_0:1", Saturated: true}); got[0] != want {
 		t.Errorf("%+v, want %+v", got[0], want)
 	}
-	if want := (reports.Counter{Name: "port_xmit_data", Add: 45, Devices: 3, Most: "node 0 (na) mlx5_1:1", MostAdd: 30}); got[1] != want {
+	if want := (record.Counter{Name: "port_xmit_data", Add: 45, Devices: 3, Most: "node 0 (na) mlx5_1:1", MostAdd: 30}); got[1] != want {
 		t.Errorf("%+v, want %+v", got[1], want)
 	}
 }
@@ -183,7 +183,7 @@ func TestRailRate(t *testing.T) {
 
 func TestRailsLimit(t *testing.T) {
 	s := newTestBench(1, 1)
-	s.verbs, s.machine.Shared = &reports.Verbs{}, 1
+	s.verbs, s.machine.Shared = &record.Verbs{}, 1
 	replies := []launch.OpenReply{{RDMA: launch.RDMA{Rails: []launch.Rail{rail("a:1", "InfiniBand", 4096, 50)}}},
 		{RDMA: launch.RDMA{Rails: []launch.Rail{rail("a:1", "InfiniBand", 4096, 25)}}}}
 	facts := s.setWireLimit(replies, nil)
@@ -199,17 +199,17 @@ func TestRailsLimit(t *testing.T) {
 
 // Unused data-direct is reported where it would have mattered: busbw's own queue pairs into GPU memory.
 func TestDataDirectNote(t *testing.T) {
-	native := reports.Result{Engine: reports.NativeEngine, Verbs: &reports.Verbs{}}
+	native := record.Result{Engine: record.NativeEngine, Verbs: &record.Verbs{}}
 	for _, c := range []struct {
 		name                 string
 		available, gpu, want bool
-		result               reports.Result
+		result               record.Result
 	}{
 		{"GPU memory", true, true, true, native},
 		{"not available", false, true, false, native},
 		{"host memory", true, false, false, native},
-		{"inside a node", true, true, false, reports.Result{Engine: reports.NativeEngine}},
-		{"NCCL", true, true, false, reports.Result{Engine: reports.NCCLEngine, Verbs: &reports.Verbs{}}},
+		{"inside a node", true, true, false, record.Result{Engine: record.NativeEngine}},
+		{"NCCL", true, true, false, record.Result{Engine: record.NCCLEngine, Verbs: &record.Verbs{}}},
 	} {
 		s := newTestBench(1, 1)
 		s.session = &cannedReplies{replies: make([]launch.PortsReply, 2)}

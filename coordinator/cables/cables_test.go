@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // fabric returns the output of ibnetdiscover for nodes with four rails. leaf gives the switch of each rail.
@@ -33,14 +33,14 @@ func guid(node, rail int) uint64 { return 0xa088c20300000000 + uint64(node<<8+ra
 
 func straight(_, rail int) int { return rail }
 
-func nodes(n int) (out []reports.Topology) {
+func nodes(n int) (out []record.Topology) {
 	for i := range n {
-		t := reports.Topology{Node: fmt.Sprintf("gpu-%02d.example", i)}
+		t := record.Topology{Node: fmt.Sprintf("gpu-%02d.example", i)}
 		for r := range 4 {
-			t.GPUs = append(t.GPUs, reports.GPU{Index: r})
-			t.NICs = append(t.NICs, reports.NIC{Name: fmt.Sprintf("ibp%ds0", r), RDMA: true,
+			t.GPUs = append(t.GPUs, record.GPU{Index: r})
+			t.NICs = append(t.NICs, record.NIC{Name: fmt.Sprintf("ibp%ds0", r), RDMA: true,
 				PCI: fmt.Sprintf("0000:%x8:00.0", r+1), GUID: fmt.Sprintf("a088:c203:0000:%02x%02x", i, r)})
-			t.Use = append(t.Use, reports.Affinity{GPU: r, NICs: []int{r}, Path: "PIX"})
+			t.Use = append(t.Use, record.Affinity{GPU: r, NICs: []int{r}, Path: "PIX"})
 		}
 		out = append(out, t)
 	}
@@ -80,7 +80,7 @@ func TestMiswired(t *testing.T) {
 	} {
 		var got []string
 		for _, f := range Miswired(Join(ParseFabric(fabric(6, c.leaf)), nil)) {
-			if f.Verdict == reports.Fail {
+			if f.Verdict == record.Fail {
 				got = append(got, f.Node+" "+f.Subject+": "+f.Got)
 			}
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // unmanaged returns the iblinkinfo of five nodes, three leaf switches and a spine. All switches have the same
@@ -103,7 +103,7 @@ func TestWholeRailCouldBeFaster(t *testing.T) {
 		for i := 1; i <= 3; i++ {
 			text += fmt.Sprintf("9 %d[  ] ==( 4X 53.125 Gbps Active/  LinkUp)==> %d 1[  ] \"gpu%d mlx5_0\" ( %s)\n", i, i, i, remark)
 		}
-		if got := Slow(Join(ParseFabric(text), nil)); len(got) != want || want > 0 && got[0].Verdict != reports.Warn {
+		if got := Slow(Join(ParseFabric(text), nil)); len(got) != want || want > 0 && got[0].Verdict != record.Warn {
 			t.Errorf("%q: %+v", remark, got)
 		}
 	}
@@ -122,11 +122,11 @@ func twoRacks(dead func(Cable) bool) (all []Cable) {
 
 func TestDeadLinkAmongTwoKindsOfNames(t *testing.T) {
 	all := twoRacks(func(c Cable) bool { return c.Node == "gpu7" && c.Device == "mlx5_2" })
-	if got := Missing(all); len(got) != 1 || got[0].Subject != "mlx5_2 port 1" || got[0].Verdict != reports.Fail ||
+	if got := Missing(all); len(got) != 1 || got[0].Subject != "mlx5_2 port 1" || got[0].Verdict != record.Fail ||
 		strings.Contains(got[0].Remedy, "leaf") {
 		t.Errorf("%+v", got)
 	}
-	if got := Miswired(all); got[0].Verdict != reports.Pass {
+	if got := Miswired(all); got[0].Verdict != record.Pass {
 		t.Errorf("%+v", got)
 	}
 }
@@ -203,12 +203,12 @@ func TestMapBeforeSubnetManager(t *testing.T) {
 	if changes := Diff(Join(ParseFabric(unmanaged()), nil), Join(ParseFabric(text), nil)); changes != nil {
 		t.Errorf("the map differs without LIDs: %v", changes)
 	}
-	if got := slices.Concat(Uplinks(text), Unconfigured(text)); len(got) != 1 || got[0].Verdict != reports.Warn {
+	if got := slices.Concat(Uplinks(text), Unconfigured(text)); len(got) != 1 || got[0].Verdict != record.Warn {
 		t.Errorf("no link is configured: %+v", got)
 	}
 	text = strings.NewReplacer("Active/ LinkUp)==> 42 ", "Initialize/ LinkUp)==> 42 ",
 		"Active/ LinkUp)==> 2 4[", "Initialize/ LinkUp)==> 2 4[").Replace(unmanaged())
-	if got := Unconfigured(text); len(got) != 1 || got[0].Verdict != reports.Fail || got[0].Subject != "1 link" ||
+	if got := Unconfigured(text); len(got) != 1 || got[0].Verdict != record.Fail || got[0].Subject != "1 link" ||
 		!strings.Contains(got[0].Got, "gpu4 mlx5_1") {
 		t.Errorf("one link is not configured: %+v", got)
 	}

@@ -9,7 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
+	"busbw/reports/terminal"
+	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
 
@@ -38,7 +41,7 @@ func WriteTable(w io.Writer, cables []Cable) error {
 		var cells []string
 		for i, cell := range row {
 			if used[i] {
-				cells = append(cells, reports.Printable(cell))
+				cells = append(cells, textfmt.Printable(cell))
 			}
 		}
 		rows = append(rows, cells)
@@ -47,7 +50,7 @@ func WriteTable(w io.Writer, cables []Cable) error {
 	for _, c := range cables {
 		line(c.Row())
 	}
-	return reports.WriteColumns(w, rows)
+	return terminal.WriteColumns(w, rows)
 }
 
 // WriteCSV writes the map as CSV. It escapes cells that a spreadsheet would treat as formulas.
@@ -57,7 +60,7 @@ func WriteCSV(w io.Writer, cables []Cable) error {
 	for _, c := range cables {
 		row := c.Row()
 		for i := range row {
-			row[i] = reports.PlainCell(row[i])
+			row[i] = fmtutil.EscapeCSV(row[i])
 		}
 		out.Write(row)
 	}
@@ -131,11 +134,11 @@ th{position:sticky;top:0;background:Canvas}.scroll{overflow-x:auto}.bad{color:#c
 `))
 
 // WriteHTML writes the map with its findings and changes as a page.
-func WriteHTML(w io.Writer, cables []Cable, wrong []reports.Finding, changes []Change, at time.Time) error {
+func WriteHTML(w io.Writer, cables []Cable, wrong []record.Finding, changes []Change, at time.Time) error {
 	return page.Execute(w, struct {
 		Cables  []Cable
 		Heads   []string
-		Wrong   []reports.Finding
+		Wrong   []record.Finding
 		Changes []Change
 		At      string
 	}{cables, columns, wrong, changes, at.Format("2 January 2006 15:04")})

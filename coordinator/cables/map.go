@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"busbw/rdma/ibdiag"
-	"busbw/reports"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 )
 
 // Cable connects a NIC's port to a switch.
@@ -41,9 +41,9 @@ const (
 // Join gives each cable the node's own name for its NIC, and the NIC's PCI address, GPU and rail. It sorts the
 // cables by node and device. Nodes without a topology keep the fabric's names, and their rails are numbered in the
 // order of their devices.
-func Join(cables []Cable, nodes []reports.Topology) []Cable {
+func Join(cables []Cable, nodes []record.Topology) []Cable {
 	type place struct {
-		node *reports.Topology
+		node *record.Topology
 		nic  int
 	}
 	byGUID, byName := map[string]place{}, map[string]place{}
@@ -93,7 +93,7 @@ func Join(cables []Cable, nodes []reports.Topology) []Cable {
 
 // railOf returns a NIC's index among the NICs that are some GPU's first choice, and that GPU. Both are -1 for other
 // NICs.
-func railOf(t *reports.Topology, nic int) (rail, gpu int) {
+func railOf(t *record.Topology, nic int) (rail, gpu int) {
 	first := map[int]int{} // NIC → its first GPU
 	for _, u := range t.Use {
 		if len(u.NICs) > 0 {

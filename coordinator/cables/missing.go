@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
@@ -73,7 +73,7 @@ func (a portLists) rail(c Cable) int {
 // Missing finds ports that lack a link that other nodes have. A node with at most half of the usual ports is
 // assumed to be of another type, such as storage, unless it is named like the usual nodes. The finding is only a
 // warning if several nodes lack the same links, if few ports are left, or if the port may be an unnamed one.
-func Missing(cables []Cable) (out []reports.Finding) {
+func Missing(cables []Cable) (out []record.Finding) {
 	a, hasUnnamed := newPortLists(cables), Unnamed(cables) != nil
 	healthy, degraded := a.leaves(cables)
 	series := map[string]bool{}
@@ -88,12 +88,12 @@ func Missing(cables []Cable) (out []reports.Finding) {
 			continue
 		}
 		lost, most := without(a.complete[node], list), a.nodes[listKey(a.complete[node])]
-		f := reports.Finding{ID: findingid.FabricLink, Verdict: reports.Fail, Node: node, Subject: listKey(lost),
+		f := record.Finding{ID: findingid.FabricLink, Verdict: record.Fail, Node: node, Subject: listKey(lost),
 			Got: "no active link", Want: "an active link, as on " + textfmt.Count(most, "node"),
-			Evidence: []reports.Evidence{{From: "fabric", Value: node + " has only " + listKey(list)}},
+			Evidence: []record.Evidence{{From: "fabric", Value: node + " has only " + listKey(list)}},
 			Remedy:   "check the port on the node (busbw check); reseat or replace the cable or module"}
 		if hasUnnamed || most == 1 || a.nodes[listKey(list)] > 1 || len(list) == 1 || 2*len(list) < len(a.usual) {
-			f.Verdict = reports.Warn
+			f.Verdict = record.Warn
 		}
 		if leaf := degraded[node]; !healthy[leaf] && a.nodes[listKey(list)] > 2 {
 			f.Remedy = "no named node on " + leaf +
@@ -119,7 +119,7 @@ func (a portLists) leaves(cables []Cable) (healthy map[string]bool, degraded map
 }
 
 // Unnamed warns about cables whose NIC is unknown and which therefore have no rail.
-func Unnamed(cables []Cable) []reports.Finding {
+func Unnamed(cables []Cable) []record.Finding {
 	var at []string
 	for _, c := range cables {
 		if c.unnamed {
@@ -134,8 +134,8 @@ func Unnamed(cables []Cable) []reports.Finding {
 		remedy = "provide the switch's detailed output (lldpctl, show lldp neighbors detail) or the nodes' lldpctl; " +
 			"each node needs lldpd and a unique host name"
 	}
-	return []reports.Finding{{ID: findingid.Cabling, Verdict: reports.Warn, Subject: textfmt.Count(len(at), "cable"),
+	return []record.Finding{{ID: findingid.Cabling, Verdict: record.Warn, Subject: textfmt.Count(len(at), "cable"),
 		Got: "not checked: the NIC has no unique name in the fabric", Want: "host and device in each description",
-		Evidence: []reports.Evidence{{From: "fabric", Value: listKey(at[:min(len(at), 8)])}},
+		Evidence: []record.Evidence{{From: "fabric", Value: listKey(at[:min(len(at), 8)])}},
 		Remedy:   remedy}}
 }

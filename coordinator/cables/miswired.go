@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // Miswired finds cables that are plugged into the wrong switch. The majority defines what is right: the nodes of a
 // group have each rail on the same leaf switch. A node that agrees with a larger group in some rails and differs in
 // others is miswired in those.
-func Miswired(cables []Cable) []reports.Finding {
+func Miswired(cables []Cable) []record.Finding {
 	nodes := groupByNode(cables)
 	count := map[string]int{} // number of nodes per leafKey
 	sample := map[string][]Cable{}
@@ -21,7 +21,7 @@ func Miswired(cables []Cable) []reports.Finding {
 		count[k]++
 		sample[k] = n
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	for _, n := range nodes {
 		key := leafKey(n)
 		best, differing := "", len(n)+1
@@ -38,7 +38,7 @@ func Miswired(cables []Cable) []reports.Finding {
 		out = append(out, miswiredFindings(n, sample[best], count[best])...)
 	}
 	if out == nil && len(nodes) > 0 {
-		return []reports.Finding{{ID: findingid.Cabling, Verdict: reports.Pass, Subject: "cables",
+		return []record.Finding{{ID: findingid.Cabling, Verdict: record.Pass, Subject: "cables",
 			Got: fmt.Sprintf("%d cables of %d nodes: each rail is on the expected leaf switch", len(cables), len(nodes))}}
 	}
 	return out
@@ -104,16 +104,16 @@ func onRail(node []Cable, rail int) (Cable, bool) {
 }
 
 // miswiredFindings returns the findings for one node. Two swapped cables make one finding.
-func miswiredFindings(node, like []Cable, nodes int) (out []reports.Finding) {
+func miswiredFindings(node, like []Cable, nodes int) (out []record.Finding) {
 	done := map[int]bool{}
 	for _, c := range node {
 		right, ok := onRail(like, c.Rail)
 		if !ok || right.Leaf == c.Leaf || done[c.Rail] {
 			continue
 		}
-		f := reports.Finding{ID: findingid.Cabling, Verdict: reports.Fail, Node: c.Node, Subject: c.Device,
+		f := record.Finding{ID: findingid.Cabling, Verdict: record.Fail, Node: c.Node, Subject: c.Device,
 			Got: "on " + c.Leaf + " port " + c.LeafPort, Want: fmt.Sprintf("%s, like rail %d of %d nodes", right.Leaf, c.Rail, nodes),
-			Evidence: []reports.Evidence{{From: "fabric",
+			Evidence: []record.Evidence{{From: "fabric",
 				Value: fmt.Sprintf("%s %s is connected to %s port %s", c.Node, c.Device, c.Leaf, c.LeafPort)}},
 			Remedy: fmt.Sprintf("move the cable of %s %s from %s port %s to %s", c.Node, c.Device, c.Leaf, c.LeafPort, right.Leaf)}
 		for _, d := range node {

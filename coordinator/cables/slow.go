@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"busbw/rdma/ibdiag"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 const reseatRemedy = "reseat or replace the cable or module; compare the speeds enabled at both ends"
@@ -20,7 +20,7 @@ func sameRate(a, b string) bool {
 }
 
 // Slow finds cables that run slower than most of their rail, or slower than both ends allow.
-func Slow(cables []Cable) (out []reports.Finding) {
+func Slow(cables []Cable) (out []record.Finding) {
 	all := map[int]int{}
 	count := map[int]map[string]int{}    // by rail and rate
 	notation := map[ibdiag.Rate]string{} // the first one seen
@@ -39,17 +39,17 @@ func Slow(cables []Cable) (out []reports.Finding) {
 		named := len(out)
 		for rate, n := range count[c.Rail] {
 			if v := parseRate(c.Rate); c.Rail >= 0 && v > 0 && v < parseRate(rate) && 2*n > all[c.Rail] {
-				out = append(out, reports.Finding{ID: findingid.FabricLink, Verdict: reports.Fail, Node: c.Node,
+				out = append(out, record.Finding{ID: findingid.FabricLink, Verdict: record.Fail, Node: c.Node,
 					Subject: c.Device, Got: "runs at " + c.Rate, Want: fmt.Sprintf("%s, like most of rail %d", rate, c.Rail),
-					Evidence: []reports.Evidence{{From: "fabric",
+					Evidence: []record.Evidence{{From: "fabric",
 						Value: fmt.Sprintf("%s %s is connected to %s port %s at %s", c.Node, c.Device, c.Leaf, c.LeafPort, c.Rate)}},
 					Remedy: reseatRemedy})
 			}
 		}
 		if len(out) == named && c.could != "" {
-			out = append(out, reports.Finding{ID: findingid.FabricLink, Verdict: reports.Warn, Node: c.Node,
+			out = append(out, record.Finding{ID: findingid.FabricLink, Verdict: record.Warn, Node: c.Node,
 				Subject: c.Device, Got: "runs at " + c.Rate, Want: c.could + ", which both ends allow",
-				Evidence: []reports.Evidence{{From: "fabric", Value: fmt.Sprintf("%s port %s: Could be %s", c.Leaf, c.LeafPort, c.could)}},
+				Evidence: []record.Evidence{{From: "fabric", Value: fmt.Sprintf("%s port %s: Could be %s", c.Leaf, c.LeafPort, c.could)}},
 				Remedy:   "unless the cable is made for the lower rate, " + reseatRemedy})
 		}
 	}

@@ -3,14 +3,14 @@ package cables
 import (
 	"fmt"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
 // Unconfigured reports the links in the output of ibnetdiscover or iblinkinfo that are up but wait for a subnet
 // manager. If all do, it is only a warning: cabling is often checked before a subnet manager runs.
-func Unconfigured(text string) []reports.Finding {
+func Unconfigured(text string) []record.Finding {
 	var waiting []string
 	configured := false
 	seen := map[string]bool{}
@@ -32,15 +32,15 @@ func Unconfigured(text string) []reports.Finding {
 	if waiting == nil {
 		return nil
 	}
-	f := reports.Finding{ID: findingid.SubnetManager, Verdict: reports.Warn, Subject: "all links", Want: "Active",
+	f := record.Finding{ID: findingid.SubnetManager, Verdict: record.Warn, Subject: "all links", Want: "Active",
 		Got:      "up, but no subnet manager has configured them",
-		Evidence: []reports.Evidence{{From: "fabric", Value: textfmt.List(waiting, 4)}},
+		Evidence: []record.Evidence{{From: "fabric", Value: textfmt.List(waiting, 4)}},
 		Remedy:   "check that a subnet manager responds (sminfo), and read its log; the cables are not the cause"}
 	if configured {
-		f.Verdict, f.Subject = reports.Fail, textfmt.Count(len(waiting), "link")
+		f.Verdict, f.Subject = record.Fail, textfmt.Count(len(waiting), "link")
 		f.Got = "up, but not configured by the subnet manager: " + textfmt.List(waiting, 4)
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }
 
 func (e end) portName() string {

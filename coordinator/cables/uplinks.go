@@ -8,14 +8,14 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
 // Uplinks checks the inter-switch links in the output of ibnetdiscover or iblinkinfo. It finds links that are
 // missing or miswired, have one lane left, or run slower than most although both switches have faster links.
-func Uplinks(text string) (out []reports.Finding) {
+func Uplinks(text string) (out []record.Finding) {
 	type port struct {
 		guid   string
 		number int
@@ -52,9 +52,9 @@ func Uplinks(text string) (out []reports.Finding) {
 			want = "more than one lane"
 		}
 		where := fmt.Sprintf("%s port %d to %s port %d", a.leaf, a.Port, b.leaf, b.Port)
-		out = append(out, reports.Finding{ID: findingid.FabricLink, Verdict: reports.Fail, Subject: where,
+		out = append(out, record.Finding{ID: findingid.FabricLink, Verdict: record.Fail, Subject: where,
 			Got: "runs at " + l.rate, Want: want,
-			Evidence: []reports.Evidence{{From: "fabric", Value: where + " at " + l.rate}}, Remedy: reseatRemedy})
+			Evidence: []record.Evidence{{From: "fabric", Value: where + " at " + l.rate}}, Remedy: reseatRemedy})
 	}
 	switches := wiringOf(links)
 	leaves := leafSwitches(switches)
@@ -131,7 +131,7 @@ func leafSwitches(all map[string]*wiring) []string {
 // missingUplinks finds the spine links that a leaf switch lacks compared with otherwise identical ones. The
 // comparison is needed because a dead link looks like an unused port. A leaf switch with fewer nodes may have fewer
 // uplinks by design.
-func missingUplinks(all map[string]*wiring, leaves []string) (out []reports.Finding) {
+func missingUplinks(all map[string]*wiring, leaves []string) (out []record.Finding) {
 	for _, name := range leaves {
 		w, like := all[name], &wiring{}
 		for _, other := range leaves {
@@ -146,13 +146,13 @@ func missingUplinks(all map[string]*wiring, leaves []string) (out []reports.Find
 			if w.to[spine] == like.to[spine] {
 				continue
 			}
-			f := reports.Finding{ID: findingid.FabricLink, Verdict: reports.Fail, Subject: name + " to " + spine,
+			f := record.Finding{ID: findingid.FabricLink, Verdict: record.Fail, Subject: name + " to " + spine,
 				Got: textfmt.Count(w.to[spine], "active link"), Want: fmt.Sprintf("%d, as on other leaf switches", like.to[spine]),
-				Evidence: []reports.Evidence{{From: "fabric",
+				Evidence: []record.Evidence{{From: "fabric",
 					Value: fmt.Sprintf("%s has %d of %d links to other switches", name, w.links, like.links)}},
 				Remedy: "look for ports that are down on both switches (iblinkinfo --down); reseat or replace the cable or module"}
 			if like.alike == 1 || w.alike > 1 || w.nodes*like.links <= like.nodes*w.links || !all[spine].listed {
-				f.Verdict = reports.Warn
+				f.Verdict = record.Warn
 			}
 			out = append(out, f)
 		}
@@ -181,7 +181,7 @@ func (w *wiring) isEven() bool {
 // miswiredUplinks finds leaf switches that have fewer links to one switch and more to another than the leaf switches
 // on the same spines, as after two cables were exchanged. Uplinks that do not divide evenly among the spines may
 // differ by design, so only an even or a predominant wiring is a reference.
-func miswiredUplinks(all map[string]*wiring, leaves []string) (out []reports.Finding) {
+func miswiredUplinks(all map[string]*wiring, leaves []string) (out []record.Finding) {
 	for _, name := range leaves {
 		w := all[name]
 		if 2*w.alike > len(leaves) {
@@ -208,12 +208,12 @@ func miswiredUplinks(all map[string]*wiring, leaves []string) (out []reports.Fin
 				want = append(want, strconv.Itoa(like.to[far]))
 			}
 		}
-		f := reports.Finding{ID: findingid.Cabling, Verdict: reports.Fail, Subject: name + " uplinks", Got: textfmt.Names(got),
+		f := record.Finding{ID: findingid.Cabling, Verdict: record.Fail, Subject: name + " uplinks", Got: textfmt.Names(got),
 			Want:     fmt.Sprintf("%s, as on %d other leaf switches", textfmt.Names(want), like.alike),
-			Evidence: []reports.Evidence{{From: "fabric", Value: name + " has " + textfmt.Names(got)}},
+			Evidence: []record.Evidence{{From: "fabric", Value: name + " has " + textfmt.Names(got)}},
 			Remedy:   "compare its uplinks with the cabling plan; an exchange of two cables shows on two leaf switches"}
 		if w.alike > 1 || !like.isEven() {
-			f.Verdict = reports.Warn
+			f.Verdict = record.Warn
 		}
 		out = append(out, f)
 	}

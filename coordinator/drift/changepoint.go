@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"busbw/reports"
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 )
 
@@ -44,7 +44,7 @@ func findIntervals(series []float64, sudden bool) []SlowInterval {
 	size := (len(v) + maxCells - 1) / maxCells
 	var cells []float64
 	for from := 0; from < len(v); from += size {
-		cells = append(cells, reports.Median(v[from:min(from+size, len(v))]))
+		cells = append(cells, stats.Median(v[from:min(from+size, len(v))]))
 	}
 	if isFlat(cells) {
 		return nil
@@ -76,7 +76,7 @@ func findIntervals(series []float64, sudden bool) []SlowInterval {
 func isFlat(v []float64) bool {
 	least, most := math.Inf(1), 0.0
 	for from := 0; from < len(v); from += 4 {
-		m := reports.Median(v[from:min(from+4, len(v))])
+		m := stats.Median(v[from:min(from+4, len(v))])
 		least, most = min(least, m), max(most, m)
 	}
 	return most < straggler.Drift.Limit(least)
@@ -177,7 +177,7 @@ func refineChangePoint(v []float64, place, size int) int {
 		return place
 	}
 	from, to := max(0, place-8*size), min(len(v), place+8*size)
-	before, after := reports.Median(v[from:place]), reports.Median(v[place:to])
+	before, after := stats.Median(v[from:place]), stats.Median(v[place:to])
 	best, least := place, math.Inf(1)
 	off := 0.0 // cumulative error of assigning rounds to the earlier level instead of the later one
 	for i := max(from, place-2*size); i < min(to, place+2*size); i++ {
@@ -196,13 +196,13 @@ func slowSegments(v []float64, cuts []int) (out []SlowInterval) {
 	var base []float64
 	for i := 1; i < len(cuts); i++ {
 		part := v[cuts[i-1]:cuts[i]]
-		if m := reports.Median(part); m < typical && len(part) >= min(len(v)/10, 30) {
+		if m := stats.Median(part); m < typical && len(part) >= min(len(v)/10, 30) {
 			typical, base = m, part
 		}
 	}
 	for i := 1; i < len(cuts); i++ {
 		from, to := cuts[i-1], cuts[i]
-		if reports.Median(v[from:to])/typical < 1+straggler.Drift.NoisyMargin(noiseOfMedians(base, to-from)) {
+		if stats.Median(v[from:to])/typical < 1+straggler.Drift.NoisyMargin(noiseOfMedians(base, to-from)) {
 			continue
 		}
 		if from == 0 && to < len(v)/4 {
@@ -211,7 +211,7 @@ func slowSegments(v []float64, cuts []int) (out []SlowInterval) {
 		if n := len(out); n > 0 && out[n-1].To == from {
 			from, out = out[n-1].From, out[:n-1]
 		}
-		out = append(out, SlowInterval{from, to, reports.Median(v[from:to]) / typical})
+		out = append(out, SlowInterval{from, to, stats.Median(v[from:to]) / typical})
 	}
 	return out
 }
@@ -225,7 +225,7 @@ func abruptIntervals(v []float64) (out []SlowInterval) {
 		return nil
 	}
 	fast := slices.Sorted(slices.Values(v))[:len(v)/3]
-	typical := reports.Median(fast)
+	typical := stats.Median(fast)
 	least := spikeLimit(fast, typical)
 	for i := 0; i < len(v); i++ {
 		from := i
@@ -233,7 +233,7 @@ func abruptIntervals(v []float64) (out []SlowInterval) {
 			i++
 		}
 		if i-from >= minAbruptRounds {
-			out = append(out, SlowInterval{from, i, reports.Median(v[from:i]) / typical})
+			out = append(out, SlowInterval{from, i, stats.Median(v[from:i]) / typical})
 		}
 	}
 	return out
@@ -244,7 +244,7 @@ func noiseOfMedians(v []float64, length int) float64 {
 	length = max(1, min(length, len(v)/6))
 	var medians []float64
 	for i := 0; i+length <= len(v); i += length {
-		medians = append(medians, reports.Median(v[i:i+length]))
+		medians = append(medians, stats.Median(v[i:i+length]))
 	}
 	return relativeNoise(medians)
 }
@@ -273,7 +273,7 @@ func spikes(series []float64, intervals []SlowInterval) (out []SlowInterval) {
 	if len(known) < minBaselineRounds {
 		return nil
 	}
-	typical := reports.Median(known)
+	typical := stats.Median(known)
 	least := spikeLimit(known, typical)
 	for i, x := range v {
 		if !(x > least) { // true for NaN
@@ -300,7 +300,7 @@ func period(at []time.Time) time.Duration {
 	for i := 1; i < len(at); i++ {
 		gaps = append(gaps, at[i].Sub(at[i-1]).Seconds())
 	}
-	middle := reports.Median(gaps)
+	middle := stats.Median(gaps)
 	for _, g := range gaps {
 		if math.Abs(g-middle) > 0.2*middle {
 			return 0

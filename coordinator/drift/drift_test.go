@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 var chanceRuns = flag.Int("runs", 100, "series of each kind of noise in TestChance")
@@ -106,7 +106,7 @@ func TestSlowIntervals(t *testing.T) {
 type cluster struct {
 	nodes   int
 	slow    func(round int) (node int, factor float64) // factor is 1 if no node is slow
-	sensors func(round int) []reports.Reading
+	sensors func(round int) []record.Reading
 }
 
 func (c cluster) log(rng *rand.Rand, rounds int) (*Log, time.Time) {
@@ -121,20 +121,20 @@ func (c cluster) log(rng *rand.Rand, rounds int) (*Log, time.Time) {
 		at := begin.Add(time.Duration(round) * time.Minute)
 		node, factor := c.slow(round)
 		l.Begin(at)
-		r := reports.Result{Time: at, Op: "all_reduce", Scope: reports.CrossScope, Bytes: 64 << 20,
+		r := record.Result{Time: at, Op: "all_reduce", Scope: record.CrossScope, Bytes: 64 << 20,
 			Ranks: c.nodes, Hosts: hosts, Seconds: []float64{0.01 * factor * noise()}}
 		if c.sensors != nil {
 			r.Readings = c.sensors(round)
 		}
 		l.Add("big", r)
 		for root := range 2 {
-			p := reports.Result{Time: at, Op: "broadcast", Scope: reports.PairScope, Bytes: 16 << 20, Root: new(root), Hosts: hosts}
+			p := record.Result{Time: at, Op: "broadcast", Scope: record.PairScope, Bytes: 16 << 20, Root: new(root), Hosts: hosts}
 			for _, x := range order[round%len(order)] {
 				s := 0.001 * noise()
 				if x[0] == node || x[1] == node {
 					s *= factor
 				}
-				p.Pairs = append(p.Pairs, reports.Pair{A: x[0], B: x[1]})
+				p.Pairs = append(p.Pairs, record.Pair{A: x[0], B: x[1]})
 				p.RankP50 = append(p.RankP50, s, s)
 			}
 			l.Add("", p)
@@ -155,11 +155,11 @@ func TestNodeGetsSlower(t *testing.T) {
 				return bad, 1
 			}
 			return bad, factor
-		}, func(r int) []reports.Reading {
+		}, func(r int) []record.Reading {
 			heat += rng.NormFloat64() / 5 // room temperature
-			var out []reports.Reading
+			var out []record.Reading
 			for i := range nodes {
-				x := reports.Reading{Node: fmt.Sprintf("n%d", i), Name: "GPU 3 temperature", Unit: "°C", Value: heat + rng.Float64()}
+				x := record.Reading{Node: fmt.Sprintf("n%d", i), Name: "GPU 3 temperature", Unit: "°C", Value: heat + rng.Float64()}
 				if i == bad && r >= from {
 					x.Value += 25
 				}
@@ -192,9 +192,9 @@ func TestOnceAnHour(t *testing.T) {
 			return 4, 3
 		}
 		return 4, 1
-	}, func(r int) (out []reports.Reading) {
+	}, func(r int) (out []record.Reading) {
 		if hourly(r) || rng.IntN(200) == 0 {
-			out = append(out, reports.Reading{Node: "n4", Name: "mlx5_0:1 symbol_error", Value: 40, Counts: true})
+			out = append(out, record.Reading{Node: "n4", Name: "mlx5_0:1 symbol_error", Value: 40, Counts: true})
 		}
 		return out
 	}}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // Log accumulates the rounds of a repeated measurement. For each round it keeps one number per case, transfer and
@@ -34,7 +34,7 @@ type Log struct {
 // caseSeries is the time of one case in every round.
 type caseSeries struct {
 	group   string // cases of a group are affected by the same faults
-	first   reports.Result
+	first   record.Result
 	seconds []float64 // NaN if not measured
 	wrong   int64
 	ended   time.Time // end of the latest round
@@ -74,7 +74,7 @@ func (l *Log) fail(at time.Time, what string, round int) {
 }
 
 // addIncident records a failure, or nodes that left or returned.
-func (l *Log) addIncident(r reports.Result) {
+func (l *Log) addIncident(r record.Result) {
 	switch kind := r.Incident.Kind; kind {
 	case record.RoundFailed:
 		l.Fail(r.Time, r.Error)
@@ -97,7 +97,7 @@ func (l *Log) addIncident(r reports.Result) {
 }
 
 // Add records a result or an incident of the current round. key identifies the case of a result.
-func (l *Log) Add(key string, r reports.Result) {
+func (l *Log) Add(key string, r record.Result) {
 	if r.IsIncident() {
 		l.addIncident(r)
 		return
@@ -116,7 +116,7 @@ func (l *Log) Add(key string, r reports.Result) {
 	case wrong:
 		l.Fail(r.Time, "wrong data: "+r.Op+" "+r.Scope)
 	}
-	if r.Scope == reports.PairScope {
+	if r.Scope == record.PairScope {
 		if r.Error == "" && !wrong {
 			l.addPairs(r)
 		}
@@ -135,14 +135,14 @@ func (l *Log) Add(key string, r reports.Result) {
 		if len(f.seconds) == 0 {
 			f.first = r
 		}
-		setRound(&f.seconds, len(l.at)-1, reports.Median(r.Seconds))
+		setRound(&f.seconds, len(l.at)-1, stats.Median(r.Seconds))
 	}
 }
 
 // maxSmallBytes is the largest size whose time is dominated by latency.
 const maxSmallBytes = 64 << 10
 
-func groupOf(r reports.Result) string {
+func groupOf(r record.Result) string {
 	size := "large sizes"
 	if r.Bytes <= maxSmallBytes {
 		size = "small sizes"
@@ -151,7 +151,7 @@ func groupOf(r reports.Result) string {
 }
 
 // addPairs records the transfers of a pair test.
-func (l *Log) addPairs(r reports.Result) {
+func (l *Log) addPairs(r record.Result) {
 	if len(r.RankP50) != 2*len(r.Pairs) || r.Root == nil || r.Bytes <= maxSmallBytes/16 {
 		return
 	}
@@ -180,7 +180,7 @@ func (l *Log) node(host string) int {
 	return i
 }
 
-func (l *Log) addReading(r reports.Reading) {
+func (l *Log) addReading(r record.Reading) {
 	name := r.Name
 	if r.Node != "" {
 		name = r.Node + " " + name
@@ -206,7 +206,7 @@ func setRound(v *[]float64, round int, x float64) {
 }
 
 // Results returns one result per case, whose samples are the medians of its rounds.
-func (l *Log) Results() (out []reports.Result) {
+func (l *Log) Results() (out []record.Result) {
 	for _, f := range l.cases {
 		r := f.first
 		r.Ended = f.ended
@@ -228,7 +228,7 @@ func (l *Log) groupSeries(group string) []float64 {
 		if f.group != group {
 			continue
 		}
-		typical := reports.Median(slices.DeleteFunc(slices.Clone(f.seconds), math.IsNaN))
+		typical := stats.Median(slices.DeleteFunc(slices.Clone(f.seconds), math.IsNaN))
 		for i, x := range f.seconds {
 			if !math.IsNaN(x) {
 				of[i] = append(of[i], x/typical)
@@ -237,7 +237,7 @@ func (l *Log) groupSeries(group string) []float64 {
 	}
 	out := make([]float64, len(l.at))
 	for i, v := range of {
-		out[i] = reports.Median(v)
+		out[i] = stats.Median(v)
 	}
 	return out
 }

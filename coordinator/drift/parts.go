@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 )
 
@@ -129,7 +129,7 @@ func relativeTimes(all []sample) []float64 {
 		k := way{s.a, s.b, s.rail}
 		by[k], every = append(by[k], s.seconds), append(every, s.seconds)
 	}
-	typical, any := map[way]float64{}, reports.Median(every)
+	typical, any := map[way]float64{}, stats.Median(every)
 	for k, v := range by {
 		typical[k] = any
 		if len(v) >= minBaselineRounds/2 {
@@ -150,7 +150,7 @@ func slownessScore(v []float64, intervals []SlowInterval) float64 {
 	if len(in) == 0 || len(base) == 0 {
 		return 0
 	}
-	typical, sum, slow := reports.Median(base), 0.0, 0
+	typical, sum, slow := stats.Median(base), 0.0, 0
 	for _, x := range in {
 		if x > typical*(1+straggler.Drift.Margin()/2) {
 			slow++
@@ -164,7 +164,7 @@ func slownessScore(v []float64, intervals []SlowInterval) float64 {
 // slowDuring reports whether v was also slow in the intervals.
 func slowDuring(v []float64, intervals []SlowInterval) bool {
 	base, in := splitByIntervals(v, intervals)
-	return len(in) > 0 && len(base) > 0 && reports.Median(in)/reports.Median(base) > 1+(intervals[0].Factor-1)/2
+	return len(in) > 0 && len(base) > 0 && stats.Median(in)/stats.Median(base) > 1+(intervals[0].Factor-1)/2
 }
 
 // splitByIntervals returns the values outside and inside the intervals.

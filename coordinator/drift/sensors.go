@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"busbw/reports"
+	"busbw/reports/stats"
 )
 
 // SensorChange is a reading of a node, such as a temperature or an error counter, that changed when something was
@@ -94,8 +94,8 @@ func (g *sensor) correlate(slow []SlowInterval, busy []bool, rounds int) (s Sens
 	if n == 0 || 3*n < 2*len(slow) || up > 0 && up < n {
 		return s, 0, false
 	}
-	return SensorChange{Name: g.name, Unit: g.unit, Usual: reports.Median(typical), Then: reports.Median(then), Intervals: n},
-		reports.Median(over), true
+	return SensorChange{Name: g.name, Unit: g.unit, Usual: stats.Median(typical), Then: stats.Median(then), Intervals: n},
+		stats.Median(over), true
 }
 
 // step returns the median reading before round from, and at the start of [from, to).
@@ -104,7 +104,7 @@ func (g *sensor) step(from, to int) (before, then float64, ok bool) {
 	if len(a) == 0 || len(b) == 0 {
 		return 0, 0, false
 	}
-	return reports.Median(a), reports.Median(b), true
+	return stats.Median(a), stats.Median(b), true
 }
 
 // valuesIn returns the readings of the rounds [from, to).

@@ -14,14 +14,13 @@ import (
 	"time"
 
 	"busbw/coordinator/cluster"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
 // NodeCheck is a worker's response to PathCheck.
 type NodeCheck struct {
-	Findings []reports.Finding `json:"findings"`
+	Findings []record.Finding  `json:"findings"`
 	Facts    map[string]string `json:"facts"` // compared across nodes
 	Time     time.Time         `json:"time"`  // the node's clock at the response
 }
@@ -47,7 +46,7 @@ const (
 // is called for each node.
 func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch time.Duration, gbps float64,
 	done func(node string, err error),
-) ([]reports.Finding, error) {
+) ([]record.Finding, error) {
 	nodes, err := Nodes(members, 1)
 	if err != nil {
 		return nil, err
@@ -79,7 +78,7 @@ func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch
 		})
 	}
 	wg.Wait()
-	var out []reports.Finding
+	var out []record.Finding
 	var facts []NodeFacts
 	for i := range members {
 		name := nodes[i].Host
@@ -90,8 +89,8 @@ func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch
 		a := answers[i]
 		for _, f := range a.Findings[:min(len(a.Findings), maxFindings)] {
 			f.Node = name // not trusted
-			if !slices.Contains([]reports.Verdict{reports.Pass, reports.Warn, reports.Fail, reports.NA}, f.Verdict) {
-				f.Verdict = reports.Unknown
+			if !slices.Contains([]record.Verdict{record.Pass, record.Warn, record.Fail, record.NA}, f.Verdict) {
+				f.Verdict = record.Unknown
 			}
 			out = append(out, f)
 		}
@@ -105,10 +104,10 @@ func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch
 }
 
 // NoAnswer returns the finding about a node whose worker did not answer.
-func NoAnswer(node string, m cluster.Member, why error) reports.Finding {
-	return reports.Finding{ID: findingid.NodeAnswer, Verdict: reports.Fail, Node: node,
+func NoAnswer(node string, m cluster.Member, why error) record.Finding {
+	return record.Finding{ID: findingid.NodeAnswer, Verdict: record.Fail, Node: node,
 		Subject: "worker", Got: "did not answer: " + why.Error(), Want: "an answer",
-		Evidence: []reports.Evidence{{From: "HTTPS " + m.API.String(), Value: why.Error()}},
+		Evidence: []record.Evidence{{From: "HTTPS " + m.API.String(), Value: why.Error()}},
 		Remedy:   "check that the node is up, and that its worker is running and reachable"}
 }
 
@@ -136,16 +135,16 @@ func (r *remote) measureClock(ctx context.Context) (best clockOffset, err error)
 	return best, nil
 }
 
-func (k clockOffset) finding(node string) reports.Finding {
-	f := reports.Finding{ID: findingid.ClockOffset, Verdict: reports.Pass, Node: node,
+func (k clockOffset) finding(node string) record.Finding {
+	f := record.Finding{ID: findingid.ClockOffset, Verdict: record.Pass, Node: node,
 		Subject: "clock", Want: "within " + maxSkew.String() + " of this machine's"}
 	f.Got = fmt.Sprintf("%s ahead of this machine's, ±%s", k.ahead.Round(time.Microsecond), k.uncertainty.Round(time.Microsecond))
-	f.Evidence = []reports.Evidence{{From: "HTTPS " + PathTime, Value: f.Got}}
+	f.Evidence = []record.Evidence{{From: "HTTPS " + PathTime, Value: f.Got}}
 	switch off := k.ahead.Abs(); {
 	case off > maxSkew+k.uncertainty:
-		f.Verdict, f.Remedy = reports.Warn, "run chrony or ntpd on every node, so that log timestamps are comparable (measurements are not affected)"
+		f.Verdict, f.Remedy = record.Warn, "run chrony or ntpd on every node, so that log timestamps are comparable (measurements are not affected)"
 	case off+k.uncertainty > maxSkew && k.uncertainty > maxSkew:
-		f.Verdict = reports.Unknown
+		f.Verdict = record.Unknown
 	}
 	return f
 }
@@ -162,25 +161,25 @@ type NodeFacts struct {
 type factRule struct {
 	name    string // the fact's name, or its first words
 	unique  bool   // must differ
-	verdict reports.Verdict
+	verdict record.Verdict
 	remedy  string
 }
 
 func factRules() []factRule {
 	return []factRule{
-		{"machine id", true, reports.Warn,
+		{"machine id", true, record.Warn,
 			"cloned images share it, which confuses DHCP and logs: regenerate it on each node (systemd-machine-id-setup)"},
-		{"host name", true, reports.Warn, "give each node a unique name, so that logs and reports can tell them apart"},
-		{"GPUs with NVLink", false, reports.Fail,
+		{"host name", true, record.Warn, "give each node a unique name, so that logs and reports can tell them apart"},
+		{"GPUs with NVLink", false, record.Fail,
 			"check the node's links (nvidia-smi nvlink -s), its fabric manager, and whether MIG is on"},
-		{"GPUs", false, reports.Fail, "all nodes need the same GPUs: see this node's findings"},
-		{"RDMA devices", false, reports.Fail, "all nodes need the same RDMA devices: see this node's findings"},
-		{"RDMA ports active", false, reports.Fail, "see the port findings of the node"},
-		{"RDMA port rates", false, reports.Fail, "see the rate findings of the node"},
-		{"subnet manager", false, reports.Warn, "check that the nodes are on one fabric: ports in a subnet report the same subnet manager"},
-		{"RoCE GID row", false, reports.Warn, "leave NCCL_IB_GID_INDEX unset: one index for all nodes cannot work"},
-		{"locked memory limit", false, reports.Fail, "raise it where the worker is started (systemd: LimitMEMLOCK=infinity)"},
-		{"NCCL files", false, reports.Warn, "make /etc/nccl.conf equal on all nodes, or remove it"},
+		{"GPUs", false, record.Fail, "all nodes need the same GPUs: see this node's findings"},
+		{"RDMA devices", false, record.Fail, "all nodes need the same RDMA devices: see this node's findings"},
+		{"RDMA ports active", false, record.Fail, "see the port findings of the node"},
+		{"RDMA port rates", false, record.Fail, "see the rate findings of the node"},
+		{"subnet manager", false, record.Warn, "check that the nodes are on one fabric: ports in a subnet report the same subnet manager"},
+		{"RoCE GID row", false, record.Warn, "leave NCCL_IB_GID_INDEX unset: one index for all nodes cannot work"},
+		{"locked memory limit", false, record.Fail, "raise it where the worker is started (systemd: LimitMEMLOCK=infinity)"},
+		{"NCCL files", false, record.Warn, "make /etc/nccl.conf equal on all nodes, or remove it"},
 	}
 }
 
@@ -201,12 +200,12 @@ func ruleFor(name string) factRule {
 			return f
 		}
 	}
-	return factRule{name, false, reports.Warn, "give the differing nodes the same version or setting as the others"}
+	return factRule{name, false, record.Warn, "give the differing nodes the same version or setting as the others"}
 }
 
 // CompareFacts compares the facts of the nodes and flags those that differ from the majority. Without a majority it flags
 // no node.
-func CompareFacts(nodes []NodeFacts) []reports.Finding {
+func CompareFacts(nodes []NodeFacts) []record.Finding {
 	if len(nodes) < 2 {
 		return nil
 	}
@@ -220,7 +219,7 @@ func CompareFacts(nodes []NodeFacts) []reports.Finding {
 	for _, n := range nodes {
 		machines[n.Node] = n.Machine
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		by := map[string][]string{} // nodes by value
 		for _, n := range nodes {
@@ -237,53 +236,53 @@ func CompareFacts(nodes []NodeFacts) []reports.Finding {
 	return out
 }
 
-func checkDistinct(f factRule, name string, by map[string][]string, machine map[string]string) []reports.Finding {
-	var out []reports.Finding
+func checkDistinct(f factRule, name string, by map[string][]string, machine map[string]string) []record.Finding {
+	var out []record.Finding
 	for _, v := range slices.Sorted(maps.Keys(by)) {
 		one := machine[by[v][0]]
 		other := slices.ContainsFunc(by[v], func(n string) bool { return machine[n] != one || one == "" })
 		switch {
 		case len(by[v]) > 1 && !other:
-			out = append(out, reports.Finding{ID: findingid.NodesDistinct, Verdict: reports.NA, Subject: name,
+			out = append(out, record.Finding{ID: findingid.NodesDistinct, Verdict: record.NA, Subject: name,
 				Got: listNodes(by[v]) + " are workers of one machine"})
 		case len(by[v]) > 1 && v != "":
-			out = append(out, reports.Finding{ID: findingid.NodesDistinct, Verdict: f.verdict, Subject: name,
+			out = append(out, record.Finding{ID: findingid.NodesDistinct, Verdict: f.verdict, Subject: name,
 				Got: "the same on " + listNodes(by[v]), Want: "different on each node", Remedy: f.remedy,
-				Evidence: []reports.Evidence{{From: listNodes(by[v]), Value: v}}})
+				Evidence: []record.Evidence{{From: listNodes(by[v]), Value: v}}})
 		}
 	}
 	if out == nil {
-		out = []reports.Finding{{ID: findingid.NodesDistinct, Verdict: reports.Pass, Subject: name, Got: "different on each node"}}
+		out = []record.Finding{{ID: findingid.NodesDistinct, Verdict: record.Pass, Subject: name, Got: "different on each node"}}
 	}
 	return out
 }
 
-func checkEqual(f factRule, name string, by map[string][]string, n int) []reports.Finding {
+func checkEqual(f factRule, name string, by map[string][]string, n int) []record.Finding {
 	values := slices.SortedFunc(maps.Keys(by), func(a, b string) int {
 		return cmp.Or(len(by[b])-len(by[a]), strings.Compare(factText(a), factText(b)))
 	})
 	if len(values) == 1 {
-		return []reports.Finding{{ID: findingid.NodesEqual, Verdict: reports.Pass, Subject: name,
+		return []record.Finding{{ID: findingid.NodesEqual, Verdict: record.Pass, Subject: name,
 			Got: factText(values[0]), Want: "equal on all nodes"}}
 	}
 	most := by[values[0]]
-	var evidence []reports.Evidence
+	var evidence []record.Evidence
 	for _, v := range values[:min(len(values), 8)] {
-		evidence = append(evidence, reports.Evidence{From: listNodes(by[v]), Value: factText(v)})
+		evidence = append(evidence, record.Evidence{From: listNodes(by[v]), Value: factText(v)})
 	}
 	if len(most)*2 <= n {
-		return []reports.Finding{{ID: findingid.NodesEqual, Verdict: withoutMajority(f.verdict), Subject: name,
+		return []record.Finding{{ID: findingid.NodesEqual, Verdict: withoutMajority(f.verdict), Subject: name,
 			Got: describeSplit(values, by), Want: "equal on all nodes", Evidence: evidence,
 			Device: countedDevices(name), Remedy: "decide which is right; " + f.remedy}}
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	for _, v := range values[1:] {
 		for _, node := range by[v] {
-			g := reports.Finding{ID: findingid.NodesEqual, Verdict: f.verdict, Node: node, Subject: name, Got: factText(v),
+			g := record.Finding{ID: findingid.NodesEqual, Verdict: f.verdict, Node: node, Subject: name, Got: factText(v),
 				Want: fmt.Sprintf("%s, as on %d of %d nodes", factText(values[0]), len(most), n), Evidence: evidence, Remedy: f.remedy}
 			g.Device = countedDevices(name)
 			if v == "" {
-				g.Verdict, g.Remedy = reports.Unknown, ""
+				g.Verdict, g.Remedy = record.Unknown, ""
 			}
 			out = append(out, g)
 		}
@@ -304,9 +303,9 @@ func describeSplit(values []string, by map[string][]string) string {
 }
 
 // withoutMajority downgrades a failure to a warning, since the faulty node is unknown.
-func withoutMajority(v reports.Verdict) reports.Verdict {
-	if v == reports.Fail {
-		return reports.Warn
+func withoutMajority(v record.Verdict) record.Verdict {
+	if v == record.Fail {
+		return record.Warn
 	}
 	return v
 }

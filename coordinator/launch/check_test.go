@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestFactsAgree(t *testing.T) {
@@ -40,7 +40,7 @@ func TestFactsAgree(t *testing.T) {
 		var got []string
 		for _, f := range CompareFacts(c.nodes) {
 			got = append(got, string(f.Verdict)+" "+f.Node)
-			if (f.Verdict == reports.Warn || f.Verdict == reports.Fail) && (f.Remedy == "" || len(f.Evidence) == 0) {
+			if (f.Verdict == record.Warn || f.Verdict == record.Fail) && (f.Remedy == "" || len(f.Evidence) == 0) {
 				t.Errorf("%s: no remedy or evidence: %+v", c.name, f)
 			}
 		}
@@ -50,7 +50,7 @@ func TestFactsAgree(t *testing.T) {
 	}
 	same := nodes("host name", "gpu1", "gpu1")
 	same[1].Machine = same[0].Machine
-	if fs := CompareFacts(same); len(fs) != 1 || fs[0].Verdict != reports.NA {
+	if fs := CompareFacts(same); len(fs) != 1 || fs[0].Verdict != record.NA {
 		t.Errorf("two workers of one machine: %+v", fs)
 	}
 }
@@ -58,12 +58,12 @@ func TestFactsAgree(t *testing.T) {
 func TestClockOffset(t *testing.T) {
 	for _, c := range []struct {
 		ahead, unsure time.Duration
-		want          reports.Verdict
+		want          record.Verdict
 	}{
-		{time.Millisecond, time.Millisecond, reports.Pass},
-		{-2 * time.Second, time.Millisecond, reports.Warn},
-		{150 * time.Millisecond, time.Second, reports.Unknown},
-		{0, 50 * time.Millisecond, reports.Pass},
+		{time.Millisecond, time.Millisecond, record.Pass},
+		{-2 * time.Second, time.Millisecond, record.Warn},
+		{150 * time.Millisecond, time.Second, record.Unknown},
+		{0, 50 * time.Millisecond, record.Pass},
 	} {
 		if f := (clockOffset{c.ahead, c.unsure}).finding("n0"); f.Verdict != c.want {
 			t.Errorf("%s ±%s: %s, want %s", c.ahead, c.unsure, f.Verdict, c.want)

@@ -15,7 +15,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/settings"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // A Client starts jobs on the workers of a cluster and queries their nodes.
@@ -96,7 +96,7 @@ func (c *Client) NodeInfo(ctx context.Context, m cluster.Member) (info NodeInfo,
 }
 
 // Topology queries how the devices of a worker's machine are connected.
-func (c *Client) Topology(ctx context.Context, m cluster.Member) (t reports.Topology, err error) {
+func (c *Client) Topology(ctx context.Context, m cluster.Member) (t record.Topology, err error) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	r := newRemote(c.Identity(), "node "+m.String(), m)
@@ -105,7 +105,7 @@ func (c *Client) Topology(ctx context.Context, m cluster.Member) (t reports.Topo
 		return t, err
 	}
 	if err := t.Check(); err != nil {
-		return reports.Topology{}, fmt.Errorf("node %s: its topology: %w", m, err)
+		return record.Topology{}, fmt.Errorf("node %s: its topology: %w", m, err)
 	}
 	t.Node = m.Host
 	return t, nil

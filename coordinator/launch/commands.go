@@ -3,7 +3,6 @@ package launch
 import (
 	"busbw/collectives/waits"
 	"busbw/coordinator/settings"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -171,10 +170,10 @@ type BatchBody struct {
 
 // Timing modes.
 const (
-	Barrier      = reports.Barrier
-	Pipelined    = reports.Pipelined
-	Blocking     = reports.Blocking
-	BarrierTimed = reports.BarrierTimed
+	Barrier      = record.Barrier
+	Pipelined    = record.Pipelined
+	Blocking     = record.Blocking
+	BarrierTimed = record.BarrierTimed
 )
 
 // BatchReply holds the times that the ranks of one node measured.
@@ -414,6 +413,6 @@ type TraceReply struct {
 
 // TracedRank is the timeline of one rank.
 type TracedRank struct {
-	Rank    int                  `json:"rank"` // global
-	Moments []reports.TraceEvent `json:"moments"`
+	Rank    int                 `json:"rank"` // global
+	Moments []record.TraceEvent `json:"moments"`
 }

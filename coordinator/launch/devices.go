@@ -1,7 +1,6 @@
 package launch
 
 import (
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -11,10 +10,10 @@ const KindDevices = "devices"
 // Device tests, named as the operation of their results. In a loopback test a port sends to itself, which uses its
 // PCIe slot in both directions but no cable. A GPU copies to and from pinned host memory, and to each peer.
 const (
-	NICLoopback  = reports.NICLoopback
-	HostToDevice = reports.HostToDevice
-	DeviceToHost = reports.DeviceToHost
-	GPUToGPU     = reports.GPUToGPU
+	NICLoopback  = record.NICLoopback
+	HostToDevice = record.HostToDevice
+	DeviceToHost = record.DeviceToHost
+	GPUToGPU     = record.GPUToGPU
 )
 
 // DevicesBody requests the tests of a node's devices.

@@ -3,11 +3,11 @@ package launch
 import (
 	"fmt"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Scopes returns the values of --scope.
-func Scopes() []string { return []string{reports.IntraScope, reports.CrossScope, reports.GlobalScope} }
+func Scopes() []string { return []string{record.IntraScope, record.CrossScope, record.GlobalScope} }
 
 // Groups returns the global ranks of each group of a scope. The groups run concurrently.
 //   - intra: one group per node.
@@ -17,12 +17,12 @@ func Groups(scope string, nodes []Node) ([][]int, error) {
 	var groups [][]int
 	first := 0
 	switch scope {
-	case reports.IntraScope:
+	case record.IntraScope:
 		for _, n := range nodes {
 			groups = append(groups, RankRange(first, n.Ranks))
 			first += n.Ranks
 		}
-	case reports.CrossScope:
+	case record.CrossScope:
 		for _, n := range nodes {
 			for j := range n.Ranks {
 				if j == len(groups) {
@@ -32,7 +32,7 @@ func Groups(scope string, nodes []Node) ([][]int, error) {
 			}
 			first += n.Ranks
 		}
-	case reports.GlobalScope:
+	case record.GlobalScope:
 		for _, n := range nodes {
 			first += n.Ranks
 		}
@@ -95,7 +95,7 @@ func RankRange(first, n int) []int {
 }
 
 // PairScope is the scope of cases whose groups are pairs of nodes.
-const PairScope = reports.PairScope
+const PairScope = record.PairScope
 
 // Ranks returns the total number of ranks.
 func Ranks(nodes []Node) (n int) {

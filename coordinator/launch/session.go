@@ -14,7 +14,8 @@ import (
 	"time"
 
 	"busbw/coordinator/cluster"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -32,9 +33,9 @@ type Session struct {
 	note      func(string) // optional; shows a warning to the user
 	stacks    io.Writer    // optional; receives the stack of a crash that ends a command
 
-	resultsMu     sync.Mutex       // guards the next two fields
-	servesMetrics []bool           // per node
-	results       []reports.Result // the latest, for workers that export metrics
+	resultsMu     sync.Mutex      // guards the next two fields
+	servesMetrics []bool          // per node
+	results       []record.Result // the latest, for workers that export metrics
 
 	doMu     sync.Mutex // held by Do
 	events   chan Event
@@ -388,16 +389,16 @@ const maxExportedResults = 256
 
 // ExportedResults is the body of the request that ends a job on a worker that exports metrics.
 type ExportedResults struct {
-	Results []reports.Result `json:"results"`
+	Results []record.Result `json:"results"`
 }
 
 // Export saves a result for the workers that export metrics. It skips pair tests: there are thousands, and each node
 // takes part in few.
-func (s *Session) Export(r reports.Result) {
+func (s *Session) Export(r record.Result) {
 	if r.Scope == PairScope || r.Error != "" || len(r.Seconds) == 0 {
 		return
 	}
-	r.Seconds, r.RankP50 = []float64{reports.Median(r.Seconds)}, nil
+	r.Seconds, r.RankP50 = []float64{stats.Median(r.Seconds)}, nil
 	r.Config, r.Effective, r.Notes, r.Hosts, r.Counters, r.Verbs = nil, nil, nil, nil, nil, nil
 	s.resultsMu.Lock()
 	defer s.resultsMu.Unlock()
@@ -422,7 +423,7 @@ func (s *Session) stopBody(node int) []byte {
 }
 
 // ResultKey identifies the case of a result. An interrupted run resumes by it, even if the second request differs.
-func ResultKey(r reports.Result) string {
+func ResultKey(r record.Result) string {
 	if r.Auto {
 		r.Algorithm = "" // the choice does not matter
 	}

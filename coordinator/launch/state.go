@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"busbw/coordinator/cluster"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -20,7 +20,7 @@ type NodeState struct {
 	Time      time.Time              `json:"time"` // the node's clock
 	Busy      *Activity              `json:"busy,omitempty"`
 	Processes int                    `json:"gpu_processes,omitempty"` // compute processes on its GPUs
-	Gauges    []reports.Reading      `json:"gauges,omitempty"`        // temperatures and clocks
+	Gauges    []record.Reading       `json:"gauges,omitempty"`        // temperatures and clocks
 	Counters  map[string]uint64      `json:"counters,omitempty"`      // error counters, by device and name
 	Traffic   map[string]PortTraffic `json:"carried,omitempty"`       // by port or interface
 }
@@ -80,9 +80,9 @@ func (c *Client) Ping(ctx context.Context, members []cluster.Member) []bool {
 }
 
 // Readings returns a node's gauges and, if before is not nil, the increase of its counters since then.
-func (s *NodeState) Readings(node string, before *NodeState) (out []reports.Reading) {
+func (s *NodeState) Readings(node string, before *NodeState) (out []record.Reading) {
 	for _, g := range s.Gauges[:min(len(s.Gauges), maxReadings)] {
-		out = append(out, reports.Reading{Node: node, Name: textfmt.Clean(g.Name, 100), Unit: textfmt.Clean(g.Unit, 10), Value: g.Value})
+		out = append(out, record.Reading{Node: node, Name: textfmt.Clean(g.Name, 100), Unit: textfmt.Clean(g.Unit, 10), Value: g.Value})
 	}
 	if before == nil {
 		return out
@@ -90,7 +90,7 @@ func (s *NodeState) Readings(node string, before *NodeState) (out []reports.Read
 	for _, name := range slices.Sorted(maps.Keys(s.Counters)) {
 		had, ok := before.Counters[name]
 		if now := s.Counters[name]; ok && now > had && len(out) < maxReadings {
-			out = append(out, reports.Reading{Node: node, Name: textfmt.Clean(name, 100), Value: float64(now - had), Counts: true})
+			out = append(out, record.Reading{Node: node, Name: textfmt.Clean(name, 100), Value: float64(now - had), Counts: true})
 		}
 	}
 	return out

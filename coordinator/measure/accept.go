@@ -13,8 +13,9 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/guard"
+	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
@@ -39,7 +40,7 @@ type AcceptOptions struct {
 // stages that completed are still judged. The result is nil if no stage began.
 func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, err error) {
 	native := o.PairTests // device and pair tests are not collectives, so --engine does not apply to them
-	native.Engine = reports.NativeEngine
+	native.Engine = record.NativeEngine
 	req, err := native.request(acceptVerb)
 	if err != nil {
 		return nil, err
@@ -103,7 +104,7 @@ type part struct {
 func (a *acceptRun) runStages(ctx context.Context) error {
 	a.announce()
 	members := a.checkMembership()
-	a.hasNVIDIA, a.credits, a.input.HostMemory = map[string]bool{}, map[credit]bool{}, a.opts.Memory == reports.MemoryHost
+	a.hasNVIDIA, a.credits, a.input.HostMemory = map[string]bool{}, map[credit]bool{}, a.opts.Memory == record.MemoryHost
 	parts := []part{
 		{checksName, a.checkStage},
 		{accept.DeviceStage, a.deviceStage},
@@ -142,7 +143,7 @@ func (a *acceptRun) runStages(ctx context.Context) error {
 // runStage runs one stage and fills in its outcome. It returns the members for the next, and an error if there is to be none.
 func (a *acceptRun) runStage(ctx context.Context, s part, stage *accept.Stage, members []cluster.Member) ([]cluster.Member, error) {
 	began := time.Now()
-	err := reports.Guard("the stage "+s.name, func() error {
+	err := guard.Run("the stage "+s.name, func() error {
 		left, err := s.run(ctx, members)
 		if left != nil {
 			members = left
@@ -248,21 +249,21 @@ func (a *acceptRun) checkMembership() []cluster.Member {
 		if !slices.ContainsFunc(a.input.Nodes[len(a.members):], func(n string) bool { return cluster.SameNode(n, e) }) {
 			a.input.Nodes = append(a.input.Nodes, e)
 			a.input.Findings = append(a.input.Findings,
-				reports.Finding{ID: findingid.Member, Verdict: reports.Fail, Node: e, Subject: "worker",
+				record.Finding{ID: findingid.Member, Verdict: record.Fail, Node: e, Subject: "worker",
 					Got: "the worker never joined, or has stopped", Want: "a member of the cluster",
 					Remedy: "check that the node is up and busbw worker is running; the worker's log shows why it cannot join"})
 		}
 	}
 	if n := len(a.members); n < f.Nodes {
 		a.input.Findings = append(a.input.Findings,
-			reports.Finding{ID: findingid.Member, Verdict: reports.Fail, Subject: "workers",
+			record.Finding{ID: findingid.Member, Verdict: record.Fail, Subject: "workers",
 				Got: fmt.Sprintf("%d joined", n), Want: fmt.Sprintf("%d (--nodes)", f.Nodes),
 				Remedy: "list the workers with busbw members; name the expected hosts with --expect"})
 	}
 	return a.members
 }
 
-func (a *acceptRun) record(r reports.Result) error {
+func (a *acceptRun) record(r record.Result) error {
 	a.input.Results = append(a.input.Results, r)
 	return a.file.write(r)
 }

@@ -9,8 +9,8 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -59,12 +59,12 @@ func (b *soakBurn) idleText() string {
 }
 
 // findings judges the GPUs under load. Those of a node without a load are unknown.
-func (b *soakBurn) findings(nodes []reports.Topology) []reports.Finding {
+func (b *soakBurn) findings(nodes []record.Topology) []record.Finding {
 	out := b.log.Findings()
 	for _, t := range nodes {
 		if why, ok := b.idle[t.Node]; ok && len(t.GPUs) > 0 {
-			out = append(out, reports.Finding{
-				ID: findingid.GPUCorruption, Verdict: reports.Unknown, Node: t.Node, Subject: "results under load",
+			out = append(out, record.Finding{
+				ID: findingid.GPUCorruption, Verdict: record.Unknown, Node: t.Node, Subject: "results under load",
 				Got: why, Want: "a compute load on every GPU",
 			})
 		}

@@ -8,7 +8,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // A GPU that miscalculates at the end of the soak, and one that becomes slow, fail their nodes and no others.
@@ -46,7 +46,7 @@ func TestSoakJudgesGPUs(t *testing.T) {
 		}
 		var failed []string
 		for _, f := range report.Findings() {
-			if f.Verdict == reports.Fail && f.Node != "" {
+			if f.Verdict == record.Fail && f.Node != "" {
 				failed = append(failed, f.Node+" "+f.Subject)
 			}
 		}
@@ -61,8 +61,8 @@ func TestSoakJudgesGPUs(t *testing.T) {
 func TestSoakWithoutLoad(t *testing.T) {
 	b := newSoakBurn()
 	b.idle["a"], b.idle["b"] = "no CUDA driver", "no CUDA driver"
-	got := b.findings([]reports.Topology{{Node: "a"}, {Node: "b", GPUs: make([]reports.GPU, 8)}})
-	if len(got) != 1 || got[0].Node != "b" || got[0].Verdict != reports.Unknown {
+	got := b.findings([]record.Topology{{Node: "a"}, {Node: "b", GPUs: make([]record.GPU, 8)}})
+	if len(got) != 1 || got[0].Node != "b" || got[0].Verdict != record.Unknown {
 		t.Errorf("%+v", got)
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -49,7 +49,7 @@ func (a *acceptRun) measureIntra(ctx context.Context, members []cluster.Member, 
 	for rest := members; len(rest) > 0; {
 		alike, usual := a.withUsualRanks(rest), len(rest) == len(members)
 		rest = without(rest, alike)
-		tests := slices.DeleteFunc(a.limitTests(alike, path), func(c accept.Collective) bool { return c.Scope != reports.IntraScope })
+		tests := slices.DeleteFunc(a.limitTests(alike, path), func(c accept.Collective) bool { return c.Scope != record.IntraScope })
 		if standard {
 			tests = slices.Insert(tests, 0, standardTest(collectives.AllReduce, 1))
 		}
@@ -78,7 +78,7 @@ func (a *acceptRun) hasStandardTests(members []cluster.Member, p dataPath) bool 
 
 // standardTest returns a test of the default size on blocks of k nodes.
 func standardTest(op collectives.Op, k int) accept.Collective {
-	return accept.Collective{Op: op, Scope: reports.GlobalScope, Nodes: k, Sizes: []int64{0}}
+	return accept.Collective{Op: op, Scope: record.GlobalScope, Nodes: k, Sizes: []int64{0}}
 }
 
 // limitTests returns what the profile's limits need to have measured on a path.
@@ -86,7 +86,7 @@ func (a *acceptRun) limitTests(members []cluster.Member, p dataPath) []accept.Co
 	all := a.opts.Profile.Collectives(len(members), a.newNodeOrder(hostNames(members)).domainSizes())
 	return slices.DeleteFunc(all, func(c accept.Collective) bool {
 		switch {
-		case c.Engine == reports.NCCLEngine:
+		case c.Engine == record.NCCLEngine:
 			return p != onNCCL
 		case !c.InGPU:
 			return p != nativeInHost
@@ -110,7 +110,7 @@ func (a *acceptRun) collectiveStage(ctx context.Context, members []cluster.Membe
 	}
 	alike := a.withUsualRanks(good)
 	for _, m := range without(good, alike) {
-		a.input.Findings = append(a.input.Findings, reports.Finding{ID: findingid.Collective, Verdict: reports.Unknown, Node: m.Host,
+		a.input.Findings = append(a.input.Findings, record.Finding{ID: findingid.Collective, Verdict: record.Unknown, Node: m.Host,
 			Subject: "collectives between nodes", Got: "not measured: the node has " + textfmt.Count(a.ranksOf(m), "rank"),
 			Want: fmt.Sprintf("%d, as on the other nodes", a.ranksOf(alike[0])), Remedy: "check that its worker sees all GPUs, or give --ranks"})
 	}
@@ -183,8 +183,8 @@ type blockRun struct {
 	hosts    []string
 	order    nodeOrder
 	status   *status
-	expected int              // number of measurements
-	results  []reports.Result // of this launch
+	expected int             // number of measurements
+	results  []record.Result // of this launch
 }
 
 // launchBlocks runs do on a launch of at least minNodes members, and returns those that are left.
@@ -263,7 +263,7 @@ func (b *blockRun) plan(tests []accept.Collective) (plans []*blockPlan) {
 			p.limited = append(p.limited, c)
 		}
 		for _, size := range c.Sizes {
-			next := blockCase{c.Op, cmp.Or(size, b.defaultBytes(c.Nodes)), c.Scope == reports.CrossScope}
+			next := blockCase{c.Op, cmp.Or(size, b.defaultBytes(c.Nodes)), c.Scope == record.CrossScope}
 			if !slices.Contains(p.cases, next) {
 				p.cases = append(p.cases, next)
 			}
@@ -339,7 +339,7 @@ func (b *blockRun) measure(ctx context.Context, layouts []layout, cases []blockC
 func (b *blockRun) benchCases(l layout, c blockCase) (made []bench.Case, err error) {
 	if c.cross {
 		req := *b.req
-		req.Ops, req.Scopes, req.Sizes = []collectives.Op{c.op}, []string{reports.CrossScope}, []int64{c.bytes}
+		req.Ops, req.Scopes, req.Sizes = []collectives.Op{c.op}, []string{record.CrossScope}, []int64{c.bytes}
 		made, _, err = req.Cases(b.bench.Nodes)
 	} else {
 		made = make([]bench.Case, 1)
@@ -444,7 +444,7 @@ func (b *blockRun) findCulprits(ctx context.Context, p *blockPlan) (culprits []s
 		host := b.hosts[nodes[slices.IndexFunc(nodes, func(n int) bool { return !good[n] })]]
 		partners := slices.DeleteFunc(slices.Clone(missed[i].Hosts), func(h string) bool { return h == host })
 		culprits = append(culprits, host)
-		b.input.Findings = append(b.input.Findings, reports.Finding{ID: findingid.Limit, Verdict: reports.Fail, Node: host,
+		b.input.Findings = append(b.input.Findings, record.Finding{ID: findingid.Limit, Verdict: record.Fail, Node: host,
 			Subject: fmt.Sprintf("%s %s in blocks of %d nodes", missed[i].Op, b.path, p.nodes),
 			Got:     fmt.Sprintf("%.4g GB/s with %s, which passed without it", missed[i].GBps, textfmt.Some(partners)),
 			Want:    missed[i].Want, BareWant: missed[i].BareWant,

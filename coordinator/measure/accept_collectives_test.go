@@ -12,8 +12,9 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 const (
@@ -51,12 +52,12 @@ func mustAccept(t *testing.T, sim *simcluster.Cluster, o AcceptOptions) *AcceptR
 	return got
 }
 
-func expectVerdict(t *testing.T, got *AcceptResult, verdict reports.Verdict, failing string) {
+func expectVerdict(t *testing.T, got *AcceptResult, verdict record.Verdict, failing string) {
 	t.Helper()
 	if names := strings.Join(got.Failing(), " "); got.Verdict != verdict || names != failing {
 		t.Errorf("%s, failing %q; want %s, %q\n%+v", got.Verdict, names, verdict, failing, got.Stages)
 		for _, f := range got.Findings() {
-			if f.Verdict != reports.Pass {
+			if f.Verdict != record.Pass {
 				t.Logf("%+v", f)
 			}
 		}
@@ -86,21 +87,21 @@ func TestAcceptMeasuresGPUsWithoutProfile(t *testing.T) {
 			sim, o := gpuAcceptance(t, 8, 2, "")
 			o.Memory = memory
 			got := mustAccept(t, sim, o)
-			expectVerdict(t, got, reports.Pass, "")
+			expectVerdict(t, got, record.Pass, "")
 			var kinds []string
 			for _, r := range got.results {
-				if r.Scope != reports.PairScope && r.Scope != reports.DeviceScope {
-					kinds = append(kinds, fmt.Sprint(r.Engine, " ", r.Memory, " ", r.Scope, " ", r.Op, " ", reports.SizeText(r.Bytes)))
+				if r.Scope != record.PairScope && r.Scope != record.DeviceScope {
+					kinds = append(kinds, fmt.Sprint(r.Engine, " ", r.Memory, " ", r.Scope, " ", r.Op, " ", textfmt.Size(r.Bytes)))
 				}
 			}
 			slices.Sort(kinds)
 			if text := strings.Join(slices.Compact(kinds), "; "); text != want {
 				t.Errorf("measured %s\nwant %s", text, want)
 			}
-			if kind := pairs.KindOf(got.results); !kind.Streamed || (kind.Memory == reports.MemoryHost) != (memory == "host") {
+			if kind := pairs.KindOf(got.results); !kind.Streamed || (kind.Memory == record.MemoryHost) != (memory == "host") {
 				t.Errorf("pairs: %+v", kind)
 			}
-			if memory == "auto" && pairs.KindOf(readResults(t, filepath.Join(o.Out, "pairs-nccl.jsonl.zst"))).Engine != reports.NCCLEngine {
+			if memory == "auto" && pairs.KindOf(readResults(t, filepath.Join(o.Out, "pairs-nccl.jsonl.zst"))).Engine != record.NCCLEngine {
 				t.Error("no pairs on NCCL")
 			}
 		})
@@ -118,13 +119,13 @@ func TestAcceptFindsTheBadNodeOfABlock(t *testing.T) {
 			sim.GPUs.Busbw, o.MinGBps, o.MinBothGBps = slowOnNCCL(c.bad...), 40, 40
 			got := mustAccept(t, sim, o)
 			var failing []string
-			verdict := reports.Pass
+			verdict := record.Pass
 			for _, n := range c.bad {
-				failing, verdict = append(failing, simcluster.Host(n)), reports.Fail
+				failing, verdict = append(failing, simcluster.Host(n)), record.Fail
 			}
 			expectVerdict(t, got, verdict, strings.Join(failing, " "))
-			if left := c.nodes - len(c.bad); !slices.ContainsFunc(got.results, func(r reports.Result) bool {
-				return r.Op == "alltoall" && r.Scope == reports.GlobalScope && r.Nodes == left
+			if left := c.nodes - len(c.bad); !slices.ContainsFunc(got.results, func(r record.Result) bool {
+				return r.Op == "alltoall" && r.Scope == record.GlobalScope && r.Nodes == left
 			}) {
 				t.Errorf("the other %d nodes were not measured together", left)
 			}
@@ -141,18 +142,18 @@ func TestAcceptBlocks(t *testing.T) {
 			}
 			return simcluster.NCCLRate / float64(groups)
 		}
-		expectVerdict(t, mustAccept(t, sim, o), reports.Pass, "")
+		expectVerdict(t, mustAccept(t, sim, o), record.Pass, "")
 	})
 	simulate(t, "all slow fails no node", func(t *testing.T) {
 		sim, o := gpuAcceptance(t, 6, 2, twoNodeLimits)
 		sim.GPUs.Busbw = slowOnNCCL(0, 1, 2, 3, 4, 5)
-		expectVerdict(t, mustAccept(t, sim, o), reports.Fail, "")
+		expectVerdict(t, mustAccept(t, sim, o), record.Fail, "")
 	})
 	simulate(t, "interleaved racks, one short of a tray", func(t *testing.T) {
 		sim, o := gpuAcceptance(t, 8, 2, rackLimits)
-		sim.TopologyOf = func(host string) reports.Topology {
-			fabric := &reports.Fabric{State: "completed", ClusterUUID: "1234", CliqueID: new(int(host[5]-'0') % 3)}
-			return reports.Topology{Node: host, GPUs: []reports.GPU{{Name: "GB200", Fabric: fabric}}}
+		sim.TopologyOf = func(host string) record.Topology {
+			fabric := &record.Fabric{State: "completed", ClusterUUID: "1234", CliqueID: new(int(host[5]-'0') % 3)}
+			return record.Topology{Node: host, GPUs: []record.GPU{{Name: "GB200", Fabric: fabric}}}
 		}
 		var racks []string
 		for _, r := range mustAccept(t, sim, o).results {
@@ -175,28 +176,28 @@ func TestAcceptWithoutLibraries(t *testing.T) {
 		onNCCL  int // nodes of the largest test on NCCL
 		pairs   string
 	}{
-		{"one lacks NCCL", simcluster.GPUs{NoNCCL: []int{2}}, 1, 5, reports.NativeEngine},
-		{"one lacks CUDA", simcluster.GPUs{NoCUDA: []int{0}}, 1, 5, reports.NativeEngine},
-		{"all lack NCCL", simcluster.GPUs{NoNCCL: []int{0, 1, 2, 3, 4, 5}}, 6, 0, reports.NativeEngine},
-		{"no queue pairs", simcluster.GPUs{NoQueuePairs: true}, 0, 6, reports.NCCLEngine},
+		{"one lacks NCCL", simcluster.GPUs{NoNCCL: []int{2}}, 1, 5, record.NativeEngine},
+		{"one lacks CUDA", simcluster.GPUs{NoCUDA: []int{0}}, 1, 5, record.NativeEngine},
+		{"all lack NCCL", simcluster.GPUs{NoNCCL: []int{0, 1, 2, 3, 4, 5}}, 6, 0, record.NativeEngine},
+		{"no queue pairs", simcluster.GPUs{NoQueuePairs: true}, 0, 6, record.NCCLEngine},
 	} {
 		simulate(t, c.name, func(t *testing.T) {
 			sim, o := gpuAcceptance(t, 6, 2, twoNodeLimits)
 			sim.GPUs = &c.gpus
 			got := mustAccept(t, sim, o)
 			if c.onNCCL == 0 { // no limit was judged
-				expectVerdict(t, got, reports.Warn, "")
+				expectVerdict(t, got, record.Warn, "")
 			} else {
-				expectVerdict(t, got, reports.Pass, "")
+				expectVerdict(t, got, record.Pass, "")
 			}
 			unknown, onNCCL := 0, 0
 			for _, f := range got.Findings() {
-				if f.ID == findingid.NCCL && f.Verdict == reports.Unknown && f.Node != "" && f.Remedy != "" {
+				if f.ID == findingid.NCCL && f.Verdict == record.Unknown && f.Node != "" && f.Remedy != "" {
 					unknown++
 				}
 			}
 			for _, r := range got.results {
-				if r.Engine == reports.NCCLEngine {
+				if r.Engine == record.NCCLEngine {
 					onNCCL = max(onNCCL, r.Nodes)
 				}
 			}
@@ -217,9 +218,9 @@ func TestAcceptWithoutLibraries(t *testing.T) {
 				return nil
 			}
 			if got := mustAccept(t, sim, o); len(broken) == 1 {
-				expectVerdict(t, got, reports.Fail, "gpu004")
+				expectVerdict(t, got, record.Fail, "gpu004")
 			} else {
-				expectVerdict(t, got, reports.Unknown, "gpu000 gpu001 gpu002 gpu003 gpu004 gpu005")
+				expectVerdict(t, got, record.Unknown, "gpu000 gpu001 gpu002 gpu003 gpu004 gpu005")
 			}
 		})
 	}
@@ -241,7 +242,7 @@ func TestMinutesToAVerdictOnGPUs(t *testing.T) {
 				t.Fatal(err)
 			}
 			took := time.Since(began)
-			expectVerdict(t, got, reports.Pass, "")
+			expectVerdict(t, got, record.Pass, "")
 			if lines := strings.Count(log.String(), "\n"); took > o.Budget || lines < int(took/(2*statusInterval)) {
 				t.Errorf("%s with %d lines of progress", took, lines)
 			}

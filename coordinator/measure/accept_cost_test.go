@@ -13,8 +13,8 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // h100s returns healthy nodes that match the profile hgx-h100-ndr, and the default options with that profile.
@@ -78,8 +78,8 @@ func measureCost(t *testing.T, nodes, faults int) {
 		}
 	}
 	for i := range nodes * checksOfAnH100 {
-		sim.Findings = append(sim.Findings, reports.Finding{
-			ID: findingid.PCIeLink, Verdict: reports.Pass, Node: simcluster.Host(i / checksOfAnH100),
+		sim.Findings = append(sim.Findings, record.Finding{
+			ID: findingid.PCIeLink, Verdict: record.Pass, Node: simcluster.Host(i / checksOfAnH100),
 			Subject: fmt.Sprint("PCI bridge ", i%checksOfAnH100), Got: "32 GT/s x16", Want: "32 GT/s x16",
 		})
 	}
@@ -93,7 +93,7 @@ func measureCost(t *testing.T, nodes, faults int) {
 	}
 	t.Logf("%.1f CPU-seconds; %d results; %s modelled", (cpuTime(t) - before).Seconds(), len(got.results),
 		time.Since(began).Round(time.Second))
-	if failed := len(got.Quarantined()); failed != faults || faults == 0 && got.Verdict != reports.Pass {
+	if failed := len(got.Quarantined()); failed != faults || faults == 0 && got.Verdict != record.Pass {
 		t.Errorf("%d nodes failed: %+v", failed, got.Conclusion)
 	}
 }

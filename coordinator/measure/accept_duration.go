@@ -7,7 +7,7 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Assumed costs on HGX nodes. They follow package simcluster, and a test compares the sum with it. None was measured on GPUs.
@@ -43,14 +43,14 @@ func (a *acceptRun) estimate() time.Duration {
 	total := checksCost + o.Watch + launchCost + times(memories*a.ranksOf(a.members[0]), deviceCost+o.Time)
 	total += times(min(rounds, 1), launchCost) + times(rounds, pairRoundCost+pairDirections*o.Time)
 	path := times(min(nodes, 2), launchCost) + times(1+blocks, collectiveCost) // within the nodes, and between them
-	if o.Engine != reports.NCCLEngine {
+	if o.Engine != record.NCCLEngine {
 		total += path
 	}
-	if o.Memory != reports.MemoryHost {
+	if o.Memory != record.MemoryHost {
 		total += path + times(1+blocks, communicatorCost) + times(min(rounds, ncclPairRounds), ncclRoundCost)
 	}
 	for _, c := range o.Profile.Collectives(nodes, nil) {
-		if !c.InGPU || o.Memory != reports.MemoryHost {
+		if !c.InGPU || o.Memory != record.MemoryHost {
 			total += times(len(c.Sizes), collectiveCost)
 		}
 	}
@@ -63,7 +63,7 @@ func (a *acceptRun) announce() {
 	if a.opts.Soak > 0 {
 		text += " with the soak"
 	}
-	if a.opts.Memory != reports.MemoryHost {
+	if a.opts.Memory != record.MemoryHost {
 		text += "; less without GPUs or NCCL"
 	}
 	fmt.Fprintln(a.Errs, text+"; faults take longer")

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"busbw/coordinator/accept"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // h100Limits returns the limits of the shipped profile, without the hardware that simulated nodes lack.
@@ -30,9 +30,9 @@ func TestEstimatedDuration(t *testing.T) {
 		{2, 8, func(o *AcceptOptions) { o.Profile = h100Limits(t) }},
 		{16, 8, func(o *AcceptOptions) { o.Profile = h100Limits(t) }},
 		{6, 2, func(o *AcceptOptions) { o.Time = time.Second }},
-		{6, 2, func(o *AcceptOptions) { o.Memory = reports.MemoryHost }},
+		{6, 2, func(o *AcceptOptions) { o.Memory = record.MemoryHost }},
 		{5, 2, func(o *AcceptOptions) { o.Soak = 10 * time.Minute }},
-		{6, 2, func(o *AcceptOptions) { o.Engine = reports.NCCLEngine }},
+		{6, 2, func(o *AcceptOptions) { o.Engine = record.NCCLEngine }},
 		{40, 2, func(*AcceptOptions) {}},
 	} {
 		simulate(t, fmt.Sprint(c.nodes), func(t *testing.T) {

@@ -12,32 +12,36 @@ import (
 	"strings"
 
 	"busbw/coordinator/accept"
-	"busbw/reports"
 	"busbw/reports/atomicfile"
+	"busbw/reports/fmtutil"
+	"busbw/reports/guard"
+	"busbw/reports/record"
+	"busbw/reports/render"
+	"busbw/reports/store"
 )
 
 // AcceptResult is the result of an acceptance test whose reports are in Dir.
 type AcceptResult struct {
 	*accept.Report
 	Dir     string
-	results []reports.Result
+	results []record.Result
 }
 
 // AcceptFormats returns the output formats of an acceptance report.
-func AcceptFormats() reports.FormatList[*AcceptResult] {
-	return reports.FormatList[*AcceptResult]{
-		{Name: reports.TableFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.WriteTable(w) }},
-		{Name: reports.JSONFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeJSON(w) }},
-		{Name: reports.JUnitFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeJUnit(w) }},
-		{Name: reports.MarkdownFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.WriteMarkdown(w) }},
-		{Name: reports.HTMLFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeHTML(w) }},
+func AcceptFormats() fmtutil.FormatList[*AcceptResult] {
+	return fmtutil.FormatList[*AcceptResult]{
+		{Name: fmtutil.TableFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.WriteTable(w) }},
+		{Name: fmtutil.JSONFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeJSON(w) }},
+		{Name: fmtutil.JUnitFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeJUnit(w) }},
+		{Name: fmtutil.MarkdownFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.WriteMarkdown(w) }},
+		{Name: fmtutil.HTMLFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeHTML(w) }},
 	}
 }
 
-func (a *AcceptResult) writeJSON(w io.Writer) error { return reports.WriteJSON(w, a.Report) }
+func (a *AcceptResult) writeJSON(w io.Writer) error { return fmtutil.WriteJSON(w, a.Report) }
 
 func (a *AcceptResult) writeJUnit(w io.Writer) error {
-	return reports.WriteFindings(w, reports.JUnitFormat, append(a.Verdicts(), a.Findings()...))
+	return render.WriteFindings(w, fmtutil.JUnitFormat, append(a.Verdicts(), a.Findings()...))
 }
 
 // writeHTML writes the same page that busbw report renders from the stored files.
@@ -46,11 +50,11 @@ func (a *AcceptResult) writeHTML(w io.Writer) error {
 	if err := a.writeJSON(&b); err != nil {
 		return err
 	}
-	around, err := reports.ReadAttachments(&b, "the report")
+	around, err := store.ReadAttachments(&b, "the report")
 	if err != nil {
 		return err
 	}
-	return reports.RenderWith(w, reports.HTMLFormat, a.results, around)
+	return render.RenderWith(w, fmtutil.HTMLFormat, a.results, around)
 }
 
 // writeStatuses writes a line "STATUS NAME" for each node, for scripts that drain or taint nodes.
@@ -71,11 +75,11 @@ const (
 
 // LacksVerdict reports whether dir holds an acceptance that has not written its report: it is running, was killed, or had a
 // full disk. records are those that were read from dir.
-func LacksVerdict(dir string, records []reports.Result) bool {
+func LacksVerdict(dir string, records []record.Result) bool {
 	_, resultsErr := os.Stat(filepath.Join(dir, resultsName))
 	_, reportErr := os.Stat(filepath.Join(dir, reportName))
 	return resultsErr == nil && errors.Is(reportErr, fs.ErrNotExist) &&
-		slices.ContainsFunc(records, func(r reports.Result) bool { return r.Verb == acceptVerb })
+		slices.ContainsFunc(records, func(r record.Result) bool { return r.Verb == acceptVerb })
 }
 
 // ReportBeside returns where the verdict of an acceptance is, if file has the name of its results.
@@ -118,7 +122,7 @@ func checkUnused(dir string) error {
 func (a *AcceptResult) writeFiles() (failed error) {
 	for _, f := range reportFiles() {
 		err := atomicfile.Replace(filepath.Join(a.Dir, f.name), func(w io.Writer) error {
-			return reports.Guard("writing "+f.name, func() error { return f.write(a, w) })
+			return guard.Run("writing "+f.name, func() error { return f.write(a, w) })
 		})
 		failed = errors.Join(failed, err)
 	}

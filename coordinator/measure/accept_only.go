@@ -13,7 +13,7 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // maxPartnerChanges bounds the times that an acceptance starts again with other partners.
@@ -142,7 +142,7 @@ func (a *acceptRun) reviewLineup() string {
 	}
 	r := accept.Judge(a.input)
 	partnersMatter := slices.ContainsFunc(r.Statuses(), func(s accept.NodeStatus) bool { return s.Status != accept.Failed })
-	anyLeft := slices.ContainsFunc(r.Nodes, func(n accept.NodeReport) bool { return n.Verdict != reports.Fail })
+	anyLeft := slices.ContainsFunc(r.Nodes, func(n accept.NodeReport) bool { return n.Verdict != record.Fail })
 	switch {
 	case partnersMatter && a.replacePartners(r):
 		return "partners were replaced"
@@ -199,7 +199,7 @@ func whyFaulty(partner cluster.Member, r *accept.Report) string {
 
 // whatIsLacking returns why a partner cannot run something that the named nodes are to be tested on, or "".
 func (a *acceptRun) whatIsLacking(partner cluster.Member) string {
-	if a.abilities == nil || a.opts.Memory == reports.MemoryHost {
+	if a.abilities == nil || a.opts.Memory == record.MemoryHost {
 		return ""
 	}
 	for _, path := range []dataPath{nativeInGPU, onNCCL} {

@@ -12,8 +12,8 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 const (
@@ -47,7 +47,7 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 		return nil, a.pathError(path, err)
 	}
 	a.credit(pairsName, left)
-	if others = a.remaining(others); len(others) > 0 && a.opts.Engine != reports.NCCLEngine {
+	if others = a.remaining(others); len(others) > 0 && a.opts.Engine != record.NCCLEngine {
 		err = a.pairsInHost(ctx, others, a.notFailed(left), path != onNCCL)
 	}
 	return nil, a.pathError(nativeInHost, err)
@@ -58,7 +58,7 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 func (a *acceptRun) pairPath(members []cluster.Member) dataPath {
 	queuePairs := slices.ContainsFunc(members, func(m cluster.Member) bool { return a.abilities[m.ID].QueuePairs })
 	switch {
-	case !queuePairs && a.opts.Engine == reports.NCCLEngine: // over TCP, pair tests are collectives of busbw
+	case !queuePairs && a.opts.Engine == record.NCCLEngine: // over TCP, pair tests are collectives of busbw
 		return onNCCL
 	case a.opts.Memory != bench.MemoryGPU && a.opts.Profile.PairsInHostMemory():
 		return nativeInHost
@@ -73,12 +73,12 @@ func (a *acceptRun) pairPath(members []cluster.Member) dataPath {
 func (a *acceptRun) newPairRun(path dataPath, file *resultFile) *pairRun {
 	p := &pairRun{launcher: a.launcher, opts: a.opts.PairTests, req: a.req, file: file, deadline: a.deadline}
 	p.limits = func(_, _ string) pairs.Limits { return pairs.Limits{} }
-	p.opts.Engine = reports.NativeEngine
+	p.opts.Engine = record.NativeEngine
 	switch path {
 	case nativeInHost:
-		p.opts.Memory = reports.MemoryHost
+		p.opts.Memory = record.MemoryHost
 	case onNCCL:
-		p.opts.Engine = reports.NCCLEngine
+		p.opts.Engine = record.NCCLEngine
 	}
 	return p
 }
@@ -131,7 +131,7 @@ func (a *acceptRun) pairsOnNCCL(ctx context.Context, members []cluster.Member) e
 // because a reader of results judges only the last pair test.
 func (a *acceptRun) extraPairs(
 	ctx context.Context, members []cluster.Member, path dataPath, name string, adjust func(*pairRun),
-) (found []reports.Finding, left []cluster.Member, err error) {
+) (found []record.Finding, left []cluster.Member, err error) {
 	if time.Now().After(a.deadline) {
 		return nil, members, bench.ErrBudget
 	}
@@ -148,7 +148,7 @@ func (a *acceptRun) extraPairs(
 	}
 	for _, r := range p.pairResults {
 		if r.Wrong != nil && *r.Wrong > 0 {
-			found = append(found, reports.Finding{ID: findingid.Data, Verdict: reports.Fail, Subject: "pairs",
+			found = append(found, record.Finding{ID: findingid.Data, Verdict: record.Fail, Subject: "pairs",
 				Got: fmt.Sprintf("%d wrong elements", *r.Wrong), Want: "none", Remedy: "see " + name})
 			break
 		}

@@ -11,8 +11,8 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -32,14 +32,14 @@ func (p dataPath) String() string {
 // request returns the request for a launch on a path.
 func (a *acceptRun) request(p dataPath) (req *bench.Request, err error) {
 	req = new(*a.req)
-	req.Algorithms, req.InPlace = []string{reports.AutoAlgorithm}, []bool{false}
+	req.Algorithms, req.InPlace = []string{record.AutoAlgorithm}, []bool{false}
 	if p == nativeInHost {
 		return req, nil
 	}
 	// Rotation would double the buffers, and gigabytes do not stay in a GPU's cache anyway.
 	req.Memory, req.Rotate = bench.MemoryGPU, false
 	if p == onNCCL {
-		req.Engines, req.NCCL = []string{reports.NCCLEngine}, settings.NCCLEnviron()
+		req.Engines, req.NCCL = []string{record.NCCLEngine}, settings.NCCLEnviron()
 		req.Settings, err = settings.ForNCCL()
 	}
 	return req, err
@@ -48,7 +48,7 @@ func (a *acceptRun) request(p dataPath) (req *bench.Request, err error) {
 // survey finds out which nodes can use GPU memory and NCCL. A missing library is a fault of the set-up, not of the
 // hardware, so it only leaves those tests unknown. It returns the members that answered.
 func (a *acceptRun) survey(ctx context.Context, members []cluster.Member) ([]cluster.Member, error) {
-	if a.opts.Memory == reports.MemoryHost {
+	if a.opts.Memory == record.MemoryHost {
 		return members, nil
 	}
 	req, err := a.request(onNCCL)
@@ -79,7 +79,7 @@ func (a *acceptRun) survey(ctx context.Context, members []cluster.Member) ([]clu
 	}
 	a.ncclVersion = mostFrequent(versions)
 	a.reportObstacles(members)
-	if a.opts.Engine == reports.NCCLEngine && len(a.able(members, onNCCL)) == 0 {
+	if a.opts.Engine == record.NCCLEngine && len(a.able(members, onNCCL)) == 0 {
 		why, _ := a.obstacle(members[0], onNCCL)
 		return members, &setupError{"--engine nccl: no node can use NCCL: " + why}
 	}
@@ -133,13 +133,13 @@ func (a *acceptRun) able(members []cluster.Member, p dataPath) []cluster.Member 
 func (a *acceptRun) reportObstacles(members []cluster.Member) {
 	expected := a.opts.Memory == bench.MemoryGPU ||
 		slices.ContainsFunc(members, func(m cluster.Member) bool { return a.abilities[m.ID].NoGPUs == "" }) ||
-		slices.ContainsFunc(a.input.Topologies, func(t reports.Topology) bool { return len(t.GPUs) > 0 })
+		slices.ContainsFunc(a.input.Topologies, func(t record.Topology) bool { return len(t.GPUs) > 0 })
 	if !expected {
 		return
 	}
 	var hosts []string
 	for _, m := range members {
-		f := reports.Finding{ID: findingid.NCCL, Verdict: reports.Unknown, Node: m.Host,
+		f := record.Finding{ID: findingid.NCCL, Verdict: record.Unknown, Node: m.Host,
 			Subject: "tests in GPU memory and on NCCL", Want: "a measurement"}
 		f.Got, f.Remedy = a.obstacle(m, nativeInGPU)
 		if f.Got == "" {

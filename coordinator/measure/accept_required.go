@@ -6,7 +6,7 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Names of the stages, apart from accept.DeviceStage.
@@ -25,9 +25,9 @@ type credit struct{ stage, member string }
 func (a *acceptRun) requiredPath(m cluster.Member) dataPath {
 	can, surveyed := a.abilities[m.ID]
 	switch {
-	case a.opts.Engine == reports.NCCLEngine:
+	case a.opts.Engine == record.NCCLEngine:
 		return onNCCL
-	case a.opts.Memory == reports.MemoryHost:
+	case a.opts.Memory == record.MemoryHost:
 		return nativeInHost
 	case a.opts.Memory == bench.MemoryGPU, a.hasNVIDIA[m.ID], surveyed && can.NoGPUs == "":
 		return nativeInGPU
@@ -37,7 +37,7 @@ func (a *acceptRun) requiredPath(m cluster.Member) dataPath {
 
 // allowedPaths returns those of paths that --engine permits.
 func (a *acceptRun) allowedPaths(paths ...dataPath) []dataPath {
-	return slices.DeleteFunc(paths, func(p dataPath) bool { return a.opts.Engine == reports.NCCLEngine && p != onNCCL })
+	return slices.DeleteFunc(paths, func(p dataPath) bool { return a.opts.Engine == record.NCCLEngine && p != onNCCL })
 }
 
 // credit records that members have completed a stage.

@@ -14,8 +14,9 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
@@ -26,7 +27,7 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 	req, path := new(*a.req), nativeInHost
 	req.Memory = cmp.Or(a.opts.Memory, bench.MemoryAuto) // with one GPU per rank, this exercises NVLink too
 	switch withGPUs := a.able(good, nativeInGPU); {
-	case a.opts.Engine == reports.NCCLEngine:
+	case a.opts.Engine == record.NCCLEngine:
 		var err error
 		if req, err = a.request(onNCCL); err != nil {
 			return nil, err
@@ -39,7 +40,7 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 	if len(good) == 0 {
 		return nil, &skipError{"every node has failed", false}
 	}
-	file, err := reports.Create(filepath.Join(a.opts.Out, "soak.jsonl.zst"))
+	file, err := store.Create(filepath.Join(a.opts.Out, "soak.jsonl.zst"))
 	if err != nil {
 		return nil, err
 	}
@@ -86,12 +87,12 @@ func (a *acceptRun) membersOf(members []cluster.Member, nodes []launch.Node) []c
 // soakRound measures an all_reduce within each node, one over all nodes, and one round of disjoint pairs.
 func (a *acceptRun) soakRound(
 	ctx context.Context, s *bench.Bench, req *bench.Request, w *driftMonitor,
-	members []cluster.Member, order [][][2]int, file *reports.Writer,
+	members []cluster.Member, order [][][2]int, file *store.Writer,
 ) error {
 	n := w.log.Rounds()
 	w.log.Begin(time.Now())
-	var all []reports.Result
-	keep := func(r reports.Result) error {
+	var all []record.Result
+	keep := func(r record.Result) error {
 		r.Thin(storedSamples)
 		all = append(all, r)
 		return nil
@@ -113,7 +114,7 @@ func (a *acceptRun) soakRound(
 			return err
 		}
 	}
-	if len(s.Nodes) > 1 && a.opts.Engine != reports.NCCLEngine { // on NCCL, each round would create communicators
+	if len(s.Nodes) > 1 && a.opts.Engine != record.NCCLEngine { // on NCCL, each round would create communicators
 		if err := measurePairs(ctx, s, req, order[n%len(order)], a.opts.Bytes, keep); err != nil {
 			return err
 		}
@@ -132,33 +133,33 @@ func (a *acceptRun) soakRound(
 
 // soakFindings converts the drift report of a soak test to findings. If the workers share a machine, a slowdown is
 // only a warning, because other load may have caused it.
-func soakFindings(r *drift.Report) (out []reports.Finding) {
+func soakFindings(r *drift.Report) (out []record.Finding) {
 	over := r.To.Sub(r.From).Round(time.Second)
 	for _, f := range r.Findings {
-		x := reports.Finding{ID: findingid.Soak, Verdict: reports.Fail, Node: f.Node,
+		x := record.Finding{ID: findingid.Soak, Verdict: record.Fail, Node: f.Node,
 			Subject: "performance under load", Got: f.String(), Want: "no slowdown",
-			Evidence: []reports.Evidence{{From: "soak", Value: fmt.Sprintf("%s over %s", textfmt.Count(r.Rounds, "round"), over)}},
+			Evidence: []record.Evidence{{From: "soak", Value: fmt.Sprintf("%s over %s", textfmt.Count(r.Rounds, "round"), over)}},
 			Remedy:   "check what changed at the same time: temperature (fans, airflow), clocks, link flaps"}
 		if r.Shared {
-			x.Verdict = reports.Warn
+			x.Verdict = record.Warn
 		}
 		out = append(out, x)
 	}
 	for _, f := range r.Failed {
-		out = append(out, reports.Finding{ID: findingid.Soak, Verdict: reports.Fail,
+		out = append(out, record.Finding{ID: findingid.Soak, Verdict: record.Fail,
 			Subject: "validation and transfers under load", Got: f.What, Want: "no failures"})
 		break
 	}
 	switch {
 	case len(out) > 0:
 	case r.HasEnoughRounds():
-		out = append(out, reports.Finding{ID: findingid.Soak, Verdict: reports.Pass, Subject: "performance under load", Got: r.NoChangeText()})
+		out = append(out, record.Finding{ID: findingid.Soak, Verdict: record.Pass, Subject: "performance under load", Got: r.NoChangeText()})
 	default:
 		if r.Rounds > 0 {
-			out = append(out, reports.Finding{ID: findingid.Soak, Verdict: reports.Pass, Subject: "validation and transfers under load",
+			out = append(out, record.Finding{ID: findingid.Soak, Verdict: record.Pass, Subject: "validation and transfers under load",
 				Got: fmt.Sprintf("nothing failed in %s over %s", textfmt.Count(r.Rounds, "round"), over)})
 		}
-		out = append(out, reports.Finding{ID: findingid.Soak, Verdict: reports.Unknown,
+		out = append(out, record.Finding{ID: findingid.Soak, Verdict: record.Unknown,
 			Subject: "performance under load", Got: r.NoChangeText(), Want: "no slowdown",
 			Remedy: "use a longer --soak"})
 	}

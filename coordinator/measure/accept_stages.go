@@ -12,8 +12,8 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -30,7 +30,7 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 		return nil, err
 	}
 	fits, found := 0, answers.findings
-	var hardware []reports.Finding
+	var hardware []record.Finding
 	for i, m := range members {
 		t := answers.topologies[i]
 		switch unchecked, noTopology := answers.unchecked[m.Host], answers.errs[i] != nil; {
@@ -40,7 +40,7 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 		case !unchecked && !noTopology:
 			a.credit(checksName, members[i:i+1])
 		}
-		a.hasNVIDIA[m.ID] = slices.ContainsFunc(t.GPUs, func(g reports.GPU) bool { return g.Vendor == reports.NVIDIA })
+		a.hasNVIDIA[m.ID] = slices.ContainsFunc(t.GPUs, func(g record.GPU) bool { return g.Vendor == record.NVIDIA })
 		if err := answers.errs[i]; err != nil {
 			hardware = append(hardware, unknownHardware(m, err))
 			continue
@@ -68,9 +68,9 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 
 // An inspection holds what the members have said about themselves.
 type inspection struct {
-	findings   []reports.Finding
+	findings   []record.Finding
 	unchecked  map[string]bool // by host
-	topologies []reports.Topology
+	topologies []record.Topology
 	errs       []error          // of the topologies
 	silent     []cluster.Member // those that gave no checks or no topology
 }
@@ -120,11 +120,11 @@ func (a *acceptRun) inspectUntilSteady(ctx context.Context, members []cluster.Me
 }
 
 // allDifferAlike reports whether several nodes all miss the profile in the same way, as with another type of NIC.
-func allDifferAlike(hardware []reports.Finding, nodes int) bool {
+func allDifferAlike(hardware []record.Finding, nodes int) bool {
 	type difference struct{ subject, got string }
 	count := map[difference]int{}
 	for _, f := range hardware {
-		if f.Verdict == reports.Fail {
+		if f.Verdict == record.Fail {
 			count[difference{f.Subject, f.Got}]++
 		}
 	}
@@ -132,23 +132,23 @@ func allDifferAlike(hardware []reports.Finding, nodes int) bool {
 }
 
 // rejectProfile fails the set instead of its nodes: how they differ from a wrong profile says nothing about their health.
-func (a *acceptRun) rejectProfile(differences []reports.Finding) error {
+func (a *acceptRun) rejectProfile(differences []record.Finding) error {
 	for i := range differences {
-		if differences[i].Verdict == reports.Fail {
-			differences[i].Verdict = reports.Unknown
+		if differences[i].Verdict == record.Fail {
+			differences[i].Verdict = record.Unknown
 		}
 	}
 	a.input.Findings = append(a.input.Findings, differences...)
 	why := "no node has the hardware of profile " + a.opts.Profile.Name
 	a.input.SetupFault = why
-	a.input.Findings = append(a.input.Findings, reports.Finding{ID: findingid.Hardware, Verdict: reports.Fail, Subject: "profile",
+	a.input.Findings = append(a.input.Findings, record.Finding{ID: findingid.Hardware, Verdict: record.Fail, Subject: "profile",
 		Got: why, Want: "a profile of these nodes", Remedy: "choose one from busbw profile list; check that the workers see the GPUs"})
 	return &profileMismatchError{skipError{why, false}}
 }
 
 // fetchTopologies queries the nodes concurrently, because GPU drivers are slow to answer.
-func fetchTopologies(ctx context.Context, c Cluster, members []cluster.Member) ([]reports.Topology, []error) {
-	out, errs := make([]reports.Topology, len(members)), make([]error, len(members))
+func fetchTopologies(ctx context.Context, c Cluster, members []cluster.Member) ([]record.Topology, []error) {
+	out, errs := make([]record.Topology, len(members)), make([]error, len(members))
 	var wg sync.WaitGroup
 	few := make(chan struct{}, launch.MaxParallelQueries)
 	for i, m := range members {
@@ -198,9 +198,9 @@ func (a *acceptRun) deviceStage(ctx context.Context, members []cluster.Member) (
 func (a *acceptRun) needNoDeviceTest() bool {
 	failed := map[string]bool{}
 	for _, f := range a.input.Findings {
-		failed[f.Node] = failed[f.Node] || f.Verdict == reports.Fail
+		failed[f.Node] = failed[f.Node] || f.Verdict == record.Fail
 	}
-	var remaining []reports.Topology
+	var remaining []record.Topology
 	for _, t := range a.input.Topologies {
 		if a.input.HostMemory {
 			t.GPUs = nil
@@ -229,7 +229,7 @@ func (a *acceptRun) dropNodesWithoutRDMA(members []cluster.Member, none map[stri
 		if why := none[m.Host][launch.NICLoopback]; why != "" {
 			fmt.Fprintf(a.Errs, "node %s is excluded from the remaining stages, because it lacks RDMA: %s\n", m.Host, why)
 			a.input.Findings = append(a.input.Findings,
-				reports.Finding{ID: findingid.NICLoopback, Verdict: reports.Fail, Node: m.Host, Subject: "RDMA ports", Got: why,
+				record.Finding{ID: findingid.NICLoopback, Verdict: record.Fail, Node: m.Host, Subject: "RDMA ports", Got: why,
 					Want:   fmt.Sprintf("a usable port, as on %d of %d nodes", len(with), len(members)),
 					Remedy: "run busbw check on the node; it was excluded from the inter-node tests, which would otherwise use TCP"})
 		}

@@ -14,8 +14,8 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // defaultAcceptOptions returns the defaults of busbw accept.
@@ -104,88 +104,88 @@ func TestAccept(t *testing.T) {
 		name    string
 		change  func(*simcluster.Cluster, *AcceptOptions)
 		stages  string // checks, devices, intra-node, pairs, collectives, soak
-		verdict reports.Verdict
+		verdict record.Verdict
 		failing string // nodes that did not pass, which includes those without a verdict
 		failed  string // those of them that a scheduler takes out of service
 		last    int    // nodes in the last launch
 	}{
-		{name: "healthy", change: func(*simcluster.Cluster, *AcceptOptions) {}, stages: "rrrrr", verdict: reports.Pass, last: 6},
+		{name: "healthy", change: func(*simcluster.Cluster, *AcceptOptions) {}, stages: "rrrrr", verdict: record.Pass, last: 6},
 		{
 			name:   "one rank per node",
 			change: func(c *simcluster.Cluster, _ *AcceptOptions) { c.Ranks = 1 },
-			stages: "rrnrr", verdict: reports.Pass, last: 6,
+			stages: "rrnrr", verdict: record.Pass, last: 6,
 		},
 		{
 			name:   "slow sender is left out of the collectives",
 			change: func(c *simcluster.Cluster, _ *AcceptOptions) { c.Bandwidth = slowSender(3, 0) },
-			stages: "rrrrr", verdict: reports.Fail, failing: "gpu003", failed: "gpu003", last: 5,
+			stages: "rrrrr", verdict: record.Fail, failing: "gpu003", failed: "gpu003", last: 5,
 		},
 		{
 			name: "failed check",
 			change: func(c *simcluster.Cluster, _ *AcceptOptions) {
-				c.Findings = []reports.Finding{{ID: findingid.PCIeLink, Verdict: reports.Fail, Node: "gpu001"}}
+				c.Findings = []record.Finding{{ID: findingid.PCIeLink, Verdict: record.Fail, Node: "gpu001"}}
 			},
-			stages: "rrrrr", verdict: reports.Fail, failing: "gpu001", failed: "gpu001", last: 5,
+			stages: "rrrrr", verdict: record.Fail, failing: "gpu001", failed: "gpu001", last: 5,
 		},
 		{
 			name:   "crashing node is dropped",
 			change: func(c *simcluster.Cluster, _ *AcceptOptions) { c.Fail = crash(2) },
-			stages: "rrrrr", verdict: reports.Fail, failing: "gpu002", last: 5,
+			stages: "rrrrr", verdict: record.Fail, failing: "gpu002", last: 5,
 		},
 		{
 			name:   "node without RDMA is dropped",
 			change: func(c *simcluster.Cluster, _ *AcceptOptions) { c.EditReply = withoutRDMA(4) },
-			stages: "rrrrr", verdict: reports.Fail, failing: "gpu004", failed: "gpu004", last: 5,
+			stages: "rrrrr", verdict: record.Fail, failing: "gpu004", failed: "gpu004", last: 5,
 		},
 		{
 			name: "expected and dead nodes fail",
 			change: func(_ *simcluster.Cluster, o *AcceptOptions) {
 				o.Expect, o.DeadHosts = []string{"gpu000", "gpu006"}, func() []string { return []string{"gpu007"} }
 			},
-			stages: "rrrrr", verdict: reports.Fail, failing: "gpu006 gpu007", last: 6,
+			stages: "rrrrr", verdict: record.Fail, failing: "gpu006 gpu007", last: 6,
 		},
 		{
 			name:   "fewer nodes than --nodes",
 			change: func(_ *simcluster.Cluster, o *AcceptOptions) { o.Nodes = 7 },
-			stages: "rrrrr", verdict: reports.Fail, last: 6,
+			stages: "rrrrr", verdict: record.Fail, last: 6,
 		},
 		{
 			name: "failed stage does not stop the next",
 			change: func(c *simcluster.Cluster, _ *AcceptOptions) {
 				c.Fail = failNth(launch.KindDevices, 1, func(simcluster.Command) error { return errInjected })
 			},
-			stages: "r-rrr", verdict: reports.Unknown, failing: all, last: 6,
+			stages: "r-rrr", verdict: record.Unknown, failing: all, last: 6,
 		},
 		{
 			name:   "budget ends during the device tests",
 			change: func(_ *simcluster.Cluster, o *AcceptOptions) { o.Budget = 10 * time.Second },
-			stages: "rr---", verdict: reports.Unknown, failing: all, last: 6,
+			stages: "rr---", verdict: record.Unknown, failing: all, last: 6,
 		},
 		{
 			name: "profile of other hardware",
 			change: func(_ *simcluster.Cluster, o *AcceptOptions) {
 				o.Profile = &accept.Profile{Name: "hgx", GPUs: &accept.GPUs{Count: 8, Product: "H100"}}
 			},
-			stages: "r----", verdict: reports.Fail, failing: all,
+			stages: "r----", verdict: record.Fail, failing: all,
 		},
 		{
 			name: "profile of other NICs",
 			change: func(_ *simcluster.Cluster, o *AcceptOptions) {
 				o.Profile = &accept.Profile{Name: "hgx", NICs: &accept.NICs{Count: 8, Gbps: 800}}
 			},
-			stages: "r----", verdict: reports.Fail, failing: all,
+			stages: "r----", verdict: record.Fail, failing: all,
 		},
 		{
 			name:   "soak",
 			change: func(_ *simcluster.Cluster, o *AcceptOptions) { o.Soak = 10 * time.Minute },
-			stages: "rrrrrr", verdict: reports.Pass, last: 6,
+			stages: "rrrrrr", verdict: record.Pass, last: 6,
 		},
 		{
 			name: "node slows down in the soak",
 			change: func(c *simcluster.Cluster, o *AcceptOptions) {
 				o.Soak, c.Bandwidth = 15*time.Minute, slowSender(3, 9*time.Minute)
 			},
-			stages: "rrrrrr", verdict: reports.Fail, failing: "gpu003", failed: "gpu003", last: 6,
+			stages: "rrrrrr", verdict: record.Fail, failing: "gpu003", failed: "gpu003", last: 6,
 		},
 	} {
 		simulate(t, c.name, func(t *testing.T) {
@@ -224,7 +224,7 @@ func TestAcceptWritesReportsWhenInterrupted(t *testing.T) {
 		if !errors.Is(err, context.Canceled) || got == nil {
 			t.Fatalf("%+v, %v", got, err)
 		}
-		if stagesOf(got) != "rrr--" || got.Verdict != reports.Unknown || len(got.Passing()) > 0 {
+		if stagesOf(got) != "rrr--" || got.Verdict != record.Unknown || len(got.Passing()) > 0 {
 			t.Errorf("stages %s, %s, passing %q", stagesOf(got), got.Verdict, got.Passing())
 		}
 		for _, name := range []string{"report.json", "report.md", "report.html", "junit.xml", "results.jsonl.zst"} {
@@ -255,11 +255,11 @@ func failedNodes(t *testing.T, dir string) string {
 type hdrCluster struct{ *simcluster.Cluster }
 
 func (hdrCluster) CheckNodes(_ context.Context, members []cluster.Member, _ time.Duration, gbps float64, _ func(string, error),
-) (out []reports.Finding, err error) {
+) (out []record.Finding, err error) {
 	for _, m := range members {
-		f := reports.Finding{ID: findingid.RDMAPortRate, Verdict: reports.Pass, Node: m.Host}
+		f := record.Finding{ID: findingid.RDMAPortRate, Verdict: record.Pass, Node: m.Host}
 		if gbps > 200 {
-			f.Verdict = reports.Fail
+			f.Verdict = record.Fail
 		}
 		out = append(out, f)
 	}

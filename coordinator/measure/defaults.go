@@ -12,7 +12,6 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -76,7 +75,7 @@ func (l *launcher) adoptDefaults(ctx context.Context, req *bench.Request) {
 }
 
 func usesNativeEngine(req *bench.Request) bool {
-	return len(req.Engines) == 0 || slices.Contains(req.Engines, reports.NativeEngine)
+	return len(req.Engines) == 0 || slices.Contains(req.Engines, record.NativeEngine)
 }
 
 // adopt sets the defaults that the user has not set. It skips a value that only NCCL takes, such as NCCL_ALGO=NVLS;
@@ -90,7 +89,7 @@ func adopt(req *bench.Request, defaults map[string]string) {
 		tried := *req
 		tried.Settings = maps.Clone(req.Settings)
 		tried.Settings[name] = defaults[name]
-		if _, err := settings.Effective(reports.NativeEngine, tried.Settings); err == nil && tried.Valid() == nil {
+		if _, err := settings.Effective(record.NativeEngine, tried.Settings); err == nil && tried.Valid() == nil {
 			req.Settings = tried.Settings
 		}
 	}

@@ -11,7 +11,8 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -54,7 +55,7 @@ const (
 )
 
 // measure tests the devices of all nodes of a launch and passes each result to keep.
-func (d *deviceRun) measure(ctx context.Context, s *bench.Bench, keep func(reports.Result) error) error {
+func (d *deviceRun) measure(ctx context.Context, s *bench.Bench, keep func(record.Result) error) error {
 	all, none, err := s.Devices(ctx, d.request())
 	if err != nil {
 		return err
@@ -90,11 +91,11 @@ func (d *deviceRun) measure(ctx context.Context, s *bench.Bench, keep func(repor
 
 // keepFaster replaces each result in all by the one in again if that is faster. It reports whether the slow devices,
 // given by ascending indexes, repeated their times.
-func keepFaster(all, again []reports.Result, slow []int) (steady bool) {
-	key := func(r *reports.Result) string {
-		return fmt.Sprintf("%q", []string{r.Hosts[0], r.Op, r.Memory, r.Config[reports.DeviceName], fmt.Sprint(r.Bytes)})
+func keepFaster(all, again []record.Result, slow []int) (steady bool) {
+	key := func(r *record.Result) string {
+		return fmt.Sprintf("%q", []string{r.Hosts[0], r.Op, r.Memory, r.Config[record.DeviceName], fmt.Sprint(r.Bytes)})
 	}
-	later := map[string]*reports.Result{}
+	later := map[string]*record.Result{}
 	for i := range again {
 		later[key(&again[i])] = &again[i]
 	}
@@ -104,7 +105,7 @@ func keepFaster(all, again []reports.Result, slow []int) (steady bool) {
 		if r == nil || r.Error != "" || len(r.Seconds) == 0 || len(all[i].Seconds) == 0 {
 			continue
 		}
-		now, before := reports.Median(r.Seconds), reports.Median(all[i].Seconds)
+		now, before := stats.Median(r.Seconds), stats.Median(all[i].Seconds)
 		if _, isSlow := slices.BinarySearch(slow, i); isSlow && max(now, before) > (1+repeatTolerance)*min(now, before) {
 			steady = false
 		}

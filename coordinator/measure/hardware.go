@@ -5,13 +5,13 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // CheckHardware compares the GPUs, NVLinks and ports of each member with a profile. It also returns the topologies that it got.
 func CheckHardware(ctx context.Context, c Cluster, members []cluster.Member, profile *accept.Profile,
-) (found []reports.Finding, compared []reports.Topology) {
+) (found []record.Finding, compared []record.Topology) {
 	topologies, errs := fetchTopologies(ctx, c, members)
 	for i, m := range members {
 		if errs[i] != nil {
@@ -23,7 +23,7 @@ func CheckHardware(ctx context.Context, c Cluster, members []cluster.Member, pro
 	return found, compared
 }
 
-func unknownHardware(m cluster.Member, err error) reports.Finding {
-	return reports.Finding{ID: findingid.Hardware, Verdict: reports.Unknown, Node: m.Host, Subject: "devices",
+func unknownHardware(m cluster.Member, err error) record.Finding {
+	return record.Finding{ID: findingid.Hardware, Verdict: record.Unknown, Node: m.Host, Subject: "devices",
 		Got: err.Error(), Want: "a reply from the worker"}
 }

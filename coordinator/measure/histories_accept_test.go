@@ -20,8 +20,11 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
+	"busbw/reports/conclusion"
+	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
+	"busbw/reports/record"
+	"busbw/reports/render"
 )
 
 // TestHistoriesOfAccept checks the rules of docs/acceptance.md. What they expect follows from the drawn events and from
@@ -190,9 +193,9 @@ func acceptOptions(h simcluster.History) AcceptOptions {
 	}
 	switch r.IntN(8) {
 	case 0:
-		o.Memory = reports.MemoryHost
+		o.Memory = record.MemoryHost
 	case 1:
-		o.Engine = reports.NCCLEngine
+		o.Engine = record.NCCLEngine
 	}
 	if r.IntN(2) == 0 {
 		var err error
@@ -271,8 +274,8 @@ func (s *acceptStory) isListed(t *testing.T, file, line string) bool {
 
 // requiredTests returns what must have run on a node that passes.
 func (s *acceptStory) requiredTests() []simulatedTest {
-	collective := simulatedTest{kind: launch.KindBatch, inGPU: s.GPUs && s.opts.Memory != reports.MemoryHost}
-	collective.nccl = s.opts.Engine == reports.NCCLEngine
+	collective := simulatedTest{kind: launch.KindBatch, inGPU: s.GPUs && s.opts.Memory != record.MemoryHost}
+	collective.nccl = s.opts.Engine == record.NCCLEngine
 	tests := []simulatedTest{{kind: launch.KindDevices}, {kind: launch.KindStreamStop}}
 	if s.Ranks > 1 {
 		tests = append(tests, collective)
@@ -286,8 +289,8 @@ func (s *acceptStory) requiredTests() []simulatedTest {
 
 // lacksLibrary reports whether a node cannot run a required test.
 func (s *acceptStory) lacksLibrary(node int) bool {
-	return s.opts.Memory != reports.MemoryHost && slices.Contains(s.NoCUDA, node) ||
-		s.opts.Engine == reports.NCCLEngine && slices.Contains(s.NoNCCL, node)
+	return s.opts.Memory != record.MemoryHost && slices.Contains(s.NoCUDA, node) ||
+		s.opts.Engine == record.NCCLEngine && slices.Contains(s.NoNCCL, node)
 }
 
 // Rule 1: a node passes only if every required test ran on it, and it still answered after the last.
@@ -312,7 +315,7 @@ func passesOnlyIfTested(t *testing.T, s *acceptStory) {
 		}
 	}
 	for test := range s.ran {
-		if s.opts.Engine == reports.NCCLEngine && test.kind == launch.KindBatch && !test.nccl {
+		if s.opts.Engine == record.NCCLEngine && test.kind == launch.KindBatch && !test.nccl {
 			t.Errorf("rule 1: --engine nccl ran %+v", test)
 		}
 	}
@@ -358,23 +361,23 @@ func formatsAgree(t *testing.T, s *acceptStory) {
 	if err != nil {
 		t.Fatalf("rule 4: %v", err)
 	}
-	readBack := func(format string, results []reports.Result) string {
+	readBack := func(format string, results []record.Result) string {
 		var b strings.Builder
-		if err := reports.RenderWith(&b, format, results, stored.Attachments); err != nil {
+		if err := render.RenderWith(&b, format, results, stored.Attachments); err != nil {
 			t.Fatalf("rule 4: %s: %v", format, err)
 		}
 		return b.String()
 	}
 	var doc struct {
-		Verdict    reports.Verdict
-		Conclusion reports.Conclusion
+		Verdict    record.Verdict
+		Conclusion conclusion.Conclusion
 		Nodes      []struct{ Node, Verdict, Status string }
 	}
 	if err := json.Unmarshal([]byte(s.read(t, "report.json")), &doc); err != nil || len(doc.Nodes) != s.Nodes {
 		t.Fatalf("rule 4: report.json has %d nodes: %v", len(doc.Nodes), err)
 	}
-	junit, junitReadBack := brokenCases(t, s.read(t, "junit.xml")), brokenCases(t, readBack(reports.JUnitFormat, nil))
-	gauge, allPass := readBack(reports.PrometheusFormat, nil), true
+	junit, junitReadBack := brokenCases(t, s.read(t, "junit.xml")), brokenCases(t, readBack(fmtutil.JUnitFormat, nil))
+	gauge, allPass := readBack(fmtutil.PrometheusFormat, nil), true
 	for _, n := range doc.Nodes {
 		passed := s.isListed(t, "node_status.txt", "passed "+n.Node)
 		allPass = allPass && passed
@@ -390,10 +393,10 @@ func formatsAgree(t *testing.T, s *acceptStory) {
 	}
 	headline := s.got.Conclusion.Nodes
 	expectAll(t, "the exit status is 0", s.got.OK(), map[string]bool{
-		"the nodes":        allPass && (s.got.OK() || doc.Verdict != reports.Fail),
+		"the nodes":        allPass && (s.got.OK() || doc.Verdict != record.Fail),
 		"the conclusion":   s.got.Conclusion.OK(),
 		"the headline":     strings.HasPrefix(headline, "PASS") || strings.HasPrefix(headline, "WARN"),
-		"report.json":      doc.Verdict == reports.Pass || doc.Verdict == reports.Warn,
+		"report.json":      doc.Verdict == record.Pass || doc.Verdict == record.Warn,
 		"junit.xml":        len(junit) == 0,
 		"JUnit, read back": len(junitReadBack) == 0,
 	})

@@ -12,7 +12,6 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -24,7 +23,7 @@ type blamedPart struct{ node, part string }
 // blamedParts returns the parts that the causes of failures name, once for each cause.
 func blamedParts(r *accept.Report) (parts []blamedPart) {
 	for _, c := range r.Causes {
-		if c.Verdict != reports.Fail || c.Undecided {
+		if c.Verdict != record.Fail || c.Undecided {
 			continue
 		}
 		for _, node := range c.Nodes {
@@ -38,7 +37,7 @@ func blamedParts(r *accept.Report) (parts []blamedPart) {
 func expectCausesInConclusion(t *testing.T, r *accept.Report) {
 	t.Helper()
 	for _, c := range r.Causes {
-		if c.Verdict != reports.Fail || c.Part == "" && !c.Undecided {
+		if c.Verdict != record.Fail || c.Part == "" && !c.Undecided {
 			continue
 		}
 		who := textfmt.Hostlist(c.Nodes)
@@ -97,7 +96,7 @@ func (s *acceptStory) expectFaultsNamed(t *testing.T, node int, causes []blamedP
 		named := slices.ContainsFunc(causes, func(b blamedPart) bool {
 			return s.mayBeIn(e, b.part) || (b.part == "" && e.Kind == simcluster.SlowPort && len(slowPorts) >= s.Ranks)
 		})
-		if e.At == 0 && !named && (e.Kind == simcluster.FailedCheck || s.opts.Engine != reports.NCCLEngine) {
+		if e.At == 0 && !named && (e.Kind == simcluster.FailedCheck || s.opts.Engine != record.NCCLEngine) {
 			t.Errorf("rule 5: %s is not among the causes %v", e, causes)
 		}
 	}
@@ -134,7 +133,7 @@ func plantParts(sim *simcluster.Cluster, faults ...partFault) {
 	active := slices.Repeat([]int{sim.Ranks}, sim.Nodes)
 	for _, f := range faults {
 		d, port := f.device(), simcluster.Port{Node: f.node, Rail: f.index}
-		check := reports.Finding{Verdict: reports.Fail, Node: simcluster.Host(f.node), Device: d, Subject: d.Name}
+		check := record.Finding{Verdict: record.Fail, Node: simcluster.Host(f.node), Device: d, Subject: d.Name}
 		switch f.kind {
 		case narrowNIC, narrowGPU:
 			kind := simcluster.NICSlot
@@ -144,7 +143,7 @@ func plantParts(sim *simcluster.Cluster, faults ...partFault) {
 			sim.SlowParts[simcluster.Part{Kind: kind, Node: f.node, Index: f.index}] = f.share
 			check.ID, check.Subject, check.Device = findingid.PCIeLink, "PCI device "+d.PCI, record.Device{PCI: d.PCI}
 			check.Got, check.Want = "32 GT/s x8: 252 Gb/s raw, about 224 Gb/s usable", "32 GT/s x16"
-			check.Slot, check.Remedy = &reports.Slot{GTs: 32, Lanes: 8, PCI: d.PCI}, "reseat the card and its riser"
+			check.Slot, check.Remedy = &record.Slot{GTs: 32, Lanes: 8, PCI: d.PCI}, "reseat the card and its riser"
 		case slowNVLinks:
 			sim.SlowParts[simcluster.Part{Kind: simcluster.NVLinks, Node: f.node, Index: f.index}] = f.share
 			check.ID, check.Got, check.Want, check.Remedy = findingid.GPUNVLink, "9 links are active", "18", "reset the GPU"
@@ -242,8 +241,8 @@ func TestScreenOfThreeFaults(t *testing.T) {
 		sim.GPUs.NoNCCL = []int{0, 1, 2, 3}
 		plantParts(sim, partFault{narrowNIC, 1, 4, 0.57, true}, partFault{slowNVLinks, 1, 3, 0.5, false},
 			partFault{kind: deadPort, node: 2, index: 2})
-		sim.Findings = append(sim.Findings, reports.Finding{
-			ID: findingid.GPUProcesses, Verdict: reports.Warn, Node: "gpu003", Subject: "GPU 6", Device: simcluster.GPU(6),
+		sim.Findings = append(sim.Findings, record.Finding{
+			ID: findingid.GPUProcesses, Verdict: record.Warn, Node: "gpu003", Subject: "GPU 6", Device: simcluster.GPU(6),
 			Got: "in use by processes [4711]", Want: "no other processes",
 			Remedy: "stop these processes or wait for them; they distort measurements",
 		})
@@ -272,7 +271,7 @@ func TestPairsWithADeadPort(t *testing.T) {
 				t.Fatal(err)
 			}
 			end := accept.ConcludePairs(accept.Input{Nodes: got.Table.Nodes, Table: got.Table, Pairs: got.Report, Results: got.Results})
-			if want := "gpu001 mlx5_2:1 is not active, so rail 2 was not measured"; end.Verdict != reports.Fail || end.Behind != want {
+			if want := "gpu001 mlx5_2:1 is not active, so rail 2 was not measured"; end.Verdict != record.Fail || end.Behind != want {
 				t.Errorf("%+v", end)
 			}
 			if good := len(got.Report.Good); (nodes == 2 && good != 0) || (nodes > 2 && good != nodes-1) {

@@ -16,7 +16,7 @@ import (
 
 	"busbw/coordinator/drift"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/store"
 )
 
@@ -52,7 +52,7 @@ func repaired(t *testing.T, h simcluster.History) *simcluster.Cluster {
 	return sim
 }
 
-func sweepResults(s *SweepResult) (all []reports.Result) {
+func sweepResults(s *SweepResult) (all []record.Result) {
 	for _, f := range s.files {
 		all = slices.Concat(all, f.results, f.lost)
 	}
@@ -116,7 +116,7 @@ func TestHistoriesOfSweep(t *testing.T) {
 			t.Errorf("after --resume: %d results of %d launches", len(all), done)
 		}
 		for _, r := range first {
-			if !slices.ContainsFunc(all, func(other reports.Result) bool { return reflect.DeepEqual(r, other) }) {
+			if !slices.ContainsFunc(all, func(other record.Result) bool { return reflect.DeepEqual(r, other) }) {
 				t.Errorf("--resume lost a result of launch %d", r.Launch)
 			}
 		}
@@ -141,9 +141,9 @@ const (
 )
 
 // check tests the rules that watch and run --repeat share, and returns the stored records.
-func (r longRun) check(t *testing.T) []reports.Result {
+func (r longRun) check(t *testing.T) []record.Result {
 	t.Helper()
-	stored, _, err := reports.ReadFile(r.file)
+	stored, _, err := store.ReadFile(r.file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		t.Fatal(err)
 	}
@@ -173,7 +173,7 @@ func (r longRun) check(t *testing.T) []reports.Result {
 		t.Errorf("it ended early")
 	}
 	for _, e := range r.Of(simcluster.FullDisk) {
-		if slices.ContainsFunc(stored, func(s reports.Result) bool { return s.Ended.After(r.began.Add(e.At + time.Second)) }) {
+		if slices.ContainsFunc(stored, func(s record.Result) bool { return s.Ended.After(r.began.Add(e.At + time.Second)) }) {
 			t.Errorf("results were stored on a full disk")
 		}
 	}
@@ -230,7 +230,7 @@ func (r longRun) checkBlame(t *testing.T) {
 }
 
 // checkRecovery tests that every node is measured again, and none is gone, once all trouble is over.
-func (r longRun) checkRecovery(t *testing.T, stored []reports.Result) {
+func (r longRun) checkRecovery(t *testing.T, stored []record.Result) {
 	over := time.Duration(0)
 	for _, e := range r.Of(slices.Concat(losses, runnerErrors, []simcluster.EventKind{simcluster.FullDisk})...) {
 		over = max(over, e.End())
@@ -242,7 +242,7 @@ func (r longRun) checkRecovery(t *testing.T, stored []reports.Result) {
 		t.Errorf("all workers are back, but some count as gone")
 	}
 	for node := range r.Nodes {
-		measured := func(s reports.Result) bool {
+		measured := func(s record.Result) bool {
 			return s.Error == "" && s.Time.After(r.began.Add(over)) && slices.Contains(s.Hosts, simcluster.Host(node))
 		}
 		if !slices.ContainsFunc(stored, measured) {

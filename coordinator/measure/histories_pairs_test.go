@@ -9,7 +9,8 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
+	"busbw/reports/conclusion"
+	"busbw/reports/record"
 )
 
 // TestHistoriesOfPairs checks the rules of TestHistoriesOfAccept that apply to busbw pairs.
@@ -37,14 +38,14 @@ type pairStory struct {
 	story
 	opts     PairOptions
 	got      PairResult
-	end      reports.Conclusion
-	verdicts map[string]reports.Verdict // by node; empty if no pair was measured
+	end      conclusion.Conclusion
+	verdicts map[string]record.Verdict // by node; empty if no pair was measured
 }
 
 func playPairs(t *testing.T, h simcluster.History) *pairStory {
 	dir := t.TempDir()
 	s := &pairStory{story: story{History: h, tests: drawPairTests(rand.New(rand.NewPCG(h.Seed, 1)))},
-		verdicts: map[string]reports.Verdict{}}
+		verdicts: map[string]record.Verdict{}}
 	s.opts = PairOptions{PairTests: s.tests, Output: filepath.Join(dir, "pairs.jsonl")}
 	sim, ctx, stop := h.Start(t.Context(), dir)
 	defer stop()
@@ -57,12 +58,12 @@ func playPairs(t *testing.T, h simcluster.History) *pairStory {
 		s.end = accept.ConcludePairs(accept.Input{Nodes: s.got.Table.Nodes, Table: s.got.Table, Pairs: r,
 			Results: s.got.Results, Findings: findings})
 		for _, f := range accept.PairFindings(s.got.Table.Nodes, r) {
-			s.verdicts[f.Node] = reports.Worst([]reports.Finding{f, {Verdict: s.verdicts[f.Node]}})
+			s.verdicts[f.Node] = record.Worst([]record.Finding{f, {Verdict: s.verdicts[f.Node]}})
 		}
 	}
 	for _, f := range findings {
-		if f.Verdict == reports.Fail {
-			s.verdicts[f.Node] = reports.Fail
+		if f.Verdict == record.Fail {
+			s.verdicts[f.Node] = record.Fail
 		}
 	}
 	return s
@@ -73,13 +74,13 @@ func pairsPassOnlyIfTested(t *testing.T, s *pairStory) {
 	if happened(s.Of(simcluster.Interrupt), s.ended) && s.err == nil {
 		t.Errorf("rule 1: no error after an interrupt")
 	}
-	if s.err != nil && s.end.Verdict == reports.Pass && len(s.Of(simcluster.FullDisk)) == 0 { // closing the file may fail
+	if s.err != nil && s.end.Verdict == record.Pass && len(s.Of(simcluster.FullDisk)) == 0 { // closing the file may fail
 		t.Errorf("rule 1: all nodes pass after an error")
 	}
 	for node := range s.Nodes {
 		host := simcluster.Host(node)
 		faulty := happened(s.On(node, simcluster.Crash, simcluster.SlowPort), fromTheStart) || s.allMissTheLimit()
-		if (s.isGone(node) || faulty) && (s.verdicts[host] == reports.Pass || s.end.Verdict == reports.Pass) {
+		if (s.isGone(node) || faulty) && (s.verdicts[host] == record.Pass || s.end.Verdict == record.Pass) {
 			t.Errorf("rule 1: %s is gone or faulty; its verdict is %q, and that of all is %s", host, s.verdicts[host], s.end.Verdict)
 		}
 	}
@@ -88,7 +89,7 @@ func pairsPassOnlyIfTested(t *testing.T, s *pairStory) {
 // Rule 2.
 func pairsBlameOnlyOnEvidence(t *testing.T, s *pairStory) {
 	for _, node := range s.unaffected() {
-		if host := simcluster.Host(node); s.verdicts[host] == reports.Fail && !s.mayAllMissTheLimit() {
+		if host := simcluster.Host(node); s.verdicts[host] == record.Fail && !s.mayAllMissTheLimit() {
 			t.Errorf("rule 2: %s fails, though nothing happened to it", host)
 		}
 	}
@@ -101,7 +102,7 @@ func pairsGoOnWithoutLostNodes(t *testing.T, s *pairStory) {
 		return
 	}
 	for _, node := range healthy {
-		if host := simcluster.Host(node); s.verdicts[host] != reports.Pass || s.err != nil {
+		if host := simcluster.Host(node); s.verdicts[host] != record.Pass || s.err != nil {
 			t.Errorf("rule 3: %s is healthy, and its verdict is %q", host, s.verdicts[host])
 		}
 	}

@@ -9,7 +9,8 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
+	"busbw/reports/conclusion"
+	"busbw/reports/record"
 )
 
 // unrepaired returns the cluster as the story left it: with the faults that need a repair, and without other events.
@@ -77,7 +78,7 @@ func later(t *testing.T, h simcluster.History) *simcluster.Cluster {
 
 // Rule 6: each suggested command fails while the fault that it is for remains, and passes once its nodes are repaired.
 func retestShowsTheRepair(t *testing.T, s *acceptStory) {
-	if s.got.Verdict != reports.Fail || len(s.unrepaired().Events) == 0 && !s.allMissTheLimit() {
+	if s.got.Verdict != record.Fail || len(s.unrepaired().Events) == 0 && !s.allMissTheLimit() {
 		return
 	}
 	for _, command := range suggestions(s.got) {
@@ -101,7 +102,7 @@ func retestShowsTheRepair(t *testing.T, s *acceptStory) {
 
 // Rule 6 for busbw pairs.
 func pairRetestShowsTheRepair(t *testing.T, s *pairStory) {
-	if s.got.Report == nil || s.end.Verdict != reports.Fail {
+	if s.got.Report == nil || s.end.Verdict != record.Fail {
 		return
 	}
 	next := concludePairs(s.got).Next
@@ -113,11 +114,11 @@ func pairRetestShowsTheRepair(t *testing.T, s *pairStory) {
 			return false, err.Error()
 		}
 		c := concludePairs(got)
-		return c.Verdict == reports.Pass, c.Nodes
+		return c.Verdict == record.Pass, c.Nodes
 	}
 	var failed []string
 	for host, verdict := range s.verdicts {
-		if verdict == reports.Fail {
+		if verdict == record.Fail {
 			failed = append(failed, host)
 		}
 	}
@@ -133,7 +134,7 @@ func pairRetestShowsTheRepair(t *testing.T, s *pairStory) {
 	}
 }
 
-func concludePairs(got PairResult) reports.Conclusion {
+func concludePairs(got PairResult) conclusion.Conclusion {
 	return accept.ConcludePairs(accept.Input{Nodes: got.Table.Nodes, Table: got.Table, Pairs: got.Report, Results: got.Results,
 		Findings: slices.Concat(got.Lost, accept.Devices(nil, got.Results)), Invocation: simulatedInvocation()})
 }

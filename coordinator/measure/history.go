@@ -8,22 +8,21 @@ import (
 
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/store"
 )
 
 // openHistory reads a history file and opens it for appending, creating it if necessary.
 func openHistory(name string) (*resultFile, error) {
-	w, kept, err := store.Continue(name, func(kept []reports.Result) error {
-		if i := slices.IndexFunc(kept, func(r reports.Result) bool { return r.Verb != reports.WatchVerb }); i >= 0 {
+	w, kept, err := store.Continue(name, func(kept []record.Result) error {
+		if i := slices.IndexFunc(kept, func(r record.Result) bool { return r.Verb != record.WatchVerb }); i >= 0 {
 			return UsageError{fmt.Errorf("%s holds results of busbw %s: choose another --history", name, kept[i].Verb)}
 		}
 		return nil
 	})
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		w, err = reports.Create(name)
+		w, err = store.Create(name)
 	case errors.Is(err, store.ErrLocked):
 		err = fmt.Errorf("history %s: %w; stop that watch, or choose another --history", name, store.ErrLocked)
 	}
@@ -31,8 +30,8 @@ func openHistory(name string) (*resultFile, error) {
 }
 
 // halveHistory drops the older half of a history, except for the nodes that were gone at its end. It returns the rest.
-func halveHistory(w *reports.Writer) (kept []reports.Result, err error) {
-	all, _, err := reports.ReadFile(w.Name())
+func halveHistory(w *store.Writer) (kept []record.Result, err error) {
+	all, _, err := store.ReadFile(w.Name())
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +45,7 @@ func halveHistory(w *reports.Writer) (kept []reports.Result, err error) {
 	return kept, w.Rewrite(kept)
 }
 
-func absenceRecord(a drift.Absence) reports.Result {
+func absenceRecord(a drift.Absence) record.Result {
 	kind := record.NodesGone
 	if a.Earlier {
 		kind = record.NodesMissing
@@ -57,7 +56,7 @@ func absenceRecord(a drift.Absence) reports.Result {
 const silentWorker = "the worker does not answer"
 
 // caseKey identifies a case across rounds and launches.
-func caseKey(r reports.Result) string {
+func caseKey(r record.Result) string {
 	r.Launch = 0
 	return launch.ResultKey(r) + " " + r.Engine
 }
@@ -71,7 +70,7 @@ type roundLog struct {
 	launch int
 }
 
-func newRoundLog(stored []reports.Result) *roundLog {
+func newRoundLog(stored []record.Result) *roundLog {
 	l := &roundLog{Log: drift.NewLog(), seen: map[string]bool{}}
 	for _, r := range stored {
 		l.add(r)
@@ -79,7 +78,7 @@ func newRoundLog(stored []reports.Result) *roundLog {
 	return l
 }
 
-func (l *roundLog) add(r reports.Result) {
+func (l *roundLog) add(r record.Result) {
 	key := caseKey(r)
 	test := fmt.Sprint(key, " for ", r.Asked)
 	if len(r.Pairs) > 0 { // ranks with several ports test each port in the same round
@@ -94,33 +93,33 @@ func (l *roundLog) add(r reports.Result) {
 	l.Add(key, r)
 }
 
-func (l *roundLog) beginsRound(r reports.Result, test string) bool {
+func (l *roundLog) beginsRound(r record.Result, test string) bool {
 	switch {
 	case r.IsIncident() && r.Incident.Kind != record.RoundFailed:
 		return false
 	case l.Rounds() == 0:
 		return true
-	case r.Verb == reports.WatchVerb && r.Run != "": // each test is a launch, whatever its kind
+	case r.Verb == record.WatchVerb && r.Run != "": // each test is a launch, whatever its kind
 		return r.Run != l.run || r.Launch != l.launch
-	case r.IsIncident(), r.Verb == reports.RunVerb && len(r.Pairs) > 0: // these end a round
+	case r.IsIncident(), r.Verb == record.RunVerb && len(r.Pairs) > 0: // these end a round
 		return false
 	}
 	return l.seen[test]
 }
 
 // DriftLog rebuilds a drift log from stored records.
-func DriftLog(stored []reports.Result) *drift.Log { return newRoundLog(stored).Log }
+func DriftLog(stored []record.Result) *drift.Log { return newRoundLog(stored).Log }
 
 // Repetitions returns a drift log for each repeated run among stored records, and one for all records of watches.
-func Repetitions(stored []reports.Result) (logs []*drift.Log) {
-	byRun := map[string][]reports.Result{}
+func Repetitions(stored []record.Result) (logs []*drift.Log) {
+	byRun := map[string][]record.Result{}
 	var runs []string
 	for _, r := range stored {
 		run := r.Run
 		switch {
-		case r.Verb == reports.WatchVerb:
+		case r.Verb == record.WatchVerb:
 			run = ""
-		case r.Verb != reports.RunVerb || r.Planned > 0:
+		case r.Verb != record.RunVerb || r.Planned > 0:
 			continue
 		}
 		if byRun[run] == nil {
@@ -137,11 +136,11 @@ func Repetitions(stored []reports.Result) (logs []*drift.Log) {
 }
 
 // isRepeated tells a repeated run from a single one of the first release, which planned no number of records either.
-func isRepeated(run []reports.Result) bool {
+func isRepeated(run []record.Result) bool {
 	seen := map[string]bool{}
 	for _, r := range run {
 		key := fmt.Sprint(launch.ResultKey(r), r.Engine, r.Asked)
-		if r.Verb == reports.WatchVerb || r.IsIncident() || seen[key] {
+		if r.Verb == record.WatchVerb || r.IsIncident() || seen[key] {
 			return true
 		}
 		seen[key] = true

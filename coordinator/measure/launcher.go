@@ -10,7 +10,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // launcher runs launches on a cluster, one at a time.
@@ -23,7 +23,7 @@ type launcher struct {
 	known      bench.Calibration // measured by the last launch
 	knownFor   []cluster.Member  // the members that known applies to
 	dropped    []cluster.Member  // left out of all later launches
-	lost       []reports.Finding // about the dropped members
+	lost       []record.Finding  // about the dropped members
 	yields     bool              // launches yield to any other command
 	header     []string          // header lines of the last launch
 }
@@ -60,7 +60,7 @@ func (l *launcher) start(
 	l.nextLaunch++
 	session, err := l.Launch(ctx, members, spec)
 	for try := 0; try < 2 && launch.IsTransient(err); try++ {
-		if errors.Is(err, launch.ErrSilent) && req.Verb == reports.RunVerb {
+		if errors.Is(err, launch.ErrSilent) && req.Verb == record.RunVerb {
 			break // the worker has timed out already, and busbw run reports that at once
 		}
 		select {

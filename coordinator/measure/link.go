@@ -10,7 +10,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -21,10 +21,10 @@ type LinkOptions struct {
 	QPs, Depth int
 	Rails      []string
 	Settings   map[string]string
-	Notes      []string             // notes about the settings
-	Output     string               // results file
-	MinGBps    float64              // stored with the results, for their conclusion
-	Row        func(reports.Result) // called with each result
+	Notes      []string            // notes about the settings
+	Output     string              // results file
+	MinGBps    float64             // stored with the results, for their conclusion
+	Row        func(record.Result) // called with each result
 }
 
 // Link runs every test on every round of pairs.
@@ -62,13 +62,13 @@ func Link(ctx context.Context, s Setup, o LinkOptions) (out Outcome, err error) 
 			fmt.Fprintln(s.Errs, t)
 		}
 		out.Results, err = o.measure(ctx, links, file)
-		return l.recordEnd(file, reports.LinkVerb, err)
+		return l.recordEnd(file, record.LinkVerb, err)
 	})
 	out.Stored, out.Incidents = file.StoredFile, file.incidents
 	return out, err
 }
 
-func (f LinkOptions) measure(ctx context.Context, links *bench.LinkTester, file *resultFile) (all []reports.Result, err error) {
+func (f LinkOptions) measure(ctx context.Context, links *bench.LinkTester, file *resultFile) (all []record.Result, err error) {
 	for _, round := range bench.NeighbourRounds(len(links.Nodes)) {
 		if err := links.Connect(ctx, round); err != nil {
 			return all, err

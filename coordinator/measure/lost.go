@@ -10,8 +10,8 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -77,7 +77,7 @@ func (l *launcher) retryDroppingFailed(
 			return members, err
 		}
 		if err = attempt(taking, nodes); err == nil {
-			l.dropSuspects(suspects, slices.Contains(req.Engines, reports.NCCLEngine))
+			l.dropSuspects(suspects, slices.Contains(req.Engines, record.NCCLEngine))
 			return taking, nil
 		}
 		if _, ofNode := launch.FailedNode(err); !ofNode || ctx.Err() != nil || errors.Is(err, launch.ErrBusy) {
@@ -130,9 +130,9 @@ func (l *launcher) drop(m cluster.Member, got, evidence, remedy string) {
 		return
 	}
 	l.dropped = append(l.dropped, m)
-	l.lost = append(l.lost, reports.Finding{
-		ID: findingid.Launch, Verdict: reports.Fail, Node: m.Host, Subject: "ranks of this node", Got: got, Want: "no launch failure",
-		Evidence: []reports.Evidence{{From: "launch", Value: evidence}}, Remedy: remedy,
+	l.lost = append(l.lost, record.Finding{
+		ID: findingid.Launch, Verdict: record.Fail, Node: m.Host, Subject: "ranks of this node", Got: got, Want: "no launch failure",
+		Evidence: []record.Evidence{{From: "launch", Value: evidence}}, Remedy: remedy,
 	})
 }
 

@@ -9,7 +9,7 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // refusedBy returns a Fail function in which the workers of some nodes refuse every launch.
@@ -40,7 +40,7 @@ func TestAcceptWithRefusingWorkers(t *testing.T) {
 	simulate(t, "one", func(t *testing.T) {
 		sim, o := gpuAcceptance(t, 6, 2, "")
 		sim.Fail = refusedBy(4)
-		expectVerdict(t, mustAccept(t, sim, o), reports.Fail, "gpu004")
+		expectVerdict(t, mustAccept(t, sim, o), record.Fail, "gpu004")
 	})
 }
 
@@ -62,7 +62,7 @@ func TestAcceptSaysWhatWasCovered(t *testing.T) {
 	})
 	simulate(t, "--engine nccl without NCCL", func(t *testing.T) {
 		sim, o := gpuAcceptance(t, 3, 2, limits)
-		sim.GPUs.NoNCCL, o.Engine = []int{0, 1, 2}, reports.NCCLEngine
+		sim.GPUs.NoNCCL, o.Engine = []int{0, 1, 2}, record.NCCLEngine
 		got := mustAccept(t, sim, o)
 		unverified := got.Statuses()[0].Status == accept.Unverified
 		if got.OK() || len(sim.Launches) != 1 || !unverified || !strings.Contains(got.Conclusion.Next, "install NCCL") {

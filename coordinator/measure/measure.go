@@ -17,15 +17,15 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Cluster is the set of workers to measure on: a *launch.Client, or a *simcluster.Cluster in tests.
 type Cluster interface {
 	Launch(context.Context, []cluster.Member, launch.Spec) (launch.Running, error)
 	CheckNodes(ctx context.Context, members []cluster.Member, watch time.Duration, gbps float64,
-		done func(node string, err error)) ([]reports.Finding, error)
-	Topology(context.Context, cluster.Member) (reports.Topology, error)
+		done func(node string, err error)) ([]record.Finding, error)
+	Topology(context.Context, cluster.Member) (record.Topology, error)
 	States(context.Context, []cluster.Member) []*launch.NodeState
 	Ping(context.Context, []cluster.Member) []bool
 	Workers() []cluster.Member

@@ -15,7 +15,8 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/settings"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/store"
 )
 
 // errInjected is a failure that no node is known to have caused.
@@ -50,7 +51,7 @@ func newRequest(t *testing.T, verb string, env ...string) *bench.Request {
 		t.Fatal(err)
 	}
 	return &bench.Request{
-		Verb: verb, Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{"ring"}, Scopes: []string{reports.GlobalScope},
+		Verb: verb, Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{"ring"}, Scopes: []string{record.GlobalScope},
 		Sizes: []int64{1 << 10, 4 << 10, 16 << 10}, Dtype: reduce.Float, Redop: reduce.Sum, InPlace: []bool{false},
 		Iterations: 10, Time: time.Millisecond, Warmup: 1, Aggregate: 1, Checks: 1, Mode: launch.Barrier, Settings: values,
 	}
@@ -97,9 +98,9 @@ func slowSender(node int, after time.Duration) func(from, to, rail int) float64 
 	}
 }
 
-func readResults(t *testing.T, path string) []reports.Result {
+func readResults(t *testing.T, path string) []record.Result {
 	t.Helper()
-	results, _, err := reports.ReadFile(path)
+	results, _, err := store.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,6 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -80,7 +79,7 @@ func (w *driftMonitor) reportChanges() {
 // at most a tenth of the time.
 func (w *driftMonitor) collectReadings(
 	ctx context.Context, c Cluster, members []cluster.Member, nodes []launch.Node,
-) (all []reports.Reading) {
+) (all []record.Reading) {
 	began := time.Now()
 	if began.Before(w.nextReading) {
 		return nil
@@ -103,7 +102,7 @@ type recorder struct {
 	file *resultFile
 }
 
-func (w *recorder) record(results ...reports.Result) error {
+func (w *recorder) record(results ...record.Result) error {
 	if err := w.file.write(results...); err != nil {
 		return err
 	}
@@ -114,7 +113,7 @@ func (w *recorder) record(results ...reports.Result) error {
 }
 
 // recordIncident stores an incident of the latest launch.
-func (w *recorder) recordIncident(r reports.Result) error { return w.record(w.stamp(r, w.verb)) }
+func (w *recorder) recordIncident(r record.Result) error { return w.record(w.stamp(r, w.verb)) }
 
 // checkPresence pings members, and stores and prints which nodes have gone or returned. A node is present if any of its
 // workers answers, because gossip may list a restarted worker beside its predecessor.

@@ -15,7 +15,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/settings"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -74,7 +74,7 @@ func (f PairTests) Limits(profile *accept.Profile, link, memory string) pairs.Li
 func (f PairTests) request(verb string) (*bench.Request, error) {
 	r := &bench.Request{Verb: verb, Dtype: reduce.Float, Redop: reduce.Sum, Time: f.Time, Warmup: 2,
 		Aggregate: 1, Checks: 1, Mode: launch.Barrier, Rotate: true, Huge: true}
-	if f.Engine == reports.NCCLEngine {
+	if f.Engine == record.NCCLEngine {
 		return r, nil // NCCL judges its variables itself
 	}
 	var err error
@@ -88,7 +88,7 @@ func (f PairTests) request(verb string) (*bench.Request, error) {
 func (f PairTests) pairLaunch(like *bench.Request) (req *bench.Request, err error) {
 	req = like.ForPairs()
 	req.Memory, req.Engines, req.NCCL = cmp.Or(f.Memory, bench.MemoryAuto), nil, nil
-	if f.Engine == reports.NCCLEngine {
+	if f.Engine == record.NCCLEngine {
 		req.Engines, req.NCCL, req.Notes = []string{f.Engine}, settings.NCCLEnviron(), nil
 		req.Settings, err = settings.ForNCCL()
 	}
@@ -112,15 +112,15 @@ func (f PairOptions) selectMembers(members []cluster.Member) ([]cluster.Member, 
 type PairResult struct {
 	Table   *pairs.Table
 	Report  *pairs.Report // nil: no pair was measured
-	Results []reports.Result
-	Lost    []reports.Finding // nodes that were dropped
+	Results []record.Result
+	Lost    []record.Finding // nodes that were dropped
 	Stored  StoredFile
 }
 
 // Pairs tests each node's devices, then pairs of nodes, and judges the results.
 func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err error) {
-	if o.Profile.PairsInHostMemory() && o.Memory != bench.MemoryGPU && o.Engine != reports.NCCLEngine {
-		o.Memory = reports.MemoryHost
+	if o.Profile.PairsInHostMemory() && o.Memory != bench.MemoryGPU && o.Engine != record.NCCLEngine {
+		o.Memory = record.MemoryHost
 	}
 	req, err := o.request("pairs")
 	if err != nil {
@@ -149,7 +149,7 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 		if err != nil && p.report != nil {
 			p.report.Unfinished()
 		}
-		if isRunnerError(err) && o.Engine != reports.NCCLEngine {
+		if isRunnerError(err) && o.Engine != record.NCCLEngine {
 			err = fmt.Errorf("%w; busbw itself may be the cause: run busbw selftest on a node, or use --engine nccl", err)
 		}
 		out = PairResult{p.table, p.report, append(p.deviceResults, p.pairResults...), p.lost, file.StoredFile}
@@ -168,8 +168,8 @@ type pairRun struct {
 	deadline time.Time
 
 	devices       *deviceRun // nil: skip the device tests
-	deviceResults []reports.Result
-	pairResults   []reports.Result // of the last launch
+	deviceResults []record.Result
+	pairResults   []record.Result // of the last launch
 	table         *pairs.Table
 	report        *pairs.Report
 }
@@ -210,7 +210,7 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 	}
 	if p.devices != nil {
 		p.deviceResults = nil
-		err := p.devices.measure(ctx, b, func(r reports.Result) error {
+		err := p.devices.measure(ctx, b, func(r record.Result) error {
 			p.deviceResults = append(p.deviceResults, r)
 			return p.file.write(r)
 		})
@@ -240,7 +240,7 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 	test := &bench.PairRounds{
 		Bench: b, Request: p.req, Tester: tester, Bytes: p.opts.Bytes, Rounds: rounds,
 		Limits: p.limits, Leaf: leaf, Deadline: p.deadline,
-		Record: func(r reports.Result, expected int) error {
+		Record: func(r record.Result, expected int) error {
 			bar.Expect(expected)
 			bar.Step()
 			return p.file.write(r)
@@ -259,7 +259,7 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 }
 
 // judgePartial judges the results of a launch that ended early, if they include any pair.
-func (p *pairRun) judgePartial(all []reports.Result, leaf []string) error {
+func (p *pairRun) judgePartial(all []record.Result, leaf []string) error {
 	t, notes, err := pairs.FromResults(all)
 	if errors.Is(err, pairs.ErrNoPairs) {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // addGPUs gives each rank a GPU, and passes all other replies to edit.
@@ -67,7 +67,7 @@ func TestPairsInGPUMemory(t *testing.T) {
 		culprits   string
 	}{
 		{name: "default", edit: probeFault(false), memory: "cuda"},
-		{name: "--memory host", flag: reports.MemoryHost, edit: probeFault(false, 4), memory: "host"},
+		{name: "--memory host", flag: record.MemoryHost, edit: probeFault(false, 4), memory: "host"},
 		{name: "a port cannot register", edit: probeFault(false, 4), memory: "cuda", culprits: "gpu004[1]"},
 		{name: "a port is too far", edit: probeFault(true, 4), memory: "cuda", culprits: "gpu004[1]"},
 		{name: "a rail is too far on all nodes", edit: probeFault(true, all...), memory: "host"},
@@ -108,7 +108,7 @@ func TestPairsTimeOnManyNodes(t *testing.T) {
 		o.Time = 50 * time.Millisecond
 		began := time.Now()
 		out, err := Pairs(t.Context(), setupOn(sim, t.Output()), o)
-		if err != nil || out.Report.Verdict() != reports.Pass {
+		if err != nil || out.Report.Verdict() != record.Pass {
 			t.Fatalf("%v, report %+v", err, out.Report)
 		}
 		took := time.Since(began)
@@ -133,7 +133,7 @@ func TestPairsMeasureADisturbedTestAgain(t *testing.T) {
 				return simcluster.LineRate
 			}
 			out, err := Pairs(t.Context(), setupOn(sim, t.Output()), o)
-			if err != nil || out.Report.Verdict() != reports.Pass || sim.Commands[launch.KindStreamStart] <= 5*3 {
+			if err != nil || out.Report.Verdict() != record.Pass || sim.Commands[launch.KindStreamStart] <= 5*3 {
 				t.Errorf("%v after %d tests, report %+v", err, sim.Commands[launch.KindStreamStart], out.Report)
 			}
 		})

@@ -12,7 +12,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // quickPairTests has a short measuring time, because every simulated iteration is encoded as JSON.
@@ -37,21 +37,21 @@ func TestPairs(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		change   func(*simcluster.Cluster, *PairOptions)
-		verdict  reports.Verdict
+		verdict  record.Verdict
 		culprits string
 		lost     string
 		measured string // hosts of the last launch
 	}{
-		{name: "healthy", change: func(*simcluster.Cluster, *PairOptions) {}, verdict: reports.Pass, measured: all},
+		{name: "healthy", change: func(*simcluster.Cluster, *PairOptions) {}, verdict: record.Pass, measured: all},
 		{
 			name:    "slow sender",
 			change:  func(c *simcluster.Cluster, _ *PairOptions) { c.Bandwidth = slowSender(4, 0) },
-			verdict: reports.Fail, culprits: "gpu004", measured: all,
+			verdict: record.Fail, culprits: "gpu004", measured: all,
 		},
 		{
 			name:    "crash in the second round",
 			change:  func(c *simcluster.Cluster, _ *PairOptions) { c.Fail = failNth(launch.KindStreamStart, 5, crash(2)) },
-			verdict: reports.Pass, lost: "gpu002", measured: "gpu000 gpu001 gpu003 gpu004 gpu005",
+			verdict: record.Pass, lost: "gpu002", measured: "gpu000 gpu001 gpu003 gpu004 gpu005",
 		},
 		{
 			name: "the suspect is dropped, not the witness",
@@ -60,14 +60,14 @@ func TestPairs(t *testing.T) {
 					return &launch.Failure{Fault: launch.Fault{Node: 0}, Nodes: cmd.Spec.Nodes, Suspect: 5}
 				})
 			},
-			verdict: reports.Pass, lost: "gpu005", measured: "gpu000 gpu001 gpu002 gpu003 gpu004",
+			verdict: record.Pass, lost: "gpu005", measured: "gpu000 gpu001 gpu002 gpu003 gpu004",
 		},
 		{
 			name: "--only adds partners",
 			change: func(c *simcluster.Cluster, o *PairOptions) {
 				c.Nodes, o.Only = 9, []string{"gpu004", "GPU005.example.org"}
 			},
-			verdict: reports.Pass, measured: "gpu001 gpu002 gpu003 gpu004 gpu005 gpu006 gpu007",
+			verdict: record.Pass, measured: "gpu001 gpu002 gpu003 gpu004 gpu005 gpu006 gpu007",
 		},
 	} {
 		simulate(t, c.name, func(t *testing.T) {

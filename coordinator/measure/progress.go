@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/conclusion"
+	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -14,7 +15,7 @@ import (
 // progress prints the header and the progress of a run.
 type progress struct {
 	errs             io.Writer
-	live             func(reports.Result) // prints a result; nil: only failures are printed
+	live             func(record.Result) // prints a result; nil: only failures are printed
 	bar              *terminal.Bar
 	launch, launches int
 	done, cases      int       // in this launch
@@ -45,11 +46,11 @@ func (s *progress) start(nodes []launch.Node, facts []string, launch, cases int)
 }
 
 // row reports a finished case. Validation failures and errors are printed at once, in any format.
-func (s *progress) row(r reports.Result) {
+func (s *progress) row(r record.Result) {
 	s.bar.Clear()
 	if s.live != nil {
 		s.live(r)
-	} else if trouble := reports.Trouble(&r); trouble != "" {
+	} else if trouble := conclusion.Trouble(&r); trouble != "" {
 		terminal.Notice(s.errs, trouble)
 	}
 	s.advance()

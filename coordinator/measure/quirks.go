@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // lostWorkerTexts are parts of the errors that releases up to 133c6168 stored as the result of a setting although a
@@ -24,6 +24,6 @@ var lostWorkerTexts = [...]string{
 }
 
 // blamesSettingForLostWorker reports whether a record of a sweep holds such an error.
-func blamesSettingForLostWorker(r reports.Result) bool {
+func blamesSettingForLostWorker(r record.Result) bool {
 	return r.Error != "" && slices.ContainsFunc(lostWorkerTexts[:], func(text string) bool { return strings.Contains(r.Error, text) })
 }

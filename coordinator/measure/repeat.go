@@ -11,7 +11,6 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -43,7 +42,7 @@ const Forever = 100 * 365 * 24 * time.Hour
 
 // repeat measures for the given duration or until ctx is canceled. After an error, the outcome covers the stored rounds.
 func (l *launcher) repeat(ctx context.Context, w workload, length time.Duration, file *resultFile, show *progress) (Outcome, error) {
-	r := &repeater{recorder: recorder{l, newDriftMonitor(l.Errs), reports.RunVerb, file}, workload: w,
+	r := &repeater{recorder: recorder{l, newDriftMonitor(l.Errs), record.RunVerb, file}, workload: w,
 		progress: show, deadline: time.Now().Add(length), forever: length == Forever}
 	r.log = newRoundLog(file.stored)
 	for _, k := range file.stored {
@@ -170,14 +169,14 @@ func (r *repeater) runRounds(ctx context.Context, b *bench.Bench) error {
 }
 
 func (r *repeater) onNativeEngine() bool {
-	return len(r.req.Engines) == 0 || r.req.Engines[0] == reports.NativeEngine
+	return len(r.req.Engines) == 0 || r.req.Engines[0] == record.NativeEngine
 }
 
 // runRound measures every case once. The nodes' sensor readings are attached to the last result.
 func (r *repeater) runRound(ctx context.Context, b *bench.Bench, cases []bench.Case, order [][][2]int, n int) error {
 	r.roundStart = time.Now()
-	var last *reports.Result
-	keep := func(res reports.Result) error {
+	var last *record.Result
+	keep := func(res record.Result) error {
 		had := last
 		res.Minimum = r.minGBps
 		last = &res
@@ -221,7 +220,7 @@ func (r *repeater) runRound(ctx context.Context, b *bench.Bench, cases []bench.C
 }
 
 // testPairs runs the short pair test that ends a round.
-func (r *repeater) testPairs(ctx context.Context, b *bench.Bench, round [][2]int, keep func(reports.Result) error) error {
+func (r *repeater) testPairs(ctx context.Context, b *bench.Bench, round [][2]int, keep func(record.Result) error) error {
 	req := pairRequest(r.req, pairTime)
 	b.SetRequest(req)
 	defer b.SetRequest(r.req)
@@ -237,14 +236,14 @@ func pairRequest(like *bench.Request, each time.Duration) *bench.Request {
 	req.Warmup = 2
 	req.Aggregate = 1
 	req.Checks = 0
-	req.Mode, req.WaitEach = reports.Barrier, false
+	req.Mode, req.WaitEach = record.Barrier, false
 	req.GraphLaunches, req.Unalign, req.NullStream, req.Average, req.CPUTime = 0, 0, false, "", false
 	return &req
 }
 
 // measurePairs measures disjoint pairs on every rail at once, first in one direction, then in the other.
 func measurePairs(
-	ctx context.Context, b *bench.Bench, req *bench.Request, round [][2]int, bytes int64, keep func(reports.Result) error,
+	ctx context.Context, b *bench.Bench, req *bench.Request, round [][2]int, bytes int64, keep func(record.Result) error,
 ) error {
 	var cases []bench.Case
 	for _, way := range []bench.Direction{bench.Forward, bench.Reverse} {

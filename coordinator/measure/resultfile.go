@@ -15,7 +15,6 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/atomicfile"
 	"busbw/reports/record"
 	"busbw/reports/store"
@@ -33,11 +32,11 @@ func (k StoredFile) String() string { return textfmt.Count(k.Records, "result") 
 // resultFile receives the results of a run as they are measured.
 type resultFile struct {
 	StoredFile
-	w         *reports.Writer
-	stored    []reports.Result // with --resume: the results that the file already held
+	w         *store.Writer
+	stored    []record.Result // with --resume: the results that the file already held
 	seen      map[string]bool
-	incidents []reports.Result // all that the file holds
-	failed    bool             // a write has failed
+	incidents []record.Result // all that the file holds
+	failed    bool            // a write has failed
 }
 
 // openResults opens the file to resume, or creates output. If both are empty, it creates a file in ./results.
@@ -45,13 +44,13 @@ func openResults(id, output, resume string) (r *resultFile, err error) {
 	if resume == "" {
 		path := cmp.Or(output, filepath.Join("results", time.Now().Format("20060102-150405")+"-"+id+".jsonl.zst"))
 		r = &resultFile{StoredFile: StoredFile{Path: path}}
-		r.w, err = reports.Create(path)
+		r.w, err = store.Create(path)
 		return r, err
 	}
 	if output != "" && output != resume {
 		return nil, UsageError{fmt.Errorf("--resume appends to the file that it reads: omit --output")}
 	}
-	w, stored, err := store.Continue(resume, func(stored []reports.Result) error {
+	w, stored, err := store.Continue(resume, func(stored []record.Result) error {
 		err := bench.CheckResumable(stored)
 		if err == nil && len(stored) == 0 {
 			err = errors.New("it holds no results of busbw run")
@@ -75,7 +74,7 @@ func openResults(id, output, resume string) (r *resultFile, err error) {
 func (r *resultFile) has(key string) bool { return r.seen[key] }
 
 // write stores all of the records or none.
-func (r *resultFile) write(records ...reports.Result) error {
+func (r *resultFile) write(records ...record.Result) error {
 	if err := r.w.WriteAll(records); err != nil {
 		r.failed = true
 		return err
@@ -84,7 +83,7 @@ func (r *resultFile) write(records ...reports.Result) error {
 	return nil
 }
 
-func (r *resultFile) count(records []reports.Result) {
+func (r *resultFile) count(records []record.Result) {
 	for _, res := range records {
 		if res.IsIncident() {
 			r.incidents = append(r.incidents, res)
@@ -95,15 +94,15 @@ func (r *resultFile) count(records []reports.Result) {
 }
 
 // stamp completes the record of an incident in the latest launch.
-func (l *launcher) stamp(r reports.Result, verb string) reports.Result {
+func (l *launcher) stamp(r record.Result, verb string) record.Result {
 	r.Run, r.Launch, r.Verb, r.Source = l.runID, max(0, l.nextLaunch-1), verb, l.Source
 	return r
 }
 
 // recordEnd stores the nodes that a command has dropped and the error that ends it, unless it has stored no result. It
 // returns that error.
-func (l *launcher) recordEnd(file *resultFile, verb string, end error, dropped ...reports.Finding) error {
-	var records []reports.Result
+func (l *launcher) recordEnd(file *resultFile, verb string, end error, dropped ...record.Finding) error {
+	var records []record.Result
 	for _, f := range dropped {
 		why := f.Got
 		if len(f.Evidence) > 0 {
@@ -175,8 +174,8 @@ func withoutPath(err error) error {
 
 // missingSettings returns the settings that stored records of the native engine
 // lack, because the release that wrote them did not have them yet.
-func missingSettings(stored []reports.Result) []ncclenv.Variable {
-	i := slices.IndexFunc(stored, func(r reports.Result) bool { return r.Engine == reports.NativeEngine })
+func missingSettings(stored []record.Result) []ncclenv.Variable {
+	i := slices.IndexFunc(stored, func(r record.Result) bool { return r.Engine == record.NativeEngine })
 	if i < 0 {
 		return nil
 	}
@@ -189,8 +188,8 @@ func missingSettings(stored []reports.Result) []ncclenv.Variable {
 // omitDefaults removes those of the given settings from a native record that have
 // their default. Reports group records by their settings, so a resumed run or sweep
 // must record the same ones as its first part.
-func omitDefaults(r reports.Result, omitted []ncclenv.Variable) reports.Result {
-	if len(omitted) == 0 || r.Engine != reports.NativeEngine {
+func omitDefaults(r record.Result, omitted []ncclenv.Variable) record.Result {
+	if len(omitted) == 0 || r.Engine != record.NativeEngine {
 		return r
 	}
 	r.Config = maps.Clone(r.Config)

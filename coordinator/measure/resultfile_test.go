@@ -4,24 +4,24 @@ import (
 	"maps"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestOmitDefaults(t *testing.T) {
-	omitted := missingSettings([]reports.Result{
-		{Engine: reports.NCCLEngine},
-		{Engine: reports.NativeEngine, Config: map[string]string{"NCCL_IB_SL": "0"}},
+	omitted := missingSettings([]record.Result{
+		{Engine: record.NCCLEngine},
+		{Engine: record.NativeEngine, Config: map[string]string{"NCCL_IB_SL": "0"}},
 	})
 	config := map[string]string{"NCCL_IB_SL": "0", "NCCL_IB_ECE_ENABLE": "1", "NCCL_IB_TC": "106"}
 	want := map[string]string{"NCCL_IB_SL": "0", "NCCL_IB_TC": "106"}
-	got := omitDefaults(reports.Result{Engine: reports.NativeEngine, Config: config}, omitted).Config
+	got := omitDefaults(record.Result{Engine: record.NativeEngine, Config: config}, omitted).Config
 	if !maps.Equal(got, want) {
 		t.Errorf("native record has %v, want %v", got, want)
 	}
 	if len(config) != 3 {
 		t.Errorf("the request's settings were changed: %v", config)
 	}
-	got = omitDefaults(reports.Result{Engine: reports.NCCLEngine, Config: config}, omitted).Config
+	got = omitDefaults(record.Result{Engine: record.NCCLEngine, Config: config}, omitted).Config
 	if !maps.Equal(got, config) {
 		t.Errorf("NCCL record has %v, want %v", got, config)
 	}

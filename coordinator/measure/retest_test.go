@@ -11,8 +11,9 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
@@ -105,7 +106,7 @@ func TestRetestKeepsWhatShowsTheFault(t *testing.T) {
 			sim, o := healthyH100s(t, 8)
 			c.plant(sim)
 			got := mustAccept(t, sim, o)
-			if only, _ := parseRetest(t, "accept", got.Conclusion.Next); got.Verdict != reports.Fail || strings.Join(only, " ") != c.only {
+			if only, _ := parseRetest(t, "accept", got.Conclusion.Next); got.Verdict != record.Fail || strings.Join(only, " ") != c.only {
 				t.Fatalf("%+v; want --only %q", got.Conclusion, c.only)
 			}
 			for _, command := range suggestions(got) {
@@ -130,8 +131,8 @@ func TestOnlyBesideFaultyPartners(t *testing.T) {
 			}
 		}
 	}
-	finding := func(id string, v reports.Verdict) func(*simcluster.Cluster) {
-		return func(sim *simcluster.Cluster) { sim.Findings = []reports.Finding{{ID: id, Verdict: v, Node: "gpu005"}} }
+	finding := func(id string, v record.Verdict) func(*simcluster.Cluster) {
+		return func(sim *simcluster.Cluster) { sim.Findings = []record.Finding{{ID: id, Verdict: v, Node: "gpu005"}} }
 	}
 	for name, plant := range map[string]func(*simcluster.Cluster){
 		"healthy":      func(*simcluster.Cluster) {},
@@ -140,8 +141,8 @@ func TestOnlyBesideFaultyPartners(t *testing.T) {
 		"slow on NCCL": func(sim *simcluster.Cluster) { sim.GPUs.Busbw = slowOnNCCL(5) },
 		"without NCCL": func(sim *simcluster.Cluster) { sim.GPUs.NoNCCL = []int{3, 4, 5, 7, 8} },
 		"crashing":     func(sim *simcluster.Cluster) { sim.Fail = crash(5) },
-		"failed check": finding(findingid.PCIeLink, reports.Fail),
-		"busy":         finding(findingid.GPUProcesses, reports.Warn),
+		"failed check": finding(findingid.PCIeLink, record.Fail),
+		"busy":         finding(findingid.GPUProcesses, record.Warn),
 	} {
 		for _, faulty := range []bool{false, true} {
 			simulate(t, name, func(t *testing.T) {
@@ -155,16 +156,16 @@ func TestOnlyBesideFaultyPartners(t *testing.T) {
 				}
 				got := mustAccept(t, sim, o)
 				if strings.Join(got.Passing(), " ") != passing || strings.Join(got.Failing(), " ") != failing ||
-					len(got.Statuses()) != 1 || (got.Verdict == reports.Fail) != faulty {
+					len(got.Statuses()) != 1 || (got.Verdict == record.Fail) != faulty {
 					t.Errorf("faulty %t: %s; %+v", faulty, got.Conclusion.Nodes, got.Statuses())
 				}
 				if _, unfit, _ := strings.Cut(got.Conclusion.Nodes, "unfit"); !faulty &&
 					strings.Contains(unfit, "gpu005") == (name == "healthy") {
 					t.Errorf("headline: %s", got.Conclusion.Nodes)
 				}
-				if stored, _, err := reports.ReadFile(filepath.Join(o.Out, "results.jsonl.zst")); err != nil ||
+				if stored, _, err := store.ReadFile(filepath.Join(o.Out, "results.jsonl.zst")); err != nil ||
 					len(stored) < len(got.results) ||
-					!faulty && name != "healthy" && slices.ContainsFunc(stored, func(r reports.Result) bool { return slices.Contains(r.Hosts, "gpu005") }) {
+					!faulty && name != "healthy" && slices.ContainsFunc(stored, func(r record.Result) bool { return slices.Contains(r.Hosts, "gpu005") }) {
 					t.Errorf("%d results are stored, %d judged, or some are of the replaced partner: %v", len(stored), len(got.results),
 						err)
 				}
@@ -184,15 +185,15 @@ func TestOversubscriptionScalesLimits(t *testing.T) {
 		name, op     string
 		share, ratio float64
 		leaf         func(node int) int
-		want         reports.Verdict
+		want         record.Verdict
 	}{
-		{"not stated", "alltoall", 7.0 / 12, 0, pairsOfNeighbours, reports.Fail},
-		{"stated", "alltoall", 7.0 / 12, 2, pairsOfNeighbours, reports.Pass},
-		{"worse than stated", "alltoall", 0.5, 2, pairsOfNeighbours, reports.Fail},
-		{"unknown leaves", "alltoall", 0.5, 2, nil, reports.Pass},
-		{"one leaf", "alltoall", 7.0 / 12, 2, one, reports.Fail},
-		{"ring", "all_reduce", 0.8, 2, pairsOfNeighbours, reports.Fail},
-		{"ring that leaves a leaf at every node", "all_reduce", 0.5, 2, interleaved, reports.Pass},
+		{"not stated", "alltoall", 7.0 / 12, 0, pairsOfNeighbours, record.Fail},
+		{"stated", "alltoall", 7.0 / 12, 2, pairsOfNeighbours, record.Pass},
+		{"worse than stated", "alltoall", 0.5, 2, pairsOfNeighbours, record.Fail},
+		{"unknown leaves", "alltoall", 0.5, 2, nil, record.Pass},
+		{"one leaf", "alltoall", 7.0 / 12, 2, one, record.Fail},
+		{"ring", "all_reduce", 0.8, 2, pairsOfNeighbours, record.Fail},
+		{"ring that leaves a leaf at every node", "all_reduce", 0.5, 2, interleaved, record.Pass},
 	} {
 		simulate(t, c.name, func(t *testing.T) {
 			sim, o := gpuAcceptance(t, 8, 1, limits)
@@ -204,7 +205,7 @@ func TestOversubscriptionScalesLimits(t *testing.T) {
 				}
 			}
 			sim.EditReply = func(cmd simcluster.Command, _ int, reply any) any {
-				if r, ok := reply.(launch.BatchReply); ok && cmd.Case.Op == c.op && cmd.Case.Scope == reports.GlobalScope {
+				if r, ok := reply.(launch.BatchReply); ok && cmd.Case.Op == c.op && cmd.Case.Scope == record.GlobalScope {
 					for _, times := range [][]float64{r.Seconds, r.RankP50} {
 						for i := range times {
 							times[i] /= c.share

@@ -13,7 +13,6 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
@@ -23,16 +22,16 @@ import (
 type RunOptions struct {
 	Request        *bench.Request
 	Launches       int
-	MinGBps        float64              // stored with the results, for their conclusion
-	Repeat         time.Duration        // repeat for this long; 0: measure once
-	Output, Resume string               // results file to create, or to resume
-	Row            func(reports.Result) // called with each result; nil: only failures are printed
+	MinGBps        float64             // stored with the results, for their conclusion
+	Repeat         time.Duration       // repeat for this long; 0: measure once
+	Output, Resume string              // results file to create, or to resume
+	Row            func(record.Result) // called with each result; nil: only failures are printed
 }
 
 // Outcome is the result of Run or Link.
 type Outcome struct {
-	Results   []reports.Result
-	Incidents []reports.Result // the records of the file that are no measurements
+	Results   []record.Result
+	Incidents []record.Result // the records of the file that are no measurements
 	Stored    StoredFile
 	Drift     *drift.Report // set only with Repeat
 }
@@ -67,7 +66,7 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 		out.Results = file.stored
 		defer func() { out.Results = record.WithoutRetried(out.Results) }()
 		for number := 0; number < o.Launches && err == nil; number++ {
-			var got []reports.Result
+			var got []record.Result
 			got, err = l.measureLaunch(ctx, w, number, file, show)
 			out.Results = append(out.Results, got...)
 		}
@@ -161,7 +160,7 @@ func resumeError(path string, why error) error {
 // measureLaunch runs the launch with the given number and measures every case that file does not have yet.
 func (l *launcher) measureLaunch(
 	ctx context.Context, w workload, number int, file resultSink, show *progress,
-) (got []reports.Result, err error) {
+) (got []record.Result, err error) {
 	left, known := w.cases, l.known
 	// NCCL can hang or fail in ways that only a new process fixes. The case is then recorded as failed, and the
 	// remaining cases run in fresh runners.
@@ -208,7 +207,7 @@ func (l *launcher) measureLaunch(
 // prepareCases restricts the cases to the fabric's rails. The first launch of a run also probes for stragglers.
 func (w workload) prepareCases(ctx context.Context, b *bench.Bench) ([]bench.Case, error) {
 	cases, err := b.FitToRails(slices.Clone(w.cases))
-	if err == nil && w.req.Verb == reports.RunVerb && b.Launch == 0 && b.Calibration.Straggler == nil && b.ShouldProbe() {
+	if err == nil && w.req.Verb == record.RunVerb && b.Launch == 0 && b.Calibration.Straggler == nil && b.ShouldProbe() {
 		b.Calibration.Straggler, err = b.ProbePairs(ctx)
 	}
 	return cases, err
@@ -217,7 +216,7 @@ func (w workload) prepareCases(ctx context.Context, b *bench.Bench) ([]bench.Cas
 // resultSink receives the results of a launch as they are measured.
 type resultSink interface {
 	has(key string) bool // reports whether a case was measured already
-	write(...reports.Result) error
+	write(...record.Result) error
 }
 
 // maxNCCLFailures is the number of cases per launch that may fail on NCCL before the run ends.

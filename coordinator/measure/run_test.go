@@ -17,15 +17,15 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func newRunOptions(t *testing.T, launches int) RunOptions {
-	return RunOptions{Request: newRequest(t, reports.RunVerb), Launches: launches, Output: filepath.Join(t.TempDir(), "r.jsonl")}
+	return RunOptions{Request: newRequest(t, record.RunVerb), Launches: launches, Output: filepath.Join(t.TempDir(), "r.jsonl")}
 }
 
 // casesOf lists the launch and size of each result: "0:1K 0:4K".
-func casesOf(results []reports.Result) string {
+func casesOf(results []record.Result) string {
 	var cases []string
 	for _, r := range results {
 		cases = append(cases, fmt.Sprintf("%d:%dK", r.Launch, r.Bytes>>10))
@@ -36,15 +36,15 @@ func casesOf(results []reports.Result) string {
 func TestRunMeasuresEveryCaseInEveryLaunch(t *testing.T) {
 	simulate(t, "two launches", func(t *testing.T) {
 		sim, o := newCluster(t, 2, 2), newRunOptions(t, 2)
-		var rows []reports.Result
-		o.Row = func(r reports.Result) { rows = append(rows, r) }
+		var rows []record.Result
+		o.Row = func(r record.Result) { rows = append(rows, r) }
 		var errs strings.Builder
 		out, err := Run(t.Context(), setupOn(sim, &errs), o)
 		if err != nil {
 			t.Fatal(err)
 		}
 		const want = "0:1K 0:4K 0:16K 1:1K 1:4K 1:16K"
-		for name, got := range map[string][]reports.Result{"returned": out.Results, "shown": rows, "stored": readResults(t, o.Output)} {
+		for name, got := range map[string][]record.Result{"returned": out.Results, "shown": rows, "stored": readResults(t, o.Output)} {
 			if casesOf(got) != want {
 				t.Errorf("%s: %s, want %s", name, casesOf(got), want)
 			}
@@ -68,11 +68,11 @@ func TestRunRetriesTransientStartErrors(t *testing.T) {
 		attempts int
 		ok       bool
 	}{
-		{"two timeouts", reports.RunVerb, timeout, 2, 3, true},
-		{"three timeouts", reports.RunVerb, timeout, 3, 3, false},
-		{"refusal", reports.RunVerb, errInjected, 1, 1, false},
-		{"busy worker", reports.RunVerb, launch.ErrBusy, 1, 1, false},
-		{"silent worker in a run", reports.RunVerb, launch.ErrSilent, 1, 1, false},
+		{"two timeouts", record.RunVerb, timeout, 2, 3, true},
+		{"three timeouts", record.RunVerb, timeout, 3, 3, false},
+		{"refusal", record.RunVerb, errInjected, 1, 1, false},
+		{"busy worker", record.RunVerb, launch.ErrBusy, 1, 1, false},
+		{"silent worker in a run", record.RunVerb, launch.ErrSilent, 1, 1, false},
 		{"silent worker in a sweep", "sweep", launch.ErrSilent, 1, 2, true},
 	} {
 		simulate(t, c.name, func(t *testing.T) {
@@ -124,12 +124,12 @@ func TestRunContinuesAfterABadCase(t *testing.T) {
 	for _, c := range []struct {
 		name, kind string
 		reply      any
-		isBad      func(reports.Result) bool
+		isBad      func(record.Result) bool
 	}{
 		{"refused", launch.KindCase, launch.CaseReply{Refused: "out of memory"},
-			func(r reports.Result) bool { return strings.Contains(r.Error, "gpu001: out of memory") }},
+			func(r record.Result) bool { return strings.Contains(r.Error, "gpu001: out of memory") }},
 		{"wrong data", launch.KindCheck, launch.CheckReply{Wrong: 7, First: "rank 1"},
-			func(r reports.Result) bool { return r.Wrong != nil && *r.Wrong == 7 }},
+			func(r record.Result) bool { return r.Wrong != nil && *r.Wrong == 7 }},
 	} {
 		simulate(t, c.name, func(t *testing.T) {
 			sim := newCluster(t, 2, 1)
@@ -166,7 +166,7 @@ func TestRunRestartsRunnersAfterNCCLFails(t *testing.T) {
 	} {
 		simulate(t, c.name, func(t *testing.T) {
 			sim, o := newCluster(t, 2, 1), newRunOptions(t, 1)
-			o.Request.Engines, o.Request.Memory = []string{reports.NCCLEngine}, bench.MemoryGPU
+			o.Request.Engines, o.Request.Memory = []string{record.NCCLEngine}, bench.MemoryGPU
 			o.Request.Sizes = []int64{1 << 10, 2 << 10, 4 << 10, 8 << 10, 16 << 10}
 			sim.GPUs = &simcluster.GPUs{}
 			sim.Fail = func(cmd simcluster.Command) error {
@@ -228,7 +228,7 @@ func TestRunResume(t *testing.T) {
 		{"other size", func(_ *testing.T, _ *simcluster.Cluster, o *RunOptions) { o.Request.Sizes[0] = 8 }, "1024 B"},
 		{"other output", func(_ *testing.T, _ *simcluster.Cluster, o *RunOptions) { o.Output = o.Resume + "2" }, "--output"},
 		{"other setting", func(t *testing.T, _ *simcluster.Cluster, o *RunOptions) {
-			o.Request = newRequest(t, reports.RunVerb, "NCCL_IB_TC=106")
+			o.Request = newRequest(t, record.RunVerb, "NCCL_IB_TC=106")
 		}, "NCCL_IB_TC"},
 	} {
 		simulate(t, c.name, func(t *testing.T) {
@@ -237,7 +237,7 @@ func TestRunResume(t *testing.T) {
 				t.Fatalf("the first part ended with %v", err)
 			}
 
-			sim, second := newCluster(t, 2, 1), RunOptions{Request: newRequest(t, reports.RunVerb), Launches: 2, Resume: first.Output}
+			sim, second := newCluster(t, 2, 1), RunOptions{Request: newRequest(t, record.RunVerb), Launches: 2, Resume: first.Output}
 			c.change(t, sim, &second)
 			out, err := Run(t.Context(), setupOn(sim, t.Output()), second)
 			stored := readResults(t, first.Output)
@@ -251,7 +251,7 @@ func TestRunResume(t *testing.T) {
 			if err != nil || casesOf(stored) != want || casesOf(out.Results) != want || sim.Commands[launch.KindCase] != 2 {
 				t.Errorf("stored %s after %d more cases, %v", casesOf(stored), sim.Commands[launch.KindCase], err)
 			}
-			if slices.ContainsFunc(stored, func(r reports.Result) bool { return r.Run != stored[0].Run }) {
+			if slices.ContainsFunc(stored, func(r record.Result) bool { return r.Run != stored[0].Run }) {
 				t.Error("the resumed part has another run ID")
 			}
 		})

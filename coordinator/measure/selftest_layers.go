@@ -12,7 +12,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/selftest"
-	"busbw/reports"
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -61,9 +61,9 @@ const (
 
 // setCases sets the operations and sizes of a request, in the scope that the trial's nodes have to themselves.
 func (t *trial) setCases(req *bench.Request, ops []collectives.Op, sizes ...int64) {
-	req.Ops, req.Sizes, req.Scopes = ops, sizes, []string{reports.IntraScope}
+	req.Ops, req.Sizes, req.Scopes = ops, sizes, []string{record.IntraScope}
 	if !t.alone() {
-		req.Scopes = []string{reports.CrossScope}
+		req.Scopes = []string{record.CrossScope}
 	}
 }
 
@@ -83,7 +83,7 @@ func (t *trial) measureCases(ctx context.Context, b *bench.Bench, req *bench.Req
 			return nil, caseError(c, err)
 		}
 		t.results = append(t.results, res)
-		if trouble := reports.Trouble(&res); trouble != "" {
+		if trouble := conclusion.Trouble(&res); trouble != "" {
 			return nil, errors.New(trouble)
 		}
 		if !res.InGPU() || res.OnNCCL() {
@@ -102,7 +102,7 @@ func (t *trial) measureCases(ctx context.Context, b *bench.Bench, req *bench.Req
 }
 
 // lastResult returns the result of the last case. measureCases must have succeeded.
-func (t *trial) lastResult() *reports.Result { return &t.results[len(t.results)-1] }
+func (t *trial) lastResult() *record.Result { return &t.results[len(t.results)-1] }
 
 // run launches the trial's layer, and returns the verdict of do.
 func (t *trial) run(
@@ -298,7 +298,7 @@ func (t *trial) tryGPUDirect(
 func (t *trial) tryNCCL(ctx context.Context) (verdict, error) {
 	req := t.request(withNCCL)
 	t.setCases(req, []collectives.Op{collectives.AllReduce}, smallTrialBytes, largeTrialBytes)
-	req.Scopes = []string{reports.GlobalScope}
+	req.Scopes = []string{record.GlobalScope}
 	return t.run(ctx, req, shape{ranks: t.ranks()}, func(ctx context.Context, b *bench.Bench) (verdict, error) {
 		if b.NodesShareGPU() {
 			return absent("the two nodes share a GPU"), nil
@@ -321,7 +321,7 @@ func (t *trial) tryNCCL(ctx context.Context) (verdict, error) {
 		}
 		if res := t.lastResult(); t.expectsRDMA() && bench.UsedSockets(*res) {
 			return verdict{}, fmt.Errorf("NCCL used TCP, although queue pairs work: %s; its log is in the archive",
-				res.Effective[reports.NCCLTransports])
+				res.Effective[record.NCCLTransports])
 		}
 		return passed("%s on %s", t.nodes[0].Versions[record.ItemNCCL], textfmt.Count(t.ranks(), "GPU")), nil
 	})
@@ -366,9 +366,9 @@ func (t *trial) runDefault(ctx context.Context, also workaround) (verdict, error
 		name += " with " + string(also)
 	}
 	s := shape{ranks: t.ranks()}
-	req.Scopes, req.SkipDuplicateScope = []string{reports.CrossScope, reports.GlobalScope}, true // each node has had intra
+	req.Scopes, req.SkipDuplicateScope = []string{record.CrossScope, record.GlobalScope}, true // each node has had intra
 	if t.alone() {
-		req.Scopes, s.ranks = []string{reports.IntraScope}, max(s.ranks, 2)
+		req.Scopes, s.ranks = []string{record.IntraScope}, max(s.ranks, 2)
 	}
 	if t.works(selftest.Kernels) && req.Memory == bench.MemoryAuto {
 		req.Memory = bench.MemoryGPU // auto would fall back to host memory

@@ -15,7 +15,6 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/selftest"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -35,7 +34,7 @@ const (
 func (w workaround) apply(req *bench.Request) {
 	switch w {
 	case hostMemory:
-		req.Memory = reports.MemoryHost
+		req.Memory = record.MemoryHost
 	case noGraph:
 		req.NoGraph = true
 	case nativeEngine:
@@ -71,7 +70,7 @@ type trial struct {
 	avoid   []workaround // in effect, because earlier layers have failed
 	outcome selftest.Outcome
 	logs    []selftest.Log
-	results []reports.Result
+	results []record.Result
 }
 
 func (t *selftester) newTrial(nodes ...*testedNode) *trial {
@@ -152,12 +151,12 @@ func (t *trial) request(kind requestKind) *bench.Request {
 		setVariable(&req, shmDisableName, "0")
 	}
 	if kind == withNCCL {
-		req.Engines, req.NCCL = []string{reports.NCCLEngine}, map[string]string{}
+		req.Engines, req.NCCL = []string{record.NCCLEngine}, map[string]string{}
 		maps.Copy(req.NCCL, t.Default.NCCL)
 		req.Given = nil // NCCL keeps the nodes' values of those two
 	}
 	if kind == inHostMemory {
-		req.Memory = reports.MemoryHost
+		req.Memory = record.MemoryHost
 	}
 	for _, w := range t.avoid {
 		w.apply(&req)
@@ -184,7 +183,7 @@ func (t *trial) launch(ctx context.Context, name string, req *bench.Request, s s
 	}
 	if s.twins {
 		nodes[0].Ranks *= 2
-		req.Scopes = []string{reports.GlobalScope}
+		req.Scopes = []string{record.GlobalScope}
 		req.Split, _ = record.ParseSplit(fmt.Sprint("MOD ", s.ranks)) // valid: a node has at least one rank
 	}
 	err := l.launchOnce(ctx, l.members, nodes, req, func(ctx context.Context, b *bench.Bench) error {

@@ -10,8 +10,9 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/render"
 )
 
 func splitOptions(t *testing.T, rule string) RunOptions {
@@ -32,14 +33,14 @@ func TestSplitEqualsTheScopeWithItsGroups(t *testing.T) {
 		groups, ranks, nodes int
 		last                 string
 	}{
-		{"AND 0x7", reports.CrossScope, reports.NativeEngine, 8, 64, 64, "local rank 7 of gpu000 to gpu063"},
-		{"AND 0x7", reports.CrossScope, reports.NCCLEngine, 8, 64, 64, "local rank 7 of gpu000 to gpu063"},
-		{"DIV 8", reports.IntraScope, reports.NativeEngine, 64, 8, 1, "gpu063"},
+		{"AND 0x7", record.CrossScope, record.NativeEngine, 8, 64, 64, "local rank 7 of gpu000 to gpu063"},
+		{"AND 0x7", record.CrossScope, record.NCCLEngine, 8, 64, 64, "local rank 7 of gpu000 to gpu063"},
+		{"DIV 8", record.IntraScope, record.NativeEngine, 64, 8, 1, "gpu063"},
 	} {
 		simulate(t, c.rule+" "+c.engine, func(t *testing.T) {
 			sim, o := newCluster(t, 64, 8), splitOptions(t, c.rule)
-			o.Request.Scopes, o.Request.Engines = []string{c.scope, reports.GlobalScope}, []string{c.engine}
-			if c.engine == reports.NCCLEngine {
+			o.Request.Scopes, o.Request.Engines = []string{c.scope, record.GlobalScope}, []string{c.engine}
+			if c.engine == record.NCCLEngine {
 				sim.GPUs, o.Request.Memory = &simcluster.GPUs{}, "gpu"
 			}
 			out, err := Run(t.Context(), setupOn(sim, t.Output()), o)
@@ -63,7 +64,7 @@ func TestSplitEqualsTheScopeWithItsGroups(t *testing.T) {
 				}
 				return fmt.Sprint(m.Stats.Median, m.Limit, predicted)
 			}
-			if describe(got) != describe(want) || c.engine == reports.NativeEngine && got.Limit == nil {
+			if describe(got) != describe(want) || c.engine == record.NativeEngine && got.Limit == nil {
 				t.Errorf("time, limit and prediction: %s; of scope %s: %s", describe(got), c.scope, describe(want))
 			}
 		})
@@ -78,9 +79,9 @@ func TestSplitNamesTheSlowestGroup(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, format := range []string{reports.TableFormat, reports.DetailFormat, reports.NCCLFormat} {
+		for _, format := range []string{fmtutil.TableFormat, fmtutil.DetailFormat, fmtutil.NCCLFormat} {
 			var b strings.Builder
-			err := reports.Render(&b, format, out.Results)
+			err := render.Render(&b, format, out.Results)
 			if want := "group 5 (local rank 5 of gpu000 to gpu063)"; err != nil || !strings.Contains(b.String(), want) {
 				t.Errorf("format %s lacks %q (%v):\n%s", format, want, err, &b)
 			}
@@ -131,9 +132,9 @@ func TestSplitIntoUnequalGroups(t *testing.T) {
 		if r := stored[0]; r.Ranks != 32 || r.TotalRanks() != 80 || r.Limit != nil || r.Predicted != nil {
 			t.Errorf("%d of %d ranks, limit %v, prediction %v", r.Ranks, r.TotalRanks(), r.Limit, r.Predicted)
 		}
-		for _, format := range []string{reports.TableFormat, reports.NCCLFormat} {
+		for _, format := range []string{fmtutil.TableFormat, fmtutil.NCCLFormat} {
 			var b strings.Builder
-			err := reports.Render(&b, format, stored)
+			err := render.Render(&b, format, stored)
 			for _, want := range []string{"3 groups of 16 to 32 ranks", "group 2 (gpu008, gpu009)"} {
 				if err != nil || !strings.Contains(b.String(), want) {
 					t.Errorf("format %s lacks %q (%v):\n%s", format, want, err, &b)
@@ -148,7 +149,7 @@ func TestSplitIntoUnequalGroups(t *testing.T) {
 	simulate(t, "only group 0 is spread evenly", func(t *testing.T) {
 		o := splitOptions(t, "MOD 3")
 		o.Request.Ops, o.Request.Sizes = collectives.Ops(), []int64{1 << 10, 1 << 20, 1 << 30}
-		o.Request.Algorithms = []string{reports.AutoAlgorithm}
+		o.Request.Algorithms = []string{record.AutoAlgorithm}
 		out, err := Run(t.Context(), setupOn(newCluster(t, 2, 8), t.Output()), o)
 		if want := 3 * len(o.Request.Ops); err != nil || len(out.Results) != want {
 			t.Errorf("%d of %d results: %v", len(out.Results), want, err)
@@ -169,7 +170,7 @@ func TestSplitResumesOnlyAsTheSameSplit(t *testing.T) {
 		}
 		sim, first := newCluster(t, 8, 8), options("AND 0x7", "")
 		sim.Fail = func(c simcluster.Command) error {
-			if c.Kind == launch.KindCase && c.Case.Op == collectives.Broadcast.String() && c.Case.Scope == reports.GlobalScope {
+			if c.Kind == launch.KindCase && c.Case.Op == collectives.Broadcast.String() && c.Case.Scope == record.GlobalScope {
 				return errInjected
 			}
 			return nil

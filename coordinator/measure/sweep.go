@@ -14,7 +14,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
+	"busbw/reports/compare"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -107,7 +107,7 @@ const NativeSweepNote = "this sweep measures busbw's own schedules (the native e
 
 // noteNativeOnGPUs prints NativeSweepNote once, if the sweep is on the native engine.
 func (s *sweep) noteNativeOnGPUs() {
-	if s.Manifest.Engine != reports.NCCLEngine && !s.noted {
+	if s.Manifest.Engine != record.NCCLEngine && !s.noted {
 		s.noted = true
 		s.printNotes([]string{NativeSweepNote})
 	}
@@ -121,7 +121,7 @@ func (s *sweep) adaptToNodes(ctx context.Context) (err error) {
 	}
 	var names []string
 	for _, d := range first.Defaults {
-		if d.File == record.WorkerEnvironment || s.Manifest.Engine != reports.NCCLEngine { // a job cannot unset what NCCL's files set
+		if d.File == record.WorkerEnvironment || s.Manifest.Engine != record.NCCLEngine { // a job cannot unset what NCCL's files set
 			names = append(names, d.Name)
 		}
 	}
@@ -132,7 +132,7 @@ func (s *sweep) adaptToNodes(ctx context.Context) (err error) {
 		s.Manifest.Variants = s.opts.Manifest.Variants
 	}
 	s.printNotes(s.opts.Notes)
-	if s.Manifest.Engine != reports.NCCLEngine {
+	if s.Manifest.Engine != record.NCCLEngine {
 		shared := s.sharedDefaults(ctx, first)
 		for _, req := range s.opts.Requests {
 			adopt(req, shared)
@@ -147,7 +147,7 @@ func (s *sweep) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var stored []reports.Result
+	var stored []record.Result
 	for _, f := range s.files {
 		stored = append(stored, f.results...)
 	}
@@ -185,8 +185,8 @@ func (s *sweep) planLaunches() error {
 		}
 		return nil
 	}
-	tests := (len(s.Manifest.Variants) - 1) * bench.CountSeries(cases) * reports.Bands(base.req.Sizes)
-	need := reports.LeastLaunches(tests)
+	tests := (len(s.Manifest.Variants) - 1) * bench.CountSeries(cases) * compare.Bands(base.req.Sizes)
+	need := compare.LeastLaunches(tests)
 	s.Manifest.Hosts = hosts
 	if s.Manifest.Launches == 0 {
 		s.Manifest.Launches = need

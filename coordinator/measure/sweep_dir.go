@@ -13,8 +13,9 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
 	"busbw/reports/atomicfile"
+	"busbw/reports/compare"
+	"busbw/reports/record"
 	"busbw/reports/store"
 )
 
@@ -76,11 +77,11 @@ func (m *Manifest) write(dir string) error {
 
 // variantFile holds the results of one variant, or of the A/A launches.
 type variantFile struct {
-	results []reports.Result
+	results []record.Result
 	done    map[int]bool // by launch number
-	w       *reports.Writer
+	w       *store.Writer
 	// lost holds the errors that an earlier release stored for a lost worker. Their launches are not done.
-	lost []reports.Result
+	lost []record.Result
 }
 
 // variantPaths returns the results file of each variant, followed by that of the A/A launches.
@@ -94,7 +95,7 @@ func variantPaths(dir string, variants []settings.Variant) (paths []string) {
 // readVariantFile reads a variant's results. A missing file counts as empty.
 func readVariantFile(path string) (*variantFile, error) {
 	t := &variantFile{done: map[int]bool{}}
-	kept, _, err := reports.ReadFile(path)
+	kept, _, err := store.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
@@ -119,7 +120,7 @@ func openVariantFiles(dir string, variants []settings.Variant) (files []*variant
 		if err != nil {
 			return files, err
 		}
-		if t.w, err = reports.Append(path); err != nil {
+		if t.w, err = store.Append(path); err != nil {
 			return files, err
 		}
 		files = append(files, t)
@@ -140,8 +141,8 @@ func slug(s string) string {
 }
 
 // add stores the results that complete a launch. They replace its errors about a lost worker.
-func (t *variantFile) add(number int, results []reports.Result) (err error) {
-	lost := slices.DeleteFunc(slices.Clone(t.lost), func(r reports.Result) bool { return r.Launch == number })
+func (t *variantFile) add(number int, results []record.Result) (err error) {
+	lost := slices.DeleteFunc(slices.Clone(t.lost), func(r record.Result) bool { return r.Launch == number })
 	if len(lost) < len(t.lost) {
 		err = t.w.Rewrite(slices.Concat(t.results, lost, results))
 	} else {
@@ -160,7 +161,7 @@ type storedPart map[string]bool
 
 func (p storedPart) has(key string) bool { return p[key] }
 
-func (storedPart) write(...reports.Result) error { return nil }
+func (storedPart) write(...record.Result) error { return nil }
 
 func (t *variantFile) partOf(number int) storedPart {
 	part := storedPart{}
@@ -228,25 +229,25 @@ func (t *variantFile) failedLaunches() int {
 }
 
 // Compare compares the variants. It returns nil if the baseline has no results.
-func (s *SweepResult) Compare(margin float64) (*reports.Tuning, error) {
+func (s *SweepResult) Compare(margin float64) (*compare.Tuning, error) {
 	if len(s.files[0].results) == 0 {
 		return nil, nil
 	}
-	return reports.Tune(s.Trials(), s.files[len(s.Manifest.Variants)].results, margin)
+	return compare.Tune(s.Trials(), s.files[len(s.Manifest.Variants)].results, margin)
 }
 
 // Trials returns the variants with their results.
-func (s *SweepResult) Trials() (trials []reports.Trial) {
+func (s *SweepResult) Trials() (trials []compare.Trial) {
 	for i, v := range s.Manifest.Variants {
-		lines := v.Exports(cmp.Or(s.Manifest.Engine, reports.NativeEngine))
-		trials = append(trials, reports.Trial{Name: v.Name, Lines: lines, Results: s.files[i].results})
+		lines := v.Exports(cmp.Or(s.Manifest.Engine, record.NativeEngine))
+		trials = append(trials, compare.Trial{Name: v.Name, Lines: lines, Results: s.files[i].results})
 	}
 	return trials
 }
 
 // IsNativeOnGPUs reports whether the sweep measured the native engine in GPU memory.
 func (s *SweepResult) IsNativeOnGPUs() bool {
-	return slices.ContainsFunc(s.files[0].results, func(r reports.Result) bool { return r.InGPU() && !r.OnNCCL() })
+	return slices.ContainsFunc(s.files[0].results, func(r record.Result) bool { return r.InGPU() && !r.OnNCCL() })
 }
 
 // HasComparison reports whether at least two variants have results.

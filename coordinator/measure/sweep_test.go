@@ -13,7 +13,6 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/settings"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/store"
 )
@@ -36,11 +35,11 @@ func TestSweepFitsFromTheStart(t *testing.T) {
 		2 * time.Second}; s.typicalLaunchTime() != 2*time.Second {
 		t.Errorf("a launch takes %v; want 2 s, without the first", s.typicalLaunchTime())
 	}
-	s.files = []*variantFile{{results: make([]reports.Result, 1)}, {}, {}, {}}
+	s.files = []*variantFile{{results: make([]record.Result, 1)}, {}, {}, {}}
 	if s.HasComparison() {
 		t.Error("the base alone is no comparison")
 	}
-	s.files[2].results = make([]reports.Result, 1)
+	s.files[2].results = make([]record.Result, 1)
 	if !s.HasComparison() {
 		t.Error("two settings are a comparison")
 	}
@@ -174,7 +173,7 @@ func TestSweepOfSplitWithoutAA(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, req := range o.Requests {
-			req.Scopes, req.Split = []string{reports.GlobalScope}, rule
+			req.Scopes, req.Split = []string{record.GlobalScope}, rule
 		}
 		s, err := Sweep(t.Context(), setupOn(newCluster(t, 2, 2), t.Output()), o)
 		if err != nil {
@@ -196,7 +195,7 @@ func TestSweepResumesEarlierTiming(t *testing.T) {
 		sim, o := newCluster(t, 2, 1), newSweepOptions(t)
 		sim.GPUs = &simcluster.GPUs{}
 		for _, req := range o.Requests {
-			req.Memory, req.Mode, req.Aggregate, req.WaitEach = "gpu", reports.Blocking, 4, true // as such results are read
+			req.Memory, req.Mode, req.Aggregate, req.WaitEach = "gpu", record.Blocking, 4, true // as such results are read
 		}
 		if _, err := Sweep(interruptAt(t, sim, launch.KindCase, 11), setupOn(sim, t.Output()), o); !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
@@ -207,7 +206,7 @@ func TestSweepResumesEarlierTiming(t *testing.T) {
 		}
 		o.Manifest, o.Resume = *manifest, true
 		for _, req := range o.Requests {
-			req.Mode, req.WaitEach = reports.Pipelined, false
+			req.Mode, req.WaitEach = record.Pipelined, false
 		}
 		sim = newCluster(t, 2, 1)
 		sim.GPUs = &simcluster.GPUs{}
@@ -217,7 +216,7 @@ func TestSweepResumesEarlierTiming(t *testing.T) {
 		}
 		for _, f := range got.files {
 			for _, r := range f.results {
-				if r.Mode != reports.Blocking || r.GPUWait != record.WaitPerCollective {
+				if r.Mode != record.Blocking || r.GPUWait != record.WaitPerCollective {
 					t.Fatalf("launch %d: %s with a wait per %s", r.Launch, r.Mode, r.GPUWait)
 				}
 			}
@@ -234,7 +233,7 @@ func TestSweepRepeatsTheLostLaunchOfARelease(t *testing.T) {
 			t.Fatal(err)
 		}
 		path := variantPaths(o.Dir, o.Manifest.Variants)[1]
-		w, old, err := store.Continue(path, func([]reports.Result) error { return nil })
+		w, old, err := store.Continue(path, func([]record.Result) error { return nil })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -254,7 +253,7 @@ func TestSweepRepeatsTheLostLaunchOfARelease(t *testing.T) {
 			t.Fatalf("stored %s, %v", launchCounts(t, o.Dir), err)
 		}
 		now := readResults(t, path)
-		failed := slices.ContainsFunc(now, func(r reports.Result) bool { return r.Error != "" })
+		failed := slices.ContainsFunc(now, func(r record.Result) bool { return r.Error != "" })
 		if failed || len(now) != len(old) || !now[0].Time.Equal(old[0].Time) || sim.Commands[launch.KindCheck] != 2 {
 			t.Errorf("%d cases were measured; the file has %+v", sim.Commands[launch.KindCheck], now)
 		}

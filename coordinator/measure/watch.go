@@ -12,7 +12,6 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -32,7 +31,7 @@ type WatchOptions struct {
 // Watch tests idle nodes in pairs until o.Length has passed or ctx is canceled. The log is nil if it could not start.
 func Watch(ctx context.Context, s Setup, o WatchOptions) (log *drift.Log, err error) {
 	tests := PairTests{Memory: o.Memory}
-	req, err := tests.request(reports.WatchVerb)
+	req, err := tests.request(record.WatchVerb)
 	if err == nil {
 		req, err = tests.pairLaunch(req)
 	}
@@ -46,7 +45,7 @@ func Watch(ctx context.Context, s Setup, o WatchOptions) (log *drift.Log, err er
 	}
 	defer closeKeepingError(file, &err)
 	w := &watcher{
-		recorder: recorder{driftMonitor: newDriftMonitor(s.Errs), verb: reports.WatchVerb, file: file},
+		recorder: recorder{driftMonitor: newDriftMonitor(s.Errs), verb: record.WatchVerb, file: file},
 		opts:     o, req: pairRequest(req, pairTime),
 		turns: drift.NewTurns(), lastState: map[string]*launch.NodeState{}, failingHosts: map[string]bool{}, roster: roster{},
 	}
@@ -190,7 +189,7 @@ type watchTest struct {
 func (w *watcher) runTest(ctx context.Context, t watchTest) (pause time.Duration, err error) {
 	began := time.Now()
 	took := time.Duration(0)
-	var got []reports.Result
+	var got []record.Result
 	err = w.launchOnce(ctx, t.members, t.nodes, w.req, func(ctx context.Context, s *bench.Bench) (err error) {
 		began := time.Now()
 		defer func() { took = time.Since(began) }()
@@ -213,7 +212,7 @@ func (w *watcher) runTest(ctx context.Context, t watchTest) (pause time.Duration
 	}
 	var fail *launch.Failure
 	switch {
-	case jobStarted && slices.ContainsFunc(got, func(r reports.Result) bool { return len(r.PortFaults) > 0 }):
+	case jobStarted && slices.ContainsFunc(got, func(r record.Result) bool { return len(r.PortFaults) > 0 }):
 		return w.opts.Every, nil // the job may have taken the GPU or its memory
 	case errors.Is(err, launch.ErrBusy), errors.As(err, &fail) && fail.WasPreempted():
 		return w.opts.Every, nil // another command wants the nodes and may have disturbed the results
@@ -283,7 +282,7 @@ func (o WatchOptions) tooShort(nodes, earlier int, interval time.Duration) strin
 }
 
 // measureRound measures disjoint pairs on every rail at once, in one direction and then in the other.
-func (w *watcher) measureRound(ctx context.Context, b *bench.Bench, round [][2]int) (results []reports.Result, err error) {
+func (w *watcher) measureRound(ctx context.Context, b *bench.Bench, round [][2]int) (results []record.Result, err error) {
 	tester, err := bench.NewPairTester(ctx, b, w.req, w.opts.Bytes)
 	if err != nil {
 		return nil, err
@@ -310,7 +309,7 @@ func (w *watcher) measureRound(ctx context.Context, b *bench.Bench, round [][2]i
 }
 
 // reportGPUFaults returns the nodes with a port that could not use GPU memory, and prints those for which that is new.
-func (w *watcher) reportGPUFaults(results []reports.Result) (hosts []string) {
+func (w *watcher) reportGPUFaults(results []record.Result) (hosts []string) {
 	for _, r := range results {
 		for _, f := range r.PortFaults {
 			host := r.Hosts[f.Node]

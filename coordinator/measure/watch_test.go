@@ -11,7 +11,6 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/store"
 )
@@ -236,11 +235,11 @@ func TestHalvedHistoryKeepsAbsences(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	records := []reports.Result{
+	records := []record.Result{
 		record.NewIncident(record.NodesGone, time.Now(), "", "a", "b"), record.NewIncident(record.NodesBack, time.Now(), "", "b"),
 	}
 	for i := range 8 {
-		records = append(records, reports.Result{Op: "write_bw", Ranks: 2, Verb: reports.WatchVerb, Run: "r", Launch: i})
+		records = append(records, record.Result{Op: "write_bw", Ranks: 2, Verb: record.WatchVerb, Run: "r", Launch: i})
 	}
 	if err := file.write(records...); err != nil {
 		t.Fatal(err)

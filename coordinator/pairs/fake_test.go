@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 var (
@@ -259,7 +259,7 @@ func (f *fakeCluster) groups(sizes []int, by float64, slow ...int) string {
 func subjects(r *Report) (out []string) {
 	for i := range r.Culprits {
 		c := &r.Culprits[i]
-		if c.Verdict == reports.Fail || c.Verdict == reports.Warn {
+		if c.Verdict == record.Fail || c.Verdict == record.Warn {
 			out = append(out, string(c.Kind)+" "+c.Subject())
 		}
 	}

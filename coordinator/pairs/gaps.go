@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/straggler"
 )
 
@@ -96,7 +96,7 @@ func (c *locator) flagGap(p *partition, name string, leaves []string, gaps []*ga
 		backward = backward && showsGap(g.backward)
 	}
 	gbps, _ := gapBandwidth(gaps)
-	cu := Culprit{Kind: Uplink, Leaf: name, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh, GBps: gbps, Why: []string{
+	cu := Culprit{Kind: Uplink, Leaf: name, Verdict: record.Fail, Confidence: record.ConfidenceHigh, GBps: gbps, Why: []string{
 		fmt.Sprintf("%d of the %d paths between them are slow (%s, typical %s), and the paths within each group are fast",
 			slow, all, formatGBps(gbps), formatGBps(c.lv.Typical)),
 	}}
@@ -112,11 +112,11 @@ func (c *locator) flagGap(p *partition, name string, leaves []string, gaps []*ga
 	case alone.slow > 0 && alone.slow >= alone.fast():
 		cu.Why = append(cu.Why, "also slow when measured alone")
 	case alone.fast() > 0:
-		cu.Verdict, cu.Confidence = reports.Warn, reports.ConfidenceMedium
+		cu.Verdict, cu.Confidence = record.Warn, record.ConfidenceMedium
 		cu.Why = append(cu.Why,
 			"single pairs are fast: the uplinks cannot carry all pairs at once (oversubscription, or some links are down)")
 	case slow < 2*minGapPairs:
-		cu.Confidence = reports.ConfidenceMedium
+		cu.Confidence = record.ConfidenceMedium
 	}
 	if p.rail >= 0 {
 		cu.Rails = []int{p.rail}
@@ -182,14 +182,14 @@ func (c *locator) flagAllGaps(p *partition) {
 		}
 		names, leaves = append(names, p.groupName(c, g)), append(leaves, p.groupLeaves(c, g)...)
 	}
-	cu := Culprit{Kind: Uplink, Leaf: strings.Join(names, " and "), Verdict: reports.Warn, Confidence: reports.ConfidenceMedium,
+	cu := Culprit{Kind: Uplink, Leaf: strings.Join(names, " and "), Verdict: record.Warn, Confidence: record.ConfidenceMedium,
 		leaves: leaves, GBps: gbps, Why: []string{
 			fmt.Sprintf("%d groups of nodes are fast internally (%s) and slow with each other (%s)",
 				len(p.members), formatGBps(c.lv.Typical), formatGBps(gbps)),
 			"all groups are affected: the uplinks are slow, or oversubscribed by design",
 		}}
 	if c.lv.Absolute > 0 && gbps < c.lv.Absolute {
-		cu.Verdict, cu.Confidence = reports.Fail, reports.ConfidenceHigh
+		cu.Verdict, cu.Confidence = record.Fail, record.ConfidenceHigh
 	}
 	if p.rail >= 0 {
 		cu.Rails = []int{p.rail}
@@ -312,7 +312,7 @@ func (c *locator) flagGroupsOrNodes(us []int, gbps float64, why string) {
 	if c.t.GPUs {
 		decide = []string{"check their connection with nvidia-smi topo -m"}
 	}
-	cu := Culprit{Kind: Undecided, Verdict: reports.Warn, Confidence: reports.ConfidenceLow, GBps: gbps, Why: []string{why},
+	cu := Culprit{Kind: Undecided, Verdict: record.Warn, Confidence: record.ConfidenceLow, GBps: gbps, Why: []string{why},
 		Decide: cmp.Or(strings.Join(decide, ", or "), "compare their switch, cables and settings with the other nodes'")}
 	ns := c.nodesOf(us)
 	for _, i := range ns {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/straggler"
 )
 
@@ -29,14 +29,14 @@ func (t *Table) judgeHostCopies() *Report {
 				r.Good = append(r.Good, gpu)
 				continue
 			}
-			cu := Culprit{Kind: Node, Nodes: []string{gpu}, Verdict: reports.Warn, Confidence: reports.ConfidenceMedium,
+			cu := Culprit{Kind: Node, Nodes: []string{gpu}, Verdict: record.Warn, Confidence: record.ConfidenceMedium,
 				Direction: w, GBps: s.Value, Want: lv.Slow, GPUs: true,
 				Why: []string{fmt.Sprintf("%.0f %% of the typical GPU's bandwidth to or from the host (%s)",
 					100*s.Value/lv.Typical, formatGBps(lv.Typical))},
 				Fix: "compare its PCIe link with the others' under load (nvidia-smi -q, GPU Link Info); " +
 					"then reseat the GPU or its riser"}
 			if straggler.HostCopyFault.Slow(s.Value, lv.Typical) {
-				cu.Verdict, cu.Confidence = reports.Fail, reports.ConfidenceHigh
+				cu.Verdict, cu.Confidence = record.Fail, record.ConfidenceHigh
 			}
 			if t.Test == ConcurrentHostCopy {
 				r.Doubt = "all GPUs copy at once and share host memory unevenly; use host_to_device and device_to_host"
@@ -92,13 +92,13 @@ func (t *Table) judgeGPUs() *Report {
 		if a > b || !straggler.NVLinkBridge.Slow(best[a], top) {
 			continue
 		}
-		cu := Culprit{Kind: Path, Nodes: []string{t.Nodes[a], t.Nodes[b]}, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh, GPUs: true,
+		cu := Culprit{Kind: Path, Nodes: []string{t.Nodes[a], t.Nodes[b]}, Verdict: record.Fail, Confidence: record.ConfidenceHigh, GPUs: true,
 			Direction: t.Bandwidth[0].Direction, GBps: best[a], Want: straggler.NVLinkBridge.Limit(top),
 			Why: []string{fmt.Sprintf("the GPUs are bridged in pairs, and this pair reaches %.0f %% of the best one (%s)",
 				100*best[a]/top, formatGBps(top))},
 			Fix: "count their active links (nvidia-smi nvlink -s); reseat or replace their NVLink bridges"}
 		if len(t.Nodes) < minNodes {
-			cu.Verdict, cu.Confidence = reports.Warn, reports.ConfidenceLow
+			cu.Verdict, cu.Confidence = record.Warn, record.ConfidenceLow
 		}
 		r.Culprits = slices.Insert(r.Culprits, 0, cu)
 	}

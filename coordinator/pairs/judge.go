@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports"
+	"busbw/reports/guard"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -18,7 +19,7 @@ func Judge(t *Table, l Limits) (r *Report, err error) {
 	if err := t.Check(); err != nil {
 		return nil, err
 	}
-	err = reports.Guard("judging pairs", func() error {
+	err = guard.Run("judging pairs", func() error {
 		switch {
 		case t.allFailed():
 			r = t.allFailedReport(l)
@@ -166,14 +167,14 @@ func (t *Table) allFailed() bool {
 
 // allFailedReport returns the report for a table in which every test failed, so that no part can be singled out.
 func (t *Table) allFailedReport(l Limits) *Report {
-	return &Report{Culprits: []Culprit{{Kind: All, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh,
+	return &Report{Culprits: []Culprit{{Kind: All, Verdict: record.Fail, Confidence: record.ConfidenceHigh,
 		Direction: t.Bandwidth[0].Direction, Want: t.limit(t.Bandwidth[0].Direction, l), OneMachine: t.OneMachine, GPUs: t.GPUs,
 		Why: []string{fmt.Sprintf("all %d tests failed or measured 0 GB/s: "+
 			"check what they share, such as the program, its settings, the interface or a firewall", len(t.Bandwidth))}}}}
 }
 
 func (t *Table) corruptReport() *Report {
-	return &Report{Culprits: []Culprit{{Kind: All, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh, GPUs: true, Wrong: true,
+	return &Report{Culprits: []Culprit{{Kind: All, Verdict: record.Fail, Confidence: record.ConfidenceHigh, GPUs: true, Wrong: true,
 		Why: []string{fmt.Sprintf("line %d: nvbandwidth found wrong data in a copy without naming a GPU, so no bandwidth is valid",
 			t.CorruptLine)},
 		Fix: "check ACS, the IOMMU, and ECC and Xid errors"}}}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestFaults(t *testing.T) {
@@ -83,7 +83,7 @@ func TestNoise(t *testing.T) {
 				f.noise, f.limit = noise, Limits{}
 				r := f.run(t, 12)
 				for _, c := range r.Culprits {
-					if c.Verdict == reports.Fail {
+					if c.Verdict == record.Fail {
 						wrong++
 						t.Logf("%d nodes, noise %g: %s %s %q", size, noise, c.Kind, c.Subject(), c.Why)
 					}
@@ -226,7 +226,7 @@ func TestFewOnOneMachine(t *testing.T) {
 				c.Kind == Port {
 				t.Errorf("%s %s: %s", c.Kind, c.Subject(), text)
 			}
-			if l.GBps == 0 && (c.Verdict != reports.Unknown || c.Confidence != "low") {
+			if l.GBps == 0 && (c.Verdict != record.Unknown || c.Confidence != "low") {
 				t.Errorf("%s %s: %s, %s", c.Kind, c.Subject(), c.Verdict, c.Confidence)
 			}
 		}
@@ -250,7 +250,7 @@ func TestSevereSlowdownAmongFewNodes(t *testing.T) {
 		}
 	}
 	r, err := Judge(table, Limits{})
-	if err != nil || !r.Found() || len(r.Culprits) != 1 || r.Culprits[0].Nodes[0] != "d" || r.Culprits[0].Verdict != reports.Warn {
+	if err != nil || !r.Found() || len(r.Culprits) != 1 || r.Culprits[0].Nodes[0] != "d" || r.Culprits[0].Verdict != record.Warn {
 		t.Errorf("%+v, %v", r, err)
 	}
 }

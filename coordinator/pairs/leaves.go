@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // switchPorts is a set of ports that share a switch.
@@ -86,7 +87,7 @@ func (c *locator) flagSwitch(g switchPorts) {
 	if len(slow) == 0 || !outside {
 		return
 	}
-	cu := Culprit{Kind: Leaf, Leaf: g.leaf, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh, GBps: c.medianOf(slow)}
+	cu := Culprit{Kind: Leaf, Leaf: g.leaf, Verdict: record.Fail, Confidence: record.ConfidenceHigh, GBps: c.medianOf(slow)}
 	if len(g.rails) < c.t.Rails {
 		cu.Rails = g.rails
 	}
@@ -117,7 +118,7 @@ func (c *locator) checkWithinLeaf(g switchPorts, cu *Culprit) {
 		}
 	}
 	if len(inside) == 0 {
-		cu.Confidence = reports.ConfidenceMedium
+		cu.Confidence = record.ConfidenceMedium
 		cu.Why = append(cu.Why, "no two of its nodes were paired, so the cause may be its uplinks")
 		for _, k := range []int{0, len(g.nodes) - 2} {
 			c.report.Next = append(c.report.Next, c.t.probe(g.nodes[k], g.nodes[k+1], g.rails[0], c.lv.Direction))
@@ -231,7 +232,7 @@ func (c *locator) flagUplinks(routes, slow []*route) []*route {
 				return true
 			})
 			c.flag(Culprit{Kind: Uplink, Leaf: leaf + " and all others", leaves: []string{leaf},
-				Verdict: reports.Fail, Confidence: reports.ConfidenceHigh, GBps: median(vs), Why: []string{
+				Verdict: record.Fail, Confidence: record.ConfidenceHigh, GBps: median(vs), Why: []string{
 					fmt.Sprintf("its paths to all %d other leaves are slow (%d of %d, %s, typical %s), "+
 						"and its nodes are fast with each other",
 						n, len(vs), paths, formatGBps(median(vs)), formatGBps(c.lv.Typical)),
@@ -239,7 +240,7 @@ func (c *locator) flagUplinks(routes, slow []*route) []*route {
 		}
 	}
 	for _, k := range ks {
-		c.flag(Culprit{Kind: Uplink, Leaf: k.a + " and " + k.b, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh,
+		c.flag(Culprit{Kind: Uplink, Leaf: k.a + " and " + k.b, Verdict: record.Fail, Confidence: record.ConfidenceHigh,
 			leaves: []string{k.a, k.b}, GBps: median(found[k]), Why: []string{
 				fmt.Sprintf("%d of the %d paths between them are slow (%s, typical %s), and their nodes are fast with others",
 					count[k].slow, count[k].all, formatGBps(median(found[k])), formatGBps(c.lv.Typical)),
@@ -261,7 +262,7 @@ func (c *locator) leafMembers(named []string) string {
 				nodes = append(nodes, c.t.Nodes[n])
 			}
 		}
-		parts = append(parts, l+": "+reports.Hostlist(nodes))
+		parts = append(parts, l+": "+textfmt.Hostlist(nodes))
 	}
 	return strings.Join(parts, "; ")
 }

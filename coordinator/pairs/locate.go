@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // groupQuorum is the fraction of a group's ports or routes that must be slow for the group to be flagged as a
@@ -126,7 +126,7 @@ func (c *locator) reportNoisyBelowLimit() {
 	if len(vs) == 0 {
 		return
 	}
-	cu := Culprit{Kind: Undecided, Verdict: reports.Warn, Confidence: reports.ConfidenceLow, GBps: median(vs), Why: []string{
+	cu := Culprit{Kind: Undecided, Verdict: record.Warn, Confidence: record.ConfidenceLow, GBps: median(vs), Why: []string{
 		fmt.Sprintf("%d of %d pairs are below the limit of %s, but the same nodes reach it with other partners",
 			len(vs), len(c.routes), formatGBps(c.lv.Absolute)),
 		"the measurements are noisy: there is other traffic or load, or the tests are too short",
@@ -164,12 +164,12 @@ func (c *locator) flag(cu Culprit, units []int) {
 		cu.downgrade("so few pairs can differ this much by chance")
 	}
 	if c.lv.TooFewNodes() {
-		cu.Confidence = reports.ConfidenceLow
-		if cu.Verdict != reports.Unknown {
-			cu.Verdict = reports.Warn
+		cu.Confidence = record.ConfidenceLow
+		if cu.Verdict != record.Unknown {
+			cu.Verdict = record.Warn
 		}
 		if c.t.OneMachine {
-			cu.Verdict = reports.Unknown // the workers compete for CPUs, so such differences come and go
+			cu.Verdict = record.Unknown // the workers compete for CPUs, so such differences come and go
 		}
 		cu.Why = append(cu.Why, fmt.Sprintf("a comparison among fewer than %d nodes is weak evidence; set a limit with --min",
 			minNodes))
@@ -183,7 +183,7 @@ func (c *locator) flag(cu Culprit, units []int) {
 // flagAllPairs reports that the whole cluster is below its limit.
 func (c *locator) flagAllPairs() {
 	typical, limit := formatDistinct(c.lv.Typical, c.lv.Absolute)
-	c.flag(Culprit{Kind: All, Verdict: reports.Fail, Confidence: reports.ConfidenceHigh, GBps: c.lv.Typical, Why: []string{
+	c.flag(Culprit{Kind: All, Verdict: record.Fail, Confidence: record.ConfidenceHigh, GBps: c.lv.Typical, Why: []string{
 		fmt.Sprintf("the typical pair reaches %s %s, and the limit is %s", typical, c.lv.Label(), limit),
 	}}, nil)
 	c.report.Culprits[len(c.report.Culprits)-1].Want = c.lv.Absolute

@@ -3,7 +3,7 @@ package pairs
 import (
 	"slices"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // onsetShare is the share of a port's earlier bandwidth below which it has slowed down. It is far outside the noise of RDMA.
@@ -65,7 +65,7 @@ func (r *Report) leavesDoubt(t *Table) bool {
 		decided[name] = true
 	}
 	for _, c := range r.Culprits {
-		if c.Verdict != reports.Fail || c.Kind == Path {
+		if c.Verdict != record.Fail || c.Kind == Path {
 			return true
 		}
 		for _, name := range c.Nodes {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/straggler"
 )
 
@@ -24,7 +24,7 @@ func (r *Report) MatrixVerdicts(t *Table) []straggler.PairVerdict {
 		culprits := slices.DeleteFunc(slices.Clone(r.Culprits), func(c Culprit) bool { return c.Direction > w || !c.established() })
 		v := straggler.PairVerdict{
 			Title: t.Title, Bidirectional: w == Both,
-			Passed: r.Verdict() == reports.Pass, Summary: r.summary(t, culprits), Nodes: slowNodes(t, culprits, w),
+			Passed: r.Verdict() == record.Pass, Summary: r.summary(t, culprits), Nodes: slowNodes(t, culprits, w),
 		}
 		if i := slices.IndexFunc(r.Levels, func(lv Level) bool { return lv.Direction == w }); i >= 0 {
 			v.Typical, v.SlowBelow = r.Levels[i].Typical, r.Levels[i].Slow
@@ -35,7 +35,7 @@ func (r *Report) MatrixVerdicts(t *Table) []straggler.PairVerdict {
 }
 
 // established reports whether the measurements show that c is slow.
-func (c *Culprit) established() bool { return c.Verdict == reports.Fail || c.Verdict == reports.Warn }
+func (c *Culprit) established() bool { return c.Verdict == record.Fail || c.Verdict == record.Warn }
 
 // summary returns the heading of a matrix that shows culprits.
 func (r *Report) summary(t *Table, culprits []Culprit) string {
@@ -52,7 +52,7 @@ func (r *Report) summary(t *Table, culprits []Culprit) string {
 		return "No node is slow; " + r.Sharing.Summary()
 	case r.Found():
 		return "Nothing is slow in one direction; see the bidirectional test"
-	case r.Verdict() == reports.Pass, len(r.Culprits) == 0 && len(r.Good) == len(t.Nodes):
+	case r.Verdict() == record.Pass, len(r.Culprits) == 0 && len(r.Good) == len(t.Nodes):
 		return "No node is slow"
 	case r.Doubt != "":
 		return "Inconclusive: " + r.Doubt

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/straggler"
 )
 
@@ -43,7 +43,7 @@ func TestMatrixVerdicts(t *testing.T) {
 		}
 		got := r.MatrixVerdicts(table)
 		if len(got) != 1 || got[0].Summary != c.summary || !slices.Equal(got[0].Nodes, c.nodes) || got[0].Typical != 49 ||
-			got[0].Passed != (r.Verdict() == reports.Pass) {
+			got[0].Passed != (r.Verdict() == record.Pass) {
 			t.Errorf("gpu-04 at %g GB/s: got %+v, expected %q", c.slow, got, c.summary)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // confirmations is how often a path must be slow when measured alone before it fails. Interference may hit one
@@ -109,7 +109,7 @@ func isBimodal(routes []*route, odd float64) bool {
 
 // flagPath flags one pair of nodes with all its slow routes. It returns false if the evidence is too weak.
 func (c *locator) flagPath(p indexPair, slow []*route) bool {
-	cu := Culprit{Kind: Path, Verdict: reports.Warn, Confidence: reports.ConfidenceMedium}
+	cu := Culprit{Kind: Path, Verdict: record.Warn, Confidence: record.ConfidenceMedium}
 	dirs := map[indexPair]bool{}
 	var vs []float64
 	alone, clearlySlow := 0, false
@@ -146,7 +146,7 @@ func (c *locator) flagPath(p indexPair, slow []*route) bool {
 	cu.Why = []string{fmt.Sprintf("%s (%.0f %% of the typical %s) between them, and both are fast with other nodes; slow means %s",
 		got, 100*cu.GBps/c.lv.Typical, formatGBps(c.lv.Typical), c.lv.Reasoning)}
 	if alone >= confirmations {
-		cu.Verdict, cu.Confidence, cu.Try = reports.Fail, reports.ConfidenceHigh, nil
+		cu.Verdict, cu.Confidence, cu.Try = record.Fail, record.ConfidenceHigh, nil
 		cu.Why = append(cu.Why, fmt.Sprintf("also slow in %d measurements alone", alone))
 	}
 	c.flag(cu, nil)
@@ -213,7 +213,7 @@ func (c *locator) flagPartlySlowPorts(routes, slow []*route) []*route {
 			if c.t.OneMachine || c.t.GPUs {
 				kind = Node
 			}
-			cu := Culprit{Kind: kind, Nodes: []string{c.t.Nodes[n]}, Verdict: reports.Warn, Confidence: reports.ConfidenceLow,
+			cu := Culprit{Kind: kind, Nodes: []string{c.t.Nodes[n]}, Verdict: record.Warn, Confidence: record.ConfidenceLow,
 				GBps: median(vs), Try: try, Why: []string{
 					fmt.Sprintf("slow (%s, typical %s) with %d of %d partners and fast with the rest: "+
 						"a bad route, one link of a bundle, or an intermittent fault",

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/straggler"
 )
 
@@ -122,7 +122,7 @@ func (c *locator) medianOf(us []int) float64 {
 // portCulprit builds the culprit for slow ports of a node, with the evidence: how slow they are, with how many good
 // partners, whether also alone, and their latency.
 func (c *locator) portCulprit(k Kind, node int, rails []int, side string, us []int) Culprit {
-	cu := Culprit{Kind: k, Nodes: []string{c.t.Nodes[node]}, Rails: rails, Side: side, Verdict: reports.Fail, Confidence: reports.ConfidenceMedium}
+	cu := Culprit{Kind: k, Nodes: []string{c.t.Nodes[node]}, Rails: rails, Side: side, Verdict: record.Fail, Confidence: record.ConfidenceMedium}
 	ms := c.withGoodPartners(us)
 	var vs []float64
 	partners := map[int]bool{}
@@ -157,10 +157,10 @@ func (c *locator) portCulprit(k Kind, node int, rails []int, side string, us []i
 	}
 	switch {
 	case alone > 0 && aloneSlow == 0:
-		cu.Verdict = reports.Warn
+		cu.Verdict = record.Warn
 		cu.Why = append(cu.Why, "it is slow only while other pairs run: congestion, or a resource that its rails share")
 	case aloneSlow > 0 || len(partners) >= 3 || straggler.SinglePair.Slow(cu.GBps, c.lv.Typical):
-		cu.Confidence = reports.ConfidenceHigh
+		cu.Confidence = record.ConfidenceHigh
 	}
 	if aloneSlow > 0 {
 		cu.Why = append(cu.Why, "also slow when measured alone")
@@ -247,7 +247,7 @@ func (c *locator) flagUndecided() {
 			left = c.unexplained(unexplainedSlow, suspect)
 			continue
 		}
-		cu := Culprit{Kind: Undecided, Verdict: reports.Warn, Confidence: reports.ConfidenceLow, GBps: c.medianOf(us)}
+		cu := Culprit{Kind: Undecided, Verdict: record.Warn, Confidence: record.ConfidenceLow, GBps: c.medianOf(us)}
 		ns := c.nodesOf(us)
 		for _, n := range ns {
 			cu.Nodes = append(cu.Nodes, c.t.Nodes[n])

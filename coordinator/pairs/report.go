@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -30,29 +29,29 @@ func kinds() []Kind { return []Kind{All, Leaf, Uplink, Node, Port, Path, Undecid
 
 // Culprit is a slow part, with the evidence against it.
 type Culprit struct {
-	Kind            Kind            `json:"kind"`
-	Nodes           []string        `json:"nodes,omitempty"` // the node, the ends of a path, the candidates if undecided, or the nodes of a leaf
-	Leaf            string          `json:"leaf,omitempty"`
-	Rails           []int           `json:"rails,omitempty"` // nil for all rails, or the only one
-	Side            string          `json:"side,omitempty"`  // Sending, Receiving or BothSides; "" for every direction
-	Verdict         reports.Verdict `json:"verdict"`
-	Confidence      string          `json:"sure"`              // confidence: "high", "medium" or "low"
-	Direction       Direction       `json:"way"`               // of the tests in which it is slow
-	GBps            float64         `json:"gb_per_s,omitzero"` // absent if it is Down
-	Want            float64         `json:"want_gb_per_s"`
-	Why             []string        `json:"why"`
-	Cause           string          `json:"cause,omitempty"` // likely cause, from evidence other than pairs (see accept.Explain)
-	CauseConfidence string          `json:"cause_sure,omitempty"`
-	Fix             string          `json:"do,omitempty"`          // remedy for that cause
-	Try             []Probe         `json:"try,omitempty"`         // measurements that would decide
-	Decide          string          `json:"decide,omitempty"`      // what would decide, if single measurements cannot
-	OneMachine      bool            `json:"one_machine,omitempty"` // the nodes are workers of one machine, without a NIC or cable between them
-	GPUs            bool            `json:"gpus,omitempty"`        // the nodes are GPUs of one machine
-	Members         string          `json:"members,omitempty"`     // for an uplink, the nodes on its leaves
-	Wrong           bool            `json:"wrong_data,omitempty"`  // validation failed, so its bandwidth counts as 0
-	Down            string          `json:"down,omitempty"`        // the rail's port, if it is not active; the rail was not measured
-	Steady          bool            `json:"steady,omitempty"`      // it has the same bandwidth with every partner
-	Latency         Latency         `json:"latency,omitempty"`     // of small messages
+	Kind            Kind           `json:"kind"`
+	Nodes           []string       `json:"nodes,omitempty"` // the node, the ends of a path, the candidates if undecided, or the nodes of a leaf
+	Leaf            string         `json:"leaf,omitempty"`
+	Rails           []int          `json:"rails,omitempty"` // nil for all rails, or the only one
+	Side            string         `json:"side,omitempty"`  // Sending, Receiving or BothSides; "" for every direction
+	Verdict         record.Verdict `json:"verdict"`
+	Confidence      string         `json:"sure"`              // confidence: "high", "medium" or "low"
+	Direction       Direction      `json:"way"`               // of the tests in which it is slow
+	GBps            float64        `json:"gb_per_s,omitzero"` // absent if it is Down
+	Want            float64        `json:"want_gb_per_s"`
+	Why             []string       `json:"why"`
+	Cause           string         `json:"cause,omitempty"` // likely cause, from evidence other than pairs (see accept.Explain)
+	CauseConfidence string         `json:"cause_sure,omitempty"`
+	Fix             string         `json:"do,omitempty"`          // remedy for that cause
+	Try             []Probe        `json:"try,omitempty"`         // measurements that would decide
+	Decide          string         `json:"decide,omitempty"`      // what would decide, if single measurements cannot
+	OneMachine      bool           `json:"one_machine,omitempty"` // the nodes are workers of one machine, without a NIC or cable between them
+	GPUs            bool           `json:"gpus,omitempty"`        // the nodes are GPUs of one machine
+	Members         string         `json:"members,omitempty"`     // for an uplink, the nodes on its leaves
+	Wrong           bool           `json:"wrong_data,omitempty"`  // validation failed, so its bandwidth counts as 0
+	Down            string         `json:"down,omitempty"`        // the rail's port, if it is not active; the rail was not measured
+	Steady          bool           `json:"steady,omitempty"`      // it has the same bandwidth with every partner
+	Latency         Latency        `json:"latency,omitempty"`     // of small messages
 
 	port       string   // of the one rail of a NIC or cable: "mlx5_2:1"; "" if unknown
 	undirected bool     // see Table.Undirected
@@ -89,29 +88,29 @@ type Report struct {
 	Together   []Probe   `json:"together,omitempty"`   // to run before Next: disjoint pairs that show which nodes form a group
 	Notes      []string  `json:"notes,omitempty"`
 
-	Sharing *Sharing          `json:"oversubscription,omitempty"` // nil unless pairs are faster alone than together
-	Fabric  []reports.Finding `json:"fabric,omitempty"`           // findings about the whole set that flag no part
-	Open    *OpenPairs        `json:"-"`                          // nil if there are none
+	Sharing *Sharing         `json:"oversubscription,omitempty"` // nil unless pairs are faster alone than together
+	Fabric  []record.Finding `json:"fabric,omitempty"`           // findings about the whole set that flag no part
+	Open    *OpenPairs       `json:"-"`                          // nil if there are none
 
 	partial bool   // some ports were measured only under contention, or with conflicting results
 	judged  *Table // the samples by which the nodes were judged; nil: all
 }
 
 // Verdict returns the verdict on the whole table.
-func (r *Report) Verdict() reports.Verdict {
-	v := reports.Pass
+func (r *Report) Verdict() record.Verdict {
+	v := record.Pass
 	if len(r.Good) == 0 || len(r.Unmeasured) > 0 || r.partial {
-		v = reports.Unknown
+		v = record.Unknown
 	}
 	for _, c := range r.Culprits {
 		switch {
-		case c.Verdict == reports.Fail:
-			return reports.Fail
-		case c.Verdict == reports.Warn || v != reports.Warn:
+		case c.Verdict == record.Fail:
+			return record.Fail
+		case c.Verdict == record.Warn || v != record.Warn:
 			v = c.Verdict // an inconclusive culprit prevents a pass
 		}
 	}
-	if worst := reports.Worst(r.Fabric); worst == reports.Fail || worst == reports.Warn && v == reports.Pass {
+	if worst := record.Worst(r.Fabric); worst == record.Fail || worst == record.Warn && v == record.Pass {
 		return worst
 	}
 	return v
@@ -120,7 +119,7 @@ func (r *Report) Verdict() reports.Verdict {
 // Found reports whether any part is established to be slow, or the fabric misses an expectation. Inconclusive
 // culprits do not count.
 func (r *Report) Found() bool {
-	return reports.Worst(r.Fabric) == reports.Fail || slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.established() })
+	return record.Worst(r.Fabric) == record.Fail || slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.established() })
 }
 
 // Subject returns the name of the culprit, such as "gn644", "n3 rail 2, sending", "leaf A" or "n1 – n2".
@@ -181,10 +180,10 @@ func (c *Culprit) implicates(node string) bool {
 }
 
 // Findings returns the culprits as findings, then those about the fabric. A finding has a Node only if it concerns exactly one.
-func (r *Report) Findings() (out []reports.Finding) {
+func (r *Report) Findings() (out []record.Finding) {
 	for i := range r.Culprits {
 		c := &r.Culprits[i]
-		f := reports.Finding{ID: findingid.Pairs, Verdict: c.Verdict, Subject: c.fullSubject(), Got: c.got(),
+		f := record.Finding{ID: findingid.Pairs, Verdict: c.Verdict, Subject: c.fullSubject(), Got: c.got(),
 			Want: c.want(), Remedy: c.Remedy()}
 		if len(c.Nodes) == 1 {
 			f.Node, f.Device = c.Nodes[0], record.PortDevice(cmp.Or(c.Down, c.port))
@@ -194,11 +193,11 @@ func (r *Report) Findings() (out []reports.Finding) {
 			f.Got += " (" + c.Members + ")"
 		}
 		for _, w := range c.Why {
-			f.Evidence = append(f.Evidence, reports.Evidence{From: "pair tests", Value: w})
+			f.Evidence = append(f.Evidence, record.Evidence{From: "pair tests", Value: w})
 		}
-		f.Evidence = append(f.Evidence, reports.Evidence{From: "confidence", Value: c.Confidence})
+		f.Evidence = append(f.Evidence, record.Evidence{From: "confidence", Value: c.Confidence})
 		if c.Cause != "" {
-			f.Evidence = append(f.Evidence, reports.Evidence{From: "cause, confidence " + c.CauseConfidence, Value: c.Cause})
+			f.Evidence = append(f.Evidence, record.Evidence{From: "cause, confidence " + c.CauseConfidence, Value: c.Cause})
 		}
 		out = append(out, f)
 	}
@@ -327,7 +326,7 @@ func listNodes(names []string, of []int) string {
 
 // downgrade makes c inconclusive, for the given reason.
 func (c *Culprit) downgrade(why string) {
-	c.Verdict, c.Confidence = reports.Unknown, reports.ConfidenceLow
+	c.Verdict, c.Confidence = record.Unknown, record.ConfidenceLow
 	c.Why = append(c.Why, why)
 }
 

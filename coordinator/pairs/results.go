@@ -7,13 +7,12 @@ import (
 	"slices"
 
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
 // Scope is the scope of the results of pair tests.
-const Scope = reports.PairScope
+const Scope = record.PairScope
 
 // ErrNoPairs means that the results contain no pair tests.
 var ErrNoPairs = errors.New("the results contain no pair tests (busbw pairs writes them)")
@@ -27,7 +26,7 @@ const maxLatencyBytes = 4096
 // FromResults builds a table from the pair tests among results. It uses only the last launch, because a launch that
 // lost a node was restarted without it. Tests that failed or had wrong data are left out, with a note. A pair
 // that could not use GPU memory has FailedGBps.
-func FromResults(results []reports.Result) (*Table, []string, error) {
+func FromResults(results []record.Result) (*Table, []string, error) {
 	results = newestOfHistory(record.WithoutIncidents(results))
 	t := &Table{Rails: 1}
 	var notes []string
@@ -38,7 +37,7 @@ func FromResults(results []reports.Result) (*Table, []string, error) {
 		}
 		if t.Nodes == nil {
 			t.Nodes = uniqueNames(r.Hosts)
-			t.OneMachine = r.OneMachine && !r.Over(reports.LinkVerbs)
+			t.OneMachine = r.OneMachine && !r.Over(record.LinkVerbs)
 		}
 		switch {
 		case len(r.Hosts) != len(t.Nodes):
@@ -79,7 +78,7 @@ func FromResults(results []reports.Result) (*Table, []string, error) {
 }
 
 // samplesOf returns the samples of a pair test: GB/s, or seconds if it measures latency.
-func samplesOf(r reports.Result) (samples []Sample) {
+func samplesOf(r record.Result) (samples []Sample) {
 	for i, p := range r.Pairs {
 		s := Sample{A: p.A, B: p.B, Rail: p.Rail, Direction: Both, Alone: len(r.Pairs) == 1, Value: FailedGBps}
 		if r.Root != nil {
@@ -102,7 +101,7 @@ func samplesOf(r reports.Result) (samples []Sample) {
 }
 
 // lastLaunch returns the pair tests of the last launch that has any.
-func lastLaunch(results []reports.Result) (tests []reports.Result) {
+func lastLaunch(results []record.Result) (tests []record.Result) {
 	for _, r := range slices.Backward(results) {
 		if r.Scope == Scope && len(r.Pairs) > 0 && (tests == nil || r.Run == tests[0].Run && r.Launch == tests[0].Launch) {
 			tests = append(tests, r)
@@ -121,12 +120,12 @@ type TestKind struct {
 }
 
 // KindOfResult returns the kind of one pair test.
-func KindOfResult(r reports.Result) TestKind {
+func KindOfResult(r record.Result) TestKind {
 	return TestKind{Streamed: r.Op == naming.WriteBandwidth, Link: r.Link, Memory: r.Memory, Engine: r.Engine}
 }
 
 // KindOf returns the kind of the tests that FromResults takes its bandwidths from: that of the last launch's rounds.
-func KindOf(results []reports.Result) TestKind {
+func KindOf(results []record.Result) TestKind {
 	for _, r := range lastLaunch(results) {
 		if r.Bytes > maxLatencyBytes && r.Link != "" { // a refused test has no link
 			return KindOfResult(r)
@@ -136,7 +135,7 @@ func KindOf(results []reports.Result) TestKind {
 }
 
 // InHostMemory returns the bandwidths of the pairs that were measured again in host memory after tests in GPU memory.
-func InHostMemory(results []reports.Result) (samples []Sample) {
+func InHostMemory(results []record.Result) (samples []Sample) {
 	kind := KindOf(results)
 	for _, r := range lastLaunch(results) {
 		again := r.Op == naming.WriteBandwidth && !r.InGPU() && r.Memory != kind.Memory
@@ -149,7 +148,7 @@ func InHostMemory(results []reports.Result) (samples []Sample) {
 
 // GPUFaults returns the ports that could not use GPU memory in the last launch, each with its first error. Their
 // nodes are numbered as in the table of FromResults.
-func GPUFaults(results []reports.Result) (faults []record.PortFault) {
+func GPUFaults(results []record.Result) (faults []record.PortFault) {
 	seen := map[record.PortFault]bool{}
 	for _, r := range lastLaunch(newestOfHistory(results)) {
 		for _, f := range r.PortFaults {
@@ -179,12 +178,12 @@ const keptPerDirection = 3
 
 // newestOfHistory keeps the newest pair tests of busbw watch or of a repeated run, and maps them to one list of
 // nodes, since each covers only some. It leaves out tests of an earlier kind, and returns other results unchanged.
-func newestOfHistory(results []reports.Result) []reports.Result {
+func newestOfHistory(results []record.Result) []record.Result {
 	i := len(results) - 1
 	for i >= 0 && (results[i].Scope != Scope || len(results[i].Pairs) == 0) {
 		i--
 	}
-	if i < 0 || results[i].Verb != reports.WatchVerb && results[i].Verb != reports.RunVerb {
+	if i < 0 || results[i].Verb != record.WatchVerb && results[i].Verb != record.RunVerb {
 		return results
 	}
 	type path struct {
@@ -200,13 +199,13 @@ func newestOfHistory(results []reports.Result) []reports.Result {
 		}
 		return n
 	}
-	var out []reports.Result
+	var out []record.Result
 	for _, r := range slices.Backward(results[:i+1]) {
 		timed := r.Error == "" && len(r.RankP50) == 2*len(r.Pairs)
 		if r.Scope != Scope || r.Root == nil || !timed && len(r.PortFaults) == 0 || KindOfResult(r) != kind {
 			continue
 		}
-		var ps []reports.Pair
+		var ps []record.Pair
 		var times []float64
 		for k, p := range r.Pairs {
 			w := path{r.Hosts[p.A], r.Hosts[p.B], p.Rail, *r.Root}
@@ -217,7 +216,7 @@ func newestOfHistory(results []reports.Result) []reports.Result {
 			if had[w] > keptPerDirection {
 				continue
 			}
-			ps = append(ps, reports.Pair{A: at(r.Hosts[p.A]), B: at(r.Hosts[p.B]), Rail: p.Rail})
+			ps = append(ps, record.Pair{A: at(r.Hosts[p.A]), B: at(r.Hosts[p.B]), Rail: p.Rail})
 			if timed {
 				times = append(times, r.RankP50[2*k], r.RankP50[2*k+1])
 			}

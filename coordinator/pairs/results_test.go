@@ -4,20 +4,19 @@ import (
 	"errors"
 	"testing"
 
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
 // Only the last launch counts, and a test with wrong data is left out.
 func TestFromResults(t *testing.T) {
 	one, wrong := 1, int64(3)
-	result := func(launch int, hosts []string, bytes int64, root *int, seconds float64) reports.Result {
-		return reports.Result{Run: "r", Launch: launch, Scope: Scope, Hosts: hosts, Bytes: bytes,
-			Root: root, Pairs: []reports.Pair{{A: 0, B: 1, Rail: 2}}, RankP50: []float64{seconds / 2, seconds}}
+	result := func(launch int, hosts []string, bytes int64, root *int, seconds float64) record.Result {
+		return record.Result{Run: "r", Launch: launch, Scope: Scope, Hosts: hosts, Bytes: bytes,
+			Root: root, Pairs: []record.Pair{{A: 0, B: 1, Rail: 2}}, RankP50: []float64{seconds / 2, seconds}}
 	}
 	bad := result(1, []string{"a", "c"}, 1<<20, nil, 1)
 	bad.Wrong = &wrong
-	table, notes, err := FromResults([]reports.Result{
+	table, notes, err := FromResults([]record.Result{
 		{Scope: "global"}, result(0, []string{"a", "b", "c"}, 1<<20, nil, 1),
 		result(1, []string{"a", "c"}, 8, nil, 5e-6), result(1, []string{"a", "c"}, 1<<30, nil, 0.5),
 		result(1, []string{"a", "c"}, 1<<30, &one, 0.25), bad,
@@ -32,21 +31,21 @@ func TestFromResults(t *testing.T) {
 	if back.A != 1 || back.B != 0 || back.Direction != OneWay || back.Rail != 2 || !back.Alone || back.Value < 4.29 || back.Value > 4.3 {
 		t.Errorf("%+v; expected 4.29 GB/s from the second node to the first", back)
 	}
-	if _, _, err := FromResults([]reports.Result{{Scope: "global"}}); !errors.Is(err, ErrNoPairs) {
+	if _, _, err := FromResults([]record.Result{{Scope: "global"}}); !errors.Is(err, ErrNoPairs) {
 		t.Errorf("no pairs: %v", err)
 	}
 }
 
-func streamResult(op, memory string, bytes int64, seconds float64) reports.Result {
-	return reports.Result{Run: "r", Scope: Scope, Hosts: []string{"a", "b"}, Op: op, Link: reports.LinkVerbs, Memory: memory,
-		Bytes: bytes, Root: new(0), Pairs: []reports.Pair{{A: 0, B: 1}}, RankP50: []float64{seconds, seconds}}
+func streamResult(op, memory string, bytes int64, seconds float64) record.Result {
+	return record.Result{Run: "r", Scope: Scope, Hosts: []string{"a", "b"}, Op: op, Link: record.LinkVerbs, Memory: memory,
+		Bytes: bytes, Root: new(0), Pairs: []record.Pair{{A: 0, B: 1}}, RankP50: []float64{seconds, seconds}}
 }
 
 // Tests in host memory do not hide that a pair is slow or has failed in GPU memory.
 func TestFromResultsKeepsMemoriesApart(t *testing.T) {
 	failed := streamResult("write_bw", "cuda", 1e9, 0)
 	failed.RankP50, failed.Error, failed.PortFaults = nil, "no GPUDirect", []record.PortFault{{Node: 1, Error: "bad address"}}
-	results := []reports.Result{
+	results := []record.Result{
 		streamResult("write_lat", "host", 8, 2e-6), streamResult("write_bw", "cuda", 1e9, 0.1), failed, failed,
 		streamResult("write_bw", "host", 1e9, 0.02),
 	}
@@ -72,9 +71,9 @@ func TestFromResultsKeepsMemoriesApart(t *testing.T) {
 func TestFromResultsOfHistoryWithTwoKinds(t *testing.T) {
 	failed := streamResult("write_bw", "cuda", 1e9, 0)
 	failed.RankP50, failed.Error, failed.PortFaults = nil, "no GPUDirect", []record.PortFault{{Node: 1, Error: "bad address"}}
-	history := []reports.Result{streamResult("broadcast", "host", 1e9, 0.02), streamResult("write_bw", "cuda", 1e9, 0.1), failed}
+	history := []record.Result{streamResult("broadcast", "host", 1e9, 0.02), streamResult("write_bw", "cuda", 1e9, 0.1), failed}
 	for i := range history {
-		history[i].Verb, history[i].Launch = reports.WatchVerb, i
+		history[i].Verb, history[i].Launch = record.WatchVerb, i
 	}
 	table, _, err := FromResults(history)
 	if err != nil || len(table.Bandwidth) != 2 || table.Bandwidth[0].Value != 10 || table.Bandwidth[1].Value != FailedGBps {

@@ -7,17 +7,17 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
 
 // Sharing describes a fabric whose pairs are faster alone than together. Bandwidths are in GB/s per direction.
 type Sharing struct {
-	Verdict      reports.Verdict `json:"verdict"` // against Expected; a warning if there is none
-	AloneGBps    float64         `json:"alone_gb_per_s"`
-	TogetherGBps float64         `json:"together_gb_per_s"` // of the same pairs in the slowest round
+	Verdict      record.Verdict `json:"verdict"` // against Expected; a warning if there is none
+	AloneGBps    float64        `json:"alone_gb_per_s"`
+	TogetherGBps float64        `json:"together_gb_per_s"` // of the same pairs in the slowest round
 	// Ratio is the highest ratio of the groups. If they are unknown, it is AloneGBps / TogetherGBps, a lower bound.
 	Ratio    float64 `json:"ratio"`
 	Expected float64 `json:"max_ratio,omitempty"`
@@ -40,16 +40,16 @@ type Group struct {
 
 // sharing returns the report on the shared links.
 func (c *contention) sharing(expected float64) *Sharing {
-	s := &Sharing{Verdict: reports.Warn, AloneGBps: c.alone, TogetherGBps: c.together, Ratio: c.alone / c.together, Expected: expected}
+	s := &Sharing{Verdict: record.Warn, AloneGBps: c.alone, TogetherGBps: c.together, Ratio: c.alone / c.together, Expected: expected}
 	if c.groups != nil {
 		c.describeGroups(s)
 	}
 	switch {
 	case expected == 0:
 	case straggler.SharedLink.Slow(1/s.Ratio, 1/expected):
-		s.Verdict = reports.Fail
+		s.Verdict = record.Fail
 	case c.groups != nil: // a lower bound cannot pass
-		s.Verdict = reports.Pass
+		s.Verdict = record.Pass
 	}
 	return s
 }
@@ -99,7 +99,7 @@ func (g *Group) name() string {
 	if g.Leaf != "" {
 		return g.Leaf
 	}
-	return "{" + reports.Hostlist(g.Nodes) + "}"
+	return "{" + textfmt.Hostlist(g.Nodes) + "}"
 }
 
 // Summary returns the ratio and the capacities in one clause.
@@ -131,10 +131,10 @@ func (s *Sharing) worstGroups() []Group {
 const maxListedGroups = 8
 
 // finding returns s as a finding about the whole set.
-func (s *Sharing) finding() reports.Finding {
-	f := reports.Finding{ID: findingid.Oversubscription, Verdict: s.Verdict, Subject: "uplinks", Got: s.Summary()}
+func (s *Sharing) finding() record.Finding {
+	f := record.Finding{ID: findingid.Oversubscription, Verdict: s.Verdict, Subject: "uplinks", Got: s.Summary()}
 	add := func(format string, args ...any) {
-		f.Evidence = append(f.Evidence, reports.Evidence{From: "pair tests", Value: fmt.Sprintf(format, args...)})
+		f.Evidence = append(f.Evidence, record.Evidence{From: "pair tests", Value: fmt.Sprintf(format, args...)})
 	}
 	add("a pair across reaches %s alone and %s under full load, both ways; nodes are judged without that load",
 		formatGBps(s.AloneGBps), formatGBps(s.TogetherGBps))
@@ -147,7 +147,7 @@ func (s *Sharing) finding() reports.Finding {
 		if g.Ratio > 0 {
 			uplink = formatGBps(g.UplinkGBps) + ", " + formatRatio(g.Ratio)
 		}
-		add("%s: %s, uplink %s", strings.TrimSpace(g.Leaf+" {"+reports.Hostlist(g.Nodes)+"}"), textfmt.Count(len(g.Nodes), "node"), uplink)
+		add("%s: %s, uplink %s", strings.TrimSpace(g.Leaf+" {"+textfmt.Hostlist(g.Nodes)+"}"), textfmt.Count(len(g.Nodes), "node"), uplink)
 	}
 	if len(s.Ungrouped) > 0 {
 		add("the group of %s is unknown", textfmt.Some(s.Ungrouped))
@@ -159,9 +159,9 @@ func (s *Sharing) finding() reports.Finding {
 	switch {
 	case len(s.Groups) == 0:
 		f.Remedy = "list each node's leaf switch (--leaves FILE); if the fabric is non-blocking, check its routing and the nodes' CPU load"
-	case s.Verdict == reports.Fail:
+	case s.Verdict == record.Fail:
 		f.Remedy = "check that all uplinks of these switches are up at their full rate, and that the routes use them all"
-	case s.Verdict == reports.Warn:
+	case s.Verdict == record.Warn:
 		f.Remedy = fmt.Sprintf("if the fabric is built that way, state it with --max-oversubscription %s; otherwise check its uplinks",
 			strings.TrimSuffix(formatRatio(s.Ratio), ":1"))
 	}
@@ -223,7 +223,7 @@ func (t *Table) warnFarBelowLineRate(r *Report) {
 	if lv.Absolute > 0 || !straggler.LineRate.Slow(lv.Typical*float64(t.railsPerPort()), t.LineGBps) {
 		return
 	}
-	r.Fabric = append(r.Fabric, reports.Finding{ID: findingid.LineRate, Verdict: reports.Warn, Subject: "the typical pair",
+	r.Fabric = append(r.Fabric, record.Finding{ID: findingid.LineRate, Verdict: record.Warn, Subject: "the typical pair",
 		Got: fmt.Sprintf("%s %s, %.2g %% of the line rate of %s",
 			formatGBps(lv.Typical), lv.Label(), 100*lv.Typical/t.LineGBps, formatGBps(t.LineGBps)),
 		Want: fmt.Sprintf("at least %.0f %%", 100*straggler.LineRate.Limit(1)),

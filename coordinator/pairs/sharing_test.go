@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // leafFabric is a fakeCluster whose leaves have uplinks of limited capacity. The pairs of a test share them fairly.
@@ -206,11 +206,11 @@ func TestOversubscription(t *testing.T) {
 }
 
 func TestOversubscriptionFailsOnlyAgainstAnExpectation(t *testing.T) {
-	for expected, want := range map[float64]reports.Verdict{0: reports.Warn, 3: reports.Pass, 4: reports.Pass, 2: reports.Fail} {
+	for expected, want := range map[float64]record.Verdict{0: record.Warn, 3: record.Pass, 4: record.Pass, 2: record.Fail} {
 		f := newLeafFabric(1, 6, 1, 3, 3, false)
 		f.limit = Limits{GBps: 45, BothGBps: 43, Oversubscription: expected}
 		r, _ := f.run(t)
-		if r.Verdict() != want || r.Found() != (want == reports.Fail) || len(r.Good) != 6 {
+		if r.Verdict() != want || r.Found() != (want == record.Fail) || len(r.Good) != 6 {
 			t.Errorf("at most %g:1: %s, %d good nodes; expected %s and 6", expected, r.Verdict(), len(r.Good), want)
 		}
 		var text strings.Builder
@@ -237,7 +237,7 @@ func TestContendedPortsDoNotPass(t *testing.T) {
 		return f.measure(pairs, w)
 	})
 	r, _ := Judge(f.table, f.limit)
-	if !errors.Is(err, io.EOF) || r.Sharing == nil || r.Verdict() != reports.Unknown || r.Found() || len(r.Good) > 48 {
+	if !errors.Is(err, io.EOF) || r.Sharing == nil || r.Verdict() != record.Unknown || r.Found() || len(r.Good) > 48 {
 		t.Errorf("%v: %s with %d good nodes and culprits %q", err, r.Verdict(), len(r.Good), subjects(r))
 	}
 }
@@ -245,7 +245,7 @@ func TestContendedPortsDoNotPass(t *testing.T) {
 func TestHalfRateUplinkIsReportedAsHalf(t *testing.T) {
 	f := newLeafFabric(1, 6, 1, 3, 6, false)
 	r, _ := f.run(t)
-	if len(r.Culprits) != 1 || r.Culprits[0].Kind != Uplink || r.Verdict() != reports.Fail || len(r.Good) != 6 ||
+	if len(r.Culprits) != 1 || r.Culprits[0].Kind != Uplink || r.Verdict() != record.Fail || len(r.Good) != 6 ||
 		math.Abs(r.Culprits[0].GBps/f.level-0.5) > 0.02 {
 		t.Fatalf("%+v, expected an uplink at half of the rate", r)
 	}
@@ -294,16 +294,16 @@ func TestNonBlockingFabricSharesNothing(t *testing.T) {
 func TestFarBelowLineRate(t *testing.T) {
 	for _, c := range []struct {
 		line, limit float64
-		want        reports.Verdict
-	}{{50, 0, reports.Pass}, {0, 0, reports.Pass}, {2400, 0, reports.Warn}, {100, 0, reports.Warn}, {2400, 45, reports.Pass}} {
+		want        record.Verdict
+	}{{50, 0, record.Pass}, {0, 0, record.Pass}, {2400, 0, record.Warn}, {100, 0, record.Warn}, {2400, 45, record.Pass}} {
 		table := newFake(1, 6, 1, 0).measured(0)
 		table.LineGBps = c.line
 		r, err := Judge(table, Limits{GBps: c.limit})
 		if err != nil {
 			t.Fatal(err)
 		}
-		warned := slices.ContainsFunc(r.Findings(), func(f reports.Finding) bool { return f.ID == findingid.LineRate })
-		if r.Verdict() != c.want || warned != (c.want == reports.Warn) || r.Found() || len(r.Good) != 6 {
+		warned := slices.ContainsFunc(r.Findings(), func(f record.Finding) bool { return f.ID == findingid.LineRate })
+		if r.Verdict() != c.want || warned != (c.want == record.Warn) || r.Found() || len(r.Good) != 6 {
 			t.Errorf("%+v: %s, %+v", c, r.Verdict(), r.Findings())
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // savedTable returns a table of all pairs of n nodes, named n0, n1 …, with the bandwidths of gbps.
@@ -25,18 +25,18 @@ func savedTable(n int, w Direction, gbps func(a, b int) float64) *Table {
 }
 
 func TestOneSlowNodeOfASmallSet(t *testing.T) {
-	const unknown, warn, fail = reports.Unknown, reports.Warn, reports.Fail
+	const unknown, warn, fail = record.Unknown, record.Warn, record.Fail
 	for _, c := range []struct {
 		nodes     int
 		direction Direction
-		want      [4]reports.Verdict // at 44, 37, 25 and 2 GB/s among pairs of 49
+		want      [4]record.Verdict // at 44, 37, 25 and 2 GB/s among pairs of 49
 	}{
-		{3, Both, [...]reports.Verdict{unknown, unknown, unknown, warn}},
-		{3, OneWay, [...]reports.Verdict{unknown, warn, warn, warn}},
-		{4, Both, [...]reports.Verdict{unknown, warn, warn, warn}},
-		{4, OneWay, [...]reports.Verdict{warn, warn, warn, warn}},
-		{5, Both, [...]reports.Verdict{fail, fail, fail, fail}},
-		{6, Both, [...]reports.Verdict{fail, fail, fail, fail}},
+		{3, Both, [...]record.Verdict{unknown, unknown, unknown, warn}},
+		{3, OneWay, [...]record.Verdict{unknown, warn, warn, warn}},
+		{4, Both, [...]record.Verdict{unknown, warn, warn, warn}},
+		{4, OneWay, [...]record.Verdict{warn, warn, warn, warn}},
+		{5, Both, [...]record.Verdict{fail, fail, fail, fail}},
+		{6, Both, [...]record.Verdict{fail, fail, fail, fail}},
 	} {
 		for i, gbps := range []float64{44, 37, 25, 2} {
 			for slow := range c.nodes {

@@ -4,12 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
 // substitutesOf returns the rails of a test whose own port was down, without those that the table cannot hold.
-func (t *Table) substitutesOf(r *reports.Result) []record.Substitute {
+func (t *Table) substitutesOf(r *record.Result) []record.Substitute {
 	return slices.DeleteFunc(slices.Clone(r.Verbs.Substitutes), func(s record.Substitute) bool {
 		return s.Node < 0 || s.Node >= len(t.Nodes) || s.Rail < 0 || s.Rail >= MaxRails
 	})
@@ -31,8 +30,8 @@ func (t *Table) flagSubstitutes(r *Report) {
 	}
 	for _, s := range t.substitutes {
 		c := Culprit{
-			Kind: Port, Nodes: []string{t.Nodes[s.Node]}, Rails: []int{s.Rail}, Down: s.Port, Verdict: reports.Fail,
-			Confidence: reports.ConfidenceHigh, Why: []string{"its rank uses another port, which says nothing about this one"},
+			Kind: Port, Nodes: []string{t.Nodes[s.Node]}, Rails: []int{s.Rail}, Down: s.Port, Verdict: record.Fail,
+			Confidence: record.ConfidenceHigh, Why: []string{"its rank uses another port, which says nothing about this one"},
 		}
 		if down[s.Rail] == len(t.Nodes) {
 			c.downgrade("that rail is down on all nodes: a switch has failed, or it is not cabled")

@@ -3,7 +3,6 @@ package pairs
 import (
 	"fmt"
 
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -71,7 +70,7 @@ type Table struct {
 	substitutes []record.Substitute // rails that were not measured
 	uncontended bool                // the samples that a shared link may have slowed are left out, so they show no groups
 
-	FailedRuns []reports.Finding
+	FailedRuns []record.Finding
 }
 
 // Size limits of a table.

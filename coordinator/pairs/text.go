@@ -8,7 +8,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"busbw/reports"
+	"busbw/reports/conclusion"
+	"busbw/reports/record"
+	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
@@ -25,7 +27,7 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 	t = cmp.Or(r.judged, t)
 	for _, lv := range r.Levels {
 		fmt.Fprintf(&b, "%s: %s, typical %s, noise %s%.1f %%; slow means %s",
-			lv.Label(), textfmt.Count(lv.Samples, "measurement"), formatGBps(lv.Typical), reports.TerminalOf(w).Text("±"), 100*lv.Noise/lv.Typical, lv.Reasoning)
+			lv.Label(), textfmt.Count(lv.Samples, "measurement"), formatGBps(lv.Typical), terminal.For(w).Text("±"), 100*lv.Noise/lv.Typical, lv.Reasoning)
 		if lv.Absolute > 0 && lv.Slow != lv.Absolute { // the threshold is not the limit
 			fmt.Fprintf(&b, "; the limit is %s (%s)", formatGBps(lv.Absolute), lv.source)
 		}
@@ -44,13 +46,13 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 		c := &r.Culprits[i]
 		word := "FAIL"
 		switch c.Verdict {
-		case reports.Warn:
+		case record.Warn:
 			word = "WARN"
-		case reports.Unknown:
+		case record.Unknown:
 			word = "UNKNOWN"
 		}
 		if color {
-			word = colorize(word, c.Verdict == reports.Fail)
+			word = colorize(word, c.Verdict == record.Fail)
 		}
 		who := c.Subject()
 		if c.Kind != All {
@@ -90,7 +92,7 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 	}
 	if len(r.Next) > 0 && !t.GPUs {
 		what := "to confirm, measure each of these alone:"
-		if slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Verdict == reports.Unknown }) || len(r.Culprits) == 0 {
+		if slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Verdict == record.Unknown }) || len(r.Culprits) == 0 {
 			what = "to decide, measure each of these alone:"
 		}
 		fmt.Fprintln(&b, what)
@@ -107,10 +109,10 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 }
 
 // writeFinding writes a finding about the fabric in the layout of a culprit.
-func writeFinding(b *strings.Builder, f reports.Finding, color bool) {
+func writeFinding(b *strings.Builder, f record.Finding, color bool) {
 	word := strings.ToUpper(string(f.Verdict))
-	if color && f.Verdict != reports.Pass {
-		word = colorize(word, f.Verdict == reports.Fail)
+	if color && f.Verdict != record.Pass {
+		word = colorize(word, f.Verdict == record.Fail)
 	}
 	fmt.Fprintf(b, "%s  %s: %s", word, f.Subject, f.Got)
 	if f.Want != "" {
@@ -126,9 +128,9 @@ func writeFinding(b *strings.Builder, f reports.Finding, color bool) {
 }
 
 // PageTables returns the bandwidths of each direction for the HTML report.
-func (t *Table) PageTables() (out []reports.PairTable) {
+func (t *Table) PageTables() (out []conclusion.PairTable) {
 	for _, w := range directions() {
-		p := reports.PairTable{Title: t.Title, Nodes: t.Nodes, Both: w == Both, Undirected: t.Undirected, GBps: map[[3]int]float64{}}
+		p := conclusion.PairTable{Title: t.Title, Nodes: t.Nodes, Both: w == Both, Undirected: t.Undirected, GBps: map[[3]int]float64{}}
 		for _, r := range t.routes(w) {
 			p.GBps[[3]int{r.a, r.b, r.rail}] = r.value()
 			if w == Both {

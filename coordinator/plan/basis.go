@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -15,8 +14,8 @@ const loopbackWarning = "the results came from loopback: all their nodes were on
 	"a network; measure real nodes with busbw run --join"
 
 // onLoopback reports whether a result between nodes was measured on a single machine.
-func onLoopback(results []reports.Result) bool {
-	return slices.ContainsFunc(results, func(r reports.Result) bool {
+func onLoopback(results []record.Result) bool {
+	return slices.ContainsFunc(results, func(r record.Result) bool {
 		return r.Nodes > 1 && (r.OneMachine || r.Limit != nil && r.Limit.Name == record.LoopbackLimit)
 	})
 }
@@ -48,7 +47,7 @@ func (d *Design) describe(described, loopback bool) []record.ModelFact {
 		add("paths", m.Measured.links...)
 		add("fabric", m.fabricBeyond(m.Measured.Nodes, described))
 		add("skipped", m.Measured.Skipped...)
-	case d.Engine == reports.NCCLEngine:
+	case d.Engine == record.NCCLEngine:
 		add("engine", "NCCL, modelled from the description, not measured")
 		add("links", m.rates())
 		add("assumed", m.Assumptions()...)
@@ -67,7 +66,7 @@ func (m *Machine) title() string {
 	if m.Name == "" {
 		return "unnamed"
 	}
-	return reports.Clean(m.Name)
+	return textfmt.SanitizeCell(m.Name)
 }
 
 // summary describes the nodes and switches in one line.
@@ -109,7 +108,7 @@ func (w PathModel) summary() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("latency %s, %s GB/s per rank and direction",
-		rangeText(w[0].Alpha, reports.TimeText), rangeText(w[0].GBps, rateText))}
+		rangeText(w[0].Alpha, textfmt.Time), rangeText(w[0].GBps, rateText))}
 }
 
 // fabricBeyond states the network that is assumed beyond the measured nodes.

@@ -11,8 +11,8 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/ncclenv"
-	"busbw/reports"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // Measured holds the path models fitted to measurements. Resources that ranks share (cores, memory, switches) make
@@ -53,7 +53,7 @@ type caseKey struct {
 
 // timedPoint is a measurement with its results of pointOf.
 type timedPoint struct {
-	*reports.Measurement
+	*record.Measurement
 	path  string
 	point point
 }
@@ -63,14 +63,14 @@ var ErrNoMeasurements = errors.New("nothing to calibrate from")
 
 // Calibrate returns a machine whose paths are fitted to results. layout describes the cluster to predict for; if it
 // is nil, the measured one is used.
-func Calibrate(results []reports.Result, layout *Cluster) (*Machine, error) {
+func Calibrate(results []record.Result, layout *Cluster) (*Machine, error) {
 	m := &Measured{minBytes: map[string]int64{}, maxBytes: map[string]int64{}, errorFactors: map[string]Range{}, times: map[caseKey]Range{}}
 	perNode := 1
 	paths := map[string][]point{}
-	var figures []reports.Measurement
+	var figures []record.Measurement
 	var noise []float64
 	var timed []timedPoint
-	for _, f := range reports.Measurements(typicalGroups(results)) {
+	for _, f := range record.Measurements(typicalGroups(results)) {
 		if f.Scope == record.PairScope || f.Scope == record.DeviceScope {
 			continue
 		}
@@ -82,19 +82,19 @@ func Calibrate(results []reports.Result, layout *Cluster) (*Machine, error) {
 		figures = append(figures, f)
 		noise = append(noise, uncertainty(&f))
 		m.Ranks, m.Nodes = max(m.Ranks, f.Ranks), max(m.Nodes, f.Nodes)
-		if path == reports.IntraScope {
+		if path == record.IntraScope {
 			perNode = max(perNode, f.Ranks)
 		} else if f.Nodes > 0 {
 			perNode = max(perNode, f.Ranks*f.Groups/f.Nodes)
 		}
 		m.onDevices = m.onDevices || ranOnDevices(&f.Result)
 		timed = append(timed, timedPoint{&f, path, p})
-		k := caseWithScope(p.op, p.algorithm, path == reports.IntraScope)
+		k := caseWithScope(p.op, p.algorithm, path == record.IntraScope)
 		if m.maxBytes[k] == 0 || p.bytes < m.minBytes[k] {
 			m.minBytes[k] = p.bytes
 		}
 		m.maxBytes[k] = max(m.maxBytes[k], p.bytes)
-		if path != reports.GlobalScope || f.IsImported() {
+		if path != record.GlobalScope || f.IsImported() {
 			paths[path] = append(paths[path], p)
 		}
 	}
@@ -103,11 +103,11 @@ func Calibrate(results []reports.Result, layout *Cluster) (*Machine, error) {
 		return nil, fmt.Errorf("%w: no valid, timed result of scope intra or cross with a known algorithm, and no pair test%s",
 			ErrNoMeasurements, strings.Join(append([]string{""}, m.Skipped...), "; skipped: "))
 	}
-	if len(paths[reports.CrossScope]) > 0 {
-		delete(paths, reports.GlobalScope)
+	if len(paths[record.CrossScope]) > 0 {
+		delete(paths, record.GlobalScope)
 	}
 	if len(noise) > 0 {
-		m.noise = reports.Median(noise)
+		m.noise = stats.Median(noise)
 	} else {
 		perNode = pairs.rails
 	}
@@ -120,8 +120,8 @@ func Calibrate(results []reports.Result, layout *Cluster) (*Machine, error) {
 			return nil, err
 		}
 	}
-	m.onePath = len(paths[reports.GlobalScope]) > 0
-	for _, path := range []string{reports.IntraScope, reports.CrossScope, reports.GlobalScope} {
+	m.onePath = len(paths[record.GlobalScope]) > 0
+	for _, path := range []string{record.IntraScope, record.CrossScope, record.GlobalScope} {
 		if err := m.fit(path, paths[path]); err != nil {
 			return nil, err
 		}
@@ -141,7 +141,7 @@ func Calibrate(results []reports.Result, layout *Cluster) (*Machine, error) {
 }
 
 // layoutOrMeasured returns a copy of layout or, if it is nil, the measured cluster with all nodes of the results.
-func layoutOrMeasured(layout *Cluster, measured Cluster, results []reports.Result) (*Cluster, error) {
+func layoutOrMeasured(layout *Cluster, measured Cluster, results []record.Result) (*Cluster, error) {
 	if layout != nil {
 		return new(*layout), nil
 	}
@@ -159,7 +159,7 @@ func layoutOrMeasured(layout *Cluster, measured Cluster, results []reports.Resul
 
 // uncertainty returns the relative half-width of a measurement's confidence interval. With too few samples for one,
 // it is that of their extremes.
-func uncertainty(f *reports.Measurement) float64 {
+func uncertainty(f *record.Measurement) float64 {
 	ends := [2]float64{f.Stats.Min, f.Stats.Max}
 	if f.Stats.Interval != nil {
 		ends = *f.Stats.Interval
@@ -168,12 +168,12 @@ func uncertainty(f *reports.Measurement) float64 {
 }
 
 // recordTime stores a measured time, so that the range predicted for the same case includes it.
-func (m *Measured) recordTime(f *reports.Measurement, path string, p *point) {
+func (m *Measured) recordTime(f *record.Measurement, path string, p *point) {
 	k := caseKey{caseName(p.op, p.algorithm), f.Nodes, p.ranks, p.bytes}
 	switch path {
-	case reports.IntraScope:
+	case record.IntraScope:
 		k.nodes = 1
-	case reports.CrossScope:
+	case record.CrossScope:
 		k.nodes = p.ranks
 	}
 	t, ok := m.times[k]
@@ -184,7 +184,7 @@ func (m *Measured) recordTime(f *reports.Measurement, path string, p *point) {
 }
 
 // recordErrors stores by which factors the measurements differ from their predictions.
-func (m *Machine) recordErrors(figures []reports.Measurement) {
+func (m *Machine) recordErrors(figures []record.Measurement) {
 	for _, f := range extremes(figures) {
 		p, ok := m.predictMeasured(&f)
 		if !ok || p.Seconds <= 0 {
@@ -201,21 +201,21 @@ func (m *Machine) recordErrors(figures []reports.Measurement) {
 
 // extremes reduces a long list to the slowest and fastest measurement of each 4 % size bucket, because each one
 // costs simulations.
-func extremes(figures []reports.Measurement) (out []reports.Measurement) {
+func extremes(figures []record.Measurement) (out []record.Measurement) {
 	if len(figures) <= maxFitPoints {
 		return figures
 	}
-	near := map[string][]reports.Measurement{}
+	near := map[string][]record.Measurement{}
 	for _, f := range figures {
 		k := fmt.Sprintln(f.Op, f.Algorithm, f.Scope, f.Ranks, f.Nodes, f.Config, int(math.Log1p(float64(f.Bytes))/0.04))
 		near[k] = append(near[k], f)
 	}
-	byRate := func(a, b reports.Measurement) int {
+	byRate := func(a, b record.Measurement) int {
 		return cmp.Compare(float64(a.Bytes+1)/a.Stats.Median, float64(b.Bytes+1)/b.Stats.Median)
 	}
 	for _, fs := range near {
 		if len(fs) > 2 {
-			fs = []reports.Measurement{slices.MinFunc(fs, byRate), slices.MaxFunc(fs, byRate)}
+			fs = []record.Measurement{slices.MinFunc(fs, byRate), slices.MaxFunc(fs, byRate)}
 		}
 		out = append(out, fs...)
 	}
@@ -242,7 +242,7 @@ func (m *Measured) skip(why string) {
 const variantsSkipped = "results of a split, or measured with -G, -u, -y or -a"
 
 // pointOf converts a measurement to a point of the path "intra", "cross", or "global" for both.
-func pointOf(f *reports.Measurement) (path string, p point, err error) {
+func pointOf(f *record.Measurement) (path string, p point, err error) {
 	if !f.Timed || f.HasWrongData() || f.IsPrediction() || f.Stats.Median <= 0 {
 		return "", p, errors.New("results that failed, have wrong data or no times, or are predictions")
 	}
@@ -253,7 +253,7 @@ func pointOf(f *reports.Measurement) (path string, p point, err error) {
 		return "", p, err
 	}
 	p.algorithm, err = collectives.Resolve(p.op, f.Algorithm)
-	if f.IsImported() && (err != nil || f.Scope == reports.GlobalScope) {
+	if f.IsImported() && (err != nil || f.Scope == record.GlobalScope) {
 		p.algorithm, err = collectives.Algorithms(p.op)[0], nil // assume that NCCL chose the ring, if the operation has one
 	}
 	if err != nil {
@@ -267,17 +267,17 @@ func pointOf(f *reports.Measurement) (path string, p point, err error) {
 	switch {
 	case path == "" && f.IsImported():
 		return "", p, errors.New("logs that do not list all ranks with their hosts")
-	case path != reports.IntraScope && path != reports.CrossScope && path != reports.GlobalScope:
+	case path != record.IntraScope && path != record.CrossScope && path != record.GlobalScope:
 		return "", p, fmt.Errorf("results of scope %q", path)
-	case path == reports.GlobalScope && f.Nodes == 1:
-		path = reports.IntraScope
-	case path == reports.GlobalScope && f.Nodes == f.Ranks:
-		path = reports.CrossScope
+	case path == record.GlobalScope && f.Nodes == 1:
+		path = record.IntraScope
+	case path == record.GlobalScope && f.Nodes == f.Ranks:
+		path = record.CrossScope
 	}
-	if path == reports.GlobalScope && f.IsImported() && p.algorithm != "ring" && p.algorithm != "chain" {
+	if path == record.GlobalScope && f.IsImported() && p.algorithm != "ring" && p.algorithm != "chain" {
 		return "", p, fmt.Errorf("logs of %s over all ranks: it does not use a ring, so a single path cannot model it", p.op)
 	}
-	p.ranks, p.bytes, p.seconds, p.crossNode = f.Ranks, f.Bytes, f.Stats.Median, path == reports.CrossScope
+	p.ranks, p.bytes, p.seconds, p.crossNode = f.Ranks, f.Bytes, f.Stats.Median, path == record.CrossScope
 	chunk, channels := int64(512<<10), 1
 	if n, err := strconv.ParseInt(f.Config[ncclenv.BuffSizeName], 10, 64); err == nil && n >= 8 && n <= 1<<40 {
 		chunk = n / 8
@@ -295,7 +295,7 @@ func pointOf(f *reports.Measurement) (path string, p point, err error) {
 	if err != nil {
 		return "", p, err
 	}
-	fitted := path != reports.GlobalScope || f.IsImported()
+	fitted := path != record.GlobalScope || f.IsImported()
 	if fitted && collectives.Steps(p.op, s, p.bytes, collectives.Fabric{Intra: collectives.Uniform(0, 1)}) > 1_000_000 {
 		return "", p, errors.New("results with too many steps to calibrate from")
 	}

@@ -9,17 +9,18 @@ import (
 	"testing"
 
 	"busbw/collectives"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // measured returns the results that a machine with a known path would produce. noise is a relative error of
 // alternating sign.
-func measured(t *testing.T, path collectives.Path, scope string, ranks []int, noise float64) (all []reports.Result) {
+func measured(t *testing.T, path collectives.Path, scope string, ranks []int, noise float64) (all []record.Result) {
 	t.Helper()
 	for _, n := range ranks {
 		for i, bytes := range []int64{64, 1 << 10, 8 << 10, 64 << 10, 256 << 10, 1 << 20, 4 << 20, 16 << 20} {
 			for _, algorithm := range []string{"ring", "tree"} {
-				f := reports.Measurement{Result: reports.Result{Format: 1, Op: "all_reduce", Algorithm: algorithm,
+				f := record.Measurement{Result: record.Result{Format: 1, Op: "all_reduce", Algorithm: algorithm,
 					Engine: "native", Scope: scope,
 					Ranks: n, Nodes: n, Groups: 1, Bytes: bytes, Mode: "barrier",
 					Config: map[string]string{"NCCL_BUFFSIZE": "4194304", "NCCL_MIN_CTAS": "1"}}}
@@ -117,7 +118,7 @@ func TestCrossValidate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if off := reports.Median(h.Errors); off > 0.04 || h.Fitted == 0 || h.Predicted < h.Fitted {
+	if off := stats.Median(h.Errors); off > 0.04 || h.Fitted == 0 || h.Predicted < h.Fitted {
 		t.Errorf("median error %.3f of %d predictions from %d fits", off, h.Predicted, h.Fitted)
 	}
 }
@@ -125,18 +126,18 @@ func TestCrossValidate(t *testing.T) {
 // Unusable results are refused.
 func TestCalibrateRefuses(t *testing.T) {
 	good := measured(t, collectives.Uniform(7e-6, 12), "cross", []int{2}, 0)
-	for name, change := range map[string]func(*reports.Result){
-		"scope": func(r *reports.Result) { r.Scope = "orbit" },
-		"op":    func(r *reports.Result) { r.Op = "gossip" },
-		"algo":  func(r *reports.Result) { r.Algorithm = "carrier pigeon" },
-		"ranks": func(r *reports.Result) { r.Ranks = 1 << 20 },
-		"times": func(r *reports.Result) { r.Seconds = nil },
-		"bytes": func(r *reports.Result) { r.Bytes = 0 },
-		"data":  func(r *reports.Result) { r.Wrong = new(int64(3)) },
-		"guess": func(r *reports.Result) { r.Seconds, r.Predicted = nil, new(1.0) },
-		"size":  func(r *reports.Result) { r.Bytes, r.Ranks = math.MaxInt64, 4096 },
+	for name, change := range map[string]func(*record.Result){
+		"scope": func(r *record.Result) { r.Scope = "orbit" },
+		"op":    func(r *record.Result) { r.Op = "gossip" },
+		"algo":  func(r *record.Result) { r.Algorithm = "carrier pigeon" },
+		"ranks": func(r *record.Result) { r.Ranks = 1 << 20 },
+		"times": func(r *record.Result) { r.Seconds = nil },
+		"bytes": func(r *record.Result) { r.Bytes = 0 },
+		"data":  func(r *record.Result) { r.Wrong = new(int64(3)) },
+		"guess": func(r *record.Result) { r.Seconds, r.Predicted = nil, new(1.0) },
+		"size":  func(r *record.Result) { r.Bytes, r.Ranks = math.MaxInt64, 4096 },
 	} {
-		bad := append([]reports.Result(nil), good...)
+		bad := append([]record.Result(nil), good...)
 		for i := range bad {
 			change(&bad[i])
 		}
@@ -148,10 +149,10 @@ func TestCalibrateRefuses(t *testing.T) {
 
 // nccl-tests' default step is 1 MiB, so -b 8 -e 1G has 1024 sizes.
 func BenchmarkCalibrate1024(b *testing.B) {
-	var all []reports.Result
+	var all []record.Result
 	for i := range int64(1024) {
 		seconds := 40e-6 + float64(i<<20+8)*1.75/150e9*(1+0.01*math.Sin(float64(i)))
-		all = append(all, reports.Result{Format: 1, Op: "all_reduce", Algorithm: "ring", Engine: "native",
+		all = append(all, record.Result{Format: 1, Op: "all_reduce", Algorithm: "ring", Engine: "native",
 			Scope: "intra", Ranks: 8, Nodes: 1, Groups: 1,
 			Bytes: i<<20 + 8, Count: (i<<20 + 8) / 4, Mode: "barrier", Aggregate: 1,
 			Seconds: []float64{seconds, seconds, seconds, seconds, seconds, seconds}})
@@ -164,7 +165,7 @@ func BenchmarkCalibrate1024(b *testing.B) {
 }
 
 // chosen keeps the results of one algorithm per size, as busbw run --algo auto does.
-func chosen(all []reports.Result, algorithms map[int64]string) (some []reports.Result) {
+func chosen(all []record.Result, algorithms map[int64]string) (some []record.Result) {
 	for _, r := range all {
 		if algorithms[r.Bytes] == r.Algorithm {
 			some = append(some, r)
@@ -245,7 +246,7 @@ func TestIntervalsHoldTheMeasurements(t *testing.T) {
 		t.Fatal(err, m.GPUs)
 	}
 	n := 0
-	for _, f := range reports.Measurements(results) {
+	for _, f := range record.Measurements(results) {
 		if f.Scope == "cross" {
 			continue // one rank per node, which this cluster does not have
 		}
@@ -264,13 +265,13 @@ func TestIntervalsHoldTheMeasurements(t *testing.T) {
 }
 
 func TestExtremesKeepAnOutlier(t *testing.T) {
-	var results []reports.Result
+	var results []record.Result
 	for n := range int64(900) {
-		results = append(results, reports.Result{Bytes: 1000 + n, Seconds: []float64{1}})
+		results = append(results, record.Result{Bytes: 1000 + n, Seconds: []float64{1}})
 	}
 	results[444].Seconds[0] = 3
-	got := extremes(reports.Measurements(results))
-	if len(got) > 40 || !slices.ContainsFunc(got, func(f reports.Measurement) bool { return f.Bytes == 1444 }) {
+	got := extremes(record.Measurements(results))
+	if len(got) > 40 || !slices.ContainsFunc(got, func(f record.Measurement) bool { return f.Bytes == 1444 }) {
 		t.Errorf("%d figures are kept; want few, with the slow one", len(got))
 	}
 }

@@ -7,24 +7,24 @@ import (
 	"strings"
 
 	"busbw/collectives"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
 // predictMeasured predicts the time of a measured case, without a range. ok is false if the case cannot be
 // predicted.
-func (m *Machine) predictMeasured(f *reports.Measurement) (p Prediction, ok bool) {
+func (m *Machine) predictMeasured(f *record.Measurement) (p Prediction, ok bool) {
 	path, x, err := pointOf(f)
 	if err != nil {
 		return p, false
 	}
 	c := Cluster{Nodes: 1, GPUs: f.Ranks, Chunk: max(1, x.chunk), Channels: x.channels}
 	switch {
-	case path == reports.CrossScope:
+	case path == record.CrossScope:
 		c.Nodes, c.GPUs = f.Ranks, 1
-	case path == reports.GlobalScope && (f.Nodes < 1 || f.Ranks%f.Nodes != 0):
+	case path == record.GlobalScope && (f.Nodes < 1 || f.Ranks%f.Nodes != 0):
 		return p, false
-	case path == reports.GlobalScope:
+	case path == record.GlobalScope:
 		c.Nodes, c.GPUs = f.Nodes, f.Ranks/f.Nodes
 	}
 	if c.applyDefaults() != nil {
@@ -79,9 +79,9 @@ func (m *Measured) widen(p *Prediction) {
 // outsideSizes says that a size is not among the measured ones.
 func outsideSizes(what string, smallest, largest int64) string {
 	if smallest == largest {
-		return fmt.Sprintf("%s was measured only at %s", what, reports.SizeText(smallest))
+		return fmt.Sprintf("%s was measured only at %s", what, textfmt.Size(smallest))
 	}
-	return fmt.Sprintf("%s was measured only from %s to %s", what, reports.SizeText(smallest), reports.SizeText(largest))
+	return fmt.Sprintf("%s was measured only from %s to %s", what, textfmt.Size(smallest), textfmt.Size(largest))
 }
 
 func beyondNodes(measured int) string {
@@ -138,17 +138,17 @@ func (m *Machine) checkPredictable(op collectives.Op, algorithm string, bytes in
 	if m.Measured == nil {
 		return nil
 	}
-	for _, path := range []string{reports.IntraScope, reports.CrossScope} {
-		if path == reports.CrossScope && nodes*m.GPUs <= m.NVLink.Domain || path == reports.IntraScope && m.NVLink.Domain == 1 {
+	for _, path := range []string{record.IntraScope, record.CrossScope} {
+		if path == record.CrossScope && nodes*m.GPUs <= m.NVLink.Domain || path == record.IntraScope && m.NVLink.Domain == 1 {
 			continue
 		}
 		ranks := min(nodes*m.GPUs, m.NVLink.Domain)
-		if path == reports.CrossScope {
+		if path == record.CrossScope {
 			ranks = (nodes*m.GPUs + m.NVLink.Domain - 1) / m.NVLink.Domain
 		}
 		w := m.Measured.pathModel(path, op, algorithm, ranks)
 		if m.onePath(nodes) {
-			w = m.Measured.pathModel(reports.GlobalScope, op, algorithm, nodes*m.GPUs)
+			w = m.Measured.pathModel(record.GlobalScope, op, algorithm, nodes*m.GPUs)
 		}
 		if w == nil || !w[0].Single {
 			continue
@@ -158,7 +158,7 @@ func (m *Machine) checkPredictable(op collectives.Op, algorithm string, bytes in
 				return nil
 			}
 		}
-		return fmt.Errorf("%s %s of %s: %s: %w", op, algorithm, reports.SizeText(bytes), path, ErrOneSize)
+		return fmt.Errorf("%s %s of %s: %s: %w", op, algorithm, textfmt.Size(bytes), path, ErrOneSize)
 	}
 	return nil
 }

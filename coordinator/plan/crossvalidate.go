@@ -8,7 +8,10 @@ import (
 	"math"
 	"slices"
 
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/stats"
+	"busbw/reports/terminal"
+	"busbw/reports/textfmt"
 )
 
 // Holdout is the result of CrossValidate.
@@ -37,7 +40,7 @@ func (q *Request) Check() (Holdout, error) {
 	if err != nil {
 		return Holdout{}, err
 	}
-	if engine == reports.NCCLEngine {
+	if engine == record.NCCLEngine {
 		return crossValidateNCCL(q.Like, q.Cluster)
 	}
 	return CrossValidate(q.Like)
@@ -45,7 +48,7 @@ func (q *Request) Check() (Holdout, error) {
 
 // crossValidateNCCL predicts the largest number of nodes from the smaller ones. Without two numbers above one, it
 // predicts every other size.
-func crossValidateNCCL(results []reports.Result, layout *Cluster) (Holdout, error) {
+func crossValidateNCCL(results []record.Result, layout *Cluster) (Holdout, error) {
 	h := Holdout{How: "every other size", ErrorsByScope: map[string][]float64{}}
 	all, err := fitNCCL(results, layout)
 	if err != nil {
@@ -74,9 +77,9 @@ func crossValidateNCCL(results []reports.Result, layout *Cluster) (Holdout, erro
 		if err != nil {
 			return h, err
 		}
-		scope := reports.GlobalScope
+		scope := record.GlobalScope
 		if m.Nodes == 1 {
-			scope = reports.IntraScope
+			scope = record.IntraScope
 		}
 		h.add(scope, &p, m.Seconds)
 	}
@@ -85,18 +88,18 @@ func crossValidateNCCL(results []reports.Result, layout *Cluster) (Holdout, erro
 
 // CrossValidate fits every other size and rank count, including the first and last, and predicts the remaining
 // results.
-func CrossValidate(results []reports.Result) (Holdout, error) {
+func CrossValidate(results []record.Result) (Holdout, error) {
 	h := Holdout{How: "every other size and rank count", ErrorsByScope: map[string][]float64{}}
 	sizes, ranks := map[int64]bool{}, map[int]bool{}
-	var figures []reports.Measurement
-	for _, f := range reports.Measurements(results) {
+	var figures []record.Measurement
+	for _, f := range record.Measurements(results) {
 		if _, _, err := pointOf(&f); err == nil {
 			sizes[f.RequestedBytes()], ranks[f.Ranks] = true, true
 			figures = append(figures, f)
 		}
 	}
 	fitSize, fitRanks := everyOther(sizes), everyOther(ranks)
-	var fit []reports.Result
+	var fit []record.Result
 	for _, r := range results {
 		if fitSize[r.RequestedBytes()] && fitRanks[r.Ranks] {
 			fit = append(fit, r)
@@ -147,20 +150,20 @@ func (h Holdout) Write(w io.Writer) error {
 	var rows [][]string
 	row := func(name string, off []float64) {
 		sorted := slices.Sorted(slices.Values(off))
-		rows = append(rows, []string{name, fmt.Sprint(len(off)), reports.ShareText(reports.Median(off)),
-			reports.ShareText(sorted[(len(sorted)*9+9)/10-1])})
+		rows = append(rows, []string{name, fmt.Sprint(len(off)), textfmt.Percent(stats.Median(off)),
+			textfmt.Percent(sorted[(len(sorted)*9+9)/10-1])})
 	}
 	for _, k := range slices.Sorted(maps.Keys(h.ErrorsByScope)) {
 		row(k, h.ErrorsByScope[k])
 	}
 	row("all", h.Errors)
-	if err := reports.Draw(w, []string{"SCOPE", "PREDICTED", "MEDIAN ERROR", "P90 ERROR"}, "lrrr", rows); err != nil {
+	if err := terminal.Draw(w, []string{"SCOPE", "PREDICTED", "MEDIAN ERROR", "P90 ERROR"}, "lrrr", rows); err != nil {
 		return err
 	}
 	fmt.Fprintf(w, "%d of %d measured times are within the predicted range\n", h.Inside, h.Predicted)
 	if len(h.Uncertainty) > 0 {
 		fmt.Fprintf(w, "the measurements themselves are uncertain by ±%s (median of their 95%% CIs)\n",
-			reports.ShareText(reports.Median(h.Uncertainty)))
+			textfmt.Percent(stats.Median(h.Uncertainty)))
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"busbw/collectives"
-	"busbw/reports"
 	"busbw/reports/textfmt"
 )
 
@@ -29,7 +28,7 @@ func (m *Machine) Fastest(op collectives.Op, asked int64, nodes int) (p Predicti
 	w, err := m.simulators.winner(winnerKey{op, bytes, nodes}, func() (winner, error) { return m.findWinner(op, bytes, nodes) })
 	w.Asked = asked
 	if w.Note != "" {
-		w.Note = fmt.Sprintf("%s of %s on %s: %s", op, reports.SizeText(asked), textfmt.Count(nodes, "node"), w.Note)
+		w.Note = fmt.Sprintf("%s of %s on %s: %s", op, textfmt.Size(asked), textfmt.Count(nodes, "node"), w.Note)
 	}
 	return w.Prediction, w.skipped, err
 }
@@ -107,11 +106,11 @@ func (m *Machine) findWinner(op collectives.Op, bytes int64, nodes int) (p winne
 	p.Prediction, err = wide.predict(op, p.Algorithm, bytes, nodes, seconds)
 	if wide.Channels != m.Channels {
 		p.Note = fmt.Sprintf("%s uses %d channels; with 1 channel, the fastest (%s) would take %s",
-			p.Algorithm, wide.Channels, one, reports.TimeText(least))
+			p.Algorithm, wide.Channels, one, textfmt.Time(least))
 	}
 	if guess != p.Algorithm {
 		p.Note = fmt.Sprintf("%s might take only %s, but the measurements do not cover it: measure it (busbw run --algo %s)",
-			guess, reports.TimeText(fastest), textfmt.ShellQuote(guess))
+			guess, textfmt.Time(fastest), textfmt.ShellQuote(guess))
 	}
 	return p, err
 }

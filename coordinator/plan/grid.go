@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -77,7 +76,7 @@ func (d *Design) rangeMeaning() string {
 	switch {
 	case d.like != nil, d.machine.Measured != nil:
 		return "Ranges cover the scatter of the measurements, and widen beyond them."
-	case d.Engine == reports.NCCLEngine:
+	case d.Engine == record.NCCLEngine:
 		return "Ranges aim to hold 9 of 10 results, from the model's errors on published ones."
 	}
 	return "Ranges span all uncertain inputs at their best and at their worst."
@@ -200,7 +199,7 @@ func bottleneckBySize(column []Prediction) string {
 	var parts []string
 	for i := range len(column) - 1 {
 		if value := column[i].bottleneck(); value != column[i+1].bottleneck() {
-			parts = append(parts, value+" up to "+reports.SizeText(column[i].asked())+", ")
+			parts = append(parts, value+" up to "+textfmt.Size(column[i].asked())+", ")
 		}
 	}
 	if len(parts) > 0 {
@@ -267,9 +266,9 @@ func (w *printer) stepTable(t *Step, s *Series) {
 		seconds := step.Seconds()
 		g.rows = append(g.rows, []string{
 			strconv.Itoa(p.Nodes), strconv.Itoa(p.Ranks),
-			reports.TimeText(p.Seconds*float64(t.Buckets)) + cmp.Or(p.extrapolationMark(), " "),
-			reports.TimeText(step.Exposed.Likely), reports.TimeText(seconds.Likely), shortTimes(seconds.Low, seconds.High),
-			reports.ShareText(step.ExposedShare()),
+			textfmt.Time(p.Seconds*float64(t.Buckets)) + cmp.Or(p.extrapolationMark(), " "),
+			textfmt.Time(step.Exposed.Likely), textfmt.Time(seconds.Likely), shortTimes(seconds.Low, seconds.High),
+			textfmt.Percent(step.ExposedShare()),
 		})
 	}
 	w.grid(g)
@@ -286,7 +285,7 @@ func newGrid(predictions []Prediction, cell func(i int) string) grid {
 	var g grid
 	columns := columnsOf(predictions)
 	for row, p := range columns[0] {
-		cells := []string{reports.SizeText(p.asked())}
+		cells := []string{textfmt.Size(p.asked())}
 		for column := range columns {
 			text := "" // an interrupted run leaves the last column incomplete
 			if row < len(columns[column]) {

@@ -6,9 +6,9 @@ import (
 
 	"busbw/collectives"
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/stats"
+	"busbw/reports/textfmt"
 )
 
 // pairTests is what the pair tests of an acceptance, or of busbw pairs, say about the network. Its ranges are the
@@ -22,7 +22,7 @@ type pairTests struct {
 // maxLatencyBytes is the largest message whose time counts as pure latency.
 const maxLatencyBytes = 64
 
-func pairTestsOf(results []reports.Result) (t pairTests) {
+func pairTestsOf(results []record.Result) (t pairTests) {
 	var rates, latencies []float64
 	var largest int64
 	for i := range results {
@@ -34,7 +34,7 @@ func pairTestsOf(results []reports.Result) (t pairTests) {
 		if oneWay && r.Bytes > largest {
 			rates, largest = nil, r.Bytes
 		}
-		for _, p := range (&reports.Measurement{Result: *r}).PairTimes() {
+		for _, p := range (&record.Measurement{Result: *r}).PairTimes() {
 			t.rails = max(t.rails, p.Rail+1)
 			switch {
 			case r.Bytes <= maxLatencyBytes && r.Op != naming.WriteBandwidth:
@@ -59,7 +59,7 @@ func quartiles(values []float64) Range {
 func (t pairTests) String() string {
 	text := fmt.Sprintf("from pair tests, %s GB/s per rail", rangeText(t.gbps, rateText))
 	if t.latency.isSet() {
-		text += ", latency " + rangeText(t.latency.scaled(1e-6), reports.TimeText)
+		text += ", latency " + rangeText(t.latency.scaled(1e-6), textfmt.Time)
 	}
 	return text
 }
@@ -71,14 +71,14 @@ func (t pairTests) perNIC(c *Cluster) Range {
 
 // typicalGroups turns the results of an acceptance's blocks into results over all ranks of one block. Their time is
 // that of the median block, because the slowest may have a faulty node. It does the same for its tests of single nodes.
-func typicalGroups(results []reports.Result) []reports.Result {
+func typicalGroups(results []record.Result) []record.Result {
 	out := slices.Clone(results)
 	for i := range out {
 		r := &out[i]
 		switch {
-		case len(r.Blocks) > 0 && r.Scope != reports.CrossScope && len(r.Blocks[0]) > 0:
-			r.Scope, r.Nodes = reports.GlobalScope, len(r.Blocks[0])
-		case r.Scope != reports.IntraScope || r.Verb != acceptVerb:
+		case len(r.Blocks) > 0 && r.Scope != record.CrossScope && len(r.Blocks[0]) > 0:
+			r.Scope, r.Nodes = record.GlobalScope, len(r.Blocks[0])
+		case r.Scope != record.IntraScope || r.Verb != acceptVerb:
 			continue
 		}
 		if r.Groups > 1 && r.Ranks > 0 && len(r.RankP50) == r.Groups*r.Ranks && len(r.Seconds) > 0 {
@@ -86,9 +86,9 @@ func typicalGroups(results []reports.Result) []reports.Result {
 			for group := range slices.Chunk(r.RankP50, r.Ranks) {
 				times = append(times, slices.Max(group))
 			}
-			r.Seconds = []float64{reports.Median(times)}
+			r.Seconds = []float64{stats.Median(times)}
 		}
-		if r.Scope == reports.GlobalScope {
+		if r.Scope == record.GlobalScope {
 			r.Groups, r.Blocks = 1, nil
 		}
 	}
@@ -110,9 +110,9 @@ func hasNarrowSizes(points []point) bool {
 // The network is that of the pair tests. Within a node, the latency is the description's or the default.
 func (m *Measured) describeLinks(c *Cluster, t pairTests, paths map[string][]point) error {
 	whole := Range{Low: 1, High: 1}
-	if hasNarrowSizes(paths[reports.CrossScope]) && hasNarrowSizes(paths[reports.GlobalScope]) {
-		delete(paths, reports.CrossScope)
-		delete(paths, reports.GlobalScope)
+	if hasNarrowSizes(paths[record.CrossScope]) && hasNarrowSizes(paths[record.GlobalScope]) {
+		delete(paths, record.CrossScope)
+		delete(paths, record.GlobalScope)
 		c.NIC.GBps, c.NIC.Efficiency = t.perNIC(c), whole
 		if t.latency.isSet() {
 			c.NIC.Latency = t.latency
@@ -120,7 +120,7 @@ func (m *Measured) describeLinks(c *Cluster, t pairTests, paths map[string][]poi
 		m.links = append(m.links, "between nodes: "+t.String())
 		m.Nodes, m.Ranks = max(m.Nodes, 2), max(m.Ranks, 2)
 	}
-	inside := paths[reports.IntraScope]
+	inside := paths[record.IntraScope]
 	switch {
 	case c.NVLink.Domain == 1 || !hasNarrowSizes(inside):
 	case len(inside) > 0:
@@ -132,7 +132,7 @@ func (m *Measured) describeLinks(c *Cluster, t pairTests, paths map[string][]poi
 			}
 			rates = append(rates, atOneGBps/p.seconds)
 		}
-		delete(paths, reports.IntraScope)
+		delete(paths, record.IntraScope)
 		c.NVLink.GBps, c.NVLink.Efficiency = quartiles(rates), whole
 		m.links = append(m.links, fmt.Sprintf("within a node: %s GB/s from collectives of one size; the latency is not measured",
 			rangeText(c.NVLink.GBps, rateText)))

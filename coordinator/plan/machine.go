@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"busbw/collectives"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Machine is a cluster with models of its paths.
@@ -97,7 +97,7 @@ func (w PathModel) path(e scenario) collectives.Path {
 // otherwise the described one.
 func (m *Machine) pathModel(path string, op collectives.Op, algorithm string, ranks int) (PathModel, error) {
 	described, field := m.Intra, "nvlink.gb_per_s"
-	if path == reports.CrossScope {
+	if path == record.CrossScope {
 		described, field = m.Cross, "nic.gb_per_s"
 	}
 	if m.Measured != nil {
@@ -123,10 +123,10 @@ func (m *Machine) fabric(op collectives.Op, algorithm string, nodes int, e scena
 	f.CombineGBps = e.value(m.CombineGBps, true)
 	near, far := PathModel(nil), PathModel(nil)
 	if m.onePath(nodes) {
-		far = m.Measured.pathModel(reports.GlobalScope, op, algorithm, ranks)
+		far = m.Measured.pathModel(record.GlobalScope, op, algorithm, ranks)
 		f.Intra = far.path(e)
 	} else if domain > 1 {
-		if near, err = m.pathModel(reports.IntraScope, op, algorithm, min(ranks, domain)); err != nil {
+		if near, err = m.pathModel(record.IntraScope, op, algorithm, min(ranks, domain)); err != nil {
 			return f, err
 		}
 		f.Intra = near.path(e)
@@ -137,7 +137,7 @@ func (m *Machine) fabric(op collectives.Op, algorithm string, nodes int, e scena
 	ports := min(m.NICs, m.GPUs) // per node; those of one GPU count as one
 	if far != nil {
 		ports = 1 // the log's bandwidth is that of a whole node
-	} else if far, err = m.pathModel(reports.CrossScope, op, algorithm, (ranks+domain-1)/domain); err != nil {
+	} else if far, err = m.pathModel(record.CrossScope, op, algorithm, (ranks+domain-1)/domain); err != nil {
 		return f, err
 	}
 	at := m.simulators.placement(nodes, ports, func() placement { return m.place(ranks, ports) })

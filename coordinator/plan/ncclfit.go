@@ -9,8 +9,8 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/plan/ncclmodel"
-	"busbw/reports"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -37,20 +37,20 @@ type ncclPoint struct {
 
 const rcclEngine = "rccl"
 
-func isNCCLCollective(r reports.Result) bool {
+func isNCCLCollective(r record.Result) bool {
 	return (r.OnNCCL() || r.Engine == rcclEngine) && r.Scope != record.PairScope && r.Scope != record.DeviceScope
 }
 
 // ncclPoints returns the usable results of NCCL, sorted by operation, nodes, ranks and size, and why others are not.
-func ncclPoints(results []reports.Result) (points []ncclPoint, skipped []string) {
-	results = slices.DeleteFunc(typicalGroups(results), func(r reports.Result) bool { return !isNCCLCollective(r) })
-	for _, f := range reports.Measurements(results) {
+func ncclPoints(results []record.Result) (points []ncclPoint, skipped []string) {
+	results = slices.DeleteFunc(typicalGroups(results), func(r record.Result) bool { return !isNCCLCollective(r) })
+	for _, f := range record.Measurements(results) {
 		op, err := collectives.ParseOp(f.Op)
 		nodes := f.Nodes
 		switch f.Scope {
-		case reports.IntraScope:
+		case record.IntraScope:
 			nodes = 1
-		case reports.CrossScope:
+		case record.CrossScope:
 			nodes = f.Ranks
 		}
 		why := ""
@@ -91,7 +91,7 @@ func mergePoints(points []ncclPoint) (merged []ncclPoint) {
 				p.extremes = Range{Low: min(p.extremes.Low, q.extremes.Low), High: max(p.extremes.High, q.extremes.High)}
 			}
 		}
-		p.Seconds = reports.Median(times)
+		p.Seconds = stats.Median(times)
 		merged = append(merged, p)
 	}
 	return merged
@@ -102,7 +102,7 @@ func compareRuns(a, b *ncclPoint) int {
 }
 
 // fitNCCL fits the model to results. layout describes the cluster to predict for; if it is nil, the measured one is used.
-func fitNCCL(results []reports.Result, layout *Cluster) (*ncclFit, error) {
+func fitNCCL(results []record.Result, layout *Cluster) (*ncclFit, error) {
 	points, skipped := ncclPoints(results)
 	if len(points) == 0 && !pairTestsOf(results).gbps.isSet() {
 		return nil, fmt.Errorf("%w: no valid, timed result of NCCL, and no pair test%s",
@@ -120,7 +120,7 @@ const (
 )
 
 // fit fits the constants to f.points. The results supply the GPU's name and the pair tests.
-func (f *ncclFit) fit(results []reports.Result, layout *Cluster) error {
+func (f *ncclFit) fit(results []record.Result, layout *Cluster) error {
 	pairs := pairTestsOf(results)
 	measured := Cluster{GPUs: 1, GPU: gpuName(results)}
 	for _, p := range f.points {
@@ -183,7 +183,7 @@ const (
 )
 
 // gpuName returns the first name of a GPU in the results that the model knows, or "".
-func gpuName(results []reports.Result) string {
+func gpuName(results []record.Result) string {
 	for i := range results {
 		name := cmp.Or(results[i].Effective[record.GPUModel], results[i].Config["gpu"])
 		if _, ok := ncclmodel.GenerationOf(name); ok {

@@ -9,8 +9,8 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/accept"
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // alpsMicroseconds returns published times of all_reduce by number of nodes, each with four GH200 on Slingshot. The
@@ -53,14 +53,14 @@ func alpsMicroseconds() map[int][]float64 {
 	}
 }
 
-func ncclResult(op collectives.Op, nodes, gpus int, bytes int64, seconds float64) reports.Result {
-	return reports.Result{
-		Format: 1, Op: op.String(), Engine: reports.NCCLEngine, Scope: reports.GlobalScope, Nodes: nodes, Ranks: nodes * gpus, Groups: 1,
+func ncclResult(op collectives.Op, nodes, gpus int, bytes int64, seconds float64) record.Result {
+	return record.Result{
+		Format: 1, Op: op.String(), Engine: record.NCCLEngine, Scope: record.GlobalScope, Nodes: nodes, Ranks: nodes * gpus, Groups: 1,
 		Bytes: bytes, Seconds: []float64{seconds}, Effective: map[string]string{record.GPUModel: "NVIDIA GH200 120GB"},
 	}
 }
 
-func alpsResults(counts ...int) (all []reports.Result) {
+func alpsResults(counts ...int) (all []record.Result) {
 	for _, nodes := range counts {
 		for i, us := range alpsMicroseconds()[nodes] {
 			if r := ncclResult(collectives.AllReduce, nodes, 4, 8<<(i%30), us*1e-6); us > 0 {
@@ -72,7 +72,7 @@ func alpsResults(counts ...int) (all []reports.Result) {
 	return all
 }
 
-func mustFitNCCL(t *testing.T, results []reports.Result, layout *Cluster) *ncclFit {
+func mustFitNCCL(t *testing.T, results []record.Result, layout *Cluster) *ncclFit {
 	t.Helper()
 	f, err := fitNCCL(results, layout)
 	if err != nil {
@@ -99,7 +99,7 @@ func TestLikeAlps(t *testing.T) {
 	inside := 0
 	for _, r := range alpsResults(64, 256) {
 		p, took := f.mustPredict(t, collectives.AllReduce, r.Bytes, r.Nodes), r.Seconds[0]
-		t.Logf("%s on %d nodes, %s: predicted / measured %.2f", reports.SizeText(r.Bytes), r.Nodes, p.Algorithm, p.Seconds/took)
+		t.Logf("%s on %d nodes, %s: predicted / measured %.2f", textfmt.Size(r.Bytes), r.Nodes, p.Algorithm, p.Seconds/took)
 		if (r.Bytes == 8 || r.Bytes >= 128<<20) && (p.Seconds < took/2 || p.Seconds > 2*took) || len(p.Extrapolated) != 1 {
 			t.Errorf("%d B on %d nodes took %g s: %+v", r.Bytes, r.Nodes, took, p)
 		}
@@ -146,7 +146,7 @@ func TestFitFindsTheLinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	truth := scaled(c.NCCLSystem(), vector{-0.1, -0.7, 0.4, 0.9, 0.5})
-	var results []reports.Result
+	var results []record.Result
 	for _, nodes := range []int{1, 2, 4, 8} {
 		for bytes := int64(8); bytes <= 8<<30; bytes *= 4 {
 			seconds := truth.Estimate(collectives.AllReduce, bytes, nodes).Seconds
@@ -172,9 +172,9 @@ func TestOneNodeSaysNothingAboutTheNetwork(t *testing.T) {
 
 // acceptance returns the results of accepting 16 nodes with 8 ports of 48 GB/s, one of them with a slow port.
 // Its collectives have one size.
-func acceptance(engine, algorithm string) []reports.Result {
-	pairs := func(op string, bytes int64, seconds float64) reports.Result {
-		r := reports.Result{Format: 1, Op: op, Scope: record.PairScope, Nodes: 16, Ranks: 2, Bytes: bytes, Seconds: []float64{4 * seconds}}
+func acceptance(engine, algorithm string) []record.Result {
+	pairs := func(op string, bytes int64, seconds float64) record.Result {
+		r := record.Result{Format: 1, Op: op, Scope: record.PairScope, Nodes: 16, Ranks: 2, Bytes: bytes, Seconds: []float64{4 * seconds}}
 		for i := range 64 {
 			r.Pairs = append(r.Pairs, record.Pair{A: i / 8, B: 8 + i/8, Rail: i % 8})
 			r.RankP50 = append(r.RankP50, seconds, seconds)
@@ -183,7 +183,7 @@ func acceptance(engine, algorithm string) []reports.Result {
 		return r
 	}
 	const bytes = 8 << 30
-	groups := func(scope string, nodes int, busbw float64) reports.Result {
+	groups := func(scope string, nodes int, busbw float64) record.Result {
 		seconds := bytes * (2 - 2/float64(8*nodes)) / busbw / 1e9
 		r := ncclResult(collectives.AllReduce, nodes, 8, bytes, 4*seconds)
 		r.Verb, r.Engine, r.Algorithm, r.Scope, r.Nodes, r.Groups = acceptVerb, engine, algorithm, scope, 16, 16/nodes
@@ -194,15 +194,15 @@ func acceptance(engine, algorithm string) []reports.Result {
 		}
 		return r
 	}
-	return []reports.Result{
+	return []record.Result{
 		pairs(naming.WriteLatency, 8, 3e-6), pairs(naming.WriteBandwidth, 8<<20, (8<<20)/48e9),
-		groups(reports.IntraScope, 1, 370), groups(record.BlockScope, 4, 335),
+		groups(record.IntraScope, 1, 370), groups(record.BlockScope, 4, 335),
 	}
 }
 
 // An acceptance predicts healthy nodes, at sizes and scales that it did not measure.
 func TestLikeAcceptance(t *testing.T) {
-	for engine, algorithm := range map[string]string{reports.NCCLEngine: "nccl", reports.NativeEngine: "hierarchical"} {
+	for engine, algorithm := range map[string]string{record.NCCLEngine: "nccl", record.NativeEngine: "hierarchical"} {
 		q := Request{
 			Like: acceptance(engine, algorithm), Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{record.BestAlgorithm},
 			Nodes: []int{16}, Sizes: []int64{1 << 20, 8 << 30},

@@ -8,7 +8,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/plan/ncclmodel"
-	"busbw/reports"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -50,7 +50,7 @@ func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int) (Prediction
 	}
 	if from, to := f.erraticSizes(op); len(runs) > 0 && asked >= from/2 && asked/2 <= to && to > 0 {
 		p.Note = fmt.Sprintf("the measurements of %s are erratic between %s and %s: a larger size took much less time than a smaller; "+
-			"ranges are wide there", op, reports.SizeText(from), reports.SizeText(to))
+			"ranges are wide there", op, textfmt.Size(from), textfmt.Size(to))
 	}
 	return p, nil
 }
@@ -115,7 +115,7 @@ func medianResidual(points []ncclPoint) float64 {
 	for _, p := range points {
 		all = append(all, p.residual)
 	}
-	return reports.Median(all)
+	return stats.Median(all)
 }
 
 // nearSizes is the factor within which sizes count as near.

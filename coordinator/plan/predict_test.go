@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"busbw/collectives"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 const small = "nodes: 4\ngpus_per_node: 4\nnvlink: {gb_per_s: 400, efficiency: 1, latency_us: 1}\nnic: {gb_per_s: 50, " +
@@ -139,7 +139,7 @@ func TestRecord(t *testing.T) {
 	if err := r.Check(); err != nil || !r.IsPrediction() || r.Count != 256 || r.Redop != "" {
 		t.Errorf("%v, %+v", err, r)
 	}
-	f := reports.Measurements([]reports.Result{r})[0]
+	f := record.Measurements([]record.Result{r})[0]
 	if bus, ok := f.Busbw(); !ok || math.Abs(bus-0.75*4096/2/1e9) > 1e-15 {
 		t.Errorf("busbw %v %v", bus, ok)
 	}

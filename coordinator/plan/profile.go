@@ -7,7 +7,7 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/plan/ncclmodel"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // profileDomains is the size of a profile's cluster, in NVLink domains, unless a request names the nodes.
@@ -57,7 +57,7 @@ func FromProfile(p *accept.Profile) (*Cluster, error) {
 func portsOf(p *accept.Profile) int {
 	ports := p.NICs.Count
 	for _, l := range p.Limits {
-		if !l.PerRank || l.Scope != reports.GlobalScope || l.Unit != "GB/s" {
+		if !l.PerRank || l.Scope != record.GlobalScope || l.Unit != "GB/s" {
 			continue
 		}
 		for ports > 0 && ports <= maxPerNode && float64(ports)*p.NICs.Gbps/8 < l.AtLeast*float64(p.GPUs.Count) {

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"busbw/collectives"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
 )
@@ -40,7 +39,7 @@ func TestBroadcastOverlapsInTheRootsNode(t *testing.T) {
 
 // An earlier release's ring through all ranks says nothing about the rings on eight NICs.
 func TestSingleRingOfReleaseIsNotExpectedAgain(t *testing.T) {
-	var results []reports.Result
+	var results []record.Result
 	for _, bytes := range []int64{1 << 10, 16 << 20, 256 << 20} {
 		for _, x := range []struct {
 			scope         string

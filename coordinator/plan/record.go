@@ -9,15 +9,15 @@ import (
 	"time"
 
 	"busbw/collectives"
-	"busbw/reports"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/terminal"
 )
 
 // Output says how a report is written.
 type Output struct {
-	Format string // one of reports.Formats
+	Format string // one of render.Formats
 	Metric Metric // of the default format
 	Origin Origin
 }
@@ -40,15 +40,15 @@ func (r *Report) Write(w io.Writer, o Output) error {
 			return err
 		}
 	default:
-		return reports.Render(w, o.Format, r.Records(o.Origin))
+		return render.Render(w, o.Format, r.Records(o.Origin))
 	}
 	_, err := w.Write(b.Bytes())
 	return err
 }
 
 // Records returns the predictions as results. Each design is a run of its own.
-func (r *Report) Records(o Origin) []reports.Result {
-	var all []reports.Result
+func (r *Report) Records(o Origin) []record.Result {
+	var all []record.Result
 	for design, d := range r.Designs {
 		run := o.Run + []string{"", "-what-if"}[design]
 		for at, s := range d.Series {
@@ -117,18 +117,18 @@ func (d *Design) measured(s *Series) []record.ModelPoint {
 }
 
 // Record converts the prediction to a result that is marked as predicted, for use in reports and comparisons.
-func (p *Prediction) Record(run, source string, now time.Time) reports.Result {
-	r := reports.Result{
-		Format: reports.Format, Time: now.UTC(), Run: run, Op: p.Op.String(), Algorithm: p.Algorithm,
-		Engine: reports.ModelEngine, Scope: reports.GlobalScope,
-		Dtype: "float", Ranks: p.Ranks, Nodes: p.Nodes, Groups: 1, Bytes: p.Bytes, Count: p.Bytes / 4, Mode: reports.Barrier, Aggregate: 1,
+func (p *Prediction) Record(run, source string, now time.Time) record.Result {
+	r := record.Result{
+		Format: record.Format, Time: now.UTC(), Run: run, Op: p.Op.String(), Algorithm: p.Algorithm,
+		Engine: record.ModelEngine, Scope: record.GlobalScope,
+		Dtype: "float", Ranks: p.Ranks, Nodes: p.Nodes, Groups: 1, Bytes: p.Bytes, Count: p.Bytes / 4, Mode: record.Barrier, Aggregate: 1,
 		Predicted: &p.Seconds, Expected: &[2]float64{p.Low, p.High}, Source: source,
 	}
 	if p.asked() != p.Bytes {
 		r.Asked = p.Asked
 	}
 	if p.Nodes == 1 {
-		r.Scope = reports.IntraScope
+		r.Scope = record.IntraScope
 	}
 	if p.Op.Reduces() {
 		r.Redop = "sum"

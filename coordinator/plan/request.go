@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	"busbw/collectives"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -20,9 +19,9 @@ import (
 // Request says what to predict. It needs Cluster, Like or both.
 type Request struct {
 	Cluster *Cluster
-	WhatIf  *Cluster         // a second design to compare with; may be nil
-	Like    []reports.Result // measurements to fit the model to
-	// Engine is reports.NCCLEngine or reports.NativeEngine. If it is empty, it is native for a named algorithm or for
+	WhatIf  *Cluster        // a second design to compare with; may be nil
+	Like    []record.Result // measurements to fit the model to
+	// Engine is record.NCCLEngine or record.NativeEngine. If it is empty, it is native for a named algorithm or for
 	// measurements without NCCL, and otherwise NCCL.
 	Engine     string
 	Ops        []collectives.Op
@@ -101,26 +100,26 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 func (q *Request) engine() (string, error) {
 	named := slices.IndexFunc(q.Algorithms, func(name string) bool { return name != record.BestAlgorithm })
 	switch {
-	case q.Engine == reports.NCCLEngine && named >= 0:
+	case q.Engine == record.NCCLEngine && named >= 0:
 		return "", fmt.Errorf("%w: --algo %s is for --engine native; NCCL chooses its own algorithms", ErrRequest, q.Algorithms[named])
-	case q.Engine == reports.NCCLEngine, q.Engine == reports.NativeEngine:
+	case q.Engine == record.NCCLEngine, q.Engine == record.NativeEngine:
 		return q.Engine, nil
 	case q.Engine != "":
 		return "", fmt.Errorf("%w: unknown engine %q: expected nccl or native", ErrRequest, q.Engine)
 	case named >= 0, len(q.Like) > 0 && !slices.ContainsFunc(q.Like, isNCCLCollective):
-		return reports.NativeEngine, nil
+		return record.NativeEngine, nil
 	}
-	return reports.NCCLEngine, nil
+	return record.NCCLEngine, nil
 }
 
 // newDesign returns the model of a cluster, fitted to the results if there are any. c may then be nil.
-func newDesign(engine string, c *Cluster, results []reports.Result) (*Design, error) {
+func newDesign(engine string, c *Cluster, results []record.Result) (*Design, error) {
 	d := &Design{Engine: engine}
 	var err error
 	switch {
 	case len(results) == 0:
 		d.machine = c.Described()
-	case engine == reports.NCCLEngine:
+	case engine == record.NCCLEngine:
 		if d.like, err = fitNCCL(results, c); err == nil {
 			d.machine = d.like.machine
 		}
@@ -254,7 +253,7 @@ func (r *Report) predictSeries(ctx context.Context, d *Design, s *Series, bar *t
 	}
 	for i, p := range s.Predictions {
 		nodes := textfmt.Count(p.Nodes, "node")
-		bar.Describe(fmt.Sprintf("predicting %s of %s on %s", p.Op, reports.SizeText(p.Asked), nodes))
+		bar.Describe(fmt.Sprintf("predicting %s of %s on %s", p.Op, textfmt.Size(p.Asked), nodes))
 		o := <-outcomes[i]
 		for _, name := range o.skipped {
 			r.Warnings = textfmt.AppendUnique(r.Warnings,
@@ -274,7 +273,7 @@ const ranksAtOnce = 80_000
 
 // casesAtOnce returns how many cases of a series are predicted at the same time. Only simulations are slow.
 func (d *Design) casesAtOnce(s *Series) int {
-	if d.Engine != reports.NativeEngine {
+	if d.Engine != record.NativeEngine {
 		return 1
 	}
 	ranks := 1
@@ -290,7 +289,7 @@ func (d *Design) predictCase(algorithm string, p *Prediction) (skipped []string,
 	switch {
 	case d.like != nil:
 		*p, err = d.like.predict(op, asked, nodes)
-	case d.Engine == reports.NCCLEngine:
+	case d.Engine == record.NCCLEngine:
 		*p, err = m.PredictNCCL(op, asked, nodes)
 	case algorithm == record.BestAlgorithm:
 		*p, skipped, err = m.Fastest(op, asked, nodes)

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"busbw/collectives"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -37,7 +36,7 @@ func TestRatesInOtherUnitsAreDoubted(t *testing.T) {
 
 func TestCasesKeepTheirOrder(t *testing.T) {
 	q := allReduceOn(mustRead(t, statedH100), 4, 2)
-	q.Engine = reports.NativeEngine
+	q.Engine = record.NativeEngine
 	r, err := q.Run(t.Context())
 	if err != nil || r.Len() != 6 {
 		t.Fatal(r.Len(), err)

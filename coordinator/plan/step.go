@@ -6,8 +6,8 @@ import (
 	"io"
 	"time"
 
-	"busbw/reports"
 	"busbw/reports/record"
+	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
@@ -53,7 +53,7 @@ func (t Step) of(p *Prediction) *record.ModelStep {
 
 func (t Step) title(s *Series) string {
 	return fmt.Sprintf("training step: %s of %s in %s, computation %v, %s of the communication can overlap it",
-		s.title(), reports.SizeText(t.Bytes), textfmt.Count(t.Buckets, "bucket"), t.Compute, reports.ShareText(t.Overlap))
+		s.title(), textfmt.Size(t.Bytes), textfmt.Count(t.Buckets, "bucket"), t.Compute, textfmt.Percent(t.Overlap))
 }
 
 // writeTable prints the step's time for each prediction.
@@ -68,12 +68,12 @@ func (t Step) writeTable(w io.Writer, s *Series) error {
 		step := func(c float64) float64 { return t.Compute.Seconds() + t.Exposed(c) }
 		share := func(c float64) float64 { return t.Exposed(c) / step(c) }
 		rows = append(rows, []string{fmt.Sprint(p.Nodes), fmt.Sprint(p.Ranks), p.Algorithm,
-			reports.TimeText(all) + p.extrapolationMark(), reports.TimeText(t.Exposed(all)),
-			reports.TimeText(step(all)), rangeText(of(step), reports.TimeText), reports.ShareText(share(all)),
-			rangeText(of(share), reports.ShareText), p.bottlenecks()})
+			textfmt.Time(all) + p.extrapolationMark(), textfmt.Time(t.Exposed(all)),
+			textfmt.Time(step(all)), rangeText(of(step), textfmt.Time), textfmt.Percent(share(all)),
+			rangeText(of(share), textfmt.Percent), p.bottlenecks()})
 	}
 	heads := []string{"NODES", "RANKS", "ALGORITHM", "COMMUNICATION", "EXPOSED", "STEP", "STEP RANGE", "SHARE", "SHARE RANGE", "BOUND BY"}
-	if err := reports.Draw(w, heads, "rrlrrrlrll", rows); err != nil {
+	if err := terminal.Draw(w, heads, "rrlrrrlrll", rows); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintln(w, "EXPOSED: communication that the step waits for. SHARE: EXPOSED / STEP.")

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -62,7 +61,7 @@ func (m *Machine) WriteFits(w io.Writer) error {
 			what = caseName(f.Op, f.Algorithm)
 		}
 		for i, b := range f.Model {
-			upTo := "≤ " + reports.SizeText(b.UpTo)
+			upTo := "≤ " + textfmt.Size(b.UpTo)
 			if i == len(f.Model)-1 {
 				upTo = "all"
 				if i > 0 {
@@ -76,7 +75,7 @@ func (m *Machine) WriteFits(w io.Writer) error {
 			case b.GBps.High >= unbounded:
 				rate = "at least " + rateText(b.GBps.Low)
 			}
-			alpha := rangeText(b.Alpha, reports.TimeText)
+			alpha := rangeText(b.Alpha, textfmt.Time)
 			switch {
 			case b.Single:
 				alpha, rate = "unknown", "unknown"
@@ -89,7 +88,7 @@ func (m *Machine) WriteFits(w io.Writer) error {
 			rows = append(rows, []string{f.Path, what, fmt.Sprint(f.Ranks), fmt.Sprint(f.Points), upTo, alpha, rate})
 		}
 	}
-	if err := reports.Draw(w, []string{"PATH", "CASE", "RANKS", "POINTS", "MESSAGES", "LATENCY", "GB/s"}, "llrrlll", rows); err != nil {
+	if err := terminal.Draw(w, []string{"PATH", "CASE", "RANKS", "POINTS", "MESSAGES", "LATENCY", "GB/s"}, "llrrlll", rows); err != nil {
 		return err
 	}
 	text := "MESSAGES: the size of the messages that a collective is split into. —: too small an effect to fit.\n"
@@ -109,12 +108,12 @@ func writeTable(w io.Writer, predictions []Prediction) error {
 	var rows [][]string
 	for _, p := range predictions {
 		bus := Range{Low: p.busbw(p.High), High: p.busbw(p.Low)}
-		rows = append(rows, []string{p.Op.String(), fmt.Sprint(p.Nodes), fmt.Sprint(p.Ranks), reports.SizeText(p.asked()), p.Algorithm,
-			reports.TimeText(p.Seconds) + p.extrapolationMark(), p.timeRange(), rateText(p.busbw(p.Seconds)),
+		rows = append(rows, []string{p.Op.String(), fmt.Sprint(p.Nodes), fmt.Sprint(p.Ranks), textfmt.Size(p.asked()), p.Algorithm,
+			textfmt.Time(p.Seconds) + p.extrapolationMark(), p.timeRange(), rateText(p.busbw(p.Seconds)),
 			rangeText(bus, rateText), p.bottlenecks()})
 	}
 	heads := []string{"OP", "NODES", "RANKS", "SIZE", "ALGORITHM", "TIME", "TIME RANGE", "BUSBW", "BUSBW RANGE", "BOUND BY"}
-	return reports.Draw(w, heads, "lrrrlrlrll", rows)
+	return terminal.Draw(w, heads, "lrrrlrlrll", rows)
 }
 
 const differentRanks = "A and B have different numbers of ranks; use --nodes to choose other cluster sizes."
@@ -129,14 +128,14 @@ func (r *Report) writeComparison(w io.Writer) error {
 			ratio := r.ratio(p, q)
 			same = same && p.Ranks == q.Ranks
 			rows = append(rows, []string{p.Op.String(), pairText(p.Nodes, q.Nodes), pairText(p.Ranks, q.Ranks),
-				reports.SizeText(p.asked()), p.Algorithm, reports.TimeText(p.Seconds) + p.extrapolationMark(), p.timeRange(),
-				q.Algorithm, reports.TimeText(q.Seconds) + q.extrapolationMark(), q.timeRange(),
+				textfmt.Size(p.asked()), p.Algorithm, textfmt.Time(p.Seconds) + p.extrapolationMark(), p.timeRange(),
+				q.Algorithm, textfmt.Time(q.Seconds) + q.extrapolationMark(), q.timeRange(),
 				ratioText(ratio), rangeText(Range{Low: ratio.Low, High: ratio.High}, threeDigits), q.bottlenecks()})
 		}
 	}
 	fmt.Fprintf(w, "A: %s. B: %s.\n", r.Designs[0].Name, r.Designs[1].Name)
 	heads := []string{"OP", "NODES", "RANKS", "SIZE", "A", "A TIME", "A RANGE", "B", "B TIME", "B RANGE", "B/A", "B/A RANGE", "B BOUND BY"}
-	if err := reports.Draw(w, heads, "lrrrlrllrlrll", rows); err != nil {
+	if err := terminal.Draw(w, heads, "lrrrlrllrlrll", rows); err != nil {
 		return err
 	}
 	if !same {
@@ -200,7 +199,7 @@ func notesOf(predictions []Prediction) []string {
 		notes = slices.Insert(notes, 0, "sizes are as requested; the smallest are raised to one byte per rank")
 	case rounding > 0.001: // less does not show in the table
 		notes = slices.Insert(notes, 0,
-			"sizes are as requested; rounding to one equal block per rank changes them by up to "+reports.ShareText(rounding))
+			"sizes are as requested; rounding to one equal block per rank changes them by up to "+textfmt.Percent(rounding))
 	}
 	return distinct(notes)
 }
@@ -213,7 +212,7 @@ func (p *Prediction) extrapolationMark() string {
 }
 
 func (p *Prediction) timeRange() string {
-	return rangeText(Range{Low: p.Low, High: p.High}, reports.TimeText)
+	return rangeText(Range{Low: p.Low, High: p.High}, textfmt.Time)
 }
 
 // busbw returns the bus bandwidth in GB/s for a time, or 0 for a single rank.
@@ -244,7 +243,7 @@ func (p *Prediction) bottleneck() string {
 func (p *Prediction) bottlenecks() string {
 	var parts []string
 	for _, t := range p.Terms[:min(2, len(p.Terms))] {
-		parts = append(parts, t.Name+" "+reports.ShareText(t.Share))
+		parts = append(parts, t.Name+" "+textfmt.Percent(t.Share))
 	}
 	return strings.Join(parts, ", ")
 }

@@ -13,8 +13,9 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"busbw/reports"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/store"
 )
 
@@ -73,8 +74,8 @@ func (r *Report) files() []archiveFile {
 	}
 	if len(r.Findings) > 0 {
 		files = append(files,
-			archiveFile{"checks.txt", func(w io.Writer) error { return reports.WriteFindings(w, reports.TableFormat, r.Findings) }},
-			archiveFile{"checks.json", func(w io.Writer) error { return reports.WriteFindings(w, reports.JSONFormat, r.Findings) }})
+			archiveFile{"checks.txt", func(w io.Writer) error { return render.WriteFindings(w, fmtutil.TableFormat, r.Findings) }},
+			archiveFile{"checks.json", func(w io.Writer) error { return render.WriteFindings(w, fmtutil.JSONFormat, r.Findings) }})
 	}
 	if r.Model != nil {
 		files = append(files, archiveFile{"model.json", writeJSON(r.Model)})

@@ -9,7 +9,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Layer is a part of the data path that can fail by itself.
@@ -59,7 +59,7 @@ type Outcome struct {
 type Node struct {
 	Host     string
 	Versions map[string]string
-	Topology *reports.Topology
+	Topology *record.Topology
 }
 
 // Log is the output of one runner, with the notes of its launch.
@@ -82,8 +82,8 @@ type Report struct {
 	Began    time.Time
 	Nodes    []*Node
 	Outcomes []Outcome // in the order of the layers
-	Findings []reports.Finding
-	Results  []reports.Result
+	Findings []record.Finding
+	Results  []record.Result
 	Logs     []Log
 	Model    *Model         // nil if it was not measured
 	Missing  []string       // what the archive lacks, and why

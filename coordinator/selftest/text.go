@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -32,7 +32,7 @@ func WriteLine(w io.Writer, layer []Outcome) error {
 	if top.Status.Works() && len(top.With) > 0 && (top.Layer == NCCL || top.Layer == DefaultRun) { // the others need none
 		text += "; with " + strings.Join(top.With, " ")
 	}
-	color := map[Status]reports.Verdict{Fail: reports.Fail, Error: reports.Fail, Warn: reports.Warn, Pass: reports.Pass}[top.Status]
+	color := map[Status]record.Verdict{Fail: record.Fail, Error: record.Fail, Warn: record.Warn, Pass: record.Pass}[top.Status]
 	status := term.Verdict(color, fmt.Sprintf("%-*s", len(Skipped), top.Status))
 	_, err := fmt.Fprintf(w, "%-*s  %s  %s\n", len(GPUDirectWrite), top.Layer, status, term.Text(textfmt.SanitizeText(text)))
 	return err
@@ -144,13 +144,13 @@ func (r *Report) avoidance(failed Outcome) string {
 
 // failedChecks names the first check that has failed, preferably on a node with a failed layer. It may be the cause.
 func (r *Report) failedChecks() string {
-	failed := slices.DeleteFunc(slices.Clone(r.Findings), func(f reports.Finding) bool { return f.Verdict != reports.Fail })
+	failed := slices.DeleteFunc(slices.Clone(r.Findings), func(f record.Finding) bool { return f.Verdict != record.Fail })
 	if len(failed) == 0 {
 		return ""
 	}
 	first := failed[0]
 	if layers := r.Failures(); len(layers) > 0 {
-		first = failed[max(0, slices.IndexFunc(failed, func(f reports.Finding) bool { return slices.Contains(layers[0].Nodes, f.Node) }))]
+		first = failed[max(0, slices.IndexFunc(failed, func(f record.Finding) bool { return slices.Contains(layers[0].Nodes, f.Node) }))]
 	}
 	return fmt.Sprintf("%d failed, such as %s on %s: %s: %s; busbw check lists them",
 		len(failed), first.ID, cmp.Or(first.Node, "all nodes"), first.Subject, first.Got)

@@ -13,8 +13,8 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/document"
-	"busbw/reports"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
@@ -148,7 +148,7 @@ func (m *Matrix) Variants(env []string) (all []Variant, notes []string, err erro
 	}
 	base := map[string]string{}
 	for _, kv := range env {
-		if k, v, _ := strings.Cut(kv, "="); IsVariable(k) && (m.checkName(k) == nil || isSplitVariable(k) && m.Engine == reports.NCCLEngine) {
+		if k, v, _ := strings.Cut(kv, "="); IsVariable(k) && (m.checkName(k) == nil || isSplitVariable(k) && m.Engine == record.NCCLEngine) {
 			base[m.variableName(k)] = v
 		}
 	}
@@ -165,9 +165,9 @@ func (m *Matrix) Variants(env []string) (all []Variant, notes []string, err erro
 			return nil, nil, fmt.Errorf("%s: %w", v.Name, err)
 		}
 		maps.DeleteFunc(v.Settings, func(name, value string) bool {
-			return IsOption(name) && value == m.Options[name] || m.Engine == reports.NCCLEngine && value == "" && !slices.Contains(m.NodesSet, name)
+			return IsOption(name) && value == m.Options[name] || m.Engine == record.NCCLEngine && value == "" && !slices.Contains(m.NodesSet, name)
 		})
-		if m.Engine != reports.NCCLEngine {
+		if m.Engine != record.NCCLEngine {
 			v.Given = slices.DeleteFunc(slices.Sorted(maps.Keys(with)), IsOption)
 		}
 		if i := slices.IndexFunc(all, func(o Variant) bool { return m.equal(o, v) }); i >= 0 {
@@ -315,7 +315,7 @@ func (m *Matrix) overlay(env, more map[string]string) {
 // variableName returns the current name of a variable. Names for NCCL stay as given, because older versions know
 // only the old ones.
 func (m *Matrix) variableName(name string) string {
-	if m.Engine == reports.NCCLEngine {
+	if m.Engine == record.NCCLEngine {
 		return name
 	}
 	return CurrentName(name)
@@ -327,12 +327,12 @@ func (m *Matrix) checkName(name string) error {
 	case name == GraphsName:
 	case isSplitVariable(name):
 		return errors.New("it forms the groups of all variants alike: use --split")
-	case m.Engine != reports.NCCLEngine && (IsOption(name) || IsPassed(name) && !strings.HasPrefix(name, "NCCL_")):
+	case m.Engine != record.NCCLEngine && (IsOption(name) || IsPassed(name) && !strings.HasPrefix(name, "NCCL_")):
 		return fmt.Errorf("not a setting of the %s engine: add --engine nccl", m.Engine)
-	case m.Engine != reports.NCCLEngine && !IsSupported(name):
+	case m.Engine != record.NCCLEngine && !IsSupported(name):
 		return fmt.Errorf("not a setting of the %s engine, which supports %s; --engine nccl accepts every NCCL variable",
 			m.Engine, strings.Join(Names(), ", "))
-	case m.Engine != reports.NCCLEngine, name == RegisterName, name == LibraryName, name == LibraryPathName:
+	case m.Engine != record.NCCLEngine, name == RegisterName, name == LibraryName, name == LibraryPathName:
 	case slices.Contains(Reserved, name):
 		return errors.New("reserved: busbw sets it to read the effective settings from NCCL's log")
 	case name == "LD_PRELOAD":
@@ -352,7 +352,7 @@ var variableSyntax = lazyregexp.New(`^[A-Z]+_[A-Z0-9_]{1,80}$`)
 // effective returns the effective settings for an environment. On NCCL, an empty value unsets a node's default.
 func (m *Matrix) effective(env map[string]string) (values map[string]string, err error) {
 	values = map[string]string{}
-	if m.Engine != reports.NCCLEngine {
+	if m.Engine != record.NCCLEngine {
 		var list []string
 		for k, v := range env {
 			list = append(list, k+"="+v)
@@ -364,7 +364,7 @@ func (m *Matrix) effective(env map[string]string) (values map[string]string, err
 	}
 	for k, v := range env {
 		switch {
-		case m.Engine != reports.NCCLEngine && !IsOption(k), v == "" && !IsVariable(k):
+		case m.Engine != record.NCCLEngine && !IsOption(k), v == "" && !IsVariable(k):
 		case len(v) >= maxNCCLValue || strings.Contains(v, "\x00"):
 			return nil, fmt.Errorf("%s has a value of %d bytes: expected fewer than %d, and no NUL byte", k, len(v), maxNCCLValue)
 		default:
@@ -380,7 +380,7 @@ func (m *Matrix) effective(env map[string]string) (values map[string]string, err
 func Effective(engine string, settings map[string]string) (map[string]string, error) {
 	m := &Matrix{Engine: engine}
 	for k := range settings {
-		if err := m.checkName(k); err != nil && engine == reports.NCCLEngine && !isSplitVariable(k) {
+		if err := m.checkName(k); err != nil && engine == record.NCCLEngine && !isSplitVariable(k) {
 			return nil, fmt.Errorf("%s: %w", textfmt.Clean(k, 64), err)
 		}
 	}
@@ -389,7 +389,7 @@ func Effective(engine string, settings map[string]string) (map[string]string, er
 
 // exportLines returns the shell lines that apply an engine's settings. Comments come last, so that the lines can be joined.
 func exportLines(engine string, effective map[string]string) (lines []string) {
-	if engine != reports.NCCLEngine {
+	if engine != record.NCCLEngine {
 		lines = nativeExports(effective)
 	}
 	var comments []string
@@ -397,7 +397,7 @@ func exportLines(engine string, effective map[string]string) (lines []string) {
 		switch {
 		case IsOption(name):
 			comments = append(comments, exportLine(name, effective[name]))
-		case engine == reports.NCCLEngine:
+		case engine == record.NCCLEngine:
 			lines = append(lines, exportLine(name, effective[name]))
 		}
 	}
@@ -408,7 +408,7 @@ func exportLines(engine string, effective map[string]string) (lines []string) {
 // did not set NCCL_BUFFSIZE; that value gets no line.
 func (v Variant) Exports(engine string) []string {
 	values := v.Settings
-	if _, set := v.Env[ncclenv.BuffSizeName]; !set && engine == reports.NativeEngine &&
+	if _, set := v.Env[ncclenv.BuffSizeName]; !set && engine == record.NativeEngine &&
 		ncclenv.From(values).BuffSize == ncclenv.HostBuffSize {
 		values = maps.Clone(values)
 		delete(values, ncclenv.BuffSizeName)

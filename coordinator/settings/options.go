@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -49,7 +49,7 @@ func (m *Matrix) normalize(name, value string) (string, error) {
 			return GraphsOff, nil
 		case value == GraphsOn, value == "true", notNumber == nil && n == 1:
 			return GraphsOn, nil
-		case m.Engine != reports.NCCLEngine:
+		case m.Engine != record.NCCLEngine:
 			return "", fmt.Errorf("%s=%.40q: expected on or off on the native engine", name, value)
 		case notNumber != nil || n < 0 || n > maxGraphLaunches:
 			return "", fmt.Errorf("%s=%.40q: expected on, off, or up to %d launches of a graph", name, value, maxGraphLaunches)

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
@@ -47,7 +47,7 @@ func (m *Matrix) AddFile(overrides Variant, file string, text []byte, lookup fun
 		for _, name := range slices.Sorted(maps.Keys(c.vars)) {
 			v := c.vars[name]
 			where := fmt.Sprintf("line %d: %s ", v.line, textfmt.Clean(name, maxName))
-			if IsPluginVariable(name) && m.Engine != reports.NCCLEngine {
+			if IsPluginVariable(name) && m.Engine != record.NCCLEngine {
 				notes = append(notes, where+"is ignored: it applies only with --engine nccl")
 				continue
 			}

@@ -9,7 +9,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/ncclenv"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -127,7 +127,7 @@ func nativeExports(effective map[string]string) (lines []string) {
 }
 
 // Engines returns the values of --engine: native runs busbw's own schedules, nccl each node's NCCL library.
-func Engines() []string { return []string{reports.NativeEngine, reports.NCCLEngine} }
+func Engines() []string { return []string{record.NativeEngine, record.NCCLEngine} }
 
 // ForNCCL returns the settings of a run that uses only the nccl engine. busbw itself needs just the choice of
 // network interface; all other variables go to NCCL unchanged.

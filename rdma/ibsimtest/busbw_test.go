@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // linkTools are the commands that list all links.
@@ -153,13 +153,13 @@ func (b busbw) expect(name string, status int, got, want []string) {
 func (b busbw) expectCheck(name, files string, want ...string) {
 	b.t.Helper()
 	out, status := b.execute("check", "--format", "json", "--from", files)
-	var result struct{ Findings []reports.Finding }
+	var result struct{ Findings []record.Finding }
 	if err := json.NewDecoder(strings.NewReader(out)).Decode(&result); err != nil || len(result.Findings) == 0 {
 		b.t.Fatalf("check, %s: %v\n%s", name, err, out)
 	}
 	var got []string
 	for _, f := range result.Findings {
-		if f.Verdict != reports.Pass {
+		if f.Verdict != record.Pass {
 			got = append(got, fmt.Sprintf("%s %s: %s", f.Verdict, f.Subject, f.Got))
 		}
 	}

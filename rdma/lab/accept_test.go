@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/accept"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // busbw accept learns a profile from healthy nodes. With it, only the node with a slowed link, and then with its
@@ -51,7 +51,7 @@ func TestAccept(t *testing.T) {
 	}
 	has := func(rep accept.Report, id, text string) bool {
 		for _, f := range rep.Findings() {
-			if f.ID == id && f.Node == "node3" && f.Verdict == reports.Fail && strings.Contains(f.Subject+f.Got, text) {
+			if f.ID == id && f.Node == "node3" && f.Verdict == record.Fail && strings.Contains(f.Subject+f.Got, text) {
 				return true
 			}
 		}

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/store"
 )
 
 // program makes a directory with busbw itself and a cluster's secret.
@@ -31,7 +32,7 @@ type cluster struct {
 
 // start boots the machines. It returns each one's output, and the results that the script wrote to /out, by file
 // name.
-func (c cluster) start(t *testing.T, dir string) (said []string, kept map[string][]reports.Result) {
+func (c cluster) start(t *testing.T, dir string) (said []string, kept map[string][]record.Result) {
 	t.Helper()
 	out := t.TempDir()
 	const join = `export JOIN="--secret-file key --join 10.77.0.1 --bind 10.77.0.1:0"; `
@@ -60,9 +61,9 @@ func (c cluster) start(t *testing.T, dir string) (said []string, kept map[string
 	if err != nil {
 		t.Fatal(err)
 	}
-	kept = map[string][]reports.Result{}
+	kept = map[string][]record.Result{}
 	for _, f := range files {
-		rs, _, err := reports.ReadFile(f)
+		rs, _, err := store.ReadFile(f)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -3,7 +3,7 @@
 // Ids appear in JSON, JUnit and Prometheus output, so a released id never changes. To add one, declare its constant,
 // add a row with its Kind to All, and regenerate the table in docs/checks.md with "go test ./reports/findingid -update".
 //
-// The constants are untyped because reports.Finding.ID is a string.
+// The constants are untyped because record.Finding.ID is a string.
 package findingid
 
 // RDMA ports and the fabric.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // endless repeats a block until left bytes have been read.
@@ -151,7 +151,7 @@ func TestBoundedMemory(t *testing.T) {
 			runtime.ReadMemStats(&most)
 			peak = max(peak, most.HeapAlloc)
 		}
-		_, err := Read(in, "big", func(reports.Result) error {
+		_, err := Read(in, "big", func(record.Result) error {
 			n++
 			if n%100000 == 1 {
 				check()
@@ -174,7 +174,7 @@ func BenchmarkImport(b *testing.B) {
 			size := int64(50 << 20)
 			b.SetBytes(size)
 			for b.Loop() {
-				if _, err := Read(&endless{block: block, left: size}, "big", func(reports.Result) error { return nil }); err != nil {
+				if _, err := Read(&endless{block: block, left: size}, "big", func(record.Result) error { return nil }); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/imports/nccltests"
 	"busbw/reports/record"
@@ -67,8 +67,8 @@ var explainSpeed = []string{findingid.SlowDevice, findingid.NCCLAffinity, findin
 // cause returns why a text has no good result, and what to do about it. In order of precedence: the ranks formed no
 // communicator, a run's own error, a failure or warning among the findings, a straggler.
 func (t *Text) cause() (cause, next string) {
-	of := func(f *reports.Finding) (string, string) { return summarize(f), f.Remedy }
-	if len(t.Findings) > 0 && t.Findings[0].ID == findingid.SeparateWorlds && t.Findings[0].Verdict == reports.Fail {
+	of := func(f *record.Finding) (string, string) { return summarize(f), f.Remedy }
+	if len(t.Findings) > 0 && t.Findings[0].ID == findingid.SeparateWorlds && t.Findings[0].Verdict == record.Fail {
 		return of(&t.Findings[0])
 	}
 	for i := range t.Runs {
@@ -80,9 +80,9 @@ func (t *Text) cause() (cause, next string) {
 			return nccltests.TooLow, ""
 		}
 	}
-	for _, v := range []reports.Verdict{reports.Fail, reports.Warn} {
+	for _, v := range []record.Verdict{record.Fail, record.Warn} {
 		for i := range t.Findings {
-			if f := &t.Findings[i]; f.Verdict == v && (v == reports.Fail || t.Records == 0 || slices.Contains(explainSpeed, f.ID)) {
+			if f := &t.Findings[i]; f.Verdict == v && (v == record.Fail || t.Records == 0 || slices.Contains(explainSpeed, f.ID)) {
 				return of(f)
 			}
 		}
@@ -94,16 +94,16 @@ func (t *Text) cause() (cause, next string) {
 }
 
 // summarize returns "subject: value".
-func summarize(f *reports.Finding) string {
+func summarize(f *record.Finding) string {
 	return f.Subject + ": " + strings.TrimPrefix(f.Got, f.Subject+": ")
 }
 
 // MarkFailed adds to the records of a text why it is bad, since a results file has no findings. It does nothing
 // if the text is not bad, or has no other fault than wrong data.
-func (t *Text) MarkFailed(results []reports.Result) {
+func (t *Text) MarkFailed(results []record.Result) {
 	var ends Ends
 	ends.Add(t)
-	if !ends.bad || ends.cause == "" && ends.failed+ends.hung == 0 && reports.HasWrongData(results) {
+	if !ends.bad || ends.cause == "" && ends.failed+ends.hung == 0 && record.HasWrongData(results) {
 		return
 	}
 	cause := cmp.Or(ends.cause, ends.Reason(nil))
@@ -117,7 +117,7 @@ func (t *Text) MarkFailed(results []reports.Result) {
 }
 
 // addStored adds what a stored record says about the log from which it was imported.
-func (e *Ends) addStored(r *reports.Result) {
+func (e *Ends) addStored(r *record.Result) {
 	if cause := r.LogFailure(); cause != "" {
 		e.Join(Ends{bad: true, cause: cause})
 	} else if r.IsImported() && r.Error != "" {
@@ -126,11 +126,11 @@ func (e *Ends) addStored(r *reports.Result) {
 }
 
 // Reason says why a conclusion of e and results fails.
-func (e *Ends) Reason(results []reports.Result) string {
+func (e *Ends) Reason(results []record.Result) string {
 	switch {
 	case e.wrong > 0:
 		return "wrong data in " + tests(e.wrong)
-	case reports.HasWrongData(results):
+	case record.HasWrongData(results):
 		return "wrong data"
 	case e.failed+e.hung > 0:
 		return tests(e.failed+e.hung) + " failed or hung"
@@ -140,16 +140,16 @@ func (e *Ends) Reason(results []reports.Result) string {
 	return "a test has no result"
 }
 
-// Conclude extends [reports.Conclude] with the runs that have no result.
-func (e *Ends) Conclude(results []reports.Result) reports.Conclusion {
-	var measured []reports.Result
+// Conclude extends [conclusion.FromResults] with the runs that have no result.
+func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
+	var measured []record.Result
 	for _, r := range results {
 		if r.Error == "" || !r.IsImported() { // otherwise it stands for a run without a result
 			measured = append(measured, r)
 		}
 	}
-	c := reports.Conclude(measured)
-	wrongRows := slices.ContainsFunc(measured, func(r reports.Result) bool { return r.Wrong != nil && *r.Wrong > 0 })
+	c := conclusion.FromResults(measured)
+	wrongRows := slices.ContainsFunc(measured, func(r record.Result) bool { return r.Wrong != nil && *r.Wrong > 0 })
 	if e.wrong > 0 && !wrongRows { // only a summary reports it
 		c.Data = "FAILED: wrong data in " + tests(e.wrong)
 	}
@@ -170,7 +170,7 @@ func (e *Ends) Conclude(results []reports.Result) reports.Conclusion {
 		}
 	}
 	if e.bad {
-		c.Verdict = reports.Fail
+		c.Verdict = record.Fail
 	}
 	switch {
 	case e.cause != "":
@@ -183,15 +183,15 @@ func (e *Ends) Conclude(results []reports.Result) reports.Conclusion {
 
 // Attach returns the findings of an import and its conclusion c, for a page or a JUnit report. These are read without the
 // exit status and the summary, so a warning too becomes the first line of the conclusion.
-func (e *Ends) Attach(c reports.Conclusion, findings []reports.Finding) reports.Attachments {
-	i := slices.IndexFunc(findings, func(f reports.Finding) bool { return f.Verdict == reports.Warn })
+func (e *Ends) Attach(c conclusion.Conclusion, findings []record.Finding) conclusion.Attachments {
+	i := slices.IndexFunc(findings, func(f record.Finding) bool { return f.Verdict == record.Warn })
 	if c.OK() && i >= 0 {
-		c.Verdict, c.Nodes = reports.Warn, "WARN: "+summarize(&findings[i])
+		c.Verdict, c.Nodes = record.Warn, "WARN: "+summarize(&findings[i])
 	}
 	if _, reason, _ := strings.Cut(c.Nodes, ": "); c.Behind == reason {
 		c.Behind = ""
 	}
-	return reports.Attachments{Said: &c, Findings: findings}
+	return conclusion.Attachments{Said: &c, Findings: findings}
 }
 
 func tests(n int) string { return textfmt.Count(n, "test") }

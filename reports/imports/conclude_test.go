@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/render"
 )
 
 // The conclusion has the cause of a failure and its remedy.
@@ -32,7 +33,7 @@ func TestConclude(t *testing.T) {
 			(got.Behind == "") != (c.behind == "") || (got.Next == "") != (c.next == "") {
 			t.Errorf("%s: %+v, want %+v", c.file, got, c)
 		}
-		if text.Bad() != (got.Verdict == reports.Fail) {
+		if text.Bad() != (got.Verdict == record.Fail) {
 			t.Errorf("%s: verdict %s, bad %t", c.file, got.Verdict, text.Bad())
 		}
 	}
@@ -44,12 +45,12 @@ func TestConcludeWrong(t *testing.T) {
 	text, _ := importText(t, "# nThread 1 nGpus 2 minBytes 8 maxBytes 8\n# Out of bounds values : 3 FAILED\n# Avg bus bandwidth    : 1.5\n")
 	var e Ends
 	e.Add(text)
-	if c := e.Conclude(nil); c.Data != "FAILED: wrong data in 1 test" || c.Verdict != reports.Fail || c.Next == "" {
+	if c := e.Conclude(nil); c.Data != "FAILED: wrong data in 1 test" || c.Verdict != record.Fail || c.Next == "" {
 		t.Errorf("%+v", c)
 	}
 	_, all := read(t, "allgather-4gib-wrong-but-fast.txt")
 	var b bytes.Buffer
-	if err := reports.Render(&b, "table", all); err != nil || !strings.Contains(b.String(), "(number not reported)\n") {
+	if err := render.Render(&b, "table", all); err != nil || !strings.Contains(b.String(), "(number not reported)\n") {
 		t.Errorf("%v\n%s", err, &b)
 	}
 	_, all = read(t, "human-edited-scaling-table.txt")

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"unicode"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/imports/parser"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -22,7 +22,7 @@ func (t *Text) Bad() bool {
 		}
 	}
 	for _, f := range t.Findings {
-		if f.Verdict == reports.Fail || (f.ID == findingid.NCCLWarn || f.ID == findingid.Libfabric) && t.Records == 0 {
+		if f.Verdict == record.Fail || (f.ID == findingid.NCCLWarn || f.ID == findingid.Libfabric) && t.Records == 0 {
 			return true
 		}
 	}

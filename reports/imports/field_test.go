@@ -7,19 +7,19 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // read imports a file in testdata.
-func read(t *testing.T, name string) (*Text, []reports.Result) {
+func read(t *testing.T, name string) (*Text, []record.Result) {
 	t.Helper()
 	f, err := os.Open("testdata/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	var all []reports.Result
-	text, err := Read(f, name, func(r reports.Result) error { all = append(all, r); return nil })
+	var all []record.Result
+	text, err := Read(f, name, func(r record.Result) error { all = append(all, r); return nil })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -196,9 +196,9 @@ func compareRun(t *testing.T, got *Run, want runSummary) {
 	}
 }
 
-func compareRecord(t *testing.T, all []reports.Result, run string, want rowFields) {
+func compareRecord(t *testing.T, all []record.Result, run string, want rowFields) {
 	t.Helper()
-	i := slices.IndexFunc(all, func(r reports.Result) bool {
+	i := slices.IndexFunc(all, func(r record.Result) bool {
 		return r.Run == run && r.Bytes == want.bytes && r.InPlace == want.inPlace && len(r.Seconds) == 1 && near(r.Seconds[0]*1e6, want.us)
 	})
 	if i < 0 {
@@ -216,7 +216,7 @@ func compareRecord(t *testing.T, all []reports.Result, run string, want rowField
 		t.Errorf("%+v: wrong is %v", want, r.Wrong)
 	}
 	// The busbw computed from size and time agrees with the printed one.
-	f := reports.Measurements([]reports.Result{r})
+	f := record.Measurements([]record.Result{r})
 	if bus, ok := f[0].Busbw(); ok && want.busbw > 1 && math.Abs(bus-want.busbw) > 0.01*want.busbw {
 		t.Errorf("%+v: busbw of the record is %g", want, bus)
 	}
@@ -282,13 +282,13 @@ func TestFieldDetails(t *testing.T) {
 func TestAbsentValues(t *testing.T) {
 	_, all := read(t, "allgather-4gib-wrong-but-fast.txt")
 	for _, r := range all {
-		if !r.AtLeast || *r.Wrong != 1 || r.Stated.Time != reports.StatedMean {
+		if !r.AtLeast || *r.Wrong != 1 || r.Stated.Time != record.StatedMean {
 			t.Errorf("%+v", r)
 		}
 	}
 	_, all = read(t, "two-worlds-no-mpi-build.txt")
 	for _, r := range all {
-		if r.AtLeast || r.Settled || r.Stated.Time != reports.StatedMean || r.Warmup != 5 || r.Stated.Iterations != 20 {
+		if r.AtLeast || r.Settled || r.Stated.Time != record.StatedMean || r.Warmup != 5 || r.Stated.Iterations != 20 {
 			t.Errorf("%+v", r)
 		}
 	}
@@ -297,7 +297,7 @@ func TestAbsentValues(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	_, all = read(t, "gloo-benchmark-table-and-stall.txt")
-	if s := all[0].Stated; s.Time != reports.StatedMedian {
+	if s := all[0].Stated; s.Time != record.StatedMedian {
 		t.Errorf("%+v", s)
 	}
 }

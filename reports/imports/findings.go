@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"busbw/collectives"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/imports/inspector"
 	"busbw/reports/imports/nccltests"
 	"busbw/reports/imports/parser"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
@@ -26,10 +26,10 @@ func isNCCLTests(w *Run) bool { return w.Tool == nccltests.NCCLTool || w.Tool ==
 // communicator, as happens when nccl-tests is built without MPI.
 func (l *logReader) reportSeparateRuns() {
 	const remedy = "build nccl-tests with MPI=1, and start it with the launcher of the same MPI library"
-	add := func(verdict reports.Verdict, got, evidence, meaning string) {
-		l.Findings = slices.Insert(l.Findings, 0, reports.Finding{
+	add := func(verdict record.Verdict, got, evidence, meaning string) {
+		l.Findings = slices.Insert(l.Findings, 0, record.Finding{
 			ID: findingid.SeparateWorlds, Verdict: verdict, Subject: "the launch", Got: got, Want: "one communicator over all ranks",
-			Evidence: []reports.Evidence{{From: l.Name, Value: evidence}}, Remedy: meaning + ": " + remedy,
+			Evidence: []record.Evidence{{From: l.Name, Value: evidence}}, Remedy: meaning + ": " + remedy,
 		})
 	}
 	interleaved := 0
@@ -47,10 +47,10 @@ func (l *logReader) reportSeparateRuns() {
 		if r := l.Runs[0].Ranks; r[0] > 0 && r[0] == r[1] {
 			got = fmt.Sprintf("%d separate runs of %s, not one of %d", n, textfmt.Count(r[0], "rank"), n*r[0])
 		}
-		add(reports.Fail, got, fmt.Sprintf("rank 0 appears %d times", n),
+		add(record.Fail, got, fmt.Sprintf("rank 0 appears %d times", n),
 			"the ranks never formed one communicator, so nothing was measured between these runs")
 	} else if len(l.Runs) > 1 && sameTestOnEachHost(l.Runs) {
-		add(reports.Warn, fmt.Sprintf("%d runs of the same test one after another, each on a different host", len(l.Runs)),
+		add(record.Warn, fmt.Sprintf("%d runs of the same test one after another, each on a different host", len(l.Runs)),
 			"each begins with rank 0", "if one run over all hosts was meant, the ranks never formed one communicator")
 	}
 }
@@ -94,7 +94,7 @@ func sameTestOnEachHost(runs []Run) bool {
 
 // slowNICs returns a finding for each NIC that is slower than the others in the same perftest.
 // It is only a warning, because perftest does not print a NIC's nominal rate.
-func slowNICs(rates []parser.NICRate, runs []Run) (findings []reports.Finding) {
+func slowNICs(rates []parser.NICRate, runs []Run) (findings []record.Finding) {
 	for _, r := range rates {
 		var others []float64
 		for _, other := range rates {
@@ -110,10 +110,10 @@ func slowNICs(rates []parser.NICRate, runs []Run) (findings []reports.Finding) {
 			continue
 		}
 		run := &runs[r.Run]
-		findings = append(findings, reports.Finding{
-			ID: findingid.SlowDevice, Verdict: reports.Warn, Subject: r.NIC,
+		findings = append(findings, record.Finding{
+			ID: findingid.SlowDevice, Verdict: record.Warn, Subject: r.NIC,
 			Got: fmt.Sprintf("%.1f Gb/s, %.0f %% of the other NICs", r.Gbps, 100*r.Gbps/typical), Want: fmt.Sprintf("%.1f Gb/s", typical),
-			Evidence: []reports.Evidence{{From: run.Run, Value: fmt.Sprintf("%s at line %d", run.Op, run.Line)}},
+			Evidence: []record.Evidence{{From: run.Run, Value: fmt.Sprintf("%s at line %d", run.Op, run.Line)}},
 			Remedy:   "unless it is a slower model, check the port rate and the PCIe link at both ends (busbw check)",
 		})
 	}

@@ -8,8 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
 	"busbw/reports/imports/parser"
+	"busbw/reports/record"
+	"busbw/reports/render"
 )
 
 // seeds adds the logs in testdata to a fuzz target's corpus.
@@ -32,8 +33,8 @@ func seeds(f *testing.F, more ...string) {
 
 // checkAnyInput checks that any input gives no panic, and only valid records that can be rendered.
 func checkAnyInput(t *testing.T, text []byte) {
-	var all []reports.Result
-	got, err := Read(bytes.NewReader(text), "fuzz", func(r reports.Result) error {
+	var all []record.Result
+	got, err := Read(bytes.NewReader(text), "fuzz", func(r record.Result) error {
 		if err := r.Check(); err != nil {
 			t.Fatalf("%+v: %v", r, err)
 		}
@@ -53,7 +54,7 @@ func checkAnyInput(t *testing.T, text []byte) {
 		t.Fatal(err)
 	}
 	for _, format := range []string{"table", "csv", "nccl"} { // the quick ones
-		if err := reports.Render(io.Discard, format, all); err != nil {
+		if err := render.Render(io.Discard, format, all); err != nil {
 			t.Fatalf("%s: %v", format, err)
 		}
 	}

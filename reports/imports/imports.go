@@ -14,11 +14,12 @@ import (
 	"os"
 	"slices"
 
-	"busbw/reports"
+	"busbw/reports/conclusion"
 	"busbw/reports/imports/inspector"
 	"busbw/reports/imports/parser"
 	"busbw/reports/lineprefix"
 	"busbw/reports/record"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
@@ -31,10 +32,10 @@ type Text struct {
 	Own         bool  // the text is a results file of busbw, not a log
 	Runs        []Run // the runs, in order
 	More        int   // runs beyond the first 1000, which are not listed
-	Findings    []reports.Finding
-	Attachments reports.Attachments // the contents of a JSON report of busbw check, topo or accept
-	Warnings    []string            // "name:line: text" for what was skipped or is doubtful
-	Calls       []*PerfCall         // where each perftest ran
+	Findings    []record.Finding
+	Attachments conclusion.Attachments // the contents of a JSON report of busbw check, topo or accept
+	Warnings    []string               // "name:line: text" for what was skipped or is doubtful
+	Calls       []*PerfCall            // where each perftest ran
 
 	stored    Ends   // what the records of a results file say about their logs
 	straggler string // the worst straggler of a training job, in words
@@ -59,9 +60,9 @@ const (
 
 // Loaded is the contents of a file.
 type Loaded struct {
-	Results     []reports.Result    // the measurements
-	Records     []reports.Result    // also the incidents, and failures that were measured again
-	Attachments reports.Attachments // findings and topologies
+	Results     []record.Result        // the measurements
+	Records     []record.Result        // also the incidents, and failures that were measured again
+	Attachments conclusion.Attachments // findings and topologies
 	Warnings    []string
 	Ends        Ends // how the runs of a log ended
 }
@@ -69,10 +70,10 @@ type Loaded struct {
 // Load reads a whole file into memory: a results file, another benchmark's text or JSON, or a JSON report of
 // busbw check, topo or accept. The file may be compressed. The name "-" means standard input.
 func Load(name string) (l Loaded, err error) {
-	var held reports.MemoryBudget
+	var held store.MemoryBudget
 	const maxBlock = 1024
-	var blocks [][]reports.Result // a single slice would be copied each time it grows
-	text, err := File(name, func(r reports.Result) error {
+	var blocks [][]record.Result // a single slice would be copied each time it grows
+	text, err := File(name, func(r record.Result) error {
 		if err := held.Add(&r); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -100,7 +101,7 @@ func Load(name string) (l Loaded, err error) {
 }
 
 // File is [Read] for a file, for standard input if name is "-", or for a directory of NCCL Inspector dumps.
-func File(name string, emit func(reports.Result) error) (*Text, error) {
+func File(name string, emit func(record.Result) error) (*Text, error) {
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
 		return readDir(name, emit)
 	}
@@ -119,7 +120,7 @@ func File(name string, emit func(reports.Result) error) (*Text, error) {
 var ErrNoDumps = errors.New("a directory without dumps of NCCL Inspector")
 
 // readDir reads the dumps that NCCL Inspector wrote for a job, one file per process, as one text.
-func readDir(path string, emit func(reports.Result) error) (*Text, error) {
+func readDir(path string, emit func(record.Result) error) (*Text, error) {
 	dir, err := inspector.OpenDir(path)
 	if err != nil {
 		return nil, err
@@ -141,14 +142,14 @@ func readDir(path string, emit func(reports.Result) error) (*Text, error) {
 
 // Read parses a stream in bounded memory. It calls emit for each record as soon as its run is complete, and returns
 // everything else. name stands for the stream in messages and in the names of runs.
-func Read(r io.Reader, name string, emit func(reports.Result) error) (*Text, error) {
+func Read(r io.Reader, name string, emit func(record.Result) error) (*Text, error) {
 	in, err := textio.New(r, name)
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
 	text := &Text{Name: name}
-	sink := parser.NewSink(name, func(r reports.Result) error {
+	sink := parser.NewSink(name, func(r record.Result) error {
 		if text.Own {
 			text.stored.addStored(&r)
 		}
@@ -160,7 +161,7 @@ func Read(r io.Reader, name string, emit func(reports.Result) error) (*Text, err
 		text.Warnings, err = readRecords(sink, in)
 	case formatReport:
 		text.Own = true
-		text.Attachments, err = reports.ReadAttachments(in, name)
+		text.Attachments, err = store.ReadAttachments(in, name)
 	case formatJSON:
 		text.straggler, err = readJSON(sink, in)
 	case formatText:
@@ -193,9 +194,9 @@ func detectFormat(head []byte) format {
 	t := bytes.TrimLeft(head, " \t\n")
 	line, _, _ := bytes.Cut(t, []byte("\n"))
 	switch {
-	case bytes.Contains(t[:min(len(t), 4096)], []byte(`{"format":`)), reports.IsRecords(t):
+	case bytes.Contains(t[:min(len(t), 4096)], []byte(`{"format":`)), store.IsRecords(t):
 		return formatRecords
-	case reports.IsAttachments(t):
+	case store.IsAttachments(t):
 		return formatReport
 	case lineprefix.IsJSONLog(line):
 		return formatText
@@ -207,7 +208,7 @@ func detectFormat(head []byte) format {
 
 // readRecords passes the records of a results file on.
 func readRecords(sink *parser.Sink, in io.Reader) (warnings []string, err error) {
-	results, warnings, err := reports.Read(in, sink.Name)
+	results, warnings, err := store.Read(in, sink.Name)
 	for i := range results {
 		sink.Emit(0, &results[i])
 	}

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/compare"
+	"busbw/reports/record"
 )
 
 // dump returns what NCCL Inspector writes for one rank of a job in which the rank late arrives last.
@@ -43,8 +44,8 @@ func TestInspector(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "README.md"), []byte("# not one\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	var all []reports.Result
-	text, err := File(dir, func(r reports.Result) error { all = append(all, r); return nil })
+	var all []record.Result
+	text, err := File(dir, func(r record.Result) error { all = append(all, r); return nil })
 	if err != nil || len(all) != 2 || len(text.Runs) != 1 || text.Bad() {
 		t.Fatalf("%d records, %+v, %v", len(all), text, err)
 	}
@@ -65,13 +66,13 @@ func TestInspector(t *testing.T) {
 	}
 
 	// A job can be compared with an acceptance test, which has other sizes and element types.
-	tests := reports.Side{Label: "acceptance"}
+	tests := compare.Side{Label: "acceptance"}
 	for launch := range 6 {
-		tests.Results = append(tests.Results, reports.Result{Format: 1, Run: "a", Launch: launch, Op: "all_reduce", Dtype: "float",
+		tests.Results = append(tests.Results, record.Result{Format: 1, Run: "a", Launch: launch, Op: "all_reduce", Dtype: "float",
 			Redop: "sum", Engine: "nccl", Scope: "global", Ranks: 16, Nodes: 2, Groups: 1, Bytes: 512 << 20,
 			Seconds: []float64{2e-3}, Source: "busbw"})
 	}
-	c, err := reports.Compare([]reports.Side{tests, {Label: "training", Results: all}}, reports.CompareOptions{Margin: 0.02})
+	c, err := compare.Compare([]compare.Side{tests, {Label: "training", Results: all}}, compare.CompareOptions{Margin: 0.02})
 	if err != nil || len(c.Rows) != 1 {
 		t.Fatalf("%+v, %v", c, err)
 	}
@@ -96,7 +97,7 @@ NCCL DIAG NCCL diagnostics completed in 812.0 ms across 16 ranks
 	if len(text.Findings) != 4 || !text.Bad() {
 		t.Fatalf("%+v", text.Findings)
 	}
-	for i, want := range []reports.Verdict{reports.Warn, reports.Warn, reports.Pass, reports.Fail} {
+	for i, want := range []record.Verdict{record.Warn, record.Warn, record.Pass, record.Fail} {
 		if text.Findings[i].Verdict != want {
 			t.Errorf("%d: %+v, want %s", i, text.Findings[i], want)
 		}

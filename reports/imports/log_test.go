@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
 	"busbw/reports/imports/parser"
+	"busbw/reports/record"
 )
 
 // plainLog is a log of nccl-tests 2.17 with 2 ranks on 2 nodes.
@@ -32,10 +32,10 @@ const plainLog = `# nccl-tests version 2.17.6 nccl-headers=22809 nccl-library=22
 #
 `
 
-func importText(t testing.TB, text string) (*Text, []reports.Result) {
+func importText(t testing.TB, text string) (*Text, []record.Result) {
 	t.Helper()
-	var all []reports.Result
-	got, err := Read(strings.NewReader(text), "log", func(r reports.Result) error { all = append(all, r); return nil })
+	var all []record.Result
+	got, err := Read(strings.NewReader(text), "log", func(r record.Result) error { all = append(all, r); return nil })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ func TestPrefixes(t *testing.T) {
 }
 
 // same checks that a text gives the expected runs and records.
-func same(t *testing.T, what, text string, want *Text, records []reports.Result) {
+func same(t *testing.T, what, text string, want *Text, records []record.Result) {
 	t.Helper()
 	got, all := importText(t, text)
 	if len(got.Runs) != len(want.Runs) || len(all) != len(records) {
@@ -244,7 +244,7 @@ func TestPdshOfPerftest(t *testing.T) {
 // No reader consumes prose, and the warning about unrecognized input names every tool.
 func TestEveryReader(t *testing.T) {
 	const prose = "nothing was measured on this day"
-	text, err := Read(strings.NewReader(prose+"\n"), "prose", func(reports.Result) error { return nil })
+	text, err := Read(strings.NewReader(prose+"\n"), "prose", func(record.Result) error { return nil })
 	if err != nil || len(text.Warnings) != 1 {
 		t.Fatalf("%+v, %v", text, err)
 	}

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/render"
 )
 
 // Layouts of nccl-tests that the logs in testdata do not cover.
@@ -207,7 +208,7 @@ func TestRanksFromNumbers(t *testing.T) {
 				t.Errorf("%d ranks: the record says %d, the world %v", n, all[0].Ranks, w.Ranks)
 			}
 			// The printed bandwidth is kept even if the ranks are unknown.
-			f := reports.Measurements(all[:1])
+			f := record.Measurements(all[:1])
 			if bus, ok := f[0].Busbw(); !ok ||
 				!near(bus/100, *all[0].Stated.Busbw/100) && (bus-*all[0].Stated.Busbw > 0.01 || bus-*all[0].Stated.Busbw < -0.01) {
 				t.Errorf("%d ranks: busbw %g, %v, printed %g", n, bus, ok, *all[0].Stated.Busbw)
@@ -354,11 +355,11 @@ func TestPluginVersionIsASetting(t *testing.T) {
 
 // The output of --format nccl imports as the results that it was written from.
 func TestReadsWhatWeWrite(t *testing.T) {
-	var all []reports.Result
+	var all []record.Result
 	for _, op := range []string{"all_reduce", "all_gather", "broadcast"} {
 		for _, bytes := range []int64{1 << 10, 1 << 20, 1 << 30} {
 			for _, inPlace := range []bool{false, true} {
-				r := reports.Result{Format: 1, Run: "r", Op: op, Algorithm: "ring", Engine: "native", Scope: "global",
+				r := record.Result{Format: 1, Run: "r", Op: op, Algorithm: "ring", Engine: "native", Scope: "global",
 					Link: "tcp", Memory: "host", Dtype: "float",
 					Ranks: 4, Nodes: 2, Groups: 1, Bytes: bytes, Count: bytes / 4, InPlace: inPlace, Mode: "barrier",
 					Aggregate: 1, Warmup: 5, Settled: true,
@@ -378,7 +379,7 @@ func TestReadsWhatWeWrite(t *testing.T) {
 		}
 	}
 	var b bytes.Buffer
-	if err := reports.Render(&b, "nccl", all); err != nil {
+	if err := render.Render(&b, "nccl", all); err != nil {
 		t.Fatal(err)
 	}
 	text, got := importText(t, b.String())
@@ -436,9 +437,9 @@ func TestCausesFromNCCLLog(t *testing.T) {
 
 func TestBlockingModes(t *testing.T) {
 	for line, want := range map[string]string{
-		"wait and barrier after each inner iteration (-m) ":                        reports.BarrierTimed,
-		"wait after each inner iteration (-m), no barrier ":                        reports.Blocking,
-		"wait and barrier after each outer iteration (-n); time excludes barrier ": reports.Barrier,
+		"wait and barrier after each inner iteration (-m) ":                        record.BarrierTimed,
+		"wait after each inner iteration (-m), no barrier ":                        record.Blocking,
+		"wait and barrier after each outer iteration (-n); time excludes barrier ": record.Barrier,
 	} {
 		_, results := importText(t, "# nThread 1 nGpus 2 minBytes 1048576 maxBytes 1048576 step: 2(factor) warmup iters: 5 iters: 20 "+
 			"validation: 1 graph: 0 unalign: 3\n# Blocking Enabled: "+line+"\n"+sweepOf(2, 100))
@@ -463,15 +464,15 @@ func TestGroupsOfDifferentSizes(t *testing.T) {
 # Out of bounds values : 0 OK
 # Avg bus bandwidth    : 40
 `
-	var all []reports.Result
-	_, err := Read(strings.NewReader(log), "log", func(r reports.Result) error {
+	var all []record.Result
+	_, err := Read(strings.NewReader(log), "log", func(r record.Result) error {
 		all = append(all, r)
 		return nil
 	})
 	if err != nil || len(all) != 2 {
 		t.Fatalf("%d results: %v", len(all), err)
 	}
-	if r := all[0]; r.Ranks != 3 || r.Groups != 2 || r.Nodes != 2 || r.Scope != reports.GlobalScope {
+	if r := all[0]; r.Ranks != 3 || r.Groups != 2 || r.Nodes != 2 || r.Scope != record.GlobalScope {
 		t.Errorf("%d groups of %d ranks on %d nodes, scope %s", r.Groups, r.Ranks, r.Nodes, r.Scope)
 	}
 	if got := all[0].GroupSizeText(); got != "different sizes (3 ranks in the first)" {

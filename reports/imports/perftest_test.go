@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 const perfEnds = " local address: LID 0x01 QPN 0x0067 PSN 0xfd3206\n remote address: LID 0x01 QPN 0x0066 PSN 0xdcb546\n"
@@ -93,10 +93,10 @@ func TestEndsInOneFile(t *testing.T) {
 
 // Differences between ranks are only warnings, because no data was wrong.
 func TestDiagnosticsOfRAS(t *testing.T) {
-	for line, want := range map[string]reports.Verdict{
-		"[INFO] GPU inventory: count mismatch across 4 ranks": reports.Warn,
-		"[INFO] ECC: unavailable via NVML across 4 ranks":     reports.NA,
-		"[OK] CUDA driver version: 13000 consistent":          reports.Pass,
+	for line, want := range map[string]record.Verdict{
+		"[INFO] GPU inventory: count mismatch across 4 ranks": record.Warn,
+		"[INFO] ECC: unavailable via NVML across 4 ranks":     record.NA,
+		"[OK] CUDA driver version: 13000 consistent":          record.Pass,
 	} {
 		if text, _ := importText(t, "n1:7 NCCL DIAG "+line+"\n"); len(text.Findings) != 1 || text.Findings[0].Verdict != want {
 			t.Errorf("%s: %+v, want %s", line, text.Findings, want)

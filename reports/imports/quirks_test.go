@@ -9,7 +9,8 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"busbw/reports"
+	"busbw/reports/compare"
+	"busbw/reports/record"
 )
 
 // Each damaged or edited log gives the expected summary and verdict.
@@ -126,7 +127,7 @@ func TestPerftestsCompared(t *testing.T) {
 	} {
 		_, a := importText(t, c[0])
 		_, b := importText(t, c[1])
-		got, err := reports.Compare([]reports.Side{{Label: "a", Results: a}, {Label: "b", Results: b}}, reports.CompareOptions{})
+		got, err := compare.Compare([]compare.Side{{Label: "a", Results: a}, {Label: "b", Results: b}}, compare.CompareOptions{})
 		if err != nil || !strings.Contains(fmt.Sprint(got.Differ), c[2]) {
 			t.Errorf("%v, %v; want %s", got, err, c[2])
 		}
@@ -140,7 +141,7 @@ func TestKilledJob(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	text, err := readDir(dir, func(reports.Result) error { return nil })
+	text, err := readDir(dir, func(record.Result) error { return nil })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -247,7 +248,7 @@ func TestTouchingColumns(t *testing.T) {
 		"16M               4194304     float     sum      -1   123.45  139.16  243.52       0   123.45  139.16  243.52  0\n":  0,
 	} {
 		got, all := importText(t, head+row)
-		all = slices.DeleteFunc(all, func(r reports.Result) bool { return r.Error != "" })
+		all = slices.DeleteFunc(all, func(r record.Result) bool { return r.Error != "" })
 		if len(all) != n || n == 0 && len(got.Warnings) != 1 {
 			t.Errorf("%s%d records, %q", row, len(all), got.Warnings)
 		}

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/render"
 )
 
 const rows13 = `size count type redop root time algbw busbw #wrong time algbw busbw #wrong
@@ -53,16 +54,16 @@ func TestTableInAnyForm(t *testing.T) {
 
 // busbw's own Markdown and CSV can be imported.
 func TestOwnTables(t *testing.T) {
-	var want []reports.Result
+	var want []record.Result
 	for i, scope := range []string{"intra", "global"} {
-		want = append(want, reports.Result{Format: 1, Run: "abc", Op: "all_reduce", Dtype: "float",
+		want = append(want, record.Result{Format: 1, Run: "abc", Op: "all_reduce", Dtype: "float",
 			Redop: "sum", Engine: "native", Scope: scope, Link: "memory", Memory: "host", Algorithm: "ring",
 			Ranks: 2 + 2*i, Nodes: 2, Groups: 2 - i, Bytes: 64 << 10, Count: 16 << 10, Mode: "barrier",
 			Aggregate: 1, Seconds: []float64{6.432e-6, 6.432e-6, 6.432e-6}, Wrong: new(int64), Source: "busbw"})
 	}
 	for _, format := range []string{"md", "csv"} {
 		var b bytes.Buffer
-		if err := reports.Render(&b, format, want); err != nil {
+		if err := render.Render(&b, format, want); err != nil {
 			t.Fatal(err)
 		}
 		text, got := importText(t, b.String())

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/imports"
 	"busbw/reports/record"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
@@ -81,7 +81,7 @@ func isDir(path string) bool {
 }
 
 // readResultsDir reads the results files of a directory in the order of their names, except those in skip.
-func readResultsDir(dir string, skip []fs.FileInfo) (all []reports.Result, warnings []string, err error) {
+func readResultsDir(dir string, skip []fs.FileInfo) (all []record.Result, warnings []string, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, nil, fmt.Errorf("directory of results: %w", err)
@@ -94,7 +94,7 @@ func readResultsDir(dir string, skip []fs.FileInfo) (all []reports.Result, warni
 		if err != nil || !info.Mode().IsRegular() || slices.ContainsFunc(skip, func(s fs.FileInfo) bool { return os.SameFile(s, info) }) {
 			continue
 		}
-		results, more, err := reports.ReadFile(filepath.Join(dir, e.Name()))
+		results, more, err := store.ReadFile(filepath.Join(dir, e.Name()))
 		if err != nil {
 			return nil, warnings, err
 		}
@@ -108,7 +108,7 @@ func readResultsDir(dir string, skip []fs.FileInfo) (all []reports.Result, warni
 }
 
 // readLogDir reads a directory of NCCL Inspector dumps, or else of other benchmarks' logs.
-func readLogDir(dir string) (all []reports.Result, warnings []string, err error) {
+func readLogDir(dir string) (all []record.Result, warnings []string, err error) {
 	dumps, dumpsErr := imports.Load(dir)
 	if !errors.Is(dumpsErr, imports.ErrNoDumps) {
 		return dumps.Results, dumps.Warnings, dumpsErr
@@ -117,7 +117,7 @@ func readLogDir(dir string) (all []reports.Result, warnings []string, err error)
 	if err != nil {
 		return nil, nil, err
 	}
-	var budget reports.MemoryBudget
+	var budget store.MemoryBudget
 	for _, e := range entries {
 		if !e.Type().IsRegular() || strings.HasPrefix(e.Name(), ".") {
 			continue
@@ -128,7 +128,7 @@ func readLogDir(dir string) (all []reports.Result, warnings []string, err error)
 			warnings = append(warnings, "left out: "+err.Error())
 			continue
 		}
-		if slices.ContainsFunc(l.Results, func(r reports.Result) bool { return r.Ranks == 0 && r.Error == "" }) {
+		if slices.ContainsFunc(l.Results, func(r record.Result) bool { return r.Ranks == 0 && r.Error == "" }) {
 			warnings = append(warnings, path+" is left out: without its number of ranks it cannot be matched with other logs")
 			continue
 		}
@@ -143,7 +143,7 @@ func readLogDir(dir string) (all []reports.Result, warnings []string, err error)
 	if len(all) == 0 {
 		return nil, warnings, dumpsErr
 	}
-	if slices.ContainsFunc(all, func(r reports.Result) bool { return !slices.Equal(r.Hosts, all[0].Hosts) }) {
+	if slices.ContainsFunc(all, func(r record.Result) bool { return !slices.Equal(r.Hosts, all[0].Hosts) }) {
 		warnings = append(warnings, dir+": its logs are of different nodes, which are assumed to be identical")
 		for i := range all {
 			all[i].Hosts = nil

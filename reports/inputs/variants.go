@@ -9,15 +9,16 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/compare"
 	"busbw/reports/imports"
+	"busbw/reports/record"
 )
 
 // ErrRunNumber means that an argument has the form FILE#N, but N is not a positive integer.
 var ErrRunNumber = errors.New("expected the number of a run in the file after #, from 1")
 
 // ReadVariant reads one argument of a comparison: FILE, FILE#N, DIR or "-", with an optional "label=" before it.
-func ReadVariant(arg string) (s reports.Side, warnings []string, err error) {
+func ReadVariant(arg string) (s compare.Side, warnings []string, err error) {
 	label, path, labelled := strings.Cut(arg, "=")
 	if _, err := os.Stat(arg); !labelled || label == "" || !errors.Is(err, fs.ErrNotExist) {
 		label, path = defaultLabel(arg), arg
@@ -46,7 +47,7 @@ func defaultLabel(path string) string {
 }
 
 // readPath reads FILE, FILE#N, DIR or "-".
-func readPath(path string) (results []reports.Result, warnings []string, err error) {
+func readPath(path string) (results []record.Result, warnings []string, err error) {
 	if path != "-" && isDir(path) {
 		results, warnings, err = readResultsDir(path, nil)
 		if errors.Is(err, errNoResults) {
@@ -86,7 +87,7 @@ func cutRunNumber(path string) (file string, n int, err error) {
 }
 
 // nthRun returns the results of the n-th run, counted from 1.
-func nthRun(all []reports.Result, n int) (results []reports.Result) {
+func nthRun(all []record.Result, n int) (results []record.Result) {
 	number := map[string]int{}
 	for _, r := range all {
 		if _, ok := number[r.Run]; !ok {
@@ -100,7 +101,7 @@ func nthRun(all []reports.Result, n int) (results []reports.Result) {
 }
 
 // ReadBaseline reads all results files of a directory, except those that the arguments of the comparison name.
-func ReadBaseline(dir string, args []string) (s reports.Side, warnings []string, err error) {
+func ReadBaseline(dir string, args []string) (s compare.Side, warnings []string, err error) {
 	var skip []fs.FileInfo
 	for _, arg := range args {
 		_, afterLabel, _ := strings.Cut(arg, "=")
@@ -117,7 +118,7 @@ func ReadBaseline(dir string, args []string) (s reports.Side, warnings []string,
 
 // MakeLabelsUnique prefixes equal labels with as many directories as distinguish them, and numbers those that are
 // still equal. args holds the argument that each variant was read from.
-func MakeLabelsUnique(variants []reports.Side, args []string) {
+func MakeLabelsUnique(variants []compare.Side, args []string) {
 	byLabel := map[string][]int{}
 	for i, v := range variants {
 		byLabel[v.Label] = append(byLabel[v.Label], i)
@@ -138,7 +139,7 @@ func MakeLabelsUnique(variants []reports.Side, args []string) {
 }
 
 // prefixDirs prefixes the labels at the indexes with the fewest directories that make them all different, if any do.
-func prefixDirs(variants []reports.Side, args []string, indexes []int) {
+func prefixDirs(variants []compare.Side, args []string, indexes []int) {
 	dirs := make([][]string, len(indexes))
 	depth := 0
 	for k, i := range indexes {

@@ -3,7 +3,7 @@ package inputs
 import (
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/compare"
 )
 
 // Equal file names get the fewest directories that distinguish them. Other duplicates get a number.
@@ -16,9 +16,9 @@ func TestMakeLabelsUnique(t *testing.T) {
 		{[]string{"new=/a/log", "new=/b/log"}, []string{"new", "new"}, []string{"new", "new (2)"}},
 		{[]string{"/a/log.txt", "/b/run"}, []string{"log.txt", "run"}, []string{"log.txt", "run"}},
 	} {
-		var sides []reports.Side
+		var sides []compare.Side
 		for _, l := range c.labels {
-			sides = append(sides, reports.Side{Label: l})
+			sides = append(sides, compare.Side{Label: l})
 		}
 		MakeLabelsUnique(sides, c.from)
 		for i := range sides {

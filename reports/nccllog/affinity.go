@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -124,17 +124,17 @@ func (a *affinity) String() string {
 }
 
 // finding returns the warning for the crowding.
-func (c crowding) finding(file string) reports.Finding {
+func (c crowding) finding(file string) record.Finding {
 	where := "one core"
 	if c.cpus > 2 {
 		where = textfmt.Count(c.cpus, "CPU")
 	} else if c.cpus == 2 {
 		where = "2 CPUs, probably one core"
 	}
-	return reports.Finding{
-		ID: findingid.NCCLAffinity, Verdict: reports.Warn, Subject: strings.TrimSuffix("CPU affinity on "+c.host, " on "),
+	return record.Finding{
+		ID: findingid.NCCLAffinity, Verdict: record.Warn, Subject: strings.TrimSuffix("CPU affinity on "+c.host, " on "),
 		Got: fmt.Sprintf("%d GPUs are bound to %s, so NCCL's threads take turns", c.gpus, where), Want: "a core for each GPU",
-		Evidence: []reports.Evidence{c.line.Evidence(file)},
+		Evidence: []record.Evidence{c.line.Evidence(file)},
 		Remedy: "do not bind a process to one core (mpirun --bind-to none, srun --cpu-bind=none), " +
 			"or set NCCL_IGNORE_CPU_AFFINITY=1, and measure again",
 	}

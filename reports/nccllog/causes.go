@@ -5,15 +5,15 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 )
 
 // Cause explains an error message.
 type Cause struct {
 	ID      string // of the finding that busbw check makes of it
-	Verdict reports.Verdict
+	Verdict record.Verdict
 	What    string
 	Remedy  string
 
@@ -21,9 +21,9 @@ type Cause struct {
 }
 
 // Fatal reports whether the message means that a job failed.
-func (c *Cause) Fatal() bool { return c.Verdict == reports.Fail }
+func (c *Cause) Fatal() bool { return c.Verdict == record.Fail }
 
-func cause(id string, verdict reports.Verdict, pattern *lazyregexp.Pattern, what, remedy string) *Cause {
+func cause(id string, verdict record.Verdict, pattern *lazyregexp.Pattern, what, remedy string) *Cause {
 	return &Cause{id, verdict, what, remedy, pattern}
 }
 
@@ -37,176 +37,176 @@ const (
 // causes lists the messages that one line explains. The first row that matches counts.
 // Every pattern must contain one of the words of mayHaveCause.
 var causes = []*Cause{
-	cause(findingid.SubnetManager, reports.Fail, lazyregexp.New(`sminfo: iberror: failed`),
+	cause(findingid.SubnetManager, record.Fail, lazyregexp.New(`sminfo: iberror: failed`),
 		"no subnet manager answers",
 		"start one (opensm or the switch's own), or find out why this port cannot reach it"),
-	cause(findingid.SubnetManager, reports.Pass, lazyregexp.New(`sminfo: sm lid (\d+) .*SMINFO_MASTER`),
+	cause(findingid.SubnetManager, record.Pass, lazyregexp.New(`sminfo: sm lid (\d+) .*SMINFO_MASTER`),
 		"a subnet manager is master", ""),
-	cause(findingid.Output, reports.Warn, lazyregexp.New(`(?:-E-|"message" ?:).*Failed to open device:? *\\?"?([\w/:.-]{0,64})`),
+	cause(findingid.Output, record.Warn, lazyregexp.New(`(?:-E-|"message" ?:).*Failed to open device:? *\\?"?([\w/:.-]{0,64})`),
 		"the tool could not open the device, so it was not checked",
 		"check the device name (mst status -v) and run the tool as root"),
-	cause(findingid.RDMADevice, reports.Fail, lazyregexp.New(`ibpanic: .*stat of IB device '([^']{1,64})' failed`),
+	cause(findingid.RDMADevice, record.Fail, lazyregexp.New(`ibpanic: .*stat of IB device '([^']{1,64})' failed`),
 		"ibstat could not read this device, and lists none after it",
 		"check the device name, the kernel log and ibstatus; in a container, check which devices it was given"),
-	cause(findingid.RendezvousPort, reports.Fail,
+	cause(findingid.RendezvousPort, record.Fail,
 		lazyregexp.New(`(?i)(?:bind|listen)\S*.*(Address already in use)|(Address already in use).*(?:bind|listen|port)|errno: ?98`),
 		"the port is in use, often by a process left over from an earlier job",
 		"find that process (ss -ltnp) and stop it, or use another port"),
-	cause(findingid.LaunchSSH, reports.Fail, lazyregexp.New(`(Host key verification failed|Permission denied \(publickey)`),
+	cause(findingid.LaunchSSH, record.Fail, lazyregexp.New(`(Host key verification failed|Permission denied \(publickey)`),
 		"ssh between nodes was refused, so nothing was started there",
 		"exchange user and host keys, or use a launcher that needs no ssh"),
-	cause(findingid.LaunchSlots, reports.Fail, lazyregexp.New(`There are not enough slots available`),
+	cause(findingid.LaunchSlots, record.Fail, lazyregexp.New(`There are not enough slots available`),
 		"the launcher has fewer slots than the ranks requested",
 		"give the slots of each host (host:8), or start fewer ranks"),
-	cause(findingid.LaunchProgram, reports.Fail,
+	cause(findingid.LaunchProgram, record.Fail,
 		lazyregexp.New(`(?:orted: command not found|unable to find the specified executable file|cannot execute binary file`+
 			`|error while loading shared libraries: (\S+?):)`),
 		"the program or one of its libraries is missing on a node",
 		"install it at the same path on every node, and set PATH and LD_LIBRARY_PATH for remote shells"),
-	cause(findingid.GPUShared, reports.Fail, lazyregexp.New(`Duplicate GPU detected : rank (\d+) and rank \d+ both on CUDA device`),
+	cause(findingid.GPUShared, record.Fail, lazyregexp.New(`Duplicate GPU detected : rank (\d+) and rank \d+ both on CUDA device`),
 		"two ranks use one GPU",
 		"give each local rank its own device (CUDA_VISIBLE_DEVICES, or the launcher's binding)"),
-	cause(findingid.SoftwareVersion, reports.Fail,
+	cause(findingid.SoftwareVersion, record.Fail,
 		lazyregexp.New(`(?i)(Mismatched NCCL version|mismatched? (?:version|nccl).*detected|NCCL version mismatch)`),
 		"ranks run different versions of NCCL",
 		"use the same image or library path on all nodes"),
-	cause(findingid.SoftwareVersion, reports.Fail,
+	cause(findingid.SoftwareVersion, record.Fail,
 		lazyregexp.New(`(?i)(Driver/library version mismatch|CUDA driver version is insufficient)`),
 		"the GPU driver and the CUDA libraries do not match",
 		"reboot after a driver update, or use a CUDA version that the driver supports"),
-	cause(findingid.GPUFabric, reports.Fail, lazyregexp.New(`(?i)(system not yet initialized|error 802|CUDA_ERROR_SYSTEM_NOT_READY)`),
+	cause(findingid.GPUFabric, record.Fail, lazyregexp.New(`(?i)(system not yet initialized|error 802|CUDA_ERROR_SYSTEM_NOT_READY)`),
 		"the NVSwitch fabric is not initialized",
 		"start the fabric manager that matches the driver version (systemctl status nvidia-fabricmanager)"),
-	cause(findingid.Shm, reports.Fail,
+	cause(findingid.Shm, record.Fail,
 		lazyregexp.New(`(?i)(?:(/dev/shm\S*).*(?:No space left|failed)|No space left on device.*(/dev/shm)|shm_open.*failed`+
 			`|Error while creating shared memory segment|unexpected bus error.*shared memory|insufficient shared memory)`),
 		"/dev/shm is full or too small",
 		"enlarge it (containers: --shm-size=1g, --ipc=host, or an emptyDir with medium Memory)"),
-	cause(findingid.GPUDirect, reports.Fail,
+	cause(findingid.GPUDirect, record.Fail,
 		lazyregexp.New(`(nvidia_peermem|nv_peer_mem): (?:Unknown symbol|disagrees about version of symbol)`),
 		"the peer memory module was built against other RDMA drivers",
 		"rebuild or reinstall it against the RDMA drivers that are loaded"),
-	cause(findingid.OpenFiles, reports.Fail, lazyregexp.New(`(?i)(Too many open files)`),
+	cause(findingid.OpenFiles, record.Fail, lazyregexp.New(`(?i)(Too many open files)`),
 		"the limit on open files was reached",
 		"raise it where the ranks run (ulimit -n 65536, LimitNOFILE)"),
-	cause(findingid.RDMALibrary, reports.Warn,
+	cause(findingid.RDMALibrary, record.Warn,
 		lazyregexp.New(`(?i)(?:Failed to open |cannot open shared object file.*|unable to load )(libibverbs\.so\S*|libmlx5\S*)`),
 		"an RDMA library is missing, so traffic goes over sockets",
 		"install rdma-core (libibverbs1, ibverbs-providers) in the image"),
-	cause(findingid.RDMADevice, reports.Warn, lazyregexp.New(`NET/IB : (No device found)`),
+	cause(findingid.RDMADevice, record.Warn, lazyregexp.New(`NET/IB : (No device found)`),
 		noRDMADevice,
 		"give the container /dev/infiniband; check ibv_devices, NCCL_IB_HCA and the driver"),
-	cause(findingid.RDMALibrary, reports.Warn,
+	cause(findingid.RDMALibrary, record.Warn,
 		lazyregexp.New(`(libibverbs): Warning: (?:no userspace device-specific driver|couldn't open config directory`+
 			`|Driver \S+ does not support the kernel ABI)`),
 		"no provider matches a device, so programs cannot use that device",
 		"install the providers (ibverbs-providers, or the vendor's) that match the host's driver"),
-	cause(findingid.RDMADevice, reports.Warn, lazyregexp.New(`^\s*(No IB devices found|0 HCAs found|Failed to get IB devices list)`),
+	cause(findingid.RDMADevice, record.Warn, lazyregexp.New(`^\s*(No IB devices found|0 HCAs found|Failed to get IB devices list)`),
 		noRDMADevice,
 		"load the driver and ib_uverbs, and install ibverbs-providers; give a container /dev/infiniband"),
-	cause(findingid.GPUDriver, reports.Fail,
+	cause(findingid.GPUDriver, record.Fail,
 		lazyregexp.New(`(NVIDIA-SMI) has failed because|Failed to initialize (NVML)|^\s*No devices were found`),
 		"nvidia-smi reaches no GPU",
 		"check that the driver is loaded (lsmod, kernel log); in a container, check that it still has the devices"),
-	cause(findingid.GPUDriver, reports.Warn, lazyregexp.New(`infoROM is corrupted at gpu (\S+)`),
+	cause(findingid.GPUDriver, record.Warn, lazyregexp.New(`infoROM is corrupted at gpu (\S+)`),
 		"the GPU's infoROM, which records its memory errors, is corrupted",
 		"power-cycle the node; if the error persists, contact the vendor"),
-	cause(findingid.Interface, reports.Fail,
+	cause(findingid.Interface, record.Fail,
 		lazyregexp.New(`(?i)(Bootstrap : no socket interface found|no socket interface found|No interface found)`),
 		"no network interface matches the requested name",
 		"correct NCCL_SOCKET_IFNAME (a prefix, =exact or ^exclude); ip -br addr lists the interfaces"),
-	cause(findingid.RDMAConnect, reports.Fail, lazyregexp.New(`(ibv_modify_qp) failed with(?: error)? (?:110 )?Connection timed out`),
+	cause(findingid.RDMAConnect, record.Fail, lazyregexp.New(`(ibv_modify_qp) failed with(?: error)? (?:110 )?Connection timed out`),
 		"a queue pair could not reach its peer's address: wrong GID index, VLAN or route",
 		"use a routable RoCE v2 GID (leave NCCL_IB_GID_INDEX unset); check addresses and routes of the RDMA interfaces on both nodes"),
-	cause(findingid.RDMAConnect, reports.Fail,
+	cause(findingid.RDMAConnect, record.Fail,
 		lazyregexp.New(`(ibv_modify_qp) failed with(?: error)? (?:\d+ )?`+
 			`(?:Invalid argument|No data available|No such device|Network is unreachable|No route to host)`),
 		"a queue pair could not be connected: an empty GID entry, mismatched link layers or MTUs, or no route",
 		"compare the GID tables, link layer and MTU of both ends; leave NCCL_IB_GID_INDEX unset"),
-	cause(findingid.PeerUnreachable, reports.Fail,
+	cause(findingid.PeerUnreachable, record.Fail,
 		lazyregexp.New(`(?:connect\S*|Call to connect|connecting|remote).{0,120}?(No route to host|Network is unreachable)`),
 		"there is no route to the peer, or a firewall rejects the connection",
 		"check addresses, routes and firewalls between the nodes (ip route get, nft list ruleset)"),
-	cause(findingid.PeerUnreachable, reports.Warn,
+	cause(findingid.PeerUnreachable, record.Warn,
 		lazyregexp.New(`Call to connect (?:timeout|returned).*?(Connection refused|Connection timed out)`),
 		socketUnreachable,
 		"check which address the peer announced, and whether packets reach its ports"),
-	cause(findingid.PeerUnreachable, reports.Fail,
+	cause(findingid.PeerUnreachable, record.Fail,
 		lazyregexp.New(`(?:socket(?:Start|Poll)Connect|Net) ?: [Cc]onnect (?:to (\S+?)<\d+> )?(?:failed|returned .*exceeded)`),
 		socketUnreachable,
 		"set NCCL_SOCKET_IFNAME to an interface that all nodes can reach; check the firewall"),
-	cause(findingid.PeerUnreachable, reports.Fail, // the texts are those of libfabric's EFA provider
+	cause(findingid.PeerUnreachable, record.Fail, // the texts are those of libfabric's EFA provider
 		lazyregexp.New(`(NET/OFI) .*completed with error.*(?:Unresponsive receiver|[Uu]nreachable remote)`),
 		"a send over EFA did not reach its peer: the security group blocks it, or the peer has exited",
 		"allow all traffic from and to the security group itself, in both directions; use one subnet; check that the peer is running"),
-	cause(findingid.PeerLost, reports.Fail, lazyregexp.New(`(NET/OFI) .*completed with error`),
+	cause(findingid.PeerLost, record.Fail, lazyregexp.New(`(NET/OFI) .*completed with error`),
 		"a libfabric request failed: the peer has exited, or the network did not deliver it",
 		"read the earliest error of all ranks; check the NICs' counters and, on EFA, the security group"),
-	cause(findingid.Libfabric, reports.Fail, lazyregexp.New(`(NET/OFI) .*(?:Unable to|Could not|Couldn't) register memory`),
+	cause(findingid.Libfabric, record.Fail, lazyregexp.New(`(NET/OFI) .*(?:Unable to|Could not|Couldn't) register memory`),
 		"libfabric could not register memory: the locked-memory limit, or GPU memory that the NIC's driver cannot access",
 		"raise the limit where the ranks run (ulimit -l unlimited); check that the NIC's driver supports GPUDirect RDMA"),
-	cause(findingid.Libfabric, reports.Warn,
+	cause(findingid.Libfabric, record.Warn,
 		lazyregexp.New(`(NET/OFI) (?:aws-ofi-nccl initialization failed|Initializing plugin failed|Failed to initialize \w+ protocol`+
 			`|OFI fi_getinfo\(\) call failed|Couldn't (?:open a|create) fabric)`),
 		"the libfabric plugin did not start, so NCCL uses another network, or sockets",
 		"fi_info lists the providers that work; check FI_PROVIDER, the NIC's driver, and the devices of a container"),
-	cause(findingid.GPUDirect, reports.Warn, lazyregexp.New(`(NET/OFI) GDR disabled on GDR-supported instance`),
+	cause(findingid.GPUDirect, record.Warn, lazyregexp.New(`(NET/OFI) GDR disabled on GDR-supported instance`),
 		"libfabric does not use GPUDirect RDMA, although this instance type supports it",
 		"use an EFA driver and a libfabric with CUDA support; leave FI_EFA_USE_DEVICE_RDMA unset"),
-	cause(findingid.NCCLNetwork, reports.Fail, lazyregexp.New(`(socketFinalizeAccept): wrong type`),
+	cause(findingid.NCCLNetwork, record.Fail, lazyregexp.New(`(socketFinalizeAccept): wrong type`),
 		"some ranks use RDMA and others sockets",
 		`compare the "Using network" lines of all nodes; give all of them the same devices and NCCL_IB_DISABLE`),
-	cause(findingid.GPUFabric, reports.Fail,
+	cause(findingid.GPUFabric, record.Fail,
 		lazyregexp.New(`(?:(nvls)\.cc:\d+ NCCL WARN Cuda failure (?:1|401) |Failed to bind NVLink SHARP)`),
 		"multicast over the NVSwitches (NVLS) could not be set up",
 		"reset the GPUs and restart the fabric manager; NCCL_NVLS_ENABLE=0 runs without it"),
-	cause(findingid.GPUDirect, reports.Fail, badRegistration,
+	cause(findingid.GPUDirect, record.Fail, badRegistration,
 		"memory registration failed, and not because of a limit: usually GPU memory that the RDMA driver cannot access",
 		"load nvidia_peermem, and use a GPU driver that matches NCCL and CUDA; NCCL_NET_GDR_LEVEL=LOC shows whether that is the cause"),
-	cause(findingid.Hang, reports.Fail, lazyregexp.New(`Watchdog caught collective operation timeout: WorkNCCL\((SeqNum=\d+, OpType=\w+)`),
+	cause(findingid.Hang, record.Fail, lazyregexp.New(`Watchdog caught collective operation timeout: WorkNCCL\((SeqNum=\d+, OpType=\w+)`),
 		"a collective timed out: a rank is missing, is stuck, or called another collective",
 		"find the rank that did not report this operation: it is the cause, not the ranks that timed out"),
-	cause(findingid.RankMemory, reports.Fail, lazyregexp.New(`(?:CUDA out of memory|(out of memory) \(CUDA|Cuda failure.*'out of memory')`),
+	cause(findingid.RankMemory, record.Fail, lazyregexp.New(`(?:CUDA out of memory|(out of memory) \(CUDA|Cuda failure.*'out of memory')`),
 		"a GPU ran out of memory: other processes use it, or the sizes are too large",
 		"nvidia-smi shows which processes use it; otherwise lower the largest size (-e)"),
-	cause(findingid.GPUDiag, reports.Warn, lazyregexp.New(`in health system Thermal: .*thermal violation in (GPU \d+)`),
+	cause(findingid.GPUDiag, record.Warn, lazyregexp.New(`in health system Thermal: .*thermal violation in (GPU \d+)`),
 		"DCGM reports thermal throttling",
 		"check the cooling: fans, airflow and the temperatures of the neighbouring GPUs"),
-	cause(findingid.IOMMU, reports.Warn, lazyregexp.New(`iommu: Default domain type: (Translated)`),
+	cause(findingid.IOMMU, record.Warn, lazyregexp.New(`iommu: Default domain type: (Translated)`),
 		"the IOMMU translates every DMA transfer",
 		"boot with iommu=pt"),
-	cause(findingid.Governor, reports.Warn,
+	cause(findingid.Governor, record.Warn,
 		lazyregexp.New(`(?:The governor "|scaling_governor[:=\s]\s*)(powersave|ondemand|conservative|schedutil)`),
 		"the governor changes the CPU frequency",
 		"run cpupower frequency-set -g performance, also at boot"),
-	cause(findingid.TopologyFile, reports.Pass, lazyregexp.New(`could not read \S*/(max_link_(?:speed|width)), ignoring`),
+	cause(findingid.TopologyFile, record.Pass, lazyregexp.New(`could not read \S*/(max_link_(?:speed|width)), ignoring`),
 		"a virtual machine does not show its PCIe links; this is harmless", ""),
 }
 
 // contextCauses lists messages that busbw check judges together with other lines, such as the output of ulimit or
 // the messages of the lost peer. [Diagnose] knows them too, with what the line alone shows.
 var contextCauses = []*Cause{
-	cause(findingid.Memlock, reports.Fail, outOfLockedMemory,
+	cause(findingid.Memlock, record.Fail, outOfLockedMemory,
 		"memory could not be registered: the locked-memory limit is the usual cause",
 		memlockRemedy),
 	FailedAllocation(),
-	cause(findingid.RendezvousLoopback, reports.Fail, loopbackPeer,
+	cause(findingid.RendezvousLoopback, record.Fail, loopbackPeer,
 		"a rank tried to reach its peer at a loopback address, to which the peer's host name resolves",
 		"select an address (--advertise, --iface, GLOO_SOCKET_IFNAME, NCCL_SOCKET_IFNAME), "+
 			"or map the host name to its network address in /etc/hosts; later exceptions are consequences"),
-	cause(findingid.GPUCount, reports.Fail, lazyregexp.New(`invalid device ordinal`),
+	cause(findingid.GPUCount, record.Fail, lazyregexp.New(`invalid device ordinal`),
 		"a rank requested a GPU that does not exist: the node has more ranks than GPUs",
 		"check the placement of ranks (slots, hosts, ranks per node); the GPU is not at fault"),
-	cause(findingid.GPUCount, reports.Fail, lazyregexp.New(`no CUDA-capable device`),
+	cause(findingid.GPUCount, record.Fail, lazyregexp.New(`no CUDA-capable device`),
 		"a rank found no GPU: the node shows 0 GPUs",
 		"run nvidia-smi on that node; check the driver, the container's GPU access (--gpus) and CUDA_VISIBLE_DEVICES"),
-	cause(findingid.GPUCount, reports.Fail, lazyregexp.New(`Invalid number of GPUs`),
+	cause(findingid.GPUCount, record.Fail, lazyregexp.New(`Invalid number of GPUs`),
 		"the node has fewer GPUs than the test needs",
 		"ranks per node × GPUs per rank must not exceed the node's GPUs"),
-	cause(findingid.RDMAEvent, reports.Fail, lazyregexp.New(`Got async (?:error )?event.*(?:port error|fatal)`),
+	cause(findingid.RDMAEvent, record.Fail, lazyregexp.New(`Got async (?:error )?event.*(?:port error|fatal)`),
 		"an RDMA port went down during the run",
 		"check the cable, the module and the switch port; watch link_downed and the switch's log"),
-	cause(findingid.PeerLost, reports.Fail, lazyregexp.New(`Connection closed by remote peer (\S+?)<`),
+	cause(findingid.PeerLost, record.Fail, lazyregexp.New(`Connection closed by remote peer (\S+?)<`),
 		"a peer closed its connection, so it probably failed first",
 		"check that peer first: its own messages, its kernel log (out of memory, Xid) and its processes"),
 }
@@ -234,7 +234,7 @@ var (
 
 // FailedAllocation returns the cause for a call of libibverbs that locks memory and failed without a reason.
 func FailedAllocation() *Cause {
-	return cause(findingid.Memlock, reports.Fail, failedAllocation,
+	return cause(findingid.Memlock, record.Fail, failedAllocation,
 		"a queue or memory region could not be created; the message gives no reason, but the locked-memory limit is the usual cause",
 		memlockRemedy)
 }
@@ -269,11 +269,11 @@ func lookUp(line string, tables ...[]*Cause) (d Diagnosis, ok bool) {
 
 // CauseFindings returns one finding for each cause and subject in the output of a node, for busbw check.
 // It leaves out contextCauses, which the caller judges in context.
-func CauseFindings(node string, lines []string) []reports.Finding {
+func CauseFindings(node string, lines []string) []record.Finding {
 	const maxFindings = 4096
 	type key struct{ id, subject, what string }
 	index := map[key]int{}
-	var findings []reports.Finding
+	var findings []record.Finding
 	var counts []int
 	for _, line := range lines {
 		d, ok := lookUp(line, causes)
@@ -286,9 +286,9 @@ func CauseFindings(node string, lines []string) []reports.Finding {
 		} else if len(findings) < maxFindings {
 			index[k] = len(findings)
 			counts = append(counts, 1)
-			findings = append(findings, reports.Finding{
+			findings = append(findings, record.Finding{
 				ID: d.ID, Node: node, Subject: k.subject, Verdict: d.Verdict, Got: d.What, Want: "no such message",
-				Evidence: []reports.Evidence{{From: "message", Value: Shorten(line)}}, Remedy: d.Remedy,
+				Evidence: []record.Evidence{{From: "message", Value: Shorten(line)}}, Remedy: d.Remedy,
 			})
 		}
 	}

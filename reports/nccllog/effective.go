@@ -10,7 +10,6 @@ import (
 	"strings"
 	"unicode"
 
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
@@ -42,7 +41,7 @@ func Effective(r io.Reader) map[string]string {
 		}
 	}
 	put("nccl network", l.network.Text)
-	put(reports.NCCLTransports, l.Transports())
+	put(record.NCCLTransports, l.Transports())
 	put("nccl GPUDirect RDMA off", strings.Join(noGDR, ", "))
 	put(record.NCCLWarnings, strings.Join(warnings, record.WarningSeparator))
 	return effective
@@ -133,17 +132,17 @@ func Tuning(r io.Reader) map[string]string {
 			}
 			switch {
 			case word == "Algo":
-				add(reports.NCCLAlgorithm, canonicalName(next, algorithms))
+				add(record.NCCLAlgorithm, canonicalName(next, algorithms))
 			case word == "proto":
-				add(reports.NCCLProtocol, canonicalName(next, protocols))
+				add(record.NCCLProtocol, canonicalName(next, protocols))
 			case word == "Kernel":
-				add(reports.NCCLAlgorithm, "symmetric "+safeWord(next))
+				add(record.NCCLAlgorithm, "symmetric "+safeWord(next))
 			case word == "nchannels":
-				add(reports.NCCLChannels, safeWord(next))
+				add(record.NCCLChannels, safeWord(next))
 			case strings.HasPrefix(word, "channel{Lo..Hi}={"):
 				var lo, hi int
 				if n, _ := fmt.Sscanf(word, "channel{Lo..Hi}={%d..%d}", &lo, &hi); n == 2 && lo >= 0 && hi >= lo && hi < 1024 {
-					add(reports.NCCLChannels, strconv.Itoa(hi-lo+1))
+					add(record.NCCLChannels, strconv.Itoa(hi-lo+1))
 				}
 			}
 		}

@@ -7,39 +7,39 @@ import (
 	"strings"
 
 	"busbw/rdma/completion"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 )
 
 // Evidence returns q as the evidence of a finding about a file. A quote without a line comes from the environment.
-func (q Quote) Evidence(file string) reports.Evidence {
+func (q Quote) Evidence(file string) record.Evidence {
 	if q.Line == 0 {
-		return reports.Evidence{From: file + ":env", Value: q.Text}
+		return record.Evidence{From: file + ":env", Value: q.Text}
 	}
-	return reports.Evidence{From: fmt.Sprintf("%s:%d", file, q.Line), Value: q.Text}
+	return record.Evidence{From: fmt.Sprintf("%s:%d", file, q.Line), Value: q.Text}
 }
 
 // Findings returns what the log shows to be slow or wrong: harmful settings, slow transports and NCCL's warnings.
 // file names the log in the evidence. singleNode means that every job in the log is known to have run on one node.
 // reported are the caller's own findings, whose causes are not repeated.
-func (l *Log) Findings(file string, singleNode bool, reported ...reports.Finding) (findings []reports.Finding) {
-	add := func(f reports.Finding, what string, line int) {
-		f.Evidence = []reports.Evidence{Quote{what, line}.Evidence(file)}
+func (l *Log) Findings(file string, singleNode bool, reported ...record.Finding) (findings []record.Finding) {
+	add := func(f record.Finding, what string, line int) {
+		f.Evidence = []record.Evidence{Quote{what, line}.Evidence(file)}
 		findings = append(findings, f)
 	}
 	for _, s := range harmfulSettings {
 		value, ok := l.settings[s.name]
 		if ok && s.harmful(value.Text) && !SettingRefuted(Setting{s.name, value.Text}, l.setByPlugin, l.network.Text) {
-			add(reports.Finding{
-				ID: findingid.NCCLEnv, Verdict: reports.Warn, Subject: s.name, Got: value.Text, Want: "not set",
+			add(record.Finding{
+				ID: findingid.NCCLEnv, Verdict: record.Warn, Subject: s.name, Got: value.Text, Want: "not set",
 				Remedy: s.effect + "; unset it and measure again (NCCL also reads /etc/nccl.conf and ~/.nccl.conf)",
 			}, s.name, value.Line)
 		}
 	}
 	if l.network.Text == "Socket" && (l.channelsVia("NET") > 0 || !singleNode) {
-		add(reports.Finding{
-			ID: findingid.NCCLNetwork, Verdict: reports.Warn, Subject: "network", Got: "Socket", Want: "IB, if the nodes have RDMA NICs",
+		add(record.Finding{
+			ID: findingid.NCCLNetwork, Verdict: record.Warn, Subject: "network", Got: "Socket", Want: "IB, if the nodes have RDMA NICs",
 			Remedy: "traffic between nodes goes over TCP; find out why NCCL found no NIC (NCCL_IB_DISABLE, NCCL_IB_HCA, " +
 				"libibverbs, port state)",
 		}, "network", l.network.Line)
@@ -49,14 +49,14 @@ func (l *Log) Findings(file string, singleNode bool, reported ...reports.Finding
 	}
 	p2pDisabled := l.settings["NCCL_P2P_DISABLE"].Text != "" || l.settings["NCCL_P2P_LEVEL"].Text == "LOC"
 	if shm := l.channelsVia("SHM"); shm > 0 && p2pDisabled {
-		add(reports.Finding{
-			ID: findingid.NCCLPath, Verdict: reports.Warn, Subject: "path between GPUs of a node",
+		add(record.Finding{
+			ID: findingid.NCCLPath, Verdict: record.Warn, Subject: "path between GPUs of a node",
 			Got: fmt.Sprintf("SHM on %d channels", shm), Want: "P2P", Remedy: "a consequence of the setting that disables P2P",
 		}, "via", l.channelsLine)
 	}
 	if l.noNVLS {
-		add(reports.Finding{
-			ID: findingid.NCCLNVLS, Verdict: reports.NA, Subject: "NVLink SHARP", Got: "0 nvls channels",
+		add(record.Finding{
+			ID: findingid.NCCLNVLS, Verdict: record.NA, Subject: "NVLink SHARP", Got: "0 nvls channels",
 			Remedy: "normal before Hopper (H100), and on nodes without NVSwitch",
 		}, "nvls", l.nvlsLine)
 	}
@@ -70,8 +70,8 @@ func (l *Log) Findings(file string, singleNode bool, reported ...reports.Finding
 }
 
 // gpuDirectFinding returns a warning if NCCL disabled GPUDirect RDMA or did not use it, unless a setting asked for that.
-func (l *Log) gpuDirectFinding(file string, singleNode bool) (f reports.Finding, ok bool) {
-	f = reports.Finding{ID: findingid.NCCLGDR, Verdict: reports.Warn, Subject: "GPUDirect RDMA", Want: "enabled"}
+func (l *Log) gpuDirectFinding(file string, singleNode bool) (f record.Finding, ok bool) {
+	f = record.Finding{ID: findingid.NCCLGDR, Verdict: record.Warn, Subject: "GPUDirect RDMA", Want: "enabled"}
 	nics := l.gdr.Disabled()
 	tooFar := OnlyTooFar(nics)
 	_, requested := l.requested(findingid.GPUDirect)
@@ -85,10 +85,10 @@ func (l *Log) gpuDirectFinding(file string, singleNode bool) (f reports.Finding,
 		}
 		why, remedy := ExplainDisabled(tooFar, l.Version)
 		f.Got, f.Remedy = "disabled for "+strings.Join(names, ", ")+"; "+why, remedy
-		f.Evidence = []reports.Evidence{Quote{"gdr", l.noGDRLine}.Evidence(file)}
+		f.Evidence = []record.Evidence{Quote{"gdr", l.noGDRLine}.Evidence(file)}
 	case l.gdr.Staged && !l.gdr.Used:
 		f.Got, f.Remedy = StagedChannels, StagedRemedy
-		f.Evidence = []reports.Evidence{Quote{"via", l.gdr.stagedLine}.Evidence(file)}
+		f.Evidence = []record.Evidence{Quote{"via", l.gdr.stagedLine}.Evidence(file)}
 	default:
 		return f, false
 	}
@@ -96,9 +96,9 @@ func (l *Log) gpuDirectFinding(file string, singleNode bool) (f reports.Finding,
 }
 
 // newWarnings returns the first warning of each cause and object, and all of unknown cause. It leaves out what reported quotes.
-func (l *Log) newWarnings(file string, reported []reports.Finding) (warnings []warning) {
+func (l *Log) newWarnings(file string, reported []record.Finding) (warnings []warning) {
 	isQuoted := func(w warning) bool {
-		return slices.ContainsFunc(reported, func(f reports.Finding) bool { return slices.Contains(f.Evidence, w.Evidence(file)) })
+		return slices.ContainsFunc(reported, func(f record.Finding) bool { return slices.Contains(f.Evidence, w.Evidence(file)) })
 	}
 	type key struct {
 		cause  *Cause
@@ -120,32 +120,32 @@ func (l *Log) newWarnings(file string, reported []reports.Finding) (warnings []w
 }
 
 // warningFindings returns NCCL's first warnings, each with its cause if that is known.
-func (l *Log) warningFindings(file string, singleNode bool, reported []reports.Finding) (findings []reports.Finding) {
+func (l *Log) warningFindings(file string, singleNode bool, reported []record.Finding) (findings []record.Finding) {
 	warnings := l.newWarnings(file, reported)
 	for _, w := range warnings[:min(len(warnings), maxShown)] {
-		f := reports.Finding{ID: findingid.NCCLWarn, Verdict: reports.Warn, Subject: "NCCL", Got: w.Text}
+		f := record.Finding{ID: findingid.NCCLWarn, Verdict: record.Warn, Subject: "NCCL", Got: w.Text}
 		request, isRequest := ParseCompletion(w.Text)
 		switch {
 		case w.cause != nil:
 			f.Got, f.Remedy = w.cause.What+": "+w.Text, w.cause.Remedy
-			f.Evidence = []reports.Evidence{w.Evidence(file)}
+			f.Evidence = []record.Evidence{w.Evidence(file)}
 			if w.libfabric && !w.cause.Fatal() {
 				f.ID = findingid.Libfabric
 			}
 			if excuse := l.excuse(w.cause, singleNode); excuse != "" {
-				f.Verdict, f.Got, f.Remedy = reports.NA, f.Got+excuse, ""
+				f.Verdict, f.Got, f.Remedy = record.NA, f.Got+excuse, ""
 			}
 		case isRequest && request.Failed():
 			what, meaning := request.explain()
-			f.Got, f.Remedy, f.Evidence = what+": "+w.Text, meaning, []reports.Evidence{w.Evidence(file)}
+			f.Got, f.Remedy, f.Evidence = what+": "+w.Text, meaning, []record.Evidence{w.Evidence(file)}
 		case w.Quote == l.warnings[0].Quote && len(l.warnings) > 1:
 			f.Remedy = "start with this warning: the first one is usually closest to the cause"
 		}
 		findings = append(findings, f)
 	}
 	if more := len(warnings) - maxShown; more > 0 {
-		findings = append(findings, reports.Finding{
-			ID: findingid.NCCLWarn, Verdict: reports.Warn, Subject: "NCCL",
+		findings = append(findings, record.Finding{
+			ID: findingid.NCCLWarn, Verdict: record.Warn, Subject: "NCCL",
 			Got: fmt.Sprintf("%d more warnings", more+l.droppedWarnings),
 		})
 	}
@@ -158,15 +158,15 @@ func (c Completion) explain() (what, meaning string) {
 }
 
 // CompletionFinding returns the first failed RDMA work request as the reason for a failed test.
-func (l *Log) CompletionFinding(file string) (f reports.Finding, ok bool) {
+func (l *Log) CompletionFinding(file string) (f record.Finding, ok bool) {
 	c, ok := ParseCompletion(l.completion.Text)
 	if !ok {
-		return reports.Finding{}, false
+		return record.Finding{}, false
 	}
 	what, meaning := c.explain()
-	return reports.Finding{
-		ID: findingid.TestFailure, Verdict: reports.Fail, Subject: "the network", Got: what,
-		Evidence: []reports.Evidence{l.completion.Evidence(file)}, Remedy: meaning,
+	return record.Finding{
+		ID: findingid.TestFailure, Verdict: record.Fail, Subject: "the network", Got: what,
+		Evidence: []record.Evidence{l.completion.Evidence(file)}, Remedy: meaning,
 	}, true
 }
 
@@ -178,7 +178,7 @@ var (
 
 // ParseDiagnostic parses a result of NCCL's own diagnostics (NCCL_RUN_DIAGNOSTICS=1, since NCCL 2.31).
 // file and number locate the line in the evidence.
-func ParseDiagnostic(line []byte, file string, number int) (f reports.Finding, ok bool) {
+func ParseDiagnostic(line []byte, file string, number int) (f record.Finding, ok bool) {
 	start := bytes.Index(line, []byte("NCCL DIAG"))
 	if start < 0 {
 		return f, false
@@ -190,9 +190,9 @@ func ParseDiagnostic(line []byte, file string, number int) (f reports.Finding, o
 	}
 	passed, test := string(m[1]) == "OK", string(m[2])
 	result, remedy, _ := strings.Cut(diagCommPattern.ReplaceAllString(string(m[3]), ""), "; ")
-	f = reports.Finding{
-		ID: findingid.NCCLDiag, Verdict: reports.Pass, Subject: strings.TrimSuffix("NCCL's diagnostics, "+test, ", "), Got: result,
-		Evidence: []reports.Evidence{Quote{strings.ToValidUTF8(string(line[:min(len(line), maxQuote)]), "?"), number}.Evidence(file)},
+	f = record.Finding{
+		ID: findingid.NCCLDiag, Verdict: record.Pass, Subject: strings.TrimSuffix("NCCL's diagnostics, "+test, ", "), Got: result,
+		Evidence: []record.Evidence{Quote{strings.ToValidUTF8(string(line[:min(len(line), maxQuote)]), "?"), number}.Evidence(file)},
 		Remedy:   remedy,
 	}
 	mentions := func(words ...string) bool {
@@ -200,16 +200,16 @@ func ParseDiagnostic(line []byte, file string, number int) (f reports.Finding, o
 	}
 	switch {
 	case passed && mentions("skipped"), strings.HasPrefix(result, "unavailable via"):
-		f.Verdict = reports.NA
+		f.Verdict = record.NA
 	case passed:
 	case test == "p2p" && mentions("mismatch"): // a peer access returned wrong data
-		f.Verdict, f.Want = reports.Fail, "the data that was written"
+		f.Verdict, f.Want = record.Fail, "the data that was written"
 	case test == "p2p" && strings.HasPrefix(result, "only "):
-		f.Verdict, f.Want, f.Remedy = reports.Fail, "all", "check ACS, the IOMMU and the NVLinks with busbw check"
+		f.Verdict, f.Want, f.Remedy = record.Fail, "all", "check ACS, the IOMMU and the NVLinks with busbw check"
 	case mentions("multiple net devices", "shared across ranks"):
-		f.Verdict = reports.NA
+		f.Verdict = record.NA
 	default:
-		f.Verdict = reports.Warn
+		f.Verdict = record.Warn
 	}
 	if r := diagRankPattern.FindStringSubmatch(result); r != nil {
 		f.Subject, f.Want = fmt.Sprintf("network of rank %s on %s", r[1], r[2]), "within 30 % of the median"

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // A hint is an INFO line that may explain a failure or a slow job. Healthy jobs print many of these lines too.
@@ -31,14 +31,14 @@ func (l *Log) parseHint(line []byte, number int) {
 	for _, a := range ParseAddresses(text) {
 		if problem := a.Problem(); problem != "" {
 			what := a.Iface + ": " + a.Addr.String() + ": " + problem
-			h := hint{quote(line, number), cause(findingid.Interface, reports.Fail, nil, what, SelectInterface), IsBootstrap(text)}
+			h := hint{quote(line, number), cause(findingid.Interface, record.Fail, nil, what, SelectInterface), IsBootstrap(text)}
 			l.addHint(h)
 			if l.job.badAddress.cause == nil {
 				l.job.badAddress = h
 			}
 		}
 	}
-	if d, ok := Diagnose(text); ok && d.Verdict != reports.Pass {
+	if d, ok := Diagnose(text); ok && d.Verdict != record.Pass {
 		l.addHint(hint{Quote: quote(line, number), cause: d.Cause})
 	}
 }
@@ -50,15 +50,15 @@ func (l *Log) addHint(h hint) {
 }
 
 // hintFindings returns a warning for each hint that the rest of the log neither refutes nor repeats as a warning.
-func (l *Log) hintFindings(file string, singleNode bool) (findings []reports.Finding) {
+func (l *Log) hintFindings(file string, singleNode bool) (findings []record.Finding) {
 	for _, h := range l.hints {
 		refuted := l.hasRows && RefutedByResults(h.cause.ID) || h.bootstrap && l.initialized ||
 			singleNode && h.cause.ID == findingid.Interface || l.excuse(h.cause, singleNode) != ""
 		repeated := slices.ContainsFunc(l.warnings, func(w warning) bool { return w.cause != nil && w.cause.What == h.cause.What })
 		if !refuted && !repeated && len(findings) < maxShown {
-			findings = append(findings, reports.Finding{
-				ID: h.cause.ID, Verdict: reports.Warn, Subject: "NCCL", Got: h.cause.What, Remedy: h.cause.Remedy,
-				Evidence: []reports.Evidence{h.Evidence(file)},
+			findings = append(findings, record.Finding{
+				ID: h.cause.ID, Verdict: record.Warn, Subject: "NCCL", Got: h.cause.What, Remedy: h.cause.Remedy,
+				Evidence: []record.Evidence{h.Evidence(file)},
 			})
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
@@ -73,15 +72,15 @@ func (l *Log) parseTuner(message []byte, number int) {
 }
 
 // tunerFinding returns a finding if a tuner plugin was in use, or was asked for in vain.
-func (l *Log) tunerFinding(file string) (f reports.Finding, ok bool) {
-	f = reports.Finding{ID: findingid.NCCLTuner, Subject: "tuner plugin"}
+func (l *Log) tunerFinding(file string) (f record.Finding, ok bool) {
+	f = record.Finding{ID: findingid.NCCLTuner, Subject: "tuner plugin"}
 	switch asked := l.tunerAsked.Text; {
 	case l.tuner.Text != "":
-		f.Verdict, f.Got = reports.NA, l.tuner.Text+" may override NCCL's choice of algorithm, protocol and channels"
-		f.Evidence, f.Remedy = []reports.Evidence{l.tuner.Evidence(file)}, "to see its effect, measure without it and use busbw compare"
+		f.Verdict, f.Got = record.NA, l.tuner.Text+" may override NCCL's choice of algorithm, protocol and channels"
+		f.Evidence, f.Remedy = []record.Evidence{l.tuner.Evidence(file)}, "to see its effect, measure without it and use busbw compare"
 	case asked != "" && !strings.EqualFold(asked, "none") && l.noTuner.Text != "":
-		f.Verdict, f.Got, f.Want = reports.Warn, asked+" was not loaded, so NCCL chose by itself", "the plugin of NCCL_TUNER_PLUGIN"
-		f.Evidence = []reports.Evidence{l.noTuner.Evidence(file)}
+		f.Verdict, f.Got, f.Want = record.Warn, asked+" was not loaded, so NCCL chose by itself", "the plugin of NCCL_TUNER_PLUGIN"
+		f.Evidence = []record.Evidence{l.noTuner.Evidence(file)}
 		f.Remedy = "give NCCL_TUNER_PLUGIN a path that exists on every node, of a plugin built for this NCCL"
 	default:
 		return f, false
@@ -115,14 +114,14 @@ func (l *Log) parseLibfabricError(message []byte) {
 }
 
 // LibfabricFinding returns libfabric's first fatal error as the reason for a test that did not finish.
-func (l *Log) LibfabricFinding(file string) (f reports.Finding, ok bool) {
+func (l *Log) LibfabricFinding(file string) (f record.Finding, ok bool) {
 	i := slices.IndexFunc(l.warnings, func(w warning) bool { return w.libfabric && w.cause != nil && w.cause.Fatal() })
 	if i < 0 {
 		return f, false
 	}
 	w := l.warnings[i]
-	return reports.Finding{
-		ID: findingid.TestFailure, Verdict: reports.Fail, Subject: cmp.Or(Host(w.Text), "the network"), Got: w.cause.What,
-		Evidence: []reports.Evidence{w.Evidence(file)}, Remedy: w.cause.Remedy,
+	return record.Finding{
+		ID: findingid.TestFailure, Verdict: record.Fail, Subject: cmp.Or(Host(w.Text), "the network"), Got: w.cause.What,
+		Evidence: []record.Evidence{w.Evidence(file)}, Remedy: w.cause.Remedy,
 	}, true
 }

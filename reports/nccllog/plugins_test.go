@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -36,8 +35,8 @@ func TestSurroundings(t *testing.T) {
 		siblings = "01,00000000,00000000,00000001"
 		failed   = "WARN NET/OFI aws-ofi-nccl initialization failed"
 	)
-	warn := func(id string) []string { return []string{string(reports.Warn) + " " + id} }
-	remark := func(id string) []string { return []string{string(reports.NA) + " " + id} }
+	warn := func(id string) []string { return []string{string(record.Warn) + " " + id} }
+	remark := func(id string) []string { return []string{string(record.NA) + " " + id} }
 	gpus := func(n int, format string) (lines []string) {
 		for i := range n {
 			lines = append(lines, fmt.Sprintf(format, i))

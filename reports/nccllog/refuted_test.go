@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Each log gets one warning, and none once it has the line that refutes it.
@@ -19,7 +19,7 @@ func TestRefutedFindings(t *testing.T) {
 			l.SetFinished()
 		}
 		for _, f := range l.Findings("log", false) {
-			if f.Verdict == reports.Warn {
+			if f.Verdict == record.Warn {
 				n++
 			}
 		}

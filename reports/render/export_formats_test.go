@@ -166,9 +166,9 @@ func TestVerdictsForPrograms(t *testing.T) {
 func TestTraceWriter(t *testing.T) {
 	var b bytes.Buffer
 	w := NewTraceWriter(&b)
-	l := Timeline{Title: "broadcast 8 B", Lanes: []RankTrace{
-		{Node: 0, Host: "a", Rank: 0, Moments: []TraceEvent{{What: "send to", Peer: 1, Chunk: 0, Step: 1, Bytes: 8, From: 1e-6, To: 2e-6}}},
-		{Node: 1, Host: "b\"<", Rank: 1, Moments: []TraceEvent{{What: "receive from", Peer: 0, Chunk: 0, Step: 1, Bytes: 8, From: 0, To: 5e-6}}},
+	l := record.Timeline{Title: "broadcast 8 B", Lanes: []record.RankTrace{
+		{Node: 0, Host: "a", Rank: 0, Moments: []record.TraceEvent{{What: "send to", Peer: 1, Chunk: 0, Step: 1, Bytes: 8, From: 1e-6, To: 2e-6}}},
+		{Node: 1, Host: "b\"<", Rank: 1, Moments: []record.TraceEvent{{What: "receive from", Peer: 0, Chunk: 0, Step: 1, Bytes: 8, From: 0, To: 5e-6}}},
 	}}
 	for range 2 {
 		if err := w.Write(l); err != nil {

@@ -7,33 +7,9 @@ import (
 	"io"
 	"time"
 
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
-
-// Timeline is the trace of one execution of an operation on all ranks.
-type Timeline struct {
-	Title string
-	Lanes []RankTrace
-}
-
-// RankTrace holds the events of one rank, in order.
-type RankTrace struct {
-	Node    int
-	Host    string
-	Rank    int // global
-	Moments []TraceEvent
-}
-
-// TraceEvent is one step or wait of a rank.
-type TraceEvent struct {
-	What  string  `json:"w"`           // "combine", "send to", "wait for" …
-	Peer  int     `json:"p"`           // global rank; −1 if there is none
-	Chunk int     `json:"c"`           // −1 for none or several
-	Step  int     `json:"s"`           // schedule steps completed after the event
-	Bytes int64   `json:"b,omitempty"` // bytes moved
-	From  float64 `json:"f"`           // seconds after the agreed start
-	To    float64 `json:"t"`
-}
 
 // TraceWriter writes consecutive timelines in Chrome's Trace Event Format, for Perfetto and chrome://tracing. Nodes
 // appear as processes and ranks as threads. The output is usable after each timeline, because the format allows a
@@ -84,7 +60,7 @@ func (t *TraceWriter) writeEvent(e chromeEvent) error {
 }
 
 // Write adds a timeline.
-func (t *TraceWriter) Write(l Timeline) error {
+func (t *TraceWriter) Write(l record.Timeline) error {
 	sent := map[rankPair][]sendPoint{} // in order of sending
 	end := 0.0
 	for i := range l.Lanes {
@@ -94,7 +70,7 @@ func (t *TraceWriter) Write(l Timeline) error {
 		}
 		for _, m := range lane.Moments {
 			end = max(end, m.To)
-			if m.sends() {
+			if sends(m) {
 				key := rankPair{lane.Rank, m.Peer}
 				sent[key] = append(sent[key], sendPoint{lane.Node, lane.Rank, m.From})
 			}
@@ -124,12 +100,12 @@ type sendPoint struct {
 	at         float64
 }
 
-func (m *TraceEvent) sends() bool { return m.What == "send to" && m.Bytes > 0 }
+func sends(m record.TraceEvent) bool { return m.What == "send to" && m.Bytes > 0 }
 
-func (m *TraceEvent) receives() bool { return m.What == "receive from" || m.What == "reduce from" }
+func receives(m record.TraceEvent) bool { return m.What == "receive from" || m.What == "reduce from" }
 
 // writeNames writes the names of a node and a rank, once each.
-func (t *TraceWriter) writeNames(l *RankTrace) error {
+func (t *TraceWriter) writeNames(l *record.RankTrace) error {
 	node, rank := threadID{l.Node, -1}, threadID{l.Node, l.Rank}
 	if !t.named[node] {
 		t.named[node] = true
@@ -147,7 +123,7 @@ func (t *TraceWriter) writeNames(l *RankTrace) error {
 }
 
 // writeStep writes an event. For a receive, it adds an arrow from the sender.
-func (t *TraceWriter) writeStep(l *RankTrace, m TraceEvent, sent map[rankPair][]sendPoint) error {
+func (t *TraceWriter) writeStep(l *record.RankTrace, m record.TraceEvent, sent map[rankPair][]sendPoint) error {
 	e := chromeEvent{Name: m.What, Kind: "X", At: (t.at + m.From) * 1e6, Duration: (m.To - m.From) * 1e6, Node: l.Node,
 		Rank: l.Rank, Args: map[string]any{"step": m.Step}}
 	if m.Peer >= 0 {
@@ -163,7 +139,7 @@ func (t *TraceWriter) writeStep(l *RankTrace, m TraceEvent, sent map[rankPair][]
 		return err
 	}
 	key := rankPair{m.Peer, l.Rank}
-	if !m.receives() || len(sent[key]) == 0 {
+	if !receives(m) || len(sent[key]) == 0 {
 		return nil
 	}
 	from := sent[key][0]

@@ -20,7 +20,8 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/render"
 )
 
 // An exporter holds a worker's Prometheus metrics: its jobs, the latest result of each case that it took part in,
@@ -30,9 +31,9 @@ type exporter struct {
 	jobs     *prometheus.CounterVec
 
 	mu          sync.Mutex
-	results     []reports.Result // the latest maxResults, one per case
+	results     []record.Result // the latest maxResults, one per case
 	check       *launch.NodeCheck
-	gpus        []reports.GPU
+	gpus        []record.GPU
 	gpusReadAt  time.Time
 	readingGPUs bool
 }
@@ -101,7 +102,7 @@ func (a *agent) handleMetrics(w http.ResponseWriter, _ *http.Request) {
 	figures := slices.Clone(a.exporter.results)
 	a.exporter.mu.Unlock()
 	if len(figures) > 0 {
-		if err := reports.Render(&b, "prom", figures); err != nil {
+		if err := render.Render(&b, "prom", figures); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
 		}
@@ -145,7 +146,7 @@ func (s *exporter) addResults(body io.Reader) {
 		}
 		r.Launch = 0 // the latest result wins, whatever its launch
 		key := launch.ResultKey(r)
-		s.results = append(slices.DeleteFunc(s.results, func(o reports.Result) bool { return launch.ResultKey(o) == key }), r)
+		s.results = append(slices.DeleteFunc(s.results, func(o record.Result) bool { return launch.ResultKey(o) == key }), r)
 	}
 	s.results = s.results[max(0, len(s.results)-maxResults):]
 }
@@ -204,13 +205,13 @@ func (d nodeCollector) collectCheck(emit emitFunc) {
 	}
 	emit(prometheus.GaugeValue, "busbw_check_timestamp_seconds",
 		"When this node was checked last, Unix time.", float64(c.Time.UnixMilli())/1000)
-	count := map[reports.Verdict]int{reports.Pass: 0, reports.Warn: 0, reports.Fail: 0}
+	count := map[record.Verdict]int{record.Pass: 0, record.Warn: 0, record.Fail: 0}
 	type series struct{ id, subject string }
 	seen := map[series]bool{}
 	for _, f := range c.Findings {
 		count[f.Verdict]++
 		key := series{f.ID, f.Subject}
-		if (f.Verdict == reports.Warn || f.Verdict == reports.Fail) && !seen[key] {
+		if (f.Verdict == record.Warn || f.Verdict == record.Fail) && !seen[key] {
 			seen[key] = true
 			emit(prometheus.GaugeValue, "busbw_check_finding", "1 for each warning and failure of the last check.", 1,
 				"check", f.ID, "subject", f.Subject, "verdict", string(f.Verdict))
@@ -241,7 +242,7 @@ func collectPorts(emit emitFunc) {
 	}
 }
 
-func collectGPU(emit emitFunc, g *reports.GPU) {
+func collectGPU(emit emitFunc, g *record.GPU) {
 	at := []string{"gpu", strconv.Itoa(g.Index)}
 	if g.TemperatureC != nil {
 		emit(prometheus.GaugeValue, "busbw_gpu_temperature_celsius", "Temperature of the GPU.", float64(*g.TemperatureC), at...)

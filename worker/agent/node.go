@@ -19,7 +19,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/check"
 	"busbw/worker/node"
 	"busbw/worker/topo"
@@ -32,7 +32,7 @@ func (a *agent) handleNode(w http.ResponseWriter, _ *http.Request) {
 		CPU: cpuModel(), CPUs: runtime.NumCPU(), Net: a.self.Choice, Defaults: defaults(),
 	}
 	gpus, _ := topo.GPUs(os.DirFS("/")) // an unreadable bus counts as having no GPUs
-	info.GPUs = node.CountVendor(gpus, reports.NVIDIA)
+	info.GPUs = node.CountVendor(gpus, record.NVIDIA)
 	var u unix.Utsname
 	if unix.Uname(&u) == nil {
 		info.OS = unix.ByteSliceToString(u.Sysname[:]) + " " + unix.ByteSliceToString(u.Release[:]) + " " + unix.ByteSliceToString(u.Machine[:])
@@ -152,7 +152,7 @@ func DefaultRanks(ctx context.Context) (int, error) {
 // queried in a subprocess, as in node.Local.
 func defaultRanks(ctx context.Context, root fs.FS, runner []string, timeout time.Duration) int {
 	files, _ := topo.GPUs(root) // an unreadable bus counts as having no GPUs
-	onBus := node.CountVendor(files, reports.NVIDIA)
+	onBus := node.CountVendor(files, record.NVIDIA)
 	if onBus == 0 {
 		return min(runtime.NumCPU(), cluster.MaxRanks)
 	}

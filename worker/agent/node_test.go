@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // The agent queries the driver in another process, and survives its crashes and hangs.
@@ -56,12 +56,12 @@ func TestCheckNodes(t *testing.T) {
 		t.Fatalf("%v; answers %v", err, answered)
 	}
 	for _, want := range []string{"memlock", "clock-offset", "nodes-equal"} {
-		if !slices.ContainsFunc(found, func(f reports.Finding) bool { return f.ID == want }) {
+		if !slices.ContainsFunc(found, func(f record.Finding) bool { return f.ID == want }) {
 			t.Errorf("no finding %s", want)
 		}
 	}
 	for _, f := range found {
-		if f.ID == "node-answer" || f.ID == "nodes-distinct" && f.Verdict == reports.Warn {
+		if f.ID == "node-answer" || f.ID == "nodes-distinct" && f.Verdict == record.Warn {
 			t.Errorf("two workers of one machine: %+v", f)
 		}
 	}
@@ -70,8 +70,8 @@ func TestCheckNodes(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), timeLimit(30*time.Second))
 	defer cancel()
 	found, err = l.CheckNodes(ctx, gone, 0, 400, nil)
-	if err != nil || !slices.ContainsFunc(found, func(f reports.Finding) bool {
-		return f.ID == "node-answer" && f.Verdict == reports.Fail && f.Node == "local1"
+	if err != nil || !slices.ContainsFunc(found, func(f record.Finding) bool {
+		return f.ID == "node-answer" && f.Verdict == record.Fail && f.Node == "local1"
 	}) {
 		t.Errorf("a node that does not answer is not named: %v", err)
 	}

@@ -14,7 +14,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/node"
 )
@@ -70,12 +70,12 @@ func readState(n *node.Node) (s launch.NodeState) {
 }
 
 // addGPUState adds the temperatures, clocks, errors and processes of the GPUs.
-func addGPUState(gpus []reports.GPU, s *launch.NodeState) {
+func addGPUState(gpus []record.GPU, s *launch.NodeState) {
 	for _, g := range gpus {
 		name := fmt.Sprintf("GPU %d ", g.Index)
 		emit := func(what, unit string, v *int) {
 			if v != nil {
-				s.Gauges = append(s.Gauges, reports.Reading{Name: name + what, Unit: unit, Value: float64(*v)})
+				s.Gauges = append(s.Gauges, record.Reading{Name: name + what, Unit: unit, Value: float64(*v)})
 			}
 		}
 		emit("temperature", "°C", g.TemperatureC)
@@ -159,7 +159,7 @@ func addTemperatures(root fs.FS, s *launch.NodeState) {
 		}
 		name, _ := fs.ReadFile(root, path.Join(at, "name"))
 		device, _ := fs.ReadLink(root, path.Join(at, "device"))
-		s.Gauges = append(s.Gauges, reports.Reading{Name: strings.TrimSpace(string(name)) + " " + path.Base(device) + " temperature",
+		s.Gauges = append(s.Gauges, record.Reading{Name: strings.TrimSpace(string(name)) + " " + path.Base(device) + " temperature",
 			Unit: "°C", Value: most})
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/node"
 )
 
@@ -20,8 +20,8 @@ func TestReadState(t *testing.T) {
 		"sys/class/hwmon/hwmon0/temp1_input": file("51000\n"),
 		"sys/class/hwmon/hwmon0/temp2_input": file("63000\n"),
 		"sys/class/hwmon/hwmon0/temp2_crit":  file("99000\n"),
-	}, GPUs: []reports.GPU{{Index: 2, TemperatureC: new(80), ProcessIDs: []int{7},
-		NVLinks: []reports.NVLink{{Errors: map[string]uint64{"replay": 2}}, {Errors: map[string]uint64{"replay": 3}}}}}}
+	}, GPUs: []record.GPU{{Index: 2, TemperatureC: new(80), ProcessIDs: []int{7},
+		NVLinks: []record.NVLink{{Errors: map[string]uint64{"replay": 2}}, {Errors: map[string]uint64{"replay": 3}}}}}}
 	s := readState(n)
 	for name, want := range map[string]uint64{"eth0 errors": 3, "eth0 dropped packets": 7, "eth0 link changes": 3,
 		"TCP segments sent again": 42, "GPU 2 NVLink replay errors": 5} {

@@ -9,7 +9,7 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/worker/node"
 )
@@ -35,12 +35,12 @@ func describeVariables(p launch.Spec) string {
 	for name, value := range p.Settings {
 		v, _ := ncclenv.Lookup(name)
 		if settings.IsPassed(name) && value != v.Default {
-			all = append(all, reports.RedactSetting(name+"="+textfmt.ShellQuote(value)))
+			all = append(all, record.RedactSetting(name+"="+textfmt.ShellQuote(value)))
 		}
 	}
 	for name, value := range p.NCCL {
 		if settings.IsPassed(name) {
-			all = append(all, reports.RedactSetting(name+"="+textfmt.ShellQuote(value)))
+			all = append(all, record.RedactSetting(name+"="+textfmt.ShellQuote(value)))
 		}
 	}
 	slices.Sort(all)

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/imports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -14,7 +14,7 @@ import (
 func hasBenchmark(text string) bool {
 	found := false
 	// An error means either the first record, or a text that is no benchmark.
-	read, _ := imports.Read(strings.NewReader(text), "the text", func(reports.Result) error {
+	read, _ := imports.Read(strings.NewReader(text), "the text", func(record.Result) error {
 		found = true
 		return errors.New("one record is enough")
 	})
@@ -22,13 +22,13 @@ func hasBenchmark(text string) bool {
 }
 
 // unjudgedBenchmark returns the finding for a file with a benchmark. Without it, a failed test would look like a pass.
-func unjudgedBenchmark(file string) reports.Finding {
+func unjudgedBenchmark(file string) record.Finding {
 	subject := file
 	if file == "-" {
 		subject = "standard input"
 	}
-	return reports.Finding{
-		ID: findingid.Benchmark, Subject: subject, Verdict: reports.Unknown,
+	return record.Finding{
+		ID: findingid.Benchmark, Subject: subject, Verdict: record.Unknown,
 		Got:    "holds a benchmark table or error, which was not judged; busbw import judges it",
 		Remedy: "busbw import " + textfmt.ShellQuote(file),
 	}

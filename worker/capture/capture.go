@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textio"
 	"busbw/worker/capture/ib"
 	"busbw/worker/capture/logs"
@@ -32,7 +32,7 @@ var ErrNothing = errors.New("no recognized output (busbw check --help lists the 
 
 // Reading is the result of reading one capture.
 type Reading struct {
-	Findings []reports.Finding
+	Findings []record.Finding
 	// Facts are the values that should be equal on all nodes, keyed by node ("" if the text names none) and fact
 	// name.
 	Facts map[string]map[string]string
@@ -79,7 +79,7 @@ func Read(r io.Reader, device string, gbps float64) (got Reading, err error) {
 
 // Judge parses a text and returns its findings. Output of different nodes, marked by headings or line prefixes, is
 // judged separately.
-func Judge(text string, gbps float64) []reports.Finding {
+func Judge(text string, gbps float64) []record.Finding {
 	got := judgeSections(parseSections(text), "", gbps)
 	return append(got.Findings, ib.CheckCounters(got.Counters)...)
 }
@@ -98,7 +98,7 @@ func (d *devices) count() int {
 }
 
 // add collects the devices of a section and returns the findings that need no other node.
-func (d *devices) add(s parsedSection) []reports.Finding {
+func (d *devices) add(s parsedSection) []record.Finding {
 	ports, found := s.ports.Check()
 	d.ports = append(d.ports, ports...)
 	d.netdevs = append(d.netdevs, ib.ParseNetdevs(s.Section)...)
@@ -123,17 +123,17 @@ func (d *devices) add(s parsedSection) []reports.Finding {
 }
 
 // judgeRates judges the rates of all ports. Output without rates is not a finding.
-func (d *devices) judgeRates(gbps float64) []reports.Finding {
+func (d *devices) judgeRates(gbps float64) []record.Finding {
 	rates := judge.PortRates(d.ports, gbps)
 	if gbps == 0 {
 		judge.HalfWidth(d.ports, rates)
 	}
-	return slices.DeleteFunc(rates, func(f reports.Finding) bool { return f.Verdict == reports.Unknown })
+	return slices.DeleteFunc(rates, func(f record.Finding) bool { return f.Verdict == record.Unknown })
 }
 
 func judgeSections(all []parsedSection, device string, gbps float64) (got Reading) {
 	var d devices
-	var found []reports.Finding
+	var found []record.Finding
 	var sections []section.Section
 	shared := map[string]string{}   // settings that precede the first node name
 	recognized := map[string]bool{} // nodes with recognized output
@@ -170,7 +170,7 @@ func judgeSections(all []parsedSection, device string, gbps float64) (got Readin
 }
 
 // runCheckers returns the findings of all checkers on one section.
-func runCheckers(s parsedSection) (found []reports.Finding) {
+func runCheckers(s parsedSection) (found []record.Finding) {
 	for _, c := range checkers(s.matrices) {
 		if input, ok := c.input(s.Section); ok {
 			found = append(found, c.check(input)...)
@@ -182,7 +182,7 @@ func runCheckers(s parsedSection) (found []reports.Finding) {
 }
 
 // addDevice prefixes the section's device to each subject that does not name it yet.
-func addDevice(s section.Section, found []reports.Finding) []reports.Finding {
+func addDevice(s section.Section, found []record.Finding) []record.Finding {
 	for i, f := range found {
 		if !strings.Contains(f.Subject, s.Device) {
 			found[i].Subject = strings.TrimSpace(s.Device + " " + f.Subject)
@@ -204,7 +204,7 @@ const (
 type checker struct {
 	scope    inputScope
 	keywords []string
-	check    func(section.Section) []reports.Finding
+	check    func(section.Section) []record.Finding
 }
 
 // checkers returns a checker for each kind of output except ports, modules, counters and GIDs, which are compared
@@ -289,7 +289,7 @@ func expandJSON(text string) string {
 }
 
 // Kernel checks the lines of a kernel log. relevant reports whether any line was recognized.
-func Kernel(text, node string, from judge.Origin) (out []reports.Finding, relevant bool) {
+func Kernel(text, node string, from judge.Origin) (out []record.Finding, relevant bool) {
 	return logs.Kernel(text, node, from)
 }
 

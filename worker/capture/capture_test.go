@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
 	"busbw/reports/goldentest"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 )
 
@@ -35,7 +35,7 @@ func TestFixtures(t *testing.T) {
 			var got strings.Builder
 			for _, f := range Judge(input, 0) {
 				fmt.Fprintf(&got, "%s | %s | %s | %s | %s\n", f.Verdict, f.ID, f.Node, f.Subject, f.Got)
-				if (f.Verdict == reports.Fail || f.Verdict == reports.Warn) && (len(f.Evidence) == 0 || f.Remedy == "") {
+				if (f.Verdict == record.Fail || f.Verdict == record.Warn) && (len(f.Evidence) == 0 || f.Remedy == "") {
 					t.Errorf("%s %s: no evidence or no remedy", f.ID, f.Subject)
 				}
 			}

@@ -9,16 +9,16 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // expectFindings compares the findings that are not passes with want. Each of want is the start of
 // "verdict subject: got".
-func expectFindings(t *testing.T, found []reports.Finding, want ...string) {
+func expectFindings(t *testing.T, found []record.Finding, want ...string) {
 	t.Helper()
 	var got []string
 	for _, f := range found {
-		if f.Verdict != reports.Pass && f.Verdict != reports.NA {
+		if f.Verdict != record.Pass && f.Verdict != record.NA {
 			got = append(got, fmt.Sprintf("%s %s: %s; expected %s", f.Verdict, f.Subject, f.Got, f.Want))
 		}
 	}

@@ -11,8 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 	"busbw/worker/capture/ib"
 	"busbw/worker/judge"
@@ -26,25 +27,25 @@ type CheckOptions struct {
 	Warn  func(warnings []string) // receives the warnings about each file; may be nil
 
 	// Compare judges one fact that should be equal on all nodes. It receives only the nodes that report the fact.
-	Compare func(fact string, byNode map[string]string) []reports.Finding
+	Compare func(fact string, byNode map[string]string) []record.Finding
 }
 
 // CheckFiles judges the captures in files and directories, and compares the nodes with each other.
 // A file without recognized output is an error or, within a directory, a finding: silence would look like a pass.
-func CheckFiles(names []string, o CheckOptions) ([]reports.Finding, error) {
+func CheckFiles(names []string, o CheckOptions) ([]record.Finding, error) {
 	files, err := textio.ListFiles(names)
 	if err != nil {
 		return nil, fmt.Errorf("--from %w", err)
 	}
 	all := collection{facts: map[string]map[string]string{}}
 	recognized := false
-	var benchmarks []reports.Finding
+	var benchmarks []record.Finding
 	for i, node := range nodeNames(files) {
 		got, err := readFile(files[i], o)
 		switch {
 		case errors.Is(err, ErrNothing) && len(files) > len(names):
-			all.findings = append(all.findings, reports.Finding{
-				ID: findingid.Output, Node: node, Subject: filepath.Base(files[i]), Verdict: reports.Unknown, Got: "no recognized output",
+			all.findings = append(all.findings, record.Finding{
+				ID: findingid.Output, Node: node, Subject: filepath.Base(files[i]), Verdict: record.Unknown, Got: "no recognized output",
 			})
 		case err != nil:
 			return nil, err
@@ -109,7 +110,7 @@ func dateCounters(counters []ib.Counters, file string) {
 
 // collection accumulates the readings of several files.
 type collection struct {
-	findings []reports.Finding
+	findings []record.Finding
 	modules  []judge.Module
 	counters []ib.Counters
 	facts    map[string]map[string]string // by fact, then by node
@@ -157,7 +158,7 @@ func (c *collection) addFact(fact, node, value string) {
 
 // markUnjudged sets the verdict to unknown for nodes whose only findings are about their output. With a mere warning
 // they would count as healthy. It reports whether any node was judged.
-func markUnjudged(found []reports.Finding) bool {
+func markUnjudged(found []record.Finding) bool {
 	judged := map[string]bool{}
 	for _, f := range found {
 		if f.ID != findingid.Output {
@@ -166,21 +167,21 @@ func markUnjudged(found []reports.Finding) bool {
 	}
 	for i, f := range found {
 		if !judged[f.Node] {
-			found[i].Verdict = reports.Unknown
+			found[i].Verdict = record.Unknown
 		}
 	}
 	return len(judged) > 0
 }
 
 // firstReason formats the first finding that has a remedy, or else the very first, as one line.
-func firstReason(found []reports.Finding) string {
-	f := found[max(0, slices.IndexFunc(found, func(f reports.Finding) bool { return f.Remedy != "" }))]
-	return reports.Printable(strings.Trim(f.Node+": "+f.Subject+": "+f.Got+"; "+f.Remedy, ":; "))
+func firstReason(found []record.Finding) string {
+	f := found[max(0, slices.IndexFunc(found, func(f record.Finding) bool { return f.Remedy != "" }))]
+	return textfmt.Printable(strings.Trim(f.Node+": "+f.Subject+": "+f.Got+"; "+f.Remedy, ":; "))
 }
 
 // ReadTopologies parses every output of nvidia-smi topo -m and every topology XML of NCCL in files and directories.
 // The name "-" reads stdin. A file without a matrix is an error or, within a directory, skipped with a note to warnings.
-func ReadTopologies(names []string, stdin io.Reader, warnings io.Writer) (all []reports.Topology, err error) {
+func ReadTopologies(names []string, stdin io.Reader, warnings io.Writer) (all []record.Topology, err error) {
 	files, err := textio.ListFiles(names)
 	if err != nil {
 		return nil, fmt.Errorf("--from %w", err)
@@ -209,7 +210,7 @@ func ReadTopologies(names []string, stdin io.Reader, warnings io.Writer) (all []
 }
 
 // readTopologyFile parses every topology in one file. Those that the text assigns to no node belong to fileNode.
-func readTopologyFile(name, fileNode string, in io.Reader) (all []reports.Topology, err error) {
+func readTopologyFile(name, fileNode string, in io.Reader) (all []record.Topology, err error) {
 	var text []byte
 	if name == "-" {
 		name, fileNode = "standard input", "standard input"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // TestSingleFindings checks that each output yields a finding with the given verdict, ID and word.
@@ -145,7 +145,7 @@ func TestHealthyOutput(t *testing.T) {
 			t.Errorf("%s: not recognised", name)
 		}
 		for _, f := range fs {
-			if f.Verdict == reports.Fail || f.Verdict == reports.Warn {
+			if f.Verdict == record.Fail || f.Verdict == record.Warn {
 				t.Errorf("%s: %+v", name, f)
 			}
 		}
@@ -188,7 +188,7 @@ func TestNoFalseAlarms(t *testing.T) {
 	} {
 		var got []string
 		for _, f := range Judge(c.text, 0) {
-			if f.Verdict == reports.Fail || f.Verdict == reports.Warn {
+			if f.Verdict == record.Fail || f.Verdict == record.Warn {
 				got = append(got, string(f.Verdict)+" "+f.Subject)
 			}
 		}
@@ -252,7 +252,7 @@ func TestFlaggedComponents(t *testing.T) {
 		var got []string
 		found := Judge(c.text, 0)
 		for _, f := range found {
-			if f.Verdict != reports.Pass && f.Verdict != reports.NA {
+			if f.Verdict != record.Pass && f.Verdict != record.NA {
 				got = append(got, string(f.Verdict)+" "+f.Node+"/"+f.Subject)
 			}
 		}
@@ -336,7 +336,7 @@ func TestFaultsAndHealthyControls(t *testing.T) {
 	} {
 		got := ""
 		for _, f := range Judge(c.text, 0) {
-			if f.Verdict == reports.Fail || f.Verdict == reports.Warn {
+			if f.Verdict == record.Fail || f.Verdict == record.Warn {
 				got += fmt.Sprintf("%s %s;", f.Verdict, f.ID)
 			}
 		}

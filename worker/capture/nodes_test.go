@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // TestNodesOfOneText checks that nodes are separated, whichever program gathered their output. Otherwise a slow
@@ -58,7 +58,7 @@ func TestNodesOfOneText(t *testing.T) {
 			if f.ID == "rdma-port-state" {
 				ports++
 			}
-			if f.Verdict == reports.Fail {
+			if f.Verdict == record.Fail {
 				slow = append(slow, f.Node+" "+f.ID)
 			}
 		}
@@ -75,7 +75,7 @@ func TestNodesWithoutOutput(t *testing.T) {
 		"gpu03 | FAILED | rc=127\n", "gpu03 | UNREACHABLE! => {\n    \"changed\": false\n}\n"} {
 		text := "gpu01 | CHANGED | rc=0 >>\n" + good + "gpu02 | CHANGED | rc=0 >>\n" + good + bad
 		found := Judge(text, 0)
-		if !slices.ContainsFunc(found, func(f reports.Finding) bool { return f.Node == "gpu03" && f.Verdict == reports.Unknown }) {
+		if !slices.ContainsFunc(found, func(f record.Finding) bool { return f.Node == "gpu03" && f.Verdict == record.Unknown }) {
 			t.Errorf("nothing of gpu03 in %+v\n%s", found, text)
 		}
 		for _, f := range found {

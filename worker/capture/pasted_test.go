@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // TestPasted has a synthetic text for each kind of pasted output. want lists every finding that is not a pass; ""
@@ -134,7 +134,7 @@ func TestPasted(t *testing.T) {
 		var got []string
 		found := Judge(c.text, 0)
 		for _, f := range found {
-			if f.Verdict != reports.Pass && f.Verdict != reports.NA {
+			if f.Verdict != record.Pass && f.Verdict != record.NA {
 				got = append(got, string(f.Verdict)+" "+f.Subject)
 			}
 		}

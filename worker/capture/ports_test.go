@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // ibstatPort returns the output of ibstat for one port.
@@ -145,10 +145,10 @@ func TestPortsOfEveryProgram(t *testing.T) {
 				c.text += fmt.Sprintf("/sys/class/infiniband/mlx5_%d/ports/1/counters/link_downed %d\n", i, n)
 			}
 		}
-		var bad []reports.Finding
+		var bad []record.Finding
 		found := Judge(c.text, 0)
 		for _, f := range found {
-			if f.Verdict == reports.Fail || f.Verdict == reports.Warn {
+			if f.Verdict == record.Fail || f.Verdict == record.Warn {
 				bad = append(bad, f)
 			}
 		}
@@ -167,7 +167,7 @@ func TestPortsOfEveryProgram(t *testing.T) {
 // TestFewLinkDowns checks that one link-down event, which every boot causes, passes.
 func TestFewLinkDowns(t *testing.T) {
 	found := Judge(mlxlinkPort("", "Active", "IB-NDR", "4x", `"Link Down Counter":"1","Link Error Recovery Counter":"0"`), 0)
-	if len(found) != 2 || found[0].Verdict != reports.Pass || found[1].Verdict != reports.Pass {
+	if len(found) != 2 || found[0].Verdict != record.Pass || found[1].Verdict != record.Pass {
 		t.Errorf("%+v", found)
 	}
 }

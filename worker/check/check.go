@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"busbw/rdma"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/worker/judge"
@@ -24,7 +23,7 @@ import (
 // Check is one check of a node.
 type Check struct {
 	Name string // the id of its main finding
-	Run  func(*snapshot) []reports.Finding
+	Run  func(*snapshot) []record.Finding
 }
 
 // Options holds the inputs of the checks that do not come from the node's files.
@@ -88,13 +87,13 @@ func All() []Check {
 
 // Run runs all checks on a node. What a check cannot read becomes a finding and does not stop the others. If ctx is
 // canceled, the remaining checks are skipped.
-func Run(ctx context.Context, n *node.Node, o Options) []reports.Finding {
+func Run(ctx context.Context, n *node.Node, o Options) []record.Finding {
 	out, _ := Inspect(ctx, n, o)
 	return out
 }
 
 // Inspect is like Run, but also returns the facts that are compared between nodes.
-func Inspect(ctx context.Context, n *node.Node, o Options) (out []reports.Finding, facts map[string]string) {
+func Inspect(ctx context.Context, n *node.Node, o Options) (out []record.Finding, facts map[string]string) {
 	s := takeSnapshot(n, o)
 	s.firstReadAt, s.stop = time.Now(), ctx.Done()
 	list := All()
@@ -108,7 +107,7 @@ func Inspect(ctx context.Context, n *node.Node, o Options) (out []reports.Findin
 		fs := c.Run(s)
 		for i := range fs {
 			fs[i].Node = n.Name
-			if v := fs[i].Verdict; v == reports.Fail || v == reports.Warn {
+			if v := fs[i].Verdict; v == record.Fail || v == record.Warn {
 				fs[i].Related = s.devicesBehind(fs[i].Device.PCI)
 			}
 		}
@@ -182,12 +181,12 @@ func (s *snapshot) exists(name string) bool {
 	return err == nil
 }
 
-func newFinding(id, subject string, v reports.Verdict, got string) reports.Finding {
-	return reports.Finding{ID: id, Subject: subject, Verdict: v, Got: got}
+func newFinding(id, subject string, v record.Verdict, got string) record.Finding {
+	return record.Finding{ID: id, Subject: subject, Verdict: v, Got: got}
 }
 
 // about sets the device of findings.
-func about(d record.Device, fs []reports.Finding) []reports.Finding {
+func about(d record.Device, fs []record.Finding) []record.Finding {
 	for i := range fs {
 		fs[i].Device = d
 	}
@@ -198,8 +197,8 @@ func portOf(h rdma.HCA, p rdma.Port) record.Device {
 	return record.Device{Name: h.Name, Port: p.Num, PCI: h.PCI}
 }
 
-func evidence(from, value string) []reports.Evidence {
-	return []reports.Evidence{{From: from, Value: value}}
+func evidence(from, value string) []record.Evidence {
+	return []record.Evidence{{From: from, Value: value}}
 }
 
 // readTail returns the last n bytes of r.

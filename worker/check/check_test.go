@@ -15,8 +15,9 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"busbw/reports"
 	"busbw/reports/goldentest"
+	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/worker/node"
 )
 
@@ -25,7 +26,7 @@ import (
 //	path: text            a file; \n in the text is a newline
 //	path -> target        a symbolic link
 //	path = offset=hex …   a binary file of 4096 bytes
-//	gpu {…}               a reports.GPU as JSON
+//	gpu {…}               a record.GPU as JSON
 func parseMachine(t *testing.T, text string) *node.Node {
 	t.Helper()
 	m := fstest.MapFS{}
@@ -33,7 +34,7 @@ func parseMachine(t *testing.T, text string) *node.Node {
 	for l := range strings.Lines(text) {
 		l = strings.TrimSpace(l)
 		if g, ok := strings.CutPrefix(l, "gpu "); ok {
-			var gpu reports.GPU
+			var gpu record.GPU
 			if err := json.Unmarshal([]byte(g), &gpu); err != nil {
 				t.Fatalf("%s: %v", l, err)
 			}
@@ -83,7 +84,7 @@ func TestNodes(t *testing.T) {
 			}
 			var got strings.Builder
 			for _, f := range Run(t.Context(), parseMachine(t, machine), Options{}) {
-				if f.Verdict != reports.Pass && f.Verdict != reports.NA {
+				if f.Verdict != record.Pass && f.Verdict != record.NA {
 					fmt.Fprintf(&got, "%s | %s | %s | %s\n", f.Verdict, f.ID, f.Subject, f.Got)
 				}
 			}
@@ -109,18 +110,18 @@ func TestThisMachine(t *testing.T) {
 		t.Errorf("%d findings, facts %v", len(found), facts)
 	}
 	for _, f := range found {
-		if f.Verdict == reports.Fail && (len(f.Evidence) == 0 || f.Remedy == "") {
+		if f.Verdict == record.Fail && (len(f.Evidence) == 0 || f.Remedy == "") {
 			t.Errorf("failed without evidence or remedy: %+v", f)
 		}
 	}
-	for _, format := range reports.FindingFormats() {
+	for _, format := range render.FindingFormats() {
 		var b bytes.Buffer
-		if err := reports.WriteFindings(&b, format, found); err != nil || b.Len() == 0 {
+		if err := render.WriteFindings(&b, format, found); err != nil || b.Len() == 0 {
 			t.Errorf("%s: %d bytes, %v", format, b.Len(), err)
 		}
 	}
 	// A machine without any files does not fail.
-	if v := reports.Worst(Run(t.Context(), &node.Node{Root: fstest.MapFS{}}, Options{})); v == reports.Fail {
+	if v := record.Worst(Run(t.Context(), &node.Node{Root: fstest.MapFS{}}, Options{})); v == record.Fail {
 		t.Error("an empty machine fails")
 	}
 }
@@ -164,7 +165,7 @@ func TestMalformedCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, f := range Run(t.Context(), n, Options{}) {
-		if f.Verdict == reports.Fail {
+		if f.Verdict == record.Fail {
 			t.Errorf("%+v", f)
 		}
 	}
@@ -179,7 +180,7 @@ func TestIdleVirtualFunction(t *testing.T) {
 			root["sys/class/infiniband/mlx5_"+n+"/"+name] = &fstest.MapFile{Data: []byte(v)}
 		}
 	}
-	if got := checkStates(takeSnapshot(&node.Node{Root: root}, Options{})); len(got) != 2 || got[0].Verdict != reports.Pass || got[1].Verdict != reports.NA {
+	if got := checkStates(takeSnapshot(&node.Node{Root: root}, Options{})); len(got) != 2 || got[0].Verdict != record.Pass || got[1].Verdict != record.NA {
 		t.Errorf("%+v", got)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/worker/capture"
@@ -18,12 +17,12 @@ import (
 
 const driverOrigin = judge.Origin("GPU driver")
 
-func checkGPUs(s *snapshot) []reports.Finding {
+func checkGPUs(s *snapshot) []record.Finding {
 	out := judge.GPUs(s.GPUs, s.NoGPUs, "")
 	seen := s.devicesOfKind(judge.GPU)
 	if len(s.GPUs) == 0 {
 		if len(seen) == 0 && s.exists(pciDir) {
-			return []reports.Finding{newFinding(findingid.GPUCount, "GPUs", reports.NA, "no GPU on the PCI bus")}
+			return []record.Finding{newFinding(findingid.GPUCount, "GPUs", record.NA, "no GPU on the PCI bus")}
 		}
 		if len(seen) > 0 {
 			out[0].Got = fmt.Sprintf("%d GPUs on the PCI bus; %s", len(seen), cmp.Or(s.NoGPUs, "the driver shows none"))
@@ -41,7 +40,7 @@ func checkGPUs(s *snapshot) []reports.Finding {
 		}
 	}
 	if len(lost) > 0 {
-		f := newFinding(findingid.GPUCount, "GPUs that the driver does not show", reports.Fail, strings.Join(lost, ", "))
+		f := newFinding(findingid.GPUCount, "GPUs that the driver does not show", record.Fail, strings.Join(lost, ", "))
 		f.Want, f.Remedy = "every GPU on the PCI bus", "check the kernel log for why the driver skipped it; reset the GPU or reboot"
 		f.Evidence = evidence("/"+pciDir, f.Got)
 		if len(lost) == 1 {
@@ -52,10 +51,10 @@ func checkGPUs(s *snapshot) []reports.Finding {
 	return out
 }
 
-func checkNVLinks(s *snapshot) []reports.Finding {
-	var nv []reports.GPU
+func checkNVLinks(s *snapshot) []record.Finding {
+	var nv []record.GPU
 	for _, g := range s.GPUs {
-		if g.Vendor == reports.NVIDIA {
+		if g.Vendor == record.NVIDIA {
 			nv = append(nv, g)
 		}
 	}
@@ -63,7 +62,7 @@ func checkNVLinks(s *snapshot) []reports.Finding {
 		judge.XGMI(s.GPUs, driverOrigin))
 }
 
-func checkFabric(s *snapshot) []reports.Finding {
+func checkFabric(s *snapshot) []record.Finding {
 	return append(judge.Fabric(s.GPUs, driverOrigin, ""), judge.IMEX(s.GPUs, len(s.listDir(imexChannels)) > 0, "/"+imexChannels)...)
 }
 
@@ -71,18 +70,18 @@ func checkFabric(s *snapshot) []reports.Finding {
 // guide).
 const imexChannels = "dev/nvidia-caps-imex-channels"
 
-func checkGPUMemory(s *snapshot) []reports.Finding { return judge.GPUMemory(s.GPUs, driverOrigin, "") }
+func checkGPUMemory(s *snapshot) []record.Finding { return judge.GPUMemory(s.GPUs, driverOrigin, "") }
 
-func checkClocks(s *snapshot) []reports.Finding {
+func checkClocks(s *snapshot) []record.Finding {
 	return append(judge.GPUClocks(s.GPUs, driverOrigin, ""), judge.GPULoad(s.GPUs, driverOrigin, "")...)
 }
 
 // kernelLogFiles lists where distributions keep the kernel log. The first that exists is read.
 var kernelLogFiles = []string{"var/log/kern.log", "var/log/messages", "var/log/dmesg"}
 
-func checkKernelLog(s *snapshot) []reports.Finding {
+func checkKernelLog(s *snapshot) []record.Finding {
 	if len(s.pci) == 0 && len(s.GPUs) == 0 {
-		return []reports.Finding{newFinding(findingid.GPUXid, "kernel log", reports.NA, "no GPU or RDMA device on the PCI bus")}
+		return []record.Finding{newFinding(findingid.GPUXid, "kernel log", record.NA, "no GPU or RDMA device on the PCI bus")}
 	}
 	log, from := s.opts.KernelLog, "kernel log"
 	for _, name := range kernelLogFiles {
@@ -93,27 +92,27 @@ func checkKernelLog(s *snapshot) []reports.Finding {
 		}
 	}
 	if log == "" {
-		f := newFinding(findingid.GPUXid, "kernel log", reports.Unknown, "the kernel log cannot be read")
+		f := newFinding(findingid.GPUXid, "kernel log", record.Unknown, "the kernel log cannot be read")
 		f.Remedy = "run as root, or allow unprivileged access (kernel.dmesg_restrict=0)"
-		return []reports.Finding{f}
+		return []record.Finding{f}
 	}
 	out, found := capture.Kernel(log, "", judge.Origin(from))
 	if !found {
-		out = []reports.Finding{newFinding(findingid.GPUXid, "kernel log", reports.Pass, "no Xid or hardware errors")}
+		out = []record.Finding{newFinding(findingid.GPUXid, "kernel log", record.Pass, "no Xid or hardware errors")}
 	}
 	return out
 }
 
 // checkGPUDirect reports whether GPU memory could be registered with each NIC. If that was not tried, it judges by
 // the loaded modules.
-func checkGPUDirect(s *snapshot) []reports.Finding {
+func checkGPUDirect(s *snapshot) []record.Finding {
 	gpus := max(len(s.GPUs), len(s.devicesOfKind(judge.GPU)))
 	if gpus == 0 || len(s.hcas) == 0 {
-		return []reports.Finding{newFinding(findingid.GPUDirect, "GPUDirect RDMA", reports.NA,
+		return []record.Finding{newFinding(findingid.GPUDirect, "GPUDirect RDMA", record.NA,
 			fmt.Sprintf("needs GPUs and RDMA devices; found %d and %d", gpus, len(s.hcas)))}
 	}
 	d := judge.GPUDirect{Origin: "node", NICs: len(s.hcas), GPUs: gpus}
-	amd := len(s.GPUs) > 0 && node.CountVendor(s.GPUs, reports.AMD) == len(s.GPUs) // amdgpu needs no peer memory module
+	amd := len(s.GPUs) > 0 && node.CountVendor(s.GPUs, record.AMD) == len(s.GPUs) // amdgpu needs no peer memory module
 	if s.exists("sys/module") && !amd {
 		m := s.exists("sys/module/nvidia_peermem") || s.exists("sys/module/nv_peer_mem")
 		d.Module = &m
@@ -133,7 +132,7 @@ func checkGPUDirect(s *snapshot) []reports.Finding {
 			d.DMABuf = g.DMABuf
 		}
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	probes := s.opts.Probes
 	if amd {
 		probes = nil // the probe allocates GPU memory through CUDA
@@ -160,7 +159,7 @@ func checkGPUDirect(s *snapshot) []reports.Finding {
 	if out == nil {
 		out = judge.GPUDirectRDMA(d)
 		if s.opts.NoProbes != "" {
-			out[0].Evidence = append(out[0].Evidence, reports.Evidence{From: "registering", Value: s.opts.NoProbes})
+			out[0].Evidence = append(out[0].Evidence, record.Evidence{From: "registering", Value: s.opts.NoProbes})
 		}
 	}
 	return out

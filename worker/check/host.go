@@ -9,14 +9,13 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/worker/judge"
 )
 
 // checkMemlock judges the limit of the current process. On a node that is the worker, whose runners inherit it.
-func checkMemlock(s *snapshot) []reports.Finding {
+func checkMemlock(s *snapshot) []record.Finding {
 	m := judge.Memlock{Origin: "/proc/self/limits", Needed: len(s.hcas) > 0}
 	soft := s.memlockLimit()
 	n, err := strconv.ParseInt(soft, 10, 64)
@@ -24,7 +23,7 @@ func checkMemlock(s *snapshot) []reports.Finding {
 	case soft == "unlimited":
 		m.Bytes = -1
 	case err != nil:
-		return []reports.Finding{newFinding(findingid.Memlock, "locked memory", reports.Unknown,
+		return []record.Finding{newFinding(findingid.Memlock, "locked memory", record.Unknown,
 			"the limit is not reported (/proc/self/limits)")}
 	default:
 		m.Bytes = n
@@ -36,7 +35,7 @@ func checkMemlock(s *snapshot) []reports.Finding {
 		}
 	}
 	out := judge.MemlockLimit(m)
-	if reports.Worst(out) == reports.Fail {
+	if record.Worst(out) == record.Fail {
 		return out // every port would fail for the same reason
 	}
 	return append(out, checkRegister(s)...)
@@ -55,16 +54,16 @@ func (s *snapshot) memlockLimit() (soft string) {
 }
 
 // checkRegister reports whether host memory could be registered with each port.
-func checkRegister(s *snapshot) []reports.Finding {
-	var out []reports.Finding
+func checkRegister(s *snapshot) []record.Finding {
+	var out []record.Finding
 	if s.opts.NoProbes != "" && len(s.hcas) > 0 {
-		out = append(out, newFinding(findingid.MemlockRegister, "registering memory", reports.Unknown, s.opts.NoProbes))
+		out = append(out, newFinding(findingid.MemlockRegister, "registering memory", record.Unknown, s.opts.NoProbes))
 	}
 	for _, p := range s.opts.Probes {
-		f := newFinding(findingid.MemlockRegister, fmt.Sprintf("%s port %d", p.HCA, p.Port), reports.Pass,
+		f := newFinding(findingid.MemlockRegister, fmt.Sprintf("%s port %d", p.HCA, p.Port), record.Pass,
 			fmt.Sprintf("%d MiB of host memory registered", probeBytes>>20))
 		if p.Host != "" {
-			f.Verdict, f.Got, f.Want = reports.Fail, p.Host, f.Got
+			f.Verdict, f.Got, f.Want = record.Fail, p.Host, f.Got
 			f.Remedy = "fix what the error names: libibverbs or its provider, access to /dev/infiniband, or the locked-memory limit"
 			f.Evidence = evidence("libibverbs", p.Host)
 		}
@@ -87,14 +86,14 @@ func hasCapIPCLock(status string) *bool {
 	return nil
 }
 
-func checkShm(s *snapshot) []reports.Finding {
-	f := newFinding(findingid.Shm, "/dev/shm", reports.Unknown, "the list of mounts cannot be read")
+func checkShm(s *snapshot) []record.Finding {
+	f := newFinding(findingid.Shm, "/dev/shm", record.Unknown, "the list of mounts cannot be read")
 	f.Want = "1 GiB or more (NCCL's shared memory transport)"
 	mounts := s.readFile("proc/self/mounts")
 	if mounts == "" {
-		return []reports.Finding{f}
+		return []record.Finding{f}
 	}
-	f.Verdict, f.Got = reports.Warn, "not mounted"
+	f.Verdict, f.Got = record.Warn, "not mounted"
 	f.Remedy = "mount a tmpfs on /dev/shm; in containers use --shm-size=1g, or an emptyDir of medium Memory"
 	for l := range strings.Lines(mounts) {
 		w := strings.Fields(l)
@@ -102,7 +101,7 @@ func checkShm(s *snapshot) []reports.Finding {
 			continue
 		}
 		f.Evidence = evidence("/proc/self/mounts", strings.TrimSpace(l))
-		f.Verdict, f.Got = reports.Pass, "half of the memory (no size given)"
+		f.Verdict, f.Got = record.Pass, "half of the memory (no size given)"
 		for o := range strings.SplitSeq(w[3], ",") {
 			v, ok := strings.CutPrefix(o, "size=")
 			if !ok {
@@ -110,16 +109,16 @@ func checkShm(s *snapshot) []reports.Finding {
 			}
 			f.Got = v
 			if b, ok := parseMountSize(v); ok && b < 1<<30 {
-				f.Verdict = reports.Warn
+				f.Verdict = record.Warn
 			}
 		}
 	}
-	if f.Verdict == reports.Pass {
+	if f.Verdict == record.Pass {
 		f.Remedy = ""
 	} else if len(s.GPUs) == 0 && len(s.devicesOfKind(judge.GPU)) == 0 {
-		f.Verdict, f.Remedy, f.Got = reports.NA, "", f.Got+"; sufficient without GPUs"
+		f.Verdict, f.Remedy, f.Got = record.NA, "", f.Got+"; sufficient without GPUs"
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }
 
 // parseMountSize parses the size option of a mount: "65536k", "1g".
@@ -148,17 +147,17 @@ func (s *snapshot) governors() map[string]int {
 	return count
 }
 
-func checkGovernor(s *snapshot) []reports.Finding {
+func checkGovernor(s *snapshot) []record.Finding {
 	count := s.governors()
-	f := newFinding(findingid.Governor, "CPU frequency governor", reports.NA, "this kernel does not control the CPU frequency")
+	f := newFinding(findingid.Governor, "CPU frequency governor", record.NA, "this kernel does not control the CPU frequency")
 	if len(count) > 0 {
-		f.Verdict, f.Got = reports.Pass, governorText(count)
+		f.Verdict, f.Got = record.Pass, governorText(count)
 		f.Evidence = evidence("/"+cpuDir+"/cpu*/cpufreq/scaling_governor", f.Got)
 		if len(count) > 1 || count["performance"] == 0 {
-			f.Verdict, f.Want, f.Remedy = reports.Warn, "performance", "run cpupower frequency-set -g performance, now and at boot"
+			f.Verdict, f.Want, f.Remedy = record.Warn, "performance", "run cpupower frequency-set -g performance, now and at boot"
 		}
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }
 
 func governorText(count map[string]int) string {
@@ -170,21 +169,21 @@ func governorText(count map[string]int) string {
 	return strings.Join(all, ", ")
 }
 
-func checkClockSource(s *snapshot) []reports.Finding {
+func checkClockSource(s *snapshot) []record.Finding {
 	v := s.readValue("sys/devices/system/clocksource/clocksource0", "current_clocksource")
-	f := newFinding(findingid.ClockSource, "clock source", reports.Pass, v)
+	f := newFinding(findingid.ClockSource, "clock source", record.Pass, v)
 	switch v {
 	case "":
-		f.Verdict, f.Got = reports.Unknown, "not reported"
+		f.Verdict, f.Got = record.Unknown, "not reported"
 	case "hpet", "acpi_pm", "jiffies", "refined-jiffies":
-		f.Verdict, f.Want = reports.Warn, "tsc (or the hypervisor's clock)"
+		f.Verdict, f.Want = record.Warn, "tsc (or the hypervisor's clock)"
 		f.Remedy = "check the kernel log for why the TSC was disabled; this clock is slow to read and distorts small-message latency"
 		f.Evidence = evidence("/sys/devices/system/clocksource/clocksource0/current_clocksource", v)
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }
 
-func checkHostName(s *snapshot) []reports.Finding {
+func checkHostName(s *snapshot) []record.Finding {
 	host := s.readValue("proc/sys/kernel", "hostname")
 	if host == "" || host == "(none)" {
 		host = s.readValue("etc", "hostname")
@@ -200,15 +199,15 @@ func checkHostName(s *snapshot) []reports.Finding {
 			at = append(at, a)
 		}
 	}
-	return []reports.Finding{judge.HostName(host, at, "", "/etc/hosts")}
+	return []record.Finding{judge.HostName(host, at, "", "/etc/hosts")}
 }
 
 // checkRoutes judges /proc/net/route. Its columns are interface, destination, gateway, flags, …, metric and mask,
 // with addresses in hexadecimal.
-func checkRoutes(s *snapshot) []reports.Finding {
+func checkRoutes(s *snapshot) []record.Finding {
 	text := s.readFile("proc/net/route")
 	if text == "" {
-		return []reports.Finding{newFinding(findingid.Routes, "IPv4 routes", reports.Unknown, "the routes cannot be read")}
+		return []record.Finding{newFinding(findingid.Routes, "IPv4 routes", record.Unknown, "the routes cannot be read")}
 	}
 	var routes []judge.Route
 	for l := range strings.Lines(text) {
@@ -232,20 +231,20 @@ func parseHexIPv4(s string) string {
 	return netip.AddrFrom4([4]byte{byte(n), byte(n >> 8), byte(n >> 16), byte(n >> 24)}).String()
 }
 
-func checkHugePages(s *snapshot) []reports.Finding {
+func checkHugePages(s *snapshot) []record.Finding {
 	for l := range strings.Lines(s.readFile("proc/meminfo")) {
 		if v, ok := strings.CutPrefix(l, "HugePages_Total:"); ok {
-			return []reports.Finding{newFinding(findingid.HugePages, "reserved huge pages", reports.Pass,
+			return []record.Finding{newFinding(findingid.HugePages, "reserved huge pages", record.Pass,
 				strings.TrimSpace(v)+" (busbw needs none)")}
 		}
 	}
-	return []reports.Finding{newFinding(findingid.HugePages, "reserved huge pages", reports.Unknown, "not reported")}
+	return []record.Finding{newFinding(findingid.HugePages, "reserved huge pages", record.Unknown, "not reported")}
 }
 
 // checkNUMA checks that each NIC has a NUMA node and that its interrupts are served there. Interrupts matter for
 // TCP and for waiting on events. A polling transfer needs only its memory and thread on the right node, which busbw
 // ensures.
-func checkNUMA(s *snapshot) []reports.Finding {
+func checkNUMA(s *snapshot) []record.Finding {
 	nodes := 0
 	for _, n := range s.listDir("sys/devices/system/node") {
 		if strings.HasPrefix(n, "node") && strings.Trim(n[4:], "0123456789") == "" {
@@ -253,23 +252,23 @@ func checkNUMA(s *snapshot) []reports.Finding {
 		}
 	}
 	if len(s.hcas) == 0 {
-		return []reports.Finding{newFinding(findingid.NUMA, "NUMA", reports.NA, fmt.Sprintf("%d NUMA nodes, no RDMA device", nodes))}
+		return []record.Finding{newFinding(findingid.NUMA, "NUMA", record.NA, fmt.Sprintf("%d NUMA nodes, no RDMA device", nodes))}
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	for _, h := range s.hcas {
 		if h.PCI == "" {
 			continue // a software device
 		}
 		dir := "sys/class/infiniband/" + h.Name + "/device"
-		f := newFinding(findingid.NUMA, h.Name, reports.Pass, "one NUMA node")
+		f := newFinding(findingid.NUMA, h.Name, record.Pass, "one NUMA node")
 		f.Device = record.Device{Name: h.Name, PCI: h.PCI}
 		switch {
 		case nodes > 1 && h.NUMA == nil:
-			f.Verdict, f.Got, f.Want = reports.Warn, "its NUMA node is not reported", "the NUMA node of its socket"
+			f.Verdict, f.Got, f.Want = record.Warn, "its NUMA node is not reported", "the NUMA node of its socket"
 			f.Remedy = "update the BIOS, which omits this slot's proximity domain; until then, pin the ranks manually"
 			f.Evidence = evidence("/"+dir+"/numa_node", "-1")
 			if s.guest {
-				f.Verdict, f.Remedy = reports.Unknown, ""
+				f.Verdict, f.Remedy = record.Unknown, ""
 			}
 		case nodes > 1:
 			f.Got = fmt.Sprintf("NUMA node %d", *h.NUMA)
@@ -278,7 +277,7 @@ func checkNUMA(s *snapshot) []reports.Finding {
 				f.Got += fmt.Sprintf(", %d of %d interrupts served there", near, all)
 				f.Evidence = evidence("/proc/irq/*/smp_affinity_list, "+how, fmt.Sprintf("%d of %d local", near, all))
 				if near*2 < all {
-					f.Verdict, f.Want = reports.Warn, "interrupts served on the NIC's NUMA node"
+					f.Verdict, f.Want = record.Warn, "interrupts served on the NIC's NUMA node"
 					f.Remedy = "run set_irq_affinity_cpulist.sh, or exclude this device from irqbalance; " +
 						"this affects TCP and event waits, not polling"
 				}

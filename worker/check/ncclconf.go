@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/topo"
 )
@@ -28,8 +28,8 @@ func (s *snapshot) ncclSetting(name string) int {
 	return -1
 }
 
-func checkNCCLConf(s *snapshot) []reports.Finding {
-	var out []reports.Finding
+func checkNCCLConf(s *snapshot) []record.Finding {
+	var out []record.Finding
 	known := topo.ReadTopologyFile(s.Root)
 	for _, file := range ncclFiles {
 		c := judge.NCCLFile{Origin: judge.Origin("/" + file), Name: "/" + file, Set: s.parseNCCLFile(file)}
@@ -45,7 +45,7 @@ func checkNCCLConf(s *snapshot) []reports.Finding {
 		}
 	}
 	if out == nil {
-		out = []reports.Finding{newFinding(findingid.NCCLConf, "NCCL's files", reports.Pass, "no settings")}
+		out = []record.Finding{newFinding(findingid.NCCLConf, "NCCL's files", record.Pass, "no settings")}
 	}
 	return out
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"busbw/rdma"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/worker/judge"
@@ -137,10 +136,10 @@ func parseConfigSpace(d *judge.PCI, c []byte) {
 	}
 }
 
-func checkLinks(s *snapshot) []reports.Finding {
+func checkLinks(s *snapshot) []record.Finding {
 	out := s.excuseGuest(judge.PCIeLinks(s.pci))
 	if out == nil {
-		out = []reports.Finding{newFinding(findingid.PCIeLink, "PCIe links", reports.NA, "no RDMA device or GPU is visible on the PCI bus")}
+		out = []record.Finding{newFinding(findingid.PCIeLink, "PCIe links", record.NA, "no RDMA device or GPU is visible on the PCI bus")}
 	}
 	return out
 }
@@ -166,32 +165,32 @@ func (s *snapshot) devicesBehind(bridge string) (out []record.Device) {
 	return out
 }
 
-func checkACS(s *snapshot) []reports.Finding {
+func checkACS(s *snapshot) []record.Finding {
 	out := judge.ACSRedirects(s.devicesOfKind(judge.Bridge))
 	gpus := len(s.devicesOfKind(judge.GPU))
 	for i, f := range out {
 		switch {
-		case f.Verdict == reports.Fail && gpus == 0:
-			out[i].Verdict, out[i].Remedy = reports.NA, ""
+		case f.Verdict == record.Fail && gpus == 0:
+			out[i].Verdict, out[i].Remedy = record.NA, ""
 			out[i].Got += "; harmless without GPUs, as there is no peer-to-peer traffic"
-		case f.Verdict == reports.Fail && s.guest:
-			out[i].Verdict = reports.Warn
-		case f.Verdict == reports.Warn && gpus == 0:
-			out[i].Verdict, out[i].Remedy = reports.Pass, ""
+		case f.Verdict == record.Fail && s.guest:
+			out[i].Verdict = record.Warn
+		case f.Verdict == record.Warn && gpus == 0:
+			out[i].Verdict, out[i].Remedy = record.Pass, ""
 		}
 	}
 	return out
 }
 
-func checkTransfers(s *snapshot) []reports.Finding { return judge.PCIeTransfers(s.pci) }
+func checkTransfers(s *snapshot) []record.Finding { return judge.PCIeTransfers(s.pci) }
 
-func checkAER(s *snapshot) []reports.Finding { return s.excuseGuest(judge.AERErrors(s.pci)) }
+func checkAER(s *snapshot) []record.Finding { return s.excuseGuest(judge.AERErrors(s.pci)) }
 
 // excuseGuest changes unknown to n/a in a virtual machine, where only the host can know.
-func (s *snapshot) excuseGuest(fs []reports.Finding) []reports.Finding {
+func (s *snapshot) excuseGuest(fs []record.Finding) []record.Finding {
 	for i := range fs {
-		if s.guest && fs[i].Verdict == reports.Unknown {
-			fs[i].Verdict, fs[i].Remedy = reports.NA, ""
+		if s.guest && fs[i].Verdict == record.Unknown {
+			fs[i].Verdict, fs[i].Remedy = record.NA, ""
 		}
 	}
 	return fs
@@ -199,11 +198,11 @@ func (s *snapshot) excuseGuest(fs []reports.Finding) []reports.Finding {
 
 // checkIOMMU judges the domain types of the IOMMU groups of NICs and GPUs (kernel
 // Documentation/ABI/testing/sysfs-kernel-iommu_groups).
-func checkIOMMU(s *snapshot) []reports.Finding {
+func checkIOMMU(s *snapshot) []record.Finding {
 	if len(s.pci) == 0 {
 		return nil
 	}
-	f := newFinding(findingid.PCIeIOMMU, "IOMMU", reports.Pass, "off, or in passthrough mode")
+	f := newFinding(findingid.PCIeIOMMU, "IOMMU", record.Pass, "off, or in passthrough mode")
 	f.Evidence = evidence("/proc/cmdline", iommuOptions(s.readFile("proc/cmdline")))
 	var translated []string
 	groups := 0
@@ -214,7 +213,7 @@ func checkIOMMU(s *snapshot) []reports.Finding {
 		t := s.readValue(path.Join(pciDir, d.Addr, "iommu_group"), "type")
 		if t != "" {
 			groups++
-			f.Evidence = append(f.Evidence, reports.Evidence{From: "/" + path.Join(pciDir, d.Addr, "iommu_group/type"), Value: t})
+			f.Evidence = append(f.Evidence, record.Evidence{From: "/" + path.Join(pciDir, d.Addr, "iommu_group/type"), Value: t})
 		}
 		if strings.HasPrefix(t, "DMA") {
 			translated = append(translated, d.Subject())
@@ -222,15 +221,15 @@ func checkIOMMU(s *snapshot) []reports.Finding {
 	}
 	switch {
 	case len(translated) > 0:
-		f.Verdict, f.Got = reports.Warn, "translates addresses for "+strings.Join(translated[:min(4, len(translated))], ", ")
+		f.Verdict, f.Got = record.Warn, "translates addresses for "+strings.Join(translated[:min(4, len(translated))], ", ")
 		f.Want = "identity (iommu=pt) or off"
 		f.Remedy = "boot with iommu=pt; with translation, every transfer between GPU and NIC passes the IOMMU, which may block it"
 	case s.guest:
-		f.Verdict, f.Got = reports.NA, "a virtual machine: configured on the host"
+		f.Verdict, f.Got = record.NA, "a virtual machine: configured on the host"
 	case groups == 0 && len(s.listDir("sys/class/iommu")) > 0:
-		f.Verdict, f.Got = reports.Unknown, "on; its mode for NICs and GPUs is not reported"
+		f.Verdict, f.Got = record.Unknown, "on; its mode for NICs and GPUs is not reported"
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }
 
 func iommuOptions(cmdline string) string {
@@ -246,7 +245,7 @@ func iommuOptions(cmdline string) string {
 	return strings.Join(out, " ")
 }
 
-func checkDistance(s *snapshot) []reports.Finding {
+func checkDistance(s *snapshot) []record.Finding {
 	switched := map[string]bool{}
 	for _, d := range s.devicesOfKind(judge.GPU) {
 		switched[d.Addr] = len(d.Path) > 1 // more bridges than its root port
@@ -255,7 +254,7 @@ func checkDistance(s *snapshot) []reports.Finding {
 }
 
 // checkShared finds upstream links that are slower than the NICs behind them together.
-func checkShared(s *snapshot) []reports.Finding {
+func checkShared(s *snapshot) []record.Finding {
 	sum, users := map[string]float64{}, map[string][]string{}
 	for _, d := range s.devicesOfKind(judge.NIC) {
 		card, _, _ := strings.Cut(d.Addr, ".") // functions of one card are one NIC
@@ -273,7 +272,7 @@ func checkShared(s *snapshot) []reports.Finding {
 			continue
 		}
 		slices.Sort(users[b.Addr])
-		f := newFinding(findingid.PCIeShared, b.Subject(), reports.Warn,
+		f := newFinding(findingid.PCIeShared, b.Subject(), record.Warn,
 			fmt.Sprintf("%d NICs (%s) with %.0f Gb/s in total share one link of %.0f Gb/s", len(users[b.Addr]),
 				strings.Join(users[b.Addr], ", "), sum[b.Addr], raw))
 		f.Want = "an upstream link as fast as their total"
@@ -286,7 +285,7 @@ func checkShared(s *snapshot) []reports.Finding {
 
 // sharedWithGPUs reports GPUs and NICs behind one upstream link. Traffic between them does not use that link,
 // unless a lower bridge redirects it. checkACS flags that, so these findings always pass.
-func (s *snapshot) sharedWithGPUs() (out []reports.Finding) {
+func (s *snapshot) sharedWithGPUs() (out []record.Finding) {
 	nics, gpus := map[string][]string{}, map[string][]string{}
 	below, depth := map[string][]string{}, map[string]int{} // by bridge: the bridges below it; its distance from the root
 	for _, d := range s.pci {
@@ -308,7 +307,7 @@ func (s *snapshot) sharedWithGPUs() (out []reports.Finding) {
 		if len(n) == 0 || len(g) == 0 || s.hasLowerSharedBridge(b.Addr, depth, nics, gpus) {
 			continue
 		}
-		f := newFinding(findingid.PCIeShared, b.Subject(), reports.Pass,
+		f := newFinding(findingid.PCIeShared, b.Subject(), record.Pass,
 			fmt.Sprintf("GPU %s and NIC %s share its upstream link; traffic between them does not use it",
 				strings.Join(g, ", "), strings.Join(n, ", ")))
 		f.Evidence = evidence(string(b.Origin)+"/current_link_speed, current_link_width", fmt.Sprintf("%g GT/s x%d", b.Speed, b.Width))
@@ -338,7 +337,7 @@ func (s *snapshot) redirectingBridges() map[string]bool {
 	out := map[string]bool{}
 	for _, b := range s.devicesOfKind(judge.Bridge) {
 		for _, f := range judge.ACSRedirects([]judge.PCI{b}) {
-			out[b.Addr] = f.Verdict == reports.Fail
+			out[b.Addr] = f.Verdict == record.Fail
 		}
 	}
 	return out

@@ -11,8 +11,8 @@ import (
 
 	"busbw/rdma/naming"
 	"busbw/rdma/verbstest"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/node"
 )
@@ -46,25 +46,25 @@ func TestOtherAdapters(t *testing.T) {
 	if err := json.Unmarshal(printed.Bytes(), &o.Probes); err != nil {
 		t.Fatal(err)
 	}
-	s := takeSnapshot(&node.Node{Root: os.DirFS("/"), GPUs: []reports.GPU{{Vendor: reports.NVIDIA}}}, o)
-	verdicts := map[string]reports.Verdict{}
-	for _, check := range []func(*snapshot) []reports.Finding{
+	s := takeSnapshot(&node.Node{Root: os.DirFS("/"), GPUs: []record.GPU{{Vendor: record.NVIDIA}}}, o)
+	verdicts := map[string]record.Verdict{}
+	for _, check := range []func(*snapshot) []record.Finding{
 		checkStates, checkRates, checkPKeys, checkGIDs, checkCounters, checkRegister, checkGPUDirect,
 	} {
 		for _, f := range check(s) {
 			verdicts[f.ID+" "+f.Subject] = f.Verdict
-			blamed := f.Verdict == reports.Fail || f.Verdict == reports.Warn
+			blamed := f.Verdict == record.Fail || f.Verdict == record.Warn
 			if blamed || strings.Contains(f.Subject, "smi0") || strings.Contains(f.Remedy, "peermem") {
 				t.Errorf("%+v", f)
 			}
 		}
 	}
-	for finding, want := range map[string]reports.Verdict{
-		findingid.MemlockRegister + " efa_0 port 1":          reports.Pass,
-		findingid.MemlockRegister + " irdma0 port 1":         reports.Pass,
-		findingid.RDMACounters + " efa_0 port 1":             reports.Pass,
-		findingid.RDMACounters + " irdma0 port 1":            reports.Unknown,
-		findingid.GPUDirect + " GPUDirect RDMA of all ports": reports.Unknown,
+	for finding, want := range map[string]record.Verdict{
+		findingid.MemlockRegister + " efa_0 port 1":          record.Pass,
+		findingid.MemlockRegister + " irdma0 port 1":         record.Pass,
+		findingid.RDMACounters + " efa_0 port 1":             record.Pass,
+		findingid.RDMACounters + " irdma0 port 1":            record.Unknown,
+		findingid.GPUDirect + " GPUDirect RDMA of all ports": record.Unknown,
 	} {
 		if verdicts[finding] != want {
 			t.Errorf("%s: %q, want %q", finding, verdicts[finding], want)
@@ -77,13 +77,13 @@ func TestGPUDirectRemedies(t *testing.T) {
 	n := parseMachine(t, "sys/class/infiniband/mlx5_0/fw_ver: 1\nsys/module/nvidia_peermem/version: 1\ngpu {}")
 	for _, c := range []struct {
 		obstacle judge.Obstacle
-		verdict  reports.Verdict
+		verdict  record.Verdict
 		remedy   string
 	}{
-		{judge.NoCUDA, reports.Unknown, "libcuda.so.1"},
-		{judge.CUDAFailed, reports.Fail, "nvidia-smi"},
-		{judge.PortNotOpened, reports.Unknown, "opening the port"},
-		{"", reports.Fail, "nvidia_peermem is loaded"},
+		{judge.NoCUDA, record.Unknown, "libcuda.so.1"},
+		{judge.CUDAFailed, record.Fail, "nvidia-smi"},
+		{judge.PortNotOpened, record.Unknown, "opening the port"},
+		{"", record.Fail, "nvidia_peermem is loaded"},
 	} {
 		f := checkGPUDirect(takeSnapshot(n, Options{Probes: []Probe{{HCA: "mlx5_0", Port: 1, Why: "why", Obstacle: c.obstacle}}}))[0]
 		if f.Verdict != c.verdict || !strings.Contains(f.Remedy, c.remedy) || strings.Contains(f.Remedy, "load nvidia_peermem") {

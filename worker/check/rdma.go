@@ -10,27 +10,27 @@ import (
 
 	"busbw/rdma"
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/node"
 	"busbw/worker/topo"
 )
 
 // noDeviceFindings returns a finding if the node has no RDMA device, or if the devices cannot be read.
-func (s *snapshot) noDeviceFindings(id string) []reports.Finding {
+func (s *snapshot) noDeviceFindings(id string) []record.Finding {
 	switch {
 	case s.hcaErr != nil:
-		return []reports.Finding{newFinding(id, "RDMA devices", reports.Unknown, s.hcaErr.Error())}
+		return []record.Finding{newFinding(id, "RDMA devices", record.Unknown, s.hcaErr.Error())}
 	case len(s.hcas) == 0 && id == findingid.RDMAPortState && len(topo.RDMACards(s.Root)) > 0:
-		f := newFinding(id, "RDMA devices", reports.Unknown,
+		f := newFinding(id, "RDMA devices", record.Unknown,
 			fmt.Sprintf("no RDMA device, although RDMA NICs are on the PCI bus: %s", strings.Join(topo.RDMACards(s.Root), ", ")))
 		f.Evidence = evidence("/"+pciDir, f.Got)
 		f.Remedy = "load the NIC's RDMA driver (mlx5_ib, rdma-core's udev rules); " +
 			"a container needs /sys/class/infiniband and /dev/infiniband (--device=/dev/infiniband)"
-		return []reports.Finding{f}
+		return []record.Finding{f}
 	case len(s.hcas) == 0 && id == findingid.RDMAPortState:
-		return []reports.Finding{newFinding(id, "RDMA devices", reports.NA, "no RDMA device (/sys/class/infiniband is empty or absent)")}
+		return []record.Finding{newFinding(id, "RDMA devices", record.NA, "no RDMA device (/sys/class/infiniband is empty or absent)")}
 	}
 	return nil
 }
@@ -81,22 +81,22 @@ func (s *snapshot) netdev(h rdma.HCA, p rdma.Port) string {
 	return ""
 }
 
-func checkStates(s *snapshot) []reports.Finding {
+func checkStates(s *snapshot) []record.Finding {
 	return append(s.noDeviceFindings(findingid.RDMAPortState), judge.PortStates(s.ports())...)
 }
 
 // checkRates skips the ports that manage NVSwitches, which are not comparable with data ports.
-func checkRates(s *snapshot) []reports.Finding {
+func checkRates(s *snapshot) []record.Finding {
 	data := slices.DeleteFunc(s.ports(), func(p judge.Port) bool {
 		return slices.ContainsFunc(s.hcas, func(h rdma.HCA) bool { return h.Switches && h.Name == p.Device })
 	})
 	return judge.PortRates(data, s.opts.Gbps)
 }
 
-func checkMTU(s *snapshot) []reports.Finding { return judge.MTUs(s.ports()) }
+func checkMTU(s *snapshot) []record.Finding { return judge.MTUs(s.ports()) }
 
-func checkPKeys(s *snapshot) []reports.Finding {
-	var out []reports.Finding
+func checkPKeys(s *snapshot) []record.Finding {
+	var out []record.Finding
 	chosen := s.ncclSetting("NCCL_IB_PKEY")
 	for _, h := range s.hcas {
 		for _, p := range h.Ports {
@@ -132,15 +132,15 @@ func (s *snapshot) gidTables() []judge.GIDs {
 	return out
 }
 
-func checkGIDs(s *snapshot) []reports.Finding {
-	var out []reports.Finding
+func checkGIDs(s *snapshot) []record.Finding {
+	var out []record.Finding
 	for _, t := range s.gidTables() {
 		out = append(out, about(t.Device, judge.GIDTable(t))...)
 	}
 	return append(out, judge.GIDAgreement(s.gidTables())...)
 }
 
-func checkCounters(s *snapshot) []reports.Finding {
+func checkCounters(s *snapshot) []record.Finding {
 	var later map[string]rdma.Counters
 	var apart time.Duration
 	if s.opts.Watch > 0 && len(s.firstCounters) > 0 {
@@ -151,7 +151,7 @@ func checkCounters(s *snapshot) []reports.Finding {
 		}
 		later, apart = s.readCounters(), time.Since(s.firstReadAt)
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	for _, h := range s.hcas {
 		for _, p := range h.Ports {
 			key := fmt.Sprintf("%s/%d", h.Name, p.Num)
@@ -166,7 +166,7 @@ func checkCounters(s *snapshot) []reports.Finding {
 
 // checkTemperatures reads the NICs' hwmon sensors, whose values are in millidegrees (kernel
 // Documentation/hwmon/sysfs-interface).
-func checkTemperatures(s *snapshot) []reports.Finding {
+func checkTemperatures(s *snapshot) []record.Finding {
 	var found []judge.Sensor
 	for _, d := range s.devicesOfKind(judge.NIC) {
 		dir := path.Join(pciDir, d.Addr, "hwmon")

@@ -4,15 +4,15 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // counterRule describes what it means if a counter rises during a measurement (Linux ABI documentation
 // sysfs-class-infiniband; mlx5 hw_counters).
 type counterRule struct {
 	name    string
-	verdict reports.Verdict
-	roce    reports.Verdict // the verdict on Ethernet, if it differs
+	verdict record.Verdict
+	roce    record.Verdict // the verdict on Ethernet, if it differs
 	meaning string
 	remedy  string
 }
@@ -30,84 +30,84 @@ const (
 
 // counterRules lists the counters that indicate errors or congestion. All others are ignored.
 var counterRules = []counterRule{
-	{"link_downed", reports.Fail, "", "the link went down and could not be retrained", cableRemedy},
-	{"link_error_recovery", reports.Fail, "", "the link was retrained", cableRemedy},
-	{"symbol_error", reports.Warn, "", "symbol errors on the lanes", cableRemedy},
-	{"port_rcv_errors", reports.Fail, "", "corrupt packets were received", cableRemedy},
-	{"local_link_integrity_errors", reports.Fail, "", "the local physical layer exceeded its error threshold", cableRemedy},
-	{"excessive_buffer_overrun_errors", reports.Fail, "", "a receive buffer overran its flow control credits", cableRemedy},
-	{"port_rcv_remote_physical_errors", reports.Pass, "",
+	{"link_downed", record.Fail, "", "the link went down and could not be retrained", cableRemedy},
+	{"link_error_recovery", record.Fail, "", "the link was retrained", cableRemedy},
+	{"symbol_error", record.Warn, "", "symbol errors on the lanes", cableRemedy},
+	{"port_rcv_errors", record.Fail, "", "corrupt packets were received", cableRemedy},
+	{"local_link_integrity_errors", record.Fail, "", "the local physical layer exceeded its error threshold", cableRemedy},
+	{"excessive_buffer_overrun_errors", record.Fail, "", "a receive buffer overran its flow control credits", cableRemedy},
+	{"port_rcv_remote_physical_errors", record.Pass, "",
 		"a switch had marked received packets as bad, so the fault is elsewhere", "check the upstream links"},
-	{"port_xmit_discards", reports.Warn, "", "packets were dropped at a congested or inactive egress port",
+	{"port_xmit_discards", record.Warn, "", "packets were dropped at a congested or inactive egress port",
 		"check for congestion, and check the remote port"},
-	{"port_xmit_wait", reports.Pass, "", "data waited for credits, which is congestion and not an error",
+	{"port_xmit_wait", record.Pass, "", "data waited for credits, which is congestion and not an error",
 		"meaningful only relative to other ports"},
-	{"VL15_dropped", reports.Warn, "", "management packets were dropped", "check the load on the subnet manager"},
-	{"port_rcv_switch_relay_errors", reports.Warn, "", "a switch could not forward packets", "check the subnet manager's routing"},
-	{"port_xmit_constraint_errors", reports.Warn, "", "partition enforcement dropped packets", pkeyRemedy},
-	{"port_rcv_constraint_errors", reports.Warn, "", "partition enforcement dropped packets", pkeyRemedy},
-	{"hw_counters/req_transport_retries_exceeded", reports.Fail, "", "a queue pair exceeded its retry count", retryRemedy},
-	{"hw_counters/local_ack_timeout_err", reports.Fail, reports.Warn, "acknowledgments timed out", lossRemedy},
-	{"hw_counters/packet_seq_err", reports.Fail, reports.Warn, "packets were lost", lossRemedy},
-	{"hw_counters/implied_nak_seq_err", reports.Fail, reports.Warn, "packets were lost", lossRemedy},
-	{"hw_counters/out_of_sequence", reports.Warn, "", "packets arrived out of order", lossRemedy + ", unless adaptive routing is on"},
-	{"hw_counters/roce_adp_retrans", reports.Warn, "", "adaptive retransmission", lossRemedy},
-	{"hw_counters/roce_adp_retrans_to", reports.Warn, "", "adaptive retransmission after a timeout", lossRemedy},
-	{"hw_counters/roce_slow_restart", reports.Warn, "", "slow restart after loss", lossRemedy},
-	{"hw_counters/rnr_nak_retry_err", reports.Warn, "", "the receiver was not ready", receiverRemedy},
-	{"hw_counters/out_of_buffer", reports.Warn, "", "no receive buffer was posted", receiverRemedy},
-	{"hw_counters/np_ecn_marked_roce_packets", reports.Pass, "", "packets arrived with ECN marks", "normal congestion control"},
-	{"hw_counters/np_cnp_sent", reports.Pass, "", "congestion notifications were sent", "normal congestion control"},
-	{"hw_counters/rp_cnp_handled", reports.Pass, "", "the sender slowed down", "normal congestion control"},
-	{"rx_discards_phy", reports.Fail, "", "the port dropped packets for lack of buffers", flowControlRemedy},
-	{"rx_symbol_err_phy", reports.Warn, "", "symbol errors on the lanes", cableRemedy},
-	{"rx_crc_errors_phy", reports.Fail, "", "corrupt frames were received", cableRemedy},
-	{"link_down_events_phy", reports.Fail, "", "the link went down", cableRemedy},
+	{"VL15_dropped", record.Warn, "", "management packets were dropped", "check the load on the subnet manager"},
+	{"port_rcv_switch_relay_errors", record.Warn, "", "a switch could not forward packets", "check the subnet manager's routing"},
+	{"port_xmit_constraint_errors", record.Warn, "", "partition enforcement dropped packets", pkeyRemedy},
+	{"port_rcv_constraint_errors", record.Warn, "", "partition enforcement dropped packets", pkeyRemedy},
+	{"hw_counters/req_transport_retries_exceeded", record.Fail, "", "a queue pair exceeded its retry count", retryRemedy},
+	{"hw_counters/local_ack_timeout_err", record.Fail, record.Warn, "acknowledgments timed out", lossRemedy},
+	{"hw_counters/packet_seq_err", record.Fail, record.Warn, "packets were lost", lossRemedy},
+	{"hw_counters/implied_nak_seq_err", record.Fail, record.Warn, "packets were lost", lossRemedy},
+	{"hw_counters/out_of_sequence", record.Warn, "", "packets arrived out of order", lossRemedy + ", unless adaptive routing is on"},
+	{"hw_counters/roce_adp_retrans", record.Warn, "", "adaptive retransmission", lossRemedy},
+	{"hw_counters/roce_adp_retrans_to", record.Warn, "", "adaptive retransmission after a timeout", lossRemedy},
+	{"hw_counters/roce_slow_restart", record.Warn, "", "slow restart after loss", lossRemedy},
+	{"hw_counters/rnr_nak_retry_err", record.Warn, "", "the receiver was not ready", receiverRemedy},
+	{"hw_counters/out_of_buffer", record.Warn, "", "no receive buffer was posted", receiverRemedy},
+	{"hw_counters/np_ecn_marked_roce_packets", record.Pass, "", "packets arrived with ECN marks", "normal congestion control"},
+	{"hw_counters/np_cnp_sent", record.Pass, "", "congestion notifications were sent", "normal congestion control"},
+	{"hw_counters/rp_cnp_handled", record.Pass, "", "the sender slowed down", "normal congestion control"},
+	{"rx_discards_phy", record.Fail, "", "the port dropped packets for lack of buffers", flowControlRemedy},
+	{"rx_symbol_err_phy", record.Warn, "", "symbol errors on the lanes", cableRemedy},
+	{"rx_crc_errors_phy", record.Fail, "", "corrupt frames were received", cableRemedy},
+	{"link_down_events_phy", record.Fail, "", "the link went down", cableRemedy},
 
 	// Broadcom (Linux drivers/infiniband/hw/bnxt_re/hw_counters.c). As on other RoCE ports, recovered loss is a warning.
-	{"hw_counters/max_retry_exceeded", reports.Fail, "", "a queue pair exceeded its retry count", retryRemedy},
-	{"hw_counters/unrecoverable_err", reports.Fail, "", "a queue pair had an unrecoverable error", kernelLogRemedy},
-	{"hw_counters/res_tx_pci_err", reports.Fail, "", "PCIe errors while sending", kernelLogRemedy},
-	{"hw_counters/res_rx_pci_err", reports.Fail, "", "PCIe errors while receiving", kernelLogRemedy},
-	{"hw_counters/to_retransmits", reports.Warn, "", "acknowledgments timed out", lossRemedy},
-	{"hw_counters/seq_err_naks_rcvd", reports.Warn, "", "packets were lost", lossRemedy},
-	{"hw_counters/missing_resp", reports.Warn, "", "responses were lost", lossRemedy},
-	{"hw_counters/oos_drop_count", reports.Warn, "", "packets arrived out of order and were dropped", lossRemedy},
-	{"hw_counters/rx_roce_errors", reports.Warn, "", "packets were received with errors", cableRemedy},
-	{"hw_counters/rx_roce_discards", reports.Warn, "", "received packets were dropped", flowControlRemedy},
-	{"hw_counters/rnr_naks_rcvd", reports.Warn, "", "the receiver was not ready", receiverRemedy},
-	{"hw_counters/rx_out_of_buffer", reports.Warn, "", "no receive buffer was posted", receiverRemedy},
+	{"hw_counters/max_retry_exceeded", record.Fail, "", "a queue pair exceeded its retry count", retryRemedy},
+	{"hw_counters/unrecoverable_err", record.Fail, "", "a queue pair had an unrecoverable error", kernelLogRemedy},
+	{"hw_counters/res_tx_pci_err", record.Fail, "", "PCIe errors while sending", kernelLogRemedy},
+	{"hw_counters/res_rx_pci_err", record.Fail, "", "PCIe errors while receiving", kernelLogRemedy},
+	{"hw_counters/to_retransmits", record.Warn, "", "acknowledgments timed out", lossRemedy},
+	{"hw_counters/seq_err_naks_rcvd", record.Warn, "", "packets were lost", lossRemedy},
+	{"hw_counters/missing_resp", record.Warn, "", "responses were lost", lossRemedy},
+	{"hw_counters/oos_drop_count", record.Warn, "", "packets arrived out of order and were dropped", lossRemedy},
+	{"hw_counters/rx_roce_errors", record.Warn, "", "packets were received with errors", cableRemedy},
+	{"hw_counters/rx_roce_discards", record.Warn, "", "received packets were dropped", flowControlRemedy},
+	{"hw_counters/rnr_naks_rcvd", record.Warn, "", "the receiver was not ready", receiverRemedy},
+	{"hw_counters/rx_out_of_buffer", record.Warn, "", "no receive buffer was posted", receiverRemedy},
 
 	// AMD Pensando Pollara (ionic). The firmware supplies the names, including the misspelled one.
-	{"hw_counters/req_tx_retry_excd_err", reports.Fail, "", "a queue pair exceeded its retry count", retryRemedy},
-	{"hw_counters/tx_rdma_ack_timeout", reports.Warn, "", "acknowledgments timed out", lossRemedy},
-	{"hw_counters/req_rx_pkt_seq_err", reports.Warn, "", "packets were lost", lossRemedy},
-	{"hw_counters/req_rx_impl_nak_seq_err", reports.Warn, "", "packets were lost", lossRemedy},
-	{"hw_counters/resp_tx_pkt_seq_err", reports.Warn, "", "lost packets were requested again", lossRemedy},
-	{"hw_counters/resp_rx_outouf_seq", reports.Warn, "", "packets arrived out of order", lossRemedy},
-	{"hw_counters/req_rx_rnr_retry_err", reports.Warn, "", "the receiver was not ready", receiverRemedy},
-	{"hw_counters/resp_rx_outof_buf", reports.Warn, "", "no receive buffer was posted", receiverRemedy},
+	{"hw_counters/req_tx_retry_excd_err", record.Fail, "", "a queue pair exceeded its retry count", retryRemedy},
+	{"hw_counters/tx_rdma_ack_timeout", record.Warn, "", "acknowledgments timed out", lossRemedy},
+	{"hw_counters/req_rx_pkt_seq_err", record.Warn, "", "packets were lost", lossRemedy},
+	{"hw_counters/req_rx_impl_nak_seq_err", record.Warn, "", "packets were lost", lossRemedy},
+	{"hw_counters/resp_tx_pkt_seq_err", record.Warn, "", "lost packets were requested again", lossRemedy},
+	{"hw_counters/resp_rx_outouf_seq", record.Warn, "", "packets arrived out of order", lossRemedy},
+	{"hw_counters/req_rx_rnr_retry_err", record.Warn, "", "the receiver was not ready", receiverRemedy},
+	{"hw_counters/resp_rx_outof_buf", record.Warn, "", "no receive buffer was posted", receiverRemedy},
 
 	// Soft-RoCE (Linux drivers/infiniband/sw/rxe/rxe_hw_counters.c).
-	{"hw_counters/retry_exceeded_err", reports.Fail, "", "a queue pair exceeded its retry count", retryRemedy},
-	{"hw_counters/rcvd_seq_err", reports.Warn, "", "packets were lost", lossRemedy},
+	{"hw_counters/retry_exceeded_err", record.Fail, "", "a queue pair exceeded its retry count", retryRemedy},
+	{"hw_counters/rcvd_seq_err", record.Warn, "", "packets were lost", lossRemedy},
 
 	// Amazon EFA (Linux drivers/infiniband/hw/efa/efa_verbs.c).
-	{"hw_counters/unresponsive_remote_events", reports.Fail, "", "a peer did not respond", efaRemedy},
-	{"hw_counters/impaired_remote_conn_events", reports.Warn, "", "a connection was impaired", efaRemedy},
-	{"hw_counters/retrans_timeout_events", reports.Warn, "", "acknowledgments timed out", efaRemedy},
-	{"hw_counters/rdma_read_wr_err", reports.Warn, "", "RDMA reads failed", efaRemedy},
-	{"hw_counters/rdma_write_wr_err", reports.Warn, "", "RDMA writes failed", efaRemedy},
-	{"hw_counters/rx_drops", reports.Warn, "", "received packets were dropped", efaRemedy},
-	{"hw_counters/retrans_pkts", reports.Pass, "", "packets were sent again", "meaningful only relative to other ports"},
+	{"hw_counters/unresponsive_remote_events", record.Fail, "", "a peer did not respond", efaRemedy},
+	{"hw_counters/impaired_remote_conn_events", record.Warn, "", "a connection was impaired", efaRemedy},
+	{"hw_counters/retrans_timeout_events", record.Warn, "", "acknowledgments timed out", efaRemedy},
+	{"hw_counters/rdma_read_wr_err", record.Warn, "", "RDMA reads failed", efaRemedy},
+	{"hw_counters/rdma_write_wr_err", record.Warn, "", "RDMA writes failed", efaRemedy},
+	{"hw_counters/rx_drops", record.Warn, "", "received packets were dropped", efaRemedy},
+	{"hw_counters/retrans_pkts", record.Pass, "", "packets were sent again", "meaningful only relative to other ports"},
 
 	// Intel (Linux drivers/infiniband/hw/irdma/verbs.c).
-	{"hw_counters/tcpRetransSegs", reports.Warn, "", "segments were sent again", lossRemedy},
-	{"hw_counters/tcpInProtoErrors", reports.Warn, "", "segments with protocol errors were received", lossRemedy},
-	{"hw_counters/ip4InDiscards", reports.Warn, "", "received packets were dropped", flowControlRemedy},
-	{"hw_counters/ip6InDiscards", reports.Warn, "", "received packets were dropped", flowControlRemedy},
-	{"hw_counters/ip4InTruncatedPkts", reports.Warn, "", "truncated packets were received", "compare the MTUs along the path"},
-	{"hw_counters/ip6InTruncatedPkts", reports.Warn, "", "truncated packets were received", "compare the MTUs along the path"},
+	{"hw_counters/tcpRetransSegs", record.Warn, "", "segments were sent again", lossRemedy},
+	{"hw_counters/tcpInProtoErrors", record.Warn, "", "segments with protocol errors were received", lossRemedy},
+	{"hw_counters/ip4InDiscards", record.Warn, "", "received packets were dropped", flowControlRemedy},
+	{"hw_counters/ip6InDiscards", record.Warn, "", "received packets were dropped", flowControlRemedy},
+	{"hw_counters/ip4InTruncatedPkts", record.Warn, "", "truncated packets were received", "compare the MTUs along the path"},
+	{"hw_counters/ip6InTruncatedPkts", record.Warn, "", "truncated packets were received", "compare the MTUs along the path"},
 }
 
 // IsHealthCounter reports whether a counter indicates errors or congestion.
@@ -131,7 +131,7 @@ func (c Counters) showsErrors() bool {
 		case !present:
 		case !strings.HasPrefix(rule.name, driverPrefix):
 			standard = true
-		case rule.verdict != reports.Pass:
+		case rule.verdict != record.Pass:
 			return true
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"busbw/rdma"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // Counters holds two readings of a port's counters. If After is nil, only saturation can be detected.
@@ -24,61 +24,61 @@ type Counters struct {
 
 // CounterDeltas judges the counters that changed between two readings. Absolute values are not judged, because they
 // include everything since the last reset, even reboots.
-func CounterDeltas(c Counters) []reports.Finding {
-	f := reports.Finding{ID: findingid.RDMACounters, Node: c.Node, Subject: c.Subject, Verdict: reports.Pass,
+func CounterDeltas(c Counters) []record.Finding {
+	f := record.Finding{ID: findingid.RDMACounters, Node: c.Node, Subject: c.Subject, Verdict: record.Pass,
 		Want: "no increase in error counters"}
 	if len(c.Before) == 0 {
-		f.Verdict, f.Got = reports.Unknown, "no counters are reported (they need performance management)"
-		return []reports.Finding{f}
+		f.Verdict, f.Got = record.Unknown, "no counters are reported (they need performance management)"
+		return []record.Finding{f}
 	}
 	if c.After == nil {
-		return []reports.Finding{c.unknownIfBlind(c.judgeSingleReading(f))}
+		return []record.Finding{c.unknownIfBlind(c.judgeSingleReading(f))}
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	for _, d := range c.Before.Changed(c.After) {
 		i := slices.IndexFunc(counterRules, func(s counterRule) bool { return s.name == d.Name })
 		if i < 0 {
 			continue
 		}
 		s := counterRules[i]
-		g := reports.Finding{ID: findingid.RDMACounters, Node: c.Node, Subject: c.Subject + " " + d.Name, Verdict: s.verdict, Want: "+0"}
+		g := record.Finding{ID: findingid.RDMACounters, Node: c.Node, Subject: c.Subject + " " + d.Name, Verdict: s.verdict, Want: "+0"}
 		if c.Ethernet && s.roce != "" {
 			g.Verdict = s.roce
 		}
 		g.Got = fmt.Sprintf("+%d%s: %s", d.Add, c.intervalText(), s.meaning)
 		bits := c.Gbps * 1e9 * c.Interval.Seconds()
 		if d.Name == "symbol_error" && bits > 0 && d.Add >= 10 && float64(d.Add)/bits > failBER {
-			g.Verdict = reports.Fail
+			g.Verdict = record.Fail
 			g.Got += fmt.Sprintf(" (bit error rate %s; the InfiniBand specification allows %.0e)",
 				formatBER(float64(d.Add)/bits, failBER), failBER)
 		}
 		g.Remedy = s.remedy
-		if g.Verdict == reports.Pass {
+		if g.Verdict == record.Pass {
 			g.Got, g.Want, g.Remedy = g.Got+" ("+s.remedy+")", "", ""
 		}
 		if d.Saturated {
-			g.Verdict, g.Got, g.Want = reports.Unknown, "saturated at its maximum, so new errors are not counted", ""
-			if s.verdict == reports.Pass {
-				g.Verdict = reports.NA
+			g.Verdict, g.Got, g.Want = record.Unknown, "saturated at its maximum, so new errors are not counted", ""
+			if s.verdict == record.Pass {
+				g.Verdict = record.NA
 			}
 			g.Remedy = "clear it (perfquery -R) and measure again"
 		}
-		g.Evidence = []reports.Evidence{c.evidence(strings.TrimPrefix(d.Name, "hw_counters/"),
+		g.Evidence = []record.Evidence{c.evidence(strings.TrimPrefix(d.Name, "hw_counters/"),
 			fmt.Sprintf("%d → %d", c.Before[d.Name], c.After[d.Name]))}
 		out = append(out, g)
 	}
-	if worstVerdict(out) != reports.Fail && worstVerdict(out) != reports.Warn {
+	if worstVerdict(out) != record.Fail && worstVerdict(out) != record.Warn {
 		f.Got = "no error counter increased" + c.intervalText() + c.oldCountsText()
 		f.Evidence = c.nonzeroEvidence(c.After)
-		out = append([]reports.Finding{c.unknownIfBlind(f)}, out...)
+		out = append([]record.Finding{c.unknownIfBlind(f)}, out...)
 	}
 	return out
 }
 
 // unknownIfBlind turns a pass into unknown if no known counter would have shown an error.
-func (c Counters) unknownIfBlind(f reports.Finding) reports.Finding {
-	if f.Verdict == reports.Pass && !c.showsErrors() {
-		f.Verdict, f.Got = reports.Unknown, "busbw knows none of this adapter's counters as an error counter"
+func (c Counters) unknownIfBlind(f record.Finding) record.Finding {
+	if f.Verdict == record.Pass && !c.showsErrors() {
+		f.Verdict, f.Got = record.Unknown, "busbw knows none of this adapter's counters as an error counter"
 		f.Remedy = "read all of its counters twice under load, and compare them with the vendor's documentation"
 	}
 	return f
@@ -94,7 +94,7 @@ func (c Counters) intervalText() string {
 // oldCountsText returns a remark if an error counter was already nonzero at the first reading.
 func (c Counters) oldCountsText() string {
 	for _, s := range counterRules {
-		if s.verdict != reports.Pass && c.Before[s.name] > 0 {
+		if s.verdict != record.Pass && c.Before[s.name] > 0 {
 			return "; older counts include reboots and are ignored"
 		}
 	}
@@ -102,8 +102,8 @@ func (c Counters) oldCountsText() string {
 }
 
 // nonzeroEvidence returns the nonzero counters as evidence.
-func (c Counters) nonzeroEvidence(from rdma.Counters) []reports.Evidence {
-	var out []reports.Evidence
+func (c Counters) nonzeroEvidence(from rdma.Counters) []record.Evidence {
+	var out []record.Evidence
 	for _, s := range counterRules {
 		if v := from[s.name]; v > 0 {
 			out = append(out, c.evidence(strings.TrimPrefix(s.name, "hw_counters/"), v))
@@ -112,7 +112,7 @@ func (c Counters) nonzeroEvidence(from rdma.Counters) []reports.Evidence {
 	return out
 }
 
-func (c Counters) judgeSingleReading(f reports.Finding) reports.Finding {
+func (c Counters) judgeSingleReading(f record.Finding) record.Finding {
 	f.Evidence = c.nonzeroEvidence(c.Before)
 	var history, full []string
 	for _, s := range counterRules {
@@ -120,13 +120,13 @@ func (c Counters) judgeSingleReading(f reports.Finding) reports.Finding {
 		if rdma.Saturated(s.name, v) {
 			full = append(full, s.name)
 		}
-		if v > 0 && s.verdict != reports.Pass {
+		if v > 0 && s.verdict != record.Pass {
 			history = append(history, s.name)
 		}
 	}
 	switch {
 	case len(history) > 0:
-		f.Verdict = reports.Unknown
+		f.Verdict = record.Unknown
 		f.Got = "nonzero since the last reset (reboots count too): " + joinNames(history)
 		f.Remedy = "read the counters twice under load; only an increase indicates a fault"
 	default:
@@ -136,7 +136,7 @@ func (c Counters) judgeSingleReading(f reports.Finding) reports.Finding {
 		f.Got += "; port_xmit_wait shows congestion, not errors"
 	}
 	if slices.ContainsFunc(full, func(n string) bool { return slices.Contains(history, n) }) {
-		f.Verdict = reports.Warn
+		f.Verdict = record.Warn
 	}
 	if len(full) > 0 {
 		f.Got += "; saturated: " + joinNames(full)
@@ -155,7 +155,7 @@ const (
 // PortCounters judges the counters of several ports. A single reading shows only history, with one exception: the
 // number of link-down events can be compared with the node's other ports and with the time since the counters were
 // cleared.
-func PortCounters(all []Counters) []reports.Finding {
+func PortCounters(all []Counters) []record.Finding {
 	downs := map[string][]uint64{} // by node, sorted
 	for _, c := range all {
 		if n, counter := c.linkDowns(); counter != "" {
@@ -165,7 +165,7 @@ func PortCounters(all []Counters) []reports.Finding {
 	for _, d := range downs {
 		slices.Sort(d)
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	for _, c := range all {
 		fs := CounterDeltas(c)
 		if n, name := c.linkDowns(); c.After == nil && n >= minFlaps {
@@ -186,7 +186,7 @@ func (c Counters) linkDowns() (n uint64, name string) {
 	return 0, ""
 }
 
-func (c Counters) checkFlapping(f *reports.Finding, n uint64, name string, ports []uint64) {
+func (c Counters) checkFlapping(f *record.Finding, n uint64, name string, ports []uint64) {
 	median := ports[(len(ports)-1)/2]
 	why := ""
 	switch {
@@ -199,9 +199,9 @@ func (c Counters) checkFlapping(f *reports.Finding, n uint64, name string, ports
 	default:
 		return
 	}
-	f.Verdict, f.Got = reports.Warn, "the link went down "+why
+	f.Verdict, f.Got = record.Warn, "the link went down "+why
 	f.Remedy = cableRemedy + "; to confirm, read the counters twice under load"
-	if !slices.ContainsFunc(f.Evidence, func(e reports.Evidence) bool { return strings.Contains(e.From, name) }) {
+	if !slices.ContainsFunc(f.Evidence, func(e record.Evidence) bool { return strings.Contains(e.From, name) }) {
 		f.Evidence = append(f.Evidence, c.evidence(name, n))
 	}
 }

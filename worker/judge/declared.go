@@ -3,8 +3,8 @@ package judge
 import (
 	"fmt"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // DeclaredLink is the PCIe link of a GPU or NIC in NCCL's topology XML. It has one speed and width, so it cannot be compared
@@ -21,7 +21,7 @@ type DeclaredLink struct {
 // DeclaredLinks judges the links of one node. A GPU's link must be as wide as those of the same model; its speed drops while it
 // is idle. A NIC's link must carry the rate of its port. A virtual machine may understate all links by a generation, so a NIC
 // fails only if its link carries at most half of that rate, or is slower than that of a NIC with the same rate.
-func DeclaredLinks(links []DeclaredLink, from Origin, node string) (out []reports.Finding) {
+func DeclaredLinks(links []DeclaredLink, from Origin, node string) (out []record.Finding) {
 	widest := map[string]int{}       // of GPUs, by model
 	fastest := map[float64]float64{} // of NICs in Gb/s, by port rate
 	for _, l := range links {
@@ -32,27 +32,27 @@ func DeclaredLinks(links []DeclaredLink, from Origin, node string) (out []report
 		}
 	}
 	for _, l := range links {
-		f := reports.Finding{ID: findingid.PCIeLink, Node: node, Subject: PCI{Kind: l.Kind, Addr: l.Addr}.Subject(),
-			Verdict: reports.Pass, Got: formatLink(l.Speed, l.Width)}
-		f.Evidence = []reports.Evidence{from.evidence("link_speed, link_width", f.Got)}
+		f := record.Finding{ID: findingid.PCIeLink, Node: node, Subject: PCI{Kind: l.Kind, Addr: l.Addr}.Subject(),
+			Verdict: record.Pass, Got: formatLink(l.Speed, l.Width)}
+		f.Evidence = []record.Evidence{from.evidence("link_speed, link_width", f.Got)}
 		if l.Switch != "" {
 			f.Got += " above switch " + l.Switch
 		}
 		raw := PCIeGbps(l.Speed, l.Width)
 		switch {
 		case raw == 0:
-			f.Verdict, f.Got = reports.Unknown, "the link is not reported (usual in virtual machines)"
+			f.Verdict, f.Got = record.Unknown, "the link is not reported (usual in virtual machines)"
 		case l.Kind == GPU && l.Width < widest[l.Name]:
-			f.Verdict, f.Want = reports.Fail, fmt.Sprintf("x%d", widest[l.Name])
+			f.Verdict, f.Want = record.Fail, fmt.Sprintf("x%d", widest[l.Name])
 			f.Got += fmt.Sprintf(": other GPUs have x%d", widest[l.Name])
 		case l.Kind == NIC && l.PortGbps == 0:
-			f.Verdict = reports.Unknown
+			f.Verdict = record.Unknown
 			f.Got += ": the rate of its port is not reported"
 		case l.Kind == NIC && raw < l.PortGbps:
-			f.Verdict, f.Want = reports.Warn, "a link that carries "+formatNumber(l.PortGbps)+" Gb/s"
+			f.Verdict, f.Want = record.Warn, "a link that carries "+formatNumber(l.PortGbps)+" Gb/s"
 			f.Got += fmt.Sprintf(": %.0f Gb/s raw, less than the %s Gb/s of %s", raw, formatNumber(l.PortGbps), l.Name)
 			if 2*raw <= l.PortGbps || raw < fastest[l.PortGbps] {
-				f.Verdict = reports.Fail
+				f.Verdict = record.Fail
 			}
 		}
 		if f.Want != "" {

@@ -3,8 +3,8 @@ package judge
 import (
 	"slices"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // NICDistances judges the PCIe distance from each GPU to its nearest NIC. A NIC whose port is down still counts, because
@@ -13,8 +13,8 @@ import (
 // Only a GPU behind a PCIe switch can have a NIC nearer than the CPU. switched marks those GPUs; if it is nil, the
 // GPUs are compared with each other. In a virtual machine (guest), the visible tree may differ from the physical
 // one.
-func NICDistances(t reports.Topology, switched map[string]bool, from Origin, node string, guest bool) []reports.Finding {
-	var out []reports.Finding
+func NICDistances(t record.Topology, switched map[string]bool, from Origin, node string, guest bool) []record.Finding {
+	var out []record.Finding
 	best := 0 // the best rank of any GPU
 	for g := range t.GPUs {
 		_, r := nearestNICs(t, g)
@@ -27,10 +27,10 @@ func NICDistances(t reports.Topology, switched map[string]bool, from Origin, nod
 		}
 		f := gpuFinding(findingid.GPUNICDistance, node, gpu)
 		f.Got, f.Want = distances[len(distances)-r]+" to "+joinNames(names), "PIX or PXB (only PCIe switches in between)"
-		f.Evidence = []reports.Evidence{from.evidence("", f.Got)}
+		f.Evidence = []record.Evidence{from.evidence("", f.Got)}
 		switch {
 		case r == 1, guest:
-			f.Verdict = reports.Unknown
+			f.Verdict = record.Unknown
 			if guest {
 				f.Got += "; a virtual machine may not show the physical PCIe tree"
 			}
@@ -41,7 +41,7 @@ func NICDistances(t reports.Topology, switched map[string]bool, from Origin, nod
 				f.Want = "no nearer, because no other GPU has a nearer NIC"
 			}
 		default:
-			f.Verdict = reports.Warn
+			f.Verdict = record.Warn
 			f.Remedy = "move a NIC to a slot on this GPU's PCIe switch, if there is one; " +
 				"until then GPUDirect traffic crosses the CPU and may not reach the NIC's full rate"
 		}
@@ -52,19 +52,19 @@ func NICDistances(t reports.Topology, switched map[string]bool, from Origin, nod
 
 // distances lists the labels of nvidia-smi topo -m from near to far. A label's rank is its position counted from
 // the end. Paths that rank above rankPHB cross only PCIe switches.
-var distances = []string{reports.PathPIX, reports.PathPXB, reports.PathPHB, reports.PathNODE, reports.PathSYS, reports.PathUnknown}
+var distances = []string{record.PathPIX, record.PathPXB, record.PathPHB, record.PathNODE, record.PathSYS, record.PathUnknown}
 
 const rankPHB = 4
 
 // nearestNICs returns the RDMA NICs nearest to a GPU, and the rank r of their distance: higher is nearer, 1 is
 // unknown, and 0 means no NIC.
-func nearestNICs(t reports.Topology, gpu int) (names []string, r int) {
+func nearestNICs(t record.Topology, gpu int) (names []string, r int) {
 	for i, n := range t.NICs {
 		if !n.RDMA {
 			continue
 		}
 		k := len(distances) - max(slices.Index(distances, t.Paths[gpu][len(t.GPUs)+i]), 0)
-		if t.Paths[gpu][len(t.GPUs)+i] == reports.PathUnknown {
+		if t.Paths[gpu][len(t.GPUs)+i] == record.PathUnknown {
 			k = 1
 		}
 		switch {

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"busbw/rdma"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -36,7 +36,7 @@ const queryErrors Origin = "ibqueryerrors"
 
 // FabricCounters judges readings of whole subnets, given in the order in which they were taken. Readings of the same
 // subnet are compared, wherever they were taken.
-func FabricCounters(readings []FabricReading) (out []reports.Finding) {
+func FabricCounters(readings []FabricReading) (out []record.Finding) {
 	var subnets [][]indexedReading
 	for _, r := range readings {
 		next := indexReading(r)
@@ -55,7 +55,7 @@ func FabricCounters(readings []FabricReading) (out []reports.Finding) {
 			out = append(out, judgeSeries(series)...)
 		}
 		if i := slices.IndexFunc(series, func(r indexedReading) bool { return r.Failures > 0 }); i >= 0 {
-			f := series[i].summary(reports.Unknown, fmt.Sprintf("failed queries: %d; those ports were not checked", series[i].Failures))
+			f := series[i].summary(record.Unknown, fmt.Sprintf("failed queries: %d; those ports were not checked", series[i].Failures))
 			f.Remedy = "ibqueryerrors names the devices on standard error; check that their ports are active"
 			out = append(out, f)
 		}
@@ -99,19 +99,19 @@ func (r indexedReading) hasScopeOf(other indexedReading) bool {
 }
 
 // summary returns a finding about the whole reading.
-func (r indexedReading) summary(v reports.Verdict, got string) reports.Finding {
-	f := reports.Finding{ID: findingid.RDMACounters, Node: r.Node, Subject: "fabric", Verdict: v, Got: got}
+func (r indexedReading) summary(v record.Verdict, got string) record.Finding {
+	f := record.Finding{ID: findingid.RDMACounters, Node: r.Node, Subject: "fabric", Verdict: v, Got: got}
 	if r.Ports > 0 {
-		f.Evidence = []reports.Evidence{queryErrors.evidence("ports checked", r.Ports)}
+		f.Evidence = []record.Evidence{queryErrors.evidence("ports checked", r.Ports)}
 	}
-	if r.Filtered && v == reports.Pass {
+	if r.Filtered && v == record.Pass {
 		f.Got += "; suppressed counters and those within the tool's thresholds were not seen"
 	}
 	return f
 }
 
 // judgeAlone judges a single reading, which shows only history.
-func (r indexedReading) judgeAlone() (out []reports.Finding) {
+func (r indexedReading) judgeAlone() (out []record.Finding) {
 	var downs []uint64
 	for _, row := range r.Rows {
 		if n := row.Counters["link_downed"]; n > 0 {
@@ -122,11 +122,11 @@ func (r indexedReading) judgeAlone() (out []reports.Finding) {
 	for _, row := range r.Rows {
 		found := CounterDeltas(Counters{Origin: queryErrors, Node: r.Node, Subject: row.Subject, Before: row.Counters})
 		f := &found[0]
-		if f.Verdict == reports.Unknown {
+		if f.Verdict == record.Unknown {
 			f.Remedy = "run ibqueryerrors again after some load, and pass both outputs in that order; only an increase indicates a fault"
 		}
 		if n := row.Counters["link_downed"]; row.Port != "ALL" && isFlapping(n, downs, r.Ports) {
-			f.Verdict = reports.Warn
+			f.Verdict = record.Warn
 			f.Got = fmt.Sprintf("the link went down %d times, unlike any other link of the fabric; %s", n, f.Got)
 			f.Want = "no more often than the other links of its node"
 			f.Remedy = cableRemedy + "; to confirm, read the counters twice under load"
@@ -134,7 +134,7 @@ func (r indexedReading) judgeAlone() (out []reports.Finding) {
 		out = append(out, found...)
 	}
 	if len(r.Rows) == 0 {
-		out = append(out, r.summary(reports.Pass, "no errors since the last reset"))
+		out = append(out, r.summary(record.Pass, "no errors since the last reset"))
 	}
 	return out
 }
@@ -163,7 +163,7 @@ type portHistory struct {
 }
 
 // judgeSeries judges the increases between several readings of one subnet.
-func judgeSeries(series []indexedReading) (out []reports.Finding) {
+func judgeSeries(series []indexedReading) (out []record.Finding) {
 	first, last := series[0], series[len(series)-1]
 	if slices.ContainsFunc(series, func(r indexedReading) bool { return r.Node != last.Node }) {
 		last.Node = ""
@@ -187,13 +187,13 @@ func judgeSeries(series []indexedReading) (out []reports.Finding) {
 		out = append(out, h.judge()...)
 	}
 	if cleared := clearedPorts(first, last); len(cleared) > 0 {
-		f := last.summary(reports.Unknown, fmt.Sprintf("the errors of %s are missing from the last reading: %s",
+		f := last.summary(record.Unknown, fmt.Sprintf("the errors of %s are missing from the last reading: %s",
 			textfmt.Count(len(cleared), "port"), joinNames(cleared)))
 		f.Remedy = "unless the counters were cleared in between, check that these ports are up and that the earlier reading comes first"
 		return append(out, f)
 	}
-	if v := worstVerdict(out); v != reports.Fail && v != reports.Warn {
-		out = append(out, last.summary(reports.Pass, fmt.Sprintf("no error counter increased in %d readings", len(series))))
+	if v := worstVerdict(out); v != record.Fail && v != record.Warn {
+		out = append(out, last.summary(record.Pass, fmt.Sprintf("no error counter increased in %d readings", len(series))))
 	}
 	return out
 }
@@ -229,19 +229,19 @@ func (h *portHistory) add(was, now indexedReading, row FabricRow) {
 }
 
 // judge returns the findings of the port. Ports without news have none: a subnet has many thousands.
-func (h *portHistory) judge() (out []reports.Finding) {
+func (h *portHistory) judge() (out []record.Finding) {
 	if len(h.Before) == 0 { // the earlier reading suppressed all of its counters
 		return nil
 	}
 	for _, f := range CounterDeltas(h.Counters) {
-		if f.Verdict == reports.Pass || f.Verdict == reports.NA {
+		if f.Verdict == record.Pass || f.Verdict == record.NA {
 			continue
 		}
 		if h.bounded {
 			f.Evidence = append(f.Evidence, queryErrors.evidence("thresholds", "an unprinted earlier value counts as its threshold"))
 		}
-		if h.doubt != "" && f.Verdict != reports.Unknown {
-			f.Verdict = reports.Warn
+		if h.doubt != "" && f.Verdict != record.Unknown {
+			f.Verdict = record.Warn
 			f.Got += "; the count may be older, because " + h.doubt
 		}
 		out = append(out, f)

@@ -4,33 +4,33 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // fabricHealthField is a field of NVML's fabric health mask (nvml.h, NVML_GPU_FABRIC_HEALTH_MASK_*). In each, 0 means
 // not supported.
 type fabricHealthField struct {
 	shift, mask uint32
-	verdict     reports.Verdict
+	verdict     record.Verdict
 	faults      map[uint32]string // by the field's value
 }
 
 // fabricHealthFields returns the fields. States from which the fabric recovers by itself are warnings.
 func fabricHealthFields() []fabricHealthField {
 	return []fabricHealthField{
-		{0, 0x3, reports.Fail, map[uint32]string{1: "bandwidth is degraded"}},
-		{2, 0x3, reports.Warn, map[uint32]string{1: "route recovery is in progress"}},
-		{4, 0x3, reports.Fail, map[uint32]string{1: "a route is unhealthy"}},
-		{6, 0x3, reports.Warn, map[uint32]string{1: "recovery from an access timeout is in progress"}},
-		{8, 0xf, reports.Fail, map[uint32]string{2: "incorrect system GUID", 3: "incorrect chassis serial number", 4: "no partition",
+		{0, 0x3, record.Fail, map[uint32]string{1: "bandwidth is degraded"}},
+		{2, 0x3, record.Warn, map[uint32]string{1: "route recovery is in progress"}},
+		{4, 0x3, record.Fail, map[uint32]string{1: "a route is unhealthy"}},
+		{6, 0x3, record.Warn, map[uint32]string{1: "recovery from an access timeout is in progress"}},
+		{8, 0xf, record.Fail, map[uint32]string{2: "incorrect system GUID", 3: "incorrect chassis serial number", 4: "no partition",
 			5: "too few NVLinks", 6: "incompatible GPU firmware", 7: "invalid location", 8: "invalid GPU state"}},
-		{12, 0x3, reports.Fail, map[uint32]string{2: "no partition is assigned"}},
-		{14, 0x3, reports.Warn, map[uint32]string{2: "the global fabric manager is disconnected"}},
+		{12, 0x3, record.Fail, map[uint32]string{2: "no partition is assigned"}},
+		{14, 0x3, record.Warn, map[uint32]string{2: "the global fabric manager is disconnected"}},
 	}
 }
 
 // judgeFabricHealth adds the faults in a health mask, which may be nil, to the finding of a registered GPU.
-func judgeFabricHealth(f *reports.Finding, mask *uint32, from Origin) {
+func judgeFabricHealth(f *record.Finding, mask *uint32, from Origin) {
 	if mask == nil {
 		return
 	}
@@ -39,7 +39,7 @@ func judgeFabricHealth(f *reports.Finding, mask *uint32, from Origin) {
 	for _, field := range fabricHealthFields() {
 		if fault, ok := field.faults[*mask>>field.shift&field.mask]; ok {
 			faults = append(faults, fault)
-			if f.Verdict != reports.Fail {
+			if f.Verdict != record.Fail {
 				f.Verdict = field.verdict
 			}
 		}

@@ -5,7 +5,6 @@ import (
 
 	"busbw/rdma"
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -44,35 +43,35 @@ func (t GIDs) Best() (rdma.GID, error) {
 }
 
 // GIDTable judges the best GID of a port and, if a job chose an index, that entry too.
-func GIDTable(t GIDs) []reports.Finding {
-	f := reports.Finding{ID: findingid.RDMAGID, Node: t.Node, Subject: t.Subject, Verdict: reports.Pass}
+func GIDTable(t GIDs) []record.Finding {
+	f := record.Finding{ID: findingid.RDMAGID, Node: t.Node, Subject: t.Subject, Verdict: record.Pass}
 	if !t.Ethernet {
-		f.Verdict, f.Got = reports.NA, "InfiniBand routes by LID"
-		return []reports.Finding{f}
+		f.Verdict, f.Got = record.NA, "InfiniBand routes by LID"
+		return []record.Finding{f}
 	}
 	f.Want = "a RoCE v2 GID with an IPv4 or global IPv6 address"
 	best, err := t.Best()
 	if err != nil {
-		f.Verdict, f.Got = reports.Fail, "no GID: the network interface has no address"
+		f.Verdict, f.Got = record.Fail, "no GID: the network interface has no address"
 		f.Remedy = "assign an address to the port's interface and bring it up"
-		return []reports.Finding{f}
+		return []record.Finding{f}
 	}
 	f.Got = "index " + best.String()
 	f.Evidence = append(f.Evidence, t.evidence(fmt.Sprintf("gids/%d", best.Index), best.String()))
 	switch {
 	case best.Addr.IsLinkLocalUnicast():
-		f.Verdict = reports.Warn
+		f.Verdict = record.Warn
 		f.Got += ": link-local, not routable"
 		f.Remedy = "assign an IPv4 address to the interface; link-local GIDs reach only the local segment"
 	case best.Version() == 1:
-		f.Verdict = reports.Warn
+		f.Verdict = record.Warn
 		f.Got += ": RoCE v1, not routable"
 		f.Remedy = "switch the interface to RoCE v2 (cma_roce_mode, or the driver's configuration)"
 	case best.Version() == 0:
-		f.Verdict = reports.Unknown
+		f.Verdict = record.Unknown
 		f.Got += "; the table has no RoCE versions"
 	}
-	out := []reports.Finding{f}
+	out := []record.Finding{f}
 	if t.Chosen >= 0 {
 		out = append(out, t.judgeChosen(best))
 	}
@@ -80,21 +79,21 @@ func GIDTable(t GIDs) []reports.Finding {
 }
 
 // judgeChosen judges the entry at t.Chosen.
-func (t GIDs) judgeChosen(best rdma.GID) reports.Finding {
-	f := reports.Finding{ID: findingid.RDMAGIDIndex, Node: t.Node, Subject: t.Subject, Verdict: reports.Pass,
+func (t GIDs) judgeChosen(best rdma.GID) record.Finding {
+	f := record.Finding{ID: findingid.RDMAGIDIndex, Node: t.Node, Subject: t.Subject, Verdict: record.Pass,
 		Want: "index " + best.String()}
-	f.Evidence = []reports.Evidence{{From: "NCCL_IB_GID_INDEX", Value: fmt.Sprint(t.Chosen)}}
+	f.Evidence = []record.Evidence{{From: "NCCL_IB_GID_INDEX", Value: fmt.Sprint(t.Chosen)}}
 	f.Remedy = fmt.Sprintf("leave NCCL_IB_GID_INDEX unset, or set it to %d on this node", best.Index)
 	g, ok := t.entry(t.Chosen)
 	f.Got = "index " + g.String()
 	switch {
 	case !ok:
-		f.Verdict, f.Got = reports.Fail, fmt.Sprintf("index %d is empty", t.Chosen)
+		f.Verdict, f.Got = record.Fail, fmt.Sprintf("index %d is empty", t.Chosen)
 	case g.Addr.IsLinkLocalUnicast() && !best.Addr.IsLinkLocalUnicast():
-		f.Verdict = reports.Fail
+		f.Verdict = record.Fail
 		f.Got += ": link-local and not routable, so queue pairs between subnets time out"
 	case g.Version() == 1 && best.Version() == 2:
-		f.Verdict = reports.Fail
+		f.Verdict = record.Fail
 		f.Got += ": RoCE v1, which works only within one segment"
 	default:
 		f.Remedy = ""
@@ -104,9 +103,9 @@ func (t GIDs) judgeChosen(best rdma.GID) reports.Finding {
 
 // GIDAgreement compares the best GID index of several ports. One NCCL_IB_GID_INDEX for all nodes works only if they
 // agree.
-func GIDAgreement(tables []GIDs) []reports.Finding {
+func GIDAgreement(tables []GIDs) []record.Finding {
 	index, differ, chosen := -1, false, -1
-	f := reports.Finding{ID: findingid.RDMAGIDEqual, Subject: "GID rows of all ports", Verdict: reports.Pass,
+	f := record.Finding{ID: findingid.RDMAGIDEqual, Subject: "GID rows of all ports", Verdict: record.Pass,
 		Want: "the same index on all ports"}
 	for _, t := range tables {
 		best, err := t.Best()
@@ -116,18 +115,18 @@ func GIDAgreement(tables []GIDs) []reports.Finding {
 		chosen = max(chosen, t.Chosen)
 		differ = differ || index >= 0 && best.Index != index
 		index = best.Index
-		f.Evidence = append(f.Evidence, reports.Evidence{From: t.Node + " " + t.Subject, Value: "index " + best.String()})
+		f.Evidence = append(f.Evidence, record.Evidence{From: t.Node + " " + t.Subject, Value: "index " + best.String()})
 	}
 	if len(f.Evidence) < 2 {
 		return nil
 	}
 	f.Got = fmt.Sprintf("index %d", index)
 	if differ {
-		f.Verdict, f.Got = reports.Warn, "the best GID index differs between ports"
+		f.Verdict, f.Got = record.Warn, "the best GID index differs between ports"
 		f.Remedy = "leave NCCL_IB_GID_INDEX unset, so that each node selects its own; no single index fits all ports"
 		if chosen >= 0 {
-			f.Verdict = reports.Fail
+			f.Verdict = record.Fail
 		}
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }

@@ -6,27 +6,26 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
 // gpuFinding returns a passing finding about one GPU.
-func gpuFinding(id, node string, g reports.GPU) reports.Finding {
+func gpuFinding(id, node string, g record.GPU) record.Finding {
 	d := record.GPUDevice(g.Index, g.PCI)
-	return reports.Finding{ID: id, Node: node, Subject: d.Name, Device: d, Verdict: reports.Pass}
+	return record.Finding{ID: id, Node: node, Subject: d.Name, Device: d, Verdict: record.Pass}
 }
 
 // GPUs checks that the GPUs of a node are of one model and that none seems to be missing. why is the reason if they
 // could not be listed.
-func GPUs(gpus []reports.GPU, why, node string) []reports.Finding {
-	f := reports.Finding{ID: findingid.GPUCount, Node: node, Subject: "GPUs", Verdict: reports.Pass}
+func GPUs(gpus []record.GPU, why, node string) []record.Finding {
+	f := record.Finding{ID: findingid.GPUCount, Node: node, Subject: "GPUs", Verdict: record.Pass}
 	if len(gpus) == 0 {
-		f.Verdict, f.Got = reports.NA, "no GPU"
+		f.Verdict, f.Got = record.NA, "no GPU"
 		if why != "" {
-			f.Verdict, f.Got = reports.Unknown, why
+			f.Verdict, f.Got = record.Unknown, why
 		}
-		return []reports.Finding{f}
+		return []record.Finding{f}
 	}
 	counts := map[string]int{}
 	for _, g := range gpus {
@@ -40,18 +39,18 @@ func GPUs(gpus []reports.GPU, why, node string) []reports.Finding {
 	}
 	slices.Sort(kinds)
 	f.Got = strings.Join(kinds, ", ")
-	f.Evidence = []reports.Evidence{{From: "GPUs shown", Value: f.Got}}
+	f.Evidence = []record.Evidence{{From: "GPUs shown", Value: f.Got}}
 	oneShortOfPowerOfTwo := len(gpus)&(len(gpus)+1) == 0
-	workstation := len(gpus) == 3 && slices.ContainsFunc(gpus, func(g reports.GPU) bool { return isDesktopGPU(g.Name) })
+	workstation := len(gpus) == 3 && slices.ContainsFunc(gpus, func(g record.GPU) bool { return isDesktopGPU(g.Name) })
 	switch {
 	case len(kinds) > 1:
-		f.Verdict, f.Want = reports.Warn, "one GPU model"
+		f.Verdict, f.Want = record.Warn, "one GPU model"
 		f.Remedy = "exclude the others (CUDA_VISIBLE_DEVICES), or expect the speed of the slowest"
 	case len(gpus) >= 3 && oneShortOfPowerOfTwo && !workstation:
-		f.Verdict, f.Want = reports.Warn, fmt.Sprintf("%d, the usual number", len(gpus)+1)
+		f.Verdict, f.Want = record.Warn, fmt.Sprintf("%d, the usual number", len(gpus)+1)
 		f.Remedy = "check the kernel log (Xid 79) and lspci for a GPU that has fallen off the bus"
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }
 
 // Thresholds of azurehpc-health-checks for remapped rows and corrected ECC errors, above which a GPU is replaced.
@@ -61,13 +60,13 @@ const (
 )
 
 // GPUMemory judges ECC, row remapping and retired pages.
-func GPUMemory(gpus []reports.GPU, from Origin, node string) []reports.Finding {
-	var out []reports.Finding
+func GPUMemory(gpus []record.GPU, from Origin, node string) []record.Finding {
+	var out []record.Finding
 	for _, g := range gpus {
 		f := gpuFinding(findingid.GPUMemory, node, g)
 		numReported := 0
-		flag := func(v reports.Verdict, got, remedy string) {
-			if v == reports.Fail || f.Verdict == reports.Pass {
+		flag := func(v record.Verdict, got, remedy string) {
+			if v == record.Fail || f.Verdict == record.Pass {
 				f.Verdict, f.Remedy = v, remedy
 			}
 			f.Got = strings.TrimPrefix(f.Got+"; "+got, "; ")
@@ -81,44 +80,44 @@ func GPUMemory(gpus []reports.GPU, from Origin, node string) []reports.Finding {
 		}
 		const reset = "drain the node and reset the GPU; if it recurs, replace the GPU"
 		if g.ECC != nil && !yes("ECC mode", g.ECC) && !isDesktopGPU(g.Name) {
-			flag(reports.Warn, "ECC is off", "enable ECC (nvidia-smi -e 1) and reboot; without it, memory errors go undetected")
+			flag(record.Warn, "ECC is off", "enable ECC (nvidia-smi -e 1) and reboot; without it, memory errors go undetected")
 		}
 		if g.ECCUncorrected != nil {
 			numReported++
 			f.Evidence = append(f.Evidence, from.evidence("uncorrected ECC errors", *g.ECCUncorrected))
 			if *g.ECCUncorrected > 0 {
-				flag(reports.Fail, fmt.Sprintf("%d uncorrected ECC errors", *g.ECCUncorrected), reset)
+				flag(record.Fail, fmt.Sprintf("%d uncorrected ECC errors", *g.ECCUncorrected), reset)
 			}
 		}
 		if g.ECCCorrected != nil && *g.ECCCorrected > maxCorrected {
-			flag(reports.Fail, fmt.Sprintf("%d corrected ECC errors (more than %d)", *g.ECCCorrected, maxCorrected), "replace the GPU")
+			flag(record.Fail, fmt.Sprintf("%d corrected ECC errors (more than %d)", *g.ECCCorrected, maxCorrected), "replace the GPU")
 		}
 		if yes("row remapping failed", g.RemapFailed) {
-			flag(reports.Fail, "row remapping failed", "replace the GPU: its spare rows are used up")
+			flag(record.Fail, "row remapping failed", "replace the GPU: its spare rows are used up")
 		}
 		if yes("row remapping pending", g.RemapPending) {
-			flag(reports.Fail, "row remapping is pending", "reset the GPU to apply the remapping")
+			flag(record.Fail, "row remapping is pending", "reset the GPU to apply the remapping")
 		}
 		if yes("page retirement pending", g.RetiredPending) {
-			flag(reports.Fail, "page retirement is pending", "reset the GPU to retire the pages")
+			flag(record.Fail, "page retirement is pending", "reset the GPU to retire the pages")
 		}
 		if g.RemappedRows != nil {
 			numReported++
 			if *g.RemappedRows > maxRemapped {
-				flag(reports.Fail, fmt.Sprintf("%d remapped rows (more than %d)", *g.RemappedRows, maxRemapped), "replace the GPU")
+				flag(record.Fail, fmt.Sprintf("%d remapped rows (more than %d)", *g.RemappedRows, maxRemapped), "replace the GPU")
 			} else if *g.RemappedRows > 10 {
-				flag(reports.Warn, fmt.Sprintf("%d remapped rows", *g.RemappedRows),
+				flag(record.Warn, fmt.Sprintf("%d remapped rows", *g.RemappedRows),
 					"measure this GPU alone: GPUs with more than 10 remapped rows are often slow")
 			}
 		}
 		if g.RetiredPages != nil {
 			numReported++
 			if *g.RetiredPages >= 60 { // the driver's limit is 64
-				flag(reports.Fail, fmt.Sprintf("%d retired pages", *g.RetiredPages), "replace the GPU")
+				flag(record.Fail, fmt.Sprintf("%d retired pages", *g.RetiredPages), "replace the GPU")
 			}
 		}
 		if numReported == 0 {
-			f.Verdict, f.Got = reports.Unknown, "no memory health data is reported"
+			f.Verdict, f.Got = record.Unknown, "no memory health data is reported"
 		} else if f.Got == "" {
 			f.Got = "no uncorrected errors, nothing pending"
 		}
@@ -128,8 +127,8 @@ func GPUMemory(gpus []reports.GPU, from Origin, node string) []reports.Finding {
 }
 
 // GPUClocks judges throttling, persistence mode, other processes on the GPU, and PCIe replays.
-func GPUClocks(gpus []reports.GPU, from Origin, node string) []reports.Finding {
-	var out []reports.Finding
+func GPUClocks(gpus []record.GPU, from Origin, node string) []record.Finding {
+	var out []record.Finding
 	for _, g := range gpus {
 		f := gpuFinding(findingid.GPUThrottle, node, g)
 		f.Got = "not throttled"
@@ -140,27 +139,27 @@ func GPUClocks(gpus []reports.GPU, from Origin, node string) []reports.Finding {
 		}
 		for _, r := range g.Throttle {
 			switch r {
-			case reports.ThrottleHeat, reports.ThrottleHardwareHeat, reports.ThrottleHardware, reports.ThrottlePowerBrake:
-				f.Verdict, f.Got = reports.Fail, strings.Join(all, ", ")
+			case record.ThrottleHeat, record.ThrottleHardwareHeat, record.ThrottleHardware, record.ThrottlePowerBrake:
+				f.Verdict, f.Got = record.Fail, strings.Join(all, ", ")
 				f.Remedy = "check this GPU's cooling, power supply and power cables; it is throttling to protect itself"
-			case reports.ThrottlePowerCap, reports.ThrottleIdle: // normal under load and at idle, respectively
+			case record.ThrottlePowerCap, record.ThrottleIdle: // normal under load and at idle, respectively
 			default:
-				if f.Verdict == reports.Pass {
-					f.Verdict, f.Got = reports.Warn, strings.Join(all, ", ")
+				if f.Verdict == record.Pass {
+					f.Verdict, f.Got = record.Warn, strings.Join(all, ", ")
 					f.Remedy = "remove the clock limit (nvidia-smi -rgc, -rac)"
 				}
 			}
 		}
 		if g.Throttle == nil {
-			f.Verdict, f.Got = reports.Unknown, "throttle reasons are not reported"
+			f.Verdict, f.Got = record.Unknown, "throttle reasons are not reported"
 		}
 		out = append(out, f)
 		if g.Persistence != nil {
 			p := gpuFinding(findingid.GPUPersistence, node, g)
 			p.Got = onOff(*g.Persistence)
-			p.Evidence = []reports.Evidence{from.evidence("persistence mode", p.Got)}
+			p.Evidence = []record.Evidence{from.evidence("persistence mode", p.Got)}
 			if !*g.Persistence {
-				p.Verdict, p.Want = reports.Warn, "on"
+				p.Verdict, p.Want = record.Warn, "on"
 				p.Remedy = "start nvidia-persistenced; without it the driver reinitializes for each job, and counters are lost"
 			}
 			out = append(out, p)
@@ -168,20 +167,20 @@ func GPUClocks(gpus []reports.GPU, from Origin, node string) []reports.Finding {
 		p := gpuFinding(findingid.GPUProcesses, node, g)
 		p.Got = "no other processes"
 		if g.ProcessIDs == nil {
-			p.Verdict, p.Got = reports.NA, "processes are not reported"
+			p.Verdict, p.Got = record.NA, "processes are not reported"
 		}
 		if len(g.ProcessIDs) > 0 {
-			p.Evidence = []reports.Evidence{from.evidence("compute processes", firstPIDs(g.ProcessIDs))}
-			p.Verdict, p.Got, p.Want = reports.Warn, fmt.Sprintf("in use by processes %v", firstPIDs(g.ProcessIDs)), "no other processes"
+			p.Evidence = []record.Evidence{from.evidence("compute processes", firstPIDs(g.ProcessIDs))}
+			p.Verdict, p.Got, p.Want = record.Warn, fmt.Sprintf("in use by processes %v", firstPIDs(g.ProcessIDs)), "no other processes"
 			p.Remedy = "stop these processes or wait for them; they distort measurements"
 		}
 		out = append(out, p)
 		if g.PCIeReplays != nil {
 			r := gpuFinding(findingid.GPUPCIeReplays, node, g)
 			r.Got = fmt.Sprintf("%d replays since the driver loaded", *g.PCIeReplays)
-			r.Evidence = []reports.Evidence{from.evidence("replay counter", *g.PCIeReplays)}
+			r.Evidence = []record.Evidence{from.evidence("replay counter", *g.PCIeReplays)}
 			if *g.PCIeReplays > maxCorrectable {
-				r.Verdict, r.Want = reports.Warn, fmt.Sprintf("at most %d", maxCorrectable)
+				r.Verdict, r.Want = record.Warn, fmt.Sprintf("at most %d", maxCorrectable)
 				r.Remedy = "reseat the GPU or its riser; watch whether the count grows during copies"
 			}
 			out = append(out, r)
@@ -207,7 +206,7 @@ const (
 )
 
 // GPULoad judges the clock of busy GPUs, power limits, temperature and MIG mode.
-func GPULoad(gpus []reports.GPU, from Origin, node string) (out []reports.Finding) {
+func GPULoad(gpus []record.GPU, from Origin, node string) (out []record.Finding) {
 	var powerLimits []float64 // power limits
 	for _, g := range gpus {
 		if g.PowerLimitW != nil && g.Name == gpus[0].Name {
@@ -219,9 +218,9 @@ func GPULoad(gpus []reports.GPU, from Origin, node string) (out []reports.Findin
 		if w, maxWatts := g.PowerLimitW, g.PowerLimitMaxW; w != nil && maxWatts != nil && *maxWatts > 0 {
 			f := gpuFinding(findingid.GPUPower, node, g)
 			f.Got = fmt.Sprintf("limit %s of %s W", formatNumber(*w), formatNumber(*maxWatts))
-			f.Evidence = []reports.Evidence{from.evidence("enforced power limit", formatNumber(*w)+" W")}
+			f.Evidence = []record.Evidence{from.evidence("enforced power limit", formatNumber(*w)+" W")}
 			if *w < minPowerShare**maxWatts {
-				f.Verdict, f.Want = reports.Warn, fmt.Sprintf("%s W, the board's maximum", formatNumber(*maxWatts))
+				f.Verdict, f.Want = record.Warn, fmt.Sprintf("%s W, the board's maximum", formatNumber(*maxWatts))
 				f.Remedy = "if the limit is unintended, raise it (nvidia-smi -pl) and find what set it (power supplies, the BMC)"
 				if len(powerLimits) > 1 && g.Name == gpus[0].Name && slices.Max(powerLimits) > *w*1.02 {
 					f.Got += fmt.Sprintf(", while another GPU of this node has %s W", formatNumber(slices.Max(powerLimits)))
@@ -231,17 +230,17 @@ func GPULoad(gpus []reports.GPU, from Origin, node string) (out []reports.Findin
 		}
 		if c := g.TemperatureC; c != nil {
 			f := gpuFinding(findingid.GPUTemperature, node, g)
-			f.Got, f.Evidence = fmt.Sprintf("%d °C", *c), []reports.Evidence{from.evidence("temperature", fmt.Sprintf("%d °C", *c))}
+			f.Got, f.Evidence = fmt.Sprintf("%d °C", *c), []record.Evidence{from.evidence("temperature", fmt.Sprintf("%d °C", *c))}
 			if *c >= maxGPUTempC {
-				f.Verdict, f.Want = reports.Warn, fmt.Sprintf("below %d °C", maxGPUTempC)
+				f.Verdict, f.Want = record.Warn, fmt.Sprintf("below %d °C", maxGPUTempC)
 				f.Remedy = "check fans, filters, coolant and inlet temperature; the GPU is close to throttling"
 			}
 			out = append(out, f)
 		}
 		if g.MIG != nil && *g.MIG {
 			f := gpuFinding(findingid.GPUMIG, node, g)
-			f.Verdict, f.Got, f.Want = reports.Warn, "MIG is on", "off"
-			f.Evidence = []reports.Evidence{from.evidence("MIG mode", "enabled")}
+			f.Verdict, f.Got, f.Want = record.Warn, "MIG is on", "off"
+			f.Evidence = []record.Evidence{from.evidence("MIG mode", "enabled")}
 			f.Remedy = "disable MIG (nvidia-smi -mig 0) on nodes that run collectives; an instance has only part of the GPU and no NVLink"
 			out = append(out, f)
 		}
@@ -249,20 +248,20 @@ func GPULoad(gpus []reports.GPU, from Origin, node string) (out []reports.Findin
 	return out
 }
 
-func clockFindings(g reports.GPU, from Origin, node string) []reports.Finding {
+func clockFindings(g record.GPU, from Origin, node string) []record.Finding {
 	if g.ClockMHz == nil || g.ClockMaxMHz == nil || *g.ClockMaxMHz <= 0 {
 		return nil
 	}
 	f := gpuFinding(findingid.GPUClocks, node, g)
 	f.Got = fmt.Sprintf("%d of %d MHz", *g.ClockMHz, *g.ClockMaxMHz)
-	f.Evidence = []reports.Evidence{from.evidence("SM clock", f.Got)}
+	f.Evidence = []record.Evidence{from.evidence("SM clock", f.Got)}
 	switch {
 	case g.UtilisationPct == nil || *g.UtilisationPct < minBusyPercent:
-		f.Verdict, f.Got = reports.NA, f.Got+"; not judged, because the GPU is not busy"
+		f.Verdict, f.Got = record.NA, f.Got+"; not judged, because the GPU is not busy"
 	case float64(*g.ClockMHz) < minClockShare*float64(*g.ClockMaxMHz):
-		f.Verdict = reports.Warn
+		f.Verdict = record.Warn
 		f.Want = fmt.Sprintf("at least %.0f %% of its maximum while it is %d %% busy", 100*minClockShare, *g.UtilisationPct)
 		f.Remedy = "find the cause with nvidia-smi -q -d CLOCK,PERFORMANCE,POWER; remove a clock limit with nvidia-smi -rgc"
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }

@@ -5,18 +5,18 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestGPULoad(t *testing.T) {
-	gpu := func(clock, most, busy int, watts, limit float64, c int) reports.GPU {
-		return reports.GPU{Name: "NVIDIA H100 80GB HBM3", ClockMHz: &clock, ClockMaxMHz: &most, UtilisationPct: &busy, PowerLimitW: &watts, PowerLimitMaxW: &limit, TemperatureC: &c}
+	gpu := func(clock, most, busy int, watts, limit float64, c int) record.GPU {
+		return record.GPU{Name: "NVIDIA H100 80GB HBM3", ClockMHz: &clock, ClockMaxMHz: &most, UtilisationPct: &busy, PowerLimitW: &watts, PowerLimitMaxW: &limit, TemperatureC: &c}
 	}
 	mig := gpu(1980, 1980, 0, 700, 700, 40)
 	mig.MIG = new(true)
 	for _, c := range []struct {
 		name string
-		gpu  reports.GPU
+		gpu  record.GPU
 		want string // verdicts of gpu-clocks, gpu-power, gpu-temperature and gpu-mig
 		text string
 	}{
@@ -26,15 +26,15 @@ func TestGPULoad(t *testing.T) {
 		{"power taken away", gpu(1755, 1980, 98, 500, 700, 62), "pass warn pass", "limit 500 of 700 W"},
 		{"hot", gpu(1755, 1980, 98, 700, 700, 88), "pass pass warn", "88 °C"},
 		{"shared out", mig, "n/a pass pass warn", "MIG is on"},
-		{"nothing reported", reports.GPU{Name: "x"}, "", ""},
-		{"a maximum of 0 is none", reports.GPU{ClockMHz: new(100), ClockMaxMHz: new(0)}, "", ""},
+		{"nothing reported", record.GPU{Name: "x"}, "", ""},
+		{"a maximum of 0 is none", record.GPU{ClockMHz: new(100), ClockMaxMHz: new(0)}, "", ""},
 	} {
 		var got []string
 		text := ""
-		for _, f := range GPULoad([]reports.GPU{c.gpu}, "GPU driver", "n") {
+		for _, f := range GPULoad([]record.GPU{c.gpu}, "GPU driver", "n") {
 			got = append(got, string(f.Verdict))
 			text += f.Got + " " + f.Want + ";"
-			if f.Verdict == reports.Warn && (f.Remedy == "" || len(f.Evidence) == 0) {
+			if f.Verdict == record.Warn && (f.Remedy == "" || len(f.Evidence) == 0) {
 				t.Errorf("%s: %s without remedy or evidence", c.name, f.ID)
 			}
 		}
@@ -42,30 +42,30 @@ func TestGPULoad(t *testing.T) {
 			t.Errorf("%s: %s: %s; want %s with %q", c.name, g, text, c.want, c.text)
 		}
 	}
-	two := []reports.GPU{gpu(345, 1980, 0, 700, 700, 30), gpu(345, 1980, 0, 450, 700, 30)}
+	two := []record.GPU{gpu(345, 1980, 0, 700, 700, 30), gpu(345, 1980, 0, 450, 700, 30)}
 	if f := GPULoad(two, "", "n"); !strings.Contains(f[4].Got, "another GPU of this node has 700 W") {
 		t.Errorf("one of two limited: %+v", f[4])
 	}
 }
 
 func TestNVLinks(t *testing.T) {
-	gpu := func(name string, up, down int) reports.GPU {
-		g := reports.GPU{Name: name, Vendor: "nvidia"}
+	gpu := func(name string, up, down int) record.GPU {
+		g := record.GPU{Name: name, Vendor: "nvidia"}
 		for i := range up + down {
 			on := i < up
-			g.NVLinks = append(g.NVLinks, reports.NVLink{Link: i, Up: &on})
+			g.NVLinks = append(g.NVLinks, record.NVLink{Link: i, Up: &on})
 		}
 		return g
 	}
-	one := func(g reports.GPU) []reports.Finding { return NVLinks([]reports.GPU{g}, "NVML", "", nil) }
+	one := func(g record.GPU) []record.Finding { return NVLinks([]record.GPU{g}, "NVML", "", nil) }
 	expect(t, "H100", one(gpu("NVIDIA H100 80GB HBM3", 18, 0)), "pass")
 	expect(t, "H100 with a dead link", one(gpu("NVIDIA H100 80GB HBM3", 17, 1)), "fail 6 %")
 	expect(t, "H100 NVL by design", one(gpu("NVIDIA H100 NVL", 12, 6)), "pass")
 	expect(t, "H100 PCIe by design", one(gpu("NVIDIA H100 PCIe", 12, 6)), "pass")
 	expect(t, "H100 PCIe without bridge", one(gpu("NVIDIA H100 PCIe", 0, 18)), "warn bridge")
 	expect(t, "unknown product", one(gpu("NVIDIA X1", 4, 2)), "unknown")
-	expect(t, "unknown product, peers", NVLinks([]reports.GPU{gpu("NVIDIA X1", 4, 2), gpu("NVIDIA X1", 6, 0)}, "NVML", "", nil), "fail", "pass")
-	expect(t, "fabric manager", NVLinks([]reports.GPU{gpu("NVIDIA H100 80GB HBM3", 0, 18), gpu("NVIDIA H100 80GB HBM3", 0, 18)}, "NVML", "", nil), "fail fabric manager")
+	expect(t, "unknown product, peers", NVLinks([]record.GPU{gpu("NVIDIA X1", 4, 2), gpu("NVIDIA X1", 6, 0)}, "NVML", "", nil), "fail", "pass")
+	expect(t, "fabric manager", NVLinks([]record.GPU{gpu("NVIDIA H100 80GB HBM3", 0, 18), gpu("NVIDIA H100 80GB HBM3", 0, 18)}, "NVML", "", nil), "fail fabric manager")
 	slow := gpu("NVIDIA A100-SXM4-80GB", 12, 0)
 	for i := range slow.NVLinks {
 		slow.NVLinks[i].GBps = new(25.0)
@@ -73,34 +73,34 @@ func TestNVLinks(t *testing.T) {
 	expect(t, "A100", one(slow), "pass")
 	slow.NVLinks[3].GBps = new(12.5)
 	expect(t, "slow link", one(slow), "fail link 3")
-	expect(t, "no NVLink", one(reports.GPU{Name: "NVIDIA L40S"}), "n/a")
+	expect(t, "no NVLink", one(record.GPU{Name: "NVIDIA L40S"}), "n/a")
 }
 
 func TestGPUs(t *testing.T) {
-	h := reports.GPU{Name: "NVIDIA H100 80GB HBM3"}
-	eight := []reports.GPU{h, h, h, h, h, h, h, h}
+	h := record.GPU{Name: "NVIDIA H100 80GB HBM3"}
+	eight := []record.GPU{h, h, h, h, h, h, h, h}
 	expect(t, "eight", GPUs(eight, "", ""), "pass")
 	expect(t, "seven", GPUs(eight[:7], "", ""), "warn bus")
 	expect(t, "not reported", GPUs(nil, "no driver", ""), "unknown")
 	expect(t, "none", GPUs(nil, "", ""), "n/a")
 	bad := h
 	bad.ECCUncorrected, bad.RemapPending = new(uint64(1)), new(true)
-	expect(t, "memory", GPUMemory([]reports.GPU{bad, h}, "NVML", ""), "fail pending", "unknown")
+	expect(t, "memory", GPUMemory([]record.GPU{bad, h}, "NVML", ""), "fail pending", "unknown")
 	ok := h
 	ok.ECC, ok.RemappedRows, ok.RetiredPages = new(true), new(1), new(0)
-	expect(t, "memory", GPUMemory([]reports.GPU{ok}, "NVML", ""), "pass")
+	expect(t, "memory", GPUMemory([]record.GPU{ok}, "NVML", ""), "pass")
 	hot, idle := h, h
-	hot.Throttle, idle.Throttle = []reports.Throttle{reports.ThrottleHardwareHeat}, []reports.Throttle{reports.ThrottleIdle}
-	expect(t, "throttle", GPUClocks([]reports.GPU{hot}, "NVML", ""), "fail cooling", "n/a")
+	hot.Throttle, idle.Throttle = []record.Throttle{record.ThrottleHardwareHeat}, []record.Throttle{record.ThrottleIdle}
+	expect(t, "throttle", GPUClocks([]record.GPU{hot}, "NVML", ""), "fail cooling", "n/a")
 	idle.ProcessIDs = []int{}
 	mute := h
 	mute.ClockMHz = new(1980) // a clock does not reveal throttling
-	expect(t, "throttling not reported", GPUClocks([]reports.GPU{mute}, "NVML", ""), "unknown", "n/a")
-	expect(t, "idle", GPUClocks([]reports.GPU{idle}, "NVML", ""), "pass", "pass")
-	h.Fabric = &reports.Fabric{State: reports.FabricCompleted, Status: reports.FabricOK}
-	bad.Fabric = &reports.Fabric{State: reports.FabricNotStarted}
-	erred := reports.GPU{Fabric: &reports.Fabric{State: reports.FabricCompleted, Status: "Unknown Error"}}
-	expect(t, "fabric", Fabric([]reports.GPU{h, bad, erred}, "NVML", ""), "pass", "fail fabric manager", "fail Unknown Error")
+	expect(t, "throttling not reported", GPUClocks([]record.GPU{mute}, "NVML", ""), "unknown", "n/a")
+	expect(t, "idle", GPUClocks([]record.GPU{idle}, "NVML", ""), "pass", "pass")
+	h.Fabric = &record.Fabric{State: record.FabricCompleted, Status: record.FabricOK}
+	bad.Fabric = &record.Fabric{State: record.FabricNotStarted}
+	erred := record.GPU{Fabric: &record.Fabric{State: record.FabricCompleted, Status: "Unknown Error"}}
+	expect(t, "fabric", Fabric([]record.GPU{h, bad, erred}, "NVML", ""), "pass", "fail fabric manager", "fail Unknown Error")
 }
 
 func TestXids(t *testing.T) {
@@ -129,30 +129,30 @@ func TestDirect(t *testing.T) {
 }
 
 func TestThreeGPUs(t *testing.T) {
-	expect(t, "workstation", GPUs(slices.Repeat([]reports.GPU{{Name: "NVIDIA GeForce RTX 4090"}}, 3), "", ""), "pass")
-	expect(t, "server", GPUs(slices.Repeat([]reports.GPU{{Name: "NVIDIA GB200"}}, 3), "", ""), "warn Xid 79")
+	expect(t, "workstation", GPUs(slices.Repeat([]record.GPU{{Name: "NVIDIA GeForce RTX 4090"}}, 3), "", ""), "pass")
+	expect(t, "server", GPUs(slices.Repeat([]record.GPU{{Name: "NVIDIA GB200"}}, 3), "", ""), "warn Xid 79")
 }
 
 func TestGPUInterconnect(t *testing.T) {
-	withErrors := func(kind string, n uint64) reports.GPU {
-		return reports.GPU{NVLinks: []reports.NVLink{{Errors: map[string]uint64{kind: n}}}}
+	withErrors := func(kind string, n uint64) record.GPU {
+		return record.GPU{NVLinks: []record.NVLink{{Errors: map[string]uint64{kind: n}}}}
 	}
-	gpus := []reports.GPU{withErrors("replay", 0), withErrors("replay", 1), withErrors("crc_flit", 100), withErrors("crc_flit", 101), {}}
+	gpus := []record.GPU{withErrors("replay", 0), withErrors("replay", 1), withErrors("crc_flit", 100), withErrors("crc_flit", 101), {}}
 	expect(t, "NVLink errors", NVLinkErrors(gpus, "", ""), "pass", "warn", "pass", "warn")
 
-	tray := []reports.GPU{{C2C: new(true), Fabric: &reports.Fabric{State: reports.FabricCompleted, Status: reports.FabricOK}}}
+	tray := []record.GPU{{C2C: new(true), Fabric: &record.Fabric{State: record.FabricCompleted, Status: record.FabricOK}}}
 	expect(t, "IMEX channel", IMEX(tray, true, ""), "pass")
 	expect(t, "no IMEX channel", IMEX(tray, false, ""), "warn nvidia-imex")
 	expect(t, "no NVLink domain", IMEX(gpus, false, ""))
 
-	amd := func(links int) reports.GPU {
-		return reports.GPU{Vendor: reports.AMD, XGMI: make([]reports.XGMI, links)}
+	amd := func(links int) record.GPU {
+		return record.GPU{Vendor: record.AMD, XGMI: make([]record.XGMI, links)}
 	}
-	expect(t, "xGMI, one link down", XGMI([]reports.GPU{amd(3), amd(3), amd(2), amd(2)}, ""), "pass", "pass", "fail", "fail")
-	expect(t, "xGMI, one GPU cut off", XGMI([]reports.GPU{amd(2), amd(2), amd(2), amd(0)}, ""), "pass", "pass", "pass", "fail")
+	expect(t, "xGMI, one link down", XGMI([]record.GPU{amd(3), amd(3), amd(2), amd(2)}, ""), "pass", "pass", "fail", "fail")
+	expect(t, "xGMI, one GPU cut off", XGMI([]record.GPU{amd(2), amd(2), amd(2), amd(0)}, ""), "pass", "pass", "pass", "fail")
 
-	topology := reports.Topology{
-		GPUs:  make([]reports.GPU, 3),
+	topology := record.Topology{
+		GPUs:  make([]record.GPU, 3),
 		Paths: [][]string{{"X", "NV18", "SYS"}, {"NV18", "X", "SYS"}, {"SYS", "SYS", "X"}},
 	}
 	expect(t, "isolated GPU", NVLinkPeers(topology, []int{2}, "", ""), "pass", "pass", "fail no other GPU")

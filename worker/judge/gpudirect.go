@@ -3,9 +3,9 @@ package judge
 import (
 	"cmp"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/nccllog"
+	"busbw/reports/record"
 )
 
 // GPUDirect is the evidence on whether NICs can read and write GPU memory.
@@ -39,9 +39,9 @@ const (
 
 // GPUDirectRDMA judges whether GPUDirect RDMA works. A loaded module is no proof; only a successful registration or
 // transfer is.
-func GPUDirectRDMA(d GPUDirect) []reports.Finding {
-	f := reports.Finding{ID: findingid.GPUDirect, Node: d.Node, Subject: cmp.Or(d.Subject, "GPUDirect RDMA"),
-		Verdict: reports.Unknown, Want: "GPU memory can be registered with the NIC"}
+func GPUDirectRDMA(d GPUDirect) []record.Finding {
+	f := record.Finding{ID: findingid.GPUDirect, Node: d.Node, Subject: cmp.Or(d.Subject, "GPUDirect RDMA"),
+		Verdict: record.Unknown, Want: "GPU memory can be registered with the NIC"}
 	addEvidence := func(name string, b *bool, state string) {
 		if b == nil {
 			return
@@ -68,43 +68,43 @@ func GPUDirectRDMA(d GPUDirect) []reports.Finding {
 		f.Got = "not tested: " + d.Why
 		f.Remedy = "give this process the driver's libcuda.so.1 and a GPU (docker: --gpus all; Kubernetes: runtimeClassName: nvidia)"
 	case d.Obstacle == CUDAFailed:
-		f.Verdict, f.Got = reports.Fail, "no GPU memory could be allocated: "+d.Why
-		f.Evidence = append(f.Evidence, reports.Evidence{From: "CUDA driver", Value: d.Why})
+		f.Verdict, f.Got = record.Fail, "no GPU memory could be allocated: "+d.Why
+		f.Evidence = append(f.Evidence, record.Evidence{From: "CUDA driver", Value: d.Why})
 		f.Remedy = "check nvidia-smi, the fabric manager and the kernel log, and stop other processes on the GPUs"
 	case d.Obstacle == PortNotOpened:
 		f.Got, f.Remedy = "not tested: "+d.Why, "fix what prevents opening the port"
 	case d.Proved != nil && *d.Proved:
-		f.Verdict, f.Got = reports.Pass, "GPU memory was registered ("+cmp.Or(d.How, "method not reported")+")"
+		f.Verdict, f.Got = record.Pass, "GPU memory was registered ("+cmp.Or(d.How, "method not reported")+")"
 	case d.Proved != nil:
-		f.Verdict, f.Got, f.Remedy = reports.Fail, "registration failed: "+d.Why, load
+		f.Verdict, f.Got, f.Remedy = record.Fail, "registration failed: "+d.Why, load
 		if is(d.Module, true) {
 			f.Remedy = "nvidia_peermem is loaded: check that it has registered (/sys/kernel/mm/memory_peers) and was built " +
 				"against these RDMA drivers, or use dma-buf"
 		}
 	case d.Used && !off:
-		f.Verdict, f.Got = reports.Pass, "in use (GDRDMA)"
+		f.Verdict, f.Got = record.Pass, "in use (GDRDMA)"
 	case is(d.Module, false) && !is(d.Registered, true) && !is(d.DMABuf, true):
-		f.Verdict = reports.Fail
+		f.Verdict = record.Fail
 		f.Got = "module missing: neither nvidia_peermem nor nv_peer_mem is loaded; RDMA may still work through host memory"
 		f.Remedy = load
 		if d.DMABuf == nil && !off && d.NCCL != "" {
 			f.Got += " (dma-buf support is not reported)"
 		}
 	case is(d.Module, true) && is(d.Registered, false):
-		f.Verdict, f.Got = reports.Fail, "module loaded but not registered with the RDMA core, although lsmod lists it"
+		f.Verdict, f.Got = record.Fail, "module loaded but not registered with the RDMA core, although lsmod lists it"
 		f.Remedy = "load the module after the RDMA drivers that it was built against (reinstall the GPU driver after OFED), " +
 			"or use dma-buf; tests that use dma-buf may already work"
 		if is(d.DMABuf, true) {
-			f.Verdict = reports.Warn
+			f.Verdict = record.Warn
 		}
 	case d.Staged && !d.Used && !off && !is(d.Module, false) && !is(d.Registered, false):
-		f.Verdict, f.Got, f.Remedy = reports.Warn, nccllog.StagedChannels, nccllog.StagedRemedy
+		f.Verdict, f.Got, f.Remedy = record.Warn, nccllog.StagedChannels, nccllog.StagedRemedy
 	case off && !d.TooFar && is(d.Module, true) && nccllog.MissesPeermem(d.NCCL):
-		f.Verdict, f.Got = reports.Fail, "software mismatch: the module is loaded, but NCCL "+d.NCCL+" looks for its old name"
+		f.Verdict, f.Got = record.Fail, "software mismatch: the module is loaded, but NCCL "+d.NCCL+" looks for its old name"
 		f.Remedy = nccllog.UpgradeForGDR + "; the module itself is fine"
 	case off:
 		why, remedy := nccllog.ExplainDisabled(d.TooFar, d.NCCL)
-		f.Verdict, f.Got, f.Remedy = reports.Fail, "NCCL disabled GPUDirect for "+joinNames(d.Disabled)+"; "+why, remedy
+		f.Verdict, f.Got, f.Remedy = record.Fail, "NCCL disabled GPUDirect for "+joinNames(d.Disabled)+"; "+why, remedy
 	case is(d.Registered, true):
 		f.Got = "a peer memory module is registered, but registering GPU memory was not tested"
 	case is(d.DMABuf, true):
@@ -114,5 +114,5 @@ func GPUDirectRDMA(d GPUDirect) []reports.Finding {
 	default:
 		f.Got = "no evidence either way"
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // Memlock describes a locked-memory limit (RLIMIT_MEMLOCK).
@@ -24,44 +24,44 @@ const MinMemlock = 64 << 30
 
 // MemlockLimit judges a locked-memory limit. It must be the limit of the process that registers memory, which may differ
 // from that of a login shell.
-func MemlockLimit(m Memlock) []reports.Finding {
-	f := reports.Finding{ID: findingid.Memlock, Node: m.Node, Subject: cmp.Or(m.Subject, "locked memory"),
-		Verdict: reports.Pass, Want: "unlimited"}
+func MemlockLimit(m Memlock) []record.Finding {
+	f := record.Finding{ID: findingid.Memlock, Node: m.Node, Subject: cmp.Or(m.Subject, "locked memory"),
+		Verdict: record.Pass, Want: "unlimited"}
 	f.Got = "unlimited"
 	if m.Bytes >= 0 {
 		f.Got = fmt.Sprintf("%d kB", m.Bytes/1024)
 	}
-	f.Evidence = []reports.Evidence{m.evidence("max locked memory", f.Got)}
+	f.Evidence = []record.Evidence{m.evidence("max locked memory", f.Got)}
 	if m.Refused != "" {
-		f.Evidence = append(f.Evidence, reports.Evidence{From: "message", Value: m.Refused})
+		f.Evidence = append(f.Evidence, record.Evidence{From: "message", Value: m.Refused})
 	}
 	const remedy = "raise the limit where the ranks run: " +
 		"systemd unit (LimitMEMLOCK=infinity), limits.conf and a new login, container (--ulimit memlock=-1 --cap-add=IPC_LOCK), " +
 		"Slurm (PropagateResourceLimits)"
 	switch {
 	case m.Refused != "":
-		f.Verdict, f.Remedy = reports.Fail, remedy
+		f.Verdict, f.Remedy = record.Fail, remedy
 	case m.Bytes < 0 || m.Bytes >= MinMemlock:
 	case m.Privileged != nil && *m.Privileged:
 		f.Got += ", but this process is exempt (CAP_IPC_LOCK)"
 	case !m.Needed:
-		f.Verdict, f.Got = reports.NA, f.Got+"; sufficient without RDMA devices"
+		f.Verdict, f.Got = record.NA, f.Got+"; sufficient without RDMA devices"
 	default:
-		f.Verdict, f.Remedy = reports.Fail, remedy
+		f.Verdict, f.Remedy = record.Fail, remedy
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }
 
 // minShmBytes is what NCCL's shared memory transport may need on a full node.
 const minShmBytes = 1 << 30
 
 // SharedMemory judges the size of /dev/shm.
-func SharedMemory(bytes int64, from Origin, line, node string) reports.Finding {
-	f := reports.Finding{ID: findingid.Shm, Node: node, Subject: "/dev/shm", Verdict: reports.Pass,
+func SharedMemory(bytes int64, from Origin, line, node string) record.Finding {
+	f := record.Finding{ID: findingid.Shm, Node: node, Subject: "/dev/shm", Verdict: record.Pass,
 		Want: "1 GiB or more (NCCL's shared memory transport)",
-		Got:  fmt.Sprintf("%d MiB", bytes>>20), Evidence: []reports.Evidence{from.evidence("", line)}}
+		Got:  fmt.Sprintf("%d MiB", bytes>>20), Evidence: []record.Evidence{from.evidence("", line)}}
 	if bytes < minShmBytes {
-		f.Verdict, f.Remedy = reports.Warn, "enlarge /dev/shm; in containers use --shm-size=1g, or an emptyDir of medium Memory"
+		f.Verdict, f.Remedy = record.Warn, "enlarge /dev/shm; in containers use --shm-size=1g, or an emptyDir of medium Memory"
 	}
 	return f
 }

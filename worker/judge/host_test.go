@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestHost(t *testing.T) {
@@ -23,13 +23,13 @@ func TestNetwork(t *testing.T) {
 	route := func(iface, metric string, down bool) Route {
 		return Route{Net: "10.0.0.0/24", Iface: iface, Metric: metric, Down: down}
 	}
-	routes := func(rs ...Route) []reports.Finding { return Routes(rs, "", "") }
+	routes := func(rs ...Route) []record.Finding { return Routes(rs, "", "") }
 	expect(t, "different metrics", routes(route("eth0", "0", false), route("eth1", "1", false)), "pass")
 	expect(t, "equal metrics", routes(route("eth0", "0", false), route("eth1", "0", false)), "warn eth0 and eth1")
 	expect(t, "no carrier", routes(route("eth0", "0", true), route("eth1", "1", false)), "warn no carrier")
 
-	hostName := func(name string, addrs ...netip.Addr) reports.Finding { return HostName(name, addrs, "", "") }
-	expect(t, "host names", []reports.Finding{
+	hostName := func(name string, addrs ...netip.Addr) record.Finding { return HostName(name, addrs, "", "") }
+	expect(t, "host names", []record.Finding{
 		hostName("a", netip.MustParseAddr("10.0.0.1")), hostName("a", netip.MustParseAddr("127.0.1.1")), hostName("a"), hostName(""),
 	}, "pass", "warn loopback", "n/a", "unknown")
 
@@ -43,7 +43,7 @@ func TestNetwork(t *testing.T) {
 }
 
 func TestSharedMemory(t *testing.T) {
-	expect(t, "sizes", []reports.Finding{SharedMemory(64<<20, "", "", ""), SharedMemory(1<<30, "", "", "")}, "warn --shm-size", "pass")
+	expect(t, "sizes", []record.Finding{SharedMemory(64<<20, "", "", ""), SharedMemory(1<<30, "", "", "")}, "warn --shm-size", "pass")
 }
 
 func TestNCCLSettings(t *testing.T) {
@@ -55,7 +55,7 @@ func TestNCCLSettings(t *testing.T) {
 		{NCCLFile{Set: []Setting{{"NCCL_IB_TC", "106"}, {"NCCL_P2P_DISABLE", "1"}}}, "warn applies NCCL_P2P_DISABLE to"},
 		{NCCLFile{Set: []Setting{{"NCCL_TOPO_FILE", "/x"}}, Unlisted: []string{"0001:00:00.0"}}, "warn GPU 0001:00:00.0"},
 	} {
-		expect(t, c.want, []reports.Finding{NCCLSettings(c.file)}, c.want)
+		expect(t, c.want, []record.Finding{NCCLSettings(c.file)}, c.want)
 	}
 }
 

@@ -11,14 +11,14 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Origin is where facts were read: a directory ("/sys/class/infiniband/mlx5_0/ports/1") or a program ("ibstat").
 type Origin string
 
 // evidence returns the evidence for one field that was read from o.
-func (o Origin) evidence(field string, value any) reports.Evidence {
+func (o Origin) evidence(field string, value any) record.Evidence {
 	from := string(o)
 	switch {
 	case from == "":
@@ -28,7 +28,7 @@ func (o Origin) evidence(field string, value any) reports.Evidence {
 	case field != "":
 		from += " " + field
 	}
-	return reports.Evidence{From: from, Value: fmt.Sprint(value)}
+	return record.Evidence{From: from, Value: fmt.Sprint(value)}
 }
 
 // joinNames joins at most eight names and counts the rest.
@@ -45,8 +45,8 @@ func formatNumber(v float64) string {
 }
 
 // worstVerdict returns the worst verdict in fs, or NA if fs is empty.
-func worstVerdict(fs []reports.Finding) reports.Verdict {
-	rank := []reports.Verdict{reports.NA, reports.Pass, reports.Unknown, reports.Warn, reports.Fail}
+func worstVerdict(fs []record.Finding) record.Verdict {
+	rank := []record.Verdict{record.NA, record.Pass, record.Unknown, record.Warn, record.Fail}
 	w := 0
 	for _, f := range fs {
 		w = max(w, slices.Index(rank, f.Verdict))
@@ -55,8 +55,8 @@ func worstVerdict(fs []reports.Finding) reports.Verdict {
 }
 
 // addProblem appends a problem to a finding. The worst problem sets the verdict and the remedy.
-func addProblem(f *reports.Finding, v reports.Verdict, why, remedy string) {
-	if v == reports.Fail && f.Verdict != reports.Fail || v == reports.Warn && f.Verdict == reports.Pass {
+func addProblem(f *record.Finding, v record.Verdict, why, remedy string) {
+	if v == record.Fail && f.Verdict != record.Fail || v == record.Warn && f.Verdict == record.Pass {
 		f.Verdict, f.Remedy = v, remedy
 	}
 	f.Got += "; " + why

@@ -9,7 +9,6 @@ import (
 
 	"busbw/rdma"
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -97,23 +96,23 @@ func (m Module) isUnplugged() bool { return strings.Contains(m.Advice, "unplugge
 
 // judgeModule judges the link and module of one port. Passive copper has no electronics, so its temperature, power
 // and loss-of-signal flags are ignored.
-func judgeModule(m Module) []reports.Finding {
-	f := reports.Finding{ID: findingid.RDMAModule, Node: m.Node, Subject: m.Subject, Verdict: reports.Pass}
+func judgeModule(m Module) []record.Finding {
+	f := record.Finding{ID: findingid.RDMAModule, Node: m.Node, Subject: m.Subject, Verdict: record.Pass}
 	f.Got = strings.TrimSpace(strings.Join(nonEmpty(m.State, m.Phys, m.Speed, m.Width), ", "))
 	f.Evidence = append(f.Evidence, m.evidence("State, Physical state, Speed, Width", f.Got))
 	passive := strings.Contains(strings.ToLower(m.Technology), "passive") || strings.Contains(strings.ToLower(m.Technology), "copper")
 	if m.Technology != "" {
 		f.Evidence = append(f.Evidence, m.evidence("Cable Technology", m.Technology))
 	}
-	flag := func(v reports.Verdict, why, remedy string) { addProblem(&f, v, why, remedy) }
+	flag := func(v record.Verdict, why, remedy string) { addProblem(&f, v, why, remedy) }
 	up := m.isUp()
 	if m.State == "" && m.Phys == "" {
 		f.Got = "module or link readings only, no link state"
 	}
 	if (m.Opcode != "" && m.Opcode != "0" || strings.Contains(m.Advice, "Bad signal")) && !m.isDisabled() {
-		v := reports.Warn
+		v := record.Warn
 		if !up && m.Opcode != "" && m.Opcode != "0" {
-			v = reports.Fail
+			v = record.Fail
 		}
 		f.Evidence = append(f.Evidence, m.evidence("Status Opcode", m.Opcode+" "+m.Advice))
 		remedy := cmp.Or(m.Advice, moduleRemedy)
@@ -126,16 +125,16 @@ func judgeModule(m Module) []reports.Finding {
 	case m.State == "" && m.Phys == "" && m.Measured():
 		f.Evidence[0] = m.evidence("State", "not reported")
 	case m.State == "" && m.Phys == "":
-		f.Verdict, f.Got = reports.Unknown, "the link state is not reported"
-		return []reports.Finding{f}
+		f.Verdict, f.Got = record.Unknown, "the link state is not reported"
+		return []record.Finding{f}
 	case m.isDisabled() && m.isUnplugged():
-		flag(reports.Warn, "no cable is plugged in", "plug in a cable if the port should be in use")
+		flag(record.Warn, "no cable is plugged in", "plug in a cable if the port should be in use")
 	case m.isDisabled():
-		flag(reports.Warn, "disabled by an administrator", "enable the port if it should be in use")
+		flag(record.Warn, "disabled by an administrator", "enable the port if it should be in use")
 	case !up && strings.EqualFold(m.Phys, "LinkUp"):
-		flag(reports.Fail, "the physical link is up but the port is not active", "check the subnet manager; the cable is not the cause")
+		flag(record.Fail, "the physical link is up but the port is not active", "check the subnet manager; the cable is not the cause")
 	case !up:
-		flag(reports.Fail, "the link is not up", "check that the cable or module is seated, and check the remote port")
+		flag(record.Fail, "the link is not up", "check that the cable or module is seated, and check the remote port")
 	}
 	if up {
 		both := m.Enabled
@@ -149,9 +148,9 @@ func judgeModule(m Module) []reports.Finding {
 		}
 		if best, g := fastestSpeed(both); g > 0 && m.Gbps > 0 && m.Gbps < g*0.99 && !isSplitCable(m, g) {
 			f.Want = best
-			v := reports.Fail
+			v := record.Fail
 			if m.Layer == naming.Ethernet { // Ethernet switches are often slower than NICs and cables
-				v = reports.Warn
+				v = record.Warn
 			}
 			who := "both the port and the cable support"
 			if len(m.Cable) == 0 {
@@ -160,7 +159,7 @@ func judgeModule(m Module) []reports.Finding {
 			flag(v, fmt.Sprintf("slower than %s, which %s", best, who), moduleRemedy+"; also compare the speeds enabled at the remote port")
 		}
 		if strings.EqualFold(m.Width, "1x") && m.Layer != naming.Ethernet { // 10G, 25G and other Ethernet links have one lane by design
-			flag(reports.Fail, "only one lane is active", moduleRemedy)
+			flag(record.Fail, "only one lane is active", moduleRemedy)
 		}
 	}
 	for _, b := range []struct {
@@ -173,23 +172,23 @@ func judgeModule(m Module) []reports.Finding {
 		f.Evidence = append(f.Evidence, m.evidence(b.name, fmt.Sprintf("%.0e", *b.v)))
 		switch {
 		case *b.v > failBER:
-			flag(reports.Fail, fmt.Sprintf("%s %s is above %.0e (InfiniBand specification)", b.name,
+			flag(record.Fail, fmt.Sprintf("%s %s is above %.0e (InfiniBand specification)", b.name,
 				formatBER(*b.v, failBER), failBER), moduleRemedy)
 		case *b.v > warnBER:
-			flag(reports.Warn, fmt.Sprintf("%s %s is above %.0e (the vendors' limit for cables)", b.name,
+			flag(record.Warn, fmt.Sprintf("%s %s is above %.0e (the vendors' limit for cables)", b.name,
 				formatBER(*b.v, warnBER), warnBER), moduleRemedy)
 		}
 	}
 	if passive {
-		return []reports.Finding{f}
+		return []record.Finding{f}
 	}
 	m.judgeGauges(&f)
 	if m.Temperature != nil && *m.Temperature > maxModuleC {
-		flag(reports.Warn, fmt.Sprintf("the module is at %s °C (the usual limit is 70–75 °C)", formatNumber(*m.Temperature)),
+		flag(record.Warn, fmt.Sprintf("the module is at %s °C (the usual limit is 70–75 °C)", formatNumber(*m.Temperature)),
 			"check the airflow at this cage")
 	}
 	if m.Technology == "" { // it may be copper
-		return []reports.Finding{f}
+		return []record.Finding{f}
 	}
 	var lost []string
 	for i, l := range m.LossOfSignal {
@@ -198,13 +197,13 @@ func judgeModule(m Module) []reports.Finding {
 		}
 	}
 	if lost != nil {
-		v := reports.Warn
+		v := record.Warn
 		if !up {
-			v = reports.Fail
+			v = record.Fail
 		}
 		flag(v, "loss of signal on lane "+joinNames(lost), moduleRemedy)
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }
 
 // isSplitCable reports whether the port runs two lanes at half of the four-lane rate g.
@@ -214,7 +213,7 @@ func isSplitCable(m Module, g float64) bool {
 
 // Modules judges each link by itself and against the ports that have the same speeds enabled. gbps is the expected
 // rate, or 0 if unknown.
-func Modules(all []Module, gbps float64) []reports.Finding {
+func Modules(all []Module, gbps float64) []record.Finding {
 	ports := make([]Port, len(all))
 	members := make([]portUsage, len(all))
 	hasActive, lanes := map[string]bool{}, map[string]int{} // nodes with a working port; two-lane ports by typeKey
@@ -227,24 +226,24 @@ func Modules(all []Module, gbps float64) []reports.Finding {
 		}
 	}
 	unused, rates := countUnused(members), PortRates(ports, gbps)
-	var out []reports.Finding
+	var out []record.Finding
 	var counters []Counters
 	for i, m := range all {
 		f, r := judgeModule(m)[0], rates[i]
 		switch {
 		case m.isDisabled() && !m.isUnplugged() && hasActive[m.Node] && m.Layer != naming.Ethernet:
-			f.Verdict, f.Remedy = reports.NA, ""
+			f.Verdict, f.Remedy = record.NA, ""
 			f.Got += ": not in use"
 		case m.State+m.Phys == "":
 		case !m.isUp():
 			downgradeUnused(&f, unused[i])
 		case ports[i].Width == 1 && m.Layer != naming.Ethernet: // reported by judgeModule
-		case r.Verdict == reports.Fail && f.Verdict != reports.Fail, r.Verdict == reports.Warn && f.Want == "":
+		case r.Verdict == record.Fail && f.Verdict != record.Fail, r.Verdict == record.Warn && f.Want == "":
 			f.Want = r.Want
 			addProblem(&f, r.Verdict, r.Got+" is below the expected rate", r.Remedy)
 		case ports[i].hasUnexplainedHalfWidth(lanes[ports[i].typeKey()], gbps):
 			f.Want = "4x"
-			addProblem(&f, reports.Warn, twoLanesText, "check the lane count of the NIC and cable models; if it is 4, "+moduleRemedy)
+			addProblem(&f, record.Warn, twoLanesText, "check the lane count of the NIC and cable models; if it is 4, "+moduleRemedy)
 		}
 		out = append(out, f)
 		if len(m.Counters) > 0 {
@@ -254,7 +253,7 @@ func Modules(all []Module, gbps float64) []reports.Finding {
 	}
 	for i, f := range PortCounters(counters) { // one finding per port, as there is no second reading
 		if n, _ := counters[i].linkDowns(); n < minFlaps && counters[i].Before["link_error_recovery"] == 0 {
-			f.Verdict, f.Want, f.Remedy = reports.Pass, "", ""
+			f.Verdict, f.Want, f.Remedy = record.Pass, "", ""
 			f.Got = fmt.Sprintf("the link went down %d times since the counters were cleared (reboots count too)", n)
 		}
 		out = append(out, f)
@@ -285,7 +284,7 @@ func (p Port) hasUnexplainedHalfWidth(same int, gbps float64) bool {
 
 // HalfWidth adds a warning to found, the findings of Rates, for each port that runs at half width. It is for saved
 // output, where no measurement can show whether the port is slow.
-func HalfWidth(ports []Port, found []reports.Finding) {
+func HalfWidth(ports []Port, found []record.Finding) {
 	same := map[string]int{}
 	for _, p := range ports {
 		if p.Width == 2 {
@@ -293,8 +292,8 @@ func HalfWidth(ports []Port, found []reports.Finding) {
 		}
 	}
 	for i, p := range ports {
-		if found[i].Verdict == reports.Pass && p.hasUnexplainedHalfWidth(same[p.typeKey()], 0) {
-			found[i].Verdict, found[i].Want, found[i].Remedy = reports.Warn, "4 lanes",
+		if found[i].Verdict == record.Pass && p.hasUnexplainedHalfWidth(same[p.typeKey()], 0) {
+			found[i].Verdict, found[i].Want, found[i].Remedy = record.Warn, "4 lanes",
 				"check the lane count of the NIC and cable models, or specify the expected rate (--rate)"
 			found[i].Got += ": " + twoLanesText
 		}
@@ -312,7 +311,7 @@ type Gauge struct {
 func (m Module) Measured() bool { return m.Gauges != nil || m.EffectiveBER != nil }
 
 // judgeGauges warns about readings outside their limits. Lanes that a narrow link does not use may be dark.
-func (m Module) judgeGauges(f *reports.Finding) {
+func (m Module) judgeGauges(f *record.Finding) {
 	for _, s := range m.Gauges {
 		var beyond []string
 		for i, v := range s.Lanes {
@@ -333,7 +332,7 @@ func (m Module) judgeGauges(f *reports.Finding) {
 			}
 			remedy = "check the airflow at this cage"
 		}
-		addProblem(f, reports.Warn, fmt.Sprintf("%s is %s, outside the module's limits of %s to %s", s.Name,
+		addProblem(f, record.Warn, fmt.Sprintf("%s is %s, outside the module's limits of %s to %s", s.Name,
 			joinNames(beyond), formatNumber(s.Low), formatNumber(s.High)), remedy)
 	}
 }
@@ -348,18 +347,18 @@ type Sensor struct {
 }
 
 // Temperatures judges each sensor against its own critical temperature. A sensor without one is not judged.
-func Temperatures(ss []Sensor, node string) (out []reports.Finding) {
+func Temperatures(ss []Sensor, node string) (out []record.Finding) {
 	for _, s := range ss {
-		f := reports.Finding{ID: findingid.NICTemperature, Node: node, Subject: s.Subject, Device: s.Device, Verdict: reports.Pass,
-			Got: formatNumber(s.C) + " °C", Evidence: []reports.Evidence{s.evidence("", formatNumber(s.C)+" °C")}}
+		f := record.Finding{ID: findingid.NICTemperature, Node: node, Subject: s.Subject, Device: s.Device, Verdict: record.Pass,
+			Got: formatNumber(s.C) + " °C", Evidence: []record.Evidence{s.evidence("", formatNumber(s.C)+" °C")}}
 		const remedy = "check the airflow and the module (active cables and optics run hot); above its limit the NIC shuts the module down"
 		switch {
 		case s.CriticalC <= 0:
-			f.Verdict, f.Got = reports.NA, f.Got+"; no limit is reported"
+			f.Verdict, f.Got = record.NA, f.Got+"; no limit is reported"
 		case s.C >= s.CriticalC:
-			f.Verdict, f.Want, f.Remedy = reports.Fail, "below "+formatNumber(s.CriticalC)+" °C (its critical temperature)", remedy
+			f.Verdict, f.Want, f.Remedy = record.Fail, "below "+formatNumber(s.CriticalC)+" °C (its critical temperature)", remedy
 		case s.C >= s.CriticalC-5:
-			f.Verdict, f.Want = reports.Warn, "at least 5 °C below "+formatNumber(s.CriticalC)+" °C (its critical temperature)"
+			f.Verdict, f.Want = record.Warn, "at least 5 °C below "+formatNumber(s.CriticalC)+" °C (its critical temperature)"
 			f.Remedy = remedy
 		default:
 			f.Want = "below " + formatNumber(s.CriticalC) + " °C (its critical temperature)"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // Setting is one variable of a configuration file.
@@ -31,8 +31,8 @@ var siteSettings = []string{
 
 // NCCLSettings judges a configuration file. Other settings than siteSettings get a warning: they are easy to
 // overlook, and apply to every job whose environment does not set them (NCCL src/misc/param.cc, src/os/linux.cc).
-func NCCLSettings(c NCCLFile) reports.Finding {
-	f := reports.Finding{ID: findingid.NCCLConf, Subject: c.Name, Verdict: reports.Pass}
+func NCCLSettings(c NCCLFile) record.Finding {
+	f := record.Finding{ID: findingid.NCCLConf, Subject: c.Name, Verdict: record.Pass}
 	slices.SortFunc(c.Set, func(a, b Setting) int { return cmp.Compare(a.Name, b.Name) })
 	var all, overrides []string
 	for _, s := range c.Set {
@@ -42,14 +42,14 @@ func NCCLSettings(c NCCLFile) reports.Finding {
 		}
 	}
 	f.Got = strings.Join(all, ", ")
-	f.Evidence = []reports.Evidence{c.evidence("", f.Got)}
+	f.Evidence = []record.Evidence{c.evidence("", f.Got)}
 	switch {
 	case len(overrides) > 0:
-		f.Verdict, f.Want = reports.Warn, "only settings that describe the site's network and hardware"
+		f.Verdict, f.Want = record.Warn, "only settings that describe the site's network and hardware"
 		f.Remedy = "NCCL applies " + joinNames(overrides) +
 			" to every job whose environment does not set it: remove it from the file, or keep the file identical on all nodes"
 	case len(c.Unlisted) > 0:
-		f.Verdict, f.Want = reports.Warn, "a topology file that lists this machine's GPUs"
+		f.Verdict, f.Want = record.Warn, "a topology file that lists this machine's GPUs"
 		f.Got += "; the topology file is unreadable or does not list GPU " + joinNames(c.Unlisted)
 		f.Remedy = "install the topology file for this machine type, or remove NCCL_TOPO_FILE; " +
 			"without it NCCL assumes that GPUs and NICs are far apart (NCCL_NET_GDR_LEVEL=SYS keeps GPUDirect on as a workaround)"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // nvlinkProducts lists, for each GPU model, the number of wired links and their signaling rate in GB/s per
@@ -41,8 +41,8 @@ func Wiring(product string) (wired, of int, gbps float64, ok bool) {
 
 // NVLinks judges the NVLinks of the GPUs of one node. truncated marks the GPUs whose list of links is truncated; their
 // verdict is unknown.
-func NVLinks(gpus []reports.GPU, from Origin, node string, truncated map[int]bool) []reports.Finding {
-	up := func(g reports.GPU) (n int, down []string) {
+func NVLinks(gpus []record.GPU, from Origin, node string, truncated map[int]bool) []record.Finding {
+	up := func(g record.GPU) (n int, down []string) {
 		for _, l := range g.NVLinks {
 			if l.Up != nil && *l.Up {
 				n++
@@ -66,13 +66,13 @@ func NVLinks(gpus []reports.GPU, from Origin, node string, truncated map[int]boo
 		}
 	}
 	if total > 1 && numAllDown == total && !UsesNVLinkBridge(gpus[0].Name) {
-		return []reports.Finding{{ID: findingid.GPUNVLink, Node: node, Subject: "all GPUs", Verdict: reports.Fail,
+		return []record.Finding{{ID: findingid.GPUNVLink, Node: node, Subject: "all GPUs", Verdict: record.Fail,
 			Got: fmt.Sprintf("every NVLink of %d GPUs is inactive", total), Want: "links up",
-			Evidence: []reports.Evidence{from.evidence("link state", "inactive on all")},
+			Evidence: []record.Evidence{from.evidence("link state", "inactive on all")},
 			Remedy: "start the fabric manager (systemctl status nvidia-fabricmanager, same version as the driver); " +
 				"faulty GPUs would not lose all links at once"}}
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	for _, g := range gpus {
 		f := gpuFinding(findingid.GPUNVLink, node, g)
 		n, down := up(g)
@@ -83,27 +83,27 @@ func NVLinks(gpus []reports.GPU, from Origin, node string, truncated map[int]boo
 		} else if len(down) > 0 {
 			f.Got += ", inactive: " + joinNames(down)
 		}
-		f.Evidence = []reports.Evidence{{From: "product", Value: cmp.Or(g.Name, "not reported")}, from.evidence("link state", f.Got)}
+		f.Evidence = []record.Evidence{{From: "product", Value: cmp.Or(g.Name, "not reported")}, from.evidence("link state", f.Got)}
 		slow := slowLinks(g, gbps)
 		switch {
 		case len(g.NVLinks) == 0 && known && wired == 0:
-			f.Verdict, f.Got = reports.NA, "this model has no NVLink"
+			f.Verdict, f.Got = record.NA, "this model has no NVLink"
 		case len(g.NVLinks) == 0:
-			f.Verdict, f.Got = reports.NA, "no NVLink is reported"
+			f.Verdict, f.Got = record.NA, "no NVLink is reported"
 			if known {
-				f.Verdict, f.Want = reports.Unknown, fmt.Sprintf("%d links (%s)", wired, g.Name)
+				f.Verdict, f.Want = record.Unknown, fmt.Sprintf("%d links (%s)", wired, g.Name)
 			}
 		case truncated[g.Index] || known && len(g.NVLinks) < wired && len(down) == 0:
-			f.Verdict, f.Got = reports.Unknown, fmt.Sprintf("the list is truncated after %d links", len(g.NVLinks))
+			f.Verdict, f.Got = record.Unknown, fmt.Sprintf("the list is truncated after %d links", len(g.NVLinks))
 			f.Remedy = "provide the complete output (nvidia-smi nvlink -s)"
 		case n == 0 && UsesNVLinkBridge(g.Name):
-			f.Verdict, f.Want = reports.Warn, fmt.Sprintf("links (%s), if bridges are installed", g.Name)
+			f.Verdict, f.Want = record.Warn, fmt.Sprintf("links (%s), if bridges are installed", g.Name)
 			if wired > 0 {
 				f.Want = fmt.Sprint(wired, " ", f.Want)
 			}
 			f.Remedy = "check that an NVLink bridge is installed and fully seated"
 		case known && n < wired:
-			f.Verdict, f.Want = reports.Fail, fmt.Sprintf("%d links (%s)", wired, g.Name)
+			f.Verdict, f.Want = record.Fail, fmt.Sprintf("%d links (%s)", wired, g.Name)
 			f.Got += fmt.Sprintf(": %.0f %% of its NVLink capacity is lost", 100*float64(wired-n)/float64(wired))
 			if slow != "" {
 				f.Got += "; slow: " + slow
@@ -111,7 +111,7 @@ func NVLinks(gpus []reports.GPU, from Origin, node string, truncated map[int]boo
 			f.Remedy = "reset the GPU, then reboot the node; if the links stay down, the GPU, " +
 				"its baseboard or the remote switch (nvidia-smi nvlink -R) is faulty"
 		case slow != "":
-			f.Verdict, f.Want = reports.Fail, formatNumber(gbps)+" GB/s each ("+g.Name+")"
+			f.Verdict, f.Want = record.Fail, formatNumber(gbps)+" GB/s each ("+g.Name+")"
 			f.Remedy = "reset the GPU, then reboot the node; then check the baseboard"
 			f.Got += "; slow: " + slow
 		case known && of > wired && len(down) > 0:
@@ -119,10 +119,10 @@ func NVLinks(gpus []reports.GPU, from Origin, node string, truncated map[int]boo
 		case known:
 			f.Want = fmt.Sprintf("%d links (%s)", wired, g.Name)
 		case len(down) > 0 && n < maxUp:
-			f.Verdict, f.Want = reports.Fail, fmt.Sprintf("%d links, like other GPUs of this node", maxUp)
+			f.Verdict, f.Want = record.Fail, fmt.Sprintf("%d links, like other GPUs of this node", maxUp)
 			f.Remedy = "reset the GPU, then reboot the node; then check the baseboard"
 		case len(down) > 0:
-			f.Verdict = reports.Unknown
+			f.Verdict = record.Unknown
 			f.Got += "; the expected number for this model is unknown, and no other GPU has more"
 		default:
 			f.Want = "none inactive"
@@ -134,7 +134,7 @@ func NVLinks(gpus []reports.GPU, from Origin, node string, truncated map[int]boo
 
 // slowLinks lists the active links that run below the model's rate. The effective rate is 0.9412 of the signaling
 // rate, and the threshold accepts both.
-func slowLinks(g reports.GPU, want float64) string {
+func slowLinks(g record.GPU, want float64) string {
 	var best float64
 	for _, l := range g.NVLinks {
 		if l.GBps != nil {
@@ -162,46 +162,46 @@ func UsesNVLinkBridge(product string) bool {
 
 // IMEX judges whether processes can use NVLink to other nodes. It applies to GPUs that are attached by NVLink-C2C
 // and registered with a fabric, because those belong to a rack's NVLink domain.
-func IMEX(gpus []reports.GPU, channel bool, from Origin) []reports.Finding {
+func IMEX(gpus []record.GPU, channel bool, from Origin) []record.Finding {
 	for _, g := range gpus {
 		if g.C2C == nil || !*g.C2C || g.Fabric == nil || !g.Fabric.Ready() {
 			continue
 		}
-		f := reports.Finding{ID: findingid.GPUFabric, Subject: "IMEX channel", Verdict: reports.Pass,
+		f := record.Finding{ID: findingid.GPUFabric, Subject: "IMEX channel", Verdict: record.Pass,
 			Got:      "present: memory can be shared over NVLink with other nodes of the domain",
-			Evidence: []reports.Evidence{from.evidence("", channel)}}
+			Evidence: []record.Evidence{from.evidence("", channel)}}
 		if !channel {
-			f.Verdict, f.Got, f.Want = reports.Warn, "missing: NVLink cannot reach other nodes, so NCCL uses the network", "channel0"
+			f.Verdict, f.Got, f.Want = record.Warn, "missing: NVLink cannot reach other nodes, so NCCL uses the network", "channel0"
 			f.Remedy = "start nvidia-imex and have the driver create the channel (NVreg_CreateImexChannel0=1, or nvidia-modprobe); " +
 				"in containers use --device=/dev/nvidia-caps-imex-channels/channel0"
 		}
-		return []reports.Finding{f}
+		return []record.Finding{f}
 	}
 	return nil
 }
 
 // XGMI judges the Infinity Fabric links between the AMD GPUs of a node. Each GPU should have as many as the best
 // one.
-func XGMI(gpus []reports.GPU, from Origin) (out []reports.Finding) {
+func XGMI(gpus []record.GPU, from Origin) (out []record.Finding) {
 	maxLinks := 0
 	for _, g := range gpus {
 		maxLinks = max(maxLinks, len(g.XGMI))
 	}
 	short := 0 // GPUs with fewer links than the best
 	for _, g := range gpus {
-		if g.Vendor == reports.AMD && len(g.XGMI) < maxLinks {
+		if g.Vendor == record.AMD && len(g.XGMI) < maxLinks {
 			short++
 		}
 	}
 	for _, g := range gpus {
-		if g.Vendor != reports.AMD || maxLinks == 0 {
+		if g.Vendor != record.AMD || maxLinks == 0 {
 			continue
 		}
 		f := gpuFinding(findingid.GPUXGMI, "", g)
 		f.Got = fmt.Sprintf("reaches %d GPUs over Infinity Fabric", len(g.XGMI))
-		f.Evidence = []reports.Evidence{from.evidence("io_links", f.Got)}
+		f.Evidence = []record.Evidence{from.evidence("io_links", f.Got)}
 		if lost := maxLinks - len(g.XGMI); lost > 1 || lost == 1 && short <= 2 { // if one GPU is cut off, all others lack one link
-			f.Verdict, f.Want = reports.Fail, fmt.Sprintf("%d, like another GPU of this node", maxLinks)
+			f.Verdict, f.Want = record.Fail, fmt.Sprintf("%d, like another GPU of this node", maxLinks)
 			f.Remedy = "reset the GPU, then power-cycle the node; if the links stay down, the GPU or its baseboard is faulty"
 		}
 		out = append(out, f)
@@ -210,8 +210,8 @@ func XGMI(gpus []reports.GPU, from Origin) (out []reports.Finding) {
 }
 
 // NVLinkErrors judges the NVLink error counters, which start when the driver loads.
-func NVLinkErrors(gpus []reports.GPU, from Origin, node string) []reports.Finding {
-	var out []reports.Finding
+func NVLinkErrors(gpus []record.GPU, from Origin, node string) []record.Finding {
+	var out []record.Finding
 	for _, g := range gpus {
 		f := gpuFinding(findingid.GPUNVLinkErrors, node, g)
 		reported, sum := false, uint64(0)
@@ -227,10 +227,10 @@ func NVLinkErrors(gpus []reports.GPU, from Origin, node string) []reports.Findin
 		if !reported {
 			continue
 		}
-		slices.SortFunc(f.Evidence, func(a, b reports.Evidence) int { return strings.Compare(a.From, b.From) })
+		slices.SortFunc(f.Evidence, func(a, b record.Evidence) int { return strings.Compare(a.From, b.From) })
 		f.Got = fmt.Sprintf("%d NVLink errors since the driver loaded", sum)
 		if sum > 0 {
-			f.Verdict, f.Want = reports.Warn, "0"
+			f.Verdict, f.Want = record.Warn, "0"
 			f.Remedy = "measure, then read again: errors that increase under load indicate the link's GPU, baseboard or switch"
 		}
 		out = append(out, f)
@@ -239,29 +239,29 @@ func NVLinkErrors(gpus []reports.GPU, from Origin, node string) []reports.Findin
 }
 
 // Fabric judges the GPUs' registration with the NVSwitch fabric.
-func Fabric(gpus []reports.GPU, from Origin, node string) []reports.Finding {
-	var out []reports.Finding
+func Fabric(gpus []record.GPU, from Origin, node string) []record.Finding {
+	var out []record.Finding
 	for _, g := range gpus {
 		if g.Fabric == nil {
 			continue
 		}
 		f := gpuFinding(findingid.GPUFabric, node, g)
 		f.Got = string(g.Fabric.State)
-		f.Evidence = []reports.Evidence{from.evidence("fabric state", strings.TrimSpace(fmt.Sprint(g.Fabric.State, " ", g.Fabric.Status)))}
+		f.Evidence = []record.Evidence{from.evidence("fabric state", strings.TrimSpace(fmt.Sprint(g.Fabric.State, " ", g.Fabric.Status)))}
 		switch {
-		case g.Fabric.State == reports.FabricNone:
-			f.Verdict, f.Got = reports.NA, "no NVSwitch fabric"
+		case g.Fabric.State == record.FabricNone:
+			f.Verdict, f.Got = record.NA, "no NVSwitch fabric"
 		case g.Fabric.Ready():
 			judgeFabricHealth(&f, g.Fabric.HealthMask, from)
-		case g.Fabric.State == reports.FabricInProgress:
-			f.Verdict, f.Want = reports.Fail, "completed"
+		case g.Fabric.State == record.FabricInProgress:
+			f.Verdict, f.Want = record.Fail, "completed"
 			f.Remedy = "wait a minute; if it persists, check the fabric manager's log (nvidia-fabricmanager)"
-		case g.Fabric.State == reports.FabricCompleted:
-			f.Verdict, f.Want = reports.Fail, "completed without an error"
+		case g.Fabric.State == record.FabricCompleted:
+			f.Verdict, f.Want = record.Fail, "completed without an error"
 			f.Got = "completed with an error: " + string(g.Fabric.Status)
 			f.Remedy = "check the fabric manager's log (nvidia-fabricmanager) and the kernel log (SXid), then reset the GPUs and NVSwitches"
 		default:
-			f.Verdict, f.Want = reports.Fail, "completed"
+			f.Verdict, f.Want = record.Fail, "completed"
 			f.Remedy = "start the fabric manager that matches the driver version (systemctl status nvidia-fabricmanager), " +
 				"then reset the GPUs"
 		}
@@ -272,7 +272,7 @@ func Fabric(gpus []reports.GPU, from Origin, node string) []reports.Finding {
 
 // NVLinkPeers judges whether each GPU reaches other GPUs over NVLink. isolated lists those that should but do not. Other
 // GPUs without NVLink get no finding.
-func NVLinkPeers(t reports.Topology, isolated []int, from Origin, node string) (out []reports.Finding) {
+func NVLinkPeers(t record.Topology, isolated []int, from Origin, node string) (out []record.Finding) {
 	for g, gpu := range t.GPUs {
 		f := gpuFinding(findingid.GPUNVLink, node, gpu)
 		n := 0
@@ -282,10 +282,10 @@ func NVLinkPeers(t reports.Topology, isolated []int, from Origin, node string) (
 			}
 		}
 		f.Got = fmt.Sprintf("reaches %d other GPUs over NVLink", n)
-		f.Evidence = []reports.Evidence{from.evidence("", fmt.Sprintf("GPU%d: %s", g, strings.Join(t.Paths[g][:len(t.GPUs)], " ")))}
+		f.Evidence = []record.Evidence{from.evidence("", fmt.Sprintf("GPU%d: %s", g, strings.Join(t.Paths[g][:len(t.GPUs)], " ")))}
 		switch {
 		case slices.Contains(isolated, g):
-			f.Verdict, f.Got, f.Want = reports.Fail, "reaches no other GPU over NVLink", "NVLink, like the other GPUs of this node"
+			f.Verdict, f.Got, f.Want = record.Fail, "reaches no other GPU over NVLink", "NVLink, like the other GPUs of this node"
 			f.Remedy = "check its links and its fabric registration (nvidia-smi nvlink -s; " +
 				"nvidia-smi -q, Fabric); reset the GPU, then reboot the node; if the links stay down, the GPU or its baseboard is faulty"
 		case n == 0:

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -83,12 +82,12 @@ func formatLink(speed float64, width int) string {
 
 // PCIeLinks judges the PCIe links of NICs, GPUs and their upstream bridges. The expected speed and width are the lower
 // of the two ends' maxima. An idle GPU lowers its link speed to save power; a NIC does not.
-func PCIeLinks(devices []PCI) []reports.Finding {
+func PCIeLinks(devices []PCI) []record.Finding {
 	by := map[string]PCI{}
 	for _, d := range devices {
 		by[d.Node+" "+d.Addr] = d
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	seen := map[string]bool{}
 	for _, d := range devices {
 		if d.Kind != NIC && d.Kind != GPU || seen[d.slotKey()] {
@@ -143,13 +142,13 @@ func (d PCI) slotKey() string {
 	return "slot " + d.Node + " " + d.Addr + d.Name
 }
 
-func linkFinding(d, above PCI) reports.Finding {
-	f := reports.Finding{ID: findingid.PCIeLink, Node: d.Node, Subject: d.Subject(), Device: d.Device(), Verdict: reports.Pass}
+func linkFinding(d, above PCI) record.Finding {
+	f := record.Finding{ID: findingid.PCIeLink, Node: d.Node, Subject: d.Subject(), Device: d.Device(), Verdict: record.Pass}
 	f.Got, f.Want = formatLink(d.Speed, d.Width), formatLink(d.MaxSpeed, d.MaxWidth)
 	f.Evidence = append(f.Evidence, d.evidence("current_link_speed, current_link_width", f.Got),
 		d.evidence("max_link_speed, max_link_width", f.Want))
 	if d.Speed > 0 && d.Width > 0 {
-		f.Slot = &reports.Slot{GTs: d.Speed, Lanes: d.Width, PCI: d.Addr}
+		f.Slot = &record.Slot{GTs: d.Speed, Lanes: d.Width, PCI: d.Addr}
 	}
 	speed, width, slot := d.MaxSpeed, d.MaxWidth, false
 	if above.MaxSpeed > 0 && above.MaxSpeed < speed {
@@ -176,26 +175,26 @@ func linkFinding(d, above PCI) reports.Finding {
 	slow := d.Speed > 0 && d.Speed < speed*0.99
 	switch {
 	case d.Speed == 0 || d.Width == 0 || d.MaxSpeed == 0 && d.MaxWidth == 0:
-		f.Verdict, f.Got, f.Want = reports.Unknown, "the link is not reported (usual in virtual machines): "+f.Got, ""
+		f.Verdict, f.Got, f.Want = record.Unknown, "the link is not reported (usual in virtual machines): "+f.Got, ""
 	case d.Width > 0 && d.Width < width:
-		f.Verdict = reports.Fail
+		f.Verdict = record.Fail
 		cost()
 		f.Remedy = "reseat the card and its riser, and check the slot's wiring and its bifurcation in the BIOS; " +
 			"the cable and fabric are not the cause"
 	case slow && idle && (d.Busy == nil || !*d.Busy):
-		f.Verdict = reports.Unknown
+		f.Verdict = record.Unknown
 		f.Got += ": an idle GPU lowers its link speed to save power"
 		f.Remedy = "read current_link_speed again while the GPU is busy"
 	case slow:
-		f.Verdict = reports.Fail
+		f.Verdict = record.Fail
 		cost()
 		f.Remedy = "reseat the card and its riser, and check the slot's speed in the BIOS; the cable and fabric are not the cause"
 	case slot && d.Kind == NIC && d.PortGbps > 0 && PCIeGbps(d.Speed, d.Width) < d.PortGbps:
-		f.Verdict = reports.Warn
+		f.Verdict = record.Warn
 		cost()
 		f.Remedy = "move the card to a slot that is as fast as its ports"
 	case d.MaxSpeed == 0 || d.MaxWidth == 0:
-		f.Verdict = reports.Unknown
+		f.Verdict = record.Unknown
 		f.Got += ": the device's maximum is not reported"
 		f.Want = ""
 	}
@@ -212,32 +211,32 @@ const (
 
 // ACSRedirects judges the ACS settings of bridges. Redirection sends peer-to-peer traffic to the root complex and
 // back. The caller chooses the bridges: those above NICs and GPUs, or all of them if the tree is unknown.
-func ACSRedirects(bridges []PCI) []reports.Finding {
-	var out []reports.Finding
+func ACSRedirects(bridges []PCI) []record.Finding {
+	var out []record.Finding
 	for _, b := range bridges {
-		f := reports.Finding{ID: findingid.PCIeACS, Node: b.Node, Subject: b.Subject(), Device: b.Device(), Verdict: reports.Pass,
+		f := record.Finding{ID: findingid.PCIeACS, Node: b.Node, Subject: b.Subject(), Device: b.Device(), Verdict: record.Pass,
 			Want: "no redirection (ReqRedir, CmpltRedir, UpstreamFwd off)"}
 		switch {
 		case b.ACS == nil && b.ACSDenied:
-			f.Verdict, f.Got = reports.Unknown, "no permission to read its PCI capabilities"
+			f.Verdict, f.Got = record.Unknown, "no permission to read its PCI capabilities"
 			f.Remedy = "run as root"
 		case b.ACS == nil:
-			f.Verdict, f.Got, f.Want = reports.NA, "the bridge does not support ACS", ""
+			f.Verdict, f.Got, f.Want = record.NA, "the bridge does not support ACS", ""
 		case *b.ACS&(acsRequest|acsComplete|acsUpstream) != 0:
-			f.Verdict = reports.Fail
+			f.Verdict = record.Fail
 			f.Got = formatACS(*b.ACS) + ": peer-to-peer traffic is redirected to the root complex, " +
 				"which can slow down, hang or corrupt GPU peer access and GPUDirect"
 			f.Remedy = "disable ACS in the BIOS, or clear the bits at every boot (setpci -s " +
 				textfmt.ShellQuote(cmp.Or(b.Addr, "BRIDGE")) +
 				" ECAP_ACS+0x6.w=0000); a virtual machine needs ACS, so enable address translation services (ATS) instead"
 		case *b.ACS&acsSource != 0:
-			f.Verdict, f.Got = reports.Warn, formatACS(*b.ACS)+": source validation alone does not redirect"
+			f.Verdict, f.Got = record.Warn, formatACS(*b.ACS)+": source validation alone does not redirect"
 			f.Remedy = "if peer-to-peer transfers still hang, check the IOMMU mode (iommu=pt)"
 		default:
 			f.Got = formatACS(*b.ACS)
 		}
 		if b.ACS != nil {
-			f.Evidence = []reports.Evidence{b.evidence("ACSCtl", formatACS(*b.ACS))}
+			f.Evidence = []record.Evidence{b.evidence("ACSCtl", formatACS(*b.ACS))}
 		}
 		out = append(out, f)
 	}
@@ -258,34 +257,34 @@ func formatACS(v uint16) string {
 }
 
 // PCIeTransfers judges the payload size, read request size and relaxed ordering of NICs and GPUs.
-func PCIeTransfers(devices []PCI) []reports.Finding {
-	var out []reports.Finding
+func PCIeTransfers(devices []PCI) []record.Finding {
+	var out []record.Finding
 	for _, d := range devices {
 		if d.Kind != NIC && d.Kind != GPU {
 			continue
 		}
-		f := reports.Finding{ID: findingid.PCIeTransfers, Node: d.Node, Subject: d.Subject(), Device: d.Device(), Verdict: reports.Pass,
+		f := record.Finding{ID: findingid.PCIeTransfers, Node: d.Node, Subject: d.Subject(), Device: d.Device(), Verdict: record.Pass,
 			Want: "payload of 256 B or the path's maximum, read request of at least 512 B, relaxed ordering on"}
 		if d.Payload == 0 || d.ReadReq == 0 {
-			f.Verdict, f.Got = reports.Unknown, "no permission to read its PCI capabilities"
+			f.Verdict, f.Got = record.Unknown, "no permission to read its PCI capabilities"
 			f.Remedy = "run as root"
 			out = append(out, f)
 			continue
 		}
 		f.Got = fmt.Sprintf("payload %d B, read request %d B", d.Payload, d.ReadReq)
-		f.Evidence = []reports.Evidence{d.evidence("DevCtl", f.Got)}
+		f.Evidence = []record.Evidence{d.evidence("DevCtl", f.Got)}
 		if d.Relaxed != nil {
 			f.Got += ", relaxed ordering " + onOff(*d.Relaxed)
 		}
 		switch {
 		case d.Payload < 256 && d.MaxPayload >= 256:
-			f.Verdict = reports.Warn
+			f.Verdict = record.Warn
 			f.Remedy = fmt.Sprintf("raise the payload size in the BIOS, or boot with pci=pcie_bus_perf; the device supports %d B",
 				d.MaxPayload)
 		case d.ReadReq < 512:
-			f.Verdict, f.Remedy = reports.Warn, "raise the read request size (setpci, or the BIOS); 4096 B suits NICs of 200 Gb/s and more"
+			f.Verdict, f.Remedy = record.Warn, "raise the read request size (setpci, or the BIOS); 4096 B suits NICs of 200 Gb/s and more"
 		case d.Kind == NIC && d.Relaxed != nil && !*d.Relaxed:
-			f.Verdict = reports.Warn
+			f.Verdict = record.Warn
 			f.Remedy = "enable relaxed ordering in the BIOS (and PCI_WR_ORDERING=1 in the NIC firmware); " +
 				"without it GPUDirect is slow on some hosts"
 		}
@@ -299,17 +298,17 @@ func PCIeTransfers(devices []PCI) []reports.Finding {
 const maxCorrectable = 100
 
 // AERErrors judges the kernel's Advanced Error Reporting counters.
-func AERErrors(devices []PCI) []reports.Finding {
-	var out []reports.Finding
+func AERErrors(devices []PCI) []record.Finding {
+	var out []record.Finding
 	for _, d := range devices {
 		if d.Fatal == nil && d.NonFatal == nil && d.Correctable == nil {
 			if d.Kind == NIC || d.Kind == GPU {
-				out = append(out, reports.Finding{ID: findingid.PCIeAER, Node: d.Node, Subject: d.Subject(), Device: d.Device(),
-					Verdict: reports.Unknown, Got: "no error counters: AER is disabled, or this is a virtual machine"})
+				out = append(out, record.Finding{ID: findingid.PCIeAER, Node: d.Node, Subject: d.Subject(), Device: d.Device(),
+					Verdict: record.Unknown, Got: "no error counters: AER is disabled, or this is a virtual machine"})
 			}
 			continue
 		}
-		f := reports.Finding{ID: findingid.PCIeAER, Node: d.Node, Subject: d.Subject(), Device: d.Device(), Verdict: reports.Pass,
+		f := record.Finding{ID: findingid.PCIeAER, Node: d.Node, Subject: d.Subject(), Device: d.Device(), Verdict: record.Pass,
 			Want: fmt.Sprintf("no uncorrected errors, at most %d corrected since boot", maxCorrectable)}
 		count := func(name string, v *uint64) uint64 {
 			if v == nil {
@@ -324,9 +323,9 @@ func AERErrors(devices []PCI) []reports.Finding {
 		const remedy = "check the kernel log for the error type; reseat the card, then its riser, then replace the card"
 		switch {
 		case fatal > 0:
-			f.Verdict, f.Remedy = reports.Fail, remedy
+			f.Verdict, f.Remedy = record.Fail, remedy
 		case non > 0, corr > maxCorrectable:
-			f.Verdict, f.Remedy = reports.Warn, remedy
+			f.Verdict, f.Remedy = record.Warn, remedy
 		}
 		out = append(out, f)
 	}

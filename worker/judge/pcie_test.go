@@ -3,7 +3,7 @@ package judge
 import (
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestLinks(t *testing.T) {
@@ -33,7 +33,7 @@ func TestLinks(t *testing.T) {
 	fs := PCIeLinks([]PCI{root, up, down, nic, two})
 	fails := 0
 	for _, f := range fs {
-		if f.Verdict == reports.Fail {
+		if f.Verdict == record.Fail {
 			fails++
 			if f.Subject != "PCI bridge "+up.Addr {
 				t.Errorf("blamed %s", f.Subject)
@@ -67,9 +67,9 @@ func TestAERErrors(t *testing.T) {
 }
 
 func TestNearest(t *testing.T) {
-	topology := reports.Topology{
-		GPUs:  []reports.GPU{{PCI: "a"}, {Index: 1, PCI: "b"}},
-		NICs:  []reports.NIC{{Name: "mlx5_0", RDMA: true}},
+	topology := record.Topology{
+		GPUs:  []record.GPU{{PCI: "a"}, {Index: 1, PCI: "b"}},
+		NICs:  []record.NIC{{Name: "mlx5_0", RDMA: true}},
 		Paths: [][]string{{"X", "SYS", "PIX"}, {"SYS", "X", "SYS"}, {"PIX", "SYS", "X"}},
 	}
 	expect(t, "compared with each other", NICDistances(topology, nil, "", "", false), "pass PIX to mlx5_0", "warn SYS to mlx5_0")

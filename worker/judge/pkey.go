@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // PKeys is the partition table of a port. Keys maps each index to its P_Key, or to 0 if the entry is empty.
@@ -21,12 +21,12 @@ type PKeys struct {
 
 // PKeyTable checks that the key in use grants full membership (bit 15). NCCL and busbw use index 0 by default. Two
 // limited members of a partition cannot communicate (InfiniBand specification 10.9).
-func PKeyTable(t PKeys) []reports.Finding {
-	f := reports.Finding{ID: findingid.RDMAPKey, Node: t.Node, Subject: t.Subject, Verdict: reports.Pass,
+func PKeyTable(t PKeys) []record.Finding {
+	f := record.Finding{ID: findingid.RDMAPKey, Node: t.Node, Subject: t.Subject, Verdict: record.Pass,
 		Want: "a full-member P_Key (0x8000 set) at index 0"}
 	if t.Ethernet {
-		f.Verdict, f.Got, f.Want = reports.NA, "RoCE has no partitions", ""
-		return []reports.Finding{f}
+		f.Verdict, f.Got, f.Want = record.NA, "RoCE has no partitions", ""
+		return []record.Finding{f}
 	}
 	full, rows := -1, []string{}
 	for _, i := range slices.Sorted(maps.Keys(t.Keys)) {
@@ -43,21 +43,21 @@ func PKeyTable(t PKeys) []reports.Finding {
 	row, reported := t.Keys[used]
 	switch {
 	case len(f.Evidence) == 0:
-		f.Verdict, f.Got = reports.Unknown, "the table is empty or not reported"
+		f.Verdict, f.Got = record.Unknown, "the table is empty or not reported"
 	case full < 0:
-		f.Verdict = reports.Fail
+		f.Verdict = record.Fail
 		f.Got = "limited member only (" + strings.Join(firstEntries(rows), ", ") + "): limited members cannot communicate with each other"
 		f.Remedy = "make the port a full member of its partition in the subnet manager (partitions.conf: GUID=full)"
 	case reported && row&0x8000 != 0 && row&0x7fff != 0:
 		f.Got = fmt.Sprintf("full member of partition %#04x (index %d)", row&0x7fff, used)
 	case !reported && t.Chosen < 0 && full != 0:
-		f.Verdict, f.Got = reports.Unknown, fmt.Sprintf("index 0 is not reported; index %d is a full member", full)
+		f.Verdict, f.Got = record.Unknown, fmt.Sprintf("index 0 is not reported; index %d is a full member", full)
 	default:
-		f.Verdict, f.Got = reports.Warn, fmt.Sprintf("index %d is %#04x; the full-member P_Key is at index %d", used, row, full)
+		f.Verdict, f.Got = record.Warn, fmt.Sprintf("index %d is %#04x; the full-member P_Key is at index %d", used, row, full)
 		f.Remedy = fmt.Sprintf("set NCCL_IB_PKEY=%d (an index, not a key) and use the same index in all other tests (perftest: "+
 			"--pkey_index=%d)", full, full)
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }
 
 func firstEntries(rows []string) []string {

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -94,7 +93,7 @@ func (p Port) lacksLID() bool { return p.LID != nil && (*p.LID == 0 || *p.LID ==
 //     up.
 //   - A disabled InfiniBand port on such a node is n/a, because only an administrator disables one.
 //   - Ports of a type that is not in use are not flagged (see countUnused).
-func PortStates(ports []Port) []reports.Finding {
+func PortStates(ports []Port) []record.Finding {
 	active := map[string]bool{}                    // by NIC and by node
 	up, down := map[string]int{}, map[string]int{} // by node and port type
 	members := make([]portUsage, len(ports))
@@ -110,20 +109,20 @@ func PortStates(ports []Port) []reports.Finding {
 		members[i] = portUsage{p.Node, p.Layer, p.typeKey(), hasPeer}
 	}
 	unused, idle := countUnused(members), idleVFs(ports)
-	var out []reports.Finding
+	var out []record.Finding
 	for i, p := range ports {
 		f := stateFinding(p)
 		shouldBeUp := up[p.Node+p.typeKey()] > 3*down[p.Node+p.typeKey()] // most ports of its type are up, so it should be too
 		switch {
 		case idle[p.Node+" "+p.Subject()]:
-			f.Verdict, f.Got, f.Want, f.Remedy = reports.NA, "a virtual function that is down; assumed idle", "", ""
+			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "a virtual function that is down; assumed idle", "", ""
 		case p.Phys == physDisabled && active[p.Node] && p.isInfiniBand():
-			f.Verdict, f.Got, f.Want, f.Remedy = reports.NA, "disabled, not in use", "", ""
+			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "disabled, not in use", "", ""
 		case active[p.Node] && (p.Phys == physDisabled || p.isEthernet() && p.isDownWithoutDetail() && !shouldBeUp):
-			f.Verdict = reports.Warn
+			f.Verdict = record.Warn
 		}
-		if f.Verdict == reports.Fail && !p.isActive() && p.Phys != physLinkUp && active[cardKey(p)] && (p.Card == "" || !shouldBeUp) {
-			f.Verdict = reports.Warn
+		if f.Verdict == record.Fail && !p.isActive() && p.Phys != physLinkUp && active[cardKey(p)] && (p.Card == "" || !shouldBeUp) {
+			f.Verdict = record.Warn
 			f.Remedy = "another port of this NIC is active; if this one should be too, " + f.Remedy
 		}
 		downgradeUnused(&f, unused[i])
@@ -141,8 +140,8 @@ func cardKey(p Port) string {
 	return p.Node + " " + cmp.Or(p.Card, p.Device)
 }
 
-func stateFinding(p Port) reports.Finding {
-	f := reports.Finding{ID: findingid.RDMAPortState, Node: p.Node, Subject: p.Subject(), Verdict: reports.Fail, Want: "ACTIVE, LinkUp"}
+func stateFinding(p Port) record.Finding {
+	f := record.Finding{ID: findingid.RDMAPortState, Node: p.Node, Subject: p.Subject(), Verdict: record.Fail, Want: "ACTIVE, LinkUp"}
 	got := enumName(stateNames, p.State)
 	f.Device = p.device()
 	if p.State != stateUnknown {
@@ -167,9 +166,9 @@ func stateFinding(p Port) reports.Finding {
 	explain := func(why, remedy string) { f.Got, f.Remedy = got+": "+why, remedy }
 	switch {
 	case p.State == stateUnknown && p.Phys == physUnknown:
-		f.Verdict, f.Got = reports.Unknown, "neither the state nor the physical state is reported"
+		f.Verdict, f.Got = record.Unknown, "neither the state nor the physical state is reported"
 	case p.isActive() && p.Phys >= physSleep && p.Phys <= physTraining:
-		f.Verdict, f.Got = reports.Unknown, got+": the two states contradict each other"
+		f.Verdict, f.Got = record.Unknown, got+": the two states contradict each other"
 	case p.isEthernet() && (p.Phys == physDisabled || p.isDownWithoutDetail()): // drivers report Disabled for both causes
 		explain("no carrier, or the interface is administratively down",
 			"enable it (ip link set "+textfmt.ShellQuote(cmp.Or(p.Netdev, "DEV"))+
@@ -186,7 +185,7 @@ func stateFinding(p Port) reports.Finding {
 	case p.Phys == physErrorRecovery:
 		explain("the link retrains after errors", "replace the cable or module, then try another remote port")
 	case p.isActive() && (p.Phys == physLinkUp || p.Phys == physUnknown):
-		f.Verdict, f.Got = reports.Pass, got
+		f.Verdict, f.Got = record.Pass, got
 	case p.isDownWithoutDetail():
 		f.Got = got + ": the physical state is not reported, so the cause is the cable or the subnet manager"
 		f.Remedy = "read the physical state (ibstat): LinkUp indicates the subnet manager, anything else the cable, module or remote port"
@@ -200,7 +199,7 @@ func stateFinding(p Port) reports.Finding {
 		explain("no subnet manager has configured it",
 			"start a subnet manager (opensm, or the one in the switch); sminfo shows whether one responds; the cable is not the cause")
 	case p.State == stateArmed:
-		f.Verdict = reports.Warn
+		f.Verdict = record.Warn
 		explain("the subnet manager is still configuring it", "check again in a minute; if it persists, check the subnet manager's log")
 	case p.State == stateDown:
 		explain("the link is up, but the subnet manager has not activated this (virtual) port",
@@ -211,7 +210,7 @@ func stateFinding(p Port) reports.Finding {
 				"check that a subnet manager is running (sminfo) and, for a virtual function, that it has GUIDs; do not replace the cable")
 		}
 	default:
-		f.Verdict, f.Got = reports.Unknown, got
+		f.Verdict, f.Got = record.Unknown, got
 	}
 	return f
 }
@@ -255,16 +254,16 @@ func countUnused(all []portUsage) []int {
 
 // downgradeUnused lowers the verdict on a port whose type is unused; n comes from countUnused. A single such port
 // may just as well be broken, so it keeps a warning.
-func downgradeUnused(f *reports.Finding, n int) {
-	if n == 0 || f.Verdict != reports.Fail && (n == 1 || f.Verdict != reports.Warn) {
+func downgradeUnused(f *record.Finding, n int) {
+	if n == 0 || f.Verdict != record.Fail && (n == 1 || f.Verdict != record.Warn) {
 		return
 	}
 	if n == 1 {
-		f.Verdict = reports.Warn
+		f.Verdict = record.Warn
 		f.Got += "; it is the only port of its type and may be unused"
 		return
 	}
-	f.Verdict, f.Want, f.Remedy = reports.NA, "", ""
+	f.Verdict, f.Want, f.Remedy = record.NA, "", ""
 	f.Got += "; assumed unused, because only ports of other types are up"
 }
 

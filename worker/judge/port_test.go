@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"busbw/rdma"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestStates(t *testing.T) {
@@ -149,8 +149,8 @@ func TestCable(t *testing.T) {
 func TestTemperatures(t *testing.T) {
 	for _, c := range []struct {
 		now, limit float64
-		want       reports.Verdict
-	}{{45, 105, reports.Pass}, {101, 105, reports.Warn}, {105, 105, reports.Fail}, {71, 0, reports.NA}, {0, 70, reports.Pass}} {
+		want       record.Verdict
+	}{{45, 105, record.Pass}, {101, 105, record.Warn}, {105, 105, record.Fail}, {71, 0, record.NA}, {0, 70, record.Pass}} {
 		if f := Temperatures([]Sensor{{Subject: "NIC x Module0", C: c.now, CriticalC: c.limit}}, ""); f[0].Verdict != c.want {
 			t.Errorf("%g of %g: %+v", c.now, c.limit, f[0])
 		}
@@ -188,7 +188,7 @@ func TestUnusedPorts(t *testing.T) {
 
 func TestHalfWidth(t *testing.T) {
 	half := Port{Device: "mlx5_0", Layer: "InfiniBand", State: stateActive, Gbps: 200, Width: 2}
-	judge := func(ports ...Port) []reports.Finding {
+	judge := func(ports ...Port) []record.Finding {
 		found := PortRates(ports, 0)
 		HalfWidth(ports, found)
 		return found

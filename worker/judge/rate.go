@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // maxRates lists the highest port rate in Gb/s of each NIC type (hca_type is the PCI device id, see pci.ids).
@@ -37,7 +37,7 @@ func maxRateOf(kind string) float64 {
 //
 // If ports of one type reach want and no port of another type does, the other type is assumed to serve another
 // purpose, such as storage, and want does not apply to it.
-func PortRates(ports []Port, want float64) []reports.Finding {
+func PortRates(ports []Port, want float64) []record.Finding {
 	kinds := map[string]*peerRates{} // by typeKey
 	active := slices.DeleteFunc(slices.Clone(ports), func(p Port) bool { return !p.isActive() || p.Gbps <= 0 || p.Switches })
 	for _, p := range active {
@@ -56,7 +56,7 @@ func PortRates(ports []Port, want float64) []reports.Finding {
 	}
 	reaches := func(t *peerRates) bool { return t != nil && t.best >= want*0.99 }
 	anyReaches := slices.ContainsFunc(slices.Collect(maps.Values(kinds)), reaches)
-	var out []reports.Finding
+	var out []record.Finding
 	for _, p := range ports {
 		w, t := want, kinds[p.typeKey()]
 		if anyReaches && !reaches(t) {
@@ -77,17 +77,17 @@ type peerRates struct {
 // typeKey returns a key that is equal for ports that should run at the same rate.
 func (p Port) typeKey() string { return p.Layer + " " + p.Type + " " + p.Board }
 
-func rateFinding(p Port, want float64, peers *peerRates) reports.Finding {
-	f := reports.Finding{ID: findingid.RDMAPortRate, Node: p.Node, Subject: p.Subject(), Device: p.device(), Verdict: reports.Pass}
+func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
+	f := record.Finding{ID: findingid.RDMAPortRate, Node: p.Node, Subject: p.Subject(), Device: p.device(), Verdict: record.Pass}
 	if !p.isActive() {
-		f.Verdict, f.Got = reports.NA, "the port is not active, so its rate is stale"
+		f.Verdict, f.Got = record.NA, "the port is not active, so its rate is stale"
 		if p.State == stateUnknown {
-			f.Verdict, f.Got = reports.Unknown, "the port state is not reported"
+			f.Verdict, f.Got = record.Unknown, "the port state is not reported"
 		}
 		return f
 	}
 	if p.Gbps == 0 {
-		f.Verdict, f.Got = reports.Unknown, "the rate is not reported"
+		f.Verdict, f.Got = record.Unknown, "the rate is not reported"
 		return f
 	}
 	f.Got = formatNumber(p.Gbps) + " Gb/s"
@@ -102,27 +102,27 @@ func rateFinding(p Port, want float64, peers *peerRates) reports.Finding {
 	maxGbps := maxRateOf(p.Type)
 	switch {
 	case p.Switches:
-		f.Verdict = reports.NA
+		f.Verdict = record.NA
 		f.Got += ": assumed to be one of the four NVSwitch management ports"
 	case want > 0 && p.Gbps < want*0.99:
-		f.Verdict, f.Want, f.Remedy = reports.Fail, formatNumber(want)+" Gb/s", remedy
+		f.Verdict, f.Want, f.Remedy = record.Fail, formatNumber(want)+" Gb/s", remedy
 	case p.isInfiniBand() && p.Width == 1 && (want == 0 || p.Gbps < want):
-		f.Verdict, f.Want, f.Remedy = reports.Fail, "4 lanes", remedy
+		f.Verdict, f.Want, f.Remedy = record.Fail, "4 lanes", remedy
 		f.Got += ": 3 of 4 lanes are down"
 	case p.isInfiniBand() && p.Gbps <= 10 && maxGbps >= 40:
-		f.Verdict, f.Want, f.Remedy = reports.Fail, fmt.Sprintf("up to %s Gb/s (type %s)", formatNumber(maxGbps), p.Type), remedy
+		f.Verdict, f.Want, f.Remedy = record.Fail, fmt.Sprintf("up to %s Gb/s (type %s)", formatNumber(maxGbps), p.Type), remedy
 		f.Got += ": the link fell back to the lowest speed"
 	case p.isInfiniBand() && p.Gbps <= 10 && maxGbps == 0 && want == 0:
-		f.Verdict, f.Want = reports.Warn, "more than the lowest InfiniBand speed"
+		f.Verdict, f.Want = record.Warn, "more than the lowest InfiniBand speed"
 		f.Remedy = remedy + " (a kernel older than the NIC also shows this rate)"
 	case p.Gbps < peers.best*0.99 && peers.fast*2 > peers.all:
-		f.Verdict, f.Remedy = reports.Fail, remedy
+		f.Verdict, f.Remedy = record.Fail, remedy
 		f.Want = fmt.Sprintf("%s Gb/s, like %d of %d ports of this type", formatNumber(peers.best), peers.fast, peers.all)
 	case p.Gbps < peers.best*0.99:
-		f.Verdict, f.Remedy = reports.Warn, remedy
+		f.Verdict, f.Remedy = record.Warn, remedy
 		f.Want = fmt.Sprintf("%s Gb/s, like %d of %d ports of this type", formatNumber(peers.best), peers.fast, peers.all)
 	case want == 0 && maxGbps >= p.Gbps*3.9:
-		f.Verdict, f.Want, f.Remedy = reports.Warn, fmt.Sprintf("up to %s Gb/s (type %s)", formatNumber(maxGbps), p.Type),
+		f.Verdict, f.Want, f.Remedy = record.Warn, fmt.Sprintf("up to %s Gb/s (type %s)", formatNumber(maxGbps), p.Type),
 			"check whether the switch or cable is rated for only a quarter of the NIC's speed; otherwise "+remedy
 	case want == 0 && maxGbps > p.Gbps*1.01:
 		f.Want = fmt.Sprintf("up to %s Gb/s (type %s); less is normal with a slower NIC model, cable or switch",
@@ -133,10 +133,10 @@ func rateFinding(p Port, want float64, peers *peerRates) reports.Finding {
 
 // MTUs judges the active MTU of each port. The cost of a small MTU follows from the header size: 26 B per packet on
 // InfiniBand, 82 B on RoCE v2.
-func MTUs(ports []Port) []reports.Finding {
-	var out []reports.Finding
+func MTUs(ports []Port) []record.Finding {
+	var out []record.Finding
 	for _, p := range ports {
-		f := reports.Finding{ID: findingid.RDMAMTU, Node: p.Node, Subject: p.Subject(), Device: p.device(), Verdict: reports.Pass,
+		f := record.Finding{ID: findingid.RDMAMTU, Node: p.Node, Subject: p.Subject(), Device: p.device(), Verdict: record.Pass,
 			Want: "4096 B"}
 		mtu := p.MTU
 		switch {
@@ -146,7 +146,7 @@ func MTUs(ports []Port) []reports.Finding {
 			f.Evidence = append(f.Evidence, p.evidence("active_mtu", mtu))
 		case p.isEthernet() && p.NetMTU > 0:
 			f.Evidence = append(f.Evidence,
-				reports.Evidence{From: "/sys/class/net/" + cmp.Or(p.Netdev, "?") + "/mtu", Value: fmt.Sprint(p.NetMTU)})
+				record.Evidence{From: "/sys/class/net/" + cmp.Or(p.Netdev, "?") + "/mtu", Value: fmt.Sprint(p.NetMTU)})
 			for _, m := range []int{256, 512, 1024, 2048, 4096} {
 				if m+82-24 <= p.NetMTU { // the interface MTU excludes preamble, gap and frame check sequence
 					mtu = m
@@ -161,13 +161,13 @@ func MTUs(ports []Port) []reports.Finding {
 		share := 100 * float64(mtu) / float64(mtu+header)
 		switch {
 		case mtu == 0:
-			f.Verdict = reports.Unknown
+			f.Verdict = record.Unknown
 			f.Got = "neither sysfs nor a network interface reports the active MTU (ibv_devinfo shows active_mtu)"
 		case mtu >= 4096, p.MaxMTU > 0 && mtu >= p.MaxMTU:
 		case mtu == 2048 && p.isInfiniBand():
 			f.Got += fmt.Sprintf(" (%.1f %% of the rate is payload)", share)
 		default:
-			f.Verdict = reports.Warn
+			f.Verdict = record.Warn
 			f.Got += fmt.Sprintf(": only %.1f %% of the rate is payload", share)
 			f.Remedy = "set the MTU of the interface to 4200 or more on every node and switch in the path"
 			if p.isInfiniBand() {

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"busbw/rdma/ibdiag"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // LinkEnd is one end of a link, as iblinkinfo or ibnetdiscover shows it.
@@ -57,8 +57,8 @@ func (l LinkEnd) isAggregationNode() bool { return strings.Contains(l.From, "Agg
 
 // Subnet judges the links of an InfiniBand subnet. A host that is slower than most hosts fails. If all hosts are
 // slower than the switches, that is only a remark, because their NICs may be slower models.
-func Subnet(lanes []LinkEnd) []reports.Finding {
-	var out []reports.Finding
+func Subnet(lanes []LinkEnd) []record.Finding {
+	var out []record.Finding
 	var hosts []LinkEnd
 	names := map[string]bool{} // switches
 	listed := map[string]bool{}
@@ -91,8 +91,8 @@ func Subnet(lanes []LinkEnd) []reports.Finding {
 		out = append(out, unmanaged)
 	}
 	for _, l := range lanes {
-		f := reports.Finding{ID: findingid.FabricLink, Subject: l.subject(), Verdict: reports.Pass, Got: l.describe()}
-		f.Evidence = []reports.Evidence{l.evidence(fmt.Sprintf("%s port %d → %s", l.From, l.Port, l.To),
+		f := record.Finding{ID: findingid.FabricLink, Subject: l.subject(), Verdict: record.Pass, Got: l.describe()}
+		f.Evidence = []record.Evidence{l.evidence(fmt.Sprintf("%s port %d → %s", l.From, l.Port, l.To),
 			l.describe()+" "+strings.Join(nonEmpty(l.State, l.Phys), "/"))}
 		host := !l.Switch && !l.isAggregationNode()
 		const remedy = "reseat or replace the cable or module; compare the speeds enabled at both ends"
@@ -100,18 +100,18 @@ func Subnet(lanes []LinkEnd) []reports.Finding {
 		case l.Width == 0 && l.Switch && l.To == "": // an empty port
 			continue
 		case l.Width == 0 && strings.EqualFold(l.Phys, "Disabled"):
-			f.Verdict = reports.NA
+			f.Verdict = record.NA
 			f.Got += ": disabled, not in use"
 		case l.Width == 0:
-			f.Verdict, f.Want, f.Remedy = reports.Fail, "up", "check the cable and the remote port"
+			f.Verdict, f.Want, f.Remedy = record.Fail, "up", "check the cable and the remote port"
 		case ibdiag.Unconfigured(l.State) && !isUnmanaged:
-			f.Verdict, f.Want = reports.Fail, "Active"
+			f.Verdict, f.Want = record.Fail, "Active"
 			f.Remedy = subnetManagerRemedy
 			f.Got += ": no subnet manager has configured it"
 		case l.Gbps == 0:
-			f.Verdict, f.Got = reports.Unknown, fmt.Sprintf("%dX at a speed that the tool did not recognize", l.Width)
+			f.Verdict, f.Got = record.Unknown, fmt.Sprintf("%dX at a speed that the tool did not recognize", l.Width)
 		case host && l.rate() < hostRate && models.maySupportNoMore(l):
-			f.Verdict, f.Want = reports.Warn, fmt.Sprintf("%s Gb/s, like most hosts", formatNumber(hostRate))
+			f.Verdict, f.Want = record.Warn, fmt.Sprintf("%s Gb/s, like most hosts", formatNumber(hostRate))
 			why := "neither end supports more, and "
 			if !l.showsSupport() {
 				why = ""
@@ -119,20 +119,20 @@ func Subnet(lanes []LinkEnd) []reports.Finding {
 			f.Got += fmt.Sprintf(": %s%d hosts run at this rate", why, models.byMode[l.mode()])
 			f.Remedy = "check whether these hosts have slower NICs, as storage hosts may; otherwise " + remedy
 		case host && l.rate() < hostRate:
-			f.Verdict, f.Want, f.Remedy = reports.Fail, fmt.Sprintf("%s Gb/s, like most hosts", formatNumber(hostRate)), remedy
+			f.Verdict, f.Want, f.Remedy = record.Fail, fmt.Sprintf("%s Gb/s, like most hosts", formatNumber(hostRate)), remedy
 		case l.Width == 1:
-			f.Verdict, f.Want, f.Remedy = reports.Fail, "4X", remedy
+			f.Verdict, f.Want, f.Remedy = record.Fail, "4X", remedy
 		case l.Could == "" && l.rate() < trunkRate && l.isInterSwitch(names):
-			f.Verdict, f.Want = reports.Warn, fmt.Sprintf("%s Gb/s, like most links between switches", formatNumber(trunkRate))
+			f.Verdict, f.Want = record.Warn, fmt.Sprintf("%s Gb/s, like most links between switches", formatNumber(trunkRate))
 			f.Remedy = remedy
 		case host && l.Width == 2 && l.Could == "" && counts[l.rate()] == 1:
-			f.Verdict, f.Want, f.Remedy = reports.Warn, "4X", "check the lane count of the NIC and cable models; if it is 4, "+remedy
+			f.Verdict, f.Want, f.Remedy = record.Warn, "4X", "check the lane count of the NIC and cable models; if it is 4, "+remedy
 			f.Got += ": " + twoLanesText
 		case l.Could != "":
-			f.Verdict, f.Remedy = reports.Warn, remedy
+			f.Verdict, f.Remedy = record.Warn, remedy
 			f.Want = strings.TrimPrefix(strings.ReplaceAll(l.Could, " Could be ", " "), "Could be ") + ", which both ends support"
 		case l.Switch && !listed[l.To] && l.rate() < edgeRate:
-			f.Verdict, f.Want = reports.Warn, fmt.Sprintf("%s Gb/s, like most switch ports", formatNumber(edgeRate))
+			f.Verdict, f.Want = record.Warn, fmt.Sprintf("%s Gb/s, like most switch ports", formatNumber(edgeRate))
 			f.Remedy = "check whether the peer is a slower NIC; otherwise " + remedy
 			f.Got += ", to " + l.To
 		case !host || ibdiag.Unconfigured(l.State):
@@ -141,15 +141,15 @@ func Subnet(lanes []LinkEnd) []reports.Finding {
 		out = append(out, f)
 	}
 	if out == nil && top > 0 {
-		out = append(out, reports.Finding{ID: findingid.FabricLink, Subject: "switch ports", Verdict: reports.Pass,
+		out = append(out, record.Finding{ID: findingid.FabricLink, Subject: "switch ports", Verdict: record.Pass,
 			Got: "no active link is slow; ports without a link partner are assumed empty"})
 	}
 	if len(hosts) > 1 && len(counts) == 1 && hostRate < top {
-		out = append(out, reports.Finding{ID: findingid.FabricRate, Subject: "all hosts", Verdict: reports.Pass,
+		out = append(out, record.Finding{ID: findingid.FabricRate, Subject: "all hosts", Verdict: record.Pass,
 			Got: fmt.Sprintf("%d hosts run at %s Gb/s on a subnet that also runs %s Gb/s: "+
 				"normal if their NICs or cables are slower models (compare the active and supported speed of one)",
 				len(hosts), formatNumber(hostRate), formatNumber(top)),
-			Evidence: []reports.Evidence{hosts[0].evidence("host links", hosts[0].describe()),
+			Evidence: []record.Evidence{hosts[0].evidence("host links", hosts[0].describe()),
 				hosts[0].evidence("link type", "InfiniBand (LIDs are assigned)")}})
 	}
 	return append(out, sharedLIDs(hosts)...)
@@ -158,7 +158,7 @@ func Subnet(lanes []LinkEnd) []reports.Finding {
 const subnetManagerRemedy = "check that a subnet manager responds (sminfo), and read its log; the cable is not the cause"
 
 // unmanagedSubnet returns one finding for all links that wait for a subnet manager, if most do. They have one cause.
-func unmanagedSubnet(ends []LinkEnd) (f reports.Finding, ok bool) {
+func unmanagedSubnet(ends []LinkEnd) (f record.Finding, ok bool) {
 	var waiting []string
 	up := 0
 	for _, l := range ends {
@@ -173,9 +173,9 @@ func unmanagedSubnet(ends []LinkEnd) (f reports.Finding, ok bool) {
 	if len(waiting) <= 2 || 2*len(waiting) <= up {
 		return f, false
 	}
-	return reports.Finding{ID: findingid.FabricLink, Subject: "fabric", Verdict: reports.Fail, Want: "Active",
+	return record.Finding{ID: findingid.FabricLink, Subject: "fabric", Verdict: record.Fail, Want: "Active",
 		Got:      fmt.Sprintf("no subnet manager has configured %d of the %d ports that are up", len(waiting), up),
-		Evidence: []reports.Evidence{ends[0].evidence("ports", joinNames(waiting))}, Remedy: subnetManagerRemedy}, true
+		Evidence: []record.Evidence{ends[0].evidence("ports", joinNames(waiting))}, Remedy: subnetManagerRemedy}, true
 }
 
 // hostPorts counts the ports of hosts, to tell a slower model of NIC from a degraded link.
@@ -231,7 +231,7 @@ func mostCommonRate(counts map[float64]int) (hostRate float64) {
 }
 
 // sharedLIDs finds NICs that present one physical port as several devices.
-func sharedLIDs(hosts []LinkEnd) []reports.Finding {
+func sharedLIDs(hosts []LinkEnd) []record.Finding {
 	by := map[int][]string{}
 	var lids []int
 	for _, h := range hosts {
@@ -242,7 +242,7 @@ func sharedLIDs(hosts []LinkEnd) []reports.Finding {
 			by[h.LID] = append(by[h.LID], h.From)
 		}
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	for _, lid := range lids {
 		if len(by[lid]) > 1 {
 			out = append(out, sharedPortFinding(by[lid], fmt.Sprintf("LID %d", lid)))
@@ -251,20 +251,20 @@ func sharedLIDs(hosts []LinkEnd) []reports.Finding {
 	return out
 }
 
-func sharedPortFinding(names []string, proof string) reports.Finding {
-	return reports.Finding{ID: findingid.FabricSharedPort, Subject: strings.Join(names, ", "), Verdict: reports.Pass,
+func sharedPortFinding(names []string, proof string) record.Finding {
+	return record.Finding{ID: findingid.FabricSharedPort, Subject: strings.Join(names, ", "), Verdict: record.Pass,
 		Got:      "one cable, shown as " + fmt.Sprint(len(names)) + " devices that share its bandwidth",
-		Evidence: []reports.Evidence{{From: "same port", Value: proof}}}
+		Evidence: []record.Evidence{{From: "same port", Value: proof}}}
 }
 
 // SharedPorts finds devices of one node that have the same port GUID. A NIC with two PCIe connections (Socket
 // Direct) has only one cable.
-func SharedPorts(guids map[string]string, node string) []reports.Finding {
+func SharedPorts(guids map[string]string, node string) []record.Finding {
 	by := map[string][]string{}
 	for dev, g := range guids {
 		by[g] = append(by[g], dev)
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	for g, devs := range by {
 		if len(devs) > 1 && strings.Trim(g, "0x:") != "" {
 			slices.Sort(devs)
@@ -273,6 +273,6 @@ func SharedPorts(guids map[string]string, node string) []reports.Finding {
 			out = append(out, f)
 		}
 	}
-	slices.SortFunc(out, func(a, b reports.Finding) int { return strings.Compare(a.Subject, b.Subject) })
+	slices.SortFunc(out, func(a, b record.Finding) int { return strings.Compare(a.Subject, b.Subject) })
 	return out
 }

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // Trial is one row of a handwritten table of settings and their measured bandwidth.
@@ -27,11 +27,11 @@ const trialTolerance = 0.05
 
 // Trials judges a table of trials. A change in bandwidth is attributed to a setting only if two consecutive trials
 // differ in nothing else. A trial that failed validation or exceeds the line rate is invalid.
-func Trials(ts []Trial, from Origin, node string) (out []reports.Finding) {
+func Trials(ts []Trial, from Origin, node string) (out []record.Finding) {
 	var valid []Trial
 	for i, t := range ts {
-		f := reports.Finding{ID: findingid.Settings, Node: node, Subject: t.label(i), Verdict: reports.Fail,
-			Evidence: []reports.Evidence{from.evidence("", t.Line)},
+		f := record.Finding{ID: findingid.Settings, Node: node, Subject: t.label(i), Verdict: record.Fail,
+			Evidence: []record.Evidence{from.evidence("", t.Line)},
 			Remedy:   "do not use these settings; choose among trials that passed validation"}
 		above := t.LineRate > 0 && t.GBps > 1.02*t.LineRate
 		switch {
@@ -79,15 +79,15 @@ func (t Trial) settingNames() (out []string) {
 }
 
 // compareTrials compares two consecutive trials.
-func compareTrials(a, b Trial, from Origin, node string) reports.Finding {
+func compareTrials(a, b Trial, from Origin, node string) record.Finding {
 	var changed []string
 	for _, k := range a.settingNames() {
 		if v, ok := b.Settings[k]; ok && v != a.Settings[k] {
 			changed = append(changed, fmt.Sprintf("%s %s → %s", k, cmp.Or(a.Settings[k], "(unset)"), cmp.Or(v, "(unset)")))
 		}
 	}
-	f := reports.Finding{ID: findingid.Settings, Node: node, Subject: a.label(0) + " → " + b.label(0),
-		Verdict: reports.Pass, Evidence: []reports.Evidence{from.evidence("", a.Line), from.evidence("", b.Line)}}
+	f := record.Finding{ID: findingid.Settings, Node: node, Subject: a.label(0) + " → " + b.label(0),
+		Verdict: record.Pass, Evidence: []record.Evidence{from.evidence("", a.Line), from.evidence("", b.Line)}}
 	what := strings.Join(changed, ", ")
 	rates := fmt.Sprintf("%s → %s GB/s", formatNumber(a.GBps), formatNumber(b.GBps))
 	ratio := b.GBps / a.GBps
@@ -95,7 +95,7 @@ func compareTrials(a, b Trial, from Origin, node string) reports.Finding {
 	case len(changed) == 0:
 		f.Got = rates + ": no listed setting changed"
 		if math.Abs(ratio-1) > trialTolerance {
-			f.Verdict = reports.Unknown
+			f.Verdict = record.Unknown
 			f.Got += ", but the bandwidth did"
 		}
 	case math.Abs(ratio-1) <= trialTolerance && len(changed) == 1:
@@ -105,7 +105,7 @@ func compareTrials(a, b Trial, from Origin, node string) reports.Finding {
 	case len(changed) == 1:
 		f.Got = fmt.Sprintf("%s, %s: the only change is %s", rates, formatRatio(ratio), what)
 	default:
-		f.Verdict = reports.Unknown
+		f.Verdict = record.Unknown
 		f.Got = fmt.Sprintf("%s, %s: %d settings changed at once, so the cause is unknown: %s", rates,
 			formatRatio(ratio), len(changed), what)
 		f.Remedy = "change one setting at a time"

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -29,32 +28,32 @@ func (x Xid) isNonfatal() bool {
 // milder verdict applies.
 var xidClasses = []struct {
 	codes   []int
-	verdict reports.Verdict
+	verdict record.Verdict
 	what    string
 	remedy  string
 }{
-	{[]int{79}, reports.Fail, "the GPU has fallen off the bus", "reboot; if it recurs, reseat the GPU and check its power and PCIe slot"},
-	{[]int{48}, reports.Fail, "double-bit memory error", "drain the node and reset the GPU; if it recurs, replace it"},
-	{[]int{62, 64, 80, 95, 109, 119, 120, 136, 140, 143, 155, 156}, reports.Fail,
+	{[]int{79}, record.Fail, "the GPU has fallen off the bus", "reboot; if it recurs, reseat the GPU and check its power and PCIe slot"},
+	{[]int{48}, record.Fail, "double-bit memory error", "drain the node and reset the GPU; if it recurs, replace it"},
+	{[]int{62, 64, 80, 95, 109, 119, 120, 136, 140, 143, 155, 156}, record.Fail,
 		"the GPU or its firmware processor halted or had a memory fault",
 		"reset the GPU; if it recurs, replace it"},
-	{[]int{74, 144, 145, 146, 147, 148, 149, 150}, reports.Fail, "NVLink error",
+	{[]int{74, 144, 145, 146, 147, 148, 149, 150}, record.Fail, "NVLink error",
 		"read the NVLink counters and reset the GPUs and NVSwitches; if it recurs, the link's GPU, baseboard or switch is faulty"},
-	{[]int{56, 57, 58, 65, 68, 69, 73, 81, 92}, reports.Warn, "driver or hardware error",
+	{[]int{56, 57, 58, 65, 68, 69, 73, 81, 92}, record.Warn, "driver or hardware error",
 		"check which job was running; if it recurs only on this GPU, replace it"},
-	{[]int{13, 31}, reports.Warn, "a program made an invalid access",
+	{[]int{13, 31}, record.Warn, "a program made an invalid access",
 		"check the program first; if it recurs with other programs only on this GPU, suspect the GPU"},
-	{[]int{94}, reports.Warn, "contained uncorrectable memory error, which terminated one program",
+	{[]int{94}, record.Warn, "contained uncorrectable memory error, which terminated one program",
 		"restart that program, and reset the GPU when it is idle to remap the memory; if it recurs, replace it"},
-	{[]int{154}, reports.Warn, "the driver recommends a recovery action", "take the action that the log line names"},
-	{[]int{63, 43, 38, 44, 45}, reports.Pass, "informational, no action needed", ""},
+	{[]int{154}, record.Warn, "the driver recommends a recovery action", "take the action that the log line names"},
+	{[]int{63, 43, 38, 44, 45}, record.Pass, "informational, no action needed", ""},
 }
 
 // Xids judges the Xids of a log. It returns one finding per GPU and code.
-func Xids(log []Xid, node string, from Origin) []reports.Finding {
-	f := reports.Finding{ID: findingid.GPUXid, Node: node, Subject: "kernel log", Verdict: reports.Pass, Got: "no Xid"}
+func Xids(log []Xid, node string, from Origin) []record.Finding {
+	f := record.Finding{ID: findingid.GPUXid, Node: node, Subject: "kernel log", Verdict: record.Pass, Got: "no Xid"}
 	if len(log) == 0 {
-		return []reports.Finding{f}
+		return []record.Finding{f}
 	}
 	type key struct {
 		pci      string
@@ -62,7 +61,7 @@ func Xids(log []Xid, node string, from Origin) []reports.Finding {
 		nonfatal bool
 	}
 	count, shown := map[key]int{}, map[key]bool{}
-	var out []reports.Finding
+	var out []record.Finding
 	for _, x := range log {
 		count[key{x.PCI, x.Code, x.isNonfatal()}]++
 		shown[key{pci: x.PCI, code: x.Code}] = true
@@ -72,24 +71,24 @@ func Xids(log []Xid, node string, from Origin) []reports.Finding {
 		if count[k] == 0 {
 			continue
 		}
-		g := reports.Finding{ID: findingid.GPUXid, Node: node, Subject: "GPU " + cmp.Or(x.PCI, "at an unknown address"),
-			Device: record.Device{PCI: x.PCI}, Verdict: reports.Warn, Want: "no Xid",
+		g := record.Finding{ID: findingid.GPUXid, Node: node, Subject: "GPU " + cmp.Or(x.PCI, "at an unknown address"),
+			Device: record.Device{PCI: x.PCI}, Verdict: record.Warn, Want: "no Xid",
 			Got: fmt.Sprintf("Xid %d × %d: unknown code", x.Code, count[k]), Remedy: "look it up in NVIDIA's Xid catalog",
-			Evidence: []reports.Evidence{from.evidence("", x.Line)}}
+			Evidence: []record.Evidence{from.evidence("", x.Line)}}
 		for _, c := range xidClasses {
 			if slices.Contains(c.codes, x.Code) {
 				g.Verdict, g.Remedy = c.verdict, c.remedy
 				g.Got = fmt.Sprintf("Xid %d × %d: %s", x.Code, count[k], c.what)
-				if k.nonfatal && c.verdict == reports.Fail {
-					g.Verdict, g.Got = reports.Warn, g.Got+", nonfatal: the driver recovered"
+				if k.nonfatal && c.verdict == record.Fail {
+					g.Verdict, g.Got = record.Warn, g.Got+", nonfatal: the driver recovered"
 					g.Remedy = "watch for a recurrence; then " + c.remedy
 				}
 			}
 		}
-		if _, cause, ok := strings.Cut(x.Line, "caused by previous Xid "); ok && g.Verdict == reports.Pass {
+		if _, cause, ok := strings.Cut(x.Line, "caused by previous Xid "); ok && g.Verdict == record.Pass {
 			var code int
 			if n, _ := fmt.Sscanf(cause, "%d", &code); n == 1 && !shown[key{pci: x.PCI, code: code}] {
-				g.Verdict, g.Remedy = reports.Warn, "provide the complete log; the earlier Xid determines the severity"
+				g.Verdict, g.Remedy = record.Warn, "provide the complete log; the earlier Xid determines the severity"
 				g.Got = fmt.Sprintf("Xid %d × %d: a program was terminated by Xid %d, which is missing from the log",
 					x.Code, count[k], code)
 			}

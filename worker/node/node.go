@@ -21,7 +21,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textio"
 	"busbw/worker/gpu"
 	"busbw/worker/nvml"
@@ -31,10 +31,10 @@ import (
 // Node is a machine as checks and topology see it: the local machine, a copy of another machine's files, or a test
 // fixture.
 type Node struct {
-	Name   string        // display name
-	Root   fs.FS         // its root file system
-	GPUs   []reports.GPU // ordered by index
-	NoGPUs string        // why GPUs is incomplete; "" if it is complete, even if empty
+	Name   string       // display name
+	Root   fs.FS        // its root file system
+	GPUs   []record.GPU // ordered by index
+	NoGPUs string       // why GPUs is incomplete; "" if it is complete, even if empty
 }
 
 // Read reads the machine whose root file system is dir. For "/" it queries the GPU driver in this process; see This
@@ -57,7 +57,7 @@ func Read(name, dir string) (*Node, error) {
 	}
 	if n.GPUs, err = topo.GPUs(n.Root); err != nil {
 		n.NoGPUs = err.Error()
-	} else if CountVendor(n.GPUs, reports.NVIDIA) > 0 {
+	} else if CountVendor(n.GPUs, record.NVIDIA) > 0 {
 		n.NoGPUs = "NVLink, memory, clocks and errors of the GPUs: only the driver reports them, and this is a copy of a machine's files"
 	}
 	return n, nil
@@ -84,7 +84,7 @@ func (p regularFS) Lstat(name string) (fs.FileInfo, error) { return fs.Lstat(p.F
 func (p regularFS) ReadLink(name string) (string, error) { return fs.ReadLink(p.FS, name) }
 
 // Topology returns how the node's devices are connected.
-func (n *Node) Topology() reports.Topology {
+func (n *Node) Topology() record.Topology {
 	t := topo.Read(n.Name, n.Root, n.GPUs, n.NoGPUs)
 	var gpus []string
 	for _, g := range n.GPUs {
@@ -96,7 +96,7 @@ func (n *Node) Topology() reports.Topology {
 
 // LocalGPUs returns this machine's GPUs from NVML, plus those that only sysfs shows. why is set if the list may be
 // incomplete.
-func LocalGPUs(root fs.FS) (gpus []reports.GPU, why string) {
+func LocalGPUs(root fs.FS) (gpus []record.GPU, why string) {
 	var reasons []string
 	files, err := topo.GPUs(root)
 	if err != nil {
@@ -107,7 +107,7 @@ func LocalGPUs(root fs.FS) (gpus []reports.GPU, why string) {
 		defer d.Close()
 		gpus, err = d.GPUs()
 	}
-	onBus := CountVendor(files, reports.NVIDIA)
+	onBus := CountVendor(files, record.NVIDIA)
 	switch {
 	case err == nil && onBus > len(gpus):
 		reasons = append(reasons,
@@ -122,7 +122,7 @@ func LocalGPUs(root fs.FS) (gpus []reports.GPU, why string) {
 		topo.Locate(root, &gpus[i])
 	}
 	for _, g := range files {
-		if g.Vendor == reports.NVIDIA && known {
+		if g.Vendor == record.NVIDIA && known {
 			continue
 		}
 		g.Index = len(gpus)
@@ -132,7 +132,7 @@ func LocalGPUs(root fs.FS) (gpus []reports.GPU, why string) {
 }
 
 // CountVendor counts the GPUs of one vendor.
-func CountVendor(gpus []reports.GPU, vendor reports.Vendor) (n int) {
+func CountVendor(gpus []record.GPU, vendor record.Vendor) (n int) {
 	for _, g := range gpus {
 		if g.Vendor == vendor {
 			n++
@@ -146,8 +146,8 @@ const GPUsVerb = "gpus"
 
 // gpuReply is the output of PrintGPUs.
 type gpuReply struct {
-	GPUs   []reports.GPU `json:"gpus"`
-	NoGPUs string        `json:"no_gpus,omitempty"`
+	GPUs   []record.GPU `json:"gpus"`
+	NoGPUs string       `json:"no_gpus,omitempty"`
 }
 
 // PrintGPUs queries this machine's GPU driver and prints the result as one line of JSON.

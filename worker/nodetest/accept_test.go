@@ -10,13 +10,13 @@ import (
 	"testing"
 
 	"busbw/coordinator/accept"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // runAcceptance runs an acceptance, which must exit with 0, and returns its findings and output. It uses the
 // hardware of the built-in profile, and the given limits.
-func runAcceptance(t *testing.T, dir, profile, limits string, join []string) (found []reports.Finding, said string) {
+func runAcceptance(t *testing.T, dir, profile, limits string, join []string) (found []record.Finding, said string) {
 	t.Helper()
 	writeProfile(t, dir, profile, limits)
 	a := runAccept(t, dir, append(strings.Fields("--nodes 2 --profile ./own.yaml --time 2ms --bytes 64K --watch 100ms"), join...))
@@ -39,7 +39,7 @@ func writeProfile(t *testing.T, dir, profile, limits string) {
 // acceptance is the outcome of busbw accept.
 type acceptance struct {
 	code     int
-	findings []reports.Finding // of the nodes and of the set
+	findings []record.Finding // of the nodes and of the set
 	causes   []accept.Cause
 	screen   string // standard output
 	output   string // and standard error
@@ -54,14 +54,14 @@ func runAccept(t *testing.T, dir string, flags []string) acceptance {
 		t.Fatalf("exit %d, %v\n%s%s", code, err, said, errs)
 	}
 	var r struct {
-		Nodes  []struct{ Findings []reports.Finding }
-		Set    []reports.Finding
+		Nodes  []struct{ Findings []record.Finding }
+		Set    []record.Finding
 		Causes []accept.Cause
 	}
 	if err := json.Unmarshal(b, &r); err != nil {
 		t.Fatal(err)
 	}
-	var found []reports.Finding
+	var found []record.Finding
 	for _, n := range r.Nodes {
 		found = append(found, n.Findings...)
 	}
@@ -115,16 +115,16 @@ func TestAccept(t *testing.T) {
 			if p.Name == "hgx-h100" {
 				found, said = runAcceptance(t, t.TempDir(), p.Profile, withoutRates(learnLimits(t, dir)), join)
 				for _, f := range found {
-					if f.ID == findingid.Limit && f.Verdict != reports.Pass {
+					if f.ID == findingid.Limit && f.Verdict != record.Pass {
 						t.Errorf("%+v", f)
 					}
 				}
 			}
 			facts := map[string]int{}
 			for _, f := range found {
-				if f.ID == "hardware" && f.Verdict == reports.Pass {
+				if f.ID == "hardware" && f.Verdict == record.Pass {
 					facts[digits.ReplaceAllString(f.Subject, "")]++
-				} else if f.Verdict == reports.Fail || f.Verdict == reports.Warn {
+				} else if f.Verdict == record.Fail || f.Verdict == record.Warn {
 					t.Errorf("%+v", f)
 				}
 			}

@@ -9,16 +9,17 @@ import (
 	"testing"
 
 	"busbw/collectives"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
 // curves are the modelled results of one operation: by requested algorithm, then by size.
-type curves map[string]map[int64]reports.Result
+type curves map[string]map[int64]record.Result
 
 func (all curves) seconds(algorithm string, bytes int64) float64 {
 	if r, ok := all[algorithm][bytes]; ok {
-		return reports.Median(r.Seconds)
+		return stats.Median(r.Seconds)
 	}
 	return math.Inf(1)
 }
@@ -33,12 +34,12 @@ func (all curves) add(t *testing.T, c modelled, k collective, algorithms []strin
 		t.Fatalf("busbw %s: exit status %d\n%s", args, code, errs)
 	}
 	for line := range strings.Lines(out) {
-		var r reports.Result
+		var r record.Result
 		if err := json.Unmarshal([]byte(line), &r); err != nil {
 			t.Fatal(err)
 		}
 		if all[r.RequestedAlgorithm()] == nil {
-			all[r.RequestedAlgorithm()] = map[int64]reports.Result{}
+			all[r.RequestedAlgorithm()] = map[int64]record.Result{}
 		}
 		all[r.RequestedAlgorithm()][r.Bytes] = r
 	}
@@ -75,16 +76,16 @@ const resolution = 500e-9
 // behind auto, and whose time grows half as fast again.
 func measureCurves(t *testing.T, k collective, op collectives.Op) curves {
 	c, all := startModelled(t, k.nodes), curves{}
-	algorithms := append(collectives.Algorithms(op), reports.AutoAlgorithm)
+	algorithms := append(collectives.Algorithms(op), record.AutoAlgorithm)
 	all.add(t, c, k, algorithms, smallest, small, 9) // polling makes single times vary by 1 µs
 	all.add(t, c, k, algorithms, 2*small, middle, 1)
 	growth := func(name string) float64 { return all.seconds(name, middle) - all.seconds(name, middle/2) }
 	algorithms = slices.DeleteFunc(algorithms, func(name string) bool {
-		behind := all.seconds(name, middle) > all.seconds(reports.AutoAlgorithm, middle)
-		return behind && growth(name) > 1.5*growth(reports.AutoAlgorithm)
+		behind := all.seconds(name, middle) > all.seconds(record.AutoAlgorithm, middle)
+		return behind && growth(name) > 1.5*growth(record.AutoAlgorithm)
 	})
 	all.add(t, c, k, algorithms, 2*middle, largest, 1)
-	for _, name := range append(collectives.Algorithms(op), reports.AutoAlgorithm) {
+	for _, name := range append(collectives.Algorithms(op), record.AutoAlgorithm) {
 		line := fmt.Sprintf("%-12s", name)
 		for bytes := int64(smallest); bytes <= largest; bytes *= 2 {
 			line += fmt.Sprintf(" %6.1f", 1e6*all.seconds(name, bytes))
@@ -99,14 +100,14 @@ func judgeAuto(k collective, all curves) (misses []string) {
 	var chosen []string
 	loss, dip := 1.0, 0.0
 	for bytes := int64(smallest); bytes <= largest; bytes *= 2 {
-		auto := all[reports.AutoAlgorithm][bytes].Algorithm
+		auto := all[record.AutoAlgorithm][bytes].Algorithm
 		chosen = textfmt.AppendUnique(chosen, auto)
 		for name := range all {
-			ratio := all.seconds(reports.AutoAlgorithm, bytes) / all.seconds(name, bytes)
+			ratio := all.seconds(record.AutoAlgorithm, bytes) / all.seconds(name, bytes)
 			if loss = max(loss, ratio); ratio > 1.1 {
 				misses = append(misses, fmt.Sprintf("%s: auto (%s) takes %.2f times as long as %s", textfmt.Size(bytes), auto, ratio, name))
 			}
-			if _, ok := all[name][2*bytes]; !ok || !slices.Contains([]string{reports.AutoAlgorithm, "ring", "chain", "tree"}, name) {
+			if _, ok := all[name][2*bytes]; !ok || !slices.Contains([]string{record.AutoAlgorithm, "ring", "chain", "tree"}, name) {
 				continue
 			}
 			ratio = all.seconds(name, bytes) / all.seconds(name, 2*bytes)

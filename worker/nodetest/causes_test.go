@@ -16,15 +16,15 @@ import (
 	"busbw/coordinator/cluster"
 	procedure "busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // topologyOf returns the topology of the machine that is installed in dir.
-func topologyOf(t *testing.T, dir string, m *Machine) reports.Topology {
+func topologyOf(t *testing.T, dir string, m *Machine) record.Topology {
 	t.Helper()
 	_, out, errs := runIn(t, dir, m, "topo", "--json")
-	var r struct{ Nodes []reports.Topology }
+	var r struct{ Nodes []record.Topology }
 	if err := json.Unmarshal([]byte(out), &r); err != nil || len(r.Nodes) != 1 {
 		t.Fatalf("topo: %v\n%s%s", err, out, errs)
 	}
@@ -34,10 +34,10 @@ func topologyOf(t *testing.T, dir string, m *Machine) reports.Topology {
 // healthyTopologies holds the topology of each platform that a test has asked for.
 type healthyTopologies struct {
 	sync.Mutex
-	byPlatform map[string]reports.Topology
+	byPlatform map[string]record.Topology
 }
 
-func (h *healthyTopologies) of(t *testing.T, name string) reports.Topology {
+func (h *healthyTopologies) of(t *testing.T, name string) record.Topology {
 	h.Lock()
 	defer h.Unlock()
 	if _, known := h.byPlatform[name]; !known {
@@ -52,7 +52,7 @@ const faultyNode = 2
 
 // simulateAcceptance runs an acceptance of three simulated nodes, of which the last has a machine's real findings and
 // topology. Its ports are as slow as the findings say.
-func simulateAcceptance(t *testing.T, p *Platform, found []reports.Finding, own, healthy reports.Topology) (r *accept.Report) {
+func simulateAcceptance(t *testing.T, p *Platform, found []record.Finding, own, healthy record.Topology) (r *accept.Report) {
 	profile, err := accept.Builtin(p.Profile)
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ func simulateAcceptance(t *testing.T, p *Platform, found []reports.Finding, own,
 	profile.Limits = nil // the simulated rates are those of one platform
 	sim := &simcluster.Cluster{Nodes: 3, Ranks: 2, GPUs: &simcluster.GPUs{}}
 	sim.SlowPorts, sim.SlowParts = map[simcluster.Port]float64{}, map[simcluster.Part]float64{}
-	sim.TopologyOf = func(host string) reports.Topology {
+	sim.TopologyOf = func(host string) record.Topology {
 		topology := healthy
 		if host == simcluster.Host(faultyNode) {
 			topology = own
@@ -87,9 +87,9 @@ func simulateAcceptance(t *testing.T, p *Platform, found []reports.Finding, own,
 }
 
 // slowDown gives a simulated port the effect of a failed check.
-func slowDown(sim *simcluster.Cluster, f *reports.Finding, t reports.Topology) {
-	i := slices.IndexFunc(t.NICs, func(n reports.NIC) bool { return n.PCI == f.Device.PCI })
-	if i < 0 || f.Verdict != reports.Fail {
+func slowDown(sim *simcluster.Cluster, f *record.Finding, t record.Topology) {
+	i := slices.IndexFunc(t.NICs, func(n record.NIC) bool { return n.PCI == f.Device.PCI })
+	if i < 0 || f.Verdict != record.Fail {
 		return
 	}
 	for rail := range 8 {
@@ -168,7 +168,7 @@ func TestThreeFaults(t *testing.T) {
 // failedParts returns the node and the part of each cause of a failure.
 func (a acceptance) failedParts() (parts []string) {
 	for _, c := range a.causes {
-		if c.Verdict == reports.Fail {
+		if c.Verdict == record.Fail {
 			parts = append(parts, strings.Join(c.Nodes, ",")+" "+c.Part)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -45,12 +44,12 @@ func TestDefaults(t *testing.T) {
 			t.Fatalf("exit status %d\n%s%s", code, out, errs)
 		}
 		for line := range strings.Lines(out) {
-			var r reports.Result
+			var r record.Result
 			if err := json.Unmarshal([]byte(line), &r); err != nil {
 				t.Fatal(err)
 			}
 			t.Log(r.Scope, r.Op, r.Algorithm, r.Bytes, r.Link)
-			direct := r.Scope == reports.IntraScope || r.Effective[record.GPURegistration] == "dma-buf"
+			direct := r.Scope == record.IntraScope || r.Effective[record.GPURegistration] == "dma-buf"
 			if r.Wrong == nil || *r.Wrong != 0 || !direct {
 				t.Error(line)
 			}

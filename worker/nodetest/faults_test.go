@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
 	"busbw/reports/goldentest"
+	"busbw/reports/record"
 )
 
 // fault is a single fault that is planted on a healthy machine.
@@ -229,7 +229,7 @@ type faultResult struct {
 // Each fault is reported with its part and remedy, and nothing else is flagged. An acceptance concludes the same.
 func TestFaults(t *testing.T) {
 	rows := make([]faultResult, len(faults()))
-	healthy := &healthyTopologies{byPlatform: map[string]reports.Topology{}}
+	healthy := &healthyTopologies{byPlatform: map[string]record.Topology{}}
 	t.Run("each", func(t *testing.T) {
 		for i, f := range faults() {
 			rows[i] = faultResult{platform: f.on, fault: f.name, by: f.check}
@@ -245,7 +245,7 @@ func TestFaults(t *testing.T) {
 }
 
 // plantAndCheck returns the warnings and failures of busbw check, and the topology of the faulty machine.
-func (f fault) plantAndCheck(t *testing.T) ([]reports.Finding, reports.Topology) {
+func (f fault) plantAndCheck(t *testing.T) ([]record.Finding, record.Topology) {
 	number := 1
 	if f.cluster {
 		number = 3
@@ -264,7 +264,7 @@ func (f fault) plantAndCheck(t *testing.T) ([]reports.Finding, reports.Topology)
 	return problems(t, out), own
 }
 
-func (f fault) judgeChecks(t *testing.T, found []reports.Finding) (named bool, falsely int) {
+func (f fault) judgeChecks(t *testing.T, found []record.Finding) (named bool, falsely int) {
 	part, times := regexp.MustCompile(f.part), 0
 	for _, x := range found {
 		who := x.Subject

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Transfers of several pieces between two HGX H100 nodes pass validation, with GPUDirect on both nodes or on one.
@@ -32,7 +32,7 @@ func TestDataBetweenGPUNodes(t *testing.T) {
 					t.Fatalf("%s: exit status %d\n%s%s", flags, code, out, errs)
 				}
 				for line := range strings.Lines(out) {
-					var r reports.Result
+					var r record.Result
 					if err := json.Unmarshal([]byte(line), &r); err != nil {
 						t.Fatal(err)
 					}
@@ -86,7 +86,7 @@ func TestLimit(t *testing.T) {
 				t.Error("no result")
 			}
 			for line := range strings.Lines(out) {
-				var r reports.Result
+				var r record.Result
 				if err := json.Unmarshal([]byte(line), &r); err != nil {
 					t.Fatalf("%v\n%s", err, line)
 				}
@@ -110,7 +110,7 @@ func TestPortsOfOneRank(t *testing.T) {
 		code, out, errs := outsideWith(t, t.TempDir(), []string{"NCCL_NET_GDR_LEVEL=" + level}, append([]string{"run", "--nodes", "2", "--ranks", "1",
 			"--rails", "mlx5_0+mlx5_1+mlx5_2+mlx5_3", "--op", "all_reduce", "--scope", "global", "--sizes", "1000004",
 			"-n", "2", "-w", "0", "--no-rotate", "--format", "json"}, join...)...)
-		var r reports.Result
+		var r record.Result
 		if err := json.Unmarshal([]byte(out), &r); err != nil || code != 0 {
 			t.Fatalf("exit %d, %v\n%s%s", code, err, out, errs)
 		}

@@ -15,7 +15,8 @@ import (
 	"testing"
 
 	"busbw/collectives"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 var benchGPU = flag.Bool("bench-gpu", false, "print the modelled bandwidths of the GPU data path")
@@ -88,7 +89,7 @@ func startModelledMachines(t *testing.T, all ...*Machine) modelled {
 }
 
 // command runs busbw on the cluster and returns its last result.
-func (c modelled) command(t *testing.T, env []string, args ...string) (r reports.Result) {
+func (c modelled) command(t *testing.T, env []string, args ...string) (r record.Result) {
 	t.Helper()
 	code, out, errs := outsideWith(t, t.TempDir(), env, append(append(args, "--format", "json"), c.join...)...)
 	lines := strings.Split(strings.TrimSpace(out), "\n")
@@ -118,7 +119,7 @@ func (c modelled) lockDriver(t *testing.T) {
 }
 
 // run times a collective.
-func (c modelled) run(t *testing.T, k collective) (reports.Result, counts) {
+func (c modelled) run(t *testing.T, k collective) (record.Result, counts) {
 	t.Helper()
 	r := c.command(t, k.env, "run", "--ranks", fmt.Sprint(k.ranks), "--scope", "global", "--op", k.op, "--algo", k.algo,
 		"--sizes", k.size, "-c", "0", "-w", "1", "-n", "3")
@@ -134,20 +135,20 @@ func (c modelled) run(t *testing.T, k collective) (reports.Result, counts) {
 }
 
 // busbw returns the median bus bandwidth, GB/s.
-func busbw(t *testing.T, r reports.Result) float64 {
+func busbw(t *testing.T, r record.Result) float64 {
 	t.Helper()
 	op, err := collectives.ParseOp(r.Op)
 	if err != nil {
 		t.Fatal(err)
 	}
 	factor, _ := op.BusFactor(r.Ranks)
-	return float64(r.Bytes) * factor / reports.Median(r.Seconds) / 1e9
+	return float64(r.Bytes) * factor / stats.Median(r.Seconds) / 1e9
 }
 
 // The model agrees with a known value: ib_write_bw reaches about 395 Gb/s on NDR.
 func TestModelStreamsAtLineRate(t *testing.T) {
 	r := startModelled(t, 2).command(t, nil, "link", "--test", "write_bw", "--size", "1M", "-n", "200", "-D", "50ms")
-	gbits := 8 * float64(r.Bytes) / reports.Median(r.Seconds) / 1e9
+	gbits := 8 * float64(r.Bytes) / stats.Median(r.Seconds) / 1e9
 	t.Logf("streamed RDMA writes of 1 MiB: %.1f Gb/s, modelled", gbits)
 	if gbits < 392 || gbits > 398 {
 		t.Errorf("%.1f Gb/s, expected 392 to 398", gbits)
@@ -304,12 +305,12 @@ func printScale(t *testing.T) {
 // with -z 2, inside a node and between nodes.
 func TestModelledQueuedIterations(t *testing.T) {
 	c := startModelled(t, 2)
-	for _, scope := range []string{reports.IntraScope, reports.GlobalScope} {
+	for _, scope := range []string{record.IntraScope, record.GlobalScope} {
 		var seconds [2]float64
 		for i, z := range []string{"0", "2"} {
 			r := c.command(t, nil, "run", "--scope", scope, "--op", "all_reduce", "--algo", "hierarchical", "--sizes", "1G",
 				"-c", "0", "-w", "1", "-n", "5", "-z", z)
-			seconds[i] = reports.Median(r.Seconds)
+			seconds[i] = stats.Median(r.Seconds)
 		}
 		t.Logf("%s: -z 0 takes %.4g s, -z 2 %.4g s", scope, seconds[0], seconds[1])
 		if ratio := seconds[0] / seconds[1]; !(math.Abs(ratio-1) <= 0.03) {

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/gpu/gputest"
 )
 
@@ -118,14 +118,14 @@ func runIn(t *testing.T, dir string, m *Machine, args ...string) (code int, out,
 }
 
 // problems returns the warnings and failures in the JSON output of busbw check.
-func problems(t *testing.T, out string) (bad []reports.Finding) {
+func problems(t *testing.T, out string) (bad []record.Finding) {
 	t.Helper()
-	var r struct{ Findings []reports.Finding }
+	var r struct{ Findings []record.Finding }
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	for _, f := range r.Findings {
-		if f.Verdict == reports.Warn || f.Verdict == reports.Fail {
+		if f.Verdict == record.Warn || f.Verdict == record.Fail {
 			bad = append(bad, f)
 		}
 	}

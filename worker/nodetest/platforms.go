@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Platform describes a healthy machine. The comment on each gives its sources, and marks what is made up.
@@ -222,7 +222,7 @@ var l40s = Platform{
 // made up, laid out like hgxH100; the first three buses are those of
 // https://github.com/ROCm/legacy-rocm-build/issues/4454, whose GPUs have two more bridges above them.
 var mi300x = Platform{
-	Name: "mi300x", Title: "8 × MI300X, 8 × 400 Gb/s RoCE, no NVML", Profile: "mi300x", Limit: reports.MemoryLimit, CPU: xeon,
+	Name: "mi300x", Title: "8 × MI300X, 8 × 400 Gb/s RoCE, no NVML", Profile: "mi300x", Limit: record.MemoryLimit, CPU: xeon,
 	GPU:   GPU{AMD: true, Product: "AMD Instinct MI300X", Device: 0x74a1, MiB: 196592, Gen: 5},
 	Slots: hgxBoard(roce400, "rdma0", "rdma1", "rdma2", "rdma3", "rdma4", "rdma5", "rdma6", "rdma7"),
 }

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // dualPort gives each of the eight GPUs of a platform an adapter with two 200 Gb/s ports. The layout is made up.
@@ -34,7 +34,7 @@ func dualPort(p Platform) *Platform {
 const shortRun = "run --memory host --op all_reduce --scope global --sizes 100004 -n 2 -w 0 --no-rotate"
 
 // measure runs a command on two workers, and returns its RDMA results and its header.
-func measure(t *testing.T, dir, command string, join []string) ([]reports.Result, string) {
+func measure(t *testing.T, dir, command string, join []string) ([]record.Result, string) {
 	t.Helper()
 	args := slices.Concat(strings.Fields(command), []string{"--nodes", "2"}, join)
 	if !strings.Contains(command, "--resume") {
@@ -48,9 +48,9 @@ func measure(t *testing.T, dir, command string, join []string) ([]reports.Result
 	if err != nil {
 		t.Fatal(err)
 	}
-	var results []reports.Result
+	var results []record.Result
 	for line := range strings.Lines(string(text)) {
-		var r reports.Result
+		var r record.Result
 		if err := json.Unmarshal([]byte(line), &r); err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +68,7 @@ func measure(t *testing.T, dir, command string, join []string) ([]reports.Result
 }
 
 // portsOf lists the ports of a result without their addresses.
-func portsOf(r reports.Result) string {
+func portsOf(r record.Result) string {
 	var names []string
 	for _, rail := range r.Verbs.Rails {
 		name, _, _ := strings.Cut(rail, " ")
@@ -77,7 +77,7 @@ func portsOf(r reports.Result) string {
 	return strings.Join(names, " ")
 }
 
-func hasNote(r reports.Result, text string) bool {
+func hasNote(r record.Result, text string) bool {
 	return slices.ContainsFunc(r.Notes, func(note string) bool { return strings.Contains(note, text) })
 }
 

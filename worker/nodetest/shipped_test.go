@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 var allPlatforms = flag.Bool("all-platforms", false, "judge every NVIDIA platform by its shipped limits, not only HGX H100")
@@ -33,8 +33,8 @@ func (c modelled) accept(t *testing.T, dir, profile string) acceptance {
 }
 
 // isAboutNCCL reports whether the finding of a limit needs a run on NCCL.
-func isAboutNCCL(f reports.Finding) bool {
-	return strings.Contains(f.Subject, ", "+reports.NCCLEngine) || strings.Contains(f.Want, "NCCL's log")
+func isAboutNCCL(f record.Finding) bool {
+	return strings.Contains(f.Subject, ", "+record.NCCLEngine) || strings.Contains(f.Want, "NCCL's log")
 }
 
 // Two healthy machines pass the shipped limits without a warning, and only NCCL's limits stay unknown.
@@ -57,8 +57,8 @@ func TestShippedLimits(t *testing.T) {
 				t.Error("healthy nodes have a diagnosis")
 			}
 			for _, f := range a.findings {
-				unjudged := f.Verdict == reports.Unknown && f.ID == findingid.Limit && !isAboutNCCL(f)
-				if unjudged || f.Verdict == reports.Warn || f.Verdict == reports.Fail {
+				unjudged := f.Verdict == record.Unknown && f.ID == findingid.Limit && !isAboutNCCL(f)
+				if unjudged || f.Verdict == record.Warn || f.Verdict == record.Fail {
 					t.Errorf("%+v", f)
 				}
 			}
@@ -79,7 +79,7 @@ func checkLearnedLimits(t *testing.T, c modelled, profile, earlier string) {
 		t.Errorf("exit %d", a.code)
 	}
 	for _, f := range a.findings {
-		if f.Verdict == reports.Warn || f.Verdict == reports.Fail || f.Verdict == reports.Unknown && f.ID == findingid.Limit {
+		if f.Verdict == record.Warn || f.Verdict == record.Fail || f.Verdict == record.Unknown && f.ID == findingid.Limit {
 			t.Errorf("%+v", f)
 		}
 	}
@@ -119,12 +119,12 @@ func TestRateFaults(t *testing.T) {
 			var ids []string
 			for _, f := range a.findings {
 				// Between two nodes, a slow pair cannot tell which end is slow, and its finding is unknown.
-				named := f.Verdict != reports.Pass && f.Node == faulty.Host && part.MatchString(f.Subject+": "+f.Got)
+				named := f.Verdict != record.Pass && f.Node == faulty.Host && part.MatchString(f.Subject+": "+f.Got)
 				if named {
 					ids = append(ids, f.ID)
 				} else if f.ID == findingid.NodesEqual && f.Node == "" { // two nodes have no majority
 					continue
-				} else if f.Verdict == reports.Warn || f.Verdict == reports.Fail {
+				} else if f.Verdict == record.Warn || f.Verdict == record.Fail {
 					t.Errorf("not the planted fault: %+v", f)
 				}
 			}

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // waitsOf runs an AllReduce on the model and returns its waits, which must add up to its time.
@@ -16,7 +16,7 @@ func waitsOf(t *testing.T, c modelled, flags string) record.Waits {
 	if r.Waits == nil {
 		t.Fatalf("%s: no waits", flags)
 	}
-	seconds := reports.Median(r.Seconds)
+	seconds := stats.Median(r.Seconds)
 	t.Logf("%s: %.4g s, %+v", flags, seconds, *r.Waits)
 	if total := r.Waits.Slowest.Total(); math.Abs(total/seconds-1) > 0.15 {
 		t.Errorf("%s: the slowest rank's times add up to %.4g s, but a collective takes %.4g s", flags, total, seconds)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/NVIDIA/go-nvml/pkg/nvml"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Driver is an initialized NVML library.
@@ -75,22 +75,22 @@ func (d *Driver) count() (int, error) {
 	return n, nil
 }
 
-// GPUs returns all GPUs in NVML's order, with every field of reports.GPU that NVML provides. An unresponsive GPU is
+// GPUs returns all GPUs in NVML's order, with every field of record.GPU that NVML provides. An unresponsive GPU is
 // listed with its error.
-func (d *Driver) GPUs() ([]reports.GPU, error) {
+func (d *Driver) GPUs() ([]record.GPU, error) {
 	n, err := d.count()
 	if err != nil {
 		return nil, err
 	}
-	gpus := make([]reports.GPU, n)
+	gpus := make([]record.GPU, n)
 	for i := range gpus {
 		gpus[i] = d.readGPU(i)
 	}
 	return gpus, nil
 }
 
-func (d *Driver) readGPU(i int) reports.GPU {
-	g := reports.GPU{Index: i, Vendor: reports.NVIDIA}
+func (d *Driver) readGPU(i int) record.GPU {
+	g := record.GPU{Index: i, Vendor: record.NVIDIA}
 	dev, r := d.lib.DeviceGetHandleByIndex(i)
 	if r != nvml.SUCCESS {
 		g.Absent = []string{"everything: " + errorText(r)}

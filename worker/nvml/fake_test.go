@@ -14,7 +14,7 @@ import (
 
 	"github.com/NVIDIA/go-nvml/pkg/nvml"
 
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/judge"
 )
 
@@ -37,7 +37,7 @@ func fakeLibrary(t *testing.T, flags ...string) string {
 }
 
 // readGPUs opens a library and returns its GPUs.
-func readGPUs(t *testing.T, so string) []reports.GPU {
+func readGPUs(t *testing.T, so string) []record.GPU {
 	t.Helper()
 	d, err := open(nvml.New(nvml.WithLibraryPath(so)))
 	if err != nil {
@@ -65,14 +65,14 @@ func TestThroughTheRealBinding(t *testing.T) {
 	if g.Name != "NVIDIA H100 80GB HBM3" || g.UUID != "GPU-00000000-0000-0000-0000-000000000002" || g.PCI != "0000:3b:00.0" || g.Capability != "9.0" ||
 		!eq(g.MemoryBytes, 85520809984) || !eq(g.PCIeGen, 1) || !eq(g.PCIeGenMax, 5) || !eq(g.PCIeWidth, 16) || !eq(g.ECC, true) || !eq(g.ECCCorrected, 7) ||
 		!eq(g.ECCUncorrected, 0) || !eq(g.RemappedRows, 2) || !eq(g.RemapPending, true) || !eq(g.RemapFailed, false) || !eq(g.ClockMHz, 345) || !eq(g.ClockMaxMHz, 1980) ||
-		!eq(g.PowerW, 71.5) || !slices.Equal(g.Throttle, []reports.Throttle{reports.ThrottleHardwareHeat}) || !slices.Equal(g.ProcessIDs, []int{4242}) {
+		!eq(g.PowerW, 71.5) || !slices.Equal(g.Throttle, []record.Throttle{record.ThrottleHardwareHeat}) || !slices.Equal(g.ProcessIDs, []int{4242}) {
 		t.Errorf("GPU 2: %+v", g)
 	}
-	if f := g.Fabric; f == nil || f.State != reports.FabricCompleted || f.Status != reports.FabricOK || !eq(f.CliqueID, 3) || !eq(f.HealthMask, 0x1aa) || f.ClusterUUID != "abababab-abab-abab-abab-abababababab" {
+	if f := g.Fabric; f == nil || f.State != record.FabricCompleted || f.Status != record.FabricOK || !eq(f.CliqueID, 3) || !eq(f.HealthMask, 0x1aa) || f.ClusterUUID != "abababab-abab-abab-abab-abababababab" {
 		t.Errorf("fabric %+v", f)
 	}
 	for _, f := range judge.Fabric(gpus[:7], "NVML", "") { // the judge must accept what this package reads
-		if f.Verdict != reports.Pass {
+		if f.Verdict != record.Pass {
 			t.Errorf("a GPU whose registration is complete: %+v", f)
 		}
 	}
@@ -132,12 +132,12 @@ func TestIdle(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var g reports.GPU
+	var g record.GPU
 	if err := json.Unmarshal(text, &g); err != nil || g.ProcessIDs == nil || len(g.ProcessIDs) > 0 || g.Throttle == nil || len(g.Throttle) > 0 {
 		t.Fatalf("%v, %v, %v", g.ProcessIDs, g.Throttle, err)
 	}
-	for _, f := range judge.GPUClocks([]reports.GPU{g}, "GPU driver", "") {
-		if f.ID == "gpu-processes" && f.Verdict != reports.Pass {
+	for _, f := range judge.GPUClocks([]record.GPU{g}, "GPU driver", "") {
+		if f.ID == "gpu-processes" && f.Verdict != record.Pass {
 			t.Errorf("%+v", f)
 		}
 	}

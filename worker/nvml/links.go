@@ -10,7 +10,7 @@ import (
 
 	"github.com/NVIDIA/go-nvml/pkg/nvml"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // field is a value that is requested by id (NVML_FI_… in nvml.h), and a function that stores it.
@@ -54,7 +54,7 @@ func decodeField(f nvml.FieldValue) (v uint64, wide, ok bool) {
 }
 
 // readPCIeTraffic reads the PCIe byte counters, which exist only as fields.
-func (d *Driver) readPCIeTraffic(dev nvml.Device, g *reports.GPU) {
+func (d *Driver) readPCIeTraffic(dev nvml.Device, g *record.GPU) {
 	d.readFields(dev, []field{
 		{nvml.FI_DEV_PCIE_COUNT_TX_BYTES, 0, true, func(v uint64) { g.PCIeTxBytes = &v }},
 		{nvml.FI_DEV_PCIE_COUNT_RX_BYTES, 0, true, func(v uint64) { g.PCIeRxBytes = &v }},
@@ -65,7 +65,7 @@ func (d *Driver) readPCIeTraffic(dev nvml.Device, g *reports.GPU) {
 }
 
 // readLinks reads all NVLinks of a GPU.
-func (d *Driver) readLinks(dev nvml.Device, g *reports.GPU) {
+func (d *Driver) readLinks(dev nvml.Device, g *record.GPU) {
 	if !d.hasSymbol("nvmlDeviceGetNvLinkState") {
 		g.Absent = append(g.Absent, "nvlinks: this driver is too old to report it")
 		return
@@ -78,7 +78,7 @@ func (d *Driver) readLinks(dev nvml.Device, g *reports.GPU) {
 		if r == nvml.ERROR_NOT_SUPPORTED { // it has no such link
 			continue
 		}
-		k := reports.NVLink{Link: l, Errors: map[string]uint64{}}
+		k := record.NVLink{Link: l, Errors: map[string]uint64{}}
 		if r != nvml.SUCCESS {
 			k.Absent = errorText(r)
 		} else {
@@ -107,7 +107,7 @@ func nvlinkGeneration(capability string) int {
 }
 
 // readLink reads one link. An inactive link has only counters.
-func (d *Driver) readLink(dev nvml.Device, k *reports.NVLink) {
+func (d *Driver) readLink(dev nvml.Device, k *record.NVLink) {
 	l := k.Link
 	if *k.Up {
 		d.readRemote(dev, k)
@@ -174,17 +174,17 @@ func payloadRate(version int, gbps float64) float64 {
 }
 
 // readRemote reads the type and address of a link's remote end.
-func (d *Driver) readRemote(dev nvml.Device, k *reports.NVLink) {
+func (d *Driver) readRemote(dev nvml.Device, k *record.NVLink) {
 	if d.hasSymbol("nvmlDeviceGetNvLinkRemoteDeviceType") {
 		switch t, r := dev.GetNvLinkRemoteDeviceType(k.Link); {
 		case r != nvml.SUCCESS:
 			k.Absent = "remote_kind: " + errorText(r)
 		case t == nvml.NVLINK_DEVICE_TYPE_GPU:
-			k.RemoteKind = reports.ToGPU
+			k.RemoteKind = record.ToGPU
 		case t == nvml.NVLINK_DEVICE_TYPE_SWITCH:
-			k.RemoteKind = reports.ToSwitch
+			k.RemoteKind = record.ToSwitch
 		case t == nvml.NVLINK_DEVICE_TYPE_IBMNPU:
-			k.RemoteKind = reports.ToCPU
+			k.RemoteKind = record.ToCPU
 		default:
 			k.Absent = fmt.Sprintf("remote_kind: NVML returned %d", t)
 		}

@@ -2,7 +2,9 @@
 
 package nvml
 
-import "busbw/reports"
+import (
+	"busbw/reports/record"
+)
 
 // Driver is an initialized NVML library. This build cannot create one.
 type Driver struct{}
@@ -11,7 +13,7 @@ type Driver struct{}
 func Open() (*Driver, error) { return nil, ErrNoCgo }
 
 // GPUs is unreachable, because Open always fails.
-func (*Driver) GPUs() ([]reports.GPU, error) { return nil, ErrNoCgo }
+func (*Driver) GPUs() ([]record.GPU, error) { return nil, ErrNoCgo }
 
 // Counters is unreachable, because Open always fails.
 func (*Driver) Counters() (map[string]map[string]uint64, error) { return nil, ErrNoCgo }

@@ -11,7 +11,7 @@ import (
 	"busbw/collectives"
 	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // The garbage collector is off while ranks run, so allocations in a collective accumulate and cause page faults.
@@ -23,20 +23,20 @@ func TestCollectivesAllocateNothing(t *testing.T) {
 		fake, settings       []string
 		queued               bool // many iterations of -z 0 instead of one with -m
 	}{
-		{"memory and TCP", reports.MemoryHost, reports.NativeEngine, []int{2, 1}, nil, nil, false},
-		{"TCP with helpers", reports.MemoryHost, reports.NativeEngine, []int{1, 1}, nil, []string{"NCCL_SOCKET_NTHREADS=2"}, false},
-		{"GPUs", "gpu", reports.NativeEngine, []int{2}, nil, nil, false},
-		{"GPUs and TCP", "gpu", reports.NativeEngine, []int{2, 1}, nil, nil, false},
-		{"GPUs without peer access", "gpu", reports.NativeEngine, []int{2}, []string{"FAKECUDA_P2P=none"}, nil, false},
-		{"NCCL", "gpu", reports.NCCLEngine, []int{2}, nil, nil, false},
-		{"NCCL, queued", "gpu", reports.NCCLEngine, []int{2}, nil, nil, true},
-		{"GPUs, queued", "gpu", reports.NativeEngine, []int{2}, nil, nil, true},
+		{"memory and TCP", record.MemoryHost, record.NativeEngine, []int{2, 1}, nil, nil, false},
+		{"TCP with helpers", record.MemoryHost, record.NativeEngine, []int{1, 1}, nil, []string{"NCCL_SOCKET_NTHREADS=2"}, false},
+		{"GPUs", "gpu", record.NativeEngine, []int{2}, nil, nil, false},
+		{"GPUs and TCP", "gpu", record.NativeEngine, []int{2, 1}, nil, nil, false},
+		{"GPUs without peer access", "gpu", record.NativeEngine, []int{2}, []string{"FAKECUDA_P2P=none"}, nil, false},
+		{"NCCL", "gpu", record.NCCLEngine, []int{2}, nil, nil, false},
+		{"NCCL, queued", "gpu", record.NCCLEngine, []int{2}, nil, nil, true},
+		{"GPUs, queued", "gpu", record.NativeEngine, []int{2}, nil, nil, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if !onFakeNCCL(t, append(c.fake, "FAKECUDA_DEVICES=4")...) { // reruns the test in its own process
 				return
 			}
-			req := withScopes(testRequest(t, c.settings...), reports.GlobalScope)
+			req := withScopes(testRequest(t, c.settings...), record.GlobalScope)
 			req.Ops, req.Algorithms, req.Sizes = []collectives.Op{collectives.AllReduce, collectives.AllToAll}, []string{"ring", "direct"}, []int64{4096}
 			req.Memory, req.Engines, req.NCCL = c.memory, []string{c.engine}, map[string]string{}
 			req.Redop, req.InPlace, req.Iterations, req.Checks, req.SkipLimits = reduce.Avg, []bool{false}, 1, 1, true

@@ -15,7 +15,9 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/bench"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/stats"
+	"busbw/reports/textfmt"
 )
 
 var (
@@ -54,8 +56,8 @@ func TestBesideBare(t *testing.T) {
 	}
 	fmt.Println("| link | operation | size | bare / busbw | 95 % interval | bare µs | busbw µs | program |\n|---|---|---|---|---|---|---|---|")
 	for _, c := range []cell{
-		{reports.LinkMemory, "sm", collectives.AllReduce, "allreduce", 0}, {reports.LinkMemory, "sm", collectives.Broadcast, "bcast", 0},
-		{reports.LinkTCP, "tcp", collectives.AllReduce, "allreduce", 0}, {reports.LinkTCP, "tcp", collectives.Broadcast, "bcast", 0},
+		{record.LinkMemory, "sm", collectives.AllReduce, "allreduce", 0}, {record.LinkMemory, "sm", collectives.Broadcast, "bcast", 0},
+		{record.LinkTCP, "tcp", collectives.AllReduce, "allreduce", 0}, {record.LinkTCP, "tcp", collectives.Broadcast, "bcast", 0},
 	} {
 		for size := range strings.SplitSeq(*sizes, ",") {
 			if _, err := fmt.Sscan(size, &c.bytes); err != nil || c.bytes < 4 {
@@ -81,7 +83,7 @@ func (c cell) compare(t *testing.T, bare string, programs []string) {
 				for turn := range own {
 					each = append(each, times[0][turn]/own[turn])
 				}
-				seconds[i], ratios[i] = append(seconds[i], reports.Median(own)), append(ratios[i], reports.Median(each))
+				seconds[i], ratios[i] = append(seconds[i], stats.Median(own)), append(ratios[i], stats.Median(each))
 			}
 		})
 	}
@@ -89,13 +91,13 @@ func (c cell) compare(t *testing.T, bare string, programs []string) {
 		return
 	}
 	for i, p := range programs {
-		s, _ := reports.Describe(ratios[1+i])
+		s, _ := stats.Describe(ratios[1+i])
 		interval := "too few launches"
 		if s.Interval != nil {
 			interval = fmt.Sprintf("%.2f to %.2f", s.Interval[0], s.Interval[1])
 		}
-		fmt.Printf("| %s | %s | %s | %.2f | %s | %.2f | %.2f | %s |\n", c.link, c.op, reports.SizeText(c.bytes), s.Median, interval,
-			1e6*reports.Median(seconds[0]), 1e6*reports.Median(seconds[1+i]), filepath.Base(p))
+		fmt.Printf("| %s | %s | %s | %.2f | %s | %.2f | %.2f | %s |\n", c.link, c.op, textfmt.Size(c.bytes), s.Median, interval,
+			1e6*stats.Median(seconds[0]), 1e6*stats.Median(seconds[1+i]), filepath.Base(p))
 	}
 }
 
@@ -148,11 +150,11 @@ func (c cell) bare(t *testing.T, program string) contestant {
 // busbw starts a program's runners, and measures like collectives/baselines/busbw.sh. The first turn validates the
 // data.
 func (c cell) busbw(t *testing.T, program string) contestant {
-	spec, req := testSpec(nil, 2), withScopes(testRequest(t), reports.IntraScope)
-	if c.link == reports.LinkTCP {
-		spec, req = testSpec(nil, 1, 1), withScopes(testRequest(t, "NCCL_IB_DISABLE=1"), reports.CrossScope)
+	spec, req := testSpec(nil, 2), withScopes(testRequest(t), record.IntraScope)
+	if c.link == record.LinkTCP {
+		spec, req = testSpec(nil, 1, 1), withScopes(testRequest(t, "NCCL_IB_DISABLE=1"), record.CrossScope)
 	}
-	req.Ops, req.Algorithms, req.Sizes = []collectives.Op{c.op}, []string{reports.AutoAlgorithm}, []int64{c.bytes}
+	req.Ops, req.Algorithms, req.Sizes = []collectives.Op{c.op}, []string{record.AutoAlgorithm}, []int64{c.bytes}
 	req.InPlace, req.SkipLimits, spec.Settings = []bool{c.op == collectives.Broadcast}, true, req.Settings
 	cases, _, err := req.Cases(spec.Nodes)
 	if err != nil {
@@ -174,6 +176,6 @@ func (c cell) busbw(t *testing.T, program string) contestant {
 			t.Fatalf("%s over %s: %v %s, wrong: %v", program, r.Link, err, r.Error, deref(r.Wrong))
 		}
 		req.Checks = 0
-		return reports.Median(r.Seconds)
+		return stats.Median(r.Seconds)
 	}
 }

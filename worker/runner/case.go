@@ -15,7 +15,7 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // activeCase is the case that the ranks are prepared to run.
@@ -84,7 +84,7 @@ func (r *runner) prepareCase(ctx context.Context, b launch.CaseBody) (any, error
 	}
 	reply := launch.CaseReply{Digest: digest(b), Link: r.linkName(), Effective: r.effectiveSettings(c)}
 	if c.nccl {
-		reply.Link = reports.LinkNCCL
+		reply.Link = record.LinkNCCL
 		if reply.Refused, err = r.joinNCCL(ctx, c, b); err != nil {
 			return nil, err
 		}
@@ -256,7 +256,7 @@ func (r *runner) connect(ctx context.Context, c *activeCase, b launch.CaseBody) 
 
 // linkName returns the transports that this node's ranks use.
 func (r *runner) linkName() string {
-	memory, apart, wire := false, false, reports.LinkTCP
+	memory, apart, wire := false, false, record.LinkTCP
 	active := r.activeRanks()
 	switch {
 	case len(active) == 0:
@@ -268,18 +268,18 @@ func (r *runner) linkName() string {
 		t := r.team(r.active, k)
 		memory, apart = memory || t.Together(), apart || t.Apart()
 		if k.queues.link != nil {
-			wire = reports.LinkVerbs
+			wire = record.LinkVerbs
 		}
 	}
 	switch {
 	case memory && apart:
-		return reports.LinkMemory + "+" + wire
+		return record.LinkMemory + "+" + wire
 	case memory:
-		return reports.LinkMemory
+		return record.LinkMemory
 	case apart:
 		return wire
 	}
-	return reports.LinkNone
+	return record.LinkNone
 }
 
 // digest returns a hash that is equal on all nodes that decoded a case alike.

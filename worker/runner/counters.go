@@ -16,7 +16,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/node"
 	"busbw/worker/nvml"
 	"busbw/worker/topo"
@@ -72,7 +72,7 @@ func (r *runner) fatalEvent() error {
 	for i, devices := range r.opened.byRank {
 		for _, d := range devices {
 			if err := d.FatalEvent(); err != nil {
-				return &collectives.LinkError{Rank: r.first + i, Peer: -1, Link: reports.LinkVerbs, Err: err}
+				return &collectives.LinkError{Rank: r.first + i, Peer: -1, Link: record.LinkVerbs, Err: err}
 			}
 		}
 	}
@@ -177,7 +177,7 @@ func (r *runner) describeGPUs(n *node.Node, addresses []string, direct bool) {
 	c := &gpuCounters{nvlinkGBps: map[string]float64{}}
 	var mine []int
 	for _, a := range addresses {
-		i := slices.IndexFunc(n.GPUs, func(g reports.GPU) bool { return g.PCI == a })
+		i := slices.IndexFunc(n.GPUs, func(g record.GPU) bool { return g.PCI == a })
 		if i < 0 {
 			return
 		}
@@ -286,7 +286,7 @@ func (c *netCounters) changes() (out []launch.CounterChange) {
 		return out
 	}
 	if now := c.retransmits(); now > c.retransmitsBefore { // the total drops when connections close
-		out = append(out, launch.CounterChange{Device: "TCP", Name: reports.CounterTCPRetransmits, Add: now - c.retransmitsBefore})
+		out = append(out, launch.CounterChange{Device: "TCP", Name: record.CounterTCPRetransmits, Add: now - c.retransmitsBefore})
 	}
 	return out
 }

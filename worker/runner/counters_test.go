@@ -10,7 +10,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/node"
 )
 
@@ -18,10 +18,10 @@ import (
 func twoGPUs() *node.Node {
 	n := &node.Node{Name: "a", Root: fstest.MapFS{}}
 	for i := range 2 {
-		g := reports.GPU{Index: i, Vendor: "nvidia", Name: "NVIDIA H100 80GB HBM3", PCI: fmt.Sprintf("0000:%d1:00.0", i+1)}
+		g := record.GPU{Index: i, Vendor: "nvidia", Name: "NVIDIA H100 80GB HBM3", PCI: fmt.Sprintf("0000:%d1:00.0", i+1)}
 		for l := range 4 {
 			up, gbps := true, 25.0
-			g.NVLinks = append(g.NVLinks, reports.NVLink{Link: l, Up: &up, Version: 4, GBps: &gbps, RemoteKind: "switch"})
+			g.NVLinks = append(g.NVLinks, record.NVLink{Link: l, Up: &up, Version: 4, GBps: &gbps, RemoteKind: "switch"})
 		}
 		n.GPUs = append(n.GPUs, g)
 	}
@@ -127,7 +127,7 @@ func TestNetCounters(t *testing.T) {
 	c.watch("eth0")
 	c.snapshot()
 	now["rx_prio3_pause"], again = 10, 13
-	want := []launch.CounterChange{{Device: "eth0", Name: "rx_prio3_pause", Add: 3}, {Device: "TCP", Name: reports.CounterTCPRetransmits, Add: 4}}
+	want := []launch.CounterChange{{Device: "eth0", Name: "rx_prio3_pause", Add: 3}, {Device: "TCP", Name: record.CounterTCPRetransmits, Add: 4}}
 	if got := c.changes(); !reflect.DeepEqual(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}

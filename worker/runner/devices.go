@@ -10,7 +10,6 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/worker/gpu"
 	"busbw/worker/node"
@@ -90,7 +89,7 @@ func runOnCPUs(list string, f func()) {
 // that each GPU has served.
 func (r *runner) testLoopback(rail rdma.Rail, s rdma.Settings, gpus []gpu.Info, uses []int, b launch.DevicesBody) []launch.DeviceTest {
 	near := topo.ReadDevice(r.root, rail.HCA.PCI)
-	out := launch.DeviceTest{Test: launch.NICLoopback, Device: rail.String(), Kind: rail.HCA.Type, Memory: reports.MemoryHost}
+	out := launch.DeviceTest{Test: launch.NICLoopback, Device: rail.String(), Kind: rail.HCA.Type, Memory: record.MemoryHost}
 	port := record.Device{Name: rail.HCA.Name, Port: rail.Port.Num, PCI: rail.HCA.PCI}
 	out.Devices = []record.Device{port}
 	test := func(t launch.DeviceTest, memory deviceMemory) (launch.DeviceTest, bool) {

@@ -9,14 +9,14 @@ import (
 
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/worker/gpu"
 	"busbw/worker/node"
 )
 
 // deviceTests runs the device tests on nodes with these rank counts.
-func deviceTests(t *testing.T, ranks ...int) ([]reports.Result, map[int][]launch.NoDevice) {
+func deviceTests(t *testing.T, ranks ...int) ([]record.Result, map[int][]launch.NoDevice) {
 	t.Helper()
 	spec := testSpec(nil, ranks...)
 	req := testRequest(t)
@@ -63,12 +63,12 @@ func TestCopiesOfEightGPUs(t *testing.T) {
 	seen := map[string]bool{}
 	for _, r := range all {
 		from, to := r.Config[record.SourceGPU], r.Config[record.DestinationGPU]
-		seen[r.Op+r.Config[reports.DeviceName]] = true
+		seen[r.Op+r.Config[record.DeviceName]] = true
 		want := 400.0
 		if strings.HasPrefix(from, "GPU 3 ") || strings.HasPrefix(to, "GPU 3 ") {
 			want = 200
 		}
-		got := float64(r.Bytes) / reports.Median(r.Seconds) / 1e9
+		got := float64(r.Bytes) / stats.Median(r.Seconds) / 1e9
 		if r.Error != "" || r.Bytes != 512<<10 || math.Abs(got/want-1) > 0.01 || (r.Op == launch.GPUToGPU) != (r.Config[record.NVLinkClass] != "") {
 			t.Errorf("%s of %v: %d bytes at %g GB/s, want %g; %s", r.Op, r.Config, r.Bytes, got, want, r.Error)
 		}

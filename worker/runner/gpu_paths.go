@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"busbw/collectives/ncclenv"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/gpu"
 	"busbw/worker/node"
 	"busbw/worker/topo"
@@ -51,7 +51,7 @@ const unknownPath = "not known"
 
 // gpuTopology applies NCCL's distance rules to a node's GPUs and RDMA devices.
 type gpuTopology struct {
-	t    reports.Topology
+	t    record.Topology
 	env  ncclenv.Config
 	gpus int  // GPUs that the node's ranks use
 	amd  bool // the node has AMD CPUs
@@ -103,7 +103,7 @@ func (n gpuTopology) whyNoP2P(a, b gpu.Info) string {
 func (n gpuTopology) hasUnknownNVLinks(g gpu.Info) bool {
 	i := n.gpuIndex(g)
 	return i < 0 || slices.ContainsFunc(n.t.GPUs[i].Absent, coversNVLinks) ||
-		slices.ContainsFunc(n.t.GPUs[i].NVLinks, func(l reports.NVLink) bool { return l.Up == nil || *l.Up && l.RemoteKind == "" })
+		slices.ContainsFunc(n.t.GPUs[i].NVLinks, func(l record.NVLink) bool { return l.Up == nil || *l.Up && l.RemoteKind == "" })
 }
 
 // nvbNote returns a note if NCCL would route between two GPUs through a third that has NVLinks to both
@@ -123,7 +123,7 @@ func (n gpuTopology) nvbNote(a, b gpu.Info) string {
 }
 
 func (n gpuTopology) gpuIndex(g gpu.Info) int {
-	return slices.IndexFunc(n.t.GPUs, func(x reports.GPU) bool { return gpu.SamePCI(x.PCI, g.PCI) })
+	return slices.IndexFunc(n.t.GPUs, func(x record.GPU) bool { return gpu.SamePCI(x.PCI, g.PCI) })
 }
 
 // whyNoGDR returns why NCCL_NET_GDR_LEVEL forbids GDR between a GPU and an RDMA device, or "". NCCL's default is
@@ -153,7 +153,7 @@ func (n gpuTopology) whyTooFar(g gpu.Info, device string) string {
 }
 
 func (n gpuTopology) pathToNIC(g gpu.Info, device string) string {
-	i, d := n.gpuIndex(g), slices.IndexFunc(n.t.NICs, func(x reports.NIC) bool { return x.Name == device })
+	i, d := n.gpuIndex(g), slices.IndexFunc(n.t.NICs, func(x record.NIC) bool { return x.Name == device })
 	if i < 0 || d < 0 {
 		return unknownPath
 	}

@@ -9,17 +9,17 @@ import (
 	"testing/fstest"
 
 	"busbw/collectives/ncclenv"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/gpu"
 	"busbw/worker/topo"
 )
 
 // twoGPUTopology returns two GPUs and a NIC, with the given paths between the GPUs and from the first GPU to the
 // NIC.
-func twoGPUTopology(gpus, nic string) reports.Topology {
-	return reports.Topology{
-		GPUs:  []reports.GPU{{PCI: "0000:18:00.0"}, {PCI: "0000:28:00.0"}},
-		NICs:  []reports.NIC{{Name: "mlx5_0"}},
+func twoGPUTopology(gpus, nic string) record.Topology {
+	return record.Topology{
+		GPUs:  []record.GPU{{PCI: "0000:18:00.0"}, {PCI: "0000:28:00.0"}},
+		NICs:  []record.NIC{{Name: "mlx5_0"}},
 		Paths: [][]string{{"X", gpus, nic}, {gpus, "X", "SYS"}, {nic, "SYS", "X"}},
 	}
 }
@@ -72,10 +72,10 @@ func TestUnknownNVLinks(t *testing.T) {
 	told := slices.Clone(files) // NVML reports no NVLinks
 	told[0].Absent, told[1].Absent = nil, nil
 	unsaid := slices.Clone(told)
-	unsaid[1].NVLinks = []reports.NVLink{{Absent: "NVML says unknown error"}}
+	unsaid[1].NVLinks = []record.NVLink{{Absent: "NVML says unknown error"}}
 	for _, c := range []struct {
 		name, set string
-		gpus      []reports.GPU
+		gpus      []record.GPU
 		want      bool
 	}{{"files", "", files, true}, {"files", "PXB", files, false}, {"NVML", "", told, false}, {"a link that may be up", "", unsaid, true}} {
 		n := gpuTopology{t: topo.Read("", root, c.gpus, ""), env: ncclenv.From(map[string]string{"NCCL_P2P_LEVEL": c.set}), gpus: 2}
@@ -114,7 +114,7 @@ func TestGDRLevel(t *testing.T) {
 		}
 	}
 	n := gpuTopology{t: twoGPUTopology("NV18", "NODE")}
-	n.t.GPUs[0].C2C, n.t.NICs = &yes, append(n.t.NICs, reports.NIC{Name: "mlx5_1"})
+	n.t.GPUs[0].C2C, n.t.NICs = &yes, append(n.t.NICs, record.NIC{Name: "mlx5_1"})
 	n.t.Paths[0] = append(n.t.Paths[0], "PIX")
 	if n.whyNoGDR(first, "mlx5_0") == "" || n.whyNoGDR(first, "mlx5_1") != "" {
 		t.Error("of two devices only the nearer is reached")
@@ -143,8 +143,8 @@ func TestGDRRead(t *testing.T) {
 // In an NVLink ring of four GPUs, NCCL connects opposite GPUs through a third.
 func TestNVBNote(t *testing.T) {
 	ring := twoGPUTopology("NV2", "PIX").GPUs
-	ring = append(ring, reports.GPU{PCI: "0000:38:00.0"}, reports.GPU{PCI: "0000:48:00.0"})
-	topology := reports.Topology{GPUs: ring, Paths: [][]string{{"X", "NV2", "SYS", "NV2"}, {"NV2", "X", "NV2", "SYS"},
+	ring = append(ring, record.GPU{PCI: "0000:38:00.0"}, record.GPU{PCI: "0000:48:00.0"})
+	topology := record.Topology{GPUs: ring, Paths: [][]string{{"X", "NV2", "SYS", "NV2"}, {"NV2", "X", "NV2", "SYS"},
 		{"SYS", "NV2", "X", "NV2"}, {"NV2", "SYS", "NV2", "X"}}}
 	opposite := gpu.Info{PCI: "0000:38:00.0", Major: 7}
 	for level, want := range map[string]bool{"": true, "NVB": true, "PIX": true, "SYS": true, "NVL": false, "LOC": false} {

@@ -8,7 +8,6 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/worker/gpu"
 )
@@ -149,7 +148,7 @@ func (r *runner) reportGDR(reply *launch.CaseReply) {
 	if reply.Effective == nil {
 		reply.Effective = map[string]string{}
 	}
-	reply.Effective[reports.GPUModel] = r.gpus.own[0].Name
+	reply.Effective[record.GPUModel] = r.gpus.own[0].Name
 	if r.active.nccl {
 		return
 	}

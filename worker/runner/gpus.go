@@ -10,7 +10,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/gpu"
 	"busbw/worker/topo"
 )
@@ -271,7 +271,7 @@ func (k *rank) openGPULink(r *runner) (err error) {
 // process, then "tcp" or "verbs".
 func (r *runner) gpuLinkName() string {
 	var cuda, staged, apart bool
-	wire := reports.LinkTCP
+	wire := record.LinkTCP
 	for _, k := range r.activeRanks() {
 		t := r.team(r.active, k)
 		cuda = cuda || t.Together()
@@ -280,7 +280,7 @@ func (r *runner) gpuLinkName() string {
 				here := k.gpuLink.Here(g)
 				staged, apart = staged || here, apart || !here
 				if !here && k.queues.link != nil {
-					wire = reports.LinkVerbs
+					wire = record.LinkVerbs
 				}
 			}
 		}
@@ -295,7 +295,7 @@ func (r *runner) gpuLinkName() string {
 		}
 	}
 	if names == nil {
-		return reports.LinkNone
+		return record.LinkNone
 	}
 	return strings.Join(names, "+")
 }

@@ -13,7 +13,7 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/gpu/gputest"
 )
 
@@ -25,7 +25,7 @@ func gpuRequest(t *testing.T, env ...string) *bench.Request {
 }
 
 // linkNames returns the distinct scopes and links of results.
-func linkNames(all []reports.Result) (out []string) {
+func linkNames(all []record.Result) (out []string) {
 	for _, r := range all {
 		if l := r.Scope + " " + r.Link; !slices.Contains(out, l) {
 			out = append(out, l)

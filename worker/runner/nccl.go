@@ -13,7 +13,7 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/gpu"
 	"busbw/worker/nccl"
 )
@@ -245,7 +245,7 @@ func (k *rank) ncclError(abort *collectives.Abort, err error) error {
 	case errors.As(err, &e) && e.Consequence():
 		err = fmt.Errorf("%w: %w", collectives.ErrPeerClosed, err)
 	}
-	err = &collectives.LinkError{Rank: k.global, Peer: -1, Link: reports.LinkNCCL, Err: err}
+	err = &collectives.LinkError{Rank: k.global, Peer: -1, Link: record.LinkNCCL, Err: err}
 	abort.Set(err)
 	return err
 }

@@ -12,7 +12,6 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/settings"
-	"busbw/reports"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
 )
@@ -177,7 +176,7 @@ func confFileNotes(root fs.FS, home string, version int) (notes []string) {
 		}
 		for lines := bufio.NewScanner(f); lines.Scan() && len(notes) < 16; {
 			if text := strings.TrimSpace(lines.Text()); text != "" && text[0] != '#' && len(text) < 200 {
-				notes = append(notes, "/"+name+" sets "+reports.RedactSetting(text))
+				notes = append(notes, "/"+name+" sets "+record.RedactSetting(text))
 			}
 		}
 		f.Close()

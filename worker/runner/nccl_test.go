@@ -11,7 +11,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/bench"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/nccl/nccltest"
 )
@@ -57,7 +57,7 @@ func TestEffectiveSettingsOfNCCL(t *testing.T) {
 		return
 	}
 	req := ncclRequest(t, "nccl")
-	req.Sizes, req.InPlace, req.Scopes = []int64{64, 40_000}, []bool{false}, []string{reports.GlobalScope}
+	req.Sizes, req.InPlace, req.Scopes = []int64{64, 40_000}, []bool{false}, []string{record.GlobalScope}
 	req.Ops = []collectives.Op{collectives.AllReduce, collectives.AllToAll}
 	results := measureAll(t, testSpec(nil, 4), req)
 	if len(results) != 4 {

@@ -14,8 +14,8 @@ import (
 	"busbw/collectives"
 	"busbw/collectives/waits"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/worker/gpu"
 	"busbw/worker/nccl"
 	"busbw/worker/topo"
@@ -203,7 +203,7 @@ func (r *runner) runBatch(b launch.BatchBody) (any, error) {
 			reply.Add(b.Average, k.seconds, 1)
 		}
 		reply.CPUSeconds = max(reply.CPUSeconds, k.cpuSeconds)
-		reply.RankP50 = append(reply.RankP50, reports.Median(k.seconds))
+		reply.RankP50 = append(reply.RankP50, stats.Median(k.seconds))
 		reply.RankMin = append(reply.RankMin, slices.Min(k.seconds))
 		reply.Starts = addStarts(reply.Starts, k)
 	}
@@ -278,7 +278,7 @@ func (r *runner) trace() (any, error) {
 		}
 		t := launch.TracedRank{Rank: k.global}
 		for _, m := range k.events {
-			t.Moments = append(t.Moments, reports.TraceEvent{What: m.What, Peer: m.Peer, Chunk: m.Chunk, Step: m.Step,
+			t.Moments = append(t.Moments, record.TraceEvent{What: m.What, Peer: m.Peer, Chunk: m.Chunk, Step: m.Step,
 				Bytes: m.Bytes, From: m.From.Seconds(), To: m.To.Seconds()})
 		}
 		reply.Ranks = append(reply.Ranks, t)

@@ -23,7 +23,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/nccl"
 	"busbw/worker/topo"
 )
@@ -334,7 +334,7 @@ func (r *runner) fault(err error) *launch.Fault {
 		f.Rank, f.Peer, f.Link = link.Rank, link.Peer, link.Link
 		f.Consequence = link.Consequence()
 	}
-	if e := (*nccl.Error)(nil); errors.As(err, &e) || f.Link == reports.LinkNCCL && !errors.Is(err, nccl.ErrGone) {
+	if e := (*nccl.Error)(nil); errors.As(err, &e) || f.Link == record.LinkNCCL && !errors.Is(err, nccl.ErrGone) {
 		f.Text += r.nccl.log.recentWarnings(f.Text)
 	}
 	if p := r.progress(); p != nil && f.Rank >= 0 && p.Step >= 0 {

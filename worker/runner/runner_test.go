@@ -21,7 +21,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // A pipeLaunch is a launch whose runners are connected by pipes.
@@ -158,13 +158,13 @@ func testRequest(t *testing.T, env ...string) *bench.Request {
 }
 
 // measureAll runs every case of the request and fails on wrong data.
-func measureAll(t *testing.T, spec launch.Spec, req *bench.Request) []reports.Result {
+func measureAll(t *testing.T, spec launch.Spec, req *bench.Request) []record.Result {
 	t.Helper()
 	return measureSample(t, spec, req, math.MaxInt)
 }
 
 // measureSample is measureAll, except that with -short it runs only a seeded sample of n cases.
-func measureSample(t *testing.T, spec launch.Spec, req *bench.Request, n int) (all []reports.Result) {
+func measureSample(t *testing.T, spec launch.Spec, req *bench.Request, n int) (all []record.Result) {
 	t.Helper()
 	spec.Settings = req.Settings
 	cases, _, err := req.Cases(spec.Nodes)
@@ -327,12 +327,12 @@ func TestPairsLeaveOthersOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		pairs []reports.Pair
+		pairs []record.Pair
 		d     bench.Direction
 	}{
-		{[]reports.Pair{{A: 0, B: 1, Rail: 0}, {A: 0, B: 1, Rail: 1}}, bench.Both},
-		{[]reports.Pair{{A: 2, B: 0, Rail: 1}}, bench.Forward},
-		{[]reports.Pair{{A: 2, B: 1, Rail: 0}, {A: 1, B: 0, Rail: 1}}, bench.Reverse},
+		{[]record.Pair{{A: 0, B: 1, Rail: 0}, {A: 0, B: 1, Rail: 1}}, bench.Both},
+		{[]record.Pair{{A: 2, B: 0, Rail: 1}}, bench.Forward},
+		{[]record.Pair{{A: 2, B: 1, Rail: 0}, {A: 1, B: 0, Rail: 1}}, bench.Reverse},
 	} {
 		pc, err := req.PairCase(spec.Nodes, c.pairs, c.d, 100_000)
 		if err != nil {

@@ -14,7 +14,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/worker/gpu"
 	"busbw/worker/node"
@@ -32,7 +32,7 @@ func (r *runner) distinctRanks() int {
 // tryDriver tries the CUDA driver on every GPU, without a kernel.
 func (r *runner) tryDriver() (any, error) {
 	files, _ := topo.GPUs(r.root) // an unreadable bus counts as having no GPUs
-	onBus := node.CountVendor(files, reports.NVIDIA)
+	onBus := node.CountVendor(files, record.NVIDIA)
 	var infos []gpu.Info
 	driver, err := gpu.Open()
 	if err == nil {

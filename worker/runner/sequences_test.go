@@ -17,7 +17,6 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/rdma/verbstest"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/nccl/nccltest"
@@ -106,7 +105,7 @@ func (s *sequence) next() bench.Case {
 	r, random := s.req, s.random
 	for {
 		op := pick(random, collectives.Ops()...)
-		r.Ops, r.Algorithms = []collectives.Op{op}, []string{pick(random, append(collectives.Algorithms(op), reports.AutoAlgorithm)...)}
+		r.Ops, r.Algorithms = []collectives.Op{op}, []string{pick(random, append(collectives.Algorithms(op), record.AutoAlgorithm)...)}
 		r.Scopes, r.InPlace = []string{pick(random, launch.Scopes()...)}, []bool{pick(random, false, true)}
 		r.Sizes = []int64{64 + random.Int64N(1<<pick(random, 4, 12, 16, 19))}
 		r.Dtype, r.Root, r.Unalign = pick(random, reduce.Float, reduce.Half, reduce.Int64), random.IntN(2), pick(random, 0, 0, 1)
@@ -127,7 +126,7 @@ func (s *sequence) fits(op collectives.Op, algorithm string) bool {
 		p.Ranks, p.Nodes = p.Ranks+n.Ranks, append(p.Nodes, slices.Repeat([]int{i}, n.Ranks)...)
 	}
 	_, err := collectives.New(op, algorithm, p)
-	return err == nil || algorithm == reports.AutoAlgorithm
+	return err == nil || algorithm == record.AutoAlgorithm
 }
 
 // forEachSeed runs f in a subtest for each seed, on its cluster.

@@ -12,7 +12,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports"
+	"busbw/reports/stats"
 )
 
 // A streamRun is one end's part in a bandwidth test. It occupies the rank's thread over several commands.
@@ -87,7 +87,7 @@ func (s *streamRun) isEnough(spent time.Duration) bool {
 	if n < minStreamRounds || spent < s.length {
 		return false
 	}
-	return n >= maxStreamRounds || spent >= 4*s.length || n >= minPairRounds && !reports.IsNoisy(s.seconds)
+	return n >= maxStreamRounds || spent >= 4*s.length || n >= minPairRounds && !stats.IsNoisy(s.seconds)
 }
 
 // runStream is the rank's part in a bandwidth test.
@@ -194,7 +194,7 @@ func (r *runner) stopStreams(ctx context.Context) (any, error) {
 		case run.err != nil:
 			out.Error = run.err.Error()
 		case len(run.seconds) > 0:
-			*out = launch.StreamOutcome{Median: reports.Median(run.seconds), Seconds: run.seconds, Warmup: run.warmup}
+			*out = launch.StreamOutcome{Median: stats.Median(run.seconds), Seconds: run.seconds, Warmup: run.warmup}
 		}
 	}
 	return reply, nil
@@ -297,7 +297,7 @@ func timeLatency(p pairRunner, seconds float64) (launch.StreamOutcome, error) {
 	if err != nil {
 		return out, err
 	}
-	t.Count = int(min(max(seconds/max(2*reports.Median(times), 1e-9), minPingPongs), maxPingPongs))
+	t.Count = int(min(max(seconds/max(2*stats.Median(times), 1e-9), minPingPongs), maxPingPongs))
 	if times, err = p.Run(t); err != nil {
 		return out, err
 	}
@@ -306,6 +306,6 @@ func timeLatency(p pairRunner, seconds float64) (launch.StreamOutcome, error) {
 		out.Seconds = append(out.Seconds, times[i*len(times)/n])
 	}
 	slices.Sort(times)
-	out.Median, out.P99 = reports.Median(times), times[int(math.Ceil(0.99*float64(len(times))))-1]
+	out.Median, out.P99 = stats.Median(times), times[int(math.Ceil(0.99*float64(len(times))))-1]
 	return out, nil
 }

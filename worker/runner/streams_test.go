@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"busbw/rdma"
-	"busbw/reports"
+	"busbw/reports/stats"
 )
 
 // A clockedPair carries messages at a fixed rate on a fake clock, and plays the coordinator's part in a stream.
@@ -59,7 +59,7 @@ func TestStreamRateAndDuration(t *testing.T) {
 		if err := run.send(p, func() time.Duration { return p.now }); err != nil {
 			t.Fatal(err)
 		}
-		share := float64(c.bytes) / reports.Median(run.seconds) / 1e9 / c.gbps
+		share := float64(c.bytes) / stats.Median(run.seconds) / 1e9 / c.gbps
 		if share < 0.997 || share > 1 || p.now > c.longest || len(run.seconds) < minStreamRounds || p.extra != 2 {
 			t.Errorf("%s: %.4f of the rate in %d rounds and %s, and %d rounds more", c.name, share, len(run.seconds), p.now, p.extra)
 		}

@@ -12,7 +12,6 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/worker/gpu/gputest"
 )
@@ -23,15 +22,15 @@ var gpuPaths = []struct {
 	nodes        []int
 	noGraph      bool
 }{
-	{"NCCL", reports.NCCLEngine, []int{2}, false},
-	{"native graphs", reports.NativeEngine, []int{2}, false},
-	{"native", reports.NativeEngine, []int{3}, true},
-	{"native between nodes", reports.NativeEngine, []int{2, 1}, false},
+	{"NCCL", record.NCCLEngine, []int{2}, false},
+	{"native graphs", record.NativeEngine, []int{2}, false},
+	{"native", record.NativeEngine, []int{3}, true},
+	{"native between nodes", record.NativeEngine, []int{2, 1}, false},
 }
 
 // openOneCase opens a launch for a small AllReduce.
 func openOneCase(t *testing.T, req *bench.Request, nodes []int) (*bench.Bench, bench.Case) {
-	req.Scopes, req.Ops = []string{reports.GlobalScope}, []collectives.Op{collectives.AllReduce}
+	req.Scopes, req.Ops = []string{record.GlobalScope}, []collectives.Op{collectives.AllReduce}
 	req.Algorithms, req.Sizes, req.InPlace, req.Rotate = []string{"ring"}, []int64{96}, []bool{false}, true
 	spec := testSpec(req.Settings, nodes...)
 	cases, _, err := req.Cases(spec.Nodes)
@@ -46,9 +45,9 @@ func openOneCase(t *testing.T, req *bench.Request, nodes []int) (*bench.Bench, b
 }
 
 // oneCase is openOneCase, and returns a function that measures the case as req then says.
-func oneCase(t *testing.T, req *bench.Request, nodes []int) func() reports.Result {
+func oneCase(t *testing.T, req *bench.Request, nodes []int) func() record.Result {
 	s, one := openOneCase(t, req, nodes)
-	return func() reports.Result {
+	return func() record.Result {
 		t.Helper()
 		r, err := s.Measure(t.Context(), one)
 		if err != nil || r.Error != "" || r.Check() != nil || req.Checks > 0 && *r.Wrong != 0 {
@@ -151,10 +150,10 @@ func TestUnalignedOnDefaultStream(t *testing.T) {
 	if !onFakeNCCL(t, "FAKECUDA_DEVICES=3") {
 		return
 	}
-	for _, req := range []*bench.Request{testRequest(t), ncclRequest(t, reports.NativeEngine, reports.NCCLEngine)} {
+	for _, req := range []*bench.Request{testRequest(t), ncclRequest(t, record.NativeEngine, record.NCCLEngine)} {
 		req.Algorithms, req.Sizes, req.Dtype, req.Checks = []string{"auto"}, []int64{12_288}, reduce.Half, 1
 		req.Unalign, req.NullStream, req.Mode = 3, true, launch.Pipelined
-		measureSample(t, testSpec(nil, 3), withScopes(req, reports.GlobalScope), 12)
+		measureSample(t, testSpec(nil, 3), withScopes(req, record.GlobalScope), 12)
 	}
 }
 
@@ -180,13 +179,13 @@ func TestCallsOfNCCL(t *testing.T) {
 	if !onFakeNCCL(t) {
 		return
 	}
-	req := ncclRequest(t, reports.NCCLEngine)
+	req := ncclRequest(t, record.NCCLEngine)
 	req.Mode, req.Iterations, req.Aggregate, req.Checks = launch.Pipelined, 2, 4, 0 // few, so that a busy machine needs one batch too
 	measure := oneCase(t, req, []int{2})
 	measure() // logs the start
 	for _, req.GraphLaunches = range []int{0, 2} {
 		launches, lines := gputest.Counter("libnccl.so.2", "fake_launches"), gputest.Counter("libnccl.so.2", "fake_lines")
-		if r := measure(); r.Effective[reports.NCCLAlgorithm] == "" {
+		if r := measure(); r.Effective[record.NCCLAlgorithm] == "" {
 			t.Errorf("no algorithm in %v", r.Effective)
 		}
 		if got := gputest.Counter("libnccl.so.2", "fake_launches") - launches; got != 2*(req.Warmup+req.Iterations) {
@@ -204,12 +203,12 @@ func TestFailureWhileQueued(t *testing.T) {
 		engine, fault string
 		graph         int
 	}{
-		{reports.NativeEngine, "FAKECUDA_FAIL=cuGraphLaunch:25:700,cuLaunchKernel:110:700", 0},
-		{reports.NativeEngine, "FAKECUDA_FAIL=cuEventRecord:300:700", 0},
-		{reports.NativeEngine, "FAKECUDA_FAIL=cuEventElapsedTime:9:700", 0},
-		{reports.NCCLEngine, "FAKECUDA_FAIL=cuEventRecord:30:700", 0},
-		{reports.NCCLEngine, "FAKECUDA_FAIL=cuGraphLaunch:3:700", 4},
-		{reports.NCCLEngine, "FAKECUDA_FAIL=cuGraphInstantiateWithFlags:2:700", 4},
+		{record.NativeEngine, "FAKECUDA_FAIL=cuGraphLaunch:25:700,cuLaunchKernel:110:700", 0},
+		{record.NativeEngine, "FAKECUDA_FAIL=cuEventRecord:300:700", 0},
+		{record.NativeEngine, "FAKECUDA_FAIL=cuEventElapsedTime:9:700", 0},
+		{record.NCCLEngine, "FAKECUDA_FAIL=cuEventRecord:30:700", 0},
+		{record.NCCLEngine, "FAKECUDA_FAIL=cuGraphLaunch:3:700", 4},
+		{record.NCCLEngine, "FAKECUDA_FAIL=cuGraphInstantiateWithFlags:2:700", 4},
 	} {
 		t.Run(c.engine+" "+c.fault, func(t *testing.T) {
 			if !onFakeNCCL(t, c.fault) {
@@ -230,7 +229,7 @@ func TestValidatedGraphsLaunchTogether(t *testing.T) {
 	if !onFakeNCCL(t, "FAKECUDA_DEVICES=4", "FAKECUDA_FAIL=cuGraphInstantiateWithFlags:4:700") {
 		return
 	}
-	req := ncclRequest(t, reports.NCCLEngine)
+	req := ncclRequest(t, record.NCCLEngine)
 	req.Mode, req.GraphLaunches, req.Checks = launch.Pipelined, 1, 1
 	s, one := openOneCase(t, req, []int{4})
 	if _, err := s.Measure(t.Context(), one); err == nil || !strings.Contains(err.Error(), "ILLEGAL_ADDRESS") {
@@ -247,7 +246,7 @@ func TestUnequalGroupsOnGPUs(t *testing.T) {
 		return
 	}
 	for _, rule := range []string{"DIV 3", "MOD 2", "DIV 4"} {
-		req := withScopes(ncclRequest(t, reports.NativeEngine, reports.NCCLEngine), reports.GlobalScope)
+		req := withScopes(ncclRequest(t, record.NativeEngine, record.NCCLEngine), record.GlobalScope)
 		req.Sizes, req.Mode, req.Aggregate, req.Checks = []int64{1200}, launch.Pipelined, 2, 1
 		var err error
 		if req.Split, err = record.ParseSplit(rule); err != nil {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // The native engine records the ranks' waits in every timing mode, and they lie within the timed iterations.
@@ -22,7 +22,7 @@ func TestWaitTimesAreRecorded(t *testing.T) {
 			for _, req.Mode = range []string{launch.Barrier, launch.BarrierTimed, launch.Blocking, launch.Pipelined} {
 				for _, req.Aggregate = range []int{1, 3} {
 					r := measure()
-					if (r.Waits == nil) != (path.engine == reports.NCCLEngine) {
+					if (r.Waits == nil) != (path.engine == record.NCCLEngine) {
 						t.Fatalf("%s, -m %d: waits %+v", req.Mode, req.Aggregate, r.Waits)
 					}
 					if r.Waits != nil {
@@ -34,7 +34,7 @@ func TestWaitTimesAreRecorded(t *testing.T) {
 	}
 }
 
-func checkWaits(t *testing.T, r reports.Result, betweenNodes bool) {
+func checkWaits(t *testing.T, r record.Result, betweenNodes bool) {
 	t.Helper()
 	median, slowest := r.Waits.Median, r.Waits.Slowest
 	if median.Stream+slowest.Stream == 0 || slowest.Driver == 0 || !betweenNodes && slowest.NIC != 0 {

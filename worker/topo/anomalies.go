@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/judge"
 )
 
 // findAnomalies describes what differs from the rest of the node, or is wrong on any node. That includes machines
 // that are asymmetric by design.
-func findAnomalies(t reports.Topology) (out []string) {
+func findAnomalies(t record.Topology) (out []string) {
 	out = append(out, linkAnomalies(t.GPUs)...)
 	out = append(out, fabricAnomalies(t.GPUs)...)
 	out = append(out, pathAnomalies(t)...)
@@ -22,7 +22,7 @@ func findAnomalies(t reports.Topology) (out []string) {
 
 // countUpLinks returns the number of a GPU's active links and the indices of the inactive ones. known is false if
 // the state of a link is unknown.
-func countUpLinks(g reports.GPU) (n int, down []int, known bool) {
+func countUpLinks(g record.GPU) (n int, down []int, known bool) {
 	known = true
 	for _, l := range g.NVLinks {
 		switch {
@@ -37,14 +37,14 @@ func countUpLinks(g reports.GPU) (n int, down []int, known bool) {
 	return n, down, known
 }
 
-func linkAnomalies(gpus []reports.GPU) (out []string) {
+func linkAnomalies(gpus []record.GPU) (out []string) {
 	maxByModel, have, upAny := map[string]int{}, false, false // by model
 	for _, g := range gpus {
 		n, _, _ := countUpLinks(g)
 		maxByModel[g.Name] = max(maxByModel[g.Name], n)
 		have, upAny = have || len(g.NVLinks) > 0, upAny || n > 0
 	}
-	if have && !upAny && slices.ContainsFunc(gpus, func(g reports.GPU) bool { return judge.UsesNVLinkBridge(g.Name) }) {
+	if have && !upAny && slices.ContainsFunc(gpus, func(g record.GPU) bool { return judge.UsesNVLinkBridge(g.Name) }) {
 		return nil // no bridges are installed, which is a valid configuration
 	}
 	if have && !upAny {
@@ -74,7 +74,7 @@ func linkAnomalies(gpus []reports.GPU) (out []string) {
 }
 
 // slowLinks describes the links of a GPU that are slower than its fastest.
-func slowLinks(i int, g reports.GPU) (out []string) {
+func slowLinks(i int, g record.GPU) (out []string) {
 	var best float64
 	for _, l := range g.NVLinks {
 		if l.GBps != nil {
@@ -98,14 +98,14 @@ func formatInts(before string, ns []int) string {
 
 // fabricAnomalies checks the registration with the NVSwitch fabric. A GPU that has not completed it cannot use
 // NVLink.
-func fabricAnomalies(gpus []reports.GPU) (out []string) {
+func fabricAnomalies(gpus []record.GPU) (out []string) {
 	cliques := map[string][]string{}
 	for i, g := range gpus {
 		f := g.Fabric
 		switch {
-		case f == nil || f.State == reports.FabricNone:
+		case f == nil || f.State == record.FabricNone:
 			continue
-		case f.State != reports.FabricCompleted:
+		case f.State != record.FabricCompleted:
 			out = append(out, fmt.Sprintf("GPU%d: its registration with the NVSwitch fabric is %q, not completed: "+
 				"NVLink cannot be used (is nvidia-fabricmanager running?)", i, f.State))
 		case !f.Ready():
@@ -127,7 +127,7 @@ func fabricAnomalies(gpus []reports.GPU) (out []string) {
 
 // pathAnomalies compares the paths from each GPU to the others. A GPU without NVLink is reported once, and the
 // paths to it are not held against the others.
-func pathAnomalies(t reports.Topology) (out []string) {
+func pathAnomalies(t record.Topology) (out []string) {
 	isolated := IsolatedGPUs(t)
 	for _, i := range isolated {
 		if len(t.GPUs[i].NVLinks) == 0 { // otherwise linkAnomalies reports it
@@ -155,7 +155,7 @@ func pathAnomalies(t reports.Topology) (out []string) {
 		for _, w := range slices.Sorted(maps.Keys(count)) {
 			part := fmt.Sprintf("%d × %s", count[w], w)
 			parts = append(parts, part)
-			if w != reports.PathPHB && w != reports.PathNODE { // which slots share a host bridge depends on the board
+			if w != record.PathPHB && w != record.PathNODE { // which slots share a host bridge depends on the board
 				significantParts = append(significantParts, part)
 			}
 		}
@@ -177,7 +177,7 @@ func pathAnomalies(t reports.Topology) (out []string) {
 }
 
 // nicAnomalies compares the distance from each GPU to its nearest NIC.
-func nicAnomalies(t reports.Topology) (out []string) {
+func nicAnomalies(t record.Topology) (out []string) {
 	var labels []string
 	for _, u := range t.Use {
 		labels = append(labels, u.Path)
@@ -204,7 +204,7 @@ func nicAnomalies(t reports.Topology) (out []string) {
 
 // numaNodeHasNIC reports whether another GPU of the same NUMA node has a NIC nearer than SYS. Some machines show
 // SYS between the host bridges of one socket.
-func numaNodeHasNIC(t reports.Topology, gpu int) bool {
+func numaNodeHasNIC(t record.Topology, gpu int) bool {
 	for _, u := range t.Use {
 		a, b := t.GPUs[gpu].NUMA, t.GPUs[u.GPU].NUMA
 		if len(u.NICs) > 0 && u.Path != SYS && u.Path != Unknown && a != nil && b != nil && *a == *b {
@@ -216,7 +216,7 @@ func numaNodeHasNIC(t reports.Topology, gpu int) bool {
 
 // widthAnomalies compares the PCIe width of GPUs of one model. Unlike the speed, the width does not drop when a GPU
 // is idle.
-func widthAnomalies(t reports.Topology) (out []string) {
+func widthAnomalies(t record.Topology) (out []string) {
 	maxByModel := map[string]int{}
 	for _, g := range t.GPUs {
 		if g.PCIeWidth != nil {
@@ -245,7 +245,7 @@ func majority(values []string) (string, bool) {
 
 // IsolatedGPUs returns the GPUs that have no NVLink to any other GPU, if most GPUs do or the node has NVSwitches.
 // Otherwise it returns nil, because bridges may be installed on only a few cards.
-func IsolatedGPUs(t reports.Topology) (out []int) {
+func IsolatedGPUs(t record.Topology) (out []int) {
 	for i := range t.GPUs {
 		if !slices.ContainsFunc(t.Paths[i][:len(t.GPUs)], func(w string) bool { return nvlinkCount(w) > 0 || w == Unknown }) {
 			out = append(out, i)
@@ -263,13 +263,13 @@ func IsolatedGPUs(t reports.Topology) (out []int) {
 
 // usesNVSwitch reports whether the links from some GPU to its peers add up to more than a GPU has. Only switches
 // let it use the same links for every peer.
-func usesNVSwitch(t reports.Topology) bool {
+func usesNVSwitch(t record.Topology) bool {
 	const maxLinks = 18
 	return slices.ContainsFunc(linkSums(t), func(n int) bool { return n > maxLinks })
 }
 
 // linkSums returns, for each GPU, the sum of the NV# entries in its row.
-func linkSums(t reports.Topology) []int {
+func linkSums(t record.Topology) []int {
 	sums := make([]int, len(t.GPUs))
 	for i := range sums {
 		for _, w := range t.Paths[i][:len(sums)] {

@@ -3,7 +3,6 @@ package topo
 import (
 	"fmt"
 
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -14,7 +13,7 @@ const pcieEfficiency = 256.0 / 280 * 0.97
 // PeerBandwidth returns the bandwidth in GB/s at which each of the given GPUs can send to the others while all do. name is
 // that of the limit (NVLink, XGMI or PCIe), and how explains the value. ok is false with fewer than two GPUs, or if their rates
 // are unknown.
-func PeerBandwidth(t reports.Topology, gpus []int) (name string, gbps float64, how string, ok bool) {
+func PeerBandwidth(t record.Topology, gpus []int) (name string, gbps float64, how string, ok bool) {
 	if len(gpus) < 2 {
 		return "", 0, "", false
 	}
@@ -60,8 +59,8 @@ func PeerBandwidth(t reports.Topology, gpus []int) (name string, gbps float64, h
 
 // NVLinkBandwidth returns the total rate of a GPU's active NVLinks in GB/s per direction, or 0 if it has none or the rate
 // is unknown.
-func NVLinkBandwidth(g reports.GPU) float64 {
-	_, _, gbps := sumLinks(g, func(reports.NVLink) bool { return true })
+func NVLinkBandwidth(g record.GPU) float64 {
+	_, _, gbps := sumLinks(g, func(record.NVLink) bool { return true })
 	if gbps == nil {
 		return 0
 	}
@@ -70,7 +69,7 @@ func NVLinkBandwidth(g reports.GPU) float64 {
 
 // peerPCIe implements Peer for GPUs of which some pair communicates over PCIe. It takes the slowest GPU's link at
 // its maximum speed, because an idle link runs slower.
-func peerPCIe(t reports.Topology, gpus []int) (name string, gbps float64, how string, ok bool) {
+func peerPCIe(t record.Topology, gpus []int) (name string, gbps float64, how string, ok bool) {
 	at, lowest := 0, 0.0
 	var link Link
 	for _, i := range gpus {

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // CompareNodes compares the topologies of a cluster's nodes, and describes where each differs from the majority.
-func CompareNodes(ts []reports.Topology) []string {
+func CompareNodes(ts []record.Topology) []string {
 	var facts []map[string]string
 	var order []string
 	seen := map[string]bool{}
@@ -82,7 +82,7 @@ type fact struct{ key, value string }
 
 // comparableFacts returns the properties that should be equal on all nodes. Unknown ones are omitted, so that they
 // do not count as differences.
-func comparableFacts(t reports.Topology) (out []fact) {
+func comparableFacts(t record.Topology) (out []fact) {
 	add := func(key, value string) { out = append(out, fact{key, value}) }
 	if t.NoGPUs == "" || len(t.GPUs) > 0 {
 		count := map[string]int{}
@@ -135,7 +135,7 @@ func comparableFacts(t reports.Topology) (out []fact) {
 
 // GroupIdentical groups the indices of nodes that have the same comparable facts and anomalies, in order of first
 // appearance.
-func GroupIdentical(ts []reports.Topology) (groups [][]int) {
+func GroupIdentical(ts []record.Topology) (groups [][]int) {
 	at := map[string]int{}
 	for i, t := range ts {
 		key := fmt.Sprint(comparableFacts(t), t.NoGPUs, t.NoNICs, t.Odd, len(t.NICs))

@@ -7,24 +7,24 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/judge"
 )
 
 // Dump is one host in NCCL's topology XML: the output of NCCL_TOPO_DUMP_FILE, or a file for NCCL_TOPO_FILE.
 type Dump struct {
-	reports.Topology                      // Odd omits what Links and Damage show
-	Links            []judge.DeclaredLink // of the GPUs and NICs
-	Damage           string               // why the text is incomplete; "" if it is complete
+	record.Topology                      // Odd omits what Links and Damage show
+	Links           []judge.DeclaredLink // of the GPUs and NICs
+	Damage          string               // why the text is incomplete; "" if it is complete
 }
 
 // WithAllAnomalies returns the topology, with slow links and damage among its anomalies.
-func (d Dump) WithAllAnomalies() reports.Topology {
+func (d Dump) WithAllAnomalies() record.Topology {
 	t := d.Topology
 	t.Odd = slices.Clone(t.Odd)
 	for _, f := range judge.DeclaredLinks(d.Links, "", "") {
-		if f.Verdict == reports.Fail || f.Verdict == reports.Warn {
+		if f.Verdict == record.Fail || f.Verdict == record.Warn {
 			t.Odd = append(t.Odd, f.Subject+": "+f.Got)
 		}
 	}
@@ -104,12 +104,12 @@ type dumpHost struct {
 }
 
 type dumpGPU struct {
-	reports.GPU
+	record.GPU
 	device Device
 }
 
 type dumpNIC struct {
-	reports.NIC
+	record.NIC
 	device   Device
 	portGbps float64 // of one port, if NCCL merged several
 }
@@ -145,7 +145,7 @@ func (h *dumpHost) addPCI(e *element, parent Device) {
 	case strings.HasPrefix(class, "0x03"): // a file for NCCL_TOPO_FILE may have only the class
 		h.addGPU(&element{}, d)
 	case strings.HasPrefix(class, "0x02"):
-		h.addNIC(dumpNIC{NIC: reports.NIC{Name: d.Address, RDMA: true}, device: d})
+		h.addNIC(dumpNIC{NIC: record.NIC{Name: d.Address, RDMA: true}, device: d})
 	}
 	for _, child := range e.childrenNamed("pci") {
 		h.addPCI(child, d)
@@ -165,9 +165,9 @@ func (h *dumpHost) addGPU(e *element, d Device) {
 	if h.full() {
 		return
 	}
-	g := reports.GPU{Index: e.number("dev"), Vendor: reports.NVIDIA, Name: "GPU", PCI: d.Address, NUMA: d.NUMA}
+	g := record.GPU{Index: e.number("dev"), Vendor: record.NVIDIA, Name: "GPU", PCI: d.Address, NUMA: d.NUMA}
 	if gcn := e.attr("gcn"); gcn != "" { // RCCL
-		g.Vendor = reports.AMD
+		g.Vendor = record.AMD
 		g.Capability = fmt.Sprintf("%.16s", gcn)
 		g.Name = g.Capability
 	} else if sm := e.number("sm"); sm > 0 {
@@ -176,11 +176,11 @@ func (h *dumpHost) addGPU(e *element, d Device) {
 	}
 	for _, x := range e.childrenNamed("xgmi") {
 		if len(g.XGMI) < maxNVLinks {
-			g.XGMI = append(g.XGMI, reports.XGMI{PCI: x.address("target")})
+			g.XGMI = append(g.XGMI, record.XGMI{PCI: x.address("target")})
 		}
 	}
 	for _, x := range e.childrenNamed("nvlink") { // only active links are listed
-		link := reports.NVLink{Up: new(true), RemoteKind: linkEnd(x.attr("tclass")), RemotePCI: x.address("target")}
+		link := record.NVLink{Up: new(true), RemoteKind: linkEnd(x.attr("tclass")), RemotePCI: x.address("target")}
 		for range min(x.number("count"), maxNVLinks-len(g.NVLinks)) {
 			link.Link = len(g.NVLinks)
 			g.NVLinks = append(g.NVLinks, link)
@@ -190,14 +190,14 @@ func (h *dumpHost) addGPU(e *element, d Device) {
 }
 
 // linkEnd converts the PCI class of an NVLink's target (NCCL's kvDictPciClass). It returns "" if the class is missing.
-func linkEnd(class string) reports.LinkEnd {
+func linkEnd(class string) record.LinkEnd {
 	switch {
 	case class == "0x068000":
-		return reports.ToSwitch
+		return record.ToSwitch
 	case class == "0x068001":
-		return reports.ToCPU
+		return record.ToCPU
 	case strings.HasPrefix(class, "0x03"):
-		return reports.ToGPU
+		return record.ToGPU
 	}
 	return ""
 }
@@ -206,7 +206,7 @@ func (h *dumpHost) addNICs(parent *element, d Device) {
 	for _, nic := range parent.childrenNamed("nic") {
 		for _, net := range nic.childrenNamed("net") {
 			name := fmt.Sprintf("%.128s", cmp.Or(net.attr("name"), d.Address, "NIC"))
-			n := dumpNIC{NIC: reports.NIC{Name: name}, device: d}
+			n := dumpNIC{NIC: record.NIC{Name: name}, device: d}
 			n.RDMA = net.number("port") > 0 || net.number("gdr") > 0 // sockets have neither
 			if mbps := net.number("speed"); mbps > 0 && mbps <= maxNICMbps {
 				n.Gbps = new(float64(mbps) / 1000)
@@ -232,7 +232,7 @@ func (h *dumpHost) dump(name string) Dump {
 	}
 	slices.SortStableFunc(h.gpus, func(a, b dumpGPU) int { return cmp.Compare(a.Index, b.Index) })
 	slices.SortStableFunc(h.nics, func(a, b dumpNIC) int { return compareNatural(a.Name, b.Name) })
-	t := reports.Topology{Node: name}
+	t := record.Topology{Node: name}
 	var devices []Device
 	for i, g := range h.gpus {
 		g.Index = i

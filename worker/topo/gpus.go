@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // PCI vendors and classes (PCI code and ID assignment specification).
@@ -27,7 +27,7 @@ const maxGPUs = 1024
 
 // GPUs returns the GPUs that sysfs and procfs show, in PCI order. Each one's Absent field lists what only its
 // driver can report.
-func GPUs(root fs.FS) ([]reports.GPU, error) {
+func GPUs(root fs.FS) ([]record.GPU, error) {
 	addresses, err := Addresses(root)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("/%s does not exist, so the PCI bus is not visible", pciDevices)
@@ -36,11 +36,11 @@ func GPUs(root fs.FS) ([]reports.GPU, error) {
 		return nil, err
 	}
 	kfd := readKFD(root)
-	var gpus []reports.GPU
+	var gpus []record.GPU
 	for _, a := range addresses {
 		dir := path.Join(pciDevices, a)
 		vendor, class := readHex(root, dir, "vendor"), readHex(root, dir, "class")>>8
-		var g reports.GPU
+		var g record.GPU
 		switch {
 		case vendor == vendorNVIDIA && (class == classVGA || class == class3D):
 			g = readNVIDIAGPU(root, a)
@@ -63,7 +63,7 @@ func GPUs(root fs.FS) ([]reports.GPU, error) {
 }
 
 // Locate fills in a GPU's NUMA node, CPUs and PCIe link from sysfs, where the driver did not report them.
-func Locate(root fs.FS, g *reports.GPU) {
+func Locate(root fs.FS, g *record.GPU) {
 	d := ReadDevice(root, g.PCI)
 	if g.NUMA == nil {
 		g.NUMA = d.NUMA
@@ -82,8 +82,8 @@ func Locate(root fs.FS, g *reports.GPU) {
 }
 
 // readNVIDIAGPU reads what the NVIDIA driver publishes in /proc.
-func readNVIDIAGPU(root fs.FS, address string) reports.GPU {
-	g := reports.GPU{Vendor: reports.NVIDIA, PCI: address,
+func readNVIDIAGPU(root fs.FS, address string) record.GPU {
+	g := record.GPU{Vendor: record.NVIDIA, PCI: address,
 		Absent: []string{"nvlinks, fabric, memory, ecc, clocks, counters: only NVML reports these"}}
 	for line := range strings.Lines(readValue(root, "proc/driver/nvidia/gpus", address+"/information")) {
 		switch k, v, _ := strings.Cut(line, ":"); strings.TrimSpace(k) {
@@ -150,9 +150,9 @@ func readProperties(root fs.FS, dir string) map[string]uint64 {
 }
 
 // readGPU reads an AMD GPU.
-func (k kfd) readGPU(root fs.FS, address string) reports.GPU {
+func (k kfd) readGPU(root fs.FS, address string) record.GPU {
 	dir := path.Join(pciDevices, address)
-	g := reports.GPU{Vendor: reports.AMD, PCI: address,
+	g := record.GPU{Vendor: record.AMD, PCI: address,
 		Absent: []string{"ecc, clocks, power, counters: busbw does not read these from amdgpu"}}
 	if g.Name = readValue(root, dir, "product_name"); g.Name == "" {
 		g.Name = fmt.Sprintf("AMD GPU, device 0x%04x", ReadDevice(root, address).ID)
@@ -179,7 +179,7 @@ func (k kfd) readGPU(root fs.FS, address string) reports.GPU {
 		if p["type"] != linkXGMI || !ok {
 			continue
 		}
-		x := reports.XGMI{PCI: to}
+		x := record.XGMI{PCI: to}
 		if mb := p["max_bandwidth"]; mb > 0 {
 			v := float64(mb) / 1000
 			x.GBps = &v

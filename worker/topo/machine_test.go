@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing/fstest"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // fakeFS builds the /sys and /proc of a machine.
@@ -71,19 +71,19 @@ func gpuFacts(numa string) map[string]string {
 
 // hgx returns a node with eight H100 GPUs. Each socket has four root ports with a switch, and each switch has a GPU
 // and an RDMA device.
-func hgx() (fakeFS, []reports.GPU) {
+func hgx() (fakeFS, []record.GPU) {
 	m := fakeFS{fstest.MapFS{}}
-	var gpus []reports.GPU
+	var gpus []record.GPU
 	for i := range 8 {
 		numa, bus := fmt.Sprint(i/4), 0x10+0x10*i
 		place := fmt.Sprintf("pci0000:%02x/0000:%02x:01.0/0000:%02x:00.0/", bus, bus, bus+1)
 		a := m.device(place+fmt.Sprintf("0000:%02x:00.0/0000:%02x:00.0", bus+2, bus+3), gpuFacts(numa))
 		m.hca(fmt.Sprintf("mlx5_%d", i), place+fmt.Sprintf("0000:%02x:01.0/0000:%02x:00.0", bus+2, bus+4), numa)
 		m.put("proc/driver/nvidia/gpus/"+a+"/information", "Model: \t\t NVIDIA H100 80GB HBM3\nIRQ:   \t\t 42\nGPU UUID: \t GPU-0000000"+fmt.Sprint(i)+"\nBus Location: \t "+a)
-		g := reports.GPU{Index: i, Vendor: "nvidia", Name: "NVIDIA H100 80GB HBM3", PCI: a, Fabric: &reports.Fabric{State: "completed", Status: "ok", CliqueID: new(int)}}
+		g := record.GPU{Index: i, Vendor: "nvidia", Name: "NVIDIA H100 80GB HBM3", PCI: a, Fabric: &record.Fabric{State: "completed", Status: "ok", CliqueID: new(int)}}
 		for l := range 18 {
 			up, gbps := true, 25.0
-			g.NVLinks = append(g.NVLinks, reports.NVLink{Link: l, Up: &up, Version: 4, GBps: &gbps, RemoteKind: "switch", RemotePCI: fmt.Sprintf("0000:%02x:00.0", 6+l%4)})
+			g.NVLinks = append(g.NVLinks, record.NVLink{Link: l, Up: &up, Version: 4, GBps: &gbps, RemoteKind: "switch", RemotePCI: fmt.Sprintf("0000:%02x:00.0", 6+l%4)})
 		}
 		Locate(m, &g)
 		gpus = append(gpus, g)
@@ -103,7 +103,7 @@ func (m fakeFS) without(prefix string) fakeFS {
 }
 
 // assignedTo returns the CPUs and NICs that are assigned to a GPU.
-func assignedTo(t reports.Topology, gpu int) (cpus string, nics []reports.NIC) {
+func assignedTo(t record.Topology, gpu int) (cpus string, nics []record.NIC) {
 	for _, u := range t.Use {
 		if u.GPU != gpu {
 			continue

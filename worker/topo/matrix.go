@@ -6,19 +6,19 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Labels of the path between two devices, from near to far.
 const (
-	Self    = reports.PathSelf
-	PIX     = reports.PathPIX
-	PXB     = reports.PathPXB
-	PHB     = reports.PathPHB
-	NODE    = reports.PathNODE
-	SYS     = reports.PathSYS
-	XGMI    = reports.PathXGMI
-	Unknown = reports.PathUnknown
+	Self    = record.PathSelf
+	PIX     = record.PathPIX
+	PXB     = record.PathPXB
+	PHB     = record.PathPHB
+	NODE    = record.PathNODE
+	SYS     = record.PathSYS
+	XGMI    = record.PathXGMI
+	Unknown = record.PathUnknown
 )
 
 // legend explains the labels.
@@ -81,7 +81,7 @@ func Distance(a, b Device) string {
 
 // findBonds returns the pairs of GPUs that NVLink or XGMI connects. Through switches, a pair has the smaller of its
 // two link counts.
-func findBonds(gpus []reports.GPU) (out []reports.GPULink) {
+func findBonds(gpus []record.GPU) (out []record.GPULink) {
 	for a := range gpus {
 		for b := a + 1; b < len(gpus); b++ {
 			if x, ok := bondBetween(gpus[a], gpus[b]); ok {
@@ -93,37 +93,37 @@ func findBonds(gpus []reports.GPU) (out []reports.GPULink) {
 	return out
 }
 
-func bondBetween(a, b reports.GPU) (reports.GPULink, bool) {
+func bondBetween(a, b record.GPU) (record.GPULink, bool) {
 	for _, x := range a.XGMI {
 		if x.PCI == b.PCI {
-			return reports.GPULink{GBps: x.GBps}, true
+			return record.GPULink{GBps: x.GBps}, true
 		}
 	}
-	direct := func(l reports.NVLink) bool {
-		return l.RemoteKind != reports.ToSwitch && l.RemotePCI != "" && l.RemotePCI == b.PCI
+	direct := func(l record.NVLink) bool {
+		return l.RemoteKind != record.ToSwitch && l.RemotePCI != "" && l.RemotePCI == b.PCI
 	}
 	if n, gen, gbps := sumLinks(a, direct); n > 0 {
-		return reports.GPULink{Links: n, Generation: gen, GBps: gbps}, true
+		return record.GPULink{Links: n, Generation: gen, GBps: gbps}, true
 	}
 	if a.Fabric != nil && b.Fabric != nil && a.Fabric.CliqueID != nil && b.Fabric.CliqueID != nil &&
 		(*a.Fabric.CliqueID != *b.Fabric.CliqueID || a.Fabric.ClusterUUID != b.Fabric.ClusterUUID) {
-		return reports.GPULink{}, false // different partitions of a fabric are not connected
+		return record.GPULink{}, false // different partitions of a fabric are not connected
 	}
-	toSwitch := func(l reports.NVLink) bool { return l.RemoteKind == reports.ToSwitch }
+	toSwitch := func(l record.NVLink) bool { return l.RemoteKind == record.ToSwitch }
 	n, gen, gbps := sumLinks(a, toSwitch)
 	m, genB, gbpsB := sumLinks(b, toSwitch)
 	if n == 0 || m == 0 {
-		return reports.GPULink{}, false
+		return record.GPULink{}, false
 	}
 	if m < n {
 		n, gbps = m, gbpsB
 	}
-	return reports.GPULink{Links: n, Generation: min(gen, genB), GBps: gbps, Switch: true}, true
+	return record.GPULink{Links: n, Generation: min(gen, genB), GBps: gbps, Switch: true}, true
 }
 
 // sumLinks returns the number, generation and total rate of a GPU's active links that satisfy which. The rate is
 // nil unless every link reports one.
-func sumLinks(g reports.GPU, which func(reports.NVLink) bool) (n, gen int, gbps *float64) {
+func sumLinks(g record.GPU, which func(record.NVLink) bool) (n, gen int, gbps *float64) {
 	var rate float64
 	known := true
 	for _, l := range g.NVLinks {
@@ -145,7 +145,7 @@ func sumLinks(g reports.GPU, which func(reports.NVLink) bool) (n, gen int, gbps 
 }
 
 // buildMatrix returns the path label of every pair of devices.
-func buildMatrix(devices []Device, bonds []reports.GPULink) [][]string {
+func buildMatrix(devices []Device, bonds []record.GPULink) [][]string {
 	m := make([][]string, len(devices))
 	for i := range m {
 		m[i] = make([]string, len(devices))
@@ -181,7 +181,7 @@ func nvlinkCount(label string) int {
 
 // findSharedBridges returns the bridges that have several devices behind them. Of bridges with the same devices it
 // returns the lowest, whose upstream link is the one that they share.
-func findSharedBridges(devices []Device, names []string, linkOf func(bridge string) Link) (out []reports.SharedPCIePort) {
+func findSharedBridges(devices []Device, names []string, linkOf func(bridge string) Link) (out []record.SharedPCIePort) {
 	below := map[string][]int{} // device indices by bridge, ascending
 	depth := map[string]int{}
 	var order []string
@@ -201,7 +201,7 @@ func findSharedBridges(devices []Device, names []string, linkOf func(bridge stri
 			slices.ContainsFunc(order, func(o string) bool { return depth[o] > depth[b] && slices.Equal(below[o], below[b]) }) {
 			continue
 		}
-		s := reports.SharedPCIePort{Port: b}
+		s := record.SharedPCIePort{Port: b}
 		for _, i := range below[b] {
 			s.Devices = append(s.Devices, names[i])
 		}
@@ -227,10 +227,10 @@ func oneCard(devices []Device, which []int) bool {
 
 // assignNICs finds the nearest CPUs and NICs of each GPU. Equally near NICs are assigned in turn, so that GPUs
 // behind one switch do not all use its first NIC. A NIC that is down is used only if none is up.
-func assignNICs(t reports.Topology) (out []reports.Affinity) {
+func assignNICs(t record.Topology) (out []record.Affinity) {
 	taken := make([]int, len(t.NICs))
 	for g, gpu := range t.GPUs {
-		n := reports.Affinity{GPU: g, CPUs: gpu.CPUs}
+		n := record.Affinity{GPU: g, CPUs: gpu.CPUs}
 		up := false
 		for _, nic := range t.NICs {
 			up = up || nic.Up == nil || *nic.Up

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/reports/textio"
 )
 
@@ -32,16 +32,16 @@ var (
 )
 
 // ParseSMI parses the output of nvidia-smi topo -m, and ignores any text around it.
-func ParseSMI(name string, r io.Reader) (reports.Topology, error) {
+func ParseSMI(name string, r io.Reader) (record.Topology, error) {
 	b, err := textio.ReadAll(r, maxMatrixBytes)
 	if err != nil {
-		return reports.Topology{}, err
+		return record.Topology{}, err
 	}
 	return ParseMatrix(name, string(b))
 }
 
 // ParseMatrix is like ParseSMI for text that is already decoded, such as an element of Matrices.
-func ParseMatrix(name, text string) (reports.Topology, error) {
+func ParseMatrix(name, text string) (record.Topology, error) {
 	var columns []string
 	affinity := false // the header has an affinity column
 	rows := map[string][]string{}
@@ -63,7 +63,7 @@ func ParseMatrix(name, text string) (reports.Topology, error) {
 		}
 	}
 	if len(columns) == 0 || len(rows) == 0 {
-		return reports.Topology{}, ErrNoMatrix
+		return record.Topology{}, ErrNoMatrix
 	}
 	return fromMatrix(name, columns, rows, nicNames)
 }
@@ -136,8 +136,8 @@ func parseHeader(f []string) (columns []string, affinity bool) {
 	return columns, affinity
 }
 
-func fromMatrix(name string, columns []string, rows map[string][]string, nicNames map[string]string) (reports.Topology, error) {
-	t := reports.Topology{Node: name}
+func fromMatrix(name string, columns []string, rows map[string][]string, nicNames map[string]string) (record.Topology, error) {
+	t := record.Topology{Node: name}
 	var order []string // GPUs first
 	for _, gpus := range []bool{true, false} {
 		for _, c := range columns {
@@ -146,14 +146,14 @@ func fromMatrix(name string, columns []string, rows map[string][]string, nicName
 			}
 			order = append(order, c)
 			if !gpus {
-				n := reports.NIC{Name: c, RDMA: true}
+				n := record.NIC{Name: c, RDMA: true}
 				if s := nicNames[c]; s != "" {
 					n.Name = s
 				}
 				t.NICs = append(t.NICs, n)
 				continue
 			}
-			g := reports.GPU{Index: len(t.GPUs), Vendor: reports.NVIDIA}
+			g := record.GPU{Index: len(t.GPUs), Vendor: record.NVIDIA}
 			if row := rows[c]; len(row) > len(columns) && kernelList.MatchString(row[len(columns)]) {
 				g.CPUs = row[len(columns)]
 				if len(row) > len(columns)+1 {
@@ -168,7 +168,7 @@ func fromMatrix(name string, columns []string, rows map[string][]string, nicName
 	at := map[string]int{}
 	for i, c := range columns {
 		if _, twice := at[c]; twice {
-			return reports.Topology{}, fmt.Errorf("the matrix names %s twice", c)
+			return record.Topology{}, fmt.Errorf("the matrix names %s twice", c)
 		}
 		at[c] = i
 	}
@@ -183,15 +183,15 @@ func fromMatrix(name string, columns []string, rows map[string][]string, nicName
 				w = SYS
 			}
 			if w != Unknown && !labelPattern.MatchString(w) {
-				return reports.Topology{},
+				return record.Topology{},
 					fmt.Errorf("the matrix has %.20q from %s to %s; expected one of X, NV#, PIX, PXB, PHB, NODE, SYS", w, a, b)
 			}
 			if (w == Self) != (i == j) && w != Unknown {
-				return reports.Topology{}, fmt.Errorf("the matrix has %s from %s to %s, but X belongs exactly on the diagonal", w, a, b)
+				return record.Topology{}, fmt.Errorf("the matrix has %s from %s to %s, but X belongs exactly on the diagonal", w, a, b)
 			}
 			row[j] = w
 			if n := nvlinkCount(w); n > 0 && i < j && j < len(t.GPUs) {
-				t.Bonds = append(t.Bonds, reports.GPULink{A: i, B: j, Links: n})
+				t.Bonds = append(t.Bonds, record.GPULink{A: i, B: j, Links: n})
 			}
 		}
 		t.Paths = append(t.Paths, row)
@@ -199,7 +199,7 @@ func fromMatrix(name string, columns []string, rows map[string][]string, nicName
 	for i := range order {
 		for j := range order {
 			if a, b := t.Paths[i][j], t.Paths[j][i]; a != b && a != Unknown && b != Unknown {
-				return reports.Topology{}, fmt.Errorf("the matrix contradicts itself: %s from %s to %s, %s back", a, order[i], order[j], b)
+				return record.Topology{}, fmt.Errorf("the matrix contradicts itself: %s from %s to %s, %s back", a, order[i], order[j], b)
 			}
 		}
 	}
@@ -212,7 +212,7 @@ func fromMatrix(name string, columns []string, rows map[string][]string, nicName
 }
 
 // matrixAnomalies is findAnomalies for a node of which only the matrix is known.
-func matrixAnomalies(t reports.Topology) []string {
+func matrixAnomalies(t record.Topology) []string {
 	out := findAnomalies(t)
 	if len(t.GPUs) == 7 && usesNVSwitch(t) {
 		out = append(out, "7 GPUs are on an NVSwitch board that has 8: one is missing, or was not assigned to this job or container")

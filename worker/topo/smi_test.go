@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // captured is what nvidia-smi prints: tabs, an underlined header, and a legend of NICs.
@@ -120,7 +120,7 @@ func FuzzParseSMI(f *testing.F) {
 		if err := WriteText(&b, top); err != nil || strings.ContainsAny(b.String(), "\x1b\x00") {
 			t.Fatal(err)
 		}
-		CompareNodes([]reports.Topology{top, top})
+		CompareNodes([]record.Topology{top, top})
 	})
 }
 

@@ -10,12 +10,13 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
 // WriteText writes a node's topology as text.
-func WriteText(out io.Writer, t reports.Topology) error {
+func WriteText(out io.Writer, t record.Topology) error {
 	w := &bytes.Buffer{}
 	fmt.Fprintf(w, "node %s: %s\n", t.Node, headline(t))
 	for _, why := range []string{t.NoGPUs, t.NoNICs} {
@@ -69,7 +70,7 @@ func WriteLine(out io.Writer, format string, args ...any) error {
 	return writeSanitized(out, fmt.Sprintf(format+"\n", args...))
 }
 
-func headline(t reports.Topology) string {
+func headline(t record.Topology) string {
 	gpus := "GPUs unknown"
 	if t.NoGPUs == "" || len(t.GPUs) > 0 {
 		gpus = textfmt.Count(len(t.GPUs), "GPU")
@@ -82,7 +83,7 @@ func headline(t reports.Topology) string {
 }
 
 // writeMatrix writes the matrix in the layout of nvidia-smi topo -m.
-func writeMatrix(w io.Writer, t reports.Topology) {
+func writeMatrix(w io.Writer, t record.Topology) {
 	ns := deviceNames(t)
 	rows := [][]string{slices.Concat([]string{""}, ns, []string{"CPUs", "NUMA"})}
 	for i, row := range t.Paths {
@@ -94,7 +95,7 @@ func writeMatrix(w io.Writer, t reports.Topology) {
 		}
 		rows = append(rows, slices.Concat(ns[i:i+1], row, []string{orDash(cpus), formatOptional(numa)}))
 	}
-	reports.WriteColumns(w, rows)
+	terminal.WriteColumns(w, rows)
 }
 
 func orDash(s string) string {
@@ -112,7 +113,7 @@ func formatOptional[T any](p *T) string {
 }
 
 // writeLegend explains the labels that the matrix uses, and lists the NICs.
-func writeLegend(w io.Writer, t reports.Topology) {
+func writeLegend(w io.Writer, t record.Topology) {
 	used := map[string]bool{}
 	for _, row := range t.Paths {
 		for _, label := range row {
@@ -146,7 +147,7 @@ func writeLegend(w io.Writer, t reports.Topology) {
 	}
 }
 
-func writeGPUTable(w io.Writer, t reports.Topology) {
+func writeGPUTable(w io.Writer, t record.Topology) {
 	rows := [][]string{{"GPU", "model", "address", "PCIe (max)", "NVLinks up, per direction", "fabric", "NIC"}}
 	for i, g := range t.GPUs {
 		use := "—"
@@ -156,17 +157,17 @@ func writeGPUTable(w io.Writer, t reports.Topology) {
 		state := "—"
 		if g.Fabric != nil {
 			state = string(g.Fabric.State)
-			if g.Fabric.State == reports.FabricCompleted && !g.Fabric.Ready() {
+			if g.Fabric.State == record.FabricCompleted && !g.Fabric.Ready() {
 				state = "failed"
 			}
 		}
 		rows = append(rows, []string{strconv.Itoa(i), g.Name, orDash(g.PCI), formatPCIe(g), formatNVLinks(g), state, use})
 	}
-	reports.WriteColumns(w, rows)
+	terminal.WriteColumns(w, rows)
 }
 
 // formatPCIe formats the current and the maximum link, which differ while a GPU is idle.
-func formatPCIe(g reports.GPU) string {
+func formatPCIe(g record.GPU) string {
 	if g.PCIeWidth == nil {
 		return "—"
 	}
@@ -177,14 +178,14 @@ func formatPCIe(g reports.GPU) string {
 		formatOptional(g.PCIeGenMax), formatOptional(g.PCIeWidthMax))
 }
 
-func formatNVLinks(g reports.GPU) string {
+func formatNVLinks(g record.GPU) string {
 	if len(g.XGMI) > 0 {
 		return fmt.Sprintf("%d XGMI peers", len(g.XGMI))
 	}
 	if len(g.NVLinks) == 0 {
 		return "—"
 	}
-	n, gen, gbps := sumLinks(g, func(reports.NVLink) bool { return true })
+	n, gen, gbps := sumLinks(g, func(record.NVLink) bool { return true })
 	s := fmt.Sprintf("%d of %d", n, len(g.NVLinks))
 	if gen > 0 {
 		s += fmt.Sprintf(", NVLink %d", gen)
@@ -195,7 +196,7 @@ func formatNVLinks(g reports.GPU) string {
 	return s
 }
 
-func formatPortRate(s reports.SharedPCIePort) string {
+func formatPortRate(s record.SharedPCIePort) string {
 	if s.GBps == nil {
 		return ""
 	}

@@ -14,16 +14,16 @@ import (
 
 	"busbw/rdma"
 	"busbw/rdma/naming"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/judge"
 )
 
 // Read builds the topology of a machine from its files and its GPUs.
-func Read(name string, root fs.FS, gpus []reports.GPU, noGPUs string) reports.Topology {
+func Read(name string, root fs.FS, gpus []record.GPU, noGPUs string) record.Topology {
 	resolveLinkEnds(gpus)
-	t := reports.Topology{Node: name, GPUs: gpus, NoGPUs: noGPUs}
+	t := record.Topology{Node: name, GPUs: gpus, NoGPUs: noGPUs}
 	if gpus == nil && noGPUs == "" {
-		t.GPUs = []reports.GPU{} // known to have none
+		t.GPUs = []record.GPU{} // known to have none
 	}
 	var devices []Device
 	for _, g := range gpus {
@@ -45,23 +45,23 @@ func Read(name string, root fs.FS, gpus []reports.GPU, noGPUs string) reports.To
 // resolveLinkEnds classifies the remote ends of active NVLinks that the driver could not identify. A virtual
 // machine may hide the NVSwitches, and NCCL then assumes a switch (src/graph/xml.cc). So does this function, unless
 // the remote end is a GPU of this node or the model uses bridges.
-func resolveLinkEnds(gpus []reports.GPU) {
+func resolveLinkEnds(gpus []record.GPU) {
 	for _, g := range gpus {
 		for i := range g.NVLinks {
 			l := &g.NVLinks[i]
 			if l.RemoteKind != "" || l.Up == nil || !*l.Up || judge.UsesNVLinkBridge(g.Name) {
 				continue
 			}
-			l.RemoteKind = reports.ToSwitch
-			if slices.ContainsFunc(gpus, func(o reports.GPU) bool { return o.PCI != "" && o.PCI == l.RemotePCI }) {
-				l.RemoteKind = reports.ToGPU
+			l.RemoteKind = record.ToSwitch
+			if slices.ContainsFunc(gpus, func(o record.GPU) bool { return o.PCI != "" && o.PCI == l.RemotePCI }) {
+				l.RemoteKind = record.ToGPU
 			}
 		}
 	}
 }
 
 // deviceNames returns the labels of the matrix's rows.
-func deviceNames(t reports.Topology) (out []string) {
+func deviceNames(t record.Topology) (out []string) {
 	for i := range t.GPUs {
 		out = append(out, fmt.Sprintf("GPU%d", i))
 	}
@@ -76,8 +76,8 @@ const maxNICs = 1024
 
 // readNICs returns the RDMA devices or, if there are none, the network interfaces on the PCI bus. Virtual functions
 // of local NICs are only counted.
-func readNICs(root fs.FS) (out []reports.NIC, virtual int, why string) {
-	out = []reports.NIC{}
+func readNICs(root fs.FS) (out []record.NIC, virtual int, why string) {
+	out = []record.NIC{}
 	hcas, err := rdma.Devices(root)
 	if err != nil {
 		why = err.Error()
@@ -87,7 +87,7 @@ func readNICs(root fs.FS) (out []reports.NIC, virtual int, why string) {
 			virtual++
 			continue
 		}
-		n := reports.NIC{Name: h.Name, RDMA: true, PCI: h.PCI, GUID: h.NodeGUID, NUMA: h.NUMA, Switches: h.Switches}
+		n := record.NIC{Name: h.Name, RDMA: true, PCI: h.PCI, GUID: h.NodeGUID, NUMA: h.NUMA, Switches: h.Switches}
 		for _, p := range h.Ports {
 			up := p.State == rdma.PortActive
 			if n.Up == nil || up {
@@ -104,9 +104,9 @@ func readNICs(root fs.FS) (out []reports.NIC, virtual int, why string) {
 	if len(out) == 0 {
 		out = readInterfaces(root)
 	}
-	slices.SortStableFunc(out, func(a, b reports.NIC) int { return compareNatural(a.Name, b.Name) })
+	slices.SortStableFunc(out, func(a, b record.NIC) int { return compareNatural(a.Name, b.Name) })
 	if len(out) > maxNICs {
-		return []reports.NIC{}, virtual, fmt.Sprintf("%d NICs; expected at most %d", len(out), maxNICs)
+		return []record.NIC{}, virtual, fmt.Sprintf("%d NICs; expected at most %d", len(out), maxNICs)
 	}
 	return out, virtual, why
 }
@@ -130,8 +130,8 @@ func readNetdevs(root fs.FS, address string) (out []string) {
 }
 
 // readInterfaces returns the interfaces in /sys/class/net that have a PCI device.
-func readInterfaces(root fs.FS) []reports.NIC {
-	out := []reports.NIC{}
+func readInterfaces(root fs.FS) []record.NIC {
+	out := []record.NIC{}
 	es, _ := fs.ReadDir(root, "sys/class/net")
 	for _, e := range es {
 		dir := path.Join("sys/class/net", e.Name())
@@ -147,7 +147,7 @@ func readInterfaces(root fs.FS) []reports.NIC {
 		if IsVirtualFunction(root, d.Address) {
 			continue
 		}
-		n := reports.NIC{Name: e.Name(), PCI: d.Address, NUMA: d.NUMA, CPUs: d.CPUs, Layer: naming.Ethernet, Netdev: []string{e.Name()}}
+		n := record.NIC{Name: e.Name(), PCI: d.Address, NUMA: d.NUMA, CPUs: d.CPUs, Layer: naming.Ethernet, Netdev: []string{e.Name()}}
 		if s := readValue(root, dir, "operstate"); s != "" {
 			up := s == "up"
 			n.Up = &up

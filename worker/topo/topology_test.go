@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestHGX(t *testing.T) {
@@ -93,37 +93,37 @@ func TestDistance(t *testing.T) {
 	}
 }
 
-func setLinksDown(gpus []reports.GPU, gpu int, ls ...int) {
+func setLinksDown(gpus []record.GPU, gpu int, ls ...int) {
 	for _, l := range ls {
 		no := false
-		gpus[gpu].NVLinks[l] = reports.NVLink{Link: l, Up: &no}
+		gpus[gpu].NVLinks[l] = record.NVLink{Link: l, Up: &no}
 	}
 }
 
 func TestAnomalies(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
-		change func(fakeFS, []reports.GPU) (fakeFS, []reports.GPU)
+		change func(fakeFS, []record.GPU) (fakeFS, []record.GPU)
 		want   []string
 	}{
-		{"two links down", func(m fakeFS, g []reports.GPU) (fakeFS, []reports.GPU) {
+		{"two links down", func(m fakeFS, g []record.GPU) (fakeFS, []record.GPU) {
 			setLinksDown(g, 3, 3, 5)
 			return m, g
 		}, []string{"GPU3 has 16 NVLinks up, other NVIDIA H100 80GB HBM3 have 18; down: 3, 5"}},
-		{"a link down on every GPU", func(m fakeFS, g []reports.GPU) (fakeFS, []reports.GPU) {
+		{"a link down on every GPU", func(m fakeFS, g []record.GPU) (fakeFS, []record.GPU) {
 			for i := range g {
 				setLinksDown(g, i, 17)
 			}
 			return m, g[:2]
 		}, []string{"GPU0 has 17 NVLinks up, NVIDIA H100 80GB HBM3 normally has 18; down: 17", "GPU1 has 17"}},
-		{"twelve of eighteen by design", func(m fakeFS, g []reports.GPU) (fakeFS, []reports.GPU) {
+		{"twelve of eighteen by design", func(m fakeFS, g []record.GPU) (fakeFS, []record.GPU) {
 			for i := range g {
 				g[i].Name, g[i].Fabric = "NVIDIA H100 NVL", nil
 				setLinksDown(g, i, 4, 5, 10, 11, 16, 17)
 			}
 			return m, g
 		}, nil},
-		{"no link up", func(m fakeFS, g []reports.GPU) (fakeFS, []reports.GPU) {
+		{"no link up", func(m fakeFS, g []record.GPU) (fakeFS, []record.GPU) {
 			for i := range g {
 				for l := range 18 {
 					setLinksDown(g, i, l)
@@ -132,7 +132,7 @@ func TestAnomalies(t *testing.T) {
 			}
 			return m, g
 		}, []string{"fabric manager"}},
-		{"no bridge is fitted", func(m fakeFS, g []reports.GPU) (fakeFS, []reports.GPU) {
+		{"no bridge is fitted", func(m fakeFS, g []record.GPU) (fakeFS, []record.GPU) {
 			for i := range g {
 				for l := range 18 {
 					setLinksDown(g, i, l)
@@ -141,38 +141,38 @@ func TestAnomalies(t *testing.T) {
 			}
 			return m, g
 		}, nil},
-		{"fabric not ready", func(m fakeFS, g []reports.GPU) (fakeFS, []reports.GPU) {
-			g[2].Fabric = &reports.Fabric{State: "in_progress"}
+		{"fabric not ready", func(m fakeFS, g []record.GPU) (fakeFS, []record.GPU) {
+			g[2].Fabric = &record.Fabric{State: "in_progress"}
 			return m, g
 		}, []string{`GPU2: its registration with the NVSwitch fabric is "in_progress"`}},
-		{"fabric partitioned", func(m fakeFS, g []reports.GPU) (fakeFS, []reports.GPU) {
+		{"fabric partitioned", func(m fakeFS, g []record.GPU) (fakeFS, []record.GPU) {
 			other := 7
 			for i := 4; i < 8; i++ {
-				g[i].Fabric = &reports.Fabric{State: "completed", Status: "ok", CliqueID: &other}
+				g[i].Fabric = &record.Fabric{State: "completed", Status: "ok", CliqueID: &other}
 			}
 			return m, g
 		}, []string{"partitioned: GPU0 GPU1 GPU2 GPU3 | GPU4 GPU5 GPU6 GPU7"}},
-		{"a GPU on the far socket", func(m fakeFS, g []reports.GPU) (fakeFS, []reports.GPU) {
+		{"a GPU on the far socket", func(m fakeFS, g []record.GPU) (fakeFS, []record.GPU) {
 			for i := range g {
 				g[i].NVLinks, g[i].Fabric = nil, nil
 			}
-			return m, []reports.GPU{g[0], g[1], g[2], g[5]}
+			return m, []record.GPU{g[0], g[1], g[2], g[5]}
 		}, []string{"GPU3 reaches the other GPUs by 3 × SYS; most GPUs by 2 × NODE, 1 × SYS"}},
-		{"no adapter on the socket", func(m fakeFS, g []reports.GPU) (fakeFS, []reports.GPU) {
+		{"no adapter on the socket", func(m fakeFS, g []record.GPU) (fakeFS, []record.GPU) {
 			for i := 4; i < 8; i++ {
 				m = m.without(fmt.Sprintf("sys/class/infiniband/mlx5_%d", i))
 			}
 			return m, g[:5]
 		}, []string{"GPU4 has no NIC on its socket", "(SYS)"}},
-		{"an adapter is missing", func(m fakeFS, g []reports.GPU) (fakeFS, []reports.GPU) {
+		{"an adapter is missing", func(m fakeFS, g []record.GPU) (fakeFS, []record.GPU) {
 			return m.without("sys/class/infiniband/mlx5_2"), g
 		}, []string{"GPU2's nearest NIC, mlx5_", ", is NODE away; most GPUs have one at PIX"}},
-		{"half the lanes", func(m fakeFS, g []reports.GPU) (fakeFS, []reports.GPU) {
+		{"half the lanes", func(m fakeFS, g []record.GPU) (fakeFS, []record.GPU) {
 			eight := 8
 			g[6].PCIeWidth = &eight
 			return m, g
 		}, []string{"GPU6's PCIe link is x8 wide"}},
-		{"one slow link", func(m fakeFS, g []reports.GPU) (fakeFS, []reports.GPU) {
+		{"one slow link", func(m fakeFS, g []record.GPU) (fakeFS, []record.GPU) {
 			slow := 12.5
 			g[1].NVLinks[4].GBps = &slow
 			return m, g
@@ -254,10 +254,10 @@ func TestVirtualFunctions(t *testing.T) {
 // GPUs that share a switch with two NICs alternate between them.
 func TestNICsAreAssignedInTurn(t *testing.T) {
 	m := fakeFS{fstest.MapFS{}}
-	var gpus []reports.GPU
+	var gpus []record.GPU
 	const up = "pci0000:15/0000:15:01.0/0000:16:00.0/"
 	for i := range 4 {
-		gpus = append(gpus, reports.GPU{Index: i, PCI: m.device(up+fmt.Sprintf("0000:17:%02x.0/0000:%02x:00.0", i, 0x20+i), gpuFacts("0"))})
+		gpus = append(gpus, record.GPU{Index: i, PCI: m.device(up+fmt.Sprintf("0000:17:%02x.0/0000:%02x:00.0", i, 0x20+i), gpuFacts("0"))})
 	}
 	m.hca("mlx5_10", up+"0000:17:08.0/0000:30:00.0", "0")
 	m.hca("mlx5_9", up+"0000:17:09.0/0000:31:00.0", "0")
@@ -334,7 +334,7 @@ func TestAMD(t *testing.T) {
 }
 
 func TestAcross(t *testing.T) {
-	make := func(name string, change func(fakeFS, []reports.GPU) (fakeFS, []reports.GPU)) reports.Topology {
+	make := func(name string, change func(fakeFS, []record.GPU) (fakeFS, []record.GPU)) record.Topology {
 		m, gpus := hgx()
 		if change != nil {
 			m, gpus = change(m, gpus)
@@ -342,23 +342,23 @@ func TestAcross(t *testing.T) {
 		return Read(name, m, gpus, "")
 	}
 	a, b, c := make("a", nil), make("b", nil), make("c", nil)
-	if got := CompareNodes([]reports.Topology{a, b, c}); len(got) != 0 {
+	if got := CompareNodes([]record.Topology{a, b, c}); len(got) != 0 {
 		t.Errorf("equal nodes: %q", got)
 	}
-	weak := make("d", func(m fakeFS, g []reports.GPU) (fakeFS, []reports.GPU) {
+	weak := make("d", func(m fakeFS, g []record.GPU) (fakeFS, []record.GPU) {
 		setLinksDown(g, 2, 9)
 		return m.without("sys/class/infiniband/mlx5_7"), g
 	})
-	got := CompareNodes([]reports.Topology{a, b, weak, c})
+	got := CompareNodes([]record.Topology{a, b, weak, c})
 	if len(got) != 1 || !strings.HasPrefix(got[0], "node d: RDMA devices: [mlx5_0 mlx5_1 mlx5_2 mlx5_3 mlx5_4 mlx5_5 mlx5_6] (most nodes: [") ||
 		!strings.Contains(got[0], "NVLinks up on GPU2: 17 (most nodes: 18)") || !strings.Contains(got[0], " more") {
 		t.Errorf("%q", got)
 	}
-	if got := CompareNodes([]reports.Topology{a, weak}); len(got) != 1 || !strings.Contains(got[0], "no majority") || !strings.Contains(got[0], "17 on d") {
+	if got := CompareNodes([]record.Topology{a, weak}); len(got) != 1 || !strings.Contains(got[0], "no majority") || !strings.Contains(got[0], "17 on d") {
 		t.Errorf("two nodes that differ: %q", got)
 	}
 	blind := Read("e", fstest.MapFS{}, nil, "no driver")
-	if got := CompareNodes([]reports.Topology{a, b, blind}); len(got) != 1 || strings.Contains(got[0], "GPU0") {
+	if got := CompareNodes([]record.Topology{a, b, blind}); len(got) != 1 || strings.Contains(got[0], "GPU0") {
 		t.Errorf("a node that knows nothing of its GPUs: %q", got)
 	}
 }
@@ -393,9 +393,9 @@ func TestPeer(t *testing.T) {
 
 // Eight GPUs report their links individually, as NVML does. The last pair has no bridge.
 func TestMissingBridgeOfALiveNode(t *testing.T) {
-	var top reports.Topology
+	var top record.Topology
 	for i := range 8 {
-		top.GPUs = append(top.GPUs, reports.GPU{Index: i, Name: "NVIDIA A40", NVLinks: slices.Repeat([]reports.NVLink{{Up: new(i < 6)}}, 4)})
+		top.GPUs = append(top.GPUs, record.GPU{Index: i, Name: "NVIDIA A40", NVLinks: slices.Repeat([]record.NVLink{{Up: new(i < 6)}}, 4)})
 		row := slices.Repeat([]string{SYS}, 8)
 		copy(row[i/4*4:], []string{PXB, PXB, PXB, PXB})
 		row[i] = Self

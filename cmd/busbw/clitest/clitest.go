@@ -16,7 +16,8 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/store"
 )
 
 // binaryVariable holds the program's path, so that tests that run themselves again do not rebuild it.
@@ -85,13 +86,13 @@ func ExitCode(err error) int {
 }
 
 // Results reads the only results file of a command that ran in dir.
-func Results(t *testing.T, dir string) []reports.Result {
+func Results(t *testing.T, dir string) []record.Result {
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(dir, "results", "*"))
 	if len(files) != 1 {
 		t.Fatalf("%d results files, want one", len(files))
 	}
-	all, warnings, err := reports.ReadFile(files[0])
+	all, warnings, err := store.ReadFile(files[0])
 	if err != nil || len(warnings) > 0 {
 		t.Fatalf("%s: %v, warnings %q", files[0], err, warnings)
 	}
@@ -156,16 +157,16 @@ func WriteFile(t *testing.T, name, text string) {
 }
 
 // WriteLaunches writes a results file of n launches of two sizes, whose times vary by 1 % around mean seconds.
-func WriteLaunches(t *testing.T, path, run string, n int, mean float64, change func(*reports.Result)) {
+func WriteLaunches(t *testing.T, path, run string, n int, mean float64, change func(*record.Result)) {
 	t.Helper()
 	r := rand.New(rand.NewPCG(1, uint64(n)))
-	w, err := reports.Create(path)
+	w, err := store.Create(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for l := range n {
 		for _, bytes := range []int64{1 << 10, 1 << 20} {
-			res := reports.Result{Format: reports.Format, Time: time.Now(), Run: run, Launch: l, Op: "all_reduce", Algorithm: "ring", Engine: "native", Scope: "global",
+			res := record.Result{Format: record.Format, Time: time.Now(), Run: run, Launch: l, Op: "all_reduce", Algorithm: "ring", Engine: "native", Scope: "global",
 				Dtype: "float", Redop: "sum", Ranks: 4, Nodes: 2, Groups: 1, Bytes: bytes, Seconds: []float64{mean * (1 + 0.01*r.NormFloat64())}, Wrong: new(int64(0))}
 			if change != nil {
 				change(&res)

@@ -11,7 +11,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/accept"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/nccl/nccltest"
 )
@@ -49,19 +49,19 @@ func TestAcceptGPUs(t *testing.T) {
 	missed := 0
 	for _, f := range rep.Findings() {
 		switch {
-		case f.Verdict == reports.Fail && f.ID == "limit" && strings.HasPrefix(f.Subject, "reduce_scatter,"):
+		case f.Verdict == record.Fail && f.ID == "limit" && strings.HasPrefix(f.Subject, "reduce_scatter,"):
 			missed++
-		case f.ID == "pairs", f.ID == "node-speed" && f.Verdict == reports.Unknown:
+		case f.ID == "pairs", f.ID == "node-speed" && f.Verdict == record.Unknown:
 			// On a busy machine, 1 ms tests can be noisy.
-		case f.Verdict == reports.Fail, f.Verdict == reports.Unknown:
+		case f.Verdict == record.Fail, f.Verdict == record.Unknown:
 			t.Errorf("%+v", f)
 		}
-		if f.Verdict == reports.Pass && (f.ID == "limit" || strings.HasPrefix(f.ID, "gpu-")) {
+		if f.Verdict == record.Pass && (f.ID == "limit" || strings.HasPrefix(f.ID, "gpu-")) {
 			test, _, _ := strings.Cut(f.Subject, ",")
 			passed[test]++
 		}
 	}
-	if clitest.ExitCode(status) != exitFound || rep.Verdict != reports.Fail || missed != 1 {
+	if clitest.ExitCode(status) != exitFound || rep.Verdict != record.Fail || missed != 1 {
 		t.Errorf("exit %d, verdict %s, %d missed limits; want 3, fail and 1\n%s", clitest.ExitCode(status), rep.Verdict, missed, errs)
 	}
 	for test, n := range map[string]int{"host to device": 8, "device to host": 8, "gpu to gpu": 24, "all_reduce": 2, "all_gather": 1} {

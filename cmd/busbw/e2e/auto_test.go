@@ -14,7 +14,10 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/bench"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/stats"
+	"busbw/reports/store"
+	"busbw/reports/textfmt"
 )
 
 // TestAutoBesideAll compares auto's choice with the best algorithm, for each operation and size (make bench-auto).
@@ -67,7 +70,7 @@ func showAuto(t *testing.T, cmd *exec.Cmd) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	results, _, err := reports.ReadFile(filepath.Join(cmd.Dir, "r.jsonl"))
+	results, _, err := store.ReadFile(filepath.Join(cmd.Dir, "r.jsonl"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +90,7 @@ type autoRow struct {
 // compareAuto compares auto's choice with the best algorithm, pooling samples of the same algorithm. With two ranks
 // most algorithms have the same schedule, and the best of equals is only lucky. So the best is picked in half of
 // the launches and compared in the other half, both ways.
-func compareAuto(results []reports.Result) (rows []autoRow) {
+func compareAuto(results []record.Result) (rows []autoRow) {
 	type size struct {
 		op    string
 		bytes int64
@@ -101,7 +104,7 @@ func compareAuto(results []reports.Result) (rows []autoRow) {
 			seconds[k], order = [2]half{{}, {}}, append(order, k)
 		}
 		h := seconds[k][r.Launch%2]
-		h[r.Algorithm] = append(h[r.Algorithm], reports.Median(r.Seconds))
+		h[r.Algorithm] = append(h[r.Algorithm], stats.Median(r.Seconds))
 		if r.Auto {
 			chosen[k] = r.Algorithm
 		}
@@ -110,19 +113,19 @@ func compareAuto(results []reports.Result) (rows []autoRow) {
 		auto, ratio := chosen[k], 1.0
 		var best []string
 		for i, h := range seconds[k] {
-			best = append(best, slices.MinFunc(slices.Sorted(maps.Keys(h)), func(a, b string) int { return cmp.Compare(reports.Median(h[a]), reports.Median(h[b])) }))
+			best = append(best, slices.MinFunc(slices.Sorted(maps.Keys(h)), func(a, b string) int { return cmp.Compare(stats.Median(h[a]), stats.Median(h[b])) }))
 			other := seconds[k][1-i]
-			ratio *= math.Sqrt(reports.Median(other[auto]) / reports.Median(other[best[i]]))
+			ratio *= math.Sqrt(stats.Median(other[auto]) / stats.Median(other[best[i]]))
 		}
 		both := func(name string) string {
-			return reports.TimeText(reports.Median(slices.Concat(seconds[k][0][name], seconds[k][1][name])))
+			return textfmt.Time(stats.Median(slices.Concat(seconds[k][0][name], seconds[k][1][name])))
 		}
 		slices.Sort(best)
 		text := ""
 		for _, b := range slices.Compact(best) {
 			text += fmt.Sprintf("  %-12s %10s", b, both(b))
 		}
-		rows = append(rows, autoRow{ratio, fmt.Sprintf("%-15s %9s  ×%.2f  auto: %-12s %10s  best:%s", k.op, reports.SizeText(k.bytes), ratio, auto, both(auto), text)})
+		rows = append(rows, autoRow{ratio, fmt.Sprintf("%-15s %9s  ×%.2f  auto: %-12s %10s  best:%s", k.op, textfmt.Size(k.bytes), ratio, auto, both(auto), text)})
 	}
 	return rows
 }

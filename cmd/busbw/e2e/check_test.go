@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestCheck(t *testing.T) {
@@ -80,14 +80,14 @@ func TestCheckRoot(t *testing.T) {
 		t.Fatalf("exit %d\n%s%s", clitest.ExitCode(err), out, errs)
 	}
 	var j struct {
-		Verdict  reports.Verdict
-		Findings []reports.Finding
+		Verdict  record.Verdict
+		Findings []record.Finding
 	}
-	if err := json.Unmarshal(out.Bytes(), &j); err != nil || j.Verdict != reports.Fail {
+	if err := json.Unmarshal(out.Bytes(), &j); err != nil || j.Verdict != record.Fail {
 		t.Fatalf("%v: %s", err, out)
 	}
 	for _, f := range j.Findings {
-		if f.Verdict == reports.Fail && (f.ID != "rdma-port-state" || !strings.Contains(f.Got, "no subnet manager")) {
+		if f.Verdict == record.Fail && (f.ID != "rdma-port-state" || !strings.Contains(f.Got, "no subnet manager")) {
 			t.Errorf("%+v", f)
 		}
 	}

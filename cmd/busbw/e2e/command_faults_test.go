@@ -15,7 +15,8 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/store"
 )
 
 var commandFaults = flag.Bool("command-faults", false, "kill and stop workers and commands on loopback; takes minutes (make faults)")
@@ -147,8 +148,8 @@ func (c *faultCluster) awaitResult(file string, nodes ...string) {
 	c.t.Helper()
 	now := time.Now()
 	awaitCondition(c.t, "a result in "+file, func() bool {
-		all, _, _ := reports.ReadFile(filepath.Join(c.dir, file))
-		return slices.ContainsFunc(all, func(r reports.Result) bool {
+		all, _, _ := store.ReadFile(filepath.Join(c.dir, file))
+		return slices.ContainsFunc(all, func(r record.Result) bool {
 			absent := func(node string) bool { return !slices.Contains(r.Hosts, node) }
 			return r.Error == "" && r.Time.After(now) && !slices.ContainsFunc(nodes, absent)
 		})

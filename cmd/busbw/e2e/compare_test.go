@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestCompareCommand(t *testing.T) {
@@ -19,11 +19,11 @@ func TestCompareCommand(t *testing.T) {
 	clitest.WriteLaunches(t, path("slow.jsonl"), "c", 8, 1.1, nil)
 	clitest.WriteLaunches(t, path("@sum.jsonl"), "h", 8, 1, nil)
 	clitest.WriteLaunches(t, path("few.jsonl"), "d", 3, 1.1, nil)
-	clitest.WriteLaunches(t, path("wrong.jsonl"), "e", 8, 0.5, func(r *reports.Result) { r.Wrong = new(int64(7)) })
-	clitest.WriteLaunches(t, path("lost.jsonl"), "f", 8, 1, func(r *reports.Result) { r.Seconds, r.Error = nil, "node b: killed" })
-	clitest.WriteLaunches(t, path("other.jsonl"), "g", 8, 1, func(r *reports.Result) { r.Op = "broadcast" })
+	clitest.WriteLaunches(t, path("wrong.jsonl"), "e", 8, 0.5, func(r *record.Result) { r.Wrong = new(int64(7)) })
+	clitest.WriteLaunches(t, path("lost.jsonl"), "f", 8, 1, func(r *record.Result) { r.Seconds, r.Error = nil, "node b: killed" })
+	clitest.WriteLaunches(t, path("other.jsonl"), "g", 8, 1, func(r *record.Result) { r.Op = "broadcast" })
 	for name, algorithms := range map[string][]string{"ab.jsonl": {"a", "b"}, "cd.jsonl": {"c", "d"}} {
-		clitest.WriteLaunches(t, path(name), name, 16, 1, func(r *reports.Result) { r.Algorithm = algorithms[r.Launch%2] })
+		clitest.WriteLaunches(t, path(name), name, 16, 1, func(r *record.Result) { r.Algorithm = algorithms[r.Launch%2] })
 	}
 	for _, name := range []string{"history/mon.jsonl", "history/tue.jsonl.zst"} {
 		clitest.WriteLaunches(t, path(name), name, 8, 1, nil)
@@ -151,10 +151,10 @@ func TestCompareWithMPI(t *testing.T) {
 		name, limit string
 		ranks       int
 		warned      bool
-	}{{"one", reports.LoopbackLimit, 4, true}, {"two", "NIC line rate", 4, false}, {"more", "NIC line rate", 8, false}} {
+	}{{"one", record.LoopbackLimit, 4, true}, {"two", "NIC line rate", 4, false}, {"more", "NIC line rate", 8, false}} {
 		ours := filepath.Join(dir, c.name+".jsonl")
-		clitest.WriteLaunches(t, ours, c.name, 1, 200e-6, func(r *reports.Result) {
-			r.Link, r.Ranks, r.Limit = reports.LinkTCP, c.ranks, &reports.Limit{Name: c.limit, GBps: 50}
+		clitest.WriteLaunches(t, ours, c.name, 1, 200e-6, func(r *record.Result) {
+			r.Link, r.Ranks, r.Limit = record.LinkTCP, c.ranks, &record.Limit{Name: c.limit, GBps: 50}
 			r.Config = map[string]string{"NCCL_BUFFSIZE": "4194304"}
 		})
 		cmd, out, said := clitest.Command(t, "compare", ours, log)

@@ -14,7 +14,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/store"
 )
 
 // TestFaultMatrix breaks one of four nodes, each in a network namespace, during a run. The run must end soon, name
@@ -115,7 +115,7 @@ func (f *fabric) startLongRun(t *testing.T, join []string, dir string) (cmd *exe
 		t.Fatal(err)
 	}
 	measured = func() int {
-		all, _, _ := reports.ReadFile(file)
+		all, _, _ := store.ReadFile(file)
 		return len(all)
 	}
 	for deadline := time.Now().Add(time.Minute); measured() == 0; time.Sleep(50 * time.Millisecond) {
@@ -188,7 +188,7 @@ func slowSender(t *testing.T, f *fabric, join []string) string {
 	cmd, out, errs := clitest.Command(t, append([]string{"run", "--sizes", "1M", "--op", "all_reduce", "--scope", "global", "-n", "3", "-w", "1", "--output", "r.jsonl"}, join...)...)
 	f.inside(t, cmd, 4)
 	status := clitest.ExitCode(cmd.Run())
-	kept, _, _ := reports.ReadFile(filepath.Join(cmd.Dir, "r.jsonl"))
+	kept, _, _ := store.ReadFile(filepath.Join(cmd.Dir, "r.jsonl"))
 	_, end, _ := strings.Cut(out.String(), "\nfindings ")
 	named := "another node"
 	if strings.Contains(strings.SplitN(end, "\n", 2)[0], "straggler n2: sends at") {

@@ -10,7 +10,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/accept"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/gpu/gputest"
 )
 
@@ -44,7 +44,7 @@ func expectFailedGPUs(t *testing.T, want ...string) {
 	}
 	var got []string
 	for _, f := range report.Findings() {
-		if strings.HasPrefix(f.ID, "gpu-") && f.Verdict == reports.Fail {
+		if strings.HasPrefix(f.ID, "gpu-") && f.Verdict == record.Fail {
 			part, _, _ := strings.Cut(f.Subject, " (")
 			got = append(got, part)
 			t.Logf("%+v", f)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports"
+	"busbw/reports/store"
 )
 
 // A log from the field becomes a table, records, and an exit status.
@@ -26,7 +26,7 @@ func TestImport(t *testing.T) {
 		t.Errorf("%v\n%s%s", err, out, errs)
 	}
 	kept := filepath.Join(cmd.Dir, "kept.jsonl")
-	all, warnings, err := reports.ReadFile(kept)
+	all, warnings, err := store.ReadFile(kept)
 	if err != nil || len(warnings) > 0 || len(all) != 8 || all[0].Source != "imported: nccl-tests" {
 		t.Errorf("%d records, %q, %v", len(all), warnings, err)
 	}

@@ -11,7 +11,9 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports"
+	"busbw/reports/compare"
+	"busbw/reports/record"
+	"busbw/reports/store"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/nccl/nccltest"
 )
@@ -77,7 +79,7 @@ func TestNCCLRegistered(t *testing.T) {
 			cmd, out, errs := clitest.Command(t, "run", "--local", "2x2", "--engine", "native,nccl", "--register", "none,local,symmetric",
 				"--op", "all_gather,broadcast", "--scope", "global", "--sizes", "4K,100K", "--inplace", "both", "-n", "3", "-w", "1")
 			err := cmd.Run()
-			want := map[string]string{reports.NCCLEngine: "", reports.NCCLLocal: c.local, reports.NCCLSymmetry: c.symmetric, reports.NativeEngine: ""}
+			want := map[string]string{record.NCCLEngine: "", record.NCCLLocal: c.local, record.NCCLSymmetry: c.symmetric, record.NativeEngine: ""}
 			count := map[string]int{}
 			for _, r := range clitest.Results(t, cmd.Dir) {
 				if count[r.Engine]++; !strings.Contains(r.Error, want[r.Engine]) || want[r.Engine] == "" && (r.Error != "" || r.Wrong == nil || *r.Wrong != 0) {
@@ -194,7 +196,7 @@ func TestNCCLRefuses(t *testing.T) {
 			}
 			said := errs.String()
 			if files, _ := filepath.Glob(filepath.Join(cmd.Dir, "results", "*")); len(files) == 1 {
-				all, _, err := reports.ReadFile(files[0])
+				all, _, err := store.ReadFile(files[0])
 				said += fmt.Sprint(all[0].Error, err)
 			}
 			for _, w := range c.want {
@@ -299,7 +301,7 @@ func TestSweepNCCL(t *testing.T) {
 	}
 	cmd.Env = append(cmd.Env, "NCCL_BUFFSIZE=1048576")
 	err := cmd.Run()
-	var got reports.Tuning
+	var got compare.Tuning
 	if jerr := json.Unmarshal(out.Bytes(), &got); jerr != nil || len(got.Settings) != 4 {
 		t.Fatalf("exit %d, %v\n%s\n%s", clitest.ExitCode(err), jerr, out, errs)
 	}

@@ -18,7 +18,7 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/store"
 )
 
 // fabric is a switch with nodes on it: network namespaces joined by veth pairs
@@ -384,7 +384,7 @@ func TestEveryInterfaceCarriesItsShare(t *testing.T) {
 		if idle := strings.Contains(out.String(), "uses 1 of a node's 4 NICs"); idle != (env != nil) {
 			t.Errorf("%s %s: a note on idle NICs is %t\n%s", algorithm, env, idle, out)
 		}
-		results, _, err := reports.ReadFile(file)
+		results, _, err := store.ReadFile(file)
 		if err != nil || len(results) != len(crossing) {
 			t.Fatalf("%d results, %v\n%s", len(results), err, out)
 		}

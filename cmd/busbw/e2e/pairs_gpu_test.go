@@ -8,7 +8,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // Without RDMA, pairs of GPU nodes use host memory unless asked otherwise, and no broadcast copies its buffer.
@@ -20,9 +20,9 @@ func TestPairsOfGPUNodesWithoutRDMA(t *testing.T) {
 		return
 	}
 	for flags, want := range map[string]pairs.TestKind{
-		"":              {Link: reports.LinkTCP, Memory: reports.MemoryHost, Engine: reports.NativeEngine},
-		"--memory gpu":  {Link: reports.LinkTCP, Memory: "cuda", Engine: reports.NativeEngine},
-		"--engine nccl": {Link: reports.LinkNCCL, Memory: "cuda", Engine: reports.NCCLEngine},
+		"":              {Link: record.LinkTCP, Memory: record.MemoryHost, Engine: record.NativeEngine},
+		"--memory gpu":  {Link: record.LinkTCP, Memory: "cuda", Engine: record.NativeEngine},
+		"--engine nccl": {Link: record.LinkNCCL, Memory: "cuda", Engine: record.NCCLEngine},
 	} {
 		cmd, out, errs := clitest.Command(t, strings.Fields("pairs --local 3x1 --bytes 64K --time 1ms "+flags)...)
 		if status := clitest.ExitCode(cmd.Run()); status != exitOK && status != exitFound {
@@ -33,7 +33,7 @@ func TestPairsOfGPUNodesWithoutRDMA(t *testing.T) {
 			t.Errorf("%s: measured %+v, want %+v", flags, kind, want)
 		}
 		for _, r := range results {
-			if r.Scope == reports.PairScope && (r.Error != "" || r.Wrong == nil || *r.Wrong != 0 || r.InPlace != (r.Op == "broadcast")) {
+			if r.Scope == record.PairScope && (r.Error != "" || r.Wrong == nil || *r.Wrong != 0 || r.InPlace != (r.Op == "broadcast")) {
 				t.Errorf("%s: %s of %v: error %q, wrong %v, in place %t", flags, r.Op, r.Pairs, r.Error, r.Wrong, r.InPlace)
 			}
 		}

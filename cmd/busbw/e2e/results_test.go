@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports"
+	"busbw/reports/store"
 )
 
 func TestResultsFolder(t *testing.T) {
@@ -88,7 +88,7 @@ func TestResultsFolder(t *testing.T) {
 			t.Errorf("%q: exit %d, want %d and %q in\n%s", c.args, got, c.code, c.want, out)
 		}
 	}
-	left, err := reports.History(filepath.Join(dir, "results"))
+	left, err := store.History(filepath.Join(dir, "results"))
 	if err != nil || len(left) != 1 || !strings.HasSuffix(left[0].File, ".zst") {
 		t.Errorf("%+v, %v", left, err)
 	}

@@ -18,7 +18,9 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/bench"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/render"
+	"busbw/reports/store"
 )
 
 func TestRunAndReport(t *testing.T) {
@@ -40,7 +42,7 @@ func TestRunAndReport(t *testing.T) {
 		t.Errorf("the comparison is missing:\n%s", out)
 	}
 	files, _ := filepath.Glob(filepath.Join(cmd.Dir, "results", "*"))
-	for _, format := range reports.Formats() {
+	for _, format := range render.Formats() {
 		rep, out, errs := clitest.Command(t, "report", "--format", format, files[0])
 		if err := rep.Run(); clitest.ExitCode(err) != exitOK || out.Len() == 0 {
 			t.Errorf("report --format %s: exit %d, %d bytes\n%s", format, clitest.ExitCode(err), out.Len(), errs)
@@ -59,7 +61,7 @@ func TestResume(t *testing.T) {
 	if err := again.Run(); clitest.ExitCode(err) != exitOK {
 		t.Fatalf("resume: exit %d\n%s\n%s", clitest.ExitCode(err), out, errs)
 	}
-	all, _, err := reports.ReadFile(filepath.Join(cmd.Dir, "r.jsonl"))
+	all, _, err := store.ReadFile(filepath.Join(cmd.Dir, "r.jsonl"))
 	if err != nil || len(all) != 4 { // scopes intra and global; cross needs two nodes
 		t.Errorf("%d results, %v; want 2 scopes × 2 sizes, each once", len(all), err)
 	}
@@ -228,7 +230,7 @@ func TestFullDisk(t *testing.T) {
 	if err := cmd.Run(); clitest.ExitCode(err) != exitFail || !strings.Contains(errs.String(), "no space left") || !strings.Contains(out.String(), "8 B") {
 		t.Errorf("exit %d\n%s\n%s", clitest.ExitCode(err), out, errs)
 	}
-	if all, _, err := reports.ReadFile(filepath.Join(dir, "r.jsonl")); err != nil || len(all) == 0 {
+	if all, _, err := store.ReadFile(filepath.Join(dir, "r.jsonl")); err != nil || len(all) == 0 {
 		t.Errorf("%d results are left, %v; want those before the disk was full", len(all), err)
 	}
 	// If not even the first result fits, no file is left or announced.
@@ -258,7 +260,7 @@ func startLongRun(t *testing.T) (cmd *exec.Cmd, out, errs *bytes.Buffer) {
 	for deadline := time.Now().Add(4 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		files, _ := filepath.Glob(filepath.Join(cmd.Dir, "results", "*"))
 		if len(files) == 1 {
-			if all, _, _ := reports.ReadFile(files[0]); len(all) > 0 {
+			if all, _, _ := store.ReadFile(files[0]); len(all) > 0 {
 				return cmd, out, errs
 			}
 		}
@@ -513,12 +515,12 @@ func TestCommandLineOfNCCLTests(t *testing.T) {
 
 func TestSplitMask(t *testing.T) {
 	t.Parallel()
-	checkSplitMask(t, reports.NativeEngine)
+	checkSplitMask(t, record.NativeEngine)
 }
 
 func TestSplitIntoUnequalGroups(t *testing.T) {
 	t.Parallel()
-	checkUnequalGroups(t, reports.NativeEngine, "--local 3x2 --split DIV4 --algo "+strings.Join(bench.Algorithms(), ","), 4, 6)
+	checkUnequalGroups(t, record.NativeEngine, "--local 3x2 --split DIV4 --algo "+strings.Join(bench.Algorithms(), ","), 4, 6)
 }
 
 // checkUnequalGroups validates every operation in groups that round the size differently.

@@ -13,7 +13,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/store"
 )
 
 // TestManyWorkers has BUSBW_MANY real workers on this machine form a cluster and measure.
@@ -54,7 +54,7 @@ func TestManyWorkers(t *testing.T) {
 		t.Fatal(err)
 	}
 	measured := func() int {
-		all, _, _ := reports.ReadFile(filepath.Join(cmd.Dir, "r.jsonl"))
+		all, _, _ := store.ReadFile(filepath.Join(cmd.Dir, "r.jsonl"))
 		return len(all)
 	}
 	for deadline := time.Now().Add(3 * time.Minute); measured() == 0; time.Sleep(100 * time.Millisecond) {

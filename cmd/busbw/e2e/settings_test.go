@@ -13,7 +13,7 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // startWorkerWith starts a worker with one rank and more variables. It returns its gossip address and its log.
@@ -87,7 +87,7 @@ func TestWorkerVariables(t *testing.T) {
 		t.Fatalf("exit %d: %s", status, output)
 	}
 	r := clitest.Results(t, dir)[0]
-	if r.Effective[reports.NCCLAlgorithm] != "Tree" || r.Effective[reports.NCCLProtocol] != "Simple" || r.Config["NCCL_ALGO"] != "Tree" {
+	if r.Effective[record.NCCLAlgorithm] != "Tree" || r.Effective[record.NCCLProtocol] != "Simple" || r.Config["NCCL_ALGO"] != "Tree" {
 		t.Errorf("config %v took effect as %v", r.Config, r.Effective)
 	}
 	wantAll(t, output, "defaults set on all nodes: NCCL_ALGO=Tree by the worker's environment",
@@ -145,7 +145,7 @@ func TestSweepOfLibraries(t *testing.T) {
 	}
 	for _, trial := range s.Trials() {
 		r := trial.Results[0]
-		got := []bool{r.Effective["nccl library"] == trusted+"/libnccl.so.2", r.Engine == reports.NCCLLocal, r.Config["FI_PROVIDER"] == "efa",
+		got := []bool{r.Effective["nccl library"] == trusted+"/libnccl.so.2", r.Engine == record.NCCLLocal, r.Config["FI_PROVIDER"] == "efa",
 			strings.Contains(r.Error, "--trusted-dirs"), r.GraphLaunches == 2}
 		for i, name := range []string{"new", "local", "efa", "elsewhere", "graph"} {
 			if got[i] != (trial.Name == name) || len(r.Seconds) == 0 && trial.Name != "elsewhere" {

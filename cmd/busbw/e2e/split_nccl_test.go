@@ -7,20 +7,20 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestSplitMaskOnNCCL(t *testing.T) {
 	t.Parallel()
 	if onNCCL(t) {
-		checkSplitMask(t, reports.NCCLEngine)
+		checkSplitMask(t, record.NCCLEngine)
 	}
 }
 
 func TestSplitIntoUnequalGroupsOnNCCL(t *testing.T) {
 	t.Parallel()
 	if onNCCL(t, "FAKENCCL_VERSION=22803") {
-		checkUnequalGroups(t, reports.NCCLEngine, "--local 2x2 --split DIV3", 3, 4)
+		checkUnequalGroups(t, record.NCCLEngine, "--local 2x2 --split DIV3", 3, 4)
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/store"
 )
 
 var (
@@ -347,7 +347,7 @@ func (f *fabric) slowDownNode2(t *testing.T, file string, results int, said *lau
 		}
 	}
 	wait("results", func() bool {
-		all, _, _ := reports.ReadFile(file)
+		all, _, _ := store.ReadFile(file)
 		return len(all) >= results
 	})
 	began := time.Now()

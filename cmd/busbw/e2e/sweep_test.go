@@ -11,7 +11,8 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/measure"
-	"busbw/reports"
+	"busbw/reports/compare"
+	"busbw/reports/store"
 )
 
 // TestSweep has a slow variant (sockets instead of shared memory) and an ineffective one (a channel limit above the
@@ -32,7 +33,7 @@ func TestSweep(t *testing.T) {
 	}
 	judge := func(text []byte) {
 		t.Helper()
-		var got reports.Tuning
+		var got compare.Tuning
 		if err := json.Unmarshal(text, &got); err != nil {
 			t.Fatalf("%v\n%s", err, text)
 		}
@@ -43,7 +44,7 @@ func TestSweep(t *testing.T) {
 			t.Fatalf("%+v; want the base to stay", got)
 		}
 		for _, e := range got.Bands[0].Entries {
-			if e.Setting == 2 && (e.Verdict == reports.Faster || e.P == nil || e.Change == nil) { // significance depends on the machine's load
+			if e.Setting == 2 && (e.Verdict == compare.Faster || e.P == nil || e.Change == nil) { // significance depends on the machine's load
 				t.Errorf("setting %d: %s with p = %v, %v; want it judged, and no faster", e.Setting, e.Verdict, e.P, e.Change)
 			}
 			if e.Launches != 6 {
@@ -99,14 +100,14 @@ func TestSweep(t *testing.T) {
 // loseLaunch takes the last launch out of a results file.
 func loseLaunch(t *testing.T, path string) {
 	t.Helper()
-	all, _, err := reports.ReadFile(path)
+	all, _, err := store.ReadFile(path)
 	if err != nil || len(all) < 2 {
 		t.Fatalf("%d results, %v", len(all), err)
 	}
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	w, err := reports.Create(path)
+	w, err := store.Create(path)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/nvml"
 )
 
@@ -185,7 +185,7 @@ func TestTopoFromFolder(t *testing.T) {
 
 // topoJSON is the output of busbw topo --json.
 type topoJSON struct {
-	Nodes []reports.Topology `json:"nodes"`
-	Odd   []string           `json:"odd"`
-	Mute  []string           `json:"mute"`
+	Nodes []record.Topology `json:"nodes"`
+	Odd   []string          `json:"odd"`
+	Mute  []string          `json:"mute"`
 }

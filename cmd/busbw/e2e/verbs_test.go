@@ -14,7 +14,8 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/rdma/naming"
 	"busbw/rdma/verbstest"
-	"busbw/reports"
+	"busbw/reports/record"
+	"busbw/reports/store"
 	"busbw/worker/gpu/gputest"
 )
 
@@ -176,7 +177,7 @@ func TestPairsStreamInGPUMemory(t *testing.T) {
 				t.Fatalf("exit %d, want %q\n%s\n%s", status, c.message, out, errs)
 			}
 			results := clitest.Results(t, cmd.Dir)
-			want := pairs.TestKind{Streamed: true, Link: reports.LinkVerbs, Memory: c.memory, Engine: reports.NativeEngine}
+			want := pairs.TestKind{Streamed: true, Link: record.LinkVerbs, Memory: c.memory, Engine: record.NativeEngine}
 			if kind := pairs.KindOf(results); kind != want {
 				t.Errorf("measured %+v, want %+v", kind, want)
 			}
@@ -224,7 +225,7 @@ func TestWatchStreams(t *testing.T) {
 		if status := clitest.ExitCode(cmd.Run()); status != exitOK {
 			t.Fatalf("exit %d\n%s\n%s", status, out, errs)
 		}
-		results, _, err := reports.ReadFile(history)
+		results, _, err := store.ReadFile(history)
 		if kind := pairs.KindOf(results); err != nil || !kind.Streamed || kind.Memory != c.memory || results[0].Memory != "cuda" {
 			t.Fatalf("--memory %s: %+v, %v", c.flag, kind, err)
 		}

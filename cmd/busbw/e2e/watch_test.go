@@ -12,7 +12,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // busbw watch names a link that slows down and yields to a run at once. Its history can be read by busbw watch and
@@ -65,14 +65,14 @@ func checkPairsOfHistory(t *testing.T, history string) {
 	const maxGBps, maxSlowedGBps = 2.5 * 0.05, 2.5 * 0.005
 	out, errs, status := clitest.Run(t, "pairs", "--from", history, "--min", "1", "--json")
 	var doc struct {
-		Verdict reports.Verdict
+		Verdict record.Verdict
 		Nodes   []string
 		Pairs   []struct {
 			A, B int
 			GBps float64 `json:"gb_per_s"`
 		}
 	}
-	if err := json.Unmarshal([]byte(out), &doc); err != nil || status != exitFound || doc.Verdict != reports.Fail {
+	if err := json.Unmarshal([]byte(out), &doc); err != nil || status != exitFound || doc.Verdict != record.Fail {
 		t.Fatalf("pairs of the history: exit %d, %v: %s%s", status, err, out, errs)
 	}
 	type path struct{ from, to string }

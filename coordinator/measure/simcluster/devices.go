@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/record"
 )
 
@@ -57,18 +56,18 @@ func (c *Cluster) share(kind PartKind, node, index int) float64 {
 }
 
 // FullTopology returns the topology of a node with all its ports and GPUs, as on an HGX H100.
-func (c *Cluster) FullTopology(host string) reports.Topology {
-	t := reports.Topology{Node: host}
+func (c *Cluster) FullTopology(host string) record.Topology {
+	t := record.Topology{Node: host}
 	for i := range c.Ranks {
 		down := slices.ContainsFunc(c.DownPorts, func(p Port) bool { return Host(p.Node) == host && p.Rail == i })
-		nic := reports.NIC{Name: NIC(i).Name, RDMA: true, PCI: NIC(i).PCI, Up: new(!down), Layer: "InfiniBand"}
+		nic := record.NIC{Name: NIC(i).Name, RDMA: true, PCI: NIC(i).PCI, Up: new(!down), Layer: "InfiniBand"}
 		if !down {
 			nic.Gbps = new(400.0)
 		}
 		t.NICs = append(t.NICs, nic)
 		if c.GPUs != nil {
-			links := slices.Repeat([]reports.NVLink{{Up: new(true)}}, 18)
-			t.GPUs = append(t.GPUs, reports.GPU{Index: i, Vendor: reports.NVIDIA, Name: gpuName, PCI: GPU(i).PCI, NVLinks: links})
+			links := slices.Repeat([]record.NVLink{{Up: new(true)}}, 18)
+			t.GPUs = append(t.GPUs, record.GPU{Index: i, Vendor: record.NVIDIA, Name: gpuName, PCI: GPU(i).PCI, NVLinks: links})
 		}
 	}
 	return t
@@ -101,7 +100,7 @@ func (s *session) testDevices(i int, b launch.DevicesBody) (launch.DevicesReply,
 		if c.Loopback != nil {
 			rate = c.Loopback(node, rail)
 		}
-		t := launch.DeviceTest{Test: launch.NICLoopback, Device: portName(rail), Kind: "MT4129", Memory: reports.MemoryHost}
+		t := launch.DeviceTest{Test: launch.NICLoopback, Device: portName(rail), Kind: "MT4129", Memory: record.MemoryHost}
 		t.Devices = []record.Device{NIC(rail)}
 		add(t, b.Bytes, rate)
 		if rail < gpus {

@@ -15,7 +15,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // LineRate is the payload bandwidth of a healthy port, in GB/s.
@@ -68,9 +68,9 @@ type Cluster struct {
 	// GPUs is nil if the nodes have none.
 	GPUs *GPUs
 	// Findings are the result of the node checks.
-	Findings []reports.Finding
+	Findings []record.Finding
 	// TopologyOf returns a node's topology. By default a node has one RDMA NIC.
-	TopologyOf func(host string) reports.Topology
+	TopologyOf func(host string) record.Topology
 	// State returns a node's state, or nil if its worker does not answer. By default none answers.
 	State func(node int) *launch.NodeState
 	// Absent reports whether a node is missing from the membership list at the moment.
@@ -166,12 +166,12 @@ func (c *Cluster) Close() error {
 // CheckNodes returns Findings, and those of the history.
 func (c *Cluster) CheckNodes(
 	ctx context.Context, members []cluster.Member, watch time.Duration, _ float64, done func(string, error),
-) ([]reports.Finding, error) {
+) ([]record.Finding, error) {
 	asked := map[string]bool{"": true}
 	for _, m := range members {
 		asked[m.Host] = true
 	}
-	found := slices.DeleteFunc(slices.Clone(c.Findings), func(f reports.Finding) bool { return !asked[f.Node] })
+	found := slices.DeleteFunc(slices.Clone(c.Findings), func(f record.Finding) bool { return !asked[f.Node] })
 	for i, err := range c.history.request(ctx, members, watch+checksTime, watch+checksTime+2*cluster.ReplyTimeout) {
 		m := members[i]
 		if done != nil {
@@ -187,14 +187,14 @@ func (c *Cluster) CheckNodes(
 }
 
 // Topology returns the topology of a member's node.
-func (c *Cluster) Topology(ctx context.Context, m cluster.Member) (reports.Topology, error) {
+func (c *Cluster) Topology(ctx context.Context, m cluster.Member) (record.Topology, error) {
 	if err := c.history.request(ctx, []cluster.Member{m}, topologyTime, 2*cluster.ReplyTimeout)[0]; err != nil {
-		return reports.Topology{}, err
+		return record.Topology{}, err
 	}
 	if c.TopologyOf != nil {
 		return c.TopologyOf(m.Host), nil
 	}
-	return reports.Topology{Node: m.Host, NICs: []reports.NIC{{Name: "mlx5_0", RDMA: true}}}, nil
+	return record.Topology{Node: m.Host, NICs: []record.NIC{{Name: "mlx5_0", RDMA: true}}}, nil
 }
 
 // Launch starts a simulated runner on each member.
@@ -303,9 +303,9 @@ func (s *session) answer(kind string, request any, i int) (reply any, took time.
 		return s.openNCCL(i, request.(launch.NCCLBody))
 	case launch.KindCase:
 		if s.current.NCCL != nil {
-			return launch.CaseReply{Digest: "x", Link: reports.LinkNCCL}, caseTime
+			return launch.CaseReply{Digest: "x", Link: record.LinkNCCL}, caseTime
 		}
-		return launch.CaseReply{Digest: "x", Link: reports.LinkVerbs, Join: s.current.Reopen}, caseTime
+		return launch.CaseReply{Digest: "x", Link: record.LinkVerbs, Join: s.current.Reopen}, caseTime
 	case launch.KindGPUBurn:
 		return s.burn(i), 0
 	case launch.KindJoin:

@@ -12,8 +12,8 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports"
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 // Times of packages launch and cluster.
@@ -115,16 +115,16 @@ func (t *timeline) ncclFraction(nodes []int) float64 {
 }
 
 // check returns the findings of a node's checks.
-func (t *timeline) check(node int) []reports.Finding {
+func (t *timeline) check(node int) []record.Finding {
 	if t == nil {
 		return nil
 	}
-	f := reports.Finding{ID: findingid.PCIeLink, Verdict: reports.Pass, Node: Host(node), Subject: "mlx5_0", Got: "x16", Want: "x16"}
+	f := record.Finding{ID: findingid.PCIeLink, Verdict: record.Pass, Node: Host(node), Subject: "mlx5_0", Got: "x16", Want: "x16"}
 	f.Device = NIC(0)
 	if t.active(FailedCheck, node, t.now()) != nil {
-		f.Verdict, f.Got, f.Remedy = reports.Fail, "x8", "reseat the card"
+		f.Verdict, f.Got, f.Remedy = record.Fail, "x8", "reseat the card"
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }
 
 // sleep waits for d, and then for as long as the coordinator is stalled. It is where the disk fills up.

@@ -9,9 +9,10 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/imports"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
@@ -19,8 +20,8 @@ import (
 // collector accumulates the content of several files.
 type collector struct {
 	tables    []*pairs.Table
-	results   []reports.Result
-	incidents []reports.Result
+	results   []record.Result
+	incidents []record.Result
 	perf      *perfLogs
 	cuts      []TruncatedRun
 	notes     []string
@@ -74,7 +75,7 @@ func Files(names []string, stdin io.Reader) (*Input, error) {
 	if len(g.results) > 0 && !g.measured { // a log without results belongs to a failed run
 		unknown = slices.DeleteFunc(unknown, func(name string) bool {
 			if namesPair(name) {
-				g.results = append(g.results, reports.Result{Run: name, Error: cmp.Or(g.failures[name], "no result in its log")})
+				g.results = append(g.results, record.Result{Run: name, Error: cmp.Or(g.failures[name], "no result in its log")})
 				return true
 			}
 			return false
@@ -104,10 +105,10 @@ func Files(names []string, stdin io.Reader) (*Input, error) {
 
 // Input is the content of the files given to [Files].
 type Input struct {
-	Tables    []*pairs.Table   // at least one
-	Results   []reports.Result // the records behind the tables, if busbw measured the pairs itself
-	Incidents []reports.Result // the records that are no measurements
-	Notes     []string         // what was skipped or assumed
+	Tables    []*pairs.Table  // at least one
+	Results   []record.Result // the records behind the tables, if busbw measured the pairs itself
+	Incidents []record.Result // the records that are no measurements
+	Notes     []string        // what was skipped or assumed
 }
 
 // ncclLogMarker matches the output of nccl-tests and the records of busbw, but not pair tables.
@@ -167,9 +168,9 @@ var (
 // perfLogs collects the logs of perftest. They are evaluated together, because one log may identify an address in
 // another.
 type perfLogs struct {
-	results []reports.Result
+	results []record.Result
 	calls   []imports.PerfCall
-	held    reports.MemoryBudget
+	held    store.MemoryBudget
 	beside  collector // tables in the same texts; used if the logs yield no pair
 }
 
@@ -179,8 +180,8 @@ func (g *collector) readPerftest(name string, in io.Reader) error {
 	if err != nil {
 		return err
 	}
-	var rs []reports.Result
-	read, err := imports.Read(bytes.NewReader(text), name, func(r reports.Result) error {
+	var rs []record.Result
+	read, err := imports.Read(bytes.NewReader(text), name, func(r record.Result) error {
 		rs = append(rs, r)
 		return g.perf.held.Add(&r)
 	})
@@ -188,7 +189,7 @@ func (g *collector) readPerftest(name string, in io.Reader) error {
 		return g.readTables(bytes.NewReader(text))
 	}
 	if tables, notes := tablesInPerftestLog(text); len(tables) > 0 {
-		onlyErrors := !slices.ContainsFunc(rs, func(r reports.Result) bool { return r.Error == "" })
+		onlyErrors := !slices.ContainsFunc(rs, func(r record.Result) bool { return r.Error == "" })
 		into := &g.perf.beside
 		if tables[0].GPUs || onlyErrors {
 			into = g
@@ -215,7 +216,7 @@ func (g *collector) addPerftestTables(unknown []string) ([]string, error) {
 	if len(g.results) == 0 {
 		for _, name := range unknown {
 			p.calls = append(p.calls, imports.PerfCall{File: name, Run: name})
-			p.results = append(p.results, reports.Result{Run: name, Error: cmp.Or(g.failures[name], "no result in its log")})
+			p.results = append(p.results, record.Result{Run: name, Error: cmp.Or(g.failures[name], "no result in its log")})
 		}
 		unknown = nil
 	}
@@ -252,9 +253,9 @@ func truncatedRuns(worlds []imports.Run) (cuts []TruncatedRun) {
 
 // readLog parses results of busbw or a log of nccl-tests.
 func (g *collector) readLog(name string, text io.Reader) error {
-	var rs []reports.Result
-	held := reports.MemoryBudget{}
-	read, err := imports.Read(text, name, func(r reports.Result) error {
+	var rs []record.Result
+	held := store.MemoryBudget{}
+	read, err := imports.Read(text, name, func(r record.Result) error {
 		if r.IsIncident() {
 			g.incidents = append(g.incidents, r)
 		} else {

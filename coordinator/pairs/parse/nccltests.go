@@ -10,17 +10,18 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/pairs"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
 // Runs holds the tables built from two-node runs of a benchmark, as left in a directory by a script that tests pair
 // by pair.
 type Runs struct {
-	Tables []*pairs.Table    // one per operation and rank count
-	Failed []reports.Finding // runs without a result or with wrong data
+	Tables []*pairs.Table   // one per operation and rank count
+	Failed []record.Finding // runs without a result or with wrong data
 	Notes  []string
 
 	tests []string // the test of each entry in Failed
@@ -44,7 +45,7 @@ type pairRun struct {
 // FromRuns builds tables from the two-node runs among results. Each pair gets its bus bandwidth at the largest size
 // that nearly all runs have. If a run does not name its nodes, its file name may. A run with wrong data, or one
 // ended by an error, counts as failed at all sizes.
-func FromRuns(results []reports.Result, cuts ...TruncatedRun) Runs {
+func FromRuns(results []record.Result, cuts ...TruncatedRun) Runs {
 	ended := map[string]string{}
 	for _, c := range cuts {
 		ended[c.Run] = c.Why
@@ -114,8 +115,8 @@ func FromRuns(results []reports.Result, cuts ...TruncatedRun) Runs {
 }
 
 func (o *Runs) addFailure(test, what, got, name, want string) {
-	f := reports.Finding{ID: findingid.Pairs, Verdict: reports.Fail, Node: what, Subject: pairs.RunSubject, Got: got, Want: want,
-		Evidence: []reports.Evidence{{From: name, Value: got}},
+	f := record.Finding{ID: findingid.Pairs, Verdict: record.Fail, Node: what, Subject: pairs.RunSubject, Got: got, Want: want,
+		Evidence: []record.Evidence{{From: name, Value: got}},
 		Remedy:   "run this pair again; if it fails again, run each of the two with another node"}
 	o.Failed, o.tests = append(o.Failed, f), append(o.tests, test)
 }
@@ -196,7 +197,7 @@ func (o *Runs) buildTable(op string, runs []*pairRun, failed []pairRun, several 
 }
 
 // busbw returns the bus bandwidth of a result in GB/s, or 0 if it is unknown.
-func busbw(r *reports.Result) float64 {
+func busbw(r *record.Result) float64 {
 	if r.Stated != nil && r.Stated.Busbw != nil {
 		return *r.Stated.Busbw
 	}
@@ -205,7 +206,7 @@ func busbw(r *reports.Result) float64 {
 		return 0
 	}
 	factor, ok := op.BusFactor(r.Ranks)
-	t := reports.Median(r.Seconds)
+	t := stats.Median(r.Seconds)
 	if !ok || t <= 0 {
 		return 0
 	}
@@ -239,7 +240,7 @@ func (o *Runs) dropIncomplete(d *draft, runs []*pairRun) (kept []*pairRun) {
 var runNumber = lazyregexp.New(`#\d+$`)
 
 // endsOf returns the file name and the two nodes of a run.
-func endsOf(r *reports.Result) (name string, ends [2]string, ok bool) {
+func endsOf(r *record.Result) (name string, ends [2]string, ok bool) {
 	name = runNumber.ReplaceAllString(r.Run, "")
 	switch {
 	case r.Scope == pairs.Scope || r.Groups > 1:
@@ -256,7 +257,7 @@ func endsOf(r *reports.Result) (name string, ends [2]string, ok bool) {
 
 // testNames returns a function that names the test of a result: its operation, plus its rank count if some pair ran
 // with several. So a node that always has fewer ranks, having lost a GPU, is still compared with the others.
-func testNames(results []reports.Result) func(*reports.Result) string {
+func testNames(results []record.Result) func(*record.Result) string {
 	ranks, several := map[[3]string]int{}, map[string]bool{}
 	for i := range results {
 		r := &results[i]
@@ -266,7 +267,7 @@ func testNames(results []reports.Result) func(*reports.Result) string {
 			ranks[k] = r.Ranks
 		}
 	}
-	return func(r *reports.Result) string {
+	return func(r *record.Result) string {
 		if several[r.Op] && r.Ranks > 0 {
 			return fmt.Sprintf("%s, %d ranks", r.Op, r.Ranks)
 		}

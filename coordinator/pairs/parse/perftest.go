@@ -12,9 +12,9 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/imports"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
@@ -32,14 +32,14 @@ type perfRun struct {
 	unusable  bool // a latency or loopback test
 }
 
-func perfRuns(results []reports.Result) map[string]perfRun {
+func perfRuns(results []record.Result) map[string]perfRun {
 	runs := map[string]perfRun{}
 	for i := range results {
 		r := &results[i]
 		run, ok := runs[r.Run]
 		if !ok {
 			run = perfRun{test: r.Op + ", " + r.Memory + " memory", gbps: map[int64]float64{},
-				unusable: strings.HasSuffix(r.Op, naming.Latency) || r.Scope == reports.IntraScope}
+				unusable: strings.HasSuffix(r.Op, naming.Latency) || r.Scope == record.IntraScope}
 			if n := r.Config["number_of_qps"]; n != "" && n != "1" {
 				run.test += ", " + n + " queue pairs"
 			}
@@ -57,7 +57,7 @@ func perfRuns(results []reports.Result) map[string]perfRun {
 }
 
 // FromPerftest builds a table for each kind of bandwidth test in perftest logs.
-func FromPerftest(results []reports.Result, calls []imports.PerfCall) (out Runs, err error) {
+func FromPerftest(results []record.Result, calls []imports.PerfCall) (out Runs, err error) {
 	runs, tests := perfRuns(results), map[string][]perfPair{}
 	var without []perfPair // runs without a result
 	var left []string

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func read(t *testing.T, text string) *pairs.Table {
@@ -228,7 +228,7 @@ func BenchmarkLargeTable(b *testing.B) {
 func subjects(r *pairs.Report) (out []string) {
 	for i := range r.Culprits {
 		c := &r.Culprits[i]
-		if c.Verdict == reports.Fail || c.Verdict == reports.Warn {
+		if c.Verdict == record.Fail || c.Verdict == record.Warn {
 			out = append(out, string(c.Kind)+" "+c.Subject())
 		}
 	}

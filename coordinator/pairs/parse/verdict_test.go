@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 func TestOperatorsTable(t *testing.T) {
@@ -20,7 +20,7 @@ func TestOperatorsTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(r.Culprits) != 2 || r.Culprits[0].Kind != pairs.Node || r.Culprits[0].Nodes[0] != "gn644" ||
-		r.Culprits[0].Verdict != reports.Fail {
+		r.Culprits[0].Verdict != record.Fail {
 		t.Fatalf("culprits %+v; expected gn644 first", r.Culprits)
 	}
 	if why := strings.Join(r.Culprits[0].Why, "; "); !strings.Contains(why, "not congestion") || !strings.Contains(why, "2 partners") {
@@ -50,7 +50,7 @@ func TestOperatorsPath(t *testing.T) {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	c := r.Culprits[0]
-	if c.Kind != pairs.Path || c.Subject() != "1 – 2" || c.Verdict != reports.Warn || c.Confidence != "low" {
+	if c.Kind != pairs.Path || c.Subject() != "1 – 2" || c.Verdict != record.Warn || c.Confidence != "low" {
 		t.Errorf("%s %s %s %s; expected the path 1 – 2, as a warning among three nodes", c.Kind, c.Subject(), c.Verdict, c.Confidence)
 	}
 	r, _ = pairs.Judge(read(t, "1-2 = 25 GB/s\n1-3 = 39 GB/s\n2-3 = 39 GB/s\n"), pairs.Limits{BothGBps: 35, Source: "test"})
@@ -198,8 +198,8 @@ func TestTwoLevelsInSeveralTests(t *testing.T) {
 	across := func(a, b int) bool { return a/5 != b/5 }
 	for _, c := range []struct {
 		near, far string
-		want      reports.Verdict
-	}{{"44", "42", reports.Unknown}, {"40", "42", reports.Fail}, {"44", "30", reports.Fail}} {
+		want      record.Verdict
+	}{{"44", "42", record.Unknown}, {"40", "42", record.Fail}, {"44", "30", record.Fail}} {
 		tables, _, err := Read(strings.NewReader("src,dst,test,gpus,bw\n" +
 			everyPair(10, "n%d,n%d,sendrecv,1,%s", "40", c.near, twos) + everyPair(10, "n%d,n%d,sendrecv,8,%s", "46", c.far, across)))
 		if err != nil {

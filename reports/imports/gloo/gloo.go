@@ -6,7 +6,6 @@ import (
 	"math"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/lazyregexp"
@@ -132,9 +131,9 @@ func (g *table) Finish() {
 	if g.processes > 0 {
 		w.Ranks, w.RanksFrom = [2]int{int(g.processes), int(g.processes)}, parser.Listed
 	}
-	base := reports.Result{Run: w.Run, Op: w.Op, Algorithm: name, Engine: "gloo",
-		Memory: reports.MemoryHost, Dtype: "float", Ranks: w.Ranks[0], Groups: 1,
-		Mode: reports.Pipelined, Aggregate: 1, Source: record.ImportedSource + "gloo benchmark"}
+	base := record.Result{Run: w.Run, Op: w.Op, Algorithm: name, Engine: "gloo",
+		Memory: record.MemoryHost, Dtype: "float", Ranks: w.Ranks[0], Groups: 1,
+		Mode: record.Pipelined, Aggregate: 1, Source: record.ImportedSource + "gloo benchmark"}
 	if w.Op == "" {
 		base.Op = parser.UnknownOp
 		w.Notes = append(w.Notes, "the text does not name the operation")
@@ -145,7 +144,7 @@ func (g *table) Finish() {
 	switch {
 	case len(g.rows) == 0:
 		w.Fail(parser.Hang, parser.FirstSizeHung, "")
-		base.Error, base.Stated = w.Error, &reports.Stated{}
+		base.Error, base.Stated = w.Error, &record.Stated{}
 		s.Emit(g.line, &base)
 	case !g.ended:
 		w.State = parser.NoSummary
@@ -179,9 +178,9 @@ func (g *table) get(row []token.Number, column string) token.Number {
 	return token.Number{}
 }
 
-func (g *table) result(base reports.Result, row []token.Number) reports.Result {
+func (g *table) result(base record.Result, row []token.Number) record.Result {
 	r := base
-	r.Stated = &reports.Stated{Time: reports.StatedMedian}
+	r.Stated = &record.Stated{Time: record.StatedMedian}
 	time := func(column string) *float64 {
 		n := g.get(row, column)
 		if !n.OK {

@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"busbw/collectives"
-	"busbw/reports"
+	"busbw/reports/compare"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
+	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -139,11 +141,11 @@ func (n *Job) Finish(s *parser.Sink) {
 	s.AddRun(w)
 }
 
-func (c *series) result(run string) reports.Result {
-	r := reports.Result{Run: run, Launch: c.comm, Op: c.op.String(), Engine: reports.NCCLEngine,
+func (c *series) result(run string) record.Result {
+	r := record.Result{Run: run, Launch: c.comm, Op: c.op.String(), Engine: record.NCCLEngine,
 		Memory: "cuda", Ranks: c.ranks, Nodes: c.nodes, Groups: 1, Bytes: c.bytes, Aggregate: 1,
-		Mode: reports.Pipelined, Source: reports.FromTraining,
-		Scope: parser.Scope(c.ranks, c.nodes), Stated: &reports.Stated{Iterations: int64(len(c.bySequence))},
+		Mode: record.Pipelined, Source: compare.FromTraining,
+		Scope: parser.Scope(c.ranks, c.nodes), Stated: &record.Stated{Iterations: int64(len(c.bySequence))},
 		Config: map[string]string{}}
 	if c.timing != "" {
 		r.Config["timed by"] = c.timing
@@ -156,7 +158,7 @@ func (c *series) result(run string) reports.Result {
 	}
 	if len(c.byRank) == c.ranks {
 		for rank := range c.ranks {
-			r.RankP50 = append(r.RankP50, reports.Median(c.byRank[rank])/1e6)
+			r.RankP50 = append(r.RankP50, stats.Median(c.byRank[rank])/1e6)
 		}
 	}
 	for rank := range c.ranks {

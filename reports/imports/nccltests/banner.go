@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/reports/textio"
 )
 
@@ -172,11 +172,11 @@ func blockingMode(line []byte) string {
 		return ""
 	case bytes.Contains(line, []byte("not timed")) || bytes.Contains(line, []byte("untimed")) ||
 		bytes.Contains(line, []byte("excludes barrier")):
-		return reports.Barrier
+		return record.Barrier
 	case bytes.Contains(line, []byte("barrier")) && !bytes.Contains(line, []byte("no barrier")):
-		return reports.BarrierTimed
+		return record.BarrierTimed
 	}
-	return reports.Blocking
+	return record.Blocking
 }
 
 var (
@@ -215,7 +215,7 @@ var busbwHeader = lazyregexp.New(`^#\s.{0,200}: engine ([^,]{0,40}), algorithm (
 
 // applyBusbwHeader copies the values of that line into r. busbw writes the kind of memory where nccl-tests has the
 // bus id.
-func (blk *block) applyBusbwHeader(r *reports.Result, run *runRows) {
+func (blk *block) applyBusbwHeader(r *record.Result, run *runRows) {
 	if blk.busbwHeader == nil {
 		return
 	}

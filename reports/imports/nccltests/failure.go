@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/imports/parser"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/nccllog"
+	"busbw/reports/record"
 )
 
 // failureKind groups error messages: each kind becomes one finding.
@@ -169,15 +169,15 @@ func singleNode(runs []parser.TestRun) bool {
 
 // findings returns one finding per kind of failure. An error code of NCCL or a launcher reveals little, so the first
 // such failure is explained by the first known cause in the log.
-func (f *failures) findings(file string, log *nccllog.Log) (findings []reports.Finding) {
+func (f *failures) findings(file string, log *nccllog.Log) (findings []record.Finding) {
 	cause, causeLine, haveCause := log.FirstCause()
 	for _, k := range f.kinds {
 		if k.kind == failRegistration {
 			continue // package perftest reports it
 		}
-		found := reports.Finding{
-			ID: findingid.TestFailure, Verdict: reports.Fail, Subject: cmp.Or(strings.Join(k.who, ", "), "the test"), Got: k.text,
-			Evidence: []reports.Evidence{nccllog.Quote{Text: k.text, Line: k.line}.Evidence(file)}, Remedy: k.remedy,
+		found := record.Finding{
+			ID: findingid.TestFailure, Verdict: record.Fail, Subject: cmp.Or(strings.Join(k.who, ", "), "the test"), Got: k.text,
+			Evidence: []record.Evidence{nccllog.Quote{Text: k.text, Line: k.line}.Evidence(file)}, Remedy: k.remedy,
 		}
 		if k.count > 1 {
 			found.Got += fmt.Sprintf(" (%d such lines)", k.count)
@@ -207,7 +207,7 @@ func (f *failures) findings(file string, log *nccllog.Log) (findings []reports.F
 		if meaning := exitMeanings[f.exit.Code]; meaning != "" {
 			got += " (nccl-tests: " + meaning + ")"
 		}
-		findings = append(findings, reports.Finding{ID: findingid.TestFailure, Verdict: reports.Fail, Subject: "launcher", Got: got})
+		findings = append(findings, record.Finding{ID: findingid.TestFailure, Verdict: record.Fail, Subject: "launcher", Got: got})
 	}
 	return findings
 }

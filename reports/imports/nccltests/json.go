@@ -11,11 +11,11 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"busbw/reports"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/nccllog"
+	"busbw/reports/record"
 )
 
 // JSONReader finds reports of nccl-tests, and single rows of them, among the objects of a JSON text.
@@ -294,7 +294,7 @@ func (j *report) blockingMode() string {
 	if m := blockingArgument.FindStringSubmatch(strings.Join(j.args, " ")); m != nil {
 		z = m[1]
 	}
-	return map[string]string{"1": reports.BarrierTimed, "2": reports.Blocking, "true": reports.Blocking, "3": reports.Barrier}[z]
+	return map[string]string{"1": record.BarrierTimed, "2": record.Blocking, "true": record.Blocking, "3": record.Barrier}[z]
 }
 
 // emit converts the report into a block, as if it had been text, and emits that.

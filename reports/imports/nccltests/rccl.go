@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"busbw/collectives"
-	"busbw/reports"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/record"
@@ -16,10 +15,10 @@ import (
 type NamedRows struct {
 	*parser.Sink
 	open bool
-	last reports.Result // the first record of the current run
-	at   int            // index of the current run in the sink
-	word string         // the operation's name in the previous row
-	op   string         // the same as busbw names it; "" if unknown
+	last record.Result // the first record of the current run
+	at   int           // index of the current run in the sink
+	word string        // the operation's name in the previous row
+	op   string        // the same as busbw names it; "" if unknown
 }
 
 // Add imports a row. It ignores objects without size, time and busbw.
@@ -33,8 +32,8 @@ func (t *NamedRows) Add(o *token.Object) {
 	if o.Has("numcycle") || o.Has("rankspernode") || o.Has("gpusperrank") || o.Has("inplace") { // only rccl-tests has these columns
 		tool, engine, memory = RCCLTool, "rccl", "hip"
 	}
-	r := reports.Result{Op: parser.UnknownOp, Engine: engine, Memory: memory,
-		Source: record.ImportedSource + tool, Mode: reports.Pipelined, Aggregate: 1, Groups: 1,
+	r := record.Result{Op: parser.UnknownOp, Engine: engine, Memory: memory,
+		Source: record.ImportedSource + tool, Mode: record.Pipelined, Aggregate: 1, Groups: 1,
 		Bytes: int64(size.Value), Count: int64(math.Min(max(o.Number("count", "numelements", "elements").Value, 0), 1<<50)),
 		Dtype: o.Text("type") + o.Text("dtype"), Redop: o.Text("redop"),
 		InPlace: o.Number("inplace").Value != 0}

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/nccllog"
+	"busbw/reports/record"
 	"busbw/reports/textio"
 )
 
@@ -150,7 +150,7 @@ func TrimUnknownPrefix(t []byte) []byte {
 // parseDiagnostic adds a result of NCCL's own diagnostics to the findings, once.
 func (s *Reader) parseDiagnostic(t []byte) {
 	f, ok := nccllog.ParseDiagnostic(t, s.Name, s.LineNo)
-	same := func(o reports.Finding) bool { return o.Subject == f.Subject && o.Got == f.Got }
+	same := func(o record.Finding) bool { return o.Subject == f.Subject && o.Got == f.Got }
 	if ok && !slices.ContainsFunc(s.Findings, same) && len(s.Findings) < 4*parser.MaxKept {
 		s.Findings = append(s.Findings, f)
 	}

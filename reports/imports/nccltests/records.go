@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"busbw/collectives"
-	"busbw/reports"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/record"
@@ -150,16 +149,16 @@ func (w *testRun) applySummary(blk *block, run *runRows) {
 }
 
 // baseRecord returns the fields that all records of a run share.
-func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) reports.Result {
-	r := reports.Result{
-		Time: s.began, Run: w.Run, Op: w.Op, Engine: reports.NCCLEngine, Memory: "cuda",
-		Source: record.ImportedSource + w.Tool, Mode: reports.Pipelined, Aggregate: 1,
+func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) record.Result {
+	r := record.Result{
+		Time: s.began, Run: w.Run, Op: w.Op, Engine: record.NCCLEngine, Memory: "cuda",
+		Source: record.ImportedSource + w.Tool, Mode: record.Pipelined, Aggregate: 1,
 		Ranks: w.Ranks[0], Nodes: len(w.Hosts), Groups: w.Groups, Hosts: w.Hosts,
 		Config: map[string]string{}, Link: s.NCCL.Link(),
 	}
 	effective := s.NCCL.Surroundings()
 	if transports := s.NCCL.Transports(); transports != "" {
-		effective[reports.NCCLTransports] = transports
+		effective[record.NCCLTransports] = transports
 	}
 	if len(effective) > 0 {
 		r.Effective = effective
@@ -195,7 +194,7 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) reports.Result
 			r.Config[k] = v
 		}
 	}
-	if r.Config["nccl_version"] == "" && s.NCCL.Version != "" && r.Engine == reports.NCCLEngine {
+	if r.Config["nccl_version"] == "" && s.NCCL.Version != "" && r.Engine == record.NCCLEngine {
 		r.Config["nccl_version"] = s.NCCL.Version
 	}
 	if s.NCCL.OFIVersion != "" {
@@ -215,7 +214,7 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) reports.Result
 
 // applyTitle takes versions and settings from a title that somebody wrote above a summary: "NCCL 2.20.5,
 // NCCL_ALGO=Ring".
-func applyTitle(r *reports.Result, run *runRows) {
+func applyTitle(r *record.Result, run *runRows) {
 	if len(run.rows) > 0 || run.average == nil || run.average.title == "" {
 		return
 	}
@@ -281,7 +280,7 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 type halfIndex struct{ row, half int }
 
 // emitRows emits the records of a run.
-func (s *Reader) emitRows(base reports.Result, blk *block, run *runRows, c *inference, w *testRun) {
+func (s *Reader) emitRows(base record.Result, blk *block, run *runRows, c *inference, w *testRun) {
 	s.RunCount++
 	base.Notes = recordNotes(w)
 	if w.Rows == 0 {
@@ -301,8 +300,8 @@ func (s *Reader) emitRows(base reports.Result, blk *block, run *runRows, c *infe
 		}
 		if r.tuning[0] != "" {
 			out.Algorithm = strings.ToLower(r.tuning[0])
-			out.Effective = map[string]string{reports.NCCLAlgorithm: r.tuning[0], reports.NCCLProtocol: r.tuning[1],
-				reports.NCCLChannels: r.tuning[2]}
+			out.Effective = map[string]string{record.NCCLAlgorithm: r.tuning[0], record.NCCLProtocol: r.tuning[1],
+				record.NCCLChannels: r.tuning[2]}
 			maps.Copy(out.Effective, base.Effective)
 		}
 		for h := range r.halves {
@@ -351,7 +350,7 @@ func recordNotes(w *testRun) []string {
 }
 
 // emitEmpty emits the record of a run without rows: its failure, or its average if it measured a single size.
-func (s *Reader) emitEmpty(base reports.Result, blk *block, run *runRows, w *testRun) {
+func (s *Reader) emitEmpty(base record.Result, blk *block, run *runRows, w *testRun) {
 	lo, hi := blk.cmd.min, blk.cmd.max
 	if len(blk.banners) > 0 {
 		lo, hi = blk.banners[0].min, blk.banners[0].max
@@ -359,11 +358,11 @@ func (s *Reader) emitEmpty(base reports.Result, blk *block, run *runRows, w *tes
 	switch {
 	case w.State == parser.Summary && lo > 0 && lo == hi && w.Average != nil:
 		base.Bytes = lo
-		base.Stated = &reports.Stated{Busbw: w.Average, UnequalGroups: w.unequalRanks > 0}
+		base.Stated = &record.Stated{Busbw: w.Average, UnequalGroups: w.unequalRanks > 0}
 		base.Wrong = w.Wrong
 		base.Notes = append(slices.Clip(base.Notes), "the text has only the average of one size, and no time")
 	case w.State == parser.Hang || w.State == parser.Failed:
-		base.Bytes, base.Stated = max(lo, 0), &reports.Stated{UnequalGroups: w.unequalRanks > 0}
+		base.Bytes, base.Stated = max(lo, 0), &record.Stated{UnequalGroups: w.unequalRanks > 0}
 		base.Error = w.Error
 	default:
 		return
@@ -414,15 +413,15 @@ func badHalves(run *runRows, delta bool) map[halfIndex]bool {
 }
 
 // fillRecord copies the numbers of a half into r, with a single allocation.
-func (x *half) fillRecord(r *reports.Result, unit float64, wrong int64, checked bool) {
+func (x *half) fillRecord(r *record.Result, unit float64, wrong int64, checked bool) {
 	m := &struct {
-		stated   reports.Stated
+		stated   record.Stated
 		time     [1]float64
 		alg, bus float64
 		wrong    int64
 	}{time: [1]float64{x.time.Seconds(unit)}, alg: x.alg.Value, bus: x.bus.Value, wrong: wrong}
 	r.Stated, r.Seconds, r.Wrong, r.AtLeast = &m.stated, m.time[:], nil, false
-	m.stated.Time = reports.StatedMean
+	m.stated.Time = record.StatedMean
 	if checked {
 		r.Wrong = &m.wrong
 	}

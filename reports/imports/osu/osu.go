@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/lazyregexp"
@@ -181,11 +180,11 @@ func (o *table) Finish() {
 		w.RanksFrom = parser.FromCommand
 	}
 	w.Ranks = [2]int{o.ranks, o.ranks}
-	base := reports.Result{Run: w.Run, Op: op, Engine: reports.MPIEngine, Memory: reports.MemoryHost, Dtype: o.dtype,
+	base := record.Result{Run: w.Run, Op: op, Engine: record.MPIEngine, Memory: record.MemoryHost, Dtype: o.dtype,
 		Ranks: o.ranks, Groups: w.Groups,
-		Mode: reports.Pipelined, Aggregate: 1, Source: record.ImportedSource + w.Tool, Config: map[string]string{"test": o.title}}
+		Mode: record.Pipelined, Aggregate: 1, Source: record.ImportedSource + w.Tool, Config: map[string]string{"test": o.title}}
 	if strings.Contains(o.title, "NCCL") {
-		base.Engine = reports.NCCLEngine
+		base.Engine = record.NCCLEngine
 	}
 	if o.memory != "host" {
 		switch {
@@ -198,7 +197,7 @@ func (o *table) Finish() {
 		}
 	}
 	if pair && !slices.Contains(o.columns, "Bandwidth (MB/s)") && !slices.Contains(o.columns, "MB/s") {
-		base.Mode = reports.PingPong
+		base.Mode = record.PingPong
 	}
 	if op == "reduce" || op == "all_reduce" || op == "reduce_scatter" {
 		base.Redop = "sum"
@@ -214,7 +213,7 @@ func (o *table) Finish() {
 	}
 	if len(o.rows) == 0 {
 		w.Fail(parser.Hang, parser.FirstSizeHung, "")
-		base.Error, base.Stated = w.Error, &reports.Stated{}
+		base.Error, base.Stated = w.Error, &record.Stated{}
 		s.Emit(o.line, &base)
 	}
 	bad := int64(0)
@@ -237,9 +236,9 @@ func (o *table) Finish() {
 }
 
 // result converts a row. The benchmarks' MB is 1e6 bytes.
-func (o *table) result(base reports.Result, row []token.Number, bidirectional bool) reports.Result {
+func (o *table) result(base record.Result, row []token.Number, bidirectional bool) record.Result {
 	r := base
-	r.Stated = &reports.Stated{Time: reports.StatedMean, Iterations: int64(math.Min(o.get(row, "Iterations").Value, 1<<50)),
+	r.Stated = &record.Stated{Time: record.StatedMean, Iterations: int64(math.Min(o.get(row, "Iterations").Value, 1<<50)),
 		Min: token.Micros(o.get(row, "Min Latency(us)", "Min Latency (us)")),
 		Max: token.Micros(o.get(row, "Max Latency(us)", "Max Latency (us)")),
 		P50: token.Micros(o.get(row, "P50 Tail Lat(us)")), P99: token.Micros(o.get(row, "P99 Tail Lat(us)"))}

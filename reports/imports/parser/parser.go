@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/imports/token"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/reports/textio"
 )
 
@@ -72,11 +72,11 @@ type Sink struct {
 	Records  int
 	Runs     []TestRun
 	MoreRuns int // runs beyond MaxRuns
-	Findings []reports.Finding
+	Findings []record.Finding
 	Calls    []*PerfCall
 	NICRates []NICRate
 
-	emit     func(reports.Result) error
+	emit     func(record.Result) error
 	err      error
 	warnings textio.Warnings
 	held     int
@@ -84,16 +84,16 @@ type Sink struct {
 }
 
 // NewSink returns a Sink that passes records to emit.
-func NewSink(name string, emit func(reports.Result) error) *Sink {
+func NewSink(name string, emit func(record.Result) error) *Sink {
 	return &Sink{Name: name, emit: emit}
 }
 
 // Emit passes a record on, or warns if it is invalid. After the receiver has failed, Emit does nothing.
-func (s *Sink) Emit(line int, r *reports.Result) {
+func (s *Sink) Emit(line int, r *record.Result) {
 	if s.err != nil {
 		return
 	}
-	r.Format = reports.Format
+	r.Format = record.Format
 	if err := r.Check(); err != nil {
 		s.Warn(line, "record skipped: %v", err)
 		return

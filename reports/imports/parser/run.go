@@ -3,7 +3,6 @@ package parser
 import (
 	"fmt"
 
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -109,11 +108,11 @@ type NICRate struct {
 func Scope(ranks, nodes int) string {
 	switch {
 	case nodes == 1:
-		return reports.IntraScope
+		return record.IntraScope
 	case nodes > 1 && nodes == ranks:
-		return reports.CrossScope
+		return record.CrossScope
 	case nodes > 1:
-		return reports.GlobalScope
+		return record.GlobalScope
 	}
 	return ""
 }

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/record"
@@ -56,7 +55,7 @@ func (p *test) Finish() {
 	base := p.baseRecord(w.Run)
 	if w.Error != "" { // any rows before the failure were measured, and follow
 		failed := base
-		failed.Error, failed.Stated = w.Error, &reports.Stated{}
+		failed.Error, failed.Stated = w.Error, &record.Stated{}
 		s.Emit(p.line, &failed)
 	}
 	p.emitRows(base, &w)
@@ -124,17 +123,17 @@ func (p *test) addNotes(w *parser.TestRun) {
 }
 
 // baseRecord returns the fields that all records of the test share.
-func (p *test) baseRecord(run string) reports.Result {
-	r := reports.Result{
-		Run: run, Op: cmp.Or(p.op, parser.UnknownOp), Engine: "perftest", Scope: reports.CrossScope,
-		Link: reports.LinkVerbs, Memory: reports.MemoryHost, Dtype: "uint8", Ranks: 2, Groups: 1,
-		Mode: reports.Pipelined, Aggregate: 1, Source: record.ImportedSource + "perftest", Config: p.info,
+func (p *test) baseRecord(run string) record.Result {
+	r := record.Result{
+		Run: run, Op: cmp.Or(p.op, parser.UnknownOp), Engine: "perftest", Scope: record.CrossScope,
+		Link: record.LinkVerbs, Memory: record.MemoryHost, Dtype: "uint8", Ranks: 2, Groups: 1,
+		Mode: record.Pipelined, Aggregate: 1, Source: record.ImportedSource + "perftest", Config: p.info,
 	}
 	if p.loopback() {
-		r.Scope = reports.IntraScope
+		r.Scope = record.IntraScope
 	}
 	if strings.HasSuffix(p.op, naming.Latency) {
-		r.Mode = reports.PingPong
+		r.Mode = record.PingPong
 	}
 	switch {
 	case p.rocm:
@@ -152,8 +151,8 @@ func (p *test) baseRecord(run string) reports.Result {
 }
 
 // emitRows emits a record for each row, and records the bandwidth of the last one as the NIC's.
-func (p *test) emitRows(base reports.Result, w *parser.TestRun) {
-	var last reports.Result
+func (p *test) emitRows(base record.Result, w *parser.TestRun) {
+	var last record.Result
 	missingPeak := false
 	for _, row := range p.rows {
 		r, noPeak := p.result(base, row)
@@ -173,7 +172,7 @@ func (p *test) emitRows(base reports.Result, w *parser.TestRun) {
 }
 
 // addNICRate records the bandwidth of a record of the run that is added next.
-func (s *reader) addNICRate(r *reports.Result) {
+func (s *reader) addNICRate(r *record.Result) {
 	nic := r.Config["device"]
 	if nic == "" || r.Stated.Algbw == nil || len(s.Runs) == parser.MaxRuns {
 		return
@@ -208,9 +207,9 @@ func (p *test) get(row []token.Number, name string) (n token.Number) {
 }
 
 // result converts a row. noPeak means that the peak bandwidth was not measured.
-func (p *test) result(base reports.Result, row []token.Number) (r reports.Result, noPeak bool) {
+func (p *test) result(base record.Result, row []token.Number) (r record.Result, noPeak bool) {
 	r = base
-	r.Stated = &reports.Stated{Time: reports.StatedMean}
+	r.Stated = &record.Stated{Time: record.StatedMean}
 	r.Bytes = int64(math.Min(p.get(row, "#bytes").Value, 1<<50))
 	r.Count = r.Bytes
 	r.Stated.Iterations = int64(math.Min(p.get(row, "#iterations").Value, 1<<50))
@@ -238,7 +237,7 @@ func (p *test) result(base reports.Result, row []token.Number) (r reports.Result
 	r.Stated.P99, r.Stated.P999 = us("99%"), us("99.9%")
 	at := us("t_avg")
 	if r.Stated.P50 != nil {
-		at, r.Stated.Time = r.Stated.P50, reports.StatedMedian
+		at, r.Stated.Time = r.Stated.P50, record.StatedMedian
 	}
 	if at != nil {
 		r.Seconds = []float64{*at}
@@ -250,7 +249,7 @@ func (p *test) result(base reports.Result, row []token.Number) (r reports.Result
 const maxRowNotes = 24
 
 // describeRow describes a row in common units, or returns "" if it has no result.
-func (p *test) describeRow(r *reports.Result, row []token.Number) (text string) {
+func (p *test) describeRow(r *record.Result, row []token.Number) (text string) {
 	if r.Stated.Algbw == nil {
 		if len(r.Seconds) == 0 {
 			return ""

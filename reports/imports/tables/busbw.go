@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/lazyregexp"
@@ -16,9 +15,9 @@ import (
 // busbwTable holds the headings above a table that busbw wrote as Markdown or CSV.
 type busbwTable struct {
 	run    string
-	base   reports.Result
-	scopes map[string]reports.Result // groups, ranks and link of each scope
-	runs   map[string]int            // index in the sink, by run and operation
+	base   record.Result
+	scopes map[string]record.Result // groups, ranks and link of each scope
+	runs   map[string]int           // index in the sink, by run and operation
 }
 
 var (
@@ -44,14 +43,14 @@ func (s *namedReader) parseBusbwHeading(t []byte) bool {
 	if m := scopeItem.FindSubmatch(t); m != nil {
 		groups, _ := strconv.Atoi(string(m[3]))
 		ranks, _ := strconv.Atoi(string(m[4]))
-		s.busbw.scopes[strings.TrimSpace(string(m[1])+" "+string(m[2]))] = reports.Result{Groups: groups, Ranks: ranks, Link: string(m[5])}
+		s.busbw.scopes[strings.TrimSpace(string(m[1])+" "+string(m[2]))] = record.Result{Groups: groups, Ranks: ranks, Link: string(m[5])}
 		return true
 	}
 	m := tableHeading.FindSubmatch(bytes.ReplaceAll(t, []byte(`\`), nil))
 	if m == nil {
 		return false
 	}
-	r := reports.Result{Op: string(m[1]), InPlace: string(m[3]) == "in"}
+	r := record.Result{Op: string(m[1]), InPlace: string(m[3]) == "in"}
 	if w := strings.Fields(string(m[2])); len(w) > 0 {
 		r.Dtype = w[0]
 		if len(w) > 1 {
@@ -78,7 +77,7 @@ func (s *namedReader) parseBusbwHeading(t []byte) bool {
 			r.Mode = first
 		}
 	}
-	s.busbw.base, s.busbw.scopes, s.busbw.runs = r, map[string]reports.Result{}, nil
+	s.busbw.base, s.busbw.scopes, s.busbw.runs = r, map[string]record.Result{}, nil
 	return true
 }
 
@@ -123,9 +122,9 @@ func (s *namedReader) addBusbwRow(o *token.Object) {
 const fromTable = record.ImportedSource + "a table of busbw"
 
 // row converts a row of a Markdown table.
-func (t *busbwTable) row(o *token.Object) reports.Result {
+func (t *busbwTable) row(o *token.Object) record.Result {
 	r := t.base
-	r.Scope, r.Source, r.Aggregate, r.Stated = o.Text("scope"), fromTable, 1, &reports.Stated{Time: reports.StatedMedian}
+	r.Scope, r.Source, r.Aggregate, r.Stated = o.Text("scope"), fromTable, 1, &record.Stated{Time: record.StatedMedian}
 	if r.Op == "" {
 		r.Op = parser.UnknownOp
 	}
@@ -148,7 +147,7 @@ func (t *busbwTable) row(o *token.Object) reports.Result {
 		r.Wrong = new(int64(n.Value))
 	}
 	if n := o.Number("limitgbs"); n.OK && n.Value > 0 {
-		r.Limit = &reports.Limit{Name: "limit", GBps: n.Value, How: "from the table"}
+		r.Limit = &record.Limit{Name: "limit", GBps: n.Value, How: "from the table"}
 	}
 	return r
 }
@@ -164,9 +163,9 @@ func parseSizeCell(w string) int64 {
 }
 
 // csvRow converts a row of busbw's CSV.
-func csvRow(o *token.Object) reports.Result {
+func csvRow(o *token.Object) record.Result {
 	whole := func(name string) int { return int(max(min(o.Number(name).Value, 1<<31), 0)) }
-	r := reports.Result{Run: o.Text("run"), Launch: whole("launch"), Op: o.Text("op"), Algorithm: o.Text("algorithm"),
+	r := record.Result{Run: o.Text("run"), Launch: whole("launch"), Op: o.Text("op"), Algorithm: o.Text("algorithm"),
 		Auto: isTrue(o.Text("auto")), Engine: o.Text("engine"),
 		Scope: o.Text("scope"), Link: o.Text("link"), Memory: o.Text("memory"),
 		Dtype: o.Text("dtype"), Redop: o.Text("redop"), Ranks: whole("ranks"), Nodes: whole("nodes"),
@@ -174,12 +173,12 @@ func csvRow(o *token.Object) reports.Result {
 		InPlace: isTrue(o.Text("inplace")), Mode: o.Text("mode"),
 		Aggregate: whole("aggregate"), Warmup: whole("warmup"), Settled: isTrue(o.Text("settled")),
 		Error: o.Text("error"), Source: fromTable,
-		Stated: &reports.Stated{Time: reports.StatedMean, Iterations: int64(whole("iterations")),
+		Stated: &record.Stated{Time: record.StatedMean, Iterations: int64(whole("iterations")),
 			Algbw: o.Number("algbwgbpers").Pointer(), Busbw: o.Number("busbwgbpers").Pointer(),
 			Min: o.Number("mins").Pointer(), Max: o.Number("maxs").Pointer(), P99: o.Number("p99s").Pointer()}}
 	r.Time, _ = time.Parse(time.RFC3339Nano, o.Text("time"))
 	if o.Number("medians").OK {
-		r.Stated.Time = reports.StatedMedian
+		r.Stated.Time = record.StatedMedian
 	}
 	if n := o.Number("times"); n.OK {
 		r.Seconds = []float64{n.Value}
@@ -194,7 +193,7 @@ func csvRow(o *token.Object) reports.Result {
 		r.Wrong, r.AtLeast = new(int64(n.Value)), !o.Number("wrong").OK
 	}
 	if n := o.Number("limitgbpers"); n.OK && n.Value > 0 {
-		r.Limit = &reports.Limit{Name: o.Text("limit"), GBps: n.Value, How: "from the table"}
+		r.Limit = &record.Limit{Name: o.Text("limit"), GBps: n.Value, How: "from the table"}
 	}
 	return r
 }

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"busbw/rdma/ibdiag"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/worker/capture/section"
 )
@@ -17,7 +17,7 @@ import (
 const diagnetLog = "ibdiagnet2.log (by default in /var/tmp/ibdiagnet2)"
 
 // CheckDiagnet reports the errors of ibdiagnet as failures and its warnings as warnings.
-func CheckDiagnet(s section.Section) (out []reports.Finding) {
+func CheckDiagnet(s section.Section) (out []record.Finding) {
 	for _, run := range ibdiag.ParseDiagnet(slices.Values(s.Lines)) {
 		before := len(out)
 		for _, severity := range []ibdiag.Severity{ibdiag.Error, ibdiag.Warning} {
@@ -29,7 +29,7 @@ func CheckDiagnet(s section.Section) (out []reports.Finding) {
 		case len(run.Summary) == 0:
 			out = append(out, s.Truncated("ibdiagnet", "the summary is missing"))
 		default:
-			out = append(out, reports.Finding{ID: findingid.FabricDiagnostic, Subject: "ibdiagnet", Verdict: reports.Pass,
+			out = append(out, record.Finding{ID: findingid.FabricDiagnostic, Subject: "ibdiagnet", Verdict: record.Pass,
 				Got: "no errors or warnings in " + textfmt.Count(len(run.Summary), "stage")})
 		}
 	}
@@ -40,20 +40,20 @@ func CheckDiagnet(s section.Section) (out []reports.Finding) {
 }
 
 // diagnetFinding returns a finding with the verdict of a severity. line is the evidence.
-func diagnetFinding(severity ibdiag.Severity, subject, got, line string) reports.Finding {
-	f := reports.Finding{ID: findingid.FabricDiagnostic, Verdict: reports.Fail, Subject: subject, Got: got,
+func diagnetFinding(severity ibdiag.Severity, subject, got, line string) record.Finding {
+	f := record.Finding{ID: findingid.FabricDiagnostic, Verdict: record.Fail, Subject: subject, Got: got,
 		Want:     fmt.Sprintf("no %s from ibdiagnet", severity),
-		Evidence: []reports.Evidence{{From: "ibdiagnet", Value: section.Shorten(line)}},
+		Evidence: []record.Evidence{{From: "ibdiagnet", Value: section.Shorten(line)}},
 		Remedy:   "read the details in " + diagnetLog}
 	if severity == ibdiag.Warning {
-		f.Verdict = reports.Warn
+		f.Verdict = record.Warn
 	}
 	return f
 }
 
 // diagnetMessages returns a finding for each distinct message. A large fabric has many thousands, so those of one
 // check are only counted beyond section.MaxItems.
-func diagnetMessages(run ibdiag.Diagnosis, severity ibdiag.Severity) (out []reports.Finding) {
+func diagnetMessages(run ibdiag.Diagnosis, severity ibdiag.Severity) (out []record.Finding) {
 	seen := map[ibdiag.Message]bool{}
 	count := map[string]int{} // by check
 	var unlisted []ibdiag.Message
@@ -79,7 +79,7 @@ func diagnetMessages(run ibdiag.Diagnosis, severity ibdiag.Severity) (out []repo
 
 func checkName(m ibdiag.Message) string { return cmp.Or(m.Check, m.Stage, "ibdiagnet") }
 
-func messageFinding(m ibdiag.Message) reports.Finding {
+func messageFinding(m ibdiag.Message) record.Finding {
 	got := cmp.Or(m.Text, fmt.Sprintf("finished with %ss, which the text does not show", m.Severity))
 	f := diagnetFinding(m.Severity, cmp.Or(placeName(m.Place), checkName(m)), textfmt.SanitizeText(got), m.Line)
 	switch {
@@ -112,7 +112,7 @@ func placeName(place string) string {
 }
 
 // diagnetOmissions returns a finding for each stage whose count in the summary exceeds its messages in the text.
-func diagnetOmissions(run ibdiag.Diagnosis, severity ibdiag.Severity) (out []reports.Finding) {
+func diagnetOmissions(run ibdiag.Diagnosis, severity ibdiag.Severity) (out []record.Finding) {
 	shown := map[string]int{} // by stage
 	shownTotal, total := 0, 0
 	for _, m := range run.Messages {

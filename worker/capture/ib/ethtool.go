@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
@@ -30,7 +30,7 @@ const minDataGbps = 25
 
 // ParseEthtool parses the output of ethtool IFACE. It returns the data ports that have a link, for comparison with
 // each other, and findings for the other ports.
-func ParseEthtool(s section.Section) (up []judge.Module, out []reports.Finding) {
+func ParseEthtool(s section.Section) (up []judge.Module, out []record.Finding) {
 	var m *judge.Module
 	half, link := false, ""
 	modes, supported := []float64(nil), false
@@ -43,11 +43,11 @@ func ParseEthtool(s section.Section) (up []judge.Module, out []reports.Finding) 
 			best = max(best, g)
 		}
 		why := ethtoolReason.FindStringSubmatch(link)
-		f := reports.Finding{ID: findingid.RDMAPortState, Node: s.Node, Subject: m.Subject,
-			Evidence: []reports.Evidence{{From: "ethtool Link detected", Value: link}}}
+		f := record.Finding{ID: findingid.RDMAPortState, Node: s.Node, Subject: m.Subject,
+			Evidence: []record.Evidence{{From: "ethtool Link detected", Value: link}}}
 		switch {
 		case strings.HasPrefix(link, "yes") && best < minDataGbps && m.Gbps < minDataGbps:
-			f.Verdict, f.Got = reports.Pass, fmt.Sprintf("link at %g Gb/s (management port)", m.Gbps)
+			f.Verdict, f.Got = record.Pass, fmt.Sprintf("link at %g Gb/s (management port)", m.Gbps)
 		case strings.HasPrefix(link, "yes"):
 			m.State, m.Phys = "Active", "LinkUp"
 			slices.Sort(modes)
@@ -60,19 +60,19 @@ func ParseEthtool(s section.Section) (up []judge.Module, out []reports.Finding) 
 			}
 			up, f.Verdict = append(up, *m), ""
 		case strings.HasPrefix(link, "no") && best < minDataGbps:
-			f.Verdict, f.Got = reports.NA, "no link (unconnected management port)"
+			f.Verdict, f.Got = record.NA, "no link (unconnected management port)"
 		case strings.HasPrefix(link, "no"):
-			f.Verdict, f.Got, f.Want = reports.Warn, fmt.Sprintf("no link on a %g Gb/s port", best), "a link"
+			f.Verdict, f.Got, f.Want = record.Warn, fmt.Sprintf("no link on a %g Gb/s port", best), "a link"
 			f.Remedy = "if the port should be in use, run ip link set " + textfmt.ShellQuote(m.Subject) +
 				" up, then check the cable, the module and the switch port"
 			if why != nil {
 				f.Got += ": " + why[1]
 			}
 		default:
-			f.Verdict, f.Got = reports.Unknown, "the output does not show the link state"
+			f.Verdict, f.Got = record.Unknown, "the output does not show the link state"
 		}
 		if half {
-			f.Verdict, f.Got, f.Want, f.Remedy = reports.Fail, "half duplex: the two ends cannot send at the same time",
+			f.Verdict, f.Got, f.Want, f.Remedy = record.Fail, "half duplex: the two ends cannot send at the same time",
 				"full duplex", "enable autonegotiation at both ends, or set both to the same speed and duplex"
 		}
 		if f.Verdict != "" {
@@ -146,7 +146,7 @@ type transceiver struct {
 }
 
 // CheckTransceivers checks the output of ethtool -m.
-func CheckTransceivers(s section.Section) (out []reports.Finding) {
+func CheckTransceivers(s section.Section) (out []record.Finding) {
 	var o *transceiver
 	subject, n := "", 0
 	flush := func() {
@@ -218,13 +218,13 @@ func (o *transceiver) setField(name, v string) {
 	}
 }
 
-func (o *transceiver) judge(node string) reports.Finding {
-	f := reports.Finding{ID: findingid.RDMAModule, Node: node, Subject: o.subject, Verdict: reports.Pass,
-		Evidence: []reports.Evidence{{From: "ethtool -m", Value: cmp.Or(o.product, "no vendor")}}}
+func (o *transceiver) judge(node string) record.Finding {
+	f := record.Finding{ID: findingid.RDMAModule, Node: node, Subject: o.subject, Verdict: record.Pass,
+		Evidence: []record.Evidence{{From: "ethtool -m", Value: cmp.Or(o.product, "no vendor")}}}
 	var got []string
-	add := func(v reports.Verdict, text, want, remedy string) {
+	add := func(v record.Verdict, text, want, remedy string) {
 		got = append(got, text)
-		if v == reports.Fail || f.Verdict == reports.Pass {
+		if v == record.Fail || f.Verdict == record.Pass {
 			f.Verdict, f.Want, f.Remedy = v, want, remedy
 		}
 	}
@@ -233,17 +233,17 @@ func (o *transceiver) judge(node string) reports.Finding {
 	case o.copper:
 		got = append(got, "copper cable: no optical readings")
 	case len(o.darkLanes) > 0 && len(o.powers) == 0:
-		add(reports.Fail, "no light received", "light on every lane", "check the fiber, and that the port at the other end is enabled")
+		add(record.Fail, "no light received", "light on every lane", "check the fiber, and that the port at the other end is enabled")
 	case len(o.darkLanes) > 0:
-		add(reports.Fail, "no light received on lane "+strings.Join(o.darkLanes, ", "), "light on every lane", clean)
+		add(record.Fail, "no light received on lane "+strings.Join(o.darkLanes, ", "), "light on every lane", clean)
 	}
 	if len(o.alarms) > 0 && !o.copper {
-		add(reports.Warn, "module alarms: "+strings.Join(o.alarms[:min(len(o.alarms), 8)], ", "), "no alarm", clean)
+		add(record.Warn, "module alarms: "+strings.Join(o.alarms[:min(len(o.alarms), 8)], ", "), "no alarm", clean)
 	}
 	if o.temperature != nil && *o.temperature > 0 {
 		t := fmt.Sprintf("%g °C", *o.temperature)
 		if o.hot != nil && *o.hot > 0 && *o.temperature >= *o.hot {
-			add(reports.Fail, t, fmt.Sprintf("below %g °C, the module's alarm threshold", *o.hot), "check the airflow at this cage")
+			add(record.Fail, t, fmt.Sprintf("below %g °C, the module's alarm threshold", *o.hot), "check the airflow at this cage")
 		} else {
 			got = append(got, t)
 		}
@@ -257,7 +257,7 @@ func (o *transceiver) judge(node string) reports.Finding {
 	}
 	f.Got = strings.Join(got, "; ")
 	if got == nil {
-		f.Verdict, f.Got = reports.Unknown, "the module reports neither temperature nor optical power"
+		f.Verdict, f.Got = record.Unknown, "the module reports neither temperature nor optical power"
 	}
 	return f
 }

@@ -6,13 +6,13 @@ import (
 	"slices"
 
 	"busbw/rdma/ibdiag"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
 
 // CheckFabric checks the links in the output of iblinkinfo (also with -l) and ibnetdiscover (also with -p).
-func CheckFabric(s section.Section) []reports.Finding {
+func CheckFabric(s section.Section) []record.Finding {
 	var lanes []judge.LinkEnd
 	for _, l := range ibdiag.Parse(slices.Values(s.Lines)) {
 		lane := judge.LinkEnd{

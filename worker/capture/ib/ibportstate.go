@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -26,7 +26,7 @@ type portInfo struct {
 
 // CheckPortInfo checks the output of ibportstate and smpquery portinfo. If a port is shown before and after a
 // change, the later block wins.
-func CheckPortInfo(s section.Section) (out []reports.Finding) {
+func CheckPortInfo(s section.Section) (out []record.Finding) {
 	var all []portInfo
 	var fields map[string]string
 	for _, l := range s.Lines {
@@ -63,28 +63,28 @@ func (p portInfo) speed(kind string) float64 {
 
 // judge warns about a link that runs below what the port supports, because the peer may be slower by design. A link
 // with one lane left fails.
-func (p portInfo) judge(node string) reports.Finding {
+func (p portInfo) judge(node string) record.Finding {
 	port := judge.Port{Origin: "ibportstate", Node: node, Device: p.address, Num: p.port}
 	setPortField(&port, "linklayer", "InfiniBand")
 	setPortField(&port, "state", p.fields["LinkState"])
 	setPortField(&port, "physstate", p.fields["PhysLinkState"])
 	f := judge.PortStates([]judge.Port{port})[0]
 	if port.Phys == physDisabled { // the node's other ports are unknown
-		f.Verdict, f.Got, f.Want, f.Remedy = reports.NA, "disabled: not in use", "", ""
+		f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "disabled: not in use", "", ""
 	}
 	width, speed := p.highest("LinkWidthActive"), p.speed("Active")
-	if f.Verdict != reports.Pass || width == 0 || speed == 0 {
+	if f.Verdict != record.Pass || width == 0 || speed == 0 {
 		return f
 	}
 	const link = "%gX at %g Gb/s per lane"
 	f.Got += ", " + fmt.Sprintf(link, width, speed)
 	fullWidth, fullSpeed := min(cmp.Or(p.highest("LinkWidthSupported"), 4), 4), max(speed, p.speed("Supported"))
 	if width < fullWidth || speed < fullSpeed {
-		f.Verdict, f.Want = reports.Warn, fmt.Sprintf(link, fullWidth, fullSpeed)
+		f.Verdict, f.Want = record.Warn, fmt.Sprintf(link, fullWidth, fullSpeed)
 		f.Remedy = "compare the widths and speeds enabled at both ends; if both support more, reseat or replace the cable"
 	}
 	if width == 1 && fullWidth > 1 {
-		f.Verdict = reports.Fail
+		f.Verdict = record.Fail
 	}
 	return f
 }

@@ -11,8 +11,8 @@ import (
 
 	"busbw/rdma"
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -191,7 +191,7 @@ func parseLanes(v string) (out []float64) {
 }
 
 // CheckMlxlinkPCIe checks the output of mlxlink --port_type PCIE.
-func CheckMlxlinkPCIe(s section.Section) (out []reports.Finding) {
+func CheckMlxlinkPCIe(s section.Section) (out []record.Finding) {
 	d := judge.PCI{Origin: "mlxlink", Node: s.Node, Kind: judge.NIC}
 	for _, l := range s.Lines {
 		if c := mlxlinkCommand.FindStringSubmatch(l); c != nil {

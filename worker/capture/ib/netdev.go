@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -50,7 +50,7 @@ func ParseNetdevs(s section.Section) []judge.Netdev {
 }
 
 // CheckRoutes checks the output of ip route.
-func CheckRoutes(s section.Section) []reports.Finding {
+func CheckRoutes(s section.Section) []record.Finding {
 	var all []judge.Route
 	for _, l := range s.Lines {
 		m := ipRoute.FindStringSubmatch(l)
@@ -75,7 +75,7 @@ func CheckRoutes(s section.Section) []reports.Finding {
 		if first[r.Net] == "" {
 			first[r.Net] = r.Iface
 		}
-		if out[0].Verdict == reports.Pass && first[r.Net] != r.Iface {
+		if out[0].Verdict == record.Pass && first[r.Net] != r.Iface {
 			out[0].Got = r.Net + " is routed through both " + first[r.Net] + " and " + r.Iface +
 				": the lower metric selects one interface for all its traffic"
 			break
@@ -104,11 +104,11 @@ func ParseMTUs(s section.Section) (all []string) {
 }
 
 // CheckMTUs lists the MTUs of a node's interfaces. They are compared between nodes as facts.
-func CheckMTUs(s section.Section) []reports.Finding {
+func CheckMTUs(s section.Section) []record.Finding {
 	all := ParseMTUs(s)
 	if all == nil {
 		return nil
 	}
-	return []reports.Finding{{ID: findingid.NetdevMTU, Node: s.Node, Subject: "network interfaces", Verdict: reports.Pass,
+	return []record.Finding{{ID: findingid.NetdevMTU, Node: s.Node, Subject: "network interfaces", Verdict: record.Pass,
 		Got: fmt.Sprintf("MTU in bytes: %s", strings.Join(all, ", "))}}
 }

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -21,7 +21,7 @@ var (
 )
 
 // CheckPKeys checks partition key tables and the index that a test used.
-func CheckPKeys(s section.Section) []reports.Finding {
+func CheckPKeys(s section.Section) []record.Finding {
 	var tables []*judge.PKeys
 	at := func(subject string, from judge.Origin) *judge.PKeys {
 		for _, t := range tables {
@@ -53,7 +53,7 @@ func CheckPKeys(s section.Section) []reports.Finding {
 			line = l
 		}
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	for _, t := range tables {
 		if naming.IsPlaneDevice(t.Subject) {
 			continue
@@ -62,10 +62,10 @@ func CheckPKeys(s section.Section) []reports.Finding {
 		out = append(out, judge.PKeyTable(*t)...)
 	}
 	if tested > 0 && chosen != tested {
-		out = append(out, reports.Finding{ID: findingid.RDMAPKeyIndex, Node: s.Node, Subject: "P_Key index", Verdict: reports.Warn,
+		out = append(out, record.Finding{ID: findingid.RDMAPKeyIndex, Node: s.Node, Subject: "P_Key index", Verdict: record.Warn,
 			Got:      fmt.Sprintf("the test used P_Key index %d, but NCCL uses index 0 by default", tested),
 			Want:     "the same index in every test",
-			Evidence: []reports.Evidence{{From: "command", Value: section.Shorten(line)}},
+			Evidence: []record.Evidence{{From: "command", Value: section.Shorten(line)}},
 			Remedy: fmt.Sprintf("set NCCL_IB_PKEY=%d (an index, not a key); "+
 				"otherwise NCCL times out or hangs although the other test passes", tested)})
 	}

@@ -11,9 +11,9 @@ import (
 	"unicode"
 
 	"busbw/rdma/naming"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -53,7 +53,7 @@ type Ports struct {
 	boards     map[string]string // device → board ID
 	imageGUIDs map[string]string // device → system image GUID
 	lastDevice string            // the last device seen
-	duplicates []reports.Finding
+	duplicates []record.Finding
 }
 
 // set stores a field and warns if a better value replaces an earlier one. The text then holds either two unnamed
@@ -72,9 +72,9 @@ func (p *Ports) set(x *judge.Port, key, v string) {
 	}
 	if got != "" && !naming.IsPlaneDevice(x.Device) && len(p.duplicates) < section.MaxItems {
 		p.duplicates = append(p.duplicates,
-			reports.Finding{ID: findingid.Output, Node: x.Node, Subject: x.Subject(), Verdict: reports.Warn, Want: "one output per node",
+			record.Finding{ID: findingid.Output, Node: x.Node, Subject: x.Subject(), Verdict: record.Warn, Want: "one output per node",
 				Got:      "the port appears twice (" + got + "); the last entry was checked",
-				Evidence: []reports.Evidence{{From: string(x.Origin), Value: got}},
+				Evidence: []record.Evidence{{From: string(x.Origin), Value: got}},
 				Remedy: "if these are two nodes, give each its own file or heading (## NAME); " +
 					"if it is one unchanged node, check whether its link flaps"})
 	}
@@ -235,13 +235,13 @@ func (p *Ports) dropPlanes() {
 
 // Check returns the ports and the findings that need no other node. The caller judges states and rates once it has
 // the ports of all nodes.
-func (p *Ports) Check() (list []judge.Port, out []reports.Finding) {
+func (p *Ports) Check() (list []judge.Port, out []record.Finding) {
 	s := p.s
 	for _, x := range p.List {
 		list = append(list, *x)
 	}
 	for _, f := range judge.MTUs(list) {
-		if f.Verdict != reports.Unknown {
+		if f.Verdict != record.Unknown {
 			out = append(out, f)
 		}
 	}

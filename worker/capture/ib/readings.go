@@ -9,9 +9,9 @@ import (
 
 	"busbw/rdma"
 	"busbw/rdma/ibdiag"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/judge"
 )
 
@@ -26,7 +26,7 @@ type Counters struct {
 }
 
 // CheckCounters judges the counters of all sections and files, given in the order in which they were read.
-func CheckCounters(all []Counters) (out []reports.Finding) {
+func CheckCounters(all []Counters) (out []record.Finding) {
 	all = slices.Clone(all)
 	if !slices.ContainsFunc(all, func(c Counters) bool { return c.Time.IsZero() }) {
 		slices.SortStableFunc(all, func(a, b Counters) int { return a.Time.Compare(b.Time) })
@@ -35,7 +35,7 @@ func CheckCounters(all []Counters) (out []reports.Finding) {
 	for _, c := range all {
 		for _, report := range c.fabric {
 			if report.DataOnly {
-				out = append(out, reports.Finding{ID: findingid.RDMACounters, Node: c.Node, Subject: "fabric", Verdict: reports.Unknown,
+				out = append(out, record.Finding{ID: findingid.RDMACounters, Node: c.Node, Subject: "fabric", Verdict: record.Unknown,
 					Got: "the output has only data counters", Remedy: "run ibqueryerrors without --counters"})
 				continue
 			}

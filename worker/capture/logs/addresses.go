@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/nccllog"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -21,11 +21,11 @@ var (
 	hostsLine       = lazyregexp.New(`^\s*(127\.\d+\.\d+\.\d+|::1)\s+(\S.*)$`)
 )
 
-func checkAddresses(s section.Section) []reports.Finding {
+func checkAddresses(s section.Section) []record.Finding {
 	var as []judge.Address
 	owner := map[string]string{} // address → interface, from ifconfig or ip addr
 	iface := ""
-	var out []reports.Finding
+	var out []record.Finding
 	for _, l := range s.Lines {
 		for _, a := range nccllog.ParseAddresses(l) {
 			if !slices.Contains(as, a) && len(as) < section.MaxItems {
@@ -43,8 +43,8 @@ func checkAddresses(s section.Section) []reports.Finding {
 			if name := owner[m[1]]; err == nil && name != "" {
 				out = append(out, judge.Interfaces([]judge.Address{{Iface: name, Addr: a}}, s.Node, "interfaces")...)
 				f := &out[len(out)-1]
-				f.Evidence = append(f.Evidence, reports.Evidence{From: "message", Value: section.Shorten(l)})
-				if others := otherInterfaces(owner, name); f.Verdict == reports.Fail && others != "" {
+				f.Evidence = append(f.Evidence, record.Evidence{From: "message", Value: section.Shorten(l)})
+				if others := otherInterfaces(owner, name); f.Verdict == record.Fail && others != "" {
 					f.Remedy = "select the right interface (NCCL_SOCKET_IFNAME; MPI: --mca btl_tcp_if_include); this node has " + others
 				}
 			}
@@ -71,7 +71,7 @@ func otherInterfaces(owner map[string]string, bad string) string {
 
 // checkLoopbackPeer finds a rank that tried to reach a peer at a loopback address. The earliest such line is the
 // cause of all later failures.
-func checkLoopbackPeer(s section.Section) []reports.Finding {
+func checkLoopbackPeer(s section.Section) []record.Finding {
 	for i, l := range s.Lines {
 		if !strings.Contains(l, "remote=") {
 			continue
@@ -80,24 +80,24 @@ func checkLoopbackPeer(s section.Section) []reports.Finding {
 		if !ok || d.ID != findingid.RendezvousLoopback {
 			continue
 		}
-		f := reports.Finding{ID: d.ID, Node: s.Node, Subject: "announced address", Verdict: d.Verdict,
+		f := record.Finding{ID: d.ID, Node: s.Node, Subject: "announced address", Verdict: d.Verdict,
 			Got: d.Object + ": " + d.What, Want: "an address that other nodes can reach", Remedy: d.Remedy,
-			Evidence: []reports.Evidence{{From: "message", Value: section.Shorten(l)}}}
+			Evidence: []record.Evidence{{From: "message", Value: section.Shorten(l)}}}
 		for _, near := range s.Lines[i:min(i+3, len(s.Lines))] {
 			if r := rankAndSize.FindStringSubmatch(near); r != nil {
 				f.Got += " (rank " + r[1] + " of " + r[2] + ")"
-				f.Evidence = append(f.Evidence, reports.Evidence{From: "message", Value: section.Shorten(near)})
+				f.Evidence = append(f.Evidence, record.Evidence{From: "message", Value: section.Shorten(near)})
 				break
 			}
 		}
-		return []reports.Finding{f}
+		return []record.Finding{f}
 	}
 	return nil
 }
 
 // CheckHostsFile finds host names that /etc/hosts maps to a loopback address.
-func CheckHostsFile(s section.Section) []reports.Finding {
-	var out []reports.Finding
+func CheckHostsFile(s section.Section) []record.Finding {
+	var out []record.Finding
 	for _, l := range s.Lines {
 		m := hostsLine.FindStringSubmatch(l)
 		if m == nil {

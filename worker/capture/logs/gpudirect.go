@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/nccllog"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
@@ -26,7 +26,7 @@ var (
 )
 
 // CheckGPUDirect checks what logs and module lists show about GPUDirect RDMA.
-func CheckGPUDirect(s section.Section) []reports.Finding {
+func CheckGPUDirect(s section.Section) []record.Finding {
 	lines := append([]string{s.Heading}, s.Lines...)
 	nccl := nccllog.ParseGPUDirect(lines)
 	disabled := nccl.Disabled()
@@ -71,10 +71,10 @@ func CheckGPUDirect(s section.Section) []reports.Finding {
 	out := judge.GPUDirectRDMA(d)
 	if nccl.RDMA && !d.Used {
 		out[0].Evidence = append(out[0].Evidence,
-			reports.Evidence{From: "NCCL", Value: "uses RDMA, but only GDRDMA in its channel lines would prove GPUDirect"})
+			record.Evidence{From: "NCCL", Value: "uses RDMA, but only GDRDMA in its channel lines would prove GPUDirect"})
 	}
 	if l, _ := s.Grep(cudaWorks); l != "" {
-		out[0].Evidence = append(out[0].Evidence, reports.Evidence{From: "perftest", Value: strings.TrimSpace(l)})
+		out[0].Evidence = append(out[0].Evidence, record.Evidence{From: "perftest", Value: strings.TrimSpace(l)})
 	}
 	return out
 }
@@ -99,17 +99,17 @@ func registersGPUMemory(s section.Section) bool {
 
 // CheckGPURegistration finds failed registrations of GPU memory. Their cause is GPUDirect, not the locked-memory
 // limit.
-func CheckGPURegistration(s section.Section) []reports.Finding {
+func CheckGPURegistration(s section.Section) []record.Finding {
 	line, m := s.Grep(mrFailed)
 	if m == nil || m[1] == "12" || !registersGPUMemory(s) {
 		return nil
 	}
-	f := reports.Finding{ID: findingid.GPUDirect, Node: s.Node, Subject: "registration of GPU memory", Verdict: reports.Fail,
-		Want: "GPU memory registers with the NIC", Evidence: []reports.Evidence{{From: "message", Value: section.Shorten(line)}}}
+	f := record.Finding{ID: findingid.GPUDirect, Node: s.Node, Subject: "registration of GPU memory", Verdict: record.Fail,
+		Want: "GPU memory registers with the NIC", Evidence: []record.Evidence{{From: "message", Value: section.Shorten(line)}}}
 	product := ""
 	if _, d := s.Grep(deviceName); d != nil {
 		product = d[1]
-		f.Evidence = append(f.Evidence, reports.Evidence{From: "device", Value: product})
+		f.Evidence = append(f.Evidence, record.Evidence{From: "device", Value: product})
 	}
 	_, mod := s.Grep(peermemModule)
 	_, dma := s.Grep(usesDMABuf)
@@ -136,7 +136,7 @@ func CheckGPURegistration(s section.Section) []reports.Finding {
 		f.Got += errnoText(errno) + ": no peer memory module for these RDMA drivers is loaded, and dma-buf was not requested"
 		f.Remedy = "load nvidia_peermem (rebuilt for these RDMA drivers), or request dma-buf (--use_cuda_dmabuf)"
 	}
-	return []reports.Finding{f}
+	return []record.Finding{f}
 }
 
 func errnoText(n string) string {

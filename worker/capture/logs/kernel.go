@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
@@ -27,7 +26,7 @@ var pciAddress = lazyregexp.New(`(?i)[0-9a-f]{4}:[0-9a-f]{2}:[0-9a-f]{2}(?:\.[0-
 type kernelEvent struct {
 	id      string
 	line    *lazyregexp.Pattern // the first group, if any, is the subject
-	verdict reports.Verdict
+	verdict record.Verdict
 	meaning string
 	remedy  string
 }
@@ -35,62 +34,62 @@ type kernelEvent struct {
 // kernelEvents are tried in order. The first match wins.
 var kernelEvents = []kernelEvent{
 	{findingid.KernelModule, lazyregexp.New(`mlx5_core (\S+?):? .*(?:Cable unplugged|Cable error)`),
-		reports.Fail, "the driver reports a cable or module as unplugged or faulty", "reseat or replace the cable or module"},
-	{findingid.KernelModule, lazyregexp.New(`mlx5_core (\S+?):? .*(?i:high temperature|over.?temperature)`), reports.Warn,
+		record.Fail, "the driver reports a cable or module as unplugged or faulty", "reseat or replace the cable or module"},
+	{findingid.KernelModule, lazyregexp.New(`mlx5_core (\S+?):? .*(?i:high temperature|over.?temperature)`), record.Warn,
 		"the driver reports a hot module",
 		"check the airflow at this cage"},
-	{findingid.KernelPCIePower, lazyregexp.New(`mlx5_core (\S+?):? .*insufficient power on the PCIe slot`), reports.Warn,
+	{findingid.KernelPCIePower, lazyregexp.New(`mlx5_core (\S+?):? .*insufficient power on the PCIe slot`), record.Warn,
 		"the slot supplies too little power to the card",
 		"check the slot's power limit in the BIOS and the card's auxiliary power"},
-	{findingid.KernelPCIeBandwidth, lazyregexp.New(`\w+ (\S+?): .*available PCIe bandwidth, limited by`), reports.Warn,
+	{findingid.KernelPCIeBandwidth, lazyregexp.New(`\w+ (\S+?): .*available PCIe bandwidth, limited by`), record.Warn,
 		"the driver reports less PCIe bandwidth than the card can use",
 		"check the link named in the message: reseat the card, then check the BIOS and the slot"},
 	{findingid.KernelDeviceStuck, lazyregexp.New(`mlx5_core (\S+?):? .*(?:health poll failed` +
 		`|device's health compromised|Fatal error|assert_var)`),
-		reports.Fail, "the device's firmware stopped", "power-cycle the card and update its firmware"},
+		record.Fail, "the device's firmware stopped", "power-cycle the card and update its firmware"},
 	{findingid.KernelDeviceStuck, lazyregexp.New(`mlx5_core (\S+?):? .*(?:mlx5_(?:init|load)_one failed|Firmware over \d+ MS)`),
-		reports.Fail, "the device's firmware does not respond, or the driver could not start it",
+		record.Fail, "the device's firmware does not respond, or the driver could not start it",
 		"power-cycle the card and update its firmware"},
 	{findingid.KernelDeviceTimeout, lazyregexp.New(`mlx5_core (\S+?):? .*timeout\. Will cause a leak`),
-		reports.Warn, "the device's firmware timed out on a command", "if it recurs, power-cycle the card and update its firmware"},
+		record.Warn, "the device's firmware timed out on a command", "if it recurs, power-cycle the card and update its firmware"},
 	{findingid.KernelLink, lazyregexp.New(`(?:mlx5_core|bnxt_en|ice|i40e) .*?(\w+): (?i:link down|NIC Link is Down)`),
-		reports.Warn, "the link of an interface went down",
+		record.Warn, "the link of an interface went down",
 		"unless that was intended, check the cable, the module and the peer"},
 	{findingid.KernelAER, lazyregexp.New(`(?i)(?:pcieport|AER).*?([0-9a-f]{4}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-9a-f]).*` +
 		`(?:uncorrect|severity=uncorrected|\(fatal\))`),
-		reports.Fail, "an uncorrected PCIe error", "reseat the card and its riser, then swap the card"},
+		record.Fail, "an uncorrected PCIe error", "reseat the card and its riser, then swap the card"},
 	{findingid.KernelAERCorrected, lazyregexp.New(`(?i)([0-9a-f]{4}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-9a-f]): PCIe Bus Error: severity=correct`),
-		reports.Warn, "corrected PCIe errors", "if they continue under load, reseat the card and its riser"},
-	{findingid.GPUSXid, lazyregexp.New(`SXid \((PCI:[0-9a-fA-F:.]+)\): *\d+, Fatal`), reports.Fail,
+		record.Warn, "corrected PCIe errors", "if they continue under load, reseat the card and its riser"},
+	{findingid.GPUSXid, lazyregexp.New(`SXid \((PCI:[0-9a-fA-F:.]+)\): *\d+, Fatal`), record.Fail,
 		"a fatal error of an NVSwitch or its link",
 		"reset the GPUs and switches (fabric manager); if it recurs, the baseboard or switch is broken"},
-	{findingid.GPUSXid, lazyregexp.New(`SXid \((PCI:[0-9a-fA-F:.]+)\): *\d+, Non-fatal`), reports.Warn,
+	{findingid.GPUSXid, lazyregexp.New(`SXid \((PCI:[0-9a-fA-F:.]+)\): *\d+, Non-fatal`), record.Warn,
 		"a non-fatal error of an NVSwitch or its link", "watch the link's counters"},
 	{findingid.GPUDriver, lazyregexp.New(`NVRM: (?:GPU ([0-9a-fA-F:.]+): )?(?:RmInitAdapter failed|rm_init_adapter failed)`),
-		reports.Fail, "the driver could not start the GPU",
+		record.Fail, "the driver could not start the GPU",
 		"reset or power-cycle the node; if it recurs, reseat or replace the GPU"},
-	{findingid.GPUDriver, lazyregexp.New(`NVRM: API mismatch`), reports.Fail,
+	{findingid.GPUDriver, lazyregexp.New(`NVRM: API mismatch`), record.Fail,
 		"the driver and its libraries have different versions", "reboot after a driver update"},
-	{findingid.GPUDriver, lazyregexp.New(`amdgpu ([0-9a-f:.]+): .*(?:GPU reset begin|ring \S+ timeout)`), reports.Fail,
+	{findingid.GPUDriver, lazyregexp.New(`amdgpu ([0-9a-f:.]+): .*(?:GPU reset begin|ring \S+ timeout)`), record.Fail,
 		"the GPU hung and was reset", "check the workload; if it recurs on this GPU only, replace it"},
 	{findingid.KernelPeerMemory, lazyregexp.New(`(nvidia-peermem|nv_mem) nv_get_p2p_free_callback.*invalid (?:context` +
-		`|page_table|dma_mapping)`), reports.Warn,
+		`|page_table|dma_mapping)`), record.Warn,
 		"the peer memory module accessed GPU memory that was already freed (a software fault)",
 		"update the GPU driver and the RDMA drivers, or use DMA-BUF instead of the module"},
-	{findingid.KernelMemory, lazyregexp.New(`EDAC (MC\d+): \d+ UE`), reports.Fail, "an uncorrected memory error",
+	{findingid.KernelMemory, lazyregexp.New(`EDAC (MC\d+): \d+ UE`), record.Fail, "an uncorrected memory error",
 		"replace the memory module that the log names"},
-	{findingid.KernelMemory, lazyregexp.New(`EDAC (MC\d+): \d+ CE`), reports.Warn, "corrected memory errors",
+	{findingid.KernelMemory, lazyregexp.New(`EDAC (MC\d+): \d+ CE`), record.Warn, "corrected memory errors",
 		"if they continue, replace the memory module that the log names"},
-	{findingid.KernelHung, lazyregexp.New(`INFO: task (\S+) blocked for more than \d+ seconds`), reports.Warn,
+	{findingid.KernelHung, lazyregexp.New(`INFO: task (\S+) blocked for more than \d+ seconds`), record.Warn,
 		"a process hung in the kernel", "check the call trace after this message: storage, RDMA or GPU driver"},
-	{findingid.KernelHung, lazyregexp.New(`watchdog: BUG: soft lockup - (CPU#\d+)`), reports.Fail, "a CPU was stuck in the kernel",
+	{findingid.KernelHung, lazyregexp.New(`watchdog: BUG: soft lockup - (CPU#\d+)`), record.Fail, "a CPU was stuck in the kernel",
 		"check the call trace after this message; update kernel and drivers"},
 	{findingid.KernelMCE, lazyregexp.New(`(?:mce: )?\[Hardware Error\]: (Machine check|CPU \d+|.*Uncorrected)`),
-		reports.Warn, "a machine check", "check the memory module or CPU that the log names (rasdaemon, BMC)"},
-	{findingid.KernelOOM, lazyregexp.New(`(?i)out of memory: kill(?:ed)? process (\d+ ?\([^)]{0,64}\))`), reports.Warn,
+		record.Warn, "a machine check", "check the memory module or CPU that the log names (rasdaemon, BMC)"},
+	{findingid.KernelOOM, lazyregexp.New(`(?i)out of memory: kill(?:ed)? process (\d+ ?\([^)]{0,64}\))`), record.Warn,
 		"a process was killed for lack of memory",
 		"give the job more memory, or reduce its size"},
-	{findingid.KernelIOMMU, lazyregexp.New(`(?i)(?:DMAR:.*(?:fault|device \[)|AMD-Vi:.*IO_PAGE_FAULT)`), reports.Warn,
+	{findingid.KernelIOMMU, lazyregexp.New(`(?i)(?:DMAR:.*(?:fault|device \[)|AMD-Vi:.*IO_PAGE_FAULT)`), record.Warn,
 		"the IOMMU blocked a device's memory access",
 		"boot with iommu=pt; for GPU peer access, also check ACS"},
 }
@@ -104,11 +103,11 @@ var hasKernelWord = lazyregexp.AnyWord(
 )
 
 // Kernel checks the lines of a kernel log. relevant reports whether any line was recognized.
-func Kernel(text, node string, from judge.Origin) (out []reports.Finding, relevant bool) {
+func Kernel(text, node string, from judge.Origin) (out []record.Finding, relevant bool) {
 	var xs []judge.Xid
 	type key struct {
 		id, subject string
-		verdict     reports.Verdict // a warning must not hide a failure
+		verdict     record.Verdict // a warning must not hide a failure
 	}
 	starting := map[string]bool{} // NICs that have not reported on their cable since the driver started
 	count := map[key]int{}
@@ -141,7 +140,7 @@ func Kernel(text, node string, from judge.Origin) (out []reports.Finding, releva
 				subject = m[1]
 			}
 			if starting[subject] && strings.Contains(line, "Cable unplugged") {
-				e.id, e.verdict, e.meaning, e.remedy = findingid.KernelNoCable, reports.Warn,
+				e.id, e.verdict, e.meaning, e.remedy = findingid.KernelNoCable, record.Warn,
 					"the port had no cable when its driver started", "connect a cable if the port should be in use"
 				starting[subject] = false
 			}
@@ -149,19 +148,19 @@ func Kernel(text, node string, from judge.Origin) (out []reports.Finding, releva
 			count[k]++
 			if count[k] == 1 {
 				first[k] = len(out)
-				out = append(out, reports.Finding{ID: e.id, Node: node, Subject: subject, Verdict: e.verdict, Got: e.meaning,
+				out = append(out, record.Finding{ID: e.id, Node: node, Subject: subject, Verdict: e.verdict, Got: e.meaning,
 					Remedy: e.remedy, Want: "none", Device: record.Device{PCI: strings.ToLower(pciAddress.FindString(subject))},
-					Evidence: []reports.Evidence{{From: string(from), Value: section.Shorten(line)}}})
+					Evidence: []record.Evidence{{From: string(from), Value: section.Shorten(line)}}})
 			}
 			break
 		}
 	}
 	for k, n := range count {
 		if k.id == findingid.KernelLink && n < 3 { // drivers log this at boot and whenever an interface is configured
-			out[first[k]].Verdict, out[first[k]].Remedy = reports.Pass, ""
+			out[first[k]].Verdict, out[first[k]].Remedy = record.Pass, ""
 		}
 		if k.id == findingid.KernelDeviceTimeout && n >= 3 { // a NIC survives a single timeout
-			out[first[k]].Verdict = reports.Fail
+			out[first[k]].Verdict = record.Fail
 		}
 		if n > 1 {
 			out[first[k]].Got += fmt.Sprintf(" (%d lines)", n)
@@ -178,7 +177,7 @@ var syslogHost = lazyregexp.New(`\d\d:\d\d:\d\d\S* ([A-Za-z][\w-]{0,62})(?:\.\S*
 
 // CheckSyslog checks a kernel log. A log of several hosts is checked per host, because their GPUs have the same PCI
 // addresses.
-func CheckSyslog(s section.Section) (out []reports.Finding) {
+func CheckSyslog(s section.Section) (out []record.Finding) {
 	if s.Node != "" || !s.Mentions(" kernel: ") {
 		return checkKernelLog(s)
 	}
@@ -232,22 +231,22 @@ var errorWords = lazyregexp.New(`(?i)NVRM:|\berr|fail|timeout|timed out|unable|c
 
 // checkKernelLog checks one host's saved kernel log. If it finds no failure, it reports the first unknown message
 // of a GPU or NIC driver that looks like an error, so that it is not overlooked.
-func checkKernelLog(s section.Section) []reports.Finding {
+func checkKernelLog(s section.Section) []record.Finding {
 	out, _ := Kernel(joinWrapped(s.Lines), s.Node, "kernel log")
-	if section.HasVerdict(out, reports.Fail) {
+	if section.HasVerdict(out, record.Fail) {
 		return out
 	}
-	f := reports.Finding{ID: findingid.KernelLog, Node: s.Node, Subject: "kernel log"}
+	f := record.Finding{ID: findingid.KernelLog, Node: s.Node, Subject: "kernel log"}
 	for _, l := range s.Lines {
 		if !section.ContainsAny(l, []string{"mlx", "NVRM", "nvidia", "infiniband"}) || !driverMessage.MatchString(l) {
 			continue
 		}
-		f.Verdict, f.Got = reports.Pass, "the GPU and NIC drivers report no known fault"
+		f.Verdict, f.Got = record.Pass, "the GPU and NIC drivers report no known fault"
 		if !errorWords.MatchString(l) || section.ContainsAny(l, []string{"taint", "NVRM: loading", "NVRM: GPU at", "Serial Number"}) {
 			continue
 		}
 		if _, known := Kernel(l, "", ""); !known {
-			f.Verdict, f.Got = reports.Unknown, "unrecognized driver message: "+section.Shorten(l)
+			f.Verdict, f.Got = record.Unknown, "unrecognized driver message: "+section.Shorten(l)
 			return append(out, f)
 		}
 	}

@@ -7,20 +7,20 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/nccllog"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 )
 
 // CheckLaunch finds ranks that could not start because there was no GPU for them.
-func CheckLaunch(s section.Section) []reports.Finding {
+func CheckLaunch(s section.Section) []record.Finding {
 	type key struct{ host, what string }
 	ranks := map[key][]int{}
 	var order []key
 	lines := map[key]string{}
 	var exit nccllog.Exit
-	var out []reports.Finding
+	var out []record.Finding
 	for _, l := range s.Lines {
 		if failure, ok := nccllog.ParseCUDAFailure(l); ok {
 			host := failure.Host
@@ -40,15 +40,15 @@ func CheckLaunch(s section.Section) []reports.Finding {
 		exit.Parse([]byte(l))
 		requested, found, isShortage := nccllog.ParseGPUShortage(l)
 		if d, known := nccllog.Diagnose(l); isShortage && known {
-			out = append(out, reports.Finding{ID: findingid.GPUCount, Node: s.Node, Subject: "GPUs", Verdict: reports.Fail,
+			out = append(out, record.Finding{ID: findingid.GPUCount, Node: s.Node, Subject: "GPUs", Verdict: record.Fail,
 				Got: d.What + ": " + found + " found", Want: requested + " (requested)", Remedy: d.Remedy,
-				Evidence: []reports.Evidence{{From: "message", Value: section.Shorten(l)}}})
+				Evidence: []record.Evidence{{From: "message", Value: section.Shorten(l)}}})
 		}
 	}
 	for _, k := range order {
-		f := reports.Finding{ID: findingid.GPUCount, Node: s.Node, Subject: cmp.Or(k.host, "a node"), Verdict: reports.Fail,
+		f := record.Finding{ID: findingid.GPUCount, Node: s.Node, Subject: cmp.Or(k.host, "a node"), Verdict: record.Fail,
 			Want:     "a GPU for every rank on the node",
-			Evidence: []reports.Evidence{{From: "message", Value: section.Shorten(lines[k])}}}
+			Evidence: []record.Evidence{{From: "message", Value: section.Shorten(lines[k])}}}
 		f.Got, f.Remedy = k.what, "check nvidia-smi and the kernel log on that node"
 		if d, ok := nccllog.Diagnose(lines[k]); ok {
 			f.Got, f.Remedy = d.What, d.Remedy

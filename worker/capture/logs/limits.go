@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/nccllog"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -35,7 +35,7 @@ var limitWords = []string{"locked", "ulimit", "emlock", "MEMLOCK", "CapEff", "ib
 // limitUnknown marks a limit that the output has not shown yet. -1 means unlimited.
 const limitUnknown = -2
 
-func checkMemlock(s section.Section) []reports.Finding {
+func checkMemlock(s section.Section) []record.Finding {
 	m := judge.Memlock{Origin: "limits", Node: s.Node, Bytes: limitUnknown, Needed: true}
 	keepLowest := func(from judge.Origin, v string, unit int64) {
 		n := int64(-1)
@@ -105,8 +105,8 @@ func checkMemlock(s section.Section) []reports.Finding {
 		if m.Refused == "" {
 			return nil
 		}
-		return []reports.Finding{{ID: cause.ID, Node: s.Node, Subject: "locked memory", Verdict: cause.Verdict,
-			Got: cause.What, Want: "unlimited", Remedy: cause.Remedy, Evidence: []reports.Evidence{{From: "message", Value: m.Refused}}}}
+		return []record.Finding{{ID: cause.ID, Node: s.Node, Subject: "locked memory", Verdict: cause.Verdict,
+			Got: cause.What, Want: "unlimited", Remedy: cause.Remedy, Evidence: []record.Evidence{{From: "message", Value: m.Refused}}}}
 	}
 	if m.Bytes < 0 && suspect != "" && message == "" {
 		m.Refused = "" // the limit is not the cause
@@ -125,7 +125,7 @@ var dfHeader = lazyregexp.New(`^\s*Filesystem\s+(?:1M|1024|1K|512B?|1B)-blocks`)
 
 // CheckShm checks the size of /dev/shm in the output of df. Sizes without a unit are in KiB unless the header names
 // a block size.
-func CheckShm(s section.Section) (out []reports.Finding) {
+func CheckShm(s section.Section) (out []record.Finding) {
 	blockSize, inodes := 1024.0, false
 	for _, l := range s.Lines {
 		if m := dfHeader.FindString(l); m != "" {
@@ -153,11 +153,11 @@ func CheckShm(s section.Section) (out []reports.Finding) {
 		}
 		size := section.Float(strings.ReplaceAll(m[1], ",", ".")) * unit
 		f := judge.SharedMemory(int64(min(size, 1<<60)), "df", section.Shorten(l), s.Node)
-		if used := section.Float(m[3]); f.Verdict == reports.Pass && used >= 90 && size*(100-used)/100 < 1<<30 {
-			f.Verdict, f.Got, f.Want = reports.Warn, f.Got+", "+m[3]+" % in use", "1 GiB or more free"
+		if used := section.Float(m[3]); f.Verdict == record.Pass && used >= 90 && size*(100-used)/100 < 1<<30 {
+			f.Verdict, f.Got, f.Want = record.Warn, f.Got+", "+m[3]+" % in use", "1 GiB or more free"
 			f.Remedy = "remove the files that finished jobs left there (ls -l /dev/shm)"
 		}
-		if len(out) < section.MaxItems && !slices.ContainsFunc(out, func(o reports.Finding) bool { return o.Got == f.Got }) {
+		if len(out) < section.MaxItems && !slices.ContainsFunc(out, func(o record.Finding) bool { return o.Got == f.Got }) {
 			out = append(out, f)
 		}
 	}

@@ -7,17 +7,17 @@ import (
 	"strings"
 
 	"busbw/rdma/completion"
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/nccllog"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 )
 
 var commentLine = lazyregexp.New(`^\s*#`)
 
 // CheckEvents finds asynchronous port events and harmful settings in NCCL's log and in job scripts.
-func CheckEvents(s section.Section) (out []reports.Finding) {
+func CheckEvents(s section.Section) (out []record.Finding) {
 	const maxEvents = 64
 	events := map[string]bool{}
 	settings := map[nccllog.Setting]bool{}
@@ -33,14 +33,14 @@ func CheckEvents(s section.Section) (out []reports.Finding) {
 				continue
 			}
 			settings[setting] = true
-			f := reports.Finding{
-				ID: findingid.NCCLSetting, Node: s.Node, Subject: setting.Name, Verdict: reports.Warn,
+			f := record.Finding{
+				ID: findingid.NCCLSetting, Node: s.Node, Subject: setting.Name, Verdict: record.Warn,
 				Got: "set to " + setting.Value + ": " + effect, Want: "unset",
-				Evidence: []reports.Evidence{{From: "setting", Value: section.Shorten(l)}},
+				Evidence: []record.Evidence{{From: "setting", Value: section.Shorten(l)}},
 				Remedy:   "unset it and measure again before you suspect the hardware",
 			}
 			if nccllog.SettingRefuted(setting, byPlugin, network) {
-				f.Verdict, f.Want, f.Remedy = reports.NA, "", ""
+				f.Verdict, f.Want, f.Remedy = record.NA, "", ""
 				f.Got = "set to " + setting.Value + ": normal with this network plugin"
 			}
 			out = append(out, f)
@@ -72,11 +72,11 @@ func commonNetwork(s section.Section) (common string) {
 	return common
 }
 
-func eventFinding(node, event, line string) reports.Finding {
-	f := reports.Finding{
-		ID: findingid.RDMAEvent, Node: node, Subject: "RDMA port", Verdict: reports.Warn,
+func eventFinding(node, event, line string) record.Finding {
+	f := record.Finding{
+		ID: findingid.RDMAEvent, Node: node, Subject: "RDMA port", Verdict: record.Warn,
 		Got: "asynchronous event during the run: " + section.Shorten(event), Want: "none",
-		Evidence: []reports.Evidence{{From: "NCCL", Value: section.Shorten(line)}},
+		Evidence: []record.Evidence{{From: "NCCL", Value: section.Shorten(line)}},
 		Remedy:   "check the port's state and its link_downed counter",
 	}
 	if host := nccllog.Host(line); host != "" {
@@ -114,7 +114,7 @@ type lostPeer struct {
 
 // checkLostPeers finds the peer that other ranks lost and that logged nothing itself. Only a rank's first failed
 // completion is a cause; flush errors follow from it.
-func checkLostPeers(s section.Section) (out []reports.Finding) {
+func checkLostPeers(s section.Section) (out []record.Finding) {
 	const maxPeers, maxReporters = 1024, 64
 	var peers []*lostPeer
 	byName := map[string]*lostPeer{}
@@ -150,12 +150,12 @@ func checkLostPeers(s section.Section) (out []reports.Finding) {
 	return out
 }
 
-func (p *lostPeer) finding(node string, hasMessages bool) reports.Finding {
+func (p *lostPeer) finding(node string, hasMessages bool) record.Finding {
 	reporters := strings.Join(p.reporters, ", ")
-	f := reports.Finding{
-		ID: findingid.PeerLost, Node: node, Subject: p.name, Verdict: reports.Fail,
+	f := record.Finding{
+		ID: findingid.PeerLost, Node: node, Subject: p.name, Verdict: record.Fail,
 		Got: reporters + " lost the connection to " + p.name, Want: "every peer responds",
-		Evidence: []reports.Evidence{{From: reporters, Value: section.Shorten(p.line)}},
+		Evidence: []record.Evidence{{From: reporters, Value: section.Shorten(p.line)}},
 	}
 	if c, ok := nccllog.ParseCompletion(p.line); ok {
 		status, _ := completion.Describe(c.Status)
@@ -165,7 +165,7 @@ func (p *lostPeer) finding(node string, hasMessages bool) reports.Finding {
 	case p.name == unnamedPeer:
 		f.Remedy = "check the ports and their counters on all nodes of the job; on RoCE also the GID index and flow control"
 	case p.secondary:
-		f.Verdict = reports.Unknown
+		f.Verdict = record.Unknown
 		f.Got += "; probably a consequence of an earlier failure to connect"
 	case isAddress(p.name):
 		f.Remedy = "find the node with this address; if it logged nothing, check it first"
@@ -173,7 +173,7 @@ func (p *lostPeer) finding(node string, hasMessages bool) reports.Finding {
 		f.Got += ", which logged nothing and so probably failed first"
 		f.Remedy = "check this node first: power, kernel log (out of memory, Xid) and processes; the other nodes' errors are consequences"
 	default:
-		f.Verdict = reports.Unknown
+		f.Verdict = record.Unknown
 		f.Got += "; that node logged messages too, and the earliest error is the cause"
 	}
 	return f
@@ -182,15 +182,15 @@ func (p *lostPeer) finding(node string, hasMessages bool) reports.Finding {
 func isAddress(s string) bool { return strings.Trim(s, "0123456789abcdefABCDEF:.") == "" }
 
 // isQuoted reports whether a finding has the line as evidence.
-func isQuoted(found []reports.Finding, line string) bool {
-	return slices.ContainsFunc(found, func(f reports.Finding) bool {
-		return slices.ContainsFunc(f.Evidence, func(e reports.Evidence) bool { return e.Value == section.Shorten(line) })
+func isQuoted(found []record.Finding, line string) bool {
+	return slices.ContainsFunc(found, func(f record.Finding) bool {
+		return slices.ContainsFunc(f.Evidence, func(e record.Evidence) bool { return e.Value == section.Shorten(line) })
 	})
 }
 
 // UnexplainedError returns NCCL's first warning, or else its first error, unless found already contains a failure.
-func UnexplainedError(s section.Section, found []reports.Finding) []reports.Finding {
-	if section.HasVerdict(found, reports.Fail) {
+func UnexplainedError(s section.Section, found []record.Finding) []record.Finding {
+	if section.HasVerdict(found, record.Fail) {
 		return nil
 	}
 	closed := s.Mentions("Abort COMPLETE", "Destroy COMPLETE") // sockets that NCCL closes at shutdown report error 3
@@ -216,7 +216,7 @@ func UnexplainedError(s section.Section, found []reports.Finding) []reports.Find
 			}
 			known[text] = known[text] || isQuoted(found, l)
 			if !known[text] {
-				return []reports.Finding{messageFinding(s.Node, l, text, found)}
+				return []record.Finding{messageFinding(s.Node, l, text, found)}
 			}
 		}
 	}
@@ -224,13 +224,13 @@ func UnexplainedError(s section.Section, found []reports.Finding) []reports.Find
 }
 
 // messageFinding returns a warning about an error of NCCL. It names the usual cause, unless a finding has judged that cause.
-func messageFinding(node, line, message string, found []reports.Finding) reports.Finding {
-	f := reports.Finding{ID: findingid.NCCLMessage, Node: node, Subject: "NCCL", Verdict: reports.Warn,
+func messageFinding(node, line, message string, found []record.Finding) record.Finding {
+	f := record.Finding{ID: findingid.NCCLMessage, Node: node, Subject: "NCCL", Verdict: record.Warn,
 		Got: "error of unknown cause: " + section.Shorten(message), Want: "no such message",
-		Evidence: []reports.Evidence{{From: "NCCL", Value: section.Shorten(line)}},
+		Evidence: []record.Evidence{{From: "NCCL", Value: section.Shorten(line)}},
 		Remedy:   "run with NCCL_DEBUG=INFO and read the logs of all ranks: the earliest warning is the cause"}
 	d, ok := nccllog.Diagnose(line)
-	if ok && !slices.ContainsFunc(found, func(other reports.Finding) bool { return other.ID == d.ID }) {
+	if ok && !slices.ContainsFunc(found, func(other record.Finding) bool { return other.ID == d.ID }) {
 		f.Got, f.Remedy = d.What+": "+section.Shorten(message), d.Remedy
 	}
 	return f

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 )
 
@@ -23,18 +23,18 @@ var (
 
 // CheckNHC checks the log of Node Health Check. Its failures are judged again, because a threshold meant for
 // another product is not a fault of the node.
-func CheckNHC(s section.Section) []reports.Finding {
-	var out []reports.Finding
+func CheckNHC(s section.Section) []record.Finding {
+	var out []record.Finding
 	topo := s.Setting("NCCL_TOPO_FILE")
 	for i, l := range s.Lines {
 		if m := sudoUnresolved.FindStringSubmatch(l); m != nil {
-			out = append(out, reports.Finding{ID: findingid.HealthCheck, Node: s.Node, Subject: "host name", Verdict: reports.NA,
+			out = append(out, record.Finding{ID: findingid.HealthCheck, Node: s.Node, Subject: "host name", Verdict: record.NA,
 				Got:      m[1] + " does not resolve inside the container: this is harmless",
-				Evidence: []reports.Evidence{{From: "message", Value: section.Shorten(l)}}})
+				Evidence: []record.Evidence{{From: "message", Value: section.Shorten(l)}}})
 		}
 		if m := nhcPass.FindStringSubmatch(l); m != nil {
-			f := reports.Finding{ID: findingid.HealthCheck, Node: s.Node, Subject: m[1], Verdict: reports.Pass,
-				Got: section.Shorten(m[2]), Evidence: []reports.Evidence{{From: "nhc", Value: section.Shorten(l)}}}
+			f := record.Finding{ID: findingid.HealthCheck, Node: s.Node, Subject: m[1], Verdict: record.Pass,
+				Got: section.Shorten(m[2]), Evidence: []record.Evidence{{From: "nhc", Value: section.Shorten(l)}}}
 			if b := nhcIBBandwidth.FindStringSubmatch(m[2]); b != nil {
 				f.Subject, f.Got = m[1]+" "+b[1], b[2]+" Gb/s"
 			}
@@ -44,8 +44,8 @@ func CheckNHC(s section.Section) []reports.Finding {
 		if m == nil {
 			continue
 		}
-		f := reports.Finding{ID: findingid.HealthCheck, Node: s.Node, Subject: m[1], Verdict: reports.Fail, Got: section.Shorten(m[2]),
-			Evidence: []reports.Evidence{{From: "nhc", Value: section.Shorten(l)}}, Remedy: "inspect the component that the check names"}
+		f := record.Finding{ID: findingid.HealthCheck, Node: s.Node, Subject: m[1], Verdict: record.Fail, Got: section.Shorten(m[2]),
+			Evidence: []record.Evidence{{From: "nhc", Value: section.Shorten(l)}}, Remedy: "inspect the component that the check names"}
 		switch {
 		case nhcExpected.MatchString(m[2]):
 			b := nhcExpected.FindStringSubmatch(m[2])
@@ -53,12 +53,12 @@ func CheckNHC(s section.Section) []reports.Finding {
 			got := section.Float(b[2])
 			f.Got, f.Want = b[2]+" GB/s", b[1]+" GB/s"
 			if got > 0 && want/got > 5 {
-				f.Verdict = reports.Unknown
+				f.Verdict = record.Unknown
 				f.Got += fmt.Sprintf(": %.0f times too slow, which suggests that NVLink was not used; "+
 					"a broken link costs at most half", want/got)
 				f.Remedy = "the test may be misconfigured: run it again without NCCL_TOPO_FILE, NCCL_P2P_DISABLE and NCCL_P2P_LEVEL"
 				if topo != "" {
-					f.Evidence = append(f.Evidence, reports.Evidence{From: "NCCL_TOPO_FILE", Value: topo})
+					f.Evidence = append(f.Evidence, record.Evidence{From: "NCCL_TOPO_FILE", Value: topo})
 					f.Remedy = "the test may be misconfigured: run it again without NCCL_TOPO_FILE (" + topo +
 						" is made for another machine)"
 				}
@@ -69,7 +69,7 @@ func CheckNHC(s section.Section) []reports.Finding {
 			got := section.Float(b[1])
 			f.Got, f.Want = b[1]+" GB/s", b[2]+" GB/s"
 			if got > want/2 {
-				f.Verdict = reports.Unknown
+				f.Verdict = record.Unknown
 				f.Got += ": the GPU model is unknown, and the threshold may be for another model (boards with 12 of 18 " +
 					"links reach two thirds)"
 				f.Remedy = "compare with the threshold for the exact GPU model (nvidia-smi -L)"
@@ -88,7 +88,7 @@ func CheckNHC(s section.Section) []reports.Finding {
 			}
 			f.Subject = "GPU " + nhcInactiveGPU.FindStringSubmatch(m[2])[1] + " NVLink"
 			f.Got = "links inactive: " + strings.Join(names, ", ")
-			f.Verdict = reports.Unknown
+			f.Verdict = record.Unknown
 			f.Got += ": the GPU model is unknown; PCIe and NVL boards have 6 of 18 links inactive by design"
 			f.Remedy = "provide the GPU model and all links (nvidia-smi -L; nvidia-smi nvlink -s)"
 		}

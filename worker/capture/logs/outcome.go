@@ -5,10 +5,10 @@ import (
 	"strings"
 	"sync"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/nccllog"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 )
 
@@ -86,7 +86,7 @@ func markBootstrapped(s section.Section, survived []bool) {
 
 // checkWithOutcome runs check separately on the lines that a job survived. Their findings become remarks if refuted says that
 // results refute their id.
-func checkWithOutcome(s section.Section, check func(section.Section) []reports.Finding, refuted func(id string) bool) []reports.Finding {
+func checkWithOutcome(s section.Section, check func(section.Section) []record.Finding, refuted func(id string) bool) []record.Finding {
 	survived := survivedLines(s)
 	markBootstrapped(s, survived)
 	if !slices.Contains(survived, true) {
@@ -104,7 +104,7 @@ func checkWithOutcome(s section.Section, check func(section.Section) []reports.F
 	found := check(others)
 	type key struct {
 		id, subject, got string
-		verdict          reports.Verdict
+		verdict          record.Verdict
 	}
 	reported := map[key]bool{}
 	for _, f := range found {
@@ -114,8 +114,8 @@ func checkWithOutcome(s section.Section, check func(section.Section) []reports.F
 		if reported[key{f.ID, f.Subject, f.Got, f.Verdict}] {
 			continue
 		}
-		if f.Verdict != reports.Pass && f.Verdict != reports.NA && refuted(f.ID) {
-			f.Verdict, f.Want, f.Remedy = reports.NA, "", ""
+		if f.Verdict != record.Pass && f.Verdict != record.NA && refuted(f.ID) {
+			f.Verdict, f.Want, f.Remedy = record.NA, "", ""
 			f.Got += nccllog.RanAnyway
 		}
 		found = append(found, f)
@@ -124,8 +124,8 @@ func checkWithOutcome(s section.Section, check func(section.Section) []reports.F
 }
 
 // CheckMessages finds the error messages in nccllog's table of causes, and reports each once per subject.
-func CheckMessages(s section.Section) []reports.Finding {
-	check := func(s section.Section) []reports.Finding { return nccllog.CauseFindings(s.Node, s.Lines) }
+func CheckMessages(s section.Section) []record.Finding {
+	check := func(s section.Section) []record.Finding { return nccllog.CauseFindings(s.Node, s.Lines) }
 	allDirect := sync.OnceValue(func() bool {
 		gdr := nccllog.ParseGPUDirect(s.Lines)
 		return gdr.AllDirect()
@@ -136,7 +136,7 @@ func CheckMessages(s section.Section) []reports.Finding {
 }
 
 // CheckLostPeers finds the peer that other ranks lost and that logged nothing itself.
-func CheckLostPeers(s section.Section) []reports.Finding {
+func CheckLostPeers(s section.Section) []record.Finding {
 	if s.Mentions("Got completion") { // a failed work request is a fault of the fabric, even if the job recovered
 		return checkLostPeers(s)
 	}
@@ -145,12 +145,12 @@ func CheckLostPeers(s section.Section) []reports.Finding {
 
 // CheckAddresses checks the addresses that a job announced to its peers, and the local interfaces to which a
 // connection failed.
-func CheckAddresses(s section.Section) []reports.Finding {
+func CheckAddresses(s section.Section) []record.Finding {
 	return checkWithOutcome(s, checkAddresses, nccllog.RefutedByResults)
 }
 
 // CheckMemlock checks the locked-memory limit, and errors that it may have caused. A job that ran over RDMA had enough.
-func CheckMemlock(s section.Section) []reports.Finding {
+func CheckMemlock(s section.Section) []record.Finding {
 	if !s.Mentions("via NET/IB") || s.Mentions("Using network Socket") {
 		return checkMemlock(s)
 	}

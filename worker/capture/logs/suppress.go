@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/nccllog"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 )
 
@@ -32,15 +32,15 @@ func ParseSettings(s section.Section) map[string]string {
 }
 
 // SuppressRequested marks findings as not applicable if one of the job's settings requested the behavior.
-func SuppressRequested(found []reports.Finding, set map[string]string) []reports.Finding {
+func SuppressRequested(found []record.Finding, set map[string]string) []record.Finding {
 	for i := range found {
 		f := &found[i]
-		if f.Verdict != reports.Warn && f.Verdict != reports.Fail {
+		if f.Verdict != record.Warn && f.Verdict != record.Fail {
 			continue
 		}
 		if r, ok := nccllog.RequestedBy(f.ID, func(name string) string { return set[name] }); ok {
-			f.Verdict, f.Got, f.Want, f.Remedy = reports.NA, f.Got+r.Remark(), "", ""
-			f.Evidence = append(f.Evidence, reports.Evidence{From: "setting", Value: r.Name + "=" + r.Value})
+			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, f.Got+r.Remark(), "", ""
+			f.Evidence = append(f.Evidence, record.Evidence{From: "setting", Value: r.Name + "=" + r.Value})
 		}
 	}
 	return found
@@ -48,7 +48,7 @@ func SuppressRequested(found []reports.Finding, set map[string]string) []reports
 
 // SuppressOnOtherNetwork marks NCCL's reports of a missing RDMA device or library as not applicable if the job's traffic did not go
 // over sockets, but over a plugin's network, such as EFA or Slingshot. Without libmlx5, NCCL's own IB network still works.
-func SuppressOnOtherNetwork(s section.Section, found []reports.Finding) []reports.Finding {
+func SuppressOnOtherNetwork(s section.Section, found []record.Finding) []record.Finding {
 	if !s.Mentions("Using network") || s.Mentions("rovider is tcp", "rovider is sockets") {
 		return found
 	}
@@ -62,9 +62,9 @@ func SuppressOnOtherNetwork(s section.Section, found []reports.Finding) []report
 		missingLibrary := f.ID == findingid.RDMALibrary && isFromNCCL(*f, " NCCL ")
 		switch {
 		case nccllog.IsPlugin(network) && (missingLibrary || f.ID == findingid.RDMADevice && isFromNCCL(*f, "NET/IB")):
-			f.Verdict, f.Got, f.Want, f.Remedy = reports.NA, why, "", ""
+			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, why, "", ""
 		case network == "IB" && missingLibrary && isFromNCCL(*f, "libmlx5"):
-			f.Verdict, f.Got, f.Want, f.Remedy = reports.NA, "libmlx5 is missing, but the job uses RDMA without it", "", ""
+			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "libmlx5 is missing, but the job uses RDMA without it", "", ""
 		}
 	}
 	return found
@@ -107,8 +107,8 @@ func isSingleNode(s section.Section) bool {
 }
 
 // SuppressOnSingleNode marks NCCL's failure to load an RDMA library as not applicable in a single-node job.
-func SuppressOnSingleNode(s section.Section, found []reports.Finding) []reports.Finding {
-	missed := func(f reports.Finding) bool {
+func SuppressOnSingleNode(s section.Section, found []record.Finding) []record.Finding {
+	missed := func(f record.Finding) bool {
 		return f.ID == findingid.RDMALibrary && isFromNCCL(f, " NCCL ")
 	}
 	if !slices.ContainsFunc(found, missed) || !isSingleNode(s) {
@@ -116,7 +116,7 @@ func SuppressOnSingleNode(s section.Section, found []reports.Finding) []reports.
 	}
 	for i := range found {
 		if f := &found[i]; missed(*f) {
-			f.Verdict, f.Got, f.Want, f.Remedy = reports.NA,
+			f.Verdict, f.Got, f.Want, f.Remedy = record.NA,
 				"an RDMA library is missing: this single-node job needs none, but a multi-node job would", "", ""
 		}
 	}
@@ -125,6 +125,6 @@ func SuppressOnSingleNode(s section.Section, found []reports.Finding) []reports.
 
 // isFromNCCL reports whether the log line that caused a finding contains marker, which only NCCL prints.
 // Other programs cause findings with the same IDs.
-func isFromNCCL(f reports.Finding, marker string) bool {
+func isFromNCCL(f record.Finding, marker string) bool {
 	return len(f.Evidence) > 0 && strings.Contains(f.Evidence[0].Value, marker)
 }

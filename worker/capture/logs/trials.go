@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -33,7 +33,7 @@ var hasSettingWord = lazyregexp.AnyWord("ccl", "ucx_", "mtu", "driver", "firmwar
 
 // CheckTrials checks handwritten records of settings and the bandwidth that each gave: a table with a header, or
 // lines like "name=value … 98 Gb/s".
-func CheckTrials(s section.Section) (out []reports.Finding) {
+func CheckTrials(s section.Section) (out []record.Finding) {
 	var header []string
 	var table, loose []judge.Trial
 	lineRate := 0.0

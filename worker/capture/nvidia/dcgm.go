@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -23,14 +23,14 @@ var (
 
 // CheckDCGMLinks checks the output of dcgmi nvlink -s, which has one letter per link: U is up, D down, X disabled
 // and _ absent.
-func CheckDCGMLinks(s section.Section) []reports.Finding {
-	var gpus []reports.GPU
+func CheckDCGMLinks(s section.Section) []record.Finding {
+	var gpus []record.GPU
 	up, down, lacking := false, false, false
 	at := -1 // index of the GPU whose links follow
 	for _, l := range s.Lines {
 		switch m := dcgmGPU.FindStringSubmatch(l); {
 		case m != nil && len(gpus) < 256:
-			gpus = append(gpus, reports.GPU{Index: section.Int(m[1]), Vendor: reports.NVIDIA})
+			gpus = append(gpus, record.GPU{Index: section.Int(m[1]), Vendor: record.NVIDIA})
 			at, l = len(gpus)-1, m[2] // the links may be on the same line
 		case dcgmOtherHeader.MatchString(l):
 			at = -1
@@ -40,7 +40,7 @@ func CheckDCGMLinks(s section.Section) []reports.Finding {
 			lacking = lacking || strings.ContainsAny(l, "DX")
 			for i, c := range strings.Fields(l) {
 				if c != "_" {
-					gpus[at].NVLinks = append(gpus[at].NVLinks, reports.NVLink{Link: i, Up: new(c == "U")})
+					gpus[at].NVLinks = append(gpus[at].NVLinks, record.NVLink{Link: i, Up: new(c == "U")})
 				}
 			}
 			at = -1
@@ -50,8 +50,8 @@ func CheckDCGMLinks(s section.Section) []reports.Finding {
 		return nil
 	}
 	if none := "No NvSwitches found"; down && !up && s.Mentions(none) {
-		return []reports.Finding{warnNoNVLink(s.Node, "every NVLink is down and there is no NVSwitch",
-			reports.Evidence{From: "dcgmi nvlink -s", Value: none})}
+		return []record.Finding{warnNoNVLink(s.Node, "every NVLink is down and there is no NVSwitch",
+			record.Evidence{From: "dcgmi nvlink -s", Value: none})}
 	}
 	found := judge.NVLinks(gpus, "dcgmi nvlink -s", s.Node, nil)
 	if !up { // one failed switch cannot take all links down
@@ -61,40 +61,40 @@ func CheckDCGMLinks(s section.Section) []reports.Finding {
 }
 
 // CheckDCGMErrors checks the error counters of dcgmi nvlink -e.
-func CheckDCGMErrors(s section.Section) []reports.Finding {
-	var gpus []reports.GPU
+func CheckDCGMErrors(s section.Section) []record.Finding {
+	var gpus []record.GPU
 	link := 0
 	for _, l := range s.Lines {
 		if m := dcgmErrorsHeader.FindStringSubmatch(l); m != nil && m[1] == "GPU" {
-			gpus = append(gpus, reports.GPU{Index: section.Int(m[2]), Vendor: reports.NVIDIA})
+			gpus = append(gpus, record.GPU{Index: section.Int(m[2]), Vendor: record.NVIDIA})
 		} else if m != nil {
 			link = section.Int(m[2])
 		}
 		if m := dcgmErrorCount.FindStringSubmatch(l); m != nil && gpus != nil {
 			g, kind := &gpus[len(gpus)-1], snakeCase(m[1])
-			g.NVLinks = append(g.NVLinks, reports.NVLink{Link: link, Errors: map[string]uint64{kind: uint64(section.Float(m[2]))}})
+			g.NVLinks = append(g.NVLinks, record.NVLink{Link: link, Errors: map[string]uint64{kind: uint64(section.Float(m[2]))}})
 		}
 	}
 	return judge.NVLinkErrors(gpus, "dcgmi nvlink -e", s.Node)
 }
 
 // CheckDCGMHealth checks the output of dcgmi health -c. The rows below the overall result name GPUs and causes.
-func CheckDCGMHealth(s section.Section) (out []reports.Finding) {
+func CheckDCGMHealth(s section.Section) (out []record.Finding) {
 	for i, l := range s.Lines {
 		m := dcgmHealth.FindStringSubmatch(l)
 		if m == nil || len(out) == section.MaxItems {
 			continue
 		}
-		f := reports.Finding{ID: findingid.GPUDiag, Node: s.Node, Subject: "GPUs", Verdict: reports.Pass,
+		f := record.Finding{ID: findingid.GPUDiag, Node: s.Node, Subject: "GPUs", Verdict: record.Pass,
 			Got:      "dcgmi health reports " + m[1],
-			Evidence: []reports.Evidence{{From: "dcgmi health", Value: m[1]}}}
+			Evidence: []record.Evidence{{From: "dcgmi health", Value: m[1]}}}
 		if m[1] != "Healthy" {
 			why := tableText(s.Lines[i+1 : min(i+64, len(s.Lines))])
-			f.Verdict, f.Want, f.Remedy = reports.Warn, "Healthy", diagRemedy(why)
+			f.Verdict, f.Want, f.Remedy = record.Warn, "Healthy", diagRemedy(why)
 			f.Got = strings.TrimSuffix(f.Got+": "+section.Shorten(why), ": ")
 		}
 		if m[1] == "Failure" {
-			f.Verdict = reports.Fail
+			f.Verdict = record.Fail
 		}
 		out = append(out, f)
 	}
@@ -142,12 +142,12 @@ func parseNVSwitches(s section.Section) (all []nvSwitch) {
 // addSwitchFindings adds findings about the NVSwitches in dcgmi nvlink -s to those about the GPUs. lacking reports
 // whether any GPU has inactive links. A single inactive switch link means nothing, because boards leave some
 // unwired.
-func addSwitchFindings(s section.Section, found []reports.Finding, lacking bool) []reports.Finding {
-	var out []reports.Finding
-	report := func(v reports.Verdict, subject, got, seen string) {
-		out = append(out, reports.Finding{ID: findingid.GPUNVLink, Node: s.Node, Subject: subject, Verdict: v, Got: got,
+func addSwitchFindings(s section.Section, found []record.Finding, lacking bool) []record.Finding {
+	var out []record.Finding
+	report := func(v record.Verdict, subject, got, seen string) {
+		out = append(out, record.Finding{ID: findingid.GPUNVLink, Node: s.Node, Subject: subject, Verdict: v, Got: got,
 			Want:     "links up on every NVSwitch",
-			Evidence: []reports.Evidence{{From: "dcgmi nvlink -s", Value: section.Shorten(seen)}},
+			Evidence: []record.Evidence{{From: "dcgmi nvlink -s", Value: section.Shorten(seen)}},
 			Remedy: "read the fabric manager's log and the kernel log (SXid), then power-cycle the node; " +
 				"if it persists, the baseboard is faulty"})
 	}
@@ -156,19 +156,19 @@ func addSwitchFindings(s section.Section, found []reports.Finding, lacking bool)
 		switch name, down := "NVSwitch "+w.id, strings.Count(w.links, "D"); {
 		case w.hasLinkUp():
 		case down > 0 && lacking:
-			report(reports.Fail, name, fmt.Sprintf("no link is up, %d are down, and GPUs lack links", down), w.links)
+			report(record.Fail, name, fmt.Sprintf("no link is up, %d are down, and GPUs lack links", down), w.links)
 		case down > 0:
-			report(reports.Warn, name, "no link is up, although no listed GPU lacks a link", w.links)
+			report(record.Warn, name, "no link is up, although no listed GPU lacks a link", w.links)
 		case lacking && strings.Contains(w.links, "X") && slices.ContainsFunc(all, nvSwitch.hasLinkUp):
-			report(reports.Warn, name, "all its links are disabled, and GPUs lack links", w.links)
+			report(record.Warn, name, "all its links are disabled, and GPUs lack links", w.links)
 		}
 	}
 	if n := len(all); out == nil && lacking && (n == 3 || n == 5) && s.Mentions("Key: Up") { // the legend proves that the list is complete
-		report(reports.Warn, "NVSwitches",
+		report(record.Warn, "NVSwitches",
 			fmt.Sprintf("%d are listed but the board should have %d, and GPUs lack links", n, n+1), fmt.Sprint(n, " NVSwitches"))
 	}
-	if section.HasVerdict(out, reports.Fail) { // this explains why all GPUs lack the same number of links
-		found = slices.DeleteFunc(found, func(f reports.Finding) bool { return f.Verdict == reports.Unknown })
+	if section.HasVerdict(out, record.Fail) { // this explains why all GPUs lack the same number of links
+		found = slices.DeleteFunc(found, func(f record.Finding) bool { return f.Verdict == record.Unknown })
 	}
 	return append(out, found...)
 }

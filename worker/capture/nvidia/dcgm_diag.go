@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 )
 
@@ -33,7 +33,7 @@ type diagTest struct {
 }
 
 // CheckDiag checks the table printed by dcgmi diag. ExpandDiagJSON converts the JSON form to such a table.
-func CheckDiag(s section.Section) []reports.Finding {
+func CheckDiag(s section.Section) []record.Finding {
 	var tests []*diagTest
 	test := &diagTest{}
 	text, messageGPU := "", -1 // the message being collected, and its GPU
@@ -115,17 +115,17 @@ func trimCell(cell string) string {
 }
 
 // judgeDiag reports each GPU that failed a test, with the reason.
-func judgeDiag(tests []*diagTest, node string) (out []reports.Finding) {
+func judgeDiag(tests []*diagTest, node string) (out []record.Finding) {
 	var passed, skipped []string
 	for _, t := range tests {
 		n := len(out)
-		add := func(gpu int, v reports.Verdict) {
-			f := reports.Finding{ID: findingid.GPUDiag, Node: node, Subject: "GPUs", Verdict: v, Want: "pass"}
+		add := func(gpu int, v record.Verdict) {
+			f := record.Finding{ID: findingid.GPUDiag, Node: node, Subject: "GPUs", Verdict: v, Want: "pass"}
 			if gpu >= 0 {
 				f.Subject = fmt.Sprintf("GPU %d", gpu)
 			}
 			f.Got = fmt.Sprintf("test %q of dcgmi diag failed", t.name)
-			if v == reports.Warn {
+			if v == record.Warn {
 				f.Got = fmt.Sprintf("test %q of dcgmi diag warns", t.name)
 			}
 			why := strings.Join(t.messages[gpu], "; ")
@@ -135,7 +135,7 @@ func judgeDiag(tests []*diagTest, node string) (out []reports.Finding) {
 			if why != "" {
 				f.Got += ": " + section.Shorten(strings.TrimRight(why, ". "))
 			}
-			f.Evidence = []reports.Evidence{{From: "dcgmi diag", Value: t.name}}
+			f.Evidence = []record.Evidence{{From: "dcgmi diag", Value: t.name}}
 			f.Remedy = diagRemedy(t.name + " " + why)
 			out = append(out, f)
 		}
@@ -151,16 +151,16 @@ func judgeDiag(tests []*diagTest, node string) (out []reports.Finding) {
 			switch status := cmp.Or(t.gpus[gpu], t.status); {
 			case status == "Fail" && (gpu >= 0 || failed && len(listed) == 1):
 				if t.gpus[gpu] != "" || failed {
-					add(gpu, reports.Fail)
+					add(gpu, record.Fail)
 				}
 			case status == "Warn", status != "Fail" && len(t.messages[gpu]) > 0:
-				add(gpu, reports.Warn)
+				add(gpu, record.Warn)
 			}
 		}
 		switch {
 		case len(out) > n:
 		case failed:
-			add(-1, reports.Fail)
+			add(-1, record.Fail)
 		case t.status == "Skip":
 			skipped = append(skipped, t.name)
 		default:
@@ -168,11 +168,11 @@ func judgeDiag(tests []*diagTest, node string) (out []reports.Finding) {
 		}
 	}
 	if len(passed) > 0 {
-		out = append(out, reports.Finding{ID: findingid.GPUDiag, Node: node, Subject: "GPUs", Verdict: reports.Pass,
+		out = append(out, record.Finding{ID: findingid.GPUDiag, Node: node, Subject: "GPUs", Verdict: record.Pass,
 			Got: "dcgmi diag passed: " + strings.Join(passed, ", ")})
 	}
 	if len(skipped) > 0 {
-		out = append(out, reports.Finding{ID: findingid.GPUDiag, Node: node, Subject: "GPUs", Verdict: reports.Unknown,
+		out = append(out, record.Finding{ID: findingid.GPUDiag, Node: node, Subject: "GPUs", Verdict: record.Unknown,
 			Got: "dcgmi diag skipped: " + strings.Join(skipped, ", "), Want: "no skipped test"})
 	}
 	return out

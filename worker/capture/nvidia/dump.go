@@ -3,14 +3,14 @@ package nvidia
 import (
 	"fmt"
 
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 	"busbw/worker/topo"
 )
 
 // CheckDumps checks each host in NCCL's topology XML.
-func CheckDumps(s section.Section) (out []reports.Finding) {
+func CheckDumps(s section.Section) (out []record.Finding) {
 	const from = "NCCL's topology XML"
 	dumps := topo.ParseDumps(s.Node, s.Text())
 	for i, d := range dumps {

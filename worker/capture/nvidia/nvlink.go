@@ -3,9 +3,9 @@ package nvidia
 import (
 	"strconv"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -19,29 +19,29 @@ var (
 )
 
 // CheckNVLinks checks the output of nvidia-smi nvlink -s and -e.
-func CheckNVLinks(s section.Section) []reports.Finding {
-	var gpus []reports.GPU
+func CheckNVLinks(s section.Section) []record.Finding {
+	var gpus []record.GPU
 	cut := map[int]bool{}
-	var cur *reports.GPU
-	at := func(index int, name string) *reports.GPU {
+	var cur *record.GPU
+	at := func(index int, name string) *record.GPU {
 		for i := range gpus {
 			if gpus[i].Index == index {
 				return &gpus[i]
 			}
 		}
 		if len(gpus) >= 256 {
-			return &reports.GPU{}
+			return &record.GPU{}
 		}
-		gpus = append(gpus, reports.GPU{Index: index, Name: name, Vendor: reports.NVIDIA})
+		gpus = append(gpus, record.GPU{Index: index, Name: name, Vendor: record.NVIDIA})
 		return &gpus[len(gpus)-1]
 	}
-	link := func(n int) *reports.NVLink {
+	link := func(n int) *record.NVLink {
 		for i := range cur.NVLinks {
 			if cur.NVLinks[i].Link == n {
 				return &cur.NVLinks[i]
 			}
 		}
-		cur.NVLinks = append(cur.NVLinks, reports.NVLink{Link: n})
+		cur.NVLinks = append(cur.NVLinks, record.NVLink{Link: n})
 		return &cur.NVLinks[len(cur.NVLinks)-1]
 	}
 	seen := false
@@ -85,20 +85,20 @@ func CheckNVLinks(s section.Section) []reports.Finding {
 			}
 		}
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	if seen {
 		out = judge.NVLinks(gpus, "nvidia-smi nvlink -s", s.Node, cut)
 	} else if l, m := s.Grep(allLinksInactive); m != nil {
 		out = append(out, warnNoNVLink(s.Node, "every NVLink of a GPU is inactive",
-			reports.Evidence{From: "nvidia-smi nvlink -s", Value: section.Shorten(l)}))
+			record.Evidence{From: "nvidia-smi nvlink -s", Value: section.Shorten(l)}))
 	}
 	return append(out, judge.NVLinkErrors(gpus, "nvidia-smi nvlink -e", s.Node)...)
 }
 
 // warnNoNVLink returns the finding for GPUs of unknown model on which no link is up.
-func warnNoNVLink(node, got string, proof reports.Evidence) reports.Finding {
-	return reports.Finding{ID: findingid.GPUNVLink, Node: node, Subject: "GPUs", Verdict: reports.Warn, Want: "links up",
-		Evidence: []reports.Evidence{proof},
+func warnNoNVLink(node, got string, proof record.Evidence) record.Finding {
+	return record.Finding{ID: findingid.GPUNVLink, Node: node, Subject: "GPUs", Verdict: record.Warn, Want: "links up",
+		Evidence: []record.Evidence{proof},
 		Got:      got + ": this is normal only for cards without a bridge, and the GPU model is unknown",
 		Remedy: "on PCIe cards, check that a bridge is fitted and fully seated; " +
 			"on SXM boards, check the fabric manager, then reset the GPU"}

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -17,7 +17,7 @@ var smiBlock = lazyregexp.New(`^\s*(Remapped Rows|ECC Errors|Retired Pages|Clock
 // CheckExcerpts checks blocks of nvidia-smi -q that lack the line that names their GPU.
 //
 // Input: nvidia-smi -q | grep -A4 "Remapped Rows".
-func CheckExcerpts(s section.Section) []reports.Finding {
+func CheckExcerpts(s section.Section) []record.Finding {
 	var named, seen []string
 	for _, l := range s.Lines {
 		if smiGPU.MatchString(l) {
@@ -37,9 +37,9 @@ func CheckExcerpts(s section.Section) []reports.Finding {
 	for i := range gpus {
 		gpus[i].Index++
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	for _, f := range slices.Concat(judge.GPUMemory(gpus, "nvidia-smi", s.Node), judge.GPUClocks(gpus, "nvidia-smi", s.Node)) {
-		if f.Verdict != reports.Unknown && f.Verdict != reports.NA {
+		if f.Verdict != record.Unknown && f.Verdict != record.NA {
 			f.Subject = strings.Replace(f.Subject, "GPU ", "GPU of block ", 1)
 			out = append(out, f)
 		}

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -21,7 +21,7 @@ var (
 )
 
 // CheckSMI checks the output of nvidia-smi: the default table, -L, -q and --query-gpu=… --format=csv.
-func CheckSMI(s section.Section) []reports.Finding {
+func CheckSMI(s section.Section) []record.Finding {
 	queried := ParseQuery(s.Lines)
 	gpus := slices.Concat(queried, parseCSV(s.Lines))
 	listed, out := ParseTable(s)
@@ -55,7 +55,7 @@ func CheckSMI(s section.Section) []reports.Finding {
 	out = append(out, judge.PCIeLinks(slots)...)
 	for _, f := range slices.Concat(judge.GPUMemory(gpus, "nvidia-smi", s.Node), judge.GPUClocks(gpus, "nvidia-smi", s.Node),
 		judge.GPULoad(gpus, "nvidia-smi", s.Node)) {
-		if f.Verdict != reports.Unknown { // output without these lines is not a finding
+		if f.Verdict != record.Unknown { // output without these lines is not a finding
 			out = append(out, f)
 		}
 	}
@@ -72,8 +72,8 @@ func generationGTs(gen int) float64 {
 
 // ParseQuery parses the nested "name : value" lines of nvidia-smi -q. The path of a value consists of the less
 // indented lines above it.
-func ParseQuery(lines []string) []reports.GPU {
-	var out []reports.GPU
+func ParseQuery(lines []string) []record.GPU {
+	var out []record.GPU
 	type level struct {
 		indent int
 		name   string
@@ -81,7 +81,7 @@ func ParseQuery(lines []string) []reports.GPU {
 	var above []level
 	for _, l := range lines {
 		if m := smiGPU.FindStringSubmatch(l); m != nil && len(out) < 256 {
-			out = append(out, reports.GPU{Index: len(out), Vendor: reports.NVIDIA, PCI: strings.ToLower(m[1][4:])})
+			out = append(out, record.GPU{Index: len(out), Vendor: record.NVIDIA, PCI: strings.ToLower(m[1][4:])})
 			above = nil
 			continue
 		}
@@ -106,7 +106,7 @@ func ParseQuery(lines []string) []reports.GPU {
 }
 
 // setQueryField stores one value of nvidia-smi -q. path lists the enclosing blocks, each followed by a slash.
-func setQueryField(g *reports.GPU, path, name, v string) {
+func setQueryField(g *record.GPU, path, name, v string) {
 	switch {
 	case name == "Product Name":
 		g.Name = v
@@ -127,7 +127,7 @@ func setQueryField(g *reports.GPU, path, name, v string) {
 }
 
 // setBlockField stores a value that is identified by its name and its innermost block.
-func setBlockField(g *reports.GPU, path, name, v string) {
+func setBlockField(g *record.GPU, path, name, v string) {
 	block := strings.TrimSuffix(path, "/")
 	block = block[strings.LastIndexByte(block, '/')+1:]
 	if strings.HasSuffix(block, "Power Readings") { // preceded by "GPU" or "Module" in newer drivers
@@ -172,30 +172,30 @@ func setBlockField(g *reports.GPU, path, name, v string) {
 	}
 }
 
-func setThrottle(g *reports.GPU, reason, v string) {
+func setThrottle(g *record.GPU, reason, v string) {
 	active := parseFlag(v)
 	if active == nil {
 		return
 	}
 	if g.Throttle == nil {
-		g.Throttle = []reports.Throttle{} // empty, as opposed to unknown
+		g.Throttle = []record.Throttle{} // empty, as opposed to unknown
 	}
 	if *active && reason != "Idle" && reason != "SW Power Cap" {
-		g.Throttle = append(g.Throttle, reports.Throttle(snakeCase(reason)))
+		g.Throttle = append(g.Throttle, record.Throttle(snakeCase(reason)))
 	}
 }
 
-func setFabric(g *reports.GPU, name, v string) {
+func setFabric(g *record.GPU, name, v string) {
 	switch {
 	case name == "State" && v == "N/A":
 		g.Fabric = nil
 	case name == "State":
-		g.Fabric = &reports.Fabric{State: reports.FabricState(snakeCase(v))}
+		g.Fabric = &record.Fabric{State: record.FabricState(snakeCase(v))}
 	case name != "Status" || g.Fabric == nil || v == "N/A":
 	case strings.EqualFold(v, "Success"):
-		g.Fabric.Status = reports.FabricOK
+		g.Fabric.Status = record.FabricOK
 	default:
-		g.Fabric.Status = reports.FabricStatus(v)
+		g.Fabric.Status = record.FabricStatus(v)
 	}
 }
 
@@ -248,9 +248,9 @@ func firstWord(s string) string {
 }
 
 // parseCSV parses the output of nvidia-smi --query-gpu=… --format=csv.
-func parseCSV(lines []string) []reports.GPU {
+func parseCSV(lines []string) []record.GPU {
 	var head []string
-	var out []reports.GPU
+	var out []record.GPU
 	for _, l := range lines {
 		if strings.Contains(l, "pcie.link.") || strings.Contains(l, "ecc.errors") || strings.Contains(l, "remapped_rows") ||
 			strings.Contains(l, "clocks_throttle_reasons") || strings.Contains(l, "clocks_event_reasons") {
@@ -266,7 +266,7 @@ func parseCSV(lines []string) []reports.GPU {
 		if len(row) != len(head) {
 			continue
 		}
-		g := reports.GPU{Index: len(out), Vendor: reports.NVIDIA}
+		g := record.GPU{Index: len(out), Vendor: record.NVIDIA}
 		for i, h := range head {
 			setCSVField(&g, strings.Fields(h)[0], row[i])
 		}
@@ -290,14 +290,14 @@ func splitCSV(l string) []string {
 	return r
 }
 
-func setCSVField(g *reports.GPU, name, v string) {
+func setCSVField(g *record.GPU, name, v string) {
 	for _, group := range []string{"clocks_throttle_reasons.", "clocks_event_reasons."} { // one column per reason: "Active" or "Not Active"
 		if r, ok := strings.CutPrefix(name, group); ok && strings.HasSuffix(v, "ctive") && r != "supported" {
 			if g.Throttle == nil {
-				g.Throttle = []reports.Throttle{}
+				g.Throttle = []record.Throttle{}
 			}
 			if v == "Active" {
-				g.Throttle = append(g.Throttle, reports.Throttle(r))
+				g.Throttle = append(g.Throttle, record.Throttle(r))
 			}
 		}
 	}
@@ -353,11 +353,11 @@ var (
 
 // ParseTable parses the default table of nvidia-smi, and nvidia-smi -L. If a GPU appears several times, its worst
 // values win.
-func ParseTable(s section.Section) (gpus []reports.GPU, out []reports.Finding) {
-	at := func(index, name string) *reports.GPU {
-		i := slices.IndexFunc(gpus, func(g reports.GPU) bool { return g.Index == section.Int(index) })
+func ParseTable(s section.Section) (gpus []record.GPU, out []record.Finding) {
+	at := func(index, name string) *record.GPU {
+		i := slices.IndexFunc(gpus, func(g record.GPU) bool { return g.Index == section.Int(index) })
 		if i < 0 {
-			i, gpus = len(gpus), append(gpus, reports.GPU{Index: section.Int(index), Name: name, Vendor: reports.NVIDIA})
+			i, gpus = len(gpus), append(gpus, record.GPU{Index: section.Int(index), Name: name, Vendor: record.NVIDIA})
 		}
 		return &gpus[i]
 	}
@@ -401,28 +401,28 @@ const unreadable = "ERR!"
 
 // judgeUnreadable judges the unreadable values in a GPU's rows, and returns the zero Finding if there are none. One
 // is only a warning, because a sensor may fail on a working GPU.
-func judgeUnreadable(node, index, rows string) reports.Finding {
+func judgeUnreadable(node, index, rows string) record.Finding {
 	n := strings.Count(rows, unreadable)
 	if n == 0 {
-		return reports.Finding{}
+		return record.Finding{}
 	}
-	f := reports.Finding{ID: findingid.GPUDriver, Node: node, Subject: "GPU " + index, Verdict: reports.Warn, Want: "no ERR!",
+	f := record.Finding{ID: findingid.GPUDriver, Node: node, Subject: "GPU " + index, Verdict: record.Warn, Want: "no ERR!",
 		Got:      fmt.Sprintf("nvidia-smi shows ERR! for %d of its values", n),
-		Evidence: []reports.Evidence{{From: "nvidia-smi", Value: section.Shorten(strings.Join(strings.Fields(rows), " "))}},
+		Evidence: []record.Evidence{{From: "nvidia-smi", Value: section.Shorten(strings.Join(strings.Fields(rows), " "))}},
 		Remedy:   "check the kernel log (Xid) and the cooling, then reset the GPU or power-cycle the node"}
 	if n > 1 {
-		f.Verdict = reports.Fail
+		f.Verdict = record.Fail
 	}
 	return f
 }
 
 // judgeListed judges the few properties that the default table shows.
-func judgeListed(gpus []reports.GPU, node string) []reports.Finding {
+func judgeListed(gpus []record.GPU, node string) []record.Finding {
 	if gpus == nil {
 		return nil
 	}
 	memory := slices.DeleteFunc(judge.GPUMemory(gpus, "nvidia-smi", node),
-		func(f reports.Finding) bool { return f.Verdict != reports.Fail && f.Verdict != reports.Warn })
+		func(f record.Finding) bool { return f.Verdict != record.Fail && f.Verdict != record.Warn })
 	return append(judge.GPUs(gpus, "", node), memory...)
 }
 
@@ -449,14 +449,14 @@ var alarms = []alarm{
 
 // CheckAlarms returns one finding per alarm and GPU. It names GPUs by PCI address, because indexes shift when a GPU
 // is lost.
-func CheckAlarms(s section.Section) (out []reports.Finding) {
+func CheckAlarms(s section.Section) (out []record.Finding) {
 	seen := map[string]bool{}
 	raise := func(a alarm, pci, line string) {
 		if !seen[pci+a.got] {
 			seen[pci+a.got] = true
-			out = append(out, reports.Finding{ID: a.id, Node: s.Node, Subject: "GPU " + strings.ToLower(pci),
-				Verdict: reports.Fail, Got: a.got, Remedy: a.remedy,
-				Evidence: []reports.Evidence{{From: "nvidia-smi", Value: section.Shorten(strings.Join(strings.Fields(line), " "))}}})
+			out = append(out, record.Finding{ID: a.id, Node: s.Node, Subject: "GPU " + strings.ToLower(pci),
+				Verdict: record.Fail, Got: a.got, Remedy: a.remedy,
+				Evidence: []record.Evidence{{From: "nvidia-smi", Value: section.Shorten(strings.Join(strings.Fields(line), " "))}}})
 		}
 	}
 	pci := ""

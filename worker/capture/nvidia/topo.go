@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
@@ -21,13 +21,13 @@ var firstMatrixRow = lazyregexp.New(`\bGPU0\W+X\W+(?:NV\d|PIX|PXB|PHB|NODE|SYS|S
 
 // Matrices holds the outputs of nvidia-smi topo -m in one section.
 type Matrices struct {
-	Topologies []reports.Topology
+	Topologies []record.Topology
 	unread     []string // why other matrices could not be parsed
 }
 
 // ParseMatrices parses every output of nvidia-smi topo -m in a section.
 func ParseMatrices(s section.Section) Matrices {
-	var all []reports.Topology
+	var all []record.Topology
 	var unread []string
 	for _, matrix := range topo.Matrices(s.Text()) {
 		head, _, _ := strings.Cut(matrix, "\n")
@@ -53,11 +53,11 @@ func ParseMatrices(s section.Section) Matrices {
 }
 
 // Check judges each matrix separately.
-func (m Matrices) Check(s section.Section) (out []reports.Finding) {
+func (m Matrices) Check(s section.Section) (out []record.Finding) {
 	for _, why := range m.unread {
-		out = append(out, reports.Finding{ID: findingid.Output, Node: s.Node, Subject: "topology matrix", Verdict: reports.Warn,
+		out = append(out, record.Finding{ID: findingid.Output, Node: s.Node, Subject: "topology matrix", Verdict: record.Warn,
 			Got:  "cannot be parsed: " + why,
-			Want: "a header with GPU0 GPU1 …, and a row per GPU", Evidence: []reports.Evidence{{From: "nvidia-smi topo -m", Value: why}},
+			Want: "a header with GPU0 GPU1 …, and a row per GPU", Evidence: []record.Evidence{{From: "nvidia-smi topo -m", Value: why}},
 			Remedy: "save it unchanged (nvidia-smi topo -m > FILE)"})
 	}
 	for i, t := range m.Topologies {
@@ -71,20 +71,20 @@ func (m Matrices) Check(s section.Section) (out []reports.Finding) {
 	return out
 }
 
-func judgeTopology(s section.Section, t reports.Topology, from judge.Origin) []reports.Finding {
+func judgeTopology(s section.Section, t record.Topology, from judge.Origin) []record.Finding {
 	alone := topo.IsolatedGPUs(t)
 	out := append(judge.NVLinkPeers(t, alone, from, s.Node), judge.NICDistances(t, nil, from, s.Node, false)...)
 	for _, odd := range t.Odd {
 		if slices.ContainsFunc(alone, func(g int) bool { return odd == topo.IsolatedGPUText(g) }) {
 			continue // already reported
 		}
-		out = append(out, reports.Finding{ID: findingid.Topology, Node: s.Node, Subject: "topology", Verdict: reports.Warn,
+		out = append(out, record.Finding{ID: findingid.Topology, Node: s.Node, Subject: "topology", Verdict: record.Warn,
 			Got: odd, Want: "the same as elsewhere in the node",
-			Evidence: []reports.Evidence{{From: string(from), Value: odd}},
+			Evidence: []record.Evidence{{From: string(from), Value: odd}},
 			Remedy:   "compare with another node of the same type; check the device's links and slot"})
 	}
 	if len(out) == 0 { // show that the matrix was recognized
-		out = append(out, reports.Finding{ID: findingid.GPUNVLink, Node: s.Node, Subject: "GPUs", Verdict: reports.NA,
+		out = append(out, record.Finding{ID: findingid.GPUNVLink, Node: s.Node, Subject: "GPUs", Verdict: record.NA,
 			Got: "no NVLink in the matrix"})
 	}
 	return out
@@ -95,7 +95,7 @@ func judgeTopology(s section.Section, t reports.Topology, from judge.Origin) []r
 func (m Matrices) MaxNVLinks() (out []string) {
 	for _, t := range m.Topologies {
 		if len(t.Bonds) > 0 {
-			out = append(out, fmt.Sprint(slices.MaxFunc(t.Bonds, func(a, b reports.GPULink) int { return a.Links - b.Links }).Links))
+			out = append(out, fmt.Sprint(slices.MaxFunc(t.Bonds, func(a, b record.GPULink) int { return a.Links - b.Links }).Links))
 		}
 	}
 	return out
@@ -119,7 +119,7 @@ type peerMatrix struct {
 }
 
 // CheckPeerAccess checks the matrices of nvidia-smi topo -p2p.
-func CheckPeerAccess(s section.Section) (out []reports.Finding) {
+func CheckPeerAccess(s section.Section) (out []record.Finding) {
 	var all []peerMatrix
 	capability := ""
 	for _, l := range s.Lines {
@@ -143,7 +143,7 @@ func CheckPeerAccess(s section.Section) (out []reports.Finding) {
 
 // judge never fails a matrix, because many products have no peer access by design. Few have NVLink or atomics
 // between all pairs, so for those capabilities only an isolated GPU is reported.
-func (m peerMatrix) judge(s section.Section) reports.Finding {
+func (m peerMatrix) judge(s section.Section) record.Finding {
 	var causes, isolated []string
 	gpus, paths, without := 0, 0, 0
 	for _, gpu := range slices.Sorted(maps.Keys(m.rows)) {
@@ -163,22 +163,22 @@ func (m peerMatrix) judge(s section.Section) reports.Finding {
 	}
 	from := strings.TrimSpace("nvidia-smi topo -p2p " + m.capability)
 	optional := map[string]string{"n": " over NVLink", "a": " for atomics"}[m.capability]
-	f := reports.Finding{ID: findingid.GPUPeerAccess, Node: s.Node, Subject: "GPUs", Verdict: reports.Warn,
+	f := record.Finding{ID: findingid.GPUPeerAccess, Node: s.Node, Subject: "GPUs", Verdict: record.Warn,
 		Got: fmt.Sprintf("no peer access%s on %d of %d paths: %s", optional, without, paths, strings.Join(causes, ", "))}
 	switch {
 	case without == 0 && len(m.rows) < gpus:
 		return s.Truncated("GPUs", fmt.Sprintf("%s shows %d of %d rows", from, len(m.rows), gpus))
 	case without == 0:
-		f.Verdict, f.Got = reports.Pass, fmt.Sprintf("peer access%s between all %d GPUs", optional, gpus)
+		f.Verdict, f.Got = record.Pass, fmt.Sprintf("peer access%s between all %d GPUs", optional, gpus)
 	case isolated != nil && without < paths:
 		f.Got += "; isolated: " + textfmt.Some(isolated)
 	case optional != "":
-		f.Verdict = reports.NA
+		f.Verdict = record.NA
 	}
-	if f.Verdict == reports.Warn {
+	if f.Verdict == record.Warn {
 		f.Want = "peer access: without it, data is staged in host memory"
 		f.Remedy = "most GeForce cards have none by design; otherwise check NVLink, the IOMMU, ACS and the virtual machine's settings"
 	}
-	f.Evidence = []reports.Evidence{{From: from, Value: f.Got}}
+	f.Evidence = []record.Evidence{{From: from, Value: f.Got}}
 	return f
 }

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -72,7 +72,7 @@ func (t *tree) device(addr string, from judge.Origin) *judge.PCI {
 }
 
 // CheckPCI checks the output of lspci -vvv and the link files of /sys/bus/pci/devices.
-func CheckPCI(s section.Section) []reports.Finding {
+func CheckPCI(s section.Section) []record.Finding {
 	t := &tree{node: s.Node, buses: map[*judge.PCI]busRange{}, downgraded: map[*judge.PCI]bool{}}
 	var cur *judge.PCI
 	selected := false // an lspci -s command has just selected the device
@@ -247,7 +247,7 @@ func (t *tree) findPaths() {
 	}
 }
 
-func (t *tree) judge(acs []*judge.PCI) []reports.Finding {
+func (t *tree) judge(acs []*judge.PCI) []record.Finding {
 	var devices, bridges []judge.PCI
 	by := map[string]*judge.PCI{}
 	above := map[string]bool{}
@@ -276,10 +276,10 @@ func (t *tree) judge(acs []*judge.PCI) []reports.Finding {
 			denied = false
 		}
 	}
-	var out []reports.Finding
+	var out []record.Finding
 	for _, f := range judge.PCIeLinks(devices) {
 		d := by[f.Subject]
-		if f.Verdict == reports.Unknown && d.MaxSpeed == 0 && t.downgraded[d] && d.Kind == judge.NIC {
+		if f.Verdict == record.Unknown && d.MaxSpeed == 0 && t.downgraded[d] && d.Kind == judge.NIC {
 			failDowngraded(&f, d)
 		}
 		if lacksLinkLines(f, devices) {
@@ -289,21 +289,21 @@ func (t *tree) judge(acs []*judge.PCI) []reports.Finding {
 	}
 	out = append(out, judge.ACSRedirects(bridges)...)
 	for _, f := range judge.PCIeTransfers(devices) {
-		if f.Verdict != reports.Unknown {
+		if f.Verdict != record.Unknown {
 			out = append(out, f)
 		}
 	}
 	if denied {
-		out = append(out, reports.Finding{ID: findingid.PCIeACS, Node: t.node, Subject: "PCI bridges",
-			Verdict: reports.Unknown, Got: "capabilities: access denied", Remedy: "run lspci -vvv as root",
-			Evidence: []reports.Evidence{{From: "lspci", Value: "Capabilities: <access denied>"}}})
+		out = append(out, record.Finding{ID: findingid.PCIeACS, Node: t.node, Subject: "PCI bridges",
+			Verdict: record.Unknown, Got: "capabilities: access denied", Remedy: "run lspci -vvv as root",
+			Evidence: []record.Evidence{{From: "lspci", Value: "Capabilities: <access denied>"}}})
 	}
 	return out
 }
 
 // lacksLinkLines reports whether a link's verdict is unknown only because the output omits LnkSta or LnkCap.
-func lacksLinkLines(f reports.Finding, devices []judge.PCI) bool {
-	if f.Verdict != reports.Unknown {
+func lacksLinkLines(f record.Finding, devices []judge.PCI) bool {
+	if f.Verdict != record.Unknown {
 		return false
 	}
 	return f.Slot == nil || slices.ContainsFunc(devices, func(d judge.PCI) bool {
@@ -337,7 +337,7 @@ func (t *tree) find(addr string) *judge.PCI {
 
 // judgeUnidentified judges the links of devices of unknown type. It never fails one, because it may be an idle GPU
 // or a port above a slower card.
-func (t *tree) judgeUnidentified() (out []reports.Finding) {
+func (t *tree) judgeUnidentified() (out []record.Finding) {
 	for _, d := range t.list {
 		if d.Origin != bySlot || d.Speed == 0 || d.Width == 0 || d.MaxSpeed == 0 && !t.downgraded[d] {
 			continue
@@ -349,8 +349,8 @@ func (t *tree) judgeUnidentified() (out []reports.Finding) {
 				failDowngraded(&f, d)
 			}
 			f.Subject = d.Subject()
-			if f.Verdict == reports.Fail {
-				f.Verdict, f.Remedy = reports.Warn, "unless it is a bridge or an idle GPU that saves power: "+f.Remedy
+			if f.Verdict == record.Fail {
+				f.Verdict, f.Remedy = record.Warn, "unless it is a bridge or an idle GPU that saves power: "+f.Remedy
 			}
 			out = append(out, f)
 		}
@@ -359,8 +359,8 @@ func (t *tree) judgeUnidentified() (out []reports.Finding) {
 }
 
 // failDowngraded fails a link that lspci marked as downgraded, although its LnkCap line is missing.
-func failDowngraded(f *reports.Finding, d *judge.PCI) {
-	f.Verdict, f.Want = reports.Fail, "the card's maximum (its LnkCap line is missing)"
+func failDowngraded(f *record.Finding, d *judge.PCI) {
+	f.Verdict, f.Want = record.Fail, "the card's maximum (its LnkCap line is missing)"
 	f.Got = fmt.Sprintf("%g GT/s x%d (downgraded)", d.Speed, d.Width)
 	f.Remedy = "reseat the card and its riser, and check the slot in the BIOS; the cable and the fabric are not at fault"
 }

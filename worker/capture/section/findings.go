@@ -4,21 +4,21 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports"
 	"busbw/reports/findingid"
 	"busbw/reports/lineprefix"
 	"busbw/reports/nccllog"
+	"busbw/reports/record"
 )
 
 // Truncated returns a warning that an output is incomplete, so that a part is not mistaken for the whole.
-func (s Section) Truncated(subject, got string) reports.Finding {
-	return reports.Finding{ID: findingid.Output, Node: s.Node, Subject: subject, Verdict: reports.Warn, Got: got, Want: "complete output",
-		Evidence: []reports.Evidence{{From: "the text", Value: got}}, Remedy: "save the complete output: the missing part was not checked"}
+func (s Section) Truncated(subject, got string) record.Finding {
+	return record.Finding{ID: findingid.Output, Node: s.Node, Subject: subject, Verdict: record.Warn, Got: got, Want: "complete output",
+		Evidence: []record.Evidence{{From: "the text", Value: got}}, Remedy: "save the complete output: the missing part was not checked"}
 }
 
 // UnreadNodes returns a finding for each node without recognized output, provided that other nodes have some. The
 // command either failed on that node or printed something unknown.
-func UnreadNodes(all []Section, recognized map[string]bool) (out []reports.Finding) {
+func UnreadNodes(all []Section, recognized map[string]bool) (out []record.Finding) {
 	firstLine := map[string]string{} // each node's heading and first line
 	var names []string
 	for _, s := range all {
@@ -41,9 +41,9 @@ func UnreadNodes(all []Section, recognized map[string]bool) (out []reports.Findi
 	}
 	for _, n := range names {
 		if !recognized[n] {
-			out = append(out, reports.Finding{ID: findingid.Output, Node: n, Subject: "its output",
-				Verdict: reports.Unknown, Got: "no recognized output", Want: "output like that of the other nodes",
-				Evidence: []reports.Evidence{{From: "the text", Value: Shorten(firstLine[n])}},
+			out = append(out, record.Finding{ID: findingid.Output, Node: n, Subject: "its output",
+				Verdict: record.Unknown, Got: "no recognized output", Want: "output like that of the other nodes",
+				Evidence: []record.Evidence{{From: "the text", Value: Shorten(firstLine[n])}},
 				Remedy:   "find out why the command failed on this node, and run it again"})
 		}
 	}
@@ -51,8 +51,8 @@ func UnreadNodes(all []Section, recognized map[string]bool) (out []reports.Findi
 }
 
 // HasVerdict reports whether any finding has the verdict v.
-func HasVerdict(found []reports.Finding, v reports.Verdict) bool {
-	return slices.ContainsFunc(found, func(f reports.Finding) bool { return f.Verdict == v })
+func HasVerdict(found []record.Finding, v record.Verdict) bool {
+	return slices.ContainsFunc(found, func(f record.Finding) bool { return f.Verdict == v })
 }
 
 // Shorten trims a line and cuts it to a length that suits evidence.

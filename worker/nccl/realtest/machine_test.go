@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/gpu/gputest"
 )
 
@@ -139,7 +139,7 @@ func (m machine) busbw(line string, more ...string) outcome {
 }
 
 // measure runs a command that must succeed with n results, and returns them.
-func (m machine) measure(n int, line string, more ...string) []reports.Result {
+func (m machine) measure(n int, line string, more ...string) []record.Result {
 	m.Helper()
 	o := m.busbw(line, more...)
 	if o.status != 0 {
@@ -169,6 +169,6 @@ func (m machine) traced() map[string]int {
 // choice is what NCCL logged for a collective.
 type choice struct{ algorithm, protocol, channels string }
 
-func choiceOf(r reports.Result) choice {
-	return choice{r.Effective[reports.NCCLAlgorithm], r.Effective[reports.NCCLProtocol], r.Effective[reports.NCCLChannels]}
+func choiceOf(r record.Result) choice {
+	return choice{r.Effective[record.NCCLAlgorithm], r.Effective[record.NCCLProtocol], r.Effective[record.NCCLChannels]}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports"
+	"busbw/reports/record"
 )
 
 // NCCL tunes the first five operations. busbw builds the others from sends and receives.
@@ -26,7 +26,7 @@ func TestAllOperations(t *testing.T) {
 				if tuned != (c.algorithm != "" && c.protocol != "" && c.channels != "") || len(r.Seconds) != 3 {
 					t.Errorf("%s of %d B: %d times, choice %v", r.Op, r.Bytes, len(r.Seconds), c)
 				}
-				if r.Effective["nccl version"] != newest || !strings.Contains(r.Effective[reports.NCCLTransports], transport) {
+				if r.Effective["nccl version"] != newest || !strings.Contains(r.Effective[record.NCCLTransports], transport) {
 					t.Errorf("%s of %d B: %v", r.Op, r.Bytes, r.Effective)
 				}
 			}
@@ -39,7 +39,7 @@ func TestAllOperations(t *testing.T) {
 
 func TestNetworkPlugin(t *testing.T) {
 	r := newMachine(t, newest).measure(1, "NCCL_NET_PLUGIN=rails run --local 2x2 --scope global --op all_reduce --sizes 4M")[0]
-	if r.Effective["nccl network"] != "Rails" || !strings.Contains(r.Effective[reports.NCCLTransports], "GDRDMA") {
+	if r.Effective["nccl network"] != "Rails" || !strings.Contains(r.Effective[record.NCCLTransports], "GDRDMA") {
 		t.Errorf("%v", r.Effective)
 	}
 }
@@ -47,7 +47,7 @@ func TestNetworkPlugin(t *testing.T) {
 func TestScopesChangeCommunicators(t *testing.T) {
 	m := newMachine(t, newest)
 	for _, r := range m.measure(3, "run --local 2x2 --scope intra,cross,global --op all_reduce --sizes 1M") {
-		transports := r.Effective[reports.NCCLTransports]
+		transports := r.Effective[record.NCCLTransports]
 		inside, between := strings.Contains(transports, "P2P/"), strings.Contains(transports, "NET/")
 		if inside != (r.Scope != "cross") || between != (r.Scope != "intra") {
 			t.Errorf("%s uses %s", r.Scope, transports)

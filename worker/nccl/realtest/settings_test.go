@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports"
 	"busbw/reports/record"
 	"busbw/worker/nccl/tuner"
 )
@@ -57,7 +56,7 @@ func TestSplit(t *testing.T) {
 	m := newMachine(t, newest)
 	// The mask puts the ranks with the same position on each node into a group.
 	r := m.measure(1, "NCCL_TESTS_SPLIT_MASK=0x1 run --local 2x2 --scope global --op all_reduce --sizes 1M")[0]
-	transports := r.Effective[reports.NCCLTransports]
+	transports := r.Effective[record.NCCLTransports]
 	if r.Groups != 2 || r.Ranks != 2 || strings.Contains(transports, "P2P/") || !strings.Contains(transports, "NET/") {
 		t.Errorf("%d groups of %d ranks over %s", r.Groups, r.Ranks, transports)
 	}

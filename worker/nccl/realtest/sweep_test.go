@@ -9,20 +9,21 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/measure"
-	"busbw/reports"
+	"busbw/reports/compare"
+	"busbw/reports/record"
 )
 
 // variant is a variant of a sweep, as its report and its records show it.
 type variant struct {
-	reports.Tried
-	results []reports.Result
+	compare.Tried
+	results []record.Result
 }
 
 // sweep launches each variant twice, and returns them by name. The baseline's name is "".
 func (m machine) sweep(line string, more ...string) map[string]variant {
 	m.Helper()
 	o := m.busbw(line, append(more, strings.Fields("--launches 2 --aa 0 --format json --output sweep")...)...)
-	var report reports.Tuning
+	var report compare.Tuning
 	if err := json.Unmarshal([]byte(o.stdout), &report); err != nil || o.status != 0 {
 		m.Fatalf("exit %d, %v\n%s", o.status, err, o.all)
 	}

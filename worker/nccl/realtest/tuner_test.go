@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports"
+	"busbw/reports/record"
 	"busbw/worker/nccl/tuner"
 )
 
@@ -18,7 +18,7 @@ func buildTuner(t *testing.T, path string) {
 }
 
 // compareTuned checks that the results with a tuner have the choices of those without, except where listed has one.
-func compareTuned(t *testing.T, without, with []reports.Result, listed func(reports.Result) (choice, bool)) {
+func compareTuned(t *testing.T, without, with []record.Result, listed func(record.Result) (choice, bool)) {
 	t.Helper()
 	for i, r := range with {
 		own, got := choiceOf(without[i]), choiceOf(r)
@@ -49,7 +49,7 @@ reduce,0,18446744073709551615,ring,simple,0,-1,-1`)
 			const run = "run --local 1x4 --scope global --sizes 1K,1008K,1M,2M,2064K,4M --op " + tunedOps
 			without := m.measure(5*6, run)
 			with := m.measure(5*6, "NCCL_TUNER_PLUGIN="+m.path(tuner.Library)+" NCCL_TUNER_CONFIG_FILE="+m.path("tuner.conf")+" "+run)
-			compareTuned(t, without, with, func(r reports.Result) (choice, bool) {
+			compareTuned(t, without, with, func(r record.Result) (choice, bool) {
 				if r.Op == "all_reduce" {
 					return choice{"Tree", "LL128", "3"}, r.Bytes == 1<<20 || r.Bytes == 2<<20
 				}
@@ -84,7 +84,7 @@ func TestSweepPrintsWorkingTunerLines(t *testing.T) {
 	m = newMachine(t, newest)
 	const run = "run --local 2x1 --scope global --sizes 1K,512K,1M,2M,4M,8M --op all_reduce,all_gather"
 	without, with := m.measure(2*6, run), m.measure(2*6, strings.Join(env, " ")+run)
-	compareTuned(t, without, with, func(r reports.Result) (choice, bool) {
+	compareTuned(t, without, with, func(r record.Result) (choice, bool) {
 		return choice{"Ring", "LL", "2"}, r.Op == "all_reduce" && r.Bytes >= 1<<20 && r.Bytes <= 4<<20
 	})
 }

@@ -1,4 +1,5 @@
-package reports
+// Package guard keeps a bug in one stage of evaluation from losing the measurements.
+package guard
 
 import (
 	"fmt"
@@ -17,9 +18,9 @@ func (f *Fault) Error() string {
 	return fmt.Sprintf("%s: internal error in busbw (%v, in %s); the measurements are saved", f.Stage, f.Cause, f.At)
 }
 
-// Guard runs one post-processing stage and converts a panic into a Fault. The measurements and the other stages
+// Run runs one post-processing stage and converts a panic into a Fault. The measurements and the other stages
 // thus survive a bug.
-func Guard(stage string, do func() error) (err error) {
+func Run(stage string, do func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = &Fault{stage, p, raised()}

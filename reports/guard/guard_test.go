@@ -1,4 +1,4 @@
-package reports
+package guard
 
 import (
 	"errors"
@@ -9,13 +9,13 @@ import (
 // A panic becomes an error that names the stage and the location.
 func TestGuard(t *testing.T) {
 	var none []int
-	err := Guard("judging pairs", func() error { none[0]++; return nil })
+	err := Run("judging pairs", func() error { none[0]++; return nil })
 	var f *Fault
 	if !errors.As(err, &f) || f.Stage != "judging pairs" || !strings.Contains(f.At, "TestGuard") {
 		t.Errorf("%v (%+v); want the stage and this test as the place", err, f)
 	}
 	want := errors.New("x")
-	if err := Guard("writing", func() error { return want }); err != want {
+	if err := Run("writing", func() error { return want }); err != want {
 		t.Errorf("%v; want the error as it is", err)
 	}
 }
