@@ -81,7 +81,7 @@ func formatLink(speed float64, width int) string {
 }
 
 // PCIeLinks judges the PCIe links of NICs, GPUs and their upstream bridges. The expected speed and width are the lower
-// of the two ends' maxima. An idle GPU lowers its link speed to save power; a NIC does not.
+// of the two ends' maxima. An idle GPU lowers the speed of its own link to save power; a NIC or switch does not.
 func PCIeLinks(devices []PCI) []record.Finding {
 	by := map[string]PCI{}
 	for _, d := range devices {
@@ -108,11 +108,8 @@ func PCIeLinks(devices []PCI) []record.Finding {
 			// A link is judged at its downstream end, so the root port, which comes first, is skipped.
 			if key := d.Node + " " + a; a == d.Addr || above.Addr != "" && !seen[key] {
 				seen[key] = true
-				if x.Kind == Bridge {
-					x.Busy = d.Busy
-					if d.Kind == GPU && x.Busy == nil {
-						x.Busy = new(bool) // its speed may follow the GPU's
-					}
+				if x.Kind == Bridge && d.Kind == GPU && i == len(d.Path)-1 { // the upper end of the GPU's own link
+					x.Busy = cmp.Or(d.Busy, new(bool))
 				}
 				end := x
 				if (len(d.Path)-i)%2 == 1 { // every second bridge is a downstream port

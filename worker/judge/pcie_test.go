@@ -76,3 +76,23 @@ func TestNearest(t *testing.T) {
 	expect(t, "no switch above the second", NICDistances(topology, map[string]bool{"a": true}, "", "", false), "pass", "pass")
 	expect(t, "virtual machine", NICDistances(topology, nil, "", "", true), "unknown", "unknown")
 }
+
+func TestPowerSavingExcusesOnlyTheLinkOfTheGPU(t *testing.T) {
+	for slow, want := range map[string]record.Verdict{"uplink": record.Fail, "gpu": record.Unknown} {
+		link := func(name, addr string, kind Kind, path ...string) PCI {
+			d := PCI{Addr: addr, Kind: kind, Path: path, Speed: 32, MaxSpeed: 32, Width: 16, MaxWidth: 16}
+			if name == slow {
+				d.Speed = 2.5
+			}
+			return d
+		}
+		got := map[record.Verdict]int{}
+		for _, f := range PCIeLinks([]PCI{link("gpu", "gpu", GPU, "root", "up", "down"), link("uplink", "root", Bridge),
+			link("uplink", "up", Bridge), link("gpu", "down", Bridge)}) {
+			got[f.Verdict]++
+		}
+		if got[want] == 0 || got[want]+got[record.Pass] != 3 {
+			t.Errorf("slow %s: verdicts %v, want %s", slow, got, want)
+		}
+	}
+}
