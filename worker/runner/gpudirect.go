@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
@@ -165,14 +166,22 @@ func (r *runner) reportGDR(reply *launch.CaseReply) {
 					fmt.Sprintf("rank %d: GPUDirect RDMA is off, data is staged through pinned host memory: %s", k.global, why))
 			}
 		}
-		if had := reply.Effective[record.GPURegistration]; had != "" && had != how {
-			how = had + "/" + how
-		}
-		reply.Effective[record.GPURegistration] = how
+		reply.Effective[record.GPURegistration] = addMethod(reply.Effective[record.GPURegistration], how)
 		if no := k.queues.gdr.readFailure; no != "" && how != "off" {
 			reply.Effective["gpu direct rdma reads"] = "off: " + no
 		}
 	}
+}
+
+// addMethod adds a registration method to a list joined by "/", unless the list has it.
+func addMethod(list, method string) string {
+	switch {
+	case list == "":
+		return method
+	case strings.Contains("/"+list+"/", "/"+method+"/"):
+		return list
+	}
+	return list + "/" + method
 }
 
 // takeTraffic returns what the node's GPU links have sent since the last call.
