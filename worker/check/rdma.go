@@ -44,7 +44,8 @@ func (s *snapshot) ports() []judge.Port {
 			j := judge.Port{Origin: judge.Origin(dir), Device: h.Name, Num: p.Num, Type: h.Type,
 				Board: s.readValue("sys/class/infiniband/"+h.Name, "board_id"), PCI: h.PCI, State: p.State, Phys: p.Phys,
 				Layer: p.LinkLayer, LID: &lid, SMLID: &sm, Gbps: p.Gbps, Width: p.Width, Netdev: s.netdev(h, p),
-				Virtual: topo.IsVirtualFunction(s.Root, h.PCI), GUID: h.NodeGUID}
+				Virtual: topo.IsVirtualFunction(s.Root, h.PCI), GUID: h.NodeGUID,
+				NoNetdev: hasNoNetdev(h, p, s.listDir("sys/class/infiniband/"+h.Name+"/device/net"))}
 			if j.Netdev != "" {
 				j.NetMTU, _ = s.readInt("sys/class/net/"+j.Netdev, "mtu")
 			}
@@ -79,6 +80,19 @@ func (s *snapshot) netdev(h rdma.HCA, p rdma.Port) string {
 		return ns[0]
 	}
 	return ""
+}
+
+// hasNoNetdev reports whether each of a device's interfaces belongs to another port. A port whose interface is down may
+// have no GIDs, so their absence alone proves nothing.
+func hasNoNetdev(h rdma.HCA, p rdma.Port, interfaces []string) bool {
+	var named []string
+	for _, other := range h.Ports {
+		for _, g := range other.GIDs {
+			named = append(named, g.Netdev)
+		}
+	}
+	unclaimed := slices.ContainsFunc(interfaces, func(name string) bool { return !slices.Contains(named, name) })
+	return len(p.GIDs) == 0 && len(interfaces) > 0 && !unclaimed
 }
 
 func checkStates(s *snapshot) []record.Finding {

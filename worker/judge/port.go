@@ -3,6 +3,7 @@ package judge
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"busbw/rdma/naming"
@@ -26,6 +27,7 @@ type Port struct {
 	Gbps         float64
 	Width        int // lanes
 	Netdev       string
+	NoNetdev     bool   // the port is known to have no network interface
 	MTU, MaxMTU  int    // active and maximum InfiniBand MTU, bytes
 	NetMTU       int    // MTU of the network interface, bytes
 	Switches     bool   // the port is assumed to manage the board's NVSwitches
@@ -81,6 +83,13 @@ func (p Port) isActive() bool     { return p.State == stateActive || p.State == 
 // a disabled port.
 func (p Port) isDownWithoutDetail() bool { return p.State == stateDown && p.Phys == physUnknown }
 
+// isSpare reports whether the port is a disabled Ethernet port without an interface, on a device with an active port.
+func (p Port) isSpare(all []Port) bool {
+	return p.isEthernet() && p.Phys == physDisabled && p.NoNetdev && slices.ContainsFunc(all, func(other Port) bool {
+		return other.Node == p.Node && other.Device == p.Device && other.isActive()
+	})
+}
+
 // lacksLID reports whether the port is known to have no LID. 0xffff is the permissive LID, used until one is
 // assigned.
 func (p Port) lacksLID() bool { return p.LID != nil && (*p.LID == 0 || *p.LID == 0xffff) }
@@ -91,6 +100,7 @@ func (p Port) lacksLID() bool { return p.LID != nil && (*p.LID == 0 || *p.LID ==
 //   - A port beside a working port of the same NIC gets a warning.
 //   - A disabled Ethernet port on a node with working ports gets a warning: its interface may not have been brought
 //     up.
+//   - A disabled Ethernet port without an interface is n/a if its device has an active port, as on a NIC with planes.
 //   - A disabled InfiniBand port on such a node is n/a, because only an administrator disables one.
 //   - Ports of a type that is not in use are not flagged (see countUnused).
 func PortStates(ports []Port) []record.Finding {
@@ -116,7 +126,7 @@ func PortStates(ports []Port) []record.Finding {
 		switch {
 		case idle[p.Node+" "+p.Subject()]:
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "a virtual function that is down; assumed idle", "", ""
-		case p.Phys == physDisabled && active[p.Node] && p.isInfiniBand():
+		case p.Phys == physDisabled && active[p.Node] && p.isInfiniBand(), p.isSpare(ports):
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "disabled, not in use", "", ""
 		case active[p.Node] && (p.Phys == physDisabled || p.isEthernet() && p.isDownWithoutDetail() && !shouldBeUp):
 			f.Verdict = record.Warn
