@@ -46,7 +46,7 @@ func Findings(all []record.Finding) []record.Finding {
 		case m == nil:
 			out = append(out, f)
 		case slices.Contains(m.firstOfNode, i):
-			f.Subject, f.Got, f.Want, f.Remedy = m.subject, m.texts[0], m.texts[1], m.texts[2]
+			f.Subject, f.Got, f.Want, f.Remedy = m.subject, m.texts[0], m.texts[1], m.remedy(entries, 2)
 			out = append(out, f)
 		}
 	}
@@ -73,7 +73,7 @@ func Diagnoses(all []record.Diagnosis) []record.Diagnosis {
 			for _, first := range m.firstOfNode {
 				nodes = append(nodes, all[first].Node)
 			}
-			d.Node, d.Subject, d.Cause, d.Do = textfmt.Hostlist(nodes), m.subject, m.texts[0], m.texts[1]
+			d.Node, d.Subject, d.Cause, d.Do = textfmt.Hostlist(nodes), m.subject, m.texts[0], m.remedy(entries, 1)
 			reasons, n := m.texts[2:], len(d.Because)
 			d.Because, d.Not = reasons[:n:n], reasons[n:]
 			out = append(out, d)
@@ -95,6 +95,20 @@ type merged struct {
 	texts       []string
 	members     []int // indices of its entries
 	firstOfNode []int // the first member on each node
+}
+
+// remedy returns the text at index field as advice. Lists and ranges would break its commands, so advice that differs
+// between devices is that of the first.
+func (m *merged) remedy(entries []entry, field int) string {
+	first := entries[m.members[0]]
+	if m.texts[field] == first.texts[field] {
+		return first.texts[field]
+	}
+	where := first.subject
+	if len(m.firstOfNode) > 1 {
+		where += " of " + first.node
+	}
+	return fmt.Sprintf("for %s, and likewise for %d more: %s", where, len(m.members)-1, first.texts[field])
 }
 
 // merge returns, for each entry, the group into which it was merged, or nil.

@@ -106,3 +106,14 @@ func FuzzFindings(f *testing.F) {
 		}
 	})
 }
+
+func TestMergedRemedyKeepsItsCommand(t *testing.T) {
+	var all []record.Finding
+	for _, bridge := range []string{"10:01.0", "11:00.0", "28:01.0", "2a:00.0"} {
+		all = append(all, record.Finding{ID: "pcie-acs", Verdict: record.Fail, Subject: bridge, Remedy: "setpci -s " + bridge})
+	}
+	const want = "for 10:01.0, and likewise for 3 more: setpci -s 10:01.0"
+	if got := Findings(all); len(got) != 1 || got[0].Remedy != want {
+		t.Errorf("got %+v, want one finding with the remedy %q", got, want)
+	}
+}
