@@ -38,6 +38,10 @@ type NIC struct {
 	Layer    string   `json:"layer,omitempty"`              // "InfiniBand", "Ethernet"
 	Netdev   []string `json:"netdev,omitempty"`             // its network interfaces
 	Switches bool     `json:"manages_nvswitches,omitempty"` // it only manages NVSwitches and carries no data
+
+	// The PCIe link as trained.
+	PCIeGen   *int `json:"pcie_gen,omitempty"`
+	PCIeWidth *int `json:"pcie_width,omitempty"`
 }
 
 // GPULink is the direct connection between two GPUs.

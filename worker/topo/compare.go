@@ -102,10 +102,19 @@ func comparableFacts(t record.Topology) (out []fact) {
 		}
 		add("GPUs", strings.Join(models, ", "))
 	}
+	addLink := func(device string, gen, width *int) {
+		if gen != nil && *gen > 0 {
+			add("PCIe speed of "+device, fmt.Sprintf("Gen%d", *gen))
+		}
+		if width != nil {
+			add("PCIe width of "+device, fmt.Sprintf("x%d", *width))
+		}
+	}
 	var nics []string
 	for _, n := range t.NICs {
 		if n.RDMA {
 			nics = append(nics, n.Name)
+			addLink(n.Name, n.PCIeGen, n.PCIeWidth)
 		}
 	}
 	if t.NoNICs == "" {
@@ -115,6 +124,7 @@ func comparableFacts(t record.Topology) (out []fact) {
 		if n, _, told := countUpLinks(g); told && len(g.NVLinks) > 0 {
 			add(fmt.Sprintf("NVLinks up on GPU%d", i), fmt.Sprint(n))
 		}
+		addLink(fmt.Sprintf("GPU%d", i), g.PCIeGenMax, g.PCIeWidth) // the current speed drops when a GPU is idle
 		if g.NUMA != nil {
 			add(fmt.Sprintf("NUMA node of GPU%d", i), fmt.Sprint(*g.NUMA))
 		}

@@ -251,6 +251,9 @@ func (h *dumpHost) dump(name string) Dump {
 	if h.damage == "" { // otherwise what is missing would look like a fault
 		t.Odd = findAnomalies(t)
 	}
+	for i, n := range t.NICs {
+		setLink(&t.NICs[i], h.links[n.PCI])
+	}
 	for i := range t.GPUs { // after findAnomalies, because Links has the widths
 		if l := h.links[t.GPUs[i].PCI]; l.Lanes > 0 {
 			t.GPUs[i].PCIeGen, t.GPUs[i].PCIeWidth = new(l.Gen()), new(l.Lanes)

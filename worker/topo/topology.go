@@ -30,8 +30,10 @@ func Read(name string, root fs.FS, gpus []record.GPU, noGPUs string) record.Topo
 		devices = append(devices, ReadDevice(root, g.PCI))
 	}
 	t.NICs, t.Virtual, t.NoNICs = readNICs(root)
-	for _, n := range t.NICs {
-		devices = append(devices, ReadDevice(root, n.PCI))
+	for i, n := range t.NICs {
+		d := ReadDevice(root, n.PCI)
+		devices = append(devices, d)
+		setLink(&t.NICs[i], d.Now)
 	}
 	applyDeclared(root, devices)
 	t.Bonds = findBonds(gpus)
@@ -40,6 +42,16 @@ func Read(name string, root fs.FS, gpus []record.GPU, noGPUs string) record.Topo
 	t.Use = assignNICs(t)
 	t.Odd = findAnomalies(t)
 	return t
+}
+
+// setLink records what is known of a NIC's PCIe link.
+func setLink(n *record.NIC, l Link) {
+	if l.Lanes > 0 {
+		n.PCIeWidth = new(l.Lanes)
+	}
+	if l.Gen() > 0 {
+		n.PCIeGen = new(l.Gen())
+	}
 }
 
 // resolveLinkEnds classifies the remote ends of active NVLinks that the driver could not identify. A virtual
