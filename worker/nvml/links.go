@@ -162,9 +162,11 @@ func (d *Driver) readLink(dev nvml.Device, k *record.NVLink) {
 // payloadRate converts a link's signaling rate to its payload rate, both in GB/s per direction.
 //
 // From generation 4 on, 53.125 bits carry 50 of payload: 26.562 gives 25 on an H100, and 53.125 gives 50 on a B200.
-// A V100 signals 25.781 for 25 (64b/66b). An A100 reports its payload rate of 25.
+// A V100 signals 25.781 for 25 (64b/66b). An A100 reports its payload rate of 25. A rate of exactly 25 or 50 is
+// already the payload rate.
 func payloadRate(version int, gbps float64) float64 {
 	switch {
+	case gbps == 25 || gbps == 50:
 	case version >= 4:
 		gbps *= 50 / 53.125
 	case version == 2 && gbps > 25:
