@@ -189,6 +189,8 @@ func GPUClocks(gpus []record.GPU, from Origin, node string) []record.Finding {
 	return out
 }
 
+func inMIGMode(g record.GPU) bool { return g.MIG != nil && *g.MIG }
+
 func firstPIDs(p []int) []int { return p[:min(len(p), 8)] }
 
 // isDesktopGPU reports whether a model ships with ECC disabled.
@@ -237,7 +239,7 @@ func GPULoad(gpus []record.GPU, from Origin, node string) (out []record.Finding)
 			}
 			out = append(out, f)
 		}
-		if g.MIG != nil && *g.MIG {
+		if inMIGMode(g) {
 			f := gpuFinding(findingid.GPUMIG, node, g)
 			f.Verdict, f.Got, f.Want = record.Warn, "MIG is on", "off"
 			f.Evidence = []record.Evidence{from.evidence("MIG mode", "enabled")}

@@ -58,7 +58,7 @@ func NVLinks(gpus []record.GPU, from Origin, node string, truncated map[int]bool
 		if !truncated[g.Index] {
 			maxUp = max(maxUp, n)
 		}
-		if len(g.NVLinks) > 0 {
+		if len(g.NVLinks) > 0 && !inMIGMode(g) {
 			total++
 			if n == 0 && len(down) > 0 {
 				numAllDown++
@@ -86,6 +86,8 @@ func NVLinks(gpus []record.GPU, from Origin, node string, truncated map[int]bool
 		f.Evidence = []record.Evidence{{From: "product", Value: cmp.Or(g.Name, "not reported")}, from.evidence("link state", f.Got)}
 		slow := slowLinks(g, gbps)
 		switch {
+		case inMIGMode(g) && n == 0:
+			f.Verdict, f.Got = record.NA, "MIG is on, which disables NVLink"
 		case len(g.NVLinks) == 0 && known && wired == 0:
 			f.Verdict, f.Got = record.NA, "this model has no NVLink"
 		case len(g.NVLinks) == 0:
