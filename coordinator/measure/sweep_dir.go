@@ -239,8 +239,15 @@ func (s *SweepResult) Compare(margin float64) (*compare.Tuning, error) {
 // Trials returns the variants with their results.
 func (s *SweepResult) Trials() (trials []compare.Trial) {
 	for i, v := range s.Manifest.Variants {
-		lines := v.Exports(cmp.Or(s.Manifest.Engine, record.NativeEngine))
-		trials = append(trials, compare.Trial{Name: v.Name, Lines: lines, Results: s.files[i].results})
+		trial := compare.Trial{Name: v.Name, Results: s.files[i].results}
+		if s.Manifest.Engine == record.NCCLEngine {
+			v = v.LimitedTo(trial.Results)
+			if v.ForcesLL128() {
+				trial.Caution = "forcing LL128 can corrupt data on hardware that does not support it"
+			}
+		}
+		trial.Lines = v.Exports(cmp.Or(s.Manifest.Engine, record.NativeEngine))
+		trials = append(trials, trial)
 	}
 	return trials
 }

@@ -18,6 +18,7 @@ type Trial struct {
 	Name    string
 	Lines   []string // shell lines that set it; none for the defaults
 	Results []record.Result
+	Caution string // a risk of using the lines, or ""
 }
 
 // Tuning is the result of a sweep: which setting is better at which sizes, and with what confidence. Setting 0 is
@@ -45,6 +46,7 @@ type Tried struct {
 	Inert    bool     `json:"inert,omitempty"`   // the ranks report no difference
 	Unheard  []string `json:"unheard,omitempty"` // its variables that NCCL's log never mentions
 	opaque   []string // its variables that NCCL read, and whose effect the log need not show
+	caution  string   // of its Trial
 	failed   bool     // in some case
 }
 
@@ -127,7 +129,7 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 	t := &Tuning{Margin: margin}
 	var sides []Side
 	for _, tr := range trials {
-		t.Settings = append(t.Settings, Tried{Name: tr.Name, Lines: tr.Lines})
+		t.Settings = append(t.Settings, Tried{Name: tr.Name, Lines: tr.Lines, caution: tr.Caution})
 		sides = append(sides, Side{tr.Name, tr.Results})
 	}
 	sides = append(sides, Side{"A/A", twice})

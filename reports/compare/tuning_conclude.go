@@ -121,8 +121,9 @@ func (t *Tuning) concludeTested(c *conclusion.Conclusion) {
 	best := t.bestSetting()
 	lead, where := t.largest(func(e *Entry) bool { return e.Verdict == Faster || e.Verdict == Slower })
 	gain, gainAt := t.largest(func(e *Entry) bool { return e.Verdict == Faster && (best == 0 || e.Setting == best) })
+	loss, lossAt := t.largest(func(e *Entry) bool { return e.Verdict == Slower && e.Setting == best })
 	var parts []string
-	if lead != nil && (lead != gain || best == 0) {
+	if lead != nil && lead != loss && (lead != gain || best == 0) {
 		parts = append(parts, fmt.Sprintf("%s is %s at %s", t.label(lead.Setting), ratioText(*lead.Change), t.bandName(where)))
 	}
 	noise := t.Margin
@@ -143,7 +144,13 @@ func (t *Tuning) concludeTested(c *conclusion.Conclusion) {
 		}
 		parts = append(parts, fmt.Sprintf("%s is the best single setting: %s at %s, faster in %d of %d size ranges",
 			t.label(best), ratioText(*gain.Change), t.bandName(gainAt), won, len(t.Bands)))
+		if loss != nil {
+			parts[len(parts)-1] += fmt.Sprintf(", but %s at %s", ratioText(*loss.Change), t.bandName(lossAt))
+		}
 		c.Note = cmp.Or(hidden, c.Note)
+		if caution := t.Settings[best].caution; caution != "" {
+			c.Note = caution + "; " + c.Note
+		}
 		c.Next = textfmt.Printable(strings.Join(t.Settings[best].Lines, "; "))
 	case hidden != "":
 		parts = append(parts, hidden)

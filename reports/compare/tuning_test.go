@@ -191,3 +191,13 @@ func TestTuneOfTwoLaunches(t *testing.T) {
 		}
 	}
 }
+
+func TestConclusionNamesTheWinnersLossAndCaution(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	mixed := trial(r, "mixed", 10, map[int64]float64{1 << 10: 1.5, 1 << 20: 1.5, 64 << 20: 0.8}, "8")
+	mixed.Caution = "take care"
+	c := mustTune(t, []Trial{trial(r, "base", 10, nil, "1"), mixed}, nil).Conclude()
+	if !strings.Contains(c.Speed, "size ranges, but ") || !strings.HasSuffix(c.Speed, "at 64 MiB") || !strings.Contains(c.Note, "take care") {
+		t.Errorf("%+v: expected the loss at 64 MiB and the caution", c)
+	}
+}

@@ -134,7 +134,7 @@ func (t *Tuning) recommendation() (lines []string) {
 	case len(t.One) == 1 && t.One[0].Setting == 0 && t.inconclusiveText() != "":
 		return []string{"best single setting: unknown; " + t.inconclusiveText() + "; " + t.noiseAdvice()}
 	case len(t.One) == 1 && t.One[0].Setting == 0:
-		lines = append(lines, "best single setting: the baseline; no other is significantly faster at any size")
+		lines = append(lines, "best single setting: the baseline; no other is significantly faster in any size range")
 		shown[0] = true
 	case len(t.One) > 0:
 		best := t.One[0]

@@ -312,7 +312,7 @@ func TestSweepNCCL(t *testing.T) {
 	if !unheard.Inert || strings.Join(unheard.Unheard, ",") != "NCCL_UNHEARD_OF" {
 		t.Errorf("%+v", unheard)
 	}
-	if lines := strings.Join(ll.Lines, ";"); lines != "export NCCL_BUFFSIZE=1048576;export NCCL_PROTO=LL" {
+	if lines := strings.Join(ll.Lines, ";"); lines != "export NCCL_BUFFSIZE=1048576;export NCCL_PROTO=allreduce:LL" {
 		t.Errorf("the lines to set it are %s", lines)
 	}
 	if no := got.Settings[3]; no.Launches != 0 || !strings.Contains(no.Why, "No algorithm/protocol available") {

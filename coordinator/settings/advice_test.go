@@ -1,0 +1,34 @@
+package settings
+
+import (
+	"strings"
+	"testing"
+
+	"busbw/reports/record"
+)
+
+func TestLinesAreLimitedToMeasuredOperations(t *testing.T) {
+	for _, c := range []struct {
+		version, ops, algorithm, protocol, want string
+		ll128                                   bool
+	}{
+		{"2.24.3", "all_reduce", "Tree", "LL128", "export NCCL_ALGO=allreduce:Tree|export NCCL_PROTO=allreduce:LL128", true},
+		{"2.23.4", "all_reduce", "Tree", "LL128", "export NCCL_ALGO=Tree|export NCCL_PROTO=LL128", true},
+		{"2.32.3", "all_reduce broadcast alltoall", "Ring;AllReduce:Tree", "broadcast:^LL128",
+			"export NCCL_ALGO='allreduce:Tree;broadcast:Ring'|export NCCL_PROTO='broadcast:^LL128'", false},
+		{"2.32.3", "alltoall", "Tree", "", "unset NCCL_ALGO|unset NCCL_PROTO", false},
+	} {
+		var results []record.Result
+		for op := range strings.FieldsSeq(c.ops) {
+			r := record.Result{Effective: map[string]string{record.NCCLVersion: c.version}}
+			r.Op = op
+			results = append(results, r)
+		}
+		v := Variant{Settings: map[string]string{algorithmName: c.algorithm, protocolName: c.protocol}}
+		limited := v.LimitedTo(results)
+		got := strings.Join(limited.Exports(record.NCCLEngine), "|")
+		if got != c.want || limited.ForcesLL128() != c.ll128 || v.Settings[algorithmName] != c.algorithm {
+			t.Errorf("%+v: got %s, LL128 %v, and the variant has %v", c, got, limited.ForcesLL128(), v.Settings)
+		}
+	}
+}
