@@ -101,3 +101,19 @@ func TestSweepKeepsTheOperationsThatRun(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryOperationRunsUnderTheLinesOfASweep(t *testing.T) {
+	for _, version := range []string{oldest, older, newest} {
+		t.Run(version, func(t *testing.T) {
+			m := newMachine(t, version)
+			v := m.sweep("sweep --local 1x2 --sizes 1M --env NCCL_ALGO=Tree --env NCCL_PROTO=LL")["NCCL_ALGO=Tree NCCL_PROTO=LL"]
+			variables := strings.ReplaceAll(strings.Join(v.Lines, " "), "export ", "")
+			const run = " run --local 1x2 --scope global --sizes 1M --op all_reduce,all_gather,reduce_scatter,broadcast,reduce,alltoall"
+			for _, r := range m.measure(6, variables+run) {
+				if r.Error != "" || (r.Op == "all_reduce") != (choiceOf(r).algorithm == "Tree") {
+					t.Errorf("%s under %s: choice %v, error %q", r.Op, variables, choiceOf(r), r.Error)
+				}
+			}
+		})
+	}
+}
