@@ -190,6 +190,9 @@ func (s *sweep) planLaunches() error {
 	s.Manifest.Hosts = hosts
 	if s.Manifest.Launches == 0 {
 		s.Manifest.Launches = need
+		if base.req.OnNCCL() { // each size is tested
+			s.Manifest.Launches = max(need, compare.LeastLaunches((len(s.Manifest.Variants)-1)*len(cases)))
+		}
 	}
 	s.Manifest.Launches += s.Manifest.Launches % 2
 	fmt.Fprintf(s.Errs, "%s of %s, %s each, plus %d of the baseline to measure noise (A/A); seed %d\n",

@@ -32,3 +32,11 @@ func TestLinesAreLimitedToMeasuredOperations(t *testing.T) {
 		}
 	}
 }
+
+func TestConnectionsCanBeSweptOnNCCL(t *testing.T) {
+	got, err := Effective(record.NCCLEngine, map[string]string{connectionsName: "8"})
+	lines := strings.Join(exportLines(record.NCCLEngine, got), "|")
+	if err != nil || lines != "export CUDA_DEVICE_MAX_CONNECTIONS=8" || !IsPassed(connectionsName) || IsPassed("CUDA_INJECTION64_PATH") {
+		t.Errorf("%q, %v", lines, err)
+	}
+}

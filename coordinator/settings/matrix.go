@@ -332,14 +332,14 @@ func (m *Matrix) checkName(name string) error {
 	case m.Engine != record.NCCLEngine && !IsSupported(name):
 		return fmt.Errorf("not a setting of the %s engine, which supports %s; --engine nccl accepts every NCCL variable",
 			m.Engine, strings.Join(Names(), ", "))
-	case m.Engine != record.NCCLEngine, name == RegisterName, name == LibraryName, name == LibraryPathName:
+	case m.Engine != record.NCCLEngine, name == RegisterName, name == LibraryName, name == LibraryPathName, name == connectionsName:
 	case slices.Contains(Reserved, name):
 		return errors.New("reserved: busbw sets it to read the effective settings from NCCL's log")
 	case name == "LD_PRELOAD":
 		return errors.New("not passed to the nodes: choose the NCCL library with --library")
 	case !IsVariable(name) || !variableSyntax.MatchString(name):
-		return fmt.Errorf("not an NCCL variable: expected NCCL_, %s followed by capitals, digits and underscores, or %s, %s, %s or %s",
-			strings.Join(pluginPrefixes, ", "), LibraryPathName, LibraryName, RegisterName, GraphsName)
+		return fmt.Errorf("not an NCCL variable: expected NCCL_, %s followed by capitals, digits and underscores, or %s, %s, %s, %s or %s",
+			strings.Join(pluginPrefixes, ", "), connectionsName, LibraryPathName, LibraryName, RegisterName, GraphsName)
 	}
 	return nil
 }

@@ -12,6 +12,9 @@ const (
 	LibraryPathName = "LD_LIBRARY_PATH" // directories to search before those of the worker
 )
 
+// connectionsName is CUDA's number of work queues to a GPU. A sweep may vary it, but takes it from no environment.
+const connectionsName = "CUDA_DEVICE_MAX_CONNECTIONS"
+
 // pluginPrefixes begin the variables of NCCL's network plugins and their libraries: libfabric, aws-ofi-nccl, UCX and
 // SHARP.
 var pluginPrefixes = []string{"FI_", "OFI_NCCL_", "UCX_", "SHARP_"}
@@ -33,7 +36,7 @@ func isSplitVariable(name string) bool {
 
 // IsPassed reports whether a job's setting reaches its runner. Workers ignore all others.
 func IsPassed(name string) bool {
-	return IsVariable(name) || name == LibraryName || name == LibraryPathName
+	return IsVariable(name) || name == LibraryName || name == LibraryPathName || name == connectionsName
 }
 
 // Limits on the variables that are taken from an environment.

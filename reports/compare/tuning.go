@@ -153,9 +153,10 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 			s.Why = why
 		}
 	}
+	rangeOf := t.resolution(trials[0].Results, len(rows))
 	for at := 0; at < len(rows); {
 		end := at
-		for end < len(rows) && rows[end].title() == rows[at].title() && bandOf(rows[end].Bytes) == bandOf(rows[at].Bytes) {
+		for end < len(rows) && rows[end].title() == rows[at].title() && rangeOf(rows[end].Bytes) == rangeOf(rows[at].Bytes) {
 			end++
 		}
 		if b, ok := t.scoreBand(rows[at:end], len(sides)-1); ok {
@@ -167,6 +168,22 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 	t.rankOverall()
 	t.findDrift(rows, sides)
 	return t, nil
+}
+
+// resolution returns a function that is equal for the sizes of one band. NCCL's crossovers can lie between any two
+// sizes, so each is a band of its own, unless the launches are too few for that many tests.
+func (t *Tuning) resolution(baseline []record.Result, cases int) func(size int64) int64 {
+	pooled := func(size int64) int64 { return int64(bandOf(size)) }
+	launches, need := t.Settings[0].Launches, LeastLaunches(cases*(len(t.Settings)-1))
+	switch {
+	case !baseline[0].OnNCCL() || launches < stats.MinSamplesForInterval:
+		return pooled
+	case launches < need:
+		t.Warnings = append(t.Warnings,
+			fmt.Sprintf("sizes are pooled into ranges, in which gains and losses can cancel: judging each size takes %d launches", need))
+		return pooled
+	}
+	return func(size int64) int64 { return size }
 }
 
 // sizes returns the band's range for display.
