@@ -20,6 +20,9 @@ import (
 	"busbw/reports/record"
 )
 
+// ncclMaxBytes is the default of -e on NCCL, whose best algorithm still changes at hundreds of MiB.
+const ncclMaxBytes = "1G"
+
 // plan turns the flags into variants, and builds a request for each. A resumed sweep keeps its original variants.
 func (f *sweepFlags) plan(fl *pflag.FlagSet) error {
 	m := &f.Manifest
@@ -35,6 +38,12 @@ func (f *sweepFlags) plan(fl *pflag.FlagSet) error {
 	matrix, err := f.settings()
 	if err != nil {
 		return err
+	}
+	// Set as a flag, the size is stored, and sweeps that were stored without it resume with their own sizes.
+	if matrix.Engine == record.NCCLEngine && !slices.ContainsFunc([]string{"sizes", "maxbytes", "stepbytes"}, fl.Changed) {
+		if err := fl.Set("maxbytes", ncclMaxBytes); err != nil {
+			return err
+		}
 	}
 	m.Engine, m.Flags, m.Version = matrix.Engine, storedFlags(fl), version
 	f.Replan = func(nodesSet []string) (measure.SweepOptions, error) {
