@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -30,9 +31,9 @@ func (c Case) engine() string {
 const ncclInitTimeout = 2 * time.Minute
 
 // ncclUniqueIDs returns an ncclUniqueId for each group of a case, created by the node of the group's first rank.
-// The IDs are reused until the groups change.
+// The IDs are reused until the groups change. sendrecv has communicators of its own (nccl.Use).
 func (s *Bench) ncclUniqueIDs(ctx context.Context, c Case) ([][]byte, error) {
-	key := fmt.Sprint(c.groups)
+	key := fmt.Sprint(c.groups, c.op == collectives.SendRecv)
 	if s.ncclKey == key {
 		return s.ncclIDs, nil
 	}

@@ -106,6 +106,7 @@ func eachLine(r io.Reader, f func(line []byte, number int)) {
 //	2.23  AllReduce: 8192 Bytes -> Algo 1 proto 2 time 12.5
 //	2.24  AllReduce: 8192 Bytes -> Algo RING proto SIMPLE channel{Lo..Hi}={0..23}
 //	2.27  AllReduce [Symmetric]: 8192 Bytes -> Kernel AllReduce_AGxLL_R nchannels 8 nthreads 512 nWorks 1
+//	2.28  AllGather [Copy Engine]: 8192 Bytes -> cudaMemcpy
 func Tuning(r io.Reader) map[string]string {
 	chosen := map[string]string{}
 	var previous []byte
@@ -137,6 +138,8 @@ func Tuning(r io.Reader) map[string]string {
 				add(record.NCCLProtocol, canonicalName(next, protocols))
 			case word == "Kernel":
 				add(record.NCCLAlgorithm, "symmetric "+safeWord(next))
+			case strings.HasPrefix(word, "cudaMemcpy"):
+				add(record.NCCLAlgorithm, CopyEngine)
 			case word == "nchannels":
 				add(record.NCCLChannels, safeWord(next))
 			case strings.HasPrefix(word, "channel{Lo..Hi}={"):
@@ -149,6 +152,9 @@ func Tuning(r io.Reader) map[string]string {
 	})
 	return chosen
 }
+
+// CopyEngine is the recorded algorithm of a collective that NCCL runs without a kernel.
+const CopyEngine = "copy engine"
 
 // Algorithms and protocols, indexed by their number in NCCL's src/include/nccl_tuner.h.
 var (

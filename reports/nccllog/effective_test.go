@@ -93,3 +93,12 @@ func FuzzTuning(f *testing.F) {
 		Effective(strings.NewReader(log))
 	})
 }
+
+func TestResetVariables(t *testing.T) {
+	const head = "host:1:2 [0] NCCL INFO Comm config "
+	got := Effective(strings.NewReader(head + "CTAPolicy reset to NCCL_CTA_POLICY=1\n" +
+		head + "graphUsageMode reset to 2 by NCCL_GRAPH_MIXING_SUPPORT=1\n"))
+	if got["NCCL_CTA_POLICY"] != "1" || got["NCCL_GRAPH_MIXING_SUPPORT"] != "1" {
+		t.Errorf("%v", got)
+	}
+}

@@ -9,10 +9,15 @@ import (
 	"busbw/reports/lazyregexp"
 )
 
-// parseSetting parses the message "NCCL_ALGO set by environment to Ring."
+// parseSetting parses the message "NCCL_ALGO set by environment to Ring.", or "Comm config CTAPolicy reset to
+// NCCL_CTA_POLICY=1", which NCCL logs if a variable overrides the communicator's configuration.
 func parseSetting(message []byte) (name, value string, ok bool) {
 	const maxName, maxValue = 63, 200
 	before, after, ok := bytes.Cut(message, []byte(" set by environment to "))
+	if !ok && bytes.Contains(message, []byte("Comm config ")) && bytes.Contains(message, []byte(" reset to ")) {
+		before, after, ok = bytes.Cut(message, []byte("="))
+		ok = ok && bytes.Contains(before, []byte(" NCCL_"))
+	}
 	if !ok {
 		return "", "", false
 	}

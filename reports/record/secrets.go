@@ -43,6 +43,9 @@ func Redact(config map[string]string) map[string]string {
 
 // IsSecret reports whether the name of a setting marks it as secret.
 func IsSecret(name string) bool {
+	if strings.HasPrefix(name, "SLINGSHOT_") { // Slurm gives a job step its access to that fabric in these
+		return true
+	}
 	words := strings.FieldsFunc(strings.ToLower(name), func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') })
 	for _, w := range words {
 		for _, s := range secretWords {

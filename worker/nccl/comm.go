@@ -99,6 +99,8 @@ type Comm struct {
 	mu      sync.Mutex   // keeps c from being freed while asyncError reads it
 	calls   atomic.Int32 // between enter and leave
 	aborted sync.Once
+
+	hasExchanges bool // the library has functions for alltoall, gather and scatter
 }
 
 // enter begins a call that uses c, unless that is gone. leave ends it.
@@ -142,15 +144,16 @@ func (k *Comm) check(what string, r C.nccl_result) error {
 // Join initializes the communicator of one of n ranks. It does so on a new thread, where begin makes the GPU's
 // context current. If a rank never arrives, Join returns when ctx is done; NCCL's call then blocks until the
 // process exits.
-func Join(ctx context.Context, n int, id ID, rank int, begin func() error) (*Comm, error) {
-	k := &Comm{rank: rank, n: n}
+func Join(ctx context.Context, n int, id ID, rank int, use Use, begin func() error) (*Comm, error) {
+	k := &Comm{rank: rank, n: n, hasExchanges: C.nccl_has_exchanges() != 0}
 	what := fmt.Sprintf("rank %d of %d: join", rank, n)
 	joined := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread() // never unlocked, so that the thread and its context end with the goroutine
 		err := begin()
 		if err == nil {
-			if r := C.nccl_init(&k.c, C.int(n), (*C.char)(unsafe.Pointer(&id[0])), C.int(rank)); r != C.NCCL_IN_PROGRESS {
+			r := C.nccl_init(&k.c, C.int(n), (*C.char)(unsafe.Pointer(&id[0])), C.int(rank), flag(use.Graphs), flag(use.RingOnly))
+			if r != C.NCCL_IN_PROGRESS {
 				err = resultError(what, r, nil)
 			}
 		}
@@ -168,6 +171,13 @@ func Join(ctx context.Context, n int, id ID, rank int, begin func() error) (*Com
 		return nil, errors.Join(err, k.Abort())
 	}
 	return k, nil
+}
+
+func flag(on bool) C.int {
+	if on {
+		return 1
+	}
+	return 0
 }
 
 func (k *Comm) timeoutError(ctx context.Context, what string) error {
@@ -241,6 +251,10 @@ func (k *Comm) Queue(ctx context.Context, c Call, stream unsafe.Pointer) error {
 	t, o := C.int(dtypes[c.Dtype].id), C.int(redops[c.Redop].id)
 	all, block := C.size_t(c.Count), c.Count/int64(k.n)
 	b, st := C.size_t(block), C.nccl_stream(stream)
+	isExchange := c.Op == collectives.AllToAll || c.Op == collectives.Gather || c.Op == collectives.Scatter
+	if isExchange && !k.hasExchanges {
+		return k.queueGroup(ctx, c, block, t, st)
+	}
 	var r C.nccl_result
 	switch c.Op {
 	case collectives.AllReduce:
@@ -253,6 +267,12 @@ func (k *Comm) Queue(ctx context.Context, c Call, stream unsafe.Pointer) error {
 		r = C.nccl_all_gather(in, out, b, t, k.c, st)
 	case collectives.ReduceScatter:
 		r = C.nccl_reduce_scatter(in, out, b, t, o, k.c, st)
+	case collectives.AllToAll:
+		r = C.nccl_alltoall(in, out, b, t, k.c, st)
+	case collectives.Gather:
+		r = C.nccl_gather(in, out, b, t, C.int(c.Root), k.c, st)
+	case collectives.Scatter:
+		r = C.nccl_scatter(in, out, b, t, C.int(c.Root), k.c, st)
 	default:
 		return k.queueGroup(ctx, c, block, t, st)
 	}

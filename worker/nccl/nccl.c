@@ -57,12 +57,35 @@ void nccl_reopen_log(void) {
 nccl_result nccl_version(int *v) { return api.GetVersion(v); }
 nccl_result nccl_unique_id(char *id) { return api.GetUniqueId((ncclUniqueId *)id); }
 
-nccl_result nccl_init(ncclComm_t *c, int n, const char *id, int rank) {
+// since reports whether the library is loaded and has at least this version.
+static int since(int version) {
+  int v = 0;
+  return library && api.GetVersion(&v) == NCCL_OK && v >= version;
+}
+
+int nccl_can_alloc(void) { return since(21900) && api.MemAlloc && api.MemFree; }
+int nccl_has_exchanges(void) { return since(22800) && api.AlltoAll && api.Gather && api.Scatter; }
+
+// configure sets the fields that nccl-tests sets (src/common.cu, src/sendrecv.cu), as far as the library knows them.
+static nccl_config configure(int graphs, int ring_only) {
+  enum { U = INT_MIN }; // NCCL_CONFIG_UNDEF_INT
+  nccl_config k = {
+      .size = offsetof(nccl_config, comm_name), .magic = 0xcafebeefu, .version = 21800, .blocking = 1,
+      .cga_cluster_size = U, .min_ctas = U, .max_ctas = U, .split_share = U, .traffic_class = U, .collnet_enable = U,
+      .cta_policy = U, .shrink_share = U, .nvls_ctas = U, .channels_per_net_peer = U, .rma_contexts = U,
+      .nvlink_centric_sched = 1, .graph_usage_mode = graphs, .max_p2p_peers = ring_only ? 2 : U};
+  if (since(22800)) k.version = 22800, k.size = offsetof(nccl_config, graph_usage_mode);
+  if (since(22900)) k.version = 22900, k.size = offsetof(nccl_config, max_p2p_peers);
+  if (since(23000)) k.version = 23000, k.size = offsetof(nccl_config, max_p2p_peers) + sizeof k.max_p2p_peers;
+  return k;
+}
+
+nccl_result nccl_init(ncclComm_t *c, int n, const char *id, int rank, int graphs, int ring_only) {
   ncclUniqueId u;
   memcpy(&u, id, sizeof u);
   if (!api.CommInitRankConfig)
     return api.CommInitRank(c, n, u, rank);
-  nccl_config k = {sizeof k, 0xcafebeefu, 21800, 1, INT_MIN, INT_MIN, INT_MIN, NULL, INT_MIN};
+  nccl_config k = configure(graphs, ring_only);
   return api.CommInitRankConfig(c, n, u, rank, &k);
 }
 
@@ -84,6 +107,13 @@ nccl_result nccl_reduce(const void *s, void *d, size_t n, int t, int op, int roo
 nccl_result nccl_broadcast(const void *s, void *d, size_t n, int t, int root, ncclComm_t c, nccl_stream st) { return api.Broadcast(s, d, n, t, root, c, st); }
 nccl_result nccl_all_gather(const void *s, void *d, size_t n, int t, ncclComm_t c, nccl_stream st) { return api.AllGather(s, d, n, t, c, st); }
 nccl_result nccl_reduce_scatter(const void *s, void *d, size_t n, int t, int op, ncclComm_t c, nccl_stream st) { return api.ReduceScatter(s, d, n, t, op, c, st); }
+nccl_result nccl_alltoall(const void *s, void *d, size_t n, int t, ncclComm_t c, nccl_stream st) { return api.AlltoAll(s, d, n, t, c, st); }
+nccl_result nccl_gather(const void *s, void *d, size_t n, int t, int root, ncclComm_t c, nccl_stream st) {
+  return api.Gather(s, d, n, t, root, c, st);
+}
+nccl_result nccl_scatter(const void *s, void *d, size_t n, int t, int root, ncclComm_t c, nccl_stream st) {
+  return api.Scatter(s, d, n, t, root, c, st);
+}
 nccl_result nccl_send(const void *s, size_t n, int t, int peer, ncclComm_t c, nccl_stream st) { return api.Send(s, n, t, peer, c, st); }
 nccl_result nccl_recv(void *d, size_t n, int t, int peer, ncclComm_t c, nccl_stream st) { return api.Recv(d, n, t, peer, c, st); }
 const char *nccl_error_text(nccl_result r) { return api.GetErrorString ? api.GetErrorString(r) : ""; }

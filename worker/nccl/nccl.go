@@ -134,6 +134,12 @@ func Offers(version, compute, ranks int, what collectives.Op, t reduce.Dtype, op
 	return nil
 }
 
+// Use is what a communicator is for. NCCL is configured for it as nccl-tests does.
+type Use struct {
+	Graphs   bool // its collectives are captured in CUDA graphs
+	RingOnly bool // a rank talks only to its two neighbors, so NCCL gives each of them more channels
+}
+
 // Call is one rank's part of a collective. The buffers are in GPU memory, laid out as in collectives.Buffers.
 type Call struct {
 	Op      collectives.Op

@@ -12,14 +12,19 @@ typedef int nccl_result, nccl_dtype, nccl_redop;      // enums, the size of int
 
 enum { NCCL_OK = 0, NCCL_IN_PROGRESS = 7 };
 
-// The 2.18 prefix of ncclConfig_t: a library reads as many fields as the size
-// says and fills the rest by version (nccl.h, NCCL_CONFIG_INITIALIZER).
+// ncclConfig_t up to 2.30. A library reads as many fields as the size says, and fills the rest by version (src/init.cc).
 typedef struct {
   size_t size;
   unsigned magic, version;
   int blocking, cga_cluster_size, min_ctas, max_ctas;
   const char *net_name;
   int split_share;
+  int traffic_class; // 2.25
+  const char *comm_name; // 2.27, as the next four
+  int collnet_enable, cta_policy, shrink_share, nvls_ctas;
+  int channels_per_net_peer, nvlink_centric_sched; // 2.28
+  int graph_usage_mode, rma_contexts;              // 2.29
+  int max_p2p_peers;                               // 2.30
 } nccl_config;
 
 // R: required; O: optional, added after 2.8.
@@ -32,6 +37,9 @@ typedef struct {
   O(MemFree, (void *))                                                                                          \
   O(CommRegister, (ncclComm_t, void *, size_t, void **))                                                        \
   O(CommDeregister, (ncclComm_t, void *))                                                                       \
+  O(AlltoAll, (const void *, void *, size_t, nccl_dtype, ncclComm_t, nccl_stream)) /* 2.28, as the next two */  \
+  O(Gather, (const void *, void *, size_t, nccl_dtype, int, ncclComm_t, nccl_stream))                           \
+  O(Scatter, (const void *, void *, size_t, nccl_dtype, int, ncclComm_t, nccl_stream))                          \
   R(CommDestroy, (ncclComm_t))                                                                                  \
   R(CommAbort, (ncclComm_t))                                                                                    \
   R(CommGetAsyncError, (ncclComm_t, nccl_result *))                                                             \
@@ -54,7 +62,10 @@ nccl_result nccl_unique_id(char *id);
 // nccl_init creates a blocking communicator, and returns when all ranks have joined. Since 2.23 a non-blocking one
 // starts a thread per call (src/group.cc), a cost that nccl-tests does not have. It returns NCCL_IN_PROGRESS under
 // NCCL_COMM_BLOCKING=0.
-nccl_result nccl_init(ncclComm_t *c, int n, const char *id, int rank);
+nccl_result nccl_init(ncclComm_t *c, int n, const char *id, int rank, int graphs, int ring_only);
+int nccl_can_alloc(void);
+// Reports whether the library has ncclAlltoAll, ncclGather and ncclScatter.
+int nccl_has_exchanges(void);
 // Allocates registrable memory on the thread's current GPU.
 nccl_result nccl_alloc(void **p, size_t n);
 nccl_result nccl_free(void *p);
@@ -70,6 +81,9 @@ nccl_result nccl_reduce(const void *s, void *d, size_t n, int t, int op, int roo
 nccl_result nccl_broadcast(const void *s, void *d, size_t n, int t, int root, ncclComm_t c, nccl_stream st);
 nccl_result nccl_all_gather(const void *s, void *d, size_t n, int t, ncclComm_t c, nccl_stream st);
 nccl_result nccl_reduce_scatter(const void *s, void *d, size_t n, int t, int op, ncclComm_t c, nccl_stream st);
+nccl_result nccl_alltoall(const void *s, void *d, size_t n, int t, ncclComm_t c, nccl_stream st);
+nccl_result nccl_gather(const void *s, void *d, size_t n, int t, int root, ncclComm_t c, nccl_stream st);
+nccl_result nccl_scatter(const void *s, void *d, size_t n, int t, int root, ncclComm_t c, nccl_stream st);
 nccl_result nccl_send(const void *s, size_t n, int t, int peer, ncclComm_t c, nccl_stream st);
 nccl_result nccl_recv(void *d, size_t n, int t, int peer, ncclComm_t c, nccl_stream st);
 const char *nccl_error_text(nccl_result r);

@@ -65,7 +65,7 @@ func play(d *gpu.Driver, n int, id ID, rank int, do func(k *Comm, seat *gpu.Rank
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	k, err := Join(ctx, n, id, rank, g.Current)
+	k, err := Join(ctx, n, id, rank, Use{}, g.Current)
 	if err != nil {
 		return err
 	}
@@ -208,12 +208,12 @@ func TestMissingRank(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	if _, err := Join(ctx, 2, id, 0, g.Current); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "not all 2 ranks arrived") {
+	if _, err := Join(ctx, 2, id, 0, Use{}, g.Current); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "not all 2 ranks arrived") {
 		t.Error(err)
 	}
 	id[127] ^= 1
 	var e *Error
-	if _, err := Join(t.Context(), 2, id, 0, g.Current); !errors.As(err, &e) || e.Code != 4 || !strings.Contains(err.Error(), "unique id damaged") {
+	if _, err := Join(t.Context(), 2, id, 0, Use{}, g.Current); !errors.As(err, &e) || e.Code != 4 || !strings.Contains(err.Error(), "unique id damaged") {
 		t.Error(err)
 	}
 }
@@ -301,7 +301,7 @@ func TestNoContext(t *testing.T) {
 		t.Fatal(err)
 	}
 	var e *Error
-	if _, err := Join(t.Context(), 1, id, 0, func() error { return nil }); !errors.As(err, &e) || e.Code != 1 {
+	if _, err := Join(t.Context(), 1, id, 0, Use{}, func() error { return nil }); !errors.As(err, &e) || e.Code != 1 {
 		t.Error(err)
 	}
 }

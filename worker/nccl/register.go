@@ -12,6 +12,9 @@ import (
 	"unsafe"
 )
 
+// CanAlloc reports whether the library supports Alloc, as it does since 2.19.
+func CanAlloc() bool { return C.nccl_can_alloc() != 0 }
+
 // Alloc allocates memory on the thread's current GPU with ncclMemAlloc, as registration requires (NCCL user guide,
 // Memory Allocator).
 func Alloc(size int64) (p unsafe.Pointer, err error) {
@@ -32,10 +35,7 @@ func (k *Comm) Register(ctx context.Context, p unsafe.Pointer, size int64, symme
 	defer k.leave()
 	handle := (*unsafe.Pointer)(C.calloc(1, C.size_t(unsafe.Sizeof(p)))) // C memory, because NCCL may write it after the call returns
 	defer C.free(unsafe.Pointer(handle))
-	way := C.int(0)
-	if symmetric {
-		way = 1
-	}
+	way := flag(symmetric)
 	what := fmt.Sprintf("rank %d of %d: register %d bytes", k.rank, k.n, size)
 	r := C.nccl_register(k.c, p, C.size_t(size), handle, way)
 	if r == C.NCCL_IN_PROGRESS {

@@ -23,7 +23,7 @@ func NewID() (ID, error) { return ID{}, ErrAbsent }
 type Comm struct{}
 
 // Join is never reached.
-func Join(context.Context, int, ID, int, func() error) (*Comm, error) { return nil, ErrAbsent }
+func Join(context.Context, int, ID, int, Use, func() error) (*Comm, error) { return nil, ErrAbsent }
 
 // Fault is never reached.
 func (*Comm) Fault() error { return ErrAbsent }
@@ -41,6 +41,9 @@ func (*Comm) Queue(context.Context, Call, unsafe.Pointer) error { return ErrAbse
 func (*Comm) Register(context.Context, unsafe.Pointer, int64, bool) (func() error, error) {
 	return nil, ErrAbsent
 }
+
+// CanAlloc reports false, because there is no library.
+func CanAlloc() bool { return false }
 
 // Alloc is never reached.
 func Alloc(int64) (unsafe.Pointer, error) { return nil, ErrAbsent }

@@ -9,12 +9,18 @@ import (
 // inheritedVariables are the variables that a subprocess inherits from the worker, mainly to find libraries and
 // devices. All others are dropped, so that no secret reaches it.
 var inheritedVariables = []string{
-	"PATH", "HOME", "USER", "LANG", "TZ", "TMPDIR", "LD_LIBRARY_PATH", "CUDA_VISIBLE_DEVICES", "CUDA_DEVICE_ORDER", "CUDA_CACHE_PATH",
+	"PATH", "HOME", "USER", "LANG", "TZ", "TMPDIR", "LD_LIBRARY_PATH",
 	"NVIDIA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES", "HIP_VISIBLE_DEVICES", "GODEBUG", "GOTRACEBACK", "GOCOVERDIR",
 }
 
-// mpsPrefix begins the variables that select a GPU which processes share. They are inherited too.
-const mpsPrefix = "CUDA_MPS_"
+// inheritedPrefixes begin the variables of the drivers' libraries. Some load code, and Slingshot's hold the node's
+// credentials, so a job must not set them (settings.IsPassed).
+var inheritedPrefixes = []string{"CUDA_", "IBV_", "MLX5_", "RDMAV_", "SLINGSHOT_"}
+
+func isInherited(name string) bool {
+	return slices.Contains(inheritedVariables, name) ||
+		slices.ContainsFunc(inheritedPrefixes, func(p string) bool { return strings.HasPrefix(name, p) })
+}
 
 // Environment returns the environment of a subprocess of the worker: the inherited variables, and then more, whose
 // values take precedence.
@@ -22,7 +28,7 @@ func Environment(more map[string]string) []string {
 	var env []string
 	for _, kv := range os.Environ() {
 		name, _, _ := strings.Cut(kv, "=")
-		if more[name] == "" && (slices.Contains(inheritedVariables, name) || strings.HasPrefix(name, mpsPrefix)) {
+		if more[name] == "" && isInherited(name) {
 			env = append(env, kv)
 		}
 	}

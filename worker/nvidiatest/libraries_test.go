@@ -118,7 +118,7 @@ func TestNCCL(t *testing.T) {
 	}
 	began := time.Now()
 	var e *nccl.Error
-	if _, err := nccl.Join(t.Context(), 1, id, 0, func() error { return nil }); !errors.As(err, &e) || e.Code != 1 ||
+	if _, err := nccl.Join(t.Context(), 1, id, 0, nccl.Use{}, func() error { return nil }); !errors.As(err, &e) || e.Code != 1 ||
 		!strings.Contains(e.Last, "no CUDA-capable device is detected") || !strings.Contains(err.Error(), e.Last) {
 		t.Errorf("joining without a device: %v", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/worker/gpu"
+	"busbw/worker/nccl"
 )
 
 // slots holds a rank's buffers. There are several of each kind, used in rotation, so that an iteration's data is
@@ -26,7 +27,26 @@ type slots struct {
 	count         int
 	inAt, outAt   int64 // offsets of input and output in their slots; in place, they share one
 	inPlace       bool
-	nccl          bool // they will be registered with NCCL
+	source        memorySource
+}
+
+// A memorySource says who allocates GPU memory.
+type memorySource int
+
+const (
+	fromDriver       memorySource = iota
+	fromNCCL                      // as in nccl-tests; only then can NCCL register a graph's buffers
+	fromNCCLRegister              // never reused from fromNCCL, because it must have the same size on all ranks
+)
+
+func (c *activeCase) memorySource() memorySource {
+	switch {
+	case c.register != "":
+		return fromNCCLRegister
+	case c.nccl && nccl.CanAlloc():
+		return fromNCCL
+	}
+	return fromDriver
 }
 
 // All local ranks together rotate through about rotateBytes of each kind of buffer, or two slots if that is more.
@@ -41,11 +61,12 @@ const (
 // plan computes the buffer sizes for a rank's program.
 func (s *slots) plan(k *rank, c *activeCase, rotate bool, ranks int) {
 	_, _, s.needWork = k.program.Needs()
-	if c.nccl {
-		s.needWork = 0
-	}
 	own := c.inGroup(k.group)
 	s.needIn, s.needOut = own.sizes(k.me)
+	if c.nccl { // a rank that lacks a buffer registers neither, and its peers wait for it (src/register/coll_reg.cc)
+		s.needIn, s.needOut = own.sizes(c.Root)
+		s.needWork = 0
+	}
 	s.inPlace, s.inAt, s.outAt = c.InPlace, 0, 0
 	if s.inPlace {
 		block := own.block() * int64(c.Dtype.Size())
@@ -66,8 +87,8 @@ func (s *slots) plan(k *rank, c *activeCase, rotate bool, ranks int) {
 	if s.inPlace {
 		s.strideOut, s.strideIn = stride(max(s.inAt+s.needIn, s.outAt+s.needOut)), 0
 	}
-	s.count, s.nccl = 1, c.register != ""
-	if s.nccl { // sizes must be equal on all ranks
+	s.count, s.source = 1, c.memorySource()
+	if s.source == fromNCCLRegister { // sizes must be equal on all ranks
 		all := stride(c.unalign + own.Count*int64(c.Dtype.Size()))
 		s.strideOut = all
 		if !s.inPlace {
@@ -143,7 +164,7 @@ type region struct {
 	gpuCtx         *gpu.RankContext // owns dev
 	size           int64
 	huge           bool
-	nccl           bool // allocated by NCCL
+	source         memorySource
 	registeredWith *rdma.Bundle
 	registration   io.Closer // of host; dev has its own
 }
@@ -194,8 +215,8 @@ func (g *region) deregister() (err error) {
 }
 
 // grow makes the region at least size bytes large. It uses GPU memory if gpuCtx is not nil.
-func (g *region) grow(size int64, huge, nccl bool, gpuCtx *gpu.RankContext) (err error) {
-	if size <= g.size && huge == g.huge && nccl == g.nccl && gpuCtx == g.gpuCtx {
+func (g *region) grow(size int64, huge bool, source memorySource, gpuCtx *gpu.RankContext) (err error) {
+	if size <= g.size && huge == g.huge && source == g.source && gpuCtx == g.gpuCtx {
 		return nil
 	}
 	if err := g.free(); err != nil {
@@ -204,13 +225,13 @@ func (g *region) grow(size int64, huge, nccl bool, gpuCtx *gpu.RankContext) (err
 	switch {
 	case gpuCtx == nil:
 		g.host, err = collectives.AllocData(size, huge)
-	case nccl && size > 0:
+	case source != fromDriver && size > 0:
 		g.dev, err = allocNCCL(gpuCtx, size)
 	default:
 		g.dev, err = gpuCtx.Alloc(size)
 	}
 	if err == nil {
-		g.huge, g.nccl, g.size, g.gpuCtx = huge, nccl, size, gpuCtx
+		g.huge, g.source, g.size, g.gpuCtx = huge, source, size, gpuCtx
 	}
 	return err
 }
@@ -274,8 +295,8 @@ func (s *slots) heldBytes() int64 { return s.in.size + s.out.size + s.work.size 
 
 func (s *slots) allocate(huge bool, gpuCtx *gpu.RankContext) error {
 	n := int64(s.count)
-	return errors.Join(s.in.grow(n*s.strideIn, huge, s.nccl, gpuCtx), s.out.grow(n*s.strideOut, huge, s.nccl, gpuCtx),
-		s.work.grow(n*s.strideWork, huge, s.nccl, gpuCtx))
+	return errors.Join(s.in.grow(n*s.strideIn, huge, s.source, gpuCtx), s.out.grow(n*s.strideOut, huge, s.source, gpuCtx),
+		s.work.grow(n*s.strideWork, huge, s.source, gpuCtx))
 }
 
 func toGiB(n int64) float64 { return float64(n) / (1 << 30) }

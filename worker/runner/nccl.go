@@ -101,6 +101,7 @@ func (r *runner) joinNCCL(ctx context.Context, c *activeCase, b launch.CaseBody)
 	if err := r.nccl.log.markJoin(); err != nil {
 		return "", err
 	}
+	use := nccl.Use{Graphs: c.captured > 0, RingOnly: c.Op == collectives.SendRecv}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	return "", r.onActiveRanks(func(k *rank) error {
@@ -108,7 +109,7 @@ func (r *runner) joinNCCL(ctx context.Context, c *activeCase, b launch.CaseBody)
 		if len(id) != nccl.IDBytes {
 			return fmt.Errorf("rank %d: an id of %d bytes", k.global, len(id))
 		}
-		comm, err := nccl.Join(ctx, len(c.groups[k.group]), nccl.ID(id), k.me, func() error {
+		comm, err := nccl.Join(ctx, len(c.groups[k.group]), nccl.ID(id), k.me, use, func() error {
 			collectives.Spread(r.cpus, k.place.CPUs...) // NCCL's threads inherit this affinity
 			k.arrived.Add(1)
 			return k.gpuCtx.Device.Current()

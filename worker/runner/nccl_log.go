@@ -35,6 +35,8 @@ type ncclLog struct {
 // maxLogBytes limits how much of the log is read for one case.
 const maxLogBytes = 4 << 20
 
+const partlyRead = "only 4 MiB were read, so transports, variables and choices may be missing; name fewer subsystems in NCCL_DEBUG_SUBSYS"
+
 // open sets the variables that NCCL must see at startup. It disables nccl.conf files where possible; confFileNotes
 // reports those that still apply.
 func (l *ncclLog) open() error {
@@ -123,6 +125,9 @@ func (l *ncclLog) effectiveSettings() map[string]string {
 		}
 	}
 	maps.Copy(effective, l.env)
+	if size-l.joined > maxLogBytes {
+		effective["nccl log"] = partlyRead
+	}
 	if l.copyErr != nil {
 		effective["nccl log"] = "not saved: " + l.copyErr.Error()
 	}

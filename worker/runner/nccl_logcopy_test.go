@@ -46,3 +46,20 @@ func TestUsersNCCLLog(t *testing.T) {
 		}
 	}
 }
+
+func TestLongLogIsNoted(t *testing.T) {
+	file, _, err := newLogFile()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	l := ncclLog{file: file}
+	for size, want := range map[int64]string{maxLogBytes: "", maxLogBytes + 1: partlyRead} {
+		if err := file.Truncate(size); err != nil {
+			t.Fatal(err)
+		}
+		if got := l.effectiveSettings()["nccl log"]; got != want {
+			t.Errorf("%d bytes: %q, expected %q", size, got, want)
+		}
+	}
+}

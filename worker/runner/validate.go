@@ -85,6 +85,9 @@ func (c groupCase) block() int64 { return c.Count / int64(c.ranks) }
 // fill writes a rank's input and poisons its output.
 func (k *rank) fill(c groupCase, b collectives.Buffers) error {
 	n := c.ranks
+	if in, _ := c.sizes(k.me); in == 0 {
+		b.In = nil // on NCCL it exists all the same, and in place it would replace the poison
+	}
 	if k.gpuCtx != nil {
 		period := reduce.Source(c.Dtype, k.me, 0, len(b.In))
 		if c.Op.Reduces() {
@@ -106,7 +109,10 @@ func (k *rank) fill(c groupCase, b collectives.Buffers) error {
 // compare counts the wrong elements in a rank's output, and returns the index of the first.
 func (k *rank) compare(c groupCase, out []byte) (wrong, first int64, err error) {
 	n := c.ranks
-	if c.Op == collectives.AllToAll || ((c.Op == collectives.AllGather || c.Op == collectives.Gather) && len(out) > 0) {
+	if _, size := c.sizes(k.me); size == 0 {
+		return 0, 0, nil // on NCCL, the rank has an output all the same
+	}
+	if c.Op == collectives.AllToAll || c.Op == collectives.AllGather || c.Op == collectives.Gather {
 		return k.compareBlocks(c, out)
 	}
 	switch c.Op {

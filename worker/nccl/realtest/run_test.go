@@ -9,7 +9,7 @@ import (
 	"busbw/reports/record"
 )
 
-// NCCL tunes the first five operations. busbw builds the others from sends and receives.
+// NCCL tunes the first five operations. The others consist of sends and receives.
 const (
 	tunedOps = "all_reduce,broadcast,reduce,all_gather,reduce_scatter"
 	allOps   = tunedOps + ",alltoall,gather,scatter,sendrecv"

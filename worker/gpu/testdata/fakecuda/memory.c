@@ -205,3 +205,12 @@ void fake_pin(const char *function, u64 at, int change) {
 
 // fake_free is cuMemFree without a current context.
 CUresult fake_free(u64 at) { return give_back("cuMemFree_v2", at, 0); }
+
+// fake_adopt lets every GPU reach a range that another fake has mapped, as if it were pinned host memory.
+void fake_adopt(u64 at, u64 size) {
+  struct range *r = malloc(sizeof *r);
+  pthread_mutex_lock(&fake_lock);
+  *r = (struct range){.at = at, .size = size, .dev = -1, .host = 1, .next = ranges};
+  ranges = r;
+  pthread_mutex_unlock(&fake_lock);
+}

@@ -156,7 +156,7 @@ int ncclCommInitRankConfig(ncclComm_t *out, int n, ncclUniqueId id, int rank, nc
   RULE(n >= 1 && n <= MOST && rank >= 0 && rank < n, INVALID, "the rank is out of range"); // src/init.cc
   RULE(!fake_in_group(), USAGE, "it cannot be in a group with other calls");                // guide, Group Calls
   for (int i = 64; i < 128; i++) if (id.internal[i] != (char)(i * 7)) return fake_fail(INVALID, "%s", "unique id damaged");
-  RULE(!k || (k->magic == 0xcafebeefu && k->size == sizeof *k), INVALID, "ncclConfig_t is not initialized"); // src/init.cc
+  RULE(!k || (k->magic == 0xcafebeefu && k->size >= offsetof(nccl_config, comm_name)), INVALID, "ncclConfig_t is not initialized"); // src/init.cc
   if (!fake_call || !fake_memory || !fake_on || !fake_device) return fake_fail(CUDA, "%s", "no CUDA driver is loaded");
   RULE(fake_device() >= 0, CUDA, "the thread has no current GPU"); // guide, ncclCommInitRank: it would silently take the first
   if (check_list("NCCL_ALGO", " Tree Ring CollNetDirect CollNetChain NVLS NVLSTree PAT ")) return USAGE;

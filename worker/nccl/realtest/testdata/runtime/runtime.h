@@ -9,6 +9,8 @@
 //                              and abort that succeeds
 //   REALNCCL_STALL=file        the kernel that deletes this file hangs until an abort
 //   REALNCCL_FASTER_WITH=name  kernels take 20 ms unless this variable is set
+//   REALNCCL_CALLS=1           the trace also gets GPU 0's calls of NCCL
+//   REALNCCL_PAYLOAD=whole     copy-engine collectives move data; with "short", each copy loses its last 4 bytes
 #include "../../../../gpu/testdata/fakecuda/fake.h"
 
 #include <stdbool.h>
@@ -29,6 +31,11 @@ CUresult cuDevicePrimaryCtxRetain(CUcontext *context, CUdevice device);
 CUresult cuCtxSetCurrent(CUcontext context);
 CUresult fake_call(CUstream stream, void (*call)(void *), void *arg);
 
+void fake_adopt(u64 at, u64 size);
+
+// payload_function returns the driver's function that REALNCCL_PAYLOAD replaces, or NULL.
+void *payload_function(const char *name);
+
 // note appends a line to REALNCCL_TRACE.
 void note(const char *event);
 
@@ -48,6 +55,9 @@ const char *cudaGetErrorString(void);
 int launch_kernel(void *function, unsigned grid_x, unsigned grid_y, unsigned grid_z, unsigned block_x, unsigned block_y,
                   unsigned block_z, unsigned shared_memory, CUstream stream);
 int launch_kernel_ex(const struct launch_config *config);
+
+// of_driver reports whether a stream is the fake driver's, not a dummy or a default stream.
+static inline bool of_driver(CUstream stream) { return (size_t)stream > 2 && stream->magic != 0; }
 
 // identity implements the functions that convert an address to a handle or to another address.
 static inline int identity(void **out, void *in) {

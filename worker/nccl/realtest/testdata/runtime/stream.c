@@ -45,9 +45,6 @@ int cudaUserObjectCreate(void **object, void *arg, void (*destructor)(void *)) {
   return identity(object, arg);
 }
 
-// of_driver reports whether a stream is the fake driver's, not a dummy or a default stream.
-static bool of_driver(CUstream stream) { return (size_t)stream > 2 && stream->magic != 0; }
-
 int cudaStreamGetCaptureInfo_v3(CUstream stream, int *capturing, void **id, void **graph, void **nodes, void **edges, size_t *count) {
   void *captured = of_driver(stream) ? stream->graph : NULL;
   *capturing = captured != NULL;
