@@ -13,6 +13,7 @@ import (
 	"busbw/reports/compare"
 	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
+	"busbw/reports/render"
 )
 
 // compareFlags are the flags of busbw compare.
@@ -61,7 +62,7 @@ regression under --fail-if.`,
 	fl.StringVar(&f.margin, "margin", "2%", "smallest change that counts as a difference")
 	fl.StringVar(&f.failIf, "fail-if", "", "slower=5%: exit 3 if a size is significantly slower by that much, or has no valid result")
 	fl.StringVar(&f.wire, "wire", "", "line rate per rank in GB/s, for results that do not record one")
-	formatFlag(fl, &f.format, compare.CompareFormats())
+	formatFlag(fl, &f.format, withPage(compare.CompareFormats()))
 	return cmd
 }
 
@@ -92,7 +93,12 @@ func (f *compareFlags) run(out, errs io.Writer, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := c.Render(out, f.format); err != nil {
+	if f.format == fmtutil.HTMLFormat {
+		err = render.WriteComparison(out, c.Overview())
+	} else {
+		err = c.Render(out, f.format)
+	}
+	if err != nil {
 		return err
 	}
 	if f.format == fmtutil.TableFormat {
@@ -106,6 +112,9 @@ func (f *compareFlags) run(out, errs io.Writer, args []string) error {
 	}
 	return f.verdict(errs, c, gate)
 }
+
+// withPage adds the HTML page, which package render writes, to the formats of package compare.
+func withPage(formats []string) []string { return append(formats, fmtutil.HTMLFormat) }
 
 // verdict returns the error that sets the exit status of a comparison.
 func (f *compareFlags) verdict(errs io.Writer, c *compare.Comparison, gate float64) error {
@@ -132,8 +141,8 @@ func (f *compareFlags) verdict(errs io.Writer, c *compare.Comparison, gate float
 }
 
 func (f *compareFlags) parse() (o compare.CompareOptions, gate float64, err error) {
-	if !slices.Contains(compare.CompareFormats(), f.format) {
-		return o, 0, fmt.Errorf("unknown format %q; the formats are %s", f.format, strings.Join(compare.CompareFormats(), ", "))
+	if formats := withPage(compare.CompareFormats()); !slices.Contains(formats, f.format) {
+		return o, 0, fmt.Errorf("unknown format %q; the formats are %s", f.format, strings.Join(formats, ", "))
 	}
 	if o.Margin, err = percent(f.margin); err != nil {
 		return o, 0, fmt.Errorf("--margin %q: %w", f.margin, err)

@@ -23,7 +23,6 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/compare"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
@@ -222,7 +221,7 @@ func sweepWith(events []simcluster.Event) func(*testing.T, string) ([]string, sh
 				return f.show(out, io.Discard, got, 0.02, end)
 			}
 		})
-		return compare.TuningFormats(), show
+		return sweepFormats(), show
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/settings"
-	"busbw/reports/compare"
 	"busbw/reports/record"
 )
 
@@ -95,7 +94,7 @@ Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
 	f.addCaseFlags(fl)
 	f.addNodeFlags(cmd, "2x2")
 	f.addWaitFlags(fl)
-	formatFlag(fl, &f.format, compare.TuningFormats())
+	formatFlag(fl, &f.format, sweepFormats())
 	fl.StringVar(&f.Dir, "output", "", "results directory (default results/TIME-ID-sweep)")
 	fl.StringVar(&f.resume, "resume", "", "resume the sweep in this directory, or show its report again if it is complete")
 	underSlurm(cmd, &f.cluster)
@@ -108,7 +107,7 @@ func (f *sweepFlags) run(cmd *cobra.Command, _ []string) error {
 			return err
 		}
 	}
-	if err := cmp.Or(f.cluster.resolve(cmd.Flags()), checkFormat(f.format, compare.TuningFormats())); err != nil {
+	if err := cmp.Or(f.cluster.resolve(cmd.Flags()), checkFormat(f.format, sweepFormats())); err != nil {
 		return err
 	}
 	if err := f.resolveNCCLTests(cmd.Flags(), cmd.ErrOrStderr()); err != nil {

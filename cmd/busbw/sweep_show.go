@@ -15,6 +15,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/textfmt"
 	"busbw/worker/nccl/tuner"
 )
@@ -41,11 +42,31 @@ func keepTuner(errs io.Writer, dir string, t *compare.Tuning, trials []compare.T
 
 // renderSweep writes the report of a sweep. A table begins with what the sweep does not show.
 func renderSweep(out io.Writer, s *measure.SweepResult, t *compare.Tuning, format string) error {
+	if format == fmtutil.HTMLFormat {
+		return writeSweepPage(out, s, t)
+	}
 	if format == fmtutil.TableFormat && s.IsNativeOnGPUs() {
 		fmt.Fprintf(out, "note: %s\n\n", measure.NativeSweepNote)
 	}
 	return t.Render(out, format)
 }
+
+func writeSweepPage(out io.Writer, s *measure.SweepResult, t *compare.Tuning) error {
+	o := t.Overview()
+	if s.IsNativeOnGPUs() {
+		o.Notes = slices.Insert(o.Notes, 0, measure.NativeSweepNote)
+	}
+	return render.WriteComparison(out, o)
+}
+
+// sweepPageName is the page in a sweep's directory.
+const sweepPageName = "report.html"
+
+func keepSweepPage(s *measure.SweepResult, t *compare.Tuning) error {
+	return atomicfile.Replace(filepath.Join(s.Dir, sweepPageName), func(w io.Writer) error { return writeSweepPage(w, s, t) })
+}
+
+func sweepFormats() []string { return withPage(compare.TuningFormats()) }
 
 // showSweep renders the results so far of the sweep in dir, and says how to resume it. It writes nothing to dir,
 // because the sweep may still be running.
@@ -90,7 +111,7 @@ func showSweep(out, errs io.Writer, dir, format string) error {
 }
 
 // sweepFormat reports whether a sweep has its own report in format. Other formats show its launches as runs.
-func sweepFormat(format string) bool { return slices.Contains(compare.TuningFormats(), format) }
+func sweepFormat(format string) bool { return slices.Contains(sweepFormats(), format) }
 
 // show prints the results of a sweep. end is the error that ended it early, if any.
 func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin float64, end error) error {
@@ -101,7 +122,7 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 		if end != nil {
 			t.Incomplete = fmt.Sprintf("the sweep ended after %d of %s", done, textfmt.Count(planned, "launch"))
 		}
-		c, err = t.Conclude(), renderSweep(out, s, t, f.format)
+		c, err = t.Conclude(), errors.Join(renderSweep(out, s, t, f.format), keepSweepPage(s, t))
 		if s.Manifest.Engine == record.NCCLEngine {
 			err = errors.Join(err, keepTuner(errs, s.Dir, t, s.Trials()))
 		}

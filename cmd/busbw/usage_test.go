@@ -175,7 +175,7 @@ func TestSweepUsage(t *testing.T) {
 		"sweep --env NCCL_ALGO=Ring,NVLS":             "NCCL_ALGO=NVLS",
 		"sweep --env NCCL_BUFFSIZE=4M":                "NCCL_BUFFSIZE=4M",
 		"sweep --env NCCL_ALGO=Ring --engine cuda":    "native",
-		"sweep --env NCCL_ALGO=Ring --format html":    "table, md, json",
+		"sweep --env NCCL_ALGO=Ring --format junit":   "table, md, json, html",
 		"sweep --env NCCL_ALGO=Ring --margin x":       "--margin",
 		"sweep --env NCCL_ALGO=Ring --launches -2":    "--launches",
 		"sweep --matrix nowhere.yaml":                 "nowhere.yaml",

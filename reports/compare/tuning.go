@@ -33,6 +33,7 @@ type Tuning struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Incomplete says why the sweep lacks launches. The caller sets it.
 	Incomplete string `json:"incomplete,omitempty"`
+	rows       []Row  // by size; cell i is setting i
 }
 
 // Tried is a setting and its outcome.
@@ -145,6 +146,7 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 		return nil, fmt.Errorf("the sweep has no result for %s", trials[0].Name)
 	}
 	slices.SortStableFunc(rows, compareRows)
+	t.rows = rows
 	for i := range t.Settings {
 		t.inspectSetting(i, rows, cases, order)
 		s, why := &t.Settings[i], firstError(trials[i].Results)

@@ -30,7 +30,10 @@ func writeHTML(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) er
 }
 
 func writePage(b *bytes.Buffer, results []record.Result, a conclusion.Attachments) error {
-	page := newPage(results, &a)
+	return newPage(results, &a).write(b)
+}
+
+func (page *page) write(b *bytes.Buffer) error {
 	var err error
 	part := func(name string) string {
 		text, e := pageFiles.ReadFile("page/" + name)
@@ -70,6 +73,8 @@ type page struct {
 	Plans    []pagePlan   // predictions of busbw plan
 	Runs     []pageRun
 	Folded   bool // collapse the runs, which are only evidence for the verdict
+
+	Comparison *pageComparison // of busbw compare or sweep
 
 	Topologies     []pageTopology
 	MoreTopologies int      // topologies that are not drawn

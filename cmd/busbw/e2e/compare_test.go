@@ -55,7 +55,7 @@ func TestCompareCommand(t *testing.T) {
 		{"--baseline history history/today.jsonl --fail-if slower=5%", exitFound, "regression: today"},
 		{"old.jsonl.zst same.jsonl slow.jsonl --format csv", exitOK, "slower"},
 		{"old.jsonl.zst", exitUsage, "--baseline"},
-		{"old.jsonl.zst same.jsonl --format html", exitUsage, "table, md, json, csv"},
+		{"old.jsonl.zst same.jsonl --format junit", exitUsage, "table, md, json, csv, html"},
 		{"old.jsonl.zst same.jsonl --fail-if faster=5%", exitUsage, "slower=5%"},
 		{"old.jsonl.zst same.jsonl --margin much", exitUsage, "2%"},
 		{"old.jsonl.zst same.jsonl --wire -4", exitUsage, "GB/s"},

@@ -36,8 +36,49 @@
       if (x + w > at.clientWidth && x > 0) { lines++; x = 0; }
       x += w;
     }
-    return 12 + 24 * lines;
+    return 10 + 28 * lines;
   };
+
+  // whisker draws the interval [x, low, high].
+  const whisker = (stroke) => (params, api) => {
+    const lo = api.coord([api.value(0), api.value(1)]), hi = api.coord([api.value(0), api.value(2)]);
+    const line = (x1, y1, x2, y2) => ({ type: 'line', shape: { x1, y1, x2, y2 }, style: { stroke, lineWidth: 1.5 } });
+    return { type: 'group', children: [line(lo[0], lo[1], hi[0], hi[1]), line(lo[0] - 4, lo[1], lo[0] + 4, lo[1]), line(hi[0] - 4, hi[1], hi[0] + 4, hi[1])] };
+  };
+
+  // sizeTicks marks every second power of two, so that a reader can tell where one side overtakes another.
+  const sizeTicks = () => {
+    const customValues = Array.from({ length: 21 }, (_, i) => 4 ** i);
+    return { splitLine: { show: false }, axisTick: { customValues }, axisLabel: { color: css('soft'), formatter: bytes, hideOverlap: true, customValues } };
+  };
+
+  // changes returns the chart of each side's change of speed against size.
+  function changes(at, data) {
+    const series = [], ends = data.changes.flatMap((p) => [p.from, p.to]), min = Math.min(...ends) / 2, max = Math.max(...ends) * 2;
+    const percent = (v) => (v > 0 ? '+' : '') + +(100 * v).toPrecision(3) + ' %';
+    data.series.forEach((c, side) => {
+      const points = data.changes.filter((p) => p.side === side), color = colour(c.scope), name = c.name;
+      if (!points.length) return;
+      const x = (p) => Math.sqrt(p.from * p.to) * 2 ** (0.6 * (side / data.series.length - 0.5)); // side by side, so that intervals do not overlap
+      const ranges = points.some((p) => p.from < p.to);
+      series.push({
+        name, type: 'line', symbol: 'circle', symbolSize: 8, showAllSymbol: true, lineStyle: { color, width: ranges ? 0 : 1.5 }, itemStyle: { color }, z: 3,
+        data: points.map((p) => ({ value: [x(p), p.change], text: p.text, itemStyle: p.significant ? undefined : { color: css('card'), borderColor: color, borderWidth: 1.5 } })),
+      }, {
+        name, type: 'custom', silent: true, encode: { x: 0, y: [1, 2] }, renderItem: whisker(color), data: points.filter((p) => p.range).map((p) => [x(p), ...p.range]),
+      }, {
+        name, type: 'line', silent: true, showSymbol: false, lineStyle: { color, width: 1.5 }, data: points.flatMap((p) => [[p.from, p.change], [p.to, p.change], [p.to, null]]),
+      });
+    });
+    return Object.assign(base(), {
+      tooltip: Object.assign(base().tooltip, { trigger: 'item', formatter: (p) => escape(p.data.text) }),
+      legend: legend(at, series),
+      grid: { left: 72, right: 24, top: legendHeight(at, series), bottom: 44 },
+      xAxis: axis({ type: 'log', logBase: 2, min, max, name: 'size', nameLocation: 'middle', nameGap: 28, axisLine: { onZero: true, lineStyle: { color: css('ink') } }, ...sizeTicks() }),
+      yAxis: axis({ type: 'value', axisLabel: { color: css('soft'), formatter: percent } }),
+      series,
+    });
+  }
 
   // sizes returns the chart of busbw or time against size, with intervals and limits.
   function sizes(at, data, y) {
@@ -55,11 +96,7 @@
       series.push({ // intervals
         name: c.name, type: 'custom', silent: true, tooltip: { show: false }, encode: { x: 0, y: [1, 2] },
         data: points.filter((p) => p.range && (!bus || p.busLo > 0)).map((p) => bus ? [p.bytes, p.busLo, p.busHi] : [p.bytes, p.range[0], p.range[1]]),
-        renderItem: (params, api) => {
-          const lo = api.coord([api.value(0), api.value(1)]), hi = api.coord([api.value(0), api.value(2)]);
-          const line = (x1, y1, x2, y2) => ({ type: 'line', shape: { x1, y1, x2, y2 }, style: { stroke: style.color, lineWidth: 1.5 } });
-          return { type: 'group', children: [line(lo[0], lo[1], hi[0], hi[1]), line(lo[0] - 4, lo[1], lo[0] + 4, lo[1]), line(hi[0] - 4, hi[1], hi[0] + 4, hi[1])] };
-        },
+        renderItem: whisker(style.color),
       });
       if (bus && c.limits?.length && n === 0) {
         series.push({ name: c.scope + ' limit', type: 'line', showSymbol: false, lineStyle: { color: style.color, type: 'dashed', width: 1, opacity: 0.8 }, itemStyle: { color: style.color }, data: c.limits.filter((l) => l[0] > 0), tooltip: { show: false } });
@@ -69,8 +106,8 @@
       tooltip: Object.assign(base().tooltip, { trigger: 'item', formatter: (p) => escape(p.data && p.data.text || p.seriesName) }),
       legend: legend(at, series),
       grid: { left: 72, right: 24, top: legendHeight(at, series), bottom: 44 },
-      xAxis: axis({ type: 'log', logBase: 2, min: Math.min(...seen) / 2, max: Math.max(...seen) * 2, name: 'size', nameLocation: 'middle', nameGap: 28, axisLabel: { color: css('soft'), formatter: bytes, hideOverlap: true } }),
-      yAxis: axis({ type: 'log', name: bus ? 'busbw, GB/s' : 'time', nameLocation: 'middle', nameGap: 56, axisLabel: { color: css('soft'), formatter: bus ? (v) => +v.toPrecision(3) : time } }),
+      xAxis: axis({ type: 'log', logBase: 2, min: Math.min(...seen) / 2, max: Math.max(...seen) * 2, name: 'size', nameLocation: 'middle', nameGap: 28, axisLabel: { color: css('soft'), formatter: bytes, hideOverlap: true }, ...('changes' in data && sizeTicks()) }),
+      yAxis: axis({ type: bus && 'changes' in data ? 'value' : 'log', name: bus ? 'busbw, GB/s' : 'time', nameLocation: 'middle', nameGap: 56, axisLabel: { color: css('soft'), formatter: bus ? (v) => +v.toPrecision(3) : time } }),
       series,
     });
   }
@@ -158,6 +195,7 @@
     const y = () => (group.querySelector('.show input:checked') || { value: 'bus' }).value;
     const add = (selector, option) => group.querySelectorAll(selector).forEach((at) => charts.push({ at, group, option: () => option(at) }));
     add('.chart.sizes', (at) => sizes(at, data, y()));
+    add('.chart.changes', (at) => changes(at, data));
     add('.chart.by-nodes', (at) => predicted(at, data, 'nodes', y()));
     add('.chart.by-size', (at) => predicted(at, data, 'bytes', y()));
     add('.chart.dist', () => dist(data, size()));

@@ -1,0 +1,129 @@
+package compare
+
+import (
+	"slices"
+	"strings"
+
+	"busbw/reports/conclusion"
+	"busbw/reports/textfmt"
+)
+
+// Overview is what the page of a comparison or a sweep shows. Its texts are sanitized.
+type Overview struct {
+	Conclusion conclusion.Conclusion
+	Lines      []string // shell lines to paste; none unless the conclusion recommends them
+	Sides      []string // the baseline first
+	Sections   []Section
+	Notes      []string
+}
+
+// Section is one table of an Overview, with the data of its charts.
+type Section struct {
+	Title   string
+	Heads   []string
+	Rows    [][]string
+	Foot    []string
+	Speeds  []Speed
+	Changes []Change
+}
+
+// Speed is the valid measurement of one side at one size.
+type Speed struct {
+	Side     int
+	Bytes    int64
+	Seconds  float64
+	Interval *[2]float64 // of Seconds
+	Busbw    *float64    // GB/s
+}
+
+// Change is one side's change of speed against the baseline, in a range of sizes. 0.05 is 5 % faster.
+type Change struct {
+	Side        int
+	From, To    int64 // bytes
+	Change      float64
+	Interval    *[2]float64
+	Significant bool
+	Text        string
+}
+
+// Overview returns the content of the comparison's page.
+func (c *Comparison) Overview() *Overview {
+	o := &Overview{Conclusion: c.Conclude(), Notes: append(c.preamble(), c.legend()...)}
+	for _, s := range c.Sides {
+		o.Sides = append(o.Sides, textfmt.SanitizeCell(s.Label))
+	}
+	_ = c.tables(o.addTable(compareHeads))
+	for i := range c.Rows {
+		r := &c.Rows[i]
+		s := o.section(r.title())
+		for side := range c.Sides {
+			s.addSpeed(side, r)
+			if x := &r.Cells[side]; side > 0 && r.Bytes > 0 && !x.invalid() && x.Change != nil {
+				s.addChange(Change{Side: side, From: r.Bytes, To: r.Bytes, Change: *x.Change, Interval: x.Between}, r.size(), x.Verdict)
+			}
+		}
+	}
+	_ = c.nodeTables(o.addTable(nodeHeads))
+	return o
+}
+
+// Overview returns the content of the sweep's page.
+func (t *Tuning) Overview() *Overview {
+	c := t.Conclude()
+	o := &Overview{Conclusion: c, Notes: append(t.settingLines(), t.legend(), t.driftText())}
+	for _, w := range t.Warnings {
+		o.Notes = append(o.Notes, "warning: "+textfmt.SanitizeText(w))
+	}
+	if lines := t.Settings[t.bestSetting()].Lines; !c.Incomplete && c.Next == textfmt.Printable(strings.Join(lines, "; ")) {
+		o.Lines = textfmt.PrintableAll(lines)
+	}
+	_ = t.tables(o.addTable(tuningHeads))
+	for side := range t.Settings {
+		o.Sides = append(o.Sides, t.label(side))
+		for i := range t.rows {
+			if s := o.section(t.rows[i].title()); s != nil && t.Settings[side].Out == "" {
+				s.addSpeed(side, &t.rows[i])
+			}
+		}
+	}
+	for i := range t.Bands {
+		b := &t.Bands[i]
+		for _, e := range b.Entries {
+			if e.Setting > 0 && e.Change != nil && b.From > 0 {
+				o.section(b.Head).addChange(Change{Side: e.Setting, From: b.From, To: b.To, Change: *e.Change, Interval: e.Between},
+					b.sizes(), e.Verdict)
+			}
+		}
+	}
+	return o
+}
+
+// addTable returns a function that appends a section. It never fails.
+func (o *Overview) addTable(heads []string) func(string, [][]string, []string) error {
+	return func(title string, rows [][]string, foot []string) error {
+		o.Sections = append(o.Sections, Section{Title: title, Heads: heads, Rows: rows, Foot: foot})
+		return nil
+	}
+}
+
+// section returns the section with a title, or nil.
+func (o *Overview) section(title string) *Section {
+	if i := slices.IndexFunc(o.Sections, func(s Section) bool { return s.Title == title }); i >= 0 {
+		return &o.Sections[i]
+	}
+	return nil
+}
+
+func (s *Section) addSpeed(side int, r *Row) {
+	if c := &r.Cells[side]; r.Bytes > 0 && !c.invalid() && c.Seconds != nil {
+		s.Speeds = append(s.Speeds, Speed{side, r.Bytes, *c.Seconds, c.Interval, c.Busbw})
+	}
+}
+
+func (s *Section) addChange(c Change, sizes, verdict string) {
+	c.Significant, c.Text = verdict == Faster || verdict == Slower, sizes+": "+changeText(c.Change)
+	if c.Interval != nil {
+		c.Text += " (" + changeText(c.Interval[0]) + " to " + changeText(c.Interval[1]) + ")"
+	}
+	s.Changes = append(s.Changes, c)
+}

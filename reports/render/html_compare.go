@@ -1,0 +1,97 @@
+package render
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"busbw/reports/compare"
+	"busbw/reports/textfmt"
+)
+
+// pageComparison is the part of a page that shows a comparison or a sweep.
+type pageComparison struct {
+	Lines, Notes []string
+	Sections     []pageSection
+}
+
+type pageSection struct {
+	Table pageTable
+	Foot  []string
+	Chart *sidesChart // nil if there is nothing to draw
+}
+
+// sidesChart is the JSON data of a section's charts. Each side keeps its color in all of them.
+type sidesChart struct {
+	Series  []curve       `json:"series"`
+	Changes []changePoint `json:"changes"`
+}
+
+type changePoint struct {
+	Side        int         `json:"side"` // index of Series
+	From        int64       `json:"from"` // bytes
+	To          int64       `json:"to"`
+	Change      float64     `json:"change"`
+	Range       *[2]float64 `json:"range"`
+	Significant bool        `json:"significant"`
+	Text        string      `json:"text"`
+}
+
+// WriteComparison writes a comparison or a sweep as one self-contained HTML page.
+func WriteComparison(w io.Writer, o *compare.Overview) error {
+	c := &pageComparison{Lines: o.Lines, Notes: o.Notes}
+	p := &page{Class: verdictClass(o.Conclusion.Verdict), About: []string{"compared with " + o.Sides[0]}, Comparison: c}
+	p.Title = "busbw, comparison with " + o.Sides[0]
+	p.Heading, p.Summary = headline(&o.Conclusion)
+	if first, rest, ok := strings.Cut(p.Heading, "; "); ok && o.Conclusion.Nodes == "" { // many sides make a long sentence
+		p.Heading, p.Summary = first, slices.Insert(p.Summary, 0, pageLine{"also", splitFlags(rest)})
+	}
+	for i := range o.Sections {
+		s := &o.Sections[i]
+		section := pageSection{Table: pageTable{Name: s.Title, Label: s.Title, Heads: s.Heads, Rows: s.Rows}, Foot: s.Foot}
+		if len(s.Speeds)+len(s.Changes) > 0 {
+			section.Chart, p.Charts = newSidesChart(s, o.Sides), true
+		}
+		c.Sections = append(c.Sections, section)
+	}
+	var b bytes.Buffer
+	if err := p.write(&b); err != nil {
+		return err
+	}
+	_, err := b.WriteTo(w)
+	return err
+}
+
+func newSidesChart(s *compare.Section, sides []string) *sidesChart {
+	colors := []string{"intra", "cross", "pairs", "global", "bad", "warn"} // of style.css
+	c := &sidesChart{}
+	for i, name := range sides {
+		color := "ink"
+		if i > 0 {
+			color = colors[(i-1)%len(colors)]
+		}
+		c.Series = append(c.Series, curve{Name: name, Scope: color, Points: []curvePoint{}})
+	}
+	for _, v := range s.Speeds {
+		p := curvePoint{Bytes: v.Bytes, Size: textfmt.Size(v.Bytes), Time: v.Seconds, Range: v.Interval, Bus: v.Busbw}
+		p.Text = fmt.Sprintf("%s, %s: %s", sides[v.Side], p.Size, textfmt.Time(v.Seconds))
+		if v.Busbw != nil {
+			p.Text += ", busbw " + textfmt.Rate(*v.Busbw) + " GB/s"
+			if r := v.Interval; r != nil && r[0] > 0 {
+				p.BusLo, p.BusHi = new(*v.Busbw*v.Seconds/r[1]), new(*v.Busbw*v.Seconds/r[0])
+			}
+		}
+		c.Series[v.Side].Points = append(c.Series[v.Side].Points, p)
+	}
+	for _, v := range s.Changes {
+		c.Changes = append(c.Changes, changePoint{v.Side, v.From, v.To, v.Change, v.Interval, v.Significant, sides[v.Side] + ", " + v.Text})
+	}
+	return c
+}
+
+// HasCurves reports whether any side has a speed to draw.
+func (c *sidesChart) HasCurves() bool {
+	return slices.ContainsFunc(c.Series, func(v curve) bool { return len(v.Points) > 0 })
+}

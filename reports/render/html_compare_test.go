@@ -1,0 +1,76 @@
+package render
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"busbw/reports/compare"
+	"busbw/reports/recordtest"
+)
+
+// sixTrials returns settings at 20 sizes. With a gain, the first variant is faster at all of them.
+func sixTrials(gain float64, names ...string) (trials []compare.Trial) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for i, name := range names {
+		t := compare.Trial{Name: name, Lines: []string{"export " + name}}
+		for launch := range 12 {
+			for size := range 20 {
+				speed := 1 + gain*math.Sin(float64(i*size)/20)/2
+				if i == 1 {
+					speed = 1 + gain
+				}
+				bytes := int64(2048) << size
+				s := recordtest.Sample("global", "ring", 4, bytes, (1e-5+float64(bytes)/1e11)/speed*(1+0.02*random.NormFloat64()))
+				s.Launch, s.Effective = launch, map[string]string{"pieces": fmt.Sprint(i)}
+				t.Results = append(t.Results, s)
+			}
+		}
+		trials = append(trials, t)
+	}
+	return trials
+}
+
+func TestComparisonPages(t *testing.T) {
+	const markup = "NCCL_X=</script><img src=x>"
+	names := []string{"baseline", "NCCL_ALGO=Tree NCCL_PROTO=Simple", "NCCL_ALGO=Ring NCCL_PROTO=LL128", "NCCL_ALGO=NVLSTree", "NCCL_PROTO=LL", markup}
+	sweep := func(gain float64, incomplete string) *compare.Overview {
+		tuning, err := compare.Tune(sixTrials(gain, names...), nil, 0.02)
+		if err != nil {
+			t.Fatal(err)
+		}
+		tuning.Incomplete = incomplete
+		return tuning.Overview()
+	}
+	var sides []compare.Side
+	for _, trial := range sixTrials(0.4, names...) {
+		sides = append(sides, compare.Side{Label: trial.Name, Results: trial.Results})
+	}
+	comparison, err := compare.Compare(sides, compare.CompareOptions{Margin: 0.02})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, o := range map[string]*compare.Overview{
+		"winner": sweep(0.4, ""), "equal": sweep(0, ""), "incomplete": sweep(0.4, "interrupted"), "compare": comparison.Overview(),
+	} {
+		var b bytes.Buffer
+		if err := WriteComparison(&b, o); err != nil {
+			t.Fatal(err)
+		}
+		text := b.String()
+		if pasted := strings.Contains(text, `class="paste">export `+names[1]); pasted != (name == "winner") || pasted != (len(o.Lines) > 0) {
+			t.Errorf("%s: lines to paste: %q", name, o.Lines)
+		}
+		if n := strings.Count(text, `"bytes":`); n != 6*20 || !strings.Contains(text, `"change":`) || strings.Contains(text, "<img src=x") {
+			t.Errorf("%s: %d points of 120, or no changes, or a name became markup", name, n)
+		}
+		if err := os.WriteFile(filepath.Join(t.ArtifactDir(), name+".html"), b.Bytes(), 0o600); err != nil { // kept with -artifacts
+			t.Fatal(err)
+		}
+	}
+}
