@@ -83,6 +83,7 @@ not apply are listed and do not affect the status.`,
 	fl.StringVar(&f.profile, "profile", "", "profile of the nodes: a name (busbw profile list) or a file")
 	fl.Var(&f.only, "only", "accept only these nodes, with five or more healthy partners, as after a repair")
 	fl.Var(&f.expect, "expect", "nodes that must take part; missing ones are reported and fail")
+	fl.BoolVar(&f.IncludeBusy, "include-busy", false, "also measure nodes whose GPUs another process uses; otherwise they stay unverified")
 	f.addWaitFlags(fl)
 	fl.Lookup("wait").Usage += "; then continue with those that joined"
 	fl.StringVar(&f.Out, "out", "", "directory for the reports (default acceptance/TIME-ID)")

@@ -48,10 +48,15 @@ func underSlurm(cmd *cobra.Command, c *clusterFlags) {
 		if err := c.setFromStep(cmd, step); err != nil {
 			return err
 		}
-		if step.Task > 0 {
-			return c.runOtherTask(cmd, step)
+		first, err := step.FirstAddress(cmd.Context())
+		if err != nil {
+			return err
 		}
-		return c.runFirstTask(cmd, step, run)
+		seed := net.JoinHostPort(first, strconv.Itoa(int(c.gossipAddr(0).Port())))
+		if step.Task > 0 {
+			return c.runOtherTask(cmd, step, seed)
+		}
+		return c.runFirstTask(cmd, step, seed, run)
 	}
 }
 
@@ -129,14 +134,8 @@ func (c *clusterFlags) setFromStep(cmd *cobra.Command, step slurm.Step) error {
 	return nil
 }
 
-// stepSeed returns the address at which the tasks of a step join.
-func (c *clusterFlags) stepSeed(step slurm.Step) string {
-	return net.JoinHostPort(step.FirstHost, strconv.Itoa(int(c.gossipAddr(0).Port())))
-}
-
 // runFirstTask starts this node's worker, and runs the command on the workers of all tasks.
-func (c *clusterFlags) runFirstTask(cmd *cobra.Command, step slurm.Step, run func() error) (err error) {
-	seed := c.stepSeed(step)
+func (c *clusterFlags) runFirstTask(cmd *cobra.Command, step slurm.Step, seed string, run func() error) (err error) {
 	worker, err := slurm.StartWorker([]string{
 		"--secret-file=" + c.secretFile, "--advertise=" + c.advertise, "--iface=" + c.iface,
 		"--bind=" + c.bind, "--data-ports=" + c.dataPorts, "--name=" + step.Node,
@@ -166,14 +165,14 @@ func (c *clusterFlags) runFirstTask(cmd *cobra.Command, step slurm.Step, run fun
 }
 
 // runOtherTask serves as a worker until the first task's command has left the cluster.
-func (c *clusterFlags) runOtherTask(cmd *cobra.Command, step slurm.Step) error {
+func (c *clusterFlags) runOtherTask(cmd *cobra.Command, step slurm.Step, seed string) error {
 	secret, err := cluster.ReadSecret(c.secretFile)
 	if err != nil {
 		return err
 	}
 	errs := cmd.ErrOrStderr()
 	return agent.Serve(cmd.Context(), agent.Options{
-		Secret: secret, Seeds: []string{c.stepSeed(step)}, Bind: c.gossipAddr(0), Ports: c.ports(), Want: c.addressRules(),
+		Secret: secret, Seeds: []string{seed}, Bind: c.gossipAddr(0), Ports: c.ports(), Want: c.addressRules(),
 		Name: step.Node, Version: version, Log: logger(errs, slog.LevelWarn), Out: errs, ExitAfter: slurm.JoinTimeout,
 	})
 }

@@ -43,7 +43,7 @@ func (c *census) isOwnLink(n *NodeReport, f *record.Finding) bool {
 	switch {
 	case f.State == record.PortInit && c.tested.nodes == 1: // no other node shows that a subnet manager runs
 		return false
-	case f.ID == findingid.RDMACounters && slices.ContainsFunc(n.Findings, isBusy): // they also rise when a job's peer fails
+	case f.ID == findingid.RDMACounters && slices.ContainsFunc(n.Findings, IsBusy): // they also rise when a job's peer fails
 		return false
 	}
 	return !c.central[symptomOf(f)]
@@ -62,14 +62,14 @@ func (c *census) isSlowItself(n *NodeReport, f *record.Finding) bool {
 	return c.anyPassed && c.measured.isRare(f.ID)
 }
 
-// isBusy reports whether a finding says that other processes use a GPU.
-func isBusy(f record.Finding) bool {
+// IsBusy reports whether a finding says that other processes use a GPU.
+func IsBusy(f record.Finding) bool {
 	return f.ID == findingid.GPUProcesses && f.Verdict == record.Warn
 }
 
 // distortsTests reports whether a finding explains why a healthy node would miss its limits.
 func (c *census) distortsTests(f record.Finding) bool {
-	return isBusy(f) || f.Verdict == record.Fail && c.ids[f.ID].Kind == findingid.Setup
+	return IsBusy(f) || f.Verdict == record.Fail && c.ids[f.ID].Kind == findingid.Setup
 }
 
 // CheckStatuses returns the status of each node after its checks alone, by the rules of an acceptance. If no finding

@@ -14,7 +14,10 @@ import (
 )
 
 // Untested is a required test that did not run on a node.
-type Untested struct{ Test, Why, Remedy string }
+type Untested struct {
+	Test, Why, Remedy string
+	Skipped           bool // the node was left out on purpose after its checks, so this is the reason for all that it lacks
+}
 
 // Coverage counts the limits of a profile. A report has it only if one that applies was not judged.
 type Coverage struct {
@@ -38,7 +41,11 @@ func (in *Input) decide(r *Report) {
 	c, ofAll := r.takeCensus(), r.untestedOnAll()
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
-		if u := cmp.Or(ofAll, in.untested(n.Node, r.fit[n.Node])); isPassing(n.Verdict) && u != (Untested{}) {
+		u := in.untested(n.Node, r.fit[n.Node])
+		if !u.Skipped {
+			u = cmp.Or(ofAll, u)
+		}
+		if skipped := u.Skipped && n.Verdict != record.Fail; u != (Untested{}) && (isPassing(n.Verdict) || skipped) {
 			n.Verdict = record.Unknown
 			n.Findings = append(n.Findings, record.Finding{ID: findingid.RequiredTest, Verdict: record.Unknown, Node: n.Node,
 				Subject: u.Test, Got: u.Why, Want: "a result of every required test", Remedy: u.Remedy})
@@ -179,7 +186,7 @@ func (in *Input) addWhatIsOpen(r *Report) {
 	case r.Verdict == record.Unknown:
 		retest := in.newRetester(r.Nodes, r.Set).ofAll(nil)
 		c.Next = retest
-		if f := r.firstWithRemedy(findingid.RequiredTest); f != nil && !r.hasSkippedStage() {
+		if f := r.firstWithRemedy(findingid.RequiredTest); f != nil && (!r.hasSkippedStage() || in.Untested[f.Node].Skipped) {
 			c.Behind, c.Next = oneLine(fmt.Sprintf("inconclusive: %s: %s: %s", f.Node, f.Subject, f.Got)), thenRetest(f.Remedy, retest)
 		}
 	}

@@ -297,6 +297,9 @@ func (in *Input) untestedDevices() (out []record.Finding) {
 		}
 	}
 	for _, t := range in.Topologies {
+		if in.Untested[t.Node].Skipped {
+			continue
+		}
 		rdma := slices.ContainsFunc(t.NICs, func(n record.NIC) bool { return n.RDMA })
 		if !tested[nodeTest{t.Node, record.NICLoopback}] {
 			out = append(out, in.missingTest(t.Node, record.NICLoopback, rdma, t.NoNICs))

@@ -312,7 +312,7 @@ const pairsStage = "pairs"
 // nil if the stage did not apply.
 func (in *Input) unpairedFindings(node string, fs []record.Finding) (out []record.Finding) {
 	for _, s := range in.Stages {
-		if s.Name != pairsStage || s.NA ||
+		if s.Name != pairsStage || s.NA || in.Untested[node].Skipped ||
 			slices.ContainsFunc(fs, func(f record.Finding) bool { return f.ID == findingid.Pairs || f.Verdict == record.Fail }) {
 			continue
 		}

@@ -22,7 +22,7 @@ func (r *Report) setPartnersAside(partners []string) {
 // Unfit returns why a node would distort the test of another as its partner, or "".
 func (n *NodeReport) Unfit() string {
 	for _, f := range worstFirst(n.Findings) {
-		if f.Verdict == record.Fail || isBusy(f) {
+		if f.Verdict == record.Fail || IsBusy(f) {
 			return oneLine(f.Subject + ": " + f.Got)
 		}
 	}

@@ -32,6 +32,7 @@ type AcceptOptions struct {
 	DeadHosts    func() []string             // returns the hosts whose worker Gather found dead; may be nil
 	Watch        time.Duration               // interval between two readings of the port counters
 	Soak         time.Duration               // 0: no soak test
+	IncludeBusy  bool                        // also measure nodes whose GPUs another process uses
 	Out          string                      // report directory; "": a new one in ./acceptance
 	AdaptCommand func(command string) string // adapts a suggested command, for example by prefixing srun
 }
@@ -92,6 +93,7 @@ type acceptRun struct {
 	ncclVersion string                     // the one that most nodes have
 	hasNVIDIA   map[string]bool            // by member ID: its topology lists such a GPU
 	credits     map[credit]bool
+	busy        map[string]accept.Untested // by host: the nodes that skipBusy left out
 }
 
 // A part is a stage of an acceptance. It returns the members for the later stages, or nil for the same.

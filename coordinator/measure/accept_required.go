@@ -56,6 +56,10 @@ func (a *acceptRun) creditPath(stage string, path dataPath, members []cluster.Me
 func (a *acceptRun) untested() map[string]accept.Untested {
 	out := map[string]accept.Untested{}
 	for _, m := range a.members {
+		if u, busy := a.busy[m.Host]; busy {
+			out[m.Host] = u
+			continue
+		}
 		i := slices.IndexFunc(a.input.Stages, func(s accept.Stage) bool { return s.Ran && !a.credits[credit{s.Name, m.ID}] })
 		if i < 0 {
 			continue

@@ -57,7 +57,7 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 	}
 	if wanted == nil || fits > 0 && !allDifferAlike(hardware, len(a.input.Topologies)) {
 		a.input.Findings = slices.Concat(a.input.Findings, found, hardware)
-		return nil, nil
+		return nil, a.skipBusy(members, found)
 	}
 	if gbps > 0 { // the ports were judged against the rate of the wrong profile
 		found, err = a.CheckNodes(ctx, members, a.opts.Watch, 0, nil)

@@ -121,6 +121,8 @@ imagePullSecrets: [{name: registry}]
 resources: {limits: {memory: 64Gi}, requests: {cpu: 8}}
 env: [{name: NVIDIA_VISIBLE_DEVICES, value: void}]
 trustedDirs: []
+hostPID: false
+podAnnotations: {nvidia.cdi.k8s.io/container.worker: management.nvidia.com/gpu=all}
 `)
 	all := c.objects("helm template bench helm --dry-run=server -f values.yaml")
 	if kinds := slices.Sorted(maps.Keys(all)); !slices.Equal(kinds, []string{"DaemonSet", "Service"}) {
@@ -129,6 +131,7 @@ trustedDirs: []
 	c.expectText(all["DaemonSet"], `"image":"registry:5000/busbw:1.2"`, `"secretName":"ours"`, `"imagePullSecrets":[{"name":"registry"}]`,
 		`"nodeSelector":{"pool":"new"}`, `"limits":{"memory":"64Gi","rdma/hca_shared_devices_a":1}`, `"requests":{"cpu":8}`,
 		"IPC_LOCK", "!privileged", `"value":"void"`, `!"value":"all"`, `"BUSBW_TRUSTED_DIRS","value":"none"`,
+		`"nvidia.cdi.k8s.io/container.worker":"management.nvidia.com/gpu=all"`, "!hostPID",
 		"!runtimeClassName") // the cluster has no such class yet
 
 	all = c.objects("helm template bench helm --set key=a,accept.reportsClaim=reports --set-json 'tolerations=[{\"key\": \"new\"}]'")

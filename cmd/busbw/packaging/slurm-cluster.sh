@@ -46,7 +46,7 @@ ip addr add 10.0.0.10/24 dev fabric
 ip link set fabric up
 printf '127.0.0.1 localhost\n10.0.0.10 head\n' >/etc/hosts
 for n in $nodes; do
-  echo "10.0.0.${n#gpu} $n host-$n" >>/etc/hosts
+  echo "10.0.0.${n#gpu} host-$n" >>/etc/hosts # the names that Slurm uses do not resolve
   ip netns add "$n"
   ip link add "$n" type veth peer name eth0 netns "$n"
   ip link set "$n" master fabric up
@@ -76,7 +76,7 @@ SlurmdParameters=config_overrides
 SchedulerParameters=batch_sched_delay=0,sched_interval=1
 MessageTimeout=60
 ReturnToService=2
-NodeName=gpu[1-3] Sockets=1 CoresPerSocket=$cpus ThreadsPerCore=1 RealMemory=16000 Gres=gpu:8
+NodeName=gpu[1-3] NodeHostname=host-gpu[1-3] Sockets=1 CoresPerSocket=$cpus ThreadsPerCore=1 RealMemory=16000 Gres=gpu:8
 PartitionName=new Nodes=ALL Default=YES
 Epilog=/etc/slurm/busbw-health.sh
 CONF

@@ -14,6 +14,7 @@ spec:
       labels: {app: busbw-worker}
     spec:
       hostNetwork: true # the fabric's interfaces are in the host's network namespace
+      hostPID: true # otherwise the driver hides the processes of other pods, and a busy node looks idle
       dnsPolicy: ClusterFirstWithHostNet
       automountServiceAccountToken: false
       runtimeClassName: nvidia # the GPU Operator's; remove it if kubectl get runtimeclass does not list it

@@ -15,6 +15,13 @@ tolerations:
   - {key: busbw/accept, operator: Exists} # nodes that failed are measured again
 resources: {} # per worker
 
+# The annotations of the workers' pods. With the GPU Operator's NRI plugin, this one gives them the GPUs:
+# {nvidia.cdi.k8s.io/container.worker: management.nvidia.com/gpu=all}
+podAnnotations: {}
+
+# Without the host's process IDs, the driver hides the processes of other pods, and a busy node looks idle.
+hostPID: true
+
 # The workers' runtime class. auto is nvidia if the cluster has that class, as under the GPU Operator, and otherwise none.
 # helm template cannot see the cluster, so there auto is none. "" is always none.
 runtimeClassName: auto

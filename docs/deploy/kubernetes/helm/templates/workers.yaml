@@ -12,8 +12,14 @@ spec:
   template:
     metadata:
       labels: {app: busbw-worker}
+      {{- with .Values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
     spec:
       hostNetwork: true
+      {{- if hasKey .Values "hostPID" | ternary .Values.hostPID true }}
+      hostPID: true
+      {{- end }}
       dnsPolicy: ClusterFirstWithHostNet
       automountServiceAccountToken: false
       {{- with .Values.imagePullSecrets }}

@@ -1,0 +1,39 @@
+package measure
+
+import (
+	"fmt"
+	"slices"
+
+	"busbw/coordinator/accept"
+	"busbw/coordinator/cluster"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// skipBusy leaves the members out of all later stages whose GPUs another process uses, according to the checks. A test
+// would disturb that job, and the job would distort the test. It returns a setupError if no node to accept remains.
+func (a *acceptRun) skipBusy(members []cluster.Member, checks []record.Finding) error {
+	a.busy = map[string]accept.Untested{}
+	if a.opts.IncludeBusy {
+		return nil
+	}
+	for _, f := range checks {
+		if _, seen := a.busy[f.Node]; accept.IsBusy(f) && !seen {
+			a.busy[f.Node] = accept.Untested{Test: "measurements", Why: "skipped: " + f.Subject + " is " + f.Got, Skipped: true,
+				Remedy: "wait for the node's jobs to end, or measure it regardless with --include-busy"}
+		}
+	}
+	busy := slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { _, is := a.busy[m.Host]; return !is })
+	if len(busy) == 0 {
+		return nil
+	}
+	fmt.Fprintf(a.Errs, "not measured, because other processes use their GPUs: %s\n", textfmt.Hostlist(hostNames(busy)))
+	a.dropped = append(a.dropped, a.remaining(busy)...)
+	if a.lineup != nil {
+		members = a.lineup.named
+	}
+	if len(a.remaining(members)) == 0 {
+		return &setupError{"other processes use the GPUs of every node to accept; wait for them, or add --include-busy"}
+	}
+	return nil
+}
