@@ -73,7 +73,7 @@ func (f *caseFlags) ncclTestsTable() []ncclTestsFlag {
 			"0: queue all iterations, wait once; 2: wait after each; 1: also a timed barrier; 3: an untimed barrier"},
 		{"T", "timeout", "", &f.timeout, nil, common,
 			"timeout for a batch of iterations, and for NCCL's setup and validation: 60 (seconds) or 2m (0: from the expected time)"},
-		{"g", "ngpus", "", &f.gpus, from(1, cluster.MaxRanks), rare, "-g times -t, if above 1, is the ranks per node"},
+		{"g", "ngpus", "", &f.gpus, from(1, cluster.MaxRanks), rare, "-g times -t, if above 1, is the ranks per node, in one process"},
 		{"t", "nthreads", "", &f.threads, from(1, cluster.MaxRanks), rare, "see -g"},
 		{"N", "run_cycles", "", &f.cycles, from(0, maxLaunches), rare, "launches, each printed; 0: until Ctrl-C"},
 		{"a", "average", "", &f.average, from(0, 3), rare, "mean time of 0: rank 0; 1: all; 2: min; 3: max"},
@@ -245,6 +245,9 @@ func (f *caseFlags) applyNCCLTests(fl *pflag.FlagSet, r *bench.Request) error {
 		r.Mode = launch.Pipelined
 	}
 	r.Split = f.splitRule
+	if f.gpus*f.threads > 1 {
+		r.Layout = record.Threads
+	}
 	for _, name := range []string{"NCCL_TESTS_DEVICE", "NCCL_TESTS_MIN_BW"} {
 		if _, set := r.NCCL[name]; set && !slices.Contains(r.Engines, record.NativeEngine) { // that engine has its own note
 			r.Notes = append(r.Notes, name+" is set but not applicable: only nccl-tests reads it")

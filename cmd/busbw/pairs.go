@@ -210,6 +210,8 @@ func checkPairMemory(memory string) error {
 
 // pairTestFlags adds the flags that busbw pairs and accept share. without describes the default of --min.
 func pairTestFlags(fl *pflag.FlagSet, t *measure.PairTests, budget time.Duration, without string) {
+	fl.StringVar(&t.Layout, "layout", record.Processes, "ranks on NCCL: processes (one for each GPU, as in jobs) or threads")
+	setValues(fl, "layout", record.Layouts())
 	t.Bytes = 16 << 20
 	fl.Float64Var(&t.MinGBps, "min", 0, "GB/s that every pair must reach in one direction (0: "+without+")")
 	fl.Float64Var(&t.MinBothGBps, "min-both", 0, "GB/s that every pair must reach per direction while both run (0: "+without+")")
@@ -236,6 +238,8 @@ func readPairTests(t *measure.PairTests) (err error) {
 		return errors.New("--rounds cannot be negative, and --budget and --time must be above 0")
 	case t.Engine != "" && !slices.Contains(settings.Engines(), t.Engine):
 		return fmt.Errorf("--engine %q: expected %s", t.Engine, strings.Join(settings.Engines(), " or "))
+	case t.Layout != "" && !slices.Contains(record.Layouts(), t.Layout):
+		return fmt.Errorf("--layout %q: expected %s", t.Layout, strings.Join(record.Layouts(), " or "))
 	case t.Engine == record.NCCLEngine && t.Memory == record.MemoryHost:
 		return errors.New("--engine nccl needs GPU memory: omit --memory host")
 	}

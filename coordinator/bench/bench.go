@@ -95,6 +95,9 @@ func (s *Bench) Open(ctx context.Context, session commander, req *Request) (fact
 	if facts, err = s.chooseMemory(replies); err != nil {
 		return facts, err
 	}
+	if err := s.startProcesses(ctx); err != nil {
+		return facts, err
+	}
 	if i := slices.IndexFunc(replies, func(r launch.OpenReply) bool { return r.Version != replies[0].Version }); i > 0 {
 		mixed := fmt.Sprintf("nodes run different releases of busbw: %s %s, %s %s",
 			s.Nodes[0].Host, textfmt.Clean(replies[0].Version, cluster.MaxVersion), s.Nodes[i].Host,

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -87,7 +88,7 @@ func (s *Bench) Measure(ctx context.Context, c Case) (res record.Result, err err
 	if s.verbs != nil && res.Over(record.LinkVerbs) {
 		res.Verbs = s.verbsOf(c)
 	}
-	res.Notes = slices.Concat(res.Notes, s.gpuNotes, s.timingNotes(c))
+	res.Notes = slices.Concat(res.Notes, s.gpuNotes, s.timingNotes(c), s.layoutNotes(c))
 	if res.Link != record.LinkMemory && res.Link != record.LinkNone && !s.gpu || res.Over(record.LinkTCP) ||
 		res.Over(record.LinkVerbs) {
 		res.Notes = append(res.Notes, s.notes...)
@@ -211,6 +212,7 @@ func (s *Bench) NewResult(c Case) record.Result {
 	res.RunnerUp, res.Blocks = c.runnerUp, c.blocks
 	if c.nccl {
 		res.Engine, res.Algorithm, res.Config = c.engine(), c.engine(), s.req.NCCL
+		res.Layout = cmp.Or(s.req.Layout, record.Processes)
 	} else if !s.req.ReleasedSchedules {
 		res.Schedules = record.ScheduleVersion
 	}

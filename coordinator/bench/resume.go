@@ -49,6 +49,9 @@ func (r *Request) CheckSameSetup(kept []record.Result, nodes []launch.Node) erro
 		}
 		names, stored, values := append(settings.Names(), RailsKey), withDefaults(jobConfig(kept[i])), r.Settings
 		if engine == record.NCCLEngine {
+			if had := kept[i].RankLayout(); had != r.Layout {
+				return fmt.Errorf("its ranks were %s, and now they are %s", had, r.Layout)
+			}
 			names, stored, values = ncclNamesOf(jobConfig(kept[i]), r.NCCL), jobConfig(kept[i]), r.NCCL
 			if !slices.ContainsFunc(ncclNamesOf(kept[i].Config), settings.IsPluginVariable) { // older releases recorded none
 				names = slices.DeleteFunc(names, settings.IsPluginVariable)
@@ -68,6 +71,7 @@ func (r *Request) CheckSameSetup(kept []record.Result, nodes []launch.Node) erro
 // AdoptRelease continues stored results of an earlier release with its schedules and its timing. If it waited for the
 // GPU after every collective, its -z 0 goes on as -z 2.
 func (r *Request) AdoptRelease(kept []record.Result) {
+	r.AdoptLayout(kept)
 	r.ReleasedSchedules = slices.ContainsFunc(kept, func(k record.Result) bool {
 		return k.Engine == record.NativeEngine && k.Schedules < record.ScheduleVersion
 	})

@@ -372,6 +372,15 @@ const (
 // RegisterModes returns the values of --register.
 func RegisterModes() []string { return []string{RegisterNone, RegisterLocal, RegisterSymmetric} }
 
+// KindProcesses starts a process for each rank, in which it runs its cases on NCCL: ProcessesBody → nothing. It
+// precedes the first case, on all nodes or on none.
+const KindProcesses = "processes"
+
+// ProcessesBody describes the launch.
+type ProcessesBody struct {
+	OnlyNCCL bool `json:"only_nccl,omitempty"` // no case will run on the native engine
+}
+
 // KindNCCL makes a node load NCCL and create the unique ID of every group whose first rank it holds: NCCLBody →
 // NCCLReply.
 const KindNCCL = "nccl"

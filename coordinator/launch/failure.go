@@ -131,13 +131,14 @@ func NodeName(nodes []Node, i int) string {
 
 // activities describes commands in error messages.
 var activities = map[string]string{
-	KindOpen:    "while opening its data listener",
-	KindRails:   "while opening its RDMA ports",
-	KindLimits:  "while measuring the limits of its machine",
-	KindDevices: "while testing its own ports and GPUs",
-	KindCase:    "while preparing this size",
-	KindCheck:   "while validating data",
-	KindBatch:   "while measuring",
+	KindOpen:      "while opening its data listener",
+	KindRails:     "while opening its RDMA ports",
+	KindLimits:    "while measuring the limits of its machine",
+	KindDevices:   "while testing its own ports and GPUs",
+	KindProcesses: "while starting a process for each GPU",
+	KindCase:      "while preparing this size",
+	KindCheck:     "while validating data",
+	KindBatch:     "while measuring",
 }
 
 // Error returns one line: where and what failed, the progress so far, and the consequences.

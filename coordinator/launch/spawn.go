@@ -1,10 +1,14 @@
 package launch
 
 import (
+	"errors"
+	"fmt"
 	"os/exec"
 	"runtime"
 	"sync"
 	"syscall"
+
+	"busbw/reports/record"
 )
 
 // A Spawner starts processes that die with this one, however it ends. The kernel ties PR_SET_PDEATHSIG to the
@@ -38,3 +42,27 @@ func (n *Spawner) Start(cmd *exec.Cmd) error {
 
 // Close releases the thread. All processes must have exited.
 func (n *Spawner) Close() { n.once.Do(func() { close(n.start) }) }
+
+// DescribeExit describes how a process ended that nobody had stopped. err is that of Wait, and env holds its secrets.
+func DescribeExit(who string, err error, output *Tail, env []string) error {
+	how := who + " exited unexpectedly"
+	var exit *exec.ExitError
+	if errors.As(err, &exit) {
+		how = who + " failed: " + exit.Error()
+		if ws, ok := exit.Sys().(syscall.WaitStatus); ok && ws.Signaled() {
+			how = fmt.Sprintf("%s was killed by signal %d (%s)", who, ws.Signal(), ws.Signal())
+			if ws.Signal() == syscall.SIGKILL {
+				how += ", perhaps because memory ran out (see the kernel log)"
+			}
+		}
+	} else if err != nil {
+		how += ": " + err.Error()
+	}
+	if why := output.Crash(); why != "" {
+		return fmt.Errorf("%s crashed: %s (its worker's log has the rest)", who, why)
+	}
+	if stderr := output.String(); stderr != "" {
+		return fmt.Errorf("%s; stderr: %s", how, record.RedactText(stderr, env))
+	}
+	return errors.New(how)
+}

@@ -30,6 +30,7 @@ type PairTests struct {
 	MaxOversubscription  float64 // highest acceptable ratio of a leaf's ports to its uplinks; 0: any
 	Memory               string  // one of bench.Memories; "": auto
 	Engine               string  // one of settings.Engines; "": native
+	Layout               string  // of ranks on NCCL: one of record.Layouts; "": processes
 }
 
 // ManyNodes is the cluster size above which 12 rounds are measured instead of all pairs. They suffice to locate a
@@ -73,7 +74,7 @@ func (f PairTests) Limits(profile *accept.Profile, link, memory string) pairs.Li
 // request returns the request for a command's pair tests, with the settings of the environment.
 func (f PairTests) request(verb string) (*bench.Request, error) {
 	r := &bench.Request{Verb: verb, Dtype: reduce.Float, Redop: reduce.Sum, Time: f.Time, Warmup: 2,
-		Aggregate: 1, Checks: 1, Mode: launch.Barrier, Rotate: true, Huge: true}
+		Aggregate: 1, Checks: 1, Mode: launch.Barrier, Rotate: true, Huge: true, Layout: f.Layout}
 	if f.Engine == record.NCCLEngine {
 		return r, nil // NCCL judges its variables itself
 	}

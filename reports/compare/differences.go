@@ -23,7 +23,8 @@ type Differ struct {
 
 // chosenDimensions are the dimensions that a user chooses, besides the settings in Config. They split a case into
 // rows if they vary within one side.
-var chosenDimensions = []string{"algorithm", "engine", "memory", "mode", "aggregate", "options", "ranks", "nodes", "groups", "hosts"}
+var chosenDimensions = []string{"algorithm", "engine", layoutDimension, "memory", "mode", "aggregate", "options",
+	"ranks", "nodes", "groups", "hosts"}
 
 // nodeDimensions describe which nodes took part. Together they count as one difference.
 var nodeDimensions = []string{"ranks", "nodes", "groups", "hosts"}
@@ -31,7 +32,15 @@ var nodeDimensions = []string{"ranks", "nodes", "groups", "hosts"}
 // derivedDimensions are the version, and the dimensions that follow from others.
 var derivedDimensions = []string{"version", "link", "chosen algorithm", scheduleDimension}
 
-const scheduleDimension = "schedule"
+const (
+	scheduleDimension = "schedule"
+	layoutDimension   = "layout"
+)
+
+// lacks reports whether a dimension does not apply to r.
+func lacks(r *record.Result, d string) bool {
+	return (d == scheduleDimension || d == layoutDimension) && dimension(r, d) == ""
+}
 
 // heading is the Config key for a title written above a log. It is a name, not a setting.
 const heading = "heading"
@@ -46,6 +55,11 @@ func dimension(r *record.Result, what string) string {
 		return r.RequestedAlgorithm()
 	case "engine":
 		return r.Engine
+	case layoutDimension:
+		if r.TotalRanks() == r.Nodes {
+			return "" // with one rank on each node, both are the same
+		}
+		return r.RankLayout()
 	case "memory":
 		return r.Memory
 	case "mode":
@@ -142,7 +156,8 @@ func varyingWithinSide(sides []Side) (apart []string) {
 
 func varies(results []record.Result, first []int, d string) bool {
 	for i := range results {
-		if dimension(&results[i], d) != dimension(&results[first[i]], d) {
+		a, b := &results[i], &results[first[i]]
+		if !lacks(a, d) && !lacks(b, d) && dimension(a, d) != dimension(b, d) {
 			return true
 		}
 	}
@@ -193,7 +208,7 @@ func (c *Comparison) valuesInCase(results [][]record.Result, d string) [][]strin
 			if r.Engine == record.MPIEngine && strings.HasPrefix(d, "NCCL_") {
 				continue // MPI does not read NCCL's settings
 			}
-			if d == scheduleDimension && scheduleOf(r) == "" {
+			if lacks(r, d) {
 				continue
 			}
 			if d == "options" && r.Average == record.AverageMean && len(c.importTimings) > 0 {

@@ -48,6 +48,8 @@ type Result struct {
 
 	Split *Split `json:"split,omitempty"` // GlobalScope: how the ranks were cut into groups; absent: one group
 
+	Layout string `json:"layout,omitempty"` // NCCL engine: Processes or Threads; see RankLayout
+
 	Schedules int     `json:"schedule_version,omitempty"` // native engine: ScheduleVersion; absent in earlier releases
 	NICs      *NICUse `json:"nics,omitempty"`             // absent unless a group spans nodes and has several NICs on one
 

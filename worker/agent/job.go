@@ -164,7 +164,7 @@ func (j *job) relayEvents(stdout io.Reader) {
 		garbage = fmt.Errorf("its runner was stopped: %s", why.text)
 	}
 	if garbage == nil {
-		garbage = j.explainExit(err)
+		garbage = launch.DescribeExit("its runner", err, &j.stderr, j.cmd.Env)
 	}
 	j.endErr, j.ended = garbage, time.Now()
 	j.reportLost(garbage)
@@ -203,30 +203,6 @@ func (j *job) logLevel() slog.Level {
 
 func (j *job) activity() launch.Activity {
 	return launch.Activity{Job: j.id, Command: j.command, By: j.ownerName, Seconds: time.Since(j.since).Seconds(), Between: j.finished()}
-}
-
-// explainExit describes how a runner ended that nobody had stopped.
-func (j *job) explainExit(err error) error {
-	how := "its runner exited unexpectedly"
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
-		how = "its runner failed: " + exit.Error()
-		if ws, ok := exit.Sys().(syscall.WaitStatus); ok && ws.Signaled() {
-			how = fmt.Sprintf("its runner was killed by signal %d (%s)", ws.Signal(), ws.Signal())
-			if ws.Signal() == syscall.SIGKILL {
-				how += ", perhaps because memory ran out (see the kernel log)"
-			}
-		}
-	} else if err != nil {
-		how += ": " + err.Error()
-	}
-	if why := j.stderr.Crash(); why != "" {
-		return fmt.Errorf("its runner crashed: %s (its worker's log has the rest)", why)
-	}
-	if stderr := j.stderr.String(); stderr != "" {
-		return fmt.Errorf("%s; stderr: %s", how, j.redact(stderr))
-	}
-	return errors.New(how)
 }
 
 // redact removes the values of the runner's secret variables from its output.

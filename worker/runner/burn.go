@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,14 +32,14 @@ type burner struct {
 // startGPUBurn starts a compute load on all GPUs of the node, unless it is running, and returns each GPU's rate and
 // wrong results. No collective runs during a command, so none lowers the rates. The load lasts until the process
 // exits. A GPU whose driver reports an error ends the launch, which is what a soak test looks for.
-func (r *runner) startGPUBurn() (any, error) {
+func (r *runner) startGPUBurn() (launch.GPUBurnReply, error) {
 	if r.burn == nil {
 		infos, why := node.CUDADevices()
 		if why != "" {
 			return launch.GPUBurnReply{None: why}, nil
 		}
 		r.burn = &gpuBurn{stop: make(chan struct{})}
-		for _, info := range infos {
+		for _, info := range slices.DeleteFunc(infos, r.othersBurn) {
 			b := &burner{Info: info, checks: make(chan struct{}, 1), results: make(chan gpu.BurnResult, 1)}
 			r.burn.burners = append(r.burn.burners, b)
 			r.burn.running.Go(func() { r.runBurner(b, r.burn.stop) })
@@ -72,9 +73,7 @@ func (r *runner) runBurner(b *burner, stop <-chan struct{}) {
 	collectives.Spread(r.cpus) // on any CPU
 	if err := b.run(stop); err != nil {
 		b.err = fmt.Errorf("%s, during the compute load: %w", b.Info, err)
-		if r.abort.Set(b.err) {
-			r.send(launch.Event{Node: r.spec.Node, Kind: launch.EventFailed, Error: r.fault(b.err)})
-		}
+		r.fail(b.err)
 	}
 }
 

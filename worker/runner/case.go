@@ -57,7 +57,7 @@ const (
 
 // prepareCase sets up the schedule, connections, programs and buffers for a case.
 func (r *runner) prepareCase(ctx context.Context, b launch.CaseBody) (any, error) {
-	if r.listener == nil {
+	if r.listener == nil && !r.isChild {
 		return nil, errors.New("case before open")
 	}
 	c, err := r.beginCase(b)
@@ -65,7 +65,10 @@ func (r *runner) prepareCase(ctx context.Context, b launch.CaseBody) (any, error
 		return nil, err
 	}
 	c.ctx = ctx
-	if r.onNCCL.Store(c.nccl); c.nccl {
+	if err := r.switchEngine(c.nccl); err != nil {
+		return nil, err
+	}
+	if c.nccl {
 		r.resetNCCLCounts()
 	}
 	// CUDA cannot capture the default stream.
@@ -76,8 +79,13 @@ func (r *runner) prepareCase(ctx context.Context, b launch.CaseBody) (any, error
 		return nil, err
 	}
 	r.active = c
+	if cs := r.children.Load(); cs != nil && c.nccl {
+		return r.prepareInChildren(cs, b)
+	}
 	if err := r.onActiveRanks(func(k *rank) (err error) {
-		k.program, err = k.exec.Compile(c.inGroup(k.group).Case)
+		if k.program = new(collectives.Program); !c.nccl {
+			k.program, err = k.exec.Compile(c.inGroup(k.group).Case)
+		}
 		return err
 	}); err != nil {
 		return nil, err
@@ -122,7 +130,7 @@ func (r *runner) beginCase(b launch.CaseBody) (*activeCase, error) {
 		}
 	}
 	r.gpus.islands = nil
-	if b.Islands != nil {
+	if b.Islands != nil && !r.leavesGPUsToChildren() {
 		err = r.bindGPUs(b)
 	}
 	return c, err
@@ -220,6 +228,12 @@ func (r *runner) teamOf(group []int) collectives.Team {
 // connect creates each rank's executor, and opens the connections that the schedule needs and earlier cases have
 // not opened.
 func (r *runner) connect(ctx context.Context, c *activeCase, b launch.CaseBody) error {
+	if r.isChild { // its runner has the connections
+		return r.onActiveRanks(func(k *rank) error {
+			k.gpuCtx.UseDefaultStream(b.NullStream)
+			return nil
+		})
+	}
 	if b.Verbs {
 		if err := r.reopenLinks(b); err != nil {
 			return err
@@ -229,7 +243,7 @@ func (r *runner) connect(ctx context.Context, c *activeCase, b launch.CaseBody) 
 		t := r.team(c, k)
 		if t.Apart() && !b.Verbs {
 			peers := t.Peers(c.inGroup(k.group).Schedule)
-			if b.Islands != nil {
+			if r.gpus.islands != nil {
 				peers = slices.DeleteFunc(peers, k.gpuLink.Here)
 			}
 			if err = k.dial(ctx, r, peers, r.addrs); err != nil {
@@ -244,7 +258,7 @@ func (r *runner) connect(ctx context.Context, c *activeCase, b launch.CaseBody) 
 			return err
 		}
 		k.exec.KeepTime(machineClock, k.multiMachine)
-		if b.Islands != nil {
+		if r.gpus.islands != nil {
 			k.gpuCtx.UseDefaultStream(b.NullStream)
 			k.exec.On(k.gpuCtx)
 			k.exec.Replay(c.graphSets)

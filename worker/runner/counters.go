@@ -111,9 +111,7 @@ func (r *runner) snapshotCounters() (err error) {
 }
 
 // reportCounters returns the counter changes of ports and GPUs since the snapshot.
-func (r *runner) reportCounters() (any, error) {
-	var reply launch.PortsReply
-	var err error
+func (r *runner) reportCounters() (reply launch.PortsReply, err error) {
 	if reply.Moved, reply.Sent, err = r.gpuCounters.changes(); err != nil {
 		reply.Unread = err.Error()
 	}
@@ -121,19 +119,19 @@ func (r *runner) reportCounters() (any, error) {
 	traffic := r.takeTraffic()
 	reply.LinkBytes, reply.StagedBytes = traffic.Bytes, traffic.Staged
 	reply.Effective = r.gpuLaunchMode()
-	if r.onNCCL.Load() {
+	if r.onNCCL.Load() && r.children.Load() == nil {
 		reply.Effective = r.ncclEffective()
 	}
 	if r.mesh == nil {
 		return reply, nil
 	}
 	if reply.Warnings, err = r.takeWarnings(); err != nil {
-		return nil, err
+		return reply, err
 	}
 	for _, p := range r.mesh.ports {
 		after, err := rdma.ReadCounters(r.root, p.rail.HCA.Name, p.rail.Port.Num)
 		if err != nil {
-			return nil, fmt.Errorf("counters of %s: %w", p.rail, err)
+			return reply, fmt.Errorf("counters of %s: %w", p.rail, err)
 		}
 		for _, d := range p.before.Changed(after) {
 			reply.Moved = append(reply.Moved, launch.CounterChange{Device: p.rail.String(), Name: d.Name, Add: d.Add, Saturated: d.Saturated})

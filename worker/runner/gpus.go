@@ -182,7 +182,7 @@ func (r *runner) gpuBandwidth(d time.Duration) (gbps *float64, how string, err e
 	}
 	var one []*rank // one rank per GPU
 	for i, k := range r.ranks {
-		if !slices.ContainsFunc(r.gpus.own[:i], func(g gpu.Info) bool { return g.Ordinal == r.gpus.own[i].Ordinal }) {
+		if !hasGPU(r.gpus.own[:i], r.gpus.own[i]) {
 			one = append(one, k)
 		}
 	}

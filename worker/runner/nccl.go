@@ -42,7 +42,7 @@ func (r *runner) openNCCL(b launch.NCCLBody) (any, error) {
 		reply.NoFP8 = err.Error()
 	}
 	for i, g := range b.Groups {
-		if len(g) == 0 || launch.NodeOf(r.spec.Nodes, g[0]) != r.spec.Node {
+		if len(g) == 0 || !r.holds(g[0]) {
 			continue
 		}
 		id, err := nccl.NewID()
@@ -90,7 +90,7 @@ func (r *runner) joinNCCL(ctx context.Context, c *activeCase, b launch.CaseBody)
 	if refused != "" {
 		return refused, nil
 	}
-	key := fmt.Sprint(b.NCCL)
+	key := ncclKey(b)
 	if r.nccl.key == key {
 		return "", nil
 	}
@@ -125,6 +125,9 @@ func (r *runner) joinNCCL(ctx context.Context, c *activeCase, b launch.CaseBody)
 		return err
 	})
 }
+
+// ncclKey identifies the communicators of a case.
+func ncclKey(b launch.CaseBody) string { return fmt.Sprint(b.NCCL) }
 
 // leaveNCCL destroys the ranks' communicators.
 func (r *runner) leaveNCCL() error {

@@ -79,15 +79,22 @@ func (l *ncclLog) setLevel(level string) (changed bool, err error) {
 
 // newLogFile returns a file in memory, and the path by which NCCL can open it.
 func newLogFile() (f *os.File, path string, err error) {
-	// Kernels may refuse an executable memfd (vm.memfd_noexec=2). Those before 6.3 do not know the flag.
-	fd, err := unix.MemfdCreate("busbw-nccl-log", unix.MFD_CLOEXEC|unix.MFD_NOEXEC_SEAL)
-	if errors.Is(err, unix.EINVAL) {
-		fd, err = unix.MemfdCreate("busbw-nccl-log", unix.MFD_CLOEXEC)
-	}
-	if err != nil {
+	if f, err = memoryFile("busbw-nccl-log"); err != nil {
 		return nil, "", fmt.Errorf("NCCL's log: %w", err)
 	}
-	return os.NewFile(uintptr(fd), "NCCL's log"), fmt.Sprintf("/proc/self/fd/%d", fd), nil
+	return f, fmt.Sprintf("/proc/self/fd/%d", f.Fd()), nil
+}
+
+func memoryFile(name string) (*os.File, error) {
+	// Kernels may refuse an executable memfd (vm.memfd_noexec=2). Those before 6.3 do not know the flag.
+	fd, err := unix.MemfdCreate(name, unix.MFD_CLOEXEC|unix.MFD_NOEXEC_SEAL)
+	if errors.Is(err, unix.EINVAL) {
+		fd, err = unix.MemfdCreate(name, unix.MFD_CLOEXEC)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return os.NewFile(uintptr(fd), name), nil
 }
 
 // redirect makes a descriptor append to another file.

@@ -37,6 +37,7 @@ type rank struct {
 	registered []func() error
 	gpuLink    *gpu.Link // to ranks without peer access; runs over link or queue pairs
 	exec       *collectives.Rank
+	parent     *sharedBarrier                   // in a child: replaces exec
 	current    atomic.Pointer[collectives.Rank] // exec, for the heartbeat
 	program    *collectives.Program
 	group      int // index of its group in the case, or -1
@@ -205,7 +206,7 @@ func (r *runner) runBatch(b launch.BatchBody) (any, error) {
 		reply.CPUSeconds = max(reply.CPUSeconds, k.cpuSeconds)
 		reply.RankP50 = append(reply.RankP50, stats.Median(k.seconds))
 		reply.RankMin = append(reply.RankMin, slices.Min(k.seconds))
-		reply.Starts = addStarts(reply.Starts, k)
+		reply.Starts = addStarts(reply.Starts, k.group, k.starts)
 	}
 	return reply, nil
 }
@@ -224,20 +225,20 @@ func (r *runner) collectGarbage() {
 }
 
 // addStarts merges a rank's starts into those of its group.
-func addStarts(all []launch.GroupStarts, k *rank) []launch.GroupStarts {
-	if len(k.starts) == 0 {
+func addStarts(all []launch.GroupStarts, group int, starts []float64) []launch.GroupStarts {
+	if len(starts) == 0 {
 		return all
 	}
 	for _, g := range all {
-		if g.Group == k.group {
-			for i, s := range k.starts {
+		if g.Group == group {
+			for i, s := range starts {
 				g.First[i], g.Last[i] = min(g.First[i], s), max(g.Last[i], s)
 			}
 			return all
 		}
 	}
-	last := append([]float64(nil), k.starts...)
-	return append(all, launch.GroupStarts{Group: k.group, First: k.starts, Last: last})
+	last := append([]float64(nil), starts...)
+	return append(all, launch.GroupStarts{Group: group, First: starts, Last: last})
 }
 
 // maxTraceEvents limits a node's trace, so that its JSON fits into launch.MaxEvent.

@@ -32,6 +32,16 @@ import (
 const maxLine = 4 << 20
 
 // A runner holds a node's ranks for one launch. It executes commands one at a time, and sends heartbeats meanwhile.
+//
+// Its fields become valid in this order:
+//   - start: env, first, hub, ranks, cpus and isChild.
+//   - open: listener and net; mesh and opened with RDMA; gpus, gpuCounters and peer with GPUs. A child has no listener,
+//     ports or counters, and gets gpus from its assignment.
+//   - processes: children. From then on, NCCL and its buffers are theirs, and nccl holds only the merged log.
+//   - case: addrs, machines and onNCCL; active and gpus.islands until the next case. A refused case may have no active.
+//   - streaming is set only from the start to the stop of a pair test.
+//
+// Only commands write them. Heartbeats read what start has set, and what is atomic or has a lock.
 type runner struct {
 	version      string
 	spec         launch.Spec
@@ -55,7 +65,9 @@ type runner struct {
 	gpus         gpuState
 	burn         *gpuBurn // nil until a soak starts it
 	nccl         ncclEngine
-	onNCCL       atomic.Bool // the current case runs on NCCL
+	children     atomic.Pointer[children] // nil if the ranks are threads
+	isChild      bool                     // this process holds one rank for its node's runner
+	onNCCL       atomic.Bool              // the current case runs on NCCL
 	heartbeats   sync.WaitGroup
 	opened       openDevices
 	commandStart atomic.Int64                         // Unix time in ns; 0 between commands
@@ -112,7 +124,7 @@ func Run(version string, in io.Reader, out io.Writer) error {
 			return fmt.Errorf("runner: command: %w", err)
 		}
 		r.commandStart.Store(time.Now().UnixNano())
-		body, err := r.handle(ctx, c)
+		body, err := r.dispatch(ctx, c)
 		r.commandStart.Store(0)
 		if time.Since(checkedAt) > longCommand { // between commands, this disturbs no measurement
 			again := tcpRetransmits()
@@ -150,8 +162,8 @@ func (r *runner) start() error {
 		return fmt.Errorf("runner: node %d of %d", r.spec.Node, len(r.spec.Nodes))
 	}
 	r.env, r.envErr = ncclenv.Parse(r.spec.Settings)
-	r.first = r.firstOf(r.spec.Node)
-	local := r.spec.Nodes[r.spec.Node].Ranks
+	var local int
+	r.first, local = r.ownRanks()
 	if local < 1 || local > cluster.MaxRanks {
 		return fmt.Errorf("runner: %d ranks on a node; at most %d are possible", local, cluster.MaxRanks)
 	}
@@ -206,6 +218,7 @@ func (r *runner) firstOf(node int) (first int) {
 
 func (r *runner) stop() {
 	r.abort.Set(errLaunchEnded) // so that links stop waiting for peers
+	r.stopChildren()
 	r.endStreams()
 	r.stopGPUBurn()
 	r.endNCCL()
@@ -292,6 +305,8 @@ func (r *runner) handle(ctx context.Context, c launch.Command) (any, error) {
 		return decodeAndCall(c.Body, r.runBatch)
 	case launch.KindNCCL:
 		return decodeAndCall(c.Body, r.openNCCL)
+	case launch.KindProcesses:
+		return decodeAndCall(c.Body, r.startChildren)
 	case launch.KindGPUBurn:
 		return r.startGPUBurn()
 	case launch.KindDriver:
@@ -328,6 +343,9 @@ func (r *runner) answer(seq uint64, body any, err error) {
 
 // fault converts an error to a Fault. An error about a vanished peer is marked as a consequence.
 func (r *runner) fault(err error) *launch.Fault {
+	if child, ok := errors.AsType[*childError](err); ok {
+		return &child.Fault
+	}
 	f := &launch.Fault{Node: r.spec.Node, Rank: -1, Peer: -1, Text: err.Error()}
 	var link *collectives.LinkError
 	if errors.As(err, &link) {
@@ -365,9 +383,10 @@ func (r *runner) sendHeartbeats(ctx context.Context) {
 				time.Since(checkedAt) > longCommand/2 {
 				checkedAt, beat.Retransmits = time.Now(), tcpRetransmits()
 			}
+			r.watchChildren(&beat)
 			r.send(beat)
-			if err := r.fatalEvent(); err != nil && r.abort.Set(err) {
-				r.send(launch.Event{Node: r.spec.Node, Kind: launch.EventFailed, Error: r.fault(err)})
+			if err := r.fatalEvent(); err != nil {
+				r.fail(err)
 			}
 		}
 	}

@@ -40,7 +40,7 @@ func newPipes(t *testing.T, spec launch.Spec) *pipeLaunch {
 const runnerVariable = "BUSBW_TEST_RUNNER"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(runnerVariable) == "" {
+	if os.Getenv(runnerVariable) == "" && os.Getenv(childVariable) == "" {
 		os.Exit(m.Run())
 	}
 	if err := Run("test", os.Stdin, os.Stdout); err != nil {

@@ -50,7 +50,7 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) 
 		}
 	}
 	if b.Mode == launch.Pipelined || b.Mode == launch.Blocking {
-		if err := k.exec.Barrier(); err != nil {
+		if err := k.barriers().Barrier(); err != nil {
 			return err
 		}
 	}
@@ -69,7 +69,7 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) 
 		t0, began, buffers := t1, 0.0, k.nextBuffers() // choosing buffers is not part of the collective
 		switch b.Mode {
 		case launch.Barrier:
-			start, late, err := k.exec.StartTogether(first)
+			start, late, err := k.barriers().StartTogether(first)
 			if err != nil {
 				return err
 			}
@@ -78,7 +78,7 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) 
 		case launch.BarrierTimed:
 			t0 = machineClock()
 			for range together { // nccl-tests has one for each collective, all before the group is launched
-				if err := k.exec.BarrierFrom(first); err != nil {
+				if err := k.barriers().BarrierFrom(first); err != nil {
 					return err
 				}
 			}
@@ -125,7 +125,7 @@ func (c *activeCase) collectivesPerSample(b launch.BatchBody) int {
 func (k *rank) recordStarts(b launch.BatchBody) (offset float64, err error) {
 	reported := true
 	if k.multiMachine && b.Mode != launch.Barrier {
-		if offset, reported, err = k.exec.ClockOffset(func() float64 { return machineClock().Seconds() }); err != nil {
+		if offset, reported, err = k.barriers().ClockOffset(func() float64 { return machineClock().Seconds() }); err != nil {
 			return 0, err
 		}
 	}

@@ -44,7 +44,7 @@ func (k *rank) runQueued(c *activeCase, b launch.BatchBody, abort *collectives.A
 
 // timeQueued calls queue for each sample of the batch, and then waits.
 func (k *rank) timeQueued(c *activeCase, b launch.BatchBody, abort *collectives.Abort, queue func() error) error {
-	if err := k.exec.Barrier(); err != nil {
+	if err := k.barriers().Barrier(); err != nil {
 		return err
 	}
 	each := 1 / float64(c.collectivesPerSample(b))

@@ -180,6 +180,7 @@ func TestCallsOfNCCL(t *testing.T) {
 		return
 	}
 	req := ncclRequest(t, record.NCCLEngine)
+	req.Layout = record.Threads                                                     // the counters are those of this process
 	req.Mode, req.Iterations, req.Aggregate, req.Checks = launch.Pipelined, 2, 4, 0 // few, so that a busy machine needs one batch too
 	measure := oneCase(t, req, []int{2})
 	measure() // logs the start

@@ -29,7 +29,7 @@ func (r *runner) validate(b launch.CheckBody) (any, error) {
 			if err := k.fill(r.active.inGroup(k.group), bufs); err != nil {
 				return err
 			}
-			if err := k.exec.Barrier(); err != nil {
+			if err := k.barriers().Barrier(); err != nil {
 				return err
 			}
 			if err := k.runValidated(r.active, r.abort, bufs); err != nil {
@@ -70,7 +70,7 @@ func (k *rank) runValidated(c *activeCase, abort *collectives.Abort, b collectiv
 		return err
 	}
 	// As for the timed graph, no rank launches until all have instantiated: that allocates, which can wait for a peer's kernel.
-	if err = k.exec.Barrier(); err == nil {
+	if err = k.barriers().Barrier(); err == nil {
 		err = k.ncclError(abort, graph.Replay())
 	}
 	if err == nil {

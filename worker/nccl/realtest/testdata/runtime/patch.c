@@ -122,10 +122,10 @@ static void patch(unsigned char *base, const char *file, void *self) {
   if (stripped) die("no symbol table in", "the real NCCL");
 }
 
-// set_defaults describes the fake node to NCCL, and keeps its sockets on loopback. Each process is a host.
+// set_defaults describes the fake node to NCCL, and keeps its sockets on loopback. A runner and its children are a host.
 static void set_defaults(void) {
   char host[32];
-  snprintf(host, sizeof host, "host-%d", getpid());
+  snprintf(host, sizeof host, "host-%d", getenv("BUSBW_LOCAL_RANK") ? getppid() : getpid());
   setenv("NCCL_HOSTID", host, 0);
   setenv("NCCL_SOCKET_IFNAME", "lo", 0);
   setenv("NCCL_IB_DISABLE", "1", 0);

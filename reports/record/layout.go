@@ -1,0 +1,19 @@
+package record
+
+// Values of Result.Layout: how the NCCL ranks of a node are run.
+const (
+	Processes = "processes" // one for each GPU, as in training jobs
+	Threads   = "threads"   // of one process, as with -t 8 in nccl-tests
+)
+
+// Layouts returns the values of Result.Layout.
+func Layouts() []string { return []string{Processes, Threads} }
+
+// RankLayout returns the Layout of a measurement on NCCL, and "" for any other result. Releases that recorded none
+// had threads.
+func (r *Result) RankLayout() string {
+	if r.Layout == "" && r.OnNCCL() && !r.IsImported() && !r.IsPrediction() {
+		return Threads
+	}
+	return r.Layout
+}
