@@ -51,7 +51,7 @@ type scope struct {
 func scopeOf(id findingid.Entry) scope {
 	const nics, gpus = record.NICs, record.GPUs
 	switch id.ID {
-	case findingid.GPUXid, findingid.GPUDriver:
+	case findingid.GPUXid, findingid.GPUDriver, findingid.GPURecovery:
 		return scope{deviceEvent, gpus, chipArea | linkArea | inventoryArea | workerArea}
 	case findingid.KernelDeviceStuck, findingid.KernelDeviceTimeout:
 		return scope{deviceEvent, nics, chipArea | linkArea | inventoryArea | workerArea}

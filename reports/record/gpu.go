@@ -1,5 +1,7 @@
 package record
 
+import "fmt"
+
 // GPU is the state of a GPU as its driver reports it. A nil pointer or an empty string means that the value was not
 // reported; Absent may give the reason.
 type GPU struct {
@@ -47,6 +49,51 @@ type GPU struct {
 	MIG            *bool      `json:"mig,omitempty"`
 	DMABuf         *bool      `json:"dma_buf,omitempty"` // CUDA exports dma-buf handles
 	Absent         []string   `json:"absent,omitempty"`  // "ecc: NVML says not supported"
+
+	PowerLimitDefaultW *float64 `json:"power_limit_default_w,omitempty"`
+	SRAMExceeded       *bool    `json:"sram_threshold_exceeded,omitempty"` // more uncorrectable errors than NVIDIA allows
+	RepairPending      *bool    `json:"repair_pending,omitempty"`          // of a memory channel or a TPC
+	Unrepairable       *bool    `json:"unrepairable_memory,omitempty"`
+
+	Fault      GPUFault `json:"fault,omitempty"`
+	Recovery   Recovery `json:"recovery,omitempty"`
+	Errors     []string `json:"errors,omitempty"`     // those of Absent that are errors of the driver, not limits of the model or the user
+	Unreadable int      `json:"unreadable,omitempty"` // values that the table of nvidia-smi shows as ERR!
+}
+
+// GPUFault is an error with which the driver refuses to work with a GPU.
+type GPUFault string
+
+// Values of GPUFault.
+const (
+	GPULost        GPUFault = "lost"
+	ResetRequired  GPUFault = "reset_required"
+	DriverMismatch GPUFault = "version_mismatch" // of the library and the kernel module
+)
+
+// Recovery is the action that the driver requests for a GPU.
+type Recovery string
+
+// Values of Recovery.
+const (
+	RecoveryNone          Recovery = "none"
+	RecoveryReset         Recovery = "reset"
+	RecoveryReboot        Recovery = "reboot"
+	RecoveryDrainP2P      Recovery = "drain_p2p"
+	RecoveryDrainAndReset Recovery = "drain_and_reset"
+	RecoveryIMEX          Recovery = "recover_imex_domain"
+	RecoveryBusReset      Recovery = "bus_reset"
+	RecoverySystemReboot  Recovery = "system_reboot"
+)
+
+// RecoveryOf returns the action with a number of nvmlDeviceGpuRecoveryAction_t (nvml.h), which Xid 154 also prints.
+func RecoveryOf(number uint64) Recovery {
+	all := []Recovery{RecoveryNone, RecoveryReset, RecoveryReboot, RecoveryDrainP2P, RecoveryDrainAndReset, RecoveryIMEX,
+		RecoveryBusReset, RecoverySystemReboot}
+	if number < uint64(len(all)) {
+		return all[number]
+	}
+	return Recovery(fmt.Sprint("action ", number))
 }
 
 // Vendor is the manufacturer of a GPU.

@@ -135,8 +135,7 @@ func (p inventory) addGPUs(s parsedSection) {
 			p.add(s.Node, "GPUs in nvidia-smi -q", g.PCI, true)
 		}
 	}
-	listed, _ := nvidia.ParseTable(s.Section)
-	for _, g := range listed {
+	for _, g := range nvidia.ParseTable(s.Section) {
 		p.add(s.Node, "GPUs in nvidia-smi", fmt.Sprint(g.Index), true)
 	}
 	for _, t := range s.matrices.Topologies {

@@ -10,6 +10,7 @@ import (
 
 	"busbw/rdma"
 	"busbw/rdma/naming"
+	"busbw/reports/record"
 	"busbw/worker/judge"
 )
 
@@ -83,7 +84,9 @@ func (s *snapshot) ncclFact() string {
 func (s *snapshot) gpuFacts(put func(name, value string)) {
 	var gpus []string
 	for _, g := range s.GPUs {
-		gpus = append(gpus, g.Name)
+		if g.Fault != record.GPULost {
+			gpus = append(gpus, g.Name)
+		}
 	}
 	put("GPUs", countValues(gpus))
 }

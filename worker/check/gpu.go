@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/worker/capture"
 	"busbw/worker/judge"
@@ -18,7 +19,7 @@ import (
 const driverOrigin = judge.Origin("GPU driver")
 
 func checkGPUs(s *snapshot) []record.Finding {
-	out := judge.GPUs(s.GPUs, s.NoGPUs, "")
+	out := append(judge.GPUs(s.GPUs, s.NoGPUs, ""), judge.GPUFaults(s.GPUs, driverOrigin, "")...)
 	seen := s.devicesOfKind(judge.GPU)
 	if len(s.GPUs) == 0 {
 		if len(seen) == 0 && s.exists(pciDir) {
@@ -79,6 +80,21 @@ func checkClocks(s *snapshot) []record.Finding {
 // kernelLogFiles lists where distributions keep the kernel log. The first that exists is read.
 var kernelLogFiles = []string{"var/log/kern.log", "var/log/messages", "var/log/dmesg"}
 
+// bootLine matches the kernel's first message.
+var bootLine = lazyregexp.New(`(?:^|kernel: |\[ *0\.\d+\] )Linux version \d`)
+
+// sinceLastBoot removes earlier boots from a log file: no repair could clear their errors.
+func sinceLastBoot(log string) string {
+	start, at := 0, 0
+	for line := range strings.Lines(log) {
+		if strings.Contains(line, "Linux version") && bootLine.MatchString(line) {
+			start = at
+		}
+		at += len(line)
+	}
+	return log[start:]
+}
+
 func checkKernelLog(s *snapshot) []record.Finding {
 	if len(s.pci) == 0 && len(s.GPUs) == 0 {
 		return []record.Finding{newFinding(findingid.GPUXid, "kernel log", record.NA, "no GPU or RDMA device on the PCI bus")}
@@ -96,7 +112,7 @@ func checkKernelLog(s *snapshot) []record.Finding {
 		f.Remedy = "run as root, or allow unprivileged access (kernel.dmesg_restrict=0)"
 		return []record.Finding{f}
 	}
-	out, found := capture.Kernel(log, "", judge.Origin(from))
+	out, found := capture.Kernel(sinceLastBoot(log), "", judge.Origin(from))
 	if !found {
 		out = []record.Finding{newFinding(findingid.GPUXid, "kernel log", record.Pass, "no Xid or hardware errors")}
 	}

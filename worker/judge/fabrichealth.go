@@ -15,6 +15,15 @@ type fabricHealthField struct {
 	faults      map[uint32]string // by the field's value
 }
 
+// Values of the mask for the faults that nvidia-smi -q names.
+const (
+	FabricDegraded       = 1 << 0
+	FabricRouteRecovery  = 1 << 2
+	FabricRouteUnhealthy = 1 << 4
+	FabricAccessRecovery = 1 << 6
+	FabricUnhealthy      = 1 << 30 // its summary; NVML does not use this bit
+)
+
 // fabricHealthFields returns the fields. States from which the fabric recovers by itself are warnings.
 func fabricHealthFields() []fabricHealthField {
 	return []fabricHealthField{
@@ -26,6 +35,7 @@ func fabricHealthFields() []fabricHealthField {
 			5: "too few NVLinks", 6: "incompatible GPU firmware", 7: "invalid location", 8: "invalid GPU state"}},
 		{12, 0x3, record.Fail, map[uint32]string{2: "no partition is assigned"}},
 		{14, 0x3, record.Warn, map[uint32]string{2: "the global fabric manager is disconnected"}},
+		{30, 0x1, record.Fail, map[uint32]string{1: "the driver calls it unhealthy"}},
 	}
 }
 

@@ -10,9 +10,16 @@ import (
 	"busbw/reports/record"
 )
 
+// NoIndex is the index of a GPU that is known only by its PCI address.
+const NoIndex = -1
+
 // gpuFinding returns a passing finding about one GPU.
 func gpuFinding(id, node string, g record.GPU) record.Finding {
 	d := record.GPUDevice(g.Index, g.PCI)
+	if g.Index == NoIndex {
+		d.Name = ""
+		return record.Finding{ID: id, Node: node, Subject: "GPU " + g.PCI, Device: d, Verdict: record.Pass}
+	}
 	return record.Finding{ID: id, Node: node, Subject: d.Name, Device: d, Verdict: record.Pass}
 }
 
@@ -29,7 +36,7 @@ func GPUs(gpus []record.GPU, why, node string) []record.Finding {
 	}
 	counts := map[string]int{}
 	for _, g := range gpus {
-		if g.Name != "" || len(g.Absent) == 0 { // an unresponsive GPU is not a second model
+		if g.Name != "" || len(g.Absent)+g.Unreadable == 0 && g.Fault == "" { // an unresponsive GPU is not a second model
 			counts[g.Name]++
 		}
 	}
@@ -49,6 +56,9 @@ func GPUs(gpus []record.GPU, why, node string) []record.Finding {
 	case len(gpus) >= 3 && oneShortOfPowerOfTwo && !workstation:
 		f.Verdict, f.Want = record.Warn, fmt.Sprintf("%d, the usual number", len(gpus)+1)
 		f.Remedy = "check the kernel log (Xid 79) and lspci for a GPU that has fallen off the bus"
+	}
+	if why != "" {
+		return []record.Finding{f, {ID: findingid.GPUDriver, Node: node, Subject: "GPU driver", Verdict: record.Unknown, Got: why}}
 	}
 	return []record.Finding{f}
 }
@@ -100,6 +110,15 @@ func GPUMemory(gpus []record.GPU, from Origin, node string) []record.Finding {
 		}
 		if yes("page retirement pending", g.RetiredPending) {
 			flag(record.Fail, "page retirement is pending", "reset the GPU to retire the pages")
+		}
+		if yes("SRAM threshold exceeded", g.SRAMExceeded) {
+			flag(record.Fail, "uncorrectable SRAM errors above NVIDIA's threshold", "replace the GPU")
+		}
+		if yes("repair pending", g.RepairPending) {
+			flag(record.Fail, "the repair of a memory channel or TPC is pending", "reset the GPU to apply the repair")
+		}
+		if yes("unrepairable memory", g.Unrepairable) {
+			flag(record.Fail, "its memory cannot be repaired", "replace the GPU")
 		}
 		if g.RemappedRows != nil {
 			numReported++
@@ -217,12 +236,16 @@ func GPULoad(gpus []record.GPU, from Origin, node string) (out []record.Finding)
 	}
 	for _, g := range gpus {
 		out = append(out, clockFindings(g, from, node)...)
-		if w, maxWatts := g.PowerLimitW, g.PowerLimitMaxW; w != nil && maxWatts != nil && *maxWatts > 0 {
+		usual, source := g.PowerLimitDefaultW, "default"
+		if usual == nil {
+			usual, source = g.PowerLimitMaxW, "maximum"
+		}
+		if w := g.PowerLimitW; w != nil && usual != nil && *usual > 0 {
 			f := gpuFinding(findingid.GPUPower, node, g)
-			f.Got = fmt.Sprintf("limit %s of %s W", formatNumber(*w), formatNumber(*maxWatts))
+			f.Got = fmt.Sprintf("limit %s of %s W", formatNumber(*w), formatNumber(*usual))
 			f.Evidence = []record.Evidence{from.evidence("enforced power limit", formatNumber(*w)+" W")}
-			if *w < minPowerShare**maxWatts {
-				f.Verdict, f.Want = record.Warn, fmt.Sprintf("%s W, the board's maximum", formatNumber(*maxWatts))
+			if *w < minPowerShare**usual {
+				f.Verdict, f.Want = record.Warn, fmt.Sprintf("%s W, the board's %s", formatNumber(*usual), source)
 				f.Remedy = "if the limit is unintended, raise it (nvidia-smi -pl) and find what set it (power supplies, the BMC)"
 				if len(powerLimits) > 1 && g.Name == gpus[0].Name && slices.Max(powerLimits) > *w*1.02 {
 					f.Got += fmt.Sprintf(", while another GPU of this node has %s W", formatNumber(slices.Max(powerLimits)))

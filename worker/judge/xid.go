@@ -24,6 +24,16 @@ func (x Xid) isNonfatal() bool {
 	return strings.Contains(l, "nonfatal") || strings.Contains(l, "non-fatal")
 }
 
+// recovery returns the action that an Xid 154 requests, or "": "… changed from 0x0 (None) to 0x2 (Node Reboot Required)".
+func (x Xid) recovery() record.Recovery {
+	var number uint64
+	_, to, _ := strings.Cut(x.Line, " to 0x")
+	if n, _ := fmt.Sscanf(to, "%x", &number); n != 1 || x.Code != 154 {
+		return ""
+	}
+	return record.RecoveryOf(number)
+}
+
 // xidClasses classifies Xid codes after NVIDIA's Xid catalog. Where the catalog and common practice disagree, the
 // milder verdict applies.
 var xidClasses = []struct {
@@ -61,8 +71,12 @@ func Xids(log []Xid, node string, from Origin) []record.Finding {
 		nonfatal bool
 	}
 	count, shown := map[key]int{}, map[key]bool{}
+	requests := map[string]Xid{} // the last of each GPU, which replaces the earlier ones
 	var out []record.Finding
 	for _, x := range log {
+		if x.recovery() != "" {
+			requests[x.PCI] = x
+		}
 		count[key{x.PCI, x.Code, x.isNonfatal()}]++
 		shown[key{pci: x.PCI, code: x.Code}] = true
 	}
@@ -92,6 +106,11 @@ func Xids(log []Xid, node string, from Origin) []record.Finding {
 				g.Got = fmt.Sprintf("Xid %d × %d: a program was terminated by Xid %d, which is missing from the log",
 					x.Code, count[k], code)
 			}
+		}
+		if last, ok := requests[x.PCI]; ok && x.Code == last.Code {
+			g.Verdict, g.Remedy = judgeRecovery(last.recovery())
+			g.Got = fmt.Sprintf("Xid %d × %d: %s", x.Code, count[k], recoveryText(last.recovery()))
+			g.Evidence = []record.Evidence{from.evidence("", last.Line)}
 		}
 		delete(count, k)
 		out = append(out, g)

@@ -125,6 +125,9 @@ func LocalGPUs(root fs.FS) (gpus []record.GPU, why string) {
 		if g.Vendor == record.NVIDIA && known {
 			continue
 		}
+		if g.Vendor == record.NVIDIA && errors.Is(err, nvml.ErrMismatch) {
+			g.Fault = record.DriverMismatch
+		}
 		g.Index = len(gpus)
 		gpus = append(gpus, g)
 	}

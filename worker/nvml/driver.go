@@ -3,7 +3,9 @@
 package nvml
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/NVIDIA/go-nvml/pkg/nvml"
@@ -93,7 +95,10 @@ func (d *Driver) readGPU(i int) record.GPU {
 	g := record.GPU{Index: i, Vendor: record.NVIDIA}
 	dev, r := d.lib.DeviceGetHandleByIndex(i)
 	if r != nvml.SUCCESS {
-		g.Absent = []string{"everything: " + errorText(r)}
+		noteError(&g, "everything", r)
+		if g.Fault == "" && r != nvml.ERROR_NO_PERMISSION { // many drivers report a lost GPU as an unknown error
+			g.Fault = record.GPULost
+		}
 		return g
 	}
 	for k, f := range queries {
@@ -102,15 +107,39 @@ func (d *Driver) readGPU(i int) record.GPU {
 			// The newer function has answered.
 		case d.hasSymbol(f.symbols...):
 			if r := f.read(dev, &g); r != nvml.SUCCESS {
-				g.Absent = append(g.Absent, f.name+": "+errorText(r))
+				noteError(&g, f.name, r)
 			}
 		case !more:
 			g.Absent = append(g.Absent, f.name+": this driver is too old to report it")
 		}
 	}
+	d.readFields(dev, []field{{nvml.FI_DEV_GET_GPU_RECOVERY_ACTION, 0, false, func(v uint64) { g.Recovery = record.RecoveryOf(v) }}})
 	d.readPCIeTraffic(dev, &g)
 	d.readLinks(dev, &g)
 	return g
+}
+
+// tableValues are the queries whose values the table of nvidia-smi shows.
+var tableValues = []string{"name", "memory_bytes", "ecc_uncorrected", "temperature_c", "power_w", "utilisation_pct", "mig"}
+
+// noteError records why a query has no value, and what that says about the GPU.
+func noteError(g *record.GPU, query string, r nvml.Return) {
+	text := query + ": " + errorText(r)
+	g.Absent = append(g.Absent, text)
+	switch r {
+	case nvml.ERROR_NOT_SUPPORTED, nvml.ERROR_NO_PERMISSION, nvml.ERROR_FUNCTION_NOT_FOUND, nvml.ERROR_ARGUMENT_VERSION_MISMATCH,
+		nvml.ERROR_DEPRECATED, nvml.ERROR_VGPU_ECC_NOT_SUPPORTED:
+		return
+	case nvml.ERROR_GPU_IS_LOST:
+		g.Fault = record.GPULost
+	case nvml.ERROR_RESET_REQUIRED:
+		g.Fault = cmp.Or(g.Fault, record.ResetRequired)
+	case nvml.ERROR_UNKNOWN:
+		if slices.Contains(tableValues, query) {
+			g.Unreadable++
+		}
+	}
+	g.Errors = append(g.Errors, text)
 }
 
 // errorText describes an NVML error.
@@ -122,6 +151,8 @@ func errorText(r nvml.Return) string {
 		return "permission denied (NVML: no permission)"
 	case nvml.ERROR_GPU_IS_LOST:
 		return "the GPU has fallen off the bus (NVML: GPU is lost)"
+	case nvml.ERROR_RESET_REQUIRED:
+		return "the GPU must be reset (NVML: reset required)"
 	}
 	return "NVML: " + r.Error()
 }

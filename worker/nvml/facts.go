@@ -123,6 +123,18 @@ var queries = []query{
 		v, r := d.GetRetiredPagesPendingStatus()
 		return store(&g.RetiredPending, isEnabled(v), r)
 	}},
+	{"sram_threshold_exceeded", []string{"nvmlDeviceGetSramEccErrorStatus"}, func(d nvml.Device, g *record.GPU) nvml.Return {
+		v, r := d.GetSramEccErrorStatus()
+		return store(&g.SRAMExceeded, v.BThresholdExceeded != 0, r)
+	}},
+	{"repair_pending", []string{"nvmlDeviceGetRepairStatus"}, func(d nvml.Device, g *record.GPU) nvml.Return {
+		v, r := d.GetRepairStatus()
+		return store(&g.RepairPending, v.BChannelRepairPending != 0 || v.BTpcRepairPending != 0, r)
+	}},
+	{"unrepairable_memory", []string{"nvmlDeviceGetUnrepairableMemoryFlag_v1"}, func(d nvml.Device, g *record.GPU) nvml.Return {
+		v, r := d.GetUnrepairableMemoryFlag_v1()
+		return store(&g.Unrepairable, v.BUnrepairableMemory != 0, r)
+	}},
 	{"throttle", []string{"nvmlDeviceGetCurrentClocksEventReasons"}, func(d nvml.Device, g *record.GPU) nvml.Return {
 		return storeThrottle(g)(d.GetCurrentClocksEventReasons())
 	}},
@@ -152,6 +164,10 @@ var queries = []query{
 	{"power_limit_max_w", []string{"nvmlDeviceGetPowerManagementLimitConstraints"}, func(d nvml.Device, g *record.GPU) nvml.Return {
 		_, maxLimit, r := d.GetPowerManagementLimitConstraints()
 		return store(&g.PowerLimitMaxW, float64(maxLimit)/1000, r)
+	}},
+	{"power_limit_default_w", []string{"nvmlDeviceGetPowerManagementDefaultLimit"}, func(d nvml.Device, g *record.GPU) nvml.Return {
+		v, r := d.GetPowerManagementDefaultLimit()
+		return store(&g.PowerLimitDefaultW, float64(v)/1000, r)
 	}},
 	{"persistence", []string{"nvmlDeviceGetPersistenceMode"}, func(d nvml.Device, g *record.GPU) nvml.Return {
 		v, r := d.GetPersistenceMode()

@@ -13,6 +13,11 @@ import (
 // findAnomalies describes what differs from the rest of the node, or is wrong on any node. That includes machines
 // that are asymmetric by design.
 func findAnomalies(t record.Topology) (out []string) {
+	for _, f := range judge.GPUFaults(t.GPUs, "", "") {
+		if f.Verdict != record.Unknown {
+			out = append(out, f.Subject+": "+f.Got)
+		}
+	}
 	out = append(out, linkAnomalies(t.GPUs)...)
 	out = append(out, fabricAnomalies(t.GPUs)...)
 	out = append(out, pathAnomalies(t)...)

@@ -1,13 +1,13 @@
 package nvidia
 
 import (
+	"cmp"
 	"encoding/csv"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
-	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
@@ -24,7 +24,8 @@ var (
 func CheckSMI(s section.Section) []record.Finding {
 	queried := ParseQuery(s.Lines)
 	gpus := slices.Concat(queried, parseCSV(s.Lines))
-	listed, out := ParseTable(s)
+	listed := ParseTable(s)
+	out := judge.GPUFaults(slices.Concat(listed, gpus), "nvidia-smi", s.Node)
 	if len(gpus) == 0 {
 		return append(out, judgeListed(listed, s.Node)...)
 	}
@@ -49,7 +50,7 @@ func CheckSMI(s section.Section) []record.Finding {
 	}
 	if _, m := s.Grep(smiAttached); m != nil && len(queried) < section.Int(m[1]) {
 		out = append(out, s.Truncated("GPUs", fmt.Sprintf("nvidia-smi -q shows %d of %s attached GPUs", len(queried), m[1])))
-	} else {
+	} else if s.Mentions("Product Name", "Attached GPUs") || queried == nil {
 		out = append(out, judge.GPUs(gpus, "", s.Node)...)
 	}
 	out = append(out, judge.PCIeLinks(slots)...)
@@ -108,6 +109,7 @@ func ParseQuery(lines []string) []record.GPU {
 // setQueryField stores one value of nvidia-smi -q. path lists the enclosing blocks, each followed by a slash.
 func setQueryField(g *record.GPU, path, name, v string) {
 	switch {
+	case setHealth(g, name, v):
 	case name == "Product Name":
 		g.Name = v
 	case name == "Persistence Mode":
@@ -117,6 +119,8 @@ func setQueryField(g *record.GPU, path, name, v string) {
 	case strings.Contains(path, "ECC Errors/Volatile/") && strings.Contains(name, "Uncorrectable"),
 		strings.HasSuffix(path, "Volatile/Double Bit/") && name == "Total":
 		addCount(&g.ECCUncorrected, v)
+	case strings.Contains(path, "ECC Errors/Volatile/") && strings.HasSuffix(name, " Correctable"):
+		addCount(&g.ECCCorrected, v)
 	case strings.Contains(path, "Event Reasons/"), strings.Contains(path, "Throttle Reasons/"):
 		setThrottle(g, name, v)
 	case strings.HasSuffix(path, "Fabric/"):
@@ -126,11 +130,78 @@ func setQueryField(g *record.GPU, path, name, v string) {
 	}
 }
 
+// setHealth stores an error or a flag with which the driver reports a fault, and reports whether v is one.
+func setHealth(g *record.GPU, name, v string) bool {
+	if setFault(g, v) {
+		return true
+	}
+	switch name + ": " + v {
+	case "Reset Required: Yes":
+		g.Recovery = cmp.Or(g.Recovery, record.RecoveryReset)
+	case "Drain and Reset Recommended: Yes":
+		g.Recovery = cmp.Or(g.Recovery, record.RecoveryDrainAndReset)
+	case "SRAM Threshold Exceeded: Yes":
+		g.SRAMExceeded = new(true)
+	case "Channel Repair Pending: Yes", "TPC Repair Pending: Yes":
+		g.RepairPending = new(true)
+	case "Unrepairable Memory: Yes":
+		g.Unrepairable = new(true)
+	case "Bandwidth: Degraded":
+		addFabricFault(g, judge.FabricDegraded)
+	case "Route Recovery in progress: True":
+		addFabricFault(g, judge.FabricRouteRecovery)
+	case "Route Unhealthy: True":
+		addFabricFault(g, judge.FabricRouteUnhealthy)
+	case "Access Timeout Recovery: True":
+		addFabricFault(g, judge.FabricAccessRecovery)
+	case "Summary: Unhealthy":
+		addFabricFault(g, judge.FabricUnhealthy)
+	default:
+		return name == "GPU Recovery Action" && setRecovery(g, v)
+	}
+	return true
+}
+
+// setFault stores the error that nvidia-smi prints in place of a value, and reports whether v is one.
+func setFault(g *record.GPU, v string) bool {
+	switch strings.Trim(v, "[]") {
+	case "GPU is lost":
+		g.Fault = record.GPULost
+	case "GPU requires reset":
+		g.Fault = cmp.Or(g.Fault, record.ResetRequired)
+	default:
+		return false
+	}
+	return true
+}
+
+// setRecovery stores a recovery action, and reports whether v is one. Drivers word them differently.
+func setRecovery(g *record.GPU, v string) bool {
+	switch action := snakeCase(v); {
+	case strings.Contains(action, "reboot"):
+		g.Recovery = record.RecoveryReboot
+	case strings.Contains(action, "reset"):
+		g.Recovery = record.RecoveryReset
+	case strings.Contains(action, "drain"):
+		g.Recovery = record.RecoveryDrainP2P
+	case strings.Contains(action, "imex"):
+		g.Recovery = record.RecoveryIMEX
+	default:
+		return false
+	}
+	return true
+}
+
+func addFabricFault(g *record.GPU, bit uint32) {
+	g.Fabric = cmp.Or(g.Fabric, &record.Fabric{State: record.FabricCompleted}) // only a registered GPU has a health
+	g.Fabric.HealthMask = new(bit | *cmp.Or(g.Fabric.HealthMask, new(uint32)))
+}
+
 // setBlockField stores a value that is identified by its name and its innermost block.
 func setBlockField(g *record.GPU, path, name, v string) {
 	block := strings.TrimSuffix(path, "/")
 	block = block[strings.LastIndexByte(block, '/')+1:]
-	if strings.HasSuffix(block, "Power Readings") { // preceded by "GPU" or "Module" in newer drivers
+	if block == "GPU Power Readings" || block == "GPU Ceiling Power Limit" { // newer drivers; the module's limits include the CPU
 		block = "Power Readings"
 	}
 	switch block + "/" + name {
@@ -156,6 +227,8 @@ func setBlockField(g *record.GPU, path, name, v string) {
 		g.ClockMHz = parseNumber(v)
 	case "Power Readings/Current Power Limit", "Power Readings/Enforced Power Limit":
 		g.PowerLimitW = parseWatts(v)
+	case "Power Readings/Default Power Limit":
+		g.PowerLimitDefaultW = parseWatts(v)
 	case "Power Readings/Max Power Limit":
 		g.PowerLimitMaxW = parseWatts(v)
 	case "MIG Mode/Current":
@@ -291,6 +364,9 @@ func splitCSV(l string) []string {
 }
 
 func setCSVField(g *record.GPU, name, v string) {
+	if setFault(g, v) {
+		return
+	}
 	for _, group := range []string{"clocks_throttle_reasons.", "clocks_event_reasons."} { // one column per reason: "Active" or "Not Active"
 		if r, ok := strings.CutPrefix(name, group); ok && strings.HasSuffix(v, "ctive") && r != "supported" {
 			if g.Throttle == nil {
@@ -353,7 +429,7 @@ var (
 
 // ParseTable parses the default table of nvidia-smi, and nvidia-smi -L. If a GPU appears several times, its worst
 // values win.
-func ParseTable(s section.Section) (gpus []record.GPU, out []record.Finding) {
+func ParseTable(s section.Section) (gpus []record.GPU) {
 	at := func(index, name string) *record.GPU {
 		i := slices.IndexFunc(gpus, func(g record.GPU) bool { return g.Index == section.Int(index) })
 		if i < 0 {
@@ -362,7 +438,6 @@ func ParseTable(s section.Section) (gpus []record.GPU, out []record.Finding) {
 		return &gpus[i]
 	}
 	links := s.Mentions("Link ", "links are") // nvidia-smi nvlink prints the same lines as -L
-	reported := map[string]bool{}
 	for i, l := range s.Lines {
 		if m := smiList.FindStringSubmatch(l); m != nil && !links {
 			at(m[1], m[2])
@@ -371,15 +446,13 @@ func ParseTable(s section.Section) (gpus []record.GPU, out []record.Finding) {
 		if m == nil {
 			continue
 		}
-		if m[2] != unreadable {
-			g := at(m[1], m[2])
-			g.PCI = strings.ToLower(m[3])
-			if m[4] == "Off" {
-				g.ECC = new(false)
-			}
-			if n := section.FirstInt(m[4]); n != nil && (g.ECCUncorrected == nil || *n > 0) {
-				g.ECCUncorrected = new(uint64(*n))
-			}
+		g := at(m[1], strings.TrimPrefix(m[2], unreadable))
+		g.PCI = strings.ToLower(m[3])
+		if m[4] == "Off" {
+			g.ECC = new(false)
+		}
+		if n := section.FirstInt(m[4]); n != nil && (g.ECCUncorrected == nil || *n > 0) {
+			g.ECCUncorrected = new(uint64(*n))
 		}
 		rows := l
 		for _, next := range s.Lines[i+1 : min(i+3, len(s.Lines))] {
@@ -388,33 +461,15 @@ func ParseTable(s section.Section) (gpus []record.GPU, out []record.Finding) {
 			}
 			rows += next
 		}
-		if f := judgeUnreadable(s.Node, m[1], rows); f.ID != "" && !reported[f.Subject+f.Got] {
-			reported[f.Subject+f.Got] = true
-			out = append(out, f)
+		if n := strings.Count(rows, unreadable); n > g.Unreadable {
+			g.Unreadable, g.Errors = n, []string{section.Shorten(strings.Join(strings.Fields(rows), " "))}
 		}
 	}
-	return gpus, out
+	return gpus
 }
 
 // unreadable is what the table shows for a value that the driver could not read.
 const unreadable = "ERR!"
-
-// judgeUnreadable judges the unreadable values in a GPU's rows, and returns the zero Finding if there are none. One
-// is only a warning, because a sensor may fail on a working GPU.
-func judgeUnreadable(node, index, rows string) record.Finding {
-	n := strings.Count(rows, unreadable)
-	if n == 0 {
-		return record.Finding{}
-	}
-	f := record.Finding{ID: findingid.GPUDriver, Node: node, Subject: "GPU " + index, Verdict: record.Warn, Want: "no ERR!",
-		Got:      fmt.Sprintf("nvidia-smi shows ERR! for %d of its values", n),
-		Evidence: []record.Evidence{{From: "nvidia-smi", Value: section.Shorten(strings.Join(strings.Fields(rows), " "))}},
-		Remedy:   "check the kernel log (Xid) and the cooling, then reset the GPU or power-cycle the node"}
-	if n > 1 {
-		f.Verdict = record.Fail
-	}
-	return f
-}
 
 // judgeListed judges the few properties that the default table shows.
 func judgeListed(gpus []record.GPU, node string) []record.Finding {
@@ -426,53 +481,24 @@ func judgeListed(gpus []record.GPU, node string) []record.Finding {
 	return append(judge.GPUs(gpus, "", node), memory...)
 }
 
-var lostGPU = lazyregexp.New(`(?i)Unable to determine the device handle for GPU ?(?:\d+: )?([0-9a-f:.]*[0-9a-f])`)
+var lostGPU = lazyregexp.New(`(?i)Unable to determine the device handle for GPU ?(?:\d+: )?([0-9a-f:.]*[0-9a-f])(.*)`)
 
-// alarm is a line of nvidia-smi -q in which the driver itself reports a GPU as unhealthy.
-type alarm struct {
-	line            *lazyregexp.Pattern
-	id, got, remedy string
-}
-
-const fabricRemedy = "check its links (nvidia-smi nvlink -s) and the fabric manager's log, then reset the GPU"
-
-var alarms = []alarm{
-	{lazyregexp.New(`^\s+(?:(?:Reset Required|Drain and Reset Recommended)\s*: Yes|GPU Recovery Action\s*: .*(?:Reset|Reboot|Drain))`),
-		findingid.GPURecovery, "the driver requests a recovery action",
-		"drain the node, then reset the GPU or reboot, as the driver recommends; the kernel log (Xid) shows the cause"},
-	{lazyregexp.New(`^\s+SRAM Threshold Exceeded\s*: Yes`), findingid.GPUMemory,
-		"uncorrectable SRAM errors above NVIDIA's threshold", "replace the GPU"},
-	{lazyregexp.New(`^\s+Bandwidth\s*: Degraded`), findingid.GPUFabric, "its bandwidth in the NVLink fabric is degraded", fabricRemedy},
-	{lazyregexp.New(`^\s+(?:Route Unhealthy\s*: True|Summary\s*: Unhealthy)`), findingid.GPUFabric,
-		"its NVLink fabric is unhealthy", fabricRemedy},
-}
-
-// CheckAlarms returns one finding per alarm and GPU. It names GPUs by PCI address, because indexes shift when a GPU
-// is lost.
-func CheckAlarms(s section.Section) (out []record.Finding) {
-	seen := map[string]bool{}
-	raise := func(a alarm, pci, line string) {
-		if !seen[pci+a.got] {
-			seen[pci+a.got] = true
-			out = append(out, record.Finding{ID: a.id, Node: s.Node, Subject: "GPU " + strings.ToLower(pci),
-				Verdict: record.Fail, Got: a.got, Remedy: a.remedy,
-				Evidence: []record.Evidence{{From: "nvidia-smi", Value: section.Shorten(strings.Join(strings.Fields(line), " "))}}})
-		}
-	}
-	pci := ""
+// CheckLostGPUs checks nvidia-smi's messages about GPUs that it cannot open. It names them by PCI address, because
+// indexes shift when a GPU is lost.
+func CheckLostGPUs(s section.Section) []record.Finding {
+	var gpus []record.GPU
 	for _, l := range s.Lines {
-		if m := smiGPU.FindStringSubmatch(l); m != nil {
-			pci = m[1][4:]
+		m := lostGPU.FindStringSubmatch(l)
+		if m == nil || len(gpus) == section.MaxItems {
+			continue
 		}
-		if m := lostGPU.FindStringSubmatch(l); m != nil {
-			raise(alarm{id: findingid.GPUCount, got: "the GPU does not respond",
-				remedy: "check the kernel log (Xid 79) and lspci, then power-cycle the node"}, m[1], l)
+		g := record.GPU{Index: judge.NoIndex, PCI: strings.ToLower(m[1]), Errors: []string{section.Shorten(l)}}
+		if !strings.Contains(m[2], "Permissions") {
+			g.Fault = record.GPULost
 		}
-		for _, a := range alarms {
-			if pci != "" && a.line.MatchString(l) {
-				raise(a, pci, l)
-			}
+		if !slices.ContainsFunc(gpus, func(o record.GPU) bool { return o.PCI == g.PCI }) {
+			gpus = append(gpus, g)
 		}
 	}
-	return out
+	return judge.GPUFaults(gpus, "nvidia-smi", s.Node)
 }

@@ -14,7 +14,7 @@
  *   BUS    PCI bus of the first GPU
  *   OLD    an old driver that lacks most functions
  *   WHOLE  read values from fakenvml.conf beside the library: KEY=VALUE for all GPUs, INDEX.KEY=VALUE for one.
- *          The value "-" means not supported. */
+ *          The value "-" means not supported, and "!N" the error N. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <stdio.h>
@@ -62,7 +62,7 @@ static const char *said(int gpu, const char *key) {
     return found;
 }
 static double fact(nvmlDevice_t d, const char *key, double otherwise) { const char *s = said(index_of(d), key); return s && *s ? strtod(s, NULL) : otherwise; }
-#define TELL(d, key, to, otherwise) do { const char *s_ = said(index_of(d), key); if (s_ && *s_ == '-') return NVML_ERROR_NOT_SUPPORTED; *(to) = fact(d, key, otherwise); return NVML_SUCCESS; } while (0)
+#define TELL(d, key, to, otherwise) do { const char *s_ = said(index_of(d), key); if (s_ && *s_ == '-') return NVML_ERROR_NOT_SUPPORTED; if (s_ && *s_ == '!') return atoi(s_ + 1); *(to) = fact(d, key, otherwise); return NVML_SUCCESS; } while (0)
 static int number(const char *name, int otherwise) {
     const char *s = getenv(name);
     if (!s) s = said(-1, name);
@@ -181,6 +181,17 @@ nvmlReturn_t nvmlDeviceGetNvLinkErrorCounter(nvmlDevice_t d, unsigned l, nvmlNvL
 nvmlReturn_t nvmlDeviceGetTemperature(nvmlDevice_t d, nvmlTemperatureSensors_t t, unsigned *v) { TELL(d, "temperature", v, 34); }
 nvmlReturn_t nvmlDeviceGetEnforcedPowerLimit(nvmlDevice_t d, unsigned *v) { TELL(d, "power_limit_mw", v, 700000); }
 nvmlReturn_t nvmlDeviceGetPowerManagementLimitConstraints(nvmlDevice_t d, unsigned *least, unsigned *most) { *least = 200000; TELL(d, "power_most_mw", most, 700000); }
+nvmlReturn_t nvmlDeviceGetPowerManagementDefaultLimit(nvmlDevice_t d, unsigned *v) { TELL(d, "power_default_mw", v, fact(d, "power_most_mw", 700000)); }
+nvmlReturn_t nvmlDeviceGetSramEccErrorStatus(nvmlDevice_t d, nvmlEccSramErrorStatus_t *s) {
+    if (s->version != nvmlEccSramErrorStatus_v1) return NVML_ERROR_ARGUMENT_VERSION_MISMATCH;
+    TELL(d, "sram_exceeded", &s->bThresholdExceeded, 0);
+}
+nvmlReturn_t nvmlDeviceGetRepairStatus(nvmlDevice_t d, nvmlRepairStatus_t *s) {
+    if (s->version != nvmlRepairStatus_v1) return NVML_ERROR_ARGUMENT_VERSION_MISMATCH;
+    s->bTpcRepairPending = fact(d, "tpc_repair", 0);
+    TELL(d, "channel_repair", &s->bChannelRepairPending, 0);
+}
+nvmlReturn_t nvmlDeviceGetUnrepairableMemoryFlag_v1(nvmlDevice_t d, nvmlUnrepairableMemoryStatus_v1_t *s) { TELL(d, "unrepairable", &s->bUnrepairableMemory, 0); }
 nvmlReturn_t nvmlDeviceGetUtilizationRates(nvmlDevice_t d, nvmlUtilization_t *u) { u->memory = 0; TELL(d, "busy", &u->gpu, 0); }
 nvmlReturn_t nvmlDeviceGetMigMode(nvmlDevice_t d, unsigned *now, unsigned *pending) { *pending = 0; TELL(d, "mig", now, 0); }
 nvmlReturn_t nvmlDeviceGetPcieReplayCounter(nvmlDevice_t d, unsigned *v) { TELL(d, "pcie_replays", v, 0); }
@@ -194,6 +205,7 @@ nvmlReturn_t nvmlDeviceGetFieldValues(nvmlDevice_t d, int n, nvmlFieldValue_t *v
         case NVML_FI_DEV_ECC_SBE_VOL_TOTAL: v[i].value.ullVal = fact(d, "ecc_corrected", 7); break;
         case NVML_FI_DEV_ECC_DBE_VOL_TOTAL: v[i].value.ullVal = fact(d, "ecc_uncorrected", 0); break;
         case NVML_FI_DEV_NVLINK_ERROR_DL_REPLAY: v[i].value.ullVal = v[i].scopeId == 5 ? fact(d, "replays", 3) : 0; break;
+        case NVML_FI_DEV_GET_GPU_RECOVERY_ACTION: v[i].valueType = NVML_VALUE_TYPE_UNSIGNED_INT; v[i].value.uiVal = fact(d, "recovery", 0); break;
         case NVML_FI_DEV_NVLINK_GET_SPEED: v[i].valueType = NVML_VALUE_TYPE_UNSIGNED_INT; v[i].value.uiVal = fact(d, "link_mbps", 26562); break;
         case NVML_FI_DEV_NVLINK_THROUGHPUT_DATA_TX:
         case NVML_FI_DEV_NVLINK_THROUGHPUT_DATA_RX: v[i].valueType = NVML_VALUE_TYPE_UNSIGNED_LONG_LONG; v[i].value.ullVal = 1024 * reads; break;
