@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/accept"
+	"busbw/coordinator/plan"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
@@ -37,7 +38,7 @@ func judgeByProfile(p *accept.Profile, results []record.Result) profileLimits {
 	if p == nil {
 		return profileLimits{}
 	}
-	return profileLimits{p.Name, p.Rates(results)}
+	return profileLimits{p.Name, p.Rates(results, plan.PredictorOf(p))}
 }
 
 func (l profileLimits) judgedAny() bool {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -45,6 +46,56 @@ func TestLogAgainstProfile(t *testing.T) {
 		err = renderWithProfile(&out, &out, []string{log}, fmtutil.TableFormat, false, profile)
 		if !errors.Is(err, c.err) || !strings.Contains(out.String(), c.want) {
 			t.Errorf("report: %v, want %v and %q in\n%s", err, c.err, c.want, &out)
+		}
+	}
+}
+
+// What a limit cannot decide is compared with the plan, and a log that may be healthy gets only a warning.
+func TestLogBeyondTheLimits(t *testing.T) {
+	const ranNVLS = "node0:1:1 [0] NCCL INFO AllReduce: 8589934592 Bytes -> Algo NVLS_TREE proto SIMPLE channel{Lo..Hi}={0..15}\n"
+	for _, c := range []struct {
+		profile, kind, head string
+		ranks               int
+		bytes               int64
+		busbw               float64
+		err                 error
+		want                string
+	}{
+		{"hgx-h100-ndr", "float sum", "", 16, 128 << 20, 5, nil, "gives 1 warning.*busbw plan predicts"},
+		{"hgx-h100-ndr", "float sum", "", 16, 128 << 20, 300, nil, "UNKNOWN.*busbw plan predicts"},
+		{"hgx-b200-ndr", "float sum", "", 16, 8 << 30, 390, nil, "normal for rings"},
+		{"hgx-b200-ndr", "float sum", ranNVLS, 16, 8 << 30, 390, errFound, "MISSED"},
+		{"hgx-b200-ndr", "float sum", "", 16, 8 << 30, 200, errFound, "2 of 2 limits are missed"},
+		{"hgx-b200-ndr", "int8 sum", "", 16, 8 << 30, 390, nil, "is reached"},
+		{"hgx-b200-ndr", "float max", "", 16, 8 << 30, 390, nil, "is reached"},
+		{"hgx-b200-ndr", "float sum", "", 512, 8 << 30, 280, nil, "sources end at 12 nodes"},
+		{"hgx-b200-ndr", "float sum", "", 512, 8 << 30, 100, errFound, "MISSED"},
+		{"hgx-b200-ndr", "float sum", "", 64, 8 << 30, 280, errFound, "MISSED"},
+	} {
+		profile, err := optionalProfile(c.profile)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var text strings.Builder
+		text.WriteString("# Collective test starting: all_reduce_perf\n# Using devices\n")
+		for rank := range c.ranks {
+			fmt.Fprintf(&text, "#  Rank %d Group 0 Pid %d on node%d device %d [0x10] NVIDIA Graphics Device\n", rank, rank+1, rank/8, rank%8)
+		}
+		algbw, count := c.busbw/(2*float64(c.ranks-1)/float64(c.ranks)), c.bytes/4
+		if strings.HasPrefix(c.kind, "int8") {
+			count = c.bytes
+		}
+		half := fmt.Sprintf("%.1f %.2f %.2f 0", float64(c.bytes)/algbw/1e3, algbw, c.busbw)
+		fmt.Fprintf(&text, "#  size count type redop root time algbw busbw #wrong time algbw busbw #wrong\n%s%d %d %s -1 %s %s\n"+
+			"# Out of bounds values : 0 OK\n# Avg bus bandwidth : %g\n", c.head, c.bytes, count, c.kind, half, half, c.busbw)
+		log := filepath.Join(t.TempDir(), "log")
+		if err := os.WriteFile(log, []byte(text.String()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var out bytes.Buffer
+		err = importFiles(&out, &out, []string{log}, fmtutil.TableFormat, "", profile)
+		if !errors.Is(err, c.err) || !regexp.MustCompile(c.want).MatchString(strings.Join(strings.Fields(out.String()), " ")) {
+			t.Errorf("%+v: %v\n%s", c, err, &out)
 		}
 	}
 }

@@ -20,7 +20,7 @@ func TestRates(t *testing.T) {
 		return record.Result{Op: "all_reduce", Scope: record.IntraScope, Memory: record.MemoryHost, Ranks: 2, Groups: 2, Nodes: 2, Bytes: bytes, Hosts: []string{"a", "b"},
 			Seconds: []float64{s(min(a, b))}, RankP50: []float64{s(a), s(a), s(b), s(b)}}
 	}
-	found := p.Rates([]record.Result{inside(1<<20, 5, 5), inside(4<<20, 20, 8), inside(64<<10, 99, 99)})
+	found := p.Rates([]record.Result{inside(1<<20, 5, 5), inside(4<<20, 20, 8), inside(64<<10, 99, 99)}, nil)
 	var got []string
 	for _, f := range found {
 		got = append(got, f.Node+" "+string(f.Verdict))

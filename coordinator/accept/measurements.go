@@ -117,13 +117,6 @@ func (l *Limit) matchesTest(r *record.Result) bool {
 		(l.Link == "" || r.UsesLink(l.Link)) && (l.Ranks == 0 || l.Ranks == r.Ranks) && !(l.NVLS && excludesNVLS(r))
 }
 
-// excludesNVLS reports whether the settings of a run keep NCCL from using NVLink SHARP.
-func excludesNVLS(r *record.Result) bool {
-	algorithms := strings.ToLower(r.Config["NCCL_ALGO"])
-	excluding := strings.Contains(algorithms, "^")
-	return r.Config["NCCL_NVLS_ENABLE"] == "0" || algorithms != "" && strings.Contains(algorithms, "nvls") == excluding
-}
-
 // covers reports whether a measurement was measured under the limit's conditions.
 func (l *Limit) covers(g *measurement) bool {
 	scope := g.scope == l.Scope || g.scope == record.BlockScope && l.isForBlocks() || g.scope == record.CrossScope && l.PerRank

@@ -152,7 +152,7 @@ func TestPairLatency(t *testing.T) {
 func TestCollapseAtLargeSizes(t *testing.T) {
 	hosts := strings.Fields("a b c d")
 	for gbps, want := range map[float64]record.Verdict{330: record.Pass, 46: record.Warn} {
-		found := builtin(t, "hgx-h100-ndr").Rates([]record.Result{blockResult(hosts, 8, 1<<30, 340), blockResult(hosts, 8, 8<<30, gbps)})
+		found := builtin(t, "hgx-h100-ndr").Rates([]record.Result{blockResult(hosts, 8, 1<<30, 340), blockResult(hosts, 8, 8<<30, gbps)}, nil)
 		if len(found) == 0 || record.Worst(found) != want {
 			t.Errorf("%g GB/s at 8 GiB: %+v, want %s", gbps, found, want)
 		}

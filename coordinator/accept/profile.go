@@ -44,6 +44,9 @@ type Profile struct {
 	// MaxOversubscription is the highest acceptable ratio of a leaf's ports to its uplink. With 0 it is only reported.
 	MaxOversubscription float64 `yaml:"max_oversubscription,omitempty"`
 
+	// SourceNodes is the largest number of nodes in the tables behind the limits; 0 if they hold at any scale.
+	SourceNodes int `yaml:"source_nodes,omitempty"`
+
 	Limits []Limit `yaml:"limits"`
 	Notes  []Note  `yaml:"notes,omitempty"`
 }
@@ -81,7 +84,7 @@ type Limit struct {
 	Engine string `yaml:"engine,omitempty"` // "native", "nccl", "rccl" (only in logs), or "" for any
 	Link   string `yaml:"link,omitempty"`   // "verbs", "tcp", "memory", or "" for any
 	Ranks  int    `yaml:"ranks,omitempty"`  // per group; 0 for any
-	NVLS   bool   `yaml:"nvls,omitempty"`   // not for a run whose settings rule out NVLink SHARP
+	NVLS   bool   `yaml:"nvls,omitempty"`   // not for a run whose settings, type or reduction rule out NVLink SHARP
 
 	Nodes    int    `yaml:"nodes,omitempty"`         // minimum
 	MaxNodes int    `yaml:"max_nodes,omitempty"`     // an acceptance divides a larger set into blocks
@@ -230,6 +233,8 @@ func (p *Profile) validate() error {
 		return fmt.Errorf("gpus: nvlink_domain_nodes %d: expected 0 to 1024", p.GPUs.DomainNodes)
 	case p.WarnPercent != nil && !(*p.WarnPercent >= 0 && *p.WarnPercent <= 100):
 		return fmt.Errorf("warn_percent %g: expected 0 to 100", *p.WarnPercent)
+	case p.SourceNodes < 0:
+		return fmt.Errorf("source_nodes %d: expected a number of nodes", p.SourceNodes)
 	case p.MaxOversubscription != 0 && !(p.MaxOversubscription >= 1 && p.MaxOversubscription <= 1e9):
 		return fmt.Errorf("max_oversubscription %g: expected a ratio of at least 1", p.MaxOversubscription)
 	case len(p.Limits) > maxLimits:

@@ -129,7 +129,17 @@ func verdictsOf(found []record.Finding) []record.Verdict {
 	return slices.Compact(out)
 }
 
-// Each table passes without a warning and fails at 70 % of its speed, wherever it ends, with and without its nodes.
+// onNVLS returns the rows as from a log that shows that NVLS ran.
+func onNVLS(rows []record.Result) []record.Result {
+	rows = slices.Clone(rows)
+	for i := range rows {
+		rows[i].Effective = map[string]string{record.NCCLRanNVLS: "ran"}
+	}
+	return rows
+}
+
+// Each table passes without a warning and fails at 70 % of its speed, wherever it ends, with and without its nodes. If
+// NVLS may have been off, a warning is enough.
 func TestPublishedTables(t *testing.T) {
 	profiles := map[string]*Profile{}
 	for _, name := range Names() {
@@ -154,10 +164,13 @@ func TestPublishedTables(t *testing.T) {
 						continue
 					}
 					what := fmt.Sprintf("%s: %s, %d ranks, %d nodes, up to %s (%s)", name, c.op, c.ranks, nodes, Size(bytes), c.source)
-					if found := p.Rates(whole); !slices.Equal(verdictsOf(found), []record.Verdict{record.Pass}) {
+					if found := p.Rates(whole, nil); !slices.Equal(verdictsOf(found), []record.Verdict{record.Pass}) {
 						t.Errorf("%s does not pass: %+v", what, found)
 					}
-					if found := p.Rates(slow); !slices.Contains(verdictsOf(found), record.Fail) {
+					if v := record.Worst(p.Rates(slow, nil)); v != record.Fail && v != record.Warn {
+						t.Errorf("%s is %s at 70 %%", what, v)
+					}
+					if found := p.Rates(onNVLS(slow), nil); !slices.Contains(verdictsOf(found), record.Fail) {
 						t.Errorf("%s does not fail at 70 %%: %+v", what, found)
 					}
 				}
@@ -173,7 +186,7 @@ func TestPublishedRings(t *testing.T) {
 			for share, want := range map[float64]record.Verdict{1: record.Pass, 0.7: record.Fail} {
 				r := logRow("all_reduce", 1, 8, 16<<30, share*gbps)
 				r.Config = config
-				if got := verdictsOf(builtin(t, name).Rates([]record.Result{r})); !slices.Equal(got, []record.Verdict{want}) {
+				if got := verdictsOf(builtin(t, name).Rates([]record.Result{r}, nil)); !slices.Equal(got, []record.Verdict{want}) {
 					t.Errorf("%s, %v, at %g: %v, want %s", name, config, share, got, want)
 				}
 			}
@@ -186,7 +199,7 @@ func TestPublishedRackWithoutNVLink(t *testing.T) {
 	for gbps, want := range map[float64]record.Verdict{200: record.Pass, 140: record.Fail} {
 		r := logRow("all_reduce", 18, 72, 16<<30, gbps)
 		r.Config = map[string]string{"NCCL_MNNVL_ENABLE": "0"}
-		if got := verdictsOf(builtin(t, "gb300-nvl72").Rates([]record.Result{r})); !slices.Equal(got, []record.Verdict{want}) {
+		if got := verdictsOf(builtin(t, "gb300-nvl72").Rates([]record.Result{r}, nil)); !slices.Equal(got, []record.Verdict{want}) {
 			t.Errorf("%g GB/s: %v, want %s", gbps, got, want)
 		}
 	}
@@ -211,7 +224,7 @@ func TestPublishedDevices(t *testing.T) {
 				r.Scope, r.Memory, r.Link = record.CrossScope, record.MemoryHost, record.LinkVerbs
 			}
 			r.Seconds = []float64{float64(r.Bytes) / (share * c.gbps) / 1e9}
-			if got := verdictsOf(builtin(t, c.profile).Rates([]record.Result{r})); !slices.Equal(got, []record.Verdict{want}) {
+			if got := verdictsOf(builtin(t, c.profile).Rates([]record.Result{r}, nil)); !slices.Equal(got, []record.Verdict{want}) {
 				t.Errorf("%s, %s at %g: %v, want %s", c.profile, c.op, share, got, want)
 			}
 		}

@@ -15,9 +15,14 @@ import (
 )
 
 // Rates judges the results of runs or logs against the profile's limits: per node for the intra scope, otherwise for
-// the set. For each limit, the best result of a run counts. A test to which no limit applies is unknown.
-func (p *Profile) Rates(results []record.Result) (out []record.Finding) {
+// the set. For each limit, the best result of a run counts. A test to which no limit applies is unknown, unless
+// it is far below its prediction. predict may be nil.
+func (p *Profile) Rates(results []record.Result, predict Predictor) (out []record.Finding) {
 	measurements := p.measurements(results, nil, true)
+	ofGroup := map[string][]measurement{}
+	for _, g := range measurements {
+		ofGroup[g.group] = append(ofGroup[g.group], g)
+	}
 	judged := map[testKey]bool{}
 	for i := range p.Limits {
 		l := &p.Limits[i]
@@ -37,7 +42,8 @@ func (p *Profile) Rates(results []record.Result) (out []record.Finding) {
 			if g.guessed {
 				f.Got += ", taken as " + textfmt.Count(g.nodes, "node")
 			}
-			out = append(out, warnOfCollapse(f, l, &g, measurements))
+			f = p.excuseScale(p.excuseRings(f, l, &g, ofGroup[g.group]), &g, predict)
+			out = append(out, warnOfCollapse(f, l, &g, ofGroup[g.group]))
 		}
 	}
 	for i := range out {
@@ -49,15 +55,15 @@ func (p *Profile) Rates(results []record.Result) (out []record.Finding) {
 		out = append(out, nvlink...)
 		out = append(out, p.otherModels(results)...)
 	}
+	out = append(out, p.predictedFindings(measurements, judged, predict)...)
 	return append(out, p.unjudged(results, judged)...)
 }
 
 // warnOfCollapse turns the pass of a test's best size into a warning if its largest size is far below the limit.
-func warnOfCollapse(f record.Finding, l *Limit, best *measurement, measurements []measurement) record.Finding {
+func warnOfCollapse(f record.Finding, l *Limit, best *measurement, ofGroup []measurement) record.Finding {
 	last := best
-	for i := range measurements {
-		g := &measurements[i]
-		if g.group == best.group && l.covers(g) && (g.bytes > last.bytes || g.bytes == last.bytes && g.gbps > last.gbps) {
+	for i := range ofGroup {
+		if g := &ofGroup[i]; l.covers(g) && g.outranks(last) {
 			last = g
 		}
 	}
@@ -109,20 +115,24 @@ func (p *Profile) unjudged(results []record.Result, judged map[testKey]bool) (ou
 		}
 	}
 	for _, k := range order {
-		r := largest[k]
-		parts := []string{r.Op, r.Scope, r.Engine, "ranks not stated", "up to " + r.SizeText()}
-		if r.Ranks > 0 {
-			parts[3] = textfmt.Count(r.Ranks, "rank")
-		}
-		f := record.Finding{ID: findingid.Limit, Verdict: record.Unknown, Got: "not judged: no limit applies", Want: p.limitsFor(r),
-			Subject: strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ", "),
-			Remedy:  "measure under the conditions of a limit; busbw profile show lists them"}
-		if r.Error != "" || r.HasWrongData() {
-			f.Got = "not judged: the test failed"
-		}
-		out = append(out, f)
+		out = append(out, p.withoutLimit(largest[k]))
 	}
 	return out
+}
+
+// withoutLimit returns the finding of a test that no limit judged. r is its largest size.
+func (p *Profile) withoutLimit(r *record.Result) record.Finding {
+	parts := []string{r.Op, r.Scope, r.Engine, "ranks not stated", "up to " + r.SizeText()}
+	if r.Ranks > 0 {
+		parts[3] = textfmt.Count(r.Ranks, "rank")
+	}
+	f := record.Finding{ID: findingid.Limit, Verdict: record.Unknown, Got: "not judged: no limit applies", Want: p.limitsFor(r),
+		Subject: strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ", "),
+		Remedy:  "measure under the conditions of a limit; busbw profile show lists them"}
+	if r.Error != "" || r.HasWrongData() {
+		f.Got = "not judged: the test failed"
+	}
+	return f
 }
 
 // limitsFor describes the conditions of the profile's limits for the test of a result.

@@ -72,3 +72,36 @@ func portsOf(p *accept.Profile) int {
 func pcieGBps(slot *accept.PCIe) float64 {
 	return math.Ldexp(128.0/130, slot.Gen-3) * float64(slot.Width)
 }
+
+// PredictorOf returns the predictions for nodes of a profile, of which a test may use only some GPUs, each with its share
+// of the NICs. The result is not safe for concurrent use.
+func PredictorOf(p *accept.Profile) accept.Predictor {
+	known := map[accept.Shape]accept.Band{}
+	return func(s accept.Shape) (accept.Band, bool) {
+		band, seen := known[s]
+		if !seen {
+			band = predictBand(p, s)
+			known[s] = band
+		}
+		return band, band != accept.Band{}
+	}
+}
+
+// predictBand returns the zero band for what the model refuses.
+func predictBand(p *accept.Profile, s accept.Shape) accept.Band {
+	c, err := FromProfile(p)
+	if err != nil || s.RanksPerNode > c.GPUs {
+		return accept.Band{}
+	}
+	if c.NICs > 0 {
+		c.NICs = max(1, c.NICs*s.RanksPerNode/c.GPUs)
+	}
+	c.NVLink.Domain, c.GPUs = c.NVLink.Domain/c.GPUs*s.RanksPerNode, s.RanksPerNode
+	got, err := c.Described().PredictNCCL(s.Op, s.Bytes, s.Nodes)
+	factor, ok := s.Op.BusFactor(got.Ranks)
+	if err != nil || !ok || got.Low <= 0 {
+		return accept.Band{}
+	}
+	gigabytes := factor * float64(got.Bytes) / 1e9
+	return accept.Band{Slow: gigabytes / got.High, Fast: gigabytes / got.Low}
+}

@@ -69,8 +69,8 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 
 // CheckProfile adds to the speed line whether the limits of a profile are reached. found has one finding per limit.
 func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (missed bool) {
-	var below []record.Finding
-	judged, warned := 0, 0
+	var below, warned []record.Finding
+	judged := 0
 	for _, f := range found {
 		if f.Verdict != record.Unknown {
 			judged++
@@ -79,15 +79,19 @@ func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (misse
 			below = append(below, f)
 		}
 		if f.Verdict == record.Warn {
-			warned++
+			warned = append(warned, f)
 		}
 	}
 	text := "profile " + textfmt.SanitizeCell(profile) + " is reached"
 	switch {
 	case judged == 0:
 		text = "no limit of profile " + textfmt.SanitizeCell(profile) + " could be checked"
-	case len(below) == 0 && warned > 0:
-		text = fmt.Sprintf("no limit of profile %s is missed, but see its %s", textfmt.SanitizeCell(profile), textfmt.Count(warned, "warning"))
+	case len(below) == 0 && len(warned) > 0:
+		text = fmt.Sprintf("profile %s gives %s: %s", textfmt.SanitizeCell(profile), textfmt.Count(len(warned), "warning"),
+			describeFinding(&warned[0]))
+		if c.OK() && warned[0].Remedy != "" {
+			c.Next = warned[0].Remedy
+		}
 	case len(below) > 0:
 		f := below[0]
 		text = fmt.Sprintf("MISSED profile %s: %s, expected %s",

@@ -202,6 +202,7 @@ func (l *Log) parseInfo(message []byte, number int) bool {
 		return true
 	}
 	l.parseTuner(message, number)
+	l.noteAlgorithm(message)
 	if name, value, ok := parseSetting(message); ok {
 		l.set(name, Quote{value, number})
 		return true

@@ -19,6 +19,7 @@ type job struct {
 	tuner           string // the plugin's name, record.NoTuner, or "" if unknown
 	provider        string // of libfabric
 	libfabricErrors []string
+	ranNVLS         bool
 
 	cause       *Cause // the first fatal one
 	badAddress  hint   // the first
@@ -29,6 +30,17 @@ type job struct {
 func (l *Log) EndJob() {
 	clear(l.Env)
 	l.job = job{}
+}
+
+// RanNVLS reports whether the TUNING lines of the current job show a collective on NVLink SHARP.
+func (l *Log) RanNVLS() bool { return l.job.ranNVLS }
+
+// noteAlgorithm reads a line such as "AllReduce: 8192 Bytes -> Algo NVLS_TREE". Before 2.24, the two are 4 and 5.
+func (l *Log) noteAlgorithm(message []byte) {
+	_, name, _ := bytes.Cut(message, []byte(" Bytes -> Algo "))
+	for _, nvls := range [...]string{"NVLS", "4 ", "5 "} {
+		l.job.ranNVLS = l.job.ranNVLS || bytes.HasPrefix(name, []byte(nvls))
+	}
 }
 
 // Surroundings returns entries for a record's Effective map: the current job's tuner, its CPU affinity, and

@@ -116,6 +116,7 @@ const (
 	DeviceName     = "device"        // in DeviceScope
 	DeviceKind     = "kind"          // equal for devices that should perform alike
 
+	NCCLRanNVLS     = "nccl nvls" // in an imported result: "ran" if its log shows NVLS at any size
 	NCCLVersion     = "nccl version"
 	GPURegistration = "gpu direct rdma" // how GPU memory was registered; Result.Staged has the path that data took
 )

@@ -3,6 +3,7 @@ title: 8 × H100 SXM with NVLink 4, 32 × 100 Gb/s EFA (AWS p5.48xlarge)
 gpus: {count: 8, product: 'H100.*(HBM3|SXM)', nvlinks: 18, nvlink_gb_per_s: 450, source: 'ml-engineering network/README.md'}
 nics: {count: 32, gbps: 100, link: '', fabric: efa, source: 'ml-engineering network/README.md: EFA v2'}
 warn_percent: 0
+source_nodes: 12
 limits:
   - {test: all_reduce, scope: intra, engine: nccl, memory: device, ranks: 8, bytes: 1GiB, measure_at: 8GiB, at_least: 346.5, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
      source: '77 % of NVLink, 450 GB/s'}

@@ -3,6 +3,7 @@ title: GB200 NVL72, a tray of 4 GPUs, 4 × 400 Gb/s
 gpus: {count: 4, product: 'GB200', nvlinks: 18, nvlink_gb_per_s: 900, nvlink_domain_nodes: 18, source: 'coreweave/nccl-tests; cluster-health-scanner'}
 nics: {count: 4, gbps: 400, link: '', source: 'coreweave/nccl-tests; cluster-health-scanner'}
 warn_percent: 0
+source_nodes: 360
 limits:
   - {test: all_reduce, scope: intra, engine: nccl, memory: device, ranks: 4, bytes: 1GiB, measure_at: 8GiB, at_least: 603, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
      source: '67 % of NVLink, 900 GB/s'}

@@ -3,6 +3,7 @@ title: GB300 NVL72, a tray of 4 GPUs, 400 or 800 Gb/s per GPU
 gpus: {count: 4, product: 'GB300', nvlinks: 18, nvlink_gb_per_s: 900, nvlink_domain_nodes: 18, source: 'oci-gpu-quickstarts'}
 nics: {count: 4, gbps: 400, link: '', source: 'oci-gpu-quickstarts: 8 × 400; Azure ai-infrastructure-on-azure: 4 × 400'}
 warn_percent: 0
+source_nodes: 32
 limits:
   - {test: all_reduce, scope: intra, engine: nccl, memory: device, ranks: 4, bytes: 1GiB, measure_at: 8GiB, at_least: 603, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
      source: '67 % of NVLink, 900 GB/s'}

@@ -4,6 +4,7 @@ gpus: {count: 8, product: 'A100.*SXM', nvlinks: 12, nvlink_gb_per_s: 300, source
 nics: {count: 16, gbps: 100, link: Ethernet, source: 'oci-hpc healthchecks'}
 pcie: {gen: 4, width: 16}
 warn_percent: 0
+source_nodes: 12
 limits:
   - {test: all_reduce, scope: intra, engine: nccl, memory: device, ranks: 8, bytes: 1GiB, measure_at: 8GiB, at_least: 201, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
      source: '67 % of NVLink, 300 GB/s'}

@@ -3,6 +3,7 @@ title: 8 × B300 SXM with NVLink 5, 800 Gb/s per GPU in one or two ports (HGX B3
 gpus: {count: 8, product: 'NVIDIA B300', nvlinks: 18, nvlink_gb_per_s: 900, source: 'oci-gpu-quickstarts; oci-hpc healthchecks'}
 nics: {count: 8, gbps: 400, link: '', source: 'oci-gpu-quickstarts: 16 × 400; other systems have 8 × 800'}
 warn_percent: 0
+source_nodes: 12
 limits:
   - {test: all_reduce, scope: intra, engine: nccl, memory: device, ranks: 8, bytes: 1GiB, measure_at: 8GiB, at_least: 603, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
      source: '67 % of NVLink, 900 GB/s'}

@@ -4,6 +4,7 @@ gpus: {count: 8, product: 'H100.*(HBM3|SXM)', nvlinks: 18, nvlink_gb_per_s: 450,
 nics: {count: 16, gbps: 200, link: Ethernet, source: 'oci-hpc healthchecks'}
 pcie: {gen: 5, width: 16}
 warn_percent: 0
+source_nodes: 12
 limits:
   - {test: all_reduce, scope: intra, engine: nccl, memory: device, ranks: 8, bytes: 1GiB, measure_at: 8GiB, at_least: 346.5, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
      source: '77 % of NVLink, 450 GB/s'}

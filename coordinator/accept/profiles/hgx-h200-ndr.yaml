@@ -4,6 +4,7 @@ gpus: {count: 8, product: 'NVIDIA H200', nvlinks: 18, nvlink_gb_per_s: 450, sour
 nics: {count: 8, gbps: 400, link: InfiniBand, source: 'Azure azurehpc-health-checks nd96isr_h200_v5; gpud: at least 8 × 400'}
 pcie: {gen: 5, width: 16}
 warn_percent: 0
+source_nodes: 12
 limits:
   - {test: all_reduce, scope: intra, engine: nccl, memory: device, ranks: 8, bytes: 1GiB, measure_at: 8GiB, at_least: 346.5, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
      source: '77 % of NVLink, 450 GB/s'}

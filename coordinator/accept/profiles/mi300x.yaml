@@ -4,6 +4,7 @@ gpus: {count: 8, product: 'MI300X', source: 'ml-engineering network/README.md: 7
 nics: {count: 8, gbps: 400, link: '', source: 'ml-engineering network/README.md'}
 pcie: {gen: 5, width: 16}
 warn_percent: 0
+source_nodes: 2
 limits:
   - {test: all_reduce, scope: intra, engine: rccl, memory: device, ranks: 8, bytes: 1GiB, at_least: 282, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
      source: '63 % of Infinity Fabric, 448 GB/s'}

@@ -160,6 +160,9 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) record.Result 
 	if transports := s.NCCL.Transports(); transports != "" {
 		effective[record.NCCLTransports] = transports
 	}
+	if s.NCCL.RanNVLS() {
+		effective[record.NCCLRanNVLS] = "ran"
+	}
 	if len(effective) > 0 {
 		r.Effective = effective
 	}

@@ -1,0 +1,67 @@
+package accept
+
+import (
+	"slices"
+	"strings"
+
+	"busbw/collectives/reduce"
+	"busbw/reports/record"
+)
+
+// excludesNVLS reports whether the settings, the type or the reduction of a run keep NCCL from using NVLink SHARP.
+func excludesNVLS(r *record.Result) bool {
+	algorithms := strings.ToLower(r.Config["NCCL_ALGO"])
+	excluding := strings.Contains(algorithms, "^")
+	notAllowed := algorithms != "" && strings.Contains(algorithms, "nvls") == excluding
+	return r.Config["NCCL_NVLS_ENABLE"] == "0" || notAllowed || !switchCanReduce(r)
+}
+
+// switchCanReduce follows ncclNvlsSupported in NCCL's src/include/device.h. What a log does not state is taken to be possible.
+func switchCanReduce(r *record.Result) bool {
+	op, err := reduce.ParseOp(r.Redop)
+	if err != nil {
+		op = reduce.Sum
+	}
+	dtype, err := reduce.ParseDtype(r.Dtype)
+	if err != nil {
+		dtype = reduce.Int32
+	}
+	switch dtype {
+	case reduce.Int32, reduce.Uint32, reduce.Int64, reduce.Uint64, reduce.Half, reduce.BFloat16:
+		return op == reduce.Sum || op == reduce.Min || op == reduce.Max
+	case reduce.Float, reduce.Double:
+		return op == reduce.Sum
+	}
+	return false
+}
+
+// ranNVLS reports whether a result shows that NCCL used NVLink SHARP.
+func ranNVLS(r *record.Result) bool {
+	namesNVLS := func(algorithms string) bool { return strings.Contains(strings.ToLower(algorithms), "nvls") }
+	allowed := strings.ToLower(r.Config["NCCL_ALGO"])
+	isOther := func(word string) bool { return !strings.HasPrefix(word, "nvls") }
+	forced := allowed != "" && !slices.ContainsFunc(strings.Split(allowed, ","), isOther)
+	return forced || namesNVLS(r.Effective[record.NCCLAlgorithm]) || r.Effective[record.NCCLRanNVLS] != ""
+}
+
+// excuseRings turns a missed limit that needs NVLS into a warning, if the test reaches the other limits and may have run
+// without NVLS. A log seldom shows the settings, and NVIDIA recommends NCCL_ALGO=Ring for testing the network of two nodes.
+func (p *Profile) excuseRings(f record.Finding, l *Limit, g *measurement, ofGroup []measurement) record.Finding {
+	if f.Verdict != record.Fail || !l.NVLS || ranNVLS(g.result) {
+		return f
+	}
+	var others []record.Finding
+	for i := range p.Limits {
+		if other := &p.Limits[i]; !other.NVLS && other.Test == l.Test {
+			for _, m := range other.pick(ofGroup, false) {
+				others = append(others, p.judgeMeasurement(other, &m))
+			}
+		}
+	}
+	if len(others) > 0 && record.Worst(others) != record.Fail {
+		f.Verdict = record.Warn
+		f.Got += ", which is normal for rings: either NVLS was switched off (NCCL_ALGO, NCCL_NVLS_ENABLE), or it is not working"
+		f.Remedy = "repeat the test with NCCL_DEBUG=INFO NCCL_DEBUG_SUBSYS=INIT,ENV,TUNING; if NVLS is not off, check the fabric manager"
+	}
+	return f
+}
