@@ -6,11 +6,14 @@ import (
 	"io"
 	"io/fs"
 	"net/netip"
+	"os"
 	"path"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"golang.org/x/sys/unix"
 
 	"busbw/rdma/naming"
 	"busbw/reports/textfmt"
@@ -26,7 +29,8 @@ type HCA struct {
 	Path     string // PCI path below /sys/devices, "pci0000:3a/0000:3a:00.0/0000:3b:00.0"
 	NUMA     *int   // device/numa_node; nil if it is -1
 	Ports    []Port
-	Hidden   string // why libibverbs does not list the device; set by Hide
+	Hidden   string // why libibverbs does not list the device; set by MarkHidden
+	Withheld bool   // it is hidden because this process was not given its device file
 	Switches bool   // the device only manages its board's NVSwitches
 	IWARP    bool   // node_type is RNIC
 }
@@ -240,7 +244,7 @@ func hex16(s string) uint16 {
 }
 
 // MarkHidden marks the devices that sysfs lists but libibverbs does not. The library lists only devices with a node in
-// /dev/infiniband, and a container often has only some of them. Use Hide only on a live machine, because a copy of
+// /dev/infiniband, and a container often has only some of them. Use it only on a live machine, because a copy of
 // its files may lack /dev.
 func MarkHidden(root fs.FS, hcas []HCA) error {
 	const verbs = "sys/class/infiniband_verbs"
@@ -259,10 +263,21 @@ func MarkHidden(root fs.FS, hcas []HCA) error {
 		n := node[h.Name]
 		if n == "" {
 			h.Hidden = "it has no node in /dev/infiniband: the module ib_uverbs is not loaded"
-		} else if _, err := fs.Stat(root, path.Join("dev/infiniband", n)); err != nil {
-			h.Hidden = "hidden from this container: /dev/infiniband/" + n + " is missing (docker: --device=/dev/infiniband/" +
+		} else if !CanUse(root, path.Join("dev/infiniband", n)) {
+			h.Withheld = true
+			h.Hidden = "hidden from this container: /dev/infiniband/" + n + " is missing or denied (docker: --device=/dev/infiniband/" +
 				textfmt.ShellQuote(n) + ")"
 		}
 	}
 	return nil
+}
+
+// CanUse reports whether a device file exists and, on this machine, whether its mode and the device cgroup allow its
+// use. It does not open the file, which would start a GPU.
+func CanUse(root fs.FS, name string) bool {
+	if root == os.DirFS("/") {
+		return unix.Access("/"+name, unix.R_OK|unix.W_OK) == nil
+	}
+	_, err := fs.Lstat(root, name)
+	return err == nil
 }

@@ -93,7 +93,7 @@ func (f *selftestFlags) resolve(cmd *cobra.Command) error {
 
 // deviceCount returns the number of GPUs, or else of RDMA devices but at least 2. It asks no driver, which may hang.
 func deviceCount(root fs.FS) int {
-	gpus, _ := topo.GPUs(root) // what cannot be read counts as absent
+	gpus, _ := topo.OwnGPUs(root) // what cannot be read counts as absent
 	if len(gpus) > 0 {
 		return len(gpus)
 	}

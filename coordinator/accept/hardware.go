@@ -9,6 +9,9 @@ import (
 	"busbw/reports/record"
 )
 
+// giveAll is the remedy if a profile counts devices that are hidden.
+const giveAll = "to verify the whole node, give the worker all of its GPUs and NICs"
+
 // Hardware compares a node's GPUs, NVLinks and ports with the profile. fits is false if the node is of another
 // type, so that the profile's limits do not apply.
 func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) {
@@ -32,10 +35,12 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 			}
 			names = append(names, x.Name)
 		}
-		got := countNames(names)
+		got, hiddenGPUs := countNames(names), record.CountHidden(t.Hidden, record.GPUs)
 		switch {
 		case len(t.GPUs) == 0 && t.NoGPUs != "":
 			add("GPUs", record.Unknown, t.NoGPUs, want, "")
+		case match < g.Count && match == len(t.GPUs) && match+hiddenGPUs >= g.Count:
+			add("GPUs", record.Unknown, fmt.Sprintf("%d of the machine's %d GPUs are hidden", hiddenGPUs, match+hiddenGPUs), want, giveAll)
 		case len(t.GPUs) == 0:
 			fits = false
 			add("GPUs", record.Fail, "none", want, "check that the profile matches this node, and that the GPU driver is loaded")
@@ -63,7 +68,7 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 		fast := 0
 		var names []string
 		for _, x := range t.NICs {
-			if !x.RDMA || x.Switches {
+			if !x.RDMA || x.Switches || x.Spare {
 				continue
 			}
 			text := x.Name + " down"
@@ -78,6 +83,8 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 		switch {
 		case t.NoNICs != "":
 			add("NICs", record.Unknown, t.NoNICs, want, "")
+		case fast < n.Count && fast+record.CountHidden(t.Hidden, record.NICs) >= n.Count:
+			add("NICs", record.Unknown, fmt.Sprintf("%d such ports, and hidden NICs", fast), want, giveAll)
 		case fast < n.Count:
 			got := strings.Join(names, ", ")
 			if got == "" {

@@ -222,16 +222,22 @@ func CompareFacts(nodes []NodeFacts) []record.Finding {
 	var out []record.Finding
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		by := map[string][]string{} // nodes by value
+		compared := 0
 		for _, n := range nodes {
-			v := n.Facts[name]
-			by[v] = append(by[v], n.Node)
+			if v := n.Facts[name]; v != record.NotCompared {
+				by[v] = append(by[v], n.Node)
+				compared++
+			}
+		}
+		if compared < 2 {
+			continue
 		}
 		f := ruleFor(name)
 		if f.unique {
 			out = append(out, checkDistinct(f, name, by, machines)...)
 			continue
 		}
-		out = append(out, checkEqual(f, name, by, len(nodes))...)
+		out = append(out, checkEqual(f, name, by, compared)...)
 	}
 	return out
 }

@@ -8,6 +8,8 @@ package findingid
 
 // RDMA ports and the fabric.
 const (
+	HiddenDevices    = "hidden-devices"
+	NICDriver        = "nic-driver"
 	RDMAPortState    = "rdma-port-state"
 	RDMAPortRate     = "rdma-port-rate"
 	RDMAMTU          = "rdma-mtu"
@@ -186,6 +188,8 @@ type Entry struct {
 // All returns every finding id, in the order of the manual's table.
 func All() []Entry {
 	return []Entry{
+		{HiddenDevices, Setup, Reported, "GPUs and NICs of other containers, jobs or virtual machines, which are not judged"},
+		{NICDriver, Node, Reported, "a NIC on the PCI bus that has no RDMA device"},
 		{RDMAPortState, Fabric, Reported, "state of each RDMA port, and why it is not active: cable, module, peer or subnet manager"},
 		{RDMAPortRate, Node, Counted, "rate and lanes of a port, against the expected rate, the other ports and the NIC's type"},
 		{RDMAMTU, Setup, Reported, "active MTU of a port, and the bandwidth that its headers cost"},
@@ -222,7 +226,7 @@ func All() []Entry {
 
 		{GPUCount, Node, Counted, "number and model of the GPUs"},
 		{GPUDriver, Node, Reported, "the GPU driver did not start, cannot read a GPU, or does not match its libraries"},
-		{GPUNVLink, Node, Reported, "active NVLinks against the number that the model has, and their rate"},
+		{GPUNVLink, Node, Reported, "active NVLinks against the number that the model has, and their rate; n/a if MIG has disabled them"},
 		{GPUNVLinkErrors, Node, Reported, "NVLink error counters"},
 		{GPUXGMI, Node, Reported, "xGMI links between AMD GPUs"},
 		{GPUFabric, Fabric, Reported, "registration with the NVSwitch fabric (Fabric Manager), its health, and IMEX channels"},

@@ -12,8 +12,10 @@ type Topology struct {
 	NoGPUs string `json:"no_gpus,omitempty"` // why the GPUs are unknown or incomplete
 	NICs   []NIC  `json:"nics"`
 	NoNICs string `json:"no_nics,omitempty"` // why the NICs are unknown
-	// Virtual is the number of RDMA devices that are left out because they are virtual functions of listed ones.
+	// Virtual is the number of RDMA devices that are left out because they are idle virtual functions of listed ones.
 	Virtual int `json:"virtual_functions,omitempty"`
+	// Hidden lists the devices that the machine has but the process may not use. They are in no other field.
+	Hidden []HiddenDevice `json:"hidden,omitempty"`
 	// Paths[i][j] is the path from device i to device j (GPUs first, then NICs), as nvidia-smi topo -m prints it:
 	// "X", "NV18", "PIX", "PXB", "PHB", "NODE" or "SYS". It is "XGMI" between AMD GPUs, and "?" if unknown.
 	Paths  [][]string       `json:"paths"`
@@ -24,6 +26,27 @@ type Topology struct {
 	// Inventory holds models and versions, by item name. Older releases report none.
 	Inventory map[string]string `json:"inventory,omitempty"`
 }
+
+// HiddenDevice is a GPU or NIC that belongs to another container, job or virtual machine.
+type HiddenDevice struct {
+	Class DeviceClass `json:"class"`
+	Name  string      `json:"name"` // of its RDMA device, or else its PCI address
+	PCI   string      `json:"pci,omitempty"`
+	Why   string      `json:"why"`
+}
+
+// CountHidden counts the hidden devices of a class.
+func CountHidden(hidden []HiddenDevice, class DeviceClass) (n int) {
+	for _, h := range hidden {
+		if h.Class == class {
+			n++
+		}
+	}
+	return n
+}
+
+// NotCompared is the value of a node's fact that depends on hidden devices.
+const NotCompared = "unknown, because devices are hidden"
 
 // NIC is an RDMA device, or a network interface if the node has no RDMA devices.
 type NIC struct {
@@ -38,6 +61,7 @@ type NIC struct {
 	Layer    string   `json:"layer,omitempty"`              // "InfiniBand", "Ethernet"
 	Netdev   []string `json:"netdev,omitempty"`             // its network interfaces
 	Switches bool     `json:"manages_nvswitches,omitempty"` // it only manages NVSwitches and carries no data
+	Spare    bool     `json:"spare,omitempty"`              // a virtual function of another listed NIC, whose port it shares
 
 	// The PCIe link as trained.
 	PCIeGen   *int `json:"pcie_gen,omitempty"`

@@ -18,6 +18,7 @@ import (
 	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/node"
+	"busbw/worker/topo"
 )
 
 // Check is one check of a node.
@@ -40,8 +41,8 @@ type Options struct {
 type snapshot struct {
 	*node.Node
 	opts          Options
-	hcas          []rdma.HCA
-	hcaErr        error
+	machine       topo.Machine
+	hcas          []rdma.HCA  // those of machine
 	pci           []judge.PCI // NICs, GPUs and their upstream bridges
 	guest         bool        // the node is a virtual machine
 	firstCounters map[string]rdma.Counters
@@ -52,6 +53,8 @@ type snapshot struct {
 // All returns the checks of busbw check in the order in which they run.
 func All() []Check {
 	return []Check{
+		{findingid.HiddenDevices, checkHidden},
+		{findingid.NICDriver, checkBareNICs},
 		{findingid.RDMAPortState, checkStates},
 		{findingid.RDMAPortRate, checkRates},
 		{findingid.RDMAMTU, checkMTU},
@@ -118,7 +121,8 @@ func Inspect(ctx context.Context, n *node.Node, o Options) (out []record.Finding
 
 func takeSnapshot(n *node.Node, o Options) *snapshot {
 	s := &snapshot{Node: n, opts: o}
-	s.hcas, s.hcaErr = rdma.HCAs(n.Root)
+	s.machine = topo.ReadMachine(n.Root, n.GPUs, rdma.HCAs)
+	s.hcas = s.machine.HCAs
 	s.firstCounters = s.readCounters()
 	s.pci = s.readPCI()
 	s.guest = strings.Contains(s.readFile("proc/cpuinfo"), " hypervisor")

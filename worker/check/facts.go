@@ -43,8 +43,14 @@ func (s *snapshot) facts() map[string]string {
 		put("machine id", fmt.Sprintf("%x (hashed)", sha256.Sum256([]byte("busbw "+id)))[:16])
 	}
 	put("NCCL files", s.ncclFact())
-	s.gpuFacts(put)
-	s.rdmaFacts(put)
+	putFor := func(class record.DeviceClass) func(name, value string) {
+		if s.hides(class) {
+			return func(name, _ string) { put(name, record.NotCompared) }
+		}
+		return put
+	}
+	s.gpuFacts(putFor(record.GPUs))
+	s.rdmaFacts(putFor(record.NICs))
 	return out
 }
 

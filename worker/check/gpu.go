@@ -19,8 +19,12 @@ import (
 const driverOrigin = judge.Origin("GPU driver")
 
 func checkGPUs(s *snapshot) []record.Finding {
-	out := append(judge.GPUs(s.GPUs, s.NoGPUs, ""), judge.GPUFaults(s.GPUs, driverOrigin, "")...)
+	out := judge.ShareOfGPUs(s.GPUs, record.CountHidden(s.machine.Hidden, record.GPUs), s.NoGPUs, "")
+	out = append(out, judge.GPUFaults(s.GPUs, driverOrigin, "")...)
 	seen := s.devicesOfKind(judge.GPU)
+	if len(seen) == 0 && s.hides(record.GPUs) {
+		return []record.Finding{newFinding(findingid.GPUCount, "GPUs", record.Unknown, "this process has none of the machine's GPUs")}
+	}
 	if len(s.GPUs) == 0 {
 		if len(seen) == 0 && s.exists(pciDir) {
 			return []record.Finding{newFinding(findingid.GPUCount, "GPUs", record.NA, "no GPU on the PCI bus")}
@@ -30,17 +34,7 @@ func checkGPUs(s *snapshot) []record.Finding {
 		}
 		return out
 	}
-	var lost []string
-	for _, d := range seen {
-		known := false
-		for _, g := range s.GPUs {
-			known = known || g.PCI == d.Addr || g.PCI == ""
-		}
-		if !known {
-			lost = append(lost, d.Addr)
-		}
-	}
-	if len(lost) > 0 {
+	if lost := s.machine.Lost; len(lost) > 0 {
 		f := newFinding(findingid.GPUCount, "GPUs that the driver does not show", record.Fail, strings.Join(lost, ", "))
 		f.Want, f.Remedy = "every GPU on the PCI bus", "check the kernel log for why the driver skipped it; reset the GPU or reboot"
 		f.Evidence = evidence("/"+pciDir, f.Got)

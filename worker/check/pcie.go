@@ -29,7 +29,8 @@ func (s *snapshot) readPCI() []judge.PCI {
 					sum += p.Gbps
 				}
 			}
-			nics[h.PCI] = sum
+			physical := topo.PhysicalFunction(s.Root, h.PCI) // its virtual functions share its link and its port
+			nics[physical] = max(nics[physical], sum)
 		}
 	}
 	busy := map[string]*bool{}
@@ -51,7 +52,7 @@ func (s *snapshot) readPCI() []judge.PCI {
 		switch {
 		case nic:
 			kind = judge.NIC
-		case gpu || topo.ReadDevice(s.Root, addr).IsGPU():
+		case gpu || !s.machine.Hides(addr) && topo.ReadDevice(s.Root, addr).IsGPU():
 			kind = judge.GPU
 		default:
 			continue

@@ -20,16 +20,13 @@ import (
 // noDeviceFindings returns a finding if the node has no RDMA device, or if the devices cannot be read.
 func (s *snapshot) noDeviceFindings(id string) []record.Finding {
 	switch {
-	case s.hcaErr != nil:
-		return []record.Finding{newFinding(id, "RDMA devices", record.Unknown, s.hcaErr.Error())}
-	case len(s.hcas) == 0 && id == findingid.RDMAPortState && len(topo.RDMACards(s.Root)) > 0:
-		f := newFinding(id, "RDMA devices", record.Unknown,
-			fmt.Sprintf("no RDMA device, although RDMA NICs are on the PCI bus: %s", strings.Join(topo.RDMACards(s.Root), ", ")))
-		f.Evidence = evidence("/"+pciDir, f.Got)
-		f.Remedy = "load the NIC's RDMA driver (mlx5_ib, rdma-core's udev rules); " +
-			"a container needs /sys/class/infiniband and /dev/infiniband (--device=/dev/infiniband)"
+	case s.machine.HCAErr != nil:
+		return []record.Finding{newFinding(id, "RDMA devices", record.Unknown, s.machine.HCAErr.Error())}
+	case len(s.hcas) == 0 && s.hides(record.NICs):
+		f := newFinding(id, "RDMA devices", record.Unknown, "this process has none of the machine's RDMA devices")
+		f.Remedy = "a container needs /sys/class/infiniband and /dev/infiniband (docker: --device=/dev/infiniband)"
 		return []record.Finding{f}
-	case len(s.hcas) == 0 && id == findingid.RDMAPortState:
+	case len(s.hcas) == 0 && len(s.machine.BareNICs) == 0:
 		return []record.Finding{newFinding(id, "RDMA devices", record.NA, "no RDMA device (/sys/class/infiniband is empty or absent)")}
 	}
 	return nil

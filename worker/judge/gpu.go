@@ -26,6 +26,11 @@ func gpuFinding(id, node string, g record.GPU) record.Finding {
 // GPUs checks that the GPUs of a node are of one model and that none seems to be missing. why is the reason if they
 // could not be listed.
 func GPUs(gpus []record.GPU, why, node string) []record.Finding {
+	return ShareOfGPUs(gpus, 0, why, node)
+}
+
+// ShareOfGPUs is GPUs for a process from which some GPUs are hidden. Any number of the others is usual then.
+func ShareOfGPUs(gpus []record.GPU, hidden int, why, node string) []record.Finding {
 	f := record.Finding{ID: findingid.GPUCount, Node: node, Subject: "GPUs", Verdict: record.Pass}
 	if len(gpus) == 0 {
 		f.Verdict, f.Got = record.NA, "no GPU"
@@ -47,7 +52,7 @@ func GPUs(gpus []record.GPU, why, node string) []record.Finding {
 	slices.Sort(kinds)
 	f.Got = strings.Join(kinds, ", ")
 	f.Evidence = []record.Evidence{{From: "GPUs shown", Value: f.Got}}
-	oneShortOfPowerOfTwo := len(gpus)&(len(gpus)+1) == 0
+	oneShortOfPowerOfTwo := hidden == 0 && len(gpus)&(len(gpus)+1) == 0
 	workstation := len(gpus) == 3 && slices.ContainsFunc(gpus, func(g record.GPU) bool { return isDesktopGPU(g.Name) })
 	switch {
 	case len(kinds) > 1:

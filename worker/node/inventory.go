@@ -20,9 +20,9 @@ func Inventory(root fs.FS, gpus []string) map[string]string {
 		return textfmt.Clean(strings.TrimSpace(string(b)), 200)
 	}
 	var models, firmware []string
-	hcas, _ := rdma.Devices(root)
-	for _, h := range hcas {
-		if !h.Switches && !topo.IsVirtualFunction(root, h.PCI) {
+	m := topo.ReadMachine(root, nil, rdma.Devices)
+	for _, h := range m.HCAs {
+		if !h.Switches && !m.IsSpare(root, h) {
 			model := h.Type
 			if board := read("sys/class/infiniband/" + h.Name + "/board_id"); board != "" {
 				model = strings.TrimSpace(model + " board " + board)

@@ -55,7 +55,7 @@ func Read(name, dir string) (*Node, error) {
 			return nil, fmt.Errorf("%s is not a machine's root directory: it has neither sys nor proc", dir)
 		}
 	}
-	if n.GPUs, err = topo.GPUs(n.Root); err != nil {
+	if n.GPUs, err = topo.OwnGPUs(n.Root); err != nil {
 		n.NoGPUs = err.Error()
 	} else if CountVendor(n.GPUs, record.NVIDIA) > 0 {
 		n.NoGPUs = "NVLink, memory, clocks and errors of the GPUs: only the driver reports them, and this is a copy of a machine's files"
@@ -98,7 +98,7 @@ func (n *Node) Topology() record.Topology {
 // incomplete.
 func LocalGPUs(root fs.FS) (gpus []record.GPU, why string) {
 	var reasons []string
-	files, err := topo.GPUs(root)
+	files, err := topo.OwnGPUs(root)
 	if err != nil {
 		reasons = append(reasons, err.Error())
 	}
@@ -111,8 +111,7 @@ func LocalGPUs(root fs.FS) (gpus []record.GPU, why string) {
 	switch {
 	case err == nil && onBus > len(gpus):
 		reasons = append(reasons,
-			fmt.Sprintf("%d NVIDIA GPUs are on the PCI bus, but the driver lists %d (see the kernel log; "+
-				"a container may have been given only some)", onBus, len(gpus)))
+			fmt.Sprintf("%d NVIDIA GPUs are on the PCI bus, but the driver lists %d (see the kernel log)", onBus, len(gpus)))
 	case err != nil && (onBus > 0 || !errors.Is(err, nvml.ErrNoLibrary) && !errors.Is(err, nvml.ErrNoCgo) &&
 		!errors.Is(err, nvml.ErrNoDriver)):
 		reasons = append(reasons, err.Error())
@@ -193,7 +192,7 @@ func Local(ctx context.Context, name string, runner []string, timeout time.Durat
 	n.GPUs = got.GPUs
 	if n.NoGPUs == "" {
 		n.NoGPUs = got.NoGPUs
-	} else if files, err := topo.GPUs(n.Root); err == nil {
+	} else if files, err := topo.OwnGPUs(n.Root); err == nil {
 		n.GPUs = files
 	}
 	return n

@@ -159,7 +159,7 @@ func (r *runner) watchGPUs(addresses []string, direct bool) {
 		n.GPUs, err = d.GPUs()
 	}
 	if err != nil {
-		n.GPUs, _ = topo.GPUs(r.root) // AMD GPUs; on error, no GPU is known
+		n.GPUs, _ = topo.OwnGPUs(r.root) // AMD GPUs; on error, no GPU is known
 	}
 	for i := range n.GPUs {
 		topo.Locate(r.root, &n.GPUs[i])

@@ -246,10 +246,13 @@ func (r *runner) portsOfNCCL(hcas []rdma.HCA) (ports []launch.Rail) {
 // gpuPlaces returns the PCI locations of the ranks' GPUs. With buffers in host memory, a rank uses the ports of the
 // GPU with its index.
 func (r *runner) gpuPlaces() []rdma.Place {
-	if len(r.gpus.own) == 0 {
-		return r.allGPUPlaces()
-	}
 	var addresses []string
+	if len(r.gpus.own) == 0 {
+		gpus, _ := topo.OwnGPUs(r.root) // an unreadable bus has none
+		for _, g := range gpus {
+			addresses = append(addresses, g.PCI)
+		}
+	}
 	for _, g := range r.gpus.own {
 		addresses = append(addresses, g.PCI)
 	}

@@ -173,14 +173,14 @@ func (d Device) ancestors() []string {
 	return d.Path[:len(d.Path)-1]
 }
 
-// RDMACards returns the addresses of up to 16 Mellanox network controllers, whether or not they have a driver.
+// RDMACards returns the addresses of the Mellanox network controllers, whether or not they have a driver.
 func RDMACards(root fs.FS) (out []string) {
 	const mellanox, network = 0x15b3, 0x02
 	all, _ := Addresses(root) // an unreadable bus has none
 	for _, address := range all {
 		dir := pciDevices + "/" + address
 		isCard := readHex(root, dir, "vendor") == mellanox && readHex(root, dir, "class")>>16 == network
-		if isCard && !IsVirtualFunction(root, address) && len(out) < 16 {
+		if isCard && !IsVirtualFunction(root, address) {
 			out = append(out, address)
 		}
 	}

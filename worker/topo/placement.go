@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"strconv"
 	"strings"
+
+	"busbw/rdma"
 )
 
 // Place is where a rank's thread should run: on CPUs[Turn % len(CPUs)], or on any CPU if CPUs is nil.
@@ -19,13 +21,13 @@ type Place struct {
 // node's first global rank, which keeps several nodes on one machine off each other's CPUs.
 func Places(root fs.FS, first, n int) []Place {
 	var at []Place
-	if gpus, err := GPUs(root); err == nil {
+	if gpus, err := OwnGPUs(root); err == nil {
 		for i, g := range gpus {
 			at = append(at, placeNear(g.CPUs, fmt.Sprintf("GPU%d", i)))
 		}
 	}
 	if len(at) == 0 {
-		adapters, _, _ := readNICs(root)
+		adapters, _, _ := readNICs(root, ReadMachine(root, nil, rdma.Devices))
 		for _, a := range adapters {
 			if a.RDMA && a.Up != nil && *a.Up {
 				at = append(at, placeNear(a.CPUs, a.Name))

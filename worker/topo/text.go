@@ -24,8 +24,11 @@ func WriteText(out io.Writer, t record.Topology) error {
 			fmt.Fprintf(w, "  unknown: %s\n", why)
 		}
 	}
+	if len(t.Hidden) > 0 {
+		fmt.Fprintf(w, "  hidden: %s\n", textfmt.Printable(DescribeHidden(t.Hidden)))
+	}
 	if t.Virtual > 0 {
-		fmt.Fprintf(w, "  not shown: %s\n", textfmt.Count(t.Virtual, "virtual function"))
+		fmt.Fprintf(w, "  not shown: %s\n", textfmt.Count(t.Virtual, "idle virtual function"))
 	}
 	if len(t.GPUs)+len(t.NICs) == 0 {
 		fmt.Fprintln(w, "  nothing to show: no GPU or NIC is visible on the PCI bus")

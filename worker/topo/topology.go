@@ -29,11 +29,12 @@ func Read(name string, root fs.FS, gpus []record.GPU, noGPUs string) record.Topo
 	for _, g := range gpus {
 		devices = append(devices, ReadDevice(root, g.PCI))
 	}
-	t.NICs, t.Virtual, t.NoNICs = readNICs(root)
+	m := ReadMachine(root, gpus, rdma.Devices)
+	t.Hidden = m.Hidden
+	t.NICs, t.Virtual, t.NoNICs = readNICs(root, m)
 	for i, n := range t.NICs {
-		d := ReadDevice(root, n.PCI)
-		devices = append(devices, d)
-		setLink(&t.NICs[i], d.Now)
+		devices = append(devices, ReadDevice(root, n.PCI))
+		setLink(&t.NICs[i], ReadDevice(root, PhysicalFunction(root, n.PCI)).Now)
 	}
 	applyDeclared(root, devices)
 	t.Bonds = findBonds(gpus)
@@ -83,23 +84,23 @@ func deviceNames(t record.Topology) (out []string) {
 	return out
 }
 
-// maxNICs is a sanity limit. Virtual functions do not count.
+// maxNICs is a sanity limit. Idle virtual functions do not count.
 const maxNICs = 1024
 
-// readNICs returns the RDMA devices or, if there are none, the network interfaces on the PCI bus. Virtual functions
-// of local NICs are only counted.
-func readNICs(root fs.FS) (out []record.NIC, virtual int, why string) {
+// readNICs returns the RDMA devices or, if there are none, the network interfaces on the PCI bus. Spare virtual
+// functions without an active port are only counted.
+func readNICs(root fs.FS, m Machine) (out []record.NIC, virtual int, why string) {
 	out = []record.NIC{}
-	hcas, err := rdma.Devices(root)
-	if err != nil {
-		why = err.Error()
+	if m.HCAErr != nil {
+		why = m.HCAErr.Error()
 	}
-	for _, h := range hcas {
-		if IsVirtualFunction(root, h.PCI) {
+	for _, h := range m.HCAs {
+		spare := m.IsSpare(root, h)
+		if spare && !slices.ContainsFunc(h.Ports, func(p rdma.Port) bool { return p.State == rdma.PortActive }) {
 			virtual++
 			continue
 		}
-		n := record.NIC{Name: h.Name, RDMA: true, PCI: h.PCI, GUID: h.NodeGUID, NUMA: h.NUMA, Switches: h.Switches}
+		n := record.NIC{Name: h.Name, RDMA: true, PCI: h.PCI, GUID: h.NodeGUID, NUMA: h.NUMA, Switches: h.Switches, Spare: spare}
 		for _, p := range h.Ports {
 			up := p.State == rdma.PortActive
 			if n.Up == nil || up {
@@ -121,16 +122,6 @@ func readNICs(root fs.FS) (out []record.NIC, virtual int, why string) {
 		return []record.NIC{}, virtual, fmt.Sprintf("%d NICs; expected at most %d", len(out), maxNICs)
 	}
 	return out, virtual, why
-}
-
-// IsVirtualFunction reports whether a PCI function is a virtual function of a device in this machine. Inside a
-// guest, a virtual function looks like a physical one.
-func IsVirtualFunction(root fs.FS, address string) bool {
-	if !addressPattern.MatchString(address) {
-		return false
-	}
-	_, err := fs.Stat(root, path.Join(pciDevices, address, "physfn"))
-	return err == nil
 }
 
 func readNetdevs(root fs.FS, address string) (out []string) {

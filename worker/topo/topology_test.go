@@ -225,7 +225,7 @@ func TestDirectLinks(t *testing.T) {
 	}
 }
 
-// On a hypervisor, the NICs' virtual functions are not listed as NICs. Oversized files are truncated.
+// On a hypervisor, the NICs' idle virtual functions are not listed as NICs. Oversized files are truncated.
 func TestVirtualFunctions(t *testing.T) {
 	m, gpus := hgx()
 	for i := range 16 {
@@ -234,6 +234,7 @@ func TestVirtualFunctions(t *testing.T) {
 			place = fmt.Sprintf("pci0000:10/0000:10:01.0/0000:11:00.0/0000:12:01.0/0000:14:%02x.0", i)
 		}
 		m.hca(fmt.Sprintf("mlx5_%d", 20+i), place, "0")
+		m.put(fmt.Sprintf("sys/devices/%s/infiniband/mlx5_%d/ports/1/state", place, 20+i), "1: DOWN")
 		m.link("sys/devices/"+place+"/physfn", "../0000:14:00.0")
 	}
 	vgpu := m.device("pci0000:10/0000:10:01.0/0000:11:00.0/0000:12:00.0/0000:13:00.4", gpuFacts("0"))
