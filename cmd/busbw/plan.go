@@ -28,7 +28,7 @@ import (
 type planFlags struct {
 	series        sizeFlags
 	like          []string
-	whatIf        string
+	whatIf, split string
 	profile       string
 	engine        string
 	metric        string
@@ -59,7 +59,8 @@ measured scale are marked. --output writes ordinary results for busbw report and
   busbw plan --example > cluster.yaml             # a description with comments
   busbw plan cluster.yaml --sizes 2G --nodes 64,512 --format csv
   busbw plan cluster.yaml --what-if four-nics.yaml --op all_reduce,alltoall
-  busbw plan cluster.yaml --step-bytes 14G --compute 300ms --overlap 0.8 --nodes 8,64,512
+  busbw plan cluster.yaml --split "MOD 8"         # groups with one rank of each node
+  busbw plan cluster.yaml --step-bytes 14G --buckets 560 --compute 300ms --overlap 0.8
   busbw plan --like nodes-2.log,nodes-4.log,nodes-8.log --nodes 64,256
   busbw plan --like results/RUN.jsonl.zst --check  # prediction error`,
 		Args: cobra.ArbitraryArgs,
@@ -86,6 +87,7 @@ measured scale are marked. --output writes ordinary results for busbw report and
 	fl.VarP(&f.series.stepBytes, "stepbytes", "i", "size increment, with -f 1")
 	fl.StringSliceVar(&f.series.sizes, "sizes", nil, "list of sizes, instead of -b, -e, -f and -i")
 	fl.IntSliceVar(&f.nodes, "nodes", nil, "node counts (default: as in each description, or as measured)")
+	fl.StringVar(&f.split, "split", "", "predict groups side by side, by a `rule` of busbw run such as \"MOD 8\" or \"DIV 8\"")
 	fl.StringVar(&f.profile, "profile", "", "hardware profile, a name (busbw profile list) or a file, instead of a description")
 	fl.StringSliceVar(&f.like, "like", nil, "results files, acceptances or nccl-tests logs to fit latencies and bandwidths to")
 	fl.StringVar(&f.whatIf, "what-if", "", "second description to compare with")
@@ -125,6 +127,8 @@ func (f *planFlags) validate(files []string) error {
 		return fmt.Errorf("--metric %q: expected auto, busbw or time", f.metric)
 	case f.check && len(f.like) == 0:
 		return errors.New("--check needs results: --like FILE")
+	case f.check && f.split != "":
+		return errors.New("--check predicts the measured cases: omit --split")
 	case f.stepBytes == 0 && (f.compute != 0 || f.overlap != 0 || f.buckets != 1):
 		return errors.New("--compute, --overlap and --buckets require --step-bytes")
 	}
@@ -169,6 +173,11 @@ func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, er
 	}
 	if q.Sizes, err = f.series.sizeList(); err != nil {
 		return nil, usageError{err}
+	}
+	if f.split != "" && f.split != noSplit {
+		if q.Split, err = record.ParseSplit(f.split); err != nil {
+			return nil, usageError{fmt.Errorf("--split %q: %w", f.split, err)}
+		}
 	}
 	for _, name := range f.ops {
 		op, err := collectives.ParseOp(name)

@@ -30,6 +30,7 @@ type Cluster struct {
 	Channels    int   `yaml:"channels"`    // default 1; if absent, Fastest also tries more
 	anyChannels bool  // Channels was absent
 	SHARP       Bool  `yaml:"sharp"`
+	PeerAccess  Bool  `yaml:"peer_access"` // of GPUs without NVLink; default: unknown
 	Overhead    Range `yaml:"overhead_us"` // the fixed cost of a collective of NCCL
 }
 
@@ -54,14 +55,16 @@ func (n *NIC) fabric() ncclmodel.Fabric { return ncclmodel.Fabric(strings.ToLowe
 
 // Leaf describes the leaf switches. The zero value is a single non-blocking switch.
 type Leaf struct {
-	Nodes            int     `yaml:"nodes"`
-	Oversubscription float64 `yaml:"oversubscription"` // NIC bandwidth / uplink bandwidth; default 1
-	Latency          Range   `yaml:"latency_us"`       // added to messages between leaves
+	Nodes            int                 `yaml:"nodes"`
+	Oversubscription float64             `yaml:"oversubscription"` // NIC bandwidth / uplink bandwidth; default 1
+	Latency          Range               `yaml:"latency_us"`       // added to messages between leaves
+	Placement        ncclmodel.Placement `yaml:"placement"`        // of a job's ranks; default: unknown
 }
 
 // Bool is a YAML boolean that keeps invalid text for an error message.
 type Bool struct {
 	Yes     bool
+	no      bool // stated, not absent
 	invalid string
 }
 
@@ -70,7 +73,9 @@ func (a *Bool) UnmarshalYAML(text []byte) error {
 	switch s := strings.TrimSpace(string(text)); strings.ToLower(s) {
 	case "yes", "true", "on":
 		a.Yes = true
-	case "no", "false", "off", "null", "~", "":
+	case "no", "false", "off":
+		a.no = true
+	case "null", "~", "":
 	default:
 		a.invalid = s
 	}
@@ -239,9 +244,14 @@ func (c *Cluster) checkConsistency() error {
 	_, knownGPU := ncclmodel.GenerationOf(c.GPU)
 	switch o := c.Leaf.Oversubscription; {
 	case c.GPU != "" && !knownGPU:
-		return fmt.Errorf("gpu is %.60q: expected a product such as H100 or MI300X, or ampere, hopper, blackwell, amd or pcie", c.GPU)
+		return fmt.Errorf("gpu is %.60q: expected a product such as H100 or MI300X, or ampere, hopper, blackwell, amd or pcie; "+
+			"for another GPU, leave the key out", c.GPU)
 	case c.NIC.Fabric != "" && !slices.Contains(ncclmodel.Fabrics(), c.NIC.fabric()):
 		return fmt.Errorf("nic.fabric is %.60q: expected infiniband, roce, efa, slingshot or tcp", c.NIC.Fabric)
+	case !slices.Contains([]ncclmodel.Placement{"", ncclmodel.Packed, ncclmodel.Scattered}, c.Leaf.Placement):
+		return fmt.Errorf("leaf.placement is %.60q: expected packed or scattered", c.Leaf.Placement)
+	case c.PeerAccess.invalid != "":
+		return fmt.Errorf("peer_access is %.60s: expected true or false", c.PeerAccess.invalid)
 	case c.SHARP.invalid != "":
 		return fmt.Errorf("sharp is %.60s: expected true or false", c.SHARP.invalid)
 	case c.SHARP.Yes && c.NIC.Fabric != "" && c.NIC.fabric() != ncclmodel.InfiniBand:
@@ -281,11 +291,8 @@ func (c *Cluster) doubtfulRates() (warnings []string) {
 
 // CheckNodes returns an error if the cluster cannot have this number of nodes.
 func (c *Cluster) CheckNodes(nodes int) error {
-	switch {
-	case nodes < 1 || nodes > maxNodes || nodes > maxNodes/c.GPUs:
+	if nodes < 1 || nodes > maxNodes/c.GPUs {
 		return fmt.Errorf("nodes is %d: expected at least 1, and at most %d GPUs in all", nodes, maxNodes)
-	case c.NVLink.Domain > c.GPUs && nodes*c.GPUs > c.NVLink.Domain && nodes*c.GPUs%c.NVLink.Domain != 0:
-		return fmt.Errorf("nodes is %d: expected whole NVLink domains of %d nodes", nodes, c.NVLink.Domain/c.GPUs)
 	}
 	return nil
 }
@@ -319,6 +326,7 @@ leaf:
   nodes: 32               # per leaf (with rails: per group of leaves)
   oversubscription: 2     # NIC bandwidth / uplink bandwidth; default 1
   latency_us: [0.5, 2]    # added to messages between leaves
+  # placement: packed     # ranks in leaf order, or scattered; default: the range has both
 
 # sharp: true             # NCCL reduces in the InfiniBand switches
 # docs/plan.md lists the keys for efficiencies, latencies and the native engine.

@@ -62,7 +62,6 @@ func TestInvalidDescriptionsNameTheField(t *testing.T) {
 		good + "channels: 65\n":                                "channels is 65: expected 1 to 64",
 		good + "chunk_bytes: -1\n":                             "chunk_bytes is -1",
 		"nodes: 4\ngpus_per_node: 8\nnvlink:\n  domain: 12\n":  "nvlink.domain is 12 GPUs",
-		"nodes: 40\ngpus_per_node: 4\nnvlink:\n  domain: 72\n": "whole NVLink domains of 18 nodes",
 		"nodes: 4\ngpus_per_node: 8\nnic:\n  gb_per_s: [60, 50]\n": "nic.gb_per_s is [60, 50]: expected 0.001 to 1e+06, " +
 			"with the lower bound first",
 		"nodes: 4\ngpus_per_node: 8\nnic:\n  gb_per_s: .inf\n":  "nic.gb_per_s is +Inf",

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 
+	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/terminal"
@@ -73,7 +74,7 @@ func crossValidateNCCL(results []record.Result, layout *Cluster) (Holdout, error
 		if !held(m) || m.Ranks != m.Nodes*part.machine.GPUs {
 			continue
 		}
-		p, err := part.predict(m.op, m.Bytes, m.Nodes)
+		p, err := part.predict(m.op, m.Bytes, m.Nodes, ncclmodel.Group{})
 		if err != nil {
 			return h, err
 		}

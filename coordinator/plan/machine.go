@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"busbw/collectives"
+	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/record"
 )
 
@@ -115,6 +116,12 @@ func (m *Machine) pathModel(path string, op collectives.Op, algorithm string, ra
 func (m *Machine) fabric(op collectives.Op, algorithm string, nodes int, e scenario) (f collectives.Fabric, err error) {
 	if err := m.CheckNodes(nodes); err != nil {
 		return f, err
+	}
+	if m.hasPartialRacks(nodes) {
+		return f, fmt.Errorf("%w: %d nodes: the native engine needs as many in each NVLink domain; use --engine nccl", ErrRequest, nodes)
+	}
+	if m.Leaf.Placement == ncclmodel.Scattered {
+		return f, fmt.Errorf("%w: leaf.placement: the native engine has ranks in leaf order; use --engine nccl", ErrDescription)
 	}
 	if m.SHARP.Yes {
 		return f, fmt.Errorf("%w: sharp: the native engine does not reduce in switches; omit it, or use --engine nccl", ErrDescription)

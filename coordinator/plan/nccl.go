@@ -16,14 +16,21 @@ func (c *Cluster) ncclSystem(e scenario) ncclmodel.System {
 	s := ncclmodel.System{
 		Fabric: c.NIC.fabric(), SHARP: c.SHARP.Yes, GPUs: c.GPUs, NICs: c.NICs, Domain: c.NVLink.Domain,
 		NVLinkGBps: e.value(c.NVLink.GBps, true), NICGBps: e.value(c.NIC.GBps, true),
-		Leaf:  ncclmodel.Leaf{Nodes: c.Leaf.Nodes, Oversubscription: c.Leaf.Oversubscription, Latency: e.value(c.Leaf.Latency, false)},
-		Links: ncclmodel.DefaultLinks(c.NIC.fabric()),
+		Leaf: ncclmodel.Leaf{
+			Nodes: c.Leaf.Nodes, Oversubscription: c.Leaf.Oversubscription, Latency: e.value(c.Leaf.Latency, false), Placement: c.Leaf.Placement,
+		},
 	}
 	if s.SHARP {
 		s.Fabric = ncclmodel.InfiniBand
 	}
 	if s.GPU, _ = ncclmodel.GenerationOf(c.GPU); s.GPU == "" {
 		s.GPU, s.GPUGuessed = ncclmodel.GenerationAt(likelyCase.value(c.NVLink.GBps, true)), true
+	}
+	s.Links = ncclmodel.DefaultLinks(s.GPU, s.Fabric)
+	if c.PeerAccess.Yes {
+		s.Path = ncclmodel.PeerAccess
+	} else if c.PeerAccess.no {
+		s.Path = ncclmodel.ThroughHost
 	}
 	// The defaults of a description are those of the native engine. Descriptions that were copied from an example
 	// state them too, and do not mean to replace the fitted values.
@@ -47,17 +54,22 @@ func (c *Cluster) ncclSystem(e scenario) ncclmodel.System {
 
 // PredictNCCL predicts what NCCL takes on the described cluster. It does not use m.Measured.
 func (m *Machine) PredictNCCL(op collectives.Op, asked int64, nodes int) (Prediction, error) {
-	p := Prediction{Op: op, Nodes: nodes, Ranks: nodes * m.GPUs, Asked: asked}
+	return m.predictGroup(op, asked, nodes, ncclmodel.Group{})
+}
+
+func (m *Machine) predictGroup(op collectives.Op, asked int64, nodes int, g ncclmodel.Group) (Prediction, error) {
+	p := m.newPrediction(op, asked, nodes, g)
 	if err := m.checkNCCL(op, asked, nodes); err != nil {
 		return p, err
 	}
-	p.Bytes = RoundSize(op, asked, p.Ranks)
 	system := m.NCCLSystem()
+	system.Group = g
 	likely := system.Predict(op, p.Bytes, nodes)
 	p.Algorithm, p.Note = likely.Choice.String(), likely.Note
 	p.Seconds, p.Low, p.High = likely.Seconds, likely.Low, likely.High
 	for _, e := range []scenario{bestCase, worstCase} {
-		if end := m.ncclSystem(e); end != system {
+		end := m.ncclSystem(e)
+		if end.Group = g; end != system {
 			q := end.Predict(op, p.Bytes, nodes)
 			p.Low, p.High = min(p.Low, q.Low), max(p.High, q.High)
 		}
@@ -100,6 +112,12 @@ func (m *Machine) Assumptions() []string {
 	}
 	if s.Fabric == "" && m.NIC.GBps.isSet() {
 		all = append(all, "nic.fabric is not stated: InfiniBand or RoCE; the interval includes slower fabrics")
+	}
+	if s.GPU == ncclmodel.PCIe && s.Path == 0 && m.NVLink.Domain > 1 {
+		all = append(all, "peer_access is not stated: the GPUs have it; the slow end is for traffic through the host")
+	}
+	if s.GPU != ncclmodel.PCIe && s.Path != 0 {
+		all = append(all, "peer_access applies only to GPUs without NVLink")
 	}
 	if s.GPU == ncclmodel.AMD {
 		all = append(all, "RCCL is modelled as NCCL without NVLS; its algorithm and protocol may differ")

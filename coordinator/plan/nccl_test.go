@@ -29,14 +29,14 @@ func TestNCCLFollowsTheDescription(t *testing.T) {
 	}{
 		{"gpu: H100", "gpu: H100\nnics_per_node: 4", 16 << 30, Range{Low: 1.6, High: 2}, "NIC"},
 		{"gb_per_s: 50", "gb_per_s: 50, efficiency: 0.5", 16 << 30, Range{Low: 1.6, High: 2}, "NIC"},
-		{"gb_per_s: 50", "gb_per_s: 50, efficiency: [0.73, 0.98]", 16 << 30, Range{Low: 1, High: 1}, "NIC and NVLink"}, // as in old examples
-		{"450", "450, efficiency: 0.2", 16 << 30, Range{Low: 3, High: 4}, "NVLink"},
+		{"gb_per_s: 50", "gb_per_s: 50, efficiency: [0.73, 0.98]", 16 << 30, Range{Low: 1, High: 1}, "NIC"}, // as in old examples
+		{"450", "450, efficiency: 0.2", 16 << 30, Range{Low: 2.3, High: 2.7}, "NVLink"},                     // NVLS loads it less than a ring
 		{"gpu: H100", "gpu: H100\nleaf: {nodes: 2, oversubscription: 8}", 16 << 30, Range{Low: 3, High: 8}, "leaf uplinks"},
 		{"H100\nnvlink: {gb_per_s: 450", "L40S\nnvlink: {gb_per_s: 31.5", 16 << 30, Range{Low: 10, High: 15}, "PCIe"},
 		{"InfiniBand", "efa", 8, Range{Low: 1.5, High: 4}, "latency"},
 		{"gb_per_s: 50", "gb_per_s: 50, latency_us: 2", 8, Range{Low: 0.1, High: 0.5}, "latency"},
 		{"gpu: H100", "gpu: H100\noverhead_us: 1000", 8, Range{Low: 5, High: 20}, "latency"},
-		{"gpu: H100", "gpu: H100\nsharp: true", 64 << 20, Range{Low: 0.4, High: 0.9}, "NIC"},
+		{"gpu: H100", "gpu: H100\nsharp: true", 64 << 20, Range{Low: 0.4, High: 0.9}, "NVLink"},
 	} {
 		base, p := predictChanged(t, c.bytes, "", ""), predictChanged(t, c.bytes, c.old, c.new)
 		if x := p.Seconds / base.Seconds; x < c.slower.Low || x > c.slower.High || p.Terms[0].Name != c.bottleneck {

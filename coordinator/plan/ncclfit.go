@@ -18,7 +18,8 @@ import (
 type ncclFit struct {
 	machine    *Machine
 	system     ncclmodel.System
-	covariance matrix // of the logarithms of the fitted constants
+	lineRates  *ncclmodel.System // bounds the predictions; nil if the measurements exceed it
+	covariance matrix            // of the logarithms of the fitted constants
 	points     []ncclPoint
 	nodes      int  // most that were measured together
 	noNetwork  bool // neither measured nor described
@@ -170,9 +171,23 @@ func (f *ncclFit) fit(results []record.Result, layout *Cluster) error {
 		f.system.Links = start
 	}
 	f.regress(deviations)
+	lineRates := c.ncclSystem(bestCase)
+	if guessNVLink {
+		lineRates.NVLinkGBps = math.Inf(1)
+	}
+	if guessNIC {
+		lineRates.NICGBps = math.Inf(1)
+	}
+	f.lineRates = &lineRates
 	for i := range f.points {
 		p := &f.points[i]
 		p.residual, p.choice = f.residual(&f.system, p), f.system.Choose(p.op, p.Bytes, p.Nodes)
+		if p.Ranks == p.Nodes*c.GPUs && p.Seconds < lineRates.LeastTime(p.op, RoundSize(p.op, p.Bytes, p.Ranks), p.Nodes) {
+			f.lineRates = nil
+		}
+	}
+	if f.lineRates == nil {
+		f.assumed = append(f.assumed, "a result is faster than the stated links allow, so their rates do not bound the predictions")
 	}
 	return nil
 }
@@ -199,11 +214,11 @@ func rackDomain(gpu string, perNode, nodes int) int {
 		return 0
 	}
 	for _, rack := range []int{18, 16} {
-		if nodes <= rack || nodes%rack == 0 {
+		if nodes%rack == 0 && nodes > 16 {
 			return rack * perNode
 		}
 	}
-	return 0
+	return 18 * perNode
 }
 
 // typicalRates returns the GB/s of NVLink, and of the NIC, that a GPU of this name usually has. A fit starts there.
@@ -264,14 +279,20 @@ func (f *ncclFit) source() string {
 // parameters lists the fitted constants.
 func (f *ncclFit) parameters() string {
 	s := &f.system
-	parts := []string{shortTimes(s.Links.Overhead*1e-6) + " per collective"}
+	latency := func(index int, us float64) string {
+		if math.Sqrt(f.covariance[index][index]) > 0.8*latencyDeviation { // the results say little about it
+			return shortTimes(us*1e-6) + " (assumed)"
+		}
+		return shortTimes(us * 1e-6)
+	}
+	parts := []string{latency(4, s.Links.Overhead) + " per collective"}
 	if s.Domain > 1 {
 		parts = append(parts, fmt.Sprintf("NVLink %s GB/s and %s per hop",
-			threeDigits(s.NVLinkGBps*s.Links.NVLinkEfficiency), shortTimes(s.Links.NVLinkLatency*1e-6)))
+			threeDigits(s.NVLinkGBps*s.Links.NVLinkEfficiency), latency(2, s.Links.NVLinkLatency)))
 	}
 	if !f.noNetwork {
 		parts = append(parts, fmt.Sprintf("network %s GB/s per node and %s per hop",
-			threeDigits(float64(s.NICs)*s.NICGBps*s.Links.NICEfficiency), shortTimes(s.Links.NICLatency*1e-6)))
+			threeDigits(float64(s.NICs)*s.NICGBps*s.Links.NICEfficiency), latency(3, s.Links.NICLatency)))
 	}
 	return strings.Join(parts, "; ")
 }

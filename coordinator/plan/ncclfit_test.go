@@ -8,6 +8,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/accept"
+	"busbw/coordinator/plan/ncclmodel"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -83,7 +84,7 @@ func mustFitNCCL(t *testing.T, results []record.Result, layout *Cluster) *ncclFi
 
 func (f *ncclFit) mustPredict(t *testing.T, op collectives.Op, bytes int64, nodes int) Prediction {
 	t.Helper()
-	p, err := f.predict(op, bytes, nodes)
+	p, err := f.predict(op, bytes, nodes, ncclmodel.Group{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,7 +166,7 @@ func TestFitFindsTheLinks(t *testing.T) {
 }
 
 func TestOneNodeSaysNothingAboutTheNetwork(t *testing.T) {
-	if _, err := mustFitNCCL(t, alpsResults(1), nil).predict(collectives.AllReduce, 1<<20, 2); !errors.Is(err, ErrRequest) {
+	if _, err := mustFitNCCL(t, alpsResults(1), nil).predict(collectives.AllReduce, 1<<20, 2, ncclmodel.Group{}); !errors.Is(err, ErrRequest) {
 		t.Errorf("error %v", err)
 	}
 }

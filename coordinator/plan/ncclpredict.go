@@ -20,31 +20,47 @@ type measuredRun []ncclPoint
 const trustedDoublings = 3
 
 // predict returns the fitted model's time, corrected by what the model missed in the nearest measurements.
-func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int) (Prediction, error) {
+func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int, g ncclmodel.Group) (Prediction, error) {
 	m := f.machine
-	p := Prediction{Op: op, Nodes: nodes, Ranks: nodes * m.GPUs, Asked: asked, Bytes: RoundSize(op, asked, nodes*m.GPUs)}
-	if f.noNetwork && p.Ranks > m.NVLink.Domain {
+	p := m.newPrediction(op, asked, nodes, g)
+	if f.noNetwork && (p.Ranks > m.NVLink.Domain || g.Domains > 1) {
 		return p, fmt.Errorf("%w: %s: no result crosses the network; measure more nodes, or add a description or --profile",
 			ErrRequest, textfmt.Count(nodes, "node"))
 	}
-	model := f.system.Predict(op, p.Bytes, nodes)
+	system := f.system
+	system.Group, system.Leaf.Placement = g, cmp.Or(system.Leaf.Placement, ncclmodel.Packed)
+	model := system.Predict(op, p.Bytes, nodes)
 	p.Algorithm, p.Terms = model.Choice.String(), ncclTerms(model.Shares)
 	runs := f.runsLike(op, nodes)
 	p.Extrapolated = f.extrapolations(&p, runs)
+	if g.Ranks > 0 {
+		runs, p.Extrapolated = nil, []string{"the groups have the fitted links, but were not measured"}
+	}
 
 	// All of these are logarithms of factors on the time. novelty is the share of the model's own error that applies.
 	correction, scatter, novelty := 0.0, Range{}, 1.0
 	if len(runs) > 0 {
-		correction, scatter = correct(runs, model.Choice, asked, nodes)
+		correction, scatter = correct(runs, system.Choose(op, p.Bytes, nodes), asked, nodes)
 		nearest := runs[len(runs)-1]
 		unlike := f.latencyShareChange(nearest, asked)
 		correction *= 1 - unlike
 		novelty = min(1, max(unlike, doublings(nearest[0].Nodes, nodes)/trustedDoublings, doublings(nodes, runs[0][0].Nodes)))
 	}
-	own := math.Hypot(math.Log1p(minUncertainty), f.deviation(&p, model.Seconds))
+	own := math.Hypot(math.Log1p(minUncertainty), f.deviation(system, &p, model.Seconds))
 	p.Seconds = model.Seconds * math.Exp(correction)
 	p.Low = p.Seconds / math.Exp(math.Hypot(math.Hypot(own, scatter.Low), novelty*math.Log(model.Low/model.Seconds)))
 	p.High = p.Seconds * math.Exp(math.Hypot(math.Hypot(own, scatter.High), novelty*math.Log(model.High/model.Seconds)))
+	if m.Leaf.Placement == "" && nodes > f.nodes { // measurements on fewer nodes do not show it
+		system.Leaf.Placement = ncclmodel.Scattered
+		p.High *= max(1, system.Estimate(op, p.Bytes, nodes).Seconds/model.Seconds)
+	}
+	if f.lineRates != nil {
+		links := *f.lineRates
+		links.Group = g
+		least := links.LeastTime(op, p.Bytes, nodes)
+		p.High *= max(1, least/p.Seconds)
+		p.Seconds, p.Low = max(p.Seconds, least), max(p.Low, least)
+	}
 	if novelty == 1 {
 		p.Note = model.Note
 	}
@@ -168,13 +184,13 @@ func (f *ncclFit) latencyShareChange(r measuredRun, bytes int64) float64 {
 
 // deviation returns the standard deviation of the logarithm of a modelled time that the fitted constants leave open.
 // It is large if, for example, NVLink has limited all measurements and the network limits the prediction.
-func (f *ncclFit) deviation(p *Prediction, seconds float64) float64 {
+func (f *ncclFit) deviation(system ncclmodel.System, p *Prediction, seconds float64) float64 {
 	const delta = 1e-4
 	var slope vector
 	for i := range slope {
 		var x vector
 		x[i] = delta
-		slope[i] = math.Log(scaled(f.system, x).Estimate(p.Op, p.Bytes, p.Nodes).Seconds/seconds) / delta
+		slope[i] = math.Log(scaled(system, x).Estimate(p.Op, p.Bytes, p.Nodes).Seconds/seconds) / delta
 	}
 	return math.Sqrt(max(0, slope.dot(f.covariance.times(slope))))
 }

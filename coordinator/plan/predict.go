@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"busbw/collectives"
+	"busbw/reports/record"
 )
 
 // Prediction is the predicted time of one operation, size and number of nodes.
@@ -14,6 +15,7 @@ type Prediction struct {
 	Op           collectives.Op
 	Algorithm    string
 	Nodes, Ranks int
+	Split        *record.Split // if set, Ranks and Bytes are those of its first group
 	Bytes        int64
 	Asked        int64 // the size before RoundSize; 0: same as Bytes
 	Seconds      float64

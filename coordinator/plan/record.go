@@ -64,7 +64,7 @@ func (r *Report) Records(o Origin) []record.Result {
 				if i == 0 && at == 0 {
 					m.Basis = d.basis
 				}
-				if i == 0 {
+				if i == 0 && s.Predictions[len(s.Predictions)-1].Split == nil {
 					m.Measured = d.measured(&s)
 				}
 				if r.Step != nil {
@@ -127,7 +127,9 @@ func (p *Prediction) Record(run, source string, now time.Time) record.Result {
 	if p.asked() != p.Bytes {
 		r.Asked = p.Asked
 	}
-	if p.Nodes == 1 {
+	if p.Split != nil {
+		r.Split, r.Groups = p.Split, len(p.Split.Names)
+	} else if p.Nodes == 1 {
 		r.Scope = record.IntraScope
 	}
 	if p.Op.Reduces() {

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"busbw/collectives"
+	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -29,8 +30,9 @@ type Request struct {
 	Nodes      []int    // nil: those of each design
 	Curve      bool     // without Nodes, also predict the powers of two below the design's nodes
 	Sizes      []int64
-	Step       *Step     // replaces Sizes; may be nil
-	Progress   io.Writer // shows a progress bar if it is a terminal; may be nil
+	Split      record.SplitRule // cuts each job into groups that run side by side
+	Step       *Step            // replaces Sizes; may be nil
+	Progress   io.Writer        // shows a progress bar if it is a terminal; may be nil
 }
 
 // ErrRequest means that a request asks for something that cannot be predicted.
@@ -49,9 +51,10 @@ type Design struct {
 	Engine string
 	Series []Series
 
-	machine *Machine
-	like    *ncclFit // nil unless the NCCL model was fitted to measurements
-	basis   []record.ModelFact
+	machine   *Machine
+	like      *ncclFit // nil unless the NCCL model was fitted to measurements
+	basis     []record.ModelFact
+	groupings map[int]grouping // by number of nodes
 }
 
 // Series holds the predictions of one operation and requested algorithm, by number of nodes and then by size.
@@ -68,6 +71,9 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 	if err != nil {
 		return r, err
 	}
+	if engine == record.NativeEngine && q.Split != (record.SplitRule{}) {
+		return r, fmt.Errorf("%w: --split is for --engine nccl", ErrRequest)
+	}
 	if onLoopback(q.Like) {
 		r.Warnings = append(r.Warnings, loopbackWarning)
 	}
@@ -82,6 +88,10 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 		}
 		if d.Series, err = q.cases(d.machine); err != nil {
 			return &Report{}, fmt.Errorf("%w: %w", ErrRequest, err)
+		}
+		d.layOut(q.Split, q.nodeCounts(d.machine))
+		if q.Step != nil && q.Step.Overlap > 0 && q.Step.Buckets == 1 {
+			d.addFact("note", "one bucket cannot overlap the computation that produces it: give --buckets; small ones take longer")
 		}
 		r.Designs = append(r.Designs, d)
 		if c != nil {
@@ -288,13 +298,13 @@ func (d *Design) predictCase(algorithm string, p *Prediction) (skipped []string,
 	m, op, asked, nodes := d.machine, p.Op, p.Asked, p.Nodes
 	switch {
 	case d.like != nil:
-		*p, err = d.like.predict(op, asked, nodes)
+		*p, err = d.groupings[nodes].slowest(func(g ncclmodel.Group) (Prediction, error) { return d.like.predict(op, asked, nodes, g) })
 	case d.Engine == record.NCCLEngine:
-		*p, err = m.PredictNCCL(op, asked, nodes)
+		*p, err = d.groupings[nodes].slowest(func(g ncclmodel.Group) (Prediction, error) { return m.predictGroup(op, asked, nodes, g) })
 	case algorithm == record.BestAlgorithm:
-		*p, skipped, err = m.Fastest(op, asked, nodes)
+		*p, skipped, err = m.withEqualRacks(nodes).Fastest(op, asked, nodes)
 	default:
-		*p, err = m.Predict(op, algorithm, RoundSize(op, asked, nodes*m.GPUs), nodes)
+		*p, err = m.withEqualRacks(nodes).Predict(op, algorithm, RoundSize(op, asked, nodes*m.GPUs), nodes)
 	}
 	p.Asked = asked
 	if errors.Is(err, ErrDescription) {

@@ -19,6 +19,7 @@ leaf:
   nodes: 32               # per leaf (with rails: per group of leaves)
   oversubscription: 2     # NIC bandwidth / uplink bandwidth; default 1
   latency_us: [0.5, 2]    # added to messages between leaves
+  # placement: packed     # ranks in leaf order, or scattered; default: the range has both
 
 # sharp: true             # NCCL reduces in the InfiniBand switches
 # docs/plan.md lists the keys for efficiencies, latencies and the native engine.

@@ -26,6 +26,7 @@ type planGroup struct {
 	HasBusbw            bool
 	Extrapolated        bool
 	ByNodes             bool // there are several numbers of nodes to chart against
+	BySize              bool // there are several sizes, or there is no other chart
 	Notes               []string
 	Chart               planChart
 	Grid, All           *pageTable
@@ -148,7 +149,7 @@ func newPlanGroup(id, cluster string, series []*record.Measurement, measured []r
 	large := sizes[min(len(sizes)-1, max(0, slices.IndexFunc(sizes, func(n int64) bool { return n >= 1<<20 }))):]
 	g.Chart.Curves = planCurves{Bytes: evenlySpaced(large, maxCurves), Nodes: evenlySpaced(nodes, maxCurves)}
 	g.Chart.Measured = measuredPoints(series, measured)
-	g.ByNodes = len(nodes) > 1
+	g.ByNodes, g.BySize = len(nodes) > 1, len(sizes) > 1 || len(nodes) == 1
 	g.Grid, g.All, g.Step = planGrid(series, sizes, nodes), planRows(series), stepRows(series)
 	for _, t := range []*pageTable{g.Grid, g.All, g.Step} {
 		if t != nil { // screen readers need a unique label for each region
@@ -159,22 +160,30 @@ func newPlanGroup(id, cluster string, series []*record.Measurement, measured []r
 	return g
 }
 
-// shapeOf returns the symbol of a bottleneck, and enters it in the key.
+// shapeOf returns the symbol of a bottleneck, which is the same on every page, and enters it in the key.
 func (g *planGroup) shapeOf(bottleneck string) string {
-	shapes := []struct{ name, glyph string }{
-		{"circle", "●"}, {"rect", "■"}, {"triangle", "▲"}, {"diamond", "◆"}, {"path://M0 0H2L1 2Z", "▼"},
-		{"path://M0 0V2L2 1Z", "►"}, {"path://M2 0V2L0 1Z", "◄"},
-	}
 	if bottleneck == "" {
 		return ""
 	}
-	bottleneck = textfmt.SanitizeCell(bottleneck)
-	i := slices.IndexFunc(g.Shapes, func(s headerRow) bool { return s.Text == bottleneck })
-	if i < 0 {
-		i = len(g.Shapes)
-		g.Shapes = append(g.Shapes, headerRow{shapes[i%len(shapes)].glyph, bottleneck})
+	name, glyph := "path://M2 0V2L0 1Z", "◄"
+	switch bottleneck {
+	case "latency", "latency between nodes":
+		name, glyph = "circle", "●"
+	case "NIC", "link between nodes":
+		name, glyph = "rect", "■"
+	case "NVLink", "PCIe", "xGMI", "link in the node":
+		name, glyph = "triangle", "▲"
+	case "NIC and NVLink", "NIC and PCIe", "NIC and xGMI":
+		name, glyph = "diamond", "◆"
+	case "leaf uplinks":
+		name, glyph = "path://M0 0H2L1 2Z", "▼"
+	case "latency in nodes":
+		name, glyph = "path://M0 0V2L2 1Z", "►"
 	}
-	return shapes[i%len(shapes)].name
+	if key := (headerRow{glyph, textfmt.SanitizeCell(bottleneck)}); !slices.Contains(g.Shapes, key) {
+		g.Shapes = append(g.Shapes, key)
+	}
+	return name
 }
 
 // evenlySpaced returns at most n of the values, including the first and the last.
@@ -206,7 +215,11 @@ func measuredPoints(series []*record.Measurement, measured []record.Measurement)
 		if m.Scope == record.IntraScope {
 			nodes = 1
 		}
-		if m.Op != first.Op || nodes < 1 || m.Ranks*first.Nodes != first.Ranks*nodes || m.Bytes < 1 {
+		sameLayout := m.Ranks*first.Nodes == first.Ranks*nodes
+		if last := series[len(series)-1]; last.Split != nil {
+			sameLayout = m.SplitRule() == last.SplitRule() && m.TotalRanks()*last.Nodes == last.TotalRanks()*nodes
+		}
+		if m.Op != first.Op || nodes < 1 || !sameLayout || m.Bytes < 1 {
 			continue
 		}
 		if p, ok := newCurvePoint(m, ""); ok {
@@ -230,6 +243,9 @@ func predictionText(m *record.Measurement) string {
 	text := caseText(m, m.Nodes)
 	if r := busbwRange(m); r != nil {
 		text += " (" + spanText(r, textfmt.PreciseRate) + ")"
+	}
+	if s := m.Model.Step; s != nil {
+		text += ", step " + textfmt.Time(s.Seconds().Likely)
 	}
 	if m.Model.Bottleneck != "" {
 		text += ", bound by " + textfmt.SanitizeCell(m.Model.Bottleneck)

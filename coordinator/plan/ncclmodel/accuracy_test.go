@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"busbw/collectives"
 )
 
 var printPoints = flag.Bool("points", false, "TestAccuracy prints every point")
@@ -35,7 +33,7 @@ func outcomes(misses []miss) (all, fromRates []outcome) {
 		all = append(all, outcome{x.point, x.under(x.parameters).predict(x.parameters, &m, x.op, x.bytes, x.nodes)})
 		bare := x.point
 		bare.system.GPU, bare.system.GPUGuessed, bare.system.Fabric = GenerationAt(x.system.NVLinkGBps), true, ""
-		bare.system.SHARP = false
+		bare.system.SHARP, bare.system.Path = false, 0
 		fromRates = append(fromRates, outcome{x.point, bare.under(x.parameters).predict(x.parameters, &m, x.op, x.bytes, x.nodes)})
 	}
 	return all, fromRates
@@ -81,39 +79,25 @@ func onVerbs(o *outcome) bool { return o.nodes > 1 && !o.system.Fabric.usesPlugi
 
 func onPlugin(o *outcome) bool { return o.nodes > 1 && o.system.Fabric.usesPlugin() }
 
-func groups(points []point) []group {
+func groups() []group {
 	sizes := func(from, below int64) func(*outcome) bool {
 		return func(o *outcome) bool { return o.bytes >= from && o.bytes < below }
 	}
-	ops := func(ops ...collectives.Op) func(*outcome) bool {
-		return func(o *outcome) bool { return slices.Contains(ops, o.op) }
-	}
-	gpus := func(from, to int) func(*outcome) bool {
-		return func(o *outcome) bool { return o.nodes*o.system.GPUs >= from && o.nodes*o.system.GPUs <= to }
-	}
-	all := []group{
+	small, large := sizes(0, 24<<20), sizes(768<<20, math.MaxInt64)
+	return []group{
 		{"all", sizes(0, math.MaxInt64)},
-		{"below 1 MiB", sizes(0, 1e6)},
-		{"1 to 16 MiB", sizes(1e6, 24<<20)},
+		{"up to 16 MiB", small},
 		{"64 to 512 MiB", sizes(24<<20, 768<<20)},
-		{"from 1 GiB on", sizes(768<<20, math.MaxInt64)},
-		{"all_reduce", ops(collectives.AllReduce)},
-		{"all_gather, reduce_scatter", ops(collectives.AllGather, collectives.ReduceScatter)},
-		{"alltoall", ops(collectives.AllToAll)},
-		{"sendrecv", ops(collectives.SendRecv)},
-		{"up to 8 GPUs", gpus(1, 8)},
-		{"9 to 99 GPUs", gpus(9, 99)},
-		{"100 GPUs or more", gpus(100, math.MaxInt)},
+		{"from 1 GiB on", large},
+		{"one node with NVLink, up to 16 MiB", func(o *outcome) bool { return o.nodes == 1 && o.system.GPU != PCIe && small(o) }},
+		{"GPUs without NVLink", func(o *outcome) bool { return o.system.GPU == PCIe }},
 		{"several nodes, InfiniBand or RoCE", onVerbs},
 		{"several nodes, other fabrics", onPlugin},
+		{"100 GPUs or more", func(o *outcome) bool { return o.nodes*o.system.GPUs >= 100 }},
 	}
-	for _, name := range clusters(points) {
-		all = append(all, group{name, func(o *outcome) bool { return o.cluster == name }})
-	}
-	return all
 }
 
-// TestAccuracy refits the model without each cluster in turn, and prints the tables of docs/plan-accuracy.md.
+// TestAccuracy refits the model without each cluster in turn, and prints the table of docs/plan-accuracy.md.
 func TestAccuracy(t *testing.T) {
 	if testing.Short() {
 		t.Skip("refits the model once per cluster")
@@ -132,15 +116,12 @@ func TestAccuracy(t *testing.T) {
 		t.Fatal(err)
 	}
 	var rows []string
-	for _, g := range groups(points) {
+	for _, g := range groups() {
 		rows = append(rows, scoreOf(all, g.keep).row(g.name))
 	}
-	for _, g := range []group{
-		{"only rates: all", func(*outcome) bool { return true }},
-		{"only rates: several nodes, InfiniBand or RoCE", onVerbs},
-		{"only rates: several nodes, other fabrics", onPlugin},
-	} {
-		rows = append(rows, scoreOf(fromRates, g.keep).row(g.name))
+	rows = append(rows, scoreOf(fromRates, func(*outcome) bool { return true }).row("all, described only by their rates"))
+	for _, name := range clusters(points) {
+		t.Log(scoreOf(all, func(o *outcome) bool { return o.cluster == name }).row(name))
 	}
 	for _, row := range rows {
 		t.Log(row)
@@ -151,8 +132,9 @@ func TestAccuracy(t *testing.T) {
 	}
 	s := scoreOf(all, func(*outcome) bool { return true })
 	large := scoreOf(all, func(o *outcome) bool { return o.bytes >= 1e9 })
-	if s.median > 0.2 || large.median > 0.08 || s.inside < 0.8 || s.width > 2 {
-		t.Errorf("all points: %+v; from 1 GiB on: %+v", s, large)
+	linked := scoreOf(all, func(o *outcome) bool { return o.system.GPU != PCIe }) // hosts differ more than twofold
+	if s.median > 0.2 || large.median > 0.08 || s.inside < 0.8 || linked.width > 2 {
+		t.Errorf("all points: %+v; from 1 GiB on: %+v; without PCIe: %+v", s, large, linked)
 	}
 	checkFitted(t, fitParameters(points), fitErrors(misses))
 }

@@ -10,7 +10,7 @@ import (
 func hgx(g Generation, gpus int, nvlink, nic float64) System {
 	return System{
 		GPU: g, Fabric: InfiniBand, GPUs: gpus, NICs: gpus, Domain: gpus, NVLinkGBps: nvlink, NICGBps: nic,
-		Links: DefaultLinks(InfiniBand),
+		Links: DefaultLinks(g, InfiniBand),
 	}
 }
 

@@ -35,27 +35,53 @@ func (s *System) estimate(p *parameters, op collectives.Op, bytes int64, nodes i
 		return Estimate{Choice: Choice{Ring, Simple}, Seconds: s.Links.Overhead * 1e-6, Shares: Shares{Latency: 1}}
 	}
 	candidates := j.candidates(op)
-	e := j.time(p, op, j.choose(op, candidates, bytes), float64(bytes))
+	e := j.time(p, op, j.pick(p, op, candidates, bytes), float64(bytes))
 	top := min(bits.Len64(uint64(bytes))-1, 61)
 	below, c := 0.0, j.choose(op, candidates, 1)
-	for i := range top + 1 {
+	for i := 0; i < top && !j.isTimed(1<<i); i++ {
 		next := j.choose(op, candidates, 2<<i)
-		if next != c || i == top {
+		if next != c || j.isTimed(2<<i) {
 			below = max(below, j.time(p, op, c, math.Ldexp(1, i)).Seconds)
 		}
 		c = next
 	}
 	if bytes == 1<<top {
-		e.Seconds = below
+		e.Seconds = max(below, e.Seconds)
 		return e
 	}
-	above := max(below, j.time(p, op, c, math.Ldexp(2, top)).Seconds)
-	e.Seconds = below + (above-below)*(math.Ldexp(float64(bytes), -top)-1)
+	at := func(bytes int64) float64 {
+		return j.time(p, op, j.pick(p, op, candidates, bytes), float64(bytes)).Seconds
+	}
+	below = max(below, at(1<<top))
+	e.Seconds = below + (max(below, at(2<<top))-below)*(math.Ldexp(float64(bytes), -top)-1)
 	return e
+}
+
+// isTimed reports whether the choice for a size follows the fitted times.
+func (j *job) isTimed(bytes int64) bool { return bytes >= 256<<20 && j.domains > 2 }
+
+// pick returns the candidate to time. For large sizes on many domains, that is the fastest by the times that then
+// apply to it. NCCL's own constants put the changes of algorithm elsewhere, and each would be a step in the time.
+func (j *job) pick(p *parameters, op collectives.Op, candidates []candidate, bytes int64) *candidate {
+	best := j.choose(op, candidates, bytes)
+	if !j.isTimed(bytes) || len(candidates) == 1 {
+		return best
+	}
+	least := j.time(p, op, best, float64(bytes)).Seconds
+	for i := range candidates {
+		if c := &candidates[i]; c.Protocol != LL {
+			if t := j.time(p, op, c, float64(bytes)).Seconds; t < least {
+				best, least = c, t
+			}
+		}
+	}
+	return best
 }
 
 // load holds the time that each kind of link needs for one byte of a collective, in ns.
 type load struct{ nvlink, nic, uplinks float64 }
+
+func (l load) network() float64 { return max(l.nic, l.uplinks) }
 
 func (j *job) time(p *parameters, op collectives.Op, c *candidate, bytes float64) Estimate {
 	var l load
@@ -65,14 +91,21 @@ func (j *job) time(p *parameters, op collectives.Op, c *candidate, bytes float64
 	} else {
 		l, latency = j.load(p, op, c.Algorithm), j.latency(op, c.Choice, j.fittedHops(p, c.Choice))
 	}
-	l.nvlink *= 1 + p.rackLoss*max(0, math.Log2(j.local/8))
-	network := max(l.nic, l.uplinks)
-	perByte, nvlinkShare := overlap(l.nvlink, network, p.linkOverlap)
+	perByte, nvlinkShare := overlap(l.nvlink, l.network(), p.linkOverlap)
+	if j.domains > 2 && (c.Algorithm == Tree || c.Algorithm == NVLSTree) {
+		// A tree loads the NICs as a ring does, and no table shows that it loses less of their rate.
+		ring := j.load(p, op, Ring)
+		both, _ := overlap(ring.nvlink, ring.network(), p.linkOverlap)
+		perByte = max(perByte, both*ring.network()/max(ring.nvlink, ring.network()))
+	}
 	perByte /= 1e3 * c.share // µs
 	transfer := bytes * perByte
 
 	inFlight := j.bytesInFlight(p, op, c.Choice)
 	total := latency + transfer + perByte*bytes*inFlight/(bytes+inFlight)
+	if c.Algorithm == P2P || c.Choice == (Choice{Ring, Simple}) && j.domains == 1 {
+		total += p.rampUp * transfer / (p.rampUp + transfer)
+	}
 	latencyShare := 1 - transfer/total
 	if c.Choice == (Choice{Ring, Simple}) && j.domains > 1 && !op.Rooted() { // it has several slices in flight at each step
 		total, latencyShare = overlap(latency, transfer, p.stepOverlap)
@@ -105,9 +138,13 @@ func overlap(a, b, exponent float64) (total, share float64) {
 
 // linkLoad converts bytes to times. The bytes are those that one GPU sends over NVLink, and that leave one domain
 // and one leaf.
-func (j *job) linkLoad(gpu, domain, leaf float64) (l load) {
+func (j *job) linkLoad(p *parameters, gpu, domain, leaf float64) (l load) {
 	if j.local > 1 {
-		l.nvlink = gpu / (j.NVLinkGBps * j.Links.NVLinkEfficiency)
+		share := j.Links.NVLinkEfficiency / (1 + p.rackLoss*max(0, math.Log2(j.local/8)))
+		if j.GPU == PCIe && j.Path == ThroughHost {
+			share *= min(1, p.hostRate/float64(j.GPUs)/p.nvlinkEfficiency)
+		}
+		l.nvlink = gpu / (j.NVLinkGBps * share)
 	}
 	if j.domains > 1 {
 		l.nic = domain / (j.network() * j.Links.NICEfficiency)
@@ -118,24 +155,31 @@ func (j *job) linkLoad(gpu, domain, leaf float64) (l load) {
 	return l
 }
 
-// load assumes that ranks are numbered leaf by leaf: a ring leaves a leaf once, and a double binary tree twice.
+// scatter adds the load on the uplinks of a scattered job, in which each domain sends that many bytes to any other.
+func (j *job) scatter(l load, domain float64) load {
+	if j.domains > 1 {
+		l.uplinks = max(l.uplinks, domain*j.crossing/(j.network()*j.uplinkShare*j.Links.NICEfficiency))
+	}
+	return l
+}
+
+// load returns that of an algorithm. In a packed job, a ring leaves a leaf once, and a double binary tree twice.
 func (j *job) load(p *parameters, op collectives.Op, a Algorithm) load {
-	tree := min(j.domains-1, 2)
+	tree, ring := min(j.domains-1, 2), j.ringVolume(op)
 	switch a {
 	case Tree:
-		return j.linkLoad(2*j.nvlinkHops(), tree, tree*min(j.leaves-1, 2))
+		return j.scatter(j.linkLoad(p, 2*j.nvlinkHops(), tree, tree*min(j.leaves-1, 2)), tree)
 	case NVLSTree:
-		return j.linkLoad(j.nvlsVolume(p), tree*max(1, j.local/maxNVLSHeads), tree*min(j.leaves-1, 2))
-	case CollNetChain:
-		return j.linkLoad(2*j.nvlinkHops(), j.ringVolume(op), 1)
-	case NVLS: // with SHARP, NCCL expects the NICs to be as busy as in a ring
-		return j.linkLoad(j.nvlsVolume(p), j.ringVolume(op), 1)
+		return j.scatter(j.linkLoad(p, j.nvlsVolume(p), tree*max(1, j.local/maxNVLSHeads), tree*min(j.leaves-1, 2)), tree)
+	case CollNetChain: // with SHARP, each domain and each leaf sends the data once, wherever its ranks are
+		return j.linkLoad(p, 2*j.nvlinkHops(), 1, 1)
+	case NVLS:
+		return j.linkLoad(p, j.nvlsVolume(p), 1, 1)
 	case PAT: // its last step sends half of the data to a distant rank
-		volume := j.ringVolume(op) / patShare
-		return j.linkLoad(0, volume, volume*j.leafRanks/2)
+		volume := ring / patShare
+		return j.scatter(j.linkLoad(p, 0, volume, volume*j.leafRanks/2), volume)
 	}
-	volume := j.ringVolume(op)
-	return j.linkLoad(volume*j.nvlinkHops(), volume, volume)
+	return j.scatter(j.linkLoad(p, ring*j.nvlinkHops(), ring, ring), ring)
 }
 
 // nvlsVolume returns the bytes of a ring that take as long as one byte through the NVSwitch.
@@ -174,7 +218,7 @@ func (j *job) fittedHops(p *parameters, c Choice) hops {
 		}
 		return us + link - assumed
 	}
-	return hops{
+	h = hops{
 		base:    j.Links.Overhead + max(0, h.base-ll.base),
 		local:   hop(h.local, j.Links.NVLinkLatency, ll.nvlink),
 		network: hop(h.network, j.Links.NICLatency, ll.network),
@@ -182,30 +226,36 @@ func (j *job) fittedHops(p *parameters, c Choice) hops {
 		leaf:    j.Leaf.Latency,
 		levels:  math.Log2(j.domains),
 	}
+	if j.crossing > 0 {
+		h.network, h.leaf = h.network+h.leaf, 0
+	}
+	return h
 }
 
 // p2pLoad assumes PXN: data crosses rails over NVLink, so only traffic between groups of leaves uses uplinks.
 func (j *job) p2pLoad(p *parameters, op collectives.Op) load {
 	near, far := (j.local-1)/j.ranks, (j.ranks-j.local)/j.ranks
 	beyondLeaf := (j.ranks - j.leafRanks) / j.ranks
-	oneNIC := min(j.local, max(1, j.nics)) // a GPU uses only its own part of the domain's NICs
 	var l load
 	switch op {
 	case collectives.AllToAll:
-		l = j.linkLoad(near, j.local*far, j.leafRanks*beyondLeaf)
+		l = j.scatter(j.linkLoad(p, near, j.local*far, j.leafRanks*beyondLeaf), j.local*far)
 	case collectives.SendRecv:
-		l = j.linkLoad(1, max(oneNIC, j.network()/peerGBps), 1)
+		l = j.scatter(j.linkLoad(p, 1, max(j.oneNIC(), j.network()/peerGBps), 1), 1)
 	default:
-		l = j.linkLoad(near, oneNIC*far, beyondLeaf)
+		l = j.linkLoad(p, near, j.oneNIC()*far, beyondLeaf)
 	}
 	return load{l.nvlink / p.p2pEfficiency, l.nic / p.p2pEfficiency, l.uplinks / p.p2pEfficiency}
 }
+
+// oneNIC returns the inverse of the share of a domain's NICs that one GPU uses.
+func (j *job) oneNIC() float64 { return min(j.local, max(1, j.nics)) }
 
 func (j *job) p2pLatency(p *parameters, op collectives.Op) float64 {
 	near, far := j.local-1, j.ranks-j.local
 	if op == collectives.SendRecv {
 		near, far = min(near, 1), min(far, 1)
 	}
-	latency := j.Links.Overhead + near*j.Links.NVLinkLatency + min(1, j.leaves-1)*j.Leaf.Latency
+	latency := j.Links.Overhead + p.p2pOverhead + (min(near, 1)+near*p.peerCost)*j.Links.NVLinkLatency + min(1, j.leaves-1)*j.Leaf.Latency
 	return latency + (min(far, 1)+far*p.peerCost)*j.Links.NICLatency
 }

@@ -26,7 +26,7 @@ func layouts() map[string]System {
 		"SHARP":      with(h100, func(s *System) { s.SHARP = true }),
 		"A100 SHARP": with(hgx(Ampere, 8, 300, 25), func(s *System) { s.SHARP = true }),
 		"leaves":     with(h100, func(s *System) { s.Leaf = Leaf{Nodes: 4, Oversubscription: 8, Latency: 1} }),
-		"EFA":        with(h100, func(s *System) { s.Fabric, s.Links = EFA, DefaultLinks(EFA) }),
+		"EFA":        with(h100, func(s *System) { s.Fabric, s.Links = EFA, DefaultLinks(Hopper, EFA) }),
 		"unknown":    with(h100, func(s *System) { s.Fabric, s.GPUGuessed = "", true }),
 	}
 }
@@ -35,12 +35,12 @@ func TestPredictionsAreSoundAtEverySize(t *testing.T) {
 	for name, s := range layouts() {
 		for _, op := range collectives.Ops() {
 			for _, nodes := range []int{1, 2, 3, 48, 1280} {
-				j, before := s.job(nodes), 0.0
+				before := 0.0
 				for bytes := int64(1); bytes < 1<<36; bytes += 1 + bytes*3/4 {
 					p := s.Predict(op, bytes, nodes)
 					sum := p.Shares.Latency + p.Shares.NVLink + p.Shares.NIC + p.Shares.Uplinks
 					ordered := 0 < p.Low && p.Low < p.Seconds && p.Seconds < p.High && p.High < 100*p.Seconds
-					if !ordered || p.Seconds < before || p.Low < j.wireTime(op, bytes) || !(math.Abs(sum-1) < 1e-9) {
+					if !ordered || p.Seconds < before || p.Low < s.LeastTime(op, bytes, nodes) || !(math.Abs(sum-1) < 1e-9) {
 						t.Fatalf("%s, %s of %d B on %d nodes: %+v; a smaller size takes %g s", name, op, bytes, nodes, p, before)
 					}
 					before = p.Seconds

@@ -16,8 +16,15 @@ type unknown struct {
 // unknowns starts from NCCL's constants where it has one, and from round numbers elsewhere.
 func (p *parameters) unknowns() []unknown {
 	return []unknown{
-		{"overhead", &p.overhead, 6.6, 100},
-		{"nvlinkLatency", &p.nvlinkLatency, 0.6, 100},
+		{"ampere.overhead", &p.ampere.overhead, 6.6, 100},
+		{"ampere.hop", &p.ampere.hop, 0.6, 100},
+		{"hopper.overhead", &p.hopper.overhead, 6.6, 100},
+		{"hopper.hop", &p.hopper.hop, 0.6, 100},
+		{"blackwell.overhead", &p.blackwell.overhead, 6.6, 100},
+		{"blackwell.hop", &p.blackwell.hop, 0.6, 100},
+		{"p2pOverhead", &p.p2pOverhead, 2, 100},
+		{"rampUp", &p.rampUp, 10, 1000},
+		{"hostRate", &p.hostRate, 1, 100},
 		{"verbsLatency", &p.verbsLatency, 5, 100},
 		{"pluginLatency", &p.pluginLatency, 20, 1000},
 		{"ringStep", &p.ringStep, 0.2, 1},
@@ -144,7 +151,9 @@ func leaveOneOut(points []point) (all []miss) {
 
 // fitErrors fits the mean absolute error by maximum likelihood, for errors with a Laplace distribution and weights
 // that are not negative. The interval leaves out a twentieth of the errors on each side.
+// SHARP and hosts without peer access have rules of their own.
 func fitErrors(misses []miss) errorModel {
+	misses = slices.DeleteFunc(slices.Clone(misses), func(x miss) bool { return x.system.SHARP || x.system.Path == ThroughHost })
 	points := make([]point, len(misses))
 	for i := range misses {
 		points[i] = misses[i].point

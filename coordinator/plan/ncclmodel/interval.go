@@ -66,18 +66,18 @@ type errorModel struct {
 func fittedErrors() errorModel {
 	return errorModel{
 		weights: features{
-			always:            0.04,
-			latencyBound:      0.169,
-			scale:             0.185,
-			ringOp:            0.009,
-			p2pOp:             0.077,
-			rack:              0.092,
-			pluginFabric:      0.035,
-			efaLatencyBound:   0.225,
-			otherLatencyBound: 0.765,
+			always:            0.0363,
+			latencyBound:      0.196,
+			scale:             0.273,
+			ringOp:            0.0435,
+			p2pOp:             0.0639,
+			rack:              0.0465,
+			pluginFabric:      0.0281,
+			efaLatencyBound:   0.163,
+			otherLatencyBound: 0.733,
 		},
-		faster: 1.36,
-		slower: 2.5,
+		faster: 1.3,
+		slower: 2.48,
 	}
 }
 
@@ -99,9 +99,26 @@ const (
 	guessedGPUMargin = 1.25 // on the typical error
 	untestedError    = 0.15 // added to the typical error
 	rackAllToAll     = 4    // an alltoall between racks has been published almost this much slower than predicted
+	hostSpread       = 3    // the two published hosts are about this much slower and faster than their mean
 )
 
+// predict returns the likely time with an interval that covers every system which the description leaves open.
 func (s *System) predict(p *parameters, errs *errorModel, op collectives.Op, bytes int64, nodes int) Prediction {
+	likely, slow := *s, *s
+	switch {
+	case s.GPU == PCIe && s.Path == 0:
+		likely.Path, slow.Path = PeerAccess, ThroughHost
+	case s.Leaf.Placement == "" && s.Leaf.Nodes > 0:
+		likely.Leaf.Placement, slow.Leaf.Placement = Packed, Scattered
+	default:
+		return s.interval(p, errs, op, bytes, nodes)
+	}
+	out := likely.predict(p, errs, op, bytes, nodes)
+	out.High = max(out.High, slow.predict(p, errs, op, bytes, nodes).High)
+	return out
+}
+
+func (s *System) interval(p *parameters, errs *errorModel, op collectives.Op, bytes int64, nodes int) Prediction {
 	j := s.job(nodes)
 	out := Prediction{Estimate: s.estimate(p, op, bytes, nodes)}
 	typical := errs.typical(j.features(op, out.Estimate))
@@ -111,33 +128,64 @@ func (s *System) predict(p *parameters, errs *errorModel, op collectives.Op, byt
 	if out.Note = j.untested(op); out.Note != "" {
 		typical += untestedError
 	}
-	out.Low = out.Seconds * math.Exp(-errs.faster*typical)
-	out.High = out.Seconds * math.Exp(errs.slower*typical)
-	if j.domains == 1 {
-		return out
+	fast, slow := out.Seconds, out.Seconds
+	for _, other := range s.otherGenerations(p) {
+		t := other.estimate(p, op, bytes, nodes).Seconds
+		fast, slow = min(fast, t), max(slow, t)
 	}
-	if s.Fabric == "" && s.Links == p.links(s.Fabric) {
-		plugin := *s
-		plugin.Links = p.links(EFA)
+	if s.GPU == PCIe && s.Path == ThroughHost {
+		good, poor := *p, *p
+		good.hostRate, poor.hostRate = p.hostRate*hostSpread, p.hostRate/hostSpread
+		fast, slow = min(fast, s.estimate(&good, op, bytes, nodes).Seconds), max(slow, s.estimate(&poor, op, bytes, nodes).Seconds)
+	}
+	out.Low, out.High = fast*math.Exp(-errs.faster*typical), slow*math.Exp(errs.slower*typical)
+	if j.domains > 1 {
+		j.widenForNetwork(p, op, bytes, nodes, &out)
+	}
+	out.Low = min(max(out.Low, s.LeastTime(op, bytes, nodes)), out.Seconds)
+	return out
+}
+
+// otherGenerations returns s with the fixed costs of each generation that has tables, if its own are not known.
+func (s *System) otherGenerations(p *parameters) (all []System) {
+	own, known := p.costs(s.GPU)
+	if known && !s.GPUGuessed || own != (fixedCosts{s.Links.Overhead, s.Links.NVLinkLatency}) { // stated or measured
+		return nil
+	}
+	for _, c := range []fixedCosts{p.ampere, p.hopper, p.blackwell} {
+		other := *s
+		other.Links.Overhead, other.Links.NVLinkLatency = c.overhead, c.hop
+		all = append(all, other)
+	}
+	return all
+}
+
+// widenForNetwork adds to an interval what differs from one network to another.
+func (j *job) widenForNetwork(p *parameters, op collectives.Op, bytes int64, nodes int, out *Prediction) {
+	lossless := *p // on some clusters, NVLink and the NICs do not slow each other
+	lossless.linkOverlap = 100
+	out.Low = min(out.Low, j.estimate(&lossless, op, bytes, nodes).Seconds)
+	if j.Fabric == "" && j.Links == p.links(j.GPU, j.Fabric) {
+		plugin := *j.System
+		plugin.Links = p.links(j.GPU, EFA)
 		out.High *= plugin.estimate(p, op, bytes, nodes).Seconds / out.Seconds
 	}
+	out.High = max(out.High, j.time(p, op, j.choose(op, j.candidates(op), bytes), float64(bytes)).Seconds) // see pick
 	switch {
-	case op == collectives.AllToAll && s.Domain > s.GPUs:
+	case op == collectives.AllToAll && j.Domain > j.GPUs:
 		out.High = max(out.High, rackAllToAll*out.Seconds)
 		out.Note = "alltoall between NVLink racks: published tables disagree; GB200 is as predicted, GB300 over three times slower"
-	case op == collectives.AllReduce && s.SHARP:
-		halved := *s
-		halved.Links.NICEfficiency *= 2
-		out.Low = min(out.Low, halved.estimate(p, op, bytes, nodes).Seconds)
-		out.Note = "SHARP can halve the load on the NICs, but the one published table shows no such gain; the interval has both"
+	case op == collectives.AllReduce && j.SHARP:
+		plain := *j.System
+		plain.SHARP = false
+		out.High = max(out.High, plain.estimate(p, op, bytes, nodes).Seconds)
+		out.Note = "with SHARP each NIC sends the data once; the slow end has no gain, as in one published table"
 	case out.Note != "":
-	case s.Fabric.usesPlugin():
+	case j.Fabric.usesPlugin():
 		out.Note = "published latencies on EFA, Slingshot and TCP differ tenfold, so the interval of small sizes is wide"
 	case j.ranks > 256:
 		out.Note = "less certain beyond 256 GPUs: few tables are published, and one (of GB200) took twice the predicted time"
 	}
-	out.Low = min(max(out.Low, j.wireTime(op, bytes)), out.Seconds)
-	return out
 }
 
 // untested returns a note if too few tables are published to know the error.
@@ -145,7 +193,7 @@ func (j *job) untested(op collectives.Op) string {
 	const wider = ", so the interval has an assumed margin"
 	switch {
 	case j.GPU == PCIe && j.GPUs > 1:
-		return "the model was not checked on GPUs without NVLink" + wider
+		return "GPUs without NVLink were checked on only two machines" + wider
 	case op.Rooted():
 		return "the model was not checked on broadcast, reduce, gather or scatter" + wider
 	case op == collectives.SendRecv:
@@ -156,14 +204,47 @@ func (j *job) untested(op collectives.Op) string {
 	return ""
 }
 
-// wireTime returns the seconds that the NICs need at line rate, whatever the algorithm.
-func (j *job) wireTime(op collectives.Op, bytes int64) float64 {
-	volume := (j.domains - 1) / j.domains
-	switch {
-	case op == collectives.AllToAll:
-		volume *= j.local
-	case op == collectives.AllReduce && !j.SHARP:
-		volume *= 2
+// LeastTime returns the seconds that NVLink, the NICs and the uplinks need at line rate, whatever the algorithm.
+func (s *System) LeastTime(op collectives.Op, bytes int64, nodes int) float64 {
+	j, ns := s.job(nodes), 0.0 // per byte
+	if j.local > 1 {
+		volume := j.ringVolume(op) * j.nvlinkHops()
+		switch {
+		case op == collectives.SendRecv:
+			volume = 1
+		case isP2P(op):
+			volume = (j.local - 1) / j.ranks
+		case op == collectives.AllReduce && j.nvlsRate(op, NVLS) > 0:
+			volume = 1
+		}
+		ns = volume / j.NVLinkGBps
 	}
-	return volume * float64(bytes) / j.network() / 1e9
+	if j.domains > 1 {
+		volume := j.leastVolume(op, j.local)
+		if isP2P(op) && op != collectives.AllToAll {
+			volume *= j.oneNIC()
+		}
+		ns = max(ns, volume/j.network())
+	}
+	if j.leaves > 1 {
+		ns = max(ns, j.leastVolume(op, j.leafRanks)/j.uplinks())
+	}
+	return ns * float64(bytes) / 1e9
+}
+
+// leastVolume returns the bytes that must enter or leave a part of the ranks, per byte of the collective.
+func (j *job) leastVolume(op collectives.Op, part float64) float64 {
+	outside := 1 - part/j.ranks
+	switch op {
+	case collectives.AllToAll:
+		return part * outside
+	case collectives.AllReduce:
+		if j.SHARP {
+			return 1
+		}
+		return 2 * outside
+	case collectives.Broadcast, collectives.Reduce, collectives.SendRecv:
+		return 1
+	}
+	return outside
 }

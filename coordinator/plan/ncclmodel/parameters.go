@@ -1,9 +1,11 @@
 package ncclmodel
 
-// parameters holds the constants that are fitted to published measurements. docs/plan-accuracy.md explains each.
+// parameters holds the constants that are fitted to published measurements.
 type parameters struct {
 	// Latencies in µs.
-	overhead, nvlinkLatency     float64
+	ampere, hopper, blackwell   fixedCosts
+	p2pOverhead                 float64 // of a group of sends and receives, besides that of a collective
+	rampUp                      float64 // until a ring within a domain, or a send, has its full rate
 	verbsLatency, pluginLatency float64
 	// As shares of a network hop: the least time of a ring's step between nodes, and the time of one send.
 	ringStep, peerCost float64
@@ -12,6 +14,7 @@ type parameters struct {
 	// Relative to a ring.
 	nvlsEfficiency, p2pEfficiency float64
 
+	hostRate    float64 // in PCIe slots: what all GPUs of a node share if they lack peer access
 	rackLoss    float64 // extra NVLink time per doubling of a domain beyond 8 GPUs
 	treeChunk   float64 // bytes in flight per channel and hop
 	nvlsChunk   float64 // bytes in flight per GPU and level
@@ -19,32 +22,54 @@ type parameters struct {
 	stepOverlap float64 // exponent with which latency and transfer overlap in Ring/Simple
 }
 
+// fixedCosts holds the µs of a collective without data, and of a hop between GPUs.
+type fixedCosts struct{ overhead, hop float64 }
+
+// costs returns the fixed costs of a generation. One without tables of its own gets the mean, and known is false.
+func (p *parameters) costs(g Generation) (c fixedCosts, known bool) {
+	switch g {
+	case Ampere:
+		return p.ampere, true
+	case Hopper:
+		return p.hopper, true
+	case Blackwell:
+		return p.blackwell, true
+	}
+	a, h, b := p.ampere, p.hopper, p.blackwell
+	return fixedCosts{(a.overhead + h.overhead + b.overhead) / 3, (a.hop + h.hop + b.hop) / 3}, false
+}
+
 // fitted returns the fit to all of testdata/published.txt. TestAccuracy repeats it.
 func fitted() parameters {
 	return parameters{
-		overhead:         4.1,
-		nvlinkLatency:    1.01,
-		verbsLatency:     12.6,
-		pluginLatency:    31.6,
-		ringStep:         0.227,
-		peerCost:         0.353,
-		nvlinkEfficiency: 0.768,
+		ampere:           fixedCosts{9.45, 1.33},
+		hopper:           fixedCosts{5.31, 0.754},
+		blackwell:        fixedCosts{8.73, 1.22},
+		p2pOverhead:      2.54,
+		rampUp:           67.7,
+		hostRate:         1.29,
+		verbsLatency:     10.7,
+		pluginLatency:    34.8,
+		ringStep:         0.266,
+		peerCost:         0.317,
+		nvlinkEfficiency: 0.773,
 		verbsEfficiency:  0.99,
-		pluginEfficiency: 0.919,
-		nvlsEfficiency:   0.911,
-		p2pEfficiency:    0.914,
-		rackLoss:         0.0431,
-		treeChunk:        1.67e6,
-		nvlsChunk:        3.26e6,
-		linkOverlap:      4.73,
-		stepOverlap:      1.15,
+		pluginEfficiency: 0.912,
+		nvlsEfficiency:   0.909,
+		p2pEfficiency:    0.916,
+		rackLoss:         0.0412,
+		treeChunk:        1.34e6,
+		nvlsChunk:        3.61e6,
+		linkOverlap:      4.55,
+		stepOverlap:      1.12,
 	}
 }
 
-func (p *parameters) links(f Fabric) Links {
+func (p *parameters) links(g Generation, f Fabric) Links {
+	c, _ := p.costs(g)
 	l := Links{
 		NVLinkEfficiency: p.nvlinkEfficiency, NICEfficiency: p.verbsEfficiency,
-		NVLinkLatency: p.nvlinkLatency, NICLatency: p.verbsLatency, Overhead: p.overhead,
+		NVLinkLatency: c.hop, NICLatency: p.verbsLatency, Overhead: c.overhead,
 	}
 	if f.usesPlugin() {
 		l.NICEfficiency, l.NICLatency = p.pluginEfficiency, p.pluginLatency

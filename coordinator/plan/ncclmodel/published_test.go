@@ -25,7 +25,7 @@ type point struct {
 // under returns the point's system with the links that p gives it.
 func (x *point) under(p *parameters) *System {
 	s := x.system
-	s.Links = p.links(s.Fabric)
+	s.Links = p.links(s.GPU, s.Fabric)
 	return &s
 }
 
@@ -41,6 +41,9 @@ func readPublished(t testing.TB) (all []point) {
 		case len(fields) == 0, fields[0] == "#", fields[0] == "source":
 		case fields[0] == "cluster":
 			s := System{SHARP: fields[len(fields)-1] == "sharp"}
+			if fields[len(fields)-1] == "host" {
+				s.Path = ThroughHost
+			}
 			_, err = fmt.Sscan(line[len("cluster"):], &x.cluster, &s.GPU, &s.Fabric, &s.GPUs, &s.NICs, &s.Domain, &s.NVLinkGBps, &s.NICGBps)
 			x.system = s
 		default:
@@ -84,6 +87,7 @@ func clusters(points []point) (names []string) {
 }
 
 // weights keeps clusters with many points from dominating: a cluster counts as the square root of their number.
+// The table with SHARP shows no gain. It marks the slow end of the interval, so it is scored but not fitted.
 func weights(points []point) []float64 {
 	count := map[string]float64{}
 	for _, x := range points {
@@ -91,7 +95,9 @@ func weights(points []point) []float64 {
 	}
 	w := make([]float64, len(points))
 	for i, x := range points {
-		w[i] = 1 / math.Sqrt(count[x.cluster])
+		if !x.system.SHARP {
+			w[i] = 1 / math.Sqrt(count[x.cluster])
+		}
 	}
 	return w
 }

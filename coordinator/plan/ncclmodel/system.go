@@ -88,12 +88,42 @@ type System struct {
 	GPUGuessed bool // GPU comes from GenerationAt, which widens the interval
 	Fabric     Fabric
 	SHARP      bool
+	Path       Path    // between GPUs without NVLink
 	GPUs, NICs int     // per node
 	Domain     int     // GPUs per NVLink domain
 	NVLinkGBps float64 // per GPU
 	NICGBps    float64 // per NIC
 	Leaf       Leaf
 	Links      Links
+	Group      Group // the zero value is all ranks of the job
+}
+
+// Path is how GPUs without NVLink reach each other. The zero value is unknown: it is timed as PeerAccess, and its
+// interval covers both.
+type Path uint8
+
+// The paths.
+const (
+	PeerAccess Path = iota + 1
+	ThroughHost
+)
+
+// Placement is how a job's ranks lie on the leaves. The zero value is unknown: it is timed as Packed, and its interval
+// covers both.
+type Placement string
+
+// The placements. Neither divides an NVLink domain.
+const (
+	Packed    Placement = "packed"    // ranks are numbered leaf by leaf
+	Scattered Placement = "scattered" // the domains are in random order
+)
+
+// Group is one of the groups that a job's ranks form. All run at once, so each has its ranks' share of the links.
+type Group struct {
+	Ranks, Domains int
+	Fewest         int     // ranks in one of its domains
+	Leaves         int     // if the job is packed
+	UplinkUsers    float64 // the share of a leaf's ranks whose groups span leaves, if the job is packed
 }
 
 // Leaf describes the leaf switches. The zero value is one non-blocking switch.
@@ -101,6 +131,7 @@ type Leaf struct {
 	Nodes            int
 	Oversubscription float64
 	Latency          float64 // µs, added to a hop between leaves
+	Placement        Placement
 }
 
 // Links holds the constants that a description may state, or that may be fitted to a cluster's own measurements.
@@ -113,10 +144,10 @@ type Links struct {
 	Overhead         float64 // µs per collective
 }
 
-// DefaultLinks returns the constants fitted to published measurements on a fabric.
-func DefaultLinks(f Fabric) Links {
+// DefaultLinks returns the constants fitted to published measurements of a generation and a fabric.
+func DefaultLinks(g Generation, f Fabric) Links {
 	p := fitted()
-	return p.links(f)
+	return p.links(g, f)
 }
 
 // job is a System on a number of nodes. As in NCCL, an NVLink domain counts as one node.
@@ -124,21 +155,51 @@ type job struct {
 	*System
 	ranks, domains float64
 	local          float64 // ranks per domain
-	nics           float64 // per domain; below 1 if domains share a NIC
+	nics           float64 // of the domain with the fewest; below 1 if domains share a NIC
 	leaves         float64
 	leafRanks      float64
+	uplinkShare    float64 // the rate of the uplinks as a share of that of the NICs
+	crossing       float64 // if scattered: the share of the hops between domains that leave their leaf
 }
 
-func (s *System) job(nodes int) job {
-	j := job{System: s, ranks: float64(nodes * s.GPUs), leaves: 1}
-	j.local = min(float64(s.Domain), j.ranks)
-	j.domains = j.ranks / j.local
-	j.nics = j.local * float64(s.NICs) / float64(s.GPUs)
-	j.leafRanks = j.ranks
-	if s.Leaf.Nodes > 0 && nodes > s.Leaf.Nodes {
-		j.leaves = math.Ceil(float64(nodes) / float64(s.Leaf.Nodes))
-		j.leafRanks = float64(s.Leaf.Nodes * s.GPUs)
+// Domains returns the fewest NVLink domains that hold a number of nodes. A job is spread evenly over them.
+func (s *System) Domains(nodes int) int { return (nodes*s.GPUs + s.Domain - 1) / s.Domain }
+
+// Locate returns the NVLink domain and the leaf of a rank in a packed job.
+func (s *System) Locate(rank, nodes int) (domain, leaf int) {
+	domain = rank / s.Domain
+	if s.Domain > s.GPUs {
+		domain = rank / s.GPUs * s.Domains(nodes) / nodes
 	}
+	if s.Leaf.Nodes > 0 {
+		leaf = domain / s.leafDomains()
+	}
+	return domain, leaf
+}
+
+func (s *System) leafDomains() int { return s.Leaf.Nodes * s.GPUs / s.Domain }
+
+func (s *System) job(nodes int) job {
+	j := job{System: s, ranks: float64(nodes * s.GPUs), domains: float64(s.Domains(nodes)), leaves: 1}
+	j.leafRanks, j.uplinkShare = j.ranks, 1/max(1, s.Leaf.Oversubscription)
+	fewest := s.Domain
+	if s.Domain > s.GPUs {
+		fewest = nodes / s.Domains(nodes) * s.GPUs
+	}
+	if perLeaf := float64(s.leafDomains()); perLeaf > 0 && j.domains > perLeaf {
+		j.leaves, j.leafRanks = math.Ceil(j.domains/perLeaf), perLeaf*j.ranks/j.domains
+		if s.Leaf.Placement == Scattered {
+			j.crossing = (j.domains - perLeaf) / (j.domains - 1)
+		}
+	}
+	if g := s.Group; g.Ranks > 0 {
+		j.ranks, j.domains, j.leaves, fewest = float64(g.Ranks), float64(g.Domains), float64(g.Leaves), g.Fewest
+		j.leafRanks = j.ranks / j.leaves
+		if j.leaves > 1 && j.crossing == 0 {
+			j.uplinkShare /= g.UplinkUsers
+		}
+	}
+	j.local, j.nics = j.ranks/j.domains, float64(fewest*s.NICs)/float64(s.GPUs)
 	return j
 }
 
@@ -147,7 +208,7 @@ func (j *job) network() float64 { return j.nics * j.NICGBps }
 
 // uplinks returns the line rate of one leaf's uplinks in GB/s. With rails, a leaf is the group of one leaf per rail.
 func (j *job) uplinks() float64 {
-	return j.leafRanks / j.local * j.network() / max(1, j.Leaf.Oversubscription)
+	return j.leafRanks / j.local * j.network() * j.uplinkShare
 }
 
 // nvlinkHops returns the share of the hops of a ring or chain that use NVLink.
