@@ -155,6 +155,7 @@ func (f *ncclFit) fit(results []record.Result, layout *Cluster) error {
 		f.noNetwork = !slices.ContainsFunc(f.points, func(p ncclPoint) bool { return p.Nodes > 1 && p.Nodes*c.GPUs > c.NVLink.Domain })
 	}
 	f.machine, f.system = c.Described(), c.NCCLSystem()
+	f.system.OwnChoice = true
 	// NCCL chooses by the line rates. Those that were guessed are corrected by the fit, which is then repeated.
 	start := f.system.Links
 	for range 2 {

@@ -40,7 +40,7 @@ func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int, g ncclmodel
 	// All of these are logarithms of factors on the time. novelty is the share of the model's own error that applies.
 	correction, scatter, novelty := 0.0, Range{}, 1.0
 	if len(runs) > 0 {
-		correction, scatter = correct(runs, system.Choose(op, p.Bytes, nodes), asked, nodes)
+		correction, scatter = correct(runs, model.Choice, asked, nodes)
 		nearest := runs[len(runs)-1]
 		unlike := f.latencyShareChange(nearest, asked)
 		correction *= 1 - unlike

@@ -36,6 +36,7 @@ func (s *System) estimate(p *parameters, op collectives.Op, bytes int64, nodes i
 	}
 	candidates := j.candidates(op)
 	e := j.time(p, op, j.pick(p, op, candidates, bytes), float64(bytes))
+	e.Choice = j.choose(op, candidates, bytes).Choice // what NCCL's log will show
 	top := min(bits.Len64(uint64(bytes))-1, 61)
 	below, c := 0.0, j.choose(op, candidates, 1)
 	for i := 0; i < top && !j.isTimed(1<<i); i++ {
@@ -58,7 +59,7 @@ func (s *System) estimate(p *parameters, op collectives.Op, bytes int64, nodes i
 }
 
 // isTimed reports whether the choice for a size follows the fitted times.
-func (j *job) isTimed(bytes int64) bool { return bytes >= 256<<20 && j.domains > 2 }
+func (j *job) isTimed(bytes int64) bool { return bytes >= 256<<20 && j.domains > 2 && !j.OwnChoice }
 
 // pick returns the candidate to time. For large sizes on many domains, that is the fastest by the times that then
 // apply to it. NCCL's own constants put the changes of algorithm elsewhere, and each would be a step in the time.

@@ -95,7 +95,9 @@ type System struct {
 	NICGBps    float64 // per NIC
 	Leaf       Leaf
 	Links      Links
-	Group      Group // the zero value is all ranks of the job
+	// OwnChoice keeps NCCL's choice at all sizes, for callers that correct each algorithm by its measurements.
+	OwnChoice bool
+	Group     Group // the zero value is all ranks of the job
 }
 
 // Path is how GPUs without NVLink reach each other. The zero value is unknown: it is timed as PeerAccess, and its
