@@ -15,7 +15,7 @@ type (
 // does not move the fit. The method is Gauss-Newton with iteratively reweighted least squares.
 func robustFit(n int, deviations vector, residuals func(x vector, out []float64)) (x vector, covariance matrix) {
 	const (
-		iterations = 25
+		iterations = 200  // reweighting converges slowly where constants can replace each other
 		delta      = 1e-4 // for derivatives
 		maxStep    = 0.7
 		converged  = 2e-3
