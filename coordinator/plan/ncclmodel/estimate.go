@@ -59,7 +59,10 @@ func (s *System) estimate(p *parameters, op collectives.Op, bytes int64, nodes i
 }
 
 // isTimed reports whether the choice for a size follows the fitted times.
-func (j *job) isTimed(bytes int64) bool { return bytes >= 256<<20 && j.domains > 2 && !j.OwnChoice }
+func (j *job) isTimed(bytes int64) bool {
+	many := j.domains > 2 || j.domains == 2 && j.SHARP
+	return many && bytes >= 256<<20 && !j.OwnChoice
+}
 
 // pick returns the candidate to time. For large sizes on many domains, that is the fastest by the times that then
 // apply to it. NCCL's own constants put the changes of algorithm elsewhere, and each would be a step in the time.
