@@ -1,6 +1,8 @@
 # make run and make test need only Go and gcc. make help lists the targets.
-VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
-LDFLAGS := -X main.version=$(VERSION)
+VERSION := $(shell sed -n 's/^const release = "\(.*\)"/\1/p' cmd/busbw/main.go)
+COMMIT := $(shell git describe --always --abbrev=8 --dirty --exclude='*' 2>/dev/null)
+BUILD := $(VERSION)$(if $(COMMIT),+$(COMMIT))
+LDFLAGS := -X main.version=$(BUILD)
 # All targets compile alike, so they share the build cache. The compiler is a quarter faster if it
 # collects garbage only beyond 512 MiB.
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath '-toolexec=env GOGC=off GOMEMLIMIT=512MiB'
@@ -71,7 +73,7 @@ image: ## a container image
 # The same for amd64 and arm64 and every distribution since Debian 11, with container images, checksums and a bill of materials, in bin/release.
 release: ## packages and images for amd64 and arm64
 	cmd/busbw/packaging/sysroot.sh $(SYSROOT) amd64 arm64
-	cmd/busbw/packaging/release.sh $(VERSION) $(SYSROOT) $(CURDIR)/bin/release
+	cmd/busbw/packaging/release.sh $(BUILD) $(SYSROOT) $(CURDIR)/bin/release
 
 # The manifests and the chart on a real API server, with real kubectl and Helm. It needs micromamba for those (700 MB in .cache), iproute2,
 # and root or user namespaces. The servers listen on the loopback of their own network namespace, and end with the test.
@@ -327,5 +329,5 @@ map: ## renew the picture of the packages in docs/design.md
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' Makefile
 
-clean: ## remove what was built, and the directory results
-	rm -rf bin results reports/pagetest/out
+clean: ## remove what was built
+	rm -rf bin reports/pagetest/out

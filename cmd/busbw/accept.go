@@ -44,7 +44,7 @@ On a node with GPUs, a profile without --join tests that node alone.
 other workers as partners, and replaces a partner that is faulty or busy. The
 verdict and the lists are about the named nodes.
 
---out receives passing_nodes.txt and failing_nodes.txt (one short name per
+--output receives passing_nodes.txt and failing_nodes.txt (one short name per
 line: srun --exclude=$(paste -sd, failing_nodes.txt)), report.json, report.md,
 report.html, junit.xml and results.jsonl.zst. Scripts that drain or taint nodes
 read node_status.txt: there a node is "failed" only if it has a fault of its
@@ -86,7 +86,8 @@ not apply are listed and do not affect the status.`,
 	fl.BoolVar(&f.IncludeBusy, "include-busy", false, "also measure nodes whose GPUs another process uses; otherwise they stay unverified")
 	f.addWaitFlags(fl)
 	fl.Lookup("wait").Usage += "; then continue with those that joined"
-	fl.StringVar(&f.Out, "out", "", "directory for the reports (default acceptance/TIME-ID)")
+	fl.StringVar(&f.Out, "output", "", "directory for the reports (default acceptance/TIME-ID)")
+	keepFormerName(fl, "out", "output")
 	formatFlag(fl, &f.format, measure.AcceptFormats().Names())
 	pairTestFlags(fl, &f.PairTests, 15*time.Minute, "from the profile")
 	fl.Lookup("bytes").Usage += "; unless given, collectives in GPU memory use 1G"

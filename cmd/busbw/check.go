@@ -54,8 +54,8 @@ another machine's files (--root), every worker of a cluster (--join), or the sav
 programs (--from). The checks change nothing and do not need root; a value that only root can read
 is reported as "unknown". The exit status is 3 if a check fails.
 
-Each node gets the status that busbw accept would give it for these checks: passed, failed (a fault of
-its own) or unverified. --format status prints a line "STATUS NAME REASON" for each, for scripts.
+Each node gets the status that busbw accept would give it for these checks: passed, failed (a fault
+of its own) or unverified. --format status prints a line "STATUS NAME REASON" for each, for scripts.
 
 --from reads:
   RDMA     ibstat, ibstatus, ibv_devinfo, ibdev2netdev, rdma link, show_gids, ibportstate,
@@ -69,8 +69,8 @@ its own) or unverified. --format status prints a line "STATUS NAME REASON" for e
 The outputs of several nodes are also compared with each other. Provide one file or directory per
 node, or one text as written by ansible, pdsh, srun -l, salt, kubectl or a shell.`,
 		Example: `  busbw check
-  busbw check --all --watch 10s                     # every finding; counters over ten seconds, with traffic
-  busbw check --root /mnt/node7 --format json       # a copy of /sys, /proc and /etc of another machine
+  busbw check --all --watch 10s                # every finding; counters over ten seconds
+  busbw check --root /mnt/node7 --format json  # a copy of /sys, /proc and /etc of another machine
   ibstat | busbw check --from -
   busbw check --from node1.txt,node2.txt --format junit
   busbw check --join 10.0.0.1 --secret-file key --nodes 16`,

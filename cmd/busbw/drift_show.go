@@ -101,7 +101,7 @@ func restart(gone []drift.Absence, hasHistory bool) string {
 	}
 	do := "restart busbw worker on " + strings.Join(names, ", ")
 	if hasHistory {
-		do += "; to continue without them, start a new history with --history FILE"
+		do += "; to continue without them, start a new history with --output FILE"
 	}
 	return do
 }

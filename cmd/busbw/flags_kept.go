@@ -18,7 +18,7 @@ func invocation(cmd *cobra.Command, join string) accept.Invocation {
 	scope := []string{"nodes", "expect", "only"}
 	isScope := func(name string) bool { return slices.Contains(scope, name) }
 	isKept := func(name string) bool {
-		ofOneRun := slices.Contains([]string{"local", "from", "out", "output", "format", "json"}, name)
+		ofOneRun := slices.Contains([]string{"local", "from", "output", "format", "json"}, name)
 		return !ofOneRun && !isScope(name) && joining.Flags().Lookup(name) == nil
 	}
 	v := accept.Invocation{JoinFlags: join, ScopeFlags: givenFlags(cmd.Flags(), isScope), HasOnly: cmd.Flags().Changed("only"),

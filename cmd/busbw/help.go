@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -61,27 +62,100 @@ func (h layeredHelp) apply(cmd *cobra.Command) {
 }
 
 func (h layeredHelp) print(cmd *cobra.Command, _ []string) {
-	var common, other, last pflag.FlagSet // the zero value keeps the order of insertion
+	cmd.InitDefaultHelpFlag()
+	var common, connection, other, last pflag.FlagSet // the zero value keeps the order of insertion
 	for _, name := range h.commonFlags {
 		common.AddFlag(cmd.Flag(name))
 	}
 	for _, name := range h.ncclTestsFlags {
 		last.AddFlag(cmd.Flag(name))
 	}
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if !slices.Contains(h.commonFlags, f.Name) && !slices.Contains(h.ncclTestsFlags, f.Name) {
-			other.AddFlag(f)
+	for _, name := range connectionFlags() {
+		if f := cmd.Flag(name); f != nil && cmd.Flag("join") != nil && common.Lookup(name) == nil {
+			connection.AddFlag(f)
 		}
+	}
+	for _, all := range []*pflag.FlagSet{cmd.Flags(), cmd.InheritedFlags()} {
+		all.VisitAll(func(f *pflag.Flag) {
+			isListed := func(section *pflag.FlagSet) bool { return section.Lookup(f.Name) != nil }
+			if !slices.ContainsFunc([]*pflag.FlagSet{&common, &connection, &other, &last}, isListed) {
+				other.AddFlag(f)
+			}
+		})
+	}
+	sections := []string{h.summary + "\n"}
+	add := func(title, text string) {
+		if strings.TrimSpace(text) != "" {
+			sections = append(sections, title+":\n"+strings.TrimSuffix(text, "\n")+"\n")
+		}
+	}
+	flags := "Flags"
+	if common.HasFlags() {
+		flags = "Other flags"
+	}
+	add("Usage", usageLines(cmd))
+	add("Common flags", common.FlagUsagesWrapped(helpWidth))
+	add("Examples", cmd.Example)
+	for _, t := range commandSections(cmd) {
+		add(t.title, listCommands(t.commands))
+	}
+	add(flags, other.FlagUsagesWrapped(helpWidth))
+	add("Connection flags", connection.FlagUsagesWrapped(helpWidth))
+	add("More flags of nccl-tests (docs/nccl-tests.md)", last.FlagUsagesWrapped(helpWidth))
+	fmt.Fprintln(cmd.OutOrStdout(), strings.TrimSpace(strings.Join(append(sections, h.details), "\n")))
+}
+
+// printHelp prints the help of a command that has no layeredHelp of its own.
+func printHelp(cmd *cobra.Command, args []string) {
+	h := layeredHelp{summary: strings.TrimSpace(cmp.Or(cmd.Long, cmd.Short))}
+	switch {
+	case cmd.IsAdditionalHelpTopicCommand():
+		fmt.Fprintln(cmd.OutOrStdout(), h.summary)
+		return
+	case !cmd.HasParent():
+		h.details = "busbw help COMMAND has the details, and busbw help nccl-variables the variables of NCCL that apply."
+	case cmd.Flag("ngpus") != nil:
+		h.ncclTestsFlags = rareNCCLTestsFlags()
+	}
+	h.print(cmd, args)
+}
+
+// connectionFlags returns the flags that say how to reach the workers, and which.
+func connectionFlags() []string {
+	return []string{"join", "secret-file", "nodes", "nodelist", "exclude", "wait", "wait-busy", "local", "ranks",
+		"advertise", "iface", "bind", "data-ports", "config"}
+}
+
+func usageLines(cmd *cobra.Command) string {
+	if cmd.HasAvailableSubCommands() {
+		return "  " + cmd.CommandPath() + " COMMAND [flags]"
+	}
+	return "  " + cmd.UseLine()
+}
+
+func commandSections(cmd *cobra.Command) []task {
+	if !cmd.HasParent() {
+		return tasks()
+	}
+	return []task{{"Commands", cmd.Commands()}}
+}
+
+func listCommands(commands []*cobra.Command) string {
+	var b strings.Builder
+	for _, c := range commands {
+		if c.IsAvailableCommand() {
+			fmt.Fprintf(&b, "  %-11s %s\n", c.Name(), c.Short)
+		}
+	}
+	return b.String()
+}
+
+// keepFormerName lets a flag be given by the name that it had in a release. Help does not show that name.
+func keepFormerName(fl *pflag.FlagSet, former, name string) {
+	fl.SetNormalizeFunc(func(_ *pflag.FlagSet, given string) pflag.NormalizedName {
+		if given == former {
+			given = name
+		}
+		return pflag.NormalizedName(given)
 	})
-	sections := []string{
-		h.summary + "\n",
-		"Usage:\n  " + cmd.UseLine() + "\n",
-		"Common flags:\n" + common.FlagUsagesWrapped(helpWidth),
-		"Examples:\n" + cmd.Example + "\n",
-		"Other flags:\n" + other.FlagUsagesWrapped(helpWidth),
-	}
-	if last.HasFlags() {
-		sections = append(sections, "More flags of nccl-tests (docs/nccl-tests.md):\n"+last.FlagUsagesWrapped(helpWidth))
-	}
-	fmt.Fprintln(cmd.OutOrStdout(), strings.Join(append(sections, h.details), "\n"))
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -62,5 +63,47 @@ func TestNCCLVariablesTopic(t *testing.T) {
 	}
 	if out, _, _ := clitest.Run(t, "--help"); !strings.Contains(out, "nccl-variables") {
 		t.Errorf("busbw --help does not list the topic:\n%s", out)
+	}
+}
+
+// The help of every command fits, lists each flag once, and has the connection flags in one section.
+func TestHelpOfEveryCommand(t *testing.T) {
+	top := helpText(t, "help")
+	for all := rootCommand().Commands(); len(all) > 0; all = append(all[1:], all[0].Commands()...) {
+		cmd := all[0]
+		if !cmd.IsAvailableCommand() {
+			continue
+		}
+		path := strings.Fields(cmd.CommandPath())[1:]
+		if !strings.Contains(top, "\n  "+path[0]+" ") {
+			t.Errorf("busbw help lacks %s", path[0])
+		}
+		out := helpText(t, append(path, "--help")...)
+		_, connection, _ := strings.Cut(out, "Connection flags:")
+		cmd.Flags().VisitAll(func(f *pflag.Flag) {
+			entry := regexp.MustCompile(`(?m)^  (-\w,|   ) --` + f.Name + ` `)
+			if n := len(entry.FindAllString(out, -1)); n != 1 && !f.Hidden {
+				t.Errorf("%s: --%s is listed %d times", path, f.Name, n)
+			}
+			if f.Name == "advertise" && !entry.MatchString(connection) {
+				t.Errorf("%s: --advertise is not among the connection flags", path)
+			}
+		})
+	}
+}
+
+func TestFormerFlagNames(t *testing.T) {
+	for _, c := range [][3]string{{"accept", "out", "output"}, {"watch", "history", "output"}, {"link", "size", "bytes"}} {
+		cmd, _, _ := rootCommand().Find(c[:1])
+		if err := cmd.ParseFlags([]string{"--" + c[1], "1M"}); err != nil || !cmd.Flags().Changed(c[2]) {
+			t.Errorf("%s --%s does not set --%s: %v", c[0], c[1], c[2], err)
+		}
+	}
+}
+
+func TestChartHasTheRelease(t *testing.T) {
+	chart, err := os.ReadFile("../../docs/deploy/kubernetes/helm/Chart.yaml")
+	if err != nil || !strings.Contains(string(chart), `appVersion: "`+release+`"`) {
+		t.Errorf("%v; want release %s in\n%s", err, release, chart)
 	}
 }

@@ -54,7 +54,7 @@ Exit status: 0 success, 1 error, 2 usage error, 3 --min was missed.`,
   busbw link                                # two workers on this machine, in loopback`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.Members = args
-			if cmd.Flags().Changed("all") && cmd.Flags().Changed("size") {
+			if cmd.Flags().Changed("all") && cmd.Flags().Changed("bytes") {
 				return usageError{errors.New("-a and -s cannot be combined")}
 			}
 			if err := f.cluster.resolve(cmd.Flags()); err != nil {
@@ -71,7 +71,8 @@ Exit status: 0 success, 1 error, 2 usage error, 3 --min was missed.`,
 	fl := cmd.Flags()
 	fl.SortFlags = false
 	fl.StringSliceVar(&f.tests, "test", []string{"write_bw", "write_lat"}, "tests: "+strings.Join(rdma.Kinds(), ", "))
-	fl.VarP(&f.size, "size", "s", "message size (latency tests: 8 by default)")
+	fl.VarP(&f.size, "bytes", "s", "message size (latency tests: 8 by default)")
+	keepFormerName(fl, "size", "bytes") // as in perftest
 	fl.BoolVarP(&f.all, "all", "a", false, "all powers of two from 2 B to 8 MiB")
 	fl.IntVarP(&f.QPs, "qp", "q", 1, "queue pairs in bandwidth tests")
 	fl.IntVarP(&f.Depth, "tx-depth", "t", 128, "outstanding messages per queue pair")

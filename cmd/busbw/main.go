@@ -21,8 +21,11 @@ import (
 	"busbw/worker/agent"
 )
 
-// version is set by the linker (-X main.version=…).
-var version = "dev"
+// release is the number of this release. The Makefile reads it from here, and a test compares the chart's appVersion.
+const release = "0.4"
+
+// version is the release and its commit, "0.4+133c6168". The linker sets it (-X main.version=…).
+var version = release
 
 // Exit codes; a test pins them.
 const (
@@ -84,14 +87,34 @@ func run(ctx context.Context, args []string) int {
 	return code
 }
 
+// A task is a heading of busbw help with its commands.
+type task struct {
+	title    string
+	commands []*cobra.Command
+}
+
+func tasks() []task {
+	return []task{
+		{"Form a cluster", []*cobra.Command{workerCommand(), membersCommand(), selftestCommand()}},
+		{"Accept nodes and find faults", []*cobra.Command{
+			acceptCommand(), profileCommand(), checkCommand(), topoCommand(), pairsCommand(), linkCommand(), mapCommand(), watchCommand(),
+		}},
+		{"Measure, tune and plan", []*cobra.Command{runCommand(), sweepCommand(), compareCommand(), planCommand()}},
+		{"Read results", []*cobra.Command{reportCommand(), importCommand(), resultsCommand()}},
+		{"About busbw", []*cobra.Command{versionCommand(), manCommand(), completionCommand()}},
+	}
+}
+
 func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "busbw",
 		Short: "Measure collectives between and within the nodes of a cluster, without MPI",
 		Long: `busbw measures AllReduce, broadcast and other collectives between nodes and within them.
-A worker runs on each node, and the workers find each other by gossip. busbw run coordinates them.`,
+It judges the results against limits, and names the faulty part. A worker runs on each node, and
+the workers find each other by gossip.`,
 		Example: `  busbw run                                    # a small cluster on this machine
   busbw worker --secret-file key               # on every node …
+  busbw accept --join node1 --nodes 16 --secret-file key --profile hgx-h100-ndr
   busbw run --join node1 --nodes 2 --secret-file key -b 8 -e 1G -f 2
   busbw report results/*.jsonl.zst --format nccl`,
 		SilenceErrors: true,
@@ -102,31 +125,11 @@ A worker runs on each node, and the workers find each other by gossip. busbw run
 	root.Version = version
 	root.SetVersionTemplate("busbw {{.Version}}\n")
 	root.CompletionOptions.DisableDefaultCmd = true // completionCommand replaces it
-	root.AddCommand(
-		runCommand(),
-		workerCommand(),
-		membersCommand(),
-		linkCommand(),
-		checkCommand(),
-		selftestCommand(),
-		reportCommand(),
-		planCommand(),
-		compareCommand(),
-		sweepCommand(),
-		pairsCommand(),
-		watchCommand(),
-		acceptCommand(),
-		profileCommand(),
-		importCommand(),
-		resultsCommand(),
-		topoCommand(),
-		mapCommand(),
-		versionCommand(),
-		manCommand(),
-		completionCommand(),
-		runnerCommand(),
-		ncclVariablesTopic(),
-	)
+	root.SetHelpFunc(printHelp)
+	for _, t := range tasks() {
+		root.AddCommand(t.commands...)
+	}
+	root.AddCommand(runnerCommand(), ncclVariablesTopic())
 	addHelpCommand(root)
 	completeValues(root)
 	for _, c := range append(root.Commands(), root) {

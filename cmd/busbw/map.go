@@ -66,7 +66,9 @@ similar nodes.
 
 The map is saved in ` + cableMap + ` (--file). The next run reports what has changed, and how to measure
 only those nodes again. busbw pairs and accept read the leaf switches from it when they run in the
-same directory. The exit status is 3 if a cable is miswired, missing or slower than most of its rail.`,
+same directory.
+
+The exit status is 3 if a cable is miswired, missing or slower than most of its rail.`,
 		Example: `  ibnetdiscover > fabric.txt && busbw map --from fabric.txt --join 10.0.0.1 --secret-file key
   busbw map --from lldp/ --format html > map.html   # one file per node, named after it`,
 		Args: noArgs,

@@ -32,7 +32,7 @@ func selftestCommand() *cobra.Command {
 	runFlagSet := f.defaultRun.newCommand().Flags()
 	cmd := &cobra.Command{
 		Use:   "selftest",
-		Short: "Try each layer from the GPU driver to a whole run, and write an archive for a bug report",
+		Short: "Try each layer from the GPU driver to a whole run; write a file for a bug report",
 		Long: `Try each layer in a process of its own, with checked data: driver, kernels, peer
 copies, graphs, queue pairs, GPUDirect in both directions, NCCL and the default
 run. With --join, do so on every node and between two. It judges no speed.

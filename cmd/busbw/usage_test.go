@@ -81,11 +81,11 @@ func TestJSONFlags(t *testing.T) {
 			if status != exitUsage || !strings.Contains(errs, "table, json") {
 				t.Errorf("%s: exit %d, %s", args, status, errs)
 			}
-		} else if status != exitOK || !strings.Contains(out, `"version":"dev"`) {
+		} else if status != exitOK || !strings.Contains(out, `"version":"`+release+`"`) {
 			t.Errorf("%s: exit %d, %s%s", args, status, out, errs)
 		}
 	}
-	if out, errs, status := clitest.Run(t, "--version"); status != exitOK || out != "busbw dev\n" {
+	if out, errs, status := clitest.Run(t, "--version"); status != exitOK || out != "busbw "+release+"\n" {
 		t.Errorf("exit %d, %q %s", status, out, errs)
 	}
 }

@@ -48,7 +48,7 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 	}
 	id := NewID()
 	o.Out = cmp.Or(o.Out, filepath.Join("acceptance", time.Now().Format("20060102-150405")+"-"+id))
-	unused, err := makeOutputDir(o.Out, "--out")
+	unused, err := makeOutputDir(o.Out, "--output")
 	if err != nil {
 		return nil, err
 	}

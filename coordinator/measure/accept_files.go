@@ -112,7 +112,7 @@ func reportFiles() []reportFile {
 func checkUnused(dir string) error {
 	for _, f := range append(reportFiles(), reportFile{name: resultsName}) {
 		if info, err := os.Stat(filepath.Join(dir, f.name)); err == nil && info.Mode().IsRegular() {
-			return fmt.Errorf("%s has the %s of an earlier acceptance; choose another directory with --out: %w", dir, f.name, fs.ErrExist)
+			return fmt.Errorf("%s has the %s of an earlier acceptance; choose another directory with --output: %w", dir, f.name, fs.ErrExist)
 		}
 	}
 	return nil

@@ -16,7 +16,7 @@ import (
 func openHistory(name string) (*resultFile, error) {
 	w, kept, err := store.Continue(name, func(kept []record.Result) error {
 		if i := slices.IndexFunc(kept, func(r record.Result) bool { return r.Verb != record.WatchVerb }); i >= 0 {
-			return UsageError{fmt.Errorf("%s holds results of busbw %s: choose another --history", name, kept[i].Verb)}
+			return UsageError{fmt.Errorf("%s holds results of busbw %s: choose another --output", name, kept[i].Verb)}
 		}
 		return nil
 	})
@@ -24,7 +24,7 @@ func openHistory(name string) (*resultFile, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		w, err = store.Create(name)
 	case errors.Is(err, store.ErrLocked):
-		err = fmt.Errorf("history %s: %w; stop that watch, or choose another --history", name, store.ErrLocked)
+		err = fmt.Errorf("history %s: %w; stop that watch, or choose another --output", name, store.ErrLocked)
 	}
 	return &resultFile{StoredFile: StoredFile{Path: name}, w: w, stored: kept}, err
 }

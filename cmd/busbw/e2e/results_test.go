@@ -165,7 +165,7 @@ func TestReadOnlyFolder(t *testing.T) {
 	}
 	defer syscall.Unmount(dir, 0)
 	for args, flag := range map[string]string{
-		"run --local 1x1": "--output", "pairs --local 2x1": "--output", "accept --local 2x1": "--out", "sweep --local 1x2 --env NCCL_ALGO=Ring,Tree": "--output",
+		"run --local 1x1": "--output", "pairs --local 2x1": "--output", "accept --local 2x1": "--output", "sweep --local 1x2 --env NCCL_ALGO=Ring,Tree": "--output",
 	} {
 		cmd, out, errs := clitest.Command(t, strings.Fields(args)...)
 		cmd.Dir = dir

@@ -1,15 +1,10 @@
 #!/bin/bash
-# package.sh BUSBW ARCH DESCRIBED OUT [PAGES] builds the .deb, .rpm and .tar.gz of a binary in OUT. DESCRIBED is the
-# output of git describe. PAGES is a busbw binary that runs on this machine, needed if BUSBW does not. $CC is as for install.sh.
+# package.sh BUSBW ARCH VERSION OUT [PAGES] builds the .deb, .rpm and .tar.gz of a binary in OUT.
+# PAGES is a busbw binary that runs on this machine, needed if BUSBW does not. $CC is as for install.sh.
 set -euo pipefail
-busbw=$1 arch=$2 described=$3 out=$4
+busbw=$1 arch=$2 version=$3 out=$4
 cd "$(dirname "$0")/../../.."
 here=cmd/busbw/packaging
-case $described in # a package version must begin with a digit
-v[0-9]*.*) version=${described#v} ;;
-*) version=0.0.0~$(git log -1 --format=%cd --date=format:%Y%m%d).$described ;;
-esac
-version=${version//-/.}
 glibc=$(grep -aoE 'GLIBC_2\.[0-9]+' "$busbw" | sort -uV | tail -1) # the newest version that the binary requires
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -2,5 +2,6 @@ apiVersion: v2
 name: busbw
 description: Measures collectives of GPU clusters, and accepts their nodes
 type: application
-version: 1.1.0
+version: 1.2.0
+appVersion: "0.4"
 kubeVersion: ">=1.25.0-0"
