@@ -113,6 +113,7 @@ race: ## the race detector
 # Only collectives has code for each architecture. make test-packages builds the whole program for arm64.
 lint: ## golangci-lint, and the module's files
 	$(LINT) run ./... ./.ci/longtests
+	! git cat-file -e '133c6168^{commit}' 2>/dev/null || $(LINT) run -c .ci/new-code.yml ./... # it needs the history
 	GOARCH=arm64 CGO_ENABLED=0 go vet ./collectives/...
 	go mod tidy -diff
 	go mod verify
@@ -327,7 +328,11 @@ map: ## renew the picture of the packages in docs/design.md
 	go test -count=1 -run TestMapOfPackages ./cmd/busbw -update
 
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { g = $$1 ~ /^(build|(un)?install|packages|image|release|run|clean|help)$$/ ? 1 : \
+	  $$1 ~ /^(ptx|echarts|demo|map|prepare)$$/ ? 4 : $$1 ~ /^(bench-.*|scale|faults|kernels|rdma-budget|plan-proof)$$/ ? 3 : 2; \
+	  text[g] = text[g] sprintf("  %-16s %s\n", $$1, $$2) } \
+	  END { split("Build and install,Test,Measure,Generate and fetch", title, ","); \
+	  for (g = 1; g <= 4; g++) printf "%s:\n%s\n", title[g], text[g] }' Makefile
 
 clean: ## remove what was built
 	rm -rf bin reports/pagetest/out

@@ -75,96 +75,119 @@ communicator, the log has only warnings of NCCL, or a limit of --profile was mis
 }
 
 func importFiles(out, errs io.Writer, files []string, format, output string, profile *accept.Profile) (err error) {
-	var file *store.Writer
+	im := importer{out: out, errs: errs, format: format, profile: profile}
 	if output != "" {
-		if file, err = store.Create(output); err != nil {
+		if im.stored.file, err = store.Create(output); err != nil {
 			return err
 		}
 		defer func() {
-			if cerr := file.Close(); err == nil || errors.Is(err, errFound) && cerr != nil {
+			if cerr := im.stored.file.Close(); err == nil || errors.Is(err, errFound) && cerr != nil {
 				err = cerr
 			}
 		}()
 	}
-	head := out
-	if format != fmtutil.TableFormat {
-		head = errs
-	}
-	var shown, hidden []record.Result // hidden: records with wrong data beyond maxShown
-	var unshown []record.Result       // the other records beyond maxShown, if a profile is to judge them
-	var ends imports.Ends
-	more := 0
-	var findings []record.Finding
-	var empty []string // files with nothing to import
-	stored := recordStore{file: file}
 	for _, name := range files {
-		first := len(shown)
-		text, err := imports.File(name, func(r record.Result) error {
-			if len(shown) < maxShown {
-				shown = append(shown, r)
-			} else {
-				more++
-				if r.HasWrongData() && len(hidden) < maxShown {
-					hidden = append(hidden, r)
-				} else if profile != nil {
-					unshown = append(unshown, r)
-				}
-			}
-			return stored.add(r)
-		})
-		if text != nil {
-			err = errors.Join(err, stored.flush(text))
-			if format == fmtutil.JSONFormat { // it is read like a results file
-				text.MarkFailed(shown[first:])
-			}
-			if err := text.Describe(head); err != nil {
-				return err
-			}
-			warn(errs, text.Warnings)
-			ends.Add(text)
-			for _, f := range text.Findings {
-				f.Node = text.Name
-				findings = append(findings, f)
-			}
-			if text.Records == 0 && len(text.Runs) == 0 && len(text.Findings) == 0 {
-				empty = append(empty, name)
-			}
-		}
-		if err != nil {
+		if err := im.read(name); err != nil {
 			return err
 		}
 	}
-	if len(empty) == len(files) {
+	if len(im.empty) == len(files) {
 		return fmt.Errorf("%s: nothing to import", strings.Join(files, ", "))
 	}
-	for _, name := range empty {
+	for _, name := range im.empty {
 		fmt.Fprintf(errs, "busbw: warning: %s: nothing to import\n", name)
 	}
-	limits := judgeByProfile(profile, slices.Concat(shown, unshown))
-	end := concludeResults(record.WithoutRetried(record.WithoutIncidents(slices.Concat(shown, hidden))), ends, limits)
-	if more == 0 { // the input may be results of busbw
-		concludeHistory(&end, shown)
+	return im.show(output)
+}
+
+// An importer holds what the files of one import have given so far.
+type importer struct {
+	out, errs io.Writer
+	format    string
+	profile   *accept.Profile // may be nil
+	stored    recordStore
+
+	shown    []record.Result // the first maxShown
+	more     int             // the number of records beyond them
+	wrong    []record.Result // those of them with wrong data
+	unshown  []record.Result // the others, if a profile is to judge them
+	ends     imports.Ends
+	findings []record.Finding
+	empty    []string // files with nothing to import
+}
+
+func (im *importer) add(r record.Result) error {
+	if len(im.shown) < maxShown {
+		im.shown = append(im.shown, r)
+		return im.stored.add(r)
+	}
+	im.more++
+	if r.HasWrongData() && len(im.wrong) < maxShown {
+		im.wrong = append(im.wrong, r)
+	} else if im.profile != nil {
+		im.unshown = append(im.unshown, r)
+	}
+	return im.stored.add(r)
+}
+
+// read imports one file, and describes its runs.
+func (im *importer) read(name string) error {
+	first := len(im.shown)
+	text, err := imports.File(name, im.add)
+	if text == nil {
+		return err
+	}
+	err = errors.Join(err, im.stored.flush(text))
+	if im.format == fmtutil.JSONFormat { // it is read like a results file
+		text.MarkFailed(im.shown[first:])
+	}
+	head := im.out
+	if im.format != fmtutil.TableFormat {
+		head = im.errs
+	}
+	if err := text.Describe(head); err != nil {
+		return err
+	}
+	warn(im.errs, text.Warnings)
+	im.ends.Add(text)
+	for _, f := range text.Findings {
+		f.Node = text.Name
+		im.findings = append(im.findings, f)
+	}
+	if text.Records == 0 && len(text.Runs) == 0 && len(text.Findings) == 0 {
+		im.empty = append(im.empty, name)
+	}
+	return err
+}
+
+// show prints the results, the limits and the conclusion. output is the results file, or "".
+func (im *importer) show(output string) error {
+	out, errs, format := im.out, im.errs, im.format
+	limits := judgeByProfile(im.profile, slices.Concat(im.shown, im.unshown))
+	end := concludeResults(record.WithoutRetried(record.WithoutIncidents(slices.Concat(im.shown, im.wrong))), im.ends, limits)
+	if im.more == 0 { // the input may be results of busbw
+		concludeHistory(&end, im.shown)
 	}
 	attached := conclusion.Attachments{Findings: limits.attached(format)}
 	isReport := render.ShowsAttachments(format) && !isTerminalFormat(format)
 	if isReport {
-		attached = ends.Attach(end, slices.Concat(findings, limits.findings))
+		attached = im.ends.Attach(end, slices.Concat(im.findings, limits.findings))
 		end = *attached.Said
 	}
 	attached.Final = &end
-	if len(shown) > 0 || isReport {
+	if len(im.shown) > 0 || isReport {
 		if format == fmtutil.TableFormat {
 			fmt.Fprintln(out)
 		}
-		if err := render.RenderWith(out, format, shown, attached); err != nil {
+		if err := render.RenderWith(out, format, im.shown, attached); err != nil {
 			return err
 		}
 	}
-	if more > 0 {
-		fmt.Fprintf(errs, "%s more not shown; --output keeps all\n", textfmt.Count(more, "result"))
+	if im.more > 0 {
+		fmt.Fprintf(errs, "%s more not shown; --output keeps all\n", textfmt.Count(im.more, "result"))
 	}
-	if file != nil {
-		fmt.Fprintf(errs, "%s kept in %s\n", textfmt.Count(len(shown)+more, "result"), output)
+	if output != "" {
+		fmt.Fprintf(errs, "%s kept in %s\n", textfmt.Count(len(im.shown)+im.more, "result"), output)
 	}
 	if err := limits.write(out, errs, format); err != nil {
 		return err

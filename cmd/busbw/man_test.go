@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/reports/skiptest"
 )
 
 // Every command has a manual page that lists its flags and that troff renders without warnings.
@@ -39,7 +40,7 @@ func TestManPages(t *testing.T) {
 	}
 	man, err := exec.LookPath("man")
 	if err != nil {
-		t.Skip("man is not installed")
+		skiptest.Missing(t, "man is not installed")
 	}
 	for _, p := range pages {
 		cmd := exec.Command(man, "--warnings", "-l", p)

@@ -36,7 +36,7 @@ func TestNoWordIsComparedAsLiteral(t *testing.T) {
 			return err
 		}
 		for _, d := range f.Decls {
-			if g, ok := d.(*ast.GenDecl); ok && g.Tok == token.CONST && slices.Contains([]string{"record", "output", "compare", "conclusion", "naming", "transport", "collectives"}, f.Name.Name) {
+			if g, ok := d.(*ast.GenDecl); ok && g.Tok == token.CONST && slices.Contains([]string{"record", "fmtutil", "compare", "conclusion", "naming", "transport", "collectives"}, f.Name.Name) {
 				for _, s := range g.Specs {
 					v := s.(*ast.ValueSpec)
 					for i := range v.Values {

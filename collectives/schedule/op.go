@@ -80,6 +80,16 @@ func (o Op) BusFactor(n int) (factor float64, ok bool) {
 	}
 }
 
+// Busbw returns the bus bandwidth in GB/s of n ranks that take so many seconds for a size. It returns 0 and false if that
+// is undefined: for one rank, or without a time.
+func (o Op) Busbw(n int, bytes int64, seconds float64) (gbps float64, ok bool) {
+	factor, ok := o.BusFactor(n)
+	if !ok || !(seconds > 0) {
+		return 0, false
+	}
+	return factor * float64(bytes) / seconds / 1e9, true
+}
+
 // HasInPlace reports whether the operation gives a valid result in place. The others overwrite data that they still
 // have to send, so only their time is meaningful, as in nccl-tests.
 func (o Op) HasInPlace() bool { return o != AllToAll && o != SendRecv }

@@ -14,11 +14,8 @@ import (
 
 // busbw returns the bus bandwidth of n ranks in GB/s, and whether it is defined.
 func busbw(op collectives.Op, n int, bytes int64, seconds float64) (float64, bool) {
-	factor, ok := op.BusFactor(n)
-	if !ok || !(seconds > 0) || bytes == 0 {
-		return 0, false
-	}
-	return factor * float64(bytes) / seconds / 1e9, true
+	gbps, ok := op.Busbw(n, bytes, seconds)
+	return gbps, ok && bytes != 0
 }
 
 // groupBusbw returns the bus bandwidth of each group of a result, by its slowest rank, or 0 where unknown.

@@ -53,8 +53,8 @@ func exceedsLimit(c Case, res *record.Result) bool {
 	if res.Limit == nil || !res.Limit.Measured() || len(res.Seconds) == 0 || res.Wrong != nil && *res.Wrong > 0 {
 		return false
 	}
-	factor, ok := c.op.BusFactor(res.Ranks)
-	return ok && factor*float64(res.Bytes)/stats.Median(res.Seconds)/1e9 > limitTolerance*res.Limit.GBps
+	gbps, ok := c.op.Busbw(res.Ranks, res.Bytes, stats.Median(res.Seconds))
+	return ok && gbps > limitTolerance*res.Limit.GBps
 }
 
 // keepBestLimits merges new measurements into the calibration, keeping each node's highest rates.

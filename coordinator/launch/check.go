@@ -142,7 +142,8 @@ func (k clockOffset) finding(node string) record.Finding {
 	f.Evidence = []record.Evidence{{From: "HTTPS " + PathTime, Value: f.Got}}
 	switch off := k.ahead.Abs(); {
 	case off > maxSkew+k.uncertainty:
-		f.Verdict, f.Remedy = record.Warn, "run chrony or ntpd on every node, so that log timestamps are comparable (measurements are not affected)"
+		f.Verdict = record.Warn
+		f.Remedy = "run chrony or ntpd on every node, so that log timestamps are comparable (measurements are not affected)"
 	case off+k.uncertainty > maxSkew && k.uncertainty > maxSkew:
 		f.Verdict = record.Unknown
 	}

@@ -44,110 +44,150 @@ func Judge(t *Table, l Limits) (r *Report, err error) {
 	return r, err
 }
 
+// A judgement is what the directions of a table have shown so far.
+type judgement struct {
+	t          *Table
+	r          *Report
+	explained  map[int]bool      // flagged ports, as node*Rails + rail
+	slowPaths  map[railPath]bool // flagged paths
+	uplinks    map[leafPair]bool // flagged uplinks between known leaves
+	partitions []*partition
+	open       map[indexPair]bool // pairs left open
+	healthy    []bool             // by node: it has a port that is known to be good
+	margin     float64            // the widest; noise seen in one direction also affects the other
+}
+
 func (t *Table) judge(l Limits) *Report {
-	r := &Report{}
-	explained := map[int]bool{}    // ports flagged so far, as node*Rails + rail
-	known := map[railPath]bool{}   // paths flagged so far
-	uplinks := map[leafPair]bool{} // uplinks between known leaves flagged so far
-	var partitions []*partition    // partitions found so far
-	open := map[indexPair]bool{}   // pairs left open so far
-	healthy := make([]bool, len(t.Nodes))
-	margin, ambiguous := 0.0, false
+	j := &judgement{t: t, r: &Report{}, explained: map[int]bool{}, slowPaths: map[railPath]bool{}, uplinks: map[leafPair]bool{},
+		open: map[indexPair]bool{}, healthy: make([]bool, len(t.Nodes))}
 	for _, w := range directions() {
-		if ambiguous { // the bidirectional samples would not help
+		c := j.locate(w, l)
+		if c == nil {
+			continue
+		}
+		j.report(c)
+		j.remember(c)
+		if c.ambiguous { // the bidirectional samples would not help
 			break
 		}
-		if !slices.ContainsFunc(t.Bandwidth, func(s Sample) bool { return s.Direction == w }) {
-			continue
-		}
-		view := *t
-		if w == Both && len(r.Levels) > 0 {
-			view.Bandwidth = slices.DeleteFunc(slices.Clone(t.Bandwidth), func(s Sample) bool {
-				return s.Direction == Both && (explained[s.A*t.Rails+s.Rail] || explained[s.B*t.Rails+s.Rail] ||
-					known[railPath{pairOf(s.A, s.B), s.Rail}] || gapOf(partitions, s.A, s.B, s.Rail) != nil ||
-					uplinks[leafPairOf(t.leaf(s.A), t.leaf(s.B))])
-			})
-		}
-		levels := t
-		// gaps, or slow nodes among few, would lower the level
-		if w == Both && (len(partitions) > 0 || len(explained) > 0 && t.measuredNodes() < minNodes) {
-			levels = &view
-		}
-		lv, ok := levels.findLevel(w, l)
-		if !ok {
-			continue
-		}
-		lv.setMargin(max(lv.margin, margin)) // noise seen in one mode also affects the other
-		routes := view.routes(w)
-		all := routes
-		if len(view.Bandwidth) < len(t.Bandwidth) { // density counts the samples that were left out, too
-			all = t.routes(w)
-		}
-		few := isSparse(all, t.measuredNodes())
-		c := view.locate(lv, routes, partitions, few)
-		if !c.consistent() { // the slow routes may be disturbed tests; repeat them
-			for _, o := range c.slowRoutes[:min(len(c.slowRoutes), maxProbes)] {
-				if o.timesAlone == 0 {
-					r.Next = append(r.Next, t.probe(o.a, o.b, o.rail, w))
-				}
-			}
-		}
-		for !c.consistent() && c.lv.Relative && c.lv.margin < maxMargin {
-			lv.setMargin(min(maxMargin, 1.5*lv.margin))
-			c = view.locate(lv, routes, partitions, few)
-		}
-		if (c.lv.Noisy || !c.consistent()) && c.lv.Absolute > 0 && !c.lv.Below {
-			c.reportNoisyBelowLimit()
-		}
-		ambiguous = ambiguous || c.ambiguous
-		lv = c.lv
-		lv.singlePair = c.singlePairRule()
-		r.noteOpenPairs(c, open)
-		margin = max(margin, lv.margin)
-		r.Levels = append(r.Levels, lv)
-		r.Notes = append(append(r.Notes, t.annotationNotes(lv)...), c.report.Notes...)
-		switch {
-		case lv.TooFewNodes():
-			r.Doubt = fmt.Sprintf("fewer than %d nodes cannot be judged against each other; set a limit with --min", minNodes)
-		case lv.Noisy && lv.Absolute == 0:
-			r.Doubt = "the measurements are too noisy to pass any node"
-		}
-		if lv.Noisy {
-			r.Notes = append(r.Notes,
-				fmt.Sprintf("%s: the measurements are so noisy that only pairs below %s are flagged; other traffic or load is likely",
-					lv.Label(), formatGBps(lv.SlowPair)))
-		}
-		r.Culprits = append(r.Culprits, c.report.Culprits...)
-		r.Next = append(r.Next, c.report.Next...)
-		if len(r.Levels) == 1 { // the second mode lacks the explained pairs, and would ask for them forever
-			r.Together = c.report.Together
-		}
-		partitions = append(partitions, c.partitions...)
-		for _, k := range c.slowUplinks {
-			uplinks[k] = true
-		}
-		for k := range c.slowPaths {
-			known[k] = true
-		}
-		for u, s := range c.state {
-			n, rail, _ := t.splitUnit(u)
-			switch {
-			case s == good && (!lv.Noisy || lv.Absolute > 0) && !lv.TooFewNodes():
-				healthy[n] = true
-			case s > good:
-				explained[n*t.Rails+rail] = true
+	}
+	return j.finish()
+}
+
+// isExplained reports whether a bidirectional sample has a part that was flagged before.
+func (j *judgement) isExplained(s Sample) bool {
+	t := j.t
+	port := j.explained[s.A*t.Rails+s.Rail] || j.explained[s.B*t.Rails+s.Rail]
+	return s.Direction == Both && (port || j.slowPaths[railPath{pairOf(s.A, s.B), s.Rail}] || j.crossesSlowSwitches(s))
+}
+
+func (j *judgement) crossesSlowSwitches(s Sample) bool {
+	return gapOf(j.partitions, s.A, s.B, s.Rail) != nil || j.uplinks[leafPairOf(j.t.leaf(s.A), j.t.leaf(s.B))]
+}
+
+// locate finds the level and the slow parts of one direction. It returns nil if that has no level.
+func (j *judgement) locate(w Direction, l Limits) *locator {
+	t := j.t
+	if !slices.ContainsFunc(t.Bandwidth, func(s Sample) bool { return s.Direction == w }) {
+		return nil
+	}
+	view := *t
+	if w == Both && len(j.r.Levels) > 0 {
+		view.Bandwidth = slices.DeleteFunc(slices.Clone(t.Bandwidth), j.isExplained)
+	}
+	levels := t
+	slowAmongFew := len(j.explained) > 0 && t.measuredNodes() < minNodes
+	if w == Both && (len(j.partitions) > 0 || slowAmongFew) { // either would lower the level
+		levels = &view
+	}
+	lv, ok := levels.findLevel(w, l)
+	if !ok {
+		return nil
+	}
+	lv.setMargin(max(lv.margin, j.margin))
+	routes := view.routes(w)
+	all := routes
+	if len(view.Bandwidth) < len(t.Bandwidth) { // density counts the samples that were left out, too
+		all = t.routes(w)
+	}
+	few := isSparse(all, t.measuredNodes())
+	c := view.locate(lv, routes, j.partitions, few)
+	if !c.consistent() { // the slow routes may be disturbed tests; repeat them
+		for _, o := range c.slowRoutes[:min(len(c.slowRoutes), maxProbes)] {
+			if o.timesAlone == 0 {
+				j.r.Next = append(j.r.Next, t.probe(o.a, o.b, o.rail, w))
 			}
 		}
 	}
-	for n, ok := range healthy {
+	for !c.consistent() && c.lv.Relative && c.lv.margin < maxMargin {
+		lv.setMargin(min(maxMargin, 1.5*lv.margin))
+		c = view.locate(lv, routes, j.partitions, few)
+	}
+	if (c.lv.Noisy || !c.consistent()) && c.lv.Absolute > 0 && !c.lv.Below {
+		c.reportNoisyBelowLimit()
+	}
+	return c
+}
+
+// report adds the outcome of one direction to the report.
+func (j *judgement) report(c *locator) {
+	r, lv := j.r, c.lv
+	lv.singlePair = c.singlePairRule()
+	r.noteOpenPairs(c, j.open)
+	r.Levels = append(r.Levels, lv)
+	r.Notes = append(append(r.Notes, j.t.annotationNotes(lv)...), c.report.Notes...)
+	switch {
+	case lv.TooFewNodes():
+		r.Doubt = fmt.Sprintf("fewer than %d nodes cannot be judged against each other; set a limit with --min", minNodes)
+	case lv.Noisy && lv.Absolute == 0:
+		r.Doubt = "the measurements are too noisy to pass any node"
+	}
+	if lv.Noisy {
+		r.Notes = append(r.Notes,
+			fmt.Sprintf("%s: the measurements are so noisy that only pairs below %s are flagged; other traffic or load is likely",
+				lv.Label(), formatGBps(lv.SlowPair)))
+	}
+	r.Culprits = append(r.Culprits, c.report.Culprits...)
+	r.Next = append(r.Next, c.report.Next...)
+	if len(r.Levels) == 1 { // the second direction lacks the explained pairs, and would ask for them forever
+		r.Together = c.report.Together
+	}
+}
+
+// remember keeps what one direction has flagged or cleared, for the next and for finish.
+func (j *judgement) remember(c *locator) {
+	j.margin = max(j.margin, c.lv.margin)
+	j.partitions = append(j.partitions, c.partitions...)
+	for _, k := range c.slowUplinks {
+		j.uplinks[k] = true
+	}
+	for k := range c.slowPaths {
+		j.slowPaths[k] = true
+	}
+	conclusive := (!c.lv.Noisy || c.lv.Absolute > 0) && !c.lv.TooFewNodes()
+	for u, s := range c.state {
+		n, rail, _ := j.t.splitUnit(u)
+		switch {
+		case s == good && conclusive:
+			j.healthy[n] = true
+		case s > good:
+			j.explained[n*j.t.Rails+rail] = true
+		}
+	}
+}
+
+// finish lists the good nodes, and orders the culprits.
+func (j *judgement) finish() *Report {
+	t, r := j.t, j.r
+	for n, ok := range j.healthy {
 		for rail := range t.Rails {
-			ok = ok && !explained[n*t.Rails+rail]
+			ok = ok && !j.explained[n*t.Rails+rail]
 		}
 		if ok && !slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.implicates(t.Nodes[n]) }) {
 			r.Good = append(r.Good, t.Nodes[n])
 		}
 	}
-	if len(r.Good) == len(t.Nodes) { // one of the two modes was conclusive
+	if len(r.Good) == len(t.Nodes) { // one of the two directions was conclusive
 		r.Doubt = ""
 	}
 	r.dedupProbes(t)

@@ -122,7 +122,8 @@ func (c *locator) medianOf(us []int) float64 {
 // portCulprit builds the culprit for slow ports of a node, with the evidence: how slow they are, with how many good
 // partners, whether also alone, and their latency.
 func (c *locator) portCulprit(k Kind, node int, rails []int, side string, us []int) Culprit {
-	cu := Culprit{Kind: k, Nodes: []string{c.t.Nodes[node]}, Rails: rails, Side: side, Verdict: record.Fail, Confidence: record.ConfidenceMedium}
+	cu := Culprit{Kind: k, Nodes: []string{c.t.Nodes[node]}, Rails: rails, Side: side,
+		Verdict: record.Fail, Confidence: record.ConfidenceMedium}
 	ms := c.withGoodPartners(us)
 	var vs []float64
 	partners := map[int]bool{}

@@ -30,7 +30,7 @@ func kinds() []Kind { return []Kind{All, Leaf, Uplink, Node, Port, Path, Undecid
 // Culprit is a slow part, with the evidence against it.
 type Culprit struct {
 	Kind            Kind           `json:"kind"`
-	Nodes           []string       `json:"nodes,omitempty"` // the node, the ends of a path, the candidates if undecided, or the nodes of a leaf
+	Nodes           []string       `json:"nodes,omitempty"` // the node, a path's ends, the candidates if undecided, or a leaf's nodes
 	Leaf            string         `json:"leaf,omitempty"`
 	Rails           []int          `json:"rails,omitempty"` // nil for all rails, or the only one
 	Side            string         `json:"side,omitempty"`  // Sending, Receiving or BothSides; "" for every direction

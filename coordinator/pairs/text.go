@@ -27,7 +27,8 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 	t = cmp.Or(r.judged, t)
 	for _, lv := range r.Levels {
 		fmt.Fprintf(&b, "%s: %s, typical %s, noise %s%.1f %%; slow means %s",
-			lv.Label(), textfmt.Count(lv.Samples, "measurement"), formatGBps(lv.Typical), terminal.For(w).Text("±"), 100*lv.Noise/lv.Typical, lv.Reasoning)
+			lv.Label(), textfmt.Count(lv.Samples, "measurement"), formatGBps(lv.Typical), terminal.For(w).Text("±"),
+			100*lv.Noise/lv.Typical, lv.Reasoning)
 		if lv.Absolute > 0 && lv.Slow != lv.Absolute { // the threshold is not the limit
 			fmt.Fprintf(&b, "; the limit is %s (%s)", formatGBps(lv.Absolute), lv.source)
 		}

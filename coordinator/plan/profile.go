@@ -98,10 +98,8 @@ func predictBand(p *accept.Profile, s accept.Shape) accept.Band {
 	}
 	c.NVLink.Domain, c.GPUs = c.NVLink.Domain/c.GPUs*s.RanksPerNode, s.RanksPerNode
 	got, err := c.Described().PredictNCCL(s.Op, s.Bytes, s.Nodes)
-	factor, ok := s.Op.BusFactor(got.Ranks)
-	if err != nil || !ok || got.Low <= 0 {
+	if err != nil || got.Low <= 0 {
 		return accept.Band{}
 	}
-	gigabytes := factor * float64(got.Bytes) / 1e9
-	return accept.Band{Slow: gigabytes / got.High, Fast: gigabytes / got.Low}
+	return accept.Band{Slow: got.busbw(got.High), Fast: got.busbw(got.Low)}
 }

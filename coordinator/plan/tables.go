@@ -217,11 +217,8 @@ func (p *Prediction) timeRange() string {
 
 // busbw returns the bus bandwidth in GB/s for a time, or 0 for a single rank.
 func (p *Prediction) busbw(seconds float64) float64 {
-	factor, ok := p.Op.BusFactor(p.Ranks)
-	if !ok || seconds <= 0 {
-		return 0
-	}
-	return factor * float64(p.Bytes) / seconds / 1e9
+	gbps, _ := p.Op.Busbw(p.Ranks, p.Bytes, seconds)
+	return gbps
 }
 
 func rateText(gbps float64) string {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"busbw/rdma/naming"
+	"busbw/reports/skiptest"
 )
 
 // Port is an RDMA device with one port.
@@ -129,6 +130,6 @@ func Command(root string, program string, args ...string) *exec.Cmd {
 func Need(t testing.TB) {
 	t.Helper()
 	if out, err := exec.Command("unshare", "-m", "mount", "--make-rprivate", "/").CombinedOutput(); err != nil {
-		t.Skipf("no mount namespaces here (they need root): %v %s", err, out)
+		skiptest.Missing(t, "no mount namespaces here (they need root): %v %s", err, out)
 	}
 }

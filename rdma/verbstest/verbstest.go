@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"busbw/reports/skiptest"
 	"busbw/worker/gpu/gputest"
 )
 
@@ -26,7 +27,7 @@ func Library(t testing.TB, rdmaDir string) string {
 	t.Helper()
 	built.once.Do(func() { built.dir, built.err = build(rdmaDir, library) })
 	if errors.Is(built.err, exec.ErrNotFound) {
-		t.Skip("no C compiler to build the fake libibverbs")
+		skiptest.Missing(t, "no C compiler to build the fake libibverbs")
 	}
 	if built.err != nil {
 		t.Fatal(built.err)

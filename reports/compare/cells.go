@@ -84,11 +84,10 @@ func speedAt(r *record.Result, t float64, byBusbw bool) (speed float64, ok bool)
 // busbwAt returns the busbw of r at time t, in GB/s.
 func busbwAt(r *record.Result, t float64) (gbps float64, ok bool) {
 	op, err := collectives.ParseOp(r.Op)
-	if err != nil || r.Ranks < 2 || t <= 0 {
+	if err != nil {
 		return 0, false
 	}
-	factor, ok := op.BusFactor(r.Ranks)
-	return float64(r.Bytes) * factor / t / 1e9, ok
+	return op.Busbw(r.Ranks, r.Bytes, t)
 }
 
 // launchID identifies one launch of one run.

@@ -15,6 +15,7 @@ import (
 	"github.com/NVIDIA/go-nvml/pkg/nvml"
 
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 	"busbw/worker/judge"
 )
 
@@ -22,7 +23,7 @@ import (
 func fakeLibrary(t *testing.T, flags ...string) string {
 	t.Helper()
 	if _, err := exec.LookPath("gcc"); err != nil {
-		t.Skip("no gcc to build the library with")
+		skiptest.Missing(t, "no gcc to build the library with")
 	}
 	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/NVIDIA/go-nvml").Output()
 	if err != nil {

@@ -166,7 +166,8 @@ func WriteLaunches(t *testing.T, path, run string, n int, mean float64, change f
 	}
 	for l := range n {
 		for _, bytes := range []int64{1 << 10, 1 << 20} {
-			res := record.Result{Format: record.Format, Time: time.Now(), Run: run, Launch: l, Op: "all_reduce", Algorithm: "ring", Engine: "native", Scope: "global",
+			res := record.Result{Format: record.Format, Time: time.Now(), Run: run, Launch: l,
+				Op: "all_reduce", Algorithm: "ring", Engine: "native", Scope: "global",
 				Dtype: "float", Redop: "sum", Ranks: 4, Nodes: 2, Groups: 1, Bytes: bytes, Seconds: []float64{mean * (1 + 0.01*r.NormFloat64())}, Wrong: new(int64(0))}
 			if change != nil {
 				change(&res)

@@ -14,6 +14,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
+	"busbw/reports/skiptest"
 	"busbw/reports/store"
 )
 
@@ -264,14 +265,14 @@ func TestWorkerGone(t *testing.T) {
 // A node that loses 5 % of its packets is named during the run.
 func TestLossyNode(t *testing.T) {
 	if _, err := exec.LookPath("nft"); err != nil {
-		t.Skip("nft is not installed (package nftables)")
+		skiptest.Missing(t, "nft is not installed (package nftables)")
 	}
 	f := newFabric(t, make([]string, 5))
 	join := f.workers(t, 1)
 	rule := exec.Command("ip", "netns", "exec", f.ns(2), "nft",
 		"add table inet f; add chain inet f i { type filter hook input priority 0; }; add rule inet f i meta l4proto tcp numgen random mod 100 < 5 drop")
 	if out, err := rule.CombinedOutput(); err != nil {
-		t.Skipf("no packet filter here: %s", out)
+		skiptest.Missing(t, "no packet filter here: %s", out)
 	}
 	said := &launch.Tail{}
 	cmd, _, _ := clitest.Command(t, append([]string{"run", "--scope", "global", "--op", "all_reduce", "--sizes", "16M", "-n", "1000"}, join...)...)
@@ -306,7 +307,7 @@ func TestLossyNode(t *testing.T) {
 // A cluster works behind firewalls that allow only the gossip port and --data-ports.
 func TestFirewall(t *testing.T) {
 	if _, err := exec.LookPath("nft"); err != nil {
-		t.Skip("nft is not installed (package nftables)")
+		skiptest.Missing(t, "nft is not installed (package nftables)")
 	}
 	f := newFabric(t, make([]string, 3))
 	for i := range f.nodes {
@@ -315,7 +316,7 @@ add rule inet f i ct state established,related accept; add rule inet f i iif lo 
 add rule inet f i meta l4proto { icmp, icmpv6 } accept; add rule inet f i meta l4proto { tcp, udp } th dport { 7946, 7950-7952 } accept
 add rule inet f i counter comment "refused"`)
 		if out, err := rules.CombinedOutput(); err != nil {
-			t.Skipf("no packet filter here: %s", out)
+			skiptest.Missing(t, "no packet filter here: %s", out)
 		}
 	}
 	t.Setenv("BUSBW_DATA_PORTS", "7950-7952")

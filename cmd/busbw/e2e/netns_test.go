@@ -18,6 +18,7 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
+	"busbw/reports/skiptest"
 	"busbw/reports/store"
 )
 
@@ -83,7 +84,7 @@ func TestFabricEndsWithItsTest(t *testing.T) {
 	cmd.Env = append(os.Environ(), inner+"=1")
 	out, err := cmd.CombinedOutput()
 	if err == nil {
-		t.Skipf("no network namespaces here: %s", out)
+		skiptest.Missing(t, "no network namespaces here: %s", out)
 	}
 	tag := fabricTag(t, cmd.Process.Pid)
 	if !strings.Contains(string(out), "built "+tag+"\n") || !strings.Contains(string(out), "test timed out") {
@@ -116,14 +117,14 @@ func newFabric(t *testing.T, rates []string) *fabric {
 	}
 	for _, tool := range []string{"ip", "tc"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("%s is not installed (package iproute2)", tool)
+			skiptest.Missing(t, "%s is not installed (package iproute2)", tool)
 		}
 	}
 	f := &fabric{nodes: len(rates), tag: fabricTag(t, os.Getpid())}
 	f.removeOnExit(t)
 	hub := f.hub()
 	if out, err := exec.Command("ip", "netns", "add", hub).CombinedOutput(); err != nil {
-		t.Skipf("no network namespaces here: %s", out)
+		skiptest.Missing(t, "no network namespaces here: %s", out)
 	}
 	do := commandRunner(t)
 	do("ip -n " + hub + " link add br0 type bridge")

@@ -14,6 +14,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 	"busbw/worker/nvml"
 )
 
@@ -89,7 +90,7 @@ func fakeNVML(t *testing.T, flags ...string) string {
 		d.Close()
 	}
 	if _, err := exec.LookPath("gcc"); err != nil {
-		t.Skip("no gcc to build the library with")
+		skiptest.Missing(t, "no gcc to build the library with")
 	}
 	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/NVIDIA/go-nvml").Output()
 	if err != nil {

@@ -205,12 +205,8 @@ func busbw(r *record.Result) float64 {
 	if err != nil || len(r.Seconds) == 0 || r.Ranks < 2 {
 		return 0
 	}
-	factor, ok := op.BusFactor(r.Ranks)
-	t := stats.Median(r.Seconds)
-	if !ok || t <= 0 {
-		return 0
-	}
-	return float64(r.Bytes) * factor / t / 1e9
+	gbps, _ := op.Busbw(r.Ranks, r.Bytes, stats.Median(r.Seconds))
+	return gbps
 }
 
 // largest returns the largest size that the run reached.

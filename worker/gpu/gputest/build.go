@@ -10,6 +10,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"busbw/reports/skiptest"
 )
 
 // builds holds a func() (string, error) for each library that this process has asked for.
@@ -22,7 +24,7 @@ var builds sync.Map
 func BuildLibrary(t *testing.T, name, sourceDir string, flags ...string) string {
 	t.Helper()
 	if _, err := exec.LookPath("gcc"); err != nil {
-		t.Skipf("no C compiler to build the fake %s with", name)
+		skiptest.Missing(t, "no C compiler to build the fake %s with", name)
 	}
 	once := sync.OnceValues(func() (string, error) { return buildCached(name, sourceDir, flags) })
 	build, _ := builds.LoadOrStore(fmt.Sprint(name, sourceDir, flags), once)

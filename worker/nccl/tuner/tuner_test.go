@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"busbw/reports/skiptest"
 )
 
 // Operations, as ncclFunc_t numbers them.
@@ -35,7 +37,7 @@ type asker string
 func buildAsker(t testing.TB) asker {
 	t.Helper()
 	if _, err := exec.LookPath("gcc"); err != nil {
-		t.Skip("no C compiler")
+		skiptest.Missing(t, "no C compiler")
 	}
 	path := filepath.Join(t.TempDir(), "ask")
 	args := []string{"-Wall", "-Wextra", "-Wno-unused-parameter", "-Werror", "-o", path, "tuner.c", "testdata/ask.c"}
@@ -206,7 +208,7 @@ func FuzzFile(f *testing.F) {
 
 func TestFindsWhatBuildWrites(t *testing.T) {
 	if _, err := exec.LookPath("gcc"); err != nil {
-		t.Skip("no C compiler")
+		skiptest.Missing(t, "no C compiler")
 	}
 	for _, dir := range []string{"bin", "lib/busbw"} {
 		prefix := t.TempDir()

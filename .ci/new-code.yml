@@ -1,0 +1,19 @@
+# make lint: rules that hold only for code written after release 0.3.
+version: "2"
+linters:
+  default: none
+  enable: [gocyclo, lll]
+  settings:
+    gocyclo:
+      min-complexity: 30
+    lll:
+      line-length: 140
+  exclusions:
+    rules:
+      - {path: _test\.go, linters: [lll]} # lines of other programs' output
+      - linters: [gocyclo] # older functions, of which only the signature has changed
+        text: '`(Learn|pointOf|checkMemlock|GPUDirectRDMA|judgeModule|NVLinks|linkFinding|stateFinding|Subnet)`'
+issues:
+  new-from-rev: 133c6168
+  max-issues-per-linter: 0
+  max-same-issues: 0

@@ -1,0 +1,16 @@
+// Package skiptest decides what happens to a test on a machine that lacks a tool or a right.
+package skiptest
+
+import (
+	"os"
+	"testing"
+)
+
+// Missing skips a test for the reason given. Under CI=true it fails instead, because CI installs what the tests need.
+func Missing(t testing.TB, format string, args ...any) {
+	t.Helper()
+	if os.Getenv("CI") == "true" {
+		t.Fatalf(format, args...)
+	}
+	t.Skipf(format, args...)
+}
