@@ -171,7 +171,7 @@ func (g *planGroup) shapeOf(bottleneck string) string {
 		name, glyph = "circle", "●"
 	case "NIC", "link between nodes":
 		name, glyph = "rect", "■"
-	case "NVLink", "PCIe", "xGMI", "link in the node":
+	case record.NVLinkLimit, record.PCIeLimit, "xGMI", "link in the node":
 		name, glyph = "triangle", "▲"
 	case "NIC and NVLink", "NIC and PCIe", "NIC and xGMI":
 		name, glyph = "diamond", "◆"

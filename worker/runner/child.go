@@ -77,7 +77,10 @@ func (r *runner) handleAsChild(ctx context.Context, c launch.Command) (any, erro
 }
 
 func (r *runner) assign(b assignment) (_ any, err error) {
-	_ = os.WriteFile("/proc/self/comm", []byte(filepath.Base(os.Args[0])), 0) // or ps would show "exe"
+	if comm, err := os.OpenFile("/proc/self/comm", os.O_WRONLY, 0); err == nil { // or ps would show "exe"
+		_, _ = comm.WriteString(filepath.Base(os.Args[0]))
+		comm.Close()
+	}
 	unix.CloseOnExec(nodeLogFD)
 	page, k := os.NewFile(barrierFD, "barriers"), r.ranks[0]
 	defer page.Close()
