@@ -2,6 +2,7 @@ package rdma
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"busbw/rdma/naming"
@@ -61,6 +62,28 @@ func PickGID(device string, p Port, s Settings) (GID, error) {
 		return GID{}, fmt.Errorf("%s has no GID: its network interface has no address", where)
 	}
 	return best, nil
+}
+
+// NCCLGIDIndex returns the index that NCCL selects on a RoCE port without NCCL_IB_GID_INDEX (ncclUpdateGidIndex in
+// src/transport/net_ib/connect.cc of NCCL 2.30). Unlike PickGID, it stays at index 0 if no entry has the requested
+// address family.
+func NCCLGIDIndex(gids []GID, s Settings) int {
+	hasFamily := func(a netip.Addr) bool { return a.Unmap().Is4() == (s.Family == 4) }
+	routable := func(g GID) bool { return g.Addr.IsValid() && !(g.Addr.Unmap().Is6() && g.Addr.IsLinkLocalUnicast()) }
+	limited := s.Range.IsValid() && hasFamily(s.Range.Addr()) // NCCL ignores a range of the other family
+	var chosen GID
+	for _, g := range gids {
+		switch {
+		case g.Index == 0:
+			chosen = g
+		case !hasFamily(g.Addr), limited && !s.Range.Contains(g.Addr.Unmap()):
+		case !hasFamily(chosen.Addr):
+			chosen = g
+		case routable(g) && g.Version() == s.RoCEVersion && (chosen.Version() != s.RoCEVersion || !routable(chosen)):
+			chosen = g
+		}
+	}
+	return chosen.Index
 }
 
 // flid returns the LID by which routers between InfiniBand subnets address a port, or 0. It is in bytes 4 and 5 of

@@ -48,7 +48,10 @@ func (s *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 		return facts
 	}
 	s.verbs = &record.Verbs{Substitutes: substitutes(nodes)}
-	mtus := map[int]string{}
+	mtus, whose := map[int]string{}, ""
+	if s.req.OnNCCL() {
+		whose = " (busbw's own; NCCL selects its ports and GIDs itself)"
+	}
 	for i, n := range nodes {
 		var own []string
 		for _, r := range n.RDMA.Rails {
@@ -60,7 +63,7 @@ func (s *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 			}
 		}
 		if i < 8 {
-			facts = append(facts, fmt.Sprintf("link between nodes: verbs; %s: %s", launch.NodeName(s.Nodes, i), strings.Join(own, ", ")))
+			facts = append(facts, fmt.Sprintf("link between nodes: verbs%s; %s: %s", whose, launch.NodeName(s.Nodes, i), strings.Join(own, ", ")))
 		}
 		for _, t := range n.RDMA.Aside[:min(len(n.RDMA.Aside), 4)] {
 			t = textfmt.Clean(t, 400)

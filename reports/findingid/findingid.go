@@ -196,7 +196,7 @@ func All() []Entry {
 		{RDMAPKey, Fabric, Reported, "partition table: a full-member P_Key at index 0"},
 		{RDMAPKeyIndex, Setup, Reported, "a test used a different P_Key index than NCCL will"},
 		{RDMAGID, Fabric, Reported, "GID table of a RoCE port: the entry in use, its RoCE version, and whether it is routable"},
-		{RDMAGIDIndex, Fabric, Reported, "a configured GID index, against the port's best entry"},
+		{RDMAGIDIndex, Fabric, Reported, "the GID index that NCCL uses, against the port's best entry"},
 		{RDMAGIDEqual, Setup, Reported, "whether the best GID has the same index on all ports"},
 		{RDMACounters, Fabric, Reported, "port error counters that rose between two readings, or are saturated"},
 		{RDMAModule, Node, Reported, "cable or optical module: state, light levels, temperature and bit error rate"},

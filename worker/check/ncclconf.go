@@ -16,16 +16,22 @@ var ncclFiles = []string{"etc/nccl.conf", "root/.nccl.conf"}
 
 // ncclSetting returns the integer value of a variable in NCCL's configuration files, or −1 if it is not set.
 func (s *snapshot) ncclSetting(name string) int {
+	if n, err := strconv.Atoi(s.ncclValue(name)); err == nil {
+		return n
+	}
+	return -1
+}
+
+// ncclValue returns the value of a variable in NCCL's configuration files, or "".
+func (s *snapshot) ncclValue(name string) string {
 	for _, file := range ncclFiles {
 		for l := range strings.Lines(s.readFile(file)) {
 			if k, v, ok := strings.Cut(strings.TrimSpace(l), "="); ok && strings.TrimSpace(k) == name {
-				if n, err := strconv.Atoi(strings.TrimSpace(v)); err == nil {
-					return n
-				}
+				return strings.TrimSpace(v)
 			}
 		}
 	}
-	return -1
+	return ""
 }
 
 func checkNCCLConf(s *snapshot) []record.Finding {

@@ -136,7 +136,7 @@ func (s *snapshot) gidTables() []judge.GIDs {
 				out = append(out, judge.GIDs{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d",
 					h.Name, p.Num)), Node: s.Name,
 					Subject: fmt.Sprintf("%s port %d", h.Name, p.Num), Ethernet: p.LinkLayer == naming.Ethernet,
-					Device: portOf(h, p), Rows: p.GIDs, Chosen: chosen})
+					Device: portOf(h, p), Rows: p.GIDs, Chosen: chosen, Setting: s.ncclValue})
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package judge
 import (
 	"fmt"
 
+	"busbw/collectives/ncclenv"
 	"busbw/rdma"
 	"busbw/rdma/naming"
 	"busbw/reports/findingid"
@@ -16,7 +17,8 @@ type GIDs struct {
 	Device        record.Device
 	Ethernet      bool
 	Rows          []rdma.GID
-	Chosen        int // the job's NCCL_IB_GID_INDEX; −1 if unknown
+	Chosen        int                      // the job's NCCL_IB_GID_INDEX; −1 if unknown
+	Setting       func(name string) string // returns the job's value of an NCCL variable, or ""; may be nil
 }
 
 // entry returns the GID at an index.
@@ -42,7 +44,7 @@ func (t GIDs) Best() (rdma.GID, error) {
 	return rdma.PickGID(t.Subject, rdma.Port{LinkLayer: layer, GIDs: t.Rows}, s)
 }
 
-// GIDTable judges the best GID of a port and, if a job chose an index, that entry too.
+// GIDTable judges the best GID of a port, and the entry that NCCL uses.
 func GIDTable(t GIDs) []record.Finding {
 	f := record.Finding{ID: findingid.RDMAGID, Node: t.Node, Subject: t.Subject, Verdict: record.Pass}
 	if !t.Ethernet {
@@ -73,9 +75,48 @@ func GIDTable(t GIDs) []record.Finding {
 	}
 	out := []record.Finding{f}
 	if t.Chosen >= 0 {
-		out = append(out, t.judgeChosen(best))
+		return append(out, t.judgeChosen(best))
+	}
+	if f.Verdict == record.Pass {
+		out = append(out, t.judgeAutomatic(best)...)
 	}
 	return out
+}
+
+// judgeAutomatic warns if NCCL selects an unroutable entry although best is routable. It does not fail, because a
+// job's environment may correct that.
+func (t GIDs) judgeAutomatic(best rdma.GID) []record.Finding {
+	const family = "NCCL_IB_ADDR_FAMILY"
+	values := map[string]string{}
+	if t.Setting != nil {
+		for _, name := range []string{family, "NCCL_IB_ADDR_RANGE", "NCCL_IB_ROCE_VERSION_NUM"} {
+			values[name] = t.Setting(name)
+		}
+	}
+	selected := func() (index int, routable bool) {
+		index = rdma.NCCLGIDIndex(t.Rows, ncclenv.From(values).IB)
+		g, ok := t.entry(index)
+		return index, ok && !g.Addr.IsLinkLocalUnicast() && g.Version() != 1
+	}
+	index, routable := selected()
+	if routable {
+		return nil
+	}
+	got := fmt.Sprintf("NCCL selects index %d, which has no address in this table", index)
+	if g, ok := t.entry(index); ok {
+		got = fmt.Sprintf("NCCL selects index %s, which is not routable", g)
+	}
+	values[family] = "AF_INET6"
+	if best.Addr.Unmap().Is4() {
+		values[family] = "AF_INET"
+	}
+	setting := family + "=" + values[family]
+	if _, routable = selected(); !routable {
+		setting = fmt.Sprintf("NCCL_IB_GID_INDEX=%d", best.Index)
+	}
+	return []record.Finding{{ID: findingid.RDMAGIDIndex, Node: t.Node, Subject: t.Subject, Verdict: record.Warn,
+		Got: got, Want: "index " + best.String(), Remedy: "set " + setting + " in /etc/nccl.conf or for every job",
+		Evidence: []record.Evidence{t.evidence(fmt.Sprintf("gids/%d", best.Index), best.String())}}}
 }
 
 // judgeChosen judges the entry at t.Chosen.

@@ -256,6 +256,13 @@ func TestGIDs(t *testing.T) {
 	} {
 		expect(t, c.name, GIDTable(c.table), c.want...)
 	}
+	ipv6 := table(-1, entries[0], entries[1], gid(2, "fd00::1", v1), gid(3, "fd00::1", v2))
+	expect(t, "only IPv6", GIDTable(ipv6), "pass index 3", "warn NCCL_IB_ADDR_FAMILY=AF_INET6")
+	values := map[string]string{"NCCL_IB_ADDR_FAMILY": "AF_INET6"}
+	ipv6.Setting = func(name string) string { return values[name] }
+	expect(t, "only IPv6, corrected", GIDTable(ipv6), "pass index 3")
+	values["NCCL_IB_ADDR_RANGE"] = "fd01::/64"
+	expect(t, "range without an address", GIDTable(ipv6), "pass index 3", "warn NCCL_IB_GID_INDEX=3")
 	shifted := gid(5, "::ffff:10.0.0.2", v2)
 	expect(t, "equal", GIDAgreement([]GIDs{table(-1, entries...), table(-1, entries...)}), "pass index 3")
 	expect(t, "different", GIDAgreement([]GIDs{table(-1, entries...), table(-1, shifted)}), "warn differs")

@@ -134,7 +134,7 @@ func ParseGIDs(s section.Section) []judge.GIDs {
 		if !t.Ethernet || len(t.Rows) == 0 {
 			continue
 		}
-		t.Chosen = chosen
+		t.Chosen, t.Setting = chosen, s.Setting
 		out = append(out, *t)
 	}
 	return out
