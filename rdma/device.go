@@ -65,6 +65,9 @@ func Open(r Rail, s Settings) (*Device, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.PKey, err = pickPKey(r.Port, s); err != nil {
+		return nil, fmt.Errorf("%s: %w", r, err)
+	}
 	d := &Device{Rail: r, GID: gid, Settings: s}
 	err = d.open()
 	if err == nil {

@@ -1,6 +1,7 @@
 package rdma
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"slices"
@@ -36,7 +37,7 @@ func Inactive(hcas []HCA, s Settings) []string {
 	return inactive
 }
 
-// Rails returns the active ports that the settings select, sorted by name, and the reason for skipping each other
+// Rails returns the active ports that the settings select, in NCCL's order, and the reason for skipping each other
 // port. The caller reports the error if an explicit list selects no active port.
 func Rails(hcas []HCA, s Settings) (rails []Rail, passed []string) {
 	for _, h := range hcas {
@@ -55,7 +56,17 @@ func Rails(hcas []HCA, s Settings) (rails []Rail, passed []string) {
 			}
 		}
 	}
+	slices.SortStableFunc(rails, func(a, b Rail) int { return comparePCI(a.HCA.PCI, b.HCA.PCI) })
 	return rails, passed
+}
+
+// comparePCI orders PCI addresses by value, and missing ones last (ncclIbCompareDevs in src/transport/net_ib/init.cc
+// of NCCL 2.30). Only the domain varies in length.
+func comparePCI(a, b string) int {
+	if a == "" || b == "" {
+		return len(b) - len(a)
+	}
+	return cmp.Or(len(a)-len(b), strings.Compare(a, b))
 }
 
 // inactiveReason explains why a port is not active.

@@ -181,6 +181,7 @@ func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]record.F
 	}
 	runner := []string{exe, agent.RunnerVerb}
 	o.Watch, o.KernelLog = f.watch, node.KernelLog()
+	o.Settings = agent.Settings()
 	n := node.Local(ctx, "", runner, 0)
 	o.Probe(ctx, runner, time.Minute)
 	if f.watch > 3*time.Second {

@@ -47,6 +47,7 @@ type IB struct {
 	SL              int          // NCCL_IB_SL
 	TrafficClass    int          // NCCL_IB_TC
 	PKey            int          // NCCL_IB_PKEY: an index into the port's table, not a key
+	PKeyValue       int          // NCCL_IB_PKEY_VALUE: a key, which overrides PKey; not above 0 if unset
 	QPs             int          // NCCL_IB_QPS_PER_CONNECTION
 	Split           bool         // NCCL_IB_SPLIT_DATA_ON_QPS: stripe each message over all QPs
 	ARThreshold     int          // NCCL_IB_AR_THRESHOLD in bytes: longer writes carry no immediate data
@@ -161,8 +162,10 @@ func (c *Config) table() []Variable {
 			Help: "service level"},
 		{Name: "NCCL_IB_TC", Default: "0", Group: GroupRDMA, parse: number(&ib.TrafficClass, 0, 255),
 			Help: "traffic class"},
-		{Name: "NCCL_IB_PKEY", Default: "0", Group: GroupRDMA, parse: number(&ib.PKey, 0, 65535),
+		{Name: "NCCL_IB_PKEY", Default: "0", Group: GroupRDMA, parse: number(&ib.PKey, 0, 65535), ignored: needsNoPKeyValue,
 			Help: "index into the P_Key table"},
+		{Name: "NCCL_IB_PKEY_VALUE", Group: GroupRDMA, parse: optional(number(&ib.PKeyValue, -1, 65535)),
+			Help: "P_Key to look up in each port's table; overrides NCCL_IB_PKEY"},
 		{Name: "NCCL_IB_QPS_PER_CONNECTION", Default: "1", Group: GroupRDMA, parse: number(&ib.QPs, 1, MaxQPs),
 			Help: "queue pairs per connection"},
 		{Name: "NCCL_IB_SPLIT_DATA_ON_QPS", Default: "0", Group: GroupRDMA, parse: trueIfNumber(&ib.Split, 1), ignored: needsSeveralQPs,
@@ -279,6 +282,13 @@ func needsAutoGID(ib IB, infiniBand bool) string {
 		return "NCCL_IB_GID_INDEX selects the GID"
 	}
 	return needsRoCE(ib, infiniBand)
+}
+
+func needsNoPKeyValue(ib IB, _ bool) string {
+	if ib.PKeyValue > 0 {
+		return "NCCL_IB_PKEY_VALUE selects the partition"
+	}
+	return ""
 }
 
 func needsSeveralQPs(ib IB, _ bool) string {

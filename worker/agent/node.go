@@ -102,7 +102,7 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 	}
 	defer a.checkMu.Unlock()
 	flushHeader(w)
-	o := check.Options{Watch: watch, Gbps: gbps, KernelLog: node.KernelLog()}
+	o := check.Options{Watch: watch, Gbps: gbps, KernelLog: node.KernelLog(), Settings: Settings()}
 	probed := make(chan struct{})
 	go func() {
 		o.Probe(r.Context(), a.opts.Runner, probeTimeout)

@@ -53,3 +53,12 @@ func defaults() []settings.FileSetting {
 	_ = p.ApplyDefaults(settings.NCCLEnviron(), os.Getenv("HOME")) // a job gets the error of an invalid file
 	return p.Files
 }
+
+// Settings returns the values of the NCCL variables that this process's environment and NCCL's files give to a job.
+func Settings() map[string]string {
+	values := map[string]string{}
+	for _, s := range defaults() {
+		values[s.Name] = s.Value
+	}
+	return values
+}

@@ -31,6 +31,7 @@ type Check struct {
 type Options struct {
 	Watch     time.Duration                    // time between two readings of the port counters; 0 for one reading
 	Gbps      float64                          // expected port rate; 0 if unknown
+	Settings  map[string]string                // NCCL variables that a job gets on this node; they override those in its files
 	KernelLog string                           // if empty, log files are read
 	Probes    []Probe                          // results of registering memory with each port; nil if not tried
 	NoProbes  string                           // why probing was skipped or failed

@@ -11,10 +11,10 @@ import (
 	"busbw/worker/topo"
 )
 
-// ncclFiles are NCCL's configuration files.
+// ncclFiles are NCCL's configuration files. The last takes precedence.
 var ncclFiles = []string{"etc/nccl.conf", "root/.nccl.conf"}
 
-// ncclSetting returns the integer value of a variable in NCCL's configuration files, or −1 if it is not set.
+// ncclSetting returns the integer value of a variable for NCCL on this node, or −1 if it is not set.
 func (s *snapshot) ncclSetting(name string) int {
 	if n, err := strconv.Atoi(s.ncclValue(name)); err == nil {
 		return n
@@ -22,9 +22,12 @@ func (s *snapshot) ncclSetting(name string) int {
 	return -1
 }
 
-// ncclValue returns the value of a variable in NCCL's configuration files, or "".
+// ncclValue returns the value of a variable for NCCL on this node, or "".
 func (s *snapshot) ncclValue(name string) string {
-	for _, file := range ncclFiles {
+	if value, set := s.opts.Settings[name]; set {
+		return value
+	}
+	for _, file := range slices.Backward(ncclFiles) {
 		for l := range strings.Lines(s.readFile(file)) {
 			if k, v, ok := strings.Cut(strings.TrimSpace(l), "="); ok && strings.TrimSpace(k) == name {
 				return strings.TrimSpace(v)

@@ -113,7 +113,7 @@ func checkPKeys(s *snapshot) []record.Finding {
 		for _, p := range h.Ports {
 			t := judge.PKeys{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d", h.Name, p.Num)),
 				Subject:  fmt.Sprintf("%s port %d", h.Name, p.Num),
-				Ethernet: p.LinkLayer == naming.Ethernet, Keys: map[int]uint16{}, Chosen: chosen}
+				Ethernet: p.LinkLayer == naming.Ethernet, Keys: map[int]uint16{}, Chosen: chosen, Value: s.ncclValue("NCCL_IB_PKEY_VALUE")}
 			if p.State != rdma.PortActive {
 				continue // the subnet manager has not filled the table
 			}

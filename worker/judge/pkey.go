@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/collectives/ncclenv"
+	"busbw/rdma"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -16,7 +18,8 @@ type PKeys struct {
 	Node, Subject string
 	Ethernet      bool // on Ethernet every port has only the default key
 	Keys          map[int]uint16
-	Chosen        int // the job's NCCL_IB_PKEY; −1 if unknown
+	Chosen        int    // the job's NCCL_IB_PKEY; −1 if unknown
+	Value         string // the job's NCCL_IB_PKEY_VALUE, which overrides Chosen; "" if unknown
 }
 
 // PKeyTable checks that the key in use grants full membership (bit 15). NCCL and busbw use index 0 by default. Two
@@ -39,6 +42,7 @@ func PKeyTable(t PKeys) []record.Finding {
 			f.Evidence = append(f.Evidence, t.evidence(fmt.Sprintf("pkeys/%d", i), fmt.Sprintf("%#04x", k)))
 		}
 	}
+	value := ncclenv.From(map[string]string{"NCCL_IB_PKEY_VALUE": t.Value}).IB.PKeyValue
 	used := max(t.Chosen, 0)
 	row, reported := t.Keys[used]
 	switch {
@@ -48,6 +52,8 @@ func PKeyTable(t PKeys) []record.Finding {
 		f.Verdict = record.Fail
 		f.Got = "limited member only (" + strings.Join(firstEntries(rows), ", ") + "): limited members cannot communicate with each other"
 		f.Remedy = "make the port a full member of its partition in the subnet manager (partitions.conf: GUID=full)"
+	case value > 0:
+		t.judgeValue(&f, value, t.Keys[full])
 	case reported && row&0x8000 != 0 && row&0x7fff != 0:
 		f.Got = fmt.Sprintf("full member of partition %#04x (index %d)", row&0x7fff, used)
 	case !reported && t.Chosen < 0 && full != 0:
@@ -58,6 +64,25 @@ func PKeyTable(t PKeys) []record.Finding {
 			"--pkey_index=%d)", full, full)
 	}
 	return []record.Finding{f}
+}
+
+// judgeValue judges the first entry of the partition that a job names. full is the key of a full member.
+func (t PKeys) judgeValue(f *record.Finding, value int, full uint16) {
+	f.Want = fmt.Sprintf("a full member of partition %#04x (NCCL_IB_PKEY_VALUE)", value&0x7fff)
+	f.Got = fmt.Sprintf("not a member of partition %#04x", value&0x7fff)
+	for _, i := range slices.Sorted(maps.Keys(t.Keys)) {
+		if !rdma.SamePartition(t.Keys[i], value) {
+			continue
+		}
+		if t.Keys[i]&0x8000 != 0 {
+			f.Got = fmt.Sprintf("full member of partition %#04x (index %d)", value&0x7fff, i)
+			return
+		}
+		f.Got = fmt.Sprintf("limited member of partition %#04x (index %d)", value&0x7fff, i)
+		break
+	}
+	f.Verdict = record.Fail
+	f.Remedy = fmt.Sprintf("make the port a full member in the subnet manager, or set NCCL_IB_PKEY_VALUE=%#04x", full)
 }
 
 func firstEntries(rows []string) []string {

@@ -107,6 +107,12 @@ func TestPKeys(t *testing.T) {
 	expect(t, "empty first row", PKeyTable(table(-1, 0, 0x8001)), "warn NCCL_IB_PKEY=1")
 	expect(t, "index chosen", PKeyTable(table(1, 0x7fff, 0x8001)), "pass")
 	expect(t, "empty", PKeyTable(table(-1)), "unknown")
+	tenant := table(0, 0x7fff, 0x8012)
+	for value, want := range map[string]string{"0x8012": "pass index 1", "18": "pass index 1", "0xffff": "fail limited",
+		"0x8013": "fail NCCL_IB_PKEY_VALUE=0x8012", "-1": "warn NCCL_IB_PKEY=1"} {
+		tenant.Value = value
+		expect(t, "key "+value, PKeyTable(tenant), want)
+	}
 }
 
 func TestCounters(t *testing.T) {

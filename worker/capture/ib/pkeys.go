@@ -35,7 +35,7 @@ func CheckPKeys(s section.Section) []record.Finding {
 		}
 		return t
 	}
-	chosen := indexSetting(s, "NCCL_IB_PKEY")
+	chosen, value := indexSetting(s, "NCCL_IB_PKEY"), s.Setting("NCCL_IB_PKEY_VALUE")
 	tested, line := -1, ""
 	for _, l := range s.Lines {
 		if m := sysfsPKey.FindStringSubmatch(l); m != nil {
@@ -59,6 +59,7 @@ func CheckPKeys(s section.Section) []record.Finding {
 			continue
 		}
 		t.Chosen = chosen
+		t.Value = value
 		out = append(out, judge.PKeyTable(*t)...)
 	}
 	if tested > 0 && chosen != tested {
