@@ -73,7 +73,7 @@ func (s *Bench) Open(ctx context.Context, session commander, req *Request) (fact
 	s.session, s.req = session, req
 	replies, err := ask[launch.OpenReply](ctx, s, launch.KindOpen, func(int) any {
 		gpus := req.Memory == MemoryGPU || req.Memory == MemoryAuto
-		return launch.OpenBody{Token: s.Token, Rails: req.Rails, MaxPorts: req.MaxPorts, GPUs: gpus}
+		return launch.OpenBody{Token: s.Token, Rails: req.Rails, MaxPorts: req.MaxPorts, GPUs: gpus, OnlyBarriers: req.onlyBarriers()}
 	}, commandGrace)
 	if err != nil {
 		return nil, err

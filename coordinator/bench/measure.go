@@ -39,7 +39,6 @@ func (s *Bench) Measure(ctx context.Context, c Case) (res record.Result, err err
 		if body.NCCL, err = s.ncclUniqueIDs(ctx, c); err != nil {
 			return res, err
 		}
-		res.Notes = append(res.Notes, s.ncclNotes...)
 	}
 	// Touching and filling the buffers runs at 100 MB/s at worst.
 	heavy := commandGrace + time.Duration(float64(c.bytes)/100e6*float64(time.Second))
@@ -51,6 +50,9 @@ func (s *Bench) Measure(ctx context.Context, c Case) (res record.Result, err err
 		prepare += ncclInitTimeout
 	}
 	replies, err := s.prepare(ctx, c, body, prepare)
+	if c.nccl {
+		res.Notes = append(res.Notes, s.ncclNotes...)
+	}
 	if err != nil {
 		return res, err
 	}
@@ -164,6 +166,12 @@ func (s *Bench) prepare(ctx context.Context, c Case, body launch.CaseBody, timeo
 			return nil, err
 		}
 		body.Reopen = body.Reopen || changed
+		if body.Reopen && s.req.onlyBarriers() {
+			if err := s.tryBarriers(ctx); err != nil {
+				return nil, err
+			}
+			body.Verbs = s.verbs != nil
+		}
 	}
 	replies, err = ask[launch.CaseReply](ctx, s, launch.KindCase, func(int) any { return &body }, timeout)
 	s.addrsSent = s.addrsSent || err == nil

@@ -33,6 +33,12 @@ func (s *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 				launch.NodeName(s.Nodes, 0), textfmt.Clean(nodes[0].RDMA.Rails[0].Layer, 20))
 		}
 	}
+	if why != "" && s.req.onlyBarriers() {
+		if here && !s.req.env().IB.Disable {
+			s.barriersOverTCP(why)
+		}
+		return []string{"link between nodes: tcp (" + why + "); it carries only barriers, and NCCL selects its own network"}
+	}
 	if why != "" {
 		s.avoidStagedPairs()
 		if here {

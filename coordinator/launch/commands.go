@@ -12,6 +12,7 @@ const (
 	KindLimits  = "limits" // LimitsBody → LimitsReply: measure the machine's bandwidth limits
 	KindCase    = "case"   // CaseBody → CaseReply: connect, allocate, compile
 	KindNeeds   = "needs"  // CaseBody → NeedsReply: with RDMA, before the first case of a kind
+	KindTry     = "try"    // TryBody → TryReply: after KindNeeds, test queue pairs to the peers of its case
 	KindJoin    = "join"   // nothing → JoinReply: connect the queue pairs that a case opened
 	KindCheck   = "check"  // CheckBody → CheckReply: fill, run once, compare every element
 	KindBatch   = "batch"  // BatchBody → BatchReply: run and time
@@ -28,6 +29,8 @@ type OpenBody struct {
 	GPUs  bool     `json:"gpus,omitempty"`  // discover GPUs
 	// MaxPorts limits the ports of a rank if Rails is empty; 0: no limit.
 	MaxPorts int `json:"max_ports,omitempty"`
+	// OnlyBarriers says that no data goes over busbw's queue pairs, so that ports which do not open are no error.
+	OnlyBarriers bool `json:"only_barriers,omitempty"`
 }
 
 // OpenReply describes a node and its data addresses.
@@ -132,6 +135,27 @@ func (b *CaseBody) ShapeOf(ranks int) (shape GroupShape, ok bool) {
 // NeedsReply reports whether a node's ranks need other connections or receive buffers than they have.
 type NeedsReply struct {
 	More bool `json:"more"`
+}
+
+// A TryStep is a step of a trial of queue pairs. All nodes finish one before any begins the next.
+type TryStep string
+
+// The steps of a trial. It ends with TryClose or TryAbandon.
+const (
+	TryConnect TryStep = "connect"
+	TrySend    TryStep = "send"
+	TryClose   TryStep = "close"
+	TryAbandon TryStep = "abandon" // also retires the queue pairs of earlier cases
+)
+
+// TryBody names the next step of a trial.
+type TryBody struct {
+	Step TryStep `json:"step"`
+}
+
+// TryReply says why a step failed on a node, or is empty.
+type TryReply struct {
+	Failure string `json:"failure,omitempty"`
 }
 
 // CaseReply describes how a node prepared a case. The digests of all nodes must be equal.

@@ -14,6 +14,7 @@ import (
 	"busbw/collectives/host"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/rdma"
 	"busbw/worker/node"
 )
 
@@ -55,6 +56,9 @@ func (r *runner) open(b launch.OpenBody) (any, error) {
 	}
 	reply.Files, reply.Inventory = r.spec.Files, r.inventory()
 	reply.RDMA, err = r.openRails(b.Rails, b.MaxPorts)
+	if errors.Is(err, rdma.ErrSetting) && b.OnlyBarriers && len(b.Rails) == 0 { // NCCL may still accept the setting
+		reply.RDMA.None, err = err.Error(), nil
+	}
 	if r.spec.Diagnose {
 		reply.Libraries = r.loadedLibraries()
 	}

@@ -22,9 +22,10 @@ import (
 type rdmaState struct {
 	devices []*rdma.Device // one per port
 	connections
-	old   connections // the previous ones, kept until all nodes have replaced theirs
-	peers []int       // the link's peers
-	pair  *rdma.Pair  // for link tests
+	old   connections  // the previous ones, kept until all nodes have replaced theirs
+	peers []int        // the link's peers
+	pair  *rdma.Pair   // for link tests
+	trial *rdma.Bundle // see tryQueuePairs
 	gdr   gdrState
 }
 
@@ -276,7 +277,7 @@ func (r *runner) registerBuffers(need int64) (refused string, err error) {
 }
 
 func (q *rdmaState) close() {
-	_ = errors.Join(q.old.close(), q.connections.close()) // the process is exiting
+	_ = errors.Join(q.old.close(), q.connections.close(), q.closeTrial()) // the process is exiting
 	if q.pair != nil {
 		_ = q.pair.Close()
 	}

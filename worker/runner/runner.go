@@ -265,6 +265,8 @@ func (r *runner) handle(ctx context.Context, c launch.Command) (any, error) {
 		return decodeAndCall(c.Body, func(b launch.CaseBody) (any, error) { return r.prepareCase(ctx, b) })
 	case launch.KindJoin:
 		return r.joinQueuePairs(ctx)
+	case launch.KindTry:
+		return decodeAndCall(c.Body, func(b launch.TryBody) (any, error) { return r.tryQueuePairs(ctx, b.Step) })
 	case launch.KindNeeds:
 		return decodeAndCall(c.Body, r.needsNewLinks)
 	case launch.KindMark:
