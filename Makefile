@@ -254,6 +254,12 @@ nvidia: ## test against NVIDIA's assembler and libraries
 test-nccl: ## the NCCL engine and the tuner plugin on the real NCCL, without a GPU (micromamba)
 	worker/nccl/realtest/fetch.sh .cache/nccl
 	BUSBW_REAL_NCCL=$(CURDIR)/.cache/nccl go test -count=1 -vet=off -timeout 10m ./worker/nccl/realtest
+	if [ "$$(id -u)" = 0 ]; then $(MAKE) test-nccl-platforms CASES=ci-; else echo "skipped: whole machines need root"; fi
+
+.PHONY: test-nccl-platforms
+test-nccl-platforms: ## ports, GIDs, P_Keys and GPUDirect of every platform against the real NCCL's (root, micromamba)
+	worker/nccl/realtest/fetch.sh .cache/nccl
+	BUSBW_NODES=1 BUSBW_REAL_NCCL=$(CURDIR)/.cache/nccl go test -count=1 -vet=off -timeout 20m -v -run 'TestRealNCCL/^$(CASES)' ./worker/nodetest
 
 # What NVIDIA's assembler makes of the device kernels, as a table, and whether it keeps within its bounds.
 kernels: ## registers and predicted speed of the GPU kernels

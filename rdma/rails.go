@@ -185,6 +185,14 @@ func nearestPorts(rails []Rail, gpu Place, gpus []Place) []Rail {
 	return slices.DeleteFunc(ports, func(r Rail) bool { return r.Port.Gbps < fastest })
 }
 
+// SharesNearPorts reports whether a GPU reaches a further port through its CPU that is as near as its own. NCCL spreads
+// the GPU's channels over all of these.
+func SharesNearPorts(rails []Rail, gpu Place, own []Rail) bool {
+	return gpu.Path != "" && !sharesRootPort(own[0], gpu) && slices.ContainsFunc(rails, func(r Rail) bool {
+		return !slices.ContainsFunc(own, r.Equal) && affinity(r, gpu) == affinity(own[0], gpu)
+	})
+}
+
 // Unused returns the names of the rails that are in no bundle.
 func Unused(rails []Rail, bundles [][]Rail) []string {
 	used := slices.Concat(bundles...)

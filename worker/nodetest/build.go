@@ -12,11 +12,11 @@ import (
 // Build builds busbw and the fakes of NVML, CUDA, NCCL, libmlx5 and libibverbs in the directory to. root is the path
 // of the repository. A library that is a symbolic link in to is kept, so that two builds can share their libraries.
 func Build(root, to string, goFlags ...string) error {
-	nvmlDir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/NVIDIA/go-nvml").Output()
+	nvmlInclude, err := nvmlHeaders()
 	if err != nil {
-		return fmt.Errorf("locate go-nvml: %w", err)
+		return err
 	}
-	nvmlInclude := filepath.Join(strings.TrimSpace(string(nvmlDir)), "pkg/nvml")
+	mlx5Versions := filepath.Join(root, "rdma/testdata/fakemlx5/versions")
 	verbsVersions := filepath.Join(root, "rdma/testdata/fakeverbs/versions")
 	commands := [][]string{slices.Concat([]string{"go", "build", "-ldflags=-w", "-tags=quicklimits"}, goFlags,
 		[]string{"-o", filepath.Join(to, "busbw"), filepath.Join(root, "cmd/busbw")})}
@@ -27,7 +27,7 @@ func Build(root, to string, goFlags ...string) error {
 		{"libnvidia-ml.so.1", "worker/nvml/testdata/fakenvml.c", []string{"-DWHOLE", "-I" + nvmlInclude}},
 		{"libcuda.so.1", "worker/gpu/testdata/fakecuda/*.c", nil},
 		{"libnccl.so.2", "worker/nccl/testdata/fakenccl/*.c", nil},
-		{"libmlx5.so.1", "rdma/testdata/fakemlx5/*.c", nil},
+		{"libmlx5.so.1", "rdma/testdata/fakemlx5/*.c", []string{"-Wl,--version-script=" + mlx5Versions}},
 		// GBPS is a rate that two busy cores can sustain. It is compiled in, because runners get a clean environment.
 		{"libibverbs.so.1", "rdma/testdata/fakeverbs/*.c", []string{"-DGBPS=1", "-Wl,--version-script=" + verbsVersions}},
 	} {
@@ -45,4 +45,13 @@ func Build(root, to string, goFlags ...string) error {
 		}
 	}
 	return nil
+}
+
+// nvmlHeaders returns the directory of nvml.h.
+func nvmlHeaders() (string, error) {
+	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/NVIDIA/go-nvml").Output()
+	if err != nil {
+		return "", fmt.Errorf("locate go-nvml: %w", err)
+	}
+	return filepath.Join(strings.TrimSpace(string(dir)), "pkg/nvml"), nil
 }

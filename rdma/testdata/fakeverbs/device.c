@@ -153,6 +153,12 @@ int ibv_query_device(struct rv_context *c, struct rv_device_attr *a) {
   char s[64];
   *a = (struct rv_device_attr){.max_mr_size = ~0ull, .page_size_cap = ~0xfffull, .vendor_id = 0x15b3, .max_qp = 131072, .max_qp_wr = 32768, .max_sge = 30, .max_sge_rd = 30, .max_cq = 1 << 24, .max_cqe = 4194303, .max_mr = 1 << 24, .max_pd = 1 << 23, .max_qp_rd_atom = 16};
   snprintf(a->fw_ver, sizeof a->fw_ver, "%s", text(c->device->ibdev_path, "fw_ver", s, sizeof s));
+  uint8_t *guid = (uint8_t *)&a->sys_image_guid; // in network order
+  sscanf(text(c->device->ibdev_path, "sys_image_guid", s, sizeof s), "%2hhx%2hhx:%2hhx%2hhx:%2hhx%2hhx:%2hhx%2hhx", guid, guid + 1,
+         guid + 2, guid + 3, guid + 4, guid + 5, guid + 6, guid + 7);
+  a->node_guid = a->sys_image_guid;
+  enum { PHYS_PORT_CNT = 227 }; // offset in struct ibv_device_attr
+  ((uint8_t *)a)[PHYS_PORT_CNT] = ((struct context *)c)->ports;
   return 0;
 }
 struct rv_pd *ibv_alloc_pd(struct rv_context *c) {
@@ -175,6 +181,7 @@ int ibv_dealloc_pd(struct rv_pd *x) {
 int ibv_get_async_event(struct rv_context *x, struct rv_async_event *e) {
   struct context *c = (struct context *)x;
   EXISTS(context, x, -1);
+  while (fake_is_nccl(__builtin_return_address(0))) pause(); // a thread of NCCL blocks here
   RULE(fcntl(x->async_fd, F_GETFL) & O_NONBLOCK, -1, "the call would block until there is an event"); // ibv_get_async_event(3)
   ALL_ACKNOWLEDGED;
   for (int i = 0; i < c->ports; i++) {

@@ -56,6 +56,8 @@ void *fake_map(const char *kind, uint32_t id, size_t size, int create);
 void fake_unmap(void *at, size_t size);
 void fake_remove(const char *kind, uint32_t id);
 void fake_path(char *to, int n, const char *kind, uint32_t id);
+int fake_is_nccl(void *caller);
+void fake_trace(struct rv_qp *connected, void *caller); // appends to the fabric's file trace000000, if it exists
 uint32_t fake_id(void); // unique within the fabric
 void fake_new(pthread_mutex_t *m);
 void fake_lock(pthread_mutex_t *m); // succeeds even if the holder has died

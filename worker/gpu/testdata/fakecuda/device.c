@@ -118,7 +118,7 @@ CUresult cuDeviceGetPCIBusId(char *s, int n, CUdevice d) {
   else snprintf(s, n, "0000:%02X:00.0", 0x18 + 16 * d);
   return CU_OK;
 }
-CUresult cuDeviceGetUuid(CUuuid *u, CUdevice d) { FREE_ENTER; DEVICE(d); memset(u, 0, 16); u->bytes[15] = d; return CU_OK; }
+CUresult cuDeviceGetUuid(CUuuid *u, CUdevice d) { FREE_ENTER; DEVICE(d); memset(u, 0, 16); u->bytes[14] = fake_env("FAKECUDA_HOST", 0), u->bytes[15] = d; return CU_OK; }
 CUresult cuDeviceGetUuid_v2(CUuuid *u, CUdevice d) { DEVICE(d); return cuDeviceGetUuid(u, d); }
 CUresult cuDeviceTotalMem_v2(size_t *n, CUdevice d) { FREE_ENTER; DEVICE(d); *n = fake_bytes; return CU_OK; }
 CUresult cuDeviceGetAttribute(int *v, int attr, CUdevice d) {
