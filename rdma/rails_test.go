@@ -219,3 +219,12 @@ func TestSomeGPUsOfAFlatTree(t *testing.T) {
 		t.Errorf("GPUs 2 and 3 have the ports %v", bundles)
 	}
 }
+
+func TestRailsAreInPCIOrder(t *testing.T) {
+	ports := []Port{{Num: 1, State: PortActive}}
+	rails, _ := Rails([]HCA{{Name: "a", Ports: ports}, {Name: "mlx5_1", PCI: "10000:01:00.0", Ports: ports},
+		{Name: "mlx5_11", PCI: "0000:9d:00.0", Ports: ports}, {Name: "mlx5_4", PCI: "0000:9c:00.0", Ports: ports}}, Settings{})
+	if got, want := fmt.Sprint(rails), "[mlx5_4:1 mlx5_11:1 mlx5_1:1 a:1]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -34,7 +34,7 @@ func (s *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 		}
 	}
 	if why != "" && s.req.onlyBarriers() {
-		if here && !s.req.env().IB.Disable {
+		if here {
 			s.barriersOverTCP(why)
 		}
 		return []string{"link between nodes: tcp (" + why + "); it carries only barriers, and NCCL selects its own network"}

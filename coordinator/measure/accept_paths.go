@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"busbw/collectives/ncclenv"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
@@ -54,6 +55,11 @@ func (a *acceptRun) survey(ctx context.Context, members []cluster.Member) ([]clu
 	req, err := a.request(onNCCL)
 	if err != nil {
 		return members, err
+	}
+	for _, v := range ncclenv.All() {
+		if v.Group == ncclenv.GroupRDMA { // a value that a port cannot satisfy is reported by the test that needs it
+			req.Settings[v.Name] = v.Default
+		}
 	}
 	members, err = a.retryDroppingFailed(ctx, members, 1, req, func(members []cluster.Member, nodes []launch.Node) (err error) {
 		session, b, err := a.start(ctx, members, nodes, req)

@@ -129,13 +129,19 @@ func nativeExports(effective map[string]string) (lines []string) {
 // Engines returns the values of --engine: native runs busbw's own schedules, nccl each node's NCCL library.
 func Engines() []string { return []string{record.NativeEngine, record.NCCLEngine} }
 
-// ForNCCL returns the settings of a run that uses only the nccl engine. busbw itself needs just the choice of
-// network interface; all other variables go to NCCL unchanged.
+// ForNCCL returns the settings of a run that uses only the nccl engine. busbw's barriers need just those that reach
+// a peer. All variables go to NCCL unchanged, and it alone judges those of RDMA.
 func ForNCCL() (map[string]string, error) {
 	var own []string
 	for _, name := range []string{ncclenv.SocketIfnameName, ncclenv.SocketFamilyName} {
 		if v, ok := os.LookupEnv(name); ok {
 			own = append(own, name+"="+v)
+		}
+	}
+	for _, name := range []string{ncclenv.HCAName, "NCCL_IB_GID_INDEX", "NCCL_IB_ROCE_VERSION_NUM", "NCCL_IB_ADDR_FAMILY",
+		"NCCL_IB_ADDR_RANGE", "NCCL_IB_PKEY", "NCCL_IB_PKEY_VALUE", "NCCL_IB_SL", "NCCL_IB_TC", "NCCL_IB_TIMEOUT", "NCCL_IB_RETRY_CNT"} {
+		if v, _ := ncclenv.Lookup(name); os.Getenv(name) != "" && v.Check(os.Getenv(name)) == nil {
+			own = append(own, name+"="+os.Getenv(name))
 		}
 	}
 	values, _, err := Parse(own)

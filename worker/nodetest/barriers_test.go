@@ -10,10 +10,11 @@ import (
 func TestBarriersOfNCCLFallBackToTCP(t *testing.T) {
 	machines := []*Machine{New(&hgxH100, 1), New(&hgxH100, 2)}
 	for i, m := range machines {
-		onEveryPort(map[string]string{"pkeys/1": "0x7fff"})(m, i+1) // limited members do not reach each other
+		onEveryPort(map[string]string{"pkeys/1": "0x0012"})(m, i+1) // limited members do not reach each other
 	}
 	join := start(t, machines...)
-	for env, why := range map[string]string{"NCCL_IB_PKEY=0": "", "NCCL_IB_PKEY=1": "acknowledged", "NCCL_IB_PKEY_VALUE=0x12": "not in partition"} {
+	reasons := map[string]string{"NCCL_IB_PKEY=0": "", "NCCL_IB_PKEY=1": "acknowledged", "NCCL_IB_PKEY_VALUE=0x13": "not in partition"}
+	for env, why := range reasons {
 		args := strings.Fields("run --nodes 2 --engine nccl --op all_reduce --scope cross,global --sizes 64K -n 2 -w 0 --no-rotate")
 		code, out, errs := outsideWith(t, t.TempDir(), []string{env}, slices.Concat(args, join)...)
 		_, reason, fellBack := strings.Cut(oneLine(out+errs), "barriers between nodes use TCP")

@@ -74,13 +74,15 @@ func addFilesOfNCCL(m *Machine, n int) {
 	}
 }
 
-// onEveryPort returns a change that sets files of every port. In their text, HOST is the machine's number.
+// onEveryPort returns a change that sets files of every port. In their text, HOST is a unique number of 16 bits.
 func onEveryPort(files map[string]string) func(*Machine, int) {
 	return func(m *Machine, n int) {
+		k := 0
 		for _, s := range m.Slots {
 			for _, nic := range s.NICs {
+				k++
 				for name, text := range files {
-					m.Put(m.Port(nic.Name)+"/"+name, strings.ReplaceAll(text, "HOST", fmt.Sprintf("%02x%s", n, nic.Name[len(nic.Name)-1:]+"0")))
+					m.Put(m.Port(nic.Name)+"/"+name, strings.ReplaceAll(text, "HOST", fmt.Sprintf("%02x%02x", n, k)))
 				}
 			}
 		}

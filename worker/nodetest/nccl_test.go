@@ -99,7 +99,8 @@ func TestRealNCCLChoosesAlike(t *testing.T) {
 				}
 			}
 			if !strings.Contains(oneLine(told), c.differs.told) {
-				if _, out, _ := outside(t, dir, append([]string{"check", "--nodes", "2"}, join...)...); !strings.Contains(oneLine(out), c.differs.told) {
+				_, out, _ := outside(t, dir, append([]string{"check", "--nodes", "2"}, join...)...)
+				if !strings.Contains(oneLine(out), c.differs.told) {
 					t.Errorf("%s, but the user is not told %q:\n%s%s", c.differs.reason, c.differs.told, told, out)
 				}
 			}
@@ -133,7 +134,7 @@ func (c comparison) run(t *testing.T, dir, engine string, join []string) (result
 	if err == nil {
 		err = json.Unmarshal(line, &result)
 	}
-	if code != 0 || err != nil || result.Error != "" {
+	if code != 0 || err != nil || result.Error != "" || hasNote(result, "barriers between nodes use TCP") {
 		t.Fatalf("%s: exit %d, %v\n%s%s", engine, code, err, out, errs)
 	}
 	return result, out + errs
