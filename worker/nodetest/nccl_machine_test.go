@@ -89,6 +89,12 @@ func onEveryPort(files map[string]string) func(*Machine, int) {
 	}
 }
 
+// onlyIPv6 replaces the IPv4 address of every RoCE port.
+func onlyIPv6(m *Machine, n int) {
+	const address = "fd00:0000:0000:0000:0000:0000:0000:HOST"
+	onEveryPort(map[string]string{"gids/2": address, "gids/3": address})(m, n)
+}
+
 // withStoragePort adds a second port of the same rate to the switch of GPU 4. Its name sorts first as text.
 func withStoragePort(p Platform) *Platform {
 	p.Slots = slices.Clone(p.Slots)

@@ -47,13 +47,11 @@ var sharedPorts = difference{portChoice, "one port for a rank lets a test name t
 
 // comparisons returns the cases. make test-nccl runs those whose names begin with "ci-".
 func comparisons() []comparison {
-	const address = "fd00:0000:0000:0000:0000:0000:0000:HOST"
-	ipv6 := onEveryPort(map[string]string{"gids/2": address, "gids/3": address})
 	all := []comparison{
 		{name: "ci-storage-port", platform: withStoragePort(hgxH100)},
-		{name: "ci-ipv6", platform: &l40s, change: ipv6, ranks: 1,
+		{name: "ci-ipv6", platform: &l40s, change: onlyIPv6, ranks: 1,
 			differs: difference{attributeChoice, "NCCL's GID is not routable", "set NCCL_IB_ADDR_FAMILY=AF_INET6"}},
-		{name: "ci-ipv6-corrected", platform: &l40s, change: ipv6, ranks: 1, env: "NCCL_IB_ADDR_FAMILY=AF_INET6"},
+		{name: "ci-ipv6-corrected", platform: &l40s, change: onlyIPv6, ranks: 1, env: "NCCL_IB_ADDR_FAMILY=AF_INET6"},
 		{name: "ci-partition", platform: &hgxH100, ranks: 1, env: "NCCL_IB_PKEY_VALUE=0x12",
 			change: onEveryPort(map[string]string{"pkeys/0": "0x7fff", "pkeys/1": "0x8012"})},
 		{name: "ci-settings", platform: &l40s,

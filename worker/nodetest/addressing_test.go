@@ -23,3 +23,18 @@ func TestBarriersOfNCCLFallBackToTCP(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckReadsTheEnvironmentOfJobs(t *testing.T) {
+	m := New(&l40s, 1)
+	onlyIPv6(m, 1)
+	m.Put("etc/nccl.conf", "NCCL_IB_ADDR_FAMILY=AF_INET")
+	dir := install(t, m)
+	for env, warns := range map[string]bool{"NCCL_DEBUG=WARN": true, "NCCL_IB_ADDR_FAMILY=AF_INET6": false} {
+		cmd := Command(dir, m, built+"/busbw", "check")
+		cmd.Env = append(cmd.Env, env)
+		out, err := cmd.CombinedOutput()
+		if err != nil || strings.Contains(oneLine(string(out)), "NCCL selects index 0") != warns {
+			t.Errorf("%s: %v; want a warning: %t\n%s", env, err, warns, out)
+		}
+	}
+}
