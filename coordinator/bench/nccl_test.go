@@ -88,7 +88,7 @@ func TestNCCLInitTimeout(t *testing.T) {
 		10 * time.Minute: 10 * time.Minute, time.Second: time.Second} {
 		c := Case{op: collectives.AllReduce, nccl: true, groups: [][]int{{0, 1}}, params: collectives.Params{Nodes: []int{0, 1}}}
 		s, p := newTestBench(1, 1), &timeoutRecorder{}
-		s.session, s.ncclKey = p, fmt.Sprint(c.groups)
+		s.session, s.ncclKey = p, fmt.Sprint(c.groups, false)
 		s.req.Timeout, s.req.NCCL = asked, map[string]string{"NCCL_MULTI_RANK_GPU_ENABLE": "1"}
 		if _, err := s.Measure(t.Context(), c); err == nil || p.limit != want {
 			t.Errorf("--timeout %s: %s to prepare, want %s; %v", asked, p.limit, want, err)
