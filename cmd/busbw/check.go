@@ -182,7 +182,8 @@ func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]record.F
 	runner := []string{exe, agent.RunnerVerb}
 	o.Watch, o.KernelLog = f.watch, node.KernelLog()
 	o.Settings = agent.Settings()
-	n := node.Local(ctx, "", runner, 0)
+	o.Reread = func() *node.Node { return node.Local(ctx, "", runner, 0) }
+	n := o.Reread()
 	o.Probe(ctx, runner, time.Minute)
 	if f.watch > 3*time.Second {
 		fmt.Fprintf(errs, "reading the counters twice, %s apart\n", f.watch)

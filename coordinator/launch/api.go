@@ -19,7 +19,7 @@ import (
 //	GET    /v1/node               → NodeInfo
 //	GET    /v1/state              → NodeState
 //	GET    /v1/topo               → record.Topology
-//	GET    /v1/check              → NodeCheck; ?watch=1s&gbps=400
+//	GET    /v1/check              → NodeCheck; ?watch=1s&gbps=400; with &again, since the caller's last check
 //	GET    /v1/part/{sum}         → a cached SharedPart, for another worker
 //	GET    /v1/time               → {"time": the node's clock}
 const (

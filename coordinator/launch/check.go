@@ -87,13 +87,7 @@ func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch
 			continue
 		}
 		a := answers[i]
-		for _, f := range a.Findings[:min(len(a.Findings), maxFindings)] {
-			f.Node = name // not trusted
-			if !slices.Contains([]record.Verdict{record.Pass, record.Warn, record.Fail, record.NA}, f.Verdict) {
-				f.Verdict = record.Unknown
-			}
-			out = append(out, f)
-		}
+		out = append(out, a.findingsOf(name)...)
 		if len(a.Facts) > maxFacts {
 			a.Facts = nil
 		}
@@ -101,6 +95,33 @@ func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch
 		out = append(out, skew[i].finding(name))
 	}
 	return append(out, CompareFacts(facts)...), ctx.Err()
+}
+
+// findingsOf returns the findings, whose node and verdict are not trusted.
+func (a *NodeCheck) findingsOf(node string) []record.Finding {
+	out := a.Findings[:min(len(a.Findings), maxFindings)]
+	for i := range out {
+		out[i].Node = node
+		if !slices.Contains([]record.Verdict{record.Pass, record.Warn, record.Fail, record.NA}, out[i].Verdict) {
+			out[i].Verdict = record.Unknown
+		}
+	}
+	return out
+}
+
+// CheckAgain makes a member repeat the checks of what a load can break. Error counters are compared with those at this
+// client's last CheckNodes.
+func (c *Client) CheckAgain(ctx context.Context, m cluster.Member, gbps float64) ([]record.Finding, error) {
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
+	defer cancel()
+	r := newRemote(c.Identity(), "node "+m.Host, m)
+	defer r.close()
+	query := url.Values{"again": {""}, "watch": {"0s"}, "gbps": {strconv.FormatFloat(gbps, 'g', -1, 64)}}
+	var answer NodeCheck
+	if err := r.callWithRetry(ctx, http.MethodGet, PathCheck+"?"+query.Encode(), nil, &answer); err != nil {
+		return nil, err
+	}
+	return answer.findingsOf(m.Host), nil
 }
 
 // NoAnswer returns the finding about a node whose worker did not answer.

@@ -169,15 +169,19 @@ func (a *acceptRun) runStage(ctx context.Context, s part, stage *accept.Stage, m
 	return a.remaining(members), err
 }
 
-// finish asks who has survived the last test, and records who missed one. end is why stages were skipped, if any were.
+// finish checks the nodes again, asks who has survived the last test, and records who missed one. end is why stages were skipped, if any were.
 func (a *acceptRun) finish(ctx context.Context, end error) error {
+	var unchecked map[string]accept.Untested
 	if end == nil {
-		if end = a.dropSilentAtEnd(ctx); end != nil {
+		if unchecked, end = a.recheck(ctx); end != nil {
 			a.input.Stages = append(a.input.Stages, accept.Stage{Name: "last answer of each node", Why: whyText(end)})
 		}
 	}
 	a.input.Findings, a.lost = append(a.input.Findings, a.lost...), nil
 	a.input.Untested = a.untested()
+	for host, u := range unchecked {
+		a.input.Untested[host] = cmp.Or(a.input.Untested[host], u)
+	}
 	if isSetupError(end) {
 		a.input.SetupFault = end.Error()
 	}

@@ -13,6 +13,7 @@ import (
 // Assumed costs on HGX nodes. They follow package simcluster, and a test compares the sum with it. None was measured on GPUs.
 const (
 	checksCost       = 7 * time.Second
+	recheckCost      = 2 * time.Second
 	launchCost       = 4 * time.Second
 	deviceCost       = 100 * time.Millisecond // besides --time
 	pairRoundCost    = 5 * time.Second        // besides --time in each of pairDirections
@@ -40,7 +41,7 @@ func (a *acceptRun) estimate() time.Duration {
 		blocks += 2 // other operations on all nodes
 	}
 	const memories = 2
-	total := checksCost + o.Watch + launchCost + times(memories*a.ranksOf(a.members[0]), deviceCost+o.Time)
+	total := checksCost + recheckCost + o.Watch + launchCost + times(memories*a.ranksOf(a.members[0]), deviceCost+o.Time)
 	total += times(min(rounds, 1), launchCost) + times(rounds, pairRoundCost+pairDirections*o.Time)
 	path := times(min(nodes, 2), launchCost) + times(1+blocks, collectiveCost) // within the nodes, and between them
 	if o.Engine != record.NCCLEngine {

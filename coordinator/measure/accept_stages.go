@@ -20,11 +20,7 @@ import (
 // checkStage runs the node checks and compares each node's devices with the profile. It returns a
 // profileMismatchError if no node matches the profile.
 func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([]cluster.Member, error) {
-	wanted := a.opts.Profile
-	gbps := 0.0
-	if wanted != nil && wanted.NICs != nil {
-		gbps = wanted.NICs.Gbps
-	}
+	wanted, gbps := a.opts.Profile, a.portGbps()
 	answers, err := a.inspectUntilSteady(ctx, members, gbps)
 	if err != nil {
 		return nil, err
@@ -64,6 +60,14 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 	}
 	a.input.Findings = append(a.input.Findings, found...)
 	return nil, cmp.Or(err, a.rejectProfile(hardware))
+}
+
+// portGbps returns the rate that the profile expects of ports, or 0.
+func (a *acceptRun) portGbps() float64 {
+	if p := a.opts.Profile; p != nil && p.NICs != nil {
+		return p.NICs.Gbps
+	}
+	return 0
 }
 
 // An inspection holds what the members have said about themselves.
@@ -148,14 +152,19 @@ func (a *acceptRun) rejectProfile(differences []record.Finding) error {
 
 // fetchTopologies queries the nodes concurrently, because GPU drivers are slow to answer.
 func fetchTopologies(ctx context.Context, c Cluster, members []cluster.Member) ([]record.Topology, []error) {
-	out, errs := make([]record.Topology, len(members)), make([]error, len(members))
+	return askEach(members, func(m cluster.Member) (record.Topology, error) { return c.Topology(ctx, m) })
+}
+
+// askEach asks the members concurrently.
+func askEach[T any](members []cluster.Member, ask func(cluster.Member) (T, error)) ([]T, []error) {
+	out, errs := make([]T, len(members)), make([]error, len(members))
 	var wg sync.WaitGroup
 	few := make(chan struct{}, launch.MaxParallelQueries)
 	for i, m := range members {
 		wg.Go(func() {
 			few <- struct{}{}
 			defer func() { <-few }()
-			out[i], errs[i] = c.Topology(ctx, m)
+			out[i], errs[i] = ask(m)
 		})
 	}
 	wg.Wait()

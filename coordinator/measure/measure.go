@@ -25,6 +25,7 @@ type Cluster interface {
 	Launch(context.Context, []cluster.Member, launch.Spec) (launch.Running, error)
 	CheckNodes(ctx context.Context, members []cluster.Member, watch time.Duration, gbps float64,
 		done func(node string, err error)) ([]record.Finding, error)
+	CheckAgain(ctx context.Context, m cluster.Member, gbps float64) ([]record.Finding, error)
 	Topology(context.Context, cluster.Member) (record.Topology, error)
 	States(context.Context, []cluster.Member) []*launch.NodeState
 	Ping(context.Context, []cluster.Member) []bool

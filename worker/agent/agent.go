@@ -33,6 +33,7 @@ type agent struct {
 	driverMu      sync.Mutex // held while the GPU driver is queried
 	driverTimeout time.Duration
 	checkMu       sync.Mutex // one check at a time
+	baselines     baselines  // guarded by checkMu
 
 	mu        sync.Mutex
 	job       *job      // the latest job, running or not

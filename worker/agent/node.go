@@ -11,8 +11,10 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -86,6 +88,35 @@ func (a *agent) readNode(ctx context.Context) *node.Node {
 // probeTimeout limits the memory registration probe, including the start of a GPU driver.
 const probeTimeout = time.Minute
 
+// baselines holds the error counters at the latest check of each coordinator, oldest first.
+type baselines []baseline
+
+type baseline struct {
+	coordinator cluster.Fingerprint
+	counters    *check.Reading
+}
+
+const maxBaselines = 16
+
+// keepBaseline stores a coordinator's counters. Other checks never displace those of the one that is loading the node.
+func (a *agent) keepBaseline(coordinator cluster.Fingerprint, counters *check.Reading) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	b := slices.DeleteFunc(a.baselines, func(x baseline) bool { return x.coordinator == coordinator })
+	if len(b) == maxBaselines {
+		oldest := slices.IndexFunc(b, func(x baseline) bool { return a.job == nil || x.coordinator != a.job.owner })
+		b = slices.Delete(b, oldest, oldest+1)
+	}
+	a.baselines = append(b, baseline{coordinator, counters})
+}
+
+func (b baselines) get(coordinator cluster.Fingerprint) *check.Reading {
+	if i := slices.IndexFunc(b, func(x baseline) bool { return x.coordinator == coordinator }); i >= 0 {
+		return b[i].counters
+	}
+	return nil
+}
+
 // handleCheck checks the node for a coordinator. It runs in the worker's own process, so that it sees the resource
 // limits that runners inherit.
 func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
@@ -101,16 +132,28 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer a.checkMu.Unlock()
+	caller, _ := cluster.PeerFingerprint(r.TLS)
+	var since *check.Reading
+	again := q.Has("again")
+	if again {
+		if since = a.baselines.get(caller); since == nil {
+			refuse(w, http.StatusNotFound, errors.New("the worker has no counters from before the load"))
+			return
+		}
+	}
 	flushHeader(w)
-	o := check.Options{Watch: watch, Gbps: gbps, KernelLog: node.KernelLog(), Settings: Settings()}
-	probed := make(chan struct{})
-	go func() {
-		o.Probe(r.Context(), a.opts.Runner, probeTimeout)
-		close(probed)
-	}()
+	o := check.Options{Watch: watch, Gbps: gbps, KernelLog: node.KernelLog(), Settings: Settings(), Since: since}
+	o.Reread = func() *node.Node { return a.readNode(r.Context()) }
+	var probe sync.WaitGroup
+	if !again {
+		probe.Go(func() { o.Probe(r.Context(), a.opts.Runner, probeTimeout) })
+	}
 	n := a.readNode(r.Context())
 	n.Name = ""
-	<-probed
+	probe.Wait()
+	if !again {
+		a.keepBaseline(caller, check.ReadCounters(n))
+	}
 	f, facts := check.Inspect(r.Context(), n, o)
 	facts["busbw"] = a.opts.Version
 	if i := a.self.Data.Iface; i != "" {
@@ -119,7 +162,7 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	c := launch.NodeCheck{Findings: f, Facts: facts, Time: time.Now()}
-	if a.exporter != nil {
+	if a.exporter != nil && !again {
 		a.exporter.setCheck(c)
 	}
 	writeJSON(w, c)

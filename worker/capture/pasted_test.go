@@ -104,7 +104,7 @@ func TestPasted(t *testing.T) {
 		"matrix in a long log": {lost + strings.Repeat(strings.Repeat("z ", 500)+"\n", 1100), "fail GPU 3"},
 		"uneven board":         {"GPU0 GPU1 GPU2\nGPU0 X PHB NODE\nGPU1 PHB X NODE\nGPU2 NODE NODE X\n", ""},
 		"card without partner": {"GPU0 GPU1 GPU2\nGPU0 X NV4 PHB\nGPU1 NV4 X PHB\nGPU2 PHB PHB X\n", "warn topology"},
-		"dcgmi nvlink -e":      {"| NVLINK Error Counts |\n| GPU 5 |\n| Link 2 | |\n| -> Replay Error | 31 |\n", "warn GPU 5"},
+		"dcgmi nvlink -e":      {"| NVLINK Error Counts |\n| GPU 5 |\n| Link 2 | |\n| -> Replay Error | 31 |\n", "unknown GPU 5"},
 		"a line for each node": {"n1: link a/1 state ACTIVE\nn2: link a/1 state DOWN\n", "fail a port 1"},
 		"JSON behind names": {"n1: {\"result\": {\"output\":\nn2: -\nn1: {\"Operational Info\": {\"State\": " +
 			"\"Polling\", \"Physical state\": \"Polling\"}}}}\n", "fail port; unknown its output"},

@@ -4,7 +4,6 @@ package check
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"io/fs"
 	"path"
@@ -29,7 +28,9 @@ type Check struct {
 
 // Options holds the inputs of the checks that do not come from the node's files.
 type Options struct {
-	Watch     time.Duration                    // time between two readings of the port counters; 0 for one reading
+	Watch     time.Duration                    // time between two readings of the error counters; 0 for one reading
+	Reread    func() *node.Node                // queries the GPU driver for the second reading; nil: its counters have one
+	Since     *Reading                         // from before a load: only what a load can break is checked, and Watch does not apply
 	Gbps      float64                          // expected port rate; 0 if unknown
 	Settings  map[string]string                // NCCL variables that a job gets on this node; they override those in its files
 	KernelLog string                           // if empty, log files are read
@@ -41,14 +42,13 @@ type Options struct {
 // snapshot holds what several checks need, so that it is read only once.
 type snapshot struct {
 	*node.Node
-	opts          Options
-	machine       topo.Machine
-	hcas          []rdma.HCA  // those of machine
-	pci           []judge.PCI // NICs, GPUs and their upstream bridges
-	guest         bool        // the node is a virtual machine
-	firstCounters map[string]rdma.Counters
-	firstReadAt   time.Time
-	stop          <-chan struct{} // interrupts a check that waits
+	opts    Options
+	machine topo.Machine
+	hcas    []rdma.HCA  // those of machine
+	pci     []judge.PCI // NICs, GPUs and their upstream bridges
+	guest   bool        // the node is a virtual machine
+	first   *Reading
+	stop    <-chan struct{} // interrupts a check that waits
 }
 
 // All returns the checks of busbw check in the order in which they run.
@@ -65,7 +65,6 @@ func All() []Check {
 		{findingid.PCIeLink, checkLinks},
 		{findingid.PCIeACS, checkACS},
 		{findingid.PCIeTransfers, checkTransfers},
-		{findingid.PCIeAER, checkAER},
 		{findingid.PCIeIOMMU, checkIOMMU},
 		{findingid.GPUNICDistance, checkDistance},
 		{findingid.PCIeShared, checkShared},
@@ -89,6 +88,11 @@ func All() []Check {
 	}
 }
 
+// changedByLoad names the checks of what can break under load.
+var changedByLoad = []string{findingid.RDMAPortState, findingid.RDMAPortRate, findingid.RDMACounters, findingid.PCIeLink,
+	findingid.NICTemperature, findingid.GPUCount, findingid.GPUNVLink, findingid.GPUFabric, findingid.GPUMemory, findingid.GPUThrottle,
+	findingid.GPUXid}
+
 // Run runs all checks on a node. What a check cannot read becomes a finding and does not stop the others. If ctx is
 // canceled, the remaining checks are skipped.
 func Run(ctx context.Context, n *node.Node, o Options) []record.Finding {
@@ -99,8 +103,11 @@ func Run(ctx context.Context, n *node.Node, o Options) []record.Finding {
 // Inspect is like Run, but also returns the facts that are compared between nodes.
 func Inspect(ctx context.Context, n *node.Node, o Options) (out []record.Finding, facts map[string]string) {
 	s := takeSnapshot(n, o)
-	s.firstReadAt, s.stop = time.Now(), ctx.Done()
+	s.stop = ctx.Done()
 	list := All()
+	if o.Since != nil {
+		list = slices.DeleteFunc(list, func(c Check) bool { return !slices.Contains(changedByLoad, c.Name) })
+	}
 	for i, c := range list {
 		if ctx.Err() != nil {
 			break
@@ -124,22 +131,10 @@ func takeSnapshot(n *node.Node, o Options) *snapshot {
 	s := &snapshot{Node: n, opts: o}
 	s.machine = topo.ReadMachine(n.Root, n.GPUs, rdma.HCAs)
 	s.hcas = s.machine.HCAs
-	s.firstCounters = s.readCounters()
 	s.pci = s.readPCI()
+	s.first = s.readCounters()
 	s.guest = strings.Contains(s.readFile("proc/cpuinfo"), " hypervisor")
 	return s
-}
-
-func (s *snapshot) readCounters() map[string]rdma.Counters {
-	out := map[string]rdma.Counters{}
-	for _, h := range s.hcas {
-		for _, p := range h.Ports {
-			if c, err := rdma.ReadCounters(s.Root, h.Name, p.Num); err == nil && len(c) > 0 {
-				out[fmt.Sprintf("%s/%d", h.Name, p.Num)] = c
-			}
-		}
-	}
-	return out
 }
 
 // readFile returns the contents of a file of the node, or "" if it cannot be read. Of a large file it returns the

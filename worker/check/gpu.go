@@ -53,8 +53,7 @@ func checkNVLinks(s *snapshot) []record.Finding {
 			nv = append(nv, g)
 		}
 	}
-	return slices.Concat(judge.NVLinks(nv, driverOrigin, "", nil), judge.NVLinkErrors(nv, driverOrigin, ""),
-		judge.XGMI(s.GPUs, driverOrigin))
+	return append(judge.NVLinks(nv, driverOrigin, "", nil), judge.XGMI(s.GPUs, driverOrigin)...)
 }
 
 func checkFabric(s *snapshot) []record.Finding {

@@ -185,8 +185,6 @@ func checkACS(s *snapshot) []record.Finding {
 
 func checkTransfers(s *snapshot) []record.Finding { return judge.PCIeTransfers(s.pci) }
 
-func checkAER(s *snapshot) []record.Finding { return s.excuseGuest(judge.AERErrors(s.pci)) }
-
 // excuseGuest changes unknown to n/a in a virtual machine, where only the host can know.
 func (s *snapshot) excuseGuest(fs []record.Finding) []record.Finding {
 	for i := range fs {

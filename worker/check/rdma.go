@@ -6,7 +6,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"busbw/rdma"
 	"busbw/rdma/naming"
@@ -149,30 +148,6 @@ func checkGIDs(s *snapshot) []record.Finding {
 		out = append(out, about(t.Device, judge.GIDTable(t))...)
 	}
 	return append(out, judge.GIDAgreement(s.gidTables())...)
-}
-
-func checkCounters(s *snapshot) []record.Finding {
-	var later map[string]rdma.Counters
-	var apart time.Duration
-	if s.opts.Watch > 0 && len(s.firstCounters) > 0 {
-		select {
-		case <-s.stop:
-			return nil
-		case <-time.After(s.opts.Watch - time.Since(s.firstReadAt)):
-		}
-		later, apart = s.readCounters(), time.Since(s.firstReadAt)
-	}
-	var out []record.Finding
-	for _, h := range s.hcas {
-		for _, p := range h.Ports {
-			key := fmt.Sprintf("%s/%d", h.Name, p.Num)
-			c := judge.Counters{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d/counters", h.Name, p.Num)),
-				Subject:  fmt.Sprintf("%s port %d", h.Name, p.Num),
-				Ethernet: p.LinkLayer == naming.Ethernet, Before: s.firstCounters[key], After: later[key], Interval: apart, Gbps: p.Gbps}
-			out = append(out, about(portOf(h, p), judge.CounterDeltas(c))...)
-		}
-	}
-	return out
 }
 
 // checkTemperatures reads the NICs' hwmon sensors, whose values are in millidegrees (kernel

@@ -1,8 +1,11 @@
 package judge
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"busbw/reports/record"
 )
@@ -28,11 +31,11 @@ const (
 	efaRemedy         = "check that the peers are up, and that the security group allows all traffic from and to itself"
 )
 
-// counterRules lists the counters that indicate errors or congestion. All others are ignored.
+// counterRules lists the counters of ports that indicate errors or congestion. All others are ignored.
 var counterRules = []counterRule{
 	{"link_downed", record.Fail, "", "the link went down and could not be retrained", cableRemedy},
 	{"link_error_recovery", record.Fail, "", "the link was retrained", cableRemedy},
-	{"symbol_error", record.Warn, "", "symbol errors on the lanes", cableRemedy},
+	{"symbol_error", record.Fail, "", "symbol errors on the lanes", cableRemedy},
 	{"port_rcv_errors", record.Fail, "", "corrupt packets were received", cableRemedy},
 	{"local_link_integrity_errors", record.Fail, "", "the local physical layer exceeded its error threshold", cableRemedy},
 	{"excessive_buffer_overrun_errors", record.Fail, "", "a receive buffer overran its flow control credits", cableRemedy},
@@ -108,6 +111,102 @@ var counterRules = []counterRule{
 	{"hw_counters/ip6InDiscards", record.Warn, "", "received packets were dropped", flowControlRemedy},
 	{"hw_counters/ip4InTruncatedPkts", record.Warn, "", "truncated packets were received", "compare the MTUs along the path"},
 	{"hw_counters/ip6InTruncatedPkts", record.Warn, "", "truncated packets were received", "compare the MTUs along the path"},
+}
+
+const (
+	slotRemedy   = "check the kernel log for the error type; reseat the card, then its riser, then replace the card"
+	nvlinkRemedy = "reset the GPUs and NVSwitches; if it recurs, the link's GPU, baseboard or switch is faulty"
+	memoryRemedy = "drain the node and reset the GPU; if it recurs, replace the GPU"
+)
+
+// deviceCounterRules lists the error counters of GPUs and PCIe devices. The verdicts on NVLink and on replays are those of DCGM 4.6
+// (modules/health/DcgmHealthWatch.cpp).
+var deviceCounterRules = []counterRule{
+	{aerFatal, record.Fail, "", "fatal PCIe errors", slotRemedy},
+	{aerNonFatal, record.Fail, "", "uncorrected PCIe errors", slotRemedy},
+	{aerCorrected, record.Warn, "", "corrected PCIe errors", slotRemedy},
+	{pcieReplays, record.Warn, "", "PCIe packets were sent again", "reseat the GPU or its riser"},
+	{eccUncorrected, record.Fail, "", "uncorrected ECC errors", memoryRemedy},
+	{eccCorrected, record.Warn, "", "corrected ECC errors", "test the memory with dcgmi diag -r 3; if they continue, replace the GPU"},
+
+	{"replay", record.Fail, "", "NVLink packets were sent again", nvlinkRemedy},
+	{"recovery", record.Fail, "", "an NVLink was retrained", nvlinkRemedy},
+	{"crc", record.Fail, "", "corrupt NVLink data was received", nvlinkRemedy}, // nvidia-smi's name
+	{"crc_data", record.Fail, "", "corrupt NVLink data was received", nvlinkRemedy},
+	{"crc_flit", record.Fail, "", "corrupt NVLink flow control was received", nvlinkRemedy},
+	{"ecc", record.Pass, "", "NVLink corrected bit errors", "normal under load"},
+
+	// NVLink 5. These count what forward error correction could not correct.
+	{"rcv_errors", record.Fail, "", "corrupt NVLink packets were received", nvlinkRemedy},
+	{"effective_errors", record.Fail, "", "NVLink errors remained after correction", nvlinkRemedy},
+	{"symbol_errors", record.Fail, "", "NVLink symbol errors remained after correction", nvlinkRemedy},
+	{"local_link_integrity", record.Fail, "", "an NVLink exceeded its error threshold", nvlinkRemedy},
+	{"recovery_events", record.Fail, "", "an NVLink was retrained", nvlinkRemedy},
+	{"recovery_failed", record.Fail, "", "an NVLink went down and could not be retrained", nvlinkRemedy},
+	{"xmit_discards", record.Warn, "", "NVLink packets were dropped before sending", "check the links of the GPU's peers"},
+}
+
+// Names of the counters of PCIe and of GPU memory.
+const (
+	aerFatal       = "aer_dev_fatal"
+	aerNonFatal    = "aer_dev_nonfatal"
+	aerCorrected   = "aer_dev_correctable"
+	pcieReplays    = "pcie_replays"
+	eccUncorrected = "ecc_uncorrected"
+	eccCorrected   = "ecc_corrected"
+)
+
+// A tolerance is the increase up to which a counter gets a milder verdict than that of its rule.
+type tolerance struct {
+	count   float64
+	verdict record.Verdict // "": there is none
+	source  string
+}
+
+// fastestPCIeGbps stands for a link whose rate is unknown: Gen6 x16.
+const fastestPCIeGbps = 64 * 16
+
+// tolerance returns what a working link or memory may add to a counter between the readings.
+func (c Counters) tolerance(counter string) tolerance {
+	const specification = "a bit error rate of 1e-12, the limit of InfiniBand and Ethernet"
+	bitErrors := failBER * c.Gbps * 1e9 * c.Interval.Seconds()
+	window := max(c.Interval, time.Minute) // DCGM's: errors come in bursts
+	switch counter {
+	case pcieReplays, aerCorrected:
+		allowed := failBER * cmp.Or(c.Gbps, fastestPCIeGbps) * 1e9 * window.Seconds()
+		return tolerance{math.Ceil(allowed), record.Pass, "PCIe's bit error rate of 1e-12, as in DCGM"}
+	case eccCorrected:
+		return tolerance{10 * window.Minutes(), record.Pass, "10 a minute, busbw's own limit"}
+	case "crc", "crc_data", "crc_flit":
+		return tolerance{100 * c.Interval.Seconds(), record.Warn, "100 a second, as in DCGM"}
+	case "port_rcv_errors", "rx_crc_errors_phy":
+		return tolerance{bitErrors, record.Warn, specification}
+	case "symbol_error":
+		if bitErrors == 0 {
+			return tolerance{math.Inf(1), record.Warn, specification}
+		}
+		return tolerance{max(bitErrors, 9), record.Warn, specification} // fewer than ten do not show a rate
+	}
+	return tolerance{}
+}
+
+// isOwn reports whether only the device or its link can raise the counter, but no peer, congestion or program.
+func (r counterRule) isOwn() bool {
+	ofDevice := r.verdict == record.Fail && slices.Contains(deviceCounterRules, r)
+	return ofDevice || r.remedy == cableRemedy || r.remedy == kernelLogRemedy ||
+		slices.Contains([]string{aerCorrected, pcieReplays, eccCorrected}, r.name)
+}
+
+// margin returns by how much a lifetime count must exceed twice that of the other devices to stand out. The values
+// are busbw's own: links count a few errors whenever they train.
+func (r counterRule) margin() uint64 {
+	switch r.name {
+	case aerNonFatal:
+		return 1
+	case "link_downed", "link_down_events_phy", "link_error_recovery", "recovery", "recovery_events", "recovery_failed":
+		return minFlaps
+	}
+	return 100
 }
 
 // IsHealthCounter reports whether a counter indicates errors or congestion.

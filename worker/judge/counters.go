@@ -1,7 +1,10 @@
 package judge
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -11,73 +14,175 @@ import (
 	"busbw/reports/record"
 )
 
-// Counters holds two readings of a port's counters. If After is nil, only saturation can be detected.
+// Counters holds one or two readings of a device's error counters. A counter of one of its links has a prefix: "link 5 replay".
 type Counters struct {
 	Origin
+	ID            string // of the findings; "" for a port
 	Node, Subject string
+	Device        record.Device
+	Kind          Kind // of a PCIe device
 	Ethernet      bool
-	Before, After rdma.Counters
+	Before, After rdma.Counters // After is nil if there is one reading
 	Interval      time.Duration // time between the readings; 0 if unknown
 	Cleared       time.Duration // time from the last reset to the first reading; 0 if unknown
-	Gbps          float64       // port rate; 0 if unknown
+	Gbps          float64       // rate of the port or PCIe link; 0 if unknown
+	SharedLoad    bool          // many nodes exchanged data between the readings, so the fault of one shows on others
 }
 
-// CounterDeltas judges the counters that changed between two readings. Absolute values are not judged, because they
-// include everything since the last reset, even reboots.
-func CounterDeltas(c Counters) []record.Finding {
-	f := record.Finding{ID: findingid.RDMACounters, Node: c.Node, Subject: c.Subject, Verdict: record.Pass,
-		Want: "no increase in error counters"}
-	if len(c.Before) == 0 {
-		f.Verdict, f.Got = record.Unknown, "no counters are reported (they need performance management)"
-		return []record.Finding{f}
+// ErrorCounters is the one rule for all error counters. An increase decides the verdict. A lifetime count includes reboots
+// and replugged cables, so it only warns, and only if it stands out from the node's other devices of the kind.
+func ErrorCounters(all []Counters) (out []record.Finding) {
+	type group struct {
+		id, node string
+		kind     Kind
+		ethernet bool
 	}
-	if c.After == nil {
-		return []record.Finding{c.unknownIfBlind(c.judgeSingleReading(f))}
+	groups := map[group]lifetimes{}
+	for _, c := range all {
+		g := group{c.ID, c.Node, c.Kind, c.Ethernet}
+		if groups[g] == nil {
+			groups[g] = lifetimes{}
+		}
+		for name, n := range sumLinks(c.Before) {
+			groups[g][name] = append(groups[g][name], n)
+		}
 	}
-	var out []record.Finding
-	for _, d := range c.Before.Changed(c.After) {
-		i := slices.IndexFunc(counterRules, func(s counterRule) bool { return s.name == d.Name })
-		if i < 0 {
-			continue
+	for _, counts := range groups {
+		for _, n := range counts {
+			slices.Sort(n)
 		}
-		s := counterRules[i]
-		g := record.Finding{ID: findingid.RDMACounters, Node: c.Node, Subject: c.Subject + " " + d.Name, Verdict: s.verdict, Want: "+0"}
-		if c.Ethernet && s.roce != "" {
-			g.Verdict = s.roce
-		}
-		g.Got = fmt.Sprintf("+%d%s: %s", d.Add, c.intervalText(), s.meaning)
-		bits := c.Gbps * 1e9 * c.Interval.Seconds()
-		if d.Name == "symbol_error" && bits > 0 && d.Add >= 10 && float64(d.Add)/bits > failBER {
-			g.Verdict = record.Fail
-			g.Got += fmt.Sprintf(" (bit error rate %s; the InfiniBand specification allows %.0e)",
-				formatBER(float64(d.Add)/bits, failBER), failBER)
-		}
-		g.Remedy = s.remedy
-		if g.Verdict == record.Pass {
-			g.Got, g.Want, g.Remedy = g.Got+" ("+s.remedy+")", "", ""
-		}
-		if d.Saturated {
-			g.Verdict, g.Got, g.Want = record.Unknown, "saturated at its maximum, so new errors are not counted", ""
-			if s.verdict == record.Pass {
-				g.Verdict = record.NA
-			}
-			g.Remedy = "clear it (perfquery -R) and measure again"
-		}
-		g.Evidence = []record.Evidence{c.evidence(strings.TrimPrefix(d.Name, "hw_counters/"),
-			fmt.Sprintf("%d → %d", c.Before[d.Name], c.After[d.Name]))}
-		out = append(out, g)
 	}
-	if worstVerdict(out) != record.Fail && worstVerdict(out) != record.Warn {
-		f.Got = "no error counter increased" + c.intervalText() + c.oldCountsText()
-		f.Evidence = c.nonzeroEvidence(c.After)
-		out = append([]record.Finding{c.unknownIfBlind(f)}, out...)
+	for _, c := range all {
+		out = append(out, c.judge(groups[group{c.ID, c.Node, c.Kind, c.Ethernet}])...)
 	}
 	return out
 }
 
+// lifetimes holds the sorted counts of a node's devices of one kind, by counter.
+type lifetimes map[string][]uint64
+
+// usual returns the median of the other devices than one that has counted n. ok is false if there are none.
+func (l lifetimes) usual(counter string, n uint64) (median uint64, ok bool) {
+	all := l[counter]
+	if len(all) < 2 {
+		return 0, false
+	}
+	middle := (len(all) - 2) / 2
+	if all[middle] >= n {
+		middle++
+	}
+	return all[middle], true
+}
+
+// withoutLink returns the name of a counter without its link.
+func withoutLink(name string) string { return name[strings.LastIndexByte(name, ' ')+1:] }
+
+func sumLinks(reading rdma.Counters) rdma.Counters {
+	sums := rdma.Counters{}
+	for name, n := range reading {
+		sums[withoutLink(name)] += n
+	}
+	return sums
+}
+
+func (c Counters) rules() []counterRule {
+	if c.ID == "" {
+		return counterRules
+	}
+	return deviceCounterRules
+}
+
+func (c Counters) finding() record.Finding {
+	return record.Finding{ID: cmp.Or(c.ID, findingid.RDMACounters), Node: c.Node, Subject: c.Subject, Device: c.Device, Verdict: record.Pass}
+}
+
+// judge returns a finding for each counter that rose, and one about the device unless it would only say that none did.
+func (c Counters) judge(peers lifetimes) []record.Finding {
+	f := c.finding()
+	f.Want = "no increase in error counters"
+	if len(c.Before) == 0 {
+		f.Verdict, f.Got = record.Unknown, "no counters are reported (they need performance management)"
+		if c.ID == findingid.PCIeAER {
+			f.Got, f.Want = "no error counters: AER is disabled, or this is a virtual machine", ""
+		}
+		return []record.Finding{f}
+	}
+	var rose []record.Finding
+	if c.After == nil {
+		f = c.judgeSingleReading(f, peers)
+	} else {
+		rose = c.judgeIncreases()
+		f.Got, f.Evidence = "no error counter increased"+c.intervalText()+c.oldCountsText(), c.nonzeroEvidence(c.After)
+		if len(rose) > 0 && c.ID != "" {
+			f.Got = "no error counter increased abnormally" + c.intervalText()
+		}
+	}
+	f = c.unknownIfBlind(f)
+	isProblem := func(v record.Verdict) bool { return v == record.Fail || v == record.Warn }
+	c.judgeLifetime(&f, peers)
+	if !isProblem(f.Verdict) && (isProblem(worstVerdict(rose)) || c.ID == findingid.GPUMemory) { // GPUMemory reports on the rest
+		return rose
+	}
+	return append([]record.Finding{f}, rose...)
+}
+
+func (c Counters) judgeIncreases() (out []record.Finding) {
+	changed := c.Before.Changed(c.After)
+	for _, rule := range c.rules() {
+		f, add, saturated := c.finding(), uint64(0), false
+		for _, d := range changed {
+			if withoutLink(d.Name) == rule.name {
+				add, saturated = add+d.Add, d.Saturated
+				f.Evidence = append(f.Evidence, c.evidence(strings.TrimPrefix(d.Name, driverPrefix),
+					fmt.Sprintf("%d → %d", c.Before[d.Name], c.After[d.Name])))
+			}
+		}
+		f.Subject += " " + rule.name
+		switch {
+		case saturated:
+			f.Verdict, f.Got = record.Unknown, "saturated at its maximum, so new errors are not counted"
+			f.Remedy = "clear it (perfquery -R) and measure again"
+			if rule.verdict == record.Pass {
+				f.Verdict = record.NA
+			}
+		case add > 0:
+			c.judgeIncrease(&f, rule, add)
+		default:
+			continue
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
+func (c Counters) judgeIncrease(f *record.Finding, rule counterRule, add uint64) {
+	f.Verdict, f.Want, f.Remedy = rule.verdict, "+0", rule.remedy
+	f.Got = fmt.Sprintf("+%d%s: %s", add, c.intervalText(), rule.meaning)
+	switch t := c.tolerance(rule.name); {
+	case rule.verdict == record.Pass:
+		f.Got += " (" + rule.remedy + ")"
+	case float64(add) <= t.count && t.verdict == record.Pass:
+		f.Verdict, f.Got = record.Pass, f.Got+" (within "+t.source+")"
+	case float64(add) <= t.count:
+		f.Verdict = t.verdict
+	case t.count >= 1:
+		f.Got += fmt.Sprintf(" (more than %.0f: %s)", math.Floor(t.count), t.source)
+		if t.verdict == record.Pass {
+			f.Want = fmt.Sprintf("at most +%.0f", math.Floor(t.count))
+		}
+	case c.Ethernet && rule.roce != "":
+		f.Verdict = rule.roce
+	case c.SharedLoad && !rule.isOwn():
+		f.Verdict = record.Warn
+	}
+	if f.Verdict == record.Pass {
+		f.Want, f.Remedy = "", ""
+	}
+}
+
 // unknownIfBlind turns a pass into unknown if no known counter would have shown an error.
 func (c Counters) unknownIfBlind(f record.Finding) record.Finding {
-	if f.Verdict == record.Pass && !c.showsErrors() {
+	if f.Verdict == record.Pass && c.ID == "" && !c.showsErrors() {
 		f.Verdict, f.Got = record.Unknown, "busbw knows none of this adapter's counters as an error counter"
 		f.Remedy = "read all of its counters twice under load, and compare them with the vendor's documentation"
 	}
@@ -93,44 +198,45 @@ func (c Counters) intervalText() string {
 
 // oldCountsText returns a remark if an error counter was already nonzero at the first reading.
 func (c Counters) oldCountsText() string {
-	for _, s := range counterRules {
-		if s.verdict != record.Pass && c.Before[s.name] > 0 {
-			return "; older counts include reboots and are ignored"
-		}
+	old := sumLinks(c.Before)
+	if slices.ContainsFunc(c.rules(), func(r counterRule) bool { return r.verdict != record.Pass && old[r.name] > 0 }) {
+		return "; older counts include reboots and are ignored"
 	}
 	return ""
 }
 
 // nonzeroEvidence returns the nonzero counters as evidence.
-func (c Counters) nonzeroEvidence(from rdma.Counters) []record.Evidence {
-	var out []record.Evidence
-	for _, s := range counterRules {
-		if v := from[s.name]; v > 0 {
-			out = append(out, c.evidence(strings.TrimPrefix(s.name, "hw_counters/"), v))
+func (c Counters) nonzeroEvidence(from rdma.Counters) (out []record.Evidence) {
+	for _, name := range slices.Sorted(maps.Keys(from)) {
+		if from[name] > 0 && slices.ContainsFunc(c.rules(), func(r counterRule) bool { return r.name == withoutLink(name) }) {
+			out = append(out, c.evidence(strings.TrimPrefix(name, driverPrefix), from[name]))
 		}
 	}
 	return out
 }
 
-func (c Counters) judgeSingleReading(f record.Finding) record.Finding {
-	f.Evidence = c.nonzeroEvidence(c.Before)
+func (c Counters) judgeSingleReading(f record.Finding, peers lifetimes) record.Finding {
+	f.Evidence, f.Got = c.nonzeroEvidence(c.Before), "no errors since the last reset"
 	var history, full []string
-	for _, s := range counterRules {
-		v := c.Before[s.name]
+	counts := sumLinks(c.Before)
+	for _, s := range c.rules() {
+		v := counts[s.name]
 		if rdma.Saturated(s.name, v) {
 			full = append(full, s.name)
 		}
-		if v > 0 && s.verdict != record.Pass {
+		_, compared := peers.usual(s.name, v)
+		switch {
+		case v == 0 || s.verdict == record.Pass:
+		case c.tolerance(s.name).verdict == record.Pass && (compared || v < s.margin()):
+			f.Got = "only corrected errors since the last reset, as healthy devices have"
+		default:
 			history = append(history, s.name)
 		}
 	}
-	switch {
-	case len(history) > 0:
+	if len(history) > 0 {
 		f.Verdict = record.Unknown
 		f.Got = "nonzero since the last reset (reboots count too): " + joinNames(history)
 		f.Remedy = "read the counters twice under load; only an increase indicates a fault"
-	default:
-		f.Got = "no errors since the last reset"
 	}
 	if c.Before["port_xmit_wait"] > 0 && !slices.Contains(full, "port_xmit_wait") {
 		f.Got += "; port_xmit_wait shows congestion, not errors"
@@ -152,56 +258,84 @@ const (
 	minFlapInterval = 6 * time.Hour
 )
 
-// PortCounters judges the counters of several ports. A single reading shows only history, with one exception: the
-// number of link-down events can be compared with the node's other ports and with the time since the counters were
-// cleared.
-func PortCounters(all []Counters) []record.Finding {
-	downs := map[string][]uint64{} // by node, sorted
-	for _, c := range all {
-		if n, counter := c.linkDowns(); counter != "" {
-			downs[c.Node] = append(downs[c.Node], n)
+// judgeLifetime changes the finding about a device if a count of its first reading is abnormal.
+func (c Counters) judgeLifetime(f *record.Finding, peers lifetimes) {
+	counts := sumLinks(c.Before)
+	for _, rule := range c.rules() {
+		n := counts[rule.name]
+		usual, compared := peers.usual(rule.name, n)
+		limit := 2*usual + rule.margin()
+		what := fmt.Sprintf("%s (%s is %d)", rule.meaning, strings.TrimPrefix(rule.name, driverPrefix), n)
+		isLinkDown := rule.name == "link_downed" || rule.name == "link_down_events_phy"
+		if isLinkDown {
+			what = fmt.Sprintf("the link went down %d times", n)
 		}
-	}
-	for _, d := range downs {
-		slices.Sort(d)
-	}
-	var out []record.Finding
-	for _, c := range all {
-		fs := CounterDeltas(c)
-		if n, name := c.linkDowns(); c.After == nil && n >= minFlaps {
-			c.checkFlapping(&fs[0], n, name, downs[c.Node])
+		switch {
+		case n == 0 || !rule.isOwn() || rule.name == eccUncorrected: // GPUMemory fails that
+			continue
+		case rule.name == aerFatal: // not history: the device was reset since the node booted
+			f.Verdict, f.Got, f.Want = record.Fail, fmt.Sprintf("%d fatal PCIe errors since boot", n), "none"
+		case isLinkDown && n >= minFlaps && c.Cleared > 0 && c.Cleared/time.Duration(min(n, 1<<20)) < minFlapInterval:
+			f.Verdict, f.Got = record.Warn, fmt.Sprintf("%s in the %.1f h since the counters were cleared", what, c.Cleared.Hours())
+			f.Want = fmt.Sprintf("fewer than %d, or at least %.0f h apart (reboots count too)", minFlaps, minFlapInterval.Hours())
+		case compared && n >= limit:
+			f.Verdict = record.Warn
+			f.Got = fmt.Sprintf("%s, against %d on the node's other devices, so reboots are not the cause", what, usual)
+			f.Want = fmt.Sprintf("fewer than %d", limit)
+		default:
+			continue
 		}
-		out = append(out, fs...)
+		f.Remedy, f.Evidence = rule.remedy, c.nonzeroEvidence(c.Before)
+		if f.Verdict == record.Warn {
+			f.Remedy = "read the counters twice under load; if they rise, " + rule.remedy
+		}
+		return
+	}
+}
+
+// GPUCounters returns a reading of the error counters of GPUs: those of NVLink, PCIe and memory.
+func GPUCounters(gpus []record.GPU, from Origin, node string) (out []Counters) {
+	for _, g := range gpus {
+		add := func(id string, reading rdma.Counters, gbps float64) {
+			if f := gpuFinding(id, node, g); len(reading) > 0 {
+				out = append(out, Counters{Origin: from, ID: id, Node: node, Subject: f.Subject, Device: f.Device, Before: reading, Gbps: gbps})
+			}
+		}
+		links, pcieGbps := rdma.Counters{}, 0.0
+		for _, l := range g.NVLinks {
+			for kind, n := range l.Errors {
+				links[fmt.Sprintf("link %d %s", l.Link, kind)] = n
+			}
+		}
+		if g.PCIeGenMax != nil && g.PCIeWidthMax != nil {
+			pcieGbps = GenerationGTs(*g.PCIeGenMax) * float64(*g.PCIeWidthMax)
+		}
+		add(findingid.GPUNVLinkErrors, links, 0)
+		add(findingid.GPUPCIeReplays, reported(map[string]*uint64{pcieReplays: g.PCIeReplays}), pcieGbps)
+		add(findingid.GPUMemory, reported(map[string]*uint64{eccCorrected: g.ECCCorrected, eccUncorrected: g.ECCUncorrected}), 0)
 	}
 	return out
 }
 
-// linkDowns returns how often the link went down and the name of that counter, or "" if there is none.
-func (c Counters) linkDowns() (n uint64, name string) {
-	for _, name := range []string{"link_downed", "link_down_events_phy"} {
-		if n, ok := c.Before[name]; ok {
-			return n, name
+// AERCounters returns a reading of the kernel's Advanced Error Reporting counters. It omits bridges without any.
+func AERCounters(devices []PCI) (out []Counters) {
+	for _, d := range devices {
+		reading := reported(map[string]*uint64{aerFatal: d.Fatal, aerNonFatal: d.NonFatal, aerCorrected: d.Correctable})
+		if len(reading) > 0 || d.Kind == NIC || d.Kind == GPU {
+			out = append(out, Counters{Origin: d.Origin, ID: findingid.PCIeAER, Node: d.Node, Subject: d.Subject(), Device: d.Device(),
+				Kind: d.Kind, Before: reading, Gbps: d.MaxSpeed * float64(d.MaxWidth)})
 		}
 	}
-	return 0, ""
+	return out
 }
 
-func (c Counters) checkFlapping(f *record.Finding, n uint64, name string, ports []uint64) {
-	median := ports[(len(ports)-1)/2]
-	why := ""
-	switch {
-	case c.Cleared > 0 && c.Cleared/time.Duration(min(n, 1<<20)) < minFlapInterval:
-		why = fmt.Sprintf("%d times in the %.1f h since the counters were cleared", n, c.Cleared.Hours())
-		f.Want = fmt.Sprintf("fewer than %d, or at least %.0f h apart (reboots count too)", minFlaps, minFlapInterval.Hours())
-	case len(ports) > 2 && n >= 2*median+minFlaps:
-		why = fmt.Sprintf("%d times, against at most %d on most ports of the node, so reboots are not the cause", n, median)
-		f.Want = fmt.Sprintf("fewer than %d", 2*median+minFlaps)
-	default:
-		return
+// reported returns the counters that have a value.
+func reported(counters map[string]*uint64) rdma.Counters {
+	out := rdma.Counters{}
+	for name, n := range counters {
+		if n != nil {
+			out[name] = *n
+		}
 	}
-	f.Verdict, f.Got = record.Warn, "the link went down "+why
-	f.Remedy = cableRemedy + "; to confirm, read the counters twice under load"
-	if !slices.ContainsFunc(f.Evidence, func(e record.Evidence) bool { return strings.Contains(e.From, name) }) {
-		f.Evidence = append(f.Evidence, c.evidence(name, n))
-	}
+	return out
 }

@@ -120,7 +120,7 @@ func (r indexedReading) judgeAlone() (out []record.Finding) {
 	}
 	slices.Sort(downs)
 	for _, row := range r.Rows {
-		found := CounterDeltas(Counters{Origin: queryErrors, Node: r.Node, Subject: row.Subject, Before: row.Counters})
+		found := Counters{Origin: queryErrors, Node: r.Node, Subject: row.Subject, Before: row.Counters}.judge(nil)
 		f := &found[0]
 		if f.Verdict == record.Unknown {
 			f.Remedy = "run ibqueryerrors again after some load, and pass both outputs in that order; only an increase indicates a fault"
@@ -233,7 +233,7 @@ func (h *portHistory) judge() (out []record.Finding) {
 	if len(h.Before) == 0 { // the earlier reading suppressed all of its counters
 		return nil
 	}
-	for _, f := range CounterDeltas(h.Counters) {
+	for _, f := range h.Counters.judge(nil) {
 		if f.Verdict == record.Pass || f.Verdict == record.NA {
 			continue
 		}

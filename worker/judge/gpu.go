@@ -68,11 +68,8 @@ func ShareOfGPUs(gpus []record.GPU, hidden int, why, node string) []record.Findi
 	return []record.Finding{f}
 }
 
-// Thresholds of azurehpc-health-checks for remapped rows and corrected ECC errors, above which a GPU is replaced.
-const (
-	maxRemapped  = 512
-	maxCorrected = 20_000_000
-)
+// maxRemapped is the number of remapped rows above which DCGM and azurehpc-health-checks fail a GPU.
+const maxRemapped = 512
 
 // GPUMemory judges ECC, row remapping and retired pages.
 func GPUMemory(gpus []record.GPU, from Origin, node string) []record.Finding {
@@ -93,7 +90,6 @@ func GPUMemory(gpus []record.GPU, from Origin, node string) []record.Finding {
 			}
 			return b != nil && *b
 		}
-		const reset = "drain the node and reset the GPU; if it recurs, replace the GPU"
 		if g.ECC != nil && !yes("ECC mode", g.ECC) && !isDesktopGPU(g.Name) {
 			flag(record.Warn, "ECC is off", "enable ECC (nvidia-smi -e 1) and reboot; without it, memory errors go undetected")
 		}
@@ -101,11 +97,8 @@ func GPUMemory(gpus []record.GPU, from Origin, node string) []record.Finding {
 			numReported++
 			f.Evidence = append(f.Evidence, from.evidence("uncorrected ECC errors", *g.ECCUncorrected))
 			if *g.ECCUncorrected > 0 {
-				flag(record.Fail, fmt.Sprintf("%d uncorrected ECC errors", *g.ECCUncorrected), reset)
+				flag(record.Fail, fmt.Sprintf("%d uncorrected ECC errors", *g.ECCUncorrected), memoryRemedy)
 			}
-		}
-		if g.ECCCorrected != nil && *g.ECCCorrected > maxCorrected {
-			flag(record.Fail, fmt.Sprintf("%d corrected ECC errors (more than %d)", *g.ECCCorrected, maxCorrected), "replace the GPU")
 		}
 		if yes("row remapping failed", g.RemapFailed) {
 			flag(record.Fail, "row remapping failed", "replace the GPU: its spare rows are used up")
@@ -150,7 +143,7 @@ func GPUMemory(gpus []record.GPU, from Origin, node string) []record.Finding {
 	return out
 }
 
-// GPUClocks judges throttling, persistence mode, other processes on the GPU, and PCIe replays.
+// GPUClocks judges throttling, persistence mode, and other processes on the GPU.
 func GPUClocks(gpus []record.GPU, from Origin, node string) []record.Finding {
 	var out []record.Finding
 	for _, g := range gpus {
@@ -199,16 +192,6 @@ func GPUClocks(gpus []record.GPU, from Origin, node string) []record.Finding {
 			p.Remedy = "stop these processes or wait for them; they distort measurements"
 		}
 		out = append(out, p)
-		if g.PCIeReplays != nil {
-			r := gpuFinding(findingid.GPUPCIeReplays, node, g)
-			r.Got = fmt.Sprintf("%d replays since the driver loaded", *g.PCIeReplays)
-			r.Evidence = []record.Evidence{from.evidence("replay counter", *g.PCIeReplays)}
-			if *g.PCIeReplays > maxCorrectable {
-				r.Verdict, r.Want = record.Warn, fmt.Sprintf("at most %d", maxCorrectable)
-				r.Remedy = "reseat the GPU or its riser; watch whether the count grows during copies"
-			}
-			out = append(out, r)
-		}
 	}
 	return out
 }

@@ -23,6 +23,9 @@ func GPUFaults(gpus []record.GPU, from Origin, node string) (out []record.Findin
 			f := gpuFinding(id, node, g)
 			f.Verdict, f.Got, f.Want, f.Remedy = v, got, want, remedy
 			f.Evidence = []record.Evidence{from.evidence("", cmp.Or(joinNames(g.Errors), got))}
+			if g.Fault != "" && g.PCI == "" { // so that an Xid, which has only an address, can explain it
+				f.Device = record.Device{Class: record.GPUs}
+			}
 			out = append(out, f)
 		}
 		const inspect = "check the kernel log (Xid) and the cooling, then reset the GPU or power-cycle the node"

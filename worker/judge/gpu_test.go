@@ -134,16 +134,10 @@ func TestThreeGPUs(t *testing.T) {
 }
 
 func TestGPUInterconnect(t *testing.T) {
-	withErrors := func(kind string, n uint64) record.GPU {
-		return record.GPU{NVLinks: []record.NVLink{{Errors: map[string]uint64{kind: n}}}}
-	}
-	gpus := []record.GPU{withErrors("replay", 0), withErrors("replay", 1), withErrors("crc_flit", 100), withErrors("crc_flit", 101), {}}
-	expect(t, "NVLink errors", NVLinkErrors(gpus, "", ""), "pass", "warn", "pass", "warn")
-
 	tray := []record.GPU{{C2C: new(true), Fabric: &record.Fabric{State: record.FabricCompleted, Status: record.FabricOK}}}
 	expect(t, "IMEX channel", IMEX(tray, true, ""), "pass")
 	expect(t, "no IMEX channel", IMEX(tray, false, ""), "warn nvidia-imex")
-	expect(t, "no NVLink domain", IMEX(gpus, false, ""))
+	expect(t, "no NVLink domain", IMEX(make([]record.GPU, 2), false, ""))
 
 	amd := func(links int) record.GPU {
 		return record.GPU{Vendor: record.AMD, XGMI: make([]record.XGMI, links)}

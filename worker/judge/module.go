@@ -251,8 +251,8 @@ func Modules(all []Module, gbps float64) []record.Finding {
 				Ethernet: m.Layer == naming.Ethernet, Before: m.Counters, Cleared: m.Cleared})
 		}
 	}
-	for i, f := range PortCounters(counters) { // one finding per port, as there is no second reading
-		if n, _ := counters[i].linkDowns(); n < minFlaps && counters[i].Before["link_error_recovery"] == 0 {
+	for i, f := range ErrorCounters(counters) { // one finding per port, as there is no second reading
+		if n := counters[i].Before["link_downed"]; n < minFlaps && counters[i].Before["link_error_recovery"] == 0 {
 			f.Verdict, f.Want, f.Remedy = record.Pass, "", ""
 			f.Got = fmt.Sprintf("the link went down %d times since the counters were cleared (reboots count too)", n)
 		}

@@ -211,35 +211,6 @@ func XGMI(gpus []record.GPU, from Origin) (out []record.Finding) {
 	return out
 }
 
-// NVLinkErrors judges the NVLink error counters, which start when the driver loads.
-func NVLinkErrors(gpus []record.GPU, from Origin, node string) []record.Finding {
-	var out []record.Finding
-	for _, g := range gpus {
-		f := gpuFinding(findingid.GPUNVLinkErrors, node, g)
-		reported, sum := false, uint64(0)
-		for _, l := range g.NVLinks {
-			for kind, n := range l.Errors {
-				reported = true
-				if n > 0 && !strings.HasPrefix(kind, "crc_flit") || n > 100 {
-					sum += n
-					f.Evidence = append(f.Evidence, from.evidence(fmt.Sprintf("link %d %s errors", l.Link, kind), n))
-				}
-			}
-		}
-		if !reported {
-			continue
-		}
-		slices.SortFunc(f.Evidence, func(a, b record.Evidence) int { return strings.Compare(a.From, b.From) })
-		f.Got = fmt.Sprintf("%d NVLink errors since the driver loaded", sum)
-		if sum > 0 {
-			f.Verdict, f.Want = record.Warn, "0"
-			f.Remedy = "measure, then read again: errors that increase under load indicate the link's GPU, baseboard or switch"
-		}
-		out = append(out, f)
-	}
-	return out
-}
-
 // Fabric judges the GPUs' registration with the NVSwitch fabric.
 func Fabric(gpus []record.GPU, from Origin, node string) []record.Finding {
 	var out []record.Finding

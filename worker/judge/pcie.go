@@ -290,41 +290,10 @@ func PCIeTransfers(devices []PCI) []record.Finding {
 	return out
 }
 
-// maxCorrectable is the number of corrected errors since boot that counts as normal, because links retrain and
-// replay a little at boot. The threshold is busbw's own.
-const maxCorrectable = 100
-
-// AERErrors judges the kernel's Advanced Error Reporting counters.
-func AERErrors(devices []PCI) []record.Finding {
-	var out []record.Finding
-	for _, d := range devices {
-		if d.Fatal == nil && d.NonFatal == nil && d.Correctable == nil {
-			if d.Kind == NIC || d.Kind == GPU {
-				out = append(out, record.Finding{ID: findingid.PCIeAER, Node: d.Node, Subject: d.Subject(), Device: d.Device(),
-					Verdict: record.Unknown, Got: "no error counters: AER is disabled, or this is a virtual machine"})
-			}
-			continue
-		}
-		f := record.Finding{ID: findingid.PCIeAER, Node: d.Node, Subject: d.Subject(), Device: d.Device(), Verdict: record.Pass,
-			Want: fmt.Sprintf("no uncorrected errors, at most %d corrected since boot", maxCorrectable)}
-		count := func(name string, v *uint64) uint64 {
-			if v == nil {
-				return 0
-			}
-			f.Evidence = append(f.Evidence, d.evidence(name, *v))
-			return *v
-		}
-		fatal, non, corr := count("aer_dev_fatal", d.Fatal), count("aer_dev_nonfatal", d.NonFatal),
-			count("aer_dev_correctable", d.Correctable)
-		f.Got = fmt.Sprintf("%d fatal, %d non-fatal, %d corrected since boot", fatal, non, corr)
-		const remedy = "check the kernel log for the error type; reseat the card, then its riser, then replace the card"
-		switch {
-		case fatal > 0:
-			f.Verdict, f.Remedy = record.Fail, remedy
-		case non > 0, corr > maxCorrectable:
-			f.Verdict, f.Remedy = record.Warn, remedy
-		}
-		out = append(out, f)
+// GenerationGTs returns the lane speed of a PCIe generation in GT/s, or 0 if there is no such generation.
+func GenerationGTs(gen int) float64 {
+	if gen < 1 || gen > 6 {
+		return 0
 	}
-	return out
+	return []float64{2.5, 5, 8, 16, 32, 64}[gen-1]
 }

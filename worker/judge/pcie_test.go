@@ -62,8 +62,8 @@ func TestAERErrors(t *testing.T) {
 	nic := func(fatal, nonFatal, corrected uint64) PCI {
 		return PCI{Kind: NIC, Fatal: &fatal, NonFatal: &nonFatal, Correctable: &corrected}
 	}
-	devices := []PCI{nic(0, 0, 100), nic(0, 0, 101), nic(0, 1, 0), nic(1, 0, 0), {Kind: GPU}, {Kind: Bridge}}
-	expect(t, "devices", AERErrors(devices), "pass", "warn", "warn", "fail", "unknown")
+	devices := []PCI{nic(0, 0, 99), nic(0, 0, 100), nic(0, 1, 0), nic(1, 0, 0), {Kind: GPU}, {Kind: Bridge}}
+	expect(t, "devices", ErrorCounters(AERCounters(devices)), "pass", "warn", "warn", "fail", "unknown")
 }
 
 func TestNearest(t *testing.T) {

@@ -115,25 +115,27 @@ func TestPKeys(t *testing.T) {
 	}
 }
 
+func onePort(c Counters) []record.Finding { return ErrorCounters([]Counters{c}) }
+
 func TestCounters(t *testing.T) {
 	c := func(before, after rdma.Counters) Counters {
 		return Counters{Subject: "mlx5_0 port 1", Before: before, After: after, Interval: time.Second, Gbps: 400}
 	}
 	old := rdma.Counters{"link_downed": 25, "symbol_error": 3, "port_xmit_wait": 7}
-	expect(t, "history", CounterDeltas(c(old, old)), "pass older counts")
-	expect(t, "one reading", CounterDeltas(c(old, nil)), "unknown reboots")
-	expect(t, "one clean reading", CounterDeltas(c(rdma.Counters{"link_downed": 0, "port_xmit_wait": 9}, nil)), "pass congestion")
-	expect(t, "flap", CounterDeltas(c(old, rdma.Counters{"link_downed": 26})), "fail +1")
-	expect(t, "symbol", CounterDeltas(c(old, rdma.Counters{"symbol_error": 4})), "warn")
-	expect(t, "many symbols", CounterDeltas(c(old, rdma.Counters{"symbol_error": 4000})), "fail 1e-12")
-	expect(t, "congestion", CounterDeltas(c(old, rdma.Counters{"port_xmit_wait": 70000})), "pass", "pass congestion")
-	expect(t, "saturated", CounterDeltas(c(rdma.Counters{"link_downed": 255}, rdma.Counters{"link_downed": 255})), "pass", "unknown saturated")
-	expect(t, "elsewhere", CounterDeltas(c(rdma.Counters{"port_rcv_remote_physical_errors": 0}, rdma.Counters{"port_rcv_remote_physical_errors": 5})), "pass", "pass elsewhere")
+	expect(t, "history", onePort(c(old, old)), "pass older counts")
+	expect(t, "one reading", onePort(c(old, nil)), "unknown reboots")
+	expect(t, "one clean reading", onePort(c(rdma.Counters{"link_downed": 0, "port_xmit_wait": 9}, nil)), "pass congestion")
+	expect(t, "flap", onePort(c(old, rdma.Counters{"link_downed": 26})), "fail +1")
+	expect(t, "symbol", onePort(c(old, rdma.Counters{"symbol_error": 4})), "warn")
+	expect(t, "many symbols", onePort(c(old, rdma.Counters{"symbol_error": 4000})), "fail 1e-12")
+	expect(t, "congestion", onePort(c(old, rdma.Counters{"port_xmit_wait": 70000})), "pass", "pass congestion")
+	expect(t, "saturated", onePort(c(rdma.Counters{"link_downed": 255}, rdma.Counters{"link_downed": 255})), "pass", "unknown saturated")
+	expect(t, "elsewhere", onePort(c(rdma.Counters{"port_rcv_remote_physical_errors": 0}, rdma.Counters{"port_rcv_remote_physical_errors": 5})), "pass", "pass elsewhere")
 	roce := c(rdma.Counters{"hw_counters/packet_seq_err": 0}, rdma.Counters{"hw_counters/packet_seq_err": 5})
-	expect(t, "loss", CounterDeltas(roce), "fail")
+	expect(t, "loss", onePort(roce), "fail")
 	roce.Ethernet = true
-	expect(t, "loss on RoCE", CounterDeltas(roce), "warn")
-	expect(t, "none", CounterDeltas(c(nil, nil)), "unknown")
+	expect(t, "loss on RoCE", onePort(roce), "warn")
+	expect(t, "none", onePort(c(nil, nil)), "unknown")
 }
 
 func TestCable(t *testing.T) {
@@ -207,10 +209,10 @@ func TestLinkFlaps(t *testing.T) {
 	downs := func(n uint64, cleared time.Duration) Counters {
 		return Counters{Before: rdma.Counters{"link_downed": n}, Cleared: cleared}
 	}
-	expect(t, "reboots", PortCounters([]Counters{downs(9, 0), downs(9, 0), downs(9, 0)}), "unknown", "unknown", "unknown")
-	expect(t, "one of three", PortCounters([]Counters{downs(2, 0), downs(2, 0), downs(9, 0)}), "unknown", "unknown", "warn 9 times")
-	expect(t, "within a day", PortCounters([]Counters{downs(5, 24*time.Hour)}), "warn 24.0 h")
-	expect(t, "within a month", PortCounters([]Counters{downs(5, 720*time.Hour)}), "unknown")
+	expect(t, "reboots", ErrorCounters([]Counters{downs(9, 0), downs(9, 0), downs(9, 0)}), "unknown", "unknown", "unknown")
+	expect(t, "one of three", ErrorCounters([]Counters{downs(2, 0), downs(2, 0), downs(9, 0)}), "unknown", "unknown", "warn 9 times")
+	expect(t, "within a day", ErrorCounters([]Counters{downs(5, 24*time.Hour)}), "warn 24.0 h")
+	expect(t, "within a month", ErrorCounters([]Counters{downs(5, 720*time.Hour)}), "unknown")
 }
 
 func TestModules(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -35,6 +36,7 @@ type Node struct {
 	Root   fs.FS        // its root file system
 	GPUs   []record.GPU // ordered by index
 	NoGPUs string       // why GPUs is incomplete; "" if it is complete, even if empty
+	ReadAt time.Time    // when Local had the answer of the GPU driver
 }
 
 // Read reads the machine whose root file system is dir. For "/" it queries the GPU driver in this process; see This
@@ -117,6 +119,7 @@ func LocalGPUs(root fs.FS) (gpus []record.GPU, why string) {
 		reasons = append(reasons, err.Error())
 	}
 	known := err == nil
+	addressLostGPUs(gpus, files)
 	for i := range gpus {
 		topo.Locate(root, &gpus[i])
 	}
@@ -131,6 +134,28 @@ func LocalGPUs(root fs.FS) (gpus []record.GPU, why string) {
 		gpus = append(gpus, g)
 	}
 	return gpus, strings.Join(reasons, "; ")
+}
+
+// addressLostGPUs gives the GPUs that the driver cannot open the addresses that no other has, if as many remain. Both lists
+// are in the order of the PCI bus.
+func addressLostGPUs(gpus, onBus []record.GPU) {
+	var free []string
+	for _, b := range onBus {
+		if b.Vendor == record.NVIDIA && !slices.ContainsFunc(gpus, func(g record.GPU) bool { return g.PCI == b.PCI }) {
+			free = append(free, b.PCI)
+		}
+	}
+	var lost []*record.GPU
+	for i := range gpus {
+		if gpus[i].PCI == "" && gpus[i].Fault != "" {
+			lost = append(lost, &gpus[i])
+		}
+	}
+	if len(lost) == len(free) {
+		for i, g := range lost {
+			g.PCI = free[i]
+		}
+	}
 }
 
 // CountVendor counts the GPUs of one vendor.
@@ -189,7 +214,7 @@ func Local(ctx context.Context, name string, runner []string, timeout time.Durat
 			n.NoGPUs = fmt.Sprintf("the GPU driver query printed invalid output: %v", err)
 		}
 	}
-	n.GPUs = got.GPUs
+	n.GPUs, n.ReadAt = got.GPUs, time.Now()
 	if n.NoGPUs == "" {
 		n.NoGPUs = got.NoGPUs
 	} else if files, err := topo.OwnGPUs(n.Root); err == nil {

@@ -71,6 +71,7 @@ type Cluster struct {
 	Findings []record.Finding
 	// TopologyOf returns a node's topology. By default a node has one RDMA NIC.
 	TopologyOf func(host string) record.Topology
+	Later      func(host string) ([]record.Finding, error) // answers the checks after the load; may be nil
 	// State returns a node's state, or nil if its worker does not answer. By default none answers.
 	State func(node int) *launch.NodeState
 	// Absent reports whether a node is missing from the membership list at the moment.
@@ -184,6 +185,17 @@ func (c *Cluster) CheckNodes(
 		}
 	}
 	return found, ctx.Err()
+}
+
+// CheckAgain returns the answer of Later, or else the findings of the history.
+func (c *Cluster) CheckAgain(ctx context.Context, m cluster.Member, _ float64) ([]record.Finding, error) {
+	if err := c.history.request(ctx, []cluster.Member{m}, topologyTime, 2*cluster.ReplyTimeout)[0]; err != nil {
+		return nil, err
+	}
+	if c.Later != nil {
+		return c.Later(m.Host)
+	}
+	return c.history.check(number(m)), nil
 }
 
 // Topology returns the topology of a member's node.

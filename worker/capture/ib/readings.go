@@ -42,7 +42,7 @@ func CheckCounters(all []Counters) (out []record.Finding) {
 			readings = append(readings, fabricReading(c.Node, report))
 		}
 	}
-	return slices.Concat(out, judge.FabricCounters(readings), judge.PortCounters(mergeReadings(all)))
+	return slices.Concat(out, judge.FabricCounters(readings), judge.ErrorCounters(mergeReadings(all)))
 }
 
 // fabricReading converts a run of ibqueryerrors. Of the sum over a switch it keeps only the counters that none of

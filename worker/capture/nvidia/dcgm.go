@@ -75,7 +75,7 @@ func CheckDCGMErrors(s section.Section) []record.Finding {
 			g.NVLinks = append(g.NVLinks, record.NVLink{Link: link, Errors: map[string]uint64{kind: uint64(section.Float(m[2]))}})
 		}
 	}
-	return judge.NVLinkErrors(gpus, "dcgmi nvlink -e", s.Node)
+	return judge.ErrorCounters(judge.GPUCounters(gpus, "dcgmi nvlink -e", s.Node))
 }
 
 // CheckDCGMHealth checks the output of dcgmi health -c. The rows below the overall result name GPUs and causes.

@@ -92,7 +92,7 @@ func CheckNVLinks(s section.Section) []record.Finding {
 		out = append(out, warnNoNVLink(s.Node, "every NVLink of a GPU is inactive",
 			record.Evidence{From: "nvidia-smi nvlink -s", Value: section.Shorten(l)}))
 	}
-	return append(out, judge.NVLinkErrors(gpus, "nvidia-smi nvlink -e", s.Node)...)
+	return append(out, judge.ErrorCounters(judge.GPUCounters(gpus, "nvidia-smi nvlink -e", s.Node))...)
 }
 
 // warnNoNVLink returns the finding for GPUs of unknown model on which no link is up.

@@ -32,8 +32,8 @@ func CheckSMI(s section.Section) []record.Finding {
 	var slots []judge.PCI
 	for _, g := range gpus {
 		if g.PCIeGen != nil && g.PCIeGenMax != nil {
-			d := judge.PCI{Origin: "nvidia-smi", Node: s.Node, Addr: g.PCI, Kind: judge.GPU, Speed: generationGTs(*g.PCIeGen),
-				MaxSpeed: generationGTs(*g.PCIeGenMax)}
+			d := judge.PCI{Origin: "nvidia-smi", Node: s.Node, Addr: g.PCI, Kind: judge.GPU, Speed: judge.GenerationGTs(*g.PCIeGen),
+				MaxSpeed: judge.GenerationGTs(*g.PCIeGenMax)}
 			if g.PCIeWidth != nil && g.PCIeWidthMax != nil {
 				d.Width, d.MaxWidth = *g.PCIeWidth, *g.PCIeWidthMax
 			} else if g.PCIeWidth != nil {
@@ -53,7 +53,7 @@ func CheckSMI(s section.Section) []record.Finding {
 	} else if s.Mentions("Product Name", "Attached GPUs") || queried == nil {
 		out = append(out, judge.GPUs(gpus, "", s.Node)...)
 	}
-	out = append(out, judge.PCIeLinks(slots)...)
+	out = slices.Concat(out, judge.PCIeLinks(slots), judge.ErrorCounters(judge.GPUCounters(gpus, "nvidia-smi", s.Node)))
 	for _, f := range slices.Concat(judge.GPUMemory(gpus, "nvidia-smi", s.Node), judge.GPUClocks(gpus, "nvidia-smi", s.Node),
 		judge.GPULoad(gpus, "nvidia-smi", s.Node)) {
 		if f.Verdict != record.Unknown { // output without these lines is not a finding
@@ -61,14 +61,6 @@ func CheckSMI(s section.Section) []record.Finding {
 		}
 	}
 	return append(out, judge.Fabric(gpus, "nvidia-smi", s.Node)...)
-}
-
-// generationGTs returns the lane speed of a PCIe generation in GT/s.
-func generationGTs(gen int) float64 {
-	if gen < 1 || gen > 6 {
-		return 0
-	}
-	return []float64{2.5, 5, 8, 16, 32, 64}[gen-1]
 }
 
 // ParseQuery parses the nested "name : value" lines of nvidia-smi -q. The path of a value consists of the less

@@ -1,0 +1,79 @@
+package measure
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"busbw/coordinator/accept"
+	"busbw/coordinator/cluster"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+const recheckName = "checks after the load"
+
+// recheck repeats the checks of what a load can break, also on nodes that a failed launch has removed: it may show why.
+// It returns the hosts that remain unchecked. The error is that of an interrupt or a loss of contact.
+func (a *acceptRun) recheck(ctx context.Context) (unchecked map[string]accept.Untested, err error) {
+	open := slices.DeleteFunc(slices.Clone(a.members), func(m cluster.Member) bool { return !a.credits[credit{checksName, m.ID}] })
+	fmt.Fprintf(a.Errs, "%s: %s\n", recheckName, textfmt.Count(len(open), "node"))
+	unchecked = map[string]accept.Untested{}
+	for try := 0; try == 0 || len(open) > 0 && try <= maxRepeats; try++ {
+		var alive []cluster.Member
+		for i, answers := range a.Ping(ctx, open) { // a dead worker would cost the time limit of a check
+			if unchecked[open[i].Host] = (accept.Untested{Test: recheckName, Why: "its worker did not answer"}); answers {
+				alive = append(alive, open[i])
+			}
+		}
+		found, errs := askEach(alive, func(m cluster.Member) ([]record.Finding, error) { return a.CheckAgain(ctx, m, a.portGbps()) })
+		for i, m := range alive {
+			if errs[i] != nil {
+				unchecked[m.Host] = accept.Untested{Test: recheckName, Why: errs[i].Error(), Remedy: "run busbw check on the node"}
+			} else {
+				delete(unchecked, m.Host)
+			}
+		}
+		a.input.Findings = addNewFindings(a.input.Findings, slices.Concat(found...))
+		if err := a.dropSilentAtEnd(ctx); err != nil {
+			return nil, err
+		}
+		open = slices.DeleteFunc(a.remaining(open), func(m cluster.Member) bool { return unchecked[m.Host] == accept.Untested{} })
+	}
+	return unchecked, nil
+}
+
+// addNewFindings adds the problems of the later checks that the first did not have. They replace what had passed.
+func addNewFindings(first, later []record.Finding) []record.Finding {
+	type key struct {
+		node, id, subject, event string
+		verdict                  record.Verdict
+	}
+	keyOf := func(f record.Finding) key {
+		k := key{node: f.Node, id: f.ID, subject: f.Subject, verdict: f.Verdict}
+		if f.ID == findingid.GPUXid && f.Verdict != record.Pass { // a GPU has one finding for each code, with its count
+			k.event = f.Got
+		}
+		return k
+	}
+	index := map[key]int{}
+	for i, f := range first {
+		index[keyOf(f)] = i
+	}
+	for _, f := range later {
+		_, known := index[keyOf(f)]
+		passed, hadPassed := index[key{node: f.Node, id: f.ID, subject: f.Subject, verdict: record.Pass}]
+		isProblem := f.Verdict == record.Fail || f.Verdict == record.Warn
+		ownTrace := f.ID == findingid.GPUProcesses || f.ID == findingid.GPUClocks // busbw's runner may still be ending
+		if known || !isProblem || ownTrace {
+			continue
+		}
+		if f.Got = "after the load: " + f.Got; hadPassed && first[passed].Verdict == record.Pass {
+			first[passed] = f
+		} else {
+			first = append(first, f)
+		}
+	}
+	return first
+}

@@ -1,0 +1,56 @@
+package measure
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"busbw/coordinator/accept"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+)
+
+func TestAcceptChecksAgainAfterTheLoad(t *testing.T) {
+	simulate(t, "soak", func(t *testing.T) {
+		sim, o := newCluster(t, 5, 2), newAcceptOptions(t)
+		o.Soak = time.Minute
+		xid := func(node, got string, v record.Verdict) record.Finding {
+			return record.Finding{ID: findingid.GPUXid, Node: node, Subject: "GPU 0000:1b:00", Got: got, Verdict: v}
+		}
+		old := xid("gpu001", "Xid 13 × 1", record.Warn)
+		sim.Findings = append(sim.Findings, old)
+		began := time.Now()
+		sim.Later = func(host string) ([]record.Finding, error) {
+			if time.Since(began) < o.Soak {
+				t.Error("checked before the end of the soak")
+			}
+			switch host {
+			case "gpu001":
+				return []record.Finding{old, xid(host, "Xid 94 × 1", record.Warn),
+					{ID: findingid.GPUProcesses, Node: host, Verdict: record.Warn}}, nil
+			case "gpu002":
+				return []record.Finding{xid(host, "Xid 48 × 1", record.Fail)}, nil
+			case "gpu003":
+				return nil, errors.New("the node is being checked already")
+			}
+			return nil, nil
+		}
+		got := mustAccept(t, sim, o)
+		var problems []string
+		for _, f := range got.Findings() {
+			if f.ID == findingid.GPUXid || f.ID == findingid.GPUProcesses {
+				problems = append(problems, f.Got)
+			}
+		}
+		slices.Sort(problems)
+		if want := []string{"Xid 13 × 1", "after the load: Xid 48 × 1", "after the load: Xid 94 × 1"}; !slices.Equal(problems, want) {
+			t.Errorf("found %q, want %q", problems, want)
+		}
+		notPassed := slices.DeleteFunc(got.Statuses(), func(s accept.NodeStatus) bool { return s.Status == accept.Passed })
+		want := []accept.NodeStatus{{Node: "gpu002", Status: accept.Failed}, {Node: "gpu003", Status: accept.Unverified}}
+		if !slices.Equal(notPassed, want) {
+			t.Errorf("%v, want %v", notPassed, want)
+		}
+	})
+}

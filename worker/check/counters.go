@@ -1,0 +1,87 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"busbw/rdma"
+	"busbw/rdma/naming"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/worker/judge"
+	"busbw/worker/node"
+)
+
+// Reading is the error counters of a node at one time.
+type Reading struct {
+	counters   []judge.Counters
+	at, gpusAt time.Time // the driver is queried before the files are read
+}
+
+// ReadCounters reads the error counters of a node's ports, PCIe devices and GPUs.
+func ReadCounters(n *node.Node) *Reading { return takeSnapshot(n, Options{}).first }
+
+func (s *snapshot) readCounters() *Reading {
+	var ports []judge.Counters
+	for _, h := range s.hcas {
+		for _, p := range h.Ports {
+			c := judge.Counters{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d/counters", h.Name, p.Num)),
+				Subject: fmt.Sprintf("%s port %d", h.Name, p.Num), Device: portOf(h, p), Ethernet: p.LinkLayer == naming.Ethernet, Gbps: p.Gbps}
+			c.Before, _ = rdma.ReadCounters(s.Root, h.Name, p.Num) // without any, the verdict is unknown
+			ports = append(ports, c)
+		}
+	}
+	now := time.Now()
+	return &Reading{slices.Concat(ports, judge.AERCounters(s.pci), judge.GPUCounters(s.GPUs, driverOrigin, "")), now, cmp.Or(s.ReadAt, now)}
+}
+
+// until joins two readings. A device that only the first has is left to the checks that miss it.
+func (r *Reading) until(later *Reading) []judge.Counters {
+	all := slices.Clone(r.counters)
+	for i := range all {
+		c := &all[i]
+		at := slices.IndexFunc(later.counters, func(l judge.Counters) bool { return l.ID == c.ID && l.Device == c.Device })
+		if at < 0 || len(later.counters[at].Before) == 0 {
+			continue
+		}
+		c.After, c.Interval = later.counters[at].Before, later.at.Sub(r.at)
+		if c.Origin == driverOrigin {
+			c.Interval = later.gpusAt.Sub(r.gpusAt)
+		}
+	}
+	return all
+}
+
+// checkCounters judges all error counters: since Options.Since, or else over Options.Watch.
+func checkCounters(s *snapshot) []record.Finding {
+	all := s.first.counters
+	switch {
+	case s.opts.Since != nil:
+		all = s.opts.Since.until(s.first)
+		for i := range all {
+			all[i].SharedLoad = true
+		}
+	case s.opts.Watch > 0 && slices.ContainsFunc(all, func(c judge.Counters) bool { return len(c.Before) > 0 }):
+		select {
+		case <-s.stop:
+			return nil
+		case <-time.After(s.opts.Watch - time.Since(s.first.at)):
+		}
+		n := *s.Node
+		if s.opts.Reread != nil && len(s.GPUs) > 0 {
+			n = *s.opts.Reread()
+		} else {
+			n.GPUs = nil
+		}
+		all = s.first.until(ReadCounters(&n))
+	}
+	found := judge.ErrorCounters(all)
+	for i := range found {
+		if found[i].ID == findingid.PCIeAER {
+			s.excuseGuest(found[i : i+1])
+		}
+	}
+	return found
+}
