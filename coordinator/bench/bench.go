@@ -26,7 +26,11 @@ type commander interface {
 	Do(ctx context.Context, kind string, body func(node int) any, timeout time.Duration) ([]json.RawMessage, error)
 }
 
-// Bench measures a request on one launch.
+// Bench measures a request on one launch. Its fields become valid in this order:
+//   - the caller sets the exported ones.
+//   - Open sets session, req and what describes the nodes: their addresses, machines, limits, transport and memory.
+//   - each case sets turnOf, and adds to proved and connected. The first also sets addrsSent and inventoried.
+//   - a case on NCCL sets the fields that begin with nccl. Its IDs hold until the groups change.
 type Bench struct {
 	proved        map[string]bool // schedules that were verified, by their parameters
 	connected     map[string]bool // kinds of cases whose queue pairs exist

@@ -25,89 +25,12 @@ func (s *Bench) Measure(ctx context.Context, c Case) (res record.Result, err err
 	if err != nil {
 		return res, err
 	}
-	if !c.nccl {
-		if err := s.analyze(c, &res); err != nil {
-			return res, err
-		}
-	}
-	body := s.caseBody(c)
-	if c.nccl {
-		res.Error = s.sharedGPUReason(c)
-		if res.Error != "" {
-			return res, nil
-		}
-		if body.NCCL, err = s.ncclUniqueIDs(ctx, c); err != nil {
-			return res, err
-		}
-	}
-	// Touching and filling the buffers runs at 100 MB/s at worst.
-	heavy := commandGrace + time.Duration(float64(c.bytes)/100e6*float64(time.Second))
-	prepare := heavy
-	switch {
-	case c.nccl && s.req.Timeout > 0:
-		heavy, prepare = s.req.Timeout, s.req.Timeout // NCCL can hang during setup and validation too
-	case c.nccl:
-		prepare += ncclInitTimeout
-	}
-	replies, err := s.prepare(ctx, c, body, prepare)
-	if c.nccl {
-		res.Notes = append(res.Notes, s.ncclNotes...)
-	}
-	if err != nil {
+	if err := s.setUp(ctx, c, &res); err != nil || res.Error != "" {
 		return res, err
 	}
-	if !s.gpu && !c.nccl {
-		res.Effective = mergeEffective(res.Effective, inapplicableInHostMemory(s.req.Settings))
-	}
-	if !c.nccl {
-		res.Effective = mergeEffective(res.Effective, s.defaults.effective)
-	}
-	for i, r := range replies {
-		if r.Refused != "" {
-			res.Error = fmt.Sprintf("node %s: %s", s.Nodes[i].Host, r.Refused)
-			return res, nil
-		}
-		if r.Registered != body.Register {
-			res.Error = fmt.Sprintf("node %s: its busbw cannot register buffers with NCCL: install the same version on all nodes",
-				s.Nodes[i].Host)
-			return res, nil
-		}
-		if r.Digest != replies[0].Digest {
-			return res, fmt.Errorf("nodes %s and %s have different schedules for %s %s of %d B: their busbw builds differ",
-				s.Nodes[i].Host, s.Nodes[0].Host, c.op, c.algo, c.bytes)
-		}
-		res.Effective = mergeEffective(res.Effective, r.Effective)
-		for _, n := range r.Notes[:min(len(r.Notes), 4)] {
-			n = textfmt.Clean(launch.NodeName(s.Nodes, i)+": "+n, 400)
-			if len(res.Notes) < 32 {
-				res.Notes = append(res.Notes, n)
-			}
-		}
-		if len(r.Link) > len(res.Link) {
-			res.Link = r.Link // the node with the most kinds of peers names the link
-		}
-	}
-	if s.verbs != nil && res.Over(record.LinkVerbs) {
-		res.Verbs = s.verbsOf(c)
-	}
-	res.Notes = slices.Concat(res.Notes, s.gpuNotes, s.timingNotes(c), s.layoutNotes(c))
-	if res.Link != record.LinkMemory && res.Link != record.LinkNone && !s.gpu || res.Over(record.LinkTCP) ||
-		res.Over(record.LinkVerbs) {
-		res.Notes = append(res.Notes, s.notes...)
-	}
-	if res.Over(record.LinkTCP) {
-		res.Effective = mergeEffective(res.Effective, s.network)
-	}
-	var wrong *int64
-	first := ""
-	if !c.inPlace || c.op.HasInPlace() {
-		if wrong, first, err = s.validate(ctx, heavy); err != nil {
-			return res, err
-		}
-	}
-	res.Wrong = wrong
-	if wrong != nil && *wrong > 0 {
-		res.Notes = append(res.Notes, record.WrongDataNote+"first at "+first)
+	s.describePath(c, &res)
+	if err := s.checkData(ctx, c, &res); err != nil {
+		return res, err
 	}
 	if err := s.timeCase(ctx, c, &res); err != nil {
 		return res, err
@@ -127,6 +50,112 @@ func (s *Bench) Measure(ctx context.Context, c Case) (res record.Result, err err
 		return res, s.trace(ctx, c, &res)
 	}
 	return res, nil
+}
+
+// timeouts returns the time that the nodes get to prepare a case, and to validate it.
+func (s *Bench) timeouts(c Case) (prepare, validate time.Duration) {
+	// Touching and filling the buffers runs at 100 MB/s at worst.
+	heavy := commandGrace + time.Duration(float64(c.bytes)/100e6*float64(time.Second))
+	switch {
+	case c.nccl && s.req.Timeout > 0:
+		return s.req.Timeout, s.req.Timeout // NCCL can hang during setup and validation too
+	case c.nccl:
+		return heavy + ncclInitTimeout, heavy
+	}
+	return heavy, heavy
+}
+
+// setUp has every node prepare a case. If the case is refused, it sets res.Error.
+func (s *Bench) setUp(ctx context.Context, c Case, res *record.Result) (err error) {
+	if !c.nccl {
+		if err := s.analyze(c, res); err != nil {
+			return err
+		}
+	}
+	body := s.caseBody(c)
+	if c.nccl {
+		if res.Error = s.sharedGPUReason(c); res.Error != "" {
+			return nil
+		}
+		if body.NCCL, err = s.ncclUniqueIDs(ctx, c); err != nil {
+			return err
+		}
+	}
+	timeout, _ := s.timeouts(c)
+	replies, err := s.prepare(ctx, c, body, timeout)
+	if c.nccl {
+		res.Notes = append(res.Notes, s.ncclNotes...)
+	}
+	if err != nil {
+		return err
+	}
+	if !s.gpu && !c.nccl {
+		res.Effective = mergeEffective(res.Effective, inapplicableInHostMemory(s.req.Settings))
+	}
+	if !c.nccl {
+		res.Effective = mergeEffective(res.Effective, s.defaults.effective)
+	}
+	return s.takeCaseReplies(c, body, replies, res)
+}
+
+// takeCaseReplies adds what the nodes say about a case to its result, up to the first that refuses it.
+func (s *Bench) takeCaseReplies(c Case, body launch.CaseBody, replies []launch.CaseReply, res *record.Result) error {
+	for i, r := range replies {
+		switch {
+		case r.Refused != "":
+			res.Error = fmt.Sprintf("node %s: %s", s.Nodes[i].Host, r.Refused)
+			return nil
+		case r.Registered != body.Register:
+			res.Error = fmt.Sprintf("node %s: its busbw cannot register buffers with NCCL: install the same version on all nodes",
+				s.Nodes[i].Host)
+			return nil
+		case r.Digest != replies[0].Digest:
+			return fmt.Errorf("nodes %s and %s have different schedules for %s %s of %d B: their busbw builds differ",
+				s.Nodes[i].Host, s.Nodes[0].Host, c.op, c.algo, c.bytes)
+		}
+		res.Effective = mergeEffective(res.Effective, r.Effective)
+		for _, n := range r.Notes[:min(len(r.Notes), 4)] {
+			n = textfmt.Clean(launch.NodeName(s.Nodes, i)+": "+n, 400)
+			if len(res.Notes) < 32 {
+				res.Notes = append(res.Notes, n)
+			}
+		}
+		if len(r.Link) > len(res.Link) {
+			res.Link = r.Link // the node with the most kinds of peers names the link
+		}
+	}
+	return nil
+}
+
+// describePath adds the settings and notes that hold for the link of a result.
+func (s *Bench) describePath(c Case, res *record.Result) {
+	if s.verbs != nil && res.Over(record.LinkVerbs) {
+		res.Verbs = s.verbsOf(c)
+	}
+	res.Notes = slices.Concat(res.Notes, s.gpuNotes, s.timingNotes(c), s.layoutNotes(c))
+	leavesProcess := res.Link != record.LinkMemory && res.Link != record.LinkNone && !s.gpu
+	if leavesProcess || res.Over(record.LinkTCP) || res.Over(record.LinkVerbs) {
+		res.Notes = append(res.Notes, s.notes...)
+	}
+	if res.Over(record.LinkTCP) {
+		res.Effective = mergeEffective(res.Effective, s.network)
+	}
+}
+
+// checkData validates a case, unless its operation has no valid result in place.
+func (s *Bench) checkData(ctx context.Context, c Case, res *record.Result) error {
+	if c.inPlace && !c.op.HasInPlace() {
+		return nil
+	}
+	_, timeout := s.timeouts(c)
+	wrong, first, err := s.validate(ctx, timeout)
+	if err != nil {
+		return err
+	}
+	if res.Wrong = wrong; res.HasWrongData() {
+		res.Notes = append(res.Notes, record.WrongDataNote+"first at "+first)
+	}
+	return nil
 }
 
 // caseBody returns the command that describes a case to the runners.
