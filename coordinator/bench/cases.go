@@ -46,7 +46,10 @@ type Case struct {
 // String describes the case in messages.
 func (c Case) String() string {
 	algo := c.algo
-	if c.auto {
+	switch {
+	case c.nccl:
+		algo = "on " + c.engine()
+	case c.auto:
 		algo = record.AutoAlgorithm
 	}
 	return fmt.Sprintf("%s %s %s of %d B", c.scope, c.op, algo, c.bytes)

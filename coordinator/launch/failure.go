@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"busbw/coordinator/cluster"
+	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -169,12 +171,23 @@ func (f *Failure) Error() string {
 		return b.String() // the other faults are consequences
 	}
 	if n := len(f.Witnesses); n > 0 {
-		fmt.Fprintf(&b, "; then %s", f.formatFault(f.Witnesses[0]))
+		if first := f.Witnesses[0]; f.repeatedBy(first) {
+			fmt.Fprintf(&b, "; the same on %s", NodeName(f.Nodes, first.Node))
+		} else {
+			fmt.Fprintf(&b, "; then %s", f.formatFault(first))
+		}
 		if n > 1 {
 			fmt.Fprintf(&b, " and %d more", n-1)
 		}
 	}
 	return b.String()
+}
+
+var rankNumber = lazyregexp.New(`rank \d+`)
+
+// repeatedBy reports whether another rank got the same error from NCCL, as all do if it refuses a setting.
+func (f *Failure) repeatedBy(w Fault) bool {
+	return w.Link == record.LinkNCCL && rankNumber.ReplaceAllString(w.Text, "") == rankNumber.ReplaceAllString(f.Text, "")
 }
 
 // maxNamedNodes limits the lost nodes that a message lists.
