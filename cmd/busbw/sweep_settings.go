@@ -20,8 +20,9 @@ import (
 	"busbw/reports/record"
 )
 
-// ncclMaxBytes is the default of -e on NCCL, whose best algorithm still changes at hundreds of MiB.
-const ncclMaxBytes = "1G"
+// The defaults of -e and -f on NCCL. Its best algorithm can change from one power of two to the next, and still does
+// at hundreds of MiB.
+const ncclMaxBytes, ncclStepFactor = "1G", "2"
 
 // plan turns the flags into variants, and builds a request for each. A resumed sweep keeps its original variants.
 func (f *sweepFlags) plan(fl *pflag.FlagSet) error {
@@ -39,10 +40,15 @@ func (f *sweepFlags) plan(fl *pflag.FlagSet) error {
 	if err != nil {
 		return err
 	}
-	// Set as a flag, the size is stored, and sweeps that were stored without it resume with their own sizes.
-	if matrix.Engine == record.NCCLEngine && !slices.ContainsFunc([]string{"sizes", "maxbytes", "stepbytes"}, fl.Changed) {
-		if err := fl.Set("maxbytes", ncclMaxBytes); err != nil {
-			return err
+	// Set as flags, the sizes are stored, and sweeps that were stored without them resume with their own.
+	if matrix.Engine == record.NCCLEngine && !fl.Changed("sizes") && !fl.Changed("stepbytes") {
+		for name, value := range map[string]string{"maxbytes": ncclMaxBytes, "stepfactor": ncclStepFactor} {
+			if fl.Changed(name) {
+				continue
+			}
+			if err := fl.Set(name, value); err != nil {
+				return err
+			}
 		}
 	}
 	m.Engine, m.Flags, m.Version = matrix.Engine, storedFlags(fl), version

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-func TestLargestSizeOfASweep(t *testing.T) {
-	for args, want := range map[string]int64{"--engine nccl": 1 << 30, "--engine nccl -e 4M": 4 << 20, "": 64 << 20} {
+func TestSizesOfASweep(t *testing.T) {
+	for args, want := range map[string]int{"--engine nccl": 21, "--engine nccl -e 4M": 13, "--engine nccl -f 32": 5, "": 5} {
 		f, resumed := &sweepFlags{caseFlags: newCaseFlags()}, &sweepFlags{caseFlags: newCaseFlags()}
 		fl, again := f.newCommand().Flags(), resumed.newCommand().Flags()
 		if err := fl.Parse(strings.Fields(args + " --local 1x2 --env NCCL_ALGO=Tree")); err != nil {
@@ -23,8 +23,8 @@ func TestLargestSizeOfASweep(t *testing.T) {
 		if err := resumed.plan(again); err != nil {
 			t.Fatal(err)
 		}
-		if sizes := f.Requests[0].Sizes; slices.Max(sizes) != want || !slices.Equal(sizes, resumed.Requests[0].Sizes) {
-			t.Errorf("%q: sizes %v, resumed %v; expected up to %d", args, sizes, resumed.Requests[0].Sizes, want)
+		if sizes := f.Requests[0].Sizes; len(sizes) != want || !slices.Equal(sizes, resumed.Requests[0].Sizes) {
+			t.Errorf("%q: sizes %v, resumed %v; expected %d", args, sizes, resumed.Requests[0].Sizes, want)
 		}
 	}
 }
