@@ -61,7 +61,7 @@ func isLeaf(pkg string) bool {
 	return slices.Contains([]string{
 		"collectives/ncclenv", "rdma/completion", "rdma/ibdiag", "rdma/naming", "reports/atomicfile", "reports/findingid",
 		"reports/guard", "reports/lazyregexp", "reports/lineprefix", "reports/stats", "reports/straggler", "reports/textfmt",
-		"reports/textio",
+		"reports/textio", "worker/nccl/tuner",
 	}, pkg)
 }
 

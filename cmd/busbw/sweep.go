@@ -117,6 +117,7 @@ func (f *sweepFlags) run(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return usageError{fmt.Errorf("--margin %q: %w", f.margin, err)}
 	}
+	f.Margin = margin
 	if err := f.plan(cmd.Flags()); err != nil {
 		return usageError{err}
 	}

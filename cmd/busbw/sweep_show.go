@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -33,12 +32,36 @@ func keepTuner(errs io.Writer, dir string, t *compare.Tuning, trials []compare.T
 	if err := atomicfile.Replace(path, atomicfile.Text(text)); err != nil {
 		return err
 	}
-	fmt.Fprintf(errs, "%s in %s; to give each its winner, switch on busbw's tuner plugin:\n", textfmt.Count(won, "range"), path)
+	status := "not measured as a whole"
+	switch a := t.Advice; {
+	case a != nil && a.Outcome == compare.Refuted:
+		fmt.Fprintf(errs, "%s in %s; not recommended\n", textfmt.Count(won, "range"), path)
+		return nil
+	case a != nil && a.Outcome == compare.Confirmed && a.Setting == 0:
+		status = "confirmed"
+	}
+	fmt.Fprintf(errs, "%s in %s (%s); busbw's tuner plugin gives each its winner:\n", textfmt.Count(won, "range"), path, status)
 	for _, line := range tunerLines(path) {
 		fmt.Fprintln(errs, "  "+line)
 	}
 	return nil
 }
+
+// judgeSweep compares the variants of a sweep, and fills in the lines that switch on its tuner file.
+func judgeSweep(s *measure.SweepResult, margin float64) (*compare.Tuning, error) {
+	t, err := s.Compare(margin)
+	if err == nil && t != nil && t.Advice != nil && t.Advice.Setting == 0 {
+		t.Advice.Lines = tunerLines(filepath.Join(s.Dir, tunerName))
+	}
+	return t, err
+}
+
+// awaitsConfirmation reports whether the launches that measure a sweep's advice are missing.
+func awaitsConfirmation(t *compare.Tuning) bool {
+	return t != nil && t.Advice != nil && t.Advice.Outcome == compare.Pending
+}
+
+const unconfirmedSweep = "the sweep has not yet measured its advice"
 
 // renderSweep writes the report of a sweep. A table begins with what the sweep does not show.
 func renderSweep(out io.Writer, s *measure.SweepResult, t *compare.Tuning, format string) error {
@@ -79,12 +102,15 @@ func showSweep(out, errs io.Writer, dir, format string) error {
 	if err != nil {
 		return fmt.Errorf("%s: its margin: %w", dir, err)
 	}
-	t, err := s.Compare(margin)
+	t, err := judgeSweep(s, margin)
 	if err != nil {
 		return fmt.Errorf("%s: %w", dir, err)
 	}
 	if t != nil {
 		t.Incomplete = s.Unfinished()
+		if t.Incomplete == "" && awaitsConfirmation(t) && s.Manifest.Budget == "" {
+			t.Incomplete = unconfirmedSweep
+		}
 		if err := renderSweep(out, s, t, format); err != nil {
 			return err
 		}
@@ -94,7 +120,7 @@ func showSweep(out, errs io.Writer, dir, format string) error {
 	switch {
 	case measure.IsRunning(dir):
 		fmt.Fprintf(errs, "%s; the sweep is still running\n", saved)
-	case done < planned:
+	case done < planned || awaitsConfirmation(t):
 		fmt.Fprintf(errs, "%s; continue with busbw sweep --resume %s\n", saved, textfmt.ShellQuote(dir))
 	default:
 		fmt.Fprintf(errs, "all %s saved; busbw compare and busbw report read the files in %s\n",
@@ -115,11 +141,13 @@ func sweepFormat(format string) bool { return slices.Contains(sweepFormats(), fo
 
 // show prints the results of a sweep. end is the error that ended it early, if any.
 func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin float64, end error) error {
-	t, err := s.Compare(margin)
+	t, err := judgeSweep(s, margin)
 	done, planned := s.Launches()
 	var c conclusion.Conclusion
 	if err == nil && t != nil {
-		if end != nil {
+		if end != nil && awaitsConfirmation(t) && s.Unfinished() == "" {
+			t.Incomplete = unconfirmedSweep
+		} else if end != nil {
 			t.Incomplete = fmt.Sprintf("the sweep ended after %d of %s", done, textfmt.Count(planned, "launch"))
 		}
 		c, err = t.Conclude(), errors.Join(renderSweep(out, s, t, f.format), keepSweepPage(s, t))
@@ -161,9 +189,8 @@ func tunerLines(file string) []string {
 		file = absolute
 	}
 	lines := []string{"# Every node needs both files at these paths."}
-	executable, err := os.Executable()
-	plugin, found := tuner.Find(executable)
-	if err != nil || !found {
+	plugin, found := tuner.Installed()
+	if !found {
 		plugin = tuner.Packaged
 		lines = append(lines, "# The plugin was not installed with this busbw: it comes with the packages and with make install.")
 	}

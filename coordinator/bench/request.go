@@ -53,6 +53,7 @@ type Request struct {
 	Engines            []string          // from settings.Engines; empty: native
 	Register           []string          // NCCL buffer registration modes, from launch.RegisterModes; empty: none
 	NCCL               map[string]string // environment for the NCCL engine
+	Tuner              string            // rules for busbw's tuner plugin
 	Layout             string            // of the NCCL engine: one of record.Layouts; "": processes
 	Timeout            time.Duration
 	Rails              []string // RDMA ports assigned to a node's ranks round-robin; empty: the nearest to each GPU

@@ -31,6 +31,21 @@ func (l *launcher) describe(ctx context.Context, m cluster.Member) (info launch.
 	return info
 }
 
+func (l *launcher) describeAll(ctx context.Context, members []cluster.Member) []launch.NodeInfo {
+	infos := make([]launch.NodeInfo, len(members))
+	var asked sync.WaitGroup
+	few := make(chan struct{}, launch.MaxParallelQueries)
+	for i, m := range members {
+		few <- struct{}{}
+		asked.Go(func() {
+			infos[i] = l.describe(ctx, m)
+			<-few
+		})
+	}
+	asked.Wait()
+	return infos
+}
+
 // sharedDefaults returns the run-wide variables of the native engine on which all workers agree. first describes the
 // first worker. The others are asked only if it has any.
 func (l *launcher) sharedDefaults(ctx context.Context, first launch.NodeInfo) map[string]string {
@@ -38,18 +53,8 @@ func (l *launcher) sharedDefaults(ctx context.Context, first launch.NodeInfo) ma
 	if len(shared) == 0 {
 		return nil
 	}
-	others := make([]map[string]string, len(l.members)-1)
-	var asked sync.WaitGroup
-	few := make(chan struct{}, launch.MaxParallelQueries)
-	for i, m := range l.members[1:] {
-		few <- struct{}{}
-		asked.Go(func() {
-			others[i] = runWideDefaults(l.describe(ctx, m))
-			<-few
-		})
-	}
-	asked.Wait()
-	for _, other := range others {
+	for _, info := range l.describeAll(ctx, l.members[1:]) {
+		other := runWideDefaults(info)
 		maps.DeleteFunc(shared, func(name, value string) bool { return other[name] != value })
 	}
 	return shared

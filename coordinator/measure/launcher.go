@@ -56,7 +56,7 @@ func (l *launcher) start(
 	ctx context.Context, members []cluster.Member, nodes []launch.Node, req *bench.Request,
 ) (launch.Running, *bench.Bench, error) {
 	spec := launch.Spec{Run: l.runID, Launch: l.nextLaunch, Nodes: nodes, Settings: req.Settings,
-		Given: req.Given, NCCL: req.NCCL, Preemptible: l.yields}
+		Given: req.Given, NCCL: req.NCCL, Tuner: req.Tuner, Preemptible: l.yields}
 	l.nextLaunch++
 	session, err := l.Launch(ctx, members, spec)
 	for try := 0; try < 2 && launch.IsTransient(err); try++ {

@@ -25,6 +25,7 @@ type SweepOptions struct {
 	Manifest Manifest         // in a new sweep, Launches and Seed are chosen if they are 0
 	Requests []*bench.Request // one per variant
 	Notes    []string         // notes about the variants
+	Margin   float64          // the smallest change that counts
 	Budget   time.Duration    // 0: no limit
 	Dir      string           // "": a new directory in ./results
 	Resume   bool             // Manifest was read from Dir
@@ -43,9 +44,10 @@ type sweep struct {
 	aaLimit     int             // number of A/A launches that fit the budget
 	bar         *terminal.Bar
 	noted       bool // NativeSweepNote was printed
+	headed      bool // the header of the baseline was printed
 }
 
-// Sweep runs the launches of a sweep that are not stored yet. The result is nil if the sweep could not start.
+// Sweep runs the launches of a sweep that are not stored yet, and then confirms its advice. The result is nil if the sweep could not start.
 func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, err error) {
 	began := time.Now()
 	s := &sweep{SweepResult: SweepResult{Dir: o.Dir, Manifest: o.Manifest}, opts: o}
@@ -63,9 +65,10 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 			return nil, err
 		}
 		if len(s.missingLaunches()) == 0 {
-			return &s.SweepResult, nil
-		}
-		if s.Manifest.Budget != "" && o.Budget == 0 {
+			if t, err := s.unmeasuredAdvice(); t == nil {
+				return &s.SweepResult, err
+			}
+		} else if s.Manifest.Budget != "" && o.Budget == 0 {
 			fmt.Fprintf(setup.Errs,
 				"busbw: note: the sweep began with --budget %s; without --budget, the remaining %s will run with no time limit\n",
 				s.Manifest.Budget, textfmt.Count(len(s.missingLaunches()), "launch"))
@@ -83,7 +86,10 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 			return err
 		}
 		out = &s.SweepResult
-		return s.runLaunches(ctx, began)
+		if err := s.runLaunches(ctx, began); err != nil {
+			return err
+		}
+		return s.confirm(ctx, began)
 	})
 	if errors.Is(err, ErrInterrupted) {
 		err = ctx.Err() // ErrInterrupted would be wrong for a resumed sweep
@@ -95,6 +101,7 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 func (s *sweep) create(now time.Time) {
 	m := &s.Manifest
 	m.Format, m.Run, m.Began, m.Seed = 1, NewID(), now.UTC(), cmp.Or(m.Seed, uint64(now.UnixNano()))
+	m.Confirms = true
 	if s.opts.Budget > 0 {
 		m.Budget = s.opts.Budget.String()
 	}
@@ -189,10 +196,7 @@ func (s *sweep) planLaunches() error {
 	need := compare.LeastLaunches(tests)
 	s.Manifest.Hosts = hosts
 	if s.Manifest.Launches == 0 {
-		s.Manifest.Launches = need
-		if base.req.OnNCCL() { // each size is tested
-			s.Manifest.Launches = max(need, compare.LeastLaunches((len(s.Manifest.Variants)-1)*len(cases)))
-		}
+		s.Manifest.Launches = max(need, compare.LeastLaunches((len(s.Manifest.Variants)-1)*len(cases))) // to test each size
 	}
 	s.Manifest.Launches += s.Manifest.Launches % 2
 	fmt.Fprintf(s.Errs, "%s of %s, %s each, plus %d of the baseline to measure noise (A/A); seed %d\n",
@@ -316,7 +320,8 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 	w, name := s.workloads[x.variant], s.Manifest.Variants[x.variant].Name
 	start := time.Now()
 	quiet := &progress{errs: io.Discard}
-	if len(s.launchTimes) == 0 {
+	if !s.headed && x.variant == 0 {
+		s.headed = true
 		quiet.errs = struct{ io.Writer }{s.Errs} // print the header once; the wrapper suppresses the progress bar
 	}
 	own := s.files[x.variant].results
@@ -338,9 +343,9 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 		case x.variant == 0 || len(kept)+len(got) > len(w.cases):
 			return fmt.Errorf("%s, launch %d: %w", name, x.launch, err)
 		}
-		s.failures[x.variant]++
-		fmt.Fprintf(s.Errs, "busbw: note: %s failed: %v\n", name, err)
-		if s.failures[x.variant] >= maxFailedLaunches {
+		if s.failures[x.variant]++; s.failures[x.variant] < maxFailedLaunches {
+			fmt.Fprintf(s.Errs, "busbw: note: %s failed: %v\n", name, err)
+		} else {
 			fmt.Fprintf(s.Errs, "busbw: note: %s failed twice and is not launched again\n", name)
 		}
 		for _, r := range w.req.FailedResults(s.Manifest.Run, x.launch, w.nodes, s.Source, w.cases[len(kept)+len(got):], err) {

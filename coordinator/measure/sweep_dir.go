@@ -29,7 +29,8 @@ type Manifest struct {
 	Variants   []settings.Variant  `json:"variants"`
 	Launches   int                 `json:"launches"` // per variant
 	AALaunches int                 `json:"aa"`
-	Budget     string              `json:"budget,omitempty"` // the initial --budget
+	Budget     string              `json:"budget,omitempty"`   // the initial --budget
+	Confirms   bool                `json:"confirms,omitempty"` // it ends by measuring its advice; earlier releases did not
 	Flags      map[string][]string `json:"flags"`
 	Hosts      []string            `json:"hosts"`
 	Version    string              `json:"version"`
@@ -187,14 +188,21 @@ func ReadSweep(dir string) (*SweepResult, error) {
 		return nil, err
 	}
 	s := &SweepResult{Dir: dir, Manifest: *m}
-	for _, path := range variantPaths(dir, m.Variants) {
+	if err := s.readFiles(dir); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *SweepResult) readFiles(dir string) error {
+	for _, path := range variantPaths(dir, s.Manifest.Variants) {
 		t, err := readVariantFile(path)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		s.files = append(s.files, t)
 	}
-	return s, nil
+	return nil
 }
 
 // Launches returns the number of stored and of planned launches.
@@ -228,23 +236,38 @@ func (t *variantFile) failedLaunches() int {
 	return len(failed)
 }
 
-// Compare compares the variants. It returns nil if the baseline has no results.
+// Compare compares the variants, and judges the advice that follows. It returns nil if the baseline has no results.
 func (s *SweepResult) Compare(margin float64) (*compare.Tuning, error) {
 	if len(s.files[0].results) == 0 {
 		return nil, nil
 	}
-	return compare.Tune(s.Trials(), s.files[len(s.Manifest.Variants)].results, margin)
+	trials := s.Trials()
+	t, err := compare.Tune(trials, s.files[len(s.Manifest.Variants)].results, margin)
+	if err != nil {
+		return nil, err
+	}
+	if t.Advise(trials); t.Advice == nil || !s.Manifest.Confirms {
+		t.Advice = nil
+		return t, nil
+	}
+	return t, s.readConfirmation(t)
+}
+
+// advisedVariant returns variant i as its lines set it.
+func (s *SweepResult) advisedVariant(i int) settings.Variant {
+	if s.Manifest.Engine != record.NCCLEngine || i == 0 {
+		return s.Manifest.Variants[i]
+	}
+	return s.Manifest.Variants[i].LimitedTo(s.files[i].results, s.files[0].results)
 }
 
 // Trials returns the variants with their results.
 func (s *SweepResult) Trials() (trials []compare.Trial) {
-	for i, v := range s.Manifest.Variants {
+	for i := range s.Manifest.Variants {
+		v := s.advisedVariant(i)
 		trial := compare.Trial{Name: v.Name, Results: s.files[i].results}
-		if s.Manifest.Engine == record.NCCLEngine {
-			v = v.LimitedTo(trial.Results)
-			if v.ForcesLL128() {
-				trial.Caution = "forcing LL128 can corrupt data on hardware that does not support it"
-			}
+		if s.Manifest.Engine == record.NCCLEngine && v.ForcesLL128() {
+			trial.Caution = "forcing LL128 can corrupt data on hardware that does not support it"
 		}
 		trial.Lines = v.Exports(cmp.Or(s.Manifest.Engine, record.NativeEngine))
 		trials = append(trials, trial)

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,37 +16,78 @@ const (
 	protocolName  = "NCCL_PROTO"
 )
 
-// prefixedOps are the operations that have an algorithm and a protocol. A prefix spells them without the underscore.
-var prefixedOps = []string{"all_reduce", "all_gather", "reduce_scatter", "broadcast", "reduce"}
+// prefixedOps are the operations that have an algorithm and a protocol, as a prefix spells them.
+var prefixedOps = []string{"allreduce", "allgather", "reducescatter", "broadcast", "reduce"}
 
-// LimitedTo returns the variant with its algorithm and protocol limited to the operations of its results. Since 2.24,
-// NCCL fails an operation that has none of the named algorithms. Earlier versions fall back, and take no prefixes.
-func (v Variant) LimitedTo(results []record.Result) Variant {
-	if len(results) == 0 || slices.ContainsFunc(results, lacksPrefixes) {
+// LimitedTo returns the variant with its algorithm and protocol limited to the operations that ran in its results.
+// The others keep what the baseline had, wherever that came from. Since 2.24, NCCL fails an operation that has none of
+// the named algorithms. Earlier versions fall back, and take no prefixes.
+func (v Variant) LimitedTo(results, baseline []record.Result) Variant {
+	ran := map[string]bool{}
+	for i := range results {
+		if results[i].Error == "" {
+			ran[strings.ReplaceAll(results[i].Op, "_", "")] = true
+		}
+	}
+	if len(ran) == 0 || slices.ContainsFunc(results, lacksPrefixes) {
 		return v
 	}
-	v.Settings = maps.Clone(v.Settings)
-	for _, name := range []string{algorithmName, protocolName} {
-		if v.Settings[name] == "" {
-			continue
+	before := map[string]string{algorithmName: valueIn(baseline, algorithmName), protocolName: valueIn(baseline, protocolName)}
+	list := func(name, op string) string {
+		if value, set := v.Settings[name]; set && ran[op] {
+			return listFor(value, op)
 		}
-		var entries []string
-		for _, op := range prefixedOps {
-			prefix := strings.ReplaceAll(op, "_", "")
-			measured := slices.ContainsFunc(results, func(r record.Result) bool { return r.Op == op })
-			if list := listFor(v.Settings[name], prefix); measured && list != "" {
-				entries = append(entries, prefix+":"+list)
-			}
-		}
-		v.Settings[name] = strings.Join(entries, ";")
+		return listFor(before[name], op)
 	}
-	return v
+	limited := v
+	limited.Settings = maps.Clone(v.Settings)
+	for name := range before {
+		names := slices.ContainsFunc(prefixedOps, func(op string) bool { return list(name, op) != "" })
+		var entries []string
+		changed := false
+		for _, op := range prefixedOps {
+			own := list(name, op)
+			if own == "" && names && name == algorithmName && list(protocolName, op) != "" {
+				own = anyAlgorithm(op)
+			}
+			if own != "" {
+				entries = append(entries, op+":"+own)
+			}
+			changed = changed || own != listFor(before[name], op)
+		}
+		if _, set := v.Settings[name]; changed {
+			limited.Settings[name] = strings.Join(entries, ";")
+		} else if set {
+			limited.Settings[name] = before[name]
+		}
+	}
+	return limited
+}
+
+// anyAlgorithm returns a list that excludes only an algorithm which the operation does not have. Since 2.31, an
+// operation that NCCL_PROTO covers has no algorithm at all if NCCL_ALGO names only others.
+func anyAlgorithm(op string) string {
+	if op == "allreduce" {
+		return "^PAT"
+	}
+	return "^Tree"
+}
+
+// valueIn returns the value that a variable had in some results. Only NCCL's log shows one from /etc/nccl.conf.
+func valueIn(results []record.Result, name string) (value string) {
+	for i := range results {
+		value = cmp.Or(value, results[i].Config[name], results[i].Effective[name])
+	}
+	if value == record.DiffersByNode || strings.Contains(value, "/") { // no line can repeat it
+		return ""
+	}
+	return value
 }
 
 // ForcesLL128 reports whether the variant names LL128 as a protocol to use.
 func (v Variant) ForcesLL128() bool {
 	return slices.ContainsFunc(prefixedOps, func(op string) bool {
-		list := strings.ToUpper(listFor(v.Settings[protocolName], strings.ReplaceAll(op, "_", "")))
+		list := strings.ToUpper(listFor(v.Settings[protocolName], op))
 		return !strings.HasPrefix(list, "^") && strings.Contains(list, "LL128")
 	})
 }

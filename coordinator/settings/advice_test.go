@@ -25,10 +25,25 @@ func TestLinesAreLimitedToMeasuredOperations(t *testing.T) {
 			results = append(results, r)
 		}
 		v := Variant{Settings: map[string]string{algorithmName: c.algorithm, protocolName: c.protocol}}
-		limited := v.LimitedTo(results)
+		limited := v.LimitedTo(results, nil)
 		got := strings.Join(limited.Exports(record.NCCLEngine), "|")
 		if got != c.want || limited.ForcesLL128() != c.ll128 || v.Settings[algorithmName] != c.algorithm {
 			t.Errorf("%+v: got %s, LL128 %v, and the variant has %v", c, got, limited.ForcesLL128(), v.Settings)
+		}
+	}
+}
+
+func TestOtherOperationsKeepTheBaselinesLists(t *testing.T) {
+	results := []record.Result{{Op: "all_reduce"}, {Op: "broadcast", Error: "no algorithm"}}
+	baseline := []record.Result{{Effective: map[string]string{protocolName: "^LL128"}}} // as from /etc/nccl.conf
+	for _, c := range []struct{ name, value, want string }{
+		{algorithmName, "Tree", "export NCCL_ALGO='allreduce:Tree;allgather:^Tree;reducescatter:^Tree;broadcast:^Tree;reduce:^Tree'"},
+		{protocolName, "LL", "export NCCL_PROTO='allreduce:LL;allgather:^LL128;reducescatter:^LL128;broadcast:^LL128;reduce:^LL128'"},
+		{protocolName, "^LL128", "export NCCL_PROTO='^LL128'"},
+	} {
+		v := Variant{Settings: map[string]string{c.name: c.value}}.LimitedTo(results, baseline)
+		if got := strings.Join(v.Exports(record.NCCLEngine), "|"); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
 		}
 	}
 }

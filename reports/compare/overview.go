@@ -74,7 +74,12 @@ func (t *Tuning) Overview() *Overview {
 	for _, w := range t.Warnings {
 		o.Notes = append(o.Notes, "warning: "+textfmt.SanitizeText(w))
 	}
-	if lines := t.Settings[t.bestSetting()].Lines; !c.Incomplete && c.Next == textfmt.Printable(strings.Join(lines, "; ")) {
+	lines := t.Settings[t.bestSetting()].Lines
+	recommended := c.Next == textfmt.Printable(strings.Join(lines, "; "))
+	if t.Advice != nil {
+		lines, recommended = t.Advice.Lines, t.Advice.Outcome == Confirmed
+	}
+	if recommended && !c.Incomplete {
 		o.Lines = textfmt.PrintableAll(lines)
 	}
 	_ = t.tables(o.addTable(tuningHeads))

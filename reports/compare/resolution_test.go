@@ -1,9 +1,11 @@
 package compare
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,57 +13,143 @@ import (
 	"busbw/reports/recordtest"
 )
 
-// simulatedSweep judges 4 settings and the baseline on NCCL at 11 sizes up to 1 GiB. The noise is 2 % for a launch and
-// 1 % for each size. speed is that of the first setting, by size.
-func simulatedSweep(t *testing.T, r *rand.Rand, launches int, speed map[int64]float64) *Tuning {
-	measure := func(setting, launches int) Trial {
-		trial := Trial{Name: strconv.Itoa(setting)}
-		for l := range launches {
-			common := 1 + 0.02*r.NormFloat64()
-			for size := int64(1 << 20); size <= 1<<30; size *= 2 {
-				seconds := float64(size) / 1e9 * common * (1 + 0.01*r.NormFloat64())
-				if setting == 1 && speed[size] > 0 {
-					seconds /= speed[size]
-				}
-				s := recordtest.Sample("global", record.NCCLEngine, 4, size, seconds)
-				s.Engine, s.Launch, s.Auto, s.Wrong = record.NCCLEngine, l, true, new(int64(0))
-				s.Time = s.Time.Add(time.Duration(l) * time.Minute)
-				s.Effective = map[string]string{record.NCCLAlgorithm: trial.Name}
-				trial.Results = append(trial.Results, s)
-			}
+// simulatedSweeps is -simulations from 1000 on, which the documentation quotes, and a tenth of it below.
+func simulatedSweeps() int {
+	if *simulations >= 1000 {
+		return *simulations
+	}
+	return *simulations / 10
+}
+
+const defaultSizes = 21 // on NCCL
+
+// speeds are relative to the baseline. Size 0 stands for all others.
+type speeds map[int64]float64
+
+func crossover() speeds { return speeds{8 << 20: 1.43, 16 << 20: 1.43, 32 << 20: 0.7, 64 << 20: 0.7} }
+
+// simulatedTrial measures a setting on NCCL at the default sizes. The noise is 2 % for a launch and 1 % for each size.
+func simulatedTrial(r *rand.Rand, channels, launches int, speed speeds) Trial {
+	name := strconv.Itoa(channels)
+	trial := Trial{Name: name, Lines: []string{"export NCCL_MAX_CTAS=" + name}}
+	effective := map[string]string{record.NCCLAlgorithm: "Ring", record.NCCLProtocol: "Simple", record.NCCLChannels: name}
+	for l := range launches {
+		common := 1 + 0.02*r.NormFloat64()
+		for size := int64(1 << 10); size <= 1<<30; size *= 2 {
+			seconds := float64(size) / 1e9 * common * (1 + 0.01*r.NormFloat64()) / cmp.Or(speed[size], speed[0], 1)
+			s := recordtest.Sample("global", record.NCCLEngine, 4, size, seconds)
+			s.Engine, s.Launch, s.Auto, s.Wrong, s.Effective = record.NCCLEngine, l, true, new(int64(0)), effective
+			s.Time = s.Time.Add(time.Duration(l) * time.Minute)
+			trial.Results = append(trial.Results, s)
 		}
-		return trial
 	}
-	var trials []Trial
-	for setting := range 5 {
-		trials = append(trials, measure(setting, launches))
+	return trial
+}
+
+// simulatedSweep judges a baseline with 32 channels and settings with 31, 30 and so on.
+func simulatedSweep(t *testing.T, r *rand.Rand, launches int, margin float64, settings ...speeds) (*Tuning, []Trial) {
+	trials := []Trial{simulatedTrial(r, 32, launches, nil)}
+	for i, speed := range settings {
+		trials = append(trials, simulatedTrial(r, 31-i, launches, speed))
 	}
-	got, err := Tune(trials, measure(0, 6).Results, 0)
+	got, err := Tune(trials, simulatedTrial(r, 32, 6, nil).Results, margin)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return got
+	return got, trials
 }
 
-func TestEachSizeIsJudgedOnNCCL(t *testing.T) {
-	r := rand.New(rand.NewPCG(7, 8))
-	speed := map[int64]float64{8 << 20: 1.43, 16 << 20: 1.43, 32 << 20: 0.7, 64 << 20: 0.7, 1 << 30: 1.15}
-	rounds, launches := *simulations/10, LeastLaunches(4*11)
-	found, lucky := 0, 0
-	for range rounds {
-		bands := simulatedSweep(t, r, launches, speed).Bands
-		if len(bands) == 11 && !slices.ContainsFunc(bands, func(b Band) bool { return (b.Winner == 1) != (speed[b.From] > 1) }) {
-			found++
+func TestEachSizeIsJudged(t *testing.T) {
+	r, speed := rand.New(rand.NewPCG(7, 8)), crossover()
+	speed[1<<30] = 1.15
+	for _, settings := range []int{1, 4} {
+		rounds, launches := simulatedSweeps(), LeastLaunches(settings*defaultSizes)
+		found, lucky, equal := 0, 0, make([]speeds, settings)
+		for range rounds {
+			got, _ := simulatedSweep(t, r, launches, 0.02, append(equal[1:], speed)...)
+			wrong := func(b Band) bool { return b.From < b.To || (b.Winner == settings) != (speed[b.From] > 1) }
+			if !slices.ContainsFunc(got.Bands, wrong) {
+				found++
+			}
+			got, _ = simulatedSweep(t, r, launches, 0, equal...)
+			if slices.ContainsFunc(got.Bands, func(b Band) bool { return b.Winner != 0 }) {
+				lucky++
+			}
 		}
-		if slices.ContainsFunc(simulatedSweep(t, r, launches, nil).Bands, func(b Band) bool { return b.Winner != 0 }) {
-			lucky++
+		t.Logf("of %d sweeps of %d settings with %d launches, %d found exactly the gains, and %d a winner among equals",
+			rounds, settings, launches, found, lucky)
+		if found < rounds*9/10 || lucky > rounds/20 {
+			t.Error("expected at least 90 % and at most 5 %")
 		}
 	}
-	t.Logf("of %d sweeps with %d launches, %d found exactly the gains, and %d a winner among equals", rounds, launches, found, lucky)
-	if found < rounds*9/10 || lucky > rounds/20 {
-		t.Error("expected at least 90 % and at most 5 %")
+}
+
+func TestGainsAndLossesDoNotCancelUnnoticed(t *testing.T) {
+	r := rand.New(rand.NewPCG(9, 10))
+	few, _ := simulatedSweep(t, r, 6, 0.02, crossover(), nil)
+	if c := few.Conclude(); len(few.Bands) != 3 || c.Verdict == record.Pass || !strings.Contains(c.Next, "--launches 8") {
+		t.Errorf("too few launches: %d bands, %+v", len(few.Bands), c)
 	}
-	if few := simulatedSweep(t, r, 6, speed); len(few.Bands) != 2 || len(few.Warnings) == 0 {
-		t.Errorf("6 launches: %d bands, warnings %q; expected 2 and a warning", len(few.Bands), few.Warnings)
+	trials := []Trial{simulatedTrial(r, 2, 6, nil), simulatedTrial(r, 1, 6, crossover())}
+	for _, trial := range trials {
+		for i := range trial.Results {
+			trial.Results[i].Engine = record.NativeEngine
+		}
+	}
+	if got := mustTune(t, trials, nil); len(got.Bands) != defaultSizes || got.Bands[13].Winner != 1 {
+		t.Errorf("native engine: %+v", got.Conclude())
+	}
+}
+
+func TestFewerChannelsWinATie(t *testing.T) {
+	got, _ := simulatedSweep(t, rand.New(rand.NewPCG(11, 12)), 10, 0.02, speeds{0: 1.31}, speeds{0: 1.3}, speeds{0: 1.15})
+	if slices.ContainsFunc(got.Bands, func(b Band) bool { return b.Winner != 2 }) || got.bestSetting() != 2 ||
+		!strings.Contains(got.outcome(&got.Bands[0]), "wins with 30 channels (baseline: 32)") {
+		t.Errorf("%s; %+v", got.outcome(&got.Bands[0]), got.One)
+	}
+}
+
+func TestOnlyConfirmedAdviceIsRecommended(t *testing.T) {
+	gain, tuned := speeds{0: 1.2}, speeds{8 << 20: 1.43, 16 << 20: 1.43}
+	for name, c := range map[string]struct {
+		swept, fresh speeds
+		spoil        func(*record.Result)
+		setting      int
+		want         Outcome
+	}{
+		"lines":                   {swept: gain, fresh: gain, setting: 1, want: Confirmed},
+		"luck":                    {swept: gain, setting: 1, want: Refuted},
+		"one failure":             {gain, gain, func(r *record.Result) { r.Error, r.Seconds = "invalid usage", nil }, 1, Refuted},
+		"wrong data":              {gain, gain, func(r *record.Result) { r.Wrong = new(int64(1)) }, 1, Refuted},
+		"tuner":                   {swept: crossover(), fresh: tuned, want: Confirmed},
+		"tuner without effect":    {swept: crossover(), want: Refuted},
+		"the vendor's was better": {swept: crossover(), fresh: speeds{8 << 20: 1.43, 16 << 20: 1.43, 1 << 30: 0.8}, want: Refuted},
+	} {
+		r := rand.New(rand.NewPCG(13, 14))
+		got, trials := simulatedSweep(t, r, 6, 0.02, c.swept)
+		trials[0].Results[0].Effective[record.NCCLTuner] = "vendor"
+		got.Advise(trials)
+		got.Advice.Lines = []string{"export A=1"}
+		if next := got.Conclude().Next; got.Advice.Setting != c.setting || strings.Contains(next, "export") {
+			t.Errorf("%s, before its launches: %+v, next %q", name, got.Advice, next)
+		}
+		fresh := simulatedTrial(r, 31, 6, c.fresh).Results
+		if c.spoil != nil {
+			c.spoil(&fresh[30])
+		}
+		if err := got.Confirm(simulatedTrial(r, 32, 6, nil).Results, fresh); err != nil {
+			t.Fatal(err)
+		}
+		end := got.Conclude()
+		pastes := strings.Contains(end.Next+strings.Join(got.recommendation(), ""), "export")
+		if got.Advice.Outcome != c.want || pastes != (c.want == Confirmed) || pastes == strings.Contains(end.Speed, "NOT confirmed") {
+			t.Errorf("%s: %+v", name, end)
+		}
+		if page := got.Overview().Lines; (page != nil) != (c.want == Confirmed) {
+			t.Errorf("%s: the page has the lines %q", name, page)
+		}
+		if end.Failed() != (name == "wrong data") || strings.Contains(end.Note, "(vendor)") != (c.setting == 0) {
+			t.Errorf("%s: %+v", name, end)
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -28,11 +29,13 @@ type Tuning struct {
 	Margin   float64  `json:"margin"`
 	Tests    int      `json:"tests"` // number of tests in Holm's correction
 	Bands    []Band   `json:"bands"`
-	One      []Choice `json:"one_for_all,omitempty"` // candidates for a single setting, cheapest first
+	One      []Choice `json:"one_for_all,omitempty"` // candidates for a single setting, best first
+	Advice   *Advice  `json:"advice,omitempty"`      // set by Advise
 	Drift    *Drift   `json:"drift,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
 	// Incomplete says why the sweep lacks launches. The caller sets it.
 	Incomplete string `json:"incomplete,omitempty"`
+	wanted     int    // if sizes are pooled for lack of launches, the number that would judge each
 	rows       []Row  // by size; cell i is setting i
 }
 
@@ -64,6 +67,7 @@ type Band struct {
 	// Inconclusive is true if the band has no winner, and noise hides differences of more than 20 %.
 	Inconclusive bool `json:"inconclusive,omitempty"`
 	firstRow     Row  // has the operation, type, placement and scope of all its rows
+	rows         []Row
 }
 
 // Entry is one setting in a band.
@@ -74,6 +78,7 @@ type Entry struct {
 	Between  *[2]float64 `json:"change_interval,omitempty"`
 	P        *float64    `json:"p,omitempty"`
 	Verdict  string      `json:"verdict,omitempty"`
+	Channels int         `json:"channels,omitempty"` // the most that the ranks report
 	scores   []float64
 }
 
@@ -155,16 +160,26 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 			s.Why = why
 		}
 	}
-	rangeOf := t.resolution(trials[0].Results, len(rows))
+	rangeOf := t.resolution(len(rows))
 	for at := 0; at < len(rows); {
 		end := at
 		for end < len(rows) && rows[end].title() == rows[at].title() && rangeOf(rows[end].Bytes) == rangeOf(rows[at].Bytes) {
 			end++
 		}
 		if b, ok := t.scoreBand(rows[at:end], len(sides)-1); ok {
+			for i := range b.Entries {
+				b.Entries[i].Channels = b.channels(trials[i].Results)
+			}
 			t.Bands = append(t.Bands, b)
 		}
 		at = end
+	}
+	if t.wanted > 0 && slices.ContainsFunc(t.Bands, func(b Band) bool { return b.From < b.To }) {
+		t.Warnings = append(t.Warnings,
+			fmt.Sprintf("sizes are pooled into ranges, in which gains and losses can cancel: judging each size takes %d launches",
+				t.wanted))
+	} else {
+		t.wanted = 0
 	}
 	t.judge()
 	t.rankOverall()
@@ -172,20 +187,17 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 	return t, nil
 }
 
-// resolution returns a function that is equal for the sizes of one band. NCCL's crossovers can lie between any two
-// sizes, so each is a band of its own, unless the launches are too few for that many tests.
-func (t *Tuning) resolution(baseline []record.Result, cases int) func(size int64) int64 {
-	pooled := func(size int64) int64 { return int64(bandOf(size)) }
+// resolution returns a function that is equal for the sizes of one band. A crossover can lie between any two sizes,
+// so each is a band of its own, unless the launches are too few for that many tests.
+func (t *Tuning) resolution(cases int) func(size int64) int64 {
 	launches, need := t.Settings[0].Launches, LeastLaunches(cases*(len(t.Settings)-1))
-	switch {
-	case !baseline[0].OnNCCL() || launches < stats.MinSamplesForInterval:
-		return pooled
-	case launches < need:
-		t.Warnings = append(t.Warnings,
-			fmt.Sprintf("sizes are pooled into ranges, in which gains and losses can cancel: judging each size takes %d launches", need))
-		return pooled
+	if launches >= need {
+		return func(size int64) int64 { return size }
 	}
-	return func(size int64) int64 { return size }
+	if launches >= stats.MinSamplesForInterval {
+		t.wanted = need
+	}
+	return func(size int64) int64 { return int64(bandOf(size)) }
 }
 
 // sizes returns the band's range for display.
@@ -283,7 +295,7 @@ func (t *Tuning) scoreBand(rows []Row, twice int) (b Band, ok bool) {
 	if len(rows) == 0 {
 		return b, false
 	}
-	b = Band{firstRow: rows[0], Head: rows[0].title(), From: rows[0].Bytes, To: rows[len(rows)-1].Bytes}
+	b = Band{firstRow: rows[0], rows: rows, Head: rows[0].title(), From: rows[0].Bytes, To: rows[len(rows)-1].Bytes}
 	if rows[0].split != "" {
 		b.Head += ", split " + rows[0].split
 	}
@@ -386,7 +398,7 @@ func (t *Tuning) judge() {
 }
 
 // pickWinner sorts a band, baseline first, and finds its winner. A setting without any effect cannot win, because
-// its lead is noise.
+// its lead is noise. In a tie, fewer channels win, because they take multiprocessors from the job.
 func (t *Tuning) pickWinner(b *Band) {
 	base := b.Entries[0]
 	slices.SortStableFunc(b.Entries, func(x, y Entry) int {
@@ -412,22 +424,56 @@ func (t *Tuning) pickWinner(b *Band) {
 			best = e
 		}
 	}
+	fastest := best
+	for _, e := range b.Entries {
+		qualifies := e.Verdict == Faster && !t.Settings[e.Setting].Inert && !e.trails(&fastest, t.Margin)
+		if qualifies && isFewer(e.Channels, best.Channels) {
+			best = e
+		}
+	}
 	b.Winner = best.Setting
 	b.Inconclusive = t.Tests > 0 && b.Winner == 0 && b.hidden() > maxHidden
 	for _, e := range b.Entries {
-		if e.Setting == best.Setting || len(e.scores) == 0 {
-			continue
-		}
-		between, ok := stats.RatioInterval(e.scores, best.scores)
-		_, p := stats.MannWhitney(e.scores, best.scores)
-		if !ok || p >= significanceLevel || between[1] >= 1 {
+		if e.Setting != best.Setting && len(e.scores) > 0 && !e.trails(&best, 0) {
 			b.Tied = append(b.Tied, e.Setting)
 		}
 	}
 }
 
+// trails reports whether an entry is significantly slower than another, by more than the margin.
+func (e *Entry) trails(other *Entry, margin float64) bool {
+	if min(len(e.scores), len(other.scores)) < stats.MinSamplesForInterval {
+		return false
+	}
+	if _, p := stats.MannWhitney(e.scores, other.scores); p >= significanceLevel {
+		return false
+	}
+	between, ok := stats.RatioInterval(e.scores, other.scores)
+	return ok && between[1] < 1/(1+margin)
+}
+
+// isFewer compares two channel counts, of which 0 is unknown.
+func isFewer(channels, than int) bool { return 0 < channels && channels < than }
+
+// channels returns the most channels that results report in the band, or 0.
+func (b *Band) channels(results []record.Result) (most int) {
+	for i := range results {
+		if r := &results[i]; b.has(r) {
+			native, _ := strconv.Atoi(r.Effective["channels"])
+			most = max(most, native, loggedChannels(r))
+		}
+	}
+	return most
+}
+
+// entry returns the entry of a setting.
+func (b *Band) entry(setting int) *Entry {
+	return &b.Entries[slices.IndexFunc(b.Entries, func(e Entry) bool { return e.Setting == setting })]
+}
+
 // rankOverall ranks the baseline and the settings that are significantly faster in some band by their cost if used
-// at all sizes. Other settings are not candidates, whatever their medians.
+// at all sizes. Other settings are not candidates, whatever their medians. Of those that tie with the cheapest in
+// every band, the one with the fewest channels comes first.
 func (t *Tuning) rankOverall() {
 	for i, s := range t.Settings {
 		if s.Out != "" || s.Inert || i > 0 && !slices.ContainsFunc(t.Bands, func(b Band) bool { return b.beatsBaseline(i) }) {
@@ -466,9 +512,28 @@ func (t *Tuning) rankOverall() {
 		}
 	}
 	slices.SortStableFunc(t.One, func(a, b Choice) int { return cmp.Compare(a.Mean, b.Mean) })
+	if t.bestSetting() == 0 {
+		return
+	}
+	cheapest := t.One[0].Setting
+	for i, c := range t.One {
+		trails := func(b Band) bool { return b.entry(c.Setting).trails(b.entry(cheapest), t.Margin) }
+		leaner := isFewer(t.totalChannels(c.Setting), t.totalChannels(t.One[0].Setting))
+		if c.Setting != 0 && leaner && !slices.ContainsFunc(t.Bands, trails) {
+			copy(t.One[1:], t.One[:i])
+			t.One[0] = c
+		}
+	}
+}
+
+func (t *Tuning) totalChannels(setting int) (sum int) {
+	for i := range t.Bands {
+		sum += t.Bands[i].entry(setting).Channels
+	}
+	return sum
 }
 
 // beatsBaseline reports whether a setting is significantly faster than the baseline in this band.
 func (b *Band) beatsBaseline(setting int) bool {
-	return slices.ContainsFunc(b.Entries, func(e Entry) bool { return e.Setting == setting && e.Verdict == Faster })
+	return b.entry(setting).Verdict == Faster
 }

@@ -43,6 +43,9 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	default:
 		t.concludeTested(&c)
 	}
+	if t.Advice != nil {
+		t.concludeAdvice(&c)
+	}
 	if len(out) > 0 {
 		c.Verdict, c.Data = record.Fail, "FAILED with "+textfmt.List(out, 3)+": disqualified, regardless of speed"
 	}
@@ -142,8 +145,8 @@ func (t *Tuning) concludeTested(c *conclusion.Conclusion) {
 				won++
 			}
 		}
-		parts = append(parts, fmt.Sprintf("%s is the best single setting: %s at %s, faster in %d of %d size ranges",
-			t.label(best), ratioText(*gain.Change), t.bandName(gainAt), won, len(t.Bands)))
+		parts = append(parts, fmt.Sprintf("%s is the best single setting: %s at %s%s, faster in %d of %d size ranges",
+			t.label(best), ratioText(*gain.Change), t.bandName(gainAt), gainAt.channelsText(best), won, len(t.Bands)))
 		if loss != nil {
 			parts[len(parts)-1] += fmt.Sprintf(", but %s at %s", ratioText(*loss.Change), t.bandName(lossAt))
 		}
@@ -158,6 +161,9 @@ func (t *Tuning) concludeTested(c *conclusion.Conclusion) {
 	case gain != nil:
 		parts = append(parts, "over all sizes, the baseline is the best single setting")
 		c.Next = fmt.Sprintf("use %s only for jobs of %s", t.label(gain.Setting), t.bandName(gainAt))
+	case t.wanted > 0:
+		parts = append(parts, "no setting is significantly faster over a whole size range, but gains and losses in one can cancel")
+		c.Verdict, c.Next = record.Unknown, fmt.Sprintf("sweep again with --launches %d, to judge each size", t.wanted)
 	default:
 		parts = append(parts, "the baseline is the best: no setting is significantly faster")
 		c.Next = "keep the current settings"

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"math"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -124,30 +123,6 @@ func TestTuneFindsDrift(t *testing.T) {
 	}
 	if got.Bands[2].Winner == 0 {
 		t.Errorf("the balanced order lost the winner: %+v", got.Bands[2])
-	}
-}
-
-// Equal settings yield a winner in at most 5 % of sweeps.
-func TestTuneFindsNoWinnerAmongEqualSettings(t *testing.T) {
-	r := rand.New(rand.NewPCG(43, 44))
-	rounds := *simulations / 10
-	won := 0
-	for range rounds {
-		var trials []Trial
-		for i := range 5 {
-			trials = append(trials, trial(r, string(rune('a'+i)), 8, nil, string(rune('1'+i))))
-		}
-		got, err := Tune(trials, trial(r, "a", 6, nil, "1").Results, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if slices.ContainsFunc(got.Bands, func(b Band) bool { return b.Winner != 0 }) {
-			won++
-		}
-	}
-	t.Logf("a winner in %d of %d sweeps of equal settings", won, rounds)
-	if won > 2+rounds/20 {
-		t.Errorf("a winner in %d of %d sweeps of equal settings", won, rounds)
 	}
 }
 

@@ -87,7 +87,7 @@ func (t *Tuning) outcome(b *Band) string {
 	case b.Winner == 0:
 		text += "no setting is significantly faster than the baseline"
 	default:
-		text += t.label(b.Winner) + " wins"
+		text += t.label(b.Winner) + " wins" + b.channelsText(b.Winner)
 		if len(tied) > 0 {
 			text += "; not significantly slower: " + strings.Join(tied, ", ")
 		}
@@ -96,6 +96,18 @@ func (t *Tuning) outcome(b *Band) string {
 		text += fmt.Sprintf("; noise (baseline against itself) is up to %s", textfmt.Percent(*b.Noise))
 	}
 	return text
+}
+
+// channelsText returns " with 8 channels (baseline: 16)", or as much of it as is known.
+func (b *Band) channelsText(setting int) string {
+	own, base := b.entry(setting).Channels, b.entry(0).Channels
+	switch {
+	case own == 0:
+		return ""
+	case base == 0 || base == own:
+		return " with " + textfmt.Count(own, "channel")
+	}
+	return fmt.Sprintf(" with %s (baseline: %d)", textfmt.Count(own, "channel"), base)
 }
 
 // settingLines returns the effect of each setting, one line each.
@@ -123,7 +135,7 @@ func (t *Tuning) settingLines() (lines []string) {
 	return lines
 }
 
-// recommendation returns the best single setting, its cost, and the shell lines of all winners.
+// recommendation returns the best single setting, its cost, and the shell lines of all winners, unless the advice is refuted.
 func (t *Tuning) recommendation() (lines []string) {
 	shown := map[int]bool{}
 	switch {
@@ -150,6 +162,15 @@ func (t *Tuning) recommendation() (lines []string) {
 		lines = append(lines, "these losses compare medians; ignore a loss that is smaller than the noise")
 		shown[best.Setting] = true
 	}
+	if a := t.Advice; a != nil {
+		lines = append(lines, t.adviceText())
+		if a.Outcome == Refuted {
+			return lines
+		}
+		if a.Setting == 0 && a.Outcome == Confirmed {
+			return append(lines, indented(a.Lines)...)
+		}
+	}
 	for i := range t.Bands {
 		shown[t.Bands[i].Winner] = true
 	}
@@ -159,10 +180,15 @@ func (t *Tuning) recommendation() (lines []string) {
 			if len(t.Settings[i].Lines) == 0 {
 				lines = append(lines, "    # nothing to set: the defaults")
 			}
-			for _, l := range t.Settings[i].Lines {
-				lines = append(lines, "    "+textfmt.Printable(l))
-			}
+			lines = append(lines, indented(t.Settings[i].Lines)...)
 		}
+	}
+	return lines
+}
+
+func indented(shell []string) (lines []string) {
+	for _, l := range shell {
+		lines = append(lines, "    "+textfmt.Printable(l))
 	}
 	return lines
 }

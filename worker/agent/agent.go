@@ -19,6 +19,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
+	"busbw/worker/nccl/tuner"
 )
 
 // An agent serves a worker's HTTPS API and runs one job at a time.
@@ -81,6 +82,10 @@ func (a *agent) handleStart(w http.ResponseWriter, r *http.Request) {
 	id := launch.JobID(p)
 	if !validID.MatchString(id) || p.Node < 0 || p.Node >= len(p.Nodes) {
 		refuse(w, http.StatusBadRequest, fmt.Errorf("job %q for node %d of %d: not valid", id, p.Node, len(p.Nodes)))
+		return
+	}
+	if err := tuner.CheckRules(p.Tuner); err != nil {
+		refuse(w, http.StatusBadRequest, err)
 		return
 	}
 	if !validID.MatchString(p.Command) {

@@ -23,6 +23,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/worker/check"
+	"busbw/worker/nccl/tuner"
 	"busbw/worker/node"
 	"busbw/worker/topo"
 )
@@ -33,6 +34,7 @@ func (a *agent) handleNode(w http.ResponseWriter, _ *http.Request) {
 		Host: a.self.Host, Version: a.opts.Version, OS: runtime.GOOS + "/" + runtime.GOARCH,
 		CPU: cpuModel(), CPUs: runtime.NumCPU(), Net: a.self.Choice, Defaults: defaults(),
 	}
+	_, info.Tuner = tuner.Installed()
 	gpus, _ := topo.GPUs(os.DirFS("/")) // an unreadable bus counts as having no GPUs
 	info.GPUs = node.CountVendor(gpus, record.NVIDIA)
 	var u unix.Utsname

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"unsafe"
@@ -22,7 +23,8 @@ import (
 type ncclEngine struct {
 	library nccl.Library // Version is 0 until it is loaded
 	log     ncclLog
-	key     string // identifies the current communicators
+	tuner   *os.File // Spec.Tuner; it stays open, because the plugin reads it for each communicator
+	key     string   // identifies the current communicators
 }
 
 // openNCCL loads NCCL and creates the unique IDs of the groups whose first rank is local.
@@ -72,6 +74,11 @@ func (r *runner) loadNCCL() (err error) {
 	}
 	if l := &r.nccl.log; r.spec.Diagnose && l.stopCopying == nil {
 		l.stopCopying = copyToStderr(l.file)
+	}
+	if r.spec.Tuner != "" {
+		if err := r.useTuner(); err != nil {
+			return err
+		}
 	}
 	r.nccl.library, err = nccl.OpenFile(settings.LibraryFile(r.spec.NCCL[settings.LibraryName]))
 	return err

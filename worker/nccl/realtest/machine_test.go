@@ -131,6 +131,9 @@ func (m machine) busbw(line string, more ...string) outcome {
 	words := strings.Fields(line)
 	verb := slices.IndexFunc(words, func(w string) bool { return !strings.Contains(w, "=") })
 	defaults := strings.Fields("--engine nccl -c 0 -n 3 -w 1 --no-rotate")
+	if slices.Contains(words, "--resume") {
+		defaults = nil
+	}
 	cmd, stdout, stderr := clitest.Command(m.T, slices.Concat(words[verb:verb+1], defaults, words[verb+1:], more)...)
 	cmd.Env = slices.DeleteFunc(cmd.Env, func(v string) bool { return strings.HasPrefix(v, "NCCL_") })
 	cmd.Env = slices.Concat(cmd.Env, []string{"LD_LIBRARY_PATH=" + m.dir}, words[:verb])

@@ -89,6 +89,14 @@ func TestSweepReportsUselessVariants(t *testing.T) {
 	}
 }
 
+func TestFailedVariantHasOneReason(t *testing.T) {
+	o := newMachine(t, newest).busbw("sweep --local 2x1 --sizes 1M,2M,4M,8M --env NCCL_ALGO=NVLS --launches 2 --aa 0")
+	progress := strings.TrimPrefix(o.all, o.stdout)
+	if strings.Count(progress, "No algorithm") != 1 || !strings.Contains(progress, "NCCL_ALGO=NVLS failed: global all_reduce on nccl") {
+		t.Error(progress)
+	}
+}
+
 func TestSweepKeepsTheOperationsThatRun(t *testing.T) {
 	m := newMachine(t, newest)
 	v := m.sweep("sweep --local 1x2 --sizes 1M --op broadcast,all_reduce --env NCCL_ALGO=Tree")["NCCL_ALGO=Tree"]
@@ -115,5 +123,21 @@ func TestEveryOperationRunsUnderTheLinesOfASweep(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Since 2.31, NCCL fails the other operations if an algorithm for all_reduce meets a protocol for all.
+func TestLinesOfASweepSuitTheBaseline(t *testing.T) {
+	for baseline, swept := range map[string]string{"NCCL_PROTO=Simple": "NCCL_ALGO=Tree", "NCCL_ALGO=Ring": "NCCL_PROTO=Simple"} {
+		m := newMachine(t, newest)
+		v := m.sweep(baseline + " sweep --local 1x2 --sizes 1M --env " + swept)[swept]
+		variables := baseline + strings.NewReplacer("export", "", "'", "").Replace(strings.Join(v.Lines, " "))
+		const run = " run --local 1x2 --scope global --sizes 1M --op " + tunedOps
+		without := m.measure(5, baseline+run)
+		for i, r := range m.measure(5, variables+run) {
+			if r.Error != "" || (r.Op == "all_reduce") == (choiceOf(r) == choiceOf(without[i])) {
+				t.Errorf("%s under %s: choice %v, before %v, error %q", r.Op, variables, choiceOf(r), choiceOf(without[i]), r.Error)
+			}
+		}
 	}
 }

@@ -59,21 +59,29 @@ reduce,0,18446744073709551615,ring,simple,0,-1,-1`)
 	}
 }
 
-// The whole path of a user: a sweep on two hosts, the lines that it prints, and a run with them. The winner is
-// planted, because the kernels do not run.
+// The whole path of a user: a sweep on two hosts, at first without the plugin, the lines that it prints, and a run with
+// them. The winner is planted, because the kernels do not run.
 func TestSweepPrintsWorkingTunerLines(t *testing.T) {
-	m := newMachine(t, newest, "REALNCCL_FASTER_WITH=NCCL_PROTO")
+	m := newMachine(t, newest, "REALNCCL_CROSSOVER=4194304")
 	program := clitest.Binary()
 	t.Setenv("BUSBW_TEST_BINARY", m.path("bin/busbw"))
 	if out, err := exec.Command("install", "-D", program, clitest.Binary()).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	buildTuner(t, m.path("lib/busbw/"+tuner.Library))
+	o := m.busbw("sweep --local 2x1 --sizes 1M,4M,8M --env NCCL_PROTO=LL --aa 0 --output", m.path("sweep"))
+	if _, next, _ := strings.Cut(o.stdout, "\nnext "); o.status != 0 || !strings.Contains(next, "install busbw") {
+		t.Fatalf("without the plugin: exit %d\n%s", o.status, o.all)
+	}
 
-	o := m.busbw("sweep --local 2x1 --sizes 1M,4M --env NCCL_PROTO=LL --aa 0")
+	buildTuner(t, m.path("lib/busbw/"+tuner.Library))
+	o = m.busbw("sweep --resume", m.path("sweep"))
+	shown, _, _ := clitest.Run(t, "results", "show", m.path("sweep"))
+	if shown != o.stdout || !strings.Contains(shown, "the tuner file is confirmed") {
+		t.Errorf("the sweep printed\n%s\nand reads back as\n%s", o.all, shown)
+	}
 	var env []string
-	for line := range strings.Lines(o.all) {
-		if _, variable, ok := strings.Cut(line, "export NCCL_TUNER_"); ok {
+	for line := range strings.Lines(o.stdout) {
+		if variable, ok := strings.CutPrefix(line, "    export NCCL_TUNER_"); ok {
 			env = append(env, "NCCL_TUNER_"+variable)
 		}
 	}

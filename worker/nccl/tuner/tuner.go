@@ -2,8 +2,10 @@
 package tuner
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 // Library is the plugin's file name.
@@ -22,4 +24,25 @@ func Find(executable string) (path string, ok bool) {
 		}
 	}
 	return "", false
+}
+
+// Installed returns the path of this program's plugin.
+func Installed() (path string, ok bool) {
+	executable, err := os.Executable()
+	if err != nil {
+		return "", false
+	}
+	return Find(executable)
+}
+
+// maxFileBytes is MAX_FILE_BYTES of tuner.c.
+const maxFileBytes = 1 << 20
+
+// CheckRules returns an error unless a job's text can be nothing but rules. It becomes a file on the node, which must
+// be of no use as a library, or as another file that a variable names.
+func CheckRules(text string) error {
+	if len(text) > maxFileBytes || strings.Trim(text, "abcdefghijklmnopqrstuvwxyz0123456789_-,\n") != "" {
+		return errors.New("tuner rules: expected at most 1 MiB of lines with lowercase words and numbers, separated by commas")
+	}
+	return nil
 }

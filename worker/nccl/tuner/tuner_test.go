@@ -224,3 +224,13 @@ func TestFindsWhatBuildWrites(t *testing.T) {
 		}
 	}
 }
+
+func TestJobsCarryOnlyRules(t *testing.T) {
+	const rule = "allreduce,1,2,nvls_tree,ll128,0,-1,16\n"
+	for text, ok := range map[string]bool{"": true, rule + rule: true, rule + "\x00" + rule: false, rule + "NCCL_ALGO=Ring\n" + rule: false,
+		strings.Repeat(rule, maxFileBytes/len(rule)+1): false} {
+		if err := CheckRules(text); (err == nil) != ok {
+			t.Errorf("%.80q: %v", text, err)
+		}
+	}
+}

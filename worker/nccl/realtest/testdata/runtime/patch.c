@@ -41,9 +41,20 @@ static int patient_accept(int fd, struct sockaddr *address, socklen_t *size) {
   return accept(fd, address, size);
 }
 
+_Atomic bool chose_badly;
+
 // traced_vfprintf sees the lines of NCCL's log before they are formatted.
 static int traced_vfprintf(FILE *file, const char *format, va_list args) {
-  if (strstr(format, " Bytes -> ")) note("choice");
+  if (strstr(format, " Bytes -> ")) {
+    char line[1024];
+    va_list copy;
+    va_copy(copy, args);
+    vsnprintf(line, sizeof line, format, copy);
+    va_end(copy);
+    const char *crossover = fake_text("REALNCCL_CROSSOVER"), *size = strstr(line, "AllReduce: ");
+    if (crossover && size) chose_badly = (atol(strchr(size, ' ')) > atol(crossover)) == (strstr(size, "proto LL ") != NULL);
+    note("choice");
+  }
   return vfprintf(file, format, args);
 }
 

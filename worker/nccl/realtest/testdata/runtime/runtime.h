@@ -8,7 +8,7 @@
 //   REALNCCL_TRACE=file        gets a line for each launch and run of a kernel, each logged choice, and each destroy
 //                              and abort that succeeds
 //   REALNCCL_STALL=file        the kernel that deletes this file hangs until an abort
-//   REALNCCL_FASTER_WITH=name  kernels take 20 ms unless this variable is set
+//   REALNCCL_CROSSOVER=bytes   an AllReduce takes 100 ms with LL above this size, and with other protocols up to it
 //   REALNCCL_CALLS=1           the trace also gets GPU 0's calls of NCCL
 //   REALNCCL_PAYLOAD=whole     copy-engine collectives move data; with "short", each copy loses its last 4 bytes
 #include "../../../../gpu/testdata/fakecuda/fake.h"
@@ -35,6 +35,8 @@ void fake_adopt(u64 at, u64 size);
 
 // payload_function returns the driver's function that REALNCCL_PAYLOAD replaces, or NULL.
 void *payload_function(const char *name);
+
+extern _Atomic bool chose_badly; // the latest logged choice, by REALNCCL_CROSSOVER
 
 // note appends a line to REALNCCL_TRACE.
 void note(const char *event);

@@ -69,10 +69,10 @@ int cudaStreamIsCapturing(CUstream stream, int *capturing) { return cudaStreamGe
 static bool aborted;
 
 static void run_kernel(void *unused) {
-  const char *stall = fake_text("REALNCCL_STALL"), *faster = fake_text("REALNCCL_FASTER_WITH");
+  const char *stall = fake_text("REALNCCL_STALL");
   if (stall && unlink(stall) == 0)
     while (!__atomic_load_n(&aborted, __ATOMIC_RELAXED)) usleep(1000);
-  if (faster && !getenv(faster)) usleep(20000);
+  if (chose_badly) usleep(100000);
   note("run");
 }
 

@@ -1,0 +1,127 @@
+package measure
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"time"
+
+	"busbw/coordinator/settings"
+	"busbw/reports/atomicfile"
+	"busbw/reports/compare"
+	"busbw/reports/textfmt"
+)
+
+// skippedName is the file in a confirmation's directory that says why it was skipped.
+const skippedName = "skipped.txt"
+
+// confirmation returns the sweep of two variants that measures t.Advice, without its files, and their directory. That
+// is named after the advice, which further launches or another margin may change.
+func (s *SweepResult) confirmation(t *compare.Tuning) (c SweepResult, dir string) {
+	name := fmt.Sprintf("confirm-%02d", t.Advice.Setting)
+	if t.Advice.Setting == 0 {
+		name = fmt.Sprintf("confirm-tuner-%.4x", sha256.Sum256([]byte(t.Advice.Rules)))
+	}
+	launches := t.Settings[0].Launches // as many as it took to find the gain
+	return SweepResult{Dir: s.Dir, Manifest: Manifest{
+		Engine: s.Manifest.Engine, Run: s.Manifest.Run + "-confirm", Seed: s.Manifest.Seed + 1, Launches: launches + launches%2,
+		Variants: []settings.Variant{{Name: settings.BaseName}, {Name: "advice"}},
+	}}, filepath.Join(s.Dir, name)
+}
+
+// readConfirmation gives t.Advice its stored outcome.
+func (s *SweepResult) readConfirmation(t *compare.Tuning) error {
+	t.Advice.Resume = "busbw sweep --resume " + textfmt.ShellQuote(s.Dir)
+	c, dir := s.confirmation(t)
+	if why, err := settings.ReadFile(filepath.Join(dir, skippedName)); err == nil {
+		t.Advice.Outcome, t.Advice.Why = compare.Skipped, string(why)
+		return nil
+	}
+	if err := c.readFiles(dir); err != nil || c.Unfinished() != "" {
+		return err
+	}
+	return t.Confirm(c.files[0].results, c.files[1].results)
+}
+
+// unmeasuredAdvice returns the comparison if its advice has yet to be measured, and nil otherwise.
+func (s *sweep) unmeasuredAdvice() (*compare.Tuning, error) {
+	t, err := s.Compare(s.opts.Margin)
+	if err != nil || t == nil || t.Advice == nil || t.Advice.Outcome == compare.Confirmed || t.Advice.Outcome == compare.Refuted {
+		return nil, err
+	}
+	return t, nil
+}
+
+// confirm measures the sweep's advice against the baseline.
+func (s *sweep) confirm(ctx context.Context, began time.Time) (err error) {
+	t, err := s.unmeasuredAdvice()
+	if t == nil {
+		return err
+	}
+	result, dir := s.confirmation(t)
+	launches := 2 * result.Manifest.Launches
+	if b := s.opts.Budget; b > 0 && len(s.launchTimes) > 0 && time.Since(began)+time.Duration(launches)*s.typicalLaunchTime() > b {
+		fmt.Fprintf(s.Errs, "busbw: note: the budget of %s leaves no time to confirm the advice; continue with %s\n", b, t.Advice.Resume)
+		return nil
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	if t.Advice.Setting == 0 {
+		if skipped, err := s.skipWithoutPlugin(ctx, filepath.Join(dir, skippedName)); skipped || err != nil {
+			return err
+		}
+	}
+	l := *s.launcher
+	l.runID = result.Manifest.Run
+	c := &sweep{launcher: &l, SweepResult: result, opts: s.opts, noted: s.noted, headed: s.headed,
+		workloads: []workload{s.workloads[0], s.advisedWorkload(t.Advice)}}
+	defer func() { err = errors.Join(err, c.close()) }()
+	if c.files, err = openVariantFiles(dir, c.Manifest.Variants); err != nil {
+		return err
+	}
+	fmt.Fprintf(s.Errs, "confirming the advice against the baseline in %d fresh launches\n", launches)
+	return c.runLaunches(ctx, began)
+}
+
+// advisedWorkload returns what a job runs that follows the advice.
+func (s *sweep) advisedWorkload(a *compare.Advice) workload {
+	w := s.workloads[a.Setting]
+	req := *w.req
+	req.Tuner, req.NCCL = a.Rules, maps.Clone(req.NCCL)
+	for name, value := range s.advisedVariant(a.Setting).Settings {
+		if req.NCCL != nil && settings.IsVariable(name) {
+			req.NCCL[name] = value
+		}
+	}
+	w.req = &req
+	return w
+}
+
+// skipWithoutPlugin reports whether a worker lacks the tuner plugin, and keeps the reason in a file for as long as one does.
+func (s *sweep) skipWithoutPlugin(ctx context.Context, path string) (skipped bool, err error) {
+	var lacking []string
+	for i, info := range s.describeAll(ctx, s.members) {
+		if info.Host == "" {
+			return false, cmp.Or(ctx.Err(), fmt.Errorf("%s does not answer: when it is back, continue with busbw sweep --resume %s",
+				s.members[i].Host, textfmt.ShellQuote(s.Dir)))
+		}
+		if !info.Tuner {
+			lacking = textfmt.AppendUnique(lacking, s.members[i].Host)
+		}
+	}
+	if lacking != nil {
+		why := "the step was skipped, because busbw's tuner plugin is missing, or busbw too old, on " + textfmt.List(lacking, 5)
+		return true, atomicfile.Replace(path, atomicfile.Text(why))
+	}
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return false, err
+	}
+	return false, nil
+}

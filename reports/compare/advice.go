@@ -1,0 +1,222 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"busbw/reports/conclusion"
+	"busbw/reports/record"
+	"busbw/reports/stats"
+	"busbw/reports/textfmt"
+)
+
+// Outcome is what became of measuring a sweep's advice.
+type Outcome string
+
+// The outcomes. Only confirmed advice is recommended.
+const (
+	Pending   Outcome = "pending"     // launches are missing
+	Skipped   Outcome = "skipped"     // the nodes cannot run it
+	Confirmed Outcome = "confirmed"   // significantly faster where the sweep said so
+	Refuted   Outcome = "unconfirmed" // measured, and not significantly faster, or harmful
+)
+
+// Advice is what a sweep recommends: the lines of one setting, or the tuner file. The best of many settings is partly
+// lucky, so the advice is measured against the baseline in fresh launches.
+type Advice struct {
+	Setting   int      `json:"setting,omitempty"` // 0 for the tuner file
+	Lines     []string `json:"lines,omitempty"`   // the caller sets those of the tuner file
+	Displaces string   `json:"displaces,omitempty"`
+	Outcome   Outcome  `json:"outcome"`
+	Why       string   `json:"why,omitempty"`     // it is not confirmed
+	Gain      *Entry   `json:"gain,omitempty"`    // in fresh launches, over the sizes at which it won
+	Overall   *Entry   `json:"overall,omitempty"` // the same over all sizes
+	Rules     string   `json:"-"`                 // the lines of the tuner file that busbw's plugin applies
+	Resume    string   `json:"-"`                 // the command that measures it; the caller sets it
+
+	won          []*Band
+	caution      string
+	loss         string // the largest significant one in fresh launches
+	disqualified bool
+}
+
+// ownTuner is the name that NCCL logs for busbw's plugin.
+const ownTuner = "busbw"
+
+// Advise sets t.Advice, unless the baseline is the best. It prefers the lines, which need no plugin, unless the tuner
+// file avoids their loss or gains more than the margin over them.
+func (t *Tuning) Advise(trials []Trial) {
+	best := t.bestSetting()
+	lines := &Advice{Setting: best, Lines: t.Settings[best].Lines, Outcome: Pending, caution: t.Settings[best].caution}
+	file := &Advice{Outcome: Pending}
+	var rules []tunedRange
+	for _, head := range t.tunedHeads(trials[0].Results) {
+		ranges, _ := t.tunedRanges(head, trials)
+		rules = append(rules, slices.DeleteFunc(ranges, func(r tunedRange) bool { return r.algorithm == "" })...)
+	}
+	for _, r := range rules {
+		file.Rules += r.String()
+	}
+	lead, needed := 0.0, math.Log1p(t.Margin) // of the file over the lines, as the logarithm of the mean speed
+	for i := range t.Bands {
+		b := &t.Bands[i]
+		if b.isTuned(rules, trials[0].Results) {
+			file.won = append(file.won, b)
+			lead += b.entry(b.Winner).logChange() / float64(len(t.Bands))
+		}
+		lead -= b.entry(best).logChange() / float64(len(t.Bands))
+		switch b.entry(best).Verdict {
+		case Faster:
+			lines.won = append(lines.won, b)
+		case Slower:
+			needed = 0
+		}
+	}
+	if file.Displaces = otherTuner(trials[0].Results); file.Displaces != "" && file.won != nil {
+		file.caution = fmt.Sprintf("busbw's tuner plugin displaces the baseline's (%s), also for operations and sizes that were not swept",
+			file.Displaces)
+		t.Warnings = append(t.Warnings, file.caution)
+	}
+	switch {
+	case file.won != nil && (best == 0 || lead > needed):
+		t.Advice = file
+	case best != 0:
+		t.Advice = lines
+	}
+}
+
+// isTuned reports whether a rule applies to a size of the band.
+func (b *Band) isTuned(rules []tunedRange, baseline []record.Result) bool {
+	return slices.ContainsFunc(b.onePerSize(baseline), func(r *record.Result) bool {
+		return slices.ContainsFunc(rules, func(l tunedRange) bool {
+			return l.op == r.Op && l.covers(r) && l.from <= uint64(r.Bytes) && uint64(r.Bytes) <= l.to
+		})
+	})
+}
+
+func (e *Entry) logChange() float64 {
+	if e.Change == nil {
+		return 0
+	}
+	return math.Log1p(*e.Change)
+}
+
+// otherTuner returns the name of a tuner plugin other than busbw's that NCCL loaded, or "".
+func otherTuner(results []record.Result) string {
+	for i := range results {
+		if name := results[i].Effective[record.NCCLTuner]; !slices.Contains([]string{"", record.NoTuner, ownTuner}, name) {
+			return textfmt.Sanitize(name, 100)
+		}
+	}
+	return ""
+}
+
+// Confirm judges t.Advice by fresh launches of the baseline and of the advice. The sizes at which it should gain were
+// chosen beforehand, so they make one test, which needs no correction.
+func (t *Tuning) Confirm(baseline, advised []record.Result) error {
+	fresh, err := Tune([]Trial{{Name: "the baseline", Results: baseline}, {Results: advised}}, nil, t.Margin)
+	if err != nil {
+		return err
+	}
+	a := t.Advice
+	a.Outcome = Refuted
+	if s := fresh.Settings[1]; s.Out != "" {
+		a.Why, a.disqualified = s.Out+": "+s.Why, true
+		return nil
+	}
+	var all, won []Row
+	var worst float64
+	for i := range fresh.Bands {
+		b := &fresh.Bands[i]
+		switch e := b.entry(1); {
+		case e.Verdict == Failed || e.Launches < b.Entries[0].Launches:
+			a.Why = fmt.Sprintf("it failed at %s: %s", fresh.bandName(b), firstError(advised))
+			return nil
+		case e.Verdict == Slower && *e.Change < worst:
+			worst, a.loss = *e.Change, ratioText(*e.Change)+" at "+fresh.bandName(b)
+		}
+		all = append(all, b.rows...)
+		for _, r := range b.rows {
+			if slices.ContainsFunc(a.won, func(w *Band) bool { return w.Head == b.Head && w.From <= r.Bytes && r.Bytes <= w.To }) {
+				won = append(won, r)
+			}
+		}
+	}
+	a.Gain, a.Overall = testOnce(won, t.Margin), testOnce(all, t.Margin)
+	switch {
+	case a.Gain == nil || a.Overall == nil:
+		a.Gain, a.Overall, a.Why = nil, nil, "too few launches have a result at every size"
+	case a.Gain.Verdict != Faster:
+		a.Why = "it is not significantly faster"
+	case a.Overall.Verdict == Slower, a.Setting == 0 && a.loss != "": // the purpose of the file is to lose nowhere
+		a.Why = "it loses elsewhere"
+	default:
+		a.Outcome = Confirmed
+	}
+	return nil
+}
+
+// testOnce compares the second side with the first over some rows. It returns nil if the launches are too few.
+func testOnce(rows []Row, margin float64) *Entry {
+	base, mine := scores(rows, 0), scores(rows, 1)
+	between, ok := stats.RatioInterval(mine, base)
+	if !ok {
+		return nil
+	}
+	_, p := stats.MannWhitney(mine, base)
+	return &Entry{Launches: len(mine), Change: new(stats.Median(mine)/stats.Median(base) - 1),
+		Between: &[2]float64{between[0] - 1, between[1] - 1}, P: &p, Verdict: verdictFor(between, p, margin)}
+}
+
+func (t *Tuning) adviceName() string {
+	if t.Advice.Setting == 0 {
+		return "the tuner file"
+	}
+	return t.label(t.Advice.Setting)
+}
+
+// adviceText returns a sentence on the outcome of the advice.
+func (t *Tuning) adviceText() string {
+	a := t.Advice
+	text := t.adviceName() + " is confirmed"
+	if a.Outcome != Confirmed {
+		text = t.adviceName() + " is NOT confirmed: " + textfmt.SanitizeText(cmp.Or(a.Why, "its fresh launches are missing"))
+	}
+	if g := a.Gain; g != nil {
+		text += fmt.Sprintf(": in %d fresh launches, %s (95%% CI %s to %s) where it won, %s over all sizes", g.Launches,
+			changeText(*g.Change), changeText(g.Between[0]), changeText(g.Between[1]), changeText(*a.Overall.Change))
+		if a.loss != "" {
+			text += ", " + a.loss
+		}
+	}
+	return text
+}
+
+// concludeAdvice adds the outcome of the advice, which decides the next step.
+func (t *Tuning) concludeAdvice(c *conclusion.Conclusion) {
+	a := t.Advice
+	c.Speed += "; " + t.adviceText()
+	if a.Setting == 0 && a.caution != "" {
+		c.Note = strings.TrimSuffix(a.caution+"; "+c.Note, "; ")
+	}
+	switch a.Outcome {
+	case Confirmed:
+		commands := a.Lines
+		if a.Setting == 0 { // a leading comment would hide the rest
+			commands = slices.DeleteFunc(slices.Clone(commands), func(l string) bool { return strings.HasPrefix(l, "#") })
+		}
+		c.Verdict, c.Next = record.Pass, textfmt.Printable(strings.Join(commands, "; "))
+	case Refuted:
+		c.Verdict, c.Next = record.Unknown, "keep the current settings"
+	case Skipped:
+		c.Verdict, c.Next = record.Unknown, "install busbw with its tuner plugin on every node, then: "+a.Resume
+	case Pending:
+		c.Verdict, c.Next = record.Unknown, a.Resume
+	}
+	if a.disqualified {
+		c.Verdict, c.Data = record.Fail, "FAILED with "+t.adviceName()+": disqualified, regardless of speed"
+	}
+}
