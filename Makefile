@@ -171,7 +171,7 @@ test-selftest: ## busbw selftest on every platform, and with a failure, a hang a
 # make test-nodes does this for HGX H100 only.
 .PHONY: test-platforms
 test-platforms: ## two modelled nodes of each NVIDIA platform against the built-in limits (root)
-	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 20m -run 'TestShippedLimits|TestRateFaults|TestThreeFaults' -all-platforms
+	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 20m -run 'TestShippedLimits|TestAcceptField|TestRateFaults|TestThreeFaults' -all-platforms
 
 # The modelled run takes over a minute of CPU for a small size, because it has thousands of iterations.
 .PHONY: test-defaults

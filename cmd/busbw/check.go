@@ -254,9 +254,10 @@ func (f *checkFlags) missingWorkers(workers, members []cluster.Member) (found []
 
 // checkCaptures checks the saved output in --from.
 func (f *checkFlags) checkCaptures(stdin io.Reader, errs io.Writer) ([]record.Finding, error) {
-	return capture.CheckFiles(f.from, capture.CheckOptions{
+	found, err := capture.CheckFiles(f.from, capture.CheckOptions{
 		Stdin: stdin, Gbps: f.rate, Compare: compareFact, Warn: func(warnings []string) { warn(errs, warnings) },
 	})
+	return append(found, launch.CompareLinks(found)...), err
 }
 
 // compareFact compares a fact of saved output by the rules for live nodes.

@@ -2,8 +2,12 @@ package launch
 
 import (
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // Scopes returns the values of --scope.
@@ -42,8 +46,7 @@ func Groups(scope string, nodes []Node) ([][]int, error) {
 	}
 	for _, g := range groups {
 		if len(g) != len(groups[0]) {
-			return nil, fmt.Errorf("scope %s needs the same number of ranks on every node: one group would have %d ranks and another %d",
-				scope, len(groups[0]), len(g))
+			return nil, fmt.Errorf("scope %s needs the same number of ranks on every node: %s", scope, describeRanks(nodes))
 		}
 	}
 	return groups, nil
@@ -103,4 +106,17 @@ func Ranks(nodes []Node) (n int) {
 		n += p.Ranks
 	}
 	return n
+}
+
+// describeRanks says which nodes have how many ranks: "3 on n7, 4 on n[1-6]".
+func describeRanks(nodes []Node) string {
+	hosts := map[int][]string{}
+	for _, n := range nodes {
+		hosts[n.Ranks] = append(hosts[n.Ranks], n.Host)
+	}
+	var parts []string
+	for _, ranks := range slices.Sorted(maps.Keys(hosts)) {
+		parts = append(parts, fmt.Sprintf("%d on %s", ranks, textfmt.Hostlist(hosts[ranks])))
+	}
+	return strings.Join(parts, ", ")
 }

@@ -25,7 +25,7 @@ func checkGPUs(s *snapshot) []record.Finding {
 	if len(seen) == 0 && s.hides(record.GPUs) {
 		return []record.Finding{newFinding(findingid.GPUCount, "GPUs", record.Unknown, "this process has none of the machine's GPUs")}
 	}
-	if len(s.GPUs) == 0 {
+	if len(s.GPUs) == 0 && len(s.machine.Lost) == 0 {
 		if len(seen) == 0 && s.exists(pciDir) {
 			return []record.Finding{newFinding(findingid.GPUCount, "GPUs", record.NA, "no GPU on the PCI bus")}
 		}
@@ -106,10 +106,24 @@ func checkKernelLog(s *snapshot) []record.Finding {
 		return []record.Finding{f}
 	}
 	out, found := capture.Kernel(sinceLastBoot(log), "", judge.Origin(from))
-	if !found {
+	out = slices.DeleteFunc(out, func(f record.Finding) bool { return s.isOnHiddenCard(f.Device) })
+	if !found || len(out) == 0 {
 		out = []record.Finding{newFinding(findingid.GPUXid, "kernel log", record.Pass, "no Xid or hardware errors")}
 	}
 	return out
+}
+
+// lacksGPUDirect reports whether the GPUs have no GPUDirect RDMA by design. Of an unfamiliar model, CUDA's denial counts
+// only if no missing module can explain it.
+func (s *snapshot) lacksGPUDirect() bool {
+	if len(s.GPUs) == 0 || slices.ContainsFunc(s.opts.Probes, func(p Probe) bool { return p.GPU != "" || p.Obstacle == judge.CUDAFailed }) {
+		return false
+	}
+	denied := len(s.opts.Probes) > 0 && s.opts.Probes[0].Unsupported && s.exists("sys/module/nvidia_peermem")
+	return !slices.ContainsFunc(s.GPUs, func(g record.GPU) bool {
+		_, _, _, isForServers := judge.Wiring(g.Name)
+		return !judge.LacksGPUDirect(g.Name) && (!denied || isForServers)
+	})
 }
 
 // checkGPUDirect reports whether GPU memory could be registered with each NIC. If that was not tried, it judges by
@@ -119,6 +133,10 @@ func checkGPUDirect(s *snapshot) []record.Finding {
 	if gpus == 0 || len(s.hcas) == 0 {
 		return []record.Finding{newFinding(findingid.GPUDirect, "GPUDirect RDMA", record.NA,
 			fmt.Sprintf("needs GPUs and RDMA devices; found %d and %d", gpus, len(s.hcas)))}
+	}
+	if s.lacksGPUDirect() {
+		return []record.Finding{newFinding(findingid.GPUDirect, "GPUDirect RDMA", record.NA,
+			s.GPUs[0].Name+" does not support it, so data goes through host memory")}
 	}
 	d := judge.GPUDirect{Origin: "node", NICs: len(s.hcas), GPUs: gpus}
 	amd := len(s.GPUs) > 0 && node.CountVendor(s.GPUs, record.AMD) == len(s.GPUs) // amdgpu needs no peer memory module

@@ -8,12 +8,20 @@ import (
 	"busbw/rdma"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/worker/judge"
 	"busbw/worker/topo"
 )
 
 // hides reports whether the node has devices of a class that this process may not use.
 func (s *snapshot) hides(class record.DeviceClass) bool {
 	return record.CountHidden(s.machine.Hidden, class) > 0
+}
+
+// isOnHiddenCard reports whether a device is in a slot of which this process has nothing.
+func (s *snapshot) isOnHiddenCard(d record.Device) bool {
+	isOn := func(address string) bool { return address != "" && record.Device{PCI: address}.Card() == d.Card() }
+	return slices.ContainsFunc(s.machine.Hidden, func(h record.HiddenDevice) bool { return isOn(h.PCI) }) &&
+		!slices.ContainsFunc(s.pci, func(own judge.PCI) bool { return isOn(own.Addr) })
 }
 
 // checkHidden names the devices that no other check sees.

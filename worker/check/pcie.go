@@ -3,6 +3,7 @@ package check
 import (
 	"encoding/binary"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 	"strconv"
@@ -33,46 +34,55 @@ func (s *snapshot) readPCI() []judge.PCI {
 			nics[physical] = max(nics[physical], sum)
 		}
 	}
-	busy := map[string]*bool{}
-	for _, g := range s.GPUs {
-		if g.PCI != "" {
-			busy[g.PCI] = nil
-			if g.UtilisationPct != nil {
-				b := *g.UtilisationPct >= 20
-				busy[g.PCI] = &b
-			}
-		}
-	}
-	var out []judge.PCI
-	var bridges []string
+	var out, direct []judge.PCI
 	for _, addr := range s.listDir(pciDir) {
-		var kind judge.Kind
-		_, gpu := busy[addr]
-		rate, nic := nics[addr]
-		switch {
-		case nic:
-			kind = judge.NIC
-		case gpu || !s.machine.Hides(addr) && topo.ReadDevice(s.Root, addr).IsGPU():
-			kind = judge.GPU
-		default:
-			continue
-		}
 		if topo.IsVirtualFunction(s.Root, addr) {
 			continue // it has no link of its own
 		}
-		d := s.readDevice(topo.ReadDevice(s.Root, addr), kind)
-		d.PortGbps, d.Busy = rate, busy[addr]
+		t := topo.ReadDevice(s.Root, addr)
+		gpu := slices.IndexFunc(s.GPUs, func(g record.GPU) bool { return g.PCI == addr })
+		switch rate, nic := nics[addr]; {
+		case nic:
+			d := s.readDevice(t, judge.NIC)
+			d.PortGbps = rate
+			out = append(out, d)
+		case gpu >= 0:
+			out = append(out, s.readGPU(t, s.GPUs[gpu]))
+		case t.IsGPU() && !s.machine.Hides(addr):
+			out = append(out, s.readGPU(t, record.GPU{Name: fmt.Sprintf("device %#04x", t.ID)}))
+		case t.IsDataDirect():
+			d := s.readDevice(t, judge.NIC)
+			d.DataDirect = true
+			direct = append(direct, d)
+		}
+	}
+	for _, gpu := range out {
+		if d, ok := judge.DataDirectOf(gpu, direct); ok {
+			out = append(out, d)
+		}
+	}
+	var bridges []string
+	for _, d := range out {
 		for _, b := range d.Path {
 			if !slices.Contains(bridges, b) {
 				bridges = append(bridges, b)
 			}
 		}
-		out = append(out, d)
 	}
 	for _, b := range bridges {
 		out = append(out, s.readDevice(topo.ReadDevice(s.Root, b), judge.Bridge))
 	}
 	return out
+}
+
+// readGPU adds what the driver knows of a GPU. One that a process holds keeps its link's speed, so it is not idle.
+func (s *snapshot) readGPU(t topo.Device, g record.GPU) judge.PCI {
+	d := s.readDevice(t, judge.GPU)
+	d.Name, d.C2C = g.Name, g.C2C != nil && *g.C2C
+	if u := g.UtilisationPct; u != nil && (*u >= 20 || len(g.ProcessIDs) == 0) {
+		d.Busy = new(*u >= 20)
+	}
+	return d
 }
 
 // readDevice adds AER counters and configuration space to what package topo has read of a device.
@@ -167,7 +177,7 @@ func (s *snapshot) devicesBehind(bridge string) (out []record.Device) {
 }
 
 func checkACS(s *snapshot) []record.Finding {
-	out := judge.ACSRedirects(s.devicesOfKind(judge.Bridge))
+	out := judge.ACS(s.devicesOfKind(judge.Bridge), s.pci)
 	gpus := len(s.devicesOfKind(judge.GPU))
 	for i, f := range out {
 		switch {
@@ -218,7 +228,14 @@ func checkIOMMU(s *snapshot) []record.Finding {
 			translated = append(translated, d.Subject())
 		}
 	}
-	switch {
+	switch gpu, function := s.splitDataDirect(); {
+	case gpu != "":
+		f.Verdict, f.Got = record.Fail, "GPU "+gpu+" and the data-direct function "+function+" are in different IOMMU groups"
+		f.Want, f.Remedy = "one group (rdma-core's rdma_topo)", "set the ACS bits at boot (rdma_topo write-grub-acs), and reboot"
+	case len(translated) > 0 && slices.ContainsFunc(s.pci, judge.PCI.OnC2C):
+		f.Verdict, f.Got = record.NA, "translates addresses; with NVLink-C2C, rdma-core's rdma_topo requires an IOMMU, in any mode"
+	case len(translated) > 0 && s.lacksGPUDirect():
+		f.Verdict, f.Got = record.NA, "translates addresses; harmless, as these GPUs have no GPUDirect"
 	case len(translated) > 0:
 		f.Verdict, f.Got = record.Warn, "translates addresses for "+strings.Join(translated[:min(4, len(translated))], ", ")
 		f.Want = "identity (iommu=pt) or off"
@@ -229,6 +246,21 @@ func checkIOMMU(s *snapshot) []record.Finding {
 		f.Verdict, f.Got = record.Unknown, "on; its mode for NICs and GPUs is not reported"
 	}
 	return []record.Finding{f}
+}
+
+// splitDataDirect returns the first GPU that is not in the IOMMU group of its data-direct function, and that function.
+// The kernel forms the groups at boot, so ACS bits that are set later do not join them.
+func (s *snapshot) splitDataDirect() (gpu, function string) {
+	group := func(d judge.PCI) string {
+		to, _ := fs.ReadLink(s.Root, path.Join(pciDir, d.Addr, "iommu_group")) // "" if unknown
+		return path.Base(to)
+	}
+	for _, g := range s.pci {
+		if d, ok := judge.DataDirectOf(g, s.pci); ok && !s.guest && group(d) != group(g) {
+			return g.Addr, d.Addr
+		}
+	}
+	return "", ""
 }
 
 func iommuOptions(cmdline string) string {
@@ -249,7 +281,20 @@ func checkDistance(s *snapshot) []record.Finding {
 	for _, d := range s.devicesOfKind(judge.GPU) {
 		switched[d.Addr] = len(d.Path) > 1 // more bridges than its root port
 	}
-	return judge.NICDistances(s.Topology(), switched, "/"+pciDir, "", s.guest && topo.ReadTopologyFile(s.Root) == nil)
+	out := judge.NICDistances(s.Topology(), switched, "/"+pciDir, "", s.guest && topo.ReadTopologyFile(s.Root) == nil)
+	for i := range out {
+		f := &out[i]
+		gpu := slices.IndexFunc(s.pci, func(d judge.PCI) bool { return d.Addr == f.Device.PCI })
+		if gpu < 0 {
+			continue
+		}
+		if d, ok := judge.DataDirectOf(s.pci[gpu], s.pci); ok {
+			f.Verdict, f.Got, f.Remedy = record.Pass, "on one PCIe switch with the data-direct function "+d.Addr, ""
+		} else if f.Verdict == record.Warn && len(s.machine.BareNICs) > 0 {
+			f.Verdict, f.Got, f.Remedy = record.Unknown, f.Got+"; a NIC has no RDMA device", ""
+		}
+	}
+	return out
 }
 
 // checkShared finds upstream links that are slower than the NICs behind them together.
@@ -334,10 +379,8 @@ func (s *snapshot) hasLowerSharedBridge(b string, depth map[string]int, nics, gp
 // redirectingBridges returns the bridges that send peer-to-peer traffic to the root complex.
 func (s *snapshot) redirectingBridges() map[string]bool {
 	out := map[string]bool{}
-	for _, b := range s.devicesOfKind(judge.Bridge) {
-		for _, f := range judge.ACSRedirects([]judge.PCI{b}) {
-			out[b.Addr] = f.Verdict == record.Fail
-		}
+	for _, f := range judge.ACS(s.devicesOfKind(judge.Bridge), s.pci) {
+		out[f.Device.PCI] = f.Verdict == record.Fail
 	}
 	return out
 }

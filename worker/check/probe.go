@@ -33,6 +33,8 @@ type Probe struct {
 
 	// Refused reports that the port opened, but did not register host memory.
 	Refused bool `json:"refused,omitempty"`
+	// Unsupported reports that CUDA denies the GPU both GPUDirect RDMA and dma-buf.
+	Unsupported bool `json:"unsupported,omitempty"`
 	// Obstacle is what prevented the attempt to register GPU memory, if anything.
 	Obstacle judge.Obstacle `json:"obstacle,omitempty"`
 }
@@ -75,9 +77,10 @@ func PrintProbes(out io.Writer) error {
 // gpuMemory is the GPU memory that is registered with each port, or the reason why there is none.
 type gpuMemory struct {
 	rdma.GPUMemory
-	free     func() error
-	obstacle judge.Obstacle
-	why      string
+	free        func() error
+	obstacle    judge.Obstacle
+	why         string
+	unsupported bool
 }
 
 func allocateGPUMemory() gpuMemory {
@@ -99,11 +102,11 @@ func allocateGPUMemory() gpuMemory {
 	if err != nil {
 		return gpuMemory{obstacle: judge.CUDAFailed, why: err.Error()}
 	}
-	return gpuMemory{GPUMemory: mem, free: free}
+	return gpuMemory{GPUMemory: mem, free: free, unsupported: !infos[0].GPUDirect && !infos[0].DMABuf}
 }
 
 func probePort(r rdma.Rail, set rdma.Settings, host []byte, mem gpuMemory) Probe {
-	p := Probe{HCA: r.HCA.Name, Port: r.Port.Num, Why: mem.why, Obstacle: mem.obstacle}
+	p := Probe{HCA: r.HCA.Name, Port: r.Port.Num, Why: mem.why, Obstacle: mem.obstacle, Unsupported: mem.unsupported}
 	d, err := rdma.OpenForRegistration(r, set)
 	if err != nil {
 		p.Host = err.Error()

@@ -145,7 +145,11 @@ func (s *snapshot) gidTables() []judge.GIDs {
 func checkGIDs(s *snapshot) []record.Finding {
 	var out []record.Finding
 	for _, t := range s.gidTables() {
-		out = append(out, about(t.Device, judge.GIDTable(t))...)
+		found := judge.GIDTable(t)
+		if t.Ethernet && !s.exists(string(t.Origin)[1:]+"/gids") {
+			found = []record.Finding{newFinding(findingid.RDMAGID, t.Subject, record.Unknown, "the port's files lack gids/")}
+		}
+		out = append(out, about(t.Device, found)...)
 	}
 	return append(out, judge.GIDAgreement(s.gidTables())...)
 }

@@ -39,6 +39,9 @@ func DeclaredLinks(links []DeclaredLink, from Origin, node string) (out []record
 			f.Got += " above switch " + l.Switch
 		}
 		raw := PCIeGbps(l.Speed, l.Width)
+		if raw > 0 {
+			f.Slot = &record.Slot{GTs: l.Speed, Lanes: l.Width, PCI: l.Addr}
+		}
 		switch {
 		case raw == 0:
 			f.Verdict, f.Got = record.Unknown, "the link is not reported (usual in virtual machines)"

@@ -1,6 +1,8 @@
 package judge
 
 import (
+	"cmp"
+	"math"
 	"slices"
 
 	"busbw/reports/findingid"
@@ -40,6 +42,11 @@ func NICDistances(t record.Topology, switched map[string]bool, from Origin, node
 			if switched == nil {
 				f.Want = "no nearer, because no other GPU has a nearer NIC"
 			}
+		case whyFar(t, gpu) != "":
+			f.Verdict, f.Got, f.Want = record.NA, f.Got+"; "+whyFar(t, gpu), ""
+		case gpu.C2C != nil && *gpu.C2C:
+			f.Verdict = record.Warn
+			assumeSlot(&f)
 		default:
 			f.Verdict = record.Warn
 			f.Remedy = "move a NIC to a slot on this GPU's PCIe switch, if there is one; " +
@@ -48,6 +55,42 @@ func NICDistances(t record.Topology, switched map[string]bool, from Origin, node
 		out = append(out, f)
 	}
 	return out
+}
+
+// whyFar returns why it is no fault that a GPU has no NIC on its PCIe switch, or "".
+func whyFar(t record.Topology, gpu record.GPU) string {
+	switch {
+	case LacksGPUDirect(gpu.Name):
+		return "this model has no GPUDirect"
+	case len(t.Hidden) > 0:
+		return "this process has only some of the machine's devices"
+	case sharesNICs(t):
+		return "the machine has fewer NICs than GPUs, and each is near another GPU"
+	}
+	return ""
+}
+
+// sharesNICs reports whether every data NIC is near a GPU, and each such GPU has as many others to serve. Seven NICs for
+// eight GPUs are no design. NICs that are down, or slower than those near GPUs, are taken to serve storage.
+func sharesNICs(t record.Topology) bool {
+	served, slowestNear, fastestFar := map[int]bool{}, math.Inf(1), -1.0
+	for i, n := range t.NICs {
+		if !n.RDMA || n.Switches || n.Up != nil && !*n.Up {
+			continue
+		}
+		gbps, isNear := *cmp.Or(n.Gbps, new(0.0)), false
+		for g := range t.GPUs {
+			if p := t.Paths[g][len(t.GPUs)+i]; p == record.PathPIX || p == record.PathPXB {
+				served[g], isNear = true, true
+			}
+		}
+		if isNear {
+			slowestNear = min(slowestNear, gbps)
+		} else {
+			fastestFar = max(fastestFar, gbps)
+		}
+	}
+	return len(served) > 0 && len(t.GPUs)%len(served) == 0 && fastestFar < slowestNear
 }
 
 // distances lists the labels of nvidia-smi topo -m from near to far. A label's rank is its position counted from

@@ -163,7 +163,7 @@ func GPUClocks(gpus []record.GPU, from Origin, node string) []record.Finding {
 			default:
 				if f.Verdict == record.Pass {
 					f.Verdict, f.Got = record.Warn, strings.Join(all, ", ")
-					f.Remedy = "remove the clock limit (nvidia-smi -rgc, -rac)"
+					f.Remedy = "remove the clock limit (nvidia-smi -rgc; nvidia-smi -rac)"
 				}
 			}
 		}
@@ -234,7 +234,8 @@ func GPULoad(gpus []record.GPU, from Origin, node string) (out []record.Finding)
 			f.Evidence = []record.Evidence{from.evidence("enforced power limit", formatNumber(*w)+" W")}
 			if *w < minPowerShare**usual {
 				f.Verdict, f.Want = record.Warn, fmt.Sprintf("%s W, the board's %s", formatNumber(*usual), source)
-				f.Remedy = "if the limit is unintended, raise it (nvidia-smi -pl) and find what set it (power supplies, the BMC)"
+				f.Remedy = fmt.Sprintf("if the limit is unintended, raise it (nvidia-smi -pl %.0f -i %d) and find what set it "+
+					"(power supplies, the BMC)", *usual, g.Index)
 				if len(powerLimits) > 1 && g.Name == gpus[0].Name && slices.Max(powerLimits) > *w*1.02 {
 					f.Got += fmt.Sprintf(", while another GPU of this node has %s W", formatNumber(slices.Max(powerLimits)))
 				}

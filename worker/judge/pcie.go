@@ -31,6 +31,8 @@ type PCI struct {
 	Width, MaxWidth    int      // lanes; −1 if reported as none (an empty slot)
 	Path               []string // upstream bridges, root port first
 	Busy               *bool    // the GPU is under load
+	C2C                bool     // the GPU's driver reports NVLink-C2C
+	DataDirect         bool     // a NIC's second PCI function, through which it reaches a GPU
 	PortGbps           float64  // total rate of a NIC's ports
 	ACS                *uint16  // ACS control register of a bridge
 	ACSDenied          bool     // the register exists, but reading it was not permitted
@@ -89,6 +91,7 @@ func PCIeLinks(devices []PCI) []record.Finding {
 	}
 	var out []record.Finding
 	seen := map[string]bool{}
+	hasDataDirect := slices.ContainsFunc(devices, func(d PCI) bool { return d.DataDirect })
 	for _, d := range devices {
 		if d.Kind != NIC && d.Kind != GPU || seen[d.slotKey()] {
 			continue
@@ -108,19 +111,62 @@ func PCIeLinks(devices []PCI) []record.Finding {
 			// A link is judged at its downstream end, so the root port, which comes first, is skipped.
 			if key := d.Node + " " + a; a == d.Addr || above.Addr != "" && !seen[key] {
 				seen[key] = true
-				if x.Kind == Bridge && d.Kind == GPU && i == len(d.Path)-1 { // the upper end of the GPU's own link
-					x.Busy = cmp.Or(d.Busy, new(bool))
+				slow := slowIsFault
+				if d.Kind == GPU && i >= len(d.Path)-1 { // either end of the GPU's own link
+					slow = slownessOf(d, devices)
 				}
 				end := x
 				if (len(d.Path)-i)%2 == 1 { // every second bridge is a downstream port
 					end = x.limitedBy(by[d.Node+" "+chain[i+1]])
 				}
-				out = append(out, linkFinding(end, above))
+				if hasDataDirect {
+					end.PortGbps = 0 // the traffic of GPUs takes another link
+				}
+				f := linkFinding(end, above, slow)
+				if d.OnC2C() || d.DataDirect {
+					assumeSlot(&f)
+				}
+				out = append(out, f)
 			}
 			above = x
 		}
 	}
 	return out
+}
+
+// slowness is what it means if a link runs below its highest speed.
+type slowness int
+
+const (
+	slowIsFault slowness = iota
+	slowSavesPower
+	slowUnlikePeers // idle GPUs of the same model are faster
+	slowUnlikeSXM   // idle modules keep their speed (NVIDIA/k8s-test-infra has captures of A100, H100 and B200)
+)
+
+// slownessOf explains a slow link of a GPU. Cards change their speed with every use, so most of their peers must be
+// known to be idle and faster.
+func slownessOf(gpu PCI, devices []PCI) slowness {
+	if gpu.Busy != nil && *gpu.Busy {
+		return slowIsFault
+	}
+	module, peers, faster := isSXM(gpu.Name), 0, 0
+	for _, d := range devices {
+		if d.Kind != GPU || d.Node != gpu.Node || d.Name != gpu.Name || d.Addr == gpu.Addr {
+			continue
+		}
+		peers++
+		if isIdle := d.Busy == nil && module || d.Busy != nil && !*d.Busy; isIdle && d.Speed > gpu.Speed {
+			faster++
+		}
+	}
+	switch {
+	case module && faster > 0, 2*faster > peers:
+		return slowUnlikePeers
+	case module:
+		return slowUnlikeSXM
+	}
+	return slowSavesPower
 }
 
 // limitedBy returns the downstream port d, with its maxima lowered to those of the device below it.
@@ -139,7 +185,7 @@ func (d PCI) slotKey() string {
 	return "slot " + d.Node + " " + d.Addr + d.Name
 }
 
-func linkFinding(d, above PCI) record.Finding {
+func linkFinding(d, above PCI, why slowness) record.Finding {
 	f := record.Finding{ID: findingid.PCIeLink, Node: d.Node, Subject: d.Subject(), Device: d.Device(), Verdict: record.Pass}
 	f.Got, f.Want = formatLink(d.Speed, d.Width), formatLink(d.MaxSpeed, d.MaxWidth)
 	f.Evidence = append(f.Evidence, d.evidence("current_link_speed, current_link_width", f.Got),
@@ -168,7 +214,6 @@ func linkFinding(d, above PCI) record.Finding {
 			f.Got += fmt.Sprintf(", less than the %s Gb/s of its ports", formatNumber(d.PortGbps))
 		}
 	}
-	idle := d.Kind == GPU || d.Kind == Bridge && d.Busy != nil
 	slow := d.Speed > 0 && d.Speed < speed*0.99
 	switch {
 	case d.Speed == 0 || d.Width == 0 || d.MaxSpeed == 0 && d.MaxWidth == 0:
@@ -178,13 +223,20 @@ func linkFinding(d, above PCI) record.Finding {
 		cost()
 		f.Remedy = "reseat the card and its riser, and check the slot's wiring and its bifurcation in the BIOS; " +
 			"the cable and fabric are not the cause"
-	case slow && idle && (d.Busy == nil || !*d.Busy):
+	case slow && why == slowUnlikeSXM:
+		f.Verdict = record.Warn
+		f.Got += ": this model usually keeps its link speed when it is idle"
+		f.Remedy = "read current_link_speed again while the GPU is busy"
+	case slow && why == slowSavesPower:
 		f.Verdict = record.Unknown
 		f.Got += ": an idle GPU lowers its link speed to save power"
 		f.Remedy = "read current_link_speed again while the GPU is busy"
 	case slow:
 		f.Verdict = record.Fail
 		cost()
+		if why == slowUnlikePeers {
+			f.Got += "; idle GPUs of the same model are faster"
+		}
 		f.Remedy = "reseat the card and its riser, and check the slot's speed in the BIOS; the cable and fabric are not the cause"
 	case slot && d.Kind == NIC && d.PortGbps > 0 && PCIeGbps(d.Speed, d.Width) < d.PortGbps:
 		f.Verdict = record.Warn
@@ -223,9 +275,12 @@ func ACSRedirects(bridges []PCI) []record.Finding {
 			f.Verdict = record.Fail
 			f.Got = formatACS(*b.ACS) + ": peer-to-peer traffic is redirected to the root complex, " +
 				"which can slow down, hang or corrupt GPU peer access and GPUDirect"
-			f.Remedy = "disable ACS in the BIOS, or clear the bits at every boot (setpci -s " +
-				textfmt.ShellQuote(cmp.Or(b.Addr, "BRIDGE")) +
-				" ECAP_ACS+0x6.w=0000); a virtual machine needs ACS, so enable address translation services (ATS) instead"
+			command := ""
+			if b.Addr != "" {
+				command = " (setpci -s " + textfmt.ShellQuote(b.Addr) + " ECAP_ACS+0x6.w=0000)"
+			}
+			f.Remedy = "disable ACS in the BIOS, or clear the bits at every boot" + command +
+				"; a virtual machine needs ACS, so enable address translation services (ATS) instead"
 		case *b.ACS&acsSource != 0:
 			f.Verdict, f.Got = record.Warn, formatACS(*b.ACS)+": source validation alone does not redirect"
 			f.Remedy = "if peer-to-peer transfers still hang, check the IOMMU mode (iommu=pt)"
@@ -257,7 +312,7 @@ func formatACS(v uint16) string {
 func PCIeTransfers(devices []PCI) []record.Finding {
 	var out []record.Finding
 	for _, d := range devices {
-		if d.Kind != NIC && d.Kind != GPU {
+		if d.Kind != NIC && d.Kind != GPU || d.DataDirect {
 			continue
 		}
 		f := record.Finding{ID: findingid.PCIeTransfers, Node: d.Node, Subject: d.Subject(), Device: d.Device(), Verdict: record.Pass,
@@ -279,11 +334,14 @@ func PCIeTransfers(devices []PCI) []record.Finding {
 			f.Remedy = fmt.Sprintf("raise the payload size in the BIOS, or boot with pci=pcie_bus_perf; the device supports %d B",
 				d.MaxPayload)
 		case d.ReadReq < 512:
-			f.Verdict, f.Remedy = record.Warn, "raise the read request size (setpci, or the BIOS); 4096 B suits NICs of 200 Gb/s and more"
+			f.Verdict, f.Remedy = record.Warn, "raise the read request size in the BIOS; 4096 B suits NICs of 200 Gb/s and more"
 		case d.Kind == NIC && d.Relaxed != nil && !*d.Relaxed:
 			f.Verdict = record.Warn
 			f.Remedy = "enable relaxed ordering in the BIOS (and PCI_WR_ORDERING=1 in the NIC firmware); " +
 				"without it GPUDirect is slow on some hosts"
+		}
+		if slices.ContainsFunc(devices, PCI.OnC2C) {
+			assumeSlot(&f)
 		}
 		out = append(out, f)
 	}

@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"fmt"
 	"testing"
 
 	"busbw/reports/record"
@@ -69,12 +70,14 @@ func TestAERErrors(t *testing.T) {
 func TestNearest(t *testing.T) {
 	topology := record.Topology{
 		GPUs:  []record.GPU{{PCI: "a"}, {Index: 1, PCI: "b"}},
-		NICs:  []record.NIC{{Name: "mlx5_0", RDMA: true}},
-		Paths: [][]string{{"X", "SYS", "PIX"}, {"SYS", "X", "SYS"}, {"PIX", "SYS", "X"}},
+		NICs:  []record.NIC{{Name: "mlx5_0", RDMA: true}, {Name: "mlx5_1", RDMA: true}},
+		Paths: [][]string{{"X", "SYS", "PIX", "NODE"}, {"SYS", "X", "SYS", "SYS"}},
 	}
 	expect(t, "compared with each other", NICDistances(topology, nil, "", "", false), "pass PIX to mlx5_0", "warn SYS to mlx5_0")
 	expect(t, "no switch above the second", NICDistances(topology, map[string]bool{"a": true}, "", "", false), "pass", "pass")
 	expect(t, "virtual machine", NICDistances(topology, nil, "", "", true), "unknown", "unknown")
+	topology.NICs[0].Gbps, topology.NICs[1].Gbps = new(400.0), new(100.0)
+	expect(t, "the far NIC serves storage", NICDistances(topology, nil, "", "", false), "pass", "n/a fewer NICs")
 }
 
 func TestPowerSavingExcusesOnlyTheLinkOfTheGPU(t *testing.T) {
@@ -95,4 +98,47 @@ func TestPowerSavingExcusesOnlyTheLinkOfTheGPU(t *testing.T) {
 			t.Errorf("slow %s: verdicts %v, want %s", slow, got, want)
 		}
 	}
+}
+
+func TestSlowLinkOfAnIdleGPU(t *testing.T) {
+	const module, card = "NVIDIA H100 80GB HBM3", "NVIDIA L40S"
+	for _, c := range []struct {
+		model      string
+		slow       int // of four
+		othersBusy bool
+		want       string
+	}{
+		{module, 1, false, "fail are faster"}, {module, 3, false, "fail"}, {module, 4, false, "warn keeps its link speed"},
+		{card, 1, false, "fail"}, {card, 1, true, "unknown"}, {card, 3, false, "unknown"}, {card, 4, false, "unknown"},
+		{"NVIDIA GB200", 1, false, "warn assumed"},
+	} {
+		var gpus []PCI
+		for i, addr := range []string{"a", "b", "c", "d"} {
+			gpus = append(gpus, PCI{Addr: addr, Name: c.model, Kind: GPU, Speed: 2.5, MaxSpeed: 32, Width: 16, MaxWidth: 16, Busy: new(false)})
+			if i >= c.slow {
+				gpus[i].Speed, gpus[i].Busy = 32, &c.othersBusy
+			}
+		}
+		expect(t, fmt.Sprint(c), PCIeLinks(gpus)[:1], c.want)
+	}
+}
+
+func TestACSOfEachPlatform(t *testing.T) {
+	judge := func(model string, nic PCI, bits ...uint16) []record.Finding {
+		var bridges []PCI
+		for i, addr := range []string{"root", "to nic", "to gpu"} {
+			bridges = append(bridges, PCI{Addr: addr, Kind: Bridge, ACS: &bits[i]})
+		}
+		return ACS(bridges, []PCI{{Kind: GPU, Name: model, Path: []string{"root", "up", "to gpu", "up 2", "down 2"}}, nic})
+	}
+	inline, apart := PCI{Kind: NIC, Path: []string{"root", "up", "to nic"}}, PCI{Kind: NIC, Path: []string{"other"}}
+	direct := inline
+	direct.DataDirect = true
+	expect(t, "data-direct", judge("NVIDIA GB300", direct, 0x1c, 0x19, 0x15), "pass", "pass", "pass")
+	expect(t, "kernel's default", judge("Device 31c2", direct, 0x1d, 0x1d, 0x1d), "fail 0x001d", "fail", "fail")
+	expect(t, "cleared", judge("NVIDIA GB300", direct, 0, 0, 0), "fail", "fail", "fail")
+	expect(t, "own root ports", judge("NVIDIA GH200 480GB", apart, 0x1d, 0x1d, 0), "pass", "pass", "pass")
+	expect(t, "without data-direct", judge("NVIDIA GB200", inline, 0, 0x1d, 0), "pass", "warn assumed", "pass")
+	expect(t, "in a slot", judge("NVIDIA B200", direct, 0x1c, 0x19, 0x15), "fail", "fail", "fail")
+	expect(t, "no GPUDirect", judge("NVIDIA GeForce RTX 5090", inline, 0x1d, 0, 0), "n/a", "pass", "pass")
 }

@@ -181,11 +181,10 @@ func stateFinding(p Port) record.Finding {
 		f.Verdict, f.Got = record.Unknown, got+": the two states contradict each other"
 	case p.isEthernet() && (p.Phys == physDisabled || p.isDownWithoutDetail()): // drivers report Disabled for both causes
 		explain("no carrier, or the interface is administratively down",
-			"enable it (ip link set "+textfmt.ShellQuote(cmp.Or(p.Netdev, "DEV"))+
-				" up); if it stays down, check the cable and the switch port")
+			"enable it"+upCommand(p.Netdev)+"; if it stays down, check the cable and the switch port")
 	case p.Phys == physDisabled:
 		explain("disabled by an administrator or by the switch",
-			"enable the port (ip link set up, ibportstate or the switch configuration), or exclude its device")
+			"enable the port, with ibportstate or in the switch configuration, or exclude its device")
 	case p.Phys == physPolling:
 		explain("no link partner", "check that the cable or module is seated, and that the remote port is powered and enabled")
 	case p.Phys == physSleep:
@@ -200,8 +199,8 @@ func stateFinding(p Port) record.Finding {
 		f.Got = got + ": the physical state is not reported, so the cause is the cable or the subnet manager"
 		f.Remedy = "read the physical state (ibstat): LinkUp indicates the subnet manager, anything else the cable, module or remote port"
 	case p.isEthernet():
-		explain("the link is up but the network interface is not", "bring the interface up (ip link set "+
-			textfmt.ShellQuote(cmp.Or(p.Netdev, "DEV"))+" up) and check its bond, VLAN and driver")
+		explain("the link is up but the network interface is not",
+			"bring the interface up"+upCommand(p.Netdev)+" and check its bond, VLAN and driver")
 	case p.State == stateInit && p.SMLID != nil && *p.SMLID != 0:
 		explain(fmt.Sprintf("the subnet manager at LID %d has not configured this port", *p.SMLID),
 			"check the subnet manager's log for stopped sweeps or a flapping link; the cable is not the cause")
@@ -294,4 +293,12 @@ func idleVFs(ports []Port) map[string]bool {
 		}
 	}
 	return out
+}
+
+// upCommand returns the command that brings an interface up, in parentheses, or "" if its name is unknown.
+func upCommand(netdev string) string {
+	if netdev == "" {
+		return ""
+	}
+	return " (ip link set " + textfmt.ShellQuote(netdev) + " up)"
 }

@@ -141,6 +141,22 @@ func faults() []fault {
 			plant: func(m *Machine) { m.Remove("opt/microsoft/ndv5/topo.xml") }, check: "nccl-conf", part: `nccl.conf`, remedy: "NCCL_NET_GDR_LEVEL=SYS"},
 		{on: "l40s", name: "ACS on at a GPU's root port",
 			plant: func(m *Machine) { m.SetConfig(m.PCI("80:01.1"), 512, 4096, 0x1d, true) }, check: "pcie-acs", part: `80:01.1`, remedy: "ACS"},
+		{on: "hgx-h100-4nic", name: "a NIC whose driver did not start", plant: func(m *Machine) {
+			m.Remove(m.NICSlot("mlx5_2") + "/infiniband")
+			m.Remove("sys/class/infiniband/mlx5_2")
+		}, check: "nic-driver", part: `4d:00.0`, remedy: "dmesg"},
+		{on: "gb300-nvl72", name: "ACS cleared above a data-direct function",
+			plant: func(m *Machine) { m.SetConfig(m.PCI("0009:02:01.0"), 512, 4096, 0, true) }, check: "pcie-acs", part: `0009:02:01.0`, remedy: "rdma_topo"},
+		{on: "pod-h100", name: "one of the pod's GPUs lost, and an Xid of another pod's", plant: func(m *Machine) {
+			m.NVML = append(m.NVML, "FAKE_GPUS=3")
+			kernelLogLine("NVRM: Xid (PCI:0000:19:00): 79, pid=0, GPU has fallen off the bus.")(m)
+		}, check: "gpu-count", part: `does not show`, remedy: "kernel log"},
+		{on: "pod-gh200", name: "the slot of a virtual function's NIC at x8",
+			plant: func(m *Machine) { m.Put(m.PCI("0002:01:00.0")+"/current_link_width", "8") }, check: "pcie-link", part: `0002:01:00.0`, remedy: "reseat"},
+		{on: "rtx-5090", name: "a GPU's riser at x4",
+			plant: func(m *Machine) { m.Put(m.PCI("21:00.0")+"/current_link_width", "4") }, check: "pcie-link", part: `21:00.0`, remedy: "reseat"},
+		{on: "hgx-h100", name: "an idle GPU's link at Gen1",
+			plant: func(m *Machine) { m.Put(m.PCI("3b:00.0")+"/current_link_speed", "2.5 GT/s PCIe") }, check: "pcie-link", part: `3b:00.0`, remedy: "reseat"},
 		{on: "mi300x", name: "a GPU without Infinity Fabric",
 			plant: func(m *Machine) { m.Remove("sys/class/kfd/kfd/topology/nodes/5/io_links") }, check: "gpu-xgmi", part: `GPU 3\b`, remedy: "reset"},
 		{on: "mi300x", name: "a GPU that hung", plant: kernelLogLine("amdgpu 0000:bb:00.0: amdgpu: GPU reset begin!"), check: "gpu-driver", part: `bb:00.0`, remedy: "replace"},
@@ -152,6 +168,11 @@ func faults() []fault {
 		}, check: "nodes-equal", part: `hgx-h100-03 firmware`, remedy: "version"},
 		{on: "hgx-h100", name: "another GPU driver on one node",
 			cluster: true, plant: func(m *Machine) { m.Put("sys/module/nvidia/version", "535.183.01") }, check: "nodes-equal", part: `hgx-h100-03 NVIDIA driver`, remedy: "version"},
+		{on: "l40s", name: "one node's slot limited to Gen3", cluster: true, plant: func(m *Machine) {
+			for _, file := range []string{m.PCI("20:01.1") + "/max_link_speed", m.PCI("21:00.0") + "/current_link_speed"} {
+				m.Put(file, "8.0 GT/s PCIe")
+			}
+		}, check: "nodes-equal", part: `l40s-03 .*21:00.0`, remedy: "slot"},
 		{on: "hgx-h200", name: "another MTU on one node's interfaces", cluster: true, plant: func(m *Machine) {
 			for i := range 8 {
 				m.Put(fmt.Sprintf("%s/net/rdma%d/mtu", m.NICSlot(fmt.Sprintf("mlx5_%d", i)), i), "4200")

@@ -45,6 +45,9 @@ func New(p *Platform, n int) *Machine {
 	for name, text := range p.Files {
 		m.Put(name, text)
 	}
+	if p.Finish != nil {
+		p.Finish(m)
+	}
 	return m
 }
 

@@ -133,7 +133,7 @@ func problems(t *testing.T, out string) (bad []record.Finding) {
 }
 
 func platform(name string) *Platform {
-	for _, p := range Platforms() {
+	for _, p := range append(Platforms(), FieldPlatforms()...) {
 		if p.Name == name {
 			return p
 		}
@@ -143,7 +143,7 @@ func platform(name string) *Platform {
 
 // A healthy machine passes without warnings or anomalies.
 func TestHealthy(t *testing.T) {
-	for _, p := range Platforms() {
+	for _, p := range append(Platforms(), FieldPlatforms()...) {
 		t.Run(p.Name, func(t *testing.T) {
 			t.Parallel()
 			m := New(p, 1)

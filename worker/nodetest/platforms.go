@@ -10,15 +10,18 @@ import (
 
 // Platform describes a healthy machine. The comment on each gives its sources, and marks what is made up.
 type Platform struct {
-	Name    string // "hgx-h100"
-	Title   string
-	Profile string // the built-in profile for this hardware
-	Limit   string // name of an intra run's limit: "NVLink", "PCIe", or "memory bandwidth" without CUDA
-	CPU     CPU
-	GPU     GPU
-	Slots   []Slot
-	Files   map[string]string // additional files, by path
-	Guest   bool              // a virtual machine
+	Name       string // "hgx-h100"
+	Title      string
+	Profile    string // the built-in profile for this hardware
+	Limit      string // name of an intra run's limit: "NVLink", "PCIe", or "memory bandwidth" without CUDA
+	CPU        CPU
+	GPU        GPU
+	Slots      []Slot
+	Files      map[string]string // additional files, by path
+	Guest      bool              // a virtual machine
+	DataDirect bool              // a NIC is on its slot's switch only with its data-direct function
+	Hidden     []string          // GPUs by address, and RDMA devices by name, that the process was not given
+	Finish     func(*Machine)    // adds what the other fields cannot describe; may be nil
 }
 
 // CPU describes a machine's CPUs.
@@ -81,6 +84,11 @@ var (
 // Platforms returns all platforms.
 func Platforms() []*Platform {
 	return []*Platform{&dgxA100, &hgxH100, &hgxH200, &hgxB200, &gb200, &azureH100, &l40s, &mi300x}
+}
+
+// FieldPlatforms returns the machines of public reports that are not whole x86 servers with a NIC for each GPU.
+func FieldPlatforms() []*Platform {
+	return []*Platform{gb300(), halfPod(), sriovPod(), geforce(), fourNICs()}
 }
 
 // xeon has two sockets of 56 cores, like most HGX hosts.
@@ -165,17 +173,14 @@ var gb200 = Platform{
 	Files: map[string]string{"dev/nvidia-caps-imex-channels/channel0": "", "etc/nvidia-imex/nodes_config.cfg": "10.1.0.1\n10.1.0.2"},
 }
 
-// blackwellUltraPlatforms returns the B300 successors of hgxB200 and gb200, for the timing model. Their layout is made
-// up: each GPU shares a PCIe 6 switch with a ConnectX-8. Device ids, clocks and memory sizes are made up too.
+// blackwellUltraPlatforms returns the B300 successors of hgxB200 and gb200. The board's layout is made up: each GPU
+// shares a PCIe 6 switch with a ConnectX-8. Clocks and memory sizes are made up too.
 func blackwellUltraPlatforms() []*Platform {
-	board, tray := hgxB200, gb200
+	board := hgxB200
 	board.Name, board.Title, board.Profile = "hgx-b300", "HGX B300, 8 × XDR InfiniBand", "hgx-b300"
 	board.GPU.Product, board.GPU.CC, board.GPU.Gen = b300Product, 103, 6
 	board.Slots = hgxBoard(xdr, "ib0", "ib1", "ib2", "ib3", "ib4", "ib5", "ib6", "ib7")
-	tray.Name, tray.Title, tray.Profile = "gb300-nvl72", "GB300 NVL72, a tray of 4 GPUs, 4 × XDR InfiniBand", "gb300-nvl72"
-	tray.GPU.Product, tray.GPU.CC, tray.GPU.Gen = gb300Product, 103, 6
-	tray.Slots = slices.Concat(board.Slots[:2], board.Slots[4:6])
-	return []*Platform{&board, &tray}
+	return []*Platform{&board, gb300()}
 }
 
 const (
@@ -246,4 +251,76 @@ func flatTopology() string {
 	}
 	b.WriteString("</system>")
 	return b.String()
+}
+
+// gb300 returns a tray whose GPUs each share a switch with the data-direct function of a ConnectX-8. The network
+// function is in another PCI domain. The addresses are from NVIDIA's GPUDirect RDMA guide for Grace Blackwell, and the
+// tree and the ACS bits from rdma-core's kernel-boot/rdma_topo.
+func gb300() *Platform {
+	p := gb200
+	p.Name, p.Title, p.Profile = "gb300-nvl72", "GB300 NVL72, a tray of 4 GPUs, 4 × XDR InfiniBand", "gb300-nvl72"
+	p.GPU.Product, p.GPU.Device, p.GPU.CC, p.GPU.Gen = gb300Product, 0x31c2, 103, 6
+	p.Slots = nil
+	for i, d := range [][2]string{{"0008", "0002"}, {"0009", "0000"}, {"0018", "0012"}, {"0019", "0010"}} {
+		nic := NIC{fmt.Sprint("mlx5_", i^1), d[1] + ":03:00.0", fmt.Sprint("ib", i^1), xdr}
+		p.Slots = append(p.Slots, Slot{d[0] + ":00:00.0", i / 2, []string{d[0] + ":06:00.0"}, []NIC{nic}, true})
+	}
+	p.DataDirect = true
+	return &p
+}
+
+// halfPod returns a pod that was given the second half of hgxH100's GPUs and NICs
+// (https://github.com/NVIDIA/DCGM/issues/90).
+func halfPod() *Platform {
+	p := hgxH100
+	p.Name, p.Title = "pod-h100", "a pod with 4 GPUs and 4 NICs of an HGX H100"
+	p.Hidden = []string{"19:00.0", "3b:00.0", "4c:00.0", "5d:00.0", "mlx5_0", "mlx5_1", "mlx5_2", "mlx5_3", "mlx5_8", "mlx5_9"}
+	return &p
+}
+
+// sriovPod returns a pod with a GH200 and a virtual function of each of two ports, in an RDMA namespace of its own
+// (https://github.com/NVIDIA/nccl/issues/1579). The addresses are made up.
+func sriovPod() *Platform {
+	function := Card{"MT4126", "28.39.2048", "MT_0000000838", 0x101e, "200 Gb/sec (4X HDR)", true, 5, 16}
+	return &Platform{
+		Name: "pod-gh200", Title: "a pod with a GH200 and 2 virtual functions", Limit: record.MemoryLimit, CPU: CPU{"", []string{"0-71"}},
+		GPU: GPU{Product: "NVIDIA GH200 480GB", Device: 0x2342, CC: 90, MiB: 97871, Gen: 4, Watts: 900, MHz: 1980, RemoteEnd: "fabric=- c2c=1"},
+		Slots: []Slot{
+			{"0009:00:00.0", 0, []string{"0009:01:00.0"}, nil, false},
+			{"0000:00:00.0", 0, nil, []NIC{{"mlx5_6", "0000:01:01.0", "net1", function}}, false},
+			{"0002:00:00.0", 0, nil, []NIC{{"mlx5_15", "0002:01:01.0", "net2", function}}, false},
+		},
+		Finish: func(m *Machine) {
+			for _, s := range m.Slots {
+				m.SetConfig(m.PCI(s.Port), 512, 4096, 0x1d, true) // the kernel's default with an IOMMU
+				for _, c := range s.NICs {
+					m.addPhysicalFunction(c)
+				}
+			}
+		},
+	}
+}
+
+// geforce returns a server whose GPUs have neither GPUDirect RDMA nor peer access
+// (https://github.com/aikitoria/open-gpu-kernel-modules/issues/20). The layout is that of l40s.
+func geforce() *Platform {
+	p := l40s
+	p.Name, p.Title, p.Profile = "rtx-5090", "4 × RTX 5090, 2 × 200 Gb/s RoCE", ""
+	p.GPU = GPU{Product: "NVIDIA GeForce RTX 5090", Device: 0x2b85, CC: 120, MiB: 32607, Gen: 5, Watts: 575, MHz: 2407,
+		RemoteEnd: "fabric=- ecc=- mig=-"}
+	p.Finish = func(m *Machine) {
+		m.SetGPUDirect(NoGPUDirect)
+		m.CUDA = append(m.CUDA, "FAKECUDA_P2P=none")
+	}
+	return &p
+}
+
+// fourNICs returns hgxH100 with a NIC for every second GPU (https://github.com/NVIDIA/nccl/issues/1277).
+func fourNICs() *Platform {
+	p := hgxH100
+	p.Name, p.Title, p.Profile, p.Slots = "hgx-h100-4nic", "HGX H100, 4 × NDR InfiniBand", "", slices.Clone(p.Slots)
+	for i := 1; i < 8; i += 2 {
+		p.Slots[i].NICs, p.Slots[i].Deep = nil, true
+	}
+	return &p
 }

@@ -11,7 +11,7 @@ import (
 	"busbw/reports/record"
 )
 
-var allPlatforms = flag.Bool("all-platforms", false, "judge every NVIDIA platform by its shipped limits, not only HGX H100")
+var allPlatforms = flag.Bool("all-platforms", false, "accept every NVIDIA platform, not only a few")
 
 // startForAcceptance starts two machines on the timing model. The model runs at the hardware's rates, so no limit is
 // scaled. NCCL is not installed, because its fake has no clock.

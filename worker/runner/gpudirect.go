@@ -11,6 +11,7 @@ import (
 	"busbw/rdma"
 	"busbw/reports/record"
 	"busbw/worker/gpu"
+	"busbw/worker/judge"
 )
 
 // With GPUDirect RDMA (GDR), queue pairs write to receive slots in GPU memory and read the rank's buffers there.
@@ -49,6 +50,9 @@ func (r *runner) decideGDR() {
 	near := r.readTopology()
 	for _, k := range undecided {
 		d := gdrState{decided: true, noReads: near.whyNoGDRRead(k.gpuCtx.Device.Info)}
+		if name := k.gpuCtx.Device.Info.Name; judge.LacksGPUDirect(name) && !k.gpuCtx.Device.Info.GPUDirect {
+			d.disabled = name + " does not support it"
+		}
 		for _, port := range k.queues.devices {
 			d.disabled = cmp.Or(d.disabled, near.whyNoGDR(k.gpuCtx.Device.Info, port.Rail.HCA.Name))
 		}

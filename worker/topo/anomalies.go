@@ -21,7 +21,9 @@ func findAnomalies(t record.Topology) (out []string) {
 	out = append(out, linkAnomalies(t.GPUs)...)
 	out = append(out, fabricAnomalies(t.GPUs)...)
 	out = append(out, pathAnomalies(t)...)
-	out = append(out, nicAnomalies(t)...)
+	if len(t.Hidden) == 0 { // a share of a machine need not be regular
+		out = append(out, nicAnomalies(t)...)
+	}
 	return append(out, widthAnomalies(t)...)
 }
 
@@ -173,7 +175,7 @@ func pathAnomalies(t record.Topology) (out []string) {
 		if isolated != nil && sums[which[k]] == slices.Max(sums) { // it lacks no link; omitting its neighbors made it look different
 			continue
 		}
-		if ok && significant[k] != usual {
+		if ok && significant[k] != usual && len(t.Hidden) == 0 {
 			out = append(out, fmt.Sprintf("GPU%d reaches the other GPUs by %s; most GPUs by %s", which[k],
 				p, profile[slices.Index(significant, usual)]))
 		}

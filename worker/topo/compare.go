@@ -84,7 +84,8 @@ type fact struct{ key, value string }
 // do not count as differences.
 func comparableFacts(t record.Topology) (out []fact) {
 	add := func(key, value string) { out = append(out, fact{key, value}) }
-	if t.NoGPUs == "" || len(t.GPUs) > 0 {
+	isWhole := len(t.Hidden) == 0 // the numbers and paths of a share depend on what it was given
+	if isWhole && (t.NoGPUs == "" || len(t.GPUs) > 0) {
 		count := map[string]int{}
 		var models []string
 		for _, g := range t.GPUs {
@@ -117,7 +118,7 @@ func comparableFacts(t record.Topology) (out []fact) {
 			addLink(n.Name, n.PCIeGen, n.PCIeWidth)
 		}
 	}
-	if t.NoNICs == "" {
+	if isWhole && t.NoNICs == "" {
 		add("RDMA devices", fmt.Sprintf("[%s]", strings.Join(nics, " ")))
 	}
 	for i, g := range t.GPUs {
@@ -125,9 +126,17 @@ func comparableFacts(t record.Topology) (out []fact) {
 			add(fmt.Sprintf("NVLinks up on GPU%d", i), fmt.Sprint(n))
 		}
 		addLink(fmt.Sprintf("GPU%d", i), g.PCIeGenMax, g.PCIeWidth) // the current speed drops when a GPU is idle
-		if g.NUMA != nil {
+		if isWhole && g.NUMA != nil {
 			add(fmt.Sprintf("NUMA node of GPU%d", i), fmt.Sprint(*g.NUMA))
 		}
+	}
+	for _, s := range t.Shared {
+		if s.Lanes > 0 {
+			addLink("bridge "+s.Port, &s.Gen, &s.Lanes)
+		}
+	}
+	if !isWhole {
+		return out
 	}
 	ns := deviceNames(t)
 	for i := range t.GPUs {
@@ -148,7 +157,7 @@ func comparableFacts(t record.Topology) (out []fact) {
 func GroupIdentical(ts []record.Topology) (groups [][]int) {
 	at := map[string]int{}
 	for i, t := range ts {
-		key := fmt.Sprint(comparableFacts(t), t.NoGPUs, t.NoNICs, t.Odd, len(t.NICs))
+		key := fmt.Sprint(comparableFacts(t), t.NoGPUs, t.NoNICs, t.Hidden, t.Odd, len(t.NICs))
 		k, ok := at[key]
 		if !ok {
 			k = len(groups)

@@ -257,6 +257,7 @@ func (h *dumpHost) dump(name string) Dump {
 	for i := range t.GPUs { // after findAnomalies, because Links has the widths
 		if l := h.links[t.GPUs[i].PCI]; l.Lanes > 0 {
 			t.GPUs[i].PCIeGen, t.GPUs[i].PCIeWidth = new(l.Gen()), new(l.Lanes)
+			t.GPUs[i].PCIeGenMax, t.GPUs[i].PCIeWidthMax = new(l.Gen()), new(l.Lanes) // NCCL dumps the highest that both ends support
 		}
 	}
 	return Dump{Topology: t, Links: h.declaredLinks(), Damage: h.damage}

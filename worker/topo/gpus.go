@@ -13,8 +13,9 @@ import (
 
 // PCI vendors and classes (PCI code and ID assignment specification).
 const (
-	vendorNVIDIA = 0x10de
-	vendorAMD    = 0x1002
+	vendorNVIDIA   = 0x10de
+	vendorAMD      = 0x1002
+	vendorMellanox = 0x15b3
 
 	classVGA          = 0x0300
 	class3D           = 0x0302

@@ -1,7 +1,6 @@
 package topo
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
 	"path"
@@ -151,16 +150,23 @@ func (m *Machine) sortBareNICs(root fs.FS, all []rdma.HCA) {
 			continue
 		}
 		hidden := record.HiddenDevice{Class: record.NICs, Name: address, PCI: address, Why: notGiven}
-		_, err := fs.Stat(root, path.Join(pciDevices, address, "infiniband")) // it stays, empty, in other namespaces
 		switch {
 		case isForGuest(driverOf(root, address)):
 			hidden.Why = ofGuest
-		case errors.Is(err, fs.ErrNotExist) && !isShare:
+		case !isShare && !hasUnlistedDevice(root, address):
 			m.BareNICs = append(m.BareNICs, ReadDevice(root, address))
 			continue
 		}
 		m.Hidden = append(m.Hidden, hidden)
 	}
+}
+
+// hasUnlistedDevice reports whether a NIC has an RDMA device that this process cannot list. Its directory is empty in
+// other RDMA namespaces.
+func hasUnlistedDevice(root fs.FS, address string) bool {
+	devices, err := fs.ReadDir(root, path.Join(pciDevices, address, "infiniband"))
+	_, noList := fs.Stat(root, "sys/class/infiniband")
+	return err == nil && (len(devices) == 0 || noList != nil)
 }
 
 // serves reports whether h stands for the physical function at address. A bond, or a device with several ports, stands

@@ -165,6 +165,9 @@ func (d Device) IsGPU() bool {
 	return (class == 0x03 || class == 0x12) && (d.Vendor == vendorNVIDIA || d.Vendor == vendorAMD)
 }
 
+// IsDataDirect reports whether a device is the data-direct function of a ConnectX-8.
+func (d Device) IsDataDirect() bool { return d.Vendor == vendorMellanox && d.ID == 0x2100 }
+
 // ancestors returns the bridges above a device, host bridge first.
 func (d Device) ancestors() []string {
 	if len(d.Path) == 0 {
@@ -175,11 +178,11 @@ func (d Device) ancestors() []string {
 
 // RDMACards returns the addresses of the Mellanox network controllers, whether or not they have a driver.
 func RDMACards(root fs.FS) (out []string) {
-	const mellanox, network = 0x15b3, 0x02
+	const network = 0x02
 	all, _ := Addresses(root) // an unreadable bus has none
 	for _, address := range all {
 		dir := pciDevices + "/" + address
-		isCard := readHex(root, dir, "vendor") == mellanox && readHex(root, dir, "class")>>16 == network
+		isCard := readHex(root, dir, "vendor") == vendorMellanox && readHex(root, dir, "class")>>16 == network
 		if isCard && !IsVirtualFunction(root, address) {
 			out = append(out, address)
 		}

@@ -32,8 +32,8 @@ func CheckSMI(s section.Section) []record.Finding {
 	var slots []judge.PCI
 	for _, g := range gpus {
 		if g.PCIeGen != nil && g.PCIeGenMax != nil {
-			d := judge.PCI{Origin: "nvidia-smi", Node: s.Node, Addr: g.PCI, Kind: judge.GPU, Speed: judge.GenerationGTs(*g.PCIeGen),
-				MaxSpeed: judge.GenerationGTs(*g.PCIeGenMax)}
+			d := judge.PCI{Origin: "nvidia-smi", Node: s.Node, Addr: g.PCI, Name: g.Name, Kind: judge.GPU,
+				Speed: judge.GenerationGTs(*g.PCIeGen), MaxSpeed: judge.GenerationGTs(*g.PCIeGenMax)}
 			if g.PCIeWidth != nil && g.PCIeWidthMax != nil {
 				d.Width, d.MaxWidth = *g.PCIeWidth, *g.PCIeWidthMax
 			} else if g.PCIeWidth != nil {

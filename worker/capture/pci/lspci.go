@@ -31,6 +31,7 @@ var (
 		`|elastic fabric|omni-path|cornelis|thor|\b(?:mlx\d_|bnxt_re|ionic_)\d`)
 	gpuName = lazyregexp.New(`(?i)(3D controller|VGA compatible controller|Display controller|Processing accelerators).*(nvidia|amd` +
 		`|advanced micro|instinct|intel.*(?:max|flex|ponte))`)
+	dataDirectName = lazyregexp.New(`\b2100\b|Data Direct`)
 	displayAdapter = lazyregexp.New(`(?i)aspeed|matrox|virtio|cirrus|qxl|vmware`)
 )
 
@@ -54,7 +55,7 @@ func (t *tree) add(addr, name string, from judge.Origin) *judge.PCI {
 	case gpuName.MatchString(name):
 		d.Kind = judge.GPU
 	case nicName.MatchString(name):
-		d.Kind = judge.NIC
+		d.Kind, d.DataDirect = judge.NIC, strings.HasPrefix(name, "DMA controller") && dataDirectName.MatchString(name)
 	}
 	if len(t.list) < 4096 {
 		t.list = append(t.list, d)
@@ -287,7 +288,7 @@ func (t *tree) judge(acs []*judge.PCI) []record.Finding {
 		}
 		out = append(out, f)
 	}
-	out = append(out, judge.ACSRedirects(bridges)...)
+	out = append(out, judge.ACS(bridges, devices)...)
 	for _, f := range judge.PCIeTransfers(devices) {
 		if f.Verdict != record.Unknown {
 			out = append(out, f)

@@ -1,0 +1,88 @@
+package judge
+
+import (
+	"fmt"
+	"slices"
+
+	"busbw/reports/record"
+)
+
+// The PCIe rules were made for GPUs in slots. This file says what they mean for a GPU on NVLink-C2C. Its one source is
+// kernel-boot/rdma_topo of rdma-core. A rule that this does not cover only warns, and advises no change.
+
+// OnC2C reports whether d is a GPU that NVLink-C2C attaches to its CPU.
+func (d PCI) OnC2C() bool { return d.Kind == GPU && (d.C2C || c2cModel.MatchString(d.Name)) }
+
+// assumeSlot turns a warning or failure into a warning that says what it assumed.
+func assumeSlot(f *record.Finding) {
+	if f.Verdict == record.Fail || f.Verdict == record.Warn {
+		f.Verdict, f.Remedy = record.Warn, "compare it with another node of this type, and with the guide of the machine's vendor"
+		f.Got += "; assumed to matter as with a GPU in a PCIe slot, although NVLink-C2C attaches the GPU"
+	}
+}
+
+// DataDirectOf returns the data-direct function that shares a PCIe switch with a GPU on NVLink-C2C. The function is
+// directly below the switch.
+func DataDirectOf(gpu PCI, devices []PCI) (function PCI, ok bool) {
+	for _, d := range devices {
+		shared := len(d.Path) - 1 // a root port and the switch's upstream port, at least
+		if d.DataDirect && gpu.OnC2C() && shared >= 2 && len(gpu.Path) > shared && gpu.Path[shared-1] == d.Path[shared-1] {
+			return d, true
+		}
+	}
+	return PCI{}, false
+}
+
+// dataDirectACS returns the ACS bits that data-direct requires, by bridge (rdma_topo, NVCX_DMA_Complex.compute_acs).
+func dataDirectACS(devices []PCI) map[string]uint16 {
+	want := map[string]uint16{}
+	for _, gpu := range devices {
+		if d, ok := DataDirectOf(gpu, devices); ok {
+			down := len(d.Path) - 1
+			want[d.Path[0]] = acsRequest | acsComplete | acsUpstream
+			want[d.Path[down]] = acsSource | acsComplete | acsUpstream
+			want[gpu.Path[down]] = acsSource | acsRequest | acsUpstream
+		}
+	}
+	return want
+}
+
+// ACS judges the ACS settings of bridges on a machine with these devices.
+func ACS(bridges, devices []PCI) []record.Finding {
+	out := ACSRedirects(bridges)
+	gpus := slices.DeleteFunc(slices.Clone(devices), func(d PCI) bool { return d.Kind != GPU })
+	hasPeerTraffic := len(gpus) == 0 || slices.ContainsFunc(gpus, func(g PCI) bool { return !LacksGPUDirect(g.Name) })
+	onC2C, required := slices.ContainsFunc(gpus, PCI.OnC2C), dataDirectACS(devices)
+	for i, b := range bridges {
+		f := &out[i]
+		switch want, isRequired := required[b.Addr]; {
+		case b.ACS == nil:
+		case isRequired:
+			f.Verdict, f.Got, f.Remedy = record.Pass, formatACS(*b.ACS), ""
+			f.Want = formatACS(want) + ", which data-direct requires (rdma-core's rdma_topo)"
+			if *b.ACS&(acsSource|acsRequest|acsComplete|acsUpstream) != want {
+				f.Verdict, f.Remedy = record.Fail, "set the ACS bits at boot (rdma_topo write-grub-acs), reboot, and confirm them (rdma_topo check)"
+			}
+		case f.Verdict == record.Pass:
+		case !hasPeerTraffic:
+			f.Verdict, f.Want, f.Remedy = record.NA, "", ""
+			f.Got = formatACS(*b.ACS) + ": harmless, as these GPUs have no GPUDirect"
+		case onC2C && (len(required) > 0 || !maySwitchPeers(b, gpus, devices)):
+			f.Verdict, f.Want, f.Remedy = record.Pass, "", ""
+			f.Got = fmt.Sprintf("%s: no traffic between a GPU and a NIC turns here; rdma-core's rdma_topo leaves ACS on", formatACS(*b.ACS))
+		case onC2C:
+			assumeSlot(f)
+		}
+	}
+	return out
+}
+
+// maySwitchPeers reports whether a bridge is above a GPU or NIC that shares a root port with one of the other kind. It
+// may be if the tree is unknown.
+func maySwitchPeers(bridge PCI, gpus, devices []PCI) bool {
+	return slices.ContainsFunc(gpus, func(g PCI) bool {
+		return len(g.Path) == 0 || slices.ContainsFunc(devices, func(n PCI) bool {
+			return n.Kind == NIC && slices.Contains(n.Path, g.Path[0]) && slices.Contains(slices.Concat(n.Path, g.Path), bridge.Addr)
+		})
+	})
+}
