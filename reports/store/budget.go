@@ -36,7 +36,7 @@ const mapEntryBytes = 64
 func memorySize(r *record.Result) int {
 	n := int(unsafe.Sizeof(*r)) + 8*(cap(r.Seconds)+cap(r.RankP50)+cap(r.RankNodes)) + cap(r.Pairs)*int(unsafe.Sizeof(record.Pair{}))
 	for _, s := range [...]string{r.Run, r.Verb, r.Op, r.Algorithm, r.Engine, r.Scope, r.Link, r.Memory, r.Dtype, r.Redop,
-		r.Mode, r.GPUWait, r.Average, r.Start, r.Source, r.Error} {
+		r.Mode, r.Layout, r.GPUWait, r.Average, r.Start, r.Source, r.Error} {
 		n += len(s)
 	}
 	n += 8 * cap(r.RankP99)

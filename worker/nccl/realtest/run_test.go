@@ -16,7 +16,7 @@ const (
 )
 
 func TestAllOperations(t *testing.T) {
-	for local, transport := range map[string]string{"1x8": "P2P/", "2x8": "NET/Socket/"} {
+	for local, transport := range map[string]string{"1x8": "P2P/", "2x8 -t 8": "NET/Socket/"} {
 		t.Run(local, func(t *testing.T) {
 			m := newMachine(t, newest)
 			results := m.measure(9*2, "run --scope global --sizes 1K,4M --op "+allOps+" --local "+local)

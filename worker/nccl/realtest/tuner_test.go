@@ -46,7 +46,7 @@ reducescatter,0,4194304,ring,ll,1,2,4
 broadcast,0,4194304,tree,simple,1,1,4
 allreduce,0,4194304,collnet_chain,simple,1,1,4
 reduce,0,18446744073709551615,ring,simple,0,-1,-1`)
-			const run = "run --local 1x4 --scope global --sizes 1K,1008K,1M,2M,2064K,4M --op " + tunedOps
+			const run = "run -t 4 --scope global --sizes 1K,1008K,1M,2M,2064K,4M --op " + tunedOps
 			without := m.measure(5*6, run)
 			with := m.measure(5*6, "NCCL_TUNER_PLUGIN="+m.path(tuner.Library)+" NCCL_TUNER_CONFIG_FILE="+m.path("tuner.conf")+" "+run)
 			compareTuned(t, without, with, func(r record.Result) (choice, bool) {
