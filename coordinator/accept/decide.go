@@ -188,6 +188,10 @@ func (in *Input) addWhatIsOpen(r *Report) {
 		c.Next = retest
 		if f := r.firstWithRemedy(findingid.RequiredTest); f != nil && (!r.hasSkippedStage() || in.Untested[f.Node].Skipped) {
 			c.Behind, c.Next = oneLine(fmt.Sprintf("inconclusive: %s: %s: %s", f.Node, f.Subject, f.Got)), thenRetest(f.Remedy, retest)
+			busy := slices.DeleteFunc(slices.Clone(r.Causes), func(c Cause) bool { return c.ID != findingid.GPUProcesses })
+			if in.Untested[f.Node].Skipped && len(busy) > 0 {
+				c.Behind = "not measured: " + summarizeCauses(busy)
+			}
 		}
 	}
 }

@@ -20,7 +20,7 @@ func (a *acceptRun) skipBusy(members []cluster.Member, checks []record.Finding) 
 	for _, f := range checks {
 		if _, seen := a.busy[f.Node]; accept.IsBusy(f) && !seen {
 			a.busy[f.Node] = accept.Untested{Test: "measurements", Why: "skipped: " + f.Subject + " is " + f.Got, Skipped: true,
-				Remedy: "wait for the node's jobs to end, or measure it regardless with --include-busy"}
+				Remedy: "stop these processes or wait for them; --include-busy measures the node regardless"}
 		}
 	}
 	busy := slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { _, is := a.busy[m.Host]; return !is })
