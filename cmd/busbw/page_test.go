@@ -194,7 +194,7 @@ func TestHTMLOfPlansAndLogs(t *testing.T) {
 		{"plan-like", []string{"plan", "--like", strings.Join(logs, ","), "--nodes", "2,8,64,256", "-b", "8", "-e", "2G", "-f", "16"},
 			[]string{"✕ measured", "measured: 2 GiB on 4 nodes", "Hollow: extrapolated", "non-blocking"}},
 		{"plan-step", []string{"plan", c, "--what-if", hostile, "--step-bytes", "1G", "--compute", "30ms", "--algo", "ring"},
-			[]string{"Training step: 1 GiB", "Time / first design", "&lt;/script&gt;&lt;img"}},
+			[]string{"Training step: 1 GiB", "Time / first design", "Range of ratio", "&lt;/script&gt;&lt;img"}},
 		{"log", []string{"report", logs[0]}, []string{"chart sizes"}},
 	} {
 		page, errs, status := clitest.Run(t, append(x.args, "--format", "html")...)

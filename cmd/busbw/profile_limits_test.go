@@ -52,6 +52,7 @@ func TestLogAgainstProfile(t *testing.T) {
 
 // What a limit cannot decide is compared with the plan, and a log that may be healthy gets only a warning.
 func TestLogBeyondTheLimits(t *testing.T) {
+	const noRack = "node0:1:1 [0] NCCL INFO NCCL_MNNVL_ENABLE set by environment to 0.\n"
 	const ranNVLS = "node0:1:1 [0] NCCL INFO AllReduce: 8589934592 Bytes -> Algo NVLS_TREE proto SIMPLE channel{Lo..Hi}={0..15}\n"
 	for _, c := range []struct {
 		profile, kind, head string
@@ -63,6 +64,10 @@ func TestLogBeyondTheLimits(t *testing.T) {
 	}{
 		{"hgx-h100-ndr", "float sum", "", 16, 128 << 20, 5, nil, "gives 1 warning.*busbw plan predicts"},
 		{"hgx-h100-ndr", "float sum", "", 16, 128 << 20, 300, nil, "UNKNOWN.*busbw plan predicts"},
+		{"a100-pcie-bridge", "float sum", "", 2, 8 << 30, 58, nil, "gives 1 warning"},
+		{"a100-pcie-bridge", "float sum", "", 2, 8 << 30, 195, nil, "UNKNOWN.*predicts 1.* to 2"},
+		{"mi300x", "float sum", "", 2, 8 << 30, 48, nil, "UNKNOWN.*predicts 4.* to 5"},
+		{"gb200-nvl72", "float sum", noRack, 8, 128 << 20, 5, nil, "gives 1 warning"},
 		{"hgx-b200-ndr", "float sum", "", 16, 8 << 30, 390, nil, "normal for rings"},
 		{"hgx-b200-ndr", "float sum", ranNVLS, 16, 8 << 30, 390, errFound, "MISSED"},
 		{"hgx-b200-ndr", "float sum", "", 16, 8 << 30, 200, errFound, "2 of 2 limits are missed"},
@@ -78,8 +83,9 @@ func TestLogBeyondTheLimits(t *testing.T) {
 		}
 		var text strings.Builder
 		text.WriteString("# Collective test starting: all_reduce_perf\n# Using devices\n")
-		for rank := range c.ranks {
-			fmt.Fprintf(&text, "#  Rank %d Group 0 Pid %d on node%d device %d [0x10] NVIDIA Graphics Device\n", rank, rank+1, rank/8, rank%8)
+		for rank, gpus := 0, profile.GPUs.Count; rank < c.ranks; rank++ {
+			fmt.Fprintf(&text, "#  Rank %d Group 0 Pid %d on node%d device %d [0x10] NVIDIA Graphics Device\n",
+				rank, rank+1, rank/gpus, rank%gpus)
 		}
 		algbw, count := c.busbw/(2*float64(c.ranks-1)/float64(c.ranks)), c.bytes/4
 		if strings.HasPrefix(c.kind, "int8") {

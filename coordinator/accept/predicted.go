@@ -14,6 +14,7 @@ type Shape struct {
 	Op                  collectives.Op
 	Bytes               int64
 	Nodes, RanksPerNode int
+	NoRack              bool // NVLink joins no nodes, even if the profile says so
 }
 
 // A Band is the range of the bus bandwidth that healthy clusters reach, in GB/s.
@@ -33,14 +34,13 @@ const hopelessShare = 0.5
 // band returns the prediction for a measurement. predict may be nil.
 func (p *Profile) band(predict Predictor, g *measurement) (Band, bool) {
 	r := g.result
-	outsideDomain := p.domainNodes() > 1 && g.nodes > 1 && g.domain == ""
-	if predict == nil || !r.OnNCCL() || outsideDomain {
+	if predict == nil || !r.OnNCCL() {
 		return Band{}, false
 	}
 	if g.nodes < 1 || r.Ranks < 2 || r.Ranks%g.nodes != 0 {
 		return Band{}, false
 	}
-	return predict(Shape{Op: g.op, Bytes: r.Bytes, Nodes: g.nodes, RanksPerNode: r.Ranks / g.nodes})
+	return predict(Shape{Op: g.op, Bytes: r.Bytes, Nodes: g.nodes, RanksPerNode: r.Ranks / g.nodes, NoRack: g.domain == ""})
 }
 
 // excuseScale turns a missed limit into a warning if the limit is extrapolated to so many nodes, and the result is within the

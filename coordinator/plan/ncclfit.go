@@ -19,6 +19,7 @@ type ncclFit struct {
 	machine    *Machine
 	system     ncclmodel.System
 	lineRates  *ncclmodel.System // bounds the predictions; nil if the measurements exceed it
+	original   *ncclmodel.System // the one that was measured, if system is another design
 	covariance matrix            // of the logarithms of the fitted constants
 	points     []ncclPoint
 	nodes      int  // most that were measured together
@@ -193,6 +194,27 @@ func (f *ncclFit) fit(results []record.Result, layout *Cluster) error {
 	return nil
 }
 
+// appliedTo returns the fit for another design than the measured one. Its rates and constants differ from its description
+// by the same factors. Both descriptions must state their rates.
+func (f ncclFit) appliedTo(other Cluster, measured *Cluster) *ncclFit {
+	other.GPU = cmp.Or(other.GPU, f.machine.GPU)
+	start, fitted := f.machine.NCCLSystem(), f.system
+	other.NIC.GBps = other.NIC.GBps.scaled(start.NICGBps / measured.NCCLSystem().NICGBps) // pair tests replace the rate
+	f.machine, f.system, f.original = other.Described(), other.NCCLSystem(), &fitted
+	f.system.OwnChoice = true
+	from, to := fittedConstants(&start.Links), fittedConstants(&fitted.Links)
+	for i, constant := range fittedConstants(&f.system.Links) {
+		if *from[i] > 0 {
+			*constant *= *to[i] / *from[i]
+		}
+	}
+	if f.lineRates != nil {
+		f.lineRates = new(other.ncclSystem(bestCase))
+	}
+	f.assumed = append(slices.Clone(f.assumed), "the measurements are of the first design; this one reaches the same share of its rates")
+	return &f
+}
+
 const (
 	pairEfficiency   = 0.98 // share of the line rate that ib_write_bw reaches on a 400 Gb/s port
 	maxGPUsFromRails = 8    // nodes with more rails have several for each GPU
@@ -240,18 +262,18 @@ func typicalRates(gpu string) (nvlink, nic float64) {
 
 // residual returns ln(measured / modelled) for a point, which may have used fewer or more GPUs of each node.
 func (f *ncclFit) residual(s *ncclmodel.System, p *ncclPoint) float64 {
-	used := *s
-	if gpus := p.Ranks / p.Nodes; gpus != s.GPUs {
-		used.GPUs, used.NICs = gpus, max(1, s.NICs*gpus/s.GPUs)
-		used.Domain = max(min(s.Domain, gpus), s.Domain/s.GPUs*gpus)
-	}
+	used := s.WithGPUs(p.Ranks / p.Nodes)
 	return math.Log(p.Seconds / used.Estimate(p.op, RoundSize(p.op, p.Bytes, p.Ranks), p.Nodes).Seconds)
+}
+
+// fittedConstants returns them in the order of a vector.
+func fittedConstants(l *ncclmodel.Links) []*float64 {
+	return []*float64{&l.NVLinkEfficiency, &l.NICEfficiency, &l.NVLinkLatency, &l.NICLatency, &l.Overhead}
 }
 
 // scaled returns s with each constant multiplied by the exponential of its element of x.
 func scaled(s ncclmodel.System, x vector) *ncclmodel.System {
-	l := &s.Links
-	for i, constant := range []*float64{&l.NVLinkEfficiency, &l.NICEfficiency, &l.NVLinkLatency, &l.NICLatency, &l.Overhead} {
+	for i, constant := range fittedConstants(&s.Links) {
 		*constant *= math.Exp(x[i])
 	}
 	return &s

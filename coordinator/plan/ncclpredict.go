@@ -46,11 +46,15 @@ func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int, g ncclmodel
 		correction *= 1 - unlike
 		novelty = min(1, max(unlike, doublings(nearest[0].Nodes, nodes)/trustedDoublings, doublings(nodes, runs[0][0].Nodes)))
 	}
+	if len(runs) > 0 && f.original != nil && f.original.Estimate(op, p.Bytes, nodes) != f.system.Estimate(op, p.Bytes, nodes) {
+		novelty, p.Extrapolated = 1, append(p.Extrapolated, "this design was not measured")
+	}
 	own := math.Hypot(math.Log1p(minUncertainty), f.deviation(system, &p, model.Seconds))
 	p.Seconds = model.Seconds * math.Exp(correction)
 	p.Low = p.Seconds / math.Exp(math.Hypot(math.Hypot(own, scatter.Low), novelty*math.Log(model.Low/model.Seconds)))
 	p.High = p.Seconds * math.Exp(math.Hypot(math.Hypot(own, scatter.High), novelty*math.Log(model.High/model.Seconds)))
-	if m.Leaf.Placement == "" && nodes > f.nodes { // measurements on fewer nodes do not show it
+	thinner := f.original != nil && system.Leaf.Oversubscription > f.original.Leaf.Oversubscription
+	if m.Leaf.Placement == "" && (nodes > f.nodes || thinner) { // the measurements do not show what scattering costs
 		system.Leaf.Placement = ncclmodel.Scattered
 		p.High *= max(1, system.Estimate(op, p.Bytes, nodes).Seconds/model.Seconds)
 	}

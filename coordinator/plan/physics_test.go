@@ -50,6 +50,8 @@ func busbwBound(m *Machine, op collectives.Op, nodes int) float64 {
 	}
 	others, far := (n-1)/n, (n-local)/n // a division by zero is no bound
 	switch {
+	case op == collectives.SendRecv && n == local && m.NCCLSystem().GPU == ncclmodel.AMD:
+		return nvlink / (n - 1)
 	case op == collectives.AllReduce && m.SHARP.Yes && n > local:
 		return 2 * others * min(nvlink, local*nic)
 	case op == collectives.AllReduce && n > local:
@@ -128,5 +130,38 @@ func TestSHARPSendsTheDataOnce(t *testing.T) {
 	near(t, "time", p.Seconds, 16<<30/100e9, 0.05)
 	if p.High < plain.Seconds || !strings.Contains(p.Note, "SHARP") {
 		t.Errorf("%+v, but without SHARP %+v", p, plain)
+	}
+}
+
+// Measurements of one design do not hide what another lacks, and SHARP's gain is not promised.
+func TestWhatIfIsNotRefitted(t *testing.T) {
+	measured := mustRead(t, statedH100)
+	p, _ := measured.Described().PredictNCCL(collectives.AllReduce, 8<<30, 4)
+	for _, change := range []string{"nics_per_node: 2", "nics_per_node: 4", "sharp: true"} {
+		var ratios []record.Estimate
+		for _, like := range [][]record.Result{nil, {ncclResult(p.Op, 4, 8, p.Bytes, p.Seconds)}} {
+			q := allReduceOn(measured, 4)
+			q.WhatIf, q.Sizes, q.Like = mustRead(t, statedH100+change), []int64{p.Bytes}, like
+			r, err := q.Run(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			ratios = append(ratios, *r.Records(Origin{})[1].Model.Ratio)
+		}
+		near(t, change, ratios[1].Likely, ratios[0].Likely, 0.1)
+		if strings.HasPrefix(change, "sharp") && min(ratios[0].High, ratios[1].High) < 0.99 {
+			t.Errorf("SHARP always gains: %+v", ratios)
+		}
+	}
+}
+
+func TestOneBucketCannotOverlap(t *testing.T) {
+	for buckets, want := range map[int]bool{1: true, 2: false} {
+		q := allReduceOn(mustRead(t, statedH100), 2)
+		q.Step = &Step{Bytes: 1 << 30, Buckets: buckets, Overlap: 0.5}
+		r, err := q.Run(t.Context())
+		if err != nil || strings.Contains(fmt.Sprint(r.Designs[0].basis), "cannot overlap") != want {
+			t.Errorf("%d buckets: %+v, %v", buckets, r.Designs, err)
+		}
 	}
 }

@@ -93,13 +93,21 @@ func predictBand(p *accept.Profile, s accept.Shape) accept.Band {
 	if err != nil || s.RanksPerNode > c.GPUs {
 		return accept.Band{}
 	}
-	if c.NICs > 0 {
-		c.NICs = max(1, c.NICs*s.RanksPerNode/c.GPUs)
+	if s.NoRack {
+		c.NVLink.Domain = c.GPUs
 	}
-	c.NVLink.Domain, c.GPUs = c.NVLink.Domain/c.GPUs*s.RanksPerNode, s.RanksPerNode
-	got, err := c.Described().PredictNCCL(s.Op, s.Bytes, s.Nodes)
-	if err != nil || got.Low <= 0 {
+	if bridged := c.GPU == string(ncclmodel.PCIe) && p.GPUs.NVLinks > 0; bridged && s.Nodes == 1 && s.RanksPerNode == 2 {
+		rate := float64(p.GPUs.NVLinks) * bridgeLinkGBps
+		c.GPU, c.NVLink.GBps = "", Range{Low: rate, High: rate}
+	}
+	if c.checkNCCL(s.Op, s.Bytes, s.Nodes) != nil {
 		return accept.Band{}
 	}
-	return accept.Band{Slow: got.busbw(got.High), Fast: got.busbw(got.Low)}
+	system := new(c.NCCLSystem()).WithGPUs(s.RanksPerNode)
+	got := Prediction{Op: s.Op, Ranks: s.Nodes * s.RanksPerNode}
+	got.Bytes = RoundSize(s.Op, s.Bytes, got.Ranks)
+	times := system.Predict(s.Op, got.Bytes, s.Nodes)
+	return accept.Band{Slow: got.busbw(times.High), Fast: got.busbw(times.Low)}
 }
+
+const bridgeLinkGBps = 25 // per direction, for each link of the bridges of A100 and H100

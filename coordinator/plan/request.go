@@ -82,7 +82,7 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 		clusters = append(clusters, q.WhatIf)
 	}
 	for _, c := range clusters {
-		d, err := newDesign(engine, c, q.Like)
+		d, err := q.newDesign(engine, c, r.Designs)
 		if err != nil {
 			return &Report{}, err
 		}
@@ -122,13 +122,17 @@ func (q *Request) engine() (string, error) {
 	return record.NCCLEngine, nil
 }
 
-// newDesign returns the model of a cluster, fitted to the results if there are any. c may then be nil.
-func newDesign(engine string, c *Cluster, results []record.Result) (*Design, error) {
-	d := &Design{Engine: engine}
+// newDesign returns the model of a cluster, fitted to q.Like if there is any. c may then be nil.
+func (q *Request) newDesign(engine string, c *Cluster, earlier []*Design) (*Design, error) {
+	d, results := &Design{Engine: engine}, q.Like
 	var err error
+	whatIf := len(earlier) > 0
 	switch {
 	case len(results) == 0:
 		d.machine = c.Described()
+	case engine == record.NCCLEngine && whatIf && q.Cluster.statesRates() && c.statesRates():
+		d.like = earlier[0].like.appliedTo(*c, q.Cluster)
+		d.machine = d.like.machine
 	case engine == record.NCCLEngine:
 		if d.like, err = fitNCCL(results, c); err == nil {
 			d.machine = d.like.machine
@@ -142,8 +146,14 @@ func newDesign(engine string, c *Cluster, results []record.Result) (*Design, err
 	d.machine = d.machine.withSimulators()
 	d.Name = d.machine.title()
 	d.basis = d.describe(c != nil, onLoopback(results))
+	if whatIf && len(results) > 0 && (d.like == nil || d.like.original == nil) {
+		d.addFact("warning", "this design is fitted to the measurements too, so only its switches can be compared; "+
+			"to compare nodes, predict NCCL from two descriptions with rates")
+	}
 	return d, nil
 }
+
+func (c *Cluster) statesRates() bool { return c != nil && c.NVLink.GBps.isSet() && c.NIC.GBps.isSet() }
 
 // cases validates the request for a machine, and returns its cases as predictions without times.
 func (q *Request) cases(m *Machine) ([]Series, error) {
@@ -331,17 +341,36 @@ func (r *Report) baseline(series, i int) *Prediction {
 // ratio returns the time of b divided by that of a; for a training step, that of the whole step. Uncertain values are
 // assumed to be equal in both designs, so best is compared with best and worst with worst.
 func (r *Report) ratio(a, b *Prediction) record.Estimate {
-	x, y := a.estimate(), b.estimate()
-	if r.Step != nil {
-		x, y = r.Step.of(a).Seconds(), r.Step.of(b).Seconds()
-	}
-	all := []float64{y.Likely / x.Likely, y.Low / x.Low, y.High / x.High}
+	x, y := r.seconds(a), r.seconds(b)
+	noGain := r.seconds(r.Designs[1].withoutSHARP(*b)).Likely / r.seconds(r.Designs[0].withoutSHARP(*a)).Likely
+	all := []float64{y.Likely / x.Likely, y.Low / x.Low, y.High / x.High, noGain}
 	if slices.Contains([]float64{x.Likely, x.Low, x.High}, 0) { // a single rank takes no time
 		return record.Estimate{}
 	}
 	return record.Estimate{Likely: all[0], Low: slices.Min(all), High: slices.Max(all)}
 }
 
-func (p *Prediction) estimate() record.Estimate {
+// withoutSHARP returns p with the likely time that it has if SHARP gains nothing.
+func (d *Design) withoutSHARP(p Prediction) *Prediction {
+	system := d.machine.NCCLSystem()
+	if d.like != nil {
+		system = d.like.system
+	}
+	if system.SHARP && p.Seconds > 0 {
+		if shapes := d.groupings[p.Nodes].shapes; len(shapes) > 0 {
+			system.Group = shapes[0]
+		}
+		with := system.Estimate(p.Op, p.Bytes, p.Nodes).Seconds
+		system.SHARP = false
+		p.Seconds *= system.Estimate(p.Op, p.Bytes, p.Nodes).Seconds / with
+	}
+	return &p
+}
+
+// seconds returns the time of a prediction, or of its training step.
+func (r *Report) seconds(p *Prediction) record.Estimate {
+	if r.Step != nil {
+		return r.Step.of(p).Seconds()
+	}
 	return record.Estimate{Likely: p.Seconds, Low: p.Low, High: p.High}
 }

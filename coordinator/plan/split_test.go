@@ -31,6 +31,7 @@ func large(t *testing.T, description, split string, op collectives.Op, nodes int
 func TestGroupsShareTheLinks(t *testing.T) {
 	const thin = statedH100 + "leaf: {nodes: 16, oversubscription: 4, placement: %s}\n"
 	packed, scattered := fmt.Sprintf(thin, "packed"), fmt.Sprintf(thin, "scattered")
+	mesh := strings.Replace(statedH100, "gpu: H100", "gpu: MI300X", 1)
 	for _, c := range []struct {
 		description, split string
 		op                 collectives.Op
@@ -45,6 +46,7 @@ func TestGroupsShareTheLinks(t *testing.T) {
 		{packed, "DIV 64", collectives.AllToAll, 64, 45.5 * 63 / 56},
 		{scattered, "DIV 64", collectives.AllToAll, 64, 45.5 * 63 / 56 / 4 * 63 / 48},
 		{statedH100, "DIV 12", collectives.AllGather, 12, 190}, // four ranks of a group are alone on their node
+		{mesh, "DIV 2", collectives.AllReduce, 2, 49},          // one link of seven
 		{nvl72, "DIV 64", collectives.AllGather, 64, 580},      // 64 nodes are 4 racks of 16
 	} {
 		p := large(t, c.description, c.split, c.op, 64)

@@ -299,7 +299,7 @@ func planRows(series []*record.Measurement) *pageTable {
 	}
 	compared := slices.ContainsFunc(series, func(m *record.Measurement) bool { return m.Model.Ratio != nil })
 	if compared {
-		t.Heads = append(t.Heads, "Time / first design")
+		t.Heads = append(t.Heads, "Time / first design", "Range of ratio")
 	}
 	for _, m := range series {
 		row := []string{
@@ -308,9 +308,9 @@ func planRows(series []*record.Measurement) *pageTable {
 			cmp.Or(textfmt.SanitizeCell(m.Model.Bottleneck), textfmt.None),
 		}
 		if ratio := m.Model.Ratio; ratio != nil {
-			row = append(row, textfmt.PreciseRate(ratio.Likely))
+			row = append(row, textfmt.PreciseRate(ratio.Likely), spanText(&[2]float64{ratio.Low, ratio.High}, textfmt.PreciseRate))
 		} else if compared {
-			row = append(row, textfmt.None)
+			row = append(row, textfmt.None, textfmt.None)
 		}
 		t.Rows = append(t.Rows, row)
 	}

@@ -93,7 +93,7 @@ func (j *job) graph() graph {
 	speed := j.GPU.limits().channel
 	gbps := math.Inf(1)
 	if j.local > 1 {
-		gbps = graphNVLinkShare * j.NVLinkGBps / j.nvlinkHops()
+		gbps = graphNVLinkShare * j.nvlink / j.nvlinkHops()
 	}
 	if j.domains > 1 {
 		gbps = min(gbps, graphNICShare*j.network())
@@ -140,7 +140,7 @@ func (j *job) treeRates(g graph) [3]float64 {
 	limits := j.GPU.limits()
 	gbps := g.gbps
 	if j.domains == 2 && j.local > 1 { // the network carries the data once, not twice
-		gbps = min(2*gbps, graphNVLinkShare*j.NVLinkGBps/j.nvlinkHops())
+		gbps = min(2*gbps, graphNVLinkShare*j.nvlink/j.nvlinkHops())
 	}
 	gbps = min(gbps*0.92, g.channels*limits.tree.at(j.domains))
 	payload := 120.0 / 128
@@ -172,7 +172,7 @@ func (j *job) nvlsRate(op collectives.Op, a Algorithm) float64 {
 	if j.Domain <= 4 || j.local <= 2 || heads < 2 {
 		return 0
 	}
-	each := min(limits.channel, graphNVLinkShare*j.NVLinkGBps/(heads+1)) * limits.nvls * (heads - 1) / heads
+	each := min(limits.channel, graphNVLinkShare*j.nvlink/(heads+1)) * limits.nvls * (heads - 1) / heads
 	if op == collectives.AllReduce {
 		each *= 2
 	} else {

@@ -36,7 +36,9 @@ func (s *System) estimate(p *parameters, op collectives.Op, bytes int64, nodes i
 	}
 	candidates := j.candidates(op)
 	e := j.time(p, op, j.pick(p, op, candidates, bytes), float64(bytes))
-	e.Choice = j.choose(op, candidates, bytes).Choice // what NCCL's log will show
+	if !s.SHARP { // a ring cannot explain the time of a reduction in the switches
+		e.Choice = j.choose(op, candidates, bytes).Choice // what NCCL's log will show
+	}
 	top := min(bits.Len64(uint64(bytes))-1, 61)
 	below, c := 0.0, j.choose(op, candidates, 1)
 	for i := 0; i < top && !j.isTimed(1<<i); i++ {
@@ -148,7 +150,7 @@ func (j *job) linkLoad(p *parameters, gpu, domain, leaf float64) (l load) {
 		if j.GPU == PCIe && j.Path == ThroughHost {
 			share *= min(1, p.hostRate/float64(j.GPUs)/p.nvlinkEfficiency)
 		}
-		l.nvlink = gpu / (j.NVLinkGBps * share)
+		l.nvlink = gpu / (j.nvlink * share)
 	}
 	if j.domains > 1 {
 		l.nic = domain / (j.network() * j.Links.NICEfficiency)
@@ -245,7 +247,7 @@ func (j *job) p2pLoad(p *parameters, op collectives.Op) load {
 	case collectives.AllToAll:
 		l = j.scatter(j.linkLoad(p, near, j.local*far, j.leafRanks*beyondLeaf), j.local*far)
 	case collectives.SendRecv:
-		l = j.scatter(j.linkLoad(p, 1, max(j.oneNIC(), j.network()/peerGBps), 1), 1)
+		l = j.scatter(j.linkLoad(p, j.onePeer(), max(j.oneNIC(), j.network()/peerGBps), 1), 1)
 	default:
 		l = j.linkLoad(p, near, j.oneNIC()*far, beyondLeaf)
 	}

@@ -211,13 +211,13 @@ func (s *System) LeastTime(op collectives.Op, bytes int64, nodes int) float64 {
 		volume := j.ringVolume(op) * j.nvlinkHops()
 		switch {
 		case op == collectives.SendRecv:
-			volume = 1
+			volume = j.onePeer()
 		case isP2P(op):
 			volume = (j.local - 1) / j.ranks
 		case op == collectives.AllReduce && j.nvlsRate(op, NVLS) > 0:
 			volume = 1
 		}
-		ns = volume / j.NVLinkGBps
+		ns = volume / j.nvlink
 	}
 	if j.domains > 1 {
 		volume := j.leastVolume(op, j.local)

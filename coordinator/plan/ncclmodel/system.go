@@ -157,6 +157,7 @@ type job struct {
 	*System
 	ranks, domains float64
 	local          float64 // ranks per domain
+	nvlink         float64 // GB/s from a GPU to the other ranks of its domain
 	nics           float64 // of the domain with the fewest; below 1 if domains share a NIC
 	leaves         float64
 	leafRanks      float64
@@ -202,7 +203,37 @@ func (s *System) job(nodes int) job {
 		}
 	}
 	j.local, j.nics = j.ranks/j.domains, float64(fewest*s.NICs)/float64(s.GPUs)
+	j.nvlink = s.rateAmong(j.local)
 	return j
+}
+
+// isMesh reports whether each pair of GPUs has a link of its own, instead of a switch.
+func (s *System) isMesh() bool { return s.GPU == AMD && s.Domain <= s.GPUs }
+
+// rateAmong returns the GB/s from a GPU to the others of so many in its domain.
+func (s *System) rateAmong(gpus float64) float64 {
+	if s.isMesh() && gpus > 1 && gpus < float64(s.Domain) {
+		return s.NVLinkGBps * (gpus - 1) / float64(s.Domain-1)
+	}
+	return s.NVLinkGBps
+}
+
+// onePeer returns the inverse of the share of j.nvlink that reaches a single GPU.
+func (j *job) onePeer() float64 {
+	if j.isMesh() {
+		return j.local - 1
+	}
+	return 1
+}
+
+// WithGPUs returns the system with another number of GPUs per node, each with its share of the links.
+func (s *System) WithGPUs(gpus int) System {
+	used := *s
+	if gpus != s.GPUs {
+		used.GPUs, used.NICs, used.NVLinkGBps = gpus, max(1, s.NICs*gpus/s.GPUs), s.rateAmong(float64(gpus))
+		used.Domain = max(min(s.Domain, gpus), s.Domain/s.GPUs*gpus)
+	}
+	return used
 }
 
 // network returns the line rate of one domain's NICs in GB/s.
