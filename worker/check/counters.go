@@ -28,7 +28,8 @@ func (s *snapshot) readCounters() *Reading {
 	for _, h := range s.hcas {
 		for _, p := range h.Ports {
 			c := judge.Counters{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d/counters", h.Name, p.Num)),
-				Subject: fmt.Sprintf("%s port %d", h.Name, p.Num), Device: portOf(h, p), Ethernet: p.LinkLayer == naming.Ethernet, Gbps: p.Gbps}
+				Subject: fmt.Sprintf("%s port %d", h.Name, p.Num), Device: portOf(h, p),
+				Ethernet: p.LinkLayer == naming.Ethernet, Gbps: p.Gbps}
 			c.Before, _ = rdma.ReadCounters(s.Root, h.Name, p.Num) // without any, the verdict is unknown
 			ports = append(ports, c)
 		}

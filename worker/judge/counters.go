@@ -93,7 +93,8 @@ func (c Counters) rules() []counterRule {
 }
 
 func (c Counters) finding() record.Finding {
-	return record.Finding{ID: cmp.Or(c.ID, findingid.RDMACounters), Node: c.Node, Subject: c.Subject, Device: c.Device, Verdict: record.Pass}
+	return record.Finding{ID: cmp.Or(c.ID, findingid.RDMACounters), Node: c.Node, Subject: c.Subject,
+		Device: c.Device, Verdict: record.Pass}
 }
 
 // judge returns a finding for each counter that rose, and one about the device unless it would only say that none did.
@@ -280,14 +281,17 @@ func (c Counters) judgeLifetime(f *record.Finding, peers lifetimes) {
 			f.Want = fmt.Sprintf("fewer than %d, or at least %.0f h apart (reboots count too)", minFlaps, minFlapInterval.Hours())
 		case compared && n >= limit:
 			f.Verdict = record.Warn
-			f.Got = fmt.Sprintf("%s, against %d on the node's other devices, so reboots are not the cause", what, usual)
+			f.Got = fmt.Sprintf("%s, against %d on the node's other devices", what, usual)
+			if isLinkDown {
+				f.Got += ", so reboots are not the cause"
+			}
 			f.Want = fmt.Sprintf("fewer than %d", limit)
 		default:
 			continue
 		}
 		f.Remedy, f.Evidence = rule.remedy, c.nonzeroEvidence(c.Before)
 		if f.Verdict == record.Warn {
-			f.Remedy = "read the counters twice under load; if they rise, " + rule.remedy
+			f.Remedy = "if it rises under load (busbw accept, or check --watch during a job), " + rule.remedy
 		}
 		return
 	}
@@ -298,7 +302,8 @@ func GPUCounters(gpus []record.GPU, from Origin, node string) (out []Counters) {
 	for _, g := range gpus {
 		add := func(id string, reading rdma.Counters, gbps float64) {
 			if f := gpuFinding(id, node, g); len(reading) > 0 {
-				out = append(out, Counters{Origin: from, ID: id, Node: node, Subject: f.Subject, Device: f.Device, Before: reading, Gbps: gbps})
+				out = append(out, Counters{Origin: from, ID: id, Node: node, Subject: f.Subject, Device: f.Device,
+					Before: reading, Gbps: gbps})
 			}
 		}
 		links, pcieGbps := rdma.Counters{}, 0.0

@@ -62,7 +62,7 @@ func ShareOfGPUs(gpus []record.GPU, hidden int, why, node string) []record.Findi
 		f.Verdict, f.Want = record.Warn, fmt.Sprintf("%d, the usual number", len(gpus)+1)
 		f.Remedy = "check the kernel log (Xid 79) and lspci for a GPU that has fallen off the bus"
 	}
-	if why != "" {
+	if why != "" && gpus[0].Fault != record.DriverMismatch { // GPUFaults fails that
 		return []record.Finding{f, {ID: findingid.GPUDriver, Node: node, Subject: "GPU driver", Verdict: record.Unknown, Got: why}}
 	}
 	return []record.Finding{f}

@@ -46,7 +46,8 @@ func GPUFaults(gpus []record.GPU, from Origin, node string) (out []record.Findin
 		case g.Unreadable == 1: // a sensor may fail on a working GPU
 			add(findingid.GPUDriver, record.Warn, "the driver cannot read 1 of its values (ERR!)", "no ERR!", inspect)
 		case g.Unreadable > 1:
-			add(findingid.GPUDriver, record.Fail, fmt.Sprintf("the driver cannot read %d of its values (ERR!)", g.Unreadable), "no ERR!", inspect)
+			add(findingid.GPUDriver, record.Fail, fmt.Sprintf("the driver cannot read %d of its values (ERR!)", g.Unreadable),
+				"no ERR!", inspect)
 		case len(g.Errors) > 0:
 			add(findingid.GPUDriver, record.Unknown, joinNames(g.Errors), "", "compare with nvidia-smi -q, and check the kernel log")
 		}

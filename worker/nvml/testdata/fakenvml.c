@@ -181,7 +181,7 @@ nvmlReturn_t nvmlDeviceGetNvLinkErrorCounter(nvmlDevice_t d, unsigned l, nvmlNvL
 nvmlReturn_t nvmlDeviceGetTemperature(nvmlDevice_t d, nvmlTemperatureSensors_t t, unsigned *v) { TELL(d, "temperature", v, 34); }
 nvmlReturn_t nvmlDeviceGetEnforcedPowerLimit(nvmlDevice_t d, unsigned *v) { TELL(d, "power_limit_mw", v, 700000); }
 nvmlReturn_t nvmlDeviceGetPowerManagementLimitConstraints(nvmlDevice_t d, unsigned *least, unsigned *most) { *least = 200000; TELL(d, "power_most_mw", most, 700000); }
-nvmlReturn_t nvmlDeviceGetPowerManagementDefaultLimit(nvmlDevice_t d, unsigned *v) { TELL(d, "power_default_mw", v, fact(d, "power_most_mw", 700000)); }
+nvmlReturn_t nvmlDeviceGetPowerManagementDefaultLimit(nvmlDevice_t d, unsigned *v) { TELL(d, "power_default_mw", v, number("power_limit_mw", 700000)); } // that of all GPUs
 nvmlReturn_t nvmlDeviceGetSramEccErrorStatus(nvmlDevice_t d, nvmlEccSramErrorStatus_t *s) {
     if (s->version != nvmlEccSramErrorStatus_v1) return NVML_ERROR_ARGUMENT_VERSION_MISMATCH;
     TELL(d, "sram_exceeded", &s->bThresholdExceeded, 0);
