@@ -10,6 +10,7 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/reports/conclusion"
+	"busbw/reports/findingid"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
@@ -29,11 +30,12 @@ func (f *checkFlags) formats() fmtutil.FormatList[[]record.Finding] {
 }
 
 // writeTable writes the findings and the conclusion. Without --all, it omits passes and checks that do not apply.
+// Hidden devices are always named.
 func (f *checkFlags) writeTable(out io.Writer, found []record.Finding) error {
 	shown := found
 	if !f.all {
 		shown = slices.DeleteFunc(slices.Clone(found), func(x record.Finding) bool {
-			return x.Verdict == record.Pass || x.Verdict == record.NA
+			return x.Verdict == record.Pass || x.Verdict == record.NA && x.ID != findingid.HiddenDevices
 		})
 	}
 	if err := render.WriteFindings(out, fmtutil.TableFormat, shown); err != nil {

@@ -184,3 +184,35 @@ func TestIdleVirtualFunction(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+// A GPU that the driver does not list is hidden only if it has its driver and this process lacks its device file.
+func TestHiddenOrLostGPU(t *testing.T) {
+	const machine = `dev/null: x
+		dev/nvidia0: x
+		proc/driver/nvidia/gpus/0000:01:00.0/information: Device Minor: 0
+		gpu {"pci": "0000:01:00.0", "name": "NVIDIA L40S"}
+		sys/bus/pci/devices/0000:02:00.0/vendor: 0x10de
+		sys/bus/pci/devices/0000:02:00.0/class: 0x030200
+		`
+	const driver = "sys/bus/pci/devices/0000:02:00.0/driver -> ../../drivers/"
+	const bound, known = driver + "nvidia\n", "proc/driver/nvidia/gpus/0000:02:00.0/information: Device Minor: 1\n"
+	for more, hidden := range map[string]bool{
+		bound + known: true, bound: true, driver + "vfio-pci": true,
+		"": false, bound + known + "dev/nvidia1: x": false, bound + "dev/nvidia1: x": false,
+	} {
+		s := takeSnapshot(parseMachine(t, machine+more), Options{})
+		if named, failed := checkHidden(s) != nil, record.Worst(checkGPUs(s)) == record.Fail; named != hidden || failed == hidden {
+			t.Errorf("%q: named as hidden %t, failed %t", more, named, failed)
+		}
+	}
+}
+
+func TestCopyWithoutGIDs(t *testing.T) {
+	const port = "sys/class/infiniband/mlx5_0/ports/1/"
+	for more, want := range map[string]record.Verdict{"": record.Unknown, port + "gids/0: ::": record.Fail} {
+		n := parseMachine(t, port+"state: 4: ACTIVE\n"+port+"link_layer: Ethernet\n"+more)
+		if got := checkGIDs(takeSnapshot(n, Options{})); len(got) == 0 || got[0].Verdict != want {
+			t.Errorf("%q: %+v, want %s", more, got, want)
+		}
+	}
+}

@@ -29,7 +29,7 @@ func checkHidden(s *snapshot) []record.Finding {
 	if len(s.machine.Hidden) == 0 {
 		return nil
 	}
-	return []record.Finding{newFinding(findingid.HiddenDevices, "not judged", record.Unknown, topo.DescribeHidden(s.machine.Hidden))}
+	return []record.Finding{newFinding(findingid.HiddenDevices, "not judged", record.NA, topo.DescribeHidden(s.machine.Hidden))}
 }
 
 // checkBareNICs judges the NICs on the PCI bus that have no RDMA device.

@@ -116,6 +116,9 @@ func (r *runner) testLoopback(rail rdma.Rail, s rdma.Settings, gpus []gpu.Info, 
 	g := nearestGPU(gpus, uses, func(pci string) string { return topo.Distance(near, topo.ReadDevice(r.root, pci)) })
 	uses[g]++
 	mem := gpus[g]
+	if whyModelLacksGDR(mem) != "" {
+		return []launch.DeviceTest{host}
+	}
 	out.Memory, out.Notes = "cuda", []string{"in the memory of " + mem.String()}
 	out.Devices = []record.Device{port, deviceOf(mem)}
 	device, _ := test(out, func(d *rdma.Device) (*rdma.Region, func() error, error) {

@@ -41,6 +41,14 @@ func (r *runner) isLocalStagedPeer(rank, peer int) bool {
 		launch.NodeOf(r.spec.Nodes, rank) == launch.NodeOf(r.spec.Nodes, peer)
 }
 
+// whyModelLacksGDR returns why a GPU has no GDR by design, or "".
+func whyModelLacksGDR(g gpu.Info) string {
+	if judge.LacksGPUDirect(g.Name) && !g.GPUDirect && !g.DMABuf {
+		return g.Name + " does not support GPUDirect"
+	}
+	return ""
+}
+
 // decideGDR applies NCCL's distance rules to the GPU ranks that get their first queue pairs.
 func (r *runner) decideGDR() {
 	undecided := slices.DeleteFunc(r.activeRanks(), func(k *rank) bool { return k.queues.gdr.decided || r.mesh.peers[k.global] == nil })
@@ -50,9 +58,7 @@ func (r *runner) decideGDR() {
 	near := r.readTopology()
 	for _, k := range undecided {
 		d := gdrState{decided: true, noReads: near.whyNoGDRRead(k.gpuCtx.Device.Info)}
-		if name := k.gpuCtx.Device.Info.Name; judge.LacksGPUDirect(name) && !k.gpuCtx.Device.Info.GPUDirect {
-			d.disabled = name + " does not support it"
-		}
+		d.disabled = whyModelLacksGDR(k.gpuCtx.Device.Info)
 		for _, port := range k.queues.devices {
 			d.disabled = cmp.Or(d.disabled, near.whyNoGDR(k.gpuCtx.Device.Info, port.Rail.HCA.Name))
 		}

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -68,7 +69,7 @@ func (r *runner) probeGPUDirect() (any, error) {
 			fault := launch.GPUDirectFault{Rank: local, Port: i}
 			buffer, err := k.allocRegistered(r, port, probeBytes)
 			if err != nil {
-				fault.Why = err.Error()
+				fault.Why = cmp.Or(whyModelLacksGDR(r.gpus.own[local]), err.Error())
 			} else {
 				if err := k.gpuCtx.Free(buffer.memory); err != nil {
 					return err
