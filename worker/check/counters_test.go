@@ -3,11 +3,13 @@ package check
 import (
 	"fmt"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/worker/node"
+	"busbw/worker/topo"
 )
 
 func TestGPUCountersAreReadTwice(t *testing.T) {
@@ -42,6 +44,16 @@ func TestOnlyTheLastBootIsJudged(t *testing.T) {
 		found := checkKernelLog(takeSnapshot(parseMachine(t, "gpu {}\nvar/log/kern.log: "+log), Options{}))
 		if len(found) != 1 || found[0].Verdict != want {
 			t.Errorf("%s: %+v, want %s", log, found, want)
+		}
+	}
+}
+
+// Just after a load, a card that has lowered its link's speed must not be compared with those that have yet to.
+func TestNoGPUIsIdleAfterALoad(t *testing.T) {
+	for _, since := range []*Reading{nil, {}} {
+		s := takeSnapshot(&node.Node{Root: fstest.MapFS{}}, Options{Since: since})
+		if d := s.readGPU(topo.Device{}, record.GPU{UtilisationPct: new(0)}); (d.Busy == nil) != (since != nil) {
+			t.Errorf("after a load: %t; known to be idle: %t", since != nil, d.Busy != nil)
 		}
 	}
 }

@@ -76,10 +76,12 @@ func (s *snapshot) readPCI() []judge.PCI {
 }
 
 // readGPU adds what the driver knows of a GPU. One that a process holds keeps its link's speed, so it is not idle.
+// Nor is one just after a load: cards then lower their speed one after another.
 func (s *snapshot) readGPU(t topo.Device, g record.GPU) judge.PCI {
 	d := s.readDevice(t, judge.GPU)
 	d.Name, d.C2C = g.Name, g.C2C != nil && *g.C2C
-	if u := g.UtilisationPct; u != nil && (*u >= 20 || len(g.ProcessIDs) == 0) {
+	settled := len(g.ProcessIDs) == 0 && s.opts.Since == nil
+	if u := g.UtilisationPct; u != nil && (*u >= 20 || settled) {
 		d.Busy = new(*u >= 20)
 	}
 	return d
