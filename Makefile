@@ -322,12 +322,13 @@ echarts: ## bundle the chart library
 	cd reports/pagetest && npx esbuild echarts.js --bundle --minify --format=iife --legal-comments=none --log-level=warning --outfile=../$(ECHARTS) \
 	  --banner:js='/* Apache ECharts 6.1.0 (Apache-2.0, https://echarts.apache.org), with zrender (BSD-3-Clause) and tslib (0BSD); made by make echarts */'
 
-# Regenerates the console blocks of README.md and docs/, and the picture of the HTML page (Debian: chromium).
-demo: build ## renew the manual's outputs and picture
-	go test -count=1 -timeout 25m -parallel 1 -run 'TestManual$$' ./cmd/busbw -samples
+# Regenerates the console blocks of README.md and docs/, the pages in docs/samples, and the pictures (Debian: chromium).
+demo: build ## renew the manual's outputs, sample pages and pictures
+	go test -count=1 -timeout 25m -parallel 1 -run 'TestManual$$|TestHTMLOfCertificate|TestSamplePages' ./cmd/busbw -samples
 	d=$$(mktemp -d); trap "rm -rf $$d" EXIT; ./bin/busbw run --output $$d/run.jsonl >/dev/null && ./bin/busbw report --format html $$d/run.jsonl >$$d/page.html && \
-	  chromium --headless $$(test $$(id -u) != 0 || echo --no-sandbox) --disable-gpu --hide-scrollbars --user-data-dir=$$d/chromium --window-size=1200,1000 --virtual-time-budget=3000 \
-	  --screenshot=$(CURDIR)/docs/report.png file://$$d/page.html 2>$$d/log || { cat $$d/log; exit 1; }
+	  shoot() { chromium --headless $$(test $$(id -u) != 0 || echo --no-sandbox) --disable-gpu --hide-scrollbars --user-data-dir=$$d/chromium --window-size=1200,1000 --virtual-time-budget=3000 \
+	  --screenshot=$(CURDIR)/docs/$$1 file://$$2 2>$$d/log || { cat $$d/log; exit 1; }; } && \
+	  shoot report.png $$d/page.html && shoot acceptance.png $(CURDIR)/docs/samples/acceptance.html
 
 .PHONY: map help
 map: ## renew the picture of the packages in docs/design.md

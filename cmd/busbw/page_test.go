@@ -74,7 +74,7 @@ func TestPageNamesThePart(t *testing.T) {
 	}{
 		{name: "healthy", sim: simcluster.Cluster{Nodes: 16}, want: []string{"PASS: all 16 nodes passed", "No node is slow"}},
 		{name: "sender", sim: simcluster.Cluster{Nodes: 16, Bandwidth: slowPort(5, 2, 21.3, simcluster.LineRate)},
-			want: []string{"gpu005 mlx5_2:1 sends at 21", "gpu005 mlx5_2:1 sends slowly"}},
+			want: []string{"gpu005 mlx5_2:1 sends at 21", "gpu005 mlx5_2:1 sends slowly", `<path class="contended"`}},
 		{name: "leaf", leaf: 8, sim: simcluster.Cluster{Nodes: 32, Bandwidth: func(from, to, _ int) float64 {
 			if from/8 != to/8 && (from/8 == 2 || to/8 == 2) {
 				return 23.8
@@ -83,7 +83,7 @@ func TestPageNamesThePart(t *testing.T) {
 		}}, want: []string{"uplink between leaf02 and all others", "(leaf02: gpu[016-023])",
 			"uplink between leaf02 and all others is slow"}},
 		{name: "two", whole: true, sim: simcluster.Cluster{Nodes: 2},
-			want: []string{"all 2 nodes passed", "<small>≥ 45.00</small>", "<b>differs</b>: gpu001"}},
+			want: []string{"all 2 nodes passed", "<td>≥ 45.00</td>", "<b>differs</b>: gpu001"}},
 		{name: "accept", whole: true, sim: simcluster.Cluster{Nodes: 64, Bandwidth: func(from, to, rail int) float64 {
 			return min(slowPort(17, 3, 13.9, 13.9)(from, to, rail), slowPort(41, 6, 29.7, simcluster.LineRate)(from, to, rail),
 				slowPort(58, 0, 24.1, 24.1)(from, to, rail))

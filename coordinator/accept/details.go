@@ -1,8 +1,14 @@
 package accept
 
 import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // details returns what a vendor needs besides the verdicts.
@@ -13,7 +19,97 @@ func (in *Input) details(r *Report) record.Details {
 	}
 	return record.Details{
 		Inventory: nodes.Inventory(in.Results), NodeTable: in.nodeTable(r), Failures: in.failures(r), Uplinks: in.uplinks(),
+		Covered: in.covered(r), Collectives: in.clusterResults(), Identities: in.identities(),
 	}
+}
+
+// covered returns what was tested: the devices, the pairs, the limits and the stages.
+func (in *Input) covered(r *Report) (out []string) {
+	gpus, ports := map[loopback]bool{}, map[loopback]bool{}
+	for i := range in.Results {
+		x := &in.Results[i]
+		if x.Scope != record.DeviceScope || len(x.Hosts) != 1 || len(x.Seconds) == 0 {
+			continue
+		}
+		switch device := (loopback{node: x.Hosts[0], port: x.Config[record.DeviceName]}); x.Op {
+		case record.HostToDevice:
+			gpus[device] = true
+		case record.NICLoopback:
+			ports[device] = true
+		}
+	}
+	for _, c := range []struct {
+		n    int
+		noun string
+	}{{len(gpus), "GPU"}, {len(ports), "RDMA port"}} {
+		if c.n > 0 {
+			out = append(out, textfmt.Count(c.n, c.noun))
+		}
+	}
+	if t := in.Table; t != nil {
+		type pair struct{ a, b int }
+		measured := map[pair]bool{}
+		for _, s := range t.Bandwidth {
+			measured[pair{min(s.A, s.B), max(s.A, s.B)}] = true
+		}
+		all := textfmt.Count(len(in.Nodes)*(len(in.Nodes)-1)/2, "node pair")
+		memory := "GPU"
+		if in.memory() == record.MemoryHost {
+			memory = "host"
+		}
+		out = append(out, fmt.Sprintf("%d of %s on %s, in %s memory", len(measured), all, textfmt.Count(t.Rails, "rail"), memory))
+	}
+	switch {
+	case in.Profile == nil:
+		out = append(out, "no profile")
+	case r.Coverage != nil:
+		out = append(out, r.Coverage.String())
+	default:
+		out = append(out, "all limits that apply")
+	}
+	var done []string
+	for _, s := range r.Stages {
+		if s.Ran {
+			done = append(done, s.Name)
+		}
+	}
+	if done != nil {
+		out = append(out, "stages: "+strings.Join(done, ", "))
+	}
+	return out
+}
+
+// identities returns the serial numbers, UUIDs and GUIDs that the nodes reported.
+func (in *Input) identities() (out []record.Identity) {
+	for _, t := range in.Topologies {
+		id := record.Identity{Node: t.Node}
+		add := func(part, kind, value string) {
+			if strings.Trim(value, "0x:- ") != "" { // firmware reports zeros for what is not set
+				id.Parts = append(id.Parts, record.Identifier{Part: part, Kind: kind, Value: value})
+			}
+		}
+		add("chassis", "serial", t.ChassisSerial)
+		if t.SystemSerial != t.ChassisSerial {
+			add("system", "serial", t.SystemSerial)
+		}
+		for _, g := range t.GPUs {
+			name := record.GPUDevice(g.Index, g.PCI).Name
+			add(name, "serial", g.Serial)
+			add(name, "UUID", g.UUID)
+		}
+		for _, n := range t.NICs {
+			for _, port := range slices.Sorted(maps.Keys(n.PortGUIDs)) {
+				add(record.Device{Name: n.Name, Port: port}.String(), "port GUID", n.PortGUIDs[port])
+			}
+			if len(n.PortGUIDs) == 0 {
+				add(n.Name, "node GUID", n.GUID)
+			}
+		}
+		if id.Parts != nil && !slices.Contains(in.Partners, t.Node) {
+			out = append(out, id)
+		}
+	}
+	return out
 }
 
 // uplinks returns what the pair tests found out about shared uplinks, or nil.
@@ -48,6 +144,11 @@ func (in *Input) failures(r *Report) (out []record.Failure) {
 			f.Part += " (" + name + ")"
 		}
 		f.Command = retest.ofFailure(c.ID, f.Nodes)
+		for _, q := range append([]*problem{p}, c.symptoms...) {
+			if f.Equivalent = in.equivalent(q); f.Equivalent != nil {
+				break
+			}
+		}
 		out = append(out, f)
 	}
 	return out

@@ -77,7 +77,7 @@ func TestDetails(t *testing.T) {
 		}
 	}
 	page := storedPage(t, r)
-	for _, want := range []string{"27.00<small>≥ 50.00</small>", "<b>differs</b>: b;&lt;i&gt;", "--only &#39;b;&lt;i&gt;&#39;</code>"} {
+	for _, want := range []string{"<td>≥ 50.00</td>", `class="bad">27.00<`, "<b>differs</b>: b;&lt;i&gt;", "--only &#39;b;&lt;i&gt;&#39;</code>"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("no %q on the page", want)
 		}
@@ -87,14 +87,34 @@ func TestDetails(t *testing.T) {
 	}
 }
 
+func TestIdentitiesOmitZeros(t *testing.T) {
+	in := Input{Topologies: []record.Topology{{Node: "a", GPUs: []record.GPU{{Serial: "0000000000000", UUID: "GPU-1"}},
+		NICs: []record.NIC{{Name: "mlx5_0", GUID: "0000:0000:0000:0000"}}}, {Node: "b"}}}
+	if got := fmt.Sprint(in.identities()); got != "[{a [{GPU 0 UUID GPU-1}]}]" {
+		t.Error(got)
+	}
+}
+
+func TestEquivalentOfACollective(t *testing.T) {
+	for want, f := range map[string]record.Finding{
+		"[{a all_reduce_perf -b 1024 -e 1024 -g 16}]":                             {Node: "a"},
+		"[{a mpirun -np 16 -H 'a:8,b;c:8' all_reduce_perf -b 1024 -e 1024 -g 1}]": {Nodes: []string{"a", "b;c"}},
+	} {
+		f.Measured = record.Measured{Op: "all_reduce", Bytes: 1024, Ranks: 16}
+		if got := fmt.Sprint(new(Input).equivalent(&problem{finding: f})); got != want {
+			t.Errorf("got %s, expected %s", got, want)
+		}
+	}
+}
+
 func TestPageOfManyNodes(t *testing.T) {
 	var names []string
 	for i := range 512 {
 		names = append(names, fmt.Sprintf("gpu%03d", i))
 	}
 	page := storedPage(t, Judge(copiesOf(names)))
-	open, _, _ := strings.Cut(page, "<summary>500 more")
-	if len(page) > 200<<10 || open == page || !strings.Contains(open, `gpu001<small class="bad">`) {
+	open, _, _ := strings.Cut(page, "<summary>496 more")
+	if len(page) > 200<<10 || open == page || !strings.Contains(open, `gpu001 <small class="bad">`) {
 		t.Errorf("a page of %d bytes: expected at most 200 KiB, with the failed node above the folded ones", len(page))
 	}
 }

@@ -136,6 +136,13 @@ func (p *Profile) judgeMeasurement(l *Limit, g *measurement) record.Finding {
 	}
 	at := l.at(g)
 	f := p.finding(&at, node, g.gbps)
+	setCollective(&f.Measured, g.result, g.nodes)
+	if l.Mean {
+		f.Measured.Heading += ", mean of sizes"
+	}
+	if l.Scope == record.CrossScope || l.Domain != "" {
+		f.Measured.Heading += ", " + strings.TrimSpace(l.Scope+" "+l.Domain)
+	}
 	if node != "" {
 		f.Device.Class = record.GPUs
 	} else if l.Scope != record.IntraScope {

@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // nodeTable returns the worst result of each node in each test, or nil if nothing was measured.
@@ -20,18 +22,20 @@ func (in *Input) nodeTable(r *Report) *record.NodeTable {
 		row := record.NodeRow{Node: n.Node, Verdict: n.Verdict}
 		for _, f := range slices.Concat(ports[n.Node], n.Findings) {
 			m := f.Measured
-			if !(m.Value > 0) || math.IsInf(m.Value, 0) {
+			if !hasValue(m) {
 				continue
 			}
-			k, ok := column[m.Test]
+			k, ok := column[cmp.Or(m.Heading, m.Test)]
 			if !ok {
 				k = len(t.Tests)
-				column[m.Test] = k
-				t.Tests = append(t.Tests, record.NodeTest{Name: m.Test, Unit: m.Unit, AtMost: m.AtMost, Expected: f.Want})
+				column[cmp.Or(m.Heading, m.Test)] = k
+				t.Tests = append(t.Tests, columnOf(&f))
 			}
 			row.Cells = padCells(row.Cells, k+1)
-			cell := &record.NodeCell{Value: m.Value, Limit: m.Limit, Verdict: f.Verdict, Part: m.Part}
-			if old := row.Cells[k]; old == nil || isWorse(cell, old, m.AtMost) {
+			cell, old := cellOf(&f), row.Cells[k]
+			// The comparison with other nodes comes after the profile's limit, and replaces it only if it is more severe.
+			repeats := old != nil && f.ID == findingid.NodeSpeed && m.Test != t.Tests[k].Name && cell.Verdict == old.Verdict
+			if old == nil || !repeats && cell.IsWorse(old, m.AtMost) {
 				row.Cells[k] = cell
 			}
 		}
@@ -46,16 +50,69 @@ func (in *Input) nodeTable(r *Report) *record.NodeTable {
 	return t
 }
 
-func padCells(cells []*record.NodeCell, n int) []*record.NodeCell {
-	return append(cells, make([]*record.NodeCell, max(0, n-len(cells)))...)
+func hasValue(m record.Measured) bool { return m.Value > 0 && !math.IsInf(m.Value, 0) }
+
+func columnOf(f *record.Finding) record.NodeTest {
+	m := &f.Measured
+	return record.NodeTest{Name: m.Test, Heading: m.Heading, Unit: m.Unit, AtMost: m.AtMost, Network: m.Network, Expected: f.Want}
 }
 
-// isWorse reports whether a has the more severe verdict or, if they are equal, the worse value.
-func isWorse(a, b *record.NodeCell, atMost bool) bool {
-	if a.Verdict != b.Verdict {
-		return slices.Index(record.Verdicts, a.Verdict) < slices.Index(record.Verdicts, b.Verdict)
+func cellOf(f *record.Finding) *record.NodeCell {
+	return &record.NodeCell{Value: f.Measured.Value, Limit: f.Measured.Limit, Verdict: f.Verdict, Part: f.Measured.Part}
+}
+
+// clusterResults returns the worst result of each collective over several nodes that has a limit, the largest sets first.
+// The findings do not suffice: they leave out all blocks that pass but the slowest.
+func (in *Input) clusterResults() (out []record.ClusterResult) {
+	if in.Profile == nil {
+		return nil
 	}
-	return a.Value != b.Value && (a.Value > b.Value) == atMost
+	var all []record.Finding
+	measurements := in.measurements()
+	for i := range in.Profile.Limits {
+		if l := &in.Profile.Limits[i]; l.Scope != record.IntraScope {
+			for _, g := range l.pick(measurements, true) {
+				all = append(all, in.Profile.judgeMeasurement(l, &g))
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b record.Finding) int { return len(b.Nodes) - len(a.Nodes) })
+	for i := range all {
+		f := &all[i]
+		if !hasValue(f.Measured) {
+			continue
+		}
+		r := record.ClusterResult{NodeTest: columnOf(f), NodeCell: *cellOf(f)}
+		r.Part = textfmt.Hostlist(f.Nodes)
+		switch k := slices.IndexFunc(out, func(o record.ClusterResult) bool { return o.Heading == r.Heading }); {
+		case k < 0:
+			out = append(out, r)
+		case r.IsWorse(&out[k].NodeCell, r.AtMost), r.Value == out[k].Value && r.Limit > out[k].Limit: // two limits may apply
+			out[k] = r
+		}
+	}
+	return out
+}
+
+// setCollective names the collective of result r, which ran on so many nodes, in m.
+func setCollective(m *record.Measured, r *record.Result, nodes int) {
+	size := nominalSize(r.RequestedBytes())
+	m.Heading, m.Network = fmt.Sprintf("%s %s", r.Op, size), nodes > 1
+	if m.Network {
+		m.Heading += fmt.Sprintf(", %d nodes", nodes)
+	}
+	if r.InGPU() {
+		m.Op, m.Bytes, m.Ranks = r.Op, int64(size), r.Ranks
+	} else {
+		m.Heading += ", host memory"
+	}
+	if r.Engine != record.NCCLEngine {
+		m.Heading += ", native"
+	}
+}
+
+func padCells(cells []*record.NodeCell, n int) []*record.NodeCell {
+	return append(cells, make([]*record.NodeCell, max(0, n-len(cells)))...)
 }
 
 // slowestPorts returns, by node, a finding about its slowest port in each kind of pair test. A port's bandwidth is
@@ -69,7 +126,7 @@ func (in *Input) slowestPorts() map[string][]record.Finding {
 	for _, lv := range in.Pairs.Levels {
 		best := bestOfPorts(t, lv.Direction)
 		for i, node := range t.Nodes {
-			m := record.Measured{Test: "pairs, " + lv.Label(), Unit: "GB/s"}
+			m := record.Measured{Test: "pairs, " + lv.Label(), Heading: "port, " + lv.Label(), Unit: "GB/s", Network: true}
 			if lv.Relative || lv.Absolute > 0 {
 				m.Limit = lv.Slow
 			}
@@ -120,7 +177,8 @@ func (in *Input) portVerdict(node string, m record.Measured) record.Verdict {
 // measured returns v, in GB/s or seconds, beside the limit.
 func (l *Limit) measured(v float64) record.Measured {
 	if l.AtMost > 0 {
-		return record.Measured{Test: l.describe(), Unit: "µs", Value: v * 1e6, Limit: l.value() * 1e6, AtMost: true}
+		return record.Measured{Test: l.describe(), Heading: fmt.Sprintf("latency p%d", cmp.Or(l.Percentile, 50)), Network: true,
+			Unit: "µs", Value: v * 1e6, Limit: l.value() * 1e6, AtMost: true}
 	}
 	return record.Measured{Test: l.describe(), Unit: "GB/s", Value: v, Limit: l.value()}
 }

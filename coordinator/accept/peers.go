@@ -100,6 +100,7 @@ func (in *Input) peerFindings() (out []record.Finding) {
 			f := record.Finding{ID: findingid.NodeSpeed, Verdict: record.Pass, Node: r.Hosts[g], Subject: subject}
 			f.Got, f.Want = peers.compare(v, "nodes")
 			f.Measured = peers.measured(subject, v)
+			setCollective(&f.Measured, r, 1)
 			switch {
 			case peers.isNoisy():
 				f.Verdict, f.Want = record.Unknown, noiseText(vs, peers.margin/peers.median)

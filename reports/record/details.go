@@ -1,22 +1,55 @@
 package record
 
+import "slices"
+
 // Details are the parts of an acceptance report that a vendor needs. Files of older releases have none.
 type Details struct {
 	Inventory Inventory  `json:"inventory,omitempty"`
 	NodeTable *NodeTable `json:"node_table,omitempty"`
 	Failures  []Failure  `json:"failures,omitempty"`
 	Uplinks   *Uplinks   `json:"uplinks,omitempty"` // absent unless the fabric is oversubscribed
+
+	Covered     []string        `json:"covered,omitempty"` // what was tested, as phrases
+	Collectives []ClusterResult `json:"collectives,omitempty"`
+	Identities  []Identity      `json:"identities,omitempty"`
+}
+
+// ClusterResult is the worst result of a test over several nodes.
+type ClusterResult struct {
+	NodeTest
+	NodeCell
+}
+
+// Identity lists the identifiers of a node's parts. What could not be read is absent.
+type Identity struct {
+	Node  string       `json:"node"`
+	Parts []Identifier `json:"parts"`
+}
+
+// Identifier is a number by which a vendor knows a part.
+type Identifier struct {
+	Part  string `json:"part"` // "chassis", "GPU 3", "mlx5_2:1"
+	Kind  string `json:"kind"` // "serial", "UUID", "port GUID", "node GUID"
+	Value string `json:"value"`
 }
 
 // Measured is the number behind a finding.
 type Measured struct {
-	Test  string // equal for findings that share a column of the node table
+	Test  string
 	Unit  string
 	Part  string // the device or port; "" for the whole node
 	Value float64
 	Limit float64 // 0: there is none
 	// AtMost means that lower values are better.
 	AtMost bool
+
+	Heading string // short; equal for findings about the same result, which share a column of the node table
+	Network bool   // it was measured between nodes
+
+	// Of a collective in GPU memory; zero otherwise.
+	Op    string
+	Bytes int64
+	Ranks int
 }
 
 // NodeTable holds the worst result of each node in each test.
@@ -31,6 +64,8 @@ type NodeTest struct {
 	Unit     string `json:"unit"`
 	AtMost   bool   `json:"at_most,omitempty"`  // the limit is a maximum
 	Expected string `json:"expected,omitempty"` // the limit and its source
+	Heading  string `json:"heading,omitempty"`  // a short name; absent in files of earlier releases
+	Network  bool   `json:"network,omitempty"`  // it is measured between nodes
 }
 
 // NodeRow is a row of a NodeTable.
@@ -48,6 +83,14 @@ type NodeCell struct {
 	Part    string  `json:"part,omitempty"`
 }
 
+// IsWorse reports whether c has a more severe verdict than other or, if they are equal, the worse value.
+func (c *NodeCell) IsWorse(other *NodeCell, atMost bool) bool {
+	if c.Verdict != other.Verdict {
+		return slices.Index(Verdicts, c.Verdict) < slices.Index(Verdicts, other.Verdict)
+	}
+	return c.Value != other.Value && (c.Value > other.Value) == atMost
+}
+
 // Failure is the root cause of failed tests, and the command that reproduces it.
 type Failure struct {
 	ID      string   `json:"id"`              // of its finding
@@ -58,6 +101,14 @@ type Failure struct {
 	Command string   `json:"command"`
 
 	Symptoms []string `json:"symptoms,omitempty"` // other failures that it explains
+	// Equivalent repeats the measurement with perftest or nccl-tests. The commands start in this order.
+	Equivalent []NodeCommand `json:"equivalent,omitempty"`
+}
+
+// NodeCommand is a shell command and the node on which it runs.
+type NodeCommand struct {
+	Node    string `json:"node"`
+	Command string `json:"command"`
 }
 
 // Uplinks describes an oversubscribed fabric. Bandwidths are in GB/s per direction.

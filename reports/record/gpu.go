@@ -9,7 +9,8 @@ type GPU struct {
 	Vendor      Vendor  `json:"vendor"`
 	Name        string  `json:"name"` // "NVIDIA H100 80GB HBM3"
 	UUID        string  `json:"uuid,omitempty"`
-	PCI         string  `json:"pci,omitempty"` // "0000:1b:00.0", lower case
+	Serial      string  `json:"serial,omitempty"` // printed on the module
+	PCI         string  `json:"pci,omitempty"`    // "0000:1b:00.0", lower case
 	MemoryBytes *uint64 `json:"memory_bytes,omitempty"`
 	Capability  string  `json:"capability,omitempty"` // compute capability, "9.0"
 	NUMA        *int    `json:"numa,omitempty"`

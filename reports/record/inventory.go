@@ -11,6 +11,7 @@ import (
 
 // Names of the items of an inventory.
 const (
+	ItemSystem   = "system" // vendor and product name
 	ItemGPU      = "GPU model"
 	ItemDriver   = "GPU driver"
 	ItemCUDA     = "CUDA" // the latest version that the driver supports
@@ -68,7 +69,7 @@ func (n NodeInventories) Inventory(results []Result) (out Inventory) {
 			}
 		}
 	}
-	for _, name := range []string{ItemGPU, ItemDriver, ItemCUDA, ItemNCCL, ItemNIC, ItemFirmware, ItemKernel} {
+	for _, name := range []string{ItemSystem, ItemGPU, ItemDriver, ItemCUDA, ItemNCCL, ItemNIC, ItemFirmware, ItemKernel} {
 		values := n.values(name)
 		if name == ItemNCCL && values == nil {
 			values = nccl

@@ -25,6 +25,10 @@ type Topology struct {
 	Odd    []string         `json:"odd,omitempty"` // anomalies within the node
 	// Inventory holds models and versions, by item name. Older releases report none.
 	Inventory map[string]string `json:"inventory,omitempty"`
+
+	// Serial numbers from the firmware (SMBIOS), which only root may read.
+	SystemSerial  string `json:"system_serial,omitempty"`
+	ChassisSerial string `json:"chassis_serial,omitempty"`
 }
 
 // HiddenDevice is a GPU or NIC that belongs to another container, job or virtual machine.
@@ -62,6 +66,8 @@ type NIC struct {
 	Netdev   []string `json:"netdev,omitempty"`             // its network interfaces
 	Switches bool     `json:"manages_nvswitches,omitempty"` // it only manages NVSwitches and carries no data
 	Spare    bool     `json:"spare,omitempty"`              // a virtual function of another listed NIC, whose port it shares
+
+	PortGUIDs map[int]string `json:"port_guids,omitempty"` // by port number
 
 	// The PCIe link as trained.
 	PCIeGen   *int `json:"pcie_gen,omitempty"`

@@ -18,7 +18,8 @@ const (
 	maxFailures    = 100
 	maxNodeRows    = 1024
 	maxNodeTests   = 32
-	maxOpenRows    = 12 // the page folds the other nodes
+	maxIdentities  = 256 // nodes
+	maxOpenRows    = 16  // the page folds the other nodes
 	maxItemValues  = 16
 	maxUplinkRows  = 256
 	maxNodeListLen = 400 // characters
@@ -26,14 +27,21 @@ const (
 
 // details is a record.Details as text, for HTML and Markdown.
 type details struct {
-	Failures     []failureText
-	MoreFailures int
-	Nodes        *nodeTableText
-	Uplinks      *pageTable // Name is the summary; it has no rows if the groups are unknown
-	Inventory    []itemText
+	Failures       []failureText
+	MoreFailures   int
+	Nodes          *nodeTableText
+	Uplinks        *pageTable // Name is the summary; it has no rows if the groups are unknown
+	Inventory      []itemText
+	Covered        string
+	Figures        []figures
+	Identities     []identityText
+	MoreIdentities int
 }
 
-type failureText struct{ Part, Got, Want, Symptoms, Command string }
+type failureText struct {
+	Part, Got, Want, Symptoms, Command string
+	Equivalent                         []record.NodeCommand
+}
 
 // itemText is one value of an inventory item.
 type itemText struct {
@@ -48,9 +56,10 @@ type nodeTableText struct {
 }
 
 type nodeRows struct {
-	Label string
-	Tests []record.NodeTest
-	Rows  []nodeRowText
+	Label  string
+	Tests  []record.NodeTest
+	Limits []string // by test: the most common one, which the cells of the page omit
+	Rows   []nodeRowText
 }
 
 type nodeRowText struct {
@@ -77,13 +86,21 @@ func detailsOf(results []record.Result, a *conclusion.Attachments) details {
 func newDetails(d *record.Details) details {
 	out := details{
 		MoreFailures: max(0, len(d.Failures)-maxFailures), Nodes: newNodeTable(d.NodeTable), Uplinks: uplinksTable(d.Uplinks),
-		Inventory: inventoryText(d.Inventory),
+		Inventory: inventoryText(d.Inventory), Covered: textfmt.SanitizeText(strings.Join(d.Covered, "; ")), Figures: newFigures(d),
+		MoreIdentities: max(0, len(d.Identities)-maxIdentities),
+	}
+	for _, id := range d.Identities[:len(d.Identities)-out.MoreIdentities] {
+		out.Identities = append(out.Identities, newIdentityText(id))
 	}
 	for _, f := range d.Failures[:len(d.Failures)-out.MoreFailures] {
+		var equivalent []record.NodeCommand
+		for _, c := range f.Equivalent {
+			equivalent = append(equivalent, record.NodeCommand{Node: textfmt.SanitizeCell(c.Node), Command: textfmt.Printable(c.Command)})
+		}
 		out.Failures = append(out.Failures, failureText{
 			Part: strings.TrimPrefix(nodeList(f.Nodes)+": ", ": ") + textfmt.SanitizeText(f.Part),
 			Got:  textfmt.SanitizeText(f.Got), Want: textfmt.SanitizeText(f.Want), Command: textfmt.Printable(f.Command),
-			Symptoms: textfmt.SanitizeText(strings.Join(f.Symptoms, "; ")),
+			Symptoms: textfmt.SanitizeText(strings.Join(f.Symptoms, "; ")), Equivalent: equivalent,
 		})
 	}
 	return out
@@ -124,7 +141,7 @@ func newNodeTable(t *record.NodeTable) *nodeTableText {
 	out := &nodeTableText{More: max(0, len(t.Rows)-maxNodeRows)}
 	for _, test := range t.Tests[:min(len(t.Tests), maxNodeTests)] {
 		out.Tests = append(out.Tests, record.NodeTest{Name: textfmt.SanitizeText(test.Name), Unit: textfmt.SanitizeCell(test.Unit),
-			AtMost: test.AtMost, Expected: textfmt.SanitizeText(test.Expected)})
+			Heading: heading(test), AtMost: test.AtMost, Expected: textfmt.SanitizeText(test.Expected)})
 	}
 	sorted := slices.SortedStableFunc(slices.Values(t.Rows), func(a, b record.NodeRow) int {
 		return cmp.Compare(slices.Index(record.Verdicts, a.Verdict), slices.Index(record.Verdicts, b.Verdict))
@@ -141,9 +158,25 @@ func newNodeTable(t *record.NodeTable) *nodeTableText {
 		}
 		rows = append(rows, row)
 	}
-	open := min(len(rows), maxOpenRows)
-	out.Open = nodeRows{Label: "Results of the nodes", Tests: out.Tests, Rows: rows[:open]}
-	out.Rest = nodeRows{Label: "Results of the other nodes", Tests: out.Tests, Rows: rows[open:]}
+	open, limits := min(len(rows), maxOpenRows), commonLimits(rows, len(out.Tests))
+	out.Open = nodeRows{Label: "Results of the nodes", Tests: out.Tests, Limits: limits, Rows: rows[:open]}
+	out.Rest = nodeRows{Label: "Results of the other nodes", Tests: out.Tests, Limits: limits, Rows: rows[open:]}
+	return out
+}
+
+// commonLimits returns the most common limit of each column.
+func commonLimits(rows []nodeRowText, tests int) []string {
+	out := make([]string, tests)
+	for k := range out {
+		count := map[string]int{}
+		for _, r := range rows {
+			if limit := r.Cells[k].Limit; limit != "" {
+				if count[limit]++; count[limit] > count[out[k]] {
+					out[k] = limit
+				}
+			}
+		}
+	}
 	return out
 }
 
@@ -199,6 +232,17 @@ func uplinksTable(u *record.Uplinks) *pageTable {
 func WriteDetailsMarkdown(b *bytes.Buffer, d *record.Details) { newDetails(d).writeMarkdown(b) }
 
 func (d details) writeMarkdown(b *bytes.Buffer) {
+	if d.Covered != "" {
+		fmt.Fprintf(b, "\nCovered: %s.\n", fmtutil.EscapeMarkdown(d.Covered))
+	}
+	for _, group := range d.Figures {
+		var rows [][]string
+		for _, r := range group.Rows {
+			rows = append(rows, []string{r.Test, r.Value + " " + r.Unit, r.Limit, cmp.Or(r.Note, string(record.Pass))})
+		}
+		fmt.Fprintf(b, "\n## %s\n", group.Name)
+		writeMarkdownTable(b, []string{"test", "worst", "limit", "verdict"}, rows)
+	}
 	if len(d.Failures) > 0 {
 		b.WriteString("\n## Failures\n")
 	}
@@ -211,6 +255,9 @@ func (d details) writeMarkdown(b *bytes.Buffer) {
 			b.WriteString("\n\nSymptoms: " + fmtutil.EscapeMarkdown(f.Symptoms))
 		}
 		fmt.Fprintf(b, "\n\n    %s\n", f.Command) // no character can end an indented code block of one line
+		for _, c := range f.Equivalent {
+			fmt.Fprintf(b, "\nOn %s:\n\n    %s\n", fmtutil.EscapeMarkdown(c.Node), c.Command)
+		}
 	}
 	if d.MoreFailures > 0 {
 		fmt.Fprintf(b, "\nreport.json lists %d more.\n", d.MoreFailures)
@@ -239,7 +286,7 @@ func (t *nodeTableText) writeMarkdown(b *bytes.Buffer) {
 	b.WriteString("\n## Results of the nodes\n\nThe worst device or port of each node, and its limit.\n")
 	heads := []string{"node", "verdict"}
 	for _, test := range t.Tests {
-		heads = append(heads, test.Name+", "+test.Unit)
+		heads = append(heads, test.Heading+", "+test.Unit)
 	}
 	var rows [][]string
 	for _, r := range slices.Concat(t.Open.Rows, t.Rest.Rows) {

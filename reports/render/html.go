@@ -173,7 +173,7 @@ func newPage(results []record.Result, a *conclusion.Attachments) *page {
 		Odd: textfmt.PrintableAll(a.Odd), Details: detailsOf(results, a),
 	}
 	p.Title = strings.Join(append([]string{"busbw"}, p.About...), ", ")
-	p.Heading, p.Summary = headline(&c)
+	p.Heading, p.Summary = headline(pageRows(&c))
 	if len(plans) > 0 && len(results) == 0 && a.Empty() {
 		p.headPlans()
 	}
@@ -190,9 +190,20 @@ func newPage(results []record.Result, a *conclusion.Attachments) *page {
 	return p
 }
 
-// headline returns the first line of a conclusion and the remaining lines.
-func headline(c *conclusion.Conclusion) (first string, rest []pageLine) {
-	for i, r := range c.Rows() {
+// pageRows returns the rows of a conclusion. If the data was valid, the speed against the limit comes first.
+func pageRows(c *conclusion.Conclusion) [][2]string {
+	rows := c.Rows()
+	if c.Speed == "" || c.Verdict != record.Pass || !c.OK() || rows[0][0] != conclusion.ValidationLabel {
+		return rows
+	}
+	lead, _, _ := strings.Cut(c.Speed, "; ") // the first operation, which the limit is about
+	rows = slices.DeleteFunc(rows, func(r [2]string) bool { return r[0] == conclusion.LimitLabel || r[1] == lead })
+	return slices.Insert(rows, 0, [2]string{conclusion.SpeedLabel, strings.TrimSuffix(lead+"; "+c.Limit, "; ")})
+}
+
+// headline returns the first of a conclusion's rows and the remaining ones.
+func headline(rows [][2]string) (first string, rest []pageLine) {
+	for i, r := range rows {
 		text := textfmt.Printable(r[1])
 		switch {
 		case i > 0:

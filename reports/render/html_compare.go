@@ -44,7 +44,7 @@ func WriteComparison(w io.Writer, o *compare.Overview) error {
 	c := &pageComparison{Lines: o.Lines, Notes: o.Notes}
 	p := &page{Class: verdictClass(o.Conclusion.Verdict), About: []string{"compared with " + o.Sides[0]}, Comparison: c}
 	p.Title = "busbw, comparison with " + o.Sides[0]
-	p.Heading, p.Summary = headline(&o.Conclusion)
+	p.Heading, p.Summary = headline(o.Conclusion.Rows())
 	if first, rest, ok := strings.Cut(p.Heading, "; "); ok && o.Conclusion.Nodes == "" { // many sides make a long sentence
 		p.Heading, p.Summary = first, slices.Insert(p.Summary, 0, pageLine{"also", splitFlags(rest)})
 	}

@@ -77,6 +77,7 @@ type pairMatrix struct {
 	hosts         []string
 	ports         []string             // by node, then rail; nil if unknown
 	best          map[pairPath]float64 // interference only slows a test down, so the best value counts
+	contended     map[pairPath]bool    // other pairs ran during the test that gave it
 }
 
 // matrixCell is the slowest rail between a sender and a receiver.
@@ -155,7 +156,7 @@ func measuredMatrices(results []record.Result) []*pairMatrix {
 			i = len(out)
 			out = append(out, &pairMatrix{
 				latency: r.Bytes <= maxLatencyBytes, bidirectional: bidirectional, bytes: r.Bytes,
-				hosts: shortNames(r.Hosts), best: map[pairPath]float64{},
+				hosts: shortNames(r.Hosts), best: map[pairPath]float64{}, contended: map[pairPath]bool{},
 			})
 		}
 		q := out[i]
@@ -167,9 +168,9 @@ func measuredMatrices(results []record.Result) []*pairMatrix {
 			if !q.latency {
 				v = float64(r.Bytes) / p.Seconds / 1e9
 			}
-			q.add(pairPath{p.From, p.To, p.Rail}, v)
+			q.add(pairPath{p.From, p.To, p.Rail}, v, len(r.Pairs) > 1)
 			if bidirectional {
-				q.add(pairPath{p.To, p.From, p.Rail}, v)
+				q.add(pairPath{p.To, p.From, p.Rail}, v, len(r.Pairs) > 1)
 			}
 		}
 	}
@@ -181,9 +182,9 @@ func attachedMatrices(a *conclusion.Attachments) []*pairMatrix {
 	var out []*pairMatrix
 	for _, t := range a.Pairs {
 		q := &pairMatrix{title: t.Title, bidirectional: t.Both, undirected: t.Undirected,
-			hosts: shortNames(t.Nodes), best: map[pairPath]float64{}}
+			hosts: shortNames(t.Nodes), best: map[pairPath]float64{}, contended: map[pairPath]bool{}}
 		for k, gbps := range t.GBps {
-			q.add(pairPath{k[0], k[1], k[2]}, gbps)
+			q.add(pairPath{k[0], k[1], k[2]}, gbps, false)
 		}
 		if len(q.best) > 0 {
 			out = append(out, q)
@@ -207,9 +208,9 @@ func shortNames(hosts []string) []string {
 	return out
 }
 
-func (q *pairMatrix) add(path pairPath, value float64) {
+func (q *pairMatrix) add(path pairPath, value float64, contended bool) {
 	if old, ok := q.best[path]; !ok || q.compare(value, old) > 0 {
-		q.best[path] = value
+		q.best[path], q.contended[path] = value, contended
 	}
 }
 
@@ -299,6 +300,10 @@ func (q *pairMatrix) page(verdict straggler.PairVerdict) *pageMatrix {
 		printed = cells
 	}
 	m.Key = q.legend(scale, printed)
+	if marks := q.contentionMarks(shaded); marks != "" {
+		m.Heat = append(m.Heat, pageHeat{contendedClass, marks})
+		m.Key = append(m.Key, pageHeat{contendedClass, "slow while other pairs ran; other slow cells were measured alone"})
+	}
 	if n := len(q.hosts); len(cells) < n*(n-1) {
 		m.Key = append(m.Key, pageHeat{"blank", "not measured"})
 	}
@@ -306,6 +311,23 @@ func (q *pairMatrix) page(verdict straggler.PairVerdict) *pageMatrix {
 		m.Key = append(m.Key, pageHeat{"band", "row or column of a slow node"})
 	}
 	return m
+}
+
+const contendedClass = "contended"
+
+// contentionMarks returns the SVG path of a corner in each of the cells that was measured while other pairs ran. Such a
+// pair may have shared an uplink. A fast one has not suffered from that, so only slow cells need the mark.
+func (q *pairMatrix) contentionMarks(slow []matrixCell) string {
+	var path strings.Builder
+	drawn, each := map[pairPath]bool{}, q.nodesPerCell()
+	for _, c := range slow { // slowest first, so the one that a cell shows decides
+		at := pairPath{from: c.from / each, to: c.to / each}
+		if !drawn[at] && q.contended[c.pairPath] {
+			fmt.Fprintf(&path, "M%d %dh.3l-.3.3z", at.to, at.from)
+		}
+		drawn[at] = true
+	}
+	return path.String()
 }
 
 // rangeTitle returns a heading that states the range of the values and no verdict.

@@ -230,7 +230,7 @@ func junitConclusion(c *conclusion.Conclusion) junitSuites {
 	for _, row := range c.Rows() {
 		fmt.Fprintf(&text, "%s: %s\n", row[0], textfmt.Printable(row[1]))
 	}
-	first, _ := headline(c)
+	first, _ := headline(c.Rows())
 	test := junitCase{Class: "busbw", Name: "conclusion"}
 	suite := junitSuite{Name: "busbw conclusion", Tests: 1}
 	switch {

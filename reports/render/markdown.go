@@ -24,7 +24,7 @@ func writeMarkdown(b *bytes.Buffer, results []record.Result, _ terminal.Terminal
 // and operation.
 func writeMarkdownWith(b *bytes.Buffer, results []record.Result, a *conclusion.Attachments) {
 	c := a.Conclude(results)
-	first, _ := headline(&c)
+	first, _ := headline(c.Rows())
 	fmt.Fprintf(b, "# %s\n", fmtutil.EscapeMarkdown(first))
 	if about := describeRun(results, a); len(about) > 0 {
 		fmt.Fprintf(b, "\n%s\n", fmtutil.EscapeMarkdown(strings.Join(about, " · ")))

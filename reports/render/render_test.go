@@ -215,7 +215,7 @@ func TestImportsHaveNoInventedValues(t *testing.T) {
 		{"mean", mean, "table", "TIME: mean, as reported by nccl-tests", "slowest rank|SHARE"},
 		{"mean", mean, "detail", "TIME: mean, as reported by nccl-tests|1.000 ms      —    —   —   —        — ", "slowest rank|SHARE:"},
 		{"mean", mean, "csv", ",,,0.001,\"mean, as reported by nccl-tests\",,,,,,,,1.048576,", "true"},
-		{"mean", mean, "html", "mean, as reported by nccl-tests|Validation: 1 passed, 0 failed", "slowest rank|>: 1 group|settle"},
+		{"mean", mean, "html", "mean, as reported by nccl-tests|>1 passed, 0 failed", "slowest rank|>: 1 group|settle"},
 		{"mean", mean, "nccl", "times: mean, as reported by nccl-tests", "medians"},
 		{"mean", mean, "prom", `bytes="1048576"`, `nodes=|Median`},
 		{"mean", mean, "json", `"ranks":8`, `"nodes"|"warmup"|"settled"`},

@@ -1,10 +1,14 @@
 package node
 
 import (
+	"encoding/binary"
 	"fmt"
 	"io/fs"
 	"maps"
+	"net/netip"
+	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"busbw/rdma"
@@ -15,15 +19,12 @@ import (
 
 // Inventory returns the inventory items that a machine's files and the names of its GPUs show.
 func Inventory(root fs.FS, gpus []string) map[string]string {
-	read := func(name string) string {
-		b, _ := fs.ReadFile(root, name) // what cannot be read is absent
-		return textfmt.Clean(strings.TrimSpace(string(b)), 200)
-	}
+	read := func(name string) string { return readItem(root, name) }
 	var models, firmware []string
 	m := topo.ReadMachine(root, nil, rdma.Devices)
 	for _, h := range m.HCAs {
 		if !h.Switches && !m.IsSpare(root, h) {
-			model := h.Type
+			model := nicModel(h.Type)
 			if board := read("sys/class/infiniband/" + h.Name + "/board_id"); board != "" {
 				model = strings.TrimSpace(model + " board " + board)
 			}
@@ -31,6 +32,7 @@ func Inventory(root fs.FS, gpus []string) map[string]string {
 		}
 	}
 	items := map[string]string{
+		record.ItemSystem:   strings.TrimSpace(readDMI(root, "sys_vendor") + " " + readDMI(root, "product_name")),
 		record.ItemGPU:      countEach(gpus),
 		record.ItemDriver:   read("sys/module/nvidia/version"),
 		record.ItemNIC:      countEach(models),
@@ -42,6 +44,56 @@ func Inventory(root fs.FS, gpus []string) map[string]string {
 	}
 	maps.DeleteFunc(items, func(_, value string) bool { return value == "" })
 	return items
+}
+
+// readItem returns the text of a file, or "" if it cannot be read.
+func readItem(root fs.FS, name string) string {
+	b, _ := fs.ReadFile(root, name)
+	return textfmt.Clean(strings.TrimSpace(string(b)), 200)
+}
+
+// readDMI returns a string of the firmware, or "" if the vendor left a placeholder.
+func readDMI(root fs.FS, name string) string {
+	text := readItem(root, "sys/class/dmi/id/"+name)
+	placeholders := []string{"to be filled by o.e.m.", "default string", "not specified", "not applicable", "none", "n/a", "unknown",
+		"0123456789", "123456789", "1234567890", "system serial number", "chassis serial number", "system manufacturer", "system product name"}
+	if slices.Contains(placeholders, strings.ToLower(text)) {
+		return ""
+	}
+	return text
+}
+
+// nicModel adds the product name to an hca_type, which is "MT" and the decimal PCI device id. The ids are from the
+// kernel's mlx5_core_pci_table.
+func nicModel(hcaType string) string {
+	products := map[string]string{
+		"MT4115": "ConnectX-4", "MT4117": "ConnectX-4 Lx", "MT4119": "ConnectX-5", "MT4121": "ConnectX-5 Ex", "MT4123": "ConnectX-6",
+		"MT4125": "ConnectX-6 Dx", "MT4127": "ConnectX-6 Lx", "MT4129": "ConnectX-7", "MT4131": "ConnectX-8", "MT4133": "ConnectX-9",
+		"MT41686": "BlueField-2", "MT41692": "BlueField-3",
+	}
+	return strings.TrimSpace(products[hcaType] + " " + hcaType)
+}
+
+// identify adds the machine's serial numbers and the GUIDs of its InfiniBand ports to t.
+func identify(root fs.FS, t *record.Topology) {
+	t.SystemSerial, t.ChassisSerial = readDMI(root, "product_serial"), readDMI(root, "chassis_serial")
+	for i := range t.NICs {
+		n := &t.NICs[i]
+		dir := "sys/class/infiniband/" + n.Name + "/ports/"
+		ports, _ := fs.ReadDir(root, path.Clean(dir))
+		for _, p := range ports {
+			number, _ := strconv.Atoi(p.Name())
+			gid, err := netip.ParseAddr(readItem(root, dir+p.Name()+"/gids/0"))
+			guid := binary.BigEndian.Uint64(new(gid.As16())[8:]) // the first GID is the subnet prefix and the port's GUID
+			if err != nil || guid == 0 || readItem(root, dir+p.Name()+"/link_layer") != "InfiniBand" {
+				continue
+			}
+			if n.PortGUIDs == nil {
+				n.PortGUIDs = map[int]string{}
+			}
+			n.PortGUIDs[number] = fmt.Sprintf("0x%016x", guid)
+		}
+	}
 }
 
 // countEach returns a text such as "7 × 28.39.1002, 1 × 28.36.1010". It ignores empty values.

@@ -93,6 +93,7 @@ func (n *Node) Topology() record.Topology {
 		gpus = append(gpus, g.Name)
 	}
 	t.Inventory = Inventory(n.Root, gpus)
+	identify(n.Root, &t)
 	return t
 }
 

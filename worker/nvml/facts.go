@@ -43,6 +43,10 @@ var queries = []query{
 		g.UUID, r = d.GetUUID()
 		return r
 	}},
+	{"serial", []string{"nvmlDeviceGetSerial"}, func(d nvml.Device, g *record.GPU) (r nvml.Return) {
+		g.Serial, r = d.GetSerial()
+		return r
+	}},
 	{"memory_bytes", []string{"nvmlDeviceGetMemoryInfo"}, func(d nvml.Device, g *record.GPU) nvml.Return {
 		m, r := d.GetMemoryInfo()
 		return store(&g.MemoryBytes, m.Total, r)

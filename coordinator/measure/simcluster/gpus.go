@@ -23,6 +23,8 @@ type GPUs struct {
 	NoQueuePairs   bool  // only NCCL reaches the fabric, as on EFA
 	// Busbw returns the GB/s on NCCL of a group of whole nodes, while that many groups run. By default it is NCCLRate.
 	Busbw func(nodes []int, groups int) float64
+	// MaxBusbw returns the most GB/s that an operation reaches on so many nodes. By default all operations are equally fast.
+	MaxBusbw func(op string, nodes int) float64
 
 	Communicators int // the number of times that a launch created communicators
 }
@@ -105,6 +107,9 @@ func (s *session) gpuTime(group []int, groups int) float64 {
 	}
 	if nodes = slices.Compact(nodes); len(nodes) > 1 && s.current.NCCL != nil {
 		rate *= s.cluster.history.ncclFraction(nodes)
+	}
+	if most := s.cluster.GPUs.MaxBusbw; most != nil {
+		rate = min(rate, most(s.current.Op, len(nodes)))
 	}
 	rate *= s.cluster.nvlinkShare(nodes)
 	n := float64(len(group))

@@ -107,7 +107,7 @@
       legend: legend(at, series),
       grid: { left: 72, right: 24, top: legendHeight(at, series), bottom: 44 },
       xAxis: axis({ type: 'log', logBase: 2, min: Math.min(...seen) / 2, max: Math.max(...seen) * 2, name: 'size', nameLocation: 'middle', nameGap: 28, axisLabel: { color: css('soft'), formatter: bytes, hideOverlap: true }, ...('changes' in data && sizeTicks()) }),
-      yAxis: axis({ type: bus && 'changes' in data ? 'value' : 'log', name: bus ? 'busbw, GB/s' : 'time', nameLocation: 'middle', nameGap: 56, axisLabel: { color: css('soft'), formatter: bus ? (v) => +v.toPrecision(3) : time } }),
+      yAxis: axis({ type: bus ? 'value' : 'log', name: bus ? 'busbw, GB/s' : 'time', nameLocation: 'middle', nameGap: 56, axisLabel: { color: css('soft'), formatter: bus ? (v) => +v.toPrecision(3) : time } }),
       series,
     });
   }

@@ -110,6 +110,7 @@ nvmlReturn_t nvmlDeviceGetName(nvmlDevice_t d, char *s, unsigned n) {
     snprintf(s, n, "%s", name ? name : "NVIDIA H100 80GB HBM3");
     return NVML_SUCCESS;
 }
+nvmlReturn_t nvmlDeviceGetSerial(nvmlDevice_t d, char *s, unsigned n) { snprintf(s, n, "165000000%04d", index_of(d)); return NVML_SUCCESS; }
 nvmlReturn_t nvmlDeviceGetUUID(nvmlDevice_t d, char *s, unsigned n) { snprintf(s, n, "GPU-00000000-0000-0000-0000-%012d", index_of(d)); return NVML_SUCCESS; }
 
 #ifndef OLD
