@@ -14,7 +14,7 @@ func (s *Bench) startProcesses(ctx context.Context) error {
 	if !s.req.OnNCCL() || s.req.Layout == record.Threads || alone {
 		return nil
 	}
-	body := launch.ProcessesBody{OnlyNCCL: !slices.Contains(s.req.Engines, record.NativeEngine)}
+	body := launch.ProcessesBody{OnlyNCCL: s.req.onlyBarriers()}
 	_, err := ask[struct{}](ctx, s, launch.KindProcesses, func(int) any { return body }, commandGrace)
 	return err
 }
