@@ -101,7 +101,8 @@ func (s *sharedBarrier) await(counter *atomic.Uint32, was uint32) error {
 			host.Yield()
 			continue
 		}
-		_, _, _ = unix.Syscall6(unix.SYS_FUTEX, uintptr(unsafe.Pointer(counter)), futexWait, uintptr(was), uintptr(unsafe.Pointer(&limit)), 0, 0)
+		_, _, _ = unix.Syscall6(unix.SYS_FUTEX, uintptr(unsafe.Pointer(counter)), futexWait, uintptr(was),
+			uintptr(unsafe.Pointer(&limit)), 0, 0)
 	}
 	return nil
 }
