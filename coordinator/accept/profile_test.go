@@ -132,3 +132,17 @@ func TestHardware(t *testing.T) {
 		}
 	}
 }
+
+// A share of a node cannot be verified against a profile, but it is no fault unless the machine has too few GPUs.
+func TestHardwareWithHiddenGPUs(t *testing.T) {
+	p := Profile{GPUs: &GPUs{Count: 4, Product: "H100"}}
+	for hidden, want := range map[int]record.Verdict{2: record.Fail, 3: record.Unknown} {
+		share := record.Topology{GPUs: []record.GPU{{Name: "NVIDIA H100"}}}
+		for range hidden {
+			share.Hidden = append(share.Hidden, record.HiddenDevice{Class: record.GPUs})
+		}
+		if got, _ := p.Hardware(share); len(got) != 1 || got[0].Verdict != want {
+			t.Errorf("%d hidden: %+v, want %s", hidden, got, want)
+		}
+	}
+}

@@ -53,11 +53,14 @@ const faultyNode = 2
 // simulateAcceptance runs an acceptance of three simulated nodes, of which the last has a machine's real findings and
 // topology. Its ports are as slow as the findings say.
 func simulateAcceptance(t *testing.T, p *Platform, found []record.Finding, own, healthy record.Topology) (r *accept.Report) {
-	profile, err := accept.Builtin(p.Profile)
-	if err != nil {
-		t.Fatal(err)
+	var profile *accept.Profile
+	if p.Profile != "" {
+		var err error
+		if profile, err = accept.Builtin(p.Profile); err != nil {
+			t.Fatal(err)
+		}
+		profile.Limits = nil // the simulated rates are those of one platform
 	}
-	profile.Limits = nil // the simulated rates are those of one platform
 	sim := &simcluster.Cluster{Nodes: 3, Ranks: 2, GPUs: &simcluster.GPUs{}}
 	sim.SlowPorts, sim.SlowParts = map[simcluster.Port]float64{}, map[simcluster.Part]float64{}
 	sim.TopologyOf = func(host string) record.Topology {
@@ -114,7 +117,7 @@ func (f fault) isOnlyCause(t *testing.T, r *accept.Report) bool {
 	if err := r.WriteTable(&screen); err != nil {
 		t.Fatal(err)
 	}
-	part := regexp.MustCompile(strings.NewReplacer("hgx-h100-03 ", "", "hgx-h200-03 ", "", `^GPU [0-7]$`, `GPU \[0-7\]`).Replace(f.part))
+	part := regexp.MustCompile(strings.NewReplacer(f.on+"-03 ", "", `^GPU [0-7]$`, `GPU \[0-7\]`).Replace(f.part))
 	id, remedy := f.check, f.remedy
 	if f.counted {
 		id, remedy = findingid.Hardware, "missing GPU"
@@ -125,6 +128,8 @@ func (f fault) isOnlyCause(t *testing.T, r *accept.Report) bool {
 	switch end := r.Conclusion; {
 	case len(r.Causes) != 1 || !isFault(r.Causes[0]):
 		t.Errorf("accept: expected %s as the only cause\n%s", id, &screen)
+	case id == findingid.GPUProcesses && strings.Contains(end.Next, "--include-busy"): // a busy node is not measured
+		return true
 	case !strings.HasSuffix(end.Behind, r.Causes[0].Text) || !strings.Contains(end.Next, remedy):
 		t.Errorf("accept: the conclusion lacks the cause or %q\n%s", remedy, &screen)
 	case r.Nodes[0].Status != accept.Passed || r.Nodes[1].Status != accept.Passed:

@@ -18,8 +18,10 @@ func TestAcceptFieldPlatforms(t *testing.T) {
 			if !*allPlatforms && !strings.HasPrefix(p.Name, "pod-") {
 				t.Skip("make test-platforms runs this")
 			}
-			first := New(p, 1)
-			join, dir := startWith(t, []string{"--ranks", strconv.Itoa(min(2, len(first.gpus)))}, first, New(p, 2)), t.TempDir()
+			first, second := New(p, 1), New(p, 2)
+			first.WithoutNCCL = len(first.gpus) == 1 // the fakes run on one host, so NCCL would see one GPU twice
+			second.WithoutNCCL = first.WithoutNCCL
+			join, dir := startWith(t, []string{"--ranks", strconv.Itoa(min(2, len(first.gpus)))}, first, second), t.TempDir()
 			if err := os.WriteFile(dir+"/own.yaml", []byte("name: own\n"+testLimits), 0o600); err != nil {
 				t.Fatal(err)
 			}
