@@ -169,7 +169,8 @@ func (a *acceptRun) runStage(ctx context.Context, s part, stage *accept.Stage, m
 	return a.remaining(members), err
 }
 
-// finish checks the nodes again, asks who has survived the last test, and records who missed one. end is why stages were skipped, if any were.
+// finish checks the nodes again, asks who has survived the last test, and records who missed one.
+// end is why stages were skipped, if any were.
 func (a *acceptRun) finish(ctx context.Context, end error) error {
 	var unchecked map[string]accept.Untested
 	if end == nil {
