@@ -170,7 +170,7 @@ func choicesOfNCCL(t *testing.T, dir string, machines []*Machine, ranks int) map
 		}
 		names, used, staged := map[string]string{}, map[int][]string{}, map[int]bool{}
 		for _, d := range device.FindAllStringSubmatch(string(log), -1) {
-			names[d[1]] = d[2]
+			names[d[1]] = strings.ReplaceAll(d[2], "_dma", "") // the suffix of a data-direct interface
 		}
 		for _, c := range channel.FindAllStringSubmatch(string(log), -1) {
 			gpu, _ := strconv.Atoi(c[1]) // digits

@@ -55,8 +55,8 @@ int cudaDeviceGetAttribute(int *value, int attribute) {
   case MAX_SHARED_MEMORY_OPT_IN: *value = 227 << 10; break;
   case MULTICAST: *value = capability >= 90; break;
   case CUMEM:
-  case MEMORY_POOLS:
-  case CU_ATTR_GPU_DIRECT_RDMA: *value = 1; break;
+  case MEMORY_POOLS: *value = 1; break;
+  case CU_ATTR_GPU_DIRECT_RDMA: *value = fake_env("FAKECUDA_DMABUF", 1) || fake_env("FAKECUDA_PEERMEM", 1); break;
   default: *value = 0;
   }
   return SUCCESS;
