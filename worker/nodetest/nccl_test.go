@@ -43,7 +43,7 @@ type comparison struct {
 }
 
 // sharedPorts is the difference where a GPU reaches several ports through its CPU.
-var sharedPorts = difference{portChoice, "one port for a rank lets a test name the slow one", "NCCL may use the others too"}
+var sharedPorts = difference{portChoice, "a rank keeps the least used port, so that a test can name a slow one", "NCCL may use the others"}
 
 // comparisons returns the cases. make test-nccl runs those whose names begin with "ci-".
 func comparisons() []comparison {
@@ -58,7 +58,7 @@ func comparisons() []comparison {
 			env: "NCCL_IB_HCA=^mlx5_1 NCCL_NET_GDR_LEVEL=PHB NCCL_IB_TC=106 NCCL_IB_SL=3 NCCL_IB_TIMEOUT=22 NCCL_IB_RETRY_CNT=5"},
 		{name: "ci-grace", platform: &gb200, differs: sharedPorts},
 		{name: "dual-port", platform: dualPort(hgxH100)},
-		{name: "port-down", platform: &hgxH100, change: func(m *Machine, n int) {
+		{name: "port-down", platform: &hgxH100, differs: sharedPorts, change: func(m *Machine, n int) {
 			if n == 2 {
 				m.Put(m.Port("mlx5_2")+"/state", "1: DOWN")
 			}

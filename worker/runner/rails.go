@@ -215,8 +215,11 @@ func (r *runner) assignPorts(rails []rdma.Rail, names []string, s rdma.Settings,
 			assigned.available = append(assigned.available, assigned.available[i])
 		}
 		assigned.aside = aside
-		if len(r.gpus.own) > 0 && rdma.SharesNearPorts(data, at[0], assigned.bundles[0]) {
-			assigned.aside = append(aside, "each GPU uses its own share of the ports that are equally near; NCCL may use the others too")
+		for i := range at {
+			if len(r.gpus.own) > 0 && rdma.SharesNearPorts(data, at[i], assigned.bundles[i]) {
+				assigned.aside = append(aside, "where ports are equally near to a GPU, its rank uses a share; NCCL may use the others")
+				break
+			}
 		}
 	}
 	assigned.idle = rdma.Unused(data, assigned.bundles)
