@@ -64,9 +64,10 @@ func comparisons() []comparison {
 			}
 		}},
 	}
-	for _, p := range Platforms() {
+	differences := map[string]difference{"hgx-h100-4nic": sharedPorts}
+	for _, p := range slices.Concat(Platforms(), FieldPlatforms()) {
 		if !p.GPU.AMD && p != &gb200 {
-			all = append(all, comparison{name: p.Name, platform: p})
+			all = append(all, comparison{name: p.Name, platform: p, differs: differences[p.Name]})
 		}
 	}
 	return all
