@@ -115,7 +115,7 @@ struct rv_mr *ibv_reg_mr(struct rv_pd *p, void *a, size_t n, int access) {
 
 // The fake GPU driver exports a mappable file whose position is the start of the range.
 struct rv_mr *ibv_reg_dmabuf_mr(struct rv_pd *p, uint64_t off, size_t n, uint64_t iova, int fd, int access) {
-  if (fd < 0 && fake_is_nccl(__builtin_return_address(0))) return errno = EBADF, NULL; // its test for dma-buf support
+  if (fd == -1 && !n) return errno = EBADF, NULL; // NCCL's test for dma-buf support
   REGION_RULES(off);
   struct stat file;
   off_t base = lseek(fd, 0, SEEK_CUR);
