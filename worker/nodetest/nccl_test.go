@@ -64,10 +64,16 @@ func comparisons() []comparison {
 			}
 		}},
 	}
-	differences := map[string]difference{"hgx-h100-4nic": sharedPorts}
+	special := map[string]comparison{
+		"hgx-h100-4nic": {differs: sharedPorts},
+		// With several active ports on one of these devices, NCCL 2.32 ends with "Inconsistent rail/plane".
+		"b300-planes": {env: "NCCL_IB_HCA=mlx5:3"},
+	}
 	for _, p := range slices.Concat(Platforms(), FieldPlatforms()) {
 		if !p.GPU.AMD && p != &gb200 {
-			all = append(all, comparison{name: p.Name, platform: p, differs: differences[p.Name]})
+			c := special[p.Name]
+			c.name, c.platform = p.Name, p
+			all = append(all, c)
 		}
 	}
 	return all
@@ -154,10 +160,15 @@ func choicesOfBusbw(r record.Result, ranks int) map[choice]string {
 	if r.Verbs == nil || r.Staged == nil || len(r.Verbs.Rails) != 2*ranks {
 		return map[choice]string{}
 	}
-	return map[choice]string{portChoice: portsOf(r), gpuDirectChoice: describeStaging(staged, *r.Staged)}
+	var ports []string
+	for _, rail := range r.Verbs.Rails {
+		names, _, _ := strings.Cut(rail, " ")
+		ports = append(ports, distinct(strings.Split(regexp.MustCompile(`:\d+`).ReplaceAllString(names, ""), "+"), "+"))
+	}
+	return map[choice]string{portChoice: strings.Join(ports, " "), gpuDirectChoice: describeStaging(staged, *r.Staged)}
 }
 
-// choicesOfNCCL reads the log of each machine. NCCL names merged ports as busbw does.
+// choicesOfNCCL reads the log of each machine. NCCL joins the names of merged ports with "+".
 func choicesOfNCCL(t *testing.T, dir string, machines []*Machine, ranks int) map[choice]string {
 	t.Helper()
 	device := regexp.MustCompile(`Made virtual device \[(\d+)\] name=(\S+)`)
@@ -175,14 +186,14 @@ func choicesOfNCCL(t *testing.T, dir string, machines []*Machine, ranks int) map
 		}
 		for _, c := range channel.FindAllStringSubmatch(string(log), -1) {
 			gpu, _ := strconv.Atoi(c[1]) // digits
-			used[gpu], staged[gpu] = append(used[gpu], names[c[2]]), staged[gpu] || c[3] == ""
+			used[gpu], staged[gpu] = append(used[gpu], strings.Split(names[c[2]], "+")...), staged[gpu] || c[3] == ""
 		}
 		if len(used) != ranks {
 			t.Fatalf("%s: %d of %d GPUs send through NCCL's InfiniBand transport:\n%s", m.Host, len(used), ranks, log)
 		}
 		var own []string
 		for local, gpu := range slices.Sorted(maps.Keys(used)) {
-			ports = append(ports, distinct(used[gpu], "|"))
+			ports = append(ports, distinct(used[gpu], "+"))
 			if staged[gpu] {
 				own, stagedRails[local] = append(own, strconv.Itoa(node*ranks+local)), true
 			}
