@@ -128,8 +128,6 @@ func (f fault) isOnlyCause(t *testing.T, r *accept.Report) bool {
 	switch end := r.Conclusion; {
 	case len(r.Causes) != 1 || !isFault(r.Causes[0]):
 		t.Errorf("accept: expected %s as the only cause\n%s", id, &screen)
-	case id == findingid.GPUProcesses && strings.Contains(end.Next, "--include-busy"): // a busy node is not measured
-		return true
 	case !strings.HasSuffix(end.Behind, r.Causes[0].Text) || !strings.Contains(end.Next, remedy):
 		t.Errorf("accept: the conclusion lacks the cause or %q\n%s", remedy, &screen)
 	case r.Nodes[0].Status != accept.Passed || r.Nodes[1].Status != accept.Passed:
