@@ -159,8 +159,13 @@ func TestSamplePages(t *testing.T) {
 
 	c = simulatedH100s(4)
 	c.GPUs.Busbw = func([]int, int) float64 { // made-up rates, with some noise between launches
-		rates := map[string]float64{"": 330, "Ring": 368, "Tree": 190}
-		return rates[c.Launches[len(c.Launches)-1].NCCL["NCCL_ALGO"]] * (1 + 0.002*float64(len(c.Launches)*7%5))
+		rate, algorithm := 330.0, strings.ToLower(c.Launches[len(c.Launches)-1].NCCL["NCCL_ALGO"])
+		if strings.HasSuffix(algorithm, "ring") { // the advice names the operation, too
+			rate = 368
+		} else if strings.HasSuffix(algorithm, "tree") {
+			rate = 190
+		}
+		return rate * (1 + 0.002*float64(len(c.Launches)*7%5))
 	}
 	c.EditReply = func(command simcluster.Command, _ int, reply any) any {
 		if r, ok := reply.(launch.CaseReply); ok {
