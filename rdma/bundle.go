@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
@@ -90,7 +92,11 @@ func (b *Bundle) RegisterGPU(m GPUMemory) (how string, err error) {
 	if err != nil {
 		return "", err
 	}
-	return regions[0].How, nil
+	var methods []string
+	for _, r := range regions {
+		methods = append(methods, r.How)
+	}
+	return strings.Join(slices.Compact(methods), "/"), nil
 }
 
 func (b *Bundle) register(with func(*Device) (*Region, error)) (regions regionSet, err error) {

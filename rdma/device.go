@@ -50,7 +50,8 @@ type Device struct {
 	port C.struct_rv_port_attr
 	attr C.struct_rv_device_attr
 
-	transport int // enum ibv_transport_type
+	transport int      // enum ibv_transport_type
+	flusher   *flusher // nil until slots need it
 
 	mu       sync.Mutex
 	warnings []Event // since the last TakeWarnings, without duplicates
@@ -187,10 +188,6 @@ func (d *Device) hello(from, to int) Hello {
 		LID: uint16(d.port.lid), GIDIndex: uint8(d.GID.Index), Reads: uint8(min(max(d.attr.max_qp_rd_atom, 0), 255)), GID: d.GID.Raw}
 }
 
-// HasDataDirect reports whether the adapter has a data-direct interface: a second PCIe function that reaches GPU
-// memory without passing through the CPU, as ConnectX-8 has on Grace systems. busbw does not register memory with it.
-func (d *Device) HasDataDirect() bool { return C.rv_data_direct(d.ctx) != 0 }
-
 // Event returns the next pending asynchronous event, or nil. It may be called from any goroutine.
 func (d *Device) Event() *Event {
 	var port C.int
@@ -253,6 +250,12 @@ func (d *Device) withEventCause(failed error) error {
 
 // Close releases the device. Its links and regions must be closed first.
 func (d *Device) Close() error {
+	if f := d.flusher; f != nil {
+		d.flusher = nil
+		if err := f.close(); err != nil {
+			return err
+		}
+	}
 	if d.pd != nil {
 		if r := C.rv_dealloc_pd(d.pd); r != 0 {
 			return fmt.Errorf("%s: the protection domain is still in use: %w", d.Rail, syscall.Errno(r))

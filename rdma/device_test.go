@@ -234,7 +234,7 @@ func (*unmappedMemory) Size() int64        { return 4096 }
 func (*unmappedMemory) PrepareRDMA() error { return nil }
 func (*unmappedMemory) Own(io.Closer)      {}
 
-func (m *unmappedMemory) Export() (int, uint64, error) {
+func (m *unmappedMemory) Export(bool) (int, uint64, error) {
 	m.exported = true
 	return -1, 0, nil
 }

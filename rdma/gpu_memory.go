@@ -10,6 +10,7 @@ type GPUMemory interface {
 	// PrepareRDMA is called before each registration.
 	PrepareRDMA() error
 	// Export returns a dma-buf, which the caller closes, and the memory's offset in it.
-	Export() (fd int, offset uint64, err error)
+	// overPCIe maps it through PCIe although NVLink-C2C attaches the GPU.
+	Export(overPCIe bool) (fd int, offset uint64, err error)
 	Own(registration io.Closer)
 }

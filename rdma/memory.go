@@ -17,7 +17,7 @@ import (
 type Region struct {
 	Addr       uint64
 	Size       uint64
-	How        string // inHost, "dma-buf" or "peer memory"
+	How        string // inHost, naming.DataDirect, "dma-buf" or "peer memory"
 	LKey, RKey uint32
 	mr         *C.struct_rv_mr
 	link       *Link // that uses it, or nil
@@ -73,11 +73,15 @@ func newRegion(mr *C.struct_rv_mr, addr, size uint64, how string) *Region {
 	return &Region{Addr: addr, Size: size, How: how, LKey: uint32(mr.lkey), RKey: uint32(mr.rkey), mr: mr}
 }
 
-// RegisterGPU registers GPU memory, which owns the region. It first tries a dma-buf, and then the address, which
-// needs nvidia_peermem. If neither works, the error is a Refusal.
+// RegisterGPU registers GPU memory, which owns the region. It tries data-direct, a plain dma-buf, and then the
+// address, which needs nvidia_peermem. If none works, the error is a Refusal.
 func (d *Device) RegisterGPU(m GPUMemory) (*Region, error) {
 	if err := m.PrepareRDMA(); err != nil {
 		return nil, Refusal{{"GPU driver", err}}
+	}
+	if r := d.registerDataDirect(m); r != nil {
+		m.Own(r)
+		return r, nil
 	}
 	r, asDMABuf := d.registerDMABuf(m)
 	if asDMABuf != nil {
@@ -99,7 +103,7 @@ func (d *Device) registerDMABuf(m GPUMemory) (*Region, error) {
 	if err := d.DMABuf(); err != nil {
 		return nil, err
 	}
-	fd, offset, err := m.Export()
+	fd, offset, err := m.Export(false)
 	if err != nil {
 		return nil, fmt.Errorf("the GPU driver cannot export a dma-buf: %w", err)
 	}

@@ -99,7 +99,7 @@ func AssignRails(rails []Rail, at []Place) []Rail {
 	for i, p := range at {
 		best := 0
 		for k := range rails {
-			if a, b := affinity(rails[k], p), affinity(rails[best], p); a > b || a == b && taken[k] < taken[best] {
+			if a, b := Affinity(rails[k], p), Affinity(rails[best], p); a > b || a == b && taken[k] < taken[best] {
 				best = k
 			}
 		}
@@ -171,12 +171,12 @@ func ownPorts(rails []Rail, gpu Place, gpus []Place) []Rail {
 func nearestPorts(rails []Rail, gpu Place, gpus []Place) []Rail {
 	best := 0
 	for _, r := range rails {
-		best = max(best, affinity(r, gpu))
+		best = max(best, Affinity(r, gpu))
 	}
 	var ports []Rail
 	fastest := 0.0
 	for _, r := range rails {
-		if affinity(r, gpu) < best || slices.ContainsFunc(gpus, func(other Place) bool { return affinity(r, other) > best }) {
+		if Affinity(r, gpu) < best || slices.ContainsFunc(gpus, func(other Place) bool { return Affinity(r, other) > best }) {
 			continue
 		}
 		ports = append(ports, r)
@@ -189,7 +189,7 @@ func nearestPorts(rails []Rail, gpu Place, gpus []Place) []Rail {
 // the GPU's channels over all of these.
 func SharesNearPorts(rails []Rail, gpu Place, own []Rail) bool {
 	return gpu.Path != "" && !sharesRootPort(own[0], gpu) && slices.ContainsFunc(rails, func(r Rail) bool {
-		return !slices.ContainsFunc(own, r.Equal) && affinity(r, gpu) == affinity(own[0], gpu)
+		return !slices.ContainsFunc(own, r.Equal) && Affinity(r, gpu) == Affinity(own[0], gpu)
 	})
 }
 
@@ -205,7 +205,8 @@ func Unused(rails []Rail, bundles [][]Rail) []string {
 	return names
 }
 
-func affinity(r Rail, at Place) int {
+// Affinity returns how near a port is to a place; more is nearer.
+func Affinity(r Rail, at Place) int {
 	score := 2 * commonDepth(r.HCA.Path, at.Path)
 	if r.HCA.NUMA != nil && at.NUMA != nil && *r.HCA.NUMA == *at.NUMA {
 		score++
@@ -216,6 +217,14 @@ func affinity(r Rail, at Place) int {
 // sharesRootPort reports whether a port and a GPU are below the same root port, so that their traffic does not pass
 // through a CPU.
 func sharesRootPort(r Rail, at Place) bool { return commonDepth(r.HCA.Path, at.Path) >= 2 }
+
+// For returns the rail as a rank uses it: without the data-direct function if that is on another GPU's switch.
+func (r Rail) For(at Place, gpus []Place) Rail {
+	if !sharesRootPort(r, at) && slices.ContainsFunc(gpus, func(g Place) bool { return sharesRootPort(r, g) }) {
+		r.HCA.DataDirect = ""
+	}
+	return r
+}
 
 // ComputeRails separates the rails for the ranks' data from those for storage and other traffic. Queue pairs only
 // connect ports of one link layer, and a slower port would be measured as if it were a fast one.
@@ -239,7 +248,7 @@ func ComputeRails(rails []Rail, at []Place, s Settings) (data []Rail, aside []st
 	for _, r := range rails {
 		own := func(p Place) bool {
 			return sharesRootPort(r, p) && !slices.ContainsFunc(rails, func(o Rail) bool {
-				return o.Port.LinkLayer == layer && o.Port.Gbps > r.Port.Gbps && affinity(o, p) >= affinity(r, p)
+				return o.Port.LinkLayer == layer && o.Port.Gbps > r.Port.Gbps && Affinity(o, p) >= Affinity(r, p)
 			})
 		}
 		if r.Port.LinkLayer == layer && (named || r.Port.Gbps == fastest[layer] || slices.ContainsFunc(at, own)) {

@@ -11,7 +11,7 @@ func TestParseSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := Settings{GIDIndex: -1, RoCEVersion: 2, Family: 4, Timeout: 20, Retries: 7, QPs: 1, ARThreshold: 8192, AdaptiveRouting: -1, RelaxedOrdering: 2}
+	want := Settings{GIDIndex: -1, RoCEVersion: 2, Family: 4, Timeout: 20, Retries: 7, QPs: 1, ARThreshold: 8192, AdaptiveRouting: -1, DataDirect: 1, RelaxedOrdering: 2}
 	if !reflect.DeepEqual(s, want) {
 		t.Errorf("defaults %+v, want %+v", s, want)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"busbw/collectives"
+	"busbw/rdma/naming"
 )
 
 // SlotLink carries pieces of GPU buffers over a Bundle without blocking. It is the network transport of worker/gpu.
@@ -15,9 +16,10 @@ import (
 // pieces.
 type SlotLink struct {
 	collectives.Link
-	b     *Bundle
-	rings []slotMemory // by rank
-	idle  waiter       // waits on the link that last held up Sent or Take
+	b      *Bundle
+	rings  []slotMemory // by rank
+	idle   waiter       // waits on the link that last held up Sent or Take
+	direct []*Link      // those whose writes need a flush
 }
 
 // slotMemory is a peer's SlotRing on the receiving side.
@@ -41,6 +43,12 @@ func (b *Bundle) Slots(memory []byte, bytes, count int) (*SlotLink, error) {
 		region := l.region(address(memory), uint64(len(memory)))
 		if region == nil {
 			return nil, fmt.Errorf("rank %d: the memory of its slots is not registered with %s", l.cfg.Rank, l.q.dev.Rail)
+		}
+		if region.How == naming.DataDirect {
+			if err := l.q.dev.openFlusher(); err != nil {
+				return nil, err
+			}
+			s.direct = append(s.direct, l)
 		}
 		for i, p := range l.peers {
 			own := memory[i*each : (i+1)*each]
@@ -127,7 +135,13 @@ func (s *SlotLink) Take(rank, n int) ([]byte, error) {
 	}
 	ring := &s.rings[rank]
 	ring.taken++
-	return ring.memory[ring.offset(ring.taken):][:n], nil
+	slot := ring.memory[ring.offset(ring.taken):]
+	for _, l := range s.direct {
+		if err := l.q.dev.flusher.flush(address(slot), l.byRank[rank].hello.Slots.RKey); err != nil {
+			return nil, l.fail(err)
+		}
+	}
+	return slot[:n], nil
 }
 
 // Release lets the peer overwrite the oldest slot that Take has returned.

@@ -37,6 +37,7 @@ type Link struct{}
 // Pair is one end of a connection for link tests.
 type Pair struct{}
 
+func LocateDataDirect([]HCA, Settings)                    {}
 func Open(Rail, Settings) (*Device, error)                { return nil, Available() }
 func OpenForRegistration(Rail, Settings) (*Device, error) { return nil, Available() }
 func (d *Device) Register([]byte) (*Region, error)        { return nil, Available() }

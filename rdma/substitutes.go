@@ -28,7 +28,7 @@ func Substitutes(hcas []HCA, s Settings, used []Rail, at []Place) []string {
 	for _, port := range down {
 		var ranks []int
 		for rank, p := range at {
-			gain := affinity(port, p) - affinity(used[rank], p)
+			gain := Affinity(port, p) - Affinity(used[rank], p)
 			isNearer, isAsNear := gain > 0 && sharesRootPort(port, p), gain >= 0 && isShared(rank)
 			if out[rank] == "" && (isNearer || isAsNear) {
 				ranks = append(ranks, rank)

@@ -33,6 +33,9 @@ type HCA struct {
 	Withheld bool   // it is hidden because this process was not given its device file
 	Switches bool   // the device only manages its board's NVSwitches
 	IWARP    bool   // node_type is RNIC
+
+	Planes     []float64 // Gb/s of each active plane of its adapter; nil without planes
+	DataDirect string    // PCI address of the data-direct function to use; set by LocateDataDirect
 }
 
 // Port is /sys/class/infiniband/NAME/ports/NUM.
@@ -43,10 +46,11 @@ type Port struct {
 	LinkLayer  string // link_layer: "InfiniBand" or "Ethernet"
 	LID, SMLID uint16
 	Rate       string  // rate, verbatim
-	Gbps       float64 // the number in Rate; its label is wrong on some kernels
+	Gbps       float64 // the number in Rate; its label is wrong on some kernels. LineGbps counts a bond's members
 	Width      int     // lanes
 	GIDs       []GID   // without empty entries
 	PKeys      []uint16
+	Bond       Bond // without members if the port is one link
 }
 
 // Port states and physical states (Documentation/ABI/stable/sysfs-class-infiniband).
@@ -127,8 +131,12 @@ func readHCAs(root fs.FS, tables bool) ([]HCA, error) {
 			h.Ports = append(h.Ports, p)
 		}
 		slices.SortFunc(h.Ports, func(a, b Port) int { return a.Num - b.Num })
+		if len(h.Ports) == 1 && h.Ports[0].LinkLayer == naming.Ethernet && h.PCI != "" {
+			h.Ports[0].Bond = readBond(root, dir)
+		}
 		out = append(out, h)
 	}
+	findPlanes(root, out)
 	return out, nil
 }
 

@@ -6,7 +6,6 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <poll.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -78,15 +77,24 @@ int rv_async(struct rv_context *c, int *port, uint32_t *qpn) {
 }
 
 // libmlx5 is optional, and only versions with the symbols of MLX5_1.25 support data-direct.
-int rv_data_direct(struct rv_context *c) {
-  void *mlx5 = dlopen("libmlx5.so.1", RTLD_NOW | RTLD_NODELETE); // never unloaded: it registers itself with libibverbs
-  if (!mlx5) return 0;
-  bool (*is_mlx5)(struct rv_device *) = dlsym(mlx5, "mlx5dv_is_supported");
-  int (*get_path)(struct rv_context *, char *, size_t) = dlsym(mlx5, "mlx5dv_get_data_direct_sysfs_path");
-  char path[PATH_MAX];
-  int found = is_mlx5 && get_path && is_mlx5(c->device) && get_path(c, path, sizeof path) == 0;
-  dlclose(mlx5);
-  return found;
+static void *mlx5(const char *function) {
+  void *h = dlopen("libmlx5.so.1", RTLD_NOW | RTLD_NODELETE); // never unloaded: it registers itself with libibverbs
+  if (!h) return 0;
+  void *f = dlsym(h, function);
+  dlclose(h);
+  return f;
+}
+int rv_is_mlx5(struct rv_device *d) {
+  bool (*is_supported)(struct rv_device *) = mlx5("mlx5dv_is_supported");
+  return is_supported && is_supported(d);
+}
+int rv_data_direct(struct rv_context *c, char *path, size_t n) {
+  int (*get_path)(struct rv_context *, char *, size_t) = mlx5("mlx5dv_get_data_direct_sysfs_path");
+  return get_path && rv_is_mlx5(c->device) && get_path(c, path, n) == 0;
+}
+struct rv_mr *rv_reg_data_direct(struct rv_pd *p, size_t n, uint64_t iova, int fd, int access) {
+  struct rv_mr *(*reg)(struct rv_pd *, uint64_t, size_t, uint64_t, int, int, int) = mlx5("mlx5dv_reg_dmabuf_mr");
+  return reg ? reg(p, 0, n, iova, fd, access, RV_MLX5_DATA_DIRECT) : 0;
 }
 
 // Like the ibv_reg_mr macro: optional access bits (relaxed ordering) need

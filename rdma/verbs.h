@@ -84,6 +84,7 @@ struct rv_async_event { union { void *p; int port_num; } element; int event_type
 enum { RV_QPT_RC = 2, RV_QPS_RESET = 0, RV_QPS_INIT, RV_QPS_RTR, RV_QPS_RTS, RV_QPS_SQD, RV_QPS_SQE, RV_QPS_ERR };
 enum { RV_M_STATE = 1 << 0, RV_M_ACCESS = 1 << 3, RV_M_PKEY = 1 << 4, RV_M_PORT = 1 << 5, RV_M_AV = 1 << 7, RV_M_MTU = 1 << 8, RV_M_TIMEOUT = 1 << 9, RV_M_RETRY = 1 << 10, RV_M_RNR = 1 << 11, RV_M_RQ_PSN = 1 << 12, RV_M_RD_ATOMIC = 1 << 13, RV_M_MIN_RNR = 1 << 15, RV_M_SQ_PSN = 1 << 16, RV_M_DEST_RD = 1 << 17, RV_M_DEST_QPN = 1 << 20 };
 enum { RV_A_LOCAL_WRITE = 1, RV_A_REMOTE_WRITE = 2, RV_A_REMOTE_READ = 4, RV_A_RELAXED = 1 << 20 };
+enum { RV_MLX5_DATA_DIRECT = 1 }; // MLX5DV_REG_DMABUF_ACCESS_DATA_DIRECT
 enum { RV_WR_WRITE = 0, RV_WR_WRITE_IMM, RV_WR_SEND, RV_WR_SEND_IMM, RV_WR_READ };
 enum { RV_F_FENCE = 1, RV_F_SIGNALED = 2, RV_F_SOLICITED = 4, RV_F_INLINE = 8 };
 enum { RV_WC_RECV = 1 << 7, RV_WC_RECV_IMM = (1 << 7) + 1 };
@@ -129,7 +130,9 @@ struct rv_context *rv_open(struct rv_device *d);
 int rv_close(struct rv_context *c);
 int rv_port(struct rv_context *c, int port, struct rv_port_attr *a);
 int rv_attr(struct rv_context *c, struct rv_device_attr *a);
-int rv_data_direct(struct rv_context *c); // 1: libmlx5 reports a data-direct device for this one
+int rv_is_mlx5(struct rv_device *d);
+int rv_data_direct(struct rv_context *c, char *path, size_t n); // 1: libmlx5 reports a data-direct function, at this path below /sys
+struct rv_mr *rv_reg_data_direct(struct rv_pd *p, size_t n, uint64_t iova, int fd, int access);
 int rv_async(struct rv_context *c, int *port, uint32_t *qpn); // the type of the next event, or -1 if there is none
 struct rv_pd *rv_pd(struct rv_context *c);
 int rv_dealloc_pd(struct rv_pd *p);

@@ -65,6 +65,9 @@ Exit status: 0 success, 1 error, 2 usage error, 3 --min was missed.`,
 				return usageError{err}
 			}
 			f.Tests = tests
+			if !cmd.Flags().Changed("qp") {
+				f.QPs = 0
+			}
 			return f.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
@@ -74,7 +77,7 @@ Exit status: 0 success, 1 error, 2 usage error, 3 --min was missed.`,
 	fl.VarP(&f.size, "bytes", "s", "message size (latency tests: 8 by default)")
 	keepFormerName(fl, "size", "bytes") // as in perftest
 	fl.BoolVarP(&f.all, "all", "a", false, "all powers of two from 2 B to 8 MiB")
-	fl.IntVarP(&f.QPs, "qp", "q", 1, "queue pairs in bandwidth tests")
+	fl.IntVarP(&f.QPs, "qp", "q", 1, "queue pairs in bandwidth tests; unless given, a bond gets four for each member")
 	fl.IntVarP(&f.Depth, "tx-depth", "t", 128, "outstanding messages per queue pair")
 	fl.BoolVarP(&f.both, "bidirectional", "b", false, "send in both directions at once in bandwidth tests")
 	fl.IntVarP(&f.count, "iters", "n", 0, "messages per round (0: automatic)")

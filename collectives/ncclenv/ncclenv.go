@@ -52,6 +52,7 @@ type IB struct {
 	Split           bool         // NCCL_IB_SPLIT_DATA_ON_QPS: stripe each message over all QPs
 	ARThreshold     int          // NCCL_IB_AR_THRESHOLD in bytes: longer writes carry no immediate data
 	AdaptiveRouting int          // NCCL_IB_ADAPTIVE_ROUTING; -1 means on for InfiniBand, off for RoCE
+	DataDirect      int          // NCCL_IB_DATA_DIRECT
 	NoECE           bool         // NCCL_IB_ECE_ENABLE=0: no enhanced connection establishment
 	RelaxedOrdering int          // NCCL_IB_PCI_RELAXED_ORDERING: 0 off, 1 on, 2 if supported
 }
@@ -176,6 +177,8 @@ func (c *Config) table() []Variable {
 			Help: "1: on; 0: off; -1: on for InfiniBand only"},
 		{Name: "NCCL_IB_ECE_ENABLE", Default: "1", Group: GroupRDMA, parse: trueIfNumber(&ib.NoECE, 0),
 			Help: "0: no enhanced connection establishment (negotiation of vendor features)"},
+		{Name: "NCCL_IB_DATA_DIRECT", Default: "1", Group: GroupRDMA, parse: number(&ib.DataDirect, 0, 2),
+			Help: "0: never register GPU memory with an adapter's data-direct interface"},
 		{Name: "NCCL_IB_PCI_RELAXED_ORDERING", Default: "2", Group: GroupRDMA, parse: number(&ib.RelaxedOrdering, 0, 2),
 			Help: "0: off; 1: on; 2: on if the device supports it"},
 	}

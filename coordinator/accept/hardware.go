@@ -3,6 +3,7 @@ package accept
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"busbw/reports/findingid"
@@ -65,7 +66,7 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 	if n := p.NICs; n != nil && n.Count > 0 {
 		want := expectation{fmt.Sprintf("%d active ports of %g Gb/s %s", n.Count, n.Gbps, n.Link), n.Source}
 		device = record.Device{Class: record.NICs}
-		fast := 0
+		ports := 1e-6 // shares may not add up exactly
 		var names []string
 		for _, x := range t.NICs {
 			if !x.RDMA || x.Switches || x.Spare {
@@ -74,13 +75,11 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 			text := x.Name + " down"
 			if x.Up != nil && *x.Up && x.Gbps != nil {
 				text = fmt.Sprintf("%s %g Gb/s", x.Name, *x.Gbps)
-				if n.matches(*x.Gbps, x.Layer) {
-					fast++
-				}
+				ports += n.portsIn(x)
 			}
 			names = append(names, text)
 		}
-		switch {
+		switch fast := int(ports); {
 		case t.NoNICs != "":
 			add("NICs", record.Unknown, t.NoNICs, want, "")
 		case fast < n.Count && fast+record.CountHidden(t.Hidden, record.NICs) >= n.Count:
@@ -107,9 +106,61 @@ func (p *Profile) CheckHardware(t record.Topology) []record.Finding {
 	return found
 }
 
-// matches reports whether a port has the rate and the link layer of the profile.
-func (n *NICs) matches(gbps float64, layer string) bool {
-	return gbps >= n.Gbps && (n.Link == "" || layer == n.Link)
+// portsIn returns for how many of the profile's ports an active NIC counts. Each link that has the profile's rate is
+// one. Slower links are one together, and the devices of an adapter with planes share that one.
+func (n *NICs) portsIn(x record.NIC) (ports float64) {
+	if n.Link != "" && x.Layer != n.Link {
+		return 0
+	}
+	for _, gbps := range x.Links {
+		if gbps >= n.Gbps {
+			ports++
+		}
+	}
+	switch {
+	case *x.Gbps >= n.Gbps:
+		return max(ports, 1)
+	case x.AdapterGbps >= n.Gbps:
+		return *x.Gbps / x.AdapterGbps
+	}
+	return 0
+}
+
+// ForPlanes returns the profile for nodes whose NICs reach its rate only with several planes together. A pair test
+// loads one plane, so its limits shrink to that plane's share. For other nodes it returns p.
+func (p *Profile) ForPlanes(nodes []record.Topology) *Profile {
+	if p == nil || p.NICs == nil {
+		return p
+	}
+	var plane, split, whole float64
+	for _, t := range nodes {
+		for _, x := range t.NICs {
+			if !x.RDMA || x.Spare || x.Gbps == nil {
+				continue
+			}
+			link := *x.Gbps
+			if len(x.Links) > 0 {
+				link = slices.Max(x.Links)
+			}
+			if ports := p.NICs.portsIn(x); ports > 0 && x.AdapterGbps > 0 && link < p.NICs.Gbps {
+				plane, split = max(plane, link), split+ports
+			} else {
+				whole += ports
+			}
+		}
+	}
+	if split <= whole {
+		return p
+	}
+	scaled := *p
+	scaled.Limits = slices.Clone(p.Limits)
+	for i := range scaled.Limits {
+		if l := &scaled.Limits[i]; l.Test == pairTest || l.Test == bothWaysTest {
+			l.AtLeast *= plane / p.NICs.Gbps
+			l.Source += fmt.Sprintf("; scaled from a port of %g Gb/s to a plane of %g Gb/s", p.NICs.Gbps, plane)
+		}
+	}
+	return &scaled
 }
 
 // describePattern rewrites a product pattern for display: "H100.*(HBM3|SXM)" becomes "H100 … (HBM3 or SXM)".

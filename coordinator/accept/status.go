@@ -179,7 +179,7 @@ func (p *Profile) isFor(t record.Topology) bool {
 		if !x.RDMA || x.Switches || x.Up == nil || !*x.Up || x.Gbps == nil {
 			continue
 		}
-		if p.NICs.matches(*x.Gbps, x.Layer) {
+		if p.NICs.portsIn(x) > 0 {
 			return true
 		}
 		others++

@@ -56,6 +56,7 @@ type Bench struct {
 	verbs         *record.Verbs // set if nodes use RDMA; nil: TCP
 	bundles       bundles
 	notes         []string // added to every inter-node result
+	unpaired      error    // why the ports cannot be connected; nil: they can
 	railsIsolated error    // why traffic cannot cross rails; nil: it can
 	gpu           bool     // buffers are in GPU memory
 	islands       [][]int  // with gpu: each node's island per local rank
@@ -93,7 +94,7 @@ func (s *Bench) Open(ctx context.Context, session commander, req *Request) (fact
 			return nil, cluster.ReleaseMismatch(s.Nodes[i].Host, a, s.Nodes[0].Host, b)
 		}
 	}
-	if err := s.equalizePorts(ctx, replies); err != nil {
+	if err := s.connectPorts(ctx, replies); err != nil {
 		return nil, err
 	}
 	if facts, err = s.chooseMemory(replies); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -63,7 +64,7 @@ func TestEqualizePorts(t *testing.T) {
 	if err := s.equalizePorts(t.Context(), opened); err != nil {
 		t.Fatal(err)
 	}
-	if len(session.asked) != 2 || session.asked[0] != (launch.RailsBody{MaxPorts: 1}) {
+	if len(session.asked) != 2 || !reflect.DeepEqual(session.asked[0], launch.RailsBody{MaxPorts: 1}) {
 		t.Errorf("commands %v, expected a limit of one port", session.asked)
 	}
 	facts := s.chooseTransport(opened)

@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"busbw/coordinator/launch"
+	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -71,15 +73,19 @@ func stagedShare(replies []launch.PortsReply) *float64 {
 	return new(staged / all)
 }
 
-// noteDataDirect records that a result in GPU memory did not use the data-direct interface of the adapters.
+// noteDataDirect records whether a result in GPU memory used the data-direct interface of the adapters.
 func (s *Bench) noteDataDirect(res *record.Result) {
 	available := slices.ContainsFunc(s.opened, func(n launch.OpenReply) bool { return n.RDMA.DataDirect })
-	if !available || !s.gpu || res.Verbs == nil || res.OnNCCL() {
+	if !available || !s.gpu || res.Memory == record.MemoryHost || res.Verbs == nil || res.OnNCCL() {
+		return
+	}
+	if strings.Contains(res.Effective[record.GPURegistration], naming.DataDirect) {
+		res.Effective = mergeEffective(res.Effective, map[string]string{"data direct": "used"})
 		return
 	}
 	res.Effective = mergeEffective(res.Effective, map[string]string{"data direct": "available, not used"})
 	res.Notes = append(res.Notes, "data-direct is available but was not used: traffic between NIC and GPU passes through "+
-		"the CPU, so bandwidth can be lower than with NCCL, which uses it by default (--engine nccl)")
+		"the CPU, so bandwidth can be lower; it needs dma-buf, and NCCL_IB_DATA_DIRECT above 0")
 }
 
 // maxNotes bounds the notes of a result: a subnet manager can cause an event on every port of a cluster at once.

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,7 +45,7 @@ func NeighbourRounds(n int) (rounds [][][2]int) {
 // LinkTester runs link tests on a launch with one rank per node.
 type LinkTester struct {
 	Bench
-	QPs, Depth, MaxSize int
+	QPs, Depth, MaxSize int           // QPs is 0 unless the user chose it
 	rails               []launch.Rail // one per node
 	round               [][2]int
 }
@@ -62,13 +63,19 @@ func (p *LinkTester) Open(ctx context.Context, session commander, settings map[s
 	for i, r := range replies {
 		if r.RDMA.None != "" || len(r.RDMA.Rails) == 0 {
 			without = append(without, fmt.Sprintf("%s cannot use RDMA: %s", launch.NodeName(p.Nodes, i), textfmt.Clean(r.RDMA.None, 400)))
-			continue
 		}
-		p.rails = append(p.rails, r.RDMA.Rails[0])
 	}
 	if len(without) > 0 {
 		return nil, fmt.Errorf("link tests need an active RDMA port on every member, but %d of %d have none: %s",
 			len(without), len(replies), strings.Join(without[:min(8, len(without))], "; "))
+	}
+	p.QPs, p.bundles.width = max(p.queuePairsFor(bondMembers(replies), p.QPs), 1), 1
+	err = p.arrangePorts(ctx, replies, 0)
+	if err = cmp.Or(err, p.unpaired); err != nil {
+		return nil, err
+	}
+	for _, r := range replies {
+		p.rails = append(p.rails, r.RDMA.Rails[0])
 	}
 	facts = append(p.collectDefaults(replies), p.chooseTransport(replies)...)
 	if p.verbs == nil {

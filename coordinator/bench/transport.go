@@ -33,6 +33,9 @@ func (s *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 				launch.NodeName(s.Nodes, 0), textfmt.Clean(nodes[0].RDMA.Rails[0].Layer, 20))
 		}
 	}
+	if why == "" && s.unpaired != nil && s.req.onlyBarriers() {
+		why = s.unpaired.Error()
+	}
 	if why != "" && s.req.onlyBarriers() {
 		if here {
 			s.barriersOverTCP(why)
@@ -140,6 +143,9 @@ func (s *Bench) needsReconnect(ctx context.Context, c Case, body launch.CaseBody
 func (s *Bench) connectQPs(ctx context.Context, replies []launch.CaseReply) error {
 	if !slices.ContainsFunc(replies, func(r launch.CaseReply) bool { return r.Join }) {
 		return nil
+	}
+	if s.unpaired != nil {
+		return s.unpaired
 	}
 	joined, err := ask[launch.JoinReply](ctx, s, launch.KindJoin, func(int) any { return struct{}{} }, commandGrace)
 	if err != nil {

@@ -1,6 +1,8 @@
 package launch
 
 import (
+	"net/netip"
+
 	"busbw/collectives/waits"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
@@ -317,17 +319,32 @@ type RDMA struct {
 	Inactive []string `json:"inactive,omitempty"`
 	// Available is the number of ports that each local rank could use; absent with --rails.
 	Available []int `json:"available,omitempty"`
+	// Data lists the ports that may carry data, also idle ones; absent with --rails.
+	Data       []DataPort `json:"data,omitempty"`
+	QPs        int        `json:"qps,omitempty"`         // queue pairs per connection
+	DefaultQPs bool       `json:"default_qps,omitempty"` // nobody has chosen QPs, so RailsBody may change it
+}
+
+// DataPort says on which network a port is.
+type DataPort struct {
+	Name     string         `json:"name"`
+	Addr     netip.Addr     `json:"addr"`
+	Subnet   string         `json:"subnet"`           // equal for ports that need no router
+	Routes   []netip.Prefix `json:"routes,omitempty"` // all that its interface leads to; nil if unknown
+	Nearness []int          `json:"nearness"`         // to each local rank; more is nearer
 }
 
 // Commands that change which RDMA ports the ranks use.
 const (
-	KindRails      = "rails"       // RailsBody → RDMA: before the first case, reopen with fewer ports per rank
+	KindRails      = "rails"       // RailsBody → RDMA: before the first case, reopen the ports
 	KindSelectPort = "select-port" // SelectPortBody → nothing: choose the ports for links opened from now on
 )
 
-// RailsBody limits the ports of each rank to what every node has.
+// RailsBody makes the ports of each rank fit those of the other nodes.
 type RailsBody struct {
-	MaxPorts int `json:"max_ports"`
+	MaxPorts int      `json:"max_ports"`
+	Rails    []string `json:"rails,omitempty"` // as in OpenBody
+	QPs      int      `json:"qps,omitempty"`   // queue pairs per connection; 0: unchanged
 }
 
 // SelectPortBody chooses among the ports of each rank.
@@ -345,6 +362,8 @@ type Rail struct {
 	Network  string   `json:"network,omitempty"`       // its network, if there is no route to those of the node's other ports
 	Members  []Rail   `json:"members,omitempty"`       // the ports of a bundle
 	Replaces string   `json:"replaces,omitempty"`      // the rank's own port, if that is down
+
+	BondMembers int `json:"bond_members,omitempty"` // links over which a port's bond spreads its queue pairs
 }
 
 // JoinReply describes the connected queue pairs.

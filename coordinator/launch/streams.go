@@ -47,6 +47,8 @@ type StreamHello struct {
 	Latency []byte `json:"latency,omitempty"`
 	Stream  []byte `json:"stream,omitempty"`
 	Error   string `json:"error,omitempty"` // why it has no stream in GPU memory
+
+	DataDirect bool `json:"data_direct,omitempty"` // its GPU memory is registered with the data-direct interface
 }
 
 // StreamRole is what a rank does in a test.

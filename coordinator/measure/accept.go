@@ -210,7 +210,8 @@ func (e *setupError) Error() string { return e.reason }
 // isSetupError reports whether err is a setupError, or says that most workers refuse to launch, as for a forbidden variable.
 func isSetupError(err error) bool {
 	refused := errors.As(err, new(*commonError)) && errors.As(err, new(*launch.StartError)) && !launch.LostContact(err)
-	return refused || errors.As(err, new(*setupError)) || errors.As(err, new(*profileMismatchError))
+	unpaired := errors.As(err, new(*bench.PairingError))
+	return refused || unpaired || errors.As(err, new(*setupError)) || errors.As(err, new(*profileMismatchError))
 }
 
 // endsAcceptance reports whether later stages would only repeat an error. After any other, they still run.

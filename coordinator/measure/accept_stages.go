@@ -52,6 +52,8 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 		}
 	}
 	if wanted == nil || fits > 0 && !allDifferAlike(hardware, len(a.input.Topologies)) {
+		a.opts.Profile = wanted.ForPlanes(a.input.Topologies)
+		a.input.Profile = a.opts.Profile
 		a.input.Findings = slices.Concat(a.input.Findings, found, hardware)
 		return nil, a.skipBusy(members, found)
 	}

@@ -26,3 +26,6 @@ const (
 	WriteBandwidth = "write" + Bandwidth
 	WriteLatency   = "write" + Latency
 )
+
+// DataDirect is the method of registering GPU memory with an adapter's data-direct interface.
+const DataDirect = "data-direct"

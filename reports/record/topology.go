@@ -61,13 +61,16 @@ type NIC struct {
 	NUMA     *int     `json:"numa,omitempty"`
 	CPUs     string   `json:"cpus,omitempty"`
 	Up       *bool    `json:"up,omitempty"`                 // some port is active
-	Gbps     *float64 `json:"gbps,omitempty"`               // of its fastest active port, Gb/s
+	Gbps     *float64 `json:"gbps,omitempty"`               // total of its active links, Gb/s
 	Layer    string   `json:"layer,omitempty"`              // "InfiniBand", "Ethernet"
 	Netdev   []string `json:"netdev,omitempty"`             // its network interfaces
 	Switches bool     `json:"manages_nvswitches,omitempty"` // it only manages NVSwitches and carries no data
 	Spare    bool     `json:"spare,omitempty"`              // a virtual function of another listed NIC, whose port it shares
 
 	PortGUIDs map[int]string `json:"port_guids,omitempty"` // by port number
+
+	Links       []float64 `json:"link_gbps,omitempty"`    // of each plane or member of a bond, if several carry traffic
+	AdapterGbps float64   `json:"adapter_gbps,omitempty"` // total of its adapter's planes, which may be other devices
 
 	// The PCIe link as trained.
 	PCIeGen   *int `json:"pcie_gen,omitempty"`

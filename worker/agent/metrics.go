@@ -231,7 +231,7 @@ func collectPorts(emit emitFunc) {
 			at := []string{"device", h.Name, "port", strconv.Itoa(p.Num)}
 			emit(prometheus.GaugeValue, "busbw_port_active",
 				"Whether the RDMA port is active.", boolValue(p.State == rdma.PortActive), at...)
-			emit(prometheus.GaugeValue, "busbw_port_rate_bits_per_second", "Rate of the RDMA port.", p.Gbps*1e9, at...)
+			emit(prometheus.GaugeValue, "busbw_port_rate_bits_per_second", "Rate of the RDMA port.", p.LineGbps()*1e9, at...)
 			counters, _ := rdma.ReadCounters(root, h.Name, p.Num)
 			for name, v := range counters {
 				emit(prometheus.CounterValue, "busbw_port_counter_total",

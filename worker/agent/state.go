@@ -59,7 +59,7 @@ func readState(n *node.Node) (s launch.NodeState) {
 				}
 			}
 			if sent, ok := counters["port_xmit_data"]; ok { // in 4-byte words
-				s.Traffic[port] = launch.PortTraffic{Bytes: 4 * (sent + counters["port_rcv_data"]), GBps: p.Gbps / 8}
+				s.Traffic[port] = launch.PortTraffic{Bytes: 4 * (sent + counters["port_rcv_data"]), GBps: p.LineGbps() / 8}
 			}
 		}
 	}

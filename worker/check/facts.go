@@ -110,7 +110,7 @@ func (s *snapshot) rdmaFacts(put func(name, value string)) {
 				continue
 			}
 			active++
-			rates = append(rates, fmt.Sprintf("%g Gb/s", p.Gbps))
+			rates = append(rates, fmt.Sprintf("%g Gb/s", p.LineGbps()))
 			if p.LinkLayer == naming.InfiniBand && len(p.GIDs) > 0 {
 				sms = append(sms, fmt.Sprintf("subnet %x: LID %d", p.GIDs[0].Raw[:8], p.SMLID))
 			}

@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/rdma"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/worker/judge"
@@ -24,14 +23,8 @@ func (s *snapshot) readPCI() []judge.PCI {
 	nics := map[string]float64{} // total Gb/s of the active ports, by PCI address
 	for _, h := range s.hcas {
 		if h.PCI != "" {
-			sum := 0.0
-			for _, p := range h.Ports {
-				if p.State == rdma.PortActive {
-					sum += p.Gbps
-				}
-			}
 			physical := topo.PhysicalFunction(s.Root, h.PCI) // its virtual functions share its link and its port
-			nics[physical] = max(nics[physical], sum)
+			nics[physical] = max(nics[physical], h.LineGbps())
 		}
 	}
 	var out, direct []judge.PCI

@@ -39,7 +39,8 @@ func (s *snapshot) ports() []judge.Port {
 			lid, sm := int(p.LID), int(p.SMLID)
 			j := judge.Port{Origin: judge.Origin(dir), Device: h.Name, Num: p.Num, Type: h.Type,
 				Board: s.readValue("sys/class/infiniband/"+h.Name, "board_id"), PCI: h.PCI, State: p.State, Phys: p.Phys,
-				Layer: p.LinkLayer, LID: &lid, SMLID: &sm, Gbps: p.Gbps, Width: p.Width, Netdev: s.netdev(h, p),
+				Layer: p.LinkLayer, LID: &lid, SMLID: &sm, Gbps: p.LineGbps(), Width: p.Width, Netdev: s.netdev(h, p),
+				Bond: p.Bond, Planes: len(h.Planes),
 				Virtual: topo.IsVirtualFunction(s.Root, h.PCI), GUID: h.NodeGUID,
 				NoNetdev: hasNoNetdev(h, p, s.listDir("sys/class/infiniband/"+h.Name+"/device/net"))}
 			if j.Netdev != "" {

@@ -109,11 +109,11 @@ CUresult gpu_sync_memops(CUcontext c, void *p) {
 }
 
 // The driver exports whole pages; off is the offset of p in the first.
-CUresult gpu_dma_buf(CUcontext c, void *p, size_t n, int *fd, uint64_t *off) {
+CUresult gpu_dma_buf(CUcontext c, void *p, size_t n, int over_pcie, int *fd, uint64_t *off) {
   if (!cu.MemGetHandleForAddressRange) return CU_NOT_SUPPORTED;
   uint64_t page = sysconf(_SC_PAGESIZE), from = at(p) & ~(page - 1), to = (at(p) + n + page - 1) & ~(page - 1);
   *off = at(p) - from;
-  IN(c, cu.MemGetHandleForAddressRange(fd, from, to - from, CU_HANDLE_DMA_BUF_FD, 0));
+  IN(c, cu.MemGetHandleForAddressRange(fd, from, to - from, CU_HANDLE_DMA_BUF_FD, over_pcie ? CU_DMA_BUF_MAPPING_PCIE : 0));
 }
 
 CUresult gpu_flush_rdma(CUcontext c) {

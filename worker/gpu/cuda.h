@@ -31,6 +31,7 @@ enum { // CUdevice_attribute
 enum { CU_P2P_PERFORMANCE_RANK = 1, CU_P2P_ACCESS_SUPPORTED = 2, CU_P2P_NATIVE_ATOMIC_SUPPORTED = 3 }; // CUdevice_P2PAttribute
 enum { CU_POINTER_MEMORY_TYPE = 2, CU_POINTER_SYNC_MEMOPS = 6 };                                       // CUpointer_attribute
 enum { CU_STREAM_NON_BLOCKING = 1, CU_EVENT_DISABLE_TIMING = 2, CU_HOSTALLOC_PORTABLE = 1, CU_HANDLE_DMA_BUF_FD = 1 };
+enum { CU_DMA_BUF_MAPPING_PCIE = 1 }; // CU_MEM_RANGE_FLAG_DMA_BUF_MAPPING_TYPE_PCIE, CUDA 12.8
 enum { CU_CAPTURE_RELAXED = 2 }; // CUstreamCaptureMode: calls of other threads are not restricted
 enum { CU_JIT_ERROR_LOG_BUFFER = 5, CU_JIT_ERROR_LOG_SIZE = 6 };
 enum { CU_FLUSH_TARGET_CURRENT_CTX = 0, CU_FLUSH_TO_OWNER = 100, CU_FLUSH_BY_HOST = 1 };
@@ -113,7 +114,7 @@ CUresult gpu_free_memory(CUcontext c, size_t *left, size_t *total);
 CUresult gpu_alloc_host(CUcontext c, void **p, size_t n);
 CUresult gpu_free_host(CUcontext c, void *p);
 CUresult gpu_sync_memops(CUcontext c, void *p);
-CUresult gpu_dma_buf(CUcontext c, void *p, size_t n, int *fd, uint64_t *off);
+CUresult gpu_dma_buf(CUcontext c, void *p, size_t n, int over_pcie, int *fd, uint64_t *off);
 CUresult gpu_flush_rdma(CUcontext c);
 CUresult gpu_stream(CUcontext c, CUstream *s);
 CUresult gpu_stream_destroy(CUcontext c, CUstream s);

@@ -195,12 +195,16 @@ func (m *Memory) PrepareRDMA() error {
 }
 
 // Export returns a dma-buf for a NIC to register, and the memory's offset in it. The caller closes fd.
-func (m *Memory) Export() (fd int, off uint64, err error) {
+// overPCIe maps it through PCIe although NVLink-C2C attaches the GPU.
+func (m *Memory) Export(overPCIe bool) (fd int, off uint64, err error) {
 	if !m.g.DMABuf {
 		return -1, 0, fmt.Errorf("%s reports no support (it needs NVIDIA's open kernel modules)", m.g.Info)
 	}
-	f, o := C.int(-1), C.uint64_t(0)
-	err = m.g.check("export a dma-buf", C.gpu_dma_buf(m.g.ctx, m.p, C.size_t(m.size), &f, &o))
+	f, o, pcie := C.int(-1), C.uint64_t(0), C.int(0)
+	if overPCIe {
+		pcie = 1
+	}
+	err = m.g.check("export a dma-buf", C.gpu_dma_buf(m.g.ctx, m.p, C.size_t(m.size), pcie, &f, &o))
 	return int(f), uint64(o), err
 }
 
@@ -209,7 +213,7 @@ func (m *Memory) Address() uint64 { return uint64(uintptr(m.p)) }
 func (m *Memory) Size() int64     { return m.size }
 
 // hopper is the compute capability from which NCCL needs no flush (src/graph/paths.cc, ncclTopoNeedFlush).
-// Its exception is data-direct registration, which busbw does not use.
+// Its exception is data-direct registration, whose writes package rdma flushes.
 const hopper = 90
 
 // FlushRDMA makes what network devices have written visible to kernels. It flushes before Hopper, as

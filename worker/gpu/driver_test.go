@@ -297,7 +297,7 @@ func TestDMABuf(t *testing.T) {
 	}
 	m, err := g.Alloc(10000)
 	ok(t, err)
-	fd, off, err := m.Export()
+	fd, off, err := m.Export(false)
 	if err != nil || fd < 0 || off != m.Address()%4096 || off == 0 {
 		t.Error(fd, off, err)
 	}

@@ -141,7 +141,7 @@ func exported(t *testing.T, g *Device) string {
 	if !g.DMABuf {
 		return "the driver exports no dma-buf; " + flush
 	}
-	fd, off, err := m.Export()
+	fd, off, err := m.Export(false)
 	ok(t, err)
 	ok(t, syscall.Close(fd))
 	return fmt.Sprintf("dma-buf, %d bytes into its first page; %s", off, flush)

@@ -59,7 +59,7 @@ func (m *Memory) Size() int64                                         { return 0
 func (m *Memory) PrepareRDMA() error                                  { return errNone }
 func (m *Memory) Own(io.Closer)                                       {}
 func (m *Memory) Deregister() error                                   { return errNone }
-func (m *Memory) Export() (int, uint64, error)                        { return -1, 0, errNone }
+func (m *Memory) Export(bool) (int, uint64, error)                    { return -1, 0, errNone }
 func (q *RankContext) Fill([]byte, []byte) error                      { return errNone }
 func (q *RankContext) Mark(int32) error                               { return errNone }
 func (q *RankContext) After(collectives.Device, int32) error          { return errNone }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/rdma"
 	"busbw/rdma/naming"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
@@ -33,6 +34,9 @@ type Port struct {
 	Switches     bool   // the port is assumed to manage the board's NVSwitches
 	Virtual      bool   // an SR-IOV virtual function of a NIC in this node
 	GUID         string // of the device
+
+	Bond   rdma.Bond // Gbps is then the total of its members
+	Planes int       // active planes of the NIC; 0 if it has none
 }
 
 // Subject returns the name of the port in findings.
@@ -111,7 +115,7 @@ func PortStates(ports []Port) []record.Finding {
 		if p.isActive() {
 			active[cardKey(p)], active[p.Node] = true, true
 			up[p.Node+p.typeKey()]++
-		} else {
+		} else if !p.isSpare(ports) {
 			down[p.Node+p.typeKey()]++
 		}
 		// A port whose link is up has a peer, so it is in use.
@@ -128,6 +132,9 @@ func PortStates(ports []Port) []record.Finding {
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "a virtual function that is down; assumed idle", "", ""
 		case p.Phys == physDisabled && active[p.Node] && p.isInfiniBand(), p.isSpare(ports):
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "disabled, not in use", "", ""
+		case p.Planes > 0 && shouldBeUp: // its NIC has lost a part of its rate
+			out = append(out, f)
+			continue
 		case active[p.Node] && (p.Phys == physDisabled || p.isEthernet() && p.isDownWithoutDetail() && !shouldBeUp):
 			f.Verdict = record.Warn
 		}
@@ -136,7 +143,7 @@ func PortStates(ports []Port) []record.Finding {
 			f.Remedy = "another port of this NIC is active; if this one should be too, " + f.Remedy
 		}
 		downgradeUnused(&f, unused[i])
-		out = append(out, f)
+		out = append(append(out, f), memberStates(p)...)
 	}
 	return out
 }

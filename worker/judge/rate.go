@@ -47,14 +47,14 @@ func PortRates(ports []Port, want float64) []record.Finding {
 			kinds[p.typeKey()] = t
 		}
 		t.all++
-		t.best = max(t.best, p.Gbps)
+		t.best, t.bestNIC = max(t.best, p.Gbps), max(t.bestNIC, p.nicGbps())
 	}
 	for _, p := range active {
 		if t := kinds[p.typeKey()]; p.Gbps >= t.best*0.99 {
 			t.fast++
 		}
 	}
-	reaches := func(t *peerRates) bool { return t != nil && t.best >= want*0.99 }
+	reaches := func(t *peerRates) bool { return t != nil && t.bestNIC >= want*0.99 }
 	anyReaches := slices.ContainsFunc(slices.Collect(maps.Values(kinds)), reaches)
 	var out []record.Finding
 	for _, p := range ports {
@@ -71,11 +71,18 @@ func PortRates(ports []Port, want float64) []record.Finding {
 // there are.
 type peerRates struct {
 	best      float64
+	bestNIC   float64 // of nicGbps
 	fast, all int
 }
 
 // typeKey returns a key that is equal for ports that should run at the same rate.
-func (p Port) typeKey() string { return p.Layer + " " + p.Type + " " + p.Board }
+func (p Port) typeKey() string {
+	return fmt.Sprint(p.Layer, " ", p.Type, " ", p.Board, " ", len(p.Bond.Members) > 0, p.Bond.Failover)
+}
+
+// nicGbps returns the rate of the port's NIC if all its active planes were like this one. So a slow plane misses an
+// expected rate, and the others do not.
+func (p Port) nicGbps() float64 { return p.Gbps * float64(max(p.Planes, 1)) }
 
 func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 	f := record.Finding{ID: findingid.RDMAPortRate, Node: p.Node, Subject: p.Subject(), Device: p.device(), Verdict: record.Pass}
@@ -91,7 +98,12 @@ func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 		return f
 	}
 	f.Got = formatNumber(p.Gbps) + " Gb/s"
-	if p.Width > 0 {
+	switch {
+	case len(p.Bond.Members) > 0:
+		f.Got += " (" + describeMembers(p.Bond) + ")"
+	case p.Planes > 1:
+		f.Got += fmt.Sprintf(", one of %d active planes", p.Planes)
+	case p.Width > 0:
 		f.Got += fmt.Sprintf(", %d lanes", p.Width)
 	}
 	f.Evidence = append(f.Evidence, p.evidence("rate", f.Got))
@@ -100,12 +112,21 @@ func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 	}
 	const remedy = "reseat or replace the cable or module, then compare the enabled speeds (mlxlink) and the firmware at both ends"
 	maxGbps := maxRateOf(p.Type)
+	slow, fastest := slowMember(p.Bond)
 	switch {
 	case p.Switches:
 		f.Verdict = record.NA
 		f.Got += ": assumed to be one of the four NVSwitch management ports"
-	case want > 0 && p.Gbps < want*0.99:
+	case want > 0 && p.nicGbps() < want*0.99:
 		f.Verdict, f.Want, f.Remedy = record.Fail, formatNumber(want)+" Gb/s", remedy
+		if p.Planes > 1 {
+			f.Want += " over all planes"
+		}
+	case slow != nil:
+		f.Verdict, f.Want, f.Remedy = record.Fail, fmt.Sprintf("%s Gb/s on %s too", formatNumber(fastest), slow.Name), remedy
+		if slow.Backup && p.Bond.Failover {
+			f.Verdict = record.Warn
+		}
 	case p.isInfiniBand() && p.Width == 1 && (want == 0 || p.Gbps < want):
 		f.Verdict, f.Want, f.Remedy = record.Fail, "4 lanes", remedy
 		f.Got += ": 3 of 4 lanes are down"
@@ -121,10 +142,10 @@ func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 	case p.Gbps < peers.best*0.99:
 		f.Verdict, f.Remedy = record.Warn, remedy
 		f.Want = fmt.Sprintf("%s Gb/s, like %d of %d ports of this type", formatNumber(peers.best), peers.fast, peers.all)
-	case want == 0 && maxGbps >= p.Gbps*3.9:
+	case want == 0 && maxGbps >= p.nicGbps()*3.9:
 		f.Verdict, f.Want, f.Remedy = record.Warn, fmt.Sprintf("up to %s Gb/s (type %s)", formatNumber(maxGbps), p.Type),
 			"check whether the switch or cable is rated for only a quarter of the NIC's speed; otherwise "+remedy
-	case want == 0 && maxGbps > p.Gbps*1.01:
+	case want == 0 && maxGbps > p.nicGbps()*1.01:
 		f.Want = fmt.Sprintf("up to %s Gb/s (type %s); less is normal with a slower NIC model, cable or switch",
 			formatNumber(maxGbps), p.Type)
 	}

@@ -102,6 +102,9 @@ var digits = regexp.MustCompile(` \d+`)
 // fakes cannot reach its rates, so testLimits replace them.
 func TestAccept(t *testing.T) {
 	for _, p := range Platforms() {
+		if p.Profile == "" {
+			continue // TestBonds has a profile of its own
+		}
 		t.Run(p.Name, func(t *testing.T) {
 			first, second := New(p, 1), New(p, 2)
 			if p.Name == "l40s" { // one platform rotates through its buffers; this one has the fewest devices

@@ -107,6 +107,9 @@ func (m *Machine) addDrivers() {
 	m.CUDA = append(m.CUDA, fmt.Sprintf("FAKECUDA_DEVICES=%d", len(m.gpus)), fmt.Sprintf("FAKECUDA_CC=%d", g.CC),
 		"FAKECUDA_NAME="+g.Product, "FAKECUDA_PCI="+strings.ToUpper(strings.Join(m.gpus, ",")),
 		"FAKECUDA_GBPS=3000") // so that GPU memory is not the limit
+	if strings.Contains(g.RemoteEnd, "c2c=1") {
+		m.CUDA = append(m.CUDA, "FAKECUDA_C2C=1")
+	}
 	m.SetGPUDirect(DMABuf | PeerMemory)
 	if strings.Contains(g.RemoteEnd, "clique=") {
 		m.CUDA = append(m.CUDA, "FAKENCCL_MNNVL=1")

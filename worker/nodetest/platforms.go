@@ -76,6 +76,8 @@ var (
 	roce400         = Card{"MT4129", "28.39.2048", "MT_0000000838", 0x1021, "400 Gb/sec (4X NDR)", true, 5, 16}
 	xdr             = Card{"MT4131", "40.44.1036", "MT_0000001167", 0x1023, "800 Gb/sec (4X XDR)", false, 6, 16}
 	hdr             = Card{"MT4123", "20.33.1048", "MT_0000000223", 0x101b, "200 Gb/sec (4X HDR)", false, 4, 16}
+	bonded200       = Card{"MT4129", "28.39.2048", "MT_0000000834", 0x1021, "200 Gb/sec (4X HDR)", true, 5, 16} // two ports, bonded
+	planes200       = Card{"MT4131", "40.44.1036", "NVD0000000072", 0x1023, "200 Gb/sec (2X NDR)", true, 6, 16} // on each of four planes
 	nvswitchManager = Card{"MT4129", "28.40.1000", "MT_0000000889", 0x1021, "400 Gb/sec (4X NDR)", false, 5, 2}
 	eth100          = Card{"MT4125", "22.39.2048", "MT_0000000359", 0x101d, "100 Gb/sec (4X EDR)", true, 4, 16}
 	eth200          = Card{"MT4123", "20.33.1048", "MT_0000000223", 0x101b, "200 Gb/sec (4X HDR)", true, 4, 16}
@@ -83,7 +85,7 @@ var (
 
 // Platforms returns all platforms.
 func Platforms() []*Platform {
-	return []*Platform{&dgxA100, &hgxH100, &hgxH200, &hgxB200, &gb200, &azureH100, &l40s, &mi300x}
+	return []*Platform{&dgxA100, &hgxH100, &hgxH200, &hgxB200, &gb200, &azureH100, &l40s, &mi300x, &bondedH800, &planesB300}
 }
 
 // FieldPlatforms returns the machines of public reports that are not whole x86 servers with a NIC for each GPU.
@@ -142,6 +144,22 @@ var hgxH200 = Platform{
 	Name: "hgx-h200", Title: "HGX H200, 8 × 400 Gb/s RoCE", Profile: "hgx-h200-roce", Limit: "NVLink", CPU: xeon,
 	GPU:   GPU{Product: "NVIDIA H200", Device: 0x2335, CC: 90, MiB: 143771, Gen: 5, Watts: 700, MHz: 1980, Links: 18, MBps: 26562, RemoteEnd: "remote=2"},
 	Slots: hgxBoard(roce400, "rdma0", "rdma1", "rdma2", "rdma3", "rdma4", "rdma5", "rdma6", "rdma7"),
+}
+
+// The two ports of each NIC are one bond, whose RDMA port reports the rate of one member
+// (https://github.com/deepseek-ai/DeepEP/pull/671). The addresses are made up, like those of hgxH100.
+var bondedH800 = Platform{
+	Name: "h800-bonded", Title: "HGX H800, 8 bonds of 2 × 200 Gb/s RoCE", Limit: "NVLink", CPU: xeon,
+	GPU:   GPU{Product: "NVIDIA H800", Device: 0x2324, CC: 90, MiB: 81559, Gen: 5, Watts: 700, MHz: 1980, Links: 8, MBps: 26562, RemoteEnd: "remote=2"},
+	Slots: hgxBoard(bonded200, "bond0", "bond1", "bond2", "bond3", "bond4", "bond5", "bond6", "bond7"),
+}
+
+// Each ConnectX-8 has twelve ports, of which four are in use (https://github.com/scitix/sichek/pull/98). The addresses,
+// and the GPU's device id, clock and memory size are made up.
+var planesB300 = Platform{
+	Name: "b300-planes", Title: "HGX B300, 8 × 4 planes of 200 Gb/s RoCE", Profile: "hgx-b300", Limit: "NVLink", CPU: xeon,
+	GPU:   GPU{Product: b300Product, Device: 0x3182, CC: 103, MiB: 275040, Gen: 6, Watts: 1100, MHz: 2032, Links: 18, MBps: 53125, RemoteEnd: "remote=2 link_pci=-"},
+	Slots: hgxBoard(planes200, "eth_r0", "eth_r1", "eth_r2", "eth_r3", "eth_r4", "eth_r5", "eth_r6", "eth_r7"),
 }
 
 // The NVSwitches are not PCI devices. Four functions of a ConnectX-7 manage them, and have SW_MNG in their vital

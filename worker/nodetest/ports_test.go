@@ -161,14 +161,22 @@ func TestDualPortResume(t *testing.T) {
 	}
 }
 
-// A result in GPU memory reports a data-direct interface that was not used.
+// Collectives and pair tests use a data-direct interface unless it is switched off, and their results say which.
 func TestDataDirect(t *testing.T) {
 	t.Parallel()
-	first := New(dualPort(hgxH100), 1)
-	first.Put(first.Port("mlx5_1")+"/data_direct", "1")
-	results, _ := measure(t, t.TempDir(), strings.Replace(shortRun, "host", "gpu", 1), start(t, first, New(dualPort(hgxH100), 2)))
-	if r := results[0]; r.Effective["data direct"] != "available, not used" || !hasNote(r, "data-direct is available") {
-		t.Errorf("effective %v, notes %q", r.Effective, r.Notes)
+	for setting, want := range map[string]string{"": "used", "NCCL_IB_DATA_DIRECT=0": "available, not used"} {
+		machines := []*Machine{New(gb300(), 1), New(gb300(), 2)}
+		for _, m := range machines {
+			m.Put("etc/nccl.conf", setting)
+		}
+		join := start(t, machines...)
+		for _, command := range []string{strings.Replace(shortRun, "host", "gpu", 1), "pairs --time 2ms --bytes 8K"} {
+			results, _ := measure(t, t.TempDir(), command, join)
+			r := results[slices.IndexFunc(results, func(r record.Result) bool { return r.InGPU() })]
+			if r.Effective["data direct"] != want || (r.Effective[record.GPURegistration] == "data-direct") != (want == "used") {
+				t.Errorf("%s %s: effective %v, notes %q", setting, command, r.Effective, r.Notes)
+			}
+		}
 	}
 }
 

@@ -40,7 +40,7 @@ func isAboutNCCL(f record.Finding) bool {
 // Two healthy machines pass the shipped limits without a warning, and only NCCL's limits stay unknown.
 func TestShippedLimits(t *testing.T) {
 	for _, p := range append(Platforms(), blackwellUltraPlatforms()...) {
-		if p.GPU.AMD || !*allPlatforms && p.Name != "hgx-h100" {
+		if p.GPU.AMD || p.Profile == "" || !*allPlatforms && p.Name != "hgx-h100" {
 			continue
 		}
 		t.Run(p.Name, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"runtime"
@@ -88,7 +89,7 @@ func runOnCPUs(list string, f func()) {
 // ib_write_bw with one device as server and client, it streams writes over one queue pair. uses counts the ports
 // that each GPU has served.
 func (r *runner) testLoopback(rail rdma.Rail, s rdma.Settings, gpus []gpu.Info, uses []int, b launch.DevicesBody) []launch.DeviceTest {
-	near := topo.ReadDevice(r.root, rail.HCA.PCI)
+	near := topo.ReadDevice(r.root, cmp.Or(rail.HCA.DataDirect, rail.HCA.PCI))
 	out := launch.DeviceTest{Test: launch.NICLoopback, Device: rail.String(), Kind: rail.HCA.Type, Memory: record.MemoryHost}
 	port := record.Device{Name: rail.HCA.Name, Port: rail.Port.Num, PCI: rail.HCA.PCI}
 	out.Devices = []record.Device{port}
@@ -99,7 +100,9 @@ func (r *runner) testLoopback(rail rdma.Rail, s rdma.Settings, gpus []gpu.Info, 
 				t.Error = err.Error()
 				return
 			}
-			t.LineGBps = r.describePort(d).LineGBps
+			if t.LineGBps = r.describePort(d).LineGBps; t.LineGBps != nil {
+				*t.LineGBps /= float64(len(rail.Port.Links())) // one queue pair uses one member of a bond
+			}
 			times, err := r.timeLoopback(d, b, memory)
 			if err = errors.Join(err, d.Close()); err != nil {
 				t.Error = err.Error()

@@ -21,7 +21,7 @@ import (
 // gdrState records whether and how a rank's RDMA devices access its GPU's memory.
 type gdrState struct {
 	decided bool
-	method  string // "dma-buf" or "peer memory"
+	method  string // of rdma.Region.How; several are joined by "/"
 
 	// Reasons for staging through host memory, or "". The first two follow from the topology and the settings. The
 	// others are failed registrations, which the next link or case retries.
@@ -176,7 +176,9 @@ func (r *runner) reportGDR(reply *launch.CaseReply) {
 					fmt.Sprintf("rank %d: GPUDirect RDMA is off, data is staged through pinned host memory: %s", k.global, why))
 			}
 		}
-		reply.Effective[record.GPURegistration] = addMethod(reply.Effective[record.GPURegistration], how)
+		for method := range strings.SplitSeq(how, "/") {
+			reply.Effective[record.GPURegistration] = addMethod(reply.Effective[record.GPURegistration], method)
+		}
 		if no := k.queues.gdr.readFailure; no != "" && how != "off" {
 			reply.Effective["gpu direct rdma reads"] = "off: " + no
 		}

@@ -25,6 +25,9 @@ func (r *runner) readPorts(s rdma.Settings) (rails []rdma.Rail, passed []string,
 	if err != nil {
 		return nil, nil, nil, fmt.Errorf("RDMA devices: %w", err)
 	}
+	if !s.Disable {
+		rdma.LocateDataDirect(hcas, s)
+	}
 	rails, passed = rdma.Rails(hcas, s)
 	return rails, passed, hcas, nil
 }
@@ -105,6 +108,8 @@ func (r *runner) openRails(names []string, maxPorts int) (launch.RDMA, error) {
 			reply.Rails[i].Network = strings.TrimPrefix(reply.Rails[i].Network+" + "+name, " + ")
 		}
 	}
+	reply.Data, reply.QPs = assigned.data, s.QPs
+	reply.DefaultQPs = s.QPs == 1 && !slices.Contains(r.spec.Given, "NCCL_IB_QPS_PER_CONNECTION")
 	reply.Aside = assigned.aside
 	reply.Idle = assigned.idle
 	reply.Available = assigned.available
@@ -146,13 +151,17 @@ func (r *runner) closeRails() {
 	r.mesh = nil
 }
 
-// limitPorts reopens the ports, with as many per rank as the node with the fewest has.
+// limitPorts reopens the ports, so that they fit those of the other nodes.
 func (r *runner) limitPorts(b launch.RailsBody) (any, error) {
 	if r.mesh == nil || r.mesh.wanted != nil || b.MaxPorts < 1 {
 		return nil, fmt.Errorf("cannot limit ranks to %d RDMA ports: expected 1 or more, after open and before a case", b.MaxPorts)
 	}
+	if b.QPs < 0 || b.QPs > ncclenv.MaxQPs {
+		return nil, fmt.Errorf("%d queue pairs per connection: expected at most %d", b.QPs, ncclenv.MaxQPs)
+	}
 	r.closeRails()
-	return r.openRails(nil, b.MaxPorts)
+	r.env.IB.QPs = cmp.Or(b.QPs, r.env.IB.QPs)
+	return r.openRails(b.Rails, b.MaxPorts)
 }
 
 // selectPort makes the ranks open their next links on only one of their ports, or on all again.
@@ -182,11 +191,12 @@ func (r *runner) useAllPorts() {
 
 // A portAssignment assigns a node's ports to its ranks.
 type portAssignment struct {
-	bundles   [][]rdma.Rail // by local rank
-	places    []rdma.Place  // by local rank
-	available []int         // ports that each rank could use; nil if the user names them
-	idle      []string      // data ports that no rank uses
-	aside     []string      // describes the ports that are not for data
+	bundles   [][]rdma.Rail     // by local rank
+	places    []rdma.Place      // by local rank
+	available []int             // ports that each rank could use; nil if the user names them
+	idle      []string          // data ports that no rank uses
+	aside     []string          // describes the ports that are not for data
+	data      []launch.DataPort // nil if the user names the ports
 }
 
 // assignPorts assigns ports to the ranks.
@@ -214,12 +224,19 @@ func (r *runner) assignPorts(rails []rdma.Rail, names []string, s rdma.Settings,
 			assigned.bundles = append(assigned.bundles, assigned.bundles[i])
 			assigned.available = append(assigned.available, assigned.available[i])
 		}
-		assigned.aside = aside
+		assigned.aside, assigned.data = aside, describeDataPorts(data, at, s)
 		for i := range at {
 			if len(r.gpus.own) > 0 && rdma.SharesNearPorts(data, at[i], assigned.bundles[i]) {
 				assigned.aside = append(aside, "where ports are equally near to a GPU, its rank uses a share; NCCL may use the others")
 				break
 			}
+		}
+	}
+	all := r.allGPUPlaces()
+	for i, bundle := range assigned.bundles {
+		assigned.bundles[i] = nil // ranks may share the slice
+		for _, rail := range bundle {
+			assigned.bundles[i] = append(assigned.bundles[i], rail.For(at[i], all))
 		}
 	}
 	assigned.idle = rdma.Unused(data, assigned.bundles)
@@ -241,7 +258,7 @@ func (r *runner) portsOfNCCL(hcas []rdma.HCA) (ports []launch.Rail) {
 	rails, _ := rdma.Rails(hcas, s)
 	for _, rail := range rails {
 		port := launch.Rail{Name: rail.String(), Layer: rail.Port.LinkLayer}
-		if gb := rail.Port.Gbps / 8; gb > 0 {
+		if gb := rail.Port.LineGbps() / 8; gb > 0 {
 			port.LineGBps = &gb
 		}
 		ports = append(ports, port)
@@ -298,7 +315,7 @@ func (r *runner) describeBundle(devices []*rdma.Device) launch.Rail {
 	}
 	for _, d := range devices[1:] {
 		one := r.describePort(d)
-		all.Members = append(all.Members, one)
+		all.Members, all.BondMembers = append(all.Members, one), max(all.BondMembers, one.BondMembers)
 		all.Name, all.Address, all.MTU = all.Name+"+"+one.Name, all.Address+" + "+one.Address, min(all.MTU, one.MTU)
 		if all.LineGBps != nil && (one.LineGBps == nil || *one.LineGBps < *all.LineGBps) {
 			all.LineGBps = one.LineGBps
@@ -316,7 +333,10 @@ func (r *runner) describePort(d *rdma.Device) launch.Rail {
 	if out.Layer == naming.InfiniBand {
 		out.Address = fmt.Sprintf("LID %d", d.Rail.Port.LID)
 	}
-	if gb := d.Rail.Port.Gbps / 8; gb > 0 {
+	if bond := d.Rail.Port.Bond; !bond.Failover {
+		out.BondMembers = len(bond.Members)
+	}
+	if gb := d.Rail.Port.LineGbps() / 8; gb > 0 {
 		out.LineGBps = &gb
 	}
 	if d.Rail.HCA.PCI == "" && d.GID.Netdev != "" { // Soft-RoCE invents a rate if the interface has none

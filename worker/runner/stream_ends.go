@@ -10,6 +10,7 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
+	"busbw/rdma/naming"
 	"busbw/worker/gpu"
 )
 
@@ -115,6 +116,7 @@ func (r *runner) openStreams(b launch.StreamOpenBody) (any, error) {
 		switch {
 		case err == nil:
 			hello.Stream = e.stream.Hello()
+			hello.DataDirect = e.gpu != nil && e.gpu.region.How == naming.DataDirect
 		case b.GPU:
 			hello.Error = err.Error()
 			return k.closeStream()

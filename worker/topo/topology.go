@@ -106,9 +106,12 @@ func readNICs(root fs.FS, m Machine) (out []record.NIC, virtual int, why string)
 			if n.Up == nil || up {
 				n.Up, n.Layer = &up, p.LinkLayer
 			}
-			if up && p.Gbps > 0 && (n.Gbps == nil || p.Gbps > *n.Gbps) {
-				n.Gbps = &p.Gbps
-			}
+		}
+		if gbps := h.LineGbps(); gbps > 0 {
+			n.Gbps, n.AdapterGbps = &gbps, h.AdapterGbps()
+		}
+		if links := h.Links(); len(links) > 1 {
+			n.Links = links
 		}
 		n.Netdev = readNetdevs(root, h.PCI)
 		n.CPUs = ReadDevice(root, h.PCI).CPUs

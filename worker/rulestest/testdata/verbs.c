@@ -7,6 +7,7 @@
 #undef DECLARE
 #define DECLARE(result, name, version, params) result ibv_##name params;
 RV_TABLE(DECLARE, DECLARE)
+struct rv_mr *mlx5dv_reg_dmabuf_mr(struct rv_pd *, uint64_t, size_t, uint64_t, int, int, int);
 int mlx5dv_get_data_direct_sysfs_path(struct rv_context *, char *, size_t);
 
 enum { ALL = RV_A_LOCAL_WRITE | RV_A_REMOTE_WRITE | RV_A_REMOTE_READ, PAGE = 4096 };
@@ -91,6 +92,9 @@ int main(int argc, char **argv) {
   BREACH(ibv_reg_mr_iova2, "SYNC_MEMOPS", with_gpu(0), peer_memory())
   BREACH(ibv_reg_dmabuf_mr, "page offsets", with_gpu(1), ibv_reg_dmabuf_mr(pd, 0, 8, memory[0], fd, ALL))
   BREACH(ibv_reg_dmabuf_mr, "exceeds", with_gpu(1), dma_buf(1 << 20))
+  BREACH(mlx5dv_reg_dmabuf_mr, "flags", with_gpu(1), mlx5dv_reg_dmabuf_mr(pd, 0, 8, 0, fd, ALL, 2))
+  BREACH(mlx5dv_reg_dmabuf_mr, "aligned", with_gpu(1), mlx5dv_reg_dmabuf_mr(pd, 8, 8, 8, fd, ALL, 1))
+  BREACH(mlx5dv_reg_dmabuf_mr, "no data-direct", with_gpu(1), mlx5dv_reg_dmabuf_mr(pd, 0, 8, 0, fd, ALL, 1))
   BREACH(ibv_dereg_mr, "no such region", up(), ibv_dereg_mr(mr), ibv_dereg_mr(mr))
   BREACH(ibv_dereg_mr, "unmapped", up(), munmap(page, PAGE), ibv_dereg_mr(mr))
   BREACH(cuMemFree_v2, "registered", with_gpu(1), dma_buf(8), cuMemFree_v2(memory[0]))

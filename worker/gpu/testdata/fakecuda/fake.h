@@ -9,7 +9,7 @@
 //   FAKECUDA_HALF_LINK=3: by that clock, copies between this device and its peers take twice as long
 //   FAKECUDA_THROTTLED=2: by the device's clock, heat takes a quarter longer on this device
 //   FAKECUDA_CORRUPT=1:40:8191: the 40th heat kernel on device 1 gets the last bit of thread 8191's checksum wrong
-//   FAKECUDA_P2P=all|none|pairs  FAKECUDA_DMABUF=0  FAKECUDA_FLUSH=1 (0: a flush of RDMA writes is refused)
+//   FAKECUDA_P2P=all|none|pairs  FAKECUDA_DMABUF=0  FAKECUDA_C2C=0  FAKECUDA_FLUSH=1 (0: a flush of RDMA writes is refused)
 //   FAKECUDA_ORDERING=100: the device orders RDMA writes by itself (the default from compute capability 9.0 on)
 //   FAKECUDA_PEERMEM=1: the fake libibverbs registers its addresses, as with nvidia_peermem
 //   FAKECUDA_MAPPED=1: its addresses can be read, so that a real RDMA device registers them

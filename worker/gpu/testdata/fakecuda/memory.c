@@ -162,7 +162,9 @@ CUresult cuPointerSetAttribute(const void *v, int attr, CUdeviceptr p) {
 CUresult cuMemGetHandleForAddressRange(void *h, CUdeviceptr p, size_t n, int type, unsigned long long flags) {
   ENTER;
   RULE(fake_env("FAKECUDA_DMABUF", 0), CU_NOT_SUPPORTED, "the device does not report DMA_BUF_SUPPORTED");
-  RULE(type == CU_HANDLE_DMA_BUF_FD && !flags, CU_INVALID_VALUE, "unknown type or flags");
+  RULE(type == CU_HANDLE_DMA_BUF_FD && !(flags & ~CU_DMA_BUF_MAPPING_PCIE), CU_INVALID_VALUE, "unknown type or flags");
+  if (flags && !fake_env("FAKECUDA_C2C", 0)) return CU_NOT_SUPPORTED;
+  int over_c2c = fake_env("FAKECUDA_C2C", 0) && !flags ? O_NONBLOCK : 0; // a mark for the fake libmlx5
   RULE(n && (p | n) % PAGE == 0, CU_INVALID_VALUE, "the address and the size must be multiples of the page size");
   int pages = -1;
   u64 offset = 0;
@@ -173,7 +175,7 @@ CUresult cuMemGetHandleForAddressRange(void *h, CUdeviceptr p, size_t n, int typ
   RULE(pages >= 0, CU_INVALID_VALUE, "the range is not in one allocation of cuMemAlloc");
   char path[64];
   snprintf(path, sizeof path, "/proc/self/fd/%d", pages);
-  *(int *)h = open(path, O_RDWR | O_CLOEXEC);
+  *(int *)h = open(path, O_RDWR | O_CLOEXEC | over_c2c);
   return lseek(*(int *)h, offset, SEEK_SET) < 0 ? CU_OUT_OF_MEMORY : CU_OK;
 }
 
