@@ -224,7 +224,7 @@ faults: build ## what happens when a node fails during a command (root)
 	$(NORMAL_BUILD) go test -count=1 -timeout 5m -v -run 'TestFaultMatrix|TestLossyNode|TestPairsFindATinyLink' $(E2E)
 	go test -count=1 -timeout 20m -v -run 'TestCommandFaults|TestHangup' $(E2E) -command-faults
 
-# The coordinator's cost for these node counts: the table in docs/scale.md.
+# The coordinator's cost for these node counts: the table in docs/performance.md.
 SCALE := 128 512 2000
 # Its last line: MANY real workers on this machine, a tenth of which are killed. Needs 16 GB of memory.
 MANY := 256

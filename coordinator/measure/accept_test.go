@@ -27,7 +27,6 @@ func defaultAcceptOptions(t *testing.T) AcceptOptions {
 }
 
 // An acceptance of 232 nodes takes minutes, finds the faulty nodes and flags no others.
-// docs/fault-detection.md has the table that this test logs.
 func TestMinutesToAVerdict(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes many seconds of CPU time")

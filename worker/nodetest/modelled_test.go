@@ -221,7 +221,7 @@ func TestModelRepeats(t *testing.T) {
 	}
 }
 
-// goal is a row of the table in docs/performance.md.
+// goal is a row of the table that make bench-gpu prints.
 type goal struct {
 	collective
 	gbps float64

@@ -24,7 +24,7 @@ const LineRate = 48.5
 // intraNodeRate is the bandwidth between two ranks of a node, in GB/s.
 const intraNodeRate = 300.0
 
-// Durations of commands. The fan-out is that of 232 nodes in docs/scale.md. The others are estimates for nodes with
+// Durations of commands. The fan-out is that of 232 nodes in docs/performance.md. The others are estimates for nodes with
 // eight GPUs and ConnectX-7 NICs that connect 8 ranks and register and fill 16 MiB for each.
 const (
 	fanOutTime   = 260 * time.Millisecond
