@@ -315,7 +315,7 @@ func slowestNodeRate(nodes []launch.OpenReply, ports func(launch.RDMA) []launch.
 
 // fabricOf returns the simple model that predictions use. Half of the memory traffic is payload, and the ranks of a
 // machine share its memory and loopback evenly. The latencies are those of busbw's links on an idle machine
-// (docs/performance.md).
+// (make bench-peers).
 func fabricOf(m Machine, nodes, ranks int) (f collectives.Fabric) {
 	if m.Memory == 0 || (m.Wire == 0 && nodes > 1) {
 		return f
