@@ -2,7 +2,6 @@ package nodetest
 
 import (
 	"fmt"
-	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -192,16 +191,11 @@ func faults() []fault {
 
 const hostNamePattern = `hgx-h100-01|host name`
 
-// The table of faults is in manual and starts with tableHeader.
-const (
-	manual      = "../../docs/fault-detection.md"
-	tableHeader = "| platform | planted fault | finding | detected | false positives | the only cause in `accept` |\n|---|---|---|---|---|---|\n"
-)
-
-// checkFaultTable compares the results with the table in the manual. With -update, it rewrites the table.
+// checkFaultTable compares the results with their golden file, which docs/fault-detection.md sums up.
 func checkFaultTable(t *testing.T, rows []faultResult) {
 	var b strings.Builder
-	b.WriteString(tableHeader)
+	b.WriteString("| platform | planted fault | finding | detected | false positives | the only cause in `accept` |\n")
+	b.WriteString("|---|---|---|---|---|---|\n")
 	named, falsely, concluded := 0, 0, 0
 	count := func(n *int, yes bool) string {
 		if !yes {
@@ -216,29 +210,10 @@ func checkFaultTable(t *testing.T, rows []faultResult) {
 			count(&named, r.detected), r.falsePositives, count(&concluded, r.onlyCause))
 	}
 	fmt.Fprintf(&b, "| **all** | **%d faults** | | **%d** | **%d** | **%d** |\n", len(rows), named, falsely, concluded)
-	text, err := os.ReadFile(manual)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, rest, ok := strings.Cut(string(text), tableHeader)
-	if !ok {
-		t.Fatalf("%s has no table of faults", manual)
-	}
-	_, after, _ := strings.Cut(rest, "\n\n")
-	want := before + b.String() + "\n" + after
-	if want == string(text) {
-		return
-	}
-	if !*goldentest.Update {
-		t.Errorf("the table in %s is not what was found: make test-nodes NODES=-update writes it", manual)
-		return
-	}
-	if err := os.WriteFile(manual, []byte(want), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	goldentest.Check(t, "testdata/faults.md", []byte(b.String()))
 }
 
-// faultResult is a row of the table in docs/fault-detection.md.
+// faultResult is a row of testdata/faults.md.
 type faultResult struct {
 	platform, fault string
 	by              string // id of the finding
