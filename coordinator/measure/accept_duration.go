@@ -20,6 +20,7 @@ const (
 	ncclRoundCost    = 13 * time.Second
 	collectiveCost   = 3 * time.Second
 	communicatorCost = 3 * time.Second
+	trialCost        = time.Second // of the queue pairs for NCCL's barriers, whenever the peers change
 
 	pairDirections = 3 // each way, and both at once
 )
@@ -49,6 +50,7 @@ func (a *acceptRun) estimate() time.Duration {
 	}
 	if o.Memory != record.MemoryHost {
 		total += path + times(1+blocks, communicatorCost) + times(min(rounds, ncclPairRounds), ncclRoundCost)
+		total += times(blocks+pairDirections*min(rounds, ncclPairRounds), trialCost)
 	}
 	for _, c := range o.Profile.Collectives(nodes, nil) {
 		if !c.InGPU || o.Memory != record.MemoryHost {

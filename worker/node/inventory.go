@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"busbw/rdma"
+	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/worker/topo"
@@ -85,7 +86,7 @@ func identify(root fs.FS, t *record.Topology) {
 			number, _ := strconv.Atoi(p.Name())
 			gid, err := netip.ParseAddr(readItem(root, dir+p.Name()+"/gids/0"))
 			guid := binary.BigEndian.Uint64(new(gid.As16())[8:]) // the first GID is the subnet prefix and the port's GUID
-			if err != nil || guid == 0 || readItem(root, dir+p.Name()+"/link_layer") != "InfiniBand" {
+			if err != nil || guid == 0 || readItem(root, dir+p.Name()+"/link_layer") != naming.InfiniBand {
 				continue
 			}
 			if n.PortGUIDs == nil {
