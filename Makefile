@@ -193,7 +193,7 @@ bench-gpu: ## modelled bandwidth of the GPU data path (root)
 bench-gpu-auto: ## --algo auto beside the best algorithm on the same model (root)
 	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 90m -run 'TestBenchGPUAuto$(BENCH)' -bench-gpu
 
-# Whole acceptances of simulated HGX H100 nodes: the table in docs/acceptance.md. ACCEPT lists the numbers of nodes.
+# Whole acceptances of simulated HGX H100 nodes: the times in docs/accept.md. ACCEPT lists the numbers of nodes.
 ACCEPT := 100 1024
 .PHONY: bench-accept
 bench-accept: ## CPU time of the coordinator in an acceptance
@@ -217,7 +217,7 @@ SEEDS ?= 10000
 test-histories: ## the rules for verdicts, on SEEDS random histories of each command
 	go test -count=1 -timeout 0 -run '^TestHistories' ./coordinator/measure -first-seed $(FIRST_SEED) -seeds $(SEEDS)
 
-# One node of four is killed, stopped, cut off or loses packets during a run, in network namespaces, as root: the table in docs/operating.md.
+# One node of four is killed, stopped, cut off or loses packets during a run, in network namespaces, as root: the times in docs/worker.md.
 # Then workers and commands are killed and stopped during accept, pairs, sweep, watch and run --repeat, on loopback.
 .PHONY: faults
 faults: build ## what happens when a node fails during a command (root)
