@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"busbw/rdma"
@@ -31,11 +32,23 @@ func (s *snapshot) readCounters() *Reading {
 				Subject: fmt.Sprintf("%s port %d", h.Name, p.Num), Device: portOf(h, p),
 				Ethernet: p.LinkLayer == naming.Ethernet, Gbps: p.Gbps}
 			c.Before, _ = rdma.ReadCounters(s.Root, h.Name, p.Num) // without any, the verdict is unknown
-			ports = append(ports, c)
+			ports = append(append(ports, c), s.readMemberCounters(c, p.Bond)...)
 		}
 	}
 	now := time.Now()
 	return &Reading{slices.Concat(ports, judge.AERCounters(s.pci), judge.GPUCounters(s.GPUs, driverOrigin, "")), now, cmp.Or(s.ReadAt, now)}
+}
+
+// readMemberCounters reads how often each member of a bond went down. Its port stays up meanwhile, and counts nothing.
+func (s *snapshot) readMemberCounters(port judge.Counters, b rdma.Bond) (out []judge.Counters) {
+	for _, m := range b.Members {
+		dir := "sys/class/net/" + m.Name + "/bonding_slave"
+		if n, err := strconv.ParseUint(s.readValue(dir, judge.MemberFailures), 10, 64); err == nil {
+			out = append(out, judge.Counters{Origin: judge.Origin("/" + dir), Subject: port.Subject + " member " + m.Name,
+				Device: port.Device, Ethernet: true, Before: rdma.Counters{judge.MemberFailures: n}})
+		}
+	}
+	return out
 }
 
 // until joins two readings. A device that only the first has is left to the checks that miss it.
@@ -43,7 +56,9 @@ func (r *Reading) until(later *Reading) []judge.Counters {
 	all := slices.Clone(r.counters)
 	for i := range all {
 		c := &all[i]
-		at := slices.IndexFunc(later.counters, func(l judge.Counters) bool { return l.ID == c.ID && l.Device == c.Device })
+		at := slices.IndexFunc(later.counters, func(l judge.Counters) bool {
+			return l.ID == c.ID && l.Device == c.Device && l.Origin == c.Origin
+		})
 		if at < 0 || len(later.counters[at].Before) == 0 {
 			continue
 		}

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"io/fs"
@@ -42,7 +43,7 @@ func (s *snapshot) readPCI() []judge.PCI {
 		case gpu >= 0:
 			out = append(out, s.readGPU(t, s.GPUs[gpu]))
 		case t.IsGPU() && !s.machine.Hides(addr):
-			out = append(out, s.readGPU(t, record.GPU{Name: fmt.Sprintf("device %#04x", t.ID)}))
+			out = append(out, s.readGPU(t, record.GPU{}))
 		case t.IsDataDirect():
 			d := s.readDevice(t, judge.NIC)
 			d.DataDirect = true
@@ -72,7 +73,8 @@ func (s *snapshot) readPCI() []judge.PCI {
 // Nor is one just after a load: cards then lower their speed one after another.
 func (s *snapshot) readGPU(t topo.Device, g record.GPU) judge.PCI {
 	d := s.readDevice(t, judge.GPU)
-	d.Name, d.C2C = g.Name, g.C2C != nil && *g.C2C
+	d.Name = cmp.Or(g.Name, fmt.Sprintf("device %#04x", t.ID)) // a lost GPU has no name, but its id tells the platform
+	d.C2C = g.C2C != nil && *g.C2C
 	settled := len(g.ProcessIDs) == 0 && s.opts.Since == nil
 	if u := g.UtilisationPct; u != nil && (*u >= 20 || settled) {
 		d.Busy = new(*u >= 20)

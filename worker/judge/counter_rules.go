@@ -31,9 +31,13 @@ const (
 	efaRemedy         = "check that the peers are up, and that the security group allows all traffic from and to itself"
 )
 
+// MemberFailures counts how often a member of a bond went down (Linux, Documentation/networking/bonding.rst).
+const MemberFailures = "link_failure_count"
+
 // counterRules lists the counters of ports that indicate errors or congestion. All others are ignored.
 var counterRules = []counterRule{
 	{"link_downed", record.Fail, "", "the link went down and could not be retrained", cableRemedy},
+	{MemberFailures, record.Fail, "", "the link went down", cableRemedy},
 	{"link_error_recovery", record.Fail, "", "the link was retrained", cableRemedy},
 	{"symbol_error", record.Fail, "", "symbol errors on the lanes", cableRemedy},
 	{"port_rcv_errors", record.Fail, "", "corrupt packets were received", cableRemedy},
@@ -203,7 +207,7 @@ func (r counterRule) margin() uint64 {
 	switch r.name {
 	case aerNonFatal:
 		return 1
-	case "link_downed", "link_down_events_phy", "link_error_recovery", "recovery", "recovery_events", "recovery_failed":
+	case "link_downed", "link_down_events_phy", MemberFailures, "link_error_recovery", "recovery", "recovery_events", "recovery_failed":
 		return minFlaps
 	}
 	return 100

@@ -267,7 +267,7 @@ func (c Counters) judgeLifetime(f *record.Finding, peers lifetimes) {
 		usual, compared := peers.usual(rule.name, n)
 		limit := 2*usual + rule.margin()
 		what := fmt.Sprintf("%s (%s is %d)", rule.meaning, strings.TrimPrefix(rule.name, driverPrefix), n)
-		isLinkDown := rule.name == "link_downed" || rule.name == "link_down_events_phy"
+		isLinkDown := rule.name == "link_downed" || rule.name == "link_down_events_phy" || rule.name == MemberFailures
 		if isLinkDown {
 			what = fmt.Sprintf("the link went down %d times", n)
 		}

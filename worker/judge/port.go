@@ -87,10 +87,10 @@ func (p Port) isActive() bool     { return p.State == stateActive || p.State == 
 // a disabled port.
 func (p Port) isDownWithoutDetail() bool { return p.State == stateDown && p.Phys == physUnknown }
 
-// isSpare reports whether the port is a disabled Ethernet port without an interface, on a device with an active port.
+// isSpare reports whether the port is a disabled Ethernet port without an interface, on a device with a port in use.
 func (p Port) isSpare(all []Port) bool {
 	return p.isEthernet() && p.Phys == physDisabled && p.NoNetdev && slices.ContainsFunc(all, func(other Port) bool {
-		return other.Node == p.Node && other.Device == p.Device && other.isActive()
+		return other.Node == p.Node && other.Device == p.Device && (other.isActive() || other.Netdev != "")
 	})
 }
 
@@ -103,15 +103,19 @@ func (p Port) lacksLID() bool { return p.LID != nil && (*p.LID == 0 || *p.LID ==
 // A port that is not active fails, unless it may be down on purpose:
 //   - A port beside a working port of the same NIC gets a warning.
 //   - A disabled Ethernet port on a node with working ports gets a warning: its interface may not have been brought
-//     up.
-//   - A disabled Ethernet port without an interface is n/a if its device has an active port, as on a NIC with planes.
+//     up. A bond or a plane was set up for use, so it fails.
+//   - A disabled Ethernet port without an interface is n/a if its device has a port in use, as on a NIC with planes.
 //   - A disabled InfiniBand port on such a node is n/a, because only an administrator disables one.
 //   - Ports of a type that is not in use are not flagged (see countUnused).
 func PortStates(ports []Port) []record.Finding {
 	active := map[string]bool{}                    // by NIC and by node
 	up, down := map[string]int{}, map[string]int{} // by node and port type
+	hasPlanes := map[string]bool{}                 // likewise; a NIC whose planes are all down shows none
 	members := make([]portUsage, len(ports))
 	for i, p := range ports {
+		if p.Planes > 0 {
+			hasPlanes[p.Node+p.typeKey()] = true
+		}
 		if p.isActive() {
 			active[cardKey(p)], active[p.Node] = true, true
 			up[p.Node+p.typeKey()]++
@@ -132,7 +136,8 @@ func PortStates(ports []Port) []record.Finding {
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "a virtual function that is down; assumed idle", "", ""
 		case p.Phys == physDisabled && active[p.Node] && p.isInfiniBand(), p.isSpare(ports):
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "disabled, not in use", "", ""
-		case p.Planes > 0 && shouldBeUp: // its NIC has lost a part of its rate
+		case len(p.Bond.Members) > 0: // one member that is down fails, so all of them do
+		case hasPlanes[p.Node+p.typeKey()] && shouldBeUp: // its NIC has lost some or all of its rate
 			out = append(out, f)
 			continue
 		case active[p.Node] && (p.Phys == physDisabled || p.isEthernet() && p.isDownWithoutDetail() && !shouldBeUp):

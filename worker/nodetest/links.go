@@ -23,6 +23,7 @@ func (m *Machine) addBond(at string, c NIC, numa int) {
 		m.Link(net+"/master", bond)
 		m.Put(net+"/bonding_slave/mii_status", "up")
 		m.Put(net+"/bonding_slave/state", "active")
+		m.Put(net+"/bonding_slave/link_failure_count", "0")
 		members = append(members, name)
 	}
 	for name, text := range map[string]string{"operstate": "up", "mtu": "9000", "type": "1", "bonding/mode": "802.3ad 4",

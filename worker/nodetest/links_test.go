@@ -22,6 +22,18 @@ func TestLinksOfAPort(t *testing.T) {
 		member(m, "bonding_slave/state", "backup")
 	}
 	plane := func(m *Machine, file, text string) { m.Put(filepath.Dir(m.Port("mlx5_1"))+"/6/"+file, text) }
+	unplug := func(m *Machine, port string) {
+		m.Put(port+"/state", "1: DOWN")
+		m.Put(port+"/phys_state", "3: Disabled")
+	}
+	planesDown := func(ports ...string) func(*Machine) {
+		return func(m *Machine) {
+			dir := filepath.Dir(m.Port("mlx5_1"))
+			for _, port := range ports {
+				unplug(m, dir+"/"+port)
+			}
+		}
+	}
 	for _, c := range []struct {
 		name, platform, rate string
 		plant                func(*Machine)
@@ -33,12 +45,12 @@ func TestLinksOfAPort(t *testing.T) {
 		{"member not aggregated", "h800-bonded", "0", func(m *Machine) { member(m, "bonding_slave/state", "backup") }, "fail 200 Gb/s backup"},
 		{"active-backup", "h800-bonded", "200", failover, ""},
 		{"standby down", "h800-bonded", "200", func(m *Machine) { failover(m); member(m, "operstate", "down") }, "warn cannot fail over"},
+		{"member flaps", "h800-bonded", "0", func(m *Machine) { member(m, "bonding_slave/link_failure_count", "200") }, "warn 200 times"},
+		{"all members down", "h800-bonded", "0", func(m *Machine) { unplug(m, m.Port("mlx5_1")) }, "fail mlx5_1 port 1"},
 		{"planes", "b300-planes", "800", func(*Machine) {}, ""},
 		{"plane slow", "b300-planes", "0", func(m *Machine) { plane(m, "rate", "100 Gb/sec (1X NDR)") }, "fail mlx5_1 port 6"},
-		{"plane down", "b300-planes", "0", func(m *Machine) {
-			plane(m, "state", "1: DOWN")
-			plane(m, "phys_state", "3: Disabled")
-		}, "fail mlx5_1 port 6"},
+		{"plane down", "b300-planes", "0", planesDown("6"), "fail mlx5_1 port 6"},
+		{"all planes down", "b300-planes", "0", planesDown("3", "6", "9", "12"), "fail mlx5_1 port 6"},
 	} {
 		m := New(platform(c.platform), 1)
 		c.plant(m)

@@ -83,3 +83,14 @@ func worstProblem(found []record.Finding) record.Verdict {
 	}
 	return record.Pass
 }
+
+// A lost GPU has no name. The rules for PCIe slots must not apply to it for that, and advise moving cards on a tray.
+func TestLostGPUOfATray(t *testing.T) {
+	t.Parallel()
+	m := New(gb300(), 1)
+	nvmlSettings("FAKE_LOST=1")(m)
+	_, out, _ := run(t, m, "check", "--format", "json", "--watch", "0")
+	if found := problems(t, out); len(found) != 1 || found[0].Verdict != record.Fail || found[0].Subject != "GPU 1" {
+		t.Errorf("expected only the lost GPU, got %+v", found)
+	}
+}
