@@ -32,15 +32,16 @@ func keepTuner(errs io.Writer, dir string, t *compare.Tuning, trials []compare.T
 	if err := atomicfile.Replace(path, atomicfile.Text(text)); err != nil {
 		return err
 	}
-	status := "not measured as a whole"
 	switch a := t.Advice; {
 	case a != nil && a.Outcome == compare.Refuted:
 		fmt.Fprintf(errs, "%s in %s; not recommended\n", textfmt.Count(won, "range"), path)
 		return nil
-	case a != nil && a.Outcome == compare.Confirmed && a.Setting == 0:
-		status = "confirmed"
+	case a != nil && a.Outcome == compare.Confirmed && a.Setting == 0: // the report has the lines
+		fmt.Fprintf(errs, "%s in %s (confirmed)\n", textfmt.Count(won, "range"), path)
+		return nil
 	}
-	fmt.Fprintf(errs, "%s in %s (%s); busbw's tuner plugin gives each its winner:\n", textfmt.Count(won, "range"), path, status)
+	fmt.Fprintf(errs, "%s in %s (not measured as a whole); busbw's tuner plugin gives each its winner:\n",
+		textfmt.Count(won, "range"), path)
 	for _, line := range tunerLines(path) {
 		fmt.Fprintln(errs, "  "+line)
 	}
