@@ -45,7 +45,7 @@ func find(t *testing.T, glob, pattern, prefix string) (all []string) {
 
 // A function that busbw begins to call needs rules in its fake, and a breach of each in testdata.
 func TestEveryFunctionHasRules(t *testing.T) {
-	const row, byName = `(?m)^  [RO]\((\w+),`, `dlv?sym\(\w+, "(\w+)"[,)]`
+	const row, byName = `(?m)^  [RO]\((\w+),`, `(?:dlv?sym\(\w+, |mlx5\()"(\w+)"[,)]`
 	called := slices.Concat(
 		find(t, "../gpu/*.h", row, "cu"),
 		find(t, "../nccl/*.h", row, "nccl"),

@@ -66,7 +66,7 @@ func TestWaitsOfEachMode(t *testing.T) {
 				return
 			}
 			req := ncclRequest(t, path.engine)
-			req.NoGraph, req.Checks = path.noGraph, 1
+			req.NoGraph, req.Checks, req.Layout = path.noGraph, 1, record.Threads // the waits are counted in this process
 			measure := oneCase(t, req, path.nodes)
 			measure() // opens connections
 			for _, c := range []struct {
@@ -217,6 +217,7 @@ func TestFailureWhileQueued(t *testing.T) {
 			}
 			req := ncclRequest(t, c.engine)
 			req.Mode, req.Iterations, req.GraphLaunches, req.Checks = launch.Pipelined, 100, c.graph, 0
+			req.Layout = record.Threads // the fake counts the calls of one process
 			s, one := openOneCase(t, req, []int{2})
 			if _, err := s.Measure(t.Context(), one); err == nil || !strings.Contains(err.Error(), "ILLEGAL_ADDRESS") {
 				t.Errorf("%v, want the driver's error", err)
@@ -232,6 +233,7 @@ func TestValidatedGraphsLaunchTogether(t *testing.T) {
 	}
 	req := ncclRequest(t, record.NCCLEngine)
 	req.Mode, req.GraphLaunches, req.Checks = launch.Pipelined, 1, 1
+	req.Layout = record.Threads // the fake counts the calls of one process
 	s, one := openOneCase(t, req, []int{4})
 	if _, err := s.Measure(t.Context(), one); err == nil || !strings.Contains(err.Error(), "ILLEGAL_ADDRESS") {
 		t.Errorf("%v, want the driver's error", err)

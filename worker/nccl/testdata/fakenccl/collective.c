@@ -279,4 +279,29 @@ int ncclRecv(void *d, size_t n, int t, int peer, ncclComm_t c, void *st) {
   KNOWN_TYPE(t);
   return queued(__func__, 0, d, n, t, peer, c, st);
 }
+
+// Without copy engines, NCCL makes these three a group of sends and receives (src/enqueue.cc). from and to are the one
+// rank that sends or receives, or ALL.
+enum { ALL = -1 - 0x7fffffff };
+static int exchange(const char *function, const char *s, char *d, size_t n, int t, int from, int to, ncclComm_t c, void *st) {
+  int r = 0, root = from == ALL ? to : from;
+  if (t < 0 || t >= (int)(sizeof widths / sizeof *widths)) return fake_misuse(function, INVALID, "no such type");
+  if (root != ALL && (root < 0 || root >= c->n)) return fake_misuse(function, INVALID, "no such root"); // src/misc/argcheck.cc
+  size_t block = n * widths[t];
+  ncclGroupStart();
+  for (int peer = 0; peer < c->n && !r; peer++) {
+    if ((from == ALL || from == c->rank) && (to == ALL || to == peer)) r = ncclSend(s + (to == ALL) * peer * block, n, t, peer, c, st);
+    if (!r && (to == ALL || to == c->rank) && (from == ALL || from == peer))
+      r = ncclRecv(d + (from == ALL) * peer * block, n, t, peer, c, st);
+  }
+  int end = ncclGroupEnd();
+  return r ?: end;
+}
+int ncclAlltoAll(const void *s, void *d, size_t n, int t, ncclComm_t c, void *st) { return exchange(__func__, s, d, n, t, ALL, ALL, c, st); }
+int ncclGather(const void *s, void *d, size_t n, int t, int root, ncclComm_t c, void *st) {
+  return exchange(__func__, s, d, n, t, ALL, root, c, st);
+}
+int ncclScatter(const void *s, void *d, size_t n, int t, int root, ncclComm_t c, void *st) {
+  return exchange(__func__, s, d, n, t, root, ALL, c, st);
+}
 #endif
