@@ -266,7 +266,11 @@ func deviceFinding(p *Profile, r *record.Result, peers devicePeers, nodePorts []
 // deviceLimit returns the profile's limit for a device test, or nil. Loopback limits apply only to ports at the
 // profile's rate. Slower ports serve storage, or have a fault that the rate check reports.
 func deviceLimit(p *Profile, r *record.Result) *Limit {
-	if p == nil || r.Op == record.NICLoopback && p.NICs != nil && r.Limit != nil && 8*r.Limit.GBps < 0.95*p.NICs.Gbps {
+	if p == nil {
+		return nil
+	}
+	hasRate := r.Op == record.NICLoopback && p.NICs != nil && r.Limit != nil
+	if hasRate && 8*r.Limit.GBps < 0.95*cmp.Or(p.planeGbps, p.NICs.Gbps) {
 		return nil
 	}
 	test := deviceTestOf(r)

@@ -126,8 +126,8 @@ func (n *NICs) portsIn(x record.NIC) (ports float64) {
 	return 0
 }
 
-// ForPlanes returns the profile for nodes whose NICs reach its rate only with several planes together. A pair test
-// loads one plane, so its limits shrink to that plane's share. For other nodes it returns p.
+// ForPlanes returns the profile for nodes whose NICs reach its rate only with several planes together. A pair or
+// loopback test loads one plane, so its limits shrink to that plane's share. For other nodes it returns p.
 func (p *Profile) ForPlanes(nodes []record.Topology) *Profile {
 	if p == nil || p.NICs == nil {
 		return p
@@ -153,9 +153,9 @@ func (p *Profile) ForPlanes(nodes []record.Topology) *Profile {
 		return p
 	}
 	scaled := *p
-	scaled.Limits = slices.Clone(p.Limits)
+	scaled.Limits, scaled.planeGbps = slices.Clone(p.Limits), plane
 	for i := range scaled.Limits {
-		if l := &scaled.Limits[i]; l.Test == pairTest || l.Test == bothWaysTest {
+		if l := &scaled.Limits[i]; l.Test == pairTest || l.Test == bothWaysTest || l.Test == loopbackTest {
 			l.AtLeast *= plane / p.NICs.Gbps
 			l.Source += fmt.Sprintf("; scaled from a port of %g Gb/s to a plane of %g Gb/s", p.NICs.Gbps, plane)
 		}

@@ -49,6 +49,8 @@ type Profile struct {
 
 	Limits []Limit `yaml:"limits"`
 	Notes  []Note  `yaml:"notes,omitempty"`
+
+	planeGbps float64 // set by ForPlanes: the rate of the ports that the limits are now for
 }
 
 // GPUs describes the GPUs of a node.

@@ -95,7 +95,7 @@ func TestDualPort(t *testing.T) {
 	if got := portsOf(results[0]); got != "mlx5_0+mlx5_1 mlx5_2+mlx5_3 mlx5_0+mlx5_1 mlx5_2+mlx5_3" || results[0].Verbs.MTU != 2048 {
 		t.Errorf("a run uses %s at MTU %d", got, results[0].Verbs.MTU)
 	}
-	if !strings.Contains(header, "idle data ports on all nodes: mlx5_10:1, mlx5_11:1, ") {
+	if !strings.Contains(header, "idle data ports on all nodes: mlx5_4:1, mlx5_5:1, ") {
 		t.Errorf("the header does not name the ports of the GPUs without a rank:\n%s", header)
 	}
 
