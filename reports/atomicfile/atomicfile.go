@@ -1,5 +1,7 @@
 // Package atomicfile replaces files so that a reader finds the old content or the new one, whatever fails in between.
 // It also has the lock that keeps one command from replacing the file that another is writing.
+//
+// This package is not API. Other programs use package reports.
 package atomicfile
 
 import (

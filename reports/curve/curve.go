@@ -1,5 +1,7 @@
 // Package curve finds irregularities in a sweep of message sizes: warm-up, dips, a lasting drop, and a placement that
 // is much slower than the other. It has all thresholds for these, and takes plain numbers.
+//
+// This package is not API. Other programs use package reports.
 package curve
 
 import "math"

@@ -4,6 +4,8 @@
 // add a row with its Kind to All, and regenerate the table in docs/check.md with "go test ./reports/findingid -update".
 //
 // The constants are untyped because record.Finding.ID is a string.
+//
+// This package is not API. Other programs use package reports.
 package findingid
 
 // RDMA ports and the fabric.

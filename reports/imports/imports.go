@@ -4,6 +4,8 @@
 // This package detects the format, separates the processes of a log, and draws conclusions. Each tool has a parser in
 // a subpackage: nccltests, perftest, osu, gloo, inspector and tables. To add a tool, implement [parser.Reader] and add
 // a row to readers.go. Encodings are handled by reports/textio, and launchers' prefixes by reports/lineprefix.
+//
+// This package is not API. Other programs use package reports.
 package imports
 
 import (

@@ -1,5 +1,7 @@
 // Package inputs turns the file arguments of busbw report and busbw compare into results. An argument may name a
 // results file, another benchmark's log, a directory, standard input, or one run of a file.
+//
+// This package is not API. Other programs use package reports.
 package inputs
 
 import (

@@ -5,4 +5,6 @@
 // UTF-32 and common code pages are decoded, and other invalid bytes are read as Windows-1252. Terminal escape
 // sequences, NUL bytes and other control characters are removed. Lines end in a newline, without trailing blanks.
 // No-break and wide spaces become plain blanks, except in JSON.
+//
+// This package is not API. Other programs use package reports.
 package textio
