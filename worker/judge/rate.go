@@ -84,6 +84,20 @@ func (p Port) typeKey() string {
 // expected rate, and the others do not.
 func (p Port) nicGbps() float64 { return p.Gbps * float64(max(p.Planes, 1)) }
 
+// rateText returns the rate of a port, and what it is made of.
+func (p Port) rateText() string {
+	text := formatNumber(p.Gbps) + " Gb/s"
+	switch {
+	case len(p.Bond.Members) > 0:
+		text += " (" + describeMembers(p.Bond) + ")"
+	case p.Planes > 1:
+		text += fmt.Sprintf(", one of %d active planes", p.Planes)
+	case p.Width > 0:
+		text += fmt.Sprintf(", %d lanes", p.Width)
+	}
+	return text
+}
+
 func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 	f := record.Finding{ID: findingid.RDMAPortRate, Node: p.Node, Subject: p.Subject(), Device: p.device(), Verdict: record.Pass}
 	if !p.isActive() {
@@ -97,15 +111,7 @@ func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 		f.Verdict, f.Got = record.Unknown, "the rate is not reported"
 		return f
 	}
-	f.Got = formatNumber(p.Gbps) + " Gb/s"
-	switch {
-	case len(p.Bond.Members) > 0:
-		f.Got += " (" + describeMembers(p.Bond) + ")"
-	case p.Planes > 1:
-		f.Got += fmt.Sprintf(", one of %d active planes", p.Planes)
-	case p.Width > 0:
-		f.Got += fmt.Sprintf(", %d lanes", p.Width)
-	}
+	f.Got = p.rateText()
 	f.Evidence = append(f.Evidence, p.evidence("rate", f.Got))
 	if p.Type != "" {
 		f.Evidence = append(f.Evidence, p.evidence("hca_type", p.Type))

@@ -150,7 +150,8 @@ var hgxH200 = Platform{
 // (https://github.com/deepseek-ai/DeepEP/pull/671). The addresses are made up, like those of hgxH100.
 var bondedH800 = Platform{
 	Name: "h800-bonded", Title: "HGX H800, 8 bonds of 2 × 200 Gb/s RoCE", Limit: "NVLink", CPU: xeon,
-	GPU:   GPU{Product: "NVIDIA H800", Device: 0x2324, CC: 90, MiB: 81559, Gen: 5, Watts: 700, MHz: 1980, Links: 8, MBps: 26562, RemoteEnd: "remote=2"},
+	GPU: GPU{Product: "NVIDIA H800", Device: 0x2324, CC: 90, MiB: 81559, Gen: 5, Watts: 700, MHz: 1980,
+		Links: 8, MBps: 26562, RemoteEnd: "remote=2"},
 	Slots: hgxBoard(bonded200, "bond0", "bond1", "bond2", "bond3", "bond4", "bond5", "bond6", "bond7"),
 }
 
@@ -158,7 +159,8 @@ var bondedH800 = Platform{
 // and the GPU's device id, clock and memory size are made up.
 var planesB300 = Platform{
 	Name: "b300-planes", Title: "HGX B300, 8 × 4 planes of 200 Gb/s RoCE", Profile: "hgx-b300", Limit: "NVLink", CPU: xeon,
-	GPU:   GPU{Product: b300Product, Device: 0x3182, CC: 103, MiB: 275040, Gen: 6, Watts: 1100, MHz: 2032, Links: 18, MBps: 53125, RemoteEnd: "remote=2 link_pci=-"},
+	GPU: GPU{Product: b300Product, Device: 0x3182, CC: 103, MiB: 275040, Gen: 6, Watts: 1100, MHz: 2032,
+		Links: 18, MBps: 53125, RemoteEnd: "remote=2 link_pci=-"},
 	Slots: hgxBoard(planes200, "eth_r0", "eth_r1", "eth_r2", "eth_r3", "eth_r4", "eth_r5", "eth_r6", "eth_r7"),
 }
 
