@@ -39,8 +39,9 @@ func exported(t *testing.T, library string) []string {
 	return names
 }
 
-// newerThanDriver lists the functions of NVML that driver 550 does not have yet. Only the fake library covers them.
-var newerThanDriver = []string{"nvmlDeviceGetRepairStatus", "nvmlDeviceGetUnrepairableMemoryFlag_v1"}
+// newerThanLibraries lists the functions that driver 550 and NCCL 2.22 do not have yet. Only the fake library covers
+// those of NVML; make test-nccl calls the others in a newer NCCL.
+var newerThanLibraries = []string{"nvmlDeviceGetRepairStatus", "nvmlDeviceGetUnrepairableMemoryFlag_v1", "AlltoAll", "Gather", "Scatter"}
 
 // The libraries export every required and optional function, and one of each set of alternatives.
 func TestSymbols(t *testing.T) {
@@ -69,7 +70,7 @@ func TestSymbols(t *testing.T) {
 					t.Fatal(err)
 				}
 				for _, m := range l.find.FindAllStringSubmatch(string(text), -1) {
-					if slices.Contains(newerThanDriver, m[1]) {
+					if slices.Contains(newerThanLibraries, m[1]) {
 						continue
 					}
 					sets++
