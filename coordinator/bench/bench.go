@@ -196,13 +196,6 @@ func (s *Bench) chooseMemory(nodes []launch.OpenReply) (facts []string, err erro
 	s.gpu = true
 	for i, n := range nodes {
 		s.islands = append(s.islands, n.GPUs.Islands)
-		var own []string
-		for _, g := range n.GPUs.Own {
-			own = append(own, textfmt.Clean(g, 100))
-		}
-		if i < 8 {
-			facts = append(facts, fmt.Sprintf("buffers in GPU memory; %s: %s", launch.NodeName(s.Nodes, i), strings.Join(own, ", ")))
-		}
 		for _, t := range n.GPUs.Notes {
 			t = textfmt.Clean(launch.NodeName(s.Nodes, i)+": "+t, 300)
 			if len(s.gpuNotes) < 16 {
@@ -210,5 +203,5 @@ func (s *Bench) chooseMemory(nodes []launch.OpenReply) (facts []string, err erro
 			}
 		}
 	}
-	return facts, nil
+	return s.deviceLines("buffers in GPU memory", nodes, describeGPUs), nil
 }

@@ -88,37 +88,6 @@ func (s *Bench) PortShortage() string {
 	return s.bundles.note
 }
 
-// maxIdlePortLines bounds the header lines about idle ports.
-const maxIdlePortLines = 8
-
-// idlePortLines names the data ports that no rank uses. Nodes with the same idle ports share a line.
-func (s *Bench) idlePortLines(nodes []launch.OpenReply) []string {
-	hosts := map[string][]string{}
-	var lists []string
-	for i, n := range nodes {
-		if len(n.RDMA.Idle) == 0 {
-			continue
-		}
-		list := textfmt.Clean(strings.Join(n.RDMA.Idle, ", "), 600)
-		if hosts[list] == nil {
-			lists = append(lists, list)
-		}
-		hosts[list] = append(hosts[list], s.Nodes[i].Host)
-	}
-	var facts []string
-	for _, list := range lists[:min(len(lists), maxIdlePortLines)] {
-		where := "all nodes"
-		if len(hosts[list]) < len(nodes) {
-			where = textfmt.Clean(textfmt.Some(hosts[list]), 300)
-		}
-		facts = append(facts, fmt.Sprintf("idle data ports on %s: %s", where, list))
-	}
-	if len(lists) > maxIdlePortLines {
-		facts = append(facts, "more nodes have idle data ports")
-	}
-	return facts
-}
-
 // PortsPerRank returns the number of RDMA ports per rank that results were measured with, or 0 if none used RDMA.
 func PortsPerRank(results []record.Result) int {
 	ports := 0

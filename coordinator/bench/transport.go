@@ -61,18 +61,11 @@ func (s *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 	if s.req.OnNCCL() {
 		whose = " (busbw's own; NCCL selects its ports and GIDs itself)"
 	}
+	facts = s.deviceLines("link between nodes: verbs"+whose, nodes, describePorts)
 	for i, n := range nodes {
-		var own []string
 		for _, r := range n.RDMA.Rails {
-			name := railLabel(r)
-			s.verbs.Rails = append(s.verbs.Rails, name)
+			s.verbs.Rails = append(s.verbs.Rails, railLabel(r))
 			mtus[r.MTU] = launch.NodeName(s.Nodes, i)
-			if !slices.Contains(own, name) {
-				own = append(own, name)
-			}
-		}
-		if i < 8 {
-			facts = append(facts, fmt.Sprintf("link between nodes: verbs%s; %s: %s", whose, launch.NodeName(s.Nodes, i), strings.Join(own, ", ")))
 		}
 		for _, t := range n.RDMA.Aside[:min(len(n.RDMA.Aside), 4)] {
 			t = textfmt.Clean(t, 400)
@@ -87,7 +80,7 @@ func (s *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 			}
 		}
 	}
-	facts = append(facts, s.idlePortLines(nodes)...)
+	facts = append(facts, s.deviceLines("idle data ports", nodes, describeIdlePorts)...)
 	if s.bundles.note != "" {
 		s.notes = append(s.notes, s.bundles.note)
 	}

@@ -55,7 +55,7 @@ func TestChooseTransport(t *testing.T) {
 		note  string // "": no note
 	}{
 		{"all have it", []launch.OpenReply{with(true, "", ib), with(true, "", ib)}, true,
-			"link between nodes: verbs; node 1 (nb): mlx5_0:1 GID 3", ""},
+			"link between nodes: verbs on all nodes: mlx5_0:1", ""},
 		{"nobody has a device", []launch.OpenReply{with(false, "it has no RDMA device"), with(false, "it has no RDMA device")},
 			false, "link between nodes: tcp (node 0 (na) cannot use RDMA: it has no RDMA device)", ""},
 		{"one has no library", []launch.OpenReply{with(true, "", ib), with(true, "no libibverbs\nat all")},

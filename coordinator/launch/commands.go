@@ -363,7 +363,8 @@ type Rail struct {
 	Members  []Rail   `json:"members,omitempty"`       // the ports of a bundle
 	Replaces string   `json:"replaces,omitempty"`      // the rank's own port, if that is down
 
-	BondMembers int `json:"bond_members,omitempty"` // links over which a port's bond spreads its queue pairs
+	GID         string `json:"gid,omitempty"`          // RoCE: index and version of the first port's GID, "3 v2"
+	BondMembers int    `json:"bond_members,omitempty"` // links over which a port's bond spreads its queue pairs
 }
 
 // JoinReply describes the connected queue pairs.
@@ -446,9 +447,10 @@ type NCCLReply struct {
 
 // GPUs describes the GPUs that a node's ranks would use.
 type GPUs struct {
-	None string   `json:"none,omitempty"` // why there are none
-	Own  []string `json:"own,omitempty"`  // per local rank: "GPU 0 (NVIDIA H100 80GB HBM3, 0000:18:00.0)"
-	IDs  []string `json:"ids,omitempty"`  // their UUIDs
+	None   string   `json:"none,omitempty"`   // why there are none
+	Own    []string `json:"own,omitempty"`    // per local rank: "GPU 0 (NVIDIA H100 80GB HBM3, 0000:18:00.0)"
+	IDs    []string `json:"ids,omitempty"`    // their UUIDs
+	Models []string `json:"models,omitempty"` // their product names; release 0.3 sends none
 	// Islands holds one number per local rank. Ranks with the same number have peer access to each other.
 	Islands []int    `json:"islands,omitempty"`
 	Notes   []string `json:"notes,omitempty"` // why some ranks have no peer access

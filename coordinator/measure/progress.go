@@ -3,6 +3,8 @@ package measure
 import (
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"time"
 
 	"busbw/coordinator/launch"
@@ -22,19 +24,27 @@ type progress struct {
 	lastLine         time.Time // when the last progress line was printed
 }
 
-// maxListedNodes is the number of nodes that the header lists.
+// maxListedNodes is the number of nodes that a line of the header lists.
 const maxListedNodes = 8
+
+// nodeLines returns a header line for the nodes with each number of ranks.
+func nodeLines(nodes []launch.Node) (lines []string) {
+	byRanks := map[int][]string{}
+	for _, n := range nodes {
+		byRanks[n.Ranks] = append(byRanks[n.Ranks], fmt.Sprintf("%s (%s)", n.Host, n.Addr))
+	}
+	for _, ranks := range slices.Sorted(maps.Keys(byRanks)) {
+		names := byRanks[ranks]
+		lines = append(lines, fmt.Sprintf("%s with %s: %s",
+			textfmt.Count(len(names), "node"), textfmt.Count(ranks, "rank"), textfmt.List(names, maxListedNodes)))
+	}
+	return lines
+}
 
 // start resets the progress for a launch. Before the first launch it prints the header.
 func (s *progress) start(nodes []launch.Node, facts []string, launch, cases int) {
 	if launch == 0 {
-		for i, n := range nodes[:min(len(nodes), maxListedNodes)] {
-			terminal.Notice(s.errs, fmt.Sprintf("node %d: %s (%s), %s", i, n.Host, n.Addr, textfmt.Count(n.Ranks, "rank")))
-		}
-		if more := len(nodes) - maxListedNodes; more > 0 {
-			terminal.Notice(s.errs, fmt.Sprintf("and %s", textfmt.Count(more, "more node")))
-		}
-		for _, f := range facts {
+		for _, f := range append(nodeLines(nodes), facts...) {
 			terminal.Notice(s.errs, f)
 		}
 	}

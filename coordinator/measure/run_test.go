@@ -52,7 +52,7 @@ func TestRunMeasuresEveryCaseInEveryLaunch(t *testing.T) {
 		if len(sim.Launches) != 2 || sim.Commands[launch.KindLimits] != 1 {
 			t.Errorf("%d launches and %d limit measurements, want 2 and 1", len(sim.Launches), sim.Commands[launch.KindLimits])
 		}
-		if n := strings.Count(errs.String(), "node 1: gpu001"); n != 1 {
+		if n := strings.Count(errs.String(), ", gpu001 (10."); n != 1 {
 			t.Errorf("the header is printed %d times:\n%s", n, &errs)
 		}
 	})

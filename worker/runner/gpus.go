@@ -50,7 +50,7 @@ func (r *runner) findGPUs() launch.GPUs {
 				g, g.Major, g.Minor, gpu.MinCompute/10)}
 		}
 		r.gpus.own, reply.Own = append(r.gpus.own, g), append(reply.Own, g.String())
-		reply.IDs = append(reply.IDs, g.UUID)
+		reply.IDs, reply.Models = append(reply.IDs, g.UUID), append(reply.Models, g.Name)
 	}
 	reply.Islands, reply.Notes, err = r.findIslands()
 	if err != nil {

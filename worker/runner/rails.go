@@ -332,6 +332,8 @@ func (r *runner) describePort(d *rdma.Device) launch.Rail {
 	out := launch.Rail{Name: d.Rail.String(), Address: "GID " + d.GID.String(), Layer: d.Rail.Port.LinkLayer, MTU: d.MTU}
 	if out.Layer == naming.InfiniBand {
 		out.Address = fmt.Sprintf("LID %d", d.Rail.Port.LID)
+	} else {
+		out.GID = strings.TrimSuffix(fmt.Sprintf("%d v%d", d.GID.Index, d.GID.Version()), " v0") // 0: the version is unreadable
 	}
 	if bond := d.Rail.Port.Bond; !bond.Failover {
 		out.BondMembers = len(bond.Members)

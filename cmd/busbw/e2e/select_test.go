@@ -30,11 +30,11 @@ func TestChoosingNodes(t *testing.T) {
 		status      int
 		has, hasNot string
 	}{
-		{"run --nodelist w[1-3] --exclude w2" + quick, 0, "node 1: w3 ", ": w0 "},
-		{"run --nodes 2" + quick, 0, "--nodes 2 leaves out 2 workers: w2, w3", ": w2 "},
-		{"run --nodelist w[3-4] --wait 1s" + quick, 1, "no worker is named w4: ", "node 0"},
-		{"run --nodelist= " + quick, 2, "--nodelist names no node", "node 0"},
-		{"run --nodelist w[3-1]", 2, "ascending range", "node 0"},
+		{"run --nodelist w[1-3] --exclude w2" + quick, 0, "), w3 (", " w0 ("},
+		{"run --nodes 2" + quick, 0, "--nodes 2 leaves out 2 workers: w2, w3", " w2 ("},
+		{"run --nodelist w[3-4] --wait 1s" + quick, 1, "no worker is named w4: ", "(127."},
+		{"run --nodelist= " + quick, 2, "--nodelist names no node", "(127."},
+		{"run --nodelist w[3-1]", 2, "ascending range", "(127."},
 		{"members --exclude " + failing, 0, "--exclude: no worker is named down", "w0"},
 		{"watch --nodelist w[2-4] --for 1s", anyStatus, "--nodelist: no worker is named w4\nwatching 2 nodes", "w0"},
 		{"topo --exclude w[0-3]", 1, "--exclude leaves out every worker", "w0"},

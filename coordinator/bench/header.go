@@ -1,0 +1,78 @@
+package bench
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"busbw/coordinator/launch"
+	"busbw/reports/textfmt"
+)
+
+// maxNodeGroups bounds the header lines about one kind of device.
+const maxNodeGroups = 8
+
+// deviceLines returns a header line for each distinct description of the nodes' devices: "TOPIC on NODES: DESCRIPTION".
+// Nodes whose description is empty have none.
+func (s *Bench) deviceLines(topic string, nodes []launch.OpenReply, describe func(*launch.OpenReply) string) (lines []string) {
+	hosts := map[string][]string{}
+	var texts []string
+	for i := range nodes {
+		text := textfmt.Clean(describe(&nodes[i]), 600)
+		if text == "" {
+			continue
+		}
+		if hosts[text] == nil {
+			texts = append(texts, text)
+		}
+		hosts[text] = append(hosts[text], s.Nodes[i].Host)
+	}
+	for _, text := range texts[:min(len(texts), maxNodeGroups)] {
+		where := "all nodes"
+		if len(hosts[text]) < len(nodes) {
+			where = textfmt.Clean(textfmt.Hostlist(hosts[text]), 300)
+		}
+		lines = append(lines, fmt.Sprintf("%s on %s: %s", topic, where, text))
+	}
+	if more := len(texts) - maxNodeGroups; more > 0 {
+		lines = append(lines, fmt.Sprintf("%s on other nodes: %s not shown", topic, textfmt.Count(more, "variant")))
+	}
+	return lines
+}
+
+// describeGPUs counts the GPUs of a node by model: "8 × NVIDIA H100 80GB HBM3".
+func describeGPUs(n *launch.OpenReply) string {
+	var models []string
+	gpus := map[string][]string{} // by model; ranks may share a GPU
+	for rank, gpu := range n.GPUs.Own {
+		model := "GPU"
+		if rank < len(n.GPUs.Models) {
+			model = n.GPUs.Models[rank]
+		}
+		models, gpus[model] = textfmt.AppendUnique(models, model), textfmt.AppendUnique(gpus[model], gpu)
+	}
+	slices.Sort(models)
+	for i, model := range models {
+		models[i] = fmt.Sprintf("%d × %s", len(gpus[model]), model)
+	}
+	return strings.Join(models, ", ")
+}
+
+// describePorts lists the ports of a node by their GID. It leaves out the addresses, which the results have.
+func describePorts(n *launch.OpenReply) string {
+	var gids, parts []string
+	ports := map[string][]string{} // by GID
+	for _, r := range n.RDMA.Rails {
+		gids, ports[r.GID] = textfmt.AppendUnique(gids, r.GID), textfmt.AppendUnique(ports[r.GID], r.Name)
+	}
+	for _, gid := range gids {
+		text := strings.Join(ports[gid], ", ")
+		if gid != "" {
+			text += " (GID " + gid + ")"
+		}
+		parts = append(parts, text)
+	}
+	return strings.Join(parts, "; ")
+}
+
+func describeIdlePorts(n *launch.OpenReply) string { return strings.Join(n.RDMA.Idle, ", ") }
