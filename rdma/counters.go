@@ -29,7 +29,7 @@ func ReadCounters(root fs.FS, device string, port int) (Counters, error) {
 			if n == "lifespan" { // the cache lifetime in ms, not a counter
 				continue
 			}
-			if v, err := strconv.ParseUint(readAttr(root, group.dir, n), 10, 64); err == nil {
+			if v, err := strconv.ParseUint(ReadAttr(root, group.dir, n), 10, 64); err == nil {
 				out[group.prefix+n] = v
 			}
 		}

@@ -213,7 +213,7 @@ func (d *Device) FatalEvent() error {
 			d.warn(*e)
 		case e.Type == gidChange && e.Port == d.Rail.Port.Num:
 			dir := path.Join(sysfsDevices, d.Rail.HCA.Name, "ports", strconv.Itoa(e.Port), "gids")
-			if now, err := netip.ParseAddr(readAttr(os.DirFS("/"), dir, strconv.Itoa(d.GID.Index))); err != nil || now.As16() != d.GID.Raw {
+			if now, err := netip.ParseAddr(ReadAttr(os.DirFS("/"), dir, strconv.Itoa(d.GID.Index))); err != nil || now.As16() != d.GID.Raw {
 				return fmt.Errorf("%w, and GID index %d, which the queue pairs use, is no longer %s", e, d.GID.Index, d.GID.Addr)
 			}
 		}

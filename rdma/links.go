@@ -106,7 +106,7 @@ const sysfsInterfaces = "sys/class/net"
 
 // readBond returns the bond that the only port of a device stands for. A virtual function uses that of its adapter.
 func readBond(root fs.FS, device string) Bond {
-	candidates := []string{readAttr(root, device, "ports/1/gid_attrs/ndevs/0")}
+	candidates := []string{ReadAttr(root, device, "ports/1/gid_attrs/ndevs/0")}
 	for _, dir := range []string{path.Join(device, "device/net"), path.Join(device, "device/physfn/net")} {
 		interfaces, _ := listDir(root, dir) // without them no bond is known
 		for _, name := range interfaces {
@@ -117,11 +117,11 @@ func readBond(root fs.FS, device string) Bond {
 	}
 	for _, name := range candidates {
 		dir := path.Join(sysfsInterfaces, name, "bonding")
-		members := strings.Fields(readAttr(root, dir, "slaves"))
+		members := strings.Fields(ReadAttr(root, dir, "slaves"))
 		if len(members) == 0 || !formOnePort(root, members) {
 			continue
 		}
-		b := Bond{Name: name, Failover: strings.HasPrefix(readAttr(root, dir, "mode"), "active-backup")}
+		b := Bond{Name: name, Failover: strings.HasPrefix(ReadAttr(root, dir, "mode"), "active-backup")}
 		for _, m := range members {
 			b.Members = append(b.Members, readMember(root, m))
 		}
@@ -147,10 +147,10 @@ func formOnePort(root fs.FS, interfaces []string) bool {
 
 func readMember(root fs.FS, name string) Member {
 	dir := path.Join(sysfsInterfaces, name)
-	m := Member{Name: name, Backup: readAttr(root, dir, "bonding_slave/state") == "backup"}
+	m := Member{Name: name, Backup: ReadAttr(root, dir, "bonding_slave/state") == "backup"}
 	// Without link monitoring, the bond calls every member up.
-	m.Up = readAttr(root, dir, "bonding_slave/mii_status") != "down" && readAttr(root, dir, "operstate") != "down"
-	if mbps, err := strconv.ParseInt(readAttr(root, dir, "speed"), 10, 32); err == nil && mbps > 0 {
+	m.Up = ReadAttr(root, dir, "bonding_slave/mii_status") != "down" && ReadAttr(root, dir, "operstate") != "down"
+	if mbps, err := strconv.ParseInt(ReadAttr(root, dir, "speed"), 10, 32); err == nil && mbps > 0 {
 		m.Gbps = float64(mbps) / 1000
 	}
 	return m

@@ -94,9 +94,9 @@ func readHCAs(root fs.FS, tables bool) ([]HCA, error) {
 		}
 		h := HCA{Name: name}
 		dir := path.Join(sysfsDevices, name)
-		h.IWARP = strings.HasSuffix(readAttr(root, dir, "node_type"), "RNIC")
-		h.Type, h.Firmware, h.NodeGUID = readAttr(root, dir, "hca_type"), readAttr(root, dir, "fw_ver"), readAttr(root, dir, "node_guid")
-		for line := range strings.Lines(readAttr(root, dir, "device/uevent")) {
+		h.IWARP = strings.HasSuffix(ReadAttr(root, dir, "node_type"), "RNIC")
+		h.Type, h.Firmware, h.NodeGUID = ReadAttr(root, dir, "hca_type"), ReadAttr(root, dir, "fw_ver"), ReadAttr(root, dir, "node_guid")
+		for line := range strings.Lines(ReadAttr(root, dir, "device/uevent")) {
 			if v, ok := strings.CutPrefix(strings.TrimSpace(line), "PCI_SLOT_NAME="); ok {
 				h.PCI = v
 			}
@@ -109,12 +109,12 @@ func readHCAs(root fs.FS, tables bool) ([]HCA, error) {
 		if h.PCI == "" { // a partial copy of sysfs
 			h.PCI = pciOf(root, dir, h.Path)
 		}
-		if n, err := strconv.Atoi(readAttr(root, dir, "device/numa_node")); err == nil && n >= 0 {
+		if n, err := strconv.Atoi(ReadAttr(root, dir, "device/numa_node")); err == nil && n >= 0 {
 			h.NUMA = &n
 		}
 		// HGX boards from B200 on use ConnectX-7 functions for this. Only their vital product data identifies them;
 		// NVIDIA's Fabric Manager uses it too.
-		h.Switches = h.Type == "MT4129" && strings.Contains(readAttr(root, dir, "device/vpd"), "SW_MNG")
+		h.Switches = h.Type == "MT4129" && strings.Contains(ReadAttr(root, dir, "device/vpd"), "SW_MNG")
 		nums, err := listDir(root, path.Join(dir, "ports"))
 		if err != nil {
 			return nil, err
@@ -169,8 +169,8 @@ func listDir(root fs.FS, dir string) ([]string, error) {
 	return names, nil
 }
 
-// readAttr returns a file's trimmed content, or "" if it cannot be read.
-func readAttr(root fs.FS, dir, file string) string {
+// ReadAttr returns the trimmed content of a file of sysfs or procfs, or "" if it cannot be read.
+func ReadAttr(root fs.FS, dir, file string) string {
 	f, err := root.Open(path.Join(dir, file))
 	if err != nil {
 		return ""
@@ -189,9 +189,9 @@ const maxAttrBytes = 64 << 10
 var rateLine = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?) Gb/sec \(([0-9]+)X`)
 
 func readPort(root fs.FS, dir string, num int, tables bool) (Port, error) {
-	p := Port{Num: num, LinkLayer: readAttr(root, dir, "link_layer"), Rate: readAttr(root, dir, "rate")}
-	p.State, p.Phys = parseStateCode(readAttr(root, dir, "state")), parseStateCode(readAttr(root, dir, "phys_state"))
-	p.LID, p.SMLID = hex16(readAttr(root, dir, "lid")), hex16(readAttr(root, dir, "sm_lid"))
+	p := Port{Num: num, LinkLayer: ReadAttr(root, dir, "link_layer"), Rate: ReadAttr(root, dir, "rate")}
+	p.State, p.Phys = parseStateCode(ReadAttr(root, dir, "state")), parseStateCode(ReadAttr(root, dir, "phys_state"))
+	p.LID, p.SMLID = hex16(ReadAttr(root, dir, "lid")), hex16(ReadAttr(root, dir, "sm_lid"))
 	if m := rateLine.FindStringSubmatch(p.Rate); m != nil {
 		gbps, err1 := strconv.ParseFloat(m[1], 64)
 		width, err2 := strconv.Atoi(m[2])
@@ -207,7 +207,7 @@ func readPort(root fs.FS, dir string, num int, tables bool) (Port, error) {
 		return p, err
 	}
 	for _, i := range keys {
-		p.PKeys = append(p.PKeys, hex16(readAttr(root, dir, "pkeys/"+strconv.Itoa(i))))
+		p.PKeys = append(p.PKeys, hex16(ReadAttr(root, dir, "pkeys/"+strconv.Itoa(i))))
 	}
 	rows, err := listIndexes(root, path.Join(dir, "gids"))
 	if err != nil {
@@ -215,13 +215,13 @@ func readPort(root fs.FS, dir string, num int, tables bool) (Port, error) {
 	}
 	for _, i := range rows {
 		s := strconv.Itoa(i)
-		a, err := netip.ParseAddr(readAttr(root, dir, "gids/"+s))
+		a, err := netip.ParseAddr(ReadAttr(root, dir, "gids/"+s))
 		if err != nil || !a.Is6() || a.IsUnspecified() {
 			continue // an empty entry reads as zeros, or fails on some kernels
 		}
 		// Reading gid_attrs/types of an unused entry fails with EINVAL, which is not a fault.
-		p.GIDs = append(p.GIDs, GID{Index: i, Raw: a.As16(), Addr: a.Unmap(), Type: readAttr(root, dir, "gid_attrs/types/"+s),
-			Netdev: readAttr(root, dir, "gid_attrs/ndevs/"+s)})
+		p.GIDs = append(p.GIDs, GID{Index: i, Raw: a.As16(), Addr: a.Unmap(), Type: ReadAttr(root, dir, "gid_attrs/types/"+s),
+			Netdev: ReadAttr(root, dir, "gid_attrs/ndevs/"+s)})
 	}
 	return p, nil
 }
@@ -262,7 +262,7 @@ func MarkHidden(root fs.FS, hcas []HCA) error {
 	}
 	node := map[string]string{}
 	for _, n := range names {
-		if device := readAttr(root, path.Join(verbs, n), "ibdev"); device != "" {
+		if device := ReadAttr(root, path.Join(verbs, n), "ibdev"); device != "" {
 			node[device] = n
 		}
 	}

@@ -87,7 +87,7 @@ func (o Op) Busbw(n int, bytes int64, seconds float64) (gbps float64, ok bool) {
 	if !ok || !(seconds > 0) {
 		return 0, false
 	}
-	return factor * float64(bytes) / seconds / 1e9, true
+	return float64(bytes) / seconds / 1e9 * factor, true
 }
 
 // HasInPlace reports whether the operation gives a valid result in place. The others overwrite data that they still

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 func TestBurnLog(t *testing.T) {
@@ -17,12 +18,12 @@ func TestBurnLog(t *testing.T) {
 	}{
 		{"healthy", 8, 50, func(int, *BurnReading) {}, nil},
 		{"5 % slower", 8, 50, func(_ int, r *BurnReading) { r.GFLOPS *= 0.95 }, nil},
-		{"single slow readings", 8, 50, func(n int, r *BurnReading) { r.GFLOPS /= float64(1 + bit(n%7 == 0)) }, nil},
+		{"single slow readings", 8, 50, func(n int, r *BurnReading) { r.GFLOPS /= float64(1 + stats.Bit(n%7 == 0)) }, nil},
 		{"another model", 8, 50, func(_ int, r *BurnReading) { r.Kind, r.GFLOPS = "A100", 13000 }, nil},
 		{"slow", 8, 50, func(_ int, r *BurnReading) { r.GFLOPS *= 0.85 }, []string{"fail gpu-compute"}},
 		{"one of two, briefly", 2, 2, func(_ int, r *BurnReading) { r.GFLOPS *= 0.85 }, []string{"fail gpu-compute"}},
-		{"slow for a while", 8, 50, func(n int, r *BurnReading) { r.GFLOPS /= float64(1 + bit(n/10 == 3)) }, []string{"fail gpu-compute"}},
-		{"wrong before a new launch", 8, 50, func(n int, r *BurnReading) { r.Wrong = bit(n == 20) }, []string{"fail gpu-corruption"}},
+		{"slow for a while", 8, 50, func(n int, r *BurnReading) { r.GFLOPS /= float64(1 + stats.Bit(n/10 == 3)) }, []string{"fail gpu-compute"}},
+		{"wrong before a new launch", 8, 50, func(n int, r *BurnReading) { r.Wrong = stats.Bit(n == 20) }, []string{"fail gpu-corruption"}},
 		{"not timed", 8, 50, func(_ int, r *BurnReading) { r.GFLOPS = 0 }, []string{"unknown gpu-compute"}},
 	} {
 		var log BurnLog

@@ -7,6 +7,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // A problem is a finding that did not pass, and where its cause may be.
@@ -92,7 +93,7 @@ func explanation(faults []*fault, q *problem, places []place) *fault {
 func (in *Input) findFaults(nodes []NodeReport, set []record.Finding) (all []*fault) {
 	problems := in.problemsOf(nodes, set)
 	slices.SortStableFunc(problems, func(a, b *problem) int {
-		return cmp.Or(bit(a.shared)-bit(b.shared), compareVerdicts(a.finding.Verdict, b.finding.Verdict), cmp.Compare(a.depth, b.depth))
+		return cmp.Or(stats.Bit(a.shared)-stats.Bit(b.shared), compareVerdicts(a.finding.Verdict, b.finding.Verdict), cmp.Compare(a.depth, b.depth))
 	})
 	byNode := map[string][]*fault{}
 	var shared []*fault

@@ -268,7 +268,7 @@ func (in *Input) followUpCommand(verb string) string {
 func (in *Input) validationFailure() string {
 	n := 0
 	for _, r := range in.Results {
-		if r.Wrong != nil && *r.Wrong > 0 {
+		if r.HasWrongData() {
 			n++
 		}
 	}
@@ -330,7 +330,7 @@ func (in *Input) limitText() string {
 			r = &in.Results[i]
 		}
 	}
-	if r == nil || r.Limit == nil || r.Limit.GBps <= 0 || v > 1.05*r.Limit.GBps {
+	if r == nil || r.Limit == nil || r.Limit.GBps <= 0 || v > record.LimitTolerance*r.Limit.GBps {
 		return ""
 	}
 	return fmt.Sprintf("%s: %.0f %% reached", r.Limit, 100*min(1, v/r.Limit.GBps))

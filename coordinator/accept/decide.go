@@ -10,6 +10,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -146,7 +147,7 @@ func (in *Input) coverage(r *Report) *Coverage {
 		if len(in.Nodes) > 1 && len(in.Nodes) < l.Nodes { // it is for larger sets
 			delete(open, l.describe())
 		}
-		c.Judged += bit(!unmeasured[l.describe()] && (notAnOperation != nil || in.needs(l)))
+		c.Judged += stats.Bit(!unmeasured[l.describe()] && (notAnOperation != nil || in.needs(l)))
 	}
 	if len(open) == 0 {
 		return nil
@@ -160,7 +161,7 @@ func (p *Profile) LimitsOnNCCL() (n int) {
 		return 0
 	}
 	for _, l := range p.Limits {
-		n += bit(l.Engine == record.NCCLEngine)
+		n += stats.Bit(l.Engine == record.NCCLEngine)
 	}
 	return n
 }

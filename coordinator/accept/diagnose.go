@@ -141,17 +141,10 @@ func annotate(d *Diagnosis, c *pairs.Culprit) {
 	}
 	c.Cause, c.CauseConfidence, c.Fix = d.Cause, d.Sure, d.Do
 	c.Why = slices.Clip(c.Why)
-	if known := 1 + bit(c.Steady); d.ID == slowPort && len(d.Because) > known { // skip the reasons that the culprit already has
+	if known := 1 + stats.Bit(c.Steady); d.ID == slowPort && len(d.Because) > known { // skip the reasons that the culprit already has
 		c.Why = append(c.Why, d.Because[known:]...)
 	}
 	c.Why = append(c.Why, d.Not...)
-}
-
-func bit(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // allAlike diagnoses the case in which all pairs are equally far below the limit.
@@ -361,3 +354,5 @@ func (in *Input) aboveLineRate() (out []Diagnosis) {
 	}
 	return nil
 }
+
+func bit(b bool) int { return stats.Bit(b) }

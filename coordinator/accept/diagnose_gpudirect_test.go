@@ -8,6 +8,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // A port that is slow in GPU memory is measured again in host memory, and that decides the cause.
@@ -22,7 +23,7 @@ func TestHostMemoryTellsGPUDirectFromTheCable(t *testing.T) {
 	for from := range hosts {
 		for to := range hosts {
 			if from != to {
-				rounds = append(rounds, stream(from, to, "cuda", 48-28*float64(bit(from == 2))))
+				rounds = append(rounds, stream(from, to, "cuda", 48-28*float64(stats.Bit(from == 2))))
 			}
 		}
 	}

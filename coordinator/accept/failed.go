@@ -3,6 +3,7 @@ package accept
 import (
 	"busbw/reports/guard"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // A FailureTracker finds the nodes that have failed so far, for the stages of an acceptance. It costs a fraction of
@@ -37,7 +38,7 @@ func (t *FailureTracker) Failed(in Input) map[string]bool {
 func (t *FailureTracker) failedDevices(in *Input) []record.Finding {
 	n := 0
 	for i := range in.Results {
-		n += bit(in.Results[i].Scope == record.DeviceScope)
+		n += stats.Bit(in.Results[i].Scope == record.DeviceScope)
 	}
 	if n == t.deviceResults {
 		return t.devices

@@ -290,7 +290,7 @@ func (in *Input) validationFindings() (out []record.Finding) {
 		}
 		what := fmt.Sprintf("%s %s %s of %s", r.Scope, r.Op, r.Algorithm, Size(r.Bytes))
 		switch {
-		case r.Wrong != nil && *r.Wrong > 0:
+		case r.HasWrongData():
 			out = append(out, record.Finding{ID: findingid.Data, Verdict: record.Fail, Subject: what,
 				Got: fmt.Sprintf("%d wrong elements", *r.Wrong), Want: "none",
 				Remedy: "find the faulty part with busbw pairs, which validates each pair; until then all measurements are invalid"})

@@ -45,7 +45,7 @@ func Learn(name string, results []record.Result, margin float64) (*Profile, []st
 	largest := map[key][]record.Result{}
 	for _, r := range results {
 		k := key{r.Op, r.Scope, r.Memory, r.Engine, r.Link, r.Ranks}
-		if r.Scope == pairs.Scope || len(r.Seconds) == 0 || r.Error != "" || r.Wrong != nil && *r.Wrong > 0 || r.Source == "" {
+		if r.Scope == pairs.Scope || len(r.Seconds) == 0 || r.Error != "" || r.HasWrongData() || r.Source == "" {
 			continue
 		}
 		if r.OnNCCL() && r.Engine != record.NCCLEngine { // registered buffers, which an acceptance does not use

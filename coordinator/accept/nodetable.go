@@ -10,6 +10,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -149,7 +150,7 @@ func bestOfPorts(t *pairs.Table, direction pairs.Direction) [][]float64 {
 	for i := range best {
 		best[i] = make([]float64, 2*t.Rails)
 	}
-	receives := bit(direction == pairs.OneWay)
+	receives := stats.Bit(direction == pairs.OneWay)
 	for _, s := range t.Bandwidth {
 		if s.Direction == direction {
 			from, to := &best[s.A][2*s.Rail], &best[s.B][2*s.Rail+receives]

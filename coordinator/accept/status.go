@@ -6,6 +6,7 @@ import (
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // Status is what a scheduler should do with a node. Unlike a verdict, it blames a node only if no fault of the set-up
@@ -102,7 +103,7 @@ func (r *Report) takeCensus() *census {
 				if f.ID == findingid.RDMAPortState {
 					p.port = cmp.Or(f.Device.String(), f.Subject)
 				}
-				places[p] += bit(!at[p])
+				places[p] += stats.Bit(!at[p])
 				failed[f.ID], at[p] = true, true
 			}
 		}

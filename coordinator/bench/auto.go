@@ -46,15 +46,7 @@ func chooseByModel(
 		}
 		all = append(all, g)
 	}
-	slices.SortStableFunc(all, func(a, b guess) int {
-		switch {
-		case a.weighed < b.weighed:
-			return -1
-		case a.weighed > b.weighed:
-			return 1
-		}
-		return 0
-	})
+	slices.SortStableFunc(all, func(a, b guess) int { return cmp.Compare(a.weighed, b.weighed) })
 	if len(all) == 0 {
 		return autoChoice{}
 	}

@@ -18,7 +18,6 @@ import (
 const (
 	maxFutileRemeasures = 1
 	minRaise            = 1.05
-	limitTolerance      = 1.05 // noise margin; package reports uses the same
 )
 
 // Calibration holds what launches on the same nodes share: measured limits and paths, auto's choices and the
@@ -50,11 +49,11 @@ func (s *Bench) remeasureLimits(ctx context.Context, c Case, res *record.Result)
 
 // exceedsLimit reports whether a valid result exceeds a measured limit by more than noise.
 func exceedsLimit(c Case, res *record.Result) bool {
-	if res.Limit == nil || !res.Limit.Measured() || len(res.Seconds) == 0 || res.Wrong != nil && *res.Wrong > 0 {
+	if res.Limit == nil || !res.Limit.Measured() || len(res.Seconds) == 0 || res.HasWrongData() {
 		return false
 	}
 	gbps, ok := c.op.Busbw(res.Ranks, res.Bytes, stats.Median(res.Seconds))
-	return ok && gbps > limitTolerance*res.Limit.GBps
+	return ok && gbps > record.LimitTolerance*res.Limit.GBps
 }
 
 // keepBestLimits merges new measurements into the calibration, keeping each node's highest rates.

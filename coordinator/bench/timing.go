@@ -156,7 +156,7 @@ func (s *Bench) warmUp(ctx context.Context, res *record.Result) (last batchTimes
 			if err != nil {
 				return b, err
 			}
-			res.Settled = res.Warmup > 1 && (mediansAgree(last, b) || intervalsOverlap(last, b))
+			res.Settled = res.Warmup > 1 && (stats.Settled(last.median, b.median) || intervalsOverlap(last, b))
 			res.Warmup += n
 			last = b
 		}
@@ -169,7 +169,7 @@ func (s *Bench) warmUp(ctx context.Context, res *record.Result) (last batchTimes
 			return b, err
 		}
 		res.Warmup += len(b.seconds)
-		steady := i > 0 && mediansAgree(last, b)
+		steady := i > 0 && stats.Settled(last.median, b.median)
 		res.Settled = steady || i > 0 && intervalsOverlap(last, b)
 		last = b
 		if steady {
@@ -177,11 +177,6 @@ func (s *Bench) warmUp(ctx context.Context, res *record.Result) (last batchTimes
 		}
 	}
 	return last, nil
-}
-
-// mediansAgree reports whether the medians of two batches are within 5 % of each other.
-func mediansAgree(a, b batchTimes) bool {
-	return max(a.median, b.median) <= 1.05*min(a.median, b.median)
 }
 
 // intervalsOverlap reports whether the confidence intervals of two batches' medians overlap.

@@ -3,6 +3,8 @@ package bench
 import (
 	"testing"
 	"time"
+
+	"busbw/reports/stats"
 )
 
 func TestNextBatchSize(t *testing.T) {
@@ -45,7 +47,7 @@ func TestWindowsAgree(t *testing.T) {
 		{"still getting faster", window(100, 99, 101), window(80, 79, 81), false, false},
 		{"too scattered to tell", window(100, 70, 130), window(80, 75, 105), false, true},
 	} {
-		if got := mediansAgree(c.a, c.b); got != c.within {
+		if got := stats.Settled(c.a.median, c.b.median); got != c.within {
 			t.Errorf("%s: within 5 %% %t", c.what, got)
 		}
 		if got := intervalsOverlap(c.a, c.b); got != c.overlap {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // fabric returns the output of ibnetdiscover for nodes with four rails. leaf gives the switch of each rail.
@@ -70,12 +71,12 @@ func TestMiswired(t *testing.T) {
 		"healthy":   {straight, nil},
 		"two units": {func(n, r int) int { return r + n/3*4 }, nil}, // leaves 0-3 and 4-7
 		"one leaf":  {func(n, _ int) int { return n / 3 }, nil},     // all rails of a rack on one switch
-		"swapped": {func(n, r int) int { return []int{r, []int{0, 2, 1, 3}[r]}[boolToInt(n == 4)] },
+		"swapped": {func(n, r int) int { return []int{r, []int{0, 2, 1, 3}[r]}[stats.Bit(n == 4)] },
 			[]string{"gpu-04 mlx5_1 and mlx5_2: rails 1 and 2 are swapped"}},
-		"both of two": {func(n, r int) int { return []int{r % 2, 1 - r%2}[boolToInt(n == 1)] + 4*boolToInt(r > 1) },
+		"both of two": {func(n, r int) int { return []int{r % 2, 1 - r%2}[stats.Bit(n == 1)] + 4*stats.Bit(r > 1) },
 			[]string{"gpu-01 mlx5_0 and mlx5_1", "gpu-01 mlx5_2 and mlx5_3"}},
-		"on another": {func(n, r int) int { return r + boolToInt(n == 2 && r == 3) }, []string{"gpu-02 mlx5_3: on leaf4 port 3"}},
-		"two of them": {func(n, r int) int { return r + 4*boolToInt((n == 2 || n == 5) && r == 0) },
+		"on another": {func(n, r int) int { return r + stats.Bit(n == 2 && r == 3) }, []string{"gpu-02 mlx5_3: on leaf4 port 3"}},
+		"two of them": {func(n, r int) int { return r + 4*stats.Bit((n == 2 || n == 5) && r == 0) },
 			[]string{"gpu-02 mlx5_0: on leaf4", "gpu-05 mlx5_0: on leaf4"}},
 	} {
 		var got []string
@@ -92,13 +93,6 @@ func TestMiswired(t *testing.T) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}
-}
-
-func boolToInt(x bool) int {
-	if x {
-		return 1
-	}
-	return 0
 }
 
 // TestChanged checks that a saved map can be read back and compared with a newer one.
@@ -119,7 +113,7 @@ func TestChanged(t *testing.T) {
 	if c := Diff(back, before); len(c) != 0 {
 		t.Errorf("nothing has changed: %v", c)
 	}
-	now := Join(ParseFabric(fabric(4, func(n, r int) int { return r + boolToInt(n == 1 && r == 3) })), nodes(4))
+	now := Join(ParseFabric(fabric(4, func(n, r int) int { return r + stats.Bit(n == 1 && r == 3) })), nodes(4))
 	changes := Diff(back, now)
 	if len(changes) != 5 || changes[0].What != "gpu-01.example ibp3s0 moved from leaf3 port 2 to leaf4 port 2" ||
 		len(ChangedNodes(changes)) != 2 {

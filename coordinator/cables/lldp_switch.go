@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/reports/lazyregexp"
+	"busbw/reports/textfmt"
 )
 
 var (
@@ -58,9 +59,9 @@ func parseSwitch(leaf, text string) (out []Cable) {
 		}
 		c := Cable{Node: strings.Join(strings.Fields(cmp.Or(n.name, n.chassis, "unknown")), "_"), Port: 1, Leaf: leaf,
 			LeafPort: n.iface, Device: n.device(), lldp: true}
-		if rest, ok := strings.CutPrefix(c.LeafPort, "Et"); ok && leadingDigits(rest) > 0 { // the full name, as nodes receive it
+		if rest, ok := strings.CutPrefix(c.LeafPort, "Et"); ok && textfmt.LeadingDigits(rest) > 0 { // the full name, as nodes receive it
 			c.LeafPort = "Ethernet" + rest
-		} else if rest, ok := strings.CutPrefix(c.LeafPort, "Eth"); ok && leadingDigits(rest) > 0 && n.nexus {
+		} else if rest, ok := strings.CutPrefix(c.LeafPort, "Eth"); ok && textfmt.LeadingDigits(rest) > 0 && n.nexus {
 			c.LeafPort = "Ethernet" + rest
 		}
 		c.unnamed = c.Device == "" || n.name == "" || anyMAC.MatchString(n.name) || isDefaultName(n.name)

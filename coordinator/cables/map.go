@@ -10,6 +10,7 @@ import (
 	"busbw/rdma/ibdiag"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // Cable connects a NIC's port to a switch.
@@ -80,7 +81,7 @@ func Join(cables []Cable, nodes []record.Topology) []Cable {
 		}
 	}
 	slices.SortStableFunc(out, func(a, b Cable) int {
-		return cmp.Or(compareNatural(a.Node, b.Node), compareNatural(a.Device, b.Device), a.Port-b.Port)
+		return cmp.Or(textfmt.CompareNatural(a.Node, b.Node), textfmt.CompareNatural(a.Device, b.Device), a.Port-b.Port)
 	})
 	have := newPortLists(out)
 	for i := range out {
@@ -121,34 +122,6 @@ func shortHost(s string) string {
 	}
 	s, _, _ = strings.Cut(strings.ToLower(s), ".")
 	return s
-}
-
-// compareNatural compares names with their numbers by value: gpu-2 sorts before gpu-10.
-func compareNatural(a, b string) int {
-	for a != "" && b != "" {
-		x, y := leadingDigits(a), leadingDigits(b)
-		if x > 0 && y > 0 {
-			m, n := strings.TrimLeft(a[:x], "0"), strings.TrimLeft(b[:y], "0")
-			if c := cmp.Or(len(m)-len(n), strings.Compare(m, n)); c != 0 {
-				return c
-			}
-			a, b = a[x:], b[y:]
-			continue
-		}
-		if a[0] != b[0] {
-			return int(a[0]) - int(b[0])
-		}
-		a, b = a[1:], b[1:]
-	}
-	return len(a) - len(b)
-}
-
-func leadingDigits(s string) int {
-	n := 0
-	for n < len(s) && s[n] >= '0' && s[n] <= '9' {
-		n++
-	}
-	return n
 }
 
 var (

@@ -82,7 +82,7 @@ func Missing(cables []Cable) (out []record.Finding) {
 			series[textio.NamePattern(node)] = true
 		}
 	}
-	for _, node := range slices.SortedFunc(maps.Keys(a.byNode), compareNatural) {
+	for _, node := range slices.SortedFunc(maps.Keys(a.byNode), textfmt.CompareNatural) {
 		list := a.byNode[node]
 		if a.complete[node] == nil || 2*len(list) <= len(a.usual) && !series[textio.NamePattern(node)] {
 			continue

@@ -115,7 +115,7 @@ func (w *wiring) isSubsetOf(other *wiring) bool {
 
 // leafSwitches returns the sorted names of the switches that have nodes and uplinks, and sets their field alike.
 func leafSwitches(all map[string]*wiring) []string {
-	leaves := slices.DeleteFunc(slices.SortedFunc(maps.Keys(all), compareNatural), func(name string) bool {
+	leaves := slices.DeleteFunc(slices.SortedFunc(maps.Keys(all), textfmt.CompareNatural), func(name string) bool {
 		return !all[name].listed || all[name].nodes == 0 || all[name].links == 0
 	})
 	count := map[string]int{}
@@ -142,7 +142,7 @@ func missingUplinks(all map[string]*wiring, leaves []string) (out []record.Findi
 		if 2*w.links <= like.links && w.nodes < like.nodes {
 			continue
 		}
-		for _, spine := range slices.SortedFunc(maps.Keys(like.to), compareNatural) {
+		for _, spine := range slices.SortedFunc(maps.Keys(like.to), textfmt.CompareNatural) {
 			if w.to[spine] == like.to[spine] {
 				continue
 			}
@@ -202,7 +202,7 @@ func miswiredUplinks(all map[string]*wiring, leaves []string) (out []record.Find
 		switches := maps.Clone(like.to)
 		maps.Copy(switches, w.to)
 		var got, want []string
-		for _, far := range slices.SortedFunc(maps.Keys(switches), compareNatural) {
+		for _, far := range slices.SortedFunc(maps.Keys(switches), textfmt.CompareNatural) {
 			if w.to[far] != like.to[far] {
 				got = append(got, textfmt.Count(w.to[far], "link")+" to "+far)
 				want = append(want, strconv.Itoa(like.to[far]))

@@ -161,40 +161,12 @@ func sortMembers(ms []Member) {
 	slices.SortFunc(ms, func(a, b Member) int {
 		return cmp.Or(
 			-cmp.Compare(a.Role, b.Role), // "worker" before "run"
-			naturalCompare(a.Host, b.Host),
+			textfmt.CompareNatural(a.Host, b.Host),
 			a.Data.Addr.Compare(b.Data.Addr),
 			a.API.Compare(b.API),
 			strings.Compare(a.ID, b.ID),
 		)
 	})
-}
-
-// naturalCompare compares runs of digits as numbers.
-func naturalCompare(a, b string) int {
-	for a != "" && b != "" {
-		da, db := leadingDigits(a), leadingDigits(b)
-		if da > 0 && db > 0 {
-			x, y := strings.TrimLeft(a[:da], "0"), strings.TrimLeft(b[:db], "0")
-			if c := cmp.Or(cmp.Compare(len(x), len(y)), strings.Compare(x, y)); c != 0 {
-				return c
-			}
-			a, b = a[da:], b[db:]
-			continue
-		}
-		if a[0] != b[0] {
-			return cmp.Compare(a[0], b[0])
-		}
-		a, b = a[1:], b[1:]
-	}
-	return cmp.Compare(len(a), len(b))
-}
-
-func leadingDigits(s string) int {
-	n := 0
-	for n < len(s) && s[n] >= '0' && s[n] <= '9' {
-		n++
-	}
-	return n
 }
 
 // CheckAddresses returns an error if members cannot reach each other. With several machines, no data address may be

@@ -109,7 +109,7 @@ func (l *Log) Add(key string, r record.Result) {
 		l.addReading(s)
 	}
 	l.Shared = l.Shared || r.OneMachine
-	wrong := r.Wrong != nil && *r.Wrong > 0
+	wrong := r.HasWrongData()
 	switch {
 	case r.Error != "":
 		l.Fail(r.Time, r.Error)

@@ -28,9 +28,23 @@ type NodeCheck struct {
 // MaxWatch is the longest interval between two counter readings that a check may request.
 const MaxWatch = time.Minute
 
-// MaxParallelQueries is the number of nodes that are queried in parallel. A query takes a node seconds and costs the
+// maxParallelQueries is the number of nodes that are queried in parallel. A query takes a node seconds and costs the
 // coordinator almost nothing.
-const MaxParallelQueries = 256
+const maxParallelQueries = 256
+
+// QueryEach calls query for all nodes, maxParallelQueries at a time, and waits until all calls have returned.
+func QueryEach[Node any](nodes []Node, query func(i int, node Node)) {
+	var all sync.WaitGroup
+	few := make(chan struct{}, maxParallelQueries)
+	for i, node := range nodes {
+		few <- struct{}{}
+		all.Go(func() {
+			defer func() { <-few }()
+			query(i, node)
+		})
+	}
+	all.Wait()
+}
 
 // inspectTimeout is how long a node may take to inspect itself. Drivers that must first initialize GPUs are slow.
 const inspectTimeout = 2 * time.Minute
@@ -56,28 +70,21 @@ func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch
 	answers := make([]NodeCheck, len(members))
 	errs := make([]error, len(members))
 	skew := make([]clockOffset, len(members))
-	within, cancel := context.WithTimeout(ctx, watch+inspectTimeout*time.Duration(1+len(members)/MaxParallelQueries))
+	within, cancel := context.WithTimeout(ctx, watch+inspectTimeout*time.Duration(1+len(members)/maxParallelQueries))
 	defer cancel()
-	var wg sync.WaitGroup
 	var mu sync.Mutex
-	few := make(chan struct{}, MaxParallelQueries)
-	for i, m := range members {
-		wg.Go(func() {
-			few <- struct{}{}
-			defer func() { <-few }()
-			r := newRemote(c.Identity(), "node "+nodes[i].Host, m)
-			defer r.close()
-			if errs[i] = r.callWithRetry(within, http.MethodGet, path, nil, &answers[i]); errs[i] == nil {
-				skew[i], errs[i] = r.measureClock(within)
-			}
-			if done != nil {
-				mu.Lock()
-				done(nodes[i].Host, errs[i])
-				mu.Unlock()
-			}
-		})
-	}
-	wg.Wait()
+	QueryEach(members, func(i int, m cluster.Member) {
+		r := newRemote(c.Identity(), "node "+nodes[i].Host, m)
+		defer r.close()
+		if errs[i] = r.callWithRetry(within, http.MethodGet, path, nil, &answers[i]); errs[i] == nil {
+			skew[i], errs[i] = r.measureClock(within)
+		}
+		if done != nil {
+			mu.Lock()
+			done(nodes[i].Host, errs[i])
+			mu.Unlock()
+		}
+	})
 	var out []record.Finding
 	var facts []NodeFacts
 	for i := range members {

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"busbw/coordinator/cluster"
@@ -40,21 +39,14 @@ func (c *Client) States(ctx context.Context, members []cluster.Member) []*NodeSt
 	out := make([]*NodeState, len(members))
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	var wg sync.WaitGroup
-	few := make(chan struct{}, MaxParallelQueries)
-	for i, m := range members {
-		wg.Go(func() {
-			few <- struct{}{}
-			defer func() { <-few }()
-			r := newRemote(c.Identity(), "node "+m.String(), m)
-			defer r.close()
-			var s NodeState
-			if r.callWithRetry(ctx, http.MethodGet, PathState, nil, &s) == nil {
-				out[i] = &s
-			}
-		})
-	}
-	wg.Wait()
+	QueryEach(members, func(i int, m cluster.Member) {
+		r := newRemote(c.Identity(), "node "+m.String(), m)
+		defer r.close()
+		var s NodeState
+		if r.callWithRetry(ctx, http.MethodGet, PathState, nil, &s) == nil {
+			out[i] = &s
+		}
+	})
 	return out
 }
 
@@ -62,20 +54,13 @@ func (c *Client) States(ctx context.Context, members []cluster.Member) []*NodeSt
 // member.
 func (c *Client) Ping(ctx context.Context, members []cluster.Member) []bool {
 	out := make([]bool, len(members))
-	var wg sync.WaitGroup
-	few := make(chan struct{}, MaxParallelQueries)
-	for i, m := range members {
-		wg.Go(func() {
-			few <- struct{}{}
-			defer func() { <-few }()
-			ctx, cancel := context.WithTimeout(ctx, cluster.ReplyTimeout)
-			defer cancel()
-			r := newRemote(c.Identity(), "node "+m.String(), m)
-			defer r.close()
-			out[i] = r.callWithRetry(ctx, http.MethodGet, PathTime, nil, nil) == nil
-		})
-	}
-	wg.Wait()
+	QueryEach(members, func(i int, m cluster.Member) {
+		ctx, cancel := context.WithTimeout(ctx, cluster.ReplyTimeout)
+		defer cancel()
+		r := newRemote(c.Identity(), "node "+m.String(), m)
+		defer r.close()
+		out[i] = r.callWithRetry(ctx, http.MethodGet, PathTime, nil, nil) == nil
+	})
 	return out
 }
 

@@ -124,7 +124,7 @@ func (a *acceptRun) runStages(ctx context.Context) error {
 		case end != nil && s.name == accept.DeviceStage && a.haveNoDevices():
 			stage.Why, stage.NA = noDevicesReason, true
 		case end != nil:
-			stage.Why = whyText(end)
+			stage.Why = EndText(end)
 		case time.Now().After(a.deadline):
 			stage.Why = fmt.Sprintf("the time budget of %s was used up", a.opts.Budget)
 		default:
@@ -160,7 +160,7 @@ func (a *acceptRun) runStage(ctx context.Context, s part, stage *accept.Stage, m
 	case isSkipped:
 		stage.Why, stage.NA = skipped.reason, skipped.notApplicable
 	default:
-		stage.Why = whyText(err)
+		stage.Why = EndText(err)
 		fmt.Fprintf(a.Errs, "%s: %s\n", s.name, stage.Why)
 	}
 	if !endsAcceptance(err) {
@@ -175,7 +175,7 @@ func (a *acceptRun) finish(ctx context.Context, end error) error {
 	var unchecked map[string]accept.Untested
 	if end == nil {
 		if unchecked, end = a.recheck(ctx); end != nil {
-			a.input.Stages = append(a.input.Stages, accept.Stage{Name: "last answer of each node", Why: whyText(end)})
+			a.input.Stages = append(a.input.Stages, accept.Stage{Name: "last answer of each node", Why: EndText(end)})
 		}
 	}
 	a.input.Findings, a.lost = append(a.input.Findings, a.lost...), nil
@@ -193,13 +193,6 @@ func (a *acceptRun) finish(ctx context.Context, end error) error {
 		return ctx.Err()
 	}
 	return nil
-}
-
-func whyText(err error) string {
-	if errors.Is(err, context.Canceled) {
-		return "interrupted"
-	}
-	return err.Error()
 }
 
 // A setupError is a fault of the set-up that leaves nothing to test.

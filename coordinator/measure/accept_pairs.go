@@ -147,7 +147,7 @@ func (a *acceptRun) extraPairs(
 		found = accept.PairFindings(hostNames(left), p.report)
 	}
 	for _, r := range p.pairResults {
-		if r.Wrong != nil && *r.Wrong > 0 {
+		if r.HasWrongData() {
 			found = append(found, record.Finding{ID: findingid.Data, Verdict: record.Fail, Subject: "pairs",
 				Got: fmt.Sprintf("%d wrong elements", *r.Wrong), Want: "none", Remedy: "see " + name})
 			break

@@ -160,16 +160,7 @@ func fetchTopologies(ctx context.Context, c Cluster, members []cluster.Member) (
 // askEach asks the members concurrently.
 func askEach[T any](members []cluster.Member, ask func(cluster.Member) (T, error)) ([]T, []error) {
 	out, errs := make([]T, len(members)), make([]error, len(members))
-	var wg sync.WaitGroup
-	few := make(chan struct{}, launch.MaxParallelQueries)
-	for i, m := range members {
-		wg.Go(func() {
-			few <- struct{}{}
-			defer func() { <-few }()
-			out[i], errs[i] = ask(m)
-		})
-	}
-	wg.Wait()
+	launch.QueryEach(members, func(i int, m cluster.Member) { out[i], errs[i] = ask(m) })
 	return out, errs
 }
 

@@ -6,7 +6,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
@@ -33,16 +32,7 @@ func (l *launcher) describe(ctx context.Context, m cluster.Member) (info launch.
 
 func (l *launcher) describeAll(ctx context.Context, members []cluster.Member) []launch.NodeInfo {
 	infos := make([]launch.NodeInfo, len(members))
-	var asked sync.WaitGroup
-	few := make(chan struct{}, launch.MaxParallelQueries)
-	for i, m := range members {
-		few <- struct{}{}
-		asked.Go(func() {
-			infos[i] = l.describe(ctx, m)
-			<-few
-		})
-	}
-	asked.Wait()
+	launch.QueryEach(members, func(i int, m cluster.Member) { infos[i] = l.describe(ctx, m) })
 	return infos
 }
 

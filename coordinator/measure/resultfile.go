@@ -145,7 +145,7 @@ func makeOutputDir(dir, flag string) (release func(), err error) {
 	whole = cmp.Or(whole, dir)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("cannot create the results directory: %w; choose another with %s",
-			&fs.PathError{Op: "mkdir", Path: whole, Err: withoutPath(err)}, flag)
+			&fs.PathError{Op: "mkdir", Path: whole, Err: store.WithoutPath(err)}, flag)
 	}
 	name := filepath.Join(dir, directoryLock)
 	lock, err := atomicfile.Lock(name, os.O_CREATE)
@@ -153,7 +153,7 @@ func makeOutputDir(dir, flag string) (release func(), err error) {
 		return nil, fmt.Errorf("directory %s: %w; stop that command, or let it finish", dir, store.ErrLocked)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot write results to %s: %w; choose another directory with %s", whole, withoutPath(err), flag)
+		return nil, fmt.Errorf("cannot write results to %s: %w; choose another directory with %s", whole, store.WithoutPath(err), flag)
 	}
 	return func() {
 		_ = os.Remove(name)
@@ -162,14 +162,6 @@ func makeOutputDir(dir, flag string) (release func(), err error) {
 			_ = os.Remove(dir) // fails unless it is empty
 		}
 	}, nil
-}
-
-// withoutPath strips the path from a file system error.
-func withoutPath(err error) error {
-	if p := (*fs.PathError)(nil); errors.As(err, &p) {
-		return p.Err
-	}
-	return err
 }
 
 // missingSettings returns the settings that stored records of the native engine

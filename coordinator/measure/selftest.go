@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -92,20 +91,6 @@ func (t *selftester) run(ctx context.Context) error {
 	return nil
 }
 
-// forEachNode calls do for all nodes in parallel.
-func (t *selftester) forEachNode(do func(i int, n *testedNode)) {
-	var all sync.WaitGroup
-	few := make(chan struct{}, launch.MaxParallelQueries)
-	for i, n := range t.nodes {
-		few <- struct{}{}
-		all.Go(func() {
-			do(i, n)
-			<-few
-		})
-	}
-	all.Wait()
-}
-
 // tryEverywhere tries a layer on all nodes at once, and then between two on which it works. After an interrupt it
 // returns only failures.
 func (t *selftester) tryEverywhere(ctx context.Context, l layer) (outcomes []selftest.Outcome) {
@@ -123,7 +108,7 @@ func (t *selftester) tryEverywhere(ctx context.Context, l layer) (outcomes []sel
 		}
 	}
 	trials := make([]*trial, len(t.nodes))
-	t.forEachNode(func(i int, n *testedNode) {
+	launch.QueryEach(t.nodes, func(i int, n *testedNode) {
 		trials[i] = t.newTrial(n)
 		trials[i].try(ctx, l, n.layerHistory)
 	})
@@ -208,7 +193,7 @@ func (t *selftester) inspect(ctx context.Context) {
 		missing("some checks", err)
 	}
 	errs := make([]error, len(t.nodes))
-	t.forEachNode(func(i int, n *testedNode) {
+	launch.QueryEach(t.nodes, func(i int, n *testedNode) {
 		topology, err := t.launcher.Topology(ctx, n.member)
 		if errs[i] = err; err == nil {
 			n.Topology = &topology

@@ -3,6 +3,7 @@ package pairs
 import (
 	"slices"
 
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 )
 
@@ -22,7 +23,7 @@ func (t *Table) roundTests() (tests []roundTest) {
 		first := &t.Bandwidth[from]
 		pairs := 0
 		for ; to < len(t.Bandwidth) && t.Bandwidth[to].Test == first.Test; to++ {
-			pairs += bit(seen[t.Bandwidth[to].A] != first.Test)
+			pairs += stats.Bit(seen[t.Bandwidth[to].A] != first.Test)
 			seen[t.Bandwidth[to].A] = first.Test
 		}
 		if first.Test != 0 && pairs > 0 && first.Value > FailedGBps {

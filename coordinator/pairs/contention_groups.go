@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 )
 
@@ -114,7 +115,7 @@ func bisect(edges [][]edge) []int {
 		}
 	}
 	for n := range side {
-		side[n] = bit(side[n] < 0)
+		side[n] = stats.Bit(side[n] < 0)
 	}
 	return side
 }
@@ -289,7 +290,7 @@ func (c *contention) links(g *grouping, s Sample) [2]int {
 		links[0] = 2 * (a*c.t.Rails + s.Rail)
 	}
 	if b >= 0 && a != b {
-		links[1] = 2*(b*c.t.Rails+s.Rail) + bit(s.Direction == OneWay)
+		links[1] = 2*(b*c.t.Rails+s.Rail) + stats.Bit(s.Direction == OneWay)
 	}
 	return links
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 var (
@@ -104,7 +105,7 @@ func (f *fakeCluster) measured(rounds int) *Table {
 
 // addRound tests pairs at once on every rail; for OneWay, each direction in turn.
 func (f *fakeCluster) addRound(table *Table, round [][2]int, w Direction) {
-	for from := range 1 + bit(w == OneWay) {
+	for from := range 1 + stats.Bit(w == OneWay) {
 		var test []Sample
 		for _, p := range round {
 			for r := range f.rails {

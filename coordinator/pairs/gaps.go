@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 )
 
@@ -53,7 +54,7 @@ func (c *locator) flagGaps() {
 			mine := func(x *gap) bool { return x.a == g || x.b == g }
 			n := 0
 			for _, x := range left {
-				n += bit(mine(x))
+				n += stats.Bit(mine(x))
 			}
 			if k > 2 && n == k-1 {
 				c.flagGap(p, p.groupName(c, g)+" and all others", p.groupLeaves(c, g),
@@ -210,7 +211,7 @@ const maxUnexplainedShare = 0.2
 func isSparse(routes []route, nodes int) bool {
 	pairs := 0
 	for i := range routes {
-		pairs += bit(i == 0 || !connects(&routes[i], routes[i-1].a, routes[i-1].b))
+		pairs += stats.Bit(i == 0 || !connects(&routes[i], routes[i-1].a, routes[i-1].b))
 	}
 	return float64(2*pairs) < denseShare*float64(nodes*(nodes-1))
 }
@@ -245,7 +246,7 @@ func (c *locator) flagIfTooSparse() bool {
 		us := c.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Direction: c.lv.Direction})
 		if st[us[0]] == good && st[us[1]] == good {
 			all[r.rail]++
-			slow[r.rail] += bit(r.value() < fast && gapOf(c.partitions, r.a, r.b, r.rail) == nil)
+			slow[r.rail] += stats.Bit(r.value() < fast && gapOf(c.partitions, r.a, r.b, r.rail) == nil)
 		}
 	}
 	for r := range all {

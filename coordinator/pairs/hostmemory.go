@@ -3,6 +3,8 @@ package pairs
 import (
 	"cmp"
 	"slices"
+
+	"busbw/reports/stats"
 )
 
 // HostProbes returns one measurement for each slow part that a port's path to GPU memory could explain. Run in host
@@ -24,7 +26,7 @@ func (r *Report) HostProbes(t *Table) (probes []Probe) {
 			if s.Value >= c.Want || !c.Covers(t, *s) {
 				continue
 			}
-			if slowest == nil || cmp.Or(bit(good(slowest))-bit(good(s)), cmp.Compare(s.Value, slowest.Value)) < 0 {
+			if slowest == nil || cmp.Or(stats.Bit(good(slowest))-stats.Bit(good(s)), cmp.Compare(s.Value, slowest.Value)) < 0 {
 				slowest = s
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"busbw/reports/guard"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -227,7 +228,7 @@ func (t *Table) markWrongData(r *Report) {
 		n := 0
 		for _, ends := range t.WrongData {
 			a, b := slices.Contains(c.Nodes, ends[0]), slices.Contains(c.Nodes, ends[1])
-			n += bit(c.Kind == All || a && b || c.Kind == Node && (a || b))
+			n += stats.Bit(c.Kind == All || a && b || c.Kind == Node && (a || b))
 		}
 		if n == 0 || c.GBps > FailedGBps {
 			continue

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 func TestFaults(t *testing.T) {
@@ -169,7 +170,7 @@ func TestGroupsAmongDisturbedTests(t *testing.T) {
 		want := f.groups([]int{2, 4}, 0.52)
 		f.tail = 0.1
 		got := subjects(f.run(t, 0))
-		found += bit(strings.Join(got, "; ") == want)
+		found += stats.Bit(strings.Join(got, "; ") == want)
 		for _, g := range got {
 			if g != want && !strings.HasPrefix(g, "undecided") {
 				t.Errorf("seed %d: named %s; expected %s", seed, g, want)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 )
 
@@ -201,7 +202,7 @@ func (t *Table) measuredNodes() int {
 	n := 0
 	for i := range t.Bandwidth {
 		for _, k := range [2]int{t.Bandwidth[i].A, t.Bandwidth[i].B} {
-			n += bit(!seen[k])
+			n += stats.Bit(!seen[k])
 			seen[k] = true
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"busbw/reports/stats"
 )
 
 // partition divides the nodes into groups that are fast internally and slow with each other. The fault is then in
@@ -105,7 +107,7 @@ func (c *locator) findPartitionBy(rail int, slower bool) *partition {
 			}
 			if rail < 0 || rail == r {
 				rails++
-				bad += bit(isSlow)
+				bad += stats.Bit(isSlow)
 			}
 		}
 		if rails == 0 {
@@ -145,7 +147,7 @@ func (c *locator) findPartitionBy(rail int, slower bool) *partition {
 	}
 	lost := 0
 	for _, g := range p.group {
-		lost += bit(g == unassigned)
+		lost += stats.Bit(g == unassigned)
 	}
 	if k := len(p.members); k > 2 && (lost > 0 || len(p.gaps) < k*(k-1)/2) || 10*lost > len(p.group) {
 		p.uncertain = true
@@ -187,7 +189,7 @@ func (p *partition) keepFastGroups(edges [][]edge) {
 		for _, t := range edges[n] {
 			if p.group[t.to] == g {
 				all[g]++
-				fast[g] += bit(t.weight > 0)
+				fast[g] += stats.Bit(t.weight > 0)
 			}
 		}
 	}
@@ -222,7 +224,7 @@ func (p *partition) adoptUngrouped(edges [][]edge) {
 		for _, t := range edges[n] {
 			if h := p.group[t.to]; h >= 0 {
 				all[h]++
-				fast[h] += bit(t.weight > 0)
+				fast[h] += stats.Bit(t.weight > 0)
 			}
 		}
 		best := -1

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // confirmations is how often a path must be slow when measured alone before it fails. Interference may hit one
@@ -50,7 +51,7 @@ func (c *locator) flagPaths() {
 		if r.value() < c.lv.SlowPair && !before[r] { // no uplink explains it
 			c.slowRoutes = append(c.slowRoutes, r)
 		}
-		c.slowUnderLoad += bit(r.concurrent > 0 && r.concurrent < c.lv.SlowPair && !before[r])
+		c.slowUnderLoad += stats.Bit(r.concurrent > 0 && r.concurrent < c.lv.SlowPair && !before[r])
 	}
 	c.bimodal = isBimodal(routes, c.lv.SlowPair)
 	slow = c.flagPartlySlowPorts(routes, slow)

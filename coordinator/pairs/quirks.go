@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 )
 
@@ -22,7 +23,7 @@ func (t *Table) onlyMildSlowdowns(r *Report) (fast int, ok bool) {
 		if straggler.SinglePair.Slow(s.Value, r.Levels[0].Typical) {
 			return 0, false
 		}
-		fast += bit(!straggler.PairBandwidth.Slow(s.Value, r.Levels[0].Typical))
+		fast += stats.Bit(!straggler.PairBandwidth.Slow(s.Value, r.Levels[0].Typical))
 	}
 	return fast, true
 }

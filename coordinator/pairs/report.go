@@ -288,15 +288,10 @@ func (c *Culprit) gpuRemedy() string {
 
 // formatGBps formats a bandwidth with its unit.
 func formatGBps(v float64) string {
-	switch {
-	case v <= FailedGBps:
+	if v <= FailedGBps {
 		return "0 GB/s"
-	case v >= 99.95:
-		return fmt.Sprintf("%.1f GB/s", v)
-	case v >= 0.095:
-		return fmt.Sprintf("%.2f GB/s", v)
 	}
-	return fmt.Sprintf("%.3g GB/s", v)
+	return textfmt.PreciseRate(v) + " GB/s"
 }
 
 func formatInts(v []int) string {

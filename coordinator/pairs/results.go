@@ -49,7 +49,7 @@ func FromResults(results []record.Result) (*Table, []string, error) {
 		case r.Error != "":
 			notes = append(notes, "left out: "+r.Error)
 			continue
-		case r.Wrong != nil && *r.Wrong > 0:
+		case r.HasWrongData():
 			notes = append(notes, fmt.Sprintf("validation failed in a pair test (%d wrong elements): its times are left out", *r.Wrong))
 			continue
 		case len(r.RankP50) != 2*len(r.Pairs):

@@ -2,6 +2,8 @@ package pairs
 
 import (
 	"slices"
+
+	"busbw/reports/stats"
 )
 
 // route summarizes the samples from node a to node b on one rail. For bidirectional tests, a < b.
@@ -52,13 +54,6 @@ func (t *Table) routes(w Direction) []route {
 	return out
 }
 
-func bit(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
-}
-
 // SortedIndexes returns the indexes of the bandwidth samples of direction w, sorted by node pair, rail and direction.
 // There may be millions, so it uses a radix sort and moves the keys along with the indexes.
 func (t *Table) SortedIndexes(w Direction) []int32 {
@@ -69,7 +64,7 @@ func (t *Table) SortedIndexes(w Direction) []int32 {
 	at := make([]keyed, 0, len(t.Bandwidth))
 	for i := range t.Bandwidth {
 		if s := &t.Bandwidth[i]; s.Direction == w {
-			railAndDirection := 2*s.Rail + bit(w == OneWay && s.A > s.B)
+			railAndDirection := 2*s.Rail + stats.Bit(w == OneWay && s.A > s.B)
 			key := [3]int32{int32(railAndDirection), int32(max(s.A, s.B)), int32(min(s.A, s.B))} // one digit per pass
 			at = append(at, keyed{key, int32(i)})
 		}
@@ -115,7 +110,7 @@ type railPath struct {
 type tally struct{ all, slow int }
 
 // plus returns t with one more item.
-func (t tally) plus(slow bool) tally { return tally{t.all + 1, t.slow + bit(slow)} }
+func (t tally) plus(slow bool) tally { return tally{t.all + 1, t.slow + stats.Bit(slow)} }
 
 func (t tally) sum(u tally) tally { return tally{t.all + u.all, t.slow + u.slow} }
 

@@ -11,6 +11,7 @@ import (
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // leafFabric is a fakeCluster whose leaves have uplinks of limited capacity. The pairs of a test share them fairly.
@@ -58,7 +59,7 @@ func (f *leafFabric) shares(flows [][2]int, rail int) []float64 {
 		users := make([]float64, len(left))
 		for i := range flows {
 			for _, l := range links(i) {
-				users[l] += float64(bit(rates[i] == 0))
+				users[l] += float64(stats.Bit(rates[i] == 0))
 			}
 		}
 		offers := slices.Repeat([]float64{math.Inf(1)}, len(flows))
@@ -122,7 +123,7 @@ func (f *leafFabric) measure(pairs [][2]int, w Direction) error {
 // run measures as busbw pairs does. It returns the report and the number of tests after the regular rounds.
 func (f *leafFabric) run(t *testing.T) (r *Report, extra int) {
 	t.Helper()
-	for _, round := range Rounds(len(f.names), 12*bit(len(f.names) > 32)) {
+	for _, round := range Rounds(len(f.names), 12*stats.Bit(len(f.names) > 32)) {
 		for _, w := range directions() {
 			_ = f.measure(round, w)
 		}

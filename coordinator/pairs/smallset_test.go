@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // savedTable returns a table of all pairs of n nodes, named n0, n1 …, with the bandwidths of gbps.
@@ -64,7 +65,7 @@ func TestNoiseOfASmallSetIsNoSlowNode(t *testing.T) {
 		for i := range 500 {
 			table := savedTable(3+i%2, Both, func(int, int) float64 { return 49 * math.Exp(noise*random.NormFloat64()) })
 			s, ok := table.splitSlowNode(Both)
-			tables, flagged = tables+1, flagged+bit(ok && !s.couldBeChance())
+			tables, flagged = tables+1, flagged+stats.Bit(ok && !s.couldBeChance())
 		}
 	}
 	if flagged > tables/1000 {

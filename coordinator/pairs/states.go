@@ -2,6 +2,8 @@ package pairs
 
 import (
 	"slices"
+
+	"busbw/reports/stats"
 )
 
 // side is the direction in which a sample uses a port.
@@ -116,8 +118,8 @@ func classifyUnits(met [][]observation, slow float64) []state {
 		}
 		fast, all := 0, 0
 		for _, m := range ms {
-			all += bit(!m.repeat)
-			fast += bit(!m.repeat && float64(m.best) >= slow)
+			all += stats.Bit(!m.repeat)
+			fast += stats.Bit(!m.repeat && float64(m.best) >= slow)
 		}
 		st[u] = unexplainedSlow
 		if fast > all/4 { // more than a quarter; one of up to three
@@ -153,7 +155,7 @@ func stateFromPartners(u int, met [][]observation, st []state, slow float64) sta
 	for _, m := range met[u] {
 		if st[m.partner] == good && !m.repeat {
 			all++
-			fast += bit(float64(m.best) >= slow)
+			fast += stats.Bit(float64(m.best) >= slow)
 			several = several || partner >= 0 && partner != m.partner
 			partner = m.partner
 		}

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 )
 
@@ -115,7 +116,7 @@ func (s *survey) measureWitnesses(l Limits) error {
 		if err := s.measure([][2]int{{w.A, w.B}}, Both); err != nil {
 			return err
 		}
-		faster += bit(slices.ContainsFunc(s.t.Bandwidth[before:], func(alone Sample) bool {
+		faster += stats.Bit(slices.ContainsFunc(s.t.Bandwidth[before:], func(alone Sample) bool {
 			return alone.Rail == w.Rail && straggler.SharedLink.Slow(w.Value, alone.Value)
 		}))
 	}

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"fmt"
-	"math"
 	"strings"
 
 	"busbw/coordinator/accept"
@@ -28,7 +27,7 @@ func FromProfile(p *accept.Profile) (*Cluster, error) {
 	case p.GPUs.NVLinkGBps > 0:
 		c.NVLink.GBps = exact(p.GPUs.NVLinkGBps)
 	case generation == ncclmodel.PCIe && p.PCIe != nil:
-		c.NVLink.GBps = exact(pcieGBps(p.PCIe))
+		c.NVLink.GBps = exact(record.PCIeGbps(record.PCIeSpeed(p.PCIe.Gen), p.PCIe.Width) / 8)
 	case generation != "":
 		nvlink, _ := typicalRates(c.GPU)
 		c.NVLink.GBps = exact(nvlink)
@@ -65,12 +64,6 @@ func portsOf(p *accept.Profile) int {
 		}
 	}
 	return ports
-}
-
-// pcieGBps returns the rate of a slot per direction. A lane of generation 3 has 8 GT/s with 128b/130b encoding, and
-// each generation doubles that.
-func pcieGBps(slot *accept.PCIe) float64 {
-	return math.Ldexp(128.0/130, slot.Gen-3) * float64(slot.Width)
 }
 
 // PredictorOf returns the predictions for nodes of a profile, of which a test may use only some GPUs, each with its share

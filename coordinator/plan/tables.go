@@ -223,7 +223,7 @@ func (p *Prediction) busbw(seconds float64) float64 {
 
 func rateText(gbps float64) string {
 	if gbps == 0 {
-		return "—"
+		return textfmt.None
 	}
 	return textfmt.PreciseRate(gbps)
 }

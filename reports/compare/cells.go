@@ -108,7 +108,7 @@ func newCell(rs []record.Result, byBusbw bool, o CompareOptions) (c Cell) {
 		r := &rs[i]
 		if r.Wrong != nil {
 			wrong += *r.Wrong
-			least = least || r.AtLeast && *r.Wrong > 0
+			least = least || r.AtLeast && r.HasWrongData()
 		}
 		l := launchID{r.Run, r.Launch}
 		switch {

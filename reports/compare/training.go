@@ -181,7 +181,7 @@ func testedByNode(like *record.Result, tests []record.Result) map[string]float64
 	rates := map[string][]float64{}
 	for i := range tests {
 		t := &tests[i]
-		if t.Bytes != like.Bytes || kind(t) != kind(like) || t.Wrong != nil && *t.Wrong > 0 {
+		if t.Bytes != like.Bytes || kind(t) != kind(like) || t.HasWrongData() {
 			continue
 		}
 		all, ok := busbwAt(t, stats.Median(t.Seconds))

@@ -149,7 +149,7 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 		}
 	}
 	c := conclusion.FromResults(measured)
-	wrongRows := slices.ContainsFunc(measured, func(r record.Result) bool { return r.Wrong != nil && *r.Wrong > 0 })
+	wrongRows := record.HasWrongData(measured)
 	if e.wrong > 0 && !wrongRows { // only a summary reports it
 		c.Data = "FAILED: wrong data in " + tests(e.wrong)
 	}

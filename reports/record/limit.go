@@ -9,8 +9,8 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// limitTolerance is the factor by which noise can put a busbw above its limit.
-const limitTolerance = 1.05
+// LimitTolerance is the factor by which noise can put a busbw above its limit.
+const LimitTolerance = 1.05
 
 // maxLimitCorrection is the factor up to which the largest size of a run can raise a measured limit. Beyond it, the
 // machine was busy while the limit was measured, or the data never left the caches.
@@ -30,7 +30,7 @@ func higherLimit(a, b *Limit) *Limit {
 }
 
 // unifyLimits gives each measured limit one rate for the whole run: the highest that was measured, or that a
-// measurement reached. A faster measurement shows that the limit was disturbed. Beyond limitTolerance only the
+// measurement reached. A faster measurement shows that the limit was disturbed. Beyond LimitTolerance only the
 // largest size counts, because smaller sizes may stay in caches.
 func unifyLimits(measurements []Measurement) {
 	type limit struct {
@@ -66,7 +66,7 @@ func unifyLimits(measurements []Measurement) {
 	measured(func(m *Measurement, l *limit, rate float64) {
 		bus, ok := m.Busbw()
 		reached := bus / m.Limit.GBps * rate
-		if ok && (reached <= limitTolerance*l.rate || m.RequestedBytes() == l.size && reached <= maxLimitCorrection*l.rate) {
+		if ok && (reached <= LimitTolerance*l.rate || m.RequestedBytes() == l.size && reached <= maxLimitCorrection*l.rate) {
 			highest[l] = max(highest[l], reached)
 		}
 	})
@@ -122,7 +122,7 @@ func (l *Limit) IsLineRate() bool { return l.Name == LineRateLimit }
 // above a measured limit that the measurement of the limit must have been disturbed.
 func (m *Measurement) ReliableLimit() *Limit {
 	bus, ok := m.Busbw()
-	if l := m.Limit; ok && l != nil && l.Measured() && l.GBps > 0 && bus > limitTolerance*l.GBps {
+	if l := m.Limit; ok && l != nil && l.Measured() && l.GBps > 0 && bus > LimitTolerance*l.GBps {
 		return nil
 	}
 	return m.Limit
@@ -154,7 +154,7 @@ func (m *Measurement) limitRemark() Remark {
 			bus/l.GBps, l.Name, textfmt.PreciseRate(l.GBps), why)}
 	}
 	share, ok := m.Share()
-	if !ok || share <= limitTolerance {
+	if !ok || share <= LimitTolerance {
 		return Remark{}
 	}
 	if allowed, why := m.AllowanceOverLimit(); share <= allowed {

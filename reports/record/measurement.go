@@ -64,7 +64,7 @@ func MergeLaunches(launches []Result) Measurement {
 			if m.Wrong != nil {
 				sum += *m.Wrong
 			}
-			m.Wrong, m.AtLeast = &sum, m.AtLeast || r.AtLeast && *r.Wrong > 0
+			m.Wrong, m.AtLeast = &sum, m.AtLeast || r.AtLeast && r.HasWrongData()
 		}
 		notes = textfmt.AppendUnique(notes, r.Notes...)
 		if r.Error != "" || len(r.Seconds) == 0 {
@@ -124,8 +124,8 @@ func (m *Measurement) Busbw() (gbps float64, ok bool) {
 			return alg, true
 		}
 		if op, err := collectives.ParseOp(m.Op); err == nil {
-			if factor, ok := op.BusFactor(m.Ranks); ok {
-				return alg * factor, true
+			if gbps, ok := op.Busbw(m.Ranks, m.Bytes, m.Stats.Median); ok {
+				return gbps, true
 			}
 		}
 	}

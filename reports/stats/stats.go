@@ -130,3 +130,14 @@ func MeanRate(rates, work []float64) (mean float64, ok bool) {
 	}
 	return total / time, true
 }
+
+// Settled reports whether the times of two successive rounds are within 5 % of each other, which ends a warm-up.
+func Settled(a, b float64) bool { return max(a, b) <= 1.05*min(a, b) }
+
+// Bit returns 1 for true and 0 for false, so that a sum counts the cases in which a condition holds.
+func Bit(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}

@@ -70,11 +70,11 @@ func createError(name string, err error) error {
 	if abs, aerr := filepath.Abs(name); aerr == nil {
 		name = abs
 	}
-	return fmt.Errorf("cannot write results to %s: %w; choose another location with --output", name, withoutPath(err))
+	return fmt.Errorf("cannot write results to %s: %w; choose another location with --output", name, WithoutPath(err))
 }
 
-// withoutPath strips the path from a file system error, for messages that already name it.
-func withoutPath(err error) error {
+// WithoutPath strips the path from a file system error, for messages that already name it.
+func WithoutPath(err error) error {
 	if p := (*fs.PathError)(nil); errors.As(err, &p) {
 		return p.Err
 	}
@@ -239,9 +239,9 @@ func (e *WriteError) Unwrap() error { return e.error }
 
 func (w *Writer) writeError(err error) error {
 	if w.records == 0 || errors.Is(err, errUnlinked) {
-		return &WriteError{fmt.Errorf("results file %s: cannot write: %w", w.name, withoutPath(err))}
+		return &WriteError{fmt.Errorf("results file %s: cannot write: %w", w.name, WithoutPath(err))}
 	}
-	return &WriteError{fmt.Errorf("results file %s: cannot write; the earlier records are intact: %w", w.name, withoutPath(err))}
+	return &WriteError{fmt.Errorf("results file %s: cannot write; the earlier records are intact: %w", w.name, WithoutPath(err))}
 }
 
 // Close finishes the file, commits it to disk and unlocks it. It does not repeat the error of a write.

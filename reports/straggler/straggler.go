@@ -1,7 +1,7 @@
 // Package straggler decides whether a node, port, GPU or rank is slower than its peers.
 //
 // Different kinds of evidence need different thresholds: a full round of pair tests resolves 5 %, a single perftest
-// run does not. All thresholds are in one table (see [Thresholds]). Callers collect the measurements and name the
+// run does not. All thresholds are in one table. Callers collect the measurements and name the
 // kind of evidence; parsers and renderers have no thresholds of their own.
 //
 // The package holds the thresholds and the comparison. Package coordinator/pairs uses them to find which part of a
@@ -18,7 +18,7 @@ import (
 // Evidence is a kind of measurement that can be compared among peers.
 type Evidence int
 
-// The kinds of evidence. [Thresholds] describes each.
+// The kinds of evidence. The table thresholds describes each.
 const (
 	PairBandwidth Evidence = iota
 	SinglePair
@@ -72,8 +72,8 @@ const (
 	Lower
 )
 
-// Threshold defines a straggler for one kind of evidence.
-type Threshold struct {
+// threshold defines a straggler for one kind of evidence.
+type threshold struct {
 	What   string // the measurement and its peers
 	Metric Metric
 	// Margin is the fraction of the typical value by which a straggler must differ from it.
@@ -85,7 +85,7 @@ type Threshold struct {
 }
 
 // thresholds is never modified.
-var thresholds = [numEvidence]Threshold{
+var thresholds = [numEvidence]threshold{
 	PairBandwidth: {
 		What:   "bandwidth of a port with several partners, against all pairs",
 		Metric: Bandwidth, Margin: 0.05, Deviations: 3.5, Median: Upper,
@@ -212,9 +212,6 @@ var thresholds = [numEvidence]Threshold{
 		Reason: "healthy clusters dip at single sizes, but in no published table that far",
 	},
 }
-
-// Thresholds returns the table of thresholds, indexed by [Evidence].
-func Thresholds() []Threshold { return slices.Clone(thresholds[:]) }
 
 // Slow reports whether value marks a straggler among peers whose typical value is typical.
 func (e Evidence) Slow(value, typical float64) bool {

@@ -7,7 +7,7 @@ import (
 )
 
 func TestEveryEvidenceHasAThreshold(t *testing.T) {
-	for e, row := range Thresholds() {
+	for e, row := range thresholds {
 		if row.What == "" || row.Reason == "" || row.Margin <= 0 || row.Metric != Duration && row.Margin >= 1 {
 			t.Errorf("evidence %d has an incomplete threshold: %+v", e, row)
 		}

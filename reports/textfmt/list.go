@@ -1,6 +1,7 @@
 package textfmt
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -102,3 +103,26 @@ func Ranges(sorted []int) []Range {
 	}
 	return out
 }
+
+// CompareNatural compares names with their numbers by value: gpu-2 sorts before gpu-10.
+func CompareNatural(a, b string) int {
+	for a != "" && b != "" {
+		da, db := LeadingDigits(a), LeadingDigits(b)
+		if da > 0 && db > 0 {
+			x, y := strings.TrimLeft(a[:da], "0"), strings.TrimLeft(b[:db], "0")
+			if c := cmp.Or(cmp.Compare(len(x), len(y)), strings.Compare(x, y)); c != 0 {
+				return c
+			}
+			a, b = a[da:], b[db:]
+			continue
+		}
+		if a[0] != b[0] {
+			return cmp.Compare(a[0], b[0])
+		}
+		a, b = a[1:], b[1:]
+	}
+	return cmp.Compare(len(a), len(b))
+}
+
+// LeadingDigits returns the number of digits with which s begins.
+func LeadingDigits(s string) int { return len(s) - len(strings.TrimLeft(s, "0123456789")) }

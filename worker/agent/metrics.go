@@ -22,6 +22,7 @@ import (
 	"busbw/rdma"
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/stats"
 )
 
 // An exporter holds a worker's Prometheus metrics: its jobs, the latest result of each case that it took part in,
@@ -192,7 +193,7 @@ func (d nodeCollector) collectWorker(emit emitFunc) {
 	d.mu.Unlock()
 	emit(prometheus.GaugeValue, "busbw_worker_info", "1, with the release as a label.", 1, "version", d.opts.Version)
 	emit(prometheus.GaugeValue, "busbw_worker_ranks", "Ranks that the worker offers.", float64(d.opts.Ranks))
-	emit(prometheus.GaugeValue, "busbw_worker_busy", "Whether a job runs here.", boolValue(busy))
+	emit(prometheus.GaugeValue, "busbw_worker_busy", "Whether a job runs here.", float64(stats.Bit(busy)))
 }
 
 // collectCheck emits the findings of the last busbw check or accept, with one series per warning or failure.
@@ -230,7 +231,7 @@ func collectPorts(emit emitFunc) {
 		for _, p := range h.Ports {
 			at := []string{"device", h.Name, "port", strconv.Itoa(p.Num)}
 			emit(prometheus.GaugeValue, "busbw_port_active",
-				"Whether the RDMA port is active.", boolValue(p.State == rdma.PortActive), at...)
+				"Whether the RDMA port is active.", float64(stats.Bit(p.State == rdma.PortActive)), at...)
 			emit(prometheus.GaugeValue, "busbw_port_rate_bits_per_second", "Rate of the RDMA port.", p.LineGbps()*1e9, at...)
 			counters, _ := rdma.ReadCounters(root, h.Name, p.Num)
 			for name, v := range counters {
@@ -253,7 +254,7 @@ func collectGPU(emit emitFunc, g *record.GPU) {
 	for _, l := range g.NVLinks {
 		of := append(at[:2:2], "link", strconv.Itoa(l.Link))
 		if l.Up != nil {
-			emit(prometheus.GaugeValue, "busbw_nvlink_up", "Whether the NVLink is up.", boolValue(*l.Up), of...)
+			emit(prometheus.GaugeValue, "busbw_nvlink_up", "Whether the NVLink is up.", float64(stats.Bit(*l.Up)), of...)
 		}
 		if l.TxBytes != nil {
 			emit(prometheus.CounterValue, "busbw_nvlink_transmit_bytes_total", "Payload sent over the NVLink.", float64(*l.TxBytes), of...)
@@ -267,11 +268,4 @@ func collectGPU(emit emitFunc, g *record.GPU) {
 				append(of[:4:4], "error", name)...)
 		}
 	}
-}
-
-func boolValue(yes bool) float64 {
-	if yes {
-		return 1
-	}
-	return 0
 }

@@ -77,13 +77,6 @@ func Read(r io.Reader, device string, gbps float64) (got Reading, err error) {
 	return got, nil
 }
 
-// Judge parses a text and returns its findings. Output of different nodes, marked by headings or line prefixes, is
-// judged separately.
-func Judge(text string, gbps float64) []record.Finding {
-	got := judgeSections(parseSections(text), "", gbps)
-	return append(got.Findings, ib.CheckCounters(got.Counters)...)
-}
-
 // devices accumulates what is judged by comparison across all nodes of a text.
 type devices struct {
 	ports    []judge.Port

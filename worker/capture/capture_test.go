@@ -12,6 +12,7 @@ import (
 
 	"busbw/reports/goldentest"
 	"busbw/reports/record"
+	"busbw/worker/capture/ib"
 	"busbw/worker/capture/section"
 )
 
@@ -109,4 +110,11 @@ func BenchmarkJudge(b *testing.B) {
 	for b.Loop() {
 		Judge(text, 0)
 	}
+}
+
+// Judge parses a text and returns its findings. Output of different nodes, marked by headings or line prefixes, is
+// judged separately.
+func Judge(text string, gbps float64) []record.Finding {
+	got := judgeSections(parseSections(text), "", gbps)
+	return append(got.Findings, ib.CheckCounters(got.Counters)...)
 }

@@ -308,7 +308,7 @@ func checkShared(s *snapshot) []record.Finding {
 	}
 	out := s.sharedWithGPUs()
 	for _, b := range s.devicesOfKind(judge.Bridge) {
-		raw := judge.PCIeGbps(b.Speed, b.Width)
+		raw := record.PCIeGbps(b.Speed, b.Width)
 		if len(users[b.Addr]) < 2 || raw == 0 || sum[b.Addr] <= raw {
 			continue
 		}

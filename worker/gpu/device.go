@@ -38,22 +38,6 @@ func (d *Driver) Device(ordinal int) (*Device, error) {
 	return g, nil
 }
 
-// Find opens a device by its ordinal, UUID or PCI address.
-func (d *Driver) Find(id string) (*Device, error) {
-	all, err := d.Devices()
-	if err != nil {
-		return nil, err
-	}
-	var have []string
-	for _, i := range all {
-		if id == fmt.Sprint(i.Ordinal) || id == i.UUID || SamePCI(id, i.PCI) {
-			return d.Device(i.Ordinal)
-		}
-		have = append(have, fmt.Sprintf("%d %s %s", i.Ordinal, i.PCI, i.UUID))
-	}
-	return nil, fmt.Errorf("%w %q; there are %v", ErrNoDevice, id, have)
-}
-
 func (g *Device) check(what string, r C.CUresult) error {
 	if r == 0 {
 		return nil

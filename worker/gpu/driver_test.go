@@ -155,13 +155,13 @@ func TestDevices(t *testing.T) {
 	if len(all) != 3 || all[2] != want {
 		t.Errorf("%+v", all)
 	}
-	for _, id := range []string{"2", want.UUID, "0000:38:00.0", "00000000:38:00.0", "38:00.0"} {
-		if g, err := d.Find(id); err != nil || g.Info != want {
-			t.Errorf("%s: %v %v", id, g, err)
-		}
+	if g, err := d.Device(2); err != nil || g.Info != want {
+		t.Errorf("%v %v", g, err)
 	}
-	if _, err := d.Find("GPU-1"); !errors.Is(err, ErrNoDevice) || !strings.Contains(err.Error(), "0000:18:00.0") {
-		t.Error(err)
+	for address, same := range map[string]bool{"0000:38:00.0": true, "00000000:38:00.0": true, "38:00.0": true, "0000:18:00.0": false} {
+		if SamePCI(address, want.PCI) != same {
+			t.Errorf("%s is the address of GPU 2: got %t", address, !same)
+		}
 	}
 }
 

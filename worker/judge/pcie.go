@@ -52,25 +52,6 @@ func (d PCI) Subject() string {
 	return kind + " " + cmp.Or(d.Addr, "at an unknown address")
 }
 
-// laneRate returns the rate of one lane in Gb/s after line coding (PCI Express base specification: 8b/10b up to 5
-// GT/s, 128b/130b up to 32 GT/s, flits from 64 GT/s).
-func laneRate(gts float64) float64 {
-	switch {
-	case gts <= 5:
-		return gts * 0.8
-	case gts <= 32:
-		return gts * 128 / 130
-	}
-	return gts * 0.94
-}
-
-// PCIeGbps returns the raw rate of a link per direction.
-func PCIeGbps(speed float64, width int) float64 { return laneRate(speed) * float64(width) }
-
-// pcieEfficiency is the share of the raw rate that remains after packet headers (24 B per 256 B of payload) and
-// link management (3 %).
-const pcieEfficiency = 0.97 * 256 / 280
-
 func formatLink(speed float64, width int) string {
 	s, w := "? GT/s", "x?"
 	if speed > 0 {
@@ -205,11 +186,11 @@ func linkFinding(d, above PCI, why slowness) record.Finding {
 		f.Want = formatLink(speed, width) + " (the port above, " + above.Addr + ", supports no more)"
 	}
 	cost := func() {
-		raw := PCIeGbps(d.Speed, d.Width)
+		raw := record.PCIeGbps(d.Speed, d.Width)
 		if raw <= 0 {
 			return
 		}
-		f.Got += fmt.Sprintf(": %.0f Gb/s raw, about %.0f Gb/s usable", raw, raw*pcieEfficiency)
+		f.Got += fmt.Sprintf(": %.0f Gb/s raw, about %.0f Gb/s usable", raw, raw*record.PCIeEfficiency)
 		if d.PortGbps > 0 && raw < d.PortGbps {
 			f.Got += fmt.Sprintf(", less than the %s Gb/s of its ports", formatNumber(d.PortGbps))
 		}
@@ -238,7 +219,7 @@ func linkFinding(d, above PCI, why slowness) record.Finding {
 			f.Got += "; idle GPUs of the same model are faster"
 		}
 		f.Remedy = "reseat the card and its riser, and check the slot's speed in the BIOS; the cable and fabric are not the cause"
-	case slot && d.Kind == NIC && d.PortGbps > 0 && PCIeGbps(d.Speed, d.Width) < d.PortGbps:
+	case slot && d.Kind == NIC && d.PortGbps > 0 && record.PCIeGbps(d.Speed, d.Width) < d.PortGbps:
 		f.Verdict = record.Warn
 		cost()
 		f.Remedy = "move the card to a slot that is as fast as its ports"

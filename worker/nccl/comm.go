@@ -23,11 +23,9 @@ import (
 	"busbw/collectives"
 )
 
-// Open loads the library and returns its name and version. The error is ErrAbsent, ErrTooOld or an *Error.
-func Open() (Library, error) { return OpenFile("") }
-
-// OpenFile is Open for the library at path. It searches only if path is empty.
-func OpenFile(path string) (l Library, err error) {
+// Open loads the library at path, or searches for it if path is empty, and returns its name and version. The error is
+// ErrAbsent, ErrTooOld or an *Error.
+func Open(path string) (l Library, err error) {
 	if path != "" {
 		if err := load(path); err != nil {
 			return Library{}, err

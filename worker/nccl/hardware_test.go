@@ -58,7 +58,7 @@ func hardware(t *testing.T, out io.Writer) (rows int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	l, err := Open()
+	l, err := Open("")
 	if err != nil {
 		return 0, err
 	}

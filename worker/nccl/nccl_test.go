@@ -31,7 +31,7 @@ func world(t *testing.T, n int, do func(k *Comm, seat *gpu.RankContext) error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(); err != nil {
+	if _, err := Open(""); err != nil {
 		t.Fatal(err)
 	}
 	id, err := NewID()
@@ -195,7 +195,7 @@ func TestMissingRank(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(); err != nil {
+	if _, err := Open(""); err != nil {
 		t.Fatal(err)
 	}
 	id, err := NewID()
@@ -261,7 +261,7 @@ func TestTwoRanksOnOneGPU(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(); err != nil {
+	if _, err := Open(""); err != nil {
 		t.Fatal(err)
 	}
 	id, err := NewID()
@@ -293,7 +293,7 @@ func TestNoContext(t *testing.T) {
 	if _, err := gpu.Open(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(); err != nil {
+	if _, err := Open(""); err != nil {
 		t.Fatal(err)
 	}
 	id, err := NewID()
@@ -311,7 +311,7 @@ func TestAbsent(t *testing.T) {
 	if !gputest.OnFake(t, "../gpu") {
 		return
 	}
-	switch _, err := Open(); {
+	switch _, err := Open(""); {
 	case err == nil:
 		t.Skip("this machine has a real NCCL")
 	case !errors.Is(err, ErrAbsent) || !strings.Contains(err.Error(), "LD_LIBRARY_PATH"):
@@ -369,7 +369,7 @@ func TestAbortBesideCalls(t *testing.T) {
 		return
 	}
 	d, err := gpu.Open()
-	if _, open := Open(); err != nil || open != nil {
+	if _, open := Open(""); err != nil || open != nil {
 		t.Fatal(err, open)
 	}
 	for range 5 {

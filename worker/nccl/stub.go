@@ -9,12 +9,9 @@ import (
 )
 
 // Open fails, because this build has no cgo.
-func Open() (Library, error) {
+func Open(string) (Library, error) {
 	return Library{}, fmt.Errorf("%w: this busbw was built without cgo", ErrAbsent)
 }
-
-// OpenFile fails like Open.
-func OpenFile(string) (Library, error) { return Open() }
 
 // NewID is never reached.
 func NewID() (ID, error) { return ID{}, ErrAbsent }

@@ -57,9 +57,9 @@ func TestEverySourceAgrees(t *testing.T) {
 			if (code == 3) != (c.want == record.Fail) {
 				t.Errorf("check exits with %d", code)
 			}
-			sources := map[string][]record.Finding{"NVML": problems(t, out), "nvidia-smi": capture.Judge(c.smi, 0)}
+			sources := map[string][]record.Finding{"NVML": problems(t, out), "nvidia-smi": judgeText(t, c.smi)}
 			if c.log != "" {
-				sources["kernel log"] = capture.Judge(c.log, 0)
+				sources["kernel log"] = judgeText(t, c.log)
 			}
 			for name, found := range sources {
 				if got := worstProblem(found); got != c.want {
@@ -93,4 +93,13 @@ func TestLostGPUOfATray(t *testing.T) {
 	if found := problems(t, out); len(found) != 1 || found[0].Verdict != record.Fail || found[0].Subject != "GPU 1" {
 		t.Errorf("expected only the lost GPU, got %+v", found)
 	}
+}
+
+func judgeText(t *testing.T, text string) []record.Finding {
+	t.Helper()
+	got, err := capture.Read(strings.NewReader(text), "", 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return got.Findings
 }

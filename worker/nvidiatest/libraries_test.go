@@ -107,7 +107,7 @@ func TestDriverWithoutDevice(t *testing.T) {
 func TestNCCL(t *testing.T) {
 	fetched(t, "")
 	t.Setenv("NCCL_SOCKET_IFNAME", "lo")
-	l, err := nccl.Open()
+	l, err := nccl.Open("")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
+	"busbw/reports/stats"
 )
 
 // openPair opens this node's end of a link test, on its first rank.
@@ -110,7 +111,7 @@ func timePair(p pairRunner, t rdma.Test, count int, seconds float64) (out launch
 		}
 		per := mean(times)
 		out.Warmup += t.Count
-		out.Settled = last > 0 && max(per, last) <= 1.05*min(per, last)
+		out.Settled = last > 0 && stats.Settled(per, last)
 		last = per
 		if out.Settled {
 			break

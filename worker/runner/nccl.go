@@ -80,7 +80,7 @@ func (r *runner) loadNCCL() (err error) {
 			return err
 		}
 	}
-	r.nccl.library, err = nccl.OpenFile(settings.LibraryFile(r.spec.NCCL[settings.LibraryName]))
+	r.nccl.library, err = nccl.Open(settings.LibraryFile(r.spec.NCCL[settings.LibraryName]))
 	return err
 }
 

@@ -6,10 +6,6 @@ import (
 	"busbw/reports/record"
 )
 
-// pcieEfficiency is the share of the PCIe line rate that carries data: 256-byte packets have 24 bytes of overhead,
-// and flow control and acknowledgments take 3 %.
-const pcieEfficiency = 256.0 / 280 * 0.97
-
 // PeerBandwidth returns the bandwidth in GB/s at which each of the given GPUs can send to the others while all do. name is
 // that of the limit (NVLink, XGMI or PCIe), and how explains the value. ok is false with fewer than two GPUs, or if their rates
 // are unknown.
@@ -74,14 +70,14 @@ func peerPCIe(t record.Topology, gpus []int) (name string, gbps float64, how str
 	var link Link
 	for _, i := range gpus {
 		g := t.GPUs[i]
-		if g.PCIeGenMax == nil || g.PCIeWidth == nil || *g.PCIeGenMax < 1 || *g.PCIeGenMax > len(generationSpeeds) {
+		if g.PCIeGenMax == nil || g.PCIeWidth == nil || record.PCIeSpeed(*g.PCIeGenMax) == 0 {
 			return "", 0, "", false
 		}
-		l := Link{generationSpeeds[*g.PCIeGenMax-1], *g.PCIeWidth}
-		if r := l.GBps() * pcieEfficiency; lowest == 0 || r < lowest {
+		l := Link{record.PCIeSpeed(*g.PCIeGenMax), *g.PCIeWidth}
+		if r := l.GBps() * record.PCIeEfficiency; lowest == 0 || r < lowest {
 			at, lowest, link = i, r, l
 		}
 	}
 	return record.PCIeLimit, lowest, fmt.Sprintf("PCIe Gen%d x%d of GPU%d, %.0f %% of its line rate for data",
-		link.Gen(), link.Lanes, at, 100*pcieEfficiency), true
+		link.Gen(), link.Lanes, at, 100*record.PCIeEfficiency), true
 }

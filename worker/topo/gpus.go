@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/rdma"
 	"busbw/reports/record"
 )
 
@@ -86,7 +87,7 @@ func Locate(root fs.FS, g *record.GPU) {
 func readNVIDIAGPU(root fs.FS, address string) record.GPU {
 	g := record.GPU{Vendor: record.NVIDIA, PCI: address,
 		Absent: []string{"nvlinks, fabric, memory, ecc, clocks, counters: only NVML reports these"}}
-	for line := range strings.Lines(readValue(root, "proc/driver/nvidia/gpus", address+"/information")) {
+	for line := range strings.Lines(rdma.ReadAttr(root, "proc/driver/nvidia/gpus", address+"/information")) {
 		switch k, v, _ := strings.Cut(line, ":"); strings.TrimSpace(k) {
 		case "Model":
 			g.Name = strings.TrimSpace(v)
@@ -140,7 +141,7 @@ func readKFD(root fs.FS) kfd {
 // readProperties parses a file of "name number" lines.
 func readProperties(root fs.FS, dir string) map[string]uint64 {
 	out := map[string]uint64{}
-	for line := range strings.Lines(readValue(root, dir, "properties")) {
+	for line := range strings.Lines(rdma.ReadAttr(root, dir, "properties")) {
 		if f := strings.Fields(line); len(f) == 2 {
 			if v, err := strconv.ParseUint(f[1], 10, 64); err == nil {
 				out[f[0]] = v
@@ -155,14 +156,14 @@ func (k kfd) readGPU(root fs.FS, address string) record.GPU {
 	dir := path.Join(pciDevices, address)
 	g := record.GPU{Vendor: record.AMD, PCI: address,
 		Absent: []string{"ecc, clocks, power, counters: busbw does not read these from amdgpu"}}
-	if g.Name = readValue(root, dir, "product_name"); g.Name == "" {
+	if g.Name = rdma.ReadAttr(root, dir, "product_name"); g.Name == "" {
 		g.Name = fmt.Sprintf("AMD GPU, device 0x%04x", ReadDevice(root, address).ID)
 	}
-	g.UUID = readValue(root, dir, "unique_id")
-	if v, err := strconv.ParseUint(readValue(root, dir, "mem_info_vram_total"), 10, 64); err == nil {
+	g.UUID = rdma.ReadAttr(root, dir, "unique_id")
+	if v, err := strconv.ParseUint(rdma.ReadAttr(root, dir, "mem_info_vram_total"), 10, 64); err == nil {
 		g.MemoryBytes = &v
 	}
-	if v, err := strconv.Atoi(readValue(root, dir, "gpu_busy_percent")); err == nil {
+	if v, err := strconv.Atoi(rdma.ReadAttr(root, dir, "gpu_busy_percent")); err == nil {
 		g.UtilisationPct = &v
 	}
 	n := k.node[address]

@@ -126,7 +126,7 @@ func lacksDeviceFile(root fs.FS, g record.GPU) bool {
 		return len(files) > 0 && !rdma.CanUse(root, "dev/dri/"+path.Base(files[0]))
 	}
 	const known = "proc/driver/nvidia/gpus"
-	information := readValue(root, known, g.PCI+"/information")
+	information := rdma.ReadAttr(root, known, g.PCI+"/information")
 	if minor := minorLine.FindStringSubmatch(information); minor != nil {
 		return !rdma.CanUse(root, "dev/nvidia"+minor[1])
 	}

@@ -1,13 +1,14 @@
 package topo
 
 import (
-	"io"
 	"io/fs"
 	"path"
 	"strconv"
 	"strings"
 
+	"busbw/rdma"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 )
 
 // Device is a PCI function, as /sys/bus/pci/devices/ADDRESS shows it. Zero values mean unknown.
@@ -29,31 +30,18 @@ type Link struct {
 	Lanes int
 }
 
-// generationSpeeds lists the GT/s of each PCIe generation, starting with Gen1.
-var generationSpeeds = []float64{2.5, 5, 8, 16, 32, 64, 128}
-
 // Gen returns the PCIe generation, or 0 if unknown.
 func (l Link) Gen() int {
-	for i, s := range generationSpeeds {
-		if l.GTs == s {
-			return i + 1
+	for gen := 1; record.PCIeSpeed(gen) > 0; gen++ {
+		if l.GTs == record.PCIeSpeed(gen) {
+			return gen
 		}
 	}
 	return 0
 }
 
-// GBps returns the rate per direction after line coding, or 0 if unknown. The coding is 8b/10b up to 5 GT/s,
-// 128b/130b up to 32 GT/s, and above that 256-byte flits with 14 bytes of overhead (PCIe base specification).
-func (l Link) GBps() float64 {
-	coding := 128.0 / 130
-	switch {
-	case l.GTs <= 5:
-		coding = 0.8
-	case l.GTs > 32:
-		coding = 242.0 / 256
-	}
-	return l.GTs * coding * float64(l.Lanes) / 8
-}
+// GBps returns the rate per direction after line coding, or 0 if unknown.
+func (l Link) GBps() float64 { return record.PCIeGbps(l.GTs, l.Lanes) / 8 }
 
 const pciDevices = "sys/bus/pci/devices"
 
@@ -86,10 +74,10 @@ func ReadDevice(root fs.FS, address string) Device {
 	}
 	d.Vendor, d.ID = uint16(readHex(root, dir, "vendor")), uint16(readHex(root, dir, "device"))
 	d.Class = uint32(readHex(root, dir, "class"))
-	if n, err := strconv.Atoi(readValue(root, dir, "numa_node")); err == nil && n >= 0 {
+	if n, err := strconv.Atoi(rdma.ReadAttr(root, dir, "numa_node")); err == nil && n >= 0 {
 		d.NUMA = &n
 	}
-	d.CPUs = readValue(root, dir, "local_cpulist")
+	d.CPUs = rdma.ReadAttr(root, dir, "local_cpulist")
 	d.Now = readLink(root, dir, "current")
 	d.Max = readLink(root, dir, "max")
 	return d
@@ -110,7 +98,7 @@ func treePath(link string) []string {
 
 // readLink reads a link; which is "current" or "max".
 func readLink(root fs.FS, dir, which string) Link {
-	return parseLink(readValue(root, dir, which+"_link_speed"), readValue(root, dir, which+"_link_width"))
+	return parseLink(rdma.ReadAttr(root, dir, which+"_link_speed"), rdma.ReadAttr(root, dir, which+"_link_width"))
 }
 
 // parseLink parses a link's speed ("16.0 GT/s PCIe", or "16 GT/s" up to Linux 5.6) and width ("16"). A virtual machine
@@ -126,25 +114,8 @@ func parseLink(speed, width string) (l Link) {
 	return l
 }
 
-// maxFile bounds what is read of a file. Valid files are much smaller.
-const maxFile = 64 << 10
-
-// readValue returns the contents of a file without surrounding white space, or "" if it cannot be read.
-func readValue(root fs.FS, dir, file string) string {
-	f, err := root.Open(path.Join(dir, file))
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, maxFile))
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(b))
-}
-
 func readHex(root fs.FS, dir, file string) uint64 {
-	v, _ := strconv.ParseUint(strings.TrimPrefix(readValue(root, dir, file), "0x"), 16, 32)
+	v, _ := strconv.ParseUint(strings.TrimPrefix(rdma.ReadAttr(root, dir, file), "0x"), 16, 32)
 	return v
 }
 

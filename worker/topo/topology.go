@@ -154,11 +154,11 @@ func readInterfaces(root fs.FS) []record.NIC {
 			continue
 		}
 		n := record.NIC{Name: e.Name(), PCI: d.Address, NUMA: d.NUMA, CPUs: d.CPUs, Layer: naming.Ethernet, Netdev: []string{e.Name()}}
-		if s := readValue(root, dir, "operstate"); s != "" {
+		if s := rdma.ReadAttr(root, dir, "operstate"); s != "" {
 			up := s == "up"
 			n.Up = &up
 		}
-		if mb, err := strconv.ParseFloat(readValue(root, dir, "speed"), 64); err == nil && mb > 0 {
+		if mb, err := strconv.ParseFloat(rdma.ReadAttr(root, dir, "speed"), 64); err == nil && mb > 0 {
 			mb /= 1000
 			n.Gbps = &mb
 		}

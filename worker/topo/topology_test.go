@@ -247,7 +247,7 @@ func TestVirtualFunctions(t *testing.T) {
 	if len(top.NICs) != 8 || top.Virtual != 16 || len(top.Odd) != 0 {
 		t.Errorf("%d adapters, %d virtual functions, odd %q", len(top.NICs), top.Virtual, top.Odd)
 	}
-	if d := ReadDevice(m, gpus[0].PCI); len(d.CPUs) > maxFile {
+	if d := ReadDevice(m, gpus[0].PCI); len(d.CPUs) > 64<<10 {
 		t.Errorf("a file of %d bytes was read", len(d.CPUs))
 	}
 }

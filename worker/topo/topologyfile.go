@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"busbw/rdma"
 )
 
 // virtualTopology is NCCL's default topology file (src/graph/topo.cc).
@@ -13,7 +15,7 @@ const virtualTopology = "var/run/nvidia-topologyd/virtualTopology.xml"
 // TopologyFile returns the path of NCCL's topology file: NCCL_TOPO_FILE from /etc/nccl.conf, or else the default
 // file if it exists, or else "".
 func TopologyFile(root fs.FS) string {
-	for line := range strings.Lines(readValue(root, "etc", "nccl.conf")) {
+	for line := range strings.Lines(rdma.ReadAttr(root, "etc", "nccl.conf")) {
 		if v, ok := strings.CutPrefix(strings.TrimSpace(line), "NCCL_TOPO_FILE="); ok {
 			return strings.Trim(path.Clean(strings.TrimSpace(v)), "/")
 		}

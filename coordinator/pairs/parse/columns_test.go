@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/stats"
 )
 
 // Each kind of table passes when healthy, and flags a bad node even if it is the first.
@@ -35,7 +36,7 @@ func TestKindsOfRows(t *testing.T) {
 			for a := 1; a <= 8; a++ {
 				for b := a + 1; b <= 8; b++ {
 					text += strings.NewReplacer("$a", fmt.Sprint(a), "$b", fmt.Sprint(b), "$v",
-						[]string{c.good, c.bad}[bit(a == bad || b == bad)]).Replace(c.row) + "\n"
+						[]string{c.good, c.bad}[stats.Bit(a == bad || b == bad)]).Replace(c.row) + "\n"
 				}
 			}
 			if got := outcome(t, read(t, text)); got != want {

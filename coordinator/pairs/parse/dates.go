@@ -12,6 +12,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
@@ -76,7 +77,7 @@ func repeatedTests(values []datedValue) (groups [][]datedValue) {
 	keys, twice := map[testKey]bool{}, 0
 	for _, v := range values {
 		if !keys[v.key] {
-			twice += 2 * bit(keys[v.key.reversed()])
+			twice += 2 * stats.Bit(keys[v.key.reversed()])
 			keys[v.key] = true
 		}
 	}
@@ -164,12 +165,12 @@ func holdsDates(t *textio.Table, column int) bool {
 	cells, dates := 0, 0
 	for i := 0; i < len(t.Rows) && cells < enough; i++ {
 		c := t.Rows[i].Cells[column]
-		cells += bit(c != "")
+		cells += stats.Bit(c != "")
 		if v, isNumber := t.Number(c); isNumber {
 			_, ok := textio.ParseDay(c, textio.YearFirst)
-			dates += bit(ok && v >= minStamp && timeHeader.MatchString(t.Columns[column]))
+			dates += stats.Bit(ok && v >= minStamp && timeHeader.MatchString(t.Columns[column]))
 		} else {
-			dates += bit(textio.IsDate(c) && !version.MatchString(c))
+			dates += stats.Bit(textio.IsDate(c) && !version.MatchString(c))
 		}
 	}
 	return 2*dates > cells
@@ -208,7 +209,7 @@ func (r *parser) outdatedRows(t *textio.Table, c columns, ends []entry) (old map
 func isDateHeading(row textio.Row) bool {
 	filled := 0
 	for _, c := range row.Cells {
-		filled += bit(c != "")
+		filled += stats.Bit(c != "")
 	}
 	if filled != 1 {
 		return false
@@ -334,8 +335,8 @@ func (t *draft) hiddenValues() (notes []string) {
 			}
 			hides := low.Value < straggler.SinglePair.Limit(high.Value)
 			for _, node := range []int{low.A, low.B} {
-				repeated[node*t.Rails+low.Rail] += bit(to-from > 1)
-				hidden[node*t.Rails+low.Rail] += bit(hides)
+				repeated[node*t.Rails+low.Rail] += stats.Bit(to-from > 1)
+				hidden[node*t.Rails+low.Rail] += stats.Bit(hides)
 			}
 			if !hides {
 				continue

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"busbw/reports/stats"
 )
 
 const slowNode = "fail 5 48 [node gpu-04] []"
@@ -13,7 +15,7 @@ const slowNode = "fail 5 48 [node gpu-04] []"
 func dayRows(row, date string, gbps int) (rows []string) {
 	for a := 1; a <= 5; a++ {
 		for b := a + 1; b <= 5; b++ {
-			v := []int{48, gbps}[bit(a == 4 || b == 4)]
+			v := []int{48, gbps}[stats.Bit(a == 4 || b == 4)]
 			rows = append(rows, strings.NewReplacer("$d", date, "$a", fmt.Sprint("gpu-0", a), "$b", fmt.Sprint("gpu-0", b),
 				"$v", fmt.Sprint(v)).Replace(row))
 		}

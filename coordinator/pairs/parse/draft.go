@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 	"busbw/reports/textio"
 )
@@ -100,7 +101,7 @@ func (r *parser) inferDirection(t *draft) {
 		}
 		if back >= 0 {
 			twice++
-			differ += bit(t.Bandwidth[back].Value != first.Value)
+			differ += stats.Bit(t.Bandwidth[back].Value != first.Value)
 			copies = append(copies, back)
 		}
 		from = to
@@ -201,7 +202,7 @@ func (t *draft) findUnmeasured() {
 	seen, left := make([]bool, len(t.Nodes)), len(t.Nodes)
 	for i := 0; i < len(t.Bandwidth) && left > 0; i++ {
 		s := &t.Bandwidth[i]
-		left -= bit(!seen[s.A]) + bit(!seen[s.B])
+		left -= stats.Bit(!seen[s.A]) + stats.Bit(!seen[s.B])
 		seen[s.A], seen[s.B] = true, true
 	}
 	for n, name := range t.Nodes {

@@ -8,18 +8,14 @@ import (
 	"strings"
 
 	"busbw/reports/lazyregexp"
+	"busbw/reports/stats"
 )
 
 var (
-	clusterKitHeader  = lazyregexp.New(`^\s*Rank:((?:\s+\d+)+)\s*$`)
-	clusterKitRow     = lazyregexp.New(`^\s*(\d+)\s*\(\s*([^()\s]+)\s*\)\s*:?(.*)$`)
-	clusterKitSummary = lazyregexp.New(`^\s*(?:Minimum|Maximum|Average) (?:bandwidth|latency):\s*\S+\s+(\S+)`)
-	oneDecimal        = lazyregexp.New(`\d+\.\d`)
-	quoted            = lazyregexp.New(`(?m)^[ \t]*[>#][> #]*`)
-	grepLine          = lazyregexp.New(`^(\S+):(?:# Avg bus bandwidth\s*:|(\d{6,})\s)\s*([\d.]+)\s*$`)
-	average           = lazyregexp.New(`^[#\s]*Avg bus bandwidth\s*:\s*([\d.]+)\s*$`)
-	wholeLog          = lazyregexp.New(`nThread|algbw|Out of bounds|Rank +\d`)
-	fromHost          = lazyregexp.New(`CPU\(row\)`)
+	quoted   = lazyregexp.New(`(?m)^[ \t]*[>#][> #]*`)
+	grepLine = lazyregexp.New(`^(\S+):(?:# Avg bus bandwidth\s*:|(\d{6,})\s)\s*([\d.]+)\s*$`)
+	average  = lazyregexp.New(`^[#\s]*Avg bus bandwidth\s*:\s*([\d.]+)\s*$`)
+	wholeLog = lazyregexp.New(`nThread|algbw|Out of bounds|Rank +\d`)
 )
 
 // isGrepOutput reports whether text is an excerpt of two-node logs. That is either grep's output for files named
@@ -75,7 +71,7 @@ func rewriteExcerpts(text []byte) []byte {
 		if m := grepLine.FindStringSubmatch(line); m != nil && len(path.Base(m[1])) < 256 &&
 			(m[2] == "" || strings.Contains(m[1], "bw")) {
 			if ends, ok := pairInFileName(path.Base(m[1])); ok {
-				line = fmt.Sprintln(ends[0], ends[1], m[3], []string{"GB/s", "MB/s"}[bit(m[2] != "")])
+				line = fmt.Sprintln(ends[0], ends[1], m[3], []string{"GB/s", "MB/s"}[stats.Bit(m[2] != "")])
 			}
 		}
 		out = append(out, line...)

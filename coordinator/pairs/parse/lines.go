@@ -9,6 +9,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/stats"
 	"busbw/reports/textio"
 )
 
@@ -112,7 +113,7 @@ func (r *parser) parseLine(n int, text string) error {
 		gbps, t.WrongData = pairs.FailedGBps, append(t.WrongData, [2]string{from, to})
 	}
 	two := strings.Contains(body, "<->") || strings.Contains(body, "<=>") || strings.Contains(body, "↔")
-	t.arrows += bit(!two && (strings.Contains(body, "->") || strings.Contains(body, "→")))
+	t.arrows += stats.Bit(!two && (strings.Contains(body, "->") || strings.Contains(body, "→")))
 	if err := t.add(entry{from, to, gbps, r.rail, strings.TrimSpace(remark), endsWithFailure(rest)}); err != nil {
 		return fmt.Errorf("line %d: %w", n, err)
 	}
@@ -208,7 +209,7 @@ func (r *parser) pickBandwidth(f []string) (float64, bool) {
 			continue
 		}
 		v, ok := r.parseGBps(strings.Replace(w, ".", r.decimalMark(), 1))
-		k := 1 + bit(strings.Contains(w, "."))
+		k := 1 + stats.Bit(strings.Contains(w, "."))
 		if m[2] != "" && ok {
 			k = 3
 		} else if i+1 < len(f) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/stats"
 )
 
 // bridgedMatrix returns a matrix of GPUs bridged in pairs: first GB/s between 0 and 1, others within the other
@@ -15,7 +16,7 @@ func bridgedMatrix(n int, quote string, first, others int) string {
 	for a := range n {
 		text += fmt.Sprint("\n"+quote, a)
 		for b := range n {
-			text += fmt.Sprint(" ", []int{20, others, first}[bit(a/2 == b/2)+bit(a < 2 && b < 2)])
+			text += fmt.Sprint(" ", []int{20, others, first}[stats.Bit(a/2 == b/2)+stats.Bit(a < 2 && b < 2)])
 		}
 	}
 	return text
@@ -78,7 +79,7 @@ func TestBoards(t *testing.T) {
 		for a := range c.n {
 			text += fmt.Sprint("\n", a)
 			for b := range c.n {
-				text += " " + []string{c.others, c.gpu3, "N/A"}[max(bit(a == 3 || b == 3), 2*bit(a == b))]
+				text += " " + []string{c.others, c.gpu3, "N/A"}[max(stats.Bit(a == 3 || b == 3), 2*stats.Bit(a == b))]
 			}
 		}
 		if got := outcome(t, read(t, text)); got != c.want {
@@ -105,9 +106,9 @@ func TestZerosOfMatrices(t *testing.T) {
 		want string
 		n    int
 	}{
-		{func(i, j int) string { return [...]string{"48", "0"}[bit(i == j || i == 3 || j == 3)] }, "node d", 15},
-		{func(i, j int) string { return [...]string{"48", "0"}[bit(i >= j)] }, "", 15},
-		{func(i, j int) string { return [...]string{"0", "48"}[bit(i+j == 5)] }, "", 3},
+		{func(i, j int) string { return [...]string{"48", "0"}[stats.Bit(i == j || i == 3 || j == 3)] }, "node d", 15},
+		{func(i, j int) string { return [...]string{"48", "0"}[stats.Bit(i >= j)] }, "", 15},
+		{func(i, j int) string { return [...]string{"0", "48"}[stats.Bit(i+j == 5)] }, "", 3},
 	} {
 		table := read(t, matrix(c.cell))
 		r, err := pairs.Judge(table, pairs.Limits{})

@@ -73,7 +73,7 @@ func FromRuns(results []record.Result, cuts ...TruncatedRun) Runs {
 			out.addFailure(k[0], what, r.Error, name, "a result")
 			failed = append(failed, pairRun{name: k[0], ends: ends})
 			continue
-		case r.Wrong != nil && *r.Wrong > 0:
+		case r.HasWrongData():
 			out.addFailure(k[0], what, fmt.Sprintf("%d wrong elements at %d B", *r.Wrong, r.Bytes), name, pairs.CorrectData)
 			invalid[k] = true
 		case why != "":
@@ -82,7 +82,7 @@ func FromRuns(results []record.Result, cuts ...TruncatedRun) Runs {
 		}
 		if invalid[k] {
 			delete(runs, k)
-			failed = append(failed, pairRun{name: k[0], ends: ends, wrong: r.Wrong != nil && *r.Wrong > 0})
+			failed = append(failed, pairRun{name: k[0], ends: ends, wrong: r.HasWrongData()})
 			continue
 		}
 		v := busbw(r)

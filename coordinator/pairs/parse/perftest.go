@@ -15,6 +15,7 @@ import (
 	"busbw/reports/imports"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
@@ -103,7 +104,7 @@ func commonSize(list []perfPair, runs map[string]perfRun) (size int64) {
 	count, often := map[int64]int{}, 0
 	for _, p := range list {
 		for b := range runs[p.run].gbps {
-			count[b] += bit(runs[p.run].failed == "")
+			count[b] += stats.Bit(runs[p.run].failed == "")
 			often = max(often, count[b])
 		}
 	}
@@ -336,7 +337,7 @@ func pairOfCall(c *imports.PerfCall, label perfPair, otherDevice string) perfPai
 	if label.nodes[0] != "" && (c.Host == "" || c.Peer == "" || isAddress(c.Host) || isAddress(c.Peer)) {
 		p.nodes, p.guessed = label.nodes, p.nodes[0] != label.nodes[0] && p.nodes[1] != label.nodes[1]
 	} else if (c.Host == "" || c.Peer == "") && isAddress(c.Ports[0]) && isAddress(c.Ports[1]) {
-		p.nodes[bit(c.Server)], p.nodes[bit(!c.Server)] = cmp.Or(c.Host, c.Ports[0]), c.Ports[1]
+		p.nodes[stats.Bit(c.Server)], p.nodes[stats.Bit(!c.Server)] = cmp.Or(c.Host, c.Ports[0]), c.Ports[1]
 	}
 	for i := range p.devices {
 		p.devices[i] = cmp.Or(p.devices[i], label.devices[i], c.Device, label.devices[1-i])

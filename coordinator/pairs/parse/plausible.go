@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/reports/lazyregexp"
+	"busbw/reports/stats"
 )
 
 // Two words and a number begin the lines of many texts: link lists, counters, tables of sizes and times. Without a
@@ -49,7 +50,7 @@ func looksMeasured(word string) bool {
 // countWords returns how many of the words are neither numbers nor units of bandwidth.
 func countWords(words []string) (n int) {
 	for _, w := range words {
-		n += bit(!numberWithUnit.MatchString(strings.TrimPrefix(w, "-")) && !unitWord.MatchString(w))
+		n += stats.Bit(!numberWithUnit.MatchString(strings.TrimPrefix(w, "-")) && !unitWord.MatchString(w))
 	}
 	return n
 }

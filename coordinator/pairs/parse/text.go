@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/stats"
 	"busbw/reports/textio"
 )
 
@@ -149,7 +150,7 @@ func hasNumberedNodes(tables []*pairs.Table) bool {
 	for _, t := range tables {
 		for _, n := range t.Nodes {
 			all++
-			with += bit(strings.ContainsAny(n, "0123456789") && strings.Trim(n, "0123456789.") != "")
+			with += stats.Bit(strings.ContainsAny(n, "0123456789") && strings.Trim(n, "0123456789.") != "")
 		}
 	}
 	return 2*with > all
@@ -241,14 +242,6 @@ func (r *parser) parseBlock(t *textio.Table) error {
 
 func (r *parser) skipLine(line int, text, why string) {
 	r.skipped.Add("", fmt.Sprintf("skipped line %d (%s): %.80q", line, why, text))
-}
-
-// bit returns 1 if b is true, and 0 otherwise.
-func bit(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // maxSniff is how many leading bytes of a text are searched for the program that printed it.

@@ -13,6 +13,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 func read(t *testing.T, text string) *pairs.Table {
@@ -207,7 +208,7 @@ func BenchmarkLargeTable(b *testing.B) {
 				text.WriteString(" -")
 				continue
 			}
-			fmt.Fprintf(&text, " %.2f", 48+random.NormFloat64()/4-24*float64(bit(from == 7 || to == 7)))
+			fmt.Fprintf(&text, " %.2f", 48+random.NormFloat64()/4-24*float64(stats.Bit(from == 7 || to == 7)))
 		}
 	}
 	for b.Loop() {

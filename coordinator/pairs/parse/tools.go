@@ -10,6 +10,14 @@ import (
 	"busbw/reports/lazyregexp"
 )
 
+var (
+	clusterKitHeader  = lazyregexp.New(`^\s*Rank:((?:\s+\d+)+)\s*$`)
+	clusterKitRow     = lazyregexp.New(`^\s*(\d+)\s*\(\s*([^()\s]+)\s*\)\s*:?(.*)$`)
+	clusterKitSummary = lazyregexp.New(`^\s*(?:Minimum|Maximum|Average) (?:bandwidth|latency):\s*\S+\s+(\S+)`)
+	oneDecimal        = lazyregexp.New(`\d+\.\d`)
+	fromHost          = lazyregexp.New(`CPU\(row\)`)
+)
+
 // normalizeMatrices rewrites matrices whose rows and columns are labelled differently as N×N tables: those of
 // ClusterKit, and nvbandwidth's row of host copies. Other text is unchanged.
 func normalizeMatrices(text []byte) []byte {

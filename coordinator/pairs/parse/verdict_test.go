@@ -8,6 +8,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 func TestOperatorsTable(t *testing.T) {
@@ -140,7 +141,7 @@ func TestIsolatedPaths(t *testing.T) {
 func everyPair(n int, row, usual, other string, odd func(a, b int) bool) (text string) {
 	for b := range n {
 		for a := range b {
-			text += fmt.Sprintf(row+"\n", a, b, []string{usual, other}[bit(odd(a, b))])
+			text += fmt.Sprintf(row+"\n", a, b, []string{usual, other}[stats.Bit(odd(a, b))])
 		}
 	}
 	return text

@@ -328,7 +328,7 @@ func (s *Reader) emitRows(base record.Result, blk *block, run *runRows, c *infer
 			if r.iterations > 0 {
 				out.Stated.Iterations = r.iterations
 			}
-			if blk.layout.delta && out.Wrong != nil && *out.Wrong > 0 {
+			if blk.layout.delta && out.HasWrongData() {
 				out.Notes = append(slices.Clip(out.Notes),
 					fmt.Sprintf("wrong data; this version prints the largest difference, %g, instead of a count", x.wrong.Value))
 			}

@@ -111,7 +111,7 @@ func (s *namedReader) addBusbwRow(o *token.Object) {
 	if at, known := s.busbw.runs[key]; known && at < len(s.Runs) {
 		w := &s.Runs[at]
 		w.Rows++
-		w.Failed = w.Failed || r.Wrong != nil && *r.Wrong > 0
+		w.Failed = w.Failed || r.HasWrongData()
 		if w.Ranks[0] != r.Ranks { // the table has several scopes
 			w.Ranks = [2]int{min(w.Ranks[0], r.Ranks), max(w.Ranks[1], r.Ranks)}
 		}
