@@ -11,8 +11,6 @@ linters:
   exclusions:
     rules:
       - {path: _test\.go, linters: [lll]} # lines of other programs' output
-      - linters: [gocyclo] # older functions, of which only the signature has changed
-        text: '`(Learn|pointOf|checkMemlock|GPUDirectRDMA|judgeModule|NVLinks|linkFinding|stateFinding|Subnet)`'
 issues:
   new-from-rev: 133c6168
   max-issues-per-linter: 0

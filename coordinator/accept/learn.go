@@ -3,6 +3,7 @@ package accept
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -38,47 +39,10 @@ func Learn(name string, results []record.Result, margin float64) (*Profile, []st
 		l.Unit, l.Source = "GB/s", source
 		p.Limits = append(p.Limits, l)
 	}
-	type key struct {
-		test, scope, memory, engine, link string
-		ranks                             int
-	}
-	largest := map[key][]record.Result{}
-	for _, r := range results {
-		k := key{r.Op, r.Scope, r.Memory, r.Engine, r.Link, r.Ranks}
-		if r.Scope == pairs.Scope || len(r.Seconds) == 0 || r.Error != "" || r.HasWrongData() || r.Source == "" {
-			continue
-		}
-		if r.OnNCCL() && r.Engine != record.NCCLEngine { // registered buffers, which an acceptance does not use
-			continue
-		}
-		if r.Variant() != "" { // an acceptance does not measure that way
-			continue
-		}
-		if !slices.Contains([]string{record.IntraScope, record.CrossScope, record.GlobalScope}, r.Scope) {
-			continue
-		}
-		if _, err := collectives.ParseOp(r.Op); err != nil {
-			continue
-		}
-		switch old := largest[k]; {
-		case old == nil || r.Bytes > old[0].Bytes:
-			largest[k] = []record.Result{r}
-		case r.Bytes == old[0].Bytes:
-			largest[k] = append(old, r)
-		}
-	}
-	var ks []key
-	for k := range largest {
-		ks = append(ks, k)
-	}
-	slices.SortFunc(ks, func(a, b key) int {
-		return cmp.Or(cmp.Compare(a.test, b.test), cmp.Compare(a.scope, b.scope), cmp.Compare(a.memory, b.memory),
-			cmp.Compare(a.engine, b.engine), cmp.Compare(a.link, b.link), cmp.Compare(a.ranks, b.ranks))
-	})
-	for _, k := range ks {
-		r := largest[k][0]
+	for _, same := range largestSizes(results) {
+		r := same[0]
 		p.Ranks = max(p.Ranks, r.Ranks*r.Groups/max(1, r.Nodes))
-		vs, uncertainty := learningSamples(largest[k])
+		vs, uncertainty := learningSamples(same)
 		if len(vs) == 0 {
 			continue
 		}
@@ -89,41 +53,86 @@ func Learn(name string, results []record.Result, margin float64) (*Profile, []st
 		add(l, vs, uncertainty)
 	}
 	learnDevices(results, add)
-	if t, _, err := pairs.FromResults(results); err == nil {
-		rep, err := pairs.Judge(t, pairs.Limits{})
-		if err != nil {
-			return nil, nil, err
-		}
-		if len(rep.Culprits) > 0 && len(t.Nodes) >= minPeers {
-			c := rep.Culprits[0]
-			return nil, nil, fmt.Errorf("%w %s: these results are not from healthy nodes: %s: %s", ErrProfile, name, c.Kind, c.Subject())
-		}
-		in := Input{Results: results, Table: t}
-		for _, lv := range rep.Levels {
-			var vs []float64
-			for _, s := range t.Bandwidth {
-				if s.Direction == lv.Direction {
-					vs = append(vs, s.Value)
-				}
-			}
-			l := Limit{Test: pairTest, Memory: limitMemory(in.memory()), Bytes: Size(pairBytes(results))}
-			if lv.Direction == pairs.Both {
-				l.Test = bothWaysTest
-			}
-			if slices.Contains(links(), in.link()) {
-				l.Link = in.link()
-			}
-			if in.link() == record.LinkNCCL {
-				l.Engine = record.NCCLEngine
-			}
-			add(l, vs, 0)
-		}
+	if err := learnPairs(name, results, add); err != nil {
+		return nil, nil, err
 	}
 	if len(p.Limits) == 0 {
 		return nil, nil, fmt.Errorf("%w %s: these results yield no limit; expected results of busbw run, "+
 			"pairs or accept on healthy nodes", ErrProfile, name)
 	}
 	return p, warnings, p.validate()
+}
+
+// isLearnable reports whether a result is a valid collective, measured as an acceptance measures it.
+func isLearnable(r *record.Result) bool {
+	_, err := collectives.ParseOp(r.Op)
+	isCollective := err == nil && slices.Contains([]string{record.IntraScope, record.CrossScope, record.GlobalScope}, r.Scope)
+	valid := len(r.Seconds) > 0 && r.Error == "" && !r.HasWrongData() && r.Source != ""
+	registeredBuffers := r.OnNCCL() && r.Engine != record.NCCLEngine
+	return isCollective && valid && !registeredBuffers && r.Variant() == ""
+}
+
+// largestSizes returns the results of the largest size for each collective and its conditions, in a fixed order.
+func largestSizes(results []record.Result) [][]record.Result {
+	type key struct {
+		test, scope, memory, engine, link string
+		ranks                             int
+	}
+	largest := map[key][]record.Result{}
+	for _, r := range results {
+		if !isLearnable(&r) {
+			continue
+		}
+		k := key{r.Op, r.Scope, r.Memory, r.Engine, r.Link, r.Ranks}
+		switch old := largest[k]; {
+		case old == nil || r.Bytes > old[0].Bytes:
+			largest[k] = []record.Result{r}
+		case r.Bytes == old[0].Bytes:
+			largest[k] = append(old, r)
+		}
+	}
+	return slices.SortedFunc(maps.Values(largest), func(x, y []record.Result) int {
+		a, b := &x[0], &y[0]
+		return cmp.Or(cmp.Compare(a.Op, b.Op), cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Memory, b.Memory),
+			cmp.Compare(a.Engine, b.Engine), cmp.Compare(a.Link, b.Link), cmp.Compare(a.Ranks, b.Ranks))
+	})
+}
+
+// learnPairs adds a limit for each direction of the pair tests, if there are any. It refuses results with a slow part.
+func learnPairs(name string, results []record.Result, add func(Limit, []float64, float64)) error {
+	t, _, err := pairs.FromResults(results)
+	if err != nil {
+		return nil
+	}
+	rep, err := pairs.Judge(t, pairs.Limits{})
+	if err != nil {
+		return err
+	}
+	if len(rep.Culprits) > 0 && len(t.Nodes) >= minPeers {
+		c := rep.Culprits[0]
+		return fmt.Errorf("%w %s: these results are not from healthy nodes: %s: %s", ErrProfile, name, c.Kind, c.Subject())
+	}
+	in := Input{Results: results, Table: t}
+	for _, lv := range rep.Levels {
+		var vs []float64
+		for _, s := range t.Bandwidth {
+			if s.Direction == lv.Direction {
+				vs = append(vs, s.Value)
+			}
+		}
+		l := Limit{Test: pairTest, Memory: limitMemory(in.memory()), Bytes: Size(pairBytes(results))}
+		if lv.Direction == pairs.Both {
+			l.Test = bothWaysTest
+		}
+		if slices.Contains(links(), in.link()) {
+			l.Link = in.link()
+		}
+		if in.link() == record.LinkNCCL {
+			l.Engine = record.NCCLEngine
+		}
+		add(l, vs, 0)
+	}
+	return nil
 }
 
 // learningSamples returns the bandwidths that a limit on this test will judge: one per node for the intra scope,

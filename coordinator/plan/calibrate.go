@@ -263,28 +263,14 @@ func pointOf(f *record.Measurement) (path string, p point, err error) {
 	if f.Ranks < 2 || f.Ranks > maxRanks || f.Bytes < 1 {
 		return "", p, fmt.Errorf("results of 0 B, of one rank or of more than %d", maxRanks)
 	}
-	path = f.Scope
-	switch {
-	case path == "" && f.IsImported():
-		return "", p, errors.New("logs that do not list all ranks with their hosts")
-	case path != record.IntraScope && path != record.CrossScope && path != record.GlobalScope:
-		return "", p, fmt.Errorf("results of scope %q", path)
-	case path == record.GlobalScope && f.Nodes == 1:
-		path = record.IntraScope
-	case path == record.GlobalScope && f.Nodes == f.Ranks:
-		path = record.CrossScope
+	if path, err = pathOf(f); err != nil {
+		return "", p, err
 	}
 	if path == record.GlobalScope && f.IsImported() && p.algorithm != "ring" && p.algorithm != "chain" {
 		return "", p, fmt.Errorf("logs of %s over all ranks: it does not use a ring, so a single path cannot model it", p.op)
 	}
 	p.ranks, p.bytes, p.seconds, p.crossNode = f.Ranks, f.Bytes, f.Stats.Median, path == record.CrossScope
-	chunk, channels := int64(512<<10), 1
-	if n, err := strconv.ParseInt(f.Config[ncclenv.BuffSizeName], 10, 64); err == nil && n >= 8 && n <= 1<<40 {
-		chunk = n / 8
-	}
-	if n, err := strconv.Atoi(f.Config[ncclenv.MinCTAsName]); err == nil && n >= 1 && n <= maxChannels {
-		channels = n
-	}
+	chunk, channels := chunkAndChannels(f.Config)
 	params := collectives.Params{Ranks: p.ranks, Channels: channels, OnDevices: ranOnDevices(&f.Result)}
 	if p.crossNode {
 		params.Nodes = mapRanks(p.ranks, func(r int) int { return r })
@@ -301,6 +287,35 @@ func pointOf(f *record.Measurement) (path string, p point, err error) {
 	}
 	_, p.message = s.Shape().Span(p.op, 0, p.bytes, 1)
 	return path, p, nil
+}
+
+// pathOf returns the path that a measurement used. A group of all ranks may use only one.
+func pathOf(f *record.Measurement) (string, error) {
+	switch {
+	case f.Scope == "" && f.IsImported():
+		return "", errors.New("logs that do not list all ranks with their hosts")
+	case f.Scope == record.IntraScope || f.Scope == record.CrossScope:
+		return f.Scope, nil
+	case f.Scope != record.GlobalScope:
+		return "", fmt.Errorf("results of scope %q", f.Scope)
+	case f.Nodes == 1:
+		return record.IntraScope, nil
+	case f.Nodes == f.Ranks:
+		return record.CrossScope, nil
+	}
+	return record.GlobalScope, nil
+}
+
+// chunkAndChannels returns the chunk size in bytes and the number of channels that a result's variables give.
+func chunkAndChannels(config map[string]string) (chunk int64, channels int) {
+	chunk, channels = 512<<10, 1
+	if n, err := strconv.ParseInt(config[ncclenv.BuffSizeName], 10, 64); err == nil && n >= 8 && n <= 1<<40 {
+		chunk = n / 8
+	}
+	if n, err := strconv.Atoi(config[ncclenv.MinCTAsName]); err == nil && n >= 1 && n <= maxChannels {
+		channels = n
+	}
+	return chunk, channels
 }
 
 // fit fits a path once per operation, algorithm and rank count, and once per rank count over all algorithms.

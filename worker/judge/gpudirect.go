@@ -41,28 +41,7 @@ const (
 // transfer is.
 func GPUDirectRDMA(d GPUDirect) []record.Finding {
 	f := record.Finding{ID: findingid.GPUDirect, Node: d.Node, Subject: cmp.Or(d.Subject, "GPUDirect RDMA"),
-		Verdict: record.Unknown, Want: "GPU memory can be registered with the NIC"}
-	addEvidence := func(name string, b *bool, state string) {
-		if b == nil {
-			return
-		}
-		if !*b {
-			state = "not " + state
-		}
-		f.Evidence = append(f.Evidence, d.evidence(name, state))
-	}
-	addEvidence("nvidia_peermem", d.Module, "loaded")
-	addEvidence("memory_peers", d.Registered, "registered")
-	addEvidence("dma-buf", d.DMABuf, "exported")
-	if d.NCCL != "" {
-		f.Evidence = append(f.Evidence, d.evidence("NCCL version", d.NCCL))
-	}
-	if len(d.Disabled) > 0 {
-		f.Evidence = append(f.Evidence, d.evidence("disabled for", joinNames(d.Disabled)))
-	}
-	is := func(b *bool, v bool) bool { return b != nil && *b == v }
-	off := len(d.Disabled) > 0
-	const load = "load nvidia_peermem (modprobe, and at boot), or use a driver and kernel (5.12 and later) with dma-buf"
+		Verdict: record.Unknown, Want: "GPU memory can be registered with the NIC", Evidence: d.allEvidence()}
 	switch {
 	case d.Obstacle == NoCUDA:
 		f.Got = "not tested: " + d.Why
@@ -73,20 +52,58 @@ func GPUDirectRDMA(d GPUDirect) []record.Finding {
 		f.Remedy = "check nvidia-smi, the fabric manager and the kernel log, and stop other processes on the GPUs"
 	case d.Obstacle == PortNotOpened:
 		f.Got, f.Remedy = "not tested: "+d.Why, "fix what prevents opening the port"
-	case d.Proved != nil && *d.Proved:
+	case is(d.Proved, true):
 		f.Verdict, f.Got = record.Pass, "GPU memory was registered ("+cmp.Or(d.How, "method not reported")+")"
 	case d.Proved != nil:
-		f.Verdict, f.Got, f.Remedy = record.Fail, "registration failed: "+d.Why, load
+		f.Verdict, f.Got, f.Remedy = record.Fail, "registration failed: "+d.Why, loadPeermem
 		if is(d.Module, true) {
 			f.Remedy = "nvidia_peermem is loaded: check that it has registered (/sys/kernel/mm/memory_peers) and was built " +
 				"against these RDMA drivers, or use dma-buf"
 		}
+	default:
+		d.judgeSigns(&f)
+	}
+	return []record.Finding{f}
+}
+
+const loadPeermem = "load nvidia_peermem (modprobe, and at boot), or use a driver and kernel (5.12 and later) with dma-buf"
+
+// is reports whether b is known to be v.
+func is(b *bool, v bool) bool { return b != nil && *b == v }
+
+func (d GPUDirect) allEvidence() (all []record.Evidence) {
+	addEvidence := func(name string, b *bool, state string) {
+		if b == nil {
+			return
+		}
+		if !*b {
+			state = "not " + state
+		}
+		all = append(all, d.evidence(name, state))
+	}
+	addEvidence("nvidia_peermem", d.Module, "loaded")
+	addEvidence("memory_peers", d.Registered, "registered")
+	addEvidence("dma-buf", d.DMABuf, "exported")
+	if d.NCCL != "" {
+		all = append(all, d.evidence("NCCL version", d.NCCL))
+	}
+	if len(d.Disabled) > 0 {
+		all = append(all, d.evidence("disabled for", joinNames(d.Disabled)))
+	}
+	return all
+}
+
+// judgeSigns judges by the modules and NCCL's log, for want of an attempt to register GPU memory.
+func (d GPUDirect) judgeSigns(f *record.Finding) {
+	off := len(d.Disabled) > 0
+	moduleInDoubt := is(d.Module, false) || is(d.Registered, false)
+	switch {
 	case d.Used && !off:
 		f.Verdict, f.Got = record.Pass, "in use (GDRDMA)"
 	case is(d.Module, false) && !is(d.Registered, true) && !is(d.DMABuf, true):
 		f.Verdict = record.Fail
 		f.Got = "module missing: neither nvidia_peermem nor nv_peer_mem is loaded; RDMA may still work through host memory"
-		f.Remedy = load
+		f.Remedy = loadPeermem
 		if d.DMABuf == nil && !off && d.NCCL != "" {
 			f.Got += " (dma-buf support is not reported)"
 		}
@@ -97,7 +114,7 @@ func GPUDirectRDMA(d GPUDirect) []record.Finding {
 		if is(d.DMABuf, true) {
 			f.Verdict = record.Warn
 		}
-	case d.Staged && !d.Used && !off && !is(d.Module, false) && !is(d.Registered, false):
+	case d.Staged && !d.Used && !off && !moduleInDoubt:
 		f.Verdict, f.Got, f.Remedy = record.Warn, nccllog.StagedChannels, nccllog.StagedRemedy
 	case off && !d.TooFar && is(d.Module, true) && nccllog.MissesPeermem(d.NCCL):
 		f.Verdict, f.Got = record.Fail, "software mismatch: the module is loaded, but NCCL "+d.NCCL+" looks for its old name"
@@ -114,5 +131,4 @@ func GPUDirectRDMA(d GPUDirect) []record.Finding {
 	default:
 		f.Got = "no evidence either way"
 	}
-	return []record.Finding{f}
 }

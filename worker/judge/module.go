@@ -109,18 +109,7 @@ func judgeModule(m Module) []record.Finding {
 	if m.State == "" && m.Phys == "" {
 		f.Got = "module or link readings only, no link state"
 	}
-	if (m.Opcode != "" && m.Opcode != "0" || strings.Contains(m.Advice, "Bad signal")) && !m.isDisabled() {
-		v := record.Warn
-		if !up && m.Opcode != "" && m.Opcode != "0" {
-			v = record.Fail
-		}
-		f.Evidence = append(f.Evidence, m.evidence("Status Opcode", m.Opcode+" "+m.Advice))
-		remedy := cmp.Or(m.Advice, moduleRemedy)
-		if strings.TrimSuffix(remedy, ".") == "Bad signal integrity" { // not a remedy
-			remedy = moduleRemedy
-		}
-		flag(v, "the port reports: "+cmp.Or(m.Advice, "opcode "+m.Opcode), remedy)
-	}
+	m.judgeOpcode(&f)
 	switch {
 	case m.State == "" && m.Phys == "" && m.Measured():
 		f.Evidence[0] = m.evidence("State", "not reported")
@@ -137,31 +126,64 @@ func judgeModule(m Module) []record.Finding {
 		flag(record.Fail, "the link is not up", "check that the cable or module is seated, and check the remote port")
 	}
 	if up {
-		both := m.Enabled
-		if len(m.Cable) > 0 && len(m.Enabled) > 0 {
-			both = nil
-			for _, s := range m.Enabled {
-				if _, g := fastestSpeed([]string{s}); g > 0 && strings.Contains(" "+strings.Join(m.Cable, " ")+" ", " "+s+" ") {
-					both = append(both, s)
-				}
+		m.judgeSpeed(&f)
+	}
+	m.judgeErrorRates(&f)
+	if !passive {
+		m.judgeElectronics(&f)
+	}
+	return []record.Finding{f}
+}
+
+// judgeOpcode judges the port's own diagnosis.
+func (m Module) judgeOpcode(f *record.Finding) {
+	hasOpcode := m.Opcode != "" && m.Opcode != "0"
+	if m.isDisabled() || !hasOpcode && !strings.Contains(m.Advice, "Bad signal") {
+		return
+	}
+	v := record.Warn
+	if hasOpcode && !m.isUp() {
+		v = record.Fail
+	}
+	f.Evidence = append(f.Evidence, m.evidence("Status Opcode", m.Opcode+" "+m.Advice))
+	remedy := cmp.Or(m.Advice, moduleRemedy)
+	if strings.TrimSuffix(remedy, ".") == "Bad signal integrity" { // not a remedy
+		remedy = moduleRemedy
+	}
+	addProblem(f, v, "the port reports: "+cmp.Or(m.Advice, "opcode "+m.Opcode), remedy)
+}
+
+// judgeSpeed judges the speed and width of a link that is up.
+func (m Module) judgeSpeed(f *record.Finding) {
+	both := m.Enabled
+	if len(m.Cable) > 0 && len(m.Enabled) > 0 {
+		both = nil
+		for _, s := range m.Enabled {
+			if _, g := fastestSpeed([]string{s}); g > 0 && strings.Contains(" "+strings.Join(m.Cable, " ")+" ", " "+s+" ") {
+				both = append(both, s)
 			}
-		}
-		if best, g := fastestSpeed(both); g > 0 && m.Gbps > 0 && m.Gbps < g*0.99 && !isSplitCable(m, g) {
-			f.Want = best
-			v := record.Fail
-			if m.Layer == naming.Ethernet { // Ethernet switches are often slower than NICs and cables
-				v = record.Warn
-			}
-			who := "both the port and the cable support"
-			if len(m.Cable) == 0 {
-				who = "the port supports"
-			}
-			flag(v, fmt.Sprintf("slower than %s, which %s", best, who), moduleRemedy+"; also compare the speeds enabled at the remote port")
-		}
-		if strings.EqualFold(m.Width, "1x") && m.Layer != naming.Ethernet { // 10G, 25G and other Ethernet links have one lane by design
-			flag(record.Fail, "only one lane is active", moduleRemedy)
 		}
 	}
+	if best, g := fastestSpeed(both); g > 0 && m.Gbps > 0 && m.Gbps < g*0.99 && !isSplitCable(m, g) {
+		f.Want = best
+		v := record.Fail
+		if m.Layer == naming.Ethernet { // Ethernet switches are often slower than NICs and cables
+			v = record.Warn
+		}
+		who := "both the port and the cable support"
+		if len(m.Cable) == 0 {
+			who = "the port supports"
+		}
+		addProblem(f, v, fmt.Sprintf("slower than %s, which %s", best, who),
+			moduleRemedy+"; also compare the speeds enabled at the remote port")
+	}
+	if strings.EqualFold(m.Width, "1x") && m.Layer != naming.Ethernet { // 10G, 25G and other Ethernet links have one lane by design
+		addProblem(f, record.Fail, "only one lane is active", moduleRemedy)
+	}
+}
+
+// judgeErrorRates judges the bit error rates.
+func (m Module) judgeErrorRates(f *record.Finding) {
 	for _, b := range []struct {
 		name string
 		v    *float64
@@ -172,23 +194,24 @@ func judgeModule(m Module) []record.Finding {
 		f.Evidence = append(f.Evidence, m.evidence(b.name, fmt.Sprintf("%.0e", *b.v)))
 		switch {
 		case *b.v > failBER:
-			flag(record.Fail, fmt.Sprintf("%s %s is above %.0e (InfiniBand specification)", b.name,
+			addProblem(f, record.Fail, fmt.Sprintf("%s %s is above %.0e (InfiniBand specification)", b.name,
 				formatBER(*b.v, failBER), failBER), moduleRemedy)
 		case *b.v > warnBER:
-			flag(record.Warn, fmt.Sprintf("%s %s is above %.0e (the vendors' limit for cables)", b.name,
+			addProblem(f, record.Warn, fmt.Sprintf("%s %s is above %.0e (the vendors' limit for cables)", b.name,
 				formatBER(*b.v, warnBER), warnBER), moduleRemedy)
 		}
 	}
-	if passive {
-		return []record.Finding{f}
-	}
-	m.judgeGauges(&f)
+}
+
+// judgeElectronics judges the gauges, temperature and signal of a module that is not known to be passive.
+func (m Module) judgeElectronics(f *record.Finding) {
+	m.judgeGauges(f)
 	if m.Temperature != nil && *m.Temperature > maxModuleC {
-		flag(record.Warn, fmt.Sprintf("the module is at %s °C (the usual limit is 70–75 °C)", formatNumber(*m.Temperature)),
+		addProblem(f, record.Warn, fmt.Sprintf("the module is at %s °C (the usual limit is 70–75 °C)", formatNumber(*m.Temperature)),
 			"check the airflow at this cage")
 	}
 	if m.Technology == "" { // it may be copper
-		return []record.Finding{f}
+		return
 	}
 	var lost []string
 	for i, l := range m.LossOfSignal {
@@ -198,12 +221,11 @@ func judgeModule(m Module) []record.Finding {
 	}
 	if lost != nil {
 		v := record.Warn
-		if !up {
+		if !m.isUp() {
 			v = record.Fail
 		}
-		flag(v, "loss of signal on lane "+joinNames(lost), moduleRemedy)
+		addProblem(f, v, "loss of signal on lane "+joinNames(lost), moduleRemedy)
 	}
-	return []record.Finding{f}
 }
 
 // isSplitCable reports whether the port runs two lanes at half of the four-lane rate g.

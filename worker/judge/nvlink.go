@@ -42,19 +42,9 @@ func Wiring(product string) (wired, of int, gbps float64, ok bool) {
 // NVLinks judges the NVLinks of the GPUs of one node. truncated marks the GPUs whose list of links is truncated; their
 // verdict is unknown.
 func NVLinks(gpus []record.GPU, from Origin, node string, truncated map[int]bool) []record.Finding {
-	up := func(g record.GPU) (n int, down []string) {
-		for _, l := range g.NVLinks {
-			if l.Up != nil && *l.Up {
-				n++
-			} else if l.Up != nil {
-				down = append(down, fmt.Sprint(l.Link))
-			}
-		}
-		return n, down
-	}
 	maxUp, total, numAllDown := 0, 0, 0
 	for _, g := range gpus {
-		n, down := up(g)
+		n, down := linkStates(g)
 		if !truncated[g.Index] {
 			maxUp = max(maxUp, n)
 		}
@@ -74,64 +64,81 @@ func NVLinks(gpus []record.GPU, from Origin, node string, truncated map[int]bool
 	}
 	var out []record.Finding
 	for _, g := range gpus {
-		f := gpuFinding(findingid.GPUNVLink, node, g)
-		n, down := up(g)
-		wired, of, gbps, known := Wiring(g.Name)
-		f.Got = fmt.Sprintf("%d links up", n)
-		if n == 0 && len(down) > 0 {
-			f.Got += ", all are inactive"
-		} else if len(down) > 0 {
-			f.Got += ", inactive: " + joinNames(down)
-		}
-		f.Evidence = []record.Evidence{{From: "product", Value: cmp.Or(g.Name, "not reported")}, from.evidence("link state", f.Got)}
-		slow := slowLinks(g, gbps)
-		switch {
-		case inMIGMode(g) && n == 0:
-			f.Verdict, f.Got = record.NA, "MIG is on, which disables NVLink"
-		case len(g.NVLinks) == 0 && known && wired == 0:
-			f.Verdict, f.Got = record.NA, "this model has no NVLink"
-		case len(g.NVLinks) == 0:
-			f.Verdict, f.Got = record.NA, "no NVLink is reported"
-			if known {
-				f.Verdict, f.Want = record.Unknown, fmt.Sprintf("%d links (%s)", wired, g.Name)
-			}
-		case truncated[g.Index] || known && len(g.NVLinks) < wired && len(down) == 0:
-			f.Verdict, f.Got = record.Unknown, fmt.Sprintf("the list is truncated after %d links", len(g.NVLinks))
-			f.Remedy = "provide the complete output (nvidia-smi nvlink -s)"
-		case n == 0 && UsesNVLinkBridge(g.Name):
-			f.Verdict, f.Want = record.Warn, fmt.Sprintf("links (%s), if bridges are installed", g.Name)
-			if wired > 0 {
-				f.Want = fmt.Sprint(wired, " ", f.Want)
-			}
-			f.Remedy = "check that an NVLink bridge is installed and fully seated"
-		case known && n < wired:
-			f.Verdict, f.Want = record.Fail, fmt.Sprintf("%d links (%s)", wired, g.Name)
-			f.Got += fmt.Sprintf(": %.0f %% of its NVLink capacity is lost", 100*float64(wired-n)/float64(wired))
-			if slow != "" {
-				f.Got += "; slow: " + slow
-			}
-			f.Remedy = "reset the GPU, then reboot the node; if the links stay down, the GPU, " +
-				"its baseboard or the remote switch (nvidia-smi nvlink -R) is faulty"
-		case slow != "":
-			f.Verdict, f.Want = record.Fail, formatNumber(gbps)+" GB/s each ("+g.Name+")"
-			f.Remedy = "reset the GPU, then reboot the node; then check the baseboard"
-			f.Got += "; slow: " + slow
-		case known && of > wired && len(down) > 0:
-			f.Want = fmt.Sprintf("%d links (%s); the other %d are inactive by design", wired, g.Name, of-wired)
-		case known:
-			f.Want = fmt.Sprintf("%d links (%s)", wired, g.Name)
-		case len(down) > 0 && n < maxUp:
-			f.Verdict, f.Want = record.Fail, fmt.Sprintf("%d links, like other GPUs of this node", maxUp)
-			f.Remedy = "reset the GPU, then reboot the node; then check the baseboard"
-		case len(down) > 0:
-			f.Verdict = record.Unknown
-			f.Got += "; the expected number for this model is unknown, and no other GPU has more"
-		default:
-			f.Want = "none inactive"
-		}
-		out = append(out, f)
+		out = append(out, nvlinkFinding(g, from, node, truncated[g.Index], maxUp))
 	}
 	return out
+}
+
+// linkStates returns the number of a GPU's links that are up, and the names of those that are down.
+func linkStates(g record.GPU) (n int, down []string) {
+	for _, l := range g.NVLinks {
+		if l.Up != nil && *l.Up {
+			n++
+		} else if l.Up != nil {
+			down = append(down, fmt.Sprint(l.Link))
+		}
+	}
+	return n, down
+}
+
+// nvlinkFinding judges the links of one GPU. maxUp is the most links that a GPU of its node has up.
+func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp int) record.Finding {
+	f := gpuFinding(findingid.GPUNVLink, node, g)
+	n, down := linkStates(g)
+	wired, of, gbps, known := Wiring(g.Name)
+	f.Got = fmt.Sprintf("%d links up", n)
+	if n == 0 && len(down) > 0 {
+		f.Got += ", all are inactive"
+	} else if len(down) > 0 {
+		f.Got += ", inactive: " + joinNames(down)
+	}
+	f.Evidence = []record.Evidence{{From: "product", Value: cmp.Or(g.Name, "not reported")}, from.evidence("link state", f.Got)}
+	slow := slowLinks(g, gbps)
+	switch {
+	case inMIGMode(g) && n == 0:
+		f.Verdict, f.Got = record.NA, "MIG is on, which disables NVLink"
+	case len(g.NVLinks) == 0 && known && wired == 0:
+		f.Verdict, f.Got = record.NA, "this model has no NVLink"
+	case len(g.NVLinks) == 0:
+		f.Verdict, f.Got = record.NA, "no NVLink is reported"
+		if known {
+			f.Verdict, f.Want = record.Unknown, fmt.Sprintf("%d links (%s)", wired, g.Name)
+		}
+	case truncated || known && len(g.NVLinks) < wired && len(down) == 0:
+		f.Verdict, f.Got = record.Unknown, fmt.Sprintf("the list is truncated after %d links", len(g.NVLinks))
+		f.Remedy = "provide the complete output (nvidia-smi nvlink -s)"
+	case n == 0 && UsesNVLinkBridge(g.Name):
+		f.Verdict, f.Want = record.Warn, fmt.Sprintf("links (%s), if bridges are installed", g.Name)
+		if wired > 0 {
+			f.Want = fmt.Sprint(wired, " ", f.Want)
+		}
+		f.Remedy = "check that an NVLink bridge is installed and fully seated"
+	case known && n < wired:
+		f.Verdict, f.Want = record.Fail, fmt.Sprintf("%d links (%s)", wired, g.Name)
+		f.Got += fmt.Sprintf(": %.0f %% of its NVLink capacity is lost", 100*float64(wired-n)/float64(wired))
+		if slow != "" {
+			f.Got += "; slow: " + slow
+		}
+		f.Remedy = "reset the GPU, then reboot the node; if the links stay down, the GPU, " +
+			"its baseboard or the remote switch (nvidia-smi nvlink -R) is faulty"
+	case slow != "":
+		f.Verdict, f.Want = record.Fail, formatNumber(gbps)+" GB/s each ("+g.Name+")"
+		f.Remedy = "reset the GPU, then reboot the node; then check the baseboard"
+		f.Got += "; slow: " + slow
+	case known && of > wired && len(down) > 0:
+		f.Want = fmt.Sprintf("%d links (%s); the other %d are inactive by design", wired, g.Name, of-wired)
+	case known:
+		f.Want = fmt.Sprintf("%d links (%s)", wired, g.Name)
+	case len(down) > 0 && n < maxUp:
+		f.Verdict, f.Want = record.Fail, fmt.Sprintf("%d links, like other GPUs of this node", maxUp)
+		f.Remedy = "reset the GPU, then reboot the node; then check the baseboard"
+	case len(down) > 0:
+		f.Verdict = record.Unknown
+		f.Got += "; the expected number for this model is unknown, and no other GPU has more"
+	default:
+		f.Want = "none inactive"
+	}
+	return f
 }
 
 // slowLinks lists the active links that run below the model's rate. The effective rate is 0.9412 of the signaling

@@ -185,23 +185,13 @@ func linkFinding(d, above PCI, why slowness) record.Finding {
 		f.Evidence = append(f.Evidence, above.evidence("max_link_speed, max_link_width", formatLink(above.MaxSpeed, above.MaxWidth)))
 		f.Want = formatLink(speed, width) + " (the port above, " + above.Addr + ", supports no more)"
 	}
-	cost := func() {
-		raw := record.PCIeGbps(d.Speed, d.Width)
-		if raw <= 0 {
-			return
-		}
-		f.Got += fmt.Sprintf(": %.0f Gb/s raw, about %.0f Gb/s usable", raw, raw*record.PCIeEfficiency)
-		if d.PortGbps > 0 && raw < d.PortGbps {
-			f.Got += fmt.Sprintf(", less than the %s Gb/s of its ports", formatNumber(d.PortGbps))
-		}
-	}
 	slow := d.Speed > 0 && d.Speed < speed*0.99
 	switch {
 	case d.Speed == 0 || d.Width == 0 || d.MaxSpeed == 0 && d.MaxWidth == 0:
 		f.Verdict, f.Got, f.Want = record.Unknown, "the link is not reported (usual in virtual machines): "+f.Got, ""
 	case d.Width > 0 && d.Width < width:
 		f.Verdict = record.Fail
-		cost()
+		f.Got += d.usableRate()
 		f.Remedy = "reseat the card and its riser, and check the slot's wiring and its bifurcation in the BIOS; " +
 			"the cable and fabric are not the cause"
 	case slow && why == slowUnlikeSXM:
@@ -214,14 +204,14 @@ func linkFinding(d, above PCI, why slowness) record.Finding {
 		f.Remedy = "read current_link_speed again while the GPU is busy"
 	case slow:
 		f.Verdict = record.Fail
-		cost()
+		f.Got += d.usableRate()
 		if why == slowUnlikePeers {
 			f.Got += "; idle GPUs of the same model are faster"
 		}
 		f.Remedy = "reseat the card and its riser, and check the slot's speed in the BIOS; the cable and fabric are not the cause"
 	case slot && d.Kind == NIC && d.PortGbps > 0 && record.PCIeGbps(d.Speed, d.Width) < d.PortGbps:
 		f.Verdict = record.Warn
-		cost()
+		f.Got += d.usableRate()
 		f.Remedy = "move the card to a slot that is as fast as its ports"
 	case d.MaxSpeed == 0 || d.MaxWidth == 0:
 		f.Verdict = record.Unknown
@@ -229,6 +219,19 @@ func linkFinding(d, above PCI, why slowness) record.Finding {
 		f.Want = ""
 	}
 	return f
+}
+
+// usableRate returns a clause on what the link carries, or "" if that is unknown.
+func (d PCI) usableRate() string {
+	raw := record.PCIeGbps(d.Speed, d.Width)
+	if raw <= 0 {
+		return ""
+	}
+	text := fmt.Sprintf(": %.0f Gb/s raw, about %.0f Gb/s usable", raw, raw*record.PCIeEfficiency)
+	if raw < d.PortGbps {
+		text += fmt.Sprintf(", less than the %s Gb/s of its ports", formatNumber(d.PortGbps))
+	}
+	return text
 }
 
 // Bits of the ACS control register (PCI Express base specification 7.7.11.3).

@@ -172,19 +172,7 @@ func stateFinding(p Port) record.Finding {
 	if p.Phys != physUnknown {
 		got += ", " + enumName(physStateNames, p.Phys)
 	}
-	f.Evidence = append(f.Evidence, p.evidence("state", enumName(stateNames, p.State)))
-	if p.Phys != physUnknown {
-		f.Evidence = append(f.Evidence, p.evidence("phys_state", enumName(physStateNames, p.Phys)))
-	}
-	if p.LID != nil && !p.isEthernet() { // Ethernet ports have no LID
-		f.Evidence = append(f.Evidence, p.evidence("lid", *p.LID))
-	}
-	if p.SMLID != nil && !p.isEthernet() {
-		f.Evidence = append(f.Evidence, p.evidence("sm_lid", *p.SMLID))
-	}
-	if p.Type != "" {
-		f.Evidence = append(f.Evidence, p.evidence("hca_type", p.Type))
-	}
+	f.Evidence = p.stateEvidence()
 	explain := func(why, remedy string) { f.Got, f.Remedy = got+": "+why, remedy }
 	switch {
 	case p.State == stateUnknown && p.Phys == physUnknown:
@@ -213,6 +201,33 @@ func stateFinding(p Port) record.Finding {
 	case p.isEthernet():
 		explain("the link is up but the network interface is not",
 			"bring the interface up"+upCommand(p.Netdev)+" and check its bond, VLAN and driver")
+	default:
+		p.judgeActivation(&f, got)
+	}
+	return f
+}
+
+func (p Port) stateEvidence() (all []record.Evidence) {
+	all = append(all, p.evidence("state", enumName(stateNames, p.State)))
+	if p.Phys != physUnknown {
+		all = append(all, p.evidence("phys_state", enumName(physStateNames, p.Phys)))
+	}
+	if p.LID != nil && !p.isEthernet() { // Ethernet ports have no LID
+		all = append(all, p.evidence("lid", *p.LID))
+	}
+	if p.SMLID != nil && !p.isEthernet() {
+		all = append(all, p.evidence("sm_lid", *p.SMLID))
+	}
+	if p.Type != "" {
+		all = append(all, p.evidence("hca_type", p.Type))
+	}
+	return all
+}
+
+// judgeActivation judges an InfiniBand port that is not active although its physical link shows no fault. got names its states.
+func (p Port) judgeActivation(f *record.Finding, got string) {
+	explain := func(why, remedy string) { f.Got, f.Remedy = got+": "+why, remedy }
+	switch {
 	case p.State == stateInit && p.SMLID != nil && *p.SMLID != 0:
 		explain(fmt.Sprintf("the subnet manager at LID %d has not configured this port", *p.SMLID),
 			"check the subnet manager's log for stopped sweeps or a flapping link; the cable is not the cause")
@@ -233,7 +248,6 @@ func stateFinding(p Port) record.Finding {
 	default:
 		f.Verdict, f.Got = record.Unknown, got
 	}
-	return f
 }
 
 // portUsage is what countUnused needs to know about a port.

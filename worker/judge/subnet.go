@@ -55,104 +55,130 @@ func (l LinkEnd) isInterSwitch(names map[string]bool) bool {
 // isAggregationNode reports whether this end is part of a switch (in-network reduction), not a host.
 func (l LinkEnd) isAggregationNode() bool { return strings.Contains(l.From, "Aggregation Node") }
 
+// isHost reports whether this end is the port of a host.
+func (l LinkEnd) isHost() bool { return !l.Switch && !l.isAggregationNode() }
+
+// subnet is what the links of a subnet are compared with. Rates are in Gb/s.
+type subnet struct {
+	listed, switches map[string]bool // the names of all devices whose ports are listed, and of the switches among them
+	hosts            []LinkEnd       // those that are up
+	hostsByRate      map[float64]int
+	models           hostPorts
+	hostRate         float64 // the most common rate of hosts
+	trunkRate        float64 // that of links between switches
+	edgeRate         float64 // that of switch ports whose peer is not listed
+	topRate          float64
+}
+
+func surveySubnet(lanes []LinkEnd) *subnet {
+	s := &subnet{listed: map[string]bool{}, switches: map[string]bool{}, hostsByRate: map[float64]int{}}
+	for _, l := range lanes {
+		s.listed[strings.TrimSpace(l.From)] = true
+		if l.Switch {
+			s.switches[strings.TrimSpace(l.From)] = true
+		}
+	}
+	trunks, edges := map[float64]int{}, map[float64]int{}
+	for _, l := range lanes {
+		s.topRate = max(s.topRate, l.rate())
+		if l.Width <= 0 {
+			continue
+		}
+		if l.Switch && !s.listed[l.To] {
+			edges[l.rate()]++
+		}
+		if l.isHost() {
+			s.hosts = append(s.hosts, l)
+			s.hostsByRate[l.rate()]++
+		}
+		if l.isInterSwitch(s.switches) {
+			trunks[l.rate()]++
+		}
+	}
+	s.hostRate, s.trunkRate, s.edgeRate = mostCommonRate(s.hostsByRate), mostCommonRate(trunks), mostCommonRate(edges)
+	s.models = countHostPorts(s.hosts, s.hostRate)
+	return s
+}
+
 // Subnet judges the links of an InfiniBand subnet. A host that is slower than most hosts fails. If all hosts are
 // slower than the switches, that is only a remark, because their NICs may be slower models.
 func Subnet(lanes []LinkEnd) []record.Finding {
 	var out []record.Finding
-	var hosts []LinkEnd
-	names := map[string]bool{} // switches
-	listed := map[string]bool{}
-	for _, l := range lanes {
-		listed[strings.TrimSpace(l.From)] = true
-		if l.Switch {
-			names[strings.TrimSpace(l.From)] = true
-		}
-	}
-	counts, trunks := map[float64]int{}, map[float64]int{} // host links and inter-switch links, by rate
-	edges := map[float64]int{}                             // switch ports whose peer is not listed, by rate
-	top := 0.0
-	for _, l := range lanes {
-		if l.Switch && l.Width > 0 && !listed[l.To] {
-			edges[l.rate()]++
-		}
-		top = max(top, l.rate())
-		if !l.Switch && !l.isAggregationNode() && l.Width > 0 {
-			hosts = append(hosts, l)
-			counts[l.rate()]++
-		}
-		if l.isInterSwitch(names) && l.Width > 0 {
-			trunks[l.rate()]++
-		}
-	}
-	hostRate, trunkRate, edgeRate := mostCommonRate(counts), mostCommonRate(trunks), mostCommonRate(edges)
-	models := countHostPorts(hosts, hostRate)
+	s := surveySubnet(lanes)
 	unmanaged, isUnmanaged := unmanagedSubnet(lanes)
 	if isUnmanaged {
 		out = append(out, unmanaged)
 	}
 	for _, l := range lanes {
-		f := record.Finding{ID: findingid.FabricLink, Subject: l.subject(), Verdict: record.Pass, Got: l.describe()}
-		f.Evidence = []record.Evidence{l.evidence(fmt.Sprintf("%s port %d → %s", l.From, l.Port, l.To),
-			l.describe()+" "+strings.Join(nonEmpty(l.State, l.Phys), "/"))}
-		host := !l.Switch && !l.isAggregationNode()
-		const remedy = "reseat or replace the cable or module; compare the speeds enabled at both ends"
-		switch {
-		case l.Width == 0 && l.Switch && l.To == "": // an empty port
-			continue
-		case l.Width == 0 && strings.EqualFold(l.Phys, "Disabled"):
-			f.Verdict = record.NA
-			f.Got += ": disabled, not in use"
-		case l.Width == 0:
-			f.Verdict, f.Want, f.Remedy = record.Fail, "up", "check the cable and the remote port"
-		case ibdiag.Unconfigured(l.State) && !isUnmanaged:
-			f.Verdict, f.Want = record.Fail, "Active"
-			f.Remedy = subnetManagerRemedy
-			f.Got += ": no subnet manager has configured it"
-		case l.Gbps == 0:
-			f.Verdict, f.Got = record.Unknown, fmt.Sprintf("%dX at a speed that the tool did not recognize", l.Width)
-		case host && l.rate() < hostRate && models.maySupportNoMore(l):
-			f.Verdict, f.Want = record.Warn, fmt.Sprintf("%s Gb/s, like most hosts", formatNumber(hostRate))
-			why := "neither end supports more, and "
-			if !l.showsSupport() {
-				why = ""
-			}
-			f.Got += fmt.Sprintf(": %s%d hosts run at this rate", why, models.byMode[l.mode()])
-			f.Remedy = "check whether these hosts have slower NICs, as storage hosts may; otherwise " + remedy
-		case host && l.rate() < hostRate:
-			f.Verdict, f.Want, f.Remedy = record.Fail, fmt.Sprintf("%s Gb/s, like most hosts", formatNumber(hostRate)), remedy
-		case l.Width == 1:
-			f.Verdict, f.Want, f.Remedy = record.Fail, "4X", remedy
-		case l.Could == "" && l.rate() < trunkRate && l.isInterSwitch(names):
-			f.Verdict, f.Want = record.Warn, fmt.Sprintf("%s Gb/s, like most links between switches", formatNumber(trunkRate))
-			f.Remedy = remedy
-		case host && l.Width == 2 && l.Could == "" && counts[l.rate()] == 1:
-			f.Verdict, f.Want, f.Remedy = record.Warn, "4X", "check the lane count of the NIC and cable models; if it is 4, "+remedy
-			f.Got += ": " + twoLanesText
-		case l.Could != "":
-			f.Verdict, f.Remedy = record.Warn, remedy
-			f.Want = strings.TrimPrefix(strings.ReplaceAll(l.Could, " Could be ", " "), "Could be ") + ", which both ends support"
-		case l.Switch && !listed[l.To] && l.rate() < edgeRate:
-			f.Verdict, f.Want = record.Warn, fmt.Sprintf("%s Gb/s, like most switch ports", formatNumber(edgeRate))
-			f.Remedy = "check whether the peer is a slower NIC; otherwise " + remedy
-			f.Got += ", to " + l.To
-		case !host || ibdiag.Unconfigured(l.State):
-			continue
+		if f, ok := s.judgeLink(l, !isUnmanaged); ok {
+			out = append(out, f)
 		}
-		out = append(out, f)
 	}
-	if out == nil && top > 0 {
+	if out == nil && s.topRate > 0 {
 		out = append(out, record.Finding{ID: findingid.FabricLink, Subject: "switch ports", Verdict: record.Pass,
 			Got: "no active link is slow; ports without a link partner are assumed empty"})
 	}
-	if len(hosts) > 1 && len(counts) == 1 && hostRate < top {
+	if len(s.hosts) > 1 && len(s.hostsByRate) == 1 && s.hostRate < s.topRate {
 		out = append(out, record.Finding{ID: findingid.FabricRate, Subject: "all hosts", Verdict: record.Pass,
 			Got: fmt.Sprintf("%d hosts run at %s Gb/s on a subnet that also runs %s Gb/s: "+
 				"normal if their NICs or cables are slower models (compare the active and supported speed of one)",
-				len(hosts), formatNumber(hostRate), formatNumber(top)),
-			Evidence: []record.Evidence{hosts[0].evidence("host links", hosts[0].describe()),
-				hosts[0].evidence("link type", "InfiniBand (LIDs are assigned)")}})
+				len(s.hosts), formatNumber(s.hostRate), formatNumber(s.topRate)),
+			Evidence: []record.Evidence{s.hosts[0].evidence("host links", s.hosts[0].describe()),
+				s.hosts[0].evidence("link type", "InfiniBand (LIDs are assigned)")}})
 	}
-	return append(out, sharedLIDs(hosts)...)
+	return append(out, sharedLIDs(s.hosts)...)
+}
+
+// judgeLink judges one end of a link. ok is false if there is nothing to report. managed means that a subnet manager runs.
+func (s *subnet) judgeLink(l LinkEnd, managed bool) (f record.Finding, ok bool) {
+	f = record.Finding{ID: findingid.FabricLink, Subject: l.subject(), Verdict: record.Pass, Got: l.describe()}
+	f.Evidence = []record.Evidence{l.evidence(fmt.Sprintf("%s port %d → %s", l.From, l.Port, l.To),
+		l.describe()+" "+strings.Join(nonEmpty(l.State, l.Phys), "/"))}
+	host := l.isHost()
+	const remedy = "reseat or replace the cable or module; compare the speeds enabled at both ends"
+	switch {
+	case l.Width == 0 && l.Switch && l.To == "": // an empty port
+		return f, false
+	case l.Width == 0 && strings.EqualFold(l.Phys, "Disabled"):
+		f.Verdict = record.NA
+		f.Got += ": disabled, not in use"
+	case l.Width == 0:
+		f.Verdict, f.Want, f.Remedy = record.Fail, "up", "check the cable and the remote port"
+	case ibdiag.Unconfigured(l.State) && managed:
+		f.Verdict, f.Want = record.Fail, "Active"
+		f.Remedy = subnetManagerRemedy
+		f.Got += ": no subnet manager has configured it"
+	case l.Gbps == 0:
+		f.Verdict, f.Got = record.Unknown, fmt.Sprintf("%dX at a speed that the tool did not recognize", l.Width)
+	case host && l.rate() < s.hostRate && s.models.maySupportNoMore(l):
+		f.Verdict, f.Want = record.Warn, fmt.Sprintf("%s Gb/s, like most hosts", formatNumber(s.hostRate))
+		why := "neither end supports more, and "
+		if !l.showsSupport() {
+			why = ""
+		}
+		f.Got += fmt.Sprintf(": %s%d hosts run at this rate", why, s.models.byMode[l.mode()])
+		f.Remedy = "check whether these hosts have slower NICs, as storage hosts may; otherwise " + remedy
+	case host && l.rate() < s.hostRate:
+		f.Verdict, f.Want, f.Remedy = record.Fail, fmt.Sprintf("%s Gb/s, like most hosts", formatNumber(s.hostRate)), remedy
+	case l.Width == 1:
+		f.Verdict, f.Want, f.Remedy = record.Fail, "4X", remedy
+	case l.Could == "" && l.rate() < s.trunkRate && l.isInterSwitch(s.switches):
+		f.Verdict, f.Want = record.Warn, fmt.Sprintf("%s Gb/s, like most links between switches", formatNumber(s.trunkRate))
+		f.Remedy = remedy
+	case host && l.Width == 2 && l.Could == "" && s.hostsByRate[l.rate()] == 1:
+		f.Verdict, f.Want, f.Remedy = record.Warn, "4X", "check the lane count of the NIC and cable models; if it is 4, "+remedy
+		f.Got += ": " + twoLanesText
+	case l.Could != "":
+		f.Verdict, f.Remedy = record.Warn, remedy
+		f.Want = strings.TrimPrefix(strings.ReplaceAll(l.Could, " Could be ", " "), "Could be ") + ", which both ends support"
+	case l.Switch && !s.listed[l.To] && l.rate() < s.edgeRate:
+		f.Verdict, f.Want = record.Warn, fmt.Sprintf("%s Gb/s, like most switch ports", formatNumber(s.edgeRate))
+		f.Remedy = "check whether the peer is a slower NIC; otherwise " + remedy
+		f.Got += ", to " + l.To
+	case !host || ibdiag.Unconfigured(l.State):
+		return f, false
+	}
+	return f, true
 }
 
 const subnetManagerRemedy = "check that a subnet manager responds (sminfo), and read its log; the cable is not the cause"

@@ -37,50 +37,26 @@ const limitUnknown = -2
 
 func checkMemlock(s section.Section) []record.Finding {
 	m := judge.Memlock{Origin: "limits", Node: s.Node, Bytes: limitUnknown, Needed: true}
-	keepLowest := func(from judge.Origin, v string, unit int64) {
-		n := int64(-1)
-		if v != "unlimited" && v != "infinity" {
-			n, _ = strconv.ParseInt(v, 10, 64)
-			n *= unit
-		}
-		if m.Bytes == limitUnknown || n >= 0 && (m.Bytes < 0 || n < m.Bytes) {
-			m.Bytes, m.Origin = n, from
-		}
-	}
 	suspect, message := "", "" // a failure without a reason, and one for lack of memory
 	cause := nccllog.FailedAllocation()
 	afterUlimit := false
 	for _, l := range s.Lines {
 		if afterUlimit {
-			if v := limitValue.FindStringSubmatch(l); v != nil {
-				keepLowest("ulimit -l", v[1], 1024)
-			}
+			keepLowest(&m, "ulimit -l", limitValue.FindStringSubmatch(l), 1024)
 		}
 		afterUlimit = false
 		if !section.ContainsAny(l, limitWords) {
 			continue
 		}
 		afterUlimit = ulimitCommand.MatchString(l)
-		if v := limitRemark.FindStringSubmatch(l); v != nil {
-			keepLowest("ulimit -l", v[1], 1024)
-		}
-		if v := limitsConf.FindStringSubmatch(l); v != nil {
-			keepLowest("limits.conf", v[1], 1024)
-		}
-		if v := limitUlimit.FindStringSubmatch(l); v != nil {
-			keepLowest("ulimit -a", v[1], 1024)
-		}
-		if v := limitProc.FindStringSubmatch(l); v != nil {
-			keepLowest("/proc/self/limits", v[1], 1)
-		}
-		if v := limitPrlimit.FindStringSubmatch(l); v != nil {
-			keepLowest("prlimit", v[1], 1)
-		}
-		if v := limitSystemd.FindStringSubmatch(l); v != nil {
-			keepLowest("systemd", v[1], 1)
-		}
+		keepLowest(&m, "ulimit -l", limitRemark.FindStringSubmatch(l), 1024)
+		keepLowest(&m, "limits.conf", limitsConf.FindStringSubmatch(l), 1024)
+		keepLowest(&m, "ulimit -a", limitUlimit.FindStringSubmatch(l), 1024)
+		keepLowest(&m, "/proc/self/limits", limitProc.FindStringSubmatch(l), 1)
+		keepLowest(&m, "prlimit", limitPrlimit.FindStringSubmatch(l), 1)
+		keepLowest(&m, "systemd", limitSystemd.FindStringSubmatch(l), 1)
 		if v := limitUCX.FindStringSubmatch(l); v != nil {
-			keepLowest("message", v[1], 1024)
+			keepLowest(&m, "message", v, 1024)
 			message = l
 		}
 		if v := capEff.FindStringSubmatch(l); v != nil {
@@ -116,6 +92,21 @@ func checkMemlock(s section.Section) []record.Finding {
 		out[0].Remedy += "; if the job does not need RDMA, it continued without it"
 	}
 	return out
+}
+
+// keepLowest takes the limit that a pattern matched, in units of so many bytes, if it is the lowest so far. match may be nil.
+func keepLowest(m *judge.Memlock, from judge.Origin, match []string, unit int64) {
+	if match == nil {
+		return
+	}
+	n := int64(-1)
+	if v := match[1]; v != "unlimited" && v != "infinity" {
+		n, _ = strconv.ParseInt(v, 10, 64)
+		n *= unit
+	}
+	if m.Bytes == limitUnknown || n >= 0 && (m.Bytes < 0 || n < m.Bytes) {
+		m.Bytes, m.Origin = n, from
+	}
 }
 
 // dfShm matches "tmpfs 64M 0 64M 0% /dev/shm", in any of df's units.
