@@ -124,7 +124,8 @@ const maxSuspects = 8
 // hasSuspects reports whether a problem of several nodes is one of a few, which no test has told apart.
 func (in *Input) hasSuspects(p *problem) bool {
 	n := len(p.finding.Nodes)
-	isBlock := p.finding.ID == findingid.Limit && n >= 2 && n <= maxSuspects && (n == 2 || n < len(in.Nodes))
+	few := n == 2 || (n > 2 && n <= maxSuspects && n < len(in.Nodes))
+	isBlock := p.finding.ID == findingid.Limit && few
 	return isBlock || p.isUndecided()
 }
 

@@ -287,8 +287,8 @@ func deviceTestOf(r *record.Result) string { return strings.ReplaceAll(r.Op, "_"
 
 // appliesToDevice reports whether the limit applies to a device test.
 func (l *Limit) appliesToDevice(r *record.Result) bool {
-	return r.Scope == record.DeviceScope && l.Test == deviceTestOf(r) &&
-		memoryMatches(l.Memory, r.Memory) && r.Bytes >= int64(l.Bytes) && l.AtLeast > 0
+	sameTest := r.Scope == record.DeviceScope && l.Test == deviceTestOf(r)
+	return sameTest && memoryMatches(l.Memory, r.Memory) && r.Bytes >= int64(l.Bytes) && l.AtLeast > 0
 }
 
 // untestedDevices returns a finding for each node and device test without a result.

@@ -301,8 +301,9 @@ func (in *Input) slowRank() (out []Diagnosis) {
 	seen := map[string]int{} // index in out, by node and rank
 	for i := range in.Results {
 		r := &in.Results[i]
-		if r.Scope != record.IntraScope || r.Groups != len(r.Hosts) || r.OneMachine || r.Start == "" ||
-			r.Root != nil || r.Ranks < 4 || r.Bytes < 1<<20 || len(r.RankP50) != r.Ranks*r.Groups {
+		byNodeAndRank := r.Scope == record.IntraScope && r.Groups == len(r.Hosts) && len(r.RankP50) == r.Ranks*r.Groups
+		ranksAreAlike := !r.OneMachine && r.Start != "" && r.Root == nil
+		if !byNodeAndRank || !ranksAreAlike || r.Ranks < 4 || r.Bytes < 1<<20 {
 			continue
 		}
 		for g, node := range r.Hosts {
@@ -338,7 +339,8 @@ func (in *Input) slowRank() (out []Diagnosis) {
 
 // aboveLineRate finds a pair that is faster than the profile's ports allow.
 func (in *Input) aboveLineRate() (out []Diagnosis) {
-	if in.Profile == nil || in.Profile.NICs == nil || in.Table == nil || in.link() != record.LinkVerbs || in.Profile.NICs.Gbps == 0 {
+	hasLineRate := in.Profile != nil && in.Profile.NICs != nil && in.Profile.NICs.Gbps != 0
+	if !hasLineRate || in.Table == nil || in.link() != record.LinkVerbs {
 		return nil
 	}
 	wire := max(in.Profile.NICs.Gbps/8, in.Table.LineGBps) // the profile's rate is a minimum

@@ -61,8 +61,9 @@ func (p *Profile) LimitsPairs() bool {
 }
 
 func (l *Limit) appliesToPairs(link, memory string, bytes int64) bool {
-	return (l.Link == "" || l.Link == link) && (l.Engine != record.NCCLEngine || link == record.LinkNCCL) &&
-		memoryMatches(l.Memory, memory) && l.coversSize(bytes)
+	sameLink := l.Link == "" || l.Link == link
+	sameEngine := l.Engine != record.NCCLEngine || link == record.LinkNCCL
+	return sameLink && sameEngine && memoryMatches(l.Memory, memory) && l.coversSize(bytes)
 }
 
 // limitFindings judges the limits of the profile. A limit without a matching measurement is unknown, unless it is
@@ -195,8 +196,9 @@ func JudgeBlocks(in Input) (out []Block) {
 
 // appliesTo reports whether a result of busbw was measured under the conditions of a limit inside a node.
 func (l *Limit) appliesTo(r *record.Result) bool {
-	return r.Scope == l.Scope && l.matchesTest(r) && r.Nodes >= l.Nodes && l.coversSize(r.RequestedBytes()) &&
-		r.Error == "" && len(r.Seconds) > 0
+	timed := r.Error == "" && len(r.Seconds) > 0
+	sameNodes := r.Scope == l.Scope && r.Nodes >= l.Nodes
+	return timed && sameNodes && l.matchesTest(r) && l.coversSize(r.RequestedBytes())
 }
 
 // describe returns the test and conditions of a limit.

@@ -96,7 +96,8 @@ func (p *Profile) groupsOf(r *record.Result, op collectives.Op) (out []measureme
 	} else if r.Stated != nil && r.Stated.Busbw != nil {
 		g.gbps = *r.Stated.Busbw
 	}
-	if r.Nodes == 0 && p.GPUs != nil && p.GPUs.Count > 0 && r.Ranks > 0 && r.Ranks%p.GPUs.Count == 0 && r.Scope != record.CrossScope {
+	fillsNodes := p.GPUs != nil && p.GPUs.Count > 0 && r.Ranks > 0 && r.Ranks%p.GPUs.Count == 0
+	if r.Nodes == 0 && fillsNodes && r.Scope != record.CrossScope {
 		g.nodes, g.guessed, g.scope = r.Ranks/p.GPUs.Count, true, cmp.Or(r.Scope, record.GlobalScope)
 		if g.nodes == 1 {
 			g.scope = cmp.Or(r.Scope, record.IntraScope)
@@ -110,21 +111,29 @@ func isImported(r *record.Result) bool { return strings.HasPrefix(r.Source, reco
 // matchesTest reports whether a result has the limit's operation, memory, engine, link and ranks. What a log does not
 // state is taken to match.
 func (l *Limit) matchesTest(r *record.Result) bool {
-	imported := isImported(r)
-	engine := l.Engine == "" || l.Engine == r.Engine ||
-		imported && (r.Engine == "" || l.Engine == rcclEngine && r.OnNCCL()) // the tables of rccl-tests look like those of nccl-tests
-	return r.Op == l.Test && engine && (memoryMatches(l.Memory, r.Memory) || imported && r.Memory == "") &&
-		(l.Link == "" || r.UsesLink(l.Link)) && (l.Ranks == 0 || l.Ranks == r.Ranks) && !(l.NVLS && excludesNVLS(r))
+	sameMemory := memoryMatches(l.Memory, r.Memory) || (isImported(r) && r.Memory == "")
+	sameLink := l.Link == "" || r.UsesLink(l.Link)
+	sameRanks := l.Ranks == 0 || l.Ranks == r.Ranks
+	sameCollective := r.Op == l.Test && l.matchesEngine(r) && !(l.NVLS && excludesNVLS(r))
+	return sameCollective && sameMemory && sameLink && sameRanks
+}
+
+func (l *Limit) matchesEngine(r *record.Result) bool {
+	mayBeRCCL := l.Engine == rcclEngine && r.OnNCCL() // the tables of rccl-tests look like those of nccl-tests
+	mayBeSame := isImported(r) && (r.Engine == "" || mayBeRCCL)
+	return l.Engine == "" || l.Engine == r.Engine || mayBeSame
 }
 
 // covers reports whether a measurement was measured under the limit's conditions.
 func (l *Limit) covers(g *measurement) bool {
-	scope := g.scope == l.Scope || g.scope == record.BlockScope && l.isForBlocks() || g.scope == record.CrossScope && l.PerRank
+	standsIn := (g.scope == record.BlockScope && l.isForBlocks()) || (g.scope == record.CrossScope && l.PerRank)
+	sameScope := g.scope == l.Scope || standsIn
 	nodes := g.nodes
 	if g.scope == record.IntraScope {
 		nodes = max(1, g.result.Nodes)
 	}
-	return scope && l.coversNodes(nodes) && (l.Domain == "" || l.Domain == g.domain) && l.coversSize(g.bytes) && l.matchesTest(g.result)
+	sameNodes := l.coversNodes(nodes) && (l.Domain == "" || l.Domain == g.domain)
+	return sameScope && sameNodes && l.coversSize(g.bytes) && l.matchesTest(g.result)
 }
 
 // pick returns the measurement that counts for each group to which the limit applies: the mean if the limit is for one,

@@ -76,7 +76,8 @@ func stagedShare(replies []launch.PortsReply) *float64 {
 // noteDataDirect records whether a result in GPU memory used the data-direct interface of the adapters.
 func (s *Bench) noteDataDirect(res *record.Result) {
 	available := slices.ContainsFunc(s.opened, func(n launch.OpenReply) bool { return n.RDMA.DataDirect })
-	if !available || !s.gpu || res.Memory == record.MemoryHost || res.Verbs == nil || res.OnNCCL() {
+	inGPUMemory := s.gpu && res.Memory != record.MemoryHost
+	if !available || !inGPUMemory || res.Verbs == nil || res.OnNCCL() {
 		return
 	}
 	if strings.Contains(res.Effective[record.GPURegistration], naming.DataDirect) {

@@ -35,7 +35,8 @@ func (s *Bench) nicsOf(group []int) (nics []int) {
 // mayUseRails reports whether the rings and trees of a case may have a channel for each NIC.
 func (r *Request) mayUseRails(c Case) bool {
 	l, even := layoutOf(c.params)
-	return even && l.Nodes > 1 && l.PerNode > 1 && !c.unlike && !r.ReleasedSchedules
+	hasRails := even && l.Nodes > 1 && l.PerNode > 1
+	return hasRails && !c.unlike && !r.ReleasedSchedules
 }
 
 // withEveryRail gives a case that must stay on its rails one for each rank of a node, until the NICs are known.

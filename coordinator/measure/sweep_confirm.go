@@ -52,8 +52,11 @@ func (s *SweepResult) readConfirmation(t *compare.Tuning) error {
 // unmeasuredAdvice returns the comparison if its advice has yet to be measured, and nil otherwise.
 func (s *sweep) unmeasuredAdvice() (*compare.Tuning, error) {
 	t, err := s.Compare(s.opts.Margin)
-	if err != nil || t == nil || t.Advice == nil || t.Advice.Outcome == compare.Confirmed || t.Advice.Outcome == compare.Refuted {
+	if err != nil || t == nil || t.Advice == nil {
 		return nil, err
+	}
+	if t.Advice.Outcome == compare.Confirmed || t.Advice.Outcome == compare.Refuted {
+		return nil, nil
 	}
 	return t, nil
 }

@@ -26,7 +26,8 @@ func assumeSlot(f *record.Finding) {
 func DataDirectOf(gpu PCI, devices []PCI) (function PCI, ok bool) {
 	for _, d := range devices {
 		shared := len(d.Path) - 1 // a root port and the switch's upstream port, at least
-		if d.DataDirect && gpu.OnC2C() && shared >= 2 && len(gpu.Path) > shared && gpu.Path[shared-1] == d.Path[shared-1] {
+		sameSwitch := shared >= 2 && len(gpu.Path) > shared && gpu.Path[shared-1] == d.Path[shared-1]
+		if d.DataDirect && gpu.OnC2C() && sameSwitch {
 			return d, true
 		}
 	}

@@ -101,7 +101,8 @@ func (s *session) nextEvent(i int, kind string, at, quiet time.Duration) launch.
 	t, node := s.cluster.history, s.nodes[i]
 	e := launch.Event{Node: i, Kind: launch.EventLost, Error: &launch.Fault{Node: i, Rank: -1, Peer: -1}}
 	own := t.find(func(e *Event) bool {
-		return e.Kind == OwnError && e.At <= at && s.uses(e.Path, kind) && (e.AtOnce || i == 0)
+		reportsIt := e.AtOnce || i == 0
+		return e.Kind == OwnError && e.At <= at && s.uses(e.Path, kind) && reportsIt
 	})
 	switch {
 	case t.killed(node, s.checked, at):

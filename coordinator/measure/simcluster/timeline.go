@@ -55,14 +55,16 @@ const anyone = -1
 // active returns an event of a kind that affects a node at a time, or nil.
 func (t *timeline) active(kind EventKind, node int, at time.Duration) *Event {
 	return t.find(func(e *Event) bool {
-		return e.Kind == kind && e.At <= at && at < e.End() && (node == anyone || slices.Contains(e.Nodes, node))
+		affects := node == anyone || slices.Contains(e.Nodes, node)
+		return e.Kind == kind && e.At <= at && at < e.End() && affects
 	})
 }
 
 // killed reports whether a node's worker is killed after from, and no later than to.
 func (t *timeline) killed(node int, from, to time.Duration) bool {
 	return t.find(func(e *Event) bool {
-		return (e.Kind == Death || e.Kind == Restart) && from < e.At && e.At <= to && slices.Contains(e.Nodes, node)
+		kills := e.Kind == Death || e.Kind == Restart
+		return kills && from < e.At && e.At <= to && slices.Contains(e.Nodes, node)
 	}) != nil
 }
 
@@ -98,7 +100,8 @@ func (t *timeline) fraction(kind EventKind, p Port) float64 {
 	}
 	for i := range t.Events {
 		e := &t.Events[i]
-		if e.Kind == kind && e.Nodes[0] == p.Node && (kind != SlowPort || e.Rail == p.Rail) && e.At <= t.now() {
+		onItsRail := kind != SlowPort || e.Rail == p.Rail
+		if e.Kind == kind && e.Nodes[0] == p.Node && onItsRail && e.At <= t.now() {
 			share = min(share, e.Fraction)
 		}
 	}
