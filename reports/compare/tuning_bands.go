@@ -1,0 +1,137 @@
+package compare
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"busbw/reports/record"
+	"busbw/reports/stats"
+	"busbw/reports/textfmt"
+)
+
+// bandEnds are the largest sizes of the latency-bound and the intermediate band. Larger sizes are bandwidth-bound.
+var bandEnds = []int64{32 << 10, 4 << 20}
+
+// Bands returns the number of bands that sizes fall into.
+func Bands(sizes []int64) int {
+	seen := map[int]bool{}
+	for _, s := range sizes {
+		seen[bandOf(s)] = true
+	}
+	return len(seen)
+}
+
+func bandOf(size int64) int {
+	for i, end := range bandEnds {
+		if size <= end {
+			return i
+		}
+	}
+	return len(bandEnds)
+}
+
+// LeastLaunches returns how many launches of each setting are needed for a significant result among the given
+// number of tests. With fewer, not even the clearest difference is significant.
+func LeastLaunches(tests int) int {
+	n := stats.MinSamplesForInterval
+	for float64(tests)*2*math.Exp(-stats.LnChoose(2*n, n)) >= significanceLevel {
+		n += 2
+	}
+	return n
+}
+
+// resolution returns a function that is equal for the sizes of one band. A crossover can lie between any two sizes,
+// so each is a band of its own, unless the launches are too few for that many tests.
+func (t *Tuning) resolution(cases int) func(size int64) int64 {
+	launches, need := t.Settings[0].Launches, LeastLaunches(cases*(len(t.Settings)-1))
+	if launches >= need {
+		return func(size int64) int64 { return size }
+	}
+	if launches >= stats.MinSamplesForInterval {
+		t.wanted = need
+	}
+	return func(size int64) int64 { return int64(bandOf(size)) }
+}
+
+// sizes returns the band's range for display.
+func (b *Band) sizes() string {
+	if b.From == b.To {
+		return textfmt.Size(b.From)
+	}
+	return textfmt.Size(b.From) + " to " + textfmt.Size(b.To)
+}
+
+// where returns the full name of the band.
+func (b *Band) where() string { return strings.Join([]string{b.Head, b.sizes()}, ", ") }
+
+// entry returns the entry of a setting.
+func (b *Band) entry(setting int) *Entry {
+	return &b.Entries[slices.IndexFunc(b.Entries, func(e Entry) bool { return e.Setting == setting })]
+}
+
+// scoreBand scores every setting over the sizes of one band. ok is false if the baseline has no valid measurement
+// there. twice is the side of the A/A launches.
+func (t *Tuning) scoreBand(rows []Row, twice int) (b Band, ok bool) {
+	rows = slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.Cells[0].invalid() })
+	if len(rows) == 0 {
+		return b, false
+	}
+	b = Band{firstRow: rows[0], rows: rows, Head: rows[0].title(), From: rows[0].Bytes, To: rows[len(rows)-1].Bytes}
+	if rows[0].split != "" {
+		b.Head += ", split " + rows[0].split
+	}
+	for i := range t.Settings {
+		e := Entry{Setting: i, Verdict: t.Settings[i].Out}
+		for j := range rows {
+			if v := rows[j].Cells[i].Verdict; e.Verdict == "" && (v == Failed || rows[j].Cells[i].Launches == 0) {
+				e.Verdict = Failed
+			}
+		}
+		if e.Verdict == "" {
+			e.scores = scores(rows, i)
+			e.Launches = len(e.scores)
+		}
+		b.Entries = append(b.Entries, e)
+	}
+	if n, ok := stats.Noise(scores(rows, twice), max(b.Entries[0].Launches, 1)); ok {
+		b.Noise = new(n - 1)
+	}
+	return b, true
+}
+
+// scores returns the score of each launch of a side that has every row: the geometric mean of its speeds relative
+// to the baseline's medians.
+func scores(rows []Row, side int) (out []float64) {
+	sums, counts := map[launchID]float64{}, map[launchID]int{}
+	var order []launchID
+	for i := range rows {
+		base := stats.Median(rows[i].Cells[0].speeds)
+		c := &rows[i].Cells[side]
+		for j, l := range c.launches {
+			if counts[l] == 0 {
+				order = append(order, l)
+			}
+			sums[l] += math.Log(c.speeds[j] / base)
+			counts[l]++
+		}
+	}
+	for _, l := range order {
+		if counts[l] == len(rows) {
+			out = append(out, math.Exp(sums[l]/float64(len(rows))))
+		}
+	}
+	return out
+}
+
+// channels returns the most channels that results report in the band, or 0.
+func (b *Band) channels(results []record.Result) (most int) {
+	for i := range results {
+		if r := &results[i]; b.has(r) {
+			native, _ := strconv.Atoi(r.Effective["channels"])
+			most = max(most, native, loggedChannels(r))
+		}
+	}
+	return most
+}
