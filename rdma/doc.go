@@ -3,4 +3,6 @@
 //
 // A [Link] implements collectives.Link on one port, and a [Bundle] stripes data over several. A [SlotLink] carries
 // GPU data. A [Pair] runs perftest-style link tests. Package worker/judge decides whether a port is healthy.
+//
+// This package is not API.
 package rdma

@@ -9,7 +9,7 @@
 //   - [conclusion]: the summary lines of a run, a check or an acceptance
 //   - [compare]: comparisons and sweeps
 //   - [render]: text, CSV, JUnit, Prometheus, Markdown and HTML output
-//   - [output], [terminal], [textfmt]: format tables, terminal tables and units
+//   - [fmtutil], [terminal], [textfmt]: format tables, terminal tables and units
 //
 // Package reports/imports converts the logs of other benchmarks into results.
 package reports

@@ -2,6 +2,8 @@
 // have and reach), judges findings and measurements against them, and diagnoses the likely cause of each shortfall.
 //
 // It only computes: package measure runs the tests.
+//
+// This package is not API.
 package accept
 
 import (

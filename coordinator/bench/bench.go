@@ -2,6 +2,8 @@
 // the runners, merges their replies into a Result, and computes its hardware limit.
 //
 // It starts no launch, prints nothing and writes no file. That is the job of package measure.
+//
+// This package is not API.
 package bench
 
 import (
@@ -28,9 +30,13 @@ type commander interface {
 
 // Bench measures a request on one launch. Its fields become valid in this order:
 //   - the caller sets the exported ones.
-//   - Open sets session, req and what describes the nodes: their addresses, machines, limits, transport and memory.
+//   - Open sets session, req and what describes the nodes: their addresses, machines, limits, transport and memory, and
+//     ncclWire and ncclHow. Survey sets only session, and nothing can be measured after it.
 //   - each case sets turnOf, and adds to proved and connected. The first also sets addrsSent and inventoried.
-//   - a case on NCCL sets the fields that begin with nccl. Its IDs hold until the groups change.
+//   - a case on NCCL sets ncclKey, ncclIDs and ncclNotes. Its IDs hold until the groups change.
+//
+// Of what Open has set, SetRequest replaces req, selectPort changes bundles, and measuring the limits again changes
+// machine and fabric. verbs becomes nil if the barriers of the NCCL engine fall back to TCP.
 type Bench struct {
 	proved        map[string]bool // schedules that were verified, by their parameters
 	connected     map[string]bool // kinds of cases whose queue pairs exist

@@ -13,4 +13,6 @@
 // measurements for that.
 //
 // Where the data cannot decide, the [Report] proposes further measurements.
+//
+// This package is not API.
 package pairs

@@ -3,4 +3,6 @@
 //
 // Job scripts are only scanned, never executed. They are read line by line and not with a shell parser, because the
 // input also includes Kubernetes YAML, Helm templates, Python and pasted fragments of commands.
+//
+// This package is not API.
 package settings

@@ -75,7 +75,7 @@ func (p cleanFS) Lstat(name string) (fs.FileInfo, error) { return fs.Lstat(p.FS,
 
 func (p cleanFS) ReadDir(name string) ([]fs.DirEntry, error) { return fs.ReadDir(p.FS, name) }
 
-// maxCleaned is the size of the largest file that Root cleans. Kernel logs are the largest.
+// maxCleaned is the size of the largest file that CleanFS cleans. Kernel logs are the largest.
 const maxCleaned = 16 << 20
 
 // cleanFile returns the clean text of a file, or its bytes if it is binary.

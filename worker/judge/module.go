@@ -283,7 +283,7 @@ func Modules(all []Module, gbps float64) []record.Finding {
 	return out
 }
 
-// port converts m for Rates. The fastest enabled speed takes the place of the board id, and so groups the ports.
+// port converts m for PortRates. The fastest enabled speed takes the place of the board id, and so groups the ports.
 func (m Module) port() Port {
 	p := Port{Origin: m.Origin, Node: m.Node, Device: m.Subject, Layer: m.Layer, Gbps: m.Gbps}
 	if best, _ := fastestSpeed(m.Enabled); best != "" {
@@ -304,7 +304,7 @@ func (p Port) hasUnexplainedHalfWidth(same int, gbps float64) bool {
 	return p.isActive() && p.isInfiniBand() && p.Width == 2 && same < 2 && gbps == 0
 }
 
-// HalfWidth adds a warning to found, the findings of Rates, for each port that runs at half width. It is for saved
+// HalfWidth adds a warning to found, the findings of PortRates, for each port that runs at half width. It is for saved
 // output, where no measurement can show whether the port is slow.
 func HalfWidth(ports []Port, found []record.Finding) {
 	same := map[string]int{}

@@ -37,9 +37,10 @@ const maxLine = 4 << 20
 //   - start: env, first, hub, ranks, cpus and isChild.
 //   - open: listener and net; mesh and opened with RDMA; gpus, gpuCounters and peer with GPUs. A child has no listener,
 //     ports or counters, and gets gpus from its assignment.
+//   - rails: mesh and opened anew, and env.IB.QPs. It is refused after a case.
 //   - processes: children. From then on, NCCL and its buffers are theirs, and nccl holds only the merged log.
 //   - case: addrs, machines and onNCCL; active and gpus.islands until the next case. A refused case may have no active.
-//   - streaming is set only from the start to the stop of a pair test.
+//   - streaming is set only while the streams of a pair test run, and burn from the start of a soak.
 //
 // Only commands write them. Heartbeats read what start has set, and what is atomic or has a lock.
 type runner struct {

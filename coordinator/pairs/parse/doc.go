@@ -3,4 +3,6 @@
 // p2pBandwidthLatencyTest and rocm-bandwidth-test, and logs of nccl-tests and perftest.
 //
 // [Files] is the entry point of busbw pairs --from. Package pairs judges the tables.
+//
+// This package is not API.
 package parse

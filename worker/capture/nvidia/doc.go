@@ -1,2 +1,4 @@
 // Package nvidia checks saved output of nvidia-smi and dcgmi: GPUs, their memory, NVLinks, NVSwitches and topology.
+//
+// This package is not API.
 package nvidia

@@ -1,4 +1,6 @@
 // Package pci checks PCIe links, transfer sizes and ACS in saved output of lspci and in saved sysfs files.
+//
+// This package is not API.
 package pci
 
 import (

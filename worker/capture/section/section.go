@@ -1,5 +1,7 @@
 // Package section splits captured text into one section per node, and has the helpers that all parsers of captures
 // share. Nodes are recognized by headings, shell prompts, the banners of parallel shells, and line prefixes.
+//
+// This package is not API.
 package section
 
 import (
