@@ -126,30 +126,30 @@ func (r *Rank) compile(c Case) (*Program, error) {
 }
 
 // tracePeers computes the accesses of every peer of this rank.
-func (b *compiler) tracePeers() error {
-	s := b.c.Schedule
-	b.p.eagerOnly = true
-	for i := range s.Len(b.me) {
-		t := s.Step(b.me, i)
+func (c *compiler) tracePeers() error {
+	s := c.c.Schedule
+	c.p.eagerOnly = true
+	for i := range s.Len(c.me) {
+		t := s.Step(c.me, i)
 		q := int(t.Peer)
-		if q < 0 || q >= b.p.ranks || q == b.me || t.Chunk < 0 || int(t.Chunk) >= len(b.writer) {
+		if q < 0 || q >= c.p.ranks || q == c.me || t.Chunk < 0 || int(t.Chunk) >= len(c.writer) {
 			return fmt.Errorf("step %d: peer %d chunk %d does not exist", i, t.Peer, t.Chunk)
 		}
-		if b.peers[q] != nil {
+		if c.peers[q] != nil {
 			continue
 		}
-		p := &peerAccesses{rank: q, local: b.localOf[q]}
-		b.peers[q] = p
+		p := &peerAccesses{rank: q, local: c.localOf[q]}
+		c.peers[q] = p
 		// For a remote peer it only matters whether it combines, and only for avg, where the last combination
 		// divides.
-		if p.local < 0 && b.c.Redop != reduce.Avg {
+		if p.local < 0 && c.c.Redop != reduce.Avg {
 			continue
 		}
-		accesses, _ := b.trace(q, b.me)
+		accesses, _ := c.trace(q, c.me)
 		for _, t := range accesses {
 			if t.Kind == Send {
 				p.sends = append(p.sends, t)
-				b.p.eagerOnly = b.p.eagerOnly && (p.local < 0 || t.slot >= 0)
+				c.p.eagerOnly = c.p.eagerOnly && (p.local < 0 || t.slot >= 0)
 			} else {
 				p.recvs = append(p.recvs, t)
 			}
@@ -159,175 +159,175 @@ func (b *compiler) tracePeers() error {
 }
 
 // build compiles the rank's own steps, fusing those that form one pass over memory.
-func (b *compiler) build() error {
-	accesses, final := b.trace(b.me, -1)
-	b.final = final
+func (c *compiler) build() error {
+	accesses, final := c.trace(c.me, -1)
+	c.final = final
 	for i := range accesses {
 		t := &accesses[i]
-		if t.Kind == Send && b.localOf[t.Peer] >= 0 && t.slot < 0 {
-			b.p.eagerOnly = false
+		if t.Kind == Send && c.localOf[t.Peer] >= 0 && t.slot < 0 {
+			c.p.eagerOnly = false
 		}
-		_, size := b.ownRef(t.Chunk, t.loc)
-		b.p.sharesTasks = b.p.sharesTasks || size >= b.sizes.share && b.helpers
+		_, size := c.ownRef(t.Chunk, t.loc)
+		c.p.sharesTasks = c.p.sharesTasks || size >= c.sizes.share && c.helpers
 	}
 	for i := 0; i < len(accesses); {
 		var n int
 		var err error
-		b.markBatch(&accesses[i])
+		c.markBatch(&accesses[i])
 		switch t := &accesses[i]; {
 		case t.Kind == Send:
-			n, err = b.emitSends(accesses[i:], nil)
-		case b.localOf[t.Peer] < 0:
+			n, err = c.emitSends(accesses[i:], nil)
+		case c.localOf[t.Peer] < 0:
 			n = 1
-			b.emitLinkRecv(t)
+			c.emitLinkRecv(t)
 		default:
-			n, err = b.emitLocalRecvs(accesses[i:])
+			n, err = c.emitLocalRecvs(accesses[i:])
 		}
 		if err != nil {
 			return err
 		}
 		i += n
 	}
-	end := len(b.p.code)
-	b.emitEpilogue()
-	b.markAverages()
-	b.fuseBatches(end)
-	b.emitLocalCopies()
+	end := len(c.p.code)
+	c.emitEpilogue()
+	c.markAverages()
+	c.fuseBatches(end)
+	c.emitLocalCopies()
 	return nil
 }
 
 // emit appends an instruction.
-func (b *compiler) emit(in instr) {
-	if b.firstBlocking < 0 && in.code != opLinkSend && in.code != opSendEager {
-		b.firstBlocking = len(b.p.code)
+func (c *compiler) emit(in instr) {
+	if c.firstBlocking < 0 && in.code != opLinkSend && in.code != opSendEager {
+		c.firstBlocking = len(c.p.code)
 	}
-	b.p.code = append(b.p.code, in)
+	c.p.code = append(c.p.code, in)
 }
 
 // ref returns the location and size of a chunk in buffer w of a local rank.
-func (b *compiler) ref(rank int, local int32, chunk int32, w Where) (bufferRef, int64) {
-	in, out := b.c.place(rank, int(chunk))
-	size := int64(b.c.Dtype.Size())
+func (c *compiler) ref(rank int, local int32, chunk int32, w Where) (bufferRef, int64) {
+	in, out := c.c.place(rank, int(chunk))
+	size := int64(c.c.Dtype.Size())
 	span := out
 	switch {
 	case w == In:
 		span = in
 	case w == Work && out.Where != Work: // a result that pickScratch redirected
-		off, _ := b.c.Schedule.Shape().Span(b.c.Op, int(chunk), b.c.Count, b.c.Dtype.Size())
+		off, _ := c.c.Schedule.Shape().Span(c.c.Op, int(chunk), c.c.Count, c.c.Dtype.Size())
 		span.Off = int(off)
 	}
 	s := bufferRef{off: int64(span.Off) * size, local: local, where: w}
 	n := int64(span.Len) * size
-	if local == b.local {
-		b.p.need[w] = max(b.p.need[w], s.off+n)
+	if local == c.local {
+		c.p.need[w] = max(c.p.need[w], s.off+n)
 	}
 	return s, n
 }
 
-func (b *compiler) ownRef(chunk int32, w Where) (bufferRef, int64) {
-	return b.ref(b.me, b.local, chunk, w)
+func (c *compiler) ownRef(chunk int32, w Where) (bufferRef, int64) {
+	return c.ref(c.me, c.local, chunk, w)
 }
 
 // await emits a wait until the peer has done want steps, unless an earlier wait covers it.
-func (b *compiler) await(q *peerAccesses, want, chunk int32) {
-	if b.awaited[q.local] >= want {
+func (c *compiler) await(q *peerAccesses, want, chunk int32) {
+	if c.awaited[q.local] >= want {
 		return
 	}
-	b.awaited[q.local] = want
-	b.emit(instr{code: opAwaitSteps, local: q.local, peer: int32(q.rank), chunk: chunk, want: want, steps: b.stepsDone()})
+	c.awaited[q.local] = want
+	c.emit(instr{code: opAwaitSteps, local: q.local, peer: int32(q.rank), chunk: chunk, want: want, steps: c.stepsDone()})
 }
 
 // stepsDone returns the number of steps completed by the instructions emitted so far.
-func (b *compiler) stepsDone() int32 {
-	if n := len(b.p.code); n > 0 {
-		return b.p.code[n-1].steps
+func (c *compiler) stepsDone() int32 {
+	if n := len(c.p.code); n > 0 {
+		return c.p.code[n-1].steps
 	}
 	return 0
 }
 
 // waitForReaders emits waits for all pending sends that read the chunk in the given set of buffers.
-func (b *compiler) waitForReaders(chunk int32, set uint8) {
-	keep := b.pending[chunk][:0]
-	for _, l := range b.pending[chunk] {
+func (c *compiler) waitForReaders(chunk int32, set uint8) {
+	keep := c.pending[chunk][:0]
+	for _, l := range c.pending[chunk] {
 		switch {
 		case l.bits&set == 0:
 			keep = append(keep, l)
 		case l.q.local >= 0:
-			b.await(l.q, l.want, chunk)
+			c.await(l.q, l.want, chunk)
 		default:
-			b.emit(instr{code: opLinkWaitSent, peer: int32(l.q.rank), chunk: chunk, n: b.linkSends[l.q.rank] - l.n, steps: b.stepsDone()})
+			c.emit(instr{code: opLinkWaitSent, peer: int32(l.q.rank), chunk: chunk, n: c.linkSends[l.q.rank] - l.n, steps: c.stepsDone()})
 		}
 	}
-	b.pending[chunk] = keep
+	c.pending[chunk] = keep
 }
 
 // aliased reports whether the chunk's input and result are the same memory.
-func (b *compiler) aliased(chunk int32) bool {
-	in, out := b.c.place(b.me, int(chunk))
-	return b.c.InPlace && in.Where == In && out.Where == Out
+func (c *compiler) aliased(chunk int32) bool {
+	in, out := c.c.place(c.me, int(chunk))
+	return c.c.InPlace && in.Where == In && out.Where == Out
 }
 
 // emitTask emits one pass over memory. t is the access that it performs, or nil for a plain copy.
-func (b *compiler) emitTask(t *access, src, dst []bufferRef, size int64, steps int32) {
-	p := b.p
+func (c *compiler) emitTask(t *access, src, dst []bufferRef, size int64, steps int32) {
+	p := c.p
 	k := task{p: p, src: int32(len(p.refs)), dst: int32(len(p.refs) + len(src)), size: size}
 	p.refs = append(append(p.refs, src...), dst...)
 	k.end = int32(len(p.refs))
 	p.maxOperands = max(p.maxOperands, len(src)+len(dst))
-	total := b.c.Count * int64(b.c.Dtype.Size())
-	k.stream = total >= b.sizes.stream && !(b.c.InPlace && len(src) > 1) // in place, a destination is also a source and so already cached
-	if b.helpers && size >= b.sizes.share {
-		k.block = roundUp(max(b.sizes.block, (size+maxTaskBlocks-1)/maxTaskBlocks), pageBytes)
+	total := c.c.Count * int64(c.c.Dtype.Size())
+	k.stream = total >= c.sizes.stream && !(c.c.InPlace && len(src) > 1) // in place, a destination is also a source and so already cached
+	if c.helpers && size >= c.sizes.share {
+		k.block = roundUp(max(c.sizes.block, (size+maxTaskBlocks-1)/maxTaskBlocks), pageBytes)
 	}
 	p.tasks = append(p.tasks, k)
 	if t != nil {
-		b.writer[t.Chunk] = len(p.code)
+		c.writer[t.Chunk] = len(p.code)
 		if t.Kind == Combine {
-			b.combiner[t.Chunk], b.partial[t.Chunk] = len(p.code), false
+			c.combiner[t.Chunk], c.partial[t.Chunk] = len(p.code), false
 		}
 	}
 	in := instr{code: opTask, publish: true, peer: -1, chunk: -1, task: int32(len(p.tasks) - 1), steps: steps}
 	if t != nil {
 		in.chunk = t.Chunk
 	}
-	b.emit(in)
+	c.emit(in)
 }
 
 // keepCached disables non-temporal stores for the task that wrote the chunk, because it will be read again.
-func (b *compiler) keepCached(chunk int32) {
-	if w := b.writer[chunk]; w >= 0 && b.p.code[w].code == opTask {
-		b.p.tasks[b.p.code[w].task].stream = false
+func (c *compiler) keepCached(chunk int32) {
+	if w := c.writer[chunk]; w >= 0 && c.p.code[w].code == opTask {
+		c.p.tasks[c.p.code[w].task].stream = false
 	}
 }
 
 // emitLinkRecv compiles a receive from another process.
-func (b *compiler) emitLinkRecv(t *access) {
-	b.waitForReaders(t.Chunk, bufferBits(t.loc, b.aliased(t.Chunk)))
-	to, size := b.ownRef(t.Chunk, t.loc)
+func (c *compiler) emitLinkRecv(t *access) {
+	c.waitForReaders(t.Chunk, bufferBits(t.loc, c.aliased(t.Chunk)))
+	to, size := c.ownRef(t.Chunk, t.loc)
 	in := instr{code: opLinkRecv, publish: true, peer: t.Peer, chunk: t.Chunk, at: to, size: size, steps: int32(t.index + 1)}
-	b.writer[t.Chunk] = len(b.p.code)
+	c.writer[t.Chunk] = len(c.p.code)
 	if t.Kind == Combine {
 		in.code = opLinkReduce
-		in.a, _ = b.ownRef(t.Chunk, t.from)
-		b.combiner[t.Chunk], b.partial[t.Chunk] = len(b.p.code), false
+		in.a, _ = c.ownRef(t.Chunk, t.from)
+		c.combiner[t.Chunk], c.partial[t.Chunk] = len(c.p.code), false
 	}
-	b.emit(in)
+	c.emit(in)
 }
 
 // emitEpilogue copies results from scratch space to Out, and waits until no peer uses this rank's buffers.
-func (b *compiler) emitEpilogue() {
-	steps := int32(b.c.Schedule.Len(b.me))
-	for chunk := range b.final {
-		if _, out := b.c.place(b.me, chunk); b.final[chunk].loc == Work && out.Where == Out && out.Len > 0 {
-			b.waitForReaders(int32(chunk), bufferBits(Out, b.aliased(int32(chunk))))
-			from, size := b.ownRef(int32(chunk), Work)
-			to, _ := b.ownRef(int32(chunk), Out)
-			b.emitTask(nil, []bufferRef{from}, []bufferRef{to}, size, steps)
+func (c *compiler) emitEpilogue() {
+	steps := int32(c.c.Schedule.Len(c.me))
+	for chunk := range c.final {
+		if _, out := c.c.place(c.me, chunk); c.final[chunk].loc == Work && out.Where == Out && out.Len > 0 {
+			c.waitForReaders(int32(chunk), bufferBits(Out, c.aliased(int32(chunk))))
+			from, size := c.ownRef(int32(chunk), Work)
+			to, _ := c.ownRef(int32(chunk), Out)
+			c.emitTask(nil, []bufferRef{from}, []bufferRef{to}, size, steps)
 		}
 	}
-	want := b.pushedBy
-	onLink := make([]bool, b.p.ranks)
-	for _, sends := range b.pending {
+	want := c.pushedBy
+	onLink := make([]bool, c.p.ranks)
+	for _, sends := range c.pending {
 		for _, l := range sends {
 			if l.q.local < 0 {
 				onLink[l.q.rank] = true
@@ -336,27 +336,27 @@ func (b *compiler) emitEpilogue() {
 			}
 		}
 	}
-	for q := range b.p.ranks {
-		switch local := b.localOf[q]; {
+	for q := range c.p.ranks {
+		switch local := c.localOf[q]; {
 		case onLink[q]:
-			b.emit(instr{code: opLinkWaitSent, peer: int32(q), chunk: -1, steps: steps})
+			c.emit(instr{code: opLinkWaitSent, peer: int32(q), chunk: -1, steps: steps})
 		case local >= 0 && want[local] > 0:
-			b.await(b.peers[q], want[local], -1)
+			c.await(c.peers[q], want[local], -1)
 		}
 	}
 }
 
 // markAverages makes the last combination of each chunk divide by the number of ranks, if the operator is avg.
-func (b *compiler) markAverages() {
-	if b.c.Redop != reduce.Avg || !b.c.Op.Reduces() {
+func (c *compiler) markAverages() {
+	if c.c.Redop != reduce.Avg || !c.c.Op.Reduces() {
 		return
 	}
-	for chunk, at := range b.combiner {
-		if at < 0 || b.partial[chunk] {
+	for chunk, at := range c.combiner {
+		if at < 0 || c.partial[chunk] {
 			continue
 		}
-		if in := &b.p.code[at]; in.code == opTask {
-			b.p.tasks[in.task].finish = true
+		if in := &c.p.code[at]; in.code == opTask {
+			c.p.tasks[in.task].finish = true
 		} else {
 			in.finish = true
 		}
@@ -365,15 +365,15 @@ func (b *compiler) markAverages() {
 
 // emitLocalCopies copies the inputs that are results unchanged. The copies go before the first blocking
 // instruction, so that they do not delay the sends that peers wait for.
-func (b *compiler) emitLocalCopies() {
-	at := b.firstBlocking
+func (c *compiler) emitLocalCopies() {
+	at := c.firstBlocking
 	if at < 0 {
-		at = len(b.p.code)
+		at = len(c.p.code)
 	}
-	rest := append([]instr(nil), b.p.code[at:]...)
-	b.p.code = b.p.code[:at]
+	rest := append([]instr(nil), c.p.code[at:]...)
+	c.p.code = c.p.code[:at]
 	done := int32(0) // the progress published so far, which a copy does not advance
-	for _, in := range b.p.code {
+	for _, in := range c.p.code {
 		if in.publish {
 			done = in.steps
 		}
@@ -382,17 +382,17 @@ func (b *compiler) emitLocalCopies() {
 	var size int64
 	flush := func() {
 		if size > 0 {
-			b.emitTask(nil, []bufferRef{from}, []bufferRef{to}, size, done)
+			c.emitTask(nil, []bufferRef{from}, []bufferRef{to}, size, done)
 		}
 		size = 0
 	}
-	for chunk := range b.final {
-		in, out := b.c.place(b.me, chunk)
-		if in.Where != In || out.Where != Out || out.Len == 0 || b.final[chunk].written > 0 || b.copied[chunk] || b.aliased(int32(chunk)) {
+	for chunk := range c.final {
+		in, out := c.c.place(c.me, chunk)
+		if in.Where != In || out.Where != Out || out.Len == 0 || c.final[chunk].written > 0 || c.copied[chunk] || c.aliased(int32(chunk)) {
 			continue
 		}
-		f, n := b.ownRef(int32(chunk), In)
-		t, _ := b.ownRef(int32(chunk), Out)
+		f, n := c.ownRef(int32(chunk), In)
+		t, _ := c.ownRef(int32(chunk), Out)
 		if size == 0 || f.off != from.off+size || t.off != to.off+size {
 			flush()
 			from, to = f, t
@@ -400,7 +400,7 @@ func (b *compiler) emitLocalCopies() {
 		size += n
 	}
 	flush()
-	b.p.code = append(b.p.code, rest...)
+	c.p.code = append(c.p.code, rest...)
 }
 
 func roundUp(n, to int64) int64 { return (n + to - 1) / to * to }

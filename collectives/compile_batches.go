@@ -10,41 +10,41 @@ import (
 // (schedule.Batched) become one task with several segments.
 
 // markBatch records where a batch begins in the code, if access t is its first.
-func (b *compiler) markBatch(t *access) {
-	s := b.c.Schedule.Shape()
-	batched, isRing := b.c.Schedule.(schedule.Batched)
+func (c *compiler) markBatch(t *access) {
+	s := c.c.Schedule.Shape()
+	batched, isRing := c.c.Schedule.(schedule.Batched)
 	var batch int
 	switch {
-	case !b.segments:
+	case !c.segments:
 		return
-	case isRing && (s.Rails > 1 || len(b.awaited) == s.Ranks): // a single ring between nodes is bound by its NIC
+	case isRing && (s.Rails > 1 || len(c.awaited) == s.Ranks): // a single ring between nodes is bound by its NIC
 		batch = batched.Batch(t.index)
-	case s.Rails > 1 && b.c.Op == Reduce && b.me == b.c.Root: // it collects each rail's piece, and no rank waits for it
+	case s.Rails > 1 && c.c.Op == Reduce && c.me == c.c.Root: // it collects each rail's piece, and no rank waits for it
 		batch = int(t.Chunk) % s.Pieces
 	default:
 		return
 	}
-	if len(b.batchStarts) == 0 || batch != b.batch {
-		b.batch, b.batchStarts = batch, append(b.batchStarts, len(b.p.code))
+	if len(c.batchStarts) == 0 || batch != c.batch {
+		c.batch, c.batchStarts = batch, append(c.batchStarts, len(c.p.code))
 	}
 }
 
 // fuseBatches rewrites all batches. The last one ends at instruction end.
-func (b *compiler) fuseBatches(end int) {
-	if len(b.batchStarts) == 0 {
+func (c *compiler) fuseBatches(end int) {
+	if len(c.batchStarts) == 0 {
 		return
 	}
-	code, bounds := b.p.code, append(b.batchStarts, end)
-	b.p.code = slices.Clone(code[:bounds[0]])
-	for i := range b.batchStarts {
-		b.p.code = append(b.p.code, b.fuseBatch(code[bounds[i]:bounds[i+1]])...)
+	code, bounds := c.p.code, append(c.batchStarts, end)
+	c.p.code = slices.Clone(code[:bounds[0]])
+	for i := range c.batchStarts {
+		c.p.code = append(c.p.code, c.fuseBatch(code[bounds[i]:bounds[i+1]])...)
 	}
-	b.p.code = append(b.p.code, code[end:]...)
+	c.p.code = append(c.p.code, code[end:]...)
 }
 
 // fuseBatch returns a batch in this order: waits, tasks, sends of their results, and the other uses of the link. The
 // NIC thus works on this batch while the rank waits for the previous one to arrive.
-func (b *compiler) fuseBatch(batch []instr) []instr {
+func (c *compiler) fuseBatch(batch []instr) []instr {
 	var waits, tasks, sends, rest []instr
 	published := int32(0)
 	for _, in := range batch {
@@ -71,7 +71,7 @@ func (b *compiler) fuseBatch(batch []instr) []instr {
 			rest = append(rest, in)
 		}
 	}
-	fused := slices.Concat(waits, b.fuseTasks(tasks), sends, rest)
+	fused := slices.Concat(waits, c.fuseTasks(tasks), sends, rest)
 	if published > 0 {
 		fused[len(fused)-1].publish, fused[len(fused)-1].steps = true, published
 	}
@@ -79,8 +79,8 @@ func (b *compiler) fuseBatch(batch []instr) []instr {
 }
 
 // fuseTasks joins the tasks that differ only in their operands.
-func (b *compiler) fuseTasks(tasks []instr) (fused []instr) {
-	p := b.p
+func (c *compiler) fuseTasks(tasks []instr) (fused []instr) {
+	p := c.p
 	for len(tasks) > 0 {
 		in, first := tasks[0], p.tasks[tasks[0].task]
 		var src, dst []bufferRef

@@ -26,10 +26,10 @@ func (t *dataflow) pushes(rank, i int) bool {
 
 // runLength returns the number of leading accesses that are consecutive steps of the given kind on one chunk.
 // Receives count only if they are local.
-func (b *compiler) runLength(ts []access, kind Kind) int {
+func (c *compiler) runLength(ts []access, kind Kind) int {
 	n := 1
 	for n < len(ts) && ts[n].Kind == kind && ts[n].Chunk == ts[0].Chunk && ts[n].index == ts[n-1].index+1 &&
-		(kind == Send || b.localOf[ts[n].Peer] >= 0) {
+		(kind == Send || c.localOf[ts[n].Peer] >= 0) {
 		n++
 	}
 	return n
@@ -37,22 +37,22 @@ func (b *compiler) runLength(ts []access, kind Kind) int {
 
 // emitLocalRecvs compiles one Recv, or consecutive Combines of one chunk, from local ranks. It fuses the following
 // sends of the result into the same task, and returns the number of accesses consumed.
-func (b *compiler) emitLocalRecvs(ts []access) (int, error) {
+func (c *compiler) emitLocalRecvs(ts []access) (int, error) {
 	n := 1
 	if ts[0].Kind == Combine {
-		n = b.runLength(ts, Combine)
+		n = c.runLength(ts, Combine)
 	}
 	t := &ts[n-1]
-	set := bufferBits(t.loc, b.aliased(t.Chunk))
-	to, size := b.ownRef(t.Chunk, t.loc)
+	set := bufferBits(t.loc, c.aliased(t.Chunk))
+	to, size := c.ownRef(t.Chunk, t.loc)
 	var src []bufferRef
 	var rank []int // rank of each source
 	if t.Kind == Combine {
-		own, _ := b.ownRef(t.Chunk, ts[0].from)
-		src, rank = append(src, own), append(rank, b.me)
+		own, _ := c.ownRef(t.Chunk, ts[0].from)
+		src, rank = append(src, own), append(rank, c.me)
 	}
 	for i := range ts[:n] {
-		q := b.peers[int(ts[i].Peer)]
+		q := c.peers[int(ts[i].Peer)]
 		if q.recvd >= len(q.sends) || q.sends[q.recvd].Chunk != t.Chunk {
 			return 0, fmt.Errorf("step %d: rank %d does not send chunk %d", ts[i].index, q.rank, t.Chunk)
 		}
@@ -60,50 +60,50 @@ func (b *compiler) emitLocalRecvs(ts []access) (int, error) {
 		q.recvd++
 		switch {
 		case s.slot >= 0:
-			b.emit(instr{code: opAwaitEager, local: q.local, peer: int32(q.rank), chunk: t.Chunk, slot: s.slot, steps: b.stepsDone()})
+			c.emit(instr{code: opAwaitEager, local: q.local, peer: int32(q.rank), chunk: t.Chunk, slot: s.slot, steps: c.stepsDone()})
 			src = append(src, bufferRef{off: int64(s.slot), local: q.local, where: inEagerSlot})
-		case t.Kind == Recv && s.push && b.isPushed(q, s, t):
-			b.awaitPush(q, s, t)
+		case t.Kind == Recv && s.push && c.isPushed(q, s, t):
+			c.awaitPush(q, s, t)
 			return 1, nil
 		default:
-			b.await(q, s.ready, t.Chunk)
-			from, _ := b.ref(q.rank, q.local, t.Chunk, s.loc)
+			c.await(q, s.ready, t.Chunk)
+			from, _ := c.ref(q.rank, q.local, t.Chunk, s.loc)
 			src = append(src, from)
 		}
 		rank = append(rank, q.rank)
 	}
-	b.waitForReaders(t.Chunk, set)
+	c.waitForReaders(t.Chunk, set)
 	sortByRank(src, rank)
 	dst := []bufferRef{to}
 	sentNext := n < len(ts) && ts[n].Kind == Send && ts[n].Chunk == t.Chunk && ts[n].index == t.index+1
-	if !sentNext || t.Kind == Recv && !b.onDevice { // a GPU's links carry both directions at once only within one task
-		b.emitTask(t, src, dst, size, int32(t.index+1))
+	if !sentNext || t.Kind == Recv && !c.onDevice { // a GPU's links carry both directions at once only within one task
+		c.emitTask(t, src, dst, size, int32(t.index+1))
 		return n, nil
 	}
-	sent, err := b.emitSends(ts[n:], &fusedPass{t: t, src: src, dst: dst, size: size})
+	sent, err := c.emitSends(ts[n:], &fusedPass{t: t, src: src, dst: dst, size: size})
 	return n + sent, err
 }
 
 // awaitPush waits for the peer's send s, which writes into our buffer for our receive t. On a device each wait costs
 // a driver call and holds up the queue, so for a result that no later step uses, one wait at the end does.
 // A long pipeline awaits its first piece in place. That aligns the GPUs, whose reads and writes else compete for links.
-func (b *compiler) awaitPush(q *peerAccesses, s, t *access) {
-	b.writer[t.Chunk] = -1
-	isResult := t.loc == Out && !t.reread && b.final[t.Chunk].written == int32(t.index+1)
-	pieces := int32(b.c.Schedule.Shape().Pieces)
-	if aligns := pieces > 4 && t.Chunk%pieces == 0; b.onDevice && isResult && !aligns {
-		b.pushedBy[q.local] = int32(s.index + 1)
+func (c *compiler) awaitPush(q *peerAccesses, s, t *access) {
+	c.writer[t.Chunk] = -1
+	isResult := t.loc == Out && !t.reread && c.final[t.Chunk].written == int32(t.index+1)
+	pieces := int32(c.c.Schedule.Shape().Pieces)
+	if aligns := pieces > 4 && t.Chunk%pieces == 0; c.onDevice && isResult && !aligns {
+		c.pushedBy[q.local] = int32(s.index + 1)
 		return
 	}
-	b.await(q, int32(s.index+1), t.Chunk)
+	c.await(q, int32(s.index+1), t.Chunk)
 	if t.reread {
-		b.p.code[len(b.p.code)-1].publish, b.p.code[len(b.p.code)-1].steps = true, int32(t.index+1)
+		c.p.code[len(c.p.code)-1].publish, c.p.code[len(c.p.code)-1].steps = true, int32(t.index+1)
 	}
 }
 
 // isPushed reports whether the peer's send s writes directly into our buffer, for our receive t. The destination
 // must be pushable, and the peer must already have received our last send that reads it.
-func (b *compiler) isPushed(q *peerAccesses, s, t *access) bool {
+func (c *compiler) isPushed(q *peerAccesses, s, t *access) bool {
 	before := sort.Search(len(q.recvs), func(i int) bool { return q.recvs[i].index >= s.index }) // recvs is sorted by step
 	return t.pushable && t.lastReader < int32(before)
 }
@@ -118,23 +118,23 @@ type fusedPass struct {
 // emitSends compiles consecutive sends of one chunk, and returns the number of accesses consumed. Pushed sends form
 // one task, fused with the preceding combination if there is one. The others are posted to the link or an eager
 // slot, or left for the receiver to read.
-func (b *compiler) emitSends(ts []access, before *fusedPass) (int, error) {
-	n := b.runLength(ts, Send)
+func (c *compiler) emitSends(ts []access, before *fusedPass) (int, error) {
+	n := c.runLength(ts, Send)
 	steps := int32(ts[n-1].index + 1)
 	chunk := ts[0].Chunk
 	if before == nil {
-		from, size := b.ownRef(chunk, ts[0].loc)
+		from, size := c.ownRef(chunk, ts[0].loc)
 		before = &fusedPass{src: []bufferRef{from}, size: size}
 	}
 	if before.t == nil {
-		b.keepCached(chunk)
+		c.keepCached(chunk)
 	}
 	final, partial := true, false
 	var later []instr
 	var pushed []*peerAccesses
 	for i := range ts[:n] {
 		t := &ts[i]
-		q := b.peers[int(t.Peer)]
+		q := c.peers[int(t.Peer)]
 		to := &access{}
 		if q.local >= 0 || q.recvs != nil {
 			if q.sent >= len(q.recvs) || q.recvs[q.sent].Chunk != chunk {
@@ -144,12 +144,12 @@ func (b *compiler) emitSends(ts []access, before *fusedPass) (int, error) {
 			q.sent++
 		}
 		partial = partial || to.Kind == Combine
-		at, size := b.ownRef(chunk, t.loc)
-		send := pendingSend{q: q, bits: bufferBits(t.loc, b.aliased(chunk)), want: int32(to.index + 1)}
+		at, size := c.ownRef(chunk, t.loc)
+		send := pendingSend{q: q, bits: bufferBits(t.loc, c.aliased(chunk)), want: int32(to.index + 1)}
 		switch {
 		case q.local < 0:
-			b.linkSends[q.rank]++
-			send.n = b.linkSends[q.rank]
+			c.linkSends[q.rank]++
+			send.n = c.linkSends[q.rank]
 			later = append(later, instr{
 				code:    opLinkSend,
 				publish: true,
@@ -159,21 +159,21 @@ func (b *compiler) emitSends(ts []access, before *fusedPass) (int, error) {
 				size:    size,
 				steps:   int32(t.index + 1),
 			})
-			b.pending[chunk] = append(b.pending[chunk], send)
+			c.pending[chunk] = append(c.pending[chunk], send)
 			final = false
 		case t.slot >= 0:
-			if !b.eagerSent[t.slot] { // write it only once: an earlier receiver may be reading it
+			if !c.eagerSent[t.slot] { // write it only once: an earlier receiver may be reading it
 				later = append(later, instr{code: opSendEager, peer: -1, chunk: chunk, slot: t.slot, at: at, size: size, steps: steps})
-				b.eagerSent[t.slot] = true
+				c.eagerSent[t.slot] = true
 			}
-			b.addEagerReader(q.local)
+			c.addEagerReader(q.local)
 		case t.push && to.Kind == Recv && to.pushable && to.lastReader < int32(q.recvd):
-			ref, _ := b.ref(q.rank, q.local, chunk, to.loc)
+			ref, _ := c.ref(q.rank, q.local, chunk, to.loc)
 			before.dst = append(before.dst, ref)
 			pushed = append(pushed, q)
 			final = final && !to.reread
 		default:
-			b.pending[chunk] = append(b.pending[chunk], send)
+			c.pending[chunk] = append(c.pending[chunk], send)
 			final = false
 		}
 	}
@@ -181,49 +181,49 @@ func (b *compiler) emitSends(ts []access, before *fusedPass) (int, error) {
 		for i := range later {
 			later[i].publish = pushed == nil // otherwise these steps are not complete until the push
 		}
-		b.emitAll(later) // post first, so that the link works during the copy
+		c.emitAll(later) // post first, so that the link works during the copy
 		later = nil
 	}
 	for _, q := range pushed {
-		b.await(q, 0, chunk)
+		c.await(q, 0, chunk)
 	}
 	if before.t == nil && pushed != nil {
-		b.fuseLocalCopy(chunk, before)
+		c.fuseLocalCopy(chunk, before)
 	}
 	if before.dst != nil {
-		b.emitTask(before.t, before.src, before.dst, before.size, steps)
-		b.p.tasks[len(b.p.tasks)-1].stream = b.p.tasks[len(b.p.tasks)-1].stream && final
+		c.emitTask(before.t, before.src, before.dst, before.size, steps)
+		c.p.tasks[len(c.p.tasks)-1].stream = c.p.tasks[len(c.p.tasks)-1].stream && final
 	}
 	for i := range later {
 		later[i].steps = steps // the task has published them, and progress must not go back
 	}
-	b.emitAll(later)
+	c.emitAll(later)
 	if partial {
-		b.partial[chunk] = b.writer[chunk] == b.combiner[chunk]
+		c.partial[chunk] = c.writer[chunk] == c.combiner[chunk]
 	}
 	return n, nil
 }
 
-func (b *compiler) emitAll(list []instr) {
+func (c *compiler) emitAll(list []instr) {
 	for _, in := range list {
-		b.emit(in)
+		c.emit(in)
 	}
 }
 
 // addEagerReader records that a local rank reads this rank's eager slots.
-func (b *compiler) addEagerReader(local int32) {
-	b.p.sendsEager = true
-	if !slices.Contains(b.p.eagerReaders, local) {
-		b.p.eagerReaders = append(b.p.eagerReaders, local)
+func (c *compiler) addEagerReader(local int32) {
+	c.p.sendsEager = true
+	if !slices.Contains(c.p.eagerReaders, local) {
+		c.p.eagerReaders = append(c.p.eagerReaders, local)
 	}
 }
 
 // fuseLocalCopy makes a task that pushes this rank's input also write this rank's own result.
-func (b *compiler) fuseLocalCopy(chunk int32, p *fusedPass) {
-	in, out := b.c.place(b.me, int(chunk))
-	if b.final[chunk].written == 0 && in.Where == In && out.Where == Out && !b.aliased(chunk) && !b.copied[chunk] {
-		b.copied[chunk] = true
-		own, _ := b.ownRef(chunk, Out)
+func (c *compiler) fuseLocalCopy(chunk int32, p *fusedPass) {
+	in, out := c.c.place(c.me, int(chunk))
+	if c.final[chunk].written == 0 && in.Where == In && out.Where == Out && !c.aliased(chunk) && !c.copied[chunk] {
+		c.copied[chunk] = true
+		own, _ := c.ownRef(chunk, Out)
 		p.dst = append(p.dst, own)
 	}
 }

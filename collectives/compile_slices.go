@@ -19,24 +19,24 @@ func (r *Rank) slicesBroadcast(c *Case) bool {
 }
 
 // emitSlicedBroadcast waits for all ranks, copies this rank's slice to all of them, and waits for the other slices.
-func (b *compiler) emitSlicedBroadcast() {
-	root, n := b.c.Root, int64(b.p.ranks)
-	from, total := b.ref(root, b.localOf[root], 0, In)
+func (c *compiler) emitSlicedBroadcast() {
+	root, n := c.c.Root, int64(c.p.ranks)
+	from, total := c.ref(root, c.localOf[root], 0, In)
 	slice := roundUp((total+n-1)/n, host.CacheLineBytes)
-	lo := min(int64(b.me)*slice, total)
+	lo := min(int64(c.me)*slice, total)
 	size := min(slice, total-lo)
 	from.off += lo
 	var dst []bufferRef
-	for q, local := range b.localOf {
-		if to, _ := b.ref(q, local, 0, Out); q != root || !b.c.InPlace {
+	for q, local := range c.localOf {
+		if to, _ := c.ref(q, local, 0, Out); q != root || !c.c.InPlace {
 			to.off += lo
 			dst = append(dst, to)
 		}
 	}
-	b.awaitOthers(0)
-	b.emitTask(nil, []bufferRef{from}, dst, size, 1)
-	b.awaitOthers(1)
-	b.p.eagerOnly, b.p.sharesTasks = false, slice >= b.sizes.share
+	c.awaitOthers(0)
+	c.emitTask(nil, []bufferRef{from}, dst, size, 1)
+	c.awaitOthers(1)
+	c.p.eagerOnly, c.p.sharesTasks = false, slice >= c.sizes.share
 }
 
 // minDeviceSplit is the size in bytes from which slicing helps on GPUs. Below it, the root's links carry all copies
@@ -55,54 +55,54 @@ func (r *Rank) slicesOnDevices(c *Case) bool {
 // emitDeviceSlices gives each rank but the root a slice, so that no GPU sends or receives more than S. In a
 // broadcast the rank copies its slice from the root to all others. In a reduce it combines that slice of all
 // inputs.
-func (b *compiler) emitDeviceSlices() {
-	root := b.c.Root
-	total := b.c.Count * int64(b.c.Dtype.Size())
-	if b.me == root || b.c.Op == Reduce {
-		b.p.need[In] = total
+func (c *compiler) emitDeviceSlices() {
+	root := c.c.Root
+	total := c.c.Count * int64(c.c.Dtype.Size())
+	if c.me == root || c.c.Op == Reduce {
+		c.p.need[In] = total
 	}
-	if b.me == root || b.c.Op == Broadcast {
-		b.p.need[Out] = total
+	if c.me == root || c.c.Op == Broadcast {
+		c.p.need[Out] = total
 	}
-	b.p.eagerOnly = false
+	c.p.eagerOnly = false
 	switch {
-	case b.me != root:
-		b.awaitOthers(0)
-		b.emitDeviceSlice(total)
-	case b.c.Op == Broadcast && !b.c.InPlace:
-		b.emitTask(nil, []bufferRef{{local: b.local, where: In}}, []bufferRef{{local: b.local, where: Out}}, total, 1)
+	case c.me != root:
+		c.awaitOthers(0)
+		c.emitDeviceSlice(total)
+	case c.c.Op == Broadcast && !c.c.InPlace:
+		c.emitTask(nil, []bufferRef{{local: c.local, where: In}}, []bufferRef{{local: c.local, where: Out}}, total, 1)
 	}
-	for q, local := range b.localOf {
-		if q != b.me && q != root {
-			b.await(&peerAccesses{rank: q, local: local}, 1, 0)
+	for q, local := range c.localOf {
+		if q != c.me && q != root {
+			c.await(&peerAccesses{rank: q, local: local}, 1, 0)
 		}
 	}
 }
 
 // emitDeviceSlice emits the task for this rank's slice.
-func (b *compiler) emitDeviceSlice(total int64) {
-	root, others := b.c.Root, int64(b.p.ranks-1)
+func (c *compiler) emitDeviceSlice(total int64) {
+	root, others := c.c.Root, int64(c.p.ranks-1)
 	slice := roundUp((total+others-1)/others, host.CacheLineBytes)
-	off := min(int64(schedule.Mod(b.me-root-1, b.p.ranks))*slice, total)
-	src := []bufferRef{{off: off, local: b.localOf[root], where: In}} // first, because in place it is also the destination
+	off := min(int64(schedule.Mod(c.me-root-1, c.p.ranks))*slice, total)
+	src := []bufferRef{{off: off, local: c.localOf[root], where: In}} // first, because in place it is also the destination
 	var dst []bufferRef
-	for q, local := range b.localOf {
+	for q, local := range c.localOf {
 		switch {
-		case b.c.Op == Broadcast && q != root, b.c.Op == Reduce && q == root:
+		case c.c.Op == Broadcast && q != root, c.c.Op == Reduce && q == root:
 			dst = append(dst, bufferRef{off: off, local: local, where: Out})
-		case b.c.Op == Reduce:
+		case c.c.Op == Reduce:
 			src = append(src, bufferRef{off: off, local: local, where: In})
 		}
 	}
-	b.emitTask(nil, src, dst, min(slice, total-off), 1)
-	b.p.tasks[0].finish = b.c.Op == Reduce && b.c.Redop == reduce.Avg
+	c.emitTask(nil, src, dst, min(slice, total-off), 1)
+	c.p.tasks[0].finish = c.c.Op == Reduce && c.c.Redop == reduce.Avg
 }
 
 // awaitOthers emits waits until all other ranks have done want steps.
-func (b *compiler) awaitOthers(want int32) {
-	for q, local := range b.localOf {
-		if q != b.me {
-			b.await(&peerAccesses{rank: q, local: local}, want, 0)
+func (c *compiler) awaitOthers(want int32) {
+	for q, local := range c.localOf {
+		if q != c.me {
+			c.await(&peerAccesses{rank: q, local: local}, want, 0)
 		}
 	}
 }

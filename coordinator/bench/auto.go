@@ -59,55 +59,55 @@ func chooseByModel(
 
 // resolveAuto sets the algorithm of an auto case to the fastest on this run's measured paths. A choice from an
 // earlier launch or from a resumed file is kept.
-func (s *Bench) resolveAuto(ctx context.Context, c Case) (Case, error) {
+func (b *Bench) resolveAuto(ctx context.Context, c Case) (Case, error) {
 	if !c.auto || c.nccl {
-		c.pieces = s.req.piecesOf(c, s.gpu) // cases are created before the memory type is known
+		c.pieces = b.req.piecesOf(c, b.gpu) // cases are created before the memory type is known
 		return c, nil
 	}
-	key := choiceKey(c.scope, c.op.String(), c.size(), c.params.Ranks, len(s.Nodes), s.gpu)
-	had, ok := s.Calibration.chosen[key]
+	key := choiceKey(c.scope, c.op.String(), c.size(), c.params.Ranks, len(b.Nodes), b.gpu)
+	had, ok := b.Calibration.chosen[key]
 	if !ok || !slices.Contains(c.candidates, had.algorithm) {
 		var err error
-		if had, err = s.chooseAlgorithm(ctx, c); err != nil {
+		if had, err = b.chooseAlgorithm(ctx, c); err != nil {
 			return c, err
 		}
-		if s.Calibration.chosen == nil {
-			s.Calibration.chosen = map[string]autoChoice{}
+		if b.Calibration.chosen == nil {
+			b.Calibration.chosen = map[string]autoChoice{}
 		}
-		s.Calibration.chosen[key] = had
+		b.Calibration.chosen[key] = had
 	}
 	c.algo, c.runnerUp = had.algorithm, had.runnerUp
-	c.pieces = s.req.piecesOf(c, s.gpu)
+	c.pieces = b.req.piecesOf(c, b.gpu)
 	return c, nil
 }
 
-func (s *Bench) chooseAlgorithm(ctx context.Context, c Case) (autoChoice, error) {
+func (b *Bench) chooseAlgorithm(ctx context.Context, c Case) (autoChoice, error) {
 	had := autoChoice{algorithm: c.algo}
 	l, ok := layoutOf(c.params)
-	if c.params.OnDevices = s.onDevices(); c.params.OnDevices {
+	if c.params.OnDevices = b.onDevices(); c.params.OnDevices {
 		had.algorithm = defaultAlgorithm(c.op, c.params, c.size(), l.Nodes == 1, c.candidates)
 	}
-	if l.Nodes > 1 && s.verbs == nil && !s.gpu {
+	if l.Nodes > 1 && b.verbs == nil && !b.gpu {
 		if a := collectives.AutoOverTCP(c.op, c.params, c.size()); slices.Contains(c.candidates, a) {
 			had.algorithm = a
 		}
 	}
-	if l.Nodes == 1 && s.severalIslands() { // traffic between islands is staged through host memory
+	if l.Nodes == 1 && b.severalIslands() { // traffic between islands is staged through host memory
 		had.algorithm = defaultAlgorithm(c.op, c.params, c.size(), false, c.candidates)
 	}
-	loopback := l.PerNode == 1 && s.machine.Shared == len(s.Nodes) && !s.onDevices()
+	loopback := l.PerNode == 1 && b.machine.Shared == len(b.Nodes) && !b.onDevices()
 	if !ok || l.Nodes == 1 || l.Ranks() == 2 || loopback || len(c.candidates) < 2 {
 		return had, nil // collectives.Auto has a measured table for these layouts
 	}
-	if s.Calibration.paths == nil {
+	if b.Calibration.paths == nil {
 		var err error
-		if s.Calibration.paths, err = s.measurePaths(ctx); err != nil {
+		if b.Calibration.paths, err = b.measurePaths(ctx); err != nil {
 			return had, err
 		}
 	}
-	if l, ok := s.measuredLayout(c); ok {
+	if l, ok := b.measuredLayout(c); ok {
 		if best := chooseByModel(l, c.op, c.params.Channels, c.size(),
-			s.req.chunkBytes(s.gpu), c.candidates, s.req.env().CrossNIC); best.algorithm != "" {
+			b.req.chunkBytes(b.gpu), c.candidates, b.req.env().CrossNIC); best.algorithm != "" {
 			return best, nil
 		}
 	}
@@ -115,24 +115,24 @@ func (s *Bench) chooseAlgorithm(ctx context.Context, c Case) (autoChoice, error)
 }
 
 // severalIslands reports whether some node has GPUs without peer access to each other.
-func (s *Bench) severalIslands() bool {
-	return slices.ContainsFunc(s.islands, func(node []int) bool { return slices.Min(node) != slices.Max(node) })
+func (b *Bench) severalIslands() bool {
+	return slices.ContainsFunc(b.islands, func(node []int) bool { return slices.Min(node) != slices.Max(node) })
 }
 
 // measuredLayout returns the case's layout with the measured paths. ok is false if they were not measured or do not
 // apply.
-func (s *Bench) measuredLayout(c Case) (l collectives.Layout, ok bool) {
-	if l, ok = layoutOf(c.params); !ok || l.Nodes == 1 || s.Calibration.paths == nil {
+func (b *Bench) measuredLayout(c Case) (l collectives.Layout, ok bool) {
+	if l, ok = layoutOf(c.params); !ok || l.Nodes == 1 || b.Calibration.paths == nil {
 		return l, false
 	}
-	if l.OnDevices = s.onDevices(); l.OnDevices {
-		return s.Calibration.paths.layout(l, 0), true // a kernel combines while it reads
+	if l.OnDevices = b.onDevices(); l.OnDevices {
+		return b.Calibration.paths.layout(l, 0), true // a kernel combines while it reads
 	}
-	return s.Calibration.paths.layout(l, s.machine.Memory/3/float64(max(1, l.PerNode*s.machine.Shared))), true
+	return b.Calibration.paths.layout(l, b.machine.Memory/3/float64(max(1, l.PerNode*b.machine.Shared))), true
 }
 
 // onDevices reports whether choices use the costs of GPUs.
-func (s *Bench) onDevices() bool { return s.gpu && !s.req.ReleasedSchedules }
+func (b *Bench) onDevices() bool { return b.gpu && !b.req.ReleasedSchedules }
 
 func choiceKey(scope, op string, bytes int64, ranks, nodes int, gpu bool) string {
 	return fmt.Sprintf("%s %s %d %d %d %t", scope, op, bytes, ranks, nodes, gpu)
@@ -185,8 +185,8 @@ const (
 	largeGPUMessage = 4 << 20
 )
 
-func (s *Bench) largeBytes() int64 {
-	if s.gpu {
+func (b *Bench) largeBytes() int64 {
+	if b.gpu {
 		return largeGPUMessage
 	}
 	return largeMessage
@@ -194,37 +194,37 @@ func (s *Bench) largeBytes() int64 {
 
 // measurePaths times three exchanges: all ranks with the next node, one rank per node with the next node, and all
 // ranks within their node.
-func (s *Bench) measurePaths(ctx context.Context) (*pathModel, error) {
+func (b *Bench) measurePaths(ctx context.Context) (*pathModel, error) {
 	p := &pathModel{ranksPerNIC: 1}
-	ranks := s.Nodes[0].Ranks
-	cross, err := launch.Groups(record.CrossScope, s.Nodes)
+	ranks := b.Nodes[0].Ranks
+	cross, err := launch.Groups(record.CrossScope, b.Nodes)
 	if err != nil {
 		return nil, nil // the model needs the same number of ranks on every node
 	}
-	all, err := s.samplePath(ctx, cross)
+	all, err := b.samplePath(ctx, cross)
 	if err != nil {
 		return nil, err
 	}
-	if s.oversubscribed() { // ranks wait for a CPU, so messages do not overlap
+	if b.oversubscribed() { // ranks wait for a CPU, so messages do not overlap
 		all.pipelined = all.tiny
 	}
 	var inside pathSamples
 	if ranks > 1 {
-		alone, err := s.timeExchange(ctx, cross[:1], s.largeBytes(), launch.Barrier)
+		alone, err := b.timeExchange(ctx, cross[:1], b.largeBytes(), launch.Barrier)
 		if err != nil {
 			return nil, err
 		}
 		free := max(alone-all.tiny, 1e-9)
 		p.ranksPerNIC = min(max(int(math.Round((all.large-all.tiny)/free)), 1), ranks)
-		intra, err := launch.Groups(record.IntraScope, s.Nodes)
+		intra, err := launch.Groups(record.IntraScope, b.Nodes)
 		if err != nil {
 			return nil, err
 		}
-		if inside, err = s.samplePath(ctx, intra); err != nil {
+		if inside, err = b.samplePath(ctx, intra); err != nil {
 			return nil, err
 		}
 	}
-	if s.onDevices() && !s.severalIslands() {
+	if b.onDevices() && !b.severalIslands() {
 		// Every sample ends with a wait for the GPU. Assume that this takes as long as the launch. A hop within a node
 		// has no such wait, because the streams wait for each other.
 		p.taskSeconds = min(all.tiny, cmp.Or(inside.tiny, all.tiny)) / 2
@@ -232,19 +232,19 @@ func (s *Bench) measurePaths(ctx context.Context) (*pathModel, error) {
 		wait := inside.tiny - p.taskSeconds
 		inside = pathSamples{p.taskSeconds, p.taskSeconds, inside.middle - wait, inside.large - wait}
 	}
-	p.cross = all.model(s.largeBytes())
+	p.cross = all.model(b.largeBytes())
 	if ranks > 1 {
-		p.intra = inside.model(s.largeBytes())
+		p.intra = inside.model(b.largeBytes())
 	}
 	return p, nil
 }
 
 // oversubscribed reports whether the first node's machine has more ranks than CPUs, counting all nodes on it.
-func (s *Bench) oversubscribed() bool {
-	first, ranks := s.opened[0], 0
-	for i, n := range s.opened {
+func (b *Bench) oversubscribed() bool {
+	first, ranks := b.opened[0], 0
+	for i, n := range b.opened {
 		if cmp.Or(n.Kernel, n.Machine) == cmp.Or(first.Kernel, first.Machine) {
-			ranks += s.Nodes[i].Ranks
+			ranks += b.Nodes[i].Ranks
 		}
 	}
 	return ranks > first.CPUs
@@ -254,7 +254,7 @@ func (s *Bench) oversubscribed() bool {
 // back.
 type pathSamples struct{ tiny, pipelined, middle, large float64 }
 
-func (s *Bench) samplePath(ctx context.Context, groups [][]int) (x pathSamples, err error) {
+func (b *Bench) samplePath(ctx context.Context, groups [][]int) (x pathSamples, err error) {
 	for _, m := range []struct {
 		to    *float64
 		bytes int64
@@ -263,9 +263,9 @@ func (s *Bench) samplePath(ctx context.Context, groups [][]int) (x pathSamples, 
 		{&x.tiny, tinyMessage, launch.Barrier},
 		{&x.pipelined, tinyMessage, launch.Blocking},
 		{&x.middle, middleMessage, launch.Barrier},
-		{&x.large, s.largeBytes(), launch.Barrier},
+		{&x.large, b.largeBytes(), launch.Barrier},
 	} {
-		if *m.to, err = s.timeExchange(ctx, groups, m.bytes, m.mode); err != nil {
+		if *m.to, err = b.timeExchange(ctx, groups, m.bytes, m.mode); err != nil {
 			return x, err
 		}
 	}
@@ -291,34 +291,34 @@ func (x pathSamples) model(largeBytes int64) (p collectives.Path) {
 
 // timeExchange returns the median time for every rank to send a message to the next rank of its group, over about
 // 20 ms of iterations.
-func (s *Bench) timeExchange(ctx context.Context, groups [][]int, bytes int64, mode string) (seconds float64, err error) {
-	c := Case{scope: "paths", op: collectives.SendRecv, algo: "direct", dtype: s.req.Dtype, redop: s.req.Redop,
+func (b *Bench) timeExchange(ctx context.Context, groups [][]int, bytes int64, mode string) (seconds float64, err error) {
+	c := Case{scope: "paths", op: collectives.SendRecv, algo: "direct", dtype: b.req.Dtype, redop: b.req.Redop,
 		groups: groups, customGroups: true, params: collectives.Params{Ranks: len(groups[0]), Channels: 1}, pieces: 1}
 	c.bytes = bytes
-	c.count = bytes / int64(s.req.Dtype.Size())
-	body := s.caseBody(c)
+	c.count = bytes / int64(b.req.Dtype.Size())
+	body := b.caseBody(c)
 	body.Rotate, body.HugePages, body.Redop, body.Captured = false, false, reduce.Sum.String(), 0
-	replies, err := s.prepare(ctx, c, body, commandGrace)
+	replies, err := b.prepare(ctx, c, body, commandGrace)
 	if err != nil {
 		return 0, fmt.Errorf("measuring the paths between ranks: %w", err)
 	}
 	for i, r := range replies {
 		if r.Refused != "" {
-			return 0, fmt.Errorf("measuring the paths between ranks: node %s: %s", s.Nodes[i].Host, r.Refused)
+			return 0, fmt.Errorf("measuring the paths between ranks: node %s: %s", b.Nodes[i].Host, r.Refused)
 		}
 	}
 	const budget = 20 * time.Millisecond
 	times := []float64{math.Inf(1)}
 	for n := 1; len(times) < 100; {
-		b, err := ask[launch.BatchReply](ctx, s, launch.KindBatch,
+		replies, err := ask[launch.BatchReply](ctx, b, launch.KindBatch,
 			func(int) any { return launch.BatchBody{Iterations: n, Mode: mode, Aggregate: 1} }, commandGrace)
 		if err != nil {
 			return 0, fmt.Errorf("measuring the paths between ranks: %w", err)
 		}
 		times = make([]float64, n)
-		for i, r := range b {
+		for i, r := range replies {
 			if len(r.Seconds) != n {
-				return 0, fmt.Errorf("node %s replied with %d samples, expected %d", s.Nodes[i].Host, len(r.Seconds), n)
+				return 0, fmt.Errorf("node %s replied with %d samples, expected %d", b.Nodes[i].Host, len(r.Seconds), n)
 			}
 			for j, t := range r.Seconds {
 				times[j] = max(times[j], t)

@@ -16,12 +16,12 @@ func (r *Request) onlyBarriers() bool {
 
 // tryBarriers tests the queue pairs that the case of the last KindNeeds asks for. If they fail, the launch's barriers
 // use TCP from now on: NCCL has settings and plugins that busbw lacks, and may connect all the same.
-func (s *Bench) tryBarriers(ctx context.Context) error {
+func (b *Bench) tryBarriers(ctx context.Context) error {
 	why := ""
 	try := func(step launch.TryStep) error {
-		replies, err := ask[launch.TryReply](ctx, s, launch.KindTry, func(int) any { return launch.TryBody{Step: step} }, commandGrace)
+		replies, err := ask[launch.TryReply](ctx, b, launch.KindTry, func(int) any { return launch.TryBody{Step: step} }, commandGrace)
 		if i := slices.IndexFunc(replies, func(r launch.TryReply) bool { return r.Failure != "" }); i >= 0 {
-			why = launch.NodeName(s.Nodes, i) + ": " + textfmt.Clean(replies[i].Failure, 400)
+			why = launch.NodeName(b.Nodes, i) + ": " + textfmt.Clean(replies[i].Failure, 400)
 		}
 		return err
 	}
@@ -30,7 +30,7 @@ func (s *Bench) tryBarriers(ctx context.Context) error {
 			return err
 		}
 		if why != "" {
-			s.barriersOverTCP(why)
+			b.barriersOverTCP(why)
 			return try(launch.TryAbandon)
 		}
 	}
@@ -38,7 +38,7 @@ func (s *Bench) tryBarriers(ctx context.Context) error {
 }
 
 // barriersOverTCP gives up busbw's queue pairs, and says so in every further result of NCCL.
-func (s *Bench) barriersOverTCP(why string) {
-	s.verbs = nil
-	s.ncclNotes = append(s.ncclNotes, "barriers between nodes use TCP, because busbw's own queue pairs do not connect: "+why)
+func (b *Bench) barriersOverTCP(why string) {
+	b.verbs = nil
+	b.ncclNotes = append(b.ncclNotes, "barriers between nodes use TCP, because busbw's own queue pairs do not connect: "+why)
 }

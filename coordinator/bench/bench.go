@@ -80,56 +80,56 @@ const commandGrace = 60 * time.Second
 
 // Open makes every node listen, checks that the nodes are compatible, chooses memory and transport, and measures
 // the hardware limits. It returns the lines of the run's header.
-func (s *Bench) Open(ctx context.Context, session commander, req *Request) (facts []string, err error) {
-	s.session, s.req = session, req
-	replies, err := ask[launch.OpenReply](ctx, s, launch.KindOpen, func(int) any {
+func (b *Bench) Open(ctx context.Context, session commander, req *Request) (facts []string, err error) {
+	b.session, b.req = session, req
+	replies, err := ask[launch.OpenReply](ctx, b, launch.KindOpen, func(int) any {
 		gpus := req.Memory == MemoryGPU || req.Memory == MemoryAuto
-		return launch.OpenBody{Token: s.Token, Rails: req.Rails, MaxPorts: req.MaxPorts, GPUs: gpus, OnlyBarriers: req.onlyBarriers()}
+		return launch.OpenBody{Token: b.Token, Rails: req.Rails, MaxPorts: req.MaxPorts, GPUs: gpus, OnlyBarriers: req.onlyBarriers()}
 	}, commandGrace)
 	if err != nil {
 		return nil, err
 	}
-	s.opened = replies
+	b.opened = replies
 	for i, r := range replies {
-		s.addrs, s.machines = append(s.addrs, cmp.Or(strings.Join(r.Addrs, ","), r.Addr)), append(s.machines, r.Machine)
-		s.network = mergeEffective(s.network, socketSettings(r))
+		b.addrs, b.machines = append(b.addrs, cmp.Or(strings.Join(r.Addrs, ","), r.Addr)), append(b.machines, r.Machine)
+		b.network = mergeEffective(b.network, socketSettings(r))
 		// A worker that was started before an upgrade starts runners of the new release.
-		a := cluster.Release{Version: r.Version, Protocol: r.Protocol}
-		b := cluster.Release{Version: replies[0].Version, Protocol: replies[0].Protocol}
-		if !a.CompatibleWith(b) {
-			return nil, cluster.ReleaseMismatch(s.Nodes[i].Host, a, s.Nodes[0].Host, b)
+		own := cluster.Release{Version: r.Version, Protocol: r.Protocol}
+		first := cluster.Release{Version: replies[0].Version, Protocol: replies[0].Protocol}
+		if !own.CompatibleWith(first) {
+			return nil, cluster.ReleaseMismatch(b.Nodes[i].Host, own, b.Nodes[0].Host, first)
 		}
 	}
-	if err := s.connectPorts(ctx, replies); err != nil {
+	if err := b.connectPorts(ctx, replies); err != nil {
 		return nil, err
 	}
-	if facts, err = s.chooseMemory(replies); err != nil {
+	if facts, err = b.chooseMemory(replies); err != nil {
 		return facts, err
 	}
-	if err := s.startProcesses(ctx); err != nil {
+	if err := b.startProcesses(ctx); err != nil {
 		return facts, err
 	}
 	if i := slices.IndexFunc(replies, func(r launch.OpenReply) bool { return r.Version != replies[0].Version }); i > 0 {
 		mixed := fmt.Sprintf("nodes run different releases of busbw: %s %s, %s %s",
-			s.Nodes[0].Host, textfmt.Clean(replies[0].Version, cluster.MaxVersion), s.Nodes[i].Host,
+			b.Nodes[0].Host, textfmt.Clean(replies[0].Version, cluster.MaxVersion), b.Nodes[i].Host,
 			textfmt.Clean(replies[i].Version, cluster.MaxVersion))
-		s.notes, facts = append(s.notes, mixed), append(facts, mixed)
+		b.notes, facts = append(b.notes, mixed), append(facts, mixed)
 	}
-	facts = append(append(facts, s.collectDefaults(replies)...), s.chooseTransport(replies)...)
-	if len(s.Calibration.limits) != len(replies) || s.Calibration.gpu != s.gpu {
-		s.Calibration = Calibration{gpu: s.gpu, chosen: s.Calibration.chosen, Straggler: s.Calibration.Straggler}
+	facts = append(append(facts, b.collectDefaults(replies)...), b.chooseTransport(replies)...)
+	if len(b.Calibration.limits) != len(replies) || b.Calibration.gpu != b.gpu {
+		b.Calibration = Calibration{gpu: b.gpu, chosen: b.Calibration.chosen, Straggler: b.Calibration.Straggler}
 	}
-	if s.Calibration.limits == nil && req.SkipLimits {
-		s.Calibration.limits = make([]launch.LimitsReply, len(replies))
+	if b.Calibration.limits == nil && req.SkipLimits {
+		b.Calibration.limits = make([]launch.LimitsReply, len(replies))
 	}
-	limits := s.measureLimits
-	if s.Calibration.limits != nil {
-		limits = s.applyLimits
+	limits := b.measureLimits
+	if b.Calibration.limits != nil {
+		limits = b.applyLimits
 	}
-	if s.gpu {
-		limits = s.measureGPULimits
-		if len(replies) > 1 && s.verbs == nil {
-			s.notes = append(s.notes, "data between nodes is staged through pinned host memory and sent over TCP")
+	if b.gpu {
+		limits = b.measureGPULimits
+		if len(replies) > 1 && b.verbs == nil {
+			b.notes = append(b.notes, "data between nodes is staged through pinned host memory and sent over TCP")
 		}
 	}
 	more, err := limits(ctx, replies)
@@ -137,22 +137,22 @@ func (s *Bench) Open(ctx context.Context, session commander, req *Request) (fact
 }
 
 // ask sends a command to all nodes and decodes their replies.
-func ask[T any](ctx context.Context, s *Bench, kind string, body func(int) any, timeout time.Duration) ([]T, error) {
-	raw, err := s.session.Do(ctx, kind, body, timeout)
+func ask[T any](ctx context.Context, b *Bench, kind string, body func(int) any, timeout time.Duration) ([]T, error) {
+	raw, err := b.session.Do(ctx, kind, body, timeout)
 	if err != nil {
 		return nil, err
 	}
 	out := make([]T, len(raw))
 	for i, r := range raw {
 		if err := json.Unmarshal(r, &out[i]); err != nil {
-			return nil, fmt.Errorf("node %s: answer to %q: %w", s.Nodes[i].Host, kind, err)
+			return nil, fmt.Errorf("node %s: answer to %q: %w", b.Nodes[i].Host, kind, err)
 		}
 	}
 	return out, nil
 }
 
 // SetRequest replaces the request whose timing and validation options apply.
-func (s *Bench) SetRequest(req *Request) { s.req = req }
+func (b *Bench) SetRequest(req *Request) { b.req = req }
 
 // Memories returns the values of --memory.
 func Memories() []string { return []string{MemoryAuto, record.MemoryHost, MemoryGPU} }
@@ -164,50 +164,50 @@ const (
 )
 
 // chooseMemory decides whether the buffers are in GPU memory, and returns header lines.
-func (s *Bench) chooseMemory(nodes []launch.OpenReply) (facts []string, err error) {
-	if s.req.Memory != MemoryGPU && s.req.Memory != MemoryAuto {
+func (b *Bench) chooseMemory(nodes []launch.OpenReply) (facts []string, err error) {
+	if b.req.Memory != MemoryGPU && b.req.Memory != MemoryAuto {
 		return nil, nil
 	}
 	why, some := "", false
 	for i, n := range nodes {
-		none, ranks := n.GPUs.None, s.Nodes[i].Ranks
+		none, ranks := n.GPUs.None, b.Nodes[i].Ranks
 		distinct := slices.Clone(n.GPUs.Own)
 		slices.Sort(distinct)
 		distinct = slices.Compact(distinct)
 		switch {
 		case none == "" && (len(n.GPUs.Own) != ranks || len(n.GPUs.Islands) != ranks || len(n.GPUs.IDs) != ranks):
 			none = "it did not report a GPU for each rank"
-		case none == "" && s.req.Memory == MemoryAuto && len(distinct) < len(n.GPUs.Own):
+		case none == "" && b.req.Memory == MemoryAuto && len(distinct) < len(n.GPUs.Own):
 			some, none = true, fmt.Sprintf("%d GPUs for %d ranks (--memory gpu shares them)", len(distinct), len(n.GPUs.Own))
-			if s.req.OnNCCL() {
+			if b.req.OnNCCL() {
 				none = fmt.Sprintf("%d GPUs for %d ranks, but NCCL needs one GPU per rank", len(distinct), len(n.GPUs.Own))
 			}
 		case none == "":
 			some = true
 		}
 		if none != "" && why == "" {
-			why = fmt.Sprintf("%s: %s", launch.NodeName(s.Nodes, i), textfmt.Clean(none, 400))
+			why = fmt.Sprintf("%s: %s", launch.NodeName(b.Nodes, i), textfmt.Clean(none, 400))
 		}
 	}
 	switch {
-	case why != "" && s.req.OnNCCL():
+	case why != "" && b.req.OnNCCL():
 		return nil, fmt.Errorf("--engine nccl: %s", why)
-	case why != "" && s.req.Memory == MemoryGPU:
+	case why != "" && b.req.Memory == MemoryGPU:
 		return nil, fmt.Errorf("--memory gpu: %s", why)
 	case why != "" && some:
 		return []string{"buffers in host memory, though some nodes have GPUs; " + why}, nil
 	case why != "":
 		return nil, nil
 	}
-	s.gpu = true
+	b.gpu = true
 	for i, n := range nodes {
-		s.islands = append(s.islands, n.GPUs.Islands)
+		b.islands = append(b.islands, n.GPUs.Islands)
 		for _, t := range n.GPUs.Notes {
-			t = textfmt.Clean(launch.NodeName(s.Nodes, i)+": "+t, 300)
-			if len(s.gpuNotes) < 16 {
-				s.gpuNotes = append(s.gpuNotes, t)
+			t = textfmt.Clean(launch.NodeName(b.Nodes, i)+": "+t, 300)
+			if len(b.gpuNotes) < 16 {
+				b.gpuNotes = append(b.gpuNotes, t)
 			}
 		}
 	}
-	return s.deviceLines("buffers in GPU memory", nodes, describeGPUs), nil
+	return b.deviceLines("buffers in GPU memory", nodes, describeGPUs), nil
 }

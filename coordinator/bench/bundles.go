@@ -23,7 +23,7 @@ type bundles struct {
 
 // equalizePorts gives the ranks of all nodes the same number of ports, which both ends of a connection need.
 // It updates the replies of the nodes that had more.
-func (s *Bench) equalizePorts(ctx context.Context, nodes []launch.OpenReply) error {
+func (b *Bench) equalizePorts(ctx context.Context, nodes []launch.OpenReply) error {
 	var widths []int
 	most := 0
 	for _, n := range nodes {
@@ -35,10 +35,10 @@ func (s *Bench) equalizePorts(ctx context.Context, nodes []launch.OpenReply) err
 	}
 	width := slices.Min(widths)
 	if width < most {
-		s.bundles.note = s.describeShortage(nodes, widths, most)
+		b.bundles.note = b.describeShortage(nodes, widths, most)
 	}
 	if width < slices.Max(widths) {
-		replies, err := ask[launch.RDMA](ctx, s, launch.KindRails, func(int) any { return launch.RailsBody{MaxPorts: width} }, commandGrace)
+		replies, err := ask[launch.RDMA](ctx, b, launch.KindRails, func(int) any { return launch.RailsBody{MaxPorts: width} }, commandGrace)
 		if err != nil {
 			return err
 		}
@@ -50,28 +50,28 @@ func (s *Bench) equalizePorts(ctx context.Context, nodes []launch.OpenReply) err
 	for i, n := range nodes {
 		if slices.ContainsFunc(n.RDMA.Rails, func(r launch.Rail) bool { return max(1, len(r.Members)) != width }) {
 			return fmt.Errorf("the RDMA ports of %s changed during the start: expected %s per rank",
-				launch.NodeName(s.Nodes, i), textfmt.Count(width, "port"))
+				launch.NodeName(b.Nodes, i), textfmt.Count(width, "port"))
 		}
 	}
-	s.bundles.width = width
+	b.bundles.width = width
 	return nil
 }
 
 // describeShortage names the nodes and the rank that limit the ports of all ranks.
-func (s *Bench) describeShortage(nodes []launch.OpenReply, widths []int, most int) string {
+func (b *Bench) describeShortage(nodes []launch.OpenReply, widths []int, most int) string {
 	width := slices.Min(widths)
 	node := slices.Index(widths, width)
 	ports := nodes[node].RDMA
 	rank := slices.Index(ports.Available, width)
 	note := fmt.Sprintf("each rank uses %s, although some GPUs have %d: local rank %d of %s has only %s",
-		textfmt.Count(width, "RDMA port"), most, rank, launch.NodeName(s.Nodes, node), textfmt.Clean(ports.Rails[rank].Name, 128))
+		textfmt.Count(width, "RDMA port"), most, rank, launch.NodeName(b.Nodes, node), textfmt.Clean(ports.Rails[rank].Name, 128))
 	if unused := slices.Concat(ports.Inactive, ports.Aside); len(unused) > 0 {
 		note += " (" + textfmt.Clean(strings.Join(unused, "; "), 400) + ")"
 	}
 	var others []string
 	for i := node + 1; i < len(nodes); i++ {
 		if widths[i] == width {
-			others = append(others, s.Nodes[i].Host)
+			others = append(others, b.Nodes[i].Host)
 		}
 	}
 	if len(others) > 0 {
@@ -81,11 +81,11 @@ func (s *Bench) describeShortage(nodes []launch.OpenReply, widths []int, most in
 }
 
 // PortShortage explains why ranks use fewer RDMA ports than some GPUs have. It is empty if they use all.
-func (s *Bench) PortShortage() string {
-	if s.verbs == nil {
+func (b *Bench) PortShortage() string {
+	if b.verbs == nil {
 		return ""
 	}
-	return s.bundles.note
+	return b.bundles.note
 }
 
 // PortsPerRank returns the number of RDMA ports per rank that results were measured with, or 0 if none used RDMA.
@@ -100,40 +100,40 @@ func PortsPerRank(results []record.Result) int {
 }
 
 // selectPort makes the next links use one port of each rank, or all (0). It reports whether that is a change.
-func (s *Bench) selectPort(ctx context.Context, port int) (bool, error) {
-	if port == s.bundles.selected {
+func (b *Bench) selectPort(ctx context.Context, port int) (bool, error) {
+	if port == b.bundles.selected {
 		return false, nil
 	}
-	_, err := ask[struct{}](ctx, s, launch.KindSelectPort, func(int) any { return launch.SelectPortBody{Port: port} }, commandGrace)
+	_, err := ask[struct{}](ctx, b, launch.KindSelectPort, func(int) any { return launch.SelectPortBody{Port: port} }, commandGrace)
 	if err != nil {
 		return false, err
 	}
-	s.bundles.selected = port
+	b.bundles.selected = port
 	return true, nil
 }
 
 // commonRanks returns the number of ranks that every node has.
-func (s *Bench) commonRanks() int {
-	ranks := s.Nodes[0].Ranks
-	for _, n := range s.Nodes {
+func (b *Bench) commonRanks() int {
+	ranks := b.Nodes[0].Ranks
+	for _, n := range b.Nodes {
 		ranks = min(ranks, n.Ranks)
 	}
 	return ranks
 }
 
 // railsPerRank returns the number of rails that each rank has in pair tests.
-func (s *Bench) railsPerRank() int {
-	if s.verbs == nil || s.req != nil && s.req.OnNCCL() { // NCCL chooses its ports itself
+func (b *Bench) railsPerRank() int {
+	if b.verbs == nil || b.req != nil && b.req.OnNCCL() { // NCCL chooses its ports itself
 		return 1
 	}
-	return max(1, s.bundles.width)
+	return max(1, b.bundles.width)
 }
 
 // OnEveryRail returns the pairs of a round on every rail.
-func (s *Bench) OnEveryRail(round [][2]int) []record.Pair {
+func (b *Bench) OnEveryRail(round [][2]int) []record.Pair {
 	var pairs []record.Pair
 	for _, nodes := range round {
-		for rail := range s.commonRanks() * s.railsPerRank() {
+		for rail := range b.commonRanks() * b.railsPerRank() {
 			pairs = append(pairs, record.Pair{A: nodes[0], B: nodes[1], Rail: rail})
 		}
 	}
@@ -141,14 +141,14 @@ func (s *Bench) OnEveryRail(round [][2]int) []record.Pair {
 }
 
 // PairCases returns the cases that test pairs: one for each port of a rank that the pairs use.
-func (s *Bench) PairCases(req *Request, pairs []record.Pair, d Direction, bytes int64) ([]Case, error) {
-	if s.railsPerRank() == 1 {
-		c, err := req.PairCase(s.Nodes, pairs, d, bytes)
+func (b *Bench) PairCases(req *Request, pairs []record.Pair, d Direction, bytes int64) ([]Case, error) {
+	if b.railsPerRank() == 1 {
+		c, err := req.PairCase(b.Nodes, pairs, d, bytes)
 		return []Case{c}, err
 	}
-	ranks := s.commonRanks()
+	ranks := b.commonRanks()
 	var cases []Case
-	for port := range s.railsPerRank() {
+	for port := range b.railsPerRank() {
 		var byRail, byRank []record.Pair
 		for _, p := range pairs {
 			if p.Rail/ranks == port {
@@ -159,7 +159,7 @@ func (s *Bench) PairCases(req *Request, pairs []record.Pair, d Direction, bytes 
 		if len(byRail) == 0 {
 			continue
 		}
-		c, err := req.PairCase(s.Nodes, byRank, d, bytes)
+		c, err := req.PairCase(b.Nodes, byRank, d, bytes)
 		if err != nil {
 			return nil, err
 		}
@@ -171,26 +171,26 @@ func (s *Bench) PairCases(req *Request, pairs []record.Pair, d Direction, bytes 
 }
 
 // railOf returns the port, or with --rails the ports, of a node's rail in pair tests.
-func (s *Bench) railOf(node, rail int) launch.Rail {
-	rails := s.opened[node].RDMA.Rails
-	if s.railsPerRank() == 1 {
+func (b *Bench) railOf(node, rail int) launch.Rail {
+	rails := b.opened[node].RDMA.Rails
+	if b.railsPerRank() == 1 {
 		return rails[rail]
 	}
-	ranks := s.commonRanks()
+	ranks := b.commonRanks()
 	return rails[rail%ranks].Members[rail/ranks]
 }
 
 // verbsOf describes the queue pairs of a case. For a test of single ports it lists the ports by node and rail.
-func (s *Bench) verbsOf(c Case) *record.Verbs {
-	verbs := *s.verbs
+func (b *Bench) verbsOf(c Case) *record.Verbs {
+	verbs := *b.verbs
 	if c.port == 0 {
 		return &verbs
 	}
 	verbs.Rails = nil
-	rails := s.commonRanks() * s.railsPerRank()
-	for node := range s.Nodes {
+	rails := b.commonRanks() * b.railsPerRank()
+	for node := range b.Nodes {
 		for rail := range rails {
-			verbs.Rails = append(verbs.Rails, railLabel(s.railOf(node, rail)))
+			verbs.Rails = append(verbs.Rails, railLabel(b.railOf(node, rail)))
 		}
 	}
 	return &verbs

@@ -33,15 +33,15 @@ type Calibration struct {
 }
 
 // remeasureLimits measures the limits again if a result exceeds its limit, and updates the result.
-func (s *Bench) remeasureLimits(ctx context.Context, c Case, res *record.Result) error {
-	for s.Calibration.futile < maxFutileRemeasures && !s.gpu && exceedsLimit(c, res) {
+func (b *Bench) remeasureLimits(ctx context.Context, c Case, res *record.Result) error {
+	for b.Calibration.futile < maxFutileRemeasures && !b.gpu && exceedsLimit(c, res) {
 		had := res.Limit.GBps
-		if _, err := s.measureLimits(ctx, s.opened); err != nil {
+		if _, err := b.measureLimits(ctx, b.opened); err != nil {
 			return err
 		}
-		res.Limit = s.limitOf(c)
+		res.Limit = b.limitOf(c)
 		if res.Limit == nil || res.Limit.GBps < minRaise*had {
-			s.Calibration.futile++
+			b.Calibration.futile++
 		}
 	}
 	return nil
@@ -57,13 +57,13 @@ func exceedsLimit(c Case, res *record.Result) bool {
 }
 
 // keepBestLimits merges new measurements into the calibration, keeping each node's highest rates.
-func (s *Bench) keepBestLimits(now []launch.LimitsReply) {
-	if s.Calibration.limits == nil {
-		s.Calibration.limits = now
+func (b *Bench) keepBestLimits(now []launch.LimitsReply) {
+	if b.Calibration.limits == nil {
+		b.Calibration.limits = now
 		return
 	}
 	for i, r := range now {
-		m := &s.Calibration.limits[i]
+		m := &b.Calibration.limits[i]
 		if r.MemoryGBps != nil && (m.MemoryGBps == nil || *r.MemoryGBps > *m.MemoryGBps) {
 			m.MemoryGBps, m.MemoryHow = r.MemoryGBps, r.MemoryHow+", measured again during the run"
 		}
@@ -75,17 +75,17 @@ func (s *Bench) keepBestLimits(now []launch.LimitsReply) {
 
 // measureLimits measures the hardware limits and returns header lines. One node per machine measures while those
 // that share its memory wait, even in other containers. If it is called again, the higher rates are kept.
-func (s *Bench) measureLimits(ctx context.Context, nodes []launch.OpenReply) (facts []string, err error) {
+func (b *Bench) measureLimits(ctx context.Context, nodes []launch.OpenReply) (facts []string, err error) {
 	measures := make([]bool, len(nodes))
 	memory, seen := map[string]int{}, map[string]bool{} // ranks per kernel; machines
 	for i, n := range nodes {
 		key := cmp.Or(n.Kernel, n.Machine)
 		measures[i], seen[n.Machine] = memory[key] == 0, true
-		memory[key] += s.Nodes[i].Ranks
+		memory[key] += b.Nodes[i].Ranks
 	}
 	loopback := len(nodes) > 1 && len(seen) == 1
 	const seconds = 0.3
-	replies, err := ask[launch.LimitsReply](ctx, s, launch.KindLimits, func(i int) any {
+	replies, err := ask[launch.LimitsReply](ctx, b, launch.KindLimits, func(i int) any {
 		return launch.LimitsBody{Measure: measures[i],
 			Threads: min(nodes[i].CPUs, memory[cmp.Or(nodes[i].Kernel, nodes[i].Machine)]), Seconds: seconds, Loopback: loopback}
 	}, commandGrace)
@@ -97,61 +97,61 @@ func (s *Bench) measureLimits(ctx context.Context, nodes []launch.OpenReply) (fa
 			replies[i].MemoryGBps = nil // this node did not measure
 		}
 	}
-	s.keepBestLimits(replies)
-	return s.applyLimits(ctx, nodes)
+	b.keepBestLimits(replies)
+	return b.applyLimits(ctx, nodes)
 }
 
 // ranksPerMachine returns the number of ranks on each machine.
-func (s *Bench) ranksPerMachine(nodes []launch.OpenReply) map[string]int {
+func (b *Bench) ranksPerMachine(nodes []launch.OpenReply) map[string]int {
 	ranks := map[string]int{}
 	for i, n := range nodes {
-		ranks[n.Machine] += s.Nodes[i].Ranks
+		ranks[n.Machine] += b.Nodes[i].Ranks
 	}
 	return ranks
 }
 
 // applyLimits computes the limits from the stored calibration without measuring, and returns header lines.
-func (s *Bench) applyLimits(_ context.Context, nodes []launch.OpenReply) (facts []string, err error) {
-	replies, ranksOn, nodesOn := s.Calibration.limits, s.ranksPerMachine(nodes), map[string]int{}
+func (b *Bench) applyLimits(_ context.Context, nodes []launch.OpenReply) (facts []string, err error) {
+	replies, ranksOn, nodesOn := b.Calibration.limits, b.ranksPerMachine(nodes), map[string]int{}
 	for _, n := range nodes {
 		nodesOn[n.Machine]++
 	}
-	s.machine = Machine{Shared: nodesOn[nodes[0].Machine]}
+	b.machine = Machine{Shared: nodesOn[nodes[0].Machine]}
 	slowest := 0
 	for i, r := range replies {
-		if nodesOn[nodes[i].Machine] != s.machine.Shared {
-			s.mixedSharing = true
+		if nodesOn[nodes[i].Machine] != b.machine.Shared {
+			b.mixedSharing = true
 		}
 		if r.MemoryGBps == nil {
 			continue
 		}
-		if s.machine.Memory == 0 || *r.MemoryGBps < s.machine.Memory {
-			s.machine.Memory, s.machine.MemoryHow, slowest = *r.MemoryGBps, r.MemoryHow, i
+		if b.machine.Memory == 0 || *r.MemoryGBps < b.machine.Memory {
+			b.machine.Memory, b.machine.MemoryHow, slowest = *r.MemoryGBps, r.MemoryHow, i
 		}
 	}
-	if s.machine.Memory > 0 {
+	if b.machine.Memory > 0 {
 		facts = append(facts, fmt.Sprintf("memory bandwidth of %s: %.1f GB/s (%s)",
-			s.Nodes[slowest].Host, s.machine.Memory, s.machine.MemoryHow))
+			b.Nodes[slowest].Host, b.machine.Memory, b.machine.MemoryHow))
 	} else {
 		facts = append(facts, "memory bandwidth: not measured")
 	}
-	facts = append(facts, s.setPeerLimit(replies)...)
-	facts = append(facts, s.setWireLimit(nodes, replies)...)
-	if s.mixedSharing {
+	facts = append(facts, b.setPeerLimit(replies)...)
+	facts = append(facts, b.setWireLimit(nodes, replies)...)
+	if b.mixedSharing {
 		facts = append(facts, "some nodes share a machine and others do not: results are shown without a limit")
 	}
-	s.fabric = fabricOf(s.machine, len(nodes), ranksOn[nodes[0].Machine])
+	b.fabric = fabricOf(b.machine, len(nodes), ranksOn[nodes[0].Machine])
 	return facts, nil
 }
 
 // measureGPULimits is measureLimits for buffers in GPU memory. It determines the rates of GPU memory (measured once
 // for all launches), of the links between GPUs, and of the network.
-func (s *Bench) measureGPULimits(ctx context.Context, nodes []launch.OpenReply) (facts []string, err error) {
-	known := s.Calibration.limits != nil
+func (b *Bench) measureGPULimits(ctx context.Context, nodes []launch.OpenReply) (facts []string, err error) {
+	known := b.Calibration.limits != nil
 	by := gpuMeasurers(nodes)
 	const seconds = 0.1
-	replies, err := ask[launch.LimitsReply](ctx, s, launch.KindLimits, func(i int) any {
-		return launch.LimitsBody{Measure: !known && by[i] == i, Threads: s.Nodes[i].Ranks, Seconds: seconds, GPU: true}
+	replies, err := ask[launch.LimitsReply](ctx, b, launch.KindLimits, func(i int) any {
+		return launch.LimitsBody{Measure: !known && by[i] == i, Threads: b.Nodes[i].Ranks, Seconds: seconds, GPU: true}
 	}, commandGrace)
 	if err != nil {
 		return nil, err
@@ -160,12 +160,12 @@ func (s *Bench) measureGPULimits(ctx context.Context, nodes []launch.OpenReply) 
 		for i, j := range by {
 			replies[i].MemoryGBps, replies[i].MemoryHow = replies[j].MemoryGBps, replies[j].MemoryHow
 		}
-		s.Calibration.limits = replies
+		b.Calibration.limits = replies
 	}
-	facts = append(s.setGPUMemoryLimit(nodes, s.Calibration.limits), s.setPeerLimit(replies)...)
-	if len(s.ranksPerMachine(nodes)) == len(nodes) { // no two nodes share a machine
-		facts = append(facts, s.setWireLimit(nodes, replies)...)
-		facts = append(facts, s.setNCCLWireLimit(nodes)...)
+	facts = append(b.setGPUMemoryLimit(nodes, b.Calibration.limits), b.setPeerLimit(replies)...)
+	if len(b.ranksPerMachine(nodes)) == len(nodes) { // no two nodes share a machine
+		facts = append(facts, b.setWireLimit(nodes, replies)...)
+		facts = append(facts, b.setNCCLWireLimit(nodes)...)
 	}
 	return facts, nil
 }
@@ -188,10 +188,10 @@ func gpuMeasurers(nodes []launch.OpenReply) []int {
 
 // setGPUMemoryLimit sets a machine's memory rate to that of the slowest GPU times the number of GPUs, and returns
 // header lines.
-func (s *Bench) setGPUMemoryLimit(nodes []launch.OpenReply, replies []launch.LimitsReply) []string {
+func (b *Bench) setGPUMemoryLimit(nodes []launch.OpenReply, replies []launch.LimitsReply) []string {
 	gpus, nodesOn := map[string]map[string]bool{}, map[string]int{} // by machine
 	slowest := 0
-	s.machine.Shared = 1
+	b.machine.Shared = 1
 	for i, n := range nodes {
 		nodesOn[n.Machine]++
 		if gpus[n.Machine] == nil {
@@ -202,7 +202,7 @@ func (s *Bench) setGPUMemoryLimit(nodes []launch.OpenReply, replies []launch.Lim
 		}
 		switch r := replies[i].MemoryGBps; {
 		case r == nil || !(*r > 0):
-			return []string{fmt.Sprintf("GPU memory bandwidth: not measured on %s, so it is not used as a limit", s.Nodes[i].Host)}
+			return []string{fmt.Sprintf("GPU memory bandwidth: not measured on %s, so it is not used as a limit", b.Nodes[i].Host)}
 		case *r < *replies[slowest].MemoryGBps:
 			slowest = i
 		}
@@ -215,15 +215,15 @@ func (s *Bench) setGPUMemoryLimit(nodes []launch.OpenReply, replies []launch.Lim
 		}
 	}
 	r := replies[slowest]
-	s.machine.Shared = nodesOn[nodes[0].Machine]
-	s.machine.Memory, s.machine.MemoryHow = *r.MemoryGBps*float64(least), textfmt.Clean(r.MemoryHow, 200)
+	b.machine.Shared = nodesOn[nodes[0].Machine]
+	b.machine.Memory, b.machine.MemoryHow = *r.MemoryGBps*float64(least), textfmt.Clean(r.MemoryHow, 200)
 	return []string{fmt.Sprintf("GPU memory bandwidth: %.1f GB/s per GPU (%s, slowest on %s)",
-		*r.MemoryGBps, s.machine.MemoryHow, s.Nodes[slowest].Host)}
+		*r.MemoryGBps, b.machine.MemoryHow, b.Nodes[slowest].Host)}
 }
 
 // setPeerLimit sets the rate between the GPUs of a node to the lowest of all nodes, and returns header lines. The
 // rate stays unknown if any node does not know it.
-func (s *Bench) setPeerLimit(replies []launch.LimitsReply) []string {
+func (b *Bench) setPeerLimit(replies []launch.LimitsReply) []string {
 	where := -1
 	for i, r := range replies {
 		switch {
@@ -238,46 +238,46 @@ func (s *Bench) setPeerLimit(replies []launch.LimitsReply) []string {
 		return nil // host memory
 	}
 	p := replies[where].Peer
-	s.machine.Peer, s.machine.PeerName, s.machine.PeerHow = p.GBps, textfmt.Clean(p.Name, 20), textfmt.Clean(p.How, 200)
+	b.machine.Peer, b.machine.PeerName, b.machine.PeerHow = p.GBps, textfmt.Clean(p.Name, 20), textfmt.Clean(p.How, 200)
 	return []string{fmt.Sprintf("%s: %.1f GB/s per rank and direction (%s, slowest on %s)",
-		s.machine.PeerName, p.GBps, s.machine.PeerHow, s.Nodes[where].Host)}
+		b.machine.PeerName, p.GBps, b.machine.PeerHow, b.Nodes[where].Host)}
 }
 
 // setWireLimit sets the rate between nodes and returns header lines. It is that of the RDMA ports, of loopback if
 // all nodes share a machine, or of the network interfaces.
-func (s *Bench) setWireLimit(nodes []launch.OpenReply, replies []launch.LimitsReply) []string {
+func (b *Bench) setWireLimit(nodes []launch.OpenReply, replies []launch.LimitsReply) []string {
 	if len(nodes) < 2 {
 		return nil
 	}
-	if s.verbs != nil {
-		return s.setRDMAWireLimit(nodes)
+	if b.verbs != nil {
+		return b.setRDMAWireLimit(nodes)
 	}
-	if s.machine.Shared == len(nodes) {
+	if b.machine.Shared == len(nodes) {
 		r := replies[0]
 		if r.LoopbackGBps == nil {
 			return []string{"loopback stream: not measured"}
 		}
-		s.machine.Wire, s.machine.WireName, s.machine.WireHow = *r.LoopbackGBps, record.LoopbackLimit, r.LoopbackHow
+		b.machine.Wire, b.machine.WireName, b.machine.WireHow = *r.LoopbackGBps, record.LoopbackLimit, r.LoopbackHow
 		return []string{fmt.Sprintf("loopback stream: %.2f GB/s (%s)", *r.LoopbackGBps, r.LoopbackHow)}
 	}
 	least, where := 0.0, 0
 	for i, n := range nodes {
 		if n.LineGBps == nil {
 			return []string{fmt.Sprintf("NIC line rate: node %s does not know the speed of %q, "+
-				"so results between nodes have no limit", s.Nodes[i].Host, n.Iface)}
+				"so results between nodes have no limit", b.Nodes[i].Host, n.Iface)}
 		}
 		if least == 0 || *n.LineGBps < least {
 			least, where = *n.LineGBps, i
 		}
 	}
-	s.machine.Wire = least * float64(len(nodes)) // all nodes send at once
-	s.machine.WireName, s.machine.WireHow = record.LineRateLimit, "speed that the kernel reports for "+nodes[where].Iface
-	return []string{fmt.Sprintf("NIC line rate: %.2f GB/s per node (%s, slowest on %s)", least, nodes[where].Iface, s.Nodes[where].Host)}
+	b.machine.Wire = least * float64(len(nodes)) // all nodes send at once
+	b.machine.WireName, b.machine.WireHow = record.LineRateLimit, "speed that the kernel reports for "+nodes[where].Iface
+	return []string{fmt.Sprintf("NIC line rate: %.2f GB/s per node (%s, slowest on %s)", least, nodes[where].Iface, b.Nodes[where].Host)}
 }
 
 // setRDMAWireLimit is setWireLimit for RDMA ports. It counts payload only.
-func (s *Bench) setRDMAWireLimit(nodes []launch.OpenReply) []string {
-	if s.machine.Shared > 1 {
+func (b *Bench) setRDMAWireLimit(nodes []launch.OpenReply) []string {
+	if b.machine.Shared > 1 {
 		return []string{"NIC line rate: nodes of one machine share its RDMA ports, so results between nodes have no limit"}
 	}
 	mtu := 0
@@ -291,10 +291,10 @@ func (s *Bench) setRDMAWireLimit(nodes []launch.OpenReply) []string {
 	least, how, where := slowestNodeRate(nodes, func(r launch.RDMA) []launch.Rail { return r.Rails }, mtu)
 	if least == 0 {
 		return []string{fmt.Sprintf("NIC line rate: node %s does not know the rate of %s, so results between nodes have no limit",
-			s.Nodes[where].Host, how)}
+			b.Nodes[where].Host, how)}
 	}
-	s.machine.Wire, s.machine.WireName, s.machine.WireHow = least*float64(len(nodes)), record.LineRateLimit, how
-	return []string{fmt.Sprintf("NIC line rate: %.2f GB/s per node (%s, slowest on %s)", least, how, s.Nodes[where].Host)}
+	b.machine.Wire, b.machine.WireName, b.machine.WireHow = least*float64(len(nodes)), record.LineRateLimit, how
+	return []string{fmt.Sprintf("NIC line rate: %.2f GB/s per node (%s, slowest on %s)", least, how, b.Nodes[where].Host)}
 }
 
 // slowestNodeRate returns the lowest payload rate of any node's ports in GB/s, its source, and that node. The rate

@@ -13,26 +13,26 @@ import (
 )
 
 // collectCounters adds the port counters that changed, and the NVLink traffic, to a result.
-func (s *Bench) collectCounters(ctx context.Context, res *record.Result) error {
-	replies, err := ask[launch.PortsReply](ctx, s, launch.KindPorts, func(int) any { return struct{}{} }, commandGrace)
+func (b *Bench) collectCounters(ctx context.Context, res *record.Result) error {
+	replies, err := ask[launch.PortsReply](ctx, b, launch.KindPorts, func(int) any { return struct{}{} }, commandGrace)
 	if err != nil {
 		return err
 	}
-	res.NVLink = s.busiestNVLink(replies)
+	res.NVLink = b.busiestNVLink(replies)
 	res.Staged = stagedShare(replies)
-	s.noteDataDirect(res)
+	b.noteDataDirect(res)
 	byName := map[string]*record.Counter{}
 	var names []string
 	for i, r := range replies {
 		res.Effective = mergeEffective(res.Effective, r.Effective)
-		if res.OnNCCL() && res.Scope != record.IntraScope && len(s.Nodes) > 1 && !usedOnlyRDMA(r.Effective) {
+		if res.OnNCCL() && res.Scope != record.IntraScope && len(b.Nodes) > 1 && !usedOnlyRDMA(r.Effective) {
 			res.Limit = nil // NCCL used a network whose rate is unknown
 		}
 		if r.Unread != "" {
 			res.Notes = append(res.Notes,
-				fmt.Sprintf("%s: cannot read the GPU counters: %s", launch.NodeName(s.Nodes, i), textfmt.Clean(r.Unread, 200)))
+				fmt.Sprintf("%s: cannot read the GPU counters: %s", launch.NodeName(b.Nodes, i), textfmt.Clean(r.Unread, 200)))
 		}
-		s.addWarnings(res, i, r.Warnings)
+		b.addWarnings(res, i, r.Warnings)
 		for _, m := range r.Moved {
 			name := textfmt.Clean(m.Name, 80)
 			c := byName[name]
@@ -49,7 +49,7 @@ func (s *Bench) collectCounters(ctx context.Context, res *record.Result) error {
 				c.Devices++
 			}
 			if c.Most == "" || m.Add > c.MostAdd {
-				c.Most, c.MostAdd = launch.NodeName(s.Nodes, i)+" "+textfmt.Clean(m.Device, 64), m.Add
+				c.Most, c.MostAdd = launch.NodeName(b.Nodes, i)+" "+textfmt.Clean(m.Device, 64), m.Add
 			}
 		}
 	}
@@ -74,9 +74,9 @@ func stagedShare(replies []launch.PortsReply) *float64 {
 }
 
 // noteDataDirect records whether a result in GPU memory used the data-direct interface of the adapters.
-func (s *Bench) noteDataDirect(res *record.Result) {
-	available := slices.ContainsFunc(s.opened, func(n launch.OpenReply) bool { return n.RDMA.DataDirect })
-	inGPUMemory := s.gpu && res.Memory != record.MemoryHost
+func (b *Bench) noteDataDirect(res *record.Result) {
+	available := slices.ContainsFunc(b.opened, func(n launch.OpenReply) bool { return n.RDMA.DataDirect })
+	inGPUMemory := b.gpu && res.Memory != record.MemoryHost
 	if !available || !inGPUMemory || res.Verbs == nil || res.OnNCCL() {
 		return
 	}
@@ -93,17 +93,17 @@ func (s *Bench) noteDataDirect(res *record.Result) {
 const maxNotes = 32
 
 // addWarnings adds the non-fatal RDMA events of a node to the notes of a result.
-func (s *Bench) addWarnings(res *record.Result, node int, warnings []string) {
+func (b *Bench) addWarnings(res *record.Result, node int, warnings []string) {
 	if len(warnings) == 0 || len(res.Notes) >= maxNotes {
 		return
 	}
-	note := fmt.Sprintf("warning: %s: %s", launch.NodeName(s.Nodes, node), textfmt.Clean(textfmt.Some(warnings), 400))
+	note := fmt.Sprintf("warning: %s: %s", launch.NodeName(b.Nodes, node), textfmt.Clean(textfmt.Some(warnings), 400))
 	res.Notes = append(slices.Clip(res.Notes), note) // results can share their notes
 }
 
 // busiestNVLink returns the GPU with the highest NVLink transmit rate in the timed iterations, or nil if no GPU
 // counts that.
-func (s *Bench) busiestNVLink(replies []launch.PortsReply) (most *record.NVLinkUsage) {
+func (b *Bench) busiestNVLink(replies []launch.PortsReply) (most *record.NVLinkUsage) {
 	for i, r := range replies {
 		for _, x := range r.Sent {
 			if !(x.Seconds > 1e-6 && x.Seconds < 1e9) {
@@ -113,7 +113,7 @@ func (s *Bench) busiestNVLink(replies []launch.PortsReply) (most *record.NVLinkU
 			if most != nil && most.GBps >= rate {
 				continue
 			}
-			most = &record.NVLinkUsage{Where: launch.NodeName(s.Nodes, i) + " " + textfmt.Clean(x.Device, 64), GBps: rate}
+			most = &record.NVLinkUsage{Where: launch.NodeName(b.Nodes, i) + " " + textfmt.Clean(x.Device, 64), GBps: rate}
 			if x.Carries >= 0.1 {
 				most.Share = new(rate / x.Carries)
 			}

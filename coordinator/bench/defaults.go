@@ -25,20 +25,20 @@ const (
 
 // collectDefaults records the variables that the nodes' workers and NCCL configuration files set, and returns header
 // lines for them.
-func (s *Bench) collectDefaults(nodes []launch.OpenReply) (facts []string) {
+func (b *Bench) collectDefaults(nodes []launch.OpenReply) (facts []string) {
 	var hosts []string
-	for _, n := range s.Nodes {
+	for _, n := range b.Nodes {
 		hosts = append(hosts, n.Host)
 	}
-	d := &s.defaults
+	d := &b.defaults
 	for _, v := range groupByValue(nodes) {
 		if !v.Unused {
 			d.effective = mergeEffective(d.effective, map[string]string{settings.CurrentName(v.Name): v.Value + " by " + v.From})
 		}
-		if !v.Unused || !s.req.OnNCCL() {
+		if !v.Unused || !b.req.OnNCCL() {
 			d.native = append(d.native, v)
 		}
-		if v.From == record.WorkerEnvironment && s.req.OnNCCL() {
+		if v.From == record.WorkerEnvironment && b.req.OnNCCL() {
 			v.Unused = false
 			d.nccl = append(d.nccl, v)
 		}

@@ -23,11 +23,11 @@ const maxDeviceTests = 4096
 const timedDeviceTests = 16*17 + 2*32
 
 // Devices tests the NICs and GPUs of all nodes. none holds, by node, why a test could not run.
-func (s *Bench) Devices(ctx context.Context, b launch.DevicesBody) (all []record.Result, none map[int][]launch.NoDevice, err error) {
+func (b *Bench) Devices(ctx context.Context, body launch.DevicesBody) (all []record.Result, none map[int][]launch.NoDevice, err error) {
 	begun := time.Now().UTC()
 	// A node with many devices takes long; its heartbeats show that it is alive.
-	replies, err := ask[launch.DevicesReply](ctx, s, launch.KindDevices, func(int) any { return b },
-		5*commandGrace+time.Duration(timedDeviceTests*b.Seconds*float64(time.Second)))
+	replies, err := ask[launch.DevicesReply](ctx, b, launch.KindDevices, func(int) any { return body },
+		5*commandGrace+time.Duration(timedDeviceTests*body.Seconds*float64(time.Second)))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -35,14 +35,14 @@ func (s *Bench) Devices(ctx context.Context, b launch.DevicesBody) (all []record
 	for i, reply := range replies {
 		if len(reply.Tests) > maxDeviceTests || len(reply.None) > maxDeviceTests {
 			return nil, nil, fmt.Errorf("%s replied with too many device tests (%d)",
-				launch.NodeName(s.Nodes, i), len(reply.Tests)+len(reply.None))
+				launch.NodeName(b.Nodes, i), len(reply.Tests)+len(reply.None))
 		}
 		none[i] = reply.None
 		for _, t := range reply.Tests {
-			r := s.deviceResult(i, t, cmp.Or(t.Bytes, int64(b.Bytes)))
+			r := b.deviceResult(i, t, cmp.Or(t.Bytes, int64(body.Bytes)))
 			r.Time = begun
 			if err := r.Check(); err != nil {
-				return nil, nil, fmt.Errorf("%s: test of %.100q: %w", launch.NodeName(s.Nodes, i), t.Device, err)
+				return nil, nil, fmt.Errorf("%s: test of %.100q: %w", launch.NodeName(b.Nodes, i), t.Device, err)
 			}
 			all = append(all, r)
 		}
@@ -50,15 +50,15 @@ func (s *Bench) Devices(ctx context.Context, b launch.DevicesBody) (all []record
 	return all, none, nil
 }
 
-func (s *Bench) deviceResult(node int, t launch.DeviceTest, bytes int64) record.Result {
+func (b *Bench) deviceResult(node int, t launch.DeviceTest, bytes int64) record.Result {
 	r := record.Result{
-		Format: record.Format, Run: s.Run, Launch: s.Launch, Verb: s.req.Verb, Op: textfmt.Clean(t.Test, 40),
+		Format: record.Format, Run: b.Run, Launch: b.Launch, Verb: b.req.Verb, Op: textfmt.Clean(t.Test, 40),
 		Algorithm: "copy", Engine: record.NativeEngine, Scope: DeviceScope, Link: "pcie",
 		Memory: textfmt.Clean(t.Memory, 20), Dtype: "uint8", Ranks: 1, Nodes: 1, Groups: 1, Bytes: bytes,
 		Count: bytes, Mode: record.Pipelined, Aggregate: 1,
-		Seconds: t.Seconds, Warmup: t.Warmup, Settled: t.Warmup > 0, Hosts: []string{s.Nodes[node].Host},
+		Seconds: t.Seconds, Warmup: t.Warmup, Settled: t.Warmup > 0, Hosts: []string{b.Nodes[node].Host},
 		Config: map[string]string{record.DeviceName: textfmt.Clean(t.Device, 200), record.DeviceKind: textfmt.Clean(t.Kind, 100)},
-		Source: s.Source, Error: textfmt.Clean(t.Error, 600),
+		Source: b.Source, Error: textfmt.Clean(t.Error, 600),
 	}
 	for _, n := range t.Notes[:min(len(t.Notes), 8)] {
 		r.Notes = append(r.Notes, textfmt.Clean(n, 300))
@@ -93,18 +93,18 @@ const gpuBurnTimeout = 3 * time.Minute
 
 // BurnGPUs starts a compute load on the GPUs of all nodes, unless it is running, and returns its state by node. The
 // load lasts until the launch ends.
-func (s *Bench) BurnGPUs(ctx context.Context) ([]launch.GPUBurnReply, error) {
-	for i, o := range s.opened {
+func (b *Bench) BurnGPUs(ctx context.Context) ([]launch.GPUBurnReply, error) {
+	for i, o := range b.opened {
 		if !o.SupportsGPUBurn {
-			none := launch.GPUBurnReply{None: launch.NodeName(s.Nodes, i) + " runs an older busbw that cannot load its GPUs"}
-			return slices.Repeat([]launch.GPUBurnReply{none}, len(s.Nodes)), nil
+			none := launch.GPUBurnReply{None: launch.NodeName(b.Nodes, i) + " runs an older busbw that cannot load its GPUs"}
+			return slices.Repeat([]launch.GPUBurnReply{none}, len(b.Nodes)), nil
 		}
 	}
-	replies, err := ask[launch.GPUBurnReply](ctx, s, launch.KindGPUBurn, func(int) any { return struct{}{} }, gpuBurnTimeout)
+	replies, err := ask[launch.GPUBurnReply](ctx, b, launch.KindGPUBurn, func(int) any { return struct{}{} }, gpuBurnTimeout)
 	for i := range replies {
 		r := &replies[i]
 		if len(r.Loads) > maxDeviceTests {
-			return nil, fmt.Errorf("%s replied with too many GPUs (%d)", launch.NodeName(s.Nodes, i), len(r.Loads))
+			return nil, fmt.Errorf("%s replied with too many GPUs (%d)", launch.NodeName(b.Nodes, i), len(r.Loads))
 		}
 		r.None = textfmt.Clean(r.None, 300)
 		for j := range r.Loads {

@@ -14,7 +14,7 @@ const maxNodeGroups = 8
 
 // deviceLines returns a header line for each distinct description of the nodes' devices: "TOPIC on NODES: DESCRIPTION".
 // Nodes whose description is empty have none.
-func (s *Bench) deviceLines(topic string, nodes []launch.OpenReply, describe func(*launch.OpenReply) string) (lines []string) {
+func (b *Bench) deviceLines(topic string, nodes []launch.OpenReply, describe func(*launch.OpenReply) string) (lines []string) {
 	hosts := map[string][]string{}
 	var texts []string
 	for i := range nodes {
@@ -25,7 +25,7 @@ func (s *Bench) deviceLines(topic string, nodes []launch.OpenReply, describe fun
 		if hosts[text] == nil {
 			texts = append(texts, text)
 		}
-		hosts[text] = append(hosts[text], s.Nodes[i].Host)
+		hosts[text] = append(hosts[text], b.Nodes[i].Host)
 	}
 	for _, text := range texts[:min(len(texts), maxNodeGroups)] {
 		where := "all nodes"

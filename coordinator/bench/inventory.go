@@ -3,14 +3,14 @@ package bench
 import "busbw/reports/record"
 
 // takeInventory returns the inventory of the nodes at its first call, and then nil, so that a launch stores it once.
-func (s *Bench) takeInventory() record.Inventory {
-	if s.inventoried {
+func (b *Bench) takeInventory() record.Inventory {
+	if b.inventoried {
 		return nil
 	}
-	s.inventoried = true
+	b.inventoried = true
 	nodes := record.NodeInventories{}
-	for i, r := range s.opened {
-		nodes.Add(s.Nodes[i].Host, r.Inventory)
+	for i, r := range b.opened {
+		nodes.Add(b.Nodes[i].Host, r.Inventory)
 	}
 	return nodes.Inventory(nil)
 }

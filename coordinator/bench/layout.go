@@ -9,13 +9,13 @@ import (
 )
 
 // startProcesses gives each rank of the NCCL engine a process, unless the request asks for threads.
-func (s *Bench) startProcesses(ctx context.Context) error {
-	alone := launch.Ranks(s.Nodes) == len(s.Nodes) // then each runner is such a process
-	if !s.req.OnNCCL() || s.req.Layout == record.Threads || alone {
+func (b *Bench) startProcesses(ctx context.Context) error {
+	alone := launch.Ranks(b.Nodes) == len(b.Nodes) // then each runner is such a process
+	if !b.req.OnNCCL() || b.req.Layout == record.Threads || alone {
 		return nil
 	}
-	body := launch.ProcessesBody{OnlyNCCL: s.req.onlyBarriers()}
-	_, err := ask[struct{}](ctx, s, launch.KindProcesses, func(int) any { return body }, commandGrace)
+	body := launch.ProcessesBody{OnlyNCCL: b.req.onlyBarriers()}
+	_, err := ask[struct{}](ctx, b, launch.KindProcesses, func(int) any { return body }, commandGrace)
 	return err
 }
 
@@ -23,13 +23,13 @@ func (s *Bench) startProcesses(ctx context.Context) error {
 const singleProcessRegistration = "NCCL_SINGLE_PROC_MEM_REG_ENABLE"
 
 // layoutNotes says what NCCL leaves out of a case with registered buffers or graphs because its ranks are threads.
-func (s *Bench) layoutNotes(c Case) []string {
-	registers := c.engine() != record.NCCLEngine || s.req.GraphLaunches > 0
-	if !c.nccl || s.req.Layout != record.Threads || !registers || !sharesNode(c) {
+func (b *Bench) layoutNotes(c Case) []string {
+	registers := c.engine() != record.NCCLEngine || b.req.GraphLaunches > 0
+	if !c.nccl || b.req.Layout != record.Threads || !registers || !sharesNode(c) {
 		return nil
 	}
 	note := "the ranks of a node are threads, so NCCL registers no buffers for NVLS; with a process for each GPU it does"
-	if v := s.req.NCCL[singleProcessRegistration]; v != "" && v != "0" {
+	if v := b.req.NCCL[singleProcessRegistration]; v != "" && v != "0" {
 		note = "the ranks of a node are threads, so only an NCCL that knows " + singleProcessRegistration + " registers buffers for NVLS"
 	}
 	return []string{note}

@@ -32,12 +32,12 @@ const ncclInitTimeout = 2 * time.Minute
 
 // ncclUniqueIDs returns an ncclUniqueId for each group of a case, created by the node of the group's first rank.
 // The IDs are reused until the groups change. sendrecv has communicators of its own (nccl.Use).
-func (s *Bench) ncclUniqueIDs(ctx context.Context, c Case) ([][]byte, error) {
+func (b *Bench) ncclUniqueIDs(ctx context.Context, c Case) ([][]byte, error) {
 	key := fmt.Sprint(c.groups, c.op == collectives.SendRecv)
-	if s.ncclKey == key {
-		return s.ncclIDs, nil
+	if b.ncclKey == key {
+		return b.ncclIDs, nil
 	}
-	replies, err := ask[launch.NCCLReply](ctx, s, launch.KindNCCL, func(int) any { return launch.NCCLBody{Groups: c.groups} }, commandGrace)
+	replies, err := ask[launch.NCCLReply](ctx, b, launch.KindNCCL, func(int) any { return launch.NCCLBody{Groups: c.groups} }, commandGrace)
 	if err != nil {
 		return nil, err
 	}
@@ -45,43 +45,43 @@ func (s *Bench) ncclUniqueIDs(ctx context.Context, c Case) ([][]byte, error) {
 	for i, r := range replies {
 		if r.Version != replies[0].Version {
 			return nil, fmt.Errorf("%s has NCCL %s and %s has %s: install the same version on all nodes",
-				launch.NodeName(s.Nodes, i), textfmt.Clean(r.Version, 40), launch.NodeName(s.Nodes, 0),
+				launch.NodeName(b.Nodes, i), textfmt.Clean(r.Version, 40), launch.NodeName(b.Nodes, 0),
 				textfmt.Clean(replies[0].Version, 40))
 		}
 		if len(r.IDs) != len(ids) {
-			return nil, fmt.Errorf("%s answered with %d ids for %d groups", launch.NodeName(s.Nodes, i), len(r.IDs), len(ids))
+			return nil, fmt.Errorf("%s answered with %d ids for %d groups", launch.NodeName(b.Nodes, i), len(r.IDs), len(ids))
 		}
 		for g, id := range r.IDs {
-			if len(id) > 0 && launch.NodeOf(s.Nodes, c.groups[g][0]) == i {
+			if len(id) > 0 && launch.NodeOf(b.Nodes, c.groups[g][0]) == i {
 				ids[g] = id
 			}
 		}
 		for _, n := range r.Notes {
-			n = textfmt.Clean(launch.NodeName(s.Nodes, i)+": "+n, 300)
-			if len(s.ncclNotes) < 16 && !slices.Contains(s.ncclNotes, n) {
-				s.ncclNotes = append(s.ncclNotes, n)
+			n = textfmt.Clean(launch.NodeName(b.Nodes, i)+": "+n, 300)
+			if len(b.ncclNotes) < 16 && !slices.Contains(b.ncclNotes, n) {
+				b.ncclNotes = append(b.ncclNotes, n)
 			}
 		}
 	}
 	for g, id := range ids {
 		if len(id) != ncclIDBytes {
 			return nil, fmt.Errorf("%s returned no ncclUniqueId for group %d",
-				launch.NodeName(s.Nodes, launch.NodeOf(s.Nodes, c.groups[g][0])), g)
+				launch.NodeName(b.Nodes, launch.NodeOf(b.Nodes, c.groups[g][0])), g)
 		}
 	}
-	s.ncclKey, s.ncclIDs = key, ids
+	b.ncclKey, b.ncclIDs = key, ids
 	return ids, nil
 }
 
 // WhyNoFP8 returns why some node's NCCL cannot reduce 8-bit floats, or "".
-func (s *Bench) WhyNoFP8(ctx context.Context) (string, error) {
-	replies, err := ask[launch.NCCLReply](ctx, s, launch.KindNCCL, func(int) any { return launch.NCCLBody{Probe: true} }, commandGrace)
+func (b *Bench) WhyNoFP8(ctx context.Context) (string, error) {
+	replies, err := ask[launch.NCCLReply](ctx, b, launch.KindNCCL, func(int) any { return launch.NCCLBody{Probe: true} }, commandGrace)
 	if err != nil {
 		return "", err
 	}
 	for i, r := range replies {
 		if r.NoFP8 != "" {
-			return launch.NodeName(s.Nodes, i) + ": " + textfmt.Clean(r.NoFP8, 200), nil
+			return launch.NodeName(b.Nodes, i) + ": " + textfmt.Clean(r.NoFP8, 200), nil
 		}
 	}
 	return "", nil
@@ -89,8 +89,8 @@ func (s *Bench) WhyNoFP8(ctx context.Context) (string, error) {
 
 // setNCCLWireLimit sets NCCL's inter-node limit and returns header lines. NCCL uses every active port that its
 // settings allow, regardless of the number of ranks.
-func (s *Bench) setNCCLWireLimit(nodes []launch.OpenReply) []string {
-	if !s.req.OnNCCL() || len(nodes) < 2 {
+func (b *Bench) setNCCLWireLimit(nodes []launch.OpenReply) []string {
+	if !b.req.OnNCCL() || len(nodes) < 2 {
 		return nil
 	}
 	const mtu = 4096 // the largest MTU, which gives the highest payload rate
@@ -98,9 +98,9 @@ func (s *Bench) setNCCLWireLimit(nodes []launch.OpenReply) []string {
 	if least == 0 {
 		return []string{"NCCL between nodes: network rate unknown, so these results have no limit"}
 	}
-	s.ncclWire, s.ncclHow = least*float64(len(nodes)), how
+	b.ncclWire, b.ncclHow = least*float64(len(nodes)), how
 	return []string{fmt.Sprintf("NCCL between nodes: %.2f GB/s per node (%s, slowest on %s), if it uses only these ports",
-		least, how, s.Nodes[where].Host)}
+		least, how, b.Nodes[where].Host)}
 }
 
 // usedOnlyRDMA reports whether a node's NCCL log shows inter-node traffic only over RDMA ports, and none over
@@ -118,21 +118,21 @@ func usedOnlyRDMA(effective map[string]string) (yes bool) {
 
 // sharedGPUReason returns a message if two ranks of a group share a GPU, which NCCL refuses, and "" otherwise.
 // Since NCCL 2.31, NCCL_MULTI_RANK_GPU_ENABLE allows it.
-func (s *Bench) sharedGPUReason(c Case) string {
-	if v := s.req.NCCL["NCCL_MULTI_RANK_GPU_ENABLE"]; v != "" && v != "0" {
+func (b *Bench) sharedGPUReason(c Case) string {
+	if v := b.req.NCCL["NCCL_MULTI_RANK_GPU_ENABLE"]; v != "" && v != "0" {
 		return ""
 	}
 	for _, g := range c.groups {
 		first := map[string]int{} // first rank on each machine and GPU
 		for _, rank := range g {
-			node := launch.NodeOf(s.Nodes, rank)
-			local := rank - launch.Ranks(s.Nodes[:node])
-			has := s.opened[node].GPUs
-			key := s.machines[node] + "\x00" + has.IDs[local]
+			node := launch.NodeOf(b.Nodes, rank)
+			local := rank - launch.Ranks(b.Nodes[:node])
+			has := b.opened[node].GPUs
+			key := b.machines[node] + "\x00" + has.IDs[local]
 			if other, twice := first[key]; twice {
 				return fmt.Sprintf("ranks %d and %d are both on %s of %s, but NCCL needs one GPU per rank: "+
 					"use fewer ranks or the native engine",
-					other, rank, textfmt.Clean(has.Own[local], 100), launch.NodeName(s.Nodes, node))
+					other, rank, textfmt.Clean(has.Own[local], 100), launch.NodeName(b.Nodes, node))
 			}
 			first[key] = rank
 		}

@@ -12,22 +12,22 @@ import (
 )
 
 // nicOf returns a number for the NIC of a node's rank. Ranks that share a NIC, or a bundle of them, have the same.
-func (s *Bench) nicOf(node, local int) int {
-	n := &s.opened[node]
-	if s.verbs == nil {
+func (b *Bench) nicOf(node, local int) int {
+	n := &b.opened[node]
+	if b.verbs == nil {
 		return local % max(1, len(n.Addrs))
 	}
 	return slices.IndexFunc(n.RDMA.Rails, func(r launch.Rail) bool { return r.Name == n.RDMA.Rails[local].Name })
 }
 
 // nicsOf returns the NIC of each rank of a group.
-func (s *Bench) nicsOf(group []int) (nics []int) {
+func (b *Bench) nicsOf(group []int) (nics []int) {
 	node, first := 0, 0 // a group's ranks ascend
 	for _, rank := range group {
-		for ; rank >= first+s.Nodes[node].Ranks; node++ {
-			first += s.Nodes[node].Ranks
+		for ; rank >= first+b.Nodes[node].Ranks; node++ {
+			first += b.Nodes[node].Ranks
 		}
-		nics = append(nics, s.nicOf(node, rank-first))
+		nics = append(nics, b.nicOf(node, rank-first))
 	}
 	return nics
 }
@@ -48,21 +48,21 @@ func (r *Request) withEveryRail(c Case) Case {
 }
 
 // withRails gives a case a rail for each NIC, up to NCCL_MAX_CTAS: local ranks that share a NIC on no node.
-func (s *Bench) withRails(c Case) Case {
-	if c.nccl || !s.req.mayUseRails(c) || s.opened == nil {
+func (b *Bench) withRails(c Case) Case {
+	if c.nccl || !b.req.mayUseRails(c) || b.opened == nil {
 		return c
 	}
 	l, _ := layoutOf(c.params)
 	var nodes [][]int // the NICs of each node of each group
 	for _, group := range c.groups {
-		nodes = slices.AppendSeq(nodes, slices.Chunk(s.nicsOf(group), l.PerNode))
+		nodes = slices.AppendSeq(nodes, slices.Chunk(b.nicsOf(group), l.PerNode))
 	}
 	var rails []int
 	for index := range l.PerNode {
 		shared := slices.ContainsFunc(nodes, func(nics []int) bool {
 			return slices.ContainsFunc(rails, func(rail int) bool { return nics[rail] == nics[index] })
 		})
-		if !shared && len(rails) < s.req.env().MaxCTAs {
+		if !shared && len(rails) < b.req.env().MaxCTAs {
 			rails = append(rails, index)
 		}
 	}
@@ -74,12 +74,12 @@ func (s *Bench) withRails(c Case) Case {
 
 // nicUse returns how many NICs a schedule uses in the direction that has the fewest. The first two nodes stand for all.
 // It is nil unless the group spans nodes and has several NICs on one.
-func (s *Bench) nicUse(c Case, sched collectives.Schedule) (use *record.NICUse) {
+func (b *Bench) nicUse(c Case, sched collectives.Schedule) (use *record.NICUse) {
 	nodeOf := c.params.Nodes
-	if s.opened == nil || !spansRails(c.params) {
+	if b.opened == nil || !spansRails(c.params) {
 		return nil
 	}
-	nics, shape := s.nicsOf(c.groups[0]), sched.Shape()
+	nics, shape := b.nicsOf(c.groups[0]), sched.Shape()
 	for rank, nodes := 0, 0; rank < len(nodeOf) && nodes < 2; nodes++ {
 		all, sending, receiving := map[int]bool{}, map[int]bool{}, map[int]bool{}
 		for node := nodeOf[rank]; rank < len(nodeOf) && nodeOf[rank] == node; rank++ {
@@ -110,15 +110,15 @@ func (s *Bench) nicUse(c Case, sched collectives.Schedule) (use *record.NICUse) 
 const minIdleNoteBytes = 1 << 20
 
 // idleNICNotes returns the note of a result whose schedule leaves NICs idle.
-func (s *Bench) idleNICNotes(c Case, use *record.NICUse) []string {
+func (b *Bench) idleNICNotes(c Case, use *record.NICUse) []string {
 	if use == nil || use.Used == use.Available || c.size() < minIdleNoteBytes {
 		return nil
 	}
 	note := fmt.Sprintf("%s %s uses %d of a node's %d NICs", c.op, c.algo, use.Used, use.Available)
 	_, even := layoutOf(c.params)
-	switch most := s.req.env().MaxCTAs; {
+	switch most := b.req.env().MaxCTAs; {
 	case !schedule.TakesRails(c.op, c.algo):
-	case s.req.ReleasedSchedules:
+	case b.req.ReleasedSchedules:
 		note += ", as in the release that began this run"
 	case !even || c.unlike:
 		note += ", because the nodes have different numbers of ranks"

@@ -29,7 +29,7 @@ func bondMembers(nodes []launch.OpenReply) (most int) {
 
 // queuePairsFor returns the queue pairs per connection that load all members of a bond, and notes them. A number that
 // the user has chosen stays.
-func (s *Bench) queuePairsFor(members, chosen int) int {
+func (b *Bench) queuePairsFor(members, chosen int) int {
 	if members < 2 {
 		return chosen
 	}
@@ -42,7 +42,7 @@ func (s *Bench) queuePairsFor(members, chosen int) int {
 	if qps < members {
 		note += ", too few to load all links"
 	}
-	s.notes = append(s.notes, note)
+	b.notes = append(b.notes, note)
 	return qps
 }
 
@@ -58,29 +58,29 @@ func chosenQPs(nodes []launch.OpenReply) (qps int) {
 
 // arrangePorts has the nodes reopen their ports if they must be in another order, or need another number of queue
 // pairs (0: the same). It updates the replies. If the ports cannot be paired, only connecting them fails.
-func (s *Bench) arrangePorts(ctx context.Context, nodes []launch.OpenReply, qps int) error {
+func (b *Bench) arrangePorts(ctx context.Context, nodes []launch.OpenReply, qps int) error {
 	if slices.ContainsFunc(nodes, func(n launch.OpenReply) bool { return n.RDMA.None != "" }) {
 		return nil
 	}
-	paired, why := widestPairing(s.Nodes, nodes, s.bundles.width)
+	paired, why := widestPairing(b.Nodes, nodes, b.bundles.width)
 	switch {
 	case paired == nil:
-		s.unpaired = why
+		b.unpaired = why
 	case why != nil:
-		s.bundles.width = len(paired[0].ranks[0])
-		s.bundles.note = fmt.Sprintf("each rank uses only %s; with more, %v", textfmt.Count(s.bundles.width, "RDMA port"), why)
+		b.bundles.width = len(paired[0].ranks[0])
+		b.bundles.note = fmt.Sprintf("each rank uses only %s; with more, %v", textfmt.Count(b.bundles.width, "RDMA port"), why)
 	}
 	var changed []string
 	for i, n := range paired {
 		if n.differ {
-			changed = append(changed, s.Nodes[i].Host)
+			changed = append(changed, b.Nodes[i].Host)
 		}
 	}
 	if len(changed) == 0 && qps == 0 {
 		return nil
 	}
-	replies, err := ask[launch.RDMA](ctx, s, launch.KindRails, func(i int) any {
-		body := launch.RailsBody{MaxPorts: max(s.bundles.width, 1), Rails: s.req.Rails, QPs: qps}
+	replies, err := ask[launch.RDMA](ctx, b, launch.KindRails, func(i int) any {
+		body := launch.RailsBody{MaxPorts: max(b.bundles.width, 1), Rails: b.req.Rails, QPs: qps}
 		if len(changed) > 0 {
 			body.Rails = paired[i].names()
 		}
@@ -93,7 +93,7 @@ func (s *Bench) arrangePorts(ctx context.Context, nodes []launch.OpenReply, qps 
 		old := &nodes[i].RDMA
 		if len(reply.Rails) != len(old.Rails) {
 			return fmt.Errorf("the RDMA ports of %s changed during the start: %s",
-				launch.NodeName(s.Nodes, i), textfmt.Clean(reply.None, 400))
+				launch.NodeName(b.Nodes, i), textfmt.Clean(reply.None, 400))
 		}
 		for rank := range reply.Rails {
 			reply.Rails[rank].Replaces = old.Rails[rank].Replaces
@@ -101,23 +101,23 @@ func (s *Bench) arrangePorts(ctx context.Context, nodes []launch.OpenReply, qps 
 		old.Rails, old.Idle = reply.Rails, reply.Idle
 	}
 	if len(changed) > 0 {
-		s.notes = append(s.notes, "ports are paired by network, which changes their order on "+textfmt.Clean(textfmt.Some(changed), 300))
+		b.notes = append(b.notes, "ports are paired by network, which changes their order on "+textfmt.Clean(textfmt.Some(changed), 300))
 	}
 	return nil
 }
 
 // connectPorts decides with which ports, and over how many queue pairs, the ranks connect.
-func (s *Bench) connectPorts(ctx context.Context, nodes []launch.OpenReply) error {
-	if err := s.equalizePorts(ctx, nodes); err != nil {
+func (b *Bench) connectPorts(ctx context.Context, nodes []launch.OpenReply) error {
+	if err := b.equalizePorts(ctx, nodes); err != nil {
 		return err
 	}
-	if s.req.onlyBarriers() {
-		return s.arrangePorts(ctx, nodes, 0)
+	if b.req.onlyBarriers() {
+		return b.arrangePorts(ctx, nodes, 0)
 	}
 	chosen := chosenQPs(nodes)
-	qps := s.queuePairsFor(bondMembers(nodes), chosen)
+	qps := b.queuePairsFor(bondMembers(nodes), chosen)
 	if qps == chosen {
 		qps = 0
 	}
-	return s.arrangePorts(ctx, nodes, qps)
+	return b.arrangePorts(ctx, nodes, qps)
 }

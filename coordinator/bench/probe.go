@@ -32,30 +32,30 @@ const (
 
 // ShouldProbe reports whether ProbePairs is useful: the request measures bandwidth with the native engine, and
 // there are at least three nodes on more than one machine.
-func (s *Bench) ShouldProbe() bool {
+func (b *Bench) ShouldProbe() bool {
 	big := false
-	for _, n := range s.req.Sizes {
+	for _, n := range b.req.Sizes {
 		big = big || n >= 1<<20
 	}
-	return big && len(s.Nodes) > 2 && s.machine.Shared < len(s.Nodes) && !s.req.OnNCCL()
+	return big && len(b.Nodes) > 2 && b.machine.Shared < len(b.Nodes) && !b.req.OnNCCL()
 }
 
 // ProbePairs looks for a node or NIC that is slow with every partner. It returns nil if it has no verdict.
-func (s *Bench) ProbePairs(ctx context.Context) (*record.Straggler, error) {
-	rails, bytes, times := s.distinctRails(), int64(minProbeBytes), minProbeMessages
+func (b *Bench) ProbePairs(ctx context.Context) (*record.Straggler, error) {
+	rails, bytes, times := b.distinctRails(), int64(minProbeBytes), minProbeMessages
 	send := func(lanes []flow) ([]float64, error) {
 		var ps []record.Pair
 		for _, l := range lanes {
 			ps = append(ps, record.Pair{A: l.from, B: l.to, Rail: rails[l.rail]})
 		}
-		rates, err := s.timePairs(ctx, ps, bytes, times)
+		rates, err := b.timePairs(ctx, ps, bytes, times)
 		for i, t := range rates {
 			rates[i] = float64(bytes) / t / 1e9
 		}
 		return rates, err
 	}
 	end := time.Now().Add(probeBudget)
-	p := newPortRates(len(s.Nodes), len(rails))
+	p := newPortRates(len(b.Nodes), len(rails))
 	first, err := send([]flow{{0, 1, 0}})
 	if err == nil {
 		for bytes < maxProbeBytes && float64(bytes)/1e9/first[0] < minProbeMessageTime.Seconds() {
@@ -70,8 +70,8 @@ func (s *Bench) ProbePairs(ctx context.Context) (*record.Straggler, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p.verdict(func(node int) string { return textfmt.Clean(s.Nodes[node].Host, cluster.MaxHost) },
-		func(node, rail int) string { return s.portName(node, rails[rail]) }), nil
+	return p.verdict(func(node int) string { return textfmt.Clean(b.Nodes[node].Host, cluster.MaxHost) },
+		func(node, rail int) string { return b.portName(node, rails[rail]) }), nil
 }
 
 // errProbeRefused means that a node refused the probe's message size.
@@ -79,14 +79,14 @@ var errProbeRefused = errors.New("a node refused the message size of the pair pr
 
 // timePairs sends messages from A to B in each pair and returns each pair's minimum time in seconds. The minimum is
 // robust, because other load only makes transfers slower.
-func (s *Bench) timePairs(ctx context.Context, ps []record.Pair, bytes int64, times int) ([]float64, error) {
-	cases, err := s.PairCases(s.req, ps, Forward, bytes)
+func (b *Bench) timePairs(ctx context.Context, ps []record.Pair, bytes int64, times int) ([]float64, error) {
+	cases, err := b.PairCases(b.req, ps, Forward, bytes)
 	if err != nil {
 		return nil, err
 	}
 	byPair := map[record.Pair]float64{}
 	for _, c := range cases {
-		seconds, err := s.minTimes(ctx, c, times)
+		seconds, err := b.minTimes(ctx, c, times)
 		if err != nil {
 			return nil, err
 		}
@@ -102,15 +102,15 @@ func (s *Bench) timePairs(ctx context.Context, ps []record.Pair, bytes int64, ti
 }
 
 // minTimes runs a pair case several times and returns the minimum time of each pair in seconds.
-func (s *Bench) minTimes(ctx context.Context, c Case, times int) ([]float64, error) {
-	replies, err := s.prepare(ctx, c, s.caseBody(c), commandGrace)
+func (b *Bench) minTimes(ctx context.Context, c Case, times int) ([]float64, error) {
+	replies, err := b.prepare(ctx, c, b.caseBody(c), commandGrace)
 	if err != nil {
 		return nil, err
 	}
 	if slices.ContainsFunc(replies, func(r launch.CaseReply) bool { return r.Refused != "" }) {
 		return nil, errProbeRefused
 	}
-	got, err := ask[launch.BatchReply](ctx, s, launch.KindBatch,
+	got, err := ask[launch.BatchReply](ctx, b, launch.KindBatch,
 		func(int) any { return launch.BatchBody{Iterations: times, Mode: launch.Barrier, Aggregate: 1} }, commandGrace)
 	if err != nil {
 		return nil, err
@@ -120,9 +120,9 @@ func (s *Bench) minTimes(ctx context.Context, c Case, times int) ([]float64, err
 		if r.RankMin == nil {
 			r.RankMin = r.RankP50
 		}
-		if len(r.RankMin) != s.Nodes[i].Ranks {
+		if len(r.RankMin) != b.Nodes[i].Ranks {
 			return nil, fmt.Errorf("node %s replied with the times of %d ranks, expected %d",
-				s.Nodes[i].Host, len(r.RankMin), s.Nodes[i].Ranks)
+				b.Nodes[i].Host, len(r.RankMin), b.Nodes[i].Ranks)
 		}
 		ranks = append(ranks, r.RankMin...)
 	}
@@ -133,10 +133,10 @@ func (s *Bench) minTimes(ctx context.Context, c Case, times int) ([]float64, err
 }
 
 // distinctRails returns one rail per port, since several ranks can share a port.
-func (s *Bench) distinctRails() (rails []int) {
+func (b *Bench) distinctRails() (rails []int) {
 	seen := map[string]bool{}
-	for rail := range s.commonRanks() * s.railsPerRank() {
-		if port := s.portName(0, rail); !seen[port] {
+	for rail := range b.commonRanks() * b.railsPerRank() {
+		if port := b.portName(0, rail); !seen[port] {
 			seen[port] = true
 			rails = append(rails, rail)
 		}
@@ -145,11 +145,11 @@ func (s *Bench) distinctRails() (rails []int) {
 }
 
 // portName returns the name of the RDMA port or interface of a node's rail.
-func (s *Bench) portName(node, rail int) string {
-	if s.verbs != nil {
-		return textfmt.Clean(s.railOf(node, rail).Name, 128)
+func (b *Bench) portName(node, rail int) string {
+	if b.verbs != nil {
+		return textfmt.Clean(b.railOf(node, rail).Name, 128)
 	}
-	names := strings.Split(s.opened[node].Iface, ",")
+	names := strings.Split(b.opened[node].Iface, ",")
 	return textfmt.Clean(names[rail%len(names)], 64)
 }
 

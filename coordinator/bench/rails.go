@@ -40,12 +40,12 @@ func isolatedRails(nodes []launch.OpenReply) error {
 
 // FitToRails restricts the cases to algorithms that stay on their rail if the rails are isolated. It returns an
 // error if an operation has no such algorithm. Call it after Open.
-func (s *Bench) FitToRails(cases []Case) ([]Case, error) {
-	if s.railsIsolated == nil {
+func (b *Bench) FitToRails(cases []Case) ([]Case, error) {
+	if b.railsIsolated == nil {
 		return cases, nil
 	}
 	for i := range cases {
-		cases[i] = s.withRails(cases[i])
+		cases[i] = b.withRails(cases[i])
 		c := &cases[i]
 		if c.nccl || !c.mayCrossRails() {
 			continue
@@ -54,14 +54,14 @@ func (s *Bench) FitToRails(cases []Case) ([]Case, error) {
 		if !c.auto {
 			candidates = []string{c.algo}
 		}
-		fit, err := c.keepOnRails(candidates, s.railsIsolated)
+		fit, err := c.keepOnRails(candidates, b.railsIsolated)
 		if err != nil {
 			return nil, err
 		}
 		c.candidates = fit
 		if c.auto {
 			c.algo = fit[0]
-			c.pieces = s.req.piecesOf(*c, s.gpu)
+			c.pieces = b.req.piecesOf(*c, b.gpu)
 		}
 	}
 	return cases, nil
@@ -135,12 +135,12 @@ func substitutes(nodes []launch.OpenReply) (out []record.Substitute) {
 }
 
 // onOwnPorts returns the pairs that have no substitute at either end.
-func (s *Bench) onOwnPorts(pairs []record.Pair) []record.Pair {
-	if s.verbs == nil || len(s.verbs.Substitutes) == 0 {
+func (b *Bench) onOwnPorts(pairs []record.Pair) []record.Pair {
+	if b.verbs == nil || len(b.verbs.Substitutes) == 0 {
 		return pairs
 	}
 	down := map[pairPort]bool{}
-	for _, x := range s.verbs.Substitutes {
+	for _, x := range b.verbs.Substitutes {
 		down[pairPort{x.Node, x.Rail}] = true
 	}
 	return slices.DeleteFunc(slices.Clone(pairs), func(p record.Pair) bool {

@@ -18,14 +18,14 @@ type Abilities struct {
 }
 
 // Survey returns the abilities of each node. It replaces Open: nothing can be measured on the launch afterwards.
-func (s *Bench) Survey(ctx context.Context, session commander) ([]Abilities, error) {
-	s.session = session
-	opened, err := ask[launch.OpenReply](ctx, s, launch.KindOpen,
-		func(int) any { return launch.OpenBody{Token: s.Token, GPUs: true} }, commandGrace)
+func (b *Bench) Survey(ctx context.Context, session commander) ([]Abilities, error) {
+	b.session = session
+	opened, err := ask[launch.OpenReply](ctx, b, launch.KindOpen,
+		func(int) any { return launch.OpenBody{Token: b.Token, GPUs: true} }, commandGrace)
 	if err != nil {
 		return nil, err
 	}
-	libraries, err := ask[launch.NCCLReply](ctx, s, launch.KindNCCL, func(int) any { return launch.NCCLBody{Probe: true} }, commandGrace)
+	libraries, err := ask[launch.NCCLReply](ctx, b, launch.KindNCCL, func(int) any { return launch.NCCLBody{Probe: true} }, commandGrace)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func (s *Bench) Survey(ctx context.Context, session commander) ([]Abilities, err
 			NCCL:       textfmt.Clean(libraries[i].Version, 40),
 			QueuePairs: r.RDMA.None == "" && len(r.RDMA.Rails) > 0,
 		}
-		if out[i].NoGPUs == "" && len(r.GPUs.Own) != s.Nodes[i].Ranks {
+		if out[i].NoGPUs == "" && len(r.GPUs.Own) != b.Nodes[i].Ranks {
 			out[i].NoGPUs = "it did not report a GPU for each rank"
 		}
 	}
@@ -46,7 +46,7 @@ func (s *Bench) Survey(ctx context.Context, session commander) ([]Abilities, err
 }
 
 // InGPUMemory reports whether the buffers of the open launch are in GPU memory.
-func (s *Bench) InGPUMemory() bool { return s.gpu }
+func (b *Bench) InGPUMemory() bool { return b.gpu }
 
 // OverQueuePairs reports whether the native engine uses RDMA between the nodes of the open launch.
-func (s *Bench) OverQueuePairs() bool { return s.verbs != nil }
+func (b *Bench) OverQueuePairs() bool { return b.verbs != nil }

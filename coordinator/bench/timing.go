@@ -14,36 +14,36 @@ import (
 )
 
 // timeCase warms up, runs the timed iterations and stores their times in res.
-func (s *Bench) timeCase(ctx context.Context, c Case, res *record.Result) error {
-	s.turnOf = s.assignTurns(c)
-	last, err := s.warmUp(ctx, res)
+func (b *Bench) timeCase(ctx context.Context, c Case, res *record.Result) error {
+	b.turnOf = b.assignTurns(c)
+	last, err := b.warmUp(ctx, res)
 	if err != nil {
 		return err
 	}
 	if res.Memory != record.MemoryHost {
-		if _, err := ask[struct{}](ctx, s, launch.KindMark, func(int) any { return struct{}{} }, commandGrace); err != nil {
+		if _, err := ask[struct{}](ctx, b, launch.KindMark, func(int) any { return struct{}{} }, commandGrace); err != nil {
 			return err
 		}
 	}
-	ranks := make([][]float64, launch.Ranks(s.Nodes)) // each rank's median of each batch
+	ranks := make([][]float64, launch.Ranks(b.Nodes)) // each rank's median of each batch
 	var starts []nodeStarts
 	var waited waitSums
-	samples := s.req.Iterations
-	if s.req.GraphLaunches > 0 { // a sample is a launch of the graph
-		samples = s.req.GraphLaunches
-		last.mean *= float64(s.req.capturedIterations())
+	samples := b.req.Iterations
+	if b.req.GraphLaunches > 0 { // a sample is a launch of the graph
+		samples = b.req.GraphLaunches
+		last.mean *= float64(b.req.capturedIterations())
 	}
 	spent, typical := 0.0, last.median // seconds: total so far, and per iteration
 	cpu := 0.0                         // the hosts' seconds per collective, summed over the samples
 	for {
 		n := samples - len(res.Seconds)
 		if samples == 0 {
-			n = s.nextBatchSize(len(res.Seconds), spent, typical, last.mean, stats.IsNoisy(res.Seconds))
+			n = b.nextBatchSize(len(res.Seconds), spent, typical, last.mean, stats.IsNoisy(res.Seconds))
 		}
 		if n <= 0 {
 			break
 		}
-		if last, err = s.runBatch(ctx, min(n, last.maxBatch()), last.mean, true); err != nil {
+		if last, err = b.runBatch(ctx, min(n, last.maxBatch()), last.mean, true); err != nil {
 			return err
 		}
 		cpu += last.cpuSeconds * float64(len(last.seconds))
@@ -65,8 +65,8 @@ func (s *Bench) timeCase(ctx context.Context, c Case, res *record.Result) error 
 			res.RankP50 = append(res.RankP50, stats.Median(ranks[r]))
 		}
 	}
-	res.Skew, res.Waits = medianSkew(starts), waited.record(c.groups, s.Nodes)
-	if s.req.CPUTime {
+	res.Skew, res.Waits = medianSkew(starts), waited.record(c.groups, b.Nodes)
+	if b.req.CPUTime {
 		res.CPUSeconds = new(cpu / float64(len(res.Seconds)))
 	}
 	return nil
@@ -84,30 +84,30 @@ func (r *Request) capturedIterations() int {
 }
 
 // describeTiming records how a case's iterations are separated.
-func (s *Bench) describeTiming(res *record.Result) {
+func (b *Bench) describeTiming(res *record.Result) {
 	switch {
-	case !s.gpu && res.Mode == record.Blocking: // in host memory, every collective is complete when it returns
+	case !b.gpu && res.Mode == record.Blocking: // in host memory, every collective is complete when it returns
 		res.Mode = record.Pipelined
-	case s.gpu && s.req.WaitEach:
+	case b.gpu && b.req.WaitEach:
 		res.GPUWait = record.WaitPerCollective
-	case s.gpu && res.Mode == record.Pipelined:
+	case b.gpu && res.Mode == record.Pipelined:
 		res.GPUWait = record.WaitPerBatch
-	case s.gpu:
+	case b.gpu:
 		res.GPUWait = record.WaitPerIteration
 	}
 }
 
 // timingNotes returns notes on the options of nccl-tests that a case cannot follow exactly.
-func (s *Bench) timingNotes(c Case) (notes []string) {
+func (b *Bench) timingNotes(c Case) (notes []string) {
 	switch {
-	case s.req.GraphLaunches == 0 || c.nccl:
-	case s.gpu:
+	case b.req.GraphLaunches == 0 || c.nccl:
+	case b.gpu:
 		notes = append(notes, "-G: the native engine has one CUDA graph per collective, and only inside a node; "+
 			"--engine nccl captures all iterations")
 	default:
 		notes = append(notes, "-G: host memory has no CUDA graphs; each sample covers the iterations of one launch")
 	}
-	if s.req.NullStream && !s.gpu {
+	if b.req.NullStream && !b.gpu {
 		notes = append(notes, "-y has no effect in host memory")
 	}
 	return notes
@@ -129,9 +129,9 @@ const (
 // nextBatchSize returns the number of iterations to run next, or 0 to stop. done iterations have taken spent
 // seconds; typical and mean are seconds per iteration. It is recomputed after each batch, because the warm-up's
 // estimate can be far off on a busy machine.
-func (s *Bench) nextBatchSize(done int, spent, typical, mean float64, scatters bool) int {
-	want := min(max(int(s.req.Time.Seconds()/max(typical, 1e-9)), minIterations), maxIterations)
-	left := int((overtime*s.req.Time.Seconds() - spent) / max(mean, 1e-9))
+func (b *Bench) nextBatchSize(done int, spent, typical, mean float64, scatters bool) int {
+	want := min(max(int(b.req.Time.Seconds()/max(typical, 1e-9)), minIterations), maxIterations)
+	left := int((overtime*b.req.Time.Seconds() - spent) / max(mean, 1e-9))
 	switch {
 	case done < max(minIterations, want/4*3):
 		return min(want-done, max(left, minIterations-done))
@@ -144,34 +144,34 @@ func (s *Bench) nextBatchSize(done int, spent, typical, mean float64, scatters b
 // warmUp runs untimed iterations and returns the last batch. It runs as many as requested or, by default, until the
 // medians of two consecutive batches agree within 5 % or the time is up. The result also counts as settled if the
 // last two batches do not differ significantly.
-func (s *Bench) warmUp(ctx context.Context, res *record.Result) (last batchTimes, err error) {
-	if last, err = s.runBatch(ctx, 1, 0, false); err != nil {
+func (b *Bench) warmUp(ctx context.Context, res *record.Result) (last batchTimes, err error) {
+	if last, err = b.runBatch(ctx, 1, 0, false); err != nil {
 		return last, err
 	}
 	res.Warmup = 1
-	if s.req.Warmup >= 0 { // a fixed count, which includes the first iteration
-		for res.Warmup < s.req.Warmup {
-			n := min((s.req.Warmup+1)/2, s.req.Warmup-res.Warmup, last.maxBatch())
-			b, err := s.runBatch(ctx, n, last.mean, false)
+	if b.req.Warmup >= 0 { // a fixed count, which includes the first iteration
+		for res.Warmup < b.req.Warmup {
+			n := min((b.req.Warmup+1)/2, b.req.Warmup-res.Warmup, last.maxBatch())
+			next, err := b.runBatch(ctx, n, last.mean, false)
 			if err != nil {
-				return b, err
+				return next, err
 			}
-			res.Settled = res.Warmup > 1 && (stats.Settled(last.median, b.median) || intervalsOverlap(last, b))
+			res.Settled = res.Warmup > 1 && (stats.Settled(last.median, next.median) || intervalsOverlap(last, next))
 			res.Warmup += n
-			last = b
+			last = next
 		}
 		return last, nil
 	}
-	budget := time.Now().Add(max(4*s.req.Time, time.Second))
+	budget := time.Now().Add(max(4*b.req.Time, time.Second))
 	for i := 0; i < 12 && (i < 2 || time.Now().Before(budget)); i++ {
-		b, err := s.runBatch(ctx, min(max(int(0.01/max(last.median, 1e-9)), 3), 1000), last.mean, false)
+		next, err := b.runBatch(ctx, min(max(int(0.01/max(last.median, 1e-9)), 3), 1000), last.mean, false)
 		if err != nil {
-			return b, err
+			return next, err
 		}
-		res.Warmup += len(b.seconds)
-		steady := i > 0 && stats.Settled(last.median, b.median)
-		res.Settled = steady || i > 0 && intervalsOverlap(last, b)
-		last = b
+		res.Warmup += len(next.seconds)
+		steady := i > 0 && stats.Settled(last.median, next.median)
+		res.Settled = steady || i > 0 && intervalsOverlap(last, next)
+		last = next
 		if steady {
 			break
 		}
@@ -213,23 +213,23 @@ type batchTimes struct {
 func (m batchTimes) maxBatch() int { return max(1, int(2/max(m.mean, 1e-9))) }
 
 // runBatch runs iterations that take about per seconds each. timed is false for the warm-up.
-func (s *Bench) runBatch(ctx context.Context, iters int, per float64, timed bool) (m batchTimes, err error) {
-	body := launch.BatchBody{Iterations: iters, Mode: s.req.Mode, Aggregate: s.req.Aggregate, Starts: timed,
-		Replay: timed && s.req.GraphLaunches > 0, Average: s.req.Average, WaitEach: s.req.WaitEach}
-	timeout := s.req.Timeout
+func (b *Bench) runBatch(ctx context.Context, iters int, per float64, timed bool) (m batchTimes, err error) {
+	body := launch.BatchBody{Iterations: iters, Mode: b.req.Mode, Aggregate: b.req.Aggregate, Starts: timed,
+		Replay: timed && b.req.GraphLaunches > 0, Average: b.req.Average, WaitEach: b.req.WaitEach}
+	timeout := b.req.Timeout
 	if timeout == 0 {
 		timeout = -commandGrace - time.Duration(20*per*float64(time.Second)) // negative: counted from the last progress of any rank
 	}
-	replies, turns, err := s.runInTurns(ctx, body, timeout)
+	replies, turns, err := b.runInTurns(ctx, body, timeout)
 	if err != nil {
 		return m, err
 	}
 	all := launch.BatchReply{Seconds: make([]float64, iters)}
 	m.seconds, m.agreed = all.Seconds, true
 	for i, r := range replies {
-		if len(r.Seconds) != iters || len(r.RankP50) != s.Nodes[i].Ranks {
+		if len(r.Seconds) != iters || len(r.RankP50) != b.Nodes[i].Ranks {
 			return m, fmt.Errorf("node %s replied with %d samples of %d ranks, expected %d of %d",
-				s.Nodes[i].Host, len(r.Seconds), len(r.RankP50), iters, s.Nodes[i].Ranks)
+				b.Nodes[i].Host, len(r.Seconds), len(r.RankP50), iters, b.Nodes[i].Ranks)
 		}
 		if body.Average == "" {
 			r.Ranks = 1 // the maximum needs no weights
@@ -245,9 +245,9 @@ func (s *Bench) runBatch(ctx context.Context, iters int, per float64, timed bool
 			m.starts = append(m.starts, nodeStarts{node: i, GroupStarts: g})
 		}
 	}
-	m.perIteration = float64(s.req.Aggregate * turns)
+	m.perIteration = float64(b.req.Aggregate * turns)
 	if body.Replay {
-		m.perIteration *= float64(s.req.capturedIterations())
+		m.perIteration *= float64(b.req.capturedIterations())
 	}
 	m.median = stats.Median(m.seconds) * m.perIteration
 	for _, t := range m.seconds {
@@ -259,14 +259,14 @@ func (s *Bench) runBatch(ctx context.Context, iters int, per float64, timed bool
 // assignTurns returns the turn in which each node measures a case, or nil if all measure at once. Intra-node groups
 // are independent, but workers on one machine compete for CPUs if they have more ranks than it has CPUs. Their
 // times then vary by a factor of ten, so they take turns.
-func (s *Bench) assignTurns(c Case) []int {
+func (b *Bench) assignTurns(c Case) []int {
 	k := len(slices.Compact(slices.Clone(c.params.Nodes)))
-	if k > 1 || c.nccl || len(s.opened) != len(s.Nodes) || s.concurrentGroups(c, k) == len(c.groups) {
+	if k > 1 || c.nccl || len(b.opened) != len(b.Nodes) || b.concurrentGroups(c, k) == len(c.groups) {
 		return nil
 	}
-	most := max(1, s.opened[0].CPUs/len(c.groups[0])) // groups per machine
-	turns, on := make([]int, len(s.Nodes)), map[string]int{}
-	for i, r := range s.opened {
+	most := max(1, b.opened[0].CPUs/len(c.groups[0])) // groups per machine
+	turns, on := make([]int, len(b.Nodes)), map[string]int{}
+	for i, r := range b.opened {
 		turns[i] = on[r.Machine] / most
 		on[r.Machine]++
 	}
@@ -274,25 +274,25 @@ func (s *Bench) assignTurns(c Case) []int {
 }
 
 // runInTurns runs a batch on all nodes, at once or in turns. It also returns the number of turns.
-func (s *Bench) runInTurns(
+func (b *Bench) runInTurns(
 	ctx context.Context, body launch.BatchBody, timeout time.Duration,
 ) (replies []launch.BatchReply, turns int, err error) {
-	if s.turnOf == nil {
-		replies, err = ask[launch.BatchReply](ctx, s, launch.KindBatch, func(int) any { return body }, timeout)
+	if b.turnOf == nil {
+		replies, err = ask[launch.BatchReply](ctx, b, launch.KindBatch, func(int) any { return body }, timeout)
 		return replies, 1, err
 	}
-	replies, turns = make([]launch.BatchReply, len(s.Nodes)), slices.Max(s.turnOf)+1
+	replies, turns = make([]launch.BatchReply, len(b.Nodes)), slices.Max(b.turnOf)+1
 	for turn := range turns {
-		got, err := ask[launch.BatchReply](ctx, s, launch.KindBatch, func(node int) any {
-			b := body
-			b.Skip = s.turnOf[node] != turn
-			return b
+		got, err := ask[launch.BatchReply](ctx, b, launch.KindBatch, func(node int) any {
+			own := body
+			own.Skip = b.turnOf[node] != turn
+			return own
 		}, timeout)
 		if err != nil {
 			return nil, turns, err
 		}
 		for i, r := range got {
-			if s.turnOf[i] == turn {
+			if b.turnOf[i] == turn {
 				replies[i] = r
 			}
 		}

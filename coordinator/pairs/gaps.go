@@ -42,12 +42,12 @@ func (p *partition) groupName(c *locator, g int) string {
 
 // flagGaps flags the links between groups. A group that is slow with all others counts as one fault, and so does a
 // cluster in which all groups are slow with each other.
-func (c *locator) flagGaps() {
-	for _, p := range c.partitions {
+func (l *locator) flagGaps() {
+	for _, p := range l.partitions {
 		left := slices.Clone(p.gaps)
 		k := len(p.members)
 		if k > 2 && (len(left) == k*(k-1)/2 || p.fromLeaves) {
-			c.flagAllGaps(p)
+			l.flagAllGaps(p)
 			continue
 		}
 		for g := range p.members {
@@ -57,7 +57,7 @@ func (c *locator) flagGaps() {
 				n += stats.Bit(mine(x))
 			}
 			if k > 2 && n == k-1 {
-				c.flagGap(p, p.groupName(c, g)+" and all others", p.groupLeaves(c, g),
+				l.flagGap(p, p.groupName(l, g)+" and all others", p.groupLeaves(l, g),
 					slices.DeleteFunc(slices.Clone(left), func(x *gap) bool {
 						return !mine(x)
 					}))
@@ -65,27 +65,27 @@ func (c *locator) flagGaps() {
 			}
 		}
 		for _, x := range left {
-			name, leaves := c.gapName(p, x)
-			c.flagGap(p, name, leaves, []*gap{x})
+			name, leaves := l.gapName(p, x)
+			l.flagGap(p, name, leaves, []*gap{x})
 		}
 	}
 }
 
 // gapName joins the names of two groups, and returns the leaves that it names. If one group is a single leaf and the
 // other has all remaining leaves, the name is "LEAF and all others".
-func (c *locator) gapName(p *partition, x *gap) (name string, leaves []string) {
-	a, b := p.groupLeaves(c, x.a), p.groupLeaves(c, x.b)
+func (l *locator) gapName(p *partition, x *gap) (name string, leaves []string) {
+	a, b := p.groupLeaves(l, x.a), p.groupLeaves(l, x.b)
 	if len(a) > len(b) {
 		a, b = b, a
 	}
-	if len(a) == 1 && len(b) > 1 && len(b) == len(leavesOf(c.t.Leaf))-1 {
+	if len(a) == 1 && len(b) > 1 && len(b) == len(leavesOf(l.t.Leaf))-1 {
 		return a[0] + " and all others", a
 	}
-	one, other := p.groupName(c, x.a), p.groupName(c, x.b)
+	one, other := p.groupName(l, x.a), p.groupName(l, x.b)
 	return min(one, other) + " and " + max(one, other), slices.Concat(a, b)
 }
 
-func (c *locator) flagGap(p *partition, name string, leaves []string, gaps []*gap) {
+func (l *locator) flagGap(p *partition, name string, leaves []string, gaps []*gap) {
 	slow := 0
 	var alone tally
 	all, forward, backward := 0, true, true
@@ -99,15 +99,15 @@ func (c *locator) flagGap(p *partition, name string, leaves []string, gaps []*ga
 	gbps, _ := gapBandwidth(gaps)
 	cu := Culprit{Kind: Uplink, Leaf: name, Verdict: record.Fail, Confidence: record.ConfidenceHigh, GBps: gbps, Why: []string{
 		fmt.Sprintf("%d of the %d paths between them are slow (%s, typical %s), and the paths within each group are fast",
-			slow, all, formatGBps(gbps), formatGBps(c.lv.Typical)),
+			slow, all, formatGBps(gbps), formatGBps(l.lv.Typical)),
 	}}
 	cu.leaves = leaves
-	if c.lv.Direction == OneWay && forward != backward && len(gaps) == 1 {
+	if l.lv.Direction == OneWay && forward != backward && len(gaps) == 1 {
 		from, to := gaps[0].a, gaps[0].b
 		if backward {
 			from, to = to, from
 		}
-		cu.Side = fmt.Sprintf("from %s to %s", p.groupName(c, from), p.groupName(c, to))
+		cu.Side = fmt.Sprintf("from %s to %s", p.groupName(l, from), p.groupName(l, to))
 	}
 	switch {
 	case alone.slow > 0 && alone.slow >= alone.fast():
@@ -122,9 +122,9 @@ func (c *locator) flagGap(p *partition, name string, leaves []string, gaps []*ga
 	if p.rail >= 0 {
 		cu.Rails = []int{p.rail}
 	}
-	c.proposeGapProbes(gaps)
-	c.downgradeIfByDesign(&cu)
-	c.flag(cu, nil)
+	l.proposeGapProbes(gaps)
+	l.downgradeIfByDesign(&cu)
+	l.flag(cu, nil)
 }
 
 // gapBandwidth returns the GB/s of the slow routes across gaps. If they were faster alone, they shared the link in
@@ -148,18 +148,18 @@ func gapBandwidth(gaps []*gap) (gbps float64, shared bool) {
 
 // downgradeIfByDesign makes a gap between GPUs inconclusive, unless their board is known to connect them all. CPU
 // sockets, PCIe switches and NVLink bridges cause such gaps in healthy machines.
-func (c *locator) downgradeIfByDesign(cu *Culprit) {
-	if c.t.GPUs && c.t.Limit.GBps == 0 {
+func (l *locator) downgradeIfByDesign(cu *Culprit) {
+	if l.t.GPUs && l.t.Limit.GBps == 0 {
 		cu.downgrade("this is normal across CPU sockets, PCIe switches or NVLink bridges, but a fault if NVSwitches connect all GPUs")
 	}
 }
 
 // proposeGapProbes proposes to measure some routes across each gap again, alone. If the routes of a small gap share
 // its link, it proposes all, so that the matrix does not mix both kinds of value.
-func (c *locator) proposeGapProbes(gaps []*gap) {
+func (l *locator) proposeGapProbes(gaps []*gap) {
 	if _, shared := gapBandwidth(gaps); shared && len(gaps) == 1 && len(gaps[0].slow) <= maxProbes/2 {
 		for _, r := range gaps[0].slow {
-			c.report.Next = append(c.report.Next, c.t.probe(r.a, r.b, r.rail, c.lv.Direction))
+			l.report.Next = append(l.report.Next, l.t.probe(r.a, r.b, r.rail, l.lv.Direction))
 		}
 	}
 	for _, g := range gaps {
@@ -167,13 +167,13 @@ func (c *locator) proposeGapProbes(gaps []*gap) {
 			continue
 		}
 		for _, r := range g.toProbe {
-			c.report.Next = append(c.report.Next, c.t.probe(r.a, r.b, r.rail, c.lv.Direction))
+			l.report.Next = append(l.report.Next, l.t.probe(r.a, r.b, r.rail, l.lv.Direction))
 		}
 	}
 }
 
 // flagAllGaps reports that all groups are slow with each other: the links between them are slow or oversubscribed.
-func (c *locator) flagAllGaps(p *partition) {
+func (l *locator) flagAllGaps(p *partition) {
 	gbps, _ := gapBandwidth(p.gaps)
 	var names, leaves []string
 	for g := range p.members {
@@ -181,23 +181,23 @@ func (c *locator) flagAllGaps(p *partition) {
 			names = append(names, fmt.Sprintf("%d more", len(p.members)-g))
 			break
 		}
-		names, leaves = append(names, p.groupName(c, g)), append(leaves, p.groupLeaves(c, g)...)
+		names, leaves = append(names, p.groupName(l, g)), append(leaves, p.groupLeaves(l, g)...)
 	}
 	cu := Culprit{Kind: Uplink, Leaf: strings.Join(names, " and "), Verdict: record.Warn, Confidence: record.ConfidenceMedium,
 		leaves: leaves, GBps: gbps, Why: []string{
 			fmt.Sprintf("%d groups of nodes are fast internally (%s) and slow with each other (%s)",
-				len(p.members), formatGBps(c.lv.Typical), formatGBps(gbps)),
+				len(p.members), formatGBps(l.lv.Typical), formatGBps(gbps)),
 			"all groups are affected: the uplinks are slow, or oversubscribed by design",
 		}}
-	if c.lv.Absolute > 0 && gbps < c.lv.Absolute {
+	if l.lv.Absolute > 0 && gbps < l.lv.Absolute {
 		cu.Verdict, cu.Confidence = record.Fail, record.ConfidenceHigh
 	}
 	if p.rail >= 0 {
 		cu.Rails = []int{p.rail}
 	}
-	c.proposeGapProbes(p.gaps[:1])
-	c.downgradeIfByDesign(&cu)
-	c.flag(cu, nil)
+	l.proposeGapProbes(p.gaps[:1])
+	l.downgradeIfByDesign(&cu)
+	l.flag(cu, nil)
 }
 
 // denseShare is the fraction of all pairs that must be measured for groups to be evident without further rounds.
@@ -218,15 +218,15 @@ func isSparse(routes []route, nodes int) bool {
 
 // flagIfTooSparse reports whether too few pairs were measured to tell slow groups from slow nodes: with many
 // groups, a healthy node may have had no partner of its own group. If so, it adds one undecided culprit.
-func (c *locator) flagIfTooSparse() bool {
-	if !c.sparse {
+func (l *locator) flagIfTooSparse() bool {
+	if !l.sparse {
 		return false
 	}
-	fast := c.lv.SlowPair
-	st := make([]state, len(c.t.Nodes)*c.t.Rails*int(numSides))
-	for i := range c.routes {
-		r := &c.routes[i]
-		for _, u := range c.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Direction: c.lv.Direction}) {
+	fast := l.lv.SlowPair
+	st := make([]state, len(l.t.Nodes)*l.t.Rails*int(numSides))
+	for i := range l.routes {
+		r := &l.routes[i]
+		for _, u := range l.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Direction: l.lv.Direction}) {
 			if st[u] == unmeasured {
 				st[u] = unexplainedSlow
 			}
@@ -235,43 +235,43 @@ func (c *locator) flagIfTooSparse() bool {
 			}
 		}
 	}
-	unsure := slices.ContainsFunc(c.partitions, func(p *partition) bool { return p.uncertain })
-	all, slow := make([]int, c.t.Rails), make([]int, c.t.Rails)
+	unsure := slices.ContainsFunc(l.partitions, func(p *partition) bool { return p.uncertain })
+	all, slow := make([]int, l.t.Rails), make([]int, l.t.Rails)
 	var vs []float64
-	for i := range c.routes {
-		r := &c.routes[i]
+	for i := range l.routes {
+		r := &l.routes[i]
 		if r.value() < fast {
 			vs = append(vs, r.value())
 		}
-		us := c.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Direction: c.lv.Direction})
+		us := l.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Direction: l.lv.Direction})
 		if st[us[0]] == good && st[us[1]] == good {
 			all[r.rail]++
-			slow[r.rail] += stats.Bit(r.value() < fast && gapOf(c.partitions, r.a, r.b, r.rail) == nil)
+			slow[r.rail] += stats.Bit(r.value() < fast && gapOf(l.partitions, r.a, r.b, r.rail) == nil)
 		}
 	}
 	for r := range all {
-		unsure = unsure || c.t.Leaf == nil && slow[r] >= minGapPairs && float64(slow[r]) > maxUnexplainedShare*float64(all[r])
+		unsure = unsure || l.t.Leaf == nil && slow[r] >= minGapPairs && float64(slow[r]) > maxUnexplainedShare*float64(all[r])
 	}
 	if !unsure || len(vs) == 0 {
 		return false
 	}
-	c.ambiguous, c.state, c.partitions = true, st, nil
+	l.ambiguous, l.state, l.partitions = true, st, nil
 	var us []int
 	for u, s := range st {
 		if s == unexplainedSlow {
 			us = append(us, u)
 		}
 	}
-	c.flagGroupsOrNodes(us, median(vs),
+	l.flagGroupsOrNodes(us, median(vs),
 		fmt.Sprintf("%d of %d paths are slow, also between nodes that are fast with others: groups of nodes are slow with each other",
-			len(vs), len(c.routes)))
+			len(vs), len(l.routes)))
 	return true
 }
 
 // possibleLoneMember returns the slow units of node n if n is in no group and is about as slow as the gaps between
 // groups. It may then be the only member of its group.
-func (c *locator) possibleLoneMember(n int) (us []int) {
-	for _, p := range c.partitions {
+func (l *locator) possibleLoneMember(n int) (us []int) {
+	for _, p := range l.partitions {
 		if p.group[n] >= 0 {
 			continue
 		}
@@ -279,12 +279,12 @@ func (c *locator) possibleLoneMember(n int) (us []int) {
 		for _, g := range p.gaps {
 			between = append(between, g.values...)
 		}
-		for _, u := range c.unexplained(bad, suspect) {
-			if m, r, _ := c.t.splitUnit(u); m == n && (p.rail < 0 || p.rail == r) {
+		for _, u := range l.unexplained(bad, suspect) {
+			if m, r, _ := l.t.splitUnit(u); m == n && (p.rail < 0 || p.rail == r) {
 				us = append(us, u)
 			}
 		}
-		if v := median(between); len(us) > 0 && c.medianOf(us) > v*(1-c.lv.margin) && c.medianOf(us) < v*(1+c.lv.margin) {
+		if v := median(between); len(us) > 0 && l.medianOf(us) > v*(1-l.lv.margin) && l.medianOf(us) < v*(1+l.lv.margin) {
 			return us
 		}
 		us = nil
@@ -293,35 +293,35 @@ func (c *locator) possibleLoneMember(n int) (us []int) {
 }
 
 // flagLoneMembers flags the units from possibleLoneMember as undecided.
-func (c *locator) flagLoneMembers(us []int) {
+func (l *locator) flagLoneMembers(us []int) {
 	if len(us) > 0 {
-		c.flagGroupsOrNodes(us, c.medianOf(us), "as slow with all their partners as the groups are with each other")
+		l.flagGroupsOrNodes(us, l.medianOf(us), "as slow with all their partners as the groups are with each other")
 	}
 }
 
 // flagGroupsOrNodes adds an undecided culprit for units that are either slow or were never paired within their
 // group, with the step that would decide.
-func (c *locator) flagGroupsOrNodes(us []int, gbps float64, why string) {
-	n := len(c.t.Nodes)
+func (l *locator) flagGroupsOrNodes(us []int, gbps float64, why string) {
+	n := len(l.t.Nodes)
 	var decide []string
-	if c.t.Leaf == nil || slices.Contains(c.t.Leaf, "") {
+	if l.t.Leaf == nil || slices.Contains(l.t.Leaf, "") {
 		decide = append(decide, "list each node's leaf switch (--leaves FILE, or cables.csv of busbw map)")
 	}
-	if c.sparse {
+	if l.sparse {
 		decide = append(decide, fmt.Sprintf("measure every pair (--rounds %d)", n-1+n%2))
 	}
-	if c.t.GPUs {
+	if l.t.GPUs {
 		decide = []string{"check their connection with nvidia-smi topo -m"}
 	}
 	cu := Culprit{Kind: Undecided, Verdict: record.Warn, Confidence: record.ConfidenceLow, GBps: gbps, Why: []string{why},
 		Decide: cmp.Or(strings.Join(decide, ", or "), "compare their switch, cables and settings with the other nodes'")}
-	ns := c.nodesOf(us)
+	ns := l.nodesOf(us)
 	for _, i := range ns {
-		cu.Nodes = append(cu.Nodes, c.t.Nodes[i])
+		cu.Nodes = append(cu.Nodes, l.t.Nodes[i])
 	}
 	if len(ns) > 0 {
 		cu.Why = append(cu.Why, fmt.Sprintf("%s: either slow, or never paired with a node of their own group",
-			listNodes(c.t.Nodes, ns)))
+			listNodes(l.t.Nodes, ns)))
 	}
-	c.flag(cu, us)
+	l.flag(cu, us)
 }

@@ -19,58 +19,58 @@ type switchPorts struct {
 // flagLeaves flags a switch if nearly all of its ports are slow while other ports are not. The candidates are one
 // rail of all nodes (a rail-optimized fabric has a switch per rail), all rails of a named leaf, and one rail of a
 // named leaf.
-func (c *locator) flagLeaves() {
+func (l *locator) flagLeaves() {
 	byLeaf := map[string][]int{}
 	var all []int
-	for n := range c.t.Nodes {
+	for n := range l.t.Nodes {
 		all = append(all, n)
-		if l := c.t.leaf(n); l != "" {
-			byLeaf[l] = append(byLeaf[l], n)
+		if leaf := l.t.leaf(n); leaf != "" {
+			byLeaf[leaf] = append(byLeaf[leaf], n)
 		}
 	}
 	var groups []switchPorts
 	var rails []int
-	for r := range c.t.Rails {
+	for r := range l.t.Rails {
 		rails = append(rails, r)
-		if c.t.Rails > 1 {
+		if l.t.Rails > 1 {
 			groups = append(groups, switchPorts{"", []int{r}, all})
 		}
 	}
 	var names []string
-	for l := range byLeaf {
-		names = append(names, l)
+	for leaf := range byLeaf {
+		names = append(names, leaf)
 	}
 	slices.Sort(names)
-	for _, l := range names {
-		groups = append(groups, switchPorts{l, rails, byLeaf[l]})
+	for _, leaf := range names {
+		groups = append(groups, switchPorts{leaf, rails, byLeaf[leaf]})
 	}
-	for _, l := range names {
+	for _, leaf := range names {
 		for _, r := range rails {
 			if len(rails) > 1 {
-				groups = append(groups, switchPorts{l, []int{r}, byLeaf[l]})
+				groups = append(groups, switchPorts{leaf, []int{r}, byLeaf[leaf]})
 			}
 		}
 	}
 	for _, g := range groups {
-		c.flagSwitch(g)
+		l.flagSwitch(g)
 	}
 }
 
-func (c *locator) flagSwitch(g switchPorts) {
+func (l *locator) flagSwitch(g switchPorts) {
 	var slow []int
 	var flagged []string // the slow sides
-	for _, s := range sidesOf(c.lv.Direction) {
+	for _, s := range sidesOf(l.lv.Direction) {
 		var us []int
 		measured, nodes := 0, map[int]bool{}
 		for _, n := range g.nodes {
 			for _, r := range g.rails {
-				u := c.t.unit(n, r, s)
-				if c.state[u] == unmeasured || c.explained[u] {
+				u := l.t.unit(n, r, s)
+				if l.state[u] == unmeasured || l.explained[u] {
 					continue
 				}
 				measured++
 				nodes[n] = true
-				if c.state[u] > good {
+				if l.state[u] > good {
 					us = append(us, u)
 				}
 			}
@@ -80,40 +80,40 @@ func (c *locator) flagSwitch(g switchPorts) {
 		}
 	}
 	// Some port elsewhere must be good, or there is nothing to compare with.
-	outside := slices.ContainsFunc(c.unexplained(good), func(u int) bool {
-		n, r, _ := c.t.splitUnit(u)
+	outside := slices.ContainsFunc(l.unexplained(good), func(u int) bool {
+		n, r, _ := l.t.splitUnit(u)
 		return !slices.Contains(g.nodes, n) || !slices.Contains(g.rails, r)
 	})
 	if len(slow) == 0 || !outside {
 		return
 	}
-	cu := Culprit{Kind: Leaf, Leaf: g.leaf, Verdict: record.Fail, Confidence: record.ConfidenceHigh, GBps: c.medianOf(slow)}
-	if len(g.rails) < c.t.Rails {
+	cu := Culprit{Kind: Leaf, Leaf: g.leaf, Verdict: record.Fail, Confidence: record.ConfidenceHigh, GBps: l.medianOf(slow)}
+	if len(g.rails) < l.t.Rails {
 		cu.Rails = g.rails
 	}
-	if len(flagged) < len(sidesOf(c.lv.Direction)) {
+	if len(flagged) < len(sidesOf(l.lv.Direction)) {
 		cu.Side = flagged[0]
 	}
 	for _, n := range g.nodes {
-		cu.Nodes = append(cu.Nodes, c.t.Nodes[n])
+		cu.Nodes = append(cu.Nodes, l.t.Nodes[n])
 	}
 	cu.Why = []string{fmt.Sprintf("%d of its %d nodes are slow on this switch, and ports on other switches are not",
-		len(c.nodesOf(slow)), len(g.nodes))}
-	if g.leaf != "" && len(g.nodes) < len(c.t.Nodes) {
-		c.checkWithinLeaf(g, &cu)
+		len(l.nodesOf(slow)), len(g.nodes))}
+	if g.leaf != "" && len(g.nodes) < len(l.t.Nodes) {
+		l.checkWithinLeaf(g, &cu)
 	}
-	c.flag(cu, slow)
+	l.flag(cu, slow)
 	for _, u := range slow {
-		c.byLeafSwitch[u] = true
+		l.byLeafSwitch[u] = true
 	}
 }
 
 // checkWithinLeaf tells a slow leaf switch from slow uplinks: with the latter, the leaf's nodes are fast with each
 // other. If no two of them were paired, it proposes that.
-func (c *locator) checkWithinLeaf(g switchPorts, cu *Culprit) {
+func (l *locator) checkWithinLeaf(g switchPorts, cu *Culprit) {
 	var inside []float64
-	for _, s := range c.t.Bandwidth {
-		if s.Direction == c.lv.Direction && slices.Contains(g.nodes, s.A) && slices.Contains(g.nodes, s.B) && slices.Contains(g.rails, s.Rail) {
+	for _, s := range l.t.Bandwidth {
+		if s.Direction == l.lv.Direction && slices.Contains(g.nodes, s.A) && slices.Contains(g.nodes, s.B) && slices.Contains(g.rails, s.Rail) {
 			inside = append(inside, s.Value)
 		}
 	}
@@ -121,11 +121,11 @@ func (c *locator) checkWithinLeaf(g switchPorts, cu *Culprit) {
 		cu.Confidence = record.ConfidenceMedium
 		cu.Why = append(cu.Why, "no two of its nodes were paired, so the cause may be its uplinks")
 		for _, k := range []int{0, len(g.nodes) - 2} {
-			c.report.Next = append(c.report.Next, c.t.probe(g.nodes[k], g.nodes[k+1], g.rails[0], c.lv.Direction))
+			l.report.Next = append(l.report.Next, l.t.probe(g.nodes[k], g.nodes[k+1], g.rails[0], l.lv.Direction))
 		}
 		return
 	}
-	if v := median(inside); v >= c.lv.Slow {
+	if v := median(inside); v >= l.lv.Slow {
 		cu.Kind, cu.Leaf, cu.leaves, cu.Nodes = Uplink, g.leaf+" and all others", []string{g.leaf}, nil
 		cu.Why = []string{fmt.Sprintf("%s: its nodes are slow with those of other leaves (%s) and fast with each other (%s)",
 			g.leaf, formatGBps(cu.GBps), formatGBps(v))}
@@ -142,13 +142,13 @@ const minUplinkRoutes = 4
 
 // slowLeafPairs returns the pairs of leaves between which nearly all routes are slow, although both are fast with most
 // other leaves. Samples between them are no evidence against their nodes.
-func (c *locator) slowLeafPairs() map[leafPair]bool {
+func (l *locator) slowLeafPairs() map[leafPair]bool {
 	routes := map[leafPair]tally{}
-	for i := range c.routes {
-		r := &c.routes[i]
-		if a, b := c.t.leaf(r.a), c.t.leaf(r.b); a != "" && b != "" && a != b {
+	for i := range l.routes {
+		r := &l.routes[i]
+		if a, b := l.t.leaf(r.a), l.t.leaf(r.b); a != "" && b != "" && a != b {
 			k := leafPairOf(a, b)
-			routes[k] = routes[k].plus(r.value() < c.lv.SlowPair)
+			routes[k] = routes[k].plus(r.value() < l.lv.SlowPair)
 		}
 	}
 	slow := map[leafPair]bool{}
@@ -170,8 +170,8 @@ func (c *locator) slowLeafPairs() map[leafPair]bool {
 
 // flagUplinks flags the uplink between two leaves if nearly all routes between them are slow. It returns the slow
 // routes that remain unexplained.
-func (c *locator) flagUplinks(routes, slow []*route) []*route {
-	sides := c.nodeGroups(slow)
+func (l *locator) flagUplinks(routes, slow []*route) []*route {
+	sides := l.nodeGroups(slow)
 	count := map[leafPair]tally{}
 	of := func(r *route) (leafPair, bool) {
 		a, b := sides[r.a], sides[r.b]
@@ -179,7 +179,7 @@ func (c *locator) flagUplinks(routes, slow []*route) []*route {
 	}
 	for _, r := range routes {
 		if k, ok := of(r); ok {
-			count[k] = count[k].plus(r.value() < c.lv.SlowPair)
+			count[k] = count[k].plus(r.value() < l.lv.SlowPair)
 		}
 	}
 	flagged := func(r *route) bool {
@@ -202,7 +202,7 @@ func (c *locator) flagUplinks(routes, slow []*route) []*route {
 		ks = append(ks, k)
 	}
 	slices.SortFunc(ks, func(x, y leafPair) int { return slices.Compare([]string{x.a, x.b}, []string{y.a, y.b}) })
-	c.slowUplinks = slices.Clone(ks)
+	l.slowUplinks = slices.Clone(ks)
 	// A leaf that is slow with all others counts as one fault.
 	whole := map[string]int{} // number of other leaves, for each leaf that is slow with all of them
 	for _, leaf := range leavesOf(sides) {
@@ -231,38 +231,38 @@ func (c *locator) flagUplinks(routes, slow []*route) []*route {
 				paths += count[k].all
 				return true
 			})
-			c.flag(Culprit{Kind: Uplink, Leaf: leaf + " and all others", leaves: []string{leaf},
+			l.flag(Culprit{Kind: Uplink, Leaf: leaf + " and all others", leaves: []string{leaf},
 				Verdict: record.Fail, Confidence: record.ConfidenceHigh, GBps: median(vs), Why: []string{
 					fmt.Sprintf("its paths to all %d other leaves are slow (%d of %d, %s, typical %s), "+
 						"and its nodes are fast with each other",
-						n, len(vs), paths, formatGBps(median(vs)), formatGBps(c.lv.Typical)),
+						n, len(vs), paths, formatGBps(median(vs)), formatGBps(l.lv.Typical)),
 				}}, nil)
 		}
 	}
 	for _, k := range ks {
-		c.flag(Culprit{Kind: Uplink, Leaf: k.a + " and " + k.b, Verdict: record.Fail, Confidence: record.ConfidenceHigh,
+		l.flag(Culprit{Kind: Uplink, Leaf: k.a + " and " + k.b, Verdict: record.Fail, Confidence: record.ConfidenceHigh,
 			leaves: []string{k.a, k.b}, GBps: median(found[k]), Why: []string{
 				fmt.Sprintf("%d of the %d paths between them are slow (%s, typical %s), and their nodes are fast with others",
-					count[k].slow, count[k].all, formatGBps(median(found[k])), formatGBps(c.lv.Typical)),
+					count[k].slow, count[k].all, formatGBps(median(found[k])), formatGBps(l.lv.Typical)),
 			}}, nil)
 	}
 	return rest
 }
 
 // leafMembers lists the nodes on some leaves, or returns "" if there are none.
-func (c *locator) leafMembers(named []string) string {
+func (l *locator) leafMembers(named []string) string {
 	var parts []string
-	for _, l := range leavesOf(c.t.Leaf) {
-		if !slices.Contains(named, l) || len(parts) == maxListedLeaves {
+	for _, leaf := range leavesOf(l.t.Leaf) {
+		if !slices.Contains(named, leaf) || len(parts) == maxListedLeaves {
 			continue
 		}
 		var nodes []string
-		for n, of := range c.t.Leaf {
-			if of == l {
-				nodes = append(nodes, c.t.Nodes[n])
+		for n, of := range l.t.Leaf {
+			if of == leaf {
+				nodes = append(nodes, l.t.Nodes[n])
 			}
 		}
-		parts = append(parts, l+": "+textfmt.Hostlist(nodes))
+		parts = append(parts, leaf+": "+textfmt.Hostlist(nodes))
 	}
 	return strings.Join(parts, "; ")
 }
@@ -279,11 +279,11 @@ func leavesOf(sides []string) []string {
 
 // nodeGroups returns each node's leaf. If the leaves are unknown, it two-colors the graph of slow routes, and names
 // each side by its nodes.
-func (c *locator) nodeGroups(slow []*route) []string {
-	if c.t.Leaf != nil {
-		return c.t.Leaf
+func (l *locator) nodeGroups(slow []*route) []string {
+	if l.t.Leaf != nil {
+		return l.t.Leaf
 	}
-	out := make([]string, len(c.t.Nodes))
+	out := make([]string, len(l.t.Nodes))
 	next := map[int][]int{}
 	for _, r := range slow {
 		if slices.Contains(next[r.a], r.b) {
@@ -305,7 +305,7 @@ func (c *locator) nodeGroups(slow []*route) []string {
 			for _, m := range next[n] {
 				switch color[m] {
 				case color[n]:
-					return make([]string, len(c.t.Nodes)) // not bipartite
+					return make([]string, len(l.t.Nodes)) // not bipartite
 				case 0:
 					color[m] = 3 - color[n]
 					members[color[m]] = append(members[color[m]], m)
@@ -323,7 +323,7 @@ func (c *locator) nodeGroups(slow []*route) []string {
 		for i := 1; i <= 2; i++ {
 			slices.Sort(members[i])
 			for _, n := range members[i] {
-				out[n] = fmt.Sprintf("{%s}", listNodes(c.t.Nodes, members[i]))
+				out[n] = fmt.Sprintf("{%s}", listNodes(l.t.Nodes, members[i]))
 			}
 		}
 	}

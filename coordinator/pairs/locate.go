@@ -77,29 +77,29 @@ func (t *Table) locate(lv Level, routes []route, before []*partition, few bool) 
 
 // consistent reports whether a set of slow parts explains the samples. If many routes between good ports are slow,
 // or slow ports are often fast, the noise is larger than estimated.
-func (c *locator) consistent() bool {
+func (l *locator) consistent() bool {
 	distinct := map[indexPair]bool{}
-	for _, r := range c.slowRoutes {
+	for _, r := range l.slowRoutes {
 		distinct[pairOf(r.a, r.b)] = true
 	}
-	if len(distinct) >= 3 && 20*len(c.slowRoutes) > c.goodRoutes && !c.bimodal {
+	if len(distinct) >= 3 && 20*len(l.slowRoutes) > l.goodRoutes && !l.bimodal {
 		return false
 	}
 	// so much interference that repeating proves little
-	if c.slowUnderLoad > 2 && 5*c.slowUnderLoad > c.goodRoutes && !c.bimodal && len(c.partitions) == 0 {
+	if l.slowUnderLoad > 2 && 5*l.slowUnderLoad > l.goodRoutes && !l.bimodal && len(l.partitions) == 0 {
 		return false
 	}
 	flagged, erratic := 0, 0
-	for u, s := range c.state {
+	for u, s := range l.state {
 		if s != bad {
 			continue
 		}
 		flagged++
 		var fast, all int
-		for _, m := range c.observed[u] {
-			if c.state[m.partner] == good && !m.alone {
+		for _, m := range l.observed[u] {
+			if l.state[m.partner] == good && !m.alone {
 				all++
-				if m.value >= c.lv.Slow {
+				if m.value >= l.lv.Slow {
 					fast++
 				}
 			}
@@ -113,12 +113,12 @@ func (c *locator) consistent() bool {
 
 // reportNoisyBelowLimit is for ports with samples both above and below the limit. It replaces their culprits by the
 // one certain fact: some pairs are below the limit.
-func (c *locator) reportNoisyBelowLimit() {
-	c.report.Culprits = slices.DeleteFunc(c.report.Culprits, func(cu Culprit) bool { return cu.GBps > beyondNoise*c.lv.Slow })
+func (l *locator) reportNoisyBelowLimit() {
+	l.report.Culprits = slices.DeleteFunc(l.report.Culprits, func(cu Culprit) bool { return cu.GBps > beyondNoise*l.lv.Slow })
 	var vs []float64
-	in := make([]bool, len(c.t.Nodes))
-	for i := range c.routes {
-		if r := &c.routes[i]; r.value() < c.lv.Absolute {
+	in := make([]bool, len(l.t.Nodes))
+	for i := range l.routes {
+		if r := &l.routes[i]; r.value() < l.lv.Absolute {
 			vs = append(vs, r.value())
 			in[r.a], in[r.b] = true, true
 		}
@@ -128,21 +128,21 @@ func (c *locator) reportNoisyBelowLimit() {
 	}
 	cu := Culprit{Kind: Undecided, Verdict: record.Warn, Confidence: record.ConfidenceLow, GBps: median(vs), Why: []string{
 		fmt.Sprintf("%d of %d pairs are below the limit of %s, but the same nodes reach it with other partners",
-			len(vs), len(c.routes), formatGBps(c.lv.Absolute)),
+			len(vs), len(l.routes), formatGBps(l.lv.Absolute)),
 		"the measurements are noisy: there is other traffic or load, or the tests are too short",
 	}}
 	for n, is := range in {
 		if is {
-			cu.Nodes = append(cu.Nodes, c.t.Nodes[n])
+			cu.Nodes = append(cu.Nodes, l.t.Nodes[n])
 		}
 	}
-	c.flag(cu, nil)
+	l.flag(cu, nil)
 }
 
 // unexplained returns the units in one of the given states that no culprit explains yet.
-func (c *locator) unexplained(states ...state) (us []int) {
-	for u, s := range c.state {
-		if slices.Contains(states, s) && !c.explained[u] {
+func (l *locator) unexplained(states ...state) (us []int) {
+	for u, s := range l.state {
+		if slices.Contains(states, s) && !l.explained[u] {
 			us = append(us, u)
 		}
 	}
@@ -150,49 +150,49 @@ func (c *locator) unexplained(states ...state) (us []int) {
 }
 
 // flag adds a culprit that explains units. It lowers the verdict if the level is noisy or rests on few nodes.
-func (c *locator) flag(cu Culprit, units []int) {
+func (l *locator) flag(cu Culprit, units []int) {
 	for _, u := range units {
-		c.explained[u] = true
+		l.explained[u] = true
 	}
-	cu.Want, cu.Direction, cu.OneMachine, cu.GPUs = c.lv.Slow, c.lv.Direction, c.t.OneMachine, c.t.GPUs
-	cu.undirected = c.t.Undirected
-	if c.lv.Noisy && (c.lv.Absolute == 0 || c.lv.Below) && cu.Kind != All &&
-		(cu.GBps > beyondNoise*c.lv.Slow || c.lv.TooFewNodes() && cu.GBps > severeShare*c.lv.Typical) {
+	cu.Want, cu.Direction, cu.OneMachine, cu.GPUs = l.lv.Slow, l.lv.Direction, l.t.OneMachine, l.t.GPUs
+	cu.undirected = l.t.Undirected
+	if l.lv.Noisy && (l.lv.Absolute == 0 || l.lv.Below) && cu.Kind != All &&
+		(cu.GBps > beyondNoise*l.lv.Slow || l.lv.TooFewNodes() && cu.GBps > severeShare*l.lv.Typical) {
 		cu.downgrade("the measurements of all nodes are too noisy for a verdict")
 	}
-	if c.lv.tentative {
+	if l.lv.tentative {
 		cu.downgrade("so few pairs can differ this much by chance")
 	}
-	if c.lv.TooFewNodes() {
+	if l.lv.TooFewNodes() {
 		cu.Confidence = record.ConfidenceLow
 		if cu.Verdict != record.Unknown {
 			cu.Verdict = record.Warn
 		}
-		if c.t.OneMachine {
+		if l.t.OneMachine {
 			cu.Verdict = record.Unknown // the workers compete for CPUs, so such differences come and go
 		}
 		cu.Why = append(cu.Why, fmt.Sprintf("a comparison among fewer than %d nodes is weak evidence; set a limit with --min",
 			minNodes))
 	}
 	if cu.Kind == Uplink {
-		cu.Members = c.leafMembers(cu.leaves)
+		cu.Members = l.leafMembers(cu.leaves)
 	}
-	c.report.Culprits = append(c.report.Culprits, cu)
+	l.report.Culprits = append(l.report.Culprits, cu)
 }
 
 // flagAllPairs reports that the whole cluster is below its limit.
-func (c *locator) flagAllPairs() {
-	typical, limit := formatDistinct(c.lv.Typical, c.lv.Absolute)
-	c.flag(Culprit{Kind: All, Verdict: record.Fail, Confidence: record.ConfidenceHigh, GBps: c.lv.Typical, Why: []string{
-		fmt.Sprintf("the typical pair reaches %s %s, and the limit is %s", typical, c.lv.Label(), limit),
+func (l *locator) flagAllPairs() {
+	typical, limit := formatDistinct(l.lv.Typical, l.lv.Absolute)
+	l.flag(Culprit{Kind: All, Verdict: record.Fail, Confidence: record.ConfidenceHigh, GBps: l.lv.Typical, Why: []string{
+		fmt.Sprintf("the typical pair reaches %s %s, and the limit is %s", typical, l.lv.Label(), limit),
 	}}, nil)
-	c.report.Culprits[len(c.report.Culprits)-1].Want = c.lv.Absolute
+	l.report.Culprits[len(l.report.Culprits)-1].Want = l.lv.Absolute
 }
 
 // nodesOf returns the distinct nodes of the units.
-func (c *locator) nodesOf(us []int) (ns []int) {
+func (l *locator) nodesOf(us []int) (ns []int) {
 	for _, u := range us {
-		if n, _, _ := c.t.splitUnit(u); !slices.Contains(ns, n) {
+		if n, _, _ := l.t.splitUnit(u); !slices.Contains(ns, n) {
 			ns = append(ns, n)
 		}
 	}

@@ -42,23 +42,23 @@ func (r *Report) noteOpenPairs(c *locator, seen map[indexPair]bool) {
 
 // singlePairRule states what it takes to flag one pair. It returns "" if no pair is open, so that the threshold for
 // a port explains the verdict.
-func (c *locator) singlePairRule() string {
-	if len(c.openRoutes) == 0 {
+func (l *locator) singlePairRule() string {
+	if len(l.openRoutes) == 0 {
 		return ""
 	}
-	limit := min(c.lv.SlowPair, c.singlePairEvidence().Limit(c.lv.Typical))
+	limit := min(l.lv.SlowPair, l.singlePairEvidence().Limit(l.lv.Typical))
 	rule := fmt.Sprintf("a single pair is flagged only below %s (%.0f %% below the typical pair)",
-		formatGBps(limit), 100*(1-limit/c.lv.Typical))
-	if !c.t.Saved && limit < c.lv.SlowPair {
-		rule += fmt.Sprintf(", or below %s in %d measurements alone", formatGBps(c.lv.SlowPair), confirmations)
+		formatGBps(limit), 100*(1-limit/l.lv.Typical))
+	if !l.t.Saved && limit < l.lv.SlowPair {
+		rule += fmt.Sprintf(", or below %s in %d measurements alone", formatGBps(l.lv.SlowPair), confirmations)
 	}
 	return rule
 }
 
 // singlePairEvidence returns the kind of evidence that one measurement of a pair is. A saved pair of nodes counts
 // for more if it is clearly apart from the noise of the others.
-func (c *locator) singlePairEvidence() straggler.Evidence {
-	if c.t.Saved && !c.t.GPUs && c.bimodal {
+func (l *locator) singlePairEvidence() straggler.Evidence {
+	if l.t.Saved && !l.t.GPUs && l.bimodal {
 		return straggler.IsolatedPair
 	}
 	return straggler.SinglePair

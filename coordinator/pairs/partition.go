@@ -64,44 +64,44 @@ func (g *gap) add(r *route, reversed bool, lv *Level) {
 }
 
 // findPartitions looks for a partition on all rails together, or else on single rails.
-func (c *locator) findPartitions() {
-	if p := c.findPartition(-1); p != nil {
-		c.partitions = append(c.partitions, p)
+func (l *locator) findPartitions() {
+	if p := l.findPartition(-1); p != nil {
+		l.partitions = append(l.partitions, p)
 		return
 	}
-	for r := range c.t.Rails {
-		if p := c.findPartition(r); p != nil && c.t.Rails > 1 {
-			c.partitions = append(c.partitions, p)
+	for r := range l.t.Rails {
+		if p := l.findPartition(r); p != nil && l.t.Rails > 1 {
+			l.partitions = append(l.partitions, p)
 		}
 	}
 }
 
 // findPartition returns the partition on one rail, or on all rails if rail is -1. It returns nil if there is none.
-func (c *locator) findPartition(rail int) *partition {
-	if p := c.findPartitionBy(rail, false); p != nil || c.lv.Direction == Both {
+func (l *locator) findPartition(rail int) *partition {
+	if p := l.findPartitionBy(rail, false); p != nil || l.lv.Direction == Both {
 		return p
 	}
-	return c.findPartitionBy(rail, true)
+	return l.findPartitionBy(rail, true)
 }
 
 // findPartitionBy builds the partition from the faster direction of each pair, because interference only slows a
 // test. If slower is set, it uses the slower direction, to find links that are slow in one direction only.
-func (c *locator) findPartitionBy(rail int, slower bool) *partition {
-	if !slices.ContainsFunc(c.routes, func(r route) bool { return r.value() < c.lv.SlowPair }) {
+func (l *locator) findPartitionBy(rail int, slower bool) *partition {
+	if !slices.ContainsFunc(l.routes, func(r route) bool { return r.value() < l.lv.SlowPair }) {
 		return nil
 	}
-	edges := make([][]edge, len(c.t.Nodes))
+	edges := make([][]edge, len(l.t.Nodes))
 	for n := range edges {
-		edges[n] = make([]edge, 0, min(len(edges), 2*len(c.routes)/len(edges)))
+		edges[n] = make([]edge, 0, min(len(edges), 2*len(l.routes)/len(edges)))
 	}
 	slow := 0
-	for i := 0; i < len(c.routes); {
-		a, b := c.routes[i].a, c.routes[i].b
+	for i := 0; i < len(l.routes); {
+		a, b := l.routes[i].a, l.routes[i].b
 		rails, bad := 0, 0
-		for i < len(c.routes) && connects(&c.routes[i], a, b) {
-			r, isSlow := c.routes[i].rail, !slower
-			for ; i < len(c.routes) && connects(&c.routes[i], a, b) && c.routes[i].rail == r; i++ {
-				if (c.routes[i].value() < c.lv.SlowPair) == slower {
+		for i < len(l.routes) && connects(&l.routes[i], a, b) {
+			r, isSlow := l.routes[i].rail, !slower
+			for ; i < len(l.routes) && connects(&l.routes[i], a, b) && l.routes[i].rail == r; i++ {
+				if (l.routes[i].value() < l.lv.SlowPair) == slower {
 					isSlow = slower
 				}
 			}
@@ -123,13 +123,13 @@ func (c *locator) findPartitionBy(rail int, slower bool) *partition {
 	if slow < minGapPairs {
 		return nil
 	}
-	if p := c.partitionByLeaf(edges, rail); p != nil {
+	if p := l.partitionByLeaf(edges, rail); p != nil {
 		return p
 	}
 	met := newComponents(edges)
 	p := &partition{rail: rail, group: met.groups(), gapByGroups: map[indexPair]*gap{}}
 	if p.keepFastGroups(edges); len(p.members) > 1 {
-		p.complete = c.proposeGroupProbes(met, rail) && len(p.members) > 2
+		p.complete = l.proposeGroupProbes(met, rail) && len(p.members) > 2
 	} else { // a few fast edges may cross a gap
 		p = &partition{rail: rail, group: cluster(edges), gapByGroups: map[indexPair]*gap{}}
 		if 4*countEdges(edges) < len(edges)*(len(edges)-1) {
@@ -141,7 +141,7 @@ func (c *locator) findPartitionBy(rail int, slower bool) *partition {
 	if len(p.members) < 2 {
 		return nil
 	}
-	p.findGaps(c)
+	p.findGaps(l)
 	if len(p.gaps) == 0 {
 		return nil
 	}
@@ -152,18 +152,18 @@ func (c *locator) findPartitionBy(rail int, slower bool) *partition {
 	if k := len(p.members); k > 2 && (lost > 0 || len(p.gaps) < k*(k-1)/2) || 10*lost > len(p.group) {
 		p.uncertain = true
 	} else if lost > 0 {
-		c.report.Notes = append(c.report.Notes, fmt.Sprintf(
+		l.report.Notes = append(l.report.Notes, fmt.Sprintf(
 			"%d nodes could belong to several groups: measure more pairs (--rounds), or list the leaf switches (--leaves)", lost))
 	}
 	return p
 }
 
 // proposeGroupProbes proposes pairs that show which components form a group, and reports whether none are needed.
-func (c *locator) proposeGroupProbes(met *components, rail int) bool {
+func (l *locator) proposeGroupProbes(met *components, rail int) bool {
 	pairs := met.pairsToMeasure()
-	if len(c.report.Together) == 0 { // otherwise the nodes are taken by another rail's pairs
+	if len(l.report.Together) == 0 { // otherwise the nodes are taken by another rail's pairs
 		for _, x := range pairs {
-			c.report.Together = append(c.report.Together, c.t.probe(x[0], x[1], max(rail, 0), c.lv.Direction))
+			l.report.Together = append(l.report.Together, l.t.probe(x[0], x[1], max(rail, 0), l.lv.Direction))
 		}
 	}
 	return len(pairs) == 0
@@ -243,16 +243,16 @@ func (p *partition) adoptUngrouped(edges [][]edge) {
 
 // partitionByLeaf builds the partition from the known leaves, if they form three or more groups that are slow with
 // each other. Leaves that are fast with each other form one group.
-func (c *locator) partitionByLeaf(edges [][]edge, rail int) *partition {
-	leaves := leavesOf(c.t.Leaf)
+func (l *locator) partitionByLeaf(edges [][]edge, rail int) *partition {
+	leaves := leavesOf(l.t.Leaf)
 	if len(leaves) < 3 {
 		return nil
 	}
-	of := make([]int, len(c.t.Nodes))
+	of := make([]int, len(l.t.Nodes))
 	for n := range of {
 		of[n] = -1
-		if l := c.t.leaf(n); l != "" {
-			of[n], _ = slices.BinarySearch(leaves, l)
+		if leaf := l.t.leaf(n); leaf != "" {
+			of[n], _ = slices.BinarySearch(leaves, leaf)
 		}
 	}
 	weight := map[indexPair]int{}
@@ -269,29 +269,29 @@ func (c *locator) partitionByLeaf(edges [][]edge, rail int) *partition {
 		}
 	}
 	group := make([]int, len(leaves))
-	for l := range group {
-		group[l] = l
+	for leaf := range group {
+		group[leaf] = leaf
 	}
 	for k, w := range weight {
 		if from, to := group[k.b], group[k.a]; w > 0 && from != to {
-			for l, g := range group {
+			for leaf, g := range group {
 				if g == from {
-					group[l] = to
+					group[leaf] = to
 				}
 			}
 		}
 	}
 	p := &partition{rail: rail, group: make([]int, len(of)), gapByGroups: map[indexPair]*gap{}, fromLeaves: true}
 	name := map[int]int{}
-	for n, l := range of {
+	for n, leaf := range of {
 		p.group[n] = -1
-		if l < 0 || inside[l].fast() == 0 && inside[l].slow >= 2*minGapPairs { // slow internally too: the leaf itself is slow
+		if leaf < 0 || inside[leaf].fast() == 0 && inside[leaf].slow >= 2*minGapPairs { // slow internally too: the leaf itself is slow
 			continue
 		}
-		g, ok := name[group[l]]
+		g, ok := name[group[leaf]]
 		if !ok {
 			g = len(p.members)
-			name[group[l]] = g
+			name[group[leaf]] = g
 			p.members = append(p.members, nil)
 		}
 		p.group[n] = g
@@ -304,7 +304,7 @@ func (c *locator) partitionByLeaf(edges [][]edge, rail int) *partition {
 	if len(p.members) < 3 || among.slow > among.fast() { // slow within leaves too, so the uplinks are not the cause
 		return nil
 	}
-	p.findGaps(c)
+	p.findGaps(l)
 	if len(p.gaps) == 0 {
 		return nil
 	}
@@ -363,11 +363,11 @@ func (p *partition) findGaps(c *locator) {
 }
 
 // gap returns the gap between two nodes, from this Direction or the earlier one, or nil.
-func (c *locator) gap(a, b, rail int) *gap {
-	if g := gapOf(c.partitions, a, b, rail); g != nil {
+func (l *locator) gap(a, b, rail int) *gap {
+	if g := gapOf(l.partitions, a, b, rail); g != nil {
 		return g
 	}
-	return gapOf(c.earlier, a, b, rail)
+	return gapOf(l.earlier, a, b, rail)
 }
 
 // gapOf returns the gap between two nodes in any of the partitions, or nil.

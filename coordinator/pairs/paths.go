@@ -17,22 +17,22 @@ const confirmations = 3
 const maxUnconfirmedPaths = 4
 
 // flagPaths flags slow routes between ports that are good with other partners.
-func (c *locator) flagPaths() {
+func (l *locator) flagPaths() {
 	var slow []*route
-	routes := make([]*route, 0, len(c.routes))
-	for i := range c.routes {
-		r := &c.routes[i]
-		if gapOf(c.partitions, r.a, r.b, r.rail) != nil {
+	routes := make([]*route, 0, len(l.routes))
+	for i := range l.routes {
+		r := &l.routes[i]
+		if gapOf(l.partitions, r.a, r.b, r.rail) != nil {
 			continue
 		}
-		us := c.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Direction: c.lv.Direction})
-		if c.state[us[0]] != good || c.state[us[1]] != good {
+		us := l.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Direction: l.lv.Direction})
+		if l.state[us[0]] != good || l.state[us[1]] != good {
 			continue
 		}
 		routes = append(routes, r)
-		if r.value() < c.lv.SlowPair {
+		if r.value() < l.lv.SlowPair {
 			slow = append(slow, r)
-			c.slowPaths[railPath{pairOf(r.a, r.b), r.rail}] = true
+			l.slowPaths[railPath{pairOf(r.a, r.b), r.rail}] = true
 		}
 	}
 	slices.SortFunc(slow, func(x, y *route) int {
@@ -42,24 +42,24 @@ func (c *locator) flagPaths() {
 	for _, r := range slow {
 		before[r] = true
 	}
-	slow = c.flagUplinks(routes, slow)
+	slow = l.flagUplinks(routes, slow)
 	for _, r := range slow {
 		delete(before, r)
 	}
-	c.goodRoutes = len(routes)
+	l.goodRoutes = len(routes)
 	for _, r := range routes {
-		if r.value() < c.lv.SlowPair && !before[r] { // no uplink explains it
-			c.slowRoutes = append(c.slowRoutes, r)
+		if r.value() < l.lv.SlowPair && !before[r] { // no uplink explains it
+			l.slowRoutes = append(l.slowRoutes, r)
 		}
-		c.slowUnderLoad += stats.Bit(r.concurrent > 0 && r.concurrent < c.lv.SlowPair && !before[r])
+		l.slowUnderLoad += stats.Bit(r.concurrent > 0 && r.concurrent < l.lv.SlowPair && !before[r])
 	}
-	c.bimodal = isBimodal(routes, c.lv.SlowPair)
-	slow = c.flagPartlySlowPorts(routes, slow)
+	l.bimodal = isBimodal(routes, l.lv.SlowPair)
+	slow = l.flagPartlySlowPorts(routes, slow)
 	// Both directions and all rails of a pair count as one path.
 	done, flagged := map[indexPair]bool{}, map[indexPair]bool{}
 	open := slices.Clone(slow)
 	for _, r := range routes {
-		if v := r.value(); v >= c.lv.SlowPair && v < c.lv.Slow { // below the limit, but close to the typical pair
+		if v := r.value(); v >= l.lv.SlowPair && v < l.lv.Slow { // below the limit, but close to the typical pair
 			open = append(open, r)
 		}
 	}
@@ -71,12 +71,12 @@ func (c *locator) flagPaths() {
 	}
 	if len(once) > maxUnconfirmedPaths {
 		// Chance may explain this many. Report only their number until they are measured again.
-		c.report.Notes = append(c.report.Notes, fmt.Sprintf("%d paths were slow (%s) in a single measurement that was not repeated",
-			len(once), c.lv.Label()))
-		named := c.slowestSaved(once)
+		l.report.Notes = append(l.report.Notes, fmt.Sprintf("%d paths were slow (%s) in a single measurement that was not repeated",
+			len(once), l.lv.Label()))
+		named := l.slowestSaved(once)
 		slow = append(slices.DeleteFunc(slow, func(r *route) bool { return r.timesAlone == 0 }), named...)
 		for _, r := range slices.DeleteFunc(once, func(r *route) bool { return slices.Contains(named, r) }) {
-			c.report.Next = append(c.report.Next, c.t.probe(r.a, r.b, r.rail, c.lv.Direction))
+			l.report.Next = append(l.report.Next, l.t.probe(r.a, r.b, r.rail, l.lv.Direction))
 		}
 	}
 	for _, r := range slow {
@@ -85,9 +85,9 @@ func (c *locator) flagPaths() {
 			continue
 		}
 		done[p] = true
-		flagged[p] = c.flagPath(p, slow)
+		flagged[p] = l.flagPath(p, slow)
 	}
-	c.openRoutes = slices.DeleteFunc(open, func(r *route) bool { return flagged[pairOf(r.a, r.b)] })
+	l.openRoutes = slices.DeleteFunc(open, func(r *route) bool { return flagged[pairOf(r.a, r.b)] })
 }
 
 // isBimodal reports whether the routes below odd form a level of their own, separated from the rest by a clear gap.
@@ -109,7 +109,7 @@ func isBimodal(routes []*route, odd float64) bool {
 }
 
 // flagPath flags one pair of nodes with all its slow routes. It returns false if the evidence is too weak.
-func (c *locator) flagPath(p indexPair, slow []*route) bool {
+func (l *locator) flagPath(p indexPair, slow []*route) bool {
 	cu := Culprit{Kind: Path, Verdict: record.Warn, Confidence: record.ConfidenceMedium}
 	dirs := map[indexPair]bool{}
 	var vs []float64
@@ -121,42 +121,42 @@ func (c *locator) flagPath(p indexPair, slow []*route) bool {
 		dirs[indexPair{r.a, r.b}] = true
 		vs = append(vs, r.value())
 		alone = max(alone, r.timesAlone)
-		clearlySlow = clearlySlow || c.singlePairEvidence().Slow(r.value(), c.lv.Typical)
-		if c.t.Rails > 1 && !slices.Contains(cu.Rails, r.rail) {
+		clearlySlow = clearlySlow || l.singlePairEvidence().Slow(r.value(), l.lv.Typical)
+		if l.t.Rails > 1 && !slices.Contains(cu.Rails, r.rail) {
 			cu.Rails = append(cu.Rails, r.rail)
 		}
-		p := c.t.probe(r.a, r.b, r.rail, c.lv.Direction)
+		p := l.t.probe(r.a, r.b, r.rail, l.lv.Direction)
 		p.repeat = r.timesAlone > 0 && r.timesAlone < confirmations
 		cu.Try = append(cu.Try, p)
 	}
 	if alone < confirmations && !clearlySlow {
 		// Among many pairs, some are slightly below the level by chance.
-		c.report.Next = append(c.report.Next, cu.Try...)
+		l.report.Next = append(l.report.Next, cu.Try...)
 		return false
 	}
 	from, to := p.a, p.b
-	if len(dirs) == 1 && c.lv.Direction == OneWay {
+	if len(dirs) == 1 && l.lv.Direction == OneWay {
 		cu.Side = sends.String()
 		for d := range dirs {
 			from, to = d.a, d.b
 		}
 	}
-	cu.Nodes = []string{c.t.Nodes[from], c.t.Nodes[to]}
+	cu.Nodes = []string{l.t.Nodes[from], l.t.Nodes[to]}
 	cu.GBps = median(vs)
-	got, _ := formatDistinct(cu.GBps, c.lv.Slow)
+	got, _ := formatDistinct(cu.GBps, l.lv.Slow)
 	cu.Why = []string{fmt.Sprintf("%s (%.0f %% of the typical %s) between them, and both are fast with other nodes; slow means %s",
-		got, 100*cu.GBps/c.lv.Typical, formatGBps(c.lv.Typical), c.lv.Reasoning)}
+		got, 100*cu.GBps/l.lv.Typical, formatGBps(l.lv.Typical), l.lv.Reasoning)}
 	if alone >= confirmations {
 		cu.Verdict, cu.Confidence, cu.Try = record.Fail, record.ConfidenceHigh, nil
 		cu.Why = append(cu.Why, fmt.Sprintf("also slow in %d measurements alone", alone))
 	}
-	c.flag(cu, nil)
+	l.flag(cu, nil)
 	return true
 }
 
 // flagPartlySlowPorts flags ports that are slow with several partners and fast with others, as with one bad link of
 // a bundle or one bad route. It returns the slow routes that remain.
-func (c *locator) flagPartlySlowPorts(routes, slow []*route) []*route {
+func (l *locator) flagPartlySlowPorts(routes, slow []*route) []*route {
 	if len(slow) < 3 {
 		return slow
 	}
@@ -181,8 +181,8 @@ func (c *locator) flagPartlySlowPorts(routes, slow []*route) []*route {
 			note(measured, r)
 		}
 	}
-	for n := range c.t.Nodes {
-		for rail := range c.t.Rails {
+	for n := range l.t.Nodes {
+		for rail := range l.t.Rails {
 			p := port{n, rail}
 			if len(bad[p]) < 3 || 5*len(bad[p]) < len(measured[p]) {
 				continue
@@ -193,7 +193,7 @@ func (c *locator) flagPartlySlowPorts(routes, slow []*route) []*route {
 			for _, r := range slow {
 				if (r.a == n || r.b == n) && r.rail == rail {
 					mine, vs = append(mine, r), append(vs, r.value())
-					p := c.t.probe(r.a, r.b, r.rail, c.lv.Direction)
+					p := l.t.probe(r.a, r.b, r.rail, l.lv.Direction)
 					p.repeat = r.timesAlone > 0
 					if r.timesAlone < confirmations {
 						try = append(try, p)
@@ -205,25 +205,25 @@ func (c *locator) flagPartlySlowPorts(routes, slow []*route) []*route {
 			if len(mine) < 3 { // another port has explained them
 				continue
 			}
-			if len(try) == len(mine) && c.couldBeChance(len(bad[p]), len(measured[p]), len(before)-len(mine),
+			if len(try) == len(mine) && l.couldBeChance(len(bad[p]), len(measured[p]), len(before)-len(mine),
 				len(routes)-len(measured[p])) {
 				continue
 			}
 			slow = rest
 			kind := Port
-			if c.t.OneMachine || c.t.GPUs {
+			if l.t.OneMachine || l.t.GPUs {
 				kind = Node
 			}
-			cu := Culprit{Kind: kind, Nodes: []string{c.t.Nodes[n]}, Verdict: record.Warn, Confidence: record.ConfidenceLow,
+			cu := Culprit{Kind: kind, Nodes: []string{l.t.Nodes[n]}, Verdict: record.Warn, Confidence: record.ConfidenceLow,
 				GBps: median(vs), Try: try, Why: []string{
 					fmt.Sprintf("slow (%s, typical %s) with %d of %d partners and fast with the rest: "+
 						"a bad route, one link of a bundle, or an intermittent fault",
-						formatGBps(median(vs)), formatGBps(c.lv.Typical), len(bad[p]), len(measured[p])),
+						formatGBps(median(vs)), formatGBps(l.lv.Typical), len(bad[p]), len(measured[p])),
 				}}
-			if c.t.Rails > 1 {
+			if l.t.Rails > 1 {
 				cu.Rails = []int{rail}
 			}
-			c.flag(cu, nil)
+			l.flag(cu, nil)
 		}
 	}
 	return slow
@@ -231,9 +231,9 @@ func (c *locator) flagPartlySlowPorts(routes, slow []*route) []*route {
 
 // couldBeChance reports whether some port of the cluster could be slow with this many partners by chance, given how
 // many of the other routes are slow.
-func (c *locator) couldBeChance(slow, partners, others, routes int) bool {
-	p := float64(len(sidesOf(c.lv.Direction))*others) / float64(max(1, routes)) // a partner is slow if either direction is
-	likely := float64(len(c.t.Nodes) * c.t.Rails)
+func (l *locator) couldBeChance(slow, partners, others, routes int) bool {
+	p := float64(len(sidesOf(l.lv.Direction))*others) / float64(max(1, routes)) // a partner is slow if either direction is
+	likely := float64(len(l.t.Nodes) * l.t.Rails)
 	for i := range slow {
 		likely *= p * float64(partners-i) / float64(i+1)
 	}
@@ -249,12 +249,12 @@ const maxPCIeGBps = 128
 
 // slowestSaved returns the routes of once that are flagged after one measurement although there are many. Saved
 // measurements cannot be repeated, and must not pass for that reason.
-func (c *locator) slowestSaved(once []*route) []*route {
-	if !c.t.Saved || c.t.GPUs && c.lv.Absolute == 0 && c.lv.Typical < maxPCIeGBps {
+func (l *locator) slowestSaved(once []*route) []*route {
+	if !l.t.Saved || l.t.GPUs && l.lv.Absolute == 0 && l.lv.Typical < maxPCIeGBps {
 		return nil
 	}
 	once = slices.DeleteFunc(slices.Clone(once), func(r *route) bool {
-		return !c.singlePairEvidence().Slow(r.value(), c.lv.Typical)
+		return !l.singlePairEvidence().Slow(r.value(), l.lv.Typical)
 	})
 	slices.SortStableFunc(once, func(a, b *route) int { return cmp.Compare(a.value(), b.value()) })
 	return once[:min(len(once), maxSavedPaths)]

@@ -9,59 +9,59 @@ import (
 )
 
 // flagPorts flags slow nodes and NICs.
-func (c *locator) flagPorts() {
+func (l *locator) flagPorts() {
 	byNode := map[int]map[int][]int{} // slow units by node and rail
-	for _, u := range c.unexplained(bad) {
-		n, r, _ := c.t.splitUnit(u)
+	for _, u := range l.unexplained(bad) {
+		n, r, _ := l.t.splitUnit(u)
 		if byNode[n] == nil {
 			byNode[n] = map[int][]int{}
 		}
 		byNode[n][r] = append(byNode[n][r], u)
 	}
 	var alone []int // units of nodes that may be alone in their group
-	defer func() { c.flagLoneMembers(alone) }()
-	for n := range c.t.Nodes {
+	defer func() { l.flagLoneMembers(alone) }()
+	for n := range l.t.Nodes {
 		slow := byNode[n]
 		if len(slow) == 0 {
 			continue
 		}
-		if us := c.possibleLoneMember(n); us != nil {
+		if us := l.possibleLoneMember(n); us != nil {
 			alone = append(alone, us...)
 			continue
 		}
-		if whole, units, s := c.wholeNode(n, slow); whole {
-			c.flag(c.portCulprit(Node, n, nil, s, units), units)
+		if whole, units, s := l.wholeNode(n, slow); whole {
+			l.flag(l.portCulprit(Node, n, nil, s, units), units)
 			continue
 		}
-		for r := range c.t.Rails {
+		for r := range l.t.Rails {
 			us := slow[r]
 			if len(us) == 0 {
 				continue
 			}
 			rails := []int{r}
-			if c.t.Rails == 1 {
+			if l.t.Rails == 1 {
 				rails = nil
 			}
 			kind := Port
-			if c.t.OneMachine || c.t.GPUs {
+			if l.t.OneMachine || l.t.GPUs {
 				kind = Node // there is no NIC or cable to blame
 			}
-			c.flag(c.portCulprit(kind, n, rails, c.sideOf(us), us), us)
+			l.flag(l.portCulprit(kind, n, rails, l.sideOf(us), us), us)
 		}
 	}
 }
 
 // wholeNode reports whether all rails of node n are slow on the same side, and returns their units and that side
 // ("" for both). A node with one rail is flagged as a whole only if both directions are slow.
-func (c *locator) wholeNode(n int, slow map[int][]int) (bool, []int, string) {
+func (l *locator) wholeNode(n int, slow map[int][]int) (bool, []int, string) {
 	var units []int
 	measured, flagged := 0, map[side]int{}
-	for r := range c.t.Rails {
+	for r := range l.t.Rails {
 		seen := false
-		for _, s := range sidesOf(c.lv.Direction) {
-			u := c.t.unit(n, r, s)
-			seen = seen || c.state[u] != unmeasured
-			if (c.state[u] == bad || c.state[u] == suspect) && !c.explained[u] {
+		for _, s := range sidesOf(l.lv.Direction) {
+			u := l.t.unit(n, r, s)
+			seen = seen || l.state[u] != unmeasured
+			if (l.state[u] == bad || l.state[u] == suspect) && !l.explained[u] {
 				units = append(units, u)
 				flagged[s]++
 			}
@@ -71,8 +71,8 @@ func (c *locator) wholeNode(n int, slow map[int][]int) (bool, []int, string) {
 		}
 	}
 	for s, k := range flagged {
-		if k == measured && len(slow) >= (measured+1)/2 && (measured > 1 || len(flagged) == len(sidesOf(c.lv.Direction))) {
-			if len(flagged) == len(sidesOf(c.lv.Direction)) && (c.lv.Direction == OneWay || !c.hasOneWaySamples()) {
+		if k == measured && len(slow) >= (measured+1)/2 && (measured > 1 || len(flagged) == len(sidesOf(l.lv.Direction))) {
+			if len(flagged) == len(sidesOf(l.lv.Direction)) && (l.lv.Direction == OneWay || !l.hasOneWaySamples()) {
 				return true, units, ""
 			}
 			return true, units, s.String()
@@ -82,25 +82,25 @@ func (c *locator) wholeNode(n int, slow map[int][]int) (bool, []int, string) {
 }
 
 // sideOf returns the slow side of a port, or "" if both are slow.
-func (c *locator) sideOf(us []int) string {
-	_, _, s := c.t.splitUnit(us[0])
-	if len(us) > 1 || (s == duplex && !c.hasOneWaySamples()) {
+func (l *locator) sideOf(us []int) string {
+	_, _, s := l.t.splitUnit(us[0])
+	if len(us) > 1 || (s == duplex && !l.hasOneWaySamples()) {
 		return ""
 	}
 	return s.String()
 }
 
 // hasOneWaySamples reports whether the table has unidirectional samples.
-func (c *locator) hasOneWaySamples() bool {
-	return slices.ContainsFunc(c.t.Bandwidth, func(s Sample) bool { return s.Direction == OneWay })
+func (l *locator) hasOneWaySamples() bool {
+	return slices.ContainsFunc(l.t.Bandwidth, func(s Sample) bool { return s.Direction == OneWay })
 }
 
 // withGoodPartners returns the observations of the units with good partners. These are the evidence against the
 // units.
-func (c *locator) withGoodPartners(us []int) (ms []observation) {
+func (l *locator) withGoodPartners(us []int) (ms []observation) {
 	for _, u := range us {
-		for _, m := range c.observed[u] {
-			if c.state[m.partner] == good {
+		for _, m := range l.observed[u] {
+			if l.state[m.partner] == good {
 				ms = append(ms, m)
 			}
 		}
@@ -109,10 +109,10 @@ func (c *locator) withGoodPartners(us []int) (ms []observation) {
 }
 
 // medianOf returns the median bandwidth of the units.
-func (c *locator) medianOf(us []int) float64 {
+func (l *locator) medianOf(us []int) float64 {
 	var vs []float64
 	for _, u := range us {
-		for _, m := range c.observed[u] {
+		for _, m := range l.observed[u] {
 			vs = append(vs, m.value)
 		}
 	}
@@ -121,20 +121,20 @@ func (c *locator) medianOf(us []int) float64 {
 
 // portCulprit builds the culprit for slow ports of a node, with the evidence: how slow they are, with how many good
 // partners, whether also alone, and their latency.
-func (c *locator) portCulprit(k Kind, node int, rails []int, side string, us []int) Culprit {
-	cu := Culprit{Kind: k, Nodes: []string{c.t.Nodes[node]}, Rails: rails, Side: side,
+func (l *locator) portCulprit(k Kind, node int, rails []int, side string, us []int) Culprit {
+	cu := Culprit{Kind: k, Nodes: []string{l.t.Nodes[node]}, Rails: rails, Side: side,
 		Verdict: record.Fail, Confidence: record.ConfidenceMedium}
-	ms := c.withGoodPartners(us)
+	ms := l.withGoodPartners(us)
 	var vs []float64
 	partners := map[int]bool{}
 	var alone, aloneSlow int
 	for _, m := range ms {
 		vs = append(vs, m.value)
-		n, _, _ := c.t.splitUnit(int(m.partner))
+		n, _, _ := l.t.splitUnit(int(m.partner))
 		partners[n] = true
 		if m.alone {
 			alone++
-			if m.value < c.lv.Slow {
+			if m.value < l.lv.Slow {
 				aloneSlow++
 			}
 		}
@@ -142,32 +142,32 @@ func (c *locator) portCulprit(k Kind, node int, rails []int, side string, us []i
 	slices.Sort(vs)
 	cu.GBps = median(vs)
 	what := "it"
-	if k == Node && c.t.Rails > 1 && len(rails) == 0 {
+	if k == Node && l.t.Rails > 1 && len(rails) == 0 {
 		what = "each of its rails"
 	}
-	got, _ := formatDistinct(cu.GBps, c.lv.Slow)
+	got, _ := formatDistinct(cu.GBps, l.lv.Slow)
 	cu.Why = append(cu.Why,
 		fmt.Sprintf("%s reaches %s (%.0f %% of the typical %s) with %d partners that are fast with other nodes; slow means %s",
-			what, got, 100*cu.GBps/c.lv.Typical, formatGBps(c.lv.Typical), len(partners), c.lv.Reasoning))
+			what, got, 100*cu.GBps/l.lv.Typical, formatGBps(l.lv.Typical), len(partners), l.lv.Reasoning))
 	cu.Steady = len(partners) > 1 && isSteady(vs) && vs[0] > FailedGBps
 	if cu.Steady {
 		cu.Why = append(cu.Why, "the same bandwidth with every partner, within 3 %: a fixed bottleneck, not congestion")
 	}
-	if k == Node && c.t.Rails == 1 && !c.t.OneMachine && !c.t.GPUs {
+	if k == Node && l.t.Rails == 1 && !l.t.OneMachine && !l.t.GPUs {
 		cu.Why = append(cu.Why, "only one rail was measured, so pair tests cannot tell the node from its NIC")
 	}
 	switch {
 	case alone > 0 && aloneSlow == 0:
 		cu.Verdict = record.Warn
 		cu.Why = append(cu.Why, "it is slow only while other pairs run: congestion, or a resource that its rails share")
-	case aloneSlow > 0 || len(partners) >= 3 || straggler.SinglePair.Slow(cu.GBps, c.lv.Typical):
+	case aloneSlow > 0 || len(partners) >= 3 || straggler.SinglePair.Slow(cu.GBps, l.lv.Typical):
 		cu.Confidence = record.ConfidenceHigh
 	}
 	if aloneSlow > 0 {
 		cu.Why = append(cu.Why, "also slow when measured alone")
 	}
 	var late string
-	cu.Latency, late = c.latencyEvidence(node, rails)
+	cu.Latency, late = l.latencyEvidence(node, rails)
 	if late != "" {
 		cu.Why = append(cu.Why, late)
 	}
@@ -175,9 +175,9 @@ func (c *locator) portCulprit(k Kind, node int, rails []int, side string, us []i
 }
 
 // latencyEvidence reports whether the latency of a slow port is high too, with a sentence for the report.
-func (c *locator) latencyEvidence(node int, rails []int) (Latency, string) {
+func (l *locator) latencyEvidence(node int, rails []int) (Latency, string) {
 	var mine, all []float64
-	for _, s := range c.t.Latency {
+	for _, s := range l.t.Latency {
 		all = append(all, s.Value)
 		if (s.A == node || s.B == node) && (len(rails) == 0 || slices.Contains(rails, s.Rail)) {
 			mine = append(mine, s.Value)
@@ -190,7 +190,7 @@ func (c *locator) latencyEvidence(node int, rails []int) (Latency, string) {
 	if straggler.PairLatency.Noise(all, typical) > maxTrustedMargin*typical {
 		return "", "" // too noisy to tell
 	}
-	if c.t.OneMachine {
+	if l.t.OneMachine {
 		return "", fmt.Sprintf("latency is %.1f µs (typical: %.1f µs)", own*1e6, typical*1e6)
 	}
 	if straggler.PairLatency.Slow(own, typical) {
@@ -202,8 +202,8 @@ func (c *locator) latencyEvidence(node int, rails []int) (Latency, string) {
 
 // flagUndecided flags slow ports that cannot be told from their partners, because they had at most one good
 // partner.
-func (c *locator) flagUndecided() {
-	left := c.unexplained(unexplainedSlow, suspect)
+func (l *locator) flagUndecided() {
+	left := l.unexplained(unexplainedSlow, suspect)
 	for len(left) > 0 {
 		// Units connected by slow observations form one culprit.
 		in := map[int]bool{left[0]: true}
@@ -212,19 +212,19 @@ func (c *locator) flagUndecided() {
 		for len(todo) > 0 {
 			u := todo[0]
 			todo = todo[1:]
-			for _, m := range c.observed[u] {
+			for _, m := range l.observed[u] {
 				switch p := int(m.partner); {
-				case m.value >= c.lv.Slow || in[p] || c.explained[p]:
-				case c.state[p] == good && c.state[u] == suspect:
+				case m.value >= l.lv.Slow || in[p] || l.explained[p]:
+				case l.state[p] == good && l.state[u] == suspect:
 					ends = append(ends, p)
-				case c.state[p] != good && c.state[p] != bad:
+				case l.state[p] != good && l.state[p] != bad:
 					in[p] = true
 					todo = append(todo, p)
 				}
 			}
-			if n, r, _ := c.t.splitUnit(u); c.lv.Direction == OneWay { // the other side of the same port
+			if n, r, _ := l.t.splitUnit(u); l.lv.Direction == OneWay { // the other side of the same port
 				for _, s := range []side{sends, receives} {
-					if o := c.t.unit(n, r, s); !in[o] && !c.explained[o] && (c.state[o] == unexplainedSlow || c.state[o] == suspect) {
+					if o := l.t.unit(n, r, s); !in[o] && !l.explained[o] && (l.state[o] == unexplainedSlow || l.state[o] == suspect) {
 						in[o] = true
 						todo = append(todo, o)
 					}
@@ -237,42 +237,42 @@ func (c *locator) flagUndecided() {
 		}
 		slices.Sort(us)
 		if !slices.ContainsFunc(us, func(u int) bool {
-			return slices.ContainsFunc(c.observed[u], func(m observation) bool {
-				return c.state[m.partner] != bad && !c.byLeafSwitch[int(m.partner)]
+			return slices.ContainsFunc(l.observed[u], func(m observation) bool {
+				return l.state[m.partner] != bad && !l.byLeafSwitch[int(m.partner)]
 			})
 		}) { // faults of its partners explain all its samples
 			for _, u := range us {
-				c.explained[u] = true
+				l.explained[u] = true
 			}
-			c.report.Next = append(c.report.Next, c.probesWithNewPartners(us)...)
-			left = c.unexplained(unexplainedSlow, suspect)
+			l.report.Next = append(l.report.Next, l.probesWithNewPartners(us)...)
+			left = l.unexplained(unexplainedSlow, suspect)
 			continue
 		}
-		cu := Culprit{Kind: Undecided, Verdict: record.Warn, Confidence: record.ConfidenceLow, GBps: c.medianOf(us)}
-		ns := c.nodesOf(us)
+		cu := Culprit{Kind: Undecided, Verdict: record.Warn, Confidence: record.ConfidenceLow, GBps: l.medianOf(us)}
+		ns := l.nodesOf(us)
 		for _, n := range ns {
-			cu.Nodes = append(cu.Nodes, c.t.Nodes[n])
+			cu.Nodes = append(cu.Nodes, l.t.Nodes[n])
 		}
-		if c.t.Rails > 1 {
+		if l.t.Rails > 1 {
 			for _, u := range us {
-				if _, r, _ := c.t.splitUnit(u); !slices.Contains(cu.Rails, r) {
+				if _, r, _ := l.t.splitUnit(u); !slices.Contains(cu.Rails, r) {
 					cu.Rails = append(cu.Rails, r)
 				}
 			}
 		}
 		why := "slow together, and neither was tested with a known good partner: the cause is one of them, both, or their path"
 		if len(ends) > 0 {
-			n, _, _ := c.t.splitUnit(ends[0])
-			why = fmt.Sprintf("slow with its only good partner, %s: the cause is this node or the path between them", c.t.Nodes[n])
+			n, _, _ := l.t.splitUnit(ends[0])
+			why = fmt.Sprintf("slow with its only good partner, %s: the cause is this node or the path between them", l.t.Nodes[n])
 		} else if len(ns) == 1 {
 			why = "slow in all its measurements"
 		}
-		cu.Why = append(cu.Why, why, "slow means "+c.lv.Reasoning)
-		cu.Try = c.probesWithNewPartners(us)
+		cu.Why = append(cu.Why, why, "slow means "+l.lv.Reasoning)
+		cu.Try = l.probesWithNewPartners(us)
 		if len(cu.Try) == 0 {
-			cu.Try = c.repeatProbes(us)
+			cu.Try = l.repeatProbes(us)
 		}
-		c.flag(cu, us)
-		left = c.unexplained(unexplainedSlow, suspect)
+		l.flag(cu, us)
+		left = l.unexplained(unexplainedSlow, suspect)
 	}
 }

@@ -32,27 +32,27 @@ const maxProbes = 64
 
 // proposeConfirmations proposes two measurements, each alone, for every slow port: the port with a good partner,
 // and that partner with another good port as a control.
-func (c *locator) proposeConfirmations() {
+func (l *locator) proposeConfirmations() {
 	leafNodes := map[int]bool{} // a few nodes represent a slow leaf
-	for u := range c.state {
-		if c.state[u] != bad {
+	for u := range l.state {
+		if l.state[u] != bad {
 			continue
 		}
-		if c.byLeafSwitch[u] {
-			n, _, _ := c.t.splitUnit(u)
+		if l.byLeafSwitch[u] {
+			n, _, _ := l.t.splitUnit(u)
 			if !leafNodes[n] && len(leafNodes) >= minGapPairs {
 				continue
 			}
 			leafNodes[n] = true
 		}
-		if slices.ContainsFunc(c.observed[u], func(m observation) bool { return m.alone && c.state[m.partner] == good }) {
+		if slices.ContainsFunc(l.observed[u], func(m observation) bool { return m.alone && l.state[m.partner] == good }) {
 			continue
 		}
-		n, r, s := c.t.splitUnit(u)
+		n, r, s := l.t.splitUnit(u)
 		partner := -1
-		for _, m := range c.observed[u] {
-			if c.state[m.partner] == good {
-				if p, _, _ := c.t.splitUnit(int(m.partner)); partner < 0 || p < partner {
+		for _, m := range l.observed[u] {
+			if l.state[m.partner] == good {
+				if p, _, _ := l.t.splitUnit(int(m.partner)); partner < 0 || p < partner {
 					partner = p
 				}
 			}
@@ -60,21 +60,21 @@ func (c *locator) proposeConfirmations() {
 		if partner < 0 {
 			continue
 		}
-		c.propose(n, partner, r, s)
-		for o := range c.t.Nodes {
-			if o != n && o != partner && c.state[c.t.unit(o, r, s)] == good && c.gap(o, partner, r) == nil {
-				c.propose(o, partner, r, s) // the control
+		l.propose(n, partner, r, s)
+		for o := range l.t.Nodes {
+			if o != n && o != partner && l.state[l.t.unit(o, r, s)] == good && l.gap(o, partner, r) == nil {
+				l.propose(o, partner, r, s) // the control
 				break
 			}
 		}
 	}
 }
 
-func (c *locator) propose(node, partner, rail int, s side) {
+func (l *locator) propose(node, partner, rail int, s side) {
 	if s == receives {
 		node, partner = partner, node
 	}
-	c.report.Next = append(c.report.Next, c.t.probe(node, partner, rail, c.lv.Direction))
+	l.report.Next = append(l.report.Next, l.t.probe(node, partner, rail, l.lv.Direction))
 }
 
 // dedupProbes collects the culprits' probes in r.Next, and removes duplicates and those that have already run.
@@ -105,26 +105,26 @@ func (r *Report) dedupProbes(t *Table) {
 
 // probesWithNewPartners proposes, for each port among the units, a good partner that it has not had yet. It prefers
 // partners with the fewest slow pairs.
-func (c *locator) probesWithNewPartners(us []int) (try []Probe) {
+func (l *locator) probesWithNewPartners(us []int) (try []Probe) {
 	used := map[int]bool{}
 	ports := map[port]bool{}
 	for _, u := range us {
-		n, r, s := c.t.splitUnit(u)
+		n, r, s := l.t.splitUnit(u)
 		if ports[port{n, r}] && s != receives {
 			continue
 		}
 		ports[port{n, r}] = true
 		best, least := -1, 0
-		for p := range c.t.Nodes {
-			v := c.t.unit(p, r, s.opposite())
-			if p == n || c.state[v] != good || c.gap(n, p, r) != nil || slices.ContainsFunc(c.observed[u], func(m observation) bool {
+		for p := range l.t.Nodes {
+			v := l.t.unit(p, r, s.opposite())
+			if p == n || l.state[v] != good || l.gap(n, p, r) != nil || slices.ContainsFunc(l.observed[u], func(m observation) bool {
 				return int(m.partner) == v
 			}) {
 				continue
 			}
 			slow := 0
-			for _, m := range c.observed[v] {
-				if m.value < c.lv.Slow {
+			for _, m := range l.observed[v] {
+				if m.value < l.lv.Slow {
 					slow++
 				}
 			}
@@ -143,19 +143,19 @@ func (c *locator) probesWithNewPartners(us []int) (try []Probe) {
 		if s == receives {
 			a, b = best, n
 		}
-		try = append(try, c.t.probe(a, b, r, c.lv.Direction))
+		try = append(try, l.t.probe(a, b, r, l.lv.Direction))
 	}
 	return try
 }
 
 // repeatProbes proposes to repeat the slow pairs of the units alone. It is used when no new partner is left.
-func (c *locator) repeatProbes(us []int) (try []Probe) {
+func (l *locator) repeatProbes(us []int) (try []Probe) {
 	for _, u := range us {
-		n, r, s := c.t.splitUnit(u)
-		for _, m := range c.observed[u] {
-			p, _, _ := c.t.splitUnit(int(m.partner))
-			if m.value < c.lv.Slow && s != receives && len(try) < 4 {
-				try = append(try, c.t.probe(n, p, r, c.lv.Direction))
+		n, r, s := l.t.splitUnit(u)
+		for _, m := range l.observed[u] {
+			p, _, _ := l.t.splitUnit(int(m.partner))
+			if m.value < l.lv.Slow && s != receives && len(try) < 4 {
+				try = append(try, l.t.probe(n, p, r, l.lv.Direction))
 			}
 		}
 	}
@@ -163,17 +163,17 @@ func (c *locator) repeatProbes(us []int) (try []Probe) {
 }
 
 // proposeWithinLeaves proposes a partner on the same leaf for each port that has had none.
-func (c *locator) proposeWithinLeaves() {
-	for _, p := range slices.Concat(c.earlier, c.partitions) {
+func (l *locator) proposeWithinLeaves() {
+	for _, p := range slices.Concat(l.earlier, l.partitions) {
 		if !p.fromLeaves {
 			continue
 		}
 		for _, ns := range p.members {
 			for i, n := range ns {
-				for r := range c.t.Rails {
-					for _, s := range sidesOf(c.lv.Direction) {
-						if c.state[c.t.unit(n, r, s)] == unmeasured && (p.rail < 0 || p.rail == r) && len(ns) > 1 {
-							c.propose(n, ns[(i+1)%len(ns)], r, s)
+				for r := range l.t.Rails {
+					for _, s := range sidesOf(l.lv.Direction) {
+						if l.state[l.t.unit(n, r, s)] == unmeasured && (p.rail < 0 || p.rail == r) && len(ns) > 1 {
+							l.propose(n, ns[(i+1)%len(ns)], r, s)
 						}
 					}
 				}

@@ -31,61 +31,61 @@ type Graph struct {
 // Record starts to capture queued work instead of running it. The lead rank calls it first, with itself as lead. It
 // returns ErrUnsupported if the driver has no graphs. Later driver errors are deferred to Recording, so that ranks
 // that wait for each other still complete all their steps.
-func (q *RankContext) Record(lead collectives.Recorder) (err error) {
+func (c *RankContext) Record(lead collectives.Recorder) (err error) {
 	l, ok := lead.(*RankContext)
 	if !ok {
-		return fmt.Errorf("%s: recorded with a rank on no GPU: %w", q.Device.Info, errors.ErrUnsupported)
+		return fmt.Errorf("%s: recorded with a rank on no GPU: %w", c.Device.Info, errors.ErrUnsupported)
 	}
-	if q.fork == nil {
-		q.fork, err = q.Device.Event(false)
+	if c.fork == nil {
+		c.fork, err = c.Device.Event(false)
 	}
-	if l != q {
-		q.capture, q.joined = l.capture, false
-		if q.beginCall() {
+	if l != c {
+		c.capture, c.joined = l.capture, false
+		if c.beginCall() {
 			if err == nil {
-				err = q.s.Wait(l.fork) // waiting on a captured event joins the stream to the capture
-				q.joined = err == nil
+				err = c.s.Wait(l.fork) // waiting on a captured event joins the stream to the capture
+				c.joined = err == nil
 			}
-			return q.endCall(err)
+			return c.endCall(err)
 		}
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	r := C.gpu_capture_begin(q.Device.ctx, q.s.s)
-	if err := q.Device.check("begin a graph capture", r); err != nil {
+	r := C.gpu_capture_begin(c.Device.ctx, c.s.s)
+	if err := c.Device.check("begin a graph capture", r); err != nil {
 		if Code(r) == notSupported {
 			err = fmt.Errorf("%w: %w (graphs came with CUDA 11.4)", errors.ErrUnsupported, err)
 		}
 		return err
 	}
-	q.capture = &capture{lead: q}
-	q.beginCall()
-	return q.endCall(q.s.Record(q.fork))
+	c.capture = &capture{lead: c}
+	c.beginCall()
+	return c.endCall(c.s.Record(c.fork))
 }
 
 // Kept ends this rank's part of the lead's capture.
-func (q *RankContext) Kept() error {
-	k := q.capture
-	q.capture = nil
-	q.timeline.reset() // events of a graph must not be used outside it
+func (c *RankContext) Kept() error {
+	k := c.capture
+	c.capture = nil
+	c.timeline.reset() // events of a graph must not be used outside it
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if q.joined { // even a failed capture ends only after its streams have rejoined, and it may wait for no other
-		k.err = cmp.Or(k.err, errors.Join(q.s.Record(q.fork), k.lead.s.Wait(q.fork)))
+	if c.joined { // even a failed capture ends only after its streams have rejoined, and it may wait for no other
+		k.err = cmp.Or(k.err, errors.Join(c.s.Record(c.fork), k.lead.s.Wait(c.fork)))
 	}
 	return nil
 }
 
 // Recording ends the lead's capture, after all other ranks have called Kept. After an error, the streams run work
 // normally again.
-func (q *RankContext) Recording() (collectives.Recording, error) {
-	captureErr := q.capture.err
-	q.capture = nil
-	q.timeline.reset()
-	g := &Graph{s: q.s}
-	err := q.Device.check("instantiate a graph", C.gpu_capture_end(q.Device.ctx, q.s.s, &g.x))
+func (c *RankContext) Recording() (collectives.Recording, error) {
+	captureErr := c.capture.err
+	c.capture = nil
+	c.timeline.reset()
+	g := &Graph{s: c.s}
+	err := c.Device.check("instantiate a graph", C.gpu_capture_end(c.Device.ctx, c.s.s, &g.x))
 	if captureErr != nil && err == nil {
 		err = g.Close()
 	}
@@ -97,11 +97,11 @@ func (q *RankContext) Recording() (collectives.Recording, error) {
 
 // AbandonCapture ends a capture that the rank leads and that a failed run has left open. Until then, none of its
 // streams may be synchronized or destroyed.
-func (q *RankContext) AbandonCapture() {
-	if q.capture == nil || q.capture.lead != q {
+func (c *RankContext) AbandonCapture() {
+	if c.capture == nil || c.capture.lead != c {
 		return
 	}
-	if graph, err := q.Recording(); err == nil { // usually the streams have not joined
+	if graph, err := c.Recording(); err == nil { // usually the streams have not joined
 		_ = graph.Close()
 	}
 }
@@ -119,23 +119,23 @@ func (g *Graph) Close() error {
 
 // beginCall locks the capture, if there is one, until endCall. It returns false, without the lock, if the capture
 // has failed and the call must be skipped.
-func (q *RankContext) beginCall() bool {
-	if q.capture == nil {
+func (c *RankContext) beginCall() bool {
+	if c.capture == nil {
 		return true
 	}
-	q.capture.mu.Lock()
-	if q.capture.err == nil {
+	c.capture.mu.Lock()
+	if c.capture.err == nil {
 		return true
 	}
-	q.capture.mu.Unlock()
+	c.capture.mu.Unlock()
 	return false
 }
 
-func (q *RankContext) endCall(err error) error {
-	if q.capture == nil {
+func (c *RankContext) endCall(err error) error {
+	if c.capture == nil {
 		return err
 	}
-	q.capture.err = err
-	q.capture.mu.Unlock()
+	c.capture.err = err
+	c.capture.mu.Unlock()
 	return nil
 }

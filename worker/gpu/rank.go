@@ -49,41 +49,41 @@ func (g *Device) NewRankContext() (*RankContext, error) {
 }
 
 // open creates the resources. After an error, Close frees those that exist.
-func (q *RankContext) open() (err error) {
-	g := q.Device
-	if q.s, err = g.Stream(); err != nil {
+func (c *RankContext) open() (err error) {
+	g := c.Device
+	if c.s, err = g.Stream(); err != nil {
 		return err
 	}
-	if q.k, err = g.Kernels(); err != nil {
+	if c.k, err = g.Kernels(); err != nil {
 		return err
 	}
-	if err := q.timeline.open(q.s, rankEvents); err != nil {
+	if err := c.timeline.open(c.s, rankEvents); err != nil {
 		return err
 	}
-	if q.host, err = g.AllocHost(bounceBytes); err != nil {
+	if c.host, err = g.AllocHost(bounceBytes); err != nil {
 		return err
 	}
-	q.dev, err = g.Alloc(bounceBytes)
+	c.dev, err = g.Alloc(bounceBytes)
 	return err
 }
 
 // Target returns the compute capability of the loaded kernels.
-func (q *RankContext) Target() int { return q.k.Target }
+func (c *RankContext) Target() int { return c.k.Target }
 
 // EnablePeerAccess enables access to another device's memory. If the devices have no peer access, it returns false and the
 // reason.
-func (q *RankContext) EnablePeerAccess(other *Device) (bool, string, error) {
-	if other.Ordinal == q.Device.Ordinal {
+func (c *RankContext) EnablePeerAccess(other *Device) (bool, string, error) {
+	if other.Ordinal == c.Device.Ordinal {
 		return true, "", nil
 	}
-	can, _, err := q.Device.CanAccess(other)
+	can, _, err := c.Device.CanAccess(other)
 	switch {
 	case err != nil:
 		return false, "", err
 	case !can:
 		return false, "the driver offers no peer access", nil
 	}
-	err = q.Device.EnablePeer(other)
+	err = c.Device.EnablePeer(other)
 	if errors.Is(err, NoPeerAccess) || errors.Is(err, tooManyPeers) || errors.Is(err, Code(101)) { // 101, invalid device: a bridge or an IOMMU is in the way
 		return false, err.Error(), nil
 	}
@@ -91,101 +91,101 @@ func (q *RankContext) EnablePeerAccess(other *Device) (bool, string, error) {
 }
 
 // Alloc allocates device memory for the rank.
-func (q *RankContext) Alloc(size int64) (*Memory, error) {
-	m, err := q.Device.Alloc(size)
+func (c *RankContext) Alloc(size int64) (*Memory, error) {
+	m, err := c.Device.Alloc(size)
 	if err == nil {
-		q.mem = append(q.mem, m)
+		c.mem = append(c.mem, m)
 	}
 	return m, err
 }
 
 // Adopt tracks device memory that another library allocated, as if Alloc had. Free calls back to release it.
-func (q *RankContext) Adopt(p unsafe.Pointer, size int64, back func() error) *Memory {
-	m := &Memory{g: q.Device, p: p, size: size, release: back}
-	q.mem = append(q.mem, m)
+func (c *RankContext) Adopt(p unsafe.Pointer, size int64, back func() error) *Memory {
+	m := &Memory{g: c.Device, p: p, size: size, release: back}
+	c.mem = append(c.mem, m)
 	return m
 }
 
 // Free frees memory from Alloc or Adopt.
-func (q *RankContext) Free(m *Memory) error {
-	q.mem = slices.DeleteFunc(q.mem, func(x *Memory) bool { return x == m })
+func (c *RankContext) Free(m *Memory) error {
+	c.mem = slices.DeleteFunc(c.mem, func(x *Memory) bool { return x == m })
 	return m.Free()
 }
 
 // holds reports whether a span is in this rank's device memory.
-func (q *RankContext) holds(b []byte) bool {
-	return slices.ContainsFunc(q.mem, func(m *Memory) bool { return m.Holds(b) })
+func (c *RankContext) holds(b []byte) bool {
+	return slices.ContainsFunc(c.mem, func(m *Memory) bool { return m.Holds(b) })
 }
 
 // Pass queues a reduction or a copy. A copy to one destination uses the copy engines.
-func (q *RankContext) Pass(dst, src []unsafe.Pointer, bytes int64, k *reduce.Kernels, ranks int) error {
+func (c *RankContext) Pass(dst, src []unsafe.Pointer, bytes int64, k *reduce.Kernels, ranks int) error {
 	if bytes == 0 {
 		return nil
 	}
-	if !q.beginCall() {
+	if !c.beginCall() {
 		return nil
 	}
-	return q.endCall(q.pass(dst, src, bytes, k, ranks))
+	return c.endCall(c.pass(dst, src, bytes, k, ranks))
 }
 
 // Passes queues several passes as one kernel. The operands of one segment follow those of the previous one.
-func (q *RankContext) Passes(segments int, dst, src []unsafe.Pointer, bytes int64, k *reduce.Kernels, ranks int) error {
-	if !q.beginCall() {
+func (c *RankContext) Passes(segments int, dst, src []unsafe.Pointer, bytes int64, k *reduce.Kernels, ranks int) error {
+	if !c.beginCall() {
 		return nil
 	}
 	d, o := reduce.Uint8, reduce.Sum
 	if k != nil {
 		d, o = k.Dtype, k.Op
 	}
-	return q.endCall(q.k.CombineSegments(q.s, d, o, segments, dst, src, bytes, ranks))
+	return c.endCall(c.k.CombineSegments(c.s, d, o, segments, dst, src, bytes, ranks))
 }
 
-func (q *RankContext) pass(dst, src []unsafe.Pointer, bytes int64, k *reduce.Kernels, ranks int) error {
+func (c *RankContext) pass(dst, src []unsafe.Pointer, bytes int64, k *reduce.Kernels, ranks int) error {
 	switch {
 	case k != nil:
-		return q.k.Combine(q.s, k.Dtype, k.Op, dst, src, bytes, ranks)
+		return c.k.Combine(c.s, k.Dtype, k.Op, dst, src, bytes, ranks)
 	case len(dst) == 1:
-		return q.s.Copy(unsafe.Slice((*byte)(dst[0]), bytes), unsafe.Slice((*byte)(src[0]), bytes))
+		return c.s.Copy(unsafe.Slice((*byte)(dst[0]), bytes), unsafe.Slice((*byte)(src[0]), bytes))
 	}
-	return q.k.Combine(q.s, reduce.Uint8, reduce.Sum, dst, src, bytes, 0) // one source, read once
+	return c.k.Combine(c.s, reduce.Uint8, reduce.Sum, dst, src, bytes, 0) // one source, read once
 }
 
 // Mark records the end of the queued work as a step.
-func (q *RankContext) Mark(step int32) error {
-	if !q.beginCall() {
+func (c *RankContext) Mark(step int32) error {
+	if !c.beginCall() {
 		return nil
 	}
-	f, err := q.timeline.fence()
-	q.marks[int(step)%len(q.marks)].Store(uint64(f))
-	return q.endCall(err)
+	f, err := c.timeline.fence()
+	c.marks[int(step)%len(c.marks)].Store(uint64(f))
+	return c.endCall(err)
 }
 
 // After makes later work wait for another rank's mark.
-func (q *RankContext) After(other collectives.Device, step int32) error {
+func (c *RankContext) After(other collectives.Device, step int32) error {
 	o, ok := other.(*RankContext)
 	if !ok {
-		return fmt.Errorf("%s: a peer on no GPU: %w", q.Device.Info, errors.ErrUnsupported)
+		return fmt.Errorf("%s: a peer on no GPU: %w", c.Device.Info, errors.ErrUnsupported)
 	}
 	f := fence(o.marks[int(step)%len(o.marks)].Load())
-	if o == q || f == idle || !q.beginCall() {
+	if o == c || f == idle || !c.beginCall() {
 		return nil
 	}
-	return q.endCall(q.s.Wait(o.timeline.event(f)))
+	return c.endCall(c.s.Wait(o.timeline.event(f)))
 }
 
 // Drain returns when everything queued is done.
-func (q *RankContext) Drain() error {
-	q.timeline.reset()
-	q.waits.Wait(waits.Stream)
-	defer q.waits.End()
-	return q.s.Sync()
+func (c *RankContext) Drain() error {
+	c.timeline.reset()
+	c.waits.Wait(waits.Stream)
+	defer c.waits.End()
+	return c.s.Sync()
 }
 
 // Put copies any host memory to device memory, and Get copies back.
-func (q *RankContext) Put(to, from []byte) error {
+func (c *RankContext) Put(to, from []byte) error {
 	for len(from) > 0 {
-		n := copy(q.host.Span(0, bounceBytes), from)
-		if err := errors.Join(q.s.CopyIn(to[:n], q.host.Span(0, int64(n))), q.s.Sync()); err != nil {
+		n := copy(c.host.Span(0, bounceBytes), from)
+		if err := errors.Join(c.s.CopyIn(to[:n], c.host.Span(0, int64(n))), c.s.Sync()); err != nil {
 			return err
 		}
 		to, from = to[n:], from[n:]
@@ -193,11 +193,11 @@ func (q *RankContext) Put(to, from []byte) error {
 	return nil
 }
 
-func (q *RankContext) Get(to, from []byte) error {
+func (c *RankContext) Get(to, from []byte) error {
 	for len(from) > 0 {
 		n := min(len(from), bounceBytes)
-		part := q.host.Span(0, int64(n))
-		if err := errors.Join(q.s.CopyOut(part, from[:n]), q.s.Sync()); err != nil {
+		part := c.host.Span(0, int64(n))
+		if err := errors.Join(c.s.CopyOut(part, from[:n]), c.s.Sync()); err != nil {
 			return err
 		}
 		copy(to, part)
@@ -207,59 +207,59 @@ func (q *RankContext) Get(to, from []byte) error {
 }
 
 // Done reports whether all queued work has finished.
-func (q *RankContext) Done() (bool, error) { return q.s.Done() }
+func (c *RankContext) Done() (bool, error) { return c.s.Done() }
 
 // Stream returns the rank's CUstream, for other libraries.
-func (q *RankContext) Stream() unsafe.Pointer { return q.s.Handle() }
+func (c *RankContext) Stream() unsafe.Pointer { return c.s.Handle() }
 
 // UseDefaultStream chooses between CUDA's default stream and the rank's own. Nothing may be queued.
-func (q *RankContext) UseDefaultStream(on bool) { q.s.useDefault(on) }
+func (c *RankContext) UseDefaultStream(on bool) { c.s.useDefault(on) }
 
 // Set fills device memory with a byte.
-func (q *RankContext) Set(b []byte, v byte) error { return errors.Join(q.s.Set(b, v), q.s.Sync()) }
+func (c *RankContext) Set(b []byte, v byte) error { return errors.Join(c.s.Set(b, v), c.s.Sync()) }
 
 // Fill repeats the pattern period, at most 512 KiB of host memory, over device memory.
-func (q *RankContext) Fill(b, period []byte) error {
+func (c *RankContext) Fill(b, period []byte) error {
 	if len(b) == 0 {
 		return nil
 	}
-	d := q.dev.Span(0, int64(len(period)))
-	return errors.Join(q.Put(d, period), q.k.Fill(q.s, b, d), q.s.Sync())
+	d := c.dev.Span(0, int64(len(period)))
+	return errors.Join(c.Put(d, period), c.k.Fill(c.s, b, d), c.s.Sync())
 }
 
 // Check compares device memory with a repeated pattern of whole elements. It returns the number of wrong elements
 // and the index of the first, or −1.
-func (q *RankContext) Check(b, period []byte, elem int) (wrong, first int64, err error) {
+func (c *RankContext) Check(b, period []byte, elem int) (wrong, first int64, err error) {
 	if len(b) == 0 {
 		return 0, -1, nil
 	}
-	d, result := q.dev.Span(0, int64(len(period))), q.dev.Span(bounceBytes-16, 16)
+	d, result := c.dev.Span(0, int64(len(period))), c.dev.Span(bounceBytes-16, 16)
 	answer := binary.LittleEndian.AppendUint64(make([]byte, 8), ^uint64(0))
-	err = errors.Join(q.Put(d, period), q.Put(result, answer), q.k.Check(q.s, b, d, elem, result), q.Get(answer, result))
+	err = errors.Join(c.Put(d, period), c.Put(result, answer), c.k.Check(c.s, b, d, elem, result), c.Get(answer, result))
 	return int64(binary.LittleEndian.Uint64(answer)), int64(binary.LittleEndian.Uint64(answer[8:])), err
 }
 
 // Close frees all of the rank's resources.
-func (q *RankContext) Close() (err error) {
-	q.AbandonCapture()
-	if q.s != nil {
-		err = q.s.Sync()
+func (c *RankContext) Close() (err error) {
+	c.AbandonCapture()
+	if c.s != nil {
+		err = c.s.Sync()
 	}
-	err = errors.Join(err, q.timeline.close())
-	if q.fork != nil {
-		err = errors.Join(err, q.fork.Close())
+	err = errors.Join(err, c.timeline.close())
+	if c.fork != nil {
+		err = errors.Join(err, c.fork.Close())
 	}
-	for _, e := range q.stamps {
+	for _, e := range c.stamps {
 		err = errors.Join(err, e.Close())
 	}
-	for _, m := range append(q.mem, q.host, q.dev) {
+	for _, m := range append(c.mem, c.host, c.dev) {
 		err = errors.Join(err, m.Free())
 	}
-	if q.k != nil {
-		err = errors.Join(err, q.k.Close())
+	if c.k != nil {
+		err = errors.Join(err, c.k.Close())
 	}
-	if q.s != nil {
-		err = errors.Join(err, q.s.Close())
+	if c.s != nil {
+		err = errors.Join(err, c.s.Close())
 	}
 	return err
 }

@@ -48,11 +48,11 @@ func (b *Burn) Close() error                                          { return e
 func (g *Device) FreeMemory() (int64, error)                          { return 0, errNone }
 func (g *Device) Close() error                                        { return errNone }
 func (m *Memory) Span(int64, int64) []byte                            { return nil }
-func (q *RankContext) EnablePeerAccess(*Device) (bool, string, error) { return false, "", errNone }
-func (q *RankContext) Alloc(int64) (*Memory, error)                   { return nil, errNone }
-func (q *RankContext) Free(*Memory) error                             { return errNone }
-func (q *RankContext) Set([]byte, byte) error                         { return errNone }
-func (q *RankContext) Put(_, _ []byte) error                          { return errNone }
+func (c *RankContext) EnablePeerAccess(*Device) (bool, string, error) { return false, "", errNone }
+func (c *RankContext) Alloc(int64) (*Memory, error)                   { return nil, errNone }
+func (c *RankContext) Free(*Memory) error                             { return errNone }
+func (c *RankContext) Set([]byte, byte) error                         { return errNone }
+func (c *RankContext) Put(_, _ []byte) error                          { return errNone }
 func (m *Memory) Holds([]byte) bool                                   { return false }
 func (m *Memory) Address() uint64                                     { return 0 }
 func (m *Memory) Size() int64                                         { return 0 }
@@ -60,11 +60,11 @@ func (m *Memory) PrepareRDMA() error                                  { return e
 func (m *Memory) Own(io.Closer)                                       {}
 func (m *Memory) Deregister() error                                   { return errNone }
 func (m *Memory) Export(bool) (int, uint64, error)                    { return -1, 0, errNone }
-func (q *RankContext) Fill([]byte, []byte) error                      { return errNone }
-func (q *RankContext) Mark(int32) error                               { return errNone }
-func (q *RankContext) After(collectives.Device, int32) error          { return errNone }
-func (q *RankContext) Drain() error                                   { return errNone }
-func (q *RankContext) Close() error                                   { return errNone }
+func (c *RankContext) Fill([]byte, []byte) error                      { return errNone }
+func (c *RankContext) Mark(int32) error                               { return errNone }
+func (c *RankContext) After(collectives.Device, int32) error          { return errNone }
+func (c *RankContext) Drain() error                                   { return errNone }
+func (c *RankContext) Close() error                                   { return errNone }
 func NewExchange(int, *collectives.Abort) *Exchange                   { return nil }
 func (l *Link) Over(Transport) error                                  { return errNone }
 func (l *Link) OverTCP(*collectives.TCPLink, int) error               { return errNone }
@@ -78,11 +78,11 @@ func (l *Link) Recv(int, []byte) error                                { return e
 func (l *Link) Poll() error                                           { return errNone }
 func (l *Link) Close() error                                          { return errNone }
 
-func (q *RankContext) Check([]byte, []byte, int) (wrong, first int64, err error) {
+func (c *RankContext) Check([]byte, []byte, int) (wrong, first int64, err error) {
 	return 0, -1, errNone
 }
 
-func (q *RankContext) Pass(_, _ []unsafe.Pointer, _ int64, _ *reduce.Kernels, _ int) error {
+func (c *RankContext) Pass(_, _ []unsafe.Pointer, _ int64, _ *reduce.Kernels, _ int) error {
 	return errNone
 }
 
@@ -93,7 +93,7 @@ func NewLink(*RankContext, int, *Exchange, []int) (*Link, error) { return nil, e
 func (m *Memory) Register(func([]byte) (io.Closer, error)) error { return errNone }
 
 // Adopt is never reached.
-func (q *RankContext) Adopt(unsafe.Pointer, int64, func() error) *Memory { return nil }
+func (c *RankContext) Adopt(unsafe.Pointer, int64, func() error) *Memory { return nil }
 
 // CopyWarmup is the number of warm-up copies.
 const CopyWarmup = 0

@@ -41,7 +41,7 @@ func headerIn(names ...string) func(string) bool {
 }
 
 // parseHeaded parses a table with a header. known is false if the header names no bandwidth and is really a title.
-func (r *parser) parseHeaded(t *textio.Table) (known bool, err error) {
+func (p *parser) parseHeaded(t *textio.Table) (known bool, err error) {
 	c := columns{
 		a: t.Column(headerIn("a", "src", "source", "from", "sender", "client", "nodea", "node1", "hosta",
 			"host1", "node", "host", "srcnode", "srchost", "sourcenode", "sourcehost", "hostname1", "left")),
@@ -57,31 +57,31 @@ func (r *parser) parseHeaded(t *textio.Table) (known bool, err error) {
 		unit:   t.Column(headerIn("unit", "units", "bwunit", "bandwidthunit")),
 		status: t.Column(headerIn("status", "state", "result", "outcome", "verdict")),
 	}
-	if c.value < 0 && (c.a >= 0 && c.b >= 0 || c.pair >= 0) && !r.inLatencies {
+	if c.value < 0 && (c.a >= 0 && c.b >= 0 || c.pair >= 0) && !p.inLatencies {
 		c.value = t.Column(isSeriesHeader)
 	}
 	if c.value < 0 {
-		return r.rejectLatencies(t), nil
+		return p.rejectLatencies(t), nil
 	}
-	if r.dropTotals(t, c); len(t.Rows) == 0 {
+	if p.dropTotals(t, c); len(t.Rows) == 0 {
 		return true, nil
 	}
 	if !slices.ContainsFunc(t.Rows, func(row textio.Row) bool { return cell(row, c.gpus) != cell(t.Rows[0], c.gpus) }) {
 		c.gpus = -1
 	}
-	c.reverse = r.reverseColumn(t, c.value)
+	c.reverse = p.reverseColumn(t, c.value)
 	if (c.a < 0 || c.b < 0) && c.pair >= 0 && !slices.ContainsFunc(t.Rows, func(row textio.Row) bool {
 		_, _, ok := splitPair(row.Cells[c.pair])
 		return !ok
 	}) {
 		c.a, c.b = c.pair, c.pair
 	}
-	r.hasHeader = r.hasHeader || c.a >= 0 && c.b >= 0
+	p.hasHeader = p.hasHeader || c.a >= 0 && c.b >= 0
 	if c.a < 0 || c.b < 0 {
 		c.a, c.b = guessNodeColumns(t, c)
 	}
 	if c.a < 0 || c.b < 0 {
-		r.missing = fmt.Errorf(
+		p.missing = fmt.Errorf(
 			"line %d: the columns %s have a bandwidth but no two nodes: expected two columns such as src and dst: %w",
 			max(1, t.Rows[0].Line-1), strings.Join(t.Columns, ", "), ErrNoTable)
 		return true, nil
@@ -89,7 +89,7 @@ func (r *parser) parseHeaded(t *textio.Table) (known bool, err error) {
 	if err := checkMergedNodes(t, c); err != nil {
 		return true, err
 	}
-	return true, r.parseBandwidthColumns(t, c)
+	return true, p.parseBandwidthColumns(t, c)
 }
 
 // checkMergedNodes refuses a table in which many rows lack one of their nodes, as merged cells and pivot tables are saved.
@@ -168,13 +168,13 @@ func guessNodeColumns(t *textio.Table, c columns) (a, b int) {
 
 // parseRows parses the rows of a table with known columns. It keeps the largest size, and makes a table of each
 // test.
-func (r *parser) parseRows(t *textio.Table, c columns) error {
-	r.seen += len(t.Rows)
-	ends, err := r.rowEnds(t, c)
+func (p *parser) parseRows(t *textio.Table, c columns) error {
+	p.seen += len(t.Rows)
+	ends, err := p.rowEnds(t, c)
 	if err != nil {
 		return err
 	}
-	old, err := r.outdatedRows(t, c, ends)
+	old, err := p.outdatedRows(t, c, ends)
 	if err != nil {
 		return err
 	}
@@ -186,14 +186,14 @@ func (r *parser) parseRows(t *textio.Table, c columns) error {
 			largest[test], most = max(largest[test], v), max(most, v)
 		}
 	}
-	wrong := r.wrongRows(t, c, ends, old)
+	wrong := p.wrongRows(t, c, ends, old)
 	for i, row := range t.Rows {
-		if isDateHeading(row) && r.markDate(row.Line) {
+		if isDateHeading(row) && p.markDate(row.Line) {
 			continue
 		}
-		v, d := ends[i], r.table(c.test(t, row))
+		v, d := ends[i], p.table(c.test(t, row))
 		if old[i] {
-			r.taken++
+			p.taken++
 			continue
 		}
 		corrupt := wrong[rowTest(t, c, row, v)]
@@ -201,17 +201,17 @@ func (r *parser) parseRows(t *textio.Table, c columns) error {
 			if size, ok := parseSize(t, row.Cells[c.bytes]); ok && size < largest[c.test(t, row)] {
 				d.drop(v.from, v.to)
 				smaller++
-				r.taken++
+				p.taken++
 				continue
 			}
 		}
 		_, remark, _ := strings.Cut(row.Cells[c.value], "#")
 		v.annotation, v.failed = strings.TrimSpace(remark), textio.IsFailure(cell(row, c.status))
 		var ok bool
-		if v.gbps, ok = r.rowBandwidth(row, c); !ok && !corrupt || v.from == "" || v.to == "" {
+		if v.gbps, ok = p.rowBandwidth(row, c); !ok && !corrupt || v.from == "" || v.to == "" {
 			d.drop(v.from, v.to)
 			d.loseErrorCell(v.from, v.to, row.Cells[c.value])
-			r.skipLine(row.Line, strings.Join(row.Cells, " "), "not a bandwidth")
+			p.skipLine(row.Line, strings.Join(row.Cells, " "), "not a bandwidth")
 			continue
 		}
 		if c.rail >= 0 {
@@ -221,19 +221,19 @@ func (r *parser) parseRows(t *textio.Table, c columns) error {
 			}
 			v.rail = n
 		}
-		r.taken++
+		p.taken++
 		add := d.add
 		if corrupt {
 			v.gbps = pairs.FailedGBps
 		} else if v.gbps == 0 {
-			add = func(v entry) error { return r.addFailed(d, v) }
+			add = func(v entry) error { return p.addFailed(d, v) }
 		}
 		if err := add(v); err != nil {
 			return fmt.Errorf("line %d: %w", row.Line, err)
 		}
 	}
 	if smaller > 0 {
-		r.notes = append(r.notes, fmt.Sprintf("skipped %d rows with sizes below %.0f: only the largest size is used", smaller, most))
+		p.notes = append(p.notes, fmt.Sprintf("skipped %d rows with sizes below %.0f: only the largest size is used", smaller, most))
 	}
 	return nil
 }
@@ -269,41 +269,41 @@ func parseSize(t *textio.Table, text string) (float64, bool) {
 
 // rejectLatencies reports whether a table without a bandwidth column has latencies, and if so records why it is
 // unusable.
-func (r *parser) rejectLatencies(t *textio.Table) bool {
+func (p *parser) rejectLatencies(t *textio.Table) bool {
 	i := t.Column(timeColumn.MatchString)
 	if i < 0 || len(t.Rows) == 0 || slices.ContainsFunc(t.Rows[0].Cells, func(c string) bool {
 		return strings.HasSuffix(c, "/s") || strings.HasSuffix(c, "ps")
 	}) {
 		return false
 	}
-	r.missing = fmt.Errorf("line %d: the column %s has latencies, and pairs are judged by bandwidth: %w",
+	p.missing = fmt.Errorf("line %d: the column %s has latencies, and pairs are judged by bandwidth: %w",
 		max(1, t.Rows[0].Line-1), t.Columns[i], ErrNoTable)
 	return true
 }
 
 // reverseColumn returns the column with the opposite direction of a bandwidth, such as rx_gbps for tx_gbps, or -1.
 // A column that stays below a tenth of the other is ignored: it counts the acknowledgements of a one-way test.
-func (r *parser) reverseColumn(t *textio.Table, value int) int {
+func (p *parser) reverseColumn(t *textio.Table, value int) int {
 	name := normalizeHeader(t.Columns[value])
 	other := strings.NewReplacer("tx", "rx", "rx", "tx", "forward", "reverse", "reverse", "forward", "fwd",
 		"rev", "rev", "fwd", "send", "recv", "recv", "send").Replace(name)
 	back := t.Column(headerIn(other))
 	if other == name || back < 0 || !slices.ContainsFunc(t.Rows, func(row textio.Row) bool {
-		there, _ := r.cellBandwidth(row.Cells[value], "")
-		v, _ := r.cellBandwidth(row.Cells[back], "")
+		there, _ := p.cellBandwidth(row.Cells[value], "")
+		v, _ := p.cellBandwidth(row.Cells[back], "")
 		return there > 0 && v > there/10
 	}) {
 		return -1
 	}
-	r.notes = append(r.notes, fmt.Sprintf("using the slower of %s and %s", t.Columns[value], t.Columns[back]))
+	p.notes = append(p.notes, fmt.Sprintf("using the slower of %s and %s", t.Columns[value], t.Columns[back]))
 	return back
 }
 
 // rowBandwidth returns the GB/s of a row, or 0 if its test failed.
-func (r *parser) rowBandwidth(row textio.Row, c columns) (float64, bool) {
-	v, ok := r.cellBandwidth(row.Cells[c.value], cell(row, c.unit))
+func (p *parser) rowBandwidth(row textio.Row, c columns) (float64, bool) {
+	v, ok := p.cellBandwidth(row.Cells[c.value], cell(row, c.unit))
 	if c.reverse >= 0 {
-		if back, has := r.cellBandwidth(row.Cells[c.reverse], cell(row, c.unit)); has && (!ok || back < v) {
+		if back, has := p.cellBandwidth(row.Cells[c.reverse], cell(row, c.unit)); has && (!ok || back < v) {
 			return back, true
 		}
 	}
@@ -314,15 +314,15 @@ func (r *parser) rowBandwidth(row textio.Row, c columns) (float64, bool) {
 }
 
 // cellBandwidth returns the GB/s in a cell, or 0 for a failure. unit is the cell of the unit column, if any.
-func (r *parser) cellBandwidth(text, unit string) (float64, bool) {
+func (p *parser) cellBandwidth(text, unit string) (float64, bool) {
 	text, _, _ = strings.Cut(text, "#")
 	bare := strings.ReplaceAll(strings.TrimSpace(text), " ", "")
-	if v, ok := r.form.Number(bare); ok && unit != "" {
+	if v, ok := p.form.Number(bare); ok && unit != "" {
 		if f, known := unitOf("x " + unit); known || timeColumn.MatchString(unit) {
 			return v * f, known && v >= 0
 		}
 	}
-	if v, ok := r.parseGBps(bare); ok {
+	if v, ok := p.parseGBps(bare); ok {
 		return v, v >= 0
 	}
 	return 0, textio.IsFailure(text)
@@ -346,7 +346,7 @@ func deviceColumn(t *textio.Table, ends ...string) int {
 
 // rowEnds returns the two nodes of each row. If both ends always use the same device, that is the rail. Otherwise
 // there are no rails, and each port is treated as a node.
-func (r *parser) rowEnds(t *textio.Table, c columns) ([]entry, error) {
+func (p *parser) rowEnds(t *textio.Table, c columns) ([]entry, error) {
 	a := deviceColumn(t, "a", "src", "source", "from", "sender", "client", "local")
 	b := deviceColumn(t, "b", "dst", "dest", "destination", "to", "target", "receiver", "server", "remote", "peer")
 	devices := a >= 0 && b >= 0 && c.rail < 0
@@ -356,13 +356,13 @@ func (r *parser) rowEnds(t *textio.Table, c columns) ([]entry, error) {
 		for _, row := range t.Rows {
 			rails[row.Cells[a]] = 0
 		}
-		if !r.numberRails(rails) {
+		if !p.numberRails(rails) {
 			return nil, fmt.Errorf("the column %s has %d devices: expected at most %d", t.Columns[a], len(rails), pairs.MaxRails)
 		}
 	}
 	ends := make([]entry, len(t.Rows))
 	for i, row := range t.Rows {
-		v := entry{from: row.Cells[c.a], to: row.Cells[c.b], rail: r.rail}
+		v := entry{from: row.Cells[c.a], to: row.Cells[c.b], rail: p.rail}
 		if c.a == c.b {
 			v.from, v.to, _ = splitPair(row.Cells[c.a])
 		}
@@ -382,7 +382,7 @@ func rowTest(t *textio.Table, c columns, row textio.Row, v entry) [4]string {
 }
 
 // wrongRows returns the tests that report wrong elements at any size.
-func (r *parser) wrongRows(t *textio.Table, c columns, ends []entry, old map[int]bool) map[[4]string]bool {
+func (p *parser) wrongRows(t *textio.Table, c columns, ends []entry, old map[int]bool) map[[4]string]bool {
 	if c.wrong < 0 {
 		return nil
 	}
@@ -390,7 +390,7 @@ func (r *parser) wrongRows(t *textio.Table, c columns, ends []entry, old map[int
 	for i, row := range t.Rows {
 		test := rowTest(t, c, row, ends[i])
 		if n, _ := t.Number(row.Cells[c.wrong]); n >= 1 && !old[i] && !wrong[test] {
-			d := r.table(test[0])
+			d := p.table(test[0])
 			wrong[test], d.WrongData = true, append(d.WrongData, [2]string{ends[i].from, ends[i].to})
 		}
 	}

@@ -177,7 +177,7 @@ func holdsDates(t *textio.Table, column int) bool {
 }
 
 // outdatedRows returns the rows whose test was repeated on a later day. All columns of dates that tell must agree.
-func (r *parser) outdatedRows(t *textio.Table, c columns, ends []entry) (old map[int]bool, failed error) {
+func (p *parser) outdatedRows(t *textio.Table, c columns, ends []entry) (old map[int]bool, failed error) {
 	first := ""
 	for _, column := range dateColumns(t) {
 		var values []datedValue
@@ -201,7 +201,7 @@ func (r *parser) outdatedRows(t *textio.Table, c columns, ends []entry) (old map
 	if len(old) == 0 {
 		return nil, failed
 	}
-	r.noteOutdated(len(old))
+	p.noteOutdated(len(old))
 	return old, nil
 }
 
@@ -218,8 +218,8 @@ func isDateHeading(row textio.Row) bool {
 	return date != ""
 }
 
-func (r *parser) noteOutdated(rows int) {
-	r.notes = append(r.notes, fmt.Sprintf("skipped %d rows from earlier days: only the latest day of each pair is used", rows))
+func (p *parser) noteOutdated(rows int) {
+	p.notes = append(p.notes, fmt.Sprintf("skipped %d rows from earlier days: only the latest day of each pair is used", rows))
 }
 
 // joinDated joins the parts of a table with dates that a heading, a remark or a repeated header has split, so that
@@ -261,22 +261,22 @@ type dateMark struct {
 
 // markDate marks what follows with the date in line n, which is outside of tables with a header, or in the comments above it.
 // It reports whether line n has a date.
-func (r *parser) markDate(n int) (found bool) {
-	if r.gpus || n < 1 {
+func (p *parser) markDate(n int) (found bool) {
+	if p.gpus || n < 1 {
 		return false
 	}
 	first := n
-	for first > r.lastMarked+1 && (r.lines[first-2] == "" || strings.HasPrefix(r.lines[first-2], "#")) {
+	for first > p.lastMarked+1 && (p.lines[first-2] == "" || strings.HasPrefix(p.lines[first-2], "#")) {
 		first--
 	}
-	r.lastMarked = n
+	p.lastMarked = n
 	for i := first; i <= n; i++ {
-		body, _, _ := strings.Cut(strings.TrimLeft(r.rawLines[i-1], "# "), "#") // a date in a remark is not that of the value
+		body, _, _ := strings.Cut(strings.TrimLeft(p.rawLines[i-1], "# "), "#") // a date in a remark is not that of the value
 		date, _ := textio.CutDate(body)
 		if found = date != ""; !found {
 			continue
 		}
-		r.table("").addDate(i, date)
+		p.table("").addDate(i, date)
 	}
 	return found
 }
@@ -289,7 +289,7 @@ func (t *draft) addDate(line int, date string) {
 }
 
 // dropOutdated removes the samples that were repeated under a later date mark.
-func (r *parser) dropOutdated(t *draft) error {
+func (p *parser) dropOutdated(t *draft) error {
 	if len(t.dates) < 2 {
 		return nil
 	}
@@ -312,7 +312,7 @@ func (r *parser) dropOutdated(t *draft) error {
 		t.Bandwidth[i].Value = 0
 	}
 	t.Bandwidth = slices.DeleteFunc(t.Bandwidth, func(s pairs.Sample) bool { return s.Value == 0 })
-	r.noteOutdated(len(old))
+	p.noteOutdated(len(old))
 	return nil
 }
 

@@ -81,7 +81,7 @@ func (t *draft) addByIndex(a, b int, v entry) error {
 
 // inferDirection decides whether the values are unidirectional. They are if lines have arrows, or if nearly all
 // pairs appear in both orders with different values. Equal values in both orders count once.
-func (r *parser) inferDirection(t *draft) {
+func (p *parser) inferDirection(t *draft) {
 	order := t.SortedIndexes(pairs.Both)
 	twice, differ := 0, 0
 	var copies []int32
@@ -121,8 +121,8 @@ func (r *parser) inferDirection(t *draft) {
 			t.Bandwidth[i].Direction = pairs.OneWay
 		}
 	}
-	if !slices.Contains(r.notes, how) {
-		r.notes = append(r.notes, how)
+	if !slices.Contains(p.notes, how) {
+		p.notes = append(p.notes, how)
 	}
 }
 
@@ -130,15 +130,15 @@ func (r *parser) inferDirection(t *draft) {
 func inBothOrders(values, all int) bool { return values >= all*9/10 }
 
 // addFailed adds a pair whose test gave no result.
-func (r *parser) addFailed(t *draft, v entry) error {
+func (p *parser) addFailed(t *draft, v entry) error {
 	v.gbps = pairs.FailedGBps
-	r.failed++
+	p.failed++
 	return t.add(v)
 }
 
 // zeroFailedRows discards the values of rows that report a failure. A clearly slow value stays, because it is the
 // reason for the failure and more informative.
-func (r *parser) zeroFailedRows(t *draft) {
+func (p *parser) zeroFailedRows(t *draft) {
 	if len(t.failed) == 0 {
 		return
 	}
@@ -159,7 +159,7 @@ func (r *parser) zeroFailedRows(t *draft) {
 		}
 	}
 	if n > 0 {
-		r.notes = append(r.notes, fmt.Sprintf("rows that report a failure count as failed despite their value: %d", n))
+		p.notes = append(p.notes, fmt.Sprintf("rows that report a failure count as failed despite their value: %d", n))
 	}
 }
 
@@ -214,7 +214,7 @@ func (t *draft) findUnmeasured() {
 
 // numberRails sets the rail of each device to the number that ends its name. If those are not distinct, it numbers
 // the devices alphabetically. It returns false if there are too many.
-func (r *parser) numberRails(rails map[string]int) bool {
+func (p *parser) numberRails(rails map[string]int) bool {
 	if len(rails) > pairs.MaxRails {
 		return false
 	}
@@ -229,13 +229,13 @@ func (r *parser) numberRails(rails map[string]int) bool {
 		for n, name := range names {
 			rails[name] = n
 		}
-		r.notes = append(r.notes, "rails in order, from 0: "+strings.Join(names, ", "))
+		p.notes = append(p.notes, "rails in order, from 0: "+strings.Join(names, ", "))
 	}
 	return true
 }
 
 // foldDevices splits names such as gpu01:mlx5_0 into node and rail, if every pair has the same device at both ends.
-func (r *parser) foldDevices(t *draft) {
+func (p *parser) foldDevices(t *draft) {
 	folded := &draft{Table: &pairs.Table{}, index: map[string]int{}}
 	var nodes []int
 	var devices []string
@@ -250,7 +250,7 @@ func (r *parser) foldDevices(t *draft) {
 	}
 	if t.Rails > 1 || slices.ContainsFunc(t.Bandwidth, func(s pairs.Sample) bool {
 		return devices[s.A] != devices[s.B]
-	}) || !r.numberRails(rails) {
+	}) || !p.numberRails(rails) {
 		return
 	}
 	for i := range t.Bandwidth {

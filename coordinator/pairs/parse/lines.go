@@ -32,23 +32,23 @@ var (
 
 // parseLine parses a line outside of tables with a header: two nodes and a value, the rail of the following lines,
 // or a title.
-func (r *parser) parseLine(n int, text string) error {
-	r.seen++
+func (p *parser) parseLine(n int, text string) error {
+	p.seen++
 	if m := railLine.FindStringSubmatch(text); m != nil {
 		rail, _ := strconv.Atoi(m[1]) // at most three digits
 		if rail >= pairs.MaxRails {
 			return fmt.Errorf("line %d: rail %d: expected at most %d", n, rail, pairs.MaxRails-1)
 		}
-		r.rail = rail
+		p.rail = rail
 		return nil
 	}
-	r.inSummary = r.inSummary || !hasDigit(text) && summaryHeading.MatchString(text)
+	p.inSummary = p.inSummary || !hasDigit(text) && summaryHeading.MatchString(text)
 	body, remark, _ := strings.Cut(text, "#")
-	if r.markDate(n) {
+	if p.markDate(n) {
 		_, body = textio.CutDate(body)
 	}
 	body = logStart.ReplaceAllString(body, "")
-	if r.form.Comma {
+	if p.form.Comma {
 		body = decimal.ReplaceAllString(body, "$1.$2")
 	}
 	var f []string
@@ -59,62 +59,62 @@ func (r *parser) parseLine(n int, text string) error {
 		}
 	}
 	from, to, rest := splitEnds(f)
-	gbps, ok := r.lineBandwidth(f, rest)
-	if remark != "" && !r.gpus && !r.inLatencies && (!ok || remark[0] != '#') { // after a value, ### begins a comment
-		r.table("").loseErrorCell(from, to, strings.Fields(separators.Replace("#" + remark))[0])
+	gbps, ok := p.lineBandwidth(f, rest)
+	if remark != "" && !p.gpus && !p.inLatencies && (!ok || remark[0] != '#') { // after a value, ### begins a comment
+		p.table("").loseErrorCell(from, to, strings.Fields(separators.Replace("#" + remark))[0])
 	}
 	if fraction.MatchString(from) || fraction.MatchString(to) || strings.HasPrefix(from, "<") { // a row of totals, or XML
 		ok = false
 	}
 	ok = ok && couldBePair(from, to, rest)
-	if !r.gpus && !r.inLatencies && (ok && gbps == 0 || !ok && len(rest) > 0 && textio.IsFailure(rest[0])) &&
-		r.table("").looksLikeNodes(from, to) {
-		r.taken++
-		if err := r.addFailed(r.table(""), entry{from: from, to: to, rail: r.rail, annotation: strings.TrimSpace(remark)}); err != nil {
+	if !p.gpus && !p.inLatencies && (ok && gbps == 0 || !ok && len(rest) > 0 && textio.IsFailure(rest[0])) &&
+		p.table("").looksLikeNodes(from, to) {
+		p.taken++
+		if err := p.addFailed(p.table(""), entry{from: from, to: to, rail: p.rail, annotation: strings.TrimSpace(remark)}); err != nil {
 			return fmt.Errorf("line %d: %w", n, err)
 		}
 		return nil
 	}
-	if ok && !numberWithUnit.MatchString(rest[0]) && len(rest) > 3 && !r.table("").looksLikeNodes(from, to) { // prose
+	if ok && !numberWithUnit.MatchString(rest[0]) && len(rest) > 3 && !p.table("").looksLikeNodes(from, to) { // prose
 		ok = false
 	}
-	if r.strict && !r.table("").looksLikeNodes(from, to) {
+	if p.strict && !p.table("").looksLikeNodes(from, to) {
 		ok = false
 	}
-	if r.gpus || !ok || r.inLatencies {
-		if !r.gpus && !r.inLatencies && r.table("").looksLikeNodes(from, to) {
-			r.table("").drop(from, to)
+	if p.gpus || !ok || p.inLatencies {
+		if !p.gpus && !p.inLatencies && p.table("").looksLikeNodes(from, to) {
+			p.table("").drop(from, to)
 		}
-		r.takeTitle(text)
-		if !r.gpus && len(f) > 0 && slices.ContainsFunc(f, func(w string) bool {
-			_, ok := r.parseGBps(w)
+		p.takeTitle(text)
+		if !p.gpus && len(f) > 0 && slices.ContainsFunc(f, func(w string) bool {
+			_, ok := p.parseGBps(w)
 			return ok
 		}) && !unitWord.MatchString(text) {
-			r.skipLine(n, text, "not two nodes and a value")
+			p.skipLine(n, text, "not two nodes and a value")
 		}
 		return nil
 	}
-	if r.isSummaryLine(body, from, to) {
-		r.skipLine(n, text, "a summary, not a pair")
+	if p.isSummaryLine(body, from, to) {
+		p.skipLine(n, text, "a summary, not a pair")
 		return nil
 	}
 	if gbps <= 0 {
-		r.table("").drop(from, to)
-		r.skipLine(n, text, "not a bandwidth")
+		p.table("").drop(from, to)
+		p.skipLine(n, text, "not a bandwidth")
 		return nil
 	}
-	r.taken++
-	t := r.table("")
+	p.taken++
+	t := p.table("")
 	if len(rest) > 1 && !slices.ContainsFunc(rest, func(w string) bool { return !fraction.MatchString(w) }) {
-		r.skipped.Add("", fmt.Sprintf("line %d has several values, and only the first is used: name the columns in a header", n))
+		p.skipped.Add("", fmt.Sprintf("line %d has several values, and only the first is used: name the columns in a header", n))
 	}
-	r.keepValues(t, from, to, gbps, rest)
+	p.keepValues(t, from, to, gbps, rest)
 	if _, wrong, _ := parseNCCLRow(rest); wrong {
 		gbps, t.WrongData = pairs.FailedGBps, append(t.WrongData, [2]string{from, to})
 	}
 	two := strings.Contains(body, "<->") || strings.Contains(body, "<=>") || strings.Contains(body, "↔")
 	t.arrows += stats.Bit(!two && (strings.Contains(body, "->") || strings.Contains(body, "→")))
-	if err := t.add(entry{from, to, gbps, r.rail, strings.TrimSpace(remark), endsWithFailure(rest)}); err != nil {
+	if err := t.add(entry{from, to, gbps, p.rail, strings.TrimSpace(remark), endsWithFailure(rest)}); err != nil {
 		return fmt.Errorf("line %d: %w", n, err)
 	}
 	return nil
@@ -137,27 +137,27 @@ func splitEnds(f []string) (a, b string, rest []string) {
 }
 
 // takeTitle records text as the title of what follows, and adopts its unit.
-func (r *parser) takeTitle(text string) {
+func (p *parser) takeTitle(text string) {
 	text = strings.Trim(text, "#= \t")
-	if text == "" || r.titlePending && !matrixWord.MatchString(text) {
+	if text == "" || p.titlePending && !matrixWord.MatchString(text) {
 		return
 	}
-	r.titlePending = r.gpus && strings.Contains(text, "P2P=")
-	r.title = text
+	p.titlePending = p.gpus && strings.Contains(text, "P2P=")
+	p.title = text
 	if m := testName.FindStringSubmatch(text); m != nil {
-		r.test = m[1]
-	} else if r.test != "" {
-		r.title = r.test + ": " + text
+		p.test = m[1]
+	} else if p.test != "" {
+		p.title = p.test + ": " + text
 	}
 	f, ok := unitOf(text)
 	switch {
 	case ok:
-		r.unit, r.inLatencies = f, false
+		p.unit, p.inLatencies = f, false
 	case timeWord.MatchString(text):
-		if !r.inLatencies && len(r.notes) < 20 {
-			r.notes = append(r.notes, fmt.Sprintf("skipped %.60q: it has latencies, and pairs are judged by bandwidth", text))
+		if !p.inLatencies && len(p.notes) < 20 {
+			p.notes = append(p.notes, fmt.Sprintf("skipped %.60q: it has latencies, and pairs are judged by bandwidth", text))
 		}
-		r.inLatencies = true
+		p.inLatencies = true
 	}
 }
 
@@ -180,9 +180,9 @@ func unitOf(s string) (float64, bool) {
 }
 
 // parseGBps parses a number with an optional unit, and returns GB/s.
-func (r *parser) parseGBps(s string) (float64, bool) {
-	if v, ok := r.form.Number(s); ok {
-		return v * r.unit, true
+func (p *parser) parseGBps(s string) (float64, bool) {
+	if v, ok := p.form.Number(s); ok {
+		return v * p.unit, true
 	}
 	m := numberWithUnit.FindStringSubmatch(s)
 	if m == nil {
@@ -193,7 +193,7 @@ func (r *parser) parseGBps(s string) (float64, bool) {
 		return 0, false
 	}
 	if m[2] == "" {
-		return v * r.unit, true
+		return v * p.unit, true
 	}
 	f, ok := unitOf("x " + m[2])
 	return v * f, ok
@@ -201,14 +201,14 @@ func (r *parser) parseGBps(s string) (float64, bool) {
 
 // pickBandwidth finds the bandwidth among the words after two nodes: the first number with a unit, else the first
 // with decimals, else the first.
-func (r *parser) pickBandwidth(f []string) (float64, bool) {
+func (p *parser) pickBandwidth(f []string) (float64, bool) {
 	best, rank := 0.0, 0
 	for i, w := range f {
 		m := numberWithUnit.FindStringSubmatch(w)
 		if m == nil {
 			continue
 		}
-		v, ok := r.parseGBps(strings.Replace(w, ".", r.decimalMark(), 1))
+		v, ok := p.parseGBps(strings.Replace(w, ".", p.decimalMark(), 1))
 		k := 1 + stats.Bit(strings.Contains(w, "."))
 		if m[2] != "" && ok {
 			k = 3
@@ -226,8 +226,8 @@ func (r *parser) pickBandwidth(f []string) (float64, bool) {
 }
 
 // decimalMark returns the decimal separator of the text.
-func (r *parser) decimalMark() string {
-	if r.form.Comma {
+func (p *parser) decimalMark() string {
+	if p.form.Comma {
 		return ","
 	}
 	return "."
@@ -241,7 +241,7 @@ func endsWithFailure(words []string) bool {
 
 // lineBandwidth returns the GB/s of a line. rest are the words after the two nodes; scripts often print a whole
 // benchmark row there.
-func (r *parser) lineBandwidth(words, rest []string) (float64, bool) {
+func (p *parser) lineBandwidth(words, rest []string) (float64, bool) {
 	if v, _, ok := parseNCCLRow(rest); ok {
 		return v, true
 	}
@@ -249,9 +249,9 @@ func (r *parser) lineBandwidth(words, rest []string) (float64, bool) {
 		return v, true
 	}
 	if bus := afterLabel(words, "busbw"); bus != nil && afterLabel(words, "algbw") != nil {
-		return r.pickBandwidth(bus)
+		return p.pickBandwidth(bus)
 	}
-	return r.pickBandwidth(rest)
+	return p.pickBandwidth(rest)
 }
 
 // afterLabel returns the number after label, and the next word, which may be its unit.

@@ -26,7 +26,7 @@ func (t *draft) loseErrorCell(a, b, cell string) {
 }
 
 // keepValues keeps the words after the nodes of a line, if they are several numbers. used is the one that counts.
-func (r *parser) keepValues(t *draft, a, b string, used float64, words []string) {
+func (p *parser) keepValues(t *draft, a, b string, used float64, words []string) {
 	_, _, isNCCL := parseNCCLRow(words)
 	_, isPerftest := parsePerftestRow(words)
 	if len(words) < 2 || isNCCL || isPerftest {
@@ -34,7 +34,7 @@ func (r *parser) keepValues(t *draft, a, b string, used float64, words []string)
 	}
 	row := valueRow{ends: [2]string{a, b}, used: used}
 	for _, w := range words {
-		v, ok := r.parseGBps(strings.Replace(w, ".", r.decimalMark(), 1))
+		v, ok := p.parseGBps(strings.Replace(w, ".", p.decimalMark(), 1))
 		if !ok {
 			return
 		}

@@ -23,32 +23,32 @@ const notAvailable = "#N/A"
 
 // parseMatrix parses an N×N table whose rows send to its columns. Cells without a number were not measured. Each
 // GPU matrix becomes a table of its own.
-func (r *parser) parseMatrix(t *textio.Table) error {
+func (p *parser) parseMatrix(t *textio.Table) error {
 	if f, ok := unitOf("x " + t.Columns[0]); ok { // the corner cell
-		r.unit = f
+		p.unit = f
 	}
-	if date, _ := textio.CutDate(t.Columns[0]); date != "" && len(t.Rows) > 0 && !r.gpus {
-		r.table("").addDate(t.Rows[0].Line-1, date)
+	if date, _ := textio.CutDate(t.Columns[0]); date != "" && len(t.Rows) > 0 && !p.gpus {
+		p.table("").addDate(t.Rows[0].Line-1, date)
 	}
-	title := r.title
-	r.titlePending = false
+	title := p.title
+	p.titlePending = false
 	// rows receive in mpiGraph's second table and nvbandwidth's reads
 	back := strings.EqualFold(t.Columns[0], "recv") || strings.Contains(title, "(row) <-")
 	switch {
 	case connectivityTitle.MatchString(title):
-		return r.parseConnectivity(t)
-	case r.inLatencies, timeWord.MatchString(t.Columns[0]):
+		return p.parseConnectivity(t)
+	case p.inLatencies, timeWord.MatchString(t.Columns[0]):
 		return nil
-	case !r.gpus:
+	case !p.gpus:
 		title = "" // matrices of nodes are rails or repetitions of one table
 	}
-	for n := 2; r.gpus && slices.ContainsFunc(r.tables, func(d *draft) bool { return d.Title == title }); n++ {
-		title = fmt.Sprintf("%s (%d)", r.title, n) // the same test again, or on another node
+	for n := 2; p.gpus && slices.ContainsFunc(p.tables, func(d *draft) bool { return d.Title == title }); n++ {
+		title = fmt.Sprintf("%s (%d)", p.title, n) // the same test again, or on another node
 	}
-	d := r.table(title)
-	d.GPUs, d.Host = r.gpus, r.gpus && fromHost.MatchString(title)
+	d := p.table(title)
+	d.GPUs, d.Host = p.gpus, p.gpus && fromHost.MatchString(title)
 	name := func(s string) string {
-		if r.gpus {
+		if p.gpus {
 			return gpuName(s)
 		}
 		return s
@@ -66,7 +66,7 @@ func (r *parser) parseMatrix(t *textio.Table) error {
 		columns[i+1] = n
 	}
 	d.Bandwidth = slices.Grow(d.Bandwidth, min(pairs.MaxSamples-len(d.Bandwidth), len(t.Rows)*len(columns)))
-	filled := r.zerosAreUnmeasured(t)
+	filled := p.zerosAreUnmeasured(t)
 	for _, row := range t.Rows {
 		if row.Cells[0] == "" || summaryName.MatchString(row.Cells[0]) {
 			continue
@@ -79,10 +79,10 @@ func (r *parser) parseMatrix(t *textio.Table) error {
 			if to < 0 {
 				continue
 			}
-			v, ok := r.parseGBps(row.Cells[i+1])
+			v, ok := p.parseGBps(row.Cells[i+1])
 			if v == 0 && from != to && (ok && !filled || !ok && textio.IsFailure(row.Cells[i+1])) {
 				v, ok = pairs.FailedGBps, true
-				r.failed++
+				p.failed++
 			}
 			if !ok && row.Cells[i+1] != notAvailable {
 				d.loseErrorCell(d.Nodes[from], d.Nodes[to], row.Cells[i+1])
@@ -94,28 +94,28 @@ func (r *parser) parseMatrix(t *textio.Table) error {
 			if back {
 				a, b = to, from
 			}
-			if err := d.addByIndex(a, b, entry{gbps: v, rail: r.rail}); err != nil {
+			if err := d.addByIndex(a, b, entry{gbps: v, rail: p.rail}); err != nil {
 				return fmt.Errorf("line %d: %w", row.Line, err)
 			}
 		}
 	}
-	if r.gpus && len(t.Rows) > 0 {
-		r.trackPlatform(t.Rows[0].Line)
+	if p.gpus && len(t.Rows) > 0 {
+		p.trackPlatform(t.Rows[0].Line)
 	}
-	if r.gpus {
-		d.Platform, d.Test = r.platform, gpuTestOf(title)
-		d.Limit = d.GPULimit(r.stagedBefore(d))
+	if p.gpus {
+		d.Platform, d.Test = p.platform, gpuTestOf(title)
+		d.Limit = d.GPULimit(p.stagedBefore(d))
 	}
 	return nil
 }
 
 // stagedBefore returns the matrix with P2P disabled that p2pBandwidthLatencyTest printed before d, or nil.
-func (r *parser) stagedBefore(d *draft) *pairs.Table {
+func (p *parser) stagedBefore(d *draft) *pairs.Table {
 	direction, _, enabled := strings.Cut(d.Title, "P2P=Enabled")
-	if !enabled || len(r.tables) < 2 {
+	if !enabled || len(p.tables) < 2 {
 		return nil
 	}
-	if before := r.tables[len(r.tables)-2]; strings.HasPrefix(before.Title, direction+"P2P=Disabled") {
+	if before := p.tables[len(p.tables)-2]; strings.HasPrefix(before.Title, direction+"P2P=Disabled") {
 		return before.Table
 	}
 	return nil
@@ -140,7 +140,7 @@ func gpuName(s string) string {
 }
 
 // parseConnectivity adds a note for each GPU that lacks peer access to others.
-func (r *parser) parseConnectivity(t *textio.Table) error {
+func (p *parser) parseConnectivity(t *textio.Table) error {
 	for _, row := range t.Rows {
 		var none []string
 		for i := 1; i < len(row.Cells); i++ {
@@ -149,7 +149,7 @@ func (r *parser) parseConnectivity(t *textio.Table) error {
 			}
 		}
 		if len(none) > 0 {
-			r.notes = append(r.notes, fmt.Sprintf("%s has no peer access to %s: their copies go through host memory",
+			p.notes = append(p.notes, fmt.Sprintf("%s has no peer access to %s: their copies go through host memory",
 				gpuName(row.Cells[0]), strings.Join(none, ", ")))
 		}
 	}
@@ -160,15 +160,15 @@ var gpuModel = lazyregexp.New(`\b(?:G?[ABHV][1238]00|H20|L40S?|RTX)(?:[- ](?:\d+
 
 // trackPlatform updates r.platform up to the given line. In a text of several machines, the model named last
 // applies.
-func (r *parser) trackPlatform(line int) {
-	for ; r.modelAt < min(line, len(r.lines)); r.modelAt++ {
-		text := r.lines[r.modelAt]
+func (p *parser) trackPlatform(line int) {
+	for ; p.modelAt < min(line, len(p.lines)); p.modelAt++ {
+		text := p.lines[p.modelAt]
 		model := gpuModel.FindString(text)
 		if model == "" {
 			continue
 		}
-		if p := pairs.PlatformIn([]byte(text)); p != nil || r.platform != nil && !strings.HasPrefix(r.platform.Name+" ", model+" ") {
-			r.platform = p
+		if named := pairs.PlatformIn([]byte(text)); named != nil || p.platform != nil && !strings.HasPrefix(p.platform.Name+" ", model+" ") {
+			p.platform = named
 		}
 	}
 }
@@ -191,11 +191,11 @@ func gpuTestOf(title string) pairs.GPUTest {
 
 // zerosAreUnmeasured reports whether the zeros of an N×N table mean "not measured": they fill one triangle, or
 // most pairs.
-func (r *parser) zerosAreUnmeasured(t *textio.Table) bool {
+func (p *parser) zerosAreUnmeasured(t *textio.Table) bool {
 	zeros := 0
 	for _, row := range t.Rows {
 		for j, c := range row.Cells[1:len(t.Columns)] {
-			if v, ok := r.parseGBps(c); ok && v == 0 && t.Columns[j+1] != row.Cells[0] {
+			if v, ok := p.parseGBps(c); ok && v == 0 && t.Columns[j+1] != row.Cells[0] {
 				zeros++
 			}
 		}
@@ -208,7 +208,7 @@ func (r *parser) zerosAreUnmeasured(t *textio.Table) bool {
 		at[row.Cells[0]] = i
 	}
 	zero := func(row, column int) (is, known bool) {
-		v, ok := r.parseGBps(t.Rows[row].Cells[column])
+		v, ok := p.parseGBps(t.Rows[row].Cells[column])
 		return v == 0, ok
 	}
 	column := map[string]int{}
@@ -241,13 +241,13 @@ func (r *parser) zerosAreUnmeasured(t *textio.Table) bool {
 
 // corruptTable returns a table without samples if nvbandwidth found wrong data, and nil otherwise. nvbandwidth
 // stops there without naming a GPU, and the matrices before it must not pass.
-func (r *parser) corruptTable() *pairs.Table {
-	at := slices.IndexFunc(r.lines, func(l string) bool { return strings.Contains(l, "Invalid value when checking the pattern") })
+func (p *parser) corruptTable() *pairs.Table {
+	at := slices.IndexFunc(p.lines, func(l string) bool { return strings.Contains(l, "Invalid value when checking the pattern") })
 	if at < 0 {
 		return nil
 	}
 	t := &pairs.Table{Rails: 1, GPUs: true, Nodes: []string{"GPU0"}, CorruptLine: at + 1}
-	for _, line := range r.lines {
+	for _, line := range p.lines {
 		if m := deviceLine.FindStringSubmatch(line); m != nil && len(t.Nodes) < pairs.MaxNodes &&
 			!slices.Contains(t.Nodes, gpuName(m[1])) {
 			t.Nodes = append(t.Nodes, gpuName(m[1]))

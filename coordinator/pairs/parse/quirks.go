@@ -31,7 +31,7 @@ const maxPlausibleGBps = 2000
 
 // rescaleIfMegabytes reads values without a unit as MB/s if they are too large for GB/s. Example: the matrices of
 // mpiGraph.
-func (r *parser) rescaleIfMegabytes(t *draft, text []byte) {
+func (p *parser) rescaleIfMegabytes(t *draft, text []byte) {
 	if t.MedianGBps() <= maxPlausibleGBps || unitWord.Match(text) {
 		return
 	}
@@ -40,7 +40,7 @@ func (r *parser) rescaleIfMegabytes(t *draft, text []byte) {
 			t.Bandwidth[i].Value /= 1000
 		}
 	}
-	r.notes = append(r.notes, "the values have no unit and are too large for GB/s: read as MB/s")
+	p.notes = append(p.notes, "the values have no unit and are too large for GB/s: read as MB/s")
 }
 
 // tablesInPerftestLog returns the tables in a text that also has perftest output, whose own lines can look like two

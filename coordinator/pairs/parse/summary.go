@@ -22,13 +22,13 @@ var (
 func hasDigit(s string) bool { return strings.ContainsAny(s, "0123456789") }
 
 // isSummaryLine reports whether a line that begins with the words a and b is about all pairs, such as "Bad pairs: 2".
-func (r *parser) isSummaryLine(text, a, b string) bool {
-	t, labeled := r.table(""), strings.ContainsAny(text, ":=")
-	newWords := r.numbered && !hasDigit(a+b) && !t.knows(a) && !t.knows(b)
+func (p *parser) isSummaryLine(text, a, b string) bool {
+	t, labeled := p.table(""), strings.ContainsAny(text, ":=")
+	newWords := p.numbered && !hasDigit(a+b) && !t.knows(a) && !t.knows(b)
 	switch {
 	case t.looksLikeNodes(a, b):
 		return false
-	case totalWord.MatchString(a) || totalWord.MatchString(b), r.inSummary && len(t.Bandwidth) > 0:
+	case totalWord.MatchString(a) || totalWord.MatchString(b), p.inSummary && len(t.Bandwidth) > 0:
 		return true
 	case labeled && partWord.MatchString(a+" "+b):
 		return true
@@ -44,7 +44,7 @@ func hasNumberedPair(lines []string) bool {
 }
 
 // dropTotals removes the rows of a table that hold totals or no more than a heading.
-func (r *parser) dropTotals(t *textio.Table, c columns) {
+func (p *parser) dropTotals(t *textio.Table, c columns) {
 	t.Rows = slices.DeleteFunc(t.Rows, func(row textio.Row) bool {
 		if c.a >= 0 && c.b >= 0 && isDateHeading(row) {
 			return false
@@ -58,7 +58,7 @@ func (r *parser) dropTotals(t *textio.Table, c columns) {
 			total = true
 		}
 		if total && cell(row, c.value) != "" {
-			r.skipLine(row.Line, strings.Join(row.Cells, " "), "a total, not a pair")
+			p.skipLine(row.Line, strings.Join(row.Cells, " "), "a total, not a pair")
 		}
 		return total
 	})

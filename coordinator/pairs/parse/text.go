@@ -137,11 +137,11 @@ func Read(in io.Reader) (found []*pairs.Table, notes []string, err error) {
 const maxProseLines = 200
 
 // isProse reports whether so few lines were pairs that they are probably chance matches in ordinary text.
-func (r *parser) isProse(tables []*pairs.Table) bool {
+func (p *parser) isProse(tables []*pairs.Table) bool {
 	if hasNumberedNodes(tables) {
-		return !r.hasHeader && r.seen > maxProseLines && r.taken < r.seen/20
+		return !p.hasHeader && p.seen > maxProseLines && p.taken < p.seen/20
 	}
-	return 4*r.taken < r.seen || !r.hasHeader && 2*r.taken < r.seen
+	return 4*p.taken < p.seen || !p.hasHeader && 2*p.taken < p.seen
 }
 
 // hasNumberedNodes reports whether most node names have both letters and digits, as in a cluster.
@@ -185,46 +185,46 @@ type parser struct {
 }
 
 // table returns the table with the given title, adding it if necessary.
-func (r *parser) table(title string) *draft {
-	for i := len(r.tables) - 1; i >= 0; i-- {
-		if r.tables[i].Title == title {
-			return r.tables[i]
+func (p *parser) table(title string) *draft {
+	for i := len(p.tables) - 1; i >= 0; i-- {
+		if p.tables[i].Title == title {
+			return p.tables[i]
 		}
 	}
 	d := &draft{Table: &pairs.Table{Rails: 1, Title: title, Saved: true}, index: map[string]int{}}
-	r.tables = append(r.tables, d)
+	p.tables = append(p.tables, d)
 	return d
 }
 
 // parseBlock parses the lines above a table, and then the table.
-func (r *parser) parseBlock(t *textio.Table) error {
-	r.form = t.Form
+func (p *parser) parseBlock(t *textio.Table) error {
+	p.form = t.Form
 	for _, l := range t.Above {
-		if err := r.parseLine(l.Line, l.Cells[0]); err != nil {
+		if err := p.parseLine(l.Line, l.Cells[0]); err != nil {
 			return err
 		}
 	}
 	takeDateHeader(t)
 	switch {
 	case t.IsMatrix:
-		r.seen, r.taken = r.seen+len(t.Rows), r.taken+len(t.Rows)
-		r.hasHeader = r.hasHeader || len(t.Rows) >= len(t.Columns)-1
-		return r.parseMatrix(t)
-	case r.gpus: // text between matrices; a title may have as many words as a row has cells
+		p.seen, p.taken = p.seen+len(t.Rows), p.taken+len(t.Rows)
+		p.hasHeader = p.hasHeader || len(t.Rows) >= len(t.Columns)-1
+		return p.parseMatrix(t)
+	case p.gpus: // text between matrices; a title may have as many words as a row has cells
 		for _, row := range t.Rows {
-			r.takeTitle(r.lines[row.Line-1])
+			p.takeTitle(p.lines[row.Line-1])
 		}
 		return nil
 	case t.HasHeader:
-		if known, err := r.parseHeaded(t); known || err != nil {
+		if known, err := p.parseHeaded(t); known || err != nil {
 			return err
 		}
-		if err := r.parseLine(t.Rows[0].Line-1, strings.Join(t.Columns, " ")); err != nil {
+		if err := p.parseLine(t.Rows[0].Line-1, strings.Join(t.Columns, " ")); err != nil {
 			return err
 		}
 	}
 	for _, row := range t.Rows {
-		text := r.lines[row.Line-1]
+		text := p.lines[row.Line-1]
 		if slices.ContainsFunc(t.Columns, func(c string) bool { return c == "time" || c == "index" }) && !t.HasHeader {
 			text = ""
 			for i, c := range row.Cells {
@@ -233,15 +233,15 @@ func (r *parser) parseBlock(t *textio.Table) error {
 				}
 			}
 		}
-		if err := r.parseLine(row.Line, text); err != nil {
+		if err := p.parseLine(row.Line, text); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *parser) skipLine(line int, text, why string) {
-	r.skipped.Add("", fmt.Sprintf("skipped line %d (%s): %.80q", line, why, text))
+func (p *parser) skipLine(line int, text, why string) {
+	p.skipped.Add("", fmt.Sprintf("skipped line %d (%s): %.80q", line, why, text))
 }
 
 // maxSniff is how many leading bytes of a text are searched for the program that printed it.

@@ -43,7 +43,7 @@ func takeDateHeader(t *textio.Table) {
 }
 
 // bandwidthColumns returns c.value, and the later columns that are as likely to be measured bandwidths.
-func (r *parser) bandwidthColumns(t *textio.Table, c columns) []int {
+func (p *parser) bandwidthColumns(t *textio.Table, c columns) []int {
 	found, rank := []int{c.value}, bandwidthRank(t.Columns[c.value])
 	for i := c.value + 1; i < len(t.Columns); i++ {
 		name := t.Columns[i]
@@ -52,7 +52,7 @@ func (r *parser) bandwidthColumns(t *textio.Table, c columns) []int {
 			continue
 		}
 		date, _ := textio.CutDate(name)
-		if date != "" || railHeader.MatchString(name) || r.addsValues(t, c.value, i) {
+		if date != "" || railHeader.MatchString(name) || p.addsValues(t, c.value, i) {
 			found = append(found, i)
 		}
 	}
@@ -60,13 +60,13 @@ func (r *parser) bandwidthColumns(t *textio.Table, c columns) []int {
 }
 
 // addsValues reports whether a column has values of its own: it is neither a constant, such as a limit, nor a copy of first.
-func (r *parser) addsValues(t *textio.Table, first, column int) bool {
+func (p *parser) addsValues(t *textio.Table, first, column int) bool {
 	const rounding = 0.01
-	scale := r.columnUnit(t, column) / r.columnUnit(t, first)
+	scale := p.columnUnit(t, column) / p.columnUnit(t, first)
 	varies, differs, numbers := false, false, false
 	for _, row := range t.Rows {
-		a, _ := r.cellBandwidth(row.Cells[first], "")
-		b, ok := r.cellBandwidth(row.Cells[column], "")
+		a, _ := p.cellBandwidth(row.Cells[first], "")
+		b, ok := p.cellBandwidth(row.Cells[column], "")
 		numbers, varies = numbers || ok && b > 0, varies || row.Cells[column] != t.Rows[0].Cells[column]
 		differs = differs || ok && (b*scale < a*(1-rounding) || b*scale > a*(1+rounding))
 	}
@@ -74,7 +74,7 @@ func (r *parser) addsValues(t *textio.Table, first, column int) bool {
 }
 
 // columnUnit returns the factor that converts the numbers of a column to GB/s.
-func (r *parser) columnUnit(t *textio.Table, column int) float64 {
+func (p *parser) columnUnit(t *textio.Table, column int) float64 {
 	name := t.Columns[column]
 	if t.Units != nil {
 		name += " " + t.Units[column]
@@ -82,12 +82,12 @@ func (r *parser) columnUnit(t *textio.Table, column int) float64 {
 	if f, ok := unitOf("x " + name); ok {
 		return f
 	}
-	return r.unit
+	return p.unit
 }
 
 // parseBandwidthColumns parses the rows once for each bandwidth column. Several are days, rails, or else tests.
-func (r *parser) parseBandwidthColumns(t *textio.Table, first columns) error {
-	all := r.bandwidthColumns(t, first)
+func (p *parser) parseBandwidthColumns(t *textio.Table, first columns) error {
+	all := p.bandwidthColumns(t, first)
 	if len(all) > maxBandwidthColumns {
 		return fmt.Errorf("line %d: %d columns of bandwidths: expected at most %d", max(1, t.Rows[0].Line-1), len(all), maxBandwidthColumns)
 	}
@@ -98,8 +98,8 @@ func (r *parser) parseBandwidthColumns(t *textio.Table, first columns) error {
 	}
 	byDay := len(days) == len(all) && !days[""] && first.op < 0 && first.gpus < 0
 	byRail := len(rails) == len(all) && !rails[-1] && first.rail < 0
-	unit, rail := r.unit, r.rail
-	defer func() { r.unit, r.rail = unit, rail }()
+	unit, rail := p.unit, p.rail
+	defer func() { p.unit, p.rail = unit, rail }()
 	for _, column := range all {
 		c, name := first, t.Columns[column]
 		if column != first.value {
@@ -109,17 +109,17 @@ func (r *parser) parseBandwidthColumns(t *textio.Table, first columns) error {
 		case len(all) == 1:
 		case byDay:
 			date, _ := textio.CutDate(name)
-			r.table("").addDate(max(1, t.Rows[0].Line-1), date)
+			p.table("").addDate(max(1, t.Rows[0].Line-1), date)
 		case byRail:
-			r.rail = railOf(name)
+			p.rail = railOf(name)
 		case slices.Index(t.Columns, name) < column:
 			c.title = name + " (column " + strconv.Itoa(column+1) + ")"
 		default:
 			c.title = name
 		}
-		r.unit = unit
-		r.unit = r.columnUnit(t, column)
-		if err := r.parseRows(t, c); err != nil {
+		p.unit = unit
+		p.unit = p.columnUnit(t, column)
+		if err := p.parseRows(t, c); err != nil {
 			return err
 		}
 	}
