@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"busbw/reports/skiptest"
 )
 
 func must(t *testing.T, err error) {
@@ -99,8 +101,11 @@ func TestFullDisk(t *testing.T) {
 	const variable = "BUSBW_TEST_SMALL_DISK"
 	dir := os.Getenv(variable)
 	if dir == "" {
-		if os.Geteuid() != 0 || exec.Command("unshare", "-m", "true").Run() != nil {
-			t.Skip("needs root and mount namespaces")
+		if os.Geteuid() != 0 {
+			t.Skip("mount namespaces need root")
+		}
+		if err := exec.Command("unshare", "-m", "true").Run(); err != nil {
+			skiptest.Missing(t, "no mount namespaces here: %v", err)
 		}
 		child := exec.Command("unshare", "-m", os.Args[0], "-test.run=^TestFullDisk$")
 		child.Env = append(os.Environ(), variable+"="+t.TempDir())

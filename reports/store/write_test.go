@@ -16,6 +16,7 @@ import (
 
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
+	"busbw/reports/skiptest"
 )
 
 func write(t *testing.T, w *Writer, err error, results ...record.Result) {
@@ -172,7 +173,7 @@ func TestCreateKeepsWhatIsThere(t *testing.T) {
 func TestDiskFull(t *testing.T) {
 	f, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err != nil {
-		t.Skip(err)
+		skiptest.Missing(t, "%v", err)
 	}
 	for _, name := range []string{"a.jsonl", "a.jsonl.zst"} {
 		w := &Writer{file: f, name: name}

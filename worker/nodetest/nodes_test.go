@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -30,7 +31,9 @@ func TestMain(m *testing.M) {
 	Enter()
 	if os.Getenv("BUSBW_NODES") == "" {
 		fmt.Println("skipped: make test-nodes runs the tests on fake machines")
-		return
+		flag.Parse()
+		_ = flag.Set("test.run", "^TestHooksMatchTheSources$") // the one test that needs none; the flag exists
+		os.Exit(m.Run())
 	}
 	var code int
 	var err error
