@@ -92,7 +92,7 @@ func (in *Input) limitFindings() (out []record.Finding) {
 // needs reports whether the acceptance should have measured a limit on an operation.
 func (in *Input) needs(l *Limit) bool {
 	if !l.isForBlocks() {
-		return l.Engine != rcclEngine
+		return l.Engine != record.RCCLEngine
 	}
 	only := Profile{GPUs: in.Profile.GPUs, Limits: []Limit{*l}}
 	return len(only.Collectives(len(in.Nodes), domainSizes(in.Nodes, Domains(in.Topologies)))) > 0

@@ -119,7 +119,7 @@ func (l *Limit) matchesTest(r *record.Result) bool {
 }
 
 func (l *Limit) matchesEngine(r *record.Result) bool {
-	mayBeRCCL := l.Engine == rcclEngine && r.OnNCCL() // the tables of rccl-tests look like those of nccl-tests
+	mayBeRCCL := l.Engine == record.RCCLEngine && r.OnNCCL() // the tables of rccl-tests look like those of nccl-tests
 	mayBeSame := isImported(r) && (r.Engine == "" || mayBeRCCL)
 	return l.Engine == "" || l.Engine == r.Engine || mayBeSame
 }

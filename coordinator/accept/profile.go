@@ -134,9 +134,6 @@ const loopbackTest = "nic loopback"
 // inDevice denotes GPU memory of any vendor in a profile.
 const inDevice = "device"
 
-// rcclEngine is the engine of imported rccl-tests. busbw cannot run it.
-const rcclEngine = "rccl"
-
 func memories() []string { return []string{inDevice, record.MemoryHost} }
 
 func links() []string { return []string{record.LinkVerbs, record.LinkTCP, record.LinkMemory} }
@@ -213,7 +210,7 @@ func (p *Profile) normalize() {
 		l.Unit = document.MatchWord(l.Unit, units()...)
 		l.Scope = document.MatchWord(l.Scope, record.IntraScope, record.CrossScope, record.GlobalScope)
 		l.Memory = document.MatchWord(l.Memory, memories()...)
-		l.Engine = document.MatchWord(l.Engine, record.NativeEngine, record.NCCLEngine, rcclEngine)
+		l.Engine = document.MatchWord(l.Engine, record.NativeEngine, record.NCCLEngine, record.RCCLEngine)
 		l.Link = document.MatchWord(l.Link, links()...)
 		l.Domain = document.MatchWord(l.Domain, InsideDomain, BetweenDomains)
 	}

@@ -29,7 +29,7 @@ func (p *Profile) Collectives(nodes int, domains []int) (out []Collective) {
 	for _, l := range p.Limits {
 		op, err := collectives.ParseOp(l.Test)
 		k := l.blockNodes(nodes, domains)
-		if err != nil || k == 0 || l.Engine == rcclEngine || l.Domain == BetweenDomains && !p.areFullDomains(domains) {
+		if err != nil || k == 0 || l.Engine == record.RCCLEngine || l.Domain == BetweenDomains && !p.areFullDomains(domains) {
 			continue
 		}
 		c := Collective{Op: op, Scope: l.Scope, Engine: l.Engine, InGPU: l.Memory == inDevice, Nodes: k, Domain: l.Domain}

@@ -42,7 +42,7 @@ type AcceptOptions struct {
 func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, err error) {
 	native := o.PairTests // device and pair tests are not collectives, so --engine does not apply to them
 	native.Engine = record.NativeEngine
-	req, err := native.request(acceptVerb)
+	req, err := native.request(record.AcceptVerb)
 	if err != nil {
 		return nil, err
 	}

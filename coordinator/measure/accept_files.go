@@ -68,7 +68,6 @@ func (a *AcceptResult) writeStatuses(w io.Writer) error {
 }
 
 const (
-	acceptVerb  = "accept"
 	resultsName = "results.jsonl.zst" // the main results file of an acceptance
 	reportName  = "report.json"       // the only file from which its verdict is read back
 )
@@ -79,7 +78,7 @@ func LacksVerdict(dir string, records []record.Result) bool {
 	_, resultsErr := os.Stat(filepath.Join(dir, resultsName))
 	_, reportErr := os.Stat(filepath.Join(dir, reportName))
 	return resultsErr == nil && errors.Is(reportErr, fs.ErrNotExist) &&
-		slices.ContainsFunc(records, func(r record.Result) bool { return r.Verb == acceptVerb })
+		slices.ContainsFunc(records, func(r record.Result) bool { return r.Verb == record.AcceptVerb })
 }
 
 // ReportBeside returns where the verdict of an acceptance is, if file has the name of its results.

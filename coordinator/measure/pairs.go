@@ -123,7 +123,7 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 	if o.Profile.PairsInHostMemory() && o.Memory != bench.MemoryGPU && o.Engine != record.NCCLEngine {
 		o.Memory = record.MemoryHost
 	}
-	req, err := o.request("pairs")
+	req, err := o.request(record.PairsVerb)
 	if err != nil {
 		return out, err
 	}

@@ -78,7 +78,7 @@ func typicalGroups(results []record.Result) []record.Result {
 		switch {
 		case len(r.Blocks) > 0 && r.Scope != record.CrossScope && len(r.Blocks[0]) > 0:
 			r.Scope, r.Nodes = record.GlobalScope, len(r.Blocks[0])
-		case r.Scope != record.IntraScope || r.Verb != acceptVerb:
+		case r.Scope != record.IntraScope || r.Verb != record.AcceptVerb:
 			continue
 		}
 		if r.Groups > 1 && r.Ranks > 0 && len(r.RankP50) == r.Groups*r.Ranks && len(r.Seconds) > 0 {
@@ -94,8 +94,6 @@ func typicalGroups(results []record.Result) []record.Result {
 	}
 	return out
 }
-
-const acceptVerb = "accept"
 
 // narrowSizes is the ratio of sizes below which results are too alike to separate latency from bandwidth.
 const narrowSizes = 16

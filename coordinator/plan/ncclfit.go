@@ -37,10 +37,8 @@ type ncclPoint struct {
 	residual float64          // ln(measured / fitted)
 }
 
-const rcclEngine = "rccl"
-
 func isNCCLCollective(r record.Result) bool {
-	return (r.OnNCCL() || r.Engine == rcclEngine) && r.Scope != record.PairScope && r.Scope != record.DeviceScope
+	return (r.OnNCCL() || r.Engine == record.RCCLEngine) && r.Scope != record.PairScope && r.Scope != record.DeviceScope
 }
 
 // ncclPoints returns the usable results of NCCL, sorted by operation, nodes, ranks and size, and why others are not.

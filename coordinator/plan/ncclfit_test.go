@@ -187,7 +187,7 @@ func acceptance(engine, algorithm string) []record.Result {
 	groups := func(scope string, nodes int, busbw float64) record.Result {
 		seconds := bytes * (2 - 2/float64(8*nodes)) / busbw / 1e9
 		r := ncclResult(collectives.AllReduce, nodes, 8, bytes, 4*seconds)
-		r.Verb, r.Engine, r.Algorithm, r.Scope, r.Nodes, r.Groups = acceptVerb, engine, algorithm, scope, 16, 16/nodes
+		r.Verb, r.Engine, r.Algorithm, r.Scope, r.Nodes, r.Groups = record.AcceptVerb, engine, algorithm, scope, 16, 16/nodes
 		r.RankP50 = slices.Repeat([]float64{seconds}, 128)
 		r.RankP50[0] *= 4
 		if scope == record.BlockScope {

@@ -14,14 +14,17 @@ const (
 	DeviceScope = "devices" // no group: a single device of one node
 )
 
-// Engines. An imported result has the name of its tool instead.
+// Values of Result.Engine.
 const (
-	NativeEngine = "native" // busbw's own schedules
-	NCCLEngine   = "nccl"
-	NCCLLocal    = "nccl local"     // with buffers that each rank registers (nccl-tests' -R 1)
-	NCCLSymmetry = "nccl symmetric" // with buffers that all ranks register together (-R 2)
-	MPIEngine    = "mpi"            // the OSU micro-benchmarks
-	ModelEngine  = "model"          // a prediction
+	NativeEngine   = "native" // busbw's own schedules
+	NCCLEngine     = "nccl"
+	NCCLLocal      = "nccl local"     // with buffers that each rank registers (nccl-tests' -R 1)
+	NCCLSymmetry   = "nccl symmetric" // with buffers that all ranks register together (-R 2)
+	MPIEngine      = "mpi"            // the OSU micro-benchmarks
+	RCCLEngine     = "rccl"           // rccl-tests; like the next two, only in imports
+	GlooEngine     = "gloo"
+	PerftestEngine = "perftest"
+	ModelEngine    = "model" // a prediction
 )
 
 // UnknownOp is the operation of an imported record whose text does not reveal one.
@@ -46,11 +49,14 @@ const (
 	WaitPerCollective = "collective" // releases that had no GPUWait, whatever -z and -m were
 )
 
-// Values of Result.Verb that reports treat specially.
+// Values of Result.Verb.
 const (
-	RunVerb   = "run"
-	LinkVerb  = "link"
-	WatchVerb = "watch"
+	RunVerb    = "run"
+	SweepVerb  = "sweep"
+	PairsVerb  = "pairs"
+	AcceptVerb = "accept"
+	LinkVerb   = "link"
+	WatchVerb  = "watch"
 )
 
 // Values of Limit.Name. busbw measures the first two; the others are rated values.

@@ -158,7 +158,7 @@ func (p *parser) parseConnectivity(t *textio.Table) error {
 
 var gpuModel = lazyregexp.New(`\b(?:G?[ABHV][1238]00|H20|L40S?|RTX)(?:[- ](?:\d+GB )?(?:PCI[eE]|NVL))?\b`)
 
-// trackPlatform updates r.platform up to the given line. In a text of several machines, the model named last
+// trackPlatform updates p.platform up to the given line. In a text of several machines, the model named last
 // applies.
 func (p *parser) trackPlatform(line int) {
 	for ; p.modelAt < min(line, len(p.lines)); p.modelAt++ {

@@ -133,7 +133,7 @@ func (g *table) Finish() {
 	if g.processes > 0 {
 		w.Ranks, w.RanksFrom = [2]int{int(g.processes), int(g.processes)}, parser.Listed
 	}
-	base := record.Result{Run: w.Run, Op: w.Op, Algorithm: name, Engine: "gloo",
+	base := record.Result{Run: w.Run, Op: w.Op, Algorithm: name, Engine: record.GlooEngine,
 		Memory: record.MemoryHost, Dtype: "float", Ranks: w.Ranks[0], Groups: 1,
 		Mode: record.Pipelined, Aggregate: 1, Source: record.ImportedSource + "gloo benchmark"}
 	if w.Op == "" {

@@ -30,7 +30,7 @@ func (t *NamedRows) Add(o *token.Object) {
 	}
 	tool, engine, memory := NCCLTool, "nccl", "cuda"
 	if o.Has("numcycle") || o.Has("rankspernode") || o.Has("gpusperrank") || o.Has("inplace") { // only rccl-tests has these columns
-		tool, engine, memory = RCCLTool, "rccl", "hip"
+		tool, engine, memory = RCCLTool, record.RCCLEngine, "hip"
 	}
 	r := record.Result{Op: parser.UnknownOp, Engine: engine, Memory: memory,
 		Source: record.ImportedSource + tool, Mode: record.Pipelined, Aggregate: 1, Groups: 1,

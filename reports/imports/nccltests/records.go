@@ -167,7 +167,7 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) record.Result 
 		r.Effective = effective
 	}
 	if w.Tool == RCCLTool {
-		r.Engine, r.Memory = "rccl", "hip"
+		r.Engine, r.Memory = record.RCCLEngine, "hip"
 	}
 	if r.Op == "" {
 		r.Op = parser.UnknownOp
