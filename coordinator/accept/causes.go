@@ -93,7 +93,8 @@ func explanation(faults []*fault, q *problem, places []place) *fault {
 func (in *Input) findFaults(nodes []NodeReport, set []record.Finding) (all []*fault) {
 	problems := in.problemsOf(nodes, set)
 	slices.SortStableFunc(problems, func(a, b *problem) int {
-		return cmp.Or(stats.Bit(a.shared)-stats.Bit(b.shared), compareVerdicts(a.finding.Verdict, b.finding.Verdict), cmp.Compare(a.depth, b.depth))
+		return cmp.Or(stats.Bit(a.shared)-stats.Bit(b.shared),
+			compareVerdicts(a.finding.Verdict, b.finding.Verdict), cmp.Compare(a.depth, b.depth))
 	})
 	byNode := map[string][]*fault{}
 	var shared []*fault

@@ -56,6 +56,11 @@ func (b *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 		}
 		return facts
 	}
+	return b.useVerbs(nodes)
+}
+
+// useVerbs selects RDMA between the nodes, and returns header lines.
+func (b *Bench) useVerbs(nodes []launch.OpenReply) (facts []string) {
 	b.verbs = &record.Verbs{Substitutes: substitutes(nodes)}
 	mtus, whose := map[int]string{}, ""
 	if b.req.OnNCCL() {

@@ -2,7 +2,6 @@ package topo
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -97,9 +96,16 @@ func writeMatrix(w io.Writer, t record.Topology) {
 		} else {
 			cpus, numa = t.NICs[i-len(t.GPUs)].CPUs, t.NICs[i-len(t.GPUs)].NUMA
 		}
-		rows = append(rows, slices.Concat(ns[i:i+1], row, []string{cmp.Or(cpus, textfmt.None), formatOptional(numa)}))
+		rows = append(rows, slices.Concat(ns[i:i+1], row, []string{orDash(cpus), formatOptional(numa)}))
 	}
 	terminal.WriteColumns(w, rows)
+}
+
+func orDash(s string) string {
+	if s == "" {
+		return "—"
+	}
+	return s
 }
 
 func formatOptional[T any](p *T) string {
@@ -127,7 +133,7 @@ func writeLegend(w io.Writer, t record.Topology) {
 		}
 	}
 	for _, n := range t.NICs {
-		facts := []string{cmp.Or(n.PCI, textfmt.None)}
+		facts := []string{orDash(n.PCI)}
 		if n.Layer != "" {
 			facts = append(facts, n.Layer)
 		}
@@ -158,7 +164,7 @@ func writeGPUTable(w io.Writer, t record.Topology) {
 				state = "failed"
 			}
 		}
-		rows = append(rows, []string{strconv.Itoa(i), g.Name, cmp.Or(g.PCI, textfmt.None), formatPCIe(g), formatNVLinks(g), state, use})
+		rows = append(rows, []string{strconv.Itoa(i), g.Name, orDash(g.PCI), formatPCIe(g), formatNVLinks(g), state, use})
 	}
 	terminal.WriteColumns(w, rows)
 }

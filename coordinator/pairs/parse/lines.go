@@ -43,32 +43,18 @@ func (p *parser) parseLine(n int, text string) error {
 		return nil
 	}
 	p.inSummary = p.inSummary || !hasDigit(text) && summaryHeading.MatchString(text)
-	body, remark, _ := strings.Cut(text, "#")
-	if p.markDate(n) {
-		_, body = textio.CutDate(body)
-	}
-	body = logStart.ReplaceAllString(body, "")
-	if p.form.Comma {
-		body = decimal.ReplaceAllString(body, "$1.$2")
-	}
-	var f []string
-	for _, w := range strings.Fields(separators.Replace(body)) {
-		w = strings.TrimRight(w, ":")
-		if w != "" {
-			f = append(f, w)
-		}
-	}
+	body, remark, f := p.splitLine(n, text)
 	from, to, rest := splitEnds(f)
 	gbps, ok := p.lineBandwidth(f, rest)
-	if remark != "" && !p.gpus && !p.inLatencies && (!ok || remark[0] != '#') { // after a value, ### begins a comment
+	if remark != "" && p.expectsNodes() && (!ok || remark[0] != '#') { // after a value, ### begins a comment
 		p.table("").loseErrorCell(from, to, strings.Fields(separators.Replace("#" + remark))[0])
 	}
 	if fraction.MatchString(from) || fraction.MatchString(to) || strings.HasPrefix(from, "<") { // a row of totals, or XML
 		ok = false
 	}
 	ok = ok && couldBePair(from, to, rest)
-	if !p.gpus && !p.inLatencies && (ok && gbps == 0 || !ok && len(rest) > 0 && textio.IsFailure(rest[0])) &&
-		p.table("").looksLikeNodes(from, to) {
+	failed := (ok && gbps == 0) || (!ok && len(rest) > 0 && textio.IsFailure(rest[0]))
+	if p.expectsNodes() && failed && p.table("").looksLikeNodes(from, to) {
 		p.taken++
 		if err := p.addFailed(p.table(""), entry{from: from, to: to, rail: p.rail, annotation: strings.TrimSpace(remark)}); err != nil {
 			return fmt.Errorf("line %d: %w", n, err)
@@ -81,24 +67,58 @@ func (p *parser) parseLine(n int, text string) error {
 	if p.strict && !p.table("").looksLikeNodes(from, to) {
 		ok = false
 	}
-	if p.gpus || !ok || p.inLatencies {
-		if !p.gpus && !p.inLatencies && p.table("").looksLikeNodes(from, to) {
-			p.table("").drop(from, to)
-		}
-		p.takeTitle(text)
-		if !p.gpus && len(f) > 0 && slices.ContainsFunc(f, func(w string) bool {
-			_, ok := p.parseGBps(w)
-			return ok
-		}) && !unitWord.MatchString(text) {
-			p.skipLine(n, text, "not two nodes and a value")
-		}
+	if !ok || !p.expectsNodes() {
+		p.passOver(n, text, f)
 		return nil
 	}
+	return p.addLine(n, text, body, entry{from, to, gbps, p.rail, strings.TrimSpace(remark), endsWithFailure(rest)}, rest)
+}
+
+// expectsNodes reports whether the current section has bandwidths between nodes.
+func (p *parser) expectsNodes() bool { return !p.gpus && !p.inLatencies }
+
+// splitLine returns a line without its date and remark, the remark, and the words of the former.
+func (p *parser) splitLine(n int, text string) (body, remark string, f []string) {
+	body, remark, _ = strings.Cut(text, "#")
+	if p.markDate(n) {
+		_, body = textio.CutDate(body)
+	}
+	body = logStart.ReplaceAllString(body, "")
+	if p.form.Comma {
+		body = decimal.ReplaceAllString(body, "$1.$2")
+	}
+	for _, w := range strings.Fields(separators.Replace(body)) {
+		w = strings.TrimRight(w, ":")
+		if w != "" {
+			f = append(f, w)
+		}
+	}
+	return body, remark, f
+}
+
+// passOver handles a line that is not a pair. It may be a title, and is reported if one of its words f is a bandwidth.
+func (p *parser) passOver(n int, text string, f []string) {
+	if from, to, _ := splitEnds(f); p.expectsNodes() && p.table("").looksLikeNodes(from, to) {
+		p.table("").drop(from, to)
+	}
+	p.takeTitle(text)
+	isBandwidth := func(w string) bool {
+		_, ok := p.parseGBps(w)
+		return ok
+	}
+	if !p.gpus && slices.ContainsFunc(f, isBandwidth) && !unitWord.MatchString(text) {
+		p.skipLine(n, text, "not two nodes and a value")
+	}
+}
+
+// addLine adds the pair of a line, unless it is a summary or has no bandwidth. rest are the words after the nodes.
+func (p *parser) addLine(n int, text, body string, e entry, rest []string) error {
+	from, to := e.from, e.to
 	if p.isSummaryLine(body, from, to) {
 		p.skipLine(n, text, "a summary, not a pair")
 		return nil
 	}
-	if gbps <= 0 {
+	if e.gbps <= 0 {
 		p.table("").drop(from, to)
 		p.skipLine(n, text, "not a bandwidth")
 		return nil
@@ -108,13 +128,13 @@ func (p *parser) parseLine(n int, text string) error {
 	if len(rest) > 1 && !slices.ContainsFunc(rest, func(w string) bool { return !fraction.MatchString(w) }) {
 		p.skipped.Add("", fmt.Sprintf("line %d has several values, and only the first is used: name the columns in a header", n))
 	}
-	p.keepValues(t, from, to, gbps, rest)
+	p.keepValues(t, from, to, e.gbps, rest)
 	if _, wrong, _ := parseNCCLRow(rest); wrong {
-		gbps, t.WrongData = pairs.FailedGBps, append(t.WrongData, [2]string{from, to})
+		e.gbps, t.WrongData = pairs.FailedGBps, append(t.WrongData, [2]string{from, to})
 	}
 	two := strings.Contains(body, "<->") || strings.Contains(body, "<=>") || strings.Contains(body, "↔")
 	t.arrows += stats.Bit(!two && (strings.Contains(body, "->") || strings.Contains(body, "→")))
-	if err := t.add(entry{from, to, gbps, p.rail, strings.TrimSpace(remark), endsWithFailure(rest)}); err != nil {
+	if err := t.add(e); err != nil {
 		return fmt.Errorf("line %d: %w", n, err)
 	}
 	return nil

@@ -47,6 +47,21 @@ func (p *parser) parseMatrix(t *textio.Table) error {
 	}
 	d := p.table(title)
 	d.GPUs, d.Host = p.gpus, p.gpus && fromHost.MatchString(title)
+	if err := p.addCells(d, t, back); err != nil {
+		return err
+	}
+	if p.gpus && len(t.Rows) > 0 {
+		p.trackPlatform(t.Rows[0].Line)
+	}
+	if p.gpus {
+		d.Platform, d.Test = p.platform, gpuTestOf(title)
+		d.Limit = d.GPULimit(p.stagedBefore(d))
+	}
+	return nil
+}
+
+// addCells adds the cells of a matrix to d. With back, its columns send to its rows.
+func (p *parser) addCells(d *draft, t *textio.Table, back bool) error {
 	name := func(s string) string {
 		if p.gpus {
 			return gpuName(s)
@@ -98,13 +113,6 @@ func (p *parser) parseMatrix(t *textio.Table) error {
 				return fmt.Errorf("line %d: %w", row.Line, err)
 			}
 		}
-	}
-	if p.gpus && len(t.Rows) > 0 {
-		p.trackPlatform(t.Rows[0].Line)
-	}
-	if p.gpus {
-		d.Platform, d.Test = p.platform, gpuTestOf(title)
-		d.Limit = d.GPULimit(p.stagedBefore(d))
 	}
 	return nil
 }
