@@ -31,10 +31,7 @@ type Completion struct {
 	GPU            bool   // the queue pair carries GPU memory
 }
 
-const (
-	statusFlushed  = 5
-	statusExceeded = 12
-)
+const statusFlushed = 5
 
 func (c *Completion) Error() string {
 	name, means := completion.Describe(c.Status)

@@ -244,6 +244,7 @@ func TestLinkDeadPeer(t *testing.T) {
 	start := time.Now()
 	err := ls[0].Recv(1, make([]byte, 100))
 	t.Logf("after %v: %v", time.Since(start), err)
+	const statusExceeded = 12
 	var done *Completion
 	if !errors.Is(err, ErrDead) && !(errors.As(err, &done) && done.Status == statusExceeded) {
 		t.Errorf("got %v", err)

@@ -52,11 +52,7 @@ func (c *Cluster) ncclSystem(e scenario) ncclmodel.System {
 	return s
 }
 
-// PredictNCCL predicts what NCCL takes on the described cluster. It does not use m.Measured.
-func (m *Machine) PredictNCCL(op collectives.Op, asked int64, nodes int) (Prediction, error) {
-	return m.predictGroup(op, asked, nodes, ncclmodel.Group{})
-}
-
+// predictGroup predicts what NCCL takes on the described cluster. It does not use m.Measured.
 func (m *Machine) predictGroup(op collectives.Op, asked int64, nodes int, g ncclmodel.Group) (Prediction, error) {
 	p := m.newPrediction(op, asked, nodes, g)
 	if err := m.checkNCCL(op, asked, nodes); err != nil {
@@ -103,7 +99,7 @@ func ncclTerms(s ncclmodel.Shares) []Term {
 	return terms
 }
 
-// Assumptions returns what PredictNCCL assumes or ignores in the description, one sentence each.
+// Assumptions returns what a prediction for NCCL assumes or ignores in the description, one sentence each.
 func (m *Machine) Assumptions() []string {
 	var all []string
 	s := m.NCCLSystem()

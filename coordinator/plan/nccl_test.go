@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"busbw/collectives"
+	"busbw/coordinator/plan/ncclmodel"
 )
 
 const statedH100 = "nodes: 16\ngpus_per_node: 8\ngpu: H100\nnvlink: {gb_per_s: 450}\nnic: {gb_per_s: 50, fabric: InfiniBand}\n"
@@ -75,4 +76,9 @@ func TestEnginesRefuseWhatTheyLack(t *testing.T) {
 	if _, _, err := mustRead(t, statedH100+"sharp: true\n").Described().Fastest(collectives.AllReduce, 8, 2); !errors.Is(err, ErrDescription) {
 		t.Errorf("the native engine with SHARP: %v", err)
 	}
+}
+
+// PredictNCCL predicts what NCCL takes on the described cluster. It does not use m.Measured.
+func (m *Machine) PredictNCCL(op collectives.Op, asked int64, nodes int) (Prediction, error) {
+	return m.predictGroup(op, asked, nodes, ncclmodel.Group{})
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textio"
 	"busbw/worker/capture/ib"
@@ -22,9 +21,6 @@ import (
 
 // MaxBytes is the size limit of one capture.
 const MaxBytes = section.MaxBytes
-
-// CheckOutput is the ID of findings about the captured text itself rather than about the machine.
-const CheckOutput = findingid.Output
 
 // ErrNothing is returned for a capture that contains no recognized output.
 var ErrNothing = errors.New("no recognized output (busbw check --help lists the formats; " +

@@ -21,6 +21,7 @@ import (
 	"unsafe"
 
 	"busbw/collectives"
+	"busbw/reports/stats"
 )
 
 // Open loads the library at path, or searches for it if path is empty, and returns its name and version. The error is
@@ -150,7 +151,8 @@ func Join(ctx context.Context, n int, id ID, rank int, use Use, begin func() err
 		runtime.LockOSThread() // never unlocked, so that the thread and its context end with the goroutine
 		err := begin()
 		if err == nil {
-			r := C.nccl_init(&k.c, C.int(n), (*C.char)(unsafe.Pointer(&id[0])), C.int(rank), flag(use.Graphs), flag(use.RingOnly))
+			r := C.nccl_init(&k.c, C.int(n), (*C.char)(unsafe.Pointer(&id[0])), C.int(rank),
+				C.int(stats.Bit(use.Graphs)), C.int(stats.Bit(use.RingOnly)))
 			if r != C.NCCL_IN_PROGRESS {
 				err = resultError(what, r, nil)
 			}
@@ -169,13 +171,6 @@ func Join(ctx context.Context, n int, id ID, rank int, use Use, begin func() err
 		return nil, errors.Join(err, k.Abort())
 	}
 	return k, nil
-}
-
-func flag(on bool) C.int {
-	if on {
-		return 1
-	}
-	return 0
 }
 
 func (k *Comm) timeoutError(ctx context.Context, what string) error {

@@ -10,6 +10,8 @@ import (
 	"context"
 	"fmt"
 	"unsafe"
+
+	"busbw/reports/stats"
 )
 
 // CanAlloc reports whether the library supports Alloc, as it does since 2.19.
@@ -35,7 +37,7 @@ func (k *Comm) Register(ctx context.Context, p unsafe.Pointer, size int64, symme
 	defer k.leave()
 	handle := (*unsafe.Pointer)(C.calloc(1, C.size_t(unsafe.Sizeof(p)))) // C memory, because NCCL may write it after the call returns
 	defer C.free(unsafe.Pointer(handle))
-	way := flag(symmetric)
+	way := C.int(stats.Bit(symmetric))
 	what := fmt.Sprintf("rank %d of %d: register %d bytes", k.rank, k.n, size)
 	r := C.nccl_register(k.c, p, C.size_t(size), handle, way)
 	if r == C.NCCL_IN_PROGRESS {
