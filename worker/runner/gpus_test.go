@@ -130,9 +130,9 @@ func TestMemorySelection(t *testing.T) {
 		want         string // memory of the results, or "" for an error
 		text         string // in the facts or the error
 	}{
-		{"one a rank", "auto", []string{"FAKECUDA_DEVICES=2"}, "cuda", "GPU 1 (Fake GPU, 0000:28:00.0)"},
+		{"one a rank", "auto", []string{"FAKECUDA_DEVICES=2"}, "cuda", "all nodes: 2 × Fake GPU"},
 		{"too few", "auto", []string{"FAKECUDA_DEVICES=1"}, "host", "1 GPUs for 2 ranks"},
-		{"too few but wanted", "gpu", []string{"FAKECUDA_DEVICES=1"}, "cuda", "GPU 0"},
+		{"too few but wanted", "gpu", []string{"FAKECUDA_DEVICES=1"}, "cuda", "all nodes: 1 × Fake GPU"},
 		{"none", "auto", []string{"FAKECUDA_DEVICES=0"}, "host", ""},
 		{"none but wanted", "gpu", []string{"FAKECUDA_DEVICES=0"}, "", "--memory gpu: node 0 (n0)"},
 		{"no driver", "gpu", []string{"LD_LIBRARY_PATH=/nowhere"}, "", "no CUDA driver"},
