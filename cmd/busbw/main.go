@@ -72,7 +72,7 @@ func run(ctx context.Context, args []string) int {
 	root.SetArgs(getoptArgs(root, args))
 	out := ignoreBrokenPipe(os.Stdout)
 	root.SetOut(out)
-	root.SetErr(ignoreBrokenPipe(os.Stderr))
+	root.SetErr(messageOutput())
 	if len(args) > 0 && !strings.HasPrefix(args[0], "-") && !strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
 		// Otherwise cobra would parse the flags after an unknown command as flags of busbw itself.
 		if c, _, err := root.Find(args); err == nil && c == root {

@@ -164,7 +164,8 @@ func pairsText(out io.Writer, all []explained) error {
 			if len(l.Evidence) > 0 {
 				why = l.Evidence[0].Value
 			}
-			fmt.Fprintln(out, textfmt.Printable(fmt.Sprintf("%s  %s %s: %s", strings.ToUpper(string(l.Verdict)), l.Node, what, why)))
+			text := textfmt.Printable(fmt.Sprintf("%s  %s %s: %s", strings.ToUpper(string(l.Verdict)), l.Node, what, why))
+			fmt.Fprint(out, terminal.OnScreen(out).WrapLongLines(text+"\n"))
 		}
 		if err := cmp.Or(err, e.end.Write(out)); err != nil {
 			return err

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"golang.org/x/term"
+	"busbw/reports/terminal"
 )
 
 // pipeOutput is an output whose reader may exit early, as head does. Later writes are discarded, and the command
@@ -20,10 +20,18 @@ type pipeOutput struct {
 // ignoreBrokenPipe returns a writer for f that ignores a broken pipe. A terminal is returned as it is, so that progress bars
 // recognize it.
 func ignoreBrokenPipe(f *os.File) io.Writer {
-	if term.IsTerminal(int(f.Fd())) {
+	if terminal.IsTerminal(f) {
 		return f
 	}
 	return &pipeOutput{file: f}
+}
+
+// messageOutput returns the writer for progress, warnings and errors. In a file or pipe, each message stays on one line.
+func messageOutput() io.Writer {
+	if terminal.IsTerminal(os.Stderr) {
+		return terminal.Messages(os.Stderr)
+	}
+	return ignoreBrokenPipe(os.Stderr)
 }
 
 // isUnused reports whether w is a file or a pipe to which nothing was written.

@@ -15,6 +15,7 @@ import (
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 	"busbw/worker/nccl/tuner"
 )
@@ -70,7 +71,7 @@ func renderSweep(out io.Writer, s *measure.SweepResult, t *compare.Tuning, forma
 		return writeSweepPage(out, s, t)
 	}
 	if format == fmtutil.TableFormat && s.IsNativeOnGPUs() {
-		fmt.Fprintf(out, "note: %s\n\n", measure.NativeSweepNote)
+		fmt.Fprint(out, terminal.OnScreen(out).WrapLongLines("note: "+measure.NativeSweepNote+"\n\n"))
 	}
 	return t.Render(out, format)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -100,13 +99,13 @@ func exitCode(err error) int {
 	case errors.Is(err, errFound):
 		return exitFound
 	case errors.As(err, &usage), errors.As(err, new(measure.UsageError)):
-		fmt.Fprintln(os.Stderr, "busbw:", err)
+		fmt.Fprintln(messageOutput(), "busbw:", err)
 		return exitUsage
 	case errors.Is(err, context.Canceled): // the context of the interruption does not matter
-		fmt.Fprintln(os.Stderr, "busbw: interrupted")
+		fmt.Fprintln(messageOutput(), "busbw: interrupted")
 		return exitFail
 	default:
-		fmt.Fprintln(os.Stderr, "busbw:", err)
+		fmt.Fprintln(messageOutput(), "busbw:", err)
 		return exitFail
 	}
 }

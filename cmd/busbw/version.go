@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"runtime"
@@ -13,6 +14,7 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/rdma"
 	"busbw/reports/fmtutil"
+	"busbw/reports/terminal"
 	"busbw/worker/gpu"
 )
 
@@ -34,11 +36,10 @@ func versionCommand() *cobra.Command {
 					"kernels": reduce.ISAs()[0], "rdma": rdmaState(os.DirFS("/")), "gpus": gpuState(),
 				})
 			}
-			fmt.Fprintf(out, "busbw %s (%s, %s/%s)\n", version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
-			fmt.Fprintf(out, "reduction kernels: %s\n", reduce.ISAs()[0])
-			fmt.Fprintf(out, "RDMA: %s\n", rdmaState(os.DirFS("/")))
-			fmt.Fprintf(out, "GPUs: %s\n", gpuState())
-			return nil
+			text := fmt.Sprintf("busbw %s (%s, %s/%s)\nreduction kernels: %s\nRDMA: %s\nGPUs: %s\n",
+				version, runtime.Version(), runtime.GOOS, runtime.GOARCH, reduce.ISAs()[0], rdmaState(os.DirFS("/")), gpuState())
+			_, err := io.WriteString(out, terminal.OnScreen(out).WrapLongLines(text))
+			return err
 		},
 	}
 	formatFlag(cmd.Flags(), &format, tableOrJSON())

@@ -68,8 +68,8 @@ variables, duration and outcome.`,
 			}
 			return agent.Serve(cmd.Context(), agent.Options{
 				Secret: secret, Seeds: c.join, Bind: c.gossipAddr(cluster.GossipPort), Ports: c.ports(), Want: c.addressRules(), Ranks: ranks,
-				Name: name, Version: version, Log: logger(cmd.ErrOrStderr(), level), Out: cmd.ErrOrStderr(), Metrics: metrics,
-				TrustedDirs: dirs,
+				Name: name, Version: version, Out: cmd.ErrOrStderr(), Metrics: metrics, TrustedDirs: dirs,
+				Log: logger(ignoreBrokenPipe(os.Stderr), level), // a record stays on one line, also on a terminal
 			})
 		},
 	}

@@ -13,6 +13,7 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/straggler"
+	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
@@ -339,6 +340,9 @@ func WriteDevices(out io.Writer, results []record.Result, findings []record.Find
 			if r.InGPU() && r.Op == record.NICLoopback {
 				name[k] += " in GPU memory"
 			}
+			if k.lineGBps > 0 && r.Op == record.NICLoopback { // compute and storage NICs have a line each
+				name[k] += fmt.Sprintf(", line rate %s GB/s", textfmt.PreciseRate(k.lineGBps))
+			}
 			by[k] = []float64{}
 		}
 		if v := deviceGBps(r); v > 0 {
@@ -363,7 +367,7 @@ func WriteDevices(out io.Writer, results []record.Result, findings []record.Find
 	if b.Len() > 0 {
 		b.WriteByte('\n')
 	}
-	_, err := io.WriteString(out, b.String())
+	_, err := io.WriteString(out, terminal.OnScreen(out).WrapLongLines(b.String()))
 	return err
 }
 

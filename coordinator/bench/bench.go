@@ -209,5 +209,5 @@ func (b *Bench) chooseMemory(nodes []launch.OpenReply) (facts []string, err erro
 			}
 		}
 	}
-	return b.deviceLines("buffers in GPU memory", nodes, describeGPUs), nil
+	return b.deviceLines("buffers in GPU memory on", nodes, describeGPUs), nil
 }

@@ -12,7 +12,7 @@ import (
 // maxNodeGroups bounds the header lines about one kind of device.
 const maxNodeGroups = 8
 
-// deviceLines returns a header line for each distinct description of the nodes' devices: "TOPIC on NODES: DESCRIPTION".
+// deviceLines returns a header line for each distinct description of the nodes' devices: "TOPIC NODES: DESCRIPTION".
 // Nodes whose description is empty have none.
 func (b *Bench) deviceLines(topic string, nodes []launch.OpenReply, describe func(*launch.OpenReply) string) (lines []string) {
 	hosts := map[string][]string{}
@@ -32,10 +32,10 @@ func (b *Bench) deviceLines(topic string, nodes []launch.OpenReply, describe fun
 		if len(hosts[text]) < len(nodes) {
 			where = textfmt.Clean(textfmt.Hostlist(hosts[text]), 300)
 		}
-		lines = append(lines, fmt.Sprintf("%s on %s: %s", topic, where, text))
+		lines = append(lines, fmt.Sprintf("%s %s: %s", topic, where, text))
 	}
 	if more := len(texts) - maxNodeGroups; more > 0 {
-		lines = append(lines, fmt.Sprintf("%s on other nodes: %s not shown", topic, textfmt.Count(more, "variant")))
+		lines = append(lines, fmt.Sprintf("%s other nodes: %s not shown", topic, textfmt.Count(more, "variant")))
 	}
 	return lines
 }

@@ -66,7 +66,7 @@ func (b *Bench) useVerbs(nodes []launch.OpenReply) (facts []string) {
 	if b.req.OnNCCL() {
 		whose = " (busbw's own; NCCL selects its ports and GIDs itself)"
 	}
-	facts = b.deviceLines("link between nodes: verbs"+whose, nodes, describePorts)
+	facts = b.deviceLines("link between nodes: verbs"+whose+" on", nodes, describePorts)
 	for i, n := range nodes {
 		for _, r := range n.RDMA.Rails {
 			b.verbs.Rails = append(b.verbs.Rails, railLabel(r))
@@ -85,7 +85,7 @@ func (b *Bench) useVerbs(nodes []launch.OpenReply) (facts []string) {
 			}
 		}
 	}
-	facts = append(facts, b.deviceLines("idle data ports", nodes, describeIdlePorts)...)
+	facts = append(facts, b.deviceLines("idle data ports on", nodes, describeIdlePorts)...)
 	if b.bundles.note != "" {
 		b.notes = append(b.notes, b.bundles.note)
 	}

@@ -50,7 +50,8 @@ func WriteTable(w io.Writer, cables []Cable) error {
 	for _, c := range cables {
 		line(c.Row())
 	}
-	return terminal.WriteColumns(w, rows)
+	_, err := io.WriteString(w, terminal.OnScreen(w).Columns(rows, 3)) // node, device and port identify a cable
+	return err
 }
 
 // WriteCSV writes the map as CSV. It escapes cells that a spreadsheet would treat as formulas.

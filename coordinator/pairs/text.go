@@ -37,11 +37,15 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 		}
 		b.WriteByte('\n')
 	}
+	screen := terminal.OnScreen(w)
+	var top strings.Builder
+	top.WriteString(screen.WrapLongLines(b.String()))
 	for _, lv := range r.Levels {
 		for rail := range t.Rails {
-			t.writeMatrix(&b, lv, rail, color)
+			t.writeMatrix(&top, lv, rail, color)
 		}
 	}
+	b.Reset()
 	b.WriteByte('\n')
 	for i := range r.Culprits {
 		c := &r.Culprits[i]
@@ -105,7 +109,7 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 			fmt.Fprintf(&b, "  %s\n", p.Name)
 		}
 	}
-	_, err := io.WriteString(w, b.String())
+	_, err := io.WriteString(w, top.String()+screen.WrapLongLines(b.String()))
 	return err
 }
 

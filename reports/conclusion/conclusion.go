@@ -93,6 +93,9 @@ func (c *Conclusion) Rows() [][2]string {
 	return rows
 }
 
+// SpeedLines returns the parts of the speed line: one for each operation, and one for each threshold.
+func SpeedLines(speed string) []string { return strings.Split(speed, "; ") }
+
 // Write prints an empty line and then the rows, wrapped to the width of the terminal.
 func (c *Conclusion) Write(w io.Writer) error {
 	const labelWidth = len(ValidationLabel) + 2
@@ -102,8 +105,8 @@ func (c *Conclusion) Write(w io.Writer) error {
 	for i, row := range c.Rows() {
 		label := fmt.Sprintf("%-*s", labelWidth, row[0])
 		text := textfmt.SanitizeText(row[1])
-		if row[0] == NextLabel {
-			text = textfmt.Printable(row[1]) // a command must stay whole
+		if row[0] == NextLabel || row[0] == SpeedLabel {
+			text = textfmt.Printable(row[1]) // a command must stay whole, and no operation may be cut off
 		}
 		if i == 0 && c.Verdict == record.Pass {
 			text = term.Verdict(record.Pass, text)
@@ -111,7 +114,15 @@ func (c *Conclusion) Write(w io.Writer) error {
 		for _, word := range []string{"WRONG", "MISSED", "FAILED", "FAIL:", "INCOMPLETE:"} {
 			text = strings.Replace(text, word, term.Verdict(record.Fail, word), 1)
 		}
-		term.Wrap(&b, label, strings.Repeat(" ", labelWidth), text)
+		indent := strings.Repeat(" ", labelWidth)
+		if row[0] != SpeedLabel {
+			term.Wrap(&b, label, indent, text)
+			continue
+		}
+		for _, line := range SpeedLines(text) {
+			term.Wrap(&b, label, indent+"  ", line)
+			label = indent
+		}
 	}
 	_, err := w.Write(b.Bytes())
 	return err

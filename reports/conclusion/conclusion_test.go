@@ -39,11 +39,11 @@ func TestFromResults(t *testing.T) {
 		rows    []string
 	}{
 		{"nothing", nil, record.Unknown, []string{"nothing was measured"}},
-		{"right", []record.Result{small, intra, cross}, record.Pass, []string{"3 passed, 0 failed", "all_reduce 4 MiB: cross 2.00 GB/s, intra 4.00 GB/s, intra/cross ratio 2.00",
+		{"right", []record.Result{small, intra, cross}, record.Pass, []string{"3 passed, 0 failed", "all_reduce 4 MiB: cross 2.00, intra 4.00 GB/s, intra/cross 2.00",
 			"loopback stream, 2.50 GB/s: cross reaches 80 %"}},
 		{"small only", []record.Result{small}, record.Pass, []string{"1 passed, 0 failed", "all_reduce 8 B: cross 10.48 µs"}},
 		{"interrupted before the last scope", []record.Result{small, right(recordtest.Sample("global", "ring", 4, 8, recordtest.Times(20, 1e4)...)), alone, intra, cross},
-			record.Pass, []string{"5 passed, 0 failed", "all_reduce 4 MiB: cross 2.00 GB/s, intra 4.00 GB/s, intra/cross ratio 2.00", "loopback stream, 2.50 GB/s: cross reaches 80 %"}},
+			record.Pass, []string{"5 passed, 0 failed", "all_reduce 4 MiB: cross 2.00, intra 4.00 GB/s, intra/cross 2.00", "loopback stream, 2.50 GB/s: cross reaches 80 %"}},
 		{"wrong", []record.Result{intra, wrong}, record.Fail, []string{"FAILED: wrong data in 1 of 2 results, first in all_reduce 4 MiB cross tree",
 			"all_reduce 4 MiB: intra 4.00 GB/s", "run again with --scope intra, then with --scope cross, to find where data goes wrong"}},
 		{"wrong in another tool's log", []record.Result{others}, record.Fail, []string{"FAILED: wrong data in 1 of 1 result, first in all_reduce 4 MiB cross tree",
@@ -114,6 +114,24 @@ func TestSpeedHasEveryOperationAndStaging(t *testing.T) {
 	want := "all_reduce 1 GiB: cross 48.00 GB/s; broadcast 1 GiB: cross 48.00 GB/s (37 % staged through host memory)"
 	if c.Speed != want || !strings.HasSuffix(c.Limit, ": all_reduce cross reaches 97 %") {
 		t.Errorf("got %+v, want the speed %q", c, want)
+	}
+}
+
+func TestEachOperationHasOneSpeedLine(t *testing.T) {
+	t.Setenv("COLUMNS", "100")
+	ops := []string{"all_reduce", "broadcast", "reduce", "all_gather", "reduce_scatter", "alltoall", "gather", "scatter", "sendrecv"}
+	var results []record.Result
+	for _, op := range ops {
+		results = append(results, recordtest.Modify(recordtest.HGXH100(2).Run(record.NativeEngine), func(r *record.Result) { r.Op = op })...)
+	}
+	var out strings.Builder
+	c := FromResults(results)
+	err := c.Write(&out)
+	_, speed, _ := strings.Cut(out.String(), "\n"+SpeedLabel)
+	for i, line := range strings.Split(speed, "\n")[:len(ops)] {
+		if err != nil || strings.Fields(line)[0] != ops[i] || !strings.Contains(line, "intra/cross") {
+			t.Fatalf("%v; line %d is not all of %s:\n%s", err, i, ops[i], &out)
+		}
 	}
 }
 

@@ -266,6 +266,11 @@ func (h scopeResults) speeds() string {
 	for _, m := range h {
 		parts = append(parts, joinWords(h.label(m), speedText(m), slowestGroupText(m), stagingText(m)))
 	}
+	for i := 1; i < len(parts); i++ { // a series of bandwidths has its unit once, so that it fits a line
+		if strings.HasSuffix(parts[i], " GB/s") {
+			parts[i-1] = strings.TrimSuffix(parts[i-1], " GB/s")
+		}
+	}
 	return strings.Join(append(parts, h.ratios()...), ", ")
 }
 
@@ -310,7 +315,7 @@ func (h scopeResults) ratios() []string {
 			continue
 		}
 		if ratio := record.RatioText(h[i], cross); ratio != textfmt.None {
-			ratios = append(ratios, joinWords("intra/cross ratio", h.engineLabel(cross), record.SpellNoisy(ratio)))
+			ratios = append(ratios, joinWords("intra/cross", h.engineLabel(cross), record.SpellNoisy(ratio)))
 		}
 	}
 	return ratios

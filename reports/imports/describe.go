@@ -10,6 +10,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/imports/parser"
 	"busbw/reports/record"
+	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
@@ -68,7 +69,7 @@ func (t *Text) Describe(w io.Writer) error {
 			fmt.Fprintf(&b, "      %s\n", f.Remedy)
 		}
 	}
-	_, err := io.WriteString(w, printable(b.String()))
+	_, err := io.WriteString(w, terminal.OnScreen(w).WrapLongLines(printable(b.String())))
 	return err
 }
 

@@ -196,9 +196,9 @@ func pageRows(c *conclusion.Conclusion) [][2]string {
 	if c.Speed == "" || c.Verdict != record.Pass || !c.OK() || rows[0][0] != conclusion.ValidationLabel {
 		return rows
 	}
-	lead, _, _ := strings.Cut(c.Speed, "; ") // the first operation, which the limit is about
-	rows = slices.DeleteFunc(rows, func(r [2]string) bool { return r[0] == conclusion.LimitLabel || r[1] == lead })
-	return slices.Insert(rows, 0, [2]string{conclusion.SpeedLabel, strings.TrimSuffix(lead+"; "+c.Limit, "; ")})
+	speeds, rest := conclusion.SpeedLines(c.Speed), *c // the limit is about the first operation
+	rest.Speed, rest.Limit = strings.Join(speeds[1:], "; "), ""
+	return slices.Insert(rest.Rows(), 0, [2]string{conclusion.SpeedLabel, strings.TrimSuffix(speeds[0]+"; "+c.Limit, "; ")})
 }
 
 // headline returns the first of a conclusion's rows and the remaining ones.

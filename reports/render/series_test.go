@@ -70,7 +70,7 @@ func TestEachNamedAlgorithmIsShown(t *testing.T) {
 				continue
 			}
 			_, own, _ := strings.Cut(speed, "all_reduce 1 GiB "+name+": ")
-			if own, _, _ = strings.Cut(own, ";"); !strings.Contains(own, m.Scope+" "+textfmt.PreciseRate(bus)+" GB/s") {
+			if own, _, _ = strings.Cut(own, ";"); !strings.Contains(own, m.Scope+" "+textfmt.PreciseRate(bus)) {
 				t.Fatalf("%s is not in the speed line: %s", m.Name(), speed)
 			}
 			bar := m.Scope + " " + name + ": busbw " + textfmt.PreciseRate(bus)

@@ -146,7 +146,7 @@ func TestRatio(t *testing.T) {
 		expectText(t, format, flatten(render(t, format, results)), []string{want}, nil)
 	}
 	end := conclusion.FromResults(results)
-	expectText(t, "speed", end.Speed, []string{", intra/cross ratio 7.50"}, nil)
+	expectText(t, "speed", end.Speed, []string{", intra/cross 7.50"}, nil)
 	if want := "NIC line rate, 49.68 GB/s per rank: cross reaches 97 %"; end.Limit != want {
 		t.Errorf("limit %q, expected %q", end.Limit, want)
 	}
@@ -155,7 +155,7 @@ func TestRatio(t *testing.T) {
 func TestRatioOfNoisyResults(t *testing.T) {
 	results := recordtest.Modify(recordtest.HGXH100(2).Run(record.NativeEngine), func(r *record.Result) { r.Settled = r.Scope != record.CrossScope })
 	expectText(t, "table", string(render(t, fmtutil.TableFormat, results)), []string{"7.50?"}, nil)
-	expectText(t, "page", string(render(t, fmtutil.HTMLFormat, results)), []string{"= 7.50 (noisy)", "ratio 7.50 (noisy)"}, nil)
+	expectText(t, "page", string(render(t, fmtutil.HTMLFormat, results)), []string{"= 7.50 (noisy)", "intra/cross 7.50 (noisy)"}, nil)
 }
 
 func TestNoRatioWithoutBothScopes(t *testing.T) {
@@ -165,7 +165,7 @@ func TestNoRatioWithoutBothScopes(t *testing.T) {
 	wrong := slices.DeleteFunc(recordtest.HGXH100(2).Run(record.NativeEngine), func(r record.Result) bool { return r.Bytes != 1<<30 })
 	wrong[0].Wrong = new(int64(1))
 	for _, format := range []string{fmtutil.TableFormat, fmtutil.HTMLFormat} {
-		expectText(t, format, string(render(t, format, wrong)), nil, []string{"7.50", "intra/cross ratio"})
+		expectText(t, format, string(render(t, format, wrong)), nil, []string{"7.50", ", intra/cross "})
 	}
 }
 

@@ -72,7 +72,14 @@ func cutCommand(text string) (command, rest string) {
 	return strings.TrimRight(text[:len(text)-len(rest)], " "), rest
 }
 
-// unbreakable splits text where a line may end: between words, but not inside a command, which is there to be copied.
+// isUnit reports whether word is the unit of the number before it.
+func isUnit(number, word string) bool {
+	units := []string{"B", "KiB", "MiB", "GiB", "GB/s", "Gb/s", "GT/s", "ns", "µs", "us", "ms", "s", "min", "%"}
+	return strings.ContainsAny(number[max(len(number)-1, 0):], "0123456789") && slices.Contains(units, strings.TrimRight(word, ",;:.)"))
+}
+
+// unbreakable splits text where a line may end: between words, but not before a unit, nor inside a command, which is
+// there to be copied.
 func (l Terminal) unbreakable(text string) (parts []string) {
 	text = strings.TrimSpace(strings.Map(func(c rune) rune {
 		if unicode.IsSpace(c) {
@@ -87,6 +94,9 @@ func (l Terminal) unbreakable(text string) (parts []string) {
 			part = l.Text(part)
 		} else if !strings.Contains(part, "'") { // a quoted name must keep its letters in every locale
 			part = l.Text(part)
+		}
+		if last := len(parts) - 1; last >= 0 && isUnit(parts[last], part) {
+			parts, part = parts[:last], parts[last]+" "+part
 		}
 		parts, text = append(parts, part), rest
 	}

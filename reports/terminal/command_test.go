@@ -6,6 +6,18 @@ import (
 	"testing"
 )
 
+func TestANumberKeepsItsUnit(t *testing.T) {
+	for width := range 60 {
+		var b bytes.Buffer
+		Terminal{Width: width}.Wrap(&b, "", "", "at 1 GiB, the port reaches 21.0 GB/s (42 %) after 2.3 µs.")
+		for _, want := range []string{"1 GiB,", "21.0 GB/s", "(42 %)", "2.3 µs."} {
+			if !strings.Contains(b.String(), want) {
+				t.Fatalf("at %d columns, %s is broken:\n%s", width, want, &b)
+			}
+		}
+	}
+}
+
 func TestCommandsAreNotWrapped(t *testing.T) {
 	for _, c := range [][3]string{
 		{"", "busbw pairs --join 10.0.0.1 --secret-file '/my  keys/a, b; and (c)' --only 'it'\\''s in München'", ""},

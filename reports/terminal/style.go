@@ -33,7 +33,7 @@ func For(w io.Writer) Terminal {
 	if n, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil && n > 0 {
 		l.Width = n
 	}
-	if f, ok := w.(*os.File); ok {
+	if f, ok := w.(screen); ok {
 		if n, _, err := term.GetSize(int(f.Fd())); err == nil && n > 0 {
 			l.Width = n
 		}

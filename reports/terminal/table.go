@@ -223,27 +223,52 @@ func Draw(w io.Writer, heads []string, align string, rows [][]string) error {
 
 // WriteColumns writes rows in aligned columns, two spaces apart and without rules.
 func WriteColumns(w io.Writer, rows [][]string) error {
-	var widths []int
+	_, err := io.WriteString(w, OnScreen(w).Columns(rows, 1))
+	return err
+}
+
+// Columns aligns rows as WriteColumns does. Columns that do not fit follow in another block, which repeats the first keys
+// columns. A last column of text is wrapped instead, if it has half of the width.
+func (l Terminal) Columns(rows [][]string, keys int) string {
+	var widths []int // including the gap
 	for _, row := range rows {
 		for i, cell := range row {
 			if i == len(widths) {
 				widths = append(widths, 0)
 			}
-			widths[i] = max(widths[i], twwidth.Width(cell))
+			widths[i] = max(widths[i], Width(cell)+2)
 		}
+	}
+	end := min(keys+1, len(widths)) // of the first block
+	for end < len(widths) && sum(widths[:end+1])-2 <= l.Width {
+		end++
+	}
+	if end == len(widths)-1 && sum(widths[:end]) <= l.Width/2 {
+		end++
 	}
 	var b bytes.Buffer
+	var rest [][]string
 	for _, row := range rows {
-		for i, cell := range row {
-			if i < len(row)-1 {
-				cell = tw.PadRight(cell, " ", widths[i]+2)
+		shown, start, last := row[:min(end, len(row))], "", ""
+		for i, cell := range shown {
+			if i > 0 {
+				start += tw.PadRight(last, " ", widths[i-1])
 			}
-			b.WriteString(cell)
+			last = cell
 		}
-		b.WriteByte('\n')
+		if Width(start+last) > l.Width {
+			l.Wrap(&b, start, strings.Repeat(" ", Width(start)), last)
+		} else {
+			b.WriteString(start + last + "\n")
+		}
+		if len(row) > end {
+			rest = append(rest, slices.Concat(row[:keys], row[end:]))
+		}
 	}
-	_, err := w.Write(b.Bytes())
-	return err
+	if rest != nil {
+		b.WriteString("\n" + l.Columns(rest, keys))
+	}
+	return b.String()
 }
 
 // Table formats a table that fits the terminal. optional lists the columns that may be dropped, the last one first.

@@ -26,7 +26,7 @@ func Notice(w io.Writer, text string) {
 
 // IsTerminal reports whether w is a terminal.
 func IsTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
+	f, ok := w.(screen)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 

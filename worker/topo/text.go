@@ -17,7 +17,7 @@ import (
 
 // WriteText writes a node's topology as text.
 func WriteText(out io.Writer, t record.Topology) error {
-	w := &bytes.Buffer{}
+	w, screen := &bytes.Buffer{}, terminal.OnScreen(out)
 	fmt.Fprintf(w, "node %s: %s\n", t.Node, headline(t))
 	for _, why := range []string{t.NoGPUs, t.NoNICs} {
 		if why != "" {
@@ -34,12 +34,12 @@ func WriteText(out io.Writer, t record.Topology) error {
 		fmt.Fprintln(w, "  nothing to show: no GPU or NIC is visible on the PCI bus")
 	} else {
 		fmt.Fprintln(w)
-		writeMatrix(w, t)
+		w.WriteString(screen.Columns(matrixRows(t), 1))
 		writeLegend(w, t)
 	}
 	if len(t.GPUs) > 0 {
 		fmt.Fprintln(w)
-		writeGPUTable(w, t)
+		w.WriteString(screen.Columns(gpuRows(t), 1))
 	}
 	for i, s := range t.Shared {
 		if i == 0 {
@@ -59,12 +59,13 @@ func WriteText(out io.Writer, t record.Topology) error {
 // writeSanitized writes text with unprintable characters replaced, so that device names from a file or another
 // machine cannot control the terminal. It needs the whole text, because a fragment might end within a character.
 func writeSanitized(out io.Writer, text string) error {
-	_, err := io.WriteString(out, strings.Map(func(r rune) rune {
+	text = strings.Map(func(r rune) rune {
 		if r != '\n' && (r == utf8.RuneError || !unicode.IsPrint(r)) {
 			return '?'
 		}
 		return r
-	}, text))
+	}, text)
+	_, err := io.WriteString(out, terminal.OnScreen(out).WrapLongLines(text))
 	return err
 }
 
@@ -85,8 +86,8 @@ func headline(t record.Topology) string {
 	return gpus + ", " + textfmt.Count(len(t.NICs), kind)
 }
 
-// writeMatrix writes the matrix in the layout of nvidia-smi topo -m.
-func writeMatrix(w io.Writer, t record.Topology) {
+// matrixRows returns the matrix in the layout of nvidia-smi topo -m.
+func matrixRows(t record.Topology) [][]string {
 	ns := deviceNames(t)
 	rows := [][]string{slices.Concat([]string{""}, ns, []string{"CPUs", "NUMA"})}
 	for i, row := range t.Paths {
@@ -98,7 +99,7 @@ func writeMatrix(w io.Writer, t record.Topology) {
 		}
 		rows = append(rows, slices.Concat(ns[i:i+1], row, []string{orDash(cpus), formatOptional(numa)}))
 	}
-	terminal.WriteColumns(w, rows)
+	return rows
 }
 
 func orDash(s string) string {
@@ -150,7 +151,7 @@ func writeLegend(w io.Writer, t record.Topology) {
 	}
 }
 
-func writeGPUTable(w io.Writer, t record.Topology) {
+func gpuRows(t record.Topology) [][]string {
 	rows := [][]string{{"GPU", "model", "address", "PCIe (max)", "NVLinks up, per direction", "fabric", "NIC"}}
 	for i, g := range t.GPUs {
 		use := "—"
@@ -166,7 +167,7 @@ func writeGPUTable(w io.Writer, t record.Topology) {
 		}
 		rows = append(rows, []string{strconv.Itoa(i), g.Name, orDash(g.PCI), formatPCIe(g), formatNVLinks(g), state, use})
 	}
-	terminal.WriteColumns(w, rows)
+	return rows
 }
 
 // formatPCIe formats the current and the maximum link, which differ while a GPU is idle.

@@ -1,0 +1,50 @@
+package terminal
+
+import (
+	"bytes"
+	"io"
+	"math"
+	"os"
+	"strings"
+)
+
+// screen is an output that may be a terminal.
+type screen interface{ Fd() uintptr }
+
+// Messages returns a writer for the messages to a terminal. It wraps lines that the terminal would break inside a word.
+func Messages(f *os.File) io.Writer { return messages{f} }
+
+type messages struct{ file *os.File }
+
+func (m messages) Fd() uintptr { return m.file.Fd() }
+
+func (m messages) Write(text []byte) (int, error) {
+	if _, err := m.file.WriteString(For(m).WrapLongLines(string(text))); err != nil {
+		return 0, err
+	}
+	return len(text), nil
+}
+
+// OnScreen is For, but a file or a pipe has no limit on its width.
+func OnScreen(w io.Writer) Terminal {
+	l := For(w)
+	if !IsTerminal(w) {
+		l.Width = math.MaxInt
+	}
+	return l
+}
+
+// WrapLongLines leaves alone the lines that fit, and an unfinished one such as a progress bar.
+func (l Terminal) WrapLongLines(text string) string {
+	var b bytes.Buffer
+	for line := range strings.Lines(text) {
+		content, finished := strings.CutSuffix(line, "\n")
+		if !finished || Width(content) <= l.Width {
+			b.WriteString(line)
+			continue
+		}
+		indent := content[:len(content)-len(strings.TrimLeft(content, " "))]
+		l.Wrap(&b, indent, indent+"  ", content)
+	}
+	return b.String()
+}
