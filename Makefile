@@ -218,7 +218,7 @@ test-histories: ## the rules for verdicts, on SEEDS random histories of each com
 	go test -count=1 -timeout 0 -run '^TestHistories' ./coordinator/measure -first-seed $(FIRST_SEED) -seeds $(SEEDS)
 
 # One node of four is killed, stopped, cut off or loses packets during a run, in network namespaces, as root: the times in docs/worker.md.
-# Then workers and commands are killed and stopped during accept, pairs, sweep, watch and run --repeat, on loopback.
+# Then workers and commands are killed and stopped during accept, pairs, sweep, watch and run --soak, on loopback.
 .PHONY: faults
 faults: build ## what happens when a node fails during a command (root)
 	$(NORMAL_BUILD) go test -count=1 -timeout 5m -v -run 'TestFaultMatrix|TestLossyNode|TestPairsFindATinyLink' $(E2E)

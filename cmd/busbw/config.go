@@ -104,7 +104,7 @@ func (c *clusterFlags) applyEnvAndConfig(fl *pflag.FlagSet) error {
 		return nil
 	}
 	c.from = map[string]string{}
-	fromFile := fl.Changed("from") && fl.Lookup("file") == nil // busbw map uses both --from and a cluster
+	fromFile := fl.Changed("from") && fl.Name() != "map" // busbw map uses both --from and a cluster
 	other := !fl.Changed("join") && (fl.Changed("local") || fl.Changed("root") || fromFile)
 	path, file := cmp.Or(c.config, os.Getenv("BUSBW_CONFIG")), map[string]string{}
 	if !other {

@@ -152,10 +152,11 @@ func listCommands(commands []*cobra.Command) string {
 
 // keepFormerName lets a flag be given by the name that it had in a release. Help does not show that name.
 func keepFormerName(fl *pflag.FlagSet, former, name string) {
-	fl.SetNormalizeFunc(func(_ *pflag.FlagSet, given string) pflag.NormalizedName {
+	others := fl.GetNormalizeFunc()
+	fl.SetNormalizeFunc(func(fl *pflag.FlagSet, given string) pflag.NormalizedName {
 		if given == former {
 			given = name
 		}
-		return pflag.NormalizedName(given)
+		return others(fl, given)
 	})
 }

@@ -42,7 +42,7 @@ func TestRunHelp(t *testing.T) {
 	}
 	runCommand().Flags().VisitAll(func(f *pflag.Flag) {
 		entry := regexp.MustCompile(`(?m)^  (-\w,|   ) --` + f.Name + ` `)
-		if n := len(entry.FindAllString(out, -1)); n != 1 {
+		if n := len(entry.FindAllString(out, -1)); n != 1 && !f.Hidden {
 			t.Errorf("--%s is listed %d times", f.Name, n)
 		}
 	})
@@ -93,9 +93,10 @@ func TestHelpOfEveryCommand(t *testing.T) {
 }
 
 func TestFormerFlagNames(t *testing.T) {
-	for _, c := range [][3]string{{"accept", "out", "output"}, {"watch", "history", "output"}, {"link", "size", "bytes"}} {
+	for _, c := range [][3]string{{"accept", "out", "output"}, {"watch", "history", "output"}, {"link", "size", "bytes"},
+		{"link", "duration", "time"}, {"run", "repeat", "soak"}, {"watch", "for", "soak"}, {"map", "file", "output"}, {"man", "dir", "output"}} {
 		cmd, _, _ := rootCommand().Find(c[:1])
-		if err := cmd.ParseFlags([]string{"--" + c[1], "1M"}); err != nil || !cmd.Flags().Changed(c[2]) {
+		if err := cmd.ParseFlags([]string{"--" + c[1], "0"}); err != nil || !cmd.Flags().Changed(c[2]) {
 			t.Errorf("%s --%s does not set --%s: %v", c[0], c[1], c[2], err)
 		}
 	}

@@ -81,7 +81,8 @@ Exit status: 0 success, 1 error, 2 usage error, 3 --min was missed.`,
 	fl.IntVarP(&f.Depth, "tx-depth", "t", 128, "outstanding messages per queue pair")
 	fl.BoolVarP(&f.both, "bidirectional", "b", false, "send in both directions at once in bandwidth tests")
 	fl.IntVarP(&f.count, "iters", "n", 0, "messages per round (0: automatic)")
-	fl.DurationVarP(&f.duration, "duration", "D", time.Second/2, "time per size; the time of every round or message is stored")
+	fl.DurationVarP(&f.duration, "time", "D", time.Second/2, "time per size; the time of every round or message is stored")
+	keepFormerName(fl, "duration", "time") // as in perftest
 	f.local = "2x1"
 	f.cluster.add(cmd)
 	f.addWaitFlags(fl)

@@ -20,7 +20,7 @@ func manCommand() *cobra.Command {
 		Long: `Print the manual page of busbw, or of one of its commands, for man(1). Packages and
 make install include the pages.`,
 		Example: `  busbw man run | man -l -
-  busbw man --dir /usr/local/share/man/man1    # all pages`,
+  busbw man --output /usr/local/share/man/man1 # all pages`,
 		Args: commandArgs,
 		ValidArgsFunction: func(cmd *cobra.Command, _ []string, _ string) (names []string, _ cobra.ShellCompDirective) {
 			for _, c := range cmd.Root().Commands() {
@@ -42,7 +42,8 @@ make install include the pages.`,
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "write all pages to this directory")
+	cmd.Flags().StringVar(&dir, "output", "", "write all pages to this directory")
+	keepFormerName(cmd.Flags(), "dir", "output")
 	return cmd
 }
 

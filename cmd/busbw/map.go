@@ -64,7 +64,7 @@ PCI addresses and GPUs. The output of mlxlink -m or ethtool -m adds cable type, 
 number. Miswired cables are reported: swapped rails, and a rail on a different leaf switch than on
 similar nodes.
 
-The map is saved in ` + cableMap + ` (--file). The next run reports what has changed, and how to measure
+The map is saved in ` + cableMap + ` (--output). The next run reports what has changed, and how to measure
 only those nodes again. busbw pairs and accept read the leaf switches from it when they run in the
 same directory.
 
@@ -85,7 +85,8 @@ The exit status is 3 if a cable is miswired, missing or slower than most of its 
 	fl := cmd.Flags()
 	fl.StringSliceVar(&f.from, "from", nil,
 		"files or directories with output of ibnetdiscover, iblinkinfo, lldpctl, show lldp, mlxlink -m, ethtool -m")
-	fl.StringVar(&f.file, "file", cableMap, "the map to compare with and overwrite; the previous one is kept as FILE.old")
+	fl.StringVar(&f.file, "output", cableMap, "the map to compare with and overwrite; the previous one is kept as FILE.old")
+	keepFormerName(fl, "file", "output")
 	formatFlag(fl, &f.format, mapFormats().Names())
 	f.cluster.add(cmd)
 	return cmd
@@ -168,18 +169,18 @@ func (f *mapFlags) save(now []cables.Cable, errs io.Writer) (changes []cables.Ch
 	default:
 		before, err := cables.ParseCSV(text, f.file)
 		if err != nil {
-			return nil, fmt.Errorf("%w; use --file to store the map elsewhere", err)
+			return nil, fmt.Errorf("%w; use --output to store the map elsewhere", err)
 		}
 		changes = cables.Diff(before, now)
 		if len(changes) == 0 {
 			return nil, nil
 		}
 		if err := atomicfile.Replace(f.file+".old", func(w io.Writer) error { return copyFile(w, f.file) }); err != nil {
-			return nil, fmt.Errorf("%w; use --file to store the map elsewhere", err)
+			return nil, fmt.Errorf("%w; use --output to store the map elsewhere", err)
 		}
 	}
 	if err := atomicfile.Replace(f.file, func(w io.Writer) error { return cables.WriteCSV(w, now) }); err != nil {
-		return nil, fmt.Errorf("%w; use --file to store the map elsewhere", err)
+		return nil, fmt.Errorf("%w; use --output to store the map elsewhere", err)
 	}
 	return changes, nil
 }

@@ -29,7 +29,7 @@ For a busy worker, show the command, its owner and its start time.
 Exit status: 0 success, 1 error or incompatible releases (which busbw run also
 refuses), 2 usage error, 3 a member cannot be used.`,
 		Example: `  busbw members --join 10.0.0.1 --secret-file key
-  busbw members --join 10.0.0.1 --secret-file key --json`,
+  busbw members --join 10.0.0.1 --secret-file key --format json`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := checkFormat(format, []string{fmtutil.TableFormat, fmtutil.JSONFormat}); err != nil {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -73,7 +74,7 @@ func profileList() *cobra.Command {
 				all = append(all, listedProfile{n, len(p.Limits), p.Title})
 				rows = append(rows, []string{n, strconv.Itoa(len(p.Limits)), p.Title})
 			}
-			if format == jsonFormat {
+			if format == fmtutil.JSONFormat {
 				return fmtutil.WriteJSON(cmd.OutOrStdout(), all)
 			}
 			return terminal.WriteColumns(cmd.OutOrStdout(), rows)
@@ -83,10 +84,11 @@ func profileList() *cobra.Command {
 	return cmd
 }
 
-const profileJSONUsage = "print JSON with the same keys; --profile reads it too"
+// profileFormats have the same keys, and --profile reads both.
+func profileFormats() []string { return []string{"yaml", fmtutil.JSONFormat} }
 
 func profileShow() *cobra.Command {
-	var asJSON bool
+	var format string
 	cmd := &cobra.Command{
 		Use: "show NAME|FILE", Short: "Show a profile as YAML", Example: "  busbw profile show hgx-a100-hdr",
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -101,11 +103,11 @@ func profileShow() *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			p, err := readProfile(args[0])
-			if err != nil {
+			if err = cmp.Or(checkFormat(format, profileFormats()), err); err != nil {
 				return usageError{err}
 			}
-			if asJSON {
-				return writeProfile(cmd.OutOrStdout(), p, true)
+			if format == fmtutil.JSONFormat {
+				return writeProfile(cmd.OutOrStdout(), p, format)
 			}
 			text, err := accept.Text(args[0]) // with its comments
 			if err != nil {
@@ -118,16 +120,16 @@ func profileShow() *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, profileJSONUsage)
+	formatFlag(cmd.Flags(), &format, profileFormats())
 	return cmd
 }
 
-func writeProfile(out io.Writer, p *accept.Profile, asJSON bool) error {
+func writeProfile(out io.Writer, p *accept.Profile, format string) error {
 	text, err := p.YAML()
 	if err != nil {
 		return err
 	}
-	if !asJSON {
+	if format != fmtutil.JSONFormat {
 		_, err = out.Write(text)
 		return err
 	}
@@ -154,7 +156,7 @@ func readProfile(name string) (*accept.Profile, error) {
 }
 
 func profileLearn() *cobra.Command {
-	name, margin, asJSON := "", 0.0, false
+	name, margin, format := "", 0.0, ""
 	cmd := &cobra.Command{
 		Use: "learn FILE…", Short: "Derive a profile from the results of healthy nodes",
 		Long: `Derive a profile from the results of busbw run, pairs or accept on healthy nodes.
@@ -170,6 +172,9 @@ passed, cause a warning.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := checkFormat(format, profileFormats()); err != nil {
+				return err
+			}
 			if !(margin >= 0 && margin < 1) {
 				return usageError{fmt.Errorf("--margin %g: expected a fraction of the median, 0 to 0.99, for example 0.1", margin)}
 			}
@@ -190,12 +195,12 @@ passed, cause a warning.`,
 				warnings = append(warnings, acceptanceWarnings(a)...)
 			}
 			warn(cmd.ErrOrStderr(), warnings)
-			return writeProfile(cmd.OutOrStdout(), p, asJSON)
+			return writeProfile(cmd.OutOrStdout(), p, format)
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "learned", "name of the profile, without spaces")
 	cmd.Flags().Float64Var(&margin, "margin", accept.Margin, "minimum distance of each limit below the median: 0.05 is 5 %")
-	cmd.Flags().BoolVar(&asJSON, "json", false, profileJSONUsage)
+	formatFlag(cmd.Flags(), &format, profileFormats())
 	return cmd
 }
 

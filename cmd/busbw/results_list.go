@@ -13,11 +13,8 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// jsonFormat is the format that --json selects.
-const jsonFormat = "json"
-
 // tableOrJSON returns the formats of a command that has no others.
-func tableOrJSON() []string { return []string{fmtutil.TableFormat, jsonFormat} }
+func tableOrJSON() []string { return []string{fmtutil.TableFormat, fmtutil.JSONFormat} }
 
 // resultsListing is what one directory holds. Names are relative to it.
 type resultsListing struct {
@@ -79,7 +76,7 @@ func listResults(out io.Writer, format string, dirs ...string) error {
 			"busbw run writes to results/ and busbw accept to %s/; use --dir for another directory",
 			strings.Join(dirs, ", "), acceptances)
 	}
-	if format == jsonFormat {
+	if format == fmtutil.JSONFormat {
 		return fmtutil.WriteJSON(out, listings)
 	}
 	for _, l := range listings {

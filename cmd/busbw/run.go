@@ -43,7 +43,7 @@ func (f *runFlags) newCommand() *cobra.Command {
     srun --ntasks-per-node=1 --cpu-bind=none --propagate=NONE busbw run --secret-file key
   busbw run --local 1x4 --op all_reduce --algo ring,tree -b 8 -e 1G -f 2
   busbw run --join 10.0.0.1 --nodes 16 --secret-file key --scope intra,cross
-  busbw run --join 10.0.0.1 --secret-file key --sizes 8,256M --repeat 24h
+  busbw run --join 10.0.0.1 --secret-file key --sizes 8,256M --soak 24h
   busbw run --op broadcast -d bfloat16 -n 100 -w 20 --format nccl`,
 		Args: noArgs,
 		RunE: f.run,
@@ -57,8 +57,9 @@ func (f *runFlags) newCommand() *cobra.Command {
 	fl.StringSliceVar(&f.register, "register", []string{launch.RegisterNone},
 		"how buffers are registered with NCCL: "+strings.Join(launch.RegisterModes(), ", ")+" (-R 0, 1, 2)")
 	fl.IntVar(&f.Launches, "launches", 1, "number of times to start all ranks afresh; each launch is one independent sample")
-	fl.DurationVar(&f.Repeat, "repeat", 0,
+	fl.DurationVar(&f.Repeat, "soak", 0,
 		"repeat for this long (for example 24h) and report what slowed down, when, and what changed with it")
+	keepFormerName(fl, "repeat", "soak")
 	f.addNodeFlags(cmd, "2x2")
 	f.addWaitFlags(fl)
 	formatFlag(fl, &f.format, render.Formats())
@@ -92,7 +93,7 @@ the run's header shows which, and why. Without --join, the nodes are processes o
 NCCL variables such as NCCL_ALGO and NCCL_IB_HCA apply: see busbw help nccl-variables.
 
 Exit status: 0 success, 1 error, 2 usage error, 3 validation failed, --min or a limit of --profile
-was missed, or with --repeat something got slower or failed.`,
+was missed, or with --soak something got slower or failed.`,
 	}
 }
 
@@ -149,7 +150,7 @@ func (f *runFlags) valid() error {
 		return fmt.Errorf("--launches %d: expected 1 to %d", f.Launches, maxLaunches)
 	}
 	if f.Repeat < 0 || f.Repeat > 0 && f.Launches > 1 {
-		return fmt.Errorf("--repeat %s: expected a duration such as 24h, without --launches (failed launches are restarted anyway)",
+		return fmt.Errorf("--soak %s: expected a duration such as 24h, without --launches (failed launches are restarted anyway)",
 			f.Repeat)
 	}
 	return f.checkPlacement(f.Request)

@@ -29,8 +29,8 @@ func (f *runFlags) applyOutputFlags(fl *pflag.FlagSet) error {
 	}
 	switch {
 	case f.cycles == 1:
-	case fl.Changed("launches") || fl.Changed("repeat"):
-		return fmt.Errorf("-N %d repeats the run: omit --launches and --repeat", f.cycles)
+	case fl.Changed("launches") || fl.Changed("soak"):
+		return fmt.Errorf("-N %d repeats the run: omit --launches and --soak", f.cycles)
 	case f.cycles == 0:
 		f.Repeat = measure.Forever
 	default:

@@ -49,14 +49,15 @@ func flagError(c *cobra.Command, err error) error {
 	return usageError{fmt.Errorf("%w; see %s --help", err, c.CommandPath())}
 }
 
-// formatFlag registers --format, and --json as short for --format json.
+// formatFlag registers --format, whose default is the first of formats. --json is a released name for --format json.
 func formatFlag(fl *pflag.FlagSet, format *string, formats []string) {
-	fl.StringVar(format, "format", fmtutil.TableFormat, "one of "+strings.Join(formats, ", "))
+	fl.StringVar(format, "format", formats[0], "one of "+strings.Join(formats, ", "))
 	setValues(fl, "format", formats)
 	fl.BoolFunc("json", "the same as --format json", func(string) error {
-		*format = "json"
+		*format = fmtutil.JSONFormat
 		return nil
 	})
+	fl.Lookup("json").Hidden = true
 }
 
 // algorithmsHelp lists the algorithms, one operation per line.

@@ -26,7 +26,7 @@ type watchFlags struct {
 	format string
 }
 
-// watchReport is the output of busbw watch --json.
+// watchReport is the output of busbw watch --format json.
 type watchReport struct {
 	Conclusion conclusion.Conclusion `json:"conclusion"`
 	drift.Report
@@ -49,7 +49,7 @@ busbw pairs --from reads it too.
 Exit status: 0 no slowdown, or too few rounds to tell; 1 error; 2 usage error; 3 a slowdown, a
 failed test or a missing node, also earlier in the history.`,
 		Example: `  busbw watch --join 10.0.0.1 --secret-file key
-  busbw watch --join 10.0.0.1 --secret-file key --for 10m
+  busbw watch --join 10.0.0.1 --secret-file key --soak 10m
   busbw watch --from watch.jsonl.zst`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -80,8 +80,9 @@ failed test or a missing node, also earlier in the history.`,
 	}
 	fl := cmd.Flags()
 	fl.SortFlags = false
-	fl.StringVar(&f.from, "from", "", "judge this history, or the results of busbw run --repeat, instead of measuring")
-	fl.DurationVar(&f.Length, "for", 0, "stop after this time (0: at Ctrl-C)")
+	fl.StringVar(&f.from, "from", "", "judge this history, or the results of busbw run --soak, instead of measuring")
+	fl.DurationVar(&f.Length, "soak", 0, "keep testing for this long (0: until Ctrl-C)")
+	keepFormerName(fl, "for", "soak")
 	fl.Float64Var(&f.Share, "share", 1, "maximum percentage of the time that a node's links carry tests")
 	fl.DurationVar(&f.Every, "every", 30*time.Second, "minimum time between tests")
 	fl.StringVar(&f.History, "output", "watch.jsonl.zst", "history file, which the next busbw watch continues")
@@ -100,7 +101,7 @@ func (f *watchFlags) check() error {
 	case !(f.Share > 0 && f.Share <= 100):
 		return fmt.Errorf("--share %g: expected a percentage above 0 and up to 100", f.Share)
 	case f.Every <= 0 || f.Length < 0:
-		return fmt.Errorf("--every must be positive, and --for must not be negative")
+		return fmt.Errorf("--every must be positive, and --soak must not be negative")
 	case f.Bytes < 64<<10 || f.Bytes > 1<<30:
 		return fmt.Errorf("--bytes %s: expected 64K to 1G (smaller sizes measure latency)", (*size)(&f.Bytes))
 	case f.from != "" && f.cluster.join != nil:
@@ -121,7 +122,7 @@ func (f *watchFlags) conclude(out io.Writer, log *drift.Log, end error) error {
 	changes := concludeTime(&c, r)
 	markEnd(&c, end)
 	var err error
-	if f.format == jsonFormat {
+	if f.format == fmtutil.JSONFormat {
 		err = fmtutil.WriteJSON(out, watchReport{c, *r})
 	} else {
 		changes.write(out)

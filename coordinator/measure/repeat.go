@@ -16,7 +16,7 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// repeater measures the cases of a run in rounds (--repeat). With three or more nodes, each round ends with a short
+// repeater measures the cases of a run in rounds (--soak). With three or more nodes, each round ends with a short
 // pair test with rotating partners, which locates the slow node when the collectives slow down.
 type repeater struct {
 	recorder

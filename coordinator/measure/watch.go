@@ -276,8 +276,8 @@ func (o WatchOptions) tooShort(nodes, earlier int, interval time.Duration) strin
 	if interval > o.Every {
 		flag = "raise --share"
 	}
-	return fmt.Sprintf("--for %s is too short for a verdict: it allows %s, and %d are needed to detect a slowdown of any of %s; "+
-		"use --for %s or more, or %s", o.Length, textfmt.Count(rounds, "round"), missing, textfmt.Count(nodes, "node"),
+	return fmt.Sprintf("--soak %s is too short for a verdict: it allows %s, and %d are needed to detect a slowdown of any of %s; "+
+		"use --soak %s or more, or %s", o.Length, textfmt.Count(rounds, "round"), missing, textfmt.Count(nodes, "node"),
 		(time.Duration(missing)*interval + time.Second - 1).Truncate(time.Second), flag)
 }
 

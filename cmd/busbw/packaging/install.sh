@@ -23,7 +23,7 @@ put() { # put MODE FILE DESTINATION
   mkdir -p "$(dirname "$3")"
   install -m "$1" "$2" "$3"
 }
-"$pages" man --dir "$work"
+"$pages" man --output "$work"
 gzip -9n "$work"/*.1
 for shell in bash zsh fish; do
   "$pages" completion $shell >"$work/$shell"
