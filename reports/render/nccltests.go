@@ -1,10 +1,8 @@
 package render
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"slices"
@@ -14,19 +12,8 @@ import (
 	"busbw/collectives"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
-	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
-
-// This file writes the output format of nccl-tests 2.17.3 and later, so that existing log parsers work: the same
-// lines, widths and words, with 13 columns per row.
-//
-// Parsers search for "bandwidth", "FAILED", "out-of-place" and "Out of bounds values". These appear only where
-// nccl-tests prints them. The exception is a failed size, which prints FAILED because nccl-tests would have
-// aborted.
-//
-// N/A marks a placement that was not measured, and the #wrong of an unchecked size. A single rank and wrong data
-// get the numbers that nccl-tests prints for them; with wrong data, the footer has FAILED.
 
 // placementPair holds the out-of-place and in-place halves of a row. A half that was not measured is nil.
 type placementPair struct{ out, in *record.Measurement }
@@ -67,20 +54,6 @@ func NCCLTests(results []record.Result, o NCCLTestsOptions) (tests []NCCLTest) {
 		return scopeWidthOrder(a.measurements[0].Scope) - scopeWidthOrder(b.measurements[0].Scope)
 	})
 	return tests
-}
-
-// WriteNCCLTests writes the format "nccl": one block of text for each test.
-func WriteNCCLTests(w io.Writer, results []record.Result, o NCCLTestsOptions) error {
-	var b bytes.Buffer
-	for _, t := range NCCLTests(results, o) {
-		t.writeText(&b)
-	}
-	_, err := w.Write(b.Bytes())
-	return err
-}
-
-func writeNCCLTests(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) error {
-	return WriteNCCLTests(b, results, NCCLTestsOptions{})
 }
 
 // scopeWidthOrder orders scopes from widest to narrowest. Imports without a scope come first.
@@ -207,90 +180,6 @@ func (t NCCLTest) origin() string {
 		groupsText(&m.Result), m.Timing())
 }
 
-func (t NCCLTest) writeText(b *bytes.Buffer) {
-	m, sizes := t.typical(), t.sizes()
-	fmt.Fprintf(b, "# Collective test starting: %s\n", t.title())
-	fmt.Fprintf(b, "# nThread 1 nGpus 1 minBytes %d maxBytes %d step: %s "+
-		"warmup iters: %d iters: %d agg iters: %d validation: %d graph: %d unalign: %d\n",
-		sizes[0], sizes[len(sizes)-1], stepText(sizes), m.Warmup, m.Iterations(), max(m.Aggregate, 1),
-		validationIterations(t.measurements), m.GraphLaunches, m.Unalign)
-	fmt.Fprintln(b, t.origin())
-	fmt.Fprint(b, "#\n# Using devices\n")
-	writeDevices(b, m)
-	t.writeColumnHeadings(b)
-	rows := t.timedRows()
-	for _, h := range rows {
-		m := h.either()
-		redop, root := redopAndRoot(m)
-		fmt.Fprintf(b, "%12d  %12d  %8s  %6s  %6s", m.Bytes, m.Count, textfmt.SanitizeCell(m.Dtype), redop, root)
-		b.WriteString(placementColumns(h.out) + t.iterationColumns(h.out) + placementColumns(h.in) + t.iterationColumns(h.in))
-		if t.options.Timestamps {
-			fmt.Fprintf(b, "%21s", timestamp(cmp.Or(h.in, h.out).Ended))
-		}
-		b.WriteByte('\n')
-	}
-	if len(rows) > 0 {
-		last := rows[len(rows)-1].either()
-		if g, ok := last.SlowestGroup(); ok {
-			fmt.Fprintf(b, "# split %s: slowest at %s: %s\n", last.SplitRule(), bytesText(&last.Result), last.GroupName(g))
-		}
-	}
-	wrong, meanBusbw := t.totals()
-	verdict, mean := "OK", "nan"
-	if wrong > 0 {
-		verdict = "FAILED"
-	}
-	if meanBusbw != nil {
-		mean = fmt.Sprintf("%.6g", *meanBusbw)
-	}
-	fmt.Fprintf(b, "# Out of bounds values : %d %s\n# Avg bus bandwidth    : %s \n", wrong, verdict, mean)
-	fmt.Fprintf(b, "#\n# Collective test concluded: %s\n#\n", t.title())
-	for _, text := range t.failures() {
-		fmt.Fprintf(b, "# error: %s\n", text)
-	}
-	b.WriteByte('\n')
-}
-
-func (t NCCLTest) writeColumnHeadings(b *bytes.Buffer) {
-	timeLabel := "time"
-	if hasCPUTime(t.typical()) {
-		timeLabel = "cputime"
-	}
-	places := "                   out-of-place                       in-place          "
-	names := fmt.Sprintf(placementFormat, timeLabel, "algbw", "busbw", "#wrong")
-	units := fmt.Sprintf(placementFormat, "(us)", "(GB/s)", "(GB/s)", "")
-	if t.options.PerIteration {
-		places = "                      out-of-place (+ per-iteration)                                in-place (+ per-iteration)"
-		names += fmt.Sprintf(iterationFormat, "i_min", "i_max", "i_p99", "i_cv%")
-		units += fmt.Sprintf(iterationFormat, "(us)", "(us)", "(us)", "(%)")
-	}
-	stampName, stampUnit := "", ""
-	if t.options.Timestamps {
-		stampName, stampUnit = fmt.Sprintf("%19s", "timestamp"), "  %Y-%m-%d %H:%M:%S"
-	}
-	const heads = "# %10s  %12s  %8s  %6s  %6s%s%[6]s %s\n"
-	fmt.Fprintf(b, "#\n#%43s%s\n", "", places)
-	fmt.Fprintf(b, heads, "size", "count", "type", "redop", "root", names, stampName)
-	fmt.Fprintf(b, heads, "(B)", "(elements)", "", "", "", units, stampUnit)
-}
-
-// Formats of the columns of one placement, and of those that -I adds.
-const (
-	placementFormat = "  %7s  %6s  %6s  %6s"
-	iterationFormat = "  %7s  %7s  %7s  %7s"
-)
-
-// iterationColumns formats the columns of -I, or returns "" without it.
-func (t NCCLTest) iterationColumns(m *record.Measurement) string {
-	switch s := t.iterationStats(m); {
-	case s != nil:
-		return fmt.Sprintf(iterationFormat, fitWidth(s.Min, 7), fitWidth(s.Max, 7), fitWidth(s.P99, 7), fitWidth(s.CV, 7))
-	case t.options.PerIteration:
-		return fmt.Sprintf(iterationFormat, "N/A", "N/A", "N/A", "N/A")
-	}
-	return ""
-}
-
 // pairPlacements joins the out-of-place and in-place measurements of each size, sorted by size. A second
 // measurement of the same size and placement gets its own row: auto may choose differently in each launch.
 func pairPlacements(measurements []*record.Measurement) []placementPair {
@@ -366,57 +255,11 @@ func ncclBandwidths(m *record.Measurement) (alg, bus *float64) {
 	if err != nil {
 		return alg, nil
 	}
-	factor, many := op.BusFactor(m.Ranks)
+	b, many := op.Busbw(m.Ranks, m.Bytes, m.Stats.Median)
 	if !many && (op == collectives.Broadcast || op == collectives.Reduce || op == collectives.SendRecv) {
-		factor = 1
+		return alg, alg
 	}
-	return alg, new(*alg * factor)
-}
-
-// placementColumns formats the columns time, algbw, busbw and #wrong.
-func placementColumns(m *record.Measurement) string {
-	us, alg, bus, wrong := "N/A", "N/A", "N/A", "N/A"
-	if m != nil && m.Timed {
-		us = fitWidth(m.Stats.Median*1e6, 7)
-		if hasCPUTime(m) {
-			us = fitWidth(*m.CPUSeconds*1e6, 7)
-		}
-		a, b := ncclBandwidths(m)
-		if a != nil {
-			alg = fitWidth(*a, 6)
-		}
-		if b != nil {
-			bus = fitWidth(*b, 6)
-		}
-		if m.Wrong != nil {
-			wrong = fmt.Sprintf("%.6g", float64(*m.Wrong))
-		}
-	}
-	return fmt.Sprintf(placementFormat, us, alg, bus, wrong)
-}
-
-// fitWidth formats v with as many decimals as fit the width, at most 2. It uses an exponent if the integer part
-// does not fit.
-func fitWidth(v float64, width int) string {
-	for decimals := 2; decimals >= 0; decimals-- {
-		if s := strconv.FormatFloat(v, 'f', decimals, 64); len(s) <= width {
-			return s
-		}
-	}
-	return strconv.FormatFloat(v, 'e', 1, 64)
-}
-
-// stepText returns the step between sizes as the banner prints it. For a single size, nccl-tests prints its default
-// of 1 MiB.
-func stepText(sizes []int64) string {
-	if len(sizes) < 2 || sizes[0] < 1 {
-		return "1048576(bytes)"
-	}
-	a, b := sizes[0], sizes[1]
-	if len(sizes) > 2 && sizes[2]-b == b-a {
-		return fmt.Sprintf("%d(bytes)", b-a)
-	}
-	return fmt.Sprintf("%d(factor)", b/a)
+	return alg, &b
 }
 
 // validationIterations returns the value of "validation" in the banner.
@@ -462,18 +305,6 @@ func devicesOf(m *record.Measurement) (devices []ncclDevice) {
 	return devices
 }
 
-// writeDevices lists the ranks in the layout that parsers expect. Records have no process id or bus address. So the
-// line has no "Pid", as in nccl-tests 1, and the brackets hold the memory type. The line ends with the GPU model, if
-// known.
-func writeDevices(b *bytes.Buffer, m *record.Measurement) {
-	for _, d := range devicesOf(m) {
-		fmt.Fprintf(b, "#  Rank %2d Group %2d on %10s device %2d [%s] %s\n", d.Rank, d.Group, d.Host, d.Device, d.Memory, d.Model)
-	}
-	if m.TotalRanks() > maxDevices {
-		b.WriteString("#  ...\n")
-	}
-}
-
 // shortHost cuts a host name at its first dot, as nccl-tests does. IP addresses stay whole. Spaces are replaced,
 // because parsers split at them.
 func shortHost(host string) string {
@@ -485,23 +316,4 @@ func shortHost(host string) string {
 		return "unknown"
 	}
 	return host
-}
-
-// bytesText returns the size in bytes, as nccl-tests prints it.
-func bytesText(r *record.Result) string {
-	if !r.HasSize() {
-		return "an unknown size"
-	}
-	return fmt.Sprintf("%d B", r.Bytes)
-}
-
-// groupsText returns, for example, "2 x 4 ranks".
-func groupsText(r *record.Result) string {
-	if r.Ranks == 0 {
-		return "ranks unknown"
-	}
-	if r.HasUnequalGroups() {
-		return fmt.Sprintf("%d groups of %s", r.Groups, r.GroupSizeText())
-	}
-	return fmt.Sprintf("%d x %d ranks", max(r.Groups, 1), r.Ranks)
 }
