@@ -131,7 +131,7 @@ func checkStoredResults(t *testing.T, f releaseFiles) {
 	f.checkKeepsFields(t, "run.jsonl.zst", f.run(t, exitOK, "report --format json run.jsonl.zst"))
 	for _, format := range render.Formats() {
 		out := f.run(t, exitOK, "report run.jsonl.zst --format "+format)
-		if !strings.Contains(strings.ReplaceAll(out, `\_`, "_"), "all_reduce") { // Markdown escapes it
+		if !strings.Contains(out, "all_reduce") {
 			t.Errorf("--format %s shows no all_reduce:\n%s", format, out)
 		}
 	}

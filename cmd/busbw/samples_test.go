@@ -163,7 +163,7 @@ func TestSamplePages(t *testing.T) {
 		if strings.HasSuffix(algorithm, "ring") { // the advice names the operation, too
 			rate = 368
 		} else if strings.HasSuffix(algorithm, "tree") {
-			rate = 190
+			rate = 305
 		}
 		return rate * (1 + 0.002*float64(len(c.Launches)*7%5))
 	}

@@ -12,6 +12,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
+	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/terminal"
@@ -289,7 +290,7 @@ func diagnosedPart(d Diagnosis) string {
 // WriteMarkdown writes the report as Markdown.
 func (r *Report) WriteMarkdown(out io.Writer) error {
 	var b bytes.Buffer
-	cell := func(s string) string { return strings.NewReplacer("|", `\|`, "<", "&lt;").Replace(oneLine(s)) }
+	cell := func(s string) string { return fmtutil.EscapeMarkdown(oneLine(s)) }
 	fmt.Fprintf(&b, "# Acceptance: %s\n\n", r.Verdict)
 	for _, row := range r.Conclusion.Rows() {
 		fmt.Fprintf(&b, "- **%s**: %s\n", row[0], cell(row[1]))

@@ -82,7 +82,7 @@ func TestRenderWith(t *testing.T) {
 			if (err == nil) != (fits || results != nil) {
 				t.Errorf("%s with %d results: %v", f, len(results), err)
 			}
-			text := strings.ReplaceAll(b.String(), `\_`, "_") // undo Markdown's escapes
+			text := b.String()
 			if fits && (!strings.Contains(text, "mlx5_2 port 1") || !strings.Contains(text, "reseat or replace")) {
 				t.Errorf("%s with %d results lacks the finding and what to do", f, len(results))
 			}
