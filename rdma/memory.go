@@ -11,13 +11,15 @@ import (
 	"os"
 	"strings"
 	"syscall"
+
+	"busbw/rdma/naming"
 )
 
 // Region is a registered memory region.
 type Region struct {
 	Addr       uint64
 	Size       uint64
-	How        string // inHost, naming.DataDirect, "dma-buf" or "peer memory"
+	How        string // inHost, or a method in package naming
 	LKey, RKey uint32
 	mr         *C.struct_rv_mr
 	link       *Link // that uses it, or nil
@@ -86,12 +88,12 @@ func (d *Device) RegisterGPU(m GPUMemory) (*Region, error) {
 	r, asDMABuf := d.registerDMABuf(m)
 	if asDMABuf != nil {
 		var err error
-		r, err = d.register(m.Address(), uint64(m.Size()), "peer memory")
+		r, err = d.register(m.Address(), uint64(m.Size()), naming.PeerMemory)
 		if errors.Is(err, syscall.EFAULT) || errors.Is(err, syscall.EINVAL) {
 			err = fmt.Errorf("%w (nvidia_peermem is not loaded)", err)
 		}
 		if err != nil {
-			return nil, Refusal{{"dma-buf", asDMABuf}, {"peer memory", err}}
+			return nil, Refusal{{naming.DMABuf, asDMABuf}, {naming.PeerMemory, err}}
 		}
 	}
 	m.Own(r)
@@ -112,7 +114,7 @@ func (d *Device) registerDMABuf(m GPUMemory) (*Region, error) {
 	if mr == nil {
 		return nil, fmt.Errorf("%s: cannot register %d bytes of dma-buf: %w", d.Rail, size, err)
 	}
-	return newRegion(mr, addr, size, "dma-buf"), nil
+	return newRegion(mr, addr, size, naming.DMABuf), nil
 }
 
 // DMABuf returns nil if the device's driver supports dma-buf. It registers an invalid file descriptor, to which a

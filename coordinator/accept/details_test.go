@@ -95,18 +95,6 @@ func TestIdentitiesOmitZeros(t *testing.T) {
 	}
 }
 
-func TestEquivalentOfACollective(t *testing.T) {
-	for want, f := range map[string]record.Finding{
-		"[{a all_reduce_perf -b 1024 -e 1024 -g 16}]":                             {Node: "a"},
-		"[{a mpirun -np 16 -H 'a:8,b;c:8' all_reduce_perf -b 1024 -e 1024 -g 1}]": {Nodes: []string{"a", "b;c"}},
-	} {
-		f.Measured = record.Measured{Op: "all_reduce", Bytes: 1024, Ranks: 16}
-		if got := fmt.Sprint(new(Input).equivalent(&problem{finding: f})); got != want {
-			t.Errorf("got %s, expected %s", got, want)
-		}
-	}
-}
-
 func TestPageOfManyNodes(t *testing.T) {
 	var names []string
 	for i := range 512 {

@@ -1,11 +1,15 @@
 package accept
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/rdma/naming"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -24,16 +28,38 @@ func (in *Input) equivalent(p *problem) []record.NodeCommand {
 		return nil
 	}
 	m := &f.Measured
-	test := fmt.Sprintf("%s -b %d -e %[2]d", textfmt.ShellQuote(m.Op+"_perf"), m.Bytes)
+	test := fmt.Sprintf("%s -b %d -e %d", textfmt.ShellQuote(m.Op+"_perf"), cmp.Or(m.MinBytes, m.Bytes), m.Bytes)
+	if m.MinBytes > 0 {
+		test += " -f 2"
+	}
+	variables := in.ncclVariables()
 	if f.Node != "" {
-		return []record.NodeCommand{{Node: f.Node, Command: fmt.Sprintf("%s -g %d", test, m.Ranks)}}
+		return []record.NodeCommand{{Node: f.Node, Command: fmt.Sprintf("%s -g %d", strings.Join(append(variables, test), " "), m.Ranks)}}
 	}
 	if len(f.Nodes) == 0 || m.Ranks%len(f.Nodes) != 0 {
 		return nil
 	}
 	slots := fmt.Sprintf(":%d", m.Ranks/len(f.Nodes))
 	hosts := textfmt.ShellQuote(strings.Join(f.Nodes, slots+",") + slots)
-	return []record.NodeCommand{{Node: f.Nodes[0], Command: fmt.Sprintf("mpirun -np %d -H %s %s -g 1", m.Ranks, hosts, test)}}
+	// Open MPI would bind a rank to CPUs that may be far from its GPU.
+	mpirun := strings.Join(slices.Insert(variables, 0, fmt.Sprintf("mpirun -np %d -H %s --bind-to none", m.Ranks, hosts)), " -x ")
+	return []record.NodeCommand{{Node: f.Nodes[0], Command: mpirun + " " + test + " -g 1"}}
+}
+
+// ncclVariables returns NAME=VALUE for a shell, for each variable that NCCL had on all nodes. It omits secrets.
+func (in *Input) ncclVariables() (variables []string) {
+	i := slices.IndexFunc(in.Results, func(r record.Result) bool { return r.OnNCCL() })
+	if i < 0 {
+		return nil
+	}
+	config := in.Results[i].Config
+	for _, name := range slices.Sorted(maps.Keys(config)) {
+		isPlain := textfmt.ShellQuote(name) == name && !strings.ContainsAny(name, "=/-")
+		if isPlain && !record.IsSecret(name) && config[name] != record.DiffersByNode {
+			variables = append(variables, name+"="+textfmt.ShellQuote(config[name]))
+		}
+	}
+	return variables
 }
 
 // perftestOfPair tests a slow port with a healthy partner, or else a slow path. The client sends.
@@ -70,7 +96,11 @@ func (in *Input) perftestOfPair(c *pairs.Culprit) []record.NodeCommand {
 		}
 		return command
 	}
-	return []record.NodeCommand{{Node: server, Command: on(server)}, {Node: client, Command: on(client) + " " + textfmt.ShellQuote(server)}}
+	connect := on(client) + " " + textfmt.ShellQuote(server)
+	if c.Direction == pairs.Both {
+		connect += " # prints the sum of both directions"
+	}
+	return []record.NodeCommand{{Node: server, Command: on(server)}, {Node: client, Command: connect}}
 }
 
 // perftestOfLoopback makes the port of a finding both server and client.
@@ -85,36 +115,62 @@ func (in *Input) perftestOfLoopback(f *record.Finding) []record.NodeCommand {
 	return nil
 }
 
-// writeBW returns ib_write_bw on a port, with the GID and the GPU that busbw used with it.
+// writeBW returns ib_write_bw on a port, with the connection and the GPU that busbw used with it.
 func (in *Input) writeBW(port loopback, bytes int64) string {
 	d := record.PortDevice(port.port)
 	command := fmt.Sprintf("ib_write_bw -d %s -i %d -s %d -D 10 --report_gbits", textfmt.ShellQuote(d.Name), max(1, d.Port), bytes)
-	if gid, ok := in.gidIndex(port); ok {
-		command += fmt.Sprintf(" -x %d", gid)
+	i := slices.IndexFunc(in.Results, func(r record.Result) bool {
+		isPairTest := r.Scope == pairs.Scope && r.Verbs != nil
+		return isPairTest && r.InGPU() == port.inGPU && slices.Contains(r.Hosts, port.node)
+	})
+	method := ""
+	if i >= 0 {
+		command += connectionFlags(&in.Results[i], port)
+		method = in.Results[i].Effective[record.GPURegistration]
 	}
 	if test := in.index().loopbacks[port]; test != nil && port.inGPU {
 		if _, gpus := devicesOf(test.result); len(gpus) > 0 && gpus[0].PCI != "" {
-			command += " --use_cuda_bus_id=" + textfmt.ShellQuote(gpus[0].PCI)
+			command += " --use_cuda_bus_id=" + textfmt.ShellQuote(gpus[0].PCI) + registrationFlags(method)
 		}
 	}
 	return command
 }
 
-// gidIndex returns the index of the GID that a port had in the pair tests; see record.Verbs.
-func (in *Input) gidIndex(port loopback) (index int, ok bool) {
-	for i := range in.Results {
-		r := &in.Results[i]
-		k := slices.Index(r.Hosts, port.node)
-		if r.Scope != pairs.Scope || r.Verbs == nil || k < 0 {
-			continue
-		}
-		per := len(r.Verbs.Rails) / len(r.Hosts)
-		for _, rail := range r.Verbs.Rails[k*per : (k+1)*per] {
-			if address, found := strings.CutPrefix(rail, port.port+" "); found {
-				_, err := fmt.Sscanf(address, "GID %d:", &index)
-				return index, err == nil
-			}
+// registrationFlags makes perftest register GPU memory by a method. By default it needs nvidia_peermem.
+func registrationFlags(method string) string {
+	switch method {
+	case naming.DMABuf:
+		return " --use_cuda_dmabuf"
+	case naming.DataDirect:
+		return " --use_cuda_dmabuf --use_data_direct"
+	}
+	return ""
+}
+
+// connectionFlags gives perftest, which reads no NCCL variable, the queue pairs that a port had in pair test r.
+func connectionFlags(r *record.Result, port loopback) (flags string) {
+	node, per := slices.Index(r.Hosts, port.node), len(r.Verbs.Rails)/len(r.Hosts)
+	for _, rail := range r.Verbs.Rails[node*per : (node+1)*per] {
+		var gid int
+		address, found := strings.CutPrefix(rail, port.port+" ")
+		if _, err := fmt.Sscanf(address, "GID %d:", &gid); found && err == nil {
+			flags = fmt.Sprintf(" -x %d", gid)
 		}
 	}
-	return 0, false
+	if r.Verbs.QPs > 1 {
+		flags += fmt.Sprintf(" -q %d", r.Verbs.QPs)
+	}
+	for _, v := range []struct{ name, flag string }{{"NCCL_IB_TC", "tclass"}, {"NCCL_IB_SL", "sl"}, {"NCCL_IB_PKEY", "pkey_index"}} {
+		value := r.Config[v.name]
+		for _, d := range r.Defaults {
+			isOfNode := d.Nodes == nil || slices.Contains(d.Nodes, node)
+			if d.Name == v.name && isOfNode && !d.Unused {
+				value = d.Value
+			}
+		}
+		if n, err := strconv.ParseInt(value, 0, 32); err == nil && n > 0 {
+			flags += fmt.Sprintf(" --%s=%d", v.flag, n)
+		}
+	}
+	return flags
 }

@@ -140,6 +140,7 @@ func (p *Profile) judgeMeasurement(l *Limit, g *measurement) record.Finding {
 	setCollective(&f.Measured, g.result, g.nodes)
 	if l.Mean {
 		f.Measured.Heading += ", mean of sizes"
+		f.Measured.MinBytes = int64(l.Bytes)
 	}
 	if l.Scope == record.CrossScope || l.Domain != "" {
 		f.Measured.Heading += ", " + strings.TrimSpace(l.Scope+" "+l.Domain)

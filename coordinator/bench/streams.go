@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"busbw/collectives"
@@ -19,11 +20,11 @@ type pairPort struct{ node, rail int }
 
 // streamEnds describes the queue pairs that the ranks have open for pair tests.
 type streamEnds struct {
-	pairs      []record.Pair
-	inGPU      bool
-	faults     map[pairPort]string // ports whose stream in GPU memory could not be opened, or has failed
-	broken     bool                // a stream has failed, so the next test opens them again
-	dataDirect bool                // some end uses it
+	pairs   []record.Pair
+	inGPU   bool
+	faults  map[pairPort]string // ports whose stream in GPU memory could not be opened, or has failed
+	broken  bool                // a stream has failed, so the next test opens them again
+	methods []string            // by which they have registered GPU memory
 }
 
 // local returns the local rank that uses a rail.
@@ -118,7 +119,9 @@ func (t *PairTester) openEnds(ctx context.Context, c Case, inGPU bool) error {
 		peers[p.A].Ends[local], peers[p.B].Ends[local] = opened[p.B].Ends[local], opened[p.A].Ends[local]
 		for _, node := range []int{p.A, p.B} {
 			t.ends.faults[pairPort{node, p.Rail}] = textfmt.Clean(opened[node].Ends[local].Error, maxFaultText)
-			t.ends.dataDirect = t.ends.dataDirect || opened[node].Ends[local].DataDirect
+			if m := opened[node].Ends[local].Registration; slices.Contains([]string{naming.DMABuf, naming.PeerMemory, naming.DataDirect}, m) {
+				t.ends.methods = textfmt.AppendUnique(t.ends.methods, m)
+			}
 		}
 	}
 	joined, err := ask[launch.JoinReply](ctx, s, launch.KindStreamJoin, func(i int) any { return peers[i] }, commandGrace)
@@ -265,8 +268,8 @@ func (t *PairTester) newStreamResult(c Case, begun time.Time, inGPU bool) record
 	res.Limit = t.lineRate(c.pairs)
 	if !inGPU {
 		res.Memory = record.MemoryHost
-	} else if t.ends.dataDirect {
-		res.Effective = mergeEffective(res.Effective, map[string]string{record.GPURegistration: naming.DataDirect})
+	} else if len(t.ends.methods) > 0 {
+		res.Effective = mergeEffective(res.Effective, map[string]string{record.GPURegistration: strings.Join(t.ends.methods, "/")})
 	}
 	if c.bytes == latencyBytes {
 		res.Op, res.Mode, res.Limit = naming.WriteLatency, record.PingPong, nil

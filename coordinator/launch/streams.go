@@ -48,7 +48,7 @@ type StreamHello struct {
 	Stream  []byte `json:"stream,omitempty"`
 	Error   string `json:"error,omitempty"` // why it has no stream in GPU memory
 
-	DataDirect bool `json:"data_direct,omitempty"` // its GPU memory is registered with the data-direct interface
+	Registration string `json:"registration,omitempty"` // the method by which its GPU memory is registered
 }
 
 // StreamRole is what a rank does in a test.

@@ -27,5 +27,9 @@ const (
 	WriteLatency   = "write" + Latency
 )
 
-// DataDirect is the method of registering GPU memory with an adapter's data-direct interface.
-const DataDirect = "data-direct"
+// Methods of registering GPU memory.
+const (
+	DMABuf     = "dma-buf"
+	PeerMemory = "peer memory" // through nvidia_peermem
+	DataDirect = "data-direct" // as a dma-buf, with an adapter's data-direct interface
+)

@@ -50,6 +50,8 @@ type Measured struct {
 	Op    string
 	Bytes int64
 	Ranks int
+	// MinBytes is set if Value is the mean of the sizes that double from it to Bytes.
+	MinBytes int64
 }
 
 // NodeTable holds the worst result of each node in each test.

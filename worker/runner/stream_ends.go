@@ -10,7 +10,6 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/rdma/naming"
 	"busbw/worker/gpu"
 )
 
@@ -116,7 +115,9 @@ func (r *runner) openStreams(b launch.StreamOpenBody) (any, error) {
 		switch {
 		case err == nil:
 			hello.Stream = e.stream.Hello()
-			hello.DataDirect = e.gpu != nil && e.gpu.region.How == naming.DataDirect
+			if e.gpu != nil {
+				hello.Registration = e.gpu.region.How
+			}
 		case b.GPU:
 			hello.Error = err.Error()
 			return k.closeStream()
