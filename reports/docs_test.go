@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/collectives"
 	"busbw/reports/record"
 	"busbw/reports/render"
 )
@@ -47,5 +48,49 @@ func TestDocs(t *testing.T) {
 	}
 	if got := section("## Formats", "## History"); !slices.Equal(got, render.Formats()) {
 		t.Errorf("formats in docs/results.md: %q, in the program: %q", got, render.Formats())
+	}
+}
+
+// constantsBeside returns the string literals of the block of record/constants.go that defines a name.
+func constantsBeside(t *testing.T, name string) (values []string) {
+	t.Helper()
+	source, err := os.ReadFile("record/constants.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for block := range strings.SplitSeq(string(source), "\nconst ") {
+		if strings.Contains(block, "\n\t"+name+" ") {
+			for _, m := range regexp.MustCompile(`(?m)^\t\w+ += "(.*?)"`).FindAllStringSubmatch(block, -1) {
+				values = append(values, m[1])
+			}
+		}
+	}
+	if values == nil {
+		t.Fatalf("no block of constants has %s", name)
+	}
+	return values
+}
+
+// The row of each field in docs/results.md names all values that results store in it.
+func TestDocsNameStoredValues(t *testing.T) {
+	text, err := os.ReadFile("../docs/results.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ops := append(constantsBeside(t, "NICLoopback"), record.IncidentOp, record.UnknownOp)
+	for _, op := range collectives.Ops() {
+		ops = append(ops, op.String())
+	}
+	for field, values := range map[string][]string{
+		"verb": constantsBeside(t, "RunVerb"), "scope": constantsBeside(t, "IntraScope"), "op": ops,
+		"engine": constantsBeside(t, "NativeEngine"), "link": append(constantsBeside(t, "LinkMemory"), record.LinkTCP, record.LinkVerbs),
+	} {
+		_, row, _ := strings.Cut(string(text), "\n| `"+field+"` |")
+		row, _, _ = strings.Cut(row, "\n")
+		for _, v := range values {
+			if !strings.Contains(row, "`"+v+"`") {
+				t.Errorf("docs/results.md does not name the %s %q", field, v)
+			}
+		}
 	}
 }

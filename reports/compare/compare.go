@@ -270,7 +270,7 @@ func compareParts(parts []Side, nodes []NodeRow, o CompareOptions) (*Comparison,
 // withLoopback turns perftest's loopback results into a setting of its two-port tests, so that they can be
 // compared.
 func withLoopback(sides []Side) []Side {
-	across := func(r record.Result) bool { return r.Engine == "perftest" && r.Scope == record.CrossScope }
+	across := func(r record.Result) bool { return r.Engine == record.PerftestEngine && r.Scope == record.CrossScope }
 	if !slices.ContainsFunc(sides, func(s Side) bool { return slices.ContainsFunc(s.Results, across) }) {
 		return sides
 	}
@@ -278,7 +278,7 @@ func withLoopback(sides []Side) []Side {
 	for i := range sides {
 		sides[i].Results = slices.Clone(sides[i].Results)
 		for j := range sides[i].Results {
-			if r := &sides[i].Results[j]; r.Engine == "perftest" && r.Scope == record.IntraScope {
+			if r := &sides[i].Results[j]; r.Engine == record.PerftestEngine && r.Scope == record.IntraScope {
 				config := map[string]string{"loopback": "true"}
 				maps.Copy(config, r.Config)
 				r.Scope, r.Config = record.CrossScope, config

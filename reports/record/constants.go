@@ -16,14 +16,15 @@ const (
 
 // Values of Result.Engine.
 const (
-	NativeEngine = "native" // busbw's own schedules
-	NCCLEngine   = "nccl"
-	NCCLLocal    = "nccl local"     // with buffers that each rank registers (nccl-tests' -R 1)
-	NCCLSymmetry = "nccl symmetric" // with buffers that all ranks register together (-R 2)
-	MPIEngine    = "mpi"            // the OSU micro-benchmarks
-	RCCLEngine   = "rccl"           // rccl-tests; like the next, only in imports
-	GlooEngine   = "gloo"
-	ModelEngine  = "model" // a prediction
+	NativeEngine   = "native" // busbw's own schedules
+	NCCLEngine     = "nccl"
+	NCCLLocal      = "nccl local"     // with buffers that each rank registers (nccl-tests' -R 1)
+	NCCLSymmetry   = "nccl symmetric" // with buffers that all ranks register together (-R 2)
+	MPIEngine      = "mpi"            // the OSU micro-benchmarks
+	RCCLEngine     = "rccl"           // rccl-tests; like the next two, only in imports
+	GlooEngine     = "gloo"
+	PerftestEngine = "perftest"
+	ModelEngine    = "model" // a prediction
 )
 
 // UnknownOp is the operation of an imported record whose text does not reveal one.
@@ -51,6 +52,7 @@ const (
 // Values of Result.Verb.
 const (
 	RunVerb    = "run"
+	SweepVerb  = "sweep"
 	PairsVerb  = "pairs"
 	AcceptVerb = "accept"
 	LinkVerb   = "link"
