@@ -301,7 +301,7 @@ comma := ,
 bench-auto: build ## --algo auto beside the best algorithm
 	$(NORMAL_BUILD) BUSBW_AUTO=6 go test -count=1 -timeout 30m -run TestAutoBesideAll -v $(E2E)
 
-# How far predictions are off on this machine: the table in docs/plan-accuracy.md.
+# How far predictions are off on this machine (docs/plan-accuracy.md).
 plan-proof: build ## how far predictions are off
 	./coordinator/plan/proof.sh bin/busbw
 

@@ -25,7 +25,7 @@ func inspectProgram(t *testing.T, visit func(path string, n ast.Node)) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && helper.MatchString(d.Name()) && d.Name() != "perftest": // that one imports the logs of perftest
+		case d.IsDir() && helper.MatchString(d.Name()) && d.Name() != "perftest" && d.Name() != "selftest": // those are product code
 			return filepath.SkipDir
 		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 			return nil

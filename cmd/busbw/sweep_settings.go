@@ -93,7 +93,7 @@ func (f *sweepFlags) buildRequests(fl *pflag.FlagSet) error {
 		if err != nil {
 			return err
 		}
-		req.Verb = "sweep"
+		req.Verb = record.SweepVerb
 		if pipelined {
 			req.Mode = launch.Pipelined
 		}

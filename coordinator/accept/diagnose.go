@@ -356,5 +356,3 @@ func (in *Input) aboveLineRate() (out []Diagnosis) {
 	}
 	return nil
 }
-
-func bit(b bool) int { return stats.Bit(b) }

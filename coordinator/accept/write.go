@@ -15,6 +15,7 @@ import (
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/stats"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -51,7 +52,7 @@ func (n *NodeReport) reasons() (out []record.Finding) {
 func (n *NodeReport) passText() string {
 	k := 0
 	for _, f := range n.Findings {
-		k += bit(f.Verdict == record.Pass)
+		k += stats.Bit(f.Verdict == record.Pass)
 	}
 	if k == 0 {
 		return "nothing was measured"

@@ -280,7 +280,7 @@ func speedText(m *record.Measurement) string {
 	if !ok { // an imported link test has only a data rate
 		gbps, ok = m.Algbw()
 	}
-	rateOnly := m.Engine == "perftest" && m.Stated != nil && m.Stated.Algbw != nil // its time is not a latency
+	rateOnly := m.Engine == record.PerftestEngine && m.Stated != nil && m.Stated.Algbw != nil // its time is not a latency
 	if ok && !strings.HasSuffix(m.Op, naming.Latency) && (m.RequestedBytes() >= latencyBoundBytes || rateOnly) {
 		return textfmt.PreciseRate(gbps) + " GB/s"
 	}

@@ -109,7 +109,8 @@ func parseSource(t *testing.T, root string) *source {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && (d.Name() == "testdata" || d.Name() == ".git" || strings.HasSuffix(d.Name(), "test")) {
+		isTestCode := strings.HasSuffix(d.Name(), "test") && d.Name() != "perftest" && d.Name() != "selftest"
+		if d.IsDir() && (d.Name() == "testdata" || d.Name() == ".git" || isTestCode) {
 			return fs.SkipDir // test helpers may invent ids
 		}
 		if !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {

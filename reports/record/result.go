@@ -29,10 +29,10 @@ type Result struct {
 	Op        string    `json:"op"`                // "all_reduce", …
 	Algorithm string    `json:"algorithm"`
 	Auto      bool      `json:"auto,omitempty"` // the algorithm was chosen by "auto"
-	Engine    string    `json:"engine"`         // "native"
+	Engine    string    `json:"engine"`         // NativeEngine, or another of that list
 	Scope     string    `json:"scope"`          // "intra", "cross", "global"
 	Link      string    `json:"link"`           // "memory", "tcp", "memory+verbs", …
-	Memory    string    `json:"memory"`         // "host"
+	Memory    string    `json:"memory"`         // MemoryHost, or a GPU's: "cuda", "hip"
 	Dtype     string    `json:"dtype"`
 	Redop     string    `json:"redop,omitempty"`
 	Root      *int      `json:"root,omitempty"`
@@ -61,7 +61,7 @@ type Result struct {
 	// CPUSeconds is the time that the host takes to queue one collective (-C).
 	CPUSeconds *float64 `json:"cpu_seconds,omitempty"`
 
-	Mode       string      `json:"mode"`                     // "barrier" before each iteration, or "pipelined"
+	Mode       string      `json:"mode"`                     // how iterations are separated: Pipelined, or another of that list
 	Start      string      `json:"start,omitempty"`          // "agreed" if times count from a common start; absent if from each rank's own
 	GPUWait    string      `json:"gpu_wait,omitempty"`       // after what a rank waited for its GPU; absent in host memory and in imports
 	Aggregate  int         `json:"aggregate"`                // collectives per timed iteration; Seconds are per collective

@@ -2,6 +2,7 @@ package render
 
 import (
 	"encoding/json"
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -126,7 +127,7 @@ func newPageChecks(fs []record.Finding) *pageChecks {
 		} else if f.Verdict == record.Unknown && f.ID == findingid.NCCL { // whole tests are missing, and the remedy says why
 			p.Word = "unknown"
 		} else if f.Verdict != record.Warn {
-			rest = append(rest, []string{p.ID, string(f.Verdict), p.Nodes, p.Subject, p.Got, orDash(p.Want)})
+			rest = append(rest, []string{p.ID, string(f.Verdict), p.Nodes, p.Subject, p.Got, cmp.Or(p.Want, textfmt.None)})
 			continue
 		}
 		for _, e := range f.Evidence[:min(len(f.Evidence), maxEvidence)] {
@@ -141,13 +142,6 @@ func newPageChecks(fs []record.Finding) *pageChecks {
 		}
 	}
 	return c
-}
-
-func orDash(s string) string {
-	if s == "" {
-		return "—"
-	}
-	return s
 }
 
 // pageTopologies returns each distinct topology once, and the number of nodes that are left out.
@@ -242,8 +236,8 @@ func newPageTopology(t *record.Topology) (p pageTopology) {
 			nics = append(nics, textfmt.SanitizeCell(t.NICs[k].Name))
 		}
 		near.Rows = append(near.Rows,
-			[]string{fmt.Sprintf("GPU%d", t.GPUs[u.GPU].Index), orDash(strings.Join(nics, ", ")),
-				orDash(textfmt.SanitizeCell(u.Path)), orDash(textfmt.SanitizeCell(u.CPUs))})
+			[]string{fmt.Sprintf("GPU%d", t.GPUs[u.GPU].Index), cmp.Or(strings.Join(nics, ", "), textfmt.None),
+				cmp.Or(textfmt.SanitizeCell(u.Path), textfmt.None), cmp.Or(textfmt.SanitizeCell(u.CPUs), textfmt.None)})
 	}
 	if len(near.Rows) > 0 {
 		p.Near = near

@@ -36,7 +36,7 @@ func runPages(results []record.Result) (out []pageRun) {
 // onlyCollectives removes the successful pair and device tests, which the matrices and the table of devices show.
 func onlyCollectives(run []record.Result) []record.Result {
 	return slices.DeleteFunc(slices.Clone(run), func(r record.Result) bool {
-		return r.Error == "" && (r.Wrong == nil || *r.Wrong == 0) && (len(r.Pairs) > 0 || r.Scope == record.DeviceScope)
+		return r.Error == "" && !r.HasWrongData() && (len(r.Pairs) > 0 || r.Scope == record.DeviceScope)
 	})
 }
 

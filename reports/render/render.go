@@ -76,11 +76,12 @@ func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.
 	concluded := a.Final != nil
 	judged := len(a.Accepted) > 0 || slices.ContainsFunc(a.Findings, record.Finding.IsProfileLimit)
 	isPage := name == fmtutil.HTMLFormat || name == fmtutil.MarkdownFormat
+	concludesResults := concluded && (len(results) > 0 || a.Empty())
 	switch {
 	case name == fmtutil.JUnitFormat && (concluded || !a.Empty()):
 		all := junitReport(results, &a)
 		return all.write(w)
-	case name == fmtutil.PrometheusFormat && (judged || concluded && (len(results) > 0 || a.Empty())):
+	case name == fmtutil.PrometheusFormat && (judged || concludesResults):
 		return writeMetricsWith(w, results, &a)
 	case a.Empty() && !(concluded && isPage), !ShowsAttachments(name) && len(results) > 0:
 		return Render(w, name, results)

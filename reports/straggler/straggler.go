@@ -1,8 +1,8 @@
 // Package straggler decides whether a node, port, GPU or rank is slower than its peers.
 //
 // Different kinds of evidence need different thresholds: a full round of pair tests resolves 5 %, a single perftest
-// run does not. All thresholds are in one table. Callers collect the measurements and name the
-// kind of evidence; parsers and renderers have no thresholds of their own.
+// run does not. Those that several commands share are in one table. Callers collect the measurements and
+// name the kind of evidence; parsers and renderers have no thresholds of their own.
 //
 // The package holds the thresholds and the comparison. Package coordinator/pairs uses them to find which part of a
 // fabric explains the slow pairs, and coordinator/drift to find when a part became slow.

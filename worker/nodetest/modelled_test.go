@@ -281,6 +281,16 @@ func TestBenchGPU(t *testing.T) {
 		}
 	}
 	t.Run("scale", printScale)
+	t.Run("run", printRun)
+}
+
+// printRun prints the report of a run on two nodes, which README.md and docs/results.md quote.
+func printRun(t *testing.T) {
+	args := strings.Fields("run --op all_reduce,broadcast --sizes 1G -c 0 -w 4 -n 10")
+	code, out, errs := outside(t, t.TempDir(), append(args, startModelled(t, 2).join...)...)
+	if fmt.Print(errs, out); code != 0 {
+		t.Errorf("exit status %d", code)
+	}
 }
 
 // printScale prints lower bounds on the time of a hierarchical AllReduce of 1 GiB on many nodes, from the counts

@@ -2,6 +2,7 @@ package topo
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -97,16 +98,9 @@ func matrixRows(t record.Topology) [][]string {
 		} else {
 			cpus, numa = t.NICs[i-len(t.GPUs)].CPUs, t.NICs[i-len(t.GPUs)].NUMA
 		}
-		rows = append(rows, slices.Concat(ns[i:i+1], row, []string{orDash(cpus), formatOptional(numa)}))
+		rows = append(rows, slices.Concat(ns[i:i+1], row, []string{cmp.Or(cpus, textfmt.None), formatOptional(numa)}))
 	}
 	return rows
-}
-
-func orDash(s string) string {
-	if s == "" {
-		return "—"
-	}
-	return s
 }
 
 func formatOptional[T any](p *T) string {
@@ -134,7 +128,7 @@ func writeLegend(w io.Writer, t record.Topology) {
 		}
 	}
 	for _, n := range t.NICs {
-		facts := []string{orDash(n.PCI)}
+		facts := []string{cmp.Or(n.PCI, textfmt.None)}
 		if n.Layer != "" {
 			facts = append(facts, n.Layer)
 		}
@@ -165,7 +159,7 @@ func gpuRows(t record.Topology) [][]string {
 				state = "failed"
 			}
 		}
-		rows = append(rows, []string{strconv.Itoa(i), g.Name, orDash(g.PCI), formatPCIe(g), formatNVLinks(g), state, use})
+		rows = append(rows, []string{strconv.Itoa(i), g.Name, cmp.Or(g.PCI, textfmt.None), formatPCIe(g), formatNVLinks(g), state, use})
 	}
 	return rows
 }

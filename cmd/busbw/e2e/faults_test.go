@@ -77,7 +77,7 @@ func TestFaultMatrix(t *testing.T) {
 		}, func() { do(filter + "delete table inet f") }, 30 * time.Second},
 	} {
 		if _, err := exec.LookPath(c.needs); c.needs != "" && err != nil {
-			t.Logf("%s: not tried, %s is not installed", c.name, c.needs)
+			t.Run(c.name, func(t *testing.T) { skiptest.Missing(t, "%s is not installed", c.needs) })
 			continue
 		}
 		cmd, said, measured := f.startLongRun(t, join, t.TempDir())

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/reports/skiptest"
 	"busbw/reports/store"
 )
 
@@ -160,8 +161,10 @@ func mustAbs(t *testing.T, name string) string {
 func TestReadOnlyFolder(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", syscall.MS_RDONLY, "size=16k"); err != nil {
-		t.Skipf("a read-only file system needs root: mount: %v", err)
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", syscall.MS_RDONLY, "size=16k"); err != nil && os.Getuid() != 0 {
+		t.Skip("a read-only file system needs root")
+	} else if err != nil {
+		skiptest.Missing(t, "cannot mount a read-only file system: %v", err)
 	}
 	defer syscall.Unmount(dir, 0)
 	for args, flag := range map[string]string{

@@ -20,6 +20,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/skiptest"
 	"busbw/reports/store"
 )
 
@@ -222,8 +223,10 @@ func TestFullDisk(t *testing.T) {
 	}
 	t.Parallel()
 	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=16k"); err != nil {
-		t.Skipf("a small file system needs root: mount: %v", err)
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=16k"); err != nil && os.Getuid() != 0 {
+		t.Skip("a small file system needs root")
+	} else if err != nil {
+		skiptest.Missing(t, "cannot mount a small file system: %v", err)
 	}
 	defer syscall.Unmount(dir, 0)
 	cmd, out, errs := clitest.Command(t, "run", "--local", "1x2", "--op", "all_reduce", "--scope", "intra", "--sizes", "8,16,32,64", "-n", "500", "--output", filepath.Join(dir, "r.jsonl"))

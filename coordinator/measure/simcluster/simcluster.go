@@ -24,8 +24,8 @@ const LineRate = 48.5
 // intraNodeRate is the bandwidth between two ranks of a node, in GB/s.
 const intraNodeRate = 300.0
 
-// Durations of commands. The fan-out is that of 232 nodes in docs/performance.md. The others are estimates for nodes with
-// eight GPUs and ConnectX-7 NICs that connect 8 ranks and register and fill 16 MiB for each.
+// Durations of commands. All are assumptions, for a few hundred nodes with eight GPUs and ConnectX-7 NICs that
+// connect 8 ranks and register and fill 16 MiB for each.
 const (
 	fanOutTime   = 260 * time.Millisecond
 	startTime    = 1500 * time.Millisecond // starting a runner and opening its RDMA devices
