@@ -80,6 +80,16 @@ func TestNoiseIsInconclusive(t *testing.T) {
 	}
 }
 
+// Noise hides nothing if every setting is significantly slower in spite of it.
+func TestAClearLossIsConclusiveDespiteNoise(t *testing.T) {
+	r := rand.New(rand.NewPCG(7, 8))
+	slow := map[int64]float64{1 << 10: 0.01, 1 << 20: 0.01, 64 << 20: 0.01}
+	trials := []Trial{noisy(r, trial(r, "base", 12, nil, "1")), noisy(r, trial(r, "slow", 12, slow, "8"))}
+	if c := mustTune(t, trials, noisy(r, trial(r, "base", 6, nil, "1")).Results).Conclude(); c.Next != "keep the current settings" {
+		t.Errorf("%q, %q", c.Speed, c.Next)
+	}
+}
+
 func TestSweepLeadsWithTheLargestChange(t *testing.T) {
 	r := rand.New(rand.NewPCG(9, 10))
 	all := func(speed float64) map[int64]float64 {

@@ -101,7 +101,8 @@ func (t *Tuning) pickWinner(b *Band) {
 		}
 	}
 	b.Winner = best.Setting
-	b.Inconclusive = t.Tests > 0 && b.Winner == 0 && b.hidden() > maxHidden
+	mayWin := func(e Entry) bool { return e.Setting != 0 && e.Verdict != Slower }
+	b.Inconclusive = t.Tests > 0 && b.Winner == 0 && slices.ContainsFunc(b.Entries, mayWin) && b.hidden() > maxHidden
 	for _, e := range b.Entries {
 		if e.Setting != best.Setting && len(e.scores) > 0 && !e.trails(&best, 0) {
 			b.Tied = append(b.Tied, e.Setting)

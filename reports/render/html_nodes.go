@@ -1,8 +1,8 @@
 package render
 
 import (
-	"encoding/json"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
