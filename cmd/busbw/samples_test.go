@@ -146,6 +146,20 @@ func TestSamplePages(t *testing.T) {
 		}
 		return 370
 	}
+	withNVLink := c.EditReply
+	c.EditReply = func(command simcluster.Command, node int, reply any) any { // NCCL's log names its paths, which gives each a limit
+		switch command.Kind {
+		case launch.KindOpen:
+			r := reply.(launch.OpenReply)
+			r.RDMA.Ports = r.RDMA.Rails
+			return r
+		case launch.KindPorts:
+			paths := map[string]string{record.IntraScope: "P2P/CUMEM", record.CrossScope: "NET/IB/0/GDRDMA",
+				record.GlobalScope: "P2P/CUMEM, NET/IB/0/GDRDMA"}
+			return launch.PortsReply{Effective: map[string]string{record.NCCLTransports: paths[command.Case.Scope]}}
+		}
+		return withNVLink(command, node, reply)
+	}
 	keepPage(t, "run", simulatedNote, simulatedPage(t, func(t *testing.T, page *strings.Builder) error {
 		f := &runFlags{caseFlags: newCaseFlags()}
 		cmd := f.newCommand()
