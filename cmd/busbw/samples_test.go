@@ -127,6 +127,10 @@ func TestHTMLOfCertificate(t *testing.T) {
 	keepPage(t, "acceptance", simulatedNote, page, fmt.Sprintf("%d GPUs; %[1]d RDMA ports", 8*nodes),
 		fmt.Sprintf("all_reduce 8 GiB, %d nodes</th>", nodes-1), "<td>fail: gpu005</td>", "serial SIM-005", "port GUID 0x0200000000000052",
 		"on gpu005</small><code>ib_write_bw -d mlx5_2 -i 1 -s 16777216 -D 10 --report_gbits --use_cuda_bus_id=0000:32:00.0")
+	rate := regexp.MustCompile(`runs at ([\d.]+) GB/s`).FindStringSubmatch(page)
+	if rate == nil || !regexp.MustCompile(`port, one way</th><td[^>]*>(<b>)?`+rate[1]).MatchString(page) {
+		t.Errorf("the table of limits lacks the rate of the failed port, %q", rate)
+	}
 	if n := strings.Count(page, `<th scope="col">all_gather`); n != 1 {
 		t.Errorf("the node table has %d columns for all_gather", n)
 	}

@@ -131,16 +131,31 @@ func (in *Input) slowestPorts() map[string][]record.Finding {
 			if lv.Relative || lv.Absolute > 0 {
 				m.Limit = lv.Slow
 			}
+			rail := 0
 			for port, v := range best[i] {
 				if v > 0 && (m.Value == 0 || v < m.Value) {
-					m.Value, m.Part = v, fmt.Sprintf("rail %d", port/2)
+					m.Value, m.Part, rail = v, fmt.Sprintf("rail %d", port/2), port/2
 				}
 			}
+			m.Value = cmp.Or(in.flaggedRate(node, rail, lv.Direction), m.Value)
 			f := record.Finding{Verdict: in.portVerdict(node, m), Want: "slow is " + lv.Reasoning, Measured: m}
 			out[node] = append(out[node], f)
 		}
 	}
 	return out
+}
+
+// flaggedRate returns the bandwidth that the failure of a port states, so that a report has only one. It
+// returns 0 if there is none.
+func (in *Input) flaggedRate(node string, rail int, direction pairs.Direction) float64 {
+	for i := range in.Pairs.Culprits {
+		c := &in.Pairs.Culprits[i]
+		isOwn := c.Kind == pairs.Port && len(c.Rails) == 1 && c.Rails[0] == rail && slices.Equal(c.Nodes, []string{node})
+		if isOwn && c.Direction == direction && c.Verdict == record.Fail {
+			return c.GBps
+		}
+	}
+	return 0
 }
 
 // bestOfPorts returns the best bandwidth of each node's ports: that of rail r at 2r when it sends, and at 2r+1 when
