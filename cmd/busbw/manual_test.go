@@ -120,20 +120,23 @@ func (p *page) try(t *testing.T, line string) error {
 	return nil
 }
 
-// measureHere writes the results file of a run on a cluster by a run on this machine, if a later line reads it.
+// measureHere writes the results of a run or acceptance on a cluster by one on this machine, if a later line reads it.
 func (p *page) measureHere(t *testing.T, args []string) error {
 	i := slices.Index(args, "--output")
-	if args[0] != "run" || i < 0 || strings.Count(strings.Join(p.lines, "\n"), args[i+1]) < 2 {
+	if args[0] != "run" && args[0] != "accept" || i < 0 || strings.Count(strings.Join(p.lines, "\n"), args[i+1]) < 2 {
 		return nil
 	}
 	if err := os.RemoveAll(filepath.Join(p.dir, args[i+1])); err != nil { // the run that was ended has left it empty
 		return err
 	}
 	line := "busbw run --output " + args[i+1]
+	if args[0] == "accept" {
+		line = "busbw accept --local 2x2 --bytes 1M --output " + args[i+1]
+	}
 	if slices.Contains(args, "--launches") {
 		line += " --launches 6"
 	}
-	if out, err := p.sh(t, quickWrapper, line); err != nil {
+	if out, err := p.sh(t, quickWrapper, line); !slices.Contains(expectedStatuses(line), clitest.ExitCode(err)) {
 		return fmt.Errorf("%s: %w\n%s", line, err, out)
 	}
 	return nil
