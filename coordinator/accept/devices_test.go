@@ -116,7 +116,8 @@ func TestDiagnosisOfDevices(t *testing.T) {
 				if n == "n2" && k == 1 {
 					v = c.alone
 				}
-				in.Results = append(in.Results, loopbackResult(n, fmt.Sprintf("mlx5_%d:1", k), "host", v, 400))
+				name := fmt.Sprintf("mlx5_%d:1", k)
+				in.Results = append(in.Results, loopbackResult(n, name, "host", v, 400), loopbackResult(n, name, "cuda", v, 400))
 			}
 		}
 		ds := Diagnose(in)

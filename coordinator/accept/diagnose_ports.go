@@ -171,6 +171,17 @@ func (in *Input) loopbackOf(c *pairs.Culprit) *judgedDevice {
 	return in.index().loopbacks[loopback{c.Nodes[0], in.portName(c.Nodes[0], rail), inGPU(in.memory())}]
 }
 
+// loopbacksBehind returns the loopback tests that the diagnosis of a slow port covers: if the port is slow in the
+// memory of the pair tests, those in both kinds of memory.
+func (in *Input) loopbacksBehind(c *pairs.Culprit) []*judgedDevice {
+	own := in.loopbackOf(c)
+	if own == nil || !isProblem(&own.finding) {
+		return nil
+	}
+	other := loopback{own.finding.Node, own.result.Config[record.DeviceName], !own.result.InGPU()}
+	return []*judgedDevice{own, in.index().loopbacks[other]}
+}
+
 // outruns reports whether a loopback test is so much faster than its port's pairs that their bottleneck is outside the node.
 func (d *judgedDevice) outruns(c *pairs.Culprit) bool {
 	return d != nil && d.gbps > minLoopbackHeadroom*c.GBps
@@ -234,7 +245,9 @@ func (in *Input) slowDevices() (out []Diagnosis) {
 	if in.Pairs != nil {
 		for i := range in.Pairs.Culprits {
 			if c := &in.Pairs.Culprits[i]; isPortOrNode(c) && !c.OneMachine && c.Verdict != record.Unknown {
-				covered[in.loopbackOf(c)] = true
+				for _, d := range in.loopbacksBehind(c) {
+					covered[d] = true
+				}
 			}
 		}
 	}
