@@ -87,6 +87,41 @@ func TestDetails(t *testing.T) {
 	}
 }
 
+func markdownOf(t *testing.T, in Input) string {
+	t.Helper()
+	var md strings.Builder
+	if err := Judge(in).WriteMarkdown(&md); err != nil {
+		t.Fatal(err)
+	}
+	return md.String()
+}
+
+// The acceptance was interrupted after the device tests.
+func TestResultsOfDeviceTestsAlone(t *testing.T) {
+	in := copiesOf([]string{"n0", "n1", "n2"})
+	const row = "| host to device | 27.00 GB/s | ≥ 50.00 | fail: n1 |"
+	if md := markdownOf(t, in); !strings.Contains(md, row) {
+		t.Errorf("no %q in\n%s", row, md)
+	}
+}
+
+func TestResultsCountEveryFailedNode(t *testing.T) {
+	in := copiesOf([]string{"n0", "n1", "n2"})
+	in.Results[0].Seconds = []float64{1.0 / 30}
+	const row = "| host to device | 27.00 GB/s | ≥ 50.00 | fail: n1 and 1 more |"
+	if md := markdownOf(t, in); !strings.Contains(md, row) {
+		t.Errorf("no %q in\n%s", row, md)
+	}
+}
+
+func TestResultWithoutALimitDoesNotPass(t *testing.T) {
+	in := Input{Nodes: []string{"n0"}, Results: []record.Result{hostToDeviceResult("n0", 0, 55)}}
+	const row = "| host to device | 55.00 GB/s | none | — |"
+	if md := markdownOf(t, in); !strings.Contains(md, row) {
+		t.Errorf("no %q in\n%s", row, md)
+	}
+}
+
 func TestIdentitiesOmitZeros(t *testing.T) {
 	in := Input{Topologies: []record.Topology{{Node: "a", GPUs: []record.GPU{{Serial: "0000000000000", UUID: "GPU-1"}},
 		NICs: []record.NIC{{Name: "mlx5_0", GUID: "0000:0000:0000:0000"}}}, {Node: "b"}}}

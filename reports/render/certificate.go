@@ -2,6 +2,7 @@ package render
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"busbw/reports/record"
@@ -19,11 +20,22 @@ type figureRow struct {
 	nodeCellText
 }
 
+// Verdict returns what the row says about its result. One that has no limit has not passed.
+func (r figureRow) Verdict() string {
+	if r.Limit == "" {
+		return cmp.Or(r.Note, textfmt.None)
+	}
+	return cmp.Or(r.Note, string(record.Pass))
+}
+
 // heading returns the short name of a test.
 func heading(t record.NodeTest) string { return textfmt.SanitizeText(cmp.Or(t.Heading, t.Name)) }
 
 // newFigures returns the worst result of each test: between the nodes and inside them.
 func newFigures(d *record.Details) []figures {
+	if d.Covered == nil {
+		return nil // earlier releases stored neither this nor where a test ran
+	}
 	all := slices.Clone(d.Collectives[:min(len(d.Collectives), maxNodeTests)])
 	for i := range all {
 		all[i].Network = true
@@ -34,9 +46,6 @@ func newFigures(d *record.Details) []figures {
 				all = append(all, record.ClusterResult{NodeTest: test, NodeCell: *worst})
 			}
 		}
-	}
-	if !slices.ContainsFunc(all, func(r record.ClusterResult) bool { return r.Heading != "" }) {
-		return nil // earlier releases did not store where a test ran
 	}
 	groups := []figures{{Name: "Between nodes"}, {Name: "Inside each node"}}
 	for _, r := range all {
@@ -51,13 +60,22 @@ func newFigures(d *record.Details) []figures {
 	return slices.DeleteFunc(groups, func(g figures) bool { return g.Rows == nil })
 }
 
-// worstOfColumn returns the worst cell of test k, with its node as the part. It is nil if there is none.
+// worstOfColumn returns the worst cell of test k, or nil if there is none. Its part is its node, and the number of
+// other nodes with the same verdict.
 func worstOfColumn(t *record.NodeTable, k int) (worst *record.NodeCell) {
+	nodes := map[record.Verdict]int{}
 	for _, row := range t.Rows {
-		if k < len(row.Cells) && row.Cells[k] != nil && (worst == nil || row.Cells[k].IsWorse(worst, t.Tests[k].AtMost)) {
-			worst = new(*row.Cells[k])
-			worst.Part = row.Node
+		if k >= len(row.Cells) || row.Cells[k] == nil {
+			continue
 		}
+		cell := *row.Cells[k]
+		nodes[cell.Verdict]++
+		if worst == nil || cell.IsWorse(worst, t.Tests[k].AtMost) {
+			cell.Part, worst = row.Node, &cell
+		}
+	}
+	if worst != nil && nodes[worst.Verdict] > 1 {
+		worst.Part += fmt.Sprintf(" and %d more", nodes[worst.Verdict]-1)
 	}
 	return worst
 }

@@ -238,7 +238,7 @@ func (d details) writeMarkdown(b *bytes.Buffer) {
 	for _, group := range d.Figures {
 		var rows [][]string
 		for _, r := range group.Rows {
-			rows = append(rows, []string{r.Test, r.Value + " " + r.Unit, r.Limit, cmp.Or(r.Note, string(record.Pass))})
+			rows = append(rows, []string{r.Test, r.Value + " " + r.Unit, cmp.Or(r.Limit, "none"), r.Verdict()})
 		}
 		fmt.Fprintf(b, "\n## %s\n", group.Name)
 		writeMarkdownTable(b, []string{"test", "worst", "limit", "verdict"}, rows)
