@@ -122,6 +122,20 @@ func TestResultWithoutALimitDoesNotPass(t *testing.T) {
 	}
 }
 
+func TestStoragePortsShowOnlyIfTheyFail(t *testing.T) {
+	for storageGbps, want := range map[float64]string{98: "| n0 | pass | 48.75 (", 50: "| n0 | fail | 6.25 ("} {
+		in := Input{Nodes: []string{"n0", "n1", "n2", "n3", "n4", "n5"}, Stages: []Stage{{Name: DeviceStage, Ran: true}}}
+		for _, node := range in.Nodes {
+			in.Results = append(in.Results, loopbackResult(node, "mlx5_0:1", "host", 98, 100), loopbackResult(node, "mlx5_1:1", "host", 392, 400),
+				loopbackResult(node, "mlx5_2:1", "host", 390, 400), loopbackResult(node, "mlx5_3:1", "host", 98, 100))
+		}
+		in.Results[0] = loopbackResult("n0", "mlx5_0:1", "host", storageGbps, 100)
+		if md := markdownOf(t, in); !strings.Contains(md, want) {
+			t.Errorf("no %q in\n%s", want, md)
+		}
+	}
+}
+
 func TestIdentitiesOmitZeros(t *testing.T) {
 	in := Input{Topologies: []record.Topology{{Node: "a", GPUs: []record.GPU{{Serial: "0000000000000", UUID: "GPU-1"}},
 		NICs: []record.NIC{{Name: "mlx5_0", GUID: "0000:0000:0000:0000"}}}, {Node: "b"}}}

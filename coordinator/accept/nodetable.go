@@ -36,7 +36,7 @@ func (in *Input) nodeTable(r *Report) *record.NodeTable {
 			cell, old := cellOf(&f), row.Cells[k]
 			// The comparison with other nodes comes after the profile's limit, and replaces it only if it is more severe.
 			repeats := old != nil && f.ID == findingid.NodeSpeed && m.Test != t.Tests[k].Name && cell.Verdict == old.Verdict
-			if old == nil || !repeats && cell.IsWorse(old, m.AtMost) {
+			if old == nil || !repeats && replaces(&f, cell, old) {
 				row.Cells[k] = cell
 			}
 		}
@@ -49,6 +49,16 @@ func (in *Input) nodeTable(r *Report) *record.NodeTable {
 		t.Rows[i].Cells = padCells(t.Rows[i].Cells, len(t.Tests))
 	}
 	return t
+}
+
+// replaces reports whether the cell of finding f is to be shown instead of old. Of the ports that pass, those with the
+// highest limit count, or a port for storage would stand for the node.
+func replaces(f *record.Finding, cell, old *record.NodeCell) bool {
+	bothPass := cell.Verdict == record.Pass && old.Verdict == record.Pass
+	if f.ID == findingid.NICLoopback && bothPass && cell.Limit != old.Limit {
+		return cell.Limit > old.Limit
+	}
+	return cell.IsWorse(old, f.Measured.AtMost)
 }
 
 func hasValue(m record.Measured) bool { return m.Value > 0 && !math.IsInf(m.Value, 0) }
