@@ -21,7 +21,7 @@ const (
 
 // WriteLine prints the one line of a layer, from its outcomes on all nodes and between two.
 func WriteLine(w io.Writer, layer []Outcome) error {
-	term, top := terminal.For(w), worst(layer)
+	term, top := terminal.OnScreen(w), worst(layer)
 	text := top.Text
 	switch {
 	case top.Status == Fail:
@@ -34,7 +34,10 @@ func WriteLine(w io.Writer, layer []Outcome) error {
 	}
 	color := map[Status]record.Verdict{Fail: record.Fail, Error: record.Fail, Warn: record.Warn, Pass: record.Pass}[top.Status]
 	status := term.Verdict(color, fmt.Sprintf("%-*s", len(Skipped), top.Status))
-	_, err := fmt.Fprintf(w, "%-*s  %s  %s\n", len(GPUDirectWrite), top.Layer, status, term.Text(textfmt.SanitizeText(text)))
+	var b bytes.Buffer
+	label := fmt.Sprintf("%-*s  %s  ", len(GPUDirectWrite), top.Layer, status)
+	term.Wrap(&b, label, strings.Repeat(" ", terminal.Width(label)), term.Text(textfmt.SanitizeText(text)))
+	_, err := w.Write(b.Bytes())
 	return err
 }
 

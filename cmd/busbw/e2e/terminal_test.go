@@ -73,6 +73,7 @@ func TestLinesFitTheTerminal(t *testing.T) {
 		"check --all --watch 0s",
 		"topo",
 		"topo --from " + matrix,
+		"selftest --local 3x1 -e 8",
 		"version",
 		"profile list",
 		"plan --profile hgx-h100-ndr --nodes 2,16",
