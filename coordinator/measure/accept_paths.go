@@ -156,7 +156,11 @@ func (a *acceptRun) reportObstacles(members []cluster.Member) {
 			continue
 		}
 		if len(hosts) == 0 {
-			fmt.Fprintf(a.Errs, "busbw: warning: no %s on %s: %s; %s\n", f.Subject, m.Host, f.Got, f.Remedy)
+			text := f.Got
+			if text != a.abilities[m.ID].NoNCCL { // the loader's error has its own advice
+				text += "; " + f.Remedy
+			}
+			fmt.Fprintf(a.Errs, "busbw: warning: no %s on %s: %s\n", f.Subject, m.Host, text)
 		}
 		hosts = append(hosts, m.Host)
 		a.input.Findings = append(a.input.Findings, f)

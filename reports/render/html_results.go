@@ -103,7 +103,7 @@ func runFacts(run []record.Result) []headerRow {
 		}
 	}
 	rows := []headerRow{
-		{"Run", textfmt.SanitizeCell(run[0].Run) + ", " + textfmt.List(sources, maxVariants)},
+		{"Run", strings.TrimSuffix(textfmt.SanitizeCell(run[0].Run)+", "+textfmt.List(sources, maxVariants), ", ")},
 		{"When", cmp.Or(periodText(run), "unknown")},
 		{"Nodes", nodes},
 		{"Engine", strings.Join(engines, ", ")},

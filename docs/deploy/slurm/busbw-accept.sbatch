@@ -26,7 +26,7 @@ gpus=${SLURM_GPUS_ON_NODE:+--gpus-per-node=$SLURM_GPUS_ON_NODE}
 [ -z "${SLURM_GPUS:-}${SLURM_GPUS_PER_TASK:-}${SLURM_GPUS_PER_SOCKET:-}" ] || gpus=
 # Without --propagate=NONE, the tasks would have the submitter's limit on locked memory.
 srun --kill-on-bad-exit=0 --cpu-bind=none --propagate=NONE $gpus \
-  busbw accept --config= --secret-file "$key" --profile "$profile" --expect "$nodes" --out "$out" "${@:2}"
+  busbw accept --config= --secret-file "$key" --profile "$profile" --expect "$nodes" --output "$out" "${@:2}"
 status=$?
 if [ -s "$out/failing_nodes.txt" ]; then
   echo "exclude: --exclude=$(paste -sd, "$out/failing_nodes.txt")"

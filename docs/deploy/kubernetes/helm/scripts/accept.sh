@@ -3,7 +3,7 @@ set -eu
 read -r count </out/count
 status=0
 busbw accept --secret-file=/etc/busbw/key --join="busbw:$PORT" --nodes="$count" --wait="$WAIT" --profile="$PROFILE" \
-  --out="/reports/$POD" "$@" || status=$?
+  --output="/reports/$POD" "$@" || status=$?
 # 3 means that not all nodes passed. After any other error, no node is changed.
 [ $status = 0 ] || [ $status = 3 ] || exit $status
 if [ ! -f "/reports/$POD/node_status.txt" ]; then
