@@ -30,7 +30,16 @@ type Cause struct {
 	symptoms []*problem
 	who      string // its nodes, or the shared part
 	what     string // the rest of Text
+	basis    basis
 }
+
+// basis is the likely cause of a fault, if one is known, and the evidence.
+type basis struct {
+	cause, confidence string
+	evidence          []string
+}
+
+func basisOf(c *pairs.Culprit) basis { return basis{c.Cause, c.CauseConfidence, c.Why} }
 
 // minAlike is the number of devices or nodes from which one fault on all of them is one cause, although its values differ.
 const minAlike = 4
@@ -73,7 +82,11 @@ func (in *Input) describe(fault *fault, ds []Diagnosis) Cause {
 	if p.culprit != nil {
 		s := in.suspectOf(p.culprit)
 		c.who, c.what, c.Remedy, c.Undecided = s.who+s.part, s.what, s.remedy, p.isUndecided()
+		c.basis = basisOf(p.culprit)
 		return c
+	}
+	for _, e := range f.Evidence {
+		c.basis.evidence = append(c.basis.evidence, e.From+": "+e.Value)
 	}
 	c.what = ": " + f.Subject + ": " + gotAndWant(*f)
 	if c.Undecided = in.hasSuspects(p); c.Undecided {
@@ -84,12 +97,13 @@ func (in *Input) describe(fault *fault, ds []Diagnosis) Cause {
 	}
 	if d := diagnosisOf(p, ds); d != nil {
 		c.what, c.Remedy = c.what+"; "+d.Cause, d.Do
+		c.basis = basis{d.Cause, d.Sure, slices.Concat(d.Because, d.Not)}
 	}
 	for _, q := range fault.symptoms {
 		isSamePort := !q.shared && len(q.places) == 1 && (c.Part == "" || c.Part == q.part())
 		if isSamePort && p.limits(q) && q.culprit.CauseConfidence == record.ConfidenceHigh { // its text has the slot and its effect
 			s := in.suspectOf(q.culprit)
-			c.what, c.Remedy = s.part+s.what, s.remedy
+			c.what, c.Remedy, c.basis = s.part+s.what, s.remedy, basisOf(q.culprit)
 			break
 		}
 	}
@@ -268,7 +282,7 @@ func (p *problem) subject() string {
 	if c == nil || c.Kind != pairs.Port || len(c.Rails) != 1 {
 		return p.finding.Subject
 	}
-	return strings.TrimSuffix(string(c.Kind)+" of "+railName(c.Rails[0])+", "+c.Side, ", ")
+	return strings.TrimSuffix("port of "+railName(c.Rails[0])+", "+c.Side, ", ")
 }
 
 func railName(rail int) string { return fmt.Sprint("rail ", rail) }

@@ -88,7 +88,7 @@ func (in *Input) identities() (out []record.Identity) {
 				id.Parts = append(id.Parts, record.Identifier{Part: part, Kind: kind, Value: value})
 			}
 		}
-		add("chassis", "serial", t.ChassisSerial)
+		add(record.Chassis, "serial", t.ChassisSerial)
 		if t.SystemSerial != t.ChassisSerial {
 			add("system", "serial", t.SystemSerial)
 		}
@@ -130,18 +130,26 @@ func (in *Input) uplinks() *record.Uplinks {
 // failures returns the causes of the failures.
 func (in *Input) failures(r *Report) (out []record.Failure) {
 	retest := in.newRetester(r.Nodes, r.Set)
+	identifiers := map[string][]record.Identifier{}
+	for _, id := range in.identities() {
+		identifiers[id.Node] = id.Parts
+	}
 	for i := range r.Causes {
 		c := &r.Causes[i]
 		if c.Verdict != record.Fail {
 			continue
 		}
 		p := c.root
-		f := record.Failure{ID: c.ID, Part: p.subject(), Got: p.finding.Got, Want: p.finding.Want, Symptoms: c.Symptoms}
+		f := record.Failure{ID: c.ID, Part: p.subject(), Got: p.finding.Got, Want: p.finding.Want, Symptoms: c.Symptoms,
+			Cause: c.basis.cause, Confidence: c.basis.confidence, Evidence: c.basis.evidence, Remedy: c.Remedy}
 		if p.finding.Node != "" || (p.culprit != nil && p.culprit.Kind != pairs.Path) { // they failed, and are no mere suspects
 			f.Nodes = c.Nodes
 		}
 		if name := p.nameBesideSubject(); name != "" {
 			f.Part += " (" + name + ")"
+		}
+		if len(f.Nodes) == 1 {
+			f.Identifiers = identifiersOf(c.Part, identifiers[f.Nodes[0]])
 		}
 		f.Command = retest.ofFailure(c.ID, f.Nodes)
 		for _, q := range append([]*problem{p}, c.symptoms...) {
@@ -152,6 +160,14 @@ func (in *Input) failures(r *Report) (out []record.Failure) {
 		out = append(out, f)
 	}
 	return out
+}
+
+// identifiersOf selects those of the chassis and of one device, with its ports.
+func identifiersOf(device string, all []record.Identifier) []record.Identifier {
+	return slices.DeleteFunc(slices.Clone(all), func(id record.Identifier) bool {
+		name, _, _ := strings.Cut(id.Part, ":")
+		return name != device && name != record.Chassis
+	})
 }
 
 // AdaptCommands rewrites every command that the report suggests, for example to prefix a launcher.

@@ -308,9 +308,10 @@ func (r *Report) WriteMarkdown(out io.Writer) error {
 		n := &r.Nodes[i]
 		fmt.Fprintf(&b, "| %s | %s | %s |\n", cell(n.Node), n.Verdict, cell(n.reason()))
 	}
-	if len(r.Diagnoses) > 0 {
+	explained := r.ExplainedNodes()
+	if open := slices.DeleteFunc(slices.Clone(r.Diagnoses), func(d Diagnosis) bool { return explained[d.Node] }); len(open) > 0 {
 		b.WriteString("\n## Diagnosis\n\n| part | cause | confidence | evidence | fix |\n|---|---|---|---|---|\n")
-		for _, d := range findingmerge.Diagnoses(r.Diagnoses) {
+		for _, d := range findingmerge.Diagnoses(open) {
 			fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", cell(diagnosedPart(d)),
 				cell(d.Cause), d.Sure, cell(strings.Join(slices.Concat(d.Because, d.Not), "; ")), cell(d.Do))
 		}

@@ -33,6 +33,9 @@ type Identifier struct {
 	Value string `json:"value"`
 }
 
+// Chassis is the Part of an Identifier of the whole machine.
+const Chassis = "chassis"
+
 // Measured is the number behind a finding.
 type Measured struct {
 	Test  string
@@ -102,9 +105,26 @@ type Failure struct {
 	Want    string   `json:"want,omitempty"`
 	Command string   `json:"command"`
 
-	Symptoms []string `json:"symptoms,omitempty"` // other failures that it explains
+	Cause       string       `json:"cause,omitempty"`      // the likely cause, if evidence beyond Got suggests one
+	Confidence  string       `json:"confidence,omitempty"` // in Cause
+	Remedy      string       `json:"remedy,omitempty"`
+	Evidence    []string     `json:"evidence,omitempty"`
+	Identifiers []Identifier `json:"identifiers,omitempty"` // of the chassis and the part, if one node has the failure
+	Symptoms    []string     `json:"symptoms,omitempty"`    // other failures that it explains
 	// Equivalent repeats the measurement with perftest or nccl-tests. The commands start in this order.
 	Equivalent []NodeCommand `json:"equivalent,omitempty"`
+}
+
+// ExplainedNodes returns the nodes whose failures come with their remedy. Other diagnoses of them are about symptoms.
+// Reports of release 0.3 have no such failure.
+func (d *Details) ExplainedNodes() map[string]bool {
+	nodes := map[string]bool{}
+	for i := range d.Failures {
+		for _, node := range d.Failures[i].Nodes {
+			nodes[node] = nodes[node] || d.Failures[i].Remedy != ""
+		}
+	}
+	return nodes
 }
 
 // NodeCommand is a shell command and the node on which it runs.

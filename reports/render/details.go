@@ -36,10 +36,13 @@ type details struct {
 	Figures        []figures
 	Identities     []identityText
 	MoreIdentities int
+	LacksChassis   bool // some node has no serial number
 }
 
 type failureText struct {
 	Part, Got, Want, Symptoms, Command string
+	Cause, Remedy, Identifiers         string
+	Evidence                           []string
 	Equivalent                         []record.NodeCommand
 }
 
@@ -91,17 +94,31 @@ func newDetails(d *record.Details) details {
 	}
 	for _, id := range d.Identities[:len(d.Identities)-out.MoreIdentities] {
 		out.Identities = append(out.Identities, newIdentityText(id))
+		out.LacksChassis = out.LacksChassis || !slices.ContainsFunc(id.Parts, func(p record.Identifier) bool { return p.Part == record.Chassis })
 	}
 	for _, f := range d.Failures[:len(d.Failures)-out.MoreFailures] {
-		var equivalent []record.NodeCommand
-		for _, c := range f.Equivalent {
-			equivalent = append(equivalent, record.NodeCommand{Node: textfmt.SanitizeCell(c.Node), Command: textfmt.Printable(c.Command)})
-		}
-		out.Failures = append(out.Failures, failureText{
-			Part: strings.TrimPrefix(nodeList(f.Nodes)+": ", ": ") + textfmt.SanitizeText(f.Part),
-			Got:  textfmt.SanitizeText(f.Got), Want: textfmt.SanitizeText(f.Want), Command: textfmt.Printable(f.Command),
-			Symptoms: textfmt.SanitizeText(strings.Join(f.Symptoms, "; ")), Equivalent: equivalent,
-		})
+		out.Failures = append(out.Failures, newFailureText(&f))
+	}
+	return out
+}
+
+func newFailureText(f *record.Failure) failureText {
+	out := failureText{
+		Part: strings.TrimPrefix(nodeList(f.Nodes)+": ", ": ") + textfmt.SanitizeText(f.Part),
+		Got:  textfmt.SanitizeText(f.Got), Want: textfmt.SanitizeText(f.Want), Command: textfmt.Printable(f.Command),
+		Symptoms: textfmt.SanitizeText(strings.Join(f.Symptoms, "; ")), Remedy: textfmt.Printable(f.Remedy),
+		Evidence: textfmt.PrintableAll(f.Evidence[:min(len(f.Evidence), maxItemValues)]),
+	}
+	if f.Cause != "" {
+		out.Cause = textfmt.SanitizeText(f.Cause + " (confidence: " + f.Confidence + ")")
+	}
+	var ids []string
+	for _, id := range f.Identifiers {
+		ids = append(ids, textfmt.Words(id.Part, id.Kind)+" "+textfmt.Sanitize(id.Value, 100))
+	}
+	out.Identifiers = textfmt.SanitizeText(strings.Join(ids, "; "))
+	for _, c := range f.Equivalent {
+		out.Equivalent = append(out.Equivalent, record.NodeCommand{Node: textfmt.SanitizeCell(c.Node), Command: textfmt.Printable(c.Command)})
 	}
 	return out
 }
@@ -251,8 +268,11 @@ func (d details) writeMarkdown(b *bytes.Buffer) {
 		if f.Want != "" {
 			b.WriteString(", expected " + fmtutil.EscapeMarkdown(f.Want))
 		}
-		if f.Symptoms != "" {
-			b.WriteString("\n\nSymptoms: " + fmtutil.EscapeMarkdown(f.Symptoms))
+		for _, row := range []headerRow{{"Cause", f.Cause}, {"Symptoms", f.Symptoms}, {"Fix", f.Remedy}, {"Hardware", f.Identifiers},
+			{"Evidence", strings.Join(f.Evidence, "; ")}} {
+			if row.Text != "" {
+				b.WriteString("\n\n" + row.Label + ": " + fmtutil.EscapeMarkdown(row.Text))
+			}
 		}
 		fmt.Fprintf(b, "\n\n    %s\n", f.Command) // no character can end an indented code block of one line
 		for _, c := range f.Equivalent {

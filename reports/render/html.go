@@ -258,13 +258,18 @@ func describeRun(results []record.Result, a *conclusion.Attachments) (out []stri
 // maxCauses bounds the diagnoses on a page.
 const maxCauses = 40
 
-// pageCauses returns the diagnoses, and the findings of pair tests on nodes that have no diagnosis.
+// pageCauses returns the diagnoses, and the findings of pair tests on nodes that have no diagnosis. It leaves out the nodes
+// that the failures of an acceptance explain.
 func pageCauses(a *conclusion.Attachments) (out []pageCause) {
-	diagnosed := map[string]bool{} // nodes that have a diagnosis
-	for _, d := range a.Diagnoses {
+	diagnosed := map[string]bool{}
+	if worst := a.WorstAcceptance(); worst != nil {
+		diagnosed = worst.Details.ExplainedNodes()
+	}
+	open := slices.DeleteFunc(slices.Clone(a.Diagnoses), func(d record.Diagnosis) bool { return diagnosed[d.Node] })
+	for _, d := range open {
 		diagnosed[d.Node] = true
 	}
-	for _, d := range findingmerge.Diagnoses(a.Diagnoses) {
+	for _, d := range findingmerge.Diagnoses(open) {
 		c := pageCause{Who: diagnosisSubject(&d), What: textfmt.Printable(d.Cause), Do: textfmt.Printable(d.Do),
 			Confidence: textfmt.SanitizeCell(d.Sure), IsDiagnosis: true}
 		c.Because = append(textfmt.PrintableAll(d.Because), textfmt.PrintableAll(d.Not)...)
