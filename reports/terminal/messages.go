@@ -6,10 +6,22 @@ import (
 	"math"
 	"os"
 	"strings"
+
+	"golang.org/x/term"
 )
 
 // screen is an output that may be a terminal.
 type screen interface{ Fd() uintptr }
+
+// columns returns the width that a terminal reports, or 0.
+func columns(w io.Writer) int {
+	if s, ok := w.(screen); ok {
+		if n, _, err := term.GetSize(int(s.Fd())); err == nil {
+			return n
+		}
+	}
+	return 0
+}
 
 // Messages returns a writer for the messages to a terminal. It wraps lines that the terminal would break inside a word.
 func Messages(f *os.File) io.Writer { return messages{f} }
@@ -19,16 +31,16 @@ type messages struct{ file *os.File }
 func (m messages) Fd() uintptr { return m.file.Fd() }
 
 func (m messages) Write(text []byte) (int, error) {
-	if _, err := m.file.WriteString(For(m).WrapLongLines(string(text))); err != nil {
+	if _, err := m.file.WriteString(OnScreen(m).WrapLongLines(string(text))); err != nil {
 		return 0, err
 	}
 	return len(text), nil
 }
 
-// OnScreen is For, but a file or a pipe has no limit on its width.
+// OnScreen is For, but there is no limit on the width of a file, a pipe, or a terminal that reports none.
 func OnScreen(w io.Writer) Terminal {
 	l := For(w)
-	if !IsTerminal(w) {
+	if columns(w) == 0 {
 		l.Width = math.MaxInt
 	}
 	return l

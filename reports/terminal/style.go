@@ -2,13 +2,12 @@ package terminal
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"os"
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"golang.org/x/term"
 
 	"busbw/reports/record"
 )
@@ -33,12 +32,7 @@ func For(w io.Writer) Terminal {
 	if n, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil && n > 0 {
 		l.Width = n
 	}
-	if f, ok := w.(screen); ok {
-		if n, _, err := term.GetSize(int(f.Fd())); err == nil && n > 0 {
-			l.Width = n
-		}
-	}
-	l.Width = max(l.Width, minWidth)
+	l.Width = max(cmp.Or(columns(w), l.Width), minWidth)
 	return l
 }
 

@@ -91,3 +91,11 @@ func TestLinesFitTheTerminal(t *testing.T) {
 		}
 	}
 }
+
+// A serial console or the terminal of a CI job has no width. Its messages stay on one line, where scripts can find them.
+func TestTerminalWithoutAWidth(t *testing.T) {
+	long := strings.Repeat("word ", 40) + "end"
+	if lines := onTerminal(t, t.TempDir(), 0, "version", long); !strings.Contains(lines[0], long) {
+		t.Errorf("%q", lines)
+	}
+}
