@@ -17,7 +17,7 @@ func TestAccept(t *testing.T) {
 	need(t)
 	const (
 		port = "rdma link delete rxe0; ip link add mv0 link eth0 type macvlan mode bridge; ip addr add 10.78.0.$LAB_id/24 dev mv0; ip link set mv0 mtu 4200 up; " +
-			"rdma link add rxe1 type rxe netdev mv0; for i in 1 2 3; do until ping -c1 -W1 10.78.0.$i >/dev/null 2>&1; do :; done; done; "
+			"rdma link add rxe1 type rxe netdev mv0; await 10.78.0.1 10.78.0.2 10.78.0.3; "
 		worker = port + "./busbw worker --secret-file key --ranks 1 "
 		step   = "accept() { ./busbw accept --secret-file key --join 10.77.0.1 --bind 10.77.0.1:0 " +
 			"--nodes 3 --bytes 64K --watch 0s --format md --out /out/$1 ${2:-} ${3:-}; echo $1 STATUS $?; }; " +

@@ -12,7 +12,7 @@ func TestRails(t *testing.T) {
 	const (
 		devices = "rdma link delete rxe0; for n in 1 2; do ip link add mv$n link eth0 type macvlan mode bridge; ip addr add 10.$((77+n)).0.$LAB_id/24 dev mv$n; " +
 			"ip link set mv$n mtu 4200 up; rdma link add rxe$n type rxe netdev mv$n; done; " +
-			"for n in 1 2; do for i in 1 2; do until ping -c1 -W1 10.$((77+n)).0.$i >/dev/null 2>&1; do :; done; done; done; "
+			"await 10.78.0.1 10.78.0.2 10.79.0.1 10.79.0.2; "
 		run = "timeout 120 ./busbw run $JOIN --nodes 2 --no-rotate -n 1 -w 0 --scope global --sizes 200012 "
 	)
 	said, files := cluster{machines: 2, ranks: 2, before: map[int]string{1: devices, 2: devices},

@@ -81,7 +81,7 @@ libraries() { # copies the libraries of program $1 into the root $2
 }
 program() { local p; p=$(command -v "$1") || return 0; rm -f "$2/bin/$1"; cp -L "$p" "$2/bin/"; libraries "$p" "$2"; }
 base() { # the part of the initramfs that does not change between runs
-  [ "$WORK/base.cpio" -nt "$here/init" ] && [ "$WORK/base.cpio" -nt "$here/run.sh" ] && return
+  [ "$WORK/base.cpio" -nt "$here/init" ] && [ "$WORK/base.cpio" -nt "$here/await" ] && [ "$WORK/base.cpio" -nt "$here/run.sh" ] && return
   local r=$WORK/root a m usr=/usr/lib/x86_64-linux-gnu lib=/lib/x86_64-linux-gnu
   rm -rf "$r"; mkdir -p "$r"/{bin,etc/libibverbs.d,proc,sys,dev,tmp,run,lab,out} "$r$lib" "$r$usr/libibverbs"
   cp "$(command -v busybox)" "$r/bin/busybox"
@@ -93,7 +93,7 @@ base() { # the part of the initramfs that does not change between runs
   cp /etc/libibverbs.d/rxe.driver "$r/etc/libibverbs.d/"
   modules > "$r/lab/.modules"
   while read -r m; do mkdir -p "$r$(dirname "$m")"; cp "$WORK/k$m" "$r$m"; done < "$r/lab/.modules"
-  install -m 755 "$here/init" "$r/init"
+  install -m 755 "$here/init" "$r/init"; install -m 755 "$here/await" "$r/bin/"
   (cd "$r" && find . | cpio -o -H newc --quiet) > "$WORK/base.tmp"; mv "$WORK/base.tmp" "$WORK/base.cpio"; rm -rf "$r"
 }
 exec 9>"$WORK/lock"; flock 9; kernel; base; clock=$(khz); flock -u 9
