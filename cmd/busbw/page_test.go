@@ -93,10 +93,11 @@ func TestPageNamesThePart(t *testing.T) {
 			}
 			return simcluster.LineRate
 		}, Findings: []record.Finding{{ID: "pcie-link", Verdict: record.Fail, Node: "gpu017",
+			Device: record.PortDevice("mlx5_3"), Slot: &record.Slot{GTs: 16, Lanes: 8},
 			Subject: "mlx5_3", Got: "16.0 GT/s PCIe x8", Want: "32.0 GT/s PCIe x16",
 			Evidence: []record.Evidence{{From: "/sys/bus/pci/devices/0000:5e:00.0/current_link_speed", Value: "16.0 GT/s PCIe"}},
 			Remedy:   "reseat the card"}}},
-			want: []string{"FAIL: 3 of 64 nodes failed", "gpu041 mlx5_6:1 (rail 6), sending", "--only gpu041</code>"}},
+			want: []string{"FAIL: 3 of 64 nodes failed", "gpu041: port of rail 6, sending (mlx5_6:1)", "--only gpu041</code>"}},
 	} {
 		if os.Getenv("BUSBW_PAGES") == "" && c.name != "sender" && c.name != "two" && c.name != "leaf" {
 			continue // takes seconds of CPU time
