@@ -385,6 +385,9 @@ func (r *Report) gaps() (out []string) {
 			continue
 		}
 		k := key{f.ID, f.Subject, f.Got}
+		if hasValue(f.Measured) && f.Want != "" { // the value does not show why it has no verdict
+			k.got = "expected " + f.Want
+		}
 		of[k]++
 		if of[k] == 1 {
 			order = append(order, k)

@@ -21,6 +21,12 @@ func (in *Input) nodeTable(r *Report) *record.NodeTable {
 	ports := in.slowestPorts()
 	for _, n := range r.Nodes {
 		row := record.NodeRow{Node: n.Node, Verdict: n.Verdict}
+		inconclusive := pairsInconclusive(n.Findings) || in.isSuspected(n.Node)
+		for i := range ports[n.Node] {
+			if f := &ports[n.Node][i]; f.Verdict == record.Pass && inconclusive {
+				f.Verdict = record.Unknown
+			}
+		}
 		for _, f := range slices.Concat(ports[n.Node], n.Findings) {
 			m := f.Measured
 			if !hasValue(m) {
@@ -72,9 +78,23 @@ func cellOf(f *record.Finding) *record.NodeCell {
 	return &record.NodeCell{Value: f.Measured.Value, Limit: f.Measured.Limit, Verdict: f.Verdict, Part: f.Measured.Part}
 }
 
-// clusterResults returns the worst result of each collective over several nodes that has a limit, the largest sets first.
+// clusterResults returns the collectives over several nodes that have a limit, or else the largest all_reduce.
+func (in *Input) clusterResults() []record.ClusterResult {
+	if judged := in.judgedCollectives(); judged != nil {
+		return judged
+	}
+	r, gbps := in.largestAllReduce()
+	f := record.Finding{Verdict: record.Pass, Want: "no limit", Measured: record.Measured{Test: "all_reduce", Unit: "GB/s", Value: gbps}}
+	if !hasValue(f.Measured) || r.HasWrongData() {
+		return nil
+	}
+	setCollective(&f.Measured, r, r.Nodes)
+	return []record.ClusterResult{{NodeTest: columnOf(&f), NodeCell: *cellOf(&f)}}
+}
+
+// judgedCollectives returns the worst result of each collective over several nodes that has a limit, the largest sets first.
 // The findings do not suffice: they leave out all blocks that pass but the slowest.
-func (in *Input) clusterResults() (out []record.ClusterResult) {
+func (in *Input) judgedCollectives() (out []record.ClusterResult) {
 	if in.Profile == nil {
 		return nil
 	}
@@ -141,13 +161,12 @@ func (in *Input) slowestPorts() map[string][]record.Finding {
 			if lv.Relative || lv.Absolute > 0 {
 				m.Limit = lv.Slow
 			}
-			rail := 0
 			for port, v := range best[i] {
 				if v > 0 && (m.Value == 0 || v < m.Value) {
-					m.Value, m.Part, rail = v, fmt.Sprintf("rail %d", port/2), port/2
+					m.Value, m.Part = v, fmt.Sprintf("rail %d", port/2)
 				}
 			}
-			m.Value = cmp.Or(in.flaggedRate(node, rail, lv.Direction), m.Value)
+			m = in.withFailedRate(m, node, lv.Direction)
 			f := record.Finding{Verdict: in.portVerdict(node, m), Want: "slow is " + lv.Reasoning, Measured: m}
 			out[node] = append(out[node], f)
 		}
@@ -155,17 +174,33 @@ func (in *Input) slowestPorts() map[string][]record.Finding {
 	return out
 }
 
-// flaggedRate returns the bandwidth that the failure of a port states, so that a report has only one. It
-// returns 0 if there is none.
-func (in *Input) flaggedRate(node string, rail int, direction pairs.Direction) float64 {
+// withFailedRate returns m with the bandwidth that a failure of the node states, so that a report has only one. The
+// best partner would hide a fault that comes and goes.
+func (in *Input) withFailedRate(m record.Measured, node string, direction pairs.Direction) record.Measured {
 	for i := range in.Pairs.Culprits {
 		c := &in.Pairs.Culprits[i]
-		isOwn := c.Kind == pairs.Port && len(c.Rails) == 1 && c.Rails[0] == rail && slices.Equal(c.Nodes, []string{node})
-		if isOwn && c.Direction == direction && c.Verdict == record.Fail {
-			return c.GBps
+		isSlower := c.Direction == direction && c.GBps > 0 && c.GBps < m.Value
+		if c.Verdict != record.Fail || !isSlower || !blames(c, node) {
+			continue
+		}
+		if isOwn := c.Kind == pairs.Port || c.Kind == pairs.Node; isOwn || m.Value >= m.Limit {
+			m.Value, m.Part = c.GBps, ""
+			if len(c.Rails) == 1 {
+				m.Part = fmt.Sprintf("rail %d", c.Rails[0])
+			}
 		}
 	}
-	return 0
+	return m
+}
+
+// blames reports whether the node gets the verdict of culprit c, as in PairFindings.
+func blames(c *pairs.Culprit, node string) bool {
+	switch c.Kind {
+	case pairs.Port, pairs.Node, pairs.Leaf:
+		return slices.Contains(c.Nodes, node)
+	default:
+		return c.Kind == pairs.All
+	}
 }
 
 // bestOfPorts returns the best bandwidth of each node's ports: that of rail r at 2r when it sends, and at 2r+1 when
@@ -193,7 +228,7 @@ func (in *Input) portVerdict(node string, m record.Measured) record.Verdict {
 	}
 	var verdict record.Verdict
 	for _, c := range in.Pairs.Culprits {
-		if (c.Kind == pairs.All || c.Kind != pairs.Undecided && slices.Contains(c.Nodes, node)) && verdict != record.Fail {
+		if blames(&c, node) && verdict != record.Fail {
 			verdict = c.Verdict
 		}
 	}
