@@ -19,10 +19,13 @@ func invocation(cmd *cobra.Command, join string) accept.Invocation {
 	isScope := func(name string) bool { return slices.Contains(scope, name) }
 	isKept := func(name string) bool {
 		ofOneRun := slices.Contains([]string{"local", "from", "output", "format", "json"}, name)
-		return !ofOneRun && !isScope(name) && joining.Flags().Lookup(name) == nil
+		return !ofOneRun && !isScope(name) && name != "time" && joining.Flags().Lookup(name) == nil
 	}
 	v := accept.Invocation{JoinFlags: join, ScopeFlags: givenFlags(cmd.Flags(), isScope), HasOnly: cmd.Flags().Changed("only"),
 		Flags: map[string]string{}}
+	if given, err := cmd.Flags().GetDuration("time"); err == nil && cmd.Flags().Changed("time") {
+		v.TestTime = given
+	}
 	for _, other := range []*cobra.Command{acceptCommand(), pairsCommand()} {
 		v.Flags[other.Name()] = givenFlags(cmd.Flags(), func(name string) bool { return isKept(name) && other.Flags().Lookup(name) != nil })
 	}

@@ -261,7 +261,7 @@ func (in *Input) followUpCommand(verb string) string {
 		}
 		return again + "  # what each pair must reach"
 	}
-	return in.command(verb) + " --time 500ms  # when nothing else runs"
+	return in.withLongerTests().command(verb) + "  # when nothing else runs"
 }
 
 // validationFailure returns the validation line if any result has wrong data, and "" otherwise.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
@@ -346,5 +347,14 @@ func TestSummariesUseFields(t *testing.T) {
 	r := Judge(cluster(6, 2, map[port]float64{{2, 0}: 24, {2, 1}: 24}, nil))
 	if got := r.Nodes[2].shortReason(); !strings.HasPrefix(got, "24.00 GB/s") {
 		t.Errorf("a slow node: %q", got)
+	}
+}
+
+func TestFollowUpMeasuresForLonger(t *testing.T) {
+	for given, want := range map[time.Duration]string{0: "500ms", 5 * time.Millisecond: "500ms", 2 * time.Second: "4s"} {
+		in := Input{Invocation: Invocation{JoinFlags: "--join a", TestTime: given}}
+		if got := in.followUpCommand("pairs"); !strings.HasPrefix(got, "busbw pairs --join a --time "+want+"  #") {
+			t.Errorf("after --time %s: %s", given, got)
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
@@ -16,6 +17,7 @@ type Invocation struct {
 	JoinFlags  string            // reach the nodes ("--join 10.0.0.1 --secret-file key"); "" for imported data
 	Flags      map[string]string // by command: the profile, the limits and the other flags that a suggested command keeps
 	ScopeFlags string            // --nodes, --expect and --only, which a re-test of single nodes replaces
+	TestTime   time.Duration     // --time; 0 if it was not given
 	HasOnly    bool              // --only is among them
 	Expected   []string          // the names of --expect
 }
@@ -47,8 +49,19 @@ func (in *Input) command(verb string) string {
 }
 
 func (in *Input) commandWith(verb, scope string) string {
-	words := []string{"busbw", verb, cmp.Or(in.JoinFlags, "--join NODE --secret-file KEY"), in.Flags[verb], scope}
+	words := []string{"busbw", verb, cmp.Or(in.JoinFlags, "--join NODE --secret-file KEY"), in.Flags[verb]}
+	if in.TestTime > 0 {
+		words = append(words, "--time "+in.TestTime.String())
+	}
+	words = append(words, scope)
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " ")
+}
+
+// withLongerTests returns a copy whose suggested commands measure for longer, against noise.
+func (in *Input) withLongerTests() *Input {
+	longer := *in
+	longer.TestTime = max(500*time.Millisecond, 2*in.TestTime)
+	return &longer
 }
 
 // A retester chooses the command that fails while a fault remains, and passes after the repair.

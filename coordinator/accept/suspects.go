@@ -147,7 +147,9 @@ func (in *Input) nextStep(causes []Cause, retest *retester) string {
 	case in.Table != nil && in.Table.GPUs:
 		return "nvidia-smi nvlink -s; nvidia-smi topo -m"
 	case in.Table != nil && in.Table.OneMachine && in.Stages == nil:
-		return again + " --time 500ms  # when nothing else runs on this machine"
+		longer := *retest
+		longer.in = in.withLongerTests()
+		return longer.ofAll(suspected) + "  # when nothing else runs on this machine"
 	case in.Stages == nil && b.Remedy == "" && len(b.Nodes) > 0 && len(suspected) > 0: // only pairs ran, so the nodes have not been checked
 		return in.checkThenRetest(b.Nodes, again)
 	}
