@@ -46,6 +46,9 @@ func NewBar(w io.Writer, steps int, what string) *Bar {
 	if !IsTerminal(w) {
 		return nil
 	}
+	if m, ok := w.(messages); ok {
+		w = m.file // the library fits its line only to an *os.File
+	}
 	return &Bar{progressbar.NewOptions(steps, progressbar.OptionSetWriter(w), progressbar.OptionClearOnFinish(),
 		progressbar.OptionSetWidth(20),
 		progressbar.OptionSetDescription(what), progressbar.OptionShowCount(), progressbar.OptionSetPredictTime(true))}

@@ -16,7 +16,7 @@ import (
 	"busbw/reports/terminal"
 )
 
-// onTerminal runs busbw in dir on a pseudoterminal, and returns the lines that remain on its screen.
+// onTerminal runs busbw in dir on a pseudoterminal, and returns its lines, including each state of a progress bar.
 func onTerminal(t *testing.T, dir string, columns uint16, args ...string) []string {
 	t.Helper()
 	check := func(err error) {
@@ -40,7 +40,7 @@ func onTerminal(t *testing.T, dir string, columns uint16, args ...string) []stri
 	check(screen.Close())
 	text, _ := io.ReadAll(master) // ends with EIO when the program exits
 	_ = cmd.Wait()                // findings depend on the machine
-	return strings.Split(regexp.MustCompile("\x1b\\[[0-9;]*[A-Za-z]|[^\r\n]*\r").ReplaceAllString(strings.ReplaceAll(string(text), "\r\n", "\n"), ""), "\n")
+	return regexp.MustCompile("[\r\n]+").Split(regexp.MustCompile("\x1b\\[[0-9;]*[A-Za-z]").ReplaceAllString(string(text), ""), -1)
 }
 
 // nvlinkMatrix returns the output of nvidia-smi topo -m for GPUs on an NVSwitch.
