@@ -49,7 +49,8 @@ func simulatedH100s(nodes int) *simcluster.Cluster {
 		t, number := c.FullTopology(host), strings.TrimPrefix(host, "gpu")
 		t.ChassisSerial = "SIM-" + number
 		t.Inventory = map[string]string{record.ItemSystem: "simulated HGX H100", record.ItemGPU: "8 × " + t.GPUs[0].Name,
-			record.ItemDriver: "570.86.15", record.ItemNIC: "8 × ConnectX-7 MT4129", record.ItemFirmware: "8 × 28.39.1002"}
+			record.ItemDriver: "570.86.15", record.ItemCUDA: "12.8", record.ItemNCCL: "2.26.2",
+			record.ItemNIC: "8 × ConnectX-7 MT4129", record.ItemFirmware: "8 × 28.39.1002"}
 		for i := range c.Ranks {
 			t.GPUs[i].Serial = fmt.Sprintf("165000000%s%d", number, i)
 			t.GPUs[i].UUID = fmt.Sprintf("GPU-00000000-0000-0000-0000-00000000%s%d", number, i)

@@ -92,6 +92,9 @@ async function checkCertificate(page, fault) {
   const style = await page.addStyleTag({ content: '.serials { display: none; }' });
   const pages = (await page.pdf({ path: `${out}/certificate-a4.pdf`, format: 'A4' })).toString('latin1').match(/\/Type \/Page\b/g).length;
   if (pages > 2) fault(`${pages} A4 pages without the serial numbers`);
+  await page.emulateMedia({ media: 'print' });
+  if (!await page.locator('.sources').evaluate((e) => e.checkVisibility())) fault('the sources of the limits are not printed');
+  await page.emulateMedia({ media: null });
   await style.evaluate((e) => e.remove());
   await page.setViewportSize(wide);
 }
