@@ -59,7 +59,7 @@ regression under --fail-if.`,
 	fl := cmd.Flags()
 	fl.SortFlags = false
 	fl.StringVar(&f.baseline, "baseline", "", "directory of earlier results to use as the baseline")
-	fl.StringVar(&f.margin, "margin", "2%", "smallest change that counts as a difference")
+	fl.StringVar(&f.margin, "margin", "2%", "smallest change that counts as a difference, in percent")
 	fl.StringVar(&f.failIf, "fail-if", "", "slower=5%: exit 3 if a size is significantly slower by that much, or has no valid result")
 	fl.StringVar(&f.wire, "wire", "", "line rate per rank in GB/s, for results that do not record one")
 	formatFlag(fl, &f.format, withPage(compare.CompareFormats()))

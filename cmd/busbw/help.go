@@ -29,10 +29,13 @@ func addHelpCommand(root *cobra.Command) {
 // commandArgs accepts no arguments, or the name of a command or help topic.
 func commandArgs(cmd *cobra.Command, args []string) error {
 	c, rest, err := cmd.Root().Find(args)
-	if len(args) > 0 && (err != nil || c == cmd.Root() || len(rest) > 0) {
-		return noArgs(cmd.Root(), args[:1])
+	switch {
+	case err != nil:
+		return noArgs(cmd.Root(), args)
+	case len(rest) > 0 && !c.HasSubCommands():
+		return usageError{fmt.Errorf("%s has no subcommand %q", c.CommandPath(), rest[0])}
 	}
-	return nil
+	return noArgs(c, rest)
 }
 
 // ncclVariablesTopic is the help topic that lists the variables of the native engine.

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -32,6 +33,9 @@ make install include the pages.`,
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if dir != "" {
+				if err := os.MkdirAll(dir, 0o755); err != nil {
+					return err
+				}
 				return writeManPages(cmd.Root(), dir)
 			}
 			c, _, err := cmd.Root().Find(args)

@@ -155,8 +155,20 @@ func readProfile(name string) (*accept.Profile, error) {
 	return accept.Parse(in, name)
 }
 
+// learnMargin parses "5%", as in compare and sweep, or the fraction "0.05", which earlier releases took.
+func learnMargin(text string) (float64, error) {
+	margin, err := strconv.ParseFloat(text, 64)
+	if strings.HasSuffix(text, "%") {
+		margin, err = percent(text)
+	}
+	if err != nil || !(margin >= 0 && margin < 1) {
+		return 0, usageError{fmt.Errorf("--margin %q: expected a percentage below 100 with its sign, for example 10%%", text)}
+	}
+	return margin, nil
+}
+
 func profileLearn() *cobra.Command {
-	name, margin, format := "", 0.0, ""
+	var name, marginText, format string
 	cmd := &cobra.Command{
 		Use: "learn FILE…", Short: "Derive a profile from the results of healthy nodes",
 		Long: `Derive a profile from the results of busbw run, pairs or accept on healthy nodes.
@@ -164,7 +176,7 @@ Each limit is the median of the measurements that it will judge, minus an
 allowance for noise of at least --margin. Results whose pair tests flag a node
 are refused. Noisy measurements, and an acceptance in which not all nodes
 passed, cause a warning.`,
-		Example: "  busbw profile learn acceptance/results.jsonl.zst --name mine > mine.yaml",
+		Example: "  busbw profile learn acceptance/TIME-ID/results.jsonl.zst --name mine > mine.yaml",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return usageError{fmt.Errorf("%s needs a results file", cmd.CommandPath())}
@@ -175,8 +187,9 @@ passed, cause a warning.`,
 			if err := checkFormat(format, profileFormats()); err != nil {
 				return err
 			}
-			if !(margin >= 0 && margin < 1) {
-				return usageError{fmt.Errorf("--margin %g: expected a fraction of the median, 0 to 0.99, for example 0.1", margin)}
+			margin, err := learnMargin(marginText)
+			if err != nil {
+				return err
 			}
 			var all []record.Result
 			for _, a := range args {
@@ -199,7 +212,7 @@ passed, cause a warning.`,
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "learned", "name of the profile, without spaces")
-	cmd.Flags().Float64Var(&margin, "margin", accept.Margin, "minimum distance of each limit below the median: 0.05 is 5 %")
+	cmd.Flags().StringVar(&marginText, "margin", fmt.Sprintf("%g%%", 100*accept.Margin), "minimum distance of each limit below the median")
 	formatFlag(cmd.Flags(), &format, profileFormats())
 	return cmd
 }

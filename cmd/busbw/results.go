@@ -47,7 +47,7 @@ prune and archive do not touch sweeps, acceptances and running files.`,
 		},
 	}
 	formatFlag(cmd.Flags(), &format, tableOrJSON())
-	cmd.PersistentFlags().StringVar(&dir, "dir", dir, "directory of results files (list and show also search acceptance)")
+	cmd.PersistentFlags().StringVar(&dir, "dir", dir, "directory of results files (acceptance/ is also listed and shown)")
 	cmd.AddCommand(showCommand(), pruneCommand(&dir), archiveCommand(&dir))
 	return cmd
 }

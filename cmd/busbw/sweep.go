@@ -90,7 +90,7 @@ Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
 	fl.IntVar(&f.Manifest.AALaunches, "aa", 6, "initial launches of the baseline, to measure noise (0: none)")
 	fl.Uint64Var(&f.Manifest.Seed, "seed", 0, "seed of the random order (0: a new one, which is stored)")
 	fl.DurationVar(&f.Budget, "budget", 0, "total time limit; launches are dropped to meet it (0: no limit)")
-	fl.StringVar(&f.margin, "margin", defaultMargin, "smallest difference to report")
+	fl.StringVar(&f.margin, "margin", defaultMargin, "smallest difference to report, in percent")
 	f.addCaseFlags(fl)
 	f.addNodeFlags(cmd, "2x2")
 	f.addWaitFlags(fl)

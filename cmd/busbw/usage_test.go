@@ -109,6 +109,7 @@ func TestDidYouMean(t *testing.T) {
 	for args, want := range map[string]string{
 		"runn":                  "did you mean busbw run?",
 		"results shwo x":        "did you mean busbw results show?",
+		"help results list":     `unknown command "list"`,
 		"xyzzy":                 `unknown command "xyzzy"; busbw --help`,
 		"run --secretfile key":  "did you mean --secret-file?",
 		"run --lunches 3":       "did you mean --launches?",
