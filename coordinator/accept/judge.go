@@ -33,6 +33,9 @@ type Input struct {
 	Pairs  *pairs.Report
 	Stages []Stage
 
+	Cables      []record.Cable      // the far ends of the nodes' ports, as far as they are known
+	SwitchPorts *record.SwitchPorts // nil if the switches were not asked
+
 	indexed *index // see Input.index
 
 	Invocation
@@ -162,6 +165,7 @@ func (in *Input) judge() *Report {
 	in.decide(r)
 	r.Causes = in.causes(slices.Concat(r.Nodes, r.Partners), r.Set, r.Diagnoses)
 	r.Details = in.details(r)
+	in.addUnexamined(&r.Details)
 	r.Conclusion = in.conclude(r)
 	return r
 }

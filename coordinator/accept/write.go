@@ -105,6 +105,7 @@ func (r *Report) WriteTable(out io.Writer) error {
 	r.writeUnknowns(&b, look)
 	writeDiagnoses(&b, look, r.openDiagnoses())
 	writeStages(&b, look, r.Stages)
+	writeUnexamined(&b, look, r.NotExamined)
 	if _, err := out.Write(b.Bytes()); err != nil {
 		return err
 	}
@@ -316,10 +317,11 @@ func (r *Report) WriteMarkdown(out io.Writer) error {
 				cell(d.Cause), d.Sure, cell(strings.Join(slices.Concat(d.Because, d.Not), "; ")), cell(d.Do))
 		}
 	}
-	if len(r.Gaps) > 0 {
+	gaps := slices.Concat(r.Gaps, r.NotExamined)
+	if len(gaps) > 0 {
 		b.WriteString("\n## Not verified\n\n")
 	}
-	for _, g := range r.Gaps {
+	for _, g := range gaps {
 		fmt.Fprintf(&b, "- %s\n", cell(g))
 	}
 	b.WriteString("\n## Findings\n\n| verdict | node | check | subject | found | expected | fix |\n|---|---|---|---|---|---|---|\n")

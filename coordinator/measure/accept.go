@@ -33,6 +33,7 @@ type AcceptOptions struct {
 	Watch        time.Duration               // interval between two readings of the port counters
 	Soak         time.Duration               // 0: no soak test
 	IncludeBusy  bool                        // also measure nodes whose GPUs another process uses
+	FarEnds      FarEnds                     // nil: nothing is known of the switches
 	Out          string                      // report directory; "": a new one in ./acceptance
 	AdaptCommand func(command string) string // adapts a suggested command, for example by prefixing srun
 }
@@ -62,13 +63,16 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 	}
 	defer closeKeepingError(file, &err)
 	err = s.withCluster(ctx, id, func(l *launcher) error {
-		a := &acceptRun{launcher: l, opts: o, req: req, file: file, deadline: time.Now().Add(o.Budget)}
+		a := &acceptRun{launcher: l, opts: o, req: req, file: file}
 		a.input.Profile, a.input.Invocation, a.input.MaxOversubscription = o.Profile, o.Invocation, o.MaxOversubscription
 		var err error
 		if a.lineup, err = newLineup(l.members, o.Only); err != nil {
 			return err
 		}
-		end := a.runWithPartners(ctx)
+		end := a.withFarEnds(ctx, func() error {
+			a.deadline = time.Now().Add(o.Budget) // slow switches must not cost a stage
+			return a.runWithPartners(ctx)
+		})
 		judged := &AcceptResult{Report: accept.Judge(a.input), Dir: o.Out, results: a.input.Results}
 		judged.AdaptCommands(o.AdaptCommand)
 		out, end = judged, errors.Join(end, judged.writeFiles())

@@ -12,6 +12,9 @@ type Details struct {
 	Covered     []string        `json:"covered,omitempty"` // what was tested, as phrases
 	Collectives []ClusterResult `json:"collectives,omitempty"`
 	Identities  []Identity      `json:"identities,omitempty"`
+
+	SwitchPorts *SwitchPorts `json:"switch_ports,omitempty"` // absent if no RDMA port was tested
+	NotExamined []string     `json:"not_examined,omitempty"` // parts of the fabric that no test covered; they affect no verdict
 }
 
 // ClusterResult is the worst result of a test over several nodes.
@@ -110,6 +113,7 @@ type Failure struct {
 	Remedy      string       `json:"remedy,omitempty"`
 	Evidence    []string     `json:"evidence,omitempty"`
 	Identifiers []Identifier `json:"identifiers,omitempty"` // of the chassis and the part, if one node has the failure
+	Cables      []Cable      `json:"cables,omitempty"`      // of the failed ports, as far as they are known
 	Symptoms    []string     `json:"symptoms,omitempty"`    // other failures that it explains
 	// Equivalent repeats the measurement with perftest or nccl-tests. The commands start in this order.
 	Equivalent []NodeCommand `json:"equivalent,omitempty"`

@@ -41,7 +41,7 @@ type details struct {
 
 type failureText struct {
 	Part, Got, Want, Symptoms, Command string
-	Cause, Remedy, Identifiers         string
+	Cause, Remedy, Identifiers, Cables string
 	Evidence                           []string
 	Equivalent                         []record.NodeCommand
 }
@@ -117,10 +117,24 @@ func newFailureText(f *record.Failure) failureText {
 		ids = append(ids, textfmt.Words(id.Part, id.Kind)+" "+textfmt.Sanitize(id.Value, 100))
 	}
 	out.Identifiers = textfmt.SanitizeText(strings.Join(ids, "; "))
+	out.Cables = CablesText(f.Cables)
 	for _, c := range f.Equivalent {
 		out.Equivalent = append(out.Equivalent, record.NodeCommand{Node: textfmt.SanitizeCell(c.Node), Command: textfmt.Printable(c.Command)})
 	}
 	return out
+}
+
+// CablesText names the first few cables of a failure, and counts the others.
+func CablesText(cables []record.Cable) string {
+	const maxCables = 8
+	var texts []string
+	for _, c := range cables[:min(len(cables), maxCables)] {
+		texts = append(texts, textfmt.SanitizeText(c.String()))
+	}
+	if more := len(cables) - maxCables; more > 0 {
+		texts = append(texts, fmt.Sprintf("and %d more in report.json", more))
+	}
+	return strings.Join(texts, "; ")
 }
 
 func nodeList(nodes []string) string {
@@ -269,7 +283,7 @@ func (d details) writeMarkdown(b *bytes.Buffer) {
 			b.WriteString(", expected " + fmtutil.EscapeMarkdown(f.Want))
 		}
 		for _, row := range []headerRow{{"Cause", f.Cause}, {"Symptoms", f.Symptoms}, {"Fix", f.Remedy}, {"Hardware", f.Identifiers},
-			{"Evidence", strings.Join(f.Evidence, "; ")}} {
+			{"Cable", f.Cables}, {"Evidence", strings.Join(f.Evidence, "; ")}} {
 			if row.Text != "" {
 				b.WriteString("\n\n" + row.Label + ": " + fmtutil.EscapeMarkdown(row.Text))
 			}

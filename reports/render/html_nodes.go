@@ -41,6 +41,9 @@ func pageAcceptances(all []conclusion.Acceptance, worst *conclusion.Acceptance) 
 		if n := len(a.Gaps) - maxGaps; n > 0 {
 			p.Gaps = append(p.Gaps, fmt.Sprintf("and %d more", n))
 		}
+		for _, part := range a.Details.NotExamined[:min(len(a.Details.NotExamined), maxGaps)] {
+			p.Gaps = append(p.Gaps, textfmt.SanitizeText(part))
+		}
 		out = append(out, p)
 	}
 	return out

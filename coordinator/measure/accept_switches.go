@@ -1,0 +1,46 @@
+package measure
+
+import (
+	"context"
+
+	"busbw/reports/record"
+)
+
+// FarEnds knows the switches to which the nodes are connected: a *cables.FarEnds.
+type FarEnds interface {
+	// Begin reads the switches' error counters before the load, and reports whether that was requested.
+	Begin(context.Context) bool
+	// End reads them again, and judges their increase.
+	End(context.Context, []record.TestedPort) ([]record.Finding, record.SwitchPorts)
+	// Cables returns the cables of the nodes that it knows.
+	Cables([]record.Topology) []record.Cable
+}
+
+// withFarEnds runs the tests, and adds the far end of each port, and what the switches counted meanwhile, to the evidence.
+func (a *acceptRun) withFarEnds(ctx context.Context, tests func() error) error {
+	ends := a.opts.FarEnds
+	if ends == nil {
+		return tests()
+	}
+	counting := ends.Begin(ctx)
+	err := tests()
+	if counting {
+		found, count := ends.End(ctx, a.testedPorts(ctx))
+		a.input.Findings, a.input.SwitchPorts = append(a.input.Findings, found...), &count
+	}
+	a.input.Cables = ends.Cables(a.input.Topologies)
+	return err
+}
+
+func (a *acceptRun) testedPorts(ctx context.Context) []record.TestedPort {
+	_, members := splitByAnswer(ctx, a.Cluster, a.members)
+	silent := map[string]bool{}
+	for _, m := range members {
+		silent[m.Host] = true
+	}
+	ports := a.input.TestedPorts()
+	for i := range ports {
+		ports[i].Silent = silent[ports[i].Node]
+	}
+	return ports
+}
