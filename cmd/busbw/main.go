@@ -22,9 +22,9 @@ import (
 )
 
 // release is the number of this release. The Makefile reads it from here, and a test compares the chart's appVersion.
-const release = "0.4"
+const release = "0.5"
 
-// version is the release and its commit, "0.4+133c6168". The linker sets it (-X main.version=…).
+// version is the release and its commit, "0.4+9bd7c39f". The linker sets it (-X main.version=…).
 var version = release
 
 // Exit codes; a test pins them.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"archive/tar"
 	"bytes"
 	"encoding/json"
 	"errors"
@@ -21,6 +22,7 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/cables"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/selftest"
 	"busbw/reports/compare"
 	"busbw/reports/record"
 	"busbw/reports/render"
@@ -47,7 +49,9 @@ func TestFilesOfReleases(t *testing.T) {
 	maps.Copy(second, first)
 	third := checks{"node statuses": checkStoredStatuses} // package tuner reads its tuner file
 	maps.Copy(third, second)
-	for release, checks := range map[string]checks{"89571d8": first, "4f6211a": second, "133c6168": third} {
+	fourth := checks{"selftest archive": checkStoredSelftest}
+	maps.Copy(fourth, third)
+	for release, checks := range map[string]checks{"89571d8": first, "4f6211a": second, "133c6168": third, "9bd7c39f": fourth} {
 		for name, check := range checks {
 			t.Run(release+"/"+name, func(t *testing.T) {
 				files := releaseFiles{release: release, dir: t.TempDir()}
@@ -244,7 +248,7 @@ func checkStoredCluster(t *testing.T, f releaseFiles) {
 
 func checkStoredHistory(t *testing.T, f releaseFiles) {
 	const name = "watch.jsonl.zst"
-	rounds := map[string]int{"4f6211a": 7, "133c6168": 9}[f.release]
+	rounds := map[string]int{"4f6211a": 7, "133c6168": 9, "9bd7c39f": 6}[f.release]
 	count := 2 * rounds
 	stored := f.results(t, name, count)
 	if out := f.run(t, exitOK, "watch --from "+name); !strings.Contains(out, fmt.Sprint(rounds, " rounds")) {
@@ -294,5 +298,36 @@ func checkStoredWorkerSettings(t *testing.T, f releaseFiles) {
 		if got, err := readConfig(f.path(name)); err != nil || got != want {
 			t.Errorf("%s: %+v, %v; want %+v", name, got, err, want)
 		}
+	}
+}
+
+func checkStoredSelftest(t *testing.T, f releaseFiles) {
+	decoder, err := zstd.NewReader(bytes.NewReader(f.read(t, "selftest.tar.zst")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer decoder.Close()
+	for archive := tar.NewReader(decoder); ; {
+		header, err := archive.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		data, err := io.ReadAll(archive)
+		if err = errors.Join(err, os.WriteFile(f.path(filepath.Base(header.Name)), data, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	f.results(t, "results.jsonl", 16)
+	f.run(t, exitOK, "report results.jsonl")
+	layers := json.NewDecoder(bytes.NewReader(f.read(t, "layers.json")))
+	layers.DisallowUnknownFields()
+	var outcomes []selftest.Outcome
+	if err := layers.Decode(&outcomes); err != nil || len(outcomes) != 9 {
+		t.Fatalf("%d layers, expected 9: %v", len(outcomes), err)
+	}
+	if last := outcomes[8]; last.Layer != selftest.DefaultRun || last.Status != selftest.Pass {
+		t.Errorf("the last layer is %+v", last)
 	}
 }

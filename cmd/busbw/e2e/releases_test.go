@@ -24,7 +24,7 @@ func TestEarlierReleases(t *testing.T) {
 	if len(programs) == 0 {
 		t.Fatalf("%s has no build of a release", dir)
 	}
-	today := release{"0.4", clitest.Binary()}
+	today := release{"0.5", clitest.Binary()}
 	for _, program := range programs {
 		old := release{strings.TrimPrefix(filepath.Base(program), "busbw-"), program}
 		for _, mix := range [][3]release{{today, old, old}, {today, today, old}, {old, today, today}, {old, old, today}} {
@@ -76,7 +76,7 @@ func refusedByName(t *testing.T, coordinator, old release, args []string) {
 	status := clitest.ExitCode(cmd.Run())
 	text := strings.Join(strings.Fields(out.String()+errs.String()), " ")
 	want := exitFail
-	if coordinator == old && args[0] == "accept" && old.version != "133c6168" {
+	if coordinator == old && args[0] == "accept" && (old.version == "89571d8" || old.version == "4f6211a") {
 		want = exitFound // the first two releases report the refusal as each node's reason
 	}
 	if status != want || !strings.Contains(text, old.version) || !strings.Contains(text, "install one version everywhere") {

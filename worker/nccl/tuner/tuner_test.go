@@ -160,11 +160,13 @@ var invalidLines = []string{
 }
 
 func TestFileOfRelease(t *testing.T) {
-	const file = "../../../cmd/busbw/testdata/releases/133c6168/nccl_tuner.conf"
-	answers, warnings := buildAsker(t).ask(t, 4, file,
-		collective{op: allReduce, bytes: 8 << 10}, collective{op: allReduce, bytes: 4 << 20}, collective{op: allReduce, bytes: 1 << 30})
-	if got, want := strings.Join(answers, ", "), "0, 0/2 0, 0"; got != want || warnings != "" {
-		t.Errorf("answers %s, want %s; warnings %q", got, want, warnings)
+	plugin := buildAsker(t)
+	for _, release := range []string{"133c6168", "9bd7c39f"} {
+		answers, warnings := plugin.ask(t, 4, "../../../cmd/busbw/testdata/releases/"+release+"/nccl_tuner.conf",
+			collective{op: allReduce, bytes: 8 << 10}, collective{op: allReduce, bytes: 4 << 20}, collective{op: allReduce, bytes: 1 << 30})
+		if got, want := strings.Join(answers, ", "), "0, 0/2 0, 0"; got != want || warnings != "" {
+			t.Errorf("%s: answers %s, want %s; warnings %q", release, got, want, warnings)
+		}
 	}
 }
 

@@ -2,6 +2,6 @@ apiVersion: v2
 name: busbw
 description: Measures collectives of GPU clusters, and accepts their nodes
 type: application
-version: 1.2.0
-appVersion: "0.4"
+version: 1.3.0
+appVersion: "0.5"
 kubeVersion: ">=1.25.0-0"
