@@ -69,11 +69,11 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 		ports := 1e-6 // shares may not add up exactly
 		var names []string
 		for _, x := range t.NICs {
-			if !x.RDMA || x.Switches || x.Spare {
+			if !x.CarriesData() || x.Role == record.RoleStandIn {
 				continue
 			}
 			text := x.Name + " down"
-			if x.Up != nil && *x.Up && x.Gbps != nil {
+			if x.Works() {
 				text = fmt.Sprintf("%s %g Gb/s", x.Name, *x.Gbps)
 				ports += n.portsIn(x)
 			}
@@ -135,7 +135,7 @@ func (p *Profile) ForPlanes(nodes []record.Topology) *Profile {
 	var plane, split, whole float64
 	for _, t := range nodes {
 		for _, x := range t.NICs {
-			if !x.RDMA || x.Spare || x.Gbps == nil {
+			if !x.CarriesData() || x.Gbps == nil {
 				continue
 			}
 			link := *x.Gbps

@@ -177,7 +177,7 @@ func (p *Profile) isFor(t record.Topology) bool {
 	}
 	others := 0
 	for _, x := range t.NICs {
-		if !x.RDMA || x.Switches || x.Up == nil || !*x.Up || x.Gbps == nil {
+		if !x.Works() {
 			continue
 		}
 		if p.NICs.portsIn(x) > 0 {

@@ -75,6 +75,45 @@ type NIC struct {
 	// The PCIe link as trained.
 	PCIeGen   *int `json:"pcie_gen,omitempty"`
 	PCIeWidth *int `json:"pcie_width,omitempty"`
+
+	Role    NICRole `json:"role,omitempty"`     // absent in saved output, and before release 0.5
+	MaxGbps float64 `json:"max_gbps,omitempty"` // highest port rate of its chip, of which slower models may exist
+	// PathGbps is the raw rate of the slowest PCIe link on the way to its nearest GPU, or else to the CPU. The functions
+	// of a card share it.
+	PathGbps float64 `json:"pcie_path_gbps,omitempty"`
+}
+
+// NICRole is what a NIC is used for.
+type NICRole string
+
+// Values of NICRole.
+const (
+	RoleData    NICRole = "data"     // it carries the data of collectives, or would if it were up
+	RoleStandIn NICRole = "stand-in" // it carries data while a data port is down, but does not count in that port's place
+	RoleOther   NICRole = "other"    // storage, management or unused
+)
+
+// CarriesData reports whether n has data ports, whether they are up or down.
+func (n NIC) CarriesData() bool {
+	if n.Role == "" {
+		return n.RDMA && !n.Switches && !n.Spare
+	}
+	return n.Role != RoleOther
+}
+
+// Works reports whether n is a data NIC that is up, and so counts towards a profile's number of ports.
+func (n NIC) Works() bool {
+	return n.CarriesData() && n.Role != RoleStandIn && n.Up != nil && *n.Up && n.Gbps != nil
+}
+
+// DownNICs returns the data NICs that have no active port.
+func (t *Topology) DownNICs() (down []NIC) {
+	for _, n := range t.NICs {
+		if n.CarriesData() && n.Up != nil && !*n.Up {
+			down = append(down, n)
+		}
+	}
+	return down
 }
 
 // GPULink is the direct connection between two GPUs.
