@@ -101,6 +101,7 @@ type Result struct {
 	OneMachine bool              `json:"one_machine,omitempty"`  // all nodes share a network namespace, so no NIC or cable is involved
 	Behind     *Straggler        `json:"behind,omitempty"`       // absent if the run did not probe pairs
 	Inventory  Inventory         `json:"inventory,omitempty"`    // only in the first record of a launch
+	Network    Network           `json:"network,omitzero"`       // of most nodes; only in an acceptance, or with a profile
 	Minimum    float64           `json:"min_gb_per_s,omitempty"` // --min of the run
 	Incident   *Incident         `json:"incident,omitempty"`     // present if the record is no measurement
 	Source     string            `json:"source"`                 // "busbw VERSION"
