@@ -12,12 +12,13 @@ var secretWords = [...]string{"secret", "secrets", "token", "tokens", "password"
 // Redacted replaces the value of a secret setting.
 const Redacted = "(redacted)"
 
-// RedactSetting returns NAME=VALUE, with the value replaced if the name marks it as secret.
+// RedactSetting returns NAME=VALUE, with the value replaced if the name marks it as secret. A URL in any other value
+// loses its credentials.
 func RedactSetting(setting string) string {
 	if name, _, ok := strings.Cut(setting, "="); ok && IsSecret(name) {
 		return name + "=" + Redacted
 	}
-	return setting
+	return redactURLs(setting)
 }
 
 // Redact returns config with the values of secret settings replaced. It does not modify config.

@@ -12,11 +12,31 @@ import (
 // minSecretBytes is the shortest value that is redacted wherever it stands. Shorter ones would match ordinary numbers.
 const minSecretBytes = 8
 
-// assignment matches a variable and its value as shells, JSON and NCCL's log write them.
-var assignment = lazyregexp.New(`\b([A-Z][A-Z0-9_]*)(='?|": ?"| set by environment to )([^\s"'\\]+)`)
+var (
+	// assignment matches a variable up to its value, as shells, nccl.conf, JSON and NCCL's log write it.
+	assignment = lazyregexp.New(`\b([A-Z][A-Z0-9_]*)(?:[ \t]*=[ \t]*|": ?| set by environment to )`)
+	// assignedValue matches a value that is already redacted, or is in quotes. Nothing marks the end of any other value,
+	// so that takes the rest of the line.
+	assignedValue = lazyregexp.New(`^(?:(\(redacted\)|(?:'[^']*'|\\')+|"(?:[^"\\]|\\.)*")(?:$|[\s,;.)}])|(.+))`)
+	// urlUser matches the user and password of a URL. Proxies are also given without a scheme.
+	urlUser = lazyregexp.New(`(://)\S+@|(^|[\s='"])[\w.%-]+:[^\s/]\S*@`)
+	// urlQuery matches the query and fragment of a URL. Each service has its own name for the token in them.
+	urlQuery = lazyregexp.New(`(://[^\s?#]*[?#])\S+`)
+)
 
-// RedactText returns text without the values of secret variables: those that it assigns, and those of env
-// ("NAME=VALUE" strings) wherever they stand. JSON stays valid.
+// redactURLs removes the parts of URLs that may hold credentials.
+func redactURLs(text string) string {
+	if strings.Contains(text, "@") {
+		text = urlUser.ReplaceAllString(text, "${1}${2}"+Redacted+"@")
+	}
+	if strings.Contains(text, "://") {
+		text = urlQuery.ReplaceAllString(text, "${1}"+Redacted)
+	}
+	return text
+}
+
+// RedactText returns text without the credentials in URLs, and without the values of secret variables: those that it
+// assigns, and those of env ("NAME=VALUE" strings) wherever they stand. JSON may not stay valid.
 func RedactText(text string, env []string) string {
 	var secrets []string
 	for _, kv := range env {
@@ -33,14 +53,17 @@ func RedactText(text string, env []string) string {
 	for rest := []byte(text); ; {
 		m := assignment.FindSubmatchIndex(rest)
 		if m == nil {
-			return out.String() + string(rest)
+			return redactURLs(out.String() + string(rest))
 		}
-		name, valueFrom, valueTo := string(rest[m[2]:m[3]]), m[6], m[7]
-		out.Write(rest[:valueFrom])
-		if IsSecret(name) {
+		name := string(rest[m[2]:m[3]])
+		out.Write(rest[:m[1]])
+		rest = rest[m[1]:] // another assignment may follow within a harmless value
+		if !IsSecret(name) {
+			continue
+		}
+		if value := assignedValue.FindSubmatchIndex(rest); value != nil {
 			out.WriteString(Redacted)
-			valueFrom = valueTo
+			rest = rest[max(value[3], value[5]):]
 		}
-		rest = rest[valueFrom:] // another assignment may follow within a harmless value
 	}
 }

@@ -1,7 +1,6 @@
 package record
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 )
@@ -9,29 +8,50 @@ import (
 func TestRedactText(t *testing.T) {
 	env := []string{`HF_TOKEN=a "long" one`, "RETRY_KEY=12", "PATH=/usr/local/bin"}
 	for text, want := range map[string]string{
-		`it printed a "long" one.`:                       "it printed (redacted).",
-		`{"note":"a \"long\" one"}`:                      `{"note":"(redacted)"}`,
-		`{"FI_AUTH_KEY": "abc", "NCCL_IB_PKEY": "1"}`:    `{"FI_AUTH_KEY": "(redacted)", "NCCL_IB_PKEY": "1"}`,
-		"INFO NCCL_X_TOKEN set by environment to abc\n":  "INFO NCCL_X_TOKEN set by environment to (redacted)\n",
-		"NCCL_A=1,UCX_PASSWORD='abc' NCCL_NET=IB":        "NCCL_A=1,UCX_PASSWORD='(redacted)' NCCL_NET=IB",
-		"12 ranks in /usr/local/bin, P_Key row 0, KEY= ": "12 ranks in /usr/local/bin, P_Key row 0, KEY= ",
+		`it printed a "long" one.`:                          "it printed (redacted).",
+		`{"note":"a \"long\" one"}`:                         `{"note":"(redacted)"}`,
+		`{"FI_AUTH_KEY": "a \" c", "NCCL_IB_PKEY": "1"}`:    `{"FI_AUTH_KEY": (redacted), "NCCL_IB_PKEY": "1"}`,
+		"INFO NCCL_X_TOKEN set by environment to a b\nnext": "INFO NCCL_X_TOKEN set by environment to (redacted)\nnext",
+		`NCCL_A=1,UCX_PASSWORD='a b'\''c' NCCL_NET=IB`:      "NCCL_A=1,UCX_PASSWORD=(redacted) NCCL_NET=IB",
+		"A_KEY=\"two\nlines\" B=1":                          "A_KEY=(redacted) B=1",
+		"A_KEY = two words\nB=1":                            "A_KEY = (redacted)\nB=1",
+		"A_KEY='never closed\nB=1":                          "A_KEY=(redacted)\nB=1",
+		"A_KEY='a'b c":                                      "A_KEY=(redacted)",
+		"A_KEY=(redacted) B=1":                              "A_KEY=(redacted) B=1",
+		"FI_PROXY=http://me:p@s/s#1@host:80/x B=1":          "FI_PROXY=http://(redacted)@host:80/x B=1",
+		"get https://t0ken@host/x?sig=abc&a=1 failed":       "get https://(redacted)@host/x?(redacted) failed",
+		"https_proxy=me:pass@host:3128":                     "https_proxy=(redacted)@host:3128",
 	} {
-		if got := RedactText(text, env); got != want {
+		if got := RedactText(text, env); got != want || RedactText(got, env) != want {
 			t.Errorf("%q became %q, expected %q", text, got, want)
 		}
 	}
+	for _, text := range []string{
+		"12 ranks in /usr/local/bin, P_Key=0x7fff, KEY= ",
+		"see https://example.org/a, root@gpu-01:22, golang.org/x/sys@v0.1.0/unix/a.go:12 on 0000:19:00.0",
+	} {
+		if got := RedactText(text, env); got != text {
+			t.Errorf("%q became %q", text, got)
+		}
+	}
+	if got := RedactSetting("FI_PROXY=http://me:pass@host"); got != "FI_PROXY=http://(redacted)@host" {
+		t.Errorf("the setting became %q", got)
+	}
 }
 
-// A secret variable's value is gone from JSON, which stays valid.
+// No part of a secret value is left, although only the text shows where it ends.
 func FuzzRedactText(f *testing.F) {
-	f.Add("MY_TOKEN=", `se\cr"et<`)
-	f.Add("X=\n", "\x01 two words")
-	f.Fuzz(func(t *testing.T, before, value string) {
-		value = "hidden-" + value + "-hidden"
-		text, _ := json.Marshal(map[string]string{"A_KEY": value, "note": before + value})
-		got := RedactText(string(text), []string{"A_KEY=" + value})
-		if !json.Valid([]byte(got)) || strings.Contains(got, "hidden") && !strings.Contains(before, "hidden") {
-			t.Errorf("%s became %s", text, got)
+	f.Add(`se\cr"et<`)
+	f.Add("\x01 two 'words'")
+	f.Fuzz(func(t *testing.T, value string) {
+		value = "hidden" + value + "hidden"
+		line, word := strings.ReplaceAll(value, "\n", " "), strings.Join(strings.Fields(value), "")
+		for _, text := range []string{
+			"A_KEY=" + line, "A_KEY='" + strings.ReplaceAll(value, "'", `'\''`) + "' B=1", "to http://me:" + word + "@host",
+		} {
+			if got := RedactText(text, nil); strings.Contains(got, "hidden") && !strings.Contains(word, "=") {
+				t.Errorf("%q became %q", text, got)
+			}
 		}
 	})
 }
