@@ -61,12 +61,15 @@ func TestErrorSummaryIsNoHeading(t *testing.T) {
 func FuzzParsers(f *testing.F) {
 	f.Add("Errors for \"a\"\n GUID 0x1 port 1: [PortRcvErrors == 3]\n## Summary: 2 nodes checked\n## Thresholds: [PortRcvErrors = 1]\n")
 	f.Add("-----\nLinks\n-E- Links Check finished with errors\n-E- Link: a/U1/P1<-->b/U1/P2 - slow\n-W- x\n a : 1\n-I- Links   0   1\n")
+	f.Add("query failed on leaf2, Lid 6 port 255\numad (DR path slid 0; dlid 0; 0,1 Attr 0x11:0) bad status 110\n")
 	f.Add("Switch: 0xa1 leaf1:\n 0 7" + up + `0 1[  ] "gpu1 mlx5_0" ( )`)
 	f.Fuzz(func(t *testing.T, text string) {
 		rows := len(Parse(strings.Lines(text)))
 		for _, report := range ParseErrors(strings.Lines(text)) {
 			rows = max(rows, len(report.Ports))
 		}
+		warnings := ParseWarnings(strings.Lines(text))
+		rows = max(rows, warnings.Undiscovered+len(warnings.FailedLIDs))
 		for _, run := range ParseDiagnet(strings.Lines(text)) {
 			rows = max(rows, len(run.Messages)+len(run.Summary))
 		}

@@ -26,6 +26,7 @@ type ErrorReport struct {
 	DataOnly bool // with --counters, which prints no error counters
 
 	// The rest is from the summary, and zero if that is missing.
+	HasSummary                   bool
 	DevicesChecked, PortsChecked int
 	FailedQueries                int
 	Thresholds                   map[string]uint64
@@ -110,7 +111,7 @@ func (p *errorParser) addSummary(m []string) {
 	n, _ := strconv.Atoi(m[1]) // at most nine digits
 	switch field {
 	case "nodes checked":
-		last.DevicesChecked = n
+		last.DevicesChecked, last.HasSummary = n, true
 	case "ports checked":
 		last.PortsChecked = n
 	case "PMA query failures":

@@ -76,9 +76,10 @@ func TestTwoReadingsOfCounters(t *testing.T) {
 		"increase":   {one(1, few) + end, one(1, many) + end, []string{"fail " + leaf1 + " port_rcv_errors: +53"}},
 		"new counter": {one(1, few) + end, one(1, "[LinkErrorRecoveryCounter == 3] "+few) + end,
 			[]string{"fail " + leaf1 + " link_error_recovery: +3"}},
-		"new device":      {one(1, few) + end, one(2, many) + one(1, few) + end, []string{"fail " + leaf2 + " port_rcv_errors: +90"}},
-		"first errors":    {end, one(2, many) + end, []string{"fail " + leaf2 + " port_rcv_errors: +90"}},
-		"a device left":   {end, one(2, "[LinkDownedCounter == 1]") + errorSummary(39), []string{"fail " + leaf2 + " link_downed: +1"}},
+		"new device":   {one(1, few) + end, one(2, many) + one(1, few) + end, []string{"fail " + leaf2 + " port_rcv_errors: +90"}},
+		"first errors": {end, one(2, many) + end, []string{"fail " + leaf2 + " port_rcv_errors: +90"}},
+		"a device left": {end, one(2, "[LinkDownedCounter == 1]") + errorSummary(39),
+			[]string{"fail " + leaf2 + " link_downed: +1", "unknown fabric"}},
 		"a device joined": {errorSummary(39), one(2, many) + end, []string{"warn " + leaf2 + " port_rcv_errors: +90"}},
 		"no summaries":    {one(1, few), one(1, few) + one(2, many), []string{"fail " + leaf2 + " port_rcv_errors: +90"}},
 		"only the sum":    {errorRows(1, few), errorRows(1, many), []string{"fail leaf1 GUID 0xa1 port ALL port_rcv_errors: +53"}},
@@ -109,6 +110,47 @@ func TestTwoReadingsOfCounters(t *testing.T) {
 				expectFindings(t, found, c.want...)
 			}
 		})
+	}
+}
+
+// The texts are those of infiniband-diags 44 on ibsim, where a switch drops the queries.
+func TestWhatASweepMissedDoesNotPass(t *testing.T) {
+	summary := func(devices, ports int) string {
+		return fmt.Sprintf("\n## Summary: %d nodes checked, 0 bad nodes found\n"+
+			"##          %d ports checked, 0 ports have errors beyond threshold\n## Thresholds: \n## Suppressed:\n", devices, ports)
+	}
+	const timeout = "./libibnetdisc/query_smp.c:186; umad (DR path slid 0; dlid 0; 0,1,33,3 Attr %s:0) bad status 110; Connection timed out\n"
+	const wait = "[PortXmitWait == 5]"
+	whole, busy := summary(28, 784), errorRows(1, wait, wait)
+	failed := strings.Replace(whole, "## Supp", "##          1 PMA query failures\n## Supp", 1)
+	for name, c := range map[string]struct {
+		text string
+		want record.Verdict
+	}{
+		"whole":                       {whole, record.Pass},
+		"whole twice":                 {busy + whole + busy + whole, record.Pass},
+		"one switch":                  {summary(1, 64), record.Pass},
+		"all adapters":                {summary(16, 16), record.Pass},
+		"a device joined":             {summary(27, 783) + whole, record.Pass},
+		"two subnets":                 {busy + whole + errorRows(2, wait, wait) + summary(9, 200), record.Pass},
+		"a vendor's attribute":        {fmt.Sprintf(timeout, "0xff90") + whole, record.Pass},
+		"nothing":                     {summary(0, 0), record.Unknown},
+		"nothing twice":               {summary(0, 0) + summary(0, 0), record.Unknown},
+		"only the own adapter":        {"Errors for \"gpu00 mlx5_0\"\n   GUID 0x100001 port 1: " + wait + "\n" + summary(1, 1), record.Unknown},
+		"nothing before":              {summary(0, 0) + whole, record.Unknown},
+		"nothing after":               {whole + summary(0, 0), record.Unknown},
+		"an adapter is missing after": {whole + summary(27, 783), record.Unknown},
+		"a leaf is missing after":     {whole + summary(25, 718), record.Unknown},
+		"the same with rows":          {busy + whole + busy + summary(25, 718), record.Unknown},
+		"cut off":                     {busy + whole + busy, record.Unknown},
+		"a failed query":              {whole + failed, record.Unknown},
+		"a failed discovery":          {fmt.Sprintf(timeout, "0x11") + summary(25, 718), record.Unknown},
+	} {
+		found := Judge(c.text, 0)
+		passes := slices.ContainsFunc(found, func(f record.Finding) bool { return f.Verdict == record.Pass })
+		if len(found) == 0 || record.Worst(found) != c.want || passes != (c.want == record.Pass) {
+			t.Errorf("%s: want only %s, got %+v", name, c.want, found)
+		}
 	}
 }
 

@@ -26,8 +26,11 @@ type FabricRow struct {
 type FabricReading struct {
 	Node           string // where it was taken, if known
 	Rows           []FabricRow
+	HasSummary     bool          // it was not cut off
 	Devices, Ports int           // how many were checked; 0 if unknown
 	Failures       int           // queries that were not answered
+	FailedLIDs     []int         // of those queries, sorted, as far as they are known
+	Undiscovered   int           // queries of its discovery that were not answered, if known
 	Thresholds     rdma.Counters // a counter that is not shown is at most this; it has no entry for suppressed counters
 	Filtered       bool          // some error counter has a threshold or is suppressed
 }
@@ -48,19 +51,51 @@ func FabricCounters(readings []FabricReading) (out []record.Finding) {
 			recent[i] = append(recent[i], next)
 		}
 	}
-	for _, series := range subnets {
+	var missed []record.Finding
+	for i, series := range subnets {
 		if len(series) == 1 {
 			out = append(out, series[0].judgeAlone()...)
 		} else {
 			out = append(out, judgeSeries(series)...)
 		}
-		if i := slices.IndexFunc(series, func(r indexedReading) bool { return r.Failures > 0 }); i >= 0 {
-			f := series[i].summary(record.Unknown, fmt.Sprintf("failed queries: %d; those ports were not checked", series[i].Failures))
-			f.Remedy = "ibqueryerrors names the devices on standard error; check that their ports are active"
-			out = append(out, f)
+		previous := indexedReading{}
+		if i > 0 && len(series) == 1 && len(subnets[i-1]) == 1 { // without rows, a much smaller reading looks like another subnet
+			if r := subnets[i-1][0]; len(r.Rows) == 0 || len(series[0].Rows) == 0 {
+				previous = r
+			}
+		}
+		for _, r := range series {
+			if why := r.whyIncomplete(previous); why != "" {
+				f := r.summary(record.Unknown, why)
+				f.Remedy = "ibqueryerrors names the devices that do not answer on standard error; check their ports, and that no M_Key protects them"
+				missed = append(missed, f)
+				break
+			}
+			previous = r
 		}
 	}
-	return out
+	if missed != nil { // the ports that were reached do not speak for the others
+		out = slices.DeleteFunc(out, func(f record.Finding) bool { return f.Verdict == record.Pass })
+	}
+	return append(out, missed...)
+}
+
+// whyIncomplete returns how a reading shows that it has missed ports, or "". previous may be zero.
+func (r indexedReading) whyIncomplete(previous indexedReading) string {
+	const adapterPorts = 2 // at most; an adapter reaches no more than one other without a switch
+	switch {
+	case r.HasSummary && r.Devices <= 2 && r.Ports <= adapterPorts*r.Devices:
+		return "the reading reached no switch, so no switch port was examined"
+	case r.Failures > 0:
+		return fmt.Sprintf("failed queries: %d; those ports were not examined", r.Failures)
+	case r.Undiscovered > 0:
+		return fmt.Sprintf("failed queries of the discovery: %d; the ports behind them were not examined", r.Undiscovered)
+	case previous.HasSummary && !r.HasSummary:
+		return "the later reading is cut off before its summary, so some ports may not have been examined"
+	case r.Devices < previous.Devices:
+		return fmt.Sprintf("the later reading reached %d devices, and the earlier %d; the others were not examined", r.Devices, previous.Devices)
+	}
+	return ""
 }
 
 // maxSubnets limits the search for the subnet of a reading. Readings of single devices each count as a subnet.
@@ -95,7 +130,7 @@ func continuesSeries(series []indexedReading, next indexedReading) bool {
 // One device or a tenth of them may have left or joined in between (busbw's own tolerance).
 func (r indexedReading) hasScopeOf(other indexedReading) bool {
 	small, large := min(r.Devices, other.Devices), max(r.Devices, other.Devices)
-	return small == 0 || large-small <= max(1, large/10)
+	return !r.HasSummary || !other.HasSummary || large-small <= max(1, large/10)
 }
 
 // summary returns a finding about the whole reading.
@@ -103,6 +138,9 @@ func (r indexedReading) summary(v record.Verdict, got string) record.Finding {
 	f := record.Finding{ID: findingid.RDMACounters, Node: r.Node, Subject: "fabric", Verdict: v, Got: got}
 	if r.Ports > 0 {
 		f.Evidence = []record.Evidence{queryErrors.evidence("ports checked", r.Ports)}
+	}
+	if r.Ports > 0 && v == record.Pass {
+		f.Got += fmt.Sprintf(", on the %s of the %s that answered", textfmt.Count(r.Ports, "port"), textfmt.Count(r.Devices, "device"))
 	}
 	if r.Filtered && v == record.Pass {
 		f.Got += "; suppressed counters and those within the tool's thresholds were not seen"

@@ -88,6 +88,7 @@ func ParseCounters(s section.Section) (Counters, bool) {
 	all := Counters{Node: s.Node}
 	if s.Mentions("GUID 0x", " nodes checked") {
 		all.fabric = ibdiag.ParseErrors(slices.Values(s.Lines))
+		all.warnings = ibdiag.ParseWarnings(slices.Values(s.Lines))
 	}
 	if s.Mentions("ounter", "_phy:", "link ") {
 		all.ports = parsePortCounters(s)

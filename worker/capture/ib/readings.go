@@ -21,8 +21,9 @@ type Counters struct {
 	Node string
 	Time time.Time // when they were saved, if their position does not show the order
 
-	ports  []portCounters
-	fabric []ibdiag.ErrorReport
+	ports    []portCounters
+	fabric   []ibdiag.ErrorReport
+	warnings ibdiag.Warnings // about all of fabric
 }
 
 // CheckCounters judges the counters of all sections and files, given in the order in which they were read.
@@ -39,17 +40,30 @@ func CheckCounters(all []Counters) (out []record.Finding) {
 					Got: "the output has only data counters", Remedy: "run ibqueryerrors without --counters"})
 				continue
 			}
-			readings = append(readings, fabricReading(c.Node, report))
+			r := fabricReading(c.Node, report)
+			r.Undiscovered = c.warnings.Undiscovered
+			readings = append(readings, r)
 		}
 	}
 	return slices.Concat(out, judge.FabricCounters(readings), judge.ErrorCounters(mergeReadings(all)))
+}
+
+// ParseSweep parses the output of one run of ibqueryerrors. It reports whether the run ended, and has checked any port.
+func ParseSweep(stdout, stderr string) (judge.FabricReading, bool) {
+	reports := ibdiag.ParseErrors(strings.Lines(stdout))
+	if len(reports) != 1 || reports[0].PortsChecked == 0 {
+		return judge.FabricReading{}, false
+	}
+	r := fabricReading("", reports[0])
+	r.FailedLIDs = slices.Sorted(slices.Values(ibdiag.ParseWarnings(strings.Lines(stderr)).FailedLIDs))
+	return r, true
 }
 
 // fabricReading converts a run of ibqueryerrors. Of the sum over a switch it keeps only the counters that none of
 // the switch's ports shows.
 func fabricReading(node string, report ibdiag.ErrorReport) judge.FabricReading {
 	r := judge.FabricReading{Node: node, Devices: report.DevicesChecked, Ports: report.PortsChecked, Failures: report.FailedQueries,
-		Thresholds: rdma.Counters{}}
+		HasSummary: report.HasSummary, Thresholds: rdma.Counters{}}
 	for _, name := range counterNames {
 		r.Thresholds[name] = 0
 	}
