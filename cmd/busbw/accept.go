@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"busbw/coordinator/bench"
+	"busbw/coordinator/cables"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/reports/record"
@@ -22,6 +24,7 @@ type acceptFlags struct {
 	measure.AcceptOptions
 	profile, format string
 	expect, only    hostlist
+	farEnds         cables.FarEnds
 }
 
 func acceptCommand() *cobra.Command {
@@ -96,6 +99,8 @@ not apply are listed and do not affect the status.`,
 		"native: busbw's collectives, and NCCL's where it is installed; nccl: only NCCL's, which every node must have")
 	fl.DurationVar(&f.Watch, "watch", 2*time.Second, "time between two readings of the port counters, 0 to 1m (0: once)")
 	fl.DurationVar(&f.Soak, "soak", 0, "finish with a soak test of this length (30m) under GPU load, to find what degrades when hot")
+	fl.BoolVar(&f.farEnds.AskSwitches, "switch-counters", false,
+		"also judge the InfiniBand switches' error counters, with ibnetdiscover and ibqueryerrors on this machine (root); only reads")
 	f.addNodeFlags(cmd, "4x2")
 	underSlurm(cmd, &f.cluster)
 	return cmd
@@ -137,6 +142,8 @@ func (f *acceptFlags) chooseNodes() (err error) {
 func (f *acceptFlags) run(ctx context.Context, out io.Writer, s measure.Setup) error {
 	f.Nodes, f.AdaptCommand = f.nodes, f.cluster.withLauncher
 	f.DeadHosts = func() []string { return f.deadHosts }
+	f.farEnds.Root, f.farEnds.Notes, f.FarEnds = os.DirFS("/"), s.Errs, &f.farEnds
+	f.farEnds.LoadMap(cmp.Or(f.Leaves.File, cableMap))
 	began := time.Now()
 	got, end := measure.Accept(ctx, s, f.AcceptOptions)
 	if got == nil {

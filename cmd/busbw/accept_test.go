@@ -11,13 +11,13 @@ import (
 func TestSuggestedCommandsKeepFlags(t *testing.T) {
 	cmd := acceptCommand()
 	err := cmd.Flags().Parse([]string{"--profile", "./my nodes.yaml", "--leaves", "leaves.txt", "-b", "2M", "--soak", "1h", "--time", "1s",
-		"--expect", "n[1-9]", "--nodes", "9", "--out", "x", "--json", "--join", "a", "--exclude", "b"})
+		"--expect", "n[1-9]", "--nodes", "9", "--out", "x", "--json", "--join", "a", "--exclude", "b", "--switch-counters"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	const shared = "--profile './my nodes.yaml' --leaves leaves.txt --bytes 2M"
 	want := accept.Invocation{JoinFlags: "--join a", ScopeFlags: "--expect 'n[1-9]' --nodes 9", TestTime: time.Second,
-		Flags: map[string]string{"pairs": shared, "accept": shared + " --soak 1h0m0s"}}
+		Flags: map[string]string{"pairs": shared, "accept": shared + " --soak 1h0m0s --switch-counters=true"}}
 	if got := invocation(cmd, "--join a"); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

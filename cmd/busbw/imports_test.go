@@ -31,7 +31,7 @@ func allowedImports() map[string]string {
 		"coordinator/pairs/parse": "coordinator/pairs reports/imports",
 		"coordinator/pairs":       "reports",
 		"coordinator/plan":        "coordinator/accept",
-		"coordinator/cables":      "reports",
+		"coordinator/cables":      "worker/capture",
 		"coordinator/document":    "",
 
 		"worker/agent":   "coordinator/launch worker/check reports/render",

@@ -31,6 +31,7 @@ func TestSimulatedFabric(t *testing.T) {
 		b.testWithoutSubnetManager()
 		b.startSubnetManager()
 		b.testHealthyLinks()
+		b.testIncompleteSweeps()
 		b.testCounters()
 	})
 	t.Run("faults", func(t *testing.T) {
@@ -56,6 +57,19 @@ func (b busbw) testHealthyLinks() {
 		b.expectCheck(tool, file)
 		b.expectMap(tool, file, 128)
 	}
+}
+
+func (b busbw) testIncompleteSweeps() {
+	whole := b.save("whole.txt", b.run("ibqueryerrors"))
+	b.drop(leaf(1, 2), nodeInfo, 100)
+	b.expectCheck("a leaf is missed", whole+","+b.save("part.txt", b.run("ibqueryerrors")), "unknown fabric: the later reading reached")
+	b.drop(leaf(1, 2), nodeInfo, 0)
+
+	b.drop(leaf(0, 0), nodeInfo, 100)
+	for _, tool := range []string{"ibqueryerrors", "ibqueryerrors --switch"} {
+		b.expectCheck(tool+" behind a silent leaf", b.save("none.txt", b.run(tool)), "unknown fabric: the reading reached no switch")
+	}
+	b.drop(leaf(0, 0), nodeInfo, 0)
 }
 
 func (b busbw) testCounters() {

@@ -49,6 +49,7 @@ type simulator struct {
 	library string
 	console io.Writer
 	marks   int
+	pid     int // of ibsim
 }
 
 // startSimulator moves the test's thread to a new network namespace, and starts ibsim there. The thread is never
@@ -67,6 +68,7 @@ func startSimulator(t *testing.T, library string, f fabric) *simulator {
 	}
 	s.console = console
 	s.start(cmd, "ibsim.log")
+	s.pid = cmd.Process.Pid
 	s.sync()
 	return s
 }
@@ -94,11 +96,13 @@ func (s *simulator) start(cmd *exec.Cmd, logName string) {
 func (s *simulator) await(logName, text string) {
 	s.t.Helper()
 	var log []byte
-	for end := time.Now().Add(timeout); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	const pause = 20 * time.Millisecond
+	for range timeout / pause {
 		log, _ = os.ReadFile(filepath.Join(s.dir, logName)) // it may not exist yet
 		if bytes.Contains(log, []byte(text)) {
 			return
 		}
+		_ = syscall.Nanosleep(new(syscall.NsecToTimespec(pause.Nanoseconds())), nil) // time.Sleep would not wait on a simulated clock
 	}
 	s.t.Fatalf("%s lacks %q after %s:\n%s", logName, text, timeout, log[max(0, len(log)-2000):])
 }
@@ -123,6 +127,19 @@ func (s *simulator) sync() {
 func (s *simulator) setCounter(p port, counter string, value int) {
 	s.t.Helper()
 	s.command("PerformanceSet %q[%d] PortCounters.%s=%d", p.device.id(), p.number, counter, value)
+	s.sync()
+}
+
+// The attributes whose queries a switch can drop.
+const (
+	nodeInfo     = 0x11 // of the discovery
+	portCounters = 0x12
+)
+
+// drop makes a switch drop a share of the queries for an attribute.
+func (s *simulator) drop(d device, attribute, percent int) {
+	s.t.Helper()
+	s.command("Error %q %d %d", d.id(), percent, attribute)
 	s.sync()
 }
 

@@ -1,0 +1,195 @@
+package cables
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"busbw/rdma/ibdiag"
+	"busbw/rdma/naming"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+	"busbw/reports/textio"
+	"busbw/worker/judge"
+)
+
+// FarEnds knows the switch ports to which nodes are connected, from a cable map and from the subnets themselves.
+type FarEnds struct {
+	AskSwitches bool      // read the switches' error counters
+	Root        fs.FS     // of this machine
+	Notes       io.Writer // receives progress, and why the switches cannot be read
+
+	mapped    []Cable
+	mapSource string
+	subnets   []*subnet
+	refusals  []string
+}
+
+// LoadMap loads a cable map. It ignores a file that is missing or no map, such as a list of leaves.
+func (e *FarEnds) LoadMap(file string) {
+	info, err := os.Stat(file)
+	if err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
+		return
+	}
+	if text, err := textio.ReadFile(file, MaxFileBytes); err == nil {
+		e.mapped, _ = ParseCSV(text, file)
+		e.mapSource = info.Name() + " of " + info.ModTime().Format(time.DateOnly)
+	}
+}
+
+// Begin discovers the subnets of this machine and reads their switches. It reports whether that was requested.
+func (e *FarEnds) Begin(ctx context.Context) bool {
+	if !e.AskSwitches {
+		return false
+	}
+	fmt.Fprintln(e.Notes, "switch counters: reading them before the load")
+	ctx, cancel := context.WithTimeoutCause(ctx, sweepLimit, errTooSlow)
+	defer cancel()
+	ports, err := localPorts(e.Root)
+	e.note(err)
+	for _, from := range ports {
+		if slices.ContainsFunc(e.subnets, func(s *subnet) bool { return s.has(from.adapterPort) }) {
+			continue
+		}
+		s, err := discover(ctx, from)
+		if err == nil {
+			e.subnets = append(e.subnets, s)
+			s.began = time.Now()
+			s.before, err = s.read(ctx)
+		}
+		e.note(err)
+	}
+	return true
+}
+
+// note records and prints an obstacle. The ports of a machine usually fail alike, so a few are enough.
+func (e *FarEnds) note(err error) {
+	const maxRefusals = 3
+	if err != nil && len(e.refusals) < maxRefusals && !slices.Contains(e.refusals, err.Error()) {
+		e.refusals = append(e.refusals, err.Error())
+		fmt.Fprintln(e.Notes, "busbw: note: --switch-counters:", err)
+	}
+}
+
+// End reads the switches again. It judges the cables of the tested ports, and the links between the switches of their subnets.
+func (e *FarEnds) End(ctx context.Context, ports []record.TestedPort) (out []record.Finding, count record.SwitchPorts) {
+	ctx, cancel := context.WithTimeoutCause(ctx, sweepLimit, errTooSlow)
+	defer cancel()
+	count.Total = len(ports)
+	ports = slices.DeleteFunc(slices.Clone(ports), func(p record.TestedPort) bool { return p.NIC.Layer == naming.Ethernet })
+	if n := count.Total - len(ports); n > 0 {
+		count.Why = append(count.Why, fmt.Sprintf("%d on Ethernet", n))
+	}
+	unfound, read := ports, 0
+	for _, s := range e.subnets {
+		var own []judge.SwitchPort
+		own, unfound = s.portsOfNodes(unfound)
+		if len(own) == 0 || s.before == nil {
+			continue
+		}
+		fmt.Fprintf(e.Notes, "switch counters: reading those of %s after the load\n", textfmt.Count(len(own), "port"))
+		after, err := s.read(ctx)
+		if e.note(err); err == nil {
+			findings, examined := judge.SwitchPorts(append(own, s.uplinks()...), *s.before, *after, time.Since(s.began))
+			out, read, count.Examined = append(out, findings...), read+len(own), count.Examined+examined
+		}
+	}
+	if n := read - count.Examined; n > 0 {
+		count.Why = append(count.Why, fmt.Sprintf("%d did not answer, or had a counter that was saturated or cleared", n))
+	}
+	if n := len(unfound); n > 0 && len(e.subnets) > 0 {
+		count.Why = append(count.Why, fmt.Sprintf("%d not found in the subnets of the coordinator's machine", n))
+	}
+	if read < len(ports) {
+		count.Why = append(count.Why, e.refusals...)
+	}
+	return out, count
+}
+
+// portsOfNodes returns the switch ports to which the tested ports are connected, and the ports that the subnet lacks.
+func (s *subnet) portsOfNodes(ports []record.TestedPort) (out []judge.SwitchPort, others []record.TestedPort) {
+	for _, p := range ports {
+		l, ok := s.adapters[adapterPort{ibdiag.NormalizeGUID(p.NIC.GUID), p.Device.Port}]
+		if !ok {
+			others = append(others, p)
+			continue
+		}
+		far := s.remotePort(l, p.Device.Name)
+		far.Node, far.Device, far.Silent = p.Node, p.Device, p.Silent
+		if p.NIC.Gbps != nil { // tools that are older than the link cannot name its speed
+			far.Gbps = cmp.Or(far.Gbps, *p.NIC.Gbps)
+		}
+		out = append(out, far)
+	}
+	return out, others
+}
+
+// uplinks returns both ends of each link between two switches.
+func (s *subnet) uplinks() (out []judge.SwitchPort) {
+	for _, l := range s.links {
+		if l.local.isSwitch() && l.remote.isSwitch() {
+			out = append(out, s.remotePort(l, l.local.leaf))
+		}
+	}
+	return out
+}
+
+// remotePort returns the switch port at the remote end of a link. from names the device at its local end.
+func (s *subnet) remotePort(l link, from string) judge.SwitchPort {
+	return judge.SwitchPort{
+		FabricPort: judge.FabricPort{GUID: cmp.Or(s.portGUIDs[l.remote.GUID], l.remote.GUID), Port: strconv.Itoa(l.remote.Port)},
+		LID:        l.remote.LID, Gbps: ibdiag.ParseRate(l.rate).Gbps(),
+		Subject: textfmt.Printable(fmt.Sprintf("%s port %d to %s port %d", from, l.local.Port, l.remote.leaf, l.remote.Port)),
+	}
+}
+
+// Cables returns the far ends of the nodes' ports. The discovery is newer than the map, which adds the serial numbers
+// and the links that are down.
+func (e *FarEnds) Cables(nodes []record.Topology) (out []record.Cable) {
+	type nic struct{ node, name string }
+	mapped := map[nic][]record.Cable{}
+	for _, c := range Join(e.mapped, nodes) {
+		k := nic{c.Node, c.Device}
+		mapped[k] = append(mapped[k], record.Cable{Node: c.Node, Device: c.Device, Port: c.Port, Switch: c.Leaf, SwitchPort: c.LeafPort,
+			Serial: c.Serial, Source: e.mapSource})
+	}
+	for _, t := range nodes {
+		for _, n := range t.NICs {
+			known := mapped[nic{t.Node, n.Name}]
+			for _, c := range e.discovered(t.Node, n) {
+				i := slices.IndexFunc(known, func(old record.Cable) bool { return cmp.Or(old.Port, 1) == c.Port })
+				if i < 0 {
+					known = append(known, c)
+					continue
+				}
+				if old := known[i]; old.Serial != "" && strings.EqualFold(old.Switch, c.Switch) && old.SwitchPort == c.SwitchPort {
+					c.Serial, c.Source = old.Serial, c.Source+" and "+old.Source
+				}
+				known[i] = c
+			}
+			out = append(out, known...)
+		}
+	}
+	return out
+}
+
+// discovered returns the cables of an adapter that the discovery has found.
+func (e *FarEnds) discovered(node string, n record.NIC) (out []record.Cable) {
+	const maxPorts = 2 // of an adapter
+	for _, s := range e.subnets {
+		for port := 1; port <= maxPorts; port++ {
+			if l, ok := s.adapters[adapterPort{ibdiag.NormalizeGUID(n.GUID), port}]; ok {
+				out = append(out, record.Cable{Node: node, Device: n.Name, Port: port, Switch: l.remote.leaf,
+					SwitchPort: strconv.Itoa(l.remote.Port), Source: "ibnetdiscover"})
+			}
+		}
+	}
+	return out
+}
