@@ -20,9 +20,9 @@ const (
 	maxStats       = 1 << 16
 )
 
-// congestionWords select the counters of congestion, loss and corrupted frames. A driver has hundreds of others,
-// per queue.
-var congestionWords = []string{"pause", "ecn", "cnp", "discard", "drop", "crc", "symbol_err", "out_of_buffer"}
+// congestionWords select the counters of congestion, loss, corrupt frames and flaps. A driver has hundreds of
+// others, per queue.
+var congestionWords = []string{"pause", "ecn", "cnp", "discard", "drop", "crc", "fcs", "symbol_err", "link_down", "out_of_buffer"}
 
 // InterfaceCounters returns a network interface's counters of pauses, ECN marks, drops and errors, under the
 // driver's names (ethtool -S). PFC pauses are counted nowhere else.

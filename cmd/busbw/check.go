@@ -17,6 +17,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
+	"busbw/rdma"
 	"busbw/reports/findingid"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
@@ -180,7 +181,7 @@ func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]record.F
 		return nil, err
 	}
 	runner := []string{exe, agent.RunnerVerb}
-	o.Watch, o.KernelLog = f.watch, node.KernelLog()
+	o.Watch, o.KernelLog, o.Ethtool = f.watch, node.KernelLog(), rdma.InterfaceCounters
 	o.Settings = agent.Settings()
 	o.Reread = func() *node.Node { return node.Local(ctx, "", runner, 0) }
 	n := o.Reread()

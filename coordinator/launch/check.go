@@ -101,7 +101,7 @@ func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch
 		facts = append(facts, NodeFacts{name, members[i].Machine, a.Facts})
 		out = append(out, skew[i].finding(name))
 	}
-	return slices.Concat(out, CompareFacts(facts), CompareLinks(out)), ctx.Err()
+	return slices.Concat(ComparePartitions(out), CompareFacts(facts), CompareLinks(out)), ctx.Err()
 }
 
 // findingsOf returns the findings, whose node and verdict are not trusted.

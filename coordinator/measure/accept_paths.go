@@ -204,8 +204,13 @@ func (a *acceptRun) pathError(path dataPath, err error) error {
 		return nil
 	case path == onNCCL:
 		return fmt.Errorf("on NCCL: %w", err)
-	case isRunnerError(err):
+	case isRunnerError(err) && !slices.ContainsFunc(a.input.Findings, cutsOffPort):
 		a.input.OwnError = cmp.Or(a.input.OwnError, err.Error())
 	}
 	return err
+}
+
+// cutsOffPort reports whether a finding explains why a port that is up reaches no other, so that tests time out.
+func cutsOffPort(f record.Finding) bool {
+	return f.ID == findingid.RDMAPKey && f.Verdict == record.Fail
 }

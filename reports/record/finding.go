@@ -36,7 +36,7 @@ type Finding struct {
 
 	// Findings of earlier releases have none of these.
 	Device Device `json:"device,omitzero"` // the part that it is about; zero for the whole node
-	State  string `json:"state,omitempty"` // of a port, such as PortDown
+	State  string `json:"state,omitempty"` // of a port, such as PortDown; for rdma-pkey, the partition in use
 	// Related are the devices behind a bridge that has a problem, or the GPU at the other end of a device test that has one.
 	Related []Device `json:"related,omitempty"`
 

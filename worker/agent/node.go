@@ -21,6 +21,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/rdma"
 	"busbw/reports/record"
 	"busbw/worker/check"
 	"busbw/worker/nccl/tuner"
@@ -145,6 +146,7 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 	}
 	flushHeader(w)
 	o := check.Options{Watch: watch, Gbps: gbps, KernelLog: node.KernelLog(), Settings: Settings(), Since: since}
+	o.Ethtool = rdma.InterfaceCounters
 	o.Reread = func() *node.Node { return a.readNode(r.Context()) }
 	var probe sync.WaitGroup
 	if !again {
@@ -154,7 +156,7 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 	n.Name = ""
 	probe.Wait()
 	if !again {
-		a.keepBaseline(caller, check.ReadCounters(n))
+		a.keepBaseline(caller, check.ReadCounters(n, o))
 	}
 	f, facts := check.Inspect(r.Context(), n, o)
 	facts["busbw"] = a.opts.Version

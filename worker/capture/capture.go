@@ -276,11 +276,6 @@ func expandJSON(text string) string {
 	return ib.ExpandMlxlinkJSON(nvidia.ExpandDiagJSON(ib.ExpandRDMALinkJSON(text)))
 }
 
-// Kernel checks the lines of a kernel log. relevant reports whether any line was recognized.
-func Kernel(text, node string, from judge.Origin) (out []record.Finding, relevant bool) {
-	return logs.Kernel(text, node, from)
-}
-
 // ByNode splits a text by its headings or line prefixes and yields each node's name and text. The name is "" for text
 // that belongs to no named node.
 func ByNode(text string) iter.Seq2[string, string] { return section.ByNode(text) }

@@ -39,6 +39,8 @@ type Options struct {
 	Probes    []Probe                          // results of registering memory with each port; nil if not tried
 	NoProbes  string                           // why probing was skipped or failed
 	Progress  func(done, of int, check string) // called before each check; may be nil
+
+	Ethtool func(netdev string) (rdma.Counters, error) // reads a driver's statistics; nil for a copy of a node's files
 }
 
 // snapshot holds what several checks need, so that it is read only once.

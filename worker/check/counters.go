@@ -18,11 +18,12 @@ import (
 // Reading is the error counters of a node at one time.
 type Reading struct {
 	counters   []judge.Counters
-	at, gpusAt time.Time // the driver is queried before the files are read
+	at, gpusAt time.Time         // the driver is queried before the files are read
+	xids       map[judge.Xid]int // how often each is in the kernel log
 }
 
 // ReadCounters reads the error counters of a node's ports, PCIe devices and GPUs.
-func ReadCounters(n *node.Node) *Reading { return takeSnapshot(n, Options{}).first }
+func ReadCounters(n *node.Node, o Options) *Reading { return takeSnapshot(n, o).first }
 
 func (s *snapshot) readCounters() *Reading {
 	var ports []judge.Counters
@@ -32,11 +33,12 @@ func (s *snapshot) readCounters() *Reading {
 				Subject: fmt.Sprintf("%s port %d", h.Name, p.Num), Device: portOf(h, p),
 				Ethernet: p.LinkLayer == naming.Ethernet, Gbps: p.Gbps}
 			c.Before, _ = rdma.ReadCounters(s.Root, h.Name, p.Num) // without any, the verdict is unknown
-			ports = append(append(ports, c), s.readMemberCounters(c, p.Bond)...)
+			ports = slices.Concat(ports, []judge.Counters{c}, s.readMemberCounters(c, p.Bond), s.readCableCounters(c, h, p))
 		}
 	}
 	now := time.Now()
-	return &Reading{slices.Concat(ports, judge.AERCounters(s.pci), judge.GPUCounters(s.GPUs, driverOrigin, "")), now, cmp.Or(s.ReadAt, now)}
+	return &Reading{counters: slices.Concat(ports, judge.AERCounters(s.pci), judge.GPUCounters(s.GPUs, driverOrigin, "")),
+		at: now, gpusAt: cmp.Or(s.ReadAt, now), xids: s.countXids()}
 }
 
 // readMemberCounters reads how often each member of a bond went down. Its port stays up meanwhile, and counts nothing.
@@ -91,9 +93,9 @@ func checkCounters(s *snapshot) []record.Finding {
 		} else {
 			n.GPUs = nil
 		}
-		all = s.first.until(ReadCounters(&n))
+		all = s.first.until(ReadCounters(&n, s.opts))
 	}
-	found := judge.ErrorCounters(all)
+	found := append(judge.ErrorCounters(all), s.unexaminedCables()...)
 	for i := range found {
 		if found[i].ID == findingid.PCIeAER {
 			s.excuseGuest(found[i : i+1])

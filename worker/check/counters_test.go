@@ -23,8 +23,8 @@ func TestGPUCountersAreReadTwice(t *testing.T) {
 	}{
 		{"steady", Options{Watch: time.Millisecond, Reread: func() *node.Node { return withReplays(7) }}, record.Pass},
 		{"rising", Options{Watch: time.Millisecond, Reread: func() *node.Node { return withReplays(8) }}, record.Fail},
-		{"steady under load", Options{Since: ReadCounters(withReplays(7))}, record.Pass},
-		{"risen under load", Options{Since: ReadCounters(withReplays(6))}, record.Fail},
+		{"steady under load", Options{Since: ReadCounters(withReplays(7), Options{})}, record.Pass},
+		{"risen under load", Options{Since: ReadCounters(withReplays(6), Options{})}, record.Fail},
 	} {
 		var got []record.Verdict
 		for _, f := range Run(t.Context(), withReplays(7), c.o) {

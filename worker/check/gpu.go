@@ -9,9 +9,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
-	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
-	"busbw/worker/capture"
 	"busbw/worker/judge"
 	"busbw/worker/node"
 )
@@ -68,49 +66,6 @@ func checkGPUMemory(s *snapshot) []record.Finding { return judge.GPUMemory(s.GPU
 
 func checkClocks(s *snapshot) []record.Finding {
 	return append(judge.GPUClocks(s.GPUs, driverOrigin, ""), judge.GPULoad(s.GPUs, driverOrigin, "")...)
-}
-
-// kernelLogFiles lists where distributions keep the kernel log. The first that exists is read.
-var kernelLogFiles = []string{"var/log/kern.log", "var/log/messages", "var/log/dmesg"}
-
-// bootLine matches the kernel's first message.
-var bootLine = lazyregexp.New(`(?:^|kernel: |\[ *0\.\d+\] )Linux version \d`)
-
-// sinceLastBoot removes earlier boots from a log file: no repair could clear their errors.
-func sinceLastBoot(log string) string {
-	start, at := 0, 0
-	for line := range strings.Lines(log) {
-		if strings.Contains(line, "Linux version") && bootLine.MatchString(line) {
-			start = at
-		}
-		at += len(line)
-	}
-	return log[start:]
-}
-
-func checkKernelLog(s *snapshot) []record.Finding {
-	if len(s.pci) == 0 && len(s.GPUs) == 0 {
-		return []record.Finding{newFinding(findingid.GPUXid, "kernel log", record.NA, "no GPU or RDMA device on the PCI bus")}
-	}
-	log, from := s.opts.KernelLog, "kernel log"
-	for _, name := range kernelLogFiles {
-		if log == "" {
-			if log = s.readFile(name); log != "" {
-				from = "/" + name
-			}
-		}
-	}
-	if log == "" {
-		f := newFinding(findingid.GPUXid, "kernel log", record.Unknown, "the kernel log cannot be read")
-		f.Remedy = "run as root, or allow unprivileged access (kernel.dmesg_restrict=0)"
-		return []record.Finding{f}
-	}
-	out, found := capture.Kernel(sinceLastBoot(log), "", judge.Origin(from))
-	out = slices.DeleteFunc(out, func(f record.Finding) bool { return s.isOnHiddenCard(f.Device) })
-	if !found || len(out) == 0 {
-		out = []record.Finding{newFinding(findingid.GPUXid, "kernel log", record.Pass, "no Xid or hardware errors")}
-	}
-	return out
 }
 
 // lacksGPUDirect reports whether the GPUs have no GPUDirect RDMA by design. Of an unfamiliar model, CUDA's denial counts

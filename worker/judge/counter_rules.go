@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"busbw/rdma"
 	"busbw/reports/record"
 )
 
@@ -70,6 +71,15 @@ var counterRules = []counterRule{
 	{"rx_symbol_err_phy", record.Warn, "", "symbol errors on the lanes", cableRemedy},
 	{"rx_crc_errors_phy", record.Fail, "", "corrupt frames were received", cableRemedy},
 	{"link_down_events_phy", record.Fail, "", "the link went down", cableRemedy},
+	{"rx_pcs_symbol_err_phy", record.Fail, "", "symbol errors remained after correction", cableRemedy},
+
+	// The same under the names of bnxt_en, ionic and sysfs.
+	{"rx_fcs_err_frames", record.Fail, "", "corrupt frames were received", cableRemedy},
+	{"frames_rx_bad_fcs", record.Fail, "", "corrupt frames were received", cableRemedy},
+	{"rx_crc_errors", record.Fail, "", "corrupt frames were received", cableRemedy},
+	{"link_down_events", record.Fail, "", "the link went down", cableRemedy},
+	{"carrier_down_count", record.Fail, "", "the link went down", cableRemedy},
+	{"rx_pcs_symbol_err", record.Fail, "", "symbol errors remained after correction", cableRemedy},
 
 	// Broadcom (Linux drivers/infiniband/hw/bnxt_re/hw_counters.c). As on other RoCE ports, recovered loss is a warning.
 	{"hw_counters/max_retry_exceeded", record.Fail, "", "a queue pair exceeded its retry count", retryRemedy},
@@ -117,6 +127,41 @@ var counterRules = []counterRule{
 	{"hw_counters/ip6InTruncatedPkts", record.Warn, "", "truncated packets were received", "compare the MTUs along the path"},
 }
 
+// The names that drivers and sysfs have for the same fault of a cable, the most exact first.
+var (
+	corruptFrames = []string{"rx_crc_errors_phy", "rx_fcs_err_frames", "frames_rx_bad_fcs", "rx_crc_errors"}
+	symbolErrors  = []string{"symbol_error", "rx_pcs_symbol_err_phy", "rx_pcs_symbol_err"}
+	linkDowns     = []string{"link_downed", MemberFailures, "link_down_events_phy", "link_down_events", "carrier_down_count"}
+)
+
+// CableCounters returns one of an interface's counters for each fault of a cable. A virtual function cannot read the
+// port's registers and reports zeros for them, but its carrier follows the link.
+func CableCounters(all rdma.Counters, virtual bool) rdma.Counters {
+	faults := [][]string{corruptFrames, symbolErrors, linkDowns}
+	if virtual {
+		faults = [][]string{{"carrier_down_count"}}
+	}
+	out := rdma.Counters{}
+	for _, names := range faults {
+		if name := firstPresent(all, names); name != "" {
+			out[name] = all[name]
+		}
+	}
+	return out
+}
+
+// CountsCorruptFrames reports whether the reading has a counter of Ethernet's CRC errors.
+func (c Counters) CountsCorruptFrames() bool { return firstPresent(c.Before, corruptFrames) != "" }
+
+func firstPresent(reading rdma.Counters, names []string) string {
+	for _, name := range names {
+		if _, ok := reading[name]; ok {
+			return name
+		}
+	}
+	return ""
+}
+
 const (
 	slotRemedy   = "check the kernel log for the error type; reseat the card, then its riser, then replace the card"
 	nvlinkRemedy = "reset the GPUs and NVSwitches; if it recurs, the link's GPU, baseboard or switch is faulty"
@@ -147,6 +192,11 @@ var deviceCounterRules = []counterRule{
 	{"local_link_integrity", record.Fail, "", "an NVLink exceeded its error threshold", nvlinkRemedy},
 	{"recovery_events", record.Fail, "", "an NVLink was retrained", nvlinkRemedy},
 	{"recovery_failed", record.Fail, "", "an NVLink went down and could not be retrained", nvlinkRemedy},
+	{"malformed_packets", record.Fail, "", "malformed NVLink packets were received", nvlinkRemedy},
+	{"rcv_general_errors", record.Fail, "", "NVLink packets with a wrong header were received", nvlinkRemedy},
+	{"buffer_overruns", record.Fail, "", "an NVLink's receive buffer overran", nvlinkRemedy},
+	{"rcv_remote_errors", record.Warn, "", "NVLink packets arrived marked as bad, so the fault is elsewhere",
+		"check the links of the GPU's peers"},
 	{"xmit_discards", record.Warn, "", "NVLink packets were dropped before sending", "check the links of the GPU's peers"},
 }
 
@@ -159,6 +209,8 @@ const (
 	eccUncorrected = "ecc_uncorrected"
 	eccCorrected   = "ecc_corrected"
 )
+
+var nvlinkCRCErrors = []string{"crc", "crc_data", "crc_flit"}
 
 // A tolerance is the increase up to which a counter gets a milder verdict than that of its rule.
 type tolerance struct {
@@ -175,17 +227,17 @@ func (c Counters) tolerance(counter string) tolerance {
 	const specification = "a bit error rate of 1e-12, the limit of InfiniBand and Ethernet"
 	bitErrors := failBER * c.Gbps * 1e9 * c.Interval.Seconds()
 	window := max(c.Interval, time.Minute) // DCGM's: errors come in bursts
-	switch counter {
-	case pcieReplays, aerCorrected:
+	switch {
+	case counter == pcieReplays, counter == aerCorrected:
 		allowed := failBER * cmp.Or(c.Gbps, fastestPCIeGbps) * 1e9 * window.Seconds()
 		return tolerance{math.Ceil(allowed), record.Pass, "PCIe's bit error rate of 1e-12, as in DCGM"}
-	case eccCorrected:
+	case counter == eccCorrected:
 		return tolerance{10 * window.Minutes(), record.Pass, "10 a minute, busbw's own limit"}
-	case "crc", "crc_data", "crc_flit":
+	case slices.Contains(nvlinkCRCErrors, counter):
 		return tolerance{100 * c.Interval.Seconds(), record.Warn, "100 a second, as in DCGM"}
-	case "port_rcv_errors", "rx_crc_errors_phy":
+	case counter == "port_rcv_errors", slices.Contains(corruptFrames, counter):
 		return tolerance{bitErrors, record.Warn, specification}
-	case "symbol_error":
+	case slices.Contains(symbolErrors, counter):
 		if bitErrors == 0 {
 			return tolerance{math.Inf(1), record.Warn, specification}
 		}
@@ -204,10 +256,10 @@ func (r counterRule) isOwn() bool {
 // margin returns by how much a lifetime count must exceed twice that of the other devices to stand out. The values
 // are busbw's own: links count a few errors whenever they train.
 func (r counterRule) margin() uint64 {
-	switch r.name {
-	case aerNonFatal:
+	switch {
+	case r.name == aerNonFatal:
 		return 1
-	case "link_downed", "link_down_events_phy", MemberFailures, "link_error_recovery", "recovery", "recovery_events", "recovery_failed":
+	case slices.Contains(linkDowns, r.name), strings.Contains(r.name, "recovery"):
 		return minFlaps
 	}
 	return 100

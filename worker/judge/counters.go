@@ -30,26 +30,30 @@ type Counters struct {
 }
 
 // ErrorCounters is the one rule for all error counters. An increase decides the verdict. A lifetime count includes reboots
-// and replugged cables, so it only warns, and only if it stands out from the node's other devices of the kind.
+// and replugged cables, so it only warns, and only if it stands out from the node's other devices of the kind. For the
+// exception, see isGross.
 func ErrorCounters(all []Counters) (out []record.Finding) {
 	type group struct {
 		id, node string
 		kind     Kind
 		ethernet bool
 	}
-	groups := map[group]lifetimes{}
+	groups := map[group]peerCounts{}
 	for _, c := range all {
 		g := group{c.ID, c.Node, c.Kind, c.Ethernet}
 		if groups[g] == nil {
-			groups[g] = lifetimes{}
+			groups[g] = peerCounts{}
 		}
+		increases := sumLinks(c.increases())
 		for name, n := range sumLinks(c.Before) {
-			groups[g][name] = append(groups[g][name], n)
+			others := groups[g][name]
+			groups[g][name] = sortedCounts{append(others.lifetimes, n), append(others.increases, increases[name])}
 		}
 	}
-	for _, counts := range groups {
-		for _, n := range counts {
-			slices.Sort(n)
+	for _, peers := range groups {
+		for _, counts := range peers {
+			slices.Sort(counts.lifetimes)
+			slices.Sort(counts.increases)
 		}
 	}
 	for _, c := range all {
@@ -58,12 +62,13 @@ func ErrorCounters(all []Counters) (out []record.Finding) {
 	return out
 }
 
-// lifetimes holds the sorted counts of a node's devices of one kind, by counter.
-type lifetimes map[string][]uint64
+// peerCounts holds what a node's devices of one kind have counted, by counter.
+type peerCounts map[string]sortedCounts
 
-// usual returns the median of the other devices than one that has counted n. ok is false if there are none.
-func (l lifetimes) usual(counter string, n uint64) (median uint64, ok bool) {
-	all := l[counter]
+type sortedCounts struct{ lifetimes, increases []uint64 }
+
+// usualCount returns the median of sorted counts without one that is n. ok is false if there are no others.
+func usualCount(all []uint64, n uint64) (median uint64, ok bool) {
 	if len(all) < 2 {
 		return 0, false
 	}
@@ -72,6 +77,41 @@ func (l lifetimes) usual(counter string, n uint64) (median uint64, ok bool) {
 		middle++
 	}
 	return all[middle], true
+}
+
+// grossFactor is busbw's own. A GB200 whose link had 505 recoveries, while all others had none, lost that link five days
+// later (https://github.com/marin-community/marin/issues/9086).
+const grossFactor = 100
+
+// isGross reports whether n errors of a GPU fail although they would only warn: they are a hundred times both the limit
+// for a warning and what is usual on its peers. The counts of a port survive the swap of its cable, so they never do.
+func (c Counters) isGross(rule counterRule, n uint64, warnLimit float64, usual uint64) bool {
+	isGPU := c.Kind == GPU || c.ID != "" && !slices.Contains([]string{aerNonFatal, aerCorrected}, rule.name)
+	return isGPU && float64(n) >= grossFactor*max(warnLimit, float64(usual))
+}
+
+func (c Counters) increases() rdma.Counters {
+	out := rdma.Counters{}
+	for _, d := range c.Before.Changed(c.After) {
+		out[d.Name] = d.Add
+	}
+	return out
+}
+
+// linksText names the links on which a counter is not zero, the worst first: " on link 14". It is "" for other devices.
+func linksText(reading rdma.Counters, counter string) string {
+	names := slices.DeleteFunc(slices.Collect(maps.Keys(reading)), func(name string) bool {
+		return reading[name] == 0 || !strings.HasSuffix(name, " "+counter)
+	})
+	if len(names) == 0 {
+		return ""
+	}
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(reading[b], reading[a]), cmp.Compare(a, b)) })
+	worst := strings.TrimSuffix(names[0], " "+counter)
+	if len(names) == 1 {
+		return " on " + worst
+	}
+	return fmt.Sprintf(" on %d links, most on %s", len(names), worst)
 }
 
 // withoutLink returns the name of a counter without its link.
@@ -98,7 +138,7 @@ func (c Counters) finding() record.Finding {
 }
 
 // judge returns a finding for each counter that rose, and one about the device unless it would only say that none did.
-func (c Counters) judge(peers lifetimes) []record.Finding {
+func (c Counters) judge(peers peerCounts) []record.Finding {
 	f := c.finding()
 	f.Want = "no increase in error counters"
 	if len(c.Before) == 0 {
@@ -112,7 +152,7 @@ func (c Counters) judge(peers lifetimes) []record.Finding {
 	if c.After == nil {
 		f = c.judgeSingleReading(f, peers)
 	} else {
-		rose = c.judgeIncreases()
+		rose = c.judgeIncreases(peers)
 		f.Got, f.Evidence = "no error counter increased"+c.intervalText()+c.oldCountsText(), c.nonzeroEvidence(c.After)
 		if len(rose) > 0 && c.ID != "" {
 			f.Got = "no error counter increased abnormally" + c.intervalText()
@@ -120,14 +160,14 @@ func (c Counters) judge(peers lifetimes) []record.Finding {
 	}
 	f = c.unknownIfBlind(f)
 	isProblem := func(v record.Verdict) bool { return v == record.Fail || v == record.Warn }
-	c.judgeLifetime(&f, peers)
+	c.judgeLifetimes(&f, peers)
 	if !isProblem(f.Verdict) && (isProblem(worstVerdict(rose)) || c.ID == findingid.GPUMemory) { // GPUMemory reports on the rest
 		return rose
 	}
 	return append([]record.Finding{f}, rose...)
 }
 
-func (c Counters) judgeIncreases() (out []record.Finding) {
+func (c Counters) judgeIncreases(peers peerCounts) (out []record.Finding) {
 	changed := c.Before.Changed(c.After)
 	for _, rule := range c.rules() {
 		f, add, saturated := c.finding(), uint64(0), false
@@ -147,7 +187,7 @@ func (c Counters) judgeIncreases() (out []record.Finding) {
 				f.Verdict = record.NA
 			}
 		case add > 0:
-			c.judgeIncrease(&f, rule, add)
+			c.judgeIncrease(&f, rule, add, peers)
 		default:
 			continue
 		}
@@ -156,9 +196,10 @@ func (c Counters) judgeIncreases() (out []record.Finding) {
 	return out
 }
 
-func (c Counters) judgeIncrease(f *record.Finding, rule counterRule, add uint64) {
+func (c Counters) judgeIncrease(f *record.Finding, rule counterRule, add uint64, peers peerCounts) {
 	f.Verdict, f.Want, f.Remedy = rule.verdict, "+0", rule.remedy
-	f.Got = fmt.Sprintf("+%d%s: %s", add, c.intervalText(), rule.meaning)
+	f.Got = fmt.Sprintf("+%d%s%s: %s", add, linksText(c.increases(), rule.name), c.intervalText(), rule.meaning)
+	usual, compared := usualCount(peers[rule.name].increases, add)
 	switch t := c.tolerance(rule.name); {
 	case rule.verdict == record.Pass:
 		f.Got += " (" + rule.remedy + ")"
@@ -166,6 +207,9 @@ func (c Counters) judgeIncrease(f *record.Finding, rule counterRule, add uint64)
 		f.Verdict, f.Got = record.Pass, f.Got+" (within "+t.source+")"
 	case float64(add) <= t.count:
 		f.Verdict = t.verdict
+	case t.verdict == record.Pass && compared && c.isGross(rule, add, t.count, usual):
+		f.Verdict, f.Want = record.Fail, fmt.Sprintf("at most +%.0f (%s)", math.Floor(t.count), t.source)
+		f.Got += fmt.Sprintf(" (%d times the limit or more, against +%d on the node's other GPUs)", grossFactor, usual)
 	case t.count >= 1:
 		f.Got += fmt.Sprintf(" (more than %.0f: %s)", math.Floor(t.count), t.source)
 		if t.verdict == record.Pass {
@@ -216,7 +260,7 @@ func (c Counters) nonzeroEvidence(from rdma.Counters) (out []record.Evidence) {
 	return out
 }
 
-func (c Counters) judgeSingleReading(f record.Finding, peers lifetimes) record.Finding {
+func (c Counters) judgeSingleReading(f record.Finding, peers peerCounts) record.Finding {
 	f.Evidence, f.Got = c.nonzeroEvidence(c.Before), "no errors since the last reset"
 	var history, full []string
 	counts := sumLinks(c.Before)
@@ -225,7 +269,7 @@ func (c Counters) judgeSingleReading(f record.Finding, peers lifetimes) record.F
 		if rdma.Saturated(s.name, v) {
 			full = append(full, s.name)
 		}
-		_, compared := peers.usual(s.name, v)
+		_, compared := usualCount(peers[s.name].lifetimes, v)
 		switch {
 		case v == 0 || s.verdict == record.Pass:
 		case c.tolerance(s.name).verdict == record.Pass && (compared || v < s.margin()):
@@ -259,43 +303,75 @@ const (
 	minFlapInterval = 6 * time.Hour
 )
 
-// judgeLifetime changes the finding about a device if a count of its first reading is abnormal.
-func (c Counters) judgeLifetime(f *record.Finding, peers lifetimes) {
+// judgeLifetimes changes the finding about a device if counts of its first reading are abnormal. The worst one decides.
+func (c Counters) judgeLifetimes(f *record.Finding, peers peerCounts) {
 	counts := sumLinks(c.Before)
+	var worst record.Finding
 	for _, rule := range c.rules() {
-		n := counts[rule.name]
-		usual, compared := peers.usual(rule.name, n)
-		limit := 2*usual + rule.margin()
-		what := fmt.Sprintf("%s (%s is %d)", rule.meaning, strings.TrimPrefix(rule.name, driverPrefix), n)
-		isLinkDown := rule.name == "link_downed" || rule.name == "link_down_events_phy" || rule.name == MemberFailures
-		if isLinkDown {
-			what = fmt.Sprintf("the link went down %d times", n)
-		}
-		switch {
-		case n == 0 || !rule.isOwn() || rule.name == eccUncorrected: // GPUMemory fails that
-			continue
-		case rule.name == aerFatal: // not history: the device was reset since the node booted
-			f.Verdict, f.Got, f.Want = record.Fail, fmt.Sprintf("%d fatal PCIe errors since boot", n), "none"
-		case isLinkDown && n >= minFlaps && c.Cleared > 0 && c.Cleared/time.Duration(min(n, 1<<20)) < minFlapInterval:
-			f.Verdict, f.Got = record.Warn, fmt.Sprintf("%s in the %.1f h since the counters were cleared", what, c.Cleared.Hours())
-			f.Want = fmt.Sprintf("fewer than %d, or at least %.0f h apart (reboots count too)", minFlaps, minFlapInterval.Hours())
-		case compared && n >= limit:
-			f.Verdict = record.Warn
-			f.Got = fmt.Sprintf("%s, against %d on the node's other devices", what, usual)
-			if isLinkDown {
-				f.Got += ", so reboots are not the cause"
-			}
-			f.Want = fmt.Sprintf("fewer than %d", limit)
-		default:
+		if counts[rule.name] == 0 || !rule.isOwn() || rule.name == eccUncorrected { // GPUMemory fails that
 			continue
 		}
-		f.Remedy, f.Evidence = rule.remedy, c.nonzeroEvidence(c.Before)
-		if f.Verdict == record.Warn {
-			f.Remedy = "if it rises under load (busbw accept, or check --watch during a job), " + rule.remedy
+		if g := c.judgeLifetime(rule, counts[rule.name], peers); worst.Verdict == "" || g.Verdict == record.Fail {
+			worst = g
 		}
-		return
+		if worst.Verdict == record.Fail {
+			break
+		}
+	}
+	if worst.Verdict != "" {
+		f.Verdict, f.Got, f.Want, f.Remedy, f.Evidence = worst.Verdict, worst.Got, worst.Want, worst.Remedy, c.nonzeroEvidence(c.Before)
 	}
 }
+
+// judgeLifetime judges a count of the first reading. The finding has no verdict if the count is normal.
+func (c Counters) judgeLifetime(rule counterRule, n uint64, peers peerCounts) (f record.Finding) {
+	others := "the node's other devices"
+	usual, compared := usualCount(peers[rule.name].lifetimes, n)
+	if !compared {
+		others = "its other links"
+		usual, compared = c.usualOnOtherLinks(rule.name)
+	}
+	limit := 2*usual + rule.margin()
+	what := fmt.Sprintf("%s (%s is %d%s)", rule.meaning, strings.TrimPrefix(rule.name, driverPrefix), n, linksText(c.Before, rule.name))
+	isLinkDown := slices.Contains(linkDowns, rule.name)
+	if isLinkDown {
+		what = fmt.Sprintf("the link went down %d times", n)
+	}
+	isReplay := rule.name == "replay" || slices.Contains(nvlinkCRCErrors, rule.name) // its cause; healthy H100 have old ones
+	f.Verdict, f.Remedy = record.Warn, "if it rises under load (busbw accept, or check --watch during a job), "+rule.remedy
+	f.Got, f.Want = fmt.Sprintf("%s, against %d on %s", what, usual, others), fmt.Sprintf("fewer than %d", limit)
+	switch {
+	case rule.name == aerFatal: // not history: the device was reset since the node booted
+		f.Verdict, f.Got, f.Want, f.Remedy = record.Fail, fmt.Sprintf("%d fatal PCIe errors since boot", n), "none", rule.remedy
+	case isLinkDown && n >= minFlaps && c.Cleared > 0 && c.Cleared/time.Duration(min(n, 1<<20)) < minFlapInterval:
+		f.Got = fmt.Sprintf("%s in the %.1f h since the counters were cleared", what, c.Cleared.Hours())
+		f.Want = fmt.Sprintf("fewer than %d, or at least %.0f h apart (reboots count too)", minFlaps, minFlapInterval.Hours())
+	case !compared || n < limit:
+		return record.Finding{}
+	case isLinkDown:
+		f.Got += ", so reboots are not the cause"
+	case !isReplay && c.isGross(rule, n, float64(rule.margin()), usual):
+		f.Verdict, f.Remedy = record.Fail, rule.remedy+"; a reboot clears the count"
+		f.Want += fmt.Sprintf("; %d or more fail (busbw's own limit)", grossFactor*max(rule.margin(), usual))
+	}
+	return f
+}
+
+// usualOnOtherLinks returns what a GPU's links but the worst count together, going by their median. It stands in for other GPUs.
+func (c Counters) usualOnOtherLinks(counter string) (sum uint64, ok bool) {
+	var counts []uint64
+	for name, n := range c.Before {
+		if withoutLink(name) == counter {
+			counts = append(counts, n)
+		}
+	}
+	slices.Sort(counts)
+	median, ok := usualCount(counts, slices.Max(counts))
+	return median * uint64(len(counts)-1), ok
+}
+
+// AllLinks is the number of an NVLink whose counters are the sums over a GPU.
+const AllLinks = -1
 
 // GPUCounters returns a reading of the error counters of GPUs: those of NVLink, PCIe and memory.
 func GPUCounters(gpus []record.GPU, from Origin, node string) (out []Counters) {
@@ -309,7 +385,10 @@ func GPUCounters(gpus []record.GPU, from Origin, node string) (out []Counters) {
 		links, pcieGbps := rdma.Counters{}, 0.0
 		for _, l := range g.NVLinks {
 			for kind, n := range l.Errors {
-				links[fmt.Sprintf("link %d %s", l.Link, kind)] = n
+				if l.Link != AllLinks {
+					kind = fmt.Sprintf("link %d %s", l.Link, kind)
+				}
+				links[kind] = n
 			}
 		}
 		if g.PCIeGenMax != nil && g.PCIeWidthMax != nil {

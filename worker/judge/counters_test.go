@@ -71,3 +71,54 @@ func TestCountersInHalfAnHourOfLoad(t *testing.T) {
 		}
 	}
 }
+
+func TestAHundredTimesTheWarningFailsAGPU(t *testing.T) {
+	nvlink, memory := Counters{ID: findingid.GPUNVLinkErrors}, Counters{ID: findingid.GPUMemory}
+	for _, c := range []struct {
+		like                 Counters
+		counter              string
+		usual, before, after uint64
+		want                 record.Verdict
+	}{
+		{nvlink, "link 14 recovery_events", 0, 499, 499, record.Warn},
+		{nvlink, "link 14 recovery_events", 0, 500, 500, record.Fail},
+		{nvlink, "link 14 recovery_events", 2, 505, 505, record.Fail},
+		{nvlink, "link 14 recovery_events", 6, 505, 505, record.Warn},
+		{nvlink, "link 14 recovery_events", 505, 505, 505, record.Pass},
+		{nvlink, "link 14 recovery_events", 0, 0, 1, record.Fail},
+		{nvlink, "link 14 symbol_errors", 0, 9999, 9999, record.Warn},
+		{nvlink, "link 14 symbol_errors", 0, 10000, 10000, record.Fail},
+		{nvlink, "link 14 rcv_remote_errors", 0, 1e9, 1e9, record.Pass},
+		{nvlink, "link 5 replay", 0, 1e9, 1e9, record.Warn},
+		{nvlink, "link 5 crc_flit", 0, 1e9, 1e9, record.Warn},
+		{memory, eccCorrected, 0, 10000, 10000, record.Fail},
+		{memory, eccCorrected, 0, 0, 4999, record.Warn}, // 50 in five minutes are the limit
+		{memory, eccCorrected, 0, 0, 5000, record.Fail},
+		{Counters{ID: findingid.PCIeAER, Kind: GPU}, aerCorrected, 0, 0, 1e6, record.Fail},
+		{Counters{ID: findingid.PCIeAER, Kind: NIC}, aerCorrected, 0, 1e6, 2e6, record.Warn},
+		{Counters{}, "link_error_recovery", 0, 1e9, 1e9, record.Warn},
+		{Counters{}, "carrier_down_count", 0, 1e9, 1e9, record.Warn},
+	} {
+		c.like.Interval = 5 * time.Minute
+		if got := worstVerdict(ErrorCounters(eight(c.like, c.counter, c.usual, c.before, c.after))); got != c.want {
+			t.Errorf("%s from %d to %d, usually %d: %s, want %s", c.counter, c.before, c.after, c.usual, got, c.want)
+		}
+	}
+
+	memory.Interval = 5 * time.Minute
+	allRise := eight(memory, eccCorrected, 0, 0, 5000)
+	for i := range allRise {
+		allRise[i].After[eccCorrected] = 5000
+	}
+	if got := worstVerdict(ErrorCounters(allRise)); got != record.Warn {
+		t.Errorf("a rate that all GPUs have: %s", got)
+	}
+	both := eight(nvlink, "link 14 recovery_events", 0, 505, 505)
+	for i := range both {
+		both[i].Before["link 5 replay"] = 0
+	}
+	both[0].Before["link 5 replay"] = 200
+	if got := worstVerdict(ErrorCounters(both)); got != record.Fail {
+		t.Errorf("beside old replays: %s", got)
+	}
+}

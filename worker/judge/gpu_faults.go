@@ -73,3 +73,10 @@ func judgeRecovery(action record.Recovery) (record.Verdict, string) {
 func recoveryText(action record.Recovery) string {
 	return "the driver requests a recovery action: " + strings.ReplaceAll(string(action), "_", " ")
 }
+
+// NeedsNoAction reports whether the driver says that a GPU works, and waits for no reset. Old drivers do not say.
+func NeedsNoAction(g record.GPU) bool {
+	isSet := func(flag *bool) bool { return flag != nil && *flag }
+	waits := isSet(g.RemapPending) || isSet(g.RetiredPending) || isSet(g.RepairPending)
+	return g.Recovery == record.RecoveryNone && g.Fault == "" && !waits
+}

@@ -112,7 +112,7 @@ func TestXids(t *testing.T) {
 // NVLink 5 reports fatal and nonfatal errors under one code.
 func TestNonfatalXid(t *testing.T) {
 	fatal, mild := "Xid (PCI:0000:01:00): 144, SAW_MVB Fatal XC0 i0 Link 0", "Xid (PCI:0000:01:00): 144, SAW_MVB Nonfatal XC0 i0 Link 0"
-	expect(t, "both", Xids([]Xid{{"0000:01:00", 144, fatal}, {"0000:01:00", 144, mild}}, "", ""), "fail reset", "warn watch")
+	expect(t, "both", Xids([]Xid{{PCI: "0000:01:00", Code: 144, Line: fatal}, {PCI: "0000:01:00", Code: 144, Line: mild}}, "", ""), "fail reset", "warn watch")
 }
 
 func TestDirect(t *testing.T) {

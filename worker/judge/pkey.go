@@ -23,7 +23,8 @@ type PKeys struct {
 }
 
 // PKeyTable checks that the key in use grants full membership (bit 15). NCCL and busbw use index 0 by default. Two
-// limited members of a partition cannot communicate (InfiniBand specification 10.9).
+// limited members of a partition cannot communicate (InfiniBand specification 10.9). Unless the port fails, the
+// finding's State is the partition in use.
 func PKeyTable(t PKeys) []record.Finding {
 	f := record.Finding{ID: findingid.RDMAPKey, Node: t.Node, Subject: t.Subject, Verdict: record.Pass,
 		Want: "a full-member P_Key (0x8000 set) at index 0"}
@@ -45,6 +46,10 @@ func PKeyTable(t PKeys) []record.Finding {
 	value := ncclenv.From(map[string]string{"NCCL_IB_PKEY_VALUE": t.Value}).IB.PKeyValue
 	used := max(t.Chosen, 0)
 	row, reported := t.Keys[used]
+	inUse := int(row)
+	if value > 0 {
+		inUse = value
+	}
 	switch {
 	case len(f.Evidence) == 0:
 		f.Verdict, f.Got = record.Unknown, "the table is empty or not reported"
@@ -62,6 +67,9 @@ func PKeyTable(t PKeys) []record.Finding {
 		f.Verdict, f.Got = record.Warn, fmt.Sprintf("index %d is %#04x; the full-member P_Key is at index %d", used, row, full)
 		f.Remedy = fmt.Sprintf("set NCCL_IB_PKEY=%d (an index, not a key) and use the same index in all other tests (perftest: "+
 			"--pkey_index=%d)", full, full)
+	}
+	if inUse&0x7fff != 0 && f.Verdict != record.Fail {
+		f.State = fmt.Sprintf("%#04x", inUse&0x7fff)
 	}
 	return []record.Finding{f}
 }

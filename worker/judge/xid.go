@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // Xid is an error that the NVIDIA driver wrote to the kernel log.
@@ -15,6 +17,10 @@ type Xid struct {
 	PCI  string // "0000:3b:00"
 	Code int
 	Line string // the log line, shortened
+
+	// Only a live node knows these.
+	Settled bool          // it was logged before the test, and the driver now reports that no action is due
+	Age     time.Duration // 0 if unknown
 }
 
 // isNonfatal reports whether the driver marked the error as nonfatal. Each NVLink 5 code (Xid 144 to 150) has a
@@ -112,8 +118,42 @@ func Xids(log []Xid, node string, from Origin) []record.Finding {
 			g.Got = fmt.Sprintf("Xid %d × %d: %s", x.Code, count[k], recoveryText(last.recovery()))
 			g.Evidence = []record.Evidence{from.evidence("", last.Line)}
 		}
+		if g.Verdict == record.Fail {
+			judgeAge(&g, x, count[k], requests[x.PCI])
+		}
 		delete(count, k)
 		out = append(out, g)
 	}
 	return out
+}
+
+// judgeAge turns the failure about n Xids like x into a warning if they are over: a reset of the GPU leaves them in the log.
+// lastRequest is the GPU's last request for an action, which the driver's present answer replaces.
+func judgeAge(f *record.Finding, x Xid, n int, lastRequest Xid) {
+	if x.Code == lastRequest.Code {
+		x, n = lastRequest, 1
+	}
+	if !x.Settled || n > 1 {
+		f.Remedy += "; a reboot clears the kernel log"
+		return
+	}
+	f.Verdict = record.Warn
+	f.Got += fmt.Sprintf(" (%s; no action is due now)", ageText(x.Age))
+	f.Remedy = "nothing, if the GPU was reset since; otherwise " + f.Remedy
+}
+
+func ageText(age time.Duration) string {
+	const day = 24 * time.Hour
+	in := func(unit time.Duration, name string) string {
+		return textfmt.Count(int(age.Round(unit)/unit), name) + " ago"
+	}
+	switch {
+	case age <= 0:
+		return "before the test"
+	case age < 2*time.Hour:
+		return in(time.Minute, "minute")
+	case age < 2*day:
+		return in(time.Hour, "hour")
+	}
+	return in(day, "day")
 }

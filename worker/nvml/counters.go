@@ -4,6 +4,7 @@ package nvml
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/NVIDIA/go-nvml/pkg/nvml"
 )
@@ -39,13 +40,24 @@ var linkCounters = []counter{
 	{name: "nvlink_errors/recovery", id: nvml.FI_DEV_NVLINK_ERROR_DL_RECOVERY, unit: 1},
 	{name: "nvlink_tx_bytes", id: nvml.FI_DEV_NVLINK_COUNT_XMIT_BYTES, unit: 1, wide: true},
 	{name: "nvlink_rx_bytes", id: nvml.FI_DEV_NVLINK_COUNT_RCV_BYTES, unit: 1, wide: true},
-	{name: "nvlink_errors/rcv_errors", id: nvml.FI_DEV_NVLINK_COUNT_RCV_ERRORS, unit: 1},
-	{name: "nvlink_errors/local_link_integrity", id: nvml.FI_DEV_NVLINK_COUNT_LOCAL_LINK_INTEGRITY_ERRORS, unit: 1},
-	{name: "nvlink_errors/xmit_discards", id: nvml.FI_DEV_NVLINK_COUNT_XMIT_DISCARDS, unit: 1},
-	{name: "nvlink_errors/recovery_failed", id: nvml.FI_DEV_NVLINK_COUNT_LINK_RECOVERY_FAILED_EVENTS, unit: 1},
-	{name: "nvlink_errors/recovery_events", id: nvml.FI_DEV_NVLINK_COUNT_LINK_RECOVERY_EVENTS, unit: 1},
-	{name: "nvlink_errors/effective_errors", id: nvml.FI_DEV_NVLINK_COUNT_EFFECTIVE_ERRORS, unit: 1},
-	{name: "nvlink_errors/symbol_errors", id: nvml.FI_DEV_NVLINK_COUNT_SYMBOL_ERRORS, unit: 1},
+}
+
+// nvlink5Errors are the error counters of one link of NVLink 5, named as in record.NVLink.
+var nvlink5Errors = []struct {
+	name string
+	id   uint32
+}{
+	{"malformed_packets", nvml.FI_DEV_NVLINK_COUNT_MALFORMED_PACKET_ERRORS},
+	{"buffer_overruns", nvml.FI_DEV_NVLINK_COUNT_BUFFER_OVERRUN_ERRORS},
+	{"rcv_errors", nvml.FI_DEV_NVLINK_COUNT_RCV_ERRORS},
+	{"rcv_remote_errors", nvml.FI_DEV_NVLINK_COUNT_RCV_REMOTE_ERRORS},
+	{"rcv_general_errors", nvml.FI_DEV_NVLINK_COUNT_RCV_GENERAL_ERRORS},
+	{"local_link_integrity", nvml.FI_DEV_NVLINK_COUNT_LOCAL_LINK_INTEGRITY_ERRORS},
+	{"xmit_discards", nvml.FI_DEV_NVLINK_COUNT_XMIT_DISCARDS},
+	{"recovery_failed", nvml.FI_DEV_NVLINK_COUNT_LINK_RECOVERY_FAILED_EVENTS},
+	{"recovery_events", nvml.FI_DEV_NVLINK_COUNT_LINK_RECOVERY_EVENTS},
+	{"effective_errors", nvml.FI_DEV_NVLINK_COUNT_EFFECTIVE_ERRORS},
+	{"symbol_errors", nvml.FI_DEV_NVLINK_COUNT_SYMBOL_ERRORS},
 }
 
 // Counters returns each GPU's counters since the driver loaded, keyed by GPU ("GPU3", by NVML index) and by name:
@@ -79,10 +91,13 @@ func (d *Driver) Counters() (map[string]map[string]uint64, error) {
 
 // discoverCounters returns the counters that a GPU supports, without duplicates.
 func (d *Driver) discoverCounters(dev nvml.Device) (all []counter) {
-	links := map[string]bool{}
+	links, perLink := map[string]bool{}, slices.Clone(linkCounters)
+	for _, e := range nvlink5Errors {
+		perLink = append(perLink, counter{name: "nvlink_errors/" + e.name, id: e.id, unit: 1})
+	}
 	for l := range uint32(nvml.NVLINK_MAX_LINKS) {
-		requested, found := make([]counter, len(linkCounters)), map[string]counter{}
-		for i, c := range linkCounters {
+		requested, found := make([]counter, len(perLink)), map[string]counter{}
+		for i, c := range perLink {
 			c.scope = l
 			requested[i] = c
 		}

@@ -123,7 +123,6 @@ func (d *Driver) readLink(dev nvml.Device, k *record.NVLink) {
 			}
 		}
 	}
-	errs := func(name string) func(uint64) { return func(v uint64) { k.Errors[name] = v } }
 	kib := func(to **uint64) func(uint64) { return func(v uint64) { v *= 1024; *to = &v } }
 	bytes := func(to **uint64) func(uint64) { return func(v uint64) { *to = &v } }
 	var mbps, mbpsOld uint64
@@ -134,7 +133,7 @@ func (d *Driver) readLink(dev nvml.Device, k *record.NVLink) {
 		old = nvml.FI_DEV_NVLINK_SPEED_MBPS_L6 + l - 6
 	}
 	at := uint32(l)
-	d.readFields(dev, []field{
+	fields := []field{
 		{uint32(old), 0, false, func(v uint64) { mbpsOld = v }},
 		{nvml.FI_DEV_NVLINK_GET_SPEED, at, false, func(v uint64) { mbps = v }},
 		{nvml.FI_DEV_NVLINK_THROUGHPUT_DATA_TX, at, true, kib(&k.TxBytes)},
@@ -142,14 +141,11 @@ func (d *Driver) readLink(dev nvml.Device, k *record.NVLink) {
 		// NVLink 5 counts these instead.
 		{nvml.FI_DEV_NVLINK_COUNT_XMIT_BYTES, at, true, bytes(&k.TxBytes)},
 		{nvml.FI_DEV_NVLINK_COUNT_RCV_BYTES, at, true, bytes(&k.RxBytes)},
-		{nvml.FI_DEV_NVLINK_COUNT_RCV_ERRORS, at, false, errs("rcv_errors")},
-		{nvml.FI_DEV_NVLINK_COUNT_LOCAL_LINK_INTEGRITY_ERRORS, at, false, errs("local_link_integrity")},
-		{nvml.FI_DEV_NVLINK_COUNT_XMIT_DISCARDS, at, false, errs("xmit_discards")},
-		{nvml.FI_DEV_NVLINK_COUNT_LINK_RECOVERY_FAILED_EVENTS, at, false, errs("recovery_failed")},
-		{nvml.FI_DEV_NVLINK_COUNT_LINK_RECOVERY_EVENTS, at, false, errs("recovery_events")},
-		{nvml.FI_DEV_NVLINK_COUNT_EFFECTIVE_ERRORS, at, false, errs("effective_errors")},
-		{nvml.FI_DEV_NVLINK_COUNT_SYMBOL_ERRORS, at, false, errs("symbol_errors")},
-	})
+	}
+	for _, e := range nvlink5Errors {
+		fields = append(fields, field{e.id, at, false, func(v uint64) { k.Errors[e.name] = v }})
+	}
+	d.readFields(dev, fields)
 	if mbps == 0 {
 		mbps = mbpsOld
 	}

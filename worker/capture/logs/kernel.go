@@ -102,9 +102,8 @@ var hasKernelWord = lazyregexp.AnyWord(
 	"cause a leak", "_one failed", "firmware over", "firmware version", "e-switch", "link up", "fallen off",
 )
 
-// Kernel checks the lines of a kernel log. relevant reports whether any line was recognized.
-func Kernel(text, node string, from judge.Origin) (out []record.Finding, relevant bool) {
-	var xs []judge.Xid
+// ParseKernel returns the Xids of a kernel log, which are not judged yet, and the findings about its other lines.
+func ParseKernel(text, node string, from judge.Origin) (xs []judge.Xid, out []record.Finding) {
 	type key struct {
 		id, subject string
 		verdict     record.Verdict // a warning must not hide a failure
@@ -166,10 +165,7 @@ func Kernel(text, node string, from judge.Origin) (out []record.Finding, relevan
 			out[first[k]].Got += fmt.Sprintf(" (%d lines)", n)
 		}
 	}
-	if len(xs) > 0 {
-		out = append(judge.Xids(xs, node, from), out...)
-	}
-	return out, len(out) > 0
+	return xs, out
 }
 
 // syslogHost matches "Mar 3 10:04:01 gpu2 kernel: …", also with an ISO time or a domain.
@@ -232,7 +228,10 @@ var errorWords = lazyregexp.New(`(?i)NVRM:|\berr|fail|timeout|timed out|unable|c
 // checkKernelLog checks one host's saved kernel log. If it finds no failure, it reports the first unknown message
 // of a GPU or NIC driver that looks like an error, so that it is not overlooked.
 func checkKernelLog(s section.Section) []record.Finding {
-	out, _ := Kernel(joinWrapped(s.Lines), s.Node, "kernel log")
+	xids, out := ParseKernel(joinWrapped(s.Lines), s.Node, "kernel log")
+	if len(xids) > 0 {
+		out = append(judge.Xids(xids, s.Node, "kernel log"), out...)
+	}
 	if section.HasVerdict(out, record.Fail) {
 		return out
 	}
@@ -245,7 +244,7 @@ func checkKernelLog(s section.Section) []record.Finding {
 		if !errorWords.MatchString(l) || section.ContainsAny(l, []string{"taint", "NVRM: loading", "NVRM: GPU at", "Serial Number"}) {
 			continue
 		}
-		if _, known := Kernel(l, "", ""); !known {
+		if xids, known := ParseKernel(l, "", ""); len(xids)+len(known) == 0 {
 			f.Verdict, f.Got = record.Unknown, "unrecognized driver message: "+section.Shorten(l)
 			return append(out, f)
 		}

@@ -197,11 +197,44 @@ nvmlReturn_t nvmlDeviceGetUtilizationRates(nvmlDevice_t d, nvmlUtilization_t *u)
 nvmlReturn_t nvmlDeviceGetMigMode(nvmlDevice_t d, unsigned *now, unsigned *pending) { *pending = 0; TELL(d, "mig", now, 0); }
 nvmlReturn_t nvmlDeviceGetPcieReplayCounter(nvmlDevice_t d, unsigned *v) { TELL(d, "pcie_replays", v, 0); }
 #endif
+/* Returns an error counter of NVLink 5, or -1 for another field. Its key is "linkLINK_NAME": "0.link14_recoveries=505". */
+static double nvlink5_count(nvmlDevice_t d, unsigned field, unsigned link) {
+    const char *name;
+    switch (field) {
+    case NVML_FI_DEV_NVLINK_COUNT_MALFORMED_PACKET_ERRORS: name = "malformed"; break;
+    case NVML_FI_DEV_NVLINK_COUNT_BUFFER_OVERRUN_ERRORS: name = "overruns"; break;
+    case NVML_FI_DEV_NVLINK_COUNT_RCV_ERRORS: name = "rcv_errors"; break;
+    case NVML_FI_DEV_NVLINK_COUNT_RCV_REMOTE_ERRORS: name = "remote_errors"; break;
+    case NVML_FI_DEV_NVLINK_COUNT_RCV_GENERAL_ERRORS: name = "general_errors"; break;
+    case NVML_FI_DEV_NVLINK_COUNT_LOCAL_LINK_INTEGRITY_ERRORS: name = "integrity_errors"; break;
+    case NVML_FI_DEV_NVLINK_COUNT_XMIT_DISCARDS: name = "discards"; break;
+    case NVML_FI_DEV_NVLINK_COUNT_LINK_RECOVERY_SUCCESSFUL_EVENTS: name = "recoveries"; break;
+    case NVML_FI_DEV_NVLINK_COUNT_LINK_RECOVERY_FAILED_EVENTS: name = "failed_recoveries"; break;
+    case NVML_FI_DEV_NVLINK_COUNT_EFFECTIVE_ERRORS: name = "effective_errors"; break;
+    case NVML_FI_DEV_NVLINK_COUNT_SYMBOL_ERRORS: name = "symbol_errors"; break;
+    case NVML_FI_DEV_NVLINK_COUNT_LINK_RECOVERY_EVENTS: /* nvml.h: whatever their result */
+        return nvlink5_count(d, NVML_FI_DEV_NVLINK_COUNT_LINK_RECOVERY_SUCCESSFUL_EVENTS, link) +
+               nvlink5_count(d, NVML_FI_DEV_NVLINK_COUNT_LINK_RECOVERY_FAILED_EVENTS, link);
+    default: return -1;
+    }
+    char key[48];
+    snprintf(key, sizeof key, "link%u_%s", link, name);
+    return fact(d, key, 0);
+}
 nvmlReturn_t nvmlDeviceGetFieldValues(nvmlDevice_t d, int n, nvmlFieldValue_t *v) {
     reads++;
+    int nvlink5 = fact(d, "cc", 90) >= 100;
     for (int i = 0; i < n; i++) {
         v[i].nvmlReturn = v[i].scopeId && (int)v[i].scopeId >= fact(d, "links", number("FAKE_LINKS", LINKS)) ? NVML_ERROR_INVALID_ARGUMENT : NVML_SUCCESS;
         v[i].valueType = NVML_VALUE_TYPE_UNSIGNED_LONG_LONG;
+        double count = nvlink5 ? nvlink5_count(d, v[i].fieldId, v[i].scopeId) : -1;
+        if (count >= 0) {
+            v[i].value.ullVal = count;
+            continue;
+        }
+        const char *action = v[i].fieldId == NVML_FI_DEV_GET_GPU_RECOVERY_ACTION ? said(index_of(d), "recovery") : NULL;
+        if (action && *action == '-') v[i].nvmlReturn = NVML_ERROR_NOT_SUPPORTED;
+        if (nvlink5 && v[i].fieldId == NVML_FI_DEV_NVLINK_ERROR_DL_REPLAY) v[i].nvmlReturn = NVML_ERROR_NOT_SUPPORTED; /* nvml.h */
         switch (v[i].fieldId) {
         case NVML_FI_DEV_ECC_SBE_VOL_TOTAL: v[i].value.ullVal = fact(d, "ecc_corrected", 7); break;
         case NVML_FI_DEV_ECC_DBE_VOL_TOTAL: v[i].value.ullVal = fact(d, "ecc_uncorrected", 0); break;

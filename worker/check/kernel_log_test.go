@@ -1,0 +1,75 @@
+package check
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+)
+
+func TestOldXids(t *testing.T) {
+	const (
+		xid     = "] NVRM: Xid (PCI:0000:43:00): "
+		old     = "<4>[100.5" + xid + "119, Timeout\n"
+		later   = "<4>[900.5" + xid + "119, Timeout\n"
+		other   = "<4>[900.5" + xid + "48, DBE\n"
+		request = "<4>[101.5" + xid + "154, GPU recovery action changed from 0x0 (None) to 0x1 (GPU Reset Required)\n"
+		works   = `"pci": "0000:43:00.0", "recovery": "none"`
+	)
+	fail, warn, pass := record.Fail, record.Warn, record.Pass
+	for name, c := range map[string]struct {
+		gpu, log, afterLoad string
+		first, last         record.Verdict
+	}{
+		"once":                       {works, old, old, warn, pass},
+		"its request is still there": {works, old + request, old + request, warn, pass},
+		"twice":                      {works, old + later, old + later, fail, pass},
+		"a reset is due":             {`"pci": "0000:43:00.0", "recovery": "reset"`, old, old, fail, pass},
+		"a remapping is due":         {works + `, "remap_pending": true`, old, old, fail, pass},
+		"the driver does not say":    {`"pci": "0000:43:00.0"`, old, old, fail, pass},
+		"only another GPU works":     {`"pci": "0000:44:00.0", "recovery": "none"`, old, old, fail, pass},
+		"new under load":             {works, "boot\n", later, pass, fail},
+		"again under load":           {works, old, old + later, warn, fail},
+		"again, in the same words":   {works, old, old + old, warn, fail},
+		"again, after a rotation":    {works, old, later, warn, fail},
+		"another code under load":    {works, old, old + other, warn, fail},
+		"a request under load":       {works, old, old + request, warn, fail},
+	} {
+		n := parseMachine(t, "gpu {"+c.gpu+"}")
+		judged := func(o Options) record.Verdict {
+			found := slices.DeleteFunc(Run(t.Context(), n, o), func(f record.Finding) bool { return f.ID != findingid.GPUXid })
+			for _, f := range found {
+				if f.Verdict == fail && !strings.Contains(f.Remedy, "reboot") {
+					t.Errorf("%s: the fix cannot make a re-test pass: %s", name, f.Remedy)
+				}
+			}
+			return record.Worst(found)
+		}
+		before := Options{KernelLog: c.log}
+		first, last := judged(before), judged(Options{KernelLog: c.afterLoad, Since: ReadCounters(n, before)})
+		if first != c.first || last != c.last {
+			t.Errorf("%s: %s, then %s; want %s, then %s", name, first, last, c.first, c.last)
+		}
+	}
+}
+
+func TestLineAge(t *testing.T) {
+	now := time.Date(2027, 1, 3, 12, 0, 0, 0, time.UTC)
+	for line, want := range map[string]time.Duration{
+		"<4>[ 6400.000000] NVRM":                     time.Hour,
+		"Jan  3 09:00:00 a kernel: [1.0] NVRM":       3 * time.Hour,
+		"Jan 02 12:00:00 a kernel: NVRM":             24 * time.Hour,
+		"Dec 25 12:00:00 a kernel: NVRM":             9 * 24 * time.Hour,
+		"2027-01-03T12:00:00.000000+02:00 a kernel:": 2 * time.Hour,
+		"Jan  3 20:00:00 a kernel: [6400.0] NVRM":    time.Hour, // the host is in another time zone
+		"[20000.0] NVRM":                             0,
+		"NVRM":                                       0,
+	} {
+		if got := lineAge(line, now, 10000); got != want {
+			t.Errorf("%q: %s, want %s", line, got, want)
+		}
+	}
+}
