@@ -210,6 +210,7 @@ func checkers(matrices nvidia.Matrices) []checker {
 		{wholeSection, []string{"Port info: "}, ib.CheckPortInfo},
 		{wholeSection, []string{"Overall Health"}, nvidia.CheckDCGMHealth},
 		{matchingLines, []string{"link ", "Active (Enabled)"}, ib.CheckMlxlinkPCIe},
+		{wholeSection, []string{"Counters and BER Info", "Counters (PCIe)"}, ib.CheckMlxlinkCounters},
 		{wholeSection, []string{" Pass", " Fail", " Skip", "| Error", "| Warning"}, nvidia.CheckDiag},
 		{wholeSection, []string{"Identifier"}, ib.CheckTransceivers},
 		{matchingLines, []string{"> mtu "}, ib.CheckMTUs},

@@ -270,6 +270,11 @@ func IsHealthCounter(counter string) bool {
 	return slices.ContainsFunc(counterRules, func(s counterRule) bool { return s.name == counter })
 }
 
+// IsInterfaceCounter reports whether a counter is one of a network interface, and has a rule.
+func IsInterfaceCounter(counter string) bool {
+	return (strings.Contains(counter, "rx_") || strings.HasPrefix(counter, "link_down_")) && IsHealthCounter(counter)
+}
+
 // driverPrefix begins the names of the counters that each driver defines for itself.
 const driverPrefix = "hw_counters/"
 

@@ -1,6 +1,7 @@
 package ib
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"busbw/rdma"
 	"busbw/rdma/ibdiag"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -29,13 +31,16 @@ var counterNames = map[string]string{
 }
 
 var (
-	perfqueryHeader  = lazyregexp.New(`^#\s*Port(?: extended)? counters:\s*Lid\s+(\d+)\s+port\s+(\d+)`)
+	perfqueryHeader  = lazyregexp.New(`^#\s*Port\w*(?: extended)? counters:\s*Lid\s+(\d+)\s+port\s+(\d+)`)
 	perfqueryCounter = lazyregexp.New(`^\s*(\w+):\.{2,}\s*(\d+)\s*$`)
 	sysfsCounter     = lazyregexp.New(`/?sys/class/infiniband/([\w.-]+)/(?:ports/(\d{1,3})/)?(counters` +
 		`|hw_counters)/(\w+)[:=\s]\s*(\d+)(?:\s+(\d+))?\s*$`)
 	rdmaStatistic  = lazyregexp.New(`^\s*link ([\w.-]+)/(\d{1,3}) ((?:\w+ \d+\s*)+)$`)
-	ethtoolCounter = lazyregexp.New(`^\s*(rx_discards_phy|rx_symbol_err_phy|rx_crc_errors_phy|link_down_events_phy):\s*(\d+)\s*$`)
+	ethtoolCounter = lazyregexp.New(`^\s*((?:\[\d+\]: )?[\w.-]+):\s*(\d+)\s*$`) // bnxt_en numbers its queues
 )
+
+// ethtoolStatistics begins the output of ethtool -S.
+const ethtoolStatistics = "NIC statistics"
 
 // subjectScope is where the name of a port identifies it.
 type subjectScope int
@@ -90,7 +95,7 @@ func ParseCounters(s section.Section) (Counters, bool) {
 		all.fabric = ibdiag.ParseErrors(slices.Values(s.Lines))
 		all.warnings = ibdiag.ParseWarnings(slices.Values(s.Lines))
 	}
-	if s.Mentions("ounter", "_phy:", "link ") {
+	if s.Mentions("ounter", "_phy:", "link ", ethtoolStatistics, "rx_", "link_down") {
 		all.ports = parsePortCounters(s)
 	}
 	return all, len(all.fabric)+len(all.ports) > 0
@@ -99,11 +104,8 @@ func ParseCounters(s section.Section) (Counters, bool) {
 func parsePortCounters(s section.Section) (all []portCounters) {
 	c := &counterReadings{bySubject: map[string]*portCounters{}}
 	subject, subjectIn := "port", unnamed
-	netdev, netdevIn := "network interface", unnamed
+	inPerfquery := false // other programs print settings in the same format
 	for _, l := range s.Lines {
-		if m := ethtoolCommand.FindStringSubmatch(l); m != nil {
-			netdev, netdevIn = m[1], onNode
-		}
 		if m := sysfsCounter.FindStringSubmatch(l); m != nil {
 			dir, where := "/sys/class/infiniband/"+m[1], m[1]
 			if m[2] != "" {
@@ -131,25 +133,22 @@ func parsePortCounters(s section.Section) (all []portCounters) {
 			}
 			continue
 		}
+		if strings.HasPrefix(l, "#") {
+			inPerfquery = perfqueryHeader.MatchString(l)
+		}
 		if m := perfqueryHeader.FindStringSubmatch(l); m != nil {
 			subject, subjectIn = "LID "+m[1]+" port "+m[2], inSubnet
 			if m[1] == "0" || m[1] == "65535" { // no LID is assigned
 				subjectIn = unnamed
 			}
 		}
-		if m := perfqueryCounter.FindStringSubmatch(l); m != nil && counterNames[m[1]] != "" {
+		if m := perfqueryCounter.FindStringSubmatch(l); m != nil && (counterNames[m[1]] != "" || inPerfquery && judge.NamesErrors(m[1])) {
 			if n, err := strconv.ParseUint(m[2], 10, 64); err == nil {
-				addReading(c.port(subject, subjectIn, "perfquery"), counterNames[m[1]], n)
-			}
-		}
-		if m := ethtoolCounter.FindStringSubmatch(l); m != nil {
-			if n, err := strconv.ParseUint(m[2], 10, 64); err == nil {
-				x := c.port(netdev, netdevIn, "ethtool -S")
-				x.Ethernet = true
-				addReading(x, m[1], n)
+				addReading(c.port(subject, subjectIn, "perfquery"), cmp.Or(counterNames[m[1]], m[1]), n)
 			}
 		}
 	}
+	c.addInterfaces(s.Lines)
 	for _, name := range c.order {
 		p := *c.bySubject[name]
 		if !strings.Contains(p.Subject, s.Device) {
@@ -161,4 +160,44 @@ func parsePortCounters(s section.Section) (all []portCounters) {
 		all = append(all, p)
 	}
 	return all
+}
+
+// addInterfaces adds the counters of ethtool -S that have a rule, or that suggest errors.
+func (c *counterReadings) addInterfaces(lines []string) {
+	netdev, scope, inOutput := "network interface", unnamed, false
+	for _, l := range lines {
+		if m := ethtoolCommand.FindStringSubmatch(l); m != nil {
+			netdev, scope = m[1], onNode
+		}
+		m := ethtoolCounter.FindStringSubmatch(l)
+		if m == nil {
+			if strings.TrimSpace(l) != "" {
+				inOutput = strings.Contains(l, ethtoolStatistics) || strings.Contains(l, "ethtool -S")
+			}
+			continue
+		}
+		n, err := strconv.ParseUint(m[2], 10, 64)
+		isKnown := judge.IsInterfaceCounter(m[1])
+		if err != nil || !isKnown && !inOutput && !strings.HasSuffix(m[1], "_phy") {
+			continue
+		}
+		if isKnown || judge.NamesErrors(m[1]) {
+			x := c.port(netdev, scope, "ethtool -S")
+			x.Ethernet = true
+			addReading(x, m[1], n)
+		}
+	}
+}
+
+// unreadInSweep reports the counters of ibqueryerrors that have no rule.
+func unreadInSweep(node string, report ibdiag.ErrorReport) []record.Finding {
+	largest := rdma.Counters{}
+	for _, p := range report.Ports {
+		for name, n := range p.Counters {
+			if counterNames[name] == "" {
+				largest[name] = max(largest[name], n)
+			}
+		}
+	}
+	return judge.Counters{Origin: "ibqueryerrors", Node: node, Subject: "fabric", Before: largest}.Unread()
 }

@@ -180,6 +180,29 @@ func setModuleField(m *judge.Module, key, v string) bool {
 	return true
 }
 
+// judgedByRate matches the counters of mlxlink from which its bit error rates follow.
+var judgedByRate = lazyregexp.New(`^(?:symbol|effective physical|raw physical) errors`)
+
+// CheckMlxlinkCounters reports the error counters of mlxlink that have no rule, such as those of the PCIe link.
+func CheckMlxlinkCounters(s section.Section) []record.Finding {
+	largest, inCounters, hasRates := rdma.Counters{}, false, s.Mentions("Physical BER", "Symbol BER")
+	for _, l := range s.Lines {
+		m := mlxlinkField.FindStringSubmatch(l)
+		if m == nil {
+			if strings.Trim(l, " \t-") != "" {
+				inCounters = strings.Contains(l, "Counters")
+			}
+			continue
+		}
+		name := strings.ToLower(m[1])
+		isJudged := moduleCounters[name] != "" || judgedByRate.MatchString(name) && hasRates
+		if n, err := strconv.ParseUint(strings.TrimSpace(m[2]), 10, 64); err == nil && inCounters && !isJudged {
+			largest[m[1]] = max(largest[m[1]], n)
+		}
+	}
+	return judge.Counters{Origin: "mlxlink", Node: s.Node, Subject: "port", Before: largest}.Unread()
+}
+
 // parseLanes returns the numbers in a per-lane value.
 func parseLanes(v string) (out []float64) {
 	for _, m := range signedNumber.FindAllStringSubmatch(v, 16) {

@@ -40,12 +40,17 @@ func CheckCounters(all []Counters) (out []record.Finding) {
 					Got: "the output has only data counters", Remedy: "run ibqueryerrors without --counters"})
 				continue
 			}
+			out = append(out, unreadInSweep(c.Node, report)...)
 			r := fabricReading(c.Node, report)
 			r.Undiscovered = c.warnings.Undiscovered
 			readings = append(readings, r)
 		}
 	}
-	return slices.Concat(out, judge.FabricCounters(readings), judge.ErrorCounters(mergeReadings(all)))
+	ports := mergeReadings(all)
+	for _, p := range ports {
+		out = append(out, p.Unread()...)
+	}
+	return slices.Concat(out, judge.FabricCounters(readings), judge.ErrorCounters(ports))
 }
 
 // ParseSweep parses the output of one run of ibqueryerrors. It reports whether the run ended, and has checked any port.

@@ -17,7 +17,7 @@ var (
 	dcgmOtherHeader  = lazyregexp.New(`^\s*(?:physicalId\s+\d+|NvSwitches|CPUs):`)
 	dcgmHealth       = lazyregexp.New(`^\s*\|.*Overall Health\s*[|:]\s*(Healthy|Warning|Failure)\s*\|`)
 	dcgmErrorsHeader = lazyregexp.New(`^\s*\|\s*(GPU|Link)(?: ID:)? (\d{1,3})\s*\|`)
-	dcgmErrorCount   = lazyregexp.New(`(CRC FLIT|CRC Data|Replay|Recovery) Error\s*(?:\||=>)\s*(\d{1,18})\s`)
+	dcgmErrorCount   = lazyregexp.New(`(?:-> |\| +)([A-Z][A-Za-z ]{1,40}?)\s*(?:\||=>)\s*(\d[\d.e+-]*)\s`)
 	dcgmLinks        = lazyregexp.New(`^\s*[UDX_](?: [UDX_]){1,35}\s*$`)
 )
 
@@ -60,22 +60,28 @@ func CheckDCGMLinks(s section.Section) []record.Finding {
 	return addSwitchFindings(s, found, lacking)
 }
 
-// CheckDCGMErrors checks the error counters of dcgmi nvlink -e.
+// CheckDCGMErrors checks the error counters of dcgmi nvlink -e. From Blackwell on, they are sums over a GPU's links.
 func CheckDCGMErrors(s section.Section) []record.Finding {
-	var gpus []record.GPU
-	link := 0
+	counters, gpu, link, inTable := nvlinkCounters{}, unnamedGPU, judge.AllLinks, false
 	for _, l := range s.Lines {
-		if m := dcgmErrorsHeader.FindStringSubmatch(l); m != nil && m[1] == "GPU" {
-			gpus = append(gpus, record.GPU{Index: section.Int(m[2]), Vendor: record.NVIDIA})
-		} else if m != nil {
+		switch m := dcgmErrorsHeader.FindStringSubmatch(l); {
+		case m != nil && m[1] == "GPU":
+			gpu, link, inTable = section.Int(m[2]), judge.AllLinks, true
+		case m != nil:
 			link = section.Int(m[2])
+		case strings.TrimSpace(l) != "" && !strings.ContainsAny(l, "|+"):
+			inTable = false
 		}
-		if m := dcgmErrorCount.FindStringSubmatch(l); m != nil && gpus != nil {
-			g, kind := &gpus[len(gpus)-1], snakeCase(m[1])
-			g.NVLinks = append(g.NVLinks, record.NVLink{Link: link, Errors: map[string]uint64{kind: uint64(section.Float(m[2]))}})
+		if m := dcgmErrorCount.FindStringSubmatch(l); m != nil && inTable {
+			counters.add(gpu, link, m[1], m[2])
 		}
 	}
-	return judge.ErrorCounters(judge.GPUCounters(gpus, "dcgmi nvlink -e", s.Node))
+	if len(counters) == 0 {
+		f := s.Truncated("NVLinks", "no counter of dcgmi nvlink -e was understood")
+		f.Remedy = "save its table, or the output of nvidia-smi nvlink -e"
+		return []record.Finding{f}
+	}
+	return counters.judge(s.Node, "dcgmi nvlink -e")
 }
 
 // CheckDCGMHealth checks the output of dcgmi health -c. The rows below the overall result name GPUs and causes.

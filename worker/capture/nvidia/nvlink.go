@@ -1,8 +1,6 @@
 package nvidia
 
 import (
-	"strconv"
-
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
@@ -13,7 +11,7 @@ import (
 var (
 	nvlinkGPU        = lazyregexp.New(`^\s*GPU\s+(\d{1,3}):\s*(\S.*?)\s*(?:\(UUID:\s*([^)]*)\))?\s*$`)
 	nvlinkState      = lazyregexp.New(`^\s*Link\s+(\d{1,2}):\s*(?:(<?[Ii]n-?[Aa]ctive>?)|(\d+(?:\.\d+)?)\s*GB/s)`)
-	nvlinkError      = lazyregexp.New(`^\s*Link\s+(\d{1,2}):\s*(Replay|Recovery|CRC FLIT|CRC|ECC)[A-Za-z ]*?:\s*(\d+)`)
+	nvlinkCounter    = lazyregexp.New(`^\s*Link\s+(\d{1,2}):\s*([A-Za-z][\w :()/-]{0,60}?)\s*:\s*(\d[\d.e+-]*|N/A)(?:\s|$)`)
 	allLinksInactive = lazyregexp.New(`(?i)all links are in-?active`)
 	ellipsis         = lazyregexp.New(`^\s*(\.{3,}|…|\[\.{3}\]|<snip>|\[snip\])\s*$`)
 )
@@ -44,12 +42,15 @@ func CheckNVLinks(s section.Section) []record.Finding {
 		cur.NVLinks = append(cur.NVLinks, record.NVLink{Link: n})
 		return &cur.NVLinks[len(cur.NVLinks)-1]
 	}
-	seen := false
+	seen, counters, index := false, nvlinkCounters{}, unnamedGPU
 	for _, l := range s.Lines {
 		if m := nvlinkGPU.FindStringSubmatch(l); m != nil {
-			n := section.Int(m[1])
-			cur = at(n, m[2])
+			index = section.Int(m[1])
+			cur = at(index, m[2])
 			continue
+		}
+		if m := nvlinkCounter.FindStringSubmatch(l); m != nil {
+			counters.add(index, section.Int(m[1]), m[2], m[3])
 		}
 		if cur == nil {
 			continue
@@ -68,15 +69,6 @@ func CheckNVLinks(s section.Section) []record.Finding {
 			}
 			seen = true
 		}
-		if m := nvlinkError.FindStringSubmatch(l); m != nil {
-			n := section.Int(m[1])
-			v, _ := strconv.ParseUint(m[3], 10, 64)
-			x := link(n)
-			if x.Errors == nil {
-				x.Errors = map[string]uint64{}
-			}
-			x.Errors[snakeCase(m[2])] = v
-		}
 		if allLinksInactive.MatchString(l) {
 			up := false
 			_, of, _, _ := judge.Wiring(cur.Name)
@@ -92,7 +84,7 @@ func CheckNVLinks(s section.Section) []record.Finding {
 		out = append(out, warnNoNVLink(s.Node, "every NVLink of a GPU is inactive",
 			record.Evidence{From: "nvidia-smi nvlink -s", Value: section.Shorten(l)}))
 	}
-	return append(out, judge.ErrorCounters(judge.GPUCounters(gpus, "nvidia-smi nvlink -e", s.Node))...)
+	return append(out, counters.judge(s.Node, "nvidia-smi nvlink -e")...)
 }
 
 // warnNoNVLink returns the finding for GPUs of unknown model on which no link is up.
