@@ -28,7 +28,7 @@ func onFakeVerbs(t *testing.T, ports []verbstest.Port) bool {
 // runOnFakeVerbs runs tests of this package on a fake machine.
 func runOnFakeVerbs(t *testing.T, ports []verbstest.Port, tests string, env ...string) {
 	t.Helper()
-	verbstest.Need(t)
+	verbstest.NeedNamespace(t)
 	lib, root := verbstest.Library(t, "."), t.TempDir()
 	verbstest.Write(t, root, ports)
 	cmd := verbstest.Command(root, os.Args[0], "-test.v", "-test.short", "-test.count=1", "-test.run", tests)

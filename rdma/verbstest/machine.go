@@ -123,7 +123,24 @@ exec "$@"`
 
 // Command returns a command that runs a program on the machine whose files are in root.
 func Command(root string, program string, args ...string) *exec.Cmd {
-	return exec.Command("unshare", append([]string{"-m", "sh", "-c", enter, "sh", root, program}, args...)...)
+	return unshare(append([]string{"sh", "-c", enter, "sh", root, program}, args...)...)
+}
+
+// unshare returns a command that runs in a mount namespace. Without root, that needs a user namespace too.
+func unshare(command ...string) *exec.Cmd {
+	flags := "-m"
+	if os.Geteuid() != 0 {
+		flags = "-rm"
+	}
+	return exec.Command("unshare", append([]string{flags}, command...)...)
+}
+
+// NeedNamespace is like Need, but for tests that also run without root if the system allows user namespaces.
+func NeedNamespace(t testing.TB) {
+	t.Helper()
+	if os.Geteuid() == 0 || unshare("mount", "--make-rprivate", "/").Run() != nil {
+		Need(t)
+	}
 }
 
 // Need skips the test unless it can create mount namespaces, which requires root.

@@ -30,8 +30,12 @@ static int leads(struct qp *q, struct wire *p) {
   for (int i = 0; i < its->pkeys; i++) // the partition is the same, and one end is a full member
     if ((l = its->pkey[i]) && !((k ^ l) & 0x7fff) && (k | l) & 0x8000) found = 1;
   if (!found || mine->attr.link_layer != its->attr.link_layer || p->dest != q->q.qp_num || p->rq_psn != q->wire->sq_psn) return 0;
-  if (its->attr.link_layer == LAYER_IB && a->ah_attr.dlid != its->attr.lid) return 0;
-  if (!a->ah_attr.is_global) return 1;
+  // A LID is valid in one subnet. A router needs the global route, and is found by the FLID in the peer's GID if that has
+  // one (NCCL, ncclIbRtrQp in src/transport/net_ib/connect.cc).
+  const uint8_t *from = (const uint8_t *)mine->gid, *to = (const uint8_t *)its->gid, *dgid = (const uint8_t *)&a->ah_attr.grh.dgid;
+  int routed = its->attr.link_layer == LAYER_IB && memcmp(from + 6, to + 6, 2), flid = routed ? dgid[4] << 8 | dgid[5] : 0;
+  if (its->attr.link_layer == LAYER_IB && a->ah_attr.dlid != (flid ? flid : its->attr.lid)) return 0;
+  if (!a->ah_attr.is_global) return !routed;
   for (int i = 0; i < its->gids; i++)
     if (same(&its->gid[i], &a->ah_attr.grh.dgid) && (its->attr.link_layer == LAYER_IB || its->type[i] == mine->type[a->ah_attr.grh.sgid_index])) return 1;
   return 0;
@@ -117,6 +121,9 @@ static int no_access(const struct wire *peer, const char *function) {
 
 enum { SHORT_MESSAGE = 4096 }; // bytes: barrier tokens and control messages fit
 
+// For tests: this process's RDMA reads of GPU memory, and the bytes that it has written to ports with a higher and a lower LID.
+_Atomic long fake_gpu_reads, fake_bytes_up, fake_bytes_down;
+
 int fake_answer(struct qp *q, struct send *s) {
   struct rv_send_wr *w = &s->w;
   int op = w->opcode, takes = op == RV_WR_SEND || op == RV_WR_SEND_IMM || op == RV_WR_WRITE_IMM, fresh = !q->peer;
@@ -158,6 +165,9 @@ int fake_answer(struct qp *q, struct send *s) {
     status = copy(q, (void *)from, to, n, op == RV_WR_READ);
     carry(q, began, n);
   }
+  if (!status && op == RV_WR_READ && to != w->wr.rdma.remote_addr) fake_gpu_reads++;
+  if (!status && op == RV_WR_WRITE && p->port.attr.lid > q->wire->port.attr.lid) fake_bytes_up += n;
+  if (!status && op == RV_WR_WRITE && p->port.attr.lid < q->wire->port.attr.lid) fake_bytes_down += n;
   if (mine) fake_drop(mine);
   if (its) fake_drop(its);
   if (!status && takes) {
