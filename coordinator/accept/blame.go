@@ -52,7 +52,7 @@ func (c *census) isOwnLink(n *NodeReport, f *record.Finding) bool {
 // isSlowItself reports whether neither the limit, nor the set-up, nor a switch explains a failed test.
 func (c *census) isSlowItself(n *NodeReport, f *record.Finding) bool {
 	switch {
-	case c.fit[n.Node] != measurable, slices.ContainsFunc(n.Findings, c.distortsTests):
+	case c.shared.has(f), c.fit[n.Node] != measurable, slices.ContainsFunc(n.Findings, c.distortsTests):
 		return false
 	case f.ID == findingid.Pairs && c.slowSwitches[f.Subject]:
 		return false
@@ -67,9 +67,9 @@ func IsBusy(f record.Finding) bool {
 	return f.ID == findingid.GPUProcesses && f.Verdict == record.Warn
 }
 
-// distortsTests reports whether a finding explains why a healthy node would miss its limits.
+// distortsTests reports whether a finding explains why a healthy node would be slower than the others.
 func (c *census) distortsTests(f record.Finding) bool {
-	return IsBusy(f) || f.Verdict == record.Fail && c.ids[f.ID].Kind == findingid.Setup
+	return IsBusy(f) || c.shared.setsApart(f) && c.ids[f.ID].Kind == findingid.Setup
 }
 
 // CheckStatuses returns the status of each node after its checks alone, by the rules of an acceptance. If no finding
@@ -99,7 +99,7 @@ func CheckStatuses(findings []record.Finding, profile *Profile, topologies []rec
 	for i := range r.Nodes {
 		r.Nodes[i].Verdict = nodeVerdict(r.Nodes[i].Findings)
 	}
-	c := r.takeCensus()
+	c := in.takeCensus(r)
 	for i := range r.Nodes {
 		out = append(out, c.checkStatus(&r.Nodes[i]))
 	}

@@ -39,7 +39,8 @@ func isPassing(v record.Verdict) bool { return v == record.Pass || v == record.W
 // all outputs follow. A node that has not failed, but may not go into service, becomes unknown: so its verdict is pass
 // or warn exactly if its status is Passed.
 func (in *Input) decide(r *Report) {
-	c, ofAll := r.takeCensus(), r.untestedOnAll()
+	c, ofAll := in.takeCensus(r), r.untestedOnAll()
+	r.shared = *c.shared
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
 		u := in.untested(n.Node, r.fit[n.Node])

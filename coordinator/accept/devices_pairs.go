@@ -6,6 +6,7 @@ import (
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 const (
@@ -89,17 +90,33 @@ func compareNVLinkPairs(pairs []gpuPair) {
 }
 
 // mergeFailedPairs leaves one finding for each part that explains a node's failed pairs: all GPUs, one GPU, or the
-// path between two.
+// path between two. If most pairs miss the limit, those that are slower still are another fault.
 func mergeFailedPairs(pairs []gpuPair) {
-	failed := slices.DeleteFunc(slices.Clone(pairs), func(p gpuPair) bool { return !p.failed() })
-	if gpus := gpusOf(pairs); len(failed) == len(pairs) && len(gpus) > 2 {
-		f := mergePairs(failed, fmt.Sprintf("all %d GPUs", len(gpus)), allLinksRemedy)
+	var rates []float64
+	failures, gpus := 0, len(gpusOf(pairs))
+	for _, p := range pairs {
+		rates, failures = append(rates, p.gbps), failures+stats.Bit(p.failed())
+	}
+	if isMost(failures, len(pairs)) {
+		lowest := lowestAlike(rates)
+		standsOut := func(p gpuPair) bool { return p.failed() && p.gbps < lowest }
+		mergeByPart(pairs, standsOut, gpus)
+		pairs = slices.DeleteFunc(slices.Clone(pairs), standsOut)
+	}
+	mergeByPart(pairs, gpuPair.failed, gpus)
+}
+
+// mergeByPart is mergeFailedPairs for the pairs that isSlow selects, on a node with so many GPUs.
+func mergeByPart(pairs []gpuPair, isSlow func(gpuPair) bool, gpus int) {
+	failed := slices.DeleteFunc(slices.Clone(pairs), func(p gpuPair) bool { return !isSlow(p) })
+	if len(failed) == len(pairs) && gpus > 2 {
+		f := mergePairs(failed, fmt.Sprintf("all %d GPUs", gpus), allLinksRemedy)
 		f.Device, f.Related = record.Device{Class: record.GPUs}, nil
 		return
 	}
 	for _, gpu := range gpusOf(failed) {
-		sends := allFailed(pairs, func(p gpuPair) bool { return p.from == gpu })
-		receives := allFailed(pairs, func(p gpuPair) bool { return p.to == gpu })
+		sends := allSlow(pairs, isSlow, func(p gpuPair) bool { return p.from == gpu })
+		receives := allSlow(pairs, isSlow, func(p gpuPair) bool { return p.to == gpu })
 		own := slices.DeleteFunc(slices.Clone(failed), func(p gpuPair) bool { return !p.has(gpu) || p.merged })
 		if (sends || receives) && len(own) > 0 {
 			f := mergePairs(own, gpu, gpuLinksRemedy)
@@ -114,11 +131,11 @@ func mergeFailedPairs(pairs []gpuPair) {
 	}
 }
 
-// allFailed reports whether at least two pairs are selected, and all of them failed.
-func allFailed(pairs []gpuPair, selected func(gpuPair) bool) bool {
+// allSlow reports whether at least two pairs are selected, and all of them are slow.
+func allSlow(pairs []gpuPair, isSlow, selected func(gpuPair) bool) bool {
 	n := 0
 	for _, p := range pairs {
-		if selected(p) && !p.failed() {
+		if selected(p) && !isSlow(p) {
 			return false
 		}
 		if selected(p) {

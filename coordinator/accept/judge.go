@@ -80,6 +80,7 @@ type Report struct {
 	otherDiagnoses []Diagnosis     // diagnoses that belong to no culprit of the pair tests
 	unpaired       map[string]bool // nodes for which the pair tests gave no finding of their own
 	fit            map[string]fit  // by node
+	shared         sharing
 }
 
 // NodeReport is the verdict on one node.
@@ -164,6 +165,7 @@ func (in *Input) judge() *Report {
 	r.setPartnersAside(in.Partners)
 	in.decide(r)
 	r.Causes = in.causes(slices.Concat(r.Nodes, r.Partners), r.Set, r.Diagnoses)
+	r.putSharedLast()
 	r.Details = in.details(r)
 	in.addUnexamined(&r.Details)
 	r.Conclusion = in.conclude(r)
@@ -241,6 +243,9 @@ func PairFindings(nodes []string, r *pairs.Report) (out []record.Finding) {
 	fs := r.Findings()
 	for i, c := range r.Culprits {
 		f := fs[i]
+		if c.GBps > pairs.FailedGBps && !c.Wrong {
+			f.Measured = record.Measured{Heading: pairsHeading(c.Direction), Unit: "GB/s", Value: c.GBps, Limit: c.Want, Network: true}
+		}
 		switch c.Kind {
 		case pairs.Leaf, pairs.Undecided, pairs.Path:
 			f.Nodes = c.Nodes
@@ -389,7 +394,7 @@ func (r *Report) gaps() (out []string) {
 			continue
 		}
 		k := key{f.ID, f.Subject, f.Got}
-		if hasValue(f.Measured) && f.Want != "" { // the value does not show why it has no verdict
+		if hasColumn(f.Measured) && f.Want != "" { // the value does not show why it has no verdict
 			k.got = "expected " + f.Want
 		}
 		of[k]++

@@ -173,6 +173,8 @@ type Block struct {
 	Want     string  // the limit for this block, with its source
 	BareWant string  // without its source
 	Failed   bool
+	Alike    bool            // all blocks of its size miss the limit, and it is not slower than the others
+	Measured record.Measured // without a Test
 }
 
 // JudgeBlocks judges each set of several nodes that was measured against each limit that applies to it.
@@ -186,11 +188,15 @@ func JudgeBlocks(in Input) (out []Block) {
 		if l.Scope != record.GlobalScope {
 			continue
 		}
+		var blocks []Block
 		for _, g := range l.pick(measurements, true) {
 			f := in.Profile.judgeMeasurement(l, &g)
-			out = append(out, Block{Hosts: g.hosts, Op: g.op, Limit: l, GBps: g.gbps, Want: f.Want, BareWant: f.BareWant,
-				Failed: f.Verdict == record.Fail})
+			f.Measured.Test, f.Measured.Op = "", ""
+			blocks = append(blocks, Block{Hosts: g.hosts, Op: g.op, Limit: l, GBps: g.gbps, Want: f.Want, BareWant: f.BareWant,
+				Failed: f.Verdict == record.Fail, Measured: f.Measured})
 		}
+		markAlike(blocks)
+		out = append(out, blocks...)
 	}
 	return out
 }

@@ -29,7 +29,7 @@ func (in *Input) nodeTable(r *Report) *record.NodeTable {
 		}
 		for _, f := range slices.Concat(ports[n.Node], n.Findings) {
 			m := f.Measured
-			if !hasValue(m) {
+			if !hasColumn(m) {
 				continue
 			}
 			k, ok := column[cmp.Or(m.Heading, m.Test)]
@@ -68,6 +68,9 @@ func replaces(f *record.Finding, cell, old *record.NodeCell) bool {
 }
 
 func hasValue(m record.Measured) bool { return m.Value > 0 && !math.IsInf(m.Value, 0) }
+
+// hasColumn reports whether the table of nodes shows a measurement. One without a Test exists only for slow nodes.
+func hasColumn(m record.Measured) bool { return hasValue(m) && m.Test != "" }
 
 func columnOf(f *record.Finding) record.NodeTest {
 	m := &f.Measured
@@ -158,7 +161,10 @@ func (in *Input) slowestPorts() map[string][]record.Finding {
 		best := bestOfPorts(t, lv.Direction)
 		for i, node := range t.Nodes {
 			m := record.Measured{Test: "pairs, " + lv.Label(), Heading: "port, " + lv.Label(), Unit: "GB/s", Network: true}
-			if lv.Relative || lv.Absolute > 0 {
+			want := "slow is " + lv.Reasoning
+			if lv.Below {
+				m.Limit, want = lv.Absolute, "at least "+formatSpeed(lv.Absolute)
+			} else if lv.Relative || lv.Absolute > 0 {
 				m.Limit = lv.Slow
 			}
 			for port, v := range best[i] {
@@ -167,7 +173,7 @@ func (in *Input) slowestPorts() map[string][]record.Finding {
 				}
 			}
 			m = in.withFailedRate(m, node, lv.Direction)
-			f := record.Finding{Verdict: in.portVerdict(node, m), Want: "slow is " + lv.Reasoning, Measured: m}
+			f := record.Finding{Verdict: in.portVerdict(node, m), Want: want, Measured: m}
 			out[node] = append(out[node], f)
 		}
 	}

@@ -19,14 +19,26 @@ func (r *Report) setPartnersAside(partners []string) {
 	})
 }
 
-// Unfit returns why a node would distort the test of another as its partner, or "".
-func (n *NodeReport) Unfit() string {
+// Unfit returns why a node would distort the test of another as its partner, or "". A failure that most nodes share does
+// not, if the nodes to accept have it too. In a test between nodes, they may have it only because of their partners.
+func (r *Report) Unfit(n *NodeReport) string {
 	for _, f := range worstFirst(n.Findings) {
-		if f.Verdict == record.Fail || IsBusy(f) {
+		isHarmless := r.shared.has(&f) && !f.Measured.Network && r.anyHas(trialOf(&f))
+		if f.Verdict == record.Fail && !isHarmless || IsBusy(f) {
 			return oneLine(f.Subject + ": " + f.Got)
 		}
 	}
 	return ""
+}
+
+// anyHas reports whether one of the nodes to accept failed a trial.
+func (r *Report) anyHas(key trialKey) bool {
+	return slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return r.shared.trials[key].failed[n.Node] })
+}
+
+// AllExcluded reports whether every node to accept has a failure that most nodes do not share.
+func (r *Report) AllExcluded() bool {
+	return !slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return !slices.ContainsFunc(n.Findings, r.shared.setsApart) })
 }
 
 // AloneText says what the acceptance of a single node leaves open.
@@ -39,7 +51,7 @@ func (in *Input) partnersClause(r *Report) (clause string) {
 	}
 	var fit, unfit []string
 	for i := range r.Partners {
-		if n := &r.Partners[i]; n.Unfit() == "" {
+		if n := &r.Partners[i]; r.Unfit(n) == "" {
 			fit = append(fit, n.Node)
 		} else {
 			unfit = append(unfit, n.Node)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
@@ -15,9 +16,9 @@ type Status string
 
 // The statuses, from best to worst.
 const (
-	Passed     Status = "passed"     // the node may go into service
-	Unverified Status = "unverified" // it is not known to be healthy or faulty
-	Failed     Status = "failed"     // it has a fault of its own
+	Passed     Status = "passed"                    // the node may go into service
+	Unverified Status = conclusion.UnverifiedStatus // it is not known to be healthy or faulty
+	Failed     Status = "failed"                    // it has a fault of its own
 )
 
 // NodeStatus is the status of a node, under the full name of its worker.
@@ -77,9 +78,10 @@ func (g *group) isRare(id string) bool { return 2*g.failures[id] <= g.nodes }
 type census struct {
 	tested   group // nodes whose worker answered
 	ofType   group // those of the profile's type
-	measured group // those whose devices could be used
+	measured group // those whose devices could be used; without the failures that they share
 
-	anyPassed    bool             // one of the measured nodes passed, which shows that the set-up works
+	shared       *sharing
+	anyPassed    bool             // a measured node passed all but what most share, which shows that the set-up works
 	central      map[symptom]bool // of the fabric: most nodes have it, on the same port
 	slowSwitches map[string]bool  // subjects of findings that the nodes of a leaf share
 	fit          map[string]fit
@@ -87,16 +89,22 @@ type census struct {
 	ids          findingid.Index
 }
 
-func (r *Report) takeCensus() *census {
+func (in *Input) takeCensus(r *Report) *census {
 	c := &census{central: map[symptom]bool{}, slowSwitches: map[string]bool{}, fit: r.fit}
 	c.hasProfile, c.ids = r.Profile != "", findingid.NewIndex()
+	nodes := slices.Concat(r.Nodes, r.Partners)
+	var lists [][]record.Finding
+	for _, n := range nodes {
+		lists = append(lists, n.Findings)
+	}
+	c.shared = in.newSharing(lists...)
 	type place struct {
 		symptom
 		port string
 	}
 	places := map[place]int{}
-	for _, n := range slices.Concat(r.Nodes, r.Partners) {
-		failed, at := map[string]bool{}, map[place]bool{}
+	for _, n := range nodes {
+		failed, apart, at := map[string]bool{}, map[string]bool{}, map[place]bool{}
 		for i := range n.Findings {
 			if f := &n.Findings[i]; f.Verdict == record.Fail {
 				p := place{symptom: symptomOf(f)}
@@ -105,6 +113,9 @@ func (r *Report) takeCensus() *census {
 				}
 				places[p] += stats.Bit(!at[p])
 				failed[f.ID], at[p] = true, true
+				if !c.shared.has(f) {
+					apart[f.ID] = true
+				}
 			}
 		}
 		if failed[findingid.Member] || failed[findingid.NodeAnswer] {
@@ -115,12 +126,12 @@ func (r *Report) takeCensus() *census {
 			c.ofType.add(failed)
 		}
 		if c.fit[n.Node] == measurable {
-			c.measured.add(failed)
-			c.anyPassed = c.anyPassed || isPassing(n.Verdict)
+			c.measured.add(apart)
+			c.anyPassed = c.anyPassed || isPassing(n.Verdict) || n.Verdict == record.Fail && len(apart) == 0
 		}
 	}
 	for p, nodes := range places {
-		c.central[p.symptom] = c.central[p.symptom] || nodes > 1 && 2*nodes > c.tested.nodes
+		c.central[p.symptom] = c.central[p.symptom] || isMost(nodes, c.tested.nodes)
 	}
 	for _, f := range r.Set {
 		if f.Verdict == record.Fail && f.ID == findingid.Pairs {

@@ -97,6 +97,9 @@ func (r *Report) WriteTable(out io.Writer) error {
 		if reason == "" {
 			reason = n.shortReason()
 		}
+		if r.failsLikeMost(n) {
+			reason = "like most nodes: " + reason
+		}
 		look.Wrap(&b, fmt.Sprintf("%s  %s  ", name, look.Verdict(n.Verdict, fmt.Sprintf("%-7s", n.Verdict))),
 			strings.Repeat(" ", wide+11), reason)
 	}
@@ -220,7 +223,9 @@ func (n *NodeReport) shortReason() string {
 func (r *Report) summary() string {
 	byVerdict := map[record.Verdict][]string{}
 	for _, n := range r.Nodes {
-		byVerdict[n.Verdict] = append(byVerdict[n.Verdict], n.Node)
+		if !r.failsLikeMost(&n) {
+			byVerdict[n.Verdict] = append(byVerdict[n.Verdict], n.Node)
+		}
 	}
 	failed, unknown, total := byVerdict[record.Fail], byVerdict[record.Unknown], len(r.Nodes)
 	var clauses []string
@@ -231,7 +236,14 @@ func (r *Report) summary() string {
 	}
 	if len(failed) > 0 {
 		clauses = append(clauses, formatShare(failed, total, "node", "failed"))
-	} else if set := worstFirst(r.Set); r.SetupFault == "" && len(set) > 0 && set[0].Verdict == record.Fail {
+	}
+	noneIsBlamed := !slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return n.Verdict == record.Fail && n.Status != Unverified })
+	if isMost(len(failed), total) && noneIsBlamed {
+		clauses = append(clauses, "suspect what they have in common")
+	}
+	if r.sharesFailure() {
+		clauses = append(clauses, r.shared.summary())
+	} else if set := worstFirst(r.Set); len(failed) == 0 && r.SetupFault == "" && len(set) > 0 && set[0].Verdict == record.Fail {
 		clause := fmt.Sprintf("the cluster failed, but no single node did: %s: %s", set[0].Subject, set[0].Got)
 		if set[0].Want != "" {
 			clause += ", expected " + set[0].Want
@@ -304,10 +316,10 @@ func (r *Report) WriteMarkdown(out io.Writer) error {
 		fmt.Fprintf(&b, "\nProfile: %s.\n", cell(r.Profile))
 	}
 	render.WriteDetailsMarkdown(&b, &r.Details)
-	b.WriteString("\n## Verdicts\n\n| node | verdict | reason |\n|---|---|---|\n")
+	b.WriteString("\n## Verdicts\n\n| node | verdict | status | reason |\n|---|---|---|---|\n")
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
-		fmt.Fprintf(&b, "| %s | %s | %s |\n", cell(n.Node), n.Verdict, cell(n.reason()))
+		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", cell(n.Node), n.Verdict, n.Status, cell(n.reason()))
 	}
 	explained := r.ExplainedNodes()
 	if open := slices.DeleteFunc(slices.Clone(r.Diagnoses), func(d Diagnosis) bool { return explained[d.Node] }); len(open) > 0 {

@@ -89,7 +89,7 @@ type acceptRun struct {
 	file        *resultFile
 	deadline    time.Time
 	input       accept.Input
-	failures    accept.FailureTracker
+	excluder    accept.Excluder
 	lineup      *lineup // nil without --only
 	unreachable int     // nodes that answered neither the checks nor the topology query
 

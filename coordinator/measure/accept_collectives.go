@@ -95,9 +95,9 @@ func (a *acceptRun) limitTests(members []cluster.Member, p dataPath) []accept.Co
 	})
 }
 
-// notFailed returns the members that have not failed so far.
+// notFailed returns the members that have not failed so far, or only in the way that most nodes have.
 func (a *acceptRun) notFailed(members []cluster.Member) []cluster.Member {
-	failed := a.failures.Failed(a.input)
+	failed := a.excluder.Excluded(a.input)
 	return slices.DeleteFunc(a.remaining(members), func(m cluster.Member) bool { return failed[m.Host] })
 }
 
@@ -358,13 +358,19 @@ func (b *blockRun) measureMore(ctx context.Context, layouts []layout, cases []bl
 	return b.measure(ctx, layouts, cases)
 }
 
-// misses returns the blocks that miss a limit, and the limit that each misses.
-func (b *blockRun) misses(blocks []block) (failed []block, missed []accept.Block) {
+// missesLimit selects every block that misses a limit.
+func missesLimit(j accept.Block) bool { return j.Failed }
+
+// isSlowBlock selects a block that misses a limit, unless all blocks miss it alike.
+func isSlowBlock(j accept.Block) bool { return j.Failed && !j.Alike }
+
+// misses returns the blocks that isMiss selects, and the limit that each misses.
+func (b *blockRun) misses(blocks []block, isMiss func(accept.Block) bool) (failed []block, missed []accept.Block) {
 	in := b.input
 	in.Results = b.results
 	byHosts := map[string]accept.Block{}
 	for _, j := range accept.JudgeBlocks(in) {
-		if j.Failed {
+		if isMiss(j) {
 			byHosts[strings.Join(slices.Sorted(slices.Values(j.Hosts)), "\n")] = j
 		}
 	}
@@ -385,7 +391,7 @@ func (b *blockRun) misses(blocks []block) (failed []block, missed []accept.Block
 // uplink. The best measurement of a block counts.
 func (b *blockRun) confirm(ctx context.Context, layouts []layout, cases []blockCase) error {
 	for _, l := range layouts {
-		failed, _ := b.misses(l)
+		failed, _ := b.misses(l, missesLimit)
 		if len(l) == 1 || len(failed) == 0 {
 			continue
 		}
@@ -400,10 +406,10 @@ func (b *blockRun) confirm(ctx context.Context, layouts []layout, cases []blockC
 	return nil
 }
 
-// sortOut returns the blocks that miss a limit, the nodes of those that do not, and the nodes that were only in the former.
+// sortOut returns the slow blocks, the nodes of the others, and the nodes that were only in the former.
 func (b *blockRun) sortOut(layouts []layout) (failed []block, good map[int]bool, suspects []int) {
 	blocks := slices.Concat(layouts...)
-	failed, _ = b.misses(blocks)
+	failed, _ = b.misses(blocks, isSlowBlock)
 	good = map[int]bool{}
 	for _, nodes := range blocks {
 		if !slices.ContainsFunc(failed, func(f block) bool { return slices.Equal(f, nodes) }) {
@@ -416,22 +422,22 @@ func (b *blockRun) sortOut(layouts []layout) (failed []block, good map[int]bool,
 	return failed, good, suspects
 }
 
-// findCulprits measures each node of a failed block with nodes that passed. A node that misses the limit with them too
-// fails, and is returned.
+// findCulprits measures each node of a slow block with nodes of the others. A node that is slow with them too fails, and
+// is returned unless most nodes are like it.
 func (b *blockRun) findCulprits(ctx context.Context, p *blockPlan) (culprits []string, err error) {
 	if err := b.confirm(ctx, p.layouts, p.cases); err != nil {
 		return nil, err
 	}
 	pools := b.order.pools(p.nodes)
-	failed, good, suspects := b.sortOut(p.layouts)
-	if all := pools[0]; len(good) == 0 && len(pools) == 1 && len(all) == p.nodes+1 && p.nodes == 2 {
+	failed, _ := b.misses(slices.Concat(p.layouts...), missesLimit)
+	if all := pools[0]; len(failed) == 2 && len(pools) == 1 && len(all) == 3 && p.nodes == 2 {
 		// Of three nodes, the middle one was in both blocks.
 		p.layouts = append(p.layouts, layout{sorted([]int{all[0], all[2]})})
 		if err := b.measureMore(ctx, p.layouts[len(p.layouts)-1:], p.cases); err != nil {
 			return nil, err
 		}
-		failed, good, suspects = b.sortOut(p.layouts)
 	}
+	failed, good, suspects := b.sortOut(p.layouts)
 	layouts := regroup(pools, p.nodes, suspects, good, failed, maxExtraLayouts)
 	if err := b.measureMore(ctx, layouts, p.cases); err != nil {
 		return nil, err
@@ -439,15 +445,25 @@ func (b *blockRun) findCulprits(ctx context.Context, p *blockPlan) (culprits []s
 	if err := b.confirm(ctx, layouts, p.cases); err != nil {
 		return nil, err
 	}
-	failed, missed := b.misses(slices.Concat(layouts...))
+	tried := slices.Concat(layouts...)
+	failed, missed := b.misses(tried, isSlowBlock)
+	// With few good nodes, only a sample of the suspects gets partners.
+	var together []string
+	if len(failed) > 1 && 2*len(failed)*len(suspects) > len(tried)*len(b.hosts) {
+		for _, i := range suspects {
+			together = append(together, b.hosts[i])
+		}
+	}
 	for i, nodes := range failed {
 		host := b.hosts[nodes[slices.IndexFunc(nodes, func(n int) bool { return !good[n] })]]
 		partners := slices.DeleteFunc(slices.Clone(missed[i].Hosts), func(h string) bool { return h == host })
-		culprits = append(culprits, host)
+		if together == nil {
+			culprits = append(culprits, host)
+		}
 		b.input.Findings = append(b.input.Findings, record.Finding{ID: findingid.Limit, Verdict: record.Fail, Node: host,
 			Subject: fmt.Sprintf("%s %s in blocks of %d nodes", missed[i].Op, b.path, p.nodes),
-			Got:     fmt.Sprintf("%.4g GB/s with %s, which passed without it", missed[i].GBps, textfmt.Some(partners)),
-			Want:    missed[i].Want, BareWant: missed[i].BareWant,
+			Got:     fmt.Sprintf("%.4g GB/s with %s, which did better without it", missed[i].GBps, textfmt.Some(partners)),
+			Want:    missed[i].Want, BareWant: missed[i].BareWant, Measured: missed[i].Measured, Nodes: together,
 			Remedy: "compare its NCCL settings, GPUDirect RDMA and PCIe ACS with those of a healthy node"})
 	}
 	return culprits, nil

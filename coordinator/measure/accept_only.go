@@ -142,11 +142,10 @@ func (a *acceptRun) reviewLineup() string {
 	}
 	r := accept.Judge(a.input)
 	partnersMatter := slices.ContainsFunc(r.Statuses(), func(s accept.NodeStatus) bool { return s.Status != accept.Failed })
-	anyLeft := slices.ContainsFunc(r.Nodes, func(n accept.NodeReport) bool { return n.Verdict != record.Fail })
 	switch {
 	case partnersMatter && a.replacePartners(r):
 		return "partners were replaced"
-	case !anyLeft && a.input.Pairs != nil: // later stages would measure only the partners
+	case r.AllExcluded() && a.input.Pairs != nil: // later stages would measure only the partners
 		return "the nodes of --only have failed"
 	}
 	return ""
@@ -190,8 +189,8 @@ func (a *acceptRun) nodesForAVerdict() int {
 // whyFaulty returns why a partner is faulty or busy, or "".
 func whyFaulty(partner cluster.Member, r *accept.Report) string {
 	for i := range r.Partners {
-		if n := &r.Partners[i]; n.Node == partner.Host && n.Unfit() != "" {
-			return n.Unfit()
+		if n := &r.Partners[i]; n.Node == partner.Host && r.Unfit(n) != "" {
+			return r.Unfit(n)
 		}
 	}
 	return ""

@@ -55,6 +55,7 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 		a.opts.Profile = wanted.ForPlanes(a.input.Topologies)
 		a.input.Profile = a.opts.Profile
 		a.input.Findings = slices.Concat(a.input.Findings, found, hardware)
+		accept.WriteFailures(a.Errs, a.input.Findings)
 		return nil, a.skipBusy(members, found)
 	}
 	if gbps > 0 { // the ports were judged against the rate of the wrong profile

@@ -60,6 +60,7 @@ type Level struct {
 	fewNodes   bool      // fewer than minNodes nodes were measured
 	tentative  bool      // the level leaves out a node whose few pairs may be slow by chance
 	undirected bool      // see Table.Undirected
+	oneMachine bool      // see Table.OneMachine
 }
 
 // Label returns the direction of the level in words, or "per pair" if its values have no direction.
@@ -120,7 +121,7 @@ func (t *Table) findLevel(w Direction, l Limits) (Level, bool) {
 	lv := Level{Direction: w, undirected: t.Undirected, Samples: len(all), Typical: median(healthy), Absolute: limit, tentative: tentative}
 	lv.Noise = stdDev(healthy, lv.Typical)
 	lv.Below = lv.Absolute > 0 && lv.Typical < lv.Absolute
-	lv.fewNodes = nodes < minNodes
+	lv.fewNodes, lv.oneMachine = nodes < minNodes, t.OneMachine
 	lv.Relative = !lv.fewNodes || lv.Absolute == 0
 	lv.source = l.Source
 	lv.setMargin(straggler.PairBandwidth.NoisyMargin(lv.Noise / lv.Typical))
@@ -176,6 +177,10 @@ func (lv *Level) setMargin(share float64) {
 	lv.SlowPair, lv.Slow = relative, relative
 	lv.Reasoning = fmt.Sprintf("more than %.0f %% below the typical %s", 100*share, formatGBps(lv.Typical))
 	switch {
+	case !lv.Relative && lv.Below && !lv.oneMachine: // all miss the limit, so only a large loss sets a port apart
+		loss := max(share, maxTrustedMargin)
+		lv.SlowPair, lv.Slow = lv.Typical*(1-loss), lv.Typical*(1-loss)
+		lv.Reasoning = fmt.Sprintf("more than %.0f %% below the typical %s", 100*loss, formatGBps(lv.Typical))
 	case !lv.Relative:
 		lv.SlowPair, lv.Slow = lv.Absolute, lv.Absolute
 		lv.Reasoning = fmt.Sprintf("below the limit of %s (%s); fewer than %d nodes cannot be judged against each other",

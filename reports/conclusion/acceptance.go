@@ -20,7 +20,12 @@ type Acceptance struct {
 	Said *Conclusion
 
 	Details record.Details
+	// Unverified holds the nodes that did not pass, but have no proven fault of their own.
+	Unverified map[string]bool
 }
+
+// UnverifiedStatus is the status of such a node in a report.
+const UnverifiedStatus = "unverified"
 
 // NodeVerdict is the verdict on one node.
 type NodeVerdict struct {

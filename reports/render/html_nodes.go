@@ -32,10 +32,16 @@ func pageAcceptances(all []conclusion.Acceptance, worst *conclusion.Acceptance) 
 		a := &all[i]
 		p := pageAccept{ID: fmt.Sprintf("accept-%d", i), Worst: a == worst}
 		for _, v := range record.Verdicts {
-			if names := a.NodesWith(v); len(names) > 0 {
-				nodes := textfmt.Count(len(names), "node") + ": " + textfmt.Hostlist(names)
-				p.Kinds = append(p.Kinds, pageNodes{verdictClass(v), string(v), nodes, verdictAdvice(v)})
+			var names, unblamed []string
+			for _, n := range a.Nodes {
+				if n.Verdict == v && v == record.Fail && a.Unverified[n.Node] {
+					unblamed = append(unblamed, textfmt.SanitizeCell(n.Node))
+				} else if n.Verdict == v {
+					names = append(names, textfmt.SanitizeCell(n.Node))
+				}
 			}
+			p.addKind(names, pageNodes{Class: verdictClass(v), Word: string(v), Why: verdictAdvice(v)})
+			p.addKind(unblamed, pageNodes{Class: verdictClass(record.Unknown), Word: conclusion.UnverifiedStatus, Why: unverifiedAdvice})
 		}
 		p.Gaps = textfmt.PrintableAll(a.Gaps[:min(len(a.Gaps), maxGaps)])
 		if n := len(a.Gaps) - maxGaps; n > 0 {
@@ -48,6 +54,16 @@ func pageAcceptances(all []conclusion.Acceptance, worst *conclusion.Acceptance) 
 	}
 	return out
 }
+
+// addKind lists the nodes, if there are any.
+func (p *pageAccept) addKind(names []string, kind pageNodes) {
+	if len(names) > 0 {
+		kind.Nodes = textfmt.Count(len(names), "node") + ": " + textfmt.Hostlist(names)
+		p.Kinds = append(p.Kinds, kind)
+	}
+}
+
+const unverifiedAdvice = "They did not pass, but no fault of their own is proven. Remove the cause, and test them again."
 
 func verdictAdvice(v record.Verdict) string {
 	switch v {

@@ -63,11 +63,13 @@ func ReadAttachments(r io.Reader, name string) (a conclusion.Attachments, err er
 	}
 	a.Findings, a.Odd, a.Diagnoses = append(doc.Findings, doc.Set...), doc.Odd, doc.Causes
 	accepted := conclusion.Acceptance{Profile: doc.Profile, Verdict: doc.Verdict, Gaps: doc.Gaps, Said: doc.Said, Details: doc.Details}
+	accepted.Unverified = map[string]bool{}
 	for i, raw := range doc.Nodes {
 		var node struct {
 			record.Topology
 			Node     string           `json:"node"`
 			Verdict  record.Verdict   `json:"verdict"` // accept only
+			Status   string           `json:"status"`  // accept only
 			Findings []record.Finding `json:"findings"`
 		}
 		if err := json.Unmarshal(raw, &node); err != nil {
@@ -75,6 +77,9 @@ func ReadAttachments(r io.Reader, name string) (a conclusion.Attachments, err er
 		}
 		if node.Verdict != "" {
 			accepted.Nodes = append(accepted.Nodes, conclusion.NodeVerdict{Node: node.Node, Verdict: node.Verdict})
+		}
+		if node.Status == conclusion.UnverifiedStatus {
+			accepted.Unverified[node.Node] = true
 		}
 		for _, f := range node.Findings {
 			if f.Node == "" {

@@ -1,0 +1,259 @@
+package accept
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"busbw/coordinator/pairs"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/stats"
+	"busbw/reports/textfmt"
+)
+
+// A sharing is the one place that says which failures most nodes share: a failed setting, or a speed limit that they
+// miss by about as much. Such a failure does not set a node apart. A hardware error is never shared.
+type sharing struct {
+	ids    findingid.Index
+	nodes  int // whose worker answered
+	paired int // that took part in the tests between nodes
+	trials map[trialKey]*trial
+}
+
+// A trialKey is equal for the findings of one check or speed test, on all nodes and devices.
+type trialKey struct{ id, test, heading string }
+
+func trialOf(f *record.Finding) trialKey { return trialKey{f.ID, f.Measured.Test, f.Measured.Heading} }
+
+// A trial is a check or speed test that some nodes failed.
+type trial struct {
+	failures []*record.Finding
+	failed   map[string]bool // by node
+	tested   map[string]bool // by node
+	rates    []float64       // of all devices
+
+	lowest       float64            // rate that is like the others; 0 if only a minority failed
+	lowestOfPart map[string]float64 // the same for a part that is slower than the others on most nodes
+}
+
+func isMost(n, of int) bool { return n > 1 && 2*n > of }
+
+// rateOf returns a measurement so that more is better.
+func rateOf(m record.Measured) float64 {
+	if m.AtMost {
+		return 1 / m.Value
+	}
+	return m.Value
+}
+
+// lowestAlike returns the lowest rate that does not stand out from rates, which must not be empty. Among few or noisy
+// ones, only a large loss against the better ones does.
+func lowestAlike(rates []float64) float64 {
+	if g := newPeerGroup(rates); len(rates) >= minPeers && !g.isNoisy() {
+		return g.limit()
+	}
+	return (1 - maxNoiseShare) * slices.Sorted(slices.Values(rates))[len(rates)*3/4]
+}
+
+// newSharing compares the findings of the input's nodes.
+func (in *Input) newSharing(lists ...[]record.Finding) *sharing {
+	s := &sharing{ids: findingid.NewIndex(), trials: map[trialKey]*trial{}}
+	silent := map[string]bool{} // has every node
+	forEach(lists, func(f *record.Finding) {
+		silent[f.Node] = silent[f.Node] || f.Verdict == record.Fail && (f.ID == findingid.Member || f.ID == findingid.NodeAnswer)
+		if f.Verdict != record.Fail || !s.isSetting(f) && !s.isSpeed(f) {
+			return
+		}
+		t := s.trials[trialOf(f)]
+		if t == nil {
+			t = &trial{failed: map[string]bool{}, tested: map[string]bool{}}
+			s.trials[trialOf(f)] = t
+		}
+		t.failures, t.failed[f.Node] = append(t.failures, f), true
+	})
+	for _, is := range silent {
+		s.nodes += stats.Bit(!is)
+	}
+	if s.paired = s.nodes; in.Table != nil {
+		s.paired = len(in.Table.Nodes)
+		for _, x := range in.Table.Bandwidth { // ports that pass have no finding of their own
+			if t := s.trials[trialKey{id: findingid.Pairs, heading: pairsHeading(x.Direction)}]; t != nil {
+				t.rates = append(t.rates, x.Value)
+			}
+		}
+	}
+	forEach(lists, func(f *record.Finding) {
+		if t := s.trials[trialOf(f)]; t != nil && hasValue(f.Measured) {
+			t.rates, t.tested[f.Node] = append(t.rates, rateOf(f.Measured)), true
+		}
+	})
+	for _, t := range s.trials {
+		t.compare(s.paired)
+	}
+	return s
+}
+
+// forEach calls do with each finding that is about a node.
+func forEach(lists [][]record.Finding, do func(*record.Finding)) {
+	for _, fs := range lists {
+		for i := range fs {
+			if fs[i].Node != "" {
+				do(&fs[i])
+			}
+		}
+	}
+}
+
+// pairsHeading tells the directions of the pair tests apart, as the Heading of their findings.
+func pairsHeading(d pairs.Direction) string { return fmt.Sprint("pairs, ", d) }
+
+// compare sets the lowest rates that are alike, if most nodes failed the speed test.
+func (t *trial) compare(paired int) {
+	nodes := len(t.tested)
+	if t.failures[0].Measured.Network {
+		nodes = max(nodes, paired)
+	}
+	if len(t.rates) == 0 || !isMost(len(t.failed), nodes) {
+		return
+	}
+	t.lowest, t.lowestOfPart = lowestAlike(t.rates), map[string]float64{}
+	slower := map[string][]float64{}
+	for _, f := range t.failures {
+		if rate := rateOf(f.Measured); rate < t.lowest {
+			slower[f.Device.Name] = append(slower[f.Device.Name], rate)
+		}
+	}
+	for part, rates := range slower {
+		if isMost(len(rates), nodes) {
+			t.lowestOfPart[part] = lowestAlike(rates)
+		}
+	}
+}
+
+// isSetting reports whether a check is about something that an image, a BIOS or a site configures.
+func (s *sharing) isSetting(f *record.Finding) bool {
+	switch f.ID {
+	case findingid.Member, findingid.NodeAnswer:
+		return false
+	case findingid.PCIeACS, findingid.PCIeIOMMU, findingid.IOMMU, findingid.PCIeTransfers, findingid.GPUDirect, findingid.GPUPower,
+		findingid.GPUMIG, findingid.RDMAPKey, findingid.RDMAGID, findingid.RDMAGIDIndex:
+		return true
+	}
+	return s.ids[f.ID].Kind == findingid.Setup
+}
+
+// isSpeed reports whether a finding is about a test that worked, so that it can only have been too slow.
+func (s *sharing) isSpeed(f *record.Finding) bool {
+	return hasValue(f.Measured) && s.ids[f.ID].Basis == findingid.Measured
+}
+
+// has reports whether f is a failure that most nodes share.
+func (s *sharing) has(f *record.Finding) bool {
+	t := s.trials[trialOf(f)]
+	switch {
+	case f.Verdict != record.Fail || t == nil:
+		return false
+	case s.isSetting(f):
+		return isMost(len(t.failed), s.nodes)
+	case !s.isSpeed(f):
+		return false
+	case len(f.Nodes) > 1: // the test itself found that they are slow together
+		return isMost(len(f.Nodes), s.paired)
+	}
+	rate := rateOf(f.Measured)
+	ofPart, isSlowerOnMost := t.lowestOfPart[f.Device.Name]
+	return t.lowest > 0 && rate >= t.lowest || isSlowerOnMost && rate >= ofPart
+}
+
+// setsApart reports whether f is a failure that most nodes do not share.
+func (s *sharing) setsApart(f record.Finding) bool { return f.Verdict == record.Fail && !s.has(&f) }
+
+// markAlike sets Alike in the blocks of one limit.
+func markAlike(blocks []Block) {
+	shares, anyPassed := map[int][]float64{}, map[int]bool{} // by size
+	for _, b := range blocks {
+		k := len(b.Hosts)
+		shares[k], anyPassed[k] = append(shares[k], b.GBps/b.Measured.Limit), anyPassed[k] || !b.Failed
+	}
+	lowest := map[int]float64{}
+	for k, all := range shares {
+		lowest[k] = lowestAlike(all)
+	}
+	for i := range blocks {
+		b := &blocks[i]
+		b.Alike = !anyPassed[len(b.Hosts)] && b.GBps/b.Measured.Limit >= lowest[len(b.Hosts)]
+	}
+}
+
+// summary returns the clause of a headline on the failures that are shared, or "".
+func (s *sharing) summary() string {
+	nodes := map[string]bool{}
+	checks, limits, worst := 0, 0, 0.0
+	for _, t := range s.trials {
+		shared := slices.DeleteFunc(slices.Clone(t.failures), func(f *record.Finding) bool { return !s.has(f) })
+		var misses []float64
+		for _, f := range shared {
+			nodes[f.Node] = true
+			if m := f.Measured; s.isSpeed(f) {
+				misses = append(misses, math.Abs(m.Value/m.Limit-1))
+			}
+		}
+		if len(misses) > 0 {
+			limits, worst = limits+1, max(worst, stats.Median(misses))
+		} else if len(shared) > 0 {
+			checks++
+		}
+	}
+	if len(nodes) == 0 {
+		return ""
+	}
+	who := fmt.Sprintf("%d of %d nodes", len(nodes), s.nodes)
+	if len(nodes) == s.nodes {
+		who = formatAll(s.nodes, "node")
+	}
+	var what []string
+	if checks > 0 {
+		what = append(what, "fail "+countInWords(checks, "check"))
+	}
+	if limits == 0 {
+		return fmt.Sprintf("%s %s alike; suspect a setting", who, what[0])
+	}
+	what = append(what, "miss "+countInWords(limits, "limit"))
+	by, limit := "by", "limit"
+	if limits > 1 {
+		by, limit = "by up to", "limits"
+	}
+	return fmt.Sprintf("%s %s alike, %s %s; suspect a setting or the %s", who, strings.Join(what, " and "), by, textfmt.Percent(worst), limit)
+}
+
+func countInWords(n int, noun string) string {
+	if n == 1 {
+		return "one " + noun
+	}
+	return textfmt.Count(n, noun)
+}
+
+// failsLikeMost reports whether a node is not blamed, and has no failures but those that most nodes share.
+func (r *Report) failsLikeMost(n *NodeReport) bool {
+	return n.Verdict == record.Fail && n.Status == Unverified && !slices.ContainsFunc(n.Findings, r.shared.setsApart)
+}
+
+// putSharedLast moves the failures that most nodes share behind the other failures, which need a repair.
+func (r *Report) putSharedLast() {
+	likeMost := map[string]bool{}
+	for i := range r.Nodes {
+		likeMost[r.Nodes[i].Node] = r.failsLikeMost(&r.Nodes[i])
+	}
+	isShared := func(c Cause) int {
+		return stats.Bit(slices.ContainsFunc(c.Nodes, func(n string) bool { return likeMost[n] }))
+	}
+	failures := slices.IndexFunc(append(slices.Clip(r.Causes), Cause{}), func(c Cause) bool { return c.Verdict != record.Fail })
+	slices.SortStableFunc(r.Causes[:failures], func(a, b Cause) int { return isShared(a) - isShared(b) })
+}
+
+// sharesFailure reports whether any of the nodes to accept fails like most.
+func (r *Report) sharesFailure() bool {
+	return slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return r.failsLikeMost(&n) })
+}
