@@ -55,7 +55,7 @@ type job struct {
 	lastSeq    uint64
 	hasReader  atomic.Bool
 	inCommand  atomic.Bool  // the runner has not answered the last command
-	ownerSeen  atomic.Int64 // Unix time in ns of the owner's last request
+	ownerSeen  atomic.Int64 // the job's age at the owner's last request, in ns: unlike Unix time, it is monotonic
 	stopReason atomic.Pointer[stopReason]
 }
 
@@ -258,7 +258,7 @@ func (j *job) watch(ownerTimeout time.Duration) {
 		if !j.hasReader.Load() {
 			timeout = max(timeout, firstReadTimeout)
 		}
-		if quiet := time.Since(time.Unix(0, j.ownerSeen.Load())); quiet > timeout {
+		if quiet := time.Since(j.since) - time.Duration(j.ownerSeen.Load()); quiet > timeout {
 			j.stop(stopReason{stopOrphaned, fmt.Sprintf("its coordinator was silent for %s", quiet.Round(time.Second))})
 			return
 		}
@@ -314,7 +314,7 @@ func (j *job) stopping() bool { return j.stopReason.Load() != nil }
 
 func (j *job) claimEvents() bool { return j.hasReader.CompareAndSwap(false, true) }
 
-func (j *job) touchOwner() { j.ownerSeen.Store(time.Now().UnixNano()) }
+func (j *job) touchOwner() { j.ownerSeen.Store(int64(time.Since(j.since))) }
 
 // A stopReason tells code and users why a job was stopped.
 type stopReason struct {

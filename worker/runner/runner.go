@@ -71,7 +71,7 @@ type runner struct {
 	onNCCL       atomic.Bool              // the current case runs on NCCL
 	heartbeats   sync.WaitGroup
 	opened       openDevices
-	commandStart atomic.Int64                         // Unix time in ns; 0 between commands
+	commandStart atomic.Pointer[time.Time]            // nil between commands
 	retransmits  atomic.Pointer[[]launch.Retransmits] // for the next heartbeat
 	caches       cachePolicy
 	allocated    uint64 // total bytes allocated at the last garbage collection
@@ -124,9 +124,9 @@ func Run(version string, in io.Reader, out io.Writer) error {
 		if err := json.Unmarshal(line, &c); err != nil {
 			return fmt.Errorf("runner: command: %w", err)
 		}
-		r.commandStart.Store(time.Now().UnixNano())
+		r.commandStart.Store(new(time.Now()))
 		body, err := r.dispatch(ctx, c)
-		r.commandStart.Store(0)
+		r.commandStart.Store(nil)
 		if time.Since(checkedAt) > longCommand { // between commands, this disturbs no measurement
 			again := tcpRetransmits()
 			r.retransmits.Store(&again)
@@ -382,7 +382,7 @@ func (r *runner) sendHeartbeats(ctx context.Context) {
 			if again := r.retransmits.Swap(nil); again != nil {
 				beat.Retransmits = *again
 			}
-			if began := r.commandStart.Load(); began > 0 && time.Since(time.Unix(0, began)) > longCommand &&
+			if began := r.commandStart.Load(); began != nil && time.Since(*began) > longCommand &&
 				time.Since(checkedAt) > longCommand/2 {
 				checkedAt, beat.Retransmits = time.Now(), tcpRetransmits()
 			}
