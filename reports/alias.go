@@ -23,6 +23,7 @@ type (
 	RankTrace      = record.RankTrace
 	TraceEvent     = record.TraceEvent
 	Straggler      = record.Straggler
+	PairLimits     = record.PairLimits
 	RunnerUp       = record.RunnerUp
 	Pair           = record.Pair
 	PortFault      = record.PortFault

@@ -30,6 +30,7 @@ type pairFlags struct {
 	format, from, profile string
 	invocation            accept.Invocation
 	only                  hostlist
+	given                 *pflag.FlagSet // nil: no flag was given
 }
 
 func pairsCommand() *cobra.Command {
@@ -56,7 +57,8 @@ equally slow, only a limit shows it.
 --from judges existing measurements in files or directories: busbw results; tables
 with two nodes and a bandwidth per row; lines "nodeA nodeB GB/s" ("a -> b" gives
 the direction); N×N tables; the matrices of nvbandwidth and
-p2pBandwidthLatencyTest; and two-node logs of nccl-tests or perftest.
+p2pBandwidthLatencyTest; and two-node logs of nccl-tests or perftest. Results of
+busbw pairs keep the limits that it was given, unless flags replace them.
 
 Exit status: 0 nothing is slow, or the result is UNKNOWN (too much noise, or few
 workers of one machine without --min); 1 error; 2 usage error; 3 something is slow,
@@ -80,7 +82,7 @@ a node was lost, or the stored run is incomplete.`,
 			if err := f.validate(); err != nil {
 				return usageError{err}
 			}
-			f.invocation = invocation(cmd, f.targetFlags())
+			f.invocation, f.given = invocation(cmd, f.targetFlags()), cmd.Flags()
 			if f.from != "" {
 				return f.judge(append([]string{f.from}, args...), cmd.InOrStdin(), cmd.OutOrStdout())
 			}
@@ -158,16 +160,10 @@ func (f *pairFlags) judge(files []string, in io.Reader, out io.Writer) error {
 	if f.Profile != nil && len(g.Results) == 0 {
 		return usageError{errors.New("--profile needs results of busbw, because a table does not say what was measured: use --min")}
 	}
-	kind := pairs.KindOf(g.Results)
-	f.Bytes = 0 // the size that was measured selects the limit
-	for _, r := range g.Results {
-		if r.Scope == pairs.Scope {
-			f.Bytes = max(f.Bytes, r.Bytes)
-		}
-	}
+	limits, notes := f.limitsOf(g.Results)
 	var judged []judgedTable
 	for _, t := range g.Tables {
-		l := f.Limits(f.Profile, kind.Link, kind.Memory)
+		l := limits
 		if l.GBps == 0 && l.BothGBps == 0 {
 			ratio := l.Oversubscription
 			l = t.Limit
@@ -192,7 +188,7 @@ func (f *pairFlags) judge(files []string, in io.Reader, out io.Writer) error {
 		}
 	}
 	last := judged[len(judged)-1].report
-	last.Notes = append(last.Notes, g.Notes...)
+	last.Notes = slices.Concat(last.Notes, g.Notes, notes)
 	c, err := f.show(out, judged, storedPairRecords(slices.Concat(g.Results, g.Incidents)))
 	return exitError(c, err)
 }

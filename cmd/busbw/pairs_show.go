@@ -114,17 +114,23 @@ func (f *pairFlags) explain(j judgedTable, own pairRecords) explained {
 	return e
 }
 
-// explainStored judges the pair tests among stored records, without limits. ok is false if there are none.
-func explainStored(records []record.Result) (e explained, ok bool) {
+// explainStored judges the pair tests among stored records by their stored limits. hasProfile says that another profile judges
+// them instead. ok is false if there are no pair tests.
+func explainStored(records []record.Result, hasProfile bool) (e explained, ok bool) {
 	t, _, err := pairs.FromResults(records)
 	if err != nil {
 		return e, false
 	}
-	r, err := pairs.Judge(t, pairs.Limits{})
+	var f pairFlags
+	var limits pairs.Limits
+	if !hasProfile {
+		limits, _ = f.limitsOf(records)
+	}
+	r, err := pairs.Judge(t, limits)
 	if err != nil {
 		return e, false
 	}
-	return new(pairFlags).explain(judgedTable{t, r}, storedPairRecords(records)), true
+	return f.explain(judgedTable{t, r}, storedPairRecords(records)), true
 }
 
 // show writes the tables in the requested format, and returns their conclusion. own belongs to the first table.

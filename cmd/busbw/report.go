@@ -142,7 +142,7 @@ func concludeStored(
 		c = judged.Conclude(loaded.Results)
 		c.Incomplete = c.Incomplete || worst.Verdict == record.Unknown // earlier releases did not store that
 		limits.conclude(&c)
-	} else if pairs, ok := explainStored(loaded.Records); ok {
+	} else if pairs, ok := explainStored(loaded.Records, limits.name != ""); ok {
 		page.Add(pairs.Attachments(pairs.why))
 		if c.OK() && len(measure.Repetitions(loaded.Records)) == 0 {
 			c = pairs.end

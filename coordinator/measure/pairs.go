@@ -71,6 +71,22 @@ func (f PairTests) Limits(profile *accept.Profile, link, memory string) pairs.Li
 	return l
 }
 
+// storedLimits returns the limits as a results file holds them, or nil if there are none.
+func (f PairOptions) storedLimits() (*record.PairLimits, error) {
+	l := record.PairLimits{GBps: f.MinGBps, BothGBps: f.MinBothGBps, Oversubscription: f.MaxOversubscription}
+	if f.Profile != nil {
+		text, err := f.Profile.YAML()
+		if err != nil {
+			return nil, fmt.Errorf("store profile %s with the results: %w", f.Profile.Name, err)
+		}
+		l.Profile = string(text)
+	}
+	if l == (record.PairLimits{}) {
+		return nil, nil
+	}
+	return &l, nil
+}
+
 // request returns the request for a command's pair tests, with the settings of the environment.
 func (f PairTests) request(verb string) (*bench.Request, error) {
 	r := &bench.Request{Verb: verb, Dtype: reduce.Float, Redop: reduce.Sum, Time: f.Time, Warmup: 2,
@@ -127,6 +143,10 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 	if err != nil {
 		return out, err
 	}
+	limits, err := o.storedLimits()
+	if err != nil {
+		return out, err
+	}
 	id := NewID()
 	file, err := openResults(id, o.Output, "")
 	if err != nil {
@@ -141,7 +161,7 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 		p := &pairRun{
 			launcher: l, opts: o.PairTests, req: req, file: file, deadline: time.Now().Add(o.Budget),
 			limits:  func(link, memory string) pairs.Limits { return o.Limits(o.Profile, link, memory) },
-			devices: &deviceRun{bytes: int(o.Bytes), time: o.Time, profile: o.Profile},
+			devices: &deviceRun{bytes: int(o.Bytes), time: o.Time, profile: o.Profile}, unstored: limits,
 		}
 		l.members = members
 		if _, err = p.measure(ctx, members); err == nil {
@@ -167,12 +187,18 @@ type pairRun struct {
 	limits   func(link, memory string) pairs.Limits
 	file     *resultFile
 	deadline time.Time
+	unstored *record.PairLimits // for the next record
 
 	devices       *deviceRun // nil: skip the device tests
 	deviceResults []record.Result
 	pairResults   []record.Result // of the last launch
 	table         *pairs.Table
 	report        *pairs.Report
+}
+
+func (p *pairRun) write(r record.Result) error {
+	r.PairLimits, p.unstored = p.unstored, nil
+	return p.file.write(r)
 }
 
 // measure runs the pair tests on members and returns those that took part.
@@ -213,7 +239,7 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 		p.deviceResults = nil
 		err := p.devices.measure(ctx, b, func(r record.Result) error {
 			p.deviceResults = append(p.deviceResults, r)
-			return p.file.write(r)
+			return p.write(r)
 		})
 		if err != nil {
 			return err
@@ -244,7 +270,7 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 		Record: func(r record.Result, expected int) error {
 			bar.Expect(expected)
 			bar.Step()
-			return p.file.write(r)
+			return p.write(r)
 		},
 	}
 	all, err := test.Measure(ctx)

@@ -103,9 +103,18 @@ type Result struct {
 	Inventory  Inventory         `json:"inventory,omitempty"`    // only in the first record of a launch
 	Network    Network           `json:"network,omitzero"`       // of most nodes; only in an acceptance, or with a profile
 	Minimum    float64           `json:"min_gb_per_s,omitempty"` // --min of the run
+	PairLimits *PairLimits       `json:"pair_limits,omitempty"`  // only in the first record of busbw pairs
 	Incident   *Incident         `json:"incident,omitempty"`     // present if the record is no measurement
 	Source     string            `json:"source"`                 // "busbw VERSION"
 	Error      string            `json:"error,omitempty"`        // why this size has no result
+}
+
+// PairLimits are the limits that busbw pairs was given.
+type PairLimits struct {
+	GBps             float64 `json:"min_gb_per_s,omitempty"`         // --min
+	BothGBps         float64 `json:"min_both_gb_per_s,omitempty"`    // --min-both
+	Oversubscription float64 `json:"max_oversubscription,omitempty"` // --max-oversubscription
+	Profile          string  `json:"profile,omitempty"`              // the YAML of --profile, whose file may change
 }
 
 // Straggler is the outcome of the short pair test before a run.

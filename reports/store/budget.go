@@ -95,6 +95,9 @@ func memorySize(r *record.Result) int {
 	if i := r.Incident; i != nil {
 		n += int(unsafe.Sizeof(*i)) + len(i.Kind) + stringsSize(i.Nodes) + len(i.Verdict) + len(i.Remedy)
 	}
+	if r.PairLimits != nil {
+		n += int(unsafe.Sizeof(*r.PairLimits)) + len(r.PairLimits.Profile)
+	}
 	if r.Behind != nil {
 		n += int(unsafe.Sizeof(*r.Behind)) + len(r.Behind.Text)
 	}

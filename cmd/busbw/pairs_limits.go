@@ -1,0 +1,62 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"busbw/coordinator/accept"
+	"busbw/coordinator/pairs"
+	"busbw/reports/record"
+)
+
+// limitsOf returns the limits for the pair tests among existing results: those of the flags, and otherwise those that
+// were stored with the latest test. A profile replaces them all. The notes say which were taken from there.
+func (f *pairFlags) limitsOf(results []record.Result) (l pairs.Limits, notes []string) {
+	var latest *record.Result
+	f.Bytes = 0 // the size that was measured selects the limit
+	for i := range results {
+		if r := &results[i]; r.Scope == pairs.Scope {
+			f.Bytes = max(f.Bytes, r.Bytes)
+			if latest == nil || !r.Time.Before(latest.Time) {
+				latest = r
+			}
+		}
+	}
+	for i := range results {
+		if r := &results[i]; r.PairLimits != nil && latest != nil && r.Run == latest.Run && f.Profile == nil {
+			notes = f.restoreLimits(r.PairLimits)
+		}
+	}
+	kind := pairs.KindOf(results)
+	return f.Limits(f.Profile, kind.Link, kind.Memory), notes
+}
+
+// restoreLimits sets the limits that no flag has set.
+func (f *pairFlags) restoreLimits(stored *record.PairLimits) (notes []string) {
+	var restored []string
+	for _, limit := range []struct {
+		flag   string
+		value  *float64
+		stored float64
+	}{
+		{"min", &f.MinGBps, stored.GBps},
+		{"min-both", &f.MinBothGBps, stored.BothGBps},
+		{"max-oversubscription", &f.MaxOversubscription, stored.Oversubscription},
+	} {
+		if isGiven := f.given != nil && f.given.Changed(limit.flag); !isGiven && limit.stored > 0 {
+			*limit.value, restored = limit.stored, append(restored, fmt.Sprintf("--%s %g", limit.flag, limit.stored))
+		}
+	}
+	if stored.Profile != "" {
+		var err error
+		if f.Profile, err = accept.Parse(strings.NewReader(stored.Profile), "in the results"); err != nil {
+			notes = append(notes, fmt.Sprintf("not judged by the stored %v; give --profile", err))
+		} else {
+			restored = append(restored, "profile "+f.Profile.Name)
+		}
+	}
+	if restored != nil {
+		notes = append(notes, "limits stored with the results: "+strings.Join(restored, ", "))
+	}
+	return notes
+}

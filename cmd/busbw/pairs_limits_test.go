@@ -1,0 +1,85 @@
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"busbw/cmd/busbw/clitest"
+	"busbw/coordinator/accept"
+	"busbw/coordinator/measure/simcluster"
+)
+
+// The simulated ports reach 48.5 GB/s.
+func TestPairsStoresItsLimits(t *testing.T) {
+	dir := t.TempDir()
+	profile := func(name, limit string) string {
+		path := filepath.Join(dir, name+".yaml")
+		if err := os.WriteFile(path, []byte("name: "+name+"\nwarn_percent: 0\nlimits:\n  - {"+limit+", unit: GB/s, source: a test}\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	lenient := profile("lenient", "test: pair, at_least: 47")
+	for _, c := range []struct {
+		name      string
+		min, both float64
+		profile   string
+		exit      int
+		again     map[string]int // exit status by the flags of --from
+	}{
+		{name: "none", again: map[string]int{"--min 50": 3}},
+		{name: "met", min: 47, both: 47, again: map[string]int{"--min-both 50": 3}},
+		{name: "min", min: 50, exit: 3, again: map[string]int{"--min 47": 0, "--min 0": 0, "--min-both 47": 3, "--profile " + lenient: 0}},
+		{name: "both", both: 50, exit: 3, again: map[string]int{"--min-both 47": 0}},
+		{name: "pairs", profile: "test: pair, at_least: 50", exit: 3, again: map[string]int{"--min 47": 0, "--profile " + lenient: 0}},
+		{name: "devices", profile: "test: nic loopback, at_least: 50", exit: 3, again: map[string]int{"--min 47": 3}},
+	} {
+		f := pairFlags{format: "table"}
+		f.PairTests, f.Output = defaultPairTests(), filepath.Join(dir, c.name+".jsonl.zst")
+		f.MinGBps, f.MinBothGBps = c.min, c.both
+		if c.profile != "" {
+			path := profile(c.name, c.profile)
+			var err error
+			if f.Profile, err = readProfile(path); err != nil {
+				t.Fatal(err)
+			}
+			os.Remove(path)
+		}
+		synctest.Test(t, func(t *testing.T) {
+			err := f.run(t.Context(), io.Discard, simulatedSetup(&simcluster.Cluster{Nodes: 5, Ranks: 1}))
+			if (err == errFound) != (c.exit == 3) {
+				t.Errorf("%s: the run ended with %v, want status %d", c.name, err, c.exit)
+			}
+		})
+		c.again[""] = c.exit
+		for flags, want := range c.again {
+			if out, errs, code := clitest.Run(t, append([]string{"pairs", "--from", f.Output}, strings.Fields(flags)...)...); code != want {
+				t.Errorf("%s: pairs --from %s: status %d, want %d\n%s%s", c.name, flags, code, want, out, errs)
+			}
+		}
+		if out, errs, code := clitest.Run(t, "report", f.Output); code != c.exit {
+			t.Errorf("%s: report: status %d, want %d\n%s%s", c.name, code, c.exit, out, errs)
+		}
+	}
+}
+
+func TestBuiltinProfilesSurviveBeingStored(t *testing.T) {
+	for _, name := range accept.Names() {
+		p, err := accept.Builtin(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, err := p.YAML()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if back, err := accept.Parse(strings.NewReader(string(text)), name); err != nil || !reflect.DeepEqual(p, back) {
+			t.Errorf("%s: %v\n%s", name, err, text)
+		}
+	}
+}
