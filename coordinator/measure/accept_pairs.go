@@ -29,6 +29,9 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 	if len(members) < 2 {
 		return nil, &skipError{"pair tests need two nodes", len(a.members) < 2}
 	}
+	if members = a.inOnePartition(members); len(members) < 2 {
+		return nil, &skipError{"pair tests need two nodes whose ports are full members of the same partitions", false}
+	}
 	path := a.pairPath(members)
 	able := a.able(members, path)
 	if len(able) < 2 {

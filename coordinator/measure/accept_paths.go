@@ -214,3 +214,14 @@ func (a *acceptRun) pathError(path dataPath, err error) error {
 func cutsOffPort(f record.Finding) bool {
 	return f.ID == findingid.RDMAPKey && f.Verdict == record.Fail
 }
+
+// inOnePartition returns the members that have no such port. A test with one would time out, and cast doubt on its partner.
+func (a *acceptRun) inOnePartition(members []cluster.Member) []cluster.Member {
+	cutOff := map[string]bool{} // by host; "" stands for all
+	for _, f := range a.input.Findings {
+		if cutsOffPort(f) {
+			cutOff[f.Node] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return cutOff[m.Host] || cutOff[""] })
+}

@@ -116,7 +116,10 @@ func faults() []fault {
 		}, check: "pcie-link", part: `47:00.0`, remedy: "reseat"},
 		{on: "dgx-a100", name: "row remapping failed", plant: nvmlSettings("6.remap_failed=1", "6.remapped=8"), check: "gpu-memory", part: `GPU 6\b`, remedy: "replace"},
 		{on: "dgx-a100", name: "double-bit error in the kernel log",
-			plant: kernelLogLine("NVRM: Xid (PCI:0000:b7:00): 48, pid=0, An uncorrectable double bit error (DBE) has been detected on GPU."), check: "gpu-xid", part: `b7:00`, remedy: "reset"},
+			plant: func(m *Machine) {
+				nvmlSettings("recovery=-")(m) // a driver that cannot report whether a reset is due
+				kernelLogLine("NVRM: Xid (PCI:0000:b7:00): 48, pid=0, An uncorrectable double bit error (DBE) has been detected on GPU.")(m)
+			}, check: "gpu-xid", part: `b7:00`, remedy: "reset"},
 		{on: "hgx-h200", name: "an interface at MTU 1500", plant: func(m *Machine) {
 			port("mlx5_2", "active_mtu", "1024")(m)
 			m.Put(m.NICSlot("mlx5_2")+"/net/rdma2/mtu", "1500")
@@ -128,7 +131,7 @@ func faults() []fault {
 		}, check: "rdma-gid", part: `mlx5_4\b`, remedy: "address"},
 		{on: "hgx-b200", name: "registration with the fabric stuck", plant: nvmlSettings("7.fabric=2"), check: "gpu-fabric", part: `GPU 7\b`, remedy: "fabric manager"},
 		{on: "hgx-b200", name: "an NVLink 5 that failed",
-			plant: kernelLogLine("NVRM: Xid (PCI:0000:5d:00): 145, RLW_REMAP Fatal XC0 i0 Link 3 (0x00000001)"), check: "gpu-xid", part: `5d:00`, remedy: "reset"},
+			plant: kernelLogLine(strings.Repeat("NVRM: Xid (PCI:0000:5d:00): 145, RLW_REMAP Fatal XC0 i0 Link 3 (0x00000001)\n", 2)), check: "gpu-xid", part: `5d:00`, remedy: "reset"},
 		{on: "gb200-nvl72", name: "no IMEX channel", plant: func(m *Machine) { m.Remove("dev/nvidia-caps-imex-channels") }, check: "gpu-fabric", part: `IMEX`, remedy: "nvidia-imex"},
 		{on: "gb200-nvl72", name: "a tray with three GPUs", plant: func(m *Machine) {
 			m.NVML = append(m.NVML, "FAKE_GPUS=3")
