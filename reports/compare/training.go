@@ -69,7 +69,7 @@ func testsOf(sides []Side) (tests []record.Result) {
 // nearestTest returns the test of the same operation and scope with the nearest size, preferring an equal rank
 // count. It returns nil if none is within a factor of 4.
 func nearestTest(r *record.Result, tests []record.Result) (best *record.Result) {
-	least := math.Log(4) + 1e-9
+	least := math.Inf(1)
 	for i := range tests {
 		t := &tests[i]
 		if t.Op != r.Op || t.Scope != r.Scope || t.Bytes <= 0 || t.InPlace && best != nil && !best.InPlace {
@@ -79,7 +79,7 @@ func nearestTest(r *record.Result, tests []record.Result) (best *record.Result) 
 		if t.Ranks != r.Ranks {
 			d += 1e-6
 		}
-		if d < least {
+		if d < least && max(t.Bytes, r.Bytes) <= 4*min(t.Bytes, r.Bytes) {
 			best, least = t, d
 		}
 	}
