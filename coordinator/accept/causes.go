@@ -14,10 +14,19 @@ import (
 type problem struct {
 	finding record.Finding
 	culprit *pairs.Culprit // nil unless it is from the main pair test
+	test    *judgedDevice  // nil unless it is from the test of a device
 	shared  bool           // it is about several nodes, or about none
 	depth   depth
 	places  []place // its own device, then the related ones; for a culprit, all its ports
+
+	diagnosis *diagnosis // nil unless it is a slow measurement
 }
+
+// isCheck reports whether a node reported the problem about itself, without a measurement.
+func (p *problem) isCheck() bool { return p.depth <= bridgeCheck }
+
+// isHint reports whether p is a warning about a setting that slows some machines down, and others not.
+func (p *problem) isHint() bool { return p.finding.Verdict == record.Warn && isTuning(p.finding.ID) }
 
 // covers returns the places in which p can explain other problems.
 func (p *problem) covers() []place {
@@ -32,20 +41,35 @@ func (p *problem) covers() []place {
 
 // explains reports whether p accounts for q in one of q's places.
 func (p *problem) explains(q *problem, at place) bool {
-	isCheck := q.depth <= bridgeCheck
-	if isCheck && !at.isSingle() {
-		return false // it does not say which device it is about
-	}
-	if p.places[0].Class == "" && len(p.places) == 1 && p.limits(q) { // it is not known whose slot that is
+	// Healthy nodes have warnings too, so one counts only for the very device that it names.
+	isWarning := p.isCheck() && p.finding.Verdict != record.Fail
+	switch {
+	case p.isHint(), q.isCheck() && !at.isSingle():
+		return false
+	case p.places[0].Class == "" && len(p.places) == 1 && at.area&slotArea != 0 && p.limits(q): // it is not known whose slot that is
 		return true
 	}
-	return slices.ContainsFunc(p.covers(), func(own place) bool { return own.meets(at) && (own.isSingle() || !isCheck) })
+	return slices.ContainsFunc(p.covers(), func(own place) bool {
+		if p.depth.isTest() && q.depth.isTest() && own.area != chipArea {
+			own.area &^= chipArea // two slow paths of a device are two faults, unless a check finds the device itself at fault
+		}
+		if isWarning {
+			return own.isSingle() && at.isSingle() && own.meets(place{at.Device, at.area &^ workerArea})
+		}
+		return own.meets(at) && (own.isSingle() || !q.isCheck())
+	})
 }
 
-// limits reports whether p is a PCIe link that carries just what a port reached in the pair tests.
+// limits reports whether p is a PCIe link that carries just what q's part reached.
 func (p *problem) limits(q *problem) bool {
 	s, isSlot := slotOf(p.finding)
-	return isSlot && q.culprit != nil && matchesSlot(8*q.culprit.GBps, s.gbps)
+	switch {
+	case !isSlot:
+		return false
+	case q.culprit != nil:
+		return matchesSlot(8*q.culprit.GBps, s.gbps)
+	}
+	return q.test != nil && matchesSlot(8*q.test.gbps, s.gbps)
 }
 
 // A fault is a root cause and its symptoms.
@@ -54,6 +78,9 @@ type fault struct {
 	verdict  record.Verdict
 	symptoms []*problem
 }
+
+// problems returns the root, and then the symptoms.
+func (f *fault) problems() []*problem { return append([]*problem{f.root}, f.symptoms...) }
 
 func (f *fault) explains(q *problem, at place) bool {
 	if f.root.explains(q, at) {
@@ -72,13 +99,17 @@ func (f *fault) explains(q *problem, at place) bool {
 }
 
 // explanation returns the first of a node's faults that explains q, or nil. A test of several ports needs a fault for each.
+// A slot that carries just what q reached comes before the others.
 func explanation(faults []*fault, q *problem, places []place) *fault {
 	var first *fault
 	if q.depth == bridgeCheck && len(places) > 2 { // no single device explains a bridge above several
 		places = places[:1]
 	}
 	for _, at := range places {
-		i := slices.IndexFunc(faults, func(f *fault) bool { return f.explains(q, at) })
+		i := slices.IndexFunc(faults, func(f *fault) bool { return f.root.limits(q) && f.explains(q, at) })
+		if i < 0 {
+			i = slices.IndexFunc(faults, func(f *fault) bool { return f.explains(q, at) })
+		}
 		switch {
 		case i < 0 && q.culprit != nil:
 			return nil
@@ -89,12 +120,17 @@ func explanation(faults []*fault, q *problem, places []place) *fault {
 	return first
 }
 
-// findFaults groups the problems of the nodes and the set by their root cause. Failures come first.
-func (in *Input) findFaults(nodes []NodeReport, set []record.Finding) (all []*fault) {
-	problems := in.problemsOf(nodes, set)
+// findFaults is the one place that links findings to parts. It groups the culprits of the pair tests, the device tests and
+// the other findings by their root cause. Failures come first, in the order of the nodes.
+func (in *Input) findFaults(nodes []string, others ...[]record.Finding) (all []*fault) {
+	position := map[string]int{}
+	for i, node := range nodes {
+		position[node] = i
+	}
+	problems := in.problemsOf(position, others)
 	slices.SortStableFunc(problems, func(a, b *problem) int {
-		return cmp.Or(stats.Bit(a.shared)-stats.Bit(b.shared),
-			compareVerdicts(a.finding.Verdict, b.finding.Verdict), cmp.Compare(a.depth, b.depth))
+		return cmp.Or(stats.Bit(a.shared)-stats.Bit(b.shared), compareVerdicts(a.finding.Verdict, b.finding.Verdict),
+			stats.Bit(a.isHint())-stats.Bit(b.isHint()), cmp.Compare(a.depth, b.depth))
 	})
 	byNode := map[string][]*fault{}
 	var shared []*fault
@@ -119,13 +155,6 @@ func (in *Input) findFaults(nodes []NodeReport, set []record.Finding) (all []*fa
 			all, byNode[p.finding.Node] = append(all, f), append(byNode[p.finding.Node], f)
 		}
 	}
-	for _, f := range all {
-		f.preferCulprit()
-	}
-	position := map[string]int{}
-	for i, n := range nodes {
-		position[n.Node] = i
-	}
 	slices.SortStableFunc(all, func(a, b *fault) int { return position[a.root.finding.Node] - position[b.root.finding.Node] })
 	all = append(all, shared...)
 	slices.SortStableFunc(all, func(a, b *fault) int { return compareVerdicts(a.verdict, b.verdict) })
@@ -145,7 +174,7 @@ func (f *fault) add(symptom *problem) {
 
 // preferCulprit lets the pair test speak for a port that is as slow in loopback, because its diagnosis covers both.
 func (f *fault) preferCulprit() {
-	i := slices.IndexFunc(f.symptoms, func(p *problem) bool { return p.culprit != nil && !p.shared && p.culprit.Cause != "" })
+	i := slices.IndexFunc(f.symptoms, func(p *problem) bool { return p.culprit != nil && !p.shared && p.diagnosis.hasCause() })
 	if f.root.finding.ID == findingid.NICLoopback && i >= 0 && len(f.symptoms[i].places) == 1 {
 		f.root, f.symptoms[i] = f.symptoms[i], f.root
 	}
@@ -164,45 +193,44 @@ type identity struct{ id, subject, got string }
 
 func identityOf(f *record.Finding) identity { return identity{f.ID, f.Subject, f.Got} }
 
-// problemsOf returns the problems among the findings. One that several nodes share is returned once.
-func (in *Input) problemsOf(nodes []NodeReport, set []record.Finding) (out []*problem) {
-	known := map[identity]*problem{}
+// problemsOf returns the problems of the pair tests, the device tests and the other findings. One that several nodes share
+// is returned once.
+func (in *Input) problemsOf(position map[string]int, others [][]record.Finding) (out []*problem) {
 	if in.Pairs != nil {
-		r := in.pairsWithoutGPUFaults()
-		for i, f := range r.Findings()[:len(r.Culprits)] {
-			p := in.culpritProblem(&r.Culprits[i], f)
-			known[identityOf(&f)] = p
-			if isProblem(&f) || p.isUndecided() || p.culprit.Down != "" {
+		for i, f := range in.pairsWithoutGPUFaults().Findings()[:len(in.Pairs.Culprits)] {
+			if p := in.culpritProblem(&in.Pairs.Culprits[i], f); isProblem(&f) || p.isUndecided() || p.culprit.Down != "" {
 				out = append(out, p)
 			}
 		}
 	}
-	ids := findingid.NewIndex()
-	add := func(fs []record.Finding, ofSet bool) {
-		for i := range fs {
-			f := &fs[i]
-			if !isProblem(f) && (f.Verdict != record.Unknown || len(f.Nodes) == 0) {
-				continue
-			}
-			key := identityOf(f)
-			if p := known[key]; p != nil {
-				if p.culprit == nil && compareVerdicts(f.Verdict, p.finding.Verdict) < 0 {
-					p.finding.Verdict = f.Verdict
-				}
-				continue
-			}
-			p := &problem{finding: *f, shared: ofSet || len(f.Nodes) > 0}
-			in.locate(p, ids[f.ID])
-			if p.shared {
-				known[key] = p
-			}
-			out = append(out, p)
+	ids, known := findingid.NewIndex(), map[identity]*problem{}
+	add := func(f *record.Finding, test *judgedDevice) {
+		if !isProblem(f) && (f.Verdict != record.Unknown || len(f.Nodes) == 0) {
+			return
+		}
+		_, isOfNode := position[f.Node]
+		p := &problem{finding: *f, test: test, shared: f.Node == "" || !isOfNode || len(f.Nodes) > 0}
+		if first := known[identityOf(f)]; first != nil {
+			first.finding.Verdict = slices.MinFunc([]record.Verdict{first.finding.Verdict, f.Verdict}, compareVerdicts)
+			return
+		}
+		if p.shared {
+			known[identityOf(f)] = p
+		}
+		in.locate(p, ids[f.ID])
+		out = append(out, p)
+	}
+	devices := in.index().devices
+	for i := range devices {
+		if d := &devices[i]; !d.hidden {
+			add(&d.finding, d)
 		}
 	}
-	for i := range nodes {
-		add(nodes[i].Findings, nodes[i].Node == "")
+	for _, findings := range others {
+		for i := range findings {
+			add(&findings[i], nil)
+		}
 	}
-	add(set, true)
 	return out
 }
 

@@ -23,3 +23,70 @@ func TestGPUDirectOfAllPortsIsOneCause(t *testing.T) {
 		t.Errorf("%+v", causes)
 	}
 }
+
+// slowRails returns six nodes of four ports, of which some of n2 reach 300 of 384 Gb/s, with partners and in loopback.
+func slowRails(inLoopback float64, rails ...int) Input {
+	slow := map[port]float64{}
+	for _, rail := range rails {
+		slow[port{2, rail}] = 300.0 / 8
+	}
+	in := cluster(6, 4, slow, nil)
+	paired := record.Result{Scope: "pairs", Link: "verbs", Memory: "cuda", Hosts: in.Nodes, Verbs: &record.Verbs{}}
+	for n, node := range in.Nodes {
+		for rail := range 4 {
+			gbps := 392.0
+			if slow[port{n, rail}] > 0 {
+				gbps = inLoopback
+			}
+			test := loopbackResult(node, nicOf(rail).String(), "cuda", gbps, 400)
+			test.Devices = []record.Device{nicOf(rail), gpuOf(rail)}
+			in.Results, paired.Verbs.Rails = append(in.Results, test), append(paired.Verbs.Rails, nicOf(rail).String())
+		}
+	}
+	in.Results = append(in.Results, paired)
+	return in
+}
+
+func nicOf(rail int) record.Device {
+	return record.Device{Name: fmt.Sprint("mlx5_", rail), Port: 1, PCI: fmt.Sprintf("0000:%d1:00.0", rail)}
+}
+
+func gpuOf(rail int) record.Device { return record.GPUDevice(rail, fmt.Sprintf("0000:%d2:00.0", rail)) }
+
+// A warning is the cause of a slow port only if it is about that port, and healthy ports do not have it too.
+func TestWhichWarningsAreEvidence(t *testing.T) {
+	warn := func(node, id string, d record.Device) record.Finding {
+		return record.Finding{ID: id, Verdict: record.Warn, Node: node, Device: d, Subject: d.Name}
+	}
+	type findings = []record.Finding
+	own, far := warn("n2", findingid.PCIeTransfers, nicOf(1)), warn("n2", findingid.GPUNICDistance, gpuOf(1))
+	errors := warn("n2", findingid.RDMACounters, nicOf(1))
+	var onAllPorts findings
+	for rail := range 4 {
+		onAllPorts = append(onAllPorts, warn("n2", findingid.RDMACounters, nicOf(rail)))
+	}
+	for name, c := range map[string]struct {
+		in       Input
+		warnings findings
+		want     cause
+	}{
+		"nothing":                     {slowRails(300, 1), nil, insideNode},
+		"its own setting":             {slowRails(300, 1), findings{own}, tuning},
+		"that of another NIC":         {slowRails(300, 1), findings{warn("n2", own.ID, nicOf(0))}, insideNode},
+		"that of a healthy node, too": {slowRails(300, 1), findings{own, warn("n3", own.ID, nicOf(1))}, insideNode},
+		"that of the whole node":      {slowRails(300, 1), findings{warn("n2", findingid.PCIeIOMMU, record.Device{})}, insideNode},
+		"its GPU is far":              {slowRails(300, 1), findings{far}, tuning},
+		"another GPU is far":          {slowRails(300, 1), findings{warn("n2", far.ID, gpuOf(0))}, insideNode},
+		"a cable beside its setting":  {slowRails(392, 1), findings{own}, cableByLoopback},
+		"a cable with errors":         {slowRails(392, 1), findings{errors}, cableWithErrors},
+		"errors of another port":      {slowRails(392, 1), findings{warn("n2", errors.ID, nicOf(0))}, cableByLoopback},
+		"errors of one of four ports": {slowRails(392, 0, 1, 2, 3), findings{errors}, unknownCause},
+		"errors of all four":          {slowRails(392, 0, 1, 2, 3), onAllPorts, cableWithErrors},
+	} {
+		c.in.Findings = c.warnings
+		faults := c.in.explainPairs()
+		if root := faults[0].root; root.culprit == nil || root.diagnosis.cause != c.want {
+			t.Errorf("%s: the root is %s with %+v, expected cause %d", name, root.finding.ID, root.diagnosis, c.want)
+		}
+	}
+}

@@ -28,32 +28,18 @@ type Cause struct {
 
 	root     *problem
 	symptoms []*problem
-	who      string // its nodes, or the shared part
-	what     string // the rest of Text
-	basis    basis
+	shown    *problem // whose diagnosis Text has: the root, or the port that its slot limits
+	who      string   // its nodes, or the shared part
+	what     string   // the rest of Text
 }
-
-// basis is the likely cause of a fault, if one is known, and the evidence.
-type basis struct {
-	cause, confidence string
-	evidence          []string
-}
-
-func basisOf(c *pairs.Culprit) basis { return basis{c.Cause, c.CauseConfidence, c.Why} }
 
 // minAlike is the number of devices or nodes from which one fault on all of them is one cause, although its values differ.
 const minAlike = 4
 
-// causes returns the root causes of the findings, the most severe first.
-func (in *Input) causes(nodes []NodeReport, set []record.Finding, ds []Diagnosis) (out []Cause) {
-	diagnoses := map[string][]Diagnosis{}
-	for _, d := range ds {
-		if d.Cause != UnknownCause && d.Sure != record.ConfidenceLow {
-			diagnoses[d.Node] = append(diagnoses[d.Node], d)
-		}
-	}
-	for _, f := range in.findFaults(nodes, set) {
-		if c := in.describe(f, diagnoses[f.root.finding.Node]); !in.isOnlyOfPartners(&c) {
+// causes describes the faults, the most severe first.
+func (in *Input) causes(faults []*fault) (out []Cause) {
+	for _, f := range faults {
+		if c := in.describe(f); !in.isOnlyOfPartners(&c) {
 			out = append(out, c)
 		}
 	}
@@ -70,23 +56,19 @@ func (in *Input) isOnlyOfPartners(c *Cause) bool {
 	return !c.root.shared && slices.Contains(in.Partners, c.root.finding.Node)
 }
 
-// describe returns the cause of a fault. ds are the diagnoses of its node.
-func (in *Input) describe(fault *fault, ds []Diagnosis) Cause {
+// describe returns the cause of a fault.
+func (in *Input) describe(fault *fault) Cause {
 	p := fault.root
 	f := &p.finding
-	c := Cause{ID: f.ID, Verdict: fault.verdict, Nodes: f.Nodes, Remedy: f.Remedy, root: p, symptoms: fault.symptoms}
+	c := Cause{ID: f.ID, Verdict: fault.verdict, Nodes: f.Nodes, Remedy: f.Remedy, root: p, shown: p, symptoms: fault.symptoms}
 	if !p.shared {
 		c.Nodes, c.who = []string{f.Node}, f.Node
 		c.Part = p.part()
 	}
 	if p.culprit != nil {
-		s := in.suspectOf(p.culprit)
-		c.who, c.what, c.Remedy, c.Undecided = s.who+s.part, s.what, s.remedy, p.isUndecided()
-		c.basis = basisOf(p.culprit)
+		who, port, what := in.describeCulprit(p.culprit)
+		c.who, c.what, c.Remedy, c.Undecided = who+port, what, in.remedyOf(p.culprit), p.isUndecided()
 		return c
-	}
-	for _, e := range f.Evidence {
-		c.basis.evidence = append(c.basis.evidence, e.From+": "+e.Value)
 	}
 	c.what = ": " + f.Subject + ": " + gotAndWant(*f)
 	if c.Undecided = in.hasSuspects(p); c.Undecided {
@@ -95,19 +77,35 @@ func (in *Input) describe(fault *fault, ds []Diagnosis) Cause {
 	if name := p.nameBesideSubject(); name != "" {
 		c.what = " " + name + c.what
 	}
-	if d := diagnosisOf(p, ds); d != nil {
-		c.what, c.Remedy = c.what+"; "+d.Cause, d.Do
-		c.basis = basis{d.Cause, d.Sure, slices.Concat(d.Because, d.Not)}
+	if p.diagnosis.addsToFinding() {
+		cause, remedy := p.diagnosis.text()
+		c.what, c.Remedy = c.what+"; "+cause, remedy
 	}
 	for _, q := range fault.symptoms {
-		isSamePort := !q.shared && len(q.places) == 1 && (c.Part == "" || c.Part == q.part())
+		isSamePort := q.culprit != nil && !q.shared && len(q.places) == 1 && (c.Part == "" || c.Part == q.part())
 		if isSamePort && p.limits(q) && q.culprit.CauseConfidence == record.ConfidenceHigh { // its text has the slot and its effect
-			s := in.suspectOf(q.culprit)
-			c.what, c.Remedy, c.basis = s.part+s.what, s.remedy, basisOf(q.culprit)
+			_, port, what := in.describeCulprit(q.culprit)
+			c.what, c.Remedy, c.shown = port+what, in.remedyOf(q.culprit), q
 			break
 		}
 	}
 	return c
+}
+
+// likelyCause returns the cause that the evidence suggests beyond the finding, if any, its confidence, and the evidence.
+func (c *Cause) likelyCause() (cause, confidence string, evidence []string) {
+	p := c.shown
+	switch {
+	case p.culprit != nil:
+		return p.culprit.Cause, p.culprit.CauseConfidence, p.culprit.Why
+	case p.diagnosis.addsToFinding():
+		d := p.diagnosis.record(p)
+		return d.Cause, d.Sure, slices.Concat(d.Because, d.Not)
+	}
+	for _, e := range p.finding.Evidence {
+		evidence = append(evidence, e.From+": "+e.Value)
+	}
+	return "", "", evidence
 }
 
 // part names the device of a problem of one node, or returns "".
@@ -141,21 +139,6 @@ func (in *Input) hasSuspects(p *problem) bool {
 	few := n == 2 || (n > 2 && n <= maxSuspects && n < len(in.Nodes))
 	isBlock := p.finding.ID == findingid.Limit && few
 	return isBlock || p.isUndecided()
-}
-
-// diagnosisOf returns the diagnosis that adds a cause to a test's finding, or nil.
-func diagnosisOf(p *problem, ds []Diagnosis) *Diagnosis {
-	for i := range ds {
-		d := &ds[i]
-		switch {
-		case p.shared, p.finding.ID == findingid.GPUPeerCopy: // the latter's only restates it
-		case d.Subject == p.finding.Subject && p.depth.isTest():
-			return d
-		case d.ID == nvlinkUnused && p.depth == wholeTest && p.places[0].Class == record.GPUs:
-			return d
-		}
-	}
-	return nil
 }
 
 // groupCauses replaces each group of causes with equal keys by what merge returns, in the place of its first member.

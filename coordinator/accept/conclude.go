@@ -85,7 +85,7 @@ func ConcludePairs(in Input) conclusion.Conclusion {
 	for _, f := range in.Findings {
 		if f.Verdict == record.Fail {
 			c.Verdict = record.Fail
-			if f.Subject == pairs.RunSubject { // a run of two nodes; the table shows which is at fault
+			if isFailedRun(f) {
 				continue
 			}
 			good = slices.DeleteFunc(good, func(n string) bool { return n == f.Node })
@@ -109,7 +109,7 @@ func ConcludePairs(in Input) conclusion.Conclusion {
 	}
 	c.Nodes = strings.ToUpper(string(c.Verdict)) + ": " + in.pairSummary(c.Verdict, noun, good, all)
 	retest := in.newRetester(failed, nil)
-	if causes := namedCauses(in.causes(failed, nil, Diagnose(in))); len(causes) > 0 {
+	if causes := namedCauses(in.causes(in.explainPairs())); len(causes) > 0 {
 		c.Behind, c.Next = summarizeCauses(causes), in.nextStep(causes, retest)
 	} else if f := in.fabricFault(); f != nil && f.Verdict == c.Verdict {
 		c.Behind, c.Next = oneLine(f.Subject+": "+gotAndWant(*f)), thenRetest(f.Remedy, retest.of(nil))
@@ -133,6 +133,10 @@ func ConcludePairs(in Input) conclusion.Conclusion {
 	}
 	return c
 }
+
+// isFailedRun reports whether a finding beside a table of pairs is about an imported run of two nodes. The table shows
+// which of them is at fault.
+func isFailedRun(f record.Finding) bool { return f.ID == findingid.Pairs }
 
 // openPairs returns the findings and the next step of a test that flagged nothing.
 func (in *Input) openPairs() (findings, next string) {
@@ -195,7 +199,7 @@ func (in *Input) classifyNotPassed(good, all []string) (failed, suspected, unkno
 		byNode[f.Node] = append(byNode[f.Node], f)
 	}
 	for _, f := range in.Findings {
-		if f.Verdict == record.Fail && f.Subject != pairs.RunSubject {
+		if f.Verdict == record.Fail && !isFailedRun(f) {
 			byNode[f.Node] = append(byNode[f.Node], f)
 		}
 	}

@@ -218,7 +218,7 @@ func TestPairsAreNotAlikeBesideASlowNode(t *testing.T) {
 	all := pairs.Culprit{Kind: pairs.All, GBps: 375, Want: 400}
 	for other, alike := range map[pairs.Kind]bool{pairs.All: true, pairs.Node: false} {
 		in := Input{Pairs: &pairs.Report{Culprits: []pairs.Culprit{all, {Kind: other}}}}
-		if got := in.suspectOf(&all).who; (got == "every pair") != alike {
+		if got, _, _ := in.describeCulprit(&all); (got == "every pair") != alike {
 			t.Errorf("beside %s: %s", other, got)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 )
@@ -167,17 +166,4 @@ func mergePairs(pairs []gpuPair, part, remedy string) *record.Finding {
 	}
 	f.Evidence = slices.Insert(f.Evidence, 0, record.Evidence{From: fmt.Sprintf("%d failed copy tests", len(pairs)), Value: value})
 	return f
-}
-
-// peerCopyDiagnoses returns a diagnosis for each failure of copies between GPUs. Its finding already names the part.
-func peerCopyDiagnoses(findings []record.Finding) (out []Diagnosis) {
-	for _, f := range findings {
-		if f.ID == findingid.GPUPeerCopy && f.Verdict == record.Fail {
-			out = append(out, Diagnosis{
-				Node: f.Node, Subject: f.Subject, Cause: "the GPU links that these copies use", Sure: record.ConfidenceMedium,
-				Because: []string{formatEvidence(f)}, Not: []string{"not a NIC or a network cable: the test uses none"}, Do: f.Remedy,
-			})
-		}
-	}
-	return out
 }

@@ -79,7 +79,7 @@ func TestPeerCopiesNameThePart(t *testing.T) {
 				}
 			}
 			slices.Sort(got)
-			if !slices.Equal(got, c.want) || len(peerCopyDiagnoses(findings)) != len(c.want) {
+			if !slices.Equal(got, c.want) || len(diagnose(Input{Nodes: []string{"bad"}, Profile: p, Results: results})) != len(c.want) {
 				t.Errorf("%s, limit %t: flagged %q, want %q", c.name, p != nil, got, c.want)
 			}
 		}

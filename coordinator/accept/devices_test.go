@@ -120,7 +120,7 @@ func TestDiagnosisOfDevices(t *testing.T) {
 				in.Results = append(in.Results, loopbackResult(n, name, "host", v, 400), loopbackResult(n, name, "cuda", v, 400))
 			}
 		}
-		ds := Diagnose(in)
+		ds := diagnose(in)
 		if len(ds) != 1 || ds[0].Node != "n2" || !strings.HasPrefix(ds[0].Cause, c.cause) || ds[0].Sure != c.sure || !strings.Contains(strings.Join(ds[0].Not, ";"), c.not) {
 			t.Errorf("%s: %+v; want %q, %q, %s", c.name, ds, c.cause, c.not, c.sure)
 		}
@@ -131,11 +131,11 @@ func TestDiagnosisOfDevices(t *testing.T) {
 		in.Results = append(in.Results, hostToDeviceResult("n0", k, 55.5))
 	}
 	in.Results[3] = hostToDeviceResult("n0", 3, 28)
-	if ds := Diagnose(in); len(ds) != 1 || !strings.Contains(ds[0].Cause, "probably the PCIe slot: 224 Gb/s is what Gen4 x16 or Gen5 x8 carries") {
+	if ds := diagnose(in); len(ds) != 1 || !strings.Contains(ds[0].Cause, "probably the PCIe slot: 224 Gb/s is what Gen4 x16 or Gen5 x8 carries") {
 		t.Errorf("%+v", ds)
 	}
 	in.Findings = []record.Finding{finding("n0", "pcie-link", "GPU 0000:13:00.0", "32 GT/s x8")}
-	if ds := Diagnose(in); len(ds) != 1 || !strings.HasPrefix(ds[0].Cause, "PCIe slot: GPU 0000:13:00.0 runs as Gen5 x8") || ds[0].Sure != "high" {
+	if ds := diagnose(in); len(ds) != 1 || !strings.HasPrefix(ds[0].Cause, "PCIe slot: GPU 0000:13:00.0 runs as Gen5 x8") || ds[0].Sure != "high" {
 		t.Errorf("%+v", ds)
 	}
 	// If the rate fits no slot, the address of the finding decides, whatever its subject says.
@@ -143,7 +143,7 @@ func TestDiagnosisOfDevices(t *testing.T) {
 	in.Results[3].Devices = []record.Device{record.GPUDevice(3, "0000:13:00.0")}
 	for address, want := range map[string]bool{"0000:13:00.1": true, "0000:14:00.0": false, "": false} {
 		in.Findings[0].Slot.PCI = address
-		if ds := Diagnose(in); len(ds) != 1 || strings.HasPrefix(ds[0].Cause, "PCIe slot: ") != want {
+		if ds := diagnose(in); len(ds) != 1 || strings.HasPrefix(ds[0].Cause, "PCIe slot") != want {
 			t.Errorf("a slot at %q: %+v", address, ds)
 		}
 	}

@@ -8,6 +8,11 @@ import (
 	"busbw/reports/record"
 )
 
+func diagnose(in Input) []Diagnosis {
+	all, _ := Explain(&in)
+	return all
+}
+
 // A diagnosis is never more confident than its culprit, and compares with the same kind of pair test. There is none
 // if the slowdown is inconclusive, or the nodes share a machine.
 func TestDiagnosisConfidence(t *testing.T) {
@@ -17,18 +22,18 @@ func TestDiagnosisConfidence(t *testing.T) {
 		return Input{Nodes: []string{"n0", "n1", "n2"}, Findings: []record.Finding{finding("n2", "pcie-link", "mlx5_0", "16.0 GT/s PCIe x8")}, Pairs: &pairs.Report{
 			Levels: []pairs.Level{{Direction: pairs.OneWay, Typical: 48}, {Direction: pairs.Both, Typical: 20}}, Culprits: []pairs.Culprit{c}}}
 	}
-	ds := Diagnose(input(func(*pairs.Culprit) {}))
+	ds := diagnose(input(func(*pairs.Culprit) {}))
 	if len(ds) != 1 || ds[0].Sure != "low" || !strings.Contains(ds[0].Because[0], "both ways: 80 Gb/s, while the others reach 160") {
 		t.Errorf("%+v", ds)
 	}
-	if ds := Diagnose(input(func(c *pairs.Culprit) { c.Confidence = "high" })); len(ds) != 1 || ds[0].Sure == "low" {
+	if ds := diagnose(input(func(c *pairs.Culprit) { c.Confidence = "high" })); len(ds) != 1 || ds[0].Sure == "low" {
 		t.Errorf("a sure accusation: %+v", ds)
 	}
 	for name, change := range map[string]func(*pairs.Culprit){
 		"not established": func(c *pairs.Culprit) { c.Verdict = record.Unknown },
 		"one machine":     func(c *pairs.Culprit) { c.OneMachine, c.Kind = true, pairs.Node },
 	} {
-		if ds := Diagnose(input(change)); len(ds) != 0 {
+		if ds := diagnose(input(change)); len(ds) != 0 {
 			t.Errorf("%s: %+v", name, ds)
 		}
 	}
@@ -63,7 +68,7 @@ func TestDiagnosis(t *testing.T) {
 		}
 		in := cluster(6, 4, map[port]float64{{2, 1}: c.slow}, latency)
 		in.Findings = c.findings
-		ds := Diagnose(in)
+		ds := diagnose(in)
 		if len(ds) != 1 || ds[0].Node != "n2" || !strings.HasPrefix(ds[0].Cause, c.cause) || ds[0].Sure != c.sure {
 			t.Errorf("%s: %+v; want %q, %s", c.name, ds, c.cause, c.sure)
 		}
@@ -97,7 +102,7 @@ func TestSlowRank(t *testing.T) {
 		r := record.Result{Op: "all_reduce", Scope: "intra", Start: "agreed", Ranks: 4, Groups: 2,
 			Nodes: 2, Hosts: []string{"a", "b"}, Bytes: 1 << 20, RankP50: []float64{1, 1, 1, 1, 1, 1, 1, 2}}
 		change(&r)
-		return Diagnose(Input{Nodes: r.Hosts, Results: []record.Result{r}})
+		return diagnose(Input{Nodes: r.Hosts, Results: []record.Result{r}})
 	}
 	if ds := slow(func(*record.Result) {}); len(ds) != 1 || ds[0].Node != "b" || ds[0].Subject != "rank 3 of the node" || ds[0].Sure != "low" {
 		t.Errorf("%+v", ds)

@@ -22,8 +22,8 @@ func (in *Input) equivalent(p *problem) []record.NodeCommand {
 	switch {
 	case p.culprit != nil:
 		return in.perftestOfPair(p.culprit)
-	case f.ID == findingid.NICLoopback:
-		return in.perftestOfLoopback(f)
+	case f.ID == findingid.NICLoopback && p.test != nil:
+		return in.perftestOfLoopback(p.test)
 	case f.Measured.Op == "":
 		return nil
 	}
@@ -103,16 +103,13 @@ func (in *Input) perftestOfPair(c *pairs.Culprit) []record.NodeCommand {
 	return []record.NodeCommand{{Node: server, Command: on(server)}, {Node: client, Command: connect}}
 }
 
-// perftestOfLoopback makes the port of a finding both server and client.
-func (in *Input) perftestOfLoopback(f *record.Finding) []record.NodeCommand {
-	for _, inGPU := range []bool{false, true} {
-		port := loopback{f.Node, f.Device.String(), inGPU}
-		if d := in.index().loopbacks[port]; d != nil && d.finding.Subject == f.Subject {
-			command := in.writeBW(port, d.result.Bytes)
-			return []record.NodeCommand{{Node: f.Node, Command: command + " & sleep 3; " + command + " localhost"}}
-		}
+// perftestOfLoopback makes the port of a test both server and client.
+func (in *Input) perftestOfLoopback(d *judgedDevice) []record.NodeCommand {
+	if d.gbps == 0 {
+		return nil
 	}
-	return nil
+	command := in.writeBW(loopback{d.finding.Node, d.result.Config[record.DeviceName], d.result.InGPU()}, d.result.Bytes)
+	return []record.NodeCommand{{Node: d.finding.Node, Command: command + " & sleep 3; " + command + " localhost"}}
 }
 
 // writeBW returns ib_write_bw on a port, with the connection and the GPU that busbw used with it.

@@ -30,6 +30,7 @@ func (t *FailureTracker) Failed(in Input) map[string]bool {
 		in.indexed = newPairIndex(in.Results)
 		add(in.limitFindings())
 		add(in.testFindings())
+		add(in.pairFindings())
 		return nil
 	})
 	return failed

@@ -9,7 +9,6 @@ import (
 
 // An index finds the evidence about one node or device without a search through that of all nodes.
 type index struct {
-	problems  map[string][]record.Finding // the failures and warnings of Input.Findings, by node
 	hardware  map[string]*record.Topology // by node
 	devices   []judgedDevice
 	loopbacks map[loopback]*judgedDevice // those that were measured
@@ -30,16 +29,11 @@ func (in *Input) index() *index {
 		return in.indexed
 	}
 	x := newPairIndex(in.Results)
-	x.problems, x.loopbacks = map[string][]record.Finding{}, map[loopback]*judgedDevice{}
+	x.loopbacks = map[loopback]*judgedDevice{}
 	x.devices = mergedDevices(in.Profile, in.Results)
 	x.hardware = map[string]*record.Topology{}
 	for i := range in.Topologies {
 		x.hardware[in.Topologies[i].Node] = &in.Topologies[i]
-	}
-	for i := range in.Findings {
-		if f := &in.Findings[i]; isProblem(f) {
-			x.problems[f.Node] = append(x.problems[f.Node], *f)
-		}
 	}
 	for i := range x.devices {
 		if d := &x.devices[i]; d.result.Op == record.NICLoopback && d.gbps > 0 {

@@ -129,7 +129,8 @@ func (in *Input) fallbackReport(err error) *Report {
 	}
 	r.setPartnersAside(in.Partners)
 	in.decide(r)
-	r.Causes = (&Input{Nodes: in.Nodes}).causes(r.Nodes, nil, nil) // without the measurements, which may panic again
+	checked := &Input{Nodes: in.Nodes} // without the measurements, which may panic again
+	r.Causes = checked.causes(checked.findFaults(in.Nodes, r.Findings()))
 	r.Conclusion = in.conclude(r)
 	return r
 }
@@ -137,7 +138,9 @@ func (in *Input) fallbackReport(err error) *Report {
 func (in *Input) judge() *Report {
 	r := &Report{Stages: in.Stages, SetupFault: in.SetupFault, unpaired: map[string]bool{}, fit: in.fits()}
 	devices := in.index().devices
-	r.Diagnoses, r.otherDiagnoses = Explain(in)
+	limits, tests := in.limitFindings(), in.testFindings()
+	faults := in.explain(in.Nodes, in.Findings, limits, tests, in.fabricFindings())
+	r.Diagnoses, r.otherDiagnoses = in.diagnoses(faults)
 	if in.Profile != nil {
 		r.Profile = in.Profile.Name
 	}
@@ -145,7 +148,7 @@ func (in *Input) judge() *Report {
 	for _, n := range in.Nodes {
 		byNode[n] = make([]record.Finding, 0, (len(in.Findings)+len(devices))/len(in.Nodes)*9/8) // nodes have about equally many
 	}
-	for _, fs := range [][]record.Finding{in.Findings, in.limitFindings(), shownFindings(devices), in.testFindings()} {
+	for _, fs := range [][]record.Finding{in.Findings, limits, shownFindings(devices), in.pairFindings(), tests} {
 		for i := range fs {
 			if own, isNode := byNode[fs[i].Node]; isNode {
 				byNode[fs[i].Node] = append(own, fs[i])
@@ -164,7 +167,7 @@ func (in *Input) judge() *Report {
 	}
 	r.setPartnersAside(in.Partners)
 	in.decide(r)
-	r.Causes = in.causes(slices.Concat(r.Nodes, r.Partners), r.Set, r.Diagnoses)
+	r.Causes = in.causes(faults)
 	r.putSharedLast()
 	r.Details = in.details(r)
 	in.addUnexamined(&r.Details)
@@ -172,17 +175,28 @@ func (in *Input) judge() *Report {
 	return r
 }
 
-// testFindings returns the findings of the measurements, except those of limits and of measured devices.
+// testFindings returns the findings of the measurements, except those of limits, of measured devices and of pairFindings.
 func (in *Input) testFindings() []record.Finding {
-	all := append(in.untestedDevices(), in.peerFindings()...)
-	if in.Pairs != nil {
-		paired := in.Nodes
-		if in.Table != nil {
-			paired = in.Table.Nodes
-		}
-		all = append(all, PairFindings(paired, in.pairsWithoutGPUFaults())...)
+	return slices.Concat(in.untestedDevices(), in.peerFindings(), in.gpuMemoryFindings(), in.validationFindings())
+}
+
+// pairFindings returns the findings of the pair tests, if they ran.
+func (in *Input) pairFindings() []record.Finding {
+	switch {
+	case in.Pairs == nil:
+		return nil
+	case in.Table == nil:
+		return PairFindings(in.Nodes, in.pairsWithoutGPUFaults())
 	}
-	return slices.Concat(all, in.gpuMemoryFindings(), in.validationFindings())
+	return PairFindings(in.Table.Nodes, in.pairsWithoutGPUFaults())
+}
+
+// fabricFindings returns those of pairFindings that have no culprit.
+func (in *Input) fabricFindings() []record.Finding {
+	if in.Pairs == nil {
+		return nil
+	}
+	return in.Pairs.Fabric
 }
 
 // nodeVerdict returns the verdict of a node's findings. Any failure fails it. It is unknown if nothing passed or its pair

@@ -201,13 +201,6 @@ func JudgeBlocks(in Input) (out []Block) {
 	return out
 }
 
-// appliesTo reports whether a result of busbw was measured under the conditions of a limit inside a node.
-func (l *Limit) appliesTo(r *record.Result) bool {
-	timed := r.Error == "" && len(r.Seconds) > 0
-	sameNodes := r.Scope == l.Scope && r.Nodes >= l.Nodes
-	return timed && sameNodes && l.matchesTest(r) && l.coversSize(r.RequestedBytes())
-}
-
 // describe returns the test and conditions of a limit.
 func (l *Limit) describe() string {
 	parts := slices.DeleteFunc([]string{l.Test, l.Scope, l.Memory, l.Engine, l.Link}, func(s string) bool { return s == "" })

@@ -56,9 +56,9 @@ func scopeOf(id findingid.Entry) scope {
 	case findingid.KernelDeviceStuck, findingid.KernelDeviceTimeout:
 		return scope{deviceEvent, nics, chipArea | linkArea | inventoryArea | workerArea}
 	case findingid.PCIeLink, findingid.PCIeAER, findingid.KernelAER, findingid.KernelAERCorrected, findingid.KernelPCIeBandwidth,
-		findingid.GPUPCIeReplays:
+		findingid.GPUPCIeReplays, findingid.PCIeShared:
 		return scope{deviceCheck, "", slotArea}
-	case findingid.PCIeACS, findingid.PCIeIOMMU, findingid.PCIeTransfers, findingid.GPUNICDistance, findingid.GPUDirect:
+	case findingid.PCIeACS, findingid.PCIeIOMMU, findingid.PCIeTransfers, findingid.GPUNICDistance, findingid.GPUDirect, findingid.NUMA:
 		return scope{deviceCheck, nics, pathArea}
 	case findingid.Memlock, findingid.MemlockRegister:
 		return scope{deviceCheck, nics, pathArea | inventoryArea | workerArea}
@@ -93,6 +93,12 @@ func scopeOf(id findingid.Entry) scope {
 		return scope{deviceCheck, "", chipArea}
 	}
 	return scope{depth: deviceCheck}
+}
+
+// isTuning reports whether an id is about a setting or a placement, which may or may not cost bandwidth.
+func isTuning(id string) bool {
+	return slices.Contains([]string{findingid.NUMA, findingid.GPUNICDistance, findingid.PCIeShared, findingid.PCIeACS,
+		findingid.PCIeIOMMU, findingid.PCIeTransfers}, id)
 }
 
 // A place is an area of a device, or of any device of a class.
@@ -159,6 +165,22 @@ func (in *Input) locate(p *problem, id findingid.Entry) {
 		}
 		p.places = append(p.places, other)
 	}
+	if f.ID == findingid.GPUNICDistance {
+		p.places = append(p.places, in.portsOfGPU(f.Node, own)...)
+	}
+}
+
+// portsOfGPU returns the ports that were tested with a GPU's memory, in the same area.
+func (in *Input) portsOfGPU(node string, gpu place) (out []place) {
+	x := in.index()
+	for _, port := range x.ports[node] {
+		if test := x.loopbacks[loopback{node, port, true}]; test != nil {
+			if nic, gpus := devicesOf(test.result); len(gpus) > 0 && gpu.meets(in.placeOf(node, gpus[0], record.GPUs, gpu.area)) {
+				out = append(out, in.placeOf(node, nic, record.NICs, gpu.area))
+			}
+		}
+	}
+	return out
 }
 
 // hasNVLinks reports whether a node's GPUs have links of their own. That is assumed if its GPUs are unknown.

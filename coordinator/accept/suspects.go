@@ -12,14 +12,6 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// suspect is a culprit of the pair tests, as the conclusion names it.
-type suspect struct {
-	who    string // "n3", "leaf a"
-	part   string // " mlx5_2:1", or ""
-	what   string // the problem and its likely cause; continues the sentence after who
-	remedy string // "" if unknown
-}
-
 // namedCauses returns the causes that the conclusion names: the failures and what the pair tests flag. If these are all
 // about the set as a whole, it returns none, because the conclusion has better words for each such case.
 func namedCauses(all []Cause) []Cause {
@@ -45,11 +37,12 @@ func gotAndWant(f record.Finding) string {
 	return f.Got + ", expected " + want
 }
 
-// suspectOf describes a culprit of the pair tests.
-func (in *Input) suspectOf(c *pairs.Culprit) suspect {
-	b := suspect{who: strings.Join(c.Nodes, " or "), remedy: c.Fix}
+// describeCulprit returns the parts of a sentence about a culprit of the pair tests: "n3", " mlx5_2:1" or "", and
+// " runs at …", with the likely cause.
+func (in *Input) describeCulprit(c *pairs.Culprit) (who, port, what string) {
+	who = strings.Join(c.Nodes, " or ")
 	if c.Down != "" {
-		return suspect{b.who, " " + c.Down, " is not active, so " + railName(c.Rails[0]) + " was not measured", c.Remedy()}
+		return who, " " + c.Down, " is not active, so " + railName(c.Rails[0]) + " was not measured"
 	}
 	typical := in.typical(c.Direction)
 	others := "the others at"
@@ -65,38 +58,49 @@ func (in *Input) suspectOf(c *pairs.Culprit) suspect {
 	switch c.Kind {
 	case pairs.All:
 		got, want := textfmt.Distinct(c.GBps, c.Want)
-		b.who, b.what = "every pair", fmt.Sprintf(" runs at about %s GB/s, expected at least %s", got, want)
+		who, what = "every pair", fmt.Sprintf(" runs at about %s GB/s, expected at least %s", got, want)
 		if slices.ContainsFunc(in.Pairs.Culprits, func(o pairs.Culprit) bool { return o.Kind != pairs.All }) {
-			b.who = "the typical pair"
+			who = "the typical pair"
 		}
 	case pairs.Node, pairs.Port:
 		if c.Kind == pairs.Port && len(c.Rails) > 0 {
-			port := cmp.Or(in.portName(c.Nodes[0], c.Rails[0]), railName(c.Rails[0]))
-			b.part = " " + port
+			port = " " + cmp.Or(in.portName(c.Nodes[0], c.Rails[0]), railName(c.Rails[0]))
 		}
-		b.what = " " + cmp.Or(verb, "runs") + " " + rates
+		what = " " + cmp.Or(verb, "runs") + " " + rates
 	case pairs.Undecided:
-		b.what = " runs " + rates + "; the data does not show which"
+		what = " runs " + rates + "; the data does not show which"
 		if c.Decide != "" {
-			b.who, b.what, b.remedy = "inconclusive", ": either some nodes are slow, or the paths between groups of nodes are", c.Decide
+			who, what = "inconclusive", ": either some nodes are slow, or the paths between groups of nodes are"
 		}
 	default:
-		b.who, b.what, b.remedy = c.Subject(), " runs "+rates, c.Remedy()
+		who, what = c.Subject(), " runs "+rates
 		if c.Kind == pairs.Path { // the subject of a leaf or an uplink names its kind
-			b.who = "path " + b.who
+			who = "path " + who
 		}
 	}
 	switch {
 	case c.Wrong && c.Kind == pairs.All:
-		b.what = " returned wrong data; no run passed validation"
+		what = " returned wrong data; no run passed validation"
 	case c.Wrong:
-		b.what = " returned wrong data"
+		what = " returned wrong data"
 	case c.Cause != "" && c.CauseConfidence != record.ConfidenceLow:
-		b.what += "; " + c.Cause
-	case in.Stages == nil && (c.Kind == pairs.Node || c.Kind == pairs.Port): // only a guess; the node's checks will show more
-		b.remedy = ""
+		what += "; " + c.Cause
 	}
-	return b
+	return who, port, what
+}
+
+// remedyOf returns what to do about a culprit, or "" if there is only a guess.
+func (in *Input) remedyOf(c *pairs.Culprit) string {
+	hasCause := c.Wrong || (c.Cause != "" && c.CauseConfidence != record.ConfidenceLow)
+	switch {
+	case c.Down != "", c.Kind == pairs.Leaf, c.Kind == pairs.Uplink, c.Kind == pairs.Path:
+		return c.Remedy()
+	case c.Kind == pairs.Undecided && c.Decide != "":
+		return c.Decide
+	case isPortOrNode(c) && !hasCause && in.Stages == nil: // only pairs ran; the node's checks will show more
+		return ""
+	}
+	return c.Fix
 }
 
 // withUnconfirmedNode puts the node that looks slow in a set too small to confirm it, if there is one, before doubt.
@@ -106,8 +110,8 @@ func (in *Input) withUnconfirmedNode(doubt string) string {
 	}
 	for i := range in.Pairs.Culprits {
 		if c := &in.Pairs.Culprits[i]; (c.Kind == pairs.Node || c.Kind == pairs.Port) && !c.OneMachine {
-			s := in.suspectOf(c)
-			return oneLine(s.who+s.part+s.what) + ", but " + doubt
+			who, port, what := in.describeCulprit(c)
+			return oneLine(who+port+what) + ", but " + doubt
 		}
 	}
 	return doubt

@@ -187,28 +187,52 @@ func (f partFault) masks(other partFault) bool {
 	return f.node == other.node && f.index == other.index && (f.kind == slowNVLinks) == (other.kind == slowNVLinks)
 }
 
-// TestHistoriesOfParts checks rule 5 on faults inside the nodes: the causes are exactly the faulty parts.
+// TestHistoriesOfParts checks rules 5 and 8 on faults inside the nodes: the causes are exactly the faulty parts, whatever
+// else the nodes have.
 func TestHistoriesOfParts(t *testing.T) {
 	forEachHistory(t, func(simcluster.History) time.Duration { return time.Minute }, func(t *testing.T, h simcluster.History) {
 		const ranks = 4
 		r := rand.New(rand.NewPCG(h.Seed, 5))
-		sim, o := gpuAcceptance(t, 5+r.IntN(2), ranks, "")
-		sim.TopologyOf, o.PairTests = sim.FullTopology, quickPairTests()
-		o.MinGBps, o.MinBothGBps, o.Budget = 40, 40, time.Hour
-		faults := drawPartFaults(r, sim.Nodes, ranks)
-		plantParts(sim, faults...)
-		got, err := Accept(t.Context(), setupOn(sim, io.Discard), o)
-		if err != nil {
-			t.Fatal(err)
+		nodes := 5 + r.IntN(2)
+		faults := drawPartFaults(r, nodes, ranks)
+		var background simcluster.Background
+		play := func(withBackground bool) *accept.Report {
+			sim, o := gpuAcceptance(t, nodes, ranks, "")
+			sim.TopologyOf, o.PairTests = sim.FullTopology, quickPairTests()
+			o.MinGBps, o.MinBothGBps, o.Budget = 40, 40, time.Hour
+			plantParts(sim, faults...)
+			if withBackground {
+				background = sim.DrawBackground(h.Seed, func(p simcluster.Port) bool {
+					return slices.ContainsFunc(faults, func(f partFault) bool { return f.node == p.Node && f.index == p.Rail })
+				})
+				sim.Findings = slices.Concat(background, sim.Findings)
+			}
+			got, err := Accept(t.Context(), setupOn(sim, io.Discard), o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return got.Report
 		}
 		var want []blamedPart
 		for _, f := range faults {
 			want = append(want, blamedPart{simcluster.Host(f.node), f.device().Name})
 		}
-		expectParts(t, got.Report, want...)
+		got := play(true)
+		expectParts(t, got, want...)
+		expectOnlyOwnWarnings(t, background, got, play(false))
 		if t.Failed() {
-			t.Logf("%d nodes with %+v\n%s", sim.Nodes, faults, screenOf(t, got.Report))
+			t.Logf("%d nodes with %+v\n%s", nodes, faults, screenOf(t, got))
 		}
+	})
+}
+
+// Two slow paths of one GPU are two faults, also if no check shows them.
+func TestSlowSlotAndSlowNVLinksOfOneGPU(t *testing.T) {
+	simulate(t, "accept", func(t *testing.T) {
+		sim, o := gpuAcceptance(t, 5, 4, "")
+		sim.TopologyOf, o.PairTests = sim.FullTopology, quickPairTests()
+		plantParts(sim, partFault{narrowGPU, 0, 1, 0.47, false}, partFault{slowNVLinks, 0, 1, 0.4, false})
+		expectParts(t, mustAccept(t, sim, o).Report, blamedPart{"gpu000", "GPU 1"}, blamedPart{"gpu000", "GPU 1"})
 	})
 }
 

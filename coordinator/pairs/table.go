@@ -116,9 +116,6 @@ func (t *Table) leaf(n int) string {
 // threshold.
 const FailedGBps = 1e-6
 
-// RunSubject is the Subject of a finding about the run of a pair rather than about a node.
-const RunSubject = "run of the pair"
-
 // Corrupt reports whether a GPU test found wrong data without naming a GPU.
 func (t *Table) Corrupt() bool { return t.CorruptLine > 0 }
 

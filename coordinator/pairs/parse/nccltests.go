@@ -115,7 +115,7 @@ func FromRuns(results []record.Result, cuts ...TruncatedRun) Runs {
 }
 
 func (o *Runs) addFailure(test, what, got, name, want string) {
-	f := record.Finding{ID: findingid.Pairs, Verdict: record.Fail, Node: what, Subject: pairs.RunSubject, Got: got, Want: want,
+	f := record.Finding{ID: findingid.Pairs, Verdict: record.Fail, Node: what, Subject: "run of the pair", Got: got, Want: want,
 		Evidence: []record.Evidence{{From: name, Value: got}},
 		Remedy:   "run this pair again; if it fails again, run each of the two with another node"}
 	o.Failed, o.tests = append(o.Failed, f), append(o.tests, test)

@@ -41,7 +41,7 @@ func TestHostMemoryTellsGPUDirectFromTheCable(t *testing.T) {
 	}
 	for _, inHost := range []float64{48, 20} {
 		results := append(slices.Clip(rounds), stream(2, probes[0].B, record.MemoryHost, inHost))
-		found := Diagnose(Input{Nodes: hosts, Table: table, Pairs: report, Results: results})
+		found := diagnose(Input{Nodes: hosts, Table: table, Pairs: report, Results: results})
 		if len(found) != 1 || found[0].Node != "n2" {
 			t.Fatalf("%g GB/s in host memory: %+v, expected one diagnosis of n2", inHost, found)
 		}

@@ -1,0 +1,204 @@
+package accept
+
+import (
+	"slices"
+
+	"busbw/coordinator/pairs"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+)
+
+// A cause is why a part is slow.
+type cause int
+
+const (
+	unknownCause cause = iota
+
+	gpuDirectPath // it is fast in host memory
+	slotLimits    // a check found a slow slot, which carries just that rate
+	slotAndMore   // that slot carries more
+	slotDegraded  // its rate is unknown
+	slotByRate    // no check found one, but the rate is that of a slower slot
+	tuning        // a setting or the placement of the device
+	insideNode
+	gpuLinks
+	noNVLink
+
+	portRate
+	cableWithErrors
+	cableWithLatency
+	cableByLoopback
+	receivingSide
+	sendingSide
+	halfWidth
+	quarterWidth
+
+	oneMachine
+	tcpInsteadOfRDMA
+	everySlot
+	halfRateOnAll
+	commonToAll
+)
+
+// These match a measured rate to a cause. Package straggler decides whether it is slow.
+const (
+	// Shares of the healthy rate that half and a quarter of the lanes carry, with headers and noise.
+	minHalfShare, maxHalfShare       = 0.42, 0.60
+	minQuarterShare, maxQuarterShare = 0.21, 0.29
+	// maxShareWithoutNVLink is about what PCIe leaves of a node's NVLink bandwidth. A broken link costs at most half.
+	maxShareWithoutNVLink = 1.0 / 8
+	// maxTuningShare is the most of the healthy rate at which a setting counts as the cause. A smaller loss is noise.
+	maxTuningShare = 0.97
+	// minLoopbackHeadroom is how many times faster than its pairs a port's loopback must be to put the cause outside
+	// the node. Closer rates may have the same bottleneck.
+	minLoopbackHeadroom = 1.15
+)
+
+const (
+	low    = record.ConfidenceLow
+	medium = record.ConfidenceMedium
+	high   = record.ConfidenceHigh
+)
+
+func (d *diagnosis) hasCause() bool { return d != nil && d.cause != unknownCause }
+
+// addsToFinding reports whether the diagnosis says more than the finding of its measurement.
+func (d *diagnosis) addsToFinding() bool {
+	return d.hasCause() && d.cause != gpuLinks && d.confidence != low
+}
+
+// find returns the part's first check that has one of the ids, or nil.
+func (d *diagnosis) find(ids ...string) *record.Finding {
+	if i := slices.IndexFunc(d.checks, func(f record.Finding) bool { return slices.Contains(ids, f.ID) }); i >= 0 {
+		return &d.checks[i]
+	}
+	return nil
+}
+
+func (d *diagnosis) hasShare(from, to float64) bool {
+	return d.gbps >= from*d.healthyGbps && d.gbps <= to*d.healthyGbps
+}
+
+func (d *diagnosis) isFastInHostMemory() bool { return d.hostGBps > 0 && d.hostGBps >= d.culprit.Want }
+
+// outruns reports whether a loopback test is so much faster than its port's pairs that their bottleneck is outside the node.
+func (d *judgedDevice) outruns(c *pairs.Culprit) bool {
+	return d != nil && d.gbps > minLoopbackHeadroom*c.GBps
+}
+
+// isSlowAlone reports whether a culprit's port is as slow in loopback, so that the cause is within the node.
+func (d *diagnosis) isSlowAlone() bool {
+	return d.test != nil && isProblem(&d.test.finding) && !d.test.outruns(d.culprit)
+}
+
+// isFastAlone reports whether a culprit's port is healthy in loopback, so that the cause is outside the node.
+func (d *diagnosis) isFastAlone() bool {
+	return d.test.outruns(d.culprit) && d.test.finding.Verdict == record.Pass
+}
+
+// causeOfPort explains a port or node that is slow with its partners. The first rule that applies decides: measurements
+// that locate the fault come before checks, and checks before guesses from the rate.
+func (d *diagnosis) causeOfPort() (cause, string, *record.Finding) {
+	slotCause, slotConfidence, slot := d.causeInSlot()
+	rate, errors, setting := d.find(findingid.RDMAPortRate, findingid.RDMAPortState), d.find(findingid.RDMACounters), d.setting()
+	isLate := d.culprit.Latency == pairs.Late
+	switch {
+	case d.isFastInHostMemory():
+		return gpuDirectPath, high, d.find(findingid.GPUDirect, findingid.PCIeACS, findingid.PCIeIOMMU, findingid.GPUNICDistance)
+	case d.isSlowAlone():
+		return d.causeInNode()
+	case slot != nil && !d.isFastAlone():
+		return slotCause, slotConfidence, slot
+	case rate != nil:
+		return portRate, high, rate
+	case errors != nil && isLate:
+		return cableWithErrors, high, errors
+	case errors != nil:
+		return cableWithErrors, medium, errors
+	case setting != nil && !d.isFastAlone():
+		return tuning, medium, setting
+	}
+	cause, confidence := d.causeFromRate()
+	return cause, confidence, nil
+}
+
+// causeFromRate explains a port about which no check has found anything.
+func (d *diagnosis) causeFromRate() (cause, string) {
+	switch side := d.culprit.Side; {
+	case d.culprit.Latency == pairs.Late:
+		return cableWithLatency, medium
+	case !d.isFastAlone() && slotsMatching(d.gbps, d.healthyGbps) != nil:
+		return slotByRate, medium
+	case d.isFastAlone() && side == "":
+		return cableByLoopback, medium
+	case side == pairs.Receiving:
+		return receivingSide, low
+	case side == pairs.Sending:
+		return sendingSide, low
+	case d.hasShare(minHalfShare, maxHalfShare):
+		return halfWidth, low
+	case d.hasShare(minQuarterShare, maxQuarterShare):
+		return quarterWidth, low
+	}
+	return unknownCause, low
+}
+
+// causeInNode explains a device that is slow in a test without a cable.
+func (d *diagnosis) causeInNode() (cause, string, *record.Finding) {
+	if cause, confidence, slot := d.causeInSlot(); slot != nil {
+		return cause, confidence, slot
+	}
+	if slotsMatching(d.gbps, d.healthyGbps) != nil {
+		return slotByRate, medium, nil
+	}
+	if setting := d.setting(); setting != nil {
+		return tuning, medium, setting
+	}
+	return insideNode, medium, nil
+}
+
+// causeInSlot returns the check of a PCIe link that explains the rate, or nil. One that carries less than was measured
+// was read while it saved power.
+func (d *diagnosis) causeInSlot() (c cause, confidence string, check *record.Finding) {
+	for i := range d.checks {
+		f := &d.checks[i]
+		switch slot, isKnown := slotOf(*f); {
+		case f.ID != findingid.PCIeLink:
+		case isKnown && matchesSlot(d.gbps, slot.gbps):
+			return slotLimits, high, f
+		case isKnown && d.gbps < slot.gbps:
+			c, confidence, check = slotAndMore, medium, f
+		case !isKnown && f.Verdict == record.Fail && check == nil:
+			c, confidence, check = slotDegraded, medium, f
+		}
+	}
+	return c, confidence, check
+}
+
+// setting returns the part's first check of a setting or a placement, if the part is slow enough for it to matter.
+func (d *diagnosis) setting() *record.Finding {
+	i := slices.IndexFunc(d.checks, func(f record.Finding) bool { return isTuning(f.ID) })
+	if i < 0 || !d.hasShare(0, maxTuningShare) {
+		return nil
+	}
+	return &d.checks[i]
+}
+
+// causeOfAllPairs explains pairs that are all equally far below the limit.
+func (d *diagnosis) causeOfAllPairs() (cause, string) {
+	switch {
+	case d.isFastInHostMemory():
+		return gpuDirectPath, high
+	case d.culprit.OneMachine:
+		return oneMachine, low
+	case d.overTCP == limitForRDMA:
+		return tcpInsteadOfRDMA, high
+	case d.overTCP == doubtfulLimit:
+		return tcpInsteadOfRDMA, low
+	case slotsMatching(d.gbps, d.healthyGbps) != nil:
+		return everySlot, medium
+	case d.hasShare(minHalfShare, maxHalfShare):
+		return halfRateOnAll, low
+	}
+	return commonToAll, low
+}

@@ -1,0 +1,230 @@
+package accept
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"busbw/coordinator/pairs"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/straggler"
+	"busbw/reports/textfmt"
+)
+
+// UnknownCause is the Cause of a diagnosis that found no explanation.
+const UnknownCause = "unknown: no finding explains it"
+
+const (
+	gpuDirectCause = "GPUDirect RDMA: the path between the NIC and GPU memory"
+	slotRemedy     = "reseat the card or move it to a full-speed slot; check the bifurcation and link speed in the BIOS"
+	commonRemedy   = "compare settings, firmware and slots with a cluster that reaches the limit; " +
+		"check that the profile matches this hardware"
+	lanesRemedy      = "count the NICs in use; compare the lanes of the port and slot with a healthy node's"
+	lanesDown        = " of the typical bandwidth: lanes of a port or slot are down, or some NICs are unused"
+	slowDeviceRemedy = "check the speed and width of the device's PCIe link and its upstream bridges, under load; " +
+		"then the payload size, IOMMU and NUMA node; then swap the card with one from a healthy node"
+)
+
+// text returns the cause in words, and its remedy.
+func (d *diagnosis) text() (cause, remedy string) {
+	var slot pcieSlot
+	if d.check != nil {
+		slot, _ = slotOf(*d.check)
+	}
+	switch d.cause {
+	case gpuDirectPath:
+		return gpuDirectCause, gpuDirectRemedy
+	case slotLimits:
+		return fmt.Sprintf("PCIe slot: %s runs as %s, which carries %.0f Gb/s", d.check.Subject, slot.name, slot.gbps), slotRemedy
+	case slotAndMore:
+		return fmt.Sprintf("PCIe slot (%s carries %.0f Gb/s) and a second cause, because %.0f Gb/s is even less",
+			slot.name, slot.gbps, d.gbps), slotRemedy
+	case slotDegraded:
+		return "PCIe slot: " + d.check.Subject + " runs below its full speed or width", slotRemedy
+	case slotByRate:
+		if d.culprit != nil && !d.isSlowAlone() {
+			return "probably the PCIe slot: " + d.slotsText(),
+				"read current_link_speed and current_link_width of the NIC and its upstream bridges, under load"
+		}
+		return "probably the PCIe slot: " + d.slotsText(), d.deviceRemedy()
+	case tuning:
+		return tuningCause(d.check.ID), cmp.Or(d.check.Remedy, slowDeviceRemedy)
+	case insideNode:
+		return "the device, its slot or its path to memory: this test stays within the node", d.deviceRemedy()
+	case gpuLinks:
+		return "the GPU links that these copies use", d.test.finding.Remedy
+	case noNVLink:
+		return "NVLink is not used at all, because of a setting or the topology that NCCL sees",
+			"run again without the overrides, and check nvidia-smi topo -m inside the container"
+	case portRate:
+		return "the port's rate or state: cable, module or firmware",
+			cmp.Or(d.check.Remedy, "swap the cable, then the module, then compare the firmware with a healthy node's")
+	case cableWithErrors:
+		return "cable, module or remote port: the port's error counters show errors",
+			"swap the cable, then the remote port; watch the error counters at both ends"
+	case cableWithLatency:
+		return "cable or module: high latency and low bandwidth suggest retransmissions or error correction",
+			"watch the error counters at both ends under load, then swap the cable"
+	case cableByLoopback:
+		return "cable, module or remote port: the port is fast in loopback and slow with every partner",
+			"swap the cable, then the remote port; compare the link rate at both ends"
+	case receivingSide:
+		return "the receiver's PCIe or memory path: only receiving is slow",
+			"check the slot, payload size, relaxed ordering and NUMA node of that NIC; then its receive errors"
+	case sendingSide:
+		return "the sending side of one port or cable: only sending is slow",
+			"check that port's lanes and the peer's receive errors; then swap the cable"
+	case halfWidth:
+		return "about half" + lanesDown, lanesRemedy
+	case quarterWidth:
+		return "a quarter" + lanesDown, lanesRemedy
+	case oneMachine:
+		return "the nodes are workers of one machine: they share its CPUs, memory and loopback interface",
+			"measure between machines, or use a limit for one machine"
+	case tcpInsteadOfRDMA:
+		return "the pairs ran over TCP, which cannot reach a limit meant for RDMA",
+			"see the run's header for why RDMA was not used; busbw check examines the ports"
+	case everySlot:
+		return "probably every node's slot: " + d.slotsText(),
+			"read the NICs' current_link_speed and width under load; a wrong BIOS setting would affect all nodes"
+	case halfRateOnAll:
+		return "half of the port rate on all nodes: a switch or speed setting of the previous generation", commonRemedy
+	case commonToAll:
+		return "something that all nodes have in common", commonRemedy
+	}
+	return UnknownCause, "run busbw check --watch 10s on the node under load; swap the cable with a healthy node's and measure again: " +
+		"if the fault moves, it is the cable"
+}
+
+// tuningCause returns the cause that a check of a setting or a placement shows.
+func tuningCause(id string) string {
+	switch id {
+	case findingid.NUMA:
+		return "NUMA: the NIC, its interrupts or the ranks are on the wrong socket"
+	case findingid.GPUNICDistance:
+		return "placement: GPU and NIC are far apart"
+	case findingid.PCIeShared:
+		return "a shared PCIe link: several cards compete for it"
+	case findingid.PCIeTransfers:
+		return "PCIe: payload or read request size, or relaxed ordering"
+	}
+	return "PCIe: peer-to-peer traffic is redirected through the root complex (ACS or IOMMU)"
+}
+
+// slotsText names the slots that carry the part's rate.
+func (d *diagnosis) slotsText() string {
+	var names []string
+	for _, s := range slotsMatching(d.gbps, d.healthyGbps) {
+		names = append(names, s.name)
+	}
+	return fmt.Sprintf("%.0f Gb/s is what %s carries", d.gbps, strings.Join(names, " or "))
+}
+
+func (d *diagnosis) deviceRemedy() string {
+	if d.slowAlike == 0 {
+		return slowDeviceRemedy
+	}
+	return fmt.Sprintf("all %d devices of this type are slow, so check what they have in common: "+
+		"BIOS settings, PCIe speed and width under load, payload size and IOMMU", d.slowAlike)
+}
+
+// measured states the measurement that was slow.
+func (d *diagnosis) measured() (out []string) {
+	switch d.id {
+	case slowDevice:
+		return []string{formatEvidence(d.test.finding)}
+	case nvlinkUnused:
+		return []string{fmt.Sprintf("%s GB/s within the node, expected %s: %.0f times too slow, while a faulty link costs at most half",
+			textfmt.PreciseRate(d.gbps/8), textfmt.PreciseRate(d.healthyGbps/8), d.healthyGbps/d.gbps)}
+	case slowPort:
+		got, typical := formatRates(d.gbps, d.healthyGbps)
+		out = []string{fmt.Sprintf("pair tests, %s: %s Gb/s, while the others reach %s", d.culprit.Label(), got, typical)}
+		if d.culprit.Steady {
+			out = append(out, "the same bandwidth with every partner")
+		}
+		return out
+	}
+	return slices.Clip(d.culprit.Why)
+}
+
+// supporting states the further evidence for the cause.
+func (d *diagnosis) supporting() (out []string) {
+	if d.id == slowPort && d.isSlowAlone() && d.cause != gpuDirectPath {
+		out = append(out, formatEvidence(d.test.finding))
+	}
+	if d.check != nil {
+		out = append(out, formatEvidence(*d.check))
+	}
+	if d.cause == cableWithErrors && d.culprit.Latency == pairs.Late {
+		out = append(out, "latency is high, too")
+	}
+	for _, setting := range d.overrides {
+		out = append(out, setting+" is set")
+	}
+	return out
+}
+
+// ruledOut states the causes that the evidence excludes.
+func (d *diagnosis) ruledOut() (out []string) {
+	switch {
+	case d.cause == gpuLinks:
+		return []string{"not a NIC or a network cable: the test uses none"}
+	case d.cause == noNVLink:
+		return []string{"not a faulty link"}
+	case d.cause == gpuDirectPath:
+		return []string{fmt.Sprintf("not the cable, port or switch: it reaches %s Gb/s in host memory", formatRate(8*d.hostGBps))}
+	case d.id == slowDevice:
+		return []string{"not a cable, peer or switch: the test uses none"}
+	case d.id == allAlike:
+		out = []string{"not a single node, NIC or cable: all are equally slow"}
+	case d.isFastAlone():
+		out = []string{fmt.Sprintf("not the slot, NIC or memory: the port reaches %s Gb/s in loopback", formatRate(8*d.test.gbps))}
+	case d.isSlowAlone():
+		out = []string{"not the cable, peer or switch: the port is slow in loopback, too"}
+	case d.cause == slotLimits:
+		out = []string{"not the cable: the slot fully explains the bandwidth"}
+	case d.cause == slotByRate:
+		out = []string{"probably not the cable: a slot explains this bandwidth"}
+	}
+	if d.hostGBps > 0 && !straggler.SinglePair.Slow(d.culprit.GBps, d.hostGBps) {
+		out = append(out, fmt.Sprintf("not GPUDirect: it reaches only %s Gb/s in host memory, too", formatRate(8*d.hostGBps)))
+	}
+	return out
+}
+
+// record returns the diagnosis of a problem for printing.
+func (d *diagnosis) record(p *problem) Diagnosis {
+	out := Diagnosis{ID: d.id, Node: p.finding.Node, Subject: p.finding.Subject, Sure: d.confidence,
+		Because: append(d.measured(), d.supporting()...), Not: d.ruledOut()}
+	out.Cause, out.Do = d.text()
+	switch {
+	case d.id == nvlinkUnused:
+		out.Subject = "NVLink"
+	case d.culprit != nil:
+		out.Subject = d.culprit.Subject()
+	}
+	if d.id == slowPort && len(d.culprit.Rails) == 1 && p.places[0].Port > 0 {
+		out.Port = p.places[0].String()
+	}
+	return out
+}
+
+// annotate gives a culprit the diagnosis as its cause, remedy and further evidence.
+func (d *diagnosis) annotate(c *pairs.Culprit) {
+	c.Cause, c.Fix = d.text()
+	c.CauseConfidence, c.Why = d.confidence, slices.Concat(c.Why, d.supporting(), d.ruledOut())
+}
+
+// formatEvidence formats a finding as a reason for a diagnosis.
+func formatEvidence(f record.Finding) string {
+	s := fmt.Sprintf("%s: %s: %s", f.ID, f.Subject, f.Got)
+	if f.Want != "" {
+		s += ", expected " + f.Want
+	}
+	for _, e := range f.Evidence[:min(1, len(f.Evidence))] {
+		s += fmt.Sprintf(" (%s: %s)", e.From, e.Value)
+	}
+	return s
+}
