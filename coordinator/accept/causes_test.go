@@ -24,14 +24,14 @@ func TestGPUDirectOfAllPortsIsOneCause(t *testing.T) {
 	}
 }
 
-// slowRails returns six nodes of four ports, of which some of n2 reach 300 of 384 Gb/s, with partners and in loopback.
+// slowRails returns six nodes of four ports. Some of n2 reach 300 of 384 Gb/s with partners, and inLoopback Gb/s alone.
 func slowRails(inLoopback float64, rails ...int) Input {
 	slow := map[port]float64{}
 	for _, rail := range rails {
 		slow[port{2, rail}] = 300.0 / 8
 	}
 	in := cluster(6, 4, slow, nil)
-	paired := record.Result{Scope: "pairs", Link: "verbs", Memory: "cuda", Hosts: in.Nodes, Verbs: &record.Verbs{}}
+	paired := record.Result{Scope: "pairs", Link: "verbs", Memory: "cuda", Bytes: 8 << 20, Hosts: in.Nodes, Verbs: &record.Verbs{}}
 	for n, node := range in.Nodes {
 		for rail := range 4 {
 			gbps := 392.0
