@@ -31,16 +31,17 @@ func slowRails(inLoopback float64, rails ...int) Input {
 		slow[port{2, rail}] = 300.0 / 8
 	}
 	in := cluster(6, 4, slow, nil)
-	paired := record.Result{Scope: "pairs", Link: "verbs", Memory: "cuda", Bytes: 8 << 20, Hosts: in.Nodes, Verbs: &record.Verbs{}}
+	paired := record.Result{Scope: "pairs", Link: "verbs", Memory: "host", Hosts: in.Nodes, Verbs: &record.Verbs{}}
 	for n, node := range in.Nodes {
 		for rail := range 4 {
 			gbps := 392.0
 			if slow[port{n, rail}] > 0 {
 				gbps = inLoopback
 			}
-			test := loopbackResult(node, nicOf(rail).String(), "cuda", gbps, 400)
-			test.Devices = []record.Device{nicOf(rail), gpuOf(rail)}
-			in.Results, paired.Verbs.Rails = append(in.Results, test), append(paired.Verbs.Rails, nicOf(rail).String())
+			name := nicOf(rail).String()
+			inHost, inGPU := loopbackResult(node, name, "host", gbps, 400), loopbackResult(node, name, "cuda", gbps, 400)
+			inHost.Devices, inGPU.Devices = []record.Device{nicOf(rail)}, []record.Device{nicOf(rail), gpuOf(rail)}
+			in.Results, paired.Verbs.Rails = append(in.Results, inHost, inGPU), append(paired.Verbs.Rails, name)
 		}
 	}
 	in.Results = append(in.Results, paired)

@@ -15,7 +15,9 @@ import (
 func advice(r *accept.Report, b simcluster.Background) (lines []string) {
 	add := func(values ...any) { lines = append(lines, fmt.Sprintln(values...)) }
 	isOther := func(symptom string) bool {
-		return !slices.ContainsFunc(b, func(f record.Finding) bool { return strings.Contains(symptom, f.Got) || strings.Contains(symptom, f.ID) })
+		return !slices.ContainsFunc(b, func(f record.Finding) bool {
+			return strings.Contains(symptom, f.Got) || strings.Contains(symptom, f.ID)
+		})
 	}
 	add("success:", r.OK())
 	if r.Verdict == record.Fail {
