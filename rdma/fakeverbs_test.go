@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
 	"busbw/rdma/verbstest"
@@ -124,6 +126,49 @@ func TestUnlikeDevices(t *testing.T) {
 		})
 		if string(got) != "hello" {
 			t.Errorf("got %q", got)
+		}
+	}
+}
+
+// On RoCE, a connection survives rtrRetries address resolutions that time out, and reports one more.
+func TestResolutionTimesOut(t *testing.T) {
+	port := func(n int) verbstest.Port {
+		gid := fmt.Sprintf("::ffff:10.0.0.%d", n+1)
+		return verbstest.Port{Device: fmt.Sprintf("mlx5_%d", n), PCI: fmt.Sprintf("pci0000:15/0000:1%d:00.0", n),
+			Rate: "400 Gb/sec (4X NDR)", GIDs: []string{"fe80::a", "fe80::a", gid, gid}}
+	}
+	if !onFakeVerbs(t, []verbstest.Port{port(0), port(1)}) {
+		return
+	}
+	hcas, err := HCAs(os.DirFS("/"))
+	settings, _, err2 := ParseSettings(nil)
+	if err := errors.Join(err, err2); err != nil {
+		t.Fatal(err)
+	}
+	timeouts := filepath.Join(t.TempDir(), "arp")
+	t.Setenv("FAKEVERBS_ARP", timeouts)
+	for count, want := range map[int]error{1: nil, rtrRetries: nil, rtrRetries + 1: syscall.ETIMEDOUT} {
+		var ends [2]*Pair
+		for i := range ends {
+			d, err := Open(Rail{hcas[i], hcas[i].Ports[0]}, settings)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if ends[i], err = NewPair(d, PairConfig{Rank: i, Peer: 1 - i}); err != nil {
+				t.Fatal(err)
+			}
+			defer func() {
+				if err := errors.Join(ends[i].Close(), d.Close()); err != nil {
+					t.Error(err)
+				}
+			}()
+		}
+		if err := os.WriteFile(timeouts, fmt.Append(nil, count), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		err := ends[0].Connect(ends[1].Hello())
+		if left, _ := os.ReadFile(timeouts); !errors.Is(err, want) || len(left) > 0 {
+			t.Errorf("%d time-outs, %q left: %v, want %v", count, left, err, want)
 		}
 	}
 }

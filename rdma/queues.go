@@ -149,7 +149,11 @@ func (q *queues) connect(i int, mine, peer Hello, lane int, mtu uint8) error {
 	}
 	route := fmt.Sprintf("%s queue pair %d to GID %s LID %d queue pair %d, MTU %d", d, p.start.Num, gidString(peer.GID),
 		peer.LID, p.remote, 128<<mtu)
-	if r := C.rv_to_rtr(p.c, &path); r != 0 {
+	r := C.rv_to_rtr(p.c, &path)
+	for try := 0; try < rtrRetries && syscall.Errno(r) == syscall.ETIMEDOUT; try++ {
+		r = C.rv_to_rtr(p.c, &path)
+	}
+	if r != 0 {
 		return fmt.Errorf("%s: no path to the peer (RTR): %w%s", route, syscall.Errno(r), routeHint(syscall.Errno(r)))
 	}
 	if r := C.rv_to_rts(p.c, &path); r != 0 {
@@ -157,6 +161,10 @@ func (q *queues) connect(i int, mine, peer Hello, lane int, mtu uint8) error {
 	}
 	return nil
 }
+
+// rtrRetries bounds the repeats of a transition to RTR that times out. On RoCE, Linux resolves the peer's MAC address
+// in it and waits for 1 s, so one lost ARP packet can fail it. NCCL repeats it too (src/misc/ibvwrap.cc).
+const rtrRetries = 4
 
 // grhRequired is IBV_QPF_GRH_REQUIRED: every address must have a global route (ibv_modify_qp(3)).
 const grhRequired = 1

@@ -21,3 +21,15 @@ int fake_fault(int from_gpu, int to_gpu, int remote, uint64_t *n) {
   if (!strcmp(what, "lose") && *n > 4096) *n /= 2;
   return atoi(what);
 }
+
+// On RoCE, the transition to RTR resolves the peer's MAC address. Without an answer it fails with ETIMEDOUT and leaves the
+// queue pair in INIT (Linux, rdma_addr_find_l2_eth_by_grh). The file /etc/fakeverbs.arp, or the one that FAKEVERBS_ARP
+// names, holds how many of the machine's next resolutions time out; an empty file means one.
+int fake_resolve(void) {
+  const char *path = getenv("FAKEVERBS_ARP") ?: "/etc/fakeverbs.arp";
+  char line[16];
+  if (fake_read(path, line, sizeof line) < 0) return 0;
+  FILE *f = atoi(line) > 1 ? fopen(path, "w") : NULL;
+  if (f) fprintf(f, "%d", atoi(line) - 1), fclose(f);
+  return f || !unlink(path) ? ETIMEDOUT : 0;
+}

@@ -199,6 +199,7 @@ int ibv_modify_qp(struct rv_qp *x, struct rv_qp_attr *a, int mask) {
   } else if (mask == RTR) {
     r = fake_port("", x->context->device->name, now->port_num, &w->port); // its addresses may have changed
     if (!r) r = a->ah_attr.port_num == now->port_num ? check_way(&w->port, a) : EINVAL;
+    if (!r && w->port.attr.link_layer == LAYER_ETHERNET && memcmp(&a->ah_attr.grh.dgid, &w->port.gid[a->ah_attr.grh.sgid_index], 16)) r = fake_resolve();
     if (!r) now->ah_attr = a->ah_attr, now->path_mtu = w->mtu = a->path_mtu, now->dest_qp_num = w->dest = a->dest_qp_num, now->rq_psn = w->rq_psn = a->rq_psn & 0xffffff, now->max_dest_rd_atomic = a->max_dest_rd_atomic, now->min_rnr_timer = a->min_rnr_timer, w->row = a->ah_attr.grh.sgid_index;
   } else {
     now->sq_psn = w->sq_psn = a->sq_psn & 0xffffff, now->timeout = a->timeout, now->retry_cnt = a->retry_cnt, now->rnr_retry = a->rnr_retry, now->max_rd_atomic = a->max_rd_atomic, r = 0;
