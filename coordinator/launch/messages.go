@@ -101,6 +101,7 @@ type Event struct {
 	Error       *Fault          `json:"error,omitempty"`
 	Progress    *Progress       `json:"progress,omitempty"`
 	Retransmits []Retransmits   `json:"resent,omitempty"` // in a heartbeat every few seconds
+	Child       int             `json:"child,omitempty"`  // in a heartbeat: the ID of a process that the runner has started
 }
 
 // Kinds of events. The last two come from the node's agent.

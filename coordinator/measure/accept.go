@@ -138,9 +138,7 @@ func (a *acceptRun) runStages(ctx context.Context) error {
 		a.input.Stages = append(a.input.Stages, stage)
 		a.input.Findings, a.lost = append(a.input.Findings, a.lost...), nil
 		if end == nil && ctx.Err() == nil {
-			if why := a.reviewLineup(); why != "" {
-				end = errors.New(why)
-			}
+			end = a.reviewLineup()
 		}
 	}
 	return a.finish(ctx, end)
@@ -177,8 +175,10 @@ func (a *acceptRun) runStage(ctx context.Context, s part, stage *accept.Stage, m
 // end is why stages were skipped, if any were.
 func (a *acceptRun) finish(ctx context.Context, end error) error {
 	var unchecked map[string]accept.Untested
-	if end == nil {
-		if unchecked, end = a.recheck(ctx); end != nil {
+	if end == nil || errors.Is(end, errNamedNodesFailed) || errors.As(end, new(*store.WriteError)) { // a late job may be why nodes failed
+		var err error
+		if unchecked, err = a.recheck(ctx); err != nil && end == nil {
+			end = err
 			a.input.Stages = append(a.input.Stages, accept.Stage{Name: "last answer of each node", Why: EndText(end)})
 		}
 	}

@@ -135,20 +135,22 @@ func (a *acceptRun) discardResults(older []string) error {
 	return err
 }
 
-// reviewLineup is called between the stages. It returns why the remaining ones are pointless, or "".
-func (a *acceptRun) reviewLineup() string {
+var errNamedNodesFailed = errors.New("the nodes of --only have failed")
+
+// reviewLineup is called between the stages. It returns why the remaining ones are pointless, or nil.
+func (a *acceptRun) reviewLineup() error {
 	if a.lineup == nil {
-		return ""
+		return nil
 	}
 	r := accept.Judge(a.input)
 	partnersMatter := slices.ContainsFunc(r.Statuses(), func(s accept.NodeStatus) bool { return s.Status != accept.Failed })
 	switch {
 	case partnersMatter && a.replacePartners(r):
-		return "partners were replaced"
+		return errors.New("partners were replaced")
 	case r.AllExcluded() && a.input.Pairs != nil: // later stages would measure only the partners
-		return "the nodes of --only have failed"
+		return errNamedNodesFailed
 	}
-	return ""
+	return nil
 }
 
 // replacePartners replaces the unfit partners if enough remain, and reports whether it did.

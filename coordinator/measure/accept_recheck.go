@@ -15,6 +15,7 @@ import (
 const recheckName = "checks after the load"
 
 // recheck repeats the checks of what a load can break, also on nodes that a failed launch has removed: it may show why.
+// The workers first wait for their runners, so any process on a GPU is another's.
 // It returns the hosts that remain unchecked. The error is that of an interrupt or a loss of contact.
 func (a *acceptRun) recheck(ctx context.Context) (unchecked map[string]accept.Untested, err error) {
 	open := slices.DeleteFunc(slices.Clone(a.members), func(m cluster.Member) bool { return !a.credits[credit{checksName, m.ID}] })
@@ -65,7 +66,7 @@ func addNewFindings(first, later []record.Finding) []record.Finding {
 		_, known := index[keyOf(f)]
 		passed, hadPassed := index[key{node: f.Node, id: f.ID, subject: f.Subject, verdict: record.Pass}]
 		isProblem := f.Verdict == record.Fail || f.Verdict == record.Warn
-		ownTrace := f.ID == findingid.GPUProcesses || f.ID == findingid.GPUClocks // busbw's runner may still be ending
+		ownTrace := f.ID == findingid.GPUClocks // the driver's utilization lags, so a GPU that has become idle seems busy and slow
 		if known || !isProblem || ownTrace {
 			continue
 		}

@@ -28,7 +28,8 @@ func TestAcceptChecksAgainAfterTheLoad(t *testing.T) {
 			switch host {
 			case "gpu001":
 				return []record.Finding{old, xid(host, "Xid 94 × 1", record.Warn),
-					{ID: findingid.GPUProcesses, Node: host, Verdict: record.Warn}}, nil
+					{ID: findingid.GPUProcesses, Node: host, Verdict: record.Warn, Got: "in use"},
+					{ID: findingid.GPUClocks, Node: host, Verdict: record.Warn}}, nil
 			case "gpu002":
 				return []record.Finding{xid(host, "Xid 48 × 1", record.Fail)}, nil
 			case "gpu003":
@@ -39,13 +40,14 @@ func TestAcceptChecksAgainAfterTheLoad(t *testing.T) {
 		got := mustAccept(t, sim, o)
 		var problems []string
 		for _, f := range got.Findings() {
-			if f.ID == findingid.GPUXid || f.ID == findingid.GPUProcesses {
+			if f.ID == findingid.GPUXid || f.ID == findingid.GPUProcesses || f.ID == findingid.GPUClocks {
 				problems = append(problems, f.Got)
 			}
 		}
 		slices.Sort(problems)
-		if want := []string{"Xid 13 × 1", "after the load: Xid 48 × 1", "after the load: Xid 94 × 1"}; !slices.Equal(problems, want) {
-			t.Errorf("found %q, want %q", problems, want)
+		expected := []string{"Xid 13 × 1", "after the load: Xid 48 × 1", "after the load: Xid 94 × 1", "after the load: in use"}
+		if !slices.Equal(problems, expected) {
+			t.Errorf("found %q, want %q", problems, expected)
 		}
 		notPassed := slices.DeleteFunc(got.Statuses(), func(s accept.NodeStatus) bool { return s.Status == accept.Passed })
 		want := []accept.NodeStatus{{Node: "gpu002", Status: accept.Failed}, {Node: "gpu003", Status: accept.Unverified}}

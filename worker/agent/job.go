@@ -46,9 +46,10 @@ type job struct {
 	log        *launch.Tail // with Spec.Diagnose: more of stderr
 	events     chan launch.Event
 	done       chan struct{} // closed once the runner has exited and its last event is queued
-	endErr     error         // this field and the next two are valid once done is closed
+	endErr     error         // this field and the next three are valid once done is closed
 	ended      time.Time
 	firstError string // the first failure that its ranks reported
+	children   []int  // the processes that it started
 
 	stdinMu    sync.Mutex
 	stdin      io.WriteCloser
@@ -140,6 +141,10 @@ func (j *job) relayEvents(stdout io.Reader) {
 		if garbage = json.Unmarshal(lines.Bytes(), &e); garbage != nil {
 			garbage = fmt.Errorf("its runner wrote an invalid event: %.100q", lines.Bytes())
 			break
+		}
+		if e.Child > 0 && len(j.children) < cluster.MaxRanks {
+			j.children = append(j.children, e.Child)
+			continue
 		}
 		if e.Seq > 0 {
 			j.inCommand.Store(false)

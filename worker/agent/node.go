@@ -145,6 +145,9 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	flushHeader(w)
+	if again {
+		a.awaitRunner(caller)
+	}
 	o := check.Options{Watch: watch, Gbps: gbps, KernelLog: node.KernelLog(), Settings: Settings(), Since: since}
 	o.Ethtool = rdma.InterfaceCounters
 	o.Reread = func() *node.Node { return a.readNode(r.Context()) }
@@ -170,6 +173,27 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 		a.exporter.setCheck(c)
 	}
 	writeJSON(w, c)
+}
+
+// awaitRunner waits until the processes of a coordinator's last job have released the GPUs, so that the checks do not
+// take them for another job. The children of a runner that was killed outlive it for as long as their driver needs.
+func (a *agent) awaitRunner(coordinator cluster.Fingerprint) {
+	a.mu.Lock()
+	j := a.job
+	a.mu.Unlock()
+	if j == nil || j.owner != coordinator {
+		return
+	}
+	deadline := time.Now().Add(launch.ExitTimeout)
+	for time.Now().Before(deadline) && (!j.finished() || slices.ContainsFunc(j.children, isRunning)) {
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+// isRunning reports whether a process has a thread that has not exited. In a container, nobody may reap an orphan.
+func isRunning(pid int) bool {
+	threads, _ := os.ReadDir("/proc/" + strconv.Itoa(pid) + "/task")
+	return len(threads) > 1 || len(threads) == 1 && processState(pid) != 'Z'
 }
 
 // CUDAVerb is the argument of the runner subcommand that makes it call PrintCUDA.

@@ -2,13 +2,16 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"busbw/coordinator/launch"
 	"busbw/reports/record"
 )
 
@@ -74,5 +77,24 @@ func TestCheckNodes(t *testing.T) {
 		return f.ID == "node-answer" && f.Verdict == record.Fail && f.Node == "local1"
 	}) {
 		t.Errorf("a node that does not answer is not named: %v", err)
+	}
+}
+
+// The last checks wait for a child that outlives its runner, but not for one that nobody has reaped.
+func TestAwaitRunner(t *testing.T) {
+	const life = 300 * time.Millisecond
+	child, began := exec.Command("sleep", fmt.Sprint(life.Seconds())), time.Now()
+	if err := child.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = child.Wait() }()
+	runner := fmt.Sprintf(`echo '{"kind":"heartbeat","child":%d}'`, child.Process.Pid)
+	j, err := startJob("j", Options{Runner: []string{"/bin/sh", "-c", runner}}, launch.Spec{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	(&agent{job: j}).awaitRunner(j.owner)
+	if took := time.Since(began); took < life || took >= launch.ExitTimeout {
+		t.Errorf("waited for %s", took)
 	}
 }

@@ -114,6 +114,7 @@ func (r *runner) startChild(k *rank, spawner *launch.Spawner, env []string, log 
 	if err := spawner.Start(c.cmd); err != nil {
 		return nil, err
 	}
+	r.send(launch.Event{Node: r.spec.Node, Kind: launch.EventHeartbeat, Child: c.cmd.Process.Pid})
 	go r.follow(c, events)
 	return c, nil
 }
