@@ -31,7 +31,16 @@ type Completion struct {
 	GPU            bool   // the queue pair carries GPU memory
 }
 
-const statusFlushed = 5
+const (
+	statusFlushed       = 5
+	statusRetryExceeded = 12
+)
+
+// IsUnanswered reports whether an error says that the peer did not answer, which either end or the fabric can cause.
+func IsUnanswered(err error) bool {
+	c, ok := errors.AsType[*Completion](err)
+	return ok && c.Status == statusRetryExceeded || errors.Is(err, ErrDead)
+}
 
 func (c *Completion) Error() string {
 	name, means := completion.Describe(c.Status)

@@ -80,8 +80,12 @@ func storedPairRecords(records []record.Result) pairRecords {
 		case !r.IsIncident():
 		case r.Incident.Kind == record.NodesDropped:
 			for _, node := range r.Incident.Nodes {
+				got := "the tests went on without it"
+				if r.Incident.Verdict != record.Fail {
+					got = "a launch failed, and was repeated"
+				}
 				p.lost = append(p.lost, record.Finding{ID: findingid.Launch, Verdict: r.Incident.Verdict, Node: node, Subject: "worker",
-					Got: "the tests went on without it", Evidence: []record.Evidence{{From: "launch", Value: r.Error}},
+					Got: got, Evidence: []record.Evidence{{From: "launch", Value: r.Error}},
 					Remedy: r.Incident.Remedy})
 			}
 		case r.Incident.Kind == record.EndedEarly:
@@ -104,7 +108,7 @@ func (f *pairFlags) explain(j judgedTable, own pairRecords) explained {
 
 	warning := slices.IndexFunc(e.Findings, func(x record.Finding) bool { return x.Verdict == record.Warn })
 	e.end.Found = j.report.Found() || warning >= 0
-	if warning >= 0 && e.end.Verdict != record.Fail && !j.report.Found() {
+	if warning >= 0 && e.end.Verdict != record.Fail && !j.report.Found() && !slices.ContainsFunc(e.lost, accept.BrokeOff) {
 		x := &e.Findings[warning]
 		e.end.Verdict, e.end.Nodes = record.Warn, "WARN: "+textfmt.Words(x.Node, x.Subject)+": "+x.Got
 	}
@@ -165,6 +169,8 @@ func pairsText(out io.Writer, all []explained) error {
 			what := "could not be measured"
 			if l.Want == pairs.CorrectData {
 				what = "failed validation"
+			} else if l.ID == findingid.Launch && l.Verdict != record.Fail {
+				what = "was in a launch that failed"
 			}
 			why := l.Got
 			if len(l.Evidence) > 0 {

@@ -82,7 +82,14 @@ func ConcludePairs(in Input) conclusion.Conclusion {
 	c := in.baseConclusion(r.Verdict())
 	good, all := slices.Clone(r.Good), slices.Clone(in.Table.Nodes)
 	var failed []NodeReport // for other reasons than pair bandwidth
+	var broken []record.Finding
 	for _, f := range in.Findings {
+		if BrokeOff(f) {
+			good, broken = slices.DeleteFunc(good, func(n string) bool { return n == f.Node }), append(broken, f)
+			if all = textfmt.AppendUnique(all, f.Node); c.Verdict != record.Fail {
+				c.Verdict = record.Unknown
+			}
+		}
 		if f.Verdict == record.Fail {
 			c.Verdict = record.Fail
 			if isFailedRun(f) {
@@ -113,6 +120,8 @@ func ConcludePairs(in Input) conclusion.Conclusion {
 		c.Behind, c.Next = summarizeCauses(causes), in.nextStep(causes, retest)
 	} else if f := in.fabricFault(); f != nil && f.Verdict == c.Verdict {
 		c.Behind, c.Next = oneLine(f.Subject+": "+gotAndWant(*f)), thenRetest(f.Remedy, retest.of(nil))
+	} else if c.Verdict == record.Unknown && len(broken) > 0 {
+		c.Behind, c.Next = explainBreak(&broken[0], retest.of(nil))
 	} else if c.Verdict == record.Unknown {
 		c.Behind = "inconclusive: " + in.withUnconfirmedNode(cmp.Or(r.Doubt, "these measurements neither flag nor clear any part"))
 		c.Next = in.followUpCommand("pairs")

@@ -184,6 +184,8 @@ func (in *Input) addWhatIsOpen(r *Report) {
 		f := r.firstWithRemedy(findingid.NCCL)
 		c.Note = cmp.Or(c.Note, c.Behind)
 		c.Behind, c.Next = oneLine(fmt.Sprintf("warning: no %s: %s", f.Subject, f.Got)), oneLine(f.Remedy)
+	case r.Verdict == record.Unknown && !r.hasSkippedStage() && r.firstWithRemedy(findingid.Launch) != nil:
+		c.Behind, c.Next = explainBreak(r.firstWithRemedy(findingid.Launch), in.newRetester(r.Nodes, r.Set).ofAll(nil))
 	case c.Next != "":
 	case r.Verdict == record.Unknown:
 		retest := in.newRetester(r.Nodes, r.Set).ofAll(nil)
@@ -196,6 +198,11 @@ func (in *Input) addWhatIsOpen(r *Report) {
 			}
 		}
 	}
+}
+
+// explainBreak returns the findings and the next step of a conclusion, for a test that broke off.
+func explainBreak(f *record.Finding, retest string) (findings, next string) {
+	return oneLine(fmt.Sprintf("inconclusive: %s: %s: %s", f.Node, f.Subject, f.Got)), thenRetest(f.Remedy, retest)
 }
 
 // firstWithRemedy returns a node's unknown finding that has the id and a remedy, or nil.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
@@ -66,6 +67,9 @@ func (in *Input) covered(r *Report) (out []string) {
 		out = append(out, r.Coverage.String())
 	default:
 		out = append(out, "all limits that apply")
+	}
+	if in.SoakLoad > 0 {
+		out = append(out, fmt.Sprintf("a soak of %s under load", in.SoakLoad.Truncate(time.Second)))
 	}
 	var done []string
 	for _, s := range r.Stages {

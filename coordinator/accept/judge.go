@@ -48,6 +48,7 @@ type Input struct {
 
 	Untested   map[string]Untested // by node, if a stage was completed without it
 	HostMemory bool                // tests in GPU memory were waived
+	SoakLoad   time.Duration       // the time under load that each node of the soak has had; 0: none
 }
 
 // Stage is a part of the acceptance and its outcome.
@@ -61,20 +62,21 @@ type Stage struct {
 
 // Report is the verdict on a set of nodes.
 type Report struct {
-	Verdict    record.Verdict        `json:"verdict"`
-	Conclusion conclusion.Conclusion `json:"conclusion"`
-	Profile    string                `json:"profile,omitempty"`
-	Run        string                `json:"run,omitempty"` // id of the results
-	Time       time.Time             `json:"time,omitzero"` // of the first result
-	Nodes      []NodeReport          `json:"nodes"`
-	Partners   []NodeReport          `json:"partners,omitempty"` // with --only: the other nodes that took part
-	Set        []record.Finding      `json:"set,omitempty"`      // findings that concern no single node
-	Causes     []Cause               `json:"causes,omitempty"`
-	Diagnoses  []Diagnosis           `json:"diagnoses,omitempty"`
-	Stages     []Stage               `json:"stages"`
-	Gaps       []string              `json:"not_established,omitempty"` // what was not verified
-	SetupFault string                `json:"setup_fault,omitempty"`     // see Input
-	Coverage   *Coverage             `json:"coverage,omitempty"`
+	Verdict     record.Verdict        `json:"verdict"`
+	Conclusion  conclusion.Conclusion `json:"conclusion"`
+	Profile     string                `json:"profile,omitempty"`
+	Run         string                `json:"run,omitempty"` // id of the results
+	Time        time.Time             `json:"time,omitzero"` // of the first result
+	Nodes       []NodeReport          `json:"nodes"`
+	Partners    []NodeReport          `json:"partners,omitempty"` // with --only: the other nodes that took part
+	Set         []record.Finding      `json:"set,omitempty"`      // findings that concern no single node
+	Causes      []Cause               `json:"causes,omitempty"`
+	Diagnoses   []Diagnosis           `json:"diagnoses,omitempty"`
+	Stages      []Stage               `json:"stages"`
+	Gaps        []string              `json:"not_established,omitempty"` // what was not verified
+	SetupFault  string                `json:"setup_fault,omitempty"`     // see Input
+	Coverage    *Coverage             `json:"coverage,omitempty"`
+	SoakSeconds float64               `json:"soak_seconds,omitempty"` // see Input.SoakLoad
 	record.Details
 
 	otherDiagnoses []Diagnosis     // diagnoses that belong to no culprit of the pair tests
@@ -102,6 +104,7 @@ func Judge(in Input) (r *Report) {
 		r = in.fallbackReport(err)
 	}
 	in.addWhatIsOpen(r)
+	r.SoakSeconds = in.SoakLoad.Seconds()
 	if len(in.Results) > 0 {
 		r.Run, r.Time = in.Results[0].Run, in.Results[0].Time
 	}
@@ -199,8 +202,8 @@ func (in *Input) fabricFindings() []record.Finding {
 	return in.Pairs.Fabric
 }
 
-// nodeVerdict returns the verdict of a node's findings. Any failure fails it. It is unknown if nothing passed or its pair
-// tests were inconclusive. Other unknown findings do not outweigh what passed.
+// nodeVerdict returns the verdict of a node's findings. Any failure fails it. It is unknown if nothing passed, its pair
+// tests were inconclusive, or a test broke off. Other unknown findings do not outweigh what passed.
 func nodeVerdict(fs []record.Finding) record.Verdict {
 	has := map[record.Verdict]bool{}
 	for _, f := range fs {
@@ -209,13 +212,16 @@ func nodeVerdict(fs []record.Finding) record.Verdict {
 	switch {
 	case has[record.Fail]:
 		return record.Fail
-	case !has[record.Pass], pairsInconclusive(fs):
+	case !has[record.Pass], pairsInconclusive(fs), slices.ContainsFunc(fs, BrokeOff):
 		return record.Unknown
 	case has[record.Warn]:
 		return record.Warn
 	}
 	return record.Pass
 }
+
+// BrokeOff reports whether a finding is about a test that broke off, through the fault of no known node.
+func BrokeOff(f record.Finding) bool { return f.ID == findingid.Launch && f.Verdict == record.Unknown }
 
 // Findings returns the findings of all nodes and of the set.
 func (r *Report) Findings() []record.Finding {

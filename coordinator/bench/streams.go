@@ -215,6 +215,9 @@ func (t *PairTester) runStreams(ctx context.Context, c Case, pairs []record.Pair
 	if err != nil {
 		return err
 	}
+	if err := t.brokenLinks(c, checks); err != nil {
+		return err
+	}
 	var wrong int64
 	for _, p := range pairs {
 		local := t.local(p.Rail)
@@ -240,6 +243,27 @@ func (t *PairTester) runStreams(ctx context.Context, c Case, pairs []record.Pair
 		res.Wrong = &wrong
 	}
 	return nil
+}
+
+// brokenLinks returns the failure of the launch if streams in GPU memory got no answer, and their peers had no error of
+// their own. Then the link broke, and the end that noticed may well be able to use GPU memory.
+func (t *PairTester) brokenLinks(c Case, checks []launch.StreamReply) error {
+	var faults []launch.Fault
+	for i, p := range c.pairs {
+		nodes := []int{p.A, p.B}
+		for end, node := range nodes {
+			own, peer := checks[node].Ends[t.local(p.Rail)], checks[nodes[1-end]].Ends[t.local(p.Rail)]
+			if own.Unanswered && (peer.Unanswered || peer.Error == "") {
+				faults = append(faults, launch.Fault{
+					Node: node, Rank: c.groups[i][end], Peer: c.groups[i][1-end], Link: record.LinkVerbs, Text: own.Error,
+				})
+			}
+		}
+	}
+	if len(faults) == 0 {
+		return nil
+	}
+	return &launch.Failure{Fault: faults[0], Witnesses: faults[1:], Nodes: t.bench.Nodes, Suspect: -1}
 }
 
 // addPair adds what a client measured to a result. As in a collective, the result's samples are the slowest pair's.

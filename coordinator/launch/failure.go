@@ -25,6 +25,9 @@ type Failure struct {
 	Suspect   int       // the node that most faults point at, if all are consequences; otherwise -1
 	Witnesses []Fault   // faults of other nodes
 	Gone      []int     // lost nodes
+	TimedOut  bool      // no node reported an error, so Node is only the one that seems to hold up the others
+
+	timedOutIn string // the command; the text names it already
 }
 
 // A StartError is the error of a launch that did not start on some nodes. It wraps the error of the first.
@@ -71,34 +74,6 @@ func LostContact(err error) bool {
 	}
 	_, atStart := errors.AsType[*StartError](err)
 	return atStart && IsTransient(err)
-}
-
-// Suspects returns the nodes that an error of a launch is evidence against, if all workers still answer. There are none
-// if the coordinator was silent, or lost contact with several nodes at once. They are all nodes if each has failed by itself.
-func Suspects(err error) (nodes []int) {
-	if e, ok := errors.AsType[*StartError](err); ok && !IsTransient(err) {
-		return e.Nodes
-	}
-	f, ok := errors.AsType[*Failure](err)
-	if !ok || f.WasOrphaned() {
-		return nil
-	}
-	if f.Unreachable && (len(f.Nodes) == 1 || slices.ContainsFunc(f.Witnesses, func(w Fault) bool { return w.Unreachable })) {
-		return nil
-	}
-	for _, x := range append([]Fault{f.Fault}, f.Witnesses...) {
-		if !x.Consequence && x.Peer < 0 {
-			nodes = append(nodes, x.Node)
-		}
-	}
-	slices.Sort(nodes)
-	if nodes = slices.Compact(nodes); len(nodes) == len(f.Nodes) {
-		return nodes
-	}
-	if node, known := FailedNode(f); known {
-		return []int{node}
-	}
-	return nil
 }
 
 // WasOrphaned reports whether a worker ended the launch because the coordinator was silent.
@@ -309,7 +284,7 @@ func (j *Job) timeoutFailure() *Failure {
 			f.Node, f.Rank, slow = at, -1, at
 		}
 	}
-	out := &Failure{Fault: f, Nodes: j.nodes, Suspect: -1}
+	out := &Failure{Fault: f, Nodes: j.nodes, Suspect: -1, TimedOut: true, timedOutIn: j.kind}
 	if j.kind == KindBatch {
 		out.Last = j.progress[slow]
 	}

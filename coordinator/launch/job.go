@@ -26,6 +26,7 @@ type Job struct {
 	nodes       []Node
 	timeouts    Timeouts
 	last        time.Duration // time of the latest call
+	awake       time.Duration // the part of it in which this process ran
 	lastHeard   []time.Duration
 	gaps        []time.Duration // per node: decaying maximum of the time between events
 	progress    []*Progress
@@ -126,6 +127,9 @@ func (j *Job) Step(at time.Duration, e Event) []Command {
 	return append(out, j.decideIfDue(at)...)
 }
 
+// maxTickGap is the longest time between two calls that is no suspension. A Session calls ten times a second.
+const maxTickGap = time.Second
+
 // Tick advances the time.
 func (j *Job) Tick(at time.Duration) []Command {
 	if gap := at - j.last; gap > j.timeouts.Silence/2 {
@@ -134,6 +138,8 @@ func (j *Job) Tick(at time.Duration) []Command {
 			j.lastHeard[i] += gap
 		}
 		j.deadline += gap
+	} else if gap <= maxTickGap {
+		j.awake += gap
 	}
 	j.last = at
 	if j.verdict != nil {

@@ -176,3 +176,14 @@ func TestFailureIsOneLine(t *testing.T) {
 		t.Errorf("%d bytes: %.100q", len(got), got)
 	}
 }
+
+func TestSuspensionIsNotAwake(t *testing.T) {
+	j, at := NewJob([]Node{{Ranks: 1}}, DefaultTimeouts), time.Duration(0)
+	for _, gap := range []time.Duration{100 * time.Millisecond, maxTickGap + 1, time.Minute, maxTickGap} {
+		at += gap
+		j.Step(at, Event{Kind: EventAlive})
+	}
+	if want := 1100 * time.Millisecond; j.awake != want {
+		t.Errorf("awake for %s, expected %s", j.awake, want)
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -30,6 +31,7 @@ type Session struct {
 	relayedBy []int  // per node: the node that relayed the spec to it, or -1
 	started   []bool // per node: it may be running the job
 	began     time.Time
+	awake     atomic.Int64 // that of the Job, in ns
 	note      func(string) // optional; shows a warning to the user
 	stacks    io.Writer    // optional; receives the stack of a crash that ends a command
 
@@ -92,6 +94,7 @@ func (s *Session) loop() {
 		case <-tick.C:
 			out = job.Tick(time.Since(s.began))
 		}
+		s.awake.Store(int64(job.awake))
 		for _, c := range out {
 			var sh *sharedBody
 			if c.Kind != kindAbort {
@@ -112,6 +115,9 @@ func (s *Session) loop() {
 		}
 	}
 }
+
+// Awake implements Running.
+func (s *Session) Awake() time.Duration { return time.Duration(s.awake.Load()) }
 
 var errClosed = errors.New("the launch was closed")
 

@@ -88,4 +88,6 @@ type StreamOutcome struct {
 	Warmup  int       `json:"warmup,omitempty"` // untimed messages
 	Wrong   int64     `json:"wrong,omitempty"`  // wrong bytes in the last message received
 	Error   string    `json:"error,omitempty"`  // why its stream in GPU memory failed
+	// Unanswered is true if Error only says that the peer did not answer.
+	Unanswered bool `json:"unanswered,omitempty"`
 }

@@ -149,7 +149,9 @@ func (a *acceptRun) measurePath(ctx context.Context, members []cluster.Member, p
 	var done []accept.Collective // the same blocks are not measured again without the bad nodes
 	for again := true; again && len(members) >= 2; {
 		var culprits []string
+		doneBefore, foundBefore := len(done), len(a.input.Findings)
 		left, err := a.launchBlocks(ctx, members, path, 2, func(ctx context.Context, b *blockRun) (err error) {
+			done, a.input.Findings = done[:doneBefore], a.input.Findings[:foundBefore] // only the last launch counts
 			tests := slices.DeleteFunc(a.limitTests(a.membersOf(members, b.bench.Nodes), path), func(c accept.Collective) bool {
 				return c.Nodes == 1 || slices.ContainsFunc(done, func(d accept.Collective) bool { return sameTest(c, d) })
 			})

@@ -20,8 +20,8 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// soakStage alternates collectives and pair tests for the duration of --soak, with the GPUs under load. A fault
-// that appears only when the hardware is hot shows as a slowdown or ends the launch.
+// soakStage alternates collectives and pair tests, with the GPUs under load, until each node has had the time of --soak.
+// A fault that appears only when the hardware is hot shows as a slowdown or ends the launch.
 func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]cluster.Member, error) {
 	good := a.notFailed(members)
 	req, path := new(*a.req), nativeInHost
@@ -35,6 +35,7 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 		good, path = a.able(good, onNCCL), onNCCL
 	case len(withGPUs) > 0:
 		good, path = withGPUs, nativeInGPU // one node without would put all buffers into host memory
+		req.Rotate = false                 // as for the collectives
 	}
 	good = a.withUsualRanks(good)
 	if len(good) == 0 {
@@ -44,7 +45,7 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 	if err != nil {
 		return nil, err
 	}
-	w, burn := newDriftMonitor(a.Errs), newSoakBurn()
+	w, burn, load := newDriftMonitor(a.Errs), newSoakBurn(), soakLoad{}
 	left, err := a.launchDroppingFailed(ctx, good, min(2, len(good)), req, func(ctx context.Context, s *bench.Bench) error {
 		if err := burn.check(ctx, s); err != nil {
 			return err
@@ -57,24 +58,47 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 			taking = a.membersOf(good, s.Nodes)
 		}
 		order := pairs.Rounds(len(s.Nodes), 0)
-		for time.Since(burn.began) < a.opts.Soak {
-			if err := a.soakRound(ctx, s, req, w, taking, order, file); err != nil {
+		b := &blockRun{acceptRun: a, bench: s, path: path, req: req}
+		for done := false; !done; done = load.least(taking) >= a.opts.Soak {
+			began := a.latest.Awake()
+			if err := b.soakRound(ctx, w, taking, order, file); err != nil {
 				return err
 			}
 			w.reportChanges()
 			if err := burn.check(ctx, s); err != nil {
 				return err
 			}
+			load.add(taking, a.latest.Awake()-began)
 		}
 		return nil
 	})
+	a.input.SoakLoad = load.least(left)
 	if err == nil {
 		a.credit(soakName, left)
 	}
 	r := w.log.Judge()
-	a.input.Findings = append(a.input.Findings, soakFindings(r)...)
+	a.input.Findings = append(a.input.Findings, soakFindings(r, a.input.SoakLoad)...)
 	a.input.Findings = append(a.input.Findings, burn.findings(a.input.Topologies)...)
 	return nil, cmp.Or(a.pathError(path, err), file.Close())
+}
+
+// soakLoad holds each member's time under load, by its ID. Only whole rounds count, without suspensions of this process.
+type soakLoad map[string]time.Duration
+
+func (l soakLoad) add(members []cluster.Member, round time.Duration) {
+	for _, m := range members {
+		l[m.ID] += round
+	}
+}
+
+// least returns the time that all of the members have had.
+func (l soakLoad) least(members []cluster.Member) (least time.Duration) {
+	for i, m := range members {
+		if i == 0 || l[m.ID] < least {
+			least = l[m.ID]
+		}
+	}
+	return least
 }
 
 // membersOf returns the members that are among a launch's nodes.
@@ -85,11 +109,8 @@ func (a *acceptRun) membersOf(members []cluster.Member, nodes []launch.Node) []c
 }
 
 // soakRound measures an all_reduce within each node, one over all nodes, and one round of disjoint pairs.
-func (a *acceptRun) soakRound(
-	ctx context.Context, s *bench.Bench, req *bench.Request, w *driftMonitor,
-	members []cluster.Member, order [][][2]int, file *store.Writer,
-) error {
-	n := w.log.Rounds()
+func (b *blockRun) soakRound(ctx context.Context, w *driftMonitor, members []cluster.Member, order [][][2]int, file *store.Writer) error {
+	s, req, n := b.bench, b.req, w.log.Rounds()
 	w.log.Begin(time.Now())
 	var all []record.Result
 	keep := func(r record.Result) error {
@@ -102,7 +123,7 @@ func (a *acceptRun) soakRound(
 		blocks = blocks[1:] // a single rank has no intra-node traffic
 	}
 	for _, k := range slices.Compact(blocks) {
-		c, err := req.BlockCase(s.Nodes, k, collectives.AllReduce, a.opts.Bytes)
+		c, err := req.BlockCase(s.Nodes, k, collectives.AllReduce, b.defaultBytes(k))
 		if err != nil {
 			return err
 		}
@@ -114,13 +135,13 @@ func (a *acceptRun) soakRound(
 			return err
 		}
 	}
-	if len(s.Nodes) > 1 && a.opts.Engine != record.NCCLEngine { // on NCCL, each round would create communicators
-		if err := measurePairs(ctx, s, req, order[n%len(order)], a.opts.Bytes, keep); err != nil {
+	if len(s.Nodes) > 1 && b.opts.Engine != record.NCCLEngine { // on NCCL, each round would create communicators
+		if err := measurePairs(ctx, s, req, order[n%len(order)], b.opts.Bytes, keep); err != nil {
 			return err
 		}
 	}
 	if len(all) > 0 {
-		all[len(all)-1].Readings = w.collectReadings(ctx, a.Cluster, members, s.Nodes)
+		all[len(all)-1].Readings = w.collectReadings(ctx, b.Cluster, members, s.Nodes)
 	}
 	for _, r := range all {
 		w.log.Add(caseKey(r), r)
@@ -133,8 +154,8 @@ func (a *acceptRun) soakRound(
 
 // soakFindings converts the drift report of a soak test to findings. If the workers share a machine, a slowdown is
 // only a warning, because other load may have caused it.
-func soakFindings(r *drift.Report) (out []record.Finding) {
-	over := r.To.Sub(r.From).Round(time.Second)
+func soakFindings(r *drift.Report, load time.Duration) (out []record.Finding) {
+	over := load.Round(time.Second)
 	for _, f := range r.Findings {
 		x := record.Finding{ID: findingid.Soak, Verdict: record.Fail, Node: f.Node,
 			Subject: "performance under load", Got: f.String(), Want: "no slowdown",

@@ -177,8 +177,17 @@ func (a *acceptRun) deviceStage(ctx context.Context, members []cluster.Member) (
 	}
 	a.warnOfCoverage(members)
 	d := deviceRun{bytes: int(a.opts.Bytes), time: a.opts.Time, profile: a.opts.Profile}
-	left, err := a.launchDroppingFailed(ctx, members, 1, a.req,
-		func(ctx context.Context, s *bench.Bench) error { return d.measure(ctx, s, a.record) })
+	var results []record.Result
+	left, err := a.launchDroppingFailed(ctx, members, 1, a.req, func(ctx context.Context, s *bench.Bench) error {
+		results = nil
+		return d.measure(ctx, s, func(r record.Result) error {
+			results = append(results, r)
+			return nil
+		})
+	})
+	for i := 0; i < len(results) && err == nil; i++ {
+		err = a.record(results[i])
+	}
 	a.input.NoDevices = d.untested
 	if err == nil {
 		a.credit(accept.DeviceStage, left)

@@ -37,16 +37,19 @@ func TestHistoriesOfAccept(t *testing.T) {
 		formatsAgree,
 		retestShowsTheRepair,
 		namesRootCauses,
+		findsTheFaulty,
+		judgesWhatHappensOnce,
 		keepsStoredFiles,
 	}
 	forEachHistory(t, acceptLength, func(t *testing.T, h simcluster.History) {
+		h = h.WithBreaks(acceptLength(h))
 		s := playAccept(t, h)
 		for _, rule := range rules {
 			rule(t, s)
 		}
 		if t.Failed() {
 			s.got.WriteTable(&s.progress)
-			t.Logf("%s\n%s", s.flags(), &s.progress)
+			t.Logf("%s\n%s\nwith its breaks, %s", s.flags(), &s.progress, h)
 		}
 	})
 }
@@ -113,13 +116,15 @@ func (s *story) isFaulty(node int) bool {
 // isAffected reports whether something happened to a node that did not happen to all.
 func (s *story) isAffected(node int) bool {
 	cut := slices.DeleteFunc(s.On(node, simcluster.Partition), func(e simcluster.Event) bool { return len(e.Nodes) == s.Nodes })
-	return s.isFaulty(node) || happened(append(cut, s.On(node, simcluster.Crash, simcluster.Death, simcluster.Restart)...), s.ended)
+	others := s.On(node, simcluster.Crash, simcluster.Death, simcluster.Restart, simcluster.LinkFault, simcluster.Hang,
+		simcluster.WrongData, simcluster.LateJob)
+	return s.isFaulty(node) || happened(append(cut, others...), s.ended) || s.glitches(node) > 1
 }
 
-// unaffected returns the nodes to which nothing happened.
+// unaffected returns the nodes to which nothing happened, and that were in no transfer that broke for a while.
 func (s *story) unaffected() (nodes []int) {
 	for node := range s.Nodes {
-		if !s.isAffected(node) {
+		if !s.isAffected(node) && !s.isInDoubt(node) {
 			nodes = append(nodes, node)
 		}
 	}
@@ -131,7 +136,8 @@ func (s *story) canFinish() bool {
 	cutOff := slices.DeleteFunc(s.Of(simcluster.Partition), func(e simcluster.Event) bool {
 		return len(e.Nodes) < s.Nodes || e.For != simcluster.Forever
 	})
-	return !happened(append(cutOff, s.Of(simcluster.Interrupt, simcluster.FullDisk, simcluster.OwnError)...), s.ended+1)
+	ends := append(cutOff, s.Of(simcluster.Interrupt, simcluster.FullDisk, simcluster.OwnError)...)
+	return !happened(ends, s.ended+1) && !s.sim.Corrupted
 }
 
 // enough returns how many healthy nodes suffice for a verdict: with a limit three, and five to compare.
@@ -310,8 +316,13 @@ func passesOnlyIfTested(t *testing.T, s *acceptStory) {
 			t.Errorf("rule 1: %s passes, and is gone", host)
 		case happened(s.Of(simcluster.Interrupt), s.ended):
 			t.Errorf("rule 1: %s passes after an interrupt", host)
-		case happened(s.On(node, simcluster.FailedCheck, simcluster.Crash, simcluster.SlowPort), fromTheStart), s.allMissTheLimit():
+		case happened(s.On(node, simcluster.FailedCheck, simcluster.Crash, simcluster.SlowPort), fromTheStart), s.allMissTheLimit(),
+			s.breaksForGood(node), s.sim.Corrupted:
 			t.Errorf("rule 1: %s passes with a fault", host)
+		case happened(s.On(node, simcluster.FailedCheck), s.lastCommand):
+			t.Errorf("rule 1: %s passes with a fault that the last checks show", host)
+		case s.sim.Load[node] < s.leastLoad():
+			t.Errorf("rule 1: %s passes after %s under load", host, s.sim.Load[node])
 		}
 	}
 	for test := range s.ran {
@@ -325,7 +336,7 @@ func passesOnlyIfTested(t *testing.T, s *acceptStory) {
 func blamesOnlyOnEvidence(t *testing.T, s *acceptStory) {
 	for node := range s.Nodes {
 		host := simcluster.Host(node)
-		if s.isListed(t, "node_status.txt", "failed "+host) && !s.isFaulty(node) {
+		if s.isListed(t, "node_status.txt", "failed "+host) && !s.isFaulty(node) && !s.hidesItsJob(node) {
 			t.Errorf("rule 2: %s is drained without a fault", host)
 		}
 		if slices.Contains(s.got.Quarantined(), host) && !s.isAffected(node) && !s.mayAllMissTheLimit() {

@@ -64,7 +64,7 @@ func namesRootCauses(t *testing.T, s *acceptStory) {
 			continue
 		}
 		events := s.On(node, simcluster.FailedCheck, simcluster.SlowPort, simcluster.SlowNCCL, simcluster.Crash, simcluster.Death,
-			simcluster.Restart, simcluster.Partition)
+			simcluster.Restart, simcluster.Partition, simcluster.LinkFault, simcluster.Hang, simcluster.WrongData, simcluster.LateJob)
 		if len(events) > 0 && len(own) > len(events) {
 			t.Errorf("rule 5: %s has %d faults, but the causes %v", host, len(events), own)
 		}
@@ -79,6 +79,9 @@ func namesRootCauses(t *testing.T, s *acceptStory) {
 
 // mayBeIn reports whether an event is a fault of a part.
 func (s *acceptStory) mayBeIn(e simcluster.Event, part string) bool {
+	if e.Kind == simcluster.LateJob {
+		return part == simcluster.GPU(0).Name
+	}
 	if e.Kind == simcluster.FailedCheck {
 		return part == simcluster.NIC(0).Name
 	}
@@ -87,7 +90,8 @@ func (s *acceptStory) mayBeIn(e simcluster.Event, part string) bool {
 
 // expectFaultsNamed checks that the faults with which a node was delivered are among its causes, if they could be measured.
 func (s *acceptStory) expectFaultsNamed(t *testing.T, node int, causes []blamedPart) {
-	lost := s.On(node, simcluster.Crash, simcluster.Death, simcluster.Restart, simcluster.Partition)
+	lost := s.On(node, simcluster.Crash, simcluster.Death, simcluster.Restart, simcluster.Partition, simcluster.LinkFault, simcluster.Hang,
+		simcluster.LateJob)
 	if !s.canFinish() || len(lost) > 0 || len(s.unaffected()) < s.enough() || slices.Contains(s.NoCUDA, node) {
 		return
 	}

@@ -23,12 +23,13 @@ func TestHistoriesOfPairs(t *testing.T) {
 		pairsKeepTheirFile,
 	}
 	forEachHistory(t, pairsLength, func(t *testing.T, h simcluster.History) {
+		h = h.WithBreaks(pairsLength(h))
 		s := playPairs(t, h)
 		for _, rule := range rules {
 			rule(t, s)
 		}
 		if t.Failed() {
-			t.Logf("--min %g; returned %v after %s\n%s%+v", s.opts.MinGBps, s.err, s.ended, &s.progress, s.end)
+			t.Logf("--min %g; returned %v after %s\n%s%+v\nwith its breaks, %s", s.opts.MinGBps, s.err, s.ended, &s.progress, s.end, h)
 		}
 	})
 }
@@ -79,7 +80,10 @@ func pairsPassOnlyIfTested(t *testing.T, s *pairStory) {
 	}
 	for node := range s.Nodes {
 		host := simcluster.Host(node)
-		faulty := happened(s.On(node, simcluster.Crash, simcluster.SlowPort), fromTheStart) || s.allMissTheLimit()
+		faulty := happened(s.On(node, simcluster.Crash, simcluster.SlowPort), fromTheStart) || s.allMissTheLimit() || s.breaksForGood(node)
+		if s.mustStayInDoubt(node) && s.end.Verdict == record.Pass {
+			t.Errorf("rule 1: all nodes pass, though a transfer of %s broke", host)
+		}
 		if (s.isGone(node) || faulty) && (s.verdicts[host] == record.Pass || s.end.Verdict == record.Pass) {
 			t.Errorf("rule 1: %s is gone or faulty; its verdict is %q, and that of all is %s", host, s.verdicts[host], s.end.Verdict)
 		}

@@ -17,8 +17,9 @@ import (
 func (s *story) unrepaired() simcluster.History {
 	h := s.History
 	h.Events = nil
-	for _, e := range s.Of(simcluster.FailedCheck, simcluster.Crash, simcluster.SlowPort, simcluster.SlowNCCL, simcluster.Death) {
-		if e.At < s.ended {
+	for _, e := range s.Of(simcluster.FailedCheck, simcluster.Crash, simcluster.SlowPort, simcluster.SlowNCCL, simcluster.Death,
+		simcluster.LinkFault, simcluster.Hang, simcluster.WrongData) {
+		if e.At < s.ended && e.For == simcluster.Forever {
 			e.At = 0
 			h.Events = append(h.Events, e)
 		}
@@ -55,7 +56,7 @@ func (s *story) hasLastingFailure(failed, only []string) bool {
 	for node := range s.Nodes {
 		host := simcluster.Host(node)
 		named := slices.Contains(failed, host) && (only == nil || slices.Contains(only, host))
-		passing := happened(s.On(node, simcluster.Partition, simcluster.Restart), s.ended)
+		passing := happened(s.On(node, simcluster.Partition, simcluster.Restart), s.ended) || s.isInDoubt(node)
 		if named && !passing && slices.ContainsFunc(h.Events, func(e simcluster.Event) bool { return slices.Contains(e.Nodes, node) }) {
 			return true
 		}
@@ -65,7 +66,7 @@ func (s *story) hasLastingFailure(failed, only []string) bool {
 
 // canPass reports whether h has enough healthy nodes for a verdict.
 func (s *story) canPass(h simcluster.History) bool {
-	return len((&story{History: h, ended: time.Hour}).unaffected())-len(h.NoCUDA) >= s.enough()
+	return len((&story{History: h, sim: &simcluster.Cluster{}, ended: time.Hour}).unaffected())-len(h.NoCUDA) >= s.enough()
 }
 
 // later returns the cluster of h a minute on, when gossip has dropped the dead workers.

@@ -22,8 +22,9 @@ type launcher struct {
 	nextLaunch int               // number of the next launch
 	known      bench.Calibration // measured by the last launch
 	knownFor   []cluster.Member  // the members that known applies to
+	latest     launch.Running    // the last launch that started
 	dropped    []cluster.Member  // left out of all later launches
-	lost       []record.Finding  // about the dropped members
+	lost       []record.Finding  // about the dropped members, and about errors that did not return
 	yields     bool              // launches yield to any other command
 	header     []string          // header lines of the last launch
 }
@@ -73,6 +74,7 @@ func (l *launcher) start(
 	if err != nil {
 		return nil, nil, err
 	}
+	l.latest = session
 	b := &bench.Bench{Run: l.runID, Launch: spec.Launch, Nodes: nodes, Source: l.Source, Token: make([]byte, 32)}
 	rand.Read(b.Token)
 	return session, b, nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"busbw/coordinator/bench"
@@ -16,8 +17,6 @@ import (
 )
 
 const (
-	// maxSuspects bounds the nodes that are left out in turn, to see whether a launch works without them.
-	maxSuspects = 8
 	// maxRepeats bounds how often a launch is repeated because the coordinator lost contact with workers that are alive.
 	maxRepeats = 4
 	// contactTimeout is how long the coordinator waits while no worker answers. Its own link may be down.
@@ -42,12 +41,6 @@ func isRunnerError(err error) bool {
 	return ok && errors.As(common, new(*launch.Failure)) && !launch.LostContact(common)
 }
 
-// A suspect is a node whose worker answers, and which made a launch fail.
-type suspect struct {
-	cluster.Member
-	err error
-}
-
 // launchDroppingFailed runs do on a launch of at least minNodes members; see retryDroppingFailed.
 func (l *launcher) launchDroppingFailed(
 	ctx context.Context, members []cluster.Member, minNodes int, req *bench.Request, do func(context.Context, *bench.Bench) error,
@@ -57,19 +50,17 @@ func (l *launcher) launchDroppingFailed(
 	})
 }
 
-// retryDroppingFailed calls attempt until no node makes it fail, and returns the members that are left. It is the one
-// place that blames a node for a failed launch. Nodes that no longer answer are dropped. Any other node is dropped
-// only once the launch has worked without it.
+// retryDroppingFailed calls attempt until it works with all members that are not at fault, and returns those. It is the one
+// place that blames a node for a failed launch. Nodes that no longer answer are dropped; a search decides about the others.
+// attempt may work more than once, with more members each time, and the last call counts.
 func (l *launcher) retryDroppingFailed(
 	ctx context.Context, members []cluster.Member, minNodes int, req *bench.Request, attempt func([]cluster.Member, []launch.Node) error,
 ) ([]cluster.Member, error) {
-	var suspects []suspect
+	s := newSearch()
 	for repeats := 0; ; {
 		members = l.remaining(members)
-		taking := slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool {
-			return slices.ContainsFunc(suspects, func(s suspect) bool { return s.ID == m.ID })
-		})
-		if err := checkEnough(len(taking), len(members), minNodes, suspects); err != nil {
+		taking := without(members, s.absent())
+		if err := s.checkWorthTrying(len(taking), len(members), minNodes); err != nil {
 			return members, err
 		}
 		nodes, err := launch.Nodes(taking, l.Ranks)
@@ -77,8 +68,13 @@ func (l *launcher) retryDroppingFailed(
 			return members, err
 		}
 		if err = attempt(taking, nodes); err == nil {
-			l.dropSuspects(suspects, slices.Contains(req.Engines, record.NCCLEngine))
-			return taking, nil
+			back := s.addBack()
+			if len(back) == 0 {
+				l.conclude(s, slices.Contains(req.Engines, record.NCCLEngine))
+				return taking, nil
+			}
+			fmt.Fprintf(l.Errs, "that worked; adding %s back, to see whether the error returns\n", textfmt.Some(hostNames(back)))
+			continue
 		}
 		if _, ofNode := launch.FailedNode(err); !ofNode || ctx.Err() != nil || errors.Is(err, launch.ErrBusy) {
 			return members, err
@@ -86,7 +82,7 @@ func (l *launcher) retryDroppingFailed(
 		if pingErr := l.dropSilent(ctx, err.Error()); pingErr != nil {
 			return members, pingErr
 		}
-		switch named := launch.Suspects(err); {
+		switch named := launch.Suspicions(err); {
 		case len(l.remaining(taking)) < len(taking): // that explains the failure
 		case len(named) == 0 && repeats < maxRepeats:
 			repeats++
@@ -96,27 +92,14 @@ func (l *launcher) retryDroppingFailed(
 		case len(named) == len(members) && len(named) > 1:
 			return members, &commonError{err, "it failed on all nodes"}
 		default:
-			var hosts []string
-			for _, i := range named {
-				suspects, hosts = append(suspects, suspect{taking[i], err}), append(hosts, taking[i].Host)
+			s.failed(err, named, taking)
+			if absent := s.absent(); len(without(taking, absent)) < len(taking) {
+				fmt.Fprintf(l.Errs, "%v; trying without %s\n", err, textfmt.Some(hostNames(absent)))
+			} else {
+				fmt.Fprintf(l.Errs, "%v; the launch is repeated, to see whether the error returns\n", err)
 			}
-			fmt.Fprintf(l.Errs, "%v; trying without %s\n", err, textfmt.Some(hosts))
 		}
 	}
-}
-
-// checkEnough returns an error unless a launch on taking of all nodes is worth trying. If most nodes must be left
-// out, they are not the cause.
-func checkEnough(taking, all, minNodes int, suspects []suspect) error {
-	switch {
-	case len(suspects) > 1 && (2*taking < all || all-taking > maxSuspects):
-		return &commonError{suspects[0].err, fmt.Sprintf("%d of %d nodes failed in turn", len(suspects), all)}
-	case taking >= minNodes:
-		return nil
-	case taking < all:
-		return &commonError{suspects[0].err, "too few nodes are left to try without it"}
-	}
-	return fmt.Errorf("the test needs %s, and %d can be measured", textfmt.Count(minNodes, "node"), taking)
 }
 
 // remaining returns the members that have not been dropped.
@@ -136,16 +119,51 @@ func (l *launcher) drop(m cluster.Member, got, evidence, remedy string) {
 	})
 }
 
-func (l *launcher) dropSuspects(suspects []suspect, onNCCL bool) {
-	got, remedy := "the node made a launch fail", "check that node's worker and its link; the other nodes were measured without it"
-	for _, s := range suspects {
-		if onNCCL && !launch.LostContact(s.err) {
-			l.drop(s.Member, "NCCL failed with this node, and worked without it", s.err.Error(),
+// conclude drops the nodes that a search has found, and reports the errors that none of them explains.
+func (l *launcher) conclude(s *search, onNCCL bool) {
+	for _, x := range s.with(guilty) {
+		if onNCCL && !launch.LostContact(x.err) {
+			l.drop(x.Member, "NCCL failed with this node, and worked without it", x.err.Error(),
 				"compare its NCCL settings and plugins with the others; reproduce with busbw run --engine nccl")
 		} else {
-			l.drop(s.Member, got, s.err.Error(), remedy)
+			l.drop(x.Member, "the node made a launch fail", x.err.Error(),
+				"check that node's worker and its link; the other nodes were measured without it")
 		}
 	}
+	type key struct{ member, subject, got string }
+	reported := map[key]bool{}
+	for _, in := range s.incidents {
+		if len(l.remaining(membersOfSuspects(in.nodes))) < len(in.nodes) {
+			continue
+		}
+		f := in.finding()
+		for _, x := range in.nodes {
+			if k := (key{x.ID, f.Subject, f.Got}); !reported[k] {
+				reported[k], f.Node = true, x.Host
+				l.lost = append(l.lost, f)
+			}
+		}
+	}
+	l.dropped = append(l.dropped, membersOfSuspects(s.with(undecided))...)
+}
+
+// finding returns what is to be said of each node of an error that no faulty node explains.
+func (in incident) finding() record.Finding {
+	f := record.Finding{ID: findingid.Launch, Verdict: record.Unknown, Subject: "ranks of this node",
+		Got: "a test broke off, and worked when it was repeated", Want: "no launch failure",
+		Evidence: []record.Evidence{{From: "launch", Value: in.err.Error()}},
+		Remedy:   "look for that time in the logs of its worker and kernel"}
+	if len(in.nodes) == 2 {
+		f.Subject = "link between " + strings.Join(slices.Sorted(slices.Values(hostNames(membersOfSuspects(in.nodes)))), " and ")
+		f.Remedy = "look for that time in the logs and port counters of both nodes, and of the switches between them"
+	}
+	switch {
+	case in.nodes[0].standing == undecided:
+		f.Got = "it broke again and again, but each end works with the other nodes"
+	case launch.WhileConnecting(in.err):
+		f.Verdict, f.Got = record.Warn, "connecting failed, and worked when it was repeated"
+	}
+	return f
 }
 
 // dropSilent drops the members whose worker does not answer. evidence is what happened before.

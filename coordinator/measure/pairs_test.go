@@ -49,16 +49,19 @@ func TestPairs(t *testing.T) {
 			verdict: record.Fail, culprits: "gpu004", measured: all,
 		},
 		{
-			name:    "crash in the second round",
+			name:    "one crash in the second round",
 			change:  func(c *simcluster.Cluster, _ *PairOptions) { c.Fail = failNth(launch.KindStreamStart, 5, crash(2)) },
-			verdict: record.Pass, lost: "gpu002", measured: "gpu000 gpu001 gpu003 gpu004 gpu005",
+			verdict: record.Pass, lost: "gpu002", measured: all,
 		},
 		{
 			name: "the suspect is dropped, not the witness",
 			change: func(c *simcluster.Cluster, _ *PairOptions) {
-				c.Fail = failNth(launch.KindStreamStart, 1, func(cmd simcluster.Command) error {
+				c.Fail = func(cmd simcluster.Command) error {
+					if len(cmd.Spec.Nodes) < 6 {
+						return nil
+					}
 					return &launch.Failure{Fault: launch.Fault{Node: 0}, Nodes: cmd.Spec.Nodes, Suspect: 5}
-				})
+				}
 			},
 			verdict: record.Pass, lost: "gpu005", measured: "gpu000 gpu001 gpu002 gpu003 gpu004",
 		},
@@ -122,7 +125,7 @@ func TestPairsEndEarly(t *testing.T) {
 		sim := newCluster(t, 16, 1)
 		sim.Fail = func(c simcluster.Command) error { return &launch.Failure{Nodes: c.Spec.Nodes, Suspect: -1} }
 		out, err := Pairs(t.Context(), setupOn(sim, t.Output()), newPairOptions(t))
-		if err == nil || len(out.Lost) > 0 || out.Report != nil || sim.Commands[simcluster.KindStart] != maxSuspects+1 {
+		if err == nil || len(out.Lost) > 0 || out.Report != nil || sim.Commands[simcluster.KindStart] != 2*(maxSuspects+1) {
 			t.Errorf("%v after %d launches, lost %v; want an error and no node blamed", err, sim.Commands[simcluster.KindStart], out.Lost)
 		}
 	})

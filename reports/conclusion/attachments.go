@@ -1,6 +1,7 @@
 package conclusion
 
 import (
+	"cmp"
 	"slices"
 
 	"busbw/reports/record"
@@ -92,7 +93,7 @@ func (a *Attachments) Conclude(results []record.Result) Conclusion {
 		return measured
 	}
 	if record.HasWrongData(results) {
-		c.Verdict, c.Data = record.Fail, measured.Data
+		c.Verdict, c.Data = record.Fail, cmp.Or(c.Data, measured.Data)
 	}
 	return c
 }

@@ -220,7 +220,7 @@ func (r *runner) checkStreams(ctx context.Context, b launch.StreamCheckBody) (an
 		switch {
 		case failed && (run.err == nil || errors.Is(run.err, collectives.ErrAborted)): // not this end's fault
 		case run.err != nil:
-			reply.Ends[local].Error = run.err.Error()
+			reply.Ends[local] = launch.StreamOutcome{Error: run.err.Error(), Unanswered: rdma.IsUnanswered(run.err)}
 		case b.Validate && (!run.client || run.test.Bidirectional):
 			receivers = append(receivers, k)
 		}

@@ -45,8 +45,9 @@ func (s *session) openGPUs(i int) (g launch.GPUs) {
 func (s *session) burn(i int) launch.GPUBurnReply {
 	gpus := s.openGPUs(i)
 	reply := launch.GPUBurnReply{None: gpus.None}
-	for _, name := range gpus.Own {
-		reply.Loads = append(reply.Loads, launch.GPULoad{Device: name, Kind: "H100", GFLOPS: 60_000, Threads: 1 << 18})
+	for gpu, name := range gpus.Own {
+		rate := 60_000 * s.cluster.history.leftByJob(s.nodes[i], gpu)
+		reply.Loads = append(reply.Loads, launch.GPULoad{Device: name, Kind: "H100", GFLOPS: rate, Threads: 1 << 18})
 	}
 	return reply
 }

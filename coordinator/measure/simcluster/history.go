@@ -52,6 +52,9 @@ type Event struct {
 	Fraction float64       // of a SlowPort or SlowNCCL
 	Path     Path          // of an OwnError
 	AtOnce   bool          // of an OwnError: all nodes report it, not only the first of a launch
+
+	ByPeer             bool // of a broken link: the healthy end reports it first
+	OnLink, Connecting bool // of a Glitch; unless it is Connecting, it breaks a transfer
 }
 
 // End returns when the event is over.
@@ -68,7 +71,11 @@ func (e Event) String() string {
 	switch e.Kind {
 	case SlowPort:
 		text += fmt.Sprintf(", rail %d, %.2f", e.Rail, e.Fraction)
-	case SlowNCCL:
+	case LinkFault:
+		text += fmt.Sprintf(", by the peer: %t", e.ByPeer)
+	case Glitch:
+		text += fmt.Sprintf(", on the link: %t, by the peer: %t, connecting: %t", e.OnLink, e.ByPeer, e.Connecting)
+	case SlowNCCL, LateJob:
 		text += fmt.Sprintf(", %.2f", e.Fraction)
 	case OwnError:
 		text += fmt.Sprintf(" in %s, at once: %t", e.Path, e.AtOnce)

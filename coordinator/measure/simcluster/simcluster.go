@@ -90,6 +90,10 @@ type Cluster struct {
 	Launches []launch.Spec  // launches that started
 	Running  int            // launches that are not closed yet
 	Closed   bool
+
+	Breaks    []Break               // see History.WithBreaks
+	Corrupted bool                  // a node has reported wrong data
+	Load      map[int]time.Duration // by node: the time of measurements beside the compute load of a soak
 }
 
 // Host returns the host name of a node.
@@ -218,7 +222,7 @@ func (c *Cluster) Launch(ctx context.Context, members []cluster.Member, spec lau
 	if err := c.history.start(ctx, members); err != nil {
 		return nil, err
 	}
-	s.checked = c.history.now()
+	s.began, s.checked = time.Now(), c.history.now()
 	for _, m := range members {
 		s.nodes = append(s.nodes, number(m))
 	}
@@ -238,6 +242,9 @@ type session struct {
 	streams  streamState
 	checked  time.Duration // the events until then have not ended the launch
 	failure  error         // that has ended it
+	began    time.Time
+	burning  bool // the compute load has started
+	lastKind string
 }
 
 func (s *session) Close() error {
@@ -261,7 +268,7 @@ func (s *session) begin(ctx context.Context, kind string) error {
 	return ctx.Err()
 }
 
-func (s *session) Do(ctx context.Context, kind string, body func(int) any, _ time.Duration) ([]json.RawMessage, error) {
+func (s *session) Do(ctx context.Context, kind string, body func(int) any, timeout time.Duration) ([]json.RawMessage, error) {
 	request := body(0)
 	if kind == launch.KindCase {
 		if err := s.setCase(*request.(*launch.CaseBody)); err != nil {
@@ -273,6 +280,11 @@ func (s *session) Do(ctx context.Context, kind string, body func(int) any, _ tim
 	}
 	if err := s.failWithoutNCCL(request); err != nil {
 		return nil, err
+	}
+	if s.failure == nil {
+		if s.failure = s.breakOff(ctx, kind, timeout); s.failure != nil {
+			return nil, s.failure
+		}
 	}
 	var replies []json.RawMessage
 	var longest time.Duration
@@ -294,6 +306,7 @@ func (s *session) Do(ctx context.Context, kind string, body func(int) any, _ tim
 	if err := s.run(ctx, kind, fanOutTime+longest); err != nil {
 		return nil, err
 	}
+	s.countLoad(kind, fanOutTime+longest)
 	if done := s.cluster.Done; done != nil {
 		done(Command{Kind: kind, Spec: s.spec, Case: s.current}, s.nodes)
 	}
@@ -323,7 +336,7 @@ func (s *session) answer(kind string, request any, i int) (reply any, took time.
 	case launch.KindJoin:
 		return launch.JoinReply{QPs: 1, MTU: 4096}, joinTime
 	case launch.KindCheck:
-		return launch.CheckReply{}, validateTime
+		return launch.CheckReply{Wrong: s.wrongElements(i)}, validateTime
 	case launch.KindBatch:
 		return s.runBatch(i, request.(launch.BatchBody))
 	}

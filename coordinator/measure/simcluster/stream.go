@@ -58,6 +58,9 @@ func (s *session) answerStream(kind string, body func(int) any, i int) (reply an
 		}
 		return outcomes, 0, true
 	case launch.KindStreamCheck:
+		if s.streams.ends[i].Peers[0] >= 0 {
+			outcomes.Ends[0].Wrong = s.wrongElements(i)
+		}
 		return outcomes, validateTime, true
 	}
 	return nil, 0, false

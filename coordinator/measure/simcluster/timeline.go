@@ -127,7 +127,7 @@ func (t *timeline) check(node int) []record.Finding {
 	if t.active(FailedCheck, node, t.now()) != nil {
 		f.Verdict, f.Got, f.Remedy = record.Fail, "x8", "reseat the card"
 	}
-	return []record.Finding{f}
+	return append(t.checkProcesses(node), f)
 }
 
 // sleep waits for d, and then for as long as the coordinator is stalled. It is where the disk fills up.
