@@ -11,6 +11,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
 	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -25,6 +26,7 @@ type Cause struct {
 	Text      string         `json:"text"`
 	Remedy    string         `json:"remedy,omitempty"`
 	Symptoms  []string       `json:"symptoms,omitempty"` // the other findings that it explains, one text for each id
+	Cables    []record.Cable `json:"cables,omitempty"`   // of its failed ports, as far as they are known
 
 	root     *problem
 	symptoms []*problem
@@ -38,8 +40,10 @@ const minAlike = 4
 
 // causes describes the faults, the most severe first.
 func (in *Input) causes(faults []*fault) (out []Cause) {
+	cables := in.cablesByNode()
 	for _, f := range faults {
 		if c := in.describe(f); !in.isOnlyOfPartners(&c) {
+			c.Cables = f.cablesOf(cables)
 			out = append(out, c)
 		}
 	}
@@ -194,6 +198,7 @@ func mergeDevices(causes []Cause) []Cause {
 		}
 		all, f := alike[0], merged[k][0]
 		all.root, all.symptoms = &problem{finding: f, depth: all.root.depth, places: []place{{}}}, nil
+		all.Cables = cablesOfAll(alike)
 		var parts []string
 		for _, c := range alike {
 			parts, all.symptoms = append(parts, c.Part), append(all.symptoms, c.symptoms...)
@@ -229,7 +234,7 @@ func mergeNodes(causes []Cause, nodes int) []Cause {
 		if differ {
 			all.what += " (on " + all.who + "; the others are in the report)"
 		}
-		all.Nodes, all.symptoms = nil, nil
+		all.Nodes, all.symptoms, all.Cables = nil, nil, cablesOfAll(alike)
 		for _, c := range alike {
 			all.Nodes, all.symptoms = append(all.Nodes, c.Nodes...), append(all.symptoms, c.symptoms...)
 		}
@@ -305,6 +310,9 @@ func writeCauses(b *bytes.Buffer, look terminal.Terminal, causes []Cause) {
 		look.Wrap(b, look.Verdict(c.Verdict, fmt.Sprintf("%-8s", c.Verdict))+" ", indent, text)
 		if len(c.Symptoms) > 0 {
 			look.Wrap(b, indent, indent, "symptoms: "+strings.Join(c.Symptoms, "; "))
+		}
+		if len(c.Cables) > 0 {
+			look.Wrap(b, indent, indent, "cable: "+render.CablesText(c.Cables))
 		}
 		if c.Remedy != "" {
 			look.Wrap(b, indent, indent, "fix: "+oneLine(c.Remedy))

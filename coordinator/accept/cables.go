@@ -1,0 +1,44 @@
+package accept
+
+import (
+	"slices"
+
+	"busbw/reports/record"
+)
+
+// cablesByNode returns the known cables of each node.
+func (in *Input) cablesByNode() map[string][]record.Cable {
+	byNode := map[string][]record.Cable{}
+	for _, c := range in.Cables {
+		byNode[c.Node] = append(byNode[c.Node], c)
+	}
+	return byNode
+}
+
+// cablesOf returns those of a node's cables that may be behind its failure. A fault of a slot or a GPU has none.
+func (f *fault) cablesOf(byNode map[string][]record.Cable) (out []record.Cable) {
+	p := f.root
+	if f.verdict != record.Fail || p.shared {
+		return nil
+	}
+	for _, c := range byNode[p.finding.Node] {
+		link := place{record.Device{Name: c.Device, Port: c.Port}, linkArea}
+		if slices.ContainsFunc(p.covers(), func(at place) bool { return at.Name != "" && at.meets(link) }) {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// cablesOfAll returns the cables of causes that are merged, each once.
+func cablesOfAll(causes []Cause) (out []record.Cable) {
+	seen := map[record.Cable]bool{}
+	for i := range causes {
+		for _, c := range causes[i].Cables {
+			if !seen[c] {
+				seen[c], out = true, append(out, c)
+			}
+		}
+	}
+	return out
+}
