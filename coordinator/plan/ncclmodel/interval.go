@@ -165,6 +165,9 @@ func (j *job) widenForNetwork(p *parameters, op collectives.Op, bytes int64, nod
 	lossless := *p // on some clusters, NVLink and the NICs do not slow each other
 	lossless.linkOverlap = 100
 	out.Low = min(out.Low, j.estimate(&lossless, op, bytes, nodes).Seconds)
+	if op == collectives.SendRecv || op == collectives.Scatter { // published tables reach the line rates
+		out.Low = min(out.Low, out.Low*out.Shares.Latency+j.LeastTime(op, bytes, nodes))
+	}
 	if j.Fabric == "" && j.Links == p.links(j.GPU, j.Fabric) {
 		plugin := *j.System
 		plugin.Links = p.links(j.GPU, EFA)
@@ -179,7 +182,7 @@ func (j *job) widenForNetwork(p *parameters, op collectives.Op, bytes int64, nod
 		plain := *j.System
 		plain.SHARP = false
 		out.High = max(out.High, plain.estimate(p, op, bytes, nodes).Seconds)
-		out.Note = "with SHARP each NIC sends the data once; the slow end has no gain, as in one published table"
+		out.Note = "with SHARP each NIC sends the data once, but no published table reaches the likely time; the slow end has no gain"
 	case out.Note != "":
 	case j.Fabric.usesPlugin():
 		out.Note = "published latencies on EFA, Slingshot and TCP differ tenfold, so the interval of small sizes is wide"
@@ -221,8 +224,11 @@ func (s *System) LeastTime(op collectives.Op, bytes int64, nodes int) float64 {
 	}
 	if j.domains > 1 {
 		volume := j.leastVolume(op, j.local)
-		if isP2P(op) && op != collectives.AllToAll {
+		switch op {
+		case collectives.SendRecv, collectives.Gather:
 			volume *= j.oneNIC()
+		case collectives.Scatter: // with PXN, the root reaches the other NICs over NVLink
+			ns = max(ns, (1-1/j.ranks)/(min(j.local-1, 1)*j.nvlink+j.network()/j.oneNIC()))
 		}
 		ns = max(ns, volume/j.network())
 	}
