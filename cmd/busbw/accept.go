@@ -22,9 +22,10 @@ import (
 type acceptFlags struct {
 	placeFlags
 	measure.AcceptOptions
-	profile, format string
-	expect, only    hostlist
-	farEnds         cables.FarEnds
+	profile      profileFlags
+	format       string
+	expect, only hostlist
+	farEnds      cables.FarEnds
 }
 
 func acceptCommand() *cobra.Command {
@@ -40,7 +41,9 @@ what is slow. Where there are GPUs, the tests use GPU memory. Where there is
 NCCL, pairs and collectives also run on it.
 
 A profile sets the limits that the nodes must reach (busbw profile list).
-Without one, nodes are compared with each other, which needs at least five.
+--profile auto builds one from the hardware that most nodes have, and saves it
+with the reports. --network states the ports that were ordered.
+Without a profile, nodes are compared with each other, which needs at least five.
 On a node with GPUs, a profile without --join tests that node alone.
 
 --only accepts the named nodes alone, as after a repair. It measures them with
@@ -58,11 +61,12 @@ cluster failed or could not be verified (a required test did not run, or the
 pair tests were inconclusive). Other checks and limits that are unknown or do
 not apply are listed and do not affect the status.`,
 		Example: `  busbw accept --join 10.0.0.1 --secret-file key --nodes 16 --profile hgx-h100-ndr
+  busbw accept --join 10.0.0.1 --secret-file key --nodes 16 --profile auto --network 4x400
   busbw accept --join 10.0.0.1 --secret-file key --nodes 16 --profile ./mine.yaml --format md
   busbw accept --join 10.0.0.1 --secret-file key --profile hgx-h100-ndr --only gpu-07
   busbw accept --local 2x2 --bytes 1M --min 0.5 --min-both 0.2`,
 		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if err := f.cluster.resolve(cmd.Flags()); err != nil {
 				return err
 			}
@@ -72,6 +76,9 @@ not apply are listed and do not affect the status.`,
 			}
 			if err := f.valid(); err != nil {
 				return usageError{err}
+			}
+			if f.Profile, err = f.profile.load(cmd.ErrOrStderr()); err != nil {
+				return err
 			}
 			f.Invocation = invocation(cmd, f.targetFlags())
 			f.Invocation.Expected = f.expect.names
@@ -83,7 +90,7 @@ not apply are listed and do not affect the status.`,
 	}
 	fl := cmd.Flags()
 	fl.SortFlags = false
-	fl.StringVar(&f.profile, "profile", "", "profile of the nodes: a name (busbw profile list) or a file")
+	f.profile.add(fl, "profile of the nodes", orderedNetwork)
 	fl.Var(&f.only, "only", "accept only these nodes, with five or more healthy partners, as after a repair")
 	fl.Var(&f.expect, "expect", "nodes that must take part; missing ones are reported and fail")
 	fl.BoolVar(&f.IncludeBusy, "include-busy", false, "also measure nodes whose GPUs another process uses; otherwise they stay unverified")
@@ -106,18 +113,13 @@ not apply are listed and do not affect the status.`,
 	return cmd
 }
 
-// valid checks the flags and loads the profile, before anything is started.
-func (f *acceptFlags) valid() (err error) {
+// valid checks the flags before anything is started.
+func (f *acceptFlags) valid() error {
 	if f.Watch < 0 || f.Watch > launch.MaxWatch {
 		return fmt.Errorf("--watch %s: expected 0 to %s", f.Watch, launch.MaxWatch)
 	}
 	if f.Soak < 0 {
 		return fmt.Errorf("--soak %s: expected a time such as 30m", f.Soak)
-	}
-	if f.profile != "" {
-		if f.Profile, err = readProfile(f.profile); err != nil {
-			return err
-		}
 	}
 	return cmp.Or(f.chooseNodes(), checkFormat(f.format, measure.AcceptFormats().Names()), readPairTests(&f.PairTests),
 		f.checkPlacement(nil))

@@ -20,7 +20,7 @@ func (f *acceptFlags) takeThisNode(ctx context.Context, fl *pflag.FlagSet) (err 
 		return nil
 	}
 	gpus, _ := topo.GPUs(os.DirFS("/")) // an unreadable bus counts as having no GPUs
-	if ranks := len(gpus); ranks > 0 && f.profile != "" && !fl.Changed("local") {
+	if ranks := len(gpus); ranks > 0 && f.profile.given() && !fl.Changed("local") {
 		if node.CountVendor(gpus, record.NVIDIA) > 0 {
 			if ranks, err = agent.DefaultRanks(ctx); err != nil {
 				return err

@@ -40,7 +40,7 @@ type checkFlags struct {
 	rate    float64
 	all     bool
 
-	profile       string
+	profile       profileFlags
 	loadedProfile *accept.Profile   // nil without --profile
 	topologies    []record.Topology // that were compared with it
 }
@@ -92,7 +92,7 @@ node, or one text as written by ansible, pdsh, srun -l, salt, kubectl or a shell
 	formatFlag(fl, &f.format, f.formats().Names())
 	fl.DurationVar(&f.watch, "watch", time.Second,
 		"interval between two readings of the port counters; at most 1m with --join; 0 reads once")
-	fl.StringVar(&f.profile, "profile", "", "the GPUs, NVLinks and ports that each node must have: a name (busbw profile list) or a file")
+	f.profile.add(fl, "the GPUs, NVLinks and ports that each node must have", orderedNetwork)
 	fl.Float64Var(&f.rate, "rate", 0, "expected rate of every active RDMA port in Gb/s (default: the profile's, or compare the ports)")
 	fl.BoolVar(&f.all, "all", false, "also list checks that passed or do not apply")
 	return cmd
@@ -225,7 +225,7 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]record
 	})
 	if err == nil && f.loadedProfile != nil {
 		var hardware []record.Finding
-		hardware, f.topologies = measure.CheckHardware(ctx, c, ws, f.loadedProfile)
+		hardware, f.loadedProfile, f.topologies = measure.CheckHardware(ctx, c, ws, f.loadedProfile)
 		more = append(more, hardware...)
 	}
 	return append(found, more...), err

@@ -44,10 +44,7 @@ func (f *checkFlags) writeTable(out io.Writer, found []record.Finding) error {
 	next := "" // shown if nothing failed
 	switch {
 	case len(f.cluster.join) > 0:
-		next = "busbw accept " + f.cluster.targetFlags()
-		if f.profile != "" {
-			next += " --profile " + textfmt.ShellQuote(f.profile)
-		}
+		next = "busbw accept " + f.cluster.targetFlags() + f.profile.words()
 	case len(shown) < len(found):
 		next = "--all lists the other findings"
 	}

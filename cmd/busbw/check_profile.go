@@ -4,17 +4,16 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 
+	"busbw/coordinator/accept"
 	"busbw/reports/record"
 )
 
 // loadProfile reads --profile. The rate of its ports is the default of --rate.
 func (f *checkFlags) loadProfile(errs io.Writer) (err error) {
-	if f.profile == "" {
-		return nil
-	}
-	if f.loadedProfile, err = readProfile(f.profile); err != nil {
-		return usageError{err}
+	if f.loadedProfile, err = f.profile.load(errs); f.loadedProfile == nil {
+		return err
 	}
 	if nics := f.loadedProfile.NICs; nics != nil {
 		f.rate = cmp.Or(f.rate, nics.Gbps)
@@ -31,5 +30,6 @@ func (f *checkFlags) withHardware(found []record.Finding, topology func() record
 		return found
 	}
 	f.topologies = []record.Topology{topology()}
-	return append(found, f.loadedProfile.CheckHardware(f.topologies[0])...)
+	f.loadedProfile = f.loadedProfile.For(accept.InTopologies(f.topologies))
+	return slices.Concat(found, f.loadedProfile.CheckHardware(f.topologies[0]), f.loadedProfile.HardwareWarnings())
 }

@@ -62,7 +62,7 @@ func flagValues(f *pflag.Flag) (values []string, orFile bool) {
 	case "op":
 		return valueNames(collectives.Ops()), false
 	case "profile":
-		return accept.Names(), true
+		return append(accept.Names(), accept.Auto), true
 	case "engine":
 		return settings.Engines(), false
 	case "memory":

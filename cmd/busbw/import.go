@@ -23,7 +23,8 @@ import (
 const maxShown = 20000
 
 func importCommand() *cobra.Command {
-	format, output, profile := "table", "", ""
+	format, output := "table", ""
+	var profile profileFlags
 	cmd := &cobra.Command{
 		Use:   "import FILE…",
 		Short: "Read the logs of nccl-tests, rccl-tests, perftest and gloo's benchmark",
@@ -41,6 +42,8 @@ work in busbw report and busbw compare like those of busbw run. The formats html
 junit include the findings and the conclusion.
 
 With --profile, each test is shown beside the limit for its size and number of nodes.
+A log does not show the ports of its nodes: --network states them, and otherwise the output
+says which were assumed.
 
 Exit status: 0 success; 1 nothing to import; 2 usage error; 3 a test failed, hung, was
 truncated before its first result or found wrong data, the ranks did not form one
@@ -48,6 +51,7 @@ communicator, the log has only warnings of NCCL, or a limit of --profile was mis
 		Example: `  busbw import slurm-1234.out
   mpirun … all_reduce_perf -b 8 -e 8G -f 2 | busbw import -
   busbw import --profile hgx-h100-ndr all_reduce.log
+  busbw import --profile hgx-b300 --network 8x400 all_gather.log
   busbw import -o results/nccl.jsonl.zst *.log
   busbw import --format md run.json`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -60,7 +64,7 @@ communicator, the log has only warnings of NCCL, or a limit of --profile was mis
 			if err := checkFormat(format, render.Formats()); err != nil {
 				return err
 			}
-			p, err := optionalProfile(profile)
+			p, err := profile.load(cmd.ErrOrStderr())
 			if err != nil {
 				return err
 			}
@@ -70,7 +74,7 @@ communicator, the log has only warnings of NCCL, or a limit of --profile was mis
 	formatFlag(cmd.Flags(), &format, render.Formats())
 	cmd.Flags().Lookup("format").Usage += "; except with table, the summary goes to standard error"
 	cmd.Flags().StringVarP(&output, "output", "o", output, "results file to write the records to")
-	cmd.Flags().StringVar(&profile, "profile", "", profileUsage)
+	profile.add(cmd.Flags(), profileUsage, statedNetwork)
 	return cmd
 }
 

@@ -27,10 +27,11 @@ import (
 type pairFlags struct {
 	placeFlags
 	measure.PairOptions
-	format, from, profile string
-	invocation            accept.Invocation
-	only                  hostlist
-	given                 *pflag.FlagSet // nil: no flag was given
+	format, from string
+	profile      profileFlags
+	invocation   accept.Invocation
+	only         hostlist
+	given        *pflag.FlagSet // nil: no flag was given
 }
 
 func pairsCommand() *cobra.Command {
@@ -75,12 +76,15 @@ a node was lost, or the stored run is incomplete.`,
 			}
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if err := f.cluster.resolve(cmd.Flags()); err != nil {
 				return err
 			}
 			if err := f.validate(); err != nil {
 				return usageError{err}
+			}
+			if f.Profile, err = f.profile.load(cmd.ErrOrStderr()); err != nil {
+				return err
 			}
 			f.invocation, f.given = invocation(cmd, f.targetFlags()), cmd.Flags()
 			if f.from != "" {
@@ -93,7 +97,7 @@ a node was lost, or the stored run is incomplete.`,
 	fl.SortFlags = false
 	fl.StringVar(&f.from, "from", "", "judge this file or directory, and any further arguments, instead of measuring (- for stdin)")
 	fl.Var(&f.only, "only", "measure only these nodes, with five or more others as partners")
-	fl.StringVar(&f.profile, "profile", "", "profile with the limits of pairs and devices: a name (busbw profile list) or a file")
+	f.profile.add(fl, "profile with the limits of pairs and devices", orderedNetwork)
 	pairTestFlags(fl, &f.PairTests, 10*time.Minute, "from the profile")
 	fl.StringVar(&f.Memory, "memory", bench.MemoryAuto, pairMemoryUsage)
 	fl.StringVar(&f.Engine, "engine", record.NativeEngine,
@@ -115,11 +119,6 @@ func (f *pairFlags) validate() (err error) {
 	if f.Only, err = f.takeOnly(f.only); err != nil {
 		return err
 	}
-	if f.profile != "" {
-		if f.Profile, err = readProfile(f.profile); err != nil {
-			return err
-		}
-	}
 	switch {
 	case f.from == "":
 		return f.checkPlacement(nil)
@@ -140,6 +139,7 @@ func (f *pairFlags) run(ctx context.Context, out io.Writer, s measure.Setup) err
 		}
 		return end
 	}
+	f.Profile = got.Profile
 	own := pairRecords{results: got.Results, lost: got.Lost}
 	if end != nil {
 		own.ended = measure.EndText(end)

@@ -27,6 +27,7 @@ func (f *pairFlags) limitsOf(results []record.Result) (l pairs.Limits, notes []s
 			notes = f.restoreLimits(r.PairLimits)
 		}
 	}
+	f.Profile = f.Profile.For(accept.InResults(results))
 	kind := pairs.KindOf(results)
 	return f.Limits(f.Profile, kind.Link, kind.Memory), notes
 }

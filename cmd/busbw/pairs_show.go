@@ -98,6 +98,7 @@ func storedPairRecords(records []record.Result) pairRecords {
 // explain returns the diagnoses and the conclusion of a table.
 func (f *pairFlags) explain(j judgedTable, own pairRecords) explained {
 	e := explained{lost: slices.Concat(own.lost, j.table.FailedRuns), alone: accept.Devices(f.Profile, own.results)}
+	e.alone = slices.Concat(e.alone, f.Profile.NarrowMisses(own.results), f.Profile.HardwareWarnings())
 	e.Input = accept.Input{Nodes: j.table.Nodes, Table: j.table, Pairs: j.report, Results: own.results,
 		Findings: slices.Concat(e.lost, e.alone), Profile: f.Profile, Invocation: f.invocation}
 	j.report.Notes = append(j.report.Notes, e.UnusedProfileNotes()...)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"busbw/collectives"
+	"busbw/coordinator/accept"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/plan"
 	"busbw/reports/fmtutil"
@@ -29,7 +31,7 @@ type planFlags struct {
 	series        sizeFlags
 	like          []string
 	whatIf, split string
-	profile       string
+	profile       profileFlags
 	engine        string
 	metric        string
 	ops, algos    []string
@@ -88,7 +90,8 @@ measured scale are marked. --output writes ordinary results for busbw report and
 	fl.StringSliceVar(&f.series.sizes, "sizes", nil, "list of sizes, instead of -b, -e, -f and -i")
 	fl.IntSliceVar(&f.nodes, "nodes", nil, "node counts (default: as in each description, or as measured)")
 	fl.StringVar(&f.split, "split", "", "predict groups side by side, by a `rule` of busbw run such as \"MOD 8\" or \"DIV 8\"")
-	fl.StringVar(&f.profile, "profile", "", "hardware profile, a name (busbw profile list) or a file, instead of a description")
+	f.profile.add(fl, "hardware profile, instead of a description", "the data ports of a node")
+	fl.Lookup("profile").Usage = "hardware profile, a name (busbw profile list) or a file, instead of a description"
 	fl.StringSliceVar(&f.like, "like", nil, "results files, acceptances or nccl-tests logs to fit latencies and bandwidths to")
 	fl.StringVar(&f.whatIf, "what-if", "", "second description to compare with")
 	fl.Var(&f.stepBytes, "step-bytes", "training step: bytes communicated, instead of sizes")
@@ -117,9 +120,11 @@ func (f *planFlags) validate(files []string) error {
 		return fmt.Errorf("busbw plan takes one description, got %d; %s", len(files), likeHint)
 	case len(files) > 1:
 		return fmt.Errorf("busbw plan takes one description, got %d; pass a second one with --what-if", len(files))
-	case len(files) == 0 && len(f.like) == 0 && f.profile == "":
+	case f.profile.given() && cmp.Or(f.profile.name, accept.Auto) == accept.Auto:
+		return errors.New("busbw plan sees no nodes: give --profile a name or a file, and state another network with --network")
+	case len(files) == 0 && len(f.like) == 0 && !f.profile.given():
 		return errors.New("busbw plan needs a description (busbw plan --example prints one), --profile NAME or --like FILE")
-	case len(files) == 1 && f.profile != "":
+	case len(files) == 1 && f.profile.given():
 		return errors.New("--profile replaces the description: give one of them")
 	case len(f.ops) == 0 || len(f.algos) == 0:
 		return errors.New("--op and --algo need at least one name")
@@ -195,12 +200,12 @@ func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, er
 			return nil, err
 		}
 	}
-	if f.profile != "" {
-		profile, err := optionalProfile(f.profile)
+	if f.profile.given() {
+		profile, err := f.profile.load(errs)
 		if err != nil {
 			return nil, err
 		}
-		if q.Cluster, err = plan.FromProfile(profile); err != nil {
+		if q.Cluster, err = plan.FromProfile(profile.For(accept.Found{})); err != nil {
 			return nil, usageError{err}
 		}
 		q.Curve = true

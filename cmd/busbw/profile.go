@@ -30,7 +30,10 @@ func profileCommand() *cobra.Command {
 		Short: "List, show and learn acceptance profiles",
 		Long: `A profile describes the hardware that nodes of one type must have, and the limits
 that they must reach, each with its message size and source. busbw accept
---profile judges nodes against it.`,
+--profile judges nodes against it. A limit can be a share of the nodes' ports or
+NVLinks; show prints what it comes to on the profile's own hardware.
+
+For other hardware, busbw accept --profile auto builds a profile from the nodes.`,
 		Example: `  busbw profile list
   busbw profile show hgx-h100-ndr > mine.yaml     # to change it
   busbw profile learn results/20261130-101500-3f2a.jsonl.zst --name mine > mine.yaml`,
@@ -141,6 +144,9 @@ func writeProfile(out io.Writer, p *accept.Profile, format string) error {
 
 // readProfile loads a profile from a file if name contains a slash or a dot, and otherwise a built-in one.
 func readProfile(name string) (*accept.Profile, error) {
+	if name == accept.Auto {
+		return nil, errors.New("profile auto is built from the nodes: busbw accept --profile auto saves it with its reports")
+	}
 	if !strings.ContainsRune(name, filepath.Separator) && !strings.Contains(name, ".") {
 		return accept.Builtin(name)
 	}

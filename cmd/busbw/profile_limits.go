@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -14,12 +15,15 @@ import (
 	"busbw/reports/textfmt"
 )
 
-const profileUsage = "hardware profile, a name (busbw profile list) or a file; exit status 3 if a result misses its limit"
+const profileUsage = "profile with the limits; exit status 3 if a result misses one"
 
 // optionalProfile loads the profile of a flag. It returns nil for "".
 func optionalProfile(name string) (*accept.Profile, error) {
-	if name == "" {
+	switch name {
+	case "":
 		return nil, nil
+	case accept.Auto:
+		return accept.AutoProfile(), nil
 	}
 	p, err := readProfile(name)
 	if err != nil {
@@ -32,13 +36,37 @@ func optionalProfile(name string) (*accept.Profile, error) {
 type profileLimits struct {
 	name     string
 	findings []record.Finding
+	notes    []string // what the limits assume about the hardware
 }
 
+// judgeByProfile judges each run by the limits for its own network.
 func judgeByProfile(p *accept.Profile, results []record.Result) profileLimits {
 	if p == nil {
 		return profileLimits{}
 	}
-	return profileLimits{p.Name, p.Rates(results, plan.PredictorOf(p))}
+	ofRun := map[string]record.Network{}
+	for i := range results {
+		ofRun[results[i].Run] = cmp.Or(ofRun[results[i].Run], results[i].Network)
+	}
+	var networks []record.Network
+	byNetwork := map[record.Network][]record.Result{}
+	for _, r := range results {
+		n := ofRun[r.Run]
+		if byNetwork[n] == nil {
+			networks = append(networks, n)
+		}
+		byNetwork[n] = append(byNetwork[n], r)
+	}
+	l := profileLimits{name: p.Name}
+	for _, n := range networks {
+		fitted := p.For(accept.InResults(byNetwork[n]))
+		l.findings = append(l.findings, fitted.Rates(byNetwork[n], plan.PredictorOf(fitted))...)
+		usesNetwork := slices.ContainsFunc(byNetwork[n], func(r record.Result) bool { return r.Nodes != 1 })
+		if assumed := fitted.AssumedNetwork(); assumed != "" && usesNetwork {
+			l.notes = append(l.notes, "The results do not show a node's ports, so "+assumed+" is assumed; --network states others.")
+		}
+	}
+	return l
 }
 
 func (l profileLimits) judgedAny() bool {
@@ -67,6 +95,9 @@ func (l profileLimits) write(out, errs io.Writer, format string) error {
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "\nprofile %s\n", textfmt.SanitizeCell(l.name))
+	for _, note := range l.notes {
+		fmt.Fprintf(&b, "  %s\n", note)
+	}
 	for _, f := range l.findings {
 		subject := f.Subject
 		if f.Node != "" {

@@ -22,7 +22,8 @@ import (
 )
 
 func reportCommand() *cobra.Command {
-	format, plot, profile := "table", false, ""
+	format, plot := "table", false
+	var profile profileFlags
 	cmd := &cobra.Command{
 		Use:   "report FILE…",
 		Short: "Render stored results in any format",
@@ -57,7 +58,7 @@ failure, something slow or an incomplete run, or misses a limit of --profile.`,
 			if err := checkFormat(format, render.Formats()); err != nil {
 				return err
 			}
-			p, err := optionalProfile(profile)
+			p, err := profile.load(cmd.ErrOrStderr())
 			if err != nil {
 				return err
 			}
@@ -66,7 +67,7 @@ failure, something slow or an incomplete run, or misses a limit of --profile.`,
 	}
 	formatFlag(cmd.Flags(), &format, render.Formats())
 	cmd.Flags().BoolVar(&plot, "plot", false, "also plot busbw and time against size in the terminal")
-	cmd.Flags().StringVar(&profile, "profile", "", profileUsage)
+	profile.add(cmd.Flags(), profileUsage, statedNetwork)
 	return cmd
 }
 

@@ -26,7 +26,7 @@ type runFlags struct {
 	placeFlags
 	measure.RunOptions
 	format, trace string
-	profile       string
+	profile       profileFlags
 	loadedProfile *accept.Profile // nil without --profile
 }
 
@@ -65,8 +65,7 @@ func (f *runFlags) newCommand() *cobra.Command {
 	formatFlag(fl, &f.format, render.Formats())
 	fl.Float64Var(&f.MinGBps, "min", 0,
 		"minimum busbw in GB/s of each operation and scope, at its best size; exit status 3 if missed (0: none)")
-	fl.StringVar(&f.profile, "profile", "",
-		"hardware profile, a name (busbw profile list) or a file; exit status 3 if a collective misses its limits")
+	f.profile.add(fl, profileUsage, orderedNetwork)
 	fl.StringVar(&f.Output, "output", "", "results file (default results/TIME-ID.jsonl.zst)")
 	fl.StringVar(&f.Resume, "resume", "", "resume the run that wrote this results file; stored results are not measured again")
 	fl.StringVar(&f.trace, "trace", "", "write each rank's steps and waits to this file, in Chrome trace format")
@@ -119,6 +118,10 @@ func (f *runFlags) resolve(fl *pflag.FlagSet, errs io.Writer) (err error) {
 
 func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
 	out, errs := cmd.OutOrStdout(), cmd.ErrOrStderr()
+	if f.loadedProfile, err = f.profile.load(errs); err != nil {
+		return err
+	}
+	f.ForProfile = f.loadedProfile != nil
 	if err := f.resolve(cmd.Flags(), errs); err != nil {
 		return err
 	}
@@ -139,12 +142,6 @@ func (f *runFlags) valid() error {
 	}
 	if !(f.MinGBps >= 0 && f.MinGBps < 1e9) {
 		return fmt.Errorf("--min %g: expected GB/s, for example 45", f.MinGBps)
-	}
-	if f.profile != "" {
-		var err error
-		if f.loadedProfile, err = readProfile(f.profile); err != nil {
-			return err
-		}
 	}
 	if f.Launches < 1 || f.Launches > maxLaunches {
 		return fmt.Errorf("--launches %d: expected 1 to %d", f.Launches, maxLaunches)

@@ -71,6 +71,9 @@ func (in *Input) covered(r *Report) (out []string) {
 	if in.SoakLoad > 0 {
 		out = append(out, fmt.Sprintf("a soak of %s under load", in.SoakLoad.Truncate(time.Second)))
 	}
+	if origin := in.Profile.Origin(); origin != "" {
+		out = append(out, origin)
+	}
 	var done []string
 	for _, s := range r.Stages {
 		if s.Ran {

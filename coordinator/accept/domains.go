@@ -52,6 +52,47 @@ func (p *Profile) domainOf(g *measurement, domains map[string]string) string {
 	return BetweenDomains
 }
 
+// Why trays that were taken as one rack may use only the network, and how to tell.
+const (
+	twoRacksOrNoNVLink = "either the trays are in different racks, or NVLink between trays is not working"
+	compareCliques     = "compare ClusterUUID and CliqueId (nvidia-smi -q) of the trays; if they are equal, check nvidia-imex"
+)
+
+// excuseRack turns a missed limit inside a rack into a warning, if the test reaches the share of the network and does not show
+// NVLink between trays. Results do not name the racks, and a cloud may give a job its trays from several.
+func (p *Profile) excuseRack(f record.Finding, l *Limit, g *measurement) record.Finding {
+	if f.Verdict != record.Fail || l.Domain != InsideDomain || strings.Contains(g.result.Effective[record.NCCLTransports], mnnvlTransport) {
+		return f
+	}
+	shares := p.included(ringsGroup, allToAllGroup)
+	i := slices.IndexFunc(shares, func(s Limit) bool { return s.Test == l.Test })
+	if i < 0 {
+		return f
+	}
+	share := shares[i]
+	share.MaxNodes = g.nodes
+	if share.AtLeast, share.Source = p.product(&share, p.networkFor(p.found.Network)); share.AtLeast == 0 {
+		return f
+	}
+	if least := share.at(g); g.gbps >= least.value() {
+		f.Verdict, f.Remedy = record.Warn, compareCliques
+		f.Got += fmt.Sprintf(", which reaches %s: %s", share.Source, twoRacksOrNoNVLink)
+	}
+	return f
+}
+
+// guessedMNNVLFindings is mnnvlFindings for results whose domains are a guess. Trays that would fit into one rack may still
+// be in several, so they only get a warning, unless a test has reached a limit inside a rack.
+func guessedMNNVLFindings(measurements []measurement, inOneRack bool) []record.Finding {
+	found := mnnvlFindings(measurements)
+	manyTrays := slices.DeleteFunc(slices.Clone(measurements), func(g measurement) bool { return g.domain != BetweenDomains })
+	if record.Worst(found) == record.Fail && !inOneRack && record.Worst(mnnvlFindings(manyTrays)) != record.Fail {
+		found[0].Verdict, found[0].Remedy = record.Warn, compareCliques
+		found[0].Got += ": " + twoRacksOrNoNVLink
+	}
+	return found
+}
+
 // domainFindings judges the nodes of an acceptance as parts of NVLink domains, if the profile has such domains.
 func (in *Input) domainFindings(measurements []measurement) []record.Finding {
 	if in.Profile.domainNodes() < 2 || len(in.Nodes) < 2 {

@@ -3,7 +3,6 @@ package accept
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"busbw/reports/findingid"
@@ -124,43 +123,6 @@ func (n *NICs) portsIn(x record.NIC) (ports float64) {
 		return *x.Gbps / x.AdapterGbps
 	}
 	return 0
-}
-
-// ForPlanes returns the profile for nodes whose NICs reach its rate only with several planes together. A pair or
-// loopback test loads one plane, so its limits shrink to that plane's share. For other nodes it returns p.
-func (p *Profile) ForPlanes(nodes []record.Topology) *Profile {
-	if p == nil || p.NICs == nil {
-		return p
-	}
-	var plane, split, whole float64
-	for _, t := range nodes {
-		for _, x := range t.NICs {
-			if !x.CarriesData() || x.Gbps == nil {
-				continue
-			}
-			link := *x.Gbps
-			if len(x.Links) > 0 {
-				link = slices.Max(x.Links)
-			}
-			if ports := p.NICs.portsIn(x); ports > 0 && x.AdapterGbps > 0 && link < p.NICs.Gbps {
-				plane, split = max(plane, link), split+ports
-			} else {
-				whole += ports
-			}
-		}
-	}
-	if split <= whole {
-		return p
-	}
-	scaled := *p
-	scaled.Limits, scaled.planeGbps = slices.Clone(p.Limits), plane
-	for i := range scaled.Limits {
-		if l := &scaled.Limits[i]; l.Test == pairTest || l.Test == bothWaysTest || l.Test == loopbackTest {
-			l.AtLeast *= plane / p.NICs.Gbps
-			l.Source += fmt.Sprintf("; scaled from a port of %g Gb/s to a plane of %g Gb/s", p.NICs.Gbps, plane)
-		}
-	}
-	return &scaled
 }
 
 // describePattern rewrites a product pattern for display: "H100.*(HBM3|SXM)" becomes "H100 … (HBM3 or SXM)".

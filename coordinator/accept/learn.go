@@ -241,5 +241,5 @@ func lowerBound(vs []float64, uncertainty, margin float64) (limit float64, warni
 	return short, warning
 }
 
-// YAML returns the profile in its file format.
-func (p *Profile) YAML() ([]byte, error) { return yaml.Marshal(p) }
+// YAML returns the profile in its file format. Of a result of For, that is the profile which For would resolve alike.
+func (p *Profile) YAML() ([]byte, error) { return yaml.Marshal(cmp.Or(p.stated, p)) }

@@ -45,8 +45,12 @@ func (p *Profile) PairLimits(link, memory string, bytes int64) pairs.Limits {
 		}
 		switch x.Test {
 		case pairTest:
-			l.GBps = x.value()
+			l.GBps, l.OfPort = x.value(), x.Percent.Port > 0
 			l.Source = p.Name + ": " + x.Source
+			if bytes < int64(x.LenientBelow) { // see NarrowMisses
+				l.GBps *= 1 - lenience
+				l.Source += fmt.Sprintf("; less %g %% below %s", 100*lenience, x.LenientBelow)
+			}
 		case bothWaysTest:
 			l.BothGBps = x.value()
 			l.Source = cmp.Or(l.Source, p.Name+": "+x.Source)
@@ -86,7 +90,7 @@ func (in *Input) limitFindings() (out []record.Finding) {
 			out = append(out, l.unmeasured("not measured"))
 		}
 	}
-	return append(out, in.domainFindings(measurements)...)
+	return slices.Concat(out, in.domainFindings(measurements), p.NarrowMisses(in.Results), p.HardwareWarnings(), p.missingLimits())
 }
 
 // needs reports whether the acceptance should have measured a limit on an operation.
@@ -219,6 +223,9 @@ func (l *Limit) describe() string {
 	switch l.Domain {
 	case InsideDomain:
 		add("inside an NVLink domain")
+		if l.NVLS { // the limit for rings has the same conditions otherwise
+			add("with NVLS")
+		}
 	case BetweenDomains:
 		add("between NVLink domains")
 	}

@@ -31,7 +31,7 @@ func TestLinksInAProfile(t *testing.T) {
 		p := &Profile{NICs: &NICs{Count: c.count, Gbps: c.gbps}, Limits: []Limit{{Test: pairTest, AtLeast: 360}}}
 		node := record.Topology{NICs: c.nics}
 		found, _ := p.Hardware(node)
-		if limit := p.ForPlanes([]record.Topology{node}).Limits[0].AtLeast; found[0].Verdict != c.want || limit != c.limit {
+		if limit := p.For(InTopologies([]record.Topology{node})).Limits[0].AtLeast; found[0].Verdict != c.want || limit != c.limit {
 			t.Errorf("%s: %+v, limit %g", name, found[0], limit)
 		}
 	}

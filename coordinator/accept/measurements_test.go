@@ -106,8 +106,8 @@ func TestRack(t *testing.T) {
 		want             []string // what the subjects of the failures contain
 	}{
 		{"healthy", "P2P/MNNVL × 32", 835, nil},
-		{"half speed", "P2P/MNNVL × 32", 417, []string{"inside an NVLink domain"}},
-		{"over the NICs", "NET/IB/0/GDRDMA × 8, P2P/CUMEM × 24", 190, []string{"inside an NVLink domain", mnnvlSubject}},
+		{"half speed", "P2P/MNNVL × 32", 417, []string{"inside an NVLink domain, with NVLS", "inside an NVLink domain"}},
+		{"over the NICs", "NET/IB/0/GDRDMA × 8, P2P/CUMEM × 24", 190, []string{"with NVLS", "inside an NVLink domain", mnnvlSubject}},
 	} {
 		in := Input{Profile: builtin(t, "gb200-nvl72")}
 		for n := range 18 {

@@ -1,6 +1,9 @@
 package accept
 
 import (
+	"fmt"
+	"slices"
+
 	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/stats"
@@ -13,6 +16,21 @@ type portMeasurement struct {
 	port  string
 	rail  int // of a pair test
 	value float64
+	bytes int64 // the largest size that the port was measured with
+}
+
+// lenience is the share by which a pair may miss a limit with messages below Limit.LenientBelow. One queue pair does not always
+// fill a port with those: healthy ports have missed 90 % by one percent at perftest's default of 64 KiB.
+const lenience = 0.05
+
+// NarrowMisses returns a warning for each node whose pair tests pass only through lenience. The profile may be nil.
+func (p *Profile) NarrowMisses(results []record.Result) (out []record.Finding) {
+	for i := 0; p != nil && i < len(p.Limits); i++ {
+		if l := &p.Limits[i]; pairBytes(results) < int64(l.LenientBelow) {
+			out = append(out, slices.DeleteFunc(p.portFindings(l, results), func(f record.Finding) bool { return f.Verdict != record.Warn })...)
+		}
+	}
+	return out
 }
 
 // portFindings judges a limit on pairs or on loopback by the best measurement of each port, so that a slow partner does
@@ -29,9 +47,11 @@ func (p *Profile) portFindings(l *Limit, results []record.Result) (out []record.
 			if !seen {
 				ports = append(ports, k)
 			}
-			if !seen || better(g, old) {
-				best[k] = g
+			if seen && !better(g, old) {
+				g = old
 			}
+			g.bytes = max(old.bytes, results[i].Bytes)
+			best[k] = g
 		}
 	}
 	worst := map[string]portMeasurement{}
@@ -54,6 +74,10 @@ func (p *Profile) portFindings(l *Limit, results []record.Result) (out []record.
 		}
 		if g.port != "" {
 			f.Got += " on " + g.port
+		}
+		if f.Verdict == record.Fail && g.bytes < int64(l.LenientBelow) && g.value >= (1-lenience)*l.value() {
+			f.Verdict, f.Remedy = record.Warn, fmt.Sprintf("repeat the test with messages of %s or more", l.LenientBelow)
+			f.Got += fmt.Sprintf(", with messages of only %s", Size(g.bytes))
 		}
 		if f.Verdict == record.Fail && l.Test == latencyTest {
 			f.Remedy = "check the port's cable and error counters, the CPU governor and the NUMA node; reproduce with busbw link"
@@ -94,6 +118,7 @@ func (l *Limit) portMeasurements(r *record.Result) (out []portMeasurement) {
 	if len(seconds) != 2*len(r.Pairs) {
 		return nil
 	}
+	users := l.usersOfPorts(r)
 	for i, pair := range r.Pairs {
 		for end, n := range []int{pair.A, pair.B} {
 			g := portMeasurement{owner: r.Hosts[n], node: r.Hosts[n], port: railName(pair.Rail), rail: pair.Rail}
@@ -102,10 +127,37 @@ func (l *Limit) portMeasurements(r *record.Result) (out []portMeasurement) {
 			} else if l.Test == pairTest {
 				g.port += ", receiving"
 			}
-			add(g, max(seconds[2*i], seconds[2*i+1]))
+			add(g, max(seconds[2*i], seconds[2*i+1])/float64(max(1, users[nodePortOf(r, n, pair.Rail)])))
 		}
 	}
 	return out
+}
+
+// A nodePort is an RDMA port in a pair test.
+type nodePort struct {
+	node int
+	name string
+}
+
+// nodePortOf returns the port of a node's rail. Its name is "" if the result lacks it.
+func nodePortOf(r *record.Result, node, rail int) nodePort {
+	if r.Verbs == nil || rail >= len(r.Verbs.Rails)/len(r.Hosts) {
+		return nodePort{node: node}
+	}
+	return nodePort{node, r.Verbs.Rails[node*(len(r.Verbs.Rails)/len(r.Hosts))+rail]}
+}
+
+// usersOfPorts counts the rails that used each port at once in a pair test, if the limit is for a whole port.
+func (l *Limit) usersOfPorts(r *record.Result) map[nodePort]int {
+	users := map[nodePort]int{}
+	for _, pair := range r.Pairs {
+		for _, node := range []int{pair.A, pair.B} {
+			if port := nodePortOf(r, node, pair.Rail); l.Percent.Port > 0 && port.name != "" {
+				users[port]++
+			}
+		}
+	}
+	return users
 }
 
 // portTest returns the test of a profile that a result measures on ports, or "". Besides busbw's pair tests, these

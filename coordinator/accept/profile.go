@@ -15,6 +15,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/goccy/go-yaml"
+
 	"busbw/collectives"
 	"busbw/coordinator/document"
 	"busbw/rdma/naming"
@@ -47,10 +49,20 @@ type Profile struct {
 	// SourceNodes is the largest number of nodes in the tables behind the limits; 0 if they hold at any scale.
 	SourceNodes int `yaml:"source_nodes,omitempty"`
 
-	Limits []Limit `yaml:"limits"`
-	Notes  []Note  `yaml:"notes,omitempty"`
+	// AsFound means that the hardware is that of the tested nodes, and was compared with no order.
+	AsFound bool `yaml:"as_found,omitempty"`
 
-	planeGbps float64 // set by ForPlanes: the rate of the ports that the limits are now for
+	Include []string `yaml:"include,omitempty"` // groups of shares.yaml; Parse moves their limits to the start of Limits
+	Limits  []Limit  `yaml:"limits"`
+	Notes   []Note   `yaml:"notes,omitempty"`
+
+	auto       bool     // For has yet to build it
+	overridden []string // the limits whose at_least replaced their share
+
+	// These are set by For.
+	stated    *Profile // what it was given
+	found     Found
+	planeGbps float64 // the rate of a plane, if that is below NICs.Gbps
 }
 
 // GPUs describes the GPUs of a node.
@@ -63,16 +75,20 @@ type GPUs struct {
 	Source      string  `yaml:"source"`
 }
 
-// NICs describes the NICs of a node that carry collectives.
+// NICs describes the NICs of a node that carry collectives. Count and Gbps are the least that is acceptable.
 type NICs struct {
 	Count  int     `yaml:"count"`
 	Gbps   float64 `yaml:"gbps"`             // per port, Gb/s
 	Link   string  `yaml:"link"`             // "InfiniBand", "Ethernet", or "" for either
 	Fabric string  `yaml:"fabric,omitempty"` // for predictions, as nic.fabric of busbw plan; "": it follows from Link
-	Source string  `yaml:"source"`
+	// Ordered means that exactly this network is meant: nothing is assumed, and ports of that rate have not trained down.
+	Ordered bool `yaml:"ordered,omitempty"`
+	// Assumed is the network of nodes whose ports are unknown, as in a log: "16x400". By default it is Count and Gbps.
+	Assumed string `yaml:"assumed,omitempty"`
+	Source  string `yaml:"source"`
 }
 
-// PCIe describes the slots of GPUs and NICs.
+// PCIe describes the slots of GPUs and NICs. A share refers to no slower path.
 type PCIe struct {
 	Gen   int `yaml:"gen"`
 	Width int `yaml:"width"`
@@ -88,6 +104,7 @@ type Limit struct {
 	Ranks  int    `yaml:"ranks,omitempty"`  // per group; 0 for any
 	NVLS   bool   `yaml:"nvls,omitempty"`   // not for a run whose settings, type or reduction rule out NVLink SHARP
 
+	Network  string `yaml:"network,omitempty"`       // the network of its source, as ParseNetwork takes it; see holdsOn
 	Nodes    int    `yaml:"nodes,omitempty"`         // minimum
 	MaxNodes int    `yaml:"max_nodes,omitempty"`     // an acceptance divides a larger set into blocks
 	Domain   string `yaml:"nvlink_domain,omitempty"` // InsideDomain, BetweenDomains, or "" for either
@@ -97,6 +114,9 @@ type Limit struct {
 	Mean      bool `yaml:"mean,omitempty"`       // for the mean busbw of Bytes, twice that, and so on up to MaxBytes
 	MeasureAt Size `yaml:"measure_at,omitempty"` // the size that an acceptance measures; default Bytes
 
+	LenientBelow Size `yaml:"lenient_below,omitempty"` // with smaller messages, a pair that misses it by lenience only warns
+
+	Percent    Share   `yaml:"percent_of,omitempty"` // AtLeast is then its product; see For
 	AtLeast    float64 `yaml:"at_least,omitempty"`
 	AtMost     float64 `yaml:"at_most,omitempty"`
 	PerRank    bool    `yaml:"per_rank,omitempty"`   // AtLeast is multiplied by the ranks per node, each of which has its own NIC
@@ -161,15 +181,51 @@ func Names() []string {
 
 // Builtin returns a built-in profile.
 func Builtin(name string) (*Profile, error) {
-	text, err := Text(name)
+	p, err := decodeBuiltin(name)
 	if err != nil {
 		return nil, err
 	}
-	return Parse(bytes.NewReader(text), name)
+	return p, p.complete()
 }
 
-// Text returns the YAML source of a built-in profile.
+// decodeBuiltin returns a built-in profile as its file states it.
+func decodeBuiltin(name string) (*Profile, error) {
+	text, err := builtinFile(name)
+	if err != nil {
+		return nil, err
+	}
+	var p Profile
+	return &p, document.Decode(text, &p)
+}
+
+// Text returns a built-in profile as a complete file: with its comments, the included limits, and the product of each share.
 func Text(name string) ([]byte, error) {
+	p, err := Builtin(name)
+	if err != nil {
+		return nil, err
+	}
+	text, err := builtinFile(name)
+	if err != nil || len(p.Limits) == 0 {
+		return text, err
+	}
+	var lines bytes.Buffer
+	if slices.ContainsFunc(p.Limits, func(l Limit) bool { return l.isShare() }) {
+		lines.WriteString("# With percent_of, at_least is the product for the hardware above. To change a share or that hardware, delete at_least.\n")
+	}
+	lines.WriteString("limits:\n")
+	for _, l := range p.Limits {
+		line, err := yaml.MarshalWithOptions(l, yaml.Flow(true), yaml.UseSingleQuote(true))
+		if err != nil {
+			return nil, err
+		}
+		keys, source, _ := strings.Cut(string(line), " source:")
+		lines.WriteString("  - " + strings.NewReplacer(".0,", ",", ".0}", "}").Replace(keys) + "\n     source:" + source)
+	}
+	stated := regexp.MustCompile(`(?m)^(include:.*\n)?limits:.*\n(  .*\n)*`)
+	return stated.ReplaceAllLiteral(text, lines.Bytes()), nil
+}
+
+func builtinFile(name string) ([]byte, error) {
 	if !slices.Contains(Names(), name) {
 		return nil, fmt.Errorf("unknown %w %q; the profiles are %s, and a name with / or . is read as a file",
 			ErrProfile, name, strings.Join(Names(), ", "))
@@ -190,11 +246,23 @@ func Parse(in io.Reader, from string) (*Profile, error) {
 	if err := document.Decode(text, &p); err != nil {
 		return nil, fmt.Errorf("%w %s: %w", ErrProfile, from, err)
 	}
-	p.normalize()
-	if err := p.validate(); err != nil {
+	if err := p.complete(); err != nil {
 		return nil, fmt.Errorf("%w %s: %w", ErrProfile, from, err)
 	}
 	return &p, nil
+}
+
+// complete validates a decoded profile, and adds the included limits and the products of shares.
+func (p *Profile) complete() error {
+	p.normalize()
+	if err := cmp.Or(p.validate(), p.checkInclude()); err != nil { // before the included limits shift the indices
+		return err
+	}
+	p.Limits, p.Include = slices.Insert(p.Limits, 0, p.included(p.Include...)...), nil
+	if err := p.validate(); err != nil {
+		return err
+	}
+	return p.setProducts()
 }
 
 // linkLayers returns the link layers as the kernel spells them.
@@ -207,6 +275,7 @@ func (p *Profile) normalize() {
 	}
 	for i := range p.Limits {
 		l := &p.Limits[i]
+		l.setDefaultUnit()
 		l.Unit = document.MatchWord(l.Unit, units()...)
 		l.Scope = document.MatchWord(l.Scope, record.IntraScope, record.CrossScope, record.GlobalScope)
 		l.Memory = document.MatchWord(l.Memory, memories()...)
@@ -244,8 +313,17 @@ func (p *Profile) validate() error {
 			return fmt.Errorf("gpus: product: %w", err)
 		}
 	}
+	return p.validateLimits()
+}
+
+func (p *Profile) validateLimits() error {
+	if p.NICs != nil && p.NICs.Assumed != "" {
+		if _, err := ParseNetwork(p.NICs.Assumed); err != nil {
+			return fmt.Errorf("nics: assumed %w", err)
+		}
+	}
 	for i, l := range p.Limits {
-		if err := l.validate(); err != nil {
+		if err := cmp.Or(l.validateShare(), l.validate()); err != nil {
 			return fmt.Errorf("limits[%d] (%s): %w", i, l.Test, err)
 		}
 		if l.Domain != "" && p.domainNodes() < 2 {
@@ -269,8 +347,8 @@ func (l *Limit) validate() error {
 		return fmt.Errorf("link %q: expected verbs, tcp or memory", l.Link)
 	case !slices.Contains(units(), l.Unit):
 		return fmt.Errorf("unit %q: expected %s", l.Unit, strings.Join(units(), ", "))
-	case !(l.AtLeast > 0) == !(l.AtMost > 0):
-		return fmt.Errorf("expected either at_least or at_most, above 0")
+	case !l.isShare() && !(l.AtLeast > 0) == !(l.AtMost > 0):
+		return fmt.Errorf("expected either at_least or at_most, above 0, or percent_of")
 	case l.AtLeast > 1e9 || l.AtMost > 1e9 || l.Ranks < 0 || l.Nodes < 0 || l.Bytes < 0:
 		return fmt.Errorf("a number is out of range")
 	case l.Source == "":
@@ -295,6 +373,8 @@ func (l *Limit) validateRanges() error {
 		return fmt.Errorf("max_bytes %s: expected at least bytes, %s", l.MaxBytes, l.Bytes)
 	case l.Mean && (l.Bytes == 0 || l.MaxBytes == 0 || l.MeasureAt != 0 || l.hasLatency()):
 		return fmt.Errorf("mean needs bytes and max_bytes, and excludes measure_at and latency_us")
+	case l.LenientBelow != 0 && l.Test != pairTest:
+		return fmt.Errorf("lenient_below is only for %s", pairTest)
 	case l.MeasureAt != 0 && !l.coversSize(int64(l.MeasureAt)):
 		return fmt.Errorf("measure_at %s: expected a size from bytes to max_bytes", l.MeasureAt)
 	case !(l.Latency >= 0 && l.Latency <= 1e9 && l.RankLatency >= 0 && l.RankLatency <= 1e9) || l.hasLatency() && l.AtMost > 0:

@@ -129,21 +129,21 @@ func verdictsOf(found []record.Finding) []record.Verdict {
 	return slices.Compact(out)
 }
 
-// onNVLS returns the rows as from a log that shows that NVLS ran.
+// onNVLS returns the rows as from a log that shows that NVLS ran, and NVLink between the trays of a rack.
 func onNVLS(rows []record.Result) []record.Result {
 	rows = slices.Clone(rows)
 	for i := range rows {
-		rows[i].Effective = map[string]string{record.NCCLRanNVLS: "ran"}
+		rows[i].Effective = map[string]string{record.NCCLRanNVLS: "ran", record.NCCLTransports: mnnvlTransport}
 	}
 	return rows
 }
 
 // Each table passes without a warning and fails at 70 % of its speed, wherever it ends, with and without its nodes. If
-// NVLS may have been off, a warning is enough.
+// NVLS may have been off, or the trays in several racks, a warning is enough.
 func TestPublishedTables(t *testing.T) {
 	profiles := map[string]*Profile{}
 	for _, name := range Names() {
-		profiles[name] = builtin(t, name)
+		profiles[name] = builtin(t, name).For(Found{})
 	}
 	for _, c := range publishedTables() {
 		for name := range strings.FieldsSeq(c.profiles) {

@@ -23,7 +23,7 @@ func (p *Profile) Rates(results []record.Result, predict Predictor) (out []recor
 	for _, g := range measurements {
 		ofGroup[g.group] = append(ofGroup[g.group], g)
 	}
-	judged := map[testKey]bool{}
+	judged, inOneRack := map[testKey]bool{}, false
 	for i := range p.Limits {
 		l := &p.Limits[i]
 		if _, err := collectives.ParseOp(l.Test); err != nil {
@@ -39,25 +39,31 @@ func (p *Profile) Rates(results []record.Result, predict Predictor) (out []recor
 		for _, g := range l.pick(measurements, false) {
 			judged[testOf(g.result)] = true
 			f := p.judgeMeasurement(l, &g)
+			inOneRack = inOneRack || l.Domain == InsideDomain && f.Verdict == record.Pass
 			if g.guessed {
 				f.Got += ", taken as " + textfmt.Count(g.nodes, "node")
 			}
-			f = p.excuseScale(p.excuseRings(f, l, &g, ofGroup[g.group]), &g, predict)
+			f = p.excuseRack(p.excuseRings(f, l, &g, ofGroup[g.group]), l, &g)
+			f = p.excuseScale(f, &g, predict)
 			out = append(out, warnOfCollapse(f, l, &g, ofGroup[g.group]))
 		}
 	}
 	for i := range out {
 		if out[i].Verdict == record.Fail { // there is no diagnosis to refer to
 			out[i].Remedy = "run busbw accept with this profile to find the slow part; check that the profile matches this hardware"
+			if assumed := p.AssumedNetwork(); assumed != "" {
+				out[i].Remedy += ", and that a node has " + assumed + " (--network)"
+			}
 		}
 	}
-	if nvlink := mnnvlFindings(measurements); len(out) > 0 || record.Worst(nvlink) == record.Fail {
-		out = append(out, nvlink...)
-		out = append(out, p.otherModels(results)...)
+	if nvlink := guessedMNNVLFindings(measurements, inOneRack); len(out) > 0 || slices.ContainsFunc(nvlink, isNoPass) {
+		out = slices.Concat(out, nvlink, p.otherModels(results), p.HardwareWarnings())
 	}
 	out = append(out, p.predictedFindings(measurements, judged, predict)...)
 	return append(out, p.unjudged(results, judged)...)
 }
+
+func isNoPass(f record.Finding) bool { return f.Verdict != record.Pass }
 
 // warnOfCollapse turns the pass of a test's best size into a warning if its largest size is far below the limit.
 func warnOfCollapse(f record.Finding, l *Limit, best *measurement, ofGroup []measurement) record.Finding {
@@ -159,19 +165,24 @@ func (p *Profile) limitsFor(r *record.Result) string {
 // importedGPUKey is the setting in which an imported result has the GPU model.
 const importedGPUKey = "gpu"
 
+// gpuModelOf returns the GPU model on which a collective ran, or "".
+func gpuModelOf(r *record.Result) string {
+	model := cmp.Or(r.Effective[record.GPUModel], r.Config[importedGPUKey])
+	if _, err := collectives.ParseOp(r.Op); err != nil || model == "NVIDIA Graphics Device" { // a driver's name for any new model
+		return ""
+	}
+	return model
+}
+
 // otherModels warns about GPU models in the results that the profile is not for.
 func (p *Profile) otherModels(results []record.Result) (out []record.Finding) {
 	if p.GPUs == nil {
 		return nil
 	}
-	product := regexp.MustCompile(p.GPUs.Product)                     // validate has compiled it
-	seen := map[string]bool{"": true, "NVIDIA Graphics Device": true} // a driver's name for any model that it does not know
+	product := regexp.MustCompile(p.GPUs.Product) // validate has compiled it
+	seen := map[string]bool{"": true}
 	for i := range results {
-		r := &results[i]
-		if _, err := collectives.ParseOp(r.Op); err != nil {
-			continue
-		}
-		model := cmp.Or(r.Effective[record.GPUModel], r.Config[importedGPUKey])
+		model := gpuModelOf(&results[i])
 		if !seen[model] && !product.MatchString(model) {
 			f := record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Subject: "GPUs", Got: model,
 				Remedy: "the profile is for another GPU model; see busbw profile list"}

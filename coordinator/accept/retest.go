@@ -22,6 +22,17 @@ type Invocation struct {
 	Expected   []string          // the names of --expect
 }
 
+// WithProfileFile returns the invocation with a file in the place of the profile Auto.
+func (v Invocation) WithProfileFile(path string) Invocation {
+	flags := map[string]string{}
+	for _, verb := range []string{record.AcceptVerb, record.PairsVerb} {
+		others := strings.Replace(v.Flags[verb]+" ", "--profile "+Auto+" ", "", 1)
+		flags[verb] = strings.TrimSpace("--profile " + textfmt.ShellQuote(path) + " " + others)
+	}
+	v.Flags = flags
+	return v
+}
+
 const (
 	// ComparedNodes is the fewest nodes among which a faulty one stands out without limits.
 	ComparedNodes = 5

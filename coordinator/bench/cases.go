@@ -36,6 +36,7 @@ type Case struct {
 	pairs        []record.Pair // in scope "pairs": the pair of each group
 	blocks       [][]int       // in scope "blocks": the nodes of each group
 	port         int           // in pair tests: the one RDMA port that each rank uses, counted from 1; 0: all
+	turn         int           // in pair tests: of the rails that share a port; see PairRounds.turns
 	params       collectives.Params
 	pieces       int
 	// candidates are the algorithms that auto may choose; runnerUp is its second choice.

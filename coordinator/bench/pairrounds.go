@@ -24,6 +24,8 @@ type PairRounds struct {
 	Record func(r record.Result, expected int) error
 
 	measure func(context.Context, Case) (record.Result, error) // replaces Bench.Measure in tests
+
+	turnCount int // see turns; 0 until it is known
 }
 
 // latencyBytes is the message size of the latency test.
@@ -36,7 +38,7 @@ var ErrBudget = errors.New("the time budget ran out before all rounds were measu
 func (p *PairRounds) Measure(ctx context.Context) (all []record.Result, err error) {
 	rounds := pairs.Rounds(len(p.Bench.Nodes), p.Rounds)
 	ways := []Direction{Forward, Reverse, Both}
-	expected := len(rounds) * (1 + len(ways)) * p.Bench.railsPerRank()
+	expected := len(rounds) * (1 + len(ways)) * p.Bench.railsPerRank() * p.turns()
 	for _, round := range rounds {
 		// Latency comes first. It runs in host memory, so a dead link ends the launch before it can look like a
 		// GPUDirect fault.
@@ -106,14 +108,51 @@ func (p *PairRounds) measureWith(
 
 // cases returns the tests of some pairs. It leaves out rails on a substitute port: they would take half of the
 // bandwidth of a healthy port, which then seems slow.
-func (p *PairRounds) cases(ps []record.Pair, d Direction, bytes int64) ([]Case, error) {
+func (p *PairRounds) cases(ps []record.Pair, d Direction, bytes int64) (all []Case, err error) {
 	if p.tester().streams() {
 		ps = p.Bench.onOwnPorts(ps)
 	}
-	if len(ps) == 0 {
-		return nil, nil
+	byTurn := make([][]record.Pair, p.turns())
+	for _, pair := range ps {
+		turn := 0
+		if len(byTurn) > 1 {
+			turn = max(p.Bench.turnOnPort(pair.A, pair.Rail), p.Bench.turnOnPort(pair.B, pair.Rail))
+		}
+		byTurn[turn] = append(byTurn[turn], pair)
 	}
-	return p.tester().cases(ps, d, bytes)
+	for turn, ps := range byTurn {
+		if len(ps) == 0 {
+			continue
+		}
+		cases, err := p.tester().cases(ps, d, bytes)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range cases {
+			c.turn = turn
+			all = append(all, c)
+		}
+	}
+	return all, nil
+}
+
+// turns returns in how many turns the rails are measured. Rails that share a port take turns if the limit is for the whole port.
+// Otherwise a slow port would reach the limit of two rails as soon as one of them is measured alone.
+func (p *PairRounds) turns() int {
+	memory := record.MemoryHost
+	if p.tester().inGPU {
+		memory = "cuda"
+	}
+	if p.turnCount > 0 || p.Limits == nil || !p.tester().streams() || !p.Limits(record.LinkVerbs, memory).OfPort {
+		return max(1, p.turnCount)
+	}
+	rails := p.Bench.commonRanks() * p.Bench.railsPerRank()
+	for node := range p.Bench.Nodes {
+		for rail := range rails {
+			p.turnCount = max(p.turnCount, 1+p.Bench.turnOnPort(node, rail))
+		}
+	}
+	return p.turnCount
 }
 
 // record measures a case and records its results.

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -138,7 +139,7 @@ func (t *PairTester) RoundCases(round [][2]int, ways ...Direction) (cases []Case
 
 // sortByPort makes all tests of a port run in a row, because a change of port replaces all connections.
 func sortByPort(cases []Case) {
-	slices.SortStableFunc(cases, func(a, b Case) int { return a.port - b.port })
+	slices.SortStableFunc(cases, func(a, b Case) int { return cmp.Or(a.port-b.port, a.turn-b.turn) })
 }
 
 // cases returns one case for each port of a rank that the pairs use.

@@ -20,6 +20,9 @@ import (
 // checkStage runs the node checks and compares each node's devices with the profile. It returns a
 // profileMismatchError if no node matches the profile.
 func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([]cluster.Member, error) {
+	if err := a.buildAutoProfile(ctx, members); err != nil {
+		return nil, err
+	}
 	wanted, gbps := a.opts.Profile, a.portGbps()
 	answers, err := a.inspectUntilSteady(ctx, members, gbps)
 	if err != nil {
@@ -52,8 +55,7 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 		}
 	}
 	if wanted == nil || fits > 0 && !allDifferAlike(hardware, len(a.input.Topologies)) {
-		a.opts.Profile = wanted.ForPlanes(a.input.Topologies)
-		a.input.Profile = a.opts.Profile
+		a.fitProfile()
 		a.input.Findings = slices.Concat(a.input.Findings, found, hardware)
 		accept.WriteFailures(a.Errs, a.input.Findings)
 		return nil, a.skipBusy(members, found)

@@ -9,18 +9,38 @@ import (
 	"busbw/reports/record"
 )
 
-// CheckHardware compares the GPUs, NVLinks and ports of each member with a profile. It also returns the topologies that it got.
+// CheckHardware compares the GPUs, NVLinks and ports of each member with a profile. It also returns that profile for their
+// hardware, and the topologies that it got.
 func CheckHardware(ctx context.Context, c Cluster, members []cluster.Member, profile *accept.Profile,
-) (found []record.Finding, compared []record.Topology) {
+) (found []record.Finding, fitted *accept.Profile, compared []record.Topology) {
 	topologies, errs := fetchTopologies(ctx, c, members)
+	compared = answered(topologies, errs)
+	fitted = profile.For(accept.InTopologies(compared))
 	for i, m := range members {
 		if errs[i] != nil {
 			found = append(found, unknownHardware(m, errs[i]))
-			continue
+		} else {
+			found = append(found, fitted.CheckHardware(topologies[i])...)
 		}
-		found, compared = append(found, profile.CheckHardware(topologies[i])...), append(compared, topologies[i])
 	}
-	return found, compared
+	return append(found, fitted.HardwareWarnings()...), fitted, compared
+}
+
+// answered returns the topologies that came without an error.
+func answered(topologies []record.Topology, errs []error) (out []record.Topology) {
+	for i, t := range topologies {
+		if errs[i] == nil {
+			out = append(out, t)
+		}
+	}
+	return out
+}
+
+// findHardware returns the hardware of most members, and has the results record their network.
+func (l *launcher) findHardware(ctx context.Context, file *resultFile) accept.Found {
+	found := accept.InTopologies(answered(fetchTopologies(ctx, l.Cluster, l.members)))
+	file.network = found.Network
+	return found
 }
 
 func unknownHardware(m cluster.Member, err error) record.Finding {

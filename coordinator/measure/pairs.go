@@ -132,18 +132,12 @@ type PairResult struct {
 	Results []record.Result
 	Lost    []record.Finding // nodes that were dropped
 	Stored  StoredFile
+	Profile *accept.Profile // with the limits for these nodes; nil if none was given
 }
 
 // Pairs tests each node's devices, then pairs of nodes, and judges the results.
 func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err error) {
-	if o.Profile.PairsInHostMemory() && o.Memory != bench.MemoryGPU && o.Engine != record.NCCLEngine {
-		o.Memory = record.MemoryHost
-	}
 	req, err := o.request(record.PairsVerb)
-	if err != nil {
-		return out, err
-	}
-	limits, err := o.storedLimits()
 	if err != nil {
 		return out, err
 	}
@@ -158,12 +152,21 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 		if err != nil {
 			return err
 		}
+		if l.members = members; o.Profile != nil {
+			o.Profile = o.Profile.For(l.findHardware(ctx, file))
+		}
+		if o.Profile.PairsInHostMemory() && o.Memory != bench.MemoryGPU && o.Engine != record.NCCLEngine {
+			o.Memory = record.MemoryHost
+		}
+		limits, err := o.storedLimits()
+		if err != nil {
+			return err
+		}
 		p := &pairRun{
 			launcher: l, opts: o.PairTests, req: req, file: file, deadline: time.Now().Add(o.Budget),
 			limits:  func(link, memory string) pairs.Limits { return o.Limits(o.Profile, link, memory) },
 			devices: &deviceRun{bytes: int(o.Bytes), time: o.Time, profile: o.Profile}, unstored: limits,
 		}
-		l.members = members
 		if _, err = p.measure(ctx, members); err == nil {
 			err = l.dropSilentAtEnd(ctx)
 		}
@@ -173,7 +176,7 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 		if isRunnerError(err) && o.Engine != record.NCCLEngine {
 			err = fmt.Errorf("%w; busbw itself may be the cause: run busbw selftest on a node, or use --engine nccl", err)
 		}
-		out = PairResult{p.table, p.report, append(p.deviceResults, p.pairResults...), p.lost, file.StoredFile}
+		out = PairResult{p.table, p.report, append(p.deviceResults, p.pairResults...), p.lost, file.StoredFile, o.Profile}
 		return l.recordEnd(file, req.Verb, err, p.lost...)
 	})
 	return out, err

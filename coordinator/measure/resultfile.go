@@ -37,6 +37,7 @@ type resultFile struct {
 	seen      map[string]bool
 	incidents []record.Result // all that the file holds
 	failed    bool            // a write has failed
+	network   record.Network  // for the measurements that are written; zero if it is unknown
 }
 
 // openResults opens the file to resume, or creates output. If both are empty, it creates a file in ./results.
@@ -75,12 +76,24 @@ func (r *resultFile) has(key string) bool { return r.seen[key] }
 
 // write stores all of the records or none.
 func (r *resultFile) write(records ...record.Result) error {
-	if err := r.w.WriteAll(records); err != nil {
+	if err := r.w.WriteAll(r.withNetwork(records)); err != nil {
 		r.failed = true
 		return err
 	}
 	r.count(records)
 	return nil
+}
+
+// withNetwork returns the records with the network of the nodes, by which a profile judges them later.
+func (r *resultFile) withNetwork(records []record.Result) []record.Result {
+	if r.network.Ports == 0 {
+		return records
+	}
+	records = slices.Clone(records)
+	for i := range records {
+		records[i].Network = r.network
+	}
+	return records
 }
 
 func (r *resultFile) count(records []record.Result) {

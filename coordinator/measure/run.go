@@ -23,6 +23,7 @@ type RunOptions struct {
 	Request        *bench.Request
 	Launches       int
 	MinGBps        float64             // stored with the results, for their conclusion
+	ForProfile     bool                // a profile will judge the results, so they record the network
 	Repeat         time.Duration       // repeat for this long; 0: measure once
 	Output, Resume string              // results file to create, or to resume
 	Row            func(record.Result) // called with each result; nil: only failures are printed
@@ -57,6 +58,9 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 		if err != nil {
 			return err
 		}
+		if o.ForProfile {
+			l.findHardware(ctx, file)
+		}
 		show := &progress{errs: s.Errs, live: o.Row, launches: o.Launches}
 		defer func() { show.bar.Clear() }()
 		if o.Repeat > 0 {
@@ -72,7 +76,7 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 		}
 		return err
 	})
-	out.Stored, out.Incidents = file.StoredFile, file.incidents
+	out.Results, out.Stored, out.Incidents = file.withNetwork(out.Results), file.StoredFile, file.incidents
 	return out, err
 }
 

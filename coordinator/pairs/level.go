@@ -14,6 +14,7 @@ type Limits struct {
 	GBps     float64 // in one direction; 0 if unknown
 	BothGBps float64 // per direction while both run; 0 if unknown
 	Source   string  // where the limits come from
+	OfPort   bool    // GBps is a share of one port's rate, so rails that use a port at the same time divide it
 	// Oversubscription is the highest acceptable ratio of a group's ports to its uplink; 0 if none is expected.
 	Oversubscription float64
 }
@@ -21,6 +22,9 @@ type Limits struct {
 // limit returns the limit for the samples of direction w. Either limit applies to values without a direction. The
 // bidirectional limit also applies to a table with only unidirectional samples, which should be at least as fast.
 func (t *Table) limit(w Direction, l Limits) float64 {
+	if rails := float64(t.railsPerPort()); l.OfPort {
+		l.GBps, l.BothGBps = l.GBps/rails, l.BothGBps/rails
+	}
 	switch {
 	case w == Both && t.Undirected:
 		return cmp.Or(l.BothGBps, l.GBps)

@@ -183,6 +183,9 @@ func (l *locator) flag(cu Culprit, units []int) {
 // flagAllPairs reports that the whole cluster is below its limit.
 func (l *locator) flagAllPairs() {
 	typical, limit := formatDistinct(l.lv.Typical, l.lv.Absolute)
+	if l.lv.source != "" {
+		limit += " (" + l.lv.source + ")"
+	}
 	l.flag(Culprit{Kind: All, Verdict: record.Fail, Confidence: record.ConfidenceHigh, GBps: l.lv.Typical, Why: []string{
 		fmt.Sprintf("the typical pair reaches %s %s, and the limit is %s", typical, l.lv.Label(), limit),
 	}}, nil)

@@ -204,12 +204,17 @@ func (c *contention) withholdUnjudged(r *Report, view *Table) {
 	}
 }
 
-// railsPerPort returns the most rails of the first node that share a port, as they do with more GPUs than ports.
+// railsPerPort returns the most rails of a node that used one port in the first test, as they may with more GPUs than ports.
 func (t *Table) railsPerPort() int {
 	most, users := 1, map[string]int{}
-	for _, port := range t.ports[:len(t.ports)/len(t.Nodes)] {
-		users[port]++
-		most = max(most, users[port])
+	for _, s := range t.Bandwidth {
+		if s.Test != t.Bandwidth[0].Test || t.ports == nil {
+			break
+		}
+		if port := t.railPort(s.A, s.Rail); port != "" && s.A == t.Bandwidth[0].A {
+			users[port]++
+			most = max(most, users[port])
+		}
 	}
 	return most
 }

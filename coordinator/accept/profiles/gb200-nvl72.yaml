@@ -4,44 +4,13 @@ gpus: {count: 4, product: 'GB200', nvlinks: 18, nvlink_gb_per_s: 900, nvlink_dom
 nics: {count: 4, gbps: 400, link: '', source: 'coreweave/nccl-tests; cluster-health-scanner'}
 warn_percent: 0
 source_nodes: 360
+include: [all-reduce, nvlink, blackwell, nvl72, rings, port]
 limits:
-  - {test: all_reduce, scope: intra, engine: nccl, memory: device, ranks: 4, bytes: 1GiB, measure_at: 8GiB, at_least: 603, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
-     source: '67 % of NVLink, 900 GB/s'}
-  - {test: all_gather, scope: intra, engine: nccl, memory: device, ranks: 4, bytes: 1GiB, measure_at: 8GiB, at_least: 540, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
-     source: '60 % of NVLink, 900 GB/s'}
-  - {test: reduce_scatter, scope: intra, engine: nccl, memory: device, ranks: 4, bytes: 1GiB, measure_at: 8GiB, at_least: 540, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
-     source: '60 % of NVLink, 900 GB/s'}
-  - {test: alltoall, scope: intra, engine: nccl, memory: device, ranks: 4, bytes: 1GiB, measure_at: 8GiB, at_least: 540, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
-     source: '60 % of NVLink, 900 GB/s'}
-  - {test: all_reduce, scope: global, engine: nccl, memory: device, nodes: 2, max_nodes: 18, nvlink_domain: inside, bytes: 1GiB, measure_at: 8GiB, at_least: 675, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
-     source: '75 % of NVLink, 900 GB/s'}
-  - {test: all_gather, scope: global, engine: nccl, memory: device, nodes: 2, max_nodes: 18, nvlink_domain: inside, bytes: 1GiB, measure_at: 8GiB, at_least: 450, unit: GB/s, latency_us: 100, latency_us_per_rank: 7,
-     source: '50 % of NVLink, 900 GB/s; Google publishes 454 to 482 for A4X'}
-  - {test: alltoall, scope: global, engine: nccl, memory: device, nodes: 2, max_nodes: 18, nvlink_domain: inside, bytes: 1GiB, measure_at: 8GiB, at_least: 540, unit: GB/s, latency_us: 100, latency_us_per_rank: 7,
-     source: '60 % of NVLink, 900 GB/s'}
-  - {test: all_reduce, scope: global, engine: nccl, memory: device, nodes: 24, max_nodes: 72, nvlink_domain: between, bytes: 512MiB, measure_at: 8GiB, at_least: 603, unit: GB/s, latency_us: 100, latency_us_per_rank: 8,
-     source: '67 % of NVLink, 900 GB/s, which bounds up to four racks'}
-  - {test: all_reduce, scope: global, engine: nccl, memory: device, nodes: 73, nvlink_domain: between, bytes: 1GiB, measure_at: 8GiB, at_least: 360, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
-     source: '40 % of NVLink, 900 GB/s; coreweave/nccl-tests publishes 406 for 20 racks'}
-  - {test: alltoall, scope: global, engine: nccl, memory: device, nodes: 28, max_nodes: 36, nvlink_domain: between, bytes: 1GiB, measure_at: 8GiB, at_least: 71, unit: GB/s, latency_us: 100, latency_us_per_rank: 7,
-     source: '72 % of the 99 GB/s that the network allows on two racks'}
-  - {test: alltoall, scope: global, engine: nccl, memory: device, nodes: 42, max_nodes: 54, nvlink_domain: between, bytes: 1GiB, measure_at: 8GiB, at_least: 54, unit: GB/s, latency_us: 100, latency_us_per_rank: 7,
-     source: '72 % of the 75 GB/s that the network allows on three racks'}
-  - {test: all_reduce, scope: global, engine: nccl, memory: device, nodes: 2, bytes: 1GiB, measure_at: 8GiB, per_rank: true, at_least: 37.5, unit: GB/s, latency_us: 100, latency_us_per_rank: 4,
-     source: '75 % of the network, 50 GB/s per GPU; it holds without NVLink between trays'}
-  - {test: all_gather, scope: global, engine: nccl, memory: device, nodes: 2, bytes: 1GiB, measure_at: 8GiB, per_rank: true, at_least: 37.5, unit: GB/s, latency_us: 100, latency_us_per_rank: 7,
-     source: '75 % of the network, 50 GB/s per GPU; it holds without NVLink between trays'}
-  - {test: reduce_scatter, scope: global, engine: nccl, memory: device, nodes: 2, bytes: 1GiB, measure_at: 8GiB, per_rank: true, at_least: 37.5, unit: GB/s, latency_us: 100, latency_us_per_rank: 7,
-     source: '75 % of the network, 50 GB/s per GPU; it holds without NVLink between trays'}
-  - {test: host to device, memory: device, bytes: 64MiB, at_least: 145, unit: GB/s,
-     source: '75 % of the 193 GB/s over C2C in oci-gpu-quickstarts'}
-  - {test: device to host, memory: device, bytes: 64MiB, at_least: 145, unit: GB/s,
-     source: '75 % of the 193 GB/s over C2C in oci-gpu-quickstarts'}
-  - {test: gpu to gpu, memory: device, bytes: 64MiB, at_least: 675, unit: GB/s,
-     source: '75 % of NVLink, the share that Azure requires on H100'}
-  - {test: pair, link: verbs, bytes: 64KiB, at_least: 360, unit: Gb/s,
-     source: '90 % of the port, the share that Azure requires from GPU memory on A100 and H200'}
-  - {test: pair, link: verbs, memory: host, bytes: 64KiB, at_least: 375, unit: Gb/s,
+  - {test: alltoall, scope: global, engine: nccl, memory: device, nodes: 28, max_nodes: 36, nvlink_domain: between, bytes: 1GiB, measure_at: 8GiB, percent_of: {network: 71.5}, latency_us: 100, latency_us_per_rank: 7,
+     source: 'below the tables of oci-gpu-quickstarts'}
+  - {test: alltoall, scope: global, engine: nccl, memory: device, nodes: 42, max_nodes: 54, nvlink_domain: between, bytes: 1GiB, measure_at: 8GiB, percent_of: {network: 72.3}, latency_us: 100, latency_us_per_rank: 7,
+     source: 'below the tables of oci-gpu-quickstarts'}
+  - {test: pair, link: verbs, memory: host, bytes: 1MiB, network: 4x400, at_least: 375, unit: Gb/s,
      source: 'oci-hpc healthchecks, for B300; its 384 for this shape is above the 380 that oci-gpu-quickstarts expects'}
   - {test: pair latency, link: verbs, at_most: 9, unit: µs,
      source: 'oci-hpc healthchecks: mean of ib_write_lat'}

@@ -1,0 +1,59 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+
+	"github.com/spf13/pflag"
+
+	"busbw/coordinator/accept"
+	"busbw/reports/textfmt"
+)
+
+// profileFlags are --profile and --network.
+type profileFlags struct{ name, network string }
+
+// What --network means for nodes that busbw can ask, and for results.
+const (
+	orderedNetwork = "the data ports that each node must have"
+	statedNetwork  = "the data ports of a node, if the results lack them"
+)
+
+// add adds the flags. Each usage is continued with the values that the flag takes.
+func (f *profileFlags) add(fl *pflag.FlagSet, usage, networkUsage string) {
+	fl.StringVar(&f.name, "profile", "", usage+": a name (busbw profile list), a file, or auto for the hardware as found")
+	fl.StringVar(&f.network, "network", "", networkUsage+", instead of the profile's: `PORTSxGBPS` such as 8x400 or 4x400-roce")
+}
+
+func (f *profileFlags) given() bool { return f.name != "" || f.network != "" }
+
+// words returns the flags for a suggested command, each after a space.
+func (f *profileFlags) words() (text string) {
+	if f.name != "" {
+		text += " --profile " + textfmt.ShellQuote(f.name)
+	}
+	if f.network != "" {
+		text += " --network " + textfmt.ShellQuote(f.network)
+	}
+	return text
+}
+
+// load returns the profile, or nil without the flags. --network alone implies the profile auto.
+func (f *profileFlags) load(errs io.Writer) (p *accept.Profile, err error) {
+	if !f.given() {
+		return nil, nil
+	}
+	if p, err = optionalProfile(cmp.Or(f.name, accept.Auto)); err != nil {
+		return nil, err
+	}
+	warn(errs, p.Warnings())
+	if f.network == "" {
+		return p, nil
+	}
+	n, err := accept.ParseNetwork(f.network)
+	if err != nil {
+		return nil, usageError{fmt.Errorf("--network %w", err)}
+	}
+	return p.WithNetwork(n), nil
+}

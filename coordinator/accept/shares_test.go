@@ -1,0 +1,361 @@
+package accept
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/rdma/naming"
+	"busbw/reports/record"
+)
+
+// board returns a node whose GPUs have 18 NVLinks, and whose NICs are each on a card of their own.
+func board(model string, gpus, nics int, gbps float64) record.Topology {
+	var t record.Topology
+	for i := range gpus {
+		t.GPUs = append(t.GPUs, record.GPU{Index: i, Vendor: record.NVIDIA, Name: model, NVLinks: slices.Repeat([]record.NVLink{{Up: new(true)}}, 18)})
+		t.Use = append(t.Use, record.Affinity{GPU: i, Path: "PIX"})
+	}
+	for i := range nics {
+		t.NICs = append(t.NICs, record.NIC{Name: fmt.Sprint("mlx5_", i), PCI: fmt.Sprintf("0000:%02x:00.0", i), RDMA: true, Up: new(true),
+			Gbps: new(gbps), Layer: naming.InfiniBand})
+	}
+	return t
+}
+
+func withNICs(t record.Topology, change func(*record.NIC)) record.Topology {
+	t.NICs = slices.Clone(t.NICs)
+	for i := range t.NICs {
+		change(&t.NICs[i])
+	}
+	return t
+}
+
+const (
+	h100Model  = "NVIDIA H100 80GB HBM3"
+	b300Model  = "NVIDIA B300 SXM6 AC"
+	gb300Model = "NVIDIA GB300"
+)
+
+func named(t *testing.T, name string) *Profile {
+	if name == Auto {
+		return AutoProfile()
+	}
+	return builtin(t, name)
+}
+
+func mustParse(t *testing.T, text []byte) *Profile {
+	t.Helper()
+	p, err := Parse(bytes.NewReader(text), "test")
+	if err != nil {
+		t.Fatalf("%v\n%s", err, text)
+	}
+	return p
+}
+
+// mainLimits are the limits of a pair in Gb/s, from each memory, and those of all_gather per rank and of two nodes in GB/s.
+type mainLimits struct{ pair, host, ring, allReduce, allToAll float64 }
+
+func mainLimitsOf(p *Profile) mainLimits {
+	m := mainLimits{pair: 8 * p.PairLimits(record.LinkVerbs, "cuda", 16<<20).GBps, host: 8 * p.PairLimits(record.LinkVerbs, "host", 16<<20).GBps}
+	for _, l := range p.Limits {
+		switch {
+		case l.Test == "all_gather" && l.PerRank:
+			m.ring = l.AtLeast
+		case l.Test == "all_reduce" && l.MaxNodes == 2:
+			m.allReduce = max(m.allReduce, l.AtLeast)
+		case l.Test == "alltoall" && l.MaxNodes == 2:
+			m.allToAll = l.AtLeast
+		}
+	}
+	return m
+}
+
+// On its own hardware, each profile has the hardware and the limits of release 0.4, apart from the corrections.
+func TestReleasedLimits(t *testing.T) {
+	text, err := os.ReadFile("testdata/profiles-0.4.jsonl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	describe := func(limits []Limit) (lines []string) {
+		for _, l := range limits {
+			l.Source, l.Percent, l.Network, l.LenientBelow = "", Share{}, "", 0
+			lines = append(lines, fmt.Sprintf("%+v", l))
+		}
+		return slices.Sorted(slices.Values(lines))
+	}
+	for line := range bytes.Lines(text) {
+		old := mustParse(t, line)
+		var want []Limit
+		for _, l := range old.Limits {
+			switch inHost := l.Test == pairTest && l.Memory == record.MemoryHost; {
+			case inHost && l.AtLeast == 0.96*old.NICs.Gbps:
+				continue
+			case inHost && l.AtLeast == 375:
+				l.Bytes = 1 << 20
+			case l.Test == "all_reduce" && l.Domain == InsideDomain:
+				rings := l
+				rings.AtLeast, rings.RankLatency, l.NVLS = 495, 7, true
+				want = append(want, rings)
+			}
+			want = append(want, l)
+		}
+		shown, err := Text(old.Name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p := mustParse(t, shown); !reflect.DeepEqual(p, builtin(t, old.Name)) || bytes.Count(shown, []byte(" unit: ")) != len(want) {
+			t.Errorf("%s: the shown file is another profile, or incomplete:\n%s", old.Name, shown)
+		}
+		p := builtin(t, old.Name).For(Found{})
+		if got, want := describe(p.Limits), describe(want); !slices.Equal(got, want) {
+			t.Errorf("%s:\n%s\nwant\n%s", old.Name, strings.Join(got, "\n"), strings.Join(want, "\n"))
+		}
+		if old.GPUs.Source = p.GPUs.Source; *old.GPUs != *p.GPUs || old.NICs != nil && old.NICs.network() != p.NICs.network() {
+			t.Errorf("%s: %+v and %+v", old.Name, p.GPUs, p.NICs)
+		}
+		// A stored copy has no shares, so faster ports change nothing.
+		if got := old.For(InTopologies([]record.Topology{board(h100Model, 8, 8, 1600)})); !slices.Equal(got.Limits, old.Limits) {
+			t.Errorf("the stored %s became %+v", old.Name, got.Limits)
+		}
+	}
+}
+
+func TestSharesFollowThePorts(t *testing.T) {
+	roce := func(n *record.NIC) { n.Layer = naming.Ethernet }
+	links := func(adapter float64, each ...float64) func(*record.NIC) {
+		return func(n *record.NIC) { n.Layer, n.AdapterGbps, n.Links = naming.Ethernet, adapter, each }
+	}
+	slot := func(gen, width int, path float64) func(*record.NIC) {
+		return func(n *record.NIC) { n.PCIeGen, n.PCIeWidth, n.PathGbps, n.MaxGbps = &gen, &width, path, *n.Gbps }
+	}
+	chip := func(gbps float64) func(*record.NIC) { return func(n *record.NIC) { n.MaxGbps = gbps } }
+	h100, b300 := board(h100Model, 8, 8, 400), board(b300Model, 8, 8, 800)
+	for _, c := range []struct {
+		name, profile, network string
+		node                   record.Topology
+		want                   mainLimits
+		warnings               int
+	}{
+		{"800 Gb/s trays", "gb300-nvl72", "", board(gb300Model, 4, 4, 800), mainLimits{720, 402.3, 75, 0, 0}, 0},
+		{"400 Gb/s trays", "gb300-nvl72", "", withNICs(board(gb300Model, 4, 4, 400), chip(400)), mainLimits{360, 375, 37.5, 0, 0}, 0},
+		{"trained down", "gb300-nvl72", "", withNICs(board(gb300Model, 4, 4, 400), chip(800)), mainLimits{360, 375, 37.5, 0, 0}, 1},
+		{"ordered so", "gb300-nvl72", "4x400", withNICs(board(gb300Model, 4, 4, 400), chip(800)), mainLimits{360, 375, 37.5, 0, 0}, 0},
+		{"slower than ordered", "gb300-nvl72", "4x800", board(gb300Model, 4, 4, 400), mainLimits{720, 402.3, 75, 0, 0}, 0},
+		{"B300 at 400", "hgx-b300", "", board(b300Model, 8, 8, 400), mainLimits{360, 375, 33.5, 525, 67.5}, 0},
+		{"B300 at 800", "hgx-b300", "", b300, mainLimits{720, 402.3, 67, 700, 135}, 0},
+		{"planes", "hgx-b300", "", withNICs(b300, links(800, 200, 200, 200, 200)), mainLimits{180, 180, 67, 700, 135}, 0},
+		{"bonds", Auto, "", withNICs(h100, links(0, 200, 200)), mainLimits{360, 360, 37.5, 345, 67.5}, 0},
+		{"RoCE", Auto, "", withNICs(h100, roce), mainLimits{360, 360, 37.5, 345, 67.5}, 0},
+		{"RoCE, ordered", "hgx-h100-ndr", "8x400-roce", withNICs(h100, roce), mainLimits{360, 360, 37.5, 345, 67.5}, 0},
+		{"four NICs", Auto, "", board(h100Model, 8, 4, 400), mainLimits{360, 360, 18.8, 262.5, 33.8}, 0},
+		{"two more for storage", Auto, "", board(h100Model, 8, 10, 400), mainLimits{360, 360, 37.5, 345, 67.5}, 0},
+		{"below the profile", "hgx-h100-ndr", "", board(h100Model, 8, 8, 200), mainLimits{380, 380, 37.5, 345, 67.5}, 0},
+		{"fewer than the profile", "hgx-h100-ndr", "", board(h100Model, 8, 4, 400), mainLimits{380, 380, 37.5, 345, 67.5}, 0},
+		{"all at half rate", Auto, "", withNICs(board(h100Model, 8, 8, 200), chip(400)), mainLimits{180, 180, 18.8, 262.5, 33.8}, 1},
+		{"wide slots", Auto, "", withNICs(h100, slot(5, 16, 504)), mainLimits{360, 360, 37.5, 345, 67.5}, 0},
+		{"narrow slots", Auto, "", withNICs(h100, slot(5, 8, 252)), mainLimits{200.7, 201.6, 20.9, 292.7, 37.6}, 1},
+		{"narrower than the profile", "hgx-h200-ndr", "", withNICs(h100, slot(5, 8, 252)), mainLimits{360, 360, 37.5, 345, 67.5}, 0},
+		{"invented slots", Auto, "", withNICs(h100, slot(1, 1, 0)), mainLimits{360, 360, 37.5, 345, 67.5}, 0},
+		{"EFA", Auto, "", withNICs(board("NVIDIA H200", 8, 16, 200), func(n *record.NIC) { n.Layer = "Unknown" }), mainLimits{0, 0, 37.5, 345, 67.5}, 0},
+		{"EFA, ordered", "hgx-b200-ndr", "8x400-efa", record.Topology{}, mainLimits{0, 0, 37.5, 525, 67.5}, 0},
+		{"H20", Auto, "", board("NVIDIA H20", 8, 4, 400), mainLimits{360, 360, 0, 0, 0}, 0},
+		{"H200 NVL", Auto, "", board("NVIDIA H200 NVL", 8, 8, 400), mainLimits{360, 360, 0, 0, 0}, 0},
+		{"four H100", Auto, "", board(h100Model, 4, 4, 400), mainLimits{360, 360, 0, 0, 0}, 0},
+		{"no network", Auto, "", board(h100Model, 8, 0, 0), mainLimits{}, 0},
+	} {
+		p, found := named(t, c.profile), InTopologies([]record.Topology{c.node})
+		if n, err := ParseNetwork(c.network); err == nil {
+			p = p.WithNetwork(n)
+		}
+		p = p.For(found)
+		if got := mainLimitsOf(p); got != c.want || len(p.HardwareWarnings()) != c.warnings {
+			t.Errorf("%s: %+v, want %+v; warnings %+v", c.name, got, c.want, p.HardwareWarnings())
+		}
+		if onNCCL := 8 * p.PairLimits(record.LinkNCCL, "cuda", 16<<20).GBps; strings.HasPrefix(c.name, "EFA") != (onNCCL == 90) {
+			t.Errorf("%s: a pair on NCCL needs %g Gb/s", c.name, onNCCL)
+		}
+		// Saved and read again, it judges alike. So does a second For.
+		text, err := p.YAML()
+		if err != nil {
+			t.Fatal(err)
+		}
+		saved := mustParse(t, text).For(found)
+		sameWarnings := saved.Warnings() == nil && len(saved.HardwareWarnings()) == c.warnings
+		if !sameWarnings || !slices.Equal(saved.Limits, p.Limits) || !slices.Equal(p.For(found).Limits, p.Limits) {
+			t.Errorf("%s: saved as\n%s", c.name, text)
+		}
+	}
+}
+
+// Whatever is wrong with up to half of the nodes, or with one port of every node, the limits stay those of healthy nodes.
+func TestFaultsLowerNoLimit(t *testing.T) {
+	healthy := func() record.Topology {
+		return withNICs(board(b300Model, 8, 8, 800), func(n *record.NIC) { n.PathGbps, n.MaxGbps = 968, 800 })
+	}
+	faults := []func(*record.NIC){
+		func(n *record.NIC) { n.Gbps = new(400.0) },
+		func(n *record.NIC) { n.PathGbps = 484 },
+		func(n *record.NIC) { n.Up, n.Gbps = new(false), nil },
+	}
+	want := InTopologies([]record.Topology{healthy()})
+	for seed := range uint64(300) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		nodes := make([]record.Topology, 2+r.IntN(7))
+		for i := range nodes {
+			nodes[i] = healthy()
+			faults[r.IntN(len(faults))](&nodes[i].NICs[i])
+		}
+		for _, i := range r.Perm(len(nodes))[:r.IntN(len(nodes)/2+1)] {
+			nodes[i] = withNICs(nodes[i], faults[r.IntN(2)])
+			nodes[i].GPUs, nodes[i].NICs = nodes[i].GPUs[r.IntN(2):], nodes[i].NICs[r.IntN(2):]
+		}
+		if got := InTopologies(nodes); !reflect.DeepEqual(got, want) {
+			t.Fatalf("seed %d: %+v, want %+v", seed, got, want)
+		}
+	}
+}
+
+func TestAutoNamesWhatItLacks(t *testing.T) {
+	node := board("NVIDIA H20", 8, 8, 400)
+	node.NICs[3].Up, node.NICs[3].Gbps = new(false), nil
+	p := AutoProfile().For(InTopologies([]record.Topology{node, node}))
+	if found := p.HardwareWarnings(); p.NICs.Count != 7 || len(found) != 1 || !strings.Contains(found[0].Got, "mlx5_3") {
+		t.Errorf("%d ports, %+v", p.NICs.Count, found)
+	}
+	if found := p.missingLimits(); len(p.Limits) != 1 || len(found) != 1 || !strings.Contains(found[0].Got, "collectives in a node") {
+		t.Errorf("%+v, %+v", p.Limits, found)
+	}
+	node.Use[5].Path = "SYS"
+	if p := AutoProfile().For(InTopologies([]record.Topology{node})); !p.PairsInHostMemory() {
+		t.Errorf("a GPU without a near NIC: %+v", p.Limits)
+	}
+}
+
+func TestFitting(t *testing.T) {
+	layer := func(name string) func(*record.NIC) { return func(n *record.NIC) { n.Layer = name } }
+	for i, c := range []struct {
+		node record.Topology
+		want string
+	}{
+		{board(h100Model, 8, 8, 400), "hgx-h100-ndr"},
+		{withNICs(board(h100Model, 8, 16, 200), layer(naming.Ethernet)), "hgx-h100-roce"},
+		{withNICs(board(h100Model, 8, 32, 100), layer("Unknown")), "aws-p5-efa"},
+		{withNICs(board(h100Model, 8, 8, 400), layer(naming.Ethernet)), Auto},
+		{withNICs(board("NVIDIA B200", 8, 8, 400), layer("Unknown")), Auto},
+		{board(h100Model, 8, 4, 400), Auto},
+		{board("NVIDIA H200 NVL", 8, 8, 400), Auto},
+		{board(gb300Model, 4, 4, 800), "gb300-nvl72"},
+		{board("", 0, 2, 400), Auto},
+		{record.Topology{}, ""},
+	} {
+		if got := Fitting(InTopologies([]record.Topology{c.node})); got != c.want {
+			t.Errorf("%d: %q, want %q", i, got, c.want)
+		}
+	}
+}
+
+// In a shown file, a changed at_least counts, with a warning. Without at_least, the share follows the file's hardware.
+func TestEditedCopy(t *testing.T) {
+	shown, _ := Text("gb300-nvl72")
+	fast := InTopologies([]record.Topology{board(gb300Model, 4, 4, 800)})
+	for _, c := range []struct {
+		old, new string
+		want     float64
+		warnings int
+	}{{"", "", 720, 0}, {"at_least: 360, unit: Gb/s", "at_least: 300, unit: Gb/s", 300, 1}, {"{port: 90}, at_least: 360", "{port: 80}", 640, 0}} {
+		p := mustParse(t, bytes.Replace(shown, []byte(c.old), []byte(c.new), 1))
+		if got := mainLimitsOf(p.For(fast)).pair; got != c.want || len(p.Warnings()) != c.warnings {
+			t.Errorf("%q: %g Gb/s, %q", c.new, got, p.Warnings())
+		}
+	}
+	const nics = "name: x\nnics: {count: 8, gbps: 400, source: s}\n"
+	for _, text := range []string{
+		"name: x\nlimits: [{test: pair, percent_of: {port: 90}, source: s}]", "name: x\ninclude: [rings]",
+		nics + "include: [pairs]", "name: x\nnics: {count: 8, gbps: 400, assumed: fast, source: s}",
+		nics + "limits: [{test: pair, percent_of: {port: 900}, source: s}]", nics + "limits: [{test: pair, percent_of: {nvlink: 9}, source: s}]",
+		nics + "limits: [{test: pair latency, percent_of: {port: 90}, source: s}]", nics + "limits: [{test: pair, percent_of: {port: .nan}, source: s}]",
+		nics + "limits: [{test: pair, network: 400, at_least: 1, unit: GB/s, source: s}]",
+	} {
+		if _, err := Parse(strings.NewReader(text), "test"); !errors.Is(err, ErrProfile) {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+func FuzzParseNetwork(f *testing.F) {
+	for _, s := range []string{"8x400", "4X800G-RoCE", "8×400-ib", "8x400-", "0x400", "8xNaN", "400", "8x400-tcp"} {
+		f.Add(s)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		if n, err := ParseNetwork(text); err == nil && !(n.Ports > 0 && totalGbps(n) < 1e9 && n.Gbps >= 1) {
+			t.Errorf("%q: %+v", text, n)
+		}
+	})
+}
+
+func TestTraysOfUnknownRacks(t *testing.T) {
+	p := builtin(t, "gb200-nvl72").For(Found{})
+	for _, c := range []struct {
+		op         string
+		nodes      int
+		gbps       float64
+		transports string
+		noNVLS     bool
+		want       record.Verdict
+	}{
+		{"all_gather", 2, 190, "", false, record.Warn},
+		{"all_gather", 2, 190, "NET/IB", false, record.Warn},
+		{"all_gather", 2, 190, mnnvlTransport, false, record.Fail},
+		{"all_gather", 2, 150, "", false, record.Warn}, // 75 % of 200 GB/s, less the latency
+		{"all_gather", 2, 148, "", false, record.Fail},
+		{"all_reduce", 18, 190, "", false, record.Warn},
+		{"all_reduce", 36, 800, "NET/IB", false, record.Fail},
+		{"alltoall", 2, 63, "", false, record.Warn}, // 72 % of 87.5 GB/s
+		{"alltoall", 2, 62, "", false, record.Fail},
+		{"alltoall", 18, 40, "", false, record.Warn},
+		{"all_reduce", 18, 640, mnnvlTransport, true, record.Pass},
+		{"all_reduce", 18, 640, mnnvlTransport, false, record.Warn},
+		{"all_reduce", 18, 0.7 * 640, mnnvlTransport, true, record.Fail},
+	} {
+		r := logRow(c.op, c.nodes, 4*c.nodes, 8<<30, c.gbps)
+		r.Effective = map[string]string{record.NCCLTransports: c.transports}
+		if c.noNVLS {
+			r.Config = map[string]string{"NCCL_NVLS_ENABLE": "0"}
+		}
+		if found := p.Rates([]record.Result{r}, nil); record.Worst(found) != c.want {
+			t.Errorf("%+v: %+v", c, found)
+		}
+	}
+}
+
+func TestSmallMessagesOnAPort(t *testing.T) {
+	write := func(bytes int64, gbps float64) record.Result {
+		return record.Result{Op: naming.WriteBandwidth, Scope: record.CrossScope, Memory: record.MemoryHost, Link: record.LinkVerbs, Bytes: bytes,
+			Seconds: []float64{8 * float64(bytes) / gbps / 1e9}}
+	}
+	for _, name := range []string{"hgx-b200-ndr", "hgx-h200-roce", "gb200-nvl72"} {
+		for i, c := range []struct {
+			log  []record.Result
+			want record.Verdict
+		}{
+			{[]record.Result{write(8<<20, 380)}, record.Pass},
+			{[]record.Result{write(64<<10, 361)}, record.Pass},
+			{[]record.Result{write(64<<10, 359)}, record.Warn},
+			{[]record.Result{write(512<<10, 343)}, record.Warn},
+			{[]record.Result{write(64<<10, 341)}, record.Fail},
+			{[]record.Result{write(1<<20, 359)}, record.Fail},
+			{[]record.Result{write(64<<10, 359), write(8<<20, 350)}, record.Fail},
+		} {
+			if found := builtin(t, name).For(Found{}).Rates(c.log, nil); record.Worst(found) != c.want {
+				t.Errorf("%s, case %d: %+v", name, i, found)
+			}
+		}
+	}
+}
