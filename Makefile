@@ -112,7 +112,7 @@ race: ## the race detector
 
 # Only collectives has code for each architecture. make test-packages builds the whole program for arm64.
 lint: ## golangci-lint, and the module's files
-	$(LINT) run ./... ./.ci/longtests
+	$(LINT) run ./... ./.ci/longtests ./.ci/mutate
 	! git cat-file -e '133c6168^{commit}' 2>/dev/null || $(LINT) run -c .ci/new-code.yml ./... # it needs the history
 	GOARCH=arm64 CGO_ENABLED=0 go vet ./collectives/...
 	go mod tidy -diff
@@ -210,6 +210,15 @@ test-links: build ## how many slow links busbw pairs finds (root)
 BEHIND := 12
 test-behind: build ## how many slow nodes busbw run names (root)
 	$(NORMAL_BUILD) go test -count=1 -timeout 60m -v -run TestRunNamesStraggler $(E2E) -behind $(BEHIND)
+
+# Not part of CI. It first tests the tool.
+.PHONY: test-mutations
+SEED ?= 1
+FAULTS ?= 60
+MUTATE ?= ./worker/runner ./worker/judge ./coordinator/accept ./coordinator/pairs ./reports/conclusion ./reports/compare
+test-mutations: ## how many of FAULTS random one-line faults the quick tests catch (SEED, MUTATE)
+	go test -vet=off ./.ci/mutate
+	go run ./.ci/mutate -seed $(SEED) -n $(FAULTS) $(MUTATE)
 
 .PHONY: test-histories
 FIRST_SEED ?= 1

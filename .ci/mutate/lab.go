@@ -1,0 +1,78 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A lab builds the test binaries.
+type lab struct {
+	dir   string
+	limit time.Duration // CPU time of a test
+}
+
+func (l lab) overlay() string { return filepath.Join(l.dir, "overlay.json") }
+func (l lab) binary() string  { return filepath.Join(l.dir, "package.test") }
+
+func (l lab) writeOverlay(sample []*fault) error {
+	var overlay struct{ Replace map[string]string }
+	overlay.Replace = map[string]string{}
+	for _, p := range packagesOf(sample) {
+		for path, text := range p.plant(sample) {
+			overlay.Replace[path] = filepath.Join(l.dir, fmt.Sprint(len(overlay.Replace), ".go"))
+			if err := os.WriteFile(overlay.Replace[path], []byte(text), 0o600); err != nil {
+				return err
+			}
+		}
+	}
+	text, err := json.Marshal(overlay)
+	return errors.Join(err, os.WriteFile(l.overlay(), text, 0o600))
+}
+
+// tryUsers tries the survivors against the packages that import theirs. Those with few imports have cheap tests.
+func (l lab) tryUsers(sample []*fault) error {
+	users, err := goList("./...")
+	if err != nil {
+		return err
+	}
+	slices.SortStableFunc(users, func(a, b listing) int { return cmp.Compare(len(a.Imports), len(b.Imports)) })
+	for _, user := range users {
+		if err := l.try(user, survivors(sample, user.Imports...)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// try runs each test of a package against the faults that are left.
+func (l lab) try(p listing, faults []*fault) error {
+	if len(faults) == 0 || len(p.TestGoFiles)+len(p.XTestGoFiles) == 0 {
+		return nil
+	}
+	fmt.Printf("trying     %d faults against %s\n", len(faults), p.ImportPath)
+	build := exec.Command("go", "test", "-c", "-vet=off", "-overlay", l.overlay(), "-o", l.binary(), p.ImportPath)
+	if out, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("build the tests of %s: %w\n%s", p.ImportPath, err, out)
+	}
+	list := exec.Command(l.binary(), "-test.list", "^(Test|Fuzz|Example)")
+	list.Dir = p.Dir
+	names, err := list.Output()
+	if err != nil {
+		return fmt.Errorf("list the tests of %s: %w", p.ImportPath, err)
+	}
+	for name := range strings.FieldsSeq(string(names)) {
+		t := test{binary: l.binary(), pkg: p, name: name, cpu: l.limit, wall: 6 * l.limit}
+		if err := t.try(filter(faults, func(f *fault) bool { return f.caughtBy == "" })); err != nil {
+			return err
+		}
+	}
+	return nil
+}

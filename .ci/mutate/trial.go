@@ -1,0 +1,102 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// A test is a top-level test of a package.
+type test struct {
+	binary    string
+	pkg       listing
+	name      string
+	cpu, wall time.Duration // limits; a fault that makes the test hang is caught
+	passes    bool          // it has passed without a fault
+}
+
+// try finds the faults that the test catches. Most tests catch none, so it switches all on at once, and divides them
+// only after a failure. A fault is caught if the test fails with it alone, and passes without it.
+func (t *test) try(faults []*fault) error {
+	if len(faults) == 0 {
+		return nil
+	}
+	active := onePerFunction(faults)
+	got, err := t.run(active, faults)
+	switch {
+	case err != nil:
+		return err
+	case got.passed:
+		return t.try(filter(got.reached, func(f *fault) bool { return !slices.Contains(active, f) }))
+	case !t.passes:
+		if got, err = t.run(nil, faults); err != nil || !got.passed {
+			fmt.Printf("left out   %s %s: it fails or is too slow without a fault\n", t.pkg.ImportPath, t.name)
+			return err
+		}
+		t.passes, t.cpu, t.wall = true, time.Second+5*got.cpu, 10*time.Second+10*got.wall // wide, for a busy machine
+		faults = got.reached
+	case len(faults) == 1:
+		faults[0].caughtBy = t.pkg.ImportPath + " " + t.name
+		fmt.Printf("caught     %s: by %s\n", faults[0], faults[0].caughtBy)
+		return nil
+	}
+	half := len(faults) / 2
+	return errors.Join(t.try(faults[:half]), t.try(faults[half:]))
+}
+
+// onePerFunction returns faults that can be active together.
+func onePerFunction(faults []*fault) (active []*fault) {
+	for _, f := range faults {
+		if !slices.ContainsFunc(active, func(other *fault) bool { return other.function == f.function }) {
+			active = append(active, f)
+		}
+	}
+	return active
+}
+
+type outcome struct {
+	passed    bool
+	reached   []*fault
+	cpu, wall time.Duration
+}
+
+// maxDataKiB ends a fault that allocates without end.
+const maxDataKiB = 4 << 20
+
+// run runs the test in a process group of its own, and ends what it leaves behind. It reports which of the watched
+// faults it reaches.
+func (t *test) run(active, watched []*fault) (outcome, error) {
+	var ids []byte
+	for _, f := range active {
+		ids = fmt.Appendln(ids, f.id)
+	}
+	if err := errors.Join(os.WriteFile(t.binary+".active", ids, 0o600), os.WriteFile(t.binary+".reached", nil, 0o600)); err != nil {
+		return outcome{}, err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), t.wall)
+	defer cancel()
+	script := fmt.Sprintf(`ulimit -t %.0f; ulimit -d %d; exec "$@"`, t.cpu.Seconds()+1, maxDataKiB)
+	cmd := exec.CommandContext(ctx, "sh", "-c", script, "sh", t.binary, "-test.short", "-test.failfast", "-test.run=^"+t.name+"$")
+	cmd.Dir, cmd.SysProcAttr = t.pkg.Dir, &syscall.SysProcAttr{Setpgid: true}
+	began := time.Now()
+	if err := cmd.Start(); err != nil {
+		return outcome{}, err
+	}
+	got := outcome{passed: cmd.Wait() == nil}
+	got.cpu, got.wall = cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), time.Since(began)
+	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // usually the group is empty
+	text, err := os.ReadFile(t.binary + ".reached")
+	reached := strings.Fields(string(text))
+	got.reached = filter(watched, func(f *fault) bool { return slices.Contains(reached, strconv.Itoa(f.id)) })
+	for _, f := range got.reached {
+		f.reached = true
+	}
+	return got, err
+}
