@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"busbw/reports/record"
 )
 
 // exactTable returns one sample without noise for each pair of nodes in each of the directions.
@@ -218,6 +220,148 @@ func TestThresholdsOfPredicates(t *testing.T) {
 			table.Bandwidth = append(table.Bandwidth, slowAmong(3, x, hasNode1).Bandwidth...)
 			return slices.Equal(new(Report).SlowedMidway(table), []string{"n1"})
 		}, 79.9, 80.1},
+	} {
+		if !c.holds(c.yes) || c.holds(c.no) {
+			t.Errorf("%s: %t for %g, and %t for %g", name, c.holds(c.yes), c.yes, c.holds(c.no), c.no)
+		}
+	}
+}
+
+func TestVerdictOfAReport(t *testing.T) {
+	good := []string{"n0"}
+	culprits := func(verdicts ...record.Verdict) (all []Culprit) {
+		for _, v := range verdicts {
+			all = append(all, Culprit{Verdict: v})
+		}
+		return all
+	}
+	fabric := func(v record.Verdict) []record.Finding { return []record.Finding{{Verdict: v}} }
+	for _, c := range []struct {
+		report Report
+		want   record.Verdict
+	}{
+		{Report{Good: good}, record.Pass}, {Report{}, record.Unknown},
+		{Report{Good: good, Unmeasured: []string{"n1"}}, record.Unknown}, {Report{Good: good, partial: true}, record.Unknown},
+		{Report{Good: good, Culprits: culprits(record.Unknown)}, record.Unknown},
+		{Report{Culprits: culprits(record.Warn, record.Unknown)}, record.Warn}, {Report{Culprits: culprits(record.Unknown, record.Warn)}, record.Warn},
+		{Report{Culprits: culprits(record.Fail, record.Warn)}, record.Fail},
+		{Report{Good: good, Fabric: fabric(record.Warn)}, record.Warn}, {Report{Fabric: fabric(record.Warn)}, record.Unknown},
+		{Report{Fabric: fabric(record.Fail)}, record.Fail},
+	} {
+		if got := c.report.Verdict(); got != c.want {
+			t.Errorf("%+v: %s, want %s", c.report, got, c.want)
+		}
+	}
+}
+
+// A switch is flagged if it has at least three nodes, of which four in five are slow.
+func TestThresholdsOfALeaf(t *testing.T) {
+	for _, c := range []struct {
+		onLeaf, slow int
+		want         []Kind
+	}{{5, 4, []Kind{Leaf}}, {4, 3, []Kind{Node, Node, Node}}, {3, 3, []Kind{Leaf}}, {2, 2, []Kind{Node, Node}}} {
+		table := slowAmong(16, 50, func(a, _ int) bool { return a < c.slow })
+		table.Leaf = append(slices.Repeat([]string{"A"}, c.onLeaf), slices.Repeat([]string{"B"}, 16-c.onLeaf)...)
+		r, err := Judge(table, Limits{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var kinds []Kind
+		for _, culprit := range r.Culprits {
+			kinds = append(kinds, culprit.Kind)
+			if culprit.GBps != 50 || culprit.Want != 95 || culprit.Verdict != record.Fail || culprit.Confidence != record.ConfidenceHigh {
+				t.Errorf("%+v: %+v", c, culprit)
+			}
+		}
+		if !slices.Equal(kinds, c.want) || len(r.Good) != 16-c.slow {
+			t.Errorf("%+v: %s, and %d good nodes", c, kinds, len(r.Good))
+		}
+	}
+}
+
+// Groups that are all slow with each other may be so by design, unless they miss the limit.
+func TestThresholdsOfGroups(t *testing.T) {
+	for _, c := range []struct {
+		groups        int
+		across, limit float64
+		want          string
+	}{
+		{2, 95.1, 0, "pass"}, {2, 94.9, 0, "fail :fail"},
+		{3, 60, 0, "warn :warn"}, {3, 60, 59.9, "warn :warn"}, {3, 60, 60.1, "fail :fail"},
+	} {
+		table := slowAmong(4*c.groups, c.across, func(a, b int) bool { return a/4 != b/4 })
+		if got := outcomeOf(t, table, Limits{BothGBps: c.limit}); got != c.want {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+func TestThresholdsOfSharedLinks(t *testing.T) {
+	for _, c := range []struct {
+		expected float64
+		located  bool
+		want     record.Verdict
+	}{{0, true, record.Warn}, {1.79, true, record.Fail}, {1.81, true, record.Pass}, {1.79, false, record.Fail}, {1.81, false, record.Warn}} {
+		shared := &contention{t: slowAmong(8, 100, hasNode1), rate: [2]float64{50, 48}, alone: 48, together: 24}
+		if c.located { // the second uplink carries two of its four ports
+			shared.groups = &grouping{members: [][]int{{0, 1, 2, 3}, {4, 5, 6, 7}}, capacity: [][]float64{{3}, {2}}, full: [][]bool{{true}, {true}}}
+		}
+		if s := shared.sharing(c.expected); s.Verdict != c.want || s.Ratio != 2 || c.located && s.BisectionGBps != 100 {
+			t.Errorf("%+v: %+v", c, s)
+		}
+	}
+}
+
+func TestCapacityOfAnUplink(t *testing.T) {
+	full := func(ports float64, flows int) linkLoad { return linkLoad{ports: ports, flows: tally{flows, flows}} }
+	free := func(ports float64) linkLoad { return linkLoad{ports: ports, flows: tally{all: int(ports)}} }
+	for name, c := range map[string]struct {
+		loads []linkLoad
+		ports float64
+		full  bool
+	}{
+		"never full":                 {[]linkLoad{free(2), free(3)}, 3, false},
+		"one slow pair":              {[]linkLoad{full(0.5, 1)}, 0.5, false},
+		"the lower quartile":         {[]linkLoad{full(4.4, 8), full(4, 8), full(4.1, 8), full(4.2, 8), full(4.3, 8)}, 4.1, true},
+		"only the busiest tests":     {[]linkLoad{full(5, 10), full(4.5, 9), full(4, 8)}, 4.5, true},
+		"with a slow port":           {[]linkLoad{full(4, 8), {ports: 3, flows: tally{8, 8}, understated: true}}, 4, true},
+		"nearly what it has carried": {[]linkLoad{free(5), full(4.01, 8)}, 5, true},
+		"less than it has carried":   {[]linkLoad{free(5), full(3.99, 8)}, 5, false},
+	} {
+		if ports, isFull := capacityOf(c.loads); ports != c.ports || isFull != c.full {
+			t.Errorf("%s: %g ports, full %t", name, ports, isFull)
+		}
+	}
+}
+
+// The first value makes the culprits of a saved table inconclusive, and the second does not.
+func TestThresholdsOfKnownPatterns(t *testing.T) {
+	isDowngraded := func(table *Table, gbps float64, downgrade func(*Table, *Report)) bool {
+		r := &Report{Levels: []Level{{Typical: 100}}, Culprits: []Culprit{{Kind: Path, Verdict: record.Fail, GBps: gbps}}}
+		downgrade(table, r)
+		return r.Culprits[0].Verdict == record.Unknown
+	}
+	fewFaster := func(fast int, gbps float64) bool {
+		table := slowAmong(5, gbps, func(a, b int) bool { return a > 0 || b > fast })
+		table.Saved = true
+		return isDowngraded(table, gbps, (*Table).downgradeIfFewAreFaster)
+	}
+	a100 := &Table{Test: BidirectionalCopy, Platform: PlatformIn([]byte("A100-SXM4-80GB"))}
+	for name, c := range map[string]struct {
+		holds   func(float64) bool
+		yes, no float64
+	}{
+		"copies through the host": {func(x float64) bool {
+			return isDowngraded(&Table{Test: StagedCopy}, x, (*Table).downgradeKnownPatterns)
+		}, 40.1, 39.9},
+		"the dip of an A100":   {func(x float64) bool { return isDowngraded(a100, x, (*Table).downgradeKnownPatterns) }, 75.1, 74.9},
+		"few are faster":       {func(x float64) bool { return fewFaster(int(x), 90) }, 1, 2},
+		"the rest is not slow": {func(x float64) bool { return fewFaster(1, x) }, 85.1, 84.9},
+		"every GPU is alike": {func(x float64) bool {
+			table := slowAmong(4, 50, func(a, b int) bool { return a/2 != b/2 })
+			table.Bandwidth[0].Value = x
+			return isDowngraded(table, 50, (*Table).downgradeIfSymmetric)
+		}, 90.1, 89.9},
 	} {
 		if !c.holds(c.yes) || c.holds(c.no) {
 			t.Errorf("%s: %t for %g, and %t for %g", name, c.holds(c.yes), c.yes, c.holds(c.no), c.no)

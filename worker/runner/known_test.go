@@ -335,16 +335,24 @@ func TestRanksAreCombined(t *testing.T) {
 	}
 }
 
+// onTwoPorts runs the calling test again on a machine with fake GPUs, and ports of 400 and 200 Gb/s. It is true there.
+func onTwoPorts(t *testing.T) bool {
+	if gputest.Child() {
+		return true
+	}
+	verbstest.NeedNamespace(t)
+	root := t.TempDir()
+	verbstest.Write(t, root, []verbstest.Port{
+		{Device: "mlx5_0", PCI: "pci0000:15/0000:10:00.0", Rate: "400 Gb/sec (4X NDR)", LID: 5, GIDs: []string{"fe80::1"}},
+		{Device: "mlx5_1", PCI: "pci0000:15/0000:11:00.0", Rate: "200 Gb/sec (4X HDR)", LID: 6, GIDs: []string{"fe80::2"}},
+	})
+	verbs := gputest.Libraries + verbstest.Library(t, "../../rdma")
+	return gputest.OnFakeBy(t, verbstest.Command(root, os.Args[0]), "../gpu", "FAKECUDA_DMABUF=1", verbs)
+}
+
 // Each direction of a pair test carries its bytes: all one way, or as many in each.
 func TestBytesOfEachDirection(t *testing.T) {
-	if !gputest.Child() {
-		verbstest.NeedNamespace(t)
-		root := t.TempDir()
-		verbstest.Write(t, root, []verbstest.Port{
-			{Device: "mlx5_0", PCI: "pci0000:15/0000:10:00.0", Rate: "400 Gb/sec (4X NDR)", LID: 5, GIDs: []string{"fe80::1"}},
-			{Device: "mlx5_1", PCI: "pci0000:15/0000:11:00.0", Rate: "400 Gb/sec (4X NDR)", LID: 6, GIDs: []string{"fe80::2"}},
-		})
-		gputest.OnFakeBy(t, verbstest.Command(root, os.Args[0]), "../gpu", "FAKECUDA_DMABUF=1", gputest.Libraries+verbstest.Library(t, "../../rdma"))
+	if !onTwoPorts(t) {
 		return
 	}
 	const bytes = 16 << 10
@@ -374,5 +382,79 @@ func TestBytesOfEachDirection(t *testing.T) {
 				t.Errorf("%s, %s: wrong %v in %s memory", memory, d, deref(r.Wrong), r.Memory)
 			}
 		}
+	}
+}
+
+// Each end of a pair test that receives counts the wrong bytes of its message.
+func TestOneWrongByteInEachDirection(t *testing.T) {
+	if !onTwoPorts(t) {
+		return
+	}
+	const bytes = 16 << 10
+	for _, memory := range []string{"host", "gpu"} {
+		req := testRequest(t, "NCCL_NET_GDR_LEVEL=SYS").ForPairs()
+		req.Memory = memory
+		l := (&openLaunch{rails: []string{"mlx5_0", "mlx5_1"}}).open(t, req, 1, 1)
+		tester, err := bench.NewPairTester(t.Context(), l.bench, req, bytes)
+		must(t, err)
+		wrong := func(d bench.Direction) any {
+			c, err := req.PairCase(l.bench.Nodes, []record.Pair{{A: 0, B: 1}}, d, bytes)
+			must(t, err)
+			results, err := tester.Measure(t.Context(), c)
+			must(t, err)
+			return deref(results[0].Wrong)
+		}
+		wrong(bench.Forward)          // opens the ends
+		for i, r := range l.runners { // A sends one wrong byte, and B two
+			must(t, r.onRanks(r.ranks, func(k *rank) error {
+				last := k.end.source[bytes-1-i:]
+				if k.end.gpu != nil {
+					return k.gpuCtx.Set(last, poison)
+				}
+				copy(last, []byte{poison, poison})
+				return nil
+			}))
+		}
+		if got := fmt.Sprint(wrong(bench.Forward), wrong(bench.Reverse), wrong(bench.Both)); got != "1 2 3" {
+			t.Errorf("%s: %s wrong bytes forward, in reverse and both ways, want 1 2 3", memory, got)
+		}
+	}
+}
+
+// The ports of a rank carry equal shares, so two have twice the rate of the slower.
+func TestLineRateOfABundle(t *testing.T) {
+	if !onTwoPorts(t) {
+		return
+	}
+	l := (&openLaunch{rails: []string{"mlx5_0+mlx5_1", "mlx5_0+mlx5_1"}}).open(t, testRequest(t), 1, 1)
+	r := l.runners[0]
+	rail := r.describeBundle(r.ranks[0].queues.devices)
+	if len(rail.Members) != 2 || !near(*rail.Members[0].LineGBps, 50) || !near(*rail.Members[1].LineGBps, 25) || !near(*rail.LineGBps, 50) {
+		t.Errorf("%+v at %g GB/s", rail, *rail.LineGBps)
+	}
+}
+
+// Of the bytes that GPUs send to other nodes, none or all pass through host memory.
+func TestStagedShare(t *testing.T) {
+	if !onTwoPorts(t) {
+		return
+	}
+	for setting, want := range map[string]float64{"NCCL_NET_GDR_READ=1": 0, "NCCL_NET_GDR_READ=0": 1} {
+		req := gpuRequest(t, "NCCL_NET_GDR_LEVEL=SYS", "NCCL_BUFFSIZE=131072", setting)
+		l := (&openLaunch{rails: []string{"mlx5_0", "mlx5_1"}}).open(t, req, 1, 1)
+		if r := l.prepare(t, collectives.SendRecv, "direct", 64<<10); r.Link != record.LinkVerbs || r.Staged == nil || *r.Staged != want {
+			t.Errorf("%s: over %s, staged %v; want %g", setting, r.Link, r.Staged, want)
+		}
+	}
+}
+
+// A copy within a GPU reads and writes each byte.
+func TestKnownGPUMemoryBandwidth(t *testing.T) {
+	if !onFakeGPUs(t, "FAKECUDA_GBPS=1500", "FAKECUDA_MEM=8") {
+		return
+	}
+	l := new(openLaunch).open(t, gpuRequest(t), 2)
+	if gbps, how, err := l.runners[0].gpuBandwidth(time.Millisecond); err != nil || gbps == nil || !near(*gbps, 3000) {
+		t.Errorf("%v GB/s by %s: %v", gbps, how, err)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"busbw/collectives"
+	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 )
@@ -74,5 +76,63 @@ func TestPingPongsFitTheTime(t *testing.T) {
 		if out, err := timeLatency(p, seconds); err != nil || !slices.Equal(p.counts, []int{8, want}) || out.Warmup != 8 || out.Median != 0.25 {
 			t.Errorf("%g s: rounds of %d, %+v, %v; want %d ping-pongs", seconds, p.counts, out, err, want)
 		}
+	}
+}
+
+func TestMessagesOfALinkTest(t *testing.T) {
+	for _, c := range []struct {
+		latency   bool
+		per, test float64 // seconds
+		want      int
+	}{
+		{true, 1.0 / (1 << 16), 1, 3276}, {true, 1.0 / (1 << 16), 0, 3276}, {true, 1.0 / (1 << 16), 1.0 / 64, 1024}, // a round takes 50 ms
+		{true, 1.0 / 1024, 1, 51}, {false, 1.0 / 1024, 1, 256}, {false, 1.0 / 128, 1, 64}, // full queues, if they take at most 500 ms
+		{false, 1, 1, 8}, {false, 0, 1, 1 << 20},
+	} {
+		if got := messagesPerRound(rdma.Test{Latency: c.latency}, c.per, roundSeconds(c.test)); got != c.want {
+			t.Errorf("%+v: %d", c, got)
+		}
+	}
+}
+
+// The buffers of four ranks rotate through 128 MiB, so that no iteration finds its data in the caches.
+func TestSlotsOfARotation(t *testing.T) {
+	for _, c := range []struct {
+		bytes           int64
+		rotate, inPlace bool
+		graphs, slots   int
+		slotBytes       int64
+	}{
+		{1 << 20, false, false, 0, 1, 2 << 20}, {1 << 20, true, false, 0, 32, 2 << 20}, {1 << 20, true, true, 0, 32, 1 << 20},
+		{1<<20 + 4, true, true, 0, 31, 1<<20 + 4096}, {1 << 20, true, false, graphSets, 16, 2 << 20},
+		{4, true, false, 0, 4096, 8192}, {1 << 30, true, false, 0, 2, 2 << 30},
+	} {
+		active := &activeCase{groups: [][]int{{0, 1, 2, 3}}, graphSets: c.graphs}
+		active.Op, active.Dtype, active.Count, active.InPlace = collectives.AllReduce, reduce.Float, c.bytes/4, c.inPlace
+		r := &runner{spec: testSpec(nil, 4)}
+		for me := range 4 {
+			r.ranks = append(r.ranks, &rank{me: me, program: new(collectives.Program)})
+		}
+		if need := r.planSlots(active, c.rotate); r.ranks[3].slots.count != c.slots || need != 4*int64(c.slots)*c.slotBytes {
+			t.Errorf("%+v: %d slots, %d bytes", c, r.ranks[3].slots.count, need)
+		}
+	}
+}
+
+func TestBuffersAreUsedInTurn(t *testing.T) {
+	k := &rank{slots: slots{count: 3, strideIn: 4096, strideOut: 4096, strideWork: 4096, needIn: 1, needOut: 1, needWork: 1}}
+	if err := k.slots.allocate(false, nil); err != nil {
+		t.Fatal(err)
+	}
+	defer k.slots.free()
+	for _, g := range k.slots.regions() {
+		clear(g.Span(0, g.size))
+	}
+	for turn := range 7 {
+		b := k.nextBuffers()
+		if got := [3]byte{b.In[0], b.Out[0], b.Work[0]}; got != [3]byte{byte(turn / 3), byte(turn / 3), byte(turn / 3)} {
+			t.Errorf("turn %d: the buffers were used %d times before", turn, got)
+		}
+		b.In[0], b.Out[0], b.Work[0] = b.In[0]+1, b.Out[0]+1, b.Work[0]+1
 	}
 }
