@@ -4,11 +4,12 @@
 #include "ranks.h"
 
 // PASS defines one reduction kernel. Where all addresses are equally aligned, a thread handles 16 bytes at a time
-// as a vector V of words W: it loads all sources before it uses the first, and accumulates in four registers. The
-// unaligned head and tail, or everything if alignments differ, go element by element (type E). OP reduces two
-// words, DIV divides a word's elements by the rank count, and PREPARE sets up the divisor. The common case of two
-// sources and one or two destinations has its own unrolled loop. Further segments have a simpler one, so that their
-// addresses take no registers from it.
+// as a vector V of words W, and accumulates in four registers. The unaligned head and tail, or everything if
+// alignments differ, go element by element (type E). OP reduces two words, DIV divides a word's elements by the rank
+// count, and PREPARE sets up the divisor. The common case of two sources and one or two destinations has its own
+// unrolled loop, which loads both before it uses the first. More sources are loaded and used one after another: at
+// full occupancy, ptxas 12 spills if their loads come first, even two at a time. Further segments have a simpler
+// loop, so that their addresses take no registers from it.
 #define PASS(NAME, E, W, V, OP, DIV, PREPARE)                                                 \
   static inline void one_##NAME(const struct pass *p, const struct by *by, u64 at) {          \
     W a = *AT(E, p->src[0] + at);                                                             \
