@@ -5,7 +5,6 @@ package gpu
 import (
 	"fmt"
 	"io"
-	"runtime"
 	"sync"
 	"syscall"
 	"time"
@@ -143,7 +142,8 @@ const (
 
 func (b *backoff) reset() { b.steps = 0 }
 
-// step spins at first, then yields the CPU, then sleeps. It fails if the run is aborted.
+// step spins at first, then yields the CPU, then sleeps. It fails if the run is aborted. It does not call
+// runtime.Gosched, which puts a rank's locked thread to sleep; the runner has a P for each rank.
 func (b *backoff) step(abort *collectives.Abort) error {
 	if err := abort.Err(); err != nil {
 		return fmt.Errorf("%w: %v", collectives.ErrAborted, err)
@@ -152,8 +152,6 @@ func (b *backoff) step(abort *collectives.Abort) error {
 	switch {
 	case b.steps > yieldSteps:
 		time.Sleep(nap)
-	case b.steps%64 == 0:
-		runtime.Gosched()
 	case b.steps > spinSteps:
 		syscall.RawSyscall(syscall.SYS_SCHED_YIELD, 0, 0, 0)
 	}

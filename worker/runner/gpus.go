@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -42,6 +43,7 @@ func (r *runner) findGPUs() launch.GPUs {
 		}
 	}
 	r.gpus = gpuState{driver: d, exchange: gpu.NewExchange(r.slotsFor(len(r.ranks)-1).Bytes, r.abort)}
+	runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), len(r.ranks)+2)) // a rank that waits for a GPU keeps its P
 	var reply launch.GPUs
 	for i := range r.ranks {
 		g := all[(before+i%r.distinctRanks())%len(all)]
