@@ -43,6 +43,9 @@ func TestInstall(t *testing.T) {
 		!strings.Contains(string(unit), "\nEnvironment=BUSBW_TRUSTED_DIRS=/opt/busbw/lib/busbw,") {
 		t.Errorf("%v: %s", err, unit)
 	}
+	if !strings.Contains(string(unit), "\nCacheDirectory=busbw\nEnvironment=CUDA_CACHE_PATH=/var/cache/busbw\n") {
+		t.Errorf("the driver's JIT cache is not in the directory that systemd makes writable: %s", unit)
+	}
 	if c, err := readConfig(filepath.Join(dest, "opt/busbw/share/doc/busbw/worker.yaml")); err != nil || c.SecretFile == "" {
 		t.Errorf("%+v, %v", c, err)
 	}

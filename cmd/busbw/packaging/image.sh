@@ -40,6 +40,7 @@ echo 'include /etc/ld.so.conf.d/*.conf' >base/etc/ld.so.conf # container runtime
 echo 'hosts: files dns' >base/etc/nsswitch.conf
 printf 'root:x:0:0:root:/root:/bin/sh\nbusbw:x:%s:%s::/tmp:/bin/sh\n' $user $user >base/etc/passwd
 printf 'root:x:0:\nbusbw:x:%s:\n' $user >base/etc/group
+install -d -m 1777 own/var/cache/busbw # the CUDA driver's compiled kernels; the container may run as any user
 install -m 755 "$busbw" own/usr/bin/busbw
 "$here/../../../worker/nccl/tuner/build.sh" own/usr/lib/busbw/libnccl-tuner-busbw.so
 install -m 644 "$here/../../../LICENSE" own/usr/share/doc/busbw/copyright
@@ -63,7 +64,7 @@ list() { local IFS=,; echo "$*"; }
 created=$(date -u -d "@$epoch" +%FT%TZ)
 cat >config <<JSON
 {"created":"$created","architecture":"$arch","os":"linux",
-"config":{"User":"$user:$user","Entrypoint":["/usr/bin/busbw"],"WorkingDir":"/tmp","Env":["PATH=/usr/bin:/usr/sbin","HOME=/tmp"],
+"config":{"User":"$user:$user","Entrypoint":["/usr/bin/busbw"],"WorkingDir":"/tmp","Env":["PATH=/usr/bin:/usr/sbin","HOME=/tmp","CUDA_CACHE_PATH=/var/cache/busbw"],
 "Labels":{"org.opencontainers.image.title":"busbw","org.opencontainers.image.version":"$version","org.opencontainers.image.licenses":"Apache-2.0"}},
 "rootfs":{"type":"layers","diff_ids":[$(list "${plain[@]}")]},
 "history":[{"created":"$created","created_by":"Debian $release: ${packages[*]}"},{"created":"$created","created_by":"busbw $version"}]}

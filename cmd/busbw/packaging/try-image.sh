@@ -15,4 +15,6 @@ user=$(process user.uid):$(process user.gid) program=$(process 'args[0]')
 "$here/enter.sh" "$work/image/rootfs" "$user" "$program" run --local 2x2 --op all_reduce,broadcast --sizes 8,16K --time 20ms
 "$here/enter.sh" "$work/image/rootfs" "$user" sh -ec 'busbw version | cat; test -r /usr/lib/busbw/libnccl-tuner-busbw.so' # the Kubernetes job needs a shell
 "$here/enter.sh" "$work/image/rootfs" "$user" /usr/bin/tar -C /etc -cf /dev/null passwd # and kubectl cp needs tar
+cache=$(process 'env[] | select(startswith("CUDA_CACHE_PATH=")) | split("=")[1]')
+"$here/enter.sh" "$work/image/rootfs" "$user" sh -ec "test -d '$cache'; test -k '$cache'" # sticky, so any user may write
 du -sh "$work/image/rootfs" "$1"

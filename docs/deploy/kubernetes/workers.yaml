@@ -34,18 +34,22 @@ spec:
             - {name: NVIDIA_VISIBLE_DEVICES, value: all} # for NVIDIA's container runtime
             - {name: NVIDIA_DRIVER_CAPABILITIES, value: "compute,utility"}
             - {name: BUSBW_TRUSTED_DIRS, value: "/usr/lib/busbw,/etc/busbw/nccl"} # jobs may name only files that are here
+            - {name: CUDA_CACHE_PATH, value: /var/cache/busbw}
           securityContext:
             runAsUser: 0 # overrides the image's non-root user
             privileged: true # for /dev/infiniband, GPUs and unlimited locked memory
           volumeMounts:
             - {name: secret, mountPath: /etc/busbw, readOnly: true}
             - {name: shm, mountPath: /dev/shm}
+            - {name: jit-cache, mountPath: /var/cache/busbw}
             - {name: reports, mountPath: /reports, readOnly: true}
       volumes:
         - name: secret
           secret: {secretName: busbw, defaultMode: 0400}
         - name: shm # NCCL's shared memory transport
           emptyDir: {medium: Memory, sizeLimit: 8Gi}
+        - name: jit-cache # the kernels that the CUDA driver has compiled
+          emptyDir: {}
         - name: reports # of acceptance jobs that ran on this node, for kubectl cp
           hostPath: {path: /var/lib/busbw/acceptance, type: DirectoryOrCreate}
 ---

@@ -41,6 +41,7 @@ spec:
             {{- $own := list (dict "name" "NVIDIA_VISIBLE_DEVICES" "value" "all") }}
             {{- $own = append $own (dict "name" "NVIDIA_DRIVER_CAPABILITIES" "value" "compute,utility") }}
             {{- $own = append $own (dict "name" "BUSBW_TRUSTED_DIRS" "value" (include "busbw.trustedDirs" .)) }}
+            {{- $own = append $own (dict "name" "CUDA_CACHE_PATH" "value" "/var/cache/busbw") }}
             {{- $given := dict }}
             {{- range .Values.env }}{{ $_ := set $given .name true }}{{ end }}
             {{- range $own }}
@@ -68,6 +69,7 @@ spec:
           volumeMounts:
             - {name: secret, mountPath: /etc/busbw, readOnly: true}
             - {name: shm, mountPath: /dev/shm}
+            - {name: jit-cache, mountPath: /var/cache/busbw}
             {{- if $reportsOnHost }}
             - {name: reports, mountPath: /reports, readOnly: true}
             {{- end }}
@@ -79,6 +81,8 @@ spec:
           secret: {secretName: {{ .Values.secret | default "busbw" | quote }}, defaultMode: 0400}
         - name: shm
           emptyDir: {medium: Memory, sizeLimit: 8Gi}
+        - name: jit-cache
+          emptyDir: {}
         {{- if $reportsOnHost }}
         - {{ include "busbw.reports" . }}
         {{- end }}
