@@ -74,6 +74,9 @@ var causes = []*Cause{
 		lazyregexp.New(`(?i)(Driver/library version mismatch|CUDA driver version is insufficient)`),
 		"the GPU driver and the CUDA libraries do not match",
 		"reboot after a driver update, or use a CUDA version that the driver supports"),
+	cause(findingid.SoftwareVersion, record.Fail, lazyregexp.New(`Inconsistent rail/plane(?: for net ([^\s:]{1,64}))?`),
+		"NCCL 2.32.3 cannot use several active ports of one device; this is a limit of NCCL, not a fault of the node",
+		"use another release of NCCL (2.26.2 has no such limit), or one port of each device (NCCL_IB_HCA=mlx5_0:1,mlx5_1:1)"),
 	cause(findingid.GPUFabric, record.Fail, lazyregexp.New(`(?i)(system not yet initialized|error 802|CUDA_ERROR_SYSTEM_NOT_READY)`),
 		"the NVSwitch fabric is not initialized",
 		"start the fabric manager that matches the driver version (systemctl status nvidia-fabricmanager)"),
@@ -220,6 +223,7 @@ var mayHaveCause = lazyregexp.AnyWord(
 	"governor", "could not read", "ibpanic", "ib devices", "hcas found", "nvidia-smi has", "nvml", "no devices were",
 	"inforom", ": connect ", "wrong type", "nvls", "nvlink sharp", "open device", "health system", "got async", "remote peer",
 	"net/ofi", "allocate mr", "failed to create", "failed to register", "remote=", "device ordinal", "cuda-capable", "number of gpus",
+	"rail/plane",
 )
 
 // allocatingVerb matches the calls of libibverbs that lock memory.

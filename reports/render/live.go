@@ -112,7 +112,7 @@ func (l *Live) Row(r record.Result) error {
 		sign = " ?"
 	}
 	l.writeLine(&b, textfmt.Size(m.RequestedBytes()), func(col liveColumn) string { return col.cell(&c) }, sign)
-	for _, text := range m.Problems() {
+	for _, text := range rowNotes(&m) {
 		if !l.printed[text] {
 			l.printed[text] = true
 			l.term.Wrap(&b, "           ", "             ", text)

@@ -328,7 +328,7 @@ func (s *resultTable) footnotes() *footnotes {
 	out := &footnotes{byRow: map[*record.Measurement][]int{}}
 	times := map[string]int{}
 	for _, m := range s.measurements {
-		for _, text := range m.Problems() {
+		for _, text := range rowNotes(m) {
 			times[text]++
 			if times[text] == len(s.measurements) && len(s.measurements) > 1 {
 				out.common = append(out.common, text)
@@ -336,7 +336,7 @@ func (s *resultTable) footnotes() *footnotes {
 		}
 	}
 	for _, m := range s.measurements {
-		for _, text := range m.Problems() {
+		for _, text := range rowNotes(m) {
 			if slices.Contains(out.common, text) {
 				continue
 			}

@@ -55,3 +55,18 @@ func waitShare(seconds, total float64) string {
 	}
 	return fmt.Sprintf("%.0f %%", 100*seconds/total)
 }
+
+// minDriverBoundBytes is the size from which a result is read as the fabric's bandwidth. Smaller ones are expected to be
+// bound by latency.
+const minDriverBoundBytes = 16 << 20
+
+const driverBoundRemark = "driver calls took most of the time, so this is not the bandwidth of the links; compare with --engine nccl"
+
+// rowNotes returns the problems of a measurement, and a remark if the CPU has bound a large one.
+func rowNotes(m *record.Measurement) []string {
+	bound := func(w record.RankWaits) bool { return w.Driver > w.Total()/2 }
+	if hasWaits(m) && m.RequestedBytes() >= minDriverBoundBytes && (bound(m.Waits.Median) || bound(m.Waits.Slowest)) {
+		return append(m.Problems(), driverBoundRemark)
+	}
+	return m.Problems()
+}

@@ -50,6 +50,8 @@ func TestSingleFindings(t *testing.T) {
 		{"Host key verification failed.", "fail launch-ssh", "ssh"},
 		{"There are not enough slots available in the system to satisfy the 16 slots", "fail launch-slots", "slots"},
 		{"node-a:1:2 [0] NCCL WARN Duplicate GPU detected : rank 1 and rank 0 both on CUDA device 1b000", "fail gpu-shared", "one GPU"},
+		{"node-a:1:2 [0] NCCL WARN Inconsistent rail/plane for net rail0: existing 65536/65539, new 65536/65542",
+			"fail software-version", "2.32.3"},
 		{"node-a:1:2 [0] NCCL WARN Error while creating shared memory segment /dev/shm/nccl-abc (size 9637888)", "fail shm", "/dev/shm"},
 		{"node-a:1:2 [0] NCCL WARN Call to ibv_modify_qp failed with error No route to host", "fail rdma-connect",
 			"could not be connected"},
