@@ -142,22 +142,6 @@ func (b *Bench) describePath(c Case, res *record.Result) {
 	}
 }
 
-// checkData validates a case, unless its operation has no valid result in place.
-func (b *Bench) checkData(ctx context.Context, c Case, res *record.Result) error {
-	if c.inPlace && !c.op.HasInPlace() {
-		return nil
-	}
-	_, timeout := b.timeouts(c)
-	wrong, first, err := b.validate(ctx, timeout)
-	if err != nil {
-		return err
-	}
-	if res.Wrong = wrong; res.HasWrongData() {
-		res.Notes = append(res.Notes, record.WrongDataNote+"first at "+first)
-	}
-	return nil
-}
-
 // caseBody returns the command that describes a case to the runners.
 func (b *Bench) caseBody(c Case) launch.CaseBody {
 	body := launch.CaseBody{
@@ -210,26 +194,34 @@ func (b *Bench) prepare(ctx context.Context, c Case, body launch.CaseBody, timeo
 	return replies, err
 }
 
-// validate runs untimed collectives and compares their output with the expected values. It returns the number of
-// wrong elements, or nil if validation is off, and the location of the first.
-func (b *Bench) validate(ctx context.Context, timeout time.Duration) (*int64, string, error) {
-	if b.req.Checks == 0 {
-		return nil, "", nil
+// checkData runs untimed collectives and compares their output with the expected values, unless validation is off or
+// the operation has no valid result in place.
+func (b *Bench) checkData(ctx context.Context, c Case, res *record.Result) error {
+	if b.req.Checks == 0 || c.inPlace && !c.op.HasInPlace() {
+		return nil
 	}
+	_, timeout := b.timeouts(c)
 	replies, err := ask[launch.CheckReply](ctx, b, launch.KindCheck,
 		func(int) any { return launch.CheckBody{Rounds: b.req.Checks} }, timeout*time.Duration(b.req.Checks))
 	if err != nil {
-		return nil, "", err
+		return err
 	}
 	var wrong int64
 	first := ""
 	for _, r := range replies {
-		wrong += r.Wrong
-		if first == "" {
-			first = r.First
+		wrong, first = wrong+r.Wrong, cmp.Or(first, r.First)
+	}
+	if res.Wrong = &wrong; !res.HasWrongData() {
+		return nil
+	}
+	res.Notes = append(res.Notes, record.WrongDataNote+"first at "+first)
+	for _, group := range c.groups {
+		if nodes := nodesOf(group, b.Nodes); slices.ContainsFunc(nodes, func(n int) bool { return replies[n].Wrong > 0 }) {
+			res.WrongNodes = append(res.WrongNodes, nodes...)
 		}
 	}
-	return &wrong, first, nil
+	res.WrongNodes = slices.Compact(slices.Sorted(slices.Values(res.WrongNodes)))
+	return nil
 }
 
 // NewResult returns the record of a case, without measurements.

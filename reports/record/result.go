@@ -75,6 +75,7 @@ type Result struct {
 	Skew       *float64    `json:"skew,omitempty"`           // median of (last start − first start), in seconds
 	Wrong      *int64      `json:"wrong,omitempty"`          // wrong elements; absent if not checked
 	AtLeast    bool        `json:"wrong_at_least,omitempty"` // Wrong is a lower bound: the log gives no count
+	WrongNodes []int       `json:"wrong_nodes,omitempty"`    // the nodes of the groups with wrong data, as indices in Hosts
 	Predicted  *float64    `json:"predicted,omitempty"`      // by the model, in seconds
 	RunnerUp   *RunnerUp   `json:"runner_up,omitempty"`      // the second choice of auto
 	// Expected is the interval of a prediction without a measurement: low and high, in seconds.
@@ -327,6 +328,11 @@ func (r *Result) checkNodeIndices() error {
 			if node < 0 || node >= len(r.Hosts) {
 				return fmt.Errorf("block %d has node %d: expected an index of the %d hosts", i, node, len(r.Hosts))
 			}
+		}
+	}
+	for _, node := range r.WrongNodes {
+		if node < 0 || node >= len(r.Hosts) {
+			return fmt.Errorf("wrong data on node %d: expected an index of the %d hosts", node, len(r.Hosts))
 		}
 	}
 	for i, f := range r.PortFaults {
