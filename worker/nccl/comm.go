@@ -98,6 +98,7 @@ type Comm struct {
 	mu      sync.Mutex   // keeps c from being freed while asyncError reads it
 	calls   atomic.Int32 // between enter and leave
 	aborted sync.Once
+	begin   func() error // makes the GPU's context current
 
 	hasExchanges bool // the library has functions for alltoall, gather and scatter
 }
@@ -141,24 +142,22 @@ func (k *Comm) check(what string, r C.nccl_result) error {
 }
 
 // Join initializes the communicator of one of n ranks. It does so on a new thread, where begin makes the GPU's
-// context current. If a rank never arrives, Join returns when ctx is done; NCCL's call then blocks until the
-// process exits.
+// context current, as it does for Abort. If a rank never arrives, Join returns when ctx is done; NCCL's call then
+// blocks until the process exits.
 func Join(ctx context.Context, n int, id ID, rank int, use Use, begin func() error) (*Comm, error) {
-	k := &Comm{rank: rank, n: n, hasExchanges: C.nccl_has_exchanges() != 0}
+	k := &Comm{rank: rank, n: n, begin: begin, hasExchanges: C.nccl_has_exchanges() != 0}
 	what := fmt.Sprintf("rank %d of %d: join", rank, n)
-	joined := make(chan error, 1)
-	go func() {
-		runtime.LockOSThread() // never unlocked, so that the thread and its context end with the goroutine
-		err := begin()
-		if err == nil {
-			r := C.nccl_init(&k.c, C.int(n), (*C.char)(unsafe.Pointer(&id[0])), C.int(rank),
-				C.int(stats.Bit(use.Graphs)), C.int(stats.Bit(use.RingOnly)))
-			if r != C.NCCL_IN_PROGRESS {
-				err = resultError(what, r, nil)
-			}
+	joined := onNewThread(func() error {
+		if err := begin(); err != nil {
+			return err
 		}
-		joined <- err
-	}()
+		r := C.nccl_init(&k.c, C.int(n), (*C.char)(unsafe.Pointer(&id[0])), C.int(rank),
+			C.int(stats.Bit(use.Graphs)), C.int(stats.Bit(use.RingOnly)))
+		if r == C.NCCL_IN_PROGRESS {
+			return nil
+		}
+		return resultError(what, r, nil)
+	})
 	select {
 	case err := <-joined:
 		if err != nil {
@@ -171,6 +170,15 @@ func Join(ctx context.Context, n int, id ID, rank int, use Use, begin func() err
 		return nil, errors.Join(err, k.Abort())
 	}
 	return k, nil
+}
+
+func onNewThread(do func() error) <-chan error {
+	done := make(chan error, 1)
+	go func() {
+		runtime.LockOSThread() // never unlocked, so that the thread and its context end with the goroutine
+		done <- do()
+	}()
+	return done
 }
 
 func (k *Comm) timeoutError(ctx context.Context, what string) error {
@@ -229,7 +237,8 @@ func (k *Comm) Abort() (err error) {
 		for end := time.Now().Add(stuckAfter); k.calls.Load() > 0 && time.Now().Before(end); {
 			time.Sleep(time.Millisecond)
 		}
-		err = resultError("abort", C.nccl_abort(k.c), nil)
+		// NCCL restores the thread's device. Without one that is GPU 0, on which it would create a context (src/group.cc).
+		err = <-onNewThread(func() error { return errors.Join(k.begin(), resultError("abort", C.nccl_abort(k.c), nil)) })
 	})
 	return err
 }

@@ -116,10 +116,11 @@ func (r *runner) joinNCCL(ctx context.Context, c *activeCase, b launch.CaseBody)
 		if len(id) != nccl.IDBytes {
 			return fmt.Errorf("rank %d: an id of %d bytes", k.global, len(id))
 		}
+		device, cpus := k.gpuCtx.Device, k.place.CPUs
+		k.arrived.Add(1)
 		comm, err := nccl.Join(ctx, len(c.groups[k.group]), nccl.ID(id), k.me, use, func() error {
-			collectives.Spread(r.cpus, k.place.CPUs...) // NCCL's threads inherit this affinity
-			k.arrived.Add(1)
-			return k.gpuCtx.Device.Current()
+			collectives.Spread(r.cpus, cpus...) // NCCL's threads inherit this affinity
+			return device.Current()
 		})
 		if err == nil {
 			k.finished.Add(1)

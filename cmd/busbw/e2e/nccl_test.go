@@ -61,6 +61,19 @@ func TestNCCLAcrossProcesses(t *testing.T) {
 	}
 }
 
+// A child opens only its own GPU. The fake also refuses to end a communicator on a thread without that GPU.
+func TestNCCLChildOpensOnlyItsGPU(t *testing.T) {
+	t.Parallel()
+	if !onNCCL(t, "FAKECUDA_CONTEXTS=contexts") {
+		return
+	}
+	cmd, out, errs := clitest.Command(t, "run", "--local", "1x4", "--engine", "nccl", "--op", "all_reduce", "--sizes", "64", "-n", "1")
+	if err := cmd.Run(); err != nil {
+		t.Fatalf("%v\n%s%s", err, out, errs)
+	}
+	gputest.ExpectOwnContexts(t, filepath.Join(cmd.Dir, "contexts"), 4)
+}
+
 // Each kind of buffer registration has its own rows. A version that lacks one reports that.
 func TestNCCLRegistered(t *testing.T) {
 	if testing.Short() {

@@ -2,10 +2,12 @@ package realtest
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"busbw/reports/record"
+	"busbw/worker/gpu/gputest"
 )
 
 // NCCL registers buffers for NVLS only if each rank has a process.
@@ -24,4 +26,11 @@ func TestNVLSRegistrationNeedsProcesses(t *testing.T) {
 			t.Errorf("%s: layout %q, %d registrations for NVLS, notes %q", layout, r.Layout, registered, r.Notes)
 		}
 	}
+}
+
+// On a thread without a device, ncclCommAbort would create a context on GPU 0.
+func TestChildOpensOnlyItsGPU(t *testing.T) {
+	contexts := filepath.Join(t.TempDir(), "contexts")
+	newMachine(t, newest, "FAKECUDA_CONTEXTS="+contexts).measure(1, "run --local 1x4 --scope global --op all_reduce --sizes 1M")
+	gputest.ExpectOwnContexts(t, contexts, 4)
 }

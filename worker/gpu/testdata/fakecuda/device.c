@@ -165,6 +165,7 @@ CUresult cuCtxEnablePeerAccess(CUcontext peer, unsigned flags) {
 CUresult cuDevicePrimaryCtxRetain(CUcontext *c, CUdevice d) {
   FREE_ENTER; DEVICE(d);
   pthread_mutex_lock(&fake_lock);
+  if (!fake_ctx[d].refs) fake_note("FAKECUDA_CONTEXTS", "%d %d\n", getpid(), d);
   fake_ctx[d].refs++, LIVE(1);
   pthread_mutex_unlock(&fake_lock);
   *c = &fake_ctx[d];

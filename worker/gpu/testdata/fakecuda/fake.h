@@ -19,6 +19,8 @@
 //   FAKECUDA_GRAPH=801: no stream begins to capture; FAKECUDA_CAPTURE=5: the fifth call that a graph would keep is refused and spoils it
 //   FAKECUDA_FAIL=cuMemAlloc_v2:3:2[,…]: the third call of it returns 2; with -1 it hangs, with -2 it crashes
 //   FAKECUDA_PTX=222: no module loads whose target is above sm_70; FAKECUDA_BAD=name: that kernel writes nothing; FAKECUDA_BLOCKS=3: so many fit a multiprocessor
+//   FAKECUDA_BAD=rows: a fused kernel writes only its first row
+//   FAKECUDA_LAUNCHED=file: gets "KERNEL ROWS SOURCES" for each launch; FAKECUDA_CONTEXTS=file: "PID DEVICE" for each context that is created
 //
 // With the timing model on the library path (model.h), copies and kernels only take time.
 #define _GNU_SOURCE
@@ -155,4 +157,11 @@ CUstream fake_or_default(CUstream s);
     (s) = fake_or_default(s);                                                                       \
     RULE(VALID(s, STREAM_MAGIC), CU_INVALID_HANDLE, "no such stream");                              \
     RULE((s)->dev == fake_current->dev, CU_INVALID_HANDLE, "the stream is one of another context"); \
+  } while (0)
+
+// fake_note appends a line to the file that a knob names, if it is set.
+#define fake_note(knob, ...)                                                       \
+  do {                                                                             \
+    FILE *noted = fake_text(knob) ? fopen(fake_text(knob), "ae") : NULL;           \
+    if (noted) fprintf(noted, __VA_ARGS__), fclose(noted);                         \
   } while (0)

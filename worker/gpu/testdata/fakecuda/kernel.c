@@ -57,6 +57,7 @@ void fake_run(const struct kernel *k, const void *param) {
   if (bad && !strcmp(bad, k->name)) return;
   host_blocks = BLOCKS, host_threads = THREADS;
   u32 rows = k->param == sizeof(struct pass) ? ((const struct pass *)param)->pad : 1;
+  if (bad && !strcmp(bad, "rows")) rows = 1;
   for (host_segment = rows; host_segment--;) // blocks may run in any order
     for (host_block = 0; host_block < BLOCKS; host_block++)
       for (host_tid = 0; host_tid < THREADS; host_tid++) k->run(param);

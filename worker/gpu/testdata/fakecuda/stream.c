@@ -297,6 +297,7 @@ CUresult cuLaunchKernel(CUfunction f, unsigned gx, unsigned gy, unsigned gz, uns
   struct task t = {.what = KERNEL_RUN, .k = f->k, .n = (u64)gx * bx};
   memcpy(t.param, params[0], f->k->param);
   if (f->k->param == sizeof(struct pass)) ((struct pass *)t.param)->pad = gy; // the task's copy keeps the rows there
+  fake_note("FAKECUDA_LAUNCHED", "%s %u %u\n", f->k->name, gy, f->k->param == sizeof(struct pass) ? ((struct pass *)t.param)->ns : 0);
   CUresult fault = fake_check(s->dev, t.k, t.param);
   if (fault) rule_broken(__func__, "an operand is not in one allocation that the device can access");
   fake_need(&f->mod->resource);

@@ -85,6 +85,11 @@ int fake_misuse(const char *function, int code, const char *rule) {
   broken(function, rule);
   return fake_fail(code, "%s", rule);
 }
+// NCCL does without GPUDirect RDMA if it is told to, or if the drivers lack it (src/graph/paths.cc, ncclTopoCheckGdr).
+int fake_staged(void) {
+  const char *level = getenv("NCCL_NET_GDR_LEVEL");
+  return fake_knob("FAKENCCL_STAGED") || (level && !strcmp(level, "LOC"));
+}
 int fake_for(const char *knob, int rank) {
   const char *s = fake_knob(knob);
   return s && *s && atoi(s) == rank;
@@ -153,6 +158,7 @@ int ncclCommInitRankConfig(ncclComm_t *out, int n, ncclUniqueId id, int rank, nc
   pthread_once(&once, fake_begin);
   if (refused) return refused;
   if (fake_for("FAKENCCL_REFUSE", rank)) return fake_fail(SYSTEM, "%s", "this rank is refused");
+  if (fake_knob("FAKENCCL_BAD_GDR") && !fake_staged()) return fake_fail(SYSTEM, "%s", "ibv_reg_mr_iova2 failed with error Bad address");
   RULE(n >= 1 && n <= MOST && rank >= 0 && rank < n, INVALID, "the rank is out of range"); // src/init.cc
   RULE(!fake_in_group(), USAGE, "it cannot be in a group with other calls");                // guide, Group Calls
   for (int i = 64; i < 128; i++) if (id.internal[i] != (char)(i * 7)) return fake_fail(INVALID, "%s", "unique id damaged");
@@ -197,8 +203,11 @@ static int leave(ncclComm_t c) {
 }
 // Both ends wait until the graphs with the communicator's collectives are destroyed (src/init.cc, commDestroySync).
 #define NO_GRAPH(c) RULE(!fake_in_graph(c), USAGE, "it would wait for ever for a graph to be destroyed")
+// Both ends restore the thread's device, which creates a context on GPU 0 if it has none (src/group.cc, ncclGroupEndInternal).
+#define OWN_GPU(c) RULE(fake_device() == (c)->device, USAGE, "the thread's GPU is not the communicator's")
 int ncclCommDestroy(ncclComm_t c) {
   CALL(c);
+  OWN_GPU(c);
   RULE(!c->registered, USAGE, "buffers are still registered"); // guide, User Buffer Registration
   NO_GRAPH(c);
   return leave(c);
@@ -206,6 +215,7 @@ int ncclCommDestroy(ncclComm_t c) {
 // No thread may be in a call meanwhile (guide, Fault Tolerance). The fake allows one that is stuck: nothing else ends its wait.
 int ncclCommAbort(ncclComm_t c) {
   COMM(c);
+  OWN_GPU(c);
   RULE(c->calls <= c->stuck, USAGE, "another thread is in a call on the communicator");
   __atomic_store_n(&c->aborted, 1, __ATOMIC_RELEASE);
   const char *told = fake_knob("FAKENCCL_ABORTED"); // a file that counts them

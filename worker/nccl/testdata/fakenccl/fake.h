@@ -17,6 +17,8 @@
 //   FAKENCCL_UNREGISTERED=1           it registers nothing, and says that all is well
 //   FAKENCCL_MNNVL=1                  its log shows NVLink between nodes
 //   FAKENCCL_TCP=1                    its log shows the socket transport
+//   FAKENCCL_IB=1                     its log shows InfiniBand with GPUDirect RDMA; with FAKENCCL_STAGED=1, without
+//   FAKENCCL_BAD_GDR=1                it fails to join with GPUDirect RDMA
 //   FAKENCCL_ABORTED=file             gets a line for each communicator that is aborted
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -86,3 +88,4 @@ extern int (*fake_alloc)(uint64_t *at, size_t n), (*fake_free)(uint64_t at);
 extern int (*fake_on)(void *stream), (*fake_device)(void), (*fake_graph_exists)(void *graph);
 extern void *(*fake_capturing)(void *stream); // its graph, or NULL
 void fake_finish_reset(void); // of the log
+int fake_staged(void);

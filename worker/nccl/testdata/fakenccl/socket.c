@@ -113,7 +113,8 @@ void *fake_join(void *x) {
       if (getenv(set[i])) fake_log(c, "ENV", "%s set by environment to %s", set[i], getenv(set[i]));
     fake_log(c, "NET", "Using network Socket");
     fake_log(c, "INIT", "Channel 00/0 : %d[%d] -> %d[%d] via %s", c->rank, c->rank, (c->rank + 1) % c->n, (c->rank + 1) % c->n,
-             fake_knob("FAKENCCL_MNNVL") ? "P2P/MNNVL" : fake_knob("FAKENCCL_TCP") ? "NET/Socket/0" : "P2P/direct pointer");
+             fake_knob("FAKENCCL_MNNVL") ? "P2P/MNNVL" : fake_knob("FAKENCCL_TCP") ? "NET/Socket/0" :
+             fake_knob("FAKENCCL_IB") ? (fake_staged() ? "NET/IB/0" : "NET/IB/0/GDRDMA") : "P2P/direct pointer");
   }
   __atomic_store_n(&c->error, error, __ATOMIC_RELEASE);
   return NULL;
