@@ -38,7 +38,8 @@ copies, graphs, queue pairs, GPUDirect in both directions, NCCL and the default
 run. With --join, do so on every node and between two. It judges no speed.
 
 For the first layer that fails, it prints the cause and the setting that avoids
-it. Later layers run with that setting. What a machine lacks is n/a.
+it. Later layers run with that setting, except NCCL: it is the control that
+tells busbw's faults from the machine's. What a machine lacks is n/a.
 
 busbw-selftest-TIME-ID.tar.zst in the current directory has the versions,
 topology, checks and logs, and no secret. Attach it to a bug report.

@@ -3,10 +3,8 @@ package bench
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"busbw/coordinator/launch"
-	"busbw/reports/record"
 )
 
 // Opened returns how each node described itself to Open.
@@ -23,6 +21,11 @@ func (b *Bench) TryDriver(ctx context.Context) ([]launch.DriverReply, error) {
 	return ask[launch.DriverReply](ctx, b, launch.KindDriver, func(int) any { return struct{}{} }, commandGrace)
 }
 
+// TryKernels makes each node launch every kernel on each of its GPUs.
+func (b *Bench) TryKernels(ctx context.Context) ([]launch.KernelsReply, error) {
+	return ask[launch.KernelsReply](ctx, b, launch.KindKernels, func(int) any { return struct{}{} }, commandGrace)
+}
+
 // Paths returns the paths that the last case took on each node. It must have been in GPU memory.
 func (b *Bench) Paths(ctx context.Context) ([]launch.PathsReply, error) {
 	return ask[launch.PathsReply](ctx, b, launch.KindPaths, func(int) any { return struct{}{} }, commandGrace)
@@ -36,10 +39,4 @@ func (b *Bench) ProbeNCCL(ctx context.Context) ([]launch.NCCLReply, error) {
 // MeasureModel makes each node measure the constants of the timing model.
 func (b *Bench) MeasureModel(ctx context.Context, body launch.ModelBody) ([]launch.ModelReply, error) {
 	return ask[launch.ModelReply](ctx, b, launch.KindModel, func(int) any { return body }, commandGrace)
-}
-
-// UsedSockets reports whether NCCL's log of a result shows a channel over its socket transport.
-func UsedSockets(res record.Result) bool {
-	return slices.ContainsFunc(strings.Split(res.Effective[record.NCCLTransports], "NET/")[1:],
-		func(network string) bool { return strings.HasPrefix(network, "Socket") })
 }

@@ -8,9 +8,10 @@ import (
 
 // The commands of busbw selftest.
 const (
-	KindDriver = "driver" // nothing → DriverReply: find the node's devices, and copy to and from each GPU
-	KindPaths  = "paths"  // nothing → PathsReply: after a case in GPU memory, the paths that it took
-	KindModel  = "model"  // ModelBody → ModelReply: measure the constants of the timing model
+	KindDriver  = "driver"  // nothing → DriverReply: find the node's devices, and copy to and from each GPU
+	KindKernels = "kernels" // nothing → KernelsReply: launch every kernel on each GPU
+	KindPaths   = "paths"   // nothing → PathsReply: after a case in GPU memory, the paths that it took
+	KindModel   = "model"   // ModelBody → ModelReply: measure the constants of the timing model
 )
 
 // DriverReply describes the devices of a node. If it has GPUs that the driver cannot use, the command fails instead.
@@ -19,6 +20,12 @@ type DriverReply struct {
 	GPUs      int               `json:"gpus,omitempty"`      // that CUDA lists
 	Missing   int               `json:"missing,omitempty"`   // further GPUs on the PCI bus
 	NoGPUs    string            `json:"no_gpus,omitempty"`   // why there are none
+}
+
+// KernelsReply is the result of every kernel on the GPUs of a node.
+type KernelsReply struct {
+	GPUs  int      `json:"gpus"`
+	Wrong []string `json:"wrong,omitempty"` // for each GPU with a wrong result, the GPU and the first such kernel
 }
 
 // PathsReply describes the paths that a case took on a node.

@@ -125,10 +125,15 @@ func (t *selftester) tryEverywhere(ctx context.Context, l layer) (outcomes []sel
 	return outcomes
 }
 
-// working returns the nodes on which a layer works, those with the fewest failures first.
+// working returns the nodes on which a layer works, those with the fewest failures first. NCCL is the control for the
+// first failure, so it begins with the nodes of that.
 func (t *selftester) working(l selftest.Layer) []*testedNode {
 	nodes := slices.DeleteFunc(slices.Clone(t.nodes), func(n *testedNode) bool { return !n.outcomes[l].Status.Works() })
 	slices.SortStableFunc(nodes, func(a, b *testedNode) int { return cmp.Compare(len(a.avoid), len(b.avoid)) })
+	if failures := t.report.Failures(); l == selftest.NCCL && len(failures) > 0 {
+		place := func(n *testedNode) int { return slices.Index(failures[0].Nodes, n.Host) }
+		slices.SortStableFunc(nodes, func(a, b *testedNode) int { return cmp.Compare(place(b), place(a)) })
+	}
 	return nodes
 }
 

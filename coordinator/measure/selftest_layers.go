@@ -48,7 +48,7 @@ func layers() []layer {
 		{selftest.QueuePairs, nil, between, noRDMA, (*trial).tryQueuePairs},
 		{selftest.GPUDirectWrite, needs(selftest.Kernels, selftest.QueuePairs), between, noGPUDirect, (*trial).tryGPUDirectWrite},
 		{selftest.GPUDirectRead, needs(selftest.GPUDirectWrite), between, noGPUDirectReads, (*trial).tryGPUDirectRead},
-		{selftest.NCCL, needs(selftest.Kernels), between, nativeEngine, (*trial).tryNCCL},
+		{selftest.NCCL, needs(selftest.Driver), between, nativeEngine, (*trial).tryNCCL},
 		{selftest.DefaultRun, nil, between, "", (*trial).tryDefaultRun},
 	}
 }
@@ -138,14 +138,22 @@ func (t *trial) tryDriver(ctx context.Context) (verdict, error) {
 	})
 }
 
-// tryKernels reduces every type between two ranks on each GPU.
+// tryKernels compares every kernel with the CPU, and then reduces every type between two ranks on each GPU.
 func (t *trial) tryKernels(ctx context.Context) (verdict, error) {
 	req := t.request(inGPUMemory)
 	t.setCases(req, []collectives.Op{collectives.AllReduce}, 64<<10)
 	req.AllDtypes, req.Iterations, req.Warmup = true, 1, 0
 	noPeerAccess.apply(req)
 	return t.run(ctx, req, shape{ranks: t.ranks(), twins: true}, func(ctx context.Context, b *bench.Bench) (verdict, error) {
-		_, err := t.measureCases(ctx, b, req)
+		replies, err := b.TryKernels(ctx)
+		if err != nil {
+			return verdict{}, err
+		}
+		if k := replies[0]; len(k.Wrong) > 0 {
+			t.outcome.FewGPUs = 2*len(k.Wrong) < k.GPUs
+			return verdict{}, fmt.Errorf("WRONG data on %d of %d GPUs: %s", len(k.Wrong), k.GPUs, textfmt.Clean(k.Wrong[0], 1000))
+		}
+		_, err = t.measureCases(ctx, b, req)
 		return passed("%s on %s", textfmt.Count(len(t.results), "type"), textfmt.Count(t.ranks(), "GPU")), err
 	})
 }
@@ -295,38 +303,6 @@ func (t *trial) tryGPUDirect(
 	})
 }
 
-func (t *trial) tryNCCL(ctx context.Context) (verdict, error) {
-	req := t.request(withNCCL)
-	t.setCases(req, []collectives.Op{collectives.AllReduce}, smallTrialBytes, largeTrialBytes)
-	req.Scopes = []string{record.GlobalScope}
-	return t.run(ctx, req, shape{ranks: t.ranks()}, func(ctx context.Context, b *bench.Bench) (verdict, error) {
-		if b.NodesShareGPU() {
-			return absent("the two nodes share a GPU"), nil
-		}
-		libraries, err := b.ProbeNCCL(ctx)
-		if err != nil {
-			return verdict{}, err
-		}
-		for i, l := range libraries {
-			switch {
-			case l.Absent:
-				return absent("libnccl.so.2 is not on the library path"), nil
-			case l.None != "":
-				return verdict{}, fmt.Errorf("%s: %s", t.nodes[i].Host, textfmt.Clean(l.None, 1000))
-			}
-			t.nodes[i].addVersions(map[string]string{record.ItemNCCL: l.Version})
-		}
-		if _, err := t.measureCases(ctx, b, req); err != nil {
-			return verdict{}, err
-		}
-		if res := t.lastResult(); t.expectsRDMA() && bench.UsedSockets(*res) {
-			return verdict{}, fmt.Errorf("NCCL used TCP, although queue pairs work: %s; its log is in the archive",
-				res.Effective[record.NCCLTransports])
-		}
-		return passed("%s on %s", t.nodes[0].Versions[record.ItemNCCL], textfmt.Count(t.ranks(), "GPU")), nil
-	})
-}
-
 // works reports whether an earlier layer has worked on all of the trial's nodes, and between two if it has two.
 func (t *trial) works(l selftest.Layer) bool {
 	if between, tried := t.between.outcomes[l]; tried && !t.alone() && !between.Status.Works() {
@@ -350,14 +326,14 @@ func (t *trial) tryDefaultRun(ctx context.Context) (verdict, error) {
 			continue
 		}
 		if _, err := t.runDefault(ctx, l.avoid); err == nil {
-			t.outcome.Avoid = string(l.avoid)
+			t.outcome.Avoid, t.outcome.Path = string(l.avoid), l.name
 			break
 		}
 	}
 	return v, failure
 }
 
-// runDefault runs the default cases, with one more workaround unless that is empty.
+// runDefault runs the default cases, and then ring and tree, with one more workaround unless that is empty.
 func (t *trial) runDefault(ctx context.Context, also workaround) (verdict, error) {
 	req, name, before := t.request(asDefaultRun), string(selftest.DefaultRun), len(t.results)
 	t.launcher.adoptDefaults(ctx, req)
@@ -378,7 +354,13 @@ func (t *trial) runDefault(ctx context.Context, also workaround) (verdict, error
 		measure = t.measureOverRDMA
 	}
 	err := t.launch(ctx, name, req, s, func(ctx context.Context, b *bench.Bench) error {
-		_, err := measure(ctx, b, req)
+		if _, err := measure(ctx, b, req); err != nil {
+			return err
+		}
+		_, err := t.measureCases(ctx, b, ringAndTree(*req))
+		if _, untried := errors.AsType[untriedError](err); untried { // NCCL_CROSS_NIC may forbid them
+			return nil
+		}
 		return err
 	})
 	if err != nil {
@@ -389,4 +371,14 @@ func (t *trial) runDefault(ctx context.Context, also workaround) (verdict, error
 		memory = "GPU"
 	}
 	return passed("%s in %s memory", textfmt.Count(len(t.results)-before, "case"), memory), nil
+}
+
+// ringTrialBytes is large enough for a ring to use every rail of 2 × 8 GPUs.
+const ringTrialBytes = 16 << 20
+
+// ringAndTree returns the request for those algorithms over all ranks. auto may choose neither.
+func ringAndTree(req bench.Request) *bench.Request {
+	req.Algorithms, req.Sizes = []string{"ring", "tree"}, []int64{min(ringTrialBytes, slices.Max(req.Sizes))}
+	req.Scopes = req.Scopes[len(req.Scopes)-1:] // intra on one node, and global on two
+	return &req
 }

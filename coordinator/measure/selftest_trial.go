@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -120,9 +121,7 @@ func (t *trial) try(ctx context.Context, l layer, history layerHistory) {
 		o.Status, o.Text = selftest.Error, err.Error()
 	case err != nil:
 		o.Status, o.Text = selftest.Fail, err.Error()
-		if l.avoid != "" {
-			o.Avoid = string(l.avoid)
-		}
+		o.Avoid, o.Path = cmp.Or(o.Avoid, string(l.avoid)), cmp.Or(o.Path, l.name)
 	}
 }
 

@@ -7,14 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"unicode"
 
 	"github.com/klauspost/compress/zstd"
 
 	"busbw/reports/fmtutil"
-	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/store"
 )
@@ -26,11 +24,6 @@ func (r *Report) name() string {
 
 // ArchiveName returns the file name of the archive.
 func (r *Report) ArchiveName() string { return r.name() + ".tar.zst" }
-
-// redact removes the cluster's secret and the values of secret variables.
-func (r *Report) redact(text string) string {
-	return record.RedactText(r.Secret.Redact(text), os.Environ())
-}
 
 // An archiveFile is a path below the archive's directory, and the function that writes its text.
 type archiveFile struct {
@@ -50,7 +43,7 @@ func (r *Report) WriteArchive(w io.Writer) error {
 		if err := f.write(&b); err != nil { // the other files still help
 			fmt.Fprintf(&b, "\nincomplete: %v\n", err)
 		}
-		text := r.redact(b.String())
+		text := r.redactFile(f.path, b.Bytes())
 		header := &tar.Header{Name: r.name() + "/" + f.path, Mode: 0o644, Size: int64(len(text)), ModTime: r.Began}
 		if err := files.WriteHeader(header); err != nil {
 			return err
@@ -72,10 +65,10 @@ func (r *Report) files() []archiveFile {
 		{"layers.json", writeJSON(r.Outcomes)},
 		{"versions.json", writeJSON(versions)},
 	}
-	if len(r.Findings) > 0 {
+	if findings := redacted(r, r.Findings); len(findings) > 0 {
 		files = append(files,
-			archiveFile{"checks.txt", func(w io.Writer) error { return render.WriteFindings(w, fmtutil.TableFormat, r.Findings) }},
-			archiveFile{"checks.json", func(w io.Writer) error { return render.WriteFindings(w, fmtutil.JSONFormat, r.Findings) }})
+			archiveFile{"checks.txt", func(w io.Writer) error { return render.WriteFindings(w, fmtutil.TableFormat, findings) }},
+			archiveFile{"checks.json", func(w io.Writer) error { return render.WriteFindings(w, fmtutil.JSONFormat, findings) }})
 	}
 	if r.Model != nil {
 		files = append(files, archiveFile{"model.json", writeJSON(r.Model)})
@@ -102,7 +95,7 @@ func (r *Report) files() []archiveFile {
 // writeSummary writes what the command has printed, and then every cause.
 func (r *Report) writeSummary(w io.Writer) error {
 	fmt.Fprintf(w, "%s selftest, %s\n\n", r.Source, r.Began.UTC().Format("2006-01-02 15:04:05 MST"))
-	for _, layer := range byLayer(r.Outcomes) {
+	for _, layer := range byLayer(redacted(r, r.Outcomes)) {
 		if err := WriteLine(w, layer); err != nil {
 			return err
 		}

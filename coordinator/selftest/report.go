@@ -55,6 +55,10 @@ type Outcome struct {
 	Avoid   string   `json:"avoid,omitempty"` // the flag or variable that avoids the failure
 	With    []string `json:"with,omitempty"`  // those of earlier failures, which were in effect
 	Seconds float64  `json:"seconds"`
+
+	Path    Layer   `json:"path,omitempty"`     // of a failure: the layer whose path has failed
+	FewGPUs bool    `json:"few_gpus,omitempty"` // of a failure: most GPUs of the node pass
+	Shown   []Layer `json:"shown,omitempty"`    // of NCCL: the layers whose paths its log shows
 }
 
 // Node is what is known of a node. What could not be read is absent.

@@ -29,7 +29,7 @@ func WriteLine(w io.Writer, layer []Outcome) error {
 	case len(layer) > 1:
 		text = describeNodes(layer, top)
 	}
-	if top.Status.Works() && len(top.With) > 0 && (top.Layer == NCCL || top.Layer == DefaultRun) { // the others need none
+	if top.Status.Works() && len(top.With) > 0 && top.Layer == DefaultRun { // the others need none
 		text += "; with " + strings.Join(top.With, " ")
 	}
 	color := map[Status]record.Verdict{Fail: record.Fail, Error: record.Fail, Warn: record.Warn, Pass: record.Pass}[top.Status]
@@ -81,7 +81,7 @@ func (r *Report) WriteConclusion(w io.Writer, archive string) error {
 	term := terminal.For(w)
 	row := func(label, text string) {
 		const labelWidth = len("archive  ")
-		text = textfmt.Sanitize(r.redact(strings.ReplaceAll(text, "\n", "; ")), maxCauseBytes)
+		text = textfmt.Sanitize(strings.ReplaceAll(r.redact(text), "\n", "; "), maxCauseBytes)
 		if text != "" {
 			term.Wrap(&b, fmt.Sprintf("%-*s", labelWidth, label), strings.Repeat(" ", labelWidth), text)
 		}
@@ -96,6 +96,7 @@ func (r *Report) WriteConclusion(w io.Writer, archive string) error {
 			continue
 		}
 		row("cause", first.Text)
+		row("control", r.Control().text())
 		row("avoid", r.avoidance(first))
 	}
 	row("checks", r.failedChecks())
@@ -137,8 +138,7 @@ func (r *Report) avoidance(failed Outcome) string {
 		return "no setting is known that avoids it"
 	}
 	for _, o := range r.Outcomes {
-		covers := !slices.ContainsFunc(failed.Nodes, func(n string) bool { return !slices.Contains(o.Nodes, n) })
-		if o.Layer == DefaultRun && o.Status.Works() && covers && slices.Contains(o.With, failed.Avoid) {
+		if o.Layer == DefaultRun && o.Status.Works() && o.covers(failed) && slices.Contains(o.With, failed.Avoid) {
 			return failed.Avoid + " (the default run passes with " + strings.Join(o.With, " ") + ")"
 		}
 	}

@@ -127,5 +127,6 @@ func (*RankContext) Kept() error                               { return errNone 
 func (*RankContext) Recording() (collectives.Recording, error) { return nil, errNone }
 func (*RankContext) AwaitStamp(int) error                      { return errNone }
 
+func (*Driver) TryKernels(int) (string, error)                            { return "", errNone }
 func (*Driver) TryCopies(int) error                                       { return errNone }
 func (*Driver) MeasureModel([]Info, int64, bool) ([]ModelConstant, error) { return nil, errNone }

@@ -16,6 +16,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"busbw/coordinator/selftest"
+	"busbw/reports/record"
 )
 
 // selftestMachine returns an HGX H100 node with more lines in its fakecuda.conf.
@@ -120,14 +121,15 @@ func TestSelftestOfTwoNodes(t *testing.T) {
 	t.Parallel()
 	const inFile, inJob = "from-a-file-of-the-node", "from-the-command's-shell"
 	a, b := selftestMachine(1), selftestMachine(2)
-	a.Put("etc/nccl.conf", "NCCL_PLUGIN_TOKEN="+inFile)
+	a.Put("etc/nccl.conf", "NCCL_PLUGIN_TOKEN="+inFile+" second-word\nNCCL_MIRROR=https://mirror/?sig=in-a-query")
 	join := start(t, a, b)
 	key, err := os.ReadFile(join[1])
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	env := []string{"NCCL_API_KEY=" + inJob, "HF_TOKEN=" + inJob, "NCCL_HARMLESS=" + string(key), "NCCL_OTHER=" + inJob}
+	env := []string{"NCCL_API_KEY=" + inJob, "HF_TOKEN=" + inJob, "NCCL_HARMLESS=" + string(key), "NCCL_OTHER=" + inJob,
+		"FI_PROXY=http://me:in-a-url@proxy"}
 	code, out, errs := outsideWith(t, dir, env, append([]string{"selftest", "--nodes", "2", "-e", "4K"}, join...)...)
 	t.Log("\n" + out)
 	if code != 0 || statuses(out) != "ppppppppp" || strings.Count(out, "on 2 nodes and between hgx-h100-0") != 5 {
@@ -139,11 +141,20 @@ func TestSelftestOfTwoNodes(t *testing.T) {
 	expectAll(t, archive["model.json"], "8 threads", "between GPUs", "NVLINK_GBPS")
 	expectAll(t, archive["checks.txt"], "gpudirect")
 	expectAll(t, archive["results.jsonl"], `"staged":0`, "NCCL_HARMLESS", "NCCL_API_KEY")
+	for _, algorithm := range []string{"ring", "tree"} {
+		overAll := func(line string) bool {
+			var r record.Result
+			return json.Unmarshal([]byte(line), &r) == nil && r.Algorithm == algorithm && !r.Auto && r.Ranks == 16 && r.InGPU()
+		}
+		if !slices.ContainsFunc(strings.Split(archive["results.jsonl"], "\n"), overAll) {
+			t.Errorf("no %s over all GPUs", algorithm)
+		}
+	}
 	expectAll(t, archive.text("topology.json"), "NV18", b.Host)
 	expectAll(t, archive.text("nccl-between-nodes.log"), "NCCL INFO")
 	expectAll(t, archive.text(""), "NCCL_PLUGIN_TOKEN")
 	for name, text := range archive {
-		for _, secret := range []string{string(key), inFile, "s-shell"} {
+		for _, secret := range []string{string(key), inFile, "s-shell", "second-word", "in-a-query", "in-a-url"} {
 			if strings.Contains(text, secret) {
 				t.Errorf("%s has the secret %q", name, secret)
 			}
@@ -177,9 +188,13 @@ func selftestFaults() []selftestFault {
 		{name: "driver finds no GPU", cuda: "FAKECUDA_FAIL=cuInit:1:100", statuses: "Fssspsssp", cause: "8 NVIDIA GPUs on the PCI bus"},
 		{name: "driver hangs", cuda: "FAKECUDA_FAIL=cuInit:1:-1", statuses: "Fssspsssp", cause: hang, inLog: "gpu_init"},
 		{name: "driver crashes", cuda: "FAKECUDA_FAIL=cuMemAlloc_v2:1:-2", statuses: "Fssspsssp", cause: crash, inLog: "gpu_alloc"},
-		{name: "kernels fail", cuda: "FAKECUDA_FAIL=cuLaunchKernel:1:719", statuses: "pFsspsssp", cause: "Xid"},
-		{name: "kernels hang", cuda: "FAKECUDA_FAIL=cuLaunchKernel:1:-1", statuses: "pFsspsssp", cause: hang, inLog: "gpu_launch"},
-		{name: "kernels crash", cuda: "FAKECUDA_FAIL=cuLaunchKernel:1:-2", statuses: "pFsspsssp", cause: crash, inLog: "gpu_launch"},
+		{name: "kernels fail", cuda: "FAKECUDA_FAIL=cuLaunchKernel:1:719", statuses: "pFsspssFp", cause: "Xid"},
+		{name: "kernels hang", cuda: "FAKECUDA_FAIL=cuLaunchKernel:1:-1", statuses: "pFsspssFp", cause: hang, inLog: "gpu_launch"},
+		{name: "kernels crash", cuda: "FAKECUDA_FAIL=cuLaunchKernel:1:-2", statuses: "pFsspssFp", cause: crash, inLog: "gpu_launch"},
+		{name: "a sum is wrong", cuda: "FAKECUDA_BAD=sum_float", statuses: "pFsspsspp", cause: "sum_float"},
+		{name: "fused kernels are wrong", cuda: "FAKECUDA_BAD=rows", statuses: "pFsspsspp", cause: "fused segments"},
+		{name: "the load is wrong", cuda: "FAKECUDA_BAD=heat", statuses: "pFsspsspp", cause: "kernel heat"},
+		{name: "validation is blind", cuda: "FAKECUDA_BAD=check", statuses: "pFsspsspp", cause: "fill or check"},
 		{name: "peer copies fall back", cuda: "FAKECUDA_P2P=none", statuses: "ppFpppppp", cause: "they have NVLink"},
 		{name: "peer copies fail", cuda: "FAKECUDA_FAIL=cuCtxEnablePeerAccess:1:999", statuses: "ppFpppppp", cause: "enable peer access"},
 		{name: "peer copies hang", cuda: "FAKECUDA_FAIL=cuCtxEnablePeerAccess:1:-1", statuses: "ppFpppppp", cause: hang},
@@ -220,7 +235,7 @@ func (f selftestFault) machine(n int) *Machine {
 // A failure, a fallback, a hang or a crash is named as its layer and no other. The default run passes with the setting.
 // Hangs take their time limit, so only make test-selftest has all faults.
 func TestSelftestNamesTheLayer(t *testing.T) {
-	quick := []string{"driver crashes", "kernels fail", "graphs fall back", "writes fail"}
+	quick := []string{"driver crashes", "kernels fail", "fused kernels are wrong", "graphs fall back", "writes fail"}
 	for _, f := range selftestFaults() {
 		if os.Getenv("BUSBW_SELFTEST") == "" && !slices.Contains(quick, f.name) {
 			continue
@@ -258,13 +273,14 @@ func TestSelftestSettingAvoidsTheFault(t *testing.T) {
 		{verbs: "from-gpu 4", statuses: "ppppppFpp", cause: "FAIL: GPUDirect read on hgx-h100-02"},
 		{cuda: "FAKECUDA_FAIL=cuGraphLaunch:1:-2", statuses: "pppFppppp", cause: "FAIL: graphs on hgx-h100-02"},
 		{cuda: "FAKECUDA_FAIL=cuCtxEnablePeerAccess:1:999", statuses: "ppFpppppp", cause: "FAIL: peer copies on hgx-h100-02"},
-		{cuda: "FAKECUDA_FAIL=cuLaunchKernel:1:719", statuses: "pFppppppp", cause: "FAIL: kernels on hgx-h100-02"},
+		{cuda: "FAKECUDA_FAIL=cuLaunchKernel:1:719", statuses: "pFpppppFp", cause: "FAIL: kernels on hgx-h100-02"},
 	} {
 		t.Run(f.verbs+f.cuda, func(t *testing.T) {
 			t.Parallel()
 			dir, join := t.TempDir(), append(start(t, selftestMachine(1), f.machine(2)), "--nodes", "2")
 			code, out, errs := outside(t, dir, append([]string{"selftest", "-e", "8"}, join...)...)
-			if code != 3 || strings.Index(statuses(out), "F") != strings.Index(f.statuses, "F") || strings.Count(statuses(out), "F") != 1 {
+			if code != 3 || strings.Index(statuses(out), "F") != strings.Index(f.statuses, "F") ||
+				strings.Count(statuses(out), "F") != strings.Count(f.statuses, "F") {
 				t.Fatalf("exit %d\n%s%s", code, out, errs)
 			}
 			t.Log("\n" + out)

@@ -314,6 +314,8 @@ func (r *runner) handle(ctx context.Context, c launch.Command) (any, error) {
 		return r.startGPUBurn()
 	case launch.KindDriver:
 		return r.tryDriver()
+	case launch.KindKernels:
+		return r.tryKernels()
 	case launch.KindPaths:
 		return r.reportPaths()
 	case launch.KindModel:

@@ -57,6 +57,27 @@ func (r *runner) tryDriver() (any, error) {
 	return launch.DriverReply{Inventory: r.inventory(), GPUs: len(infos), Missing: max(0, onBus-len(infos))}, cmp.Or(errs...)
 }
 
+// tryKernels launches every kernel on the GPUs of the ranks.
+func (r *runner) tryKernels() (any, error) {
+	if r.gpus.own == nil {
+		return nil, errors.New("no GPUs were found here")
+	}
+	gpus := r.gpus.own[:r.distinctRanks()]
+	wrong, errs := make([]string, len(gpus)), make([]error, len(gpus))
+	var tried sync.WaitGroup
+	for i, info := range gpus {
+		tried.Go(func() { wrong[i], errs[i] = r.gpus.driver.TryKernels(info.Ordinal) })
+	}
+	tried.Wait()
+	reply := launch.KernelsReply{GPUs: len(gpus)}
+	for i, kernel := range wrong {
+		if kernel != "" {
+			reply.Wrong = append(reply.Wrong, fmt.Sprintf("kernel %s on %s", kernel, gpus[i]))
+		}
+	}
+	return reply, cmp.Or(errs...)
+}
+
 func (r *runner) hasNVIDIAModule() bool {
 	_, err := fs.Stat(r.root, "proc/driver/nvidia/version")
 	return err == nil

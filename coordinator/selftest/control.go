@@ -1,0 +1,90 @@
+package selftest
+
+import (
+	"slices"
+	"strings"
+)
+
+// Control is what NCCL on the same nodes says about a failure of busbw's native engine.
+type Control string
+
+// The values of Control. It is empty if NCCL has not run there.
+const (
+	SamePath  Control = "same path"  // NCCL passes, and its log shows the path: busbw is the likely cause
+	OtherPath Control = "other path" // NCCL passes, but may have done without the path
+	FewFail   Control = "few fail"   // NCCL passes, but so does busbw on most nodes or GPUs
+	BothFail  Control = "both fail"
+)
+
+// NCCLSockets is NCCL's name for its transport over TCP.
+const NCCLSockets = "NET/Socket"
+
+// ShownBy returns the layers whose paths NCCL has taken, from its transports (record.NCCLTransports). NCCL falls back
+// silently, so a path counts only if no channel has done without it. NCCL's log shows no graphs.
+func ShownBy(transports string) (shown []Layer) {
+	if transports != "" { // a single rank only copies
+		shown = append(shown, Kernels)
+	}
+	if strings.Contains(transports, "P2P/") && !strings.Contains(transports, "SHM") {
+		shown = append(shown, PeerCopies)
+	}
+	networks := strings.Split(transports, "NET/")[1:]
+	if len(networks) == 0 || strings.Contains(transports, NCCLSockets) {
+		return shown
+	}
+	if slices.ContainsFunc(networks, func(n string) bool { return !strings.Contains(n, "/GDRDMA") }) {
+		return append(shown, QueuePairs)
+	}
+	return append(shown, QueuePairs, GPUDirectWrite, GPUDirectRead) // NCCL logs the receiving and the sending end
+}
+
+// Control compares the first failure of the native engine with NCCL.
+func (r *Report) Control() Control {
+	failures := slices.DeleteFunc(r.Failures(), func(o Outcome) bool { return o.Layer == NCCL })
+	if len(failures) == 0 {
+		return ""
+	}
+	failed := failures[0]
+	var controls, peers []Outcome
+	for _, o := range r.Outcomes {
+		switch {
+		case o.Layer == NCCL && o.covers(failed):
+			controls = append(controls, o)
+		case o.Layer == failed.Layer && len(o.Nodes) == len(failed.Nodes):
+			peers = append(peers, o)
+		}
+	}
+	passed := withStatus(controls, Pass)
+	samePath := slices.ContainsFunc(passed, func(o Outcome) bool { return slices.Contains(o.Shown, failed.Path) })
+	switch {
+	case !samePath && len(withStatus(controls, Fail)) > 0:
+		return BothFail
+	case len(passed) == 0:
+		return ""
+	case failed.FewGPUs || len(withStatus(peers, Fail)) < len(withStatus(peers, Pass)):
+		return FewFail
+	case samePath:
+		return SamePath
+	}
+	return OtherPath
+}
+
+func (c Control) text() string {
+	const advice = " Use --engine nccl, and attach the archive to a bug report."
+	switch c {
+	case SamePath:
+		return "NCCL passes on the same path, so busbw is the likely cause." + advice
+	case OtherPath:
+		return "NCCL passes, but its log does not show the same path, so the machine may still be at fault." + advice
+	case FewFail:
+		return "NCCL passes, but so does busbw on most other nodes or GPUs: check what differs here." + advice
+	case BothFail:
+		return "NCCL fails there too, so check the machine and its software first."
+	}
+	return ""
+}
+
+// covers reports whether o has all nodes of other.
+func (o Outcome) covers(other Outcome) bool {
+	return !slices.ContainsFunc(other.Nodes, func(n string) bool { return !slices.Contains(o.Nodes, n) })
+}
