@@ -24,14 +24,11 @@ func (r Rail) Equal(other Rail) bool {
 	return r.HCA.Name == other.HCA.Name && r.Port.Num == other.Port.Num
 }
 
-// Inactive describes the ports that the settings select but that are not active.
-func Inactive(hcas []HCA, s Settings) []string {
-	var inactive []string
-	for _, h := range hcas {
-		for _, p := range h.Ports {
-			if s.HCA.Match(h.Name, p.Num) && p.State != PortActive {
-				inactive = append(inactive, Rail{h, p}.String()+": "+inactiveReason(p))
-			}
+// Inactive describes the data ports that are not active.
+func (n NodePorts) Inactive() (inactive []string) {
+	for _, r := range n.Data {
+		if r.Port.State != PortActive {
+			inactive = append(inactive, r.String()+": "+inactiveReason(r.Port))
 		}
 	}
 	return inactive
@@ -208,11 +205,13 @@ func Unused(rails []Rail, bundles [][]Rail) []string {
 // Affinity returns how near a port is to a place; more is nearer.
 func Affinity(r Rail, at Place) int {
 	score := 2 * commonDepth(r.HCA.Path, at.Path)
-	if r.HCA.NUMA != nil && at.NUMA != nil && *r.HCA.NUMA == *at.NUMA {
+	if sameNUMA(r.HCA.NUMA, at.NUMA) {
 		score++
 	}
 	return score
 }
+
+func sameNUMA(a, b *int) bool { return a != nil && b != nil && *a == *b }
 
 // sharesRootPort reports whether a port and a GPU are below the same root port, so that their traffic does not pass
 // through a CPU.
@@ -226,13 +225,18 @@ func (r Rail) For(at Place, gpus []Place) Rail {
 	return r
 }
 
-// ComputeRails separates the rails for the ranks' data from those for storage and other traffic. Queue pairs only
-// connect ports of one link layer, and a slower port would be measured as if it were a fast one.
+// ComputeRails returns the active ports that a job's ranks can use together. Queue pairs only connect ports of one link
+// layer, and a slower port would be measured as if it were a fast one.
 //
-// ComputeRails picks the link layer with the highest total rate, and its fastest ports. It also keeps a slower port that
-// is nearer to a rank's GPU than any faster one and shares its root port: that is the GPU's own port, and it has a
-// fault. If NCCL_IB_HCA names devices, it keeps all ports of that link layer. aside describes the other ports.
-func ComputeRails(rails []Rail, at []Place, s Settings) (data []Rail, aside []string) {
+// It takes the data ports among rails, or all rails if none is one. Of these it picks the link layer with the highest total
+// rate, and its fastest ports. It also keeps a slower port that is nearer to a rank's GPU than any faster one and shares its
+// root port: that is the GPU's own port, and it has a fault. If NCCL_IB_HCA names devices, it keeps all ports of that link
+// layer. aside describes the other ports.
+func ComputeRails(active []Rail, ports NodePorts, at []Place, s Settings) (data []Rail, aside []string) {
+	rails := active
+	if slices.ContainsFunc(active, ports.Has) {
+		rails = keep(active, ports.Has)
+	}
 	total, fastest := map[string]float64{}, map[string]float64{}
 	for _, r := range rails {
 		total[r.Port.LinkLayer] += r.Port.Gbps
@@ -253,13 +257,11 @@ func ComputeRails(rails []Rail, at []Place, s Settings) (data []Rail, aside []st
 		}
 		if r.Port.LinkLayer == layer && (named || r.Port.Gbps == fastest[layer] || slices.ContainsFunc(at, own)) {
 			data = append(data, r)
-			continue
 		}
-		aside = append(aside, fmt.Sprintf("%s (%s)", r, formatRate(r.Port.Gbps, r.Port.LinkLayer)))
 	}
-	if len(aside) > 0 {
+	if others := keep(active, func(r Rail) bool { return !slices.ContainsFunc(data, r.Equal) }); len(others) > 0 {
 		aside = []string{fmt.Sprintf("left to storage and other traffic, because the compute ports are %s: "+
-			"%s (NCCL_IB_HCA overrides this)", formatRate(fastest[layer], layer), strings.Join(aside, ", "))}
+			"%s (NCCL_IB_HCA overrides this)", formatRate(fastest[layer], layer), DescribePorts(others))}
 	}
 	return data, aside
 }

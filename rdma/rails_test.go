@@ -71,7 +71,7 @@ func TestCompute(t *testing.T) {
 			if _, err := fmt.Sscanf(item, "%s %g %s %d", &r.HCA.Name, &r.Port.Gbps, &r.Port.LinkLayer, &at); err != nil {
 				t.Fatal(item, err)
 			}
-			r.HCA.Path, r.Port.Num = below(at)+"/0000:ff:00.0", 1
+			r.HCA.Path, r.Port.Num, r.Port.State = below(at)+"/0000:ff:00.0", 1, PortActive
 			rails = append(rails, r)
 		}
 		return rails
@@ -97,7 +97,7 @@ func TestCompute(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		data, aside := ComputeRails(read(tc.rails), tc.at, Settings{HCA: hca})
+		data, aside := ComputeRails(read(tc.rails), NodePorts{}, tc.at, Settings{HCA: hca})
 		var got []string
 		for _, r := range AssignRails(data, tc.at) {
 			got = append(got, r.HCA.Name)

@@ -1,18 +1,15 @@
 package rdma
 
-import (
-	"slices"
-	"strings"
+import "slices"
 
-	"busbw/rdma/naming"
-)
-
-// Substitutes returns, for each rank, the inactive port in whose place it uses its rail, or "". used holds the one rail
+// Substitutes returns, for each rank, the inactive data port in whose place it uses its rail, or "". used holds the one rail
 // of each rank. A substitute is another rank's port, or is farther from the rank's GPU, so its bandwidth says nothing
 // about either port.
-func Substitutes(hcas []HCA, s Settings, used []Rail, at []Place) []string {
+func Substitutes(ports NodePorts, used []Rail, at []Place) []string {
 	out := make([]string, len(used))
-	all, down := expectedRails(hcas, s, used)
+	isDown := func(r Rail) bool { return r.Port.State != PortActive && r.Port.LinkLayer == used[0].Port.LinkLayer }
+	down := keep(ports.Data, isDown)
+	all := keep(ports.Data, func(r Rail) bool { return isDown(r) || slices.ContainsFunc(used, r.Equal) })
 	if len(down) == 0 || len(used) > len(all) { // with more ranks than ports, sharing is normal
 		return out
 	}
@@ -44,33 +41,4 @@ func Substitutes(hcas []HCA, s Settings, used []Rail, at []Place) []string {
 		out[ranks[i]] = port.String()
 	}
 	return out
-}
-
-// expectedRails returns the ports that the ranks would use if none had failed, and the inactive ones among them. A port
-// is not expected if it is disabled, of another type than those in use, or the second port of a card in use.
-func expectedRails(hcas []HCA, s Settings, used []Rail) (all, down []Rail) {
-	for _, h := range hcas {
-		for _, p := range h.Ports {
-			r := Rail{h, p}
-			if slices.ContainsFunc(used, r.Equal) {
-				all = append(all, r)
-				continue
-			}
-			isSelected := s.HCA.Match(h.Name, p.Num) && !h.Switches && h.Hidden == ""
-			hasFailed := p.State != PortActive && !(p.Phys == physDisabled && p.LinkLayer == naming.InfiniBand)
-			if isSelected && hasFailed && slices.ContainsFunc(used, r.isLike) && !slices.ContainsFunc(used, r.sharesCard) {
-				all, down = append(all, r), append(down, r)
-			}
-		}
-	}
-	return all, down
-}
-
-func (r Rail) isLike(other Rail) bool {
-	return r.HCA.Type == other.HCA.Type && r.Port.LinkLayer == other.Port.LinkLayer
-}
-
-func (r Rail) sharesCard(other Rail) bool {
-	card, _, _ := strings.Cut(r.HCA.PCI, ".")
-	return r.HCA.Name == other.HCA.Name || card != "" && strings.HasPrefix(other.HCA.PCI, card+".")
 }

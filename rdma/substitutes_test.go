@@ -35,7 +35,7 @@ func TestSubstitutes(t *testing.T) {
 			bundles, _ := AssignBundles(rails, at, at, MaxBundle)
 			used := slices.Concat(bundles...)
 			var replaced, measured []string
-			for rank, port := range Substitutes(hcas, Settings{}, used, at) {
+			for rank, port := range Substitutes(DataPorts(hcas, at, Settings{}.HCA), used, at) {
 				if port != "" {
 					replaced = append(replaced, port)
 				} else {
@@ -56,7 +56,7 @@ func TestUncabledSecondPortIsNotReplaced(t *testing.T) {
 	down := Port{Num: 1, State: portDown, Phys: physPolling, LinkLayer: naming.InfiniBand}
 	hcas := []HCA{{Name: "mlx5_0", PCI: "0000:11:00.0", Ports: []Port{up}}, {Name: "mlx5_1", PCI: "0000:11:00.1", Ports: []Port{down}}}
 	used := []Rail{{hcas[0], up}, {hcas[0], up}}
-	if got := Substitutes(hcas, Settings{}, used, make([]Place, 2)); !slices.Equal(got, []string{"", ""}) {
+	if got := Substitutes(DataPorts(hcas, nil, Settings{}.HCA), used, make([]Place, 2)); !slices.Equal(got, []string{"", ""}) {
 		t.Errorf("%q", got)
 	}
 }

@@ -23,9 +23,11 @@ import (
 type HCA struct {
 	Name     string
 	Type     string // hca_type, "MT4129"
+	Board    string // board_id, "MT_0000000838"
 	Firmware string // fw_ver
 	NodeGUID string // node_guid
 	PCI      string // device/uevent PCI_SLOT_NAME, "0000:3b:00.0"
+	Physical string // of a virtual function, the address of its physical function, if that is in this machine
 	Path     string // PCI path below /sys/devices, "pci0000:3a/0000:3a:00.0/0000:3b:00.0"
 	NUMA     *int   // device/numa_node; nil if it is -1
 	Ports    []Port
@@ -109,12 +111,13 @@ func readHCAs(root fs.FS, tables bool) ([]HCA, error) {
 		if h.PCI == "" { // a partial copy of sysfs
 			h.PCI = pciOf(root, dir, h.Path)
 		}
+		h.Board = ReadAttr(root, dir, "board_id")
+		if to, err := fs.ReadLink(root, path.Join("sys/bus/pci/devices", h.PCI, "physfn")); err == nil {
+			h.Physical = path.Base(to)
+		}
 		if n, err := strconv.Atoi(ReadAttr(root, dir, "device/numa_node")); err == nil && n >= 0 {
 			h.NUMA = &n
 		}
-		// HGX boards from B200 on use ConnectX-7 functions for this. Only their vital product data identifies them;
-		// NVIDIA's Fabric Manager uses it too.
-		h.Switches = h.Type == "MT4129" && strings.Contains(ReadAttr(root, dir, "device/vpd"), "SW_MNG")
 		nums, err := listDir(root, path.Join(dir, "ports"))
 		if err != nil {
 			return nil, err
@@ -137,7 +140,26 @@ func readHCAs(root fs.FS, tables bool) ([]HCA, error) {
 		out = append(out, h)
 	}
 	findPlanes(root, out)
+	findSwitchManagers(root, out)
 	return out, nil
+}
+
+// findSwitchManagers sets HCA.Switches. HGX boards from B200 on manage their NVSwitches through four InfiniBand functions
+// of a ConnectX-7, which NVIDIA's Fabric Manager knows by their vital product data. Only root may read that, but no NIC
+// has four such functions on so narrow a link.
+func findSwitchManagers(root fs.FS, hcas []HCA) {
+	const chip, functions, maxLanes = "MT4129", 4, 4
+	for i, h := range hcas {
+		if h.Type != chip {
+			continue
+		}
+		siblings := keep(hcas, func(o HCA) bool {
+			return o.Physical == "" && adapterOf(o.PCI) == adapterOf(h.PCI) && len(o.Ports) == 1 && o.Ports[0].LinkLayer == naming.InfiniBand
+		})
+		dir := path.Join(sysfsDevices, h.Name, "device")
+		lanes, _ := strconv.Atoi(ReadAttr(root, dir, "max_link_width")) // 0 if unknown
+		hcas[i].Switches = len(siblings) == functions && lanes > 0 && lanes <= maxLanes || strings.Contains(ReadAttr(root, dir, "vpd"), "SW_MNG")
+	}
 }
 
 var pciAddress = regexp.MustCompile(`^[0-9a-f]{4,8}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-7]$`)

@@ -174,7 +174,7 @@ func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]record.F
 		if err != nil {
 			return nil, err
 		}
-		return f.withHardware(check.Run(ctx, n, o), n.Topology), nil
+		return f.withHardware(check.Run(ctx, n, o), n, o), nil
 	}
 	exe, err := os.Executable()
 	if err != nil {
@@ -189,7 +189,7 @@ func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]record.F
 	if f.watch > 3*time.Second {
 		fmt.Fprintf(errs, "reading the counters twice, %s apart\n", f.watch)
 	}
-	return f.withHardware(check.Run(ctx, n, o), n.Topology), nil
+	return f.withHardware(check.Run(ctx, n, o), n, o), nil
 }
 
 // checkCluster has every worker check its own node. If fewer than --nodes workers join, that is a finding, and the
@@ -226,7 +226,7 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]record
 	if err == nil && f.loadedProfile != nil {
 		var hardware []record.Finding
 		hardware, f.loadedProfile, f.topologies = measure.CheckHardware(ctx, c, ws, f.loadedProfile)
-		more = append(more, hardware...)
+		more = append(f.loadedProfile.Uncabled(f.topologies).Excuse(more), hardware...)
 	}
 	return append(found, more...), err
 }

@@ -8,6 +8,8 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/reports/record"
+	"busbw/worker/check"
+	"busbw/worker/node"
 )
 
 // loadProfile reads --profile. The rate of its ports is the default of --rate.
@@ -25,11 +27,12 @@ func (f *checkFlags) loadProfile(errs io.Writer) (err error) {
 }
 
 // withHardware adds to the findings of a node how its GPUs, NVLinks and ports compare with the profile.
-func (f *checkFlags) withHardware(found []record.Finding, topology func() record.Topology) []record.Finding {
+func (f *checkFlags) withHardware(found []record.Finding, n *node.Node, o check.Options) []record.Finding {
 	if f.loadedProfile == nil {
 		return found
 	}
-	f.topologies = []record.Topology{topology()}
+	f.topologies = []record.Topology{n.TopologyWith(o.Settings)}
 	f.loadedProfile = f.loadedProfile.For(accept.InTopologies(f.topologies))
+	found = f.loadedProfile.Uncabled(f.topologies).Excuse(found)
 	return slices.Concat(found, f.loadedProfile.CheckHardware(f.topologies[0]), f.loadedProfile.HardwareWarnings())
 }

@@ -16,6 +16,7 @@ import (
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
+	"busbw/worker/agent"
 	"busbw/worker/capture"
 	"busbw/worker/node"
 	"busbw/worker/topo"
@@ -153,7 +154,9 @@ func (f *topoFlags) read(cmd *cobra.Command) (r topoReport, err error) {
 		}
 		for _, root := range roots {
 			name := filepath.Base(filepath.Clean(root))
+			var settings map[string]string // a copy has only its files
 			if name == "/" {
+				settings = agent.Settings()
 				if name, err = os.Hostname(); err != nil {
 					return r, err
 				}
@@ -162,7 +165,7 @@ func (f *topoFlags) read(cmd *cobra.Command) (r topoReport, err error) {
 			if err != nil {
 				return r, err
 			}
-			r.Nodes = append(r.Nodes, n.Topology())
+			r.Nodes = append(r.Nodes, n.TopologyWith(settings))
 		}
 	}
 	if err != nil {

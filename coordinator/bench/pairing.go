@@ -194,8 +194,43 @@ func (n *nodePorts) join(uses map[portPlace]*placeUse) error {
 	return nil
 }
 
+// markDirectCables finds nodes that are cabled to each other without a switch: no subnet has more than two ports, and
+// some node's ports all lead to other nodes, but not to the same. Such a port reaches only its subnet, unless it has routes.
+func markDirectCables(nodes []*nodePorts) {
+	ends := map[string][]*nodePorts{} // by subnet
+	for _, n := range nodes {
+		for _, p := range n.all {
+			if ends[p.Subnet] = append(ends[p.Subnet], n); len(ends[p.Subnet]) > 2 {
+				return
+			}
+		}
+	}
+	hasTwoNeighbors := func(n *nodePorts) bool {
+		reached := map[*nodePorts]bool{}
+		for _, p := range n.all {
+			e := ends[p.Subnet]
+			if len(e) < 2 || e[0] == e[1] {
+				return false
+			}
+			reached[e[0]], reached[e[1]] = true, true
+		}
+		return len(reached) > 2 // n is one of them
+	}
+	if !slices.ContainsFunc(nodes, hasTwoNeighbors) {
+		return
+	}
+	for _, n := range nodes {
+		for _, p := range n.all {
+			if p.Routes == nil {
+				p.Routes = []netip.Prefix{}
+			}
+		}
+	}
+}
+
 // pairPorts orders the ports of all nodes. The most common order leads, so that few nodes change theirs.
 func pairPorts(nodes []*nodePorts) error {
+	markDirectCables(nodes)
 	lead, most, count := 0, 0, map[string]int{}
 	for i, n := range nodes {
 		var order strings.Builder

@@ -99,3 +99,33 @@ func TestUnpairedPorts(t *testing.T) {
 		}
 	}
 }
+
+// In a ring without a switch, port 0 of each node is cabled to port 1 of the next. Its routes are unknown here.
+func TestRingWithoutSwitchIsRefused(t *testing.T) {
+	pair := func(nodes int, subnet func(node, port int) int) error {
+		var hosts []launch.Node
+		var replies []launch.OpenReply
+		for node := range nodes {
+			ports := launch.RDMA{Rails: []launch.Rail{{Name: "p0+p1"}}}
+			for port := range 2 {
+				addr := netip.AddrFrom4([4]byte{10, 0, byte(subnet(node, port)), byte(node + 1)})
+				ports.Data = append(ports.Data, launch.DataPort{Name: fmt.Sprint("p", port), Addr: addr,
+					Subnet: netip.PrefixFrom(addr, 24).Masked().String(), Nearness: []int{0}})
+			}
+			hosts, replies = append(hosts, launch.Node{Host: fmt.Sprint("n", node)}), append(replies, launch.OpenReply{RDMA: ports})
+		}
+		_, err := widestPairing(hosts, replies, 2)
+		return err
+	}
+	for nodes := 2; nodes <= 6; nodes++ {
+		err := pair(nodes, func(node, port int) int { return (node + port) % nodes })
+		if errors.As(err, new(*PairingError)) != (nodes > 2) {
+			t.Errorf("a ring of %d: %v", nodes, err)
+		}
+		for _, perLeaf := range []int{1, 2, 3} {
+			if err := pair(nodes, func(node, port int) int { return node/perLeaf*2 + port }); err != nil {
+				t.Errorf("%d nodes on routed leaves of %d: %v", nodes, perLeaf, err)
+			}
+		}
+	}
+}

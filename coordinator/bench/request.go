@@ -56,9 +56,10 @@ type Request struct {
 	Tuner              string            // rules for busbw's tuner plugin
 	Layout             string            // of the NCCL engine: one of record.Layouts; "": processes
 	Timeout            time.Duration
-	Rails              []string // RDMA ports assigned to a node's ranks round-robin; empty: the nearest to each GPU
-	MaxPorts           int      // RDMA ports per rank if Rails is empty; 0: all ports of its GPU
-	Given              []string // names of settings that a sweep sets; they override the nodes' files
+	Rails              []string                       // RDMA ports assigned to a node's ranks round-robin; empty: the nearest to each GPU
+	Uncabled           func(host, device string) bool // reports the NICs that are down on purpose; may be nil
+	MaxPorts           int                            // RDMA ports per rank if Rails is empty; 0: all ports of its GPU
+	Given              []string                       // names of settings that a sweep sets; they override the nodes' files
 	Settings           map[string]string
 	Notes              []string // environment settings that do not apply
 	// Trace, if not nil, receives the timeline of one extra run of each case.

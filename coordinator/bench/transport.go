@@ -61,6 +61,7 @@ func (b *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 
 // useVerbs selects RDMA between the nodes, and returns header lines.
 func (b *Bench) useVerbs(nodes []launch.OpenReply) (facts []string) {
+	b.forgetUncabled(nodes)
 	b.verbs = &record.Verbs{Substitutes: substitutes(nodes)}
 	mtus, whose := map[int]string{}, ""
 	if b.req.OnNCCL() {
@@ -169,4 +170,15 @@ func (b *Bench) recordQPs(nodes []launch.JoinReply) {
 		}
 	}
 	slices.Sort(b.verbs.Attributes)
+}
+
+// forgetUncabled makes a rank whose own port is down on purpose like one whose GPU has no NIC: it shares another's port.
+func (b *Bench) forgetUncabled(nodes []launch.OpenReply) {
+	for i, n := range nodes {
+		for rank, rail := range n.RDMA.Rails {
+			if b.req.Uncabled != nil && b.req.Uncabled(b.Nodes[i].Host, record.PortDevice(rail.Replaces).Name) {
+				n.RDMA.Rails[rank].Replaces = ""
+			}
+		}
+	}
 }

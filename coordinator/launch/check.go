@@ -65,8 +65,8 @@ func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch
 	if err != nil {
 		return nil, err
 	}
-	path := PathCheck + "?" + url.Values{"watch": {min(watch, MaxWatch).String()},
-		"gbps": {strconv.FormatFloat(gbps, 'g', -1, 64)}}.Encode()
+	path := withPortSettings(PathCheck, url.Values{"watch": {min(watch, MaxWatch).String()},
+		"gbps": {strconv.FormatFloat(gbps, 'g', -1, 64)}})
 	answers := make([]NodeCheck, len(members))
 	errs := make([]error, len(members))
 	skew := make([]clockOffset, len(members))
@@ -125,7 +125,7 @@ func (c *Client) CheckAgain(ctx context.Context, m cluster.Member, gbps float64)
 	defer r.close()
 	query := url.Values{"again": {""}, "watch": {"0s"}, "gbps": {strconv.FormatFloat(gbps, 'g', -1, 64)}}
 	var answer NodeCheck
-	if err := r.callWithRetry(ctx, http.MethodGet, PathCheck+"?"+query.Encode(), nil, &answer); err != nil {
+	if err := r.callWithRetry(ctx, http.MethodGet, withPortSettings(PathCheck, query), nil, &answer); err != nil {
 		return nil, err
 	}
 	return answer.findingsOf(m.Host), nil

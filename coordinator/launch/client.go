@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"slices"
 	"sync"
@@ -103,7 +104,7 @@ func (c *Client) Topology(ctx context.Context, m cluster.Member) (t record.Topol
 	defer cancel()
 	r := newRemote(c.Identity(), "node "+m.String(), m)
 	defer r.close()
-	if err := r.callWithRetry(ctx, http.MethodGet, PathTopo, nil, &t); err != nil {
+	if err := r.callWithRetry(ctx, http.MethodGet, withPortSettings(PathTopo, url.Values{}), nil, &t); err != nil {
 		return t, err
 	}
 	if err := t.Check(); err != nil {

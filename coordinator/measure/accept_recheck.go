@@ -36,7 +36,8 @@ func (a *acceptRun) recheck(ctx context.Context) (unchecked map[string]accept.Un
 				delete(unchecked, m.Host)
 			}
 		}
-		a.input.Findings = addNewFindings(a.input.Findings, slices.Concat(found...))
+		later := a.opts.Profile.Uncabled(a.input.Topologies).Drop(slices.Concat(found...))
+		a.input.Findings = addNewFindings(a.input.Findings, later)
 		if err := a.dropSilentAtEnd(ctx); err != nil {
 			return nil, err
 		}

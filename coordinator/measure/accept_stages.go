@@ -56,6 +56,8 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 	}
 	if wanted == nil || fits > 0 && !allDifferAlike(hardware, len(a.input.Topologies)) {
 		a.fitProfile()
+		uncabled := a.opts.Profile.Uncabled(a.input.Topologies)
+		found, a.req.Uncabled = uncabled.Excuse(found), uncabled.Has
 		a.input.Findings = slices.Concat(a.input.Findings, found, hardware)
 		accept.WriteFailures(a.Errs, a.input.Findings)
 		return nil, a.skipBusy(members, found)

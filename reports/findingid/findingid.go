@@ -11,6 +11,7 @@ package findingid
 // RDMA ports and the fabric.
 const (
 	HiddenDevices    = "hidden-devices"
+	OtherPorts       = "other-ports"
 	NICDriver        = "nic-driver"
 	RDMAPortState    = "rdma-port-state"
 	RDMAPortRate     = "rdma-port-rate"
@@ -191,6 +192,7 @@ type Entry struct {
 func All() []Entry {
 	return []Entry{
 		{HiddenDevices, Setup, Reported, "GPUs and NICs of other containers, jobs or virtual machines, which are not judged"},
+		{OtherPorts, Setup, Reported, "RDMA ports that carry no data of collectives, which are neither judged nor tested"},
 		{NICDriver, Node, Reported, "a NIC on the PCI bus that has no RDMA device"},
 		{RDMAPortState, Fabric, Reported, "state of each RDMA port, and why it is not active: cable, module, peer or subnet manager"},
 		{RDMAPortRate, Node, Counted, "rate and lanes of a port, against the expected rate, the other ports and the NIC's type"},
@@ -217,7 +219,7 @@ func All() []Entry {
 		{Cabling, Fabric, Reported, "cables that are in the wrong switch port, or differ from an earlier map"},
 
 		{PCIeLink, Node, Reported, "speed and width of each PCIe link from a NIC or GPU to the root, against what both ends support"},
-		{PCIeACS, Node, Reported, "ACS bits that redirect peer-to-peer traffic, on bridges above NICs and GPUs"},
+		{PCIeACS, Node, Reported, "ACS bits that redirect peer-to-peer traffic, on the bridges between GPUs and their data ports"},
 		{PCIeTransfers, Node, Reported, "maximum payload size, read request size and relaxed ordering of NICs and GPUs"},
 		{PCIeAER, Node, Reported, "PCIe error counters (AER)"},
 		{PCIeIOMMU, Node, Reported, "whether the IOMMU translates addresses for NICs and GPUs"},

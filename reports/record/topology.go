@@ -77,6 +77,7 @@ type NIC struct {
 	PCIeWidth *int `json:"pcie_width,omitempty"`
 
 	Role    NICRole `json:"role,omitempty"`     // absent in saved output, and before release 0.5
+	Named   bool    `json:"named,omitempty"`    // NCCL_IB_HCA names it in full, so it must be up
 	MaxGbps float64 `json:"max_gbps,omitempty"` // highest port rate of its chip, of which slower models may exist
 	// PathGbps is the raw rate of the slowest PCIe link on the way to its nearest GPU, or else to the CPU. The functions
 	// of a card share it.

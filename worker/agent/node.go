@@ -57,7 +57,7 @@ func (a *agent) handleNode(w http.ResponseWriter, _ *http.Request) {
 // handleTopology describes how this machine's devices are connected.
 func (a *agent) handleTopology(w http.ResponseWriter, r *http.Request) {
 	flushHeader(w)
-	writeJSON(w, a.readNode(r.Context()).Topology())
+	writeJSON(w, a.readNode(r.Context()).TopologyWith(launch.ApplyPortSettings(Settings(), r.URL.Query())))
 }
 
 // cpuModel returns the first model name in /proc/cpuinfo. ARM kernels provide none.
@@ -148,7 +148,7 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 	if again {
 		a.awaitRunner(caller)
 	}
-	o := check.Options{Watch: watch, Gbps: gbps, KernelLog: node.KernelLog(), Settings: Settings(), Since: since}
+	o := check.Options{Watch: watch, Gbps: gbps, KernelLog: node.KernelLog(), Settings: launch.ApplyPortSettings(Settings(), q), Since: since}
 	o.Ethtool = rdma.InterfaceCounters
 	o.Reread = func() *node.Node { return a.readNode(r.Context()) }
 	var probe sync.WaitGroup

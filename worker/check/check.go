@@ -46,19 +46,23 @@ type Options struct {
 // snapshot holds what several checks need, so that it is read only once.
 type snapshot struct {
 	*node.Node
-	opts    Options
-	machine topo.Machine
-	hcas    []rdma.HCA  // those of machine
-	pci     []judge.PCI // NICs, GPUs and their upstream bridges
-	guest   bool        // the node is a virtual machine
-	first   *Reading
-	stop    <-chan struct{} // interrupts a check that waits
+	opts     Options
+	machine  topo.Machine
+	topology record.Topology
+	sorted   rdma.NodePorts
+	hcas     []rdma.HCA  // the data NICs of machine, with only their data ports
+	pci      []judge.PCI // data NICs, GPUs and their upstream bridges
+	paths    []judge.DataPath
+	guest    bool // the node is a virtual machine
+	first    *Reading
+	stop     <-chan struct{} // interrupts a check that waits
 }
 
 // All returns the checks of busbw check in the order in which they run.
 func All() []Check {
 	return []Check{
 		{findingid.HiddenDevices, checkHidden},
+		{findingid.OtherPorts, checkOtherPorts},
 		{findingid.NICDriver, checkBareNICs},
 		{findingid.RDMAPortState, checkStates},
 		{findingid.RDMAPortRate, checkRates},
@@ -107,7 +111,8 @@ func Run(ctx context.Context, n *node.Node, o Options) []record.Finding {
 // Inspect is like Run, but also returns the facts that are compared between nodes.
 func Inspect(ctx context.Context, n *node.Node, o Options) (out []record.Finding, facts map[string]string) {
 	s := takeSnapshot(n, o)
-	s.stop = ctx.Done()
+	s.stop, s.topology = ctx.Done(), n.TopologyWith(o.Settings)
+	s.paths = judge.DataPaths(s.pci, s.areLinked)
 	list := All()
 	if o.Since != nil {
 		list = slices.DeleteFunc(list, func(c Check) bool { return !slices.Contains(changedByLoad, c.Name) })
@@ -134,10 +139,10 @@ func Inspect(ctx context.Context, n *node.Node, o Options) (out []record.Finding
 func takeSnapshot(n *node.Node, o Options) *snapshot {
 	s := &snapshot{Node: n, opts: o}
 	s.machine = topo.ReadMachine(n.Root, n.GPUs, rdma.HCAs)
-	s.hcas = s.machine.HCAs
+	s.keepDataPorts()
 	s.pci = s.readPCI()
 	s.first = s.readCounters()
-	s.guest = strings.Contains(s.readFile("proc/cpuinfo"), " hypervisor")
+	s.guest = topo.IsGuest(n.Root)
 	return s
 }
 

@@ -173,14 +173,15 @@ func TestMalformedCopy(t *testing.T) {
 }
 
 func TestIdleVirtualFunction(t *testing.T) {
-	root := fstest.MapFS{"sys/bus/pci/devices/0000:41:00.1/physfn": {}}
+	root := fstest.MapFS{"sys/bus/pci/devices/0000:41:00.1/physfn": {Data: []byte("../0000:41:00.0"), Mode: fs.ModeSymlink}}
 	for n, state := range map[string]string{"0": "4: ACTIVE", "1": "1: DOWN"} {
 		for name, v := range map[string]string{"device/uevent": "PCI_SLOT_NAME=0000:41:00." + n,
 			"ports/1/state": state, "ports/1/phys_state": "5: LinkUp", "ports/1/link_layer": "InfiniBand"} {
 			root["sys/class/infiniband/mlx5_"+n+"/"+name] = &fstest.MapFile{Data: []byte(v)}
 		}
 	}
-	if got := checkStates(takeSnapshot(&node.Node{Root: root}, Options{})); len(got) != 2 || got[0].Verdict != record.Pass || got[1].Verdict != record.NA {
+	s := takeSnapshot(&node.Node{Root: root}, Options{})
+	if got := append(checkStates(s), checkOtherPorts(s)...); len(got) != 2 || got[0].Verdict != record.Pass || got[1].Verdict != record.NA {
 		t.Errorf("%+v", got)
 	}
 }

@@ -20,6 +20,7 @@ type Reading struct {
 	counters   []judge.Counters
 	at, gpusAt time.Time         // the driver is queried before the files are read
 	xids       map[judge.Xid]int // how often each is in the kernel log
+	ports      rdma.NodePorts
 }
 
 // ReadCounters reads the error counters of a node's ports, PCIe devices and GPUs.
@@ -38,7 +39,7 @@ func (s *snapshot) readCounters() *Reading {
 	}
 	now := time.Now()
 	return &Reading{counters: slices.Concat(ports, judge.AERCounters(s.pci), judge.GPUCounters(s.GPUs, driverOrigin, "")),
-		at: now, gpusAt: cmp.Or(s.ReadAt, now), xids: s.countXids()}
+		at: now, gpusAt: cmp.Or(s.ReadAt, now), xids: s.countXids(), ports: s.sorted}
 }
 
 // readMemberCounters reads how often each member of a bond went down. Its port stays up meanwhile, and counts nothing.
@@ -93,7 +94,9 @@ func checkCounters(s *snapshot) []record.Finding {
 		} else {
 			n.GPUs = nil
 		}
-		all = s.first.until(ReadCounters(&n, s.opts))
+		again := s.opts
+		again.Since = s.first // the same ports
+		all = s.first.until(ReadCounters(&n, again))
 	}
 	found := append(judge.ErrorCounters(all), s.unexaminedCables()...)
 	for i := range found {

@@ -12,6 +12,7 @@ import (
 	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/worker/judge"
+	"busbw/worker/node"
 )
 
 // facts returns the values that should be equal on all nodes, or unique in the case of host name and machine id. It
@@ -75,7 +76,7 @@ func (s *snapshot) memlockFact() string {
 // ncclFact returns the settings in NCCL's configuration files.
 func (s *snapshot) ncclFact() string {
 	var files []string
-	for _, file := range ncclFiles {
+	for _, file := range node.NCCLFiles() {
 		var set []string
 		for _, x := range s.parseNCCLFile(file) {
 			set = append(set, x.Name+"="+x.Value)
@@ -101,10 +102,12 @@ func (s *snapshot) rdmaFacts(put func(name, value string)) {
 	var kinds, rates, sms, mtus []string
 	firmware, boards := map[string][]string{}, map[string][]string{}
 	active := 0
-	for i, h := range s.hcas {
+	for _, h := range s.machine.HCAs {
 		kinds = append(kinds, cmp.Or(h.Type, h.Name))
 		firmware[h.Type] = append(firmware[h.Type], cmp.Or(h.Firmware, "not told"))
-		boards[h.Type] = append(boards[h.Type], cmp.Or(s.readValue("sys/class/infiniband/"+s.hcas[i].Name, "board_id"), "not told"))
+		boards[h.Type] = append(boards[h.Type], cmp.Or(h.Board, "not told"))
+	}
+	for _, h := range s.hcas {
 		for _, p := range h.Ports {
 			if p.State != rdma.PortActive {
 				continue

@@ -54,5 +54,5 @@ func (s *snapshot) isPlainEthernet(d topo.Device) bool {
 	if d.Class>>8 != ethernet || !s.exists(path.Join(pciDir, d.Address, "net")) || len(s.hcas) == 0 && len(s.GPUs) > 0 {
 		return false
 	}
-	return !slices.ContainsFunc(s.hcas, func(h rdma.HCA) bool { return topo.ReadDevice(s.Root, h.PCI).ID == d.ID })
+	return !slices.ContainsFunc(s.machine.HCAs, func(h rdma.HCA) bool { return topo.ReadDevice(s.Root, h.PCI).ID == d.ID })
 }

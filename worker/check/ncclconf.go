@@ -8,11 +8,9 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/worker/judge"
+	"busbw/worker/node"
 	"busbw/worker/topo"
 )
-
-// ncclFiles are NCCL's configuration files. The last takes precedence.
-var ncclFiles = []string{"etc/nccl.conf", "root/.nccl.conf"}
 
 // ncclSetting returns the integer value of a variable for NCCL on this node, or −1 if it is not set.
 func (s *snapshot) ncclSetting(name string) int {
@@ -23,24 +21,12 @@ func (s *snapshot) ncclSetting(name string) int {
 }
 
 // ncclValue returns the value of a variable for NCCL on this node, or "".
-func (s *snapshot) ncclValue(name string) string {
-	if value, set := s.opts.Settings[name]; set {
-		return value
-	}
-	for _, file := range slices.Backward(ncclFiles) {
-		for l := range strings.Lines(s.readFile(file)) {
-			if k, v, ok := strings.Cut(strings.TrimSpace(l), "="); ok && strings.TrimSpace(k) == name {
-				return strings.TrimSpace(v)
-			}
-		}
-	}
-	return ""
-}
+func (s *snapshot) ncclValue(name string) string { return s.NCCLValue(s.opts.Settings, name) }
 
 func checkNCCLConf(s *snapshot) []record.Finding {
 	var out []record.Finding
 	known := topo.ReadTopologyFile(s.Root)
-	for _, file := range ncclFiles {
+	for _, file := range node.NCCLFiles() {
 		c := judge.NCCLFile{Origin: judge.Origin("/" + file), Name: "/" + file, Set: s.parseNCCLFile(file)}
 		if slices.ContainsFunc(c.Set, func(x judge.Setting) bool { return x.Name == "NCCL_TOPO_FILE" }) {
 			for _, d := range s.devicesOfKind(judge.GPU) {

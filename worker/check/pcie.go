@@ -69,6 +69,14 @@ func (s *snapshot) readPCI() []judge.PCI {
 	return out
 }
 
+// areLinked reports whether NVLink or XGMI joins two GPUs.
+func (s *snapshot) areLinked(a, b judge.PCI) bool {
+	return slices.ContainsFunc(s.topology.Bonds, func(l record.GPULink) bool {
+		ends := []string{s.topology.GPUs[l.A].PCI, s.topology.GPUs[l.B].PCI}
+		return slices.Contains(ends, a.Addr) && slices.Contains(ends, b.Addr)
+	})
+}
+
 // readGPU adds what the driver knows of a GPU. One that a process holds keeps its link's speed, so it is not idle.
 // Nor is one just after a load: cards then lower their speed one after another.
 func (s *snapshot) readGPU(t topo.Device, g record.GPU) judge.PCI {
@@ -86,6 +94,7 @@ func (s *snapshot) readGPU(t topo.Device, g record.GPU) judge.PCI {
 func (s *snapshot) readDevice(t topo.Device, kind judge.Kind) judge.PCI {
 	dir := path.Join(pciDir, t.Address)
 	d := judge.PCI{Origin: judge.Origin("/" + dir), Addr: t.Address, Kind: kind, Path: t.Bridges()}
+	d.Root = kind == judge.Bridge && len(d.Path) == 0
 	d.Speed, d.MaxSpeed, d.Width, d.MaxWidth = t.Now.GTs, t.Max.GTs, t.Now.Lanes, t.Max.Lanes
 	d.Fatal, d.NonFatal, d.Correctable = s.readAERTotal(dir, "aer_dev_fatal", "TOTAL_ERR_FATAL"),
 		s.readAERTotal(dir, "aer_dev_nonfatal", "TOTAL_ERR_NONFATAL"), s.readAERTotal(dir, "aer_dev_correctable", "TOTAL_ERR_COR")
@@ -174,7 +183,7 @@ func (s *snapshot) devicesBehind(bridge string) (out []record.Device) {
 }
 
 func checkACS(s *snapshot) []record.Finding {
-	out := judge.ACS(s.devicesOfKind(judge.Bridge), s.pci)
+	out := judge.ACS(s.devicesOfKind(judge.Bridge), s.pci, s.paths)
 	gpus := len(s.devicesOfKind(judge.GPU))
 	for i, f := range out {
 		switch {
@@ -278,7 +287,7 @@ func checkDistance(s *snapshot) []record.Finding {
 	for _, d := range s.devicesOfKind(judge.GPU) {
 		switched[d.Addr] = len(d.Path) > 1 // more bridges than its root port
 	}
-	out := judge.NICDistances(s.Topology(), switched, "/"+pciDir, "", s.guest && topo.ReadTopologyFile(s.Root) == nil)
+	out := judge.NICDistances(s.topology, switched, "/"+pciDir, "", s.guest && topo.ReadTopologyFile(s.Root) == nil)
 	for i := range out {
 		f := &out[i]
 		gpu := slices.IndexFunc(s.pci, func(d judge.PCI) bool { return d.Addr == f.Device.PCI })
@@ -294,90 +303,4 @@ func checkDistance(s *snapshot) []record.Finding {
 	return out
 }
 
-// checkShared finds upstream links that are slower than the NICs behind them together.
-func checkShared(s *snapshot) []record.Finding {
-	sum, users := map[string]float64{}, map[string][]string{}
-	for _, d := range s.devicesOfKind(judge.NIC) {
-		card, _, _ := strings.Cut(d.Addr, ".") // functions of one card are one NIC
-		for _, b := range d.Path {
-			sum[b] += d.PortGbps
-			if !slices.Contains(users[b], card) {
-				users[b] = append(users[b], card)
-			}
-		}
-	}
-	out := s.sharedWithGPUs()
-	for _, b := range s.devicesOfKind(judge.Bridge) {
-		raw := record.PCIeGbps(b.Speed, b.Width)
-		if len(users[b.Addr]) < 2 || raw == 0 || sum[b.Addr] <= raw {
-			continue
-		}
-		slices.Sort(users[b.Addr])
-		f := newFinding(findingid.PCIeShared, b.Subject(), record.Warn,
-			fmt.Sprintf("%d NICs (%s) with %.0f Gb/s in total share one link of %.0f Gb/s", len(users[b.Addr]),
-				strings.Join(users[b.Addr], ", "), sum[b.Addr], raw))
-		f.Want = "an upstream link as fast as their total"
-		f.Remedy = "move NICs to other slots, or expect no more than the upstream link's rate in total"
-		f.Evidence = evidence(string(b.Origin)+"/current_link_speed, current_link_width", fmt.Sprintf("%g GT/s x%d", b.Speed, b.Width))
-		out = append(out, f)
-	}
-	return out
-}
-
-// sharedWithGPUs reports GPUs and NICs behind one upstream link. Traffic between them does not use that link,
-// unless a lower bridge redirects it. checkACS flags that, so these findings always pass.
-func (s *snapshot) sharedWithGPUs() (out []record.Finding) {
-	nics, gpus := map[string][]string{}, map[string][]string{}
-	below, depth := map[string][]string{}, map[string]int{} // by bridge: the bridges below it; its distance from the root
-	for _, d := range s.pci {
-		if d.Kind == judge.Bridge {
-			continue
-		}
-		for i, b := range d.Path {
-			depth[b], below[b] = i, append(below[b], d.Path[i+1:]...)
-			if d.Kind == judge.NIC {
-				nics[b] = append(nics[b], d.Addr)
-			} else {
-				gpus[b] = append(gpus[b], d.Addr)
-			}
-		}
-	}
-	redirects := s.redirectingBridges()
-	for _, b := range s.devicesOfKind(judge.Bridge) {
-		n, g := nics[b.Addr], gpus[b.Addr]
-		if len(n) == 0 || len(g) == 0 || s.hasLowerSharedBridge(b.Addr, depth, nics, gpus) {
-			continue
-		}
-		f := newFinding(findingid.PCIeShared, b.Subject(), record.Pass,
-			fmt.Sprintf("GPU %s and NIC %s share its upstream link; traffic between them does not use it",
-				strings.Join(g, ", "), strings.Join(n, ", ")))
-		f.Evidence = evidence(string(b.Origin)+"/current_link_speed, current_link_width", fmt.Sprintf("%g GT/s x%d", b.Speed, b.Width))
-		if i := slices.IndexFunc(below[b.Addr], func(x string) bool { return redirects[x] }); i >= 0 && !s.guest {
-			f.Got = fmt.Sprintf("GPU %s and NIC %s compete for its upstream link, "+
-				"because %s redirects the traffic between them (see pcie-acs)",
-				strings.Join(g, ", "), strings.Join(n, ", "), below[b.Addr][i])
-		}
-		out = append(out, f)
-	}
-	return out
-}
-
-// hasLowerSharedBridge reports whether a bridge below b has the same devices behind it. Its upstream link is then
-// the first that they share.
-func (s *snapshot) hasLowerSharedBridge(b string, depth map[string]int, nics, gpus map[string][]string) bool {
-	for o := range depth {
-		if depth[o] > depth[b] && slices.Equal(nics[o], nics[b]) && slices.Equal(gpus[o], gpus[b]) {
-			return true
-		}
-	}
-	return false
-}
-
-// redirectingBridges returns the bridges that send peer-to-peer traffic to the root complex.
-func (s *snapshot) redirectingBridges() map[string]bool {
-	out := map[string]bool{}
-	for _, f := range judge.ACS(s.devicesOfKind(judge.Bridge), s.pci) {
-		out[f.Device.PCI] = f.Verdict == record.Fail
-	}
-	return out
-}
+func checkShared(s *snapshot) []record.Finding { return judge.SharedLinks(s.pci, s.paths) }

@@ -42,7 +42,7 @@ func TestOtherAdapters(t *testing.T) {
 	if err := PrintProbes(&printed); err != nil {
 		t.Fatal(err)
 	}
-	var o Options
+	o := withHCA("efa_0,irdma0")
 	if err := json.Unmarshal(printed.Bytes(), &o.Probes); err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,6 @@ import (
 	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/node"
-	"busbw/worker/topo"
 )
 
 // noDeviceFindings returns a finding if the node has no RDMA device, or if the devices cannot be read.
@@ -21,11 +20,11 @@ func (s *snapshot) noDeviceFindings(id string) []record.Finding {
 	switch {
 	case s.machine.HCAErr != nil:
 		return []record.Finding{newFinding(id, "RDMA devices", record.Unknown, s.machine.HCAErr.Error())}
-	case len(s.hcas) == 0 && s.hides(record.NICs):
+	case len(s.machine.HCAs) == 0 && s.hides(record.NICs):
 		f := newFinding(id, "RDMA devices", record.Unknown, "this process has none of the machine's RDMA devices")
 		f.Remedy = "a container needs /sys/class/infiniband and /dev/infiniband (docker: --device=/dev/infiniband)"
 		return []record.Finding{f}
-	case len(s.hcas) == 0 && len(s.machine.BareNICs) == 0:
+	case len(s.machine.HCAs) == 0 && len(s.machine.BareNICs) == 0:
 		return []record.Finding{newFinding(id, "RDMA devices", record.NA, "no RDMA device (/sys/class/infiniband is empty or absent)")}
 	}
 	return nil
@@ -38,11 +37,9 @@ func (s *snapshot) ports() []judge.Port {
 			dir := fmt.Sprintf("/sys/class/infiniband/%s/ports/%d", h.Name, p.Num)
 			lid, sm := int(p.LID), int(p.SMLID)
 			j := judge.Port{Origin: judge.Origin(dir), Device: h.Name, Num: p.Num, Type: h.Type,
-				Board: s.readValue("sys/class/infiniband/"+h.Name, "board_id"), PCI: h.PCI, State: p.State, Phys: p.Phys,
+				Board: h.Board, PCI: h.PCI, State: p.State, Phys: p.Phys,
 				Layer: p.LinkLayer, LID: &lid, SMLID: &sm, Gbps: p.LineGbps(), Width: p.Width, Netdev: s.netdev(h, p),
-				Bond: p.Bond, Planes: len(h.Planes),
-				Virtual: topo.IsVirtualFunction(s.Root, h.PCI), GUID: h.NodeGUID,
-				NoNetdev: hasNoNetdev(h, p, s.listDir("sys/class/infiniband/"+h.Name+"/device/net"))}
+				Bond: p.Bond, Planes: len(h.Planes)}
 			if j.Netdev != "" {
 				j.NetMTU, _ = s.readInt("sys/class/net/"+j.Netdev, "mtu")
 			}
@@ -79,30 +76,11 @@ func (s *snapshot) netdev(h rdma.HCA, p rdma.Port) string {
 	return ""
 }
 
-// hasNoNetdev reports whether each of a device's interfaces belongs to another port. A port whose interface is down may
-// have no GIDs, so their absence alone proves nothing.
-func hasNoNetdev(h rdma.HCA, p rdma.Port, interfaces []string) bool {
-	var named []string
-	for _, other := range h.Ports {
-		for _, g := range other.GIDs {
-			named = append(named, g.Netdev)
-		}
-	}
-	unclaimed := slices.ContainsFunc(interfaces, func(name string) bool { return !slices.Contains(named, name) })
-	return len(p.GIDs) == 0 && len(interfaces) > 0 && !unclaimed
-}
-
 func checkStates(s *snapshot) []record.Finding {
-	return append(s.noDeviceFindings(findingid.RDMAPortState), judge.PortStates(s.ports())...)
+	return slices.Concat(s.noDeviceFindings(findingid.RDMAPortState), s.portListFindings(), judge.DataPortStates(s.ports()))
 }
 
-// checkRates skips the ports that manage NVSwitches, which are not comparable with data ports.
-func checkRates(s *snapshot) []record.Finding {
-	data := slices.DeleteFunc(s.ports(), func(p judge.Port) bool {
-		return slices.ContainsFunc(s.hcas, func(h rdma.HCA) bool { return h.Switches && h.Name == p.Device })
-	})
-	return judge.PortRates(data, s.opts.Gbps)
-}
+func checkRates(s *snapshot) []record.Finding { return judge.PortRates(s.ports(), s.opts.Gbps) }
 
 func checkMTU(s *snapshot) []record.Finding { return judge.MTUs(s.ports()) }
 

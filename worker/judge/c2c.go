@@ -48,14 +48,16 @@ func dataDirectACS(devices []PCI) map[string]uint16 {
 	return want
 }
 
-// ACS judges the ACS settings of bridges on a machine with these devices.
-func ACS(bridges, devices []PCI) []record.Finding {
+// ACS judges the ACS settings of bridges on a machine with these devices. Only a bridge on a path that turns in a PCIe switch
+// can redirect it. If a part of the tree is unknown, any bridge but a root port may be.
+func ACS(bridges, devices []PCI, paths []DataPath) []record.Finding {
 	out := ACSRedirects(bridges)
 	gpus := slices.DeleteFunc(slices.Clone(devices), func(d PCI) bool { return d.Kind != GPU })
 	hasPeerTraffic := len(gpus) == 0 || slices.ContainsFunc(gpus, func(g PCI) bool { return !LacksGPUDirect(g.Name) })
 	onC2C, required := slices.ContainsFunc(gpus, PCI.OnC2C), dataDirectACS(devices)
+	isKnown, lacksPath := isWholeTree(devices), slices.ContainsFunc(gpus, func(g PCI) bool { return len(g.Path) == 0 })
 	for i, b := range bridges {
-		f := &out[i]
+		f, turns := &out[i], lacksPath && !b.Root || turnsAt(paths, b.Addr)
 		switch want, isRequired := required[b.Addr]; {
 		case b.ACS == nil:
 		case isRequired:
@@ -68,22 +70,19 @@ func ACS(bridges, devices []PCI) []record.Finding {
 		case !hasPeerTraffic:
 			f.Verdict, f.Want, f.Remedy = record.NA, "", ""
 			f.Got = formatACS(*b.ACS) + ": harmless, as these GPUs have no GPUDirect"
-		case onC2C && (len(required) > 0 || !maySwitchPeers(b, gpus, devices)):
+		case onC2C && (len(required) > 0 || !turns):
 			f.Verdict, f.Want, f.Remedy = record.Pass, "", ""
 			f.Got = fmt.Sprintf("%s: no traffic between a GPU and a NIC turns here; rdma-core's rdma_topo leaves ACS on", formatACS(*b.ACS))
 		case onC2C:
 			assumeSlot(f)
+		case turns, !isKnown && !b.Root:
+		case f.Verdict == record.Fail && (!isKnown || entersCPUAt(paths, b.Addr)):
+			f.Verdict = record.Warn
+			f.Got = formatACS(*b.ACS) + ": peer-to-peer traffic passes the CPU here in any case, but the IOMMU may slow it down"
+		default:
+			f.Verdict, f.Want, f.Remedy = record.Pass, "", ""
+			f.Got = formatACS(*b.ACS) + ": harmless, as no traffic between a GPU and its peers turns here"
 		}
 	}
 	return out
-}
-
-// maySwitchPeers reports whether a bridge is above a GPU or NIC that shares a root port with one of the other kind. It
-// may be if the tree is unknown.
-func maySwitchPeers(bridge PCI, gpus, devices []PCI) bool {
-	return slices.ContainsFunc(gpus, func(g PCI) bool {
-		return len(g.Path) == 0 || slices.ContainsFunc(devices, func(n PCI) bool {
-			return n.Kind == NIC && slices.Contains(n.Path, g.Path[0]) && slices.Contains(slices.Concat(n.Path, g.Path), bridge.Addr)
-		})
-	})
 }

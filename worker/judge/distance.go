@@ -75,7 +75,7 @@ func whyFar(t record.Topology, gpu record.GPU) string {
 func sharesNICs(t record.Topology) bool {
 	served, slowestNear, fastestFar := map[int]bool{}, math.Inf(1), -1.0
 	for i, n := range t.NICs {
-		if !n.RDMA || n.Switches || n.Up != nil && !*n.Up {
+		if !n.CarriesData() || n.Up != nil && !*n.Up {
 			continue
 		}
 		gbps, isNear := *cmp.Or(n.Gbps, new(0.0)), false

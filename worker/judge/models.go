@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"slices"
 	"strings"
 
 	"busbw/reports/lazyregexp"
@@ -15,7 +16,11 @@ func isSXM(model string) bool {
 	return strings.Contains(model, "SXM") || known && wired > 0 && wired == of
 }
 
-// LacksGPUDirect reports whether a GPU model has no GPUDirect RDMA by design (NVIDIA/gdrcopy issue 211 for GeForce).
+// LacksGPUDirect reports whether a GPU model has no GPUDirect RDMA by design (NVIDIA/gdrcopy issue 211 for GeForce; NVIDIA's
+// developer forum, topic 348787, for the GB10 of a DGX Spark).
 func LacksGPUDirect(model string) bool {
-	return strings.Contains(model, "GeForce") || strings.Contains(model, "TITAN")
+	return strings.Contains(model, "GeForce") || strings.Contains(model, "TITAN") || isGB10(model)
 }
+
+// isGB10 reports whether a GPU is part of the chip of a DGX Spark. Its PCIe link is a placeholder.
+func isGB10(model string) bool { return slices.Contains(strings.Fields(model), "GB10") }

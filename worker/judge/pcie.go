@@ -30,6 +30,7 @@ type PCI struct {
 	Speed, MaxSpeed    float64  // GT/s per lane
 	Width, MaxWidth    int      // lanes; −1 if reported as none (an empty slot)
 	Path               []string // upstream bridges, root port first
+	Root               bool     // known to be a root port
 	Busy               *bool    // the GPU is under load
 	C2C                bool     // the GPU's driver reports NVLink-C2C
 	DataDirect         bool     // a NIC's second PCI function, through which it reaches a GPU
@@ -104,7 +105,9 @@ func PCIeLinks(devices []PCI) []record.Finding {
 					end.PortGbps = 0 // the traffic of GPUs takes another link
 				}
 				f := linkFinding(end, above, slow)
-				if d.OnC2C() || d.DataDirect {
+				if isGB10(d.Name) {
+					f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "a placeholder: the GPU is part of the CPU's chip", "", ""
+				} else if d.OnC2C() || d.DataDirect {
 					assumeSlot(&f)
 				}
 				out = append(out, f)

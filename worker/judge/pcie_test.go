@@ -129,7 +129,8 @@ func TestACSOfEachPlatform(t *testing.T) {
 		for i, addr := range []string{"root", "to nic", "to gpu"} {
 			bridges = append(bridges, PCI{Addr: addr, Kind: Bridge, ACS: &bits[i]})
 		}
-		return ACS(bridges, []PCI{{Kind: GPU, Name: model, Path: []string{"root", "up", "to gpu", "up 2", "down 2"}}, nic})
+		devices := []PCI{{Addr: "gpu", Kind: GPU, Name: model, Path: []string{"root", "up", "to gpu", "up 2", "down 2"}}, nic}
+		return ACS(bridges, devices, DataPaths(devices, nil))
 	}
 	inline, apart := PCI{Kind: NIC, Path: []string{"root", "up", "to nic"}}, PCI{Kind: NIC, Path: []string{"other"}}
 	direct := inline

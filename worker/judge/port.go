@@ -3,7 +3,6 @@ package judge
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"busbw/rdma"
@@ -28,7 +27,6 @@ type Port struct {
 	Gbps         float64
 	Width        int // lanes
 	Netdev       string
-	NoNetdev     bool   // the port is known to have no network interface
 	MTU, MaxMTU  int    // active and maximum InfiniBand MTU, bytes
 	NetMTU       int    // MTU of the network interface, bytes
 	Switches     bool   // the port is assumed to manage the board's NVSwitches
@@ -87,44 +85,47 @@ func (p Port) isActive() bool     { return p.State == stateActive || p.State == 
 // a disabled port.
 func (p Port) isDownWithoutDetail() bool { return p.State == stateDown && p.Phys == physUnknown }
 
-// isSpare reports whether the port is a disabled Ethernet port without an interface, on a device with a port in use.
-func (p Port) isSpare(all []Port) bool {
-	return p.isEthernet() && p.Phys == physDisabled && p.NoNetdev && slices.ContainsFunc(all, func(other Port) bool {
-		return other.Node == p.Node && other.Device == p.Device && (other.isActive() || other.Netdev != "")
-	})
-}
-
 // lacksLID reports whether the port is known to have no LID. 0xffff is the permissive LID, used until one is
 // assigned.
 func (p Port) lacksLID() bool { return p.LID != nil && (*p.LID == 0 || *p.LID == 0xffff) }
 
-// PortStates judges the physical and logical state of each port. Pass the ports of all nodes at once.
+// DataPortStates judges the physical and logical state of ports that are known to carry data, and of their bonds' members.
+func DataPortStates(ports []Port) (out []record.Finding) {
+	for _, p := range ports {
+		f := stateFinding(p)
+		if f.Verdict == record.Fail && !p.hasPeer() {
+			f.Remedy += "; if it is unused on purpose, name the data ports in NCCL_IB_HCA, or give their number in a profile"
+		}
+		out = append(append(out, f), memberStates(p)...)
+	}
+	return out
+}
+
+// hasPeer reports whether the port's link is up, so that it is in use.
+func (p Port) hasPeer() bool {
+	return p.isActive() || p.Phys == physLinkUp || p.State == stateInit || p.State == stateArmed
+}
+
+// PortStates judges the state of each port in saved output, which does not show what a port is for. Pass the ports of all
+// nodes at once.
 //
 // A port that is not active fails, unless it may be down on purpose:
 //   - A port beside a working port of the same NIC gets a warning.
-//   - A disabled Ethernet port on a node with working ports gets a warning: its interface may not have been brought
-//     up. A bond or a plane was set up for use, so it fails.
-//   - A disabled Ethernet port without an interface is n/a if its device has a port in use, as on a NIC with planes.
+//   - A disabled Ethernet port on a node with working ports gets a warning: its interface may not have been brought up.
 //   - A disabled InfiniBand port on such a node is n/a, because only an administrator disables one.
 //   - Ports of a type that is not in use are not flagged (see countUnused).
 func PortStates(ports []Port) []record.Finding {
 	active := map[string]bool{}                    // by NIC and by node
 	up, down := map[string]int{}, map[string]int{} // by node and port type
-	hasPlanes := map[string]bool{}                 // likewise; a NIC whose planes are all down shows none
 	members := make([]portUsage, len(ports))
 	for i, p := range ports {
-		if p.Planes > 0 {
-			hasPlanes[p.Node+p.typeKey()] = true
-		}
 		if p.isActive() {
 			active[cardKey(p)], active[p.Node] = true, true
 			up[p.Node+p.typeKey()]++
-		} else if !p.isSpare(ports) {
+		} else {
 			down[p.Node+p.typeKey()]++
 		}
-		// A port whose link is up has a peer, so it is in use.
-		hasPeer := p.isActive() || p.Phys == physLinkUp || p.State == stateInit || p.State == stateArmed
-		members[i] = portUsage{p.Node, p.Layer, p.typeKey(), hasPeer}
+		members[i] = portUsage{p.Node, p.Layer, p.typeKey(), p.hasPeer()}
 	}
 	unused, idle := countUnused(members), idleVFs(ports)
 	var out []record.Finding
@@ -134,12 +135,8 @@ func PortStates(ports []Port) []record.Finding {
 		switch {
 		case idle[p.Node+" "+p.Subject()]:
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "a virtual function that is down; assumed idle", "", ""
-		case p.Phys == physDisabled && active[p.Node] && p.isInfiniBand(), p.isSpare(ports):
+		case p.Phys == physDisabled && active[p.Node] && p.isInfiniBand():
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "disabled, not in use", "", ""
-		case len(p.Bond.Members) > 0: // one member that is down fails, so all of them do
-		case hasPlanes[p.Node+p.typeKey()] && shouldBeUp: // its NIC has lost some or all of its rate
-			out = append(out, f)
-			continue
 		case active[p.Node] && (p.Phys == physDisabled || p.isEthernet() && p.isDownWithoutDetail() && !shouldBeUp):
 			f.Verdict = record.Warn
 		}
@@ -148,7 +145,7 @@ func PortStates(ports []Port) []record.Finding {
 			f.Remedy = "another port of this NIC is active; if this one should be too, " + f.Remedy
 		}
 		downgradeUnused(&f, unused[i])
-		out = append(append(out, f), memberStates(p)...)
+		out = append(out, f)
 	}
 	return out
 }

@@ -6,30 +6,10 @@ import (
 	"maps"
 	"slices"
 
+	"busbw/rdma"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
-
-// maxRates lists the highest port rate in Gb/s of each NIC type (hca_type is the PCI device id, see pci.ids).
-// Slower models of a type exist, so a lower rate alone is not a fault.
-var maxRates = []struct {
-	kind string
-	gbps float64
-}{
-	{"MT4099", 56}, {"MT4103", 56}, {"MT4113", 56}, {"MT4115", 100}, {"MT4117", 50}, {"MT4119", 100},
-	{"MT4121", 100}, {"MT4123", 200}, {"MT4124", 200},
-	{"MT4125", 200}, {"MT4126", 200}, {"MT4127", 50}, {"MT4129", 400}, {"MT4131", 800}, {"MT41682", 100},
-	{"MT41686", 200}, {"MT41692", 400},
-}
-
-func maxRateOf(kind string) float64 {
-	for _, m := range maxRates {
-		if m.kind == kind {
-			return m.gbps
-		}
-	}
-	return 0
-}
 
 // PortRates judges the rate of each active port. It compares the rate with want (Gb/s; 0 if unknown), with the ports of
 // the same type on all nodes, and with the maximum of the type. The rate of an inactive port is stale and is not
@@ -117,7 +97,7 @@ func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 		f.Evidence = append(f.Evidence, p.evidence("hca_type", p.Type))
 	}
 	const remedy = "reseat or replace the cable or module, then compare the enabled speeds (mlxlink) and the firmware at both ends"
-	maxGbps := maxRateOf(p.Type)
+	maxGbps := rdma.MaxGbps(p.Type)
 	slow, fastest := slowMember(p.Bond)
 	switch {
 	case p.Switches:

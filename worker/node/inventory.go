@@ -26,7 +26,7 @@ func Inventory(root fs.FS, gpus []string) map[string]string {
 	for _, h := range m.HCAs {
 		if !h.Switches && !m.IsSpare(root, h) {
 			model := nicModel(h.Type)
-			if board := read("sys/class/infiniband/" + h.Name + "/board_id"); board != "" {
+			if board := textfmt.Clean(h.Board, 200); board != "" {
 				model = strings.TrimSpace(model + " board " + board)
 			}
 			models, firmware = append(models, model), append(firmware, h.Firmware)

@@ -24,6 +24,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"busbw/collectives/ncclenv"
 	"busbw/reports/record"
 	"busbw/reports/textio"
 	"busbw/worker/gpu"
@@ -88,8 +89,12 @@ func (p regularFS) Lstat(name string) (fs.FileInfo, error) { return fs.Lstat(p.F
 func (p regularFS) ReadLink(name string) (string, error) { return fs.ReadLink(p.FS, name) }
 
 // Topology returns how the node's devices are connected.
-func (n *Node) Topology() record.Topology {
+func (n *Node) Topology() record.Topology { return n.TopologyWith(nil) }
+
+// TopologyWith is like Topology, with NCCL variables that override those in the node's files.
+func (n *Node) TopologyWith(settings map[string]string) record.Topology {
 	t := topo.Read(n.Name, n.Root, n.GPUs, n.NoGPUs)
+	topo.SetRoles(&t, n.Root, n.NCCLValue(settings, ncclenv.HCAName))
 	var gpus []string
 	for _, g := range n.GPUs {
 		gpus = append(gpus, g.Name)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,7 +24,7 @@ const (
 	maxDeviceBytes = 1 << 30
 )
 
-// testDevices tests this node's devices one at a time: loopback on each active RDMA port, and the copies of each
+// testDevices tests this node's devices one at a time: loopback on each active data port, and the copies of each
 // GPU and pair of GPUs.
 func (r *runner) testDevices(b launch.DevicesBody) (any, error) {
 	if min(b.Bytes, b.CopyBytes) < minDeviceBytes || max(b.Bytes, b.CopyBytes) > maxDeviceBytes || !(b.Seconds >= 0) || b.Seconds > 60 {
@@ -48,7 +49,7 @@ func (r *runner) testDevices(b launch.DevicesBody) (any, error) {
 	return reply, closeGPUs(gpus)
 }
 
-// usableRails returns the active ports that the settings select, or the reason why there are none.
+// usableRails returns the active data ports, or the reason why there are none.
 func (r *runner) usableRails() (rails []rdma.Rail, s rdma.Settings, none string) {
 	s = r.env.IB
 	if r.envErr != nil {
@@ -61,7 +62,8 @@ func (r *runner) usableRails() (rails []rdma.Rail, s rdma.Settings, none string)
 	if len(hcas) == 0 {
 		return nil, s, "no RDMA device"
 	}
-	if len(rails) == 0 {
+	sorted := r.dataPorts(hcas, s)
+	if rails = slices.DeleteFunc(rails, func(rail rdma.Rail) bool { return !sorted.Has(rail) }); len(rails) == 0 {
 		return nil, s, "no port can be used: " + strings.Join(passed, "; ")
 	}
 	if err := rdma.Available(); err != nil {

@@ -32,6 +32,10 @@ func (r *runner) readPorts(s rdma.Settings) (rails []rdma.Rail, passed []string,
 	return rails, passed, hcas, nil
 }
 
+func (r *runner) dataPorts(hcas []rdma.HCA, s rdma.Settings) rdma.NodePorts {
+	return rdma.DataPorts(hcas, topo.GPUPlaces(r.root), s.HCA)
+}
+
 // openRails opens the RDMA ports of every rank: those that the user names, or else the nearest, at most maxPorts (0
 // for no limit). A node without ports reports why. A setting that the node cannot satisfy is an error.
 func (r *runner) openRails(names []string, maxPorts int) (launch.RDMA, error) {
@@ -69,7 +73,8 @@ func (r *runner) openRails(names []string, maxPorts int) (launch.RDMA, error) {
 		}
 		return reply, nil
 	}
-	assigned, err := r.assignPorts(rails, names, s, min(cmp.Or(maxPorts, rdma.MaxBundle), rdma.MaxBundle))
+	sorted := r.dataPorts(hcas, s)
+	assigned, err := r.assignPorts(rails, sorted, names, s, min(cmp.Or(maxPorts, rdma.MaxBundle), rdma.MaxBundle))
 	if err != nil {
 		return reply, err
 	}
@@ -95,7 +100,7 @@ func (r *runner) openRails(names []string, maxPorts int) (launch.RDMA, error) {
 		reply.DataDirect = reply.DataDirect || slices.ContainsFunc(k.queues.devices, (*rdma.Device).HasDataDirect)
 	}
 	if len(names) == 0 && len(assigned.bundles[0]) == 1 {
-		for i, port := range rdma.Substitutes(hcas, s, slices.Concat(assigned.bundles...), assigned.places) {
+		for i, port := range rdma.Substitutes(sorted, slices.Concat(assigned.bundles...), assigned.places) {
 			reply.Rails[i].Replaces = port
 		}
 	}
@@ -113,7 +118,7 @@ func (r *runner) openRails(names []string, maxPorts int) (launch.RDMA, error) {
 	reply.Aside = assigned.aside
 	reply.Idle = assigned.idle
 	reply.Available = assigned.available
-	reply.Inactive = rdma.Inactive(hcas, s)
+	reply.Inactive = sorted.Inactive()
 	reply.Notes = append(s.Warnings(), ncclenv.Ignored(r.spec.Settings, reply.Rails[0].Layer == naming.InfiniBand)...)
 	for _, h := range hcas {
 		if h.Hidden != "" {
@@ -200,7 +205,8 @@ type portAssignment struct {
 }
 
 // assignPorts assigns ports to the ranks.
-func (r *runner) assignPorts(rails []rdma.Rail, names []string, s rdma.Settings, maxPorts int) (portAssignment, error) {
+func (r *runner) assignPorts(rails []rdma.Rail, sorted rdma.NodePorts, names []string, s rdma.Settings, maxPorts int,
+) (portAssignment, error) {
 	at := make([]rdma.Place, len(r.ranks))
 	gpus := r.gpuPlaces()
 	err := r.onRanks(r.ranks, func(k *rank) error {
@@ -215,11 +221,11 @@ func (r *runner) assignPorts(rails []rdma.Rail, names []string, s rdma.Settings,
 		return portAssignment{}, err
 	}
 	assigned := portAssignment{places: at}
-	data, aside := rdma.ComputeRails(rails, at, s)
+	data, aside := rdma.ComputeRails(rails, sorted, at, s)
 	if len(names) > 0 {
 		assigned.bundles, err = rdma.NamedRails(rails, names, len(r.ranks))
 	} else {
-		assigned.bundles, assigned.available = rdma.AssignBundles(data, at[:r.distinctRanks()], r.allGPUPlaces(), maxPorts)
+		assigned.bundles, assigned.available = rdma.AssignBundles(data, at[:r.distinctRanks()], topo.GPUPlaces(r.root), maxPorts)
 		for i := range len(at) - r.distinctRanks() { // twins
 			assigned.bundles = append(assigned.bundles, assigned.bundles[i])
 			assigned.available = append(assigned.available, assigned.available[i])
@@ -232,7 +238,7 @@ func (r *runner) assignPorts(rails []rdma.Rail, names []string, s rdma.Settings,
 			}
 		}
 	}
-	all := r.allGPUPlaces()
+	all := topo.GPUPlaces(r.root)
 	for i, bundle := range assigned.bundles {
 		assigned.bundles[i] = nil // ranks may share the slice
 		for _, rail := range bundle {
@@ -279,32 +285,7 @@ func (r *runner) gpuPlaces() []rdma.Place {
 	for _, g := range r.gpus.own {
 		addresses = append(addresses, g.PCI)
 	}
-	return r.placesOf(addresses)
-}
-
-// allGPUPlaces returns the locations of all GPUs on the PCI bus, or nil if it cannot be read.
-func (r *runner) allGPUPlaces() []rdma.Place {
-	gpus, err := topo.GPUs(r.root)
-	if err != nil {
-		return nil
-	}
-	var addresses []string
-	for _, g := range gpus {
-		addresses = append(addresses, g.PCI)
-	}
-	return r.placesOf(addresses)
-}
-
-// placesOf returns the locations of PCI devices, or nil if one is unknown.
-func (r *runner) placesOf(addresses []string) (out []rdma.Place) {
-	for _, a := range addresses {
-		g := topo.ReadDevice(r.root, a)
-		if g.Path == nil {
-			return nil
-		}
-		out = append(out, rdma.Place{Path: strings.Join(g.Path, "/"), NUMA: g.NUMA})
-	}
-	return out
+	return topo.PlacesOf(r.root, addresses)
 }
 
 // describeBundle describes a rank's ports as one rail. They carry equal shares, so the slowest sets the rate.

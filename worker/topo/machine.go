@@ -20,6 +20,13 @@ type Machine struct {
 	Hidden   []record.HiddenDevice
 	Lost     []string // addresses of GPUs that are neither listed nor hidden
 	BareNICs []Device // RDMA NICs that have no RDMA device, and are not hidden
+
+	allHCAs []rdma.HCA // the hidden ones too
+}
+
+// IsGuest reports whether a machine is virtual.
+func IsGuest(root fs.FS) bool {
+	return strings.Contains(rdma.ReadAttr(root, "proc", "cpuinfo"), " hypervisor")
 }
 
 // ReadMachine sorts the devices below root. gpus are those that the driver lists, and readHCAs is rdma.HCAs or
@@ -54,6 +61,7 @@ func ReadMachine(root fs.FS, gpus []record.GPU, readHCAs func(fs.FS) ([]rdma.HCA
 			m.HCAs = append(m.HCAs, h)
 		}
 	}
+	m.allHCAs = all
 	m.sortBareNICs(root, all)
 	return m
 }

@@ -103,18 +103,7 @@ func readNICs(root fs.FS, m Machine) (out []record.NIC, virtual int, why string)
 			continue
 		}
 		n := record.NIC{Name: h.Name, RDMA: true, PCI: h.PCI, GUID: h.NodeGUID, NUMA: h.NUMA, Switches: h.Switches, Spare: spare}
-		for _, p := range h.Ports {
-			up := p.State == rdma.PortActive
-			if n.Up == nil || up {
-				n.Up, n.Layer = &up, p.LinkLayer
-			}
-		}
-		if gbps := h.LineGbps(); gbps > 0 {
-			n.Gbps, n.AdapterGbps = &gbps, h.AdapterGbps()
-		}
-		if links := h.Links(); len(links) > 1 {
-			n.Links = links
-		}
+		setPorts(&n, h)
 		n.Netdev = readNetdevs(root, h.PCI)
 		n.CPUs = ReadDevice(root, h.PCI).CPUs
 		out = append(out, n)
@@ -127,6 +116,23 @@ func readNICs(root fs.FS, m Machine) (out []record.NIC, virtual int, why string)
 		return []record.NIC{}, virtual, fmt.Sprintf("%d NICs; expected at most %d", len(out), maxNICs)
 	}
 	return out, virtual, why
+}
+
+// setPorts records the state and rate of a device's ports.
+func setPorts(n *record.NIC, h rdma.HCA) {
+	n.Up, n.Gbps, n.Links = nil, nil, nil
+	for _, p := range h.Ports {
+		up := p.State == rdma.PortActive
+		if n.Up == nil || up {
+			n.Up, n.Layer = &up, p.LinkLayer
+		}
+	}
+	if gbps := h.LineGbps(); gbps > 0 {
+		n.Gbps, n.AdapterGbps = &gbps, h.AdapterGbps()
+	}
+	if links := h.Links(); len(links) > 1 {
+		n.Links = links
+	}
 }
 
 func readNetdevs(root fs.FS, address string) (out []string) {

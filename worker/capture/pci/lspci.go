@@ -24,6 +24,7 @@ var (
 	widthField       = lazyregexp.New(`Width x(\d{1,2})( ?\(downgraded\)| ?\(strange\))?`)
 	busField         = lazyregexp.New(`secondary=([0-9a-fA-F]{2}), ?subordinate=([0-9a-fA-F]{2})`)
 	acsField         = lazyregexp.New(`ACSCtl:\s*(\S.*)$`)
+	rootPortField    = lazyregexp.New(`Express \(v\d\) Root Port`)
 	payloadField     = lazyregexp.New(`MaxPayload (\d+) bytes`)
 	readRequestField = lazyregexp.New(`MaxReadReq (\d+) bytes`)
 	sysfsLink        = lazyregexp.New(`/?sys/(?:bus/pci/devices` +
@@ -132,6 +133,7 @@ func CheckPCI(s section.Section) []record.Finding {
 		}
 		if cur != nil {
 			t.setField(cur, l)
+			cur.Root = cur.Root || rootPortField.MatchString(l)
 		}
 	}
 	t.findPaths()
@@ -290,7 +292,7 @@ func (t *tree) judge(acs []*judge.PCI) []record.Finding {
 		}
 		out = append(out, f)
 	}
-	out = append(out, judge.ACS(bridges, devices)...)
+	out = append(out, judge.ACS(bridges, devices, judge.DataPaths(devices, nil))...)
 	for _, f := range judge.PCIeTransfers(devices) {
 		if f.Verdict != record.Unknown {
 			out = append(out, f)

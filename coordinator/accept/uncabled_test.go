@@ -1,0 +1,55 @@
+package accept
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+)
+
+// Each letter is a NIC of 400 Gb/s: up, down, named and down, a stand-in, or other.
+func TestProfileCountsDataPorts(t *testing.T) {
+	for _, c := range []struct {
+		nics            string
+		perCard, count  int
+		hardware, ports record.Verdict
+	}{
+		{"udududud", 1, 4, record.Pass, record.Pass},
+		{"udududud", 1, 5, record.Fail, record.Fail},
+		{"udududdd", 1, 4, record.Fail, record.Fail},
+		{"uuududud", 1, 4, record.Pass, record.Warn},
+		{"udududun", 1, 4, record.Pass, record.Fail},
+		{"uuuuuuudoo", 1, 8, record.Fail, record.Fail},
+		{"uuuuuuuos", 1, 8, record.Fail, record.Pass},
+		{"uuuuuuud", 2, 4, record.Pass, record.Fail},
+		{"uuuuuudd", 2, 4, record.Pass, record.Fail},
+	} {
+		p := &Profile{NICs: &NICs{Count: c.count, Gbps: 400}}
+		node := record.Topology{Node: "a"}
+		found := []record.Finding{{ID: findingid.Memlock, Node: "a", Verdict: record.Pass}}
+		for i, letter := range c.nics {
+			n := record.NIC{Name: fmt.Sprint("mlx5_", i), PCI: fmt.Sprintf("0000:%02d:00.%d", i/c.perCard, i%c.perCard), RDMA: true,
+				Up: new(true), Gbps: new(400.0), Role: record.RoleData, Named: letter == 'n'}
+			switch letter {
+			case 'd', 'n':
+				n.Up, n.Gbps = new(false), nil
+				found = append(found,
+					record.Finding{ID: findingid.RDMAPortState, Node: "a", Verdict: record.Fail, Device: record.Device{Name: n.Name, PCI: n.PCI}},
+					record.Finding{ID: findingid.PCIeLink, Node: "a", Verdict: record.Fail, Device: record.Device{PCI: n.PCI}})
+			case 's':
+				n.Role = record.RoleStandIn
+			case 'o':
+				n.Role = record.RoleOther
+			}
+			node.NICs = append(node.NICs, n)
+		}
+		hardware, _ := p.Hardware(node)
+		found = p.Uncabled([]record.Topology{node}).Excuse(found)
+		isNamed := slices.ContainsFunc(found, func(f record.Finding) bool { return f.ID == findingid.OtherPorts })
+		if record.Worst(hardware) != c.hardware || record.Worst(found) != c.ports || c.hardware == record.Pass && c.ports != record.Fail && !isNamed {
+			t.Errorf("%s, %d expected: %+v, %+v", c.nics, c.count, hardware, found)
+		}
+	}
+}

@@ -1,0 +1,189 @@
+package rdma
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/collectives/ncclenv"
+	"busbw/rdma/naming"
+)
+
+// A testCard is a model of NIC.
+type testCard struct {
+	chip, board, layer string
+	gbps               float64
+	functions          int
+}
+
+var (
+	ndrCard     = testCard{"MT4129", "838", naming.InfiniBand, 400, 1}
+	spareCard   = testCard{"MT4129", "970", naming.InfiniBand, 400, 1} // the same chip on another board
+	storageCard = testCard{"MT4129", "834", naming.InfiniBand, 400, 2}
+	roceCard    = testCard{"MT4129", "834", naming.Ethernet, 200, 2}
+	frontCard   = testCard{"MT4125", "359", naming.Ethernet, 100, 2}
+)
+
+// A testNode has a root port for each number. GPU i is below root port i, unless the tree is flat.
+type testNode struct {
+	hcas []HCA
+	gpus []Place
+}
+
+func newTestNode(gpus int, flat bool) *testNode {
+	n := &testNode{}
+	for i := range gpus {
+		path := fmt.Sprintf("pci%d/root/switch/down/gpu", i)
+		if flat {
+			path = fmt.Sprintf("pci%d/gpu", 100+i)
+		}
+		n.gpus = append(n.gpus, Place{Path: path, NUMA: new(i / 4 % 2)})
+	}
+	return n
+}
+
+// add puts a card below each root port. Its devices are named PREFIX, the root port and, from the second on, a letter.
+func (n *testNode) add(prefix string, c testCard, roots ...int) *testNode {
+	for _, root := range roots {
+		bus := len(n.hcas)
+		for f := range c.functions {
+			pci := fmt.Sprintf("0000:%02x:00.%d", bus, f)
+			n.hcas = append(n.hcas, HCA{Name: fmt.Sprint(prefix, root, []string{"", "b", "c", "d"}[f]), Type: c.chip, Board: c.board,
+				PCI: pci, Path: fmt.Sprintf("pci%d/root/switch/down%d/%s", root, bus, pci), NUMA: new(root / 4 % 2),
+				Ports: []Port{{Num: 1, State: PortActive, Phys: PhysUp, LinkLayer: c.layer, Gbps: c.gbps}}})
+		}
+	}
+	return n
+}
+
+func (n *testNode) change(names string, do func(*HCA)) *testNode {
+	for i := range n.hcas {
+		if slices.Contains(strings.Fields(names), n.hcas[i].Name) {
+			do(&n.hcas[i])
+		}
+	}
+	return n
+}
+
+// down unplugs devices. Their rate is then that of the slowest link, as in sysfs.
+func (n *testNode) down(names string) *testNode {
+	return n.change(names, func(h *HCA) { h.Ports[0].State, h.Ports[0].Phys, h.Ports[0].Gbps = portDown, physPolling, 10 })
+}
+
+func (n *testNode) sorted(t *testing.T, list string) NodePorts {
+	parsed, err := ncclenv.ParseHCAList(list)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return DataPorts(n.hcas, n.gpus, parsed)
+}
+
+func deviceNames(rails []Rail) string {
+	var names []string
+	for _, r := range rails {
+		names = append(names, r.HCA.Name)
+	}
+	slices.Sort(names)
+	return strings.Join(names, " ")
+}
+
+const eightPorts = "d0 d1 d2 d3 d4 d5 d6 d7"
+
+func hgxNode(c testCard) *testNode { return newTestNode(8, false).add("d", c, 0, 1, 2, 3, 4, 5, 6, 7) }
+
+func TestDataPorts(t *testing.T) {
+	dgx := func() *testNode { return hgxNode(ndrCard).add("s", storageCard, 8, 12) }
+	sevenNICs := func() *testNode { return newTestNode(8, false).add("d", ndrCard, 0, 1, 2, 3, 4, 5, 6) }
+	fourNICs := func() *testNode { return newTestNode(8, false).add("d", ndrCard, 0, 2, 4, 6) }
+	tray := func() *testNode { return newTestNode(4, true).add("d", ndrCard, 0, 1, 2, 3) }
+	withhold := func(h *HCA) { h.Withheld = true }
+	const sixteen = "d0 d0b d1 d1b d2 d2b d3 d3b d4 d4b d5 d5b d6 d6b d7 d7b"
+	for _, c := range []struct {
+		name                          string
+		node                          *testNode
+		list, data, standIns, missing string
+	}{
+		{name: "all data ports dead", node: dgx().down(eightPorts), data: eightPorts},
+		{name: "a prefix", node: dgx(), list: "d,s", data: eightPorts},
+		{name: "a dead port left out", node: dgx().down("d3"), list: "^d3", data: "d0 d1 d2 d4 d5 d6 d7"},
+		{name: "storage named in its place", node: dgx().down("d1"), list: "=d0,s8", data: "d0 s8", standIns: "s8"},
+		{name: "a named port that is down", node: dgx().down("s8"), list: "d,s8:1", data: eightPorts + " s8"},
+		{name: "only storage", node: dgx().down("d1"), list: "s", data: "s12 s12b s8 s8b"},
+		{name: "names that the node lacks", node: dgx(), list: "d0,d9,d1:2,ibp,mlx5", data: "d0", missing: "d9 d1:2"},
+		{name: "four cabled", node: dgx().down("d0 d2 d4 d6"), data: eightPorts},
+		{name: "four cabled and named", node: dgx().down("d0 d2 d4 d6"), list: "=d1,d3,d5,d7", data: "d1 d3 d5 d7"},
+		{name: "a second card on a switch", node: hgxNode(ndrCard).add("s", ndrCard, 0).down("d3"), data: eightPorts},
+		{name: "a NIC of another board", node: sevenNICs().add("d", spareCard, 7).down("d7"), data: eightPorts},
+		{name: "a NIC in the wrong slot", node: sevenNICs().add("x", ndrCard, 12), data: "d0 d1 d2 d3 d4 d5 d6 x12"},
+		{name: "a NIC off the bus", node: sevenNICs().add("s", storageCard, 12), data: "d0 d1 d2 d3 d4 d5 d6"},
+		{name: "four NICs and storage", node: fourNICs().add("s", ndrCard, 8, 12).add("t", spareCard, 1), data: "d0 d2 d4 d6"},
+		{name: "16 ports", node: hgxNode(roceCard).add("f", frontCard, 8).down("f8b d2b d3 d3b"), data: sixteen},
+		{name: "second ports uncabled", node: hgxNode(roceCard).down("d0b d1b d2b d3b d4b d5b d6b d7b d2"), data: eightPorts},
+		{name: "storage on a second port", node: hgxNode(roceCard).down("d1b d2b d3b d4b d5b d6b d7b d2"), data: eightPorts},
+		{name: "a flat tree", node: tray().add("s", storageCard, 8).add("f", frontCard, 9).down("d1"), data: "d0 d1 d2 d3"},
+		{name: "a flat tree, all dead", node: tray().add("f", frontCard, 9).down("d0 d1 d2 d3"), data: "d0 d1 d2 d3"},
+		{name: "no GPU", node: newTestNode(0, true).add("d", ndrCard, 0).add("f", frontCard, 1, 2).down("f1 f1b f2 f2b"), data: "d0"},
+		{name: "no GPU, dead InfiniBand", node: newTestNode(0, true).add("d", ndrCard, 0).add("f", frontCard, 1).down("d0"), data: "d0"},
+		{name: "a pod", node: dgx().change("d0 d1 d2 d3 d4 d5 d6", withhold), data: "d7"},
+		{name: "a pod with storage only", node: dgx().change(eightPorts+" s8 s8b", withhold), data: "s12 s12b"},
+		{name: "a virtual function", data: eightPorts,
+			node: hgxNode(ndrCard).add("v", ndrCard, 0).change("v0", func(h *HCA) { h.Physical = "0000:00:00.0" })},
+	} {
+		got := c.node.sorted(t, c.list)
+		if deviceNames(got.Data) != c.data || deviceNames(got.StandIns) != c.standIns || strings.Join(got.Missing, " ") != c.missing {
+			t.Errorf("%s: data %q, stand-ins %q, missing %q", c.name, deviceNames(got.Data), deviceNames(got.StandIns), got.Missing)
+		}
+	}
+}
+
+// Neither the kind, place and state of storage ports nor the state of data ports changes the list, and no rank gets another port.
+func TestDataPortsDoNotDependOnStates(t *testing.T) {
+	for seed := range uint64(500) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		storage := []testCard{ndrCard, spareCard, storageCard, roceCard, frontCard}[random.IntN(5)]
+		roots := []int{8, 12}
+		if storage != ndrCard && random.IntN(2) == 0 {
+			roots = []int{0, 4}
+		}
+		n := hgxNode(ndrCard).add("s", storage, roots...)
+		share := random.Float64()
+		for _, h := range n.hcas {
+			if random.Float64() < share {
+				n.down(h.Name)
+			}
+		}
+		got := n.sorted(t, "")
+		if deviceNames(got.Data) != eightPorts {
+			t.Fatalf("seed %d: data ports %s", seed, deviceNames(got.Data))
+		}
+		if active, _ := Rails(n.hcas, Settings{}); slices.ContainsFunc(active, got.Has) {
+			if used, _ := ComputeRails(active, got, n.gpus, Settings{}); strings.Contains(deviceNames(used), "s") {
+				t.Fatalf("seed %d: ranks use %s", seed, deviceNames(used))
+			}
+		}
+	}
+}
+
+// Of twelve ports, four are planes. A plane that is down stays a data port, also if NCCL_IB_HCA names the device.
+func TestDataPortsOfPlanes(t *testing.T) {
+	n := hgxNode(testCard{"MT4131", "72", naming.Ethernet, 200, 1})
+	for i := range n.hcas {
+		plane := n.hcas[i].Ports[0]
+		n.hcas[i].Ports = nil
+		for num := 1; num <= 12; num++ {
+			p := plane
+			if p.Num = num; num%3 != 0 || i == 1 && num == 6 || i == 2 {
+				p.State, p.Phys = portDown, physDisabled
+			}
+			n.hcas[i].Ports = append(n.hcas[i].Ports, p)
+		}
+	}
+	for list, want := range map[string]int{"": 32, "=d0,d1": 8, "=d2": 4, "d:6": 8} {
+		got := n.sorted(t, list).Data
+		if len(got) != want || slices.ContainsFunc(got, func(r Rail) bool { return r.Port.Num%3 != 0 }) {
+			t.Errorf("NCCL_IB_HCA=%s: %v", list, got)
+		}
+	}
+}

@@ -1,0 +1,60 @@
+package check
+
+import (
+	"slices"
+
+	"busbw/collectives/ncclenv"
+	"busbw/rdma"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+)
+
+// keepDataPorts limits the RDMA devices and probes that the checks see to the data ports. After a load these are the ports
+// from before it, whatever has become of them.
+func (s *snapshot) keepDataPorts() {
+	if s.opts.Since != nil {
+		s.sorted = s.opts.Since.ports
+	} else {
+		s.sorted = s.machine.DataPorts(s.Root, s.ncclValue(ncclenv.HCAName))
+	}
+	for _, h := range s.machine.HCAs {
+		if data := s.sorted.Restrict(h); len(data.Ports) > 0 || len(h.Ports) == 0 { // a partial copy may lack the ports
+			s.hcas = append(s.hcas, data)
+		}
+	}
+	s.opts.Probes = slices.DeleteFunc(slices.Clone(s.opts.Probes), func(p Probe) bool {
+		return slices.ContainsFunc(s.sorted.Other, func(r rdma.Rail) bool { return r.HCA.Name == p.HCA && r.Port.Num == p.Port })
+	})
+}
+
+// checkOtherPorts names the ports that no other check sees.
+func checkOtherPorts(s *snapshot) []record.Finding {
+	if len(s.sorted.Other) == 0 {
+		return nil
+	}
+	return []record.Finding{newFinding(findingid.OtherPorts, "not judged", record.NA, rdma.DescribePorts(s.sorted.Other))}
+}
+
+// portListFindings fails an NCCL_IB_HCA that a node with RDMA devices cannot follow. It may name the devices of other pods.
+func (s *snapshot) portListFindings() (out []record.Finding) {
+	value := s.ncclValue(ncclenv.HCAName)
+	fail := func(id, subject, got, remedy string) {
+		f := newFinding(id, subject, record.Fail, got)
+		f.Want, f.Remedy, f.Evidence = "active ports", remedy, evidence(ncclenv.HCAName, value)
+		out = append(out, f)
+	}
+	switch _, err := ncclenv.ParseHCAList(value); {
+	case len(s.machine.HCAs) == 0 || value == "":
+	case err != nil:
+		fail(findingid.NCCLConf, ncclenv.HCAName, err.Error(), "correct it, or unset it")
+	case len(s.hcas) == 0:
+		fail(findingid.NCCLConf, ncclenv.HCAName, "it selects no data port of this node", "correct it (ibstat -l lists the devices), or unset it")
+	case !s.hides(record.NICs):
+		for _, name := range s.sorted.Missing {
+			fail(findingid.RDMAPortState, name, "NCCL_IB_HCA names it, but the node has no such port",
+				"see whether the NIC is on the PCI bus (lspci) and its driver has started (dmesg), or correct NCCL_IB_HCA")
+			out[len(out)-1].Device = record.PortDevice(name)
+		}
+	}
+	return out
+}

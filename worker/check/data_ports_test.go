@@ -1,0 +1,199 @@
+package check
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/worker/node"
+)
+
+// A board builds the text of a machine for parseMachine. Later lines replace earlier ones.
+type board struct {
+	strings.Builder
+	gts string // of all links
+}
+
+func (b *board) put(format string, args ...any) { fmt.Fprintf(b, format+"\n", args...) }
+
+// function adds a PCI function with 16 lanes below a directory, and returns its own.
+func (b *board) function(above, address, class string) string {
+	dir := above + "/" + address
+	b.put("sys/bus/pci/devices/%s -> ../../../%s", address, strings.TrimPrefix(dir, "sys/"))
+	b.put("%[1]s/class: %[2]s\n%[1]s/uevent: PCI_SLOT_NAME=%[3]s", dir, class, address)
+	for _, which := range []string{"current", "max"} {
+		b.put("%[1]s/%[2]s_link_speed: %[3]s GT/s PCIe\n%[1]s/%[2]s_link_width: 16", dir, which, b.gts)
+	}
+	return dir
+}
+
+func (b *board) root(i int) string {
+	return b.function(fmt.Sprintf("sys/devices/pci0000:%x0", i), fmt.Sprintf("0000:%x0:01.0", i), "0x060400")
+}
+
+// down returns downstream port k of the switch below root port i.
+func (b *board) down(i, k int) string {
+	return b.function(b.function(b.root(i), fmt.Sprintf("0000:%x1:00.0", i), "0x060400"), fmt.Sprintf("0000:%x2:0%d.0", i, k), "0x060400")
+}
+
+func (b *board) gpu(above, address, name string) {
+	b.put("%s/vendor: 0x10de", b.function(above, address, "0x030200"))
+	b.put(`gpu {"pci": %q, "name": %q}`, address, name)
+}
+
+func (b *board) nic(above, address, name string, gbps int) {
+	dir := b.function(above, address, "0x020700") + "/infiniband/" + name
+	b.put("sys/class/infiniband/%s -> ../../%s\n%s/device -> ../..", name, strings.TrimPrefix(dir, "sys/"), dir)
+	b.put("%[1]s/hca_type: MT4129\n%[1]s/ports/1/state: 4: ACTIVE\n%[1]s/ports/1/phys_state: 5: LinkUp", dir)
+	b.put("%[1]s/ports/1/link_layer: InfiniBand\n%[1]s/ports/1/rate: %[2]d Gb/sec (4X)", dir, gbps)
+}
+
+func (b *board) unplug(above, address, name string) {
+	b.put("%[1]s/state: 1: DOWN\n%[1]s/phys_state: 2: Polling", path.Join(above, address, "infiniband", name, "ports/1"))
+}
+
+// redirect turns on the ACS bits that Linux sets with an IOMMU.
+func (b *board) redirect(bridge string) { b.put("%s/config = 100=0d0001005f001d00", bridge) }
+
+func (b *board) node(t *testing.T) *node.Node { return parseMachine(t, b.String()) }
+
+// hgxBoard returns eight GPUs and eight NICs, with as many of each on a switch.
+func hgxBoard(gpu, gts string, each, gbps int) *board {
+	b := &board{gts: gts}
+	for i := range 8 {
+		b.gpu(b.down(i/each, i%each), fmt.Sprintf("0000:%x%d:00.0", i/each, 3+i%each), gpu)
+		b.nic(b.down(i/each, 4+i%each), fmt.Sprintf("0000:%x%d:00.0", i/each, 7+i%each), fmt.Sprint("mlx5_", i), gbps)
+	}
+	return b
+}
+
+func h100Board() *board { return hgxBoard("NVIDIA H100 80GB HBM3", "32.0", 1, 400) }
+
+// flagged returns the warnings and failures of the checks of ports and paths.
+func flagged(t *testing.T, b *board, o Options) (out []string) {
+	ids := []string{findingid.RDMAPortState, findingid.RDMAPortRate, findingid.PCIeLink, findingid.PCIeACS, findingid.PCIeShared,
+		findingid.GPUNICDistance, findingid.NCCLConf}
+	for _, f := range Run(t.Context(), b.node(t), o) {
+		if (f.Verdict == record.Fail || f.Verdict == record.Warn) && slices.Contains(ids, f.ID) {
+			out = append(out, strings.TrimSpace(fmt.Sprint(f.Verdict, " ", f.ID, " ", f.Device.Name, f.Device.PCI)))
+		}
+	}
+	return out
+}
+
+func expectFlagged(t *testing.T, name string, b *board, o Options, want ...string) {
+	t.Helper()
+	if got := flagged(t, b, o); !slices.Equal(got, want) {
+		t.Errorf("%s: got %q, want %q", name, got, want)
+	}
+}
+
+func withHCA(list string) Options { return Options{Settings: map[string]string{"NCCL_IB_HCA": list}} }
+
+func TestOnlyDataPortsAreJudged(t *testing.T) {
+	b := h100Board()
+	b.nic(b.root(9), "0000:91:00.0", "mlx5_10", 400)
+	b.nic(b.root(10), "0000:a1:00.0", "mlx5_11", 10)
+	b.unplug(b.root(9), "0000:91:00.0", "mlx5_10")
+	expectFlagged(t, "storage down and slow", b, Options{Gbps: 400})
+	expectFlagged(t, "a prefix that covers storage", b, withHCA("mlx5_1"))
+	expectFlagged(t, "named in full", b, withHCA("mlx5_0,mlx5_10"), "fail rdma-port-state mlx5_100000:91:00.0")
+	expectFlagged(t, "named and absent", b, withHCA("=mlx5_0,mlx5_9"), "fail rdma-port-state mlx5_9")
+	expectFlagged(t, "nothing selected", b, withHCA("^mlx5"), "fail nccl-conf")
+	before := ReadCounters(b.node(t), Options{})
+	b.unplug(b.down(2, 4), "0000:27:00.0", "mlx5_2")
+	const dead = "fail rdma-port-state mlx5_20000:27:00.0"
+	expectFlagged(t, "a dead data port", b, Options{}, dead)
+	expectFlagged(t, "it died under load", b, Options{Since: before}, dead)
+	b.put("etc/nccl.conf: NCCL_IB_HCA==mlx5_1,mlx5_3,mlx5_5,mlx5_7")
+	expectFlagged(t, "four in nccl.conf", b, Options{})
+	expectFlagged(t, "the job overrides the file", b, withHCA("mlx5"), dead)
+	var working []string
+	for _, n := range b.node(t).Topology().NICs {
+		if n.Works() && n.MaxGbps == 400 && int(n.PathGbps) == 504 {
+			working = append(working, n.Name)
+		}
+	}
+	if got := strings.Join(working, " "); got != "mlx5_1 mlx5_3 mlx5_5 mlx5_7" {
+		t.Errorf("the topology's data NICs: %s", got)
+	}
+}
+
+// Without root, the vital product data of a B200's NVSwitch management ports is unreadable.
+func TestSwitchManagersWithoutRoot(t *testing.T) {
+	for name, b := range map[string]*board{"beside data ports": h100Board(), "alone": {gts: "8.0"}} {
+		for f := range 4 {
+			address := fmt.Sprint("0000:91:00.", f)
+			b.nic(b.root(9), address, fmt.Sprint("mlx5_1", f), 100)
+			b.put("%s/%s/max_link_width: 2", b.root(9), address)
+		}
+		found := checkOtherPorts(takeSnapshot(b.node(t), Options{}))
+		if len(found) != 1 || strings.Count(found[0].Got, "mlx5_1") != 4 {
+			t.Errorf("%s: %+v", name, found)
+		}
+		expectFlagged(t, name, b, Options{})
+	}
+}
+
+func TestACSOnThePath(t *testing.T) {
+	b := h100Board()
+	for i := range 8 {
+		b.redirect(b.root(i))
+	}
+	b.nic(b.down(0, 5), "0000:08:00.0", "mlx5_8", 100)
+	b.redirect(b.down(0, 5))
+	expectFlagged(t, "root ports, and the port of a storage NIC", b, Options{})
+	b.redirect(b.down(1, 0))
+	b.redirect(b.down(2, 4))
+	expectFlagged(t, "switch ports", b, Options{}, "fail pcie-acs 0000:12:00.0", "fail pcie-acs 0000:22:04.0")
+
+	for name, want := range map[string][]string{
+		"NVIDIA L40S":           {"warn pcie-acs 0000:00:01.0", "fail pcie-acs 0000:02:01.0"},
+		"NVIDIA A100-SXM4-80GB": {"warn pcie-acs 0000:00:01.0"},
+	} {
+		b = &board{gts: "16.0"}
+		b.gpu(b.down(0, 0), "0000:03:00.0", name)
+		b.gpu(b.down(0, 1), "0000:04:00.0", name)
+		b.nic(b.root(1), "0000:11:00.0", "mlx5_0", 200)
+		b.redirect(b.root(0))
+		b.redirect(b.down(0, 1))
+		got := slices.DeleteFunc(flagged(t, b, Options{}), func(f string) bool { return !strings.Contains(f, findingid.PCIeACS) })
+		if !slices.Equal(got, want) {
+			t.Errorf("two %s on a switch, the NIC on a root port: %q", name, got)
+		}
+	}
+}
+
+// A link of 252 Gb/s carries two NICs of 200 Gb/s only if their traffic leaves the switch.
+func TestSharedLinksOnThePath(t *testing.T) {
+	expectFlagged(t, "DGX A100", hgxBoard("NVIDIA A100-SXM4-80GB", "16.0", 2, 200), Options{})
+	for _, hasGPU := range []bool{true, false} {
+		b := &board{gts: "16.0"}
+		b.nic(b.down(0, 0), "0000:03:00.0", "mlx5_0", 200)
+		b.nic(b.down(0, 1), "0000:04:00.0", "mlx5_1", 200)
+		if hasGPU {
+			b.gpu(b.root(1), "0000:11:00.0", "NVIDIA L40S")
+		}
+		expectFlagged(t, fmt.Sprint("with a GPU: ", hasGPU), b, Options{}, "warn pcie-shared 0000:00:01.0", "warn pcie-shared 0000:01:00.0")
+	}
+}
+
+func TestGPUDirectByDesign(t *testing.T) {
+	for name, want := range map[string]record.Verdict{"NVIDIA GB10": record.NA, "NVIDIA GB100": record.Fail, "NVIDIA GB200": record.Fail} {
+		b := &board{gts: "32.0"}
+		b.gpu(b.root(0), "0000:01:00.0", name)
+		b.nic(b.root(1), "0000:11:00.0", "mlx5_0", 200)
+		o := Options{Probes: []Probe{{HCA: "mlx5_0", Port: 1, Why: "refused", Unsupported: true}}}
+		if got := checkGPUDirect(takeSnapshot(b.node(t), o)); got[0].Verdict != want {
+			t.Errorf("%s: %+v", name, got)
+		}
+		b.put("%s/0000:01:00.0/current_link_width: 1", b.root(0))
+		if got := flagged(t, b, o); (got == nil) != (want == record.NA) {
+			t.Errorf("%s with one lane: %q", name, got)
+		}
+	}
+}

@@ -1,0 +1,26 @@
+package node
+
+import (
+	"slices"
+	"strings"
+
+	"busbw/rdma"
+)
+
+// NCCLFiles returns NCCL's configuration files. The last takes precedence.
+func NCCLFiles() []string { return []string{"etc/nccl.conf", "root/.nccl.conf"} }
+
+// NCCLValue returns the value of a variable for NCCL on this node, or "". settings override the node's files.
+func (n *Node) NCCLValue(settings map[string]string, name string) string {
+	if value, set := settings[name]; set {
+		return value
+	}
+	for _, file := range slices.Backward(NCCLFiles()) {
+		for l := range strings.Lines(rdma.ReadAttr(n.Root, ".", file)) {
+			if k, v, ok := strings.Cut(strings.TrimSpace(l), "="); ok && strings.TrimSpace(k) == name {
+				return strings.TrimSpace(v)
+			}
+		}
+	}
+	return ""
+}

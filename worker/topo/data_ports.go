@@ -1,0 +1,100 @@
+package topo
+
+import (
+	"io/fs"
+	"slices"
+	"strings"
+
+	"busbw/collectives/ncclenv"
+	"busbw/rdma"
+	"busbw/reports/record"
+	"busbw/worker/judge"
+)
+
+// GPUPlaces returns the locations of all GPUs on the PCI bus, or nil if they are not known.
+func GPUPlaces(root fs.FS) []rdma.Place {
+	gpus, _ := GPUs(root) // an unreadable bus has none
+	var addresses []string
+	for _, g := range gpus {
+		addresses = append(addresses, g.PCI)
+	}
+	return PlacesOf(root, addresses)
+}
+
+// PlacesOf returns the locations of PCI devices, or nil if one is unknown.
+func PlacesOf(root fs.FS, addresses []string) (out []rdma.Place) {
+	for _, a := range addresses {
+		g := ReadDevice(root, a)
+		if g.Path == nil {
+			return nil
+		}
+		out = append(out, rdma.Place{Path: strings.Join(g.Path, "/"), NUMA: g.NUMA})
+	}
+	return out
+}
+
+// DataPorts sorts the ports that this process has. list is the value of NCCL_IB_HCA. An invalid one filters nothing.
+func (m Machine) DataPorts(root fs.FS, list string) rdma.NodePorts {
+	parsed, _ := ncclenv.ParseHCAList(list) // the checks and every job report the error
+	return rdma.DataPorts(m.allHCAs, GPUPlaces(root), parsed)
+}
+
+// SetRoles records what each RDMA device of t is used for. The rate of a data NIC becomes that of its data ports.
+func SetRoles(t *record.Topology, root fs.FS, list string) {
+	m := ReadMachine(root, t.GPUs, rdma.Devices)
+	ports, guest := m.DataPorts(root, list), IsGuest(root)
+	for i := range t.NICs {
+		n := &t.NICs[i]
+		at := slices.IndexFunc(m.HCAs, func(h rdma.HCA) bool { return h.Name == n.Name })
+		if at < 0 {
+			continue
+		}
+		h := ports.Restrict(m.HCAs[at])
+		n.Role, n.MaxGbps = record.RoleOther, rdma.MaxGbps(h.Type)
+		if len(h.Ports) == 0 {
+			continue
+		}
+		isOwn := func(r rdma.Rail) bool { return r.HCA.Name == h.Name }
+		n.Role, n.Named = record.RoleData, slices.ContainsFunc(ports.Named, isOwn)
+		if slices.ContainsFunc(ports.StandIns, isOwn) {
+			n.Role = record.RoleStandIn
+		}
+		if !guest { // a hypervisor invents its links
+			n.PathGbps = pathGbps(root, PhysicalFunction(root, h.PCI), t.GPUs)
+		}
+		setPorts(n, h)
+	}
+}
+
+// pathGbps returns the raw rate of the slowest PCIe link from a NIC to its nearest GPU, or 0 if it is unknown. The
+// GPU's link counts with its maximum, because an idle GPU slows it down.
+func pathGbps(root fs.FS, address string, gpus []record.GPU) float64 {
+	nic := ReadDevice(root, address)
+	bridges, gpuLink := nic.Bridges(), Link{}
+	for _, g := range gpus {
+		gpu := ReadDevice(root, g.PCI)
+		if (judge.PCI{Kind: judge.GPU, Name: g.Name, C2C: g.C2C != nil && *g.C2C}).OnC2C() {
+			if hasDataDirect(root) {
+				return 0
+			}
+		} else if up, _ := judge.BridgesBetween(nic.Bridges(), gpu.Bridges()); len(up) <= len(bridges) {
+			bridges, gpuLink = up, gpu.Max
+		}
+	}
+	slowest := nic.Now.GBps()
+	links := []Link{gpuLink}
+	for _, b := range bridges {
+		links = append(links, ReadDevice(root, b).Now)
+	}
+	for _, l := range links {
+		if l.GBps() > 0 {
+			slowest = min(slowest, l.GBps())
+		}
+	}
+	return 8 * slowest
+}
+
+func hasDataDirect(root fs.FS) bool {
+	all, _ := Addresses(root) // an unreadable bus has none
+	return slices.ContainsFunc(all, func(address string) bool { return ReadDevice(root, address).IsDataDirect() })
+}
