@@ -14,6 +14,7 @@ const (
 	OtherPath Control = "other path" // NCCL passes, but may have done without the path
 	FewFail   Control = "few fail"   // NCCL passes, but so does busbw on most nodes or GPUs
 	BothFail  Control = "both fail"
+	NoControl Control = "no control" // both fail, but NCCL's trial uses busbw's kernels, which have failed
 )
 
 // NCCLSockets is NCCL's name for its transport over TCP.
@@ -56,8 +57,11 @@ func (r *Report) Control() Control {
 	}
 	passed := withStatus(controls, Pass)
 	samePath := slices.ContainsFunc(passed, func(o Outcome) bool { return slices.Contains(o.Shown, failed.Path) })
+	bothFail := !samePath && len(withStatus(controls, Fail)) > 0
 	switch {
-	case !samePath && len(withStatus(controls, Fail)) > 0:
+	case bothFail && failed.Layer == Kernels:
+		return NoControl
+	case bothFail:
 		return BothFail
 	case len(passed) == 0:
 		return ""
@@ -80,6 +84,8 @@ func (c Control) text() string {
 		return "NCCL passes, but so does busbw on most other nodes or GPUs: check what differs here." + advice
 	case BothFail:
 		return "NCCL fails there too, so check the machine and its software first."
+	case NoControl:
+		return "NCCL fails there too, but busbw's kernels also fill and validate its buffers. If nccl-tests passes, busbw is the cause."
 	}
 	return ""
 }

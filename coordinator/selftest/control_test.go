@@ -59,6 +59,7 @@ func TestControl(t *testing.T) {
 		{OtherPath, []Outcome{outcome(Graphs, Fail, "a"), alone, direct}},
 		{FewFail, []Outcome{kernels, outcome(Kernels, Pass, "b"), outcome(Kernels, Pass, "c"), alone}},
 		{FewFail, []Outcome{oneGPU, alone}},
+		{NoControl, []Outcome{kernels, outcome(NCCL, Fail, "a")}},
 		{BothFail, []Outcome{write, alone, outcome(NCCL, Fail, "ab")}},
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
@@ -68,7 +69,7 @@ func TestControl(t *testing.T) {
 				t.Fatal(err)
 			}
 			advised := strings.Contains(strings.Join(strings.Fields(out.String()), " "), "--engine nccl")
-			if got := r.Control(); got != c.want || advised != (c.want != "" && c.want != BothFail) {
+			if got := r.Control(); got != c.want || advised != slices.Contains([]Control{SamePath, OtherPath, FewFail}, c.want) {
 				t.Errorf("%q, expected %q:\n%s", got, c.want, &out)
 			}
 		})
