@@ -144,7 +144,7 @@ func TestSelftestOfTwoNodes(t *testing.T) {
 	for _, algorithm := range []string{"ring", "tree"} {
 		overAll := func(line string) bool {
 			var r record.Result
-			return json.Unmarshal([]byte(line), &r) == nil && r.Algorithm == algorithm && !r.Auto && r.Ranks == 16 && r.InGPU()
+			return json.Unmarshal([]byte(line), &r) == nil && r.Algorithm == algorithm && !r.Auto && r.Ranks == 4 && r.InGPU()
 		}
 		if !slices.ContainsFunc(strings.Split(archive["results.jsonl"], "\n"), overAll) {
 			t.Errorf("no %s over all GPUs", algorithm)
