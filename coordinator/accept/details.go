@@ -158,6 +158,7 @@ func (in *Input) failures(r *Report) (out []record.Failure) {
 		if len(f.Nodes) == 1 {
 			f.Identifiers = identifiersOf(c.Part, identifiers[f.Nodes[0]])
 		}
+		f.Cables = c.Cables
 		f.Command = retest.ofFailure(c.ID, f.Nodes)
 		for _, q := range append([]*problem{p}, c.symptoms...) {
 			if f.Equivalent = in.equivalent(q); f.Equivalent != nil {

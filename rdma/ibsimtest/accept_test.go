@@ -134,9 +134,6 @@ func TestAcceptReadsSwitches(t *testing.T) {
 	if got, _ := os.ReadFile(log); string(got) != "ibnetdiscover --cache cache -C ibsim0 -P 1\n"+read+read {
 		t.Errorf("the commands were\n%s", got)
 	}
-	if got := s.run("ibqueryerrors"); !strings.Contains(got, "port 4: [PortRcvErrors == 1900") {
-		t.Errorf("a counter was cleared:\n%s", got)
-	}
 
 	s.drop(leaf(0, 2), portCounters, 100)
 	r = runAccept(t, func() {
@@ -145,6 +142,7 @@ func TestAcceptReadsSwitches(t *testing.T) {
 	})
 	// ibsim counts the dropped queries as errors of the uplink on which they arrived.
 	r.Set = slices.DeleteFunc(r.Set, func(f record.Finding) bool { return strings.Contains(f.Subject, " to leaf02 ") })
+	// The warning also shows that no run has cleared the old count.
 	expectAccept(t, "a leaf misses the first reading", r, all-testedNodes,
 		"fail gpu000 mlx5_3 port 1 to leaf03 port 1 link_downed", "warn gpu003 mlx5_2 port 1 to leaf02 port 4 port_rcv_errors")
 

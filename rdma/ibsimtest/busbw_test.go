@@ -31,8 +31,8 @@ func TestSimulatedFabric(t *testing.T) {
 		b.testWithoutSubnetManager()
 		b.startSubnetManager()
 		b.testHealthyLinks()
-		b.testIncompleteSweeps()
 		b.testCounters()
+		b.testIncompleteSweeps() // last, because ibsim counts dropped queries as errors
 	})
 	t.Run("faults", func(t *testing.T) {
 		t.Parallel()
@@ -59,17 +59,17 @@ func (b busbw) testHealthyLinks() {
 	}
 }
 
+// testIncompleteSweeps reads the switches with the commands of accept --switch-counters.
 func (b busbw) testIncompleteSweeps() {
-	whole := b.save("whole.txt", b.run("ibqueryerrors"))
-	b.drop(leaf(1, 2), nodeInfo, 100)
-	b.expectCheck("a leaf is missed", whole+","+b.save("part.txt", b.run("ibqueryerrors")), "unknown fabric: the later reading reached")
-	b.drop(leaf(1, 2), nodeInfo, 0)
-
-	b.drop(leaf(0, 0), nodeInfo, 100)
-	for _, tool := range []string{"ibqueryerrors", "ibqueryerrors --switch"} {
-		b.expectCheck(tool+" behind a silent leaf", b.save("none.txt", b.run(tool)), "unknown fabric: the reading reached no switch")
+	sweep := func(name string) string {
+		b.run("ibnetdiscover --cache " + name + ".cache")
+		return b.save(name+".txt", b.run("ibqueryerrors --switch --load-cache "+name+".cache"))
 	}
-	b.drop(leaf(0, 0), nodeInfo, 0)
+	whole := sweep("whole")
+	b.drop(leaf(1, 3), nodeInfo, 100)
+	b.expectCheck("a leaf is missed", whole+","+sweep("part"), "unknown fabric: the later reading reached")
+	b.drop(leaf(0, 0), nodeInfo, 100)
+	b.expectCheck("the own leaf is silent", sweep("none"), "unknown fabric: the reading reached no switch")
 }
 
 func (b busbw) testCounters() {
