@@ -35,10 +35,11 @@ func acceptCommand() *cobra.Command {
 		Short: "Test nodes for acceptance, and diagnose those that fail",
 		Long: `Run an acceptance test. busbw checks each node (as busbw check does), measures
 its devices and the node alone, then all pairs of nodes, then collectives over
-growing blocks. A node that fails is excluded from these. The result is a
-verdict with evidence for each node and for the cluster, and a diagnosis of
-what is slow. Where there are GPUs, the tests use GPU memory. Where there is
-NCCL, pairs and collectives also run on it.
+growing blocks. A node that fails is excluded from these, unless most nodes fail
+the same setting or speed limit. The result is a verdict with evidence for each
+node and for the cluster, and a diagnosis of what is slow. Where there are GPUs,
+the tests use GPU memory. Where there is NCCL, pairs and collectives also run
+on it.
 
 A profile sets the limits that the nodes must reach (busbw profile list).
 --profile auto builds one from the hardware that most nodes have, and saves it
@@ -82,6 +83,7 @@ not apply are listed and do not affect the status.`,
 			}
 			f.Invocation = invocation(cmd, f.targetFlags())
 			f.Invocation.Expected = f.expect.names
+			f.Invocation.Sweep, f.Invocation.IsLocal = f.sweepCommand(cmd.Flags()), f.cluster.targetFlags() == ""
 			if !cmd.Flags().Changed("bytes") {
 				f.GPUBytes = measure.GPUCollectiveBytes
 			}

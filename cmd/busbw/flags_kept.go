@@ -32,6 +32,13 @@ func invocation(cmd *cobra.Command, join string) accept.Invocation {
 	return v
 }
 
+// sweepCommand returns the start of a sweep on the same cluster, with the same ranks. The caller chooses the nodes.
+func (f placeFlags) sweepCommand(fl *pflag.FlagSet) string {
+	f.cluster.nodelist = hostlist{} // a second one would add to it
+	ranks := givenFlags(fl, func(name string) bool { return name == "ranks" || name == "layout" })
+	return f.cluster.withLauncher(strings.TrimSpace(f.command("sweep") + " " + ranks))
+}
+
 // givenFlags returns the flags that the user gave and that keep accepts, quoted for a shell.
 func givenFlags(fl *pflag.FlagSet, keep func(name string) bool) string {
 	var words []string

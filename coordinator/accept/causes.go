@@ -19,7 +19,9 @@ type problem struct {
 	depth   depth
 	places  []place // its own device, then the related ones; for a culprit, all its ports
 
-	diagnosis *diagnosis // nil unless it is a slow measurement
+	onMost     bool            // it is a failure that most nodes share
+	collective *slowCollective // nil unless it is a missed limit that NCCL explains
+	diagnosis  *diagnosis      // nil unless it is a slow measurement
 }
 
 // isCheck reports whether a node reported the problem about itself, without a measurement.
@@ -83,6 +85,9 @@ type fault struct {
 func (f *fault) problems() []*problem { return append([]*problem{f.root}, f.symptoms...) }
 
 func (f *fault) explains(q *problem, at place) bool {
+	if f.root.onMost && !q.onMost && q.finding.Verdict == record.Fail && hasValue(q.finding.Measured) {
+		return false // what the other nodes have too does not make this one slower than them
+	}
 	if f.root.explains(q, at) {
 		return true
 	}
@@ -96,6 +101,26 @@ func (f *fault) explains(q *problem, at place) bool {
 	return q.depth.isTest() && slices.ContainsFunc(f.symptoms, func(p *problem) bool {
 		return !p.shared && p.depth.isTest() && p.depth < q.depth && p.places[0].isSingle() && p.explains(q, at)
 	})
+}
+
+// compareNodes marks the failures that most nodes share, and the slow collectives that have a cause of their own.
+func (in *Input) compareNodes(problems []*problem, others [][]record.Finding) {
+	var failed []record.Finding
+	for _, p := range problems {
+		if p.finding.Verdict == record.Fail {
+			failed = append(failed, p.finding)
+		}
+	}
+	if len(failed) == 0 {
+		return
+	}
+	sharing := in.newSharing(append(slices.Clip(others), shownFindings(in.index().devices), in.pairFindings())...)
+	collectives := in.diagnoseCollectives(failed)
+	for _, p := range problems {
+		if p.onMost = sharing.has(&p.finding); p.finding.IsProfileLimit() {
+			p.collective = collectives[collectiveKeyOf(&p.finding)]
+		}
+	}
 }
 
 // explanation returns the first of a node's faults that explains q, or nil. A test of several ports needs a fault for each.
@@ -128,6 +153,7 @@ func (in *Input) findFaults(nodes []string, others ...[]record.Finding) (all []*
 		position[node] = i
 	}
 	problems := in.problemsOf(position, others)
+	in.compareNodes(problems, others)
 	slices.SortStableFunc(problems, func(a, b *problem) int {
 		return cmp.Or(stats.Bit(a.shared)-stats.Bit(b.shared), compareVerdicts(a.finding.Verdict, b.finding.Verdict),
 			stats.Bit(a.isHint())-stats.Bit(b.isHint()), cmp.Compare(a.depth, b.depth))
@@ -236,6 +262,7 @@ func (in *Input) problemsOf(position map[string]int, others [][]record.Finding) 
 
 func (in *Input) culpritProblem(c *pairs.Culprit, f record.Finding) *problem {
 	p := &problem{finding: f, culprit: c, shared: !isPortOrNode(c), depth: partnerTest}
+	p.finding.Measured = measuredOf(c)
 	if !p.shared {
 		p.places = in.portPlaces(f.Node, c)
 		return p
@@ -249,6 +276,9 @@ func (in *Input) culpritProblem(c *pairs.Culprit, f record.Finding) *problem {
 
 // nodeFaultBehind returns the fault of a single node that explains a problem of several, or nil.
 func (in *Input) nodeFaultBehind(p *problem, byNode map[string][]*fault, all []*fault) *fault {
+	if p.collective != nil && p.collective.cause == ncclOrFabric { // its nodes have no slow part
+		return nil
+	}
 	if p.culprit == nil && len(p.finding.Nodes) == 0 { // nodes differ, or are missing
 		if p.depth != countCheck && p.depth != workerResult {
 			return nil
@@ -282,6 +312,10 @@ func sharedFaultBehind(p *problem, shared []*fault) *fault {
 		switch {
 		case p.culprit != nil:
 			if root.culprit != nil && isSamePart(root.culprit, p.culprit) {
+				return f
+			}
+		case p.collective != nil:
+			if root.collective != nil && root.collective.cause == p.collective.cause {
 				return f
 			}
 		case p.finding.ID == findingid.Data:

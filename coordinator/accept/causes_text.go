@@ -41,13 +41,20 @@ const minAlike = 4
 // causes describes the faults, the most severe first.
 func (in *Input) causes(faults []*fault) (out []Cause) {
 	cables := in.cablesByNode()
-	for _, f := range faults {
-		if c := in.describe(f); !in.isOnlyOfPartners(&c) {
-			c.Cables = f.cablesOf(cables)
-			out = append(out, c)
+	for _, onMost := range []bool{false, true} { // a part that needs a repair comes before what most nodes share
+		var causes []Cause
+		for _, f := range faults {
+			if f.root.onMost != onMost {
+				continue
+			}
+			if c := in.describe(f); !in.isOnlyOfPartners(&c) {
+				c.Cables = f.cablesOf(cables)
+				causes = append(causes, c)
+			}
 		}
+		out = append(out, mergeNodes(mergeDevices(causes), len(in.Nodes))...)
 	}
-	out = mergeNodes(mergeDevices(out), len(in.Nodes))
+	slices.SortStableFunc(out, func(a, b Cause) int { return compareVerdicts(a.Verdict, b.Verdict) })
 	for i := range out {
 		c := &out[i]
 		c.Text, c.Symptoms = oneLine(strings.TrimPrefix(c.who+c.what, ": ")), describeSymptoms(c.symptoms)
@@ -141,7 +148,7 @@ const maxSuspects = 8
 func (in *Input) hasSuspects(p *problem) bool {
 	n := len(p.finding.Nodes)
 	few := n == 2 || (n > 2 && n <= maxSuspects && n < len(in.Nodes))
-	isBlock := p.finding.ID == findingid.Limit && few
+	isBlock := p.finding.ID == findingid.Limit && few && (p.collective == nil || len(in.Nodes) == 2)
 	return isBlock || p.isUndecided()
 }
 

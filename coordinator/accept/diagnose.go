@@ -20,6 +20,7 @@ const (
 	allAlike      = "all-alike"
 	gpuDirect     = "gdr"
 	nvlinkUnused  = "nvlink-unused"
+	slowOnNCCL    = "slow-collective"
 	slowRank      = "slow-rank"
 	aboveLineRate = "impossible"
 )
@@ -36,6 +37,7 @@ type diagnosis struct {
 	slowAlike         int              // the number of devices of its type, if all are slow
 	overTCP           tcpLimit         // of a culprit that is every pair
 	overrides         []string         // NAME=VALUE of the variables that can keep NCCL from using NVLink
+	collective        *slowCollective  // the evidence about a collective whose parts are not slow
 
 	cause      cause
 	confidence string
@@ -72,6 +74,8 @@ func (in *Input) explain(nodes []string, findings ...[]record.Finding) []*fault 
 				}
 			case p.test != nil:
 				p.diagnosis = in.diagnoseDevice(p.test, f.checksOf(p, harmless), slowTypes[peerKeyOf(p.test.result)])
+			case p == f.root && p.collective != nil:
+				p.diagnosis = p.collective.diagnosis()
 			case p == f.root:
 				p.diagnosis = in.diagnoseLimit(p)
 			}

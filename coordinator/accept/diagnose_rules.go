@@ -23,6 +23,8 @@ const (
 	insideNode
 	gpuLinks
 	noNVLink
+	missingNVLS
+	ncclOrFabric
 
 	portRate
 	cableWithErrors

@@ -58,6 +58,8 @@ func (d *diagnosis) text() (cause, remedy string) {
 	case noNVLink:
 		return "NVLink is not used at all, because of a setting or the topology that NCCL sees",
 			"run again without the overrides, and check nvidia-smi topo -m inside the container"
+	case missingNVLS, ncclOrFabric:
+		return d.collective.text()
 	case portRate:
 		return "the port's rate or state: cable, module or firmware",
 			cmp.Or(d.check.Remedy, "swap the cable, then the module, then compare the firmware with a healthy node's")
@@ -138,6 +140,8 @@ func (d *diagnosis) measured() (out []string) {
 	case nvlinkUnused:
 		return []string{fmt.Sprintf("%s GB/s within the node, expected %s: %.0f times too slow, while a faulty link costs at most half",
 			textfmt.PreciseRate(d.gbps/8), textfmt.PreciseRate(d.healthyGbps/8), d.healthyGbps/d.gbps)}
+	case slowOnNCCL:
+		return d.collective.evidence()
 	case slowPort:
 		got, typical := formatRates(d.gbps, d.healthyGbps)
 		out = []string{fmt.Sprintf("pair tests, %s: %s Gb/s, while the others reach %s", d.culprit.Label(), got, typical)}

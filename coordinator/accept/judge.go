@@ -171,7 +171,6 @@ func (in *Input) judge() *Report {
 	r.setPartnersAside(in.Partners)
 	in.decide(r)
 	r.Causes = in.causes(faults)
-	r.putSharedLast()
 	r.Details = in.details(r)
 	in.addUnexamined(&r.Details)
 	r.Conclusion = in.conclude(r)
@@ -263,9 +262,7 @@ func PairFindings(nodes []string, r *pairs.Report) (out []record.Finding) {
 	fs := r.Findings()
 	for i, c := range r.Culprits {
 		f := fs[i]
-		if c.GBps > pairs.FailedGBps && !c.Wrong {
-			f.Measured = record.Measured{Heading: pairsHeading(c.Direction), Unit: "GB/s", Value: c.GBps, Limit: c.Want, Network: true}
-		}
+		f.Measured = measuredOf(&c)
 		switch c.Kind {
 		case pairs.Leaf, pairs.Undecided, pairs.Path:
 			f.Nodes = c.Nodes

@@ -179,6 +179,7 @@ type Block struct {
 	Failed   bool
 	Alike    bool            // all blocks of its size miss the limit, and it is not slower than the others
 	Measured record.Measured // without a Test
+	onNCCL   bool
 }
 
 // JudgeBlocks judges each set of several nodes that was measured against each limit that applies to it.
@@ -197,7 +198,7 @@ func JudgeBlocks(in Input) (out []Block) {
 			f := in.Profile.judgeMeasurement(l, &g)
 			f.Measured.Test, f.Measured.Op = "", ""
 			blocks = append(blocks, Block{Hosts: g.hosts, Op: g.op, Limit: l, GBps: g.gbps, Want: f.Want, BareWant: f.BareWant,
-				Failed: f.Verdict == record.Fail, Measured: f.Measured})
+				Failed: f.Verdict == record.Fail, Measured: f.Measured, onNCCL: g.result.OnNCCL()})
 		}
 		markAlike(blocks)
 		out = append(out, blocks...)
@@ -283,7 +284,7 @@ func (p *Profile) finding(l *Limit, node string, v float64) record.Finding {
 		f.Remedy = nearLimitRemedy
 	}
 	if f.Verdict == record.Fail {
-		f.Remedy = "see the diagnosis; check that the profile matches this hardware"
+		f.Remedy = "compare with a cluster that reaches the limit; check that the profile matches this hardware"
 	}
 	return f
 }

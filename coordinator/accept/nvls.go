@@ -44,11 +44,12 @@ func ranNVLS(r *record.Result) bool {
 	return forced || namesNVLS(r.Effective[record.NCCLAlgorithm]) || r.Effective[record.NCCLRanNVLS] != ""
 }
 
-// excuseRings turns a missed limit that needs NVLS into a warning, if the test reaches the other limits and may have run
-// without NVLS. A log seldom shows the settings, and NVIDIA recommends NCCL_ALGO=Ring for testing the network of two nodes.
-func (p *Profile) excuseRings(f record.Finding, l *Limit, g *measurement, ofGroup []measurement) record.Finding {
-	if f.Verdict != record.Fail || !l.NVLS || ranNVLS(g.result) {
-		return f
+const nvlsRemedy = "repeat the test with NCCL_DEBUG=INFO NCCL_DEBUG_SUBSYS=INIT,ENV,TUNING; if NVLS is not off, check the fabric manager"
+
+// mayBeRings reports whether a measurement for a limit that needs NVLS may have run without, and reaches the other limits.
+func (p *Profile) mayBeRings(l *Limit, g *measurement, ofGroup []measurement) bool {
+	if !l.NVLS || ranNVLS(g.result) {
+		return false
 	}
 	var others []record.Finding
 	for i := range p.Limits {
@@ -58,10 +59,15 @@ func (p *Profile) excuseRings(f record.Finding, l *Limit, g *measurement, ofGrou
 			}
 		}
 	}
-	if len(others) > 0 && record.Worst(others) != record.Fail {
-		f.Verdict = record.Warn
+	return len(others) > 0 && record.Worst(others) != record.Fail
+}
+
+// excuseRings turns a missed limit that needs NVLS into a warning, if the test may have run on rings. A log seldom shows
+// the settings, and NVIDIA recommends NCCL_ALGO=Ring for testing the network of two nodes.
+func (p *Profile) excuseRings(f record.Finding, l *Limit, g *measurement, ofGroup []measurement) record.Finding {
+	if f.Verdict == record.Fail && p.mayBeRings(l, g, ofGroup) {
+		f.Verdict, f.Remedy = record.Warn, nvlsRemedy
 		f.Got += ", which is normal for rings: either NVLS was switched off (NCCL_ALGO, NCCL_NVLS_ENABLE), or it is not working"
-		f.Remedy = "repeat the test with NCCL_DEBUG=INFO NCCL_DEBUG_SUBSYS=INIT,ENV,TUNING; if NVLS is not off, check the fabric manager"
 	}
 	return f
 }

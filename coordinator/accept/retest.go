@@ -20,6 +20,9 @@ type Invocation struct {
 	TestTime   time.Duration     // --time; 0 if it was not given
 	HasOnly    bool              // --only is among them
 	Expected   []string          // the names of --expect
+
+	Sweep   string // starts a sweep on the same cluster, and has no --nodelist; "": it follows from JoinFlags
+	IsLocal bool   // JoinFlags starts the workers
 }
 
 // WithProfileFile returns the invocation with a file in the place of the profile Auto.

@@ -109,6 +109,14 @@ func forEach(lists [][]record.Finding, do func(*record.Finding)) {
 // pairsHeading tells the directions of the pair tests apart, as the Heading of their findings.
 func pairsHeading(d pairs.Direction) string { return fmt.Sprint("pairs, ", d) }
 
+// measuredOf returns the bandwidth of a culprit of the pair tests, if its transfers worked.
+func measuredOf(c *pairs.Culprit) record.Measured {
+	if c.GBps <= pairs.FailedGBps || c.Wrong {
+		return record.Measured{}
+	}
+	return record.Measured{Heading: pairsHeading(c.Direction), Unit: "GB/s", Value: c.GBps, Limit: c.Want, Network: true}
+}
+
 // compare sets the lowest rates that are alike, if most nodes failed the speed test.
 func (t *trial) compare(paired int) {
 	nodes := len(t.tested)
@@ -240,20 +248,15 @@ func (r *Report) failsLikeMost(n *NodeReport) bool {
 	return n.Verdict == record.Fail && n.Status == Unverified && !slices.ContainsFunc(n.Findings, r.shared.setsApart)
 }
 
-// putSharedLast moves the failures that most nodes share behind the other failures, which need a repair.
-func (r *Report) putSharedLast() {
-	likeMost := map[string]bool{}
-	for i := range r.Nodes {
-		likeMost[r.Nodes[i].Node] = r.failsLikeMost(&r.Nodes[i])
+// sharedClauses returns what the headline says about failures that most nodes or all blocks share.
+func (r *Report) sharedClauses() (clauses []string) {
+	if slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return r.failsLikeMost(&n) }) {
+		clauses = append(clauses, r.shared.summary())
 	}
-	isShared := func(c Cause) int {
-		return stats.Bit(slices.ContainsFunc(c.Nodes, func(n string) bool { return likeMost[n] }))
+	if i := slices.IndexFunc(r.Causes, func(c Cause) bool { return c.sweeps() }); i >= 0 {
+		m := r.Causes[i].root.finding.Measured
+		miss := textfmt.Percent(1 - m.Value/m.Limit)
+		clauses = append(clauses, "collectives between nodes miss a limit by "+miss+", although ports and pairs pass")
 	}
-	failures := slices.IndexFunc(append(slices.Clip(r.Causes), Cause{}), func(c Cause) bool { return c.Verdict != record.Fail })
-	slices.SortStableFunc(r.Causes[:failures], func(a, b Cause) int { return isShared(a) - isShared(b) })
-}
-
-// sharesFailure reports whether any of the nodes to accept fails like most.
-func (r *Report) sharesFailure() bool {
-	return slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return r.failsLikeMost(&n) })
+	return clauses
 }

@@ -20,7 +20,7 @@ func namedCauses(all []Cause) []Cause {
 		return isMinor || c.ID == findingid.Data // wrong data has a line of its own
 	})
 	hasPart := slices.ContainsFunc(named, func(c Cause) bool {
-		return c.Verdict != record.Unknown && (c.root.culprit != nil || c.root.finding.Node != "" || c.Undecided)
+		return c.Verdict != record.Unknown && (c.root.culprit != nil || c.root.finding.Node != "" || c.Undecided || c.root.collective != nil)
 	})
 	if !hasPart {
 		return nil
@@ -146,6 +146,8 @@ func (in *Input) nextStep(causes []Cause, retest *retester) string {
 	}
 	again := retest.ofAll(suspected)
 	switch {
+	case b.root != nil && b.sweeps():
+		return oneLine(b.Remedy)
 	case in.Table != nil && in.Table.Host:
 		return "nvidia-smi --query-gpu=index,pcie.link.gen.current,pcie.link.width.current --format=csv  # under load"
 	case in.Table != nil && in.Table.GPUs:

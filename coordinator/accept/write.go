@@ -147,13 +147,15 @@ func (r *Report) withoutCauses(fs []record.Finding) []record.Finding {
 }
 
 // openDiagnoses returns the diagnoses that add to the causes. Those of a node with a failure are about its symptoms, and
-// those of single devices are part of their cause.
+// those of single devices and of collectives are part of their cause.
 func (r *Report) openDiagnoses() []Diagnosis {
 	failed := map[string]bool{}
 	for _, n := range r.Nodes {
 		failed[n.Node] = n.Verdict == record.Fail
 	}
-	return slices.DeleteFunc(slices.Clone(r.otherDiagnoses), func(d Diagnosis) bool { return failed[d.Node] || d.ID == slowDevice })
+	return slices.DeleteFunc(slices.Clone(r.otherDiagnoses), func(d Diagnosis) bool {
+		return failed[d.Node] || d.ID == slowDevice || d.ID == slowOnNCCL
+	})
 }
 
 // writeStages writes the stages that are done side by side, and a line for each of the others.
@@ -241,8 +243,8 @@ func (r *Report) summary() string {
 	if isMost(len(failed), total) && noneIsBlamed {
 		clauses = append(clauses, "suspect what they have in common")
 	}
-	if r.sharesFailure() {
-		clauses = append(clauses, r.shared.summary())
+	if shared := r.sharedClauses(); shared != nil {
+		clauses = append(clauses, shared...)
 	} else if set := worstFirst(r.Set); len(failed) == 0 && r.SetupFault == "" && len(set) > 0 && set[0].Verdict == record.Fail {
 		clause := fmt.Sprintf("the cluster failed, but no single node did: %s: %s", set[0].Subject, set[0].Got)
 		if set[0].Want != "" {

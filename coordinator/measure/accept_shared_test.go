@@ -162,14 +162,7 @@ func TestFaultBesideASharedProblem(t *testing.T) {
 					}
 					first := got.Causes[0]
 					isNamed := slices.Equal(first.Nodes, []string{bad}) && first.Part == fault.part
-					if p.name == "GPU copies" && fault.name == "NVLinks" { // the cause is that of all GPUs
-						isNamed = slices.ContainsFunc(got.Findings(), func(f record.Finding) bool {
-							return f.Verdict == record.Fail && f.Node == bad && f.Device.Name == fault.part
-						})
-						if !isNamed {
-							t.Errorf("no finding names %s", fault.part)
-						}
-					} else if !isNamed || !strings.HasPrefix(got.Conclusion.Next, first.Remedy) {
+					if !isNamed || !strings.HasPrefix(got.Conclusion.Next, first.Remedy) {
 						t.Errorf("the first cause is %q, want %s %s", first.Text, bad, fault.part)
 					}
 					if said := got.Conclusion.Nodes; !strings.Contains(said, "failed ("+bad+")") || !strings.Contains(said, "alike") {
@@ -270,4 +263,61 @@ func TestFailedChecksArePrintedAtOnce(t *testing.T) {
 			t.Errorf("before the second stage:\n%s", early)
 		}
 	})
+}
+
+func TestCauseOfSlowCollectives(t *testing.T) {
+	const nvls, nccl = "NVLS", "NCCL's settings or the fabric"
+	type plants []func(*simcluster.Cluster)
+	rates := func(inNode, between float64) func(*simcluster.Cluster) {
+		return func(sim *simcluster.Cluster) {
+			sim.GPUs.MaxBusbw = func(op string, nodes int) float64 {
+				switch {
+				case nodes > 1:
+					return between
+				case op == "all_reduce":
+					return inNode
+				}
+				return 360
+			}
+		}
+	}
+	for _, c := range []struct {
+		name   string
+		nodes  int
+		plant  plants
+		causes []string // what the likely cause of each failure begins with
+		sweep  string   // the nodes of the suggested sweep
+	}{
+		{"rings", 3, plants{rates(365, 480)}, []string{nvls}, ""},
+		{"faster than rings", 3, plants{rates(410, 480)}, []string{""}, ""},
+		{"slower than rings", 3, plants{rates(300, 480)}, []string{""}, ""},
+		{"all blocks", 4, plants{rates(480, 250)}, []string{nccl}, "gpu000,gpu001"},
+		{"the only block", 2, plants{rates(480, 250)}, []string{nccl}, "gpu000,gpu001"},
+		{"all blocks, and rings", 4, plants{rates(365, 250)}, []string{nccl, nvls}, "gpu000,gpu001"},
+		{"all blocks, and a cable", 5, plants{rates(480, 250), func(sim *simcluster.Cluster) {
+			sim.SlowPorts = map[simcluster.Port]float64{{Node: 0, Rail: 2}: 0.42}
+		}}, []string{"cable", nccl}, "gpu001,gpu002"},
+		{"all blocks, and all ports", 4, plants{rates(480, 250), func(sim *simcluster.Cluster) {
+			sim.Bandwidth = func(_, _, _ int) float64 { return 32 }
+		}}, []string{"something"}, ""},
+	} {
+		simulate(t, c.name, func(t *testing.T) {
+			sim, o := h100s(t, c.nodes)
+			for _, plant := range c.plant {
+				plant(sim)
+			}
+			got := mustAccept(t, sim, o)
+			var screen strings.Builder
+			if err := got.WriteTable(&screen); err != nil {
+				t.Fatal(err)
+			}
+			hasCause := func(f record.Failure, cause string) bool {
+				return strings.HasPrefix(f.Cause, cause) && (cause != "" || f.Cause == "")
+			}
+			_, sweep, _ := strings.Cut(screen.String(), "busbw sweep --join 10.0.0.1 --secret-file key --nodelist ")
+			if sweep, _, _ = strings.Cut(sweep, " "); !slices.EqualFunc(got.Failures, c.causes, hasCause) || sweep != c.sweep {
+				t.Errorf("want the causes %q and a sweep of %q:\n%s", c.causes, c.sweep, &screen)
+			}
+		})
+	}
 }

@@ -1,0 +1,160 @@
+package accept
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"busbw/collectives"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// maxRingGain is the most that an all_reduce on rings exceeds an all_gather, which always runs on rings. With NVLS, an
+// H100 node gains 30 %: see the notes of the profile hgx-h100-ndr.
+const maxRingGain = 1.1
+
+// A slowCollective is the evidence about a collective on NCCL that misses its limit, although no part is slow.
+type slowCollective struct {
+	cause cause
+
+	gbps, ringGBps float64 // for missingNVLS: of the all_reduce, and of an all_gather on the same nodes; 0: not measured
+
+	blocks int    // for ncclOrFabric: those of the smallest size that miss their limit
+	sweep  string // the command that tells the two causes apart
+}
+
+// A collectiveKey identifies the finding of one limit on one node or block.
+type collectiveKey struct{ limit, hosts string }
+
+func newCollectiveKey(limit string, hosts []string) collectiveKey {
+	return collectiveKey{limit, strings.Join(slices.Sorted(slices.Values(hosts)), "\x00")}
+}
+
+func collectiveKeyOf(f *record.Finding) collectiveKey {
+	if f.Node != "" {
+		return newCollectiveKey(f.Measured.Test, []string{f.Node})
+	}
+	return newCollectiveKey(f.Measured.Test, f.Nodes)
+}
+
+// diagnoseCollectives explains missed limits of collectives by NCCL. failed are all failures of the nodes and the set.
+func (in *Input) diagnoseCollectives(failed []record.Finding) map[collectiveKey]*slowCollective {
+	out := map[collectiveKey]*slowCollective{}
+	if in.Profile == nil || !slices.ContainsFunc(failed, record.Finding.IsProfileLimit) {
+		return out
+	}
+	in.findMissingNVLS(out)
+	hasSlowPart := map[string]bool{} // by node; "" is the fabric
+	for i := range failed {
+		f := &failed[i]
+		isInNode := f.ID == findingid.Limit && !f.Measured.Network && out[collectiveKeyOf(f)] == nil
+		if isInNode || isOfPorts(f.ID) {
+			for _, node := range append(slices.Clip(f.Nodes), f.Node) {
+				hasSlowPart[node] = hasSlowPart[node] || node != "" || len(f.Nodes) == 0
+			}
+		}
+	}
+	if in.Pairs != nil && len(in.Pairs.Good) > 0 && !hasSlowPart[""] {
+		in.findSlowBlocks(out, hasSlowPart)
+	}
+	return out
+}
+
+// isOfPorts reports whether an id is that of a test of ports or of pairs.
+func isOfPorts(id string) bool {
+	return slices.Contains([]string{
+		findingid.Pairs, findingid.NCCL, findingid.NICLoopback, findingid.GPUDirect, findingid.RDMAPortState, findingid.RDMAPortRate,
+		findingid.Oversubscription,
+	}, id)
+}
+
+// findMissingNVLS adds the nodes and blocks that miss a limit for NVLS at the rate of healthy rings.
+func (in *Input) findMissingNVLS(out map[collectiveKey]*slowCollective) {
+	p, measurements := in.Profile, in.measurements()
+	ofGroup := map[string][]measurement{}
+	for _, g := range measurements {
+		ofGroup[g.group] = append(ofGroup[g.group], g)
+	}
+	for i := range p.Limits {
+		l := &p.Limits[i]
+		if !l.NVLS {
+			continue
+		}
+		for _, g := range l.pick(measurements, true) {
+			d := &slowCollective{cause: missingNVLS, gbps: g.gbps}
+			for _, o := range ofGroup[g.group] {
+				if o.op == collectives.AllGather && o.result.OnNCCL() {
+					d.ringGBps = max(d.ringGBps, o.gbps)
+				}
+			}
+			isLikeRings := d.ringGBps == 0 || g.gbps <= maxRingGain*d.ringGBps
+			if p.judgeMeasurement(l, &g).Verdict == record.Fail && isLikeRings && p.mayBeRings(l, &g, ofGroup[g.group]) {
+				out[newCollectiveKey(l.describe(), g.hosts)] = d
+			}
+		}
+	}
+}
+
+// findSlowBlocks adds the blocks that miss a limit as all others of their size do, and have no node with a slow part.
+func (in *Input) findSlowBlocks(out map[collectiveKey]*slowCollective, hasSlowPart map[string]bool) {
+	blocks := slices.DeleteFunc(JudgeBlocks(*in), func(b Block) bool {
+		isExplained := out[newCollectiveKey(b.Limit.describe(), b.Hosts)] != nil
+		return !b.Alike || !b.onNCCL || isExplained || slices.ContainsFunc(b.Hosts, func(host string) bool { return hasSlowPart[host] })
+	})
+	if len(blocks) == 0 {
+		return
+	}
+	smallest := slices.MinFunc(blocks, func(a, b Block) int { return len(a.Hosts) - len(b.Hosts) })
+	d := &slowCollective{cause: ncclOrFabric, sweep: in.sweepCommand(smallest)}
+	for _, b := range blocks {
+		out[newCollectiveKey(b.Limit.describe(), b.Hosts)] = d
+		if b.Limit == smallest.Limit && len(b.Hosts) == len(smallest.Hosts) {
+			d.blocks++
+		}
+	}
+}
+
+// sweepCommand returns a sweep of a block's test. More queue pairs spread the traffic over more routes, and more CTAs
+// give NCCL more channels.
+func (in *Input) sweepCommand(b Block) string {
+	command := cmp.Or(in.Sweep, in.commandWith("sweep", ""))
+	if !in.IsLocal {
+		command += " " + hostFlag("--nodelist", b.Hosts)
+	}
+	size := strings.ReplaceAll(Size(b.Measured.Bytes).String(), " ", "")
+	return fmt.Sprintf("%s --engine nccl --op %s --sizes %s --env NCCL_IB_QPS_PER_CONNECTION=1,4 --env NCCL_MIN_CTAS=1,32", command, b.Op, size)
+}
+
+// diagnosis returns the diagnosis of each finding that d explains.
+func (d *slowCollective) diagnosis() *diagnosis {
+	return &diagnosis{id: slowOnNCCL, cause: d.cause, confidence: medium, collective: d}
+}
+
+// sweeps reports whether the fix of a cause ends with a sweep, which comes before any repair and re-test.
+func (c *Cause) sweeps() bool {
+	return c.root.collective != nil && c.root.collective.cause == ncclOrFabric
+}
+
+// text returns the cause in words, and its remedy.
+func (d *slowCollective) text() (cause, remedy string) {
+	if d.cause == missingNVLS {
+		return "NVLS (NVLink SHARP) is switched off or not working: this is the rate of rings", nvlsRemedy
+	}
+	return "NCCL's settings or the fabric: the ports and pairs pass",
+		"compare NCCL's variables with the vendor's; then " + d.sweep + "  # if no setting helps, check the fabric's routing"
+}
+
+// evidence states what the cause rests on.
+func (d *slowCollective) evidence() (out []string) {
+	if d.cause == ncclOrFabric {
+		return []string{fmt.Sprintf("no block of this size reaches the limit (%d measured)", d.blocks)}
+	}
+	if d.ringGBps > 0 {
+		got, rings := textfmt.Distinct(d.gbps, d.ringGBps)
+		out = append(out, fmt.Sprintf("all_reduce reaches %s GB/s, and all_gather, which runs on rings, %s", got, rings))
+	}
+	return append(out, "the limits of all_reduce that need no NVLS are met")
+}
