@@ -62,7 +62,7 @@ of its own) or unverified. --format status prints a line "STATUS NAME REASON" fo
   RDMA     ibstat, ibstatus, ibv_devinfo, ibdev2netdev, rdma link, show_gids, ibportstate,
            iblinkinfo (also -l), ibnetdiscover (also -p), ibqueryerrors, perfquery, ibdiagnet
   cables   mlxlink (also --json and --port_type PCIE), ethtool (also -S and -m)
-  GPUs     nvidia-smi (also -L, -q, nvlink -s, topo -m and topo -p2p), dcgmi nvlink -s and -e,
+  GPUs     nvidia-smi (also -L, -q, nvlink -s and -e, topo -m and -p2p), dcgmi nvlink -s and -e,
            dcgmi health -c, dcgmi diag (also -j), NCCL's topology XML
   host     lspci -vvv, ip route, df /dev/shm, ulimit, lsmod, kernel logs, NCCL logs,
            and files of /sys and /proc preceded by their names

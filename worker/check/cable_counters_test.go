@@ -94,6 +94,7 @@ func TestStaleInterfaceStatistics(t *testing.T) {
 		return rdma.Counters{}, nil
 	}}
 	o.Since = ReadCounters(n, o)
+	n.Root.(fstest.MapFS)[file].Data = []byte("7000") // reading sysfs starts an update too
 	if found := checkCounters(takeSnapshot(n, o)); record.Worst(found) == record.Fail {
 		t.Errorf("%+v", found)
 	}

@@ -80,7 +80,7 @@ func duringLoad(t *testing.T, dir string, m *Machine, files map[string]string) {
 func acceptTwo(t *testing.T, dir string, p *Platform, join []string) (a acceptance, found []string) {
 	t.Helper()
 	writeProfile(t, dir, p.Profile, testLimits)
-	a = runAccept(t, dir, append(strings.Fields("--nodes 2 --profile ./own.yaml --time 2ms --bytes 64K --watch 10ms"), join...))
+	a = runAccept(t, dir, append(strings.Fields("--nodes 2 --profile ./own.yaml --time 2ms --bytes 64K --watch 10ms --memory host"), join...))
 	for _, f := range a.findings {
 		isChecked := slices.Contains([]string{findingid.GPUXid, findingid.RDMACounters, findingid.RDMAPKey}, f.ID)
 		if isChecked && (f.Verdict == record.Fail || f.Verdict == record.Warn) {
