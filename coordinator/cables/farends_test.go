@@ -43,7 +43,8 @@ func sweep(failures int, rows ...string) string {
 	for _, row := range rows {
 		text += "   GUID 0x" + row + "\n"
 	}
-	text += "\n## Summary: 2 nodes checked, 1 bad nodes found\n##          128 ports checked, 1 ports have errors beyond threshold\n## Thresholds: \n"
+	text += "\n## Summary: 2 nodes checked, 1 bad nodes found\n" +
+		"##          128 ports checked, 1 ports have errors beyond threshold\n## Thresholds: \n"
 	if failures > 0 {
 		text += fmt.Sprintf("##          %d PMA query failures\n", failures)
 	}
@@ -98,7 +99,7 @@ func TestSwitchCounters(t *testing.T) {
 		"beyond it":            {discovery, sweep(0, old), sweep(0, fmt.Sprintf(errs, 945)), "fail a", 3},
 		"symbol errors":        {discovery, quiet, sweep(0, "b1 port 1: [SymbolErrorCounter == 60000 (58.594K)]"), "fail a", 3},
 		"congestion":           {discovery, quiet, sweep(0, "b1 port 1: [PortXmitDiscards == 9] [PortXmitWait == 5]"), "", 3},
-		"another user's cable": {discovery, quiet, sweep(0, "b1 port ALL: [LinkDownedCounter == 1]", "b1 port 3: [LinkDownedCounter == 1]"), "", 3},
+		"another user's cable": {discovery, quiet, sweep(0, "b1 port ALL: [PortRcvErrors == 999]", "b1 port 3: [PortRcvErrors == 999]"), "", 3},
 		"an uplink":            {discovery, quiet, sweep(0, "c1 port 7: [LinkDownedCounter == 1]"), "warn", 3},
 		"a node that is gone":  {discovery, quiet, sweep(0, "b1 port 2: [LinkDownedCounter == 1]"), "warn gone", 3},
 		"cleared":              {discovery, sweep(0, old), quiet, "", 2},
