@@ -319,7 +319,7 @@ func sharedFaultBehind(p *problem, shared []*fault) *fault {
 				return f
 			}
 		case p.finding.ID == findingid.Data:
-			if root.finding.ID == findingid.Data {
+			if root.finding.ID == findingid.Data && root.finding.Node == p.finding.Node {
 				return f
 			}
 		case p.depth == wholeTest && root.depth.isTest() && shareNodes(root.finding.Nodes, p.finding.Nodes):

@@ -96,6 +96,7 @@ type NodeReport struct {
 // Judge combines all evidence into a verdict for each node and for the set. If it panics, no node passes, and the
 // findings of the checks are kept.
 func Judge(in Input) (r *Report) {
+	in.OwnError = cmp.Or(in.OwnError, in.ownWrongData(), in.doubtOwnLoad())
 	err := guard.Run("judging the nodes", func() error {
 		r = in.judge()
 		return nil
@@ -319,9 +320,7 @@ func (in *Input) validationFindings() (out []record.Finding) {
 		what := fmt.Sprintf("%s %s %s of %s", r.Scope, r.Op, r.Algorithm, Size(r.Bytes))
 		switch {
 		case r.HasWrongData():
-			out = append(out, record.Finding{ID: findingid.Data, Verdict: record.Fail, Subject: what,
-				Got: fmt.Sprintf("%d wrong elements", *r.Wrong), Want: "none",
-				Remedy: "find the faulty part with busbw pairs, which validates each pair; until then all measurements are invalid"})
+			out = append(out, wrongDataFindings(r, what)...)
 		case r.Error != "" && len(r.PortFaults) == 0: // see gpuMemoryFindings
 			out = append(out, record.Finding{ID: findingid.Collective, Verdict: record.Unknown, Subject: what,
 				Got: r.Error, Want: "a measurement"})

@@ -17,7 +17,7 @@ import (
 func namedCauses(all []Cause) []Cause {
 	named := slices.DeleteFunc(slices.Clone(all), func(c Cause) bool {
 		isMinor := c.Verdict != record.Fail && c.root.culprit == nil && !c.root.isUndecided()
-		return isMinor || c.ID == findingid.Data // wrong data has a line of its own
+		return isMinor || c.ID == findingid.Data && c.root.finding.Node == "" // wrong data without a culprit has a line of its own
 	})
 	hasPart := slices.ContainsFunc(named, func(c Cause) bool {
 		return c.Verdict != record.Unknown && (c.root.culprit != nil || c.root.finding.Node != "" || c.Undecided || c.root.collective != nil)

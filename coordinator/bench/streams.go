@@ -230,7 +230,10 @@ func (t *PairTester) runStreams(ctx context.Context, c Case, pairs []record.Pair
 			if out.Wrong > 0 && wrong == 0 {
 				res.Notes = append(res.Notes, record.WrongDataNote+"first received by "+t.portText(pairPort{node, p.Rail}))
 			}
-			wrong += max(out.Wrong, 0)
+			if out.Wrong > 0 {
+				wrong += out.Wrong
+				res.WrongNodes = slices.Compact(slices.Sorted(slices.Values(append(res.WrongNodes, p.A, p.B))))
+			}
 		}
 		if t.isFaulty(p) {
 			continue

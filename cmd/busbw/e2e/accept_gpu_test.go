@@ -90,3 +90,24 @@ func TestAcceptWhenOwnKernelsFail(t *testing.T) {
 		t.Errorf("passing %q, failed %q, %+v\n%s", report.Passing(), report.Quarantined(), report.Conclusion, errs)
 	}
 }
+
+// Wrong data of busbw's kernel on every node is busbw's own error: no node passes, and none is blamed.
+func TestAcceptWhenOwnKernelsAreWrong(t *testing.T) {
+	if testing.Short() {
+		t.Skip("launches take a while")
+	}
+	if !gputest.OnFake(t, gpuDir, "FAKECUDA_DEVICES=2", "FAKECUDA_GBPS=3000", "FAKECUDA_BAD=sum_float") {
+		return
+	}
+	cmd, out, errs := clitest.Command(t, "accept", "--local", "2x2", "--bytes", "64K", "--time", "1ms", "--watch", "0s",
+		"--min", "0.000001", "--min-both", "0.000001", "--format", "json")
+	status := clitest.ExitCode(cmd.Run())
+	var report accept.Report
+	if err := json.Unmarshal(out.Bytes(), &report); err != nil || status != exitFound {
+		t.Fatalf("exit %d, %v\n%s\n%s", status, err, out, errs)
+	}
+	t.Logf("%+v", report.Conclusion)
+	if len(report.Passing())+len(report.Quarantined()) > 0 || !strings.Contains(report.Conclusion.Next, "--engine nccl") {
+		t.Errorf("passing %q, failed %q\n%s", report.Passing(), report.Quarantined(), errs)
+	}
+}
