@@ -38,11 +38,12 @@ func TestHistoriesOfAccept(t *testing.T) {
 		retestShowsTheRepair,
 		namesRootCauses,
 		findsTheFaulty,
+		sharedMissCostsNoStage,
 		judgesWhatHappensOnce,
 		keepsStoredFiles,
 	}
 	forEachHistory(t, acceptLength, func(t *testing.T, h simcluster.History) {
-		h = h.WithBreaks(acceptLength(h))
+		h = h.WithBreaks(acceptLength(h)).WithSlowCopies(copyLimit)
 		s := playAccept(t, h)
 		for _, rule := range rules {
 			rule(t, s)
@@ -148,9 +149,9 @@ func (s *story) enough() int {
 	return 5
 }
 
-// allMissTheLimit reports whether no pair can reach --min.
+// allMissTheLimit reports whether no pair can reach --min, or no GPU the limit for its copies.
 func (s *story) allMissTheLimit() bool {
-	return s.tests.MinGBps > simcluster.LineRate
+	return s.tests.MinGBps > simcluster.LineRate || len(s.Of(simcluster.SlowCopies)) > 0
 }
 
 // mayAllMissTheLimit also holds if every pair that is left may have a slow port. All nodes then fail, and none is drained.
@@ -185,6 +186,9 @@ limits:
      at_least: 350, unit: GB/s, source: a test}
 `
 
+// copyLimit is the GB/s that a profile expects of copies from the host.
+const copyLimit = 48
+
 // acceptOptions returns the options of a history, without Out.
 func acceptOptions(h simcluster.History) AcceptOptions {
 	r := rand.New(rand.NewPCG(h.Seed, 1))
@@ -203,9 +207,13 @@ func acceptOptions(h simcluster.History) AcceptOptions {
 	case 1:
 		o.Engine = record.NCCLEngine
 	}
-	if r.IntN(2) == 0 {
+	if slowCopies := len(h.Of(simcluster.SlowCopies)) > 0; r.IntN(2) == 0 || slowCopies {
+		limits := historyLimits
+		if slowCopies {
+			limits += fmt.Sprintf("  - {test: host to device, memory: device, bytes: 1MiB, at_least: %d, unit: GB/s, source: a test}\n", copyLimit)
+		}
 		var err error
-		if o.Profile, err = accept.Parse(strings.NewReader(historyLimits), "history"); err != nil {
+		if o.Profile, err = accept.Parse(strings.NewReader(limits), "history"); err != nil {
 			panic(err)
 		}
 	}

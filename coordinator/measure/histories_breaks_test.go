@@ -111,3 +111,22 @@ func judgesWhatHappensOnce(t *testing.T, s *acceptStory) {
 		}
 	}
 }
+
+// Rule 3 for a limit that all nodes miss: they still get every test, and stay unverified.
+func sharedMissCostsNoStage(t *testing.T, s *acceptStory) {
+	healthy := slices.DeleteFunc(s.unaffected(), s.lacksLibrary)
+	if !s.allMissTheLimit() || !s.canFinish() || len(healthy) < s.enough() {
+		return
+	}
+	for _, node := range healthy {
+		host := simcluster.Host(node)
+		for _, test := range s.requiredTests() {
+			if !slices.Contains(s.ran[test], node) {
+				t.Errorf("rule 3: %s misses only the limit that all miss, and lacks %+v", host, test)
+			}
+		}
+		if !s.isListed(t, "node_status.txt", "unverified "+host) || s.sim.Load[node] < s.leastLoad() {
+			t.Errorf("rule 3: %s is not unverified, or had only %s under load", host, s.sim.Load[node])
+		}
+	}
+}

@@ -18,7 +18,7 @@ func (s *story) unrepaired() simcluster.History {
 	h := s.History
 	h.Events = nil
 	for _, e := range s.Of(simcluster.FailedCheck, simcluster.Crash, simcluster.SlowPort, simcluster.SlowNCCL, simcluster.Death,
-		simcluster.LinkFault, simcluster.Hang, simcluster.WrongData) {
+		simcluster.LinkFault, simcluster.Hang, simcluster.WrongData, simcluster.SlowCopies) {
 		if e.At < s.ended && e.For == simcluster.Forever {
 			e.At = 0
 			h.Events = append(h.Events, e)

@@ -111,7 +111,7 @@ func (s *session) testDevices(i int, b launch.DevicesBody) (launch.DevicesReply,
 	for to := range gpus {
 		t := launch.DeviceTest{Device: gpuLabel(to), Kind: gpuName, Memory: "cuda", Devices: []record.Device{GPU(to)}}
 		for _, t.Test = range []string{launch.HostToDevice, launch.DeviceToHost} {
-			add(t, b.CopyBytes, hostCopyRate*c.share(GPUSlot, node, to)*c.history.leftByJob(node, to))
+			add(t, b.CopyBytes, hostCopyRate*c.share(GPUSlot, node, to)*c.history.copyFraction(node, to))
 		}
 		for from := range gpus {
 			if from != to {

@@ -75,7 +75,7 @@ func (e Event) String() string {
 		text += fmt.Sprintf(", by the peer: %t", e.ByPeer)
 	case Glitch:
 		text += fmt.Sprintf(", on the link: %t, by the peer: %t, connecting: %t", e.OnLink, e.ByPeer, e.Connecting)
-	case SlowNCCL, LateJob:
+	case SlowNCCL, LateJob, SlowCopies:
 		text += fmt.Sprintf(", %.2f", e.Fraction)
 	case OwnError:
 		text += fmt.Sprintf(" in %s, at once: %t", e.Path, e.AtOnce)
