@@ -170,8 +170,8 @@ test-selftest: ## busbw selftest on every platform, and with a failure, a hang a
 
 # make test-nodes does this for HGX H100 only.
 .PHONY: test-platforms
-test-platforms: ## two modelled nodes of each NVIDIA platform against the built-in limits (root)
-	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 20m -run 'TestShippedLimits|TestAcceptField|TestRateFaults|TestThreeFaults' -all-platforms
+test-platforms: ## two modelled nodes of each NVIDIA platform against the built-in limits and the profile auto (root)
+	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 40m -run 'TestShippedLimits|TestAutoProfile|TestAcceptField|TestRateFaults|TestThreeFaults' -all-platforms
 
 # The modelled run takes over a minute of CPU for a small size, because it has thousands of iterations.
 .PHONY: test-defaults

@@ -102,6 +102,9 @@ func (m *Machine) addModel() {
 				add("header %d %d", nic, roceHeaderBytes)
 			}
 			gbits, _ := strconv.ParseFloat(strings.Fields(n.Rate)[0], 64) // every Card's rate starts with a number
+			if n.Card == bonded200 { // the model has one link for both members
+				gbits *= 2
+			}
 			rate(partPort, nic, gbits/8)
 			rate(partNIC, nic, pcie(n.Gen))
 			m.scale(partNIC, nic, float64(n.Lanes)/16)
