@@ -57,7 +57,7 @@ func (p *Profile) fromHardware(found Found) *Profile {
 			title = append(title, describeNetwork(out.NICs.network()))
 		}
 	}
-	out.Title = cmp.Or(strings.Join(title, ", "), "no GPUs and no RDMA ports")
+	out.Title = cmp.Or(strings.Join(title, ", "), "no devices")
 	out.Limits = out.included(groups...)
 	for i := range out.Limits {
 		if l := &out.Limits[i]; l.Percent.Port > 0 && known == nil && g.count > 0 && !g.nearNICs {
@@ -117,7 +117,8 @@ func (p *Profile) HardwareWarnings() (out []record.Finding) {
 		return nil
 	}
 	add := func(subject, got, want, remedy string) {
-		out = append(out, record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Subject: subject, Got: got, Want: want, Remedy: remedy})
+		out = append(out, record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Subject: subject,
+			Got: got, Want: want, Remedy: remedy})
 	}
 	const ifOrdered = "if that is what was ordered, state it with --network; otherwise "
 	if p.AsFound && !p.isOrdered() && len(p.found.down) > 0 {

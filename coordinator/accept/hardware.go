@@ -3,6 +3,7 @@ package accept
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"busbw/reports/findingid"
@@ -108,7 +109,7 @@ func (p *Profile) CheckHardware(t record.Topology) []record.Finding {
 // portsIn returns for how many of the profile's ports an active NIC counts. Each link that has the profile's rate is
 // one. Slower links are one together, and the devices of an adapter with planes share that one.
 func (n *NICs) portsIn(x record.NIC) (ports float64) {
-	if n.Link != "" && x.Layer != n.Link {
+	if n.Link != "" && x.Layer != n.Link || n.Ordered && n.Fabric == efaFabric && slices.Contains(linkLayers(), x.Layer) {
 		return 0
 	}
 	for _, gbps := range x.Links {

@@ -25,12 +25,15 @@ const lenience = 0.05
 
 // NarrowMisses returns a warning for each node whose pair tests pass only through lenience. The profile may be nil.
 func (p *Profile) NarrowMisses(results []record.Result) (out []record.Finding) {
-	for i := 0; p != nil && i < len(p.Limits); i++ {
-		if l := &p.Limits[i]; pairBytes(results) < int64(l.LenientBelow) {
-			out = append(out, slices.DeleteFunc(p.portFindings(l, results), func(f record.Finding) bool { return f.Verdict != record.Warn })...)
+	if p == nil {
+		return nil
+	}
+	for i := range p.Limits {
+		if l := &p.Limits[i]; l.LenientBelow > 0 && pairBytes(results) < int64(l.LenientBelow) {
+			out = append(out, p.portFindings(l, results)...)
 		}
 	}
-	return out
+	return slices.DeleteFunc(out, func(f record.Finding) bool { return f.Verdict != record.Warn })
 }
 
 // portFindings judges a limit on pairs or on loopback by the best measurement of each port, so that a slow partner does

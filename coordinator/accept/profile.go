@@ -210,7 +210,7 @@ func Text(name string) ([]byte, error) {
 	}
 	var lines bytes.Buffer
 	if slices.ContainsFunc(p.Limits, func(l Limit) bool { return l.isShare() }) {
-		lines.WriteString("# With percent_of, at_least is the product for the hardware above. To change a share or that hardware, delete at_least.\n")
+		lines.WriteString("# With percent_of, at_least is the product for the hardware above. To change either, delete at_least.\n")
 	}
 	lines.WriteString("limits:\n")
 	for _, l := range p.Limits {

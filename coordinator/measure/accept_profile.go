@@ -46,6 +46,6 @@ func (a *acceptRun) fitProfile() {
 		return
 	}
 	if name := accept.Fitting(found); name != "" {
-		fmt.Fprintf(a.Errs, "busbw: note: the nodes are only compared with each other; --profile %s has limits for their hardware\n", name)
+		fmt.Fprintf(a.Errs, "busbw: note: no profile is given; --profile %s has limits for the hardware of these nodes\n", name)
 	}
 }

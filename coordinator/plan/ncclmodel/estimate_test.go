@@ -102,3 +102,15 @@ func BenchmarkPredict(b *testing.B) {
 		s.Predict(collectives.AllReduce, 1<<30, 1250)
 	}
 }
+
+// Between two nodes, the fast end of sendrecv is the rate of a port, and that of scatter the rate of all ports.
+func TestFastEndsAreLineRates(t *testing.T) {
+	s := System{GPU: Blackwell, Fabric: InfiniBand, GPUs: 8, NICs: 8, Domain: 8, NVLinkGBps: 900, NICGBps: 50}
+	s.Links = DefaultLinks(s.GPU, s.Fabric)
+	const bytes = 16 << 30
+	for op, want := range map[collectives.Op]float64{collectives.SendRecv: 50, collectives.Scatter: 2 * 400} { // half of a scatter stays
+		if fast := bytes / s.Predict(op, bytes, 2).Low / 1e9; fast > want || fast < 0.97*want {
+			t.Errorf("%s: up to %.1f GB/s, want %g", op, fast, want)
+		}
+	}
+}
