@@ -36,11 +36,12 @@ func answered(topologies []record.Topology, errs []error) (out []record.Topology
 	return out
 }
 
-// findHardware returns the hardware of most members, and has the results record their network.
-func (l *launcher) findHardware(ctx context.Context, file *resultFile) accept.Found {
-	found := accept.InTopologies(answered(fetchTopologies(ctx, l.Cluster, l.members)))
+// findHardware returns the hardware of most members and their topologies, and has the results record their network.
+func (l *launcher) findHardware(ctx context.Context, file *resultFile) (accept.Found, []record.Topology) {
+	topologies := answered(fetchTopologies(ctx, l.Cluster, l.members))
+	found := accept.InTopologies(topologies)
 	file.network = found.Network
-	return found
+	return found, topologies
 }
 
 func unknownHardware(m cluster.Member, err error) record.Finding {

@@ -153,7 +153,9 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 			return err
 		}
 		if l.members = members; o.Profile != nil {
-			o.Profile = o.Profile.For(l.findHardware(ctx, file))
+			found, topologies := l.findHardware(ctx, file)
+			o.Profile = o.Profile.For(found)
+			req.Uncabled = o.Profile.Uncabled(topologies).Has
 		}
 		if o.Profile.PairsInHostMemory() && o.Memory != bench.MemoryGPU && o.Engine != record.NCCLEngine {
 			o.Memory = record.MemoryHost
