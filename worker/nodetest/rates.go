@@ -102,8 +102,8 @@ func (m *Machine) addModel() {
 				add("header %d %d", nic, roceHeaderBytes)
 			}
 			gbits, _ := strconv.ParseFloat(strings.Fields(n.Rate)[0], 64) // every Card's rate starts with a number
-			if n.Card == bonded200 { // the model has one link for both members
-				gbits *= 2
+			if n.Card == bonded200 {
+				gbits *= 2 // the model has one link for both members
 			}
 			rate(partPort, nic, gbits/8)
 			rate(partNIC, nic, pcie(n.Gen))
