@@ -54,7 +54,7 @@ func (c *census) isSlowItself(n *NodeReport, f *record.Finding) bool {
 	switch {
 	case c.shared.has(f), c.fit[n.Node] != measurable, slices.ContainsFunc(n.Findings, c.distortsTests):
 		return false
-	case f.ID == findingid.Pairs && c.slowSwitches[f.Subject]:
+	case f.ID == findingid.Pairs && len(f.Nodes) > 0: // they are slow together, as behind one leaf switch
 		return false
 	case f.ID == findingid.GPUDirect && c.tested.nodes == 1: // it has no limit that could be wrong
 		return true

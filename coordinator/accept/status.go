@@ -80,17 +80,16 @@ type census struct {
 	ofType   group // those of the profile's type
 	measured group // those whose devices could be used; without the failures that they share
 
-	shared       *sharing
-	anyPassed    bool             // a measured node passed all but what most share, which shows that the set-up works
-	central      map[symptom]bool // of the fabric: most nodes have it, on the same port
-	slowSwitches map[string]bool  // subjects of findings that the nodes of a leaf share
-	fit          map[string]fit
-	hasProfile   bool
-	ids          findingid.Index
+	shared     *sharing
+	anyPassed  bool             // a measured node passed all but what most share, which shows that the set-up works
+	central    map[symptom]bool // of the fabric: most nodes have it, on the same port
+	fit        map[string]fit
+	hasProfile bool
+	ids        findingid.Index
 }
 
 func (in *Input) takeCensus(r *Report) *census {
-	c := &census{central: map[symptom]bool{}, slowSwitches: map[string]bool{}, fit: r.fit}
+	c := &census{central: map[symptom]bool{}, fit: r.fit}
 	c.hasProfile, c.ids = r.Profile != "", findingid.NewIndex()
 	nodes := slices.Concat(r.Nodes, r.Partners)
 	var lists [][]record.Finding
@@ -132,11 +131,6 @@ func (in *Input) takeCensus(r *Report) *census {
 	}
 	for p, nodes := range places {
 		c.central[p.symptom] = c.central[p.symptom] || isMost(nodes, c.tested.nodes)
-	}
-	for _, f := range r.Set {
-		if f.Verdict == record.Fail && f.ID == findingid.Pairs {
-			c.slowSwitches[f.Subject] = true
-		}
 	}
 	return c
 }

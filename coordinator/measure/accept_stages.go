@@ -132,11 +132,14 @@ func (a *acceptRun) inspectUntilSteady(ctx context.Context, members []cluster.Me
 
 // allDifferAlike reports whether several nodes all miss the profile in the same way, as with another type of NIC.
 func allDifferAlike(hardware []record.Finding, nodes int) bool {
-	type difference struct{ subject, got string }
+	type difference struct {
+		part record.Device
+		got  string
+	}
 	count := map[difference]int{}
 	for _, f := range hardware {
 		if f.Verdict == record.Fail {
-			count[difference{f.Subject, f.Got}]++
+			count[difference{f.Device, f.Got}]++
 		}
 	}
 	return nodes > 1 && slices.Contains(slices.Collect(maps.Values(count)), nodes)
