@@ -3,7 +3,6 @@ package accept
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"busbw/collectives"
@@ -132,25 +131,23 @@ func (r *Report) overallVerdict() record.Verdict {
 
 // coverage returns nil if every limit that applies to these nodes was judged.
 func (in *Input) coverage(r *Report) *Coverage {
-	unmeasured := map[string]bool{}
-	for _, f := range r.Set {
-		if f.ID == findingid.Limit && f.Verdict == record.Unknown {
-			unmeasured[f.Subject] = true
-		}
+	isOpen := func(f record.Finding) bool {
+		return f.ID == findingid.Limit && f.Verdict == record.Unknown && f.Node == ""
 	}
-	if len(unmeasured) == 0 || in.Profile == nil {
+	if in.Profile == nil || !slices.ContainsFunc(r.Set, isOpen) {
 		return nil
 	}
-	c, open := &Coverage{Limits: len(in.Profile.Limits)}, maps.Clone(unmeasured)
+	c, measurements := &Coverage{Limits: len(in.Profile.Limits)}, in.measurements()
+	anyOpen := slices.ContainsFunc(in.domainFindings(measurements), isOpen)
 	for i := range in.Profile.Limits {
 		l := &in.Profile.Limits[i]
 		_, notAnOperation := collectives.ParseOp(l.Test)
-		if len(in.Nodes) > 1 && len(in.Nodes) < l.Nodes { // it is for larger sets
-			delete(open, l.describe())
-		}
-		c.Judged += stats.Bit(!unmeasured[l.describe()] && (notAnOperation != nil || in.needs(l)))
+		unmeasured := slices.ContainsFunc(in.findingsOfLimit(l, measurements), isOpen)
+		isForLargerSets := len(in.Nodes) > 1 && len(in.Nodes) < l.Nodes
+		anyOpen = anyOpen || (unmeasured && !isForLargerSets)
+		c.Judged += stats.Bit(!unmeasured && (notAnOperation != nil || in.needs(l)))
 	}
-	if len(open) == 0 {
+	if !anyOpen {
 		return nil
 	}
 	return c

@@ -36,6 +36,7 @@ type diagnosis struct {
 	checks            []record.Finding // the node's failures and warnings about this part
 	slowAlike         int              // the number of devices of its type, if all are slow
 	overTCP           tcpLimit         // of a culprit that is every pair
+	lineGbps          float64          // of its ports; 0 if unknown
 	overrides         []string         // NAME=VALUE of the variables that can keep NCCL from using NVLink
 	collective        *slowCollective  // the evidence about a collective whose parts are not slow
 
@@ -162,7 +163,7 @@ func (in *Input) diagnoseCulprit(c *pairs.Culprit, checks []record.Finding) *dia
 	case c.Wrong: // the rules explain only low bandwidth
 		return nil
 	case c.Kind == pairs.All:
-		d.id, d.healthyGbps, d.overTCP = allAlike, 8*c.Want, in.tcpLimit()
+		d.id, d.healthyGbps, d.lineGbps, d.overTCP = allAlike, 8*c.Want, in.lineGbps(), in.tcpLimit()
 		d.cause, d.confidence = d.causeOfAllPairs()
 	case isPortOrNode(c) && usesPorts && c.Verdict != record.Unknown:
 		d.id, d.test = slowPort, in.loopbackOf(c)
@@ -241,6 +242,17 @@ func (in *Input) loopbackOf(c *pairs.Culprit) *judgedDevice {
 		return nil
 	}
 	return in.index().loopbacks[loopback{c.Nodes[0], in.portName(c.Nodes[0], rail), inGPU(in.memory())}]
+}
+
+// lineGbps returns the rate of the ports in the pair tests, or 0 if it is unknown. That of a profile is a minimum.
+func (in *Input) lineGbps() (gbps float64) {
+	if in.Profile != nil && in.Profile.NICs != nil {
+		gbps = in.Profile.NICs.Gbps
+	}
+	if in.Table != nil {
+		gbps = max(gbps, 8*in.Table.LineGBps)
+	}
+	return gbps
 }
 
 func (in *Input) tcpLimit() tcpLimit {

@@ -199,7 +199,7 @@ func (d *diagnosis) causeOfAllPairs() (cause, string) {
 		return tcpInsteadOfRDMA, low
 	case slotsMatching(d.gbps, d.healthyGbps) != nil:
 		return everySlot, medium
-	case d.hasShare(minHalfShare, maxHalfShare):
+	case d.gbps > minHalfShare*d.lineGbps && d.gbps < maxHalfShare*d.lineGbps:
 		return halfRateOnAll, low
 	}
 	return commonToAll, low

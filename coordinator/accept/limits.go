@@ -79,18 +79,21 @@ func (in *Input) limitFindings() (out []record.Finding) {
 	}
 	measurements := in.measurements()
 	for i := range p.Limits {
-		l := &p.Limits[i]
-		if _, err := collectives.ParseOp(l.Test); err != nil {
-			out = append(out, in.otherLimit(l)...)
-			continue
-		}
-		judged := l.pick(measurements, true)
-		out = append(out, p.collectiveFindings(l, judged)...)
-		if len(judged) == 0 && in.needs(l) {
-			out = append(out, l.unmeasured("not measured"))
-		}
+		out = append(out, in.findingsOfLimit(&p.Limits[i], measurements)...)
 	}
 	return slices.Concat(out, in.domainFindings(measurements), p.NarrowMisses(in.Results), p.HardwareWarnings(), p.missingLimits())
+}
+
+// findingsOfLimit judges one limit.
+func (in *Input) findingsOfLimit(l *Limit, measurements []measurement) []record.Finding {
+	if _, err := collectives.ParseOp(l.Test); err != nil {
+		return in.otherLimit(l)
+	}
+	judged := l.pick(measurements, true)
+	if len(judged) == 0 && in.needs(l) {
+		return []record.Finding{l.unmeasured("not measured")}
+	}
+	return in.Profile.collectiveFindings(l, judged)
 }
 
 // needs reports whether the acceptance should have measured a limit on an operation.

@@ -60,3 +60,22 @@ func expectOnlyOwnWarnings(t *testing.T, b simcluster.Background, with, without 
 		}
 	}
 }
+
+// addBackground gives the nodes of three in four histories a background, apart from the parts that will be faulty.
+func (s *story) addBackground(sim *simcluster.Cluster) simcluster.Background {
+	if s.Seed%4 == 0 {
+		return nil
+	}
+	return sim.AddBackground(s.Seed, func(p simcluster.Port) bool {
+		onRail := func(e simcluster.Event) bool { return e.Rail == p.Rail }
+		onFirst := len(s.On(p.Node, simcluster.FailedCheck, simcluster.LateJob)) > 0
+		return slices.ContainsFunc(s.On(p.Node, simcluster.SlowPort), onRail) || (onFirst && p.Rail == 0)
+	})
+}
+
+// ignoresTheBackground is rule 8 for a history, which it plays again without its background.
+func ignoresTheBackground(t *testing.T, s *acceptStory) {
+	if s.background != nil {
+		expectOnlyOwnWarnings(t, s.background, s.got.Report, playAccept(t, s.History, false).got.Report)
+	}
+}

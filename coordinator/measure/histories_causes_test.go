@@ -206,10 +206,9 @@ func TestHistoriesOfParts(t *testing.T) {
 			o.MinGBps, o.MinBothGBps, o.Budget = 40, 40, time.Hour
 			plantParts(sim, faults...)
 			if withBackground {
-				background = sim.DrawBackground(h.Seed, func(p simcluster.Port) bool {
+				background = sim.AddBackground(h.Seed, func(p simcluster.Port) bool {
 					return slices.ContainsFunc(faults, func(f partFault) bool { return f.node == p.Node && f.index == p.Rail })
 				})
-				sim.Findings = slices.Concat(background, sim.Findings)
 			}
 			got, err := Accept(t.Context(), setupOn(sim, io.Discard), o)
 			if err != nil {

@@ -58,9 +58,9 @@ func conditions() []condition {
 	}
 }
 
-// DrawBackground returns up to five conditions, each on one node, on some or on all. It leaves out the port and the GPU of
-// a rail for which isFaulty holds: a warning about the faulty part is evidence.
-func (c *Cluster) DrawBackground(seed uint64, isFaulty func(Port) bool) (b Background) {
+// AddBackground gives the cluster up to five conditions, each on one node, on some or on all, and returns their warnings.
+// It leaves out the port and the GPU of a rail for which isFaulty holds: a warning about the faulty part is evidence.
+func (c *Cluster) AddBackground(seed uint64, isFaulty func(Port) bool) (b Background) {
 	r, all := rand.New(rand.NewPCG(seed, 8)), conditions()
 	for _, i := range r.Perm(len(all))[:1+r.IntN(5)] {
 		is := all[i]
@@ -83,8 +83,25 @@ func (c *Cluster) DrawBackground(seed uint64, isFaulty func(Port) bool) (b Backg
 			}
 		}
 	}
+	c.background = b
 	return b
 }
+
+// of returns the warnings of a node, or with "" those about all nodes.
+func (b Background) of(host string) []record.Finding {
+	return slices.DeleteFunc(slices.Clone(b), func(f record.Finding) bool { return f.Node != host })
+}
+
+// addUnusedPort adds an uncabled InfiniBand port to the topology of a node whose background has one.
+func (b Background) addUnusedPort(t record.Topology) record.Topology {
+	if slices.ContainsFunc(b.of(t.Node), func(f record.Finding) bool { return f.Device == unusedPort() }) {
+		t.NICs = append(slices.Clip(t.NICs), record.NIC{Name: unusedPort().Name, PCI: unusedPort().PCI, RDMA: true, Up: new(false),
+			Layer: "InfiniBand", Role: record.RoleOther})
+	}
+	return t
+}
+
+func unusedPort() record.Device { return record.Device{Name: "mlx5_9", Port: 1, PCI: "0000:e1:00.0"} }
 
 func (c condition) warning(host string, rail int) record.Finding {
 	f := record.Finding{ID: c.id, Verdict: record.Warn, Node: host, Subject: c.id, Got: c.got, Remedy: "the remedy of " + c.id}
@@ -98,7 +115,7 @@ func (c condition) warning(host string, rail int) record.Finding {
 	case rootPort:
 		f.Device, f.Related = record.Device{PCI: NIC(rail).PCI[:6] + "0:01.0"}, []record.Device{NIC(rail), GPU(rail)}
 	case storagePort:
-		f.Device, f.State = record.Device{Name: "mlx5_9", Port: 1, PCI: "0000:e1:00.0"}, record.PortDown
+		f.Device, f.State = unusedPort(), record.PortDown
 	}
 	if f.Device != (record.Device{}) {
 		f.Subject = f.Device.String() + " " + f.Device.PCI

@@ -84,7 +84,8 @@ type Cluster struct {
 	// Done is called after each command that succeeded, with the numbers of the launch's nodes.
 	Done func(c Command, nodes []int)
 
-	history *timeline // nil: nothing happens; see History.Start
+	background Background
+	history    *timeline // nil: nothing happens; see History.Start
 
 	Commands map[string]int // number of commands sent, by kind
 	Launches []launch.Spec  // launches that started
@@ -176,7 +177,7 @@ func (c *Cluster) CheckNodes(
 	for _, m := range members {
 		asked[m.Host] = true
 	}
-	found := slices.DeleteFunc(slices.Clone(c.Findings), func(f record.Finding) bool { return !asked[f.Node] })
+	found := slices.DeleteFunc(slices.Concat(c.background, c.Findings), func(f record.Finding) bool { return !asked[f.Node] })
 	for i, err := range c.history.request(ctx, members, watch+checksTime, watch+checksTime+2*cluster.ReplyTimeout) {
 		m := members[i]
 		if done != nil {
@@ -199,7 +200,7 @@ func (c *Cluster) CheckAgain(ctx context.Context, m cluster.Member, _ float64) (
 	if c.Later != nil {
 		return c.Later(m.Host)
 	}
-	return c.history.check(number(m)), nil
+	return append(c.background.of(m.Host), c.history.check(number(m))...), nil
 }
 
 // Topology returns the topology of a member's node.
@@ -208,7 +209,7 @@ func (c *Cluster) Topology(ctx context.Context, m cluster.Member) (record.Topolo
 		return record.Topology{}, err
 	}
 	if c.TopologyOf != nil {
-		return c.TopologyOf(m.Host), nil
+		return c.background.addUnusedPort(c.TopologyOf(m.Host)), nil
 	}
 	return record.Topology{Node: m.Host, NICs: []record.NIC{{Name: "mlx5_0", RDMA: true}}}, nil
 }
