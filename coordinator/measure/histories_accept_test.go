@@ -41,10 +41,11 @@ func TestHistoriesOfAccept(t *testing.T) {
 		sharedMissCostsNoStage,
 		judgesWhatHappensOnce,
 		keepsStoredFiles,
+		ignoresTheBackground,
 	}
 	forEachHistory(t, acceptLength, func(t *testing.T, h simcluster.History) {
 		h = h.WithBreaks(acceptLength(h)).WithSlowCopies(copyLimit)
-		s := playAccept(t, h)
+		s := playAccept(t, h, true)
 		for _, rule := range rules {
 			rule(t, s)
 		}
@@ -178,6 +179,8 @@ type acceptStory struct {
 	opts    AcceptOptions
 	got     *AcceptResult
 	blocked string // a report file that cannot be written; "" if all can
+
+	background simcluster.Background
 }
 
 const historyLimits = `name: history
@@ -238,11 +241,14 @@ func pairsLength(h simcluster.History) time.Duration {
 	return 5*time.Second + time.Duration(rounds)*4*time.Second
 }
 
-func playAccept(t *testing.T, h simcluster.History) *acceptStory {
+func playAccept(t *testing.T, h simcluster.History, withBackground bool) *acceptStory {
 	s := &acceptStory{story: story{History: h}, opts: acceptOptions(h)}
 	s.opts.Out, s.tests = t.TempDir(), s.opts.PairTests
 	sim, ctx, stop := h.Start(t.Context(), s.opts.Out)
 	defer stop()
+	if withBackground {
+		s.background = s.addBackground(sim)
+	}
 	s.follow(sim)
 	s.onCommand = func(simcluster.Command) {
 		s.onCommand = nil
