@@ -164,11 +164,19 @@ func (s *simulator) run(command string) string {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), timeout)
 	defer cancel()
-	cmd := s.client(ctx, strings.Fields(command)...)
 	var stderr strings.Builder
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
+	try := func() ([]byte, error) {
+		cmd := s.client(ctx, strings.Fields(command)...)
+		cmd.Stderr = &stderr
+		return cmd.Output()
+	}
+	out, err := try()
 	var exit *exec.ExitError
+	// On ibsim and a busy machine, about one in 25 runs of ibqueryerrors 44 ends with SIGSEGV.
+	for repeats := 0; repeats < 3 && errors.As(err, &exit) && !exit.Exited(); repeats++ {
+		s.t.Logf("%s: %v; it is repeated", command, err)
+		out, err = try()
+	}
 	foundErrors := errors.As(err, &exit) && exit.ExitCode() == 1 && strings.HasPrefix(command, "ibqueryerrors")
 	if err != nil && !foundErrors || len(out) == 0 {
 		s.t.Fatalf("%s: %v\n%s", command, err, stderr.String())
