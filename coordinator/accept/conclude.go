@@ -279,7 +279,7 @@ func (in *Input) followUpCommand(verb string) string {
 
 // validationFailure returns the validation line if any result has wrong data, and "" otherwise.
 func (in *Input) validationFailure() string {
-	n := 0
+	n := in.OtherWrong
 	for _, r := range in.Results {
 		if r.HasWrongData() {
 			n++
@@ -288,7 +288,7 @@ func (in *Input) validationFailure() string {
 	if n == 0 {
 		return ""
 	}
-	return fmt.Sprintf("FAILED: wrong data in %d of %s", n, textfmt.Count(len(in.Results), "result")) + speedsInvalid
+	return fmt.Sprintf("FAILED: wrong data in %d of %s", n, textfmt.Count(len(in.Results)+in.OtherWrong, "result")) + speedsInvalid
 }
 
 // speedText returns the bandwidth of a typical pair and of all nodes together.

@@ -25,6 +25,8 @@ type Input struct {
 	Profile  *Profile         // nil if there are no limits
 	Findings []record.Finding // from the checks, and about failed measurements
 	Results  []record.Result
+	// OtherWrong counts the results with wrong data that are not among Results. Findings report them.
+	OtherWrong int
 
 	Topologies []record.Topology            // of the nodes that responded
 	NoDevices  map[string]map[string]string // why a device test was skipped, by node and test

@@ -14,6 +14,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 const (
@@ -43,6 +44,7 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 	left, err := p.measure(ctx, able)
 	a.input.Table, a.input.Pairs = p.table, p.report
 	a.input.Results = append(a.input.Results, p.pairResults...)
+	a.reportWrongPairs(a.file.wrong-countWrong(a.input.Results), resultsName)
 	if path == onNCCL && isRunnerError(err) {
 		a.input.SetupFault = "NCCL does not work between the nodes, and they have no RC queue pairs"
 	}
@@ -149,14 +151,18 @@ func (a *acceptRun) extraPairs(
 	if p.report != nil {
 		found = accept.PairFindings(hostNames(left), p.report)
 	}
-	for _, r := range p.pairResults {
-		if r.HasWrongData() {
-			found = append(found, record.Finding{ID: findingid.Data, Verdict: record.Fail, Subject: "pairs",
-				Got: fmt.Sprintf("%d wrong elements", *r.Wrong), Want: "none", Remedy: "see " + name})
-			break
-		}
-	}
+	a.reportWrongPairs(file.wrong, name)
 	return found, left, err
+}
+
+// reportWrongPairs reports pair tests with wrong data that only a file holds, such as those of a launch that was repeated.
+func (a *acceptRun) reportWrongPairs(tests int, file string) {
+	if tests == 0 {
+		return
+	}
+	a.input.OtherWrong += tests
+	a.input.Findings = append(a.input.Findings, record.Finding{ID: findingid.Data, Verdict: record.Fail, Subject: "pairs",
+		Got: "wrong data in " + textfmt.Count(tests, "test"), Want: "none", Remedy: "see " + file})
 }
 
 func hostNames(members []cluster.Member) (hosts []string) {

@@ -143,6 +143,7 @@ func (b *blockRun) soakRound(ctx context.Context, w *driftMonitor, members []clu
 	if len(all) > 0 {
 		all[len(all)-1].Readings = w.collectReadings(ctx, b.Cluster, members, s.Nodes)
 	}
+	b.input.OtherWrong += countWrong(all)
 	for _, r := range all {
 		w.log.Add(caseKey(r), r)
 		if err := file.Write(r); err != nil {

@@ -172,3 +172,20 @@ func TestUnansweredStreamInGPUMemory(t *testing.T) {
 		t.Log("\n" + screenOf(t, got.Report))
 	})
 }
+
+// Wrong data counts, although its launch failed later and the repeat had none.
+func TestRepeatKeepsWrongData(t *testing.T) {
+	simulate(t, "pairs", func(t *testing.T) {
+		sim, o := newCluster(t, 6, 1), newAcceptOptions(t)
+		sim.EditReply = func(c simcluster.Command, node int, reply any) any {
+			if c.Kind == launch.KindStreamCheck && node == 3 && sim.Commands[c.Kind] == 1 {
+				return launch.StreamReply{Ends: []launch.StreamOutcome{{Wrong: 1}}}
+			}
+			return reply
+		}
+		sim.Fail = failNth(launch.KindStreamJoin, 2, crash(0))
+		if got := mustAccept(t, sim, o); len(got.Passing()) > 0 || got.Verdict != record.Fail || got.Conclusion.Data == "" {
+			t.Errorf("%+v", got.Conclusion)
+		}
+	})
+}

@@ -17,6 +17,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/reports/atomicfile"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
@@ -36,6 +37,7 @@ type resultFile struct {
 	stored    []record.Result // with --resume: the results that the file already held
 	seen      map[string]bool
 	incidents []record.Result // all that the file holds
+	wrong     int             // results with wrong data
 	failed    bool            // a write has failed
 	network   record.Network  // for the measurements that are written; zero if it is unknown
 }
@@ -96,7 +98,15 @@ func (r *resultFile) withNetwork(records []record.Result) []record.Result {
 	return records
 }
 
+func countWrong(results []record.Result) (n int) {
+	for i := range results {
+		n += stats.Bit(results[i].HasWrongData())
+	}
+	return n
+}
+
 func (r *resultFile) count(records []record.Result) {
+	r.wrong += countWrong(records)
 	for _, res := range records {
 		if res.IsIncident() {
 			r.incidents = append(r.incidents, res)
