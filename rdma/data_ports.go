@@ -71,8 +71,9 @@ func DataPorts(hcas []HCA, gpus []Place, list ncclenv.HCAList) (n NodePorts) {
 // have a link, if there are any: a NIC with planes has many more.
 func isNamed(r Rail, list ncclenv.HCAList, chosen []Rail) bool {
 	isInUse := func(p Port) bool { return p.hasLink() || slices.ContainsFunc(chosen, Rail{r.HCA, p}.Equal) }
+	isMeant := isInUse(r.Port) || !slices.ContainsFunc(r.HCA.Ports, isInUse)
 	return !list.Exclude && slices.ContainsFunc(list.Entries, func(e ncclenv.HCAEntry) bool {
-		return e.Name == r.HCA.Name && (e.Port == r.Port.Num || e.Port == 0 && (isInUse(r.Port) || !slices.ContainsFunc(r.HCA.Ports, isInUse)))
+		return e.Name == r.HCA.Name && (e.Port == r.Port.Num || e.Port == 0 && isMeant)
 	})
 }
 
@@ -219,23 +220,12 @@ func fillSlots(lead, rest []*card, gpus []Place) (beside, far []*card) {
 	}
 	for slot, n := range gpusAt {
 		vacant += max(0, each-have[slot])
-		cards := keep(lead, func(c *card) bool { return c.slot == slot })
-		for i, c := range cards {
-			ahead := 0
-			for k, o := range cards {
-				// Of two equal cards, one that is down may be the data port, so it neither yields nor displaces the other.
-				order := cmp.Or(cmp.Compare(o.nearness, c.nearness), cmp.Compare(cmp.Or(o.gbps, gbps), cmp.Or(c.gbps, gbps)))
-				if order > 0 || order == 0 && k < i && o.links > 0 && c.links > 0 {
-					ahead++
-				}
-			}
-			if ahead < max(each, n) {
-				beside = append(beside, c)
-			}
-		}
+		beside = append(beside, nearestCards(keep(lead, func(c *card) bool { return c.slot == slot }), max(each, n), gbps)...)
 	}
 	otherModels := keep(rest, func(c *card) bool {
-		return c.slot != "" && have[c.slot] < each && (c.chip == lead[0].chip || c.gbps >= gbps)
+		servesStorage := slices.ContainsFunc(rest, func(o *card) bool { return o.isLike(c) && have[o.slot] >= each })
+		isAlike := (c.chip == lead[0].chip || c.gbps >= gbps) && (len(c.ports) == len(lead[0].ports) || lead[0].bonded)
+		return c.slot != "" && isAlike && !servesStorage
 	})
 	if len(otherModels) == vacant {
 		return append(beside, otherModels...), nil
@@ -249,6 +239,24 @@ func fillSlots(lead, rest []*card, gpus []Place) (beside, far []*card) {
 		return slices.ContainsFunc(gpus, func(g Place) bool { return isOnNode(g.NUMA) }) &&
 			!slices.ContainsFunc(lead, func(o *card) bool { return isOnNode(o.ports[0].HCA.NUMA) })
 	})
+}
+
+// nearestCards returns the n nearest and fastest cards. One that is down counts with gbps. Of two equal cards it may be the
+// data NIC, so it neither yields to the other nor displaces it.
+func nearestCards(cards []*card, n int, gbps float64) (nearest []*card) {
+	for i, c := range cards {
+		ahead := 0
+		for k, o := range cards {
+			order := cmp.Or(cmp.Compare(o.nearness, c.nearness), cmp.Compare(cmp.Or(o.gbps, gbps), cmp.Or(c.gbps, gbps)))
+			if order > 0 || order == 0 && k < i && o.links > 0 && c.links > 0 {
+				ahead++
+			}
+		}
+		if ahead < n {
+			nearest = append(nearest, c)
+		}
+	}
+	return nearest
 }
 
 // portsInUse returns as many ports of each card as its peers have links. So a second port that is cabled nowhere is left out.

@@ -118,6 +118,8 @@ func TestDataPorts(t *testing.T) {
 		{name: "a NIC of another board", node: sevenNICs().add("d", spareCard, 7).down("d7"), data: eightPorts},
 		{name: "a NIC in the wrong slot", node: sevenNICs().add("x", ndrCard, 12), data: "d0 d1 d2 d3 d4 d5 d6 x12"},
 		{name: "a NIC off the bus", node: sevenNICs().add("s", storageCard, 12), data: "d0 d1 d2 d3 d4 d5 d6"},
+		{name: "storage on its switch", node: sevenNICs().add("s", storageCard, 7), data: "d0 d1 d2 d3 d4 d5 d6"},
+		{name: "storage on its switch and another", node: sevenNICs().add("s", spareCard, 3, 7), data: "d0 d1 d2 d3 d4 d5 d6"},
 		{name: "four NICs and storage", node: fourNICs().add("s", ndrCard, 8, 12).add("t", spareCard, 1), data: "d0 d2 d4 d6"},
 		{name: "16 ports", node: hgxNode(roceCard).add("f", frontCard, 8).down("f8b d2b d3 d3b"), data: sixteen},
 		{name: "second ports uncabled", node: hgxNode(roceCard).down("d0b d1b d2b d3b d4b d5b d6b d7b d2"), data: eightPorts},

@@ -154,11 +154,13 @@ func findSwitchManagers(root fs.FS, hcas []HCA) {
 			continue
 		}
 		siblings := keep(hcas, func(o HCA) bool {
-			return o.Physical == "" && adapterOf(o.PCI) == adapterOf(h.PCI) && len(o.Ports) == 1 && o.Ports[0].LinkLayer == naming.InfiniBand
+			isInfiniBand := len(o.Ports) == 1 && o.Ports[0].LinkLayer == naming.InfiniBand
+			return isInfiniBand && o.Physical == "" && adapterOf(o.PCI) == adapterOf(h.PCI)
 		})
 		dir := path.Join(sysfsDevices, h.Name, "device")
 		lanes, _ := strconv.Atoi(ReadAttr(root, dir, "max_link_width")) // 0 if unknown
-		hcas[i].Switches = len(siblings) == functions && lanes > 0 && lanes <= maxLanes || strings.Contains(ReadAttr(root, dir, "vpd"), "SW_MNG")
+		isNarrow := lanes > 0 && lanes <= maxLanes
+		hcas[i].Switches = len(siblings) == functions && isNarrow || strings.Contains(ReadAttr(root, dir, "vpd"), "SW_MNG")
 	}
 }
 

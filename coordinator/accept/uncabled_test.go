@@ -36,7 +36,8 @@ func TestProfileCountsDataPorts(t *testing.T) {
 			case 'd', 'n':
 				n.Up, n.Gbps = new(false), nil
 				found = append(found,
-					record.Finding{ID: findingid.RDMAPortState, Node: "a", Verdict: record.Fail, Device: record.Device{Name: n.Name, PCI: n.PCI}},
+					record.Finding{ID: findingid.RDMAPortState, Node: "a", Verdict: record.Fail,
+						Device: record.Device{Name: n.Name, PCI: n.PCI}},
 					record.Finding{ID: findingid.PCIeLink, Node: "a", Verdict: record.Fail, Device: record.Device{PCI: n.PCI}})
 			case 's':
 				n.Role = record.RoleStandIn
@@ -48,7 +49,8 @@ func TestProfileCountsDataPorts(t *testing.T) {
 		hardware, _ := p.Hardware(node)
 		found = p.Uncabled([]record.Topology{node}).Excuse(found)
 		isNamed := slices.ContainsFunc(found, func(f record.Finding) bool { return f.ID == findingid.OtherPorts })
-		if record.Worst(hardware) != c.hardware || record.Worst(found) != c.ports || c.hardware == record.Pass && c.ports != record.Fail && !isNamed {
+		isExcused := c.hardware == record.Pass && c.ports != record.Fail
+		if record.Worst(hardware) != c.hardware || record.Worst(found) != c.ports || isExcused && !isNamed {
 			t.Errorf("%s, %d expected: %+v, %+v", c.nics, c.count, hardware, found)
 		}
 	}

@@ -148,7 +148,8 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 	if again {
 		a.awaitRunner(caller)
 	}
-	o := check.Options{Watch: watch, Gbps: gbps, KernelLog: node.KernelLog(), Settings: launch.ApplyPortSettings(Settings(), q), Since: since}
+	o := check.Options{Watch: watch, Gbps: gbps, KernelLog: node.KernelLog(), Since: since}
+	o.Settings = launch.ApplyPortSettings(Settings(), q)
 	o.Ethtool = rdma.InterfaceCounters
 	o.Reread = func() *node.Node { return a.readNode(r.Context()) }
 	var probe sync.WaitGroup

@@ -48,7 +48,7 @@ func (s *snapshot) portListFindings() (out []record.Finding) {
 	case err != nil:
 		fail(findingid.NCCLConf, ncclenv.HCAName, err.Error(), "correct it, or unset it")
 	case len(s.hcas) == 0:
-		fail(findingid.NCCLConf, ncclenv.HCAName, "it selects no data port of this node", "correct it (ibstat -l lists the devices), or unset it")
+		fail(findingid.NCCLConf, ncclenv.HCAName, "it selects no data port of this node", "correct it (see ibstat -l), or unset it")
 	case !s.hides(record.NICs):
 		for _, name := range s.sorted.Missing {
 			fail(findingid.RDMAPortState, name, "NCCL_IB_HCA names it, but the node has no such port",

@@ -1,7 +1,6 @@
 package judge
 
 import (
-	"fmt"
 	"slices"
 
 	"busbw/reports/record"
@@ -55,7 +54,8 @@ func ACS(bridges, devices []PCI, paths []DataPath) []record.Finding {
 	gpus := slices.DeleteFunc(slices.Clone(devices), func(d PCI) bool { return d.Kind != GPU })
 	hasPeerTraffic := len(gpus) == 0 || slices.ContainsFunc(gpus, func(g PCI) bool { return !LacksGPUDirect(g.Name) })
 	onC2C, required := slices.ContainsFunc(gpus, PCI.OnC2C), dataDirectACS(devices)
-	isKnown, lacksPath := isWholeTree(devices), slices.ContainsFunc(gpus, func(g PCI) bool { return len(g.Path) == 0 })
+	isKnown := isWholeTree(devices)
+	lacksPath := slices.ContainsFunc(gpus, func(g PCI) bool { return len(g.Path) == 0 })
 	for i, b := range bridges {
 		f, turns := &out[i], lacksPath && !b.Root || turnsAt(paths, b.Addr)
 		switch want, isRequired := required[b.Addr]; {
@@ -72,7 +72,7 @@ func ACS(bridges, devices []PCI, paths []DataPath) []record.Finding {
 			f.Got = formatACS(*b.ACS) + ": harmless, as these GPUs have no GPUDirect"
 		case onC2C && (len(required) > 0 || !turns):
 			f.Verdict, f.Want, f.Remedy = record.Pass, "", ""
-			f.Got = fmt.Sprintf("%s: no traffic between a GPU and a NIC turns here; rdma-core's rdma_topo leaves ACS on", formatACS(*b.ACS))
+			f.Got = formatACS(*b.ACS) + ": no traffic between a GPU and a NIC turns here; rdma-core's rdma_topo leaves ACS on"
 		case onC2C:
 			assumeSlot(f)
 		case turns, !isKnown && !b.Root:

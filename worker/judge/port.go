@@ -3,6 +3,7 @@ package judge
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"busbw/rdma"
@@ -91,9 +92,11 @@ func (p Port) lacksLID() bool { return p.LID != nil && (*p.LID == 0 || *p.LID ==
 
 // DataPortStates judges the physical and logical state of ports that are known to carry data, and of their bonds' members.
 func DataPortStates(ports []Port) (out []record.Finding) {
+	unplugged := len(slices.DeleteFunc(slices.Clone(ports), Port.hasPeer))
+	mayBeDesign := 2*unplugged >= len(ports) && unplugged < len(ports) // as with four of eight NICs cabled
 	for _, p := range ports {
 		f := stateFinding(p)
-		if f.Verdict == record.Fail && !p.hasPeer() {
+		if f.Verdict == record.Fail && !p.hasPeer() && mayBeDesign {
 			f.Remedy += "; if it is unused on purpose, name the data ports in NCCL_IB_HCA, or give their number in a profile"
 		}
 		out = append(append(out, f), memberStates(p)...)

@@ -54,7 +54,7 @@ func TestRailOfGPU(t *testing.T) {
 	for _, gpus := range [][]gpu.Info{r.gpus.own, nil} {
 		r.gpus.own = gpus
 		at := r.gpuPlaces()
-		data, _ := rdma.ComputeRails(rails, at, rdma.Settings{})
+		data, _ := rdma.ComputeRails(rails, rdma.NodePorts{}, at, rdma.Settings{})
 		for i, got := range rdma.AssignRails(data, at) {
 			if i >= len(want) || got.HCA.Name != want[i] {
 				t.Errorf("GPU %d takes %s, want %v", i, got, want)
