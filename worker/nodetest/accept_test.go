@@ -43,6 +43,8 @@ type acceptance struct {
 	causes   []accept.Cause
 	screen   string // standard output
 	output   string // and standard error
+	statuses []accept.Status
+	failures []record.Failure
 }
 
 // runAccept runs busbw accept in dir, and has it write its reports to dir/out.
@@ -54,18 +56,20 @@ func runAccept(t *testing.T, dir string, flags []string) acceptance {
 		t.Fatalf("exit %d, %v\n%s%s", code, err, said, errs)
 	}
 	var r struct {
-		Nodes  []struct{ Findings []record.Finding }
-		Set    []record.Finding
-		Causes []accept.Cause
+		Nodes    []accept.NodeReport
+		Set      []record.Finding
+		Causes   []accept.Cause
+		Failures []record.Failure
 	}
 	if err := json.Unmarshal(b, &r); err != nil {
 		t.Fatal(err)
 	}
 	var found []record.Finding
+	var statuses []accept.Status
 	for _, n := range r.Nodes {
-		found = append(found, n.Findings...)
+		found, statuses = append(found, n.Findings...), append(statuses, n.Status)
 	}
-	return acceptance{code, append(found, r.Set...), r.Causes, said, said + errs}
+	return acceptance{code, append(found, r.Set...), r.Causes, said, said + errs, statuses, r.Failures}
 }
 
 // testLimits are limits that the fakes reach on two cores.

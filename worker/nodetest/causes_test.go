@@ -51,8 +51,8 @@ func (h *healthyTopologies) of(t *testing.T, name string) record.Topology {
 const faultyNode = 2
 
 // simulateAcceptance runs an acceptance of three simulated nodes, of which the last has a machine's real findings and
-// topology. Its ports are as slow as the findings say.
-func simulateAcceptance(t *testing.T, p *Platform, found []record.Finding, own, healthy record.Topology) (r *accept.Report) {
+// topology. Its ports are as slow as the findings say. The warnings of the background go to the nodes that it names.
+func simulateAcceptance(t *testing.T, p *Platform, found []record.Finding, b background, own, healthy record.Topology) (r *accept.Report) {
 	var profile *accept.Profile
 	if p.Profile != "" {
 		var err error
@@ -72,8 +72,14 @@ func simulateAcceptance(t *testing.T, p *Platform, found []record.Finding, own, 
 		return topology
 	}
 	for _, f := range found {
-		f.Node = simcluster.Host(faultyNode)
-		sim.Findings = append(sim.Findings, f)
+		nodes := b.nodesWith(f.ID, f.Verdict)
+		if nodes == nil {
+			nodes = []int{faultyNode}
+		}
+		for _, node := range nodes {
+			f.Node = simcluster.Host(node)
+			sim.Findings = append(sim.Findings, f)
+		}
 		slowDown(sim, &f, own)
 	}
 	o := procedure.AcceptOptions{Profile: profile, Out: t.TempDir(), AdaptCommand: strings.Clone, GPUBytes: procedure.GPUCollectiveBytes}
@@ -111,8 +117,8 @@ func slowDown(sim *simcluster.Cluster, f *record.Finding, t record.Topology) {
 	}
 }
 
-// isOnlyCause reports whether an acceptance concludes that the fault is the one root cause.
-func (f fault) isOnlyCause(t *testing.T, r *accept.Report) bool {
+// isOnlyCause reports whether an acceptance concludes that the fault is the one root cause beside the background.
+func (f fault) isOnlyCause(t *testing.T, r *accept.Report, b background) bool {
 	var screen strings.Builder
 	if err := r.WriteTable(&screen); err != nil {
 		t.Fatal(err)
@@ -125,10 +131,12 @@ func (f fault) isOnlyCause(t *testing.T, r *accept.Report) bool {
 	isFault := func(c accept.Cause) bool {
 		return c.ID == id && part.MatchString(c.Text) && slices.Equal(c.Nodes, []string{simcluster.Host(faultyNode)})
 	}
+	causes := slices.DeleteFunc(slices.Clone(r.Causes), b.hasCause)
+	isAmongWarnings := r.OK() && len(causes) < len(r.Causes) // the conclusion describes any one of them
 	switch end := r.Conclusion; {
-	case len(r.Causes) != 1 || !isFault(r.Causes[0]):
-		t.Errorf("accept: expected %s as the only cause\n%s", id, &screen)
-	case !strings.HasSuffix(end.Behind, r.Causes[0].Text) || !strings.Contains(end.Next, remedy):
+	case len(causes) != 1 || !isFault(causes[0]) || !strings.Contains(causes[0].Remedy, remedy):
+		t.Errorf("accept: expected %s as the only cause, with %q\n%s", id, remedy, &screen)
+	case !isAmongWarnings && (!strings.HasSuffix(end.Behind, causes[0].Text) || !strings.Contains(end.Next, remedy)):
 		t.Errorf("accept: the conclusion lacks the cause or %q\n%s", remedy, &screen)
 	case r.Nodes[0].Status != accept.Passed || r.Nodes[1].Status != accept.Passed:
 		t.Errorf("accept: a healthy node did not pass\n%s", &screen)

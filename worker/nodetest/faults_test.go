@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/coordinator/accept"
 	"busbw/reports/goldentest"
 	"busbw/reports/record"
 )
@@ -197,8 +198,8 @@ const hostNamePattern = `hgx-h100-01|host name`
 // checkFaultTable compares the results with their golden file, which docs/fault-detection.md sums up.
 func checkFaultTable(t *testing.T, rows []faultResult) {
 	var b strings.Builder
-	b.WriteString("| platform | planted fault | finding | detected | false positives | the only cause in `accept` |\n")
-	b.WriteString("|---|---|---|---|---|---|\n")
+	b.WriteString("| platform | planted fault | finding | detected | false positives | the only cause in `accept` | status | confidence |\n")
+	b.WriteString("|---|---|---|---|---|---|---|---|\n")
 	named, falsely, concluded := 0, 0, 0
 	count := func(n *int, yes bool) string {
 		if !yes {
@@ -209,10 +210,10 @@ func checkFaultTable(t *testing.T, rows []faultResult) {
 	}
 	for _, r := range rows {
 		falsely += r.falsePositives
-		fmt.Fprintf(&b, "| %s | %s | `%s` | %s | %d | %s |\n", r.platform, r.fault, r.by,
-			count(&named, r.detected), r.falsePositives, count(&concluded, r.onlyCause))
+		fmt.Fprintf(&b, "| %s | %s | `%s` | %s | %d | %s | %s | %s |\n", r.platform, r.fault, r.by,
+			count(&named, r.detected), r.falsePositives, count(&concluded, r.onlyCause), r.status, r.confidence)
 	}
-	fmt.Fprintf(&b, "| **all** | **%d faults** | | **%d** | **%d** | **%d** |\n", len(rows), named, falsely, concluded)
+	fmt.Fprintf(&b, "| **all** | **%d faults** | | **%d** | **%d** | **%d** | | |\n", len(rows), named, falsely, concluded)
 	goldentest.Check(t, "testdata/faults.md", []byte(b.String()))
 }
 
@@ -223,9 +224,12 @@ type faultResult struct {
 	detected        bool
 	falsePositives  int
 	onlyCause       bool // in the conclusion of an acceptance
+	status          accept.Status
+	confidence      string // in the likely cause, if there is one beyond the finding
 }
 
 // Each fault is reported with its part and remedy, and nothing else is flagged. An acceptance concludes the same.
+// The table is the same with every background, and with none.
 func TestFaults(t *testing.T) {
 	rows := make([]faultResult, len(faults()))
 	healthy := &healthyTopologies{byPlatform: map[string]record.Topology{}}
@@ -234,9 +238,14 @@ func TestFaults(t *testing.T) {
 			rows[i] = faultResult{platform: f.on, fault: f.name, by: f.check}
 			t.Run(f.on+"/"+f.name, func(t *testing.T) {
 				t.Parallel()
-				found, own := f.plantAndCheck(t)
-				rows[i].detected, rows[i].falsePositives = f.judgeChecks(t, found)
-				rows[i].onlyCause = f.isOnlyCause(t, simulateAcceptance(t, platform(f.on), found, own, healthy.of(t, f.on)))
+				b := drawBackground(t, New(platform(f.on), 1), 3, f.part, f.check)
+				found, own := f.plantAndCheck(t, b)
+				rows[i].detected, rows[i].falsePositives = f.judgeChecks(t, slices.DeleteFunc(slices.Clone(found), b.hasFinding))
+				r := simulateAcceptance(t, platform(f.on), found, b, own, healthy.of(t, f.on))
+				rows[i].onlyCause, rows[i].status = f.isOnlyCause(t, r, b), r.Nodes[faultyNode].Status
+				if len(r.Failures) > 0 {
+					rows[i].confidence = r.Failures[0].Confidence
+				}
 			})
 		}
 	})
@@ -244,12 +253,13 @@ func TestFaults(t *testing.T) {
 }
 
 // plantAndCheck returns the warnings and failures of busbw check, and the topology of the faulty machine.
-func (f fault) plantAndCheck(t *testing.T) ([]record.Finding, record.Topology) {
+func (f fault) plantAndCheck(t *testing.T, b background) ([]record.Finding, record.Topology) {
 	number := 1
 	if f.cluster {
 		number = 3
 	}
 	m := New(platform(f.on), number)
+	b.applyAll(m)
 	f.plant(m)
 	dir := install(t, m)
 	own := topologyOf(t, dir, m)
@@ -258,7 +268,9 @@ func (f fault) plantAndCheck(t *testing.T) ([]record.Finding, record.Topology) {
 		_, out, _ := runIn(t, dir, m, args...)
 		return problems(t, out), own
 	}
-	join := start(t, New(platform(f.on), 1), New(platform(f.on), 2), m)
+	first, second := New(platform(f.on), 1), New(platform(f.on), 2)
+	b.applyAll(first, second) // these faults are differences, so there must be no other
+	join := start(t, first, second, m)
 	_, out, _ := outside(t, t.TempDir(), slices.Concat(args, []string{"--nodes", "3"}, join)...)
 	return problems(t, out), own
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/coordinator/accept"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -85,7 +86,13 @@ func checkLearnedLimits(t *testing.T, c modelled, profile, earlier string) {
 	}
 }
 
-// A fault that changes a rate is named on its node, and nothing else is.
+// A repair is what an acceptance concludes about a faulty node.
+type repair struct {
+	status          accept.Status // a slow part alone fails no node of two, because the other cannot pass without a healthy partner
+	fix, confidence string
+}
+
+// A fault that changes a rate is named on its node, and nothing else is, with every background.
 func TestRateFaults(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -93,20 +100,26 @@ func TestRateFaults(t *testing.T) {
 		part  string   // regular expression for what may be flagged
 		ids   []string // of the findings that must name it
 		cause string   // the part that the conclusion names
+		repair
 	}{
-		{"a port 10 % slow", func(m *Machine) { m.scale(partPort, 5, 0.9) }, `mlx5_5\b|rail 5\b`, []string{findingid.NICLoopback, findingid.Pairs}, "mlx5_5"},
+		{"a port 10 % slow", func(m *Machine) { m.scale(partPort, 5, 0.9) }, `mlx5_5\b|rail 5\b`, []string{findingid.NICLoopback, findingid.Pairs}, "mlx5_5",
+			repair{accept.Unverified, "PCIe link", record.ConfidenceMedium}},
 		{"a NIC at x8", func(m *Machine) {
 			m.Put(m.NICSlot("mlx5_4")+"/current_link_width", "8")
 			m.scale(partNIC, 4, 0.5)
-		}, `mlx5_4\b|rail 4\b|9c:00.0`, []string{findingid.PCIeLink, findingid.NICLoopback, findingid.Pairs}, "mlx5_4"},
+		}, `mlx5_4\b|rail 4\b|9c:00.0`, []string{findingid.PCIeLink, findingid.NICLoopback, findingid.Pairs}, "mlx5_4",
+			repair{accept.Failed, "reseat", ""}},
 		{"GPUDirect falls back to the host", func(m *Machine) { m.SetGPUDirect(NoGPUDirect) },
-			`GPUDirect|GPU memory`, []string{findingid.GPUDirect}, ""},
-		{"NVLink of a GPU at half rate", func(m *Machine) { m.scale(partNVLink, 3, 0.5) }, `GPU 3\b`, []string{findingid.GPUPeerCopy}, "GPU 3"},
+			`GPUDirect|GPU memory`, []string{findingid.GPUDirect}, "", repair{accept.Unverified, "nvidia_peermem", ""}},
+		{"NVLink of a GPU at half rate", func(m *Machine) { m.scale(partNVLink, 3, 0.5) }, `GPU 3\b`, []string{findingid.GPUPeerCopy}, "GPU 3",
+			repair{accept.Failed, "this GPU's links", ""}},
 		{"a port down", func(m *Machine) { takePortDown(m, "mlx5_2") },
-			`mlx5_2\b`, []string{findingid.RDMAPortState, findingid.Pairs}, "mlx5_2"},
+			`mlx5_2\b`, []string{findingid.RDMAPortState, findingid.Pairs}, "mlx5_2", repair{accept.Failed, "cable", ""}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			healthy, faulty := New(platform("hgx-h100"), 1), New(platform("hgx-h100"), 2)
+			b := drawBackground(t, faulty, 2, c.part, c.ids...)
+			b.applyTo(healthy, faulty)
 			c.plant(faulty)
 			a := startForAcceptance(t, healthy, faulty).accept(t, t.TempDir(), healthy.Profile)
 			if a.code != 3 {
@@ -115,9 +128,12 @@ func TestRateFaults(t *testing.T) {
 			if got := a.failedParts(); !slices.Equal(got, []string{faulty.Host + " " + c.cause}) {
 				t.Errorf("the causes are %q, expected %q", got, c.cause)
 			}
+			if f := a.failures; len(f) != 1 || a.statuses[1] != c.status || !strings.Contains(f[0].Remedy, c.fix) || f[0].Confidence != c.confidence {
+				t.Errorf("statuses %q and failures %+v, expected %+v", a.statuses, f, c.repair)
+			}
 			part := regexp.MustCompile(c.part)
 			var ids []string
-			for _, f := range a.findings {
+			for _, f := range slices.DeleteFunc(a.findings, b.hasFinding) {
 				// Between two nodes, a slow pair cannot tell which end is slow, and its finding is unknown.
 				named := f.Verdict != record.Pass && f.Node == faulty.Host && part.MatchString(f.Subject+": "+f.Got)
 				if named {
