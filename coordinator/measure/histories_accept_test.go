@@ -112,7 +112,7 @@ func (s *story) isGone(node int) bool {
 
 // isFaulty reports whether a node has a fault of its own that a test can show.
 func (s *story) isFaulty(node int) bool {
-	return happened(s.On(node, simcluster.FailedCheck, simcluster.SlowPort, simcluster.SlowNCCL), s.ended)
+	return happened(s.On(node, simcluster.FailedCheck, simcluster.SlowPort, simcluster.SlowNCCL, simcluster.WrongData), s.ended)
 }
 
 // isAffected reports whether something happened to a node that did not happen to all.

@@ -79,7 +79,8 @@ func findsTheFaulty(t *testing.T, s *acceptStory) {
 		if (narrow || slow) && !s.isListed(t, "node_status.txt", "failed "+host) {
 			t.Errorf("rule 2: %s is not drained after a %s", host, e)
 		}
-		if e.Kind == simcluster.LateJob && e.At < s.lastCommand && !slices.ContainsFunc(s.findingsOf(node, findingid.GPUProcesses), accept.IsBusy) {
+		busy := e.Kind == simcluster.LateJob && e.At < s.lastCommand
+		if busy && !slices.ContainsFunc(s.findingsOf(node, findingid.GPUProcesses), accept.IsBusy) {
 			t.Errorf("rule 2: the job on %s is not reported", host)
 		}
 	}

@@ -55,7 +55,8 @@ func expectVerdicts(t *testing.T, got map[int]record.Verdict, want record.Verdic
 }
 
 func brokenLink(nodes []launch.Node, reporter, peer int) *launch.Failure {
-	return &launch.Failure{Fault: launch.Fault{Node: reporter, Rank: reporter, Peer: peer}, Nodes: nodes, During: launch.KindBatch, Suspect: -1}
+	fault := launch.Fault{Node: reporter, Rank: reporter, Peer: peer}
+	return &launch.Failure{Fault: fault, Nodes: nodes, During: launch.KindBatch, Suspect: -1}
 }
 
 // Whichever end reports, and whoever the partners are, exactly the faulty nodes fail. Few launches run a whole stage.
