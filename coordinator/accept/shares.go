@@ -266,7 +266,10 @@ func (p *Profile) multiply(l Limit, n record.Network) (out []Limit) {
 	inGPU.Memory, inHost.Memory = inDevice, record.MemoryHost
 	a, _ := p.product(&inGPU, n)
 	b, _ := p.product(&inHost, n)
-	if out = []Limit{l}; l.Memory == "" && a != b {
+	switch out = []Limit{l}; {
+	case a == 0: // without its rate, the stated product holds
+		return out
+	case l.Memory == "" && a != b:
 		out = []Limit{inGPU, inHost}
 	}
 	for i := range out {

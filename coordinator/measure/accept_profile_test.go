@@ -163,13 +163,13 @@ func TestAutoProfile(t *testing.T) {
 	for _, n := range nodeTypes() {
 		for share, want := range map[float64]record.Verdict{1: record.Pass, 0.7: record.Fail} {
 			simulate(t, fmt.Sprint(n, " ", share), func(t *testing.T) {
-				sim, o := n.cluster(t, 3, allPorts(share))
+				sim, o := n.cluster(t, 2, allPorts(share))
 				got := mustAccept(t, sim, o)
 				if want == record.Pass && n.isRack() { // the simulated NCCL logs no transports, so that limit stays open
 					want = record.Warn
 				}
 				problems := slices.DeleteFunc(got.Findings(), func(f record.Finding) bool { return f.Verdict != record.Fail && f.Verdict != record.Warn })
-				if got.Verdict != want || want != record.Fail && (len(problems) > 0 || len(got.Passing()) != 3) {
+				if got.Verdict != want || want != record.Fail && (len(problems) > 0 || len(got.Passing()) != 2) {
 					t.Errorf("%s, want %s; gaps %q\n%+v", got.Verdict, want, got.Gaps, problems)
 				}
 			})
