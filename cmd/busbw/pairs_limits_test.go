@@ -19,7 +19,8 @@ func TestPairsStoresItsLimits(t *testing.T) {
 	dir := t.TempDir()
 	profile := func(name, limit string) string {
 		path := filepath.Join(dir, name+".yaml")
-		if err := os.WriteFile(path, []byte("name: "+name+"\nwarn_percent: 0\nlimits:\n  - {"+limit+", unit: GB/s, source: a test}\n"), 0o600); err != nil {
+		text := "name: " + name + "\nwarn_percent: 0\nlimits:\n  - {" + limit + ", unit: GB/s, source: a test}\n"
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		return path

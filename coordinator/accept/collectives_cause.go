@@ -125,7 +125,8 @@ func (in *Input) sweepCommand(b Block) string {
 		command += " " + hostFlag("--nodelist", b.Hosts)
 	}
 	size := strings.ReplaceAll(Size(b.Measured.Bytes).String(), " ", "")
-	return fmt.Sprintf("%s --engine nccl --op %s --sizes %s --env NCCL_IB_QPS_PER_CONNECTION=1,4 --env NCCL_MIN_CTAS=1,32", command, b.Op, size)
+	const settings = "--env NCCL_IB_QPS_PER_CONNECTION=1,4 --env NCCL_MIN_CTAS=1,32"
+	return fmt.Sprintf("%s --engine nccl --op %s --sizes %s %s", command, b.Op, size, settings)
 }
 
 // diagnosis returns the diagnosis of each finding that d explains.

@@ -60,7 +60,8 @@ func WriteFailures(out io.Writer, findings []record.Finding) {
 	const indent = "         "
 	var b bytes.Buffer
 	look := terminal.For(out)
-	groups := conclusion.GroupFindings(slices.DeleteFunc(slices.Clone(findings), func(f record.Finding) bool { return f.Verdict != record.Fail }))
+	failures := slices.DeleteFunc(slices.Clone(findings), func(f record.Finding) bool { return f.Verdict != record.Fail })
+	groups := conclusion.GroupFindings(failures)
 	slices.SortStableFunc(groups, func(x, y conclusion.FindingGroup) int { return len(y.Nodes) - len(x.Nodes) })
 	for _, g := range groups[:min(len(groups), maxEarlyFailures)] {
 		text := g.Subject + ": " + gotAndWant(*g.Finding)

@@ -116,7 +116,8 @@ func TestSharedProblemExcludesNoNode(t *testing.T) {
 					t.Errorf("%s, statuses %s", got.Verdict, statusLetters(got.Report))
 				}
 				said := got.Conclusion.Nodes
-				if !strings.Contains(said, fmt.Sprintf("all %d nodes", nodes)) || !strings.Contains(said, p.headline) || strings.Contains(said, "failed") {
+				namesAll := strings.Contains(said, fmt.Sprintf("all %d nodes", nodes))
+				if !namesAll || !strings.Contains(said, p.headline) || strings.Contains(said, "failed") {
 					t.Errorf("headline %q, want %q", said, p.headline)
 				}
 				if strings.Contains(reportText(t, got, "report.html"), "out of service") {
@@ -226,7 +227,8 @@ func TestSharedProblemOfBlocks(t *testing.T) {
 			}
 			got := mustAccept(t, sim, o)
 			if statusLetters(got.Report) != c.statuses || len(largestCollective(got)) != c.collective || got.OK() {
-				t.Errorf("statuses %s, all_reduce on %q, want %s and %d nodes", statusLetters(got.Report), largestCollective(got), c.statuses, c.collective)
+				t.Errorf("statuses %s, all_reduce on %q, want %s and %d nodes",
+					statusLetters(got.Report), largestCollective(got), c.statuses, c.collective)
 			}
 		})
 	}

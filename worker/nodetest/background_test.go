@@ -66,7 +66,8 @@ func conditions() []condition {
 		{"persistence mode off", findingid.GPUPersistence, hasGPU, ofGPU("persistence=0")},
 		{"old NVLink replays", findingid.GPUNVLinkErrors, hasGPU, ofGPU("replays=5000")},
 		{"an Xid before a reset", findingid.GPUXid, hasGPU, func(m *Machine, s Slot) {
-			at := time.Now().AddDate(0, 0, -9).Format(time.RFC3339) + " gpu kernel: NVRM: Xid (PCI:" + strings.TrimSuffix(withDomain(s.GPUs[0]), ".0")
+			card := strings.TrimSuffix(withDomain(s.GPUs[0]), ".0")
+			at := time.Now().AddDate(0, 0, -9).Format(time.RFC3339) + " gpu kernel: NVRM: Xid (PCI:" + card
 			boot, later, _ := strings.Cut(m.Text("var/log/kern.log"), "\n")
 			m.Put("var/log/kern.log", boot+"\n"+at+"): 119, pid=4242, Timeout after 6s of waiting for RPC response from GPU2 GSP!\n"+later)
 		}},

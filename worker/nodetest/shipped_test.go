@@ -102,8 +102,8 @@ func TestRateFaults(t *testing.T) {
 		cause string   // the part that the conclusion names
 		repair
 	}{
-		{"a port 10 % slow", func(m *Machine) { m.scale(partPort, 5, 0.9) }, `mlx5_5\b|rail 5\b`, []string{findingid.NICLoopback, findingid.Pairs}, "mlx5_5",
-			repair{accept.Unverified, "PCIe link", record.ConfidenceMedium}},
+		{"a port 10 % slow", func(m *Machine) { m.scale(partPort, 5, 0.9) }, `mlx5_5\b|rail 5\b`,
+			[]string{findingid.NICLoopback, findingid.Pairs}, "mlx5_5", repair{accept.Unverified, "PCIe link", record.ConfidenceMedium}},
 		{"a NIC at x8", func(m *Machine) {
 			m.Put(m.NICSlot("mlx5_4")+"/current_link_width", "8")
 			m.scale(partNIC, 4, 0.5)
@@ -128,7 +128,8 @@ func TestRateFaults(t *testing.T) {
 			if got := a.failedParts(); !slices.Equal(got, []string{faulty.Host + " " + c.cause}) {
 				t.Errorf("the causes are %q, expected %q", got, c.cause)
 			}
-			if f := a.failures; len(f) != 1 || a.statuses[1] != c.status || !strings.Contains(f[0].Remedy, c.fix) || f[0].Confidence != c.confidence {
+			f := a.failures
+			if len(f) != 1 || a.statuses[1] != c.status || !strings.Contains(f[0].Remedy, c.fix) || f[0].Confidence != c.confidence {
 				t.Errorf("statuses %q and failures %+v, expected %+v", a.statuses, f, c.repair)
 			}
 			part := regexp.MustCompile(c.part)
