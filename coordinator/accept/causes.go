@@ -127,7 +127,7 @@ func (in *Input) compareNodes(problems []*problem, others [][]record.Finding) {
 // A slot that carries just what q reached comes before the others.
 func explanation(faults []*fault, q *problem, places []place) *fault {
 	var first *fault
-	if q.depth == bridgeCheck && len(places) > 2 { // no single device explains a bridge above several
+	if q.depth == bridgeCheck && len(places) > 2 && !q.isHint() { // no single device explains a bridge above several
 		places = places[:1]
 	}
 	for _, at := range places {

@@ -101,14 +101,14 @@ func bridgesOf(nic PCI, paths []DataPath) []string {
 // SharedLinks flags the links that are slower than the NICs whose traffic crosses them together. The upstream link of a
 // switch in which that traffic turns passes.
 func SharedLinks(devices []PCI, paths []DataPath) (out []record.Finding) {
-	sum, cards := map[string]float64{}, map[string][]string{}
+	sum, cards, nics := map[string]float64{}, map[string][]string{}, map[string][]record.Device{}
 	for _, d := range devices {
 		if d.Kind != NIC {
 			continue
 		}
 		for _, b := range bridgesOf(d, paths) {
 			sum[b] += d.PortGbps
-			cards[b] = append(cards[b], d.Device().Card())
+			cards[b], nics[b] = append(cards[b], d.Device().Card()), append(nics[b], d.Device())
 		}
 	}
 	for _, b := range devices {
@@ -117,7 +117,7 @@ func SharedLinks(devices []PCI, paths []DataPath) (out []record.Finding) {
 		users, raw := slices.Compact(cards[b.Addr]), record.PCIeGbps(b.Speed, b.Width)
 		switch {
 		case len(users) > 1 && raw > 0 && sum[b.Addr] > raw:
-			f.Device = b.Device()
+			f.Device, f.Related = b.Device(), nics[b.Addr]
 			f.Verdict, f.Want = record.Warn, "an upstream link as fast as their total"
 			f.Got = fmt.Sprintf("%d NICs (%s) with %.0f Gb/s in total share one link of %.0f Gb/s",
 				len(users), strings.Join(users, ", "), sum[b.Addr], raw)
