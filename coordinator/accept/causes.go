@@ -30,6 +30,14 @@ func (p *problem) isCheck() bool { return p.depth <= bridgeCheck }
 // isHint reports whether p is a warning about a setting that slows some machines down, and others not.
 func (p *problem) isHint() bool { return p.finding.Verdict == record.Warn && isTuning(p.finding.ID) }
 
+// weight returns the verdict by which problems are ordered. A job on a GPU is only a warning, but it makes tests fail.
+func (p *problem) weight() record.Verdict {
+	if IsBusy(p.finding) {
+		return record.Fail
+	}
+	return p.finding.Verdict
+}
+
 // covers returns the places in which p can explain other problems.
 func (p *problem) covers() []place {
 	switch {
@@ -44,8 +52,10 @@ func (p *problem) covers() []place {
 // explains reports whether p accounts for q in one of q's places.
 func (p *problem) explains(q *problem, at place) bool {
 	// Healthy nodes have warnings too, so one counts only for the very device that it names.
-	isWarning := p.isCheck() && p.finding.Verdict != record.Fail
+	isWarning := p.isCheck() && p.weight() != record.Fail
 	switch {
+	case IsBusy(p.finding) && (!q.depth.isTest() || q.finding.ID == findingid.GPUCorruption): // a job only slows a GPU down
+		return false
 	case p.isHint(), q.isCheck() && !at.isSingle():
 		return false
 	case p.places[0].Class == "" && len(p.places) == 1 && at.area&slotArea != 0 && p.limits(q): // it is not known whose slot that is
@@ -155,7 +165,7 @@ func (in *Input) findFaults(nodes []string, others ...[]record.Finding) (all []*
 	problems := in.problemsOf(position, others)
 	in.compareNodes(problems, others)
 	slices.SortStableFunc(problems, func(a, b *problem) int {
-		return cmp.Or(stats.Bit(a.shared)-stats.Bit(b.shared), compareVerdicts(a.finding.Verdict, b.finding.Verdict),
+		return cmp.Or(stats.Bit(a.shared)-stats.Bit(b.shared), compareVerdicts(a.weight(), b.weight()),
 			stats.Bit(a.isHint())-stats.Bit(b.isHint()), cmp.Compare(a.depth, b.depth))
 	})
 	byNode := map[string][]*fault{}

@@ -2,6 +2,7 @@ package accept
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"busbw/reports/findingid"
@@ -89,5 +90,23 @@ func TestWhichWarningsAreEvidence(t *testing.T) {
 		if root := faults[0].root; root.culprit == nil || root.diagnosis.cause != c.want {
 			t.Errorf("%s: the root is %s with %+v, expected cause %d", name, root.finding.ID, root.diagnosis, c.want)
 		}
+	}
+}
+
+// A job on a GPU is the cause of that GPU's slow tests, but not of its wrong results, nor of another GPU's tests.
+func TestJobExplainsOnlyTheSpeedOfItsGPU(t *testing.T) {
+	in := passingNodes(2)
+	on := func(gpu int, id string, v record.Verdict) record.Finding {
+		return record.Finding{ID: id, Verdict: v, Node: "n1", Device: gpuOf(gpu), Subject: id}
+	}
+	in.Findings = append(in.Findings, on(0, findingid.GPUCompute, record.Fail), on(0, findingid.GPUProcesses, record.Warn),
+		on(1, findingid.GPUCompute, record.Fail), on(2, findingid.GPUProcesses, record.Warn), on(2, findingid.GPUCorruption, record.Fail))
+	var got []string
+	for _, f := range in.findFaults(in.Nodes, in.Findings) {
+		got = append(got, fmt.Sprint(f.verdict, " ", f.root.finding.ID, " ", f.root.part(), " ", len(f.symptoms)))
+	}
+	want := []string{"fail gpu-processes GPU 0 1", "fail gpu-compute GPU 1 0", "fail gpu-corruption GPU 2 0", "warn gpu-processes GPU 2 0"}
+	if !slices.Equal(got, want) {
+		t.Errorf("faults %q, expected %q", got, want)
 	}
 }

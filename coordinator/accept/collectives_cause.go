@@ -131,7 +131,7 @@ func (in *Input) sweepCommand(b Block) string {
 
 // diagnosis returns the diagnosis of each finding that d explains.
 func (d *slowCollective) diagnosis() *diagnosis {
-	return &diagnosis{id: slowOnNCCL, cause: d.cause, confidence: medium, collective: d}
+	return &diagnosis{rule: slowOnNCCL, cause: d.cause, confidence: medium, collective: d}
 }
 
 // sweeps reports whether the fix of a cause ends with a sweep, which comes before any repair and re-test.

@@ -28,7 +28,7 @@ const (
 // A diagnosis is the evidence about one slow part, and the cause that a rule draws from it. The rules are its methods, so
 // they see nothing of other parts.
 type diagnosis struct {
-	id                string
+	rule              string           // the ID of its Diagnosis
 	gbps, healthyGbps float64          // of the part, and of its like
 	culprit           *pairs.Culprit   // as the pair tests flagged it; nil if they did not
 	hostGBps          float64          // of the culprit in host memory; 0: not measured
@@ -163,13 +163,13 @@ func (in *Input) diagnoseCulprit(c *pairs.Culprit, checks []record.Finding) *dia
 	case c.Wrong: // the rules explain only low bandwidth
 		return nil
 	case c.Kind == pairs.All:
-		d.id, d.healthyGbps, d.lineGbps, d.overTCP = allAlike, 8*c.Want, in.lineGbps(), in.tcpLimit()
+		d.rule, d.healthyGbps, d.lineGbps, d.overTCP = allAlike, 8*c.Want, in.lineGbps(), in.tcpLimit()
 		d.cause, d.confidence = d.causeOfAllPairs()
 	case isPortOrNode(c) && usesPorts && c.Verdict != record.Unknown:
-		d.id, d.test = slowPort, in.loopbackOf(c)
+		d.rule, d.test = slowPort, in.loopbackOf(c)
 		d.cause, d.confidence, d.check = d.causeOfPort()
 	case (c.Kind == pairs.Leaf || c.Kind == pairs.Undecided) && d.isFastInHostMemory():
-		d.id, d.cause, d.confidence = gpuDirect, gpuDirectPath, high
+		d.rule, d.cause, d.confidence = gpuDirect, gpuDirectPath, high
 	default:
 		return nil
 	}
@@ -179,7 +179,7 @@ func (in *Input) diagnoseCulprit(c *pairs.Culprit, checks []record.Finding) *dia
 
 // diagnoseDevice returns the diagnosis of a device that did not pass its own test, or nil if it is hardly slow.
 func (in *Input) diagnoseDevice(test *judgedDevice, checks []record.Finding, slowAlike int) *diagnosis {
-	d := &diagnosis{id: slowDevice, test: test, gbps: 8 * test.gbps, healthyGbps: in.expectedGbps(test), checks: checks}
+	d := &diagnosis{rule: slowDevice, test: test, gbps: 8 * test.gbps, healthyGbps: in.expectedGbps(test), checks: checks}
 	d.slowAlike = slowAlike
 	switch {
 	case test.result.Op == record.GPUToGPU && test.finding.Verdict == record.Fail:
@@ -200,7 +200,7 @@ func (in *Input) diagnoseLimit(p *problem) *diagnosis {
 	if !hasNVLinks || !isIntra || m.Value <= 0 || m.Value > maxShareWithoutNVLink*m.Limit {
 		return nil
 	}
-	d := &diagnosis{id: nvlinkUnused, gbps: 8 * m.Value, healthyGbps: 8 * m.Limit, cause: noNVLink, confidence: medium}
+	d := &diagnosis{rule: nvlinkUnused, gbps: 8 * m.Value, healthyGbps: 8 * m.Limit, cause: noNVLink, confidence: medium}
 	i := slices.IndexFunc(in.Results, func(r record.Result) bool { return r.Scope == record.IntraScope && r.OnNCCL() })
 	names := []string{"NCCL_TOPO_FILE", "NCCL_P2P_DISABLE", "NCCL_P2P_LEVEL", "NCCL_GRAPH_FILE", "NCCL_SHM_DISABLE", "NCCL_NVLS_ENABLE"}
 	for _, name := range names {

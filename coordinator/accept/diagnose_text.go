@@ -134,7 +134,7 @@ func (d *diagnosis) deviceRemedy() string {
 
 // measured states the measurement that was slow.
 func (d *diagnosis) measured() (out []string) {
-	switch d.id {
+	switch d.rule {
 	case slowDevice:
 		return []string{formatEvidence(d.test.finding)}
 	case nvlinkUnused:
@@ -155,7 +155,7 @@ func (d *diagnosis) measured() (out []string) {
 
 // supporting states the further evidence for the cause.
 func (d *diagnosis) supporting() (out []string) {
-	if d.id == slowPort && d.isSlowAlone() && d.cause != gpuDirectPath {
+	if d.rule == slowPort && d.isSlowAlone() && d.cause != gpuDirectPath {
 		out = append(out, formatEvidence(d.test.finding))
 	}
 	if d.check != nil {
@@ -179,9 +179,9 @@ func (d *diagnosis) ruledOut() (out []string) {
 		return []string{"not a faulty link"}
 	case d.cause == gpuDirectPath:
 		return []string{fmt.Sprintf("not the cable, port or switch: it reaches %s Gb/s in host memory", formatRate(8*d.hostGBps))}
-	case d.id == slowDevice:
+	case d.rule == slowDevice:
 		return []string{"not a cable, peer or switch: the test uses none"}
-	case d.id == allAlike:
+	case d.rule == allAlike:
 		out = []string{"not a single node, NIC or cable: all are equally slow"}
 	case d.isFastAlone():
 		out = []string{fmt.Sprintf("not the slot, NIC or memory: the port reaches %s Gb/s in loopback", formatRate(8*d.test.gbps))}
@@ -200,16 +200,16 @@ func (d *diagnosis) ruledOut() (out []string) {
 
 // record returns the diagnosis of a problem for printing.
 func (d *diagnosis) record(p *problem) Diagnosis {
-	out := Diagnosis{ID: d.id, Node: p.finding.Node, Subject: p.finding.Subject, Sure: d.confidence,
+	out := Diagnosis{ID: d.rule, Node: p.finding.Node, Subject: p.finding.Subject, Sure: d.confidence,
 		Because: append(d.measured(), d.supporting()...), Not: d.ruledOut()}
 	out.Cause, out.Do = d.text()
 	switch {
-	case d.id == nvlinkUnused:
+	case d.rule == nvlinkUnused:
 		out.Subject = "NVLink"
 	case d.culprit != nil:
 		out.Subject = d.culprit.Subject()
 	}
-	if d.id == slowPort && len(d.culprit.Rails) == 1 && p.places[0].Port > 0 {
+	if d.rule == slowPort && len(d.culprit.Rails) == 1 && p.places[0].Port > 0 {
 		out.Port = p.places[0].String()
 	}
 	return out

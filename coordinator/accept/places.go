@@ -69,6 +69,8 @@ func scopeOf(id findingid.Entry) scope {
 		return scope{deviceCheck, nics, linkArea}
 	case findingid.GPUNVLink, findingid.GPUNVLinkErrors, findingid.GPUXGMI, findingid.GPUFabric:
 		return scope{deviceCheck, gpus, linkArea | inventoryArea}
+	case findingid.GPUProcesses:
+		return scope{deviceCheck, gpus, slotArea | linkArea | chipArea}
 	case findingid.GPUCount:
 		return scope{countCheck, gpus, inventoryArea}
 	case findingid.Hardware, findingid.NodesEqual, findingid.RDMAGIDEqual:

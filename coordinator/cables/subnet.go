@@ -15,6 +15,7 @@ import (
 	"busbw/rdma"
 	"busbw/rdma/ibdiag"
 	"busbw/rdma/naming"
+	"busbw/reports/atomicfile"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/textfmt"
 	"busbw/worker/capture/ib"
@@ -136,7 +137,7 @@ func (s *subnet) run(ctx context.Context, tool string, args ...string) (out *too
 	defer os.RemoveAll(dir)
 	cache := filepath.Join(dir, cacheName)
 	if s.cache != nil {
-		if err := os.WriteFile(cache, s.cache, 0o600); err != nil {
+		if err := atomicfile.Replace(cache, atomicfile.Text(string(s.cache))); err != nil {
 			return nil, err
 		}
 	}
