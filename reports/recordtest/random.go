@@ -46,6 +46,9 @@ func Random(r *rand.Rand) record.Result {
 			res.Blocks[i] = []int{i % 3}
 		}
 	}
+	for i := range res.WrongNodes {
+		res.Hosts, res.WrongNodes[i] = []string{"a", "b", "c"}, i%3
+	}
 	for i := range res.PortFaults {
 		res.Hosts = []string{"a", "b", "c"}
 		res.PortFaults[i].Node = i % 3

@@ -39,7 +39,7 @@ func memorySize(r *record.Result) int {
 		r.Mode, r.Layout, r.GPUWait, r.Average, r.Start, r.Source, r.Error} {
 		n += len(s)
 	}
-	n += 8 * cap(r.RankP99)
+	n += 8*(cap(r.RankP99)+cap(r.WrongNodes)) + len(r.Network.Link)
 	for _, block := range r.Blocks {
 		n += int(unsafe.Sizeof(block)) + 8*cap(block)
 	}
