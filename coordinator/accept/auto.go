@@ -120,10 +120,10 @@ func (p *Profile) HardwareWarnings() (out []record.Finding) {
 		out = append(out, record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Subject: subject,
 			Got: got, Want: want, Remedy: remedy})
 	}
-	const ifOrdered = "if that is what was ordered, state it with --network; otherwise "
+	const ifOrdered = "; if that is what was ordered, state it with --network"
 	if p.AsFound && !p.isOrdered() && len(p.found.down) > 0 {
 		add("ports beside GPUs", "down on all nodes: "+textfmt.Some(p.found.down), "all up",
-			ifOrdered+"check their cables and switches")
+			"check their cables and switches"+ifOrdered)
 	}
 	n := p.networkFor(p.found.Network)
 	if n.Cards == 0 || !slices.ContainsFunc(p.Limits, func(l Limit) bool { return l.followsNetwork() }) {
@@ -136,7 +136,7 @@ func (p *Profile) HardwareWarnings() (out []record.Finding) {
 			fmt.Sprintf("the %g Gb/s of a NIC's ports", card), "check the width and generation of the slots, and the BIOS (busbw check)")
 	case !p.isOrdered() && card < n.MaxGbps && (n.PathGbps == 0 || n.PathGbps >= n.MaxGbps):
 		add("rate of the ports", fmt.Sprintf("%g Gb/s per NIC on most nodes, so they may have trained down", card),
-			fmt.Sprintf("the %g Gb/s that such a NIC can reach", n.MaxGbps), ifOrdered+"check the cables and the speed of the switch ports")
+			fmt.Sprintf("the %g Gb/s that such a NIC can reach", n.MaxGbps), "check the cables and the speed of the switch ports"+ifOrdered)
 	}
 	return out
 }

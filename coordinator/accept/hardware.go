@@ -89,7 +89,8 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 			if got == "" {
 				got = "no RDMA device"
 			}
-			add("NICs", record.Fail, got, want, "run busbw check to see why a port is down or slow")
+			add("NICs", record.Fail, got, want,
+				"see in busbw check whether a data port is down, slow or left out by NCCL_IB_HCA; storage ports do not count")
 		default:
 			add("NICs", record.Pass, fmt.Sprintf("%d ports", fast), want, "")
 		}

@@ -124,7 +124,7 @@ func typicalNetwork(all []record.Network) record.Network {
 	return n
 }
 
-// downOnAll returns the data NICs that are down on every node.
+// downOnAll returns the data NICs that are down on every node. On a single node, fewer than half are taken as dead, not as uncabled.
 func downOnAll(nodes []record.Topology) (names []string) {
 	count := map[string]int{}
 	for i := range nodes {
@@ -133,6 +133,10 @@ func downOnAll(nodes []record.Topology) (names []string) {
 				names = append(names, x.Name)
 			}
 		}
+	}
+	isIdle := func(x record.NIC) bool { return !x.Works() }
+	if len(nodes) == 1 && len(names) < len(slices.DeleteFunc(slices.Clone(nodes[0].NICs), isIdle)) {
+		return nil
 	}
 	return names
 }

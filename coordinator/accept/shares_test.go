@@ -238,6 +238,19 @@ func TestAutoNamesWhatItLacks(t *testing.T) {
 	}
 }
 
+// One node cannot show that a dead port is the site's design, unless half of its ports are down.
+func TestAutoOnOneNode(t *testing.T) {
+	for down, want := range map[int]int{1: 8, 3: 8, 4: 4} {
+		node := board(h100Model, 8, 8, 400)
+		for i := range down {
+			node.NICs[i].Up, node.NICs[i].Gbps = new(false), nil
+		}
+		if p := AutoProfile().For(InTopologies([]record.Topology{node})); p.NICs.Count != want {
+			t.Errorf("%d ports are down: the profile asks for %d, want %d", down, p.NICs.Count, want)
+		}
+	}
+}
+
 func TestFitting(t *testing.T) {
 	layer := func(name string) func(*record.NIC) { return func(n *record.NIC) { n.Layer = name } }
 	for i, c := range []struct {

@@ -97,7 +97,7 @@ func DataPortStates(ports []Port) (out []record.Finding) {
 	for _, p := range ports {
 		f := stateFinding(p)
 		if f.Verdict == record.Fail && !p.hasPeer() && mayBeDesign {
-			f.Remedy += "; if it is unused on purpose, name the data ports in NCCL_IB_HCA, or give their number in a profile"
+			f.Remedy += "; if it is unused on purpose, name the data ports in NCCL_IB_HCA, or state them with --network or a profile"
 		}
 		out = append(append(out, f), memberStates(p)...)
 	}

@@ -139,7 +139,7 @@ func judgeAge(f *record.Finding, x Xid, n int, lastRequest Xid) {
 	}
 	f.Verdict = record.Warn
 	f.Got += fmt.Sprintf(" (%s; no action is due now)", ageText(x.Age))
-	f.Remedy = "nothing, if the GPU was reset since; otherwise " + f.Remedy
+	f.Remedy = "if the GPU has not been reset since, " + f.Remedy
 }
 
 func ageText(age time.Duration) string {
