@@ -95,7 +95,8 @@ type fault struct {
 func (f *fault) problems() []*problem { return append([]*problem{f.root}, f.symptoms...) }
 
 func (f *fault) explains(q *problem, at place) bool {
-	if f.root.onMost && !q.onMost && q.finding.Verdict == record.Fail && hasValue(q.finding.Measured) {
+	isSlow := q.finding.Verdict == record.Fail && hasValue(q.finding.Measured) || q.isUndecided()
+	if f.root.onMost && !q.onMost && isSlow {
 		return false // what the other nodes have too does not make this one slower than them
 	}
 	if f.root.explains(q, at) {

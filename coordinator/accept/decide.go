@@ -171,6 +171,9 @@ func (in *Input) addWhatIsOpen(r *Report) {
 	switch {
 	case in.OwnError != "":
 		why := "busbw's own code may be the cause, so no node is blamed: " + oneLine(in.OwnError)
+		if in.Pairs == nil && len(in.Nodes) > 1 { // no test has shown that the network carries data
+			why = "the network or " + why
+		}
 		const next = "busbw selftest  # on one node; accept --engine nccl does without busbw's collectives"
 		if noneFailed {
 			c.Behind, c.Next = why, next

@@ -248,10 +248,20 @@ func (r *Report) failsLikeMost(n *NodeReport) bool {
 	return n.Verdict == record.Fail && n.Status == Unverified && !slices.ContainsFunc(n.Findings, r.shared.setsApart)
 }
 
+// failsBesideAJob reports whether a node is not blamed, and differs from most only by being slow while its GPUs were in use.
+func (r *Report) failsBesideAJob(n *NodeReport) bool {
+	isOtherFailure := func(f record.Finding) bool { return r.shared.setsApart(f) && !r.shared.isSpeed(&f) }
+	isBusy := slices.ContainsFunc(n.Findings, IsBusy)
+	return n.Verdict == record.Fail && n.Status == Unverified && isBusy && !slices.ContainsFunc(n.Findings, isOtherFailure)
+}
+
 // sharedClauses returns what the headline says about failures that most nodes or all blocks share.
 func (r *Report) sharedClauses() (clauses []string) {
 	if slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return r.failsLikeMost(&n) }) {
 		clauses = append(clauses, r.shared.summary())
+		if i := slices.IndexFunc(r.Causes, func(c Cause) bool { return isOneOfTwo(c.root.culprit) }); i >= 0 {
+			clauses = append(clauses, oneLine(r.Causes[i].who)+" is slow too") // it fails no node, so no other clause has it
+		}
 	}
 	if i := slices.IndexFunc(r.Causes, func(c Cause) bool { return c.sweeps() }); i >= 0 {
 		m := r.Causes[i].root.finding.Measured

@@ -69,6 +69,12 @@ func (in *Input) describeCulprit(c *pairs.Culprit) (who, port, what string) {
 		what = " " + cmp.Or(verb, "runs") + " " + rates
 	case pairs.Undecided:
 		what = " runs " + rates + "; the data does not show which"
+		if isOneOfTwo(c) && len(c.Rails) == 1 {
+			port = " " + railName(c.Rails[0])
+			if name := in.portName(c.Nodes[0], c.Rails[0]); name != "" && name == in.portName(c.Nodes[1], c.Rails[0]) {
+				port = " " + name
+			}
+		}
 		if c.Decide != "" {
 			who, what = "inconclusive", ": either some nodes are slow, or the paths between groups of nodes are"
 		}
@@ -89,6 +95,11 @@ func (in *Input) describeCulprit(c *pairs.Culprit) (who, port, what string) {
 	return who, port, what
 }
 
+// isOneOfTwo reports whether a culprit is either end of a slow pair. It may be nil.
+func isOneOfTwo(c *pairs.Culprit) bool {
+	return c != nil && c.Kind == pairs.Undecided && c.Decide == "" && len(c.Nodes) == 2
+}
+
 // remedyOf returns what to do about a culprit, or "" if there is only a guess.
 func (in *Input) remedyOf(c *pairs.Culprit) string {
 	hasCause := c.Wrong || (c.Cause != "" && c.CauseConfidence != record.ConfidenceLow)
@@ -97,6 +108,8 @@ func (in *Input) remedyOf(c *pairs.Culprit) string {
 		return c.Remedy()
 	case c.Kind == pairs.Undecided && c.Decide != "":
 		return c.Decide
+	case isOneOfTwo(c) && c.Fix == "" && in.Stages != nil:
+		return "test both with a third node; without one, swap the cable at one end, then at the other"
 	case isPortOrNode(c) && !hasCause && in.Stages == nil: // only pairs ran; the node's checks will show more
 		return ""
 	}

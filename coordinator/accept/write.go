@@ -224,8 +224,13 @@ func (n *NodeReport) shortReason() string {
 // summary states the verdict, and claims no more than was tested.
 func (r *Report) summary() string {
 	byVerdict := map[record.Verdict][]string{}
+	var busy []string
 	for _, n := range r.Nodes {
-		if !r.failsLikeMost(&n) {
+		switch {
+		case r.failsLikeMost(&n):
+		case r.failsBesideAJob(&n):
+			busy = append(busy, n.Node)
+		default:
 			byVerdict[n.Verdict] = append(byVerdict[n.Verdict], n.Node)
 		}
 	}
@@ -239,13 +244,16 @@ func (r *Report) summary() string {
 	if len(failed) > 0 {
 		clauses = append(clauses, formatShare(failed, total, "node", "failed"))
 	}
+	if len(busy) > 0 {
+		clauses = append(clauses, formatUnverified(busy, total, "node")+": other processes used the GPUs")
+	}
 	noneIsBlamed := !slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return n.Verdict == record.Fail && n.Status != Unverified })
 	if isMost(len(failed), total) && noneIsBlamed {
 		clauses = append(clauses, "suspect what they have in common")
 	}
 	if shared := r.sharedClauses(); shared != nil {
 		clauses = append(clauses, shared...)
-	} else if set := worstFirst(r.Set); len(failed) == 0 && r.SetupFault == "" && len(set) > 0 && set[0].Verdict == record.Fail {
+	} else if set := worstFirst(r.Set); len(failed)+len(busy) == 0 && r.SetupFault == "" && len(set) > 0 && set[0].Verdict == record.Fail {
 		clause := fmt.Sprintf("the cluster failed, but no single node did: %s: %s", set[0].Subject, set[0].Got)
 		if set[0].Want != "" {
 			clause += ", expected " + set[0].Want
