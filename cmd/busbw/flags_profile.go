@@ -55,5 +55,8 @@ func (f *profileFlags) load(errs io.Writer) (p *accept.Profile, err error) {
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--network %w", err)}
 	}
+	if p.HasFixedLimits() {
+		warn(errs, []string{"the profile's limits do not follow --network, because none has a percent_of the network or of a port"})
+	}
 	return p.WithNetwork(n), nil
 }

@@ -64,7 +64,7 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 		}
 	}
 	if n := p.NICs; n != nil && n.Count > 0 {
-		want := expectation{fmt.Sprintf("%d active ports of %g Gb/s %s", n.Count, n.Gbps, n.Link), n.Source}
+		want := expectation{strings.TrimSpace(fmt.Sprintf("%d active ports of %g Gb/s %s", n.Count, n.Gbps, n.Link)), n.Source}
 		device = record.Device{Class: record.NICs}
 		ports := 1e-6 // shares may not add up exactly
 		var names []string
@@ -75,6 +75,9 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 			text := x.Name + " down"
 			if x.Works() {
 				text = fmt.Sprintf("%s %g Gb/s", x.Name, *x.Gbps)
+				if n.Link != "" && x.Layer != n.Link {
+					text = strings.TrimSpace(text + " " + x.Layer)
+				}
 				ports += n.portsIn(x)
 			}
 			names = append(names, text)

@@ -19,6 +19,9 @@ const (
 	efaFabric = "efa"
 )
 
+// maxPorts is above the 32 of the largest nodes, and below the rates of ports, so that "400x8" is refused.
+const maxPorts = 64
+
 // ParseNetwork parses a node's network: "8x400" for eight ports of 400 Gb/s, optionally followed by -ib, -roce or -efa.
 func ParseNetwork(text string) (record.Network, error) {
 	ports, kind, hasKind := strings.Cut(strings.ToLower(text), "-")
@@ -26,7 +29,7 @@ func ParseNetwork(text string) (record.Network, error) {
 	n := record.Network{Link: map[string]string{"ib": naming.InfiniBand, "roce": naming.Ethernet, efaFabric: efaLink}[kind]}
 	n.Ports, _ = strconv.Atoi(count) // an error leaves a value that is out of range
 	n.Gbps, _ = strconv.ParseFloat(strings.TrimSuffix(rate, "g"), 64)
-	if n.Ports < 1 || n.Ports > 1024 || !(n.Gbps >= 1 && n.Gbps < 1e5) || hasKind && n.Link == "" {
+	if n.Ports < 1 || n.Ports > maxPorts || !(n.Gbps >= 1 && n.Gbps < 1e5) || hasKind && n.Link == "" {
 		return n, fmt.Errorf("%.40q: expected a node's ports and their Gb/s, such as 8x400, optionally with -ib, -roce or -efa", text)
 	}
 	return n, nil

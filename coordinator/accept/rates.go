@@ -156,6 +156,9 @@ func (p *Profile) limitsFor(r *record.Result) string {
 	if len(same) == 0 {
 		same = other
 	}
+	if len(same) == 0 && p.AsFound && p.found.gpus.model == "" {
+		return "the hardware, which these results do not show: name a profile (busbw profile list); for ports, --network is enough"
+	}
 	if len(same) == 0 {
 		return "a test for which profile " + p.Name + " has a limit"
 	}

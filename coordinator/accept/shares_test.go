@@ -302,6 +302,14 @@ func TestEditedCopy(t *testing.T) {
 	}
 }
 
+func TestPortsAndRateSwapped(t *testing.T) {
+	for text, isValid := range map[string]bool{"32x100-efa": true, "100x32-efa": false, "400x8": false} {
+		if _, err := ParseNetwork(text); (err == nil) != isValid {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
 func FuzzParseNetwork(f *testing.F) {
 	for _, s := range []string{"8x400", "4X800G-RoCE", "8×400-ib", "8x400-", "0x400", "8xNaN", "400", "8x400-tcp"} {
 		f.Add(s)

@@ -147,16 +147,23 @@ func allDifferAlike(hardware []record.Finding, nodes int) bool {
 
 // rejectProfile fails the set instead of its nodes: how they differ from a wrong profile says nothing about their health.
 func (a *acceptRun) rejectProfile(differences []record.Finding) error {
+	want, remedy := "a profile of these nodes", "choose one from busbw profile list; check that the workers see the GPUs"
+	hasGPUs := slices.ContainsFunc(a.input.Topologies, func(t record.Topology) bool {
+		_, fits := a.opts.Profile.Hardware(t)
+		return fits
+	})
 	for i := range differences {
-		if differences[i].Verdict == record.Fail {
-			differences[i].Verdict = record.Unknown
+		if f := &differences[i]; f.Verdict == record.Fail {
+			if f.Verdict = record.Unknown; hasGPUs && f.Device.Class == record.NICs {
+				want, remedy = f.ShortWant(), "if the nodes have the ports that were ordered, state these with --network; otherwise "+f.Remedy
+			}
 		}
 	}
 	a.input.Findings = append(a.input.Findings, differences...)
 	why := "no node has the hardware of profile " + a.opts.Profile.Name
 	a.input.SetupFault = why
 	a.input.Findings = append(a.input.Findings, record.Finding{ID: findingid.Hardware, Verdict: record.Fail, Subject: "profile",
-		Got: why, Want: "a profile of these nodes", Remedy: "choose one from busbw profile list; check that the workers see the GPUs"})
+		Got: why, Want: want, Remedy: remedy})
 	return &profileMismatchError{skipError{why, false}}
 }
 
