@@ -18,7 +18,8 @@ type PairingError struct{ A, B string }
 
 func (e *PairingError) Error() string {
 	return fmt.Sprintf("the RDMA ports cannot be paired: no route joins %s and %s; "+
-		"give the nodes ports on the same networks, or choose ports with NCCL_IB_HCA or --rails", e.A, e.B)
+		"give the nodes ports on the same networks, or choose ports with NCCL_IB_HCA or --rails; "+
+		"without a switch, measure two nodes at a time (--nodelist)", e.A, e.B)
 }
 
 // routed reports whether two ports are known to reach each other.

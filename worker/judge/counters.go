@@ -346,6 +346,8 @@ func (c Counters) judgeLifetime(rule counterRule, n uint64, peers peerCounts) (f
 	case isLinkDown && n >= minFlaps && c.Cleared > 0 && c.Cleared/time.Duration(min(n, 1<<20)) < minFlapInterval:
 		f.Got = fmt.Sprintf("%s in the %.1f h since the counters were cleared", what, c.Cleared.Hours())
 		f.Want = fmt.Sprintf("fewer than %d, or at least %.0f h apart (reboots count too)", minFlaps, minFlapInterval.Hours())
+	case n < limit && rule.margin() == minFlaps && c.isGross(rule, n, minFlaps, 0): // no restart of a switch explains so many
+		f.Want = fmt.Sprintf("fewer than %d, also if the other GPUs have as many (busbw's own limit)", grossFactor*minFlaps)
 	case !compared || n < limit:
 		return record.Finding{}
 	case isLinkDown:
