@@ -56,6 +56,8 @@ func (p *problem) explains(q *problem, at place) bool {
 	switch {
 	case IsBusy(p.finding) && (!q.depth.isTest() || q.finding.ID == findingid.GPUCorruption): // a job only slows a GPU down
 		return false
+	case p.finding.ID == findingid.Data: // each test repeats it
+		return q.finding.ID == findingid.Data
 	case p.isHint(), q.isCheck() && !at.isSingle():
 		return false
 	case p.places[0].Class == "" && len(p.places) == 1 && at.area&slotArea != 0 && p.limits(q): // it is not known whose slot that is

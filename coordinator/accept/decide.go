@@ -175,10 +175,15 @@ func (in *Input) addWhatIsOpen(r *Report) {
 			why = "the network or " + why
 		}
 		const next = "busbw selftest  # on one node; accept --engine nccl does without busbw's collectives"
-		if noneFailed {
-			c.Behind, c.Next = why, next
-		} else {
+		switch {
+		case !noneFailed:
 			c.Note = why + "; " + next
+		case c.Data != "": // one node spoils the data of its whole group, so it may be the cause after all
+			c.Behind = why
+			c.Next = thenRetest("run busbw selftest on all nodes (accept --engine nccl does without busbw's collectives)",
+				in.newRetester(r.Nodes, r.Set).ofAll(nil))
+		default:
+			c.Behind, c.Next = why, next
 		}
 	case r.OK() && r.Coverage != nil && r.firstWithRemedy(findingid.NCCL) != nil: // more is open than after any other warning
 		f := r.firstWithRemedy(findingid.NCCL)

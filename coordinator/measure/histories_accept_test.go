@@ -46,12 +46,14 @@ func TestHistoriesOfAccept(t *testing.T) {
 	forEachHistory(t, acceptLength, func(t *testing.T, h simcluster.History) {
 		h = h.WithBreaks(acceptLength(h)).WithSlowCopies(copyLimit)
 		s := playAccept(t, h, true)
+		defer func() {
+			if t.Failed() {
+				s.got.WriteTable(&s.progress)
+				t.Logf("%s\n%s\nwith its breaks, %s", s.flags(), &s.progress, h)
+			}
+		}()
 		for _, rule := range rules {
 			rule(t, s)
-		}
-		if t.Failed() {
-			s.got.WriteTable(&s.progress)
-			t.Logf("%s\n%s\nwith its breaks, %s", s.flags(), &s.progress, h)
 		}
 	})
 }

@@ -278,8 +278,9 @@ func TestKnownTimeOfEachMode(t *testing.T) {
 			if !near(k.cpuSeconds, sum/iterations) {
 				t.Errorf("%+v: CPU time %g, want the mean of %g", b, k.cpuSeconds, k.seconds)
 			}
-			if gap := k.starts[1] - k.starts[0]; mode == launch.Blocking && !near(gap, k.seconds[0]*float64(b.Aggregate)) {
-				t.Errorf("%+v: the first sample is %g s, and the second began after %g s", b, k.seconds[0], gap)
+			// The reply has made k.starts the earliest of both ranks.
+			if gap := k.starts[1] - k.starts[0]; mode == launch.Blocking && (gap < least*float64(b.Aggregate) || gap > took) {
+				t.Errorf("%+v: the second sample began after %g s, of %g s in all", b, gap, took)
 			}
 		}
 	}
