@@ -333,7 +333,7 @@ func passesOnlyIfTested(t *testing.T, s *acceptStory) {
 		case happened(s.Of(simcluster.Interrupt), s.ended):
 			t.Errorf("rule 1: %s passes after an interrupt", host)
 		case happened(s.On(node, simcluster.FailedCheck, simcluster.Crash, simcluster.SlowPort), fromTheStart), s.allMissTheLimit(),
-			s.breaksForGood(node), s.sim.Corrupted:
+			s.breaksForGood(node), s.sim.Corrupted && !s.corruptNodesCrashed():
 			t.Errorf("rule 1: %s passes with a fault", host)
 		case happened(s.On(node, simcluster.FailedCheck), s.lastCommand):
 			t.Errorf("rule 1: %s passes with a fault that the last checks show", host)

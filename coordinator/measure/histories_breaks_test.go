@@ -131,3 +131,11 @@ func sharedMissCostsNoStage(t *testing.T, s *acceptStory) {
 		}
 	}
 }
+
+// corruptNodesCrashed reports whether each node with wrong data also crashes. A measurement that it ends has no result,
+// and the others are measured without it.
+func (s *story) corruptNodesCrashed() bool {
+	return !slices.ContainsFunc(s.Of(simcluster.WrongData), func(e simcluster.Event) bool {
+		return !happened(s.On(e.Nodes[0], simcluster.Crash), s.ended)
+	})
+}
