@@ -220,11 +220,12 @@ test-mutations: ## how many of FAULTS random one-line faults the quick tests cat
 	go test -vet=off ./.ci/mutate
 	go run ./.ci/mutate -seed $(SEED) -n $(FAULTS) $(MUTATE)
 
+# A history runs one goroutine at a time, and a second CPU only adds wake-ups.
 .PHONY: test-histories
 FIRST_SEED ?= 1
 SEEDS ?= 10000
 test-histories: ## the rules for verdicts, on SEEDS random histories of each command
-	go test -count=1 -timeout 0 -run '^TestHistories' ./coordinator/measure -first-seed $(FIRST_SEED) -seeds $(SEEDS)
+	go test -count=1 -timeout 0 -cpu 1 -run '^TestHistories' ./coordinator/measure -first-seed $(FIRST_SEED) -seeds $(SEEDS)
 
 # One node of four is killed, stopped, cut off or loses packets during a run, in network namespaces, as root: the times in docs/worker.md.
 # Then workers and commands are killed and stopped during accept, pairs, sweep, watch and run --soak, on loopback.
