@@ -255,7 +255,7 @@ func (p *Profile) networkFor(found record.Network) record.Network {
 func (l *Limit) holdsOn(n record.Network) bool {
 	of, err := ParseNetwork(l.Network)
 	switch {
-	case err != nil: // it names none
+	case err != nil, n.Ports == 0: // it names none, or the profile states none
 		return true
 	case of.Link != "" && n.Link != "" && of.Link != n.Link:
 		return false

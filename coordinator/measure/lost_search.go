@@ -12,8 +12,8 @@ import (
 const (
 	// maxSuspects bounds the nodes that are left out at once, to see whether a launch works without them.
 	maxSuspects = 8
-	// failuresPerSuspect bounds the launches that fail until the faulty end of a link is known. Three is usual.
-	failuresPerSuspect = 5
+	// failuresPerSuspect bounds the launches that fail until the faulty end of a link is known. Four is usual.
+	failuresPerSuspect = 6
 )
 
 // A search finds the nodes that make launches fail, while their workers answer. After an error, all suspects take part
@@ -42,6 +42,7 @@ type suspect struct {
 	cluster.Member
 	standing standing
 	apart    *suspect   // the other end of its broken link, which is left out now; may be nil
+	warned   bool       // it has lost another partner once since then
 	partners []*suspect // if it is guilty of broken links: their other ends
 	err      error      // that made it guilty
 }
@@ -102,7 +103,7 @@ func (s *search) addBack() []cluster.Member {
 		if x.apart != nil && (x.standing == suspected || x.standing == addedBack) {
 			s.parted[parting{x.apart, x}] = true
 		}
-		x.apart = nil
+		x.apart, x.warned = nil, false
 	}
 	s.move(presumed, guilty)
 	s.move(addedBack, suspected)
@@ -152,7 +153,7 @@ func (s *search) timesNamed(x *suspect, kind launch.SuspicionKind) (n int) {
 	return n
 }
 
-// partEnds goes on with one end of a link that broke again. An end is guilty if it then loses another partner.
+// partEnds goes on with one end of a link that broke again. An end is guilty if it then loses another partner twice.
 func (s *search) partEnds(likelier, other *suspect, err error) {
 	switch {
 	case likelier.apart != nil && likelier.apart != other:
@@ -171,12 +172,17 @@ func (s *search) partEnds(likelier, other *suspect, err error) {
 // convict makes x guilty of its broken links. That clears their other ends, also one that seemed guilty because it was
 // between two faulty nodes.
 func (s *search) convict(x, partner *suspect, err error) {
+	if !x.warned { // this error may not return
+		x.warned = true
+		return
+	}
 	for _, y := range s.suspects {
 		if y.standing == leftOut && y == x.apart || y.standing == guilty && slices.Contains(y.partners, x) {
 			y.standing = suspected
 		}
 	}
-	x.standing, x.partners, x.apart, x.err = guilty, []*suspect{x.apart, partner}, nil, err
+	x.standing, x.partners, x.err = guilty, []*suspect{x.apart, partner}, err
+	x.apart, x.warned = nil, false
 }
 
 // halve handles the return of an error whose witness may be healthy. It counts against the nodes that were added back,

@@ -53,8 +53,9 @@ func retestPasses(t *testing.T, sim *simcluster.Cluster, o AcceptOptions, sugges
 
 // suggestions returns the distinct commands of a report.
 func suggestions(r *AcceptResult) (commands []string) {
-	next := r.Conclusion.Next
-	commands = append(commands, next[max(0, strings.LastIndex(next, "busbw accept ")):])
+	if next := r.Conclusion.Next; !strings.Contains(next, "busbw sweep ") { // a sweep comes before the repair
+		commands = append(commands, next[max(0, strings.LastIndex(next, "busbw accept ")):])
+	}
 	for _, f := range r.Failures {
 		commands = textfmt.AppendUnique(commands, f.Command)
 	}
@@ -106,7 +107,8 @@ func TestRetestKeepsWhatShowsTheFault(t *testing.T) {
 			sim, o := healthyH100s(t, 8)
 			c.plant(sim)
 			got := mustAccept(t, sim, o)
-			if only, _ := parseRetest(t, "accept", got.Conclusion.Next); got.Verdict != record.Fail || strings.Join(only, " ") != c.only {
+			first := suggestions(got)[0]
+			if only, _ := parseRetest(t, "accept", first); got.Verdict != record.Fail || strings.Join(only, " ") != c.only {
 				t.Fatalf("%+v; want --only %q", got.Conclusion, c.only)
 			}
 			for _, command := range suggestions(got) {
@@ -115,7 +117,7 @@ func TestRetestKeepsWhatShowsTheFault(t *testing.T) {
 				}
 			}
 			repaired, _ := healthyH100s(t, 8)
-			if passed, headline := retestPasses(t, repaired, o, got.Conclusion.Next); !passed {
+			if passed, headline := retestPasses(t, repaired, o, first); !passed {
 				t.Errorf("after the repair: %s", headline)
 			}
 		})
