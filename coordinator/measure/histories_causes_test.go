@@ -307,3 +307,18 @@ func TestPairsWithADeadPort(t *testing.T) {
 		})
 	}
 }
+
+// Three faults on one rail of five nodes are no fault of its switch: the other two nodes are fast with each other.
+func TestThreeFaultsOnOneRail(t *testing.T) {
+	simulate(t, "accept", func(t *testing.T) {
+		sim, o := gpuAcceptance(t, 5, 4, "")
+		sim.TopologyOf, o.PairTests = sim.FullTopology, quickPairTests()
+		o.MinGBps, o.MinBothGBps = 40, 40
+		plantParts(sim, partFault{narrowGPU, 0, 3, 0.36, false}, partFault{narrowNIC, 1, 3, 0.28, true}, partFault{badCable, 2, 3, 0.36, true})
+		got := mustAccept(t, sim, o)
+		expectParts(t, got.Report, blamedPart{"gpu000", "GPU 3"}, blamedPart{"gpu001", "mlx5_3"}, blamedPart{"gpu002", "mlx5_3"})
+		if failed := got.Quarantined(); len(failed) != 3 {
+			t.Errorf("%v failed", failed)
+		}
+	})
+}

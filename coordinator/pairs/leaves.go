@@ -70,7 +70,9 @@ func (l *locator) flagSwitch(g switchPorts) {
 				}
 				measured++
 				nodes[n] = true
-				if l.state[u] > good {
+				// Both ends of a pair are on the switch of their rail, so a fast pair shows that two of its ports work.
+				works := g.leaf == "" && slices.ContainsFunc(l.observed[u], func(o observation) bool { return o.value >= l.lv.Slow })
+				if l.state[u] > good && !works {
 					us = append(us, u)
 				}
 			}
