@@ -131,7 +131,7 @@ func TestUnlikeDevices(t *testing.T) {
 }
 
 // On RoCE, a connection survives rtrRetries address resolutions that time out, and reports one more.
-func TestResolutionTimesOut(t *testing.T) {
+func TestResolutionTimesOutOnFakeVerbs(t *testing.T) {
 	port := func(n int) verbstest.Port {
 		gid := fmt.Sprintf("::ffff:10.0.0.%d", n+1)
 		return verbstest.Port{Device: fmt.Sprintf("mlx5_%d", n), PCI: fmt.Sprintf("pci0000:15/0000:1%d:00.0", n),

@@ -48,7 +48,7 @@ func slotLinks(t *testing.T, ports int, slots func(*Bundle) []byte) (links [2]*S
 }
 
 // A buffer may be reused only when every port has completed its stripe, whichever is the last.
-func TestSentWaitsForEveryPort(t *testing.T) {
+func TestSentWaitsForEveryPortOnFakeVerbs(t *testing.T) {
 	if !onFakeVerbs(t, fourPorts()) {
 		return
 	}
@@ -87,7 +87,7 @@ func (m exportedMemory) Export(bool) (int, uint64, error) {
 }
 
 // Before a piece is taken, each data-direct interface that wrote a part of it has flushed that by a read.
-func TestDataDirectWritesAreFlushed(t *testing.T) {
+func TestDataDirectWritesAreFlushedOnFakeVerbs(t *testing.T) {
 	ports := fourPorts()
 	ports[1].More, ports[2].More = map[string]string{"data_direct": "1"}, map[string]string{"data_direct": "1"}
 	if !onFakeVerbs(t, ports) {
@@ -122,7 +122,7 @@ func TestDataDirectWritesAreFlushed(t *testing.T) {
 }
 
 // Data crosses between InfiniBand subnets, with and without a LID for routers in the GID.
-func TestRouteBetweenSubnets(t *testing.T) {
+func TestRouteBetweenSubnetsOnFakeVerbs(t *testing.T) {
 	ports := fourPorts()
 	ports[1].GIDs = []string{"fe80:0:0:1::2"}
 	ports[2].GIDs = []string{"fe80:0:0:2::3", "fe80:0:123:2::3"}
