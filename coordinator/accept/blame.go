@@ -56,6 +56,8 @@ func (c *census) isSlowItself(n *NodeReport, f *record.Finding) bool {
 		return false
 	case f.ID == findingid.Pairs && len(f.Nodes) > 0: // they are slow together, as behind one leaf switch
 		return false
+	case f.ID == findingid.Pairs && c.shared.mostFailed(f) && c.shared.paired < ComparedNodes: // only a comparison sets it apart
+		return false
 	case f.ID == findingid.GPUDirect && c.tested.nodes == 1: // it has no limit that could be wrong
 		return true
 	}

@@ -175,6 +175,12 @@ func (s *sharing) has(f *record.Finding) bool {
 	return t.lowest > 0 && rate >= t.lowest || isSlowerOnMost && rate >= ofPart
 }
 
+// mostFailed reports whether most nodes failed the pair test of f, so that its limit tells no nodes apart.
+func (s *sharing) mostFailed(f *record.Finding) bool {
+	t := s.trials[trialOf(f)]
+	return t != nil && isMost(len(t.failed), s.paired)
+}
+
 // setsApart reports whether f is a failure that most nodes do not share.
 func (s *sharing) setsApart(f record.Finding) bool { return f.Verdict == record.Fail && !s.has(&f) }
 

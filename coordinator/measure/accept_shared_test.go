@@ -155,7 +155,11 @@ func TestFaultBesideASharedProblem(t *testing.T) {
 					p.plant(sim, nodes)
 					fault.plant(sim, 1)
 					got, bad := mustAccept(t, sim, o), simcluster.Host(1)
-					if want := "uf" + strings.Repeat("u", nodes-2); statusLetters(got.Report) != want {
+					want := "uf" + strings.Repeat("u", nodes-2)
+					if p.name == "ports" && fault.name == "cable" && nodes < accept.ComparedNodes {
+						want = "uuu" // no limit tells the nodes apart, and they are too few to compare
+					}
+					if statusLetters(got.Report) != want {
 						t.Errorf("statuses %s, want %s", statusLetters(got.Report), want)
 					}
 					if in := largestCollective(got); slices.Contains(in, bad) || nodes > 2 && len(in) != nodes-1 {
