@@ -178,6 +178,7 @@ say "accept three good nodes in host memory"
 memory=(--memory host)
 accept 0 ./nodes.yaml
 [ "$(sort $reports/passing_nodes.txt | paste -sd,)" = gpu1,gpu2,gpu3 ] || die "not all nodes passed"
+[ ! -e ".busbw-${reports#*/}.key" ] || die "a key that no command needs was kept"
 say "a profile of other hardware, or limits that no node reaches, drain nothing"
 accept 3 hgx-h100-ndr --gres=gpu:8
 accept 3 ./wrong.yaml --gpus=24
@@ -212,6 +213,13 @@ accept 3 ./nodes.yaml --gpus-per-node=8
 has '^exclude: --exclude=gpu3$'
 [ "$(sinfo -hR -o '%N %E' | cut -d, -f1)" = "gpu3 busbw accept" ] || die "drained: $(sinfo -R)"
 repaired gpu3
+say "the printed re-test passes after the job has ended, and leads to an acceptance of all nodes"
+for passing in gpu3 gpu1,gpu2,gpu3; do
+  printed=$(grep -o 'srun --partition=.* busbw accept .*' job.log | tail -n 1)
+  wait_for 120 idle 3
+  bash -c "${printed/--soak 30m/--soak 1s} --output again-$passing" 2>&1 | tee job.log
+  [ "$(sort again-$passing/passing_nodes.txt | paste -sd,)" = $passing ] || die "$passing did not pass"
+done
 say "the srun of its suggested command gets whole nodes, in an allocation and outside"
 again=$(grep -om1 'srun --partition=.*--propagate=NONE' $reports/report.json)
 wait_for 120 idle 3

@@ -3,7 +3,7 @@
 #SBATCH --exclusive
 #SBATCH --mem=0
 #SBATCH --ntasks-per-node=1
-#SBATCH --time=30
+#SBATCH --time=60
 #SBATCH --no-requeue
 # Runs the acceptance test on the nodes of a partition. Submit it from a directory that all nodes share:
 #
@@ -17,9 +17,9 @@
 profile=${1:?name a profile: busbw profile list}
 out=acceptance/$SLURM_JOB_ID
 mkdir -p acceptance
-key=$out.key # a secret for this job only
+key=.busbw-$SLURM_JOB_ID.key # a secret for this job and its re-tests; not among the reports, which go to the vendor
 (umask 077 && head -c 32 /dev/urandom | od -An -tx1 | tr -d ' \n' >"$key")
-trap 'rm -f "$key"' EXIT
+trap 'grep -qsF "$key" "$out/report.json" || rm -f "$key"' EXIT # it stays if a suggested command needs it
 nodes=$(scontrol show hostnames "$SLURM_JOB_NODELIST" | paste -sd,)
 # A step does not inherit the GPUs that come with --exclusive, so it asks for them unless the job did.
 gpus=${SLURM_GPUS_ON_NODE:+--gpus-per-node=$SLURM_GPUS_ON_NODE}
@@ -33,6 +33,7 @@ if [ -s "$out/failing_nodes.txt" ]; then
   faulty=$(sed -n 's/^failed //p' "$out/node_status.txt" | paste -sd,)
   if [ "${DRAIN:-}" = 1 ] && [ -n "$faulty" ]; then
     scontrol update "NodeName=$faulty" State=DRAIN "Reason=busbw accept, job $SLURM_JOB_ID"
+    echo "before the re-test: scontrol update NodeName=$faulty State=RESUME"
   fi
 fi
 exit $status
