@@ -49,7 +49,8 @@ On a node with GPUs, a profile without --join tests that node alone.
 
 --only accepts the named nodes alone, as after a repair. It measures them with
 other workers as partners, and replaces a partner that is faulty or busy. The
-verdict and the lists are about the named nodes.
+verdict and the lists are about the named nodes. If they pass, busbw prints the
+command that accepts all nodes again, for one certificate of the delivery.
 
 --output receives passing_nodes.txt and failing_nodes.txt (one short name per
 line: srun --exclude=$(paste -sd, failing_nodes.txt)), report.json, report.md,
@@ -144,7 +145,7 @@ func (f *acceptFlags) chooseNodes() (err error) {
 }
 
 func (f *acceptFlags) run(ctx context.Context, out io.Writer, s measure.Setup) error {
-	f.Nodes, f.AdaptCommand = f.nodes, f.cluster.withLauncher
+	f.Nodes, f.AdaptCommand, f.Invocation.Release = f.nodes, f.cluster.withLauncher, version
 	f.DeadHosts = func() []string { return f.deadHosts }
 	f.farEnds.Root, f.farEnds.Notes, f.FarEnds = os.DirFS("/"), s.Errs, &f.farEnds
 	f.farEnds.LoadMap(cmp.Or(f.Leaves.File, cableMap))

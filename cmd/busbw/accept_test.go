@@ -17,7 +17,7 @@ func TestSuggestedCommandsKeepFlags(t *testing.T) {
 	}
 	const shared = "--profile './my nodes.yaml' --leaves leaves.txt --bytes 2M"
 	want := accept.Invocation{JoinFlags: "--join a", ScopeFlags: "--expect 'n[1-9]' --nodes 9", TestTime: time.Second,
-		Flags: map[string]string{"pairs": shared, "accept": shared + " --soak 1h0m0s --switch-counters=true"}}
+		Flags: map[string]string{"pairs": shared, "accept": shared + " --switch-counters=true"}}
 	if got := invocation(cmd, "--join a"); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

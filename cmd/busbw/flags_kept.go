@@ -19,7 +19,8 @@ func invocation(cmd *cobra.Command, join string) accept.Invocation {
 	isScope := func(name string) bool { return slices.Contains(scope, name) }
 	isKept := func(name string) bool {
 		ofOneRun := slices.Contains([]string{"local", "from", "output", "format", "json"}, name)
-		return !ofOneRun && !isScope(name) && name != "time" && joining.Flags().Lookup(name) == nil
+		varies := isScope(name) || name == "time" || name == "soak"
+		return !ofOneRun && !varies && joining.Flags().Lookup(name) == nil
 	}
 	v := accept.Invocation{JoinFlags: join, ScopeFlags: givenFlags(cmd.Flags(), isScope), HasOnly: cmd.Flags().Changed("only"),
 		Flags: map[string]string{}}

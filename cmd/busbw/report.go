@@ -30,7 +30,8 @@ func reportCommand() *cobra.Command {
 		Long: `Render the results of one or more runs. FILE is a results file of busbw (JSON
 lines, plain or zstd), or the log of another benchmark (see busbw import --help).
 "-" reads standard input. A directory of busbw accept or sweep stands for its
-files.
+files. Several acceptances each get a conclusion, and the worst sets the exit
+status.
 
 FILE may also be the JSON output of busbw check, topo or accept. The html page
 then shows the findings with their remedies, and the topology of GPUs and NICs.
@@ -121,7 +122,17 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 			list.write(out)
 		}
 	}
-	if len(loaded.Records) > 0 {
+	isConcluded := false
+	if len(around.Accepted) > 1 && isTerminalFormat(format) {
+		for _, each := range conclusion.OfEach(around.Accepted) {
+			fmt.Fprint(out, "\n", each.Title, ":")
+			if err := each.Write(out); err != nil {
+				return err
+			}
+			isConcluded = isConcluded || each.Nodes == c.Nodes // otherwise the other files or the profile add to them
+		}
+	}
+	if len(loaded.Records) > 0 && !isConcluded {
 		if err := writeConclusion(out, errs, format, &c); err != nil {
 			return err
 		}

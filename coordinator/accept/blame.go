@@ -1,9 +1,11 @@
 package accept
 
 import (
+	"fmt"
 	"slices"
 
 	"busbw/reports/findingid"
+	"busbw/reports/findingmerge"
 	"busbw/reports/record"
 )
 
@@ -119,4 +121,17 @@ func (c *census) checkStatus(n *NodeReport) NodeStatus {
 		return NodeStatus{Node: n.Node, Status: Unverified, Reason: "its RDMA devices could not be used"}
 	}
 	return NodeStatus{Node: n.Node, Status: Passed}
+}
+
+// shortReason returns the first finding behind the verdict of a node that did not pass, and counts the others.
+func (n *NodeReport) shortReason() string {
+	all := findingmerge.Findings(slices.DeleteFunc(slices.Clone(n.Findings), func(f record.Finding) bool { return f.Verdict != n.Verdict }))
+	if len(all) == 0 {
+		return "nothing was measured"
+	}
+	why := all[0].Subject + ": " + all[0].Got
+	if more := len(all) - 1; more > 0 {
+		why += fmt.Sprintf("; and %d more", more)
+	}
+	return oneLine(why)
 }

@@ -121,7 +121,7 @@ func (g *burnedGPU) rateFinding(typical float64, peers int) record.Finding {
 		f.Want = "no limit is known, and there is no other such GPU to compare"
 		return f
 	}
-	f.Measured.Limit = e.Limit(typical) / 1e3
+	f.Measured.Limit, f.Measured.Relative = e.Limit(typical)/1e3, true
 	_, median := textfmt.Distinct(e.Limit(typical)/1e3, typical/1e3)
 	f.Want = fmt.Sprintf("at least %s TFLOP/s: %.0f %% below the median of %d such GPUs, %s TFLOP/s", limit, 100*e.Margin(), peers, median)
 	if e.Slow(g.sustained, typical) {

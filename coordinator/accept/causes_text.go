@@ -1,7 +1,6 @@
 package accept
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -11,8 +10,6 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
 	"busbw/reports/record"
-	"busbw/reports/render"
-	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
@@ -293,36 +290,19 @@ func (c *Cause) brief() string {
 	return strings.TrimPrefix(c.who+": "+c.root.finding.Subject, ": ")
 }
 
-// headline names a cause of one node for the table of nodes: its part and the check, or else its finding.
-func (c *Cause) headline() string {
-	f := &c.root.finding
-	switch {
-	case c.Part != "":
-		return c.Part + ": " + c.ID
-	case f.WholeNode:
-		return f.Got
+// line states a cause for the screen. For one slow part, that is its figure: the report has the reasoning.
+func (c *Cause) line() string {
+	m, culprit := c.root.finding.Measured, c.root.culprit
+	if len(c.Nodes) != 1 || c.Part == "" || !hasValue(m) || m.Limit == 0 {
+		if culprit != nil && culprit.Kind != pairs.All && hasValue(m) {
+			return c.Text + "; expected " + c.root.finding.Want
+		}
+		return c.Text
 	}
-	return f.Subject + ": " + f.Got
-}
-
-// writeCauses writes each cause with its symptoms and its remedy.
-func writeCauses(b *bytes.Buffer, look terminal.Terminal, causes []Cause) {
-	const indent = "         "
-	for i := range causes {
-		c := &causes[i]
-		text := c.Text
-		if cu := c.root.culprit; cu != nil && cu.Kind != pairs.All {
-			text += "; expected " + oneLine(c.root.finding.Want)
-		}
-		look.Wrap(b, look.Verdict(c.Verdict, fmt.Sprintf("%-8s", c.Verdict))+" ", indent, text)
-		if len(c.Symptoms) > 0 {
-			look.Wrap(b, indent, indent, "symptoms: "+strings.Join(c.Symptoms, "; "))
-		}
-		if len(c.Cables) > 0 {
-			look.Wrap(b, indent, indent, "cable: "+render.CablesText(c.Cables))
-		}
-		if c.Remedy != "" {
-			look.Wrap(b, indent, indent, "fix: "+oneLine(c.Remedy))
-		}
+	test := cmp.Or(m.Heading, m.Test, c.root.subject())
+	if culprit != nil && culprit.Side != "" {
+		test = culprit.Side
 	}
+	got, limit := textfmt.Distinct(m.Value, m.Limit)
+	return fmt.Sprintf("%s %s: %s %s, limit %s (%s)", c.Nodes[0], c.Part, got, m.Unit, limit, test)
 }

@@ -120,7 +120,7 @@ func (in *Input) findSlowBlocks(out map[collectiveKey]*slowCollective, hasSlowPa
 // sweepCommand returns a sweep of a block's test. More queue pairs spread the traffic over more routes, and more CTAs
 // give NCCL more channels.
 func (in *Input) sweepCommand(b Block) string {
-	command := cmp.Or(in.Sweep, in.commandWith("sweep", ""))
+	command := cmp.Or(in.Sweep, in.commandWith("sweep"))
 	if !in.IsLocal {
 		command += " " + hostFlag("--nodelist", b.Hosts)
 	}

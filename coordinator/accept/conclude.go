@@ -15,53 +15,6 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// conclude returns the conclusion of an acceptance.
-func (in *Input) conclude(r *Report) conclusion.Conclusion {
-	c := in.baseConclusion(r.Verdict)
-	c.Nodes = strings.ToUpper(string(r.Verdict)) + ": " + r.summary() + in.partnersClause(r)
-	retest := in.newRetester(r.Nodes, r.Set)
-	if causes := namedCauses(r.Causes); len(causes) > 0 {
-		c.Behind, c.Next = summarizeCauses(causes), in.nextStep(causes, retest)
-	} else if r.SetupFault != "" {
-		c.Behind = "a fault of the setup: " + oneLine(r.SetupFault)
-		causes := slices.DeleteFunc(worstFirst(slices.Concat(r.Set, r.Findings())), func(f record.Finding) bool {
-			return f.Remedy == "" || f.ID != findingid.Hardware && f.ID != findingid.NCCL
-		})
-		if len(causes) > 0 {
-			c.Next = thenRetest(causes[0].Remedy, retest.of(nil))
-		}
-	} else if f := in.fabricFault(); f != nil && f.Verdict == r.Verdict {
-		c.Behind, c.Next = oneLine(f.Subject+": "+gotAndWant(*f)), thenRetest(f.Remedy, retest.of(nil))
-	} else if r.Verdict == record.Unknown {
-		why := ""
-		if in.Pairs != nil {
-			why = in.Pairs.Doubt
-		}
-		c.Next = in.followUpCommand("accept")
-		if (why == "" || r.hasSkippedStage()) && len(r.Gaps) > 0 { // longer tests would not complete a stage
-			why, c.Next = r.Gaps[0], ""
-		}
-		c.Behind = "inconclusive: " + in.withUnconfirmedNode(oneLine(cmp.Or(why, "nothing was verified")))
-	} else if r.Verdict == record.Fail {
-		c.Behind = "no single node, NIC or cable is the cause: each passed its own tests"
-		remedy := ""
-		if in.Profile != nil {
-			remedy = "check the switches, and that the profile matches these nodes (busbw profile show)"
-		}
-		c.Next = thenRetest(remedy, retest.of(nil))
-	} else {
-		c.Behind, c.Next = in.openPairs()
-		warnings := slices.DeleteFunc(slices.Clone(r.Causes), func(c Cause) bool { return c.Verdict != record.Warn })
-		if len(warnings) > 0 {
-			c.Behind, c.Next = "warning: "+summarizeCauses(warnings), oneLine(warnings[0].Remedy)
-		}
-	}
-	if c.Data != "" && len(retest.open) == 0 {
-		c.Next = thenRetest("find the part with busbw pairs, which validates the data of each pair", retest.of(nil))
-	}
-	return c
-}
-
 // fabricFault returns the most severe failure or warning about the fabric as a whole, or nil.
 func (in *Input) fabricFault() *record.Finding {
 	if in.Pairs == nil {
@@ -121,7 +74,7 @@ func ConcludePairs(in Input) conclusion.Conclusion {
 	} else if f := in.fabricFault(); f != nil && f.Verdict == c.Verdict {
 		c.Behind, c.Next = oneLine(f.Subject+": "+gotAndWant(*f)), thenRetest(f.Remedy, retest.of(nil))
 	} else if c.Verdict == record.Unknown && len(broken) > 0 {
-		c.Behind, c.Next = explainBreak(&broken[0], retest.of(nil))
+		c.Behind, c.Next = inconclusive(&broken[0]), thenRetest(broken[0].Remedy, retest.of(nil))
 	} else if c.Verdict == record.Unknown {
 		c.Behind = "inconclusive: " + in.withUnconfirmedNode(cmp.Or(r.Doubt, "these measurements neither flag nor clear any part"))
 		c.Next = in.followUpCommand("pairs")

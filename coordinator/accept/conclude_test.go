@@ -87,8 +87,9 @@ func TestConcludeAcceptance(t *testing.T) {
 	in.Results = []record.Result{{Op: "all_reduce", Scope: "global", Ranks: 6, Groups: 1, Nodes: 6,
 		Bytes: 1 << 20, Seconds: []float64{1e-4}, Limit: &record.Limit{Name: "NIC line rate", GBps: 50}}}
 	c := Judge(in).Conclusion
-	if !strings.HasPrefix(c.Nodes, "FAIL: the cluster failed, but no single node did: all_reduce, global: ") || c.Behind != "no single node, NIC or cable is the cause: each passed its own tests" ||
-		!strings.HasSuffix(c.Next, "(busbw profile show); then busbw accept --join NODE --secret-file KEY") ||
+	if !strings.HasPrefix(c.Nodes, "FAIL: the cluster failed, but no single node did: all_reduce, global") ||
+		!strings.Contains(c.Behind, "17.48 GB/s") ||
+		!strings.HasSuffix(c.Next, "; then busbw accept --join NODE --secret-file KEY") ||
 		c.Limit != "NIC line rate, 50.00 GB/s: 35 % reached" ||
 		!strings.Contains(c.Speed, "global all_reduce 17.48 GB/s over 6 nodes at 1 MiB") {
 		t.Errorf("%+v", c)
@@ -246,7 +247,7 @@ func TestPageOfImportedPairs(t *testing.T) {
 func TestSummaryOfClusterFailure(t *testing.T) {
 	r := &Report{Verdict: record.Fail, Nodes: []NodeReport{{Node: "a", Verdict: record.Pass}, {Node: "b", Verdict: record.Pass}},
 		Set: []record.Finding{{Verdict: record.Fail, Subject: "all_reduce of 8 GiB", Got: "310 GB/s", Want: "340 GB/s"}}}
-	if got, want := r.summary(), "the cluster failed, but no single node did: all_reduce of 8 GiB: 310 GB/s, expected 340 GB/s"; got != want {
+	if got, want := r.summary(), "the cluster failed, but no single node did: all_reduce of 8 GiB"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 	r.Nodes[1].Verdict = record.Fail
@@ -343,10 +344,6 @@ func TestSummariesUseFields(t *testing.T) {
 	}
 	if got := gotAndWant(record.Finding{Got: "on", Want: "identity (iommu=pt) or off"}); got != "on, expected identity (iommu=pt) or off" {
 		t.Errorf("a check: %q", got)
-	}
-	r := Judge(cluster(6, 2, map[port]float64{{2, 0}: 24, {2, 1}: 24}, nil))
-	if got := r.Nodes[2].shortReason(); !strings.HasPrefix(got, "24.00 GB/s") {
-		t.Errorf("a slow node: %q", got)
 	}
 }
 

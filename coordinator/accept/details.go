@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
@@ -21,6 +20,7 @@ func (in *Input) details(r *Report) record.Details {
 	return record.Details{
 		Inventory: nodes.Inventory(in.Results), NodeTable: in.nodeTable(r), Failures: in.failures(r), Uplinks: in.uplinks(),
 		Covered: in.covered(r), Collectives: in.clusterResults(), Identities: in.identities(),
+		Release: in.Release, Health: in.healthResult(), Soak: in.soakResult(),
 	}
 }
 
@@ -67,9 +67,6 @@ func (in *Input) covered(r *Report) (out []string) {
 		out = append(out, r.Coverage.String())
 	default:
 		out = append(out, "all limits that apply")
-	}
-	if in.SoakLoad > 0 {
-		out = append(out, fmt.Sprintf("a soak of %s under load", in.SoakLoad.Truncate(time.Second)))
 	}
 	if origin := in.Profile.Origin(); origin != "" {
 		out = append(out, origin)
@@ -160,11 +157,7 @@ func (in *Input) failures(r *Report) (out []record.Failure) {
 		}
 		f.Cables = c.Cables
 		f.Command = retest.ofFailure(c.ID, f.Nodes)
-		for _, q := range append([]*problem{p}, c.symptoms...) {
-			if f.Equivalent = in.equivalent(q); f.Equivalent != nil {
-				break
-			}
-		}
+		f.Equivalent = in.equivalent(c.shown)
 		out = append(out, f)
 	}
 	return out
@@ -180,7 +173,7 @@ func identifiersOf(device string, all []record.Identifier) []record.Identifier {
 
 // AdaptCommands rewrites every command that the report suggests, for example to prefix a launcher.
 func (r *Report) AdaptCommands(adapt func(command string) string) {
-	r.Conclusion.Next = adapt(r.Conclusion.Next)
+	r.Conclusion.Next, r.advice.command = adapt(r.Conclusion.Next), adapt(r.advice.command)
 	for i := range r.Failures {
 		r.Failures[i].Command = adapt(r.Failures[i].Command)
 	}

@@ -39,8 +39,8 @@ func copiesOf(names []string) Input {
 	return in
 }
 
-// storedPage returns the page that the stored report gives.
-func storedPage(t *testing.T, r *Report) string {
+// storedAs returns the page that the stored report gives.
+func storedAs(t *testing.T, r *Report, format string) string {
 	t.Helper()
 	var stored, page bytes.Buffer
 	if err := fmtutil.WriteJSON(&stored, r); err != nil {
@@ -48,7 +48,7 @@ func storedPage(t *testing.T, r *Report) string {
 	}
 	a, err := store.ReadAttachments(&stored, "report.json")
 	if err == nil {
-		err = render.RenderWith(&page, fmtutil.HTMLFormat, nil, a)
+		err = render.RenderWith(&page, format, nil, a)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -65,18 +65,15 @@ func TestDetails(t *testing.T) {
 	if len(r.Failures) != 1 || !slices.Equal(strings.Fields(r.Failures[0].Command), strings.Fields(command)) {
 		t.Errorf("failures %+v, expected one with the command %s", r.Failures, command)
 	}
-	var md strings.Builder
-	if err := r.WriteMarkdown(&md); err != nil {
-		t.Fatal(err)
-	}
+	md := storedAs(t, r, "md")
 	for _, want := range []string{"| b;&lt;i> | fail | 27.00 (≥ 50.00) fail: GPU 3 |", "| a | pass | 55.00 (≥ 50.00) |",
-		"Measured on 2026-11-30 10:15 UTC, run 3f2a.",
+		"2026-11-30 10:15 UTC", "run 3f2a",
 		"| GPU driver | 570.86 | 2 nodes |", "| GPU driver | 550.54 | DIFFERS: b;&lt;i> |", "| kernel | 6.8.0 | 3 nodes |"} {
-		if !strings.Contains(md.String(), want) {
-			t.Errorf("no %q in\n%s", want, &md)
+		if !strings.Contains(md, want) {
+			t.Errorf("no %q in\n%s", want, md)
 		}
 	}
-	page := storedPage(t, r)
+	page := storedAs(t, r, "html")
 	for _, want := range []string{"<td>≥ 50.00</td>", `class="bad">27.00<`, "<b>differs</b>: b;&lt;i&gt;", "--only &#39;b;&lt;i&gt;&#39;</code>"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("no %q on the page", want)
@@ -89,11 +86,7 @@ func TestDetails(t *testing.T) {
 
 func markdownOf(t *testing.T, in Input) string {
 	t.Helper()
-	var md strings.Builder
-	if err := Judge(in).WriteMarkdown(&md); err != nil {
-		t.Fatal(err)
-	}
-	return md.String()
+	return storedAs(t, Judge(in), "md")
 }
 
 // The acceptance was interrupted after the device tests.
@@ -149,7 +142,7 @@ func TestPageOfManyNodes(t *testing.T) {
 	for i := range 512 {
 		names = append(names, fmt.Sprintf("gpu%03d", i))
 	}
-	page := storedPage(t, Judge(copiesOf(names)))
+	page := storedAs(t, Judge(copiesOf(names)), "html")
 	open, _, _ := strings.Cut(page, "<summary>496 more")
 	if len(page) > 200<<10 || open == page || !strings.Contains(open, `gpu001 <small class="bad">`) {
 		t.Errorf("a page of %d bytes: expected at most 200 KiB, with the failed node above the folded ones", len(page))

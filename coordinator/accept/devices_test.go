@@ -183,7 +183,7 @@ func TestOneCauseOnAllPorts(t *testing.T) {
 		t.Errorf("%d findings and %d diagnoses, want 16 of each", n, len(r.Diagnoses))
 	}
 	var table, devices strings.Builder
-	if err := errors.Join(r.WriteTable(&table), WriteDevices(&devices, in.Results, Devices(nil, in.Results))); err != nil {
+	if err := errors.Join(r.WriteTable(&table, ""), WriteDevices(&devices, in.Results, Devices(nil, in.Results))); err != nil {
 		t.Fatal(err)
 	}
 	text := table.String()

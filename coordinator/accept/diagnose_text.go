@@ -1,15 +1,19 @@
 package accept
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
+	"busbw/reports/findingmerge"
 	"busbw/reports/record"
 	"busbw/reports/straggler"
+	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
@@ -231,4 +235,31 @@ func formatEvidence(f record.Finding) string {
 		s += fmt.Sprintf(" (%s: %s)", e.From, e.Value)
 	}
 	return s
+}
+
+// WriteDiagnoses writes each diagnosis with its evidence and remedy.
+func WriteDiagnoses(out io.Writer, ds []Diagnosis) error {
+	var b bytes.Buffer
+	writeDiagnoses(&b, terminal.For(out), ds)
+	_, err := out.Write(b.Bytes())
+	return err
+}
+
+func writeDiagnoses(b *bytes.Buffer, look terminal.Terminal, ds []Diagnosis) {
+	for _, d := range findingmerge.Diagnoses(ds) {
+		b.WriteByte('\n')
+		look.Wrap(b, "", "  ", oneLine(fmt.Sprintf("diagnosis, %s: %s (confidence: %s)", diagnosedPart(d), d.Cause, d.Sure)))
+		for _, x := range slices.Concat(d.Because, d.Not) {
+			look.Wrap(b, "  evidence: ", "    ", oneLine(x))
+		}
+		look.Wrap(b, "  fix: ", "    ", oneLine(d.Do))
+	}
+}
+
+// diagnosedPart returns the node and the subject of a diagnosis.
+func diagnosedPart(d Diagnosis) string {
+	if d.ID == slowPort { // the subject of a culprit names its node
+		return d.Subject
+	}
+	return strings.TrimSpace(d.Node + " " + d.Subject)
 }

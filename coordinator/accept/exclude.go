@@ -57,7 +57,6 @@ const maxEarlyFailures = 8
 // WriteFailures writes the failures among the findings of a stage, each once with its nodes and its fix, so that the user
 // can repair a setting without waiting for the report.
 func WriteFailures(out io.Writer, findings []record.Finding) {
-	const indent = "         "
 	var b bytes.Buffer
 	look := terminal.For(out)
 	failures := slices.DeleteFunc(slices.Clone(findings), func(f record.Finding) bool { return f.Verdict != record.Fail })
@@ -68,13 +67,10 @@ func WriteFailures(out io.Writer, findings []record.Finding) {
 		if len(g.Nodes) > 0 {
 			text = textfmt.Hostlist(g.Nodes) + ": " + text
 		}
-		look.Wrap(&b, look.Verdict(record.Fail, "fail    ")+" ", indent, textfmt.SanitizeText(text))
-		if g.Remedy != "" {
-			look.Wrap(&b, indent, indent, "fix: "+textfmt.SanitizeText(g.Remedy))
-		}
+		writeEntry(&b, look, record.Fail, text, g.Remedy)
 	}
 	if more := len(groups) - maxEarlyFailures; more > 0 {
-		fmt.Fprintf(&b, "%sand %d more in the report\n", indent, more)
+		fmt.Fprintf(&b, "%sand %d more in the report\n", entryIndent, more)
 	}
 	fmt.Fprint(out, b.String())
 }

@@ -1,13 +1,16 @@
 package accept
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // giveAll is the remedy if a profile counts devices that are hidden.
@@ -67,20 +70,20 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 		want := expectation{strings.TrimSpace(fmt.Sprintf("%d active ports of %g Gb/s %s", n.Count, n.Gbps, n.Link)), n.Source}
 		device = record.Device{Class: record.NICs}
 		ports := 1e-6 // shares may not add up exactly
-		var names []string
+		byState := map[string][]string{}
 		for _, x := range t.NICs {
 			if !x.CarriesData() || x.Role == record.RoleStandIn {
 				continue
 			}
-			text := x.Name + " down"
+			text := "down"
 			if x.Works() {
-				text = fmt.Sprintf("%s %g Gb/s", x.Name, *x.Gbps)
+				text = fmt.Sprintf("%g Gb/s", *x.Gbps)
 				if n.Link != "" && x.Layer != n.Link {
 					text = strings.TrimSpace(text + " " + x.Layer)
 				}
 				ports += n.portsIn(x)
 			}
-			names = append(names, text)
+			byState[text] = append(byState[text], x.Name)
 		}
 		switch fast := int(ports); {
 		case t.NoNICs != "":
@@ -88,11 +91,11 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 		case fast < n.Count && fast+record.CountHidden(t.Hidden, record.NICs) >= n.Count:
 			add("NICs", record.Unknown, fmt.Sprintf("%d such ports, and hidden NICs", fast), want, giveAll)
 		case fast < n.Count:
-			got := strings.Join(names, ", ")
-			if got == "" {
-				got = "no RDMA device"
+			var states []string
+			for _, state := range slices.Sorted(maps.Keys(byState)) {
+				states = append(states, textfmt.Hostlist(byState[state])+" "+state)
 			}
-			add("NICs", record.Fail, got, want,
+			add("NICs", record.Fail, cmp.Or(strings.Join(states, "; "), "no RDMA device"), want,
 				"see in busbw check whether a data port is down, slow or left out by NCCL_IB_HCA; storage ports do not count")
 		default:
 			add("NICs", record.Pass, fmt.Sprintf("%d ports", fast), want, "")

@@ -43,6 +43,7 @@ type Input struct {
 	Invocation
 
 	Partners, ReplacedPartners []string // with --only: those of Nodes that are no subject of the acceptance, and earlier ones
+	Workers                    int      // with --only: the size of the whole cluster
 	MaxOversubscription        float64  // stated ratio of a leaf's ports to its uplinks; 0: the profile's
 
 	SetupFault string // why the nodes could not be tested through no fault of theirs, such as a wrong profile
@@ -51,6 +52,7 @@ type Input struct {
 	Untested   map[string]Untested // by node, if a stage was completed without it
 	HostMemory bool                // tests in GPU memory were waived
 	SoakLoad   time.Duration       // the time under load that each node of the soak has had; 0: none
+	beforeSoak map[string]int      // see BeginSoak
 }
 
 // Stage is a part of the acceptance and its outcome.
@@ -64,27 +66,28 @@ type Stage struct {
 
 // Report is the verdict on a set of nodes.
 type Report struct {
-	Verdict     record.Verdict        `json:"verdict"`
-	Conclusion  conclusion.Conclusion `json:"conclusion"`
-	Profile     string                `json:"profile,omitempty"`
-	Run         string                `json:"run,omitempty"` // id of the results
-	Time        time.Time             `json:"time,omitzero"` // of the first result
-	Nodes       []NodeReport          `json:"nodes"`
-	Partners    []NodeReport          `json:"partners,omitempty"` // with --only: the other nodes that took part
-	Set         []record.Finding      `json:"set,omitempty"`      // findings that concern no single node
-	Causes      []Cause               `json:"causes,omitempty"`
-	Diagnoses   []Diagnosis           `json:"diagnoses,omitempty"`
-	Stages      []Stage               `json:"stages"`
-	Gaps        []string              `json:"not_established,omitempty"` // what was not verified
-	SetupFault  string                `json:"setup_fault,omitempty"`     // see Input
-	Coverage    *Coverage             `json:"coverage,omitempty"`
-	SoakSeconds float64               `json:"soak_seconds,omitempty"` // see Input.SoakLoad
+	Verdict    record.Verdict        `json:"verdict"`
+	Conclusion conclusion.Conclusion `json:"conclusion"`
+	Profile    string                `json:"profile,omitempty"`
+	Run        string                `json:"run,omitempty"` // id of the results
+	Time       time.Time             `json:"time,omitzero"` // of the first result
+	Nodes      []NodeReport          `json:"nodes"`
+	Partners   []NodeReport          `json:"partners,omitempty"` // with --only: the other nodes that took part
+	Set        []record.Finding      `json:"set,omitempty"`      // findings that concern no single node
+	Causes     []Cause               `json:"causes,omitempty"`
+	Diagnoses  []Diagnosis           `json:"diagnoses,omitempty"`
+	Stages     []Stage               `json:"stages"`
+	Gaps       []string              `json:"not_established,omitempty"` // what was not verified
+	SetupFault string                `json:"setup_fault,omitempty"`     // see Input
+	Coverage   *Coverage             `json:"coverage,omitempty"`
 	record.Details
 
 	otherDiagnoses []Diagnosis     // diagnoses that belong to no culprit of the pair tests
 	unpaired       map[string]bool // nodes for which the pair tests gave no finding of their own
 	fit            map[string]fit  // by node
 	shared         sharing
+	advice         advice
+	unexamined     []string // the short form of NotExamined
 }
 
 // NodeReport is the verdict on one node.
@@ -106,7 +109,6 @@ func Judge(in Input) (r *Report) {
 	if err != nil {
 		r = in.fallbackReport(err)
 	}
-	in.addWhatIsOpen(r)
 	r.SoakSeconds = in.SoakLoad.Seconds()
 	if len(in.Results) > 0 {
 		r.Run, r.Time = in.Results[0].Run, in.Results[0].Time
@@ -137,7 +139,7 @@ func (in *Input) fallbackReport(err error) *Report {
 	in.decide(r)
 	checked := &Input{Nodes: in.Nodes} // without the measurements, which may panic again
 	r.Causes = checked.causes(checked.findFaults(in.Nodes, r.Findings()))
-	r.Conclusion = in.conclude(r)
+	in.conclude(r)
 	return r
 }
 
@@ -175,8 +177,8 @@ func (in *Input) judge() *Report {
 	in.decide(r)
 	r.Causes = in.causes(faults)
 	r.Details = in.details(r)
-	in.addUnexamined(&r.Details)
-	r.Conclusion = in.conclude(r)
+	in.addUnexamined(r)
+	in.conclude(r)
 	return r
 }
 
@@ -373,21 +375,10 @@ func (r *Report) hasSkippedStage() bool {
 
 func (s Stage) isIncomplete() bool { return !s.Ran && !s.NA }
 
-// state returns the outcome of a stage as text.
-func (s Stage) state() string {
-	switch {
-	case s.Ran:
-		return "done"
-	case s.NA:
-		return "not applicable"
-	}
-	return "not completed"
-}
-
 // mergeStages merges consecutive stages that were skipped for the same reason.
 func mergeStages(stages []Stage) (out []Stage) {
 	for _, s := range stages {
-		if n := len(out); n > 0 && !s.Ran && s.Why != "" && s.state() == out[n-1].state() && s.Why == out[n-1].Why {
+		if n := len(out); n > 0 && !s.Ran && s.Why != "" && s.NA == out[n-1].NA && s.Why == out[n-1].Why {
 			out[n-1].Name += ", " + s.Name
 			continue
 		}

@@ -78,7 +78,8 @@ func columnOf(f *record.Finding) record.NodeTest {
 }
 
 func cellOf(f *record.Finding) *record.NodeCell {
-	return &record.NodeCell{Value: f.Measured.Value, Limit: f.Measured.Limit, Verdict: f.Verdict, Part: f.Measured.Part}
+	m := &f.Measured
+	return &record.NodeCell{Value: m.Value, Limit: m.Limit, Verdict: f.Verdict, Part: m.Part, Relative: m.Relative}
 }
 
 // clusterResults returns the collectives over several nodes that have a limit, or else the largest all_reduce.
@@ -165,7 +166,7 @@ func (in *Input) slowestPorts() map[string][]record.Finding {
 			if lv.Below {
 				m.Limit, want = lv.Absolute, "at least "+formatSpeed(lv.Absolute)
 			} else if lv.Relative || lv.Absolute > 0 {
-				m.Limit = lv.Slow
+				m.Limit, m.Relative = lv.Slow, lv.Slow != lv.Absolute
 			}
 			for port, v := range best[i] {
 				if v > 0 && (m.Value == 0 || v < m.Value) {
@@ -254,7 +255,7 @@ func (l *Limit) measured(v float64) record.Measured {
 func (g peerGroup) measured(test string, v float64) record.Measured {
 	m := record.Measured{Test: test, Unit: "GB/s", Value: v}
 	if len(g.gbps) >= minPeers && !g.isNoisy() {
-		m.Limit = g.limit()
+		m.Limit, m.Relative = g.limit(), true
 	}
 	return m
 }
@@ -265,7 +266,7 @@ func deviceMeasured(r *record.Result, limit *Limit, peers peerGroup) record.Meas
 	m := peers.measured(deviceTestName(r), deviceGBps(r))
 	m.Part = r.Config[record.DeviceName]
 	if limit != nil && (m.Value < limit.value() || !peers.isSlow(m.Value)) {
-		m.Limit = limit.value()
+		m.Limit, m.Relative = limit.value(), false
 	}
 	return m
 }

@@ -2,6 +2,7 @@ package accept
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -18,10 +19,12 @@ type Invocation struct {
 	Flags      map[string]string // by command: the profile, the limits and the other flags that a suggested command keeps
 	ScopeFlags string            // --nodes, --expect and --only, which a re-test of single nodes replaces
 	TestTime   time.Duration     // --time; 0 if it was not given
-	HasOnly    bool              // --only is among them
+	Soak       time.Duration     // --soak, which is not among Flags
+	HasOnly    bool              // --only was given
 	Expected   []string          // the names of --expect
 
 	Sweep   string // starts a sweep on the same cluster, and has no --nodelist; "": it follows from JoinFlags
+	Release string // of this program
 	IsLocal bool   // JoinFlags starts the workers
 }
 
@@ -57,18 +60,41 @@ func (in *Input) verb() string {
 // command returns a busbw command line for the same nodes.
 func (in *Input) command(verb string) string {
 	if verb == in.verb() {
-		return in.commandWith(verb, in.ScopeFlags)
+		return in.commandWith(verb, soakFlag(in.Soak), in.ScopeFlags)
 	}
-	return in.commandWith(verb, "")
+	return in.commandWith(verb)
 }
 
-func (in *Input) commandWith(verb, scope string) string {
+func (in *Input) commandWith(verb string, flags ...string) string {
 	words := []string{"busbw", verb, cmp.Or(in.JoinFlags, "--join NODE --secret-file KEY"), in.Flags[verb]}
 	if in.TestTime > 0 {
 		words = append(words, "--time "+in.TestTime.String())
 	}
-	words = append(words, scope)
+	words = append(words, flags...)
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " ")
+}
+
+// signingSoak is the soak that the manual asks for before a signature.
+const signingSoak = 30 * time.Minute
+
+// soakFlag returns "" if there is no soak.
+func soakFlag(length time.Duration) string {
+	switch {
+	case length == 0:
+		return ""
+	case length%time.Minute == 0:
+		return fmt.Sprintf("--soak %dm", length/time.Minute)
+	}
+	return "--soak " + length.String()
+}
+
+// deliveryCommand returns the acceptance of all nodes that follows a re-test with --only.
+func (in *Input) deliveryCommand() string {
+	nodes := fmt.Sprint("--nodes ", in.Workers)
+	if in.IsLocal {
+		nodes = ""
+	}
+	return in.commandWith(record.AcceptVerb, soakFlag(cmp.Or(in.Soak, signingSoak)), nodes)
 }
 
 // withLongerTests returns a copy whose suggested commands measure for longer, against noise.
@@ -85,11 +111,13 @@ type retester struct {
 	lost   []string        // those whose worker was missing or failed, unless --expect names them
 	shared bool            // a fault belongs to no single node, so a few nodes may not show it
 	atSize map[string]bool // nodes that miss a limit only in larger blocks than --only forms
+
+	sinceSoak map[string]record.Verdict // nodes whose fault may show only in a soak
 }
 
 // newRetester returns the retester for the verdicts of the nodes and the findings that concern none of them.
 func (in *Input) newRetester(nodes []NodeReport, set []record.Finding) *retester {
-	t := &retester{in: in, shared: in.SetupFault != "", atSize: map[string]bool{}}
+	t := &retester{in: in, shared: in.SetupFault != "", atSize: map[string]bool{}, sinceSoak: in.sinceSoak()}
 	failed := map[string]bool{}
 	for _, n := range nodes {
 		failed[n.Node] = n.Verdict == record.Fail
@@ -172,7 +200,11 @@ func (t *retester) of(nodes []string) string {
 	if healthy+1 < ComparedNodes { // the other faulty nodes would be its partners
 		nodes = faulty
 	}
-	return in.commandWith(in.verb(), hostFlag("--only", nodes))
+	soak := ""
+	if slices.ContainsFunc(nodes, func(n string) bool { return t.sinceSoak[n] != "" }) {
+		soak = soakFlag(in.Soak)
+	}
+	return in.commandWith(in.verb(), soak, hostFlag("--only", nodes))
 }
 
 // ofCluster repeats the whole test. It names the nodes that were lost, because a dead worker is soon no member any more,

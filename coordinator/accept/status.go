@@ -159,12 +159,11 @@ func (in *Input) fits() map[string]fit {
 		}
 	}
 	for _, t := range in.Topologies {
-		hasGPUs := slices.ContainsFunc(t.GPUs, func(g record.GPU) bool { return g.Vendor == record.NVIDIA })
 		switch {
 		case in.Profile != nil && !in.Profile.isFor(t):
 			out[t.Node] = otherType
 		case in.HostMemory:
-		case hasGPUs && !copied[t.Node], len(t.GPUs) == 0 && in.Profile != nil && in.Profile.GPUs != nil:
+		case hasNVIDIA(t) && !copied[t.Node], len(t.GPUs) == 0 && in.Profile != nil && in.Profile.GPUs != nil:
 			out[t.Node] = unusableDevices
 		}
 	}

@@ -148,28 +148,30 @@ func summarizeCauses(causes []Cause) string {
 	return causes[0].Text + "; also " + oneLine(strings.Join(more, "; "))
 }
 
-// nextStep returns the remedy for the first cause, and the command that verifies the repair.
-func (in *Input) nextStep(causes []Cause, retest *retester) string {
-	b := &causes[0]
-	var suspected []string
+// suspectsOf returns the nodes that a re-test of the causes must include.
+func suspectsOf(causes []Cause) (suspected []string) {
 	for _, c := range causes {
 		if c.root == nil || !c.root.shared || (c.root.culprit != nil && c.root.culprit.Kind != pairs.All) {
 			suspected = append(suspected, c.Nodes...)
 		}
 	}
+	return suspected
+}
+
+// nextStep returns the remedy for the first cause of a pair test, and the command that verifies the repair.
+func (in *Input) nextStep(causes []Cause, retest *retester) string {
+	b, suspected := &causes[0], suspectsOf(causes)
 	again := retest.ofAll(suspected)
 	switch {
-	case b.root != nil && b.sweeps():
-		return oneLine(b.Remedy)
 	case in.Table != nil && in.Table.Host:
 		return "nvidia-smi --query-gpu=index,pcie.link.gen.current,pcie.link.width.current --format=csv  # under load"
 	case in.Table != nil && in.Table.GPUs:
 		return "nvidia-smi nvlink -s; nvidia-smi topo -m"
-	case in.Table != nil && in.Table.OneMachine && in.Stages == nil:
+	case in.Table != nil && in.Table.OneMachine:
 		longer := *retest
 		longer.in = in.withLongerTests()
 		return longer.ofAll(suspected) + "  # when nothing else runs on this machine"
-	case in.Stages == nil && b.Remedy == "" && len(b.Nodes) > 0 && len(suspected) > 0: // only pairs ran, so the nodes have not been checked
+	case b.Remedy == "" && len(b.Nodes) > 0 && len(suspected) > 0: // only pairs ran, so the nodes have not been checked
 		return in.checkThenRetest(b.Nodes, again)
 	}
 	return thenRetest(b.Remedy, again)

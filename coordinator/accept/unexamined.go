@@ -1,14 +1,12 @@
 package accept
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
 
 	"busbw/rdma/naming"
 	"busbw/reports/record"
-	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
@@ -43,12 +41,25 @@ func (in *Input) TestedPorts() (out []record.TestedPort) {
 	return out
 }
 
-// addUnexamined says which parts of the fabric no test has covered. They are no findings, because they affect no verdict.
-func (in *Input) addUnexamined(d *record.Details) {
-	ports := in.TestedPorts()
-	if len(ports) == 0 {
-		return
+// addUnexamined says what no test has covered. These are no findings, because they affect no verdict.
+func (in *Input) addUnexamined(r *Report) {
+	if ports := in.TestedPorts(); len(ports) > 0 {
+		in.addSwitchPorts(r, ports)
+		r.leaveUnexamined("optics", "light levels and bit error rates; busbw check --from reads the output of mlxlink")
+		if in.Table != nil && in.Table.Rails > 1 {
+			r.leaveUnexamined("paths between rails", "busbw run --op alltoall --algo direct uses them")
+		}
 	}
+	if slices.ContainsFunc(in.Topologies, hasNVIDIA) {
+		r.leaveUnexamined("DCGM's tests", "GPU memory, tensor cores and full power; run dcgmi diag -r 3 on every node")
+	}
+}
+
+func hasNVIDIA(t record.Topology) bool {
+	return slices.ContainsFunc(t.GPUs, func(g record.GPU) bool { return g.Vendor == record.NVIDIA })
+}
+
+func (in *Input) addSwitchPorts(r *Report, ports []record.TestedPort) {
 	count := in.SwitchPorts
 	if count == nil {
 		count = &record.SwitchPorts{Total: len(ports), Why: []string{"only they count errors from node to switch; add --switch-counters"}}
@@ -56,22 +67,19 @@ func (in *Input) addUnexamined(d *record.Details) {
 			count.Why = []string{"only they count errors from node to switch; on Ethernet, read their counters on the switches"}
 		}
 	}
-	d.SwitchPorts = count
+	r.SwitchPorts = count
 	if count.Examined > 0 {
-		d.Covered = append(d.Covered, "error counters of "+textfmt.Count(count.Examined, "switch port"))
+		r.Covered = append(r.Covered, "error counters of "+textfmt.Count(count.Examined, "switch port"))
 	}
 	if rest := count.Total - count.Examined; rest > 0 {
-		share := fmt.Sprintf("%d of %s", rest, textfmt.Count(count.Total, "switch port"))
-		d.NotExamined = append(d.NotExamined, share+": "+strings.Join(count.Why, "; "))
-	}
-	d.NotExamined = append(d.NotExamined, "optics: light levels and bit error rates; busbw check --from reads the output of mlxlink")
-	if in.Table != nil && in.Table.Rails > 1 {
-		d.NotExamined = append(d.NotExamined, "paths between rails: busbw run --op alltoall --algo direct uses them")
+		why := strings.Join(count.Why, "; ")
+		r.leaveUnexamined(fmt.Sprintf("%d of %s", rest, textfmt.Count(count.Total, "switch port")), why)
+		if in.SwitchPorts != nil { // the user asked for them
+			r.unexamined[0] += " (" + why + ")"
+		}
 	}
 }
 
-func writeUnexamined(b *bytes.Buffer, look terminal.Terminal, parts []string) {
-	for _, part := range parts {
-		look.Wrap(b, "not examined: ", "  ", oneLine(part))
-	}
+func (r *Report) leaveUnexamined(part, detail string) {
+	r.unexamined, r.NotExamined = append(r.unexamined, part), append(r.NotExamined, part+": "+detail)
 }

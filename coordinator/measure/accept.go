@@ -65,6 +65,8 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 	err = s.withCluster(ctx, id, func(l *launcher) error {
 		a := &acceptRun{launcher: l, opts: o, req: req, file: file}
 		a.input.Profile, a.input.Invocation, a.input.MaxOversubscription = o.Profile, o.Invocation, o.MaxOversubscription
+		a.input.Soak, a.input.Workers = o.Soak, max(o.Nodes, len(l.members))
+		began := time.Now()
 		var err error
 		if a.lineup, err = newLineup(l.members, o.Only); err != nil {
 			return err
@@ -74,6 +76,7 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 			return a.runWithPartners(ctx)
 		})
 		judged := &AcceptResult{Report: accept.Judge(a.input), Dir: o.Out, results: a.input.Results}
+		judged.Seconds = time.Since(began).Seconds()
 		judged.AdaptCommands(o.AdaptCommand)
 		out, end = judged, errors.Join(end, judged.writeFiles())
 		return end
@@ -262,8 +265,8 @@ func (a *acceptRun) checkMembership() []cluster.Member {
 	if n := len(a.members); n < f.Nodes {
 		a.input.Findings = append(a.input.Findings,
 			record.Finding{ID: findingid.Member, Verdict: record.Fail, Subject: "workers",
-				Got: fmt.Sprintf("%d joined", n), Want: fmt.Sprintf("%d (--nodes)", f.Nodes),
-				Remedy: "list the workers with busbw members; name the expected hosts with --expect"})
+				Got: fmt.Sprintf("%d joined (%s)", n, textfmt.Hostlist(hostNames(a.members))), Want: fmt.Sprintf("%d (--nodes)", f.Nodes),
+				Remedy: "on the other nodes, start busbw worker with --join and the same secret; its log shows why it cannot join"})
 	}
 	return a.members
 }

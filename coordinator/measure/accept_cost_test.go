@@ -86,7 +86,7 @@ func measureCost(t *testing.T, nodes, faults int) {
 	began, before := time.Now(), cpuTime(t)
 	got, err := Accept(t.Context(), setupOn(sim, io.Discard), o)
 	if err == nil {
-		err = got.WriteTable(io.Discard)
+		err = got.WriteTable(io.Discard, "")
 	}
 	if err != nil {
 		t.Fatal(err)

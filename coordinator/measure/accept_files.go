@@ -13,6 +13,7 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/reports/atomicfile"
+	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/guard"
 	"busbw/reports/record"
@@ -25,15 +26,17 @@ type AcceptResult struct {
 	*accept.Report
 	Dir     string
 	results []record.Result
+	stored  *conclusion.Attachments // see writePage
+	page    string                  // path of report.html, once it is written
 }
 
 // AcceptFormats returns the output formats of an acceptance report.
 func AcceptFormats() fmtutil.FormatList[*AcceptResult] {
 	return fmtutil.FormatList[*AcceptResult]{
-		{Name: fmtutil.TableFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.WriteTable(w) }},
+		{Name: fmtutil.TableFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.WriteTable(w, a.page) }},
 		{Name: fmtutil.JSONFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeJSON(w) }},
 		{Name: fmtutil.JUnitFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeJUnit(w) }},
-		{Name: fmtutil.MarkdownFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.WriteMarkdown(w) }},
+		{Name: fmtutil.MarkdownFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeMarkdown(w) }},
 		{Name: fmtutil.HTMLFormat, Write: func(w io.Writer, a *AcceptResult) error { return a.writeHTML(w) }},
 	}
 }
@@ -44,17 +47,26 @@ func (a *AcceptResult) writeJUnit(w io.Writer) error {
 	return render.WriteFindings(w, fmtutil.JUnitFormat, append(a.Verdicts(), a.Findings()...))
 }
 
-// writeHTML writes the same page that busbw report renders from the stored files.
-func (a *AcceptResult) writeHTML(w io.Writer) error {
-	var b bytes.Buffer
-	if err := a.writeJSON(&b); err != nil {
-		return err
+func (a *AcceptResult) writeHTML(w io.Writer) error { return a.writePage(w, fmtutil.HTMLFormat) }
+
+func (a *AcceptResult) writeMarkdown(w io.Writer) error {
+	return a.writePage(w, fmtutil.MarkdownFormat)
+}
+
+// writePage writes the same page that busbw report renders from the stored files.
+func (a *AcceptResult) writePage(w io.Writer, format string) error {
+	if a.stored == nil {
+		var b bytes.Buffer
+		if err := a.writeJSON(&b); err != nil {
+			return err
+		}
+		stored, err := store.ReadAttachments(&b, "the report")
+		if err != nil {
+			return err
+		}
+		a.stored = &stored
 	}
-	around, err := store.ReadAttachments(&b, "the report")
-	if err != nil {
-		return err
-	}
-	return render.RenderWith(w, fmtutil.HTMLFormat, a.results, around)
+	return render.RenderWith(w, format, a.results, *a.stored)
 }
 
 // writeStatuses writes a line "STATUS NAME" for each node, for scripts that drain or taint nodes.
@@ -70,6 +82,7 @@ func (a *AcceptResult) writeStatuses(w io.Writer) error {
 const (
 	resultsName = "results.jsonl.zst" // the main results file of an acceptance
 	reportName  = "report.json"       // the only file from which its verdict is read back
+	pageName    = "report.html"
 )
 
 // LacksVerdict reports whether dir holds an acceptance that has not written its report: it is running, was killed, or had a
@@ -101,8 +114,8 @@ func reportFiles() []reportFile {
 		{"passing_nodes.txt", func(a *AcceptResult, w io.Writer) error { return lines(a.Passing(), w) }},
 		{"node_status.txt", (*AcceptResult).writeStatuses},
 		{reportName, (*AcceptResult).writeJSON},
-		{"report.md", (*AcceptResult).WriteMarkdown},
-		{"report.html", (*AcceptResult).writeHTML},
+		{"report.md", (*AcceptResult).writeMarkdown},
+		{pageName, (*AcceptResult).writeHTML},
 		{"junit.xml", (*AcceptResult).writeJUnit},
 	}
 }
@@ -123,6 +136,9 @@ func (a *AcceptResult) writeFiles() (failed error) {
 		err := atomicfile.Replace(filepath.Join(a.Dir, f.name), func(w io.Writer) error {
 			return guard.Run("writing "+f.name, func() error { return f.write(a, w) })
 		})
+		if f.name == pageName && err == nil {
+			a.page = filepath.Join(a.Dir, f.name)
+		}
 		failed = errors.Join(failed, err)
 	}
 	return failed

@@ -15,7 +15,7 @@ const (
 	intraName       = "each node by itself"
 	pairsName       = "pairs"
 	collectivesName = "collectives"
-	soakName        = "soak"
+	soakName        = accept.SoakStage
 )
 
 // A credit says that a member has completed the required tests of a stage.

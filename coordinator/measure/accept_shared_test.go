@@ -314,7 +314,7 @@ func TestCauseOfSlowCollectives(t *testing.T) {
 			}
 			got := mustAccept(t, sim, o)
 			var screen strings.Builder
-			if err := got.WriteTable(&screen); err != nil {
+			if err := got.WriteTable(&screen, ""); err != nil {
 				t.Fatal(err)
 			}
 			hasCause := func(f record.Failure, cause string) bool {

@@ -45,6 +45,7 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 	if err != nil {
 		return nil, err
 	}
+	a.input.BeginSoak(hostNames(good))
 	w, burn, load := newDriftMonitor(a.Errs), newSoakBurn(), soakLoad{}
 	left, err := a.launchDroppingFailed(ctx, good, min(2, len(good)), req, func(ctx context.Context, s *bench.Bench) error {
 		if err := burn.check(ctx, s); err != nil {
@@ -59,16 +60,20 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 		}
 		order := pairs.Rounds(len(s.Nodes), 0)
 		b := &blockRun{acceptRun: a, bench: s, path: path, req: req}
+		shown := newTimeStatus(a.Errs, soakName, a.opts.Soak)
+		defer shown.Clear()
 		for done := false; !done; done = load.least(taking) >= a.opts.Soak {
 			began := a.latest.Awake()
 			if err := b.soakRound(ctx, w, taking, order, file); err != nil {
 				return err
 			}
+			shown.Clear()
 			w.reportChanges()
 			if err := burn.check(ctx, s); err != nil {
 				return err
 			}
 			load.add(taking, a.latest.Awake()-began)
+			shown.Show(load.least(taking))
 		}
 		return nil
 	})

@@ -1,8 +1,12 @@
 package measure
 
 import (
+	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
+	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -53,6 +57,41 @@ func TestSoakSize(t *testing.T) {
 				if r.Bytes != c.want {
 					t.Errorf("%s %s of %d bytes, expected %d", r.Scope, r.Op, r.Bytes, c.want)
 				}
+			}
+		})
+	}
+}
+
+// Node 1 has a bad cable from the start, and node 2 gets a fault in the soak. Only the latter needs the soak again.
+func TestRetestSoaksOnlyAfterALateFailure(t *testing.T) {
+	const soak = 3 * time.Minute
+	for _, kind := range []simcluster.EventKind{simcluster.Death, simcluster.Crash} {
+		simulate(t, fmt.Sprint(kind), func(t *testing.T) {
+			late := simcluster.Event{Kind: kind, Nodes: []int{2}, At: soak, For: simcluster.Forever}
+			sim, ctx, stop := simcluster.History{Nodes: 8, Ranks: 1, Events: []simcluster.Event{late}}.Start(t.Context(), "")
+			defer stop()
+			sim.SlowPorts = map[simcluster.Port]float64{{Node: 1}: 0.4}
+			o := newAcceptOptions(t)
+			o.Soak, o.Invocation = soak, simulatedInvocation()
+			var progress strings.Builder
+			got, err := Accept(ctx, setupOn(sim, &progress), o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			soaks := map[string]time.Duration{}
+			for _, command := range suggestions(got) {
+				only, _ := parseRetest(t, "accept", command)
+				_, soaks[strings.Join(only, ",")] = cutSoak(command)
+			}
+			if want := map[string]time.Duration{"gpu001": 0, "gpu002": soak, "gpu001,gpu002": soak}; !maps.Equal(soaks, want) {
+				t.Errorf("the re-tests soak for %v, expected %v", soaks, want)
+			}
+			want := record.SoakResult{Outcome: record.Outcome{Verdict: record.Fail, Nodes: []string{"gpu002"}}, Tested: 7, RequestedSeconds: 180}
+			if !reflect.DeepEqual(*got.Soak, want) {
+				t.Errorf("%+v, expected %+v", got.Soak, want)
+			}
+			if lines := strings.Count(progress.String(), " of 3m0s"); lines < 5 || lines > 9 {
+				t.Errorf("%d lines of progress, expected one for about 20 s:\n%s", lines, &progress)
 			}
 		})
 	}

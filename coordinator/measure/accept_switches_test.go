@@ -67,7 +67,7 @@ func acceptWithFarEnds(t *testing.T, sim *simcluster.Cluster, ends FarEnds) *Acc
 func outputsOf(t *testing.T, r *AcceptResult) map[string]string {
 	t.Helper()
 	var screen bytes.Buffer
-	if err := r.WriteTable(&screen); err != nil {
+	if err := r.WriteTable(&screen, ""); err != nil {
 		t.Fatal(err)
 	}
 	return map[string]string{"screen": screen.String(), "md": readReport(t, r, "report.md"), "html": readReport(t, r, "report.html")}

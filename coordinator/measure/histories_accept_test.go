@@ -48,7 +48,7 @@ func TestHistoriesOfAccept(t *testing.T) {
 		s := playAccept(t, h, true)
 		defer func() {
 			if t.Failed() {
-				s.got.WriteTable(&s.progress)
+				s.got.WriteTable(&s.progress, "")
 				t.Logf("%s\n%s\nwith its breaks, %s", s.flags(), &s.progress, h)
 			}
 		}()
@@ -428,7 +428,7 @@ func formatsAgree(t *testing.T, s *acceptStory) {
 		"JUnit, read back": len(junitReadBack) == 0,
 	})
 	var table, markdown strings.Builder
-	if err := errors.Join(s.got.WriteTable(&table), s.got.WriteMarkdown(&markdown)); err != nil {
+	if err := errors.Join(s.got.WriteTable(&table, ""), s.got.writeMarkdown(&markdown)); err != nil {
 		t.Fatal(err)
 	}
 	expectAll(t, "the headline is "+headline, true, map[string]bool{

@@ -117,3 +117,25 @@ func (s *status) Step() {
 
 // Clear erases the bar.
 func (s *status) Clear() { s.bar.Clear() }
+
+// timeStatus is like status, for a stage of a given length.
+type timeStatus struct {
+	*status
+	length time.Duration
+}
+
+func newTimeStatus(errs io.Writer, what string, length time.Duration) timeStatus {
+	s := timeStatus{newStatus(errs, what), length}
+	s.Expect(max(1, int(length.Seconds())))
+	s.bar.Describe(what + ", seconds under load")
+	return s
+}
+
+// Show reports the time under load so far. A log gets at most 30 lines.
+func (s timeStatus) Show(done time.Duration) {
+	s.bar.Set(min(s.expected, int(done.Seconds())))
+	if s.bar == nil && time.Since(s.lastLine) >= max(statusInterval, s.length/30) {
+		s.lastLine = time.Now()
+		fmt.Fprintf(s.errs, "%s: %s of %s under load\n", s.what, done.Truncate(time.Second), s.length)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
@@ -26,6 +27,7 @@ func simulatedInvocation() accept.Invocation {
 func parseRetest(t *testing.T, verb, suggestion string) (only, expect []string) {
 	t.Helper()
 	_, rest, ok := strings.Cut(suggestion, "busbw "+verb+" --join sim --kept flags")
+	rest, _ = cutSoak(rest)
 	flag, list, _ := strings.Cut(strings.TrimSpace(rest), " ")
 	names, err := textfmt.ParseHostlist(strings.Trim(list, "'"))
 	switch {
@@ -39,11 +41,20 @@ func parseRetest(t *testing.T, verb, suggestion string) (only, expect []string) 
 	return nil, nil
 }
 
+// cutSoak returns a command without --soak, and its value or 0.
+func cutSoak(command string) (rest string, soak time.Duration) {
+	before, after, _ := strings.Cut(command, " --soak ")
+	value, after, _ := strings.Cut(after, " ")
+	soak, _ = time.ParseDuration(value)
+	return before + " " + after, soak
+}
+
 // retestPasses runs a suggested acceptance with the options of the first, and reports whether its exit status is 0.
 func retestPasses(t *testing.T, sim *simcluster.Cluster, o AcceptOptions, suggestion string) (passed bool, headline string) {
 	t.Helper()
 	o.Out = t.TempDir()
 	o.Only, o.Expect = parseRetest(t, "accept", suggestion)
+	_, o.Soak = cutSoak(suggestion)
 	got, err := Accept(t.Context(), setupOn(sim, io.Discard), o)
 	if err != nil {
 		return false, err.Error()

@@ -187,7 +187,6 @@ func (r *Report) Findings() (out []record.Finding) {
 			Want: c.want(), Remedy: c.Remedy()}
 		if len(c.Nodes) == 1 {
 			f.Node, f.Device = c.Nodes[0], record.PortDevice(cmp.Or(c.Down, c.port))
-			f.WholeNode = c.Kind == Node && !c.GPUs && len(c.Rails) == 0 && c.Side == ""
 		}
 		if c.Members != "" {
 			f.Got += " (" + c.Members + ")"

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
@@ -19,6 +20,8 @@ type Acceptance struct {
 	// Said is the conclusion that the acceptance stored. It is nil in files of older releases.
 	Said *Conclusion
 
+	Run     string    // id of its results
+	Time    time.Time // of its first result; zero if it has none
 	Details record.Details
 	// Unverified holds the nodes that did not pass, but have no proven fault of their own.
 	Unverified map[string]bool
@@ -103,4 +106,42 @@ func (a *Acceptance) NodesWith(v record.Verdict) (names []string) {
 		}
 	}
 	return names
+}
+
+// Title tells the acceptance from others.
+func (a *Acceptance) Title() string {
+	title := "acceptance of " + textfmt.Count(len(a.Nodes), "node")
+	if !a.Time.IsZero() {
+		title += a.Time.UTC().Format(", 2006-01-02 15:04 UTC") + ", run " + textfmt.SanitizeCell(a.Run)
+	}
+	return title
+}
+
+// A Titled is the conclusion of one of several acceptances.
+type Titled struct {
+	Title string
+	Conclusion
+}
+
+// OfEach returns the conclusions of acceptances, the oldest first. One has no next step if later ones have taken it: they
+// tested all its nodes, or those that did not pass.
+func OfEach(all []Acceptance) []Titled {
+	all = slices.SortedStableFunc(slices.Values(all), func(a, b Acceptance) int { return a.Time.Compare(b.Time) })
+	out, later := make([]Titled, len(all)), map[string]bool{}
+	for i, a := range slices.Backward(all) {
+		c := a.Conclusion()
+		open := slices.DeleteFunc(slices.Clone(a.Nodes), func(n NodeVerdict) bool { return n.Verdict == record.Pass || n.Verdict == record.Warn })
+		if len(open) == 0 {
+			open = a.Nodes
+		}
+		if !a.Time.IsZero() && !slices.ContainsFunc(open, func(n NodeVerdict) bool { return !later[n.Node] }) {
+			c.Note, c.Next = "tested again later", ""
+		}
+		for _, n := range a.Nodes {
+			later[n.Node] = true
+		}
+		c.Speed, c.Limit = "", ""
+		out[i] = Titled{a.Title(), c}
+	}
+	return out
 }

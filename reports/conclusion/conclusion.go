@@ -60,7 +60,7 @@ func (c *Conclusion) MarkIncomplete(reason string) {
 	c.Incomplete = true
 }
 
-// Labels of the lines of a conclusion, as Rows returns them.
+// Labels of the lines of a conclusion.
 const (
 	ResultLabel     = "result"
 	StatusLabel     = "status"
@@ -70,6 +70,8 @@ const (
 	FindingsLabel   = "findings"
 	ChangeLabel     = "change"
 	NoteLabel       = "note"
+	ReportLabel     = "report"
+	RetestLabel     = "re-test"
 	NextLabel       = "next"
 )
 
@@ -97,18 +99,21 @@ func (c *Conclusion) Rows() [][2]string {
 func SpeedLines(speed string) []string { return strings.Split(speed, "; ") }
 
 // Write prints an empty line and then the rows, wrapped to the width of the terminal.
-func (c *Conclusion) Write(w io.Writer) error {
+func (c *Conclusion) Write(w io.Writer) error { return WriteRows(w, c.Verdict, c.Rows()) }
+
+// WriteRows is like Conclusion.Write, for other rows.
+func WriteRows(w io.Writer, verdict record.Verdict, rows [][2]string) error {
 	const labelWidth = len(ValidationLabel) + 2
 	var b bytes.Buffer
 	b.WriteByte('\n')
 	term := terminal.For(w)
-	for i, row := range c.Rows() {
+	for i, row := range rows {
 		label := fmt.Sprintf("%-*s", labelWidth, row[0])
 		text := textfmt.SanitizeText(row[1])
-		if row[0] == NextLabel || row[0] == SpeedLabel {
+		if row[0] == NextLabel || row[0] == RetestLabel || row[0] == SpeedLabel {
 			text = textfmt.Printable(row[1]) // a command must stay whole, and no operation may be cut off
 		}
-		if i == 0 && c.Verdict == record.Pass {
+		if i == 0 && verdict == record.Pass {
 			text = term.Verdict(record.Pass, text)
 		}
 		for _, word := range []string{"WRONG", "MISSED", "FAILED", "FAIL:", "INCOMPLETE:"} {

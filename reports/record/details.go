@@ -14,7 +14,36 @@ type Details struct {
 	Identities  []Identity      `json:"identities,omitempty"`
 
 	SwitchPorts *SwitchPorts `json:"switch_ports,omitempty"` // absent if no RDMA port was tested
-	NotExamined []string     `json:"not_examined,omitempty"` // parts of the fabric that no test covered; they affect no verdict
+	NotExamined []string     `json:"not_examined,omitempty"` // what no test covered; it affects no verdict
+
+	// Files of release 0.4 and earlier have none of these.
+	Release     string        `json:"release,omitempty"` // of the coordinator
+	Seconds     float64       `json:"seconds,omitempty"` // duration of the acceptance
+	Health      *HealthResult `json:"health,omitempty"`
+	Soak        *SoakResult   `json:"soak,omitempty"`         // absent without --soak
+	SoakSeconds float64       `json:"soak_seconds,omitempty"` // the time under load that each node of the soak has had
+}
+
+// Outcome is the verdict on a part of an acceptance.
+type Outcome struct {
+	Verdict Verdict  `json:"verdict"`
+	Nodes   []string `json:"nodes,omitempty"` // those with that verdict, unless it is a pass
+}
+
+// HealthResult counts the findings of the health checks, before and after the load.
+type HealthResult struct {
+	Outcome
+	Judged  int      `json:"judged"`
+	Failed  int      `json:"failed"`
+	Unknown int      `json:"unknown"`       // these are not among Judged
+	IDs     []string `json:"ids,omitempty"` // of those that were judged
+}
+
+// SoakResult is the outcome of a soak.
+type SoakResult struct {
+	Outcome
+	Tested           int     `json:"tested"` // nodes that began it
+	RequestedSeconds float64 `json:"requested_seconds"`
 }
 
 // ClusterResult is the worst result of a test over several nodes.
@@ -48,6 +77,8 @@ type Measured struct {
 	Limit float64 // 0: there is none
 	// AtMost means that lower values are better.
 	AtMost bool
+	// Relative means that Limit follows from the other nodes or devices, and not from a profile or a flag.
+	Relative bool
 
 	Heading string // short; equal for findings about the same result, which share a column of the node table
 	Network bool   // it was measured between nodes
@@ -85,10 +116,11 @@ type NodeRow struct {
 
 // NodeCell is the result of a node's worst part in a test.
 type NodeCell struct {
-	Value   float64 `json:"value"`
-	Limit   float64 `json:"limit,omitempty"`
-	Verdict Verdict `json:"verdict"`
-	Part    string  `json:"part,omitempty"`
+	Value    float64 `json:"value"`
+	Limit    float64 `json:"limit,omitempty"`
+	Verdict  Verdict `json:"verdict"`
+	Part     string  `json:"part,omitempty"`
+	Relative bool    `json:"relative,omitempty"` // see Measured
 }
 
 // IsWorse reports whether c has a more severe verdict than other or, if they are equal, the worse value.

@@ -44,7 +44,7 @@ type Finding struct {
 
 	// These shorten the summaries of the command that made the finding. They are not stored.
 	BareWant  string   `json:"-"` // Want without its source; "" if it names none
-	WholeNode bool     `json:"-"` // Subject is Node itself
+	WholeNode bool     `json:"-"` // Deprecated: it is never set.
 	Nodes     []string `json:"-"` // if it is about several nodes together
 }
 

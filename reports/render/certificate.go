@@ -1,11 +1,16 @@
 package render
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
+	"strings"
+	"time"
 
 	"busbw/reports/record"
+	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
@@ -57,7 +62,90 @@ func newFigures(d *record.Details) []figures {
 			heading(r.NodeTest), textfmt.SanitizeCell(r.Unit), textfmt.SanitizeText(r.Expected), newNodeCell(&r.NodeCell, r.AtMost),
 		})
 	}
+	if d.Health != nil {
+		groups = append(groups, figures{"Health and endurance", []figureRow{healthRow(d.Health), soakRow(d)}})
+	}
 	return slices.DeleteFunc(groups, func(g figures) bool { return g.Rows == nil })
+}
+
+// outcomeCell returns a cell whose verdict names the first node, and counts the others.
+func outcomeCell(o record.Outcome, value, limit string) nodeCellText {
+	worst := record.NodeCell{Verdict: o.Verdict}
+	if len(o.Nodes) > 0 {
+		worst.Part = textfmt.List(o.Nodes, 1)
+	}
+	cell := newNodeCell(&worst, false)
+	cell.Value, cell.Limit = value, limit
+	return cell
+}
+
+func healthRow(h *record.HealthResult) figureRow {
+	row := figureRow{Test: "health checks", Expected: "no failure in " + textfmt.SanitizeText(strings.Join(h.IDs, ", "))}
+	if h.Judged == 0 {
+		row.Expected, row.nodeCellText = "no failure", outcomeCell(h.Outcome, textfmt.None, "")
+		return row
+	}
+	row.Test += fmt.Sprintf(", %d", h.Judged)
+	if h.Unknown > 0 {
+		row.Test += fmt.Sprintf(" of %d", h.Judged+h.Unknown)
+	}
+	row.Test += " made"
+	row.Unit, row.nodeCellText = "failed", outcomeCell(h.Outcome, fmt.Sprint(h.Failed), "0")
+	return row
+}
+
+func soakRow(d *record.Details) figureRow {
+	row := figureRow{Test: "soak", Expected: "no slowdown, error or wrong result during the time of --soak"}
+	if d.Soak == nil {
+		row.nodeCellText = nodeCellText{Value: "no soak", Class: verdictClass(record.Warn), Note: "add --soak 30m"}
+		return row
+	}
+	length := textfmt.None
+	if d.SoakSeconds > 0 {
+		length = wholeSeconds(d.SoakSeconds)
+	}
+	row.Test += ", " + textfmt.Count(d.Soak.Tested, "node")
+	row.nodeCellText = outcomeCell(d.Soak.Outcome, length, "≥ "+wholeSeconds(d.Soak.RequestedSeconds))
+	return row
+}
+
+func wholeSeconds(s float64) string { return (time.Duration(s) * time.Second).String() }
+
+// relativeMark follows a limit that no profile or flag has set.
+const relativeMark = "*"
+
+// relativeKey explains the mark, if a limit has it.
+func relativeKey(t *record.NodeTable) string {
+	isRelative := func(c *record.NodeCell) bool { return c != nil && c.Relative }
+	if t == nil || !slices.ContainsFunc(t.Rows, func(r record.NodeRow) bool { return slices.ContainsFunc(r.Cells, isRelative) }) {
+		return ""
+	}
+	return relativeMark + " This limit comes from the other nodes or devices, not from a profile."
+}
+
+// WriteFigures writes the certificate's table of results and limits for a terminal.
+func WriteFigures(b *bytes.Buffer, look terminal.Terminal, d *record.Details) {
+	var rows [][]string
+	for _, group := range newFigures(d) {
+		rows = append(rows, []string{strings.ToUpper(group.Name), "WORST", "LIMIT", "VERDICT"})
+		for _, r := range group.Rows {
+			cells := r.cells()
+			for i := range cells {
+				cells[i] = look.Text(cells[i])
+			}
+			rows = append(rows, append(cells, look.Verdict(r.verdict, look.Text(r.Verdict()))))
+		}
+	}
+	look.Width = math.MaxInt // a verdict must stay beside its result, also with a long host name
+	b.WriteString(look.Columns(rows, 1))
+	if key := relativeKey(d.NodeTable); key != "" {
+		fmt.Fprintln(b, key)
+	}
+}
+
+// cells returns the test, the result and the limit.
+func (r figureRow) cells() []string {
+	return []string{r.Test, strings.TrimSpace(r.Value + " " + r.Unit), cmp.Or(r.Limit, "none")}
 }
 
 // worstOfColumn returns the worst cell of test k, or nil if there is none. Its part is its node, and the number of

@@ -34,6 +34,7 @@ type details struct {
 	Inventory      []itemText
 	Covered        string
 	Figures        []figures
+	RelativeKey    string
 	Identities     []identityText
 	MoreIdentities int
 	LacksChassis   bool // some node has no serial number
@@ -71,7 +72,10 @@ type nodeRowText struct {
 }
 
 // nodeCellText is a result and its limit. Class and Note are set unless it passed.
-type nodeCellText struct{ Value, Limit, Class, Note string }
+type nodeCellText struct {
+	Value, Limit, Class, Note string
+	verdict                   record.Verdict
+}
 
 // detailsOf returns the details of the worst acceptance. The inventory may come from the results instead.
 func detailsOf(results []record.Result, a *conclusion.Attachments) details {
@@ -90,7 +94,7 @@ func newDetails(d *record.Details) details {
 	out := details{
 		MoreFailures: max(0, len(d.Failures)-maxFailures), Nodes: newNodeTable(d.NodeTable), Uplinks: uplinksTable(d.Uplinks),
 		Inventory: inventoryText(d.Inventory), Covered: textfmt.SanitizeText(strings.Join(d.Covered, "; ")), Figures: newFigures(d),
-		MoreIdentities: max(0, len(d.Identities)-maxIdentities),
+		MoreIdentities: max(0, len(d.Identities)-maxIdentities), RelativeKey: relativeKey(d.NodeTable),
 	}
 	for _, id := range d.Identities[:len(d.Identities)-out.MoreIdentities] {
 		out.Identities = append(out.Identities, newIdentityText(id))
@@ -220,9 +224,12 @@ func newNodeCell(c *record.NodeCell, atMost bool) nodeCellText {
 			bound = "≤ "
 		}
 		out.Limit = bound + out.Limit
+		if c.Relative {
+			out.Limit += relativeMark
+		}
 	}
 	if c.Verdict != record.Pass {
-		out.Class, out.Note = verdictClass(c.Verdict), textfmt.SanitizeCell(string(c.Verdict))
+		out.verdict, out.Class, out.Note = c.Verdict, verdictClass(c.Verdict), textfmt.SanitizeCell(string(c.Verdict))
 		if c.Part != "" {
 			out.Note += ": " + textfmt.Sanitize(c.Part, 120)
 		}
@@ -259,9 +266,6 @@ func uplinksTable(u *record.Uplinks) *pageTable {
 	return t
 }
 
-// WriteDetailsMarkdown writes the details of an acceptance as Markdown sections.
-func WriteDetailsMarkdown(b *bytes.Buffer, d *record.Details) { newDetails(d).writeMarkdown(b) }
-
 func (d details) writeMarkdown(b *bytes.Buffer) {
 	if d.Covered != "" {
 		fmt.Fprintf(b, "\nCovered: %s.\n", fmtutil.EscapeMarkdown(d.Covered))
@@ -269,10 +273,13 @@ func (d details) writeMarkdown(b *bytes.Buffer) {
 	for _, group := range d.Figures {
 		var rows [][]string
 		for _, r := range group.Rows {
-			rows = append(rows, []string{r.Test, r.Value + " " + r.Unit, cmp.Or(r.Limit, "none"), r.Verdict()})
+			rows = append(rows, append(r.cells(), r.Verdict()))
 		}
 		fmt.Fprintf(b, "\n## %s\n", group.Name)
 		writeMarkdownTable(b, []string{"test", "worst", "limit", "verdict"}, rows)
+	}
+	if d.RelativeKey != "" {
+		fmt.Fprintf(b, "\n%s\n", fmtutil.EscapeMarkdown(d.RelativeKey))
 	}
 	if len(d.Failures) > 0 {
 		b.WriteString("\n## Failures\n")

@@ -173,7 +173,7 @@ func newPage(results []record.Result, a *conclusion.Attachments) *page {
 		Odd: textfmt.PrintableAll(a.Odd), Details: detailsOf(results, a),
 	}
 	p.Title = strings.Join(append([]string{"busbw"}, p.About...), ", ")
-	p.Heading, p.Summary = headline(pageRows(&c))
+	p.Heading, p.Summary = headline(acceptanceRows(pageRows(&c), a))
 	if len(plans) > 0 && len(results) == 0 && a.Empty() {
 		p.headPlans()
 	}
@@ -199,6 +199,27 @@ func pageRows(c *conclusion.Conclusion) [][2]string {
 	speeds, rest := conclusion.SpeedLines(c.Speed), *c // the limit is about the first operation
 	rest.Speed, rest.Limit = strings.Join(speeds[1:], "; "), ""
 	return slices.Insert(rest.Rows(), 0, [2]string{conclusion.SpeedLabel, strings.TrimSuffix(speeds[0]+"; "+c.Limit, "; ")})
+}
+
+// acceptanceRows adapts the rows of a conclusion to the acceptances, if there are any. Each of several has its own.
+// A certificate has the speeds in its table.
+func acceptanceRows(rows [][2]string, a *conclusion.Attachments) [][2]string {
+	worst := a.WorstAcceptance()
+	if len(a.Accepted) > 1 {
+		heading := fmt.Sprintf("%d acceptances; the tables show the worst, the %s", len(a.Accepted), worst.Title())
+		if rows[0][1] != worst.Conclusion().Nodes { // other files or a profile add to them
+			heading = rows[0][1] + "; " + heading
+		}
+		rows = [][2]string{{conclusion.ResultLabel, heading}}
+		for _, each := range conclusion.OfEach(a.Accepted) {
+			each.Nodes = each.Title + ": " + each.Nodes
+			rows = append(rows, each.Rows()...)
+		}
+	}
+	if worst == nil || worst.Details.Health == nil {
+		return rows
+	}
+	return slices.DeleteFunc(rows, func(r [2]string) bool { return r[0] == conclusion.SpeedLabel || r[0] == conclusion.LimitLabel })
 }
 
 // headline returns the first of a conclusion's rows and the remaining ones.
@@ -234,23 +255,35 @@ func splitFlags(text string) (out []pageText) {
 	return append(out, pageText{plain.String(), false})
 }
 
-// describeRun returns the time, the number of nodes and the profile, as far as they are known.
+// describeRun returns the time, the number of nodes, and what identifies an acceptance, as far as they are known.
 func describeRun(results []record.Result, a *conclusion.Attachments) (out []string) {
-	if first, _ := record.Period(results); !first.IsZero() {
+	first, _ := record.Period(results)
+	worst := a.WorstAcceptance()
+	if worst != nil && !worst.Time.IsZero() {
+		first = worst.Time
+	}
+	if !first.IsZero() {
 		out = append(out, first.UTC().Format("2006-01-02 15:04 UTC"))
 	}
 	nodes := 0
 	for i := range results {
 		nodes = max(nodes, results[i].Nodes)
 	}
-	if worst := a.WorstAcceptance(); worst != nil {
+	if worst != nil {
 		nodes = len(worst.Nodes)
 	}
 	if nodes > 0 {
 		out = append(out, textfmt.Count(nodes, "node"))
 	}
-	if worst := a.WorstAcceptance(); worst != nil && worst.Profile != "" {
-		out = append(out, "profile "+textfmt.SanitizeCell(worst.Profile))
+	if worst != nil {
+		for _, fact := range []headerRow{{"profile", worst.Profile}, {"run", worst.Run}, {"release", worst.Details.Release}} {
+			if fact.Text != "" {
+				out = append(out, fact.Label+" "+textfmt.SanitizeCell(fact.Text))
+			}
+		}
+		if worst.Details.Seconds > 0 {
+			out = append(out, "took "+wholeSeconds(worst.Details.Seconds))
+		}
 	}
 	return out
 }

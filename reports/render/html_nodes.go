@@ -15,10 +15,12 @@ import (
 
 // pageAccept is an acceptance on the page.
 type pageAccept struct {
-	ID    string
-	Worst bool // the page shows its details
-	Kinds []pageNodes
-	Gaps  []string
+	ID          string
+	Title       string
+	Worst       bool // the page shows its details
+	Kinds       []pageNodes
+	Gaps        []string
+	NotExamined []string
 }
 
 // pageNodes lists the nodes that have one verdict.
@@ -30,7 +32,10 @@ const maxGaps = 40
 func pageAcceptances(all []conclusion.Acceptance, worst *conclusion.Acceptance) (out []pageAccept) {
 	for i := range all[:min(len(all), maxTopologies)] {
 		a := &all[i]
-		p := pageAccept{ID: fmt.Sprintf("accept-%d", i), Worst: a == worst}
+		p := pageAccept{ID: fmt.Sprintf("accept-%d", i), Title: "Nodes", Worst: a == worst}
+		if len(all) > 1 {
+			p.Title += " of the " + a.Title()
+		}
 		for _, v := range record.Verdicts {
 			var names, unblamed []string
 			for _, n := range a.Nodes {
@@ -48,7 +53,7 @@ func pageAcceptances(all []conclusion.Acceptance, worst *conclusion.Acceptance) 
 			p.Gaps = append(p.Gaps, fmt.Sprintf("and %d more", n))
 		}
 		for _, part := range a.Details.NotExamined[:min(len(a.Details.NotExamined), maxGaps)] {
-			p.Gaps = append(p.Gaps, textfmt.SanitizeText(part))
+			p.NotExamined = append(p.NotExamined, textfmt.SanitizeText(part))
 		}
 		out = append(out, p)
 	}

@@ -79,12 +79,15 @@ func runPage(run []record.Result, index int) pageRun {
 
 // runFacts returns the rows of the section "How it was measured".
 func runFacts(run []record.Result) []headerRow {
-	launches := map[int]bool{}
+	launches, hosts, mostNodes := map[int]bool{}, map[string]bool{}, 0
 	var sources, engines, links, modes []string
 	var iterations []int64
 	for i := range run {
 		r := &run[i]
-		launches[r.Launch] = true
+		launches[r.Launch], mostNodes = true, max(mostNodes, r.Nodes)
+		for _, host := range r.Hosts {
+			hosts[host] = true
+		}
 		sources = textfmt.AppendUnique(sources, textfmt.SanitizeCell(r.Source))
 		engines = textfmt.AppendUnique(engines, textfmt.SanitizeCell(r.Engine))
 		modes = textfmt.AppendUnique(modes, textfmt.SanitizeCell(r.Mode))
@@ -96,10 +99,10 @@ func runFacts(run []record.Result) []headerRow {
 		}
 	}
 	nodes := "unknown"
-	if n := run[0].Nodes; n > 0 {
+	if n := max(mostNodes, len(hosts)); n > 0 {
 		nodes = strconv.Itoa(n)
-		if len(run[0].Hosts) == n {
-			nodes += ": " + strings.Join(textfmt.PrintableAll(run[0].Hosts), ", ")
+		if len(hosts) == n {
+			nodes += ": " + nodeList(slices.Sorted(maps.Keys(hosts)))
 		}
 	}
 	rows := []headerRow{

@@ -98,7 +98,7 @@ func TestHTML(t *testing.T) {
 			"checks": {"checks: 1 fail", "reseat or replace the cable", "200 Gb/sec (2X NDR)", "gpu000, gpu004, gpu008, gpu012",
 				"15 identical nodes", "NV17", "18 links between two GPUs, 450 GB/s each way"},
 			"checked": {"checks: 1 fail", "Bus bandwidth by scope", ">Topology<"},
-			"large":   {"gpu063"},
+			"large":   {"64: gpu[000-063]"},
 			"none":    {"Validation: nothing was measured"},
 		}[name]
 		for _, w := range want {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/findingmerge"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
@@ -24,12 +23,13 @@ func writeMarkdown(b *bytes.Buffer, results []record.Result, _ terminal.Terminal
 // and operation.
 func writeMarkdownWith(b *bytes.Buffer, results []record.Result, a *conclusion.Attachments) {
 	c := a.Conclude(results)
-	first, _ := headline(c.Rows())
+	rows := acceptanceRows(c.Rows(), a)
+	first, _ := headline(rows)
 	fmt.Fprintf(b, "# %s\n", fmtutil.EscapeMarkdown(first))
 	if about := describeRun(results, a); len(about) > 0 {
 		fmt.Fprintf(b, "\n%s\n", fmtutil.EscapeMarkdown(strings.Join(about, " · ")))
 	}
-	for i, r := range c.Rows() {
+	for i, r := range rows {
 		if i == 1 {
 			b.WriteByte('\n')
 		}
@@ -38,6 +38,9 @@ func writeMarkdownWith(b *bytes.Buffer, results []record.Result, a *conclusion.A
 		}
 	}
 	detailsOf(results, a).writeMarkdown(b)
+	for _, accepted := range pageAcceptances(a.Accepted, nil) {
+		accepted.writeMarkdown(b)
+	}
 	if causes := pageCauses(a); len(causes) > 0 {
 		b.WriteString("\n## Diagnosis\n\n| part | cause | fix | confidence |\n|---|---|---|---|\n")
 		for _, c := range causes {
@@ -55,16 +58,36 @@ func writeMarkdownWith(b *bytes.Buffer, results []record.Result, a *conclusion.A
 			}
 		}
 	}
-	bad := slices.DeleteFunc(findingmerge.Findings(otherFindings(a)),
-		func(f record.Finding) bool { return f.Verdict != record.Fail && f.Verdict != record.Warn })
+	bad := slices.DeleteFunc(otherFindings(a), func(f record.Finding) bool { return f.Verdict != record.Fail && f.Verdict != record.Warn })
 	if len(bad) > 0 {
 		b.WriteString("\n## Checks\n\n| verdict | node | subject | found | expected | fix |\n|---|---|---|---|---|---|\n")
-		for _, f := range bad {
-			fmtutil.WriteMarkdownRow(b, textfmt.PrintableAll([]string{string(f.Verdict), f.Node, f.Subject, f.Got, f.Want, f.Remedy}))
+		for _, f := range conclusion.GroupFindings(bad) {
+			nodes := textfmt.Hostlist(f.Nodes)
+			fmtutil.WriteMarkdownRow(b, textfmt.PrintableAll([]string{string(f.Verdict), nodes, f.Subject, f.Got, f.Want, f.Remedy}))
 		}
 	}
 	for _, run := range splitRuns(results) {
 		writeMarkdownRun(b, run)
+	}
+}
+
+func (p *pageAccept) writeMarkdown(b *bytes.Buffer) {
+	var kinds []string
+	for _, k := range p.Kinds {
+		kinds = append(kinds, strings.TrimSpace(k.Word+", "+k.Nodes+". "+k.Why))
+	}
+	writeMarkdownList(b, p.Title, kinds)
+	writeMarkdownList(b, "Not verified", p.Gaps)
+	writeMarkdownList(b, "Not examined", p.NotExamined)
+}
+
+// writeMarkdownList writes a section, unless it has no items.
+func writeMarkdownList(b *bytes.Buffer, title string, items []string) {
+	if len(items) > 0 {
+		fmt.Fprintf(b, "\n## %s\n\n", fmtutil.EscapeMarkdown(title))
+	}
+	for _, item := range items {
+		fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(item))
 	}
 }
 

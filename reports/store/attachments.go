@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
@@ -55,6 +56,8 @@ func ReadAttachments(r io.Reader, name string) (a conclusion.Attachments, err er
 		Set      []record.Finding       `json:"set"` // accept only: findings on all nodes together
 		Nodes    []json.RawMessage      `json:"nodes"`
 		Odd      []string               `json:"odd"`
+		Run      string                 `json:"run"`
+		Time     time.Time              `json:"time"`
 		Profile  string                 `json:"profile"`
 		Causes   []record.Diagnosis     `json:"diagnoses"`
 	}
@@ -63,7 +66,7 @@ func ReadAttachments(r io.Reader, name string) (a conclusion.Attachments, err er
 	}
 	a.Findings, a.Odd, a.Diagnoses = append(doc.Findings, doc.Set...), doc.Odd, doc.Causes
 	accepted := conclusion.Acceptance{Profile: doc.Profile, Verdict: doc.Verdict, Gaps: doc.Gaps, Said: doc.Said, Details: doc.Details}
-	accepted.Unverified = map[string]bool{}
+	accepted.Run, accepted.Time, accepted.Unverified = doc.Run, doc.Time, map[string]bool{}
 	for i, raw := range doc.Nodes {
 		var node struct {
 			record.Topology

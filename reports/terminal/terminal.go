@@ -61,6 +61,13 @@ func (b *Bar) Step() {
 	}
 }
 
+// Set moves the bar to a step, and draws it.
+func (b *Bar) Set(step int) {
+	if b != nil {
+		_ = b.line.Set(step)
+	}
+}
+
 // Expect changes the number of steps.
 func (b *Bar) Expect(steps int) {
 	if b != nil {

@@ -120,7 +120,7 @@ func slowDown(sim *simcluster.Cluster, f *record.Finding, t record.Topology) {
 // isOnlyCause reports whether an acceptance concludes that the fault is the one root cause beside the background.
 func (f fault) isOnlyCause(t *testing.T, r *accept.Report, b background) bool {
 	var screen strings.Builder
-	if err := r.WriteTable(&screen); err != nil {
+	if err := r.WriteTable(&screen, ""); err != nil {
 		t.Fatal(err)
 	}
 	part := regexp.MustCompile(strings.NewReplacer(f.on+"-03 ", "", `^GPU [0-7]$`, `GPU \[0-7\]`).Replace(f.part))

@@ -82,8 +82,8 @@ func TestAccept(t *testing.T) {
 	}
 	// A node of another type is not measured against the profile's limits.
 	text, errs, status = clitest.Run(t, "accept", "--local", "2x1", "--bytes", "64K", "--profile", "hgx-h100-ndr")
-	if status != exitFound || !strings.Contains(text, "checks: done") ||
-		!strings.Contains(text, "each node by itself, pairs, collectives: not completed (no node has") {
+	if status != exitFound || strings.Count(text, "no node has the hardware") != 1 ||
+		!strings.Contains(text, "not completed: each node by itself, pairs, collectives") {
 		t.Errorf("exit %d: %s%s", status, text, errs)
 	}
 	for _, args := range [][]string{{"--profile", "x"}, {"--profile", "./x.yaml"}, {"--format", "x"}, {"--nodes", "2"}} {
@@ -160,7 +160,7 @@ func TestAcceptWaitsForItsFirstWorker(t *testing.T) {
 	err := cmd.Wait()
 	_ = worker.Process.Kill()
 	_ = worker.Wait()
-	if !strings.Contains(errs.String(), "trying for 1m0s") || !strings.Contains(out.String(), "\nlate ") {
+	if !strings.Contains(errs.String(), "trying for 1m0s") || !strings.Contains(errs.String(), "checks: 1 node") {
 		t.Errorf("%v\n%s%s", err, out, errs)
 	}
 }

@@ -115,7 +115,7 @@ func TestMachinesWithRDMA(t *testing.T) {
 			}
 		}
 		if cmd.Args[1] == "accept" {
-			if !strings.Contains(out.String(), "all 2 nodes passed") || !strings.Contains(out.String(), "pairs: done") {
+			if !strings.Contains(out.String(), "all 2 nodes passed") || !strings.Contains(out.String(), "port, one way") {
 				t.Errorf("accept:\n%s\n%s", out, errs)
 			}
 			continue

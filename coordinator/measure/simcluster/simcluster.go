@@ -357,7 +357,7 @@ func (s *session) open(i int) launch.OpenReply {
 	}
 	reply := launch.OpenReply{
 		Addr: fmt.Sprintf("10.0.%d.%d:1", i/250, i%250+1), Machine: fmt.Sprint("m", i), CPUs: 128,
-		RDMA: launch.RDMA{Here: true, Rails: rails}, GPUs: s.openGPUs(i), SupportsGPUBurn: s.cluster.history != nil,
+		RDMA: launch.RDMA{Here: true, Rails: rails}, GPUs: s.openGPUs(i), SupportsGPUBurn: true,
 	}
 	if g := s.cluster.GPUs; g != nil && g.NoQueuePairs {
 		reply.RDMA = launch.RDMA{Here: true, None: "no port has RC queue pairs"}

@@ -1,0 +1,179 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"busbw/coordinator/accept"
+	"busbw/coordinator/measure"
+	"busbw/coordinator/measure/simcluster"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// A delivered is the outcome of an acceptance of simulated H100 nodes.
+type delivered struct {
+	accept.Report
+	screen, dir string
+}
+
+// acceptOn runs a command line of busbw accept on a simulated cluster, so many hours after the first.
+func acceptOn(t *testing.T, c *simcluster.Cluster, hours time.Duration, command string) (d delivered) {
+	t.Helper()
+	t.Setenv("COLUMNS", "80")
+	cmd := acceptCommand()
+	if err := cmd.ParseFlags(strings.Fields(command)[2:]); err != nil {
+		t.Fatal(err)
+	}
+	d.dir = t.TempDir()
+	f := &acceptFlags{format: "table"}
+	f.PairTests, f.Out, f.GPUBytes = defaultPairTests(), d.dir, measure.GPUCollectiveBytes
+	f.Invocation, f.Rounds = invocation(cmd, "--join 10.0.0.1 --secret-file key"), 5
+	f.Soak, _ = cmd.Flags().GetDuration("soak")
+	f.nodes, _ = cmd.Flags().GetInt("nodes")
+	f.Only, _ = textfmt.ParseHostlist(cmd.Flags().Lookup("only").Value.String())
+	f.Profile, _ = accept.Builtin(cmd.Flags().Lookup("profile").Value.String())
+	d.screen = simulatedPage(t, func(t *testing.T, screen *strings.Builder) error {
+		time.Sleep(hours * time.Hour)
+		return f.run(t.Context(), screen, simulatedSetup(c))
+	})
+	if err := json.Unmarshal([]byte(d.file(t, "report.json")), &d.Report); err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+func (d *delivered) file(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(d.dir, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// lastCommand returns the command with which the screen ends.
+func (d *delivered) lastCommand() string {
+	return strings.TrimSpace(d.screen[max(0, strings.LastIndex(d.screen, "busbw accept ")):])
+}
+
+// expectScreen checks the height at 80 columns, and that each fact stands once.
+func (d *delivered) expectScreen(t *testing.T, maxLines int, facts ...string) {
+	t.Helper()
+	screen, lines := strings.ReplaceAll(d.screen, d.dir, "DIR"), 0
+	for line := range strings.Lines(screen) {
+		lines += 1 + max(0, utf8.RuneCountInString(line)-2)/80
+	}
+	if lines > maxLines {
+		t.Errorf("%d lines, expected at most %d:\n%s", lines, maxLines, screen)
+	}
+	for _, fact := range append(facts, "DIR/report.html", d.Conclusion.Nodes) {
+		if n := strings.Count(strings.Join(strings.Fields(screen), " "), fact); n != 1 {
+			t.Errorf("%q stands %d times in\n%s", fact, n, screen)
+		}
+	}
+}
+
+// ordinaryH100s have warnings, and a check that needs root.
+func ordinaryH100s() *simcluster.Cluster {
+	c := simulatedH100s(16)
+	for node := range c.Nodes {
+		for id, v := range map[string]record.Verdict{
+			findingid.Governor: record.Warn, findingid.GPUPersistence: record.Warn, findingid.KernelLog: record.Unknown,
+		} {
+			c.Findings = append(c.Findings, record.Finding{ID: id, Verdict: v, Node: simcluster.Host(node), Subject: id, Got: "off"})
+		}
+	}
+	return c
+}
+
+const acceptH100s = "busbw accept --join 10.0.0.1 --secret-file key --profile hgx-h100-ndr"
+
+// The printed commands lead from three faults to one certificate.
+func TestFromFaultsToCertificate(t *testing.T) {
+	c := simulatedH100s(16)
+	c.SlowPorts, c.DownPorts = map[simcluster.Port]float64{{Node: 5, Rail: 2}: 0.42}, []simcluster.Port{{Node: 9, Rail: 6}}
+	c.SlowParts = map[simcluster.Part]float64{{Kind: simcluster.NVLinks, Node: 12, Index: 3}: 0.5}
+	first := acceptOn(t, c, 0, acceptH100s+" --nodes 16 --soak 5m")
+	if len(first.Failures) != 3 || first.lastCommand() != acceptH100s+" --only gpu005,gpu009,gpu012" {
+		t.Fatalf("%d failures\n%s", len(first.Failures), first.screen)
+	}
+	cable, port, gpu := first.Failures[0], first.Failures[1], first.Failures[2]
+	first.expectScreen(t, 50, "gpu005 mlx5_2: 20.3", "mlx5_6", "gpu012 GPU 3: 185.0", cable.Remedy, port.Remedy, gpu.Remedy)
+	if len(cable.Equivalent) != 2 || gpu.Equivalent != nil {
+		t.Errorf("vendor's commands %v and %v; expected two for the cable, and none for GPU copies", cable.Equivalent, gpu.Equivalent)
+	}
+	if h := first.Health; h.Failed != 1 || !slices.Equal(h.Nodes, []string{"gpu009"}) || first.Soak.Tested != 13 {
+		t.Errorf("health %+v, soak %+v", h, first.Soak)
+	}
+
+	retest := acceptOn(t, simulatedH100s(16), 1, first.lastCommand())
+	if !retest.OK() || retest.Soak != nil || retest.lastCommand() != acceptH100s+" --soak 30m --nodes 16" {
+		t.Fatal(retest.screen)
+	}
+	retest.expectScreen(t, 40, "no soak")
+
+	last := acceptOn(t, ordinaryH100s(), 2, strings.Replace(retest.lastCommand(), "30m", "5m", 1))
+	last.expectScreen(t, 40, findingid.Governor, findingid.KernelLog)
+	expectCertificate(t, &last)
+
+	for _, format := range []string{"table", "md", "html"} {
+		var out strings.Builder
+		err := renderFiles(&out, io.Discard, []string{last.dir + "/report.json", first.dir, retest.dir + "/report.json"}, format, false)
+		order := regexp.MustCompile(fmt.Sprintf(`(?s)run %s:.{0,20}FAIL.*run %s:.{0,20}PASS.*run %s:.{0,20}WARN`, first.Run, retest.Run, last.Run))
+		if !errors.Is(err, errFound) || !order.MatchString(out.String()) || strings.Contains(out.String(), "gpu005,gpu009,gpu012") {
+			t.Errorf("%s: %v; expected three conclusions in the order of time, without the re-test that was done", format, err)
+		}
+	}
+}
+
+func expectCertificate(t *testing.T, d *delivered) {
+	t.Helper()
+	if len(d.Passing()) != 16 || d.Soak.Verdict != record.Pass || d.SoakSeconds < 300 || d.Seconds <= d.SoakSeconds {
+		t.Errorf("%d nodes passed in %g s; soak %+v of %g s", len(d.Passing()), d.Seconds, d.Soak, d.SoakSeconds)
+	}
+	if h := d.Health; h.Verdict != record.Warn || h.Judged != 16*12 || h.Unknown != 16 || h.Failed != 0 {
+		t.Errorf("%+v; expected 10 checks of the profile, 2 warnings and 1 unknown on each node", h)
+	}
+	var relative []string
+	for k, cell := range d.NodeTable.Rows[0].Cells {
+		if cell.Relative {
+			relative = append(relative, cmp.Or(d.NodeTable.Tests[k].Heading, d.NodeTable.Tests[k].Name))
+		}
+	}
+	want := []string{"all_reduce 1 GiB", "all_reduce 1 GiB, native", "compute rate", "nic loopback", "port, both ways"}
+	if slices.Sort(relative); !slices.Equal(relative, want) || strings.Count(d.screen, "*") != len(want)+1 {
+		t.Errorf("relative limits: %q, expected %q\n%s", relative, want, d.screen)
+	}
+	seconds := func(s float64) string { return (time.Duration(s) * time.Second).String() }
+	for _, name := range []string{"report.html", "report.md"} {
+		for _, fact := range []string{"release " + version, d.Run, seconds(d.Seconds), seconds(d.SoakSeconds), "192 of 208", "dcgmi diag"} {
+			if !strings.Contains(d.file(t, name), fact) {
+				t.Errorf("%s lacks %q", name, fact)
+			}
+		}
+	}
+	if !strings.Contains(d.file(t, "report.html"), "<dd>16: gpu[000-015]</dd>") {
+		t.Error("the page does not say that 16 nodes were measured")
+	}
+}
+
+func TestWorkerThatNeverJoined(t *testing.T) {
+	d := acceptOn(t, simulatedH100s(3), 0, acceptH100s+" --nodes 4")
+	if len(d.Causes) != 1 || d.Causes[0].ID != findingid.Member || !strings.HasPrefix(d.Conclusion.Next, d.Causes[0].Remedy) {
+		t.Fatalf("%+v\n%+v", d.Causes, d.Conclusion)
+	}
+	d.expectScreen(t, 40, "gpu000, gpu001, gpu002", d.Causes[0].Remedy, acceptH100s+" --nodes 4")
+}

@@ -1,0 +1,155 @@
+package accept
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+)
+
+// advice is what the conclusion of an acceptance says beside its verdict.
+type advice struct {
+	findings string
+	remedy   string
+	command  string // to run after the remedy
+	note     string
+	isListed bool // findings and remedy repeat a cause or a finding, which the screen lists anyway
+}
+
+// next returns the remedy and the command as one step.
+func (a *advice) next() string {
+	if a.command == "" {
+		return oneLine(a.remedy)
+	}
+	return thenRetest(a.remedy, a.command)
+}
+
+// conclude sets the advice and the conclusion of an acceptance.
+func (in *Input) conclude(r *Report) {
+	c, retest := in.baseConclusion(r.Verdict), in.newRetester(r.Nodes, r.Set)
+	a := in.advise(r, retest)
+	if c.Data != "" && len(retest.open) == 0 {
+		a.remedy, a.command = "find the part with busbw pairs, which validates the data of each pair", retest.of(nil)
+	}
+	if in.OwnError != "" {
+		a = in.withOwnError(a, r, retest)
+	}
+	if r.OK() && len(in.Partners) > 0 {
+		a.command = in.deliveryCommand()
+		a.note = strings.TrimPrefix(a.note+"; "+deliveryNote, "; ")
+	}
+	c.Nodes = strings.ToUpper(string(r.Verdict)) + ": " + r.summary() + in.partnersClause(r)
+	c.Behind, c.Note, c.Next = oneLine(a.findings), a.note, a.next()
+	c.Incomplete = r.hasSkippedStage() || r.Verdict == record.Unknown
+	r.advice, r.Conclusion = a, c
+}
+
+const deliveryNote = "for one certificate of the delivery, accept all nodes again after the last repair"
+
+func (in *Input) advise(r *Report, retest *retester) advice {
+	causes, fabric := namedCauses(r.Causes), in.fabricFault()
+	broken, noNCCL := r.firstWithRemedy(findingid.Launch), r.firstWithRemedy(findingid.NCCL)
+	switch {
+	case r.OK() && r.Coverage != nil && noNCCL != nil: // more is open than after any other warning
+		return advice{findings: "warning: no " + noNCCL.Subject + ": " + noNCCL.Got, remedy: noNCCL.Remedy, isListed: true}
+	case r.Verdict == record.Unknown && !r.hasSkippedStage() && broken != nil:
+		return advice{findings: inconclusive(broken), remedy: broken.Remedy, command: retest.ofAll(nil), isListed: true}
+	case len(causes) > 0 && causes[0].sweeps():
+		return adviceOn(causes, "")
+	case len(causes) > 0:
+		return adviceOn(causes, retest.ofAll(suspectsOf(causes)))
+	case r.SetupFault != "":
+		return r.adviseOnSetup(retest)
+	case fabric != nil && fabric.Verdict == r.Verdict:
+		return advice{findings: fabric.Subject + ": " + gotAndWant(*fabric), remedy: fabric.Remedy, command: retest.of(nil), isListed: true}
+	case r.Verdict == record.Unknown:
+		return in.adviseOnUnknown(r, retest)
+	}
+	worst := slices.DeleteFunc(slices.Clone(r.Causes), func(c Cause) bool { return c.Verdict != r.Verdict })
+	switch {
+	case r.Verdict == record.Fail:
+		return adviceOn(worst, retest.of(nil))
+	case len(worst) > 0:
+		a := adviceOn(worst, "")
+		a.findings = "warning: " + a.findings
+		return a
+	}
+	findings, next := in.openPairs()
+	return advice{findings: findings, remedy: next, isListed: next == ""}
+}
+
+// adviceOn names the causes, and the remedy for the first.
+func adviceOn(causes []Cause, command string) advice {
+	if len(causes) == 0 { // they are all on partners
+		return advice{command: command}
+	}
+	return advice{findings: summarizeCauses(causes), remedy: causes[0].Remedy, command: command, isListed: true}
+}
+
+func (r *Report) adviseOnSetup(retest *retester) advice {
+	a := advice{findings: "a fault of the setup: " + r.SetupFault, command: retest.of(nil), isListed: true}
+	for _, f := range worstFirst(slices.Concat(r.Set, r.Findings())) {
+		if f.ID == findingid.Hardware || f.ID == findingid.NCCL {
+			a.remedy = cmp.Or(a.remedy, f.Remedy)
+		}
+	}
+	return a
+}
+
+func (in *Input) adviseOnUnknown(r *Report, retest *retester) advice {
+	doubt := ""
+	if in.Pairs != nil && !r.hasSkippedStage() { // longer tests would not complete a stage
+		doubt = in.Pairs.Doubt
+	}
+	if doubt != "" || len(r.Gaps) == 0 {
+		why := in.withUnconfirmedNode(cmp.Or(doubt, "nothing was verified"))
+		return advice{findings: "inconclusive: " + why, command: in.followUpCommand(record.AcceptVerb)}
+	}
+	a := advice{findings: "inconclusive: " + in.withUnconfirmedNode(r.Gaps[0]), command: retest.ofAll(nil), isListed: true}
+	if f := r.firstWithRemedy(findingid.RequiredTest); f != nil && (!r.hasSkippedStage() || in.Untested[f.Node].Skipped) {
+		a.findings, a.remedy = inconclusive(f), f.Remedy
+		busy := slices.DeleteFunc(slices.Clone(r.Causes), func(c Cause) bool { return c.ID != findingid.GPUProcesses })
+		if in.Untested[f.Node].Skipped && len(busy) > 0 {
+			a.findings = "not measured: " + summarizeCauses(busy)
+		}
+	}
+	return a
+}
+
+// withOwnError returns the advice after an error that did not depend on the nodes.
+func (in *Input) withOwnError(a advice, r *Report, retest *retester) advice {
+	why := "busbw's own code may be the cause, so no node is blamed: " + oneLine(in.OwnError)
+	if in.Pairs == nil && len(in.Nodes) > 1 { // no test has shown that the network carries data
+		why = "the network or " + why
+	}
+	const otherEngine = "accept --engine nccl does without busbw's collectives"
+	const selftest = "busbw selftest  # on one node; " + otherEngine
+	switch {
+	case len(r.Quarantined()) > 0 || namedCauses(r.Causes) != nil:
+		a.note = why + "; " + selftest
+		return a
+	case in.validationFailure() != "": // one node spoils the data of its whole group, so it may be the cause after all
+		return advice{findings: why, remedy: "run busbw selftest on all nodes (" + otherEngine + ")", command: retest.ofAll(nil)}
+	}
+	return advice{findings: why, command: selftest}
+}
+
+// inconclusive words a test that a node did not complete.
+func inconclusive(f *record.Finding) string {
+	return oneLine(fmt.Sprintf("inconclusive: %s: %s: %s", f.Node, f.Subject, f.Got))
+}
+
+// firstWithRemedy returns a node's unknown finding that has the id and a remedy, or nil.
+func (r *Report) firstWithRemedy(id string) *record.Finding {
+	for _, n := range r.Nodes {
+		for i := range n.Findings {
+			if f := &n.Findings[i]; f.ID == id && f.Verdict == record.Unknown && f.Remedy != "" {
+				return f
+			}
+		}
+	}
+	return nil
+}

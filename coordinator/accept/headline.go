@@ -1,0 +1,87 @@
+package accept
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+)
+
+// notVerified is the outcome of nodes that neither passed nor failed.
+const notVerified = "could not be verified"
+
+// summary states the verdict, and claims no more than was tested.
+func (r *Report) summary() string {
+	byVerdict := map[record.Verdict][]string{}
+	var busy []string
+	for _, n := range r.Nodes {
+		switch {
+		case r.failsLikeMost(&n):
+		case r.failsBesideAJob(&n):
+			busy = append(busy, n.Node)
+		default:
+			byVerdict[n.Verdict] = append(byVerdict[n.Verdict], n.Node)
+		}
+	}
+	failed, unknown, total := byVerdict[record.Fail], byVerdict[record.Unknown], len(r.Nodes)
+	var clauses []string
+	if r.SetupFault != "" {
+		clauses = append(clauses, oneLine(r.SetupFault))
+	} else if r.hasSkippedStage() {
+		clauses = append(clauses, "the acceptance is incomplete")
+	}
+	if len(failed) > 0 {
+		clauses = append(clauses, formatShare(failed, total, "node", "failed"))
+	}
+	if len(busy) > 0 {
+		clauses = append(clauses, formatUnverified(busy, total, "node")+": other processes used the GPUs")
+	}
+	noneIsBlamed := !slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return n.Verdict == record.Fail && n.Status != Unverified })
+	if isMost(len(failed), total) && noneIsBlamed {
+		clauses = append(clauses, "suspect what they have in common")
+	}
+	if shared := r.sharedClauses(); shared != nil {
+		clauses = append(clauses, shared...)
+	} else if set := worstFirst(r.Set); len(failed)+len(busy) == 0 && r.SetupFault == "" && len(set) > 0 && set[0].Verdict == record.Fail {
+		clauses = append(clauses, clusterClause(&set[0]))
+	}
+	if len(unknown) > 0 {
+		clauses = append(clauses, formatUnverified(unknown, total, "node"))
+	}
+	switch {
+	case len(clauses) > 0:
+	case total == 0:
+		clauses = []string{"no node was tested"}
+	case r.Verdict == record.Warn && r.Coverage == nil:
+		clauses = []string{formatAll(total, "node") + " passed, with warnings"}
+	default:
+		clauses = []string{formatAll(total, "node") + " passed"}
+	}
+	if r.Coverage != nil && !r.hasSkippedStage() {
+		clauses = append(clauses, r.Coverage.String())
+	}
+	if len(r.Gaps) > 0 && len(r.Passing()) > 0 {
+		clauses = append(clauses, "the report lists what was not verified")
+	}
+	return strings.Join(clauses, "; ")
+}
+
+// clusterClause words a failure that belongs to no node.
+func clusterClause(f *record.Finding) string {
+	if f.ID == findingid.Member {
+		return "not all workers joined"
+	}
+	return oneLine("the cluster failed, but no single node did: " + f.Subject)
+}
+
+// worstFirst returns a copy of fs, sorted by verdict.
+func worstFirst(fs []record.Finding) []record.Finding {
+	order := []record.Verdict{record.Fail, record.Unknown, record.Warn, record.Pass, record.NA}
+	fs = slices.Clone(fs)
+	slices.SortStableFunc(fs, func(a, b record.Finding) int {
+		return cmp.Compare(slices.Index(order, a.Verdict), slices.Index(order, b.Verdict))
+	})
+	return fs
+}

@@ -1,0 +1,211 @@
+package accept
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"busbw/reports/conclusion"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/render"
+	"busbw/reports/terminal"
+	"busbw/reports/textfmt"
+)
+
+// maxListedCauses bounds the causes on the screen. The report has all.
+const maxListedCauses = 20
+
+// entryIndent is the width of the verdict before an entry.
+const entryIndent = "         "
+
+// A screen is the text of a report for a terminal.
+type screen struct {
+	bytes.Buffer
+	look    terminal.Terminal
+	closing conclusion.Conclusion
+	fixes   map[string]bool // those that the entries have
+}
+
+// WriteTable writes the report as text: the results and their limits, the causes, what is unknown, the verdict and the next
+// step. page is the path of the report with the evidence, or "".
+func (r *Report) WriteTable(out io.Writer, page string) error {
+	s := &screen{look: terminal.For(out), fixes: map[string]bool{}}
+	s.closing = conclusion.Conclusion{
+		Verdict: r.Verdict, Nodes: r.Conclusion.Nodes, Status: r.statusText(), Data: r.Conclusion.Data, Note: r.Conclusion.Note,
+	}
+	if !r.advice.isListed {
+		s.closing.Behind = r.Conclusion.Behind
+	}
+	render.WriteFigures(&s.Buffer, s.look, &r.Details)
+	if len(r.unexamined) > 0 {
+		s.look.Wrap(&s.Buffer, "not examined: ", "  ", oneLine(strings.Join(r.unexamined, ", ")))
+	}
+	s.writeCauses(r.Causes)
+	s.writeUnknowns(r.withoutCauses(slices.DeleteFunc(r.findingsWith(record.Unknown), r.repeatsStage)))
+	for _, stage := range mergeStages(r.Stages) {
+		if stage.isIncomplete() {
+			s.entry(record.Unknown, s.withReason("not completed: "+stage.Name, stage.Why), "")
+		}
+	}
+	writeDiagnoses(&s.Buffer, s.look, r.openDiagnoses())
+	if _, err := s.WriteTo(out); err != nil {
+		return err
+	}
+	rest := r.advice
+	if s.fixes[rest.remedy] {
+		rest.remedy = ""
+	}
+	rows := s.closing.Rows()
+	if page != "" {
+		rows = append(rows, [2]string{conclusion.ReportLabel, textfmt.ShellQuote(page)})
+	}
+	isOnlyRetest := !r.OK() && rest.remedy == "" && rest.isListed
+	if next := rest.next(); next != "" && isOnlyRetest {
+		rows = append(rows, [2]string{conclusion.RetestLabel, next})
+	} else if next != "" {
+		rows = append(rows, [2]string{conclusion.NextLabel, next})
+	}
+	return conclusion.WriteRows(out, r.Verdict, rows)
+}
+
+// entry writes a cause or a gap, and its fix if it has one.
+func (s *screen) entry(v record.Verdict, text, fix string) {
+	if len(s.fixes) == 0 {
+		s.WriteByte('\n')
+	}
+	s.fixes[fix] = true
+	writeEntry(&s.Buffer, s.look, v, text, fix)
+}
+
+func writeEntry(b *bytes.Buffer, look terminal.Terminal, v record.Verdict, text, fix string) {
+	look.Wrap(b, look.Verdict(v, fmt.Sprintf("%-8s", v))+" ", entryIndent, textfmt.SanitizeText(text))
+	if fix != "" {
+		look.Wrap(b, entryIndent, entryIndent, "fix: "+textfmt.Printable(fix))
+	}
+}
+
+// withReason adds why to text, unless the closing lines state it.
+func (s *screen) withReason(text, why string) string {
+	if c := &s.closing; strings.Contains(c.Nodes+c.Behind+c.Note, oneLine(why)) {
+		return text
+	}
+	return text + ": " + why
+}
+
+// writeCauses gives each cause an entry. Several warnings of checks share one, because healthy nodes have them too.
+func (s *screen) writeCauses(causes []Cause) {
+	var major, minor []Cause
+	for _, c := range causes {
+		if c.Verdict == record.Warn && isHealthCheck(c.ID) && c.ID != findingid.GPUProcesses {
+			minor = append(minor, c)
+		} else {
+			major = append(major, c)
+		}
+	}
+	if len(causes) == 1 {
+		major, minor = causes, nil
+	}
+	for i, c := range major {
+		if i == maxListedCauses {
+			s.entry(c.Verdict, fmt.Sprintf("and %d more in the report", len(major)-i), "")
+			break
+		}
+		text := c.line()
+		if f := &c.root.finding; c.root.shared && c.ID == findingid.Hardware { // the headline says that the profile does not fit
+			text = s.withReason(f.Subject, f.Got) + ": expected " + f.Want
+		}
+		if len(c.Cables) > 0 {
+			text += "; cable: " + render.CablesText(c.Cables)
+		}
+		s.entry(c.Verdict, text, c.Remedy)
+	}
+	nodes := map[string][]string{}
+	for _, c := range minor {
+		nodes[c.ID] = append(nodes[c.ID], c.Nodes...)
+	}
+	s.writeChecks(record.Warn, nodes)
+	for _, c := range minor {
+		s.fixes[c.Remedy] = true // it would stand without its finding
+	}
+}
+
+// writeChecks names the checks that have a verdict, in one entry. nodes are by id.
+func (s *screen) writeChecks(v record.Verdict, nodes map[string][]string) {
+	if len(nodes) == 0 {
+		return
+	}
+	text := strings.Join(slices.Sorted(maps.Keys(nodes)), ", ")
+	if all := union(slices.Concat(slices.Collect(maps.Values(nodes))...), nil); len(all) == 1 {
+		text += " on " + all[0]
+	} else if len(all) > 1 {
+		text += ", on " + textfmt.Count(len(all), "node") + " in all"
+	}
+	s.entry(v, "checks: "+text+"; see the report", "")
+}
+
+// writeUnknowns writes what could not be checked or measured: for tests, the first finding of each id.
+func (s *screen) writeUnknowns(unknown []record.Finding) {
+	var ids []string
+	tests, checks := map[string][]conclusion.FindingGroup{}, map[string][]string{}
+	for _, g := range conclusion.GroupFindings(unknown) {
+		if isHealthCheck(g.ID) && g.ID != findingid.Hardware { // that one says how the nodes differ from the profile
+			checks[g.ID] = append(checks[g.ID], g.Nodes...)
+		} else {
+			ids, tests[g.ID] = textfmt.AppendUnique(ids, g.ID), append(tests[g.ID], g)
+		}
+	}
+	s.writeChecks(record.Unknown, checks)
+	for _, id := range ids {
+		g := tests[id][0]
+		text := s.withReason(strings.TrimPrefix(textfmt.Hostlist(g.Nodes)+": "+g.Subject, ": "), g.Got)
+		if more := len(tests[id]) - 1; more > 0 {
+			text += fmt.Sprintf("; and %d more in the report", more)
+		} else if g.BareWant != "" {
+			text += "; expected " + g.BareWant
+		}
+		s.entry(record.Unknown, text, "")
+	}
+}
+
+// statusText lists the nodes that did not pass, if one of those that failed is not at fault itself.
+func (r *Report) statusText() string {
+	if !slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return n.Verdict == record.Fail && n.Status == Unverified }) {
+		return ""
+	}
+	nodes := map[Status][]string{}
+	for _, s := range r.Statuses() {
+		nodes[s.Status] = append(nodes[s.Status], s.Node)
+	}
+	text := "unverified, and may be healthy: " + textfmt.Hostlist(nodes[Unverified])
+	if len(nodes[Failed]) > 0 {
+		text = "failed: " + textfmt.Hostlist(nodes[Failed]) + "; " + text
+	}
+	return text
+}
+
+// withoutCauses removes the findings that are among the report's causes and symptoms.
+func (r *Report) withoutCauses(fs []record.Finding) []record.Finding {
+	shown := map[identity]bool{}
+	for _, c := range r.Causes {
+		for _, p := range append(slices.Clip(c.symptoms), c.root) {
+			shown[identityOf(&p.finding)] = true
+		}
+	}
+	return slices.DeleteFunc(fs, func(f record.Finding) bool { return shown[identityOf(&f)] })
+}
+
+// openDiagnoses returns the diagnoses that add to the causes. Those of a node with a failure are about its symptoms, and
+// those of single devices and of collectives are part of their cause.
+func (r *Report) openDiagnoses() []Diagnosis {
+	failed := map[string]bool{}
+	for _, n := range r.Nodes {
+		failed[n.Node] = n.Verdict == record.Fail
+	}
+	return slices.DeleteFunc(slices.Clone(r.otherDiagnoses), func(d Diagnosis) bool {
+		return failed[d.Node] || d.ID == slowDevice || d.ID == slowOnNCCL
+	})
+}
