@@ -1,11 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/olekukonko/tablewriter"
@@ -27,7 +28,7 @@ func membersCommand() *cobra.Command {
 For a busy worker, show the command, its owner and its start time.
 
 Exit status: 0 success, 1 error or incompatible releases (which busbw run also
-refuses), 2 usage error, 3 a member cannot be used.`,
+refuses), 2 usage error, 3 a member cannot be used or does not answer.`,
 		Example: `  busbw members --join 10.0.0.1 --secret-file key
   busbw members --join 10.0.0.1 --secret-file key --format json`,
 		Args: noArgs,
@@ -53,10 +54,15 @@ refuses), 2 usage error, 3 a member cannot be used.`,
 				return err
 			}
 			c.noteUnknownNames(cl, cmd.ErrOrStderr(), c.listedNodes())
-			if err := printMembers(cmd.OutOrStdout(), queryMembers(cmd.Context(), cl), format == fmtutil.JSONFormat); err != nil {
+			probed := cl.Probe(cmd.Context(), cl.Members())
+			members := queryMembers(cmd.Context(), cl, probed)
+			if err := printMembers(cmd.OutOrStdout(), members, format == fmtutil.JSONFormat); err != nil {
 				return err
 			}
-			return cluster.CheckReleases(cl.Self(), cl.Workers())
+			if err := cluster.CheckBlocked(probed...); err != nil {
+				fmt.Fprintln(cmd.ErrOrStderr(), "busbw:", err)
+			}
+			return cmp.Or(cmd.Context().Err(), cluster.CheckReleases(cl.Self(), cl.Workers()), checkAnswers(members))
 		},
 	}
 	c.add(cmd)
@@ -72,31 +78,38 @@ type memberStatus struct {
 }
 
 // queryMembers asks all workers in parallel for their current job.
-func queryMembers(ctx context.Context, c *launch.Client) []memberStatus {
-	ctx, cancel := context.WithTimeout(ctx, memberQueryTimeout)
-	defer cancel()
-	all := c.Members()
+func queryMembers(ctx context.Context, c *launch.Client, all []cluster.Member) []memberStatus {
 	out := make([]memberStatus, len(all))
-	var asked sync.WaitGroup
-	for i, m := range all {
+	launch.QueryEach(all, func(i int, m cluster.Member) {
 		out[i].Member = m
-		if m.Role != cluster.RoleWorker || m.State != cluster.StateAlive || m.Problem != "" {
-			continue
+		if !m.IsUsableWorker() {
+			return
 		}
-		asked.Go(func() {
-			info, err := c.NodeInfo(ctx, m)
-			if err != nil {
-				out[i].Silent = err.Error()
-				return
-			}
-			out[i].Busy = info.Busy
-			if info.Busy == nil && info.Job != "" {
-				out[i].Busy = &launch.Activity{Job: info.Job} // an older release
-			}
-		})
-	}
-	asked.Wait()
+		ctx, cancel := context.WithTimeout(ctx, memberQueryTimeout)
+		defer cancel()
+		info, err := c.NodeInfo(ctx, m)
+		if err != nil {
+			out[i].Silent = err.Error()
+			return
+		}
+		out[i].Busy = info.Busy
+		if info.Busy == nil && info.Job != "" {
+			out[i].Busy = &launch.Activity{Job: info.Job} // an older release
+		}
+	})
 	return out
+}
+
+// checkAnswers returns errFound if a worker did not answer, or is dead and has not been restarted.
+func checkAnswers(members []memberStatus) error {
+	for _, m := range members {
+		replaces := func(w memberStatus) bool { return w.Host == m.Host && w.IsUsableWorker() }
+		lost := m.Role == cluster.RoleWorker && m.State == cluster.StateDead && !slices.ContainsFunc(members, replaces)
+		if lost || m.Silent != "" {
+			return errFound
+		}
+	}
+	return nil
 }
 
 // memberQueryTimeout is how long a worker may take to answer. It is then listed as not answering.

@@ -7,11 +7,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 
 	"busbw/coordinator/cluster"
+	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
@@ -175,9 +175,6 @@ func (f *topoFlags) read(cmd *cobra.Command) (r topoReport, err error) {
 	return r, nil
 }
 
-// maxTopoRequests is the number of workers that are queried concurrently.
-const maxTopoRequests = 32
-
 // queryCluster fetches the topology of every worker.
 func (f *topoFlags) queryCluster(ctx context.Context, errs io.Writer) (r topoReport, err error) {
 	c, err := f.cluster.joinCluster(ctx, errs)
@@ -198,21 +195,16 @@ func (f *topoFlags) queryCluster(ctx context.Context, errs io.Writer) (r topoRep
 	}
 	fmt.Fprintf(errs, "querying %s\n", textfmt.Count(len(ws), "worker"))
 	ts, failed := make([]record.Topology, len(ws)), make([]error, len(ws))
-	var wait sync.WaitGroup
-	slots := make(chan struct{}, maxTopoRequests)
-	for i, m := range ws {
-		slots <- struct{}{}
-		wait.Go(func() {
-			defer func() { <-slots }()
-			ts[i], failed[i] = c.Topology(ctx, m)
-		})
+	ws = c.Probe(ctx, ws)
+	if err := cluster.CheckBlocked(ws...); err != nil {
+		r.Unreachable = append(r.Unreachable, err.Error())
 	}
-	wait.Wait()
-	for i := range ws {
-		if failed[i] != nil {
-			r.Unreachable = append(r.Unreachable, failed[i].Error())
-		} else {
+	launch.QueryEach(ws, func(i int, m cluster.Member) { ts[i], failed[i] = c.Topology(ctx, m) })
+	for i, m := range ws {
+		if failed[i] == nil {
 			r.Nodes = append(r.Nodes, ts[i])
+		} else if !m.Blocked {
+			r.Unreachable = append(r.Unreachable, failed[i].Error())
 		}
 	}
 	for _, m := range c.Members() {

@@ -5,13 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/netip"
 	"os"
 	"slices"
-	"sync"
-	"sync/atomic"
-	"syscall"
 	"time"
 )
 
@@ -147,9 +143,7 @@ func (c *Cluster) Addr() string { return c.gossip.Addr() }
 
 // Workers returns the members that can run ranks now, in node order.
 func (c *Cluster) Workers() []Member {
-	return slices.DeleteFunc(c.Members(), func(m Member) bool {
-		return m.Role != RoleWorker || m.State != StateAlive || m.Problem != ""
-	})
+	return slices.DeleteFunc(c.Members(), func(m Member) bool { return !m.IsUsableWorker() })
 }
 
 // WaitWorkers waits for n workers and returns the first n in node order. progress, if not nil, is called whenever
@@ -191,29 +185,6 @@ func (c *Cluster) WaitWorkers(ctx context.Context, n int, progress func(have int
 }
 
 const batchDelay = 20 * time.Millisecond
-
-// MarkUnreachableDead marks workers as dead if their address refuses connections, and returns their number. Gossip would take
-// several seconds to notice.
-func (c *Cluster) MarkUnreachableDead(ctx context.Context, workers []Member) int {
-	var dead atomic.Int32
-	var all sync.WaitGroup
-	few := make(chan struct{}, 256)
-	for _, m := range workers {
-		few <- struct{}{}
-		all.Go(func() {
-			defer func() { <-few }()
-			conn, err := (&net.Dialer{Timeout: ReplyTimeout}).DialContext(ctx, "tcp", m.API.String())
-			if err == nil {
-				conn.Close()
-			} else if errors.Is(err, syscall.ECONNREFUSED) {
-				c.gossip.markDead(m.ID)
-				dead.Add(1)
-			}
-		})
-	}
-	all.Wait()
-	return int(dead.Load())
-}
 
 // A hiddenError can be matched with errors.Is but adds no text.
 type hiddenError struct{ error }

@@ -399,6 +399,8 @@ const maxGone = 1000
 
 func (g *Gossip) updateMember(n *memberlist.Node, state string) {
 	m := decodeMember(n.Name, n.Meta)
+	ip, _ := netip.AddrFromSlice(n.Addr)
+	m.gossipAddr = netip.AddrPortFrom(ip.Unmap(), n.Port)
 	if m.State != StateLeft {
 		m.State = state
 	}

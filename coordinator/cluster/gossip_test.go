@@ -246,9 +246,10 @@ func TestWaitWorkers(t *testing.T) {
 	if err != nil || len(ms) != 2 || ms[0].Host != "w1" || ms[1].Host != "w2" || !slices.Equal(have, []int{0, 1, 2}) {
 		t.Errorf("%v, %v, told %v", ms, err, have)
 	}
-	// Nobody listens at these workers' address, so they are marked dead before gossip notices.
-	if n := c.MarkUnreachableDead(t.Context(), ms[:1]); n != 1 || len(c.Workers()) != 1 {
-		t.Errorf("%d buried, %d workers left", n, len(c.Workers()))
+	// A worker that listens on neither port is marked dead before gossip notices.
+	ms[0].gossipAddr = refusingAddr(t)
+	if got := c.Probe(t.Context(), ms[:1]); got[0].State != StateDead || len(c.Workers()) != 1 {
+		t.Errorf("%s, %d workers left", got[0].State, len(c.Workers()))
 	}
 	c.gossip.updateMember(&memberlist.Node{Name: ms[0].ID, Meta: *v.meta.text.Load()}, StateAlive)
 	// A wait that times out names an unusable member.

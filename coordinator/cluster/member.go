@@ -41,6 +41,14 @@ type Member struct {
 	Others      []DataAddr
 	State       string
 	Problem     string // why the member cannot be used; empty if it can
+	Blocked     bool   `json:"-"` // a firewall blocks API, so requests fail at once; set only in what Probe returns
+
+	gossipAddr netip.AddrPort
+}
+
+// IsUsableWorker reports whether gossip lists m as able to run ranks.
+func (m Member) IsUsableWorker() bool {
+	return m.Role == RoleWorker && m.State == StateAlive && m.Problem == ""
 }
 
 // String returns the member's name for messages.

@@ -133,10 +133,15 @@ func (c *Client) CheckAgain(ctx context.Context, m cluster.Member, gbps float64)
 
 // NoAnswer returns the finding about a node whose worker did not answer.
 func NoAnswer(node string, m cluster.Member, why error) record.Finding {
-	return record.Finding{ID: findingid.NodeAnswer, Verdict: record.Fail, Node: node,
+	f := record.Finding{ID: findingid.NodeAnswer, Verdict: record.Fail, Node: node,
 		Subject: "worker", Got: "did not answer: " + why.Error(), Want: "an answer",
 		Evidence: []record.Evidence{{From: "HTTPS " + m.API.String(), Value: why.Error()}},
 		Remedy:   "check that the node is up, and that its worker is running and reachable"}
+	if m.Blocked {
+		f.Got, f.Remedy = fmt.Sprintf("a firewall blocks TCP port %d, on which it takes jobs", m.API.Port()), cluster.FirewallRemedy
+		f.Evidence[0].Value = f.Got
+	}
+	return f
 }
 
 // A clockOffset is how far a node's clock is ahead of ours. Its uncertainty is half the round-trip time.

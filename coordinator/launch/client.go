@@ -48,6 +48,9 @@ func (c *Client) Start(ctx context.Context, members []cluster.Member, spec Spec)
 	if err := cluster.CheckAddresses(members, c.Self()); err != nil {
 		return nil, err
 	}
+	if err := cluster.CheckBlocked(members...); err != nil {
+		return nil, err
+	}
 	spec.Given = append(settings.NamesSetIn(os.Environ()), spec.Given...)
 	spec.Command = c.Command
 	return c.startWhenFree(ctx, func() (*Session, error) {

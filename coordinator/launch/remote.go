@@ -21,9 +21,10 @@ import (
 
 // A remote is a client for the HTTPS API of one worker.
 type remote struct {
-	name   string // "node 1 (gpu2)"
-	base   string // https://IP:PORT
-	client *http.Client
+	name    string // "node 1 (gpu2)"
+	base    string // https://IP:PORT
+	client  *http.Client
+	blocked error // if not nil, the error of every request
 }
 
 func newRemote(id *cluster.Identity, name string, m cluster.Member) *remote {
@@ -36,7 +37,7 @@ func newRemote(id *cluster.Identity, name string, m cluster.Member) *remote {
 		MaxIdleConnsPerHost:   4,
 		DisableCompression:    true,
 	}
-	return &remote{name, "https://" + m.API.String(), &http.Client{
+	return &remote{name: name, base: "https://" + m.API.String(), blocked: cluster.CheckBlocked(m), client: &http.Client{
 		Transport: tr,
 		CheckRedirect: func(*http.Request, []*http.Request) error {
 			return errors.New("a worker never redirects")
@@ -113,6 +114,9 @@ func isConnectionBroken(err error) bool {
 
 // send returns the response if its status is 2xx.
 func (r *remote) send(ctx context.Context, method, path string, in []byte) (*http.Response, error) {
+	if r.blocked != nil {
+		return nil, r.blocked
+	}
 	req, err := http.NewRequestWithContext(ctx, method, r.base+path, bytes.NewReader(in))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", r.name, err)

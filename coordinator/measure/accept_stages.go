@@ -20,6 +20,12 @@ import (
 // checkStage runs the node checks and compares each node's devices with the profile. It returns a
 // profileMismatchError if no node matches the profile.
 func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([]cluster.Member, error) {
+	if err := a.dropBlocked(members); err != nil {
+		return nil, err
+	}
+	reachable := a.remaining(members)
+	a.unreachable += len(members) - len(reachable)
+	members = reachable
 	if err := a.buildAutoProfile(ctx, members); err != nil {
 		return nil, err
 	}
@@ -95,7 +101,7 @@ func (a *acceptRun) inspect(ctx context.Context, members []cluster.Member, gbps 
 		defer mu.Unlock()
 		if err != nil && ctx.Err() == nil {
 			in.unchecked[node] = true
-			fmt.Fprintf(a.Errs, "%s: %v\n", node, err)
+			fmt.Fprintln(a.Errs, err)
 		}
 	})
 	if err != nil {

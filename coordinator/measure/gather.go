@@ -22,7 +22,7 @@ const GossipSettleTime = 2 * time.Second
 type Membership interface {
 	Workers() []cluster.Member
 	WaitWorkers(ctx context.Context, n int, progress func(have int)) ([]cluster.Member, error)
-	MarkUnreachableDead(ctx context.Context, workers []cluster.Member) int
+	Probe(ctx context.Context, members []cluster.Member) []cluster.Member
 }
 
 // GatherOptions configure GatherWorkers.
@@ -40,12 +40,15 @@ var ErrNoWorkers = errors.New("no worker is in the cluster: start busbw worker o
 
 // GatherWorkers returns the workers to measure on, and the hosts whose worker gossip listed but is dead.
 func GatherWorkers(ctx context.Context, m Membership, o GatherOptions) (workers []cluster.Member, dead []string, err error) {
-	g := &gatherer{GatherOptions: o, membership: m, named: cluster.NewNames(o.Named)}
+	g := &gatherer{GatherOptions: o, membership: m, named: cluster.NewNames(o.Named), blocked: map[string]bool{}}
 	if err := g.wait(ctx); err != nil {
 		return nil, g.dead, err
 	}
 	if workers = g.choose(m.Workers()); len(workers) == 0 {
 		return nil, g.dead, ErrNoWorkers
+	}
+	for i, w := range workers {
+		workers[i].Blocked = g.blocked[w.ID]
 	}
 	g.noteOversubscribed(workers)
 	return workers, g.dead, nil
@@ -57,6 +60,7 @@ type gatherer struct {
 	membership Membership
 	named      cluster.Names
 	dead       []string
+	blocked    map[string]bool // by member ID
 }
 
 // wait returns when no worker is missing, and all that are listed listen.
@@ -150,9 +154,14 @@ func (g *gatherer) choose(workers []cluster.Member) []cluster.Member {
 }
 
 // removeDead removes the listed workers that no longer listen, and reports whether there were any.
-// It records the hosts that are left without a worker.
+// It records the hosts that are left without a worker, and the workers behind a firewall.
 func (g *gatherer) removeDead(ctx context.Context, listed []cluster.Member) bool {
-	if g.membership.MarkUnreachableDead(ctx, listed) == 0 {
+	anyDead := false
+	for _, m := range g.membership.Probe(ctx, listed) {
+		g.blocked[m.ID] = m.Blocked
+		anyDead = anyDead || m.State == cluster.StateDead
+	}
+	if !anyDead {
 		return false
 	}
 	alive := g.membership.Workers()

@@ -75,10 +75,15 @@ func TestGatherWaitsAndChooses(t *testing.T) {
 	}
 }
 
-func (f *fakeMembership) MarkUnreachableDead(context.Context, []cluster.Member) int {
-	before := len(f.workers)
+func (f *fakeMembership) Probe(_ context.Context, members []cluster.Member) []cluster.Member {
 	f.workers = slices.DeleteFunc(f.workers, func(m cluster.Member) bool { return m.Host == f.dead })
-	return before - len(f.workers)
+	members = slices.Clone(members)
+	for i, m := range members {
+		if m.Host == f.dead {
+			members[i].State = cluster.StateDead
+		}
+	}
+	return members
 }
 
 func TestGatherWorkers(t *testing.T) {

@@ -56,6 +56,9 @@ func (l *launcher) launchDroppingFailed(
 func (l *launcher) retryDroppingFailed(
 	ctx context.Context, members []cluster.Member, minNodes int, req *bench.Request, attempt func([]cluster.Member, []launch.Node) error,
 ) ([]cluster.Member, error) {
+	if err := l.dropBlocked(members); err != nil {
+		return members, err
+	}
 	s := newSearch()
 	for repeats := 0; ; {
 		members = l.remaining(members)
@@ -117,6 +120,23 @@ func (l *launcher) drop(m cluster.Member, got, evidence, remedy string) {
 		ID: findingid.Launch, Verdict: record.Fail, Node: m.Host, Subject: "ranks of this node", Got: got, Want: "no launch failure",
 		Evidence: []record.Evidence{{From: "launch", Value: evidence}}, Remedy: remedy,
 	})
+}
+
+// dropBlocked drops the members behind a firewall. If half of them or more are, the set-up is at fault and no node. It need not
+// be all of them, because a firewall does not block the node on which the command runs.
+func (l *launcher) dropBlocked(members []cluster.Member) error {
+	blocked, ok := errors.AsType[*cluster.BlockedError](cluster.CheckBlocked(l.remaining(members)...))
+	if !ok {
+		return nil
+	}
+	if 2*len(blocked.Workers) >= len(members) {
+		return &setupError{blocked.Error()}
+	}
+	for _, m := range blocked.Workers {
+		l.dropped, l.lost = append(l.dropped, m), append(l.lost, launch.NoAnswer(m.Host, m, blocked))
+	}
+	fmt.Fprintf(l.Errs, "%v; continuing with the other nodes\n", blocked)
+	return nil
 }
 
 // conclude drops the nodes that a search has found, and reports the errors that none of them explains.

@@ -60,6 +60,12 @@ func Watch(ctx context.Context, s Setup, o WatchOptions) (log *drift.Log, err er
 }
 
 func (w *watcher) loop(ctx context.Context) error {
+	if err := cluster.CheckBlocked(w.members...); err != nil {
+		fmt.Fprintln(w.Errs, "busbw: warning:", err)
+	}
+	for i := range w.members {
+		w.members[i].Blocked = false // the firewall may be opened while the watch runs
+	}
 	w.roster.update(w.members)
 	terminal.Notice(w.Errs, fmt.Sprintf("watching %s; history of %s in %s (Ctrl-C stops and prints the conclusion)",
 		textfmt.Count(len(w.members), "node"), textfmt.Count(w.log.Rounds(), "test"), w.opts.History))
