@@ -25,7 +25,7 @@ func (r *Rank) runBarrier(first int) error {
 	r.run += 2 // keeps the parity, so that consecutive programs still alternate between the two sets of eager slots
 	err := r.barrier(first)
 	if err != nil {
-		err = fmt.Errorf("rank %d: barrier: %w", r.globalRank(), err)
+		err = r.errorIn("barrier", err)
 		r.abort.Set(err)
 	}
 	return err
@@ -96,7 +96,7 @@ func (r *Rank) barrierVia(via int32, at uint64) error {
 	for d := 1; d < n; d *= 2 {
 		to := r.leaders[(r.leaderIndex+d)%n]
 		if err := r.wire.WaitSent(to, r.wire.sent[to]); err != nil {
-			return fmt.Errorf("send to rank %d: %w", to, err)
+			return r.errorIn(fmt.Sprintf("send to rank %d", to), err)
 		}
 	}
 	return nil
@@ -141,7 +141,7 @@ func (r *Rank) exchangeTokens() (err error) {
 		encodeToken(token, arrived, delay)
 		r.wire.sent[to]++
 		if err := r.wire.Send(to, token[:tokenBytes]); err != nil {
-			return fmt.Errorf("send to rank %d: %w", to, err)
+			return r.errorIn(fmt.Sprintf("send to rank %d", to), err)
 		}
 		if !replies {
 			if arrived, delay, err = r.recvToken(from, arrived, delay); err != nil {
@@ -163,7 +163,7 @@ func (r *Rank) exchangeTokens() (err error) {
 func (r *Rank) recvToken(from int, arrived, delay time.Duration) (time.Duration, time.Duration, error) {
 	in := r.tokens[:tokenBytes]
 	if err := r.wire.Recv(from, in); err != nil {
-		return 0, 0, fmt.Errorf("receive from rank %d: %w", from, err)
+		return 0, 0, r.errorIn(fmt.Sprintf("receive from rank %d", from), err)
 	}
 	arrived, delay = mergeToken(in, arrived, delay)
 	return arrived, delay, nil

@@ -2,7 +2,6 @@ package collectives
 
 import (
 	"encoding/binary"
-	"fmt"
 	"math"
 	"math/bits"
 	"slices"
@@ -28,14 +27,14 @@ func (r *Rank) ClockOffset(now func() float64) (offset float64, ok bool, err err
 	if me > 0 {
 		first = 1 << bits.Len(uint(me))
 		if offset, err = r.queryClock(r.team.Global[leaders[me-first/2]], now); err != nil {
-			return 0, false, fmt.Errorf("rank %d: compare clocks: %w", r.globalRank(), err)
+			return 0, false, r.errorIn("compare clocks", err)
 		}
 	} else {
 		first = 1
 	}
 	for d := first; me+d < len(leaders); d *= 2 {
 		if err := r.serveClock(r.team.Global[leaders[me+d]], now, offset); err != nil {
-			return 0, false, fmt.Errorf("rank %d: compare clocks: %w", r.globalRank(), err)
+			return 0, false, r.errorIn("compare clocks", err)
 		}
 	}
 	return offset, true, nil

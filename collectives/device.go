@@ -93,7 +93,7 @@ func (r *Rank) failQueue(err error) error {
 	if err == nil {
 		return nil
 	}
-	err = fmt.Errorf("rank %d: queued collectives: %w", r.globalRank(), err)
+	err = r.errorIn("queued collectives", err)
 	r.abort.Set(err)
 	return err
 }

@@ -1,8 +1,6 @@
 package collectives
 
-import (
-	"fmt"
-)
+import ()
 
 const (
 	eagerBytes = 56 // fills a cache line together with the run number
@@ -37,7 +35,7 @@ func (r *Rank) awaitReaders(p *Program) error {
 			continue
 		}
 		if err := r.awaitProgress(q, progressAt(m.run, -1)); err != nil {
-			return fmt.Errorf("eager messages of an earlier run: %w", err)
+			return r.errorIn("eager messages of an earlier run", err)
 		}
 	}
 	m.run, m.readers = r.run, p.eagerReaders

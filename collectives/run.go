@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"unsafe"
+
+	"busbw/collectives/transport"
 )
 
 // Run runs the program once. When it returns nil, the result is complete and the buffers may be reused. An error is
@@ -36,7 +38,7 @@ func (r *Rank) Run(p *Program, b Buffers) error {
 		}
 	}
 	if err != nil {
-		err = fmt.Errorf("rank %d: %s: %w", r.globalRank(), p.c.Op, err)
+		err = r.errorIn(p.c.Op.String(), err)
 		r.abort.Set(err)
 		return err
 	}
@@ -164,5 +166,10 @@ func (p *Program) wrapError(r *Rank, in *instr, err error) error {
 	if in.chunk >= 0 {
 		text += fmt.Sprintf(" chunk %d", in.chunk)
 	}
-	return fmt.Errorf("%s: %w", text, err)
+	return r.errorIn(text, err)
+}
+
+// errorIn adds what the rank was doing to an error.
+func (r *Rank) errorIn(doing string, err error) error {
+	return &transport.RankError{Rank: r.globalRank(), Doing: doing, Err: err}
 }

@@ -75,7 +75,7 @@ func (w *backoff) wait() error {
 	}
 	if r.wire != nil && w.count%4 == 0 {
 		if err := r.wire.Poll(); err != nil {
-			return fmt.Errorf("while waiting for rank %d: %w", r.team.Global[r.shared.locals[w.q]], err)
+			return r.errorIn(fmt.Sprintf("while waiting for rank %d", r.team.Global[r.shared.locals[w.q]]), err)
 		}
 	}
 	patience, sleepLimit := yieldFor, maxSleep

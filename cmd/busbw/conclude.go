@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"busbw/coordinator/measure"
 	"busbw/reports/conclusion"
@@ -23,8 +24,16 @@ func exitError(c *conclusion.Conclusion, end error) error {
 	if end == nil && !c.OK() {
 		return errFound
 	}
+	if end != nil && strings.Contains(textfmt.SanitizeText(c.Nodes), end.Error()) {
+		return concludedError{end}
+	}
 	return end
 }
+
+// A concludedError has been printed in full as part of a conclusion.
+type concludedError struct{ error }
+
+func (e concludedError) Unwrap() error { return e.error }
 
 // markEnd adds the error that ended a command early to its conclusion. end may be nil.
 func markEnd(c *conclusion.Conclusion, end error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
@@ -105,10 +106,19 @@ func exitCode(err error) int {
 	case errors.Is(err, context.Canceled): // the context of the interruption does not matter
 		fmt.Fprintln(messageOutput(), "busbw: interrupted")
 		return exitFail
+	case errors.As(err, new(concludedError)) && outputsAreOne():
+		return exitFail
 	default:
 		fmt.Fprintln(messageOutput(), "busbw:", err)
 		return exitFail
 	}
+}
+
+// outputsAreOne reports whether standard output and standard error go to the same terminal or file.
+func outputsAreOne() bool {
+	out, outErr := os.Stdout.Stat()
+	errs, errsErr := os.Stderr.Stat()
+	return outErr == nil && errsErr == nil && os.SameFile(out, errs)
 }
 
 // noArgs rejects arguments with a usage error. If cmd has subcommands, it suggests the closest one.

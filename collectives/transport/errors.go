@@ -3,6 +3,7 @@ package transport
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 )
 
@@ -12,11 +13,29 @@ var ErrAborted = errors.New("another rank has failed")
 // ErrPeerClosed means that the peer's process exited or gave up. The root cause is at the peer.
 var ErrPeerClosed = errors.New("closed the connection")
 
+// ErrNoConnection means that a connection to a peer was not established in time.
+var ErrNoConnection = errors.New("no connection")
+
 // Names of the transports.
 const (
 	LinkTCP   = "tcp"
 	LinkVerbs = "verbs" // RDMA queue pairs
 )
+
+// RankError says what a rank was doing when Err occurred.
+type RankError struct {
+	Rank  int    // global
+	Doing string // "barrier"
+	Err   error
+}
+
+// Error names the rank once, also if Err has it.
+func (e *RankError) Error() string {
+	rank := fmt.Sprintf("rank %d: ", e.Rank)
+	return rank + e.Doing + ": " + strings.TrimPrefix(e.Err.Error(), rank)
+}
+
+func (e *RankError) Unwrap() error { return e.Err }
 
 // LinkError is a failure of one rank's link to one peer.
 type LinkError struct {

@@ -21,7 +21,7 @@ type Failure struct {
 	Fault
 	Nodes     []Node
 	During    string    // command in progress; empty between commands
-	Last      *Progress // progress of the failed node
+	Last      *Progress // progress of the node that timed out
 	Suspect   int       // the node that most faults point at, if all are consequences; otherwise -1
 	Witnesses []Fault   // faults of other nodes
 	Gone      []int     // lost nodes
@@ -118,51 +118,80 @@ var activities = map[string]string{
 	KindBatch:     "while measuring",
 }
 
-// Error returns one line: where and what failed, the progress so far, and the consequences.
+// Error returns the cause and the next step. Each worker logs its whole error.
 func (f *Failure) Error() string {
+	if f.Remedy == "" {
+		return f.Cause()
+	}
+	return f.Cause() + "; " + textfmt.Clean(f.Remedy, 400)
+}
+
+// Cause returns one line: where and what failed, and who else did.
+func (f *Failure) Cause() string {
 	var b strings.Builder
 	b.WriteString(f.formatFault(f.Fault))
-	if does := activities[f.During]; does != "" {
+	if does := activities[f.During]; does != "" && f.Chain == "" { // a runner's own errors say what failed
 		b.WriteString(", " + does)
 	}
-	if f.Last != nil && f.Last.Iteration > 0 && (f.During == "" || f.During == KindBatch) { // otherwise it belongs to the previous size
-		fmt.Fprintf(&b, "; rank %d had completed %d iterations", f.Last.Rank, f.Last.Iteration)
+	if f.Last != nil && f.Last.Iteration > 0 {
+		fmt.Fprintf(&b, "; rank %d had completed %s", f.Last.Rank, textfmt.Count(f.Last.Iteration, "iteration"))
 		if f.Last.Step > 0 {
-			fmt.Fprintf(&b, " and %d steps of the next", f.Last.Step)
+			fmt.Fprintf(&b, " and %s of the next", textfmt.Count(f.Last.Step, "step"))
 		}
 	}
 	if f.Suspect >= 0 {
 		fmt.Fprintf(&b, "; suspect is %s", NodeName(f.Nodes, f.Suspect))
 	}
-	if n := len(f.Gone); n > 1 {
+	if n := len(f.Gone); n > 1 { // the other faults are consequences
 		var hosts []string
-		for _, i := range f.Gone[:min(n, maxNamedNodes)] {
-			hosts = append(hosts, textfmt.Clean(f.Nodes[i].Host, cluster.MaxHost))
+		for _, i := range f.Gone {
+			hosts = append(hosts, f.host(i))
 		}
-		fmt.Fprintf(&b, "; %d nodes are gone: %s", n, strings.Join(hosts, ", "))
-		if n > maxNamedNodes {
-			fmt.Fprintf(&b, " and %d more", n-maxNamedNodes)
-		}
-		return b.String() // the other faults are consequences
-	}
-	if n := len(f.Witnesses); n > 0 {
-		if first := f.Witnesses[0]; f.repeatedBy(first) {
-			fmt.Fprintf(&b, "; the same on %s", NodeName(f.Nodes, first.Node))
-		} else {
-			fmt.Fprintf(&b, "; then %s", f.formatFault(first))
-		}
-		if n > 1 {
-			fmt.Fprintf(&b, " and %d more", n-1)
-		}
+		fmt.Fprintf(&b, "; %d nodes are gone: %s", n, textfmt.List(hosts, maxNamedNodes))
+	} else {
+		b.WriteString(f.describeWitnesses())
 	}
 	return b.String()
 }
 
-var rankNumber = lazyregexp.New(`rank \d+`)
+func (f *Failure) host(node int) string { return textfmt.Clean(f.Nodes[node].Host, cluster.MaxHost) }
 
-// repeatedBy reports whether another rank got the same error from NCCL, as all do if it refuses a setting.
-func (f *Failure) repeatedBy(w Fault) bool {
-	return w.Link == record.LinkNCCL && rankNumber.ReplaceAllString(w.Text, "") == rankNumber.ReplaceAllString(f.Text, "")
+// describeWitnesses names the nodes with the same error, and quotes the first different one, which may be the true cause: a
+// port that goes down can be noticed at its peer first. Consequences are left out.
+func (f *Failure) describeWitnesses() (text string) {
+	var same []string
+	var different []Fault
+	for _, w := range f.Witnesses {
+		switch {
+		case w.Consequence, f.lost && f.peerNode(w) == f.Node:
+		case f.Resembles(w):
+			same = textfmt.AppendUnique(same, f.host(w.Node))
+		default:
+			different = append(different, w)
+		}
+	}
+	if len(same) > 0 {
+		slices.SortFunc(same, textfmt.CompareNatural)
+		text = "; likewise on " + textfmt.Some(same)
+	}
+	if len(different) > 0 {
+		text += "; also " + f.formatFault(different[0])
+	}
+	if len(different) > 1 {
+		text += fmt.Sprintf(" (and %d more)", len(different)-1)
+	}
+	return text
+}
+
+var wordWithDigit = lazyregexp.New(`\S*\d\S*`)
+
+// Resembles reports whether two faults have the same remedy, or differ only in numbers, devices and addresses. It serves only to
+// shorten messages.
+func (f Fault) Resembles(other Fault) bool {
+	if f.Remedy != "" {
+		return f.Remedy == other.Remedy
+	}
+	return wordWithDigit.ReplaceAllString(f.Text, "") == wordWithDigit.ReplaceAllString(other.Text, "")
 }
 
 // maxNamedNodes limits the lost nodes that a message lists.
@@ -181,11 +210,8 @@ func (f *Failure) formatFault(x Fault) string {
 			fmt.Fprintf(&b, " on %s", NodeName(f.Nodes, p))
 		}
 	}
-	if x.Link != "" {
+	if x.Link != "" && x.Link != record.LinkNCCL { // NCCL's errors name it
 		fmt.Fprintf(&b, " over %s", textfmt.Clean(x.Link, 40))
-	}
-	if x.Step != "" {
-		fmt.Fprintf(&b, " at %s", textfmt.Clean(x.Step, 200))
 	}
 	b.WriteString(": " + textfmt.Clean(x.Text, 2000))
 	return b.String()
@@ -203,7 +229,7 @@ func (j *Job) rootCause() *Failure {
 			}
 		}
 	}
-	out := &Failure{Fault: f, Nodes: j.nodes, During: j.currentCommand(), Last: j.progress[f.Node], Suspect: -1}
+	out := &Failure{Fault: f, Nodes: j.nodes, During: j.currentCommand(), Suspect: -1}
 	for i, gone := range j.gone {
 		if gone && f.lost {
 			out.Gone = append(out.Gone, i)

@@ -74,3 +74,18 @@ func TestPacketLoss(t *testing.T) {
 		}
 	}
 }
+
+func TestFailureQuotesEachCauseOnce(t *testing.T) {
+	f := Failure{Suspect: -1, Nodes: []Node{{Host: "HOST0"}, {Host: "HOST1"}, {Host: "HOST2"}, {Host: "HOST3"}},
+		Fault: Fault{Peer: -1, Text: "GPU 7 (0000:db:00.0): FIRST", Chain: "CHAIN"},
+		Witnesses: []Fault{
+			{Node: 1, Peer: -1, Text: "CLOSED", Consequence: true},
+			{Node: 2, Peer: -1, Text: "GPU 4 (0000:9b:00.0): FIRST"},
+			{Node: 3, Peer: -1, Text: "SECOND"},
+		}}
+	for word, want := range map[string]int{"FIRST": 1, "SECOND": 1, "CLOSED": 0, "CHAIN": 0, "HOST0": 1, "HOST1": 0, "HOST2": 1, "HOST3": 1} {
+		if got := strings.Count(f.Error(), word); got != want {
+			t.Errorf("%s %d times, expected %d: %v", word, got, want, &f)
+		}
+	}
+}

@@ -146,7 +146,7 @@ func runScriptLine(t *testing.T, j *Job, in string) []Command {
 		case key == "rank":
 			e.Error.Rank = parseInt(t, value)
 		case key == "step":
-			e.Error.Step = "step " + value
+			e.Error.Chain = "step " + value
 		}
 	}
 	return j.Step(at, e)
@@ -170,7 +170,7 @@ func parseInt(t *testing.T, s string) int {
 // A runner's text cannot put control characters on the terminal.
 func TestFailureIsOneLine(t *testing.T) {
 	f := &Failure{Fault: Fault{Node: 7, Rank: 1, Peer: 99,
-		Link: "a\x1b[31m", Step: "x\ny", Text: "a\r\nb\x00\u202ec" + strings.Repeat("z", 9000)}, Suspect: -1}
+		Link: "a\x1b[31m", Remedy: "x\ny", Text: "a\r\nb\x00\u202ec" + strings.Repeat("z", 9000)}, Suspect: -1}
 	got := f.Error()
 	if strings.ContainsAny(got, "\n\r\x00\x1b\u202e") || len(got) > 2500 {
 		t.Errorf("%d bytes: %.100q", len(got), got)

@@ -120,8 +120,9 @@ type Fault struct {
 	Rank        int    `json:"rank"` // global; -1 for the node itself
 	Peer        int    `json:"peer"` // global; -1 for none
 	Link        string `json:"link,omitempty"`
-	Step        string `json:"step,omitempty"` // "iteration 4 step 17"
-	Text        string `json:"text"`
+	Text        string `json:"text"`             // the cause
+	Remedy      string `json:"remedy,omitempty"` // the next step, unless Text has it
+	Chain       string `json:"chain,omitempty"`  // the whole error with its steps, for logs
 	Consequence bool   `json:"consequence,omitempty"`
 	Preempted   bool   `json:"preempted,omitempty"` // the worker ended a job with Spec.Preemptible to start another
 	Orphaned    bool   `json:"orphaned,omitempty"`  // the worker ended the job because its coordinator was silent

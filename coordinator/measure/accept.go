@@ -166,7 +166,7 @@ func (a *acceptRun) runStage(ctx context.Context, s part, stage *accept.Stage, m
 		stage.Why, stage.NA = skipped.reason, skipped.notApplicable
 	default:
 		stage.Why = EndText(err)
-		fmt.Fprintf(a.Errs, "%s: %s\n", s.name, stage.Why)
+		fmt.Fprintf(a.Errs, "%s: %s\n", s.name, a.brief(err))
 	}
 	if !endsAcceptance(err) {
 		err = nil

@@ -64,7 +64,7 @@ func (a *acceptRun) measureIntra(ctx context.Context, members []cluster.Member, 
 		case usual || endsAcceptance(err):
 			return a.pathError(path, err)
 		default:
-			fmt.Fprintf(a.Errs, "%s: %v\n", intraName, err)
+			fmt.Fprintf(a.Errs, "%s: %s\n", intraName, a.brief(err))
 		}
 	}
 	return nil

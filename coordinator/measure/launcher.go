@@ -25,6 +25,7 @@ type launcher struct {
 	latest     launch.Running    // the last launch that started
 	dropped    []cluster.Member  // left out of all later launches
 	lost       []record.Finding  // about the dropped members, and about errors that did not return
+	printed    *launch.Failure   // the last one that progress lines have quoted
 	yields     bool              // launches yield to any other command
 	header     []string          // header lines of the last launch
 }

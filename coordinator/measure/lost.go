@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,7 +90,7 @@ func (l *launcher) retryDroppingFailed(
 		case len(l.remaining(taking)) < len(taking): // that explains the failure
 		case len(named) == 0 && repeats < maxRepeats:
 			repeats++
-			fmt.Fprintf(l.Errs, "%v; all workers answer, so the launch is repeated\n", err)
+			fmt.Fprintf(l.Errs, "%v; all workers answer, so the launch is repeated\n", l.brief(err))
 		case len(named) == 0:
 			return members, &commonError{err, "contact was lost again and again"}
 		case len(named) == len(members) && len(named) > 1:
@@ -97,12 +98,26 @@ func (l *launcher) retryDroppingFailed(
 		default:
 			s.failed(err, named, taking)
 			if absent := s.absent(); len(without(taking, absent)) < len(taking) {
-				fmt.Fprintf(l.Errs, "%v; trying without %s\n", err, textfmt.Some(hostNames(absent)))
+				fmt.Fprintf(l.Errs, "%v; trying without %s\n", l.brief(err), textfmt.Some(hostNames(absent)))
 			} else {
-				fmt.Fprintf(l.Errs, "%v; the launch is repeated, to see whether the error returns\n", err)
+				fmt.Fprintf(l.Errs, "%v; the launch is repeated, to see whether the error returns\n", l.brief(err))
 			}
 		}
 	}
+}
+
+// brief returns the text of err for a progress line. It does not quote a failure that resembles the previous one.
+func (l *launcher) brief(err error) string {
+	text := EndText(err)
+	f, ok := errors.AsType[*launch.Failure](err)
+	if !ok {
+		return text
+	}
+	if l.printed != nil && l.printed.Resembles(f.Fault) {
+		return strings.Replace(text, f.Error(), "the same error on "+launch.NodeName(f.Nodes, f.Node), 1)
+	}
+	l.printed = f
+	return text
 }
 
 // remaining returns the members that have not been dropped.
@@ -142,13 +157,17 @@ func (l *launcher) dropBlocked(members []cluster.Member) error {
 // conclude drops the nodes that a search has found, and reports the errors that none of them explains.
 func (l *launcher) conclude(s *search, onNCCL bool) {
 	for _, x := range s.with(guilty) {
+		got, remedy := "the node made a launch fail", "check that node's worker and its link; the other nodes were measured without it"
 		if onNCCL && !launch.LostContact(x.err) {
-			l.drop(x.Member, "NCCL failed with this node, and worked without it", x.err.Error(),
-				"compare its NCCL settings and plugins with the others; reproduce with busbw run --engine nccl")
-		} else {
-			l.drop(x.Member, "the node made a launch fail", x.err.Error(),
-				"check that node's worker and its link; the other nodes were measured without it")
+			got = "NCCL failed with this node, and worked without it"
+			remedy = "compare its NCCL settings and plugins with the others; reproduce with busbw run --engine nccl"
 		}
+		evidence := x.err.Error()
+		if f, ok := errors.AsType[*launch.Failure](x.err); ok {
+			got += ": " + textfmt.SanitizeText(f.Text)
+			evidence, remedy = f.Cause(), cmp.Or(textfmt.SanitizeText(f.Remedy), remedy)
+		}
+		l.drop(x.Member, got, evidence, remedy)
 	}
 	type key struct{ member, subject, got string }
 	reported := map[key]bool{}

@@ -233,6 +233,9 @@ func (t *trial) collectLogs(ctx context.Context, running launch.Running, name st
 	if end != nil {
 		header = append(header, "error: "+end.Error())
 	}
+	if f, ok := errors.AsType[*launch.Failure](end); ok && f.Chain != "" {
+		header = append(header, "in full: "+f.Chain)
+	}
 	for i, n := range t.nodes {
 		log, err := session.Log(ctx, i)
 		if err != nil {

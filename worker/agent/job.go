@@ -2,6 +2,7 @@ package agent
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -153,7 +154,7 @@ func (j *job) relayEvents(stdout io.Reader) {
 			continue // a consequence of the stop, whose reason is reported at the end
 		}
 		if e.Error != nil && !e.Error.Consequence && j.firstError == "" { // on Ctrl-C, some peer always closes first
-			j.firstError = e.Error.Text
+			j.firstError = cmp.Or(e.Error.Chain, e.Error.Text)
 		}
 		e.Node = j.node
 		j.emit(e)

@@ -189,7 +189,7 @@ func fakeRunner(in io.Reader, out io.Writer) error {
 		case "garbage":
 			fmt.Fprintln(out, "this is no event")
 		case "fail":
-			e.Kind, e.Error = launch.EventFailed, &launch.Fault{Rank: 2, Peer: 0, Link: "tcp", Step: "iteration 1 step 4", Text: arg}
+			e.Kind, e.Error = launch.EventFailed, &launch.Fault{Rank: 2, Peer: 0, Link: "tcp", Text: arg}
 		case "shut": // the peer is gone
 			e.Kind, e.Error = launch.EventFailed, &launch.Fault{Rank: 0, Peer: 2,
 				Link: "tcp", Text: "peer closed the connection", Consequence: true}

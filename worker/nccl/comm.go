@@ -146,7 +146,7 @@ func (k *Comm) check(what string, r C.nccl_result) error {
 // blocks until the process exits.
 func Join(ctx context.Context, n int, id ID, rank int, use Use, begin func() error) (*Comm, error) {
 	k := &Comm{rank: rank, n: n, begin: begin, hasExchanges: C.nccl_has_exchanges() != 0}
-	what := fmt.Sprintf("rank %d of %d: join", rank, n)
+	what := "join"
 	joined := onNewThread(func() error {
 		if err := begin(); err != nil {
 			return err
@@ -212,7 +212,7 @@ func (k *Comm) Fault() error {
 	if e == C.NCCL_OK || e == C.NCCL_IN_PROGRESS {
 		return nil
 	}
-	return k.check(fmt.Sprintf("rank %d of %d", k.rank, k.n), e)
+	return k.check("asynchronous error", e)
 }
 
 // Close destroys the communicator after its work has finished.
@@ -349,7 +349,7 @@ func (k *Comm) finishCall(ctx context.Context, c Call, r C.nccl_result) error {
 	if r == C.NCCL_OK {
 		return nil
 	}
-	what := fmt.Sprintf("rank %d of %d: %s", k.rank, k.n, c.Op)
+	what := c.Op.String()
 	if r == C.NCCL_IN_PROGRESS {
 		return k.awaitReady(ctx, what)
 	}

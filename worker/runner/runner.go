@@ -23,8 +23,6 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports/record"
-	"busbw/worker/nccl"
 	"busbw/worker/topo"
 )
 
@@ -344,26 +342,6 @@ func (r *runner) answer(seq uint64, body any, err error) {
 		e.Kind, e.Error = launch.EventFailed, r.fault(err)
 	}
 	r.send(e)
-}
-
-// fault converts an error to a Fault. An error about a vanished peer is marked as a consequence.
-func (r *runner) fault(err error) *launch.Fault {
-	if child, ok := errors.AsType[*childError](err); ok {
-		return &child.Fault
-	}
-	f := &launch.Fault{Node: r.spec.Node, Rank: -1, Peer: -1, Text: err.Error()}
-	var link *collectives.LinkError
-	if errors.As(err, &link) {
-		f.Rank, f.Peer, f.Link = link.Rank, link.Peer, link.Link
-		f.Consequence = link.Consequence()
-	}
-	if e := (*nccl.Error)(nil); errors.As(err, &e) || f.Link == record.LinkNCCL && !errors.Is(err, nccl.ErrGone) {
-		f.Text += r.nccl.log.recentWarnings(f.Text)
-	}
-	if p := r.progress(); p != nil && f.Rank >= 0 && p.Step >= 0 {
-		f.Step = fmt.Sprintf("iteration %d, step %d", p.Iteration, p.Step)
-	}
-	return f
 }
 
 // longCommand is how long a command runs before heartbeats sample TCP retransmits. Normal measurements are shorter,

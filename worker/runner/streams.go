@@ -192,7 +192,7 @@ func (r *runner) stopStreams(ctx context.Context) (any, error) {
 		switch {
 		case !run.client:
 		case run.err != nil:
-			out.Error = run.err.Error()
+			out.Error = causeOf(run.err)
 		case len(run.seconds) > 0:
 			*out = launch.StreamOutcome{Median: stats.Median(run.seconds), Seconds: run.seconds, Warmup: run.warmup}
 		}
@@ -220,7 +220,7 @@ func (r *runner) checkStreams(ctx context.Context, b launch.StreamCheckBody) (an
 		switch {
 		case failed && (run.err == nil || errors.Is(run.err, collectives.ErrAborted)): // not this end's fault
 		case run.err != nil:
-			reply.Ends[local] = launch.StreamOutcome{Error: run.err.Error(), Unanswered: rdma.IsUnanswered(run.err)}
+			reply.Ends[local] = launch.StreamOutcome{Error: causeOf(run.err), Unanswered: rdma.IsUnanswered(run.err)}
 		case b.Validate && (!run.client || run.test.Bidirectional):
 			receivers = append(receivers, k)
 		}

@@ -2,9 +2,9 @@ package runner
 
 import (
 	"errors"
-	"fmt"
 
 	"busbw/collectives"
+	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 )
 
@@ -102,7 +102,7 @@ func (k *rank) gpuError(abort *collectives.Abort, err error) error {
 	if err == nil {
 		return nil
 	}
-	err = fmt.Errorf("rank %d: time the iterations: %w", k.global, err)
+	err = &transport.RankError{Rank: k.global, Doing: "time the iterations", Err: err}
 	abort.Set(err)
 	return err
 }

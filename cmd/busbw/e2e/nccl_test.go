@@ -179,7 +179,7 @@ func TestNCCLRefuses(t *testing.T) {
 	}{
 		"join": {[]string{"FAKENCCL_FAIL=CommInitRank:2"},
 			[]string{"join", "unhandled system error (2)", "CommInitRank was told to fail", "NCCL warned: what CommInitRank needs is not there"}},
-		"one":    {[]string{"FAKENCCL_REFUSE=1"}, []string{"rank 1 of 2: join", "unhandled system error (2)", "this rank is refused"}},
+		"one":    {[]string{"FAKENCCL_REFUSE=1"}, []string{"rank 1: NCCL: join", "unhandled system error (2)", "this rank is refused"}},
 		"id":     {[]string{"FAKENCCL_FAIL=GetUniqueId:2"}, []string{"make a unique id", "unhandled system error (2)"}},
 		"async":  {[]string{"FAKENCCL_ASYNC=1:1"}, []string{"rank 1", "unhandled cuda error (1)", "Xid"}},
 		"call":   {[]string{"FAKENCCL_FAIL=AllReduce:5"}, []string{"all_reduce", "invalid usage (5)"}},

@@ -129,7 +129,7 @@ func (l *Link) establish(ctx context.Context, p Peer, socket int, dials chan str
 	if p.Rank < l.rank {
 		c, err := l.listener.take(ctx, connKey{p.Rank, l.rank, socket})
 		if err != nil {
-			err = fmt.Errorf("no connection within %v: %w", l.cfg.Timeout, err)
+			err = fmt.Errorf("%w within %v: %w", transport.ErrNoConnection, l.cfg.Timeout, err)
 		}
 		return c, err
 	}
@@ -159,7 +159,7 @@ func (l *Link) establish(ctx context.Context, p Peer, socket int, dials chan str
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
-			return nil, fmt.Errorf("no connection within %v: %w", l.cfg.Timeout, last)
+			return nil, fmt.Errorf("%w within %v: %w", transport.ErrNoConnection, l.cfg.Timeout, last)
 		}
 	}
 }

@@ -223,7 +223,7 @@ func (l *Listener) take(ctx context.Context, k connKey) (*net.TCPConn, error) {
 			if trouble != nil {
 				return nil, fmt.Errorf("the peer did not connect to %s, or was refused (last error: %w)", l.Addr(), trouble)
 			}
-			return nil, fmt.Errorf("the peer did not connect to %s: check the firewall and the choice of interface", l.Addr())
+			return nil, fmt.Errorf("the peer did not connect to %s", l.Addr())
 		}
 	}
 }
