@@ -260,8 +260,8 @@ func ComputeRails(active []Rail, ports NodePorts, at []Place, s Settings) (data 
 		}
 	}
 	if others := keep(active, func(r Rail) bool { return !slices.ContainsFunc(data, r.Equal) }); len(others) > 0 {
-		aside = []string{fmt.Sprintf("left to storage and other traffic, because the compute ports are %s: "+
-			"%s (NCCL_IB_HCA overrides this)", formatRate(fastest[layer], layer), DescribePorts(others))}
+		aside = []string{fmt.Sprintf("not used: %s, because the data ports are %s; NCCL_IB_HCA selects others",
+			DescribePorts(others), formatRate(fastest[layer], layer))}
 	}
 	return data, aside
 }

@@ -217,8 +217,8 @@ func (b *Bench) setGPUMemoryLimit(nodes []launch.OpenReply, replies []launch.Lim
 	r := replies[slowest]
 	b.machine.Shared = nodesOn[nodes[0].Machine]
 	b.machine.Memory, b.machine.MemoryHow = *r.MemoryGBps*float64(least), textfmt.Clean(r.MemoryHow, 200)
-	return []string{fmt.Sprintf("GPU memory bandwidth: %.1f GB/s per GPU (%s, slowest on %s)",
-		*r.MemoryGBps, b.machine.MemoryHow, b.Nodes[slowest].Host)}
+	return []string{fmt.Sprintf("GPU memory bandwidth: %.1f GB/s per GPU (%s%s)",
+		*r.MemoryGBps, b.machine.MemoryHow, slowestOn(b.Nodes, replies, func(r launch.LimitsReply) float64 { return *r.MemoryGBps }))}
 }
 
 // setPeerLimit sets the rate between the GPUs of a node to the lowest of all nodes, and returns header lines. The
@@ -239,8 +239,8 @@ func (b *Bench) setPeerLimit(replies []launch.LimitsReply) []string {
 	}
 	p := replies[where].Peer
 	b.machine.Peer, b.machine.PeerName, b.machine.PeerHow = p.GBps, textfmt.Clean(p.Name, 20), textfmt.Clean(p.How, 200)
-	return []string{fmt.Sprintf("%s: %.1f GB/s per rank and direction (%s, slowest on %s)",
-		b.machine.PeerName, p.GBps, b.machine.PeerHow, b.Nodes[where].Host)}
+	return []string{fmt.Sprintf("%s: %.1f GB/s per rank and direction (%s%s)",
+		b.machine.PeerName, p.GBps, b.machine.PeerHow, slowestOn(b.Nodes, replies, func(r launch.LimitsReply) float64 { return r.Peer.GBps }))}
 }
 
 // setWireLimit sets the rate between nodes and returns header lines. It is that of the RDMA ports, of loopback if
@@ -272,7 +272,8 @@ func (b *Bench) setWireLimit(nodes []launch.OpenReply, replies []launch.LimitsRe
 	}
 	b.machine.Wire = least * float64(len(nodes)) // all nodes send at once
 	b.machine.WireName, b.machine.WireHow = record.LineRateLimit, "speed that the kernel reports for "+nodes[where].Iface
-	return []string{fmt.Sprintf("NIC line rate: %.2f GB/s per node (%s, slowest on %s)", least, nodes[where].Iface, b.Nodes[where].Host)}
+	return []string{fmt.Sprintf("NIC line rate: %.2f GB/s per node (%s%s)", least, nodes[where].Iface,
+		slowestOn(b.Nodes, nodes, func(n launch.OpenReply) float64 { return *n.LineGBps }))}
 }
 
 // setRDMAWireLimit is setWireLimit for RDMA ports. It counts payload only.
@@ -288,13 +289,14 @@ func (b *Bench) setRDMAWireLimit(nodes []launch.OpenReply) []string {
 			}
 		}
 	}
-	least, how, where := slowestNodeRate(nodes, func(r launch.RDMA) []launch.Rail { return r.Rails }, mtu)
+	used := func(r launch.RDMA) []launch.Rail { return r.Rails }
+	least, how, where := slowestNodeRate(nodes, used, mtu)
 	if least == 0 {
 		return []string{fmt.Sprintf("NIC line rate: node %s does not know the rate of %s, so results between nodes have no limit",
 			b.Nodes[where].Host, how)}
 	}
 	b.machine.Wire, b.machine.WireName, b.machine.WireHow = least*float64(len(nodes)), record.LineRateLimit, how
-	return []string{fmt.Sprintf("NIC line rate: %.2f GB/s per node (%s, slowest on %s)", least, how, b.Nodes[where].Host)}
+	return []string{fmt.Sprintf("NIC line rate: %.2f GB/s per node (%s%s)", least, how, b.slowestPortsOn(nodes, used, mtu))}
 }
 
 // slowestNodeRate returns the lowest payload rate of any node's ports in GB/s, its source, and that node. The rate

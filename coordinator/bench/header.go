@@ -40,6 +40,28 @@ func (b *Bench) deviceLines(topic string, nodes []launch.OpenReply, describe fun
 	return lines
 }
 
+// slowestOn returns ", slowest on HOST", or "" if the rates of the nodes are about equal: a name would read as a finding.
+func slowestOn[Reply any](nodes []launch.Node, replies []Reply, rate func(Reply) float64) string {
+	const equalRates = 0.95 // one NVLink of 18 that is down is below this
+	var rates []float64
+	for _, r := range replies {
+		rates = append(rates, rate(r))
+	}
+	least := slices.Min(rates)
+	if least > equalRates*slices.Max(rates) {
+		return ""
+	}
+	return ", slowest on " + nodes[slices.Index(rates, least)].Host
+}
+
+// slowestPortsOn is slowestOn for the line rates of RDMA ports.
+func (b *Bench) slowestPortsOn(nodes []launch.OpenReply, ports func(launch.RDMA) []launch.Rail, mtu int) string {
+	return slowestOn(b.Nodes, nodes, func(n launch.OpenReply) float64 {
+		gbps, _ := railRate(ports(n.RDMA), mtu)
+		return gbps
+	})
+}
+
 // describeGPUs counts the GPUs of a node by model: "8 × NVIDIA H100 80GB HBM3".
 func describeGPUs(n *launch.OpenReply) string {
 	var models []string

@@ -27,7 +27,7 @@ func TestNodesWithTheSameDevicesShareAHeaderLine(t *testing.T) {
 		}
 		lines, err := b.chooseMemory(replies)
 		lines = append(lines, b.chooseTransport(replies)...)
-		count, want := 2, []string{"on all nodes: 2 × H100", "verbs on all nodes: mlx5_0:1, mlx5_1:1 (GID 3 v2)"}
+		count, want := 2, []string{"on all nodes: 2 × H100", "RDMA on all nodes: mlx5_0:1, mlx5_1:1 (GID 3 v2)"}
 		if odd >= 0 {
 			where := "on " + b.Nodes[odd].Host
 			count, want = 4, []string{where + ": 1 × H100, 1 × H200", where + ": mlx5_0:1 (GID 3 v2); mlx5_1:1 (GID 1 v1)"}

@@ -94,13 +94,13 @@ func (b *Bench) setNCCLWireLimit(nodes []launch.OpenReply) []string {
 		return nil
 	}
 	const mtu = 4096 // the largest MTU, which gives the highest payload rate
-	least, how, where := slowestNodeRate(nodes, func(r launch.RDMA) []launch.Rail { return r.Ports }, mtu)
+	allowed := func(r launch.RDMA) []launch.Rail { return r.Ports }
+	least, how, _ := slowestNodeRate(nodes, allowed, mtu)
 	if least == 0 {
 		return []string{"NCCL between nodes: network rate unknown, so these results have no limit"}
 	}
 	b.ncclWire, b.ncclHow = least*float64(len(nodes)), how
-	return []string{fmt.Sprintf("NCCL between nodes: %.2f GB/s per node (%s, slowest on %s), if it uses only these ports",
-		least, how, b.Nodes[where].Host)}
+	return []string{fmt.Sprintf("NIC line rate for NCCL: %.2f GB/s per node (%s%s)", least, how, b.slowestPortsOn(nodes, allowed, mtu))}
 }
 
 // usedOnlyRDMA reports whether a node's NCCL log shows inter-node traffic only over RDMA ports, and none over

@@ -67,7 +67,7 @@ func (b *Bench) useVerbs(nodes []launch.OpenReply) (facts []string) {
 	if b.req.OnNCCL() {
 		whose = " (busbw's own; NCCL selects its ports and GIDs itself)"
 	}
-	facts = b.deviceLines("link between nodes: verbs"+whose+" on", nodes, describePorts)
+	facts = b.deviceLines("link between nodes: RDMA"+whose+" on", nodes, describePorts)
 	for i, n := range nodes {
 		for _, r := range n.RDMA.Rails {
 			b.verbs.Rails = append(b.verbs.Rails, railLabel(r))

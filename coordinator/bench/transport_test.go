@@ -55,7 +55,7 @@ func TestChooseTransport(t *testing.T) {
 		note  string // "": no note
 	}{
 		{"all have it", []launch.OpenReply{with(true, "", ib), with(true, "", ib)}, true,
-			"link between nodes: verbs on all nodes: mlx5_0:1", ""},
+			"link between nodes: RDMA on all nodes: mlx5_0:1", ""},
 		{"nobody has a device", []launch.OpenReply{with(false, "it has no RDMA device"), with(false, "it has no RDMA device")},
 			false, "link between nodes: tcp (node 0 (na) cannot use RDMA: it has no RDMA device)", ""},
 		{"one has no library", []launch.OpenReply{with(true, "", ib), with(true, "no libibverbs\nat all")},
@@ -64,7 +64,7 @@ func TestChooseTransport(t *testing.T) {
 		{"too few rails", []launch.OpenReply{with(true, "", ib), with(true, "")}, false, "tcp", "node 1 (nb) cannot use RDMA"},
 		{"layers differ", []launch.OpenReply{with(true, "", ib), with(true, "", eth)}, false,
 			"node 1 (nb) is on Ethernet, node 0 (na) on InfiniBand", "not RDMA"},
-		{"MTUs differ", []launch.OpenReply{with(true, "", eth), with(true, "", small)}, true, "verbs",
+		{"MTUs differ", []launch.OpenReply{with(true, "", eth), with(true, "", small)}, true, "RDMA",
 			"1024 on node 1 (nb), 4096 on node 0 (na); each connection uses the smaller"},
 	} {
 		s := newTestBench(1, 1)

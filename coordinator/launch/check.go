@@ -138,8 +138,8 @@ func NoAnswer(node string, m cluster.Member, why error) record.Finding {
 		Evidence: []record.Evidence{{From: "HTTPS " + m.API.String(), Value: why.Error()}},
 		Remedy:   "check that the node is up, and that its worker is running and reachable"}
 	if m.Blocked {
-		f.Got, f.Remedy = fmt.Sprintf("a firewall blocks TCP port %d, on which it takes jobs", m.API.Port()), cluster.FirewallRemedy
-		f.Evidence[0].Value = f.Got
+		f.Got, f.Remedy = "a firewall blocks the port on which it takes jobs", cluster.FirewallRemedy // alike, so that nodes are merged
+		f.Evidence[0].Value = fmt.Sprintf("TCP port %d is blocked, although its gossip port answers", m.API.Port())
 	}
 	return f
 }

@@ -35,7 +35,7 @@ func nodeLines(nodes []launch.Node) (lines []string) {
 	}
 	for _, ranks := range slices.Sorted(maps.Keys(byRanks)) {
 		names := byRanks[ranks]
-		lines = append(lines, fmt.Sprintf("%s with %s: %s",
+		lines = append(lines, fmt.Sprintf("%s, %s per node: %s",
 			textfmt.Count(len(names), "node"), textfmt.Count(ranks, "rank"), textfmt.List(names, maxListedNodes)))
 	}
 	return lines
@@ -76,7 +76,7 @@ func (s *progress) advance() {
 	// Live rows already show the progress.
 	if s.live == nil && time.Since(s.lastLine) > 10*time.Second {
 		s.lastLine = time.Now()
-		fmt.Fprintf(s.errs, "launch %d: %d of %s measured\n", s.launch, s.done, textfmt.Count(s.cases, "case"))
+		fmt.Fprintf(s.errs, "launch %d: %d of %s measured\n", s.launch+1, s.done, textfmt.Count(s.cases, "case"))
 	}
 }
 

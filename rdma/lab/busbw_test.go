@@ -123,7 +123,7 @@ func TestBusbw(t *testing.T) {
 					}
 				}
 			}
-			if strings.Count(said[0], "STATUS 0") != len(runs) || !strings.Contains(said[0], "link between nodes: verbs on all nodes: rxe0:1 (GID 1 v2)") {
+			if strings.Count(said[0], "STATUS 0") != len(runs) || !strings.Contains(said[0], "link between nodes: RDMA on all nodes: rxe0:1 (GID 1 v2)") {
 				t.Error("a run failed, or its header does not name the link")
 			}
 			if t.Failed() {

@@ -24,6 +24,7 @@ type Conclusion struct {
 	Note    string         `json:"note,omitempty"`   // a caveat that is neither a limit nor a finding
 	Next    string         `json:"next,omitempty"`   // a command or a manual step
 	Status  string         `json:"status,omitempty"` // checks: what a scheduler should do with the nodes
+	Title   string         `json:"-"`                // the main result, which heads a page if nothing failed
 
 	Found      bool `json:"found,omitempty"`      // something is slow or gone; that is a failure, even if the verdict is Warn
 	Incomplete bool `json:"incomplete,omitempty"` // the command did not measure all that it had to

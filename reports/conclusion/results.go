@@ -35,14 +35,25 @@ func FromResults(results []record.Result) Conclusion {
 	c := Conclusion{Verdict: record.Pass}
 	c.setValidation(measurements)
 	all := headlines(measurements)
-	c.Speed = cmp.Or(speedOfImports(measurements), speedOf(all))
+	c.Speed = speedOfImports(measurements)
 	var first headline
 	if len(all) > 0 {
 		first = all[0]
 		c.Limit = first.limitText(len(all) > 1)
+		if c.Speed == "" {
+			c.Speed, c.Title = speedOf(all), titleOf(first.fastest[0])
+		}
 	}
 	var slow bool
 	c.Behind, slow = findStraggler(results, measurements)
+	slowNetwork := first.belowLineRate()
+	switch {
+	case slow:
+	case slowNetwork != nil:
+		c.Behind = strings.Trim(networkCaveat(results, slowNetwork)+"; "+c.Behind, "; ")
+	case c.Behind != "":
+		c.Behind = strings.Trim(c.Behind+"; "+networkCaveat(results, nil), "; ")
+	}
 
 	// The flags of busbw are of no use for another tool's results.
 	imported := len(results) > 0 && results[len(results)-1].IsImported()
@@ -55,7 +66,7 @@ func FromResults(results []record.Result) Conclusion {
 		c.Next = "busbw import on the log shows how each test ended; fix the cause and measure again"
 	case c.Verdict == record.Fail:
 		c.Next = NextResume
-	case slow || first.missesLineRate():
+	case slow || slowNetwork != nil:
 		c.Next, c.Slow = NextPairs, true
 	}
 	return c
@@ -246,6 +257,22 @@ func joinWords(words ...string) string {
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " ")
 }
 
+// titleOf states one result, and its share of the limit.
+func titleOf(m *record.Measurement) string {
+	text := joinWords(testName(m)+":", speedText(m))
+	switch {
+	case !m.HasStandardScope():
+	case m.Scope == record.GlobalScope:
+		text += " over all ranks"
+	default:
+		text = joinWords(text, record.ScopeMeaning(m.Scope))
+	}
+	if share, ok := m.Share(); ok && m.RequestedBytes() >= latencyBoundBytes {
+		text += ", " + textfmt.Percent(share) + " of the limit"
+	}
+	return text
+}
+
 func speedOf(all []headline) string {
 	var tests []string
 	for _, h := range all {
@@ -340,13 +367,16 @@ func (h headline) limitText(nameOp bool) string {
 	return ""
 }
 
-// missesLineRate reports whether large messages between nodes stay well below the rated limit.
-func (h headline) missesLineRate() bool {
-	return slices.ContainsFunc(h.fastest, func(m *record.Measurement) bool {
+// belowLineRate returns a measurement of large messages between nodes that stays well below the rated limit, or nil.
+func (h headline) belowLineRate() *record.Measurement {
+	for _, m := range h.fastest {
 		share, ok := m.Share()
-		return ok && m.Scope == record.CrossScope && !m.Limit.Measured() &&
-			m.RequestedBytes() >= bandwidthBoundBytes && share < healthyPortShare
-	})
+		isRated := ok && m.Scope == record.CrossScope && !m.Limit.Measured()
+		if isRated && m.RequestedBytes() >= bandwidthBoundBytes && share < healthyPortShare {
+			return m
+		}
+	}
+	return nil
 }
 
 // Limits of the speed line of imported logs.

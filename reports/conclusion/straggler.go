@@ -3,6 +3,7 @@ package conclusion
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"busbw/reports/record"
 	"busbw/reports/stats"
@@ -14,7 +15,7 @@ import (
 // pair probe before the run, and the cross times of the rails.
 //
 // It only compares groups that do not wait for each other. Within one collective, all ranks take as long as the
-// slowest, so their times do not identify it. Noisy results flag nothing.
+// slowest, so their times do not identify it. Noisy results flag nothing. If it finds none, it says what it compared.
 func findStraggler(results []record.Result, measurements []record.Measurement) (text string, found bool) {
 	if len(results) == 0 {
 		return "", false
@@ -52,10 +53,29 @@ func findStraggler(results []record.Result, measurements []record.Measurement) (
 		return "inconclusive: the intra times of the nodes differ, but they are noisy; measure again with a longer --time", false
 	}
 	if len(nodes.all.results) > 0 {
-		return fmt.Sprintf("no straggler: the intra time of each of the %d nodes is within %.0f %% of the others",
+		return fmt.Sprintf("the %d nodes are within %.0f %% of each other in scope intra",
 			len(hosts), 100*straggler.GroupTime.Margin()), false
 	}
 	return "", false
+}
+
+// networkCaveat says what the search for a straggler leaves open: that the network is slow, unless slow is nil, and that no
+// test of pairs compared its ports.
+func networkCaveat(results []record.Result, slow *record.Measurement) string {
+	var parts []string
+	if slow != nil {
+		share, _ := slow.Share()
+		parts = append(parts, fmt.Sprintf("reaches only %s of its line rate at %s", textfmt.Percent(share), slow.SizeText()))
+	}
+	last := &results[len(results)-1]
+	isPairTest := func(r record.Result) bool { return r.Run == last.Run && len(r.Pairs) > 0 }
+	if last.Behind == nil && !slices.ContainsFunc(results, isPairTest) {
+		parts = append(parts, "was not tested port by port")
+	}
+	if len(parts) == 0 || last.IsPrediction() {
+		return ""
+	}
+	return "the network " + strings.Join(parts, ", and ")
 }
 
 // noisyCases returns the keys of the measurements that tables mark with "?".

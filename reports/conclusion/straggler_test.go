@@ -7,6 +7,7 @@ import (
 
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
+	"busbw/reports/textfmt"
 )
 
 // A node is a straggler only if it is slow on its own. In a collective between nodes all wait for the slowest, so
@@ -15,7 +16,7 @@ func TestStraggler(t *testing.T) {
 	if c := FromResults(recordtest.IntraRun(2, 1.4)); !strings.HasPrefix(c.Behind, "straggler gpu3: intra takes 958.3 µs, on the other nodes") || c.Next != "busbw pairs" {
 		t.Errorf("%+v", c)
 	}
-	if c := FromResults(recordtest.IntraRun(2, 1.03)); !strings.HasPrefix(c.Behind, "no straggler") || c.Next != "" {
+	if c := FromResults(recordtest.IntraRun(2, 1.03)); c.Slow || !strings.Contains(c.Behind, "within 10 %") || c.Next != "" {
 		t.Errorf("%+v", c)
 	}
 	waiting := recordtest.IntraRun(2, 1.4)
@@ -35,6 +36,24 @@ func TestStraggler(t *testing.T) {
 	waiting[len(waiting)-1].Behind = &record.Straggler{Slow: true, Text: "gpu2 sends at 4.00 GB/s, the others at 12.00 (33 %)"}
 	if c := FromResults(waiting); !strings.HasPrefix(c.Behind, "gpu2 sends") || c.Next != "busbw pairs" {
 		t.Errorf("pairs showed a slow sender: %+v", c)
+	}
+}
+
+func TestSlowNetworkIsAFinding(t *testing.T) {
+	for _, probe := range []*record.Straggler{nil, {Text: "PROBE"}} {
+		for share, slow := range map[float64]bool{0.42: true, 0.79: true, 0.81: false} {
+			results := recordtest.IntraRun(2, 1)
+			cross := recordtest.Sample(record.CrossScope, "ring", 2, 1<<30, 1<<30/(share*50e9))
+			cross.Run, cross.Behind, cross.Limit = results[0].Run, probe, &record.Limit{Name: record.LineRateLimit, GBps: 50}
+			c := FromResults(append(results, cross))
+			percent := textfmt.Percent(share)
+			if c.Slow != slow || strings.Contains(c.Behind, percent) != slow || !strings.Contains(c.Title, percent) || !c.OK() {
+				t.Errorf("share %g: %+v", share, c)
+			}
+			if strings.Contains(c.Behind, "not tested") != (probe == nil) {
+				t.Errorf("probe %v: %q", probe, c.Behind)
+			}
+		}
 	}
 }
 
@@ -72,7 +91,7 @@ func TestSteadyResultsStillFlagANode(t *testing.T) {
 	// Dropping noisy results must not turn one outlier into a verdict.
 	results = recordtest.Modify(recordtest.IntraRun(2, 1), func(r *record.Result) { r.Settled = false })
 	results[0] = recordtest.IntraRun(2, 1.4)[0]
-	if c := FromResults(results); !strings.HasPrefix(c.Behind, "no straggler") {
+	if c := FromResults(results); c.Slow || !strings.Contains(c.Behind, "within 10 %") {
 		t.Errorf("%+v", c)
 	}
 }

@@ -42,7 +42,7 @@ func detailLegend(measurements []record.Measurement) string {
 func hasCPUTime(m *record.Measurement) bool { return m.CPUSeconds != nil }
 
 // noisyMeaning explains the mark "?".
-const noisyMeaning = "noisy (start skew or 95% CI over 10 % of the time, or the warm-up did not settle)"
+const noisyMeaning = "noisy (the times vary, or the ranks did not start together)"
 
 // writeDetail writes the format "detail": every measurement with all its statistics, and how the run was measured.
 func writeDetail(b *bytes.Buffer, results []record.Result, term terminal.Terminal) error {
@@ -164,7 +164,7 @@ func intraCrossCell(m *record.Measurement, intra map[counterpartKey]*record.Meas
 func (s *resultTable) isComparison() bool { return len(s.scopes) > 1 || len(s.engines) > 1 }
 
 // ratioMeaning explains scopeRatio.
-const ratioMeaning = "intra busbw / cross busbw, both per rank with all ranks busy"
+const ratioMeaning = "intra busbw / cross busbw"
 
 // hasRatio reports whether the table has both intra and cross.
 func (s *resultTable) hasRatio() bool {

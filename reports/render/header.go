@@ -232,7 +232,7 @@ func headerRows(run []record.Result) []headerRow {
 	if len(measured) == 0 {
 		return rows
 	}
-	rows = append(rows, headerRow{"nccl-tests", ncclTestsText(measured)})
+	rows = append(rows, headerRow{"compare", ncclTestsText(measured)})
 	if slices.ContainsFunc(measured, bypassesNVLinkFabric) {
 		text := "the native engine measures the NICs between nodes, not the multi-node NVLink"
 		if !slices.ContainsFunc(measured, (*record.Result).OnNCCL) {
@@ -246,7 +246,7 @@ func headerRows(run []record.Result) []headerRow {
 func engineText(results []*record.Result) string {
 	var parts []string
 	if slices.ContainsFunc(results, func(r *record.Result) bool { return r.Engine == record.NativeEngine }) {
-		parts = append(parts, "native: busbw's own schedules, not NCCL")
+		parts = append(parts, "native: busbw's own collectives, not NCCL")
 	}
 	if slices.ContainsFunc(results, (*record.Result).OnNCCL) {
 		text := "nccl: the NCCL library"
@@ -292,17 +292,17 @@ func ncclTestsText(results []*record.Result) string {
 		}
 	}
 	if len(spanning) == 0 {
-		return "measures all ranks together, which this run did not: add --scope global"
+		return "add --scope global to compare this run with nccl-tests"
 	}
 	widest := slices.MaxFunc(spanning, func(a, b *record.Result) int { return record.ScopeOrder(a.Scope) - record.ScopeOrder(b.Scope) })
 	scope := "scope " + widest.Scope
 	switch {
 	case slices.ContainsFunc(spanning, (*record.Result).OnNCCL):
-		return "prints the busbw of " + scope + ", engine nccl"
+		return scope + " on NCCL is what nccl-tests measures"
 	case slices.ContainsFunc(spanning, (*record.Result).InGPU):
-		return "compare its busbw with " + scope + ": same ranks and formula"
+		return scope + " corresponds to the busbw of nccl-tests"
 	}
-	return "uses GPU memory, so its results differ; " + scope + " has the same ranks and formula"
+	return "nccl-tests uses GPU memory, so its results differ from these"
 }
 
 // spansRun reports whether r's only group has all ranks of the run.

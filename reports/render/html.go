@@ -196,6 +196,9 @@ func pageRows(c *conclusion.Conclusion) [][2]string {
 	if c.Speed == "" || c.Verdict != record.Pass || !c.OK() || rows[0][0] != conclusion.ValidationLabel {
 		return rows
 	}
+	if c.Title != "" {
+		return slices.Insert(rows, 0, [2]string{conclusion.SpeedLabel, c.Title})
+	}
 	speeds, rest := conclusion.SpeedLines(c.Speed), *c // the limit is about the first operation
 	rest.Speed, rest.Limit = strings.Join(speeds[1:], "; "), ""
 	return slices.Insert(rest.Rows(), 0, [2]string{conclusion.SpeedLabel, strings.TrimSuffix(speeds[0]+"; "+c.Limit, "; ")})

@@ -214,17 +214,17 @@ func TestHeader(t *testing.T) {
 			name:    "native",
 			results: recordtest.HGXH100(2).Run(record.NativeEngine),
 			want: []string{
-				"native: busbw's own schedules, not NCCL",
+				"native: busbw's own collectives, not NCCL",
 				"GPU memory (NVIDIA H100 80GB HBM3)",
-				`compare its busbw with scope global`,
+				`scope global corresponds`,
 			},
 			absent: []string{"NCCL library", "NVL72", "and host memory"},
 		},
 		{
 			name:    "NCCL",
 			results: recordtest.HGXH100(16).Run(record.NCCLEngine),
-			want:    []string{"the NCCL library, version 2.28.3", `prints the busbw of scope global, engine nccl`},
-			absent:  []string{"own schedules"},
+			want:    []string{"the NCCL library, version 2.28.3", `scope global on NCCL`},
+			absent:  []string{"own collectives"},
 		},
 		{
 			name:    "host memory",
@@ -239,12 +239,12 @@ func TestHeader(t *testing.T) {
 		{
 			name:    "one node",
 			results: recordtest.InScope(recordtest.HGXH100(1).Run(record.NativeEngine), record.IntraScope),
-			want:    []string{`compare its busbw with scope intra`},
+			want:    []string{`scope intra corresponds`},
 		},
 		{
 			name:    "one GPU per node",
 			results: recordtest.InScope(oneGPU.Run(record.NativeEngine), record.CrossScope),
-			want:    []string{`compare its busbw with scope cross`},
+			want:    []string{`scope cross corresponds`},
 		},
 		{name: "GB200", results: recordtest.NVL72().Run(record.NativeEngine), want: []string{nvl72Text, "--engine nccl use that NVLink"}},
 		{name: "GB300", results: gb300.Run(record.NativeEngine, record.NCCLEngine), want: []string{nvl72Text}},
@@ -253,12 +253,12 @@ func TestHeader(t *testing.T) {
 		{
 			name:    "import",
 			results: recordtest.Modify(recordtest.HGXH100(2).Run(record.NCCLEngine), func(r *record.Result) { r.Source = "imported: nccl-tests" }),
-			absent:  []string{"NCCL library", "prints the busbw"},
+			absent:  []string{"NCCL library", "nccl-tests measures"},
 		},
 		{
 			name:    "link test",
 			results: recordtest.Modify(recordtest.TwoNodeRun(), func(r *record.Result) { r.Verb = record.LinkVerb }),
-			absent:  []string{"own schedules"},
+			absent:  []string{"own collectives"},
 		},
 	} {
 		for _, format := range []string{fmtutil.TableFormat, fmtutil.DetailFormat, fmtutil.MarkdownFormat, fmtutil.HTMLFormat} {

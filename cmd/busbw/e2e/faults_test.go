@@ -333,3 +333,29 @@ add rule inet f i counter comment "refused"`)
 		}
 	}
 }
+
+// Behind firewalls that allow only the gossip port, every command soon names --data-ports.
+func TestFirewallWithoutDataPorts(t *testing.T) {
+	f := newFabric(t, make([]string, 3))
+	join := f.workers(t, 1)
+	for i, action := range []string{"drop", "reject with tcp reset"} {
+		rules := "add table inet f; add chain inet f i { type filter hook input priority 0; }; " +
+			"add rule inet f i tcp flags == syn tcp dport != 7946 " + action
+		if out, err := exec.Command("ip", "netns", "exec", f.ns(i), "nft", rules).CombinedOutput(); err != nil {
+			skiptest.Missing(t, "no packet filter here: %s", out)
+		}
+	}
+	for verb, want := range map[string]int{"accept": exitFound, "members": exitFound, "run": exitFail} {
+		args := append([]string{verb}, join...)
+		if i := slices.Index(args, "--nodes"); i >= 0 && verb == "members" {
+			args = slices.Delete(args, i, i+2)
+		}
+		cmd, out, errs := clitest.Command(t, args...)
+		f.inside(t, cmd, f.nodes-1)
+		began := time.Now()
+		status := clitest.ExitCode(cmd.Run())
+		if took := time.Since(began); status != want || took > 20*time.Second || strings.Count(errs.String(), "--data-ports") != 1 {
+			t.Errorf("%s: exit %d after %s: %s%s", verb, status, took, out, errs)
+		}
+	}
+}

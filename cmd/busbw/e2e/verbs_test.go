@@ -108,7 +108,7 @@ func TestMachinesWithRDMA(t *testing.T) {
 		}
 		if cmd.Args[1] == "run" {
 			for _, want := range []string{"set on all nodes: NCCL_IB_TIMEOUT=21 by ",
-				"left to storage and other traffic, because the compute ports are 40 Gb/s InfiniBand: mlx5_2:1 (10 Gb/s Ethernet)", "mlx5_2 is not used: hidden from this container"} {
+				"not used: mlx5_2:1 (10 Gb/s Ethernet), because the data ports are 40 Gb/s InfiniBand", "mlx5_2 is not used: hidden from this container"} {
 				if !strings.Contains(errs.String(), want) {
 					t.Errorf("the header lacks %q:\n%s", want, errs)
 				}
