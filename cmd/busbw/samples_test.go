@@ -73,11 +73,11 @@ func simulatedPage(t *testing.T, command func(t *testing.T, page *strings.Builde
 	return page.String()
 }
 
-func acceptancePage(t *testing.T, c *simcluster.Cluster) string {
+func acceptancePage(t *testing.T, c *simcluster.Cluster, soak time.Duration) string {
 	return simulatedPage(t, func(t *testing.T, page *strings.Builder) (err error) {
 		f := &acceptFlags{placeFlags: placeFlags{cluster: clusterFlags{join: []string{"10.0.0.1"}, secretFile: "key"}}, format: "html",
 			AcceptOptions: measure.AcceptOptions{
-				PairTests: defaultPairTests(), Watch: 2 * time.Second, Out: t.TempDir(), GPUBytes: measure.GPUCollectiveBytes,
+				PairTests: defaultPairTests(), Watch: 2 * time.Second, Soak: soak, Out: t.TempDir(), GPUBytes: measure.GPUCollectiveBytes,
 			}}
 		if f.Profile, err = accept.Builtin("hgx-h100-ndr"); err != nil {
 			return err
@@ -120,11 +120,11 @@ func TestHTMLOfCertificate(t *testing.T) {
 	nodes := 6
 	if *samples || os.Getenv("BUSBW_PAGES") != "" {
 		nodes = 16
-		keepPage(t, "certificate", "", acceptancePage(t, simulatedH100s(nodes)), "PASS: all 16 nodes passed")
+		keepPage(t, "certificate", "", acceptancePage(t, ordinaryH100s(), 5*time.Minute), "WARN: all 16 nodes passed")
 	}
 	c := simulatedH100s(nodes)
 	c.SlowPorts = map[simcluster.Port]float64{{Node: 5, Rail: 2}: 0.42}
-	page := acceptancePage(t, c)
+	page := acceptancePage(t, c, 0)
 	keepPage(t, "acceptance", simulatedNote, page, fmt.Sprintf("%d GPUs; %[1]d RDMA ports", 8*nodes),
 		fmt.Sprintf("all_reduce 8 GiB, %d nodes</th>", nodes-1), "<td>fail: gpu005</td>", "serial SIM-005", "port GUID 0x0200000000000052",
 		"on gpu005</small><code>ib_write_bw -d mlx5_2 -i 1 -s 16777216 -D 10 --report_gbits --use_cuda_bus_id=0000:32:00.0")

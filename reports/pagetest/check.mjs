@@ -84,13 +84,13 @@ async function operate(page, fault) {
   await page.keyboard.press('Tab');
 }
 
-// checkCertificate checks a healthy acceptance of 16 nodes on a small screen and on paper.
-async function checkCertificate(page, fault) {
+// checkCertificate checks an acceptance of 16 nodes, with warnings or one failure, on a small screen and on paper.
+async function checkCertificate(page, name, fault) {
   await page.setViewportSize({ width: 1200, height: 900 });
   if (await page.locator('.scroll:has(.nodes)').evaluate((e) => e.scrollWidth > e.clientWidth)) fault('the node table is wider than 1200 px');
   if (await page.locator('.figures').evaluate((e) => e.getBoundingClientRect().bottom > innerHeight)) fault('the results are not on the first screen');
   const style = await page.addStyleTag({ content: '.serials { display: none; }' });
-  const pages = (await page.pdf({ path: `${out}/certificate-a4.pdf`, format: 'A4' })).toString('latin1').match(/\/Type \/Page\b/g).length;
+  const pages = (await page.pdf({ path: `${out}/${name}-a4.pdf`, format: 'A4' })).toString('latin1').match(/\/Type \/Page\b/g).length;
   if (pages > 2) fault(`${pages} A4 pages without the serial numbers`);
   await page.emulateMedia({ media: 'print' });
   if (!await page.locator('.sources').evaluate((e) => e.checkVisibility())) fault('the sources of the limits are not printed');
@@ -131,7 +131,7 @@ async function check(page, file, printed) {
   const opened = Date.now() - start;
   await drawn('light');
   await shoot('light', true);
-  if (name === 'certificate') await checkCertificate(page, fault);
+  if (name === 'certificate' || name === 'acceptance') await checkCertificate(page, name, fault);
   await page.evaluate(() => document.querySelectorAll('details').forEach((d) => { d.open = true; }));
   await drawn('unfolded');
   await operate(page, fault);

@@ -80,7 +80,7 @@ func outcomeCell(o record.Outcome, value, limit string) nodeCellText {
 }
 
 func healthRow(h *record.HealthResult) figureRow {
-	row := figureRow{Test: "health checks", Expected: "no failure in " + textfmt.SanitizeText(strings.Join(h.IDs, ", "))}
+	row := figureRow{Test: "health checks", Expected: "no failure in these checks: " + textfmt.SanitizeText(strings.Join(h.IDs, ", "))}
 	if h.Judged == 0 {
 		row.Expected, row.nodeCellText = "no failure", outcomeCell(h.Outcome, textfmt.None, "")
 		return row
