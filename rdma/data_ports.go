@@ -3,6 +3,7 @@ package rdma
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"unicode"
@@ -159,12 +160,22 @@ func choosePorts(ports []Rail, gpus []Place) (own, more []Rail) {
 	if lead.slot != "" {
 		chosen, further = fillSlots(chosen, rest, gpus)
 	} else { // the tree does not tell which card is whose
+		chosen = withoutSlowSurplus(chosen, len(gpus))
 		further = keep(rest, func(c *card) bool {
 			isNeeded := len(gpus) == 0 || len(chosen) < len(gpus) && c.chip == lead.chip
 			return c.cardModel == lead.cardModel || isNeeded && c.links > 0 && c.gbps >= gbps
 		})
 	}
 	return portsInUse(chosen, chosen), portsInUse(further, chosen)
+}
+
+// withoutSlowSurplus drops the slower cards if the GPUs' equal shares do not need them: two of six cards for four GPUs.
+func withoutSlowSurplus(cards []*card, gpus int) []*card {
+	fast := keep(cards, func(c *card) bool { return c.links == 0 || c.gbps == fastest(cards) })
+	if gpus == 0 || len(fast) < gpus || len(fast)/gpus < len(cards)/gpus {
+		return cards
+	}
+	return fast
 }
 
 // leadingCards returns the like cards with the highest total rate. A card that is down counts like the others, and one
@@ -203,24 +214,26 @@ func leadingCards(cards []*card) (lead []*card) {
 	return lead
 }
 
-// fillSlots gives each PCIe switch with GPUs as many cards as most have. It drops a switch's surplus, and takes cards from
-// rest only if they are exactly those that the other switches lack. far are the ones that are not beside a GPU.
+// fillSlots gives each PCIe switch with GPUs as many cards per GPU as most have. It drops a switch's surplus, and takes cards
+// from rest only if they are exactly those that the other switches lack. far are the ones that are not beside a GPU.
 func fillSlots(lead, rest []*card, gpus []Place) (beside, far []*card) {
 	have, gpusAt, gbps := map[string]int{}, map[string]int{}, fastest(lead)
 	for _, c := range lead {
 		have[c.slot]++
 	}
-	var counts []int
-	for _, n := range have {
-		counts = append(counts, n)
-	}
-	each, vacant := usual(counts), 0
 	for _, g := range gpus {
 		gpusAt[rootPort(g.Path)]++
 	}
+	var perGPU []int
+	for slot, n := range gpusAt {
+		perGPU = append(perGPU, have[slot]/n)
+	}
+	slices.Sort(perGPU)
+	share := max(1, perGPU[(len(perGPU)-1)/2]) // the lower median: up to half of the switches may also have a storage card
+	each, vacant := min(usual(slices.Collect(maps.Values(have))), share*gpusAt[lead[0].slot]), 0
 	for slot, n := range gpusAt {
 		vacant += max(0, each-have[slot])
-		beside = append(beside, nearestCards(keep(lead, func(c *card) bool { return c.slot == slot }), max(each, n), gbps)...)
+		beside = append(beside, nearestCards(keep(lead, func(c *card) bool { return c.slot == slot }), max(each, share*n), gbps)...)
 	}
 	otherModels := keep(rest, func(c *card) bool {
 		servesStorage := slices.ContainsFunc(rest, func(o *card) bool { return o.isLike(c) && have[o.slot] >= each })

@@ -99,6 +99,7 @@ func TestDataPorts(t *testing.T) {
 	fourNICs := func() *testNode { return newTestNode(8, false).add("d", ndrCard, 0, 2, 4, 6) }
 	tray := func() *testNode { return newTestNode(4, true).add("d", ndrCard, 0, 1, 2, 3) }
 	withhold := func(h *HCA) { h.Withheld = true }
+	halve := func(h *HCA) { h.Ports[0].Gbps /= 2 }
 	const sixteen = "d0 d0b d1 d1b d2 d2b d3 d3b d4 d4b d5 d5b d6 d6b d7 d7b"
 	for _, c := range []struct {
 		name                          string
@@ -125,6 +126,9 @@ func TestDataPorts(t *testing.T) {
 		{name: "second ports uncabled", node: hgxNode(roceCard).down("d0b d1b d2b d3b d4b d5b d6b d7b d2"), data: eightPorts},
 		{name: "storage on a second port", node: hgxNode(roceCard).down("d1b d2b d3b d4b d5b d6b d7b d2"), data: eightPorts},
 		{name: "a flat tree", node: tray().add("s", storageCard, 8).add("f", frontCard, 9).down("d1"), data: "d0 d1 d2 d3"},
+		{name: "a flat tree, slower storage", node: tray().add("s", ndrCard, 8, 9).change("s8 s9", halve).down("d1"), data: "d0 d1 d2 d3"},
+		{name: "a flat tree, a slow port", node: tray().add("d", ndrCard, 4, 5, 6, 7).change("d1", halve), data: eightPorts},
+		{name: "a flat tree, both", node: tray().add("s", ndrCard, 8).change("d1 s8", halve), data: "d0 d1 d2 d3 s8"},
 		{name: "a flat tree, all dead", node: tray().add("f", frontCard, 9).down("d0 d1 d2 d3"), data: "d0 d1 d2 d3"},
 		{name: "no GPU", node: newTestNode(0, true).add("d", ndrCard, 0).add("f", frontCard, 1, 2).down("f1 f1b f2 f2b"), data: "d0"},
 		{name: "no GPU, dead InfiniBand", node: newTestNode(0, true).add("d", ndrCard, 0).add("f", frontCard, 1).down("d0"), data: "d0"},
@@ -186,6 +190,29 @@ func TestDataPortsOfPlanes(t *testing.T) {
 		got := n.sorted(t, list).Data
 		if len(got) != want || slices.ContainsFunc(got, func(r Rail) bool { return r.Port.Num%3 != 0 }) {
 			t.Errorf("NCCL_IB_HCA=%s: %v", list, got)
+		}
+	}
+}
+
+// Storage cards of the data cards' own model share some PCIe switches with them. They fill no gap on another switch.
+func TestSurplusOfASwitchIsNoDataPort(t *testing.T) {
+	for gpusEach, maxStorage := range map[int]int{1: 4, 2: 3, 4: 1} {
+		for storage := range maxStorage + 1 {
+			for _, nics := range []int{7, 8} {
+				n := newTestNode(8, false)
+				for i := range n.gpus {
+					n.gpus[i].Path = fmt.Sprintf("pci%d/root/switch/port%d/gpu", i/gpusEach, i)
+				}
+				for i := range nics {
+					n.add(fmt.Sprint("d", i), ndrCard, i/gpusEach)
+				}
+				for root := range storage {
+					n.add("s", ndrCard, root)
+				}
+				if got := n.sorted(t, "").Data; len(got) != nics || strings.Contains(deviceNames(got), "s") {
+					t.Errorf("%d GPUs per switch, %d NICs, %d for storage: %s", gpusEach, nics, storage, deviceNames(got))
+				}
+			}
 		}
 	}
 }
