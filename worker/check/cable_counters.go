@@ -62,7 +62,7 @@ func (s *snapshot) physicalInterfaces(h rdma.HCA, p rdma.Port) (out []rdma.Membe
 // isVirtual reports whether a device is a virtual function. In a guest, only its PCI id shows that (Linux, mlx5_core_pci_table).
 func (s *snapshot) isVirtual(h rdma.HCA) bool {
 	d := topo.ReadDevice(s.Root, h.PCI)
-	return topo.IsVirtualFunction(s.Root, h.PCI) || d.Vendor == 0x15b3 && slices.Contains([]int{0x1018, 0x101a, 0x101c, 0x101e}, int(d.ID))
+	return h.Physical != "" || d.Vendor == 0x15b3 && slices.Contains([]int{0x1018, 0x101a, 0x101c, 0x101e}, int(d.ID))
 }
 
 // unexaminedCables names the RoCE ports on which corrupt frames would go unnoticed.

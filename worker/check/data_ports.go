@@ -2,11 +2,13 @@ package check
 
 import (
 	"slices"
+	"strings"
 
 	"busbw/collectives/ncclenv"
 	"busbw/rdma"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/worker/capture/logs"
 )
 
 // keepDataPorts limits the RDMA devices and probes that the checks see to the data ports. After a load these are the ports
@@ -25,6 +27,20 @@ func (s *snapshot) keepDataPorts() {
 	s.opts.Probes = slices.DeleteFunc(slices.Clone(s.opts.Probes), func(p Probe) bool {
 		return slices.ContainsFunc(s.sorted.Other, func(r rdma.Rail) bool { return r.HCA.Name == p.HCA && r.Port.Num == p.Port })
 	})
+}
+
+// withoutOtherPorts removes from a kernel log what the NICs' drivers say about PCI functions without a data port, such as
+// "Cable unplugged". The cable of a virtual function is that of its physical one.
+func (s *snapshot) withoutOtherPorts(log string) string {
+	isOther := map[string]bool{}
+	for _, r := range s.sorted.Other {
+		isOther[r.HCA.PCI] = r.HCA.PCI != ""
+	}
+	for _, h := range s.hcas {
+		isOther[h.PCI], isOther[h.Physical] = false, false
+	}
+	lines := slices.DeleteFunc(slices.Collect(strings.Lines(log)), func(line string) bool { return isOther[logs.NICOf(line)] })
+	return strings.Join(lines, "")
 }
 
 // checkOtherPorts names the ports that no other check sees.

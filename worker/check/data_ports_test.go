@@ -76,7 +76,7 @@ func h100Board() *board { return hgxBoard("NVIDIA H100 80GB HBM3", "32.0", 1, 40
 // flagged returns the warnings and failures of the checks of ports and paths.
 func flagged(t *testing.T, b *board, o Options) (out []string) {
 	ids := []string{findingid.RDMAPortState, findingid.RDMAPortRate, findingid.PCIeLink, findingid.PCIeACS, findingid.PCIeShared,
-		findingid.GPUNICDistance, findingid.NCCLConf}
+		findingid.GPUNICDistance, findingid.NCCLConf, findingid.KernelModule, findingid.KernelLink, findingid.KernelAER}
 	for _, f := range Run(t.Context(), b.node(t), o) {
 		if (f.Verdict == record.Fail || f.Verdict == record.Warn) && slices.Contains(ids, f.ID) {
 			out = append(out, strings.TrimSpace(fmt.Sprint(f.Verdict, " ", f.ID, " ", f.Device.Name, f.Device.PCI)))
@@ -120,6 +120,35 @@ func TestOnlyDataPortsAreJudged(t *testing.T) {
 	}
 	if got := strings.Join(working, " "); got != "mlx5_1 mlx5_3 mlx5_5 mlx5_7" {
 		t.Errorf("the topology's data NICs: %s", got)
+	}
+}
+
+func TestKernelLogOfOtherPorts(t *testing.T) {
+	b := h100Board()
+	b.nic(b.root(9), "0000:91:00.0", "mlx5_10", 400)
+	o := Options{KernelLog: "mlx5_core 0000:91:00.0: Port module event: module 0, Cable unplugged\n" +
+		strings.Repeat("mlx5_core 0000:91:00.0 ens9: Link down\n", 3)}
+	expectFlagged(t, "a storage port", b, o)
+	o.KernelLog += "mlx5_core 0000:27:00.0: Port module event: module 0, Cable unplugged\n"
+	expectFlagged(t, "a data port", b, o, "fail kernel-module 0000:27:00.0")
+	o.Settings = withHCA("=mlx5_1,mlx5_3").Settings
+	expectFlagged(t, "an uncabled port", b, o)
+	b.nic(b.down(2, 4), "0000:27:00.1", "mlx5_20", 400)
+	b.put("%s/0000:27:00.1/physfn -> ../0000:27:00.0", b.down(2, 4))
+	o.Settings = withHCA("=mlx5_20").Settings
+	expectFlagged(t, "the cable of a virtual function", b, o, "fail kernel-module 0000:27:00.0")
+	o = Options{KernelLog: "pcieport 0000:90:01.0: AER: Uncorrected (Fatal) error received: 0000:91:00.0"}
+	expectFlagged(t, "the slot of a storage NIC", b, o, "fail kernel-aer 0000:90:01.0")
+}
+
+// A replaced NIC often has another board id. That does not make it a storage NIC.
+func TestSlowDataPortOfAnotherBoard(t *testing.T) {
+	b := h100Board()
+	b.put("%s/0000:27:00.0/infiniband/mlx5_2/board_id: MT_0000000970", b.down(2, 4))
+	expectFlagged(t, "at full rate", b, Options{})
+	b.nic(b.down(2, 4), "0000:27:00.0", "mlx5_2", 200)
+	for _, gbps := range []float64{0, 400} {
+		expectFlagged(t, fmt.Sprint("--rate ", gbps), b, Options{Gbps: gbps}, "fail rdma-port-rate mlx5_20000:27:00.0")
 	}
 }
 

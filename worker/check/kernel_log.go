@@ -67,7 +67,7 @@ func checkKernelLog(s *snapshot) []record.Finding {
 		f.Remedy = "run as root, or allow unprivileged access (kernel.dmesg_restrict=0)"
 		return []record.Finding{f}
 	}
-	xids, out := logs.ParseKernel(log, "", from)
+	xids, out := logs.ParseKernel(s.withoutOtherPorts(log), "", from)
 	if xids = s.dateXids(xids); len(xids) > 0 {
 		out = append(judge.Xids(xids, "", from), out...)
 	}

@@ -30,6 +30,7 @@ func (s *snapshot) noDeviceFindings(id string) []record.Finding {
 	return nil
 }
 
+// ports returns the data ports. They have no Board, so that a replaced NIC is compared with the others.
 func (s *snapshot) ports() []judge.Port {
 	var out []judge.Port
 	for _, h := range s.hcas {
@@ -37,7 +38,7 @@ func (s *snapshot) ports() []judge.Port {
 			dir := fmt.Sprintf("/sys/class/infiniband/%s/ports/%d", h.Name, p.Num)
 			lid, sm := int(p.LID), int(p.SMLID)
 			j := judge.Port{Origin: judge.Origin(dir), Device: h.Name, Num: p.Num, Type: h.Type,
-				Board: h.Board, PCI: h.PCI, State: p.State, Phys: p.Phys,
+				PCI: h.PCI, State: p.State, Phys: p.Phys,
 				Layer: p.LinkLayer, LID: &lid, SMLID: &sm, Gbps: p.LineGbps(), Width: p.Width, Netdev: s.netdev(h, p),
 				Bond: p.Bond, Planes: len(h.Planes)}
 			if j.Netdev != "" {

@@ -24,7 +24,7 @@ func Inventory(root fs.FS, gpus []string) map[string]string {
 	var models, firmware []string
 	m := topo.ReadMachine(root, nil, rdma.Devices)
 	for _, h := range m.HCAs {
-		if !h.Switches && !m.IsSpare(root, h) {
+		if !h.Switches && !m.IsSpare(h) {
 			model := nicModel(h.Type)
 			if board := textfmt.Clean(h.Board, 200); board != "" {
 				model = strings.TrimSpace(model + " board " + board)

@@ -208,9 +208,8 @@ func PhysicalFunction(root fs.FS, address string) string {
 }
 
 // IsSpare reports whether h is a virtual function of a NIC that this process also has whole.
-func (m Machine) IsSpare(root fs.FS, h rdma.HCA) bool {
-	physical := PhysicalFunction(root, h.PCI)
-	return physical != h.PCI && slices.ContainsFunc(m.HCAs, func(o rdma.HCA) bool { return o.PCI == physical })
+func (m Machine) IsSpare(h rdma.HCA) bool {
+	return h.Physical != "" && slices.ContainsFunc(m.HCAs, func(o rdma.HCA) bool { return o.PCI == h.Physical })
 }
 
 // DescribeHidden names hidden devices: "GPU 0000:73:00.0 and NIC mlx5_4: not given to this process".

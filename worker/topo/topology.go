@@ -97,7 +97,7 @@ func readNICs(root fs.FS, m Machine) (out []record.NIC, virtual int, why string)
 		why = m.HCAErr.Error()
 	}
 	for _, h := range m.HCAs {
-		spare := m.IsSpare(root, h)
+		spare := m.IsSpare(h)
 		if spare && !slices.ContainsFunc(h.Ports, func(p rdma.Port) bool { return p.State == rdma.PortActive }) {
 			virtual++
 			continue

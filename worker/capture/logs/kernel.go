@@ -22,6 +22,14 @@ var fallenOffBus = lazyregexp.New(`NVRM: .*GPU (?:at )?(?:PCI:)?([0-9a-fA-F:.]{7
 
 var pciAddress = lazyregexp.New(`(?i)[0-9a-f]{4}:[0-9a-f]{2}:[0-9a-f]{2}(?:\.[0-7])?`)
 
+// NICOf returns the PCI address of the NIC whose driver wrote a line, or "".
+func NICOf(line string) string {
+	if !section.ContainsAny(line, []string{"mlx5_core ", "bnxt_en ", " ice ", "i40e "}) {
+		return ""
+	}
+	return pciAddress.FindString(line)
+}
+
 // kernelEvent is a known kernel message.
 type kernelEvent struct {
 	id      string
