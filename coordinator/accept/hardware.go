@@ -69,7 +69,6 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 	if n := p.NICs; n != nil && n.Count > 0 {
 		want := expectation{strings.TrimSpace(fmt.Sprintf("%d active ports of %g Gb/s %s", n.Count, n.Gbps, n.Link)), n.Source}
 		device = record.Device{Class: record.NICs}
-		ports := 1e-6 // shares may not add up exactly
 		byState := map[string][]string{}
 		for _, x := range t.NICs {
 			if !x.CarriesData() || x.Role == record.RoleStandIn {
@@ -81,11 +80,10 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 				if n.Link != "" && x.Layer != n.Link {
 					text = strings.TrimSpace(text + " " + x.Layer)
 				}
-				ports += n.portsIn(x)
 			}
 			byState[text] = append(byState[text], x.Name)
 		}
-		switch fast := int(ports); {
+		switch fast := n.workingPorts(t); {
 		case t.NoNICs != "":
 			add("NICs", record.Unknown, t.NoNICs, want, "")
 		case fast < n.Count && fast+record.CountHidden(t.Hidden, record.NICs) >= n.Count:
@@ -96,7 +94,8 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 				states = append(states, textfmt.Hostlist(byState[state])+" "+state)
 			}
 			add("NICs", record.Fail, cmp.Or(strings.Join(states, "; "), "no RDMA device"), want,
-				"see in busbw check whether a data port is down, slow or left out by NCCL_IB_HCA; storage ports do not count")
+				"see in busbw check whether a data port is down, slow or left out by NCCL_IB_HCA; storage ports do not count; "+
+					"if another network was ordered, state it with --network")
 		default:
 			add("NICs", record.Pass, fmt.Sprintf("%d ports", fast), want, "")
 		}
@@ -111,6 +110,17 @@ func (p *Profile) CheckHardware(t record.Topology) []record.Finding {
 		found[0].Verdict = record.Fail // the one about the GPUs
 	}
 	return found
+}
+
+// workingPorts returns how many of the profile's ports a node has.
+func (n *NICs) workingPorts(t record.Topology) int {
+	ports := 1e-6 // shares may not add up exactly
+	for _, x := range t.NICs {
+		if x.Works() {
+			ports += n.portsIn(x)
+		}
+	}
+	return int(ports)
 }
 
 // portsIn returns for how many of the profile's ports an active NIC counts. Each link that has the profile's rate is

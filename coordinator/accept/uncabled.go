@@ -13,34 +13,51 @@ import (
 type Uncabled map[string]uncabledNICs
 
 type uncabledNICs struct {
-	nics    []record.NIC
-	surplus bool // more ports work than the profile asks for, so it does not describe the node's cables
+	nics     []record.NIC
+	doubtful bool // they may as well be dead
 }
 
-// Uncabled returns the NICs that are down on nodes which have the profile's number of working ports. p may be nil.
+// Uncabled returns the NICs that are down on nodes which have the profile's number of working ports. On a node with more
+// NICs down than most, the others show which of them are dead. p may be nil.
 func (p *Profile) Uncabled(nodes []record.Topology) Uncabled {
 	u := Uncabled{}
 	if p == nil || p.NICs == nil || p.NICs.Count == 0 {
 		return u
 	}
 	for _, t := range nodes {
-		cardOf := func(x record.NIC) string { return record.Device{PCI: x.PCI}.Card() }
-		cards, ports := map[string]bool{}, 1e-6 // shares may not add up exactly
-		for _, x := range t.NICs {
-			if x.Works() && p.NICs.portsIn(x) > 0 {
-				cards[cardOf(x)], ports = true, ports+p.NICs.portsIn(x)
-			}
+		u[t.Node] = p.NICs.uncabledIn(t, len(nodes) == 1)
+	}
+	usual := typical(nodes, func(t record.Topology) float64 { return -float64(len(t.DownNICs())) })
+	for _, t := range nodes {
+		if u[usual.Node].doubtful || len(t.DownNICs()) <= len(usual.DownNICs()) {
+			continue
 		}
-		// A count may be a minimum that a node exceeds with two ports on each card. Then it excuses no dead port.
-		own := uncabledNICs{surplus: int(ports) > p.NICs.Count}
-		for _, x := range t.DownNICs() {
-			if !x.Named && (int(ports) == p.NICs.Count || len(cards) >= p.NICs.Count && !cards[cardOf(x)]) {
-				own.nics = append(own.nics, x)
-			}
+		isDead := func(x record.NIC) bool {
+			worksOnOthers := slices.ContainsFunc(usual.NICs, func(o record.NIC) bool { return o.Name == x.Name && o.Works() })
+			return worksOnOthers || x.Named || !u.Has(t.Node, x.Name) && !u.Has(usual.Node, x.Name)
 		}
-		u[t.Node] = own
+		u[t.Node] = uncabledNICs{slices.DeleteFunc(t.DownNICs(), isDead), u[t.Node].doubtful}
 	}
 	return u
+}
+
+// uncabledIn returns the NICs of one node that are down beyond the count. isAlone is true if no other node confirms them.
+func (n *NICs) uncabledIn(t record.Topology, isAlone bool) (own uncabledNICs) {
+	cardOf := func(x record.NIC) string { return record.Device{PCI: x.PCI}.Card() }
+	cards, ports := map[string]bool{}, n.workingPorts(t)
+	for _, x := range t.NICs {
+		if x.Works() && n.portsIn(x) > 0 {
+			cards[cardOf(x)] = true
+		}
+	}
+	// A count may be a minimum that a node exceeds with two ports on each card. Then it excuses no dead port.
+	for _, x := range t.DownNICs() {
+		if !x.Named && (ports == n.Count || len(cards) >= n.Count && !cards[cardOf(x)]) {
+			own.nics = append(own.nics, x)
+		}
+	}
+	own.doubtful = ports > n.Count || isAlone && len(own.nics) < len(cards)
+	return own
 }
 
 // Has reports whether an RDMA device of a node is uncabled.
@@ -76,8 +93,8 @@ func (u Uncabled) Excuse(found []record.Finding) []record.Finding {
 			got += "; " + f.Got
 		}
 		*f = record.Finding{ID: findingid.OtherPorts, Verdict: record.NA, Node: f.Node, Subject: "not judged", Got: got}
-		if u[f.Node].surplus {
-			f.Verdict, f.Want = record.Warn, "as many working ports as the profile says, or all"
+		if u[f.Node].doubtful {
+			f.Verdict, f.Want = record.Warn, "all ports beside GPUs up"
 			f.Remedy = "if these are unused on purpose, name the data ports in NCCL_IB_HCA; otherwise see busbw check without --profile"
 		}
 		named[f.Node] = true
