@@ -55,9 +55,9 @@ func (r *Report) summary(t *Table, culprits []Culprit) string {
 	case r.Verdict() == record.Pass, len(r.Culprits) == 0 && len(r.Good) == len(t.Nodes):
 		return "No node is slow"
 	case r.Doubt != "":
-		return "Inconclusive: " + r.Doubt
+		return "Unknown: " + r.Doubt
 	}
-	return "Inconclusive"
+	return "Unknown"
 }
 
 // clause describes c in a few words, such as "gpu-04 mlx5_2:1 sends slowly".

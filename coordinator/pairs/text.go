@@ -77,9 +77,9 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 	}
 	switch {
 	case len(r.Culprits) == 0 && len(r.Good) == 0:
-		fmt.Fprintf(&b, "inconclusive: no straggler, but %s\n", cmp.Or(r.Doubt, "no node passed"))
+		fmt.Fprintf(&b, "unknown: no straggler, but %s\n", cmp.Or(r.Doubt, "no node passed"))
 	case len(r.Culprits) > 0 && !r.Found():
-		b.WriteString("inconclusive: these measurements neither confirm nor rule out a fault\n")
+		b.WriteString("unknown: these measurements neither confirm nor rule out a fault\n")
 	case len(r.Culprits) == 0 && r.Open != nil:
 		fmt.Fprintf(&b, "nothing is flagged, but %s\n", r.Open)
 	case len(r.Culprits) == 0:
