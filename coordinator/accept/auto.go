@@ -130,11 +130,12 @@ func (p *Profile) HardwareWarnings() (out []record.Finding) {
 		return out
 	}
 	card := totalGbps(n) / float64(n.Cards)
+	admitsSeveral, pathAllowsMore := p.AsFound || p.NICs.Assumed != "", n.PathGbps == 0 || n.PathGbps >= n.MaxGbps
 	switch {
 	case n.PathGbps > 0 && n.PathGbps < card:
 		add("PCIe paths of the NICs", fmt.Sprintf("%g Gb/s on most nodes, which lowers the limits", n.PathGbps),
 			fmt.Sprintf("the %g Gb/s of a NIC's ports", card), "check the width and generation of the slots, and the BIOS (busbw check)")
-	case !p.isOrdered() && card < n.MaxGbps && (n.PathGbps == 0 || n.PathGbps >= n.MaxGbps):
+	case !p.isOrdered() && card < n.MaxGbps && (admitsSeveral || pathAllowsMore):
 		add("rate of the ports", fmt.Sprintf("%g Gb/s per NIC on most nodes, so they may have trained down", card),
 			fmt.Sprintf("the %g Gb/s that such a NIC can reach", n.MaxGbps), "check the cables and the speed of the switch ports"+ifOrdered)
 	}

@@ -84,6 +84,7 @@ type NICs struct {
 	// Ordered means that exactly this network is meant: nothing is assumed, and ports of that rate have not trained down.
 	Ordered bool `yaml:"ordered,omitempty"`
 	// Assumed is the network of nodes whose ports are unknown, as in a log: "16x400". By default it is Count and Gbps.
+	// A profile that admits several rates states it.
 	Assumed string `yaml:"assumed,omitempty"`
 	Source  string `yaml:"source"`
 }

@@ -194,6 +194,16 @@ func TestSharesFollowThePorts(t *testing.T) {
 	}
 }
 
+// A PCIe path that is too slow for a NIC's highest rate excuses its ports only if the profile is for that lower rate alone.
+func TestPortsAndPathsAtHalfRate(t *testing.T) {
+	node := withNICs(board(b300Model, 8, 8, 400), func(n *record.NIC) { n.PathGbps, n.MaxGbps = 504, 800 })
+	for name, want := range map[string]int{"hgx-b300": 1, "gb300-nvl72": 1, Auto: 1, "hgx-b200-ndr": 0} {
+		if got := named(t, name).For(InTopologies([]record.Topology{node})).HardwareWarnings(); len(got) != want {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
 // Whatever is wrong with up to half of the nodes, or with one port of every node, the limits stay those of healthy nodes.
 func TestFaultsLowerNoLimit(t *testing.T) {
 	healthy := func() record.Topology {

@@ -1,7 +1,7 @@
 name: gb300-nvl72
 title: GB300 NVL72, a tray of 4 GPUs, 400 or 800 Gb/s per GPU
 gpus: {count: 4, product: 'GB300', nvlinks: 18, nvlink_gb_per_s: 900, nvlink_domain_nodes: 18, source: 'oci-gpu-quickstarts'}
-nics: {count: 4, gbps: 400, link: '', source: 'oci-gpu-quickstarts: 8 × 400; Azure ai-infrastructure-on-azure: 4 × 400'}
+nics: {count: 4, gbps: 400, link: '', assumed: 4x400, source: 'oci-gpu-quickstarts: 8 × 400; Azure ai-infrastructure-on-azure: 4 × 400'}
 pcie: {gen: 5, width: 16} # towards the CPU
 warn_percent: 0
 source_nodes: 32
