@@ -8,6 +8,7 @@ import (
 	"go/types"
 	"math"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -18,15 +19,16 @@ type fault struct {
 	kind, with string
 
 	id       int
-	reached  bool   // some test calls its function
+	reached  bool   // some test runs its statement
 	caughtBy string // a test
 }
 
-// A site is a function.
+// A site is a statement of a function.
 type site struct {
-	pkg      *pkg
-	file     *source
-	function *ast.FuncDecl
+	pkg       *pkg
+	file      *source
+	function  *ast.FuncDecl
+	statement token.Pos // of the innermost statement in a block
 }
 
 func (f *fault) String() string {
@@ -40,6 +42,7 @@ func (s site) text(n ast.Node) string { return s.file.between(n.Pos(), n.End()) 
 // A finder is an ast.Visitor that collects the faults below a node.
 type finder struct {
 	site
+	block []ast.Stmt // the innermost
 	found *[]*fault
 }
 
@@ -47,7 +50,7 @@ func findFaults(p *pkg) (found []*fault) {
 	for _, file := range p.files {
 		for _, d := range file.tree.Decls {
 			if fn, ok := d.(*ast.FuncDecl); ok && fn.Body != nil && !p.formatsText(fn) {
-				ast.Walk(finder{site{pkg: p, file: file, function: fn}, &found}, fn.Body)
+				ast.Walk(finder{site: site{pkg: p, file: file, function: fn}, found: &found}, fn.Body)
 			}
 		}
 	}
@@ -66,11 +69,16 @@ func (v finder) Visit(n ast.Node) ast.Visitor {
 		v.changeConstant(e)
 		return nil
 	}
+	if v.isInBlock(n) {
+		v.statement = n.Pos()
+	}
 	switch n := n.(type) {
 	case *ast.BlockStmt:
-		v.removeStatements(n.List)
+		v.block = n.List
+		v.removeStatements()
 	case *ast.CaseClause:
-		v.removeStatements(n.Body)
+		v.block = n.Body
+		v.removeStatements()
 	case *ast.BinaryExpr:
 		v.changeOperator(n)
 	case *ast.CallExpr:
@@ -81,8 +89,18 @@ func (v finder) Visit(n ast.Node) ast.Visitor {
 	return v
 }
 
-func (v finder) removeStatements(list []ast.Stmt) {
-	for _, s := range list {
+// isInBlock reports whether another statement may be put before a node.
+func (v finder) isInBlock(n ast.Node) bool {
+	switch n.(type) {
+	case *ast.CaseClause, *ast.CommClause:
+		return false
+	}
+	return slices.ContainsFunc(v.block, func(s ast.Stmt) bool { return s == n })
+}
+
+func (v finder) removeStatements() {
+	for _, s := range v.block {
+		v.statement = s.Pos()
 		if isRemovable(s) && !v.pkg.isIgnored(s) {
 			v.add(s, "removed", "if false { "+v.text(s)+" }") // its variables are still used
 		}

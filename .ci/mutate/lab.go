@@ -52,7 +52,7 @@ func (l lab) tryUsers(sample []*fault) error {
 	return nil
 }
 
-// try runs each test of a package against the faults that are left.
+// try runs each test of a package against the faults that it reaches and that are left, the cheapest test first.
 func (l lab) try(p listing, faults []*fault) error {
 	if len(faults) == 0 || len(p.TestGoFiles)+len(p.XTestGoFiles) == 0 {
 		return nil
@@ -68,9 +68,17 @@ func (l lab) try(p listing, faults []*fault) error {
 	if err != nil {
 		return fmt.Errorf("list the tests of %s: %w", p.ImportPath, err)
 	}
+	var tests []test
 	for name := range strings.FieldsSeq(string(names)) {
-		t := test{binary: l.binary(), pkg: p, name: name, cpu: l.limit, wall: 6 * l.limit}
-		if err := t.try(filter(faults, func(f *fault) bool { return f.caughtBy == "" })); err != nil {
+		t := test{binary: l.binary(), pkg: p, name: name, cpu: l.limit, wall: 12 * l.limit}
+		if err := t.survey(faults); err != nil {
+			return err
+		}
+		tests = append(tests, t)
+	}
+	slices.SortStableFunc(tests, func(a, b test) int { return cmp.Compare(a.cpu, b.cpu) })
+	for _, t := range tests {
+		if err := t.try(filter(t.reaches, func(f *fault) bool { return f.caughtBy == "" })); err != nil {
 			return err
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // selector is added to each package. It uses files beside the test binary, because some tests start that with a clean
-// environment: BINARY.active holds the numbers of the active faults, and BINARY.reached gets those whose function ran.
+// environment: BINARY.active holds the numbers of the active faults, and BINARY.reached gets those whose statement ran.
 const selector = `package %s
 
 import ("fmt"; "os"; "strconv"; "strings"; "sync/atomic")
@@ -62,7 +62,8 @@ func (s *source) plant(faults []*fault) string {
 	for _, f := range faults {
 		fn, suffix := f.function, fmt.Sprint("Mutant", f.id)
 		at, call := fn.Body.Lbrace+1, forward(fn, fn.Name.Name+suffix)
-		prologues[at] = fmt.Sprintf("mutantReach(%d); %s if mutantActive[%[1]d] { %[3]s };", f.id, prologues[at], call)
+		prologues[at] = fmt.Sprintf("if mutantActive[%d] { %s }; %s", f.id, call, prologues[at])
+		prologues[f.statement] += fmt.Sprintf("mutantReach(%d); ", f.id)
 		fmt.Fprintf(&copies, "\n//line /mutant%d:1\n%s%s%s%s%s\n", f.id,
 			s.between(fn.Pos(), fn.Name.End()), suffix, s.between(fn.Name.End(), f.node.Pos()), f.with, s.between(f.node.End(), fn.End()))
 	}

@@ -19,29 +19,42 @@ type test struct {
 	pkg       listing
 	name      string
 	cpu, wall time.Duration // limits; a fault that makes the test hang is caught
-	passes    bool          // it has passed without a fault
+	reaches   []*fault
+}
+
+// survey runs the test without a fault, to learn its cost and the faults that it reaches.
+func (t *test) survey(faults []*fault) error {
+	got, err := t.run(nil)
+	if err != nil || !got.passed {
+		fmt.Printf("left out   %s %s: it fails or is too slow without a fault\n", t.pkg.ImportPath, t.name)
+		return err
+	}
+	t.cpu, t.wall = time.Second+5*got.cpu, 10*time.Second+5*got.wall // wide, for a busy machine
+	text, err := os.ReadFile(t.binary + ".reached")
+	ids := strings.Fields(string(text))
+	t.reaches = filter(faults, func(f *fault) bool { return slices.Contains(ids, strconv.Itoa(f.id)) })
+	for _, f := range t.reaches {
+		f.reached = true
+	}
+	return err
 }
 
 // try finds the faults that the test catches. Most tests catch none, so it switches all on at once, and divides them
-// only after a failure. A fault is caught if the test fails with it alone, and passes without it.
+// only after a failure. A fault is caught if the test fails twice with it alone.
 func (t *test) try(faults []*fault) error {
 	if len(faults) == 0 {
 		return nil
 	}
 	active := onePerFunction(faults)
-	got, err := t.run(active, faults)
+	got, err := t.run(active)
+	if err == nil && !got.passed && len(faults) == 1 {
+		got, err = t.run(active)
+	}
 	switch {
 	case err != nil:
 		return err
 	case got.passed:
-		return t.try(filter(got.reached, func(f *fault) bool { return !slices.Contains(active, f) }))
-	case !t.passes:
-		if got, err = t.run(nil, faults); err != nil || !got.passed {
-			fmt.Printf("left out   %s %s: it fails or is too slow without a fault\n", t.pkg.ImportPath, t.name)
-			return err
-		}
-		t.passes, t.cpu, t.wall = true, time.Second+5*got.cpu, 10*time.Second+10*got.wall // wide, for a busy machine
-		faults = got.reached
+		return t.try(filter(faults, func(f *fault) bool { return !slices.Contains(active, f) }))
 	case len(faults) == 1:
 		faults[0].caughtBy = t.pkg.ImportPath + " " + t.name
 		fmt.Printf("caught     %s: by %s\n", faults[0], faults[0].caughtBy)
@@ -63,16 +76,14 @@ func onePerFunction(faults []*fault) (active []*fault) {
 
 type outcome struct {
 	passed    bool
-	reached   []*fault
 	cpu, wall time.Duration
 }
 
 // maxDataKiB ends a fault that allocates without end.
 const maxDataKiB = 4 << 20
 
-// run runs the test in a process group of its own, and ends what it leaves behind. It reports which of the watched
-// faults it reaches.
-func (t *test) run(active, watched []*fault) (outcome, error) {
+// run runs the test in a process group of its own, and ends what it leaves behind.
+func (t *test) run(active []*fault) (outcome, error) {
 	var ids []byte
 	for _, f := range active {
 		ids = fmt.Appendln(ids, f.id)
@@ -92,11 +103,5 @@ func (t *test) run(active, watched []*fault) (outcome, error) {
 	got := outcome{passed: cmd.Wait() == nil}
 	got.cpu, got.wall = cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), time.Since(began)
 	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // usually the group is empty
-	text, err := os.ReadFile(t.binary + ".reached")
-	reached := strings.Fields(string(text))
-	got.reached = filter(watched, func(f *fault) bool { return slices.Contains(reached, strconv.Itoa(f.id)) })
-	for _, f := range got.reached {
-		f.reached = true
-	}
-	return got, err
+	return got, nil
 }
