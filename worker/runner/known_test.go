@@ -84,13 +84,7 @@ func (l *openLaunch) Do(ctx context.Context, kind string, body func(int) any, _ 
 // command returns the reply of each node.
 func command[Reply any](t *testing.T, l *openLaunch, kind string, body any) []Reply {
 	t.Helper()
-	texts, err := l.Do(t.Context(), kind, func(int) any { return body }, 0)
-	must(t, err)
-	replies := make([]Reply, len(texts))
-	for i, text := range texts {
-		must(t, json.Unmarshal(text, &replies[i]))
-	}
-	return replies
+	return commands[Reply](t, l, kind, slices.Repeat([]any{body}, len(l.runners))...)
 }
 
 // prepare measures a collective of all ranks, which stays the runners' case.
