@@ -33,7 +33,7 @@ func main() {
 	flag.IntVar(&o.count, "n", 60, "faults in the sample")
 	flag.StringVar(&o.only, "only", "", "draw only from the faults whose description matches this regular expression")
 	flag.BoolVar(&o.users, "users", true, "try survivors against the tests of the packages that import theirs")
-	flag.DurationVar(&o.limit, "limit", 10*time.Second, "leave out the tests that need more CPU time")
+	flag.DurationVar(&o.limit, "limit", 30*time.Second, "leave out the tests that need more CPU time")
 	flag.Parse()
 	sample, err := run(o, flag.Args())
 	if err != nil {

@@ -64,6 +64,7 @@ func TestWhichFindingExplainsWhich(t *testing.T) {
 	expect(1, on(gpu, findingid.GPUCompute), on(none, findingid.NodeSpeed))
 	expect(1, nvlink, on(record.Device{Class: record.GPUs}, findingid.Limit))
 	expect(2, slot, on(record.Device{Class: record.GPUs}, findingid.Limit))
+	expect(1, on(nic, findingid.PCIeACS), on(none, findingid.Limit))
 	expect(1, slot, on(bridge, findingid.PCIeAER, gpu))
 	expect(2, slot, on(bridge, findingid.PCIeAER, gpu, nic))
 	expect(1, on(nic, findingid.RDMAPortState), on(nic, findingid.GPUDirect))

@@ -124,6 +124,7 @@ func TestKnownCulprits(t *testing.T) {
 	expect(more("6-1=90 6-3=90 6-4=90"), Node, "", "[n6] [] 90 fail high 6 [6-1/0 0-1/0]")
 	expect(more("6-3=84 6-1=84"), Node, "", "[n6] [] 84 fail high 6 [6-1/0 0-1/0]")
 	expect(more("6-1=90 6-3=90!"), Node, "", "[n6] [] 90 fail high 6 []")
+	expect(six(never).plus("6>1=50 1>6=50"), Undecided, "", "[n6] [0] 50 warn low 6 [6>0/0 2>6/0]")
 	expect(more("6-7=50"), Undecided, "", "[n6 n7] [] 50 warn low 6 [6-0/0 7-1/0]")
 	expect(six(never).plus("6>7/1=50 7>6/1=50"), Undecided, "", "[n6 n7] [1] 50 warn low 6 [6>0/1 1>6/1 7>2/1 3>7/1]")
 

@@ -114,7 +114,7 @@ func (d GPUDirect) judgeSigns(f *record.Finding) {
 		if is(d.DMABuf, true) {
 			f.Verdict = record.Warn
 		}
-	case d.Staged && !d.Used && !off && !moduleInDoubt:
+	case d.Staged && !off && !moduleInDoubt:
 		f.Verdict, f.Got, f.Remedy = record.Warn, nccllog.StagedChannels, nccllog.StagedRemedy
 	case off && !d.TooFar && is(d.Module, true) && nccllog.MissesPeermem(d.NCCL):
 		f.Verdict, f.Got = record.Fail, "software mismatch: the module is loaded, but NCCL "+d.NCCL+" looks for its old name"

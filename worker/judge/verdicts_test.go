@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"busbw/rdma"
+	"busbw/rdma/naming"
 	"busbw/reports/record"
 )
 
@@ -202,7 +203,8 @@ func TestVerdictsOfFabricReadings(t *testing.T) {
 	failed, fewer, tolerant, blind, small := clean, clean, clean, clean, clean
 	failed.Failures, fewer.Devices, tolerant.Thresholds, blind.Thresholds, small.Devices = 1, 9, rdma.Counters{"link_downed": 1}, nil, 3
 	expectVerdicts(t, "wu w u u", series(failed, once), series(fewer, once), series(clean, fewer), series(clean, small))
-	expectVerdicts(t, "p f p p p", series(tolerant, once), series(tolerant, twice), series(once, tolerant), series(blind, once), series(once, blind))
+	expectVerdicts(t, "p f p p p", series(tolerant, once), series(tolerant, twice), series(once, tolerant),
+		series(blind, once), series(once, blind))
 }
 
 // Only a node's cable fails, and only if both readings reached its switch.
@@ -228,7 +230,8 @@ func TestVerdictsOfSwitchPorts(t *testing.T) {
 	unread := func(name string, add uint64) []record.Finding {
 		return Counters{Before: rdma.Counters{name: 5}, After: rdma.Counters{name: 5 + add}}.Unread()
 	}
-	expectVerdicts(t, "w - - - -", unread("x_err", 1), unread("x_err", 0), unread("x", 1), unread("corrected_err", 1), unread("link_downed", 1))
+	expectVerdicts(t, "w - - - -", unread("x_err", 1), unread("x_err", 0), unread("x", 1),
+		unread("corrected_err", 1), unread("link_downed", 1))
 }
 
 func TestVerdictsOfBondsAndPartitions(t *testing.T) {
@@ -245,4 +248,41 @@ func TestVerdictsOfBondsAndPartitions(t *testing.T) {
 	}
 	expectVerdicts(t, "p f f u", keys(-1, 0, 0x8001), keys(-1, 0, 0x8000), keys(-1, 0, 0x7fff), keys(-1, 0, 0))
 	expectVerdicts(t, "u w p n", keys(-1, 1, 0xffff), keys(0, 1, 0xffff), keys(1, 1, 0xffff), PKeyTable(PKeys{Ethernet: true}))
+}
+
+// A GPU may be far from the NIC if that serves as many GPUs as are near it.
+func TestVerdictsOfDistances(t *testing.T) {
+	toNIC := func(paths ...string) []record.Finding {
+		node := record.Topology{GPUs: make([]record.GPU, len(paths)), NICs: []record.NIC{{Name: "mlx5_0", RDMA: true}}}
+		for _, p := range paths {
+			node.Paths = append(node.Paths, append(make([]string, len(paths)), p))
+		}
+		return NICDistances(node, nil, "", "", false)
+	}
+	expectVerdicts(t, "pn pn ppw pp u", toNIC("PIX", "PHB"), toNIC("PXB", "SYS"), toNIC("PIX", "PXB", "PHB"), toNIC("PHB", "SYS"),
+		toNIC(record.PathUnknown))
+}
+
+func TestVerdictsOfGPUDirect(t *testing.T) {
+	yes, no := new(true), new(false)
+	for want, cases := range map[string][]GPUDirect{
+		"p": {{Proved: yes, Module: no}, {Used: true, Staged: true}},
+		"w": {{Staged: true}, {Module: yes, Registered: no, DMABuf: yes}},
+		"f": {{Proved: no}, {Obstacle: CUDAFailed}, {Module: no}, {Module: yes, Registered: no},
+			{Used: true, Staged: true, Disabled: []string{"x"}}},
+		"u": {{Obstacle: NoCUDA, Module: no}, {Obstacle: PortNotOpened, Module: no}, {Module: yes}, {Module: no, Registered: yes},
+			{Module: no, DMABuf: yes, Staged: true}, {Registered: no, Staged: true}},
+	} {
+		for _, d := range cases {
+			expectVerdicts(t, want, GPUDirectRDMA(d))
+		}
+	}
+}
+
+// One lane is a fault, unless it has the expected rate by itself.
+func TestVerdictsOfOneLane(t *testing.T) {
+	against := func(want float64) []record.Finding {
+		return PortRates([]Port{{State: stateActive, Layer: naming.InfiniBand, Width: 1, Gbps: 100}}, want)
+	}
+	expectVerdicts(t, "f p f", against(0), against(100), against(100.5))
 }

@@ -206,3 +206,30 @@ func TestTrialOfQueuePairs(t *testing.T) {
 	expectValues(t, "0", wrong)
 	expectRefused(t, l, launch.KindCheck, []launch.CheckBody{{Rounds: 0}, {Rounds: 1001}})
 }
+
+// The ranks of a single node use its ports only without shared memory.
+func TestPortsOfASingleNode(t *testing.T) {
+	if !onTwoPorts(t) {
+		return
+	}
+	rails := func(env ...string) int {
+		req := testRequest(t, env...)
+		req.Memory = "host"
+		return len(new(openLaunch).open(t, req, 2).bench.Opened()[0].RDMA.Rails)
+	}
+	expectValues(t, "0 2", rails(), rails("NCCL_SHM_DISABLE=1"))
+}
+
+// On NCCL, a node merges the replies of its children.
+func TestRepliesOfChildrenAreMerged(t *testing.T) {
+	if !onFakeNCCL(t, "FAKECUDA_DEVICES=3") {
+		return
+	}
+	const ranks = 3
+	l := new(openLaunch).open(t, ncclRequest(t, "nccl"), ranks)
+	l.prepare(t, collectives.AllReduce, "auto", 1024)
+	body := launch.BatchBody{Mode: launch.Blocking, Iterations: 1, Aggregate: 1, Starts: true}
+	b := command[launch.BatchReply](t, l, launch.KindBatch, body)[0]
+	expectValues(t, fmt.Sprint(ranks, ranks, ranks), len(l.runners[0].children.Load().all), b.Ranks, len(b.RankP50))
+	expectValues(t, fmt.Sprint(slices.Max(b.RankP50), b.Seconds[0], b.RankP50), b.Seconds[0], b.CPUSeconds, b.RankMin)
+}

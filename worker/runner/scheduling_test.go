@@ -17,7 +17,7 @@ import (
 // in a subprocess, whose threads no other test has changed.
 func TestSysmonIsDemoted(t *testing.T) {
 	if os.Getenv("BUSBW_TEST_MONITOR") == "" {
-		cmd := exec.Command(os.Args[0], "-test.run=^TestMonitorIsCalmed$")
+		cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
 		cmd.Env = append(os.Environ(), "BUSBW_TEST_MONITOR=1")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
@@ -67,4 +67,17 @@ func TestSysmonIsDemoted(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
+}
+
+func TestPinnedCPU(t *testing.T) {
+	cpus, last := collectives.Allowed(), 1023
+	for !cpus.IsSet(last) {
+		last--
+	}
+	runOnCPUs(fmt.Sprint(last), func() {
+		pinned := pinnedCPU()
+		if collectives.Spread(cpus); pinned != last || cpus.Count() > 1 && pinnedCPU() != -1 {
+			t.Errorf("CPU %d while pinned to %d, and %d on any of %d", pinned, last, pinnedCPU(), cpus.Count())
+		}
+	})
 }
