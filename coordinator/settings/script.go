@@ -47,7 +47,7 @@ func (m *Matrix) AddFile(overrides Variant, file string, text []byte, lookup fun
 		for _, name := range slices.Sorted(maps.Keys(c.vars)) {
 			v := c.vars[name]
 			where := fmt.Sprintf("line %d: %s ", v.line, textfmt.Clean(name, maxName))
-			if IsPluginVariable(name) && m.Engine != record.NCCLEngine {
+			if (IsPluginVariable(name) || name == connectionsName) && m.Engine != record.NCCLEngine {
 				notes = append(notes, where+"is ignored: it applies only with --engine nccl")
 				continue
 			}
@@ -123,7 +123,7 @@ var (
 	option            = lazyregexp.New(`^["']?-`)
 	printCommand      = lazyregexp.New(`^(?:echo|printf|log\w*|grep|sed)\s`)
 	defaultAssignment = lazyregexp.New(`^:\s+"?(\$\{(\w+):?=.*\})"?$`)
-	yamlValue         = lazyregexp.New(`^(?:value:|\{|(?:NCCL|FI|OFI_NCCL|UCX|SHARP)_\w+:)`)
+	yamlValue         = lazyregexp.New(`^(?:value:|\{|(?:NCCL|FI|OFI_NCCL|UCX|SHARP)_\w+:|` + connectionsName + `:)`)
 	externalSource    = lazyregexp.New(`^envFrom:|\{\{.*\b(?:range|toYaml|include)\b.*(?:[Ee]nv|ENV)|^(?:source|\.) +\S*(?:nccl|NCCL)[^/\s]*$`)
 	// confLine matches values that nccl.conf takes whole but a shell would split.
 	confLine = lazyregexp.New(`(?m)^(NCCL_\w+)=([\w,^]*:?[\w,^]+(?:;\w+:[\w,^]+)+|AWS Libfabric)$`)
@@ -340,7 +340,7 @@ func isSetting(name string) bool {
 	if IsPluginVariable(name) {
 		return variableSyntax.MatchString(name) && !foreignPluginName.MatchString(name)
 	}
-	return strings.HasPrefix(name, "NCCL_") && !foreignName.MatchString(name)
+	return name == connectionsName || strings.HasPrefix(name, "NCCL_") && !foreignName.MatchString(name)
 }
 
 // A variable is the value that a script assigned to a name.
@@ -375,7 +375,7 @@ func (vs variables) subsetOf(others variables) bool {
 	return true
 }
 
-var ncclReference = lazyregexp.New(`\$\{?(NCCL_\w+)`)
+var ncclReference = lazyregexp.New(`\$\{?(` + namePattern + `)`)
 
 // findLocalNames returns the variables that a script with a "#!" line expands itself, and so may not export.
 func findLocalNames(text string) map[string]bool {

@@ -77,3 +77,18 @@ func TestUnreadSettingsAreNoted(t *testing.T) {
 		}
 	}
 }
+
+func TestScriptsKeepTheConnections(t *testing.T) {
+	for _, text := range []string{
+		"export @=32\nsrun a", "mpirun -x @=32 a", "@=32 torchrun a", "srun bash -c 'export @=32; a'", "os.environ['@'] = '32'",
+		"[ -d /a ] && export @=32", "env:\n- name: @\n  value: '32'", "@: 32", "export @=${@:-32}",
+	} {
+		for engine, want := range map[string]string{"nccl": "32", "native": ""} {
+			m := Matrix{Engine: engine}
+			err := m.AddFile(Variant{}, "f", []byte(strings.ReplaceAll(text, "@", connectionsName)), emptyEnv)
+			if err != nil || m.Named[0].Env[connectionsName] != want || want == "" && !strings.Contains(fmt.Sprint(m.notes), connectionsName) {
+				t.Errorf("%q on %s: %v, %q, %v", text, engine, m.Named, m.notes, err)
+			}
+		}
+	}
+}

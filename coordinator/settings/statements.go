@@ -7,20 +7,24 @@ import (
 	"busbw/reports/lazyregexp"
 )
 
+// namePattern matches the variables that are also looked for in quoted commands, one-line conditions and Python.
+const namePattern = `(?:NCCL_\w+|` + connectionsName + `)`
+
 var (
-	ncclAssignment  = lazyregexp.New(`(?:\b|-x)(NCCL_\w+)=`)
+	ncclAssignment  = lazyregexp.New(`(?:\b|-x)(` + namePattern + `)=`)
 	trailingComment = lazyregexp.New(`(?:^|\s)#.*`)
 	flowList        = lazyregexp.New(`^(?:\w+:?\s*)?\[\s*(["'].*?)\]?$|^(["'].*["'])\s*[,\]]$`)
 	flowGap         = lazyregexp.New(`(["'])\s*,\s*(["']|$)`)
 	arrayOrSubshell = lazyregexp.New(`^(?:\w+ (?:-\w+ )?)?\w+\+?=\$?\((.*?)\)?$`)
 	arithProduct    = lazyregexp.New(`\$\(\( *([1-9]\d{0,9}(?: *\* *[1-9]\d{0,9}){0,3}) *\)\)`)
 	arithShift      = lazyregexp.New(`\$\(\( *([1-9]\d{0,5}) *<< *([1-3]?\d) *\)\)`)
-	guardedExport   = lazyregexp.New(`^(?:\[.*\]|test [^&|]*) *(?:&&|\|\|) *((?:export |unset )?NCCL_[^;]*)$`)
+	guardedExport   = lazyregexp.New(`^(?:\[.*\]|test [^&|]*) *(?:&&|\|\|) *((?:export |unset )?` + namePattern + `[^;]*)$`)
 	valueBeforeName = lazyregexp.New(`(?m)^( *- +)(value:.*)\n( +)(name:.*)$`)
-	yamlNull        = lazyregexp.New(`^(?:NCCL_\w+:|value:) +(?:null|~)$`)
-	pythonEnviron   = lazyregexp.New(`^(?:os\.)?environ(?:\[["'](NCCL_\w+)["']\] *= *([^=].*)|\.setdefault\(["'](NCCL_\w+)["'], *(.*)\))$`)
-	stringLiteral   = lazyregexp.New(`^(?:"[^"]*"|'[^']*')$`)
-	danglingFlag    = lazyregexp.New(`(?:^|\s)["']?-x["']?$`)
+	yamlNull        = lazyregexp.New(`^(?:` + namePattern + `:|value:) +(?:null|~)$`)
+	pythonEnviron   = lazyregexp.New(`^(?:os\.)?environ(?:\[["'](` + namePattern + `)["']\] *= *([^=].*)|` +
+		`\.setdefault\(["'](` + namePattern + `)["'], *(.*)\))$`)
+	stringLiteral = lazyregexp.New(`^(?:"[^"]*"|'[^']*')$`)
+	danglingFlag  = lazyregexp.New(`(?:^|\s)["']?-x["']?$`)
 )
 
 // A statement is one command of a script, or one line of YAML.
@@ -141,4 +145,4 @@ func splitCommands(line string) (out []string) {
 	return append(out, strings.TrimSpace(last))
 }
 
-var openValue = lazyregexp.New(`\bNCCL_\w+=$`)
+var openValue = lazyregexp.New(`\b` + namePattern + `=$`)
