@@ -334,7 +334,7 @@ echarts: ## bundle the chart library
 
 # Regenerates the console blocks of README.md and docs/, the pages in docs/samples, and the pictures (Debian: chromium).
 demo: build ## renew the manual's outputs, sample pages and pictures
-	go test -count=1 -timeout 25m -parallel 1 -run 'TestManual$$|TestHTMLOfCertificate|TestSamplePages' ./cmd/busbw -samples
+	go test -count=1 -timeout 25m -parallel 1 -run 'TestManual$$|TestHTMLOfCertificate|TestSamplePages|TestSweepOfTheGuide' ./cmd/busbw -samples
 	d=$$(mktemp -d); trap "rm -rf $$d" EXIT; ./bin/busbw run --output $$d/run.jsonl >/dev/null && ./bin/busbw report --format html $$d/run.jsonl >$$d/page.html && \
 	  shoot() { chromium --headless $$(test $$(id -u) != 0 || echo --no-sandbox) --disable-gpu --hide-scrollbars --user-data-dir=$$d/chromium --window-size=1200,1000 --virtual-time-budget=3000 \
 	  --screenshot=$(CURDIR)/docs/$$1 file://$$2 2>$$d/log || { cat $$d/log; exit 1; }; } && \

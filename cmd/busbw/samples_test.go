@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -182,36 +180,4 @@ func TestSamplePages(t *testing.T) {
 		got, end := measure.Run(t.Context(), simulatedSetup(c), f.RunOptions)
 		return f.show(page, t.Output(), got, end)
 	}), "<h1>all_reduce")
-
-	c = simulatedH100s(4)
-	c.GPUs.Busbw = func([]int, int) float64 { // made-up rates, with some noise between launches
-		rate, algorithm := 330.0, strings.ToLower(c.Launches[len(c.Launches)-1].NCCL["NCCL_ALGO"])
-		if strings.HasSuffix(algorithm, "ring") { // the advice names the operation, too
-			rate = 368
-		} else if strings.HasSuffix(algorithm, "tree") {
-			rate = 305
-		}
-		return rate * (1 + 0.002*float64(len(c.Launches)*7%5))
-	}
-	c.EditReply = func(command simcluster.Command, _ int, reply any) any {
-		if r, ok := reply.(launch.CaseReply); ok {
-			r.Effective = map[string]string{record.NCCLAlgorithm: cmp.Or(command.Spec.NCCL["NCCL_ALGO"], "NVLSTree")}
-			maps.Copy(r.Effective, command.Spec.NCCL)
-			return r
-		}
-		return reply
-	}
-	keepPage(t, "sweep", simulatedNote, simulatedPage(t, func(t *testing.T, page *strings.Builder) error {
-		f := &sweepFlags{caseFlags: newCaseFlags()}
-		cmd := f.newCommand()
-		args := "--join 10.0.0.1 --secret-file key --engine nccl --env NCCL_ALGO=Ring,Tree --seed 1 --format html --output "
-		if err := cmp.Or(cmd.ParseFlags(append(strings.Fields(args), t.TempDir()+"/sweep")), f.plan(cmd.Flags())); err != nil {
-			return err
-		}
-		got, end := measure.Sweep(t.Context(), simulatedSetup(c), f.SweepOptions)
-		if got == nil {
-			return end
-		}
-		return f.show(page, io.Discard, got, 0.02, end)
-	}), "chart changes")
 }

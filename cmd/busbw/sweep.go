@@ -39,8 +39,8 @@ func (f *sweepFlags) newCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sweep",
 		Short: "Compare NCCL settings and test the differences for significance",
-		Long: `Launch each variant of the NCCL settings several times. Report which is faster at which sizes, with
-what confidence, and what using one variant for all sizes would cost.
+		Long: `Launch each variant of the NCCL settings several times. Report which is faster at which sizes, what
+to set in a job, and which of its groups that affects. Sweep the job's own nodes, groups and sizes.
 
 The baseline (no setting changed) runs first, to measure the noise between launches (A/A). Then all
 variants run in blocks, in a random order and its reverse, so that drift favours none. A variant is
@@ -63,7 +63,7 @@ A --matrix file is YAML (see docs/sweep.md):
 
 Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
 		Example: `  busbw sweep --env NCCL_ALGO=Ring,Tree --env NCCL_MAX_CTAS=1,2,4 --budget 10m
-  busbw sweep --engine nccl --env NCCL_ALGO=Ring,Tree,NVLS --env NCCL_PROTO=LL,Simple
+  busbw sweep --engine nccl --env NCCL_ALGO=Ring,Tree,NVLSTree -b 1M -e 1G
   busbw sweep --engine nccl --library /opt/nccl-2.27/lib,/opt/nccl-2.30/lib --register none,local
   busbw sweep --matrix settings.yaml --op all_reduce,broadcast --launches 10
   busbw sweep --file old=old.env --file new=new.env --join 10.0.0.1 --secret-file key

@@ -24,29 +24,12 @@ import (
 const tunerName = "nccl_tuner.conf"
 
 // keepTuner writes a file for NCCL's tuner plugin that gives each size its winner, if there are any.
-func keepTuner(errs io.Writer, dir string, t *compare.Tuning, trials []compare.Trial) error {
+func keepTuner(dir string, t *compare.Tuning, trials []compare.Trial) error {
 	text, won := t.Tuner(trials)
 	if won == 0 {
 		return nil
 	}
-	path := filepath.Join(dir, tunerName)
-	if err := atomicfile.Replace(path, atomicfile.Text(text)); err != nil {
-		return err
-	}
-	switch a := t.Advice; {
-	case a != nil && a.Outcome == compare.Refuted:
-		fmt.Fprintf(errs, "%s in %s; not recommended\n", textfmt.Count(won, "range"), path)
-		return nil
-	case a != nil && a.Outcome == compare.Confirmed && a.Setting == 0: // the report has the lines
-		fmt.Fprintf(errs, "%s in %s (confirmed)\n", textfmt.Count(won, "range"), path)
-		return nil
-	}
-	fmt.Fprintf(errs, "%s in %s (not measured as a whole); busbw's tuner plugin gives each its winner:\n",
-		textfmt.Count(won, "range"), path)
-	for _, line := range tunerLines(path) {
-		fmt.Fprintln(errs, "  "+line)
-	}
-	return nil
+	return atomicfile.Replace(filepath.Join(dir, tunerName), atomicfile.Text(text))
 }
 
 // judgeSweep compares the variants of a sweep, and fills in the lines that switch on its tuner file.
@@ -154,7 +137,7 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 		}
 		c, err = t.Conclude(), errors.Join(renderSweep(out, s, t, f.format), keepSweepPage(s, t))
 		if s.Manifest.Engine == record.NCCLEngine {
-			err = errors.Join(err, keepTuner(errs, s.Dir, t, s.Trials()))
+			err = errors.Join(err, keepTuner(s.Dir, t, s.Trials()))
 		}
 	}
 	saved := "every launch is"
@@ -190,11 +173,11 @@ func tunerLines(file string) []string {
 	if absolute, err := filepath.Abs(file); err == nil {
 		file = absolute
 	}
-	lines := []string{"# Every node needs both files at these paths."}
+	lines := []string{"# Every node needs both files at these paths, or ranks hang."}
 	plugin, found := tuner.Installed()
 	if !found {
 		plugin = tuner.Packaged
-		lines = append(lines, "# The plugin was not installed with this busbw: it comes with the packages and with make install.")
+		lines = append(lines, "# This busbw lacks the plugin. The packages and make install have it.")
 	}
 	return append(lines, "export NCCL_TUNER_PLUGIN="+textfmt.ShellQuote(plugin), "export NCCL_TUNER_CONFIG_FILE="+textfmt.ShellQuote(file))
 }

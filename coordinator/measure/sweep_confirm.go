@@ -38,6 +38,10 @@ func (s *SweepResult) confirmation(t *compare.Tuning) (c SweepResult, dir string
 // readConfirmation gives t.Advice its stored outcome.
 func (s *SweepResult) readConfirmation(t *compare.Tuning) error {
 	t.Advice.Resume = "busbw sweep --resume " + textfmt.ShellQuote(s.Dir)
+	if !s.Manifest.Confirms {
+		t.Advice.Outcome, t.Advice.Why = compare.Unplanned, "the release that began this sweep did not measure its advice"
+		return nil
+	}
 	c, dir := s.confirmation(t)
 	if why, err := settings.ReadFile(filepath.Join(dir, skippedName)); err == nil {
 		t.Advice.Outcome, t.Advice.Why = compare.Skipped, string(why)
@@ -55,7 +59,7 @@ func (s *sweep) unmeasuredAdvice() (*compare.Tuning, error) {
 	if err != nil || t == nil || t.Advice == nil {
 		return nil, err
 	}
-	if t.Advice.Outcome == compare.Confirmed || t.Advice.Outcome == compare.Refuted {
+	if t.Advice.Outcome != compare.Pending && t.Advice.Outcome != compare.Skipped {
 		return nil, nil
 	}
 	return t, nil
@@ -120,7 +124,7 @@ func (s *sweep) skipWithoutPlugin(ctx context.Context, path string) (skipped boo
 		}
 	}
 	if lacking != nil {
-		why := "the step was skipped, because busbw's tuner plugin is missing, or busbw too old, on " + textfmt.List(lacking, 5)
+		why := "busbw's tuner plugin is missing, or busbw too old, on " + textfmt.List(lacking, 5)
 		return true, atomicfile.Replace(path, atomicfile.Text(why))
 	}
 	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {

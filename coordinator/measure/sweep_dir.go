@@ -246,8 +246,7 @@ func (s *SweepResult) Compare(margin float64) (*compare.Tuning, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.Advise(trials); t.Advice == nil || !s.Manifest.Confirms {
-		t.Advice = nil
+	if t.Advise(trials); t.Advice == nil {
 		return t, nil
 	}
 	return t, s.readConfirmation(t)
@@ -269,6 +268,7 @@ func (s *SweepResult) Trials() (trials []compare.Trial) {
 		if s.Manifest.Engine == record.NCCLEngine && v.ForcesLL128() {
 			trial.Caution = "forcing LL128 can corrupt data on hardware that does not support it"
 		}
+		trial.Unsafe = s.Manifest.Engine == record.NCCLEngine && v.LacksFallback(trial.Results)
 		trial.Lines = v.Exports(cmp.Or(s.Manifest.Engine, record.NativeEngine))
 		trials = append(trials, trial)
 	}

@@ -92,6 +92,18 @@ func (v Variant) ForcesLL128() bool {
 	})
 }
 
+// LacksFallback reports whether the variant leaves an operation of its results no algorithm that runs every group, type
+// and reduction. Only Ring does, and Tree for all_reduce. NVLSTree, for example, does not exist within a node.
+func (v Variant) LacksFallback(results []record.Result) bool {
+	return slices.ContainsFunc(results, func(r record.Result) bool {
+		op := strings.ReplaceAll(r.Op, "_", "")
+		list, excludes := strings.CutPrefix(strings.ToLower(listFor(v.Settings[algorithmName], op)), "^")
+		allows := func(name string) bool { return slices.Contains(strings.Split(list, ","), name) != excludes }
+		hasFallback := list == "" || allows("ring") || op == "allreduce" && allows("tree")
+		return slices.Contains(prefixedOps, op) && !hasFallback
+	})
+}
+
 // lacksPrefixes reports whether a result is known to come from an NCCL before 2.24.
 func lacksPrefixes(r record.Result) bool {
 	var major, minor int

@@ -55,3 +55,19 @@ func TestConnectionsCanBeSweptOnNCCL(t *testing.T) {
 		t.Errorf("%q, %v", lines, err)
 	}
 }
+
+func TestOnlyRingAndTreeRunEverywhere(t *testing.T) {
+	for op, values := range map[string]map[string]bool{
+		"all_reduce": {"": false, "Ring": false, "allreduce:tree": false, "NVLS,Ring": false, "^NVLS": false, "^Ring": false,
+			"allgather:PAT": false, "NVLSTree": true, "Ring;allreduce:NVLS,NVLSTree": true, "CollNetChain": true, "^Tree,Ring": true},
+		"all_gather": {"^Tree": false, "PAT,Ring": false, "PAT": true, "PAT,Tree": true, "^Ring": true},
+		"alltoall":   {"NVLS": false},
+	} {
+		for value, want := range values {
+			v := Variant{Settings: map[string]string{algorithmName: value}}
+			if got := v.LacksFallback([]record.Result{{Op: op}}); got != want {
+				t.Errorf("%s under %q lacks a fallback: %v", op, value, got)
+			}
+		}
+	}
+}

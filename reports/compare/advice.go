@@ -1,13 +1,10 @@
 package compare
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
-	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
@@ -20,6 +17,7 @@ type Outcome string
 const (
 	Pending   Outcome = "pending"     // launches are missing
 	Skipped   Outcome = "skipped"     // the nodes cannot run it
+	Unplanned Outcome = "unplanned"   // the sweep has no such step
 	Confirmed Outcome = "confirmed"   // significantly faster where the sweep said so
 	Refuted   Outcome = "unconfirmed" // measured, and not significantly faster, or harmful
 )
@@ -38,8 +36,9 @@ type Advice struct {
 	Resume    string   `json:"-"`                 // the command that measures it; the caller sets it
 
 	won          []*Band
+	rules        []tunedRange
 	caution      string
-	loss         string // the largest significant one in fresh launches
+	peak, loss   string // the largest gain and significant loss, with their sizes; from the fresh launches once there are any
 	disqualified bool
 }
 
@@ -49,21 +48,19 @@ const ownTuner = "busbw"
 // Advise sets t.Advice, unless the baseline is the best. It prefers the lines, which need no plugin, unless the tuner
 // file avoids their loss or gains more than the margin over them.
 func (t *Tuning) Advise(trials []Trial) {
-	best := t.bestSetting()
-	lines := &Advice{Setting: best, Lines: t.Settings[best].Lines, Outcome: Pending, caution: t.Settings[best].caution}
-	file := &Advice{Outcome: Pending}
-	var rules []tunedRange
+	lines, file := t.adviseLines(), &Advice{Outcome: Pending}
+	best := lines.Setting
 	for _, head := range t.tunedHeads(trials[0].Results) {
 		ranges, _ := t.tunedRanges(head, trials)
-		rules = append(rules, slices.DeleteFunc(ranges, func(r tunedRange) bool { return r.algorithm == "" })...)
+		file.rules = append(file.rules, slices.DeleteFunc(ranges, func(r tunedRange) bool { return r.algorithm == "" })...)
 	}
-	for _, r := range rules {
+	for _, r := range file.rules {
 		file.Rules += r.String()
 	}
 	lead, needed := 0.0, math.Log1p(t.Margin) // of the file over the lines, as the logarithm of the mean speed
 	for i := range t.Bands {
 		b := &t.Bands[i]
-		if b.isTuned(rules, trials[0].Results) {
+		if b.isTuned(file.rules, trials[0].Results) {
 			file.won = append(file.won, b)
 			lead += b.entry(b.Winner).logChange() / float64(len(t.Bands))
 		}
@@ -75,6 +72,7 @@ func (t *Tuning) Advise(trials []Trial) {
 			needed = 0
 		}
 	}
+	file.peak = t.largestText(func(b *Band, e *Entry) bool { return e.Setting == b.Winner && slices.Contains(file.won, b) })
 	if file.Displaces = otherTuner(trials[0].Results); file.Displaces != "" && file.won != nil {
 		file.caution = fmt.Sprintf("busbw's tuner plugin displaces the baseline's (%s), also for operations and sizes that were not swept",
 			file.Displaces)
@@ -86,6 +84,39 @@ func (t *Tuning) Advise(trials []Trial) {
 	case best != 0:
 		t.Advice = lines
 	}
+}
+
+// adviseLines returns the advice to use the lines of the best single setting.
+func (t *Tuning) adviseLines() *Advice {
+	best := t.bestSetting()
+	return &Advice{
+		Setting: best, Lines: t.Settings[best].Lines, Outcome: Pending, caution: t.Settings[best].caution,
+		peak: t.largestText(func(_ *Band, e *Entry) bool { return e.Setting == best && e.Verdict == Faster }),
+		loss: t.largestText(func(_ *Band, e *Entry) bool { return e.Setting == best && e.Verdict == Slower }),
+	}
+}
+
+// bestSetting returns the best single setting whose lines may be advised, which is 0 for the baseline.
+func (t *Tuning) bestSetting() int {
+	for _, c := range t.One {
+		if !t.breaksJobs(c.Setting) {
+			return c.Setting
+		}
+	}
+	return 0
+}
+
+// breaksJobs reports whether a setting's lines are unsafe, and the baseline's are not.
+func (t *Tuning) breaksJobs(setting int) bool {
+	return t.Settings[setting].Unsafe && !t.Settings[0].Unsafe
+}
+
+// advice returns what the report advises, or nil. Without a call of Advise, that is the best single setting.
+func (t *Tuning) advice() *Advice {
+	if t.Advice == nil && t.bestSetting() != 0 {
+		return t.adviseLines()
+	}
+	return t.Advice
 }
 
 // isTuned reports whether a rule applies to a size of the band.
@@ -128,7 +159,7 @@ func (t *Tuning) Confirm(baseline, advised []record.Result) error {
 		return nil
 	}
 	var all, won []Row
-	var worst float64
+	var best, worst float64
 	for i := range fresh.Bands {
 		b := &fresh.Bands[i]
 		switch e := b.entry(1); {
@@ -136,12 +167,15 @@ func (t *Tuning) Confirm(baseline, advised []record.Result) error {
 			a.Why = fmt.Sprintf("it failed at %s: %s", fresh.bandName(b), firstError(advised))
 			return nil
 		case e.Verdict == Slower && *e.Change < worst:
-			worst, a.loss = *e.Change, ratioText(*e.Change)+" at "+fresh.bandName(b)
+			worst, a.loss = *e.Change, fresh.changeAt(e, b)
 		}
 		all = append(all, b.rows...)
 		for _, r := range b.rows {
 			if slices.ContainsFunc(a.won, func(w *Band) bool { return w.Head == b.Head && w.From <= r.Bytes && r.Bytes <= w.To }) {
 				won = append(won, r)
+				if e := b.entry(1); e.logChange() > best {
+					best, a.peak = e.logChange(), fresh.changeAt(e, b)
+				}
 			}
 		}
 	}
@@ -169,54 +203,4 @@ func testOnce(rows []Row, margin float64) *Entry {
 	_, p := stats.MannWhitney(mine, base)
 	return &Entry{Launches: len(mine), Change: new(stats.Median(mine)/stats.Median(base) - 1),
 		Between: &[2]float64{between[0] - 1, between[1] - 1}, P: &p, Verdict: verdictFor(between, p, margin)}
-}
-
-func (t *Tuning) adviceName() string {
-	if t.Advice.Setting == 0 {
-		return "the tuner file"
-	}
-	return t.label(t.Advice.Setting)
-}
-
-// adviceText returns a sentence on the outcome of the advice.
-func (t *Tuning) adviceText() string {
-	a := t.Advice
-	text := t.adviceName() + " is confirmed"
-	if a.Outcome != Confirmed {
-		text = t.adviceName() + " is NOT confirmed: " + textfmt.SanitizeText(cmp.Or(a.Why, "its fresh launches are missing"))
-	}
-	if g := a.Gain; g != nil {
-		text += fmt.Sprintf(": in %d fresh launches, %s (95%% CI %s to %s) where it won, %s over all sizes", g.Launches,
-			changeText(*g.Change), changeText(g.Between[0]), changeText(g.Between[1]), changeText(*a.Overall.Change))
-		if a.loss != "" {
-			text += ", " + a.loss
-		}
-	}
-	return text
-}
-
-// concludeAdvice adds the outcome of the advice, which decides the next step.
-func (t *Tuning) concludeAdvice(c *conclusion.Conclusion) {
-	a := t.Advice
-	c.Speed += "; " + t.adviceText()
-	if a.Setting == 0 && a.caution != "" {
-		c.Note = strings.TrimSuffix(a.caution+"; "+c.Note, "; ")
-	}
-	switch a.Outcome {
-	case Confirmed:
-		commands := a.Lines
-		if a.Setting == 0 { // a leading comment would hide the rest
-			commands = slices.DeleteFunc(slices.Clone(commands), func(l string) bool { return strings.HasPrefix(l, "#") })
-		}
-		c.Verdict, c.Next = record.Pass, textfmt.Printable(strings.Join(commands, "; "))
-	case Refuted:
-		c.Verdict, c.Next = record.Unknown, "keep the current settings"
-	case Skipped:
-		c.Verdict, c.Next = record.Unknown, "install busbw with its tuner plugin on every node, then: "+a.Resume
-	case Pending:
-		c.Verdict, c.Next = record.Unknown, a.Resume
-	}
-	if a.disqualified {
-		c.Verdict, c.Data = record.Fail, "FAILED with "+t.adviceName()+": disqualified, regardless of speed"
-	}
 }

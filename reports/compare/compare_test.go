@@ -403,7 +403,7 @@ func TestConcludeCompare(t *testing.T) {
 		}
 	}
 	got := mustTune(t, []Trial{trial(r, "base", 10, nil, "1"), trial(r, "quick", 10, quick, "8")}, nil)
-	if end := got.Conclude(); !strings.HasPrefix(end.Speed, "quick is the best single setting: ") ||
+	if end := got.Conclude(); !strings.Contains(end.Speed, "quick, up to 49.8 %") ||
 		!strings.Contains(end.Next, "export NCCL_X=quick") {
 		t.Errorf("%+v", end)
 	}

@@ -62,7 +62,7 @@ func TestNoiseIsInconclusive(t *testing.T) {
 		c := mustCompare(t, []Side{{"base", base.Results}, {"other", other.Results}}, CompareOptions{Margin: 0.02}).Conclude()
 		sweep := mustTune(t, []Trial{base, other}, again.Results)
 		s := sweep.Conclude()
-		return c.Speed + "; " + c.Next, s.Speed + "; " + s.Next + "; " + strings.Join(sweep.recommendation(), "; "),
+		return c.Speed + "; " + c.Next, s.Speed + "; " + s.Next,
 			[]record.Verdict{c.Verdict, s.Verdict}
 	}
 	compared, swept, verdicts := conclude()
@@ -90,7 +90,7 @@ func TestAClearLossIsConclusiveDespiteNoise(t *testing.T) {
 	}
 }
 
-func TestSweepLeadsWithTheLargestChange(t *testing.T) {
+func TestSweepLeadsWithItsAdvice(t *testing.T) {
 	r := rand.New(rand.NewPCG(9, 10))
 	all := func(speed float64) map[int64]float64 {
 		return map[int64]float64{1 << 10: speed, 1 << 20: speed, 64 << 20: speed}
@@ -100,10 +100,10 @@ func TestSweepLeadsWithTheLargestChange(t *testing.T) {
 		a, b     map[int64]float64
 		want     []string
 	}{
-		{10, all(1.2), all(0.25), []string{"b is 4", "a is the best single setting"}},
-		{1, all(1.2), all(6), []string{"b is 6", "measured once", "best so far: b"}},
+		{10, all(1.2), all(0.25), []string{"NOT confirmed: the lines for a, up to 19.6", "export NCCL_X=a"}},
+		{1, all(1.2), all(6), []string{"no advice yet", "measured once", "best so far: b, 6"}},
 		{10, map[int64]float64{1 << 10: 1.3, 64 << 20: 0.5}, nil,
-			[]string{"a is ", "the baseline is the best single", "use a only for jobs of 1 KiB"}},
+			[]string{"keep the defaults", "a is ", "faster at 1 KiB"}},
 	} {
 		end := mustTune(t, []Trial{trial(r, "base", c.launches, nil, "1"), trial(r, "a", c.launches, c.a, "2"),
 			trial(r, "b", c.launches, c.b, "3")}, nil).Conclude()

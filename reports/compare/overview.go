@@ -2,7 +2,6 @@ package compare
 
 import (
 	"slices"
-	"strings"
 
 	"busbw/reports/conclusion"
 	"busbw/reports/textfmt"
@@ -11,7 +10,9 @@ import (
 // Overview is what the page of a comparison or a sweep shows. Its texts are sanitized.
 type Overview struct {
 	Conclusion conclusion.Conclusion
-	Lines      []string // shell lines to paste; none unless the conclusion recommends them
+	Lines      []string // shell lines to paste; a comment marks them unless they are confirmed
+	Affects    Section  // what the lines change: a sentence as its title, and the rules of a tuner file
+	MeasuredOn string   // the library, nodes and groups of a sweep
 	Sides      []string // the baseline first
 	Sections   []Section
 	Notes      []string
@@ -69,31 +70,21 @@ func (c *Comparison) Overview() *Overview {
 
 // Overview returns the content of the sweep's page.
 func (t *Tuning) Overview() *Overview {
-	c := t.Conclude()
-	o := &Overview{Conclusion: c, Notes: append(t.settingLines(), t.legend(), t.driftText())}
-	for _, w := range t.Warnings {
-		o.Notes = append(o.Notes, "warning: "+textfmt.SanitizeText(w))
-	}
-	lines := t.Settings[t.bestSetting()].Lines
-	recommended := c.Next == textfmt.Printable(strings.Join(lines, "; "))
-	if t.Advice != nil {
-		lines, recommended = t.Advice.Lines, t.Advice.Outcome == Confirmed
-	}
-	if recommended && !c.Incomplete {
-		o.Lines = textfmt.PrintableAll(lines)
-	}
-	_ = t.tables(o.addTable(tuningHeads))
+	o := &Overview{Conclusion: t.Conclude(), MeasuredOn: t.measuredOn(), Notes: t.notes()}
+	o.Lines, o.Affects = t.instructions()
+	_ = t.tables(t.allRows, o.addTable(tuningHeads))
 	for side := range t.Settings {
 		o.Sides = append(o.Sides, t.label(side))
-		for i := range t.rows {
-			if s := o.section(t.rows[i].title()); s != nil && t.Settings[side].Out == "" {
-				s.addSpeed(side, &t.rows[i])
-			}
-		}
 	}
 	for i := range t.Bands {
 		b := &t.Bands[i]
 		for _, e := range b.Entries {
+			if t.Settings[e.Setting].Out != "" {
+				continue
+			}
+			for j := range b.rows {
+				o.section(b.Head).addSpeed(e.Setting, &b.rows[j])
+			}
 			if e.Setting > 0 && e.Change != nil && b.From > 0 {
 				o.section(b.Head).addChange(Change{Side: e.Setting, From: b.From, To: b.To, Change: *e.Change, Interval: e.Between},
 					b.sizes(), e.Verdict)

@@ -104,8 +104,8 @@ func TestGainsAndLossesDoNotCancelUnnoticed(t *testing.T) {
 func TestFewerChannelsWinATie(t *testing.T) {
 	got, _ := simulatedSweep(t, rand.New(rand.NewPCG(11, 12)), 10, 0.02, speeds{0: 1.31}, speeds{0: 1.3}, speeds{0: 1.15})
 	if slices.ContainsFunc(got.Bands, func(b Band) bool { return b.Winner != 2 }) || got.bestSetting() != 2 ||
-		!strings.Contains(got.outcome(&got.Bands[0]), "wins with 30 channels (baseline: 32)") {
-		t.Errorf("%s; %+v", got.outcome(&got.Bands[0]), got.One)
+		got.Bands[0].entry(2).Channels != 30 {
+		t.Errorf("%+v; %+v", got.Bands[0], got.One)
 	}
 }
 
@@ -133,6 +133,9 @@ func TestOnlyConfirmedAdviceIsRecommended(t *testing.T) {
 		if next := got.Conclude().Next; got.Advice.Setting != c.setting || strings.Contains(next, "export") {
 			t.Errorf("%s, before its launches: %+v, next %q", name, got.Advice, next)
 		}
+		if lines := got.Overview().Lines; len(lines) != 2 || !strings.HasPrefix(lines[0], "# NOT confirmed") {
+			t.Errorf("%s, before its launches: the lines are %q", name, lines)
+		}
 		fresh := simulatedTrial(r, 31, 6, c.fresh).Results
 		if c.spoil != nil {
 			c.spoil(&fresh[30])
@@ -141,7 +144,11 @@ func TestOnlyConfirmedAdviceIsRecommended(t *testing.T) {
 			t.Fatal(err)
 		}
 		end := got.Conclude()
-		pastes := strings.Contains(end.Next+strings.Join(got.recommendation(), ""), "export")
+		var screen strings.Builder
+		if err := got.Render(&screen, "table"); err != nil {
+			t.Fatal(err)
+		}
+		pastes := strings.Contains(end.Next+screen.String(), "export")
 		if got.Advice.Outcome != c.want || pastes != (c.want == Confirmed) || pastes == strings.Contains(end.Speed, "NOT confirmed") {
 			t.Errorf("%s: %+v", name, end)
 		}
@@ -150,6 +157,37 @@ func TestOnlyConfirmedAdviceIsRecommended(t *testing.T) {
 		}
 		if end.Failed() != (name == "wrong data") || strings.Contains(end.Note, "(vendor)") != (c.setting == 0) {
 			t.Errorf("%s: %+v", name, end)
+		}
+	}
+}
+
+// Setting 1 is the fastest at every size, and unsafe.
+func TestUnsafeLinesAreNotAdvised(t *testing.T) {
+	const none, file = -1, 0
+	for name, c := range map[string]struct {
+		variable       string
+		second         float64
+		unsafeBaseline bool
+		want           int
+	}{
+		"the file expresses it":       {variable: "NCCL_ALGO", second: 1.2, want: file},
+		"the next best is safe":       {variable: "NCCL_BUFFSIZE", second: 1.2, want: 2},
+		"nothing else gains":          {variable: "NCCL_BUFFSIZE", second: 1, want: none},
+		"the baseline forces it, too": {variable: "NCCL_BUFFSIZE", second: 1, unsafeBaseline: true, want: 1},
+	} {
+		_, trials := simulatedSweep(t, rand.New(rand.NewPCG(15, 16)), 8, 0.02, speeds{0: 1.5}, speeds{0: c.second})
+		trials[0].Unsafe, trials[1].Unsafe = c.unsafeBaseline, true
+		for i := range trials[1].Results {
+			trials[1].Results[i].Config = map[string]string{c.variable: "1"}
+		}
+		got, advised := mustTune(t, trials, nil), none
+		if got.Advise(trials); got.Advice != nil {
+			advised = got.Advice.Setting
+		}
+		o := got.Overview()
+		warns := strings.Contains(o.Conclusion.Behind+o.Conclusion.Note, unsafeText)
+		if advised != c.want || slices.Contains(o.Lines, trials[1].Lines[0]) != c.unsafeBaseline || !warns {
+			t.Errorf("%s: advised %d with %q, %+v", name, advised, o.Lines, o.Conclusion)
 		}
 	}
 }

@@ -56,6 +56,7 @@ const anyCount = -1
 type tunerChoice struct {
 	algorithm, protocol string
 	channels            int
+	name                string // of both, as NCCL spells them
 }
 
 // tunerLine is a line of the file.
@@ -73,8 +74,9 @@ func (l tunerLine) String() string {
 
 // tunedRange covers adjacent measured sizes with the same winner and choice.
 type tunedRange struct {
-	tunerLine     // without a choice if the baseline won, or if the file cannot express the winner
-	winner    int // index of a trial
+	tunerLine           // without a choice if the baseline won, or if the file cannot express the winner
+	winner    int       // index of a trial
+	speeds    []float64 // of the winner at each size, relative to the baseline
 }
 
 // Tuner returns a file for a tuner plugin that gives each range of measured sizes its significant winner, and leaves
@@ -150,9 +152,11 @@ func (t *Tuning) tunedRanges(head string, trials []Trial) (ranges []tunedRange, 
 			if band.Winner > 0 && t.winsInEveryTable(band, trials, base) {
 				next.winner = band.Winner
 				next.tunerChoice = winningChoice(band, trials, base)
+				speed := band.medianTime(trials[0].Results, base.Bytes) / band.medianTime(trials[band.Winner].Results, base.Bytes)
+				next.speeds = []float64{speed}
 			}
 			if n := len(ranges) - 1; n >= 0 && ranges[n].winner == next.winner && ranges[n].tunerChoice == next.tunerChoice {
-				ranges[n].to = next.to
+				ranges[n].to, ranges[n].speeds = next.to, append(ranges[n].speeds, next.speeds...)
 				continue
 			}
 			ranges = append(ranges, next)
@@ -264,6 +268,7 @@ func loggedChoice(b *Band, results []record.Result, size int64) (c tunerChoice, 
 		}
 		c.algorithm = tunerAlgorithms[strings.ToLower(r.Effective[record.NCCLAlgorithm])]
 		c.protocol = strings.ToLower(r.Effective[record.NCCLProtocol])
+		c.name = r.Effective[record.NCCLAlgorithm] + "/" + r.Effective[record.NCCLProtocol]
 		c.channels = loggedChannels(r)
 		if c.algorithm != "" && slices.Contains(tunerProtocols, c.protocol) {
 			return c, true

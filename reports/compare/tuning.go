@@ -13,6 +13,7 @@ type Trial struct {
 	Lines   []string // shell lines that set it; none for the defaults
 	Results []record.Result
 	Caution string // a risk of using the lines, or ""
+	Unsafe  bool   // the lines force an algorithm that some groups, types or reductions cannot run
 }
 
 // Tuning is the result of a sweep: which setting is better at which sizes, and with what confidence. Setting 0 is
@@ -29,7 +30,7 @@ type Tuning struct {
 	// Incomplete says why the sweep lacks launches. The caller sets it.
 	Incomplete string `json:"incomplete,omitempty"`
 	wanted     int    // if sizes are pooled for lack of launches, the number that would judge each
-	rows       []Row  // by size; cell i is setting i
+	baseline   []record.Result
 }
 
 // Tried is a setting and its outcome.
@@ -42,6 +43,7 @@ type Tried struct {
 	Effects  []string `json:"effects,omitempty"` // what the ranks report differently from the baseline
 	Inert    bool     `json:"inert,omitempty"`   // the ranks report no difference
 	Unheard  []string `json:"unheard,omitempty"` // its variables that NCCL's log never mentions
+	Unsafe   bool     `json:"unsafe,omitempty"`  // its lines can make a job fail
 	opaque   []string // its variables that NCCL read, and whose effect the log need not show
 	caution  string   // of its Trial
 	failed   bool     // in some case
@@ -97,7 +99,7 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 	t := &Tuning{Margin: margin}
 	var sides []Side
 	for _, tr := range trials {
-		t.Settings = append(t.Settings, Tried{Name: tr.Name, Lines: tr.Lines, caution: tr.Caution})
+		t.Settings = append(t.Settings, Tried{Name: tr.Name, Lines: tr.Lines, Unsafe: tr.Unsafe, caution: tr.Caution})
 		sides = append(sides, Side{tr.Name, tr.Results})
 	}
 	sides = append(sides, Side{"A/A", twice})
@@ -113,7 +115,7 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 		return nil, fmt.Errorf("the sweep has no result for %s", trials[0].Name)
 	}
 	slices.SortStableFunc(rows, compareRows)
-	t.rows = rows
+	t.baseline = trials[0].Results
 	for i := range t.Settings {
 		t.inspectSetting(i, rows, cases, order)
 		s, why := &t.Settings[i], firstError(trials[i].Results)

@@ -135,3 +135,24 @@ func (b *Band) channels(results []record.Result) (most int) {
 	}
 	return most
 }
+
+// busbw returns the geometric mean of a setting's bus bandwidths over the band's sizes, in GB/s.
+func (b *Band) busbw(setting int) (gbps float64, ok bool) {
+	var rates []float64
+	for i := range b.rows {
+		c := &b.rows[i].Cells[setting]
+		if c.Busbw == nil || b.entry(setting).Launches == 0 {
+			return 0, false
+		}
+		rates = append(rates, *c.Busbw)
+	}
+	return geometricMean(rates), len(rates) > 0
+}
+
+func geometricMean(values []float64) float64 {
+	var sum float64
+	for _, v := range values {
+		sum += math.Log(v)
+	}
+	return math.Exp(sum / float64(len(values)))
+}

@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -13,7 +12,7 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// Conclude returns the largest change and the best setting of a sweep, and how to set it.
+// Conclude returns the advice of a sweep with its gain, and the next step.
 func (t *Tuning) Conclude() conclusion.Conclusion {
 	c := conclusion.Conclusion{Verdict: record.Pass}
 	var out, inert, failed, findings []string
@@ -34,17 +33,25 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	if len(inert) > 0 {
 		findings = append(findings, "no effect of "+textfmt.List(inert, 3))
 	}
+	a := t.advice()
+	advisesFile := a != nil && a.Setting == 0
+	if e, b := t.largest(func(b *Band, e *Entry) bool { return e.Setting == b.Winner && t.breaksJobs(e.Setting) }); e != nil {
+		text := "do not set " + t.label(e.Setting)
+		if !advisesFile {
+			text += ", though it is " + t.changeAt(e, b)
+		}
+		findings = append(findings, text+": it "+unsafeText)
+	}
 	c.Behind = strings.Join(findings, "; ")
 	switch {
 	case t.AllFailed():
 		c.Verdict, c.Speed, c.Next = record.Unknown, nothingToCompare, "correct what the report lists after \"no result\", and sweep again"
 	case t.Tests == 0:
 		c.Verdict, c.Speed = record.Unknown, t.untestedText()
+	case a != nil:
+		t.concludeAdvice(&c, a)
 	default:
-		t.concludeTested(&c)
-	}
-	if t.Advice != nil {
-		t.concludeAdvice(&c)
+		t.concludeWithoutAdvice(&c)
 	}
 	if len(out) > 0 {
 		c.Verdict, c.Data = record.Fail, "FAILED with "+textfmt.List(out, 3)+": disqualified, regardless of speed"
@@ -55,7 +62,10 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	return c
 }
 
-const nothingToCompare = "no result: every setting but the baseline failed"
+const (
+	nothingToCompare = "no result: every setting but the baseline failed"
+	keepSettings     = "keep the current settings"
+)
 
 // AllFailed reports whether each setting but the baseline has only errors.
 func (t *Tuning) AllFailed() bool {
@@ -65,11 +75,11 @@ func (t *Tuning) AllFailed() bool {
 
 // largest returns the entry with the largest change among those that match, and its band, or nil. Settings without
 // an effect are left out, because their changes are noise.
-func (t *Tuning) largest(match func(*Entry) bool) (most *Entry, in *Band) {
+func (t *Tuning) largest(match func(*Band, *Entry) bool) (most *Entry, in *Band) {
 	for i := range t.Bands {
 		for j := range t.Bands[i].Entries {
 			e := &t.Bands[i].Entries[j]
-			if e.Setting == 0 || e.Change == nil || t.Settings[e.Setting].Inert || !match(e) {
+			if e.Setting == 0 || e.Change == nil || t.Settings[e.Setting].Inert || !match(&t.Bands[i], e) {
 				continue
 			}
 			if most == nil || magnitude(*e.Change) > magnitude(*most.Change) {
@@ -80,24 +90,34 @@ func (t *Tuning) largest(match func(*Entry) bool) (most *Entry, in *Band) {
 	return most, in
 }
 
+// largestText describes the result of largest, or returns "".
+func (t *Tuning) largestText(match func(*Band, *Entry) bool) string {
+	if e, b := t.largest(match); e != nil {
+		return t.changeAt(e, b)
+	}
+	return ""
+}
+
+// changeAt returns a text such as "18.2 % faster at 256 MiB".
+func (t *Tuning) changeAt(e *Entry, b *Band) string {
+	return ratioText(*e.Change) + " at " + t.bandName(b)
+}
+
 // bandName names a band in a sentence. It includes the table's title only if there are several.
 func (t *Tuning) bandName(b *Band) string {
 	if t.Bands[0].Head != t.Bands[len(t.Bands)-1].Head {
-		return b.where()
+		return b.sizes() + " (" + b.Head + ")"
 	}
 	return b.sizes()
 }
 
 // untestedText describes a sweep that has too few launches for any test.
 func (t *Tuning) untestedText() string {
-	need := fmt.Sprintf("each setting needs %d launches", stats.MinSamplesForInterval)
-	e, b := t.largest(func(*Entry) bool { return true })
-	if e == nil {
-		return "no result yet: " + need
+	text, best := fmt.Sprintf("no advice yet: each setting needs %d launches", stats.MinSamplesForInterval), t.fastestOnAverage()
+	if e, b := t.largest(func(_ *Band, e *Entry) bool { return e.Setting == best && *e.Change > 0 }); e != nil {
+		text += fmt.Sprintf("; best so far: %s, %s, %s", t.label(best), t.changeAt(e, b), measuredText(min(e.Launches, b.Entries[0].Launches)))
 	}
-	text := fmt.Sprintf("%s is %s, %s (%s)", t.label(e.Setting), ratioText(*e.Change),
-		measuredText(min(e.Launches, b.Entries[0].Launches)), t.bandName(b))
-	return fmt.Sprintf("%s; best so far: %s; %s for a verdict", text, t.label(t.fastestOnAverage()), need)
+	return text
 }
 
 // fastestOnAverage returns the setting with the highest geometric mean over all bands, whatever its significance.
@@ -119,16 +139,8 @@ func (t *Tuning) fastestOnAverage() (best int) {
 	return best
 }
 
-// concludeTested fills in the speed, the note and the next step of a sweep that has tests.
-func (t *Tuning) concludeTested(c *conclusion.Conclusion) {
-	best := t.bestSetting()
-	lead, where := t.largest(func(e *Entry) bool { return e.Verdict == Faster || e.Verdict == Slower })
-	gain, gainAt := t.largest(func(e *Entry) bool { return e.Verdict == Faster && (best == 0 || e.Setting == best) })
-	loss, lossAt := t.largest(func(e *Entry) bool { return e.Verdict == Slower && e.Setting == best })
-	var parts []string
-	if lead != nil && lead != loss && (lead != gain || best == 0) {
-		parts = append(parts, fmt.Sprintf("%s is %s at %s", t.label(lead.Setting), ratioText(*lead.Change), t.bandName(where)))
-	}
+// concludeWithoutAdvice fills in the speed, the note and the next step of a sweep whose tests found nothing to set.
+func (t *Tuning) concludeWithoutAdvice(c *conclusion.Conclusion) {
 	noise := t.Margin
 	for i := range t.Bands {
 		if n := t.Bands[i].Noise; n != nil {
@@ -136,47 +148,31 @@ func (t *Tuning) concludeTested(c *conclusion.Conclusion) {
 		}
 	}
 	c.Note = fmt.Sprintf("differences below %s cannot be told from noise", textfmt.Percent(noise))
-	hidden := t.inconclusiveText()
-	switch {
-	case best != 0:
-		won := 0
-		for i := range t.Bands {
-			if t.Bands[i].beatsBaseline(best) {
-				won++
-			}
-		}
-		parts = append(parts, fmt.Sprintf("%s is the best single setting: %s at %s%s, faster in %d of %d size ranges",
-			t.label(best), ratioText(*gain.Change), t.bandName(gainAt), gainAt.channelsText(best), won, len(t.Bands)))
-		if loss != nil {
-			parts[len(parts)-1] += fmt.Sprintf(", but %s at %s", ratioText(*loss.Change), t.bandName(lossAt))
-		}
-		c.Note = cmp.Or(hidden, c.Note)
-		if caution := t.Settings[best].caution; caution != "" {
-			c.Note = caution + "; " + c.Note
-		}
-		c.Next = textfmt.Printable(strings.Join(t.Settings[best].Lines, "; "))
+	gain, gainAt := t.largest(func(_ *Band, e *Entry) bool { return e.Verdict == Faster })
+	switch hidden := t.inconclusiveText(); {
 	case hidden != "":
-		parts = append(parts, hidden)
-		c.Verdict, c.Note, c.Next = record.Unknown, "", t.noiseAdvice()
+		c.Verdict, c.Speed, c.Note = record.Unknown, hidden, ""
+		c.Next = fmt.Sprintf("sweep again on idle nodes, with --launches %d and a longer --time", 2*t.Settings[0].Launches)
+	case gain != nil && t.breaksJobs(gain.Setting):
+		c.Speed = t.keepText() + ": the fastest setting is unsafe, and no tuner file can express it"
+		c.Next = "sweep NCCL_ALGO by itself, for one type and reduction, to get a tuner file"
 	case gain != nil:
-		parts = append(parts, "over all sizes, the baseline is the best single setting")
-		c.Next = fmt.Sprintf("use %s only for jobs of %s", t.label(gain.Setting), t.bandName(gainAt))
+		c.Speed = fmt.Sprintf("%s: no setting is faster over all sizes; %s is %s", t.keepText(), t.label(gain.Setting), t.changeAt(gain, gainAt))
+		c.Next = "if your job uses only such sizes, sweep those with --sizes"
 	case t.wanted > 0:
-		parts = append(parts, "no setting is significantly faster over a whole size range, but gains and losses in one can cancel")
+		c.Speed = "no setting is significantly faster over a whole size range, but gains and losses in one can cancel"
 		c.Verdict, c.Next = record.Unknown, fmt.Sprintf("sweep again with --launches %d, to judge each size", t.wanted)
 	default:
-		parts = append(parts, "the baseline is the best: no setting is significantly faster")
-		c.Next = "keep the current settings"
+		c.Speed, c.Next = t.keepText()+": no setting is significantly faster", keepSettings
 	}
-	c.Speed = strings.Join(parts, "; ")
 }
 
-// bestSetting returns the best single setting, which is 0 for the baseline.
-func (t *Tuning) bestSetting() int {
-	if len(t.One) == 0 {
-		return 0
+// keepText returns the advice to change nothing.
+func (t *Tuning) keepText() string {
+	if len(t.Settings[0].Lines) > 0 {
+		return "keep the defaults and your own variables"
 	}
-	return t.One[0].Setting
+	return "keep the defaults"
 }
 
 // inconclusiveText says in how many bands noise hides large differences, or returns "" if it does in none.
@@ -192,9 +188,4 @@ func (t *Tuning) inconclusiveText() string {
 		return ""
 	}
 	return fmt.Sprintf("inconclusive in %d of %d size ranges: %s", bands, len(t.Bands), hiddenText(hidden))
-}
-
-// noiseAdvice returns what to change if noise hides differences.
-func (t *Tuning) noiseAdvice() string {
-	return fmt.Sprintf("sweep again on idle nodes, with --launches %d and a longer --time", 2*t.Settings[0].Launches)
 }

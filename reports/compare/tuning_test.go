@@ -151,13 +151,13 @@ func TestTuneOfTwoLaunches(t *testing.T) {
 	quick := map[int64]float64{1 << 10: 3, 1 << 20: 3, 64 << 20: 3}
 	got := mustTune(t, []Trial{trial(r, "base", 2, nil, "1"), trial(r, "quick", 2, quick, "8")}, nil)
 	var b strings.Builder
-	if err := got.Render(&b, "table"); err != nil {
+	if err := got.Render(&b, "md"); err != nil {
 		t.Fatal(err)
 	}
 	text := b.String()
 	text = strings.Join(strings.Fields(text), " ")
 	if strings.Contains(text, "0 tests") || strings.Contains(text, "Holm") ||
-		!strings.Contains(text, "n<6: fewer than 6 launches") || strings.Contains(text, "cases") {
+		!strings.Contains(text, "6: fewer than 6 launches") || strings.Contains(text, "cases") {
 		t.Error(text)
 	}
 	for _, band := range got.Bands {
@@ -172,7 +172,7 @@ func TestConclusionNamesTheWinnersLossAndCaution(t *testing.T) {
 	mixed := trial(r, "mixed", 10, map[int64]float64{1 << 10: 1.5, 1 << 20: 1.5, 64 << 20: 0.8}, "8")
 	mixed.Caution = "take care"
 	c := mustTune(t, []Trial{trial(r, "base", 10, nil, "1"), mixed}, nil).Conclude()
-	if !strings.Contains(c.Speed, "size ranges, but ") || !strings.HasSuffix(c.Speed, "at 64 MiB") || !strings.Contains(c.Note, "take care") {
+	if !strings.Contains(c.Speed, "slower at 64 MiB") || !strings.Contains(c.Note, "take care") {
 		t.Errorf("%+v: expected the loss at 64 MiB and the caution", c)
 	}
 }

@@ -2,6 +2,7 @@ package compare
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"busbw/reports/fmtutil"
+	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -33,85 +35,101 @@ func (t *Tuning) Render(w io.Writer, format string) error {
 // label returns the name of setting i for display.
 func (t *Tuning) label(i int) string { return textfmt.Sanitize(t.Settings[i].Name, 100) }
 
-var tuningHeads = []string{"SIZES", "SETTING", "N", "CHANGE", "95% CI", "P", "VERDICT"}
+// measuredOn names the baseline's library, and the nodes and groups of the sweep.
+func (t *Tuning) measuredOn() string {
+	if len(t.baseline) == 0 {
+		return ""
+	}
+	var groups []string
+	var version string
+	for i := range t.baseline {
+		r := &t.baseline[i]
+		groups = textfmt.AppendUnique(groups, groupText(r.NodesPerGroup(), r.Ranks))
+		version = cmp.Or(version, r.Effective[record.NCCLVersion])
+	}
+	engine := "native engine"
+	if t.baseline[0].OnNCCL() {
+		engine = "NCCL " + textfmt.SanitizeText(cmp.Or(version, "(version not logged)"))
+	}
+	return fmt.Sprintf("%s on %s; measured groups: %s", engine, textfmt.Count(t.baseline[0].Nodes, "node"), strings.Join(groups, "; "))
+}
 
-// tables calls draw for each table, which has all bands with the same Head.
-func (t *Tuning) tables(draw func(head string, rows [][]string, foot []string) error) error {
+// tables calls draw for each table, which has the rows of all bands with the same Head.
+func (t *Tuning) tables(rowsOf func(*Band) [][]string, draw func(head string, rows [][]string, foot []string) error) error {
 	for at := 0; at < len(t.Bands); {
 		head := t.Bands[at].Head
 		var rows [][]string
-		var foot []string
 		for ; at < len(t.Bands) && t.Bands[at].Head == head; at++ {
-			b := &t.Bands[at]
-			for i, e := range b.Entries {
-				row := []string{"", t.label(e.Setting), strconv.Itoa(e.Launches), textfmt.None, textfmt.None, textfmt.None, e.Verdict}
-				if i == 0 {
-					row[0] = b.sizes()
-				}
-				switch {
-				case e.Setting == 0:
-					row[6] = "baseline"
-				case t.Settings[e.Setting].Inert && e.Verdict != "":
-					row[6] += " (no effect)"
-				}
-				if e.Change != nil && e.Setting != 0 {
-					row[3] = changeText(*e.Change)
-				}
-				if e.Between != nil {
-					row[4] = changeText(e.Between[0]) + " to " + changeText(e.Between[1])
-				}
-				if e.P != nil {
-					row[5] = strconv.FormatFloat(*e.P, 'g', 2, 64)
-				}
-				rows = append(rows, row)
-			}
-			foot = append(foot, t.outcome(b))
+			rows = append(rows, rowsOf(&t.Bands[at])...)
 		}
-		if err := draw(head, rows, foot); err != nil {
+		if err := draw(head, rows, nil); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// outcome returns a sentence on the winner of a band.
-func (t *Tuning) outcome(b *Band) string {
-	var tied []string
-	for _, i := range b.Tied {
-		tied = append(tied, t.label(i))
-	}
-	text := b.sizes() + ": "
-	switch {
-	case b.Inconclusive:
-		text += "inconclusive: " + hiddenText(b.hidden())
-	case b.Winner == 0:
-		text += "no setting is significantly faster than the baseline"
-	default:
-		text += t.label(b.Winner) + " wins" + b.channelsText(b.Winner)
-		if len(tied) > 0 {
-			text += "; not significantly slower: " + strings.Join(tied, ", ")
+var tuningHeads = []string{"SIZES", "SETTING", "N", "CHANNELS", "BUSBW", "CHANGE", "95% CI", "P", "VERDICT"}
+
+// allRows returns a row for each setting in a band.
+func (t *Tuning) allRows(b *Band) (rows [][]string) {
+	for _, e := range b.Entries {
+		sizes, channels, interval, p, verdict := "", textfmt.None, textfmt.None, textfmt.None, t.verdictCell(b, &e)
+		switch e.Setting {
+		case 0:
+			sizes, verdict = b.sizes(), "baseline"
+			if b.Noise != nil {
+				verdict += ", noise " + textfmt.Percent(*b.Noise)
+			}
+		case b.Winner:
+			verdict += ", wins"
 		}
+		if e.Channels > 0 {
+			channels = strconv.Itoa(e.Channels)
+		}
+		if e.Between != nil {
+			interval = changeText(e.Between[0]) + " to " + changeText(e.Between[1])
+		}
+		if e.P != nil {
+			p = strconv.FormatFloat(*e.P, 'g', 2, 64)
+		}
+		rows = append(rows, []string{sizes, t.label(e.Setting), strconv.Itoa(e.Launches), channels,
+			textfmt.OptionalRate(b.busbw(e.Setting)), e.changeCell(), interval, p, verdict})
 	}
-	if b.Noise != nil {
-		text += fmt.Sprintf("; noise (baseline against itself) is up to %s", textfmt.Percent(*b.Noise))
-	}
-	return text
+	return rows
 }
 
-// channelsText returns " with 8 channels (baseline: 16)", or as much of it as is known.
-func (b *Band) channelsText(setting int) string {
-	own, base := b.entry(setting).Channels, b.entry(0).Channels
+var bestHeads = []string{"SIZES", "BASELINE", "BEST OTHER SETTING", "BUSBW", "CHANGE", "VERDICT"}
+
+// bestRow compares the baseline with the winner of a band, or else with the fastest other setting.
+func (t *Tuning) bestRow(b *Band) [][]string {
+	e := b.entry(b.Winner)
+	if b.Winner == 0 && len(b.Entries) > 1 {
+		e = &b.Entries[1]
+	}
+	return [][]string{{b.sizes(), textfmt.OptionalRate(b.busbw(0)), t.label(e.Setting),
+		textfmt.OptionalRate(b.busbw(e.Setting)), e.changeCell(), t.verdictCell(b, e)}}
+}
+
+func (e *Entry) changeCell() string {
+	if e.Change == nil || e.Setting == 0 {
+		return textfmt.None
+	}
+	return changeText(*e.Change)
+}
+
+func (t *Tuning) verdictCell(b *Band, e *Entry) string {
 	switch {
-	case own == 0:
-		return ""
-	case base == 0 || base == own:
-		return " with " + textfmt.Count(own, "channel")
+	case t.Settings[e.Setting].Inert && e.Change != nil:
+		return "no effect"
+	case b.Inconclusive && e.Verdict == Same:
+		return "inconclusive"
 	}
-	return fmt.Sprintf(" with %s (baseline: %d)", textfmt.Count(own, "channel"), base)
+	return e.Verdict
 }
 
-// settingLines returns the effect of each setting, one line each.
-func (t *Tuning) settingLines() (lines []string) {
+// settingLines returns the problems of each setting, and with effects also what it changed.
+func (t *Tuning) settingLines(effects bool) (lines []string) {
 	for i, s := range t.Settings {
 		if i == 0 {
 			continue
@@ -121,6 +139,7 @@ func (t *Tuning) settingLines() (lines []string) {
 			lines = append(lines, fmt.Sprintf("disqualified: %s: %s: %s", t.label(i), s.Out, textfmt.SanitizeText(s.Why)))
 		case s.Launches == 0:
 			lines = append(lines, strings.TrimSuffix(fmt.Sprintf("no result: %s: %s", t.label(i), textfmt.SanitizeText(s.Why)), ": "))
+		case !effects:
 		case s.Inert:
 			lines = append(lines, fmt.Sprintf(
 				"no evidence of effect: %s: the ranks report the same algorithm, link and parameters as for the baseline", t.label(i)))
@@ -135,66 +154,8 @@ func (t *Tuning) settingLines() (lines []string) {
 	return lines
 }
 
-// recommendation returns the best single setting, its cost, and the shell lines of all winners, unless the advice is refuted.
-func (t *Tuning) recommendation() (lines []string) {
-	shown := map[int]bool{}
-	switch {
-	case t.AllFailed():
-		return []string{nothingToCompare}
-	case t.Tests == 0:
-		return []string{"no result yet: no setting has the 6 launches that a significance test needs"}
-	case len(t.One) == 1 && t.One[0].Setting == 0 && t.inconclusiveText() != "":
-		return []string{"best single setting: unknown; " + t.inconclusiveText() + "; " + t.noiseAdvice()}
-	case len(t.One) == 1 && t.One[0].Setting == 0:
-		lines = append(lines, "best single setting: the baseline; no other is significantly faster in any size range")
-		shown[0] = true
-	case len(t.One) > 0:
-		best := t.One[0]
-		lines = append(lines,
-			fmt.Sprintf("best single setting: %s; against each size range's winner it loses %s on average, %s at worst (%s)",
-				t.label(best.Setting), textfmt.Percent(best.Mean), textfmt.Percent(best.Worst), best.Where))
-		for _, c := range t.One[1:] {
-			if c.Setting == 0 {
-				lines = append(lines, fmt.Sprintf("the baseline loses %s on average, %s at worst (%s)",
-					textfmt.Percent(c.Mean), textfmt.Percent(c.Worst), c.Where))
-			}
-		}
-		lines = append(lines, "these losses compare medians; ignore a loss that is smaller than the noise")
-		shown[best.Setting] = true
-	}
-	if a := t.Advice; a != nil {
-		lines = append(lines, t.adviceText())
-		if a.Outcome == Refuted {
-			return lines
-		}
-		if a.Setting == 0 && a.Outcome == Confirmed {
-			return append(lines, indented(a.Lines)...)
-		}
-	}
-	for i := range t.Bands {
-		shown[t.Bands[i].Winner] = true
-	}
-	for i := range t.Settings {
-		if shown[i] {
-			lines = append(lines, t.label(i)+":")
-			if len(t.Settings[i].Lines) == 0 {
-				lines = append(lines, "    # nothing to set: the defaults")
-			}
-			lines = append(lines, indented(t.Settings[i].Lines)...)
-		}
-	}
-	return lines
-}
-
-func indented(shell []string) (lines []string) {
-	for _, l := range shell {
-		lines = append(lines, "    "+textfmt.Printable(l))
-	}
-	return lines
-}
-
 func (t *Tuning) legend() string {
-	text := "CHANGE: in speed against the baseline, geometric mean over the sizes. N: launches."
+	text := "BUSBW: GB/s. CHANGE: in speed against the baseline. For a range of sizes, both are geometric means. N: launches."
 	tests := textfmt.Count(t.Tests, "test")
 	if t.Tests > 0 {
 		text += fmt.Sprintf(" A setting is faster or slower only if P is below %g, "+
@@ -218,52 +179,62 @@ func (t *Tuning) driftText() string {
 	return fmt.Sprintf("drift: speed in the second half of the launches is %s, p = %.2g", changeText(t.Drift.Change), t.Drift.P)
 }
 
-func tuningTable(b *bytes.Buffer, t *Tuning, term terminal.Terminal) error {
-	for _, l := range t.settingLines() {
-		term.Wrap(b, "", "  ", l)
-	}
-	spare := map[string]int{"P": 3, "N": 2, "95% CI": 1}
-	err := t.tables(verdictTables(b, term, tuningHeads, "llrrrrl", spare))
-	b.WriteByte('\n')
-	term.Wrap(b, "", "", t.legend())
-	term.Wrap(b, "", "  ", t.driftText())
+// notes returns what a document says below its tables.
+func (t *Tuning) notes() []string {
+	return slices.Concat(t.settingLines(true), []string{t.legend(), t.driftText()}, t.warningLines())
+}
+
+// warningLines returns the warnings that the conclusion does not have.
+func (t *Tuning) warningLines() (lines []string) {
 	for _, w := range t.Warnings {
-		term.Wrap(b, "warning: ", "  ", textfmt.SanitizeText(w))
+		if t.Advice == nil || w != t.Advice.caution {
+			lines = append(lines, "warning: "+textfmt.SanitizeText(w))
+		}
+	}
+	return lines
+}
+
+// tuningTable writes the screen, up to its conclusion.
+func tuningTable(b *bytes.Buffer, t *Tuning, term terminal.Terminal) error {
+	term.Wrap(b, "", "  ", t.measuredOn())
+	err := t.tables(t.bestRow, verdictTables(b, term, bestHeads, "lrlrrl", nil))
+	legend := "busbw in GB/s. " + Same + ": no significant difference. All settings: --format md or html."
+	for _, l := range slices.Concat([]string{legend}, t.settingLines(false), t.warningLines()) {
+		term.Wrap(b, "", "  ", l)
+	}
+	lines, affects := t.instructions()
+	if lines == nil {
+		return err
 	}
 	b.WriteByte('\n')
-	for _, l := range t.recommendation() {
-		if strings.HasPrefix(l, "    ") { // a shell line, which must not be wrapped
-			b.WriteString(term.Text(l) + "\n")
-			continue
-		}
-		term.Wrap(b, "", "  ", l)
+	term.Wrap(b, "", "", affects.Title)
+	if affects.Rows != nil {
+		err = cmp.Or(err, terminal.NewTable(affects.Heads, "llllr", affects.Rows, nil).Draw(b, term))
+	}
+	b.WriteByte('\n')
+	for _, l := range lines { // neither wrapped nor transliterated, because they are pasted
+		b.WriteString("    " + l + "\n")
 	}
 	return err
 }
 
-func tuningMarkdown(b *bytes.Buffer, t *Tuning, _ terminal.Terminal) error {
-	if t.Incomplete != "" {
-		fmt.Fprintf(b, "**INCOMPLETE**: %s\n\n", fmtutil.EscapeMarkdown(textfmt.Printable(t.Incomplete)))
+func tuningMarkdown(b *bytes.Buffer, t *Tuning, _ terminal.Terminal) (err error) {
+	c := t.Conclude()
+	for _, row := range c.Rows() {
+		fmt.Fprintf(b, "- **%s**: %s\n", row[0], fmtutil.EscapeMarkdown(textfmt.Printable(row[1])))
 	}
-	list := func(lines []string) {
-		for _, l := range lines {
-			fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(l))
+	fmt.Fprintf(b, "\n%s\n", fmtutil.EscapeMarkdown(t.measuredOn()))
+	if lines, affects := t.instructions(); lines != nil {
+		if affects.Rows != nil {
+			err = markdownTables(b, affects.Heads, "|---|---|---|---|--:|")(affects.Title, affects.Rows, nil)
+		} else {
+			fmt.Fprintf(b, "\n%s\n\n", affects.Title)
 		}
+		fmt.Fprintf(b, "```\n%s\n```\n", strings.ReplaceAll(strings.Join(lines, "\n"), "```", "'''"))
 	}
-	list(t.settingLines())
-	err := t.tables(func(head string, rows [][]string, foot []string) error {
-		fmt.Fprintf(b, "\n### %s\n\n", fmtutil.EscapeMarkdown(head))
-		fmtutil.WriteMarkdownRow(b, tuningHeads)
-		b.WriteString("|---|---|--:|--:|--:|--:|---|\n")
-		for _, r := range rows {
-			fmtutil.WriteMarkdownRow(b, r)
-		}
-		b.WriteByte('\n')
-		list(foot)
-		return nil
-	})
-	fmt.Fprintf(b, "\n%s\n\n", fmtutil.EscapeMarkdown(t.legend()))
-	list(append([]string{t.driftText()}, t.Warnings...))
-	fmt.Fprintf(b, "\n```\n%s\n```\n", strings.ReplaceAll(strings.Join(t.recommendation(), "\n"), "```", "'''"))
+	err = cmp.Or(err, t.tables(t.allRows, markdownTables(b, tuningHeads, "|---|---|--:|--:|--:|--:|--:|--:|---|")))
+	for _, l := range t.notes() {
+		fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(l))
+	}
 	return err
 }

@@ -180,7 +180,7 @@ func (t *Tuning) rankOverall() {
 		}
 	}
 	slices.SortStableFunc(t.One, func(a, b Choice) int { return cmp.Compare(a.Mean, b.Mean) })
-	if t.bestSetting() == 0 {
+	if len(t.One) == 0 || t.One[0].Setting == 0 {
 		return
 	}
 	cheapest := t.One[0].Setting

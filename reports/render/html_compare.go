@@ -14,6 +14,7 @@ import (
 // pageComparison is the part of a page that shows a comparison or a sweep.
 type pageComparison struct {
 	Lines, Notes []string
+	Affects      pageTable
 	Sections     []pageSection
 }
 
@@ -43,6 +44,10 @@ type changePoint struct {
 func WriteComparison(w io.Writer, o *compare.Overview) error {
 	c := &pageComparison{Lines: o.Lines, Notes: o.Notes}
 	p := &page{Class: verdictClass(o.Conclusion.Verdict), About: []string{"compared with " + o.Sides[0]}, Comparison: c}
+	c.Affects = pageTable{Name: o.Affects.Title, Label: "Rules", Heads: o.Affects.Heads, Rows: o.Affects.Rows, Words: true}
+	if o.MeasuredOn != "" {
+		p.About = append(p.About, o.MeasuredOn)
+	}
 	p.Title = "busbw, comparison with " + o.Sides[0]
 	p.Heading, p.Summary = headline(o.Conclusion.Rows())
 	if first, rest, ok := strings.Cut(p.Heading, "; "); ok && o.Conclusion.Nodes == "" { // many sides make a long sentence

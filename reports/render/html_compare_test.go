@@ -63,7 +63,7 @@ func TestComparisonPages(t *testing.T) {
 			t.Fatal(err)
 		}
 		text := b.String()
-		if pasted := strings.Contains(text, `class="paste">export `+names[1]); pasted != (name == "winner") || pasted != (len(o.Lines) > 0) {
+		if pasted := strings.Contains(text, "\nexport "+names[1]); pasted != (name == "winner" || name == "incomplete") {
 			t.Errorf("%s: lines to paste: %q", name, o.Lines)
 		}
 		if n := strings.Count(text, `"bytes":`); n != 6*20 || !strings.Contains(text, `"change":`) || strings.Contains(text, "<img src=x") {

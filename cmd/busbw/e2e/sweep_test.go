@@ -86,7 +86,8 @@ func TestSweep(t *testing.T) {
 	judge(out.Bytes())
 	again, out, errs = clitest.Command(t, "sweep", "--resume", "sweep")
 	again.Dir = cmd.Dir
-	if err := again.Run(); clitest.ExitCode(err) != exitOK || strings.Contains(errs.String(), "; about ") || !strings.Contains(out.String(), "best single setting") {
+	if err := again.Run(); clitest.ExitCode(err) != exitOK || strings.Contains(errs.String(), "; about ") ||
+		!strings.Contains(out.String(), "BEST OTHER SETTING") {
 		t.Errorf("resume of a finished sweep: exit %d\n%s\n%s", clitest.ExitCode(err), out, errs)
 	}
 	cmp, out, errs := clitest.Command(t, "compare", "base="+files[0], "slow="+files[2])

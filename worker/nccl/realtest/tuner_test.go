@@ -59,15 +59,57 @@ reduce,0,18446744073709551615,ring,simple,0,-1,-1`)
 	}
 }
 
+// installProgram runs busbw from the machine's directory, so that it looks for its plugin in lib/busbw there.
+func (m machine) installProgram() {
+	m.Helper()
+	program := clitest.Binary()
+	m.Setenv("BUSBW_TEST_BINARY", m.path("bin/busbw"))
+	if out, err := exec.Command("install", "-D", program, clitest.Binary()).CombinedOutput(); err != nil {
+		m.Fatalf("%v\n%s", err, out)
+	}
+}
+
+// exported returns each NAME=value that a command told the user to export, with its newline.
+func (o outcome) exported() (env []string) {
+	for line := range strings.Lines(o.all) {
+		if _, variable, ok := strings.Cut(line, "export "); ok {
+			env = append(env, variable)
+		}
+	}
+	return env
+}
+
+// NVLSTree wins at every size, but has neither a job's smaller groups nor the average of floats.
+func TestEveryGroupRunsUnderTheAdvice(t *testing.T) {
+	m := newMachine(t, newest, "REALNCCL_WINNER=NVLS_TREE")
+	m.installProgram()
+	// Launches of six ranks are slow. So they get few channels, and the plugin comes too late for a confirmation.
+	const site = " NCCL_NET_PLUGIN=rails NCCL_MAX_CTAS=2 NCCL_NVLS_NCHANNELS=2 "
+	o := m.busbw(site+"sweep --local 2x3 --sizes 1M --env NCCL_ALGO=NVLSTree --aa 0 --output", m.path("sweep"))
+	if o.status != 0 || !strings.Contains(o.stdout, newest) {
+		t.Fatalf("exit %d\n%s", o.status, o.all)
+	}
+	buildTuner(t, m.path("lib/busbw/"+tuner.Library))
+	o.all, _, _ = clitest.Run(t, "results", "show", m.path("sweep"))
+
+	m = newMachine(t, newest)
+	const run = site + "run --local 2x3 --op all_reduce --sizes 1M --scope "
+	for group, measured := range map[string]bool{"global": true, "intra": false, "cross": false, "global -o avg": false} {
+		r := m.measure(1, strings.Join(o.exported(), " ")+run+group)[0]
+		if r.Error != "" || (choiceOf(r).algorithm == "NVLSTree") != measured {
+			t.Errorf("%s: choice %v, error %q", group, choiceOf(r), r.Error)
+		}
+		if forced := m.busbw("NCCL_ALGO=allreduce:NVLSTree" + run + group); strings.Contains(forced.all, "invalid usage") == measured {
+			t.Errorf("%s with the algorithm forced: exit %d\n%s", group, forced.status, forced.all)
+		}
+	}
+}
+
 // The whole path of a user: a sweep on two hosts, at first without the plugin, the lines that it prints, and a run with
 // them. The winner is planted, because the kernels do not run.
 func TestSweepPrintsWorkingTunerLines(t *testing.T) {
 	m := newMachine(t, newest, "REALNCCL_CROSSOVER=4194304")
-	program := clitest.Binary()
-	t.Setenv("BUSBW_TEST_BINARY", m.path("bin/busbw"))
-	if out, err := exec.Command("install", "-D", program, clitest.Binary()).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	m.installProgram()
 	o := m.busbw("sweep --local 2x1 --sizes 1M,4M,8M --env NCCL_PROTO=LL --aa 0 --output", m.path("sweep"))
 	if _, next, _ := strings.Cut(o.stdout, "\nnext "); o.status != 0 || !strings.Contains(next, "install busbw") {
 		t.Fatalf("without the plugin: exit %d\n%s", o.status, o.all)
@@ -76,15 +118,10 @@ func TestSweepPrintsWorkingTunerLines(t *testing.T) {
 	buildTuner(t, m.path("lib/busbw/"+tuner.Library))
 	o = m.busbw("sweep --resume", m.path("sweep"))
 	shown, _, _ := clitest.Run(t, "results", "show", m.path("sweep"))
-	if shown != o.stdout || !strings.Contains(shown, "the tuner file is confirmed") {
+	if shown != o.stdout || !strings.Contains(shown, "use the tuner file") {
 		t.Errorf("the sweep printed\n%s\nand reads back as\n%s", o.all, shown)
 	}
-	var env []string
-	for line := range strings.Lines(o.stdout) {
-		if variable, ok := strings.CutPrefix(line, "    export NCCL_TUNER_"); ok {
-			env = append(env, "NCCL_TUNER_"+variable)
-		}
-	}
+	env := o.exported()
 	if o.status != 0 || len(env) != 2 {
 		t.Fatalf("exit %d, lines %q\n%s", o.status, env, o.all)
 	}

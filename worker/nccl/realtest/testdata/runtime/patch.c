@@ -53,6 +53,8 @@ static int traced_vfprintf(FILE *file, const char *format, va_list args) {
     va_end(copy);
     const char *crossover = fake_text("REALNCCL_CROSSOVER"), *size = strstr(line, "AllReduce: ");
     if (crossover && size) chose_badly = (atol(strchr(size, ' ')) > atol(crossover)) == (strstr(size, "proto LL ") != NULL);
+    const char *winner = fake_text("REALNCCL_WINNER");
+    if (winner && size) chose_badly = !strstr(size, winner);
     note("choice");
   }
   return vfprintf(file, format, args);

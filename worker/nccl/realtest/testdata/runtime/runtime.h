@@ -9,6 +9,7 @@
 //                              and abort that succeeds
 //   REALNCCL_STALL=file        the kernel that deletes this file hangs until an abort
 //   REALNCCL_CROSSOVER=bytes   an AllReduce takes 100 ms with LL above this size, and with other protocols up to it
+//   REALNCCL_WINNER=name       an AllReduce takes 100 ms unless its logged choice has this name
 //   REALNCCL_CALLS=1           the trace also gets GPU 0's calls of NCCL
 //   REALNCCL_PAYLOAD=whole     copy-engine collectives move data; with "short", each copy loses its last 4 bytes
 #include "../../../../gpu/testdata/fakecuda/fake.h"
@@ -36,7 +37,7 @@ void fake_adopt(u64 at, u64 size);
 // payload_function returns the driver's function that REALNCCL_PAYLOAD replaces, or NULL.
 void *payload_function(const char *name);
 
-extern _Atomic bool chose_badly; // the latest logged choice, by REALNCCL_CROSSOVER
+extern _Atomic bool chose_badly; // the latest logged choice, by REALNCCL_CROSSOVER or REALNCCL_WINNER
 
 // note appends a line to REALNCCL_TRACE.
 void note(const char *event);

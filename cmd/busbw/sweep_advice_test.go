@@ -1,0 +1,171 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"busbw/cmd/busbw/clitest"
+	"busbw/coordinator/cluster"
+	"busbw/coordinator/launch"
+	"busbw/coordinator/measure"
+	"busbw/coordinator/measure/simcluster"
+	"busbw/reports/record"
+	"busbw/reports/terminal"
+)
+
+// tunableCluster has busbw's tuner plugin on every node.
+type tunableCluster struct{ *simcluster.Cluster }
+
+func (tunableCluster) NodeInfo(_ context.Context, m cluster.Member) (launch.NodeInfo, error) {
+	return launch.NodeInfo{Host: m.Host, Tuner: true}, nil
+}
+
+// plantedChoice returns the algorithm of a case and its made-up time. Left to itself, the simulated NCCL takes Tree up
+// to 64 MiB and Ring above, although NVLSTree is the fastest from 32 to 256 MiB.
+func plantedChoice(c simcluster.Command) (algorithm string, seconds float64) {
+	size := 4 * c.Case.Count
+	algorithm = "Tree"
+	if size > 64<<20 {
+		algorithm = "Ring"
+	}
+	for rule := range strings.Lines(c.Spec.Tuner) {
+		var from, to int64
+		if _, err := fmt.Sscanf(rule, "allreduce,%d,%d,nvls_tree", &from, &to); err == nil && from <= size && size <= to {
+			algorithm = "NVLSTree"
+		}
+	}
+	algorithm = cmp.Or(strings.TrimPrefix(c.Spec.NCCL["NCCL_ALGO"], "allreduce:"), algorithm)
+	model := map[string]struct{ latency, rate float64 }{
+		"Tree": {60e-6, 115e9}, "NVLSTree": {100e-6, 155e9}, "Ring": {600e-6, 190e9},
+	}[algorithm]
+	return algorithm, model.latency + float64(size)/model.rate
+}
+
+// plantedSweep runs a sweep of planted times into ./sweep, and returns its screen without the progress.
+func plantedSweep(t *testing.T, nodes int, args string) string {
+	t.Chdir(t.TempDir())
+	t.Setenv("COLUMNS", "80")
+	t.Setenv("LC_ALL", "C.UTF-8")
+	c := simulatedH100s(nodes)
+	c.EditReply = func(command simcluster.Command, _ int, reply any) any {
+		algorithm, seconds := plantedChoice(command)
+		switch r := reply.(type) {
+		case launch.CaseReply:
+			r.Effective = map[string]string{record.NCCLAlgorithm: algorithm, record.NCCLProtocol: "Simple", record.NCCLVersion: "2.26.2"}
+			maps.Copy(r.Effective, command.Spec.NCCL)
+			return r
+		case launch.BatchReply:
+			for i := range r.Seconds {
+				r.Seconds[i] = seconds * (1 + 0.002*math.Sin(float64(len(c.Launches))))
+			}
+		}
+		return reply
+	}
+	setup := measure.Setup{Errs: io.Discard, Gather: func(context.Context) (measure.Cluster, []cluster.Member, error) {
+		return tunableCluster{c}, c.Workers(), nil
+	}}
+	return simulatedPage(t, func(_ *testing.T, screen *strings.Builder) error {
+		f := &sweepFlags{caseFlags: newCaseFlags()}
+		cmd := f.newCommand()
+		if err := cmp.Or(cmd.ParseFlags(strings.Fields(args+" -n 2 -w 1 --seed 1 --output sweep")), f.plan(cmd.Flags())); err != nil {
+			return err
+		}
+		f.Margin = 0.02
+		got, end := measure.Sweep(context.Background(), setup, f.SweepOptions)
+		if got == nil {
+			return end
+		}
+		return f.show(screen, screen, got, f.Margin, end)
+	})
+}
+
+func textOfFile(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// With -samples, it renews the guide's screen and the sample page.
+func TestSweepOfTheGuide(t *testing.T) {
+	path := filepath.Join(top, "docs", "compare-nccl-settings.md")
+	guide := textOfFile(t, path)
+	args := regexp.MustCompile(`(?m)^busbw sweep (.*)`).FindStringSubmatch(guide)[1]
+	asInstalled := func(text string) string {
+		dir, _ := os.Getwd()
+		return regexp.MustCompile(` *# This busbw lacks.*\n`).ReplaceAllString(strings.ReplaceAll(text, dir, "/shared"), "")
+	}
+	var screen, page string
+	for _, sizes := range []string{" -b 1K", ""} { // the default sizes, and the guide's
+		t.Run("sizes"+sizes, func(t *testing.T) {
+			screen = asInstalled(plantedSweep(t, 16, args+sizes))
+			page = asInstalled(textOfFile(t, "sweep/report.html"))
+			lines := strings.Split(strings.TrimSpace(screen), "\n")
+			for _, line := range lines {
+				if len(lines) > 50 || terminal.Width(line) > 80 {
+					t.Fatalf("%d lines, one of %d columns:\n%s", len(lines), terminal.Width(line), screen)
+				}
+			}
+			for _, want := range []string{
+				`2\.26\.2 on 16 nodes`,
+				`128 MiB +20[34]\S* +NCCL_ALGO=NVLSTree +27[56]\S* +\+3[45]\.\d %`, // 1306 µs against 966 µs
+				`all_reduce +32 MiB to 256 MiB +16 nodes, 128 ranks +NVLSTree/Simple +\+1[89]\.\d %`,
+				`ranks hang.\n +export NCCL_TUNER_PLUGIN=.*\n +export NCCL_TUNER_CONFIG_FILE=/shared/sweep/nccl_tuner.conf`,
+				`\n\nspeed +use the tuner file.* 3[45]\.\d % .*128 MiB`,
+			} {
+				if !regexp.MustCompile(want).MatchString(screen) || strings.Count(screen, "export ") != 2 {
+					t.Errorf("expected %s and two exports in\n%s", want, screen)
+				}
+			}
+		})
+	}
+	keepPage(t, "sweep", simulatedNote, page, "<h1>use the tuner file", "<td>16 nodes, 128 ranks</td>", "2.26.2", "ranks hang", "chart sizes")
+	sample := "```text\n" + regexp.MustCompile(` +\n`).ReplaceAllString(screen, "\n") + "```"
+	if *samples {
+		clitest.WriteFile(t, path, regexp.MustCompile("(?s)```text\n.*?```").ReplaceAllLiteralString(guide, sample))
+	} else if !strings.Contains(guide, sample) {
+		t.Errorf("the guide's sample is stale (make demo renews it). The screen is\n%s", screen)
+	}
+}
+
+// NVLSTree wins at every size. Release 0.4 confirmed its lines, and earlier ones confirmed nothing.
+func TestStoredSweepsGetSafeAdvice(t *testing.T) {
+	plantedSweep(t, 2, "--join 10.0.0.1 --secret-file key --engine nccl --env NCCL_ALGO=NVLSTree --sizes 64M,128M")
+	confirmations, _ := filepath.Glob("sweep/confirm-*")
+	if len(confirmations) != 1 || os.Rename(confirmations[0], "sweep/confirm-01") != nil {
+		t.Fatalf("confirmations %q, expected one of the tuner file", confirmations)
+	}
+	manifest := textOfFile(t, "sweep/sweep.json")
+	for confirms, want := range map[string]int{`"confirms": true,`: exitFound, "": exitOK} {
+		clitest.WriteFile(t, "sweep/sweep.json", strings.Replace(manifest, `"confirms": true,`, confirms, 1))
+		for _, format := range []string{"table", "md", "html"} {
+			var out strings.Builder
+			status := statusOf(showSweep(&out, &out, "sweep", format))
+			marked := regexp.MustCompile(`(?s)# NOT confirmed.*export NCCL_TUNER_PLUGIN`).MatchString(out.String())
+			if status != want || !marked || strings.Contains(out.String(), "export NCCL_ALGO") {
+				t.Errorf("%q as %s: exit %d, expected %d\n%.3000s", confirms, format, status, want, &out)
+			}
+		}
+	}
+
+	// The oldest sweeps still resume without a cluster.
+	clitest.WriteFile(t, "sweep/sweep.json", strings.Replace(manifest, `"confirms": true,`, "", 1))
+	s, err := measure.ReadSweep("sweep")
+	if err == nil {
+		_, err = measure.Sweep(t.Context(), measure.Setup{}, measure.SweepOptions{Manifest: s.Manifest, Dir: s.Dir, Resume: true})
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,113 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"busbw/reports/conclusion"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// unsafeText says what is wrong with the lines of an unsafe setting.
+const unsafeText = "forces an algorithm that fails in some groups, types or reductions"
+
+// concludeAdvice leads with the advice and its gain. Its outcome decides the next step.
+func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
+	name, gain := "the tuner file", "up to "+a.peak
+	if a.Setting != 0 {
+		name = "the lines for " + t.label(a.Setting)
+	}
+	if a.loss != "" {
+		gain += ", but " + a.loss
+	}
+	why := textfmt.SanitizeText(cmp.Or(a.Why, "its fresh launches are missing"))
+	c.Verdict, c.Speed = record.Unknown, joinClauses("NOT confirmed: "+name+", "+gain, why)
+	c.Note = joinClauses(a.caution, t.inconclusiveText())
+	if a.Setting != 0 && t.Settings[a.Setting].Unsafe {
+		c.Note = joinClauses("as in the baseline, NCCL_ALGO "+unsafeText, c.Note)
+	}
+	switch a.Outcome {
+	case Confirmed:
+		c.Verdict, c.Speed, c.Next = record.Pass, "use "+name+": "+gain+"; confirmed "+a.freshText(), "add the lines to your job"
+		if a.Setting == 0 {
+			c.Next = "copy both files to every node, and " + c.Next
+		}
+	case Refuted:
+		c.Speed = joinClauses(t.keepText(), "NOT confirmed: "+name+", because "+why, a.freshText(), a.loss)
+		c.Next = keepSettings
+	case Skipped:
+		c.Next = "install busbw with its tuner plugin on every node, then: " + a.Resume
+	case Pending:
+		c.Next = a.Resume
+	case Unplanned:
+		c.Next = "sweep again to confirm the advice"
+		if a.Setting == 0 { // the stored file may be missing, or have other rules
+			c.Next += ", or only write its file: " + a.Resume
+		}
+	}
+	if t.Advice == nil { // the caller of Tune asked for no confirmation
+		c.Verdict, c.Next = record.Pass, textfmt.Printable(strings.Join(a.Lines, "; "))
+	}
+	if a.disqualified {
+		c.Verdict, c.Data = record.Fail, "FAILED with "+name+": disqualified, regardless of speed"
+	}
+}
+
+// freshText returns the result of the fresh launches, or "".
+func (a *Advice) freshText() string {
+	g := a.Gain
+	if g == nil {
+		return ""
+	}
+	return fmt.Sprintf("in %d fresh launches: %s (95%% CI %s to %s) where it won, %s over all sizes", g.Launches,
+		changeText(*g.Change), changeText(g.Between[0]), changeText(g.Between[1]), changeText(*a.Overall.Change))
+}
+
+func joinClauses(clauses ...string) string {
+	return strings.Join(slices.DeleteFunc(clauses, func(c string) bool { return c == "" }), "; ")
+}
+
+// instructions returns the shell lines of the advice, and what they affect: a sentence, and for the tuner file a row for
+// each rule. There are no lines if nothing is to be set.
+func (t *Tuning) instructions() (lines []string, affects Section) {
+	a := t.advice()
+	switch {
+	case a == nil || a.Outcome == Refuted:
+		return nil, affects
+	case a.Setting == 0:
+		affects.Title = "The tuner file changes only groups with exactly this many nodes and ranks:"
+		affects.Heads = []string{"OPERATION", "SIZES", "GROUP", "CHOICE", "GAIN"}
+		for _, r := range a.rules {
+			affects.Rows = append(affects.Rows, r.cells())
+		}
+	case len(t.baseline) > 0 && !t.baseline[0].OnNCCL():
+		affects.Title = "These lines are for busbw's native engine, not for NCCL. They also change groups and sizes that were not measured."
+	default:
+		affects.Title = "These lines change every group of a job, also groups and sizes that were not measured."
+	}
+	if a.Outcome != Confirmed {
+		lines = []string{"# NOT confirmed: the gain may be luck."}
+	}
+	return append(lines, textfmt.PrintableAll(a.Lines)...), affects
+}
+
+func (r tunedRange) cells() []string {
+	sizes, choice := "exactly "+textfmt.Size(int64(r.from)), r.name
+	if r.from < r.to {
+		sizes = textfmt.Size(int64(r.from)) + " to " + textfmt.Size(int64(r.to))
+	}
+	if r.channels > 0 {
+		choice += ", " + textfmt.Count(r.channels, "CTA")
+	}
+	return []string{r.op, sizes, groupText(r.nodes, r.ranks), choice, changeText(geometricMean(r.speeds) - 1)}
+}
+
+func groupText(nodes, ranks int) string {
+	if nodes == anyCount {
+		return "any nodes, " + textfmt.Count(ranks, "rank")
+	}
+	return textfmt.Count(nodes, "node") + ", " + textfmt.Count(ranks, "rank")
+}
