@@ -82,6 +82,7 @@ not apply are listed and do not affect the status.`,
 			if f.Profile, err = f.profile.load(cmd.ErrOrStderr()); err != nil {
 				return err
 			}
+			f.StrictBudget = cmd.Flags().Changed("budget")
 			f.Invocation = invocation(cmd, f.targetFlags())
 			f.Invocation.Expected = f.expect.names
 			f.Invocation.Sweep, f.Invocation.IsLocal = f.sweepCommand(cmd.Flags()), f.cluster.targetFlags() == ""

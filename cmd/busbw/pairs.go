@@ -86,6 +86,7 @@ a node was lost, or the stored run is incomplete.`,
 			if f.Profile, err = f.profile.load(cmd.ErrOrStderr()); err != nil {
 				return err
 			}
+			f.StrictBudget = cmd.Flags().Changed("budget")
 			f.invocation, f.given = invocation(cmd, f.targetFlags()), cmd.Flags()
 			if f.from != "" {
 				return f.judge(append([]string{f.from}, args...), cmd.InOrStdin(), cmd.OutOrStdout())
@@ -217,7 +218,7 @@ func pairTestFlags(fl *pflag.FlagSet, t *measure.PairTests, budget time.Duration
 	fl.VarP((*size)(&t.Bytes), "bytes", "b", "message size of a bandwidth test")
 	fl.IntVar(&t.Rounds, "rounds", 0, fmt.Sprintf("rounds of pairs (0: every pair once, or 12 rounds with more than %d nodes)",
 		measure.ManyNodes))
-	fl.DurationVar(&t.Budget, "budget", budget, "start no measurement after this time")
+	fl.DurationVar(&t.Budget, "budget", budget, "start no measurement after this time; unless it is given, failed launches do not count")
 	fl.DurationVar(&t.Time, "time", 50*time.Millisecond, "duration of each test")
 }
 

@@ -72,7 +72,7 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 			return err
 		}
 		end := a.withFarEnds(ctx, func() error {
-			a.deadline = time.Now().Add(o.Budget) // slow switches must not cost a stage
+			a.startBudget(o.PairTests) // slow switches must not cost a stage
 			return a.runWithPartners(ctx)
 		})
 		judged := &AcceptResult{Report: accept.Judge(a.input), Dir: o.Out, results: a.input.Results}
@@ -90,7 +90,6 @@ type acceptRun struct {
 	opts        AcceptOptions
 	req         *bench.Request
 	file        *resultFile
-	deadline    time.Time
 	input       accept.Input
 	excluder    accept.Excluder
 	lineup      *lineup // nil without --only

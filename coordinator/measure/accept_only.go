@@ -95,7 +95,7 @@ func (a *acceptRun) runWithPartners(ctx context.Context) error {
 		if err := a.runStages(ctx); err != nil || !l.changed {
 			return err
 		}
-		launcher.nextLaunch = a.nextLaunch
+		launcher.nextLaunch, launcher.deadline = a.nextLaunch, a.deadline
 		*a.launcher = launcher
 		*a = first
 		if err := a.discardResults(older); err != nil {

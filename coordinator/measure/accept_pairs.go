@@ -76,7 +76,7 @@ func (a *acceptRun) pairPath(members []cluster.Member) dataPath {
 }
 
 func (a *acceptRun) newPairRun(path dataPath, file *resultFile) *pairRun {
-	p := &pairRun{launcher: a.launcher, opts: a.opts.PairTests, req: a.req, file: file, deadline: a.deadline}
+	p := &pairRun{launcher: a.launcher, opts: a.opts.PairTests, req: a.req, file: file}
 	p.limits = func(_, _ string) pairs.Limits { return pairs.Limits{} }
 	p.opts.Engine = record.NativeEngine
 	switch path {

@@ -28,6 +28,14 @@ type launcher struct {
 	printed    *launch.Failure   // the last one that progress lines have quoted
 	yields     bool              // launches yield to any other command
 	header     []string          // header lines of the last launch
+
+	deadline time.Time // of pairs and accept: no measurement starts after it
+	isStrict bool      // failed launches do not move the deadline
+}
+
+// startBudget sets the deadline.
+func (l *launcher) startBudget(t PairTests) {
+	l.deadline, l.isStrict = time.Now().Add(t.Budget), t.StrictBudget
 }
 
 // launchOnce starts a launch, prepares its nodes for req and runs do on it.

@@ -71,6 +71,7 @@ func (l *launcher) retryDroppingFailed(
 		if err != nil {
 			return members, err
 		}
+		began := time.Now()
 		if err = attempt(taking, nodes); err == nil {
 			back := s.addBack()
 			if len(back) == 0 {
@@ -79,6 +80,9 @@ func (l *launcher) retryDroppingFailed(
 			}
 			fmt.Fprintf(l.Errs, "that worked; adding %s back, to see whether the error returns\n", textfmt.Some(hostNames(back)))
 			continue
+		}
+		if !l.isStrict { // the time-outs of a few nodes that hang would cost all others their verdict
+			l.deadline = l.deadline.Add(time.Since(began))
 		}
 		if _, ofNode := launch.FailedNode(err); !ofNode || ctx.Err() != nil || errors.Is(err, launch.ErrBusy) {
 			return members, err

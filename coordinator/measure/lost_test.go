@@ -2,14 +2,18 @@ package measure
 
 import (
 	"errors"
+	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // refusedBy returns a Fail function in which the workers of some nodes refuse every launch.
@@ -69,4 +73,24 @@ func TestAcceptSaysWhatWasCovered(t *testing.T) {
 			t.Errorf("after %d launches: %+v", len(sim.Launches), got.Conclusion)
 		}
 	})
+}
+
+// Two nodes that hang cost more time-outs than the budget has room for.
+func TestTimeoutsCountOnlyAgainstAGivenBudget(t *testing.T) {
+	for _, strict := range []bool{false, true} {
+		simulate(t, fmt.Sprint(strict), func(t *testing.T) {
+			hang := simcluster.Event{Kind: simcluster.Hang, Nodes: []int{1, 4}, For: simcluster.Forever}
+			sim, ctx, stop := simcluster.History{Nodes: 8, Ranks: 1, Events: []simcluster.Event{hang}}.Start(t.Context(), "")
+			defer stop()
+			o := newAcceptOptions(t)
+			o.Budget, o.StrictBudget = 5*time.Minute, strict
+			got, err := Accept(ctx, setupOn(sim, io.Discard), o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if want := 6 * stats.Bit(!strict); len(got.Passing()) != want {
+				t.Errorf("%s; expected %d nodes to pass", got.Conclusion.Nodes, want)
+			}
+		})
+	}
 }

@@ -25,6 +25,7 @@ type PairTests struct {
 	Rounds               int           // 0: all pairs, or 12 rounds above ManyNodes
 	Time                 time.Duration // per round and direction
 	Budget               time.Duration // no measurement starts after this time
+	StrictBudget         bool          // failed launches count against Budget, because the user has set it
 	MinGBps, MinBothGBps float64       // minimum GB/s one way, and per direction when both run; 0: none
 	Leaves               Leaves
 	MaxOversubscription  float64 // highest acceptable ratio of a leaf's ports to its uplinks; 0: any
@@ -164,8 +165,9 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 		if err != nil {
 			return err
 		}
+		l.startBudget(o.PairTests)
 		p := &pairRun{
-			launcher: l, opts: o.PairTests, req: req, file: file, deadline: time.Now().Add(o.Budget),
+			launcher: l, opts: o.PairTests, req: req, file: file,
 			limits:  func(link, memory string) pairs.Limits { return o.Limits(o.Profile, link, memory) },
 			devices: &deviceRun{bytes: int(o.Bytes), time: o.Time, profile: o.Profile}, unstored: limits,
 		}
@@ -191,7 +193,6 @@ type pairRun struct {
 	req      *bench.Request
 	limits   func(link, memory string) pairs.Limits
 	file     *resultFile
-	deadline time.Time
 	unstored *record.PairLimits // for the next record
 
 	devices       *deviceRun // nil: skip the device tests
@@ -281,6 +282,9 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 	all, err := test.Measure(ctx)
 	if err != nil && !errors.Is(err, bench.ErrBudget) {
 		return errors.Join(err, p.judgePartial(all, test.Leaf))
+	}
+	if err != nil && len(all) == 0 {
+		return fmt.Errorf("the time budget of %s was used up before the pair tests; raise --budget", p.opts.Budget)
 	}
 	var rerr error
 	p.table, p.report, p.pairResults, rerr = test.Refine(ctx, all)
