@@ -60,7 +60,7 @@ own, and "unverified" if the set-up may be the cause.
 
 Exit status: 0 all nodes passed, 1 error, 2 invalid usage, 3 a node or the
 cluster failed or could not be verified (a required test did not run, or the
-pair tests were inconclusive). Other checks and limits that are unknown or do
+pair tests could not tell). Other checks and limits that are unknown or do
 not apply are listed and do not affect the status.`,
 		Example: `  busbw accept --join 10.0.0.1 --secret-file key --nodes 16 --profile hgx-h100-ndr
   busbw accept --join 10.0.0.1 --secret-file key --nodes 16 --profile auto --network 4x400

@@ -211,7 +211,7 @@ func pairsJUnit(out io.Writer, all []explained) error {
 		of := accept.PairFindings(e.Nodes, e.Pairs)
 		if len(of) == 0 { // an empty JUnit report would not give the reason
 			of = []record.Finding{{ID: findingid.Pairs, Verdict: record.Unknown, Subject: "all nodes",
-				Got: cmp.Or(e.Pairs.Doubt, "inconclusive")}}
+				Got: cmp.Or(e.Pairs.Doubt, "neither cleared nor shown to be slow")}}
 		}
 		found = append(found, slices.Concat(of, e.lost, e.alone)...)
 	}

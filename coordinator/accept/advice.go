@@ -106,9 +106,9 @@ func (in *Input) adviseOnUnknown(r *Report, retest *retester) advice {
 	}
 	if doubt != "" || len(r.Gaps) == 0 {
 		why := in.withUnconfirmedNode(cmp.Or(doubt, "nothing was verified"))
-		return advice{findings: "inconclusive: " + why, command: in.followUpCommand(record.AcceptVerb)}
+		return advice{findings: "unknown: " + why, command: in.followUpCommand(record.AcceptVerb)}
 	}
-	a := advice{findings: "inconclusive: " + in.withUnconfirmedNode(r.Gaps[0]), command: retest.ofAll(nil), isListed: true}
+	a := advice{findings: "unknown: " + in.withUnconfirmedNode(r.Gaps[0]), command: retest.ofAll(nil), isListed: true}
 	if f := r.firstWithRemedy(findingid.RequiredTest); f != nil && (!r.hasSkippedStage() || in.Untested[f.Node].Skipped) {
 		a.findings, a.remedy = inconclusive(f), f.Remedy
 		busy := slices.DeleteFunc(slices.Clone(r.Causes), func(c Cause) bool { return c.ID != findingid.GPUProcesses })
@@ -139,7 +139,7 @@ func (in *Input) withOwnError(a advice, r *Report, retest *retester) advice {
 
 // inconclusive words a test that a node did not complete.
 func inconclusive(f *record.Finding) string {
-	return oneLine(fmt.Sprintf("inconclusive: %s: %s: %s", f.Node, f.Subject, f.Got))
+	return oneLine(fmt.Sprintf("unknown: %s: %s: %s", f.Node, f.Subject, f.Got))
 }
 
 // firstWithRemedy returns a node's unknown finding that has the id and a remedy, or nil.

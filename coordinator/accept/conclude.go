@@ -76,7 +76,7 @@ func ConcludePairs(in Input) conclusion.Conclusion {
 	} else if c.Verdict == record.Unknown && len(broken) > 0 {
 		c.Behind, c.Next = inconclusive(&broken[0]), thenRetest(broken[0].Remedy, retest.of(nil))
 	} else if c.Verdict == record.Unknown {
-		c.Behind = "inconclusive: " + in.withUnconfirmedNode(cmp.Or(r.Doubt, "these measurements neither flag nor clear any part"))
+		c.Behind = "unknown: " + in.withUnconfirmedNode(cmp.Or(r.Doubt, "these measurements neither flag nor clear any part"))
 		c.Next = in.followUpCommand("pairs")
 		if len(good) == len(all) && len(r.Culprits) > 0 {
 			if cu := &r.Culprits[0]; cu.GPUs && cu.Kind == pairs.Uplink {
@@ -106,7 +106,7 @@ func (in *Input) openPairs() (findings, next string) {
 		return "none", ""
 	}
 	o := in.Pairs.Open
-	return oneLine("undecided: " + o.String()), oneLine("measure " + o.Slowest.Name + " again, alone")
+	return oneLine("unknown: " + o.String()), oneLine("measure " + o.Slowest.Name + " again, alone")
 }
 
 // speedsInvalid follows every report of wrong data.
@@ -149,7 +149,7 @@ func (in *Input) pairSummary(verdict record.Verdict, noun string, good, all []st
 		clauses = append(clauses, formatAll(len(all), noun)+" passed")
 	}
 	if o := in.Pairs.Open; o != nil && verdict == record.Pass {
-		clauses = append(clauses, textfmt.Count(o.Count, "pair")+" undecided")
+		clauses = append(clauses, textfmt.Count(o.Count, "pair")+" unknown")
 	}
 	return strings.Join(clauses, "; ")
 }

@@ -316,13 +316,13 @@ func TestConclusionNamesWhatIsOpen(t *testing.T) {
 		report, result, findings string
 	}{
 		{"one pair", 8, map[string]float64{"n1 n4": 45.5}, 0, "a single pair is flagged only below 44.10 GB/s (10 %",
-			"PASS: all 8 nodes passed; 1 pair undecided", "undecided: n1 with n4 reaches 45.50 GB/s, below 46.55 GB/s"},
+			"PASS: all 8 nodes passed; 1 pair unknown", "unknown: n1 with n4 reaches 45.50 GB/s, below 46.55 GB/s"},
 		{"just below the limit", 8, map[string]float64{"n1 n4": 47.5, "n2 n3": 47}, 48, "a single pair is flagged only below 41.65 GB/s (15 %",
-			"PASS: all 8 nodes passed; 2 pairs undecided", "undecided: n2 with n3 reaches 47.00 GB/s, below 48.00 GB/s, the slowest of 2"},
+			"PASS: all 8 nodes passed; 2 pairs unknown", "unknown: n2 with n3 reaches 47.00 GB/s, below 48.00 GB/s, the slowest of 2"},
 		{"healthy", 8, nil, 0, "no slow node, NIC, cable or path was found", "PASS: all 8 nodes passed", "none"},
 		{"one of three nodes", 3, map[string]float64{"n0 n2": 25, "n1 n2": 25}, 0, "UNKNOWN  node: n2",
-			"UNKNOWN: none of 3 nodes could be verified", "inconclusive: n2 runs at 25.00 GB/s, the others at 49.00 (51 %), but fewer"},
-		{"two nodes", 2, nil, 0, "per pair: 1 measurement, ", "UNKNOWN: none of 2 nodes could be verified", "inconclusive: fewer"},
+			"UNKNOWN: none of 3 nodes could be verified", "unknown: n2 runs at 25.00 GB/s, the others at 49.00 (51 %), but fewer"},
+		{"two nodes", 2, nil, 0, "per pair: 1 measurement, ", "UNKNOWN: none of 2 nodes could be verified", "unknown: fewer"},
 	} {
 		report, got := judgeText(t, c.nodes, c.slow, pairs.Limits{GBps: c.limit})
 		if !strings.Contains(report, c.report) || got.Nodes != c.result || !strings.HasPrefix(got.Behind, c.findings) {

@@ -348,7 +348,7 @@ func (in *Input) unpairedFindings(node string, fs []record.Finding) (out []recor
 			continue
 		}
 		f := record.Finding{ID: findingid.Pairs, Verdict: record.Unknown, Node: node, Subject: "bandwidth to other nodes",
-			Got: "inconclusive", Want: "the bandwidth of the other nodes, or a limit",
+			Got: "neither cleared nor shown to be slow", Want: "the bandwidth of the other nodes, or a limit",
 			Remedy: "specify a profile or --min, and measure longer (--time) when nothing else runs"}
 		if !s.Ran {
 			f.Got = "not completed: " + cmp.Or(s.Why, "reason unknown")

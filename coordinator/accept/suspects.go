@@ -76,7 +76,7 @@ func (in *Input) describeCulprit(c *pairs.Culprit) (who, port, what string) {
 			}
 		}
 		if c.Decide != "" {
-			who, what = "inconclusive", ": either some nodes are slow, or the paths between groups of nodes are"
+			who, what = "unknown", ": either some nodes are slow, or the paths between groups of nodes are"
 		}
 	default:
 		who, what = c.Subject(), " runs "+rates

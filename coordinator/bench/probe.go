@@ -363,7 +363,7 @@ func (p *portRates) verdict(name func(node int) string, port func(node, rail int
 	usual := p.typical()
 	switch {
 	case unsettled:
-		return &record.Straggler{Text: "inconclusive: other load on the nodes or the network disturbed the pair probe"}
+		return &record.Straggler{Text: "unknown: other load on the nodes or the network disturbed the pair probe"}
 	case len(all) == 0:
 		return &record.Straggler{Text: fmt.Sprintf("no straggler: every port reaches at least %.0f %% of the typical %.3g GB/s",
 			100*straggler.PortProbe.Limit(1), usual)}

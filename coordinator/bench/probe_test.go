@@ -71,7 +71,7 @@ func TestPortRatesFlagNoNode(t *testing.T) {
 		slow int // number of slow nodes
 		end  time.Duration
 		want string
-	}{{1, -time.Hour, "inconclusive: "}, {4, time.Hour, "no single straggler: 4 of 8 nodes reach less than 75 % of 10 GB/s"}} {
+	}{{1, -time.Hour, "unknown: "}, {4, time.Hour, "no single straggler: 4 of 8 nodes reach less than 75 % of 10 GB/s"}} {
 		p := newPortRates(8, 1)
 		if err := p.probe(time.Now().Add(c.end), func(lanes []flow) (rates []float64, err error) {
 			for _, l := range lanes {

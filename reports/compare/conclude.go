@@ -264,7 +264,7 @@ func (c *Comparison) outcome(side int) outcome {
 	o.faster, o.mixed = len(faster) > 0, len(faster) > 0 && len(slower) > 0
 	sizes := textfmt.Count(len(all), "size")
 	if len(noisy) > 0 {
-		o.hidden = fmt.Sprintf("inconclusive at %d of %s: %s", len(noisy), sizes, hiddenText(hidden))
+		o.hidden = fmt.Sprintf("unknown at %d of %s: %s", len(noisy), sizes, hiddenText(hidden))
 	}
 	cell := &at.Cells[side]
 	o.size, o.brief = magnitude(*cell.Change), changeText(*cell.Change)
@@ -280,7 +280,7 @@ func (c *Comparison) outcome(side int) outcome {
 		}
 		o.sentence = fmt.Sprintf("%s against %s: %s, %s (%s)", b, a, ratioText(*cell.Change), how, where)
 	case cell.Verdict == Same && o.hidden != "":
-		o.sentence, o.brief, o.size = fmt.Sprintf("%s against %s is %s", b, a, o.hidden), "(inconclusive)", 0
+		o.sentence, o.brief, o.size = fmt.Sprintf("the difference between %s and %s is %s", b, a, o.hidden), "(unknown)", 0
 	case cell.Verdict == Same:
 		o.sentence = fmt.Sprintf("no significant difference between %s and %s (%s)", b, a, sizes)
 		o.brief, o.size = "(not significant)", 0

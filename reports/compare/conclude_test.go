@@ -66,14 +66,14 @@ func TestNoiseIsInconclusive(t *testing.T) {
 			[]record.Verdict{c.Verdict, s.Verdict}
 	}
 	compared, swept, verdicts := conclude()
-	if strings.Contains(compared+swept, "inconclusive") || !strings.Contains(swept, "keep the current") ||
+	if strings.Contains(compared+swept, "unknown") || !strings.Contains(swept, "keep the current") ||
 		slices.Contains(verdicts, record.Unknown) {
 		t.Errorf("with 1 %% noise: %q, %q, %v", compared, swept, verdicts)
 	}
 	base, other, again = noisy(r, base), noisy(r, other), noisy(r, again)
 	compared, swept, verdicts = conclude()
 	for i, text := range []string{compared, swept} {
-		if !strings.Contains(text, "inconclusive") || !strings.Contains(text, "--launches 16") || strings.Contains(text, "keep") ||
+		if !strings.Contains(text, "unknown") || !strings.Contains(text, "--launches 16") || strings.Contains(text, "keep") ||
 			strings.Contains(text, "the baseline") || verdicts[i] != record.Unknown {
 			t.Errorf("with much noise: %q, %v", text, verdicts[i])
 		}

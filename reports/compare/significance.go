@@ -84,7 +84,7 @@ func (c *Comparison) judge(side int) {
 			b.Verdict, b.Why = Same, "within the variation between runs"
 		}
 		if b.Inconclusive = b.Verdict == Same && reach(*b.Between) > maxHidden; b.Inconclusive {
-			b.Why = "inconclusive: " + cmp.Or(b.Why, hiddenText(reach(*b.Between)))
+			b.Why = "unknown: " + cmp.Or(b.Why, hiddenText(reach(*b.Between)))
 		}
 	}
 	if tests > 0 && least*float64(tests) >= significanceLevel {

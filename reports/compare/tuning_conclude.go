@@ -187,5 +187,5 @@ func (t *Tuning) inconclusiveText() string {
 	if bands == 0 {
 		return ""
 	}
-	return fmt.Sprintf("inconclusive in %d of %d size ranges: %s", bands, len(t.Bands), hiddenText(hidden))
+	return fmt.Sprintf("unknown in %d of %d size ranges: %s", bands, len(t.Bands), hiddenText(hidden))
 }

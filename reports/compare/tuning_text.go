@@ -123,7 +123,7 @@ func (t *Tuning) verdictCell(b *Band, e *Entry) string {
 	case t.Settings[e.Setting].Inert && e.Change != nil:
 		return "no effect"
 	case b.Inconclusive && e.Verdict == Same:
-		return "inconclusive"
+		return "unknown"
 	}
 	return e.Verdict
 }

@@ -90,7 +90,7 @@ func (a *Acceptance) Summary() string {
 		text = fmt.Sprintf("%d of %s passed", passed, all)
 	}
 	if len(untested) > 0 {
-		text += fmt.Sprintf(", %d inconclusive", len(untested))
+		text += fmt.Sprintf(", %d unknown", len(untested))
 	}
 	if len(a.Gaps) > 0 && passed > 0 {
 		text += "; not established: " + textfmt.List(textfmt.PrintableAll(a.Gaps), 1)

@@ -102,7 +102,7 @@ func findSlowLink(tests []*record.Measurement, median float64, format func(float
 		}
 	}
 	if n == 0 && noisy > 0 {
-		return "inconclusive: the results of the slow pairs are noisy", true
+		return "unknown: the results of the slow pairs are noisy", true
 	}
 	if n == 0 {
 		return fmt.Sprintf("no straggler: all pairs are within %.0f %% of the median", 100*straggler.LinkTime.Margin()), false

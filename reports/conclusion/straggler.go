@@ -50,7 +50,7 @@ func findStraggler(results []record.Result, measurements []record.Measurement) (
 			textfmt.Time(groupTime(r, g)), textfmt.Time(peerTime(r, g)), textfmt.SanitizeCell(r.Op), r.SizeText()), true
 	}
 	if _, _, differ := nodes.all.slowest(); differ {
-		return "inconclusive: the intra times of the nodes differ, but they are noisy; measure again with a longer --time", false
+		return "unknown: the intra times of the nodes differ, but they are noisy; measure again with a longer --time", false
 	}
 	if len(nodes.all.results) > 0 {
 		return fmt.Sprintf("the %d nodes are within %.0f %% of each other in scope intra",

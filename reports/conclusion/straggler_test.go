@@ -76,7 +76,7 @@ func TestNoisyLaunchesFlagNoNode(t *testing.T) {
 			r.Seconds = slices.Repeat([]float64{r.Seconds[0] * float64(1+launch)}, 6)
 		})...)
 	}
-	if c := FromResults(results); !strings.HasPrefix(c.Behind, "inconclusive: ") {
+	if c := FromResults(results); !strings.HasPrefix(c.Behind, "unknown: ") {
 		t.Errorf("%+v", c)
 	}
 }
@@ -108,7 +108,7 @@ func TestNoisyLinkTestsFlagNoNode(t *testing.T) {
 		t.Errorf("sure: %+v", c)
 	}
 	results[2].Settled = false
-	if c := FromResults(results); !strings.HasPrefix(c.Behind, "inconclusive: ") {
+	if c := FromResults(results); !strings.HasPrefix(c.Behind, "unknown: ") {
 		t.Errorf("noisy: %+v", c)
 	}
 }

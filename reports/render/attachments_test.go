@@ -128,7 +128,7 @@ func TestReportBeginsWithAcceptance(t *testing.T) {
 			t.Fatal(err)
 		}
 		last := 0
-		for _, want := range []string{"<h1>FAIL: 1 of 4 nodes failed (gpu001), 1 inconclusive; not established: pairs of gpu002 &lt;b&gt; and 1 more</h1>",
+		for _, want := range []string{"<h1>FAIL: 1 of 4 nodes failed (gpu001), 1 unknown; not established: pairs of gpu002 &lt;b&gt; and 1 more</h1>",
 			"1 node: gpu001", "1 node: gpu003", "1 node: gpu002", "1 node: gpu000", "<li>rails</li>", "Checks <small>"} {
 			at := strings.Index(page.String(), want)
 			if at < last {

@@ -75,7 +75,7 @@ func verdictAdvice(v record.Verdict) string {
 	case record.Fail:
 		return "Keep them out of service."
 	case record.Unknown:
-		return "The tests were inconclusive. Test them again before they go into service."
+		return "The tests could not tell. Test them again before they go into service."
 	case record.Warn:
 		return "They may go into service; see the warnings."
 	}

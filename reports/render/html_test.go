@@ -191,10 +191,10 @@ func TestNoisyResultsFlagNoNode(t *testing.T) {
 	} {
 		results := recordtest.Modify(recordtest.IntraRun(2, 1.4), spoil)
 		c := conclusion.FromResults(results)
-		if !strings.HasPrefix(c.Behind, "inconclusive: ") || strings.Contains(c.Behind, "gpu3") || c.Next != "" {
+		if !strings.HasPrefix(c.Behind, "unknown: ") || strings.Contains(c.Behind, "gpu3") || c.Next != "" {
 			t.Errorf("%s: %+v", reason, c)
 		}
-		expectText(t, reason, string(render(t, fmtutil.HTMLFormat, results)), []string{"inconclusive: "}, []string{"straggler gpu3"})
+		expectText(t, reason, string(render(t, fmtutil.HTMLFormat, results)), []string{"unknown: "}, []string{"straggler gpu3"})
 
 		rails := recordtest.Modify(results, func(r *record.Result) { r.Scope = record.CrossScope })
 		if c := conclusion.FromResults(rails); c.Behind != "" {

@@ -120,7 +120,7 @@ func TestRunNamesStraggler(t *testing.T) {
 				slow, end, began := newSlowNode(seed, nodes), "", time.Now()
 				f.limit(t, portsPerNode, slow)
 				for range tries {
-					if end = f.findings(t, join); !strings.HasPrefix(end, "inconclusive: ") {
+					if end = f.findings(t, join); !strings.HasPrefix(end, "unknown: ") {
 						break
 					}
 				}
@@ -128,7 +128,7 @@ func TestRunNamesStraggler(t *testing.T) {
 				switch {
 				case strings.HasPrefix(end, slow.wants) && !strings.Contains(end, "; also "):
 					right++
-				case *behindRuns > 0 && (strings.HasPrefix(end, "inconclusive: ") || strings.HasPrefix(end, "failed: ")):
+				case *behindRuns > 0 && (strings.HasPrefix(end, "unknown: ") || strings.HasPrefix(end, "failed: ")):
 					silent++
 				default:
 					t.Errorf("%s: it ends with %q, want %q", slow.name, end, slow.wants)
