@@ -79,8 +79,11 @@ func TestAcceptSaysWhatWasCovered(t *testing.T) {
 func TestTimeoutsCountOnlyAgainstAGivenBudget(t *testing.T) {
 	for _, strict := range []bool{false, true} {
 		simulate(t, fmt.Sprint(strict), func(t *testing.T) {
-			hang := simcluster.Event{Kind: simcluster.Hang, Nodes: []int{1, 4}, For: simcluster.Forever}
-			sim, ctx, stop := simcluster.History{Nodes: 8, Ranks: 1, Events: []simcluster.Event{hang}}.Start(t.Context(), "")
+			h := simcluster.History{Nodes: 8, Ranks: 1}
+			for _, node := range []int{1, 4} {
+				h.Events = append(h.Events, simcluster.Event{Kind: simcluster.Hang, Nodes: []int{node}, For: simcluster.Forever})
+			}
+			sim, ctx, stop := h.Start(t.Context(), "")
 			defer stop()
 			o := newAcceptOptions(t)
 			o.Budget, o.StrictBudget = 5*time.Minute, strict
