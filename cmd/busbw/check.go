@@ -216,11 +216,14 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]record
 				Remedy:   "check that the node is up and that its worker is running and reachable"})
 		}
 	}
-	n := 0
+	n, answered := 0, 0
 	more, err := c.CheckNodes(ctx, ws, f.watch, f.rate, func(node string, err error) {
 		n++
+		if err == nil {
+			answered++
+		}
 		if n == len(ws) || n%16 == 0 {
-			fmt.Fprintf(errs, "%d of %s answered\n", n, textfmt.Count(len(ws), "node"))
+			fmt.Fprintf(errs, "%d of %s answered\n", answered, textfmt.Count(len(ws), "node"))
 		}
 	})
 	if err == nil && f.loadedProfile != nil {

@@ -106,7 +106,7 @@ func exitCode(err error) int {
 	case errors.Is(err, context.Canceled): // the context of the interruption does not matter
 		fmt.Fprintln(messageOutput(), "busbw: interrupted")
 		return exitFail
-	case errors.As(err, new(concludedError)) && outputsAreOne():
+	case errors.As(err, new(concludedError)) && outputsShareTerminal():
 		return exitFail
 	default:
 		fmt.Fprintln(messageOutput(), "busbw:", err)
@@ -114,11 +114,11 @@ func exitCode(err error) int {
 	}
 }
 
-// outputsAreOne reports whether standard output and standard error go to the same terminal or file.
-func outputsAreOne() bool {
+// outputsShareTerminal reports whether standard output and standard error go to one terminal. A log keeps the message, for grep.
+func outputsShareTerminal() bool {
 	out, outErr := os.Stdout.Stat()
 	errs, errsErr := os.Stderr.Stat()
-	return outErr == nil && errsErr == nil && os.SameFile(out, errs)
+	return outErr == nil && errsErr == nil && os.SameFile(out, errs) && out.Mode()&os.ModeCharDevice != 0
 }
 
 // noArgs rejects arguments with a usage error. If cmd has subcommands, it suggests the closest one.
