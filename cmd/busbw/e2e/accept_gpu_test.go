@@ -89,6 +89,9 @@ func TestAcceptWhenOwnKernelsFail(t *testing.T) {
 	if len(report.Passing())+len(report.Quarantined()) > 0 || !strings.Contains(report.Conclusion.Next, "busbw selftest") {
 		t.Errorf("passing %q, failed %q, %+v\n%s", report.Passing(), report.Quarantined(), report.Conclusion, errs)
 	}
+	if n := strings.Count(errs.String(), "CUDA_ERROR"); n != 1 {
+		t.Errorf("the progress quotes the error %d times:\n%s", n, errs)
+	}
 }
 
 // Wrong data of busbw's kernel on every node is busbw's own error: no node passes, and none is blamed.
