@@ -1,7 +1,5 @@
 package collectives
 
-import ()
-
 const (
 	eagerBytes = 56 // fills a cache line together with the run number
 	eagerSlots = 64 // per program; consecutive runs alternate between two sets

@@ -30,7 +30,7 @@ type delivered struct {
 }
 
 // acceptOn runs a command line of busbw accept on a simulated cluster, so many hours after the first.
-func acceptOn(t *testing.T, c *simcluster.Cluster, hours time.Duration, command string) (d delivered) {
+func acceptOn(t *testing.T, c *simcluster.Cluster, hours int, command string) (d delivered) {
 	t.Helper()
 	t.Setenv("COLUMNS", "80")
 	cmd := acceptCommand()
@@ -46,7 +46,7 @@ func acceptOn(t *testing.T, c *simcluster.Cluster, hours time.Duration, command 
 	f.Only, _ = textfmt.ParseHostlist(cmd.Flags().Lookup("only").Value.String())
 	f.Profile, _ = accept.Builtin(cmd.Flags().Lookup("profile").Value.String())
 	d.screen = simulatedPage(t, func(t *testing.T, screen *strings.Builder) error {
-		time.Sleep(hours * time.Hour)
+		time.Sleep(time.Duration(hours) * time.Hour)
 		return f.run(t.Context(), screen, simulatedSetup(c))
 	})
 	if err := json.Unmarshal([]byte(d.file(t, "report.json")), &d.Report); err != nil {
@@ -176,4 +176,16 @@ func TestWorkerThatNeverJoined(t *testing.T) {
 		t.Fatalf("%+v\n%+v", d.Causes, d.Conclusion)
 	}
 	d.expectScreen(t, 40, "gpu000, gpu001, gpu002", d.Causes[0].Remedy, acceptH100s+" --nodes 4")
+}
+
+func TestLikeFaultsShareTheirFix(t *testing.T) {
+	c := simulatedH100s(8)
+	c.SlowPorts = map[simcluster.Port]float64{{Node: 1, Rail: 2}: 0.42, {Node: 4, Rail: 5}: 0.35}
+	d := acceptOn(t, c, 0, acceptH100s)
+	d.expectScreen(t, 45, "gpu001 mlx5_2", "gpu004 mlx5_5", d.Failures[0].Remedy)
+}
+
+func TestWrongProfileNamesTheRightOne(t *testing.T) {
+	d := acceptOn(t, simulatedH100s(3), 0, "busbw accept --profile hgx-a100-hdr")
+	d.expectScreen(t, 22, "--profile hgx-h100-ndr", "H100", "A100", d.SetupFault)
 }

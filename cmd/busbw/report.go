@@ -96,7 +96,9 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 	if format == fmtutil.JSONFormat {
 		records = loaded.Records
 	}
-	if err := render.RenderWith(out, format, records, shown); errors.Is(err, render.ErrNoPlace) {
+	if format == fmtutil.TableFormat && len(around.Accepted) > 1 && len(around.Accepted) == len(files) {
+		fmt.Fprintln(out, "For the measurements and findings of an acceptance, name it alone.")
+	} else if err := render.RenderWith(out, format, records, shown); errors.Is(err, render.ErrNoPlace) {
 		return usageError{err}
 	} else if err != nil {
 		return err
@@ -122,22 +124,30 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 			list.write(out)
 		}
 	}
-	isConcluded := false
 	if len(around.Accepted) > 1 && isTerminalFormat(format) {
-		for _, each := range conclusion.OfEach(around.Accepted) {
-			fmt.Fprint(out, "\n", each.Title, ":")
-			if err := each.Write(out); err != nil {
-				return err
-			}
-			isConcluded = isConcluded || each.Nodes == c.Nodes // otherwise the other files or the profile add to them
-		}
+		err = writeEachConclusion(out, around.Accepted, &c)
+	} else if len(loaded.Records) > 0 {
+		err = writeConclusion(out, errs, format, &c)
 	}
-	if len(loaded.Records) > 0 && !isConcluded {
-		if err := writeConclusion(out, errs, format, &c); err != nil {
+	if err != nil {
+		return err
+	}
+	return exitError(&c, nil)
+}
+
+// writeEachConclusion writes the conclusion of each acceptance, and that of all files if the others or a profile add to it.
+func writeEachConclusion(out io.Writer, accepted []conclusion.Acceptance, ofAll *conclusion.Conclusion) error {
+	all := conclusion.OfEach(accepted)
+	if !slices.ContainsFunc(all, func(c conclusion.Titled) bool { return c.Nodes == ofAll.Nodes }) {
+		all = append(all, conclusion.Titled{Title: "all files", Conclusion: *ofAll})
+	}
+	for _, c := range all {
+		fmt.Fprint(out, "\n", c.Title, ":")
+		if err := c.Write(out); err != nil {
 			return err
 		}
 	}
-	return exitError(&c, nil)
+	return nil
 }
 
 // concludeStored returns the conclusion that the commands which wrote the files came to, and what a page shows with it.

@@ -62,7 +62,7 @@ func (in *Input) advise(r *Report, retest *retester) advice {
 	case len(causes) > 0:
 		return adviceOn(causes, retest.ofAll(suspectsOf(causes)))
 	case r.SetupFault != "":
-		return r.adviseOnSetup(retest)
+		return advice{findings: "a fault of the setup: " + r.SetupFault, remedy: in.SetupRemedy, command: retest.of(nil), isListed: true}
 	case fabric != nil && fabric.Verdict == r.Verdict:
 		return advice{findings: fabric.Subject + ": " + gotAndWant(*fabric), remedy: fabric.Remedy, command: retest.of(nil), isListed: true}
 	case r.Verdict == record.Unknown:
@@ -87,16 +87,6 @@ func adviceOn(causes []Cause, command string) advice {
 		return advice{command: command}
 	}
 	return advice{findings: summarizeCauses(causes), remedy: causes[0].Remedy, command: command, isListed: true}
-}
-
-func (r *Report) adviseOnSetup(retest *retester) advice {
-	a := advice{findings: "a fault of the setup: " + r.SetupFault, command: retest.of(nil), isListed: true}
-	for _, f := range worstFirst(slices.Concat(r.Set, r.Findings())) {
-		if f.ID == findingid.Hardware || f.ID == findingid.NCCL {
-			a.remedy = cmp.Or(a.remedy, f.Remedy)
-		}
-	}
-	return a
 }
 
 func (in *Input) adviseOnUnknown(r *Report, retest *retester) advice {
@@ -125,7 +115,7 @@ func (in *Input) withOwnError(a advice, r *Report, retest *retester) advice {
 	if in.Pairs == nil && len(in.Nodes) > 1 { // no test has shown that the network carries data
 		why = "the network or " + why
 	}
-	const otherEngine = "accept --engine nccl does without busbw's collectives"
+	const otherEngine = "to accept with NCCL alone, add --engine nccl"
 	const selftest = "busbw selftest  # on one node; " + otherEngine
 	switch {
 	case len(r.Quarantined()) > 0 || namedCauses(r.Causes) != nil:

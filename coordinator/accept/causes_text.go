@@ -54,7 +54,7 @@ func (in *Input) causes(faults []*fault) (out []Cause) {
 	slices.SortStableFunc(out, func(a, b Cause) int { return compareVerdicts(a.Verdict, b.Verdict) })
 	for i := range out {
 		c := &out[i]
-		c.Text, c.Symptoms = oneLine(strings.TrimPrefix(c.who+c.what, ": ")), describeSymptoms(c.symptoms)
+		c.Text, c.Symptoms = oneLine(strings.TrimPrefix(c.who+c.what+c.checkName(), ": ")), describeSymptoms(c.symptoms)
 	}
 	return out
 }
@@ -279,13 +279,26 @@ func (p *problem) subject() string {
 
 func railName(rail int) string { return fmt.Sprint("rail ", rail) }
 
+// isMinor reports whether a cause is the warning of a check that keeps no node from passing.
+func (c *Cause) isMinor() bool {
+	return c.Verdict == record.Warn && isHealthCheck(c.ID) && c.ID != findingid.GPUProcesses
+}
+
+// checkName returns the id of a minor cause in parentheses, without which "GPU 0: off" would alarm a reader.
+func (c *Cause) checkName() string {
+	if !c.isMinor() {
+		return ""
+	}
+	return " (" + c.ID + ")"
+}
+
 // brief names a cause in a few words.
 func (c *Cause) brief() string {
 	switch {
 	case c.root.culprit != nil:
 		return c.who
 	case c.Part != "":
-		return c.who + " " + c.Part
+		return c.who + " " + c.Part + c.checkName()
 	}
 	return strings.TrimPrefix(c.who+": "+c.root.finding.Subject, ": ")
 }

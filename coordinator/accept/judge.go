@@ -46,8 +46,9 @@ type Input struct {
 	Workers                    int      // with --only: the size of the whole cluster
 	MaxOversubscription        float64  // stated ratio of a leaf's ports to its uplinks; 0: the profile's
 
-	SetupFault string // why the nodes could not be tested through no fault of theirs, such as a wrong profile
-	OwnError   string // an error of busbw's own tests that did not depend on the nodes
+	SetupFault  string // why the nodes could not be tested through no fault of theirs, such as a wrong profile
+	SetupRemedy string // "" if SetupFault includes it
+	OwnError    string // an error of busbw's own tests that did not depend on the nodes
 
 	Untested   map[string]Untested // by node, if a stage was completed without it
 	HostMemory bool                // tests in GPU memory were waived

@@ -27,7 +27,7 @@ type screen struct {
 	bytes.Buffer
 	look    terminal.Terminal
 	closing conclusion.Conclusion
-	fixes   map[string]bool // those that the entries have
+	fixes   map[string]bool // those of the causes, which the next step does not repeat
 }
 
 // WriteTable writes the report as text: the results and their limits, the causes, what is unknown, the verdict and the next
@@ -45,7 +45,8 @@ func (r *Report) WriteTable(out io.Writer, page string) error {
 		s.look.Wrap(&s.Buffer, "not examined: ", "  ", oneLine(strings.Join(r.unexamined, ", ")))
 	}
 	s.writeCauses(r.Causes)
-	s.writeUnknowns(r.withoutCauses(slices.DeleteFunc(r.findingsWith(record.Unknown), r.repeatsStage)))
+	isConsequence := func(f record.Finding) bool { return r.repeatsStage(f) || r.SetupFault != "" && !isHealthCheck(f.ID) }
+	s.writeUnknowns(r.withoutCauses(slices.DeleteFunc(r.findingsWith(record.Unknown), isConsequence)))
 	for _, stage := range mergeStages(r.Stages) {
 		if stage.isIncomplete() {
 			s.entry(record.Unknown, s.withReason("not completed: "+stage.Name, stage.Why), "")
@@ -100,7 +101,7 @@ func (s *screen) withReason(text, why string) string {
 func (s *screen) writeCauses(causes []Cause) {
 	var major, minor []Cause
 	for _, c := range causes {
-		if c.Verdict == record.Warn && isHealthCheck(c.ID) && c.ID != findingid.GPUProcesses {
+		if c.isMinor() {
 			minor = append(minor, c)
 		} else {
 			major = append(major, c)
@@ -109,28 +110,42 @@ func (s *screen) writeCauses(causes []Cause) {
 	if len(causes) == 1 {
 		major, minor = causes, nil
 	}
-	for i, c := range major {
-		if i == maxListedCauses {
-			s.entry(c.Verdict, fmt.Sprintf("and %d more in the report", len(major)-i), "")
-			break
-		}
-		text := c.line()
-		if f := &c.root.finding; c.root.shared && c.ID == findingid.Hardware { // the headline says that the profile does not fit
-			text = s.withReason(f.Subject, f.Got) + ": expected " + f.Want
-		}
-		if len(c.Cables) > 0 {
-			text += "; cable: " + render.CablesText(c.Cables)
-		}
-		s.entry(c.Verdict, text, c.Remedy)
+	listed := major[:min(len(major), maxListedCauses)]
+	byFix := func(c *Cause) (string, bool) { return string(c.Verdict) + c.Remedy, c.Remedy != "" }
+	for _, c := range groupCauses(listed, byFix, withOneFix) {
+		s.entry(c.Verdict, s.causeText(&c), c.Remedy)
+	}
+	if more := major[len(listed):]; len(more) > 0 {
+		s.entry(more[0].Verdict, fmt.Sprintf("and %d more in the report", len(more)), "")
 	}
 	nodes := map[string][]string{}
 	for _, c := range minor {
 		nodes[c.ID] = append(nodes[c.ID], c.Nodes...)
 	}
 	s.writeChecks(record.Warn, nodes)
-	for _, c := range minor {
-		s.fixes[c.Remedy] = true // it would stand without its finding
+	for _, c := range causes {
+		s.fixes[c.Remedy] = true
 	}
+}
+
+// withOneFix leaves the fix that several causes have in common only to the last.
+func withOneFix(alike []Cause) []Cause {
+	last := len(alike) - 1
+	for i := range last {
+		alike[i].Remedy = ""
+	}
+	alike[last].Remedy = fmt.Sprintf("for each of these %d, %s", len(alike), alike[last].Remedy)
+	return alike
+}
+
+func (s *screen) causeText(c *Cause) string {
+	switch f := &c.root.finding; {
+	case c.root.shared && c.ID == findingid.Hardware: // the headline may say that the profile does not fit
+		return s.withReason(f.Subject, f.Got) + ": expected " + f.Want
+	case len(c.Cables) > 0:
+		return c.line() + "; cable: " + render.CablesText(c.Cables)
+	}
+	return c.line()
 }
 
 // writeChecks names the checks that have a verdict, in one entry. nodes are by id.
@@ -162,10 +177,11 @@ func (s *screen) writeUnknowns(unknown []record.Finding) {
 	for _, id := range ids {
 		g := tests[id][0]
 		text := s.withReason(strings.TrimPrefix(textfmt.Hostlist(g.Nodes)+": "+g.Subject, ": "), g.Got)
+		if g.BareWant != "" || hasValue(g.Measured) {
+			text += "; expected " + g.ShortWant()
+		}
 		if more := len(tests[id]) - 1; more > 0 {
 			text += fmt.Sprintf("; and %d more in the report", more)
-		} else if g.BareWant != "" {
-			text += "; expected " + g.BareWant
 		}
 		s.entry(record.Unknown, text, "")
 	}

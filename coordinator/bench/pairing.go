@@ -19,7 +19,7 @@ type PairingError struct{ A, B string }
 func (e *PairingError) Error() string {
 	return fmt.Sprintf("the RDMA ports cannot be paired: no route joins %s and %s; "+
 		"give the nodes ports on the same networks, or choose ports with NCCL_IB_HCA or --rails; "+
-		"without a switch, measure two nodes at a time (--nodelist)", e.A, e.B)
+		"without a switch, measure two nodes at a time (--nodelist), with the ports of their cable in each worker's NCCL_IB_HCA", e.A, e.B)
 }
 
 // routed reports whether two ports are known to reach each other.

@@ -265,7 +265,7 @@ func (a *acceptRun) checkMembership() []cluster.Member {
 		a.input.Findings = append(a.input.Findings,
 			record.Finding{ID: findingid.Member, Verdict: record.Fail, Subject: "workers",
 				Got: fmt.Sprintf("%d joined (%s)", n, textfmt.Hostlist(hostNames(a.members))), Want: fmt.Sprintf("%d (--nodes)", f.Nodes),
-				Remedy: "on the other nodes, start busbw worker with --join and the same secret; its log shows why it cannot join"})
+				Remedy: "on the other nodes, start busbw worker with --join and the same secret; if it has them, see its log"})
 	}
 	return a.members
 }

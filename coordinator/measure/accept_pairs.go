@@ -47,6 +47,7 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 	a.reportWrongPairs(a.file.wrong-countWrong(a.input.Results), resultsName)
 	if path == onNCCL && isRunnerError(err) {
 		a.input.SetupFault = "NCCL does not work between the nodes, and they have no RC queue pairs"
+		a.input.SetupRemedy = "check NCCL's network plugin; reproduce with busbw run --engine nccl"
 	}
 	if err != nil {
 		return nil, a.pathError(path, err)

@@ -86,7 +86,8 @@ func (a *acceptRun) survey(ctx context.Context, members []cluster.Member) ([]clu
 	a.ncclVersion = mostFrequent(versions)
 	a.reportObstacles(members)
 	if a.opts.Engine == record.NCCLEngine && len(a.able(members, onNCCL)) == 0 {
-		why, _ := a.obstacle(members[0], onNCCL)
+		why, remedy := a.obstacle(members[0], onNCCL)
+		a.input.SetupRemedy = remedy
 		return members, &setupError{"--engine nccl: no node can use NCCL: " + why}
 	}
 	return members, nil

@@ -154,6 +154,9 @@ func allDifferAlike(hardware []record.Finding, nodes int) bool {
 // rejectProfile fails the set instead of its nodes: how they differ from a wrong profile says nothing about their health.
 func (a *acceptRun) rejectProfile(differences []record.Finding) error {
 	want, remedy := "a profile of these nodes", "choose one from busbw profile list; check that the workers see the GPUs"
+	if name := accept.Fitting(accept.InTopologies(a.input.Topologies)); name != "" {
+		remedy = "if this is the hardware that was ordered, use --profile " + name + " instead; busbw profile list has the others"
+	}
 	hasGPUs := slices.ContainsFunc(a.input.Topologies, func(t record.Topology) bool {
 		_, fits := a.opts.Profile.Hardware(t)
 		return fits
@@ -167,7 +170,7 @@ func (a *acceptRun) rejectProfile(differences []record.Finding) error {
 	}
 	a.input.Findings = append(a.input.Findings, differences...)
 	why := "no node has the hardware of profile " + a.opts.Profile.Name
-	a.input.SetupFault = why
+	a.input.SetupFault, a.input.SetupRemedy = why, remedy
 	a.input.Findings = append(a.input.Findings, record.Finding{ID: findingid.Hardware, Verdict: record.Fail, Subject: "profile",
 		Got: why, Want: want, Remedy: remedy})
 	return &profileMismatchError{skipError{why, false}}

@@ -211,9 +211,9 @@ func (g *gatherer) await(ctx context.Context, n int) error {
 	case len(absent) > 0:
 		text += "no worker is named " + textfmt.Hostlist(absent)
 	case len(workers) > 0:
-		text += fmt.Sprintf("start busbw worker on the missing nodes, or use --nodes %d", len(workers))
+		text += fmt.Sprintf("start busbw worker with --join on the missing nodes, or use --nodes %d", len(workers))
 	default:
-		text += "start busbw worker on the missing nodes"
+		text += "start busbw worker with --join on the missing nodes"
 	}
 	fmt.Fprintln(g.Errs, text)
 	_, err = g.membership.WaitWorkers(ctx, n, progress)

@@ -49,7 +49,7 @@ func TestGatherWaitsAndChooses(t *testing.T) {
 	}{
 		{"the first", GatherOptions{Nodes: 2}, "a b", "2 of 2 workers joined\nbusbw: note: --nodes 2 leaves out 2 workers: c, d;", 0},
 		{"a late one", GatherOptions{Nodes: 5}, "a b c d e", "4 of 5 workers joined\nwaiting up to 58s for 1 more: " +
-			"start busbw worker on the missing nodes, or use --nodes 4\n5 of 5 workers joined\n", 20 * time.Second},
+			"start busbw worker with --join on the missing nodes, or use --nodes 4\n5 of 5 workers joined\n", 20 * time.Second},
 		{"named ones first", GatherOptions{Nodes: 3, Named: []string{"D", "c"}}, "a c d", "leaves out 1 worker: b;", 0},
 		{"more names than nodes", GatherOptions{Nodes: 1, Named: []string{"c", "d", "x"}}, "c d", "leaves out 2 workers: a, b;", 0},
 		{"a late name", GatherOptions{Nodes: 2, Named: []string{"d", "e"}}, "d e", "for 1 more: no worker is named e\n", 20 * time.Second},

@@ -125,23 +125,38 @@ func relativeKey(t *record.NodeTable) string {
 
 // WriteFigures writes the certificate's table of results and limits for a terminal.
 func WriteFigures(b *bytes.Buffer, look terminal.Terminal, d *record.Details) {
+	groups := newFigures(d)
+	brief := strings.SplitAfter(figureLines(groups, look, figureRow.bareVerdict), "\n")
+	for i, line := range strings.SplitAfter(figureLines(groups, look, figureRow.Verdict), "\n") {
+		if terminal.Width(line) > look.Width { // the causes name the nodes too
+			line = brief[i]
+		}
+		b.WriteString(line)
+	}
+	if key := relativeKey(d.NodeTable); key != "" {
+		fmt.Fprintln(b, key)
+	}
+}
+
+// figureLines returns one line for each heading and row, however wide.
+func figureLines(groups []figures, look terminal.Terminal, verdict func(figureRow) string) string {
 	var rows [][]string
-	for _, group := range newFigures(d) {
+	for _, group := range groups {
 		rows = append(rows, []string{strings.ToUpper(group.Name), "WORST", "LIMIT", "VERDICT"})
 		for _, r := range group.Rows {
 			cells := r.cells()
 			for i := range cells {
 				cells[i] = look.Text(cells[i])
 			}
-			rows = append(rows, append(cells, look.Verdict(r.verdict, look.Text(r.Verdict()))))
+			rows = append(rows, append(cells, look.Verdict(r.verdict, look.Text(verdict(r)))))
 		}
 	}
-	look.Width = math.MaxInt // a verdict must stay beside its result, also with a long host name
-	b.WriteString(look.Columns(rows, 1))
-	if key := relativeKey(d.NodeTable); key != "" {
-		fmt.Fprintln(b, key)
-	}
+	look.Width = math.MaxInt
+	return look.Columns(rows, 1)
 }
+
+// bareVerdict is Verdict without the nodes.
+func (r figureRow) bareVerdict() string { return cmp.Or(string(r.verdict), r.Verdict()) }
 
 // cells returns the test, the result and the limit.
 func (r figureRow) cells() []string {

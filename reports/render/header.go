@@ -70,7 +70,7 @@ func writeRunHeader(b *bytes.Buffer, run []record.Result, detailed bool) {
 	when := cmp.Or(periodText(run), "time unknown")
 	row("run", "%s, %s, %s", textfmt.Sanitize(run[0].Run, 80), when, textfmt.SanitizeText(strings.Join(c.sources, ", ")))
 	if run[0].Nodes > 0 {
-		row("nodes", "%d%s", run[0].Nodes, hostsSuffix(c.hosts))
+		row("nodes", "%d%s", max(run[0].Nodes, len(c.hosts)), hostsSuffix(c.hosts))
 	}
 	for _, h := range headerRows(run) {
 		row(h.Label, "%s", h.Text)
