@@ -20,7 +20,8 @@ type lab struct {
 }
 
 func (l lab) overlay() string { return filepath.Join(l.dir, "overlay.json") }
-func (l lab) binary() string  { return filepath.Join(l.dir, "package.test") }
+func (l lab) program() string { return filepath.Join(l.dir, "busbw") }
+func (l lab) binary() string  { return l.program() + ".test" }
 
 func (l lab) writeOverlay(sample []*fault) error {
 	var overlay struct{ Replace map[string]string }
@@ -62,15 +63,22 @@ func (l lab) try(p listing, faults []*fault) error {
 	if out, err := build.CombinedOutput(); err != nil {
 		return fmt.Errorf("build the tests of %s: %w\n%s", p.ImportPath, err, out)
 	}
+	env := os.Environ()
+	if p.Name == "main" { // each of its tests would build the program anew, and without the faults
+		if out, err := exec.Command("go", "build", "-overlay", l.overlay(), "-o", l.program(), p.ImportPath).CombinedOutput(); err != nil {
+			return fmt.Errorf("build %s: %w\n%s", p.ImportPath, err, out)
+		}
+		env = append(env, "BUSBW_TEST_BINARY="+l.program())
+	}
 	list := exec.Command(l.binary(), "-test.list", "^(Test|Fuzz|Example)")
-	list.Dir = p.Dir
+	list.Dir, list.Env = p.Dir, env
 	names, err := list.Output()
 	if err != nil {
 		return fmt.Errorf("list the tests of %s: %w", p.ImportPath, err)
 	}
 	var tests []test
 	for name := range strings.FieldsSeq(string(names)) {
-		t := test{binary: l.binary(), pkg: p, name: name, cpu: l.limit, wall: 12 * l.limit}
+		t := test{binary: l.binary(), env: env, pkg: p, name: name, cpu: l.limit, wall: 12 * l.limit}
 		if err := t.survey(faults); err != nil {
 			return err
 		}

@@ -17,10 +17,10 @@ import (
 
 // A listing is what go list says about a package.
 type listing struct {
-	ImportPath, Dir, Export   string
-	GoFiles, Imports          []string
-	TestGoFiles, XTestGoFiles []string
-	DepOnly, Standard         bool
+	ImportPath, Name, Dir, Export string
+	GoFiles, Imports              []string
+	TestGoFiles, XTestGoFiles     []string
+	DepOnly, Standard             bool
 }
 
 func goList(args ...string) (all []listing, err error) {

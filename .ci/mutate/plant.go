@@ -19,7 +19,9 @@ const selector = `package %s
 
 import ("fmt"; "os"; "strconv"; "strings"; "sync/atomic")
 
-var mutantBinary, _ = os.Executable()
+var mutantProgram, _ = os.Executable()
+
+var mutantBinary = strings.TrimSuffix(mutantProgram, ".test") + ".test"
 
 var mutantSeen [%d]atomic.Bool
 

@@ -16,6 +16,7 @@ import (
 // A test is a top-level test of a package.
 type test struct {
 	binary    string
+	env       []string
 	pkg       listing
 	name      string
 	cpu, wall time.Duration // limits; a fault that makes the test hang is caught
@@ -95,7 +96,7 @@ func (t *test) run(active []*fault) (outcome, error) {
 	defer cancel()
 	script := fmt.Sprintf(`ulimit -t %.0f; ulimit -d %d; exec "$@"`, t.cpu.Seconds()+1, maxDataKiB)
 	cmd := exec.CommandContext(ctx, "sh", "-c", script, "sh", t.binary, "-test.short", "-test.failfast", "-test.run=^"+t.name+"$")
-	cmd.Dir, cmd.SysProcAttr = t.pkg.Dir, &syscall.SysProcAttr{Setpgid: true}
+	cmd.Dir, cmd.Env, cmd.SysProcAttr = t.pkg.Dir, t.env, &syscall.SysProcAttr{Setpgid: true}
 	began := time.Now()
 	if err := cmd.Start(); err != nil {
 		return outcome{}, err
