@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"strings"
 	"testing"
 
 	"busbw/coordinator/pairs"
@@ -113,4 +114,24 @@ func TestOrderOfTheRulesForAPort(t *testing.T) {
 	expect(sendingSide, low, pairs.Culprit{Side: pairs.Sending}, fast)
 	expect(receivingSide, low, pairs.Culprit{Side: pairs.Receiving}, nil)
 	expect(unknownCause, low, plain, between, idle)
+}
+
+// Only a profile with NVLinks can lack them. A device without a line rate should be as fast as its peers.
+func TestKnownExpectationsOfADiagnosis(t *testing.T) {
+	lacksNVLink := func(links int, gbps float64) bool {
+		p := &problem{places: []place{{Device: record.Device{Class: record.GPUs}}}}
+		p.finding = record.Finding{ID: findingid.Limit, Measured: record.Measured{Value: gbps, Limit: 400}}
+		return (&Input{Profile: &Profile{GPUs: &GPUs{NVLinks: links}}}).diagnoseLimit(p) != nil
+	}
+	expectValues(t, "true false false false", lacksNVLink(1, 49.9), lacksNVLink(1, 50.1), lacksNVLink(0, 49.9), lacksNVLink(1, 0))
+	expected := func(r record.Result) float64 { return new(Input).expectedGbps(&judgedDevice{result: &r, peerGBps: 55}) }
+	expectValues(t, "440 400", expected(hostToDeviceResult("a", 0, 20)), expected(loopbackResult("a", "x:1", "host", 100, 400)))
+}
+
+// The headline of a pair test names a node with a failed check, although its pairs were fast.
+func TestFastNodeWithAFailureIsNamed(t *testing.T) {
+	in := cluster(6, 1, nil, nil)
+	in.Findings = []record.Finding{finding("n4", findingid.RDMACounters, "mlx5_0", "errors")}
+	c := ConcludePairs(in)
+	expectValues(t, "fail true", c.Verdict, strings.Contains(c.Nodes, "n4"))
 }

@@ -283,7 +283,7 @@ func TestKnownOnset(t *testing.T) {
 
 // In host memory, a part repeats its slowest test, with a good partner if it had one.
 func TestKnownHostProbes(t *testing.T) {
-	table := tableOf("2>3/1=10 2>0/1=50 2>1/1=40 0>2/1=30 3>2/1=5 2>0=20 2-0/1=1")
+	table := tableOf("2>3/1=10 2>0/1=50 2>1/1=40 2>0/1=40 0>2/1=30 3>2/1=5 2>0=20 2-0/1=1")
 	probes := func(kind Kind, side string, want float64, rails ...int) []string {
 		c := Culprit{Kind: kind, Nodes: []string{"n2"}, Side: side, Rails: rails, Want: want, Verdict: record.Fail}
 		return probesOf((&Report{Good: []string{"n0", "n1"}, Culprits: []Culprit{c, c}}).HostProbes(table))

@@ -200,3 +200,21 @@ func TestKnownRoutesAndRounds(t *testing.T) {
 	tests := tableOf("0-1=1 0-1/1=1 2-3=1 2-3/1=1; 0-1=1 2-3=1; 0-1=1e-6 0-1/1=1; 0>1=1 0>1/1=1").roundTests()
 	expectValues(t, "2 2 1 4", len(tests), tests[0].pairs, tests[1].pairs, tests[1].samples[0].Test)
 }
+
+// In a round that searches for groups, the nodes without a trial keep the uplinks full.
+func TestSearchForGroupsLoadsEveryNode(t *testing.T) {
+	const together = "0-1=50 2-3=50 4-5=50 6-7=50;"
+	for seed := range uint64(10) {
+		s := &survey{t: tableOf(together + together + "0-1=100; 2-3=100"), rng: rand.New(rand.NewPCG(seed, 0))}
+		var nodes []int
+		for _, pair := range s.newGroupRound(s.t.findContention()).plan(0) {
+			nodes = append(nodes, pair[:]...)
+		}
+		expectValues(t, "[0 1 2 3 4 5 6 7]", slices.Sorted(slices.Values(nodes)))
+	}
+}
+
+// Nodes that leave a group do not form a new one without evidence.
+func TestSlowNodesLeaveOneByOne(t *testing.T) {
+	expectValues(t, "[0 1 2 2]", moveNodes(edgesOf("0-2=-1 1-3=-1 2-3=1")))
+}

@@ -3,6 +3,8 @@ package compare
 import (
 	"fmt"
 	"testing"
+
+	"busbw/reports/record"
 )
 
 // Files are split into a side for each setting, if the first setting then has something to be compared with.
@@ -39,5 +41,32 @@ func TestThresholdsOfTrailing(t *testing.T) {
 	}
 	if got := fmt.Sprint(trails(6, 79.9), trails(6, 80.1), trails(5, 50)); got != "true false false" {
 		t.Errorf("beyond the margin, within it, and with five launches: %s", got)
+	}
+}
+
+// A significant change comes before a larger one that is not. Half as fast is more than 90 % faster.
+func TestKnownLargestChange(t *testing.T) {
+	var c Comparison
+	for _, cell := range []Cell{{Verdict: Faster, Change: new(0.9)}, {Verdict: Slower, Change: new(-0.5)}, {}, {Change: new(3.0)},
+		{Verdict: Same, Change: new(5.0)}} {
+		c.Rows = append(c.Rows, Row{Cells: []Cell{cell}})
+	}
+	for skipped, want := range []float64{-0.5, -0.5, 3, 3, 5} {
+		if got := *(&Comparison{Rows: c.Rows[skipped:]}).largestChange(0).Cells[0].Change; got != want {
+			t.Errorf("from row %d: %g, want %g", skipped, got, want)
+		}
+	}
+}
+
+// Nodes that were tested side by side have the rate of their own ranks. A single node has that of the result.
+func TestKnownRatesOfTestedNodes(t *testing.T) {
+	for nodes, want := range map[int]float64{1: 40, 2: 80} {
+		tests := launchesAt("a", 1<<20, 40)
+		r := &tests[0]
+		r.Scope, r.Groups, r.Hosts, r.Seconds = record.IntraScope, nodes, []string{"a", "b"}[:nodes], []float64{1.75 * (1 << 20) / 40e9}
+		r.RankP50 = steadily(8*nodes, r.Seconds[0]/2)
+		if got := testedByNode(r, tests)["a"]; !isAbout(&got, want) {
+			t.Errorf("one of %d nodes: %g GB/s, want %g", nodes, got, want)
+		}
 	}
 }

@@ -95,6 +95,9 @@ func TestKnownDataPaths(t *testing.T) {
 		return SharedLinks(d, DataPaths(d, nil))
 	}
 	expectVerdicts(t, "- w p", shared(104, "s/g"), shared(105, "s/g"), shared(400, "r/u/d2/g"))
+	alone := []PCI{pciAt(NIC, "r/u/d0/0000:01:00.0"), pciAt(Other, "r/u/d1/0000:02:00.0"), pciAt(Bridge, "r/u")}
+	alone[0].PortGbps = 800
+	expectVerdicts(t, "-", SharedLinks(alone, nil))
 	declared := []DeclaredLink{{Kind: GPU, Speed: 5, Width: 16}, {Kind: GPU, Speed: 32, Width: 8}, {Kind: GPU, Name: "x", Speed: 5, Width: 8},
 		{Kind: GPU}, {Kind: NIC, Speed: 32, Width: 16, PortGbps: 400}, {Kind: NIC, Speed: 16, Width: 16, PortGbps: 400}}
 	expectVerdicts(t, "pfpupf", DeclaredLinks(declared, "", ""))

@@ -11,6 +11,7 @@ import (
 	"testing/fstest"
 
 	"busbw/collectives"
+	"busbw/collectives/ncclenv"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
@@ -174,7 +175,7 @@ func TestKnownPortsOfRanks(t *testing.T) {
 	expectValues(t, "true false false [1 1] 1 true", open.Here, open.Absent, open.DataDirect, open.Available, open.QPs, open.DefaultQPs)
 	expectValues(t, "mlx5_0:1 50 4096 0 1", open.Rails[1].Name, *open.Rails[1].LineGBps, open.Rails[1].MTU, len(open.Idle), len(open.Aside))
 	expectValues(t, "1 subnet fe80000000000000 2", len(open.Data), open.Data[0].Subnet, len(open.Data[0].Nearness))
-	expectRefused(t, l, launch.KindRails, []launch.RailsBody{{}, {MaxPorts: 1, QPs: -1}, {MaxPorts: 1, QPs: 1 << 20}})
+	expectRefused(t, l, launch.KindRails, []launch.RailsBody{{}, {MaxPorts: 1, QPs: -1}, {MaxPorts: 1, QPs: ncclenv.MaxQPs + 1}})
 	open = command[launch.RDMA](t, l, launch.KindRails, launch.RailsBody{MaxPorts: 2, QPs: 3, Rails: []string{"mlx5_1+mlx5_0"}})[0]
 	expectValues(t, "mlx5_1:1+mlx5_0:1 50 3 false", open.Rails[1].Name, *open.Rails[1].LineGBps, open.QPs, open.DefaultQPs)
 	var selected []any
