@@ -123,7 +123,7 @@ func TestConcludeWarning(t *testing.T) {
 	}
 	in.Findings = append(in.Findings, record.Finding{ID: "governor", Verdict: record.Warn, Node: "n4", Subject: "governor", Got: "powersave", Remedy: "set it"})
 	c := Judge(in).Conclusion
-	if want := "warning: n0: host name n0: 127.0.1.1: loopback; nobody reaches it, expected an address that other nodes reach; " +
+	if want := "warning: n0: host name n0: 127.0.1.1: loopback; nobody reaches it, expected an address that other nodes reach (host-name); " +
 		"also n1: host name n1; n4: governor"; c.Verdict != record.Warn || c.Behind != want || c.Next != "give it its address" {
 		t.Errorf("%+v", c)
 	}

@@ -54,7 +54,7 @@ func TestSlurmOneNode(t *testing.T) {
 	cmd, out, errs := clitest.Command(t, "run", "--sizes", "1K", "-n", "5", "--op", "all_reduce")
 	cmd.Env = append(cmd.Env, "SLURM_JOB_ID=1", "SLURM_STEP_ID=0", "SLURM_PROCID=0",
 		"SLURM_STEP_NUM_TASKS=1", "SLURM_STEP_NUM_NODES=1", "SLURM_STEP_NODELIST=gpu7", "BUSBW_JOIN=127.0.0.1:1")
-	if err := cmd.Run(); err != nil || !strings.Contains(errs.String(), "1 node with ") || !strings.Contains(errs.String(), ": gpu7 (") {
+	if err := cmd.Run(); err != nil || !strings.Contains(errs.String(), "1 node, ") || !strings.Contains(errs.String(), ": gpu7 (") {
 		t.Errorf("%v\n%s%s", err, out, errs)
 	}
 }

@@ -84,7 +84,7 @@ func TestLinesFitTheTerminal(t *testing.T) {
 		}
 		for _, line := range lines {
 			var wrapped bytes.Buffer
-			terminal.Terminal{Width: 1}.Wrap(&wrapped, "", "", regexp.MustCompile(`^(next| +(fix|re-test):)`).ReplaceAllString(line, ""))
+			terminal.Terminal{Width: 1}.Wrap(&wrapped, "", "", regexp.MustCompile(`^(next|re-test| +(fix|re-test):)`).ReplaceAllString(line, ""))
 			if terminal.Width(line) > columns && strings.Count(wrapped.String(), "\n") > 1 {
 				t.Errorf("busbw %s: %s", command, line)
 			}
