@@ -42,7 +42,7 @@ func (in *Input) conclude(r *Report) {
 		a.note = strings.TrimPrefix(a.note+"; "+deliveryNote, "; ")
 	}
 	c.Nodes = strings.ToUpper(string(r.Verdict)) + ": " + r.summary() + in.partnersClause(r)
-	c.Behind, c.Note, c.Next = oneLine(a.findings), a.note, a.next()
+	c.Verdict, c.Behind, c.Note, c.Next = r.Verdict, oneLine(a.findings), a.note, a.next()
 	c.Incomplete = r.hasSkippedStage() || r.Verdict == record.Unknown
 	r.advice, r.Conclusion = a, c
 }

@@ -71,6 +71,8 @@ func ConcludePairs(in Input) conclusion.Conclusion {
 	retest := in.newRetester(failed, nil)
 	if causes := namedCauses(in.causes(in.explainPairs())); len(causes) > 0 {
 		c.Behind, c.Next = summarizeCauses(causes), in.nextStep(causes, retest)
+	} else if c.Data != "" {
+		c.Next = thenRetest("run busbw selftest on all nodes, which validates the data of each layer", retest.of(nil))
 	} else if f := in.fabricFault(); f != nil && f.Verdict == c.Verdict {
 		c.Behind, c.Next = oneLine(f.Subject+": "+gotAndWant(*f)), thenRetest(f.Remedy, retest.of(nil))
 	} else if c.Verdict == record.Unknown && len(broken) > 0 {
@@ -145,7 +147,7 @@ func (in *Input) pairSummary(verdict record.Verdict, noun string, good, all []st
 		}
 		clauses = append(clauses, clause)
 	}
-	if len(failed)+len(suspected)+len(unknown) == 0 {
+	if len(failed)+len(suspected)+len(unknown) == 0 && in.validationFailure() == "" {
 		clauses = append(clauses, formatAll(len(all), noun)+" passed")
 	}
 	if o := in.Pairs.Open; o != nil && verdict == record.Pass {
@@ -198,11 +200,13 @@ func (in *Input) belowLimit() (which string) {
 }
 
 // baseConclusion returns the parts of a conclusion that follow from the results alone. If validation failed, it
-// omits the speed.
+// is a failure, and omits the speed.
 func (in *Input) baseConclusion(v record.Verdict) conclusion.Conclusion {
 	c := conclusion.Conclusion{Verdict: v, Data: in.validationFailure()}
 	if c.Data == "" {
 		c.Speed, c.Limit = in.speedText(), in.limitText()
+	} else {
+		c.Verdict = record.Fail
 	}
 	return c
 }

@@ -75,6 +75,9 @@ func pairsPassOnlyIfTested(t *testing.T, s *pairStory) {
 	if happened(s.Of(simcluster.Interrupt), s.ended) && s.err == nil {
 		t.Errorf("rule 1: no error after an interrupt")
 	}
+	if s.got.Report != nil && record.HasWrongData(s.got.Results) && s.end.Verdict != record.Fail {
+		t.Errorf("rule 1: the verdict is %s, though data was wrong", s.end.Verdict)
+	}
 	if s.err != nil && s.end.Verdict == record.Pass && len(s.Of(simcluster.FullDisk)) == 0 { // closing the file may fail
 		t.Errorf("rule 1: all nodes pass after an error")
 	}
