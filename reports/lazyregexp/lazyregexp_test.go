@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -37,7 +38,7 @@ func expressions(t *testing.T) (found []string) {
 		if err != nil {
 			return err
 		}
-		constants := fileConstants(file)
+		constants := packageConstants(t, filepath.Dir(path))
 		ast.Inspect(file, func(n ast.Node) bool {
 			call, ok := n.(*ast.CallExpr)
 			if !ok {
@@ -50,7 +51,7 @@ func expressions(t *testing.T) (found []string) {
 			}
 			text, err := types.Eval(token.NewFileSet(), constants, token.NoPos, types.ExprString(call.Args[0]))
 			if err != nil || text.Value == nil {
-				t.Errorf("%s: a pattern is not a constant of this file, so it cannot be tested", path)
+				t.Errorf("%s: a pattern is not a constant of its package, so it cannot be tested", path)
 				return true
 			}
 			found = append(found, constant.StringVal(text.Value))
@@ -64,22 +65,26 @@ func expressions(t *testing.T) (found []string) {
 	return found
 }
 
-// fileConstants returns a package with the top-level constants of a file, from which patterns may be built.
-func fileConstants(file *ast.File) *types.Package {
-	pkg := types.NewPackage("constants", "constants")
-	for _, decl := range file.Decls {
-		group, ok := decl.(*ast.GenDecl)
-		if !ok || group.Tok != token.CONST {
+// packageConstants returns the top-level constants of the package in dir, from which patterns may be built.
+func packageConstants(t *testing.T, dir string) *types.Package {
+	paths, _ := filepath.Glob(filepath.Join(dir, "*.go"))
+	positions := token.NewFileSet()
+	var files []*ast.File
+	for _, path := range paths {
+		if strings.HasSuffix(path, "_test.go") {
 			continue
 		}
-		for _, spec := range group.Specs {
-			spec := spec.(*ast.ValueSpec)
-			for i, value := range spec.Values {
-				if v, err := types.Eval(token.NewFileSet(), pkg, token.NoPos, types.ExprString(value)); err == nil && v.Value != nil {
-					pkg.Scope().Insert(types.NewConst(token.NoPos, pkg, spec.Names[i].Name, v.Type, v.Value))
-				}
-			}
+		file, err := parser.ParseFile(positions, path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
 		}
+		file.Decls = slices.DeleteFunc(file.Decls, func(d ast.Decl) bool {
+			group, ok := d.(*ast.GenDecl)
+			return !ok || group.Tok != token.CONST
+		})
+		files = append(files, file)
 	}
+	config := types.Config{Error: func(error) {}} // constants that need a type or an import stay without a value
+	pkg, _ := config.Check(dir, positions, files, nil)
 	return pkg
 }
