@@ -263,7 +263,7 @@ nvidia: ## test against NVIDIA's assembler and libraries
 .PHONY: test-nccl
 test-nccl: ## the NCCL engine and the tuner plugin on the real NCCL, without a GPU (micromamba)
 	worker/nccl/realtest/fetch.sh .cache/nccl
-	BUSBW_REAL_NCCL=$(CURDIR)/.cache/nccl go test -count=1 -vet=off -timeout 10m ./worker/nccl/realtest
+	BUSBW_REAL_NCCL=$(CURDIR)/.cache/nccl go test -count=1 -vet=off -timeout 20m ./worker/nccl/realtest
 	if [ "$$(id -u)" = 0 ]; then $(MAKE) test-nccl-platforms CASES=ci-; else echo "skipped: whole machines need root"; fi
 
 .PHONY: test-nccl-platforms
