@@ -411,7 +411,7 @@ func TestEarlyInterrupt(t *testing.T) {
 		args       []string
 	}{
 		{"starting 2 workers", "interrupted: nothing was measured", append(run, "--local", "2x1")},
-		{"1 rank: local0", "interrupted: nothing was measured", append(run, "--local", "2x1")},
+		{"1 rank per node: local0", "interrupted: nothing was measured", append(run, "--local", "2x1")},
 		{"trying for", "interrupted: nothing was measured", slices.Concat(run, nobody, []string{"--nodes", "2"})},
 		{"trying for", "interrupted", append([]string{"members"}, nobody...)},
 		{"starting 2 workers", "interrupted", []string{"sweep", "--local", "2x1", "--env", "NCCL_ALGO=Ring,Tree"}},
