@@ -33,7 +33,8 @@ type site struct {
 
 func (f *fault) String() string {
 	at := f.pkg.fset.Position(f.node.Pos())
-	text := fmt.Sprintf("%s/%s:%d %s: %.160s → %.160s", f.pkg.ImportPath, path.Base(at.Filename), at.Line, f.kind, f.text(f.node), f.with)
+	at.Filename = path.Join(f.pkg.ImportPath, path.Base(at.Filename))
+	text := fmt.Sprintf("%s %s: %.160s → %.160s", at, f.kind, f.text(f.node), f.with)
 	return strings.Join(strings.Fields(text), " ")
 }
 

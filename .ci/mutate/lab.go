@@ -15,8 +15,8 @@ import (
 
 // A lab builds the test binaries.
 type lab struct {
-	dir   string
-	limit time.Duration // CPU time of a test
+	options
+	dir string
 }
 
 func (l lab) overlay() string { return filepath.Join(l.dir, "overlay.json") }
@@ -70,7 +70,7 @@ func (l lab) try(p listing, faults []*fault) error {
 		}
 		env = append(env, "BUSBW_TEST_BINARY="+l.program())
 	}
-	list := exec.Command(l.binary(), "-test.list", "^(Test|Fuzz|Example)")
+	list := exec.Command(l.binary(), "-test.list", cmp.Or(l.tests, "."))
 	list.Dir, list.Env = p.Dir, env
 	names, err := list.Output()
 	if err != nil {
@@ -78,7 +78,10 @@ func (l lab) try(p listing, faults []*fault) error {
 	}
 	var tests []test
 	for name := range strings.FieldsSeq(string(names)) {
-		t := test{binary: l.binary(), env: env, pkg: p, name: name, cpu: l.limit, wall: 12 * l.limit}
+		if strings.HasPrefix(name, "Benchmark") {
+			continue
+		}
+		t := test{binary: l.binary(), env: env, pkg: p, name: name, journal: l.journal, cpu: l.limit, wall: 10*time.Second + 12*l.limit}
 		if err := t.survey(faults); err != nil {
 			return err
 		}

@@ -8,23 +8,24 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"os"
-	"reflect"
 	"regexp"
 	"slices"
 	"time"
 )
 
 type options struct {
-	seed  uint64
-	count int
-	only  string
-	users bool
-	limit time.Duration
+	seed    uint64
+	count   int
+	only    string
+	tests   string
+	journal journal
+	users   bool
+	limit   time.Duration // CPU time of a test
 }
 
 func main() {
@@ -32,6 +33,8 @@ func main() {
 	flag.Uint64Var(&o.seed, "seed", 1, "selects the sample")
 	flag.IntVar(&o.count, "n", 60, "faults in the sample")
 	flag.StringVar(&o.only, "only", "", "draw only from the faults whose description matches this regular expression")
+	flag.StringVar(&o.tests, "run", "", "try only the tests whose name matches this regular expression")
+	flag.StringVar(&o.journal.path, "journal", "", "add the caught faults to this file, and leave out those that it has")
 	flag.BoolVar(&o.users, "users", true, "try survivors against the tests of the packages that import theirs")
 	flag.DurationVar(&o.limit, "limit", 30*time.Second, "leave out the tests that need more CPU time")
 	flag.Parse()
@@ -53,12 +56,16 @@ func run(o options, patterns []string) ([]*fault, error) {
 	if err != nil {
 		return nil, err
 	}
+	caught, err := o.journal.read()
+	if err != nil {
+		return nil, err
+	}
 	var all []*fault
 	for _, p := range targets {
 		all = append(all, findFaults(p)...)
 	}
-	all = filter(all, func(f *fault) bool { return only.MatchString(f.String()) })
-	rand.New(rand.NewPCG(o.seed, 0)).Shuffle(len(all), reflect.Swapper(all))
+	all = filter(all, func(f *fault) bool { return only.MatchString(f.String()) && !caught[f.key()] })
+	shuffle(all, o.seed)
 	sample, err := draw(all, o.count)
 	if err != nil {
 		return nil, err
@@ -69,7 +76,7 @@ func run(o options, patterns []string) ([]*fault, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	l := lab{dir: dir, limit: o.limit}
+	l := lab{dir: dir, options: o}
 	if err := l.writeOverlay(sample); err != nil {
 		return nil, err
 	}
@@ -84,6 +91,15 @@ func run(o options, patterns []string) ([]*fault, error) {
 	return sample, err
 }
 
+// shuffle orders faults by a hash, so that a change to one function leaves the rest of a sample as it is.
+func shuffle(faults []*fault, seed uint64) {
+	hashes := map[*fault]string{}
+	for _, f := range faults {
+		hashes[f] = hash(fmt.Sprintln(seed, f.key()))
+	}
+	slices.SortFunc(faults, func(a, b *fault) int { return cmp.Compare(hashes[a], hashes[b]) })
+}
+
 // survivors returns the faults of some packages that no test has caught so far.
 func survivors(sample []*fault, packages ...string) []*fault {
 	return filter(sample, func(f *fault) bool { return f.caughtBy == "" && slices.Contains(packages, f.pkg.ImportPath) })
@@ -95,22 +111,17 @@ func filter(faults []*fault, keep func(*fault) bool) []*fault {
 
 func report(sample []*fault) {
 	planted, caught, total := map[string]int{}, map[string]int{}, 0
-	var lines []string
-	for _, f := range sample {
+	for _, f := range slices.SortedFunc(slices.Values(sample), func(a, b *fault) int { return int(a.node.Pos() - b.node.Pos()) }) {
 		planted[f.pkg.ImportPath]++
 		switch {
 		case f.caughtBy != "":
 			caught[f.pkg.ImportPath]++
 			total++
 		case f.reached:
-			lines = append(lines, "SURVIVED   "+f.String())
+			fmt.Println("SURVIVED  ", f)
 		default:
-			lines = append(lines, "UNREACHED  "+f.String())
+			fmt.Println("UNREACHED ", f)
 		}
-	}
-	slices.Sort(lines)
-	for _, line := range lines {
-		fmt.Println(line)
 	}
 	for _, path := range slices.Sorted(maps.Keys(planted)) {
 		fmt.Printf("%-28s %d of %d\n", path, caught[path], planted[path])

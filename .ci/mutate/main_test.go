@@ -26,7 +26,8 @@ func TestSlow(t *testing.T) { if !slow(1, true) || slow(150, true) { t.Fail() } 
 			t.Fatal(err)
 		}
 	}
-	sample, err := run(options{count: 100, limit: time.Minute}, []string{"."})
+	o := options{count: 100, limit: time.Minute, journal: journal{"caught"}}
+	sample, err := run(o, []string{"."})
 	var left []string
 	for _, f := range survivors(sample, "m") {
 		left = append(left, f.with)
@@ -34,5 +35,9 @@ func TestSlow(t *testing.T) { if !slow(1, true) || slow(150, true) { t.Fail() } 
 	slices.Sort(left)
 	if want := []string{"(true || (known))", "n <= 100"}; err != nil || len(sample) != 5 || !slices.Equal(left, want) {
 		t.Errorf("%q of %d faults survive, want %q of 5; %v", left, len(sample), want, err)
+	}
+	o.tests = "TestBroken"
+	if sample, err = run(o, []string{"."}); err != nil || len(sample) != 2 || sample[0].reached {
+		t.Errorf("after the journal, %v are drawn, want the 2 survivors, which no chosen test reaches; %v", sample, err)
 	}
 }

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"go/ast"
 	"os"
 	"os/exec"
 	"slices"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 )
@@ -19,6 +19,7 @@ type test struct {
 	env       []string
 	pkg       listing
 	name      string
+	journal   journal
 	cpu, wall time.Duration // limits; a fault that makes the test hang is caught
 	reaches   []*fault
 }
@@ -26,53 +27,67 @@ type test struct {
 // survey runs the test without a fault, to learn its cost and the faults that it reaches.
 func (t *test) survey(faults []*fault) error {
 	got, err := t.run(nil)
-	if err != nil || !got.passed {
+	if err != nil || !got.passed || got.cpu > t.cpu {
 		fmt.Printf("left out   %s %s: it fails or is too slow without a fault\n", t.pkg.ImportPath, t.name)
 		return err
 	}
-	t.cpu, t.wall = time.Second+5*got.cpu, 10*time.Second+5*got.wall // wide, for a busy machine
+	t.cpu, t.wall = time.Second/2+5*got.cpu, 10*time.Second+5*got.wall // wide, for a busy machine
 	text, err := os.ReadFile(t.binary + ".reached")
-	ids := strings.Fields(string(text))
-	t.reaches = filter(faults, func(f *fault) bool { return slices.Contains(ids, strconv.Itoa(f.id)) })
+	ids := wordsOf(text)
+	t.reaches = filter(faults, func(f *fault) bool { return ids[strconv.Itoa(f.id)] })
 	for _, f := range t.reaches {
 		f.reached = true
 	}
 	return err
 }
 
-// try finds the faults that the test catches. Most tests catch none, so it switches all on at once, and divides them
-// only after a failure. A fault is caught if the test fails twice with it alone.
+// try finds the faults that the test catches. Most tests catch none, so it switches many on at once.
 func (t *test) try(faults []*fault) error {
-	if len(faults) == 0 {
-		return nil
-	}
-	active := onePerFunction(faults)
-	got, err := t.run(active)
-	if err == nil && !got.passed && len(faults) == 1 {
-		got, err = t.run(active)
-	}
-	switch {
-	case err != nil:
-		return err
-	case got.passed:
-		return t.try(filter(faults, func(f *fault) bool { return !slices.Contains(active, f) }))
-	case len(faults) == 1:
-		faults[0].caughtBy = t.pkg.ImportPath + " " + t.name
-		fmt.Printf("caught     %s: by %s\n", faults[0], faults[0].caughtBy)
-		return nil
-	}
-	half := len(faults) / 2
-	return errors.Join(t.try(faults[:half]), t.try(faults[half:]))
-}
-
-// onePerFunction returns faults that can be active together.
-func onePerFunction(faults []*fault) (active []*fault) {
-	for _, f := range faults {
-		if !slices.ContainsFunc(active, func(other *fault) bool { return other.function == f.function }) {
-			active = append(active, f)
+	for _, group := range groups(faults) {
+		if err := t.tryTogether(group); err != nil {
+			return err
 		}
 	}
-	return active
+	return nil
+}
+
+// tryTogether divides the faults after a failure. A fault is caught if the test fails twice with it alone.
+func (t *test) tryTogether(active []*fault) error {
+	got, err := t.run(active)
+	if err == nil && !got.passed && len(active) == 1 {
+		got, err = t.run(active)
+	}
+	if err != nil || got.passed {
+		return err
+	}
+	if len(active) == 1 {
+		active[0].caughtBy = t.pkg.ImportPath + " " + t.name
+		fmt.Printf("caught     %s: by %s\n", active[0], active[0].caughtBy)
+		return t.journal.add(active[0])
+	}
+	size := (len(active) + 3) / 4
+	if got.cpu >= t.cpu || got.wall >= t.wall { // it would hang again at each level
+		size = 1
+	}
+	for part := range slices.Chunk(active, size) {
+		if err := t.tryTogether(part); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// groups divides faults into those that can be active together: one for each function.
+func groups(faults []*fault) (all [][]*fault) {
+	next := map[*ast.FuncDecl]int{}
+	for _, f := range faults {
+		i := next[f.function]
+		if i == len(all) {
+			all = append(all, nil)
+		}
+		all[i], next[f.function] = append(all[i], f), i+1
+	}
+	return all
 }
 
 type outcome struct {
@@ -94,7 +109,7 @@ func (t *test) run(active []*fault) (outcome, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), t.wall)
 	defer cancel()
-	script := fmt.Sprintf(`ulimit -t %.0f; ulimit -d %d; exec "$@"`, t.cpu.Seconds()+1, maxDataKiB)
+	script := fmt.Sprintf(`ulimit -t %.0f; ulimit -d %d; exec "$@"`, t.cpu.Seconds()+0.5, maxDataKiB)
 	cmd := exec.CommandContext(ctx, "sh", "-c", script, "sh", t.binary, "-test.short", "-test.failfast", "-test.run=^"+t.name+"$")
 	cmd.Dir, cmd.Env, cmd.SysProcAttr = t.pkg.Dir, t.env, &syscall.SysProcAttr{Setpgid: true}
 	began := time.Now()
