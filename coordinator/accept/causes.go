@@ -54,6 +54,8 @@ func (p *problem) explains(q *problem, at place) bool {
 	// Healthy nodes have warnings too, so one counts only for the very device that it names.
 	isWarning := p.isCheck() && p.weight() != record.Fail
 	switch {
+	case IsBusy(q.finding): // no fault starts a job
+		return false
 	case IsBusy(p.finding) && (!q.depth.isTest() || q.finding.ID == findingid.GPUCorruption): // a job only slows a GPU down
 		return false
 	case p.finding.ID == findingid.Data: // each test repeats it
@@ -169,7 +171,7 @@ func (in *Input) findFaults(nodes []string, others ...[]record.Finding) (all []*
 	in.compareNodes(problems, others)
 	slices.SortStableFunc(problems, func(a, b *problem) int {
 		return cmp.Or(stats.Bit(a.shared)-stats.Bit(b.shared), compareVerdicts(a.weight(), b.weight()),
-			stats.Bit(a.isHint())-stats.Bit(b.isHint()), cmp.Compare(a.depth, b.depth))
+			stats.Bit(a.isHint())-stats.Bit(b.isHint()), cmp.Compare(a.depth, b.depth), stats.Bit(IsBusy(a.finding))-stats.Bit(IsBusy(b.finding)))
 	})
 	byNode := map[string][]*fault{}
 	var shared []*fault

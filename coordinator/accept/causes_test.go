@@ -110,3 +110,23 @@ func TestJobExplainsOnlyTheSpeedOfItsGPU(t *testing.T) {
 		t.Errorf("faults %q, expected %q", got, want)
 	}
 }
+
+// The job must end before the re-test, whatever else is wrong with its GPU and whichever was found first.
+func TestJobIsNoSymptom(t *testing.T) {
+	for _, id := range []string{findingid.PCIeLink, findingid.GPUXid, findingid.GPURecovery} {
+		for at := range 3 {
+			in := passingNodes(2)
+			findings := slices.Insert([]record.Finding{
+				{ID: id, Verdict: record.Fail, Node: "n1", Device: gpuOf(0)},
+				{ID: findingid.GPUCopy, Verdict: record.Fail, Node: "n1", Device: gpuOf(0)},
+			}, at, record.Finding{ID: findingid.GPUProcesses, Verdict: record.Warn, Node: "n1", Device: gpuOf(0)})
+			var got []string
+			for _, f := range in.findFaults(in.Nodes, findings) {
+				got = append(got, fmt.Sprint(f.verdict, " ", f.root.finding.ID, " ", len(f.symptoms)))
+			}
+			if want := []string{"fail " + id + " 1", "warn gpu-processes 0"}; !slices.Equal(got, want) {
+				t.Errorf("the job is finding %d: faults %q, expected %q", at, got, want)
+			}
+		}
+	}
+}
