@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"math"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -354,4 +356,60 @@ func TestFollowUpMeasuresForLonger(t *testing.T) {
 			t.Errorf("after --time %s: %s", given, got)
 		}
 	}
+}
+
+func TestVerdictOfPairsIncludesOtherFindings(t *testing.T) {
+	for findings, want := range map[string]string{ // the verdict, and the numbers and names in the headline
+		"n1:gpu-xid:warn":                   "pass [6]",
+		"n1:gpu-xid:fail":                   "fail [1 6 n1]",
+		"n9:member:fail":                    "fail [1 7 n9]",
+		"n1:pairs:fail":                     "fail [6]",
+		"n1:launch:unknown":                 "unknown [1 6 n1]",
+		"n9:launch:unknown":                 "unknown [1 7 n9]",
+		"n1:gpu-xid:fail n2:launch:unknown": "fail [1 6 n1 1 6 n2]",
+	} {
+		in := cluster(6, 1, nil, nil)
+		in.Findings = findingsFrom(findings)
+		c := ConcludePairs(in)
+		expectValues(t, want, c.Verdict, regexp.MustCompile(`n?\d+`).FindAllString(c.Nodes, -1))
+	}
+	expectValues(t, "fail", (&Input{OtherWrong: 1}).baseConclusion(record.Pass).Verdict)
+}
+
+func TestNodesThatDidNotPassAreSortedByTheirWorstFinding(t *testing.T) {
+	in := Input{Findings: findingsFrom("a:gpu-xid:fail c:gpu-xid:warn d:pairs:fail"),
+		Pairs: &pairs.Report{Culprits: []pairs.Culprit{{Kind: pairs.Node, Nodes: []string{"b"}, Verdict: record.Warn}}}}
+	failed, suspected, unknown := in.classifyNotPassed([]string{"e"}, strings.Fields("a b c d e"))
+	expectValues(t, "[a] [b] [c d]", failed, suspected, unknown)
+	expectValues(t, "[d:fail c:unknown b:warn a:pass]", valuesOf(worstFirst(findingsFrom("a::pass b::warn c::unknown d::fail"))))
+}
+
+func TestLargestAllReduceIsTheLastValidOne(t *testing.T) {
+	for name, c := range map[string]struct {
+		change      func(*record.Result)
+		alone, last float64 // GB/s: of the changed result alone, and after one of 300 GB/s
+	}{
+		"the same again":    {func(*record.Result) {}, 200, 200},
+		"larger":            {func(r *record.Result) { r.Bytes *= 2 }, 400, 400},
+		"smaller":           {func(r *record.Result) { r.Bytes /= 2 }, 100, 300},
+		"two nodes":         {func(r *record.Result) { r.Nodes = 2 }, 200, 300},
+		"one node":          {func(r *record.Result) { r.Nodes = 1 }, 0, 300},
+		"another operation": {func(r *record.Result) { r.Op = "broadcast" }, 0, 300},
+		"another scope":     {func(r *record.Result) { r.Scope = record.CrossScope }, 0, 300},
+		"an error":          {func(r *record.Result) { r.Error = "x" }, 0, 300},
+	} {
+		results := []record.Result{blockResult(strings.Fields("a b c"), 8, 1<<30, 300), blockResult(strings.Fields("a b c"), 8, 1<<30, 200)}
+		c.change(&results[1])
+		_, alone := (&Input{Results: results[1:]}).largestAllReduce()
+		_, last := (&Input{Results: results}).largestAllReduce()
+		if math.Round(alone) != c.alone || math.Round(last) != c.last {
+			t.Errorf("%s: %g and %g GB/s, expected %g and %g", name, alone, last, c.alone, c.last)
+		}
+	}
+}
+
+func TestAttachmentsHaveVerdictsAndKnownCauses(t *testing.T) {
+	in := cluster(6, 1, map[port]float64{{2, 0}: 20}, nil)
+	a := in.Attachments([]Diagnosis{{Node: "n1", Cause: UnknownCause}, {Node: "n2", Cause: "a cable"}})
+	expectValues(t, "fail 1 n2 true", a.Said.Verdict, len(a.Diagnoses), a.Diagnoses[0].Node, len(a.PairVerdicts) > 0)
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
@@ -154,5 +155,38 @@ func TestSetupFaultFailsNoUntestedNode(t *testing.T) {
 		Findings: []record.Finding{{ID: findingid.Hardware, Verdict: record.Fail, Subject: "profile", Got: "other GPUs"}}})
 	if len(r.Quarantined())+len(r.Passing()) > 0 || len(r.Failing()) != 2 || !strings.Contains(r.Conclusion.Nodes, r.SetupFault) {
 		t.Errorf("failing %q, passing %q, conclusion %q", r.Failing(), r.Passing(), r.Conclusion.Nodes)
+	}
+}
+
+func TestFailureNamesTheSerialNumbersOfItsPart(t *testing.T) {
+	in := retestInput("a b c d e f")
+	in.Topologies = []record.Topology{{Node: "a", ChassisSerial: "C", SystemSerial: "S", GPUs: []record.GPU{{Serial: "G", UUID: "U"}},
+		NICs: []record.NIC{{Name: "mlx5_0", GUID: "N0", PortGUIDs: map[int]string{2: "P2", 1: "P1"}}, {Name: "mlx5_1", GUID: "N1"}}},
+		{Node: "b", ChassisSerial: "B", SystemSerial: "B"}, {Node: "f", ChassisSerial: "F"}}
+	in.Partners = []string{"f"}
+	values := func(ids []record.Identifier) (out []string) {
+		for _, id := range ids {
+			out = append(out, id.Value)
+		}
+		return out
+	}
+	ids := in.identities()
+	expectValues(t, "2 [C S G U P1 P2 N1] [B]", len(ids), values(ids[0].Parts), values(ids[1].Parts))
+
+	r := reportFrom("a::fail")
+	add := func(v record.Verdict, part string, p problem, nodes ...string) {
+		r.Causes = append(r.Causes, Cause{Verdict: v, Part: part, Nodes: nodes, root: &p, shown: &p, Cables: make([]record.Cable, len(nodes))})
+	}
+	in.Pairs = &pairs.Report{}
+	ofA := problem{finding: record.Finding{Node: "a", Measured: record.Measured{Op: "all_reduce"}}, places: []place{{}}}
+	add(record.Warn, "GPU 0", ofA, "a")
+	add(record.Fail, "mlx5_0", ofA, "a")
+	add(record.Fail, "", problem{shared: true, culprit: &pairs.Culprit{Kind: pairs.Leaf}}, "a", "b")
+	add(record.Fail, "", problem{shared: true, culprit: &pairs.Culprit{Kind: pairs.Path}}, "a", "b") // its ends are healthy
+	r.Failures = in.failures(r)
+	r.AdaptCommands(func(command string) string { return strings.TrimPrefix(command, "busbw accept -j ") })
+	for i, want := range []string{"[a] [C P1 P2] 1 1 --only a", "[a b] [] 2 0 --only a,b", "[] [] 2 0 --soak 2m --nodes 9"} {
+		f := r.Failures[i]
+		expectValues(t, want, f.Nodes, values(f.Identifiers), len(f.Cables), len(f.Equivalent), f.Command)
 	}
 }

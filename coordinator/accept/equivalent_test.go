@@ -2,9 +2,11 @@ package accept
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
@@ -34,4 +36,51 @@ func TestPerftestGetsTheConnectionOfItsNode(t *testing.T) {
 			t.Errorf("%s: got %s, expected %s", node, got, want)
 		}
 	}
+}
+
+func TestPerftestRepeatsTheSlowDirectionAndRail(t *testing.T) {
+	a, ab := []string{"a"}, []string{"a", "b"}
+	in := Input{Table: &pairs.Table{Nodes: strings.Fields("c a b")}, Pairs: &pairs.Report{Good: strings.Fields("b c")}, indexed: &index{
+		pairKind: pairs.TestKind{Streamed: true},
+		ports:    map[string][]string{"a": {"a0:1", "a1:1"}, "b": {"b0:1", "b1:1"}, "c": {"c0:1"}},
+	}}
+	for name, c := range map[string]struct {
+		culprit pairs.Culprit
+		want    string // the server and its device, then the client
+	}{
+		"a node":               {pairs.Culprit{Kind: pairs.Node, Nodes: a}, "[b b0 a a0]"},
+		"a port that receives": {pairs.Culprit{Kind: pairs.Port, Nodes: a, Rails: []int{1}, Side: pairs.Receiving}, "[a a1 b b1]"},
+		"a path":               {pairs.Culprit{Kind: pairs.Path, Nodes: ab}, "[b b0 a a0]"},
+		"an uplink":            {pairs.Culprit{Kind: pairs.Uplink, Nodes: ab}, "[c c0 a a0]"},
+		"all":                  {pairs.Culprit{Kind: pairs.All}, "[a a0 c c0]"},
+		"a rail that c lacks":  {pairs.Culprit{Kind: pairs.Leaf, Nodes: ab, Rails: []int{1}}, "[]"},
+		"no partner":           {pairs.Culprit{Kind: pairs.Leaf, Nodes: in.Table.Nodes}, "[]"},
+		"no node":              {pairs.Culprit{Kind: pairs.Uplink}, "[]"},
+		"a port that is down":  {pairs.Culprit{Kind: pairs.Port, Nodes: a, Down: "a0:1"}, "[]"},
+	} {
+		var got []string
+		for _, command := range in.equivalent(&problem{culprit: &c.culprit}) {
+			got = append(got, command.Node, strings.Fields(command.Command)[2])
+		}
+		t.Run(name, func(t *testing.T) { expectValues(t, c.want, got) })
+	}
+	in.indexed.pairKind.Streamed = false // perftest streams
+	expectValues(t, "[]", in.perftestOfPair(&pairs.Culprit{Kind: pairs.Node, Nodes: a}))
+}
+
+func TestEquivalentNeedsAMeasurementThatItCanRepeat(t *testing.T) {
+	loop, result := record.Finding{ID: findingid.NICLoopback}, loopbackResult("a", "mlx5_0:1", "host", 8, 400)
+	collective := record.Measured{Op: "all_reduce", Ranks: 9}
+	var got []int
+	for _, p := range []problem{
+		{finding: loop, test: &judgedDevice{result: &result, gbps: 1}},
+		{finding: loop, test: &judgedDevice{result: &result}},
+		{finding: loop},
+		{finding: record.Finding{ID: findingid.GPUCopy}, test: &judgedDevice{result: &result, gbps: 1}},
+		{finding: record.Finding{Measured: collective}},
+		{finding: record.Finding{Measured: collective, Nodes: []string{"a", "b"}}},
+	} {
+		got = append(got, len((&Input{}).equivalent(&p)))
+	}
+	expectValues(t, "[1 0 0 0 0 0]", got)
 }

@@ -158,3 +158,121 @@ func TestCollapseAtLargeSizes(t *testing.T) {
 		}
 	}
 }
+
+func TestMeasurementsOfAResult(t *testing.T) {
+	type result = record.Result
+	// A table of nccl-tests that names no node.
+	fromLog := func(scope string, ranks, groups int) func(*result) {
+		return func(r *result) {
+			*r = result{Op: r.Op, Source: record.ImportedSource, Scope: scope, Ranks: ranks, Groups: groups}
+			r.Stated = &record.Stated{Busbw: new(0.5)}
+		}
+	}
+	for name, c := range map[string]struct {
+		change func(*result)
+		want   string // scope, hosts, nodes, whether those are guessed, GB/s
+	}{
+		"blocks":            {func(*result) {}, "block [a b] 2 false 300 block [c d] 2 false 200"},
+		"a missing block":   {func(r *result) { r.Blocks = r.Blocks[:1] }, "block [a b] 2 false 300"},
+		"each node":         {func(r *result) { r.Scope = record.IntraScope }, "intra [a] 1 false 300 intra [b] 1 false 200"},
+		"one node":          {func(r *result) { r.Scope, r.Groups, r.RankP50 = record.IntraScope, 1, r.RankP50[:16] }, "intra [a] 1 false 300"},
+		"all nodes":         {func(r *result) { r.Scope = record.GlobalScope }, "global [a b c d] 4 false 200"},
+		"no time":           {func(r *result) { r.Scope, r.Seconds = record.GlobalScope, nil }, ""},
+		"no stated busbw":   {func(r *result) { r.Scope, r.Seconds, r.Stated = record.GlobalScope, nil, &record.Stated{} }, ""},
+		"pairs":             {func(r *result) { r.Scope = record.PairScope }, ""},
+		"a device":          {func(r *result) { r.Scope = record.DeviceScope }, ""},
+		"no collective":     {func(r *result) { r.Op = "x" }, ""},
+		"an error":          {func(r *result) { r.Error = "x" }, ""},
+		"wrong data":        {func(r *result) { r.Wrong = new(int64(1)) }, ""},
+		"a log of 8 ranks":  {fromLog("", 8, 1), "intra [] 1 true 0.5"},
+		"a log of 24 ranks": {fromLog("", 24, 1), "global [] 3 true 0.5"},
+		"a log of 12 ranks": {fromLog("", 12, 1), "[] 0 false 0.5"},
+		"a log of no ranks": {fromLog("", 0, 1), "[] 0 false 0.5"},
+		"a split log":       {fromLog("", 8, 2), ""},
+		"split by node":     {fromLog(record.IntraScope, 8, 2), "intra [] 1 true 0.5"},
+		"split by rail":     {fromLog(record.CrossScope, 8, 2), "cross [] 0 false 0.5"},
+	} {
+		r := blockResult(strings.Fields("a b c d"), 8, 1<<30, 300, 200)
+		c.change(&r)
+		got := ""
+		for _, g := range (&Profile{GPUs: &GPUs{Count: 8}}).measurements([]result{r}, nil, false) {
+			got += fmt.Sprintf("%s %s %d %t %.4g ", g.scope, g.hosts, g.nodes, g.guessed, g.gbps)
+		}
+		t.Run(name, func(t *testing.T) { expectValues(t, strings.ReplaceAll(c.want, "block", record.BlockScope), got) })
+	}
+	for count, nodes := range []int{0, 8, 4} {
+		g := (&Profile{GPUs: &GPUs{Count: count}}).groupsOf(&result{Ranks: 8}, collectives.AllReduce)
+		expectValues(t, fmt.Sprint(nodes), g[0].nodes)
+	}
+}
+
+func TestLimitCoversOnlyItsConditions(t *testing.T) {
+	type result = record.Result
+	const log, nccl = record.ImportedSource, record.NCCLEngine
+	noNVLS := map[string]string{"NCCL_NVLS_ENABLE": "0"}
+	for name, c := range map[string]struct {
+		limit  Limit
+		result result
+		want   bool
+	}{
+		"no condition":           {Limit{}, result{Engine: nccl, Link: "tcp", Ranks: 8, Config: noNVLS}, true},
+		"another operation":      {Limit{Test: "all_reduce"}, result{Op: "broadcast"}, false},
+		"its memory":             {Limit{Memory: "device"}, result{Memory: "cuda"}, true},
+		"a log of other memory":  {Limit{Memory: "device"}, result{Memory: "host", Source: log}, false},
+		"a log without memory":   {Limit{Memory: "device"}, result{Source: log}, true},
+		"a run without memory":   {Limit{Memory: "device"}, result{}, false},
+		"its link and ranks":     {Limit{Link: "verbs", Ranks: 8}, result{Link: "verbs", Ranks: 8}, true},
+		"another link":           {Limit{Link: "verbs"}, result{Link: "tcp"}, false},
+		"other ranks":            {Limit{Ranks: 8}, result{Ranks: 4}, false},
+		"NVLS":                   {Limit{NVLS: true, Engine: nccl}, result{Engine: nccl}, true},
+		"NVLS is off":            {Limit{NVLS: true}, result{Engine: nccl, Config: noNVLS}, false},
+		"a log without engine":   {Limit{Engine: nccl}, result{Source: log}, true},
+		"a log of NCCL for RCCL": {Limit{Engine: "rccl"}, result{Engine: nccl, Source: log}, true},
+		"a run of NCCL for RCCL": {Limit{Engine: "rccl"}, result{Engine: nccl}, false},
+		"a native log for RCCL":  {Limit{Engine: "rccl"}, result{Engine: "native", Source: log}, false},
+		"NCCL for native":        {Limit{Engine: "native"}, result{Engine: nccl, Source: log}, false},
+		"a block":                {Limit{MaxNodes: 2}, result{Scope: record.BlockScope}, true},
+		"a rail":                 {Limit{MaxNodes: 2}, result{Scope: record.CrossScope}, false},
+		"a rail, per rank":       {Limit{PerRank: true}, result{Scope: record.CrossScope}, true},
+		"a node, per rank":       {Limit{PerRank: true}, result{Scope: record.IntraScope}, false},
+		"each of three nodes":    {Limit{Scope: record.IntraScope, Nodes: 3}, result{Scope: record.IntraScope, Nodes: 3}, true},
+		"one unnamed node":       {Limit{Scope: record.IntraScope, Nodes: 2}, result{Scope: record.IntraScope}, false},
+		"its domain":             {Limit{Domain: InsideDomain}, result{}, true},
+		"between domains":        {Limit{Domain: BetweenDomains}, result{}, false},
+		"a larger size":          {Limit{Bytes: 1 << 30}, result{}, false},
+	} {
+		g := measurement{result: &c.result, scope: c.result.Scope, nodes: 2, domain: InsideDomain, bytes: 1 << 20}
+		if got := c.limit.covers(&g); got != c.want {
+			t.Errorf("%s: covered is %t", name, got)
+		}
+	}
+}
+
+func TestLimitAtTheSizeAndRanksOfAMeasurement(t *testing.T) {
+	// An all_reduce of 1 GB on 8 ranks moves 1.75 GB, which takes 10 ms at 175 GB/s.
+	for name, c := range map[string]struct {
+		limit          Limit
+		nodes          int
+		slowdown, want float64
+	}{
+		"as stated":        {Limit{AtLeast: 175.25}, 2, 1, 175.25},
+		"4 ranks per node": {Limit{AtLeast: 45, PerRank: true}, 2, 0, 180},
+		"unknown nodes":    {Limit{AtLeast: 225.1, PerRank: true}, 0, 0, 1801},
+		"oversubscribed":   {Limit{AtLeast: 100}, 2, 1.05, 95.2},
+		"2 + 8 × 1 ms":     {Limit{AtLeast: 175, Latency: 2000, RankLatency: 1000}, 2, 0, 87.5},
+	} {
+		c.limit.Unit = "GB/s"
+		g := measurement{result: &record.Result{Ranks: 8}, op: collectives.AllReduce, bytes: 1e9, nodes: c.nodes, slowdown: c.slowdown}
+		if got := c.limit.at(&g); got.AtLeast != c.want || got.PerRank {
+			t.Errorf("%s: %+v, expected %g GB/s", name, got, c.want)
+		}
+	}
+}
+
+func TestLimitPicksItsOwnSizeOnlyInAnAcceptance(t *testing.T) {
+	all := []measurement{{result: &record.Result{}, bytes: 1 << 20, gbps: 10}, {result: &record.Result{}, bytes: 2 << 20, gbps: 30}}
+	l := Limit{Bytes: 1 << 20, MaxBytes: 2 << 20}
+	expectValues(t, "10 30 30", l.pick(all, true)[0].gbps, l.pick(all, false)[0].gbps, l.pick(all[1:], true)[0].gbps)
+	l.Mean = true
+	expectValues(t, "20 0", l.pick(all, false)[0].gbps, len(l.pick(all[1:], true)))
+}

@@ -1,12 +1,15 @@
 package accept
 
 import (
+	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
@@ -71,4 +74,100 @@ func TestNoisyNodesShareOneGap(t *testing.T) {
 	if !slices.ContainsFunc(r.Gaps, func(g string) bool { return strings.Contains(g, "noise") && strings.HasSuffix(g, "(6 nodes)") }) {
 		t.Errorf("no gap gives the reason for all nodes: %q", r.Gaps)
 	}
+}
+
+func TestNodeTableShowsTheWorstResult(t *testing.T) {
+	const pass, fail, loop, peers = record.Pass, record.Fail, findingid.NICLoopback, findingid.NodeSpeed
+	of := func(id, test string, v record.Verdict, value, limit float64) record.Finding {
+		return record.Finding{ID: id, Verdict: v, Measured: record.Measured{Test: test, Heading: "h", Value: value, Limit: limit}}
+	}
+	for name, c := range map[string]struct {
+		first, second record.Finding
+		want          float64
+	}{
+		"the slower":                {of("", "t", pass, 49, 40), of("", "u", pass, 0.5, 0.1), 0.5},
+		"not the faster":            {of("", "t", pass, 45, 40), of("", "t", pass, 49, 40), 45},
+		"no value":                  {of("", "t", fail, 0, 40), of("", "t", pass, 49, 40), 49},
+		"an infinite value":         {of("", "t", fail, math.Inf(1), 40), of("", "t", pass, 49, 40), 49},
+		"no test":                   {of("", "", fail, 20, 40), of("", "t", pass, 49, 40), 49},
+		"the slower of equal ports": {of(loop, "t", pass, 49, 40), of(loop, "t", pass, 45, 40), 45},
+		"no port for storage":       {of(loop, "t", pass, 12, 10), of(loop, "t", pass, 45, 40), 45},
+		"unless it fails first":     {of(loop, "t", fail, 9, 10), of(loop, "t", pass, 45, 40), 9},
+		"or last":                   {of(loop, "t", pass, 45, 40), of(loop, "t", fail, 9, 10), 9},
+		"peers repeat the profile":  {of("", "t", pass, 49, 40), of(peers, "u", pass, 48, 44), 49},
+		"peers are more severe":     {of("", "t", pass, 43, 40), of(peers, "u", fail, 42, 44), 42},
+		"peers twice":               {of(peers, "u", pass, 49, 44), of(peers, "u", pass, 48, 44), 48},
+	} {
+		table := (&Input{}).nodeTable(&Report{Nodes: []NodeReport{{}, {Findings: []record.Finding{c.first, c.second}}}})
+		if got := table.Rows[1].Cells; len(got) != 1 || got[0].Value != c.want || len(table.Rows[0].Cells) != 1 {
+			t.Errorf("%s: %d cells, of which the first is %+v; expected %g", name, len(got), got[0], c.want)
+		}
+	}
+}
+
+// With its best partners, node a sends 48 and receives 47 GB/s on rail 0, and 46 and 30 on rail 1. Rail 2 was not measured.
+func TestCellOfTheSlowestPort(t *testing.T) {
+	table := &pairs.Table{Nodes: strings.Fields("a b c"), Rails: 3, Bandwidth: []pairs.Sample{
+		{B: 1, Value: 48}, {B: 2, Value: 5}, {A: 1, Value: 47}, {A: 2, Value: 6}, {B: 1, Rail: 1, Value: 46}, {A: 1, Rail: 1, Value: 30},
+		{A: 1, Direction: pairs.Both, Value: 0.5}, {B: 2, Direction: pairs.Both, Value: 0.25},
+	}}
+	type culprits = []pairs.Culprit
+	of := func(k pairs.Kind, node string, v record.Verdict, gbps float64, rails ...int) culprits {
+		return culprits{{Kind: k, Nodes: []string{node}, Verdict: v, GBps: gbps, Rails: rails}}
+	}
+	const fail, warn = record.Fail, record.Warn
+	met, missed := pairs.Level{Slow: 30, Absolute: 30}, pairs.Level{Slow: 31, Relative: true}
+	for name, c := range map[string]struct {
+		level    pairs.Level
+		culprits culprits
+		want     string // value, limit, verdict, part, whether the limit is relative
+	}{
+		"no limit":           {pairs.Level{Slow: 40}, nil, "{30 0 pass rail 1 false}"},
+		"at the limit":       {met, of(pairs.Port, "b", fail, 20), "{30 30 pass rail 1 false}"},
+		"slow, but no blame": {missed, of(pairs.Path, "a", fail, 20), "{30 31 unknown rail 1 true}"},
+		"fast, but suspect":  {met, of(pairs.Port, "a", warn, 20), "{30 30 unknown rail 1 false}"},
+		"slow and suspect":   {missed, of(pairs.Port, "a", warn, 20), "{30 31 warn rail 1 true}"},
+		"a failed port":      {missed, of(pairs.Port, "a", fail, 0.5, 0), "{0.5 31 fail rail 0 true}"},
+		"a failed node":      {missed, of(pairs.Node, "a", fail, 29, 0, 1), "{29 31 fail true}"},
+		"a faster failure":   {missed, of(pairs.Port, "a", fail, 30.5, 0), "{30 31 fail rail 1 true}"},
+		"one without a rate": {missed, append(of(pairs.Port, "a", fail, 0), of(pairs.Port, "a", warn, 9)...), "{30 31 fail rail 1 true}"},
+		"slow in its leaf":   {missed, of(pairs.Leaf, "a", fail, 20), "{30 31 fail rail 1 true}"},
+		"fast in its leaf":   {met, of(pairs.Leaf, "a", fail, 20), "{20 30 fail false}"},
+		"all are slow":       {pairs.Level{Below: true, Slow: 25, Absolute: 49}, of(pairs.All, "", fail, 40), "{30 49 fail rail 1 false}"},
+		"both ways": {
+			pairs.Level{Direction: pairs.Both, Slow: 0.4, Absolute: 0.3}, of(pairs.Port, "a", fail, 0.1), "{0.5 0.4 pass rail 0 true}"},
+	} {
+		in := Input{Table: table, Pairs: &pairs.Report{Levels: []pairs.Level{c.level}, Culprits: c.culprits}}
+		t.Run(name, func(t *testing.T) { expectValues(t, c.want, *in.nodeTable(reportFrom("a::pass")).Rows[0].Cells[0]) })
+	}
+	in := Input{Table: table, Pairs: &pairs.Report{Levels: []pairs.Level{met, {Direction: pairs.Both}}}}
+	cells := in.nodeTable(reportFrom("a:pairs:unknown")).Rows[0].Cells
+	expectValues(t, "unknown 30 0.5", cells[0].Verdict, cells[0].Value, cells[1].Value)
+}
+
+func TestClusterResultsShowTheWorstBlockAndTheHighestLimit(t *testing.T) {
+	hosts := strings.Fields("a b c d e f")
+	limit := func(maxNodes int, gbps float64) Limit {
+		return Limit{Test: "all_reduce", Scope: record.GlobalScope, MaxNodes: maxNodes, AtLeast: gbps, Unit: "GB/s"}
+	}
+	in := Input{Nodes: hosts, Profile: &Profile{Limits: []Limit{limit(2, 100), limit(0, 50), limit(0, 52), limit(0, 51)}},
+		Results: []record.Result{blockResult(hosts, 8, 1<<30, 300, 90, 200), blockResult(hosts, 8, 1<<30, 80)}}
+	var got []string
+	for _, r := range in.clusterResults() {
+		got = append(got, fmt.Sprintf("%s:%.4g/%g:%s:%t", r.Part, r.Value, r.Limit, r.Verdict, r.Network))
+	}
+	expectValues(t, "[a, b, c, d, e, f:80/52:pass:true c, d:90/100:fail:true]", got)
+}
+
+func TestMeasuredValueHasTheLimitThatDecides(t *testing.T) {
+	m := (&Limit{AtMost: 4, Unit: "µs"}).measured(3e-6)
+	expectValues(t, "3 4 true", m.Value, m.Limit, m.AtMost)
+	five := peerGroup{gbps: make([]float64, 5), median: 50, margin: 5}
+	for gbps, want := range map[float64]string{39: "40 false", 41: "45 true", 46: "40 false"} {
+		r := hostToDeviceResult("a", 0, gbps)
+		m := deviceMeasured(&r, &Limit{AtLeast: 40, Unit: "GB/s"}, five)
+		expectValues(t, want, m.Limit, m.Relative)
+	}
+	four, noisy := peerGroup{five.gbps[:4], 50, 5}, peerGroup{five.gbps, 50, 20}
+	expectValues(t, "0 0", four.measured("t", 41).Limit, noisy.measured("t", 41).Limit)
 }

@@ -1,0 +1,18 @@
+package accept
+
+import (
+	"testing"
+	"unicode"
+)
+
+func TestOneLineReplacesExactlyTheControlCharacters(t *testing.T) {
+	for c := range rune(0x200) {
+		want := string(c)
+		if unicode.IsControl(c) {
+			want = " "
+		}
+		if got := oneLine(string(c)); got != want {
+			t.Errorf("%U becomes %q", c, got)
+		}
+	}
+}
