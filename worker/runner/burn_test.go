@@ -3,11 +3,18 @@
 package runner
 
 import (
+	"encoding/json"
+	"errors"
+	"io"
 	"math"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"busbw/collectives"
+	"busbw/coordinator/launch"
+	"busbw/worker/gpu"
 )
 
 // Collectives are correct beside the load. The GPU that miscalculates and the one that is slow show in the reply.
@@ -55,4 +62,39 @@ func TestGPUBurnFails(t *testing.T) {
 	if _, err := s.BurnGPUs(t.Context()); err == nil || !strings.Contains(err.Error(), "GPU 0") {
 		t.Errorf("error %v", err)
 	}
+}
+
+func TestEachBurnerAnswersACheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &runner{burn: &gpuBurn{stop: make(chan struct{})}}
+		ended := &burner{results: make(chan gpu.BurnResult), err: io.EOF}
+		close(ended.results)
+		alive := &burner{Info: gpu.Info{Ordinal: 1, Name: "H100", SMs: 132}, checks: make(chan struct{}, 1), results: make(chan gpu.BurnResult)}
+		r.burn.burners = []*burner{ended, alive}
+		r.burn.running.Go(func() {
+			<-alive.checks
+			alive.results <- gpu.BurnResult{GFLOPS: 51_000, Threads: 2048, Wrong: 3}
+			<-r.burn.stop
+			time.Sleep(time.Second)
+		})
+		reply, err := r.startGPUBurn()
+		expectKnown(t, "error of the ended thread", errors.Is(err, io.EOF), true)
+		expectKnown(t, "load", reply.Loads[1],
+			launch.GPULoad{Device: alive.String(), Kind: "H100, 132 multiprocessors", GFLOPS: 51_000, Threads: 2048, Wrong: 3})
+		began := time.Now()
+		r.stopGPUBurn()
+		expectKnown(t, "wait for the thread", time.Since(began), time.Second)
+	})
+}
+
+func TestFailedBurnerAbortsTheLaunch(t *testing.T) {
+	if !onFakeGPUs(t, "FAKECUDA_DEVICES=1", "FAKECUDA_FAIL=cuDevicePrimaryCtxRetain:1:2") {
+		return
+	}
+	synctest.Test(t, func(t *testing.T) {
+		r := unopenedNode(t, 1, 0)
+		r.out = json.NewEncoder(io.Discard)
+		_, err := r.startGPUBurn()
+		expectValues(t, "true true", errors.Is(err, gpu.OutOfMemory), errors.Is(r.abort.Err(), gpu.OutOfMemory))
+	})
 }

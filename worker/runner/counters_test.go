@@ -3,9 +3,12 @@ package runner
 import (
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"reflect"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 	"time"
 
 	"busbw/coordinator/launch"
@@ -135,4 +138,75 @@ func TestNetCounters(t *testing.T) {
 	if got := c.changes(); len(got) != 1 {
 		t.Errorf("%v, want the pauses alone", got)
 	}
+}
+
+func TestNVLinkTrafficNeedsTwoReadings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const tx = "nvlink_tx_bytes"
+		type reading = map[string]map[string]uint64
+		var failure error
+		now := reading{"GPU1": {tx: 0}, "GPU2": {tx: 90}, "GPU3": {tx: 100}}
+		r := &runner{gpuCounters: &gpuCounters{read: func() (reading, error) { return now, failure },
+			nvlinkGBps: map[string]float64{"GPU0": 450, "GPU1": 450, "GPU2": 450, "GPU3": 425}}}
+		report := func() launch.PortsReply { return replyTo[launch.PortsReply](t, r, launch.KindPorts, nil) }
+		replyTo[struct{}](t, r, launch.KindMark, nil)
+		now = reading{"GPU0": {tx: 5}, "GPU2": {tx: 89}, "GPU3": {tx: 170}} // GPU2 was reset
+		expectKnown(t, "in no time", report(), launch.PortsReply{})
+		time.Sleep(time.Second / 4)
+		expectKnown(t, "traffic", report().Sent, []launch.NVLinkTraffic{{Device: "GPU3", Bytes: 70, Seconds: 0.25, Carries: 425}})
+		stopOnError(t, r.snapshotCounters())
+		expectKnown(t, "the mark of an earlier case", report(), launch.PortsReply{})
+		failure = io.EOF
+		r.gpuCounters.mark()
+		failure = nil
+		expectKnown(t, "a failed mark", report(), launch.PortsReply{Unread: "EOF"})
+		r.gpuCounters.read = nil
+		stopOnError(t, r.snapshotCounters())
+		r.gpuCounters.mark()
+		expectKnown(t, "without NVML", report(), launch.PortsReply{})
+	})
+}
+
+func TestEachPortAndInterfaceIsCountedOnce(t *testing.T) {
+	device := func(port int, netdev string) *rdma.Device {
+		return &rdma.Device{Rail: rdma.Rail{HCA: rdma.HCA{Name: "mlx5_0"}, Port: rdma.Port{Num: port, GIDs: []rdma.GID{{}, {Netdev: netdev}}}}}
+	}
+	symbols, drops := &fstest.MapFile{Data: []byte("5")}, uint64(10)
+	r := unopenedNode(t, 2, 2)
+	r.net.watch("untracked")
+	r.mesh, r.root = &mesh{}, fstest.MapFS{
+		"sys/class/infiniband/mlx5_0/ports/1/counters/symbol_error": symbols,
+		"sys/class/infiniband/mlx5_0/ports/2/counters/link_downed":  {Data: []byte("255")}, // it has 8 bits
+	}
+	r.net.retransmits = func() uint64 { return 4 }
+	r.net.read = func(name string) (rdma.Counters, error) {
+		if name == "eth0" && drops > 10 {
+			return rdma.Counters{"rx_drops": 1}, io.EOF
+		}
+		return rdma.Counters{"rx_drops": drops}, nil
+	}
+	devices := [][]*rdma.Device{{device(1, "eth0")}, {device(1, "eth0"), device(2, "eth1")}}
+	r.ranks[0].queues.devices, r.ranks[1].queues.devices = devices[0], devices[1]
+	r.watchPorts()
+	r.net.watch("eth1")
+	expectKnown(t, "interfaces", r.net.names, []string{"eth0", "eth1"})
+	expectKnown(t, "devices", r.opened.get(), devices)
+	r.opened.set(nil) // these devices have no events to read
+	stopOnError(t, r.snapshotCounters())
+	symbols.Data, drops = []byte("12"), 13
+	expectKnown(t, "changes", replyTo[launch.PortsReply](t, r, launch.KindPorts, nil), launch.PortsReply{Moved: []launch.CounterChange{
+		{Device: "eth1", Name: "rx_drops", Add: 3},
+		{Device: "mlx5_0:1", Name: "symbol_error", Add: 7},
+		{Device: "mlx5_0:2", Name: "link_downed", Saturated: true},
+	}})
+}
+
+func TestLoopbackHasNoRetransmits(t *testing.T) {
+	server, err := net.Listen("tcp", "127.0.0.1:0")
+	stopOnError(t, err)
+	defer server.Close()
+	client, err := net.Dial("tcp", server.Addr().String())
+	stopOnError(t, err)
+	defer client.Close()
+	expectKnown(t, "peers", len(tcpRetransmits()), 0)
 }

@@ -4,11 +4,13 @@ package runner
 
 import (
 	"math"
+	"os"
 	"strings"
 	"testing"
 
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
+	"busbw/rdma"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/worker/gpu"
@@ -118,5 +120,66 @@ func TestNearestGPU(t *testing.T) {
 	}
 	if i := nearestGPU(gpus, make([]int, 4), func(string) string { return "?" }); i != 0 {
 		t.Errorf("GPU %d where nothing is known", i)
+	}
+}
+
+func TestBoundsOfADeviceTest(t *testing.T) {
+	if !onFakeGPUs(t, "FAKECUDA_DEVICES=0") {
+		return
+	}
+	r := unopenedNode(t, 1, 0)
+	for _, b := range []launch.DevicesBody{{Bytes: 4096, CopyBytes: 1 << 30}, {Bytes: 1 << 30, CopyBytes: 4096, Seconds: 60}} {
+		got := replyTo[launch.DevicesReply](t, r, launch.KindDevices, b)
+		expectKnown(t, "tests without a device", []string{got.None[0].Test, got.None[1].Test}, []string{launch.NICLoopback, launch.HostToDevice})
+	}
+	expectRefused(t, &openLaunch{runners: []*runner{r}}, launch.KindDevices, []launch.DevicesBody{
+		{Bytes: 4095, CopyBytes: 4096}, {Bytes: 4096, CopyBytes: 4095}, {Bytes: 1<<30 + 1, CopyBytes: 4096}, {Bytes: 4096, CopyBytes: 1<<30 + 1},
+		{Bytes: 4096, CopyBytes: 4096, Seconds: -0.1}, {Bytes: 4096, CopyBytes: 4096, Seconds: 60.1},
+	})
+}
+
+func TestPairMemoryIsTwoBuffersOfWholePages(t *testing.T) {
+	expectValues(t, "8192 8192 16384", pairMemory(1), pairMemory(4096), pairMemory(4097))
+}
+
+func TestDistanceOutranksUse(t *testing.T) {
+	expectValues(t, "0", nearestGPU([]gpu.Info{{PCI: "PIX"}, {PCI: "SYS"}}, []int{3, 0}, func(path string) string { return path }))
+}
+
+func TestLoopbackOfABond(t *testing.T) {
+	if !onTwoPorts(t) {
+		return
+	}
+	r := secondNode(t, 1, false)
+	r.root = os.DirFS("/")
+	rails, s, _ := r.usableRails()
+	expectValues(t, "[mlx5_0:1 mlx5_1:1]", rails)
+	bond, b := rails[0], launch.DevicesBody{Bytes: 4096, Seconds: 1e-6}
+	bond.Port.Bond.Members = []rdma.Member{{Up: true, Gbps: 200}, {Up: true, Gbps: 200}}
+	gpus, _ := node.CUDADevices()
+	uses, port := []int{2, 1}, record.Device{Name: "mlx5_0", Port: 1, PCI: "0000:10:00.0"}
+	got := r.testLoopback(bond, s, gpus, uses, b)
+	for i, want := range []string{"mlx5_0:1 MT4129 host 25 true", "mlx5_0:1 MT4129 cuda 25 true"} { // the rate of one member
+		x := got[i]
+		expectValues(t, want, x.Device, x.Kind, x.Memory, *x.LineGBps, len(x.Seconds) > 0 && x.Warmup >= 16, x.Error)
+	}
+	expectKnown(t, "devices", [][]record.Device{got[0].Devices, got[1].Devices}, [][]record.Device{{port}, {port, record.GPUDevice(1, "0000:28:00.0")}})
+	expectKnown(t, "uses", uses, []int{2, 2})
+	for name, c := range map[string]struct {
+		device string
+		gpus   []gpu.Info
+		failed []bool
+	}{
+		"no GPU":                    {"mlx5_0", nil, []bool{false}},
+		"a model without GPUDirect": {"mlx5_0", []gpu.Info{{Name: "GeForce RTX 4090"}}, []bool{false}},
+		"the GPU is gone":           {"mlx5_0", []gpu.Info{{Ordinal: 7}}, []bool{false, true}},
+		"the port is gone":          {"mlx5_9", gpus, []bool{true}},
+	} {
+		bond.HCA.Name = c.device
+		var failed []bool
+		for _, x := range r.testLoopback(bond, s, c.gpus, uses, b) {
+			failed = append(failed, x.Error != "")
+		}
+		expectKnown(t, name, failed, c.failed)
 	}
 }

@@ -3,10 +3,15 @@ package runner
 import (
 	"errors"
 	"fmt"
+	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"busbw/collectives/transport"
+	"busbw/coordinator/launch"
+	"busbw/worker/nccl"
 )
 
 func TestFaultSeparatesCauseFromChain(t *testing.T) {
@@ -32,5 +37,40 @@ func TestFaultSeparatesCauseFromChain(t *testing.T) {
 		if strings.Count(f.Chain, "STEP") != c.steps || strings.Count(f.Chain, "7") != 1 {
 			t.Errorf("chain %q: expected %d steps, and the rank once", f.Chain, c.steps)
 		}
+	}
+}
+
+func TestFaultHasWarningsOnlyIfNCCLFailed(t *testing.T) {
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	stopOnError(t, err)
+	defer log.Close()
+	_, err = log.WriteString("\nn1:10:11 [0] transport/net_ib.cc:1698 NCCL WARN MARKER\n")
+	stopOnError(t, err)
+	r := new(runner)
+	r.nccl.log.file = log
+	for name, c := range map[string]struct {
+		err  error
+		link string
+		want bool
+	}{
+		"NCCL's error":    {&nccl.Error{Code: 2}, "", true},
+		"on NCCL":         {&transport.LinkError{Link: "nccl", Err: io.EOF}, "nccl", true},
+		"after an abort":  {&transport.LinkError{Link: "nccl", Err: nccl.ErrGone}, "nccl", false},
+		"on another link": {&transport.LinkError{Link: "tcp", Err: io.EOF}, "tcp", false},
+	} {
+		f := r.fault(c.err)
+		expectKnown(t, name, []any{f.Link, strings.Contains(f.Text, "MARKER"), strings.Contains(f.Chain, "MARKER")}, []any{c.link, c.want, c.want})
+	}
+	own := launch.Fault{Node: 3, Rank: 25, Peer: 8, Consequence: true}
+	expectKnown(t, "a child's fault is passed on", *r.fault(&childError{own}), own)
+}
+
+func TestCauseNamesThePeersPortOnce(t *testing.T) {
+	for _, c := range []struct {
+		link, cause string
+		want        int
+	}{{"verbs", "lost", 1}, {"verbs", "lost PORT", 1}, {"tcp", "lost", 0}} {
+		text := causeOf(&transport.LinkError{Link: c.link, Addr: "PORT", Err: errors.New(c.cause)})
+		expectKnown(t, c.link+": "+text, strings.Count(text, "PORT"), c.want)
 	}
 }

@@ -1,8 +1,13 @@
 package runner
 
 import (
+	"fmt"
+	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"busbw/coordinator/launch"
 	"busbw/rdma"
 )
 
@@ -47,4 +52,64 @@ func TestTimePair(t *testing.T) {
 	if got, _ = timePair(s, rdma.Test{Verb: rdma.Read, Size: 8}, 3, 0); s.rounds[3].Count != 3 || got.Messages != 3*minPairRounds {
 		t.Errorf("-n 3: rounds %+v", s.rounds)
 	}
+}
+
+func TestRoundsOfALinkTestFillItsTime(t *testing.T) {
+	for name, c := range map[string]struct {
+		seconds float64
+		round   time.Duration
+		want    int
+	}{
+		"until the time is over": {2, 100 * time.Millisecond, 20},
+		"at least six":           {2, time.Second, 6},
+		"but for at most ten times as long and a second": {2, 7 * time.Second, 3},
+		"just within that": {2, 6999 * time.Millisecond, 4},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := &scriptedPair{seconds: []float64{0.25}, after: func(int) { time.Sleep(c.round) }}
+			got, err := timePair(p, rdma.Test{}, 5, c.seconds)
+			stopOnError(t, err)
+			expectKnown(t, name, got, launch.PairTimes{Seconds: slices.Repeat([]float64{0.25}, c.want), Messages: 5 * c.want, Warmup: 10, Settled: true})
+		})
+	}
+	expectKnown(t, "mean", []float64{mean(nil), mean([]float64{3}), mean([]float64{1, 2, 9})}, []float64{0, 3, 4})
+}
+
+// A roundNumberPair gives each message the number of its round as its time.
+type roundNumberPair struct{ round float64 }
+
+func (p *roundNumberPair) Run(t rdma.Test) ([]float64, error) {
+	p.round++
+	return slices.Repeat([]float64{p.round}, t.Count), nil
+}
+
+func TestSamplesOfALinkTestAreUniform(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		got, err := timePair(&roundNumberPair{}, rdma.Test{Latency: true}, 30_000, 0)
+		stopOnError(t, err)
+		expectKnown(t, "samples", len(got.Seconds), 100_000)
+		var kept [10]int
+		for _, round := range got.Seconds {
+			kept[int(round)]++
+		}
+		// Rounds 4 to 9 follow the warm-up. Each has 16 667 samples, with a standard deviation of 79.
+		if slices.Min(kept[4:]) < 16_000 || slices.Max(kept[4:]) > 17_333 {
+			t.Errorf("samples by round: %d", kept)
+		}
+	})
+}
+
+func TestBoundsOfALinkTest(t *testing.T) {
+	r := unopenedNode(t, 2, 1)
+	for b, valid := range map[launch.PairTest]bool{
+		{}: true, {Seconds: 86400}: true, {Seconds: 86401}: false, {Seconds: -0.1}: false, {Count: -1}: false,
+	} {
+		b.Kind = "write_bw"
+		_, err := r.testPair(b)
+		expectKnown(t, fmt.Sprintf("%+v", b), err == nil, valid)
+	}
+	if _, err := r.openPair(launch.PairBody{Peer: -1}); err == nil {
+		t.Error("opened without a device")
+	}
+	expectKnown(t, "an idle node joins nothing", replyTo[launch.JoinReply](t, r, launch.KindPairJoin, nil), launch.JoinReply{})
 }

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,8 +13,13 @@ import (
 	"os"
 	"os/exec"
 	"reflect"
+	"runtime"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
+	"testing/synctest"
 	"time"
 
 	"busbw/collectives"
@@ -387,4 +393,192 @@ func TestBlocks(t *testing.T) {
 	if _, err := req.BlockCase(spec.Nodes, 6, collectives.AllReduce, 100_000); err == nil {
 		t.Error("blocks of 6 among 5 nodes: no error")
 	}
+}
+
+// expectKnown compares a whole result with its known answer.
+func expectKnown[T any](t *testing.T, what string, got, want T) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("%s:\ngot  %+v\nwant %+v", what, got, want)
+	}
+}
+
+func stopOnError(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// unopenedNode returns the runner of node 1. Its ranks are plain goroutines, so it also works under synctest.
+func unopenedNode(t *testing.T, nodes ...int) *runner {
+	r := &runner{spec: testSpec(nil, nodes...), first: nodes[0], abort: &collectives.Abort{}, root: fstest.MapFS{}}
+	r.spec.Node = 1
+	for i := range nodes[1] {
+		k := &rank{global: r.first + i, work: make(chan func()), program: new(collectives.Program)}
+		r.ranks = append(r.ranks, k)
+		go func() {
+			for f := range k.work {
+				f()
+			}
+		}()
+		t.Cleanup(func() { close(k.work) })
+	}
+	return r
+}
+
+// secondNode opens node 1 of two, on a machine without files. Node 0 never starts: it only makes the first rank 2.
+func secondNode(t *testing.T, ranks int, withGPUs bool) *runner {
+	t.Helper()
+	r := &runner{spec: testSpec(testRequest(t).Settings, 2, ranks), abort: &collectives.Abort{}, root: fstest.MapFS{},
+		out: json.NewEncoder(io.Discard), addrs: make([]string, 2), machines: []string{"a", "b"}}
+	r.spec.Node, r.spec.Nodes[0].Addr = 1, ""
+	stopOnError(t, r.start())
+	t.Cleanup(r.stop)
+	replyTo[launch.OpenReply](t, r, launch.KindOpen, launch.OpenBody{Token: make([]byte, 32), GPUs: withGPUs})
+	return r
+}
+
+// replyTo makes one runner execute a command.
+func replyTo[Reply any](t *testing.T, r *runner, kind string, body any) (reply Reply) {
+	t.Helper()
+	text, err := json.Marshal(body)
+	stopOnError(t, err)
+	out, err := r.handle(t.Context(), launch.Command{Kind: kind, Body: text})
+	stopOnError(t, err)
+	text, err = json.Marshal(out)
+	stopOnError(t, errors.Join(err, json.Unmarshal(text, &reply)))
+	return reply
+}
+
+func TestStartCreatesTheRanksOfItsNode(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	r := &runner{spec: testSpec(map[string]string{"NCCL_SHM_DISABLE": "1"}, 2, 5, 3, 1), abort: &collectives.Abort{}, root: fstest.MapFS{}}
+	r.spec.Node = 2
+	stopOnError(t, r.start())
+	var ranks []int
+	for _, k := range r.ranks {
+		ranks = append(ranks, k.global)
+	}
+	expectKnown(t, "ranks", ranks, []int{7, 8, 9})
+	expectKnown(t, "all ranks", r.totalRanks(), 11)
+	expectKnown(t, "setting", r.env.SHMDisable, true)
+	expectKnown(t, "two Ps besides those of the ranks", runtime.GOMAXPROCS(0), 5)
+	expectKnown(t, "no automatic collection", debug.SetGCPercent(100), -1)
+	expectKnown(t, "CPUs", r.cpus.Count(), runtime.NumCPU())
+	stopOnError(t, r.ranks[1].slots.in.grow(4096, false, fromDriver, nil))
+	r.stop()
+	expectKnown(t, "abort after stop", r.abort.Err(), errLaunchEnded)
+	expectKnown(t, "memory after stop", r.ranks[1].slots.heldBytes(), 0)
+	for _, n := range []int{0, 1025} {
+		if (&runner{spec: testSpec(nil, n)}).start() == nil {
+			t.Errorf("%d ranks have started", n)
+		}
+	}
+}
+
+func TestStartCountsRanksThatCompeteForCPUs(t *testing.T) {
+	cpus := runtime.NumCPU()
+	for name, c := range map[string]struct {
+		nodes []launch.Node
+		want  bool
+	}{
+		"a CPU for each":      {[]launch.Node{{Ranks: 1}, {Ranks: cpus - 1}}, false},
+		"one rank more":       {[]launch.Node{{Ranks: 1}, {Ranks: cpus}}, true},
+		"on another machine":  {[]launch.Node{{Ranks: 1}, {Ranks: cpus, Addr: "other"}}, false},
+		"all in this process": {[]launch.Node{{Ranks: cpus + 1}}, false},
+	} {
+		r := &runner{spec: launch.Spec{Nodes: c.nodes}, abort: &collectives.Abort{}, root: fstest.MapFS{}, machines: []string{"a", "b"}}
+		stopOnError(t, r.start())
+		expectKnown(t, name, r.hub.Beside, c.want)
+		expectKnown(t, name+": enough CPUs", r.hasEnoughCPUs(2*cpus), !c.want)
+		r.stop()
+	}
+}
+
+func decodeRunnerEvents(t *testing.T, from io.Reader) (events []launch.Event) {
+	for d := json.NewDecoder(from); d.More(); {
+		var e launch.Event
+		stopOnError(t, d.Decode(&e))
+		events = append(events, e)
+	}
+	return events
+}
+
+func TestRunAnswersEachCommandUntilExit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var in, out bytes.Buffer
+		spec := testSpec(nil, 2, 1)
+		spec.Node, spec.Tuner = 1, strings.Repeat("x", 70_000) // longer than a Scanner's default limit
+		stopOnError(t, json.NewEncoder(&in).Encode(spec))
+		for i, kind := range []string{launch.KindMark, "unknown", launch.KindExit, launch.KindMark} {
+			stopOnError(t, json.NewEncoder(&in).Encode(launch.Command{Seq: uint64(5 + i), Kind: kind}))
+		}
+		stopOnError(t, Run("test", &in, &out))
+		events := decodeRunnerEvents(t, &out)
+		expectKnown(t, "events", events, []launch.Event{
+			{Node: 1, Seq: 5, Kind: launch.EventOK, Body: []byte("{}")},
+			{Node: 1, Seq: 6, Kind: launch.EventFailed, Error: events[1].Error},
+			{Node: 1, Seq: 7, Kind: launch.EventOK},
+		})
+		expectKnown(t, "node of the fault", events[1].Error.Node, 1)
+	})
+}
+
+func TestRunSendsHeartbeatsBetweenCommands(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in, commands := io.Pipe()
+		var out bytes.Buffer
+		go func() {
+			err := json.NewEncoder(commands).Encode(testSpec(nil, 1))
+			time.Sleep(1700 * time.Millisecond)
+			commands.CloseWithError(err)
+		}()
+		stopOnError(t, Run("test", in, &out))
+		expectKnown(t, "two per second", decodeRunnerEvents(t, &out), slices.Repeat([]launch.Event{{Kind: launch.EventHeartbeat}}, 3))
+	})
+}
+
+func TestFailedCommandHasNoBody(t *testing.T) {
+	var out bytes.Buffer
+	(&runner{out: json.NewEncoder(&out)}).answer(3, launch.CheckReply{}, io.EOF)
+	if e := decodeRunnerEvents(t, &out)[0]; e.Kind != launch.EventFailed || e.Body != nil {
+		t.Errorf("%+v", e)
+	}
+}
+
+func TestEndOfInputAbortsTheRanks(t *testing.T) {
+	r := unopenedNode(t, 1, 1)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	r.readCommands(ctx, cancel, bufio.NewScanner(strings.NewReader("")), make(chan []byte))
+	expectKnown(t, "abort and context", []error{r.abort.Err(), ctx.Err()}, []error{errLaunchEnded, context.Canceled})
+}
+
+// A heartbeat has the stored retransmits once. After 5 s of one command, a fresh sample replaces them every 2.5 s.
+func TestRetransmitsInHeartbeats(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out bytes.Buffer
+		r := unopenedNode(t, 1, 1)
+		r.out = json.NewEncoder(&out)
+		r.commandStart.Store(new(time.Now()))
+		go r.sendHeartbeats(t.Context())
+		stored := []launch.Retransmits{{Segments: 90, Retransmitted: 7}}
+		for beat := 1; beat <= 18; beat++ {
+			if beat != 3 {
+				r.retransmits.Store(&stored)
+			}
+			time.Sleep(500 * time.Millisecond)
+			synctest.Wait()
+		}
+		var without []int
+		for i, e := range decodeRunnerEvents(t, &out) {
+			expectKnown(t, "node", e.Node, 1)
+			if !slices.Equal(e.Retransmits, stored) {
+				without = append(without, i+1)
+			}
+		}
+		expectKnown(t, "heartbeats without the stored retransmits", without, []int{3, 11, 17})
+	})
 }

@@ -81,3 +81,18 @@ func TestPinnedCPU(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyThreadsOfAPolicyAreRescheduled(t *testing.T) {
+	runOnCPUs("", func() {
+		own, err := unix.SchedGetAttr(0, 0)
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		for policy, want := range map[uint32]bool{own.Policy: true, unix.SCHED_DEADLINE: false} {
+			changed := false
+			reschedule(0, policy, func(*unix.SchedAttr) { changed = true })
+			expectKnown(t, fmt.Sprint("policy ", policy), changed, want)
+		}
+	})
+}

@@ -1,9 +1,15 @@
 package runner
 
 import (
+	"io"
+	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"busbw/collectives"
+	"busbw/collectives/reduce"
+	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/reports/stats"
 )
@@ -81,4 +87,114 @@ func TestLatencyPercentiles(t *testing.T) {
 	if err != nil || int(out.Median*1e9) != 500 || int(out.P99*1e9+0.5) != 990 || len(out.Seconds) != latencySamples {
 		t.Errorf("%+v, %v; want the median and 99th percentile of 1 to 1000 ns", out, err)
 	}
+}
+
+// streamingNode returns a runner whose ranks from 2 on are in these runs. Nil is an idle rank.
+func streamingNode(t *testing.T, runs ...*streamRun) *runner {
+	r := unopenedNode(t, 2, len(runs))
+	for i, run := range runs {
+		if run != nil {
+			run.warm, run.timed, run.done = make(chan struct{}), make(chan struct{}), make(chan struct{})
+			r.ranks[i].end = &streamEnd{run: run, peer: 7, abort: &collectives.Abort{}}
+			r.streaming = append(r.streaming, r.ranks[i])
+		}
+	}
+	return r
+}
+
+func TestStreamCommandsWaitForClientsOnly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, failed := &streamRun{err: io.EOF}, &streamRun{client: true, err: io.EOF, seconds: []float64{1}}
+		single, untimed := &streamRun{client: true, seconds: []float64{4}}, &streamRun{client: true, warmup: 3}
+		slow := &streamRun{client: true, seconds: []float64{9, 1, 2}, warmup: 21}
+		r, began := streamingNode(t, nil, server, failed, slow, single, untimed), time.Now()
+		for _, phase := range []chan struct{}{failed.done, single.done, untimed.done, slow.warm} {
+			close(phase)
+		}
+		time.AfterFunc(3*time.Second, func() { close(slow.timed) })
+		time.AfterFunc(5*time.Second, func() { close(slow.done) })
+		replyTo[struct{}](t, r, launch.KindStreamTime, nil)
+		expectKnown(t, "timed", []any{time.Since(began), slow.timing.Load(), slow.stopping.Load()}, []any{3 * time.Second, true, false})
+		expectKnown(t, "outcomes", replyTo[launch.StreamReply](t, r, launch.KindStreamStop, nil).Ends, []launch.StreamOutcome{
+			{}, {}, {Error: "EOF"}, {Median: 2, Seconds: []float64{9, 1, 2}, Warmup: 21}, {Median: 4, Seconds: []float64{4}}, {},
+		})
+		expectKnown(t, "stopped", []any{time.Since(began), slow.stopping.Load()}, []any{5 * time.Second, true})
+	})
+}
+
+// The last message of each end has three wrong bytes.
+func TestWhichEndOfAStreamIsBlamed(t *testing.T) {
+	for name, c := range map[string]struct {
+		client, both, peerFailed, unvalidated bool
+		err                                   error
+		want                                  launch.StreamOutcome
+	}{
+		"a server receives":                       {want: launch.StreamOutcome{Wrong: 3}},
+		"a client does not":                       {client: true},
+		"unless both send":                        {client: true, both: true, want: launch.StreamOutcome{Wrong: 3}},
+		"without validation":                      {unvalidated: true},
+		"the peer failed":                         {peerFailed: true},
+		"the peer failed, which aborted this end": {peerFailed: true, err: collectives.ErrAborted},
+		"both failed":                             {peerFailed: true, err: io.EOF, want: launch.StreamOutcome{Error: "EOF"}},
+		"no answer":                               {err: rdma.ErrDead, want: launch.StreamOutcome{Error: rdma.ErrDead.Error(), Unanswered: true}},
+	} {
+		r := streamingNode(t, nil, &streamRun{client: c.client, err: c.err, test: rdma.Test{Bidirectional: c.both}})
+		e, b := r.ranks[1].end, launch.StreamCheckBody{Validate: !c.unvalidated, Failed: []int{0}}
+		close(e.run.done)
+		e.target = make([]byte, 100)
+		reduce.FillSource(e.target, reduce.Uint8, 7, 0)
+		for _, i := range []int{0, 40, 99} {
+			e.target[i]++
+		}
+		if c.peerFailed {
+			b.Failed = []int{1}
+		}
+		expectKnown(t, name, replyTo[launch.StreamReply](t, r, launch.KindStreamCheck, b).Ends, []launch.StreamOutcome{{}, c.want})
+		expectKnown(t, name+": aborted, and still streaming", []any{e.abort.Err() != nil, len(r.streaming)}, []any{c.peerFailed, 0})
+	}
+}
+
+func TestExitDuringAStream(t *testing.T) {
+	r := streamingNode(t, &streamRun{})
+	e := r.ranks[0].end
+	if _, err := r.handle(t.Context(), launch.Command{Kind: launch.KindMark}); err == nil {
+		t.Error("another command is accepted")
+	}
+	replyTo[struct{}](t, r, launch.KindExit, nil)
+	r.endStreams()
+	expectKnown(t, "stopping, aborted and closed", []any{e.run.stopping.Load(), e.abort.Err(), r.ranks[0].end == nil},
+		[]any{true, errLaunchEnded, true})
+}
+
+func TestRolesNeedEnds(t *testing.T) {
+	r, roles := streamingNode(t, nil, &streamRun{}), []launch.StreamRole{launch.StreamIdle, launch.StreamClient}
+	for name, c := range map[string]struct {
+		roles   []launch.StreamRole
+		seconds float64
+		valid   bool
+	}{
+		"no time":           {roles, 0, true},
+		"a day":             {roles, 86400, true},
+		"longer":            {roles, 86401, false},
+		"negative":          {roles, -0.1, false},
+		"a role is missing": {roles[:1], 1, false},
+		"an end is missing": {[]launch.StreamRole{launch.StreamServer, launch.StreamIdle}, 1, false},
+	} {
+		expectKnown(t, name, r.checkRoles(launch.StreamTest{Roles: c.roles, Seconds: c.seconds}) == nil, c.valid)
+	}
+	if _, err := r.startStreams(t.Context(), launch.StreamTest{Roles: roles}); err == nil {
+		t.Error("a failed stream has started again")
+	}
+}
+
+// A listedPair returns the same times in each round.
+type listedPair []float64
+
+func (p listedPair) Run(rdma.Test) ([]float64, error) { return slices.Clone(p), nil }
+
+func TestLatencyOfUnorderedPingPongs(t *testing.T) {
+	times := listedPair{5, 90, 1, 7, 3, 2, 8, 4}
+	got, err := timeLatency(times, 0)
+	stopOnError(t, err)
+	expectKnown(t, "outcome", got, launch.StreamOutcome{Median: 4.5, P99: 90, Seconds: times, Warmup: 8})
 }

@@ -3,10 +3,13 @@
 package runner
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
@@ -257,4 +260,97 @@ func TestUnequalGroupsOnGPUs(t *testing.T) {
 		}
 		measureSample(t, testSpec(nil, 2, 3), req, 4)
 	}
+}
+
+func launchedGraphs() int { return gputest.Counter("libcuda.so.1", "fake_graph_launches") }
+
+// By the fake's clock, 4000 bytes at 4 GB/s take 1 µs.
+func TestSamplesOfOneQueuedBatch(t *testing.T) {
+	if !onFakeGPUs(t, "FAKECUDA_GBPS=4") {
+		return
+	}
+	r := secondNode(t, 1, true)
+	b := groupsBody(r, []int{2})
+	b.Op, b.Count, b.Captured = "all_gather", 1000, 5
+	replyTo[launch.CaseReply](t, r, launch.KindCase, b)
+	for batch, count := range map[launch.BatchBody]uint64{
+		{Iterations: 4, Aggregate: 3}:               12,
+		{Iterations: 2, Aggregate: 3, Replay: true}: 30,
+		{Iterations: 1026, Aggregate: 1}:            1026, // two more than are queued at once
+	} {
+		batch.Mode = launch.Pipelined
+		runs, began := r.ranks[0].exec.Progress().Runs, time.Now()
+		got := replyTo[launch.BatchReply](t, r, launch.KindBatch, batch)
+		took := time.Since(began)
+		expectKnown(t, "collectives", r.ranks[0].exec.Progress().Runs-runs, count)
+		if !near(slices.Min(got.Seconds), 1e-6) || !near(slices.Max(got.Seconds), 1e-6) {
+			t.Errorf("%+v: samples from %g to %g s", batch, slices.Min(got.Seconds), slices.Max(got.Seconds))
+		}
+		queuing, metered := toDuration(got.CPUSeconds*float64(count)), got.Waits[0].Driver+got.Waits[0].Stream
+		if queuing <= 0 || queuing > metered || metered > took {
+			t.Errorf("%+v: %s of queuing, %s with the waits, in %s", batch, queuing, metered, took)
+		}
+	}
+	got := replyTo[launch.BatchReply](t, r, launch.KindBatch, launch.BatchBody{Mode: launch.Blocking, Iterations: 1, Aggregate: 1})
+	if w := got.Waits[0]; w.Driver <= 0 || (w.Driver+w.Stream).Seconds() > got.Seconds[0] || got.CPUSeconds != got.Seconds[0] {
+		t.Errorf("blocking: %+v", got)
+	}
+}
+
+func TestGraphsAreRecordedBeforeQueuedIterations(t *testing.T) {
+	if !onFakeGPUs(t) {
+		return
+	}
+	r := secondNode(t, 2, true)
+	for name, c := range map[string]struct {
+		ranks []int
+		batch launch.BatchBody
+		want  uint64
+	}{ // 16 runs record the graphs
+		"pipelined":              {[]int{2, 3}, launch.BatchBody{Mode: launch.Pipelined, Aggregate: 1}, 16 + 2},
+		"aggregated":             {[]int{2, 3}, launch.BatchBody{Mode: launch.Blocking, Aggregate: 2}, 16 + 4},
+		"single":                 {[]int{2, 3}, launch.BatchBody{Mode: launch.Blocking, Aggregate: 1}, 2},
+		"a wait for each":        {[]int{2, 3}, launch.BatchBody{Mode: launch.Blocking, Aggregate: 2, WaitEach: true}, 4},
+		"one rank has no graphs": {[]int{2}, launch.BatchBody{Mode: launch.Pipelined, Aggregate: 1}, 2},
+	} {
+		b := groupsBody(r, c.ranks)
+		b.Graph, b.Algorithm, c.batch.Iterations = true, "direct", 1
+		replyTo[launch.CaseReply](t, r, launch.KindCase, b)
+		for range 2 {
+			replyTo[launch.BatchReply](t, r, launch.KindBatch, c.batch)
+		}
+		expectKnown(t, name, r.ranks[0].exec.Progress().Runs, c.want)
+	}
+}
+
+func TestLaunchesOfABatchOnNCCL(t *testing.T) {
+	if !onFakeNCCL(t) {
+		return
+	}
+	r := secondNode(t, 1, true)
+	b := loneNCCLBody(t, r)
+	b.Captured = 5
+	replyTo[launch.CaseReply](t, r, launch.KindCase, b)
+	for batch, want := range map[launch.BatchBody][]int{ // finished calls, and launches of the graph
+		{Mode: launch.Blocking, Aggregate: 1}:                 {3, 0},
+		{Mode: launch.Blocking, Aggregate: 2}:                 {3, 0},
+		{Mode: launch.Blocking, Aggregate: 2, WaitEach: true}: {6, 0},
+		{Mode: launch.Pipelined, Aggregate: 2}:                {3, 0},
+		{Mode: launch.Pipelined, Aggregate: 2, Replay: true}:  {5 + 3, 3},
+	} {
+		batch.Iterations = 3
+		calls, graphs := r.progress().Iteration, launchedGraphs()
+		expectKnown(t, "waits", replyTo[launch.BatchReply](t, r, launch.KindBatch, batch).Waits, nil)
+		expectKnown(t, fmt.Sprintf("%+v", batch), []int{r.progress().Iteration - calls, launchedGraphs() - graphs}, want)
+	}
+	effective := replyTo[launch.PortsReply](t, r, launch.KindPorts, nil).Effective
+	if len(effective) == 0 || r.gpuLaunchMode() != nil {
+		t.Errorf("NCCL's settings are %v, the native engine's %v", effective, r.gpuLaunchMode())
+	}
+}
+
+func TestErrorOfAGPUNamesItsRank(t *testing.T) {
+	abort := &collectives.Abort{}
+	err := (&rank{global: 9, me: 1}).gpuError(abort, io.EOF)
+	expectValues(t, "9 true", new(runner).fault(err).Rank, errors.Is(abort.Err(), io.EOF))
 }
