@@ -152,3 +152,100 @@ func TestGPUInterconnect(t *testing.T) {
 	expect(t, "isolated GPU", NVLinkPeers(topology, []int{2}, "", ""), "pass", "pass", "fail no other GPU")
 	expect(t, "no bridge", NVLinkPeers(topology, nil, "", ""), "pass", "pass")
 }
+
+func TestNumberAndModelsOfGPUs(t *testing.T) {
+	of := func(n int, model string, more ...record.GPU) []record.Finding {
+		return GPUs(append(slices.Repeat([]record.GPU{{Name: model}}, n), more...), "", "a")
+	}
+	checkRules(t, "gpu-count", []ruleCase{
+		{"eight", of(8, "H200"), "pass: 8 × H200"},
+		{"seven", of(7, "H200"), "warn: 7, 8, Xid 79"},
+		{"five", of(5, "H200"), "pass"},
+		{"a workstation", of(3, "RTX"), "pass"},
+		{"seven cards are no workstation", of(7, "RTX"), "warn"},
+		{"two models", of(3, "H200", record.GPU{Name: "L4"}), "warn: 1 × L4, 3 × H200, CUDA_VISIBLE_DEVICES"},
+		{"an unreadable name", of(2, "H200", record.GPU{Absent: []string{"name"}}, record.GPU{Absent: []string{"name"}, Unreadable: 1}),
+			"pass: 2"},
+		{"no list", GPUs(nil, "E1", "a"), "unknown: E1"},
+		{"no driver", GPUs([]record.GPU{{}}, "E1", "a"), "pass | unknown gpu-driver: E1"},
+		{"a mismatch is left to GPUFaults", GPUs([]record.GPU{{Name: "H200", Fault: record.DriverMismatch}}, "E1", "a"), "pass"},
+	})
+	expectPart(t, of(8, "H200"), "a", "GPUs", record.Device{})
+	expectEvidence(t, of(8, "H200"), "8 × H200")
+}
+
+// onGPU3 applies a rule to one GPU, and checks that its findings name it.
+func onGPU3(t *testing.T, rule func([]record.GPU, Origin, string) []record.Finding) func(record.GPU) []record.Finding {
+	return func(g record.GPU) []record.Finding {
+		t.Helper()
+		g.Index, g.PCI = 3, "g3"
+		found := rule([]record.GPU{g}, "", "a")
+		if len(found) > 0 {
+			expectGPU3(t, found, "a")
+		}
+		return found
+	}
+}
+
+func TestResetOrReplaceGPUMemory(t *testing.T) {
+	of, yes, no := onGPU3(t, GPUMemory), new(true), new(false)
+	checkRules(t, "gpu-memory", []ruleCase{
+		{"healthy", of(record.GPU{ECC: yes, ECCCorrected: new(uint64(9)), ECCUncorrected: new(uint64(0))}), "pass"},
+		{"uncorrected errors", of(record.GPU{ECCUncorrected: new(uint64(2))}), "fail: 2, reset"},
+		{"a failed remapping", of(record.GPU{RemapFailed: yes}), "fail: remapping, replace"},
+		{"a pending remapping", of(record.GPU{RemapPending: yes}), "fail: remapping, reset"},
+		{"a pending retirement", of(record.GPU{RetiredPending: yes}), "fail: retirement, reset"},
+		{"a pending repair", of(record.GPU{RepairPending: yes}), "fail: repair, reset"},
+		{"SRAM errors", of(record.GPU{SRAMExceeded: yes}), "fail: SRAM, replace"},
+		{"unrepairable", of(record.GPU{Unrepairable: yes}), "fail: repair, replace"},
+		{"remapped rows", of(record.GPU{RemappedRows: new(513)}), "fail: 513, 512, replace"},
+		{"retired pages", of(record.GPU{RetiredPages: new(61)}), "fail: 61, replace"},
+		{"a warning after a failure", of(record.GPU{RemapPending: yes, RemappedRows: new(11)}), "fail: pending, 11, reset"},
+		{"two warnings", of(record.GPU{ECC: no, RemappedRows: new(11)}), "warn: ECC, 11, -e 1"},
+	})
+	expectEvidence(t, of(record.GPU{ECC: yes, ECCUncorrected: new(uint64(2)), RemapFailed: no}), "=true", "=2", "=false")
+}
+
+func TestThrottleReasonsAndProcesses(t *testing.T) {
+	of := onGPU3(t, GPUClocks)
+	by := func(reasons ...record.Throttle) []record.Finding {
+		return of(record.GPU{Throttle: append([]record.Throttle{}, reasons...)})[:1]
+	}
+	shared := of(record.GPU{Persistence: new(false), ProcessIDs: []int{11, 12, 13, 14, 15, 16, 17, 18, 19}})
+	checkRules(t, "gpu-throttle", []ruleCase{
+		{"none", by(), "pass"},
+		{"normal ones", by("gpu_idle", "sw_power_cap"), "pass"},
+		{"heat", by("sw_thermal_slowdown"), "fail: sw_thermal_slowdown, cooling"},
+		{"more heat", by("hw_thermal_slowdown"), "fail"},
+		{"the power brake", by("hw_power_brake_slowdown"), "fail"},
+		{"a clock limit", by("applications_clocks_setting"), "warn: applications_clocks_setting, -rgc"},
+		{"the worst decides", by("sync_boost", "hw_slowdown", "display_clock_setting"), "fail: sync_boost, hw_slowdown, cooling"},
+		{"free", of(record.GPU{Persistence: new(true), ProcessIDs: []int{}}), "unknown | pass gpu-persistence: on | pass gpu-processes"},
+		{"in use", shared, "unknown | warn gpu-persistence: off | warn gpu-processes: 11, 18, !19"},
+	})
+	expectEvidence(t, slices.Concat(by("gpu_idle"), shared), "gpu_idle", "=off", "11")
+}
+
+func TestClockPowerAndHeatOfAGPU(t *testing.T) {
+	of := onGPU3(t, GPULoad)
+	limited := func(model string, watts float64) record.GPU {
+		return record.GPU{Name: model, PowerLimitW: &watts, PowerLimitDefaultW: new(700.0), PowerLimitMaxW: new(800.0)}
+	}
+	node := func(gpus ...record.GPU) []record.Finding { return GPULoad(gpus, "", "") }
+	low := limited("H200", 500)
+	all := of(record.GPU{ClockMHz: new(1200), ClockMaxMHz: new(1980), UtilisationPct: new(97), PowerLimitW: new(500.0),
+		PowerLimitMaxW: new(800.0), TemperatureC: new(88), MIG: new(true)})
+	checkRules(t, "gpu-power", []ruleCase{
+		{"every problem", all, "warn gpu-clocks: 1200, 1980, 75, 97 | warn: 500, 800, maximum | warn gpu-temperature: 88, 85 | warn gpu-mig"},
+		{"no maxima", of(record.GPU{ClockMHz: new(1200), PowerLimitW: new(500.0), MIG: new(false)}), ""},
+		{"only maxima", of(record.GPU{ClockMaxMHz: new(1980), PowerLimitMaxW: new(800.0)}), ""},
+		{"maxima of zero", of(record.GPU{ClockMHz: new(1200), ClockMaxMHz: new(0), PowerLimitW: new(500.0), PowerLimitMaxW: new(0.0)}), ""},
+		{"an unknown load", of(record.GPU{ClockMHz: new(345), ClockMaxMHz: new(1980)}), "n/a gpu-clocks"},
+		{"95 % of the default", of(limited("H200", 665)), "pass: 665, 700"},
+		{"less", of(limited("H200", 664.9)), "warn: 664.9, 700, 700, default, -pl 700 -i 3"},
+		{"a peer within 2 %", node(low, limited("H200", 510)), "warn: !510 | warn"},
+		{"a peer with more", node(low, limited("H200", 511)), "warn: 511 | warn: !another"},
+		{"another model is no peer", node(low, low, limited("L4", 690), limited("L4", 400)), "warn: !690 | warn | pass | warn: !500"},
+	})
+	expectEvidence(t, all, "1200", "500", "88", "MIG")
+}

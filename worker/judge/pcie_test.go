@@ -2,6 +2,7 @@ package judge
 
 import (
 	"fmt"
+	"reflect"
 	"testing"
 
 	"busbw/reports/record"
@@ -142,4 +143,122 @@ func TestACSOfEachPlatform(t *testing.T) {
 	expect(t, "without data-direct", judge("NVIDIA GB200", inline, 0, 0x1d, 0), "pass", "warn assumed", "pass")
 	expect(t, "in a slot", judge("NVIDIA B200", direct, 0x1c, 0x19, 0x15), "fail", "fail", "fail")
 	expect(t, "no GPUDirect", judge("NVIDIA GeForce RTX 5090", inline, 0x1d, 0, 0), "n/a", "pass", "pass")
+}
+
+// A lane carries 2 Gb/s at 2.5 GT/s, 15.75 at 16 and 31.5 at 32.
+func TestLinkOfACardInASlot(t *testing.T) {
+	of := func(change func(slot, card *PCI)) []record.Finding {
+		slot, card := pciAt(Bridge, "r0"), pciAt(NIC, "r0/c")
+		slot.Node, card.Node, card.PortGbps = "a", "a", 400
+		change(&slot, &card)
+		return PCIeLinks([]PCI{slot, card})
+	}
+	slowGPU := func(model string, busy *bool) []record.Finding {
+		return of(func(_, c *PCI) { c.Kind, c.Name, c.Busy, c.Speed = GPU, model, busy, 16 })
+	}
+	gen4 := of(func(s, c *PCI) { s.MaxSpeed, c.Speed = 16, 16 })
+	checkRules(t, "pcie-link", []ruleCase{
+		{"at its maximum", of(func(_, c *PCI) { c.PortGbps = 800 }), "pass: 32 GT/s x16, 32 GT/s x16, !r0"},
+		{"99 % of its speed", of(func(_, c *PCI) { c.Speed = 31.68 }), "pass"},
+		{"narrow", of(func(_, c *PCI) { c.Width = 8 }), "fail: x8, 252, 224, 400, x16, bifurcation"},
+		{"slow, but enough for its ports", of(func(_, c *PCI) { c.Speed, c.PortGbps = 2.5, 32 }),
+			"fail: 2.5, 32, 32 GT/s, speed, !ports, !idle"},
+		{"a slow slot", gen4, "warn: 252, 400, 16 GT/s x16, r0, move"},
+		{"a slot of one lane", of(func(s, c *PCI) { s.MaxWidth, c.Width = 1, 1 }), "warn: x1, 32, x1, r0"},
+		{"a slot that just suffices", of(func(s, c *PCI) { s.MaxSpeed, c.Speed, c.PortGbps = 2.5, 2.5, 32 }), "pass"},
+		{"a GPU in a slow slot", of(func(s, c *PCI) { s.MaxSpeed, c.Speed, c.Kind = 16, 16, GPU }), "pass"},
+		{"slower than a slow slot", of(func(s, c *PCI) { s.MaxSpeed, c.Speed = 16, 8 }), "fail: 8 GT/s, 16 GT/s"},
+		{"the slot of another node", of(func(s, c *PCI) { s.MaxSpeed, c.Speed, s.Node = 16, 16, "b" }), "fail"},
+		{"the slot's own state is no limit", of(func(s, c *PCI) { s.Speed, s.Width, c.Speed = 16, 8, 16 }), "fail: 32 GT/s x16"},
+		{"no width", of(func(_, c *PCI) { c.Width = 0 }), "unknown: virtual, x?"},
+		{"no maxima", of(func(_, c *PCI) { c.MaxSpeed, c.MaxWidth = 0, 0 }), "unknown: virtual"},
+		{"no highest speed", of(func(_, c *PCI) { c.MaxSpeed = 0 }), "unknown: maximum, !?"},
+		{"slow without a highest width", of(func(_, c *PCI) { c.MaxWidth, c.Speed = 0, 16 }), "fail"},
+		{"a busy GPU", slowGPU("L4", new(true)), "fail: !idle"},
+		{"an idle card", slowGPU("L4", new(false)), "unknown: power, busy"},
+		{"a module at full speed", of(func(_, c *PCI) { c.Kind, c.Name = GPU, "H200" }), "pass"},
+		{"an idle module", slowGPU("H200", nil), "warn: idle"},
+		{"a GPU on C2C", slowGPU("GB200", new(true)), "warn: C2C"},
+		{"a DGX Spark", slowGPU("NVIDIA GB10", new(true)), "n/a"},
+		{"a data-direct function", of(func(_, c *PCI) { c.Width, c.DataDirect = 8, true }), "warn: C2C"},
+		{"data-direct bypasses a slow slot", of(func(s, c *PCI) { s.MaxSpeed, c.Speed, c.DataDirect = 16, 16, true }), "pass"},
+	})
+	expectPart(t, gen4, "a", "NIC c", record.Device{PCI: "c"})
+	expectEvidence(t, gen4, "=16 GT/s x16", "=32 GT/s x16", "=16 GT/s x16")
+	none := of(func(_, c *PCI) { c.Width = 0 })[0].Slot
+	if !reflect.DeepEqual(gen4[0].Slot, &record.Slot{GTs: 16, Lanes: 16, PCI: "c"}) || none != nil {
+		t.Errorf("slots %+v and %+v, want 16 GT/s x16 and none", gen4[0].Slot, none)
+	}
+}
+
+func TestEachLinkOfATreeIsJudgedOnce(t *testing.T) {
+	of := func(devices ...PCI) []record.Finding { return PCIeLinks(devices) }
+	nic := func(path string) PCI { return pciAt(NIC, path) }
+	remote := func(d PCI) PCI { return changed(d, func(d *PCI) { d.Node = "b" }) }
+	narrow := func(d PCI) PCI { return changed(d, func(d *PCI) { d.Width = 1 }) }
+	root, up, down := pciAt(Bridge, "r"), pciAt(Bridge, "r/u"), pciAt(Bridge, "r/u/d")
+	below := func(port PCI, speed float64, width int) []record.Finding {
+		return of(root, up, port, changed(nic("r/u/d/n"), func(d *PCI) { d.MaxSpeed, d.MaxWidth = speed, width }))[1:2]
+	}
+	nested := []PCI{root, up, narrow(down), changed(narrow(pciAt(Bridge, "r/u/d/v")), func(d *PCI) { d.MaxWidth = 1 }), nic("r/u/d/v/e/n")}
+	checkRules(t, "pcie-link", []ruleCase{
+		{"a shared switch", of(root, up, down, nic("r/u/d/n"), pciAt(GPU, "r/u/e/g")),
+			"pass: bridge u | pass: bridge d | pass: NIC n | pass: GPU g"},
+		{"an unlisted bridge", of(root, nic("r/u/d/n")), "pass: NIC n"},
+		{"functions of a card", of(nic("3b:00.0"), nic("3b:00.1"), nic("3b:01.0")), "pass: 3b:00.0 | pass: 3b:01.0"},
+		{"functions that differ", of(nic("3b:00.0"), narrow(nic("3b:00.1"))), "pass | fail"},
+		{"two nodes", of(nic("3b:00.0"), remote(nic("3b:00.0")), nic("n"), remote(nic("n"))), "pass | pass | pass | pass"},
+		{"addresses without a function", of(nic("3b:00"), nic("3b:01")), "pass | pass"},
+		{"cards without an address", of(narrow(nic("")), changed(nic(""), func(d *PCI) { d.Name = "x" })), "fail | pass"},
+		{"a port above a card of one lane", below(narrow(down), 32, 1), "pass"},
+		{"the card's width is unknown", below(narrow(down), 32, 0), "fail"},
+		{"its speed is unknown", below(down, 0, 16), "pass"},
+		{"a port above a narrow switch", of(nested...), "pass | pass | pass | pass"},
+	})
+	idle := func(addr string, speed float64) PCI {
+		return changed(pciAt(GPU, addr), func(d *PCI) { d.Busy, d.Speed = new(false), speed })
+	}
+	slow, fast := idle("g0", 2.5), idle("g1", 32)
+	module := func(d PCI, busy bool) PCI { return changed(d, func(d *PCI) { d.Name, d.Busy = "H200", &busy }) }
+	checkRules(t, "pcie-link", []ruleCase{
+		{"an idle peer is faster", of(slow, fast), "fail: same model | pass"},
+		{"another node is no peer", of(slow, remote(fast)), "unknown | pass"},
+		{"nor is a NIC", of(slow, nic("n"), fast), "fail | pass | pass"},
+		{"nor a busy module", of(module(slow, false), module(fast, true)), "warn | pass"},
+	})
+}
+
+func TestEachACSBit(t *testing.T) {
+	of := func(bits uint16) []record.Finding {
+		return ACSRedirects([]PCI{{Node: "a", Kind: Bridge, Addr: "b1", ACS: &bits}})
+	}
+	checkRules(t, "pcie-acs", []ruleCase{
+		{"none", of(0), "pass: 0x0000, all off"},
+		{"source validation", of(0x01), "warn: SrcValid+"},
+		{"requests", of(0x04), "fail: ReqRedir+, setpci -s b1, !SrcValid"},
+		{"completions", of(0x08), "fail: CmpltRedir+"},
+		{"upstream forwarding", of(0x10), "fail: UpstreamFwd+"},
+		{"the others", of(0x62), "pass: 0x0062, TransBlk+, EgressCtrl+, DirectTrans+"},
+		{"no address", ACSRedirects([]PCI{{ACS: new(uint16(0x1d)), ACSDenied: true}}), "fail: !setpci"},
+		{"no register", ACSRedirects([]PCI{{}, {ACSDenied: true}}), "n/a | unknown: root"},
+	})
+	expectPart(t, of(0), "a", "PCI bridge b1", record.Device{PCI: "b1"})
+	expectEvidence(t, of(0x1d), "0x001d")
+}
+
+func TestTransferSettingsOfEachKind(t *testing.T) {
+	of := func(devices ...PCI) []record.Finding { return PCIeTransfers(devices) }
+	card := func(kind Kind, payload, read int, relaxed bool) PCI {
+		return PCI{Node: "a", Addr: "c", Kind: kind, Payload: payload, MaxPayload: 1024, ReadReq: read, Relaxed: &relaxed}
+	}
+	good := card(NIC, 256, 4096, true)
+	checkRules(t, "pcie-transfers", []ruleCase{
+		{"only cards count", of(PCI{Kind: Bridge}, PCI{Kind: NIC, DataDirect: true}, PCI{Kind: GPU}, good), "unknown: root | pass: 256, 4096"},
+		{"a small payload", of(card(GPU, 128, 512, true)), "warn: 128, pcie_bus_perf, 1024"},
+		{"small reads", of(card(GPU, 256, 128, true)), "warn: 128, 4096"},
+		{"only NICs need relaxed ordering", of(card(NIC, 256, 512, false), card(GPU, 256, 512, false)), "warn: off, PCI_WR_ORDERING | pass"},
+		{"no advice beside C2C", of(card(NIC, 128, 512, true), PCI{Kind: GPU, C2C: true}), "warn: C2C, !BIOS | unknown"},
+	})
+	expectPart(t, of(good), "a", "NIC c", record.Device{PCI: "c"})
+	expectEvidence(t, of(good), "4096")
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"busbw/rdma"
+	"busbw/rdma/naming"
 	"busbw/reports/record"
 )
 
@@ -302,4 +303,126 @@ func TestSubnet(t *testing.T) {
 	}
 	guids := map[string]string{"mlx5_0": "0xa1", "mlx5_1": "0xa1", "mlx5_2": "0x00", "mlx5_3": "0x00"}
 	expect(t, "Socket Direct", SharedPorts(guids, ""), "pass 2 devices")
+}
+
+// The numbers are those of sysfs. States: 1 down, 2 init, 3 armed, 4 and 5 active. Physical states: 1 sleep, 2 polling,
+// 3 disabled, 4 training, 5 link up, 6 error recovery, 7 test.
+func TestCauseOfEachPortState(t *testing.T) {
+	of := func(p Port) []record.Finding { return DataPortStates([]Port{p}) }
+	ib := func(state, phys int) []record.Finding {
+		return of(Port{Layer: naming.InfiniBand, State: state, Phys: phys})
+	}
+	roce := func(state, phys int) []record.Finding {
+		return of(Port{Layer: naming.Ethernet, State: state, Phys: phys, Netdev: "eth2", LID: new(0), SMLID: new(0)})
+	}
+	linked := func(state, lid, manager int) []record.Finding {
+		return of(Port{Node: "a", Device: "mlx5_2", Num: 1, PCI: "n2", Type: "MT4129", State: state, Phys: 5, LID: &lid, SMLID: &manager})
+	}
+	checkRules(t, "rdma-port-state", []ruleCase{
+		{"active", ib(4, 5), "pass: ACTIVE, LinkUp, ACTIVE"},
+		{"active without detail", ib(5, 0), "pass: ACTIVE_DEFER, !unknown"},
+		{"nothing is reported", roce(0, 0), "unknown"},
+		{"only the link is", ib(0, 5), "unknown: unknown, LinkUp"},
+		{"undefined states", ib(6, 8), "unknown: 6, 8"},
+		{"a negative state", ib(-1, 5), "unknown: -1"},
+		{"active and asleep", ib(4, 1), "unknown: contradict"},
+		{"active and training", ib(4, 4), "unknown: contradict"},
+		{"active and in a test", ib(4, 7), "unknown"},
+		{"active and recovering", ib(4, 6), "fail: retrains"},
+		{"asleep", ib(1, 1), "fail: sleep"},
+		{"polling", ib(0, 2), "fail: partner"},
+		{"disabled", ib(1, 3), "fail: ibportstate"},
+		{"training", ib(1, 4), "fail: speeds"},
+		{"down without detail", ib(1, 0), "fail: ibstat"},
+		{"no subnet manager", ib(2, 0), "fail: opensm"},
+		{"its LID is 0", linked(2, 7, 0), "fail: opensm"},
+		{"a subnet manager that stopped", linked(2, 7, 1), "fail: LID 1, sweeps"},
+		{"armed", linked(3, 7, 1), "warn: minute"},
+		{"a virtual port without a LID", linked(1, 0, 0), "fail: virt_enabled"},
+		{"with the permissive LID", linked(1, 0xffff, 0), "fail: virt_enabled"},
+		{"with a subnet manager", linked(1, 7, 1), "fail: virt_enabled"},
+		{"a LID, but no subnet manager", linked(1, 7, 0), "fail: sminfo"},
+		{"unknown LIDs", ib(1, 5), "fail: sminfo"},
+		{"RoCE is active", roce(4, 5), "pass"},
+		{"RoCE is disabled", roce(1, 3), "fail: carrier, set eth2 up"},
+		{"RoCE is down without detail", of(Port{Layer: naming.Ethernet, State: 1}), "fail: carrier, !ip link"},
+		{"RoCE has only a link", roce(1, 5), "fail: set eth2 up, VLAN"},
+	})
+	for state, want := range []string{"", "DOWN", "INIT", "ARMED", "ACTIVE"} {
+		if got := ib(state, 5)[0].State; got != want {
+			t.Errorf("state %d is %q, want %q", state, got, want)
+		}
+	}
+	expectPart(t, linked(4, 7, 1), "a", "mlx5_2 port 1", record.Device{Name: "mlx5_2", Port: 1, PCI: "n2"})
+	expectEvidence(t, linked(2, 7, 1), "state=INIT", "phys_state=LinkUp", "lid=7", "sm_lid=1", "MT4129")
+	expectEvidence(t, roce(1, 0), "state=DOWN")
+}
+
+func TestDataPortsThatMayBeUncabled(t *testing.T) {
+	of := func(ports ...Port) []record.Finding { return DataPortStates(ports) }
+	up, down := Port{State: stateActive}, Port{State: stateDown, Phys: physPolling}
+	checkRules(t, "rdma-port-state", []ruleCase{
+		{"half", of(down, up), "fail: NCCL_IB_HCA | pass"},
+		{"less than half", of(down, up, up), "fail: !NCCL_IB_HCA | pass | pass"},
+		{"all", of(down, down), "fail: !NCCL_IB_HCA | fail"},
+		{"an initializing port has a cable", of(down, Port{State: stateInit}), "fail: NCCL_IB_HCA | fail: !NCCL_IB_HCA"},
+		{"so has an armed one", of(down, Port{State: stateArmed}), "fail: NCCL_IB_HCA | warn"},
+		{"and one with a link", of(down, Port{State: stateDown, Phys: physLinkUp}), "fail: NCCL_IB_HCA | fail"},
+		{"an unknown state", of(Port{}, up), "unknown: !NCCL_IB_HCA | pass"},
+	})
+}
+
+func TestPortsThatMayBeDownOnPurpose(t *testing.T) {
+	const ib, roce = naming.InfiniBand, naming.Ethernet
+	up := Port{Node: "a", Device: "up", Layer: ib, State: stateActive, Phys: physLinkUp}
+	down := func(layer string, phys int) Port {
+		return Port{Node: "a", Device: "down", Layer: layer, State: stateDown, Phys: phys}
+	}
+	first := func(ports ...Port) []record.Finding { return PortStates(ports)[:1] }
+	at := func(pci string, p Port) Port { return changed(p, func(p *Port) { p.PCI = pci }) }
+	card := func(p Port) Port { return changed(p, func(p *Port) { p.Card = "card" }) }
+	remote := func(p Port) Port { return changed(p, func(p *Port) { p.Node = "b" }) }
+	storage := func(p Port) Port { return changed(p, func(p *Port) { p.Type = "MT4123" }) }
+	virtual := func(guid string, p Port) Port { return changed(p, func(p *Port) { p.Virtual, p.GUID = true, guid }) }
+	state := func(state int, p Port) Port { return changed(p, func(p *Port) { p.State = state }) }
+	upRoCE := changed(up, func(p *Port) { p.Layer = roce })
+	polling, linked, spare := down(ib, physPolling), down(ib, physLinkUp), storage(down(ib, physPolling))
+	checkRules(t, "rdma-port-state", []ruleCase{
+		{"beside another NIC", first(polling, up), "fail"},
+		{"disabled", first(down(ib, physDisabled), up), "n/a"},
+		{"disabled, and nothing works on its node", first(down(ib, physDisabled), remote(up)), "fail"},
+		{"InfiniBand without detail", first(down(ib, physUnknown), up), "fail"},
+		{"disabled RoCE", first(down(roce, physDisabled), upRoCE, upRoCE, upRoCE, upRoCE), "warn"},
+		{"polling RoCE", first(down(roce, physPolling), upRoCE), "fail"},
+		{"RoCE without detail, and 75 % are up", first(down(roce, physUnknown), upRoCE, upRoCE, upRoCE, remote(upRoCE), up), "warn"},
+		{"80 % are up", first(down(roce, physUnknown), upRoCE, upRoCE, upRoCE, upRoCE), "fail"},
+
+		{"a second port", first(changed(polling, func(p *Port) { p.Device = "up" }), up, up, up, up), "warn: another port"},
+		{"a second function", first(at("3b:00.1", polling), at("3b:00.0", up)), "warn"},
+		{"another slot", first(at("3b:01.0", polling), at("3b:00.0", up)), "fail"},
+		{"an address without a function", first(at("3b:01", polling), at("3b:00", up)), "fail"},
+		{"the same slot of another node", first(at("3b:00.1", polling), remote(at("3b:00.0", up))), "fail"},
+		{"the same card, and 75 % are up", first(card(polling), card(up), up, up), "warn"},
+		{"the same card, and 80 % are up", first(card(polling), card(up), up, up, up), "fail"},
+		{"a second port with a link", first(card(linked), card(up)), "fail"},
+		{"a second port of unknown state", first(card(Port{Node: "a"}), card(up)), "unknown"},
+		{"an active port does not excuse itself", first(state(stateActive, down(ib, physErrorRecovery))), "fail"},
+
+		{"the only one of its type", first(spare, up, up), "warn: only port"},
+		{"which warns already", first(down(roce, physDisabled), up, up), "warn: !only port"},
+		{"two of an unused type", first(spare, spare, up, up, up), "n/a: unused"},
+		{"as many as are up", first(spare, spare, up, up, remote(up)), "fail"},
+		{"the type is used on another node", first(spare, up, up, remote(storage(up))), "fail"},
+		{"it has a link", first(storage(linked), up, up), "fail"},
+		{"its state is unknown", first(Port{Node: "a", Layer: roce}, down(roce, physDisabled), up, up, up), "unknown"},
+		{"unused Ethernet", first(down(roce, physDisabled), down(roce, physDisabled), up, up, up), "n/a"},
+		{"Ethernet does not excuse InfiniBand", first(polling, upRoCE, upRoCE), "fail"},
+
+		{"a virtual function without a GUID", first(virtual("0x0000", linked), up), "n/a: virtual"},
+		{"without a link", first(virtual("0x12", polling), up), "n/a"},
+		{"with both", first(virtual("0x12", linked), up), "fail"},
+		{"with both on Ethernet", first(virtual("0x12", down(roce, physLinkUp)), upRoCE), "n/a"},
+		{"one that initializes", first(virtual("", state(stateInit, linked)), up), "fail"},
+		{"no physical port of its network works", first(virtual("", linked), virtual("", up), polling, upRoCE, remote(up)), "fail"},
+	})
 }
