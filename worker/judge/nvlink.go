@@ -93,7 +93,7 @@ func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp
 		f.Got += ", inactive: " + joinNames(down)
 	}
 	f.Evidence = []record.Evidence{{From: "product", Value: cmp.Or(g.Name, "not reported")}, from.evidence("link state", f.Got)}
-	slow := slowLinks(g, gbps)
+	slow, gbps := slowLinks(g, gbps)
 	switch {
 	case inMIGMode(g) && n == 0:
 		f.Verdict, f.Got = record.NA, "MIG is on, which disables NVLink"
@@ -141,9 +141,9 @@ func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp
 	return f
 }
 
-// slowLinks lists the active links that run below the model's rate. The effective rate is 0.9412 of the signaling
-// rate, and the threshold accepts both.
-func slowLinks(g record.GPU, want float64) string {
+// slowLinks lists the active links that run below the expected rate: the model's, or else that of the GPU's fastest link.
+// The effective rate is 0.9412 of the signaling rate, and the threshold accepts both.
+func slowLinks(g record.GPU, want float64) (list string, expected float64) {
 	var best float64
 	for _, l := range g.NVLinks {
 		if l.GBps != nil {
@@ -159,7 +159,7 @@ func slowLinks(g record.GPU, want float64) string {
 			slow = append(slow, fmt.Sprintf("link %d at %s GB/s", l.Link, formatNumber(*l.GBps)))
 		}
 	}
-	return joinNames(slow)
+	return joinNames(slow), want
 }
 
 // UsesNVLinkBridge reports whether a GPU model connects over optional NVLink bridges, without Fabric Manager.
