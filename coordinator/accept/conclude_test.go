@@ -413,3 +413,27 @@ func TestAttachmentsHaveVerdictsAndKnownCauses(t *testing.T) {
 	a := in.Attachments([]Diagnosis{{Node: "n1", Cause: UnknownCause}, {Node: "n2", Cause: "a cable"}})
 	expectValues(t, "fail 1 n2 true", a.Said.Verdict, len(a.Diagnoses), a.Diagnoses[0].Node, len(a.PairVerdicts) > 0)
 }
+
+// Each remedy here is the name of its origin.
+func TestNextStepOfPairs(t *testing.T) {
+	for name, c := range map[string]struct {
+		findings, fabric, unmeasured string
+		want                         string
+	}{
+		"a failed fabric":        {"n1:launch:unknown", ":fabric:fail", "", "[fabric]"},
+		"a test that broke off":  {"n1:launch:unknown", ":fabric:warn", "", "[launch]"},
+		"a lost node":            {"n1:launch:fail", ":fabric:fail", "", "[launch --only n0,n1,n2,n3,n4,n5]"},
+		"a node without results": {"", "", "n9", "[--only n9]"},
+	} {
+		in := cluster(6, 1, nil, nil)
+		in.JoinFlags, in.Findings = "-j", findingsFrom(c.findings)
+		in.Pairs.Fabric, in.Pairs.Unmeasured = findingsFrom(c.fabric), strings.Fields(c.unmeasured)
+		for _, found := range [][]record.Finding{in.Findings, in.Pairs.Fabric} {
+			for i := range found {
+				found[i].Remedy = found[i].ID
+			}
+		}
+		got := regexp.MustCompile(`^fabric|^launch|--only .*`).FindAllString(ConcludePairs(in).Next, -1)
+		t.Run(name, func(t *testing.T) { expectValues(t, c.want, got) })
+	}
+}

@@ -232,6 +232,7 @@ func TestLimitCoversOnlyItsConditions(t *testing.T) {
 		"a native log for RCCL":  {Limit{Engine: "rccl"}, result{Engine: "native", Source: log}, false},
 		"NCCL for native":        {Limit{Engine: "native"}, result{Engine: nccl, Source: log}, false},
 		"a block":                {Limit{MaxNodes: 2}, result{Scope: record.BlockScope}, true},
+		"a block for all nodes":  {Limit{}, result{Scope: record.BlockScope}, false},
 		"a rail":                 {Limit{MaxNodes: 2}, result{Scope: record.CrossScope}, false},
 		"a rail, per rank":       {Limit{PerRank: true}, result{Scope: record.CrossScope}, true},
 		"a node, per rank":       {Limit{PerRank: true}, result{Scope: record.IntraScope}, false},

@@ -105,10 +105,10 @@ func TestNodeTableShowsTheWorstResult(t *testing.T) {
 	}
 }
 
-// With its best partners, node a sends 48 and receives 47 GB/s on rail 0, and 46 and 30 on rail 1. Rail 2 was not measured.
+// With its best partners, node a sends 48 and receives 47 GB/s on rail 0, and 30 and 31 on rail 1. Rail 2 was not measured.
 func TestCellOfTheSlowestPort(t *testing.T) {
 	table := &pairs.Table{Nodes: strings.Fields("a b c"), Rails: 3, Bandwidth: []pairs.Sample{
-		{B: 1, Value: 48}, {B: 2, Value: 5}, {A: 1, Value: 47}, {A: 2, Value: 6}, {B: 1, Rail: 1, Value: 46}, {A: 1, Rail: 1, Value: 30},
+		{B: 1, Value: 48}, {B: 2, Value: 5}, {A: 1, Value: 47}, {A: 2, Value: 6}, {B: 1, Rail: 1, Value: 30}, {A: 1, Rail: 1, Value: 31},
 		{A: 1, Direction: pairs.Both, Value: 0.5}, {B: 2, Direction: pairs.Both, Value: 0.25},
 	}}
 	type culprits = []pairs.Culprit
@@ -170,4 +170,13 @@ func TestMeasuredValueHasTheLimitThatDecides(t *testing.T) {
 	}
 	four, noisy := peerGroup{five.gbps[:4], 50, 5}, peerGroup{five.gbps, 50, 20}
 	expectValues(t, "0 0", four.measured("t", 41).Limit, noisy.measured("t", 41).Limit)
+}
+
+// nccl-tests can repeat only a collective in GPU memory.
+func TestCollectiveInGPUMemoryKeepsItsSizeAndRanks(t *testing.T) {
+	for memory, want := range map[string]string{"cuda": "all_reduce 1024 8 false", "host": "0 0 false"} {
+		var m record.Measured
+		setCollective(&m, &record.Result{Op: "all_reduce", Memory: memory, Bytes: 1024, Ranks: 8}, 1)
+		expectValues(t, want, m.Op, m.Bytes, m.Ranks, m.Network)
+	}
 }
