@@ -25,6 +25,7 @@ type lineup struct {
 	named    []cluster.Member
 	partners []cluster.Member
 	spares   []cluster.Member // best first
+	reserves []cluster.Member // replaced only because of their NCCL
 	replaced []string
 	changed  bool // partners were replaced during this attempt
 	final    bool // this attempt is the last
@@ -73,6 +74,14 @@ func reversed(members []cluster.Member) []cluster.Member {
 func (l *lineup) fill() {
 	n := min(len(l.spares), accept.PartnersFor(len(l.named))-len(l.partners))
 	l.partners, l.spares = append(l.partners, l.spares[:n]...), l.spares[n:]
+}
+
+// recall adds reserves until so many nodes take part.
+func (l *lineup) recall(nodes int) {
+	for ; len(l.reserves) > 0 && len(l.named)+len(l.partners) < nodes; l.reserves = l.reserves[1:] {
+		l.partners = append(l.partners, l.reserves[0])
+		l.replaced = slices.DeleteFunc(l.replaced, func(host string) bool { return host == l.reserves[0].Host })
+	}
 }
 
 // members returns the named nodes and the partners in node order.
@@ -159,24 +168,29 @@ func (a *acceptRun) replacePartners(r *accept.Report) bool {
 	if l.final || time.Now().After(a.deadline) {
 		return false
 	}
-	var unfit []cluster.Member
+	var unfit, lacking []cluster.Member
 	var notes []string
 	for _, m := range l.partners {
 		why := whyFaulty(m, r)
 		if why == "" && len(unfit) < len(l.spares) { // it still serves for the other tests, so it stays unless it has a successor
-			why = a.whatIsLacking(m)
+			if why = a.whatIsLacking(m); why != "" {
+				lacking = append(lacking, m)
+			}
 		}
 		if why != "" {
 			unfit, notes = append(unfit, m), append(notes, fmt.Sprintf("%s is unfit as a partner: %s", m.Host, why))
 		}
 	}
 	nodes := len(l.named) + len(l.partners)
-	if len(unfit) == 0 || nodes-len(unfit)+len(l.spares) < min(nodes, a.nodesForAVerdict()) {
+	reserves := slices.Concat(l.reserves, a.able(lacking, nativeInGPU))
+	if len(unfit) == 0 || nodes-len(unfit)+len(l.spares)+len(reserves) < min(nodes, a.nodesForAVerdict()) {
 		return false
 	}
 	a.printNotes(append(notes, "starting again without them"))
 	l.partners, l.replaced, l.changed = without(l.partners, unfit), append(l.replaced, hostNames(unfit)...), true
+	l.reserves = reserves
 	l.fill()
+	l.recall(a.nodesForAVerdict())
 	return true
 }
 

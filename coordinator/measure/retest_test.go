@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -239,6 +240,26 @@ func TestOnlyNeedsItsNodeAndAPartner(t *testing.T) {
 			o.Only = []string{only}
 			if got, err := Accept(t.Context(), setupOn(sim, io.Discard), o); got != nil || !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("%+v, %v", got, err)
+			}
+		})
+	}
+}
+
+// Only the repaired node 3 has NCCL, so its neighbours give way to nodes 6 to 10. Without a limit, a verdict takes five nodes.
+func TestPartnersWithoutNCCLReturnIfTheirSuccessorsFail(t *testing.T) {
+	for want, crashing := range map[string]int{"gpu006 gpu007 gpu008 gpu009": 10, "gpu002 gpu006 gpu007 gpu008": 9} {
+		simulate(t, want, func(t *testing.T) {
+			sim, o := gpuAcceptance(t, 11, 2, "")
+			sim.GPUs.NoNCCL = []int{0, 1, 2, 4, 5, 6, 7, 8, 9, 10}
+			sim.Fail = func(c simcluster.Command) error { return cmp.Or(crash(crashing)(c), crash(10)(c)) }
+			o.Only, o.MinGBps, o.MinBothGBps = []string{"gpu003"}, 0, 0
+			got := mustAccept(t, sim, o)
+			var partners []string
+			for _, n := range got.Partners {
+				partners = append(partners, n.Node)
+			}
+			if !got.OK() || strings.Join(partners, " ") != want {
+				t.Errorf("%s with the partners %s", got.Verdict, partners)
 			}
 		})
 	}
