@@ -46,7 +46,8 @@ func isRunnerError(err error) bool {
 func (l *launcher) launchDroppingFailed(
 	ctx context.Context, members []cluster.Member, minNodes int, req *bench.Request, do func(context.Context, *bench.Bench) error,
 ) ([]cluster.Member, error) {
-	return l.retryDroppingFailed(ctx, members, minNodes, req, func(members []cluster.Member, nodes []launch.Node) error {
+	runsNCCL := slices.Contains(req.Engines, record.NCCLEngine)
+	return l.retryDroppingFailed(ctx, members, minNodes, runsNCCL, func(members []cluster.Member, nodes []launch.Node) error {
 		return l.launchOnce(ctx, members, nodes, req, do)
 	})
 }
@@ -55,7 +56,7 @@ func (l *launcher) launchDroppingFailed(
 // place that blames a node for a failed launch. Nodes that no longer answer are dropped; a search decides about the others.
 // attempt may work more than once, with more members each time, and the last call counts.
 func (l *launcher) retryDroppingFailed(
-	ctx context.Context, members []cluster.Member, minNodes int, req *bench.Request, attempt func([]cluster.Member, []launch.Node) error,
+	ctx context.Context, members []cluster.Member, minNodes int, runsNCCL bool, attempt func([]cluster.Member, []launch.Node) error,
 ) ([]cluster.Member, error) {
 	if err := l.dropBlocked(members); err != nil {
 		return members, err
@@ -75,7 +76,7 @@ func (l *launcher) retryDroppingFailed(
 		if err = attempt(taking, nodes); err == nil {
 			back := s.addBack()
 			if len(back) == 0 {
-				l.conclude(s, slices.Contains(req.Engines, record.NCCLEngine))
+				l.conclude(s, runsNCCL)
 				return taking, nil
 			}
 			fmt.Fprintf(l.Errs, "that worked; adding %s back, to see whether the error returns\n", textfmt.Some(hostNames(back)))

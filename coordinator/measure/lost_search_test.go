@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"busbw/coordinator/accept"
-	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
@@ -26,7 +25,7 @@ func searchAmong(t *testing.T, nodes int, fault func(taking []int, nodes []launc
 	for i := range nodes {
 		numbers[simcluster.Host(i)] = i
 	}
-	_, err := l.retryDroppingFailed(t.Context(), l.members, 2, &bench.Request{}, func(members []cluster.Member, nodes []launch.Node) error {
+	_, err := l.retryDroppingFailed(t.Context(), l.members, 2, false, func(members []cluster.Member, nodes []launch.Node) error {
 		var taking []int
 		for _, m := range members {
 			taking = append(taking, numbers[m.Host])

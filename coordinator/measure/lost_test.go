@@ -97,3 +97,20 @@ func TestTimeoutsCountOnlyAgainstAGivenBudget(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAFailureOnNCCLPointsToNCCL(t *testing.T) {
+	for _, onlyOnNCCL := range []bool{false, true} {
+		simulate(t, fmt.Sprint(onlyOnNCCL), func(t *testing.T) {
+			sim, o := gpuAcceptance(t, 6, 2, "")
+			sim.Fail = func(c simcluster.Command) error {
+				if onlyOnNCCL && (c.Kind != launch.KindBatch || c.Case.NCCL == nil) {
+					return nil
+				}
+				return crash(2)(c)
+			}
+			if got := mustAccept(t, sim, o).Failures; len(got) != 1 || strings.Contains(got[0].Remedy, "--engine nccl") != onlyOnNCCL {
+				t.Errorf("%+v", got)
+			}
+		})
+	}
+}
