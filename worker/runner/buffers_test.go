@@ -258,3 +258,10 @@ func TestCacheTrialCoversAllSlots(t *testing.T) {
 		expectKnown(t, "copy", g.Span(g.size/2, 1)[0], 77)
 	}
 }
+
+func TestSingleByteIsUnaligned(t *testing.T) {
+	c, k := bytesCase(1), &rank{program: new(collectives.Program)}
+	c.unalign = 3
+	k.slots.plan(k, c, false, 1)
+	expectKnown(t, "offsets", []int64{k.slots.inAt, k.slots.outAt}, []int64{3, 3})
+}

@@ -210,3 +210,11 @@ func TestLoopbackHasNoRetransmits(t *testing.T) {
 	defer client.Close()
 	expectKnown(t, "peers", len(tcpRetransmits()), 0)
 }
+
+// Two ranks on one GPU are counted once, under the driver's index.
+func TestCountedGPUsKeepTheirIndex(t *testing.T) {
+	n, r := twoGPUs(), new(runner)
+	n.GPUs[1].Index, n.GPUs[1].NVLinks = 5, n.GPUs[1].NVLinks[:3]
+	r.describeGPUs(n, []string{"0000:21:00.0", "0000:21:00.0"}, true)
+	expectKnown(t, "three links of 25 GB/s", r.gpuCounters.nvlinkGBps, map[string]float64{"GPU5": 75})
+}

@@ -582,3 +582,16 @@ func TestRetransmitsInHeartbeats(t *testing.T) {
 		expectKnown(t, "heartbeats without the stored retransmits", without, []int{3, 11, 17})
 	})
 }
+
+func TestStopEndsWhatCommandsHaveStarted(t *testing.T) {
+	k := &rank{work: make(chan func()), end: &streamEnd{}, recorded: true, queues: rdmaState{peers: []int{1}}}
+	go func() {
+		for f := range k.work {
+			f()
+		}
+	}()
+	r := &runner{abort: &collectives.Abort{}, ranks: []*rank{k}, burn: &gpuBurn{stop: make(chan struct{})}}
+	r.stop()
+	expectKnown(t, "stream, load, graphs and queues have ended",
+		[]bool{k.end == nil, isClosed(r.burn.stop), !k.recorded, k.queues.peers == nil}, []bool{true, true, true, true})
+}

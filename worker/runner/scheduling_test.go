@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/collectives"
+	"busbw/coordinator/launch"
 )
 
 // The demoted thread is sysmon, which keeps waking while a rank spins, and ranks keep their policy. The test runs
@@ -95,4 +96,32 @@ func TestOnlyThreadsOfAPolicyAreRescheduled(t *testing.T) {
 			expectKnown(t, fmt.Sprint("policy ", policy), changed, want)
 		}
 	})
+}
+
+func TestThreadRunsOnTheListedCPU(t *testing.T) {
+	cpus, last, got := collectives.Allowed(), 1023, -1
+	for !cpus.IsSet(last) {
+		last--
+	}
+	runOnCPUs(fmt.Sprint(last), func() { got = collectives.Pinned() })
+	expectKnown(t, "CPU", got, last)
+}
+
+func TestMeasurementsDemoteSysmon(t *testing.T) {
+	if a, err := unix.SchedGetAttr(os.Getpid(), 0); err != nil || a.Policy != unix.SCHED_NORMAL {
+		t.Skip("another scheduling policy")
+	}
+	r := unopenedNode(t, 1, 0)
+	r.active = &activeCase{}
+	for kind, body := range map[string]any{
+		launch.KindBatch:       launch.BatchBody{Mode: launch.Blocking, Iterations: 1, Aggregate: 1},
+		launch.KindStreamStart: launch.StreamTest{},
+	} {
+		threads := threadIDs()
+		reschedule(threads[1], unix.SCHED_BATCH, func(a *unix.SchedAttr) { a.Policy = unix.SCHED_NORMAL })
+		replyTo[struct{}](t, r, kind, body)
+		a, err := unix.SchedGetAttr(threads[1], 0)
+		stopOnError(t, err)
+		expectKnown(t, kind, a.Policy, unix.SCHED_BATCH)
+	}
 }

@@ -198,3 +198,10 @@ func TestLatencyOfUnorderedPingPongs(t *testing.T) {
 	stopOnError(t, err)
 	expectKnown(t, "outcome", got, launch.StreamOutcome{Median: 4.5, P99: 90, Seconds: times, Warmup: 8})
 }
+
+func TestPingPongsAreWritesOfEightBytes(t *testing.T) {
+	p := &steadyPair{per: 1}
+	_, err := timeLatency(p, 0)
+	stopOnError(t, err)
+	expectKnown(t, "timed round", p.rounds[1], rdma.Test{Verb: rdma.Write, Latency: true, Size: 8, Count: 8})
+}

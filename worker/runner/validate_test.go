@@ -100,3 +100,15 @@ func TestNCCLIsValidatedAsItIsTimed(t *testing.T) {
 		expectKnown(t, "finished calls", k.finished.Load(), k.arrived.Load())
 	}
 }
+
+func TestSingleWrongElementOfALaterBlock(t *testing.T) {
+	r := secondNode(t, 2, false)
+	b := groupsBody(r, []int{2, 3})
+	b.Op, b.Captured = "all_gather", 3 // the native engine validates one collective, also with -G
+	replyTo[launch.CaseReply](t, r, launch.KindCase, b)
+	replyTo[launch.CheckReply](t, r, launch.KindCheck, launch.CheckBody{Rounds: 1})
+	k := r.ranks[0]
+	k.slots.at(0).Out[4*41]++
+	wrong, first, err := k.compare(r.active.inGroup(0), k.slots.at(0).Out)
+	expectValues(t, "1 41 <nil> 1", wrong, first, err, k.exec.Progress().Runs)
+}
