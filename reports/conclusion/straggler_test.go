@@ -1,6 +1,7 @@
 package conclusion
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -110,5 +111,88 @@ func TestNoisyLinkTestsFlagNoNode(t *testing.T) {
 	results[2].Settled = false
 	if c := FromResults(results); !strings.HasPrefix(c.Behind, "unknown: ") {
 		t.Errorf("noisy: %+v", c)
+	}
+}
+
+// groupsTaking returns a result of the nodes 11, 12 and so on, with the median time of each group's three ranks.
+func groupsTaking(scope string, mib int64, seconds ...float64) record.Result {
+	r := allReduceAt(scope, mib<<20, 100)
+	r.Ranks, r.Nodes, r.Groups = 3, len(seconds), len(seconds)
+	for i, s := range seconds {
+		r.Hosts, r.RankP50 = append(r.Hosts, fmt.Sprint(11+i)), append(r.RankP50, 3*s, s, s/2)
+	}
+	return r
+}
+
+func TestBlameForSlowGroups(t *testing.T) {
+	type results = []record.Result
+	intra := func(mib int64, seconds ...float64) record.Result {
+		return groupsTaking(record.IntraScope, mib, seconds...)
+	}
+	rails := groupsTaking(record.CrossScope, 4, 2, 2, 5, 2)
+	probed, noisy := rails, intra(2, 2, 2)
+	probed.Behind, noisy.Settled = &record.Straggler{Text: "99"}, false
+	for name, c := range map[string]struct {
+		results results
+		numbers string // the node or rail, its time, that of its peers, and the size; or the count of nodes and the margin
+		found   bool
+	}{
+		"the first node":                {results{intra(1, 3, 2)}, "11 3.000 2.000 1", true},
+		"the slowest of three":          {results{intra(1, 3, 3.1, 2.9, 2, 2, 2, 2)}, "12 3.100 2.000 1", true},
+		"the first of equals":           {results{intra(1, 2, 3, 3, 2, 2)}, "12 3.000 2.000 1", true},
+		"times of the largest size":     {results{intra(1, 1, 2), intra(8, 5, 7), intra(2, 2, 3)}, "12 7.000 5.000 8", true},
+		"equal nodes":                   {results{intra(1, 2, 2, 2)}, "3 10", false},
+		"equal is not slower":           {results{intra(1, 2, 2), intra(2, 2, 4), intra(4, 2, 4)}, "2 10", false},
+		"a peer without a time":         {results{intra(1, 0, 2)}, "2 10", false},
+		"one node":                      {results{intra(1, 2)}, "", false},
+		"a rail":                        {results{intra(1, 2, 2), rails}, "2 5.000 2.000 4", true},
+		"a node before a rail or probe": {results{intra(1, 2, 3), probed}, "12 3.000 2.000 1", true},
+		"the probe before a rail":       {results{rails, probed}, "99", false},
+		"another number of rails":       {results{rails, groupsTaking(record.CrossScope, 8, 9, 2)}, "2 5.000 2.000 4", true},
+	} {
+		if text, found := findStraggler(c.results, record.Measurements(c.results)); numbersIn(text) != c.numbers || found != c.found {
+			t.Errorf("%s: %t, %q, want the numbers %s", name, found, text, c.numbers)
+		}
+	}
+	if got := FromResults(results{noisy, intra(1, 2, 2, 3)}); got.Slow {
+		t.Errorf("noisy and steady results of different nodes: %+v", got)
+	}
+}
+
+// The first result would clear node 12, if it counted.
+func TestResultsThatSayNothingOfAStraggler(t *testing.T) {
+	for name, change := range map[string]func(*record.Result){
+		"an earlier run": func(r *record.Result) { r.Run = "earlier" },
+		"an error":       asFailed,
+		"wrong data":     asWrong,
+		"one machine":    func(r *record.Result) { r.OneMachine = true },
+		"a pair":         func(r *record.Result) { r.Pairs = make([]record.Pair, 1) },
+		"a link test":    func(r *record.Result) { r.Verb = record.LinkVerb },
+		"a missing rank": func(r *record.Result) { r.RankP50 = r.RankP50[:5] },
+		"a split":        func(r *record.Result) { r.Scope = record.GlobalScope },
+	} {
+		results := []record.Result{groupsTaking(record.IntraScope, 8, 9, 2), groupsTaking(record.IntraScope, 1, 2, 3)}
+		change(&results[0])
+		if text, found := findStraggler(results, nil); !found || numbersIn(text) != "12 3.000 2.000 1" {
+			t.Errorf("%s: %t, %q", name, found, text)
+		}
+	}
+}
+
+func TestCaveatOnUntestedPorts(t *testing.T) {
+	pair := func(r *record.Result) { r.Pairs = make([]record.Pair, 1) }
+	plain := gibAt(record.CrossScope, 40)
+	for name, c := range map[string]struct {
+		first, last record.Result
+		caveat      bool
+	}{
+		"no pairs":             {plain, plain, true},
+		"pairs":                {gibAt(record.PairScope, 40, pair), plain, false},
+		"pairs of another run": {gibAt(record.PairScope, 40, pair, func(r *record.Result) { r.Run = "earlier" }), plain, true},
+		"a prediction":         {plain, gibAt(record.CrossScope, 40, asPrediction), false},
+	} {
+		if got := networkCaveat([]record.Result{c.first, c.last}, nil); (got != "") != c.caveat {
+			t.Errorf("%s: %q", name, got)
+		}
 	}
 }
