@@ -23,7 +23,6 @@ func findStraggler(results []record.Result, measurements []record.Measurement) (
 	run := results[len(results)-1].Run
 	noisy := noisyCases(measurements)
 	var nodes, rails evidence
-	var hosts []string
 	for i := range results {
 		r := &results[i]
 		if r.Run != run || r.Error != "" || r.HasWrongData() || r.OneMachine || r.RequestedBytes() < bandwidthBoundBytes ||
@@ -32,14 +31,13 @@ func findStraggler(results []record.Result, measurements []record.Measurement) (
 		}
 		switch {
 		case r.Scope == record.IntraScope && len(r.Hosts) == r.Groups:
-			hosts = r.Hosts
 			nodes.add(r, noisy[r.Key()])
 		case r.Scope == record.CrossScope:
 			rails.add(r, noisy[r.Key()])
 		}
 	}
 	if g, r, ok := nodes.slowest(); ok {
-		return fmt.Sprintf("straggler %s: intra takes %s, on the other nodes %s (%s %s)", textfmt.SanitizeCell(hosts[g]),
+		return fmt.Sprintf("straggler %s: intra takes %s, on the other nodes %s (%s %s)", textfmt.SanitizeCell(r.Hosts[g]),
 			textfmt.Time(groupTime(r, g)), textfmt.Time(peerTime(r, g)), textfmt.SanitizeCell(r.Op), r.SizeText()), true
 	}
 	if probe := results[len(results)-1].Behind; probe != nil {
@@ -54,7 +52,7 @@ func findStraggler(results []record.Result, measurements []record.Measurement) (
 	}
 	if len(nodes.all.results) > 0 {
 		return fmt.Sprintf("the %d nodes are within %.0f %% of each other in scope intra",
-			len(hosts), 100*straggler.GroupTime.Margin()), false
+			nodes.all.results[0].Groups, 100*straggler.GroupTime.Margin()), false
 	}
 	return "", false
 }
@@ -105,7 +103,7 @@ func (e *evidence) add(r *record.Result, noisy bool) {
 // Otherwise a single steady result among many noisy ones would decide.
 func (e *evidence) slowest() (group int, r *record.Result, ok bool) {
 	group, r, ok = e.steady.slowest()
-	if !ok || len(e.all.ratios) != len(e.steady.ratios) {
+	if !ok || !sameGroups(e.all.results[0], r) {
 		return 0, nil, false
 	}
 	_, slow := slowdown(e.all.ratios[group])
@@ -129,8 +127,13 @@ type groupRatios struct {
 	ratios  [][]float64 // by group, then result: its time divided by that of its peers
 }
 
+// sameGroups reports whether an index means the same group in both results. One run can measure several sets of nodes.
+func sameGroups(a, b *record.Result) bool {
+	return a.Groups == b.Groups && slices.Equal(a.Hosts, b.Hosts)
+}
+
 func (s *groupRatios) add(r *record.Result) {
-	if len(s.results) > 0 && s.results[0].Groups != r.Groups {
+	if len(s.results) > 0 && !sameGroups(s.results[0], r) {
 		return
 	}
 	if s.ratios == nil {

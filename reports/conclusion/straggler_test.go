@@ -196,3 +196,17 @@ func TestCaveatOnUntestedPorts(t *testing.T) {
 		}
 	}
 }
+
+// An acceptance measures nodes with an unusual number of ranks in a launch of their own.
+func TestAStragglerIsNamedAmongItsOwnNodes(t *testing.T) {
+	for _, hosts := range [][]string{{"21", "22", "23"}, {"21", "22"}} {
+		others := groupsTaking(record.IntraScope, 2, slices.Repeat([]float64{2}, len(hosts))...)
+		others.Hosts = hosts
+		for third, want := range map[float64]string{3: "13 3.000 2.000 1", 2: "3 10"} {
+			results := append(slices.Repeat([]record.Result{groupsTaking(record.IntraScope, 1, 2, 2, third)}, 3), others)
+			if got := FromResults(results).Behind; numbersIn(got) != want {
+				t.Errorf("beside the nodes %s: %q, want the numbers %s", hosts, got, want)
+			}
+		}
+	}
+}
