@@ -506,3 +506,148 @@ func TestScheduleIsADifference(t *testing.T) {
 		t.Errorf("differences %+v", c.Differ)
 	}
 }
+
+func TestRowsNeedTheBaselineAndAVariant(t *testing.T) {
+	got := mustCompare(t, []Side{
+		{"a", records{taking(1, ofOp("reduce"), ofBytes(8)), taking(1, ofBytes(64)), taking(1, ofBytes(16), asFailed), taking(1, ofBytes(32)), taking(1)}},
+		{"b", records{taking(1, ofOp("reduce"), ofBytes(8)), taking(1, ofBytes(64), asFailed), taking(1, ofBytes(16)), taking(1, ofBytes(32)), taking(1, ofBytes(4))}},
+	}, CompareOptions{})
+	var rows []any
+	for _, r := range got.Rows {
+		rows = append(rows, r.Op, r.Bytes)
+	}
+	expectListed(t, "by table, then by size", "all_reduce 16 all_reduce 32 all_reduce 64 reduce 8", rows...)
+}
+
+func TestWhatSeparatesCases(t *testing.T) {
+	base := taking(1, ofRoot(0))
+	for name, edit := range map[string]recordEdit{
+		"operation": ofOp("reduce"), "scope": ofScope("intra"), "root": ofRoot(1), "placement": asInPlace, "size": ofBytes(8),
+		"type": func(r *record.Result) { r.Dtype = "half" }, "reduction": func(r *record.Result) { r.Redop = "max" },
+	} {
+		other := taking(1, ofRoot(0), edit)
+		if _, err := Compare([]Side{{"a", records{base}}, {"b", records{other}}}, CompareOptions{}); !errors.Is(err, ErrNothingInCommon) {
+			t.Errorf("another %s: %v", name, err)
+		}
+		both := records{base, other}
+		if tables := len(mustCompare(t, []Side{{"a", both}, {"b", both}}, CompareOptions{}).Overview().Sections); (tables == 1) != (name == "size") {
+			t.Errorf("another %s: %d tables", name, tables)
+		}
+	}
+}
+
+// On three ranks, nccl-tests rounds 1024 B down to 3 × 336 B.
+func TestKnownOriginalSizes(t *testing.T) {
+	for name, c := range map[string]struct {
+		edit recordEdit
+		want string
+	}{
+		"rounded":               {unedited, "1024"},
+		"not rounded":           {ofBytes(1024), "1024"},
+		"47 B below":            {ofBytes(977), "1024"},
+		"48 B are three blocks": {ofBytes(976), "992"},
+		"two ranks":             {ofRanks(2), "1024"},
+		"one rank":              {func(r *record.Result) { r.Ranks, r.Bytes = 1, 1020 }, "1020"},
+		"no size":               {ofBytes(0), "0"},
+		"no blocks":             {ofOp("all_reduce"), "1008"},
+		"an unknown operation":  {ofOp("other"), "1008"},
+		"not imported":          {func(r *record.Result) { r.Stated = nil }, "1008"},
+		"the request is known":  {func(r *record.Result) { r.Asked = 1010 }, "1010"},
+	} {
+		expectListed(t, name, c.want, roundedBytes(new(taking(1, ofOp("all_gather"), ofRanks(3), ofBytes(1008), stating(1), c.edit))))
+	}
+}
+
+func TestTimingsOfAComparison(t *testing.T) {
+	for name, c := range map[string]struct {
+		first record.Result
+		want  string // some side has -a; the timings of imports
+	}{
+		"busbw's own":     {taking(1), "false 0"},
+		"with -a":         {taking(1, func(r *record.Result) { r.Average = record.AverageMean }), "true 0"},
+		"an import":       {taking(1, stating(70)), "false 1"},
+		"a failed import": {taking(1, stating(70), asFailed), "false 0"},
+	} {
+		got := mustCompare(t, []Side{{"a", records{c.first}}, {"b", records{taking(1)}}}, CompareOptions{})
+		expectListed(t, name, c.want, got.averaged, len(got.importTimings))
+	}
+}
+
+func TestUpToSixteenSettingsBecomeSides(t *testing.T) {
+	settings := func(n int) (all records) {
+		for i := range n {
+			all = append(all, taking(1, ofConfig(stringMap{"X": fmt.Sprint(i)})))
+		}
+		return all
+	}
+	other := Side{"b", records{taking(2), taking(2, ofBytes(8))}}
+	got := mustCompare(t, []Side{{"a", settings(15)}, other}, CompareOptions{})
+	expectListed(t, "16 settings", "16 -0.5", len(got.Sides), got.Rows[0].Cells[15].Change)
+	for name, results := range map[string]records{
+		"17 settings":                     settings(16),
+		"only the second setting matches": {taking(1, ofBytes(4)), taking(1, ofBytes(4), asTree), taking(1, asTree)},
+	} {
+		if _, err := Compare([]Side{{"a", results}, other}, CompareOptions{}); !errors.Is(err, ErrNothingInCommon) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	if got, err := compareParts([]Side{other, other}, []NodeRow{{Node: "n"}}, CompareOptions{}); err != nil || len(got.Nodes) != 1 {
+		t.Errorf("the rows of a job's nodes: %+v, %v", got, err)
+	}
+}
+
+func TestLoopbackIsASettingOfPerftest(t *testing.T) {
+	perftest, intra := func(r *record.Result) { r.Engine = record.PerftestEngine }, ofScope(record.IntraScope)
+	for name, c := range map[string]struct {
+		other record.Result
+		want  string
+	}{
+		"beside two ports":      {taking(1, perftest), "cross map[loopback:true qp:2] intra map[]"},
+		"beside loopback":       {taking(1, perftest, intra), "intra map[qp:2] intra map[]"},
+		"beside another engine": {taking(1), "intra map[qp:2] intra map[]"},
+	} {
+		sides := []Side{{"a", records{taking(1, perftest, intra, ofConfig(stringMap{"qp": "2"})), taking(1, intra)}}, {"b", records{c.other}}}
+		got := withLoopback(sides)
+		expectListed(t, name, c.want, got[0].Results[0].Scope, got[0].Results[0].Config, got[0].Results[1].Scope, got[1].Results[0].Config)
+		expectListed(t, name+", the input", "intra map[qp:2]", sides[0].Results[0].Scope, sides[0].Results[0].Config)
+	}
+}
+
+func TestScopesOfAnMPILog(t *testing.T) {
+	known := Side{"a", records{taking(1), taking(1, ofScope("intra")), taking(1, ofScope("global"), ofRanks(16)), taking(1, asMPI, ofScope(""))}}
+	for name, c := range map[string]struct {
+		edit recordEdit
+		want string
+	}{
+		"each with its ranks": {unedited, "cross intra"},
+		"the only such scope": {ofRanks(16), "global"},
+		"or else all":         {ofRanks(4), "cross intra global"},
+		"another operation":   {ofOp("reduce"), "-"},
+		"it has a scope":      {ofScope("intra"), "intra"},
+		"another engine":      {asNCCL, "-"},
+	} {
+		var scopes []any
+		for _, r := range withScopes([]Side{known, {"b", records{taking(1, asMPI, ofScope(""), c.edit)}}})[1].Results {
+			scopes = append(scopes, r.Scope)
+		}
+		expectListed(t, name, c.want, scopes...)
+	}
+}
+
+func TestWhichSideIsWarnedOfMPI(t *testing.T) {
+	loopback, unplaced := limitedTo(record.LoopbackLimit, 5), taking(1, asMPI, ofScope(""))
+	for name, c := range map[string]struct {
+		a, b record.Result
+		want string
+	}{
+		"no MPI":             {taking(1, loopback), taking(1), "[]"},
+		"TCP on one machine": {taking(1, loopback), unplaced, "[a]"},
+		"TCP over a NIC":     {taking(1, limitedTo(record.LineRateLimit, 5)), unplaced, "[]"},
+		"shared memory":      {taking(1, loopback, func(r *record.Result) { r.Link = record.LinkMemory }), unplaced, "[]"},
+		"a guessed scope":    {taking(1), taking(1, asMPI), "[b]"},
+	} {
+		got := Comparison{Sides: []SideInfo{{Label: "a"}, {Label: "b"}}}
+		got.warnOfMPI([]Side{{"a", records{c.a}}, {"b", records{c.b}}})
+		expectListed(t, name, c.want, fmt.Sprintf("%.1s", got.Warnings))
+	}
+}

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -221,5 +222,107 @@ func TestFailedCaseIsOneEffect(t *testing.T) {
 	failed.Error, failed.Seconds, failed.Effective = "no algorithm", nil, map[string]string{record.GPUModel: "H100"}
 	if s := mustTune(t, trials, nil).Settings[1]; s.Unheard != nil || !slices.Equal(s.Effects, []string{"fails in 1 of 3 cases"}) {
 		t.Errorf("%+v", s)
+	}
+}
+
+func judgedCell(verdict string, change float64) Cell {
+	return Cell{Verdict: verdict, Change: &change, Launches: 4}
+}
+
+func noisyCell(reach float64) Cell {
+	return Cell{Verdict: Same, Change: new(0.0), Between: &[2]float64{-0.1, reach}, Inconclusive: true}
+}
+
+// comparisonOf returns a comparison with the cells of each variant at 101 B, 102 B and so on.
+func comparisonOf(variants ...[]Cell) *Comparison {
+	c := &Comparison{Margin: 0.02, Sides: make([]SideInfo, 1+len(variants))}
+	for i := range variants[0] {
+		r := Row{Bytes: int64(101 + i), Cells: []Cell{{Launches: 3}}}
+		for _, cells := range variants {
+			r.Cells = append(r.Cells, cells[i])
+		}
+		c.Rows = append(c.Rows, r)
+	}
+	return c
+}
+
+func TestKnownOutcomes(t *testing.T) {
+	for name, c := range map[string]struct {
+		cells   []Cell
+		want    string // the largest and the mean ratio; faster, mixed, too few launches
+		numbers string // of the sentence, and of the hidden differences
+	}{
+		"nothing":            {[]Cell{{}}, "1 1 false false false", "-"},
+		"faster":             {[]Cell{{}, judgedCell(Faster, 0.44), judgedCell(Same, 0)}, "1.44 1.2 true false false", "1 2 44.0 102"},
+		"slower":             {[]Cell{judgedCell(Slower, -0.36), judgedCell(Same, 0)}, "1.5625 0.8 false false false", "1 2 36.0 101"},
+		"both":               {[]Cell{judgedCell(Faster, 1), judgedCell(Faster, 7), judgedCell(Slower, -0.5)}, "8 2 true true false", "2 3 1 8 102"},
+		"not significant":    {[]Cell{judgedCell(Same, 0.1)}, "1 1.1 false false false", "1"},
+		"nor is this loss":   {[]Cell{judgedCell(Same, -0.1), judgedCell(Faster, 0.6)}, "1.6 1.2 true false false", "1 2 60.0 102"},
+		"noise":              {[]Cell{noisyCell(0.4), noisyCell(0.3), judgedCell(Same, 0.331)}, "1 1.1 false false false", "2 3 40 2 3 40"},
+		"untested, 2 %":      {[]Cell{judgedCell(TooFew, 0.02)}, "1.02 1.02 false false true", "2.0 3 101"},
+		"untested, 2.1 %":    {[]Cell{judgedCell(TooFew, 0.021)}, "1.021 1.021 true false true", "2.1 3 101"},
+		"predicted, −2 %":    {[]Cell{judgedCell(Guessed, 1), judgedCell(Guessed, -0.02)}, "2 1.4 true false false", "2 101 40.0 2"},
+		"predicted, −2.1 %":  {[]Cell{judgedCell(Guessed, 1), judgedCell(Guessed, -0.021)}, "2 1.3993 true true false", "2 101 39.9 2"}, // √1.958
+		"a gain, with noise": {[]Cell{noisyCell(0.4), judgedCell(Faster, 0.44)}, "1.44 1.2 true false false", "1 2 44.0 102 1 2 40"},
+	} {
+		o := comparisonOf(c.cells).outcome(1)
+		expectListed(t, name, c.want, math.Exp(o.size), math.Exp(o.mean), o.faster, o.mixed, o.few)
+		expectListed(t, name, c.numbers, numbersOf(o.sentence, o.hidden))
+	}
+}
+
+func TestKnownBestSide(t *testing.T) {
+	gain, loss, same := judgedCell(Faster, 0.5), judgedCell(Slower, -0.5), judgedCell(Same, 0)
+	for name, c := range map[string]struct {
+		baseline      string
+		first, second []Cell
+		want          string
+	}{
+		"the higher geometric mean":  {"", []Cell{judgedCell(Faster, 1.2), same}, []Cell{gain, gain}, "2 true"},
+		"the first of equals":        {"", []Cell{gain}, []Cell{gain}, "1 true"},
+		"only a significant gain":    {"", []Cell{judgedCell(Same, 2)}, []Cell{gain}, "2 true"},
+		"losses outweigh gains":      {"", []Cell{gain, loss}, []Cell{same, same}, "0 true"},
+		"unless the baseline failed": {Failed, []Cell{gain, loss}, []Cell{same, same}, "1 true"},
+		"a wrong baseline is not":    {Wrong, []Cell{loss}, []Cell{same}, "0 false"},
+		"nor a wrong variant":        {"", []Cell{gain, {Verdict: Wrong}}, []Cell{gain, same}, "2 true"},
+		"nor an impossible one":      {"", []Cell{gain, {Verdict: Beyond}}, []Cell{gain, same}, "2 true"},
+		"no difference":              {"", []Cell{same}, []Cell{same}, "0 false"},
+		"noise may hide a better":    {"", []Cell{loss}, []Cell{noisyCell(0.3)}, "0 false"},
+		"no size in common":          {"", []Cell{gain, {}}, []Cell{{}, gain}, "0 false"},
+	} {
+		got := comparisonOf(c.first, c.second)
+		got.Rows[0].Cells[0].Verdict = c.baseline
+		all := []outcome{got.outcome(1), got.outcome(2)}
+		rows, _ := got.commonRows(all)
+		side, ok := got.best(all, rows)
+		expectListed(t, name, c.want, side, ok)
+	}
+}
+
+// The sides have up to 7 launches.
+func TestKnownConclusionsOfComparisons(t *testing.T) {
+	gain, same := judgedCell(Faster, 0.5), judgedCell(Same, 0)
+	for name, c := range map[string]struct {
+		variants [][]Cell
+		want     string // the verdict, the invalid size, the launches to measure, and the numbers of the note
+	}{
+		"a gain":                 {[][]Cell{{gain}}, "pass - - -"},
+		"too few launches":       {[][]Cell{{gain}, {judgedCell(TooFew, 0.1)}}, "unknown - 6 6 -"},
+		"one variant is noisy":   {[][]Cell{{noisyCell(0.3)}, {same}}, "unknown - 14 -"},
+		"noise beside a gain":    {[][]Cell{{gain, noisyCell(0.3)}}, "pass - 14 1 2 30"},
+		"the first invalid size": {[][]Cell{{same, {Verdict: Wrong}, {Verdict: Beyond}}}, "fail 102 - -"},
+		"invalid and noisy":      {[][]Cell{{{Verdict: Beyond}, noisyCell(0.3)}}, "fail 101 14 -"},
+	} {
+		all := comparisonOf(c.variants...)
+		all.Sides[0].Launches, all.Sides[1].Launches = 7, 6
+		got := all.Conclude()
+		expectListed(t, name, c.want, got.Verdict, numbersOf(got.Data), numbersOf(got.Next), numbersOf(got.Note))
+	}
+}
+
+func TestKnownRatios(t *testing.T) {
+	for change, want := range map[float64]string{0.999: "99.9", 1: "2", 8.9: "9.9", 9.4: "10", -0.499: "49.9", -0.5: "2", -0.6: "2.5",
+		0.0006: "0.1", -0.0006: "0.1", 0.0004: "-", -0.0004: "-"} {
+		expectListed(t, fmt.Sprint("a change of ", change), want, numbersOf(ratioText(change)))
 	}
 }

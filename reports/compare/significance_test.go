@@ -2,6 +2,7 @@ package compare
 
 import (
 	"flag"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"testing"
@@ -88,4 +89,90 @@ func normals(r *rand.Rand, n int, mean, sd float64) []float64 {
 		s[i] = mean * (1 + sd*r.NormFloat64())
 	}
 	return s
+}
+
+// withoutTies is like steadily, but its values differ in the tenth digit, so that p is exact.
+func withoutTies(launches int, speed float64) (all []float64) {
+	for i := range launches {
+		all = append(all, speed*(1+float64(i)/1e10))
+	}
+	return all
+}
+
+// scatteredGain is 35 % above 10. The bootstrap interval of the median of six values reaches from the mean of the
+// lowest two to that of the highest two: from 15 to 60 %. Against six lower values, p is 2/C(12, 6) = 0.0022.
+func scatteredGain() []float64 { return []float64{11, 12, 13, 14, 15, 17} }
+
+func TestKnownTestsOfCells(t *testing.T) {
+	base, gain := Cell{speeds: withoutTies(6, 10)}, Cell{speeds: scatteredGain()}
+	guess := Cell{speeds: []float64{5}, Verdict: Guessed}
+	rows := []struct {
+		name string
+		a, b Cell
+		want string
+	}{
+		{"an invalid baseline", Cell{speeds: base.speeds, Verdict: Wrong}, gain, "- - - -"},
+		{"a predicted baseline", guess, gain, "1.7 - - forecast"},
+		{"a predicted variant", base, guess, "-0.5 - - forecast"},
+		{"a gain, in one of two tests", base, gain, "0.35 0.15..0.6 0.0043 faster"},
+		{"the same as a loss", gain, base, "-0.2593 -0.375..-0.1304 0.0043 slower"},
+	}
+	c := Comparison{Margin: 0.149}
+	for _, r := range rows {
+		c.Rows = append(c.Rows, Row{Cells: []Cell{r.a, {}, r.b}})
+	}
+	c.judge(2)
+	for i, r := range rows {
+		got := c.Rows[i].Cells[2]
+		expectListed(t, r.name, r.want, got.Change, got.Between, got.P, got.Verdict)
+	}
+	c.Margin = 0.151
+	c.judge(2)
+	expectListed(t, "intervals that reach the margin", "~ ~ 2", c.Rows[3].Cells[2].Verdict, c.Rows[4].Cells[2].Verdict, c.Judged())
+}
+
+func TestSixLaunchesJudgeUpTo23Rows(t *testing.T) {
+	for rows, want := range map[int]string{23: "faster -", 24: "~ 24 0.05"} {
+		c := Comparison{Sides: make([]SideInfo, 2)}
+		for range rows {
+			c.Rows = append(c.Rows, Row{Cells: []Cell{{speeds: withoutTies(6, 10)}, {speeds: scatteredGain()}}})
+		}
+		c.judge(1)
+		expectListed(t, "the verdict and the warning", want, c.Rows[0].Cells[1].Verdict, numbersOf(c.Warnings...))
+	}
+}
+
+func TestWhenRunsCount(t *testing.T) {
+	cell := func(launches int, runs ...float64) *Cell {
+		return &Cell{Launches: launches, Runs: len(runs), speeds: make([]float64, launches), runMedians: runs}
+	}
+	for name, c := range map[string]struct {
+		a, b *Cell
+		want string // the samples of each, and whether their runs overlap
+	}{
+		"one run each":           {cell(6, 1), cell(7, 1), "6 7 false"},
+		"one run within two":     {cell(6, 2), cell(7, 1, 3), "6 7 true"},
+		"touching ranges":        {cell(6, 1, 2), cell(7, 2, 3), "6 7 true"},
+		"separate ranges":        {cell(6, 1, 2), cell(7, 2.01, 3), "6 7 false"},
+		"one launch in each run": {cell(2, 1, 3), cell(3, 1, 2, 3), "2 3 false"},
+		"five runs":              {cell(9, steadily(5, 1)...), cell(7, steadily(7, 1)...), "9 7 true"},
+		"six runs":               {cell(9, steadily(6, 1)...), cell(7, steadily(7, 1)...), "6 7 false"},
+	} {
+		a, b := independentSamples(c.a, c.b)
+		expectListed(t, name, c.want, len(a), len(b), runRangesOverlap(c.a, c.b))
+		b, a = independentSamples(c.b, c.a)
+		expectListed(t, name+", reversed", c.want, len(a), len(b), runRangesOverlap(c.b, c.a))
+	}
+}
+
+func TestWhatIsARegression(t *testing.T) {
+	for verdict, want := range map[string]bool{Slower: true, Wrong: true, Beyond: true, Failed: true, Same: false, TooFew: false} {
+		c := Comparison{Sides: []SideInfo{{Label: "a"}, {Label: "b"}, {Label: "c"}}, Rows: []Row{
+			{Cells: []Cell{{Verdict: Failed}, {Verdict: Failed}, {Verdict: Wrong}}},
+			{Cells: []Cell{{speeds: []float64{1}}, {}, {Verdict: verdict, Change: new(-0.5)}}},
+		}}
+		if got := c.Regressions(1); (fmt.Sprintf("%.1s", got) == "[c]") != want || (got != nil) != want {
+			t.Errorf("%s at twice the time: %q", verdict, got)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -166,5 +167,152 @@ func TestTunerNeedsAllTablesToAgree(t *testing.T) {
 		if !slices.Equal(slices.Sorted(strings.Lines(withoutComments(own))), slices.Sorted(strings.Lines(c.want))) {
 			t.Errorf("%s: expected %q in\n%s", name, c.want, own)
 		}
+	}
+}
+
+// sampleBand returns a band of the table that the results of taking belong to.
+func sampleBand(from, to int64) *Band {
+	return &Band{From: from, To: to, Winner: 1, firstRow: Row{Op: "all_reduce", Scope: record.CrossScope, Dtype: "float", Redop: "sum"}}
+}
+
+func TestWhatBelongsToABand(t *testing.T) {
+	b := sampleBand(8, 16)
+	expectListed(t, "a table without a root", "true", b.has(new(taking(1, ofBytes(8), ofRoot(1)))))
+	b.firstRow.Root = new(3)
+	for want, edits := range map[bool][]recordEdit{
+		true: {unedited, ofBytes(16), ofRoot(3), func(r *record.Result) { r.Bytes, r.Asked = 6, 8 }},
+		false: {ofBytes(7), ofBytes(17), ofRoot(2), ofOp("reduce"), ofScope("intra"), asInPlace, asFailed,
+			func(r *record.Result) { r.Dtype = "half" }, func(r *record.Result) { r.Redop = "max" }},
+	} {
+		for _, edit := range edits {
+			if r := taking(1, ofBytes(8), edit); b.has(&r) != want {
+				t.Errorf("want %t for %+v", want, r)
+			}
+		}
+	}
+	all := records{taking(9, ofBytes(16)), taking(9, ofBytes(8), asInPlace), taking(1, ofBytes(8)), taking(9, ofBytes(8), asUntimed),
+		taking(6, ofBytes(8)), taking(2, ofBytes(8))}
+	expectListed(t, "median times", "2 9 NaN", b.medianTime(all, 8), b.medianTime(all, 16), b.medianTime(all, 12))
+	if got := b.onePerSize(all); !slices.Equal(got, []*record.Result{&all[2], &all[0]}) {
+		t.Errorf("the first of each size: %+v", got)
+	}
+}
+
+// NCCL counts an NVLink domain as one node.
+func TestWhichCommunicatorsALineCovers(t *testing.T) {
+	plain, domain := taking(1), taking(1, logging(stringMap{record.NCCLTransports: "P2P/MNNVL"}))
+	for l, want := range map[tunerLine]string{
+		{nodes: 2, ranks: 8}: "true false", {nodes: 1, ranks: 8}: "false true", {nodes: 3, ranks: 8}: "false false",
+		{nodes: -1, ranks: 8}: "true true", {nodes: -1, ranks: 4}: "false false",
+	} {
+		expectListed(t, l.String(), want, l.covers(&plain), l.covers(&domain))
+	}
+}
+
+func TestKnownClosedGaps(t *testing.T) {
+	for protocols, want := range map[string]string{ // at 10, 20 and 30 B
+		"": "", "ll ll": "0 20", "simple": "0 18446744073709551615", "simple ll ll128": "0 19 20 29 30 30",
+	} {
+		var sizes []tunerLine
+		for i, p := range strings.Fields(protocols) {
+			sizes = append(sizes, tunerLine{tunerChoice: tunerChoice{protocol: p}, from: uint64(10 + 10*i), to: uint64(10 + 10*i)})
+		}
+		var got []any
+		for _, l := range closeGaps(sizes) {
+			got = append(got, l.from, l.to)
+		}
+		expectListed(t, protocols, want, got...)
+	}
+}
+
+// The baseline has up to 8 channels in this scope.
+func TestKnownWinningChoices(t *testing.T) {
+	base := records{taking(1, choosing("Ring", "LL", "8"), ofBytes(8)), taking(1, choosing("Ring", "LL", "32"), ofScope("intra")),
+		taking(1, choosing("Ring", "LL", "2"))}
+	ctas := ofConfig(stringMap{"NCCL_MIN_CTAS": "8"})
+	for name, c := range map[string]struct {
+		edits []recordEdit
+		want  string
+	}{
+		"NCCL's own channels":  {[]recordEdit{choosing("NVLSTree", "LL128", "4"), ofConfig(stringMap{"NCCL_PROTO": "LL128"})}, "nvls_tree ll128 0 NVLSTree/LL128"},
+		"one channel":          {[]recordEdit{choosing("Tree", "LL", "1"), ctas}, "tree ll 1 Tree/LL"},
+		"all channels":         {[]recordEdit{choosing("Tree", "LL", "8"), ctas}, "tree ll 8 Tree/LL"},
+		"one more":             {[]recordEdit{choosing("Tree", "LL", "9"), ctas}, "- - 0 -"},
+		"an unknown count":     {[]recordEdit{choosing("Tree", "LL", "2/4"), ctas}, "- - 0 -"},
+		"two algorithms":       {[]recordEdit{choosing("Ring/Tree", "LL", "4")}, "- - 0 -"},
+		"two protocols":        {[]recordEdit{choosing("Tree", "LL/Simple", "4")}, "- - 0 -"},
+		"a group of two":       {[]recordEdit{choosing("Tree", "LL", "4"), func(r *record.Result) { r.Aggregate = 2 }}, "- - 0 -"},
+		"another registration": {[]recordEdit{choosing("Tree", "LL", "4"), func(r *record.Result) { r.Algorithm = record.NCCLLocal }}, "- - 0 -"},
+		"a CUDA graph":         {[]recordEdit{choosing("Tree", "LL", "4"), func(r *record.Result) { r.GraphLaunches = 1 }}, "- - 0 -"},
+	} {
+		other := choosing("PAT", "Simple", "3")
+		winner := records{taking(1, other, asInPlace), taking(1, other, ofBytes(50e9)), taking(1, c.edits...)}
+		got := winningChoice(sampleBand(40e9, 50e9), []Trial{{Results: base}, {Results: winner}}, &base[2])
+		expectListed(t, name, c.want, got.algorithm, got.protocol, got.channels, got.name)
+	}
+}
+
+// Tree has won the table of 2 s in 1 s. A second table has these results.
+func TestASecondTableCanVetoALine(t *testing.T) {
+	tree := choosing("Tree", "LL", "4")
+	for name, c := range map[string]struct {
+		table   recordEdit
+		variant record.Result
+		winner  int
+		want    bool
+	}{
+		"it agrees":         {unedited, taking(1.99, tree), 1, true},
+		"equally fast":      {unedited, taking(2, tree), 1, false},
+		"another winner":    {unedited, taking(1, tree), 2, false},
+		"another choice":    {unedited, taking(1, choosing("Tree", "LL128", "4")), 1, false},
+		"another operation": {ofOp("reduce"), taking(3, tree), 0, true},
+		"another size":      {ofBytes(8), taking(3, tree), 0, true},
+		"another group":     {ofRanks(4), taking(3, tree), 0, true},
+	} {
+		base := records{taking(2), taking(2, asInPlace, c.table)}
+		asInPlace(&c.variant)
+		c.table(&c.variant)
+		variant := Trial{Results: records{taking(1, tree), c.variant}}
+		second := sampleBand(8, 40e9)
+		second.Winner, second.firstRow.InPlace, second.firstRow.Op = c.winner, true, c.variant.Op
+		sweep := Tuning{Bands: []Band{{}, *sampleBand(8, 40e9), *second}}
+		if got := sweep.winsInEveryTable(&sweep.Bands[1], []Trial{{Results: base}, variant, variant}, &base[0]); got != c.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
+
+func TestKnownTunedRanges(t *testing.T) {
+	trials := []Trial{steadyTrial("Ring", 10, 10, 10, 10, 10), steadyTrial("Tree", 12, 15, 20, 10, 10), steadyTrial("Tree", 10, 10, 10, 30, 10)}
+	recordtest.Modify(trials[1].Results[12:], choosing("Tree", "Simple", "8"))
+	recordtest.Modify(trials[2].Results, choosing("Tree", "Simple", "8"))
+	sweep := mustTune(t, trials, nil)
+	ranges, _ := sweep.tunedRanges(sweep.Bands[0].Head, trials)
+	var got []string
+	for _, r := range ranges {
+		got = append(got, listed(r.from, r.to, r.winner, r.protocol, fmt.Sprintf("%.1f", r.speeds)))
+	}
+	if want := []string{"101 102 1 ll [1.2 1.5]", "103 103 1 simple [2.0]", "104 104 2 simple [3.0]", "105 105 0 - []"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestWhenThereIsATunerFile(t *testing.T) {
+	for name, c := range map[string]struct {
+		op, baseline string
+		busbw        float64
+		want         string // the ranges won; all lines, of which five close the file
+	}{
+		"a winner":                  {"all_gather", "Ring", 15, "1 7"},
+		"no winner":                 {"all_gather", "Ring", 10, "0 6"},
+		"no choice of the baseline": {"all_gather", "", 15, "1 6"},
+		"an untunable operation":    {"alltoall", "Ring", 15, "0 0"},
+	} {
+		trials := []Trial{steadyTrial(c.baseline, 10), steadyTrial("PAT", c.busbw)}
+		for _, trial := range trials {
+			recordtest.Modify(trial.Results, ofOp(c.op))
+		}
+		text, won := mustTune(t, trials, nil).Tuner(trials)
+		expectListed(t, name, c.want, won, strings.Count(withoutComments(text), "\n"))
 	}
 }

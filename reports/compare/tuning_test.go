@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -174,5 +175,51 @@ func TestConclusionNamesTheWinnersLossAndCaution(t *testing.T) {
 	c := mustTune(t, []Trial{trial(r, "base", 10, nil, "1"), mixed}, nil).Conclude()
 	if !strings.Contains(c.Speed, "slower at 64 MiB") || !strings.Contains(c.Note, "take care") {
 		t.Errorf("%+v: expected the loss at 64 MiB and the caution", c)
+	}
+}
+
+func TestKnownStatesOfSettings(t *testing.T) {
+	small, refused := ofBytes(8), func(r *record.Result) { r.Seconds, r.Error = nil, "77" }
+	base := Trial{Results: records{taking(1, small), taking(1, ofBytes(16))}}
+	for name, c := range map[string]struct {
+		results records
+		want    string // launches, disqualification, the numbers of the reason, some failed, all failed
+	}{
+		"the most launches":  {records{taking(1, small), taking(1, small, ofLaunch(1)), taking(1, ofBytes(16))}, "2 - - false false"},
+		"not launched yet":   {nil, "0 - - false false"},
+		"one size failed":    {records{taking(1, small), taking(1, ofBytes(16), refused)}, "1 - - true false"},
+		"the first error":    {records{taking(1, small, refused), taking(1, ofBytes(16), asFailed)}, "0 - 77 true true"},
+		"wrong, then failed": {records{taking(1, small, refused, wrongIn(3))}, "0 WRONG 8 3 true false"},
+		"the first disqualification": {records{taking(1e-9, small, limitedTo(record.LineRateLimit, 10)), taking(1, ofBytes(16), wrongIn(3))},
+			"1 ABOVE 8 14.00 10.00 false false"},
+	} {
+		got := mustTune(t, []Trial{base, {Results: c.results}}, nil)
+		s := got.Settings[1]
+		expectListed(t, name, c.want, s.Launches, s.Out, numbersOf(s.Why), s.failed, got.AllFailed())
+	}
+	if _, err := Tune([]Trial{{}, base}, nil, 0); err == nil || mustTune(t, []Trial{base}, nil).AllFailed() {
+		t.Errorf("without a baseline: %v; or the baseline alone counts as failed", err)
+	}
+}
+
+func TestBandsFollowTablesAndSizes(t *testing.T) {
+	base := records{taking(1, ofOp("reduce"), ofBytes(65536)), taking(1, ofBytes(65536)), taking(1, ofBytes(16)), taking(1, ofBytes(8)),
+		taking(1, ofBytes(8), ofLaunch(1), ofHosts("a spare node"))}
+	got := mustTune(t, []Trial{{Results: base}, {Results: records{taking(1, asNCCL)}}}, nil)
+	var bands []any
+	for _, b := range got.Bands {
+		bands = append(bands, b.firstRow.Op, b.From, b.To)
+	}
+	expectListed(t, "bands", "all_reduce 8 16 all_reduce 65536 65536 reduce 65536 65536", bands...)
+	expectListed(t, "warnings; nodes, and those of a group with its ranks", "0 2 2 8", len(got.Warnings), numbersOf(got.measuredOn()))
+}
+
+// Twelve variants at two sizes are 24 tests, which take 8 launches.
+func TestMoreLaunchesAreWantedOnlyForPooledSizes(t *testing.T) {
+	for second, want := range map[int64]string{16: "8 8", 1 << 20: "0 -"} {
+		trials := make([]Trial, 13)
+		trials[0].Results = slices.Concat(launchesAt("a", 8, steadily(6, 1)...), launchesAt("a", second, steadily(6, 1)...))
+		got := mustTune(t, trials, nil)
+		expectListed(t, "launches and their warning", want, got.wanted, numbersOf(got.Warnings...))
 	}
 }

@@ -130,6 +130,8 @@ func TestBlameForSlowGroups(t *testing.T) {
 		return groupsTaking(record.IntraScope, mib, seconds...)
 	}
 	rails := groupsTaking(record.CrossScope, 4, 2, 2, 5, 2)
+	fewer := groupsTaking(record.CrossScope, 8, 9, 2)
+	fewer.Hosts = rails.Hosts
 	probed, noisy := rails, intra(2, 2, 2)
 	probed.Behind, noisy.Settled = &record.Straggler{Text: "99"}, false
 	for name, c := range map[string]struct {
@@ -140,7 +142,7 @@ func TestBlameForSlowGroups(t *testing.T) {
 		"the first node":                {results{intra(1, 3, 2)}, "11 3.000 2.000 1", true},
 		"the slowest of three":          {results{intra(1, 3, 3.1, 2.9, 2, 2, 2, 2)}, "12 3.100 2.000 1", true},
 		"the first of equals":           {results{intra(1, 2, 3, 3, 2, 2)}, "12 3.000 2.000 1", true},
-		"times of the largest size":     {results{intra(1, 1, 2), intra(8, 5, 7), intra(2, 2, 3)}, "12 7.000 5.000 8", true},
+		"times of the largest size":     {results{intra(1, 1, 2), intra(8, 5, 7), intra(8, 4, 6), intra(2, 2, 3)}, "12 7.000 5.000 8", true},
 		"equal nodes":                   {results{intra(1, 2, 2, 2)}, "3 10", false},
 		"equal is not slower":           {results{intra(1, 2, 2), intra(2, 2, 4), intra(4, 2, 4)}, "2 10", false},
 		"a peer without a time":         {results{intra(1, 0, 2)}, "2 10", false},
@@ -148,7 +150,7 @@ func TestBlameForSlowGroups(t *testing.T) {
 		"a rail":                        {results{intra(1, 2, 2), rails}, "2 5.000 2.000 4", true},
 		"a node before a rail or probe": {results{intra(1, 2, 3), probed}, "12 3.000 2.000 1", true},
 		"the probe before a rail":       {results{rails, probed}, "99", false},
-		"another number of rails":       {results{rails, groupsTaking(record.CrossScope, 8, 9, 2)}, "2 5.000 2.000 4", true},
+		"another number of rails":       {results{rails, fewer}, "2 5.000 2.000 4", true},
 	} {
 		if text, found := findStraggler(c.results, record.Measurements(c.results)); numbersIn(text) != c.numbers || found != c.found {
 			t.Errorf("%s: %t, %q, want the numbers %s", name, found, text, c.numbers)
