@@ -94,6 +94,7 @@ func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp
 	}
 	f.Evidence = []record.Evidence{{From: "product", Value: cmp.Or(g.Name, "not reported")}, from.evidence("link state", f.Got)}
 	slow, gbps := slowLinks(g, gbps)
+	unread := len(g.NVLinks) - n - len(down)
 	switch {
 	case inMIGMode(g) && n == 0:
 		f.Verdict, f.Got = record.NA, "MIG is on, which disables NVLink"
@@ -107,6 +108,9 @@ func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp
 	case truncated || known && len(g.NVLinks) < wired && len(down) == 0:
 		f.Verdict, f.Got = record.Unknown, fmt.Sprintf("the list is truncated after %d links", len(g.NVLinks))
 		f.Remedy = "provide the complete output (nvidia-smi nvlink -s)"
+	case n < wired && n+unread >= wired && slow == "":
+		f.Verdict, f.Want = record.Unknown, fmt.Sprintf("%d links (%s)", wired, g.Name)
+		f.Got += fmt.Sprintf("; the state of %d could not be read", unread)
 	case n == 0 && UsesNVLinkBridge(g.Name):
 		f.Verdict, f.Want = record.Warn, fmt.Sprintf("links (%s), if bridges are installed", g.Name)
 		if wired > 0 {
@@ -196,12 +200,8 @@ func XGMI(gpus []record.GPU, from Origin) (out []record.Finding) {
 	for _, g := range gpus {
 		maxLinks = max(maxLinks, len(g.XGMI))
 	}
-	short := 0 // GPUs with fewer links than the best
-	for _, g := range gpus {
-		if g.Vendor == record.AMD && len(g.XGMI) < maxLinks {
-			short++
-		}
-	}
+	// If one GPU has lost several links, each of its healthy peers lacks one.
+	oneLostSeveral := slices.ContainsFunc(gpus, func(g record.GPU) bool { return g.Vendor == record.AMD && len(g.XGMI) < maxLinks-1 })
 	for _, g := range gpus {
 		if g.Vendor != record.AMD || maxLinks == 0 {
 			continue
@@ -209,7 +209,7 @@ func XGMI(gpus []record.GPU, from Origin) (out []record.Finding) {
 		f := gpuFinding(findingid.GPUXGMI, "", g)
 		f.Got = fmt.Sprintf("reaches %d GPUs over Infinity Fabric", len(g.XGMI))
 		f.Evidence = []record.Evidence{from.evidence("io_links", f.Got)}
-		if lost := maxLinks - len(g.XGMI); lost > 1 || lost == 1 && short <= 2 { // if one GPU is cut off, all others lack one link
+		if lost := maxLinks - len(g.XGMI); lost > 1 || lost == 1 && !oneLostSeveral {
 			f.Verdict, f.Want = record.Fail, fmt.Sprintf("%d, like another GPU of this node", maxLinks)
 			f.Remedy = "reset the GPU, then power-cycle the node; if the links stay down, the GPU or its baseboard is faulty"
 		}

@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -126,6 +127,18 @@ func TestPeersOverNVLinkAndXGMI(t *testing.T) {
 		{"a pair", xgmi(1, 1), "pass: GPU 0, 1 | pass"},
 		{"both ends of a link", xgmi(3, 3, 2, 2), "pass | pass | fail: GPU 2, 2, 3 | fail"},
 		{"a GPU that is cut off", xgmi(2, 0, 2, 2), "pass | fail: GPU 1, 0, 2 | pass | pass"},
+		{"two separate links", xgmi(4, 3, 3, 3, 3), "pass | fail | fail | fail | fail"},
+		{"two links of one GPU", xgmi(3, 1, 2, 2), "pass | fail | pass | pass"},
 	})
 	expectEvidence(t, xgmi(1, 1), "1", "1")
+}
+
+func TestUnreadNVLinkIsNotLost(t *testing.T) {
+	for want, second := range map[record.Verdict]bool{record.Unknown: true, record.Fail: false} {
+		g := record.GPU{Name: "NVIDIA H200", NVLinks: slices.Repeat([]record.NVLink{{Up: new(true)}}, 18)}
+		g.NVLinks[0].Up, g.NVLinks[1].Up = nil, &second
+		if got := NVLinks([]record.GPU{g}, "", "a", nil)[0]; got.Verdict != want {
+			t.Errorf("%s: %s, expected %s", got.Got, got.Verdict, want)
+		}
+	}
 }
