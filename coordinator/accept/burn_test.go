@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 )
@@ -51,4 +53,45 @@ func TestBurnLog(t *testing.T) {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}
+}
+
+func TestSustainedRateIsTheLowestMedianOfNine(t *testing.T) {
+	for _, c := range []struct {
+		rule, tflops, want string // a digit for each second; the rate, and when it was reached
+	}{
+		{"one reading", "7", "7000 0s"},
+		{"a short run has one median", "199", "9000 2s"},
+		{"a slow start of four", "111199999", "9000 8s"},
+		{"a slow start of five", "1111199999", "1000 8s"},
+		{"a dip of four", "9999999992222999", "9000 8s"},
+		{"a dip of five", "99999999922222999999", "2000 13s"},
+		{"readings without a rate do not count", "60000080", "7000 6s"},
+	} {
+		var log BurnLog
+		for i, digit := range c.tflops {
+			log.Add(BurnReading{GFLOPS: 1e3 * float64(digit-'0'), After: time.Duration(i) * time.Second})
+		}
+		expectThat(t, c.rule, c.want, log.gpus[0].sustained, log.gpus[0].slowestAfter)
+	}
+}
+
+func TestComputeRateMayBeATenthBelowItsPeers(t *testing.T) {
+	for gflops, want := range map[float64]string{44990: "a:fail:44.99/45", 45000: "a:pass:45/45", 45010: "a:pass:45.01/45"} {
+		var log BurnLog
+		log.Add(BurnReading{Node: "a", Device: "GPU 0", GFLOPS: 50e3})
+		log.Add(BurnReading{Node: "a", Device: "GPU 1", GFLOPS: gflops})
+		f := log.Findings()[3]
+		expectThat(t, "against 50 TFLOP/s", want+" GPU 1 GPU 1 true",
+			foundAs(findingid.GPUCompute, f), f.Device, f.Measured.Part, f.Measured.Relative)
+	}
+}
+
+func TestFirstWrongResultUnderLoadIsKept(t *testing.T) {
+	var log BurnLog
+	for _, wrong := range []int{0, 1, 7, 0} {
+		log.Add(BurnReading{Node: "a", Device: "GPU 3", Wrong: wrong})
+	}
+	f := log.Findings()[0]
+	expectThat(t, "one thread fails the GPU", "a:fail GPU 3", foundAs(findingid.GPUCorruption, f), f.Device)
+	expectThat(t, "wrong threads, and checks", "1 4", log.gpus[0].wrong.Wrong, log.gpus[0].readings)
 }

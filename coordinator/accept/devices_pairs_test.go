@@ -98,3 +98,83 @@ func TestPeerCopiesOverPCIe(t *testing.T) {
 		t.Errorf("flagged results %v", at)
 	}
 }
+
+// copyMatrix returns the copies of a node. Each word is a source GPU, and has a digit for each destination: its rate in
+// 100 GB/s, 0 if the copy failed, or a dot if there is none.
+func copyMatrix(node, class, matrix string) (out []record.Result) {
+	for from, row := range strings.Fields(matrix) {
+		for to, digit := range row {
+			if digit == '.' {
+				continue
+			}
+			r := loopbacksAt(0, 100*float64(digit-'0'))[0]
+			r.Op, r.Hosts = record.GPUToGPU, []string{node}
+			r.Config = map[string]string{record.DeviceKind: fmt.Sprint(from, to), record.NVLinkClass: class,
+				record.SourceGPU: fmt.Sprint("g", from), record.DestinationGPU: fmt.Sprint("g", to)}
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// blamedCopies returns the GPU, its related GPUs, the rate and the limit of each failure.
+func blamedCopies(found []record.Finding) (out []any) {
+	for _, f := range found {
+		if f.Device.Class == record.GPUs {
+			f.Device.Name += "all"
+		}
+		if f.Verdict == record.Fail {
+			out = append(out, fmt.Sprintf("%s%v:%.4g/%.4g", f.Device.Name, f.Related, f.Measured.Value, f.Measured.Limit))
+		}
+	}
+	return out
+}
+
+func TestPartThatExplainsSlowCopies(t *testing.T) {
+	p := &Profile{Limits: []Limit{{Test: "gpu to gpu", AtLeast: 750}}}
+	for _, c := range []struct{ rule, matrix, want string }{
+		{"healthy", ".99 9.9 99.", ""},
+		{"one direction", ".99 9.5 99.", "g1[g2]:500/750"},
+		{"both directions are one path", ".69 5.9 99.", "g1[g0]:500/750"},
+		{"a chain is two paths", ".69 9.5 99.", "g0[g1]:600/750 g1[g2]:500/750"},
+		{"so is the opposite chain", ".99 6.9 95.", "g1[g0]:600/750 g2[g1]:500/750"},
+		{"a GPU sends slowly", ".99 6.5 99.", "g1[]:500/750"},
+		{"a GPU receives slowly", ".95 9.6 99.", "g2[]:500/750"},
+		{"one fast partner clears a GPU", ".569 9.99 99.9 999.", "g0[g1]:500/750 g0[g2]:600/750"},
+		{"a GPU, and a path between others", ".656 6.99 69.6 699.", "g0[]:500/750 g2[g3]:600/750"},
+		{"two GPUs count their common pair once", ".4666 6.566 99.99 999.9 9999.", "g0[]:400/750 g1[]:500/750"},
+		{"two senders explain their receiver", ".45 6.5 99.", "g0[]:400/750 g1[]:500/750"},
+		{"half of the pairs are not most", ".166 6.99 69.9 699.", "g0[]:100/750"},
+		{"a node of two has only a path", ".5 5.", "g0[g1]:500/750"},
+		{"all of three", ".55 5.5 55.", "all[]:500/750"},
+		{"all, and one GPU is slower still", ".555 5.55 55.5 212.", "all[]:500/750 g3[]:100/750"},
+	} {
+		expectThat(t, c.rule, c.want, blamedCopies(Devices(p, copyMatrix("a", "", c.matrix)))...)
+	}
+	evidence := Devices(p, copyMatrix("a", "", ".56 4.9 99."))[0].Evidence[0]
+	expectThat(t, "the number and range of merged copies", "[3] [400 600]", numbersOfText(evidence.From), numbersOfText(evidence.Value))
+	twoNodes := slices.Concat(copyMatrix("a", "", ".5 9."), copyMatrix("b", "", ".9 6."))
+	expectThat(t, "nodes are apart", "g0[g1]:500/750 g1[g0]:600/750", blamedCopies(Devices(p, twoNodes))...)
+	expectThat(t, "a pass has no related GPU", "[]", Devices(p, twoNodes)[1].Related)
+}
+
+func TestNVLinkPairsAreComparedWithinTheirNode(t *testing.T) {
+	const slowGPU = ".566 6.88 68.8 688."
+	for _, c := range []struct {
+		rule, class, matrix, want string
+		limit                     float64
+	}{
+		{"5 % below the pairs of the other GPUs", "NV18", slowGPU, "g0[]:500/760", 100},
+		{"a missed limit goes first", "NV18", slowGPU, "g0[]:500/700", 700},
+		{"PCIe paths differ by design", "", slowGPU, "", 0},
+		{"a copy without a rate is not slow", "NV18", ".088 8.88 88.8 888.", "", 0},
+	} {
+		p := &Profile{Limits: []Limit{{Test: "gpu to gpu", AtLeast: c.limit}}}
+		found := Devices(p, copyMatrix("a", c.class, c.matrix))
+		expectThat(t, c.rule, c.want, blamedCopies(found)...)
+		expectThat(t, c.rule+": relative", fmt.Sprint(c.limit == 100), found[0].Measured.Relative)
+	}
+	results := copyMatrix("a", "NV18", ".488 8.88 88.8 888.")
+	results[0].Config[record.NVLinkClass], results[1].Bytes = "NV9", 5e8
+	expectThat(t, "other links or sizes are no peers", "", blamedCopies(Devices(nil, results))...)
+}

@@ -1,8 +1,10 @@
 package accept
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -197,4 +199,156 @@ func TestOneCauseOnAllPorts(t *testing.T) {
 	if strings.Count(devices.String(), "WARN") != 1 || !strings.Contains(devices.String(), "WARN  n0, n1 "+merged) {
 		t.Errorf("want one warning in:\n%s", &devices)
 	}
+}
+
+// loopbacksAt returns a test of node a for each rate in GB/s; 0 is a failed test. line is in GB/s too, or 0 if unknown.
+func loopbacksAt(line float64, gbps ...float64) (out []record.Result) {
+	for i, v := range gbps {
+		r := record.Result{Op: record.NICLoopback, Scope: record.DeviceScope, Memory: record.MemoryHost, Bytes: 1e9, Hosts: []string{"a"},
+			Config: map[string]string{record.DeviceName: fmt.Sprintf("mlx5_%d:1", i)}, Error: "lost"}
+		if v > 0 {
+			r.Seconds, r.Error = []float64{1 / v}, ""
+		}
+		if line > 0 {
+			r.Limit = &record.Limit{GBps: line}
+		}
+		out = append(out, r)
+	}
+	return out
+}
+
+func TestVerdictOfADevice(t *testing.T) {
+	p := &Profile{WarnPercent: new(25.0), Limits: []Limit{{Test: loopbackTest, AtLeast: 32}}}
+	for _, c := range []struct {
+		rule, want string // of the first result
+		profile    *Profile
+		results    []record.Result
+	}{
+		{"below the limit", "a:fail:31.9/32", p, loopbacksAt(0, 31.9)},
+		{"at the limit", "a:warn:32/32", p, loopbacksAt(0, 32)},
+		{"at the end of the warning band", "a:pass:40/32", p, loopbacksAt(0, 40)},
+		{"a limit goes before the line rate", "a:pass:40/32", p, loopbacksAt(100, 40)},
+		{"above the limit, but below its peers", "a:fail:33/47.5", p, loopbacksAt(0, 33, 50, 50, 50, 50)},
+		{"like its peers", "a:pass:47.6/47.5", nil, loopbacksAt(0, 47.6, 50, 50, 50, 50)},
+		{"a failed test is no fifth peer", "a:pass:20/0", nil, loopbacksAt(0, 20, 0, 50, 50, 50)},
+		{"four noisy peers", "a:pass:10/0", nil, loopbacksAt(0, 10, 20, 30, 40)},
+		{"five noisy peers", "a:unknown:10/0", nil, loopbacksAt(0, 10, 20, 30, 40, 50)},
+		{"it failed, like all", "a:unknown", p, loopbacksAt(0, 0, 0)},
+		{"it failed, and another works", "a:fail", nil, loopbacksAt(0, 0, 0.5)},
+		{"below 60 % of the line", "a:warn:29.9/0", nil, loopbacksAt(50, 29.9)},
+		{"above 60 % of the line", "a:pass:30.1/0", nil, loopbacksAt(50, 30.1)},
+		{"a much faster port is as slow", "a:pass:0.5/0", nil, slices.Concat(loopbacksAt(50, 0.5), loopbacksAt(75.1, 0, 0, 0.8))},
+		{"half as fast again is not much faster", "a:warn:12/0", nil, slices.Concat(loopbacksAt(50, 12), loopbacksAt(75, 12))},
+		{"below 60 % of the faster ports", "a:warn:12/0", nil, slices.Concat(loopbacksAt(50, 12), loopbacksAt(100, 9, 20.1, 21))},
+		{"a port of unknown rate is not faster", "a:warn:12/0", nil, slices.Concat(loopbacksAt(50, 12), loopbacksAt(0, 12))},
+		{"a faster port excuses no noise", "a:unknown:31/0", nil, slices.Concat(loopbacksAt(50, 31, 35, 40, 45, 50), loopbacksAt(100, 31))},
+	} {
+		f := Devices(c.profile, c.results)[0]
+		expectThat(t, c.rule, c.want+" mlx5_0:1", foundAs(findingid.NICLoopback, f), f.Device)
+	}
+}
+
+func TestWhichDevicesAreCompared(t *testing.T) {
+	for _, c := range []struct {
+		rule, want string // the first verdict with the other as a fifth peer, and as a faster port
+		other      func(*record.Result)
+	}{
+		{"the same", "fail pass", func(*record.Result) {}},
+		{"another node", "fail warn", func(r *record.Result) { r.Hosts = []string{"b"} }},
+		{"another model", "pass pass", func(r *record.Result) { r.Config[record.DeviceKind] = "x" }},
+		{"another size", "pass pass", func(r *record.Result) { r.Bytes++ }},
+		{"another line rate", "pass pass", func(r *record.Result) { r.Limit.GBps++ }},
+		{"another memory", "pass warn", func(r *record.Result) { r.Memory = "cuda" }},
+		{"another test", "pass warn", func(r *record.Result) { r.Op = record.HostToDevice }},
+		{"another scope", "pass warn", func(r *record.Result) { r.Scope = record.IntraScope }},
+		{"no node", "pass warn", func(r *record.Result) { r.Hosts = nil }},
+	} {
+		peers, ports := loopbacksAt(50, 40, 50, 50, 50, 50), slices.Concat(loopbacksAt(50, 12), loopbacksAt(100, 12))
+		c.other(&peers[1])
+		c.other(&ports[1])
+		expectThat(t, c.rule, c.want, Devices(nil, peers)[0].Verdict, Devices(nil, ports)[0].Verdict)
+	}
+	noisy := Devices(nil, loopbacksAt(0, 80, 90, 100, 110, 120))[0]
+	expectThat(t, "noise hides 3.5 × 1.4826 × 10 = 52 %", "[5 80 120 52]", numbersOfText(noisy.Want))
+	results := loopbacksAt(50, 49, 0.5, 0, 20, 48)
+	expectThat(t, "suspects, and the median of those measured", "[1 3] 34",
+		SuspectDevices(nil, results), judgeDevices(nil, results)[1].peerGBps)
+}
+
+func TestIDsOfDeviceTests(t *testing.T) {
+	results := loopbacksAt(0, 8)
+	for op, id := range map[string]string{record.NICLoopback: findingid.NICLoopback, record.HostToDevice: findingid.GPUCopy,
+		record.DeviceToHost: findingid.GPUCopy, record.GPUToGPU: findingid.GPUPeerCopy} {
+		results[0].Op = op
+		expectThat(t, op, "a:pass:8/0 true", foundAs(id, Devices(nil, results)...), isDeviceTest(id))
+	}
+	results[0].Op = "of_a_later_release"
+	expectThat(t, "other tests", "[] false", Devices(nil, results), isDeviceTest(findingid.Pairs))
+	rate := func(seconds ...float64) float64 { return deviceGBps(&record.Result{Bytes: 6e9, Seconds: seconds}) }
+	expectThat(t, "the median transfer counts", "3 0 0", rate(9, 1, 2), rate(), rate(0))
+}
+
+func TestDevicesOfAResult(t *testing.T) {
+	label := map[string]string{record.DeviceName: "x:2"}
+	ends := map[string]string{record.DeviceName: "x:2", record.SourceGPU: "from", record.DestinationGPU: "to"}
+	for _, c := range []struct {
+		rule, want string
+		result     record.Result
+	}{
+		{"one stated device", "p 0 []", record.Result{Op: record.NICLoopback, Config: label, Devices: []record.Device{{Name: "p"}}}},
+		{"two stated devices", "p 0 [q]", record.Result{Devices: []record.Device{{Name: "p"}, {Name: "q"}}}},
+		{"the label of a port", "x 2 []", record.Result{Op: record.NICLoopback, Config: label}},
+		{"the ends of a copy", "from 0 [to]", record.Result{Op: record.GPUToGPU, Config: ends}},
+		{"a copy without its ends", "x:2 0 []", record.Result{Op: record.GPUToGPU, Config: label}},
+		{"a copy from the host", "x:2 0 []", record.Result{Op: record.HostToDevice, Config: ends}},
+	} {
+		tested, others := devicesOf(&c.result)
+		expectThat(t, c.rule, c.want, tested.Name, tested.Port, others)
+	}
+}
+
+func TestLoopbackLimitNeedsNearlyTheRateOfTheProfile(t *testing.T) {
+	p := &Profile{NICs: &NICs{Gbps: 400}, Limits: []Limit{{Test: "host to device", AtLeast: 0.5}, {Test: loopbackTest, AtLeast: 40}}}
+	limit := func(op string, lineGbps float64) float64 {
+		r := loopbacksAt(lineGbps/8, 1)[0]
+		r.Op = op
+		return cmp.Or(deviceLimit(p, &r), &Limit{}).AtLeast
+	}
+	expectThat(t, "95 % of the port", "0 40", limit(record.NICLoopback, 379.9), limit(record.NICLoopback, 380))
+	expectThat(t, "an unknown rate, or no port", "40 0.5", limit(record.NICLoopback, 0), limit(record.HostToDevice, 8))
+	p.planeGbps = 100
+	expectThat(t, "95 % of a plane", "0 40", limit(record.NICLoopback, 94.9), limit(record.NICLoopback, 95))
+	expectThat(t, "another scope or test", "false false",
+		p.Limits[1].appliesToDevice(&record.Result{Op: record.NICLoopback}), p.Limits[0].appliesToDevice(&loopbacksAt(0, 1)[0]))
+}
+
+func TestEachNodeNeedsBothDeviceTests(t *testing.T) {
+	in := Input{Untested: map[string]Untested{"skipped": {Skipped: true}}, Results: []record.Result{
+		{Op: record.HostToDevice, Scope: record.IntraScope, Hosts: []string{"a"}},
+		{Op: record.HostToDevice, Scope: record.DeviceScope, Hosts: []string{"a", "b"}},
+		loopbacksAt(0, 1)[0], hostToDeviceResult("b", 0, 50)}}
+	for _, name := range []string{"skipped", "a", "b"} {
+		node := board(h100Model, 1, 1, 400)
+		node.Node = name
+		in.Topologies = append(in.Topologies, node)
+	}
+	found := in.untestedDevices()
+	expectThat(t, "each lacks one", "a:unknown b:unknown",
+		foundAs(findingid.GPUCopy, found[0]), foundAs(findingid.NICLoopback, found[1:]...))
+}
+
+func TestNumbersInTheSummaryOfDevices(t *testing.T) {
+	copies := loopbacksAt(0, 301, 0, 305)
+	for i := range copies {
+		copies[i].Op, copies[i].Config[record.DeviceKind] = record.GPUToGPU, fmt.Sprint(i)
+	}
+	results := slices.Concat([]record.Result{twoRails(1, 1), logRow("all_reduce", 1, 8, 1<<30, 9)},
+		loopbacksAt(50, 41, 0, 47, 42), loopbacksAt(12, 0), loopbacksAt(25, 0.5), copies)
+	var text strings.Builder
+	found := []record.Finding{{Node: "n6", Verdict: record.Pass}, {Node: "n7", Verdict: record.Warn}}
+	if err := WriteDevices(&text, results, found); err != nil {
+		t.Fatal(err)
+	}
+	expectThat(t, "line rate, median, tests and range of each kind; then the node that did not pass",
+		"[50 42 3 41 47 25 0.5 1 0.5 0.5 303 2 301 305 7]", numbersOfText(text.String()))
 }

@@ -1,10 +1,14 @@
 package accept
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
@@ -228,4 +232,152 @@ func screenOf(t *testing.T, r *Report) string {
 		t.Fatal(err)
 	}
 	return screen.String()
+}
+
+// expectThat compares values with want, in which spaces separate them. rule names the case.
+func expectThat(t *testing.T, rule, want string, values ...any) {
+	t.Helper()
+	if got := strings.Join(strings.Fields(fmt.Sprintln(values...)), " "); got != want {
+		t.Errorf("%s:\ngot  %s\nwant %s", rule, got, want)
+	}
+}
+
+// foundAs is valuesOf for findings that should have an id. It adds any other id.
+func foundAs(id string, found ...record.Finding) string {
+	words := valuesOf(found)
+	for i, f := range found {
+		if f.ID != id {
+			words[i] += "@" + f.ID
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// numbersOfText returns the numbers of a text, so that a test does not depend on its wording.
+func numbersOfText(text string) (numbers []float64) {
+	for _, digits := range regexp.MustCompile(`\d+(\.\d+)?`).FindAllString(text, -1) {
+		v, _ := strconv.ParseFloat(digits, 64)
+		numbers = append(numbers, v)
+	}
+	return numbers
+}
+
+func TestVerdictOfANodeFromItsFindings(t *testing.T) {
+	ids := map[string]string{"check": findingid.Memlock, "pairs": findingid.Pairs, "launch": findingid.Launch}
+	for findings, want := range map[string]string{
+		"": "unknown", "check:warn": "unknown", "check:fail": "fail", "check:pass check:warn": "warn",
+		"check:pass check:unknown check:n/a": "pass", "check:pass check:fail pairs:unknown": "fail",
+		"check:pass check:warn pairs:unknown": "unknown", "pairs:pass pairs:unknown": "pass",
+		"check:pass launch:unknown": "unknown", "check:pass launch:warn": "warn",
+	} {
+		var found []record.Finding
+		for word := range strings.FieldsSeq(findings) {
+			id, verdict, _ := strings.Cut(word, ":")
+			found = append(found, record.Finding{ID: ids[id], Verdict: record.Verdict(verdict)})
+		}
+		expectThat(t, findings, want, nodeVerdict(found))
+	}
+}
+
+func TestReportSortsTheEvidenceByNode(t *testing.T) {
+	in := passingNodes(4)
+	in.Profile, in.Partners, in.SoakLoad, in.Stages = &Profile{Name: "site"}, []string{"n3"}, time.Minute, []Stage{{Ran: true}}
+	in.Results = []record.Result{{Run: "first", Time: time.Unix(77, 0)}}
+	in.Findings = append(in.Findings, finding("n1", findingid.GPUMemory, "", ""), finding("n3", findingid.GPUMemory, "", ""),
+		record.Finding{ID: findingid.Governor, Verdict: record.Warn})
+	r := Judge(in)
+	expectThat(t, "the run", "site first 77 60 1", r.Profile, r.Run, r.Time.Unix(), r.SoakSeconds, len(r.Stages))
+	expectThat(t, "findings without the partner's", "[n0:pass n1:pass n1:fail n2:pass :warn]", valuesOf(r.Findings()))
+	expectThat(t, "a port leaves its switch and optics unexamined", "2", len(Judge(Input{Results: loopbacksAt(0, 48)}).NotExamined))
+	expectThat(t, "only problems", "[n1:fail :warn]", valuesOf(r.findingsWith(record.Warn, record.Fail)))
+	expectThat(t, "verdicts", "fail pfp [n1 n3]", r.Verdict, statusLetters(r), r.Quarantined())
+
+	r = in.fallbackReport(errors.New("panic"))
+	expectThat(t, "after a panic, only checks count", "[n0:pass n1:pass n1:fail n2:pass]", valuesOf(r.Findings()))
+	expectThat(t, "and no node passes", "site fail fail ufu [n1 n3] 2 1",
+		r.Profile, r.Verdict, r.Conclusion.Verdict, statusLetters(r), r.Quarantined(), len(r.Stages), len(r.Causes))
+	damaged := in
+	damaged.Results = []record.Result{blockResult(in.Nodes, 8, 1<<30, 100, 100)}
+	damaged.Results[0].Blocks[0][0] = 99
+	expectThat(t, "a block with an unknown node panics", "ufu", statusLetters(Judge(damaged)))
+	in.SetupFault = "profile"
+	expectThat(t, "a fault of the setup is kept", "profile profile",
+		Judge(in).SetupFault, in.fallbackReport(errors.New("panic")).SetupFault)
+}
+
+func TestNodesOfPairFindings(t *testing.T) {
+	fabric := []record.Finding{{ID: findingid.Pairs, Verdict: record.Warn}}
+	in := Input{Nodes: []string{"a", "b", "c"}}
+	expectThat(t, "no pair tests", "[] []", in.pairFindings(), in.fabricFindings())
+	in.Pairs = &pairs.Report{Fabric: fabric, Unmeasured: []string{"b"}, Good: []string{"a", "c"}}
+	expectThat(t, "no culprit", ":warn b:unknown a:pass c:pass [:warn]",
+		foundAs(findingid.Pairs, in.pairFindings()...), valuesOf(in.fabricFindings()))
+	blamed := func(kind pairs.Kind, nodes ...string) (out []any) {
+		in.Pairs = &pairs.Report{Culprits: []pairs.Culprit{{Kind: kind, Nodes: nodes, Verdict: record.Fail, Why: []string{"slow"}}}}
+		for _, f := range in.pairFindings() {
+			out = append(out, fmt.Sprint(f.Node, f.Nodes))
+		}
+		return out
+	}
+	expectThat(t, "a leaf", "a[a c] c[a c] [a c]", blamed(pairs.Leaf, "a", "c")...)
+	expectThat(t, "no candidate", "[]", blamed(pairs.Undecided)...)
+	expectThat(t, "all nodes", "a[a b c] b[a b c] c[a b c]", blamed(pairs.All)...)
+	in.Table = &pairs.Table{Nodes: []string{"b", "c"}}
+	expectThat(t, "all that were paired", "b[b c] c[b c]", blamed(pairs.All)...)
+}
+
+func TestResultsThatAreNotValid(t *testing.T) {
+	in := Input{Results: []record.Result{{Wrong: new(int64(0))}, {Error: "refused", PortFaults: []record.PortFault{{}}}, {Error: "lost"},
+		{Wrong: new(int64(1))}, {Wrong: new(int64(1)), Error: "lost"}}}
+	found := in.validationFindings()
+	expectThat(t, "an error is unknown", ":unknown lost", foundAs(findingid.Collective, found[0]), found[0].Got)
+	expectThat(t, "wrong data fails", ":fail :fail", foundAs(findingid.Data, found[1:]...))
+}
+
+func TestNodeThatThePairsDidNotJudge(t *testing.T) {
+	ran := Stage{Name: pairsStage, Ran: true}
+	for _, c := range []struct {
+		rule, node, want string
+		stage            Stage
+		has              record.Finding
+	}{
+		{"the stage ran", "a", "a:unknown", ran, record.Finding{Verdict: record.Warn}},
+		{"it did not run", "a", "a:unknown", Stage{Name: pairsStage}, record.Finding{}},
+		{"it does not apply", "a", "", Stage{Name: pairsStage, NA: true}, record.Finding{}},
+		{"the node was skipped", "skipped", "", ran, record.Finding{}},
+		{"it was judged", "a", "", ran, record.Finding{ID: findingid.Pairs}},
+		{"it has failed anyway", "a", "", ran, record.Finding{Verdict: record.Fail}},
+	} {
+		in := Input{Stages: []Stage{{Name: DeviceStage}, c.stage}, Untested: map[string]Untested{"skipped": {Skipped: true}}}
+		expectThat(t, c.rule, c.want, foundAs(findingid.Pairs, in.unpairedFindings(c.node, []record.Finding{c.has})...))
+	}
+}
+
+func TestNumberOfGaps(t *testing.T) {
+	unknown := func(node, id string) []record.Finding {
+		return []record.Finding{{Node: node, ID: id, Verdict: record.Unknown}}
+	}
+	for _, c := range []struct {
+		rule, want string
+		stages     []Stage
+		found      []record.Finding
+	}{
+		{"complete", "0", []Stage{{Ran: true}, {NA: true}}, nil},
+		{"neighbours with one reason", "2", []Stage{{Why: "x"}, {Why: "x"}, {Why: "y"}, {Why: "y"}}, nil},
+		{"no reason", "2", []Stage{{}, {}}, nil},
+		{"one of them does not apply", "1", []Stage{{Why: "x", NA: true}, {Why: "x"}, {Ran: true}}, nil},
+		{"a required test", "1", nil, unknown("a", findingid.RequiredTest)},
+		{"a required test repeats its stage", "2", []Stage{{}}, append(unknown("a", findingid.RequiredTest), unknown("a", "x")...)},
+		{"an unpaired node repeats its stage", "1", []Stage{{Name: pairsStage}}, unknown("a", findingid.Pairs)},
+		{"a paired node does not", "2", []Stage{{Name: pairsStage}}, unknown("b", findingid.Pairs)},
+		{"nor does another finding", "2", []Stage{{Name: pairsStage}}, unknown("a", "x")},
+		{"nor if the pairs ran", "2", []Stage{{}, {Name: pairsStage, Ran: true}}, unknown("a", findingid.Pairs)},
+		{"equal findings are one", "2", nil, slices.Concat(unknown("a", "x"), unknown("a", "y"), unknown("b", "x"))},
+	} {
+		r := Report{Stages: c.stages, Set: c.found, unpaired: map[string]bool{"a": true}}
+		expectThat(t, c.rule, c.want, len(r.gaps()))
+	}
+	r := Report{Set: slices.Concat(unknown("a", "x"), unknown("a", "y"), unknown("b", "x"))}
+	expectThat(t, "several nodes are counted", "[2]", numbersOfText(fmt.Sprint(r.gaps())))
+	expectThat(t, "a stage that ran is not merged", "2", len(mergeStages([]Stage{{Why: "x"}, {Why: "x", Ran: true}})))
 }

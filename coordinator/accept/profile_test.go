@@ -3,8 +3,11 @@ package accept
 import (
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"busbw/reports/record"
 )
@@ -145,4 +148,91 @@ func TestHardwareWithHiddenGPUs(t *testing.T) {
 			t.Errorf("%d hidden: %+v, want %s", hidden, got, want)
 		}
 	}
+}
+
+func TestSizesInAProfile(t *testing.T) {
+	for text, want := range map[string]int64{"0": 0, "19B": 19, "'3k'": 3072, "5 MiB": 5 << 20, "16GB": 16 << 30,
+		"8388607T": 8388607 << 40} {
+		var size, again Size
+		err := size.UnmarshalYAML([]byte(text))
+		written, _ := size.MarshalYAML()
+		if err := errors.Join(err, again.UnmarshalYAML(written)); err != nil || int64(size) != want || again != size {
+			t.Errorf("%s: %d, written as %s, %v; want %d", text, size, written, err, want)
+		}
+	}
+	for _, text := range []string{"", "-1", "1.5G", "1P", "8388608T"} {
+		expectThat(t, text+" is refused", "true", new(Size).UnmarshalYAML([]byte(text)) != nil)
+	}
+}
+
+func TestOneInvalidValueRefusesAProfile(t *testing.T) {
+	valid := func() *Profile {
+		return &Profile{Name: "p", GPUs: &GPUs{DomainNodes: 2, Source: "s"}, NICs: &NICs{Link: "ethernet", Assumed: "8x400", Source: "s"},
+			Limits: []Limit{{Test: "all_reduce", Scope: "GLOBAL", Memory: "Device", Engine: "NCCL", Link: "TCP", Domain: "Inside",
+				AtLeast: 1, Unit: "GB/s", Latency: 1e9, RankLatency: 1e9, Source: "s"},
+				{Test: "reduce", Scope: "cross", AtLeast: 1, Unit: "GB/s", Source: "s"}}}
+	}
+	p := valid()
+	p.Limits = slices.Repeat(p.Limits, 500)
+	expectThat(t, "1000 limits are valid", "<nil>", p.complete())
+	l := p.Limits[0]
+	expectThat(t, "in any case of letters", "Ethernet global device nccl tcp inside",
+		p.NICs.Link, l.Scope, l.Memory, l.Engine, l.Link, l.Domain)
+	for rule, change := range map[string]func(*Profile){
+		"no name":                  func(p *Profile) { p.Name = "" },
+		"a path as name":           func(p *Profile) { p.Name = "a/b" },
+		"product":                  func(p *Profile) { p.GPUs.Product = "(" },
+		"link layer":               func(p *Profile) { p.NICs.Link = "wifi" },
+		"assumed network":          func(p *Profile) { p.NICs.Assumed = "8" },
+		"1001 limits":              func(p *Profile) { p.Limits = slices.Repeat(p.Limits[:1], 1001) },
+		"1001 with those included": func(p *Profile) { p.Limits, p.Include = slices.Repeat(p.Limits, 500), []string{"ampere"} },
+		"unknown group":            func(p *Profile) { p.Include = []string{"ampere", "volta"} },
+		"a share without its rate": func(p *Profile) { p.Include = []string{"nvlink"} },
+		"a domain within a node":   func(p *Profile) { p.Limits[0].Scope = "intra" },
+		"a domain without GPUs":    func(p *Profile) { p.GPUs = nil },
+		"test":                     func(p *Profile) { p.Limits[1].Test = "other" },
+		"scope":                    func(p *Profile) { p.Limits[1].Scope = "" },
+		"memory":                   func(p *Profile) { p.Limits[1].Memory = "disk" },
+		"link":                     func(p *Profile) { p.Limits[1].Link = "udp" },
+		"unit":                     func(p *Profile) { p.Limits[1].Unit = "" },
+		"source":                   func(p *Profile) { p.Limits[1].Source = "" },
+		"size":                     func(p *Profile) { p.Limits[1].Bytes = -1 },
+		"network":                  func(p *Profile) { p.Limits[1].Network = "8" },
+		"latency with at_most":     func(p *Profile) { p.Limits[0].AtLeast, p.Limits[0].AtMost = 0, 0.5 },
+	} {
+		p := valid()
+		change(p)
+		expectThat(t, rule, "true", p.complete() != nil)
+	}
+}
+
+func TestProfileThatCannotBeRead(t *testing.T) {
+	_, unknown := Builtin("other")
+	_, noText := Text("other")
+	_, unread := Parse(iotest.ErrReader(io.ErrClosedPipe), "p")
+	_, otherKey := Parse(strings.NewReader("name: p\ncolour: red"), "p")
+	_, tooLarge := Parse(strings.NewReader("name: p\n#"+strings.Repeat("x", 1<<20)), "p")
+	for i, err := range []error{unknown, noText, unread, otherKey, tooLarge} {
+		expectThat(t, fmt.Sprint("error ", i), "true", errors.Is(err, ErrProfile))
+	}
+	expectThat(t, "the cause is kept", "true", errors.Is(unread, io.ErrClosedPipe))
+}
+
+func TestShownProfileHasTheSameLimits(t *testing.T) {
+	text, err := Text("hgx-h100-ndr")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := mustParse(t, text).Limits, builtin(t, "hgx-h100-ndr").Limits; !slices.Equal(got, want) {
+		t.Errorf("got %+v\nwant %+v", got, want)
+	}
+	expectThat(t, "the included ones are written out", "false", strings.Contains(string(text), "\ninclude:"))
+}
+
+func TestNodesThatALimitCovers(t *testing.T) {
+	l := Limit{Nodes: 3, MaxNodes: 5, AtLeast: 380, Unit: "Gb/s"}
+	expectThat(t, "3 to 5", "false true true false", l.coversNodes(2), l.coversNodes(3), l.coversNodes(5), l.coversNodes(6))
+	expectThat(t, "both units are shown", "[380 47.5]", numbersOfText(l.Text()))
+	expectThat(t, "a node is its own domain", "1 1 1",
+		(*Profile)(nil).domainNodes(), new(Profile).domainNodes(), (&Profile{GPUs: &GPUs{}}).domainNodes())
 }

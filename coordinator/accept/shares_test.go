@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"reflect"
@@ -389,4 +390,200 @@ func TestSmallMessagesOnAPort(t *testing.T) {
 			}
 		}
 	}
+}
+
+// limitValues returns the test, memory and value of each limit: "pair/host:360".
+func limitValues(p *Profile) (out []string) {
+	for _, l := range p.Limits {
+		out = append(out, fmt.Sprintf("%s/%s:%g", l.Test, l.Memory, l.AtLeast))
+	}
+	return out
+}
+
+// Each of 8 GPUs has 50 GB/s. On two nodes, 8 of a rank's 15 partners are remote; on two domains of three, 24 of 47.
+func TestBandwidthThatANetworkAllows(t *testing.T) {
+	p := &Profile{GPUs: &GPUs{Count: 8, DomainNodes: 3}}
+	allowed := func(l Limit, n record.Network) string {
+		n.Gbps = 400
+		gbps, _ := p.networkRate(&l, n)
+		return fmt.Sprintf("%.4g", gbps)
+	}
+	for l, want := range map[Limit]string{
+		{Test: "pair"}: "50", {Test: "all_reduce", PerRank: true}: "50", {Test: "all_reduce"}: "400", {Test: "alltoall"}: "50",
+		{Test: "all_reduce", MaxNodes: 2}: "750", {Test: "all_gather", MaxNodes: 2}: "750", {Test: "reduce_scatter", MaxNodes: 3}: "575",
+		{Test: "broadcast", MaxNodes: 2}: "400", {Test: "reduce", MaxNodes: 2}: "400",
+		{Test: "alltoall", MaxNodes: 2}: "93.75", {Test: "sendrecv", MaxNodes: 2}: "50",
+		{Test: "all_reduce", MaxNodes: 6, Domain: BetweenDomains}: "2350",
+		{Test: "all_reduce", MaxNodes: 3, Domain: BetweenDomains}: "1200",
+	} {
+		expectThat(t, l.describe(), want, allowed(l, record.Network{Ports: 8}))
+	}
+	for n, want := range map[record.Network]string{ // per GPU, from its memory and from the host's
+		{}: "0 0", {Ports: 1}: "6.25 6.25", {Ports: 7}: "43.75 43.75", {Ports: 9}: "50 50", {Ports: 17}: "100 100",
+		{Ports: 8, PathGbps: 392, HostGbps: 200}: "49 25", {Ports: 16, Cards: 8, PathGbps: 448}: "56 100",
+		{Ports: 10, Cards: 10, PathGbps: 200, HostGbps: 408}: "25 50",
+	} {
+		expectThat(t, fmt.Sprintf("%+v", n), want, allowed(Limit{Test: pairTest}, n), allowed(Limit{Test: pairTest, Memory: "host"}, n))
+	}
+	p.GPUs.Count = 0
+	expectThat(t, "no GPUs", "0", allowed(Limit{}, record.Network{Ports: 8}))
+}
+
+func TestProductOfAShare(t *testing.T) {
+	p := &Profile{GPUs: &GPUs{Count: 8, NVLinkGBps: 450}}
+	for _, c := range []struct {
+		rule, want string
+		share      Share
+	}{
+		{"no share", "0", Share{}},
+		{"one decimal of 345.465", "345.5", Share{NVLink: 76.77}},
+		{"three digits of 5.553", "5.55", Share{NVLink: 1.234}},
+		{"three digits of 0.5553", "0.555", Share{NVLink: 0.1234}},
+		{"11.25 rounds to even", "11.2", Share{Port: 22.5}},
+		{"NVLink is the lowest", "9", Share{NVLink: 2, Port: 20, Network: 44}},
+		{"NVLink is the lowest by little", "9.9", Share{NVLink: 2.2, Port: 20}},
+		{"the port is the lowest", "10", Share{NVLink: 3, Port: 20, Network: 44}},
+		{"the network of 25 GB/s per GPU is the lowest", "11", Share{NVLink: 3, Port: 30, Network: 44}},
+	} {
+		value, _ := p.product(&Limit{Test: pairTest, Percent: c.share}, record.Network{Ports: 4, Gbps: 400})
+		expectThat(t, c.rule, c.want, value)
+	}
+}
+
+func TestLimitsForTheNetworkThatWasFound(t *testing.T) {
+	share := func(test, memory string) Limit {
+		return Limit{Test: test, Memory: memory, Percent: Share{Port: 90}, Unit: "Gb/s"}
+	}
+	fixed := Limit{Test: bothWaysTest, AtLeast: 380}
+	bond, planes := record.Network{Gbps: 400, LinkGbps: 200}, record.Network{Gbps: 800, LinkGbps: 100, Planes: true}
+	for _, c := range []struct {
+		rule, want string
+		limit      Limit
+		network    record.Network // of 8 ports
+	}{
+		{"a faster port", "pair/:720", share(pairTest, ""), record.Network{Gbps: 800}},
+		{"two paths", "pair/device:630 pair/host:450", share(pairTest, ""), record.Network{Gbps: 800, PathGbps: 700, HostGbps: 500}},
+		{"a path just above the port", "pair/:360", share(pairTest, ""), record.Network{Gbps: 400, PathGbps: 401, HostGbps: 447}},
+		{"a limit for one of them", "pair/host:450", share(pairTest, "host"), record.Network{Gbps: 800, HostGbps: 500}},
+		{"a pair loads a whole bond", "pair/:360", share(pairTest, ""), bond},
+		{"loopback loads one member", "nic loopback/:180", share(loopbackTest, ""), bond},
+		{"or the whole port", "nic loopback/:360", share(loopbackTest, ""), record.Network{Gbps: 400}},
+		{"a pair loads one plane", "pair/:90", share(pairTest, ""), planes},
+		{"a fixed limit is scaled to a plane", "pair both ways/:95", fixed, planes},
+		{"but never up", "pair both ways/:380", fixed, record.Network{Gbps: 850, LinkGbps: 425, Planes: true}},
+		{"and not to a member of a bond", "pair both ways/:380", fixed, bond},
+		{"and only for ports", "reduce/:300", Limit{Test: "reduce", AtLeast: 300}, planes},
+		{"a share without its rate", "reduce/:300", Limit{Test: "reduce", AtLeast: 300, Percent: Share{NVLink: 60}}, bond},
+		{"a limit for another network", "", Limit{Test: pairTest, Network: "8x800"}, bond},
+	} {
+		c.network.Ports = 8
+		stated := &Profile{NICs: &NICs{Count: 8, Gbps: 400}, Limits: []Limit{c.limit}}
+		p := stated.For(Found{Network: c.network})
+		expectThat(t, c.rule, "["+c.want+"]", limitValues(p))
+		expectThat(t, c.rule+", resolved again", "["+c.want+"]", limitValues(p.For(p.found)))
+	}
+	expectThat(t, "no profile", "<nil>", (*Profile)(nil).For(Found{}))
+}
+
+func TestSharesReferToNoLessThanTheProfile(t *testing.T) {
+	type network = record.Network
+	for _, c := range []struct {
+		rule, assumed string
+		found, want   network
+	}{
+		{"nothing was found", "", network{}, network{Ports: 5, Gbps: 400}},
+		{"the assumed network", "16x400", network{Gbps: 200}, network{Ports: 16, Gbps: 400}},
+		{"faster ports keep its total", "16x400", network{Gbps: 800}, network{Ports: 8, Gbps: 800}},
+		{"and the least number", "", network{Gbps: 425}, network{Ports: 5, Gbps: 425}},
+		{"slower ports", "", network{Ports: 16, Gbps: 399, Cards: 8}, network{Ports: 5, Gbps: 400}},
+		{"too few ports", "", network{Ports: 1, Gbps: 900, Cards: 1}, network{Ports: 3, Gbps: 900}},
+		{"just enough", "16x400", network{Ports: 5, Gbps: 400, Cards: 3, Link: "EFA"}, network{Ports: 5, Gbps: 400, Cards: 3, Link: "EFA"}},
+	} {
+		expectSameNetwork(t, c.rule, (&Profile{NICs: &NICs{Count: 5, Gbps: 400, Assumed: c.assumed}}).networkFor(c.found), c.want)
+	}
+	p := &Profile{NICs: &NICs{Link: "InfiniBand"}, PCIe: &PCIe{Gen: 5, Width: 16}}
+	paths := func(gpu, host float64) string {
+		n := p.networkFor(network{Ports: 1, Link: "Ethernet", PathGbps: gpu, HostGbps: host})
+		return fmt.Sprintln(n.Link, n.PathGbps, n.HostGbps)
+	}
+	expectThat(t, "unknown paths", "InfiniBand 0 447", paths(0, 0))
+	expectThat(t, "a slow path to the GPU", "InfiniBand 447 858", paths(224, 858))
+	expectThat(t, "a slow path to the host", "InfiniBand 858 447", paths(858, 224))
+}
+
+func TestNetworksOnWhichAPublishedLimitHolds(t *testing.T) {
+	for _, c := range []struct{ source, found, want string }{ // for a pair, and for a collective
+		{"", "1x100", "true true"}, {"8x400", "", "true true"}, {"8x400-ib", "8x400-ib", "true true"}, {"8x400-ib", "8x400", "true true"},
+		{"8x400", "8x400-roce", "true true"}, {"8x400-ib", "8x400-roce", "false false"},
+		{"8x400", "7x400", "true false"}, {"8x400", "16x200", "false true"}, {"8x400", "8x800", "false true"},
+	} {
+		n, _ := ParseNetwork(c.found)
+		pair, collective := Limit{Network: c.source}, Limit{Network: c.source, Scope: record.GlobalScope}
+		expectThat(t, c.source+" on "+c.found, c.want, pair.holdsOn(n), collective.holdsOn(n))
+	}
+}
+
+func TestOrderedNetworkReplacesThatOfTheProfile(t *testing.T) {
+	p := mustParse(t, []byte(`
+name: p
+gpus: {count: 4, source: s}
+nics: {count: 4, gbps: 400, link: Ethernet, fabric: slingshot, source: s}
+include: [port]
+limits:
+  - {test: pair latency, at_most: 3, unit: µs, source: s}
+  - {test: reduce, scope: global, percent_of: {network: 50}, source: s}`))
+	for text, want := range map[string]string{
+		"2x200":     "2 200 Ethernet slingshot [pair/:180 pair latency/:0 reduce/:25]",
+		"4x800-ib":  "4 800 InfiniBand [pair/:720 pair latency/:0 reduce/:200]",
+		"8x100-efa": "8 100 efa [reduce/:50 pair/device:45]",
+	} {
+		n, _ := ParseNetwork(text)
+		o := p.WithNetwork(n)
+		expectThat(t, text, want, o.NICs.Count, o.NICs.Gbps, o.NICs.Link, o.NICs.Fabric, limitValues(o), o.AssumedNetwork())
+	}
+	expectThat(t, "the original", "[pair/:360 pair latency/:0 reduce/:100] [] [4 400]",
+		limitValues(p), p.Include, numbersOfText(p.AssumedNetwork()))
+	expectThat(t, "found ports are not assumed", "", p.For(Found{Network: record.Network{Ports: 1, Gbps: 400}}).AssumedNetwork())
+}
+
+func TestStatedValueReplacesItsShare(t *testing.T) {
+	for stated, want := range map[float64]string{0: "45 false 0 true", 45: "45 false 0 true", 44: "44 true 1 false"} {
+		p := &Profile{NICs: &NICs{Count: 1, Gbps: 400}, Limits: []Limit{{AtLeast: 1}, {Percent: Share{Port: 90}, AtLeast: stated}}}
+		if err := p.setProducts(); err != nil {
+			t.Fatal(err)
+		}
+		expectThat(t, fmt.Sprint("at_least ", stated), want, p.Limits[1].AtLeast, p.HasFixedLimits(), len(p.Warnings()),
+			p.AssumedNetwork() != "")
+	}
+	expectThat(t, "no limit, and one", "false true", new(Profile).HasFixedLimits(), (&Profile{Limits: []Limit{{}}}).HasFixedLimits())
+}
+
+func TestIncludedLimitsForOneOrTwoNodesNeedAllGPUs(t *testing.T) {
+	ranks := func(p Profile) (out []int) {
+		for _, l := range p.included("alltoall", "all-reduce") {
+			out = append(out, l.Ranks)
+		}
+		return out
+	}
+	expectThat(t, "on 1, 2, 4 and 16 nodes", "[4 8 0 0] [0 0 0 0]", ranks(Profile{GPUs: &GPUs{Count: 4}}), ranks(Profile{}))
+}
+
+func TestWhichSharesAreValid(t *testing.T) {
+	nvlink, network, ofPort := Share{NVLink: 0.5}, Share{Network: 0.5}, Share{Port: 0.5}
+	for _, l := range []Limit{
+		{Percent: Share{NVLink: 100}, Network: "8x400"}, {Test: loopbackTest, Percent: ofPort}, {Test: bothWaysTest, Percent: network},
+		{Scope: "global", PerRank: true, Percent: network}, {Test: latencyTest, AtMost: 3, Unit: "µs"},
+	} {
+		expectThat(t, fmt.Sprintf("%+v is valid", l), "<nil>", l.validateShare())
+	}
+	for _, l := range []Limit{
+		{Percent: Share{NVLink: 100.1}}, {Percent: Share{Port: -0.1}}, {Percent: Share{Network: math.NaN()}},
+		{Percent: nvlink, AtMost: 1}, {Percent: nvlink, AtLeast: -1}, {Percent: nvlink, Unit: "µs"}, {Percent: nvlink, Test: latencyTest},
+		{Percent: nvlink, PerRank: true}, {Percent: ofPort, Scope: "global"}, {Percent: network, Scope: "intra"},
+	} {
+		expectThat(t, fmt.Sprintf("%+v is refused", l), "true", l.validateShare() != nil)
+	}
+	l := Limit{Test: pairTest, Percent: ofPort, Unit: "GB/s"}
+	l.setDefaultUnit()
+	expectThat(t, "a stated unit is kept", "GB/s true true", l.Unit, l.followsNetwork(), (&Limit{Percent: network}).followsNetwork())
 }

@@ -1,0 +1,69 @@
+package accept
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"busbw/collectives"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+)
+
+// The margin is 5 %, or 3.5 × 1.4826 = 5.189 times the median distance from the median.
+func TestNodeAgainstItsPeers(t *testing.T) {
+	for _, c := range []struct {
+		rule, want string // of the first node
+		gbps       []float64
+	}{
+		{"alone", "a:pass:50/0", []float64{50}},
+		{"four are too few", "a:pass:50/0", []float64{50, 100, 100, 100}},
+		{"below 95 %", "a:fail:94.9/95", []float64{94.9, 100, 100, 100, 100}},
+		{"above 95 %", "a:pass:95.1/95", []float64{95.1, 100, 100, 100, 100}},
+		{"noise widens the margin", "a:pass:90/89.62", []float64{90, 98, 100, 101, 102}},
+		{"a margin of 24.9 %", "a:fail:50/75.09", []float64{50, 95.2, 100, 101, 104.8}},
+		{"a margin of 25.4 %", "a:unknown:50/0", []float64{50, 95.1, 100, 101, 104.9}},
+	} {
+		r := blockResult(strings.Split("abcde", "")[:len(c.gbps)], 8, 1<<30, c.gbps...)
+		r.Scope = record.IntraScope
+		otherOp, broken, untimed, split, rails := r, r, r, r, r
+		rails.Scope = record.CrossScope
+		otherOp.Op, broken.Error, untimed.RankP50, split.Hosts = "other", "lost", nil, nil
+		blocks := blockResult([]string{"a", "b", "c", "d"}, 8, 1<<30, 100, 100)
+		found := (&Input{Results: []record.Result{otherOp, broken, untimed, split, rails, blocks, r}}).peerFindings()
+		expectThat(t, c.rule, c.want+" 8 false", foundAs(findingid.NodeSpeed, found[0]), found[0].Measured.Ranks, found[0].Measured.Network)
+		expectThat(t, "its value is shown", fmt.Sprint(c.gbps[0]), numbersOfText(found[0].Got)[0])
+		expectThat(t, "one finding for each node", fmt.Sprint(len(c.gbps)), len(found))
+	}
+	peers := peerGroup{gbps: make([]float64, 5), median: 100, margin: 25}
+	expectThat(t, "exactly at the margin and at the limit", "false false true", peers.isNoisy(), peers.isSlow(75), peers.isSlow(74.9))
+	got, want := peers.compare(70, "nodes")
+	expectThat(t, "GB/s and Gb/s; limit, peers and median", "[70 560] [75 5 100]", numbersOfText(got), numbersOfText(want))
+	peers.margin = 25.1
+	expectThat(t, "noisy peers flag nothing", "false", peers.isSlow(1))
+	expectThat(t, "no peers", "0", newPeerGroup(nil).limit())
+}
+
+func TestBandwidthOfAGroupIsThatOfItsSlowestRank(t *testing.T) {
+	rates := func(ranks, groups int) []float64 {
+		return groupBusbw(&record.Result{Ranks: ranks, Groups: groups, Bytes: 8e9, RankP50: []float64{1, 2, 4, 1}}, collectives.AllGather)
+	}
+	expectThat(t, "1/2 and 3/4 of 8 GB", "[2 1] [1.5]", rates(2, 2), rates(4, 1))
+	expectThat(t, "single ranks, or missing times", "[] []", rates(1, 4), rates(2, 3))
+}
+
+func TestEachSlowBlockWarnsOnce(t *testing.T) {
+	hosts := strings.Split("abcdefghij", "")
+	unnamed := blockResult(hosts, 8, 1<<30, 100, 100, 100, 100, 50)
+	unnamed.Hosts, unnamed.Blocks = nil, nil
+	in := Input{Results: []record.Result{unnamed, blockResult(hosts, 8, 1<<30, 100, 50, 100, 100, 100),
+		blockResult(hosts, 8, 1<<30, 100, 50, 100, 60, 100)}}
+	found := in.peerFindings()
+	expectThat(t, "two blocks", ":warn :warn [c d] [g h]", foundAs(findingid.BlockSpeed, found...), found[0].Nodes, found[1].Nodes)
+	expectThat(t, "limit, blocks and median", "[95 5 100]", numbersOfText(found[0].Want))
+	for nodes, want := range map[int]string{1: "[a] []", 2: "[a] [b]", 3: "[a] [b]", 4: "[a b] [c d]", 7: "[a b] [c d]",
+		8: "[a b c d] [e f g h]"} {
+		r := &record.Result{Groups: 2, Hosts: hosts[:nodes]}
+		expectThat(t, "blocks of earlier releases are a power of two", want, blockHosts(r, 0), blockHosts(r, 1))
+	}
+}
