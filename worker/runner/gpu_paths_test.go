@@ -3,14 +3,17 @@ package runner
 import (
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
 
 	"busbw/collectives/ncclenv"
+	"busbw/rdma"
 	"busbw/reports/record"
 	"busbw/worker/gpu"
+	"busbw/worker/nvml"
 	"busbw/worker/topo"
 )
 
@@ -159,5 +162,93 @@ func TestNVBNote(t *testing.T) {
 	n := gpuTopology{t: twoGPUTopology("SYS", "PIX"), env: ncclenv.From(map[string]string{})}
 	if said := n.nvbNote(first, second); said != "" {
 		t.Errorf("no third GPU: %q", said)
+	}
+}
+
+func TestUnknownPathToANIC(t *testing.T) {
+	for _, c := range []struct {
+		rule, path, level, nic string
+		g                      gpu.Info
+		want                   string // too far, and without GDR
+	}{
+		{"near", "PIX", "", "mlx5_0", first, "false false"},
+		{"another GPU", "PIX", "", "mlx5_0", second, "true true"},
+		{"an unknown path", "?", "", "mlx5_0", first, "false true"},
+		{"an unknown path with a level", "?", "PHB", "mlx5_0", first, "true true"},
+		{"an unknown NIC", "PIX", "", "mlx5_9", first, "false true"},
+		{"an unknown GPU", "PIX", "", "mlx5_0", gpu.Info{}, "false true"},
+		{"the highest number is SYS", "SYS", "9", "mlx5_0", first, "false false"},
+	} {
+		n := gpuTopology{t: twoGPUTopology("NV18", c.path), env: ncclenv.Config{GDRLevel: c.level}}
+		expectPrinted(t, c.rule, c.want, n.whyTooFar(c.g, c.nic) != "", n.whyNoGDR(c.g, c.nic) != "")
+	}
+	n := gpuTopology{t: twoGPUTopology("NV18", "NODE")}
+	n.t.GPUs[0].C2C = new(false)
+	expectWhole(t, "NVML reports no C2C", n.pathToNIC(first, "mlx5_0"), "NODE")
+}
+
+func TestWhenNVLinksAreKnown(t *testing.T) {
+	for _, c := range []struct {
+		rule    string
+		absent  string
+		link    record.NVLink
+		unknown bool
+	}{
+		{"a link that is down", "", record.NVLink{Up: new(false)}, false},
+		{"a link to a switch", "", record.NVLink{Up: new(true), RemoteKind: "switch"}, false},
+		{"a link with an unknown end", "", record.NVLink{Up: new(true)}, true},
+		{"links were not read", "ecc, nvlinks: denied", record.NVLink{Up: new(false)}, true},
+		{"nothing was read", "everything: lost", record.NVLink{Up: new(false)}, true},
+		{"something else was not read", "ecc: a, nvlinks", record.NVLink{Up: new(false)}, false},
+	} {
+		n := gpuTopology{t: twoGPUTopology("SYS", "PIX")}
+		n.t.GPUs[0].Absent, n.t.GPUs[0].NVLinks = []string{c.absent}, []record.NVLink{c.link}
+		expectPrinted(t, c.rule, fmt.Sprint(c.unknown, c.unknown), n.whyNoP2P(first, second) == "", n.whyNoP2P(second, first) == "")
+	}
+	n := gpuTopology{t: twoGPUTopology("SYS", "PIX")}
+	expectPrinted(t, "the driver decides on an unlisted GPU", "", n.whyNoP2P(first, gpu.Info{}), n.whyNoP2P(gpu.Info{}, first),
+		n.nvbNote(first, gpu.Info{}), n.nvbNote(gpu.Info{}, first))
+	n.gpus = 2
+	expectPrinted(t, "reads from Ampere on", "false true", n.whyNoGDRRead(gpu.Info{Major: 7}) == "", n.whyNoGDRRead(gpu.Info{Major: 8}) == "")
+}
+
+func TestDataDirectShortensPaths(t *testing.T) {
+	ports := portsOnSwitches(1, 0)
+	root := switchedMachine(t, 2, ports)
+	nearGPU0 := filepath.Base(ports[1].PCI)
+	for _, c := range []struct {
+		rule string
+		nic  rdma.HCA
+		want string
+	}{
+		{"no function", rdma.HCA{Name: "mlx5_0"}, "SYS PXB SYS"},
+		{"an unknown NIC", rdma.HCA{Name: "mlx5_9", DataDirect: nearGPU0}, "SYS PXB SYS"},
+		{"no path gets longer", rdma.HCA{Name: "mlx5_0", DataDirect: nearGPU0}, "PIX PXB SYS"},
+		{"the second NIC", rdma.HCA{Name: "mlx5_1", DataDirect: nearGPU0}, "SYS PXB PIX"},
+	} {
+		n := gpuTopology{t: twoGPUTopology("", "")}
+		n.t.NICs = append(n.t.NICs, record.NIC{Name: "mlx5_1"})
+		n.t.Paths = [][]string{{"X", "SYS", "SYS", "SYS"}, {"SYS", "X", "PXB", "PXB"}}
+		n.addDataDirect(root, c.nic)
+		expectPrinted(t, c.rule, c.want+" SYS", n.t.Paths[0][2], n.t.Paths[1][2], n.t.Paths[0][3], n.t.Paths[0][1])
+	}
+}
+
+func TestTopologyOfTheRanks(t *testing.T) {
+	skipWithRealNVML(t)
+	r, ports := emptyNode(t, 0, 3), portsOnSwitches(1, 0)
+	r.root, r.gpus.own = switchedMachine(t, 2, ports), gpusByOrdinal(0, 1, 0)
+	n := r.readTopology()
+	expectPrinted(t, "distinct GPUs", "2 false NODE", n.gpus, n.amd, n.pathToNIC(first, "mlx5_0"))
+	r.opened.set([][]*rdma.Device{{{Rail: rdma.Rail{HCA: rdma.HCA{Name: "mlx5_0", DataDirect: filepath.Base(ports[1].PCI)}}}}})
+	expectWhole(t, "an open port with data-direct", r.readTopology().pathToNIC(first, "mlx5_0"), "PIX")
+	r.root = fstest.MapFS{"proc/cpuinfo": {Data: []byte("vendor_id : AuthenticAMD")}}
+	expectWhole(t, "AMD", r.readTopology().amd, true)
+}
+
+func skipWithRealNVML(t *testing.T) {
+	if d, err := nvml.Open(); err == nil {
+		d.Close()
+		t.Skip("this machine's GPUs would replace those of the test")
 	}
 }

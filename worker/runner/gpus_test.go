@@ -10,9 +10,11 @@ import (
 	"testing/fstest"
 
 	"busbw/collectives"
+	"busbw/collectives/ncclenv"
 	"busbw/collectives/reduce"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
+	"busbw/rdma"
 	"busbw/reports/record"
 	"busbw/worker/gpu/gputest"
 )
@@ -280,4 +282,141 @@ func runnerWithGPUs(t *testing.T) (r *runner, cpus []int) {
 func (r *runner) pinned(local int) (cpu int) {
 	_ = r.onRanks(r.ranks[local:local+1], func(*rank) error { cpu = collectives.Pinned(); return nil }) // cannot fail
 	return cpu
+}
+
+func TestIslandsThatSettingsMake(t *testing.T) {
+	skipWithRealNVML(t)
+	for _, c := range []struct {
+		rule     string
+		env      ncclenv.Config
+		twins    bool
+		ordinals []int
+		access   string // part of the effective setting
+		want     string // islands, and the numbers in the notes
+	}{
+		{"twins share their GPU", ncclenv.Config{}, true, []int{0, 0}, "driver", "[0 0] []"},
+		{"ranks share it without SHM", ncclenv.Config{SHMDisable: true}, false, []int{0, 0}, "driver", "[0 0] []"},
+		{"twins do not", ncclenv.Config{SHMDisable: true}, true, []int{3, 3}, "driver", "[0 1] [3 3]"},
+		{"disabled", ncclenv.Config{P2PDisable: true}, false, []int{4, 6, 4}, "off", "[0 1 0] [4 6 1]"},
+		{"three islands are counted, and four pairs named", ncclenv.Config{P2PLevel: "LOC"}, false, []int{4, 6, 7, 6, 7}, "LOC",
+			"[0 1 2 1 2] [5 3 4 6 4 7 6 7 4 6]"},
+	} {
+		r := &runner{root: fstest.MapFS{}, env: c.env, spec: launch.Spec{Twins: c.twins}, gpus: gpuState{own: gpusByOrdinal(c.ordinals...)}}
+		islands, notes, err := r.findIslands()
+		must(t, err)
+		expectPrinted(t, c.rule, c.want+" true", islands, numbersOfNotes(notes...), strings.Contains(r.gpus.peerAccess, c.access))
+	}
+}
+
+func TestIslandsMustFitTheLaunch(t *testing.T) {
+	r := &runner{spec: testSpec(nil, 1, 2), abort: &collectives.Abort{}}
+	fits := func(islands ...[]int) bool { return r.bindGPUs(launch.CaseBody{Islands: islands}) == nil }
+	expectPrinted(t, "without GPUs", "false", fits([]int{0}, []int{0, 1}))
+	r.gpus.own = gpusByOrdinal(0)
+	expectPrinted(t, "a node or a rank too few", "false false true", fits([]int{0}), fits([]int{0}, []int{0}), fits([]int{0}, []int{0, 1}))
+	expectPrinted(t, "kept", "[[0] [0 1]]", r.gpus.islands)
+}
+
+func TestGPUsOfEachRank(t *testing.T) {
+	if !onFakeGPUs(t, "FAKECUDA_DEVICES=4", "FAKECUDA_P2P=pairs", "FAKECUDA_CC=70", "FAKECUDA_NAME=V100") {
+		return
+	}
+	skipWithRealNVML(t)
+	for _, c := range []struct {
+		rule              string
+		node              int
+		twins             bool
+		ordinals, islands []int
+	}{
+		{"the first node", 0, false, []int{0}, []int{0}},
+		{"another machine", 1, false, []int{0, 1}, []int{0, 0}},
+		{"after the first node of its machine", 2, false, []int{1, 2, 3, 0}, []int{0, 1, 1, 0}},
+		{"twins", 2, true, []int{1, 2, 1, 2}, []int{0, 1, 0, 1}},
+	} {
+		r := emptyNode(t, c.node, 1, 2, 4)
+		r.spec.Nodes[1].Addr, r.spec.Twins, r.root = "127.0.0.2", c.twins, switchedMachine(t, 4, nil)
+		got := r.findGPUs()
+		all, err := r.gpus.driver.Devices()
+		must(t, err)
+		want := launch.GPUs{Islands: c.islands, Notes: got.Notes}
+		for rank, i := range c.ordinals {
+			want.Own, want.IDs, want.Models = append(want.Own, all[i].String()), append(want.IDs, all[i].UUID), append(want.Models, "V100")
+			expectWhole(t, "CPUs near the GPU", r.ranks[rank].place.CPUs, []int{i})
+		}
+		expectWhole(t, c.rule, got, want)
+		expectWhole(t, "GPUs whose counters are watched", r.gpuCounters != nil, true)
+		expectWhole(t, "the inventory has all GPUs", r.inventory(), map[string]string{record.ItemGPU: "4 × V100", record.ItemCUDA: "12.8"})
+	}
+	t.Setenv("FAKECUDA_CC", "69")
+	expectWhole(t, "too old", emptyNode(t, 0, 1).findGPUs().None != "", true)
+}
+
+// nodeOnFakeGPUs is emptyNode with ranks that are bound to their GPUs.
+func nodeOnFakeGPUs(t *testing.T, env ncclenv.Config, node int, islands ...[]int) *runner {
+	var ranks []int
+	for _, own := range islands {
+		ranks = append(ranks, len(own))
+	}
+	r := emptyNode(t, node, ranks...)
+	r.env = env
+	r.env.BuffSize = 128 << 10
+	expectWhole(t, "why there are no GPUs", r.findGPUs().None, "")
+	must(t, r.bindGPUs(launch.CaseBody{Islands: islands}))
+	return r
+}
+
+func TestLinksOfGPURanks(t *testing.T) {
+	if !onFakeGPUs(t, "FAKECUDA_DEVICES=4", "FAKECUDA_P2P=pairs") {
+		return
+	}
+	islands := [][]int{{0, 0}, {0, 0, 1}} // ranks 2 to 4 have GPUs 2, 3 and 0
+	r, noSHM := nodeOnFakeGPUs(t, ncclenv.Config{}, 1, islands...), nodeOnFakeGPUs(t, ncclenv.Config{SHMDisable: true}, 1, islands...)
+	r.ranks[2].queues.link = &rdma.Bundle{}
+	for _, c := range []struct {
+		r      *runner
+		groups [][]int
+		want   string
+	}{
+		{r, [][]int{{2}}, "none"}, {r, [][]int{{2, 3}, {4}}, "cuda"}, {r, [][]int{{2, 4}}, "staged"}, {noSHM, [][]int{{2, 4}}, "tcp"},
+		{r, [][]int{{0, 2}, {3, 4}}, "staged+tcp"}, {r, [][]int{{2, 3, 4, 0}}, "cuda+staged+verbs"},
+	} {
+		placeInGroups(c.r, c.groups...)
+		expectWhole(t, fmt.Sprint(c.groups), c.r.gpuLinkName(), c.want)
+	}
+	k := r.ranks[0]
+	context, link := k.gpuCtx, k.gpuLink
+	must(t, r.bindGPUs(launch.CaseBody{Islands: islands}))
+	must(t, k.dial(t.Context(), r, nil, nil))
+	expectPrinted(t, "contexts and links are kept", "2 true true", k.gpuCtx.Device.Ordinal, k.gpuCtx == context, k.wire.Link == link)
+	expectPrinted(t, "pinned, without a connection or a link to itself", "true true false", r.pinned(0) >= 0, k.link == nil, link.Here(2))
+	must(t, r.bindGPUs(launch.CaseBody{Islands: islands, NCCL: [][]byte{}}))
+	expectWhole(t, "NCCL may use all CPUs", r.pinned(0) < 0, r.cpus.Count() > 1)
+	expectWhole(t, "an island without peer access fails", r.bindGPUs(launch.CaseBody{Islands: [][]int{{0, 0}, {0, 0, 0}}}) != nil, true)
+}
+
+// placeInGroups starts a case with these groups.
+func placeInGroups(r *runner, groups ...[]int) {
+	r.active = &activeCase{groups: groups}
+	for _, k := range r.ranks {
+		k.group = slices.IndexFunc(groups, func(g []int) bool { return slices.Contains(g, k.global) })
+		if k.group >= 0 {
+			k.me = slices.Index(groups[k.group], k.global)
+		}
+	}
+}
+
+func TestCopyWithinAGPUFitsItsMemory(t *testing.T) {
+	if !onFakeGPUs(t, "FAKECUDA_GBPS=2", "FAKECUDA_MEM=13") {
+		return
+	}
+	r := emptyNode(t, 0, 3)
+	r.findGPUs()
+	measure := func() launch.LimitsReply {
+		body := launch.LimitsBody{Measure: true, GPU: true, Threads: 1, Seconds: 1e-6}
+		return dispatchedReply(t, r, launch.KindLimits, body).(launch.LimitsReply)
+	}
+	got := measure()
+	expectPrinted(t, "a quarter of 13 MiB is read and written", "true [3]", near(*got.MemoryGBps, 4), numbersOfNotes(got.MemoryHow))
+	t.Setenv("FAKECUDA_FAIL", "cuMemAlloc_v2:1:2")
+	expectWhole(t, "one GPU is out of memory", measure(), launch.LimitsReply{Peer: r.peer})
 }

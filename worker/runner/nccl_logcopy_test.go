@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -61,5 +62,48 @@ func TestLongLogIsNoted(t *testing.T) {
 		if got := l.effectiveSettings()["nccl log"]; got != want {
 			t.Errorf("%d bytes: %q, expected %q", size, got, want)
 		}
+	}
+}
+
+func TestNeededSubsystemsStayOn(t *testing.T) {
+	for asked, want := range map[string]string{
+		"": "INIT,ENV,NET,TUNING", "all": "INIT,ENV,NET,TUNING,ALL", "coll,,net,p2p": "INIT,ENV,NET,TUNING,COLL,P2P",
+		"^all": "INIT,ENV,NET,TUNING", "^INIT,NET": "ALL", "^COLL,ENV,P2P": "^COLL,P2P",
+	} {
+		expectWhole(t, asked, withNeededSubsystems(asked), want)
+	}
+}
+
+func TestPlaceholdersOfTheUsersLog(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, err := openLogCopy("INFO", "%h.%p.%%p")
+	stopOnError(t, err)
+	defer c.file.Close()
+	name, _ := os.Hostname()
+	expectWhole(t, "name", c.file.Name(), fmt.Sprintf("%s.%d.%%p", strings.Split(name, ".")[0], os.Getpid()))
+}
+
+// A runner may be killed at any time, so each use of the log copies its complete lines.
+func TestUsersLogIsKeptCurrent(t *testing.T) {
+	setNCCLLogEnv(t, "", "", "")
+	var l ncclLog
+	var err error
+	l.copy, err = openLogCopy("INFO", filepath.Join(t.TempDir(), "log"))
+	stopOnError(t, err)
+	write := memoryNCCLLog(t, &l)
+	for _, c := range []struct {
+		rule, text string
+		use        func()
+		want       int
+	}{
+		{"half a line waits", "\nab", func() { _ = l.markCase() }, 1},
+		{"its end", "c\n", func() { l.effectiveSettings() }, 5},
+		{"a failure", "d\n", func() { l.recentWarnings("") }, 7},
+		{"more than one read", strings.Repeat("123456789\n", 10_000), l.close, 100_007},
+	} {
+		write(c.text)
+		c.use()
+		got, _ := os.ReadFile(l.copy.file.Name())
+		expectWhole(t, c.rule, len(got), c.want)
 	}
 }

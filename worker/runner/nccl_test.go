@@ -3,16 +3,25 @@
 package runner
 
 import (
+	"errors"
+	"fmt"
+	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
 
 	"busbw/collectives"
+	"busbw/collectives/ncclenv"
+	"busbw/collectives/reduce"
 	"busbw/coordinator/bench"
+	"busbw/coordinator/launch"
 	"busbw/reports/record"
+	"busbw/worker/gpu"
 	"busbw/worker/gpu/gputest"
+	"busbw/worker/nccl"
 	"busbw/worker/nccl/nccltest"
 )
 
@@ -176,4 +185,183 @@ func TestNCCLLogIsMuted(t *testing.T) {
 	if got, err := os.ReadFile(l.path); string(got) != "chosen\nchosen again\n" {
 		t.Errorf("the log has %q, %v", got, err)
 	}
+}
+
+func TestSlowestRankOnNCCL(t *testing.T) {
+	for _, c := range []struct {
+		rule              string
+		arrived, finished []int64
+		rank, iteration   int
+	}{
+		{"the first of equals", []int64{6, 5, 7}, []int64{5, 5, 5}, 2, 5},
+		{"the fewest completed calls", []int64{7, 9, 6}, []int64{7, 3, 5}, 3, 3},
+		{"idle ranks do not count", []int64{-1, 5, -1}, []int64{-1, 4, -1}, 3, 4},
+		{"one has not arrived", []int64{2, 0, 2}, []int64{1, 0, 1}, 3, 0},
+		{"all are idle", []int64{-1, -1, -1}, []int64{-1, -1, -1}, 2, 0},
+	} {
+		r := emptyNode(t, 1, 2, 3)
+		for i, k := range r.ranks {
+			k.arrived.Store(c.arrived[i])
+			k.finished.Store(c.finished[i])
+		}
+		expectWhole(t, c.rule, r.ncclProgress(), &launch.Progress{Rank: c.rank, Iteration: c.iteration, Arrived: c.arrived, Finished: c.finished})
+		placeInGroups(r, []int{2}, []int{4})
+		r.resetNCCLCounts()
+		expectWhole(t, "a new case", r.ncclProgress(), &launch.Progress{Rank: 2, Arrived: []int64{0, -1, 0}, Finished: []int64{0, -1, 0}})
+	}
+}
+
+func TestErrorsOfNCCLBlameTheirRank(t *testing.T) {
+	for cause, want := range map[error]string{ // aborted, peer closed
+		nccl.ErrGone: "true false", &nccl.Error{Code: 6}: "false true", &nccl.Error{Code: 2}: "false false", io.EOF: "false false",
+	} {
+		r := emptyNode(t, 1, 3, 1)
+		err := r.ranks[0].ncclError(r.abort, cause)
+		expectPrinted(t, cause.Error(), "[1 3 -1] nccl true "+want, blamedByAbort(r), r.fault(err).Link, errors.Is(err, cause),
+			errors.Is(err, collectives.ErrAborted), errors.Is(err, collectives.ErrPeerClosed))
+	}
+	r := emptyNode(t, 0, 1)
+	k := r.ranks[0]
+	_, err := r.registerNCCL(t.Context(), launch.CaseBody{})
+	for _, err := range []error{err, k.awaitNCCL(r.abort, nil), k.queueNCCL(nil, r.abort, collectives.Buffers{}, 1)} {
+		expectWhole(t, "without a communicator", errors.Is(err, nccl.ErrGone), true)
+	}
+}
+
+func TestCasesThatNCCLRefuses(t *testing.T) {
+	for _, c := range []struct {
+		rule           string
+		version, major int // major is that of the oldest GPU
+		dtype          reduce.Dtype
+		register       string
+		refused        bool
+	}{
+		{"FP8 on Hopper", 22400, 9, reduce.F8E4M3, "", false},
+		{"FP8 with one Ampere", 22400, 8, reduce.F8E4M3, "", true},
+		{"FP8 before 2.24", 22399, 9, reduce.F8E4M3, "", true},
+		{"not registered", 21899, 9, reduce.Float, "", false},
+		{"registered before 2.19", 21899, 9, reduce.Float, launch.RegisterLocal, true},
+		{"registered", 21900, 9, reduce.Float, launch.RegisterLocal, false},
+		{"symmetric before 2.27", 22699, 9, reduce.Float, launch.RegisterSymmetric, true},
+		{"symmetric", 22700, 9, reduce.Float, launch.RegisterSymmetric, false},
+	} {
+		r := emptyNode(t, 1, 2, 0) // no rank calls the library
+		r.nccl.library.Version, r.gpus.own = c.version, []gpu.Info{{Major: 10}, {Major: c.major}, {Major: 10}}
+		active := &activeCase{Case: collectives.Case{Op: collectives.AllReduce, Dtype: c.dtype, Redop: reduce.Sum}, groups: [][]int{{0, 1}}}
+		for _, id := range []byte{1, 1, 2} {
+			refused, err := r.joinNCCL(t.Context(), active, launch.CaseBody{NCCL: [][]byte{{id}}, Register: c.register})
+			must(t, err)
+			expectWhole(t, c.rule, refused != "", c.refused)
+		}
+		expectWhole(t, c.rule+": each ID is joined once", r.nccl.log.joins == 2, !c.refused)
+		if c.dtype == reduce.F8E4M3 {
+			expectWhole(t, c.rule+": announced", dispatchedReply(t, r, launch.KindNCCL, nil).(launch.NCCLReply).NoFP8 != "", c.refused)
+		}
+	}
+}
+
+func TestRequestsToLoadNCCL(t *testing.T) {
+	r := emptyNode(t, 1, 2, 1)
+	fails := func(groups ...[]int) bool {
+		_, err := r.openNCCL(launch.NCCLBody{Groups: groups})
+		return err != nil
+	}
+	probe := dispatchedReply(t, r, launch.KindNCCL, launch.NCCLBody{Probe: true}).(launch.NCCLReply)
+	expectPrinted(t, "no GPUs", "true true false", fails(), probe.None != "", probe.Absent)
+	r.nccl.library.Version, r.gpus.own = 22703, []gpu.Info{{Major: 9}}
+	expectPrinted(t, "more groups than ranks", "true", fails(nil, nil, nil, nil))
+	got := dispatchedReply(t, r, launch.KindNCCL, launch.NCCLBody{Groups: [][]int{{0, 2}, nil, {1}}})
+	expectWhole(t, "no group begins here", got, launch.NCCLReply{Version: r.nccl.library.String(), IDs: make([][]byte, 3)})
+	placeInGroups(r, []int{2})
+	for rule, ids := range map[string][][]byte{"no ID": {}, "a short ID": {make([]byte, 127)}} {
+		_, err := r.joinNCCL(t.Context(), r.active, launch.CaseBody{NCCL: ids})
+		expectWhole(t, rule, err != nil, true)
+	}
+}
+
+func TestAllBuffersAreUnregisteredOnce(t *testing.T) {
+	calls := 0
+	k := &rank{registered: []func() error{func() error { return io.EOF }, func() error { calls++; return nil }}}
+	once, again := k.unregister(), k.unregister()
+	expectPrinted(t, "also after a failure", "EOF <nil> 1", once, again, calls)
+}
+
+func TestLifeOfACommunicator(t *testing.T) {
+	if !onFakeNCCL(t, "FAKENCCL_VERSION=22703") {
+		return
+	}
+	aborted := filepath.Join(t.TempDir(), "aborted")
+	t.Setenv("FAKENCCL_ABORTED", aborted)
+	r := nodeOnFakeGPUs(t, ncclenv.Config{}, 0, []int{0})
+	k, log := r.ranks[0], &r.nccl.log
+	placeInGroups(r, []int{0})
+	c := r.active
+	c.ctx, c.Case = t.Context(), collectives.Case{Op: collectives.AllReduce, Dtype: reduce.Float, Redop: reduce.Sum, Count: 4}
+	b := launch.CaseBody{NCCL: dispatchedReply(t, r, launch.KindNCCL, launch.NCCLBody{Groups: c.groups}).(launch.NCCLReply).IDs}
+	_, err := r.joinNCCL(t.Context(), c, b)
+	must(t, err)
+	expectPrinted(t, "joining is a call; the log is not printed", "1 1 true", k.arrived.Load(), k.finished.Load(), log.stopCopying == nil)
+	onRank := func(f func() error) error { return r.onRanks(r.ranks, func(*rank) error { return f() }) }
+	must(t, onRank(func() error {
+		memory, err := allocNCCL(k.gpuCtx, 16)
+		k.slots = slots{out: region{dev: memory, size: 16}, needIn: 16, needOut: 16, count: 1, inPlace: true}
+		return err
+	}))
+
+	counter := func(name string) int { return gputest.Counter("libnccl.so.2", name) }
+	queue := func(n int) []int { // launches, and lines of the log
+		launches, lines := counter("fake_launches"), counter("fake_lines")
+		must(t, onRank(func() error { return errors.Join(k.queueNCCL(c, r.abort, k.nextBuffers(), n), k.gpuCtx.Drain()) }))
+		return []int{counter("fake_launches") - launches, counter("fake_lines") - lines}
+	}
+	expectPrinted(t, "an iteration is one launch and one call", "[1 1] [1 2] [1 3] 4", queue(1), queue(2), queue(3), k.arrived.Load())
+	size := log.size()
+	must(t, errors.Join(log.mute(), log.mute()))
+	expectPrinted(t, "muting keeps the log", "[1 0] 0", queue(1), log.size()-size)
+	must(t, log.markCase())
+	expectPrinted(t, "the next case is logged", "[1 1] Tree", queue(1), log.effectiveSettings()[record.NCCLAlgorithm])
+
+	register := func() string {
+		refused, err := r.registerNCCL(t.Context(), launch.CaseBody{Register: launch.RegisterLocal})
+		return fmt.Sprint(len(k.registered), refused != "", err)
+	}
+	expectPrinted(t, "unlike a window, a buffer can be registered twice", "1 false <nil> 2 false <nil>", register(), register())
+	t.Setenv("FAKENCCL_UNREGISTERED", "1")
+	expectPrinted(t, "a refusal releases all", "0 true <nil>", register())
+
+	ended, polls := &collectives.Abort{}, 0
+	ended.Set(io.EOF)
+	poll := func(until int, err error) error {
+		polls = 0
+		return k.awaitNCCL(ended, func() (bool, error) { polls++; return polls == until, err })
+	}
+	expectPrinted(t, "the run's end is seen after 4096 polls", "<nil> EOF", poll(4096, nil), poll(4097, nil))
+	expectWhole(t, "an error of the stream", errors.Is(poll(2, io.ErrNoProgress), io.ErrNoProgress) && polls == 1, true)
+	must(t, onRank(func() error {
+		_, err := k.captureNCCL(r.abort, func() error { return errors.Join(k.queueNCCL(c, r.abort, k.nextBuffers(), 1), io.EOF) })
+		expectWhole(t, "a failure while capturing", errors.Is(err, io.EOF), true)
+		graph, err := k.captureNCCL(r.abort, func() error { return k.queueNCCL(c, r.abort, k.nextBuffers(), 1) })
+		return errors.Join(err, graph.Close())
+	}))
+
+	must(t, r.leaveNCCL())
+	expectPrinted(t, "left", "true", k.comm.Load() == nil, r.nccl.key)
+	b.NCCL = dispatchedReply(t, r, launch.KindNCCL, launch.NCCLBody{Groups: c.groups}).(launch.NCCLReply).IDs
+	_, err = r.joinNCCL(t.Context(), c, b)
+	must(t, err)
+	r.endNCCL()
+	ranks, _ := os.ReadFile(aborted)
+	expectPrinted(t, "the last one is aborted", "[0] 0", strings.Fields(string(ranks)), log.size())
+}
+
+func TestRankThatCannotJoinEndsTheWait(t *testing.T) {
+	if !onFakeNCCL(t, "FAKENCCL_REFUSE=1") {
+		return
+	}
+	r := nodeOnFakeGPUs(t, ncclenv.Config{}, 0, []int{0, 0})
+	placeInGroups(r, []int{1, 0})
+	ids := dispatchedReply(t, r, launch.KindNCCL, launch.NCCLBody{Groups: r.active.groups}).(launch.NCCLReply).IDs
+	_, err := r.joinNCCL(t.Context(), r.active, launch.CaseBody{NCCL: ids})
+	p := r.ncclProgress()
+	expectPrinted(t, "rank 0 is the second of its group", "true [0 0 -1] [1 1] [0 0]", err != nil, blamedByAbort(r), p.Arrived, p.Finished)
 }

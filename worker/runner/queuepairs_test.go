@@ -1,7 +1,11 @@
 package runner
 
 import (
+	"context"
+	"fmt"
 	"net/netip"
+	"os"
+	"reflect"
 	"slices"
 	"sync"
 	"testing"
@@ -9,6 +13,8 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
+	"busbw/rdma"
+	"busbw/worker/gpu"
 )
 
 // meshCase returns a case with these groups, as every node parses it.
@@ -138,4 +144,141 @@ func TestHellosGoFromNodeToNode(t *testing.T) {
 		})
 	}
 	all.Wait()
+}
+
+func TestPeersThatNeedQueuePairs(t *testing.T) {
+	type peers = map[int][]int
+	for _, c := range []struct {
+		rule       string
+		islands    [][]int
+		noSHM      bool
+		have, want peers
+		replace    bool
+	}{
+		{"all are connected", nil, false, peers{1: {0, 3}, 2: {0, 3}}, peers{1: {0, 3}, 2: {0, 3}}, false},
+		{"the first rank lacks one", nil, false, peers{1: {0}, 2: {0, 3}}, peers{1: {0, 3}, 2: {0, 3}}, true},
+		{"local islands are staged", [][]int{{0}, {0, 1}, {0}}, false, nil, peers{1: {0, 3}, 2: {0, 3}}, true},
+		{"but not without SHM", [][]int{{0}, {0, 1}, {0}}, true, nil, peers{1: {0, 2, 3}, 2: {0, 1, 3}}, true},
+	} {
+		r, m := emptyNode(t, 1, 1, 2, 1), &mesh{peers: c.have}
+		r.gpus.islands, r.env.SHMDisable = c.islands, c.noSHM
+		expectWhole(t, c.rule, m.planLinks(r, meshCase(t, r, collectives.AllToAll, "direct", [][]int{{0, 1, 2, 3}})), c.replace)
+		expectWhole(t, c.rule, m.wanted, c.want)
+	}
+	r, m := emptyNode(t, 1, 2, 3, 1), &mesh{}
+	m.planLinks(r, meshCase(t, r, collectives.AllToAll, "direct", [][]int{{0, 1}, {2, 3}, {4, 5}}))
+	expectWhole(t, "only the last group leaves the node", m.wanted, peers{4: {5}})
+}
+
+func TestReceiveBuffersByMemory(t *testing.T) {
+	r := &runner{}
+	expectWhole(t, "host", r.buffersFor(2), receiveBuffers{ring: 4 << 20})
+	expectWhole(t, "128 peers share 256 MiB", r.buffersFor(128), receiveBuffers{ring: 2 << 20})
+	r.gpus.islands = [][]int{}
+	expectWhole(t, "GPU: 32 MiB in 8 slots", r.buffersFor(2), receiveBuffers{ring: 64 << 10, slots: gpu.Slots{Bytes: 4 << 20, Count: 8}})
+}
+
+func TestAttributesOfConnectionsAreMerged(t *testing.T) {
+	a, b, c := rdma.Attributes{MTU: 4096}, rdma.Attributes{MTU: 1024, SL: 1}, rdma.Attributes{MTU: 2048, SL: 2}
+	got := addAttributes(addAttributes(launch.JoinReply{}, []rdma.Attributes{a, b}), []rdma.Attributes{a, c})
+	expectWhole(t, "the least MTU", got, launch.JoinReply{QPs: 2, MTU: 1024, Attributes: []string{a.String(), b.String(), c.String()}})
+}
+
+func TestHellosMustMatchThePeers(t *testing.T) {
+	for _, c := range []struct {
+		rule   string
+		peers  []int
+		hellos []hello
+		fails  bool
+	}{
+		{"for another rank", nil, []hello{{From: 5, To: 3}}, false},
+		{"unexpected", nil, []hello{{From: 5, To: 3}, {From: 5, To: 2}}, true},
+		{"missing", []int{5}, nil, true},
+	} {
+		freed := 0
+		q := rdmaState{peers: c.peers, old: connections{freeSlots: func() error { freed++; return nil }}}
+		_, err := q.join(c.hellos, 2)
+		expectPrinted(t, c.rule+"; the old slots are freed", fmt.Sprint(c.fails, 1, true), err != nil, freed, q.old.freeSlots == nil)
+	}
+}
+
+func TestOrderOfQueuePairCommands(t *testing.T) {
+	r := emptyNode(t, 0, 1)
+	joins := func() bool {
+		_, err := r.joinQueuePairs(t.Context())
+		return err == nil
+	}
+	reopen := func(asked bool) bool { return r.reopenLinks(launch.CaseBody{Reopen: asked}) == nil }
+	try := func(step launch.TryStep) bool {
+		_, err := r.tryQueuePairs(t.Context(), step)
+		return err == nil
+	}
+	expectPrinted(t, "no RDMA", "false false false", reopen(true), joins(), try(launch.TrySend))
+	r.mesh = &mesh{}
+	expectPrinted(t, "nothing to join", "true false", reopen(false), joins())
+	expectPrinted(t, "one join per reopening", "true true false", reopen(true), joins(), joins())
+	expectWhole(t, "a rank without peers can poll", r.ranks[0].wire.Link.Poll(), nil)
+	expectPrinted(t, "a trial without peers", "true true true false", try(launch.TryConnect), try(launch.TrySend), try(launch.TryAbandon), try("x"))
+}
+
+func TestLimitsOfAHello(t *testing.T) {
+	for _, c := range []struct {
+		rule  string
+		sent  []hello
+		valid bool
+	}{
+		{"four ports of 2 KiB", []hello{{From: 2, Data: make([]byte, 8192)}}, true},
+		{"a byte more", []hello{{From: 2, Data: make([]byte, 8193)}}, false},
+		{"more than were asked for", slices.Repeat([]hello{{From: 2, Data: make([]byte, 8192)}}, 2), false},
+		{"from a rank of another node", []hello{{From: 1}}, false},
+	} {
+		nodes := []*runner{emptyNode(t, 0, 2, 1), emptyNode(t, 1, 2, 1)}
+		openTogether(t, nodes...)
+		local := []hello{{From: 1, To: 0}}
+		var got []hello
+		err := onEachNode(t, nodes, func(ctx context.Context, r *runner) (err error) {
+			if r == nodes[1] {
+				_, err = r.exchangeHellos(ctx, map[int][]hello{0: c.sent}, r.addrs)
+				return err
+			}
+			got, err = r.exchangeHellos(ctx, map[int][]hello{0: local, 1: {{To: 2}}}, r.addrs)
+			return err
+		})
+		expectPrinted(t, c.rule, fmt.Sprint(c.valid, c.valid), err == nil, reflect.DeepEqual(got, append(local, c.sent...)))
+	}
+}
+
+// nodeOnFourPorts returns node 1, whose ranks 1 to 4 have mlx5_0 to mlx5_3. Rank 1 needs ranks 2 and 3; rank 4 has no peers.
+func nodeOnFourPorts(t *testing.T) *runner {
+	r := emptyNode(t, 1, 1, 4)
+	r.root, r.env.SHMDisable, r.env.BuffSize, r.env.IB.QPs = os.DirFS("/"), true, 128<<10, 2
+	r.env.IB.Timeout = 8 // 1 ms per attempt
+	_, err := r.openRails([]string{"mlx5_0", "mlx5_1", "mlx5_2", "mlx5_3"}, 0)
+	stopOnError(t, err)
+	r.mesh.wanted, r.active = map[int][]int{1: {2, 3}, 2: {1}, 3: {1}}, &activeCase{groups: [][]int{{0, 1, 2, 3}}}
+	r.ranks[3].group = -1
+	return r
+}
+
+func reopenAndJoin(t *testing.T, r *runner) launch.JoinReply {
+	stopOnError(t, r.reopenLinks(launch.CaseBody{Reopen: true}))
+	return dispatchedReply(t, r, launch.KindJoin, nil).(launch.JoinReply)
+}
+
+func TestQueuePairsAreJoinedAndReplaced(t *testing.T) {
+	if !onFourFakePorts(t) {
+		return
+	}
+	r := nodeOnFourPorts(t)
+	k := r.ranks[0]
+	got := reopenAndJoin(t, r)
+	expectPrinted(t, "the least of two MTUs", "2 1024 2 true", got.QPs, got.MTU, len(got.Attributes), k.wire.Link == k.queues.link.Link())
+	old := k.queues.link
+	r.mesh.wanted = map[int][]int{1: {3}, 3: {1}}
+	stopOnError(t, r.reopenLinks(launch.CaseBody{Reopen: true}))
+	expectPrinted(t, "old links stay until the join", "true true", k.queues.old.link == old, r.ranks[1].queues.link == nil)
+	got = dispatchedReply(t, r, launch.KindJoin, nil).(launch.JoinReply)
+	expectPrinted(t, "without mlx5_1", "2 4096 1 true", got.QPs, got.MTU, len(got.Attributes), k.queues.old.link == nil)
+	r.mesh.wanted = map[int][]int{1: {3}, 3: {1}, 2: {4}, 4: {2}}
+	expectWhole(t, "a later rank has the least MTU", reopenAndJoin(t, r).MTU, 1024)
 }

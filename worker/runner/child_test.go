@@ -1,0 +1,65 @@
+package runner
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"testing"
+	"time"
+
+	"busbw/coordinator/launch"
+)
+
+func TestRanksOfAProcess(t *testing.T) {
+	for local, want := range map[string]string{"": "3 4 false", "0": "3 1 true", "2": "5 1 true"} {
+		t.Setenv(childVariable, local)
+		r := emptyNode(t, 1, 3, 4, 2)
+		from, n := r.ownRanks()
+		expectPrinted(t, "local rank "+local, want, from, n, r.isChild)
+		expectPrinted(t, "the node holds ranks 3 to 6", "false true true false", r.holds(2), r.holds(3), r.holds(6), r.holds(7))
+	}
+}
+
+func TestPollingNeedsTwoCPUsPerRank(t *testing.T) {
+	r := emptyNode(t, 0, 1)
+	r.spec.Nodes[0].Ranks = runtime.NumCPU() / 2
+	expectPrinted(t, "no case", "0s", r.spinFor(time.Second))
+	r.active = &activeCase{}
+	expectPrinted(t, "just enough", "1s", r.spinFor(time.Second))
+	r.spec.Nodes[0].Ranks++
+	expectPrinted(t, "one rank more", "0s", r.spinFor(time.Second))
+}
+
+// After each command, a child's lines are in its node's log. It leaves the user's file to the runner.
+func TestChildPassesOnItsLog(t *testing.T) {
+	users := filepath.Join(t.TempDir(), "nccl.log")
+	for file, subsystems := range map[string]string{"": "INIT,ENV,NET,TUNING", users: "INIT,ENV,NET,TUNING,GRAPH"} {
+		setNCCLLogEnv(t, "INFO", "GRAPH", file)
+		var whole ncclLog
+		memoryNCCLLog(t, &whole)
+		r := emptyNode(t, 0, 1)
+		r.isChild = true
+		stopOnError(t, r.nccl.log.openAsPartOf(whole.file))
+		stopOnError(t, os.WriteFile(os.Getenv(debugFileName), []byte("line\n"), 0o600))
+		dispatchedReply(t, r, kindFree, nil)
+		_, err := os.Stat(users)
+		expectPrinted(t, "file "+file, "5 true "+subsystems, whole.size(), errors.Is(err, os.ErrNotExist), os.Getenv(debugSubsysName))
+		r.nccl.log.close()
+	}
+}
+
+func TestChildEndsTheBarriersOfABatch(t *testing.T) {
+	r := emptyNode(t, 0, 1)
+	r.isChild, r.active, r.spec.Nodes[0].Ranks = true, &activeCase{}, 0 // so any machine has enough CPUs
+	parent := &sharedBarrier{barrierPage: &barrierPage{}, abort: r.abort}
+	r.ranks[0].parent = parent
+	r.abort.Set(io.EOF)                                                      // nobody answers
+	for iterations, want := range []string{"0 false false", "1 true true"} { // a batch of 0 fails
+		body, _ := json.Marshal(launch.BatchBody{Iterations: iterations, Aggregate: 1, Mode: launch.Blocking, Skip: true})
+		_, err := r.dispatch(t.Context(), launch.Command{Kind: launch.KindBatch, Body: body})
+		expectPrinted(t, "calls", want+" 1h0m0s", parent.asked.Load(), parent.call == callEnd, errors.Is(err, io.EOF), parent.spin)
+	}
+}

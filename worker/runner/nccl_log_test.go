@@ -1,0 +1,145 @@
+package runner
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"busbw/coordinator/launch"
+	"busbw/coordinator/settings"
+	"busbw/worker/nccl"
+)
+
+const (
+	ncclInfoPrefix = "h:1:2 [0] NCCL INFO "
+	ncclWarnPrefix = "h:1:2 [0] init.cc:1 NCCL WARN "
+)
+
+// setNCCLLogEnv sets the user's variables. All that opening the log changes are restored after the test.
+func setNCCLLogEnv(t *testing.T, level, subsystems, file string) {
+	t.Setenv("NCCL_DEBUG", level)
+	t.Setenv("NCCL_DEBUG_SUBSYS", subsystems)
+	t.Setenv("NCCL_DEBUG_FILE", file)
+	t.Setenv("NCCL_CONF_FILE", "own.conf")
+}
+
+// memoryNCCLLog gives l a file. write appends to it through another descriptor, as the library does.
+func memoryNCCLLog(t *testing.T, l *ncclLog) (write func(string)) {
+	var err error
+	l.file, l.path, err = newLogFile()
+	stopOnError(t, err)
+	library, err := os.Create(l.path)
+	stopOnError(t, err)
+	t.Cleanup(func() { _, _ = library.Close(), l.file.Close() })
+	return func(text string) {
+		_, err := library.WriteString(text)
+		stopOnError(t, err)
+	}
+}
+
+func TestVariablesForTheLogOfNCCL(t *testing.T) {
+	for _, c := range []struct{ rule, level, file, want string }{
+		{"a trace into a file", "trace", os.DevNull, "TRACE INIT,ENV,NET,TUNING,COLL"},
+		{"a trace that nobody reads", "TRACE", "", "INFO INIT,ENV,NET,TUNING"},
+		{"warnings have no subsystem", "WARN", os.DevNull, "INFO INIT,ENV,NET,TUNING"},
+		{"no log", "none", os.DevNull, "INFO INIT,ENV,NET,TUNING"},
+	} {
+		setNCCLLogEnv(t, c.level, "COLL", c.file)
+		var l ncclLog
+		stopOnError(t, l.open())
+		expectPrinted(t, c.rule, c.want+" own.conf", os.Getenv("NCCL_DEBUG"), os.Getenv("NCCL_DEBUG_SUBSYS"), os.Getenv("NCCL_CONF_FILE"))
+		path, stopped := l.path, false
+		stopOnError(t, errors.Join(os.Unsetenv("NCCL_CONF_FILE"), l.open()))
+		expectPrinted(t, "one log, and no nccl.conf", path+" /dev/null", os.Getenv("NCCL_DEBUG_FILE"), os.Getenv("NCCL_CONF_FILE"))
+		l.stopCopying = func() { stopped = true }
+		stopOnError(t, l.file.Truncate(5))
+		l.close()
+		expectPrinted(t, "closed", "true 0", stopped, l.size(), os.Getenv("NCCL_DEBUG_FILE"))
+	}
+}
+
+// Variables hold for the process, the network for a communicator, and the algorithm for a case.
+func TestPartsOfTheLogThatCount(t *testing.T) {
+	var l ncclLog
+	expectPrinted(t, "no log", "0 1", l.size(), len(l.effectiveSettings()))
+	write := memoryNCCLLog(t, &l)
+	expect := func(rule, want string) {
+		e := l.effectiveSettings()
+		got := []string{e["NCCL_ALGO"], e["NCCL_PROTO"], e["nccl network"], e["nccl algorithm"], e["NCCL_CONF_FILE"] + e["nccl log"]}
+		expectWhole(t, rule, strings.Join(got, "|"), want)
+	}
+	write(ncclInfoPrefix + "NCCL_ALGO set by environment to Tree\n" + ncclInfoPrefix + "NCCL_CONF_FILE set by environment to /dev/null\n")
+	stopOnError(t, l.markJoin())
+	write(ncclInfoPrefix + "Using network IB\n")
+	stopOnError(t, l.markCase())
+	write(ncclInfoPrefix + "AllReduce: 8 Bytes -> Algo TREE proto LL channel{Lo..Hi}={0..1}\n")
+	expect("the first case", "Tree||IB|Tree|")
+	stopOnError(t, l.markCase())
+	expect("the next case", "Tree||IB||")
+	stopOnError(t, l.markJoin())
+	write(ncclInfoPrefix + "NCCL_PROTO set by environment to LL\n")
+	expect("the next communicator", "Tree|LL|||")
+}
+
+func TestFourMiBOfACommunicatorAreRead(t *testing.T) {
+	const line = "\n" + ncclInfoPrefix + "Using network IB"
+	for size, want := range map[int]string{4 << 20: "IB false", 4<<20 + 1: "I true"} {
+		l := ncclLog{joined: 1000, began: 4 << 20}
+		memoryNCCLLog(t, &l)
+		_, err := l.file.WriteAt([]byte(line), int64(1000+size-len(line)))
+		stopOnError(t, err)
+		e := l.effectiveSettings()
+		expectPrinted(t, fmt.Sprint(size, " bytes"), want, e["nccl network"], e["nccl log"] != "")
+	}
+}
+
+func TestWarningsThatExplainAFailure(t *testing.T) {
+	const one, two = ncclWarnPrefix + "W1\n", ncclWarnPrefix + "W2\n"
+	for _, c := range []struct {
+		rule          string
+		joined, began int
+		after         int // bytes
+		known, want   string
+	}{
+		{"all", 0, 0, 0, "", "[W1 W2]"},
+		{"since the join", len(one), 0, 0, "", "[W2]"},
+		{"since the case", 0, len(one), 0, "", "[W2]"},
+		{"in the last 64 KiB", 0, 0, 65536 - len(two), "", "[W2]"},
+		{"not in the error", 0, 0, 0, "failed: W2", "[W1]"},
+		{"none", 0, 0, 0, "W1 W2", "[]"},
+	} {
+		l := ncclLog{joined: int64(c.joined), began: int64(c.began)}
+		memoryNCCLLog(t, &l)(one + two + strings.Repeat(" ", c.after))
+		got := l.recentWarnings(c.known)
+		expectPrinted(t, c.rule, c.want, regexp.MustCompile(`W\d`).FindAllString(got, -1))
+		expectWhole(t, c.rule, got == "", c.want == "[]")
+	}
+}
+
+func TestLibraryIsNamedIfTheUserChoseIt(t *testing.T) {
+	for chosen, want := range map[string]string{"": "2.27.3", "/opt": "2.27.3 /opt/libnccl.so.2"} {
+		r := &runner{spec: launch.Spec{NCCL: map[string]string{settings.LibraryName: chosen}}}
+		r.nccl.library = nccl.Library{Name: "/opt/libnccl.so.2", Version: 22703}
+		e := r.ncclEffective()
+		expectPrinted(t, "library "+chosen, want, e["nccl version"][:6], e["nccl library"])
+	}
+}
+
+func TestLimitsOfConfFileNotes(t *testing.T) {
+	for _, c := range []struct {
+		rule, file, home, text string
+		version, want          int
+	}{
+		{"the user's file before 2.23", "u/.nccl.conf", "/u/", "A=1", 22299, 1},
+		{"not from 2.23 on", "u/.nccl.conf", "/u/", "A=1", 22300, 0},
+		{"at most 16 lines", "etc/nccl.conf", "", strings.Repeat("A=1\n", 17), 22300, 16},
+		{"199 bytes", "etc/nccl.conf", "", strings.Repeat("A", 199), 22300, 1},
+		{"200 bytes", "etc/nccl.conf", "", strings.Repeat("A", 200), 22300, 0},
+	} {
+		expectWhole(t, c.rule, len(confFileNotes(fstest.MapFS{c.file: {Data: []byte(c.text)}}, c.home, c.version)), c.want)
+	}
+}

@@ -1,0 +1,33 @@
+package runner
+
+import (
+	"fmt"
+	"testing"
+
+	"busbw/coordinator/launch"
+)
+
+func TestStepsOfATrial(t *testing.T) {
+	if !onFourFakePorts(t) {
+		return
+	}
+	r := nodeOnFourPorts(t)
+	reopenAndJoin(t, r)
+	q := &r.ranks[0].queues
+	expect := func(step launch.TryStep, want string) { // a failure, the trial's link, the case's link
+		got := dispatchedReply(t, r, launch.KindTry, launch.TryBody{Step: step}).(launch.TryReply)
+		expectPrinted(t, fmt.Sprint(step, " ", got.Failure), want, got.Failure != "", q.trial != nil, q.link != nil)
+	}
+	expect(launch.TryConnect, "false true true")
+	expect(launch.TrySend, "false true true")
+	expect(launch.TryClose, "false false true")
+
+	expect(launch.TryConnect, "false true true")
+	stopOnError(t, r.ranks[2].queues.closeTrial()) // the second peer no longer answers
+	expect(launch.TrySend, "true true true")
+	expect(launch.TryAbandon, "false false false")
+
+	r.ranks[1].queues.devices = nil // it cannot create queue pairs
+	expect(launch.TryConnect, "true true false")
+	expectWhole(t, "the launch continues", r.abort.Err(), nil)
+}
