@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
 	"syscall"
 
@@ -361,7 +360,7 @@ func (r *runner) exchangeHellos(ctx context.Context, out map[int][]hello, addrs 
 func (r *runner) exchangeWith(ctx context.Context, nodes []int, out map[int][]hello, addrs []string) (in []hello, err error) {
 	var peers []collectives.TCPPeer
 	for _, n := range nodes {
-		addr, err := netip.ParseAddrPort(addrs[n])
+		addr, err := r.addrOf(r.firstOf(n), addrs)
 		if err != nil {
 			return nil, fmt.Errorf("data address of node %d: %w", n, err)
 		}

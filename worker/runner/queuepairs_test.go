@@ -282,3 +282,18 @@ func TestQueuePairsAreJoinedAndReplaced(t *testing.T) {
 	r.mesh.wanted = map[int][]int{1: {3}, 3: {1}, 2: {4}, 4: {2}}
 	expectWhole(t, "a later rank has the least MTU", reopenAndJoin(t, r).MTU, 1024)
 }
+
+// NCCL_SOCKET_IFNAME may give a node several data addresses, also if the data goes over queue pairs.
+func TestHellosReachANodeWithSeveralAddresses(t *testing.T) {
+	nodes := []*runner{emptyNode(t, 0, 2, 2), emptyNode(t, 1, 2, 2)}
+	for i, r := range nodes {
+		r.spec.Nodes[i].Rails = loopbackRails("ab")
+	}
+	openTogether(t, nodes...)
+	stopOnError(t, onEachNode(t, nodes, func(ctx context.Context, r *runner) error {
+		own, peer := r.first+1, 3-r.first
+		got, err := r.exchangeHellos(ctx, map[int][]hello{1 - r.spec.Node: {{From: own, To: peer}}}, r.addrs)
+		expectWhole(t, "hellos", got, []hello{{From: peer, To: own}})
+		return err
+	}))
+}
