@@ -40,13 +40,6 @@ func expectPrinted(t *testing.T, rule, want string, values ...any) {
 	expectWhole(t, rule, strings.TrimSpace(fmt.Sprintln(values...)), want)
 }
 
-func stopOnError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // emptyNode returns the runner of one node of a launch, on a machine without files. It has only its ranks' threads.
 func emptyNode(t *testing.T, node int, ranks ...int) *runner {
 	r := &runner{spec: testSpec(nil, ranks...), abort: &collectives.Abort{}, root: fstest.MapFS{}, env: ncclenv.From(nil),
