@@ -83,3 +83,17 @@ func TestHostRegionIsRegisteredOnce(t *testing.T) {
 	expectValues(t, "true true true", k.slots.in.registration != nil, again.registration == nil, k.slots.work.registration == nil)
 	expectKnown(t, "TCP link", k.link, nil)
 }
+
+func TestEachGPURotatesThrough128MiB(t *testing.T) {
+	if !onFakeGPUs(t) {
+		return
+	}
+	r := secondNode(t, 2, true)
+	b := groupsBody(r, []int{2}, []int{3})
+	_, err := r.beginCase(b)
+	must(t, err)
+	t.Setenv("FAKECUDA_FAIL", "cuMemAlloc_v2:1:2,cuMemAlloc_v2:2:2") // the plan needs no memory
+	b.Count, b.InPlace, b.Rotate = 4<<20, true, true
+	replyTo[launch.CaseReply](t, r, launch.KindCase, b)
+	expectKnown(t, "slots of 16 MiB", r.ranks[1].slots.count, 8)
+}

@@ -354,3 +354,18 @@ func TestErrorOfAGPUNamesItsRank(t *testing.T) {
 	err := (&rank{global: 9, me: 1}).gpuError(abort, io.EOF)
 	expectValues(t, "9 true", new(runner).fault(err).Rank, errors.Is(abort.Err(), io.EOF))
 }
+
+func TestBatchOnAGPUHasOneBarrierAndStopsItsMeter(t *testing.T) {
+	if !onFakeGPUs(t) {
+		return
+	}
+	others := &pastBarriers{}
+	r, k := loneRank(t, others, true)
+	for _, mode := range []string{launch.Pipelined, launch.Blocking} {
+		others.calls = nil
+		got := replyTo[launch.BatchReply](t, r, launch.KindBatch, launch.BatchBody{Mode: mode, Iterations: 2, Aggregate: 1})
+		expectKnown(t, mode, others.calls, []string{"barrier -1"})
+		k.waits.Stop(machineClock() + time.Hour)
+		expectKnown(t, mode+": later time does not count", k.waits.Times(), got.Waits[0])
+	}
+}
