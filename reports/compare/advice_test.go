@@ -42,13 +42,15 @@ func TestLinesOrTunerFile(t *testing.T) {
 		"lines lose nothing": {[]Trial{ring, steadyTrial("Tree", 15, 10)}, "1 [Tree] 0 [101] 50.0 101 -"},
 		"lines lose 3 %":     {[]Trial{ring, steadyTrial("Tree", 15, 9.7)}, "0 [] 1 [101] 50.0 101 -"},
 		// A lead of 2 % on average is 4.04 % at one of two sizes.
-		"the file leads by less": {[]Trial{ring, steadyTrial("Tree", 15, 10), steadyTrial("PAT", 5, 10.4)}, "1 [Tree] 0 [101] 50.0 101 -"},
-		"the file leads by more": {[]Trial{ring, steadyTrial("Tree", 15, 10), steadyTrial("PAT", 5, 10.41)}, "0 [] 2 [101 102] 50.0 101 -"},
-		"no file expresses it":   {[]Trial{ring, steadyTrial("PAT", 5, 5), steadyTrial("New", 15, 9)}, "2 [New] 0 [101] 50.0 101 10.0 102"},
-		"a file for one of two":  {[]Trial{ring, steadyTrial("New", 20, 1), steadyTrial("PAT", 5, 11)}, "0 [] 1 [102] 10.0 102 -"},
-		"unsafe lines":           {[]Trial{ring, unsafe(steadyTrial("NVLS", 10.3, 10))}, "0 [] 1 [101] 3.0 101 -"},
-		"the best safe lines":    {[]Trial{ring, unsafe(steadyTrial("New", 20, 20)), steadyTrial("Tree", 11, 12)}, "2 [Tree] 0 [101 102] 20.0 102 -"},
-		"an unsafe baseline":     {[]Trial{unsafe(ring), unsafe(steadyTrial("NVLS", 15, 10))}, "1 [NVLS] 0 [101] 50.0 101 -"},
+		"the file leads by less":   {[]Trial{ring, steadyTrial("Tree", 15, 10), steadyTrial("PAT", 5, 10.4)}, "1 [Tree] 0 [101] 50.0 101 -"},
+		"the file leads by more":   {[]Trial{ring, steadyTrial("Tree", 15, 10), steadyTrial("PAT", 5, 10.41)}, "0 [] 2 [101 102] 50.0 101 -"},
+		"a variant lacks the size": {[]Trial{ring, steadyTrial("PAT"), steadyTrial("Tree", 15)}, "0 [] 1 [101] 50.0 101 -"},
+		"no file expresses it":     {[]Trial{ring, steadyTrial("PAT", 5, 5), steadyTrial("New", 15, 9)}, "2 [New] 0 [101] 50.0 101 10.0 102"},
+		"a file for one of two":    {[]Trial{ring, steadyTrial("New", 20, 1), steadyTrial("PAT", 5, 11)}, "0 [] 1 [102] 10.0 102 -"},
+		"unsafe lines":             {[]Trial{ring, unsafe(steadyTrial("NVLS", 10.3, 10))}, "0 [] 1 [101] 3.0 101 -"},
+		"the best safe lines": {[]Trial{ring, unsafe(steadyTrial("New", 20, 20)), steadyTrial("Tree", 11, 12)},
+			"2 [Tree] 0 [101 102] 20.0 102 -"},
+		"an unsafe baseline": {[]Trial{unsafe(ring), unsafe(steadyTrial("NVLS", 15, 10))}, "1 [NVLS] 0 [101] 50.0 101 -"},
 	} {
 		sweep := mustTune(t, c.trials, nil)
 		sweep.Advise(c.trials)
@@ -107,7 +109,8 @@ func TestKnownConfirmations(t *testing.T) {
 		"a file":            {0, base, fresh(10, 18, 12.5, 10), "confirmed false - 0.5 0.2247 80.0 102 -"},
 		"lines may lose":    {1, base, fresh(8, 12.5, 18, 9), "confirmed false - 0.5 0.1282 80.0 103 20.0 101"}, // ⁴√1.62
 		"a file may not":    {0, base, fresh(9, 12.5, 18, 8), "unconfirmed false - 0.5 0.1282 80.0 103 20.0 104"},
-		"within the margin": {0, base, fresh(9.9, 18, 12.5, 10), "confirmed false - 0.5 0.2217 80.0 102 -"}, // ⁴√2.2275
+		"within the margin": {0, base, fresh(9.9, 18, 12.5, 10), "confirmed false - 0.5 0.2217 80.0 102 -"},          // ⁴√2.2275
+		"close extremes":    {1, base, fresh(8.1, 19.6, 20.25, 8), "confirmed false - 0.9922 0.2664 2 103 20.0 104"}, // √3.969, ⁴√2.5719
 		"a gain elsewhere":  {1, base, fresh(40, 10, 10, 40), "unconfirmed false - 0 1 - -"},
 		"a missing size":    {1, base, fresh(20, 20, 20), "unconfirmed false 104"},
 		"a missing launch":  {1, base, five(fresh(20, 20, 20, 20)), "unconfirmed false 101"},
@@ -134,4 +137,13 @@ func TestKnownSingleTest(t *testing.T) {
 		e := testOnce([]Row{row}, margin)
 		expectListed(t, "p is 2/C(13, 6)", "6 0.35 0.15..0.6 0.0012 "+verdict, e.Launches, e.Change, e.Between, e.P, e.Verdict)
 	}
+}
+
+// Each baseline launch has 5 GB/s at one size and 20 at the other. Its mean is 10, though each size's median is 12.5.
+func TestASingleTestComparesWholeLaunches(t *testing.T) {
+	var rows []Row
+	for _, base := range [][]float64{{5, 5, 5, 20, 20, 20}, {20, 20, 20, 5, 5, 5}} {
+		rows = append(rows, newRow([]records{launchesAt("a", 8, base...), launchesAt("b", 8, steadily(6, 15)...)}, nil, CompareOptions{}))
+	}
+	expectListed(t, "change", "0.5", testOnce(rows, 0).Change)
 }

@@ -9,7 +9,8 @@ func TestEachOutcomeOfAdvice(t *testing.T) {
 		advice Advice
 		want   string // as conclusionNumbers; the count of lines, of which one marks unconfirmed advice
 	}{
-		"confirmed":         {Advice{Setting: 1, Outcome: Confirmed, Gain: gain, Overall: &Entry{Change: new(0.1)}}, "pass||11 66 8 30.0 95 20.0 40.0 10.0||| 1"},
+		"confirmed": {Advice{Setting: 1, Outcome: Confirmed, Gain: gain, Overall: &Entry{Change: new(0.1)}},
+			"pass||11 66 8 30.0 95 20.0 40.0 10.0||| 1"},
 		"a confirmed file":  {Advice{Outcome: Confirmed, caution: "88"}, "pass||66||88| 1"},
 		"pending":           {Advice{Setting: 1, Outcome: Pending}, "unknown||11 66|||77 2"},
 		"skipped":           {Advice{Outcome: Skipped}, "unknown||66|||77 2"},

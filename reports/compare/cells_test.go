@@ -149,7 +149,8 @@ func TestSpeedIsBusbwOnlyWhereTimesCannotBeCompared(t *testing.T) {
 
 func TestARowIsNamedByItsFirstRecord(t *testing.T) {
 	split := func(r *record.Result) { r.Split = &record.Split{Rule: "DIV 16"} }
-	r := newRow([]records{nil, {taking(1, ofRoot(3), asInPlace, split)}, {taking(1, asTree)}}, []string{"algorithm", "ranks"}, CompareOptions{})
+	r := newRow([]records{nil, {taking(1, ofRoot(3), asInPlace, split)}, {taking(1, asTree)}}, []string{"algorithm", "ranks"},
+		CompareOptions{})
 	expectListed(t, "row", "all_reduce cross float sum 3 true 40000000000 map[algorithm:ring ranks:8] DIV 16 false 3",
 		r.Op, r.Scope, r.Dtype, r.Redop, *r.Root, r.InPlace, r.Bytes, r.With, r.split, r.unsized, len(r.Cells))
 }

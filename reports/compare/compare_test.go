@@ -509,8 +509,10 @@ func TestScheduleIsADifference(t *testing.T) {
 
 func TestRowsNeedTheBaselineAndAVariant(t *testing.T) {
 	got := mustCompare(t, []Side{
-		{"a", records{taking(1, ofOp("reduce"), ofBytes(8)), taking(1, ofBytes(64)), taking(1, ofBytes(16), asFailed), taking(1, ofBytes(32)), taking(1)}},
-		{"b", records{taking(1, ofOp("reduce"), ofBytes(8)), taking(1, ofBytes(64), asFailed), taking(1, ofBytes(16)), taking(1, ofBytes(32)), taking(1, ofBytes(4))}},
+		{"a", records{taking(1, ofOp("reduce"), ofBytes(8)), taking(1, ofBytes(64)), taking(1, ofBytes(16), asFailed), taking(1, ofBytes(32)),
+			taking(1)}},
+		{"b", records{taking(1, ofOp("reduce"), ofBytes(8)), taking(1, ofBytes(64), asFailed), taking(1, ofBytes(16)), taking(1, ofBytes(32)),
+			taking(1, ofBytes(4))}},
 	}, CompareOptions{})
 	var rows []any
 	for _, r := range got.Rows {
@@ -530,7 +532,8 @@ func TestWhatSeparatesCases(t *testing.T) {
 			t.Errorf("another %s: %v", name, err)
 		}
 		both := records{base, other}
-		if tables := len(mustCompare(t, []Side{{"a", both}, {"b", both}}, CompareOptions{}).Overview().Sections); (tables == 1) != (name == "size") {
+		if tables := len(mustCompare(t, []Side{{"a", both}, {"b", both}},
+			CompareOptions{}).Overview().Sections); (tables == 1) != (name == "size") {
 			t.Errorf("another %s: %d tables", name, tables)
 		}
 	}
@@ -614,7 +617,8 @@ func TestLoopbackIsASettingOfPerftest(t *testing.T) {
 }
 
 func TestScopesOfAnMPILog(t *testing.T) {
-	known := Side{"a", records{taking(1), taking(1, ofScope("intra")), taking(1, ofScope("global"), ofRanks(16)), taking(1, asMPI, ofScope(""))}}
+	known := Side{"a", records{taking(1), taking(1, ofScope("intra")), taking(1, ofScope("global"), ofRanks(16)),
+		taking(1, asMPI, ofScope(""))}}
 	for name, c := range map[string]struct {
 		edit recordEdit
 		want string
@@ -647,7 +651,8 @@ func TestWhichSideIsWarnedOfMPI(t *testing.T) {
 		"a guessed scope":    {taking(1), taking(1, asMPI), "[b]"},
 	} {
 		got := Comparison{Sides: []SideInfo{{Label: "a"}, {Label: "b"}}}
-		got.warnOfMPI([]Side{{"a", records{c.a}}, {"b", records{c.b}}})
+		c.b.Time = time.Time{}
+		got.warnOfConfounders([]Side{{"a", records{c.a}}, {"b", records{c.b}}})
 		expectListed(t, name, c.want, fmt.Sprintf("%.1s", got.Warnings))
 	}
 }

@@ -252,10 +252,12 @@ func TestKnownOutcomes(t *testing.T) {
 		want    string // the largest and the mean ratio; faster, mixed, too few launches
 		numbers string // of the sentence, and of the hidden differences
 	}{
-		"nothing":            {[]Cell{{}}, "1 1 false false false", "-"},
-		"faster":             {[]Cell{{}, judgedCell(Faster, 0.44), judgedCell(Same, 0)}, "1.44 1.2 true false false", "1 2 44.0 102"},
-		"slower":             {[]Cell{judgedCell(Slower, -0.36), judgedCell(Same, 0)}, "1.5625 0.8 false false false", "1 2 36.0 101"},
-		"both":               {[]Cell{judgedCell(Faster, 1), judgedCell(Faster, 7), judgedCell(Slower, -0.5)}, "8 2 true true false", "2 3 1 8 102"},
+		"nothing": {[]Cell{{}}, "1 1 false false false", "-"},
+		"faster":  {[]Cell{{}, judgedCell(Faster, 0.44), judgedCell(Same, 0)}, "1.44 1.2 true false false", "1 2 44.0 102"},
+		"slower":  {[]Cell{judgedCell(Slower, -0.36), judgedCell(Same, 0)}, "1.5625 0.8 false false false", "1 2 36.0 101"},
+		"both": {[]Cell{judgedCell(Faster, 1), judgedCell(Faster, 7), judgedCell(Slower, -0.5)}, "8 2 true true false",
+			"2 3 1 8 102"},
+		"the last of equals": {[]Cell{judgedCell(Faster, 0.5), judgedCell(Faster, 0.5)}, "1.5 1.5 true false false", "2 2 50.0 102"},
 		"not significant":    {[]Cell{judgedCell(Same, 0.1)}, "1 1.1 false false false", "1"},
 		"nor is this loss":   {[]Cell{judgedCell(Same, -0.1), judgedCell(Faster, 0.6)}, "1.6 1.2 true false false", "1 2 60.0 102"},
 		"noise":              {[]Cell{noisyCell(0.4), noisyCell(0.3), judgedCell(Same, 0.331)}, "1 1.1 false false false", "2 3 40 2 3 40"},

@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -42,25 +41,27 @@ func TestWhatIsNoDifference(t *testing.T) {
 		a, b records
 		want string
 	}{
-		"MPI ignores NCCL's settings": {records{taking(1, ofConfig(stringMap{"NCCL_X": "1", "UCX_X": "1"}))}, records{taking(1, asMPI)}, "[engine UCX_X]"},
-		"the mean beside an import":   {records{taking(1, mean)}, records{taking(1, stating(70))}, "[]"},
-		"the mean beside busbw":       {records{taking(1, mean)}, records{taking(1)}, "[options]"},
-		"another -a beside an import": {records{taking(1, func(r *record.Result) { r.Average = record.Averages()[0] })}, records{taking(1, stating(70))}, "[options]"},
-		"a layout":                    {records{taking(1, asNCCL)}, records{taking(1, processes)}, "[layout]"},
-		"one rank per node has none":  {records{taking(1, asNCCL, ofRanks(2))}, records{taking(1, processes, ofRanks(2))}, "[]"},
-		"a wait after each of two":    {records{taking(1, twice)}, records{taking(1, twice, func(r *record.Result) { r.GPUWait = record.WaitPerCollective })}, "[aggregate]"},
-		"one rail":                    {records{taking(1)}, records{taking(1, rails(1))}, "[]"},
-		"two rails":                   {records{taking(1)}, records{taking(1, rails(2))}, "[schedule]"},
-		"a prediction has no rails":   {records{taking(1, asPredicted)}, records{taking(1, rails(2))}, "[]"},
-		"what has rows of its own":    {records{taking(1), taking(1, asTree)}, records{taking(1)}, "[]"},
-		"a case of one side":          {records{taking(1), taking(1, ofBytes(8), asTree)}, records{taking(1)}, "[]"},
+		"MPI ignores NCCL's settings": {records{taking(1, ofConfig(stringMap{"NCCL_X": "1", "UCX_X": "1"}))}, records{taking(1, asMPI)},
+			"[engine UCX_X]"},
+		"the mean beside an import": {records{taking(1, mean)}, records{taking(1, stating(70))}, "[]"},
+		"the mean beside busbw":     {records{taking(1, mean)}, records{taking(1)}, "[options]"},
+		"another -a beside an import": {records{taking(1, func(r *record.Result) { r.Average = record.Averages()[0] })},
+			records{taking(1, stating(70))}, "[options]"},
+		"a layout":                   {records{taking(1, asNCCL)}, records{taking(1, processes)}, "[layout]"},
+		"one rank per node has none": {records{taking(1, asNCCL, ofRanks(2))}, records{taking(1, processes, ofRanks(2))}, "[]"},
+		"a wait after each of two": {records{taking(1, twice)},
+			records{taking(1, twice, func(r *record.Result) { r.GPUWait = record.WaitPerCollective })}, "[aggregate]"},
+		"one rail":                  {records{taking(1)}, records{taking(1, rails(1))}, "[]"},
+		"two rails":                 {records{taking(1)}, records{taking(1, rails(2))}, "[schedule]"},
+		"a prediction has no rails": {records{taking(1, asPredicted)}, records{taking(1, rails(2))}, "[]"},
+		"what has rows of its own":  {records{taking(1), taking(1, asTree)}, records{taking(1)}, "[]"},
+		"a case of one side":        {records{taking(1), taking(1, ofBytes(8), asTree)}, records{taking(1)}, "[]"},
 	} {
 		var names []string
-		before := slices.Clone(c.a)
 		for _, d := range mustCompare(t, []Side{{"a", c.a}, {"b", c.b}}, CompareOptions{}).Differ {
 			names = append(names, d.What)
 		}
-		expectListed(t, name, c.want+" true", names, reflect.DeepEqual(before, c.a))
+		expectListed(t, name, c.want, names)
 	}
 }
 

@@ -101,11 +101,12 @@ func TestKnownNearestTests(t *testing.T) {
 		"by ratio, not by distance": {records{test(1, 60), test(2, 165), test(3, 168)}, "2"},
 		"the same operation":        {records{test(1, 100, ofOp("reduce")), test(2, 200)}, "2"},
 		"the same scope":            {records{test(1, 100, ofScope("intra")), test(2, 200)}, "2"},
-		"a measured test":           {records{test(1, 100, asJob), test(1, 100, asUntimed), test(1, 100, func(r *record.Result) { r.Error = "x" }), test(2, 200)}, "2"},
-		"equal ranks break a tie":   {records{test(1, 100, ofRanks(4)), test(2, 100), test(3, 100)}, "2"},
-		"but only a tie":            {records{test(1, 101), test(2, 100, ofRanks(4))}, "2"},
-		"out of place":              {records{test(1, 200), test(2, 100, asInPlace)}, "1"},
-		"or else in place":          {records{test(1, 200, asInPlace), test(2, 100, asInPlace)}, "2"},
+		"a measured test": {records{test(1, 100, asJob), test(1, 100, asUntimed),
+			test(1, 100, func(r *record.Result) { r.Error = "x" }), test(2, 200)}, "2"},
+		"equal ranks break a tie": {records{test(1, 100, ofRanks(4)), test(2, 100), test(3, 100)}, "2"},
+		"but only a tie":          {records{test(1, 101), test(2, 100, ofRanks(4))}, "2"},
+		"out of place":            {records{test(1, 200), test(2, 100, asInPlace)}, "1"},
+		"or else in place":        {records{test(1, 200, asInPlace), test(2, 100, asInPlace)}, "2"},
 	} {
 		expectListed(t, name, c.want, nearestTest(new(test(0, 100)), testsOf([]Side{{"a", c.tests}})).Seconds[0])
 	}
@@ -131,7 +132,8 @@ func TestAJobTakesTheShapeOfItsTests(t *testing.T) {
 		expectListed(t, name, c.want, got...)
 		expectListed(t, name, c.lost+" false", numbersOf(notes...), record.HasWrongData(sides[1].Results))
 	}
-	expectListed(t, "a test of one rank", "[3]", rescaledTo(new(taking(3)), new(taking(1, ofRanks(1)))).Seconds)
+	test := taking(1, ofRanks(1))
+	expectListed(t, "a test of one rank, which keeps its own times", "[3] [1]", rescaledTo(new(taking(3)), &test).Seconds, test.Seconds)
 }
 
 // Node b spends 10 s at 35 GB/s and 14 s at 5 GB/s: 420 GB in 24 s.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
@@ -227,14 +228,15 @@ func TestKnownClosedGaps(t *testing.T) {
 
 // The baseline has up to 8 channels in this scope.
 func TestKnownWinningChoices(t *testing.T) {
-	base := records{taking(1, choosing("Ring", "LL", "8"), ofBytes(8)), taking(1, choosing("Ring", "LL", "32"), ofScope("intra")),
-		taking(1, choosing("Ring", "LL", "2"))}
+	base := records{taking(1, asFailed), taking(1, choosing("Ring", "LL", "32"), ofScope("intra")), taking(1, choosing("Ring", "LL", "2")),
+		taking(1, choosing("Ring", "LL", "8"), ofBytes(8)), taking(1, choosing("Ring", "LL", "4"), ofBytes(16))}
 	ctas := ofConfig(stringMap{"NCCL_MIN_CTAS": "8"})
 	for name, c := range map[string]struct {
 		edits []recordEdit
 		want  string
 	}{
-		"NCCL's own channels":  {[]recordEdit{choosing("NVLSTree", "LL128", "4"), ofConfig(stringMap{"NCCL_PROTO": "LL128"})}, "nvls_tree ll128 0 NVLSTree/LL128"},
+		"NCCL's own channels": {[]recordEdit{choosing("NVLSTree", "LL128", "4"), ofConfig(stringMap{"NCCL_PROTO": "LL128"})},
+			"nvls_tree ll128 0 NVLSTree/LL128"},
 		"one channel":          {[]recordEdit{choosing("Tree", "LL", "1"), ctas}, "tree ll 1 Tree/LL"},
 		"all channels":         {[]recordEdit{choosing("Tree", "LL", "8"), ctas}, "tree ll 8 Tree/LL"},
 		"one more":             {[]recordEdit{choosing("Tree", "LL", "9"), ctas}, "- - 0 -"},
@@ -283,7 +285,8 @@ func TestASecondTableCanVetoALine(t *testing.T) {
 }
 
 func TestKnownTunedRanges(t *testing.T) {
-	trials := []Trial{steadyTrial("Ring", 10, 10, 10, 10, 10), steadyTrial("Tree", 12, 15, 20, 10, 10), steadyTrial("Tree", 10, 10, 10, 30, 10)}
+	trials := []Trial{steadyTrial("Ring", 10, 10, 10, 10, 10), steadyTrial("Tree", 12, 15, 20, 10, 10),
+		steadyTrial("Tree", 10, 10, 10, 30, 10)}
 	recordtest.Modify(trials[1].Results[12:], choosing("Tree", "Simple", "8"))
 	recordtest.Modify(trials[2].Results, choosing("Tree", "Simple", "8"))
 	sweep := mustTune(t, trials, nil)
@@ -292,7 +295,8 @@ func TestKnownTunedRanges(t *testing.T) {
 	for _, r := range ranges {
 		got = append(got, listed(r.from, r.to, r.winner, r.protocol, fmt.Sprintf("%.1f", r.speeds)))
 	}
-	if want := []string{"101 102 1 ll [1.2 1.5]", "103 103 1 simple [2.0]", "104 104 2 simple [3.0]", "105 105 0 - []"}; !slices.Equal(got, want) {
+	if want := []string{"101 102 1 ll [1.2 1.5]", "103 103 1 simple [2.0]", "104 104 2 simple [3.0]", "105 105 0 - []"}; !slices.Equal(got,
+		want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -315,4 +319,12 @@ func TestWhenThereIsATunerFile(t *testing.T) {
 		text, won := mustTune(t, trials, nil).Tuner(trials)
 		expectListed(t, name, c.want, won, strings.Count(withoutComments(text), "\n"))
 	}
+}
+
+func TestATunerFileSurvivesAFailedVariantAndALongName(t *testing.T) {
+	trials := []Trial{steadyTrial("Ring", 10), {}, steadyTrial("Tree", 15)}
+	trials[2].Name = "x" + strings.Repeat("日", 200)
+	text, won := mustTune(t, trials, nil).Tuner(trials)
+	long := slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool { return len(line) > 255 })
+	expectListed(t, "ranges, a line too long for NVIDIA's plugin, valid text", "1 false true", won, long, utf8.ValidString(text))
 }

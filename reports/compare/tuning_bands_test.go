@@ -41,7 +41,8 @@ func TestKnownScoresOfABand(t *testing.T) {
 	rows[1].split = "DIV 77"
 	sweep := Tuning{Settings: []Tried{{}, {}, {}, {Out: Wrong}}}
 	b, ok := sweep.scoreBand(rows, 4)
-	expectListed(t, "sizes, noise, score and split", "true 8 16 0.3 4 77", ok, b.From, b.To, b.Noise, b.Entries[1].scores[0], numbersOf(b.Head))
+	expectListed(t, "sizes, noise, score and split", "true 8 16 0.3 4 77", ok, b.From, b.To, b.Noise, b.Entries[1].scores[0],
+		numbersOf(b.Head))
 	for i, want := range []string{"1 - 20 true", "1 - 87.6356 true", "0 FAILED 0 false", "0 WRONG 0 false"} { // √(24 × 320)
 		gbps, ok := b.busbw(i)
 		expectListed(t, "launches, verdict and busbw", want, b.Entries[i].Launches, b.Entries[i].Verdict, gbps, ok)
@@ -53,7 +54,8 @@ func TestKnownScoresOfABand(t *testing.T) {
 	expectListed(t, "without a score, a busbw or a baseline", "false false false", unscored, unrated, unmeasured)
 
 	// One launch of six is an outlier. It moves the median of 15 draws in 0.1 % of the cases.
-	b, _ = (&Tuning{Settings: make([]Tried, 2)}).scoreBand([]Row{row(8, steadily(15, 10), []float64{10}, []float64{10, 10, 10, 10, 10, 13})}, 2)
+	b, _ = (&Tuning{Settings: make([]Tried, 2)}).scoreBand([]Row{row(8, steadily(15, 10), []float64{10}, []float64{10, 10, 10, 10, 10, 13})},
+		2)
 	expectListed(t, "the noise of 15 launches", "0", b.Noise)
 }
 

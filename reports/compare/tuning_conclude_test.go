@@ -20,11 +20,12 @@ func TestKnownConclusionsOfSweeps(t *testing.T) {
 		"all failed":          {func(s *Tuning) { s.Settings[1], s.Settings[2] = Tried{failed: true}, Tried{failed: true} }, "unknown|||||"},
 		"disqualified":        {func(s *Tuning) { s.Settings[2].Out = Wrong }, "fail|12|11 50.0 101||2.0|"},
 		"incomplete":          {func(s *Tuning) { s.Incomplete = "stopped" }, "unknown||11 50.0 101||2.0|"},
-		"untested":            {func(s *Tuning) { s.Tests, s.Bands, s.Bands[0].Entries[1].Launches = 0, s.Bands[:1], 3 }, "unknown||6 11 50.0 101 3|||"},
-		"an unsafe loser":     {func(s *Tuning) { s.Settings[2].Unsafe = true }, "pass||11 50.0 101||2.0|"},
-		"an unsafe winner":    {func(s *Tuning) { s.Settings[1].Unsafe = true }, "pass|||11 50.0 101|2.0|"},
-		"which a file uses":   {func(s *Tuning) { s.Settings[1].Unsafe, s.Advice = true, &Advice{} }, "unknown|||11||"},
-		"beside other lines":  {func(s *Tuning) { s.Settings[1].Unsafe, s.Advice = true, &Advice{Setting: 2} }, "unknown||12|11 50.0 101||"},
+		"untested": {func(s *Tuning) { s.Tests, s.Bands, s.Bands[0].Entries[1].Launches = 0, s.Bands[:1], 3 },
+			"unknown||6 11 50.0 101 3|||"},
+		"an unsafe loser":    {func(s *Tuning) { s.Settings[2].Unsafe = true }, "pass||11 50.0 101||2.0|"},
+		"an unsafe winner":   {func(s *Tuning) { s.Settings[1].Unsafe = true }, "pass|||11 50.0 101|2.0|"},
+		"which a file uses":  {func(s *Tuning) { s.Settings[1].Unsafe, s.Advice = true, &Advice{} }, "unknown|||11||"},
+		"beside other lines": {func(s *Tuning) { s.Settings[1].Unsafe, s.Advice = true, &Advice{Setting: 2} }, "unknown||12|11 50.0 101||"},
 		"lines without Advise": {func(s *Tuning) { s.One, s.Settings[1].Lines = []Choice{{Setting: 1}}, []string{"77"} },
 			"pass||11 50.0 101 40.0 102|||77"},
 	} {
@@ -53,4 +54,6 @@ func TestLargestAndFastestOfASweep(t *testing.T) {
 	base, _ := sweep.largest(func(_ *Band, e *Entry) bool { return e.Setting == 0 })
 	expectListed(t, "the largest change; that of the baseline", "1 102 true", most.Setting, in.From, base == nil)
 	expectListed(t, "the first with the highest mean", "2", sweep.fastestOnAverage())
+	*sweep.Bands[0].Entries[3].Change = 0.31
+	expectListed(t, "a slightly higher mean", "3", sweep.fastestOnAverage())
 }

@@ -135,14 +135,16 @@ func TestWhenABandIsInconclusive(t *testing.T) {
 func TestTrailingNeedsBothTheTestAndTheInterval(t *testing.T) {
 	for name, c := range map[string]struct {
 		scores []float64
+		others int // launches of the other setting, at 10
 		margin float64
 		want   bool
 	}{
-		"the whole interval":   {[]float64{5, 5, 5, 7.9, 7.9, 7.9}, 0.25, true},
-		"a part of it":         {[]float64{5, 5, 5, 8.1, 8.1, 8.1}, 0.25, false},
-		"U = 6, so p is 0.065": {[]float64{1, 2, 3, 4, 5, 11}, 0, false}, // though the interval ends at 8
+		"the whole interval":   {[]float64{5, 5, 5, 7.9, 7.9, 7.9}, 6, 0.25, true},
+		"a part of it":         {[]float64{5, 5, 5, 8.1, 8.1, 8.1}, 6, 0.25, false},
+		"U = 5, so p is 0.041": {[]float64{1, 2, 3, 4, 5, 10 + 4.5e-9}, 6, 0, true},
+		"U = 7, so p is 0.051": {[]float64{1, 2, 3, 4, 5, 11}, 7, 0, false}, // though the interval ends at 8
 	} {
-		if got := (&Entry{scores: c.scores}).trails(&Entry{scores: withoutTies(6, 10)}, c.margin); got != c.want {
+		if got := (&Entry{scores: c.scores}).trails(&Entry{scores: withoutTies(c.others, 10)}, c.margin); got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}
@@ -165,15 +167,19 @@ func TestKnownOrderOfSingleSettings(t *testing.T) {
 		"not one that lacks a size": {[]Band{bandWith(Entry{}, gainOn(8, 0.1)), bandWith(gainOn(8, 0.9), gainOn(8, 0.1))}, Tried{}, "2 0"},
 		"fewer channels in a tie":   {[]Band{bandWith(gainOn(8, 0.52), gainOn(8, 0.51), gainOn(4, 0.5), gainOn(2, 0.485))}, Tried{}, "3 1 2 4 0"},
 		"the fewest of them":        {[]Band{bandWith(gainOn(2, 0.51), gainOn(8, 0.52), gainOn(4, 0.5))}, Tried{}, "1 2 3 0"},
-		"over all sizes":            {[]Band{bandWith(gainOn(8, 0.51), gainOn(2, 0.5)), bandWith(gainOn(8, 0.51), gainOn(8, 0.5))}, Tried{}, "2 1 0"},
-		"a tie at only one size":    {[]Band{bandWith(gainOn(8, 0.5), gainOn(2, 0.5)), bandWith(gainOn(8, 0.6), gainOn(2, 0.5))}, Tried{}, "1 2 0"},
-		"never the baseline":        {[]Band{lean(bandWith(gainOn(8, 0.01)))}, Tried{}, "1 0"},
-		"which wins by its cost":    {[]Band{bandWith(gainOn(2, 0.1)), bandWith(judgedEntry(Slower, -0.5))}, Tried{}, "0 1"},
+		"over all sizes": {[]Band{bandWith(gainOn(8, 0.51), gainOn(2, 0.5)), bandWith(gainOn(8, 0.51), gainOn(8, 0.5))}, Tried{},
+			"2 1 0"},
+		"a tie at only one size": {[]Band{bandWith(gainOn(8, 0.5), gainOn(2, 0.5)), bandWith(gainOn(8, 0.6), gainOn(2, 0.5))}, Tried{},
+			"1 2 0"},
+		"never the baseline":     {[]Band{lean(bandWith(gainOn(8, 0.01)))}, Tried{}, "1 0"},
+		"which wins by its cost": {[]Band{bandWith(gainOn(2, 0.1)), bandWith(judgedEntry(Slower, -0.5))}, Tried{}, "0 1"},
 	} {
 		got := sweepOfBands(c.bands...)
 		got.Settings[1] = c.first
 		for i := range got.Bands {
-			got.Bands[i].Winner = slices.MaxFunc(got.Bands[i].Entries, func(a, b Entry) int { return cmp.Compare(a.logChange(), b.logChange()) }).Setting
+			got.Bands[i].Winner = slices.MaxFunc(got.Bands[i].Entries, func(a, b Entry) int {
+				return cmp.Compare(a.logChange(), b.logChange())
+			}).Setting
 		}
 		got.rankOverall()
 		var order []any
@@ -190,6 +196,14 @@ func TestCostsAreAgainstWinners(t *testing.T) {
 	got.Bands[0].Winner = 1
 	got.rankOverall()
 	for i, want := range []string{"0 0.1 0.271 101", "1 0.2 0.488 102"} {
-		expectListed(t, "setting, mean, worst and its size", want, got.One[i].Setting, got.One[i].Mean, got.One[i].Worst, numbersOf(got.One[i].Where))
+		expectListed(t, "setting, mean, worst and its size", want, got.One[i].Setting, got.One[i].Mean, got.One[i].Worst,
+			numbersOf(got.One[i].Where))
 	}
+}
+
+func TestTheCheapestBaselineIsNotTradedForChannels(t *testing.T) {
+	got := sweepOfBands(bandWith(gainOn(2, 0.03)), bandWith(judgedEntry(Same, -0.018)), bandWith(judgedEntry(Same, -0.019)))
+	got.Bands[0].Winner, got.Bands[0].Entries[0].Channels = 1, 8
+	got.rankOverall()
+	expectListed(t, "the first setting, and the worst cost of the second", "0 0.019", got.One[0].Setting, got.One[1].Worst)
 }

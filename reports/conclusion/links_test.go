@@ -23,10 +23,14 @@ func TestSelectionOfLinkTests(t *testing.T) {
 		all   tests
 		times []float64
 	}{
-		"fastest first":         {naming.Bandwidth, tests{test("write_bw", 8, 2), test("write_bw", 8, 3), test("write_bw", 8, 1)}, []float64{1, 2, 3}},
-		"the largest size":      {naming.Bandwidth, tests{test("write_bw", 8, 1), test("write_bw", 64, 2), test("write_bw", 16, 3), test("write_bw", 64, 4)}, []float64{2, 4}},
-		"the smallest size":     {naming.Latency, tests{test("write_lat", 64, 1), test("write_lat", 8, 2), test("write_lat", 16, 3)}, []float64{2}},
-		"the first operation":   {naming.Bandwidth, tests{test("read_bw", 8, 1), test("write_bw", 64, 2), test("read_bw", 8, 3)}, []float64{1, 3}},
+		"fastest first": {naming.Bandwidth, tests{test("write_bw", 8, 2), test("write_bw", 8, 3), test("write_bw", 8, 1)},
+			[]float64{1, 2, 3}},
+		"the largest size": {naming.Bandwidth, tests{test("write_bw", 8, 1), test("write_bw", 64, 2), test("write_bw", 16, 3),
+			test("write_bw", 64, 4)}, []float64{2, 4}},
+		"the smallest size": {naming.Latency, tests{test("write_lat", 64, 1), test("write_lat", 8, 2), test("write_lat", 16, 3)},
+			[]float64{2}},
+		"the first operation": {naming.Bandwidth, tests{test("read_bw", 8, 1), test("write_bw", 64, 2), test("read_bw", 8, 3)},
+			[]float64{1, 3}},
 		"only its own kind":     {naming.Latency, tests{test("write_bw", 8, 1), test("write_lat", 8, 2)}, []float64{2}},
 		"only tests with times": {naming.Bandwidth, tests{test("write_bw", 64, 0), instant, test("write_bw", 8, 2)}, []float64{2}},
 	} {
@@ -78,10 +82,11 @@ func TestBlameForSlowLinks(t *testing.T) {
 		links links
 		want  string // a node, its pairs and their slowest; or two nodes, their rate and the median
 	}{
-		"one pair":                      {links{linkTestAt("11", "12", 20)}, "11 12 20.00 48.00"},
-		"the sender of all slow pairs":  {links{linkTestAt("11", "12", 20), linkTestAt("11", "13", 30)}, "11 2 20.00"},
-		"their receiver":                {links{linkTestAt("11", "12", 20), linkTestAt("13", "12", 30)}, "12 2 20.00"},
-		"a healthy pair clears a node":  {links{linkTestAt("11", "12", 30), linkTestAt("11", "13", 20), linkTestAt("14", "11", 48)}, "11 13 20.00 48.00"},
+		"one pair":                     {links{linkTestAt("11", "12", 20)}, "11 12 20.00 48.00"},
+		"the sender of all slow pairs": {links{linkTestAt("11", "12", 20), linkTestAt("11", "13", 30)}, "11 2 20.00"},
+		"their receiver":               {links{linkTestAt("11", "12", 20), linkTestAt("13", "12", 30)}, "12 2 20.00"},
+		"a healthy pair clears a node": {links{linkTestAt("11", "12", 30), linkTestAt("11", "13", 20), linkTestAt("14", "11", 48)},
+			"11 13 20.00 48.00"},
 		"no node in common":             {links{linkTestAt("11", "12", 20), linkTestAt("13", "14", 30)}, "11 12 20.00 48.00"},
 		"a noisy pair is not blamed":    {links{noisy}, ""},
 		"nor does it hide a steady one": {links{noisy, linkTestAt("11", "12", 20)}, "11 12 20.00 48.00"},

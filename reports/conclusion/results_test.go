@@ -40,25 +40,28 @@ func TestNumbersOfTheSpeedLine(t *testing.T) {
 		results results
 		want    string
 	}{
-		"cross, intra, global":     {results{gibAt(global, 300), gibAt(intra, 400), forty}, "1 40.00 400.0 300.0 10.00"},
-		"all_reduce first":         {results{gibAt(cross, 60, asOp("all_gather")), forty, gibAt(cross, 70, asOp("reduce_scatter"))}, "1 40.00 1 30.00 1 35.00"},
-		"the largest size":         {results{allReduceAt(cross, 2<<20, 45), forty, allReduceAt(intra, 4<<20, 90)}, "1 40.00"},
-		"the smallest latency":     {results{latency(64, 3e-6), latency(8, 2e-6), latency(16, 4e-6)}, "8 2.000"},
-		"a large latency":          {results{latency(1<<20, 3e-5)}, "1 30.00"},
-		"the faster placement":     {results{forty, gibAt(cross, 45, func(r *record.Result) { r.InPlace = true })}, "1 45.00"},
-		"not a failed operation":   {results{gibAt(cross, 60, asOp("all_gather"), asFailed), forty}, "1 40.00"},
-		"not wrong data":           {results{gibAt(cross, 60, asOp("all_gather"), asWrong), forty}, "1 40.00"},
-		"not an earlier run":       {results{gibAt(cross, 45, func(r *record.Result) { r.Run = "earlier" }), forty}, "1 40.00"},
-		"not a pair":               {results{gibAt(cross, 45, func(r *record.Result) { r.Pairs = make([]record.Pair, 1) }), forty}, "1 40.00"},
-		"not a link":               {results{linkTestAt("a", "b", 48), forty}, "1 40.00"},
-		"not a device":             {results{device, forty}, "1 40.00"},
-		"only a device":            {results{device}, "1 30.00"},
-		"not a single rank":        {results{gibAt(intra, 1, alone), forty}, "1 40.00"},
-		"only a single rank":       {results{gibAt(intra, 1, alone)}, "2 3.000"},
-		"a ratio for each engine":  {results{forty, gibAt(intra, 200), gibAt(cross, 50, onNCCL), gibAt(intra, 400, onNCCL)}, "1 50.00 40.00 400.0 200.0 8.00 5.00"},
-		"a ratio for one engine":   {results{forty, gibAt(intra, 200), gibAt(cross, 50, onNCCL)}, "1 50.00 40.00 200.0 5.00"},
-		"a ratio at 32 KiB":        {results{allReduceAt(cross, 32<<10, 10), allReduceAt(intra, 32<<10, 30)}, "32 10.00 30.00 3.00"},
-		"only times below":         {results{allReduceAt(cross, 31<<10, 1.75), allReduceAt(intra, 31<<10, 3.5)}, "31 31.74 15.87"}, // 31744 B at 1 and 2 GB/s
+		"cross, intra, global": {results{gibAt(global, 300), gibAt(intra, 400), forty}, "1 40.00 400.0 300.0 10.00"},
+		"all_reduce first": {results{gibAt(cross, 60, asOp("all_gather")), forty, gibAt(cross, 70, asOp("reduce_scatter"))},
+			"1 40.00 1 30.00 1 35.00"},
+		"the largest size":       {results{allReduceAt(cross, 2<<20, 45), forty, allReduceAt(intra, 4<<20, 90)}, "1 40.00"},
+		"the smallest latency":   {results{latency(64, 3e-6), latency(8, 2e-6), latency(16, 4e-6)}, "8 2.000"},
+		"a large latency":        {results{latency(1<<20, 3e-5)}, "1 30.00"},
+		"the faster placement":   {results{forty, gibAt(cross, 45, func(r *record.Result) { r.InPlace = true })}, "1 45.00"},
+		"not a failed operation": {results{gibAt(cross, 60, asOp("all_gather"), asFailed), forty}, "1 40.00"},
+		"not wrong data":         {results{gibAt(cross, 60, asOp("all_gather"), asWrong), forty}, "1 40.00"},
+		"not an earlier run":     {results{gibAt(cross, 45, func(r *record.Result) { r.Run = "earlier" }), forty}, "1 40.00"},
+		"not a pair":             {results{gibAt(cross, 45, func(r *record.Result) { r.Pairs = make([]record.Pair, 1) }), forty}, "1 40.00"},
+		"not a link":             {results{linkTestAt("a", "b", 48), forty}, "1 40.00"},
+		"not a device":           {results{device, forty}, "1 40.00"},
+		"only a device":          {results{device}, "1 30.00"},
+		"not a single rank":      {results{gibAt(intra, 1, alone), forty}, "1 40.00"},
+		"only a single rank":     {results{gibAt(intra, 1, alone)}, "2 3.000"},
+		"a ratio for each engine": {results{forty, gibAt(intra, 200), gibAt(cross, 50, onNCCL), gibAt(intra, 400, onNCCL)},
+			"1 50.00 40.00 400.0 200.0 8.00 5.00"},
+		"a ratio for one engine": {results{forty, gibAt(intra, 200), gibAt(cross, 50, onNCCL)}, "1 50.00 40.00 200.0 5.00"},
+		"a ratio at 32 KiB":      {results{allReduceAt(cross, 32<<10, 10), allReduceAt(intra, 32<<10, 30)}, "32 10.00 30.00 3.00"},
+		"only times below": {results{allReduceAt(cross, 31<<10, 1.75), allReduceAt(intra, 31<<10, 3.5)},
+			"31 31.74 15.87"}, // 31744 B at 1 and 2 GB/s
 		"each algorithm":           {results{forty, gibAt(cross, 45, asTree)}, "1 40.00 1 45.00"},
 		"NCCL as one more of them": {results{forty, gibAt(cross, 30, asTree), gibAt(cross, 20, onNCCL)}, "1 40.00 1 30.00 1 20.00"},
 		"nothing staged":           {results{gibAt(cross, 40, func(r *record.Result) { r.Staged = new(0.0) })}, "1 40.00"},
@@ -134,7 +137,8 @@ func TestSpeedOfEveryImportedRun(t *testing.T) {
 
 func TestTroubleOfAResult(t *testing.T) {
 	for want, r := range map[string]record.Result{
-		"": gibAt(record.CrossScope, 40), "WRONG": gibAt(record.CrossScope, 40, asFailed, asWrong), "FAILED:": gibAt(record.CrossScope, 40, asFailed),
+		"": gibAt(record.CrossScope, 40), "WRONG": gibAt(record.CrossScope, 40, asFailed, asWrong),
+		"FAILED:": gibAt(record.CrossScope, 40, asFailed),
 	} {
 		if got, _, _ := strings.Cut(Trouble(&r), " "); got != want {
 			t.Errorf("got %q, want %q", got, want)
