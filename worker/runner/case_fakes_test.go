@@ -89,3 +89,13 @@ func TestStagedBytesCountFromTheMark(t *testing.T) {
 	expectValues(t, "480 480", got.LinkBytes, got.StagedBytes)
 	expectKnown(t, "paths", replyTo[launch.PathsReply](t, r, launch.KindPaths, nil), launch.PathsReply{})
 }
+
+func TestChildUsesTheDefaultStream(t *testing.T) {
+	if !onFakeGPUs(t) {
+		return
+	}
+	r, k := loneRank(t, &pastBarriers{}, true)
+	r.isChild = true
+	must(t, r.connect(t.Context(), r.active, launch.CaseBody{NullStream: true}))
+	expectKnown(t, "stream", k.gpuCtx.Stream(), nil)
+}

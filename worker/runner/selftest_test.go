@@ -182,3 +182,13 @@ func TestLogIsFollowedUntilStop(t *testing.T) {
 		}
 	})
 }
+
+func TestQueuePairsOfAnEarlierCaseAreNoPath(t *testing.T) {
+	r, k := loneRank(t, &pastBarriers{}, false)
+	r.gpus.islands, k.queues.link = [][]int{{0, 0}, {0}}, new(rdma.Bundle)
+	defer func() { k.queues.link = nil }()
+	for ranks, group := range [][]int{{2}, {2, 0}} {
+		r.active.groups[0] = group
+		expectKnown(t, fmt.Sprint("ranks with GPUDirect in ", group), replyTo[launch.PathsReply](t, r, launch.KindPaths, nil).Writes.Ranks, ranks)
+	}
+}
