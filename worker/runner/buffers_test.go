@@ -84,11 +84,14 @@ func TestLayoutOfSlots(t *testing.T) {
 		"no output": {op: collectives.Gather, want: slots{inPlace: true, needIn: page, inAt: 2*page + 8, strideOut: 4 * page}},
 		"no input":  {op: collectives.Scatter, want: slots{inPlace: true, needOut: page, outAt: 2*page + 8, strideOut: 4 * page}},
 		"registered buffers are the root's, in equal slots": {op: collectives.Scatter, nccl: true, register: launch.RegisterLocal,
-			want: slots{needIn: 3 * page, needOut: page, inAt: 8, outAt: 8, strideIn: 4 * page, strideOut: 4 * page, source: fromNCCLRegister}},
+			want: slots{needIn: 3 * page, needOut: page, inAt: 8, outAt: 8, strideIn: 4 * page, strideOut: 4 * page,
+				source: fromNCCLRegister}},
 		"a small registered input": {op: collectives.Gather, nccl: true, register: launch.RegisterLocal,
-			want: slots{needIn: page, needOut: 3 * page, inAt: 8, outAt: 8, strideIn: 4 * page, strideOut: 4 * page, source: fromNCCLRegister}},
+			want: slots{needIn: page, needOut: 3 * page, inAt: 8, outAt: 8, strideIn: 4 * page, strideOut: 4 * page,
+				source: fromNCCLRegister}},
 		"registered in place": {op: collectives.Reduce, nccl: true, register: launch.RegisterSymmetric,
-			want: slots{inPlace: true, needIn: 3 * page, needOut: 3 * page, inAt: 8, outAt: 8, strideOut: 4 * page, source: fromNCCLRegister}},
+			want: slots{inPlace: true, needIn: 3 * page, needOut: 3 * page, inAt: 8, outAt: 8, strideOut: 4 * page,
+				source: fromNCCLRegister}},
 	} {
 		active := &activeCase{groups: [][]int{{0, 1, 2}}, unalign: 8, nccl: c.nccl, register: c.register}
 		active.Case = collectives.Case{Op: c.op, Dtype: reduce.Float, Count: 3072, Root: 1, InPlace: c.want.inPlace}

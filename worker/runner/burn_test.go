@@ -69,7 +69,8 @@ func TestEachBurnerAnswersACheck(t *testing.T) {
 		r := &runner{burn: &gpuBurn{stop: make(chan struct{})}}
 		ended := &burner{results: make(chan gpu.BurnResult), err: io.EOF}
 		close(ended.results)
-		alive := &burner{Info: gpu.Info{Ordinal: 1, Name: "H100", SMs: 132}, checks: make(chan struct{}, 1), results: make(chan gpu.BurnResult)}
+		alive := &burner{Info: gpu.Info{Ordinal: 1, Name: "H100", SMs: 132},
+			checks: make(chan struct{}, 1), results: make(chan gpu.BurnResult)}
 		r.burn.burners = []*burner{ended, alive}
 		r.burn.running.Go(func() {
 			<-alive.checks

@@ -31,7 +31,8 @@ func TestEventsOfPortsReachTheReplies(t *testing.T) {
 	change("mlx5_1", "pkeys/1", "0x8001")
 	expectKnown(t, "once per port, although both ranks see them", []int{warnings(), warnings()}, []int{2, 0})
 	change("mlx5_1", "pkeys/1", "0x8002")
-	expectKnown(t, "in a link test", len(replyTo[launch.PairTimes](t, r, launch.KindPairTest, launch.PairTest{Kind: "write_bw"}).Warnings), 1)
+	expectKnown(t, "in a link test",
+		len(replyTo[launch.PairTimes](t, r, launch.KindPairTest, launch.PairTest{Kind: "write_bw"}).Warnings), 1)
 
 	change("mlx5_1", "state", "1: DOWN")
 	_, err := r.reportCounters()

@@ -169,7 +169,8 @@ func TestNVLinkTrafficNeedsTwoReadings(t *testing.T) {
 
 func TestEachPortAndInterfaceIsCountedOnce(t *testing.T) {
 	device := func(port int, netdev string) *rdma.Device {
-		return &rdma.Device{Rail: rdma.Rail{HCA: rdma.HCA{Name: "mlx5_0"}, Port: rdma.Port{Num: port, GIDs: []rdma.GID{{}, {Netdev: netdev}}}}}
+		return &rdma.Device{Rail: rdma.Rail{HCA: rdma.HCA{Name: "mlx5_0"},
+			Port: rdma.Port{Num: port, GIDs: []rdma.GID{{}, {Netdev: netdev}}}}}
 	}
 	symbols, drops := &fstest.MapFile{Data: []byte("5")}, uint64(10)
 	r := unopenedNode(t, 2, 2)

@@ -130,10 +130,12 @@ func TestBoundsOfADeviceTest(t *testing.T) {
 	r := unopenedNode(t, 1, 0)
 	for _, b := range []launch.DevicesBody{{Bytes: 4096, CopyBytes: 1 << 30}, {Bytes: 1 << 30, CopyBytes: 4096, Seconds: 60}} {
 		got := replyTo[launch.DevicesReply](t, r, launch.KindDevices, b)
-		expectKnown(t, "tests without a device", []string{got.None[0].Test, got.None[1].Test}, []string{launch.NICLoopback, launch.HostToDevice})
+		expectKnown(t, "tests without a device", []string{got.None[0].Test, got.None[1].Test},
+			[]string{launch.NICLoopback, launch.HostToDevice})
 	}
 	expectRefused(t, &openLaunch{runners: []*runner{r}}, launch.KindDevices, []launch.DevicesBody{
-		{Bytes: 4095, CopyBytes: 4096}, {Bytes: 4096, CopyBytes: 4095}, {Bytes: 1<<30 + 1, CopyBytes: 4096}, {Bytes: 4096, CopyBytes: 1<<30 + 1},
+		{Bytes: 4095, CopyBytes: 4096}, {Bytes: 4096, CopyBytes: 4095},
+		{Bytes: 1<<30 + 1, CopyBytes: 4096}, {Bytes: 4096, CopyBytes: 1<<30 + 1},
 		{Bytes: 4096, CopyBytes: 4096, Seconds: -0.1}, {Bytes: 4096, CopyBytes: 4096, Seconds: 60.1},
 	})
 }
@@ -163,7 +165,8 @@ func TestLoopbackOfABond(t *testing.T) {
 		x := got[i]
 		expectValues(t, want, x.Device, x.Kind, x.Memory, *x.LineGBps, len(x.Seconds) > 0 && x.Warmup >= 16, x.Error)
 	}
-	expectKnown(t, "devices", [][]record.Device{got[0].Devices, got[1].Devices}, [][]record.Device{{port}, {port, record.GPUDevice(1, "0000:28:00.0")}})
+	expectKnown(t, "devices", [][]record.Device{got[0].Devices, got[1].Devices},
+		[][]record.Device{{port}, {port, record.GPUDevice(1, "0000:28:00.0")}})
 	expectKnown(t, "uses", uses, []int{2, 2})
 	for name, c := range map[string]struct {
 		device string

@@ -59,7 +59,8 @@ func TestFaultHasWarningsOnlyIfNCCLFailed(t *testing.T) {
 		"on another link": {&transport.LinkError{Link: "tcp", Err: io.EOF}, "tcp", false},
 	} {
 		f := r.fault(c.err)
-		expectKnown(t, name, []any{f.Link, strings.Contains(f.Text, "MARKER"), strings.Contains(f.Chain, "MARKER")}, []any{c.link, c.want, c.want})
+		expectKnown(t, name, []any{f.Link, strings.Contains(f.Text, "MARKER"), strings.Contains(f.Chain, "MARKER")},
+			[]any{c.link, c.want, c.want})
 	}
 	own := launch.Fault{Node: 3, Rank: 25, Peer: 8, Consequence: true}
 	expectKnown(t, "a child's fault is passed on", *r.fault(&childError{own}), own)

@@ -69,7 +69,8 @@ func TestRoundsOfALinkTestFillItsTime(t *testing.T) {
 			p := &scriptedPair{seconds: []float64{0.25}, after: func(int) { time.Sleep(c.round) }}
 			got, err := timePair(p, rdma.Test{}, 5, c.seconds)
 			stopOnError(t, err)
-			expectKnown(t, name, got, launch.PairTimes{Seconds: slices.Repeat([]float64{0.25}, c.want), Messages: 5 * c.want, Warmup: 10, Settled: true})
+			expectKnown(t, name, got,
+				launch.PairTimes{Seconds: slices.Repeat([]float64{0.25}, c.want), Messages: 5 * c.want, Warmup: 10, Settled: true})
 		})
 	}
 	expectKnown(t, "mean", []float64{mean(nil), mean([]float64{3}), mean([]float64{1, 2, 9})}, []float64{0, 3, 4})

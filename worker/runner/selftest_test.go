@@ -189,6 +189,7 @@ func TestQueuePairsOfAnEarlierCaseAreNoPath(t *testing.T) {
 	defer func() { k.queues.link = nil }()
 	for ranks, group := range [][]int{{2}, {2, 0}} {
 		r.active.groups[0] = group
-		expectKnown(t, fmt.Sprint("ranks with GPUDirect in ", group), replyTo[launch.PathsReply](t, r, launch.KindPaths, nil).Writes.Ranks, ranks)
+		expectKnown(t, fmt.Sprint("ranks with GPUDirect in ", group),
+			replyTo[launch.PathsReply](t, r, launch.KindPaths, nil).Writes.Ranks, ranks)
 	}
 }

@@ -136,7 +136,8 @@ func TestWhichEndOfAStreamIsBlamed(t *testing.T) {
 		"the peer failed":                         {peerFailed: true},
 		"the peer failed, which aborted this end": {peerFailed: true, err: collectives.ErrAborted},
 		"both failed":                             {peerFailed: true, err: io.EOF, want: launch.StreamOutcome{Error: "EOF"}},
-		"no answer":                               {err: rdma.ErrDead, want: launch.StreamOutcome{Error: rdma.ErrDead.Error(), Unanswered: true}},
+		"no answer": {err: rdma.ErrDead,
+			want: launch.StreamOutcome{Error: rdma.ErrDead.Error(), Unanswered: true}},
 	} {
 		r := streamingNode(t, nil, &streamRun{client: c.client, err: c.err, test: rdma.Test{Bidirectional: c.both}})
 		e, b := r.ranks[1].end, launch.StreamCheckBody{Validate: !c.unvalidated, Failed: []int{0}}

@@ -74,7 +74,8 @@ func TestBarriersOfEachMode(t *testing.T) {
 			t.Errorf("%s: samples of %g in %g s", name, k.seconds, took)
 		}
 		expectKnown(t, name, others.calls, slices.Repeat([]string{c.call}, c.calls))
-		expectKnown(t, name+": collectives, slots and starts", []int{int(k.exec.Progress().Runs - runs), k.next, len(k.starts)}, []int{6, 6, 0})
+		expectKnown(t, name+": collectives, slots and starts",
+			[]int{int(k.exec.Progress().Runs - runs), k.next, len(k.starts)}, []int{6, 6, 0})
 		if math.Abs(2*k.cpuSeconds-k.seconds[0]-k.seconds[1]) > 1e-12 {
 			t.Errorf("%s: CPU time %g, want the mean of %g", name, k.cpuSeconds, k.seconds)
 		}
@@ -96,7 +97,8 @@ func TestStartsAreOnTheClockOfTheFirstRank(t *testing.T) {
 	} {
 		k.multiMachine, others.offset = c.multiMachine, c.offset
 		earliest := machineClock().Seconds() + c.wantOffset
-		stopOnError(t, k.run(r.active, launch.BatchBody{Mode: launch.Blocking, Iterations: c.iterations, Aggregate: 1, Starts: true}, r.abort))
+		stopOnError(t, k.run(r.active,
+			launch.BatchBody{Mode: launch.Blocking, Iterations: c.iterations, Aggregate: 1, Starts: true}, r.abort))
 		latest := machineClock().Seconds() + c.wantOffset
 		expectKnown(t, name, len(k.starts), c.wantStarts)
 		for i, s := range k.starts {

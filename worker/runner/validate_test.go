@@ -16,7 +16,8 @@ import (
 // elements 3 and 4, and the last, of each rank's output from the second block on, or of its only block.
 func expectSpoiledElementsFound(t *testing.T, r *runner) {
 	for op, firsts := range map[string][]int64{ // by rank, counted in the whole buffer; 0: the rank has no output
-		"all_reduce": {23, 23, 23}, "all_gather": {23, 23, 23}, "alltoall": {23, 23, 23}, "sendrecv": {23, 23, 23}, "broadcast": {23, 23, 23},
+		"all_reduce": {23, 23, 23}, "all_gather": {23, 23, 23}, "alltoall": {23, 23, 23},
+		"sendrecv": {23, 23, 23}, "broadcast": {23, 23, 23},
 		"reduce": {0, 23, 0}, "gather": {0, 23, 0}, "reduce_scatter": {3, 23, 43}, "scatter": {3, 23, 43},
 	} {
 		b := groupsBody(r, []int{4, 2, 3})
