@@ -1,10 +1,13 @@
 package accept
 
 import (
+	"cmp"
+	"fmt"
 	"strings"
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
@@ -119,4 +122,227 @@ func TestSlowRank(t *testing.T) {
 			t.Errorf("%s: %+v", name, ds)
 		}
 	}
+}
+
+// Node a reaches 46 GB/s in host memory, and b 20.
+func TestWhichRuleDiagnosesACulprit(t *testing.T) {
+	const ofPort = "slow-port medium 112 400 20"
+	for rule, c := range map[string]struct {
+		kind   pairs.Kind
+		nodes  string
+		change func(*pairs.Culprit)
+		want   string // the rule, its confidence, Gb/s of the part and of its like, and GB/s in host memory
+		cause  cause
+	}{
+		"a port":                       {pairs.Port, "b", nil, ofPort, slotByRate},
+		"a node":                       {pairs.Node, "b", nil, ofPort, slotByRate},
+		"no typical rate":              {pairs.Port, "b", func(c *pairs.Culprit) { c.Direction = pairs.Both }, "slow-port low 112 0 0", 0},
+		"no confidence":                {pairs.Port, "b", func(c *pairs.Culprit) { c.Confidence = "" }, "slow-port low 112 400 20", slotByRate},
+		"wrong data":                   {pairs.Port, "b", func(c *pairs.Culprit) { c.Wrong = true }, "", 0},
+		"inconclusive":                 {pairs.Port, "b", func(c *pairs.Culprit) { c.Verdict = record.Unknown }, "", 0},
+		"a GPU":                        {pairs.Node, "b", func(c *pairs.Culprit) { c.GPUs = true }, "", 0},
+		"a port that is down":          {pairs.Port, "b", func(c *pairs.Culprit) { c.Down = "x" }, "", 0},
+		"ports of two nodes":           {pairs.Port, "b c", nil, "", 0},
+		"every pair":                   {pairs.All, "", nil, "all-alike high 112 360 46", gpuDirectPath},
+		"a leaf":                       {pairs.Leaf, "b", nil, "", 0},
+		"a leaf, only in GPU memory":   {pairs.Leaf, "a b", nil, "gdr high 112 400 46", gpuDirectPath},
+		"suspects, only in GPU memory": {pairs.Undecided, "a b", nil, "gdr high 112 400 46", gpuDirectPath},
+		"a path":                       {pairs.Path, "a b", nil, "", 0},
+	} {
+		in, got, gotCause := pairedInput(), "", unknownCause
+		in.index().inHost = []pairs.Sample{{A: 0, B: 4, Value: 46}, {A: 1, B: 4, Value: 20}}
+		if d := in.diagnoseCulprit(new(variantOf(culpritAt14(c.kind, c.nodes), c.change)), nil); d != nil {
+			got, gotCause = fmt.Sprintln(d.rule, d.confidence, d.gbps, d.healthyGbps, d.hostGBps), d.cause
+		}
+		expectByRule(t, rule, c.want, got)
+		expectByRule(t, rule, fmt.Sprint(c.cause), gotCause)
+	}
+}
+
+func TestLoopbackOfACulprit(t *testing.T) {
+	in := pairedInput()
+	in.index().pairKind.Memory = "cuda"
+	in.index().loopbacks = map[loopback]*judgedDevice{
+		{"a", "mlx5_0:1", true}: {gbps: 10}, {"a", "mlx5_2:1", true}: {gbps: 12}, {"a", "mlx5_2:1", false}: {gbps: 49},
+	}
+	of := func(kind pairs.Kind, rails ...int) float64 {
+		return cmp.Or(in.loopbackOf(new(culpritAt14(kind, "a", rails...))), new(judgedDevice)).gbps
+	}
+	expectByRule(t, "its rail, or the only one", "12 10", of(pairs.Port, 2), of(pairs.Port))
+	expectByRule(t, "several rails have none", "0 0", of(pairs.Port, 0, 2), of(pairs.Node))
+}
+
+func TestWhatAllPairsAreComparedWith(t *testing.T) {
+	limit := func(test, link string) *Profile { return &Profile{Limits: []Limit{{Test: test, Link: link}}} }
+	ndr := &Profile{NICs: &NICs{Gbps: 400}}
+	const tcp, verbs = record.LinkTCP, record.LinkVerbs
+	for rule, c := range map[string]struct {
+		profile  *Profile
+		table    *pairs.Table
+		link     string
+		lineGbps float64
+		limit    tcpLimit
+	}{
+		"the profile's rate":     {ndr, &pairs.Table{LineGBps: 25}, verbs, 400, suitableLimit},
+		"faster ports":           {ndr, &pairs.Table{LineGBps: 100}, verbs, 800, suitableLimit},
+		"TCP without a profile":  {nil, nil, tcp, 0, doubtfulLimit},
+		"a limit for TCP":        {limit(pairTest, tcp), nil, tcp, 0, suitableLimit},
+		"one for both ways":      {limit(bothWaysTest, tcp), nil, tcp, 0, suitableLimit},
+		"one for another test":   {limit(latencyTest, tcp), nil, tcp, 0, limitForRDMA},
+		"one that names no link": {limit(pairTest, ""), nil, tcp, 0, limitForRDMA},
+	} {
+		in := pairedInput()
+		in.Profile, in.Table, in.index().pairKind.Link = c.profile, c.table, c.link
+		d := in.diagnoseCulprit(new(culpritAt14(pairs.All, "")), nil)
+		expectByRule(t, rule, fmt.Sprint(c.lineGbps, c.limit), d.lineGbps, d.overTCP)
+	}
+}
+
+// The peers reach 100 GB/s, and a loss of over 7 % has a cause.
+func TestWhichDeviceIsDiagnosed(t *testing.T) {
+	host, peer, port := hostToDeviceResult("a", 0, 1), record.Result{Op: record.GPUToGPU}, loopbackResult("a", "x:1", "host", 1, 400)
+	for rule, c := range map[string]struct {
+		result      record.Result
+		verdict     record.Verdict
+		gbps, limit float64
+		want        string // the cause, and Gb/s of the device and of its like
+	}{
+		"slow":                    {host, record.Warn, 92.9, 95, fmt.Sprint(insideNode, 743.2, 800)},
+		"hardly slow":             {host, record.Fail, 93.1, 95, ""},
+		"a limit above its peers": {host, record.Fail, 100, 110, fmt.Sprint(insideNode, 800, 880)},
+		"a slot's rate":           {host, record.Fail, 28, 95, fmt.Sprint(slotByRate, 224, 800)},
+		"it passed":               {host, record.Pass, 50, 0, ""},
+		"not measured":            {port, record.Fail, 0, 0, ""},
+		"any loss of a port":      {port, record.Fail, 49, 0, fmt.Sprint(insideNode, 392, 400)},
+		"between GPUs":            {peer, record.Fail, 28, 0, fmt.Sprint(gpuLinks, 224, 800)},
+		"a warning between GPUs":  {peer, record.Warn, 28, 0, ""},
+	} {
+		in, got := Input{Profile: &Profile{Limits: []Limit{{Test: "host to device", AtLeast: c.limit, Unit: "GB/s"}}}}, ""
+		test := &judgedDevice{result: &c.result, gbps: c.gbps, peerGBps: 100, finding: record.Finding{Verdict: c.verdict}}
+		if d := in.diagnoseDevice(test, nil, 3); d != nil {
+			got = fmt.Sprint(d.cause, d.gbps, d.healthyGbps)
+			expectByRule(t, rule, "slow-device medium 3", d.rule, d.confidence, d.slowAlike)
+		}
+		expectByRule(t, rule, c.want, got)
+	}
+}
+
+func TestTypesWhoseDevicesAreAllSlow(t *testing.T) {
+	x := new(index)
+	for kind, rates := range map[string][]float64{"one": {0.2}, "two": {0.2, 0, 0.3}, "three": {0.2, 0.2, 0.2}, "mixed": {0.2, 0.5, 0.2}} {
+		r := &record.Result{Config: map[string]string{record.DeviceKind: kind}}
+		for _, gbps := range rates {
+			x.devices = append(x.devices, judgedDevice{result: r, gbps: gbps, peerGBps: 0.5, finding: failureAt("a", findingid.GPUCopy)})
+		}
+	}
+	got := map[string]int{}
+	for key, n := range (&Input{indexed: x}).slowDeviceTypes() {
+		got[key.kind] = n
+	}
+	expectValues(t, "map[three:3 two:2]", got)
+}
+
+func TestEvidenceOfUnusedNVLink(t *testing.T) {
+	nvlinks, gpus := &Profile{GPUs: &GPUs{NVLinks: 18}}, record.Device{Class: record.GPUs}
+	intra := failureAt("a", findingid.Limit, gpus)
+	of := func(p *Profile, f record.Finding, results ...record.Result) string {
+		d := (&Input{Profile: p, Results: results}).diagnoseLimit(locatedProblem(missingLimitAt(25, f)))
+		if d == nil {
+			return ""
+		}
+		return fmt.Sprintln(d.rule, d.cause == noNVLink, d.gbps, d.healthyGbps, d.confidence, d.overrides)
+	}
+	run := func(scope, engine, name string) record.Result {
+		return record.Result{Scope: scope, Engine: engine, Config: map[string]string{name: "1"}}
+	}
+	expectByRule(t, "an eighth, and overrides only in other tests", "nvlink-unused true 200 1600 medium []", of(nvlinks, intra,
+		run(record.GlobalScope, record.NCCLEngine, "NCCL_TOPO_FILE"), run(record.IntraScope, record.NativeEngine, "NCCL_TOPO_FILE")))
+	for name := range strings.FieldsSeq("NCCL_TOPO_FILE NCCL_P2P_DISABLE NCCL_P2P_LEVEL NCCL_GRAPH_FILE NCCL_SHM_DISABLE NCCL_NVLS_ENABLE") {
+		expectValues(t, "nvlink-unused true 200 1600 high ["+name+"=1]", of(nvlinks, intra, run(record.IntraScope, record.NCCLEngine, name)))
+	}
+	expectByRule(t, "no NVLinks are expected", "", of(nil, intra), of(new(Profile), intra))
+	expectByRule(t, "other tests", "", of(nvlinks, failureAt("a", findingid.Limit)), of(nvlinks, failureAt("a", findingid.NodeSpeed)))
+}
+
+func TestChecksThatExplainAMeasurement(t *testing.T) {
+	port, ports := problemOfCulprit(culpritAt14(pairs.Port, "a", 1)), problemOfCulprit(culpritAt14(pairs.Port, "a", 0, 1))
+	on := func(id string, rail int) record.Finding { return failureAt("a", id, nicOf(rail)) }
+	expect := func(rule, want string, p *problem, found ...record.Finding) {
+		t.Helper()
+		f := &fault{root: p}
+		for _, check := range found {
+			f.symptoms = append(f.symptoms, locatedProblem(check))
+		}
+		var ids []any
+		for _, check := range f.checksOf(p, map[string]bool{findingid.NUMA: true}) {
+			ids = append(ids, check.ID)
+		}
+		expectByRule(t, rule, want, ids...)
+	}
+	numa, acs := on(findingid.NUMA, 1), on(findingid.PCIeACS, 1)
+	expect("no harmless hint", "pcie-acs", port, judgedAs(record.Warn, numa), judgedAs(record.Warn, acs))
+	expect("a failure is never harmless", "numa", port, numa)
+	expect("one port takes any check of its fault", "pcie-link", port, gen5SlotOf(gpuOf(0), 8))
+	expect("so does a loopback", "pcie-link", locatedProblem(failureAt("a", findingid.NICLoopback, nicOf(0), gpuOf(0))),
+		gen5SlotOf(gpuOf(0), 8))
+	expect("several ports need the same check", "pcie-acs pcie-acs", ports, numa, acs, on(acs.ID, 0))
+	expect("or a slot of their rate", "pcie-link", ports, gen5SlotOf(nicOf(0), 4))
+	expectValues(t, "map[numa:true]", harmlessHints([]*fault{{root: locatedProblem(acs)},
+		{root: locatedProblem(judgedAs(record.Warn, numa))}}))
+}
+
+func TestEachSlowPartIsDiagnosedOnce(t *testing.T) {
+	outline := func(ds []Diagnosis) (words []string) {
+		for _, d := range ds {
+			words = append(words, d.Node+":"+d.ID+":"+d.Sure)
+		}
+		return words
+	}
+	expect := func(rule, want string, in *Input) {
+		t.Helper()
+		given := in.Pairs
+		all, left := Explain(in)
+		var confidences []string
+		for i, c := range in.Pairs.Culprits {
+			confidences = append(confidences, cmp.Or(c.CauseConfidence, "none"))
+			expectByRule(t, "the caller's report stays", "", given.Culprits[i].Cause)
+		}
+		expectByRule(t, rule, want, outline(all), outline(left), confidences)
+	}
+	port, every := culpritAt14(pairs.Port, "a", 1), culpritAt14(pairs.All, "")
+	bothWays := variantOf(every, func(c *pairs.Culprit) { c.Direction, c.GBps = pairs.Both, 40 })
+	expect("both directions have one cause", "[a:slow-port:medium :all-alike:medium] [] [medium medium medium]",
+		pairedInput(every, bothWays, port))
+	weak := variantOf(port, func(c *pairs.Culprit) { c.Verdict, c.GBps = record.Warn, 40 })
+	expect("an unknown cause is not attached", "[:all-alike:medium a:slow-port:low] [] [medium none]", pairedInput(every, weak))
+
+	in := pairedInput(port)
+	in.Results = append(in.Results, loopbackResult("a", "mlx5_1:1", "host", 112, 400), loopbackResult("b", "mlx5_0:1", "host", 112, 400))
+	expect("a port covers its loopback", "[a:slow-port:medium b:slow-device:medium] [b:slow-device:medium] [medium]", in)
+	in = pairedInput()
+	in.Results = append(in.Results, rankTimesResult(1, 1, 1, 2))
+	expect("results have diagnoses too", "[a:slow-rank:low] [a:slow-rank:low] []", in)
+
+	in = pairedInput()
+	in.Profile = &Profile{GPUs: &GPUs{NVLinks: 18}}
+	intra := missingLimitAt(20, failureAt("a", findingid.Limit, record.Device{Class: record.GPUs}))
+	in.Findings = []record.Finding{intra, intra, intra}
+	expect("a limit that is a symptom has none", "[a:nvlink-unused:medium] [a:nvlink-unused:medium] []", in)
+
+	in = pairedInput()
+	in.Findings = []record.Finding{failureAt("a", findingid.GPUCopy), failureAt("b", findingid.Pairs),
+		failureAt("lost", findingid.Launch), failureAt("lost", findingid.GPUXid)}
+	expectByRule(t, "repeated tests are dropped, and lost nodes kept", "fail:lost:gpu-xid+1", outlineOfFaults(in.explainPairs()))
+}
+
+func TestWhichLoopbackRepeatsACulprit(t *testing.T) {
+	own := failureAt("a", findingid.NICLoopback, nicOf(1))
+	repeats := func(f record.Finding, gbps float64) bool {
+		port, undiagnosed := problemOfCulprit(culpritAt14(pairs.Port, "a", 1)), problemOfCulprit(culpritAt14(pairs.Path, "a b"))
+		port.diagnosis = &diagnosis{culprit: port.culprit, test: &judgedDevice{finding: own, gbps: gbps}}
+		return (&fault{root: undiagnosed, symptoms: []*problem{port}}).repeatsCulprit(locatedProblem(f))
+	}
+	expectByRule(t, "only one that is as slow", "true false", repeats(own, 14), repeats(own, 20))
+	expectByRule(t, "no other port or test", "false false",
+		repeats(failureAt("a", own.ID, nicOf(0)), 14), repeats(failureAt("a", findingid.Pairs, nicOf(1)), 14))
 }

@@ -7,6 +7,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/rdma/naming"
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 )
@@ -67,5 +68,46 @@ func TestPortWithoutGPUMemoryFailsOnlyItsNode(t *testing.T) {
 	r := Judge(Input{Nodes: hosts, Table: table, Pairs: report, Results: results})
 	if r.Nodes[0].Verdict != record.Unknown || r.Nodes[1].Verdict != record.Fail {
 		t.Errorf("%+v, expected n0 unknown and n1 failed", r.Nodes)
+	}
+}
+
+func TestFindingsOfPortsWithoutGPUMemory(t *testing.T) {
+	in := pairedInput()
+	in.Pairs.Good, in.Results[0].Pairs = []string{"b"}, []record.Pair{{B: 1}}
+	in.Results[0].PortFaults = []record.PortFault{{Node: 5}, {Node: 1, Error: "Z"}, {Node: 4, Rail: 2, Error: "X"}, {Rail: 3, Error: "Y"}}
+	outline := func() (got []any) {
+		for _, f := range in.gpuMemoryFindings() {
+			expectValues(t, findingid.GPUDirect+" fail", f.ID, f.Verdict)
+			got = append(got, f.Node, f.Subject, f.Device, f.Got)
+		}
+		return got
+	}
+	const others = "e mlx5_2:1 mlx5_2:1 X a rail 3 Y"
+	expectByRule(t, "a node that passed has none", others, outline()...)
+	in.Pairs = nil
+	expectByRule(t, "no node passed", "b mlx5_0:1 mlx5_0:1 Z "+others, outline()...)
+	in.Table, in.index().inHost = nil, []pairs.Sample{{Value: 48}}
+	expectByRule(t, "no table", "[] 0", outline(), in.hostGBps(new(culpritAt14(pairs.All, ""))))
+}
+
+func TestPortsWithoutGPUMemoryExcuseFailedPairs(t *testing.T) {
+	const failed = pairs.FailedGBps
+	for rule, c := range map[string]struct {
+		culprit pairs.Culprit
+		faults  int
+		want    string
+	}{
+		"every pair":    {pairs.Culprit{Kind: pairs.All, GBps: failed}, 1, "unknown"},
+		"a leaf":        {pairs.Culprit{Kind: pairs.Leaf}, 1, "unknown"},
+		"no such port":  {pairs.Culprit{Kind: pairs.All, GBps: failed}, 0, "fail"},
+		"a single port": {pairs.Culprit{Kind: pairs.Port, GBps: failed}, 1, "fail"},
+		"slow pairs":    {pairs.Culprit{Kind: pairs.All, GBps: 0.001}, 1, "fail"},
+		"wrong data":    {pairs.Culprit{Kind: pairs.All, GBps: failed, Wrong: true}, 1, "fail"},
+	} {
+		c.culprit.Verdict = record.Fail
+		in := pairedInput(c.culprit)
+		in.Results[0].Pairs, in.Results[0].PortFaults = []record.Pair{{B: 1}}, make([]record.PortFault, c.faults)
+		expectByRule(t, rule, c.want, in.pairsWithoutGPUFaults().Culprits[0].Verdict)
+		expectByRule(t, "the input stays", "fail", in.Pairs.Culprits[0].Verdict)
 	}
 }

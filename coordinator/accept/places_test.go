@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -134,4 +135,126 @@ func TestFastNodeWithAFailureIsNamed(t *testing.T) {
 	in.Findings = []record.Finding{finding("n4", findingid.RDMACounters, "mlx5_0", "errors")}
 	c := ConcludePairs(in)
 	expectValues(t, "fail true", c.Verdict, strings.Contains(c.Nodes, "n4"))
+}
+
+// outlineOfPlaces returns "DEVICE/CLASS/AREAS" for each place. A class or an area is its first letter.
+func outlineOfPlaces(places []place) string {
+	var words []string
+	for _, p := range places {
+		word := p.String() + "/" + map[record.DeviceClass]string{record.GPUs: "g", record.NICs: "n"}[p.Class] + "/"
+		for i, a := range []area{slotArea, linkArea, pathArea, chipArea, inventoryArea, workerArea} {
+			if p.area&a != 0 {
+				word += "slpciw"[i : i+1]
+			}
+		}
+		words = append(words, word)
+	}
+	return strings.Join(words, " ")
+}
+
+func TestWhatEachFindingIsAbout(t *testing.T) {
+	expect := func(d depth, want string, ids ...string) {
+		t.Helper()
+		for _, id := range ids {
+			p := locatedProblem(failureAt("a", id))
+			expectByRule(t, id, fmt.Sprint(d, " ", want), p.depth, outlineOfPlaces(p.places))
+		}
+	}
+	expect(deviceEvent, "/g/lciw", findingid.GPUXid, findingid.GPUDriver, findingid.GPURecovery)
+	expect(deviceEvent, "/n/lciw", findingid.KernelDeviceStuck, findingid.KernelDeviceTimeout)
+	expect(deviceCheck, "//s", findingid.PCIeLink, findingid.PCIeAER, findingid.KernelAER, findingid.KernelAERCorrected,
+		findingid.KernelPCIeBandwidth, findingid.GPUPCIeReplays, findingid.PCIeShared)
+	expect(deviceCheck, "/n/p", findingid.PCIeACS, findingid.PCIeIOMMU, findingid.PCIeTransfers, findingid.GPUNICDistance,
+		findingid.GPUDirect, findingid.NUMA)
+	expect(deviceCheck, "/n/piw", findingid.Memlock, findingid.MemlockRegister)
+	expect(deviceCheck, "/n/li", findingid.RDMAPortState, findingid.RDMAPortRate, findingid.RDMAMTU, findingid.NetdevMTU, findingid.RDMAGID)
+	expect(deviceCheck, "/n/l", findingid.RDMACounters, findingid.RDMAPKey, findingid.RDMAGIDIndex, findingid.RDMAModule,
+		findingid.KernelModule, findingid.KernelLink, findingid.KernelNoCable)
+	expect(deviceCheck, "/g/li", findingid.GPUNVLink, findingid.GPUNVLinkErrors, findingid.GPUXGMI, findingid.GPUFabric)
+	expect(deviceCheck, "/g/slc", findingid.GPUProcesses)
+	expect(deviceCheck, "//c", findingid.GPUMemory, findingid.NICTemperature)
+	expect(deviceCheck, "//", findingid.Governor, findingid.SubnetManager, "of-a-later-release")
+	expect(countCheck, "/g/i", findingid.GPUCount)
+	expect(countCheck, "//i", findingid.Hardware, findingid.NodesEqual, findingid.RDMAGIDEqual)
+	expect(gpuTest, "/g/sc", findingid.GPUCopy)
+	expect(deviceTest, "/g/lc", findingid.GPUPeerCopy)
+	expect(deviceTest, "/g/c", findingid.GPUCompute, findingid.GPUCorruption)
+	expect(deviceTest, "/n/slpc", findingid.NICLoopback)
+	expect(wholeTest, "/g/lc", findingid.NodeSpeed)
+	expect(wholeTest, "/n/slpc", findingid.Limit, findingid.Soak, findingid.LineRate)
+	expect(workerResult, "//w", findingid.Member, findingid.NodeAnswer, findingid.Launch)
+	var tests, checks []bool
+	for _, d := range []depth{bridgeCheck, countCheck, gpuTest, wholeTest, workerResult} {
+		tests, checks = append(tests, d.isTest()), append(checks, (&problem{depth: d}).isCheck())
+	}
+	expectValues(t, "[false false true true false] [true false false false false]", tests, checks)
+}
+
+func TestPlacesOfAFinding(t *testing.T) {
+	in, nic, gpu := pairedInput(), nicOf(0), gpuOf(0)
+	in.Topologies = []record.Topology{
+		{Node: "pcie", GPUs: []record.GPU{{Index: 7}}}, {Node: "unread"},
+		{Node: "bonds", GPUs: []record.GPU{{}}, Bonds: []record.GPULink{{}}},
+		{Node: "links", GPUs: []record.GPU{{}, {NVLinks: []record.NVLink{{}}}}},
+	}
+	for _, devices := range [][]record.Device{{nicOf(0)}, {nicOf(1), gpuOf(1)}, {nicOf(2), gpu}} {
+		r := loopbackResult("a", devices[0].String(), "cuda", 392, 400)
+		r.Devices = devices
+		in.Results = append(in.Results, r)
+	}
+	slot := func(d record.Device) record.Finding {
+		return record.Finding{ID: findingid.PCIeLink, Device: d, Slot: &record.Slot{PCI: "3b"}}
+	}
+	for rule, c := range map[string]struct {
+		finding record.Finding
+		depth   depth
+		want    string
+	}{
+		"a slot of an earlier release": {slot(record.Device{}), deviceCheck, "3b//s"},
+		"a slot with its device":       {slot(record.Device{PCI: "4c"}), deviceCheck, "4c//s"},
+		"the limit of a port":          {failureAt("a", findingid.Limit, nic), partnerTest, "mlx5_0:1/n/slpc"},
+		"the limit of the GPUs":        {failureAt("a", findingid.Limit, record.Device{Class: record.GPUs}), wholeTest, "/g/lc"},
+		"GPUDirect of a port":          {failureAt("a", findingid.GPUDirect, nic), gpuTest, "mlx5_0:1/n/lp"},
+		"the NVLinks of a GPU":         {failureAt("a", findingid.Hardware, gpu), countCheck, "GPU 0//li"},
+		"a bridge":                     {failureAt("a", findingid.PCIeAER, record.Device{PCI: "ff"}, gpu), bridgeCheck, "ff//s GPU 0/g/s"},
+		"a loopback uses no NVLink":    {failureAt("a", findingid.NICLoopback, nic, gpu), deviceTest, "mlx5_0:1/n/slpc GPU 0/g/spc"},
+		"copies over PCIe":             {failureAt("pcie", findingid.GPUPeerCopy, gpu, gpuOf(1)), deviceTest, "GPU 0/g/slpc GPU 1/g/slpc"},
+		"a check on such a node":       {failureAt("pcie", findingid.GPUNVLink, gpu), deviceCheck, "GPU 0/g/li"},
+		"a port of such a node":        {failureAt("pcie", findingid.GPUDirect, nic), gpuTest, "mlx5_0:1/n/lp"},
+		"the topology knows the class": {failureAt("pcie", findingid.PCIeAER, record.Device{Name: "GPU 7"}), deviceCheck, "GPU 7/g/s"},
+		"a test without peers":         {failureAt("pcie", findingid.GPUCompute, gpu), deviceTest, "GPU 0/g/c"},
+		"unknown GPUs":                 {failureAt("unread", findingid.NodeSpeed), wholeTest, "/g/lc"},
+		"bonded GPUs":                  {failureAt("bonds", findingid.NodeSpeed), wholeTest, "/g/lc"},
+		"one NVLink":                   {failureAt("links", findingid.NodeSpeed), wholeTest, "/g/lc"},
+		"a far GPU has its ports":      {failureAt("a", findingid.GPUNICDistance, gpu), deviceCheck, "GPU 0/n/p mlx5_2:1/n/p"},
+		"if they were tested":          {failureAt("b", findingid.GPUNICDistance, gpu), deviceCheck, "GPU 0/n/p"},
+	} {
+		p := &problem{finding: c.finding}
+		in.locate(p, findingid.NewIndex()[c.finding.ID])
+		expectByRule(t, rule, fmt.Sprint(c.depth, " ", c.want), p.depth, outlineOfPlaces(p.places))
+	}
+}
+
+// Only rail 1 of node a has a loopback, at 49 GB/s.
+func TestPlacesOfACulprit(t *testing.T) {
+	for rule, c := range map[string]struct {
+		node   string
+		change func(*pairs.Culprit)
+		inHost float64
+		want   string
+	}{
+		"without a loopback":    {"b", nil, 0, "mlx5_1:1/n/slpc"},
+		"fast in loopback":      {"a", nil, 44.9, "mlx5_1:1/n/lc"},
+		"and in host memory":    {"a", nil, 45, "mlx5_1:1/n/lpc"},
+		"transfers failed":      {"a", func(c *pairs.Culprit) { c.GBps = pairs.FailedGBps }, 0, "mlx5_1:1/n/lpc"},
+		"all rails":             {"a", func(c *pairs.Culprit) { c.Rails = nil }, 0, "mlx5_0:1/n/slpc mlx5_1:1/n/lc mlx5_2:1/n/slpc"},
+		"a port that is down":   {"a", func(c *pairs.Culprit) { c.Down = "mlx5_7:2" }, 0, "mlx5_7:2/n/li"},
+		"an unnamed port":       {"z", nil, 0, "rail 1/n/slpc"},
+		"several unnamed ports": {"z", func(c *pairs.Culprit) { c.Rails = []int{1, 2} }, 0, "/n/slpc"},
+	} {
+		in, culprit := pairedInput(), variantOf(culpritAt14(pairs.Port, c.node, 1), c.change)
+		in.Results = append(in.Results, loopbackResult("a", "mlx5_1:1", "host", 392, 400))
+		in.index().inHost = []pairs.Sample{{B: 2, Rail: 1, Value: c.inHost}}
+		expectByRule(t, rule, c.want, outlineOfPlaces(in.portPlaces(c.node, &culprit)))
+	}
 }

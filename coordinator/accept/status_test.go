@@ -197,3 +197,92 @@ func statusLetters(r *Report) (out string) {
 	}
 	return out
 }
+
+func TestWorstStatusOfANameCounts(t *testing.T) {
+	r := Report{Nodes: []NodeReport{
+		{Node: "a", Status: Passed}, {Node: "b", Status: Passed}, {Node: "c", Status: Unverified}, {Node: "b", Status: Unverified},
+		{Node: "c", Status: Failed}, {Node: "b", Status: Passed}, {Node: "c", Status: Unverified},
+	}}
+	expectValues(t, "[{a passed } {b unverified } {c failed }]", r.Statuses())
+}
+
+func TestCensusCountsEachGroup(t *testing.T) {
+	node := func(name string, ids ...string) NodeReport {
+		n := NodeReport{Node: name, Verdict: record.Fail}
+		for _, id := range ids {
+			n.Findings = append(n.Findings, failureAt(name, id))
+		}
+		return n
+	}
+	const xid, shm = findingid.GPUXid, findingid.Shm
+	r := &Report{Profile: "p", fit: map[string]fit{"b": otherType, "c": unusableDevices},
+		Nodes:    []NodeReport{node("a", findingid.Member, xid), node("b", xid, shm), node("c", xid, xid), node("d", shm)},
+		Partners: []NodeReport{node("e", findingid.NodeAnswer), node("f", xid, shm)}}
+	c := new(Input).takeCensus(r)
+	expectValues(t, "{4 map[gpu-xid:3 shm:3]} {3 map[gpu-xid:2 shm:2]} {2 map[gpu-xid:1]}", c.tested, c.ofType, c.measured)
+	expectByRule(t, "a node with only a shared failure shows that the set-up works", "true true", c.anyPassed, c.hasProfile)
+	r.Nodes[3].Verdict, r.Nodes[2].Verdict, r.Profile = record.Unknown, record.Pass, ""
+	c = new(Input).takeCensus(r)
+	expectByRule(t, "one without a verdict or without devices does not", "false false", c.anyPassed, c.hasProfile)
+}
+
+func TestStatusOfFailuresOfTheFabric(t *testing.T) {
+	expect := func(rule, want string, found ...record.Finding) {
+		t.Helper()
+		in := passingNodes(3)
+		in.Findings = append(in.Findings, found...)
+		expectByRule(t, rule, want, statusLetters(Judge(in)))
+	}
+	on := func(id, node string, rail int, state string) record.Finding { // its texts differ between the nodes
+		return record.Finding{ID: id, Verdict: record.Fail, Node: node, Device: nicOf(rail), State: state, Subject: node, Got: node}
+	}
+	const errors, port, down = findingid.RDMACounters, findingid.RDMAPortState, record.PortDown
+	expect("errors on any port of most nodes", "uup", on(errors, "n0", 0, ""), on(errors, "n1", 1, ""))
+	expect("errors on two ports of one node", "fpp", on(errors, "n0", 0, ""), on(errors, "n0", 1, ""))
+	expect("one port in different states", "ffp", on(port, "n0", 0, down), on(port, "n1", 0, record.PortInit))
+	found := []record.Finding{on(port, "n1", 0, down)}
+	for rail := range 8 {
+		found = append(found, on(port, "n0", rail, down))
+	}
+	expect("one port down on most nodes", "uup", found...)
+}
+
+func TestHowFarTheTestsFitANode(t *testing.T) {
+	h100, nvidia := &Profile{GPUs: &GPUs{Count: 1, Product: "H100"}}, []record.GPU{{Name: "H100", Vendor: record.NVIDIA}}
+	ran := func(op string, hosts ...string) []record.Result { return []record.Result{{Op: op, Hosts: hosts}} }
+	check := func(v record.Verdict, id string) Input {
+		return Input{Findings: []record.Finding{judgedAs(v, failureAt("a", id))}}
+	}
+	for rule, c := range map[string]struct {
+		in   Input
+		gpus []record.GPU
+		want fit
+	}{
+		"its GPU copied":         {Input{Profile: h100, Results: ran(record.HostToDevice, "a")}, nvidia, measurable},
+		"only its port ran":      {Input{Results: ran(record.NICLoopback, "a")}, nvidia, unusableDevices},
+		"a copy of no one node":  {Input{Results: ran(record.HostToDevice, "a", "b")}, nvidia, unusableDevices},
+		"GPU memory was waived":  {Input{HostMemory: true}, nvidia, measurable},
+		"another vendor":         {Input{}, []record.GPU{{Vendor: record.AMD}}, measurable},
+		"another model":          {Input{Profile: h100, HostMemory: true}, []record.GPU{{Name: "A100"}}, otherType},
+		"expected GPUs unread":   {Input{Profile: h100}, nil, unusableDevices},
+		"no GPUs expected":       {Input{Profile: new(Profile)}, nil, measurable},
+		"no libibverbs":          {check(record.Unknown, findingid.MemlockRegister), nil, unusableDevices},
+		"memory was registered":  {check(record.Pass, findingid.MemlockRegister), nil, measurable},
+		"another check not made": {check(record.Unknown, findingid.Governor), nil, measurable},
+	} {
+		c.in.Topologies = []record.Topology{{Node: "a", GPUs: c.gpus, NoGPUs: "no NVML"}}
+		expectByRule(t, rule, fmt.Sprint(c.want), c.in.fits()["a"])
+	}
+}
+
+func TestOnlyAFullSetOfOtherPortsIsAnotherType(t *testing.T) {
+	isFor := func(count int, rates ...float64) bool { // a port without a rate is down
+		var node record.Topology
+		for _, gbps := range rates {
+			node.NICs = append(node.NICs, record.NIC{RDMA: true, Up: new(gbps > 0), Gbps: &gbps})
+		}
+		return (&Profile{NICs: &NICs{Count: count, Gbps: 400}}).isFor(node)
+	}
+	expectValues(t, "false true true true", isFor(2, 0, 200, 200), isFor(2, 0, 200), isFor(2, 200, 200, 400), isFor(0, 200))
+	expectValues(t, "false", isFor(1, 200))
+}

@@ -2,6 +2,7 @@ package accept
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -60,5 +61,49 @@ func TestWrongDataIsBlamed(t *testing.T) {
 		if failed := strings.Join(r.Quarantined(), " "); failed != c.failed || own != c.own || passed || r.Verdict != record.Fail {
 			t.Errorf("%s: %s, failed %q, passed %q, %+v", name, r.Verdict, failed, r.Passing(), r.Conclusion)
 		}
+	}
+}
+
+func TestFindingsOfWrongData(t *testing.T) {
+	of := func(scope string, nodes ...int) []string {
+		r := record.Result{Scope: scope, Hosts: strings.Fields("a b c d"), Wrong: new(int64(17)), WrongNodes: nodes}
+		found := wrongDataFindings(&r, "test")
+		expectValues(t, "[17] data data", statedNumbers(found[0].Got), found[0].ID, found[len(found)-1].ID)
+		expectByRule(t, "culprits are to be excluded", fmt.Sprint(len(found) > 1), strings.Contains(found[0].Remedy, "--exclude"))
+		return valuesOf(found)
+	}
+	expectValues(t, "[:fail b:fail d:fail] [:fail] [:fail]", of(record.IntraScope, 1, 3), of(record.IntraScope, 0, 1, 3),
+		of(record.GlobalScope, 1))
+}
+
+func TestSmallestGroupsDecideOnOwnWrongData(t *testing.T) {
+	wrong := func(groupNodes, nodes int) record.Result {
+		return record.Result{Nodes: 6, Blocks: [][]int{make([]int, groupNodes)}, Wrong: new(int64(1)), WrongNodes: make([]int, nodes)}
+	}
+	of := func(results ...record.Result) []float64 {
+		return statedNumbers((&Input{Nodes: make([]string, 6), Stages: []Stage{}, Results: results}).ownWrongData())
+	}
+	expectByRule(t, "more than half", "[] [] [4 6]", of(), of(wrong(2, 3)), of(wrong(2, 4)))
+	expectByRule(t, "the smallest groups", "[4 6]", of(wrong(3, 6), wrong(2, 4), wrong(3, 5)))
+	expectByRule(t, "the most nodes among those", "[5 6]", of(wrong(2, 2), wrong(2, 5), wrong(2, 4)))
+	expectByRule(t, "only in an acceptance", "", (&Input{Results: []record.Result{wrong(2, 4)}}).ownWrongData())
+	expectByRule(t, "nodes of a group", "2 3 6", groupNodes(&record.Result{Nodes: 6, Pairs: []record.Pair{{}}}),
+		groupNodes(new(wrong(3, 1))), groupNodes(&record.Result{Nodes: 6}))
+}
+
+func TestLoadIsDoubtedIfMostGPUsAreWrong(t *testing.T) {
+	for _, c := range []struct {
+		wrong, right int
+		want         string // the numbers of the doubt and of the findings that are left, and the last of these
+	}{
+		{1, 0, "[] 2 a gpu-xid"}, {2, 2, "[] 5 a gpu-xid"}, {2, 1, "[2 3] 2 data"}, {5, 4, "[5 9] 2 data"},
+	} {
+		f := failureAt("a", findingid.GPUCorruption)
+		given := slices.Concat(slices.Repeat([]record.Finding{f}, c.wrong), slices.Repeat([]record.Finding{judgedAs(record.Pass, f)}, c.right),
+			[]record.Finding{failureAt("a", findingid.GPUXid)})
+		in := Input{Findings: given}
+		doubt := in.doubtOwnLoad()
+		last := in.Findings[len(in.Findings)-1]
+		expectValues(t, c.want+" fail gpu-corruption", statedNumbers(doubt), len(in.Findings), last.Node, last.ID, last.Verdict, given[0].ID)
 	}
 }

@@ -1,0 +1,42 @@
+package accept
+
+import (
+	"testing"
+
+	"busbw/reports/record"
+)
+
+// A lane carries 128/130 of its GT/s. The payload is 256/280 of that, less 3 %: 0.873 Gb/s for each GT/s.
+func TestPayloadRatesOfSlots(t *testing.T) {
+	for gts, want := range map[float64]string{5: "[]", 8: "[4 28 8 56 16 112]", 16: "[4 56 8 112 16 223]", 32: "[4 112 8 223 16 447]"} {
+		var got []any
+		for _, lanes := range []int{2, 4, 8, 16} {
+			if s, ok := slotOf(record.Finding{Slot: &record.Slot{GTs: gts, Lanes: lanes}}); ok {
+				got = append(got, lanes, s.gbps)
+			}
+		}
+		expectValues(t, want, got)
+	}
+}
+
+func TestWhichSlotsARateSuggests(t *testing.T) {
+	for rule, c := range map[string]struct {
+		gbps, healthy float64
+		want          string
+	}{
+		"7 % below 223 is 207.39":     {207.4, 400, "[Gen4 x16 Gen5 x8]"},
+		"further below":               {207.3, 400, "[]"},
+		"7 % above 223 is 238.61":     {238.6, 400, "[Gen4 x16 Gen5 x8]"},
+		"further above":               {238.7, 400, "[]"},
+		"healthy ones have 20 % more": {112, 134.5, "[Gen3 x16 Gen4 x8 Gen5 x4]"},
+		"they may have the same slot": {112, 134.4, "[]"},
+		"the slowest slot of a NIC":   {56, 400, "[Gen3 x8 Gen4 x4]"},
+		"a slot that no NIC is in":    {28, 400, "[]"},
+	} {
+		var names []string
+		for _, s := range slotsMatching(c.gbps, c.healthy) {
+			names = append(names, s.name)
+		}
+		expectByRule(t, rule, c.want, names)
+	}
+}
