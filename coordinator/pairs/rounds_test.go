@@ -1,0 +1,40 @@
+package pairs
+
+import "testing"
+
+// expectDisjointPairs checks that no node is in two pairs of a round.
+func expectDisjointPairs(t *testing.T, round [][2]int) {
+	t.Helper()
+	busy := map[int]bool{}
+	for _, p := range round {
+		busy[p[0]], busy[p[1]] = true, true
+	}
+	if len(busy) != 2*len(round) {
+		t.Errorf("the round %v uses a node twice", round)
+	}
+}
+
+func TestTournamentHasEveryPairOnce(t *testing.T) {
+	for nodes := 2; nodes <= 17; nodes++ {
+		met := map[[2]int]bool{}
+		for _, round := range Rounds(nodes, 0) {
+			expectDisjointPairs(t, round)
+			for _, p := range round {
+				if met[p] || p[0] < 0 || p[0] >= p[1] || p[1] >= nodes || len(round) != nodes/2 {
+					t.Errorf("%d nodes: unexpected pair %v in %v", nodes, p, round)
+				}
+				met[p] = true
+			}
+		}
+		if len(met) != nodes*(nodes-1)/2 {
+			t.Errorf("%d nodes: %d pairs", nodes, len(met))
+		}
+	}
+}
+
+func TestRoundsOfTheCircleMethod(t *testing.T) {
+	expectByRule(t, "one of an odd number is idle", "[[[1 2]] [[0 2]] [[0 1]]]", Rounds(3, 0))
+	expectByRule(t, "the last node meets each in turn", "[[[0 3] [1 2]] [[0 2] [1 3]] [[0 1] [2 3]]]", Rounds(4, 0))
+	expectByRule(t, "three of five are rounds 0, 1 and 3", "[[[0 5] [1 4] [2 3]] [[0 2] [1 5] [3 4]] [[0 1] [2 4] [3 5]]]", Rounds(6, 3))
+	expectByRule(t, "a limit never adds rounds", "4 5 5", len(Rounds(6, 4)), len(Rounds(6, 5)), len(Rounds(6, 6)))
+}
