@@ -21,7 +21,7 @@ var builds sync.Map
 // which the caller must not change. Without a C compiler the test is skipped.
 //
 // Compiling the fake driver takes seconds and many packages need it, so libraries are kept in the user's cache.
-func BuildLibrary(t *testing.T, name, sourceDir string, flags ...string) string {
+func BuildLibrary(t testing.TB, name, sourceDir string, flags ...string) string {
 	t.Helper()
 	if _, err := exec.LookPath("gcc"); err != nil {
 		skiptest.Missing(t, "no C compiler to build the fake %s with", name)
