@@ -21,6 +21,9 @@ func TestClusterMovesNodesAndThenGroups(t *testing.T) {
 	expect("groups join although no single node gains", twoPairs+"1-3=1", "[0 0 1 1 2]", "[0 0 0 0 1]")
 	expect("more fast than slow between groups", twoPairs+"1-3=-1 0-3=2", "[0 0 1 1 2]", "[0 0 0 0 1]")
 	expect("as fast as slow between groups", twoPairs+"1-3=1 0-3=-1", "[0 0 1 1 2]", "[0 0 1 1 2]")
+	afterASlowNode := "1-2=5 3-4=5 2-4=1" + forNumbers("0-%d=-9 5-%[1]d=-9", 1, 4)
+	expect("later groups join, too", afterASlowNode, "[0 1 1 2 2 3]", "[0 1 1 1 1 2]")
+	expect("but not on a tie", afterASlowNode+"1-4=-1", "[0 1 1 2 2 3]", "[0 1 1 2 2 3]")
 }
 
 // randomEdges connects half of the pairs, with one of the given weights each.

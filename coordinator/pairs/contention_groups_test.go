@@ -66,6 +66,8 @@ func TestFragmentsMergeOnCertainEvidence(t *testing.T) {
 	expect("a node leaves if its edges cancel", "0-1=4 1-2=9 0-2=-4", "[0 1 1]")
 	expect("it stays if they are positive", "0-1=4 1-2=9 0-2=-3", "[0 0 0]")
 	expect("two leave separately", "0-2=4 1-2=4 2-3=20 0-3=-4 1-3=-4", "[0 1 2 2]")
+	expect("two fast edges move a node", "0-1=4 1-2=9 0-2=-3 3-4=9 0-3=2 2-4=-4", "[0 1 1 0 0]")
+	expect("a neighbor follows a node that leaves", "1-2=4 0-1=4 2-3=20 1-3=-8", "[0 0 2 2]")
 }
 
 func TestMergedFragmentsKeepTheirWeights(t *testing.T) {
@@ -133,7 +135,8 @@ func TestGroupsFitIfFullUplinksExplainTheContention(t *testing.T) {
 	expect("not at 79 %", halves, times(full, 4)+unexplained+"0-2=40 1-3=39", "")
 	expect("one of ten within is contended", halves, times(full+within, 4)+"0-1=50 2-3=100", fits)
 	expect("one of nine", halves, times(full+within, 4)+"0-1=50 2-3=92", "")
-	expect("one of nine within is not fast", halves, times(within, 4)+full+"0-1=92 2-0=100", unreliable)
+	expect("two of 19", halves, times(full+within, 8)+"0-1=50 2-3=50; 0-1=100 2-3=92", "")
+	expect("two of 19 within are not fast", halves, times(within, 8)+full+"0-1=92 2-3=92; 0-1=100 2-0=100", unreliable)
 	expect("half are not", halves, full+"0-1=92 2-3=100", unreliable)
 	expect("most are not", halves, full+"0-1=92 2-3=100; 0-1=92 2-3=92", "")
 	expect("one full end is enough", []int{0, 0, 1, 2}, "0-2=50 3-1=25", "[[0.75] [0.5] [0.25]] [[true] [false] [false]] true")
@@ -163,4 +166,17 @@ func TestCapacityComesFromTheBusiestTests(t *testing.T) {
 	expect("or else understated ones", "2 true", understated)
 	expect("80 % of what it carried freely", "5 true", tests(5, 0, 5), tests(1, 0, 1), tests(8, 8, 4))
 	expect("less is another link's limit", "5 false", tests(5, 0, 5), tests(8, 8, 3.9))
+}
+
+func TestEachNodeIsAMemberOfOnlyItsFragment(t *testing.T) {
+	for seed := range uint64(50) {
+		f := mergeFast(randomEdges(seed, 10, -4, -2, 1, 2, 4))
+		for fragment, members := range f.members {
+			for n, own := range f.of {
+				if slices.Contains(members, n) != (own == fragment) {
+					t.Fatalf("seed %d: fragments %v have the members %v", seed, f.of, f.members)
+				}
+			}
+		}
+	}
 }

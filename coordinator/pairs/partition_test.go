@@ -21,6 +21,8 @@ func TestGapCollectsItsRoutes(t *testing.T) {
 	expectByRule(t, "bidirectional routes count as forward", "{2 2} {0 0}", g.forward, g.backward)
 	g = evenToOdd("0>1=9 0>3=9 3>0=9 1>2=9 2>1=9 4>5=9 6>7=9 8>9=9")
 	expectByRule(t, "three disjoint probes", "[0:1 4:5 6:7]", routeEnds(g.toProbe))
+	g = goodPortsLocator(tableOf("0>1=100 2>3=100 2>0=50 2>1=50 3>1=50 0>2=100")).findPartition(-1).gaps[0]
+	expectByRule(t, "forward is from the first group", "{1 0} {3 3} map[0:true 1:true]", g.forward, g.backward, g.endsA)
 }
 
 // A partition has its groups, its number of gaps, and whether it is complete and uncertain. The proposed pairs and the
@@ -40,6 +42,8 @@ func TestPartitionOfFewPairs(t *testing.T) {
 	expect("three slow pairs", two, "[0 0 1 1] 1 false false [] 0")
 	expect("two slow pairs", inside+"0-2=89 1-3=89", "[] 0")
 	expect("pairs at the threshold", inside+"0-2=90 1-2=90 1-3=90", "[] 0")
+	expect("slow nodes beside one group", "0-1=100 0-2=50 0-3=50 0-4=50", "[] 0")
+	expect("groups are in the order of their first nodes", "0-3=100 1-2=100 0-1=50 0-2=50 1-3=50", "[0 1 1 0] 1 false false [] 0")
 	expect("slow pairs of one node are no gap", inside+"3-4=100 0-2=50 0-3=50 0-4=50", "[] 0")
 	expect("one of nine nodes is unassigned", two+forNumbers("3-%d=100", 4, 7)+"0-8=50", "[0 0 1 1 1 1 1 1 -2] 1 false true [2-8/0] 0")
 	expect("one of ten", two+forNumbers("3-%d=100", 4, 8)+"0-9=50", "[0 0 1 1 1 1 1 1 1 -2] 1 false false [2-9/0] 1")
@@ -71,12 +75,14 @@ func TestPartitionByRailAndDirection(t *testing.T) {
 	onRails1And2 := func(s Sample) bool { return s.A/2 != s.B/2 && (s.Rail == 1 || s.Rail == 2) }
 	expect("most rails stand for all", 3, Both, onRails1And2, "-1 [0 0 1 1 2 2]")
 	expect("half of the rails do not", 4, Both, onRails1And2, "1 [0 0 1 1 2 2] 2 [0 0 1 1 2 2]")
+	expect("a pair that is fast on half of its rails is fast", 2, Both, func(s Sample) bool { return s.A/2 != s.B/2 || s.Rail == 1 },
+		"-1 [0 0 1 1 2 2]")
 	expect("slow in one direction", 1, OneWay, func(s Sample) bool { return s.A/2 < s.B/2 }, "-1 [0 0 1 1 2 2]")
 	expect("the faster direction comes first", 1, OneWay, func(s Sample) bool { return s.A/2 < s.B/2 || s.A > 1 && s.B < 2 },
 		"-1 [0 0 1 1 1 1]")
 
-	l := goodPortsLocator(tableOf("0-1/1=100 2-3/1=100 0-2/1=50 1-2/1=50 1-3/1=50 0-3=100"))
-	expectByRule(t, "a pair of another rail joins nothing", "[0 0 1 1]", l.findPartition(1).group)
+	l := goodPortsLocator(tableOf("0-1/1=100 2-3/1=100 0-2/1=50 1-2/1=50 1-3/1=50 0-4=100"))
+	expectByRule(t, "a pair of another rail joins nothing", "[0 0 1 1 -2]", l.findPartition(1).group)
 	l = goodPortsLocator(tableOf("0>3/2=1"))
 	met := newComponents(edgesOf("0-1=1 2-3=1"))
 	first, second := l.proposeGroupProbes(met, 2), l.proposeGroupProbes(met, 1)

@@ -182,6 +182,8 @@ func TestPartnersOfOpenNodes(t *testing.T) {
 	expect("unreliable groups", "ccoooo", &grouping{of: []int{2, 2, 0, 0, 1, 1}}, nil, "[[[oo] [oo]]]")
 	expect("two open nodes need no groups", "ccop", reliable(0, 1, 0, 1), nil, "[[[op]]]")
 	expect("three do", "ccoop", reliable(1, 1, 0, 0, 1), nil, "[[[cp oo]]]")
+	expect("four of 24 need none", strings.Repeat("c", 20)+"oooo", reliable(slices.Concat(make([]int, 22), []int{1, 2})...),
+		nil, "[[[oo oo]]]")
 }
 
 // The rounds add no evidence, so a search that starts runs to its limit.
@@ -203,10 +205,21 @@ func TestWhenGroupsAreSearched(t *testing.T) {
 	expect("the link is slow alone", "", "0-1=60; 2-3=60;"+together+triangle+"0-4=100 1-5=100 2-6=100 3-7=100", "0")
 	const three = "4-5=100 0-1=50 2-3=50; 0-2=100 1-4=50 3-5=50; 1-3=100 0-4=50 2-5=50;"
 	expect("three groups and a node without one", "", alone+three+three+"0-6=100", "7")
+	expect("three groups with an unchecked member", "", alone+three+three+strings.Repeat("0-6=100 1-4=50 3-5=50;", 2), "7")
 }
 
 func TestSearchForGroupsEndsAfter64Rounds(t *testing.T) {
 	s := newRecordedSurvey(0, tableOf(strings.Repeat(neighborsAt(17, 50), 2)+"0-1=100; 2-3=100; 64-65=100"))
 	err := s.searchGroups()
 	expectValues(t, "64 <nil>", len(s.rounds), err)
+}
+
+func TestAnySlowPairCanBeAWitness(t *testing.T) {
+	expectValues(t, "[[0 1] [2 3] [4 5]]", outcomesOfSeeds(func(seed uint64) any {
+		s := newRecordedSurvey(seed, tableOf(neighborsAt(3, 50)))
+		if err := s.measureWitnesses(Limits{GBps: 90}); err != nil {
+			t.Fatal(err)
+		}
+		return s.rounds[0][0]
+	}))
 }
