@@ -185,6 +185,9 @@ func TestUnknownPathToANIC(t *testing.T) {
 	n := gpuTopology{t: twoGPUTopology("NV18", "NODE")}
 	n.t.GPUs[0].C2C = new(false)
 	expectWhole(t, "NVML reports no C2C", n.pathToNIC(first, "mlx5_0"), "NODE")
+	n.t.NICs, n.t.Paths[0] = append(n.t.NICs, record.NIC{Name: "mlx5_1"}), append(n.t.Paths[0], "PXB")
+	expectWhole(t, "the second NIC", n.pathToNIC(first, "mlx5_1"), "PXB")
+	expectPrinted(t, "numeric levels", "LOC PIX SYS", levelName("0"), levelName("1"), levelName("4"))
 }
 
 func TestWhenNVLinksAreKnown(t *testing.T) {

@@ -4,6 +4,7 @@ package runner
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -335,7 +336,9 @@ func TestGPUsOfEachRank(t *testing.T) {
 	} {
 		r := emptyNode(t, c.node, 1, 2, 4)
 		r.spec.Nodes[1].Addr, r.spec.Twins, r.root = "127.0.0.2", c.twins, switchedMachine(t, 4, nil)
+		runtime.GOMAXPROCS(1)
 		got := r.findGPUs()
+		expectWhole(t, "Ps beside those of the ranks", runtime.GOMAXPROCS(0)-len(r.ranks), 2)
 		all, err := r.gpus.driver.Devices()
 		must(t, err)
 		want := launch.GPUs{Islands: c.islands, Notes: got.Notes}

@@ -360,8 +360,10 @@ func TestRankThatCannotJoinEndsTheWait(t *testing.T) {
 	}
 	r := nodeOnFakeGPUs(t, ncclenv.Config{}, 0, []int{0, 0})
 	placeInGroups(r, []int{1, 0})
+	r.spec.Diagnose = true
 	ids := dispatchedReply(t, r, launch.KindNCCL, launch.NCCLBody{Groups: r.active.groups}).(launch.NCCLReply).IDs
 	_, err := r.joinNCCL(t.Context(), r.active, launch.CaseBody{NCCL: ids})
 	p := r.ncclProgress()
 	expectPrinted(t, "rank 0 is the second of its group", "true [0 0 -1] [1 1] [0 0]", err != nil, blamedByAbort(r), p.Arrived, p.Finished)
+	expectWhole(t, "a diagnosis gets the log", r.nccl.log.stopCopying != nil, true)
 }

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"net"
 	"net/netip"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -175,4 +177,23 @@ func TestBoundsOfALimitsRequest(t *testing.T) {
 		_, err := r.measureLimits(launch.LimitsBody{Measure: true, GPU: true, Threads: c.threads, Seconds: c.seconds})
 		expectWhole(t, fmt.Sprint(c), err.Error() == noGPUs.Error(), c.valid)
 	}
+}
+
+func TestRankDialsFromItsOwnInterface(t *testing.T) {
+	peer, err := net.Listen("tcp", "127.0.0.1:0")
+	stopOnError(t, err)
+	defer peer.Close()
+	r := emptyNode(t, 1, 2, 2, 2)
+	r.spec.Nodes[1].Rails = loopbackRails("ab")
+	openTogether(t, r)
+	r.addrs = slices.Repeat([]string{fmt.Sprint(peer.Addr(), ",", peer.Addr())}, 3)
+	ctx, cancel := context.WithCancel(t.Context())
+	var dialing sync.WaitGroup
+	defer dialing.Wait()
+	defer cancel()
+	dialing.Go(func() { _, _ = r.ranks[1].dial(ctx, r, []int{1, 5}, r.addrs), peer.Close() }) // the peers never answer
+	conn, err := peer.Accept()
+	stopOnError(t, err)
+	defer conn.Close()
+	expectPrinted(t, "the second rank", "127.0.0.2", conn.RemoteAddr().(*net.TCPAddr).IP)
 }

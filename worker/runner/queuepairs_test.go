@@ -281,6 +281,10 @@ func TestQueuePairsAreJoinedAndReplaced(t *testing.T) {
 	expectPrinted(t, "without mlx5_1", "2 4096 1 true", got.QPs, got.MTU, len(got.Attributes), k.queues.old.link == nil)
 	r.mesh.wanted = map[int][]int{1: {3}, 3: {1}, 2: {4}, 4: {2}}
 	expectWhole(t, "a later rank has the least MTU", reopenAndJoin(t, r).MTU, 1024)
+	freed := false
+	k.queues.freeSlots = func() error { freed = true; return nil }
+	r.closeRails()
+	expectWhole(t, "closing the ports frees the slots", freed, true)
 }
 
 // NCCL_SOCKET_IFNAME may give a node several data addresses, also if the data goes over queue pairs.
@@ -296,4 +300,29 @@ func TestHellosReachANodeWithSeveralAddresses(t *testing.T) {
 		expectWhole(t, "hellos", got, []hello{{From: peer, To: own}})
 		return err
 	}))
+}
+
+// A round covers 64 nodes in each direction.
+func TestHellosArriveOnceAtAnyDistance(t *testing.T) {
+	ranks := slices.Repeat([]int{1}, 128)
+	for _, other := range []int{4, 66, 67, 68} { // 1, 63, 64 and 63 from node 3
+		nodes := []*runner{emptyNode(t, 3, ranks...), emptyNode(t, other, ranks...)}
+		openTogether(t, nodes...)
+		addrs := make([]string, len(ranks))
+		addrs[3], addrs[other] = nodes[0].addrs[0], nodes[0].addrs[1]
+		stopOnError(t, onEachNode(t, nodes, func(ctx context.Context, r *runner) error {
+			peer := 3 + other - r.first
+			got, err := r.exchangeHellos(ctx, map[int][]hello{peer: {{From: r.first, To: peer}}}, addrs)
+			expectWhole(t, fmt.Sprint("node ", r.first), got, []hello{{From: peer, To: r.first}})
+			return err
+		}))
+	}
+}
+
+func TestNearNodesGetTheirHellosFirst(t *testing.T) {
+	r := emptyNode(t, 100, slices.Repeat([]int{1}, 300)...)
+	for _, c := range []struct{ a, b, want int }{{36, 163, 163}, {37, 163, 37}, {36, 164, 36}, {0, 99, 99}} {
+		_, err := r.exchangeHellos(t.Context(), map[int][]hello{c.a: nil, c.b: nil}, make([]string, 300)) // the first lacks its address
+		expectPrinted(t, fmt.Sprint(c), fmt.Sprint([]int{c.want}), numbersOfNotes(fmt.Sprint(err)))
+	}
 }

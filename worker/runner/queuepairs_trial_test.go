@@ -31,3 +31,12 @@ func TestStepsOfATrial(t *testing.T) {
 	expect(launch.TryConnect, "true true false")
 	expectWhole(t, "the launch continues", r.abort.Err(), nil)
 }
+
+func TestTrialReportsARankWithoutQueuePairs(t *testing.T) {
+	r := emptyNode(t, 0, 2) // its ranks have no ports
+	fails := func(wanted map[int][]int) bool {
+		r.mesh = &mesh{wanted: wanted}
+		return dispatchedReply(t, r, launch.KindTry, launch.TryBody{Step: launch.TryConnect}).(launch.TryReply).Failure != ""
+	}
+	expectPrinted(t, "only if it has a peer", "false true", fails(nil), fails(map[int][]int{0: {1}, 1: {0}}))
+}

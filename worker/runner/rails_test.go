@@ -12,6 +12,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"busbw/collectives"
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
@@ -190,6 +191,21 @@ func TestPortsAssignedToRanks(t *testing.T) {
 		stopOnError(t, err)
 		expectWhole(t, c.rule, byDeviceNumber(a.bundles, a.available, a.idle, len(a.data), len(a.aside)), c.want)
 	}
+}
+
+func TestRankWithoutAGPUTakesAPortOfItsSocket(t *testing.T) {
+	r := emptyNode(t, 0, 1)
+	stopOnError(t, r.onRanks(r.ranks, func(*rank) error {
+		collectives.Pin(r.cpus, 0)
+		cpu := collectives.Pinned()
+		r.root = fstest.MapFS{"sys/devices/system/node/node1/cpulist": {Data: fmt.Append(nil, cpu)},
+			fmt.Sprintf("sys/devices/system/cpu/cpu%d/node1", cpu): {Mode: fs.ModeDir}}
+		return nil
+	}))
+	rails := []rdma.Rail{railWithGID("mlx5_0", "InfiniBand", "fe80::1", ""), railWithGID("mlx5_1", "InfiniBand", "fe80::2", "")}
+	rails[0].HCA.NUMA, rails[1].HCA.NUMA = new(0), new(1)
+	a, err := r.assignPorts(rails, rdma.NodePorts{}, nil, r.env.IB, 1)
+	expectPrinted(t, "on NUMA node 1", "[[mlx5_1:1]] <nil>", a.bundles, err)
 }
 
 // byDeviceNumber prints values with "2" for the port mlx5_2:1.
