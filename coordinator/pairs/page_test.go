@@ -2,6 +2,7 @@ package pairs
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -79,5 +80,62 @@ func TestCloseValuesPrintDifferently(t *testing.T) {
 	f := r.Findings()
 	if len(f) != 1 || !strings.HasPrefix(f[0].Got, "46.549 GB/s") || !strings.HasPrefix(f[0].Want, "at least 46.55") {
 		t.Errorf("got %+v, expected 46.549 against 46.55 GB/s", f)
+	}
+}
+
+func TestRowsAndColumnsThatAMatrixHighlights(t *testing.T) {
+	table := tableOf("0>1=1 0-2=1")
+	part := func(kind Kind, side string) Culprit {
+		return Culprit{Kind: kind, Side: side, Nodes: []string{"n1"}, Verdict: record.Warn}
+	}
+	highlighted := func(culprits ...Culprit) []any {
+		v := (&Report{Culprits: culprits}).MatrixVerdicts(table)
+		return []any{v[0].Nodes, v[1].Nodes}
+	}
+	const both = "[{1 true true}]"
+	sending, receiving := part(Port, Sending), part(Node, Receiving)
+	expectByRule(t, "sending", "[{1 true false}] "+both, highlighted(sending)...)
+	expectByRule(t, "receiving", "[{1 false true}] "+both, highlighted(receiving)...)
+	expectByRule(t, "two parts", both+" "+both, highlighted(sending, receiving)[0], highlighted(receiving, sending)[0])
+	expectByRule(t, "a leaf", both+" "+both, highlighted(part(Leaf, ""))...)
+	expectByRule(t, "no node is blamed", "[] []", highlighted(part(Path, ""), part(Undecided, ""), part(Uplink, ""))...)
+	sending.Direction, receiving.Verdict = Both, record.Unknown
+	expectByRule(t, "only both ways", "[] "+both, highlighted(sending)...)
+	expectByRule(t, "inconclusive", "[] []", highlighted(receiving)...)
+
+	table.Title = "title"
+	r := &Report{Good: table.Nodes, Levels: []Level{{Typical: 48, Slow: 45}, {Direction: Both, Typical: 46, Slow: 43}}}
+	for i, want := range []string{"title false true 48 45", "title true true 46 43"} {
+		v := r.MatrixVerdicts(table)[i]
+		expectByRule(t, "each direction has its level", want, v.Title, v.Bidirectional, v.Passed, v.Typical, v.SlowBelow)
+	}
+}
+
+func TestHeadingOfAMatrixStatesTheVerdict(t *testing.T) {
+	table := tableOf("0>1=1")
+	table.ports = []string{"mlx5_0:1", "mlx5_1:1", "mlx5_2:1", "mlx5_3:1"}
+	term := regexp.MustCompile(`\bn\d|mlx5_\d|rail \d|\d more|2:1|No node|Unknown|doubt|bidirectional|wrong|located|active|send|receiv|path`)
+	terms := func(r Report) []string { return term.FindAllString(r.MatrixVerdicts(table)[0].Summary, -1) }
+	failed := func(times int, c Culprit) []string {
+		c.Nodes, c.Verdict = []string{"n1"}, record.Fail
+		return terms(Report{Culprits: slices.Repeat([]Culprit{c}, times)})
+	}
+	all, one, shared := table.Nodes, table.Nodes[:1], &Sharing{Ratio: 2}
+	expectByRule(t, "passed", "[No node] [No node]", terms(Report{Good: one}), terms(Report{Good: all, Unmeasured: []string{"x"}}))
+	expectByRule(t, "shared links", "[No node 2:1] [Unknown]", terms(Report{Good: all, Sharing: shared}), terms(Report{Sharing: shared}))
+	expectByRule(t, "inconclusive", "[Unknown doubt]",
+		terms(Report{Good: all, Doubt: "doubt", Culprits: []Culprit{{Verdict: record.Unknown}}}))
+	expectByRule(t, "three parts are named", "[n1 n1 n1] [n1 n1 n1 1 more]", failed(3, Culprit{Kind: Node}), failed(4, Culprit{Kind: Node}))
+	for want, c := range map[string]Culprit{
+		"[bidirectional]":    {Kind: Node, Direction: Both},
+		"[n1 wrong]":         {Kind: Node, Wrong: true},
+		"[located n1]":       {Kind: Undecided},
+		"[path n1]":          {Kind: Path},
+		"[n1 mlx5_3 send]":   {Kind: Port, Rails: []int{1}, Side: Sending},
+		"[n1 rail 2 receiv]": {Kind: Port, Rails: []int{2}, Side: Receiving},
+		"[n1 send receiv]":   {Kind: Node, Side: BothSides},
+		"[n1 mlx5_7 active]": {Kind: Port, Rails: []int{1}, Down: "mlx5_7:1"},
+	} {
+		expectValues(t, want, failed(1, c))
 	}
 }

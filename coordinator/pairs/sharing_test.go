@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -308,4 +309,106 @@ func TestFarBelowLineRate(t *testing.T) {
 			t.Errorf("%+v: %s, %+v", c, r.Verdict(), r.Findings())
 		}
 	}
+}
+
+// sharingOfLeaves returns the report on leaves of the given sizes, whose full uplinks carry 1, 2, 3 … ports of 50 GB/s.
+func sharingOfLeaves(expected float64, ungrouped int, sizes ...int) *Sharing {
+	table, g := &Table{}, &grouping{leaves: true, members: make([][]int, len(sizes))}
+	for i, size := range sizes {
+		g.of = append(g.of, slices.Repeat([]int{i}, size)...)
+		g.capacity, g.full = append(g.capacity, []float64{float64(i + 1)}), append(g.full, []bool{true})
+	}
+	g.of = append(g.of, slices.Repeat([]int{-1}, ungrouped)...)
+	for n, i := range g.of {
+		table.Nodes, table.Leaf = append(table.Nodes, fmt.Sprint("n", n)), append(table.Leaf, fmt.Sprint("L", i))
+		if i >= 0 {
+			g.members[i] = append(g.members[i], n)
+		}
+	}
+	return (&contention{t: table, rate: [2]float64{50, 45}, alone: 45, together: 5, groups: g}).sharing(expected)
+}
+
+func TestBisectionNeedsAThirdOfTheNodes(t *testing.T) {
+	bisection := func(ungrouped int, sizes ...int) float64 {
+		return sharingOfLeaves(0, ungrouped, sizes...).BisectionGBps
+	}
+	expectByRule(t, "two of seven, but not of eight", "50 0", bisection(0, 2, 5), bisection(0, 2, 6))
+	expectByRule(t, "nodes without a group do not count", "50 0", bisection(3, 2, 5), bisection(3, 2, 6))
+	expectByRule(t, "the weaker half, rounded down", "150 150", bisection(0, 4, 4, 4, 4), bisection(0, 4, 4, 4, 4, 4))
+	expectByRule(t, "all fields", "{pass 45 5 1.5 2 50 [{L0 [n0] 50 1} {L1 [n1 n2 n3] 100 1.5}] [n4 n5]}", *sharingOfLeaves(2, 2, 1, 3))
+}
+
+func TestFindingAboutOversubscription(t *testing.T) {
+	term := regexp.MustCompile(`\bL\d|\bn\d|[\d.]+:1|--leaves|--max-oversubscription [\d.]+|full rate`)
+	facts := func(texts ...string) string {
+		return fmt.Sprint(term.FindAllString(strings.Join(texts, " "), -1), printedNumbers(texts...))
+	}
+	for rule, c := range map[string]struct {
+		sharing *Sharing
+		want    string
+	}{
+		"two groups":         {sharingOfLeaves(4, 0, 4, 4), "pass [4:1 L0 L1] [50 50] [4:1 4:1] [] 3"},
+		"the worst of three": {sharingOfLeaves(2, 0, 1, 5, 5), "fail [2.5:1 L1] [100 3] [2:1 2:1 full rate] [] 4"},
+		"no expectation":     {sharingOfLeaves(0, 1, 4, 4), "warn [4:1 L0 L1] [50 50] [--max-oversubscription 4] [] 4"},
+		"no groups": {&Sharing{Verdict: record.Fail, Ratio: 2.67, AloneGBps: 48, TogetherGBps: 18, Expected: 1},
+			"fail [2.7:1] [48 18] [1:1 1:1 --leaves] [] 1"},
+	} {
+		f := c.sharing.finding()
+		expectByRule(t, rule, "oversubscription "+c.want, f.ID, f.Verdict, facts(f.Got), facts(f.BareWant, f.Want, f.Remedy), len(f.Evidence))
+	}
+	s := &Sharing{AloneGBps: 48, TogetherGBps: 18, Groups: slices.Repeat([]Group{{Nodes: []string{"n0"}, UplinkGBps: 70}}, 10)}
+	s.Groups[3] = Group{Nodes: []string{"n3"}, UplinkGBps: 50, Ratio: 1}
+	e := s.finding().Evidence
+	expectByRule(t, "eight groups, the worst first", "10 [n3 1:1 n0] [48 18 1 50 1 70 2]",
+		len(e), facts(e[0].Value, e[1].Value, e[2].Value, e[9].Value))
+}
+
+func TestSharedLinksAreReportedApartFromNodes(t *testing.T) {
+	const together = "0-1=50 2-3=50 4-5=50;"
+	r := tableOf(together + together + "0-1=100; 2-3=100; 4-5=100").judgeFabric(Limits{Oversubscription: 1.5})
+	expectByRule(t, "fast alone", "fail 2 6 3 0", r.Verdict(), r.Sharing.Ratio, len(r.Good), len(r.judged.Bandwidth), len(r.Culprits))
+	r = tableOf(together + together + "0-2=50 1-3=50; 0-3=50 1-2=50; 0-1=70; 2-3=70; 4-6=100; 5-19=100").judgeFabric(Limits{})
+	expectByRule(t, "slow even alone, and no groups explain it", "true 0", r.Sharing == nil, len(r.Fabric))
+	r = tableOf(together + together + "0-1=70; 2-3=70; 4-6=100; 5-7=100").judgeFabric(Limits{})
+	expectByRule(t, "slow even alone, with groups", "70 50 1", r.Sharing.AloneGBps, r.Sharing.TogetherGBps, len(r.Fabric))
+	r = tableOf(together + together + "0-1=100; 2-3=100; 5-19=100").judgeFabric(Limits{})
+	expectByRule(t, "fast alone, without groups", "2 []", r.Sharing.Ratio, r.Sharing.Groups)
+
+	table := tableOf("0-1=1 2-3=1")
+	c := &contention{t: table, best: make([]float64, 12)}
+	c.best[table.unit(0, 0, duplex)], c.best[table.unit(2, 0, duplex)] = 50, 0.5
+	r = &Report{Good: slices.Clone(table.Nodes)}
+	c.withholdUnjudged(r, tableOf("0-1=1"))
+	expectByRule(t, "measured only under contention", "[n0 n1 n3] unknown true", r.Good, r.Verdict(), r.Doubt != "")
+}
+
+func TestRailsThatShareAPort(t *testing.T) {
+	for rule, c := range map[string]struct{ ports, samples, want string }{
+		"a port each":            {"a,b,c,a,b,c", "0>1=1 0>1/1=1 0>1/2=1", "1"},
+		"the busiest port":       {"a,a,b,a,b,c", "0>1=1 0>1/1=1 0>1/2=1", "2"},
+		"one rail after another": {"a,a,a,a", "0>1=1; 0>1/1=1", "1"},
+		"ports of other nodes":   {"a,a,a,a", "0>1=1 2>3=1 2>1=1", "1"},
+		"ports without a name":   {",,,", "0>1=1 0>1/1=1", "1"},
+	} {
+		table := tableOf(c.samples)
+		table.ports = strings.Split(c.ports, ",")
+		expectByRule(t, rule, c.want, table.railsPerPort())
+	}
+}
+
+func TestTypicalPairAgainstTheLineRate(t *testing.T) {
+	warnings := func(lv Level, edit func(*Table)) (got []any) {
+		table, r := tableOf("0>1=1 0>1/1=1"), &Report{Levels: []Level{lv}}
+		table.LineGBps = 50
+		editedTable(table, edit).warnFarBelowLineRate(r)
+		for _, f := range r.Fabric {
+			got = append(got, f.ID, f.Verdict, printedNumbers(f.Got, f.Want))
+		}
+		return got
+	}
+	onePort := func(t *Table) { t.ports = []string{"a", "a", "a", "a"} }
+	expectByRule(t, "60 %", "[] [line-rate warn [29.5 59 50 60]]", warnings(Level{Typical: 30}, nil), warnings(Level{Typical: 29.5}, nil))
+	expectByRule(t, "two rails on a port", "[] line-rate", warnings(Level{Typical: 15}, onePort), warnings(Level{Typical: 14.9}, onePort)[0])
+	expectByRule(t, "a limit replaces it", "[]", warnings(Level{Typical: 1, Absolute: 0.5}, nil))
+	expectByRule(t, "one machine has no line", "[]", warnings(Level{Typical: 1}, markAsOneMachine))
 }

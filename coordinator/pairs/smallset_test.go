@@ -72,3 +72,42 @@ func TestNoiseOfASmallSetIsNoSlowNode(t *testing.T) {
 		t.Errorf("a node of %d in %d healthy sets is flagged", flagged, tables)
 	}
 }
+
+func TestSlowNodeIsSplitOff(t *testing.T) {
+	for rule, c := range map[string]struct{ samples, want string }{
+		"the first node":    {"0>1=50 2>0=51 1>2=100", "{[50 51] [100]} true"},
+		"the second node":   {"0>1=100 0>2=51 1>2=50", "{[51 50] [100]} true"},
+		"a single partner":  {"0>1=50 1>0=50 2>3=100", "{[] []} false"},
+		"no other pair":     {"0>1=50 0>2=50", "{[] []} false"},
+		"only one slow way": {"0>1=50 0>2=100 1>2=100", "{[] []} false"},
+	} {
+		s, ok := tableOf(c.samples).splitSlowNode(OneWay)
+		expectByRule(t, rule, c.want, s, ok)
+	}
+}
+
+// The gap must exceed 3.5 standard deviations, which for two values are 3.1 times their distance.
+func TestLevelsAndChanceInASmallSet(t *testing.T) {
+	type gbps = []float64
+	for rule, c := range map[string]struct {
+		own, others       gbps
+		twoLevels, chance bool
+	}{
+		"beyond its own noise":          {gbps{74, 80}, gbps{100, 100}, true, true},
+		"within its own noise":          {gbps{73, 80}, gbps{100, 100}, false, true},
+		"beyond the others' noise":      {gbps{79, 79}, gbps{95, 100}, true, true},
+		"within the others' noise":      {gbps{80, 80}, gbps{95, 100}, false, true},
+		"far below steady others":       {gbps{20, 69}, gbps{100, 102}, true, false},
+		"30 % below the slowest":        {gbps{20, 70}, gbps{100, 102}, false, true},
+		"far below others 3 % apart":    {gbps{20, 69}, gbps{100, 103}, false, false},
+		"far below one pair":            {gbps{20, 69}, gbps{100}, false, true},
+		"steady, 15 % below":            {gbps{84, 85}, gbps{100, 102}, true, true},
+		"steady, more":                  {gbps{84, 84.9}, gbps{100, 102}, true, false},
+		"a tenth of one pair":           {gbps{1, 10}, gbps{100}, true, true},
+		"less than a tenth":             {gbps{1, 9.9}, gbps{100}, true, false},
+		"a tenth of the others' lowest": {gbps{1, 1}, gbps{11, 96, 100, 104, 104}, true, false},
+	} {
+		s := slowNodeSplit{c.own, c.others}
+		expectByRule(t, rule, fmt.Sprint(c.twoLevels, c.chance), s.hasTwoLevels(), s.couldBeChance())
+	}
+}
