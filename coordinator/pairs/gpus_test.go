@@ -78,6 +78,8 @@ func TestSlowBridgeIsFlaggedOnce(t *testing.T) {
 	}
 	r := editedTable(tableOf("0-1=100 2-3=98 4-5=97"), markAsGPUs).judgeGPUs()
 	expectByRule(t, "intact bridges keep their values", "98", r.Levels[0].Typical)
+	r = editedTable(tableOf("0-1=100 2-3=75 2-0=10"), markAsGPUs).judgeGPUs()
+	expectByRule(t, "so do the other paths of a slow bridge", "2", len(r.Culprits))
 }
 
 func TestSymmetricGPUsAreSlowByDesign(t *testing.T) {

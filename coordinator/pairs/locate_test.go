@@ -8,15 +8,6 @@ import (
 	"busbw/reports/record"
 )
 
-// expectByRule is expectValues in a subtest that is named after the rule.
-func expectByRule(t *testing.T, rule, want string, values ...any) {
-	t.Helper()
-	t.Run(rule, func(t *testing.T) {
-		t.Helper()
-		expectValues(t, want, values...)
-	})
-}
-
 // blamedParts returns the kind, nodes, rails, side, GB/s, verdict and confidence of each culprit.
 func blamedParts(culprits ...Culprit) string {
 	var parts []string

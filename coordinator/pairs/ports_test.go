@@ -61,6 +61,11 @@ func TestNodeOrPortIsBlamed(t *testing.T) {
 	r := reportOf(t, table.plus("6-0=50 6-3=50 7-1=50 7-4=50 8-2=20 8-5=20"), Limits{})
 	expectByRule(t, "nodes as slow as a gap are not blamed", "node [n8] [] 20 fail high; undecided [n6 n7] [] 50 warn low",
 		blamedParts(r.Culprits[1:]...))
+	table, _ = gapBetween(3, 3)
+	l = partitionedLocator(table.plus("6-0=50"), Both, -1, "000111-")
+	l.lv.margin, l.state[table.unit(6, 0, duplex)] = 0.05, suspect
+	l.flagPorts()
+	expectByRule(t, "a mere suspect is left for further tests", "[6]", l.nodesOf(l.unexplained(suspect)))
 }
 
 // The last values are whether it is steady, and the GB/s, percent, typical GB/s and partners that its evidence states.
