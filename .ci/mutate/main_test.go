@@ -16,7 +16,7 @@ func TestKnownSurvivors(t *testing.T) {
 import "fmt"
 func slow(n int, known bool) bool { return known && n < 100 }
 func text(n int) string { return fmt.Sprint(n+1, " nodes") }
-func first(a [1]int) int { return a[0] }`,
+func first[T any](a [1]int) int { return a[0] }`,
 		"m_test.go": `package m
 import "testing"
 func TestBroken(t *testing.T) { slow(1, true); t.Fail() }

@@ -82,6 +82,9 @@ func forward(fn *ast.FuncDecl, name string) string {
 	if fn.Recv != nil {
 		name = arguments(fn.Recv) + "." + name
 	}
+	if fn.Type.TypeParams != nil {
+		name += "[" + arguments(fn.Type.TypeParams) + "]"
+	}
 	call := name + "(" + arguments(fn.Type.Params) + ")"
 	if fn.Type.Results == nil {
 		return call + "; return"
