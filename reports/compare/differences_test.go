@@ -104,8 +104,10 @@ func TestCountOfConfounders(t *testing.T) {
 }
 
 // lasting places a record in time, in seconds after that of the sample.
-func lasting(from, to time.Duration) recordEdit {
-	return func(r *record.Result) { r.Time, r.Ended = r.Time.Add(from*time.Second), r.Time.Add(to*time.Second) }
+func lasting(from, to int) recordEdit {
+	return func(r *record.Result) {
+		r.Time, r.Ended = r.Time.Add(time.Duration(from)*time.Second), r.Time.Add(time.Duration(to)*time.Second)
+	}
 }
 
 func TestTimeBetweenSides(t *testing.T) {

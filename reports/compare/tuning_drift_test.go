@@ -3,7 +3,6 @@ package compare
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"busbw/reports/recordtest"
 )
@@ -20,10 +19,10 @@ func TestKnownDrift(t *testing.T) {
 	} {
 		trials := make([]Trial, 3)
 		for i, gbps := range slices.Backward(c.busbw) {
-			seconds, at := 70/gbps/float64(1+i%2), time.Duration(i)
+			seconds := 70 / gbps / float64(1+i%2)
 			trials[i%2].Results = append(trials[i%2].Results, // a launch counts from its earliest record
-				taking(seconds, ofLaunch(i), lasting(99-at, 0)), taking(seconds, ofLaunch(i), lasting(at, 0), ofBytes(8)),
-				taking(seconds, ofLaunch(i), lasting(199-at, 0), ofBytes(16)))
+				taking(seconds, ofLaunch(i), lasting(99-i, 0)), taking(seconds, ofLaunch(i), lasting(i, 0), ofBytes(8)),
+				taking(seconds, ofLaunch(i), lasting(199-i, 0), ofBytes(16)))
 			trials[2].Results = append(trials[2].Results, taking(1, ofLaunch(i), wrongIn(1)))
 		}
 		trials[1].Results = recordtest.Modify(trials[1].Results, asTree)

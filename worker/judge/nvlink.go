@@ -81,17 +81,22 @@ func linkStates(g record.GPU) (n int, down []string) {
 	return n, down
 }
 
+func formatLinkStates(up int, down []string) string {
+	text := fmt.Sprintf("%d links up", up)
+	if up == 0 && len(down) > 0 {
+		text += ", all are inactive"
+	} else if len(down) > 0 {
+		text += ", inactive: " + joinNames(down)
+	}
+	return text
+}
+
 // nvlinkFinding judges the links of one GPU. maxUp is the most links that a GPU of its node has up.
 func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp int) record.Finding {
 	f := gpuFinding(findingid.GPUNVLink, node, g)
 	n, down := linkStates(g)
 	wired, of, gbps, known := Wiring(g.Name)
-	f.Got = fmt.Sprintf("%d links up", n)
-	if n == 0 && len(down) > 0 {
-		f.Got += ", all are inactive"
-	} else if len(down) > 0 {
-		f.Got += ", inactive: " + joinNames(down)
-	}
+	f.Got = formatLinkStates(n, down)
 	f.Evidence = []record.Evidence{{From: "product", Value: cmp.Or(g.Name, "not reported")}, from.evidence("link state", f.Got)}
 	slow, gbps := slowLinks(g, gbps)
 	unread := len(g.NVLinks) - n - len(down)
