@@ -108,7 +108,8 @@ func TestChildrenLoadNCCLAsOneNode(t *testing.T) {
 		want    reply
 	}{
 		{"each group has the ID of its first rank", []any{
-			reply{Version: "2.27.3", IDs: [][]byte{{1}, nil, nil}}, reply{NoFP8: "old", IDs: [][]byte{nil, nil, {2}}}, reply{IDs: make([][]byte, 3)},
+			reply{Version: "2.27.3", IDs: [][]byte{{1}, nil, nil}}, reply{NoFP8: "old", IDs: [][]byte{nil, nil, {2}}},
+reply{IDs: make([][]byte, 3)},
 		}, reply{Version: "2.27.3", NoFP8: "old", IDs: [][]byte{{1}, nil, {2}}}},
 		{"the first lacks it", []any{reply{None: "a", Absent: true}, reply{IDs: [][]byte{{1}}}}, reply{None: "a", Absent: true}},
 		{"it is installed if only a later one fails", []any{reply{Version: "2.27.3"}, reply{None: "b", Absent: true}}, reply{None: "b"}},
@@ -142,9 +143,11 @@ func TestLoadsOfChildrenAreJoined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		type reply = launch.GPUBurnReply
 		a, b := launch.GPULoad{Device: "a", GFLOPS: 50}, launch.GPULoad{Device: "b", Wrong: 3}
-		r, _ := scriptedChildren(t, reply{Loads: []launch.GPULoad{a}}, reply{None: "twin"}, reply{None: "lost"}, reply{Loads: []launch.GPULoad{b}})
+		r, _ := scriptedChildren(t, reply{Loads: []launch.GPULoad{a}}, reply{None: "twin"}, reply{None: "lost"},
+reply{Loads: []launch.GPULoad{b}})
 		r.gpus.own = gpusByOrdinal(0, 0, 1, 2)
-		expectWhole(t, "one child per GPU", dispatchedReply(t, r, launch.KindGPUBurn, nil), reply{Loads: []launch.GPULoad{a, b}, None: "lost"})
+		expectWhole(t, "one child per GPU", dispatchedReply(t, r, launch.KindGPUBurn, nil),
+reply{Loads: []launch.GPULoad{a, b}, None: "lost"})
 	})
 }
 
@@ -241,7 +244,8 @@ func TestTimesOfChildrenAreCombined(t *testing.T) {
 	idle := launch.BatchReply{Seconds: times{0, 0}, RankP50: times{0}, RankMin: times{0}}
 	for average, seconds := range map[string]times{"": {9, 8}, record.AverageMin: {2, 1}, record.AverageMean: {5, 5}} {
 		synctest.Test(t, func(t *testing.T) {
-			r, _ := scriptedChildren(t, idle, one(times{2, 8}, 1, 5, 2, 0, 30), one(times{9, 6}, 3, 7.5, 6, 1, 20), one(times{4, 1}, 2, 2.5, 1, 0, 10))
+			r, _ := scriptedChildren(t, idle,
+one(times{2, 8}, 1, 5, 2, 0, 30), one(times{9, 6}, 3, 7.5, 6, 1, 20), one(times{4, 1}, 2, 2.5, 1, 0, 10))
 			want := launch.BatchReply{Seconds: seconds, Ranks: 3, CPUSeconds: 3, RankP50: times{0, 5, 7.5, 2.5}, RankMin: times{0, 2, 6, 1},
 				Starts: []launch.GroupStarts{{First: times{10}, Last: times{30}}, {Group: 1, First: times{20}, Last: times{20}}}}
 			write := memoryNCCLLog(t, &r.nccl.log)
@@ -260,12 +264,14 @@ func TestRetransmitsOfChildrenAddUp(t *testing.T) {
 		tcp := func(n uint64) []launch.CounterChange {
 			return []launch.CounterChange{{Device: "TCP", Name: record.CounterTCPRetransmits, Add: n}}
 		}
-		r, _ := scriptedChildren(t, reply{Effective: map[string]string{"nccl version": "2.27.3"}}, reply{Moved: tcp(3)}, reply{Moved: tcp(40)})
+		r, _ := scriptedChildren(t, reply{Effective: map[string]string{"nccl version": "2.27.3"}},
+reply{Moved: tcp(3)}, reply{Moved: tcp(40)})
 		memoryNCCLLog(t, &r.nccl.log)(ncclInfoPrefix + "Using network IB\n")
 		want := reply{Moved: tcp(43), Effective: map[string]string{"nccl version": "2.27.3", "nccl network": "IB"}}
 		expectWhole(t, "only the children's", dispatchedReply(t, r, launch.KindPorts, nil), want)
 		r.net = netCounters{names: []string{"eth0"}, before: map[string]rdma.Counters{"eth0": {"rx_errors": 1}},
-			read: func(string) (rdma.Counters, error) { return rdma.Counters{"rx_errors": 8}, nil }, retransmits: func() uint64 { return 500 }}
+			read: func(string) (rdma.Counters, error) { return rdma.Counters{"rx_errors": 8}, nil },
+retransmits: func() uint64 { return 500 }}
 		want.Moved = append([]launch.CounterChange{{Device: "eth0", Name: "rx_errors", Add: 7}}, tcp(543)...)
 		expectWhole(t, "with the runner's counters", dispatchedReply(t, r, launch.KindPorts, nil), want)
 	})

@@ -189,7 +189,7 @@ func TestSignalsForAChildThatDoesNotEnd(t *testing.T) {
 	for _, c := range []struct {
 		rule           string
 		diagnose, busy bool
-		ms             time.Duration
+		ms int
 		want           int
 	}{
 		{"it has 1.5 s", true, true, 1499, none},
@@ -206,7 +206,7 @@ func TestSignalsForAChildThatDoesNotEnd(t *testing.T) {
 			r.children.Store(&children{all: []*child{one}, spawner: launch.NewSpawner()})
 			var returned atomic.Bool
 			go func() { r.stopChildren(); returned.Store(true) }()
-			time.Sleep(c.ms * time.Millisecond)
+			time.Sleep(time.Duration(c.ms) * time.Millisecond)
 			synctest.Wait()
 			_, _ = held.Close(), one.cmd.Wait()
 			expectPrinted(t, c.rule, fmt.Sprint(c.want, true, false), one.cmd.ProcessState.ExitCode(), input.closed, returned.Load())

@@ -212,7 +212,8 @@ func TestWhenNVLinksAreKnown(t *testing.T) {
 	expectPrinted(t, "the driver decides on an unlisted GPU", "", n.whyNoP2P(first, gpu.Info{}), n.whyNoP2P(gpu.Info{}, first),
 		n.nvbNote(first, gpu.Info{}), n.nvbNote(gpu.Info{}, first))
 	n.gpus = 2
-	expectPrinted(t, "reads from Ampere on", "false true", n.whyNoGDRRead(gpu.Info{Major: 7}) == "", n.whyNoGDRRead(gpu.Info{Major: 8}) == "")
+	expectPrinted(t, "reads from Ampere on", "false true",
+n.whyNoGDRRead(gpu.Info{Major: 7}) == "", n.whyNoGDRRead(gpu.Info{Major: 8}) == "")
 }
 
 func TestDataDirectShortensPaths(t *testing.T) {

@@ -204,7 +204,8 @@ func TestSlowestRankOnNCCL(t *testing.T) {
 			k.arrived.Store(c.arrived[i])
 			k.finished.Store(c.finished[i])
 		}
-		expectWhole(t, c.rule, r.ncclProgress(), &launch.Progress{Rank: c.rank, Iteration: c.iteration, Arrived: c.arrived, Finished: c.finished})
+		expectWhole(t, c.rule, r.ncclProgress(),
+&launch.Progress{Rank: c.rank, Iteration: c.iteration, Arrived: c.arrived, Finished: c.finished})
 		placeInGroups(r, []int{2}, []int{4})
 		r.resetNCCLCounts()
 		expectWhole(t, "a new case", r.ncclProgress(), &launch.Progress{Rank: 2, Arrived: []int64{0, -1, 0}, Finished: []int64{0, -1, 0}})

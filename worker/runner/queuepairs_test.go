@@ -218,7 +218,8 @@ func TestOrderOfQueuePairCommands(t *testing.T) {
 	expectPrinted(t, "nothing to join", "true false", reopen(false), joins())
 	expectPrinted(t, "one join per reopening", "true true false", reopen(true), joins(), joins())
 	expectWhole(t, "a rank without peers can poll", r.ranks[0].wire.Link.Poll(), nil)
-	expectPrinted(t, "a trial without peers", "true true true false", try(launch.TryConnect), try(launch.TrySend), try(launch.TryAbandon), try("x"))
+	expectPrinted(t, "a trial without peers", "true true true false",
+try(launch.TryConnect), try(launch.TrySend), try(launch.TryAbandon), try("x"))
 }
 
 func TestLimitsOfAHello(t *testing.T) {

@@ -154,7 +154,8 @@ func switchedMachine(t *testing.T, gpus int, ports []verbstest.Port) fs.FS {
 	for i := range gpus {
 		dir := "devices/" + belowSwitch(i, 0)
 		files["sys/bus/pci/devices/"+filepath.Base(dir)] = &fstest.MapFile{Data: []byte("../../../" + dir), Mode: fs.ModeSymlink}
-		for name, text := range map[string]string{"vendor": "0x10de", "class": "0x030200", "numa_node": "0", "local_cpulist": fmt.Sprint(i)} {
+		for name, text := range map[string]string{"vendor": "0x10de", "class": "0x030200", "numa_node": "0",
+"local_cpulist": fmt.Sprint(i)} {
 			files["sys/"+dir+"/"+name] = &fstest.MapFile{Data: []byte(text)}
 		}
 	}
@@ -315,8 +316,10 @@ func TestSlowestPortDescribesABundle(t *testing.T) {
 	a, b, c, unknown := port("a", 5, 400, 4096), port("b", 6, 200, 1024), port("c", 7, 208, 2048), port("d", 8, 0, 4096)
 	expectWhole(t, "three times 25 GB/s", bundle(a, b, c), launch.Rail{Name: "a:1+b:1+c:1", Address: "LID 5 + LID 6 + LID 7",
 		Layer: "InfiniBand", MTU: 1024, LineGBps: new(75.0), Members: []launch.Rail{bundle(a), bundle(b), bundle(c)}})
-	expectPrinted(t, "an unknown rate", "<nil> <nil> 2", bundle(a, unknown).LineGBps, bundle(unknown, a).LineGBps, len(bundle(a, b).Members))
-	b.Rail.Port.Bond, c.Rail.Port.Bond = rdma.Bond{Members: make([]rdma.Member, 2)}, rdma.Bond{Failover: true, Members: make([]rdma.Member, 3)}
+	expectPrinted(t, "an unknown rate", "<nil> <nil> 2",
+bundle(a, unknown).LineGBps, bundle(unknown, a).LineGBps, len(bundle(a, b).Members))
+	b.Rail.Port.Bond = rdma.Bond{Members: make([]rdma.Member, 2)}
+c.Rail.Port.Bond = rdma.Bond{Failover: true, Members: make([]rdma.Member, 3)}
 	expectWhole(t, "the widest bond that spreads its traffic", bundle(a, b, c).BondMembers, 2)
 }
 
@@ -352,7 +355,8 @@ func TestOpenedRailsAreDescribed(t *testing.T) {
 		got, err := open(maxPorts, names...)
 		stopOnError(t, err)
 		a, b := got.Rails[0], got.Rails[1]
-		expectWhole(t, rule, byDeviceNumber(a.Name, b.Name, got.Available, got.Idle, len(got.Data), len(got.Notes), len(r.mesh.ports)), want)
+		expectWhole(t, rule,
+byDeviceNumber(a.Name, b.Name, got.Available, got.Idle, len(got.Data), len(got.Notes), len(r.mesh.ports)), want)
 		return got
 	}
 	ports := portsOnSwitches(0, 0, 1, 1)
