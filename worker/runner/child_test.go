@@ -5,12 +5,17 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"busbw/coordinator/launch"
+	"busbw/worker/gpu/gputest"
+	"busbw/worker/topo"
 )
 
 func TestRanksOfAProcess(t *testing.T) {
@@ -62,4 +67,36 @@ func TestChildEndsTheBarriersOfABatch(t *testing.T) {
 		_, err := r.dispatch(t.Context(), launch.Command{Kind: launch.KindBatch, Body: body})
 		expectPrinted(t, "calls", want+" 1h0m0s", parent.asked.Load(), parent.call == callEnd, errors.Is(err, io.EOF), parent.spin)
 	}
+}
+
+func TestChildTakesItsAssignment(t *testing.T) {
+	skipFakesWithoutCgo(t)
+	setNCCLLogEnv(t, "", "", "")
+	var whole ncclLog
+	memoryNCCLLog(t, &whole)
+	page, err := memoryFile("barriers")
+	stopOnError(t, err)
+	defer page.Close()
+	cmd := exec.Command(os.Args[0])
+	cmd.ExtraFiles = []*os.File{page, whole.file}
+	if !gputest.OnFakeBy(t, cmd, "../gpu", "FAKECUDA_DEVICES=3") {
+		expectPrinted(t, "the child's line is in its node's log", "5", whole.size())
+		return
+	}
+	node, r := emptyNode(t, 0, 3), emptyNode(t, 0, 1)
+	b := assignment{GPU: node.findGPUs().IDs[1], Place: topo.Place{CPUs: []int{4, 5}, Turn: 1}, Interfaces: []string{"eth3"}}
+	r.isChild = true
+	stopOnError(t, os.WriteFile("/proc/self/comm", []byte("exe"), 0))
+	os.Args[0] = "/opt/busbw"
+	dispatchedReply(t, r, kindAssign, b)
+	expectWhole(t, "GPU, place and interfaces", []any{r.gpus.own, r.ranks[0].place, r.net.names},
+		[]any{node.gpus.own[1:2], b.Place, b.Interfaces})
+	_, err = r.net.read("eth3")
+	expectWhole(t, "the runner reads the interface's counters", err, errors.ErrUnsupported)
+	name, _ := os.ReadFile("/proc/self/comm")
+	expectWhole(t, "its name in ps", string(name), "busbw\n")
+	flags, _ := unix.FcntlInt(4, unix.F_GETFD, 0)
+	expectWhole(t, "other programs do not inherit the log", flags, unix.FD_CLOEXEC)
+	stopOnError(t, os.WriteFile(os.Getenv(debugFileName), []byte("line\n"), 0o600))
+	r.nccl.log.close()
 }

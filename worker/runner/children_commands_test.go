@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/reports/record"
@@ -109,7 +111,7 @@ func TestChildrenLoadNCCLAsOneNode(t *testing.T) {
 	}{
 		{"each group has the ID of its first rank", []any{
 			reply{Version: "2.27.3", IDs: [][]byte{{1}, nil, nil}}, reply{NoFP8: "old", IDs: [][]byte{nil, nil, {2}}},
-reply{IDs: make([][]byte, 3)},
+			reply{IDs: make([][]byte, 3)},
 		}, reply{Version: "2.27.3", NoFP8: "old", IDs: [][]byte{{1}, nil, {2}}}},
 		{"the first lacks it", []any{reply{None: "a", Absent: true}, reply{IDs: [][]byte{{1}}}}, reply{None: "a", Absent: true}},
 		{"it is installed if only a later one fails", []any{reply{Version: "2.27.3"}, reply{None: "b", Absent: true}}, reply{None: "b"}},
@@ -144,10 +146,10 @@ func TestLoadsOfChildrenAreJoined(t *testing.T) {
 		type reply = launch.GPUBurnReply
 		a, b := launch.GPULoad{Device: "a", GFLOPS: 50}, launch.GPULoad{Device: "b", Wrong: 3}
 		r, _ := scriptedChildren(t, reply{Loads: []launch.GPULoad{a}}, reply{None: "twin"}, reply{None: "lost"},
-reply{Loads: []launch.GPULoad{b}})
+			reply{Loads: []launch.GPULoad{b}})
 		r.gpus.own = gpusByOrdinal(0, 0, 1, 2)
 		expectWhole(t, "one child per GPU", dispatchedReply(t, r, launch.KindGPUBurn, nil),
-reply{Loads: []launch.GPULoad{a, b}, None: "lost"})
+			reply{Loads: []launch.GPULoad{a, b}, None: "lost"})
 	})
 }
 
@@ -245,7 +247,7 @@ func TestTimesOfChildrenAreCombined(t *testing.T) {
 	for average, seconds := range map[string]times{"": {9, 8}, record.AverageMin: {2, 1}, record.AverageMean: {5, 5}} {
 		synctest.Test(t, func(t *testing.T) {
 			r, _ := scriptedChildren(t, idle,
-one(times{2, 8}, 1, 5, 2, 0, 30), one(times{9, 6}, 3, 7.5, 6, 1, 20), one(times{4, 1}, 2, 2.5, 1, 0, 10))
+				one(times{2, 8}, 1, 5, 2, 0, 30), one(times{9, 6}, 3, 7.5, 6, 1, 20), one(times{4, 1}, 2, 2.5, 1, 0, 10))
 			want := launch.BatchReply{Seconds: seconds, Ranks: 3, CPUSeconds: 3, RankP50: times{0, 5, 7.5, 2.5}, RankMin: times{0, 2, 6, 1},
 				Starts: []launch.GroupStarts{{First: times{10}, Last: times{30}}, {Group: 1, First: times{20}, Last: times{20}}}}
 			write := memoryNCCLLog(t, &r.nccl.log)
@@ -265,14 +267,44 @@ func TestRetransmitsOfChildrenAddUp(t *testing.T) {
 			return []launch.CounterChange{{Device: "TCP", Name: record.CounterTCPRetransmits, Add: n}}
 		}
 		r, _ := scriptedChildren(t, reply{Effective: map[string]string{"nccl version": "2.27.3"}},
-reply{Moved: tcp(3)}, reply{Moved: tcp(40)})
+			reply{Moved: tcp(3)}, reply{Moved: tcp(40)})
 		memoryNCCLLog(t, &r.nccl.log)(ncclInfoPrefix + "Using network IB\n")
 		want := reply{Moved: tcp(43), Effective: map[string]string{"nccl version": "2.27.3", "nccl network": "IB"}}
 		expectWhole(t, "only the children's", dispatchedReply(t, r, launch.KindPorts, nil), want)
 		r.net = netCounters{names: []string{"eth0"}, before: map[string]rdma.Counters{"eth0": {"rx_errors": 1}},
-			read: func(string) (rdma.Counters, error) { return rdma.Counters{"rx_errors": 8}, nil },
-retransmits: func() uint64 { return 500 }}
+			read:        func(string) (rdma.Counters, error) { return rdma.Counters{"rx_errors": 8}, nil },
+			retransmits: func() uint64 { return 500 }}
 		want.Moved = append([]launch.CounterChange{{Device: "eth0", Name: "rx_errors", Add: 7}}, tcp(543)...)
 		expectWhole(t, "with the runner's counters", dispatchedReply(t, r, launch.KindPorts, nil), want)
+	})
+}
+
+// lostPeerBarrier returns a barrier that fails with io.EOF.
+func lostPeerBarrier() *sharedBarrier {
+	b := &sharedBarrier{barrierPage: &barrierPage{}, abort: &collectives.Abort{}}
+	b.abort.Set(io.EOF)
+	return b
+}
+
+func TestFailedBarrierOfAChildEndsTheRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, _ := scriptedChildren(t, nil, nil)
+		r.children.Load().all[1].barrier.call, r.ranks[1].parent = callBarrier, lostPeerBarrier()
+		_, err := r.runBatchInChildren(launch.BatchBody{})
+		expectPrinted(t, "the batch and the run", "EOF EOF", err, r.abort.Err())
+	})
+}
+
+func TestRunnerMakesWayForItsChildren(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, _ := scriptedChildren(t, nil)
+		r.machines[0], r.spec.Nodes[1].Ranks = "another", 0 // so any machine has enough CPUs
+		stopOnError(t, r.onRanks(r.ranks, func(*rank) error { collectives.Pin(r.cpus, 0); return nil }))
+		dispatchedReply(t, r, launch.KindCheck, nil)
+		expectPrinted(t, "it polls only briefly", "10ms", r.children.Load().all[0].barrier.spin)
+		stopOnError(t, r.onRanks(r.ranks, func(*rank) error {
+			expectWhole(t, "its thread is no longer pinned", pinnedCPU() < 0, r.cpus.Count() > 1)
+			return nil
+		}))
 	})
 }

@@ -8,8 +8,10 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -24,6 +26,8 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/worker/gpu"
+	"busbw/worker/gpu/gputest"
+	"busbw/worker/nccl/nccltest"
 )
 
 // expectWhole compares two values deeply.
@@ -189,7 +193,7 @@ func TestSignalsForAChildThatDoesNotEnd(t *testing.T) {
 	for _, c := range []struct {
 		rule           string
 		diagnose, busy bool
-		ms int
+		ms             int
 		want           int
 	}{
 		{"it has 1.5 s", true, true, 1499, none},
@@ -260,4 +264,28 @@ func TestChildWithoutItsGPUFails(t *testing.T) {
 	pid := r.children.Load().all[0].cmd.Process.Pid
 	expectWhole(t, "the worker learns the process", e, launch.Event{Node: 1, Kind: launch.EventHeartbeat, Child: pid})
 	expectPrinted(t, "only NCCL, whose log is closed", "true", r.leavesGPUsToChildren(), os.Getenv(debugFileName))
+}
+
+func TestEachChildRunsItsRankOnItsGPU(t *testing.T) {
+	skipFakesWithoutCgo(t)
+	if !gputest.OnFake(t, "../gpu", "FAKECUDA_DEVICES=3", gputest.Libraries+nccltest.Library(t, "../nccl")) {
+		return
+	}
+	contexts := filepath.Join(t.TempDir(), "contexts")
+	t.Setenv("FAKECUDA_CONTEXTS", contexts)
+	r := emptyNode(t, 1, 2, 2) // ranks 2 and 3 have GPUs 2 and 0
+	r.addrs = make([]string, 2)
+	r.findGPUs()
+	_, err := r.startChildren(launch.ProcessesBody{OnlyNCCL: true})
+	defer r.stopChildren()
+	stopOnError(t, err)
+	cs, b := r.children.Load(), groupsBody(r, []int{2}, []int{3})
+	b.NCCL = dispatchedReply(t, r, launch.KindNCCL, launch.NCCLBody{Groups: b.Groups}).(launch.NCCLReply).IDs
+	_, err = r.prepareInChildren(cs, b)
+	stopOnError(t, err)
+	text, _ := os.ReadFile(contexts)
+	want := []string{fmt.Sprintln(cs.all[0].cmd.Process.Pid, 2), fmt.Sprintln(cs.all[1].cmd.Process.Pid, 0)}
+	slices.Sort(want)
+	expectWhole(t, "processes and their GPUs", slices.Sorted(strings.Lines(string(text))), want)
+	expectWhole(t, "their logs reach the runner", r.nccl.log.effectiveSettings()["nccl network"], "Socket")
 }

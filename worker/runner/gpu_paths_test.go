@@ -213,7 +213,7 @@ func TestWhenNVLinksAreKnown(t *testing.T) {
 		n.nvbNote(first, gpu.Info{}), n.nvbNote(gpu.Info{}, first))
 	n.gpus = 2
 	expectPrinted(t, "reads from Ampere on", "false true",
-n.whyNoGDRRead(gpu.Info{Major: 7}) == "", n.whyNoGDRRead(gpu.Info{Major: 8}) == "")
+		n.whyNoGDRRead(gpu.Info{Major: 7}) == "", n.whyNoGDRRead(gpu.Info{Major: 8}) == "")
 }
 
 func TestDataDirectShortensPaths(t *testing.T) {

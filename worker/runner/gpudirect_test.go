@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -177,4 +178,16 @@ func TestFailedRegistrationIsStagedAndRetried(t *testing.T) {
 			return err
 		}))
 	}
+}
+
+func TestDriverErrorIsNotHiddenByStaging(t *testing.T) {
+	if !onFourFakePorts(t) {
+		return
+	}
+	r := nodeOnFourPorts(t)
+	r.env.GDRLevel = "SYS"
+	r.findGPUs()
+	stopOnError(t, r.bindGPUs(launch.CaseBody{Islands: [][]int{{0}, {0, 1, 2, 3}}}))
+	t.Setenv("FAKECUDA_FAIL", "cuMemAlloc_v2:1:999")
+	expectWhole(t, "the slots fail", errors.Is(r.reopenLinks(launch.CaseBody{Reopen: true}), gpu.Code(999)), true)
 }

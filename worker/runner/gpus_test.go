@@ -423,3 +423,55 @@ func TestCopyWithinAGPUFitsItsMemory(t *testing.T) {
 	t.Setenv("FAKECUDA_FAIL", "cuMemAlloc_v2:1:2")
 	expectWhole(t, "one GPU is out of memory", measure(), launch.LimitsReply{Peer: r.peer})
 }
+
+func TestNVLinkLimitsOnlyASingleIsland(t *testing.T) {
+	if !onFakeNVML(t) {
+		return
+	}
+	for ranks, want := range map[int]bool{2: true, 3: false} { // the third GPU has no peer access
+		r := emptyNode(t, 0, ranks)
+		r.findGPUs()
+		expectWhole(t, fmt.Sprint(ranks, " ranks"), r.peer != nil && r.peer.Name == record.NVLinkLimit, want)
+	}
+}
+
+func TestEveryStreamIsSettled(t *testing.T) {
+	if !onFakeGPUs(t) {
+		return
+	}
+	r := nodeOnFakeGPUs(t, ncclenv.Config{}, 0, []int{0, 0})
+	must(t, r.onRanks(r.ranks[1:], func(k *rank) error {
+		err, before := k.gpuCtx.Record(k.gpuCtx), gputest.Waits()
+		(&runner{ranks: append([]*rank{{}}, r.ranks...)}).settleGPUs()
+		expectWhole(t, "a wait for each rank that has a context", gputest.Waits()-before, 2)
+		done, queryErr := k.gpuCtx.Done()
+		expectPrinted(t, "the capture has ended", "true <nil>", done, queryErr)
+		return err
+	}))
+}
+
+func TestDriverErrorIsNoLackOfPeerAccess(t *testing.T) {
+	if !onFakeGPUs(t) {
+		return
+	}
+	skipWithRealNVML(t)
+	t.Setenv("FAKECUDA_FAIL", "cuDeviceCanAccessPeer:2:999") // the way back
+	got := emptyNode(t, 0, 2).findGPUs()
+	expectPrinted(t, "a reason, and no islands", "true []", got.None != "", got.Islands)
+}
+
+func TestCopyWithinAGPUNeedsFourFreePages(t *testing.T) {
+	if !onFakeGPUs(t, "FAKECUDA_GBPS=2", "FAKECUDA_MEM=8") {
+		return
+	}
+	r := nodeOnFakeGPUs(t, ncclenv.Config{}, 0, []int{0, 0})
+	leaveFreeOnGPU(t, r.ranks[0].gpuCtx.Device, 8*4096)
+	for _, c := range []struct {
+		pages int64
+		want  string
+	}{{4, "true <nil>"}, {3, "false <nil>"}} {
+		leaveFreeOnGPU(t, r.ranks[1].gpuCtx.Device, c.pages*4096)
+		rate, _, err := r.gpuBandwidth(0)
+		expectPrinted(t, fmt.Sprint(c.pages, " pages"), c.want, rate != nil, err)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -205,7 +206,7 @@ func TestSlowestRankOnNCCL(t *testing.T) {
 			k.finished.Store(c.finished[i])
 		}
 		expectWhole(t, c.rule, r.ncclProgress(),
-&launch.Progress{Rank: c.rank, Iteration: c.iteration, Arrived: c.arrived, Finished: c.finished})
+			&launch.Progress{Rank: c.rank, Iteration: c.iteration, Arrived: c.arrived, Finished: c.finished})
 		placeInGroups(r, []int{2}, []int{4})
 		r.resetNCCLCounts()
 		expectWhole(t, "a new case", r.ncclProgress(), &launch.Progress{Rank: 2, Arrived: []int64{0, -1, 0}, Finished: []int64{0, -1, 0}})
@@ -367,4 +368,51 @@ func TestRankThatCannotJoinEndsTheWait(t *testing.T) {
 	p := r.ncclProgress()
 	expectPrinted(t, "rank 0 is the second of its group", "true [0 0 -1] [1 1] [0 0]", err != nil, blamedByAbort(r), p.Arrived, p.Finished)
 	expectWhole(t, "a diagnosis gets the log", r.nccl.log.stopCopying != nil, true)
+}
+
+func TestCommunicatorIsConfiguredForItsCase(t *testing.T) {
+	if !onFakeNCCL(t, "FAKENCCL_VERSION=23000") {
+		return
+	}
+	const undefined = math.MinInt32 // NCCL_CONFIG_UNDEF_INT
+	r := nodeOnFakeGPUs(t, ncclenv.Config{}, 0, []int{0})
+	placeInGroups(r, []int{0})
+	for _, c := range []struct {
+		rule     string
+		op       collectives.Op
+		captured int
+		want     []int // graphUsageMode, maxP2pPeers
+	}{
+		{"plain", collectives.AllToAll, 0, []int{0, undefined}},
+		{"in a graph", collectives.AllReduce, 1, []int{1, undefined}},
+		{"only to neighbors", collectives.SendRecv, 0, []int{0, 2}},
+	} {
+		r.active.Case, r.active.captured = collectives.Case{Op: c.op, Dtype: reduce.Float, Redop: reduce.Sum}, c.captured
+		ids := dispatchedReply(t, r, launch.KindNCCL, launch.NCCLBody{Groups: r.active.groups}).(launch.NCCLReply).IDs
+		_, err := r.joinNCCL(t.Context(), r.active, launch.CaseBody{NCCL: ids})
+		must(t, err)
+		got := []int{gputest.Counter("libnccl.so.2", "fake_graph_usage"), gputest.Counter("libnccl.so.2", "fake_max_peers")}
+		expectWhole(t, c.rule, got, c.want)
+	}
+}
+
+func TestFailedCallSpoilsItsGroupAndGraph(t *testing.T) {
+	if !onFakeNCCL(t) {
+		return
+	}
+	r := secondNode(t, 1, true)
+	dispatchedReply(t, r, launch.KindCase, loneNCCLBody(t, r))
+	must(t, r.onRanks(r.ranks, func(k *rank) error {
+		b := k.nextBuffers()
+		k.slots.count, k.next = 4, 0
+		t.Setenv("FAKENCCL_FAIL", "AllReduce:3")
+		err := k.queueNCCL(r.active, &collectives.Abort{}, b, 2)
+		expectPrinted(t, "no further buffers are taken, and only joining counts", "true 0 1", err != nil, k.next, k.arrived.Load())
+		t.Setenv("FAKECUDA_FAIL", "cuGraphInstantiateWithFlags:1:2,cuGraphInstantiateWithFlags:2:2")
+		_, err = k.captureNCCL(&collectives.Abort{}, func() error { return io.EOF })
+		expectWhole(t, "the call's error goes before the graph's", err, io.EOF)
+		_, err = k.captureNCCL(&collectives.Abort{}, func() error { return nil })
+		expectWhole(t, "only the graph fails", errors.Is(err, gpu.OutOfMemory), true)
+		return nil
+	}))
 }

@@ -28,10 +28,10 @@ func TestSubnetsOfDataPorts(t *testing.T) {
 		rail := railWithGID("mlx5_1", c.layer, c.gid, c.netdev)
 		rail.HCA.NUMA = new(1)
 		rails := []rdma.Rail{{}, rail} // the first has no GID
-got := describeDataPorts(rails, []rdma.Place{{NUMA: new(0)}, {NUMA: new(1)}}, rdma.Settings{})
-		got[0].Routes = nil                                                                                            // those of this machine
+		got := describeDataPorts(rails, []rdma.Place{{NUMA: new(0)}, {NUMA: new(1)}}, rdma.Settings{})
+		got[0].Routes = nil // those of this machine
 		expectWhole(t, c.rule, got,
-[]launch.DataPort{{Name: "mlx5_1:1", Addr: netip.MustParseAddr(c.gid), Subnet: c.want, Nearness: []int{0, 1}}})
+			[]launch.DataPort{{Name: "mlx5_1:1", Addr: netip.MustParseAddr(c.gid), Subnet: c.want, Nearness: []int{0, 1}}})
 	}
 }
 

@@ -197,3 +197,13 @@ func TestRankDialsFromItsOwnInterface(t *testing.T) {
 	defer conn.Close()
 	expectPrinted(t, "the second rank", "127.0.0.2", conn.RemoteAddr().(*net.TCPAddr).IP)
 }
+
+// The rates are those of this machine, so only their presence is known.
+func TestLimitsOfTheHost(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(4)) // the two threads keep their Ps
+	body := launch.LimitsBody{Measure: true, Loopback: true, Threads: 2, Seconds: 0.001}
+	got := dispatchedReply(t, emptyNode(t, 0, 1), launch.KindLimits, body).(launch.LimitsReply)
+	expectPrinted(t, "memory, by two threads", "true 2", got.MemoryGBps != nil, numbersOfNotes(got.MemoryHow)[0])
+	expectPrinted(t, "loopback, on its own", "true true true",
+		got.LoopbackGBps != nil, got.LoopbackGBps != got.MemoryGBps, got.LoopbackHow != got.MemoryHow)
+}

@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"os/exec"
 	"reflect"
 	"slices"
 	"sync"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
@@ -219,7 +222,7 @@ func TestOrderOfQueuePairCommands(t *testing.T) {
 	expectPrinted(t, "one join per reopening", "true true false", reopen(true), joins(), joins())
 	expectWhole(t, "a rank without peers can poll", r.ranks[0].wire.Link.Poll(), nil)
 	expectPrinted(t, "a trial without peers", "true true true false",
-try(launch.TryConnect), try(launch.TrySend), try(launch.TryAbandon), try("x"))
+		try(launch.TryConnect), try(launch.TrySend), try(launch.TryAbandon), try("x"))
 }
 
 func TestLimitsOfAHello(t *testing.T) {
@@ -325,5 +328,66 @@ func TestNearNodesGetTheirHellosFirst(t *testing.T) {
 	for _, c := range []struct{ a, b, want int }{{36, 163, 163}, {37, 163, 37}, {36, 164, 36}, {0, 99, 99}} {
 		_, err := r.exchangeHellos(t.Context(), map[int][]hello{c.a: nil, c.b: nil}, make([]string, 300)) // the first lacks its address
 		expectPrinted(t, fmt.Sprint(c), fmt.Sprint([]int{c.want}), numbersOfNotes(fmt.Sprint(err)))
+	}
+}
+
+func TestLinksThatWereNeverJoinedAreReplaced(t *testing.T) {
+	if !onFourFakePorts(t) {
+		return
+	}
+	r := nodeOnFourPorts(t)
+	q, freed := &r.ranks[0].queues, 0
+	for _, want := range []int{0, 0, 1} {
+		stopOnError(t, r.reopenLinks(launch.CaseBody{Reopen: true}))
+		expectWhole(t, "only the last two links are kept", freed, want)
+		q.freeSlots = func() error { freed++; return nil }
+	}
+	device := q.devices[0]
+	r.closeRails()
+	expectPrinted(t, "nothing uses the device in the end", "3 <nil>", freed, device.Close())
+}
+
+func TestHostBuffersThatCannotBeRegistered(t *testing.T) {
+	if _, err := exec.LookPath("setpriv"); err != nil {
+		t.Skip(err)
+	}
+	if !onFourFakePortsBy(t, []string{"setpriv", "--bounding-set=-ipc_lock", "--inh-caps=-ipc_lock", os.Args[0]}) { // as for a user
+		return
+	}
+	r := nodeOnFourPorts(t)
+	var limit unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_MEMLOCK, &limit) != nil || limit.Cur < 8<<20 {
+		t.Skip("too little locked memory for the links")
+	}
+	reopenAndJoin(t, r)
+	g, apart := &r.ranks[0].slots.out, r.active
+	stopOnError(t, g.grow(4096, false, fromDriver, nil))
+	expect := func(rule string, c *activeCase, want string) { // registered, refused, an error, the case goes on
+		r.active = c
+		refused, err := r.registerBuffers(4096)
+		expectPrinted(t, rule, want, g.registeredWith != nil, refused != "", err != nil, r.active != nil)
+		stopOnError(t, g.deregister())
+	}
+	expect("with peers", apart, "true false false true")
+	r.ranks[0].me, r.ranks[1].group, r.ranks[2].group = 0, -1, -1
+	expect("alone", &activeCase{groups: [][]int{{1}}}, "false false false true")
+	r.ranks[0].me = 1
+	stopOnError(t, unix.Mprotect(g.Span(0, 4096), unix.PROT_NONE))
+	expect("a bad address ends the run", apart, "false false true true")
+	stopOnError(t, unix.Mprotect(g.Span(0, 4096), unix.PROT_READ|unix.PROT_WRITE))
+	stopOnError(t, unix.Setrlimit(unix.RLIMIT_MEMLOCK, &unix.Rlimit{}))
+	expect("too little locked memory refuses only this size", apart, "false true false false")
+	r.abort.Set(unix.ENOMEM)
+	expect("unless the run has ended", apart, "false false true true")
+}
+
+func TestNodeTellsWhetherItNeedsNewLinks(t *testing.T) {
+	r := secondNode(t, 1, false)
+	b := groupsBody(r, []int{0, 2})
+	_, err := r.needsNewLinks(b)
+	expectWhole(t, "refused without RDMA", err != nil, true)
+	for peer, want := range []bool{false, true} {
+		r.mesh = &mesh{peers: map[int][]int{2: {peer}}}
+		expectWhole(t, fmt.Sprint("connected to rank ", peer), dispatchedReply(t, r, launch.KindNeeds, b), launch.NeedsReply{More: want})
 	}
 }

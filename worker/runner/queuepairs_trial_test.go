@@ -1,7 +1,9 @@
 package runner
 
 import (
+	"context"
 	"fmt"
+	"os"
 	"testing"
 
 	"busbw/coordinator/launch"
@@ -39,4 +41,24 @@ func TestTrialReportsARankWithoutQueuePairs(t *testing.T) {
 		return dispatchedReply(t, r, launch.KindTry, launch.TryBody{Step: launch.TryConnect}).(launch.TryReply).Failure != ""
 	}
 	expectPrinted(t, "only if it has a peer", "false true", fails(nil), fails(map[int][]int{0: {1}, 1: {0}}))
+}
+
+func TestOnlyTheFailingNodeReportsATrial(t *testing.T) {
+	if !onFourFakePorts(t) {
+		return
+	}
+	nodes := []*runner{emptyNode(t, 0, 1, 1), emptyNode(t, 1, 1, 1)}
+	nodes[1].root = os.DirFS("/") // node 0 has no ports
+	openTogether(t, nodes...)
+	failed := make([]bool, 2)
+	stopOnError(t, onEachNode(t, nodes, func(ctx context.Context, r *runner) error {
+		r.mesh = &mesh{wanted: map[int][]int{r.first: {1 - r.first}}}
+		failure, err := r.connectTrial(ctx)
+		failed[r.first] = failure != nil
+		return err
+	}))
+	expectWhole(t, "failures", failed, []bool{true, false})
+	nodes[1].addrs[0] = ""
+	failure, err := nodes[1].connectTrial(t.Context())
+	expectPrinted(t, "a failed exchange is no fault of the queue pairs", "<nil> true", failure, err != nil)
 }

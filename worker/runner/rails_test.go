@@ -155,7 +155,7 @@ func switchedMachine(t *testing.T, gpus int, ports []verbstest.Port) fs.FS {
 		dir := "devices/" + belowSwitch(i, 0)
 		files["sys/bus/pci/devices/"+filepath.Base(dir)] = &fstest.MapFile{Data: []byte("../../../" + dir), Mode: fs.ModeSymlink}
 		for name, text := range map[string]string{"vendor": "0x10de", "class": "0x030200", "numa_node": "0",
-"local_cpulist": fmt.Sprint(i)} {
+			"local_cpulist": fmt.Sprint(i)} {
 			files["sys/"+dir+"/"+name] = &fstest.MapFile{Data: []byte(text)}
 		}
 	}
@@ -317,29 +317,40 @@ func TestSlowestPortDescribesABundle(t *testing.T) {
 	expectWhole(t, "three times 25 GB/s", bundle(a, b, c), launch.Rail{Name: "a:1+b:1+c:1", Address: "LID 5 + LID 6 + LID 7",
 		Layer: "InfiniBand", MTU: 1024, LineGBps: new(75.0), Members: []launch.Rail{bundle(a), bundle(b), bundle(c)}})
 	expectPrinted(t, "an unknown rate", "<nil> <nil> 2",
-bundle(a, unknown).LineGBps, bundle(unknown, a).LineGBps, len(bundle(a, b).Members))
+		bundle(a, unknown).LineGBps, bundle(unknown, a).LineGBps, len(bundle(a, b).Members))
 	b.Rail.Port.Bond = rdma.Bond{Members: make([]rdma.Member, 2)}
-c.Rail.Port.Bond = rdma.Bond{Failover: true, Members: make([]rdma.Member, 3)}
+	c.Rail.Port.Bond = rdma.Bond{Failover: true, Members: make([]rdma.Member, 3)}
 	expectWhole(t, "the widest bond that spreads its traffic", bundle(a, b, c).BondMembers, 2)
 }
 
 // onFourFakePorts is like gputest.OnFake, on a machine with mlx5_0 to mlx5_3. The MTU of mlx5_1 is 1024.
-func onFourFakePorts(t *testing.T) bool {
+// The data-direct function of mlx5_2 is on switch 4.
+func onFourFakePorts(t *testing.T, env ...string) bool {
+	return onFourFakePortsBy(t, os.Args[:1], env...)
+}
+
+// onFourFakePortsBy is onFourFakePorts with a command that starts the test binary.
+func onFourFakePortsBy(t *testing.T, command []string, env ...string) bool {
 	if gputest.Child() {
 		return true
 	}
-	if _, err := nvml.Open(); errors.Is(err, nvml.ErrNoCgo) {
-		t.Skip("the fake libraries need cgo")
-	}
+	skipFakesWithoutCgo(t)
 	verbstest.NeedNamespace(t)
 	root, ports := t.TempDir(), portsOnSwitches(0, 1, 2, 3)
 	ports[1].More = map[string]string{"active_mtu": "1024"}
+	ports[2].More = map[string]string{"data_direct": "/sys/devices/" + belowSwitch(4, 1)}
 	verbstest.Write(t, root, ports)
 	const source, name = "../../rdma/testdata/fakeverbs", "libibverbs.so.1"
 	built, network := gputest.BuildLibrary(t, name, source, "-O1", "-Wl,--version-script="+source+"/versions"), t.TempDir() // cached
 	stopOnError(t, os.Symlink(filepath.Join(built, name), filepath.Join(network, name)))
 	gputest.Watch(t, network)
-	return gputest.OnFakeBy(t, verbstest.Command(root, os.Args[0]), "../gpu", gputest.Libraries+network)
+	return gputest.OnFakeBy(t, verbstest.Command(root, command[0], command[1:]...), "../gpu", append(env, gputest.Libraries+network)...)
+}
+
+func skipFakesWithoutCgo(t *testing.T) {
+	if _, err := nvml.Open(); errors.Is(err, nvml.ErrNoCgo) {
+		t.Skip("the fake libraries need cgo")
+	}
 }
 
 func TestOpenedRailsAreDescribed(t *testing.T) {
@@ -356,7 +367,7 @@ func TestOpenedRailsAreDescribed(t *testing.T) {
 		stopOnError(t, err)
 		a, b := got.Rails[0], got.Rails[1]
 		expectWhole(t, rule,
-byDeviceNumber(a.Name, b.Name, got.Available, got.Idle, len(got.Data), len(got.Notes), len(r.mesh.ports)), want)
+			byDeviceNumber(a.Name, b.Name, got.Available, got.Idle, len(got.Data), len(got.Notes), len(r.mesh.ports)), want)
 		return got
 	}
 	ports := portsOnSwitches(0, 0, 1, 1)
@@ -388,4 +399,50 @@ byDeviceNumber(a.Name, b.Name, got.Available, got.Idle, len(got.Data), len(got.N
 	r.env.IB.PKeyValue = 0x123
 	_, err = open(0)
 	expectWhole(t, "a setting that no port satisfies", errors.Is(err, rdma.ErrSetting), true)
+}
+
+func TestDataDirectOfAnyRankIsReported(t *testing.T) {
+	var mlx5 string
+	if !gputest.Child() {
+		mlx5 = gputest.BuildLibrary(t, "libmlx5.so.1", "../../rdma/testdata/fakemlx5")
+	}
+	if !onFourFakePorts(t, gputest.Libraries+mlx5) {
+		return
+	}
+	r := emptyNode(t, 0, 2, 1)
+	r.root = os.DirFS("/")
+	for names, want := range map[string]bool{"mlx5_2,mlx5_0": true, "mlx5_0,mlx5_2": true, "mlx5_0,mlx5_3": false} {
+		got, err := r.openRails(strings.Split(names, ","), 0)
+		stopOnError(t, err)
+		expectWhole(t, names, got.DataDirect, want)
+		r.closeRails()
+	}
+	for disabled, want := range map[bool]string{false: "0000:59:00.0", true: ""} {
+		_, _, hcas, err := r.readPorts(rdma.Settings{DataDirect: 1, Disable: disabled})
+		stopOnError(t, err)
+		expectWhole(t, "the function is located unless RDMA is off", hcas[2].DataDirect, want)
+	}
+}
+
+func TestRailsOfASingleRank(t *testing.T) {
+	if !onFourFakePorts(t) {
+		return
+	}
+	r := emptyNode(t, 0, 1, 1)
+	expect := func(rule, want string, maxPorts int) { // ports, notes, and the port that is replaced
+		r.closeRails()
+		got, err := r.openRails(nil, maxPorts)
+		stopOnError(t, err)
+		expectPrinted(t, rule, want, byDeviceNumber(got.Rails[0].Name), len(got.Notes), got.Rails[0].Replaces)
+	}
+	ports := portsOnSwitches(0, 0, 0, 0, 0)
+	r.root = switchedMachine(t, 1, ports)
+	expect("at most four ports", "0+1+2+3 0", 0)
+	expect("also if more are allowed", "0+1+2+3 0", 5)
+	r.root = switchedMachine(t, 1, ports[3:]) // the library cannot open mlx5_4
+	expect("one port after a failure", "3 1", 0)
+	r.root, r.spec.Settings = switchedMachine(t, 1, ports[:1]), map[string]string{"NCCL_IB_GID_INDEX": "3"}
+	expect("a setting for RoCE is noted on InfiniBand", "0 1", 0)
+	r.env.IB.Timeout = 0
+	expect("and so is an infinite timeout", "0 2", 0)
 }

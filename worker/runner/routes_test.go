@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"busbw/coordinator/launch"
 	"busbw/rdma"
 )
 
@@ -77,6 +78,10 @@ func TestRoutesBetweenRails(t *testing.T) {
 	ip("link set rail0 up", "link set rail1 up", "addr add 192.0.2.2/26 dev rail0", "addr add 192.0.2.66/26 dev rail1")
 	a, b := railWithGID("", "Ethernet", "192.0.2.2", "rail0"), railWithGID("", "Ethernet", "192.0.2.66", "rail1")
 	expectPrinted(t, "no route", "[192.0.2.0/26 192.0.2.64/26]", networksOfRails(a, b))
+	r, reply := emptyNode(t, 0, 1), launch.OpenReply{}
+	r.net.read = rdma.InterfaceCounters
+	stopOnError(t, r.openInterfaces(&reply, netip.MustParseAddr("192.0.2.66")))
+	expectPrinted(t, "the interface of the data address is watched", "rail1 [rail1]", reply.Iface, r.net.names)
 	ip("route add 192.0.2.0/24 via 192.0.2.65 dev rail1 table 7", "rule add from 192.0.2.66 table 7")
 	expectPrinted(t, "a route for the source address", "[]", networksOfRails(a, b))
 	var routes []string

@@ -16,6 +16,7 @@ void *(*fake_capturing)(void *);
 int (*fake_alloc)(uint64_t *, size_t), (*fake_free)(uint64_t);
 
 long fake_lines; // for tests that count: lines formatted
+long fake_graph_usage, fake_max_peers; // of the last configuration that has both (2.30)
 static FILE *log_file;
 static int reset;
 static pthread_mutex_t log_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -169,6 +170,10 @@ int ncclCommInitRankConfig(ncclComm_t *out, int n, ncclUniqueId id, int rank, nc
   if (check_list("NCCL_PROTO", " LL LL128 Simple ")) return USAGE;
   const char *debug = getenv("NCCL_DEBUG");
   if (!rank && debug && !strcmp(debug, "VERSION")) printf("NCCL version 2.23.4+cuda12.6\n"), fflush(stdout); // whatever NCCL_DEBUG_FILE says
+  if (k && k->size > offsetof(nccl_config, max_p2p_peers)) {
+    __atomic_store_n(&fake_graph_usage, k->graph_usage_mode, __ATOMIC_RELAXED);
+    __atomic_store_n(&fake_max_peers, k->max_p2p_peers, __ATOMIC_RELAXED);
+  }
   ncclComm_t c = calloc(1, sizeof *c);
   memcpy(&port, id.internal, sizeof port);
   memcpy(&c->cookie, id.internal + 8, sizeof c->cookie);
