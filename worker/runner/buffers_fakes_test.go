@@ -4,7 +4,12 @@ package runner
 
 import (
 	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
@@ -67,6 +72,10 @@ func TestRegionMovesToTheGPU(t *testing.T) {
 	var g region
 	must(t, errors.Join(g.grow(64, false, fromDriver, nil), g.grow(64, false, fromDriver, k.gpuCtx)))
 	expectValues(t, "false true", g.host != nil, g.dev != nil)
+	var registration countedRegistration
+	g.dev.Own(&registration)
+	must(t, g.deregister())
+	expectKnown(t, "deregistrations", registration.closes, 1)
 	must(t, g.free())
 }
 
@@ -96,4 +105,46 @@ func TestEachGPURotatesThrough128MiB(t *testing.T) {
 	b.Count, b.InPlace, b.Rotate = 4<<20, true, true
 	replyTo[launch.CaseReply](t, r, launch.KindCase, b)
 	expectKnown(t, "slots of 16 MiB", r.ranks[1].slots.count, 8)
+}
+
+// Three nodes share 90 % of 480 KiB. Each gets 36 pages, which is 9 for each buffer of its two ranks.
+func TestNodesOfAMachineShareItsMemory(t *testing.T) {
+	if !onTwoPorts(t) { // for its private mounts, and its /sys without cgroups
+		return
+	}
+	meminfo := filepath.Join(t.TempDir(), "meminfo")
+	must(t, os.WriteFile(meminfo, []byte("MemAvailable: 480 kB\n"), 0o600))
+	must(t, unix.Mount(meminfo, "/proc/meminfo", "", unix.MS_BIND, ""))
+	for bytes, refused := range map[int64]bool{9 * 4096: false, 9*4096 + 1: true} {
+		r := unopenedNode(t, 2, 2, 2, 2)
+		r.spec.Nodes[0].Addr, r.active = "another machine", bytesCase(bytes)
+		why, err := r.allocate(r.active, launch.CaseBody{})
+		must(t, errors.Join(err, r.ranks[0].slots.free(), r.ranks[1].slots.free()))
+		expectKnown(t, fmt.Sprint("refusal of ", bytes, " bytes"), why != "", refused)
+	}
+}
+
+func TestDriverAllocatesIfNCCLCannot(t *testing.T) {
+	if onFakeGPUs(t) { // a new process, which has not loaded NCCL
+		expectKnown(t, "source", (&activeCase{nccl: true}).memorySource(), fromDriver)
+	}
+}
+
+func TestRegionFromNCCL(t *testing.T) {
+	if !onFakeNCCL(t) {
+		return
+	}
+	r := secondNode(t, 1, true)
+	replyTo[launch.CaseReply](t, r, launch.KindCase, loneNCCLBody(t, r))
+	must(t, r.onActiveRanks(func(k *rank) error {
+		var g region
+		before := liveOnGPUs()
+		if err := g.grow(8192, false, fromNCCL, k.gpuCtx); err != nil {
+			return err
+		}
+		expectValues(t, "8192 1 <nil>", g.dev.Size(), liveOnGPUs()-before, k.gpuCtx.Set(g.Span(0, 8192), 1))
+		err := g.free()
+		expectKnown(t, "objects after free", liveOnGPUs(), before)
+		return err
+	}))
 }

@@ -213,20 +213,6 @@ func TestHostBuffersStopRotatingBeforeTheyAreRefused(t *testing.T) {
 	expectKnown(t, "GiB", toGiB(3<<29), 1.5)
 }
 
-// The limit is 90 % of a node's share. The margins are wide, because the available memory varies.
-func TestNodesOfAMachineShareItsMemory(t *testing.T) {
-	const nodes, buffers = 4096, 4
-	for percent, refused := range map[int64]bool{55: false, 150: true} {
-		r := unopenedNode(t, slices.Repeat([]int{2}, nodes)...)
-		available, err := collectives.MemoryAvailable()
-		stopOnError(t, err)
-		r.active = bytesCase(available / nodes / buffers * percent / 100)
-		why, err := r.allocate(r.active, launch.CaseBody{})
-		stopOnError(t, errors.Join(err, r.ranks[0].slots.free(), r.ranks[1].slots.free()))
-		expectKnown(t, fmt.Sprint("refusal at percent ", percent), why != "", refused)
-	}
-}
-
 // A node's four buffers fill the 2 MiB that are always cached, unless another node shares them.
 func TestProgramsLearnTheCachePolicy(t *testing.T) {
 	for nodes, cached := range map[int]bool{2: true, 8: false} {

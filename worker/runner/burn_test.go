@@ -15,6 +15,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/worker/gpu"
+	"busbw/worker/gpu/gputest"
 )
 
 // Collectives are correct beside the load. The GPU that miscalculates and the one that is slow show in the reply.
@@ -86,6 +87,19 @@ func TestEachBurnerAnswersACheck(t *testing.T) {
 		r.stopGPUBurn()
 		expectKnown(t, "wait for the thread", time.Since(began), time.Second)
 	})
+}
+
+// liveOnGPUs returns the number of contexts, streams, events, modules, graphs and buffers that the fake driver holds.
+func liveOnGPUs() int { return gputest.Counter("libcuda.so.1", "fake_live") }
+
+func TestStoppedBurnerReleasesItsGPU(t *testing.T) {
+	if !onFakeGPUs(t) {
+		return
+	}
+	stop := make(chan struct{})
+	close(stop)
+	must(t, new(burner).run(stop))
+	expectKnown(t, "objects of the driver", liveOnGPUs(), 0)
 }
 
 func TestFailedBurnerAbortsTheLaunch(t *testing.T) {

@@ -99,3 +99,42 @@ func TestChildUsesTheDefaultStream(t *testing.T) {
 	must(t, r.connect(t.Context(), r.active, launch.CaseBody{NullStream: true}))
 	expectKnown(t, "stream", k.gpuCtx.Stream(), nil)
 }
+
+func TestChildPreparesACaseWithoutAListener(t *testing.T) {
+	if !onFakeNCCL(t) {
+		return
+	}
+	r := secondNode(t, 1, true)
+	b := loneNCCLBody(t, r)
+	r.listener.Close()
+	r.listener, r.isChild, b.Graph = nil, true, true
+	expectKnown(t, "link", replyTo[launch.CaseReply](t, r, launch.KindCase, b).Link, "nccl")
+	expectKnown(t, "context", r.active.ctx, t.Context())
+	k := r.ranks[0]
+	expectKnown(t, "executor", k.exec, nil)
+	k.parent = new(pastBarriers).serveUntilCleanup(t)
+	replyTo[launch.BatchReply](t, r, launch.KindBatch, launch.BatchBody{Mode: launch.Pipelined, Iterations: 3, Aggregate: 1})
+	expectKnown(t, "calls: the join and three collectives", k.finished.Load(), 4)
+}
+
+func TestSingleSocketIsReported(t *testing.T) {
+	req := testRequest(t, "NCCL_SOCKET_NTHREADS=1", "NCCL_NSOCKS_PERTHREAD=1", "NCCL_IB_DISABLE=1")
+	req.Memory = "host"
+	got := new(openLaunch).open(t, req, 1, 1).prepare(t, collectives.SendRecv, "direct", 240)
+	expectKnown(t, "sockets", got.Effective["sockets"], "1")
+}
+
+func TestStopFreesWhatCasesHaveLeftOnGPUs(t *testing.T) {
+	if !onFakeNCCL(t) {
+		return
+	}
+	t.Cleanup(func() { expectKnown(t, "only the two contexts outlive the runner", liveOnGPUs(), 2) })
+	r := secondNode(t, 2, true)
+	b := groupsBody(r, []int{2, 3})
+	b.Islands[1] = []int{0, 1}
+	replyTo[launch.CaseReply](t, r, launch.KindCase, b)
+	b = loneNCCLBody(t, r)
+	b.Captured, b.Islands[1] = 2, []int{0, 1}
+	replyTo[launch.CaseReply](t, r, launch.KindCase, b)
+	replyTo[launch.BatchReply](t, r, launch.KindBatch, launch.BatchBody{Mode: launch.Pipelined, Iterations: 1, Aggregate: 1, Replay: true})
+}

@@ -1,9 +1,11 @@
 package runner
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"testing"
+	"testing/synctest"
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
@@ -162,4 +164,30 @@ func TestProgressIsThatOfTheFirstSlowestRank(t *testing.T) {
 	}
 	expectKnown(t, "progress", r.progress(), &launch.Progress{Rank: 4, Iteration: 2, Step: -1})
 	expectKnown(t, "no step between collectives", r.fault(inRank).Chain, inRank.Error())
+}
+
+func TestOnlyCasesOnNCCLGoToTheChildren(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, scripts := scriptedChildren(t, launch.CaseReply{Link: "nccl"})
+		r.listener, r.addrs, r.hub = new(collectives.TCPListener), make([]string, 2), collectives.NewHub(1, r.abort)
+		b := groupsBody(r, []int{2})
+		b.NCCL = [][]byte{{1}}
+		expectKnown(t, "link", replyTo[launch.CaseReply](t, r, launch.KindCase, b).Link, "nccl")
+		expectKnown(t, "the runner's context on the GPU", r.ranks[0].gpuCtx, nil)
+		expectKnown(t, "the runner's own settings", replyTo[launch.PortsReply](t, r, launch.KindPorts, nil).Effective, nil)
+		b.NCCL, b.Islands = nil, nil
+		expectKnown(t, "native link", replyTo[launch.CaseReply](t, r, launch.KindCase, b).Link, "none")
+		expectKnown(t, "commands of the child", scripts[0].kinds, []string{launch.KindCase, kindFree})
+		stopOnError(t, r.ranks[0].slots.free())
+	})
+}
+
+func TestOnlyRemotePeersAreDialled(t *testing.T) {
+	r := secondNode(t, 2, false)
+	replyTo[launch.CaseReply](t, r, launch.KindCase, groupsBody(r, []int{2, 3}))
+	expectKnown(t, "link of a local group", r.ranks[0].link, nil)
+	_, err := r.prepareCase(t.Context(), groupsBody(r, []int{0, 2})) // node 0 has no address
+	if err == nil || !errors.Is(r.abort.Err(), err) {
+		t.Errorf("error %v, but the other ranks see %v", err, r.abort.Err())
+	}
 }

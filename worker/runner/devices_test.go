@@ -3,11 +3,13 @@
 package runner
 
 import (
+	"fmt"
 	"math"
 	"os"
 	"strings"
 	"testing"
 
+	"busbw/collectives/ncclenv"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
@@ -185,4 +187,46 @@ func TestLoopbackOfABond(t *testing.T) {
 		}
 		expectKnown(t, name, failed, c.failed)
 	}
+}
+
+func TestWhichPortsGetALoopback(t *testing.T) {
+	if !onTwoPorts(t) {
+		return
+	}
+	for name, c := range map[string]struct {
+		ports     int
+		hca, want string
+	}{ // ports, and whether there is a reason
+		"no device":        {0, "mlx5", "[] true"},
+		"one device":       {1, "mlx5", "[mlx5_0:1] false"},
+		"one is selected":  {2, "mlx5_1", "[mlx5_1:1] false"},
+		"none is selected": {1, "mlx5_1", "[] true"},
+	} {
+		r := &runner{root: switchedMachine(t, 0, portsOnSwitches(0, 1)[:c.ports]), env: ncclenv.From(map[string]string{"NCCL_IB_HCA": c.hca})}
+		rails, _, why := r.usableRails()
+		expectKnown(t, name, fmt.Sprint(rails, why != ""), c.want)
+	}
+}
+
+func TestLoopbackFreesTheMemoryOfBothEnds(t *testing.T) {
+	if !onTwoPorts(t) {
+		return
+	}
+	const bytes = 16 << 10
+	r, freed := twoPortNodes(t, "host", 1).runners[0], 0
+	times, err := r.timeLoopback(r.opened.get()[0][0], launch.DevicesBody{Bytes: bytes, Seconds: 1e-9},
+		func(d *rdma.Device) (*rdma.Region, func() error, error) {
+			region, free, err := node.RegisterGPU(d, 0, 2*bytes)
+			return region, func() error { freed++; return free() }, err
+		})
+	must(t, err)
+	expectKnown(t, "messages of the shortest round, and freed buffers", []int{times.Messages / len(times.Seconds), freed}, []int{8, 2})
+}
+
+func TestDeviceTestReleasesItsGPUs(t *testing.T) {
+	if !onFakeGPUs(t, "FAKECUDA_DEVICES=2") {
+		return
+	}
+	got := replyTo[launch.DevicesReply](t, unopenedNode(t, 1, 0), launch.KindDevices, launch.DevicesBody{Bytes: 4096, CopyBytes: 4096})
+	expectKnown(t, "three copies per GPU, and objects of the driver", []int{len(got.Tests), liveOnGPUs()}, []int{6, 0})
 }

@@ -135,3 +135,25 @@ func TestThreadOfARank(t *testing.T) {
 		close(k.work)
 	}
 }
+
+// The events of all ranks count against the limit of 400 000.
+func TestLongTraceIsRefused(t *testing.T) {
+	r := secondNode(t, 3, false)
+	replyTo[launch.CaseReply](t, r, launch.KindCase, groupsBody(r, []int{2}, []int{3}, []int{4}))
+	last := r.ranks[2]
+	thread, held := last.work, make(chan func())
+	last.work = held
+	defer func() { last.work = thread }()
+	go func() { // the last rank is held back until the events of the others are replaced
+		trace := <-held
+		_ = r.onRanks(r.ranks[:2], func(k *rank) error {
+			k.events = make([]collectives.TraceEvent, []int{1000, 399_001}[k.group])
+			return nil
+		})
+		thread <- trace
+	}()
+	out, err := r.trace()
+	stopOnError(t, err)
+	reply := out.(launch.TraceReply)
+	expectKnown(t, "refused, and ranks", []any{reply.Refused != "", len(reply.Ranks)}, []any{true, 0})
+}

@@ -3,6 +3,7 @@
 package runner
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -192,4 +193,30 @@ func TestQueuePairsOfAnEarlierCaseAreNoPath(t *testing.T) {
 		expectKnown(t, fmt.Sprint("ranks with GPUDirect in ", group),
 			replyTo[launch.PathsReply](t, r, launch.KindPaths, nil).Writes.Ranks, ranks)
 	}
+}
+
+// A container sees the host's kernel module, even if it was given neither GPUs nor their library.
+func TestModuleWithoutLibraryOrGPUsIsNoFault(t *testing.T) {
+	if _, err := gpu.Open(); !errors.Is(err, gpu.ErrAbsent) {
+		t.Skip("this machine has a CUDA driver")
+	}
+	got := replyTo[launch.DriverReply](t, &runner{root: fstest.MapFS{"proc/driver/nvidia/version": {}}}, launch.KindDriver, nil)
+	expectValues(t, "0 0 true", got.GPUs, got.Missing, got.NoGPUs != "")
+}
+
+func TestKernelsThatCannotRunAreAnError(t *testing.T) {
+	if !onFakeGPUs(t) {
+		return
+	}
+	r := secondNode(t, 2, true)
+	r.spec.Twins = true
+	t.Setenv("FAKECUDA_FAIL", "cuMemAlloc_v2:1:2")
+	reply, err := r.tryKernels()
+	expectKnown(t, "reply and cause", []any{reply, errors.Is(err, gpu.OutOfMemory)}, []any{launch.KernelsReply{GPUs: 1}, true})
+}
+
+func TestPeersOverTCPUseNoGPUDirect(t *testing.T) {
+	r, _ := loneRank(t, &pastBarriers{}, false)
+	r.gpus.islands, r.active.groups[0] = [][]int{{0, 0}, {0}}, []int{2, 0}
+	expectKnown(t, "paths", replyTo[launch.PathsReply](t, r, launch.KindPaths, nil), launch.PathsReply{})
 }

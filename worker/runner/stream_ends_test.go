@@ -129,3 +129,28 @@ func TestProbeNamesRankAndPort(t *testing.T) {
 	t.Setenv("FAKECUDA_FAIL", "cuMemAlloc_v2:1:2")
 	expectValues(t, "0 0 false 0 1 true", probe()...)
 }
+
+// Host memory is the last resort, so a stream that fails there ends the launch.
+func TestFailedStreamInHostMemory(t *testing.T) {
+	if !onTwoPorts(t) {
+		return
+	}
+	l := twoPortNodes(t, "host", 2)
+	ends := openSecondEnds(t, l, false)
+	commands[launch.JoinReply](t, l, launch.KindStreamJoin, ends[1], ends[0])
+	r := l.runners[1]
+	r.ranks[1].end.bytes = 1 << 20 // more than its buffer holds
+	if _, err := r.startStreams(t.Context(), secondRole(launch.StreamClient)); err == nil || r.abort.Err() == nil {
+		t.Errorf("error %v, abort %v", err, r.abort.Err())
+	}
+}
+
+func TestLinkTestUsesTheFirstRankAndPort(t *testing.T) {
+	if !onTwoPorts(t) {
+		return
+	}
+	r := twoPortNodes(t, "host", 2).runners[1]
+	hello, err := rdma.ParseHello(replyTo[launch.PairReply](t, r, launch.KindPair, launch.PairBody{QPs: 3, MaxSize: 100}).Hello)
+	must(t, err)
+	expectValues(t, "2 0 5 3 true", hello.From, hello.To, hello.LID, len(hello.QPs)-1, r.ranks[1].queues.pair == nil)
+}

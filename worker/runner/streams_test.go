@@ -206,3 +206,7 @@ func TestPingPongsAreWritesOfEightBytes(t *testing.T) {
 	stopOnError(t, err)
 	expectKnown(t, "timed round", p.rounds[1], rdma.Test{Verb: rdma.Write, Latency: true, Size: 8, Count: 8})
 }
+
+func TestRoundOfASlowLinkFitsTheTest(t *testing.T) {
+	expectKnown(t, "messages of 0.21 s in 1 s", streamCount(100, 0.21, time.Second), 4)
+}

@@ -369,3 +369,23 @@ func TestBatchOnAGPUHasOneBarrierAndStopsItsMeter(t *testing.T) {
 		expectKnown(t, mode+": later time does not count", k.waits.Times(), got.Waits[0])
 	}
 }
+
+func TestFirstFailureEndsABatch(t *testing.T) {
+	for name, batch := range map[string]launch.BatchBody{
+		"aggregated":      {Mode: launch.Blocking, Iterations: 1, Aggregate: 3},
+		"a wait for each": {Mode: launch.Blocking, Iterations: 1, Aggregate: 3, WaitEach: true},
+		"replayed":        {Mode: launch.Pipelined, Iterations: 1, Aggregate: 1, Replay: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if !onFakeGPUs(t) {
+				return
+			}
+			r, k := loneRank(t, &pastBarriers{}, true)
+			r.active.captured, k.slots.count = 3, 4
+			must(t, k.slots.allocate(false, k.gpuCtx))
+			k.slots.needOut = 4 // too short for the program
+			_, err := r.runBatch(batch)
+			expectKnown(t, "failed, and slots used", []any{err != nil, k.next}, []any{true, 1})
+		})
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/collectives"
+	"busbw/collectives/waits"
 	"busbw/coordinator/launch"
 )
 
@@ -117,4 +118,19 @@ func TestToleranceOfAStart(t *testing.T) {
 	expectKnown(t, "noticed within 250 ns", timedFrom(1000, 1249, 0), 1249)
 	expectKnown(t, "noticed later", timedFrom(1000, 1250, 0), 1000)
 	expectKnown(t, "told late", timedFrom(1000, 1001, 1), 1000)
+}
+
+// Choosing the buffers lies between two timed barriers, and belongs to neither iteration.
+func TestTimedBarrierStartsItsOwnClock(t *testing.T) {
+	r, k := loneRank(t, &pastBarriers{}, false)
+	k.parent, k.waits = nil, new(waits.Meter) // the meter of an earlier case
+	stopOnError(t, k.run(r.active, launch.BatchBody{Mode: launch.BarrierTimed, Iterations: 256, Aggregate: 1, Starts: true}, r.abort))
+	untimed := k.starts[255] - k.starts[0]
+	for _, s := range k.seconds[:255] {
+		untimed -= s
+	}
+	if untimed < 255e-9 { // reading the clock takes more than 1 ns
+		t.Errorf("%g s between the iterations", untimed)
+	}
+	expectKnown(t, "meter in host memory", k.waits, nil)
 }
