@@ -103,6 +103,10 @@ func (f *fault) explains(q *problem, at place) bool {
 	if f.root.onMost && !q.onMost && isSlow {
 		return false // what the other nodes have too does not make this one slower than them
 	}
+	isOfOneDevice := !f.root.onMost && f.root.places[0].isSingle() && !IsBusy(f.root.finding)
+	if isOfAllDevices := q.onMost && q.test != nil && !at.isSingle(); isOfOneDevice && isOfAllDevices {
+		return false
+	}
 	if f.root.explains(q, at) {
 		return true
 	}

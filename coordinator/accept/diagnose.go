@@ -241,7 +241,12 @@ func (in *Input) loopbackOf(c *pairs.Culprit) *judgedDevice {
 	} else if len(c.Rails) > 1 || c.Kind != pairs.Port {
 		return nil
 	}
-	return in.index().loopbacks[loopback{c.Nodes[0], in.portName(c.Nodes[0], rail), inGPU(in.memory())}]
+	tests, node, port := in.index().loopbacks, c.Nodes[0], in.portName(c.Nodes[0], rail)
+	test, inHost := tests[loopback{node, port, inGPU(in.memory())}], tests[loopback{node, port, false}]
+	if test.outruns(c) && isProblem(&test.finding) && inHost.outruns(c) { // a slow GPU is then a second fault
+		return inHost
+	}
+	return test
 }
 
 // lineGbps returns the rate of the ports in the pair tests, or 0 if it is unknown. That of a profile is a minimum.

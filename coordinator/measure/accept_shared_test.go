@@ -327,3 +327,40 @@ func TestCauseOfSlowCollectives(t *testing.T) {
 		})
 	}
 }
+
+// The cable carries 42 %, so it is slower than the slot of the port's GPU in each case.
+func TestCableKeepsItsFixBesideASlowGPU(t *testing.T) {
+	simulate(t, "slots", func(t *testing.T) {
+		ofCable := func(others ...partFault) string {
+			sim, o := h100s(t, 6)
+			plantParts(sim, append(others, partFault{badCable, 3, 2, 0.42, false})...)
+			for _, f := range mustAccept(t, sim, o).Failures {
+				if f.ID == findingid.Pairs {
+					return f.Confidence + ": " + f.Remedy
+				}
+			}
+			return ""
+		}
+		alone := ofCable()
+		for _, slot := range []partFault{{narrowGPU, 3, 2, 0.5, true}, {narrowGPU, 3, 2, 0.8, false}} {
+			if got := ofCable(slot); got != alone || got == "" {
+				t.Errorf("beside %+v: %q, but alone %q", slot, got, alone)
+			}
+		}
+	})
+}
+
+func TestOneGPUDoesNotExplainWhatAllGPUsShare(t *testing.T) {
+	simulate(t, "copies", func(t *testing.T) {
+		sim, o := h100s(t, 6)
+		plantParts(sim, partFault{slowNVLinks, 3, 2, 0.5, true})
+		sharedProblems()[2].plant(sim, 6) // slow copies between all GPUs
+		var got []string
+		for _, f := range mustAccept(t, sim, o).Failures {
+			got = append(got, fmt.Sprint(f.ID, " ", len(f.Nodes)))
+		}
+		if want := []string{"gpu-nvlink 1", "gpu-peer-copy 6"}; !slices.Equal(got, want) {
+			t.Errorf("causes and their nodes: %q, expected %q", got, want)
+		}
+	})
+}
