@@ -57,7 +57,8 @@ func scriptedChildren(t *testing.T, replies ...any) (r *runner, scripts []*child
 	r.children.Store(cs)
 	r.onNCCL.Store(true)
 	r.active, r.burn = &activeCase{nccl: true}, &gpuBurn{}
-	time.AfterFunc(time.Second, func() { r.abort.Set(os.ErrDeadlineExceeded) })
+	hang := time.AfterFunc(time.Minute, func() { r.abort.Set(os.ErrDeadlineExceeded) })
+	t.Cleanup(func() { hang.Stop() })
 	return r, scripts
 }
 
