@@ -105,7 +105,7 @@ test-all: ## all tests; as root also those in network namespaces
 # The packages with goroutines, locks or atomics. The tests of cmd/busbw run the program in another process.
 CONCURRENT = $$(grep -rlE --include='*.go' '^\s*go (func|[a-zA-Z.]+)\(|"sync(/atomic)?"' ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
 # These tests are slow under the race detector, and have only one goroutine.
-SEQUENTIAL := TestPrefilterPassesMatches|TestCheckFindsEveryMutation|TestCheckFindsRandomMutations
+SEQUENTIAL := TestPrefilterPassesMatches|TestCheckFindsEveryMutation|TestCheckFindsRandomMutations|TestHistoriesOfAccept|TestHistoriesOfParts
 # Without GORACE, each process that a test starts would sleep for a second at exit.
 race: ## the race detector
 	GORACE=atexit_sleep_ms=0 go test -race -short -vet=off -timeout 25m -skip '$(SEQUENTIAL)' $(CONCURRENT)
