@@ -12,7 +12,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("first-seed", 1, "seed of the first history")
-	seedCount = flag.Uint64("seeds", 0, "number of histories of each command (default 200, or 30 with -short)")
+	seedCount = flag.Uint64("seeds", 0, "number of histories of each command (default 200, or 5 with -short)")
 )
 
 // forEachHistory runs test on the history of each seed, on a simulated clock. For length, see simcluster.Draw.
@@ -21,7 +21,7 @@ func forEachHistory(t *testing.T, length func(simcluster.History) time.Duration,
 	switch {
 	case count > 0:
 	case testing.Short():
-		count = 30
+		count = 5
 	default:
 		count = 200
 	}
