@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/reports/record"
+	"busbw/worker/judge"
 )
 
 // acceptFlags holds the flags of busbw accept.
@@ -148,7 +149,8 @@ func (f *acceptFlags) chooseNodes() (err error) {
 func (f *acceptFlags) run(ctx context.Context, out io.Writer, s measure.Setup) error {
 	f.Nodes, f.AdaptCommand, f.Invocation.Release = f.nodes, f.cluster.withLauncher, version
 	f.DeadHosts = func() []string { return f.deadHosts }
-	f.farEnds.Root, f.farEnds.Notes, f.FarEnds = os.DirFS("/"), s.Errs, &f.farEnds
+	f.farEnds.Root, f.farEnds.Notes, f.farEnds.Judge = os.DirFS("/"), s.Errs, judge.SwitchPort
+	f.FarEnds = &f.farEnds
 	f.farEnds.LoadMap(cmp.Or(f.Leaves.File, cableMap))
 	began := time.Now()
 	got, end := measure.Accept(ctx, s, f.AcceptOptions)

@@ -31,7 +31,7 @@ func allowedImports() map[string]string {
 		"coordinator/pairs/parse": "coordinator/pairs reports/imports",
 		"coordinator/pairs":       "reports",
 		"coordinator/plan":        "coordinator/accept",
-		"coordinator/cables":      "worker/capture",
+		"coordinator/cables":      "rdma reports",
 		"coordinator/document":    "",
 
 		"worker/agent":   "coordinator/launch worker/check reports/render",
@@ -112,6 +112,17 @@ func TestImportsGoOneWay(t *testing.T) {
 		for dep := range strings.FieldsSeq(deps) {
 			if !leadsTo(may, pkg, dep) {
 				t.Errorf("%s imports %s; it may use %q and what those use", pkg, dep, may[pkg])
+			}
+		}
+	}
+}
+
+// The two directories would depend on each other, whatever allowedImports says.
+func TestCoordinatorImportsNoWorker(t *testing.T) {
+	for pkg, deps := range imported(t) {
+		for dep := range strings.FieldsSeq(deps) {
+			if strings.HasPrefix(pkg, "coordinator/") && strings.HasPrefix(dep, "worker/") {
+				t.Errorf("%s imports %s: move what both need below them, or pass it in from cmd/busbw", pkg, dep)
 			}
 		}
 	}

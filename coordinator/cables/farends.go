@@ -17,7 +17,6 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
-	"busbw/worker/judge"
 )
 
 // FarEnds knows the switch ports to which nodes are connected, from a cable map and from the subnets themselves.
@@ -25,6 +24,8 @@ type FarEnds struct {
 	AskSwitches bool      // read the switches' error counters
 	Root        fs.FS     // of this machine
 	Notes       io.Writer // receives progress, and why the switches cannot be read
+	// Judge is judge.SwitchPort: the rules for error counters are the worker's.
+	Judge func(near record.TestedPort, far ibdiag.SwitchPort) (found []record.Finding, examined bool)
 
 	mapped    []Cable
 	mapSource string
@@ -89,16 +90,23 @@ func (e *FarEnds) End(ctx context.Context, ports []record.TestedPort) (out []rec
 	}
 	unfound, read := ports, 0
 	for _, s := range e.subnets {
-		var own []judge.SwitchPort
+		var own []watchedLink
 		own, unfound = s.portsOfNodes(unfound)
 		if len(own) == 0 || s.before == nil {
 			continue
 		}
 		fmt.Fprintf(e.Notes, "switch counters: reading those of %s after the load\n", textfmt.Count(len(own), "port"))
 		after, err := s.read(ctx)
-		if e.note(err); err == nil {
-			findings, examined := judge.SwitchPorts(append(own, s.uplinks()...), *s.before, *after, time.Since(s.began))
-			out, read, count.Examined = append(out, findings...), read+len(own), count.Examined+examined
+		if e.note(err); err != nil {
+			continue
+		}
+		read += len(own)
+		for _, l := range append(own, s.uplinks()...) {
+			findings, examined := e.Judge(l.near, s.farEnd(l, after))
+			out = append(out, findings...)
+			if examined && l.near.Node != "" {
+				count.Examined++
+			}
 		}
 	}
 	if n := read - count.Examined; n > 0 {
@@ -113,41 +121,46 @@ func (e *FarEnds) End(ctx context.Context, ports []record.TestedPort) (out []rec
 	return out, count
 }
 
-// portsOfNodes returns the switch ports to which the tested ports are connected, and the ports that the subnet lacks.
-func (s *subnet) portsOfNodes(ports []record.TestedPort) (out []judge.SwitchPort, others []record.TestedPort) {
+// watchedLink is a link whose remote end is judged. near is its local end, or zero if that is a switch.
+type watchedLink struct {
+	link
+	near record.TestedPort
+}
+
+// portsOfNodes returns the links of the tested ports, and the ports that the subnet lacks.
+func (s *subnet) portsOfNodes(ports []record.TestedPort) (out []watchedLink, others []record.TestedPort) {
 	for _, p := range ports {
-		l, ok := s.adapters[adapterPort{ibdiag.NormalizeGUID(p.NIC.GUID), p.Device.Port}]
-		if !ok {
+		if l, ok := s.adapters[adapterPort{ibdiag.NormalizeGUID(p.NIC.GUID), p.Device.Port}]; ok {
+			out = append(out, watchedLink{l, p})
+		} else {
 			others = append(others, p)
-			continue
 		}
-		far := s.remotePort(l, p.Device.Name)
-		far.Node, far.Device, far.Silent = p.Node, p.Device, p.Silent
-		if p.NIC.Gbps != nil { // tools that are older than the link cannot name its speed
-			far.Gbps = cmp.Or(far.Gbps, *p.NIC.Gbps)
-		}
-		out = append(out, far)
 	}
 	return out, others
 }
 
-// uplinks returns both ends of each link between two switches.
-func (s *subnet) uplinks() (out []judge.SwitchPort) {
+// uplinks returns each link between two switches, in both directions.
+func (s *subnet) uplinks() (out []watchedLink) {
 	for _, l := range s.links {
 		if l.local.isSwitch() && l.remote.isSwitch() {
-			out = append(out, s.remotePort(l, l.local.leaf))
+			out = append(out, watchedLink{link: l})
 		}
 	}
 	return out
 }
 
-// remotePort returns the switch port at the remote end of a link. from names the device at its local end.
-func (s *subnet) remotePort(l link, from string) judge.SwitchPort {
-	return judge.SwitchPort{
-		FabricPort: judge.FabricPort{GUID: cmp.Or(s.portGUIDs[l.remote.GUID], l.remote.GUID), Port: strconv.Itoa(l.remote.Port)},
-		LID:        l.remote.LID, Gbps: ibdiag.ParseRate(l.rate).Gbps(),
+// farEnd returns both readings of the switch port at the remote end of a link.
+func (s *subnet) farEnd(l watchedLink, after *ibdiag.Sweep) ibdiag.SwitchPort {
+	from, guid := cmp.Or(l.near.Device.Name, l.local.leaf), cmp.Or(s.portGUIDs[l.remote.GUID], l.remote.GUID)
+	far := ibdiag.SwitchPort{
 		Subject: textfmt.Printable(fmt.Sprintf("%s port %d to %s port %d", from, l.local.Port, l.remote.leaf, l.remote.Port)),
+		Gbps:    ibdiag.ParseRate(l.rate).Gbps(), Interval: time.Since(s.began),
+		Before: s.before.Counters(guid, l.remote.LID, l.remote.Port), After: after.Counters(guid, l.remote.LID, l.remote.Port),
 	}
+	if l.near.NIC.Gbps != nil { // tools that are older than the link cannot name its speed
+		far.Gbps = cmp.Or(far.Gbps, *l.near.NIC.Gbps)
+	}
+	return far
 }
 
 // Cables returns the far ends of the nodes' ports. The discovery is newer than the map, which adds the serial numbers

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"busbw/reports/record"
+	"busbw/worker/judge"
 )
 
 // The texts below have the form of infiniband-diags 44, with which rdma/ibsimtest tests the same.
@@ -121,7 +122,7 @@ func TestSwitchCounters(t *testing.T) {
 		"the second one has no ports": {discovery, quiet, prints("## Summary: 0 nodes checked\n## 0 ports checked"), "", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			tools, e := newFakeTools(t), &FarEnds{AskSwitches: true, Root: fstest.MapFS{}, Notes: t.Output()}
+			tools, e := newFakeTools(t), &FarEnds{AskSwitches: true, Root: fstest.MapFS{}, Notes: t.Output(), Judge: judge.SwitchPort}
 			tools.set("ibnetdiscover", c.discovery)
 			tools.set("ibqueryerrors", c.before)
 			e.Begin(t.Context())
@@ -163,7 +164,7 @@ func TestEachSubnetIsReadOnce(t *testing.T) {
 	add("mlx5_5", "92", "1: DOWN", "InfiniBand")
 	add("mlx5_6", "93", "4: ACTIVE", "Ethernet")
 
-	tools, e := newFakeTools(t), &FarEnds{AskSwitches: true, Root: root, Notes: t.Output()}
+	tools, e := newFakeTools(t), &FarEnds{AskSwitches: true, Root: root, Notes: t.Output(), Judge: judge.SwitchPort}
 	script := "echo $4 >cache; case $4 in\n"
 	for n := 1; n <= 3; n++ {
 		script += fmt.Sprintf("mlx5_%d) %s;;\n", n, prints(subnetText(n)))

@@ -18,8 +18,6 @@ import (
 	"busbw/reports/atomicfile"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/textfmt"
-	"busbw/worker/capture/ib"
-	"busbw/worker/judge"
 )
 
 // Limits of the fabric's tools. Without access, each of their queries may take seconds to time out.
@@ -76,7 +74,7 @@ type subnet struct {
 	adapters  map[adapterPort]link // their links to switches
 	portGUIDs map[string]string    // of the switches, by node GUID: ibqueryerrors names them so
 
-	before *judge.FabricReading // nil if that failed
+	before *ibdiag.Sweep // nil if that failed
 	began  time.Time
 }
 
@@ -112,16 +110,16 @@ func discover(ctx context.Context, from localPort) (*subnet, error) {
 }
 
 // read runs ibqueryerrors on the switches, without thresholds. It must never pass -k or -K, which clear the counters.
-func (s *subnet) read(ctx context.Context) (*judge.FabricReading, error) {
+func (s *subnet) read(ctx context.Context) (*ibdiag.Sweep, error) {
 	out, err := s.run(ctx, "ibqueryerrors", "--load-cache", cacheName, "--switch", "--threshold-file", os.DevNull)
 	if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || exit.ExitCode() != 1) { // 1: it found errors
 		return nil, err
 	}
-	reading, ok := ib.ParseSweep(out.stdout.String(), out.stderr.String())
-	if !ok { // its status is 0 if the subnet manager does not answer
+	reading := ibdiag.ParseSweep(out.stdout.String(), out.stderr.String())
+	if reading == nil { // its status is 0 if the subnet manager does not answer
 		return nil, fmt.Errorf("ibqueryerrors read no switch%s", out.lastWarning())
 	}
-	return &reading, nil
+	return reading, nil
 }
 
 // run runs a tool on the subnet, in a new directory with the cache file.

@@ -20,6 +20,7 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports/record"
+	"busbw/worker/judge"
 )
 
 // testedNodes are the first nodes of the fabric. The others belong to another user.
@@ -77,7 +78,7 @@ func runAccept(t *testing.T, load func()) (result *measure.AcceptResult) {
 		var err error
 		result, err = measure.Accept(t.Context(), measure.Setup{Errs: io.Discard, Gather: gather}, measure.AcceptOptions{
 			PairTests: measure.PairTests{Bytes: 16 << 20, Time: 50 * time.Millisecond, Budget: 15 * time.Minute},
-			FarEnds:   loadedFabric{&cables.FarEnds{AskSwitches: true, Root: root, Notes: t.Output()}, load},
+			FarEnds:   loadedFabric{&cables.FarEnds{AskSwitches: true, Root: root, Notes: t.Output(), Judge: judge.SwitchPort}, load},
 			Out:       out, AdaptCommand: strings.Clone,
 		})
 		if err != nil {

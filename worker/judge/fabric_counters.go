@@ -29,7 +29,6 @@ type FabricReading struct {
 	HasSummary     bool          // it was not cut off
 	Devices, Ports int           // how many were checked; 0 if unknown
 	Failures       int           // queries that were not answered
-	FailedLIDs     []int         // of those queries, sorted, as far as they are known
 	Undiscovered   int           // queries of its discovery that were not answered, if known
 	Thresholds     rdma.Counters // a counter that is not shown is at most this; it has no entry for suppressed counters
 	Filtered       bool          // some error counter has a threshold or is suppressed

@@ -1,73 +1,45 @@
 package judge
 
 import (
-	"slices"
-	"time"
-
 	"busbw/rdma"
+	"busbw/rdma/ibdiag"
 	"busbw/reports/record"
 )
-
-// SwitchPort is the port of a switch at the end of a cable. It counts the errors of what it receives.
-type SwitchPort struct {
-	FabricPort
-	LID     int     // of the switch
-	Gbps    float64 // of the link; 0 if unknown
-	Subject string
-	Node    string // at the other end; "" if that is a switch
-	Device  record.Device
-	Silent  bool // the node no longer answers
-}
 
 // cableCounters returns the counters of a switch port that neither congestion nor another cable can raise.
 func cableCounters() []string {
 	return []string{"symbol_error", "link_error_recovery", "link_downed", "port_rcv_errors", "local_link_integrity_errors"}
 }
 
-// SwitchPorts judges the increases between two readings that were taken without thresholds. Only a node's cable can fail.
-// examined is the number of ports of nodes on which every new error would have shown.
-func SwitchPorts(ports []SwitchPort, before, after FabricReading, interval time.Duration) (out []record.Finding, examined int) {
-	was, now := indexReading(before), indexReading(after)
-	for _, p := range ports {
-		if !now.hasRead(p) {
+// SwitchPort judges the increases on a switch port. near is the port at the other end of its cable, or zero if that is
+// of a switch. Only a node's cable can fail. examined reports whether every new error would have shown.
+func SwitchPort(near record.TestedPort, p ibdiag.SwitchPort) (out []record.Finding, examined bool) {
+	if p.After == nil {
+		return nil, false
+	}
+	c := Counters{Origin: queryErrors, Node: near.Node, Subject: p.Subject, Device: near.Device, Gbps: p.Gbps, Interval: p.Interval,
+		Before: rdma.Counters{}, After: rdma.Counters{}}
+	examined = p.Before != nil
+	for _, name := range cableCounters() {
+		first, last := p.Before[name], p.After[name]
+		c.Before[name], c.After[name] = first, last
+		if last < first || rdma.Saturated(name, first) { // it was cleared, or cannot rise
+			examined = false
+		}
+	}
+	for _, f := range ErrorCounters([]Counters{c}) {
+		switch {
+		case f.Verdict == record.Unknown && near.Node != "":
+		case f.Verdict != record.Fail && f.Verdict != record.Warn:
 			continue
+		case p.Before == nil:
+			f.Verdict, f.Got = record.Warn, f.Got+"; the count may be older, because the switch missed the first reading"
+		case near.Silent:
+			f.Verdict, f.Got = record.Warn, f.Got+"; the node no longer answers, and a restart also raises this counter"
+		case near.Node == "":
+			f.Verdict = record.Warn
 		}
-		c := Counters{Origin: queryErrors, Node: p.Node, Subject: p.Subject, Device: p.Device, Gbps: p.Gbps, Interval: interval,
-			Before: rdma.Counters{}, After: rdma.Counters{}}
-		complete := was.hasRead(p)
-		for _, name := range cableCounters() {
-			first, last := was.counters[p.FabricPort][name], now.counters[p.FabricPort][name]
-			c.Before[name], c.After[name] = first, last
-			if last < first || rdma.Saturated(name, first) { // it was cleared, or cannot rise
-				complete = false
-			}
-		}
-		if complete && p.Node != "" {
-			examined++
-		}
-		for _, f := range ErrorCounters([]Counters{c}) {
-			switch {
-			case f.Verdict == record.Unknown && p.Node != "":
-			case f.Verdict != record.Fail && f.Verdict != record.Warn:
-				continue
-			case !was.hasRead(p):
-				f.Verdict, f.Got = record.Warn, f.Got+"; the count may be older, because the switch missed the first reading"
-			case p.Silent:
-				f.Verdict, f.Got = record.Warn, f.Got+"; the node no longer answers, and a restart also raises this counter"
-			case p.Node == "":
-				f.Verdict = record.Warn
-			}
-			out = append(out, f)
-		}
+		out = append(out, f)
 	}
 	return out, examined
-}
-
-// hasRead reports whether the switch answered for a port. A port without a row has no errors, or was not reached.
-func (r indexedReading) hasRead(p SwitchPort) bool {
-	if _, hasRow := r.counters[p.FabricPort]; hasRow {
-		return true
-	}
-	_, failed := slices.BinarySearch(r.FailedLIDs, p.LID)
-	return len(r.FailedLIDs) >= r.Failures && !failed
 }

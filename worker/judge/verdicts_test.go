@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"busbw/rdma"
 	"busbw/rdma/naming"
@@ -210,26 +209,7 @@ func TestVerdictsOfFabricReadings(t *testing.T) {
 		series(blind, once), series(once, blind))
 }
 
-// Only a node's cable fails, and only if both readings reached its switch.
-func TestVerdictsOfSwitchPorts(t *testing.T) {
-	missed, other := readingOf(0), readingOf(0)
-	missed.Failures, missed.FailedLIDs, other.Failures, other.FailedLIDs = 1, []int{7}, 1, []int{8}
-	expect := func(want string, wantExamined int, p SwitchPort, before, after FabricReading) {
-		t.Helper()
-		p.FabricPort, p.LID = FabricPort{"leaf", "1"}, 7
-		found, examined := SwitchPorts([]SwitchPort{p}, before, after, time.Minute)
-		if expectVerdicts(t, want, found); examined != wantExamined {
-			t.Errorf("%d ports were examined, want %d", examined, wantExamined)
-		}
-	}
-	node := SwitchPort{Node: "a"}
-	expect("-", 1, node, readingOf(1), readingOf(1))
-	expect("f", 1, node, other, readingOf(1))
-	expect("w", 0, node, missed, readingOf(1))
-	expect("-", 0, node, other, missed)
-	expect("u", 0, node, readingOf(255), readingOf(255))
-	expect("w", 1, SwitchPort{Node: "a", Silent: true}, other, readingOf(1))
-	expect("w", 0, SwitchPort{}, other, readingOf(1))
+func TestVerdictsOfUnreadCounters(t *testing.T) {
 	unread := func(name string, add uint64) []record.Finding {
 		return Counters{Before: rdma.Counters{name: 5}, After: rdma.Counters{name: 5 + add}}.Unread()
 	}

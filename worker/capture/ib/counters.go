@@ -14,22 +14,6 @@ import (
 	"busbw/worker/judge"
 )
 
-// counterNames maps the counter names of infiniband-diags to those of the kernel.
-var counterNames = map[string]string{
-	"SymbolErrorCounter": "symbol_error", "SymbolErrors": "symbol_error", "LinkErrorRecoveryCounter": "link_error_recovery",
-	"LinkRecovers": "link_error_recovery", "LinkDownedCounter": "link_downed", "LinkDowned": "link_downed",
-	"PortRcvErrors": "port_rcv_errors", "RcvErrors": "port_rcv_errors", "PortRcvRemotePhysicalErrors": "port_rcv_remote_physical_errors",
-	"RcvRemotePhysErrors":      "port_rcv_remote_physical_errors",
-	"PortRcvSwitchRelayErrors": "port_rcv_switch_relay_errors", "RcvSwRelayErrors": "port_rcv_switch_relay_errors",
-	"PortXmitDiscards": "port_xmit_discards",
-	"XmtDiscards":      "port_xmit_discards", "PortXmitConstraintErrors": "port_xmit_constraint_errors",
-	"XmtConstraintErrors":     "port_xmit_constraint_errors",
-	"PortRcvConstraintErrors": "port_rcv_constraint_errors", "RcvConstraintErrors": "port_rcv_constraint_errors",
-	"LocalLinkIntegrityErrors": "local_link_integrity_errors", "LinkIntegrityErrors": "local_link_integrity_errors",
-	"ExcessiveBufferOverrunErrors": "excessive_buffer_overrun_errors", "ExcBufOverrunErrors": "excessive_buffer_overrun_errors",
-	"VL15Dropped": "VL15_dropped", "PortXmitWait": "port_xmit_wait", "XmtWait": "port_xmit_wait",
-}
-
 var (
 	perfqueryHeader  = lazyregexp.New(`^#\s*Port\w*(?: extended)? counters:\s*Lid\s+(\d+)\s+port\s+(\d+)`)
 	perfqueryCounter = lazyregexp.New(`^\s*(\w+):\.{2,}\s*(\d+)\s*$`)
@@ -142,9 +126,9 @@ func parsePortCounters(s section.Section) (all []portCounters) {
 				subjectIn = unnamed
 			}
 		}
-		if m := perfqueryCounter.FindStringSubmatch(l); m != nil && (counterNames[m[1]] != "" || inPerfquery && judge.NamesErrors(m[1])) {
+		if m := perfqueryCounter.FindStringSubmatch(l); m != nil && (ibdiag.KernelName(m[1]) != "" || inPerfquery && judge.NamesErrors(m[1])) {
 			if n, err := strconv.ParseUint(m[2], 10, 64); err == nil {
-				addReading(c.port(subject, subjectIn, "perfquery"), cmp.Or(counterNames[m[1]], m[1]), n)
+				addReading(c.port(subject, subjectIn, "perfquery"), cmp.Or(ibdiag.KernelName(m[1]), m[1]), n)
 			}
 		}
 	}
@@ -194,7 +178,7 @@ func unreadInSweep(node string, report ibdiag.ErrorReport) []record.Finding {
 	largest := rdma.Counters{}
 	for _, p := range report.Ports {
 		for name, n := range p.Counters {
-			if counterNames[name] == "" {
+			if ibdiag.KernelName(name) == "" {
 				largest[name] = max(largest[name], n)
 			}
 		}

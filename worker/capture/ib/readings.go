@@ -53,28 +53,17 @@ func CheckCounters(all []Counters) (out []record.Finding) {
 	return slices.Concat(out, judge.FabricCounters(readings), judge.ErrorCounters(ports))
 }
 
-// ParseSweep parses the output of one run of ibqueryerrors. It reports whether the run ended, and has checked any port.
-func ParseSweep(stdout, stderr string) (judge.FabricReading, bool) {
-	reports := ibdiag.ParseErrors(strings.Lines(stdout))
-	if len(reports) != 1 || reports[0].PortsChecked == 0 {
-		return judge.FabricReading{}, false
-	}
-	r := fabricReading("", reports[0])
-	r.FailedLIDs = slices.Sorted(slices.Values(ibdiag.ParseWarnings(strings.Lines(stderr)).FailedLIDs))
-	return r, true
-}
-
 // fabricReading converts a run of ibqueryerrors. Of the sum over a switch it keeps only the counters that none of
 // the switch's ports shows.
 func fabricReading(node string, report ibdiag.ErrorReport) judge.FabricReading {
 	r := judge.FabricReading{Node: node, Devices: report.DevicesChecked, Ports: report.PortsChecked, Failures: report.FailedQueries,
 		HasSummary: report.HasSummary, Thresholds: rdma.Counters{}}
-	for _, name := range counterNames {
+	for name := range ibdiag.KernelNames() {
 		r.Thresholds[name] = 0
 	}
-	maps.Copy(r.Thresholds, kernelCounters(report.Thresholds))
+	maps.Copy(r.Thresholds, ibdiag.KernelCounters(report.Thresholds))
 	for _, name := range report.Suppressed {
-		delete(r.Thresholds, counterNames[name])
+		delete(r.Thresholds, ibdiag.KernelName(name))
 	}
 	r.Filtered = len(report.Thresholds)+len(report.Suppressed) > 0
 
@@ -83,12 +72,12 @@ func fabricReading(node string, report ibdiag.ErrorReport) judge.FabricReading {
 	for _, p := range report.Ports {
 		for name := range p.Counters {
 			if p.Port != ibdiag.AllPorts {
-				onPort[deviceCounter{p.GUID, counterNames[name]}] = true
+				onPort[deviceCounter{p.GUID, ibdiag.KernelName(name)}] = true
 			}
 		}
 	}
 	for _, p := range report.Ports {
-		counters := kernelCounters(p.Counters)
+		counters := ibdiag.KernelCounters(p.Counters)
 		if p.Port == ibdiag.AllPorts {
 			maps.DeleteFunc(counters, func(name string, _ uint64) bool { return onPort[deviceCounter{p.GUID, name}] })
 		}
@@ -101,17 +90,6 @@ func fabricReading(node string, report ibdiag.ErrorReport) judge.FabricReading {
 		}
 	}
 	return r
-}
-
-// kernelCounters returns the known counters of infiniband-diags under the kernel's names.
-func kernelCounters(printed map[string]uint64) rdma.Counters {
-	counters := rdma.Counters{}
-	for name, value := range printed {
-		if counterNames[name] != "" {
-			counters[counterNames[name]] = value
-		}
-	}
-	return counters
 }
 
 // momentWord matches the part of a heading or file name that tells when a reading was taken, not where.
