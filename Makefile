@@ -119,7 +119,7 @@ lint: ## golangci-lint, and the module's files
 	go mod verify
 
 # The releases are built from the git history.
-RELEASES := 89571d8 4f6211a 133c6168 9bd7c39f
+RELEASES := 89571d8 4f6211a 133c6168 9bd7c39f 70a2eeae
 .PHONY: test-releases
 test-releases: $(RELEASES:%=.cache/releases/busbw-%) ## workers and coordinators of earlier releases with this one
 	BUSBW_RELEASES=$(CURDIR)/.cache/releases go test -count=1 -vet=off -run TestEarlierReleases $(E2E)

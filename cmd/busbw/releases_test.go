@@ -51,7 +51,10 @@ func TestFilesOfReleases(t *testing.T) {
 	maps.Copy(third, second)
 	fourth := checks{"selftest archive": checkStoredSelftest}
 	maps.Copy(fourth, third)
-	for release, checks := range map[string]checks{"89571d8": first, "4f6211a": second, "133c6168": third, "9bd7c39f": fourth} {
+	fifth := checks{"profiles with shares": checkStoredShares}
+	maps.Copy(fifth, fourth)
+	releases := map[string]checks{"89571d8": first, "4f6211a": second, "133c6168": third, "9bd7c39f": fourth, "70a2eeae": fifth}
+	for release, checks := range releases {
 		for name, check := range checks {
 			t.Run(release+"/"+name, func(t *testing.T) {
 				files := releaseFiles{release: release, dir: t.TempDir()}
@@ -235,6 +238,32 @@ func checkStoredProfile(t *testing.T, f releaseFiles) {
 	}
 }
 
+// A profile with shares, written out or included, requires what it required in its release. The order and the sources may change.
+func checkStoredShares(t *testing.T, f releaseFiles) {
+	limits := func(text []byte) []map[string]any {
+		var profile struct{ Limits []map[string]any }
+		if err := json.Unmarshal(text, &profile); err != nil {
+			t.Fatal(err)
+		}
+		for _, limit := range profile.Limits {
+			delete(limit, "source")
+		}
+		return profile.Limits
+	}
+	stored := limits(f.read(t, "shares.json"))
+	for _, name := range []string{"./shares.yaml", "./include.yaml"} {
+		today := limits([]byte(f.run(t, exitOK, "profile show --format json "+name)))
+		if len(today) != 20 {
+			t.Errorf("%s has %d limits, expected 20", name, len(today))
+		}
+		for _, limit := range stored {
+			if !slices.ContainsFunc(today, func(l map[string]any) bool { return reflect.DeepEqual(l, limit) }) {
+				t.Errorf("%s lacks the limit %v", name, limit)
+			}
+		}
+	}
+}
+
 func checkStoredCluster(t *testing.T, f releaseFiles) {
 	var r record.Result
 	out := f.run(t, exitOK, "plan cluster.yaml --sizes 1G --algo hierarchical --format json")
@@ -248,7 +277,7 @@ func checkStoredCluster(t *testing.T, f releaseFiles) {
 
 func checkStoredHistory(t *testing.T, f releaseFiles) {
 	const name = "watch.jsonl.zst"
-	rounds := map[string]int{"4f6211a": 7, "133c6168": 9, "9bd7c39f": 6}[f.release]
+	rounds := map[string]int{"4f6211a": 7, "133c6168": 9, "9bd7c39f": 6, "70a2eeae": 8}[f.release]
 	count := 2 * rounds
 	stored := f.results(t, name, count)
 	if out := f.run(t, exitOK, "watch --from "+name); !strings.Contains(out, fmt.Sprint(rounds, " rounds")) {
@@ -319,7 +348,7 @@ func checkStoredSelftest(t *testing.T, f releaseFiles) {
 			t.Fatal(err)
 		}
 	}
-	f.results(t, "results.jsonl", 16)
+	f.results(t, "results.jsonl", map[string]int{"9bd7c39f": 16, "70a2eeae": 20}[f.release])
 	f.run(t, exitOK, "report results.jsonl")
 	layers := json.NewDecoder(bytes.NewReader(f.read(t, "layers.json")))
 	layers.DisallowUnknownFields()

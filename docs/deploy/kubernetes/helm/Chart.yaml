@@ -2,6 +2,6 @@ apiVersion: v2
 name: busbw
 description: Measures collectives of GPU clusters, and accepts their nodes
 type: application
-version: 1.3.0
-appVersion: "0.5"
+version: 1.4.0
+appVersion: "0.6"
 kubeVersion: ">=1.25.0-0"
