@@ -46,7 +46,7 @@ func TestDocs(t *testing.T) {
 	if got, want := section("## The record", "## What is derived"), fields(reflect.TypeFor[record.Result](), ""); !slices.Equal(got, want) {
 		t.Errorf("fields in docs/results.md: %q\nfields of Result: %q", got, want)
 	}
-	if got := section("## Formats", "## History"); !slices.Equal(got, render.Formats()) {
+	if got := section("## Formats", "### The format of nccl-tests"); !slices.Equal(got, render.Formats()) {
 		t.Errorf("formats in docs/results.md: %q, in the program: %q", got, render.Formats())
 	}
 }

@@ -42,13 +42,13 @@ esac
 exec "$BUSBW" "$@"
 `
 
-// TestManual tries every command in README.md and docs/*.md: each line of a
+// TestManual tries every command in README.md and docs/: each line of a
 // fenced block without a language, or of sh, and each "$ " line of a console
 // block, page by page in one folder. What decides how is in try.
 func TestManual(t *testing.T) {
 	seats := make(chan bool, 2)
 	for _, name := range pages(t) {
-		t.Run(filepath.Base(name), func(t *testing.T) {
+		t.Run(strings.ReplaceAll(strings.TrimPrefix(name, top+"/"), "/", "_"), func(t *testing.T) {
 			t.Parallel()
 			seats <- true
 			defer func() { <-seats }()
@@ -78,11 +78,11 @@ func TestManual(t *testing.T) {
 	}
 }
 
-// try runs a line as typed if it calls only busbw and safePrograms and needs no cluster, and checks its exit
-// status. A command that joins a cluster runs until it starts to join. For any other line, only the flags and the
+// try runs a line as typed if it calls only busbw and safePrograms and needs no cluster or NCCL, and checks its
+// exit status. A command that joins a cluster runs until it starts to join. For any other line, only the flags and the
 // argument count are checked, and its output file is taken from docs/examples.
 func (p *page) try(t *testing.T, line string) error {
-	here, joins := true, strings.Contains(line, "srun ")
+	here, joins := !strings.Contains(line, "--engine nccl"), strings.Contains(line, "srun ")
 	for _, w := range words(line) {
 		if _, err := exec.LookPath(w[0]); w[0] != "busbw" && (err != nil || !slices.Contains(safePrograms, w[0])) {
 			here = false

@@ -99,7 +99,7 @@ func textOfFile(t *testing.T, path string) string {
 
 // With -samples, it renews the guide's screen and the sample page.
 func TestSweepOfTheGuide(t *testing.T) {
-	path := filepath.Join(top, "docs", "compare-nccl-settings.md")
+	path := filepath.Join(top, "docs", "guide", "tune.md")
 	guide := textOfFile(t, path)
 	args := regexp.MustCompile(`(?m)^busbw sweep (.*)`).FindStringSubmatch(guide)[1]
 	asInstalled := func(text string) string {
