@@ -70,7 +70,7 @@ func BenchmarkMessages(b *testing.B) {
 }
 
 // TestBudget prints the instructions that busbw and perftest execute per message, as counted by valgrind, for
-// docs/performance.md. The fake libibverbs delivers at once, so there is no waiting. Startup costs cancel
+// docs/evidence/speed.md. The fake libibverbs delivers at once, so there is no waiting. Startup costs cancel
 // out between two runs.
 func TestBudget(t *testing.T) {
 	if os.Getenv("BUSBW_BUDGET") == "" {

@@ -26,9 +26,9 @@ func fields(t reflect.Type, prefix string) (names []string) {
 	return names
 }
 
-// docs/results.md lists exactly the fields of the record and the formats, in order.
+// docs/reference/formats.md lists exactly the fields of the record and the formats, in order.
 func TestDocs(t *testing.T) {
-	text, err := os.ReadFile("../docs/results.md")
+	text, err := os.ReadFile("../docs/reference/formats.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,10 +44,10 @@ func TestDocs(t *testing.T) {
 		return names
 	}
 	if got, want := section("## The record", "## What is derived"), fields(reflect.TypeFor[record.Result](), ""); !slices.Equal(got, want) {
-		t.Errorf("fields in docs/results.md: %q\nfields of Result: %q", got, want)
+		t.Errorf("fields in docs/reference/formats.md: %q\nfields of Result: %q", got, want)
 	}
 	if got := section("## Formats", "### The format of nccl-tests"); !slices.Equal(got, render.Formats()) {
-		t.Errorf("formats in docs/results.md: %q, in the program: %q", got, render.Formats())
+		t.Errorf("formats in docs/reference/formats.md: %q, in the program: %q", got, render.Formats())
 	}
 }
 
@@ -71,9 +71,9 @@ func constantsBeside(t *testing.T, name string) (values []string) {
 	return values
 }
 
-// The row of each field in docs/results.md names all values that results store in it.
+// The row of each field in docs/reference/formats.md names all values that results store in it.
 func TestDocsNameStoredValues(t *testing.T) {
-	text, err := os.ReadFile("../docs/results.md")
+	text, err := os.ReadFile("../docs/reference/formats.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func TestDocsNameStoredValues(t *testing.T) {
 		row, _, _ = strings.Cut(row, "\n")
 		for _, v := range values {
 			if !strings.Contains(row, "`"+v+"`") {
-				t.Errorf("docs/results.md does not name the %s %q", field, v)
+				t.Errorf("docs/reference/formats.md does not name the %s %q", field, v)
 			}
 		}
 	}

@@ -104,7 +104,7 @@ func (h layeredHelp) print(cmd *cobra.Command, _ []string) {
 	}
 	add(flags, other.FlagUsagesWrapped(helpWidth))
 	add("Connection flags", connection.FlagUsagesWrapped(helpWidth))
-	add("More flags of nccl-tests (docs/nccl-tests.md)", last.FlagUsagesWrapped(helpWidth))
+	add("More flags of nccl-tests (docs/reference/nccl-tests.md)", last.FlagUsagesWrapped(helpWidth))
 	fmt.Fprintln(cmd.OutOrStdout(), strings.TrimSpace(strings.Join(append(sections, h.details), "\n")))
 }
 

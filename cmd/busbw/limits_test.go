@@ -13,7 +13,8 @@ import (
 	"testing"
 )
 
-// statedLimits has the rows of the table of limits in docs/import.md. {NAME} is a constant of the package, and {NAME B} one in bytes.
+// statedLimits has the rows of the table of limits in docs/reference/inputs.md.
+// {NAME} is a constant of the package, and {NAME B} one in bytes.
 func statedLimits() [][3]string {
 	return [][3]string{
 		{"reports/textio", "a compressed file", "beyond {freeUnpacked B}, it may expand to {maxRatio} times its size"},
@@ -70,8 +71,8 @@ func TestManualStatesTheLimits(t *testing.T) {
 			return formatLimit(n, inBytes)
 		}) + " |\n"
 	}
-	if page, err := os.ReadFile("../../docs/import.md"); err != nil || !strings.Contains(string(page), want+"\n") {
-		t.Errorf("docs/import.md (%v) lacks this table:\n%s", err, want)
+	if page, err := os.ReadFile("../../docs/reference/inputs.md"); err != nil || !strings.Contains(string(page), want+"\n") {
+		t.Errorf("docs/reference/inputs.md (%v) lacks this table:\n%s", err, want)
 	}
 }
 

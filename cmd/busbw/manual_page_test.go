@@ -183,9 +183,9 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// Every message that docs/troubleshooting.md quotes is in the source.
+// Every message that docs/guide/troubleshooting.md quotes is in the source.
 func TestManualMessages(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(top, "docs", "troubleshooting.md"))
+	text, err := os.ReadFile(filepath.Join(top, "docs", "guide", "troubleshooting.md"))
 	var all strings.Builder
 	for _, dir := range []string{"*", "*/*", "*/*/*"} {
 		files, _ := filepath.Glob(filepath.Join(top, dir, "*.go"))

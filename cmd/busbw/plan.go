@@ -53,7 +53,7 @@ func planCommand() *cobra.Command {
 		Long: `Predict the time of collectives from a cluster description in YAML, from a hardware profile, or
 from the results of a smaller cluster (--like). Results can be combined with either, and then supply
 the latencies and bandwidths. busbw models what NCCL runs. With --engine native, it simulates its
-own schedules instead (docs/plan.md).
+own schedules instead (docs/reference/predictions.md).
 
 Every prediction has a range and names its bottleneck. With --like, predictions beyond twice the
 measured scale are marked. --output writes ordinary results for busbw report and busbw compare.`,

@@ -56,7 +56,7 @@ own, whose results do not carry over to NCCL; for its variables, see busbw help 
 Results are stored in a directory, one file per variant, which busbw compare and busbw report read.
 Continue an interrupted sweep with --resume.
 
-A --matrix file is YAML (see docs/sweep.md):
+A --matrix file is YAML (see docs/reference/sweep.md):
   matrix: {NCCL_ALGO: [Ring, Tree], NCCL_BUFFSIZE: [1048576, 4194304]}
   exclude: [{NCCL_ALGO: Tree, NCCL_BUFFSIZE: 1048576}]
   variants: [{name: site, file: site.env}, {name: wide, env: {NCCL_MIN_CTAS: 4}}]

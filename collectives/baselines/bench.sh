@@ -2,7 +2,7 @@
 # bench.sh BUSBW [run_peers.sh options] runs busbw and other libraries in turn on this machine. It prints their times,
 # then a table of ratios: the best other library's time over that of busbw, and of a bare exchange (bare.c).
 # A time is the median over runs of each run's median. With -p "", the bare exchange is the baseline.
-# See docs/performance.md.
+# See docs/evidence/speed.md.
 # As root it sets the system's TCP congestion control to Reno while it runs, because busbw selects Reno on loopback.
 # BBR, the default of some distributions, paces packets and would slow the others. PEERS_CC=bbr gives them BBR.
 set -euo pipefail

@@ -32,7 +32,7 @@ func openFiles() int {
 	return len(all)
 }
 
-// TestScale prints the table of docs/performance.md: the coordinator's cost for each node count in BUSBW_SCALE. It takes
+// TestScale prints the table of docs/evidence/speed.md: the coordinator's cost for each node count in BUSBW_SCALE. It takes
 // minutes.
 func TestScale(t *testing.T) {
 	if os.Getenv("BUSBW_SCALE") == "" {

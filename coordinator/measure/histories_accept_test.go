@@ -27,7 +27,7 @@ import (
 	"busbw/reports/render"
 )
 
-// TestHistoriesOfAccept checks the rules of docs/accept.md. What they expect follows from the drawn events and from
+// TestHistoriesOfAccept checks the rules of docs/reference/verdicts.md. What they expect follows from the drawn events and from
 // the commands that the simulated nodes received, never from the code that judges.
 func TestHistoriesOfAccept(t *testing.T) {
 	rules := []func(*testing.T, *acceptStory){

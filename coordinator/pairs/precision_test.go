@@ -194,7 +194,7 @@ func addShape(f *fakeCluster, rng *rand.Rand, add func(kind, what string), node 
 	return rounds
 }
 
-// TestPrecision produces the numbers in docs/fault-detection.md:
+// TestPrecision produces the numbers in docs/evidence/accuracy.md:
 //
 //	go test ./coordinator/pairs -run TestPrecision -v -clusters 1000
 func TestPrecision(t *testing.T) {

@@ -173,7 +173,7 @@ func (f *leafFabric) problem(r *Report, ratio float64, want []string) string {
 	return ""
 }
 
-// TestOversubscription produces the numbers in docs/fault-detection.md:
+// TestOversubscription produces the numbers in docs/evidence/accuracy.md:
 //
 //	go test ./coordinator/pairs -run TestOversubscription -v
 func TestOversubscription(t *testing.T) {

@@ -1,7 +1,7 @@
 #!/bin/bash
 # proof.sh BUSBW [OUTDIR] measures the planner's prediction error on this machine. It benchmarks shared memory, TCP
 # and, as root, nodes with 400 Mbit/s links. It fits the model to half of the sizes and rank counts, predicts the
-# rest, and prints the errors that docs/plan-accuracy.md sums up.
+# rest, and prints the errors that docs/evidence/accuracy.md sums up.
 # It takes several minutes and needs an idle machine.
 set -euo pipefail
 busbw=$(realpath "$1") out=${2:-$(mktemp -d)} here=$(dirname "$(realpath "$0")")

@@ -22,4 +22,4 @@ leaf:
   # placement: packed     # ranks in leaf order, or scattered; default: the range has both
 
 # sharp: true             # NCCL reduces in the InfiniBand switches
-# docs/plan.md lists the keys for efficiencies, latencies and the native engine.
+# docs/reference/predictions.md lists the keys for efficiencies, latencies and the native engine.

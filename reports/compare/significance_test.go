@@ -32,7 +32,7 @@ func simulateVerdicts(r *rand.Rand, launches, sizes int, change, noise, margin f
 	return verdicts, inside
 }
 
-// Checks the false-positive rate, power and coverage that docs/compare.md states.
+// Checks the false-positive rate, power and coverage that docs/evidence/accuracy.md states.
 func TestClaimsBySimulation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates 1400 comparisons")

@@ -218,7 +218,7 @@ func (c *Comparison) legend() []string {
 	return lines
 }
 
-// significanceLegend explains when a difference counts. docs/compare.md describes the tests.
+// significanceLegend explains when a difference counts. docs/reference/compare.md describes the tests.
 func significanceLegend(beyond string) string {
 	return fmt.Sprintf("95%% CI: confidence interval of the change. P: p-value, adjusted for the number of rows. "+
 		"A variant is faster or slower only if the whole interval is beyond %s and P is below %g.", beyond, significanceLevel)

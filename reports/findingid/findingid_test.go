@@ -16,10 +16,10 @@ import (
 	"busbw/reports/goldentest"
 )
 
-// TestChecksDoc checks that the table at the end of docs/check.md is the one that All generates.
+// TestChecksDoc checks that the table at the end of docs/reference/checks.md is the one that All generates.
 func TestChecksDoc(t *testing.T) {
 	const (
-		path   = "../../docs/check.md"
+		path   = "../../docs/reference/checks.md"
 		header = "| id | fault of | meaning |\n|---|---|---|\n"
 	)
 	page, err := os.ReadFile(path)

@@ -35,7 +35,7 @@ func formats() fmtutil.FormatList[[]record.Result] {
 // Formats returns the formats that Render accepts.
 func Formats() []string { return formats().Names() }
 
-// Render writes results in one of the Formats. docs/results.md describes them.
+// Render writes results in one of the Formats. docs/reference/formats.md describes them.
 func Render(w io.Writer, name string, results []record.Result) error {
 	if name != fmtutil.JSONFormat {
 		results = record.WithoutIncidents(results)

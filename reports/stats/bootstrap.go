@@ -105,7 +105,7 @@ func quantile(d []outcome, p float64) float64 {
 }
 
 // RatioInterval returns the 95% confidence interval of median(a)/median(b) by the percentile bootstrap. ok is false
-// if a sample has fewer than 6 values, or a value that is not positive. docs/compare.md has its measured coverage.
+// if a sample has fewer than 6 values, or a value that is not positive. docs/evidence/accuracy.md has its measured coverage.
 func RatioInterval(a, b []float64) (interval [2]float64, ok bool) {
 	if min(len(a), len(b)) < MinSamplesForInterval || slices.Min(a) <= 0 || slices.Min(b) <= 0 {
 		return interval, false

@@ -195,7 +195,7 @@ func faults() []fault {
 
 const hostNamePattern = `hgx-h100-01|host name`
 
-// checkFaultTable compares the results with their golden file, which docs/fault-detection.md sums up.
+// checkFaultTable compares the results with their golden file, which docs/evidence/accuracy.md sums up.
 func checkFaultTable(t *testing.T, rows []faultResult) {
 	var b strings.Builder
 	b.WriteString("| platform | planted fault | finding | detected | false positives | the only cause in `accept` | status | confidence |\n")

@@ -19,7 +19,7 @@ import (
 )
 
 // TestFaultMatrix breaks one of four nodes, each in a network namespace, during a run. The run must end soon, name
-// that node and keep its results, and the workers must accept the next run. It logs the times of docs/worker.md
+// that node and keep its results, and the workers must accept the next run. It logs the times of docs/evidence/speed.md
 // (make faults).
 func TestFaultMatrix(t *testing.T) {
 	t.Parallel()

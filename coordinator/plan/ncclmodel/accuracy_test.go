@@ -97,7 +97,7 @@ func groups() []group {
 	}
 }
 
-// TestAccuracy refits the model without each cluster in turn, and prints the table of docs/plan-accuracy.md.
+// TestAccuracy refits the model without each cluster in turn, and prints the table of docs/evidence/accuracy.md.
 func TestAccuracy(t *testing.T) {
 	if testing.Short() {
 		t.Skip("refits the model once per cluster")
@@ -111,7 +111,7 @@ func TestAccuracy(t *testing.T) {
 				o.system.GPUs, o.bytes, o.seconds*1e6, o.Seconds*1e6, o.Low*1e6, o.High*1e6, o.Choice)
 		}
 	}
-	doc, err := os.ReadFile("../../../docs/plan-accuracy.md")
+	doc, err := os.ReadFile("../../../docs/evidence/accuracy.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +127,7 @@ func TestAccuracy(t *testing.T) {
 		t.Log(row)
 		// Fused multiplications round differently on other CPUs.
 		if runtime.GOARCH == "amd64" && !strings.Contains(string(doc), row) {
-			t.Error("docs/plan-accuracy.md lacks that row")
+			t.Error("docs/evidence/accuracy.md lacks that row")
 		}
 	}
 	s := scoreOf(all, func(*outcome) bool { return true })

@@ -1,6 +1,6 @@
 //go:build ignore
 
-// An NCCL tuner plugin that applies the lines of NCCL_TUNER_CONFIG_FILE and changes nothing else (docs/sweep.md). It
+// An NCCL tuner plugin that applies the lines of NCCL_TUNER_CONFIG_FILE and changes nothing else (docs/reference/sweep.md). It
 // runs inside training jobs, so it never fails: without a usable file, NCCL keeps its own choices.
 #define _GNU_SOURCE
 #include "api.h"
