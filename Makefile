@@ -40,21 +40,20 @@ packages: bin/busbw ## .deb, .rpm and .tar.gz for this machine
 	cmd/busbw/packaging/package.sh $(CURDIR)/bin/busbw $$(go env GOARCH) $(VERSION) $(CURDIR)/bin/packages
 
 # These test the artifacts as users get them: the image's root, the .deb in a bare Debian, the arm64 one in QEMU, and the Slurm
-# scripts under a real Slurm of three nodes in network namespaces. As root; Debian's packages: mmdebstrap umoci jq iproute2 rpm2cpio cpio
-# qemu-user-static gcc-aarch64-linux-gnu.
+# scripts under a real Slurm of three nodes in network namespaces. As root.
 DEBIAN := .cache/debian
 SYSROOT := $(CURDIR)/.cache/sysroot
 .PHONY: test-image test-packages test-slurm
-test-image: image ## run the container image (root)
+test-image: needs-packages image ## run the container image (root)
 	cmd/busbw/packaging/try-image.sh bin/busbw-image.tar
 
-test-packages: packages bin/busbw-arm64 $(DEBIAN) ## install and run the packages (root)
+test-packages: needs-packages needs-arm64 packages bin/busbw-arm64 $(DEBIAN) ## install and run the packages (root)
 	cmd/busbw/packaging/try.sh bin/packages
 	cmd/busbw/packaging/try-deb.sh $(DEBIAN) bin/packages
 	CC=$(SYSROOT)/cc-arm64 cmd/busbw/packaging/package.sh $(CURDIR)/bin/busbw-arm64 arm64 $(VERSION) $(CURDIR)/bin/packages $(CURDIR)/bin/busbw
 	cmd/busbw/packaging/try-arm64.sh bin/packages $(SYSROOT)
 
-test-slurm: bin/busbw $(DEBIAN) ## the scripts under a real Slurm (root)
+test-slurm: needs-packages bin/busbw $(DEBIAN) ## the scripts under a real Slurm (root)
 	cmd/busbw/packaging/try-slurm.sh $(DEBIAN) bin/busbw
 
 $(DEBIAN):
@@ -79,7 +78,7 @@ release: ## packages and images for amd64 and arm64
 # and root or user namespaces. The servers listen on the loopback of their own network namespace, and end with the test.
 KUBERNETES := $(CURDIR)/.cache/kubernetes
 .PHONY: test-kubernetes
-test-kubernetes: bin/busbw ## the manifests and the Helm chart on a real API server
+test-kubernetes: needs-test bin/busbw ## the manifests and the Helm chart on a real API server
 	cmd/busbw/kubetest/fetch.sh $(KUBERNETES)
 	BUSBW_KUBERNETES=$(KUBERNETES)/bin go test -count=1 -timeout 10m -v \
 	  -exec 'unshare --user --map-root-user --net --pid --fork --kill-child --mount-proc' ./cmd/busbw/kubetest -busbw $(CURDIR)/bin/busbw
@@ -92,31 +91,95 @@ run: build ## measure a small cluster on this machine
 test: ## the quick tests, including the main job
 	go test -short -vet=off ./... ./.ci/longtests
 
+# Each part also runs alone. PARTS=… selects some, with the same table at the end.
+PARTS := race nocgo test-histories-more faults test-releases \
+  test-limits test-auto-profile test-nodes-rest test-selftest test-defaults-accept \
+  test-rdma test-accept test-ibsim test-nccl test-nccl-timed test-nccl-platforms nvidia \
+  test-packages test-image arm64 test-slurm test-kubernetes page
+.PHONY: test-release
+test-release: ## the parts below, one at a time; it installs what they need (root)
+	.ci/parts $(PARTS)
+
+# needs-GROUP names the Debian packages that are missing. As root with CI=true, it installs them.
+needs-%:
+	@.ci/needs $*
+
 # The end-to-end tests come last and alone, because some judge how fast each node is. Many wait for timeouts.
 E2E := ./cmd/busbw/e2e
 # The targets that give figures for the manual do not use the tests' own build, whose limits are inaccurate.
 NORMAL_BUILD := BUSBW_TEST_BINARY=$(CURDIR)/bin/busbw
-# After make test, AFTER_TEST=1 leaves out the tests that are the same with and without -short.
-test-all: ## all tests; as root also those in network namespaces
-	set -ef; list=$(if $(AFTER_TEST),$$(go run ./.ci/longtests),". $$(go list ./...)"); set -- $$list; tests=$$1; shift; \
-	  go test -vet=off -timeout 25m -run "$$tests" $$(printf '%s\n' "$$@" | grep -v /e2e); \
-	  go test -vet=off -timeout 25m -run "$$tests" -parallel 6 $(E2E)
+.PHONY: test-long test-e2e
+test-all: ## the long forms of all tests; as root also those in network namespaces
+	$(MAKE) --keep-going --jobs 1 test-long ci-histories test-e2e
 
-# The packages with goroutines, locks or atomics. The tests of cmd/busbw run the program in another process.
-CONCURRENT = $$(grep -rlE --include='*.go' '^\s*go (func|[a-zA-Z.]+)\(|"sync(/atomic)?"' ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
+# After make test, AFTER_TEST=1 leaves out the tests that are the same with and without -short. This sets $tests, and $@ to the packages.
+SELECT_LONG = set -ef; list=$(if $(AFTER_TEST),$$(go run ./.ci/longtests),". $$(go list ./...)"); set -- $$list; tests=$$1; shift
+test-long:
+	$(SELECT_LONG); go test -vet=off -timeout 25m -run "$$tests" -skip '^TestHistories' $$(printf '%s\n' "$$@" | grep -v /e2e)
+
+test-e2e:
+	$(SELECT_LONG); go test -vet=off -timeout 25m -run "$$tests" -parallel 6 $(E2E)
+
+# The packages with goroutines, and those that also have locks or atomics. The tests of cmd/busbw run the program in another process.
+packages_with = $$(grep -rlE --include='*.go' '$(1)' ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
+GO_STATEMENT := ^\s*go (func|[a-zA-Z.]+)\(|\.Go\(
+WITH_GOROUTINES = $(call packages_with,$(GO_STATEMENT))
+SYNC_IMPORT := "sync(/atomic)?"
+CONCURRENT = $(call packages_with,$(GO_STATEMENT)|$(SYNC_IMPORT))
 # These tests are slow under the race detector, and have only one goroutine.
 SEQUENTIAL := TestPrefilterPassesMatches|TestCheckFindsEveryMutation|TestCheckFindsRandomMutations|TestHistoriesOfAccept|TestHistoriesOfParts
 # Without GORACE, each process that a test starts would sleep for a second at exit.
-race: ## the race detector
-	GORACE=atexit_sleep_ms=0 go test -race -short -vet=off -timeout 25m -skip '$(SEQUENTIAL)' $(CONCURRENT)
+RACE := GORACE=atexit_sleep_ms=0 go test -race -short -vet=off -timeout 25m -skip '$(SEQUENTIAL)'
+race: ## the race detector on every package with goroutines, locks or atomics
+	$(RACE) $(CONCURRENT)
 
-# Only collectives has code for each architecture. make test-packages builds the whole program for arm64.
+# The rules for new code need the git history.
 lint: ## golangci-lint, and the module's files
-	$(LINT) run ./... ./.ci/longtests ./.ci/mutate
-	! git cat-file -e '133c6168^{commit}' 2>/dev/null || $(LINT) run -c .ci/new-code.yml ./... # it needs the history
-	GOARCH=arm64 CGO_ENABLED=0 go vet ./collectives/...
-	go mod tidy -diff
-	go mod verify
+	code=0; $(LINT) run ./... ./.ci/longtests ./.ci/mutate || code=1; \
+	  ! git cat-file -e '133c6168^{commit}' 2>/dev/null || $(LINT) run -c .ci/new-code.yml ./... || code=1; \
+	  go mod tidy -diff && go mod verify && exit $$code
+
+# The steps of .ci/run. Each is the part of a longer target that every change must pass.
+.PHONY: ci-install ci-lint ci-ptx ci-histories ci-nodes ci-rdma ci-nccl ci-race ci-race-measure ci-race-build ci-nocgo
+NEWEST_NCCL := 2.32.3
+ci-install:
+	apt-get update -qq # the laboratory downloads its kernel
+	.ci/needs test long ptx lab
+	micromamba create -q -y -p $(CURDIR)/.cache/lint -c conda-forge golangci-lint=$(LINT_VERSION) actionlint=1.7.12
+	worker/nccl/realtest/fetch.sh .cache/nccl $(NEWEST_NCCL)
+
+ci-lint:
+	$(MAKE) lint LINT=.cache/lint/bin/golangci-lint
+	.cache/lint/bin/actionlint
+
+ci-ptx: ## the PTX in the repository is that of the kernels' source
+	d=$$(mktemp -d); trap "rm -rf $$d" EXIT; $(MAKE) ptx PTX=$$d && for f in $$d/*.ptx; do cmp $$f $(PTX)/$${f##*/} || exit 1; done
+
+ci-histories: ## 60 random histories of each command
+	$(MAKE) test-histories SEEDS=60
+
+ci-nodes: ## whole machines: each fault once (root)
+	$(MAKE) test-nodes
+
+ci-rdma: needs-lab ## the laboratory: package rdma, every algorithm, and the program on two machines
+	NICE=0 BUSBW_LAB=1 go test -count=1 -vet=off -timeout 20m -skip 'TestAccept|TestRails|TestBusbw(Oddities|Faults|GPU)|TestBusbw/3_machines' ./rdma/lab
+
+ci-nccl: ## the newest real NCCL, without the sweeps that plant a winner (micromamba)
+	worker/nccl/realtest/fetch.sh .cache/nccl $(NEWEST_NCCL)
+	BUSBW_REAL_NCCL=$(CURDIR)/.cache/nccl go test -short -count=1 -vet=off -timeout 20m ./worker/nccl/realtest
+
+ci-race: ## the race detector on the packages that start goroutines
+	$(RACE) $(WITH_GOROUTINES)
+
+ci-race-measure: ## the race detector on an acceptance, a lost node and the selftest
+	$(RACE) -run '^(TestAcceptNamesAProfile|TestAcceptWithRefusingWorkers|TestSelftest.*)$$' ./coordinator/measure
+
+ci-race-build:
+	go list -race -export -deps -test $(WITH_GOROUTINES) ./coordinator/measure >/dev/null
+
+ci-nocgo: ## without cgo, the program compiles and its stubs refuse
+	CGO_ENABLED=0 go vet ./cmd/busbw ./rdma ./worker/gpu ./worker/nccl ./worker/node ./worker/nvml
+	CGO_ENABLED=0 go test -vet=off -run TestStubsRefuse ./worker/node
 
 # The releases are built from the git history.
 RELEASES := 89571d8 4f6211a 133c6168 9bd7c39f 70a2eeae
@@ -137,9 +200,8 @@ NOCGO := $(E2E) ./rdma/... ./worker/...
 nocgo: ## the tests without cgo
 	CGO_ENABLED=0 go test -short -vet=off $(NOCGO)
 
-# None of this has a time limit, so CI runs it whenever the timed tests leave a core idle.
 .PHONY: prepare
-prepare: bin/busbw-arm64 $(DEBIAN) $(RELEASES:%=.cache/releases/busbw-%) ## download and compile for the other targets (root)
+prepare: needs-packages needs-arm64 bin/busbw-arm64 $(DEBIAN) $(RELEASES:%=.cache/releases/busbw-%) ## download and compile ahead of test-release (root)
 	worker/nvidiatest/fetch.sh $(NVIDIA)
 	worker/nccl/realtest/fetch.sh .cache/nccl
 	cmd/busbw/kubetest/fetch.sh $(KUBERNETES)
@@ -147,21 +209,21 @@ prepare: bin/busbw-arm64 $(DEBIAN) $(RELEASES:%=.cache/releases/busbw-%) ## down
 	CGO_ENABLED=0 go list -export -deps -test ./cmd/busbw $(NOCGO) >/dev/null
 
 # RDMA on real kernel verbs: emulated machines with Soft-RoCE devices, 4 minutes on an idle machine with 2 cores.
-test-rdma: ## RDMA in the laboratory
+test-rdma: needs-lab ## RDMA in the laboratory
 	BUSBW_LAB=1 go test -count=1 -timeout 40m -skip TestAccept ./rdma/lab
 
 # busbw accept on three such machines, of which one has a fault: 2 minutes.
-test-accept: ## an acceptance in the laboratory
+test-accept: needs-lab ## an acceptance in the laboratory
 	BUSBW_LAB=1 go test -count=1 -timeout 40m -run TestAccept ./rdma/lab
 
 # opensm and infiniband-diags on a fabric that ibsim simulates, in a network namespace; as root.
 .PHONY: test-ibsim
-test-ibsim: ## the InfiniBand tools on a simulated fabric (root)
+test-ibsim: needs-ibsim ## the InfiniBand tools on a simulated fabric (root)
 	BUSBW_IBSIM=1 go test -count=1 -timeout 5m ./rdma/ibsimtest
 
 # The program on whole machines as customers have them, healthy and with a fault each; as root.
 test-nodes: ## whole machines, healthy and with faults (root)
-	BUSBW_NODES=1 go test -count=1 -timeout 20m ./worker/nodetest $(NODES)
+	BUSBW_NODES=1 go test -count=1 -vet=off -timeout 20m ./worker/nodetest $(NODES)
 
 # make test-nodes plants only some of these faults.
 .PHONY: test-selftest
@@ -169,14 +231,26 @@ test-selftest: ## busbw selftest on every platform, and with a failure, a hang a
 	BUSBW_NODES=1 BUSBW_SELFTEST=1 go test -count=1 -timeout 30m -run Selftest ./worker/nodetest
 
 # make test-nodes does this for HGX H100 only.
-.PHONY: test-platforms
-test-platforms: ## two modelled nodes of each NVIDIA platform against the built-in limits and the profile auto (root)
-	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 40m -run 'TestShippedLimits|TestAutoProfile|TestAcceptField|TestRateFaults|TestThreeFaults' -all-platforms
+.PHONY: test-platforms test-limits test-auto-profile test-nodes-rest
+ALL_PLATFORMS := cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -vet=off -timeout 40m -all-platforms
+test-platforms: test-limits test-auto-profile test-nodes-rest ## test-limits, test-auto-profile and test-nodes-rest
+
+test-limits: ## two modelled nodes of each NVIDIA platform against the built-in limits (root)
+	$(ALL_PLATFORMS) -run '^TestShippedLimits$$'
+
+test-auto-profile: ## the same against the profile auto (root)
+	$(ALL_PLATFORMS) -run '^TestAutoProfile$$'
+
+test-nodes-rest: ## the other tests of whole machines, on every platform (root)
+	$(ALL_PLATFORMS) -skip '^TestShippedLimits$$|^TestAutoProfile$$|Selftest|^TestFaults$$'
 
 # The modelled run takes over a minute of CPU for a small size, because it has thousands of iterations.
-.PHONY: test-defaults
+.PHONY: test-defaults test-defaults-accept
 test-defaults: ## run and accept without tuning flags on two fake HGX H100 nodes (root)
 	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 3h -v -run TestDefaults -defaults
+
+test-defaults-accept: ## accept without tuning flags on two fake HGX H100 nodes (root)
+	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -vet=off -timeout 55m -v -run TestDefaults/accept -defaults
 
 # Each takes a few seconds.
 .PHONY: test-sequences
@@ -221,11 +295,14 @@ test-mutations: ## how many of FAULTS random one-line faults the quick tests cat
 	go run ./.ci/mutate -seed $(SEED) -n $(FAULTS) $(MUTATE)
 
 # A history runs one goroutine at a time, and a second CPU only adds wake-ups.
-.PHONY: test-histories
+.PHONY: test-histories test-histories-more
 FIRST_SEED ?= 1
 SEEDS ?= 10000
 test-histories: ## the rules for verdicts, on SEEDS random histories of each command
-	go test -count=1 -timeout 0 -cpu 1 -run '^TestHistories' ./coordinator/measure -first-seed $(FIRST_SEED) -seeds $(SEEDS)
+	go test -count=1 -vet=off -timeout 0 -cpu 1 -run '^TestHistories' ./coordinator/measure -first-seed $(FIRST_SEED) -seeds $(SEEDS)
+
+test-histories-more: ## 400 histories of each command after those of CI
+	$(MAKE) test-histories FIRST_SEED=61 SEEDS=400
 
 # One node of four is killed, stopped, cut off or loses packets during a run, in network namespaces, as root: the times in docs/worker.md.
 # Then workers and commands are killed and stopped during accept, pairs, sweep, watch and run --soak, on loopback.
@@ -245,9 +322,10 @@ scale: build ## what thousands of nodes cost
 # The device kernels for GPUs; the results are in the repository (Debian's clang-19).
 # .maxntid: without it a driver's compiler may give a thread more registers than blocks of that size can have. .minnctapersm: four of them
 # fill a multiprocessor; for sm_70 that would put registers into memory.
+PTX := worker/gpu/kernels
 ptx: ## compile the GPU kernels
 	for sm in 70 80 90; do clang-19 --target=nvptx64-nvidia-cuda -march=sm_$$sm -nocudalib -ffreestanding -fno-math-errno -ffp-contract=off -O2 -Wall -Werror \
-	  -S -o - worker/gpu/kernels/kernels.c | sed -E 's,[ \t]*//.*,,;/^$$/d;s,^\)$$,)\n.maxntid 512\n.minnctapersm 4,' | sed "$$(test $$sm != 70 || echo 's/minnctapersm 4/minnctapersm 3/')" >worker/gpu/kernels/sm_$$sm.ptx || exit 1; done
+	  -S -o - worker/gpu/kernels/kernels.c | sed -E 's,[ \t]*//.*,,;/^$$/d;s,^\)$$,)\n.maxntid 512\n.minnctapersm 4,' | sed "$$(test $$sm != 70 || echo 's/minnctapersm 4/minnctapersm 3/')" >$(PTX)/sm_$$sm.ptx || exit 1; done
 
 # NVIDIA's own assembler, driver libraries and NCCL, without a GPU: some 210 MB from Debian's archive, into a cache that git ignores.
 # The programs that load them have the C library of the same release, and run as a user who cannot make the driver's device files.
@@ -267,7 +345,6 @@ test-nccl: ## the NCCL engine and the tuner plugin on the real NCCL, without a G
 	BUSBW_REAL_NCCL=$(CURDIR)/.cache/nccl go test -count=1 -vet=off -timeout 20m -skip $(NCCL_TIMED) ./worker/nccl/realtest
 	if [ "$$(id -u)" = 0 ]; then $(MAKE) test-nccl-platforms CASES=ci-; else echo "skipped: whole machines need root"; fi
 
-# It compares real times at a size where both sides are equal, so it needs an idle machine.
 test-nccl-timed: ## a sweep that confirms its tuner file on the real NCCL (micromamba)
 	worker/nccl/realtest/fetch.sh .cache/nccl
 	BUSBW_REAL_NCCL=$(CURDIR)/.cache/nccl go test -count=1 -vet=off -run $(NCCL_TIMED) ./worker/nccl/realtest
@@ -296,8 +373,9 @@ test-gpu: build ## the tests that need a GPU
 	BUSBW_GPU=1 go test -count=1 -timeout 30m -v -p 1 -run '^TestHardware$$' ./worker/gpu ./worker/nccl
 	./bin/busbw topo || test $$? -eq 3 # a finding about the machine is no failure of busbw
 
-# The reduction kernels of arm64, in emulation.
-arm64: ## the reduction kernels of arm64
+# Only collectives has code for each architecture. make test-packages builds the whole program for arm64.
+arm64: needs-arm64 ## the reduction kernels of arm64
+	GOARCH=arm64 CGO_ENABLED=0 go vet ./collectives/...
 	GOARCH=arm64 CGO_ENABLED=0 go test -short -exec qemu-aarch64-static ./collectives/reduce
 
 # Side by side with Open MPI, MPICH and gloo (docs/performance.md); Debian's
@@ -325,7 +403,7 @@ plan-proof: build ## how far predictions are off
 # no console errors, no requests, axe-core clean, under 2 MB; pictures in
 # reports/pagetest/out. Also that the bundled chart library is what its
 # sources give.
-page: ## the HTML report in a browser
+page: needs-page ## the HTML report in a browser
 	cd reports/pagetest && npm ci --ignore-scripts --no-audit --no-fund
 	rm -rf reports/pagetest/out && mkdir reports/pagetest/out
 	$(MAKE) --no-print-directory echarts ECHARTS=pagetest/out/echarts.min.js
@@ -351,11 +429,12 @@ map: ## renew the picture of the packages in docs/design.md
 	go test -count=1 -run TestMapOfPackages ./cmd/busbw -update
 
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { g = $$1 ~ /^(build|(un)?install|packages|image|release|run|clean|help)$$/ ? 1 : \
-	  $$1 ~ /^(ptx|echarts|demo|map|prepare)$$/ ? 4 : $$1 ~ /^(bench-.*|scale|faults|kernels|rdma-budget|plan-proof)$$/ ? 3 : 2; \
-	  text[g] = text[g] sprintf("  %-16s %s\n", $$1, $$2) } \
-	  END { split("Build and install,Test,Measure,Generate and fetch", title, ","); \
-	  for (g = 1; g <= 4; g++) printf "%s:\n%s\n", title[g], text[g] }' Makefile
+	@awk -F ':.*## ' -v parts=' test-release $(PARTS) ' '/^[a-z0-9-]+:.*## / { g = $$1 == "test" ? 1 : index(parts, " " $$1 " ") ? 3 : \
+	  $$1 ~ /^(ci-.*|lint|apidiff|test-all)$$/ ? 2 : $$1 ~ /^test-/ ? 4 : $$1 ~ /^(ptx|echarts|demo|map|prepare)$$/ ? 7 : \
+	  $$1 ~ /^(bench-.*|scale|kernels|rdma-budget|plan-proof)$$/ ? 6 : 5; \
+	  row = sprintf("  %-21s %s\n", $$1, $$2); text[g] = $$1 == "test-release" ? row text[g] : text[g] row } \
+	  END { n = split("Test before a commit,Test before a merge (bash .ci/run),Test before a release,Other tests,Build and install,Measure,Generate and fetch", title, ","); \
+	  for (g = 1; g <= n; g++) printf "%s:\n%s\n", title[g], text[g] }' Makefile
 
 clean: ## remove what was built
 	rm -rf bin reports/pagetest/out

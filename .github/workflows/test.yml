@@ -24,4 +24,5 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
+      - run: sudo CI=true .ci/needs test
       - run: make ${{ matrix.target }}
