@@ -12,7 +12,13 @@ import (
 	"testing"
 
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 )
+
+func TestMain(m *testing.M) {
+	skiptest.NeverCache()
+	m.Run()
+}
 
 // linkTools are the commands that list all links.
 func linkTools() []string {

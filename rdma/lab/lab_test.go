@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"busbw/reports/skiptest"
 )
 
 // need skips the test if the laboratory cannot run here. In CI it fails instead.
@@ -28,14 +30,8 @@ func need(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(missing) == 0 {
-		return
-	}
-	if os.Getenv("CI") != "true" {
-		t.Skipf("not installed here (rdma/lab/run.sh --install): %s", strings.Join(strings.Fields(string(missing)), " "))
-	}
-	if out, err := exec.Command("./run.sh", "--install").CombinedOutput(); err != nil {
-		t.Fatalf("cannot install the laboratory's packages: %v\n%s", err, out)
+	if len(missing) > 0 {
+		skiptest.Missing(t, "not installed here (rdma/lab/run.sh --install): %s", strings.Join(strings.Fields(string(missing)), " "))
 	}
 }
 
@@ -43,6 +39,7 @@ func need(t *testing.T) {
 var built string
 
 func TestMain(m *testing.M) {
+	skiptest.NeverCache()
 	var err error
 	if built, err = os.MkdirTemp("", "busbw-lab"); err != nil {
 		panic(err)

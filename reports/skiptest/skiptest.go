@@ -1,7 +1,8 @@
-// Package skiptest decides what happens to a test on a machine that lacks a tool or a right.
+// Package skiptest decides what happens to a test that may not run: its machine lacks a tool or a right, or its result is cached.
 package skiptest
 
 import (
+	"flag"
 	"os"
 	"testing"
 )
@@ -14,4 +15,22 @@ func Missing(t testing.TB, format string, args ...any) {
 		t.Fatalf(format, args...)
 	}
 	t.Skipf(format, args...)
+}
+
+// Denied skips a test that lacks a right. For root, that is a defect of the machine, and is treated like Missing.
+func Denied(t testing.TB, format string, args ...any) {
+	t.Helper()
+	if os.Geteuid() == 0 {
+		Missing(t, format, args...)
+	}
+	t.Skipf(format, args...)
+}
+
+// NeverCache keeps go test from caching this run's result. The cache does not see what a child process reads, so a
+// package that compiles the product must call this in TestMain. go test caches only a run that has logged its inputs.
+func NeverCache() {
+	flag.Parse()
+	if err := flag.Set("test.testlogfile", ""); err != nil {
+		panic(err)
+	}
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"busbw/reports/skiptest"
 )
 
 // Every query of the Grafana dashboard returns a series from a real Prometheus that scrapes a worker with GPUs and
@@ -19,7 +21,7 @@ func TestDashboard(t *testing.T) {
 	t.Parallel()
 	program, err := exec.LookPath("prometheus")
 	if err != nil {
-		t.Fatalf("%v: .ci/run takes it from Debian's package", err)
+		skiptest.Missing(t, "%v: CI=true .ci/needs long installs it", err)
 	}
 	m := New(platform("hgx-h100"), 1)
 	m.NVML = append(m.NVML, linksDown(3, 7, 7)) // so that there is a finding to show

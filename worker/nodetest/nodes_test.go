@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 	"busbw/worker/gpu/gputest"
 )
 
@@ -29,9 +30,9 @@ const tmpfsVariable = "BUSBW_TMPFS"
 // These tests are slow and need root, so only make test-nodes runs them.
 func TestMain(m *testing.M) {
 	Enter()
+	skiptest.NeverCache()
 	if os.Getenv("BUSBW_NODES") == "" {
 		fmt.Println("skipped: make test-nodes runs the tests on fake machines")
-		flag.Parse()
 		_ = flag.Set("test.run", "^TestHooksMatchTheSources$") // the one test that needs none; the flag exists
 		os.Exit(m.Run())
 	}

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/skiptest"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/node"
 )
@@ -88,7 +89,7 @@ func TestNVLinksAreKnownThroughNVML(t *testing.T) {
 func onPrivateNetwork(t *testing.T) bool {
 	if !gputest.Child() {
 		if err := exec.Command("unshare", "-rn", "true").Run(); err != nil {
-			t.Skip("no network namespaces: ", err)
+			skiptest.Denied(t, "no network namespaces: %v", err)
 		}
 		return gputest.OnFakeBy(t, exec.Command("unshare", "-rn", os.Args[0]), "../gpu")
 	}

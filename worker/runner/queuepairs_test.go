@@ -17,6 +17,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
+	"busbw/reports/skiptest"
 	"busbw/worker/gpu"
 )
 
@@ -349,7 +350,7 @@ func TestLinksThatWereNeverJoinedAreReplaced(t *testing.T) {
 
 func TestHostBuffersThatCannotBeRegistered(t *testing.T) {
 	if _, err := exec.LookPath("setpriv"); err != nil {
-		t.Skip(err)
+		skiptest.Missing(t, "%v", err)
 	}
 	if !onFourFakePortsBy(t, []string{"setpriv", "--bounding-set=-ipc_lock", "--inh-caps=-ipc_lock", os.Args[0]}) { // as for a user
 		return

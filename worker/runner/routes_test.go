@@ -14,6 +14,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
+	"busbw/reports/skiptest"
 )
 
 // Only entries of a routing table count: the loopback interface leads to its own network and no other.
@@ -61,11 +62,14 @@ func TestIsolatedSubnets(t *testing.T) {
 func TestRoutesBetweenRails(t *testing.T) {
 	const inside = "BUSBW_TEST_ROUTES"
 	if os.Getenv(inside) == "" {
+		if _, err := exec.LookPath("ip"); err != nil {
+			skiptest.Missing(t, "ip is not installed (package iproute2)")
+		}
 		const script = `ip link add rail0 type veth peer name rail1 && echo ready && exec "$0" -test.run='^TestRoutesBetweenRails$'`
 		t.Setenv(inside, "1")
 		out, err := exec.Command("unshare", "-rn", "sh", "-c", script, os.Args[0]).CombinedOutput()
 		if !bytes.HasPrefix(out, []byte("ready")) {
-			t.Skipf("no network namespace with veth: %v %s", err, out)
+			skiptest.Denied(t, "no network namespace with veth: %v %s", err, out)
 		}
 		expectWhole(t, string(out), err, nil)
 		return

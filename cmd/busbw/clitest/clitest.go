@@ -17,6 +17,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 	"busbw/reports/store"
 )
 
@@ -29,6 +30,7 @@ const QuickLimits = "-tags=quicklimits"
 // Main builds the program with buildFlags, runs the tests and returns their exit code.
 // If BUSBW_TEST_BINARY is set, that program is tested instead.
 func Main(m *testing.M, buildFlags ...string) int {
+	skiptest.NeverCache()
 	os.Setenv("LC_ALL", "C.UTF-8") // in other locales, busbw prints ASCII instead of arrows and lines
 	if Binary() != "" {
 		return m.Run()

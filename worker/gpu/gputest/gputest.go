@@ -39,7 +39,7 @@ func OnFakeBy(t *testing.T, cmd *exec.Cmd, gpuDir string, env ...string) bool {
 		run = append(run, "^"+regexp.QuoteMeta(part)+"$")
 	}
 	short := flag.Lookup("test.short").Value.String() // with testing.Short, .ci/longtests would list every caller
-	args := []string{"-test.run=" + strings.Join(run, "/"), "-test.count=1", "-test.short=" + short}
+	args := []string{"-test.run=" + strings.Join(run, "/"), "-test.count=1", "-test.v", "-test.short=" + short}
 	cmd.Args = append(cmd.Args, args...)
 	for _, kv := range env {
 		if more, ok := strings.CutPrefix(kv, Libraries); ok {
@@ -48,12 +48,27 @@ func OnFakeBy(t *testing.T, cmd *exec.Cmd, gpuDir string, env ...string) bool {
 	}
 	cmd.Env = append(os.Environ(), child+"="+t.Name(), "LD_LIBRARY_PATH="+lib)
 	cmd.Env = append(cmd.Env, env...)
-	if out, err := cmd.CombinedOutput(); err != nil {
+	out, err := cmd.CombinedOutput()
+	if err != nil {
 		t.Fatalf("with the fake driver: %v\n%s", err, out)
-	} else if strings.Contains(string(out), "no tests to run") {
+	}
+	if strings.Contains(string(out), "no tests to run") {
 		t.Fatalf("%s runs nothing on its own", run)
 	}
+	repeatSkips(t, string(out))
 	return false
+}
+
+// repeatSkips skips the test, or those of its subtests, that the verbose output of a subprocess reports as skipped.
+func repeatSkips(t *testing.T, out string) {
+	t.Helper()
+	skipped := regexp.MustCompile(`(?m)^ *--- SKIP: ` + regexp.QuoteMeta(t.Name()) + `(?:/(\S+))? \(`)
+	for _, match := range skipped.FindAllStringSubmatch(out, -1) {
+		if match[1] == "" {
+			t.Skipf("with the fake driver:\n%s", out)
+		}
+		t.Run(match[1], func(t *testing.T) { t.Skip("skipped with the fake driver") })
+	}
 }
 
 // Library returns the directory of the fake libcuda.so.1.

@@ -27,15 +27,17 @@ func TestCallsOfEachOperation(t *testing.T) {
 	earlier["alltoall"] = "ncclSend(1024,0)ncclRecv(1024,0)ncclSend(1024,1)ncclRecv(1024,1)"
 	earlier["gather"], earlier["scatter"] = "ncclSend(1024,1)", "ncclRecv(1024,1)"
 	for version, calls := range map[string]map[string]string{newest: current, older: earlier} {
-		m := newMachine(t, version, "REALNCCL_CALLS=1")
-		want := `^(ncclMemAlloc\(\d+\)){2}`
-		for _, r := range m.measure(len(calls), "run --local 1x2 --scope global --sizes 8K -r 1 --op "+allOps) {
-			want += `(ncclMemAlloc\(\d+\))*(` + regexp.QuoteMeta(calls[r.Op]) + "){4,}"
-		}
-		got := strings.Join(regexp.MustCompile(`nccl\w+\(.*\)`).FindAllString(m.read(m.path("trace")), -1), "")
-		if !regexp.MustCompile(want + "$").MatchString(got) {
-			t.Errorf("%s:\n%s\nexpected\n%s", version, got, want)
-		}
+		t.Run(version, func(t *testing.T) {
+			m := newMachine(t, version, "REALNCCL_CALLS=1")
+			want := `^(ncclMemAlloc\(\d+\)){2}`
+			for _, r := range m.measure(len(calls), "run --local 1x2 --scope global --sizes 8K -r 1 --op "+allOps) {
+				want += `(ncclMemAlloc\(\d+\))*(` + regexp.QuoteMeta(calls[r.Op]) + "){4,}"
+			}
+			got := strings.Join(regexp.MustCompile(`nccl\w+\(.*\)`).FindAllString(m.read(m.path("trace")), -1), "")
+			if !regexp.MustCompile(want + "$").MatchString(got) {
+				t.Errorf("\n%s\nexpected\n%s", got, want)
+			}
+		})
 	}
 }
 

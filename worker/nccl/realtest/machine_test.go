@@ -38,11 +38,22 @@ type machine struct {
 	dir string // for LD_LIBRARY_PATH
 }
 
+// skipShort leaves a test to make test-nccl. With -short, only the newest release is installed.
+func skipShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("make test-nccl runs this")
+	}
+}
+
 // newMachine takes further lines of fakecuda.conf in knobs.
 func newMachine(t *testing.T, version string, knobs ...string) machine {
 	t.Helper()
 	if os.Getenv(fetched) == "" {
 		t.Skip("make test-nccl runs this")
+	}
+	if version != newest {
+		skipShort(t)
 	}
 	m := machine{T: t, dir: t.TempDir()}
 	gputest.Watch(t, m.dir)

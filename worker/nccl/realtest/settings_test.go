@@ -63,6 +63,7 @@ func TestSplit(t *testing.T) {
 }
 
 func TestSweepOfTwoReleases(t *testing.T) {
+	skipShort(t)
 	m := newMachine(t, newest)
 	var versions []string
 	for name, v := range m.sweep("sweep --local 1x2 --sizes 1M --library", library(t, older)) {

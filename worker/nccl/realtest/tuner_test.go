@@ -81,6 +81,7 @@ func (o outcome) exported() (env []string) {
 
 // NVLSTree wins at every size, but has neither a job's smaller groups nor the average of floats.
 func TestEveryGroupRunsUnderTheAdvice(t *testing.T) {
+	skipShort(t)
 	m := newMachine(t, newest, "REALNCCL_WINNER=NVLS_TREE")
 	m.installProgram()
 	// Launches of six ranks are slow. So they get few channels, and the plugin comes too late for a confirmation.
@@ -106,11 +107,13 @@ func TestEveryGroupRunsUnderTheAdvice(t *testing.T) {
 }
 
 // The whole path of a user: a sweep on two hosts, at first without the plugin, the lines that it prints, and a run with
-// them. The winner is planted, because the kernels do not run.
+// them. The winner is planted, because the kernels do not run. A right choice takes 20 ms and a wrong one 100 ms, so
+// noise cannot reach the margin where both sides choose alike.
 func TestSweepPrintsWorkingTunerLines(t *testing.T) {
+	skipShort(t)
 	m := newMachine(t, newest, "REALNCCL_CROSSOVER=4194304")
 	m.installProgram()
-	o := m.busbw("sweep --local 2x1 --sizes 1M,4M,8M --env NCCL_PROTO=LL --aa 0 --output", m.path("sweep"))
+	o := m.busbw("sweep --local 2x1 --sizes 1M,4M,8M --env NCCL_PROTO=LL --aa 0 --margin 50% --output", m.path("sweep"))
 	if _, next, _ := strings.Cut(o.stdout, "\nnext "); o.status != 0 || !strings.Contains(next, "install busbw") {
 		t.Fatalf("without the plugin: exit %d\n%s", o.status, o.all)
 	}

@@ -16,6 +16,11 @@ import (
 	"busbw/reports/skiptest"
 )
 
+func TestMain(m *testing.M) {
+	skiptest.NeverCache()
+	m.Run()
+}
+
 // Operations, as ncclFunc_t numbers them.
 const (
 	allGather = 2

@@ -8,7 +8,7 @@
 //   REALNCCL_TRACE=file        gets a line for each launch and run of a kernel, each logged choice, and each destroy
 //                              and abort that succeeds
 //   REALNCCL_STALL=file        the kernel that deletes this file hangs until an abort
-//   REALNCCL_CROSSOVER=bytes   an AllReduce takes 100 ms with LL above this size, and with other protocols up to it
+//   REALNCCL_CROSSOVER=bytes   an AllReduce takes 100 ms with LL above this size, and with other protocols up to it; else 20 ms
 //   REALNCCL_WINNER=name       an AllReduce takes 100 ms unless its logged choice has this name
 //   REALNCCL_CALLS=1           the trace also gets GPU 0's calls of NCCL
 //   REALNCCL_PAYLOAD=whole     copy-engine collectives move data; with "short", each copy loses its last 4 bytes

@@ -73,6 +73,7 @@ static void run_kernel(void *unused) {
   if (stall && unlink(stall) == 0)
     while (!__atomic_load_n(&aborted, __ATOMIC_RELAXED)) usleep(1000);
   if (chose_badly) usleep(100000);
+  else if (fake_text("REALNCCL_CROSSOVER")) usleep(20000);
   note("run");
 }
 
