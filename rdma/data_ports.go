@@ -10,6 +10,7 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/rdma/naming"
+	"busbw/reports/hardware"
 )
 
 // This file decides which ports of a node carry the data of collectives. Checks, tests and limits all use this list.
@@ -205,7 +206,7 @@ func leadingCards(cards []*card) (lead []*card) {
 			if slices.ContainsFunc(working, isRival) {
 				continue
 			}
-			gbps, links = max(MaxGbps(c.chip), fastest(working)), 1
+			gbps, links = max(hardware.NICOf(c.chip).MaxGbps, fastest(working)), 1
 		}
 		if rank := []float64{size(c) * float64(links) * gbps, infiniBand, gbps}; slices.Compare(rank, best) > 0 {
 			lead, best = like, rank

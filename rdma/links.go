@@ -60,28 +60,6 @@ func (h HCA) LineGbps() float64 { return total(h.Links()) }
 // AdapterGbps returns the total rate of the adapter's planes, or 0 if it has none.
 func (h HCA) AdapterGbps() float64 { return total(h.Planes) }
 
-// maxRates lists the highest port rate in Gb/s of each NIC type (hca_type is the PCI device id, see pci.ids).
-// Slower models of a type exist, so a lower rate alone is not a fault.
-var maxRates = []struct {
-	kind string
-	gbps float64
-}{
-	{"MT4099", 56}, {"MT4103", 56}, {"MT4113", 56}, {"MT4115", 100}, {"MT4117", 50}, {"MT4119", 100},
-	{"MT4121", 100}, {"MT4123", 200}, {"MT4124", 200},
-	{"MT4125", 200}, {"MT4126", 200}, {"MT4127", 50}, {"MT4129", 400}, {"MT4131", 800}, {"MT41682", 100},
-	{"MT41686", 200}, {"MT41692", 400},
-}
-
-// MaxGbps returns the highest port rate of a NIC type, or 0 if it is unknown.
-func MaxGbps(kind string) float64 {
-	for _, m := range maxRates {
-		if m.kind == kind {
-			return m.gbps
-		}
-	}
-	return 0
-}
-
 func total(gbps []float64) (sum float64) {
 	for _, g := range gbps {
 		sum += g

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"busbw/rdma"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -219,9 +220,6 @@ type tolerance struct {
 	source  string
 }
 
-// fastestPCIeGbps stands for a link whose rate is unknown: Gen6 x16.
-const fastestPCIeGbps = 64 * 16
-
 // tolerance returns what a working link or memory may add to a counter between the readings.
 func (c Counters) tolerance(counter string) tolerance {
 	const specification = "a bit error rate of 1e-12, the limit of InfiniBand and Ethernet"
@@ -229,7 +227,7 @@ func (c Counters) tolerance(counter string) tolerance {
 	window := max(c.Interval, time.Minute) // DCGM's: errors come in bursts
 	switch {
 	case counter == pcieReplays, counter == aerCorrected:
-		allowed := failBER * cmp.Or(c.Gbps, fastestPCIeGbps) * 1e9 * window.Seconds()
+		allowed := failBER * cmp.Or(c.Gbps, 16*hardware.PCIeSpeed(hardware.NewestPCIe)) * 1e9 * window.Seconds()
 		return tolerance{math.Ceil(allowed), record.Pass, "PCIe's bit error rate of 1e-12, as in DCGM"}
 	case counter == eccCorrected:
 		return tolerance{10 * window.Minutes(), record.Pass, "10 a minute, busbw's own limit"}

@@ -11,6 +11,7 @@ import (
 
 	"busbw/rdma"
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -394,7 +395,7 @@ func GPUCounters(gpus []record.GPU, from Origin, node string) (out []Counters) {
 			}
 		}
 		if g.PCIeGenMax != nil && g.PCIeWidthMax != nil {
-			pcieGbps = GenerationGTs(*g.PCIeGenMax) * float64(*g.PCIeWidthMax)
+			pcieGbps = hardware.PCIeSpeed(*g.PCIeGenMax) * float64(*g.PCIeWidthMax)
 		}
 		add(findingid.GPUNVLinkErrors, links, 0)
 		add(findingid.GPUPCIeReplays, reported(map[string]*uint64{pcieReplays: g.PCIeReplays}), pcieGbps)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -28,7 +29,7 @@ func DeclaredLinks(links []DeclaredLink, from Origin, node string) (out []record
 		if l.Kind == GPU {
 			widest[l.Name] = max(widest[l.Name], l.Width)
 		} else {
-			fastest[l.PortGbps] = max(fastest[l.PortGbps], record.PCIeGbps(l.Speed, l.Width))
+			fastest[l.PortGbps] = max(fastest[l.PortGbps], hardware.PCIeGbps(l.Speed, l.Width))
 		}
 	}
 	for _, l := range links {
@@ -38,7 +39,7 @@ func DeclaredLinks(links []DeclaredLink, from Origin, node string) (out []record
 		if l.Switch != "" {
 			f.Got += " above switch " + l.Switch
 		}
-		raw := record.PCIeGbps(l.Speed, l.Width)
+		raw := hardware.PCIeGbps(l.Speed, l.Width)
 		if raw > 0 {
 			f.Slot = &record.Slot{GTs: l.Speed, Lanes: l.Width, PCI: l.Addr}
 		}

@@ -10,6 +10,7 @@ import (
 	"busbw/rdma"
 	"busbw/rdma/naming"
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -35,25 +36,9 @@ type Module struct {
 	Cleared           time.Duration // time since the last reset; 0 if unknown
 }
 
-// ibSpeeds lists the rate of a four-lane InfiniBand link in Gb/s (IBTA rates).
-var ibSpeeds = []struct {
-	name string
-	gbps float64
-}{{"SDR", 10}, {"DDR", 20}, {"QDR", 40}, {"FDR10", 40}, {"FDR", 56}, {"EDR", 100}, {"HDR", 200}, {"NDR", 400}, {"XDR", 800}}
-
-// SpeedGbps returns the four-lane rate of an InfiniBand speed such as "NDR", or 0 if the name is unknown.
-func SpeedGbps(name string) float64 {
-	for _, s := range ibSpeeds {
-		if s.name == strings.ToUpper(name) {
-			return s.gbps
-		}
-	}
-	return 0
-}
-
-// parseSpeed is like SpeedGbps, but also accepts Ethernet speeds: "400G_4X", "100G", "25GbE".
+// parseSpeed returns the Gb/s of a speed of InfiniBand or Ethernet, or 0: "NDR", "400G_4X", "100G", "25GbE".
 func parseSpeed(name string) float64 {
-	if g := SpeedGbps(name); g > 0 {
+	if g := hardware.LaneOf(name).PortGbps(); g > 0 {
 		return g
 	}
 	n, _, ok := strings.Cut(name, "G")

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -114,7 +115,7 @@ func SharedLinks(devices []PCI, paths []DataPath) (out []record.Finding) {
 	for _, b := range devices {
 		f := record.Finding{ID: findingid.PCIeShared, Subject: b.Subject(), Verdict: record.Pass,
 			Evidence: []record.Evidence{b.evidence("current_link_speed, current_link_width", formatLink(b.Speed, b.Width))}}
-		users, raw := slices.Compact(cards[b.Addr]), record.PCIeGbps(b.Speed, b.Width)
+		users, raw := slices.Compact(cards[b.Addr]), hardware.PCIeGbps(b.Speed, b.Width)
 		switch {
 		case len(users) > 1 && raw > 0 && sum[b.Addr] > raw:
 			f.Device, f.Related = b.Device(), nics[b.Addr]

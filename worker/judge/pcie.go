@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -212,7 +213,7 @@ func linkFinding(d, above PCI, why slowness) record.Finding {
 			f.Got += "; idle GPUs of the same model are faster"
 		}
 		f.Remedy = "reseat the card and its riser, and check the slot's speed in the BIOS; the cable and fabric are not the cause"
-	case slot && d.Kind == NIC && d.PortGbps > 0 && record.PCIeGbps(d.Speed, d.Width) < d.PortGbps:
+	case slot && d.Kind == NIC && d.PortGbps > 0 && hardware.PCIeGbps(d.Speed, d.Width) < d.PortGbps:
 		f.Verdict = record.Warn
 		f.Got += d.usableRate()
 		f.Remedy = "move the card to a slot that is as fast as its ports"
@@ -226,11 +227,11 @@ func linkFinding(d, above PCI, why slowness) record.Finding {
 
 // usableRate returns a clause on what the link carries, or "" if that is unknown.
 func (d PCI) usableRate() string {
-	raw := record.PCIeGbps(d.Speed, d.Width)
+	raw := hardware.PCIeGbps(d.Speed, d.Width)
 	if raw <= 0 {
 		return ""
 	}
-	text := fmt.Sprintf(": %.0f Gb/s raw, about %.0f Gb/s usable", raw, raw*record.PCIeEfficiency)
+	text := fmt.Sprintf(": %.0f Gb/s raw, about %.0f Gb/s usable", raw, raw*hardware.PCIeEfficiency)
 	if raw < d.PortGbps {
 		text += fmt.Sprintf(", less than the %s Gb/s of its ports", formatNumber(d.PortGbps))
 	}
@@ -333,12 +334,4 @@ func PCIeTransfers(devices []PCI) []record.Finding {
 		out = append(out, f)
 	}
 	return out
-}
-
-// GenerationGTs returns the lane speed of a PCIe generation in GT/s, or 0 if there is no such generation.
-func GenerationGTs(gen int) float64 {
-	if gen < 1 || gen > 6 {
-		return 0
-	}
-	return []float64{2.5, 5, 8, 16, 32, 64}[gen-1]
 }

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"busbw/rdma"
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -97,7 +97,7 @@ func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 		f.Evidence = append(f.Evidence, p.evidence("hca_type", p.Type))
 	}
 	const remedy = "reseat or replace the cable or module, then compare the enabled speeds (mlxlink) and the firmware at both ends"
-	maxGbps := rdma.MaxGbps(p.Type)
+	maxGbps := hardware.NICOf(p.Type).MaxGbps
 	slow, fastest := slowMember(p.Bond)
 	switch {
 	case p.Switches:

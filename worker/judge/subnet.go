@@ -8,6 +8,7 @@ import (
 
 	"busbw/rdma/ibdiag"
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -30,12 +31,12 @@ func (l LinkEnd) describe() string {
 	if l.Width == 0 {
 		return cmp.Or(l.State, "down") + "/" + cmp.Or(l.Phys, "?")
 	}
-	return fmt.Sprintf("%dX %s, %s Gb/s", l.Width, cmp.Or(ibdiag.LaneAt(l.Gbps).Name, formatNumber(l.Gbps)), formatNumber(l.rate()))
+	return fmt.Sprintf("%dX %s, %s Gb/s", l.Width, cmp.Or(hardware.LaneAt(l.Gbps).Name, formatNumber(l.Gbps)), formatNumber(l.rate()))
 }
 
 // mode returns the width and speed. 2X HDR and 4X EDR have the same rate, but different causes.
 func (l LinkEnd) mode() ibdiag.Rate {
-	return ibdiag.Rate{Width: l.Width, LaneGbps: ibdiag.LaneAt(l.Gbps).Gbps}
+	return ibdiag.Rate{Width: l.Width, LaneGbps: hardware.LaneAt(l.Gbps).Gbps}
 }
 
 func (l LinkEnd) rate() float64 { return l.mode().Gbps() }

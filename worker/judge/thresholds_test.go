@@ -9,6 +9,7 @@ import (
 	"busbw/rdma"
 	"busbw/rdma/naming"
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -142,7 +143,7 @@ func TestThresholdsOfHostAndPCIe(t *testing.T) {
 			return rule([]PCI{d})
 		}
 	}
-	gen4 := record.PCIeGbps(16, 16)
+	gen4 := hardware.PCIeGbps(16, 16)
 	declared := func(portGbps float64) []record.Finding {
 		return DeclaredLinks([]DeclaredLink{{Kind: NIC, Speed: 16, Width: 16, PortGbps: portGbps}}, "", "")
 	}

@@ -54,11 +54,6 @@ func TestVerdictsOfAPCIeChain(t *testing.T) {
 	if slot == nil || slot.GTs != 32 || slot.Lanes != 1 || chain(func(_, _, card *PCI) { card.Speed = 0 })[2].Slot != nil {
 		t.Errorf("slot %+v, want 32 GT/s x1, and none without a speed", slot)
 	}
-	for gen, want := range []float64{0, 2.5, 5, 8, 16, 32, 64, 0} {
-		if got := GenerationGTs(gen); got != want {
-			t.Errorf("generation %d: %g GT/s, want %g", gen, got, want)
-		}
-	}
 }
 
 // The slow link of an idle card fails only if most cards of its model are idle and faster.

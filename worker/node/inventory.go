@@ -13,6 +13,7 @@ import (
 
 	"busbw/rdma"
 	"busbw/rdma/naming"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/worker/topo"
@@ -25,7 +26,7 @@ func Inventory(root fs.FS, gpus []string) map[string]string {
 	m := topo.ReadMachine(root, nil, rdma.Devices)
 	for _, h := range m.HCAs {
 		if !h.Switches && !m.IsSpare(h) {
-			model := nicModel(h.Type)
+			model := strings.TrimSpace(hardware.NICOf(h.Type).Product + " " + h.Type)
 			if board := textfmt.Clean(h.Board, 200); board != "" {
 				model = strings.TrimSpace(model + " board " + board)
 			}
@@ -62,17 +63,6 @@ func readDMI(root fs.FS, name string) string {
 		return ""
 	}
 	return text
-}
-
-// nicModel adds the product name to an hca_type, which is "MT" and the decimal PCI device id. The ids are from the
-// kernel's mlx5_core_pci_table.
-func nicModel(hcaType string) string {
-	products := map[string]string{
-		"MT4115": "ConnectX-4", "MT4117": "ConnectX-4 Lx", "MT4119": "ConnectX-5", "MT4121": "ConnectX-5 Ex", "MT4123": "ConnectX-6",
-		"MT4125": "ConnectX-6 Dx", "MT4127": "ConnectX-6 Lx", "MT4129": "ConnectX-7", "MT4131": "ConnectX-8", "MT4133": "ConnectX-9",
-		"MT41686": "BlueField-2", "MT41692": "BlueField-3",
-	}
-	return strings.TrimSpace(products[hcaType] + " " + hcaType)
 }
 
 // identify adds the machine's serial numbers and the GUIDs of its InfiniBand ports to t.

@@ -3,6 +3,7 @@ package topo
 import (
 	"fmt"
 
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -70,14 +71,14 @@ func peerPCIe(t record.Topology, gpus []int) (name string, gbps float64, how str
 	var link Link
 	for _, i := range gpus {
 		g := t.GPUs[i]
-		if g.PCIeGenMax == nil || g.PCIeWidth == nil || record.PCIeSpeed(*g.PCIeGenMax) == 0 {
+		if g.PCIeGenMax == nil || g.PCIeWidth == nil || hardware.PCIeSpeed(*g.PCIeGenMax) == 0 {
 			return "", 0, "", false
 		}
-		l := Link{record.PCIeSpeed(*g.PCIeGenMax), *g.PCIeWidth}
-		if r := l.GBps() * record.PCIeEfficiency; lowest == 0 || r < lowest {
+		l := Link{hardware.PCIeSpeed(*g.PCIeGenMax), *g.PCIeWidth}
+		if r := l.GBps() * hardware.PCIeEfficiency; lowest == 0 || r < lowest {
 			at, lowest, link = i, r, l
 		}
 	}
 	return record.PCIeLimit, lowest, fmt.Sprintf("PCIe Gen%d x%d of GPU%d, %.0f %% of its line rate for data",
-		link.Gen(), link.Lanes, at, 100*record.PCIeEfficiency), true
+		link.Gen(), link.Lanes, at, 100*hardware.PCIeEfficiency), true
 }

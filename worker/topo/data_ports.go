@@ -7,6 +7,7 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/rdma"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/worker/judge"
 )
@@ -50,7 +51,7 @@ func SetRoles(t *record.Topology, root fs.FS, list string) {
 			continue
 		}
 		h := ports.Restrict(m.HCAs[at])
-		n.Role, n.MaxGbps = record.RoleOther, rdma.MaxGbps(h.Type)
+		n.Role, n.MaxGbps = record.RoleOther, hardware.NICOf(h.Type).MaxGbps
 		if len(h.Ports) == 0 {
 			continue
 		}

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"busbw/rdma"
+	"busbw/reports/hardware"
 	"busbw/reports/lazyregexp"
-	"busbw/reports/record"
 )
 
 // Device is a PCI function, as /sys/bus/pci/devices/ADDRESS shows it. Zero values mean unknown.
@@ -31,17 +31,10 @@ type Link struct {
 }
 
 // Gen returns the PCIe generation, or 0 if unknown.
-func (l Link) Gen() int {
-	for gen := 1; record.PCIeSpeed(gen) > 0; gen++ {
-		if l.GTs == record.PCIeSpeed(gen) {
-			return gen
-		}
-	}
-	return 0
-}
+func (l Link) Gen() int { return hardware.PCIeGeneration(l.GTs) }
 
 // GBps returns the rate per direction after line coding, or 0 if unknown.
-func (l Link) GBps() float64 { return record.PCIeGbps(l.GTs, l.Lanes) / 8 }
+func (l Link) GBps() float64 { return hardware.PCIeGbps(l.GTs, l.Lanes) / 8 }
 
 const pciDevices = "sys/bus/pci/devices"
 

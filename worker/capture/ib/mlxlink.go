@@ -11,6 +11,7 @@ import (
 
 	"busbw/rdma"
 	"busbw/rdma/naming"
+	"busbw/reports/hardware"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
@@ -121,7 +122,7 @@ func setModuleField(m *judge.Module, key, v string) bool {
 		if i := strings.LastIndexByte(v, '-'); i >= 0 {
 			v = v[i+1:]
 		}
-		m.Gbps = judge.SpeedGbps(strings.TrimSpace(v))
+		m.Gbps = hardware.LaneOf(strings.TrimSpace(v)).PortGbps()
 		if m.Gbps > 0 {
 			m.Layer = naming.InfiniBand
 		} else if e := ethSpeed.FindStringSubmatch(v); e != nil {
@@ -137,7 +138,7 @@ func setModuleField(m *judge.Module, key, v string) bool {
 		m.Enabled = words()
 		if m.Layer == "" && len(m.Enabled) > 0 { // a port that is down has no speed
 			m.Layer = naming.Ethernet
-			if judge.SpeedGbps(m.Enabled[0]) > 0 {
+			if hardware.LaneOf(m.Enabled[0]).Gbps > 0 {
 				m.Layer = naming.InfiniBand
 			}
 		}

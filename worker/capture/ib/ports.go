@@ -12,6 +12,7 @@ import (
 
 	"busbw/rdma/naming"
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
@@ -362,9 +363,6 @@ func (p *Ports) markNVSwitchPorts() {
 	}
 }
 
-// virtualTypes are the PCI device IDs that the mlx5 driver treats as virtual functions.
-var virtualTypes = []string{"MT4114", "MT4116", "MT4118", "MT4120", "MT4122", "MT4124", "MT4126", "MT41683"}
-
 // markVirtual marks the virtual functions whose physical function is also shown, matched by system image GUID or
 // PCI bus. A guest has only virtual functions, so they count as NICs there.
 func (p *Ports) markVirtual() {
@@ -373,12 +371,12 @@ func (p *Ports) markVirtual() {
 	}
 	shown := map[string]bool{}
 	for _, x := range p.List {
-		if x.Type != "" && !slices.Contains(virtualTypes, x.Type) {
+		if x.Type != "" && !hardware.NICOf(x.Type).Virtual {
 			shown[adapter(x)] = true
 		}
 	}
 	for _, x := range p.List {
-		x.Virtual = slices.Contains(virtualTypes, x.Type) && shown[adapter(x)]
+		x.Virtual = hardware.NICOf(x.Type).Virtual && shown[adapter(x)]
 	}
 }
 

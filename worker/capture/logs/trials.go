@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/reports/hardware"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
@@ -179,7 +180,7 @@ func parseLineRate(l string) (float64, bool) {
 		return 0, true // another measurement, with an unknown number of ports
 	}
 	g, err := strconv.ParseFloat(m[2], 64)
-	if err != nil || !slices.Contains([]float64{10, 25, 40, 50, 56, 100, 200, 400, 800}, g) {
+	if err != nil || !hardware.IsPortRate(g) {
 		return 0, false
 	}
 	return g / 8, true

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/reports/hardware"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
@@ -33,7 +34,7 @@ func CheckSMI(s section.Section) []record.Finding {
 	for _, g := range gpus {
 		if g.PCIeGen != nil && g.PCIeGenMax != nil {
 			d := judge.PCI{Origin: "nvidia-smi", Node: s.Node, Addr: g.PCI, Name: g.Name, Kind: judge.GPU,
-				Speed: judge.GenerationGTs(*g.PCIeGen), MaxSpeed: judge.GenerationGTs(*g.PCIeGenMax)}
+				Speed: hardware.PCIeSpeed(*g.PCIeGen), MaxSpeed: hardware.PCIeSpeed(*g.PCIeGenMax)}
 			if g.PCIeWidth != nil && g.PCIeWidthMax != nil {
 				d.Width, d.MaxWidth = *g.PCIeWidth, *g.PCIeWidthMax
 			} else if g.PCIeWidth != nil {
