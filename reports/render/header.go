@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
@@ -322,8 +323,7 @@ func bypassesNVLinkFabric(r *record.Result) bool {
 	if r.Engine != record.NativeEngine || r.NodesPerGroup() < 2 {
 		return false
 	}
-	model := r.Effective[record.GPUModel]
-	return strings.Contains(model, "GB200") || strings.Contains(model, "GB300")
+	return hardware.GPUOf(r.Effective[record.GPUModel]).Form == hardware.Rack
 }
 
 // scopeRows explains the scopes that a run has.

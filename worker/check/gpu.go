@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/node"
@@ -76,8 +77,9 @@ func (s *snapshot) lacksGPUDirect() bool {
 	}
 	denied := len(s.opts.Probes) > 0 && s.opts.Probes[0].Unsupported && s.exists("sys/module/nvidia_peermem")
 	return !slices.ContainsFunc(s.GPUs, func(g record.GPU) bool {
-		_, _, _, isForServers := judge.Wiring(g.Name)
-		return !judge.LacksGPUDirect(g.Name) && (!denied || isForServers)
+		model := hardware.GPUOf(g.Name)
+		isForServers := model.Links > 0
+		return !model.Has(hardware.NoGPUDirect) && (!denied || isForServers)
 	})
 }
 

@@ -3,6 +3,7 @@ package judge
 import (
 	"slices"
 
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -10,7 +11,9 @@ import (
 // kernel-boot/rdma_topo of rdma-core. A rule that this does not cover only warns, and advises no change.
 
 // OnC2C reports whether d is a GPU that NVLink-C2C attaches to its CPU.
-func (d PCI) OnC2C() bool { return d.Kind == GPU && (d.C2C || c2cModel.MatchString(d.Name)) }
+func (d PCI) OnC2C() bool {
+	return d.Kind == GPU && (d.C2C || hardware.GPUOf(d.Name).Has(hardware.C2C))
+}
 
 // assumeSlot turns a warning or failure into a warning that says what it assumed.
 func assumeSlot(f *record.Finding) {
@@ -52,7 +55,8 @@ func dataDirectACS(devices []PCI) map[string]uint16 {
 func ACS(bridges, devices []PCI, paths []DataPath) []record.Finding {
 	out := ACSRedirects(bridges)
 	gpus := slices.DeleteFunc(slices.Clone(devices), func(d PCI) bool { return d.Kind != GPU })
-	hasPeerTraffic := len(gpus) == 0 || slices.ContainsFunc(gpus, func(g PCI) bool { return !LacksGPUDirect(g.Name) })
+	hasGPUDirect := func(g PCI) bool { return !hardware.GPUOf(g.Name).Has(hardware.NoGPUDirect) }
+	hasPeerTraffic := len(gpus) == 0 || slices.ContainsFunc(gpus, hasGPUDirect)
 	onC2C, required := slices.ContainsFunc(gpus, PCI.OnC2C), dataDirectACS(devices)
 	isKnown := isWholeTree(devices)
 	lacksPath := slices.ContainsFunc(gpus, func(g PCI) bool { return len(g.Path) == 0 })

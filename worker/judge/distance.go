@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -60,7 +61,7 @@ func NICDistances(t record.Topology, switched map[string]bool, from Origin, node
 // whyFar returns why it is no fault that a GPU has no NIC on its PCIe switch, or "".
 func whyFar(t record.Topology, gpu record.GPU) string {
 	switch {
-	case LacksGPUDirect(gpu.Name):
+	case hardware.GPUOf(gpu.Name).Has(hardware.NoGPUDirect):
 		return "this model has no GPUDirect"
 	case len(t.Hidden) > 0:
 		return "this process has only some of the machine's devices"

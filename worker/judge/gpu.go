@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -53,7 +54,8 @@ func ShareOfGPUs(gpus []record.GPU, hidden int, why, node string) []record.Findi
 	f.Got = strings.Join(kinds, ", ")
 	f.Evidence = []record.Evidence{{From: "GPUs shown", Value: f.Got}}
 	oneShortOfPowerOfTwo := hidden == 0 && len(gpus)&(len(gpus)+1) == 0
-	workstation := len(gpus) == 3 && slices.ContainsFunc(gpus, func(g record.GPU) bool { return isDesktopGPU(g.Name) })
+	isDesktop := func(g record.GPU) bool { return hardware.GPUOf(g.Name).Has(hardware.Desktop) }
+	workstation := len(gpus) == 3 && slices.ContainsFunc(gpus, isDesktop)
 	switch {
 	case len(kinds) > 1:
 		f.Verdict, f.Want = record.Warn, "one GPU model"
@@ -90,7 +92,7 @@ func GPUMemory(gpus []record.GPU, from Origin, node string) []record.Finding {
 			}
 			return b != nil && *b
 		}
-		if g.ECC != nil && !yes("ECC mode", g.ECC) && !isDesktopGPU(g.Name) {
+		if g.ECC != nil && !yes("ECC mode", g.ECC) && !hardware.GPUOf(g.Name).Has(hardware.Desktop) {
 			flag(record.Warn, "ECC is off", "enable ECC (nvidia-smi -e 1) and reboot; without it, memory errors go undetected")
 		}
 		if g.ECCUncorrected != nil {
@@ -199,11 +201,6 @@ func GPUClocks(gpus []record.GPU, from Origin, node string) []record.Finding {
 func inMIGMode(g record.GPU) bool { return g.MIG != nil && *g.MIG }
 
 func firstPIDs(p []int) []int { return p[:min(len(p), 8)] }
-
-// isDesktopGPU reports whether a model ships with ECC disabled.
-func isDesktopGPU(product string) bool {
-	return strings.Contains(product, "GeForce") || strings.Contains(product, "RTX")
-}
 
 // Thresholds for a working GPU; they are busbw's own. A busy GPU boosts to within a few steps of its maximum clock.
 // Boards start to throttle at about 87 °C, which GPUClocks then reports.

@@ -7,37 +7,9 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
-
-// nvlinkProducts lists, for each GPU model, the number of wired links and their signaling rate in GB/s per
-// direction, as nvidia-smi prints it (NVIDIA product documents; nvidia-smi on healthy nodes). On boards that wire
-// fewer links than the chip has, the others are inactive by design.
-var nvlinkProducts = []struct {
-	product string // all of these words must be in the model name
-	wired   int
-	of      int // links that the chip has and nvidia-smi lists
-	gbps    float64
-}{
-	{"V100 SXM", 6, 6, 25.781}, {"V100 PCIE", 0, 0, 0}, {"A100 SXM", 12, 12, 25}, {"A100 SXM4", 12, 12, 25}, {"H100 PCIE", 12, 18, 26.562},
-	{"H100 NVL", 12, 18, 26.562}, {"H200 NVL", unpublished, 0, 0}, {"H100 80GB HBM3", 18, 18, 26.562}, {"H100 SXM", 18, 18, 26.562},
-	{"H200", 18, 18, 26.562}, {"GB200", 18, 18, 53.125}, {"GB300", 18, 18, 53.125}, {"B200", 18, 18, 53.125}, {"B300", 18, 18, 53.125},
-}
-
-// unpublished marks a model whose wiring is not published.
-const unpublished = -1
-
-// Wiring looks up a GPU model in nvlinkProducts. ok is false if its wiring is unknown.
-func Wiring(product string) (wired, of int, gbps float64, ok bool) {
-	words := strings.Fields(strings.ToUpper(strings.NewReplacer("-", " ", "SXM2", "SXM", "SXM3",
-		"SXM", "SXM4", "SXM", "SXM5", "SXM", "SXM6", "SXM").Replace(strings.ToUpper(product))))
-	for _, l := range nvlinkProducts {
-		if !slices.ContainsFunc(strings.Fields(l.product), func(w string) bool { return !slices.Contains(words, w) }) {
-			return l.wired, l.of, l.gbps, l.wired != unpublished
-		}
-	}
-	return 0, 0, 0, false
-}
 
 // NVLinks judges the NVLinks of the GPUs of one node. truncated marks the GPUs whose list of links is truncated; their
 // verdict is unknown.
@@ -55,7 +27,7 @@ func NVLinks(gpus []record.GPU, from Origin, node string, truncated map[int]bool
 			}
 		}
 	}
-	if total > 1 && numAllDown == total && !UsesNVLinkBridge(gpus[0].Name) {
+	if total > 1 && numAllDown == total && !hardware.GPUOf(gpus[0].Name).IsCard() {
 		return []record.Finding{{ID: findingid.GPUNVLink, Node: node, Subject: "all GPUs", Verdict: record.Fail,
 			Got: fmt.Sprintf("every NVLink of %d GPUs is inactive", total), Want: "links up",
 			Evidence: []record.Evidence{from.evidence("link state", "inactive on all")},
@@ -95,15 +67,16 @@ func formatLinkStates(up int, down []string) string {
 func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp int) record.Finding {
 	f := gpuFinding(findingid.GPUNVLink, node, g)
 	n, down := linkStates(g)
-	wired, of, gbps, known := Wiring(g.Name)
+	model := hardware.GPUOf(g.Name)
+	wired, of, known := model.Links, model.ChipLinks, model.Links > 0
 	f.Got = formatLinkStates(n, down)
 	f.Evidence = []record.Evidence{{From: "product", Value: cmp.Or(g.Name, "not reported")}, from.evidence("link state", f.Got)}
-	slow, gbps := slowLinks(g, gbps)
+	slow, gbps := slowLinks(g, model)
 	unread := len(g.NVLinks) - n - len(down)
 	switch {
 	case inMIGMode(g) && n == 0:
 		f.Verdict, f.Got = record.NA, "MIG is on, which disables NVLink"
-	case len(g.NVLinks) == 0 && known && wired == 0:
+	case len(g.NVLinks) == 0 && model.Form == hardware.Card:
 		f.Verdict, f.Got = record.NA, "this model has no NVLink"
 	case len(g.NVLinks) == 0:
 		f.Verdict, f.Got = record.NA, "no NVLink is reported"
@@ -116,7 +89,7 @@ func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp
 	case n < wired && n+unread >= wired && slow == "":
 		f.Verdict, f.Want = record.Unknown, fmt.Sprintf("%d links (%s)", wired, g.Name)
 		f.Got += fmt.Sprintf("; the state of %d could not be read", unread)
-	case n == 0 && UsesNVLinkBridge(g.Name):
+	case n == 0 && model.IsCard():
 		f.Verdict, f.Want = record.Warn, fmt.Sprintf("links (%s), if bridges are installed", g.Name)
 		if wired > 0 {
 			f.Want = fmt.Sprint(wired, " ", f.Want)
@@ -152,15 +125,16 @@ func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp
 
 // slowLinks lists the active links that run below the expected rate: the model's, or else that of the GPU's fastest link.
 // The effective rate is 0.9412 of the signaling rate, and the threshold accepts both.
-func slowLinks(g record.GPU, want float64) (list string, expected float64) {
+func slowLinks(g record.GPU, model hardware.GPU) (list string, want float64) {
 	var best float64
 	for _, l := range g.NVLinks {
 		if l.GBps != nil {
 			best = max(best, *l.GBps)
 		}
 	}
-	if want == 0 {
-		want = best
+	want = best
+	if model.Links > 0 {
+		want = model.Family.NVLink().SignalingGBps
 	}
 	var slow []string
 	for _, l := range g.NVLinks {
@@ -169,13 +143,6 @@ func slowLinks(g record.GPU, want float64) (list string, expected float64) {
 		}
 	}
 	return joinNames(slow), want
-}
-
-// UsesNVLinkBridge reports whether a GPU model connects over optional NVLink bridges, without Fabric Manager.
-func UsesNVLinkBridge(product string) bool {
-	p := strings.ToUpper(product)
-	return strings.Contains(p, "PCIE") || strings.Contains(p, "NVL") && !strings.Contains(p, "GB") ||
-		strings.Contains(p, "RTX") || strings.Contains(p, "A40")
 }
 
 // IMEX judges whether processes can use NVLink to other nodes. It applies to GPUs that are attached by NVLink-C2C

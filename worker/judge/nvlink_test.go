@@ -8,32 +8,6 @@ import (
 	"busbw/reports/record"
 )
 
-func TestWiringOfEachModel(t *testing.T) {
-	for _, c := range []struct {
-		models    string
-		wired, of int
-		gbps      float64
-	}{
-		{"Tesla V100-SXM2-16GB,Tesla V100-SXM3-32GB", 6, 6, 25.781},
-		{"Tesla V100-PCIE-32GB", 0, 0, 0},
-		{"NVIDIA A100-SXM4-80GB", 12, 12, 25},
-		{"NVIDIA H100 PCIe,NVIDIA H100 NVL", 12, 18, 26.562},
-		{"NVIDIA H100 80GB HBM3,H100-sxm5,NVIDIA H200", 18, 18, 26.562},
-		{"NVIDIA B200,NVIDIA B300 SXM6 AC,NVIDIA GB200,NVIDIA GB300", 18, 18, 53.125},
-	} {
-		for model := range strings.SplitSeq(c.models, ",") {
-			if wired, of, gbps, ok := Wiring(model); !ok || wired != c.wired || of != c.of || gbps != c.gbps {
-				t.Errorf("%s: %d of %d links at %g GB/s (%t), want %+v", model, wired, of, gbps, ok, c)
-			}
-		}
-	}
-	for _, model := range []string{"NVIDIA H200 NVL", "NVIDIA H100", "NVIDIA L4", ""} {
-		if wired, of, gbps, ok := Wiring(model); ok || wired > 0 || of != 0 || gbps != 0 {
-			t.Errorf("%s: %d of %d links at %g GB/s, want an unknown wiring", model, wired, of, gbps)
-		}
-	}
-}
-
 // gpuWithLinks returns a GPU whose last links are down, and whose first links have these rates.
 func gpuWithLinks(model string, up, down int, rates ...float64) record.GPU {
 	g := record.GPU{Index: 3, PCI: "g3", Name: model}

@@ -46,12 +46,12 @@ func DataPaths(devices []PCI, linked func(a, b PCI) bool) (paths []DataPath) {
 	for _, g := range devices {
 		for _, d := range devices {
 			switch {
-			case g.Kind != GPU || LacksGPUDirect(g.Name):
+			case g.Kind != GPU || hardware.GPUOf(g.Name).Has(hardware.NoGPUDirect):
 			case d.Kind == NIC:
 				p := newDataPath(g, d)
 				toNICs = append(toNICs, p)
 				nearest[g.Addr], nearest[d.Addr] = max(nearest[g.Addr], p.depth()), max(nearest[d.Addr], p.depth())
-			case d.Kind == GPU && g.Addr < d.Addr && !isSXM(g.Name) && (linked == nil || !linked(g, d)):
+			case d.Kind == GPU && g.Addr < d.Addr && !hardware.GPUOf(g.Name).IsModule() && (linked == nil || !linked(g, d)):
 				paths = append(paths, newDataPath(g, d))
 			}
 		}

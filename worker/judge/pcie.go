@@ -106,7 +106,7 @@ func PCIeLinks(devices []PCI) []record.Finding {
 					end.PortGbps = 0 // the traffic of GPUs takes another link
 				}
 				f := linkFinding(end, above, slow)
-				if isGB10(d.Name) {
+				if hardware.GPUOf(d.Name).Has(hardware.PlaceholderPCIe) {
 					f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "a placeholder: the GPU is part of the CPU's chip", "", ""
 				} else if d.OnC2C() || d.DataDirect {
 					assumeSlot(&f)
@@ -135,7 +135,7 @@ func slownessOf(gpu PCI, devices []PCI) slowness {
 	if gpu.Busy != nil && *gpu.Busy {
 		return slowIsFault
 	}
-	module, peers, faster := isSXM(gpu.Name), 0, 0
+	module, peers, faster := hardware.GPUOf(gpu.Name).IsModule(), 0, 0
 	for _, d := range devices {
 		if d.Kind != GPU || d.Node != gpu.Node || d.Name != gpu.Name || d.Addr == gpu.Addr {
 			continue

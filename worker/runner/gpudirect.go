@@ -9,9 +9,9 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/worker/gpu"
-	"busbw/worker/judge"
 )
 
 // With GPUDirect RDMA (GDR), queue pairs write to receive slots in GPU memory and read the rank's buffers there.
@@ -43,7 +43,7 @@ func (r *runner) isLocalStagedPeer(rank, peer int) bool {
 
 // whyModelLacksGDR returns why a GPU has no GDR by design, or "".
 func whyModelLacksGDR(g gpu.Info) string {
-	if judge.LacksGPUDirect(g.Name) && !g.GPUDirect && !g.DMABuf {
+	if hardware.GPUOf(g.Name).Has(hardware.NoGPUDirect) && !g.GPUDirect && !g.DMABuf {
 		return g.Name + " does not support GPUDirect"
 	}
 	return ""

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/worker/judge"
 )
@@ -51,7 +52,7 @@ func linkAnomalies(gpus []record.GPU) (out []string) {
 		maxByModel[g.Name] = max(maxByModel[g.Name], n)
 		have, upAny = have || len(g.NVLinks) > 0, upAny || n > 0
 	}
-	if have && !upAny && slices.ContainsFunc(gpus, func(g record.GPU) bool { return judge.UsesNVLinkBridge(g.Name) }) {
+	if have && !upAny && slices.ContainsFunc(gpus, func(g record.GPU) bool { return hardware.GPUOf(g.Name).IsCard() }) {
 		return nil // no bridges are installed, which is a valid configuration
 	}
 	if have && !upAny {
@@ -67,7 +68,7 @@ func linkAnomalies(gpus []record.GPU) (out []string) {
 		}
 		n, down, known := countUpLinks(g)
 		want, from := maxByModel[g.Name], "other "+g.Name+" have"
-		if b, _, _, known := judge.Wiring(g.Name); known && b > want {
+		if b := hardware.GPUOf(g.Name).Links; b > want {
 			want, from = b, g.Name+" normally has"
 		}
 		if !known {

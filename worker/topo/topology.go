@@ -16,8 +16,8 @@ import (
 
 	"busbw/rdma"
 	"busbw/rdma/naming"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
-	"busbw/worker/judge"
 )
 
 // Read builds the topology of a machine from its files and its GPUs.
@@ -64,7 +64,7 @@ func resolveLinkEnds(gpus []record.GPU) {
 	for _, g := range gpus {
 		for i := range g.NVLinks {
 			l := &g.NVLinks[i]
-			if l.RemoteKind != "" || l.Up == nil || !*l.Up || judge.UsesNVLinkBridge(g.Name) {
+			if l.RemoteKind != "" || l.Up == nil || !*l.Up || hardware.GPUOf(g.Name).IsCard() {
 				continue
 			}
 			l.RemoteKind = record.ToSwitch

@@ -2,6 +2,7 @@ package nvidia
 
 import (
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
@@ -71,8 +72,7 @@ func CheckNVLinks(s section.Section) []record.Finding {
 		}
 		if allLinksInactive.MatchString(l) {
 			up := false
-			_, of, _, _ := judge.Wiring(cur.Name)
-			for n := range max(of, 1) {
+			for n := range max(hardware.GPUOf(cur.Name).ChipLinks, 1) {
 				link(n).Up, seen = &up, true
 			}
 		}
