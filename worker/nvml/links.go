@@ -5,11 +5,11 @@ package nvml
 import (
 	"encoding/binary"
 	"fmt"
-	"strconv"
-	"strings"
+	"math"
 
 	"github.com/NVIDIA/go-nvml/pkg/nvml"
 
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -70,6 +70,9 @@ func (d *Driver) readLinks(dev nvml.Device, g *record.GPU) {
 		g.Absent = append(g.Absent, "nvlinks: this driver is too old to report it")
 		return
 	}
+	// NVML's own generation is unusable. An H100's driver returns 7, which means NVLink 5 in nvml.h (nvmlNvlinkVersion_t),
+	// but 4 in the driver's numbering (ctrl2080nvlink.h).
+	link := hardware.NVLinkAt(g.Capability)
 	for l := range nvml.NVLINK_MAX_LINKS {
 		state, r := dev.GetNvLinkState(l)
 		if r == nvml.ERROR_INVALID_ARGUMENT { // past the last link of this GPU
@@ -85,29 +88,16 @@ func (d *Driver) readLinks(dev nvml.Device, g *record.GPU) {
 			up := isEnabled(state)
 			k.Up = &up
 			if up {
-				k.Version = nvlinkGeneration(g.Capability)
+				k.Version = link.Generation
 			}
-			d.readLink(dev, &k)
+			d.readLink(dev, &k, link)
 		}
 		g.NVLinks = append(g.NVLinks, k)
 	}
 }
 
-// nvlinkGeneration returns the NVLink generation, or 0 if unknown. Compute capabilities 6.x to 10.x have
-// generations 1 to 5.
-//
-// NVML's own answer is unusable. An H100's driver returns 7, which means NVLink 5 in nvml.h (nvmlNvlinkVersion_t),
-// but 4 in the driver's numbering (ctrl2080nvlink.h).
-func nvlinkGeneration(capability string) int {
-	major, _, _ := strings.Cut(capability, ".")
-	if n, err := strconv.Atoi(major); err == nil && n >= 6 && n <= 10 {
-		return n - 5
-	}
-	return 0
-}
-
 // readLink reads one link. An inactive link has only counters.
-func (d *Driver) readLink(dev nvml.Device, k *record.NVLink) {
+func (d *Driver) readLink(dev nvml.Device, k *record.NVLink, link hardware.NVLink) {
 	l := k.Link
 	if *k.Up {
 		d.readRemote(dev, k)
@@ -150,25 +140,8 @@ func (d *Driver) readLink(dev nvml.Device, k *record.NVLink) {
 		mbps = mbpsOld
 	}
 	if *k.Up && mbps > 0 {
-		v := payloadRate(k.Version, float64(mbps)/1000)
-		k.GBps = &v
+		k.GBps = new(math.Round(100*link.Payload(float64(mbps)/1000)) / 100)
 	}
-}
-
-// payloadRate converts a link's signaling rate to its payload rate, both in GB/s per direction.
-//
-// From generation 4 on, 53.125 bits carry 50 of payload: 26.562 gives 25 on an H100, and 53.125 gives 50 on a B200.
-// A V100 signals 25.781 for 25 (64b/66b). An A100 reports its payload rate of 25. A rate of exactly 25 or 50 is
-// already the payload rate.
-func payloadRate(version int, gbps float64) float64 {
-	switch {
-	case gbps == 25 || gbps == 50:
-	case version >= 4:
-		gbps *= 50 / 53.125
-	case version == 2 && gbps > 25:
-		gbps *= 64.0 / 66
-	}
-	return float64(int(gbps*100+0.5)) / 100
 }
 
 // readRemote reads the type and address of a link's remote end.

@@ -169,17 +169,6 @@ func TestAddress(t *testing.T) {
 	}
 }
 
-func TestPayload(t *testing.T) {
-	for _, p := range []struct {
-		version       int
-		signals, want float64
-	}{{1, 20, 20}, {2, 25.781, 25}, {2, 25, 25}, {3, 25, 25}, {3, 14.063, 14.06}, {4, 26.562, 25}, {5, 53.125, 50}} {
-		if got := payloadRate(p.version, p.signals); got != p.want {
-			t.Errorf("NVLink %d at %g GB/s: %g, want %g", p.version, p.signals, got, p.want)
-		}
-	}
-}
-
 // On every platform, each pair of GPUs is connected by all links, through switches.
 func TestPlatformMatrix(t *testing.T) {
 	for _, p := range []struct {
