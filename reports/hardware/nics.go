@@ -22,7 +22,7 @@ var nics = []NIC{
 	{Type: "MT4127", Product: "ConnectX-6 Lx", MaxGbps: 50},
 	{Type: "MT4129", Product: "ConnectX-7", MaxGbps: 400},
 	{Type: "MT4131", Product: "ConnectX-8", MaxGbps: 800},
-	{Type: "MT4133", Product: "ConnectX-9"},
+	{Type: "MT4133", Product: "ConnectX-9", MaxGbps: 800},
 	{Type: "MT41682", MaxGbps: 100}, {Type: "MT41683", Virtual: true},
 	{Type: "MT41686", Product: "BlueField-2", MaxGbps: 200},
 	{Type: "MT41692", Product: "BlueField-3", MaxGbps: 400},
