@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/rdma/completion"
+	"busbw/reports/hardware"
 	"busbw/reports/imports/token"
 	"busbw/reports/lazyregexp"
 )
@@ -105,8 +106,8 @@ func registrationFailure(t []byte, gpu string) string {
 		return where + " (error 93, EPROTONOSUPPORT): kernel, GPU driver or HCA driver do not register dma-buf"
 	case m != nil:
 		return where + " (error " + string(m[1]) + ")"
-	case strings.Contains(gpu, "GeForce"):
-		return where + ": the driver has no GPUDirect RDMA for GeForce; loading the module does not help"
+	case hardware.GPUOf(gpu).Has(hardware.NoGPUDirect):
+		return where + ": the driver has no GPUDirect RDMA for " + gpu + "; loading the module does not help"
 	case vGPU.MatchString(gpu):
 		return where + ": a vGPU (" + gpu + ") has no peer memory without passthrough"
 	case gpu != "":

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
@@ -80,13 +81,12 @@ func CheckGPUDirect(s section.Section) []record.Finding {
 }
 
 var (
-	mrFailed    = lazyregexp.New(`Couldn'?t allocate MR(?: with error=(\d+))?`)
-	gpuContext  = lazyregexp.New(`(?i)initializing CUDA|CUDA Ctx|CUDA device|GPU buffer|use_cuda|use_rocm|\bdmabuf\b|dma-buf`)
-	deviceName  = lazyregexp.New(`device name = \[([^\]]*)`)
-	usesDMABuf  = lazyregexp.New(`use_cuda_dmabuf|use_rocm_dmabuf`)
-	badAddress  = lazyregexp.New(`Bad address`)
-	consumerGPU = lazyregexp.New(`(?i)geforce|RTX \d0\d\d`)
-	virtualGPU  = lazyregexp.New(`-\d+[CQBA]$`)
+	mrFailed   = lazyregexp.New(`Couldn'?t allocate MR(?: with error=(\d+))?`)
+	gpuContext = lazyregexp.New(`(?i)initializing CUDA|CUDA Ctx|CUDA device|GPU buffer|use_cuda|use_rocm|\bdmabuf\b|dma-buf`)
+	deviceName = lazyregexp.New(`device name = \[([^\]]*)`)
+	usesDMABuf = lazyregexp.New(`use_cuda_dmabuf|use_rocm_dmabuf`)
+	badAddress = lazyregexp.New(`Bad address`)
+	virtualGPU = lazyregexp.New(`-\d+[CQBA]$`)
 )
 
 // registersGPUMemory reports whether a failed memory registration concerned GPU memory.
@@ -119,7 +119,7 @@ func CheckGPURegistration(s section.Section) []record.Finding {
 		errno = "14"
 	}
 	switch {
-	case consumerGPU.MatchString(product):
+	case hardware.GPUOf(product).Has(hardware.NoGPUDirect):
 		f.Got += ": the driver of consumer GPUs does not support GPUDirect RDMA; loading nvidia_peermem does not help"
 		f.Remedy = "use a data center or workstation GPU, or stage the data in host memory"
 	case virtualGPU.MatchString(product):
