@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/hardware"
 )
 
 // Platform is a GPU model whose boards connect all GPUs by NVLink, so that the bandwidth between them is known. Its
@@ -12,9 +12,10 @@ import (
 type Platform struct {
 	Name string
 
-	pattern *lazyregexp.Pattern
-	minGBps float64 // of a unidirectional copy between any two of eight GPUs
-	source  string  // of minGBps
+	models  []string // of package hardware
+	memory  string   // a word of the name, if the limit depends on it
+	minGBps float64  // of a unidirectional copy between any two of eight GPUs
+	source  string   // of minGBps
 	dip     knownDip
 }
 
@@ -31,18 +32,22 @@ func platforms() []Platform {
 	// In that report, four GPUs of an HGX A100 reach 518 GB/s with each other, and 425 GB/s with the other four.
 	a100 := knownDip{minShare: 0.75, source: "github.com/NVIDIA/nccl-tests/issues/100"}
 	return []Platform{
-		{Name: "A100 SXM4 40GB", pattern: lazyregexp.New(`A100[- ]SXM4?[- ]40GB`), minGBps: 235, source: azure, dip: a100},
-		{Name: "A100 SXM4", pattern: lazyregexp.New(`A100[- ]SXM`), minGBps: 238, source: azure, dip: a100},
-		{Name: "H100 SXM", pattern: lazyregexp.New(`H100 80GB HBM3|H100[- ]SXM`), minGBps: 335, source: azure},
-		{Name: "H200", pattern: lazyregexp.New(`H200(?: |$|\n|,)(?:NVL)?`), minGBps: 335, source: azure},
+		{Name: "A100 SXM4 40GB", models: []string{"A100 SXM"}, memory: "40GB", minGBps: 235, source: azure, dip: a100},
+		{Name: "A100 SXM4", models: []string{"A100 SXM"}, minGBps: 238, source: azure, dip: a100},
+		{Name: "H100 SXM", models: []string{"H100 SXM", "H100 80GB HBM3"}, minGBps: 335, source: azure},
+		{Name: "H200", models: []string{"H200"}, minGBps: 335, source: azure},
 	}
 }
 
-// PlatformIn returns the known platform that text names, or nil.
+// PlatformIn returns the first known platform that text names, or nil.
 func PlatformIn(text []byte) *Platform {
-	for _, p := range platforms() {
-		if m := p.pattern.FindString(string(text)); m != "" && !strings.Contains(m, "NVL") {
-			return &p
+	all := platforms()
+	for line := range strings.Lines(string(text)) {
+		model := hardware.GPUIn(line).Model
+		for i, p := range all {
+			if slices.Contains(p.models, model) && strings.Contains(line, p.memory) {
+				return &all[i]
+			}
 		}
 	}
 	return nil

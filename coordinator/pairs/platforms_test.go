@@ -10,6 +10,7 @@ func TestLimitOfEachGPUModel(t *testing.T) {
 	for model, want := range map[string]float64{
 		"NVIDIA A100-SXM4-40GB": 235, "NVIDIA A100-SXM4-80GB": 238, "NVIDIA H100 80GB HBM3": 335, "H100 SXM5": 335,
 		"NVIDIA H200": 335, "NVIDIA H200, pciBusID": 335,
+		"NVIDIA GH200 120GB": 0, "NVIDIA GH200 144G HBM3e": 0,
 		"NVIDIA H200 NVL": 0, "NVIDIA H100 NVL": 0, "NVIDIA H100 PCIe": 0, "NVIDIA A100-PCIE-40GB": 0, "": 0,
 	} {
 		table := tableOf("0>7=200")

@@ -92,7 +92,7 @@ func GPUOf(name string) GPU {
 
 // GPUIn returns the GPU that a line of a tool's output names. The model must be spelled as its vendor does, which host names are not.
 func GPUIn(line string) GPU {
-	words := Words(line)
+	words := slices.DeleteFunc(Words(line), func(w string) bool { return !strings.ContainsFunc(w, unicode.IsUpper) })
 	return findGPU(words, func(g GPU) bool {
 		first, _, _ := strings.Cut(g.Model, " ")
 		return slices.Contains(words, first) && hasWords(words, g.Model)

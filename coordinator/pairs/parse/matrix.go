@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/hardware"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/textio"
 )
@@ -164,14 +165,12 @@ func (p *parser) parseConnectivity(t *textio.Table) error {
 	return nil
 }
 
-var gpuModel = lazyregexp.New(`\b(?:G?[ABHV][1238]00|H20|L40S?|RTX)(?:[- ](?:\d+GB )?(?:PCI[eE]|NVL))?\b`)
-
 // trackPlatform updates p.platform up to the given line. In a text of several machines, the model named last
 // applies.
 func (p *parser) trackPlatform(line int) {
 	for ; p.modelAt < min(line, len(p.lines)); p.modelAt++ {
 		text := p.lines[p.modelAt]
-		model := gpuModel.FindString(text)
+		model := hardware.GPUIn(text).Model
 		if model == "" {
 			continue
 		}
