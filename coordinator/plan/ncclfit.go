@@ -9,6 +9,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/plan/ncclmodel"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
@@ -243,19 +244,16 @@ func rackDomain(gpu string, perNode, nodes int) int {
 }
 
 // typicalRates returns the GB/s of NVLink, and of the NIC, that a GPU of this name usually has. A fit starts there.
-func typicalRates(gpu string) (nvlink, nic float64) {
-	generation, _ := ncclmodel.GenerationOf(gpu)
-	switch generation {
-	case ncclmodel.PCIe:
+func typicalRates(name string) (nvlink, nic float64) {
+	generation, _ := ncclmodel.GenerationOf(name)
+	if generation == ncclmodel.PCIe {
 		return 32, 25
-	case ncclmodel.Ampere:
-		return 300, 25
-	case ncclmodel.Blackwell:
-		return 900, 50
-	case ncclmodel.AMD:
-		return 7 * 64, 50
 	}
-	return 450, 50
+	family := cmp.Or(hardware.GPUOf(name).Family, hardware.Family(generation), hardware.Hopper)
+	if family == hardware.Ampere {
+		return family.BoardGBps(), 25
+	}
+	return family.BoardGBps(), 50
 }
 
 // residual returns ln(measured / modelled) for a point, which may have used fewer or more GPUs of each node.

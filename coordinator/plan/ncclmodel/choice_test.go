@@ -86,6 +86,7 @@ func TestGenerations(t *testing.T) {
 	for name, want := range map[string]Generation{
 		"NVIDIA H100 80GB HBM3": Hopper, "GH200 120GB": Hopper, "NVIDIA A100-SXM4-80GB": Ampere, "gb300": Blackwell, "Blackwell": Blackwell,
 		"AMD Instinct MI300X": AMD, "NVIDIA H100 PCIe": PCIe, "RTX PRO 6000 Blackwell": PCIe, "L40S": PCIe, "H1000": "", "": "",
+		"NVIDIA H100 NVL": PCIe, "NVIDIA H200 NVL": PCIe, "NVIDIA X1 NVL": "", "Tesla V100-SXM2-32GB": "",
 	} {
 		if got, ok := GenerationOf(name); got != want || ok != (want != "") {
 			t.Errorf("%q: %q, %t, want %q", name, got, ok, want)

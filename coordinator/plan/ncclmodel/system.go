@@ -4,7 +4,8 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"unicode"
+
+	"busbw/reports/hardware"
 )
 
 // Generation is a family of GPUs that NCCL tunes alike.
@@ -12,28 +13,23 @@ type Generation string
 
 // The generations. PCIe is any GPU without NVLink, and AMD any GPU that runs RCCL.
 const (
-	Ampere    Generation = "ampere"
-	Hopper    Generation = "hopper"
-	Blackwell Generation = "blackwell"
-	AMD       Generation = "amd"
+	Ampere               = Generation(hardware.Ampere)
+	Hopper               = Generation(hardware.Hopper)
+	Blackwell            = Generation(hardware.Blackwell)
+	AMD                  = Generation(hardware.AMD)
 	PCIe      Generation = "pcie"
 )
 
-// GenerationOf returns the generation with this name, or that of a product such as "NVIDIA H100 80GB HBM3".
+// GenerationOf returns the generation with this name, or that of a product such as "NVIDIA H100 80GB HBM3". It reports false if the
+// product is unlisted, or the model has no tuning for its family.
 func GenerationOf(name string) (Generation, bool) {
-	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
-	for _, g := range []struct {
-		generation Generation
-		products   []string
-	}{
-		{PCIe, []string{"pcie", "rtx", "l4", "l20", "l40", "l40s", "a10", "a10g", "a40", "t4"}},
-		{Ampere, []string{"ampere", "a100", "a800"}},
-		{Hopper, []string{"hopper", "h100", "h200", "h800", "h20", "gh200"}},
-		{Blackwell, []string{"blackwell", "b100", "b200", "b300", "gb200", "gb300"}},
-		{AMD, []string{"amd", "instinct", "mi210", "mi250", "mi250x", "mi300a", "mi300x", "mi325x", "mi350x", "mi355x"}},
-	} {
-		if slices.ContainsFunc(words, func(w string) bool { return slices.Contains(g.products, w) }) {
-			return g.generation, true
+	gpu, words := hardware.GPUOf(name), hardware.Words(strings.ToLower(name))
+	if gpu.IsListed() && gpu.IsCard() {
+		return PCIe, true
+	}
+	for _, g := range []Generation{PCIe, Ampere, Hopper, Blackwell, AMD} {
+		if hardware.Family(g) == gpu.Family || slices.Contains(words, string(g)) {
+			return g, true
 		}
 	}
 	return "", false
