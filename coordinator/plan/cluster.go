@@ -10,6 +10,7 @@ import (
 
 	"busbw/coordinator/document"
 	"busbw/coordinator/plan/ncclmodel"
+	"busbw/reports/hardware"
 	"busbw/reports/textio"
 )
 
@@ -241,11 +242,10 @@ func (c *Cluster) applyDefaults() error {
 
 // checkConsistency returns an error for fields that contradict each other.
 func (c *Cluster) checkConsistency() error {
-	_, knownGPU := ncclmodel.GenerationOf(c.GPU)
 	switch o := c.Leaf.Oversubscription; {
-	case c.GPU != "" && !knownGPU:
+	case c.GPU != "" && !isKnownGPU(c.GPU):
 		return fmt.Errorf("gpu is %.60q: expected a product such as H100 or MI300X, or ampere, hopper, blackwell, amd or pcie; "+
-			"for another GPU, leave the key out", c.GPU)
+			"for an unlisted GPU, leave the key out", c.GPU)
 	case c.NIC.Fabric != "" && !slices.Contains(ncclmodel.Fabrics(), c.NIC.fabric()):
 		return fmt.Errorf("nic.fabric is %.60q: expected infiniband, roce, efa, slingshot or tcp", c.NIC.Fabric)
 	case !slices.Contains([]ncclmodel.Placement{"", ncclmodel.Packed, ncclmodel.Scattered}, c.Leaf.Placement):
@@ -272,17 +272,15 @@ func (c *Cluster) checkConsistency() error {
 	return c.CheckNodes(c.Nodes)
 }
 
-// doubtfulNICGBps is twice the rate of a port of 800 Gb/s, and the number in the name of one of 200 Gb/s.
-const doubtfulNICGBps = 200
-
 // doubtfulRates returns a warning for each rate that seems to be copied from a data sheet in another unit.
 func (c *Cluster) doubtfulRates() (warnings []string) {
-	if rate := c.NIC.GBps.Low; rate >= doubtfulNICGBps {
-		warnings = append(warnings, fmt.Sprintf("nic.gb_per_s is %g gigabytes per second; for a NIC of %g Gb/s, write %g", rate, rate, rate/8))
+	if rate := c.NIC.GBps.Low; 8*rate >= 2*hardware.FastestPortGbps() {
+		warnings = append(warnings, fmt.Sprintf("nic.gb_per_s is %g gigabytes per second, and ports of %g Gb/s are unlisted; "+
+			"if the NIC has %g Gb/s, write %g", rate, 8*rate, rate, rate/8))
 	}
-	generation, known := ncclmodel.GenerationOf(c.GPU)
+	generation, _ := ncclmodel.GenerationOf(c.GPU)
 	typical, _ := typicalRates(c.GPU)
-	if rate := c.NVLink.GBps.Low; known && generation != ncclmodel.PCIe && rate >= 2*typical {
+	if rate := c.NVLink.GBps.Low; isKnownGPU(c.GPU) && generation != ncclmodel.PCIe && rate >= 2*typical {
 		warnings = append(warnings, fmt.Sprintf("nvlink.gb_per_s is %g per direction; if the data sheet adds both directions, write %g",
 			rate, rate/2))
 	}

@@ -65,7 +65,7 @@ func crossValidateNCCL(results []record.Result, layout *Cluster) (Holdout, error
 	if slices.ContainsFunc(all.points, func(p ncclPoint) bool { return p.Nodes > 1 && p.Ranks > domain && p.Nodes < all.nodes }) {
 		h.How, held = fmt.Sprintf("those on fewer than %d nodes", all.nodes), func(p ncclPoint) bool { return p.Nodes == all.nodes }
 	}
-	part := &ncclFit{points: slices.DeleteFunc(slices.Clone(all.points), held)}
+	part := &ncclFit{points: slices.DeleteFunc(slices.Clone(all.points), held), rackGPUs: all.rackGPUs}
 	h.Fitted = len(part.points)
 	if err := part.fit(results, layout); err != nil {
 		return h, err

@@ -27,6 +27,9 @@ type ncclFit struct {
 	noNetwork  bool // neither measured nor described
 	assumed    []string
 	skipped    []string
+
+	unlistedGPU string // the name in the results, if no table has it
+	rackGPUs    int    // of the NVLink domain, if only the measured rates show that it spans nodes
 }
 
 // ncclPoint is a case that NCCL ran. Its time is the median of all results for it, in place or not.
@@ -110,7 +113,12 @@ func fitNCCL(results []record.Result, layout *Cluster) (*ncclFit, error) {
 			ErrNoMeasurements, strings.Join(append([]string{""}, skipped...), "; skipped: "))
 	}
 	f := &ncclFit{points: points, skipped: skipped}
-	return f, f.fit(results, layout)
+	err := f.fit(results, layout)
+	if err == nil && layout == nil && f.unlistedGPU != "" && f.isFasterThanPorts() {
+		f = &ncclFit{points: points, skipped: skipped, rackGPUs: f.nodes * f.system.GPUs}
+		err = f.fit(results, layout)
+	}
+	return f, err
 }
 
 // How far a constant may be from its starting value without evidence, as a standard deviation of its logarithm.
@@ -123,7 +131,8 @@ const (
 // fit fits the constants to f.points. The results supply the GPU's name and the pair tests.
 func (f *ncclFit) fit(results []record.Result, layout *Cluster) error {
 	pairs := pairTestsOf(results)
-	measured := Cluster{GPUs: 1, GPU: gpuName(results)}
+	measured := Cluster{GPUs: 1}
+	measured.GPU, f.unlistedGPU = gpuName(results)
 	for _, p := range f.points {
 		f.nodes, measured.GPUs = max(f.nodes, p.Nodes), max(measured.GPUs, p.Ranks/p.Nodes)
 	}
@@ -131,9 +140,8 @@ func (f *ncclFit) fit(results []record.Result, layout *Cluster) error {
 		f.nodes, measured.GPUs = max(f.nodes, 2), max(measured.GPUs, min(pairs.rails, maxGPUsFromRails))
 	}
 	measured.Nodes = f.nodes
-	if domain := rackDomain(measured.GPU, measured.GPUs, f.nodes); layout == nil && domain > 0 {
-		measured.NVLink.Domain = domain
-		f.assumed = append(f.assumed, fmt.Sprintf("NVLink domains of %d GPUs, from the GPU's name", domain))
+	if layout == nil {
+		measured.NVLink.Domain = f.assumeDomain(measured)
 	}
 	c, err := layoutOrMeasured(layout, measured, results)
 	if err != nil {
@@ -219,28 +227,54 @@ const (
 	maxGPUsFromRails = 8    // nodes with more rails have several for each GPU
 )
 
-// gpuName returns the first name of a GPU in the results that the model knows, or "".
-func gpuName(results []record.Result) string {
+// gpuName returns the first name of a known GPU in the results. If there is none, unlisted is the first other name.
+func gpuName(results []record.Result) (known, unlisted string) {
 	for i := range results {
 		name := cmp.Or(results[i].Effective[record.GPUModel], results[i].Config["gpu"])
-		if _, ok := ncclmodel.GenerationOf(name); ok {
-			return name
+		if name != unlisted && isKnownGPU(name) {
+			return name, ""
 		}
+		unlisted = cmp.Or(unlisted, name)
 	}
-	return ""
+	return "", unlisted
 }
 
-// rackDomain returns the GPUs in an NVLink domain of GB200 and GB300, or 0. Jobs use 18 or 16 nodes of each rack.
-func rackDomain(gpu string, perNode, nodes int) int {
-	if !strings.Contains(gpu, "GB200") && !strings.Contains(gpu, "GB300") {
-		return 0
+// isKnownGPU reports whether a name is that of a listed product, or of a generation.
+func isKnownGPU(name string) bool {
+	_, isTuned := ncclmodel.GenerationOf(name)
+	return isTuned || hardware.GPUOf(name).IsListed()
+}
+
+// assumeDomain returns the GPUs in an NVLink domain of measured nodes that nobody has described, or 0 if it is one node.
+func (f *ncclFit) assumeDomain(measured Cluster) (gpus int) {
+	const describe = "add a description with nvlink.domain"
+	unlisted := fmt.Sprintf("the GPU %q is unlisted", textfmt.SanitizeCell(f.unlistedGPU))
+	switch {
+	case f.rackGPUs > 0:
+		f.assumed = append(f.assumed, unlisted+", and faster between nodes than any listed port, so they are taken for one rack; "+describe)
+		return f.rackGPUs
+	case f.unlistedGPU != "":
+		f.assumed = append(f.assumed, unlisted+", so NVLink is taken to end at each node; if it spans racks, "+describe)
+	case hardware.GPUOf(measured.GPU).Form == hardware.Rack:
+		gpus = rackNodes(f.nodes) * measured.GPUs
+		f.assumed = append(f.assumed, fmt.Sprintf("NVLink domains of %d GPUs, from the GPU's name", gpus))
 	}
-	for _, rack := range []int{18, 16} {
-		if nodes%rack == 0 && nodes > 16 {
-			return rack * perNode
-		}
+	return gpus
+}
+
+// rackNodes returns how many nodes of each rack a job uses: 18 or 16.
+func rackNodes(nodes int) int {
+	if nodes > 16 && nodes%16 == 0 && nodes%18 != 0 {
+		return 16
 	}
-	return 18 * perNode
+	return 18
+}
+
+// isFasterThanPorts reports whether the fit gives each GPU a network that no listed port carries, even with a fit's error of 20 %.
+func (f *ncclFit) isFasterThanPorts() bool {
+	s := &f.system
+	gbpsPerGPU := 8 * float64(s.NICs) * s.NICGBps * s.Links.NICEfficiency / float64(s.GPUs)
+	return !f.noNetwork && gbpsPerGPU > 1.2*hardware.FastestPortGbps()
 }
 
 // typicalRates returns the GB/s of NVLink, and of the NIC, that a GPU of this name usually has. A fit starts there.

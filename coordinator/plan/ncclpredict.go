@@ -24,8 +24,11 @@ func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int, g ncclmodel
 	m := f.machine
 	p := m.newPrediction(op, asked, nodes, g)
 	if f.noNetwork && (p.Ranks > m.NVLink.Domain || g.Domains > 1) {
-		return p, fmt.Errorf("%w: %s: no result crosses the network; measure more nodes, or add a description or --profile",
-			ErrRequest, textfmt.Count(nodes, "node"))
+		why := "no result crosses the network"
+		if f.rackGPUs > 0 {
+			why += fmt.Sprintf(", to judge by their rates (the GPU %q is unlisted)", textfmt.SanitizeCell(f.unlistedGPU))
+		}
+		return p, fmt.Errorf("%w: %s: %s; measure more nodes, or add a description or --profile", ErrRequest, textfmt.Count(nodes, "node"), why)
 	}
 	system := f.system
 	system.Group, system.Leaf.Placement = g, cmp.Or(system.Leaf.Placement, ncclmodel.Packed)
