@@ -18,8 +18,8 @@ import (
 // Reading is the error counters of a node at one time.
 type Reading struct {
 	counters   []judge.Counters
-	at, gpusAt time.Time         // the driver is queried before the files are read
-	xids       map[judge.Xid]int // how often each is in the kernel log
+	at, gpusAt time.Time  // the driver is queried before the files are read
+	lines      lineCounts // of the kernel log
 	ports      rdma.NodePorts
 }
 
@@ -39,7 +39,7 @@ func (s *snapshot) readCounters() *Reading {
 	}
 	now := time.Now()
 	return &Reading{counters: slices.Concat(ports, judge.AERCounters(s.pci), judge.GPUCounters(s.GPUs, driverOrigin, "")),
-		at: now, gpusAt: cmp.Or(s.ReadAt, now), xids: s.countXids(), ports: s.sorted}
+		at: now, gpusAt: cmp.Or(s.ReadAt, now), lines: s.countLines(), ports: s.sorted}
 }
 
 // readMemberCounters reads how often each member of a bond went down. Its port stays up meanwhile, and counts nothing.

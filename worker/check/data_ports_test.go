@@ -130,15 +130,17 @@ func TestKernelLogOfOtherPorts(t *testing.T) {
 		strings.Repeat("mlx5_core 0000:91:00.0 ens9: Link down\n", 3)}
 	expectFlagged(t, "a storage port", b, o)
 	o.KernelLog += "mlx5_core 0000:27:00.0: Port module event: module 0, Cable unplugged\n"
-	expectFlagged(t, "a data port", b, o, "fail kernel-module 0000:27:00.0")
+	expectFlagged(t, "a data port", b, o, "warn kernel-module 0000:27:00.0")
 	o.Settings = withHCA("=mlx5_1,mlx5_3").Settings
 	expectFlagged(t, "an uncabled port", b, o)
 	b.nic(b.down(2, 4), "0000:27:00.1", "mlx5_20", 400)
 	b.put("%s/0000:27:00.1/physfn -> ../0000:27:00.0", b.down(2, 4))
 	o.Settings = withHCA("=mlx5_20").Settings
-	expectFlagged(t, "the cable of a virtual function", b, o, "fail kernel-module 0000:27:00.0")
+	expectFlagged(t, "the cable of a virtual function", b, o, "warn kernel-module 0000:27:00.0")
 	o = Options{KernelLog: "pcieport 0000:90:01.0: AER: Uncorrected (Fatal) error received: 0000:91:00.0"}
-	expectFlagged(t, "the slot of a storage NIC", b, o, "fail kernel-aer 0000:90:01.0")
+	expectFlagged(t, "the slot of a storage NIC", b, o)
+	o.Since = ReadCounters(b.node(t), Options{})
+	expectFlagged(t, "the same under load", b, o, "fail kernel-aer 0000:90:01.0")
 }
 
 // A replaced NIC often has another board id. That does not make it a storage NIC.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"busbw/reports/findingid"
@@ -46,17 +47,33 @@ func (s *snapshot) readKernelLog() (log string, from judge.Origin) {
 	return "", ""
 }
 
-// countXids returns how often each Xid is in the log.
-func (s *snapshot) countXids() map[judge.Xid]int {
+// lineCounts holds how often each known line is in a kernel log. Old lines are told from new ones by their text, so no
+// clock decides that.
+type lineCounts map[string]int
+
+func (s *snapshot) countLines() lineCounts {
 	log, from := s.readKernelLog()
-	xids, _ := logs.ParseKernel(log, "", from)
-	count := map[judge.Xid]int{}
+	xids, others := logs.ParseKernel(log, "", from)
+	count := lineCounts{}
 	for _, x := range xids {
-		count[x]++
+		count[x.Line]++
+	}
+	for _, f := range others {
+		for _, l := range f.Lines {
+			count[l.Text]++
+		}
 	}
 	return count
 }
 
+// take removes one occurrence of a line, and reports whether there was one.
+func (c lineCounts) take(line string) bool {
+	c[line]--
+	return c[line] >= 0
+}
+
+// checkKernelLog judges the log of this boot. After a load it leaves out what has no new line, because the first checks
+// have reported that.
 func checkKernelLog(s *snapshot) []record.Finding {
 	if len(s.pci) == 0 && len(s.GPUs) == 0 {
 		return []record.Finding{newFinding(findingid.GPUXid, "kernel log", record.NA, "no GPU or RDMA device on the PCI bus")}
@@ -67,9 +84,25 @@ func checkKernelLog(s *snapshot) []record.Finding {
 		f.Remedy = "run as root, or allow unprivileged access (kernel.dmesg_restrict=0)"
 		return []record.Finding{f}
 	}
-	xids, out := logs.ParseKernel(s.withoutOtherPorts(log), "", from)
-	if xids = s.dateXids(xids); len(xids) > 0 {
-		out = append(judge.Xids(xids, "", from), out...)
+	var out []record.Finding
+	xids, others := logs.ParseKernel(s.withoutOtherPorts(log), "", from)
+	old := lineCounts{}
+	maps.Copy(old, cmp.Or(s.opts.Since, s.first).lines)
+	if xids = s.dateXids(xids, old); len(xids) > 0 {
+		out = judge.Xids(xids, "", from)
+	}
+	isUnused := sync.OnceValue(s.unusedDevices)
+	for _, f := range others {
+		isOld := true
+		for _, l := range f.Lines {
+			isOld = old.take(l.Text) && isOld
+		}
+		if isOld && (s.opts.Since != nil || s.isStateRead(f.Lines[0]) || areAllOn(f.Lines, isUnused())) {
+			continue
+		}
+		f.Evidence = evidence(string(from), f.Lines[len(f.Lines)-1].Text)
+		s.historyOf(f.Lines, isOld).Judge(&f.Finding)
+		out = append(out, f.Finding)
 	}
 	out = slices.DeleteFunc(out, func(f record.Finding) bool { return s.isOnHiddenCard(f.Device) })
 	if len(out) == 0 {
@@ -78,47 +111,56 @@ func checkKernelLog(s *snapshot) []record.Finding {
 	return out
 }
 
-// dateXids adds what only a live node knows. Old Xids are told from new ones by their lines, so no clock decides a verdict.
-// After a load it drops the codes that have not recurred, because the first checks have reported them.
-func (s *snapshot) dateXids(xids []judge.Xid) []judge.Xid {
-	old := maps.Clone(cmp.Or(s.opts.Since, s.first).xids)
+// areAllOn reports whether each line names devices, and only ones of a set.
+func areAllOn(lines []logs.KernelLine, set map[string]bool) bool {
+	return all(lines, func(l logs.KernelLine) bool {
+		return len(l.Devices) > 0 && all(l.Devices, func(address string) bool { return set[address] })
+	})
+}
+
+// historyOf returns the history of the lines of one finding. isOld is true if all are from before the test.
+func (s *snapshot) historyOf(lines []logs.KernelLine, isOld bool) judge.History {
+	type event struct {
+		reading logs.Reading
+		code    string
+	}
+	h := judge.History{Unless: "if nothing has been repaired since", Harmless: true}
+	times := map[event][]time.Time{}
+	isSettled, asked := isOld, map[string]bool{}
+	for _, l := range lines {
+		if l.Reading != logs.LinkUpAfterUnplug {
+			e := event{l.Reading, l.Code}
+			times[e], h.Harmless = append(times[e], lineTime(l.Text, s.first.at)), false
+		}
+		if question := fmt.Sprint(l.Reading, l.Devices); isSettled && !asked[question] {
+			h.Settled = s.settles(l)
+			isSettled, asked[question] = h.Settled != "", true
+		}
+	}
+	for _, t := range times {
+		h.Episodes = max(h.Episodes, judge.Episodes(t))
+	}
+	if isOld {
+		h.Age = lineAge(lines[len(lines)-1].Text, s.first.at, s.uptime())
+	}
+	return h
+}
+
+// dateXids adds what only a live node knows. After a load it drops the codes that have not recurred.
+func (s *snapshot) dateXids(xids []judge.Xid, old lineCounts) []judge.Xid {
 	needsNoAction := map[string]bool{}
 	for _, g := range s.GPUs {
 		needsNoAction[record.Device{PCI: g.PCI}.Card()] = g.PCI != "" && judge.NeedsNoAction(g)
 	}
-	var uptime float64
-	fmt.Sscan(s.readFile("proc/uptime"), &uptime)
+	uptime := s.uptime()
 	isNew := map[judge.Xid]bool{} // by GPU and code
 	for i, x := range xids {
-		if old[x] == 0 {
+		xids[i].At = lineTime(x.Line, s.first.at)
+		if old.take(x.Line) {
+			xids[i].Settled, xids[i].Age = needsNoAction[x.PCI], lineAge(x.Line, s.first.at, uptime)
+		} else {
 			isNew[judge.Xid{PCI: x.PCI, Code: x.Code}] = true
-			continue
 		}
-		old[x]--
-		xids[i].Settled, xids[i].Age = needsNoAction[x.PCI], lineAge(x.Line, s.first.at, uptime)
 	}
 	return slices.DeleteFunc(xids, func(x judge.Xid) bool { return s.opts.Since != nil && !isNew[judge.Xid{PCI: x.PCI, Code: x.Code}] })
-}
-
-// sinceBoot matches the kernel's own time stamp, in seconds.
-var sinceBoot = lazyregexp.New(`\[ *(\d{1,9}\.\d+)\]`)
-
-// lineAge returns the age of a log line, or 0 if it is unknown. uptime is in seconds.
-func lineAge(line string, now time.Time, uptime float64) time.Duration {
-	first, _, _ := strings.Cut(line, " ")
-	at, err := time.Parse(time.RFC3339, first)
-	if err != nil { // the traditional format of syslog has no year
-		at, err = time.ParseInLocation(time.Stamp, line[:min(len(line), len(time.Stamp))], now.Location())
-		if at = at.AddDate(now.Year(), 0, 0); at.After(now.AddDate(0, 0, 1)) { // a day allows for another time zone
-			at = at.AddDate(-1, 0, 0)
-		}
-	}
-	if err == nil && at.Before(now) {
-		return now.Sub(at)
-	}
-	if m := sinceBoot.FindStringSubmatch(line); m != nil {
-		logged, _ := time.ParseDuration(m[1] + "s")
-		return max(time.Duration(uptime*float64(time.Second))-logged, 0)
-	}
-	return 0
 }

@@ -12,31 +12,37 @@ import (
 
 func TestOldXids(t *testing.T) {
 	const (
-		xid     = "] NVRM: Xid (PCI:0000:43:00): "
-		old     = "<4>[100.5" + xid + "119, Timeout\n"
-		later   = "<4>[900.5" + xid + "119, Timeout\n"
-		other   = "<4>[900.5" + xid + "48, DBE\n"
-		request = "<4>[101.5" + xid + "154, GPU recovery action changed from 0x0 (None) to 0x1 (GPU Reset Required)\n"
-		works   = `"pci": "0000:43:00.0", "recovery": "none"`
+		xid         = "] NVRM: Xid (PCI:0000:43:00): "
+		old         = "<4>[100.5" + xid + "119, Timeout\n"
+		later       = "<4>[900.5" + xid + "119, Timeout\n"
+		anHourLater = "<4>[3700.5" + xid + "119, Timeout\n"
+		undated     = xid + "119, Timeout\n"
+		bridged     = "[1.0" + xid + "145, Fatal\n[3000.0" + xid + "145, Nonfatal\n[6000.0" + xid + "145, Fatal\n"
+		other       = "<4>[900.5" + xid + "48, DBE\n"
+		request     = "<4>[101.5" + xid + "154, GPU recovery action changed from 0x0 (None) to 0x1 (GPU Reset Required)\n"
+		works       = `"pci": "0000:43:00.0", "recovery": "none"`
 	)
 	fail, warn, pass := record.Fail, record.Warn, record.Pass
 	for name, c := range map[string]struct {
 		gpu, log, afterLoad string
 		first, last         record.Verdict
 	}{
-		"once":                       {works, old, old, warn, pass},
-		"its request is still there": {works, old + request, old + request, warn, pass},
-		"twice":                      {works, old + later, old + later, fail, pass},
-		"a reset is due":             {`"pci": "0000:43:00.0", "recovery": "reset"`, old, old, fail, pass},
-		"a remapping is due":         {works + `, "remap_pending": true`, old, old, fail, pass},
-		"the driver does not say":    {`"pci": "0000:43:00.0"`, old, old, fail, pass},
-		"only another GPU works":     {`"pci": "0000:44:00.0", "recovery": "none"`, old, old, fail, pass},
-		"new under load":             {works, "boot\n", later, pass, fail},
-		"again under load":           {works, old, old + later, warn, fail},
-		"again, in the same words":   {works, old, old + old, warn, fail},
-		"again, after a rotation":    {works, old, later, warn, fail},
-		"another code under load":    {works, old, old + other, warn, fail},
-		"a request under load":       {works, old, old + request, warn, fail},
+		"once":                           {works, old, old, warn, pass},
+		"its request is still there":     {works, old + request, old + request, warn, pass},
+		"one episode":                    {works, old + later, old + later, warn, pass},
+		"twice":                          {works, old + anHourLater, old + anHourLater, fail, pass},
+		"twice, without times":           {works, undated + undated, undated + undated, fail, pass},
+		"nonfatal ones join no episodes": {works, bridged, bridged, fail, pass},
+		"a reset is due":                 {`"pci": "0000:43:00.0", "recovery": "reset"`, old, old, fail, pass},
+		"a remapping is due":             {works + `, "remap_pending": true`, old, old, fail, pass},
+		"the driver does not say":        {`"pci": "0000:43:00.0"`, old, old, fail, pass},
+		"only another GPU works":         {`"pci": "0000:44:00.0", "recovery": "none"`, old, old, fail, pass},
+		"new under load":                 {works, "boot\n", later, pass, fail},
+		"again under load":               {works, old, old + later, warn, fail},
+		"again, in the same words":       {works, old, old + old, warn, fail},
+		"again, after a rotation":        {works, old, later, warn, fail},
+		"another code under load":        {works, old, old + other, warn, fail},
+		"a request under load":           {works, old, old + request, warn, fail},
 	} {
 		n := parseMachine(t, "gpu {"+c.gpu+"}")
 		judged := func(o Options) record.Verdict {

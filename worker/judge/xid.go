@@ -9,7 +9,6 @@ import (
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // Xid is an error that the NVIDIA driver wrote to the kernel log.
@@ -20,7 +19,8 @@ type Xid struct {
 
 	// Only a live node knows these.
 	Settled bool          // it was logged before the test, and the driver now reports that no action is due
-	Age     time.Duration // 0 if unknown
+	Age     time.Duration // 0 if it is new, or unknown
+	At      time.Time     // zero if unknown; only differences are meaningful
 }
 
 // isNonfatal reports whether the driver marked the error as nonfatal. Each NVLink 5 code (Xid 144 to 150) has a
@@ -76,29 +76,31 @@ func Xids(log []Xid, node string, from Origin) []record.Finding {
 		code     int
 		nonfatal bool
 	}
-	count, shown := map[key]int{}, map[key]bool{}
+	alike, shown := map[key][]Xid{}, map[key]bool{}
 	requests := map[string]Xid{} // the last of each GPU, which replaces the earlier ones
 	var out []record.Finding
 	for _, x := range log {
 		if x.recovery() != "" {
 			requests[x.PCI] = x
 		}
-		count[key{x.PCI, x.Code, x.isNonfatal()}]++
+		k := key{x.PCI, x.Code, x.isNonfatal()}
+		alike[k] = append(alike[k], x)
 		shown[key{pci: x.PCI, code: x.Code}] = true
 	}
 	for _, x := range log {
 		k := key{x.PCI, x.Code, x.isNonfatal()}
-		if count[k] == 0 {
+		n := len(alike[k])
+		if n == 0 {
 			continue
 		}
 		g := record.Finding{ID: findingid.GPUXid, Node: node, Subject: "GPU " + cmp.Or(x.PCI, "at an unknown address"),
 			Device: record.Device{PCI: x.PCI}, Verdict: record.Warn, Want: "no Xid",
-			Got: fmt.Sprintf("Xid %d × %d: unknown code", x.Code, count[k]), Remedy: "look it up in NVIDIA's Xid catalog",
+			Got: fmt.Sprintf("Xid %d × %d: unknown code", x.Code, n), Remedy: "look it up in NVIDIA's Xid catalog",
 			Evidence: []record.Evidence{from.evidence("", x.Line)}}
 		for _, c := range xidClasses {
 			if slices.Contains(c.codes, x.Code) {
 				g.Verdict, g.Remedy = c.verdict, c.remedy
-				g.Got = fmt.Sprintf("Xid %d × %d: %s", x.Code, count[k], c.what)
+				g.Got = fmt.Sprintf("Xid %d × %d: %s", x.Code, n, c.what)
 				if k.nonfatal && c.verdict == record.Fail {
 					g.Verdict, g.Got = record.Warn, g.Got+", nonfatal: the driver recovered"
 					g.Remedy = "watch for a recurrence; then " + c.remedy
@@ -107,53 +109,34 @@ func Xids(log []Xid, node string, from Origin) []record.Finding {
 		}
 		if _, cause, ok := strings.Cut(x.Line, "caused by previous Xid "); ok && g.Verdict == record.Pass {
 			var code int
-			if n, _ := fmt.Sscanf(cause, "%d", &code); n == 1 && !shown[key{pci: x.PCI, code: code}] {
+			if _, err := fmt.Sscanf(cause, "%d", &code); err == nil && !shown[key{pci: x.PCI, code: code}] {
 				g.Verdict, g.Remedy = record.Warn, "provide the complete log; the earlier Xid determines the severity"
 				g.Got = fmt.Sprintf("Xid %d × %d: a program was terminated by Xid %d, which is missing from the log",
-					x.Code, count[k], code)
+					x.Code, n, code)
 			}
 		}
 		if last, ok := requests[x.PCI]; ok && x.Code == last.Code {
 			g.Verdict, g.Remedy = judgeRecovery(last.recovery())
-			g.Got = fmt.Sprintf("Xid %d × %d: %s", x.Code, count[k], recoveryText(last.recovery()))
+			g.Got = fmt.Sprintf("Xid %d × %d: %s", x.Code, n, recoveryText(last.recovery()))
 			g.Evidence = []record.Evidence{from.evidence("", last.Line)}
+			alike[k] = []Xid{last}
 		}
-		if g.Verdict == record.Fail {
-			judgeAge(&g, x, count[k], requests[x.PCI])
-		}
-		delete(count, k)
+		historyOf(alike[k]).Judge(&g)
+		delete(alike, k)
 		out = append(out, g)
 	}
 	return out
 }
 
-// judgeAge turns the failure about n Xids like x into a warning if they are over: a reset of the GPU leaves them in the log.
-// lastRequest is the GPU's last request for an action, which the driver's present answer replaces.
-func judgeAge(f *record.Finding, x Xid, n int, lastRequest Xid) {
-	if x.Code == lastRequest.Code {
-		x, n = lastRequest, 1
+// historyOf returns the history of the Xids of one GPU and code.
+func historyOf(xids []Xid) History {
+	times := make([]time.Time, len(xids))
+	for i, x := range xids {
+		times[i] = x.At
 	}
-	if !x.Settled || n > 1 {
-		f.Remedy += "; a reboot clears the kernel log"
-		return
+	h := History{Age: xids[len(xids)-1].Age, Episodes: Episodes(times), Unless: "if the GPU has not been reset since"}
+	if !slices.ContainsFunc(xids, func(x Xid) bool { return !x.Settled }) {
+		h.Settled = "no action is due now"
 	}
-	f.Verdict = record.Warn
-	f.Got += fmt.Sprintf(" (%s; no action is due now)", ageText(x.Age))
-	f.Remedy = "if the GPU has not been reset since, " + f.Remedy
-}
-
-func ageText(age time.Duration) string {
-	const day = 24 * time.Hour
-	in := func(unit time.Duration, name string) string {
-		return textfmt.Count(int(age.Round(unit)/unit), name) + " ago"
-	}
-	switch {
-	case age <= 0:
-		return "before the test"
-	case age < 2*time.Hour:
-		return in(time.Minute, "minute")
-	case age < 2*day:
-		return in(time.Hour, "hour")
-	}
-	return in(day, "day")
+	return h
 }

@@ -20,7 +20,9 @@ var driverProgress = lazyregexp.New(`mlx5_core (\S+?):? .*(?:(firmware version|a
 // fallenOffBus matches Xid 79 without its number.
 var fallenOffBus = lazyregexp.New(`NVRM: .*GPU (?:at )?(?:PCI:)?([0-9a-fA-F:.]{7,}).* fallen off the bus`)
 
-var pciAddress = lazyregexp.New(`(?i)[0-9a-f]{4}:[0-9a-f]{2}:[0-9a-f]{2}(?:\.[0-7])?`)
+var pciAddress = lazyregexp.New(`(?i)[0-9a-f]{4,8}:[0-9a-f]{2}:[0-9a-f]{2}(?:\.[0-7])?`)
+
+var sxidCode = lazyregexp.New(`SXid \([^)]*\): *(\d+)`)
 
 // NICOf returns the PCI address of the NIC whose driver wrote a line, or "".
 func NICOf(line string) string {
@@ -30,74 +32,103 @@ func NICOf(line string) string {
 	return pciAddress.FindString(line)
 }
 
+// A Reading is the present state that shows, on a live node, whether an old line still matters.
+type Reading int
+
+// A line of the first group reports an event. One of the second only describes a state that another check reads.
+const (
+	NoReading         Reading = iota
+	LinkUp                    // the NIC's ports have a link
+	LinkUpAfterUnplug         // the same, for a line that every repair of a cable logs
+	NICAnswers                // its firmware works
+	PCIeWorks                 // the devices work, on links of full speed and width
+	NVLinksUp                 // all GPUs have all their links, and need no action
+	GPUStarted                // the driver lists the GPU, without a fault
+
+	PortState
+	PCIeLinkState
+	DriverVersions
+)
+
 // kernelEvent is a known kernel message.
 type kernelEvent struct {
 	id      string
+	reading Reading
 	line    *lazyregexp.Pattern // the first group, if any, is the subject
 	verdict record.Verdict
 	meaning string
 	remedy  string
 }
 
+// Texts that several events share.
+const (
+	pciFunction = `([0-9a-fA-F]{4,8}:[0-9a-fA-F]{2}:[0-9a-fA-F]{2}\.[0-9a-fA-F])`
+	badCable    = "the driver reports a cable or module as unplugged or faulty"
+	cableRemedy = "reseat or replace the cable or module"
+	badPCIe     = "an uncorrected PCIe error"
+	pcieRemedy  = "reseat the card and its riser, then swap the card"
+)
+
 // kernelEvents are tried in order. The first match wins.
 var kernelEvents = []kernelEvent{
-	{findingid.KernelModule, lazyregexp.New(`mlx5_core (\S+?):? .*(?:Cable unplugged|Cable error)`),
-		record.Fail, "the driver reports a cable or module as unplugged or faulty", "reseat or replace the cable or module"},
-	{findingid.KernelModule, lazyregexp.New(`mlx5_core (\S+?):? .*(?i:high temperature|over.?temperature)`), record.Warn,
+	{findingid.KernelModule, LinkUpAfterUnplug, lazyregexp.New(`mlx5_core (\S+?):? .*Cable unplugged`), record.Fail, badCable, cableRemedy},
+	{findingid.KernelModule, LinkUp, lazyregexp.New(`mlx5_core (\S+?):? .*Cable error`), record.Fail, badCable, cableRemedy},
+	{findingid.KernelModule, NoReading, lazyregexp.New(`mlx5_core (\S+?):? .*(?i:high temperature|over.?temperature)`), record.Warn,
 		"the driver reports a hot module",
 		"check the airflow at this cage"},
-	{findingid.KernelPCIePower, lazyregexp.New(`mlx5_core (\S+?):? .*insufficient power on the PCIe slot`), record.Warn,
+	{findingid.KernelPCIePower, NoReading, lazyregexp.New(`mlx5_core (\S+?):? .*insufficient power on the PCIe slot`), record.Warn,
 		"the slot supplies too little power to the card",
 		"check the slot's power limit in the BIOS and the card's auxiliary power"},
-	{findingid.KernelPCIeBandwidth, lazyregexp.New(`\w+ (\S+?): .*available PCIe bandwidth, limited by`), record.Warn,
-		"the driver reports less PCIe bandwidth than the card can use",
+	{findingid.KernelPCIeBandwidth, PCIeLinkState, lazyregexp.New(`(?:` + pciFunction + `.*)?available PCIe bandwidth, limited by`),
+		record.Warn, "the driver reports less PCIe bandwidth than the card can use",
 		"check the link named in the message: reseat the card, then check the BIOS and the slot"},
-	{findingid.KernelDeviceStuck, lazyregexp.New(`mlx5_core (\S+?):? .*(?:health poll failed` +
+	{findingid.KernelDeviceStuck, NICAnswers, lazyregexp.New(`mlx5_core (\S+?):? .*(?:health poll failed` +
 		`|device's health compromised|Fatal error|assert_var)`),
 		record.Fail, "the device's firmware stopped", "power-cycle the card and update its firmware"},
-	{findingid.KernelDeviceStuck, lazyregexp.New(`mlx5_core (\S+?):? .*(?:mlx5_(?:init|load)_one failed|Firmware over \d+ MS)`),
+	{findingid.KernelDeviceStuck, NICAnswers, lazyregexp.New(`mlx5_core (\S+?):? .*(?:mlx5_(?:init|load)_one failed|Firmware over \d+ MS)`),
 		record.Fail, "the device's firmware does not respond, or the driver could not start it",
 		"power-cycle the card and update its firmware"},
-	{findingid.KernelDeviceTimeout, lazyregexp.New(`mlx5_core (\S+?):? .*timeout\. Will cause a leak`),
+	{findingid.KernelDeviceTimeout, NICAnswers, lazyregexp.New(`mlx5_core (\S+?):? .*timeout\. Will cause a leak`),
 		record.Warn, "the device's firmware timed out on a command", "if it recurs, power-cycle the card and update its firmware"},
-	{findingid.KernelLink, lazyregexp.New(`(?:mlx5_core|bnxt_en|ice|i40e) .*?(\w+): (?i:link down|NIC Link is Down)`),
+	{findingid.KernelLink, NoReading, lazyregexp.New(`(?:mlx5_core|bnxt_en|ice|i40e) .*?(\w+): (?i:link down|NIC Link is Down)`),
 		record.Warn, "the link of an interface went down",
 		"unless that was intended, check the cable, the module and the peer"},
-	{findingid.KernelAER, lazyregexp.New(`(?i)(?:pcieport|AER).*?([0-9a-f]{4}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-9a-f]).*` +
-		`(?:uncorrect|severity=uncorrected|\(fatal\))`),
-		record.Fail, "an uncorrected PCIe error", "reseat the card and its riser, then swap the card"},
-	{findingid.KernelAERCorrected, lazyregexp.New(`(?i)([0-9a-f]{4}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-9a-f]): PCIe Bus Error: severity=correct`),
+	{findingid.KernelAER, PCIeWorks, lazyregexp.New(`(?i)(?:pcieport|AER).*?` + pciFunction + `.*uncorrect\w* \(non-fatal\)`),
+		record.Fail, badPCIe, pcieRemedy},
+	{findingid.KernelAER, NoReading, lazyregexp.New(`(?i)(?:pcieport|AER).*?` + pciFunction + `.*(?:uncorrect|\(fatal\))`),
+		record.Fail, badPCIe, pcieRemedy},
+	{findingid.KernelAERCorrected, NoReading, lazyregexp.New(`(?i)` + pciFunction + `: PCIe Bus Error: severity=correct`),
 		record.Warn, "corrected PCIe errors", "if they continue under load, reseat the card and its riser"},
-	{findingid.GPUSXid, lazyregexp.New(`SXid \((PCI:[0-9a-fA-F:.]+)\): *\d+, Fatal`), record.Fail,
+	{findingid.GPUSXid, NVLinksUp, lazyregexp.New(`SXid \((PCI:[0-9a-fA-F:.]+)\): *\d+, Fatal`), record.Fail,
 		"a fatal error of an NVSwitch or its link",
 		"reset the GPUs and switches (fabric manager); if it recurs, the baseboard or switch is broken"},
-	{findingid.GPUSXid, lazyregexp.New(`SXid \((PCI:[0-9a-fA-F:.]+)\): *\d+, Non-fatal`), record.Warn,
+	{findingid.GPUSXid, NoReading, lazyregexp.New(`SXid \((PCI:[0-9a-fA-F:.]+)\): *\d+, Non-fatal`), record.Warn,
 		"a non-fatal error of an NVSwitch or its link", "watch the link's counters"},
-	{findingid.GPUDriver, lazyregexp.New(`NVRM: (?:GPU ([0-9a-fA-F:.]+): )?(?:RmInitAdapter failed|rm_init_adapter failed)`),
+	{findingid.GPUDriver, GPUStarted, lazyregexp.New(`NVRM: (?:GPU ([0-9a-fA-F:.]+): )?(?:RmInitAdapter failed|rm_init_adapter failed)`),
 		record.Fail, "the driver could not start the GPU",
 		"reset or power-cycle the node; if it recurs, reseat or replace the GPU"},
-	{findingid.GPUDriver, lazyregexp.New(`NVRM: API mismatch`), record.Fail,
+	{findingid.GPUDriver, DriverVersions, lazyregexp.New(`NVRM: API mismatch`), record.Fail,
 		"the driver and its libraries have different versions", "reboot after a driver update"},
-	{findingid.GPUDriver, lazyregexp.New(`amdgpu ([0-9a-f:.]+): .*(?:GPU reset begin|ring \S+ timeout)`), record.Fail,
+	{findingid.GPUDriver, NoReading, lazyregexp.New(`amdgpu ([0-9a-f:.]+): .*(?:GPU reset begin|ring \S+ timeout)`), record.Fail,
 		"the GPU hung and was reset", "check the workload; if it recurs on this GPU only, replace it"},
-	{findingid.KernelPeerMemory, lazyregexp.New(`(nvidia-peermem|nv_mem) nv_get_p2p_free_callback.*invalid (?:context` +
+	{findingid.KernelPeerMemory, NoReading, lazyregexp.New(`(nvidia-peermem|nv_mem) nv_get_p2p_free_callback.*invalid (?:context` +
 		`|page_table|dma_mapping)`), record.Warn,
 		"the peer memory module accessed GPU memory that was already freed (a software fault)",
 		"update the GPU driver and the RDMA drivers, or use DMA-BUF instead of the module"},
-	{findingid.KernelMemory, lazyregexp.New(`EDAC (MC\d+): \d+ UE`), record.Fail, "an uncorrected memory error",
+	{findingid.KernelMemory, NoReading, lazyregexp.New(`EDAC (MC\d+): \d+ UE`), record.Fail, "an uncorrected memory error",
 		"replace the memory module that the log names"},
-	{findingid.KernelMemory, lazyregexp.New(`EDAC (MC\d+): \d+ CE`), record.Warn, "corrected memory errors",
+	{findingid.KernelMemory, NoReading, lazyregexp.New(`EDAC (MC\d+): \d+ CE`), record.Warn, "corrected memory errors",
 		"if they continue, replace the memory module that the log names"},
-	{findingid.KernelHung, lazyregexp.New(`INFO: task (\S+) blocked for more than \d+ seconds`), record.Warn,
+	{findingid.KernelHung, NoReading, lazyregexp.New(`INFO: task (\S+) blocked for more than \d+ seconds`), record.Warn,
 		"a process hung in the kernel", "check the call trace after this message: storage, RDMA or GPU driver"},
-	{findingid.KernelHung, lazyregexp.New(`watchdog: BUG: soft lockup - (CPU#\d+)`), record.Fail, "a CPU was stuck in the kernel",
+	{findingid.KernelHung, NoReading, lazyregexp.New(`watchdog: BUG: soft lockup - (CPU#\d+)`), record.Fail, "a CPU was stuck in the kernel",
 		"check the call trace after this message; update kernel and drivers"},
-	{findingid.KernelMCE, lazyregexp.New(`(?:mce: )?\[Hardware Error\]: (Machine check|CPU \d+|.*Uncorrected)`),
+	{findingid.KernelMCE, NoReading, lazyregexp.New(`(?:mce: )?\[Hardware Error\]: (Machine check|CPU \d+|.*Uncorrected)`),
 		record.Warn, "a machine check", "check the memory module or CPU that the log names (rasdaemon, BMC)"},
-	{findingid.KernelOOM, lazyregexp.New(`(?i)out of memory: kill(?:ed)? process (\d+ ?\([^)]{0,64}\))`), record.Warn,
+	{findingid.KernelOOM, NoReading, lazyregexp.New(`(?i)out of memory: kill(?:ed)? process (\d+ ?\([^)]{0,64}\))`), record.Warn,
 		"a process was killed for lack of memory",
 		"give the job more memory, or reduce its size"},
-	{findingid.KernelIOMMU, lazyregexp.New(`(?i)(?:DMAR:.*(?:fault|device \[)|AMD-Vi:.*IO_PAGE_FAULT)`), record.Warn,
+	{findingid.KernelIOMMU, NoReading, lazyregexp.New(`(?i)(?:DMAR:.*(?:fault|device \[)|AMD-Vi:.*IO_PAGE_FAULT)`), record.Warn,
 		"the IOMMU blocked a device's memory access",
 		"boot with iommu=pt; for GPU peer access, also check ACS"},
 }
@@ -110,15 +141,43 @@ var hasKernelWord = lazyregexp.AnyWord(
 	"cause a leak", "_one failed", "firmware over", "firmware version", "e-switch", "link up", "fallen off",
 )
 
+// KernelFinding is a finding about a kernel log, with its lines.
+type KernelFinding struct {
+	record.Finding
+	Lines []KernelLine
+}
+
+// KernelLine is a known line of a kernel log.
+type KernelLine struct {
+	Text    string // shortened
+	Reading Reading
+	Code    string   // of an SXid
+	Devices []string // the PCI addresses that it is about
+}
+
+func newKernelLine(line string, r Reading) KernelLine {
+	maxDevices := 2 // a root port, and the source of its error
+	if r == PCIeLinkState {
+		maxDevices = 1 // the second only limits the first
+	}
+	l := KernelLine{Text: section.Shorten(line), Reading: r}
+	for _, m := range pciAddress.FindAllStringSubmatch(line, maxDevices) {
+		l.Devices = append(l.Devices, strings.ToLower(m[0]))
+	}
+	if m := sxidCode.FindStringSubmatch(line); m != nil {
+		l.Code = m[1]
+	}
+	return l
+}
+
 // ParseKernel returns the Xids of a kernel log, which are not judged yet, and the findings about its other lines.
-func ParseKernel(text, node string, from judge.Origin) (xs []judge.Xid, out []record.Finding) {
+func ParseKernel(text, node string, from judge.Origin) (xs []judge.Xid, out []KernelFinding) {
 	type key struct {
 		id, subject string
 		verdict     record.Verdict // a warning must not hide a failure
 	}
 	starting := map[string]bool{} // NICs that have not reported on their cable since the driver started
-	count := map[key]int{}
-	first := map[key]int{}
+	index := map[key]int{}
 	for line := range section.SplitLines(text) {
 		if !hasKernelWord(line) {
 			continue
@@ -149,31 +208,37 @@ func ParseKernel(text, node string, from judge.Origin) (xs []judge.Xid, out []re
 			if starting[subject] && strings.Contains(line, "Cable unplugged") {
 				e.id, e.verdict, e.meaning, e.remedy = findingid.KernelNoCable, record.Warn,
 					"the port had no cable when its driver started", "connect a cable if the port should be in use"
-				starting[subject] = false
+				e.reading, starting[subject] = PortState, false
 			}
 			k := key{e.id, subject, e.verdict}
-			count[k]++
-			if count[k] == 1 {
-				first[k] = len(out)
-				out = append(out, record.Finding{ID: e.id, Node: node, Subject: subject, Verdict: e.verdict, Got: e.meaning,
+			if _, ok := index[k]; !ok {
+				index[k] = len(out)
+				out = append(out, KernelFinding{Finding: record.Finding{ID: e.id, Node: node, Subject: subject, Verdict: e.verdict, Got: e.meaning,
 					Remedy: e.remedy, Want: "none", Device: record.Device{PCI: strings.ToLower(pciAddress.FindString(subject))},
-					Evidence: []record.Evidence{{From: string(from), Value: section.Shorten(line)}}})
+					Evidence: []record.Evidence{{From: string(from), Value: section.Shorten(line)}}}})
 			}
+			out[index[k]].Lines = append(out[index[k]].Lines, newKernelLine(line, e.reading))
 			break
 		}
 	}
-	for k, n := range count {
-		if k.id == findingid.KernelLink && n < 3 { // drivers log this at boot and whenever an interface is configured
-			out[first[k]].Verdict, out[first[k]].Remedy = record.Pass, ""
-		}
-		if k.id == findingid.KernelDeviceTimeout && n >= 3 { // a NIC survives a single timeout
-			out[first[k]].Verdict = record.Fail
-		}
-		if n > 1 {
-			out[first[k]].Got += fmt.Sprintf(" (%d lines)", n)
-		}
+	for i := range out {
+		out[i].judgeCount()
 	}
 	return xs, out
+}
+
+// judgeCount applies the rules that depend on the number of lines.
+func (f *KernelFinding) judgeCount() {
+	n := len(f.Lines)
+	if f.ID == findingid.KernelLink && n < 3 { // drivers log this at boot and whenever an interface is configured
+		f.Verdict, f.Remedy = record.Pass, ""
+	}
+	if f.ID == findingid.KernelDeviceTimeout && n >= 3 { // a NIC survives a single timeout
+		f.Verdict = record.Fail
+	}
+	if n > 1 {
+		f.Got += fmt.Sprintf(" (%d lines)", n)
+	}
 }
 
 // syslogHost matches "Mar 3 10:04:01 gpu2 kernel: …", also with an ISO time or a domain.
@@ -235,10 +300,13 @@ var errorWords = lazyregexp.New(`(?i)NVRM:|\berr|fail|timeout|timed out|unable|c
 
 // checkKernelLog checks one host's saved kernel log. If it finds no failure, it reports the first unknown message
 // of a GPU or NIC driver that looks like an error, so that it is not overlooked.
-func checkKernelLog(s section.Section) []record.Finding {
-	xids, out := ParseKernel(joinWrapped(s.Lines), s.Node, "kernel log")
+func checkKernelLog(s section.Section) (out []record.Finding) {
+	xids, others := ParseKernel(joinWrapped(s.Lines), s.Node, "kernel log")
 	if len(xids) > 0 {
-		out = append(judge.Xids(xids, s.Node, "kernel log"), out...)
+		out = judge.Xids(xids, s.Node, "kernel log")
+	}
+	for _, f := range others {
+		out = append(out, f.Finding)
 	}
 	if section.HasVerdict(out, record.Fail) {
 		return out
