@@ -78,7 +78,7 @@ func inactiveReason(p Port) string {
 	case p.Phys == physPolling:
 		return "down, polling: no link partner"
 	case p.Phys == physDisabled:
-		return "disabled by an administrator"
+		return "down, disabled: no cable or module, or an administrator disabled it"
 	}
 	return fmt.Sprintf("not active (state %d, physical state %d)", p.State, p.Phys)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
@@ -54,7 +55,8 @@ func addNewFindings(first, later []record.Finding) []record.Finding {
 	}
 	keyOf := func(f record.Finding) key {
 		k := key{node: f.Node, id: f.ID, subject: f.Subject, verdict: f.Verdict}
-		if f.ID == findingid.GPUXid && f.Verdict != record.Pass { // a GPU has one finding for each code, with its count
+		isLogged := f.ID == findingid.GPUXid || f.ID == findingid.GPUSXid || strings.HasPrefix(f.ID, "kernel-")
+		if isLogged && f.Verdict != record.Pass { // a device has one finding for each kind of line, with its count
 			k.event = f.Got
 		}
 		return k

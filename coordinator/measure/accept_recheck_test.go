@@ -19,7 +19,10 @@ func TestAcceptChecksAgainAfterTheLoad(t *testing.T) {
 			return record.Finding{ID: findingid.GPUXid, Node: node, Subject: "GPU 0000:1b:00", Got: got, Verdict: v}
 		}
 		old := xid("gpu001", "Xid 13 × 1", record.Warn)
-		sim.Findings = append(sim.Findings, old)
+		hot := func(got string) record.Finding {
+			return record.Finding{ID: findingid.KernelModule, Node: "gpu001", Got: got, Verdict: record.Warn}
+		}
+		sim.Findings = append(sim.Findings, old, hot("hot (9 days ago)"))
 		began := time.Now()
 		sim.Later = func(host string) ([]record.Finding, error) {
 			if time.Since(began) < o.Soak {
@@ -27,7 +30,7 @@ func TestAcceptChecksAgainAfterTheLoad(t *testing.T) {
 			}
 			switch host {
 			case "gpu001":
-				return []record.Finding{old, xid(host, "Xid 94 × 1", record.Warn),
+				return []record.Finding{old, xid(host, "Xid 94 × 1", record.Warn), hot("hot (2 lines)"),
 					{ID: findingid.GPUProcesses, Node: host, Verdict: record.Warn, Got: "in use"},
 					{ID: findingid.GPUClocks, Node: host, Verdict: record.Warn}}, nil
 			case "gpu002":
@@ -40,12 +43,13 @@ func TestAcceptChecksAgainAfterTheLoad(t *testing.T) {
 		got := mustAccept(t, sim, o)
 		var problems []string
 		for _, f := range got.Findings() {
-			if f.ID == findingid.GPUXid || f.ID == findingid.GPUProcesses || f.ID == findingid.GPUClocks {
+			if slices.Contains([]string{findingid.GPUXid, findingid.GPUProcesses, findingid.GPUClocks, findingid.KernelModule}, f.ID) {
 				problems = append(problems, f.Got)
 			}
 		}
 		slices.Sort(problems)
-		expected := []string{"Xid 13 × 1", "after the load: Xid 48 × 1", "after the load: Xid 94 × 1", "after the load: in use"}
+		expected := []string{"Xid 13 × 1", "after the load: Xid 48 × 1", "after the load: Xid 94 × 1",
+			"after the load: hot (2 lines)", "after the load: in use", "hot (9 days ago)"}
 		if !slices.Equal(problems, expected) {
 			t.Errorf("found %q, want %q", problems, expected)
 		}

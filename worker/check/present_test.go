@@ -266,7 +266,7 @@ func TestLinesOfSeveralKinds(t *testing.T) {
 		"two SXids, once each":            {line(9*day, fatalSXid) + line(day, strings.Replace(fatalSXid, "20034", "24007", 1)), record.Warn},
 		"a fatal error, then a mild one":  {line(day, fatalAER("20:01.0", "27:00.0")) + line(day, nonFatal), record.Fail},
 		"two single time-outs":            {line(9*day, timedOut) + line(day, timedOut), record.Warn},
-		"the clock was set in between":    {"Mar  3 01:00:00 a kernel: [50.0] " + stuck + "\nMar  3 09:00:00 a kernel: [56.0] " + stuck, record.Warn},
+		"the clock was set in between":    {"Mar  3 01:00:00 [50.0] " + stuck + "\nMar  3 09:00:00 [56.0] " + stuck, record.Warn},
 		"a cable that came after the boot": {line(booted, ofNIC+"firmware version: 28.43.1014") + line(booted, unplugged) +
 			line(day, ofNIC+"Port module event: module 0, Cable plugged"), record.Pass},
 	} {

@@ -115,17 +115,23 @@ func (p Port) hasPeer() bool {
 // A port that is not active fails, unless it may be down on purpose:
 //   - A port beside a working port of the same NIC gets a warning.
 //   - A disabled Ethernet port on a node with working ports gets a warning: its interface may not have been brought up.
-//   - A disabled InfiniBand port on such a node is n/a, because only an administrator disables one.
+//   - A disabled InfiniBand port on such a node is n/a, unless most of its type are up: one without a cable reads the same.
 //   - Ports of a type that is not in use are not flagged (see countUnused).
+//
+// Ports that manage NVSwitches are always up, so they say nothing about the others.
 func PortStates(ports []Port) []record.Finding {
-	active := map[string]bool{}                    // by NIC and by node
+	active := map[string]int{}                     // by NIC and by node
 	up, down := map[string]int{}, map[string]int{} // by node and port type
 	members := make([]portUsage, len(ports))
 	for i, p := range ports {
-		if p.isActive() {
-			active[cardKey(p)], active[p.Node] = true, true
+		switch {
+		case p.Switches:
+			continue
+		case p.isActive():
+			active[cardKey(p)]++
+			active[p.Node]++
 			up[p.Node+p.typeKey()]++
-		} else {
+		default:
 			down[p.Node+p.typeKey()]++
 		}
 		members[i] = portUsage{p.Node, p.Layer, p.typeKey(), p.hasPeer()}
@@ -134,16 +140,20 @@ func PortStates(ports []Port) []record.Finding {
 	var out []record.Finding
 	for i, p := range ports {
 		f := stateFinding(p)
-		shouldBeUp := up[p.Node+p.typeKey()] > 3*down[p.Node+p.typeKey()] // most ports of its type are up, so it should be too
+		alikeUp, alikeDown := up[p.Node+p.typeKey()], down[p.Node+p.typeKey()]
+		shouldBeUp := alikeUp > 3*alikeDown // most ports of its type are up, so it should be too
+		isDisabledIB := p.Phys == physDisabled && p.isInfiniBand()
 		switch {
 		case idle[p.Node+" "+p.Subject()]:
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "a virtual function that is down; assumed idle", "", ""
-		case p.Phys == physDisabled && active[p.Node] && p.isInfiniBand():
-			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "disabled, not in use", "", ""
-		case active[p.Node] && (p.Phys == physDisabled || p.isEthernet() && p.isDownWithoutDetail() && !shouldBeUp):
+		case active[p.Node] == 0, isDisabledIB && shouldBeUp:
+		case isDisabledIB && alikeUp == 0 && alikeDown > active[p.Node]: // the few that work may serve only storage or management
 			f.Verdict = record.Warn
-		}
-		if f.Verdict == record.Fail && !p.isActive() && p.Phys != physLinkUp && active[cardKey(p)] && (p.Card == "" || !shouldBeUp) {
+		case isDisabledIB:
+			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "disabled, not in use", "", ""
+		case p.Phys == physDisabled || p.isEthernet() && p.isDownWithoutDetail() && !shouldBeUp:
+			f.Verdict = record.Warn
+		case f.Verdict == record.Fail && !p.isActive() && p.Phys != physLinkUp && active[cardKey(p)] > 0 && (p.Card == "" || !shouldBeUp):
 			f.Verdict = record.Warn
 			f.Remedy = "another port of this NIC is active; if this one should be too, " + f.Remedy
 		}
@@ -181,10 +191,10 @@ func stateFinding(p Port) record.Finding {
 		f.Verdict, f.Got = record.Unknown, got+": the two states contradict each other"
 	case p.isEthernet() && (p.Phys == physDisabled || p.isDownWithoutDetail()): // drivers report Disabled for both causes
 		explain("no carrier, or the interface is administratively down",
-			"enable it"+upCommand(p.Netdev)+"; if it stays down, check the cable and the switch port")
+			"check that the cable or module is seated; then enable the interface"+upCommand(p.Netdev)+" and the switch port")
 	case p.Phys == physDisabled:
-		explain("disabled by an administrator or by the switch",
-			"enable the port, with ibportstate or in the switch configuration, or exclude its device")
+		explain("no cable or module, or disabled by an administrator or by the switch",
+			"check that the cable or module is seated; then enable the port, with ibportstate or in the switch configuration")
 	case p.Phys == physPolling:
 		explain("no link partner", "check that the cable or module is seated, and that the remote port is powered and enabled")
 	case p.Phys == physSleep:

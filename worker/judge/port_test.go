@@ -386,10 +386,19 @@ func TestPortsThatMayBeDownOnPurpose(t *testing.T) {
 	virtual := func(guid string, p Port) Port { return changed(p, func(p *Port) { p.Virtual, p.GUID = true, guid }) }
 	state := func(state int, p Port) Port { return changed(p, func(p *Port) { p.State = state }) }
 	upRoCE := changed(up, func(p *Port) { p.Layer = roce })
+	disabled, manager := down(ib, physDisabled), changed(up, func(p *Port) { p.Switches = true })
 	polling, linked, spare := down(ib, physPolling), down(ib, physLinkUp), storage(down(ib, physPolling))
 	checkRules(t, "rdma-port-state", []ruleCase{
 		{"beside another NIC", first(polling, up), "fail"},
 		{"disabled", first(down(ib, physDisabled), up), "n/a"},
+		{"disabled, and 75 % are up", first(disabled, up, up, up), "n/a"},
+		{"disabled, and 80 % are up", first(disabled, up, up, up, up), "fail: cable"},
+		{"the same, beside a working port of its NIC", first(at("3b:00.1", disabled), at("3b:00.0", up), up, up, up), "fail"},
+		{"disabled, and only NVSwitch ports work", first(disabled, manager, manager, manager, manager), "fail"},
+		{"which do not count for its type", first(disabled, up, manager, manager, manager, manager), "n/a"},
+		{"nor make a type unused", first(spare, spare, manager, manager, manager, manager), "fail"},
+		{"two disabled storage ports", first(storage(disabled), storage(disabled), up, up), "n/a"},
+		{"more disabled ports than management ports", first(disabled, disabled, disabled, upRoCE, upRoCE), "warn: cable"},
 		{"disabled, and nothing works on its node", first(down(ib, physDisabled), remote(up)), "fail"},
 		{"InfiniBand without detail", first(down(ib, physUnknown), up), "fail"},
 		{"disabled RoCE", first(down(roce, physDisabled), upRoCE, upRoCE, upRoCE, upRoCE), "warn"},

@@ -99,7 +99,7 @@ func TestNoRails(t *testing.T) {
 	r.root = fstest.MapFS{"sys/class/infiniband/mlx5_0/ports/1/state": {Data: []byte("1: DOWN\n")},
 		"sys/class/infiniband/mlx5_0/ports/1/phys_state": {Data: []byte("3: Disabled\n")}}
 	if got, err := r.openRails(nil, 0); err != nil || !got.Here ||
-		got.None != "no port can be used: mlx5_0:1: disabled by an administrator" {
+		got.None != "no port can be used: mlx5_0:1: down, disabled: no cable or module, or an administrator disabled it" {
 		t.Errorf("a port that is down: %+v, %v", got, err)
 	}
 	r.env.IB.Disable = true
