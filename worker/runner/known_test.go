@@ -34,8 +34,9 @@ type openLaunch struct {
 	req     *bench.Request
 }
 
-func (l *openLaunch) open(t *testing.T, req *bench.Request, nodes ...int) *openLaunch {
-	spec := testSpec(req.Settings, nodes...)
+// start starts the runners, and opens nothing.
+func (l *openLaunch) start(t *testing.T, settings map[string]string, nodes ...int) []launch.Node {
+	spec := testSpec(settings, nodes...)
 	for spec.Node = range nodes {
 		r := &runner{version: "test", spec: spec, abort: &collectives.Abort{}, root: os.DirFS("/"), out: json.NewEncoder(io.Discard),
 			net: netCounters{read: rdma.InterfaceCounters, retransmits: totalRetransmits}}
@@ -43,7 +44,11 @@ func (l *openLaunch) open(t *testing.T, req *bench.Request, nodes ...int) *openL
 		t.Cleanup(r.stop)
 		l.runners = append(l.runners, r)
 	}
-	l.req, l.bench = req, &bench.Bench{Run: "test", Nodes: spec.Nodes, Source: "busbw test", Token: make([]byte, 32)}
+	return spec.Nodes
+}
+
+func (l *openLaunch) open(t *testing.T, req *bench.Request, nodes ...int) *openLaunch {
+	l.req, l.bench = req, &bench.Bench{Run: "test", Nodes: l.start(t, req.Settings, nodes...), Source: "busbw test", Token: make([]byte, 32)}
 	_, err := l.bench.Open(t.Context(), l, req)
 	must(t, err)
 	return l

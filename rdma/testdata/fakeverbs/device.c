@@ -69,6 +69,8 @@ int fake_port(const char *root, const char *device, int num, struct port *p) {
   a->active_mtu = mtu_code(mtu ? mtu : 4096);
   p->ece = strtoul(text(dir, "ece", s, sizeof s), 0, 0);
   p->late = atoi(text(dir, "late", s, sizeof s));
+  p->delay_us = atoi(text(dir, "delay_us", s, sizeof s));
+  p->noisy = atoi(text(dir, "noisy", s, sizeof s));
   if (atoi(text(dir, "grh_required", s, sizeof s))) a->flags |= GRH_REQUIRED;
   return 0;
 }

@@ -87,6 +87,19 @@ static void carry(struct qp *q, uint64_t since, uint64_t n) {
   for (q->carried += n / gbps; now() < q->carried;) {}
 }
 
+// Adds 1 to a port's symbol errors. The file is replaced, so that a reader never sees it empty.
+static void count_error(const struct wire *w) {
+  static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+  char path[300], next[310], s[64] = "0";
+  snprintf(path, sizeof path, "/sys/class/infiniband/%s/ports/%d/counters/symbol_error", w->device, w->port_num);
+  snprintf(next, sizeof next, "/sys/class/infiniband/%s/ports/%d/next", w->device, w->port_num);
+  pthread_mutex_lock(&lock);
+  fake_read(path, s, sizeof s);
+  FILE *f = fopen(next, "w");
+  if (!f || fprintf(f, "%d\n", atoi(s) + 1) < 0 || fclose(f) || rename(next, path)) perror(path), abort();
+  pthread_mutex_unlock(&lock);
+}
+
 // Copies between the processes and returns a completion status.
 static int copy(struct qp *q, const void *mine, uint64_t its, uint64_t n, int read) {
   struct iovec a = {(void *)mine, n}, b = {(void *)its, n};
@@ -160,6 +173,8 @@ int fake_answer(struct qp *q, struct send *s) {
   }
   if (!status && n && (!fake_model || n <= SHORT_MESSAGE)) {
     uint64_t began = now();
+    while (now() - began < q->wire->port.delay_us * 1000ull) usleep(50);
+    if (q->wire->port.noisy) count_error(q->wire);
     if (is_late(q) && op != RV_WR_READ && its->access & RV_A_RELAXED) // bytes arrive in any order (ibv_reg_mr(3))
       copy(q, (char *)from + n - 1, to + n - 1, 1, 0), sched_yield();
     status = copy(q, (void *)from, to, n, op == RV_WR_READ);

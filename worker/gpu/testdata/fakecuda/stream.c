@@ -27,9 +27,10 @@ static void want(CUstream s, u64 n) {
 
 // weight is how many times as long as usual a copy takes by the clock of FAKECUDA_GBPS.
 static u64 weight(const struct task *t) {
-  int slow = fake_env("FAKECUDA_HALF_LINK", -1);
-  if (slow < 0) return 1;
+  int slow = fake_env("FAKECUDA_HALF_LINK", -1), source = fake_env("FAKECUDA_SLOW_SOURCE", -1);
+  if (slow < 0 && source < 0) return 1;
   struct range *to = fake_find(t->to, t->n), *from = fake_find(t->from, t->n);
+  if (from && !from->host && from->dev == source) return 4;
   return to && from && !to->host && !from->host && (to->dev == slow) != (from->dev == slow) ? 2 : 1;
 }
 
