@@ -108,7 +108,7 @@ func checkShm(s *snapshot) []record.Finding {
 				continue
 			}
 			f.Got = v
-			if b, ok := parseMountSize(v); ok && b < 1<<30 {
+			if b, ok := parseMountSize(v); ok && b < judge.MinShmBytes {
 				f.Verdict = record.Warn
 			}
 		}

@@ -2,6 +2,7 @@ package judge
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -220,6 +221,12 @@ type tolerance struct {
 	source  string
 }
 
+// The tolerated rates of a GPU's corrected ECC errors, and of its NVLink CRC errors.
+const (
+	maxCorrectedPerMinute = 10
+	maxCRCPerSecond       = 100
+)
+
 // tolerance returns what a working link or memory may add to a counter between the readings.
 func (c Counters) tolerance(counter string) tolerance {
 	const specification = "a bit error rate of 1e-12, the limit of InfiniBand and Ethernet"
@@ -230,9 +237,9 @@ func (c Counters) tolerance(counter string) tolerance {
 		allowed := failBER * cmp.Or(c.Gbps, 16*hardware.PCIeSpeed(hardware.NewestPCIe)) * 1e9 * window.Seconds()
 		return tolerance{math.Ceil(allowed), record.Pass, "PCIe's bit error rate of 1e-12, as in DCGM"}
 	case counter == eccCorrected:
-		return tolerance{10 * window.Minutes(), record.Pass, "10 a minute, busbw's own limit"}
+		return tolerance{maxCorrectedPerMinute * window.Minutes(), record.Pass, fmt.Sprint(maxCorrectedPerMinute, " a minute, busbw's own limit")}
 	case slices.Contains(nvlinkCRCErrors, counter):
-		return tolerance{100 * c.Interval.Seconds(), record.Warn, "100 a second, as in DCGM"}
+		return tolerance{maxCRCPerSecond * c.Interval.Seconds(), record.Warn, fmt.Sprint(maxCRCPerSecond, " a second, as in DCGM")}
 	case counter == "port_rcv_errors", slices.Contains(corruptFrames, counter):
 		return tolerance{bitErrors, record.Warn, specification}
 	case slices.Contains(symbolErrors, counter):

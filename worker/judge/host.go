@@ -52,15 +52,15 @@ func MemlockLimit(m Memlock) []record.Finding {
 	return []record.Finding{f}
 }
 
-// minShmBytes is what NCCL's shared memory transport may need on a full node.
-const minShmBytes = 1 << 30
+// MinShmBytes is what NCCL's shared memory transport may need on a full node.
+const MinShmBytes = 1 << 30
 
 // SharedMemory judges the size of /dev/shm.
 func SharedMemory(bytes int64, from Origin, line, node string) record.Finding {
 	f := record.Finding{ID: findingid.Shm, Node: node, Subject: "/dev/shm", Verdict: record.Pass,
 		Want: "1 GiB or more (NCCL's shared memory transport)",
 		Got:  fmt.Sprintf("%d MiB", bytes>>20), Evidence: []record.Evidence{from.evidence("", line)}}
-	if bytes < minShmBytes {
+	if bytes < MinShmBytes {
 		f.Verdict, f.Remedy = record.Warn, "enlarge /dev/shm; in containers use --shm-size=1g, or an emptyDir of medium Memory"
 	}
 	return f

@@ -353,6 +353,9 @@ type Sensor struct {
 	CriticalC float64 // 0 if unknown
 }
 
+// nearCriticalC is the distance from a critical temperature at which a sensor warns, in °C.
+const nearCriticalC = 5
+
 // Temperatures judges each sensor against its own critical temperature. A sensor without one is not judged.
 func Temperatures(ss []Sensor, node string) (out []record.Finding) {
 	for _, s := range ss {
@@ -364,9 +367,9 @@ func Temperatures(ss []Sensor, node string) (out []record.Finding) {
 			f.Verdict, f.Got = record.NA, f.Got+"; no limit is reported"
 		case s.C >= s.CriticalC:
 			f.Verdict, f.Want, f.Remedy = record.Fail, "below "+formatNumber(s.CriticalC)+" °C (its critical temperature)", remedy
-		case s.C >= s.CriticalC-5:
-			f.Verdict, f.Want = record.Warn, "at least 5 °C below "+formatNumber(s.CriticalC)+" °C (its critical temperature)"
-			f.Remedy = remedy
+		case s.C >= s.CriticalC-nearCriticalC:
+			f.Verdict, f.Remedy = record.Warn, remedy
+			f.Want = fmt.Sprintf("at least %d °C below %s °C (its critical temperature)", nearCriticalC, formatNumber(s.CriticalC))
 		default:
 			f.Want = "below " + formatNumber(s.CriticalC) + " °C (its critical temperature)"
 		}

@@ -129,8 +129,10 @@ func ifUnlisted(name string) string {
 	return " (" + name + " is unlisted)"
 }
 
+// minNVLinkShare accepts both the signaling rate of a link and its effective rate, which is 0.9412 of that.
+const minNVLinkShare = 0.93
+
 // slowLinks lists the active links that run below the expected rate: the model's, or else that of the GPU's fastest link.
-// The effective rate is 0.9412 of the signaling rate, and the threshold accepts both.
 func slowLinks(g record.GPU, model hardware.GPU) (list string, want float64) {
 	var best float64
 	for _, l := range g.NVLinks {
@@ -144,7 +146,7 @@ func slowLinks(g record.GPU, model hardware.GPU) (list string, want float64) {
 	}
 	var slow []string
 	for _, l := range g.NVLinks {
-		if l.Up != nil && *l.Up && l.GBps != nil && *l.GBps < want*0.93 {
+		if l.Up != nil && *l.Up && l.GBps != nil && *l.GBps < want*minNVLinkShare {
 			slow = append(slow, fmt.Sprintf("link %d at %s GB/s", l.Link, formatNumber(*l.GBps)))
 		}
 	}

@@ -296,6 +296,12 @@ func formatACS(v uint16) string {
 	return fmt.Sprintf("%#04x %s", v, strings.Join(on, " "))
 }
 
+// The smallest transfers that get no warning, in bytes.
+const (
+	minPayload     = 256
+	minReadRequest = 512
+)
+
 // PCIeTransfers judges the payload size, read request size and relaxed ordering of NICs and GPUs.
 func PCIeTransfers(devices []PCI) []record.Finding {
 	var out []record.Finding
@@ -304,7 +310,8 @@ func PCIeTransfers(devices []PCI) []record.Finding {
 			continue
 		}
 		f := record.Finding{ID: findingid.PCIeTransfers, Node: d.Node, Subject: d.Subject(), Device: d.Device(), Verdict: record.Pass,
-			Want: "payload of 256 B or the path's maximum, read request of at least 512 B, relaxed ordering on"}
+			Want: fmt.Sprintf("payload of %d B or the path's maximum, read request of at least %d B, relaxed ordering on",
+				minPayload, minReadRequest)}
 		if d.Payload == 0 || d.ReadReq == 0 {
 			f.Verdict, f.Got = record.Unknown, "no permission to read its PCI capabilities"
 			f.Remedy = "run as root"
@@ -317,11 +324,11 @@ func PCIeTransfers(devices []PCI) []record.Finding {
 			f.Got += ", relaxed ordering " + onOff(*d.Relaxed)
 		}
 		switch {
-		case d.Payload < 256 && d.MaxPayload >= 256:
+		case d.Payload < minPayload && d.MaxPayload >= minPayload:
 			f.Verdict = record.Warn
 			f.Remedy = fmt.Sprintf("raise the payload size in the BIOS, or boot with pci=pcie_bus_perf; the device supports %d B",
 				d.MaxPayload)
-		case d.ReadReq < 512:
+		case d.ReadReq < minReadRequest:
 			f.Verdict, f.Remedy = record.Warn, "raise the read request size in the BIOS; 4096 B suits NICs of 200 Gb/s and more"
 		case d.Kind == NIC && d.Relaxed != nil && !*d.Relaxed:
 			f.Verdict = record.Warn

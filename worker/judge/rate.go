@@ -138,13 +138,16 @@ func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 	return f
 }
 
+// fullMTU is the largest MTU of InfiniBand and RoCE, in bytes.
+const fullMTU = 4096
+
 // MTUs judges the active MTU of each port. The cost of a small MTU follows from the header size: 26 B per packet on
 // InfiniBand, 82 B on RoCE v2.
 func MTUs(ports []Port) []record.Finding {
 	var out []record.Finding
 	for _, p := range ports {
 		f := record.Finding{ID: findingid.RDMAMTU, Node: p.Node, Subject: p.Subject(), Device: p.device(), Verdict: record.Pass,
-			Want: "4096 B"}
+			Want: fmt.Sprint(fullMTU, " B")}
 		mtu := p.MTU
 		switch {
 		case !p.isActive(), p.Switches:
@@ -170,8 +173,8 @@ func MTUs(ports []Port) []record.Finding {
 		case mtu == 0:
 			f.Verdict = record.Unknown
 			f.Got = "neither sysfs nor a network interface reports the active MTU (ibv_devinfo shows active_mtu)"
-		case mtu >= 4096, p.MaxMTU > 0 && mtu >= p.MaxMTU:
-		case mtu == 2048 && p.isInfiniBand():
+		case mtu >= fullMTU, p.MaxMTU > 0 && mtu >= p.MaxMTU:
+		case mtu == fullMTU/2 && p.isInfiniBand():
 			f.Got += fmt.Sprintf(" (%.1f %% of the rate is payload)", share)
 		default:
 			f.Verdict = record.Warn

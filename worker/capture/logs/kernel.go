@@ -227,13 +227,16 @@ func ParseKernel(text, node string, from judge.Origin) (xs []judge.Xid, out []Ke
 	return xs, out
 }
 
+// minRepeatedLines is the number of equal lines from which an event that healthy nodes have too is a fault.
+const minRepeatedLines = 3
+
 // judgeCount applies the rules that depend on the number of lines.
 func (f *KernelFinding) judgeCount() {
 	n := len(f.Lines)
-	if f.ID == findingid.KernelLink && n < 3 { // drivers log this at boot and whenever an interface is configured
+	if f.ID == findingid.KernelLink && n < minRepeatedLines { // drivers log this at boot and whenever an interface is configured
 		f.Verdict, f.Remedy = record.Pass, ""
 	}
-	if f.ID == findingid.KernelDeviceTimeout && n >= 3 { // a NIC survives a single timeout
+	if f.ID == findingid.KernelDeviceTimeout && n >= minRepeatedLines { // a NIC survives a single timeout
 		f.Verdict = record.Fail
 	}
 	if n > 1 {
