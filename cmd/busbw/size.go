@@ -2,14 +2,13 @@ package main
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
-	"strings"
+
+	"busbw/reports/textfmt"
 )
 
-// size is a byte count on the command line: 8, 64K, 1.5M, 16G, 2T, or with KiB, MiB, GiB, TiB. All units are powers
-// of 1024, as in nccl-tests.
+// size is a byte count on the command line, as textfmt.ParseSize reads it.
 type size int64
 
 var sizeUnits = []struct {
@@ -17,32 +16,8 @@ var sizeUnits = []struct {
 	n    int64
 }{{"T", 1 << 40}, {"G", 1 << 30}, {"M", 1 << 20}, {"K", 1 << 10}}
 
-func parseSize(s string) (int64, error) {
-	t := strings.ToUpper(strings.TrimSpace(s))
-	t = strings.TrimSuffix(strings.TrimSuffix(t, "IB"), "B")
-	mult := int64(1)
-	for _, u := range sizeUnits {
-		if strings.HasSuffix(t, u.name) {
-			t, mult = strings.TrimSuffix(t, u.name), u.n
-			break
-		}
-	}
-	t = strings.TrimSpace(t)
-	if n, err := strconv.ParseInt(t, 10, 64); err == nil && n >= 0 && n <= math.MaxInt64/mult {
-		return n * mult, nil
-	}
-	x, err := strconv.ParseFloat(t, 64) // nccl-tests takes 0.5G and 1e9, and rounds down
-	if err != nil || !(x >= 0) {
-		return 0, fmt.Errorf("size %q: expected a number of bytes with an optional K, M, G or T, for example 8, 64K, 1MiB", s)
-	}
-	if x *= float64(mult); x >= math.MaxInt64 {
-		return 0, fmt.Errorf("size %q is too large", s)
-	}
-	return int64(x), nil
-}
-
 func (z *size) Set(s string) error {
-	n, err := parseSize(s)
+	n, err := textfmt.ParseSize(s)
 	*z = size(n)
 	return err
 }
@@ -109,7 +84,7 @@ func (f *sizeFlags) sizeList() (out []int64, err error) {
 		return sweepSizes(int64(f.minBytes), int64(f.maxBytes), int64(f.stepBytes), f.factor)
 	}
 	for _, s := range f.sizes {
-		n, err := parseSize(s)
+		n, err := textfmt.ParseSize(s)
 		if err != nil {
 			return nil, err
 		}

@@ -65,19 +65,16 @@ func (b *Bench) slowestPortsOn(nodes []launch.OpenReply, ports func(launch.RDMA)
 // describeGPUs counts the GPUs of a node by model: "8 × NVIDIA H100 80GB HBM3".
 func describeGPUs(n *launch.OpenReply) string {
 	var models []string
-	gpus := map[string][]string{} // by model; ranks may share a GPU
 	for rank, gpu := range n.GPUs.Own {
-		model := "GPU"
-		if rank < len(n.GPUs.Models) {
-			model = n.GPUs.Models[rank]
+		switch {
+		case slices.Contains(n.GPUs.Own[:rank], gpu): // ranks may share a GPU
+		case rank < len(n.GPUs.Models):
+			models = append(models, n.GPUs.Models[rank])
+		default:
+			models = append(models, "GPU")
 		}
-		models, gpus[model] = textfmt.AppendUnique(models, model), textfmt.AppendUnique(gpus[model], gpu)
 	}
-	slices.Sort(models)
-	for i, model := range models {
-		models[i] = fmt.Sprintf("%d × %s", len(gpus[model]), model)
-	}
-	return strings.Join(models, ", ")
+	return textfmt.CountEach(models)
 }
 
 // describePorts lists the ports of a node by their GID. It leaves out the addresses, which the results have.

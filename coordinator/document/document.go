@@ -15,6 +15,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
 
@@ -82,7 +83,7 @@ var errorPosition = regexp.MustCompile(`^\[(\d+):\d+\] `)
 func formatError(err error, text []byte) string {
 	message := strings.TrimSpace(yaml.FormatError(err, false, false))
 	message = strings.Replace(message, "found character '\t' that cannot start any token", "a tab cannot indent: use spaces", 1)
-	out := sanitize(message, maxMessage)
+	out := textfmt.Sanitize(message, maxMessage)
 	if m := errorPosition.FindStringSubmatch(message); m != nil {
 		lines := strings.Split(string(text), "\n")
 		if n, err := strconv.Atoi(m[1]); err == nil && n >= 1 && n <= len(lines) {
@@ -90,19 +91,6 @@ func formatError(err error, text []byte) string {
 		}
 	}
 	return out
-}
-
-// sanitize puts s on one line, replaces unprintable characters and truncates it.
-func sanitize(s string, limit int) string {
-	return truncate(strings.Map(func(r rune) rune {
-		switch {
-		case unicode.IsSpace(r):
-			return ' '
-		case !unicode.IsPrint(r):
-			return '?'
-		}
-		return r
-	}, s), limit)
 }
 
 func truncate(s string, limit int) string {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/token"
+
+	"busbw/reports/textfmt"
 )
 
 // Limits of a document. The library's parser stores the path of every value, and copies a mapping for each of its keys.
@@ -93,7 +95,7 @@ func (n *nesting) addKey(colon, first, last *token.Token) error {
 		first = colon
 	}
 	if last != nil && len(last.Value) > maxKeyBytes {
-		return fmt.Errorf("%w: the key %q has more than %d bytes", ErrLimit, sanitize(last.Value, maxQuote), maxKeyBytes)
+		return fmt.Errorf("%w: the key %q has more than %d bytes", ErrLimit, textfmt.Sanitize(last.Value, maxQuote), maxKeyBytes)
 	}
 	n.enter(token.MappingValueType, 2*first.Position.Column)
 	mapping := len(n.levels) - 1

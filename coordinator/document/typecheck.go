@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/goccy/go-yaml"
+
+	"busbw/reports/textfmt"
 )
 
 // checkType returns an error that names the first field whose value does not fit type t. Types with their own
@@ -83,7 +85,7 @@ func checkFields(path string, t reflect.Type, all map[string]any) error {
 			if k := Nearest(name, known); k != "" {
 				near = fmt.Sprintf("did you mean %q?", k)
 			}
-			return fmt.Errorf("unknown field %q: %s", truncate(sanitize(full, maxQuote), maxQuote), near)
+			return fmt.Errorf("unknown field %q: %s", textfmt.Sanitize(full, maxQuote), near)
 		}
 		if err := checkType(full, t.Field(i).Type, all[name]); err != nil {
 			return err
@@ -138,7 +140,7 @@ func isInteger(v any) bool {
 func formatValue(v any) string {
 	switch v := v.(type) {
 	case string:
-		return strconv.Quote(truncate(sanitize(v, maxQuote), maxQuote))
+		return strconv.Quote(textfmt.Sanitize(v, maxQuote))
 	case map[string]any:
 		return "a mapping"
 	case []any:

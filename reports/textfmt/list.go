@@ -3,6 +3,7 @@ package textfmt
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -126,3 +127,16 @@ func CompareNatural(a, b string) int {
 
 // LeadingDigits returns the number of digits with which s begins.
 func LeadingDigits(s string) int { return len(s) - len(strings.TrimLeft(s, "0123456789")) }
+
+// CountEach counts equal values, and sorts them: "1 × 28.36.1010, 7 × 28.39.1002".
+func CountEach(values []string) string {
+	count := map[string]int{}
+	for _, v := range values {
+		count[v]++
+	}
+	var out []string
+	for _, v := range slices.Sorted(maps.Keys(count)) {
+		out = append(out, fmt.Sprintf("%d × %s", count[v], v))
+	}
+	return strings.Join(out, ", ")
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 )
 
 // None is printed for a value that is unknown or does not apply.
@@ -19,6 +20,31 @@ func Size(n int64) string {
 		u++
 	}
 	return fmt.Sprintf("%d %s", n, units[u])
+}
+
+// ParseSize parses a size that a user has typed: 8, 64K, 1.5M, 16GiB. All units are powers of 1024, as in nccl-tests.
+func ParseSize(s string) (int64, error) {
+	t := strings.ToUpper(strings.TrimSpace(s))
+	t = strings.TrimSuffix(strings.TrimSuffix(t, "IB"), "B")
+	mult := int64(1)
+	for i, unit := range []string{"K", "M", "G", "T"} {
+		if number, ok := strings.CutSuffix(t, unit); ok {
+			t, mult = number, 1<<(10*(i+1))
+			break
+		}
+	}
+	t = strings.TrimSpace(t)
+	if n, err := strconv.ParseInt(t, 10, 64); err == nil && n >= 0 && n <= math.MaxInt64/mult {
+		return n * mult, nil
+	}
+	x, err := strconv.ParseFloat(t, 64) // nccl-tests takes 0.5G and 1e9, and rounds down
+	if err != nil || !(x >= 0) {
+		return 0, fmt.Errorf("size %q: expected a number of bytes with an optional K, M, G or T, for example 8, 64K, 1MiB", s)
+	}
+	if x *= float64(mult); x >= math.MaxInt64 {
+		return 0, fmt.Errorf("size %q is too large", s)
+	}
+	return int64(x), nil
 }
 
 // Time formats a time with four significant digits and a suitable unit.

@@ -162,7 +162,7 @@ func (c Counters) judge(peers peerCounts) []record.Finding {
 	f = c.unknownIfBlind(f)
 	isProblem := func(v record.Verdict) bool { return v == record.Fail || v == record.Warn }
 	c.judgeLifetimes(&f, peers)
-	if !isProblem(f.Verdict) && (isProblem(worstVerdict(rose)) || c.ID == findingid.GPUMemory) { // GPUMemory reports on the rest
+	if !isProblem(f.Verdict) && (isProblem(record.Worst(rose)) || c.ID == findingid.GPUMemory) { // GPUMemory reports on the rest
 		return rose
 	}
 	return append([]record.Finding{f}, rose...)

@@ -229,7 +229,7 @@ func judgeSeries(series []indexedReading) (out []record.Finding) {
 		f.Remedy = "unless the counters were cleared in between, check that these ports are up and that the earlier reading comes first"
 		return append(out, f)
 	}
-	if v := worstVerdict(out); v != record.Fail && v != record.Warn {
+	if v := record.Worst(out); v != record.Fail && v != record.Warn {
 		out = append(out, last.summary(record.Pass, fmt.Sprintf("no error counter increased in %d readings", len(series))))
 	}
 	return out

@@ -9,6 +9,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // NoIndex is the index of a GPU that is known only by its PCI address.
@@ -40,24 +41,19 @@ func ShareOfGPUs(gpus []record.GPU, hidden int, why, node string) []record.Findi
 		}
 		return []record.Finding{f}
 	}
-	counts := map[string]int{}
+	var models []string
 	for _, g := range gpus {
 		if g.Name != "" || len(g.Absent)+g.Unreadable == 0 && g.Fault == "" { // an unresponsive GPU is not a second model
-			counts[g.Name]++
+			models = append(models, cmp.Or(g.Name, "unnamed"))
 		}
 	}
-	var kinds []string
-	for n, c := range counts {
-		kinds = append(kinds, fmt.Sprintf("%d × %s", c, cmp.Or(n, "unnamed")))
-	}
-	slices.Sort(kinds)
-	f.Got = strings.Join(kinds, ", ")
+	f.Got = textfmt.CountEach(models)
 	f.Evidence = []record.Evidence{{From: "GPUs shown", Value: f.Got}}
 	oneShortOfPowerOfTwo := hidden == 0 && len(gpus)&(len(gpus)+1) == 0
 	isDesktop := func(g record.GPU) bool { return hardware.GPUOf(g.Name).Has(hardware.Desktop) }
 	workstation := len(gpus) == 3 && slices.ContainsFunc(gpus, isDesktop)
 	switch {
-	case len(kinds) > 1:
+	case slices.ContainsFunc(models, func(m string) bool { return m != models[0] }):
 		f.Verdict, f.Want = record.Warn, "one GPU model"
 		f.Remedy = "exclude the others (CUDA_VISIBLE_DEVICES), or expect the speed of the slowest"
 	case len(gpus) >= 3 && oneShortOfPowerOfTwo && !workstation:

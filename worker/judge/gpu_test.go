@@ -163,7 +163,7 @@ func TestNumberAndModelsOfGPUs(t *testing.T) {
 		{"five", of(5, "H200"), "pass"},
 		{"a workstation", of(3, "RTX"), "pass"},
 		{"seven cards are no workstation", of(7, "RTX"), "warn"},
-		{"two models", of(3, "H200", record.GPU{Name: "L4"}), "warn: 1 × L4, 3 × H200, CUDA_VISIBLE_DEVICES"},
+		{"two models", of(3, "H200", record.GPU{Name: "L4"}), "warn: 3 × H200, 1 × L4, CUDA_VISIBLE_DEVICES"},
 		{"an unreadable name", of(2, "H200", record.GPU{Absent: []string{"name"}}, record.GPU{Absent: []string{"name"}, Unreadable: 1}),
 			"pass: 2"},
 		{"no list", GPUs(nil, "E1", "a"), "unknown: E1"},

@@ -9,11 +9,11 @@ package judge
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // Origin is where facts were read: a directory ("/sys/class/infiniband/mlx5_0/ports/1") or a program ("ibstat").
@@ -34,26 +34,11 @@ func (o Origin) evidence(field string, value any) record.Evidence {
 }
 
 // joinNames joins at most eight names and counts the rest.
-func joinNames(names []string) string {
-	if len(names) > 8 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:8], ", "), len(names)-8)
-	}
-	return strings.Join(names, ", ")
-}
+func joinNames(names []string) string { return textfmt.List(names, 8) }
 
 // formatNumber formats v without trailing zeros: 25.781, 400, 2.5.
 func formatNumber(v float64) string {
 	return strings.TrimSuffix(strings.TrimRight(fmt.Sprintf("%.3f", v), "0"), ".")
-}
-
-// worstVerdict returns the worst verdict in fs, or NA if fs is empty.
-func worstVerdict(fs []record.Finding) record.Verdict {
-	rank := []record.Verdict{record.NA, record.Pass, record.Unknown, record.Warn, record.Fail}
-	w := 0
-	for _, f := range fs {
-		w = max(w, slices.Index(rank, f.Verdict))
-	}
-	return rank[w]
 }
 
 // addProblem appends a problem to a finding. The worst problem sets the verdict and the remedy.

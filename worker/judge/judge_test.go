@@ -170,3 +170,8 @@ func TestWorstProblemDecides(t *testing.T) {
 		{"the first of two failures", after(record.Fail, record.Fail), "fail: hot, dark, cool"},
 	})
 }
+
+// worstVerdict returns the worst verdict in fs, or NA if fs is empty.
+func worstVerdict(fs []record.Finding) record.Verdict {
+	return record.Worst(append(slices.Clone(fs), record.Finding{Verdict: record.NA}))
+}

@@ -35,10 +35,10 @@ func Inventory(root fs.FS, gpus []string) map[string]string {
 	}
 	items := map[string]string{
 		record.ItemSystem:   strings.TrimSpace(readDMI(root, "sys_vendor") + " " + readDMI(root, "product_name")),
-		record.ItemGPU:      countEach(gpus),
+		record.ItemGPU:      countKnown(gpus),
 		record.ItemDriver:   read("sys/module/nvidia/version"),
-		record.ItemNIC:      countEach(models),
-		record.ItemFirmware: countEach(firmware),
+		record.ItemNIC:      countKnown(models),
+		record.ItemFirmware: countKnown(firmware),
 		record.ItemKernel:   read("proc/sys/kernel/osrelease"),
 	}
 	if items[record.ItemDriver] == "" {
@@ -87,16 +87,7 @@ func identify(root fs.FS, t *record.Topology) {
 	}
 }
 
-// countEach returns a text such as "7 × 28.39.1002, 1 × 28.36.1010". It ignores empty values.
-func countEach(values []string) string {
-	count := map[string]int{}
-	for _, v := range values {
-		count[v]++
-	}
-	delete(count, "")
-	var out []string
-	for _, v := range slices.Sorted(maps.Keys(count)) {
-		out = append(out, fmt.Sprintf("%d × %s", count[v], v))
-	}
-	return strings.Join(out, ", ")
+// countKnown is textfmt.CountEach without the values that could not be read.
+func countKnown(values []string) string {
+	return textfmt.CountEach(slices.DeleteFunc(slices.Clone(values), func(v string) bool { return v == "" }))
 }

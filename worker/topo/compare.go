@@ -1,11 +1,13 @@
 package topo
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // CompareNodes compares the topologies of a cluster's nodes, and describes where each differs from the majority.
@@ -86,22 +88,11 @@ func comparableFacts(t record.Topology) (out []fact) {
 	add := func(key, value string) { out = append(out, fact{key, value}) }
 	isWhole := len(t.Hidden) == 0 // the numbers and paths of a share depend on what it was given
 	if isWhole && (t.NoGPUs == "" || len(t.GPUs) > 0) {
-		count := map[string]int{}
 		var models []string
 		for _, g := range t.GPUs {
-			count[g.Name]++
-			if count[g.Name] == 1 {
-				models = append(models, g.Name)
-			}
+			models = append(models, g.Name)
 		}
-		slices.Sort(models)
-		for i, m := range models {
-			models[i] = fmt.Sprintf("%d × %s", count[m], m)
-		}
-		if len(models) == 0 {
-			models = []string{"none"}
-		}
-		add("GPUs", strings.Join(models, ", "))
+		add("GPUs", cmp.Or(textfmt.CountEach(models), "none"))
 	}
 	addLink := func(device string, gen, width *int) {
 		if gen != nil && *gen > 0 {
