@@ -53,10 +53,15 @@ func TestFilesOfReleases(t *testing.T) {
 	maps.Copy(fourth, third)
 	fifth := checks{"profiles with shares": checkStoredShares}
 	maps.Copy(fifth, fourth)
-	releases := map[string]checks{"89571d8": first, "4f6211a": second, "133c6168": third, "9bd7c39f": fourth, "70a2eeae": fifth}
+	const newest = "70a2eeae"
+	releases := map[string]checks{"89571d8": first, "4f6211a": second, "133c6168": third, "9bd7c39f": fourth, newest: fifth}
 	for release, checks := range releases {
 		for name, check := range checks {
 			t.Run(release+"/"+name, func(t *testing.T) {
+				launches := slices.Contains([]string{"interrupted run", "sweep", "watch history", "node statuses"}, name)
+				if testing.Short() && launches && release != newest {
+					t.Skip("starts workers")
+				}
 				files := releaseFiles{release: release, dir: t.TempDir()}
 				if err := os.CopyFS(files.dir, os.DirFS(filepath.Join("testdata", "releases", release))); err != nil {
 					t.Fatal(err)

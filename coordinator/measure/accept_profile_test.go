@@ -15,6 +15,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 )
 
 // A nodeType is a GPU with a network.
@@ -160,7 +161,7 @@ func allPorts(share float64) func(node, port int) float64 {
 
 // With the profile auto, healthy nodes of every type pass, and fail if all their ports deliver 70 %.
 func TestAutoProfile(t *testing.T) {
-	for _, n := range nodeTypes() {
+	for _, n := range skiptest.First(4, nodeTypes()) {
 		for share, want := range map[float64]record.Verdict{1: record.Pass, 0.7: record.Fail} {
 			simulate(t, fmt.Sprint(n, " ", share), func(t *testing.T) {
 				sim, o := n.cluster(t, 2, allPorts(share))

@@ -14,6 +14,7 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 )
 
 // A sharedProblem is a setting or a missed limit that a cluster's first nodes have.
@@ -103,7 +104,7 @@ func reportText(t *testing.T, got *AcceptResult, name string) string {
 
 func TestSharedProblemExcludesNoNode(t *testing.T) {
 	for _, p := range sharedProblems() {
-		for _, nodes := range []int{2, 5} {
+		for _, nodes := range skiptest.First(1, []int{2, 5}) {
 			simulate(t, fmt.Sprint(p.name, " ", nodes), func(t *testing.T) {
 				sim, o := h100s(t, nodes)
 				o.Soak = time.Second
@@ -143,7 +144,7 @@ func TestFaultBesideASharedProblem(t *testing.T) {
 			sim.SlowParts = map[simcluster.Part]float64{{Kind: simcluster.NVLinks, Node: node, Index: 3}: 0.5}
 		}, 2, "GPU copies"},
 	}
-	for _, p := range sharedProblems() {
+	for _, p := range skiptest.First(1, sharedProblems()) {
 		for _, fault := range faults {
 			sizes := []int{fault.minNodes}
 			if p.name == fault.hiddenBy {

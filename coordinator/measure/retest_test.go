@@ -15,6 +15,7 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
@@ -158,6 +159,9 @@ func TestOnlyBesideFaultyPartners(t *testing.T) {
 		"failed check": finding(findingid.PCIeLink, record.Fail),
 		"busy":         finding(findingid.GPUProcesses, record.Warn),
 	} {
+		if testing.Short() && name != "healthy" && name != "slow port" {
+			continue
+		}
 		for _, faulty := range []bool{false, true} {
 			simulate(t, name, func(t *testing.T) {
 				sim, o := gpuAcceptance(t, 12, 2, twoNodeLimits)
@@ -195,7 +199,7 @@ func TestOversubscriptionScalesLimits(t *testing.T) {
   - {test: all_reduce, scope: global, engine: nccl, memory: device, nodes: 2, bytes: 8GiB, at_least: 350, unit: GB/s, source: a test}
 `
 	pairsOfNeighbours, interleaved, one := func(n int) int { return n / 2 }, func(n int) int { return n % 4 }, func(int) int { return 0 }
-	for _, c := range []struct {
+	for _, c := range skiptest.First(3, []struct {
 		name, op     string
 		share, ratio float64
 		leaf         func(node int) int
@@ -208,7 +212,7 @@ func TestOversubscriptionScalesLimits(t *testing.T) {
 		{"one leaf", "alltoall", 7.0 / 12, 2, one, record.Fail},
 		{"ring", "all_reduce", 0.8, 2, pairsOfNeighbours, record.Fail},
 		{"ring that leaves a leaf at every node", "all_reduce", 0.5, 2, interleaved, record.Pass},
-	} {
+	}) {
 		simulate(t, c.name, func(t *testing.T) {
 			sim, o := gpuAcceptance(t, 8, 1, limits)
 			o.MaxOversubscription = c.ratio

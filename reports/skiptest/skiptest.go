@@ -1,4 +1,5 @@
-// Package skiptest decides what happens to a test that may not run: its machine lacks a tool or a right, or its result is cached.
+// Package skiptest decides what happens to a test that may not run: it is long, its result is cached,
+// or its machine lacks a tool or a right.
 package skiptest
 
 import (
@@ -24,6 +25,14 @@ func Denied(t testing.TB, format string, args ...any) {
 		Missing(t, format, args...)
 	}
 	t.Skipf(format, args...)
+}
+
+// First returns the first n cases with -short, and otherwise all.
+func First[Case any](n int, cases []Case) []Case {
+	if testing.Short() {
+		return cases[:n]
+	}
+	return cases
 }
 
 // NeverCache keeps go test from caching this run's result. The cache does not see what a child process reads, so a

@@ -9,6 +9,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/linktest"
+	"busbw/reports/skiptest"
 )
 
 // store adapts a RankContext to the conformance suite.
@@ -95,7 +96,7 @@ func TestPeerConformance(t *testing.T) {
 // Results are correct with only the declared dependencies: streams run as late as possible, and graph nodes in any
 // allowed order.
 func TestOnlyWhatIsDeclared(t *testing.T) {
-	for _, c := range []struct {
+	for _, c := range skiptest.First(2, []struct {
 		name  string
 		most  int // recordings
 		ranks []int
@@ -105,7 +106,7 @@ func TestOnlyWhatIsDeclared(t *testing.T) {
 		{"recorded", 2, []int{2, 5}, []string{"FAKECUDA_LAZY=1"}},
 		{"not to be recorded", 2, []int{3}, []string{"FAKECUDA_GRAPH=801", "FAKECUDA_LAZY=1"}},
 		{"recorded in vain", 2, []int{3}, []string{"FAKECUDA_FAIL=cuGraphInstantiateWithFlags:1:2"}},
-	} {
+	}) {
 		t.Run(c.name, func(t *testing.T) {
 			if !onFake(t, append(c.env, "FAKECUDA_DEVICES=3")...) {
 				return
@@ -116,7 +117,7 @@ func TestOnlyWhatIsDeclared(t *testing.T) {
 				}
 				return s
 			}}
-			for _, n := range c.ranks {
+			for _, n := range skiptest.First(1, c.ranks) {
 				kit.Ranks(t, n)
 			}
 		})
@@ -131,6 +132,10 @@ func TestStagedConformance(t *testing.T) {
 			if !onFake(t, "FAKECUDA_DEVICES=8", "FAKECUDA_P2P=pairs") {
 				return
 			}
+			if testing.Short() {
+				stagedKit(net, 2).Rails(t, 2)
+				return
+			}
 			stagedKit(net, 2).Apart(t)
 		})
 	}
@@ -138,6 +143,9 @@ func TestStagedConformance(t *testing.T) {
 
 // The tasks of a ring's rails run as one kernel, with only the declared dependencies.
 func TestRailsOnGPUs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("TestStagedConformance has two rails")
+	}
 	if onFake(t, "FAKECUDA_DEVICES=8", "FAKECUDA_JITTER=60") {
 		stagedKit(false, 4).Rails(t, 4)
 	}

@@ -17,6 +17,7 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/rdma"
 	"busbw/rdma/verbstest"
+	"busbw/reports/skiptest"
 	"busbw/worker/gpu/gputest"
 )
 
@@ -161,7 +162,7 @@ func (c *verbsCluster) run(one collectives.Case) error {
 func TestEveryAlgorithmOverVerbs(t *testing.T) {
 	small, large := Slots{Bytes: 2048, Count: 8}, Slots{Bytes: 40 << 10, Count: 4}
 	direct, staged := verbsNode{true, true, small}, verbsNode{false, false, small}
-	for seed, c := range []struct {
+	for seed, c := range skiptest.First(2, []struct {
 		name           string
 		nodes          []verbsNode
 		perNode, ports int
@@ -174,7 +175,7 @@ func TestEveryAlgorithmOverVerbs(t *testing.T) {
 		{"unequal slots, one node without reads", []verbsNode{direct, {true, false, large}, direct}, 1, 1, nil, [2]float64{0.1, 0.9}},
 		{"two ports, split over queue pairs", []verbsNode{{true, true, large}, {true, true, large}}, 1, 2,
 			map[string]string{"NCCL_IB_QPS_PER_CONNECTION": "3", "NCCL_IB_SPLIT_DATA_ON_QPS": "1"}, [2]float64{0, 0}},
-	} {
+	}) {
 		t.Run(c.name, func(t *testing.T) {
 			if !onFakeVerbs(t) {
 				return

@@ -33,6 +33,9 @@ func loggers(log string) map[int]int {
 
 // Both layouts give one log and the same record. A result of an earlier release is threads.
 func TestLayouts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("four launches")
+	}
 	t.Parallel()
 	if !onNCCL(t) {
 		return

@@ -63,6 +63,9 @@ func TestNCCLAcrossProcesses(t *testing.T) {
 
 // A child opens only its own GPU. The fake also refuses to end a communicator on a thread without that GPU.
 func TestNCCLChildOpensOnlyItsGPU(t *testing.T) {
+	if testing.Short() {
+		t.Skip("four children")
+	}
 	t.Parallel()
 	if !onNCCL(t, "FAKECUDA_CONTEXTS=contexts") {
 		return
@@ -340,6 +343,9 @@ func TestSweepNCCL(t *testing.T) {
 
 // A run on NCCL resumes only with its original environment.
 func TestNCCLResumes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("TestResume has the native engine")
+	}
 	t.Parallel()
 	if !onNCCL(t) {
 		return

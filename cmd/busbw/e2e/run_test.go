@@ -522,6 +522,9 @@ func TestSplitMask(t *testing.T) {
 }
 
 func TestSplitIntoUnequalGroups(t *testing.T) {
+	if testing.Short() {
+		t.Skip("every operation and algorithm")
+	}
 	t.Parallel()
 	checkUnequalGroups(t, record.NativeEngine, "--local 3x2 --split DIV4 --algo "+strings.Join(bench.Algorithms(), ","), 4, 6)
 }

@@ -8,9 +8,13 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 )
 
 func TestSplitMaskOnNCCL(t *testing.T) {
+	if testing.Short() {
+		t.Skip("TestSplitMask has the native engine")
+	}
 	t.Parallel()
 	if onNCCL(t) {
 		checkSplitMask(t, record.NCCLEngine)
@@ -18,6 +22,9 @@ func TestSplitMaskOnNCCL(t *testing.T) {
 }
 
 func TestSplitIntoUnequalGroupsOnNCCL(t *testing.T) {
+	if testing.Short() {
+		t.Skip("every operation")
+	}
 	t.Parallel()
 	if onNCCL(t, "FAKENCCL_VERSION=22803") {
 		checkUnequalGroups(t, record.NCCLEngine, "--local 2x2 --split DIV3", 3, 4)
@@ -27,10 +34,10 @@ func TestSplitIntoUnequalGroupsOnNCCL(t *testing.T) {
 // As in nccl-tests, -d all leaves out FP8 where NCCL cannot reduce it. The native engine keeps it.
 func TestAllTypesWithoutFP8(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
+	for _, c := range skiptest.First(1, []struct {
 		compute, version string
 		types            int
-	}{{"80", "22803", 10}, {"90", "22304", 10}, {"90", "22803", 12}} {
+	}{{"80", "22803", 10}, {"90", "22304", 10}, {"90", "22803", 12}}) {
 		t.Run(c.compute+"_"+c.version, func(t *testing.T) {
 			if !onNCCL(t, "FAKECUDA_CC="+c.compute, "FAKENCCL_VERSION="+c.version) {
 				return

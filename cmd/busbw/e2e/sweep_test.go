@@ -170,6 +170,9 @@ func TestSweepInterrupted(t *testing.T) {
 
 // The baseline runs auto's choice, whatever algorithm the previous variant set.
 func TestSweepKeepsTheBasesAlgorithm(t *testing.T) {
+	if testing.Short() {
+		t.Skip("launches take a while")
+	}
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "s")
 	args := strings.Fields("sweep --env NCCL_ALGO=Ring,Tree --local 1x2 --sizes 64K -n 5 -w 1 --launches 2 --aa 1 --seed 1 --output")

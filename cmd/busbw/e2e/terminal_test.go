@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/reports/skiptest"
 	"busbw/reports/terminal"
 )
 
@@ -59,7 +60,7 @@ func TestLinesFitTheTerminal(t *testing.T) {
 	dir := t.TempDir()
 	matrix := filepath.Join(dir, "topo.txt")
 	clitest.WriteFile(t, matrix, nvlinkMatrix(16))
-	for _, command := range []string{
+	for _, command := range skiptest.First(6, []string{
 		"run --sizes 8,64K -n 5 --output run.jsonl",
 		"run --algo no_such_algorithm",
 		"report run.jsonl",
@@ -77,7 +78,7 @@ func TestLinesFitTheTerminal(t *testing.T) {
 		"version",
 		"profile list",
 		"plan --profile hgx-h100-ndr --nodes 2,16",
-	} {
+	}) {
 		lines := onTerminal(t, dir, columns, strings.Fields(command)...)
 		if len(lines) < 2 {
 			t.Errorf("busbw %s printed nothing", command)

@@ -134,6 +134,9 @@ func TestMachinesWithRDMA(t *testing.T) {
 
 // Queue pairs between machines access GPU memory directly, through a dma-buf.
 func TestMachinesWithRDMAAndGPUs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
 	join := hosts(t, 2, cudaDriver(t, "FAKECUDA_DMABUF=1"), twoPorts(0), twoPorts(1))
 	cmd, out, errs := clitest.Command(t, append(strings.Fields("run --memory gpu --op all_reduce,alltoall --scope cross,global --sizes 100004 -n 2 -w 0"), join...)...)
 	cmd.Env = append(cmd.Env, "NCCL_NET_GDR_LEVEL=SYS")
