@@ -126,6 +126,8 @@ func (j *judgement) locate(w Direction, l Limits) *locator {
 	}
 	if (c.lv.Noisy || !c.consistent()) && c.lv.Absolute > 0 && !c.lv.Below {
 		c.reportNoisyBelowLimit()
+	} else {
+		c.flagNarrowMisses()
 	}
 	return c
 }

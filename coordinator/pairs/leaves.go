@@ -71,7 +71,7 @@ func (l *locator) flagSwitch(g switchPorts) {
 				measured++
 				nodes[n] = true
 				// Both ends of a pair are on the switch of their rail, so a fast pair shows that two of its ports work.
-				works := g.leaf == "" && slices.ContainsFunc(l.observed[u], func(o observation) bool { return o.value >= l.lv.Slow })
+				works := g.leaf == "" && slices.ContainsFunc(l.observed[u], func(o observation) bool { return o.value >= l.slow() })
 				if l.state[u] > good && !works {
 					us = append(us, u)
 				}
@@ -127,7 +127,7 @@ func (l *locator) checkWithinLeaf(g switchPorts, cu *Culprit) {
 		}
 		return
 	}
-	if v := median(inside); v >= l.lv.Slow {
+	if v := median(inside); v >= l.slow() {
 		cu.Kind, cu.Leaf, cu.leaves, cu.Nodes = Uplink, g.leaf+" and all others", []string{g.leaf}, nil
 		cu.Why = []string{fmt.Sprintf("%s: its nodes are slow with those of other leaves (%s) and fast with each other (%s)",
 			g.leaf, formatGBps(cu.GBps), formatGBps(v))}

@@ -22,6 +22,7 @@ const severeShare = 0.1
 type locator struct {
 	t             *Table
 	lv            Level
+	onlyApart     bool // a port is slow only if it stands out, whatever the limit is
 	state         []state
 	observed      [][]observation
 	explained     map[int]bool      // units that a culprit explains
@@ -41,10 +42,10 @@ type locator struct {
 	report        *Report
 }
 
-// locate finds the culprits among the routes of one Direction.
+// locate finds the culprits that stand out among the routes of one Direction.
 func (t *Table) locate(lv Level, routes []route, before []*partition, few bool) *locator {
 	c := &locator{
-		t: t, sparse: few, earlier: before, lv: lv, routes: routes, report: &Report{},
+		t: t, sparse: few, earlier: before, lv: lv, onlyApart: true, routes: routes, report: &Report{},
 		explained: map[int]bool{}, byLeafSwitch: map[int]bool{}, slowPaths: map[railPath]bool{},
 	}
 	if !t.uncontended {
@@ -58,7 +59,7 @@ func (t *Table) locate(lv Level, routes []route, before []*partition, few bool) 
 		a, b := t.leaf(s.A), t.leaf(s.B)
 		return gapOf(c.partitions, s.A, s.B, s.Rail) != nil || len(slow) > 0 && slow[leafPairOf(a, b)]
 	})
-	c.state = classifyUnits(c.observed, lv.Slow)
+	c.state = classifyUnits(c.observed, c.slow())
 	if lv.Below {
 		c.flagAllPairs()
 		if len(c.unexplained(good)) == 0 {
@@ -73,6 +74,41 @@ func (t *Table) locate(lv Level, routes []route, before []*partition, few bool) 
 	c.proposeConfirmations()
 	c.proposeWithinLeaves()
 	return c
+}
+
+// flagNarrowMisses flags the ports that miss the limit, but are like the others. They are not measured again: a limit that
+// lies among the healthy ports is missed by many, and no repeat finds a fault in them.
+func (l *locator) flagNarrowMisses() {
+	if l.lv.SlowPair == l.lv.Slow || l.state == nil {
+		return
+	}
+	l.onlyApart = false
+	for u, s := range classifyUnits(l.observed, l.slow()) {
+		if l.state[u] == good {
+			l.state[u] = s
+		}
+	}
+	apart, next := len(l.report.Culprits), l.report.Next
+	l.flagLeaves()
+	l.flagPorts()
+	l.flagUndecided()
+	l.report.Next = next
+	for i := range l.report.Culprits[apart:] {
+		c := &l.report.Culprits[apart+i]
+		c.Try, c.likeOthers = nil, true
+	}
+	l.openRoutes = slices.DeleteFunc(l.openRoutes, func(r *route) bool {
+		ends := l.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Direction: l.lv.Direction})
+		return l.state[ends[0]] != good || l.state[ends[1]] != good
+	})
+}
+
+// slow returns the GB/s by which the units are classified.
+func (l *locator) slow() float64 {
+	if l.onlyApart {
+		return l.lv.SlowPair
+	}
+	return l.lv.Slow
 }
 
 // consistent reports whether a set of slow parts explains the samples. If many routes between good ports are slow,
@@ -99,7 +135,7 @@ func (l *locator) consistent() bool {
 		for _, m := range l.observed[u] {
 			if l.state[m.partner] == good && !m.alone {
 				all++
-				if m.value >= l.lv.Slow {
+				if m.value >= l.slow() {
 					fast++
 				}
 			}

@@ -34,10 +34,10 @@ func (l *locator) flagPorts() {
 			continue
 		}
 		for r := range l.t.Rails {
-			us := slow[r]
-			if len(us) == 0 {
+			if len(slow[r]) == 0 {
 				continue
 			}
+			us := l.withOtherSide(slow[r])
 			rails := []int{r}
 			if l.t.Rails == 1 {
 				rails = nil
@@ -50,6 +50,20 @@ func (l *locator) flagPorts() {
 		}
 	}
 }
+
+// withOtherSide adds the other side to the slow units of a port if it is as slow, and only just on the other side of the threshold.
+func (l *locator) withOtherSide(us []int) []int {
+	n, r, s := l.t.splitUnit(us[0])
+	other := l.t.unit(n, r, s.opposite())
+	isOpen := len(us) == 1 && other != us[0] && l.state[other] == good && !l.explained[other]
+	if !isOpen || l.medianOf([]int{other}) > (1+maxSideGap)*min(l.medianOf(us), l.slow()) {
+		return us
+	}
+	return []int{min(us[0], other), max(us[0], other)}
+}
+
+// maxSideGap is the share by which the two sides of a port differ through noise.
+const maxSideGap = 0.01
 
 // wholeNode reports whether all rails of node n are slow on the same side, and returns their units and that side
 // ("" for both). A node with one rail is flagged as a whole only if both directions are slow.
@@ -134,7 +148,7 @@ func (l *locator) portCulprit(k Kind, node int, rails []int, side string, us []i
 		partners[n] = true
 		if m.alone {
 			alone++
-			if m.value < l.lv.Slow {
+			if m.value < l.slow() {
 				aloneSlow++
 			}
 		}
@@ -214,7 +228,7 @@ func (l *locator) flagUndecided() {
 			todo = todo[1:]
 			for _, m := range l.observed[u] {
 				switch p := int(m.partner); {
-				case m.value >= l.lv.Slow || in[p] || l.explained[p]:
+				case m.value >= l.slow() || in[p] || l.explained[p]:
 				case l.state[p] == good && l.state[u] == suspect:
 					ends = append(ends, p)
 				case l.state[p] != good && l.state[p] != bad:

@@ -124,7 +124,7 @@ func (l *locator) probesWithNewPartners(us []int) (try []Probe) {
 			}
 			slow := 0
 			for _, m := range l.observed[v] {
-				if m.value < l.lv.Slow {
+				if m.value < l.slow() {
 					slow++
 				}
 			}
@@ -154,7 +154,7 @@ func (l *locator) repeatProbes(us []int) (try []Probe) {
 		n, r, s := l.t.splitUnit(u)
 		for _, m := range l.observed[u] {
 			p, _, _ := l.t.splitUnit(int(m.partner))
-			if m.value < l.lv.Slow && s != receives && len(try) < 4 {
+			if m.value < l.slow() && s != receives && len(try) < 4 {
 				try = append(try, l.t.probe(n, p, r, l.lv.Direction))
 			}
 		}

@@ -56,6 +56,7 @@ type Culprit struct {
 	port       string   // of the one rail of a NIC or cable: "mlx5_2:1"; "" if unknown
 	undirected bool     // see Table.Undirected
 	leaves     []string // of an uplink: those that Leaf names
+	likeOthers bool     // it misses the limit without standing out
 }
 
 // Label returns the direction in which the culprit is slow in words, or "per pair" if the values have no direction.
