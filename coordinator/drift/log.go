@@ -2,9 +2,11 @@ package drift
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"busbw/coordinator/pairs"
@@ -20,7 +22,9 @@ type Log struct {
 	byKey    map[string]*caseSeries
 	nodes    []string
 	samples  []sample
-	kinds    []pairs.TestKind // of the pair tests
+	kinds    []pairs.TestKind    // of the pair tests
+	ports    map[nodeRail]string // the name of each RDMA port
+	inside   insideSeries
 	sensors  []*sensor
 	bySensor map[string]*sensor
 	failed   []Failure
@@ -52,7 +56,10 @@ const maxFailures = 10_000
 
 // NewLog returns an empty log.
 func NewLog() *Log {
-	return &Log{byKey: map[string]*caseSeries{}, bySensor: map[string]*sensor{}, gone: map[string]Absence{}, hosts: map[string]bool{}}
+	return &Log{
+		byKey: map[string]*caseSeries{}, bySensor: map[string]*sensor{}, gone: map[string]Absence{}, hosts: map[string]bool{},
+		ports: map[nodeRail]string{},
+	}
 }
 
 // Begin starts a round.
@@ -136,6 +143,7 @@ func (l *Log) Add(key string, r record.Result) {
 			f.first = r
 		}
 		setRound(&f.seconds, len(l.at)-1, stats.Median(r.Seconds))
+		l.inside.add(len(l.at)-1, &r)
 	}
 }
 
@@ -162,6 +170,8 @@ func (l *Log) addPairs(r record.Result) {
 	for i, p := range r.Pairs {
 		s := sample{round: len(l.at) - 1, a: l.node(r.Hosts[p.A]), b: l.node(r.Hosts[p.B]), rail: p.Rail, kind: kind,
 			seconds: max(r.RankP50[2*i], r.RankP50[2*i+1])}
+		l.ports[nodeRail{r.Hosts[p.A], p.Rail}] = portOf(&r, p.A, p.Rail)
+		l.ports[nodeRail{r.Hosts[p.B], p.Rail}] = portOf(&r, p.B, p.Rail)
 		if *r.Root == 1 {
 			s.a, s.b = s.b, s.a
 		}
@@ -170,6 +180,20 @@ func (l *Log) addPairs(r record.Result) {
 			l.samples = append(l.samples, s)
 		}
 	}
+}
+
+type nodeRail struct {
+	node string
+	rail int
+}
+
+// portOf returns the port of a node's rail in a pair test: "mlx5_2:1", or without RDMA "rail 2".
+func portOf(r *record.Result, node, rail int) string {
+	if r.Verbs == nil || rail >= len(r.Verbs.Rails)/len(r.Hosts) {
+		return fmt.Sprint("rail ", rail)
+	}
+	name, _, _ := strings.Cut(r.Verbs.Rails[node*(len(r.Verbs.Rails)/len(r.Hosts))+rail], " ") // see record.Verbs
+	return name
 }
 
 func (l *Log) node(host string) int {

@@ -27,96 +27,139 @@ type portSide struct {
 type slowPart struct {
 	what      string
 	node      string // "" for a path
+	rails     []int  // those of its slow ports
+	inside    bool   // the collective within the node was slow, and not a port
 	intervals []SlowInterval
-	pValue    float64 // probability of this many slow rounds for a healthy part
 }
 
-// maxSlowParts is the most slow parts that are looked for.
-const maxSlowParts = 8
+// maxPValue is the significance level for flagging a part.
+const maxPValue = 1e-3
 
-// findSlowParts returns the nodes, ports and paths that were slow at some time, according to find. A slow part
-// makes each of its partners look slow occasionally. So the most consistently slow part is taken first, and its
+// maxChanceParts is the number of parts that may be slow by chance after which the search ends: all pairs are then affected.
+const maxChanceParts = 8
+
+// findSlowParts returns the nodes, ports and paths that were slow at some time, according to find, and not by chance. A slow
+// part makes each of its partners look slow occasionally. So the most consistently slow part is taken first, and its
 // transfers are marked in gone and ignored from then on.
 func findSlowParts(nodes []string, all []sample, gone []bool, rounds int, find func([]float64) []SlowInterval) (out []slowPart) {
-	ratio := relativeTimes(all)
-	of := map[portSide][]int{}
-	var ends []portSide
+	s := &partSearch{all: all, ratio: relativeTimes(all), gone: gone, explained: make([]bool, len(all)), rounds: rounds, find: find,
+		of: map[portSide][]int{}, found: map[portSide]candidate{}}
 	rails := 0
-	for i, s := range all {
-		rails = max(rails, s.rail+1)
-		for _, e := range []portSide{{s.a, s.rail, true}, {s.b, s.rail, false}} {
-			if of[e] == nil {
-				ends = append(ends, e)
+	for i, x := range all {
+		rails = max(rails, x.rail+1)
+		for _, e := range x.ends() {
+			if s.of[e] == nil {
+				s.ends = append(s.ends, e)
 			}
-			of[e] = append(of[e], i)
+			s.of[e] = append(s.of[e], i)
 		}
 	}
-	series := func(samples []int) []float64 {
-		v := make([]float64, rounds)
-		for i := range v {
-			v[i] = math.NaN()
-		}
-		for _, i := range samples {
-			if r := all[i].round; !gone[i] && !(v[r] < ratio[i]) {
-				v[r] = ratio[i] // the best of the round
-			}
-		}
-		return v
-	}
-	found := map[portSide][]SlowInterval{} // cached until a transfer of the port is marked
-	for range maxSlowParts {
-		var worst portSide
-		most := 0.0
-		for _, e := range ends {
-			if _, known := found[e]; !known {
-				found[e] = find(series(of[e]))
-			}
-			if len(found[e]) == 0 {
-				continue
-			}
-			if w := slownessScore(series(of[e]), found[e]); w > most {
-				worst, most = e, w
-			}
-		}
-		if most == 0 {
+	for byChance := 0; byChance < maxChanceParts; {
+		worst, intervals := s.slowest()
+		if intervals == nil {
 			break
 		}
-		intervals := found[worst]
-		var slow []portSide // sides of the same node that were slow at the same time
-		whole := true
-		for _, e := range ends {
-			if e.node != worst.node {
-				continue
-			}
-			if e == worst || slowDuring(series(of[e]), intervals) {
-				slow = append(slow, e)
-			} else {
-				whole = false
-			}
+		slow, whole := s.slowWith(worst, intervals)
+		isChance := s.poissonP(worst, intervals) > maxPValue
+		partners := s.remove(slow, intervals, !isChance)
+		if isChance {
+			byChance++
+			continue
 		}
-		pValue := poissonP(all, ratio, worst.node, series(of[worst]), intervals)
-		partners := map[int]bool{}
+		b := slowPart{what: partName(nodes[worst.node], slow, whole, rails), node: nodes[worst.node], intervals: intervals}
 		for _, e := range slow {
-			for _, i := range of[e] {
-				if within(all[i].round, intervals) && !gone[i] {
-					gone[i] = true
-					partners[all[i].a+all[i].b-e.node] = true
-					delete(found, portSide{all[i].a, all[i].rail, true})
-					delete(found, portSide{all[i].b, all[i].rail, false})
-				}
-			}
+			b.rails = append(b.rails, e.rail)
 		}
-		b := slowPart{what: partName(nodes[worst.node], slow, whole, rails), node: nodes[worst.node],
-			intervals: intervals, pValue: pValue}
+		b.rails = slices.Compact(slices.Sorted(slices.Values(b.rails)))
 		if len(partners) == 1 {
-			for p := range partners {
-				c := pairs.Culprit{Kind: pairs.Path, Nodes: []string{nodes[min(p, worst.node)], nodes[max(p, worst.node)]}}
-				b.what, b.node = string(c.Kind)+" "+c.Subject(), ""
-			}
+			c := pairs.Culprit{Kind: pairs.Path, Nodes: []string{nodes[min(partners[0], worst.node)], nodes[max(partners[0], worst.node)]}}
+			b = slowPart{what: string(c.Kind) + " " + c.Subject(), intervals: intervals}
 		}
 		out = append(out, b)
 	}
 	return out
+}
+
+func (s sample) ends() [2]portSide { return [2]portSide{{s.a, s.rail, true}, {s.b, s.rail, false}} }
+
+// partSearch is the state of findSlowParts.
+type partSearch struct {
+	all       []sample
+	ratio     []float64 // by sample: see relativeTimes
+	gone      []bool    // by sample: a part that was taken has it
+	explained []bool    // by sample: that part was not slow by chance
+	rounds    int
+	find      func([]float64) []SlowInterval
+
+	ends  []portSide
+	of    map[portSide][]int     // samples
+	found map[portSide]candidate // cached until a transfer of the port is marked
+}
+
+type candidate struct {
+	intervals []SlowInterval
+	score     float64
+}
+
+// series returns the best transfer of a port in each round, or NaN.
+func (s *partSearch) series(e portSide) []float64 {
+	v := slices.Repeat([]float64{math.NaN()}, s.rounds)
+	for _, i := range s.of[e] {
+		if r := s.all[i].round; !s.gone[i] && !(v[r] < s.ratio[i]) {
+			v[r] = s.ratio[i]
+		}
+	}
+	return v
+}
+
+// slowest returns the port that is most consistently slow, and when. The intervals are nil if none is slow.
+func (s *partSearch) slowest() (worst portSide, intervals []SlowInterval) {
+	most := 0.0
+	for _, e := range s.ends {
+		c, known := s.found[e]
+		if !known {
+			v := s.series(e)
+			if c.intervals = s.find(v); len(c.intervals) > 0 {
+				c.score = slownessScore(v, c.intervals)
+			}
+			s.found[e] = c
+		}
+		if c.score > most {
+			worst, intervals, most = e, c.intervals, c.score
+		}
+	}
+	return worst, intervals
+}
+
+// slowWith returns the ports of the same node that were slow at the same time, and whether these are all.
+func (s *partSearch) slowWith(worst portSide, intervals []SlowInterval) (slow []portSide, whole bool) {
+	whole = true
+	for _, e := range s.ends {
+		switch {
+		case e.node != worst.node:
+		case e == worst || slowDuring(s.series(e), intervals):
+			slow = append(slow, e)
+		default:
+			whole = false
+		}
+	}
+	return slow, whole
+}
+
+// remove marks the transfers of ports in the intervals, and returns the nodes at their other ends.
+func (s *partSearch) remove(ports []portSide, intervals []SlowInterval, explained bool) (partners []int) {
+	for _, e := range ports {
+		for _, i := range s.of[e] {
+			if x := s.all[i]; within(x.round, intervals) && !s.gone[i] {
+				s.gone[i], s.explained[i] = true, explained
+				partners = append(partners, x.a+x.b-e.node)
+				for _, end := range x.ends() {
+					delete(s.found, end)
+				}
+			}
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(partners)))
 }
 
 // relativeTimes returns the time of each transfer relative to the typical time of its path, or of all paths if its
@@ -209,23 +252,23 @@ func partName(node string, slow []portSide, whole bool, rails int) string {
 	return fmt.Sprintf("%s %s", c.Kind, c.Subject())
 }
 
-// poissonP returns the probability of as many slow rounds as v has in the intervals, at the rate seen in pairs
-// without that node. If all pairs are occasionally slow, as on busy machines, no part is flagged.
-func poissonP(all []sample, ratio []float64, node int, v []float64, intervals []SlowInterval) float64 {
+// poissonP returns the probability of as many slow rounds as a port has in the intervals, at the rate seen in pairs
+// without its node and without a flagged part. If all pairs are occasionally slow, as on busy machines, no part is flagged.
+func (s *partSearch) poissonP(port portSide, intervals []SlowInterval) float64 {
 	least := math.Inf(1) // threshold for a slow round: at least half of the slowdown
-	for _, s := range intervals {
-		least = min(least, max(straggler.DriftSpike.Limit(1), 1+(s.Factor-1)/2))
+	for _, x := range intervals {
+		least = min(least, max(straggler.DriftSpike.Limit(1), 1+(x.Factor-1)/2))
 	}
 	slow, others := 1.0, 2.0 // a prior of one in two, so that the rate is never 0
-	for i, s := range all {
-		if s.a != node && s.b != node {
+	for i, x := range s.all {
+		if x.a != port.node && x.b != port.node && !s.explained[i] {
 			others++
-			if ratio[i] > least {
+			if s.ratio[i] > least {
 				slow++
 			}
 		}
 	}
-	base, in := splitByIntervals(v, intervals)
+	base, in := splitByIntervals(s.series(port), intervals)
 	if others == 2 {
 		return 0 // nothing to compare with
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"busbw/reports/textfmt"
 )
 
 // Finding is something that was slow, for an interval or in spikes.
@@ -18,6 +20,9 @@ type Finding struct {
 	Times   int            `json:"times,omitempty"` // number of spikes; 0 for an interval
 	Every   time.Duration  `json:"every_ns,omitempty"`
 	Changes []SensorChange `json:"signs,omitempty"`
+
+	Ports  []string `json:"-"` // the slow ports of Node: "mlx5_2:1", or without RDMA "rail 2"
+	Inside bool     `json:"-"` // the collective within the nodes was slow: that of Node, or else of most
 
 	ofCases bool // What names groups of cases, not a part
 }
@@ -39,9 +44,6 @@ type Report struct {
 
 // minSpikes is the least number of spikes that are reported. Fewer may be chance.
 const minSpikes = 3
-
-// maxPValue is the significance level for flagging a part.
-const maxPValue = 1e-3
 
 // Found reports whether something is wrong. Spikes without a common cause do not count, nor does any slowdown among
 // workers of one machine.
@@ -67,6 +69,8 @@ func (l *Log) Judge() *Report {
 		lasting, brief := l.slowPartsOf(kind)
 		parts, spiky = append(parts, lasting...), append(spiky, brief...)
 	}
+	nodes, ofMost := l.inside.judge(len(l.at))
+	parts = append(parts, nodes...)
 	var groups []string
 	for _, f := range l.cases {
 		if !slices.Contains(groups, f.group) {
@@ -89,23 +93,26 @@ func (l *Log) Judge() *Report {
 			short = mergeSlowdown(short, g, m)
 		}
 	}
+	var found []Finding
 	for _, s := range intervals {
-		r.Findings = append(r.Findings, l.finding(s, &parts, 0))
+		found, parts = l.findingsOfCases(s, parts, 0)
+		r.Findings = append(r.Findings, found...)
+	}
+	if len(ofMost) > 0 && !slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Inside && f.Node == "" }) {
+		found, _ = l.findingsOfCases(slowdown{[]string{l.inside.group}, ofMost[:1]}, nil, 0) // a slower node has hidden it
+		r.Findings = append(r.Findings, found...)
 	}
 	for _, s := range short {
-		r.Findings = append(r.Findings, l.finding(s, &spiky, len(s.when)))
+		found, spiky = l.findingsOfCases(s, spiky, len(s.when))
+		r.Findings = append(r.Findings, found...)
 	}
 	for _, p := range parts { // parts that slowed no collective, or when only pairs were measured
 		for _, x := range p.intervals {
-			f := l.finding(slowdown{[]string{p.what}, []SlowInterval{x}}, nil, 0)
-			f.Node = p.node
-			r.Findings = append(r.Findings, f)
+			r.Findings = append(r.Findings, l.withPart(l.finding(slowdown{[]string{p.what}, []SlowInterval{x}}, 0), p))
 		}
 	}
 	for _, p := range spiky {
-		f := l.finding(slowdown{[]string{p.what}, p.intervals}, nil, len(p.intervals))
-		f.Node = p.node
-		r.Findings = append(r.Findings, f)
+		r.Findings = append(r.Findings, l.withPart(l.finding(slowdown{[]string{p.what}, p.intervals}, len(p.intervals)), p))
 	}
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
 		return cmp.Or(sortOrder(a)-sortOrder(b), cmp.Compare(b.Factor, a.Factor))
@@ -130,8 +137,7 @@ func (l *Log) slowPartsOf(kind int) (parts, spiky []slowPart) {
 		}
 		return nil
 	})
-	chance := func(b slowPart) bool { return b.pValue > maxPValue }
-	return slices.DeleteFunc(parts, chance), slices.DeleteFunc(spiky, chance)
+	return parts, spiky
 }
 
 func sortOrder(f Finding) int {
@@ -173,7 +179,7 @@ func coincide(a, b []SlowInterval) bool {
 	met := 0
 	for _, x := range a {
 		for _, y := range b {
-			if common := min(x.To, y.To) - max(x.From, y.From); 2*common > max(x.To-x.From, y.To-y.From) {
+			if 2*overlap(x, y) > max(x.To-x.From, y.To-y.From) {
 				met++
 				break
 			}
@@ -182,8 +188,38 @@ func coincide(a, b []SlowInterval) bool {
 	return 2*met > len(a)
 }
 
-// finding builds the Finding for s, and moves the parts that were slow at the same time from parts into it.
-func (l *Log) finding(s slowdown, parts *[]slowPart, times int) Finding {
+// overlap returns the number of rounds that two intervals have in common. It is negative if they are apart.
+func overlap(x, y SlowInterval) int { return min(x.To, y.To) - max(x.From, y.From) }
+
+// findingsOfCases returns a Finding for each part that was slow at the same time as s, or else one for s alone, and the
+// other parts.
+func (l *Log) findingsOfCases(s slowdown, parts []slowPart, times int) (out []Finding, others []slowPart) {
+	f := l.finding(s, times)
+	f.ofCases, f.Inside = true, slices.Contains(s.what, l.inside.group)
+	for _, p := range parts {
+		if !coincide(p.intervals, s.when) {
+			others = append(others, p)
+			continue
+		}
+		f.Part = p.what
+		out = append(out, l.withPart(f, p))
+	}
+	if out == nil {
+		out = []Finding{f}
+	}
+	return out, others
+}
+
+func (l *Log) withPart(f Finding, p slowPart) Finding {
+	f.Node, f.Inside = p.node, p.inside
+	for _, rail := range p.rails {
+		f.Ports = textfmt.AppendUnique(f.Ports, l.ports[nodeRail{p.node, rail}])
+	}
+	return f
+}
+
+// finding builds the Finding for s.
+func (l *Log) finding(s slowdown, times int) Finding {
 	first, last := s.when[0], s.when[len(s.when)-1]
 	f := Finding{What: strings.Join(s.what, ", "), Since: l.at[first.From], Times: times,
 		Changes: correlatedChanges(l.sensors, s.when, len(l.at))}
@@ -197,16 +233,6 @@ func (l *Log) finding(s slowdown, parts *[]slowPart, times int) Finding {
 	}
 	if times > 0 {
 		f.Every, f.Until = period(at), new(at[len(at)-1])
-	}
-	if parts != nil {
-		f.ofCases = true
-		*parts = slices.DeleteFunc(*parts, func(p slowPart) bool {
-			same := coincide(p.intervals, s.when)
-			if same {
-				f.Part, f.Node = strings.TrimPrefix(f.Part+", "+p.what, ", "), cmp.Or(f.Node, p.node)
-			}
-			return same
-		})
 	}
 	return f
 }

@@ -162,19 +162,26 @@ func (b *blockRun) soakRound(ctx context.Context, w *driftMonitor, members []clu
 // only a warning, because other load may have caused it.
 func soakFindings(r *drift.Report, load time.Duration) (out []record.Finding) {
 	over := load.Round(time.Second)
+	type part struct {
+		node   string
+		device record.Device
+	}
+	seen := map[part]bool{}
 	for _, f := range r.Findings {
-		x := record.Finding{ID: findingid.Soak, Verdict: record.Fail, Node: f.Node,
-			Subject: "performance under load", Got: f.String(), Want: "no slowdown",
-			Evidence: []record.Evidence{{From: "soak", Value: fmt.Sprintf("%s over %s", textfmt.Count(r.Rounds, "round"), over)}},
-			Remedy:   "check what changed at the same time: temperature (fans, airflow), clocks, link flaps"}
-		if r.Shared {
-			x.Verdict = record.Warn
+		for _, x := range slowdownFindings(&f) {
+			x.Evidence = []record.Evidence{{From: "soak", Value: fmt.Sprintf("%s over %s", textfmt.Count(r.Rounds, "round"), over)}}
+			if r.Shared {
+				x.Verdict = record.Warn
+			}
+			if p := (part{x.Node, x.Device}); x.Node == "" || !seen[p] { // the first is the worst
+				out, seen[p] = append(out, x), true
+			}
 		}
-		out = append(out, x)
 	}
 	for _, f := range r.Failed {
 		out = append(out, record.Finding{ID: findingid.Soak, Verdict: record.Fail,
-			Subject: "validation and transfers under load", Got: f.What, Want: "no failures"})
+			Subject: "validation and transfers under load", Got: f.What, Want: "no failures",
+			Remedy: "run busbw selftest on the nodes, and check their ECC and Xid errors and their ports' error counters"})
 		break
 	}
 	switch {
@@ -189,6 +196,26 @@ func soakFindings(r *drift.Report, load time.Duration) (out []record.Finding) {
 		out = append(out, record.Finding{ID: findingid.Soak, Verdict: record.Unknown,
 			Subject: "performance under load", Got: r.NoChangeText(), Want: "no slowdown",
 			Remedy: "use a longer --soak"})
+	}
+	return out
+}
+
+// slowdownFindings returns a failure for each part of a slowdown.
+func slowdownFindings(f *drift.Finding) (out []record.Finding) {
+	x := record.Finding{ID: findingid.Soak, Verdict: record.Fail, Node: f.Node, Subject: "performance under load", Got: f.String(),
+		Want: "no slowdown", Remedy: "check what changed at the same time: temperature (fans, airflow), clocks, link flaps"}
+	x.Measured.Network = !f.Inside
+	if f.Node != "" && f.Inside {
+		x.Device.Class = record.GPUs
+		x.Remedy = "check the cooling and the clocks of its GPUs (nvidia-smi -q -d TEMPERATURE,PERFORMANCE), and their NVLink errors"
+	}
+	if len(f.Ports) == 0 {
+		return []record.Finding{x}
+	}
+	for _, port := range f.Ports {
+		x.Subject, x.Device = port+" under load", record.PortDevice(port)
+		x.Remedy = "check the temperature of the port's module and NIC, and its error counters; then swap the module or the cable"
+		out = append(out, x)
 	}
 	return out
 }

@@ -1,0 +1,102 @@
+package drift
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"busbw/coordinator/pairs"
+	"busbw/reports/record"
+)
+
+// A soak has nodes with two ranks and two rails. Its functions return how many times as long a part takes in a round.
+type soak struct {
+	nodes  int
+	port   func(round, node, rail int) float64
+	inside func(round, node int) float64
+}
+
+// slowParts returns what the findings of 120 rounds name: "n2 mlx5_1:1", "n2 inside", or for all nodes " inside" and " ".
+func (s soak) slowParts() []string {
+	l, rng, order := NewLog(), rand.New(rand.NewPCG(1, 6)), pairs.Rounds(s.nodes, 0)
+	noise := func() float64 { return 1 + 0.005*rng.NormFloat64() }
+	var hosts []string
+	verbs := new(record.Verbs)
+	for n := range s.nodes {
+		hosts, verbs.Rails = append(hosts, fmt.Sprint("n", n)), append(verbs.Rails, "mlx5_0:1 LID 1", "mlx5_1:1 LID 2")
+	}
+	for round := range 120 {
+		l.Begin(time.Unix(int64(round), 0))
+		intra := record.Result{Op: "all_reduce", Scope: record.IntraScope, Bytes: 1 << 30, Ranks: 2, Groups: s.nodes, Hosts: hosts}
+		slowest := 0.0
+		for n := range s.nodes {
+			seconds := s.inside(round, n) * noise()
+			intra.RankP50, slowest = append(intra.RankP50, seconds, seconds), max(slowest, seconds, s.port(round, n, 0), s.port(round, n, 1))
+		}
+		intra.Seconds = []float64{slices.Max(intra.RankP50)}
+		l.Add("intra", intra)
+		l.Add("global", record.Result{Op: "all_reduce", Scope: record.GlobalScope, Bytes: 1 << 30, Seconds: []float64{slowest * noise()}})
+		for root := range 2 {
+			p := record.Result{Op: "broadcast", Scope: record.PairScope, Bytes: 16 << 20, Root: new(root), Hosts: hosts, Verbs: verbs}
+			for _, x := range order[round%len(order)] {
+				for rail := range 2 {
+					seconds := max(s.port(round, x[0], rail), s.port(round, x[1], rail)) * noise()
+					p.Pairs, p.RankP50 = append(p.Pairs, record.Pair{A: x[0], B: x[1], Rail: rail}), append(p.RankP50, seconds, seconds)
+				}
+			}
+			l.Add("", p)
+		}
+	}
+	named := map[string]bool{}
+	for _, f := range l.Judge().Findings {
+		part := slices.Concat(f.Ports, []string{""})[0]
+		if f.Inside {
+			part = "inside"
+		}
+		named[f.Node+" "+part] = true
+	}
+	return slices.Sorted(maps.Keys(named))
+}
+
+func from(round, onset int, affected bool, factor float64) float64 {
+	if affected && round >= onset {
+		return factor
+	}
+	return 1
+}
+
+func TestEverySlowPortHasAFinding(t *testing.T) {
+	for _, slow := range []int{2, 10} {
+		s := soak{nodes: 24, inside: func(int, int) float64 { return 1 }}
+		s.port = func(round, node, rail int) float64 { return from(round, 50+2*node, node < slow && rail == node%2, 2) }
+		var want []string
+		for n := range slow {
+			want = append(want, fmt.Sprintf("n%d mlx5_%d:1", n, n%2))
+		}
+		if got := s.slowParts(); !slices.Equal(got, want) {
+			t.Errorf("%q, expected %q", got, want)
+		}
+	}
+}
+
+func TestSlowdownInsideANode(t *testing.T) {
+	for name, c := range map[string]struct {
+		inside func(round, node int) float64
+		want   []string
+	}{
+		"one node":  {func(r, n int) float64 { return from(r, 60, n == 3, 1.12) }, []string{"n3 inside"}},
+		"two nodes": {func(r, n int) float64 { return from(r, 40+10*n, n < 2, 1.2) }, []string{"n0 inside", "n1 inside"}},
+		"most":      {func(r, n int) float64 { return from(r, 60, n < 4, 1.1) }, []string{" inside"}},
+		"all, after one that is slower still": {
+			func(r, n int) float64 { return from(r, 40, n == 3, 1.4) * from(r, 80, true, 1.1) }, []string{" inside", "n3 inside"},
+		},
+	} {
+		s := soak{nodes: 6, inside: c.inside, port: func(int, int, int) float64 { return 1 }}
+		if got := s.slowParts(); !slices.Equal(got, c.want) {
+			t.Errorf("%s: %q, expected %q", name, got, c.want)
+		}
+	}
+}
