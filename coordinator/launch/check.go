@@ -228,6 +228,19 @@ func countedDevices(fact string) record.Device {
 	return record.Device{}
 }
 
+// differenceOf describes a fact that differs. by holds the nodes with each value.
+func differenceOf(fact string, by map[string][]string) *record.Difference {
+	d := &record.Difference{Fact: fact, Nodes: by}
+	switch {
+	case fact == "RDMA devices", fact == "RDMA driver", strings.HasPrefix(fact, "firmware of "), strings.HasPrefix(fact, "board of "):
+		d.MaySlow, d.Class = true, record.NICs
+	case fact == "locked memory limit": // it makes tests fail
+	default:
+		d.MaySlow = fact == "GPUs" || countedDevices(fact) == record.Device{}
+	}
+	return d
+}
+
 func ruleFor(name string) factRule {
 	for _, f := range factRules() {
 		if f.name == name || strings.HasPrefix(name, f.name+" ") {
@@ -302,6 +315,7 @@ func CompareLinks(findings []record.Finding) (out []record.Finding) {
 		}
 		for _, f := range checkEqual(rule, "PCIe link of "+subject, by, len(links[subject])) {
 			f.Device = device
+			f.Difference.MaySlow = false // it is evidence about that one slot
 			out = append(out, f)
 		}
 	}
@@ -337,7 +351,7 @@ func checkEqual(f factRule, name string, by map[string][]string, n int) []record
 		return []record.Finding{{ID: findingid.NodesEqual, Verdict: record.Pass, Subject: name,
 			Got: factText(values[0]), Want: "equal on all nodes"}}
 	}
-	most := by[values[0]]
+	most, difference := by[values[0]], differenceOf(name, by)
 	var evidence []record.Evidence
 	for _, v := range values[:min(len(values), 8)] {
 		evidence = append(evidence, record.Evidence{From: listNodes(by[v]), Value: factText(v)})
@@ -345,14 +359,14 @@ func checkEqual(f factRule, name string, by map[string][]string, n int) []record
 	if len(most)*2 <= n {
 		return []record.Finding{{ID: findingid.NodesEqual, Verdict: withoutMajority(f.verdict), Subject: name,
 			Got: describeSplit(values, by), Want: "equal on all nodes", Evidence: evidence,
-			Device: countedDevices(name), Remedy: "decide which is right; " + f.remedy}}
+			Device: countedDevices(name), Difference: difference, Remedy: "decide which is right; " + f.remedy}}
 	}
 	var out []record.Finding
 	for _, v := range values[1:] {
 		for _, node := range by[v] {
 			g := record.Finding{ID: findingid.NodesEqual, Verdict: f.verdict, Node: node, Subject: name, Got: factText(v),
 				Want: fmt.Sprintf("%s, as on %d of %d nodes", factText(values[0]), len(most), n), Evidence: evidence, Remedy: f.remedy}
-			g.Device = countedDevices(name)
+			g.Device, g.Difference = countedDevices(name), difference
 			if v == "" {
 				g.Verdict, g.Remedy = record.Unknown, ""
 			}

@@ -46,6 +46,16 @@ type Finding struct {
 	BareWant  string   `json:"-"` // Want without its source; "" if it names none
 	WholeNode bool     `json:"-"` // Deprecated: it is never set.
 	Nodes     []string `json:"-"` // if it is about several nodes together
+
+	Difference *Difference `json:"-"` // set if it is about a fact in which the nodes differ
+}
+
+// Difference is a fact, such as a firmware version, that is not equal on all nodes.
+type Difference struct {
+	Fact    string
+	Nodes   map[string][]string // by value
+	MaySlow bool                // it can be the cause of slow parts, and is not their consequence
+	Class   DeviceClass         // of these parts; "" for any
 }
 
 // States of a port on which decisions depend. The others are ARMED, ACTIVE and ACTIVE_DEFER.
