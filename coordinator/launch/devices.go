@@ -57,7 +57,18 @@ type GPUPair struct {
 type NoDevice struct {
 	Test string `json:"test"`
 	Why  string `json:"why"`
+	// Hidden is set if the node has active RDMA ports that the worker cannot open.
+	Hidden HiddenPorts `json:"hidden,omitempty"`
 }
+
+// HiddenPorts says why a worker cannot open the RDMA ports of its node.
+type HiddenPorts string
+
+// The reasons.
+const (
+	NoDeviceFiles HiddenPorts = "no device files" // its container lacks them
+	NoUverbs      HiddenPorts = "no ib_uverbs"    // that module is not loaded
+)
 
 // GPUBurnReply holds the state of the compute load on each GPU. The first KindGPUBurn starts the load.
 type GPUBurnReply struct {

@@ -225,7 +225,7 @@ func (a *acceptRun) deviceStage(ctx context.Context, members []cluster.Member) (
 	default:
 		err = &skipError{"no node has a port or a GPU that can be tested: " + d.untestedReasons(), false}
 	}
-	return a.dropNodesWithoutRDMA(left, d.untested), err
+	return a.dropNodesWithoutRDMA(left, &d), err
 }
 
 // needNoDeviceTest reports whether some nodes have not failed, and none of them has a device that must be tested.
@@ -250,10 +250,10 @@ func (a *acceptRun) needNoDeviceTest() bool {
 
 // dropNodesWithoutRDMA removes the nodes without a usable RDMA port, unless no node has one. A single such node
 // would force all traffic onto TCP, and the results would say nothing about the others.
-func (a *acceptRun) dropNodesWithoutRDMA(members []cluster.Member, none map[string]map[string]string) []cluster.Member {
+func (a *acceptRun) dropNodesWithoutRDMA(members []cluster.Member, d *deviceRun) []cluster.Member {
 	var with []cluster.Member
 	for _, m := range members {
-		if none[m.Host][launch.NICLoopback] == "" {
+		if d.untested[m.Host][launch.NICLoopback] == "" {
 			with = append(with, m)
 		}
 	}
@@ -261,15 +261,27 @@ func (a *acceptRun) dropNodesWithoutRDMA(members []cluster.Member, none map[stri
 		return members
 	}
 	for _, m := range members {
-		if why := none[m.Host][launch.NICLoopback]; why != "" {
+		if why := d.untested[m.Host][launch.NICLoopback]; why != "" {
 			fmt.Fprintf(a.Errs, "node %s is excluded from the remaining stages, because it lacks RDMA: %s\n", m.Host, why)
-			a.input.Findings = append(a.input.Findings,
-				record.Finding{ID: findingid.NICLoopback, Verdict: record.Fail, Node: m.Host, Subject: "RDMA ports", Got: why,
-					Want:   fmt.Sprintf("a usable port, as on %d of %d nodes", len(with), len(members)),
-					Remedy: "run busbw check on the node; it was excluded from the inter-node tests, which would otherwise use TCP"})
+			f := record.Finding{Verdict: record.Fail, Node: m.Host, Subject: "RDMA ports", Got: why,
+				Want: fmt.Sprintf("a usable port, as on %d of %d nodes", len(with), len(members))}
+			f.ID, f.Remedy = whyNoRDMA(d.hidden[m.Host])
+			a.input.Findings = append(a.input.Findings, f)
 		}
 	}
 	return with
+}
+
+// whyNoRDMA returns the id and the remedy of the finding about a node without a usable port. Hidden ports are a fault of the set-up.
+func whyNoRDMA(hidden launch.HiddenPorts) (id, remedy string) {
+	switch hidden {
+	case launch.NoDeviceFiles:
+		return findingid.RDMADevice, "restart the worker's container, which may have started before the node had /dev/infiniband; " +
+			"if the ports stay hidden, give it these devices"
+	case launch.NoUverbs:
+		return findingid.RDMADevice, "load ib_uverbs on the node (modprobe ib_uverbs); if the worker has a container, restart that"
+	}
+	return findingid.NICLoopback, "run busbw check on the node; it was excluded from the inter-node tests, which would otherwise use TCP"
 }
 
 func (a *acceptRun) ranksOf(m cluster.Member) int {

@@ -284,3 +284,21 @@ func TestRateOfAWrongProfileFailsNoPort(t *testing.T) {
 		}
 	})
 }
+
+func TestHiddenPortsAreNoFaultOfTheNode(t *testing.T) {
+	for hidden, fix := range map[launch.HiddenPorts]string{launch.NoDeviceFiles: "restart the worker's container", launch.NoUverbs: "ib_uverbs"} {
+		simulate(t, string(hidden), func(t *testing.T) {
+			sim, o := newCluster(t, 6, 2), newAcceptOptions(t)
+			sim.EditReply = func(c simcluster.Command, node int, reply any) any {
+				if c.Kind == launch.KindDevices && node == 2 {
+					return launch.DevicesReply{None: []launch.NoDevice{{Test: launch.NICLoopback, Why: "no port can be used", Hidden: hidden}}}
+				}
+				return reply
+			}
+			got := mustAccept(t, sim, o)
+			if statusLetters(got.Report) != "ppuppp" || len(got.Failures) != 1 || !strings.Contains(got.Failures[0].Remedy, fix) {
+				t.Errorf("statuses %s, failures %+v", statusLetters(got.Report), got.Failures)
+			}
+		})
+	}
+}

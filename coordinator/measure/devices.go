@@ -23,6 +23,7 @@ type deviceRun struct {
 	profile  *accept.Profile // nil: devices are compared with each other
 	results  int             // number of results recorded
 	untested map[string]map[string]string
+	hidden   map[string]launch.HiddenPorts // by host
 }
 
 // The sizes that published limits refer to: ib_write_bw -s 8388608 for ports, and nvbandwidth's default for GPUs.
@@ -74,10 +75,14 @@ func (d *deviceRun) measure(ctx context.Context, s *bench.Bench, keep func(recor
 		}
 	}
 	d.results, d.untested = len(all), map[string]map[string]string{}
+	d.hidden = map[string]launch.HiddenPorts{}
 	for i, tests := range none {
 		host := map[string]string{}
 		for _, t := range tests {
 			host[t.Test] = t.Why
+			if t.Hidden != "" {
+				d.hidden[s.Nodes[i].Host] = t.Hidden
+			}
 		}
 		d.untested[s.Nodes[i].Host] = host
 	}

@@ -35,7 +35,7 @@ func (r *runner) testDevices(b launch.DevicesBody) (any, error) {
 	infos, why := node.CUDADevices()
 	gpus := openGPUs(infos)
 	if rails, s, no := r.usableRails(); no != "" {
-		none(launch.NICLoopback, no)
+		reply.None = append(reply.None, launch.NoDevice{Test: launch.NICLoopback, Why: no, Hidden: r.hiddenPorts(s)})
 	} else {
 		uses := make([]int, len(infos))
 		for _, rail := range rails {
@@ -70,6 +70,23 @@ func (r *runner) usableRails() (rails []rdma.Rail, s rdma.Settings, none string)
 		return nil, s, err.Error()
 	}
 	return rails, s, ""
+}
+
+// hiddenPorts returns why a port that is active and selected cannot be opened, or "" if there is no such port.
+func (r *runner) hiddenPorts(s rdma.Settings) launch.HiddenPorts {
+	_, _, hcas, _ := r.readPorts(s) // usableRails reports the error
+	for _, h := range hcas {
+		visible := h
+		visible.Hidden = ""
+		switch rails, _ := rdma.Rails([]rdma.HCA{visible}, s); {
+		case h.Hidden == "" || len(rails) == 0:
+		case h.Withheld:
+			return launch.NoDeviceFiles
+		default:
+			return launch.NoUverbs
+		}
+	}
+	return ""
 }
 
 // runOnCPUs runs f on a new thread pinned within a kernel CPU list, so that its allocations are NUMA-local. An

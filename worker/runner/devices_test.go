@@ -13,6 +13,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
+	"busbw/rdma/verbstest"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/worker/gpu"
@@ -229,4 +230,28 @@ func TestDeviceTestReleasesItsGPUs(t *testing.T) {
 	}
 	got := replyTo[launch.DevicesReply](t, unopenedNode(t, 1, 0), launch.KindDevices, launch.DevicesBody{Bytes: 4096, CopyBytes: 4096})
 	expectKnown(t, "three copies per GPU, and objects of the driver", []int{len(got.Tests), liveOnGPUs()}, []int{6, 0})
+}
+
+func TestWhyPortsAreHidden(t *testing.T) {
+	for name, c := range map[string]struct {
+		hidden       bool
+		hca, removed string
+		want         launch.HiddenPorts
+	}{
+		"visible":            {},
+		"no device file":     {hidden: true, want: launch.NoDeviceFiles},
+		"it is not selected": {hidden: true, hca: "mlx5_1"},
+		"no ib_uverbs":       {removed: "sys/class/infiniband_verbs", want: launch.NoUverbs},
+	} {
+		root, ports := t.TempDir(), portsOnSwitches(0)
+		ports[0].Hidden = c.hidden
+		verbstest.Write(t, root, ports)
+		if c.removed != "" {
+			must(t, os.RemoveAll(root+"/"+c.removed))
+		}
+		r := &runner{root: os.DirFS(root), env: ncclenv.From(map[string]string{"NCCL_IB_HCA": c.hca})}
+		if got := r.hiddenPorts(r.env.IB); got != c.want {
+			t.Errorf("%s: %q, expected %q", name, got, c.want)
+		}
+	}
 }
