@@ -20,20 +20,20 @@ const (
 	LateJob   EventKind = "late job"   // another process uses its GPU 0, and leaves it Fraction of its rates
 )
 
-// SlowCopies is the event that all GPUs were delivered with copies to and from the host of Fraction of hostCopyRate.
+// SlowCopies is the event that all GPUs were delivered with copies to and from the host of Fraction of HostCopyRate.
 const SlowCopies EventKind = "slow copies"
 
 // WithSlowCopies adds that event to a tenth of the histories in which all nodes can use their GPUs. The copies are 1 to
 // 5 % slower than a limit in GB/s.
 func (h History) WithSlowCopies(limit float64) History {
 	if r := rand.New(rand.NewPCG(h.Seed, 8)); h.GPUs && len(h.NoCUDA) == 0 && r.IntN(10) == 0 {
-		e := Event{Kind: SlowCopies, For: Forever, Fraction: (0.95 + 0.04*r.Float64()) * limit / hostCopyRate}
+		e := Event{Kind: SlowCopies, For: Forever, Fraction: (0.95 + 0.04*r.Float64()) * limit / HostCopyRate}
 		h.Events = append([]Event{e}, h.Events...)
 	}
 	return h
 }
 
-// copyFraction returns the fraction of hostCopyRate that events leave to a GPU.
+// copyFraction returns the fraction of HostCopyRate that events leave to a GPU.
 func (t *timeline) copyFraction(node, gpu int) float64 {
 	if e := t.active(SlowCopies, anyone, t.now()); e != nil {
 		return e.Fraction * t.leftByJob(node, gpu)

@@ -11,7 +11,7 @@ import (
 
 // Bandwidths of a healthy GPU, in GB/s.
 const (
-	hostCopyRate = 55.0  // PCIe 5 x16
+	HostCopyRate = 55.0  // PCIe 5 x16
 	peerCopyRate = 370.0 // NVLink 4
 )
 
@@ -49,10 +49,11 @@ func gpuLabel(index int) string {
 
 // share returns the fraction of its rate that a part reaches.
 func (c *Cluster) share(kind PartKind, node, index int) float64 {
-	if fraction, slow := c.SlowParts[Part{kind, node, index}]; slow {
+	part := Part{kind, node, index}
+	if fraction, slow := c.SlowParts[part]; slow {
 		return fraction
 	}
-	return 1
+	return c.Spread.Share(part)
 }
 
 // FullTopology returns the topology of a node with all its ports and GPUs, as on an HGX H100.
@@ -111,7 +112,7 @@ func (s *session) testDevices(i int, b launch.DevicesBody) (launch.DevicesReply,
 	for to := range gpus {
 		t := launch.DeviceTest{Device: gpuLabel(to), Kind: gpuName, Memory: "cuda", Devices: []record.Device{GPU(to)}}
 		for _, t.Test = range []string{launch.HostToDevice, launch.DeviceToHost} {
-			add(t, b.CopyBytes, hostCopyRate*c.share(GPUSlot, node, to)*c.history.copyFraction(node, to))
+			add(t, b.CopyBytes, HostCopyRate*c.share(GPUSlot, node, to)*c.history.copyFraction(node, to))
 		}
 		for from := range gpus {
 			if from != to {
@@ -135,9 +136,9 @@ func peerCopy(from, to int) launch.DeviceTest {
 // nvlinkShare returns the fraction of its rate that a collective reaches on the NVLinks of some nodes.
 func (c *Cluster) nvlinkShare(nodes []int) float64 {
 	share := 1.0
-	for part, fraction := range c.SlowParts {
-		if part.Kind == NVLinks && slices.Contains(nodes, part.Node) {
-			share = min(share, fraction)
+	for _, node := range nodes {
+		for gpu := range c.Ranks {
+			share = min(share, c.share(NVLinks, node, gpu))
 		}
 	}
 	return share

@@ -89,12 +89,16 @@ type History struct {
 	Nodes, Ranks   int
 	GPUs           bool  // each rank has an NVIDIA GPU
 	NoCUDA, NoNCCL []int // nodes with GPUs whose worker lacks the library
+	Spread         Spread
 	Events         []Event
 }
 
 func (h History) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d: %d nodes of %d ranks", h.Seed, h.Nodes, h.Ranks)
+	if h.Spread.Width > 0 {
+		fmt.Fprintf(&b, ", spread %.1f %%,", 100*h.Spread.Width)
+	}
 	if h.GPUs {
 		fmt.Fprintf(&b, " with GPUs, no CUDA on %v, no NCCL on %v", h.NoCUDA, h.NoNCCL)
 	}
@@ -191,7 +195,7 @@ func (h History) drawEvent(r *rand.Rand, within time.Duration) Event {
 // Start returns the cluster of a history, whose clock starts now, and the context for the command. dir holds the
 // command's files. The caller must call stop when the command has returned; after that, the disk has room again.
 func (h History) Start(ctx context.Context, dir string) (c *Cluster, command context.Context, stop func()) {
-	c = &Cluster{Nodes: h.Nodes, Ranks: h.Ranks, history: &timeline{History: h, began: time.Now(), dir: dir}}
+	c = &Cluster{Nodes: h.Nodes, Ranks: h.Ranks, Spread: h.Spread, history: &timeline{History: h, began: time.Now(), dir: dir}}
 	c.State = func(int) *launch.NodeState { return &launch.NodeState{Time: time.Now()} }
 	if h.GPUs {
 		c.GPUs = &GPUs{NoCUDA: h.NoCUDA, NoNCCL: h.NoNCCL}

@@ -55,6 +55,8 @@ type Command struct {
 type Cluster struct {
 	Nodes, Ranks int
 
+	// Spread makes the healthy parts differ.
+	Spread Spread
 	// SlowPorts holds the fraction of LineRate that faulty ports reach. It is ignored if Bandwidth is set.
 	SlowPorts map[Port]float64
 	// SlowParts holds the fraction of their rate that faulty parts inside the nodes reach.

@@ -1,0 +1,43 @@
+package simcluster
+
+import (
+	"math/rand/v2"
+	"slices"
+)
+
+// A Spread gives each healthy part a rate of its own. In the zero value all are equal.
+type Spread struct {
+	Seed  uint64
+	Width float64 // the largest share of its rate that a healthy part lacks
+}
+
+// Share returns the fraction of its nominal rate that a healthy part reaches.
+func (s Spread) Share(p Part) float64 {
+	if s.Width == 0 {
+		return 1
+	}
+	kind := slices.Index([]PartKind{NICSlot, GPUSlot, NVLinks}, p.Kind)
+	var source rand.PCG
+	source.Seed(s.Seed, uint64((p.Node*64+p.Index)*3+kind)*0x9e3779b97f4a7c15)
+	return 1 - s.Width*float64(source.Uint64()>>11)/(1<<53)
+}
+
+// DrawSpread returns a spread of up to 3 %, as real parts have.
+func DrawSpread(seed uint64) Spread {
+	return Spread{Seed: seed, Width: 0.03 * rand.New(rand.NewPCG(seed, 9)).Float64()}
+}
+
+// DrawShare returns the fraction of its rate that a slow part keeps: 5 to 95 %.
+func DrawShare(r *rand.Rand) float64 { return 0.05 + 0.9*r.Float64() }
+
+// WithRealParts gives a history a spread, and its slow ports and nodes any share from severe to marginal.
+func (h History) WithRealParts() History {
+	r := rand.New(rand.NewPCG(h.Seed, 10))
+	h.Spread, h.Events = DrawSpread(h.Seed), slices.Clone(h.Events)
+	for i := range h.Events {
+		if e := &h.Events[i]; e.Kind == SlowPort || e.Kind == SlowNCCL {
+			e.Fraction = DrawShare(r)
+		}
+	}
+	return h
+}
