@@ -9,14 +9,6 @@ import (
 	"busbw/reports/record"
 )
 
-// expectValues compares values with want, in which spaces separate them.
-func expectValues(t *testing.T, want string, values ...any) {
-	t.Helper()
-	if got := strings.Join(strings.Fields(fmt.Sprintln(values...)), " "); got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
-	}
-}
-
 // tableOf parses samples: "0>1=50" is one way, "0-1/2=50" is both ways on rail 2, and a final "!" means alone.
 // Samples between semicolons ran at the same time.
 func tableOf(samples string) *Table {

@@ -6,15 +6,6 @@ import (
 	"testing"
 )
 
-// expectByRule is expectValues in a subtest that is named after the rule.
-func expectByRule(t *testing.T, rule, want string, values ...any) {
-	t.Helper()
-	t.Run(rule, func(t *testing.T) {
-		t.Helper()
-		expectValues(t, want, values...)
-	})
-}
-
 // forNumbers formats a sample for each number from first to last, in the notation of tableOf.
 func forNumbers(format string, first, last int) (samples string) {
 	for n := first; n <= last; n++ {

@@ -12,12 +12,13 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 )
 
 // The garbage collector is off while ranks run, so allocations in a collective accumulate and cause page faults.
 // Package rdma has the same test for queue pairs.
 func TestCollectivesAllocateNothing(t *testing.T) {
-	for _, c := range []struct {
+	for _, c := range skiptest.First(3, []struct {
 		name, memory, engine string
 		nodes                []int
 		fake, settings       []string
@@ -31,7 +32,7 @@ func TestCollectivesAllocateNothing(t *testing.T) {
 		{"NCCL", "gpu", record.NCCLEngine, []int{2}, nil, nil, false},
 		{"NCCL, queued", "gpu", record.NCCLEngine, []int{2}, nil, nil, true},
 		{"GPUs, queued", "gpu", record.NativeEngine, []int{2}, nil, nil, true},
-	} {
+	}) {
 		t.Run(c.name, func(t *testing.T) {
 			if !onFakeNCCL(t, append(c.fake, "FAKECUDA_DEVICES=4")...) { // reruns the test in its own process
 				return

@@ -58,12 +58,12 @@ func wholeHours(seconds ...float64) (hours []int) {
 
 func TestBarrierPageIsShared(t *testing.T) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "page"))
-	stopOnError(t, err)
+	must(t, err)
 	defer f.Close()
 	child, err := mapBarrier(f, nil)
-	stopOnError(t, err)
+	must(t, err)
 	parent, err := mapBarrier(f, nil)
-	stopOnError(t, err)
+	must(t, err)
 	advance(&child.asked)
 	expectKnown(t, "calls", parent.asked.Load(), 1)
 	expectKnown(t, "waiting in a call", parent.waiting(), true)

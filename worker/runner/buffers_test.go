@@ -135,7 +135,7 @@ func TestWhoSharesARotation(t *testing.T) {
 
 func TestSpansOfASlot(t *testing.T) {
 	s := slots{count: 3, strideIn: 30, strideOut: 50, strideWork: 7, needIn: 2, needOut: 3, needWork: 1, inAt: 4, outAt: 9}
-	stopOnError(t, s.allocate(false, nil))
+	must(t, s.allocate(false, nil))
 	for _, g := range s.regions() {
 		for i := range g.size {
 			g.Span(i, 1)[0] = byte(i)
@@ -148,7 +148,7 @@ func TestSpansOfASlot(t *testing.T) {
 		s.count = count
 		expectKnown(t, "needed, held and grown", []int64{s.bytes(), s.heldBytes(), s.grownBytes()}, want)
 	}
-	stopOnError(t, s.free())
+	must(t, s.free())
 	expectKnown(t, "held after free", s.heldBytes(), 0)
 }
 
@@ -178,11 +178,11 @@ func TestRegionIsReusedIfItFits(t *testing.T) {
 	} {
 		var g region
 		var registration countedRegistration
-		stopOnError(t, g.grow(100, false, fromDriver, nil))
+		must(t, g.grow(100, false, fromDriver, nil))
 		g.registration = &registration
-		stopOnError(t, g.grow(c.size, c.huge, c.source, nil))
+		must(t, g.grow(c.size, c.huge, c.source, nil))
 		expectKnown(t, name, []any{g.size, g.huge, g.source, registration.closes}, []any{c.wantSize, c.huge, c.source, c.replacements})
-		stopOnError(t, g.free())
+		must(t, g.free())
 	}
 	g := region{registeredWith: new(rdma.Bundle), registration: &countedRegistration{err: io.EOF}}
 	expectKnown(t, "failed deregistration", g.deregister(), io.EOF)
@@ -207,7 +207,7 @@ func TestHostBuffersStopRotatingBeforeTheyAreRefused(t *testing.T) {
 		}
 		r.active = bytesCase(c.bytes)
 		why, err := r.allocate(r.active, launch.CaseBody{Rotate: true})
-		stopOnError(t, err)
+		must(t, err)
 		expectKnown(t, name, []any{r.ranks[1].slots.count, why != "", r.active == nil}, []any{c.slots, c.refused, c.refused})
 	}
 	expectKnown(t, "GiB", toGiB(3<<29), 1.5)
@@ -219,14 +219,14 @@ func TestProgramsLearnTheCachePolicy(t *testing.T) {
 		r := unopenedNode(t, slices.Repeat([]int{2}, nodes)...)
 		r.active, r.caches.maxBytes = bytesCase(512<<10), 2<<20
 		_, err := r.allocate(r.active, launch.CaseBody{})
-		stopOnError(t, errors.Join(err, r.ranks[0].slots.free(), r.ranks[1].slots.free()))
+		must(t, errors.Join(err, r.ranks[0].slots.free(), r.ranks[1].slots.free()))
 		want := new(collectives.Program)
 		want.StayCached(cached)
 		expectKnown(t, fmt.Sprint(nodes, " nodes"), r.ranks[1].program, want)
 	}
 	var fresh cachePolicy
 	cached, err := fresh.useCaches(32<<20, func(bool) (time.Duration, error) { return 5, nil })
-	stopOnError(t, err)
+	must(t, err)
 	expectKnown(t, "32 MiB are always tried, and a tie stays cached", cached, true)
 }
 
@@ -235,7 +235,7 @@ func TestCacheTrialCoversAllSlots(t *testing.T) {
 	r := unopenedNode(t, 2, 1)
 	s := &r.ranks[0].slots
 	*s = slots{count: 2, strideIn: 4096, strideOut: 8192, strideWork: 12288}
-	stopOnError(t, s.allocate(false, nil))
+	must(t, s.allocate(false, nil))
 	defer s.free()
 	for _, g := range s.regions() {
 		g.Span(0, 1)[0] = 77

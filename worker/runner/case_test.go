@@ -31,7 +31,7 @@ func TestCaseIsParsed(t *testing.T) {
 		Groups: [][]int{{6, 7, 4}, {2, 0}, {1, 5}}, Smaller: []launch.GroupShape{{Ranks: 2, Count: 400, Pieces: 4}},
 		Addrs: []string{"x", "y", "z"}, Machines: []string{"a", "b", "b"}}
 	c, err := r.parseCase(b)
-	stopOnError(t, err)
+	must(t, err)
 	expectKnown(t, "options", *c, activeCase{Case: c.Case, smaller: c.smaller, groups: b.Groups,
 		onGPUs: true, captured: 7, unalign: 24, register: launch.RegisterLocal})
 	for g, want := range []struct {
@@ -41,7 +41,7 @@ func TestCaseIsParsed(t *testing.T) {
 	}{{600, 6, []int{2, 2, 1}}, {400, 4, []int{1, 0}}} {
 		s, err := collectives.New(collectives.Reduce, "ring",
 			collectives.Params{Ranks: len(want.nodes), Root: 1, Nodes: want.nodes, Pieces: want.pieces, Channels: 2})
-		stopOnError(t, err)
+		must(t, err)
 		expectKnown(t, fmt.Sprint("group ", g), c.inGroup(g), groupCase{collectives.Case{Op: collectives.Reduce, Dtype: reduce.Double,
 			Redop: reduce.Max, Root: 1, InPlace: true, Count: want.count, Schedule: s}, len(want.nodes)})
 	}
@@ -59,7 +59,7 @@ func TestRailsOfACaseAreItsChannels(t *testing.T) {
 	b := groupsBody(r, []int{0, 1, 2, 3, 4, 5})
 	b.Rails, b.Pieces, b.Addrs, b.Machines = []int{0, 1, 2}, 6, make([]string, 2), make([]string, 2)
 	c, err := r.parseCase(b)
-	stopOnError(t, err)
+	must(t, err)
 	expectKnown(t, "settings", r.effectiveSettings(c), map[string]string{"pieces": "6", "channels": "3"})
 }
 
@@ -126,7 +126,7 @@ func TestTransportsOfACase(t *testing.T) {
 		r.addrs, r.machines = make([]string, 2), make([]string, 2)
 		var err error
 		r.active, err = r.parseCase(groupsBody(r, c.groups...))
-		stopOnError(t, err)
+		must(t, err)
 		if c.verbs {
 			r.ranks[1].queues.link = new(rdma.Bundle)
 		}
@@ -160,7 +160,7 @@ func TestProgressIsThatOfTheFirstSlowestRank(t *testing.T) {
 	expectKnown(t, "a node's fault has none", r.fault(io.EOF).Chain, "EOF")
 	for i, runs := range []int{3, 2, 2, 4} {
 		k := r.ranks[i+1]
-		stopOnError(t, k.runIteration(r.active, r.abort, k.nextBuffers(), runs))
+		must(t, k.runIteration(r.active, r.abort, k.nextBuffers(), runs))
 	}
 	expectKnown(t, "progress", r.progress(), &launch.Progress{Rank: 4, Iteration: 2, Step: -1})
 	expectKnown(t, "no step between collectives", r.fault(inRank).Chain, inRank.Error())
@@ -178,7 +178,7 @@ func TestOnlyCasesOnNCCLGoToTheChildren(t *testing.T) {
 		b.NCCL, b.Islands = nil, nil
 		expectKnown(t, "native link", replyTo[launch.CaseReply](t, r, launch.KindCase, b).Link, "none")
 		expectKnown(t, "commands of the child", scripts[0].kinds, []string{launch.KindCase, kindFree})
-		stopOnError(t, r.ranks[0].slots.free())
+		must(t, r.ranks[0].slots.free())
 	})
 }
 

@@ -47,8 +47,8 @@ func TestChildPassesOnItsLog(t *testing.T) {
 		memoryNCCLLog(t, &whole)
 		r := emptyNode(t, 0, 1)
 		r.isChild = true
-		stopOnError(t, r.nccl.log.openAsPartOf(whole.file))
-		stopOnError(t, os.WriteFile(os.Getenv(debugFileName), []byte("line\n"), 0o600))
+		must(t, r.nccl.log.openAsPartOf(whole.file))
+		must(t, os.WriteFile(os.Getenv(debugFileName), []byte("line\n"), 0o600))
 		dispatchedReply(t, r, kindFree, nil)
 		_, err := os.Stat(users)
 		expectPrinted(t, "file "+file, "5 true "+subsystems, whole.size(), errors.Is(err, os.ErrNotExist), os.Getenv(debugSubsysName))
@@ -75,7 +75,7 @@ func TestChildTakesItsAssignment(t *testing.T) {
 	var whole ncclLog
 	memoryNCCLLog(t, &whole)
 	page, err := memoryFile("barriers")
-	stopOnError(t, err)
+	must(t, err)
 	defer page.Close()
 	cmd := exec.Command(os.Args[0])
 	cmd.ExtraFiles = []*os.File{page, whole.file}
@@ -86,7 +86,7 @@ func TestChildTakesItsAssignment(t *testing.T) {
 	node, r := emptyNode(t, 0, 3), emptyNode(t, 0, 1)
 	b := assignment{GPU: node.findGPUs().IDs[1], Place: topo.Place{CPUs: []int{4, 5}, Turn: 1}, Interfaces: []string{"eth3"}}
 	r.isChild = true
-	stopOnError(t, os.WriteFile("/proc/self/comm", []byte("exe"), 0))
+	must(t, os.WriteFile("/proc/self/comm", []byte("exe"), 0))
 	os.Args[0] = "/opt/busbw"
 	dispatchedReply(t, r, kindAssign, b)
 	expectWhole(t, "GPU, place and interfaces", []any{r.gpus.own, r.ranks[0].place, r.net.names},
@@ -97,6 +97,6 @@ func TestChildTakesItsAssignment(t *testing.T) {
 	expectWhole(t, "its name in ps", string(name), "busbw\n")
 	flags, _ := unix.FcntlInt(4, unix.F_GETFD, 0)
 	expectWhole(t, "other programs do not inherit the log", flags, unix.FD_CLOEXEC)
-	stopOnError(t, os.WriteFile(os.Getenv(debugFileName), []byte("line\n"), 0o600))
+	must(t, os.WriteFile(os.Getenv(debugFileName), []byte("line\n"), 0o600))
 	r.nccl.log.close()
 }

@@ -72,9 +72,9 @@ func gpusByOrdinal(ordinals ...int) (all []gpu.Info) {
 func dispatchedReply(t *testing.T, r *runner, kind string, body any) any {
 	t.Helper()
 	text, err := json.Marshal(body)
-	stopOnError(t, err)
+	must(t, err)
 	reply, err := r.dispatch(t.Context(), launch.Command{Kind: kind, Body: text})
-	stopOnError(t, err)
+	must(t, err)
 	return reply
 }
 
@@ -190,7 +190,7 @@ func TestOtherEngineFreesItsBuffers(t *testing.T) {
 			released := 0
 			r.ranks[0].registered = []func() error{func() error { released++; return nil }}
 			r.onNCCL.Store(c.from)
-			stopOnError(t, r.switchEngine(c.to))
+			must(t, r.switchEngine(c.to))
 			expectPrinted(t, c.rule, c.want, released, scripts[0].kinds)
 			expectWhole(t, c.rule, r.onNCCL.Load(), c.to)
 		})
@@ -217,7 +217,7 @@ func TestCasesArePreparedInChildren(t *testing.T) {
 			b := launch.CaseBody{NCCL: [][]byte{{c.id}}}
 			got, err := r.prepareInChildren(cs, b)
 			var sent launch.CaseBody
-			stopOnError(t, errors.Join(err, json.Unmarshal(scripts[2].body, &sent)))
+			must(t, errors.Join(err, json.Unmarshal(scripts[2].body, &sent)))
 			expectWhole(t, c.rule, got, launch.CaseReply{Digest: digest(b), Link: "nccl", Refused: "full", Join: c.join})
 			expectPrinted(t, c.rule, c.want+" false", sent.Addrs, sent.Machines, r.nccl.log.joins, cs.hasTimed)
 		}
@@ -300,10 +300,10 @@ func TestRunnerMakesWayForItsChildren(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, _ := scriptedChildren(t, nil)
 		r.machines[0], r.spec.Nodes[1].Ranks = "another", 0 // so any machine has enough CPUs
-		stopOnError(t, r.onRanks(r.ranks, func(*rank) error { collectives.Pin(r.cpus, 0); return nil }))
+		must(t, r.onRanks(r.ranks, func(*rank) error { collectives.Pin(r.cpus, 0); return nil }))
 		dispatchedReply(t, r, launch.KindCheck, nil)
 		expectPrinted(t, "it polls only briefly", "10ms", r.children.Load().all[0].barrier.spin)
-		stopOnError(t, r.onRanks(r.ranks, func(*rank) error {
+		must(t, r.onRanks(r.ranks, func(*rank) error {
 			expectWhole(t, "its thread is no longer pinned", pinnedCPU() < 0, r.cpus.Count() > 1)
 			return nil
 		}))

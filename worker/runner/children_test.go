@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -29,20 +28,6 @@ import (
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/nccl/nccltest"
 )
-
-// expectWhole compares two values deeply.
-func expectWhole(t *testing.T, rule string, got, want any) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%s:\ngot  %+v\nwant %+v", rule, got, want)
-	}
-}
-
-// expectPrinted compares values with want, in which spaces separate them.
-func expectPrinted(t *testing.T, rule, want string, values ...any) {
-	t.Helper()
-	expectWhole(t, rule, strings.TrimSpace(fmt.Sprintln(values...)), want)
-}
 
 // emptyNode returns the runner of one node of a launch, on a machine without files. It has only its ranks' threads.
 func emptyNode(t *testing.T, node int, ranks ...int) *runner {
@@ -68,12 +53,12 @@ func shellChild(t *testing.T, k *rank) *child {
 	c := &child{rank: k, cmd: exec.Command("sh", "-c", "trap 'exit 3' QUIT; echo; read x; exit 0"),
 		barrier: &sharedBarrier{barrierPage: &barrierPage{}}, replies: make(chan json.RawMessage, 1), done: make(chan struct{})}
 	ready, err := c.cmd.StdoutPipe()
-	stopOnError(t, err)
+	must(t, err)
 	c.stdin, err = c.cmd.StdinPipe()
-	stopOnError(t, errors.Join(err, c.cmd.Start()))
+	must(t, errors.Join(err, c.cmd.Start()))
 	t.Cleanup(func() { _, _ = c.cmd.Process.Kill(), c.cmd.Wait() })
 	_, err = ready.Read(make([]byte, 1))
-	stopOnError(t, err)
+	must(t, err)
 	return c
 }
 
@@ -95,7 +80,7 @@ func followedChild(t *testing.T) (r *runner, c *child, emit func(launch.Event)) 
 	go r.follow(c, events)
 	t.Cleanup(func() { w.Close(); <-c.done })
 	return r, c, func(e launch.Event) {
-		stopOnError(t, json.NewEncoder(w).Encode(e))
+		must(t, json.NewEncoder(w).Encode(e))
 		synctest.Wait()
 	}
 }
@@ -135,7 +120,7 @@ func TestEndOfAChildIsReportedOnce(t *testing.T) {
 	r.follow(c, strings.NewReader("no event\n"+`{"kind":"`+launch.EventOK+`"}`))
 	r.fail(errors.New("a later failure"))
 	var e launch.Event
-	stopOnError(t, json.Unmarshal(out.Bytes(), &e))
+	must(t, json.Unmarshal(out.Bytes(), &e))
 	expectPrinted(t, "the event", launch.EventFailed+" 1 1 3 -1", e.Kind, e.Node, e.Error.Node, e.Error.Rank, e.Error.Peer)
 	expectWhole(t, "replies after a broken line", len(c.replies), 0)
 }
@@ -177,8 +162,8 @@ func TestChildIsLostAfterFourStoppedHeartbeats(t *testing.T) {
 	c := shellChild(t, r.ranks[1])
 	r.children.Store(&children{all: []*child{c}})
 	beats := func(n int, signal syscall.Signal, state int) []int {
-		stopOnError(t, c.cmd.Process.Signal(signal))
-		stopOnError(t, unix.Waitid(unix.P_PID, c.cmd.Process.Pid, new(unix.Siginfo), state|unix.WNOWAIT, nil))
+		must(t, c.cmd.Process.Signal(signal))
+		must(t, unix.Waitid(unix.P_PID, c.cmd.Process.Pid, new(unix.Siginfo), state|unix.WNOWAIT, nil))
 		for range n {
 			r.watchChildren(&launch.Event{})
 		}
@@ -260,7 +245,7 @@ func TestChildWithoutItsGPUFails(t *testing.T) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var e launch.Event
-	stopOnError(t, json.NewDecoder(out).Decode(&e))
+	must(t, json.NewDecoder(out).Decode(&e))
 	pid := r.children.Load().all[0].cmd.Process.Pid
 	expectWhole(t, "the worker learns the process", e, launch.Event{Node: 1, Kind: launch.EventHeartbeat, Child: pid})
 	expectPrinted(t, "only NCCL, whose log is closed", "true", r.leavesGPUsToChildren(), os.Getenv(debugFileName))
@@ -278,11 +263,11 @@ func TestEachChildRunsItsRankOnItsGPU(t *testing.T) {
 	r.findGPUs()
 	_, err := r.startChildren(launch.ProcessesBody{OnlyNCCL: true})
 	defer r.stopChildren()
-	stopOnError(t, err)
+	must(t, err)
 	cs, b := r.children.Load(), groupsBody(r, []int{2}, []int{3})
 	b.NCCL = dispatchedReply(t, r, launch.KindNCCL, launch.NCCLBody{Groups: b.Groups}).(launch.NCCLReply).IDs
 	_, err = r.prepareInChildren(cs, b)
-	stopOnError(t, err)
+	must(t, err)
 	text, _ := os.ReadFile(contexts)
 	want := []string{fmt.Sprintln(cs.all[0].cmd.Process.Pid, 2), fmt.Sprintln(cs.all[1].cmd.Process.Pid, 0)}
 	slices.Sort(want)

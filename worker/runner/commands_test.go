@@ -18,14 +18,6 @@ import (
 	"busbw/worker/gpu/gputest"
 )
 
-// expectValues compares values with want, in which spaces separate them.
-func expectValues(t *testing.T, want string, values ...any) {
-	t.Helper()
-	if got := strings.TrimSpace(fmt.Sprintln(values...)); got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
-	}
-}
-
 // commands is like command, with a body for each node.
 func commands[Reply any](t *testing.T, l *openLaunch, kind string, bodies ...any) []Reply {
 	t.Helper()

@@ -154,14 +154,14 @@ func TestNVLinkTrafficNeedsTwoReadings(t *testing.T) {
 		expectKnown(t, "in no time", report(), launch.PortsReply{})
 		time.Sleep(time.Second / 4)
 		expectKnown(t, "traffic", report().Sent, []launch.NVLinkTraffic{{Device: "GPU3", Bytes: 70, Seconds: 0.25, Carries: 425}})
-		stopOnError(t, r.snapshotCounters())
+		must(t, r.snapshotCounters())
 		expectKnown(t, "the mark of an earlier case", report(), launch.PortsReply{})
 		failure = io.EOF
 		r.gpuCounters.mark()
 		failure = nil
 		expectKnown(t, "a failed mark", report(), launch.PortsReply{Unread: "EOF"})
 		r.gpuCounters.read = nil
-		stopOnError(t, r.snapshotCounters())
+		must(t, r.snapshotCounters())
 		r.gpuCounters.mark()
 		expectKnown(t, "without NVML", report(), launch.PortsReply{})
 	})
@@ -193,7 +193,7 @@ func TestEachPortAndInterfaceIsCountedOnce(t *testing.T) {
 	expectKnown(t, "interfaces", r.net.names, []string{"eth0", "eth1"})
 	expectKnown(t, "devices", r.opened.get(), devices)
 	r.opened.set(nil) // these devices have no events to read
-	stopOnError(t, r.snapshotCounters())
+	must(t, r.snapshotCounters())
 	symbols.Data, drops = []byte("12"), 13
 	expectKnown(t, "changes", replyTo[launch.PortsReply](t, r, launch.KindPorts, nil), launch.PortsReply{Moved: []launch.CounterChange{
 		{Device: "eth1", Name: "rx_drops", Add: 3},
@@ -204,10 +204,10 @@ func TestEachPortAndInterfaceIsCountedOnce(t *testing.T) {
 
 func TestLoopbackHasNoRetransmits(t *testing.T) {
 	server, err := net.Listen("tcp", "127.0.0.1:0")
-	stopOnError(t, err)
+	must(t, err)
 	defer server.Close()
 	client, err := net.Dial("tcp", server.Addr().String())
-	stopOnError(t, err)
+	must(t, err)
 	defer client.Close()
 	expectKnown(t, "peers", len(tcpRetransmits()), 0)
 }

@@ -42,10 +42,10 @@ func TestFaultSeparatesCauseFromChain(t *testing.T) {
 
 func TestFaultHasWarningsOnlyIfNCCLFailed(t *testing.T) {
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	stopOnError(t, err)
+	must(t, err)
 	defer log.Close()
 	_, err = log.WriteString("\nn1:10:11 [0] transport/net_ib.cc:1698 NCCL WARN MARKER\n")
-	stopOnError(t, err)
+	must(t, err)
 	r := new(runner)
 	r.nccl.log.file = log
 	for name, c := range map[string]struct {

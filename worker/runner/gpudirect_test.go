@@ -125,7 +125,7 @@ func TestGPUBuffersThatAreNotRegistered(t *testing.T) {
 		k := r.ranks[0]
 		k.slots.in = region{dev: &gpu.Memory{}, size: 8, registeredWith: &rdma.Bundle{}}
 		c.change(r, k)
-		stopOnError(t, r.registerGPUs())
+		must(t, r.registerGPUs())
 		expectWhole(t, c.rule, []string{k.queues.gdr.method, k.queues.gdr.readFailure}, []string{"unchanged", c.want})
 	}
 }
@@ -137,17 +137,17 @@ func TestFailedRegistrationIsStagedAndRetried(t *testing.T) {
 	r := nodeOnFourPorts(t)
 	r.env.GDRLevel = "SYS"
 	r.findGPUs()
-	stopOnError(t, r.bindGPUs(launch.CaseBody{Islands: [][]int{{0}, {0, 1, 2, 3}}}))
+	must(t, r.bindGPUs(launch.CaseBody{Islands: [][]int{{0}, {0, 1, 2, 3}}}))
 	k := r.ranks[0]
 	gdr := &k.queues.gdr
 	free := func() (bytes int64) {
-		stopOnError(t, r.onRanks(r.ranks[:1], func(*rank) (err error) {
+		must(t, r.onRanks(r.ranks[:1], func(*rank) (err error) {
 			bytes, err = k.gpuCtx.Device.FreeMemory()
 			return err
 		}))
 		return bytes
 	}
-	stopOnError(t, r.onRanks(r.ranks[:1], func(*rank) error {
+	must(t, r.onRanks(r.ranks[:1], func(*rank) error {
 		memory, err := k.gpuCtx.Alloc(2 << 20)
 		k.slots.out = region{dev: memory, size: 2 << 20}
 		return err
@@ -165,14 +165,14 @@ func TestFailedRegistrationIsStagedAndRetried(t *testing.T) {
 		t.Setenv("FAKECUDA_PEERMEM", c.slots)
 		reopenAndJoin(t, r)
 		t.Setenv("FAKECUDA_PEERMEM", c.buffers)
-		stopOnError(t, r.registerGPUs())
+		must(t, r.registerGPUs())
 		expectPrinted(t, c.rule, c.want, gdr.whyOff() != "", gdr.readFailure != "", k.slots.out.registeredWith != nil, free() < before)
 	}
 	expectPrinted(t, "decided, with host slots to free", "true peer memory true", gdr.decided, gdr.method, k.queues.freeSlots != nil)
 	t.Setenv("FAKECUDA_FAIL", "cuMemAlloc_v2:1:2")
 	for _, c := range []struct{ disabled, want string }{{"far", "true false"}, {"", "true true"}} {
 		gdr.disabled = c.disabled
-		stopOnError(t, r.onRanks(r.ranks[:1], func(*rank) error {
+		must(t, r.onRanks(r.ranks[:1], func(*rank) error {
 			memory, err := k.gpuSlots(4096)
 			expectPrinted(t, "a full GPU matters only with GPUDirect", c.want, memory == nil, gdr.noSlots != "")
 			return err
@@ -187,7 +187,7 @@ func TestDriverErrorIsNotHiddenByStaging(t *testing.T) {
 	r := nodeOnFourPorts(t)
 	r.env.GDRLevel = "SYS"
 	r.findGPUs()
-	stopOnError(t, r.bindGPUs(launch.CaseBody{Islands: [][]int{{0}, {0, 1, 2, 3}}}))
+	must(t, r.bindGPUs(launch.CaseBody{Islands: [][]int{{0}, {0, 1, 2, 3}}}))
 	t.Setenv("FAKECUDA_FAIL", "cuMemAlloc_v2:1:999")
 	expectWhole(t, "the slots fail", errors.Is(r.reopenLinks(launch.CaseBody{Reopen: true}), gpu.Code(999)), true)
 }

@@ -54,13 +54,6 @@ func (l *openLaunch) open(t *testing.T, req *bench.Request, nodes ...int) *openL
 	return l
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // Do is like launch.Session.Do.
 func (l *openLaunch) Do(ctx context.Context, kind string, body func(int) any, _ time.Duration) ([]json.RawMessage, error) {
 	replies, errs := make([]json.RawMessage, len(l.runners)), make([]error, len(l.runners))

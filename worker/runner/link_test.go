@@ -68,7 +68,7 @@ func TestRoundsOfALinkTestFillItsTime(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			p := &scriptedPair{seconds: []float64{0.25}, after: func(int) { time.Sleep(c.round) }}
 			got, err := timePair(p, rdma.Test{}, 5, c.seconds)
-			stopOnError(t, err)
+			must(t, err)
 			expectKnown(t, name, got,
 				launch.PairTimes{Seconds: slices.Repeat([]float64{0.25}, c.want), Messages: 5 * c.want, Warmup: 10, Settled: true})
 		})
@@ -87,7 +87,7 @@ func (p *roundNumberPair) Run(t rdma.Test) ([]float64, error) {
 func TestSamplesOfALinkTestAreUniform(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		got, err := timePair(&roundNumberPair{}, rdma.Test{Latency: true}, 30_000, 0)
-		stopOnError(t, err)
+		must(t, err)
 		expectKnown(t, "samples", len(got.Seconds), 100_000)
 		var kept [10]int
 		for _, round := range got.Seconds {

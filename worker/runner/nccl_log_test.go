@@ -31,13 +31,13 @@ func setNCCLLogEnv(t *testing.T, level, subsystems, file string) {
 func memoryNCCLLog(t *testing.T, l *ncclLog) (write func(string)) {
 	var err error
 	l.file, l.path, err = newLogFile()
-	stopOnError(t, err)
+	must(t, err)
 	library, err := os.Create(l.path)
-	stopOnError(t, err)
+	must(t, err)
 	t.Cleanup(func() { _, _ = library.Close(), l.file.Close() })
 	return func(text string) {
 		_, err := library.WriteString(text)
-		stopOnError(t, err)
+		must(t, err)
 	}
 }
 
@@ -50,13 +50,13 @@ func TestVariablesForTheLogOfNCCL(t *testing.T) {
 	} {
 		setNCCLLogEnv(t, c.level, "COLL", c.file)
 		var l ncclLog
-		stopOnError(t, l.open())
+		must(t, l.open())
 		expectPrinted(t, c.rule, c.want+" own.conf", os.Getenv("NCCL_DEBUG"), os.Getenv("NCCL_DEBUG_SUBSYS"), os.Getenv("NCCL_CONF_FILE"))
 		path, stopped := l.path, false
-		stopOnError(t, errors.Join(os.Unsetenv("NCCL_CONF_FILE"), l.open()))
+		must(t, errors.Join(os.Unsetenv("NCCL_CONF_FILE"), l.open()))
 		expectPrinted(t, "one log, and no nccl.conf", path+" /dev/null", os.Getenv("NCCL_DEBUG_FILE"), os.Getenv("NCCL_CONF_FILE"))
 		l.stopCopying = func() { stopped = true }
-		stopOnError(t, l.file.Truncate(5))
+		must(t, l.file.Truncate(5))
 		l.close()
 		expectPrinted(t, "closed", "true 0", stopped, l.size(), os.Getenv("NCCL_DEBUG_FILE"))
 	}
@@ -73,14 +73,14 @@ func TestPartsOfTheLogThatCount(t *testing.T) {
 		expectWhole(t, rule, strings.Join(got, "|"), want)
 	}
 	write(ncclInfoPrefix + "NCCL_ALGO set by environment to Tree\n" + ncclInfoPrefix + "NCCL_CONF_FILE set by environment to /dev/null\n")
-	stopOnError(t, l.markJoin())
+	must(t, l.markJoin())
 	write(ncclInfoPrefix + "Using network IB\n")
-	stopOnError(t, l.markCase())
+	must(t, l.markCase())
 	write(ncclInfoPrefix + "AllReduce: 8 Bytes -> Algo TREE proto LL channel{Lo..Hi}={0..1}\n")
 	expect("the first case", "Tree||IB|Tree|")
-	stopOnError(t, l.markCase())
+	must(t, l.markCase())
 	expect("the next case", "Tree||IB||")
-	stopOnError(t, l.markJoin())
+	must(t, l.markJoin())
 	write(ncclInfoPrefix + "NCCL_PROTO set by environment to LL\n")
 	expect("the next communicator", "Tree|LL|||")
 }
@@ -91,7 +91,7 @@ func TestFourMiBOfACommunicatorAreRead(t *testing.T) {
 		l := ncclLog{joined: 1000, began: 4 << 20}
 		memoryNCCLLog(t, &l)
 		_, err := l.file.WriteAt([]byte(line), int64(1000+size-len(line)))
-		stopOnError(t, err)
+		must(t, err)
 		e := l.effectiveSettings()
 		expectPrinted(t, fmt.Sprint(size, " bytes"), want, e["nccl network"], e["nccl log"] != "")
 	}

@@ -77,7 +77,7 @@ func TestNeededSubsystemsStayOn(t *testing.T) {
 func TestPlaceholdersOfTheUsersLog(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c, err := openLogCopy("INFO", "%h.%p.%%p")
-	stopOnError(t, err)
+	must(t, err)
 	defer c.file.Close()
 	name, _ := os.Hostname()
 	expectWhole(t, "name", c.file.Name(), fmt.Sprintf("%s.%d.%%p", strings.Split(name, ".")[0], os.Getpid()))
@@ -89,7 +89,7 @@ func TestUsersLogIsKeptCurrent(t *testing.T) {
 	var l ncclLog
 	var err error
 	l.copy, err = openLogCopy("INFO", filepath.Join(t.TempDir(), "log"))
-	stopOnError(t, err)
+	must(t, err)
 	write := memoryNCCLLog(t, &l)
 	for _, c := range []struct {
 		rule, text string

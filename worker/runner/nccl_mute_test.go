@@ -19,14 +19,14 @@ func TestOnlyTheFirstBatchOfACaseIsLogged(t *testing.T) {
 	expectPrinted(t, "the native engine", "|a |ab", batch("a", nil), batch("b", nil))
 	r.active.nccl = true
 	expectPrinted(t, "a failure, the first batch, and the next", "ab|c abc|d abc|d", batch("c", io.EOF), batch("d", nil), batch("e", nil))
-	stopOnError(t, l.markJoin())
+	must(t, l.markJoin())
 	expectPrinted(t, "the next communicator", "abcd|f abcd|f", batch("f", nil), batch("g", nil))
 }
 
 func TestLogThatNCCLHasNotOpenedIsNotMuted(t *testing.T) {
 	setNCCLLogEnv(t, "", "", "")
 	var l ncclLog
-	stopOnError(t, errors.Join(l.mute(), l.open(), l.mute()))
+	must(t, errors.Join(l.mute(), l.open(), l.mute()))
 	defer l.close()
 	expectPrinted(t, "muted, redirected", "false false", l.muted, l.redirected)
 }

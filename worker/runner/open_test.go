@@ -41,7 +41,7 @@ func openTogether(t *testing.T, nodes ...*runner) {
 	addrs := make([]string, len(nodes))
 	for i, r := range nodes {
 		reply, err := openOnLoopback(t, r, launch.OpenBody{})
-		stopOnError(t, err)
+		must(t, err)
 		r.addrs, addrs[i] = addrs, cmp.Or(strings.Join(reply.Addrs, ","), reply.Addr)
 	}
 }
@@ -73,7 +73,7 @@ func TestOpenDescribesTheNode(t *testing.T) {
 	}
 	expectPrinted(t, "a token has 32 bytes", "true true", fails(31), fails(33))
 	got, err := openOnLoopback(t, r, launch.OpenBody{})
-	stopOnError(t, err)
+	must(t, err)
 	expectWhole(t, "the reply", got, launch.OpenReply{Addr: r.listener.Addr().String(), Machine: cluster.MachineID(),
 		Kernel: cluster.KernelID(""), CPUs: runtime.NumCPU(), Version: "1.2", Protocol: cluster.Protocol, SupportsGPUBurn: true,
 		Iface: "lo", LineGBps: new(12.5), Files: r.spec.Files, Libraries: []string{"libcuda.so.570"},
@@ -124,7 +124,7 @@ func TestNodeListensOnEachInterface(t *testing.T) {
 			"sys/class/net/c/speed": {Data: []byte("400000")}}
 		r.spec.Nodes[0].Rails, r.net.read = loopbackRails(c.rails), rdma.InterfaceCounters
 		got, err := openOnLoopback(t, r, launch.OpenBody{})
-		stopOnError(t, err)
+		must(t, err)
 		var addrs []netip.Addr
 		for _, addr := range got.Addrs {
 			addrs = append(addrs, netip.MustParseAddrPort(addr).Addr())
@@ -140,7 +140,7 @@ func TestRanksUseAddressesInTurn(t *testing.T) {
 	r.addrs = []string{"127.0.1.1:1", "127.0.0.1:2,127.0.0.2:3,127.0.0.3:4", "127.0.2.1:5,127.0.2.2:6,127.0.2.3:7"}
 	for rank, port := range []uint16{1, 2, 3, 4, 2, 5, 6, 7, 5, 6} {
 		addr, err := r.addrOf(rank, r.addrs)
-		stopOnError(t, err)
+		must(t, err)
 		expectWhole(t, fmt.Sprint("port of rank ", rank), addr.Port(), port)
 	}
 	expectPrinted(t, "on the same rail", "127.0.0.1 127.0.0.2 127.0.0.3", r.sourceAddr(4, 5), r.sourceAddr(2, 9), r.sourceAddr(3, 7))
@@ -154,12 +154,12 @@ func TestRanksDialWithTheirSockets(t *testing.T) {
 	}
 	openTogether(t, nodes...)
 	for _, r := range nodes {
-		stopOnError(t, r.ranks[0].dial(t.Context(), r, nil, r.addrs))
+		must(t, r.ranks[0].dial(t.Context(), r, nil, r.addrs))
 		defer r.ranks[0].link.Close()
 	}
 	k := nodes[0].ranks[0]
 	link := k.link
-	stopOnError(t, onEachNode(t, nodes, func(ctx context.Context, r *runner) error {
+	must(t, onEachNode(t, nodes, func(ctx context.Context, r *runner) error {
 		return r.ranks[0].dial(ctx, r, []int{1 - r.first}, r.addrs)
 	}))
 	sockets, threads := link.Streams()
@@ -181,7 +181,7 @@ func TestBoundsOfALimitsRequest(t *testing.T) {
 
 func TestRankDialsFromItsOwnInterface(t *testing.T) {
 	peer, err := net.Listen("tcp", "127.0.0.1:0")
-	stopOnError(t, err)
+	must(t, err)
 	defer peer.Close()
 	r := emptyNode(t, 1, 2, 2, 2)
 	r.spec.Nodes[1].Rails = loopbackRails("ab")
@@ -193,7 +193,7 @@ func TestRankDialsFromItsOwnInterface(t *testing.T) {
 	defer cancel()
 	dialing.Go(func() { _, _ = r.ranks[1].dial(ctx, r, []int{1, 5}, r.addrs), peer.Close() }) // the peers never answer
 	conn, err := peer.Accept()
-	stopOnError(t, err)
+	must(t, err)
 	defer conn.Close()
 	expectPrinted(t, "the second rank", "127.0.0.2", conn.RemoteAddr().(*net.TCPAddr).IP)
 }

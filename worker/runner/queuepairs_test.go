@@ -259,14 +259,14 @@ func nodeOnFourPorts(t *testing.T) *runner {
 	r.root, r.env.SHMDisable, r.env.BuffSize, r.env.IB.QPs = os.DirFS("/"), true, 128<<10, 2
 	r.env.IB.Timeout = 8 // 1 ms per attempt
 	_, err := r.openRails([]string{"mlx5_0", "mlx5_1", "mlx5_2", "mlx5_3"}, 0)
-	stopOnError(t, err)
+	must(t, err)
 	r.mesh.wanted, r.active = map[int][]int{1: {2, 3}, 2: {1}, 3: {1}}, &activeCase{groups: [][]int{{0, 1, 2, 3}}}
 	r.ranks[3].group = -1
 	return r
 }
 
 func reopenAndJoin(t *testing.T, r *runner) launch.JoinReply {
-	stopOnError(t, r.reopenLinks(launch.CaseBody{Reopen: true}))
+	must(t, r.reopenLinks(launch.CaseBody{Reopen: true}))
 	return dispatchedReply(t, r, launch.KindJoin, nil).(launch.JoinReply)
 }
 
@@ -280,7 +280,7 @@ func TestQueuePairsAreJoinedAndReplaced(t *testing.T) {
 	expectPrinted(t, "the least of two MTUs", "2 1024 2 true", got.QPs, got.MTU, len(got.Attributes), k.wire.Link == k.queues.link.Link())
 	old := k.queues.link
 	r.mesh.wanted = map[int][]int{1: {3}, 3: {1}}
-	stopOnError(t, r.reopenLinks(launch.CaseBody{Reopen: true}))
+	must(t, r.reopenLinks(launch.CaseBody{Reopen: true}))
 	expectPrinted(t, "old links stay until the join", "true true", k.queues.old.link == old, r.ranks[1].queues.link == nil)
 	got = dispatchedReply(t, r, launch.KindJoin, nil).(launch.JoinReply)
 	expectPrinted(t, "without mlx5_1", "2 4096 1 true", got.QPs, got.MTU, len(got.Attributes), k.queues.old.link == nil)
@@ -299,7 +299,7 @@ func TestHellosReachANodeWithSeveralAddresses(t *testing.T) {
 		r.spec.Nodes[i].Rails = loopbackRails("ab")
 	}
 	openTogether(t, nodes...)
-	stopOnError(t, onEachNode(t, nodes, func(ctx context.Context, r *runner) error {
+	must(t, onEachNode(t, nodes, func(ctx context.Context, r *runner) error {
 		own, peer := r.first+1, 3-r.first
 		got, err := r.exchangeHellos(ctx, map[int][]hello{1 - r.spec.Node: {{From: own, To: peer}}}, r.addrs)
 		expectWhole(t, "hellos", got, []hello{{From: peer, To: own}})
@@ -315,7 +315,7 @@ func TestHellosArriveOnceAtAnyDistance(t *testing.T) {
 		openTogether(t, nodes...)
 		addrs := make([]string, len(ranks))
 		addrs[3], addrs[other] = nodes[0].addrs[0], nodes[0].addrs[1]
-		stopOnError(t, onEachNode(t, nodes, func(ctx context.Context, r *runner) error {
+		must(t, onEachNode(t, nodes, func(ctx context.Context, r *runner) error {
 			peer := 3 + other - r.first
 			got, err := r.exchangeHellos(ctx, map[int][]hello{peer: {{From: r.first, To: peer}}}, addrs)
 			expectWhole(t, fmt.Sprint("node ", r.first), got, []hello{{From: peer, To: r.first}})
@@ -339,7 +339,7 @@ func TestLinksThatWereNeverJoinedAreReplaced(t *testing.T) {
 	r := nodeOnFourPorts(t)
 	q, freed := &r.ranks[0].queues, 0
 	for _, want := range []int{0, 0, 1} {
-		stopOnError(t, r.reopenLinks(launch.CaseBody{Reopen: true}))
+		must(t, r.reopenLinks(launch.CaseBody{Reopen: true}))
 		expectWhole(t, "only the last two links are kept", freed, want)
 		q.freeSlots = func() error { freed++; return nil }
 	}
@@ -362,21 +362,21 @@ func TestHostBuffersThatCannotBeRegistered(t *testing.T) {
 	}
 	reopenAndJoin(t, r)
 	g, apart := &r.ranks[0].slots.out, r.active
-	stopOnError(t, g.grow(4096, false, fromDriver, nil))
+	must(t, g.grow(4096, false, fromDriver, nil))
 	expect := func(rule string, c *activeCase, want string) { // registered, refused, an error, the case goes on
 		r.active = c
 		refused, err := r.registerBuffers(4096)
 		expectPrinted(t, rule, want, g.registeredWith != nil, refused != "", err != nil, r.active != nil)
-		stopOnError(t, g.deregister())
+		must(t, g.deregister())
 	}
 	expect("with peers", apart, "true false false true")
 	r.ranks[0].me, r.ranks[1].group, r.ranks[2].group = 0, -1, -1
 	expect("alone", &activeCase{groups: [][]int{{1}}}, "false false false true")
 	r.ranks[0].me = 1
-	stopOnError(t, unix.Mprotect(g.Span(0, 4096), unix.PROT_NONE))
+	must(t, unix.Mprotect(g.Span(0, 4096), unix.PROT_NONE))
 	expect("a bad address ends the run", apart, "false false true true")
-	stopOnError(t, unix.Mprotect(g.Span(0, 4096), unix.PROT_READ|unix.PROT_WRITE))
-	stopOnError(t, unix.Setrlimit(unix.RLIMIT_MEMLOCK, &unix.Rlimit{}))
+	must(t, unix.Mprotect(g.Span(0, 4096), unix.PROT_READ|unix.PROT_WRITE))
+	must(t, unix.Setrlimit(unix.RLIMIT_MEMLOCK, &unix.Rlimit{}))
 	expect("too little locked memory refuses only this size", apart, "false true false false")
 	r.abort.Set(unix.ENOMEM)
 	expect("unless the run has ended", apart, "false false true true")

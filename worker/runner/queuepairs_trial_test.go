@@ -25,7 +25,7 @@ func TestStepsOfATrial(t *testing.T) {
 	expect(launch.TryClose, "false false true")
 
 	expect(launch.TryConnect, "false true true")
-	stopOnError(t, r.ranks[2].queues.closeTrial()) // the second peer no longer answers
+	must(t, r.ranks[2].queues.closeTrial()) // the second peer no longer answers
 	expect(launch.TrySend, "true true true")
 	expect(launch.TryAbandon, "false false false")
 
@@ -51,7 +51,7 @@ func TestOnlyTheFailingNodeReportsATrial(t *testing.T) {
 	nodes[1].root = os.DirFS("/") // node 0 has no ports
 	openTogether(t, nodes...)
 	failed := make([]bool, 2)
-	stopOnError(t, onEachNode(t, nodes, func(ctx context.Context, r *runner) error {
+	must(t, onEachNode(t, nodes, func(ctx context.Context, r *runner) error {
 		r.mesh = &mesh{wanted: map[int][]int{r.first: {1 - r.first}}}
 		failure, err := r.connectTrial(ctx)
 		failed[r.first] = failure != nil

@@ -159,7 +159,7 @@ func switchedMachine(t *testing.T, gpus int, ports []verbstest.Port) fs.FS {
 			files["sys/"+dir+"/"+name] = &fstest.MapFile{Data: []byte(text)}
 		}
 	}
-	stopOnError(t, os.CopyFS(root, files))
+	must(t, os.CopyFS(root, files))
 	return os.DirFS(root)
 }
 
@@ -186,17 +186,17 @@ func TestPortsAssignedToRanks(t *testing.T) {
 		r := emptyNode(t, 1, 1, c.ranks)
 		r.root, r.gpus.own, r.spec.Twins = c.root, gpusByOrdinal(c.gpus...), c.twins
 		hcas, err := rdma.HCAs(r.root)
-		stopOnError(t, err)
+		must(t, err)
 		rails, _ := rdma.Rails(hcas, r.env.IB)
 		a, err := r.assignPorts(rails, r.dataPorts(hcas, r.env.IB), c.names, r.env.IB, c.maxPorts)
-		stopOnError(t, err)
+		must(t, err)
 		expectWhole(t, c.rule, byDeviceNumber(a.bundles, a.available, a.idle, len(a.data), len(a.aside)), c.want)
 	}
 }
 
 func TestRankWithoutAGPUTakesAPortOfItsSocket(t *testing.T) {
 	r := emptyNode(t, 0, 1)
-	stopOnError(t, r.onRanks(r.ranks, func(*rank) error {
+	must(t, r.onRanks(r.ranks, func(*rank) error {
 		collectives.Pin(r.cpus, 0)
 		cpu := collectives.Pinned()
 		r.root = fstest.MapFS{"sys/devices/system/node/node1/cpulist": {Data: fmt.Append(nil, cpu)},
@@ -342,7 +342,7 @@ func onFourFakePortsBy(t *testing.T, command []string, env ...string) bool {
 	verbstest.Write(t, root, ports)
 	const source, name = "../../rdma/testdata/fakeverbs", "libibverbs.so.1"
 	built, network := gputest.BuildLibrary(t, name, source, "-O1", "-Wl,--version-script="+source+"/versions"), t.TempDir() // cached
-	stopOnError(t, os.Symlink(filepath.Join(built, name), filepath.Join(network, name)))
+	must(t, os.Symlink(filepath.Join(built, name), filepath.Join(network, name)))
 	gputest.Watch(t, network)
 	return gputest.OnFakeBy(t, verbstest.Command(root, command[0], command[1:]...), "../gpu", append(env, gputest.Libraries+network)...)
 }
@@ -364,7 +364,7 @@ func TestOpenedRailsAreDescribed(t *testing.T) {
 	}
 	expect := func(rule, want string, maxPorts int, names ...string) launch.RDMA {
 		got, err := open(maxPorts, names...)
-		stopOnError(t, err)
+		must(t, err)
 		a, b := got.Rails[0], got.Rails[1]
 		expectWhole(t, rule,
 			byDeviceNumber(a.Name, b.Name, got.Available, got.Idle, len(got.Data), len(got.Notes), len(r.mesh.ports)), want)
@@ -413,13 +413,13 @@ func TestDataDirectOfAnyRankIsReported(t *testing.T) {
 	r.root = os.DirFS("/")
 	for names, want := range map[string]bool{"mlx5_2,mlx5_0": true, "mlx5_0,mlx5_2": true, "mlx5_0,mlx5_3": false} {
 		got, err := r.openRails(strings.Split(names, ","), 0)
-		stopOnError(t, err)
+		must(t, err)
 		expectWhole(t, names, got.DataDirect, want)
 		r.closeRails()
 	}
 	for disabled, want := range map[bool]string{false: "0000:59:00.0", true: ""} {
 		_, _, hcas, err := r.readPorts(rdma.Settings{DataDirect: 1, Disable: disabled})
-		stopOnError(t, err)
+		must(t, err)
 		expectWhole(t, "the function is located unless RDMA is off", hcas[2].DataDirect, want)
 	}
 }
@@ -432,7 +432,7 @@ func TestRailsOfASingleRank(t *testing.T) {
 	expect := func(rule, want string, maxPorts int) { // ports, notes, and the port that is replaced
 		r.closeRails()
 		got, err := r.openRails(nil, maxPorts)
-		stopOnError(t, err)
+		must(t, err)
 		expectPrinted(t, rule, want, byDeviceNumber(got.Rails[0].Name), len(got.Notes), got.Rails[0].Replaces)
 	}
 	ports := portsOnSwitches(0, 0, 0, 0, 0)

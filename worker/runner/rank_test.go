@@ -124,7 +124,7 @@ func TestThreadOfARank(t *testing.T) {
 	}
 	for _, oversubscribed := range []bool{false, true} {
 		k := newRank(0, topo.Place{CPUs: []int{last}}, cpus, oversubscribed)
-		stopOnError(t, unopenedNode(t, 1, 0).onRanks([]*rank{k}, func(*rank) error {
+		must(t, unopenedNode(t, 1, 0).onRanks([]*rank{k}, func(*rank) error {
 			expectKnown(t, "CPU", collectives.Pinned(), last)
 			a, err := unix.SchedGetAttr(0, 0)
 			if err == nil && a.Policy == unix.SCHED_NORMAL && a.Runtime != 0 { // Linux before 6.12 has no slices
@@ -153,7 +153,7 @@ func TestLongTraceIsRefused(t *testing.T) {
 		thread <- trace
 	}()
 	out, err := r.trace()
-	stopOnError(t, err)
+	must(t, err)
 	reply := out.(launch.TraceReply)
 	expectKnown(t, "refused, and ranks", []any{reply.Refused != "", len(reply.Ranks)}, []any{true, 0})
 }

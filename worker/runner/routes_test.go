@@ -77,14 +77,14 @@ func TestRoutesBetweenRails(t *testing.T) {
 	ip := func(lines ...string) {
 		cmd := exec.Command("ip", "-batch", "-")
 		cmd.Stdin, cmd.Stderr = strings.NewReader(strings.Join(lines, "\n")+"\n"), os.Stderr
-		stopOnError(t, cmd.Run())
+		must(t, cmd.Run())
 	}
 	ip("link set rail0 up", "link set rail1 up", "addr add 192.0.2.2/26 dev rail0", "addr add 192.0.2.66/26 dev rail1")
 	a, b := railWithGID("", "Ethernet", "192.0.2.2", "rail0"), railWithGID("", "Ethernet", "192.0.2.66", "rail1")
 	expectPrinted(t, "no route", "[192.0.2.0/26 192.0.2.64/26]", networksOfRails(a, b))
 	r, reply := emptyNode(t, 0, 1), launch.OpenReply{}
 	r.net.read = rdma.InterfaceCounters
-	stopOnError(t, r.openInterfaces(&reply, netip.MustParseAddr("192.0.2.66")))
+	must(t, r.openInterfaces(&reply, netip.MustParseAddr("192.0.2.66")))
 	expectPrinted(t, "the interface of the data address is watched", "rail1 [rail1]", reply.Iface, r.net.names)
 	ip("route add 192.0.2.0/24 via 192.0.2.65 dev rail1 table 7", "rule add from 192.0.2.66 table 7")
 	expectPrinted(t, "a route for the source address", "[]", networksOfRails(a, b))
@@ -117,7 +117,7 @@ func TestLayoutOfARouteRequest(t *testing.T) {
 	}
 	var got request
 	_, err := binary.Decode(routeRequest(7, netip.MustParseAddr("::1"), netip.MustParseAddr("::2")), binary.NativeEndian, &got)
-	stopOnError(t, err)
+	must(t, err)
 	expectWhole(t, "IPv6", got, request{
 		unix.NlMsghdr{Len: 76, Type: unix.RTM_GETROUTE, Flags: unix.NLM_F_REQUEST},
 		unix.RtMsg{Family: unix.AF_INET6, Dst_len: 128, Src_len: 128, Flags: unix.RTM_F_FIB_MATCH},

@@ -395,21 +395,6 @@ func TestBlocks(t *testing.T) {
 	}
 }
 
-// expectKnown compares a whole result with its known answer.
-func expectKnown[T any](t *testing.T, what string, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%s:\ngot  %+v\nwant %+v", what, got, want)
-	}
-}
-
-func stopOnError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // unopenedNode returns the runner of node 1. Its ranks are plain goroutines, so it also works under synctest.
 func unopenedNode(t *testing.T, nodes ...int) *runner {
 	r := &runner{spec: testSpec(nil, nodes...), first: nodes[0], abort: &collectives.Abort{}, root: fstest.MapFS{}}
@@ -433,7 +418,7 @@ func secondNode(t *testing.T, ranks int, withGPUs bool) *runner {
 	r := &runner{spec: testSpec(testRequest(t).Settings, 2, ranks), abort: &collectives.Abort{}, root: fstest.MapFS{},
 		out: json.NewEncoder(io.Discard), addrs: make([]string, 2), machines: []string{"a", "b"}}
 	r.spec.Node, r.spec.Nodes[0].Addr = 1, ""
-	stopOnError(t, r.start())
+	must(t, r.start())
 	t.Cleanup(r.stop)
 	replyTo[launch.OpenReply](t, r, launch.KindOpen, launch.OpenBody{Token: make([]byte, 32), GPUs: withGPUs})
 	return r
@@ -443,11 +428,11 @@ func secondNode(t *testing.T, ranks int, withGPUs bool) *runner {
 func replyTo[Reply any](t *testing.T, r *runner, kind string, body any) (reply Reply) {
 	t.Helper()
 	text, err := json.Marshal(body)
-	stopOnError(t, err)
+	must(t, err)
 	out, err := r.handle(t.Context(), launch.Command{Kind: kind, Body: text})
-	stopOnError(t, err)
+	must(t, err)
 	text, err = json.Marshal(out)
-	stopOnError(t, errors.Join(err, json.Unmarshal(text, &reply)))
+	must(t, errors.Join(err, json.Unmarshal(text, &reply)))
 	return reply
 }
 
@@ -456,7 +441,7 @@ func TestStartCreatesTheRanksOfItsNode(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
 	r := &runner{spec: testSpec(map[string]string{"NCCL_SHM_DISABLE": "1"}, 2, 5, 3, 1), abort: &collectives.Abort{}, root: fstest.MapFS{}}
 	r.spec.Node = 2
-	stopOnError(t, r.start())
+	must(t, r.start())
 	var ranks []int
 	for _, k := range r.ranks {
 		ranks = append(ranks, k.global)
@@ -467,7 +452,7 @@ func TestStartCreatesTheRanksOfItsNode(t *testing.T) {
 	expectKnown(t, "two Ps besides those of the ranks", runtime.GOMAXPROCS(0), 5)
 	expectKnown(t, "no automatic collection", debug.SetGCPercent(100), -1)
 	expectKnown(t, "CPUs", r.cpus.Count(), runtime.NumCPU())
-	stopOnError(t, r.ranks[1].slots.in.grow(4096, false, fromDriver, nil))
+	must(t, r.ranks[1].slots.in.grow(4096, false, fromDriver, nil))
 	r.stop()
 	expectKnown(t, "abort after stop", r.abort.Err(), errLaunchEnded)
 	expectKnown(t, "memory after stop", r.ranks[1].slots.heldBytes(), 0)
@@ -490,7 +475,7 @@ func TestStartCountsRanksThatCompeteForCPUs(t *testing.T) {
 		"all in this process": {[]launch.Node{{Ranks: cpus + 1}}, false},
 	} {
 		r := &runner{spec: launch.Spec{Nodes: c.nodes}, abort: &collectives.Abort{}, root: fstest.MapFS{}, machines: []string{"a", "b"}}
-		stopOnError(t, r.start())
+		must(t, r.start())
 		expectKnown(t, name, r.hub.Beside, c.want)
 		expectKnown(t, name+": enough CPUs", r.hasEnoughCPUs(2*cpus), !c.want)
 		r.stop()
@@ -500,7 +485,7 @@ func TestStartCountsRanksThatCompeteForCPUs(t *testing.T) {
 func decodeRunnerEvents(t *testing.T, from io.Reader) (events []launch.Event) {
 	for d := json.NewDecoder(from); d.More(); {
 		var e launch.Event
-		stopOnError(t, d.Decode(&e))
+		must(t, d.Decode(&e))
 		events = append(events, e)
 	}
 	return events
@@ -511,11 +496,11 @@ func TestRunAnswersEachCommandUntilExit(t *testing.T) {
 		var in, out bytes.Buffer
 		spec := testSpec(nil, 2, 1)
 		spec.Node, spec.Tuner = 1, strings.Repeat("x", 70_000) // longer than a Scanner's default limit
-		stopOnError(t, json.NewEncoder(&in).Encode(spec))
+		must(t, json.NewEncoder(&in).Encode(spec))
 		for i, kind := range []string{launch.KindMark, "unknown", launch.KindExit, launch.KindMark} {
-			stopOnError(t, json.NewEncoder(&in).Encode(launch.Command{Seq: uint64(5 + i), Kind: kind}))
+			must(t, json.NewEncoder(&in).Encode(launch.Command{Seq: uint64(5 + i), Kind: kind}))
 		}
-		stopOnError(t, Run("test", &in, &out))
+		must(t, Run("test", &in, &out))
 		events := decodeRunnerEvents(t, &out)
 		expectKnown(t, "events", events, []launch.Event{
 			{Node: 1, Seq: 5, Kind: launch.EventOK, Body: []byte("{}")},
@@ -535,7 +520,7 @@ func TestRunSendsHeartbeatsBetweenCommands(t *testing.T) {
 			time.Sleep(1700 * time.Millisecond)
 			commands.CloseWithError(err)
 		}()
-		stopOnError(t, Run("test", in, &out))
+		must(t, Run("test", in, &out))
 		expectKnown(t, "two per second", decodeRunnerEvents(t, &out), slices.Repeat([]launch.Event{{Kind: launch.EventHeartbeat}}, 3))
 	})
 }

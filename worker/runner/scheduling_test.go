@@ -121,7 +121,7 @@ func TestMeasurementsDemoteSysmon(t *testing.T) {
 		reschedule(threads[1], unix.SCHED_BATCH, func(a *unix.SchedAttr) { a.Policy = unix.SCHED_NORMAL })
 		replyTo[struct{}](t, r, kind, body)
 		a, err := unix.SchedGetAttr(threads[1], 0)
-		stopOnError(t, err)
+		must(t, err)
 		expectKnown(t, kind, a.Policy, unix.SCHED_BATCH)
 	}
 }

@@ -196,14 +196,14 @@ func (p listedPair) Run(rdma.Test) ([]float64, error) { return slices.Clone(p), 
 func TestLatencyOfUnorderedPingPongs(t *testing.T) {
 	times := listedPair{5, 90, 1, 7, 3, 2, 8, 4}
 	got, err := timeLatency(times, 0)
-	stopOnError(t, err)
+	must(t, err)
 	expectKnown(t, "outcome", got, launch.StreamOutcome{Median: 4.5, P99: 90, Seconds: times, Warmup: 8})
 }
 
 func TestPingPongsAreWritesOfEightBytes(t *testing.T) {
 	p := &steadyPair{per: 1}
 	_, err := timeLatency(p, 0)
-	stopOnError(t, err)
+	must(t, err)
 	expectKnown(t, "timed round", p.rounds[1], rdma.Test{Verb: rdma.Write, Latency: true, Size: 8, Count: 8})
 }
 

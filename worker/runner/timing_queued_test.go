@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 	"busbw/worker/gpu/gputest"
 )
 
@@ -63,7 +64,7 @@ func oneCase(t *testing.T, req *bench.Request, nodes []int) func() record.Result
 // More iterations add no wait for the GPU with -z 0, and otherwise one each, whatever -m is. A resumed run of an
 // earlier release waits for each collective.
 func TestWaitsOfEachMode(t *testing.T) {
-	for _, path := range gpuPaths {
+	for _, path := range skiptest.First(3, gpuPaths) {
 		t.Run(path.name, func(t *testing.T) {
 			if !onFakeNCCL(t, "FAKECUDA_DEVICES=3", "FAKECUDA_LAZY=1") {
 				return

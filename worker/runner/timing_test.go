@@ -53,7 +53,7 @@ func TestBarriersOfEachMode(t *testing.T) {
 	others := &pastBarriers{hours: []int{0}}
 	r, k := loneRank(t, others, false)
 	k.slots.count = 7
-	stopOnError(t, k.slots.allocate(false, nil))
+	must(t, k.slots.allocate(false, nil))
 	for name, c := range map[string]struct {
 		mode     string
 		op       collectives.Op
@@ -70,7 +70,7 @@ func TestBarriersOfEachMode(t *testing.T) {
 	} {
 		r.active.Op, r.active.Root, others.calls, k.next = c.op, 5, nil, 0
 		runs, began := k.exec.Progress().Runs, machineClock()
-		stopOnError(t, k.run(r.active, launch.BatchBody{Mode: c.mode, Iterations: 2, Aggregate: 3, WaitEach: c.waitEach}, r.abort))
+		must(t, k.run(r.active, launch.BatchBody{Mode: c.mode, Iterations: 2, Aggregate: 3, WaitEach: c.waitEach}, r.abort))
 		if took := (machineClock() - began).Seconds(); slices.Min(k.seconds) <= 0 || 3*(k.seconds[0]+k.seconds[1]) > took {
 			t.Errorf("%s: samples of %g in %g s", name, k.seconds, took)
 		}
@@ -98,7 +98,7 @@ func TestStartsAreOnTheClockOfTheFirstRank(t *testing.T) {
 	} {
 		k.multiMachine, others.offset = c.multiMachine, c.offset
 		earliest := machineClock().Seconds() + c.wantOffset
-		stopOnError(t, k.run(r.active,
+		must(t, k.run(r.active,
 			launch.BatchBody{Mode: launch.Blocking, Iterations: c.iterations, Aggregate: 1, Starts: true}, r.abort))
 		latest := machineClock().Seconds() + c.wantOffset
 		expectKnown(t, name, len(k.starts), c.wantStarts)
@@ -110,7 +110,7 @@ func TestStartsAreOnTheClockOfTheFirstRank(t *testing.T) {
 		}
 	}
 	k.multiMachine, others.offset = true, 0
-	stopOnError(t, k.run(r.active, launch.BatchBody{Mode: launch.Barrier, Iterations: 1, Aggregate: 1, Starts: true}, r.abort))
+	must(t, k.run(r.active, launch.BatchBody{Mode: launch.Barrier, Iterations: 1, Aggregate: 1, Starts: true}, r.abort))
 	expectKnown(t, "an agreed start needs no offset", wholeHours(k.starts...), []int{5})
 }
 
@@ -124,7 +124,7 @@ func TestToleranceOfAStart(t *testing.T) {
 func TestTimedBarrierStartsItsOwnClock(t *testing.T) {
 	r, k := loneRank(t, &pastBarriers{}, false)
 	k.parent, k.waits = nil, new(waits.Meter) // the meter of an earlier case
-	stopOnError(t, k.run(r.active, launch.BatchBody{Mode: launch.BarrierTimed, Iterations: 256, Aggregate: 1, Starts: true}, r.abort))
+	must(t, k.run(r.active, launch.BatchBody{Mode: launch.BarrierTimed, Iterations: 256, Aggregate: 1, Starts: true}, r.abort))
 	untimed := k.starts[255] - k.starts[0]
 	for _, s := range k.seconds[:255] {
 		untimed -= s
