@@ -140,7 +140,7 @@ lint: ## golangci-lint, and the module's files
 	  go mod tidy -diff && go mod verify && exit $$code
 
 # The steps of .ci/run. Each is the part of a longer target that every change must pass.
-.PHONY: ci-install ci-lint ci-ptx ci-histories ci-nodes ci-rdma ci-nccl ci-race ci-race-measure ci-race-build ci-nocgo
+.PHONY: ci-install ci-lint ci-ptx ci-histories ci-rdma ci-nccl ci-race ci-race-measure ci-race-build ci-nocgo
 NEWEST_NCCL := 2.32.3
 ci-install:
 	apt-get update -qq # the laboratory downloads its kernel
@@ -157,9 +157,6 @@ ci-ptx: ## the PTX in the repository is that of the kernels' source
 
 ci-histories: ## 60 random histories of each command
 	$(MAKE) test-histories SEEDS=60
-
-ci-nodes: ## whole machines: each fault once (root)
-	$(MAKE) test-nodes
 
 ci-rdma: needs-lab ## the laboratory: package rdma, every algorithm, and the program on two machines
 	NICE=0 BUSBW_LAB=1 go test -count=1 -vet=off -timeout 20m -skip 'TestAccept|TestRails|TestBusbw(Oddities|Faults|GPU)|TestBusbw/3_machines' ./rdma/lab
@@ -230,7 +227,7 @@ test-nodes: ## whole machines, healthy and with faults (root)
 test-selftest: ## busbw selftest on every platform, and with a failure, a hang and a crash in each layer (root)
 	BUSBW_NODES=1 BUSBW_SELFTEST=1 go test -count=1 -timeout 30m -run Selftest ./worker/nodetest
 
-# make test-nodes does this for HGX H100 only.
+# make test-nodes accepts only a few platforms.
 .PHONY: test-platforms test-limits test-auto-profile test-nodes-rest
 ALL_PLATFORMS := cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -vet=off -timeout 40m -all-platforms
 test-platforms: test-limits test-auto-profile test-nodes-rest ## test-limits, test-auto-profile and test-nodes-rest
@@ -242,7 +239,7 @@ test-auto-profile: ## the same against the profile auto (root)
 	$(ALL_PLATFORMS) -run '^TestAutoProfile$$'
 
 test-nodes-rest: ## the other tests of whole machines, on every platform (root)
-	$(ALL_PLATFORMS) -skip '^TestShippedLimits$$|^TestAutoProfile$$|Selftest|^TestFaults$$'
+	$(ALL_PLATFORMS) -skip '^TestShippedLimits$$|^TestAutoProfile$$|Selftest|^Test(Rate)?Faults$$'
 
 # The modelled run takes over a minute of CPU for a small size, because it has thousands of iterations.
 .PHONY: test-defaults test-defaults-accept
@@ -430,7 +427,7 @@ map: ## renew the picture of the packages in docs/design.md
 
 help: ## this list
 	@awk -F ':.*## ' -v parts=' test-release $(PARTS) ' '/^[a-z0-9-]+:.*## / { g = $$1 == "test" ? 1 : index(parts, " " $$1 " ") ? 3 : \
-	  $$1 ~ /^(ci-.*|lint|apidiff|test-all)$$/ ? 2 : $$1 ~ /^test-/ ? 4 : $$1 ~ /^(ptx|echarts|demo|map|prepare)$$/ ? 7 : \
+	  $$1 ~ /^(ci-.*|lint|apidiff|test-all|test-nodes)$$/ ? 2 : $$1 ~ /^test-/ ? 4 : $$1 ~ /^(ptx|echarts|demo|map|prepare)$$/ ? 7 : \
 	  $$1 ~ /^(bench-.*|scale|kernels|rdma-budget|plan-proof)$$/ ? 6 : 5; \
 	  row = sprintf("  %-21s %s\n", $$1, $$2); text[g] = $$1 == "test-release" ? row text[g] : text[g] row } \
 	  END { n = split("Test before a commit,Test before a merge (bash .ci/run),Test before a release,Other tests,Build and install,Measure,Generate and fetch", title, ","); \

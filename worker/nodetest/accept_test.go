@@ -110,6 +110,9 @@ func TestAccept(t *testing.T) {
 			continue // TestBonds has a profile of its own
 		}
 		t.Run(p.Name, func(t *testing.T) {
+			if !*allPlatforms && p.Name != "hgx-h100" && p.Name != "l40s" {
+				t.Skip("make test-platforms runs this")
+			}
 			first, second := New(p, 1), New(p, 2)
 			if p.Name == "l40s" { // one platform rotates through its buffers; this one has the fewest devices
 				first.SetAvailableMemory(plentyMiB)

@@ -15,7 +15,7 @@ import (
 func TestAcceptFieldPlatforms(t *testing.T) {
 	for _, p := range FieldPlatforms() {
 		t.Run(p.Name, func(t *testing.T) {
-			if !*allPlatforms && !strings.HasPrefix(p.Name, "pod-") {
+			if !*allPlatforms && p.Name != "pod-h100" {
 				t.Skip("make test-platforms runs this")
 			}
 			first, second := New(p, 1), New(p, 2)
