@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(fetched) == "" {
 		os.Exit(m.Run()) // every test skips, so the program is not needed
 	}
-	os.Exit(clitest.Main(m))
+	os.Exit(clitest.Main(m, clitest.QuickLimits))
 }
 
 // machine has H100 GPUs on NVSwitches and a real NCCL. Each runner on it is a host of its own.
