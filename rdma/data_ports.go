@@ -22,6 +22,7 @@ type NodePorts struct {
 	StandIns []Rail   // those of Data that may serve storage, if a data port is down
 	Named    []Rail   // those of Data that NCCL_IB_HCA names in full
 	Other    []Rail   // storage, management and unused ports
+	Guessed  []Rail   // those of Other that are left out only for their rate or their address
 	Missing  []string // devices and ports that NCCL_IB_HCA names in full, but the node lacks
 }
 
@@ -45,9 +46,9 @@ func DataPorts(hcas []HCA, gpus []Place, list ncclenv.HCAList) (n NodePorts) {
 	}
 	slices.SortStableFunc(all, func(a, b Rail) int { return comparePCI(a.HCA.PCI, b.HCA.PCI) })
 	isSelected := func(r Rail) bool { return !r.HCA.Withheld && !r.HCA.Switches && list.Match(r.HCA.Name, r.Port.Num) }
-	own, more := choosePorts(keep(all, func(r Rail) bool { return !r.HCA.Switches }), gpus)
+	own, more, guessed := choosePorts(keep(all, func(r Rail) bool { return !r.HCA.Switches }), gpus)
 	if !slices.ContainsFunc(own, isSelected) {
-		own, more = choosePorts(keep(all, isSelected), gpus)
+		own, more, guessed = choosePorts(keep(all, isSelected), gpus)
 	}
 	hasDeadPort := slices.ContainsFunc(own, func(r Rail) bool { return r.Port.State != PortActive })
 	for _, r := range all {
@@ -65,6 +66,9 @@ func DataPorts(hcas []HCA, gpus []Place, list ncclenv.HCAList) (n NodePorts) {
 		}
 	}
 	n.Named = keep(n.Data, func(r Rail) bool { return isNamed(r, list, own) })
+	if len(n.Named) < len(n.Data) {
+		n.Guessed = keep(guessed, func(r Rail) bool { return isSelected(r) && !n.Has(r) })
+	}
 	n.Missing = missingPorts(all, list)
 	return n
 }
@@ -72,7 +76,7 @@ func DataPorts(hcas []HCA, gpus []Place, list ncclenv.HCAList) (n NodePorts) {
 // isNamed reports whether the list names a port in full. The name of a device stands for its ports that were chosen or
 // have a link, if there are any: a NIC with planes has many more.
 func isNamed(r Rail, list ncclenv.HCAList, chosen []Rail) bool {
-	isInUse := func(p Port) bool { return p.hasLink() || slices.ContainsFunc(chosen, Rail{r.HCA, p}.Equal) }
+	isInUse := func(p Port) bool { return p.HasLink() || slices.ContainsFunc(chosen, Rail{r.HCA, p}.Equal) }
 	isMeant := isInUse(r.Port) || !slices.ContainsFunc(r.HCA.Ports, isInUse)
 	return !list.Exclude && slices.ContainsFunc(list.Entries, func(e ncclenv.HCAEntry) bool {
 		return e.Name == r.HCA.Name && (e.Port == r.Port.Num || e.Port == 0 && isMeant)
@@ -91,8 +95,8 @@ func missingPorts(all []Rail, list ncclenv.HCAList) (missing []string) {
 	return missing
 }
 
-// hasLink reports whether a port has a peer, even if no subnet manager has activated it.
-func (p Port) hasLink() bool { return p.State == PortActive || p.Phys == PhysUp }
+// HasLink reports whether a port has a peer, even if no subnet manager has activated it.
+func (p Port) HasLink() bool { return p.State == PortActive || p.Phys == PhysUp }
 
 // A cardModel is equal for cards that are interchangeable.
 type cardModel struct {
@@ -135,7 +139,7 @@ func cardsOf(ports []Rail, gpus []Place) (cards []*card) {
 			byName[name], cards = c, append(cards, c)
 		}
 		c.ports = append(c.ports, r)
-		if p.hasLink() {
+		if p.HasLink() {
 			c.links, c.gbps = c.links+1, max(c.gbps, p.LineGbps())
 		}
 	}
@@ -148,11 +152,12 @@ func rootPort(path string) string {
 	return strings.Join(parts[:min(2, len(parts))], "/")
 }
 
-// choosePorts returns the ports that are certain to be the node's data ports, and further ones that seem to be.
-func choosePorts(ports []Rail, gpus []Place) (own, more []Rail) {
+// choosePorts returns the ports that are certain to be the node's data ports, further ones that seem to be, and
+// those that lost to a like card only by their rate or their address.
+func choosePorts(ports []Rail, gpus []Place) (own, more, guessed []Rail) {
 	cards := cardsOf(ports, gpus)
 	if len(cards) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
 	chosen := leadingCards(cards)
 	lead, gbps := chosen[0], fastest(chosen)
@@ -167,7 +172,13 @@ func choosePorts(ports []Rail, gpus []Place) (own, more []Rail) {
 			return c.cardModel == lead.cardModel || isNeeded && c.links > 0 && c.gbps >= gbps
 		})
 	}
-	return portsInUse(chosen, chosen), portsInUse(further, chosen)
+	losers := keep(cards, func(c *card) bool {
+		isRival := func(o *card) bool {
+			return o.isLike(c) && o.slot == c.slot && (c.slot == "" || o.nearness == c.nearness)
+		}
+		return !slices.Contains(chosen, c) && slices.ContainsFunc(chosen, isRival)
+	})
+	return portsInUse(chosen, chosen), portsInUse(further, chosen), portsInUse(losers, chosen)
 }
 
 // withoutSlowSurplus drops the slower cards if the GPUs' equal shares do not need them: two of six cards for four GPUs.
@@ -278,14 +289,14 @@ func portsInUse(cards, peers []*card) (ports []Rail) {
 	links, linksAt := usualLinks(peers), map[string]int{}
 	for _, c := range peers {
 		for _, r := range c.ports {
-			if r.Port.hasLink() {
+			if r.Port.HasLink() {
 				linksAt[r.position()]++
 			}
 		}
 	}
 	for _, c := range cards {
 		rank := func(r Rail) int {
-			if r.Port.hasLink() && r.Port.LineGbps() >= c.gbps {
+			if r.Port.HasLink() && r.Port.LineGbps() >= c.gbps {
 				return linksAt[r.position()] + len(peers)
 			}
 			return linksAt[r.position()]

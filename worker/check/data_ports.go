@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -43,12 +44,20 @@ func (s *snapshot) withoutOtherPorts(log string) string {
 	return strings.Join(lines, "")
 }
 
-// checkOtherPorts names the ports that no other check sees.
+// checkOtherPorts names the ports that no other check sees, and warns if one of them may be a data port.
 func checkOtherPorts(s *snapshot) []record.Finding {
 	if len(s.sorted.Other) == 0 {
 		return nil
 	}
-	return []record.Finding{newFinding(findingid.OtherPorts, "not judged", record.NA, rdma.DescribePorts(s.sorted.Other))}
+	out := []record.Finding{newFinding(findingid.OtherPorts, "not judged", record.NA, rdma.DescribePorts(s.sorted.Other))}
+	if len(s.sorted.Guessed) > 0 {
+		f := newFinding(findingid.OtherPorts, "data ports", record.Warn,
+			"busbw had to guess between equal NICs by rate and PCI address, and left out "+rdma.DescribePorts(s.sorted.Guessed))
+		f.Want, f.Remedy = "data ports that are known", "name the data ports in NCCL_IB_HCA; otherwise a faulty one may go unjudged"
+		f.Evidence = evidence(ncclenv.HCAName, cmp.Or(s.ncclValue(ncclenv.HCAName), "not set"))
+		out = append(out, f)
+	}
+	return out
 }
 
 // portListFindings fails an NCCL_IB_HCA that a node with RDMA devices cannot follow. It may name the devices of other pods.

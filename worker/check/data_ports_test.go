@@ -143,6 +143,39 @@ func TestKernelLogOfOtherPorts(t *testing.T) {
 	expectFlagged(t, "the same under load", b, o, "fail kernel-aer 0000:90:01.0")
 }
 
+// A second card of the data NICs' model on a GPU's switch may serve storage, or the first may.
+func TestAGuessAboutDataPortsWarns(t *testing.T) {
+	expect := func(name string, b *board, list, leftOut string) {
+		t.Helper()
+		got := slices.DeleteFunc(checkOtherPorts(takeSnapshot(b.node(t), withHCA(list))), func(f record.Finding) bool { return f.Verdict != record.Warn })
+		isNamed := len(got) == 1 && strings.Contains(got[0].Got, leftOut) && strings.Contains(got[0].Remedy, "NCCL_IB_HCA")
+		if leftOut == "" && len(got) > 0 || leftOut != "" && !isNamed {
+			t.Errorf("%s: %+v, want %q", name, got, leftOut)
+		}
+	}
+	b := h100Board()
+	b.nic(b.root(9), "0000:91:00.0", "mlx5_11", 400)
+	expect("beside no GPU", b, "", "")
+	b.nic(b.down(4, 5), "0000:48:00.0", "mlx5_10", 400)
+	expect("by its address", b, "", "mlx5_10:1")
+	expect("a prefix settles nothing", b, "mlx5", "mlx5_10:1")
+	expect("excluded", b, "^mlx5_10", "")
+	expect("the first is named, and a prefix of the second", b, "mlx5_1,mlx5_4", "")
+	expect("the second is named", b, "=mlx5_1,mlx5_10", "")
+	b.nic(b.down(4, 4), "0000:47:00.0", "mlx5_4", 200)
+	expect("by its rate", b, "", "mlx5_4:1")
+	b.put("%s/0000:48:00.0/infiniband/mlx5_10/hca_type: MT4123", b.down(4, 5))
+	expect("another model", b, "", "")
+
+	b = &board{gts: "32.0"}
+	b.gpu(b.root(0), "0000:01:00.0", "NVIDIA L40S")
+	b.gpu(b.root(1), "0000:11:00.0", "NVIDIA L40S")
+	for i, gbps := range []int{400, 400, 200} {
+		b.nic(b.root(2+i), fmt.Sprintf("0000:%d1:00.0", 2+i), fmt.Sprint("mlx5_", i), gbps)
+	}
+	expect("by its rate, without switches", b, "", "mlx5_2:1")
+}
+
 // A replaced NIC often has another board id. That does not make it a storage NIC.
 func TestSlowDataPortOfAnotherBoard(t *testing.T) {
 	b := h100Board()

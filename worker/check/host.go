@@ -177,7 +177,8 @@ func checkClockSource(s *snapshot) []record.Finding {
 		f.Verdict, f.Got = record.Unknown, "not reported"
 	case "hpet", "acpi_pm", "jiffies", "refined-jiffies":
 		f.Verdict, f.Want = record.Warn, "tsc (or the hypervisor's clock)"
-		f.Remedy = "check the kernel log for why the TSC was disabled; this clock is slow to read and distorts small-message latency"
+		f.Remedy = "check the kernel log for why the TSC was disabled, and reboot; " +
+			"this clock is slow to read and distorts small-message latency"
 		f.Evidence = evidence("/sys/devices/system/clocksource/clocksource0/current_clocksource", v)
 	}
 	return []record.Finding{f}

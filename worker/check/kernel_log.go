@@ -127,7 +127,9 @@ func (s *snapshot) historyOf(lines []logs.KernelLine, isOld bool) judge.History 
 	h := judge.History{Unless: "if nothing has been repaired since", Harmless: true}
 	times := map[event][]time.Time{}
 	isSettled, asked := isOld, map[string]bool{}
+	isDriverSilent := slices.ContainsFunc(s.GPUs, func(g record.GPU) bool { return g.Recovery == "" })
 	for _, l := range lines {
+		h.Lasting = h.Lasting || l.Reading == logs.NoReading || l.Reading == logs.NVLinksUp && isDriverSilent
 		if l.Reading != logs.LinkUpAfterUnplug {
 			e := event{l.Reading, l.Code}
 			times[e], h.Harmless = append(times[e], lineTime(l.Text, s.first.at)), false
@@ -148,16 +150,18 @@ func (s *snapshot) historyOf(lines []logs.KernelLine, isOld bool) judge.History 
 
 // dateXids adds what only a live node knows. After a load it drops the codes that have not recurred.
 func (s *snapshot) dateXids(xids []judge.Xid, old lineCounts) []judge.Xid {
-	needsNoAction := map[string]bool{}
+	gpus := map[string]record.GPU{}
 	for _, g := range s.GPUs {
-		needsNoAction[record.Device{PCI: g.PCI}.Card()] = g.PCI != "" && judge.NeedsNoAction(g)
+		if g.PCI != "" {
+			gpus[cardOf(g.PCI)] = g
+		}
 	}
 	uptime := s.uptime()
 	isNew := map[judge.Xid]bool{} // by GPU and code
 	for i, x := range xids {
-		xids[i].At = lineTime(x.Line, s.first.at)
+		xids[i].At, xids[i].Lasting = lineTime(x.Line, s.first.at), gpus[x.PCI].Recovery == ""
 		if old.take(x.Line) {
-			xids[i].Settled, xids[i].Age = needsNoAction[x.PCI], lineAge(x.Line, s.first.at, uptime)
+			xids[i].Settled, xids[i].Age = judge.NeedsNoAction(gpus[x.PCI]), lineAge(x.Line, s.first.at, uptime)
 		} else {
 			isNew[judge.Xid{PCI: x.PCI, Code: x.Code}] = true
 		}

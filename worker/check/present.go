@@ -51,8 +51,6 @@ func all[T any](list []T, f func(T) bool) bool {
 	return !slices.ContainsFunc(list, func(x T) bool { return !f(x) })
 }
 
-func hasPeer(p rdma.Port) bool { return p.State == rdma.PortActive || p.Phys == rdma.PhysUp }
-
 func cardOf(address string) string { return record.Device{PCI: address}.Card() }
 
 // portsOf returns the data ports of a PCI function and of its virtual functions. A bond belongs to all functions of its card.
@@ -71,7 +69,7 @@ func (s *snapshot) portsOf(address string) (ports []rdma.Rail) {
 func (s *snapshot) hasLink(address string) bool {
 	if ports := s.portsOf(address); len(ports) > 0 {
 		return all(ports, func(r rdma.Rail) bool {
-			return hasPeer(r.Port) && all(r.Port.Bond.Members, func(m rdma.Member) bool { return m.Up })
+			return r.Port.HasLink() && all(r.Port.Bond.Members, func(m rdma.Member) bool { return m.Up })
 		})
 	}
 	dir := path.Join(pciDir, address, "net")
@@ -83,9 +81,9 @@ func (s *snapshot) nicAnswers(address string) bool {
 	ports := s.portsOf(address)
 	return len(ports) > 0 && all(ports, func(r rdma.Rail) bool {
 		if probe := s.probeOf(r.HCA.Name, r.Port.Num); probe != nil {
-			return hasPeer(r.Port) && (probe.Host == "" || probe.Refused)
+			return r.Port.HasLink() && (probe.Host == "" || probe.Refused)
 		}
-		return hasPeer(r.Port) && s.opts.NoProbes == "" // a probe that hangs has no result
+		return r.Port.HasLink() && s.opts.NoProbes == "" // a probe that hangs has no result
 	})
 }
 

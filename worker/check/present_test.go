@@ -177,7 +177,10 @@ func (c lineCase) expectHistory(t *testing.T, s *snapshot, form logForm) {
 		}
 		if len(found) != 1 || found[0].ID != c.id || found[0].Verdict != want || !strings.Contains(found[0].Got, age) {
 			t.Errorf("%s: %s: %+v, want %s %s", c.text, when, found, want, age)
-		} else if needsReboot := want == record.Fail && c.text != unplugged; needsReboot && !strings.Contains(found[0].Remedy, "reboot") {
+			return
+		}
+		// A fault that fails on this healthy node needs a reboot, and a conclusion shows only the first clause of its fix.
+		if fix, _, _ := strings.Cut(found[0].Remedy, ";"); want == record.Fail && o.Since == nil && !strings.Contains(fix, "reboot") {
 			t.Errorf("%s: %s: the fix cannot make a re-test pass: %s", c.text, when, found[0].Remedy)
 		}
 	}

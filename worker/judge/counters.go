@@ -343,7 +343,8 @@ func (c Counters) judgeLifetime(rule counterRule, n uint64, peers peerCounts) (f
 	f.Got, f.Want = fmt.Sprintf("%s, against %d on %s", what, usual, others), fmt.Sprintf("fewer than %d", limit)
 	switch {
 	case rule.name == aerFatal: // not history: the device was reset since the node booted
-		f.Verdict, f.Got, f.Want, f.Remedy = record.Fail, fmt.Sprintf("%d fatal PCIe errors since boot", n), "none", rule.remedy
+		f.Verdict, f.Got, f.Want = record.Fail, fmt.Sprintf("%d fatal PCIe errors since boot", n), "none"
+		f.Remedy = withReboot(rule.remedy, "the count")
 	case isLinkDown && n >= minFlaps && c.Cleared > 0 && c.Cleared/time.Duration(min(n, 1<<20)) < minFlapInterval:
 		f.Got = fmt.Sprintf("%s in the %.1f h since the counters were cleared", what, c.Cleared.Hours())
 		f.Want = fmt.Sprintf("fewer than %d, or at least %.0f h apart (reboots count too)", minFlaps, minFlapInterval.Hours())
@@ -354,7 +355,7 @@ func (c Counters) judgeLifetime(rule counterRule, n uint64, peers peerCounts) (f
 	case isLinkDown:
 		f.Got += ", so reboots are not the cause"
 	case !isReplay && c.isGross(rule, n, float64(rule.margin()), usual):
-		f.Verdict, f.Remedy = record.Fail, rule.remedy+"; a reboot clears the count"
+		f.Verdict, f.Remedy = record.Fail, withReboot(rule.remedy, "the count")
 		f.Want += fmt.Sprintf("; %d or more fail (busbw's own limit)", grossFactor*max(rule.margin(), usual))
 	}
 	return f

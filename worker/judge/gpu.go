@@ -58,7 +58,7 @@ func ShareOfGPUs(gpus []record.GPU, hidden int, why, node string) []record.Findi
 		f.Remedy = "exclude the others (CUDA_VISIBLE_DEVICES), or expect the speed of the slowest"
 	case len(gpus) >= 3 && oneShortOfPowerOfTwo && !workstation:
 		f.Verdict, f.Want = record.Warn, fmt.Sprintf("%d, the usual number", len(gpus)+1)
-		f.Remedy = "check the kernel log (Xid 79) and lspci for a GPU that has fallen off the bus"
+		f.Remedy = "check the kernel log (Xid 79) and lspci for a GPU that has fallen off the bus, and reboot"
 	}
 	if why != "" && gpus[0].Fault != record.DriverMismatch { // GPUFaults fails that
 		return []record.Finding{f, {ID: findingid.GPUDriver, Node: node, Subject: "GPU driver", Verdict: record.Unknown, Got: why}}

@@ -2,6 +2,7 @@ package judge
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"busbw/reports/record"
@@ -28,6 +29,7 @@ type History struct {
 	Episodes int           // of the code that has most
 	Settled  string        // the reading that shows the fault to be over; "" if there is none, or if a line is new
 	Unless   string        // when the remedy still applies to a settled fault
+	Lasting  bool          // no reading on this node can settle it
 	Harmless bool          // a repair logs such lines too, so they may repeat
 }
 
@@ -47,9 +49,22 @@ func (h History) Judge(f *record.Finding) {
 	case h.Age > 0:
 		f.Got += fmt.Sprintf(" (%s)", ageText(h.Age))
 	}
-	if f.Verdict == record.Fail && !h.Harmless {
+	switch {
+	case f.Verdict != record.Fail || h.Harmless:
+	case isRepeated || h.Lasting:
+		f.Remedy = withReboot(f.Remedy, "the kernel log")
+	default:
 		f.Remedy += "; a reboot clears the kernel log"
 	}
+}
+
+// withReboot adds the reboot that a re-test needs to the first clause of a remedy, because a conclusion shows only that.
+func withReboot(remedy, toClear string) string {
+	first, _, _ := strings.Cut(remedy, ";")
+	if strings.Contains(first, "reboot") {
+		return remedy
+	}
+	return first + ", and reboot to clear " + toClear + remedy[len(first):]
 }
 
 func ageText(age time.Duration) string {

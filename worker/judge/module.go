@@ -104,7 +104,8 @@ func judgeModule(m Module) []record.Finding {
 	case m.isDisabled() && m.isUnplugged():
 		flag(record.Warn, "no cable is plugged in", "plug in a cable if the port should be in use")
 	case m.isDisabled():
-		flag(record.Warn, "disabled by an administrator", "enable the port if it should be in use")
+		flag(record.Warn, "no cable or module, or disabled by an administrator",
+			"if the port should be in use, check that its cable or module is seated, then enable it")
 	case !up && strings.EqualFold(m.Phys, "LinkUp"):
 		flag(record.Fail, "the physical link is up but the port is not active", "check the subnet manager; the cable is not the cause")
 	case !up:

@@ -332,7 +332,7 @@ func PCIeTransfers(devices []PCI) []record.Finding {
 			f.Verdict, f.Remedy = record.Warn, "raise the read request size in the BIOS; 4096 B suits NICs of 200 Gb/s and more"
 		case d.Kind == NIC && d.Relaxed != nil && !*d.Relaxed:
 			f.Verdict = record.Warn
-			f.Remedy = "enable relaxed ordering in the BIOS (and PCI_WR_ORDERING=1 in the NIC firmware); " +
+			f.Remedy = "enable relaxed ordering in the BIOS (and PCI_WR_ORDERING=1 in the NIC firmware), and reboot; " +
 				"without it GPUDirect is slow on some hosts"
 		}
 		if slices.ContainsFunc(devices, PCI.OnC2C) {

@@ -19,6 +19,7 @@ type Xid struct {
 
 	// Only a live node knows these.
 	Settled bool          // it was logged before the test, and the driver now reports that no action is due
+	Lasting bool          // the driver does not report whether an action is due
 	Age     time.Duration // 0 if it is new, or unknown
 	At      time.Time     // zero if unknown; only differences are meaningful
 }
@@ -134,7 +135,8 @@ func historyOf(xids []Xid) History {
 	for i, x := range xids {
 		times[i] = x.At
 	}
-	h := History{Age: xids[len(xids)-1].Age, Episodes: Episodes(times), Unless: "if the GPU has not been reset since"}
+	h := History{Age: xids[len(xids)-1].Age, Episodes: Episodes(times), Lasting: xids[0].Lasting,
+		Unless: "if the GPU has not been reset since"}
 	if !slices.ContainsFunc(xids, func(x Xid) bool { return !x.Settled }) {
 		h.Settled = "no action is due now"
 	}
