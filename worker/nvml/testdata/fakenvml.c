@@ -14,14 +14,18 @@
  *   BUS    PCI bus of the first GPU
  *   OLD    an old driver that lacks most functions
  *   WHOLE  read values from fakenvml.conf beside the library: KEY=VALUE for all GPUs, INDEX.KEY=VALUE for one.
- *          The value "-" means not supported, and "!N" the error N. */
+ *          The value "-" means not supported, and "!N" the error N. "first_throttle" replaces "throttle" in a GPU's first
+ *          reading, and "registration_ms" is how long the fabric state is "in progress" after each start of the GPUs.
+ *          These two need the driver's state (driver_state.h). */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #define NVML_NO_UNVERSIONED_FUNC_DEFS 1
+#include <time.h>
 #include "nvml.h"
+#include "../../gpu/testdata/driver_state.h"
 #ifndef DOWN
 #define DOWN ""
 #endif
@@ -89,12 +93,31 @@ static void bus_id(nvmlPciInfo_t *p, unsigned bus) {
     snprintf(p->busId, sizeof p->busId, "00000000:%02X:00.0", bus);
 }
 
-nvmlReturn_t nvmlInit_v2(void) { return number("FAKE_INIT", 0); }
-nvmlReturn_t nvmlShutdown(void) { return NVML_SUCCESS; }
+static int client = -1; /* nvml.h: a handle initializes its GPU; nvmlInit does not */
+static double replays(nvmlDevice_t d) { long n = driver_size("replays"); return fact(d, "replays", 3) + (!index_of(d) && n > 0 ? n : 0); }
+static double ms_since_start(void) {
+    struct stat s;
+    struct timespec now;
+    int fd = driver_file("starts", 0);
+    if (fd < 0) return 1e12;
+    fstat(fd, &s), close(fd), clock_gettime(CLOCK_REALTIME, &now);
+    return (now.tv_sec - s.st_mtim.tv_sec) * 1e3 + (now.tv_nsec - s.st_mtim.tv_nsec) / 1e6;
+}
+
+nvmlReturn_t nvmlInit_v2(void) {
+    if (driver_size("slow_context") >= 0) sleep(1);
+    return number("FAKE_INIT", 0);
+}
+nvmlReturn_t nvmlShutdown(void) {
+    if (client >= 0) close(client);
+    client = -1;
+    return NVML_SUCCESS;
+}
 const char *nvmlErrorString(nvmlReturn_t r) { return r == NVML_SUCCESS ? "Success" : r == NVML_ERROR_UNKNOWN ? "Unknown Error" : "another error"; }
 nvmlReturn_t nvmlDeviceGetCount_v2(unsigned *n) { *n = number("FAKE_GPUS", 8); return NVML_SUCCESS; }
 nvmlReturn_t nvmlDeviceGetHandleByIndex_v2(unsigned i, nvmlDevice_t *d) {
     if ((int)i == number("FAKE_LOST", -1)) return NVML_ERROR_GPU_IS_LOST;
+    if (client < 0) client = driver_open();
     char *p = devices + i;
     memcpy(d, &p, sizeof p);
     return NVML_SUCCESS;
@@ -136,7 +159,15 @@ nvmlReturn_t nvmlDeviceGetRemappedRows(nvmlDevice_t d, unsigned *corr, unsigned 
     TELL(d, "remap_pending", pending, 1);
 }
 nvmlReturn_t nvmlDeviceGetRetiredPages(nvmlDevice_t d, nvmlPageRetirementCause_t c, unsigned *n, unsigned long long *a) { return NVML_ERROR_NOT_SUPPORTED; }
-nvmlReturn_t nvmlDeviceGetCurrentClocksEventReasons(nvmlDevice_t d, unsigned long long *v) { TELL(d, "throttle", v, number("FAKE_BUSY", 1) ? 0x1 | 0x40 : 0x1); }
+nvmlReturn_t nvmlDeviceGetCurrentClocksEventReasons(nvmlDevice_t d, unsigned long long *v) {
+    char name[32];
+    snprintf(name, sizeof name, "throttle%d", index_of(d));
+    if (said(index_of(d), "first_throttle") && driver_size(name) < 0) {
+        driver_count(name);
+        TELL(d, "first_throttle", v, 0);
+    }
+    TELL(d, "throttle", v, number("FAKE_BUSY", 1) ? 0x1 | 0x40 : 0x1);
+}
 nvmlReturn_t nvmlDeviceGetClockInfo(nvmlDevice_t d, nvmlClockType_t t, unsigned *v) { TELL(d, "clock", v, t == NVML_CLOCK_SM ? 345 : 0); }
 nvmlReturn_t nvmlDeviceGetMaxClockInfo(nvmlDevice_t d, nvmlClockType_t t, unsigned *v) { TELL(d, "clock_max", v, t == NVML_CLOCK_SM ? 1980 : 0); }
 nvmlReturn_t nvmlDeviceGetPowerUsage(nvmlDevice_t d, unsigned *v) { TELL(d, "power_mw", v, 71500); }
@@ -146,6 +177,7 @@ nvmlReturn_t nvmlDeviceGetPersistenceMode(nvmlDevice_t d, nvmlEnableState_t *v) 
 }
 nvmlReturn_t nvmlDeviceGetComputeRunningProcesses_v3(nvmlDevice_t d, unsigned *n, nvmlProcessInfo_t *p) {
     int pid = fact(d, "pid", number("FAKE_BUSY", 1) ? 4242 : 0);
+    if (!pid) pid = driver_other_process(index_of(d));
     *n = pid > 0, p[0].pid = pid;
     return NVML_SUCCESS;
 }
@@ -155,6 +187,7 @@ nvmlReturn_t nvmlDeviceGetGpuFabricInfoV(nvmlDevice_t d, nvmlGpuFabricInfoV_t *f
     f->status = fact(d, "fabric_status", NVML_SUCCESS);
     f->cliqueId = fact(d, "clique", 3);
     f->healthMask = fact(d, "fabric_health", 0x1aa); // no fault in any field
+    if (ms_since_start() < fact(d, "registration_ms", 0)) return f->state = NVML_GPU_FABRIC_STATE_IN_PROGRESS, NVML_SUCCESS;
     TELL(d, "fabric", &f->state, NVML_GPU_FABRIC_STATE_COMPLETED);
 }
 nvmlReturn_t nvmlDeviceGetNvLinkState(nvmlDevice_t d, unsigned l, nvmlEnableState_t *s) {
@@ -175,7 +208,7 @@ nvmlReturn_t nvmlDeviceGetNvLinkRemotePciInfo_v2(nvmlDevice_t d, unsigned l, nvm
     return NVML_SUCCESS;
 }
 nvmlReturn_t nvmlDeviceGetNvLinkErrorCounter(nvmlDevice_t d, unsigned l, nvmlNvLinkErrorCounter_t c, unsigned long long *v) {
-    *v = c == NVML_NVLINK_ERROR_DL_REPLAY && l == 5 ? fact(d, "replays", 3) : 0;
+    *v = c == NVML_NVLINK_ERROR_DL_REPLAY && l == 5 ? replays(d) : 0;
     return NVML_SUCCESS;
 }
 #ifdef WHOLE /* other tests need these functions to be absent */
@@ -238,7 +271,7 @@ nvmlReturn_t nvmlDeviceGetFieldValues(nvmlDevice_t d, int n, nvmlFieldValue_t *v
         switch (v[i].fieldId) {
         case NVML_FI_DEV_ECC_SBE_VOL_TOTAL: v[i].value.ullVal = fact(d, "ecc_corrected", 7); break;
         case NVML_FI_DEV_ECC_DBE_VOL_TOTAL: v[i].value.ullVal = fact(d, "ecc_uncorrected", 0); break;
-        case NVML_FI_DEV_NVLINK_ERROR_DL_REPLAY: v[i].value.ullVal = v[i].scopeId == 5 ? fact(d, "replays", 3) : 0; break;
+        case NVML_FI_DEV_NVLINK_ERROR_DL_REPLAY: v[i].value.ullVal = v[i].scopeId == 5 ? replays(d) : 0; break;
         case NVML_FI_DEV_GET_GPU_RECOVERY_ACTION: v[i].valueType = NVML_VALUE_TYPE_UNSIGNED_INT; v[i].value.uiVal = fact(d, "recovery", 0); break;
         case NVML_FI_DEV_NVLINK_GET_SPEED: v[i].valueType = NVML_VALUE_TYPE_UNSIGNED_INT; v[i].value.uiVal = fact(d, "link_mbps", 26562); break;
         case NVML_FI_DEV_NVLINK_THROUGHPUT_DATA_TX:

@@ -41,6 +41,8 @@ int fake_env(const char *name, int otherwise) {
   return s && *s ? atoi(s) : otherwise;
 }
 
+int fake_noisy;
+static int listed[DEVICES]; // of driver_add_context
 static long calls; // of the driver, so far
 long fake_live;    // streams, events, modules, recordings and ranges of memory, and contexts held
 static CUresult planted(int code) {
@@ -77,6 +79,8 @@ CUresult cuInit(unsigned flags) {
     fake_devices = fake_env("FAKECUDA_DEVICES", 2);
     if (fake_devices > DEVICES) fake_devices = DEVICES;
     for (int i = 0; i < fake_devices; i++) fake_ctx[i].dev = i;
+    driver_open(); // CUDA stays a client until the process exits
+    fake_noisy = driver_size("noisy") >= 0;
     fake_model = model_load();
     fake_reserve();
     ready = fake_devices > 0;
@@ -166,8 +170,10 @@ CUresult cuDevicePrimaryCtxRetain(CUcontext *c, CUdevice d) {
   FREE_ENTER; DEVICE(d);
   pthread_mutex_lock(&fake_lock);
   if (!fake_ctx[d].refs) fake_note("FAKECUDA_CONTEXTS", "%d %d\n", getpid(), d);
+  if (!fake_ctx[d].refs) listed[d] = driver_add_context(d);
   fake_ctx[d].refs++, LIVE(1);
   pthread_mutex_unlock(&fake_lock);
+  if (driver_size("slow_context") >= 0) sleep(2);
   *c = &fake_ctx[d];
   return CU_OK;
 }
@@ -180,6 +186,7 @@ CUresult cuDevicePrimaryCtxRelease_v2(CUdevice d) {
     fake_ctx[d].peers = 0, fake_ctx[d].resets++;
     for (int i = 0; i < fake_devices; i++) fake_ctx[i].peers &= ~(1u << d); // access was granted to that context
     fake_drop_all(d);
+    if (listed[d] >= 0) close(listed[d]);
   }
   pthread_mutex_unlock(&fake_lock);
   RULE(held, CU_INVALID_CONTEXT, "the context is not retained"); // cuda.h

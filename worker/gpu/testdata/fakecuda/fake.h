@@ -23,11 +23,13 @@
 //   FAKECUDA_BAD=rows: a fused kernel writes only its first row
 //   FAKECUDA_LAUNCHED=file: gets "KERNEL ROWS SOURCES" for each launch; FAKECUDA_CONTEXTS=file: "PID DEVICE" for each context that is created
 //
+// What the driver keeps between processes is in driver_state.h.
 // With the timing model on the library path (model.h), copies and kernels only take time.
 #define _GNU_SOURCE
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include "../driver_state.h"
 #include "../rules.h"
 #include "../../cuda.h"
 #include "../../kernels/kernels.h"
@@ -105,6 +107,7 @@ struct kernel { const char *name; size_t param; void (*run)(const void *); };
 extern const struct model *fake_model; // NULL: none
 #define TIMED (fake_model && fake_model->timed())
 extern int fake_devices;
+extern int fake_noisy;
 extern long fake_live;
 extern long fake_waits; // synchronizations of a stream, and queries that found it idle
 #define LIVE(n) __atomic_add_fetch(&fake_live, n, __ATOMIC_RELAXED)

@@ -302,6 +302,7 @@ CUresult cuLaunchKernel(CUfunction f, unsigned gx, unsigned gy, unsigned gz, uns
   CUresult fault = fake_check(s->dev, t.k, t.param);
   if (fault) rule_broken(__func__, "an operand is not in one allocation that the device can access");
   fake_need(&f->mod->resource);
+  if (fake_noisy) driver_count("replays");
   if (TIMED) { // collectives launch only passes
     const struct pass *p = params[0];
     u64 dst[PASS_MAX], src[PASS_MAX];
