@@ -151,38 +151,42 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 			index.AddModules(cmp.Or(node, name), part)
 		}
 	}
-	changes, err := f.save(now, errs)
+	kept, changes, err := f.save(now, errs)
 	if err != nil {
 		return err
 	}
-	return f.show(out, errs, now, changes, ofFabric)
+	wrong := slices.DeleteFunc(cables.Miswired(now), func(x record.Finding) bool { return x.Verdict != record.Fail })
+	return f.show(out, errs, kept, changes, slices.Concat(wrong, cables.Slow(now), ofFabric, cables.Missing(now), cables.Unnamed(now)))
 }
 
-// save writes the map and returns the changes since the previous one.
-func (f *mapFlags) save(now []cables.Cable, errs io.Writer) (changes []cables.Change, err error) {
+// save writes the map with what it keeps of the previous one, and returns it and the changes.
+func (f *mapFlags) save(now []cables.Cable, errs io.Writer) (kept []cables.Cable, changes []cables.Change, err error) {
 	text, warnings, err := textio.ReadNames(f.file, cables.MaxFileBytes)
 	warn(errs, warnings)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
+		kept = now
 	case err != nil:
-		return nil, err
+		return nil, nil, err
 	default:
 		before, err := cables.ParseCSV(text, f.file)
 		if err != nil {
-			return nil, fmt.Errorf("%w; use --output to store the map elsewhere", err)
+			return nil, nil, fmt.Errorf("%w; use --output to store the map elsewhere", err)
 		}
+		var hasNews bool
+		kept, hasNews = cables.Keep(before, now)
 		changes = cables.Diff(before, now)
-		if len(changes) == 0 {
-			return nil, nil
+		if len(changes) == 0 && !hasNews {
+			return kept, nil, nil
 		}
 		if err := atomicfile.Replace(f.file+".old", func(w io.Writer) error { return copyFile(w, f.file) }); err != nil {
-			return nil, fmt.Errorf("%w; use --output to store the map elsewhere", err)
+			return nil, nil, fmt.Errorf("%w; use --output to store the map elsewhere", err)
 		}
 	}
-	if err := atomicfile.Replace(f.file, func(w io.Writer) error { return cables.WriteCSV(w, now) }); err != nil {
-		return nil, fmt.Errorf("%w; use --output to store the map elsewhere", err)
+	if err := atomicfile.Replace(f.file, func(w io.Writer) error { return cables.WriteCSV(w, kept) }); err != nil {
+		return nil, nil, fmt.Errorf("%w; use --output to store the map elsewhere", err)
 	}
-	return changes, nil
+	return kept, changes, nil
 }
 
 func copyFile(w io.Writer, name string) error {
@@ -221,9 +225,7 @@ func readTexts(names []string, errs io.Writer) (out []namedText, err error) {
 }
 
 // show prints the map, its changes and its findings.
-func (f *mapFlags) show(out, errs io.Writer, now []cables.Cable, changes []cables.Change, ofFabric []record.Finding) error {
-	wrong := slices.DeleteFunc(cables.Miswired(now), func(x record.Finding) bool { return x.Verdict != record.Fail })
-	wrong = slices.Concat(wrong, cables.Slow(now), ofFabric, cables.Missing(now), cables.Unnamed(now))
+func (f *mapFlags) show(out, errs io.Writer, now []cables.Cable, changes []cables.Change, wrong []record.Finding) error {
 	if err := mapFormats().Write(out, f.format, mapReport{now, wrong, changes}); err != nil {
 		return err
 	}

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -105,4 +107,36 @@ func TestMapQuotesNodesInItsCommand(t *testing.T) {
 	if err != nil || !strings.Contains(out.String(), "--only 'x$(y)'") {
 		t.Errorf("%v:\n%s", err, out.String())
 	}
+}
+
+func TestANewMapKeepsWhatWasRecorded(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const header = "node,device,port,pci,gpu,rail,leaf,leaf port,rate,cable,length,serial\n"
+	row := func(node, leafPort int, cable string) string {
+		return fmt.Sprintf("n%d,mlx5_0,1,0000:1a:00.0,4,2,leaf,%d,4xNDR,%s\n", node, leafPort, cable)
+	}
+	expectMap := func(thirdPort int, modules, want string) {
+		t.Helper()
+		fabric := "Switch 8 \"S-01\" # \"leaf\"\n"
+		for i, port := range []int{1, 2, thirdPort} {
+			fabric += fmt.Sprintf("[%d] \"H-1%d\"[1](1%[2]d) # \"n%[2]d mlx5_0\" lid 4 4xNDR\n", port, i+1)
+		}
+		if err := errors.Join(os.WriteFile("fabric.txt", []byte(fabric), 0o600), os.WriteFile("n2.txt", []byte(modules), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		var out strings.Builder
+		m := mapFlags{from: []string{"fabric.txt", "n2.txt"}, file: "cables.csv", format: fmtutil.CSVFormat}
+		err := m.run(t.Context(), &out, io.Discard)
+		if stored, _ := os.ReadFile("cables.csv"); err != nil || string(stored) != header+want || out.String() != header+want {
+			t.Errorf("%v; stored\n%sprinted\n%swant\n%s", err, stored, &out, want)
+		}
+	}
+	first := row(1, 1, "AOC,3 m,S1")
+	if err := os.WriteFile("cables.csv", []byte(header+first+row(2, 2, "DAC,1 m,")+row(3, 3, "AOC,5 m,S3")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const serial = "mlxlink -m -d mlx5_0\nVendor Serial Number : "
+	expectMap(7, "", first+row(2, 2, "DAC,1 m,")+row(3, 7, ",,"))            // a cable has moved
+	expectMap(7, serial+"S2", first+row(2, 2, "DAC,1 m,S2")+row(3, 7, ",,")) // only a value is new
+	expectMap(7, serial+"S9", first+row(2, 2, ",,S9")+row(3, 7, ",,"))       // another cable
 }

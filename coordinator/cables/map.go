@@ -170,6 +170,43 @@ func (index ByDevice) AddModules(node, text string) {
 	}
 }
 
+func (c Cable) nodeEnd() string { return fmt.Sprintf("%s %s %d", shortHost(c.Node), c.Device, c.Port) }
+
+func (c Cable) hasSwitchEndOf(other Cable) bool {
+	return c.Leaf == other.Leaf && c.LeafPort == other.LeafPort
+}
+
+func (c Cable) replaces(old Cable) bool {
+	return old.Serial != "" && c.Serial != "" && old.Serial != c.Serial
+}
+
+func byNodeEnd(cables []Cable) map[string]Cable {
+	index := map[string]Cable{}
+	for _, c := range cables {
+		index[c.nodeEnd()] = c
+	}
+	return index
+}
+
+// Keep returns now, with the values that only before has: those of each NIC, and those of each cable whose two ends are
+// unchanged. hasNews reports whether now says something new about such a cable or NIC, apart from its rate.
+func Keep(before, now []Cable) (kept []Cable, hasNews bool) {
+	was := byNodeEnd(before)
+	for _, c := range now {
+		old, known := was[c.nodeEnd()]
+		if known && c.PCI == "" && old.PCI != "" { // without its node's topology, a rail is a guess
+			c.PCI, c.GPU, c.Rail = old.PCI, old.GPU, old.Rail
+		}
+		if known && c.hasSwitchEndOf(old) && !c.replaces(old) {
+			c.Rate, c.Kind = cmp.Or(c.Rate, old.Rate), cmp.Or(c.Kind, old.Kind)
+			c.Length, c.Serial = cmp.Or(c.Length, old.Length), cmp.Or(c.Serial, old.Serial)
+			hasNews = hasNews || c.PCI != old.PCI || c.Kind != old.Kind || c.Length != old.Length || c.Serial != old.Serial
+		}
+		kept = append(kept, c)
+	}
+	return kept, hasNews
+}
+
 // Change describes a port whose cable differs from the previous map.
 type Change struct {
 	Node string
@@ -178,29 +215,25 @@ type Change struct {
 
 // Diff compares two maps. A cable with a new serial number also counts as a change, because it should be measured.
 func Diff(before, now []Cable) []Change {
-	key := func(c Cable) string { return fmt.Sprintf("%s %s %d", shortHost(c.Node), c.Device, c.Port) }
-	was := map[string]Cable{}
-	for _, c := range before {
-		was[key(c)] = c
-	}
+	was := byNodeEnd(before)
 	var out []Change
 	for _, c := range now {
 		name := c.Node + " " + c.Device
-		switch b, ok := was[key(c)]; {
+		switch b, ok := was[c.nodeEnd()]; {
 		case !ok:
 			out = append(out, Change{c.Node, fmt.Sprintf("%s is new, on %s port %s", name, c.Leaf, c.LeafPort)})
-		case b.Leaf != c.Leaf || b.LeafPort != c.LeafPort:
+		case !b.hasSwitchEndOf(c):
 			out = append(out, Change{c.Node,
 				fmt.Sprintf("%s moved from %s port %s to %s port %s", name, b.Leaf, b.LeafPort, c.Leaf, c.LeafPort)})
-		case b.Serial != "" && c.Serial != "" && b.Serial != c.Serial:
+		case c.replaces(b):
 			out = append(out, Change{c.Node, fmt.Sprintf("%s has a new cable: %s, was %s", name, c.Serial, b.Serial)})
 		case b.Rate != "" && c.Rate != "" && !sameRate(b.Rate, c.Rate):
 			out = append(out, Change{c.Node, fmt.Sprintf("%s runs at %s, was %s", name, c.Rate, b.Rate)})
 		}
-		delete(was, key(c))
+		delete(was, c.nodeEnd())
 	}
 	for _, b := range before {
-		if _, gone := was[key(b)]; gone {
+		if _, gone := was[b.nodeEnd()]; gone {
 			out = append(out, Change{b.Node, fmt.Sprintf("%s %s is gone; it was on %s port %s", b.Node, b.Device, b.Leaf, b.LeafPort)})
 		}
 	}
