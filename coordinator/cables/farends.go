@@ -30,6 +30,7 @@ type FarEnds struct {
 	mapped    []Cable
 	mapSource string
 	subnets   []*subnet
+	before    map[string]reading // by the node GUID of the switch
 	refusals  []string
 }
 
@@ -45,13 +46,38 @@ func (e *FarEnds) LoadMap(file string) {
 	}
 }
 
-// Begin discovers the subnets of this machine and reads their switches. It reports whether that was requested.
-func (e *FarEnds) Begin(ctx context.Context) bool {
+// Begin discovers the subnets of this machine and reads their switches, first the leaves of the nodes. It reports whether
+// that was requested.
+func (e *FarEnds) Begin(ctx context.Context, nodes func() []record.Topology) bool {
 	if !e.AskSwitches {
 		return false
 	}
 	fmt.Fprintln(e.Notes, "switch counters: reading them before the load")
-	ctx, cancel := context.WithTimeoutCause(ctx, sweepLimit, errTooSlow)
+	if e.discoverAll(ctx); len(e.subnets) == 0 {
+		return true
+	}
+	tested := map[string]bool{} // by GUID
+	for _, t := range nodes() {
+		for _, n := range t.NICs {
+			tested[ibdiag.NormalizeGUID(n.GUID)] = true
+		}
+	}
+	var leaves, others []switchQuery
+	for _, s := range e.subnets {
+		for _, l := range s.links {
+			if q := (switchQuery{s, l.remote.GUID}); l.remote.isSwitch() && tested[l.local.GUID] {
+				leaves = append(leaves, q)
+			} else if l.remote.isSwitch() {
+				others = append(others, q)
+			}
+		}
+	}
+	e.before = e.readSwitches(ctx, append(leaves, others...))
+	return true
+}
+
+func (e *FarEnds) discoverAll(ctx context.Context) {
+	ctx, cancel := context.WithTimeoutCause(ctx, phaseLimit, errTooSlow)
 	defer cancel()
 	ports, err := localPorts(e.Root)
 	e.note(err)
@@ -62,12 +88,9 @@ func (e *FarEnds) Begin(ctx context.Context) bool {
 		s, err := discover(ctx, from)
 		if err == nil {
 			e.subnets = append(e.subnets, s)
-			s.began = time.Now()
-			s.before, err = s.read(ctx)
 		}
 		e.note(err)
 	}
-	return true
 }
 
 // note records and prints an obstacle. The ports of a machine usually fail alike, so a few are enough.
@@ -81,41 +104,42 @@ func (e *FarEnds) note(err error) {
 
 // End reads the switches again. It judges the cables of the tested ports, and the links between the switches of their subnets.
 func (e *FarEnds) End(ctx context.Context, ports []record.TestedPort) (out []record.Finding, count record.SwitchPorts) {
-	ctx, cancel := context.WithTimeoutCause(ctx, sweepLimit, errTooSlow)
-	defer cancel()
 	count.Total = len(ports)
 	ports = slices.DeleteFunc(slices.Clone(ports), func(p record.TestedPort) bool { return p.NIC.Layer == naming.Ethernet })
 	if n := count.Total - len(ports); n > 0 {
 		count.Why = append(count.Why, fmt.Sprintf("%d on Ethernet", n))
 	}
-	unfound, read := ports, 0
+	var own, uplinks []watchedLink
+	unfound := ports
 	for _, s := range e.subnets {
-		var own []watchedLink
-		own, unfound = s.portsOfNodes(unfound)
-		if len(own) == 0 || s.before == nil {
-			continue
-		}
-		fmt.Fprintf(e.Notes, "switch counters: reading those of %s after the load\n", textfmt.Count(len(own), "port"))
-		after, err := s.read(ctx)
-		if e.note(err); err != nil {
-			continue
-		}
-		read += len(own)
-		for _, l := range append(own, s.uplinks()...) {
-			findings, examined := e.Judge(l.near, s.farEnd(l, after))
-			out = append(out, findings...)
-			if examined && l.near.Node != "" {
-				count.Examined++
-			}
+		var found []watchedLink
+		if found, unfound = s.portsOfNodes(unfound); len(found) > 0 && len(e.before) > 0 {
+			own, uplinks = append(own, found...), append(uplinks, s.uplinks()...)
 		}
 	}
-	if n := read - count.Examined; n > 0 {
+	var queries []switchQuery
+	links := slices.Concat(own, uplinks)
+	for _, l := range links {
+		queries = append(queries, switchQuery{l.subnet, l.remote.GUID})
+	}
+	if len(own) > 0 {
+		fmt.Fprintf(e.Notes, "switch counters: reading those of %s after the load\n", textfmt.Count(len(own), "port"))
+	}
+	after := e.readSwitches(ctx, queries)
+	for _, l := range links {
+		findings, examined := e.Judge(l.near, l.farEnd(e.before[l.remote.GUID], after[l.remote.GUID]))
+		out = append(out, findings...)
+		if examined && l.near.Node != "" {
+			count.Examined++
+		}
+	}
+	if n := len(own) - count.Examined; n > 0 {
 		count.Why = append(count.Why, fmt.Sprintf("%d did not answer, or had a counter that was saturated or cleared", n))
 	}
 	if n := len(unfound); n > 0 && len(e.subnets) > 0 {
 		count.Why = append(count.Why, fmt.Sprintf("%d not found in the subnets of the coordinator's machine", n))
 	}
-	if read < len(ports) {
+	if count.Examined < len(ports) {
 		count.Why = append(count.Why, e.refusals...)
 	}
 	return out, count
@@ -124,14 +148,15 @@ func (e *FarEnds) End(ctx context.Context, ports []record.TestedPort) (out []rec
 // watchedLink is a link whose remote end is judged. near is its local end, or zero if that is a switch.
 type watchedLink struct {
 	link
-	near record.TestedPort
+	subnet *subnet
+	near   record.TestedPort
 }
 
 // portsOfNodes returns the links of the tested ports, and the ports that the subnet lacks.
 func (s *subnet) portsOfNodes(ports []record.TestedPort) (out []watchedLink, others []record.TestedPort) {
 	for _, p := range ports {
 		if l, ok := s.adapters[adapterPort{ibdiag.NormalizeGUID(p.NIC.GUID), p.Device.Port}]; ok {
-			out = append(out, watchedLink{l, p})
+			out = append(out, watchedLink{l, s, p})
 		} else {
 			others = append(others, p)
 		}
@@ -143,19 +168,25 @@ func (s *subnet) portsOfNodes(ports []record.TestedPort) (out []watchedLink, oth
 func (s *subnet) uplinks() (out []watchedLink) {
 	for _, l := range s.links {
 		if l.local.isSwitch() && l.remote.isSwitch() {
-			out = append(out, watchedLink{link: l})
+			out = append(out, watchedLink{link: l, subnet: s})
 		}
 	}
 	return out
 }
 
 // farEnd returns both readings of the switch port at the remote end of a link.
-func (s *subnet) farEnd(l watchedLink, after *ibdiag.Sweep) ibdiag.SwitchPort {
-	from, guid := cmp.Or(l.near.Device.Name, l.local.leaf), cmp.Or(s.portGUIDs[l.remote.GUID], l.remote.GUID)
+func (l watchedLink) farEnd(before, after reading) ibdiag.SwitchPort {
+	from, guid := cmp.Or(l.near.Device.Name, l.local.leaf), l.subnet.portGUID(l.remote.GUID)
 	far := ibdiag.SwitchPort{
 		Subject: textfmt.Printable(fmt.Sprintf("%s port %d to %s port %d", from, l.local.Port, l.remote.leaf, l.remote.Port)),
-		Gbps:    ibdiag.ParseRate(l.rate).Gbps(), Interval: time.Since(s.began),
-		Before: s.before.Counters(guid, l.remote.LID, l.remote.Port), After: after.Counters(guid, l.remote.LID, l.remote.Port),
+		Address: fmt.Sprintf("%d %d", l.remote.LID, l.remote.Port), Gbps: ibdiag.ParseRate(l.rate).Gbps(),
+		Before: before.Counters(guid, l.remote.LID, l.remote.Port), After: after.Counters(guid, l.remote.LID, l.remote.Port),
+	}
+	for _, flag := range l.subnet.from.flags() { // a LID is valid only in its subnet
+		far.Address += " " + textfmt.ShellQuote(flag)
+	}
+	if before.Sweep != nil {
+		far.Interval = after.at.Sub(before.at)
 	}
 	if l.near.NIC.Gbps != nil { // tools that are older than the link cannot name its speed
 		far.Gbps = cmp.Or(far.Gbps, *l.near.NIC.Gbps)

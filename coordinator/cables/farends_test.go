@@ -56,6 +56,8 @@ func silentLID(lid int) string {
 	return fmt.Sprintf("echo 'ibwarn: [17392] print_errors: IB_GSI_PORT_COUNTERS query failed on a switch, Lid %d port 255' >&2\n", lid)
 }
 
+func refuses(guid string) string { return "[ $7 = 0x" + guid + " ] && exit 255\n" }
+
 // fakeTools are scripts in the PATH that log their arguments.
 type fakeTools struct {
 	t   *testing.T
@@ -84,6 +86,8 @@ func testedPort(node string, guid int) record.TestedPort {
 	return record.TestedPort{Node: node, Device: record.Device{Name: nic.Name, Port: 1}, NIC: nic}
 }
 
+func noNodes() []record.Topology { return nil }
+
 func TestSwitchCounters(t *testing.T) {
 	const old, flap, errs = "b1 port 1: [PortRcvErrors == 900]", "b1 port 1: [LinkDownedCounter == 1]", "b1 port 1: [PortRcvErrors == %d]"
 	discovery, quiet := prints(subnetText(1)), sweep(0)
@@ -111,6 +115,8 @@ func TestSwitchCounters(t *testing.T) {
 		"another switch was silent":   {discovery, silentLID(30) + sweep(1), sweep(0, flap), "fail a", 2},
 		"an unknown one was silent":   {discovery, silentLID(30) + sweep(2), sweep(0, flap), "warn a", 0},
 		"its switch is silent after":  {discovery, quiet, silentLID(20) + sweep(1), "", 1},
+		"another switch refuses":      {discovery, refuses("c1") + quiet, refuses("c1") + sweep(0, flap), "fail a", 2},
+		"its switch refuses":          {discovery, quiet, refuses("b1") + sweep(0, flap), "", 1},
 		"no tools":                    {"", "", "", "", 0},
 		"no ibqueryerrors":            {discovery, "", "", "", 0},
 		"no device":                   {"echo \"can't open UMAD port\" >&2; exit 255", quiet, quiet, "", 0},
@@ -125,10 +131,10 @@ func TestSwitchCounters(t *testing.T) {
 			tools, e := newFakeTools(t), &FarEnds{AskSwitches: true, Root: fstest.MapFS{}, Notes: t.Output(), Judge: judge.SwitchPort}
 			tools.set("ibnetdiscover", c.discovery)
 			tools.set("ibqueryerrors", c.before)
-			e.Begin(t.Context())
+			e.Begin(t.Context(), noNodes)
 			tools.set("ibqueryerrors", c.after)
-			for _, s := range e.subnets {
-				s.began = time.Now().Add(-100 * time.Second)
+			for guid, r := range e.before {
+				e.before[guid] = reading{r.Sweep, r.at.Add(-100 * time.Second)}
 			}
 			ports := []record.TestedPort{testedPort("a", 11), testedPort("gone", 12), testedPort("b", 14)}
 			ports[1].Silent = true
@@ -170,9 +176,9 @@ func TestEachSubnetIsReadOnce(t *testing.T) {
 		script += fmt.Sprintf("mlx5_%d) %s;;\n", n, prints(subnetText(n)))
 	}
 	tools.set("ibnetdiscover", script+"esac")
-	const ownCache = "[ $(cat cache) = $7 ] || exit 255\n"
+	const ownCache = "[ $(cat cache) = $9 ] || exit 255\n"
 	tools.set("ibqueryerrors", ownCache+sweep(0))
-	e.Begin(t.Context())
+	e.Begin(t.Context(), noNodes)
 	tools.set("ibqueryerrors", ownCache+sweep(0, "b2 port 3: [LinkDownedCounter == 1]"))
 	roce := testedPort("a", 94)
 	roce.NIC.Layer = "Ethernet"
@@ -180,12 +186,50 @@ func TestEachSubnetIsReadOnce(t *testing.T) {
 	if len(found) != 1 || found[0].Node != "b" || count.Examined != 2 || count.Total != 4 || len(count.Why) != 2 {
 		t.Errorf("got %+v and %+v", found, count)
 	}
-	const discover = "ibnetdiscover --cache cache -C mlx5_%d -P 1\n"
-	const read = "ibqueryerrors --load-cache cache --switch --threshold-file /dev/null -C mlx5_%d -P 1\n"
-	want := fmt.Sprintf(strings.Repeat(discover+read, 3)+read+read, 1, 1, 2, 2, 3, 3, 1, 2)
-	if got, _ := os.ReadFile(tools.dir + "/log"); string(got) != want {
-		t.Errorf("ran\n%swant\n%s", got, want)
+	var want []string
+	for n, readings := range map[int]int{1: 2, 2: 2, 3: 1} {
+		const read = "ibqueryerrors --load-cache cache --switch --threshold-file /dev/null -G 0x%s%d -C mlx5_%[2]d -P 1"
+		want = append(want, fmt.Sprintf("ibnetdiscover --cache cache -C mlx5_%d -P 1", n))
+		want = append(want, slices.Repeat([]string{fmt.Sprintf(read, "b", n), fmt.Sprintf(read, "c", n)}, readings)...)
 	}
+	if got := tools.calls(); !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+		t.Errorf("ran %q\nwant %q", got, want)
+	}
+}
+
+func (f fakeTools) calls() []string {
+	log, _ := os.ReadFile(f.dir + "/log")
+	return strings.Split(strings.TrimSpace(string(log)), "\n")
+}
+
+// The tested node's leaf is read although so many others are silent that the time runs out.
+func TestSilentSwitchesOfOthers(t *testing.T) {
+	tools, e := newFakeTools(t), &FarEnds{AskSwitches: true, Root: fstest.MapFS{}, Notes: t.Output(), Judge: judge.SwitchPort}
+	tools.set("ibnetdiscover", prints(subnetText(1)+subnetText(2)+subnetText(3)+subnetText(4)))
+	port := testedPort("a", 41)
+	// untilStuck ends the time once the fourth silent switch is asked: by then, what came first has finished.
+	untilStuck := func(script string, read func(context.Context)) {
+		tools.set("ibqueryerrors", "[ $7 = 0xb4 ] || exec sleep 60\n"+script)
+		ctx, cancel := context.WithCancelCause(t.Context())
+		defer cancel(nil)
+		old := len(tools.calls())
+		go func() {
+			for ctx.Err() == nil && len(tools.calls()) < old+5 {
+				time.Sleep(5 * time.Millisecond)
+			}
+			cancel(errTooSlow)
+		}()
+		read(ctx)
+	}
+	untilStuck(sweep(0), func(ctx context.Context) {
+		e.Begin(ctx, func() []record.Topology { return []record.Topology{{NICs: []record.NIC{port.NIC}}} })
+	})
+	untilStuck(sweep(0, "b4 port 1: [LinkDownedCounter == 1]"), func(ctx context.Context) {
+		found, count := e.End(ctx, []record.TestedPort{port})
+		if len(found) != 1 || found[0].Verdict != record.Fail || count.Examined != 1 || count.Why != nil {
+			t.Errorf("got %+v and %+v", found, count)
+		}
+	})
 }
 
 func TestNoToolRunsUnasked(t *testing.T) {
@@ -193,7 +237,7 @@ func TestNoToolRunsUnasked(t *testing.T) {
 	tools.set("ibnetdiscover", "exit 0")
 	ethernet := fstest.MapFS{"sys/class/infiniband/mlx5_0/ports/1/link_layer": {Data: []byte("Ethernet\n")}}
 	for _, e := range []*FarEnds{{Root: fstest.MapFS{}}, {AskSwitches: true, Root: ethernet, Notes: t.Output()}} {
-		asked := e.Begin(t.Context())
+		asked := e.Begin(t.Context(), noNodes)
 		if _, err := os.Stat(tools.dir + "/log"); err == nil || asked != e.AskSwitches || asked == (e.refusals == nil) {
 			t.Errorf("%+v: asked %t, log %v", e, asked, err)
 		}
@@ -213,7 +257,7 @@ func TestAToolThatHangsIsStopped(t *testing.T) {
 func TestCablesOfMapAndDiscovery(t *testing.T) {
 	tools, e := newFakeTools(t), &FarEnds{AskSwitches: true, Root: fstest.MapFS{}, Notes: t.Output()}
 	tools.set("ibnetdiscover", prints(subnetText(1))) // ibqueryerrors is missing
-	e.Begin(t.Context())
+	e.Begin(t.Context(), noNodes)
 	file := filepath.Join(tools.dir, "cables.csv")
 	const table = "node,device,port,leaf,leaf port,serial\n" +
 		"A,mlx5_2,1,leaf1,1,SAME\nmoved,mlx5_2,1,leaf7,2,OLD\ndown,eth2,0,leaf1,Ethernet1/9,DOWN\nother,mlx5_2,1,leaf1,8,X\n"

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,20 +16,20 @@ import (
 	"busbw/rdma"
 	"busbw/rdma/ibdiag"
 	"busbw/rdma/naming"
-	"busbw/reports/atomicfile"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/textfmt"
 )
 
 // Limits of the fabric's tools. Without access, each of their queries may take seconds to time out.
 const (
-	toolLimit  = 2 * time.Minute
-	sweepLimit = 5 * time.Minute // of all subnets, before the load and again after it
-	maxOutput  = MaxFileBytes
+	discoveryLimit = 2 * time.Minute
+	switchLimit    = 20 * time.Second // ibqueryerrors waits 3 s for each port of a silent switch
+	phaseLimit     = 5 * time.Minute  // of all subnets: for the discovery, and for each reading
+	maxOutput      = MaxFileBytes
 )
 
 var (
-	errTooSlow  = errors.New("it took too long; the queries need the management partition at P_Key index 0")
+	errTooSlow  = errors.New("it took too long")
 	errTooLarge = fmt.Errorf("it printed more than %s", textfmt.Size(maxOutput))
 )
 
@@ -42,6 +43,14 @@ type adapterPort struct {
 type localPort struct {
 	adapterPort
 	device string // "": the tools choose
+}
+
+// flags returns the flags of infiniband-diags that select the port.
+func (p localPort) flags() []string {
+	if p.device == "" {
+		return nil
+	}
+	return []string{"-C", p.device, "-P", strconv.Itoa(p.port)}
 }
 
 // localPorts returns the active InfiniBand ports of this machine. If it shows no RDMA device at all, the tools say why.
@@ -73,9 +82,6 @@ type subnet struct {
 	links     []link
 	adapters  map[adapterPort]link // their links to switches
 	portGUIDs map[string]string    // of the switches, by node GUID: ibqueryerrors names them so
-
-	before *ibdiag.Sweep // nil if that failed
-	began  time.Time
 }
 
 func (s *subnet) has(p adapterPort) bool {
@@ -83,17 +89,23 @@ func (s *subnet) has(p adapterPort) bool {
 	return ok
 }
 
-const cacheName = "cache"
+const cacheName, tempPrefix = "cache", "busbw-switches-"
 
 var switchGUIDs = lazyregexp.New(`(?m)^switchguid=(0x[0-9a-f]+)\(([0-9a-f]+)\)`)
 
 // discover runs ibnetdiscover.
 func discover(ctx context.Context, from localPort) (*subnet, error) {
 	s := &subnet{from: from, adapters: map[adapterPort]link{}, portGUIDs: map[string]string{}}
-	out, err := s.run(ctx, "ibnetdiscover", "--cache", cacheName)
+	dir, err := os.MkdirTemp("", tempPrefix)
 	if err != nil {
 		return nil, err
 	}
+	defer os.RemoveAll(dir)
+	out, err := s.run(ctx, dir, discoveryLimit, "ibnetdiscover", "--cache", cacheName)
+	if err != nil {
+		return nil, err
+	}
+	s.cache, _ = os.ReadFile(filepath.Join(dir, cacheName)) // if it is missing, ibqueryerrors says so
 	s.links = parseLinks(out.stdout.String())
 	for _, l := range s.links {
 		if l.local.isNIC() && l.remote.isSwitch() && l.local.GUID != "" {
@@ -109,45 +121,18 @@ func discover(ctx context.Context, from localPort) (*subnet, error) {
 	return s, nil
 }
 
-// read runs ibqueryerrors on the switches, without thresholds. It must never pass -k or -K, which clear the counters.
-func (s *subnet) read(ctx context.Context) (*ibdiag.Sweep, error) {
-	out, err := s.run(ctx, "ibqueryerrors", "--load-cache", cacheName, "--switch", "--threshold-file", os.DevNull)
-	if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || exit.ExitCode() != 1) { // 1: it found errors
-		return nil, err
-	}
-	reading := ibdiag.ParseSweep(out.stdout.String(), out.stderr.String())
-	if reading == nil { // its status is 0 if the subnet manager does not answer
-		return nil, fmt.Errorf("ibqueryerrors read no switch%s", out.lastWarning())
-	}
-	return reading, nil
-}
-
-// run runs a tool on the subnet, in a new directory with the cache file.
-func (s *subnet) run(ctx context.Context, tool string, args ...string) (out *toolOutput, err error) {
+// run runs a tool on the subnet, in the directory of the cache file.
+func (s *subnet) run(ctx context.Context, dir string, limit time.Duration, tool string, args ...string) (out *toolOutput, err error) {
 	path, err := exec.LookPath(tool)
 	if err != nil {
 		return nil, fmt.Errorf("%s is not in the PATH of the coordinator; install infiniband-diags, which puts it in /usr/sbin", tool)
 	}
-	dir, err := os.MkdirTemp("", "busbw-switches-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	cache := filepath.Join(dir, cacheName)
-	if s.cache != nil {
-		if err := atomicfile.Replace(cache, atomicfile.Text(string(s.cache))); err != nil {
-			return nil, err
-		}
-	}
-	if s.from.device != "" {
-		args = append(args, "-C", s.from.device, "-P", strconv.Itoa(s.from.port))
-	}
-	ctx, cancel := context.WithTimeoutCause(ctx, toolLimit, errTooSlow)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, errTooSlow)
 	defer cancel()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	out = &toolOutput{stdout: boundedText{stop: stop}, stderr: boundedText{stop: stop}}
-	cmd := exec.CommandContext(ctx, path, args...)
+	cmd := exec.CommandContext(ctx, path, slices.Concat(args, s.from.flags())...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = dir, &out.stdout, &out.stderr, time.Second
 	err = cmd.Run()
 	switch {
@@ -155,8 +140,6 @@ func (s *subnet) run(ctx context.Context, tool string, args ...string) (out *too
 		return nil, fmt.Errorf("%s was stopped: %w", tool, context.Cause(ctx))
 	case err != nil:
 		return out, fmt.Errorf("%s failed (%w)%s; it needs /dev/infiniband/umad*, which usually only root may open", tool, err, out.lastWarning())
-	case s.cache == nil:
-		s.cache, _ = os.ReadFile(cache) // if it is missing, ibqueryerrors says so
 	}
 	return out, nil
 }

@@ -8,8 +8,9 @@ import (
 
 // FarEnds knows the switches to which the nodes are connected: a *cables.FarEnds.
 type FarEnds interface {
-	// Begin reads the switches' error counters before the load, and reports whether that was requested.
-	Begin(context.Context) bool
+	// Begin reads the switches' error counters before the load, and reports whether that was requested. nodes returns
+	// the topologies of the nodes to test, whose switches come first.
+	Begin(ctx context.Context, nodes func() []record.Topology) bool
 	// End reads them again, and judges their increase.
 	End(context.Context, []record.TestedPort) ([]record.Finding, record.SwitchPorts)
 	// Cables returns the cables of the nodes that it knows.
@@ -22,7 +23,14 @@ func (a *acceptRun) withFarEnds(ctx context.Context, tests func() error) error {
 	if ends == nil {
 		return tests()
 	}
-	counting := ends.Begin(ctx)
+	counting := ends.Begin(ctx, func() []record.Topology {
+		members := a.members
+		if a.lineup != nil {
+			members = a.lineup.members()
+		}
+		topologies, _ := fetchTopologies(ctx, a.Cluster, members) // the checks report the errors
+		return topologies
+	})
 	err := tests()
 	if counting {
 		found, count := ends.End(ctx, a.testedPorts(ctx))

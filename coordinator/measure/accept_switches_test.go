@@ -26,7 +26,7 @@ type fakeFarEnds struct {
 	ports    []record.TestedPort // as End got them
 }
 
-func (f *fakeFarEnds) Begin(context.Context) bool {
+func (f *fakeFarEnds) Begin(context.Context, func() []record.Topology) bool {
 	time.Sleep(f.delay)
 	return f.counting
 }

@@ -31,8 +31,11 @@ func ParseSweep(stdout, stderr string) *Sweep {
 }
 
 // Counters returns the nonzero counters of a port under the kernel's names, or nil if its switch may not have answered.
-// guid is the normalized port GUID of the switch.
+// guid is the normalized port GUID of the switch. s may be nil.
 func (s *Sweep) Counters(guid string, lid, port int) map[string]uint64 {
+	if s == nil {
+		return nil
+	}
 	if row, ok := s.rows[sweptPort{guid, strconv.Itoa(port)}]; ok {
 		return row
 	}
@@ -45,6 +48,7 @@ func (s *Sweep) Counters(guid string, lid, port int) map[string]uint64 {
 // SwitchPort holds two readings of the switch port at the end of a cable. It counts the errors of what it receives.
 type SwitchPort struct {
 	Subject       string
+	Address       string            // as arguments of perfquery
 	Gbps          float64           // of the link; 0 if unknown
 	Before, After map[string]uint64 // from Sweep.Counters
 	Interval      time.Duration

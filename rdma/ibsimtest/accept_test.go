@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -51,9 +52,9 @@ type loadedFabric struct {
 	load func()
 }
 
-func (l loadedFabric) Begin(ctx context.Context) bool {
+func (l loadedFabric) Begin(ctx context.Context, nodes func() []record.Topology) bool {
 	defer l.load()
-	return l.FarEnds.Begin(ctx)
+	return l.FarEnds.Begin(ctx, nodes)
 }
 
 // runAccept accepts simulated nodes whose adapters are those of the fabric. The coordinator runs on the first.
@@ -131,8 +132,9 @@ func TestAcceptReadsSwitches(t *testing.T) {
 			t.Errorf("%s is %s", n.Node, n.Status)
 		}
 	}
-	const read = "ibqueryerrors --load-cache cache --switch --threshold-file /dev/null -C ibsim0 -P 1\n"
-	if got, _ := os.ReadFile(log); string(got) != "ibnetdiscover --cache cache -C ibsim0 -P 1\n"+read+read {
+	onlyReads := regexp.MustCompile(`^ibnetdiscover --cache cache -C ibsim0 -P 1\n` +
+		`(ibqueryerrors --load-cache cache --switch --threshold-file /dev/null -G 0x[0-9a-f]+ -C ibsim0 -P 1\n)+$`)
+	if got, _ := os.ReadFile(log); !onlyReads.Match(got) {
 		t.Errorf("the commands were\n%s", got)
 	}
 

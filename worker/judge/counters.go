@@ -13,6 +13,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // Counters holds one or two readings of a device's error counters. A counter of one of its links has a prefix: "link 5 replay".
@@ -21,7 +22,8 @@ type Counters struct {
 	ID            string // of the findings; "" for a port
 	Node, Subject string
 	Device        record.Device
-	Kind          Kind // of a PCIe device
+	Address       string // of a port, as arguments of perfquery; "" if unknown
+	Kind          Kind   // of a PCIe device
 	Ethernet      bool
 	Before, After rdma.Counters // After is nil if there is one reading
 	Interval      time.Duration // time between the readings; 0 if unknown
@@ -183,7 +185,7 @@ func (c Counters) judgeIncreases(peers peerCounts) (out []record.Finding) {
 		switch {
 		case saturated:
 			f.Verdict, f.Got = record.Unknown, "saturated at its maximum, so new errors are not counted"
-			f.Remedy = "clear it (perfquery -R) and measure again"
+			f.Remedy = "clear it (" + c.clearCommand() + ") and measure again"
 			if rule.verdict == record.Pass {
 				f.Verdict = record.NA
 			}
@@ -195,6 +197,14 @@ func (c Counters) judgeIncreases(peers peerCounts) (out []record.Finding) {
 		out = append(out, f)
 	}
 	return out
+}
+
+// clearCommand returns the command that clears a port's counters. Without an address, it would clear the first local port.
+func (c Counters) clearCommand() string { return "perfquery -R " + cmp.Or(c.Address, "LID PORT") }
+
+// LocalAddress returns the Address of a port of the node itself.
+func LocalAddress(device, port string) string {
+	return "-C " + textfmt.ShellQuote(device) + " -P " + port
 }
 
 func (c Counters) judgeIncrease(f *record.Finding, rule counterRule, add uint64, peers peerCounts) {
@@ -292,7 +302,7 @@ func (c Counters) judgeSingleReading(f record.Finding, peers peerCounts) record.
 	}
 	if len(full) > 0 {
 		f.Got += "; saturated: " + joinNames(full)
-		f.Remedy = "clear the counters (perfquery -R) and read them twice under load"
+		f.Remedy = "clear the counters (" + c.clearCommand() + ") and read them twice under load"
 	}
 	return f
 }

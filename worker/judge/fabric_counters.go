@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"busbw/rdma"
 	"busbw/reports/findingid"
@@ -14,6 +15,11 @@ import (
 
 // FabricPort identifies a port in a subnet. Port is a number, or "ALL" for the sum over a switch.
 type FabricPort struct{ GUID, Port string }
+
+// address returns the port as arguments of perfquery, for which port 255 means all.
+func (p FabricPort) address() string {
+	return "-G 0x" + p.GUID + " " + strings.Replace(p.Port, "ALL", "255", 1)
+}
 
 // FabricRow holds the counters of a port that exceed their thresholds.
 type FabricRow struct {
@@ -157,7 +163,7 @@ func (r indexedReading) judgeAlone() (out []record.Finding) {
 	}
 	slices.Sort(downs)
 	for _, row := range r.Rows {
-		found := Counters{Origin: queryErrors, Node: r.Node, Subject: row.Subject, Before: row.Counters}.judge(nil)
+		found := Counters{Origin: queryErrors, Node: r.Node, Subject: row.Subject, Address: row.address(), Before: row.Counters}.judge(nil)
 		f := &found[0]
 		if f.Verdict == record.Unknown {
 			f.Remedy = "run ibqueryerrors again after some load, and pass both outputs in that order; only an increase indicates a fault"
@@ -212,7 +218,7 @@ func judgeSeries(series []indexedReading) (out []record.Finding) {
 		for _, row := range now.Rows {
 			h := histories[row.FabricPort]
 			if h == nil {
-				h = &portHistory{Counters: Counters{Origin: queryErrors, Node: last.Node, Subject: row.Subject}}
+				h = &portHistory{Counters: Counters{Origin: queryErrors, Node: last.Node, Subject: row.Subject, Address: row.address()}}
 				h.Before, h.After = rdma.Counters{}, rdma.Counters{}
 				histories[row.FabricPort] = h
 				order = append(order, h)

@@ -132,3 +132,12 @@ func TestIncreasesInAFabric(t *testing.T) {
 		expectVerdicts(t, "f", judgeFabric(above(0), of(both)))
 	}
 }
+
+func TestASaturatedCounterNamesItsPort(t *testing.T) {
+	full := fabricOf(10, fabricRow("a1/17", "symbol_error", 65535))
+	for _, readings := range [][]FabricReading{{full}, {full, full}} {
+		if f := FabricCounters(readings)[0]; !strings.Contains(f.Remedy, "(perfquery -R -G 0xa1 17)") {
+			t.Errorf("%d readings: %s", len(readings), f.Remedy)
+		}
+	}
+}

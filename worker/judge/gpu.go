@@ -158,6 +158,7 @@ func GPUClocks(gpus []record.GPU, from Origin, node string) []record.Finding {
 				f.Verdict, f.Got = record.Fail, strings.Join(all, ", ")
 				f.Remedy = "check this GPU's cooling, power supply and power cables; it is throttling to protect itself"
 			case record.ThrottlePowerCap, record.ThrottleIdle: // normal under load and at idle, respectively
+			case record.ThrottleBoard, record.ThrottleReliability: // policies of the board, which no user sets (nvml.h)
 			default:
 				if f.Verdict == record.Pass {
 					f.Verdict, f.Got = record.Warn, strings.Join(all, ", ")
@@ -175,7 +176,7 @@ func GPUClocks(gpus []record.GPU, from Origin, node string) []record.Finding {
 			p.Evidence = []record.Evidence{from.evidence("persistence mode", p.Got)}
 			if !*g.Persistence {
 				p.Verdict, p.Want = record.Warn, "on"
-				p.Remedy = "start nvidia-persistenced; without it the driver reinitializes for each job, and counters are lost"
+				p.Remedy = "run nvidia-smi -pm 1 after each boot; without it the GPU restarts for each job, and loses its counters"
 			}
 			out = append(out, p)
 		}

@@ -213,6 +213,7 @@ func TestThrottleReasonsAndProcesses(t *testing.T) {
 	}
 	shared := of(record.GPU{Persistence: new(false), ProcessIDs: []int{11, 12, 13, 14, 15, 16, 17, 18, 19}})
 	checkRules(t, "gpu-throttle", []ruleCase{
+		{"policies of the board", by(record.ThrottleBoard, record.ThrottleReliability), "pass"},
 		{"none", by(), "pass"},
 		{"normal ones", by("gpu_idle", "sw_power_cap"), "pass"},
 		{"heat", by("sw_thermal_slowdown"), "fail: sw_thermal_slowdown, cooling"},

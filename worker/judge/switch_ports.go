@@ -18,7 +18,7 @@ func SwitchPort(near record.TestedPort, p ibdiag.SwitchPort) (out []record.Findi
 		return nil, false
 	}
 	c := Counters{Origin: queryErrors, Node: near.Node, Subject: p.Subject, Device: near.Device, Gbps: p.Gbps, Interval: p.Interval,
-		Before: rdma.Counters{}, After: rdma.Counters{}}
+		Address: p.Address, Before: rdma.Counters{}, After: rdma.Counters{}}
 	examined = p.Before != nil
 	for _, name := range cableCounters() {
 		first, last := p.Before[name], p.After[name]

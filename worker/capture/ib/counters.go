@@ -100,6 +100,7 @@ func parsePortCounters(s section.Section) (all []portCounters) {
 				name = "hw_counters/" + name
 			}
 			x := c.port(where, onNode, judge.Origin(dir+"/"+m[3]))
+			x.Address = judge.LocalAddress(m[1], cmp.Or(m[2], "1"))
 			for _, v := range m[5:] {
 				if n, err := strconv.ParseUint(v, 10, 64); err == nil {
 					addReading(x, name, n)
