@@ -183,8 +183,9 @@ func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]record.F
 	runner := []string{exe, agent.RunnerVerb}
 	o.Watch, o.KernelLog, o.Ethtool = f.watch, node.KernelLog(), rdma.InterfaceCounters
 	o.Settings = agent.Settings()
-	o.Reread = func() *node.Node { return node.Local(ctx, "", runner, 0) }
-	n := o.Reread()
+	hold := node.StartHold(ctx, runner)
+	defer hold.Close()
+	n := o.ReadLive(ctx, hold, func(ctx context.Context) *node.Node { return node.Local(ctx, "", runner, 0) })
 	o.Probe(ctx, runner, time.Minute)
 	if f.watch > 3*time.Second {
 		fmt.Fprintf(errs, "reading the counters twice, %s apart\n", f.watch)

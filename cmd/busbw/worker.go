@@ -98,13 +98,21 @@ func runnerCommand() *cobra.Command {
 			return runner.Run(version, os.Stdin, events)
 		},
 	}
-	cmd.AddCommand(&cobra.Command{
+	var hold bool
+	gpus := &cobra.Command{
 		Use:    node.GPUsVerb,
 		Short:  "Query the GPU driver in a separate process (started by the worker)",
 		Hidden: true,
 		Args:   noArgs,
-		RunE:   func(cmd *cobra.Command, _ []string) error { return node.PrintGPUs(cmd.OutOrStdout()) },
-	})
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if hold {
+				return node.HoldDriver(cmd.Context(), os.Stdin, cmd.OutOrStdout())
+			}
+			return node.PrintGPUs(cmd.OutOrStdout())
+		},
+	}
+	gpus.Flags().BoolVar(&hold, node.HoldFlag, false, "only keep the driver open, until standard input ends")
+	cmd.AddCommand(gpus)
 	cmd.AddCommand(&cobra.Command{
 		Use:    agent.CUDAVerb,
 		Short:  "Count the CUDA devices in a separate process (started by the worker)",

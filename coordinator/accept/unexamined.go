@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/rdma/naming"
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -50,9 +51,24 @@ func (in *Input) addUnexamined(r *Report) {
 			r.leaveUnexamined("paths between rails", "busbw run --op alltoall --algo direct uses them")
 		}
 	}
+	var restarted []string
+	for _, f := range in.Findings {
+		if CountersRestarted(f) {
+			restarted = textfmt.AppendUnique(restarted, f.Node)
+		}
+	}
+	if restarted != nil {
+		r.leaveUnexamined("error counters of GPUs on "+textfmt.Hostlist(restarted),
+			"they may have restarted during the test; run nvidia-smi -pm 1, and accept these nodes again")
+	}
 	if slices.ContainsFunc(in.Topologies, hasNVIDIA) {
 		r.leaveUnexamined("DCGM's tests", "GPU memory, tensor cores and full power; run dcgmi diag -r 3 on every node")
 	}
+}
+
+// CountersRestarted reports whether f says that the error counters of a node's GPUs may have restarted between two readings.
+func CountersRestarted(f record.Finding) bool {
+	return f.ID == findingid.GPUPersistence && f.Verdict == record.Unknown
 }
 
 func hasNVIDIA(t record.Topology) bool {

@@ -20,6 +20,7 @@ import (
 //	GET    /v1/state              → NodeState
 //	GET    /v1/topo               → record.Topology
 //	GET    /v1/check              → NodeCheck; ?watch=1s&gbps=400; with &again, since the caller's last check
+//	GET    /v1/hold               → no body: keep the GPU driver open until the connection ends
 //	GET    /v1/part/{sum}         → a cached SharedPart, for another worker
 //	GET    /v1/time               → {"time": the node's clock}
 const (
@@ -28,6 +29,7 @@ const (
 	PathState = "/v1/state"
 	PathTopo  = "/v1/topo"
 	PathCheck = "/v1/check"
+	PathHold  = "/v1/hold"
 	PathPart  = "/v1/part"
 	PathTime  = "/v1/time"
 	KindPing  = "ping"

@@ -64,6 +64,21 @@ func (c *Client) Ping(ctx context.Context, members []cluster.Member) []bool {
 	return out
 }
 
+// HoldDrivers makes the members keep their GPU drivers open until ctx ends, so that their error counters do not restart
+// between two readings. It ignores errors: a check reports the counters that may have restarted.
+func (c *Client) HoldDrivers(ctx context.Context, members []cluster.Member) {
+	QueryEach(members, func(_ int, m cluster.Member) {
+		r := newRemote(c.Identity(), "node "+m.String(), m)
+		resp, err := r.send(ctx, http.MethodGet, PathHold, nil)
+		context.AfterFunc(ctx, func() {
+			if err == nil {
+				resp.Body.Close()
+			}
+			r.close()
+		})
+	})
+}
+
 // Readings returns a node's gauges and, if before is not nil, the increase of its counters since then.
 func (s *NodeState) Readings(node string, before *NodeState) (out []record.Reading) {
 	for _, g := range s.Gauges[:min(len(s.Gauges), maxReadings)] {

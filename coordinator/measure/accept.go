@@ -112,6 +112,7 @@ type part struct {
 func (a *acceptRun) runStages(ctx context.Context) error {
 	a.announce()
 	members := a.checkMembership()
+	defer a.holdDrivers(ctx, members)()
 	a.hasNVIDIA, a.credits, a.input.HostMemory = map[string]bool{}, map[credit]bool{}, a.opts.Memory == record.MemoryHost
 	parts := []part{
 		{checksName, a.checkStage},

@@ -38,7 +38,7 @@ func (a *acceptRun) recheck(ctx context.Context) (unchecked map[string]accept.Un
 			}
 		}
 		later := a.opts.Profile.Uncabled(a.input.Topologies).Drop(slices.Concat(found...))
-		a.input.Findings = addNewFindings(a.input.Findings, later)
+		a.input.Findings = addRestartedCounters(addNewFindings(a.input.Findings, later), later)
 		if err := a.dropSilentAtEnd(ctx); err != nil {
 			return nil, err
 		}

@@ -28,6 +28,7 @@ type Cluster interface {
 	CheckNodes(ctx context.Context, members []cluster.Member, watch time.Duration, gbps float64,
 		done func(node string, err error)) ([]record.Finding, error)
 	CheckAgain(ctx context.Context, m cluster.Member, gbps float64) ([]record.Finding, error)
+	HoldDrivers(context.Context, []cluster.Member) // until the context ends
 	Topology(context.Context, cluster.Member) (record.Topology, error)
 	States(context.Context, []cluster.Member) []*launch.NodeState
 	Ping(context.Context, []cluster.Member) []bool

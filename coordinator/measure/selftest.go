@@ -76,6 +76,7 @@ func (t *selftester) run(ctx context.Context) error {
 		node := &selftest.Node{Host: n.Host, Versions: map[string]string{"busbw": m.Version}}
 		t.nodes, t.report.Nodes = append(t.nodes, &testedNode{Node: node, member: m, ranks: n.Ranks}), append(t.report.Nodes, node)
 	}
+	defer t.launcher.holdDrivers(ctx, t.launcher.members)()
 	defer t.inspect(ctx)
 	for _, layer := range layers() {
 		outcomes := t.tryEverywhere(ctx, layer)

@@ -193,6 +193,7 @@ type watchTest struct {
 
 // runTest runs a test, stores its results or its failure, and returns how long to wait before the next.
 func (w *watcher) runTest(ctx context.Context, t watchTest) (pause time.Duration, err error) {
+	defer w.holdDrivers(ctx, t.members)() // not between tests, when an operator may reset a GPU
 	began := time.Now()
 	took := time.Duration(0)
 	var got []record.Result

@@ -20,6 +20,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/worker/nccl/tuner"
+	"busbw/worker/node"
 )
 
 // An agent serves a worker's HTTPS API and runs one job at a time.
@@ -41,8 +42,9 @@ type agent struct {
 	past      []pastJob // the last maxPast jobs
 	variables string    // of the latest job, as logged
 	closing   bool
-	loggers   sync.WaitGroup // goroutines that log the end of a job
-	exporter  *exporter      // nil if metrics are off
+	holds     map[cluster.Fingerprint]*node.Hold // the latest of each coordinator
+	loggers   sync.WaitGroup                     // goroutines that log the end of a job
+	exporter  *exporter                          // nil if metrics are off
 }
 
 func (a *agent) handler() http.Handler {
@@ -56,6 +58,7 @@ func (a *agent) handler() http.Handler {
 	mux.HandleFunc("GET "+launch.PathState, a.handleState)
 	mux.HandleFunc("GET "+launch.PathTopo, a.handleTopology)
 	mux.HandleFunc("GET "+launch.PathCheck, a.handleCheck)
+	mux.HandleFunc("GET "+launch.PathHold, a.handleHold)
 	mux.Handle("GET "+launch.PathPart+"/{sum}", &a.parts)
 	mux.HandleFunc("GET "+launch.PathTime, func(w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, map[string]time.Time{"time": time.Now()})

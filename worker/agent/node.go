@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -88,8 +87,27 @@ func (a *agent) readNode(ctx context.Context) *node.Node {
 	return node.Local(ctx, a.self.Host, a.opts.Runner, a.driverTimeout)
 }
 
-// probeTimeout limits the memory registration probe, including the start of a GPU driver.
+// probeTimeout limits the memory registration probe. After a slow query of the driver it gets half, so that the check ends in time.
 const probeTimeout = time.Minute
+
+// handleHold keeps the GPU driver open for a coordinator, until its connection ends. TCP's keepalive ends that of a dead machine.
+func (a *agent) handleHold(w http.ResponseWriter, r *http.Request) {
+	caller, _ := cluster.PeerFingerprint(r.TLS)
+	hold := node.StartHold(r.Context(), a.opts.Runner)
+	a.mu.Lock()
+	a.holds[caller] = hold
+	a.mu.Unlock()
+	flushHeader(w)
+	select {
+	case <-hold.Done():
+	case <-r.Context().Done():
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.holds[caller] == hold {
+		delete(a.holds, caller)
+	}
+}
 
 // baselines holds the error counters at the latest check of each coordinator, oldest first.
 type baselines []baseline
@@ -151,15 +169,18 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 	o := check.Options{Watch: watch, Gbps: gbps, KernelLog: node.KernelLog(), Since: since}
 	o.Settings = launch.ApplyPortSettings(Settings(), q)
 	o.Ethtool = rdma.InterfaceCounters
-	o.Reread = func() *node.Node { return a.readNode(r.Context()) }
-	var probe sync.WaitGroup
-	if !again {
-		probe.Go(func() { o.Probe(r.Context(), a.opts.Runner, probeTimeout) })
+	a.mu.Lock()
+	hold := a.holds[caller]
+	a.mu.Unlock()
+	if !hold.IsAlive() {
+		hold = node.StartHold(r.Context(), a.opts.Runner)
+		defer hold.Close()
 	}
-	n := a.readNode(r.Context())
+	began := time.Now()
+	n := o.ReadLive(r.Context(), hold, a.readNode)
 	n.Name = ""
-	probe.Wait()
 	if !again {
+		o.Probe(r.Context(), a.opts.Runner, max(probeTimeout-time.Since(began), probeTimeout/2))
 		a.keepBaseline(caller, check.ReadCounters(n, o))
 	}
 	f, facts := check.Inspect(r.Context(), n, o)

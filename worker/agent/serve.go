@@ -80,7 +80,8 @@ func Serve(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return fmt.Errorf("worker: %w", err)
 	}
-	a := &agent{opts: o, self: self, caller: g.Caller, member: g.Member, driverTimeout: node.DriverTimeout}
+	a := &agent{opts: o, self: self, caller: g.Caller, member: g.Member, driverTimeout: node.DriverTimeout,
+		holds: map[cluster.Fingerprint]*node.Hold{}}
 	a.parts.ID = g.CallerIdentity
 	if o.Metrics != "" {
 		m, err := a.serveMetrics(o.Metrics)

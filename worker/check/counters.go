@@ -21,6 +21,7 @@ type Reading struct {
 	at, gpusAt time.Time  // the driver is queried before the files are read
 	lines      lineCounts // of the kernel log
 	ports      rdma.NodePorts
+	driver     driverLife
 }
 
 // ReadCounters reads the error counters of a node's ports, PCIe devices and GPUs.
@@ -32,14 +33,14 @@ func (s *snapshot) readCounters() *Reading {
 		for _, p := range h.Ports {
 			c := judge.Counters{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d/counters", h.Name, p.Num)),
 				Subject: fmt.Sprintf("%s port %d", h.Name, p.Num), Device: portOf(h, p),
-				Ethernet: p.LinkLayer == naming.Ethernet, Gbps: p.Gbps}
+				Address: judge.LocalAddress(h.Name, strconv.Itoa(p.Num)), Ethernet: p.LinkLayer == naming.Ethernet, Gbps: p.Gbps}
 			c.Before, _ = rdma.ReadCounters(s.Root, h.Name, p.Num) // without any, the verdict is unknown
 			ports = slices.Concat(ports, []judge.Counters{c}, s.readMemberCounters(c, p.Bond), s.readCableCounters(c, h, p))
 		}
 	}
 	now := time.Now()
 	return &Reading{counters: slices.Concat(ports, judge.AERCounters(s.pci), judge.GPUCounters(s.GPUs, driverOrigin, "")),
-		at: now, gpusAt: cmp.Or(s.ReadAt, now), lines: s.countLines(), ports: s.sorted}
+		at: now, gpusAt: cmp.Or(s.ReadAt, now), lines: s.countLines(), ports: s.sorted, driver: s.driverLife()}
 }
 
 // readMemberCounters reads how often each member of a bond went down. Its port stays up meanwhile, and counts nothing.
@@ -75,10 +76,10 @@ func (r *Reading) until(later *Reading) []judge.Counters {
 
 // checkCounters judges all error counters: since Options.Since, or else over Options.Watch.
 func checkCounters(s *snapshot) []record.Finding {
-	all := s.first.counters
+	all, first, later := s.first.counters, cmp.Or(s.opts.Since, s.first), s.first
 	switch {
 	case s.opts.Since != nil:
-		all = s.opts.Since.until(s.first)
+		all = first.until(later)
 		for i := range all {
 			all[i].SharedLoad = true
 		}
@@ -89,16 +90,18 @@ func checkCounters(s *snapshot) []record.Finding {
 		case <-time.After(s.opts.Watch - time.Since(s.first.at)):
 		}
 		n := *s.Node
-		if s.opts.Reread != nil && len(s.GPUs) > 0 {
+		driverAnswered := slices.ContainsFunc(all, func(c judge.Counters) bool { return c.Origin == driverOrigin })
+		if s.opts.Reread != nil && driverAnswered {
 			n = *s.opts.Reread()
 		} else {
 			n.GPUs = nil
 		}
 		again := s.opts
 		again.Since = s.first // the same ports
-		all = s.first.until(ReadCounters(&n, again))
+		later = ReadCounters(&n, again)
+		all = first.until(later)
 	}
-	found := append(judge.ErrorCounters(all), s.unexaminedCables()...)
+	found := append(withoutRestarted(judge.ErrorCounters(all), all, first.driver, later.driver), s.unexaminedCables()...)
 	for i := range found {
 		if found[i].ID == findingid.PCIeAER {
 			s.excuseGuest(found[i : i+1])

@@ -40,6 +40,7 @@ type Node struct {
 	GPUs   []record.GPU // ordered by index
 	NoGPUs string       // why GPUs is incomplete; "" if it is complete, even if empty
 	ReadAt time.Time    // when Local had the answer of the GPU driver
+	Hold   *Hold        // what kept the driver open at that time; may be nil
 }
 
 // Read reads the machine whose root file system is dir. For "/" it queries the GPU driver in this process; see This

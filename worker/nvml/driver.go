@@ -40,6 +40,20 @@ func open(lib nvml.Interface) (*Driver, error) {
 	}
 }
 
+// OpenGPUs initializes the library and every GPU that answers, for the life of the process. Only a handle initializes
+// a GPU (nvml.h, nvmlInit_v2).
+func OpenGPUs() error {
+	d, err := Open()
+	if err != nil {
+		return err
+	}
+	n, err := d.count()
+	for i := range n {
+		d.lib.DeviceGetHandleByIndex(i)
+	}
+	return err
+}
+
 // Close shuts the library down.
 func (d *Driver) Close() { d.lib.Shutdown() }
 

@@ -12,6 +12,9 @@ type Driver struct{}
 // Open returns ErrNoCgo.
 func Open() (*Driver, error) { return nil, ErrNoCgo }
 
+// OpenGPUs returns ErrNoCgo.
+func OpenGPUs() error { return ErrNoCgo }
+
 // GPUs is unreachable, because Open always fails.
 func (*Driver) GPUs() ([]record.GPU, error) { return nil, ErrNoCgo }
 

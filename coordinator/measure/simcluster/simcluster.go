@@ -194,6 +194,9 @@ func (c *Cluster) CheckNodes(
 	return found, ctx.Err()
 }
 
+// HoldDrivers does nothing: simulated counters never restart.
+func (c *Cluster) HoldDrivers(context.Context, []cluster.Member) {}
+
 // CheckAgain returns the answer of Later, or else the findings of the history.
 func (c *Cluster) CheckAgain(ctx context.Context, m cluster.Member, _ float64) ([]record.Finding, error) {
 	if err := c.history.request(ctx, []cluster.Member{m}, topologyTime, 2*cluster.ReplyTimeout)[0]; err != nil {
