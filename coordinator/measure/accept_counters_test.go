@@ -21,7 +21,7 @@ type noisySwitch struct {
 	first, second int // its readings
 }
 
-func (s *noisySwitch) Begin(context.Context) bool {
+func (s *noisySwitch) Begin(context.Context, func() []record.Topology) bool {
 	s.first = s.errors
 	return true
 }
