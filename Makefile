@@ -117,8 +117,9 @@ SELECT_LONG = set -ef; list=$(if $(AFTER_TEST),$$(go run ./.ci/longtests),". $$(
 test-long:
 	$(SELECT_LONG); go test -vet=off -timeout 25m -run "$$tests" -skip '^TestHistories' $$(printf '%s\n' "$$@" | grep -v /e2e)
 
+SKIP :=
 test-e2e:
-	$(SELECT_LONG); go test -vet=off -timeout 25m -run "$$tests" -parallel 6 $(E2E)
+	$(SELECT_LONG); go test -vet=off -timeout 25m -run "$$tests" -skip '$(SKIP)' -parallel 6 $(E2E)
 
 # The packages with goroutines, and those that also have locks or atomics. The tests of cmd/busbw run the program in another process.
 packages_with = $$(grep -rlE --include='*.go' '$(1)' ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
@@ -140,7 +141,7 @@ lint: ## golangci-lint, and the module's files
 	  go mod tidy -diff && go mod verify && exit $$code
 
 # The steps of .ci/run. Each is the part of a longer target that every change must pass.
-.PHONY: ci-install ci-lint ci-ptx ci-histories ci-rdma ci-nccl ci-race ci-race-measure ci-race-build ci-nocgo
+.PHONY: ci-install ci-lint ci-ptx ci-histories ci-e2e ci-nodes ci-rdma ci-nccl ci-race ci-race-measure ci-race-build ci-nocgo
 NEWEST_NCCL := 2.32.3
 ci-install:
 	apt-get update -qq # the laboratory downloads its kernel
@@ -157,6 +158,13 @@ ci-ptx: ## the PTX in the repository is that of the kernels' source
 
 ci-histories: ## 60 random histories of each command
 	$(MAKE) test-histories SEEDS=60
+
+ci-e2e: ## the long end-to-end tests, without the slow links of make faults (root)
+	$(MAKE) test-e2e AFTER_TEST=1 SKIP='$(SLOW_LINKS)'
+
+# In TestRateFaults, too, a healthy node meets the built-in limits.
+ci-nodes: ## whole machines: each fault once (root)
+	$(MAKE) test-nodes NODES='-skip TestShippedLimits'
 
 ci-rdma: needs-lab ## the laboratory: package rdma, every algorithm, and the program on two machines
 	NICE=0 BUSBW_LAB=1 go test -count=1 -vet=off -timeout 20m -skip 'TestAccept|TestRails|TestBusbw(Oddities|Faults|GPU)|TestBusbw/3_machines' ./rdma/lab
@@ -303,9 +311,11 @@ test-histories-more: ## 400 histories of each command after those of CI
 
 # One node of four is killed, stopped, cut off or loses packets during a run, in network namespaces, as root: the times in docs/worker.md.
 # Then workers and commands are killed and stopped during accept, pairs, sweep, watch and run --soak, on loopback.
+# Runs and pair tests must also name the node behind a slow link.
 .PHONY: faults
+SLOW_LINKS := TestLossyNode|TestPairsFindATinyLink|TestRunNamesStraggler|TestFaultsInLinks
 faults: build ## what happens when a node fails during a command (root)
-	$(NORMAL_BUILD) go test -count=1 -timeout 5m -v -run 'TestFaultMatrix|TestLossyNode|TestPairsFindATinyLink' $(E2E)
+	$(NORMAL_BUILD) go test -count=1 -timeout 15m -v -run 'TestFaultMatrix|$(SLOW_LINKS)' $(E2E)
 	go test -count=1 -timeout 20m -v -run 'TestCommandFaults|TestHangup' $(E2E) -command-faults
 
 # The coordinator's cost for these node counts: the table in docs/performance.md.
@@ -427,7 +437,7 @@ map: ## renew the picture of the packages in docs/design.md
 
 help: ## this list
 	@awk -F ':.*## ' -v parts=' test-release $(PARTS) ' '/^[a-z0-9-]+:.*## / { g = $$1 == "test" ? 1 : index(parts, " " $$1 " ") ? 3 : \
-	  $$1 ~ /^(ci-.*|lint|apidiff|test-all|test-nodes)$$/ ? 2 : $$1 ~ /^test-/ ? 4 : $$1 ~ /^(ptx|echarts|demo|map|prepare)$$/ ? 7 : \
+	  $$1 ~ /^(ci-.*|lint|apidiff|test-all)$$/ ? 2 : $$1 ~ /^test-/ ? 4 : $$1 ~ /^(ptx|echarts|demo|map|prepare)$$/ ? 7 : \
 	  $$1 ~ /^(bench-.*|scale|kernels|rdma-budget|plan-proof)$$/ ? 6 : 5; \
 	  row = sprintf("  %-21s %s\n", $$1, $$2); text[g] = $$1 == "test-release" ? row text[g] : text[g] row } \
 	  END { n = split("Test before a commit,Test before a merge (bash .ci/run),Test before a release,Other tests,Build and install,Measure,Generate and fetch", title, ","); \
