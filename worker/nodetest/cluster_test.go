@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -30,11 +31,18 @@ func startWith(t *testing.T, flags []string, ms ...*Machine) []string {
 // fabric.
 func startFrom(t *testing.T, built, network string, flags []string, ms ...*Machine) []string {
 	t.Helper()
+	join, _ := startWorkers(t, built, network, flags, ms...)
+	return join
+}
+
+// startWorkers is like startFrom, and also returns the workers.
+func startWorkers(t *testing.T, built, network string, flags []string, ms ...*Machine) (join []string, workers []*worker) {
+	t.Helper()
 	key := filepath.Join(t.TempDir(), "key")
 	if err := os.WriteFile(key, []byte(strings.Repeat("0123456789abcdef", 4)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	join := []string{"--secret-file", key, "--bind", "127.0.0.1:0", "--join"}
+	join = []string{"--secret-file", key, "--bind", "127.0.0.1:0", "--join"}
 	for i, m := range ms {
 		dir := t.TempDir()
 		gputest.Watch(t, dir+"/lib")
@@ -49,25 +57,42 @@ func startFrom(t *testing.T, built, network string, flags []string, ms ...*Machi
 		} else {
 			join = append(join, at)
 		}
-		args = append(args, flags...)
-		cmd := Command(dir, m, args...)
-		cmd.Dir = dir
-		var errs bytes.Buffer
-		cmd.Stdout, cmd.Stderr = &errs, &errs
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			cmd.Process.Signal(os.Interrupt)
-			end := time.AfterFunc(20*time.Second, func() { cmd.Process.Kill() })
-			cmd.Wait() // the exit status does not matter
-			end.Stop()
-			if t.Failed() {
-				t.Logf("worker of %s: %s", m.Host, &errs)
-			}
-		})
+		w := &worker{Machine: m, dir: dir, args: append(args, flags...)}
+		w.start(t)
+		workers = append(workers, w)
 	}
-	return join
+	return join, workers
+}
+
+// A worker runs on a machine that is installed in dir.
+type worker struct {
+	*Machine
+	dir  string
+	args []string
+	stop func() // the end of the test calls it too
+}
+
+func (w *worker) start(t *testing.T) {
+	t.Helper()
+	cmd := Command(w.dir, w.Machine, w.args...)
+	cmd.Dir = w.dir
+	var errs bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &errs, &errs
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	stop := sync.OnceFunc(func() {
+		cmd.Process.Signal(os.Interrupt)
+		end := time.AfterFunc(20*time.Second, func() { cmd.Process.Kill() })
+		cmd.Wait() // the exit status does not matter
+		end.Stop()
+	})
+	w.stop = stop
+	t.Cleanup(func() {
+		if stop(); t.Failed() {
+			t.Logf("worker of %s: %s", w.Host, &errs)
+		}
+	})
 }
 
 // freeAddress returns an unused loopback address. Its port is below the ephemeral range, so that no connection

@@ -1,12 +1,17 @@
 package nodetest
 
 import (
+	"encoding/json"
+	"maps"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"busbw/coordinator/accept"
 	"busbw/reports/record"
 )
 
@@ -155,5 +160,73 @@ func TestAfterTheFixCheckPasses(t *testing.T) {
 	}
 	for name := range all {
 		t.Errorf("no fault is named %q", name)
+	}
+}
+
+// become changes the files of a worker's machine to those of another.
+func (w *worker) become(t *testing.T, m *Machine) {
+	t.Helper()
+	files := maps.Clone(m.files)
+	files["lib/fakenvml.conf"] = strings.Join(m.NVML, "\n") + "\n"
+	for name, text := range files {
+		if text == w.files[name] {
+			continue
+		}
+		if err := os.WriteFile(filepath.Join(w.dir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// followAdvice runs the command that ends the last acceptance in dir. It shortens a soak.
+func followAdvice(t *testing.T, dir string) (command string, a acceptance) {
+	t.Helper()
+	var report struct{ Conclusion struct{ Next string } }
+	text, err := os.ReadFile(filepath.Join(dir, "out/report.json"))
+	if err == nil {
+		err = json.Unmarshal(text, &report)
+	}
+	_, command, ok := strings.Cut(report.Conclusion.Next, "busbw accept ")
+	if err != nil || !ok {
+		t.Fatalf("no command in %q: %v", report.Conclusion.Next, err)
+	}
+	if err := os.Rename(filepath.Join(dir, "out"), filepath.Join(t.TempDir(), "out")); err != nil {
+		t.Fatal(err)
+	}
+	return command, runAccept(t, dir, strings.Fields(strings.NewReplacer("'", "", "--soak 30m", "--soak 1s").Replace(command)))
+}
+
+// The printed re-test passes after the repair, and the command that it prints accepts all nodes.
+func TestFromTheRepairToTheSignature(t *testing.T) {
+	for name, restartsWorker := range map[string]bool{"a port down": false, "row remapping pending": false, "a GPU fallen off the bus": true} {
+		t.Run(name, func(t *testing.T) {
+			if !*allPlatforms && name != "a port down" {
+				t.Skip("repeats the test with another fault: -all-platforms runs it")
+			}
+			f, r := faults()[slices.IndexFunc(faults(), func(f fault) bool { return f.name == name })], aftermaths()[name]
+			p, dir := platform(f.on), t.TempDir()
+			machines := []*Machine{New(p, 1), New(p, 2), r.broken(f, 3)}
+			for _, m := range machines {
+				m.WithoutNCCL = true
+			}
+			join, workers := startWorkers(t, built, t.TempDir(), nil, machines...)
+			writeProfile(t, dir, p.Profile, regexp.MustCompile(`.*engine: nccl.*\n`).ReplaceAllString(testLimits, ""))
+			flags := strings.Fields("--nodes 3 --profile ./own.yaml --time 2ms --bytes 64K --watch 10ms --memory host")
+			want := []accept.Status{accept.Passed, accept.Passed, accept.Failed}
+			if a := runAccept(t, dir, append(flags, join...)); a.code != 3 || !slices.Equal(a.statuses, want) {
+				t.Fatalf("with the fault: exit %d, %v\n%s", a.code, a.statuses, a.output)
+			}
+			if workers[2].become(t, r.repaired(f, 3)); restartsWorker {
+				workers[2].stop()
+				workers[2].start(t)
+			}
+			if command, a := followAdvice(t, dir); a.code != 0 || !strings.Contains(command, "--only") {
+				t.Fatalf("%s: exit %d\n%s", command, a.code, a.output)
+			}
+			want[2] = accept.Passed
+			if command, a := followAdvice(t, dir); a.code != 0 || !slices.Equal(a.statuses, want) {
+				t.Fatalf("%s: exit %d, %v\n%s", command, a.code, a.statuses, a.output)
+			}
+		})
 	}
 }
