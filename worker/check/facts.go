@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,7 +28,7 @@ func (s *snapshot) facts() map[string]string {
 		}
 	}
 	put("kernel", s.readValue("proc/sys/kernel", "osrelease"))
-	put("operating system", osRelease(s.readFile("etc/os-release")))
+	put("operating system", s.operatingSystem())
 	put("NVIDIA driver", s.readValue("sys/module/nvidia", "version"))
 	put("AMD GPU driver", s.readValue("sys/module/amdgpu", "version"))
 	put("RDMA driver", s.readValue("sys/module/mlx5_core", "version"))
@@ -178,6 +179,20 @@ func wholeGiB(v string) string {
 		return ""
 	}
 	return fmt.Sprintf("%d GiB", (kb+1<<19)>>20)
+}
+
+// operatingSystem returns the node's system. A container knows it only from /run/host, where systemd's container interface
+// and the Kubernetes manifests put it: its own /etc/os-release is the image's.
+func (s *snapshot) operatingSystem() string {
+	if name := osRelease(s.readFile("run/host/os-release")); name != "" {
+		return name
+	}
+	for _, containerMark := range []string{".dockerenv", "run/.containerenv"} { // of Docker and Podman
+		if _, err := fs.Stat(s.Root, containerMark); err == nil {
+			return ""
+		}
+	}
+	return osRelease(s.readFile("etc/os-release"))
 }
 
 func osRelease(text string) string {

@@ -166,7 +166,7 @@ func IMEX(gpus []record.GPU, channel bool, from Origin) []record.Finding {
 		if !channel {
 			f.Verdict, f.Got, f.Want = record.Warn, "missing: NVLink cannot reach other nodes, so NCCL uses the network", "channel0"
 			f.Remedy = "start nvidia-imex and have the driver create the channel (NVreg_CreateImexChannel0=1, or nvidia-modprobe); " +
-				"in containers use --device=/dev/nvidia-caps-imex-channels/channel0"
+				"in containers use --device=/dev/nvidia-caps-imex-channels/channel0, or in Kubernetes the claim of a ComputeDomain"
 		}
 		return []record.Finding{f}
 	}
