@@ -97,7 +97,8 @@ func (c cluster) start(p pod, k container, volumes map[string]string, addr strin
 	env := []string{"PATH=/image:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/tmp",
 		"KUBERNETES_SERVICE_HOST=127.0.0.1", "KUBERNETES_SERVICE_PORT=6443"}
 	replace := []string{"--bind=:", "--bind=" + addr + ":"}
-	fields := map[string]string{"metadata.name": p.Metadata.Name, "spec.nodeName": p.Spec.NodeName}
+	fields := map[string]string{"metadata.name": p.Metadata.Name, "metadata.namespace": "busbw", "spec.nodeName": p.Spec.NodeName,
+		"status.hostIP": addr}
 	for _, e := range k.Env {
 		value := e.Value + fields[e.ValueFrom.FieldRef.FieldPath]
 		env = append(env, e.Name+"="+value)
@@ -111,8 +112,13 @@ func (c cluster) start(p pod, k container, volumes map[string]string, addr strin
 	} else {
 		args = append(args, *program, "/image/busbw")
 	}
+	busybox, err := exec.LookPath("busybox")
+	c.check(err)
+	args = append(args, busybox, "/image/sh", busybox, "/image/sed", busybox, "/image/grep")
 	for _, m := range k.VolumeMounts {
-		args = append(args, volumes[m.Name], m.MountPath)
+		if !strings.HasPrefix(m.MountPath, "/dev/") { // that is this machine's, in which no mount point may be created
+			args = append(args, volumes[m.Name], m.MountPath)
+		}
 	}
 	args = append(args, "--")
 	for _, word := range slices.Concat(k.Command, k.Args) {

@@ -33,12 +33,14 @@ func TestKubernetes(t *testing.T) {
 		{"the chart is the manifests", cluster.testChartIsTheManifests},
 		{"the chart refuses bad values", cluster.testChartRefuses},
 		{"the chart's values", cluster.testChartValues},
+		{"what the user sets wins", cluster.testOverrides},
 		{"a wrong profile changes no node", cluster.testWrongProfile},
 		{"many nodes, and names that are none", cluster.testManyNodes},
 		{"what the token may do", cluster.testToken},
 		{"upgrade from the released chart", cluster.testUpgrade},
 		{"a node with a port down is tainted", cluster.testTaint},
 		{"a repaired node and a missing worker", cluster.testRepair},
+		{"a cloud's selector survives the printed commands", cluster.testOtherSelector},
 	} {
 		if !t.Run(step.name, func(t *testing.T) { step.run(c.in(t)) }) {
 			return
@@ -70,6 +72,7 @@ func (c cluster) testChartIsTheManifests() {
 	chart := c.objects("helm template bench helm --set-file key=key --set runtimeClassName=nvidia")
 	delete(plain, "Namespace") // a chart cannot create the namespace that it is installed into
 	chart["Job"] = regexp.MustCompile(`busbw-accept-[0-9a-f]{8}`).ReplaceAllString(chart["Job"], "busbw-accept")
+	chart["Job"] = regexp.MustCompile(`,\s*\{\s*"name": "RELEASE",[^}]*\}`).ReplaceAllString(chart["Job"], "")
 	plain["Secret"] = strings.ReplaceAll(plain["Secret"], `\n`, "") // kustomize wraps long base64
 	if got, want := slices.Sorted(maps.Keys(chart)), slices.Sorted(maps.Keys(plain)); !slices.Equal(got, want) {
 		c.Errorf("the chart has %v, the manifests have %v", got, want)
@@ -92,6 +95,7 @@ func (c cluster) testChartRefuses() {
 		"key=a,rdmaResource=true": "rdmaResource",
 		"key=a,port=70000":        "port",
 		"key=a,accept.wait=soon":  "wait",
+		"key=a,accept.soak=0s":    "soak",
 	} {
 		out, err := c.run("! helm template bench helm --set " + values + " 2>&1")
 		if err != nil || !strings.Contains(out, want) {
@@ -132,10 +136,36 @@ podAnnotations: {nvidia.cdi.k8s.io/container.worker: management.nvidia.com/gpu=a
 		`"nodeSelector":{"pool":"new"}`, `"limits":{"memory":"64Gi","rdma/hca_shared_devices_a":1}`, `"requests":{"cpu":8}`,
 		"IPC_LOCK", "!privileged", `"value":"void"`, `!"value":"all"`, `"BUSBW_TRUSTED_DIRS","value":"none"`,
 		`"nvidia.cdi.k8s.io/container.worker":"management.nvidia.com/gpu=all"`, "!hostPID",
-		"!runtimeClassName") // the cluster has no such class yet
+		"!/dev/infiniband", "!runtimeClassName") // the cluster has no such class yet
 
 	all = c.objects("helm template bench helm --set key=a,accept.reportsClaim=reports --set-json 'tolerations=[{\"key\": \"new\"}]'")
-	c.expectText(all["Job"], `"persistentVolumeClaim":{"claimName":"reports"}`, "!hostPath", `"tolerations":[{"key":"new"}]`)
+	c.expectText(all["Job"], `"persistentVolumeClaim":{"claimName":"reports"}`, "!hostPath", `"CLAIM","value":"reports"`,
+		`"tolerations":[{"key":"new"},{"effect":"NoSchedule","key":"node.kubernetes.io/unschedulable","operator":"Exists"}]`)
+}
+
+func (c cluster) testOverrides() {
+	const hostIP, ownMount = "status.hostIP", "busbw-infiniband"
+	for values, want := range map[string]struct{ workers, job []string }{
+		"{env: [{name: BUSBW_ADVERTISE, value: ''}]}":     {workers: []string{"!" + hostIP}, job: []string{"!" + hostIP}},
+		"{env: [{name: NCCL_SOCKET_IFNAME, value: ib0}]}": {workers: []string{"!" + hostIP}, job: []string{"!" + hostIP}},
+		"{accept: {args: [--iface, ib0], taint: false}}": {
+			workers: []string{hostIP, ownMount}, job: []string{"!" + hostIP, `"TAINT","value":"false"`}},
+		"{volumes: [{name: ib, hostPath: {path: /dev/ib}}], volumeMounts: [{name: ib, mountPath: /dev/infiniband/}]}": {
+			workers: []string{"!" + ownMount}},
+		"{volumes: [{name: dev, hostPath: {path: /dev}}], volumeMounts: [{name: dev, mountPath: /dev}]}": {workers: []string{"!" + ownMount}},
+		"{rdmaResource: a.com/nics, resources: {limits: {a.com/nics: 8}}}": {
+			workers: []string{`"limits":{"a.com/nics":8}`}},
+		"{rdmaResource: a.com/nics, resources: {requests: {a.com/nics: 4}}}": {
+			workers: []string{`"limits":{"a.com/nics":4}`}},
+		"{resourceClaims: [{name: imex, resourceClaimTemplateName: ours}], resources: {claims: [{name: imex}]}}": {
+			workers: []string{`"resourceClaims":[{"name":"imex","resourceClaimTemplateName":"ours"}]`, `"claims":[{"name":"imex"}]`},
+			job:     []string{"!imex"}},
+	} {
+		c.write("values.yaml", values)
+		all := c.objects("helm template bench helm --set key=a -f values.yaml")
+		c.expectText(all["DaemonSet"], want.workers...)
+		c.expectText(all["Job"], want.job...)
+	}
 }
 
 // testWrongProfile runs the manifests as they are shipped, on nodes without GPUs. The Job starts before any worker.
@@ -156,6 +186,8 @@ func (c cluster) testWrongProfile() {
 		c.Errorf("container %q failed\n%s", failed, logs)
 	}
 	c.expectNodes("")
+	c.must(commandsIn(logs).again)
+	c.expectText(c.must("kubectl get job busbw-accept -o json"), `"NEXT","value":"--nodes4"`)
 }
 
 // testManyNodes runs the last step alone, with the Job's token and more nodes than one call of kubectl takes.
@@ -170,21 +202,22 @@ func (c cluster) testManyNodes() {
 	c.must("for n in " + strings.Join(names, " ") + `; do printf -- '---\n{apiVersion: v1, kind: Node, metadata: {name: %s}}\n' $n; done |
 kubectl create -f -`)
 	c.write("out/node_status.txt", status)
+	c.write("out/next", "sign\n")
 	c.writeConfig("job.conf", strings.TrimSpace(c.must("kubectl create token busbw-accept")))
-	c.must("sed 's,/out/,out/,g' helm/scripts/label.sh >label.sh; KUBECONFIG=job.conf NODE=a POD=b sh label.sh")
+	c.must("sed 's,/out/,out/,g' helm/scripts/label.sh >label.sh; KUBECONFIG=job.conf NODE=a POD=b NAMESPACE=c sh label.sh")
 	c.expectNodes(strings.Join(want, " "))
 	c.must("kubectl delete nodes --wait=false -l busbw/accept")
 }
 
 // testToken checks each statement of the manual about the Job's token.
 func (c cluster) testToken() {
-	const kubectl = "kubectl --kubeconfig job.conf "
-	c.must(kubectl + "cordon gpu01;" + kubectl + "uncordon gpu01;" + kubectl + "taint --dry-run=server node gpu01 any:NoExecute")
+	const asJob = "kubectl --kubeconfig job.conf "
+	c.must(asJob + "cordon gpu01;" + asJob + "uncordon gpu01;" + asJob + "taint --dry-run=server node gpu01 any:NoExecute")
 	for _, line := range []string{
 		"get secrets", "get pods", "delete node gpu01", "delete daemonset busbw-worker",
 		`patch node gpu01 --subresource=status -p '{"status": {"phase": "Running"}}'`,
 	} {
-		if out := c.must("! " + kubectl + line + " 2>&1"); !strings.Contains(out, "Forbidden") {
+		if out := c.must("! " + asJob + line + " 2>&1"); !strings.Contains(out, "Forbidden") {
 			c.Errorf("%s: %s", line, out)
 		}
 	}
@@ -200,6 +233,7 @@ func (c cluster) testUpgrade() {
 	first := c.jobs()
 	c.expectText(c.must("kubectl get daemonset busbw-worker -o json"), `"runtimeClassName":"nvidia"`, `"image":"example/busbw:2"`,
 		`"PORT","value":"7946"`, `"BUSBW_TRUSTED_DIRS","value":"/usr/lib/busbw,/etc/busbw/nccl"`)
+	c.expectText(c.must("kubectl get jobs -o json"), `"TAINT","value":"true"`, `"SOAK","value":"30m"`, `{"name":"NEXT"}`)
 	c.must("helm upgrade bench helm --reset-then-reuse-values")
 	if got := c.jobs(); got != first || strings.Contains(got, "\n") {
 		c.Errorf("an upgrade that changes nothing: jobs %q, before %q", got, first)
@@ -283,4 +317,17 @@ func (c cluster) testRepair() {
 		c.Error("an upgrade did not create the deleted Job again")
 	}
 	c.must("helm uninstall bench")
+}
+
+// With --reuse-values, Helm passes on the null that has removed a default.
+func (c cluster) testOtherSelector() {
+	c.write("values.yaml", "nodeSelector: {nvidia.com/gpu.present: null, cloud: gpu}")
+	c.must("helm install bench helm --set-file key=key -f values.yaml")
+	for _, next := range []string{"--only gpu[1,3]", ""} {
+		c.must("helm upgrade bench helm --reuse-values --set-literal 'accept.next=" + next + "'")
+		for _, kind := range []string{"daemonsets", "jobs"} {
+			c.expectText(c.must("kubectl get -o 'jsonpath={.items[*].spec.template.spec.nodeSelector}' "+kind), `{"cloud":"gpu"}`, "!nvidia")
+		}
+	}
+	c.expectText(c.must("kubectl get jobs -o json"), `{"name":"NEXT"}`, "!--only")
 }

@@ -12,6 +12,7 @@ spec:
       labels: {app: busbw-accept}
     spec:
       restartPolicy: Never
+      terminationGracePeriodSeconds: 120 # a deleted Job stops the load at once, but a large report takes time
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       serviceAccountName: busbw-accept
@@ -21,6 +22,7 @@ spec:
       tolerations:
         - {key: nvidia.com/gpu, operator: Exists}
         - {key: busbw/accept, operator: Exists}
+        - {key: node.kubernetes.io/unschedulable, operator: Exists, effect: NoSchedule} # new nodes are often cordoned
       initContainers:
         - name: count
           image: kubectl
@@ -39,6 +41,10 @@ spec:
             - {name: WAIT, value: 5m} # for the workers to join
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - {name: NEXT, value: ""} # the flags of a re-test or of the final acceptance; the printed commands set it
+            - {name: SOAK, value: 30m} # of the final acceptance
+            - name: BUSBW_ADVERTISE # as in workers.yaml
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
           securityContext:
             runAsUser: 0 # to read the secret
           volumeMounts:
@@ -55,6 +61,9 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: NODE
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+            - name: NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - {name: TAINT, value: "true"} # "false": nodes that failed are only labeled
           volumeMounts:
             - {name: scripts, mountPath: /scripts, readOnly: true}
             - {name: out, mountPath: /out}

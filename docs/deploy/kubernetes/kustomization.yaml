@@ -1,7 +1,7 @@
 # Before running kubectl apply -k . in this directory:
 #   1. Create the cluster's secret: openssl rand -hex 32 > key
 #   2. Set the image names below. busbw is any image with the binary, e.g. installed from the .deb.
-#      kubectl is any image with kubectl, sh, sed and grep.
+#      kubectl is any image with kubectl, sh, sed and grep, such as alpine/kubectl.
 #   3. Set the profile in accept.yaml (see busbw profile list).
 # A Job cannot be changed. Before applying again: kubectl --namespace=busbw delete job busbw-accept
 apiVersion: kustomize.config.k8s.io/v1beta1

@@ -19,10 +19,12 @@ spec:
       automountServiceAccountToken: false
       runtimeClassName: nvidia # the GPU Operator's; remove it if kubectl get runtimeclass does not list it
       nodeSelector:
-        nvidia.com/gpu.present: "true" # set by GPU Feature Discovery
+        nvidia.com/gpu.present: "true" # set by the GPU Operator
       tolerations:
         - {key: nvidia.com/gpu, operator: Exists}
         - {key: busbw/accept, operator: Exists} # nodes that failed are measured again
+      # GB200 and GB300 need the IMEX channel of a ComputeDomain. Add it here, and resources: {claims: [{name: imex}]} to the container:
+      # resourceClaims: [{name: imex, resourceClaimTemplateName: busbw-imex}]
       containers:
         - name: worker
           image: busbw
@@ -31,6 +33,8 @@ spec:
             - {name: PORT, value: "7946"} # for gossip; MetalLB's speaker uses the same. accept.yaml has it too.
             - name: NODE
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+            - name: BUSBW_ADVERTISE # remove it if you set NCCL_SOCKET_IFNAME; accept.yaml has it too
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
             - {name: NVIDIA_VISIBLE_DEVICES, value: all} # for NVIDIA's container runtime
             - {name: NVIDIA_DRIVER_CAPABILITIES, value: "compute,utility"}
             - {name: BUSBW_TRUSTED_DIRS, value: "/usr/lib/busbw,/etc/busbw/nccl"} # jobs may name only files that are here
@@ -42,6 +46,8 @@ spec:
             - {name: secret, mountPath: /etc/busbw, readOnly: true}
             - {name: shm, mountPath: /dev/shm}
             - {name: jit-cache, mountPath: /var/cache/busbw}
+            - {name: busbw-infiniband, mountPath: /dev/infiniband}
+            - {name: busbw-os-release, mountPath: /run/host/os-release, readOnly: true}
             - {name: reports, mountPath: /reports, readOnly: true}
       volumes:
         - name: secret
@@ -50,6 +56,10 @@ spec:
           emptyDir: {medium: Memory, sizeLimit: 8Gi}
         - name: jit-cache # the kernels that the CUDA driver has compiled
           emptyDir: {}
+        - name: busbw-infiniband # the container's own /dev lacks the devices that appear after its start
+          hostPath: {path: /dev/infiniband, type: DirectoryOrCreate}
+        - name: busbw-os-release # the report states the node's operating system, not the image's
+          hostPath: {path: /etc/os-release, type: File}
         - name: reports # of acceptance jobs that ran on this node, for kubectl cp
           hostPath: {path: /var/lib/busbw/acceptance, type: DirectoryOrCreate}
 ---

@@ -1,4 +1,5 @@
-# image is any image with busbw, such as the one from "make image". kubectlImage is any image with kubectl, sh, sed and grep.
+# image is any image with busbw, such as the one from "make image". kubectlImage is any image with kubectl, sh, sed and grep,
+# such as alpine/kubectl.
 image: busbw:latest
 kubectlImage: kubectl:latest
 imagePullSecrets: [] # [{name: registry}]
@@ -7,13 +8,16 @@ imagePullSecrets: [] # [{name: registry}]
 key: ""
 secret: ""
 
-# The nodes that run a worker. The job runs on one of them.
+# The nodes that run a worker. The job runs on one of them, and also tolerates a cordon.
 nodeSelector:
-  nvidia.com/gpu.present: "true" # set by GPU Feature Discovery
+  nvidia.com/gpu.present: "true" # set by the GPU Operator
 tolerations:
   - {key: nvidia.com/gpu, operator: Exists}
   - {key: busbw/accept, operator: Exists} # nodes that failed are measured again
 resources: {} # per worker
+
+# The claims of the workers' pods, which resources.claims names. On GB200 and GB300, the IMEX channel of a ComputeDomain:
+resourceClaims: [] # [{name: imex, resourceClaimTemplateName: busbw-imex}]
 
 # The annotations of the workers' pods. With the GPU Operator's NRI plugin, this one gives them the GPUs:
 # {nvidia.cdi.k8s.io/container.worker: management.nvidia.com/gpu=all}
@@ -38,14 +42,17 @@ volumeMounts: [] # [{name: nccl, mountPath: /opt/nccl/lib, readOnly: true}]
 trustedDirs: [/usr/lib/busbw, /etc/busbw/nccl]
 
 # The resource name of an RDMA device plugin, e.g. rdma/hca_shared_devices_a. If set, workers run unprivileged:
-# they get /dev/infiniband from the plugin, and may lock memory.
+# they get /dev/infiniband from the plugin, and may lock memory. They ask for one device, unless resources has another number.
 rdmaResource: ""
 
 # The job that runs the acceptance test and labels the nodes.
 accept:
   enabled: true
   profile: hgx-h100-ndr # see busbw profile list
-  args: [] # further flags of busbw accept: [--soak=30m]
+  args: [] # further flags of busbw accept, for every run: [--network=4x400]
+  next: "" # the flags of a re-test or of the final acceptance. The commands that the job prints set it.
+  soak: 30m # the soak of the final acceptance
+  taint: true # false: nodes that failed are only labeled
   wait: 5m # for the workers' pods to run, and again for the workers to join
   reportsPath: /var/lib/busbw/acceptance # on the job's node
   reportsClaim: "" # the name of a PersistentVolumeClaim to use instead

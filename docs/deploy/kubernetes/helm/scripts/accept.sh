@@ -1,13 +1,62 @@
-# The Job's second step: runs the acceptance, and passes the status of each node on. Its arguments are further flags.
-set -eu
+# The Job's second step: runs the acceptance, and passes on the status of each node and the next step.
+# Its arguments are the user's flags for every run. NEXT has those of this run, as the previous Job printed them.
+set -euf
 read -r count </out/count
+reports=/reports/$POD
+NEXT=${NEXT:-} SOAK=${SOAK:-30m}
+
+# The user's flags win over NEXT, except those that choose the nodes.
+skip=
+for word; do
+  shift
+  case ${NEXT:+$word} in
+  --only | --expect) skip=value ;;
+  --only=* | --expect=*) ;;
+  *) if [ "$skip" ]; then skip=; else set -- "$@" "$word"; fi ;;
+  esac
+done
+[ -z "$NEXT" ] || echo "flags from the previous Job: $NEXT"
+set -- $NEXT "$@"
+
+# This shell is process 1, so only it gets the signal when the pod is deleted. busbw then stops the load and writes its report.
+# A deleted Job may still hold the workers, hence --wait-busy.
+trap 'exit 1' TERM
+busbw accept --secret-file=/etc/busbw/key --join="busbw:$PORT" --nodes="$count" --wait="$WAIT" --wait-busy="$WAIT" \
+  --profile="$PROFILE" --output="$reports" "$@" &
+trap 'kill $! && wait $!; exit 1' TERM
 status=0
-busbw accept --secret-file=/etc/busbw/key --join="busbw:$PORT" --nodes="$count" --wait="$WAIT" --profile="$PROFILE" \
-  --output="/reports/$POD" "$@" || status=$?
+wait $! || status=$?
 # 3 means that not all nodes passed. After any other error, no node is changed.
 [ $status = 0 ] || [ $status = 3 ] || exit $status
-if [ ! -f "/reports/$POD/node_status.txt" ]; then
+if [ ! -f "$reports/node_status.txt" ]; then
   echo "the image is older than these manifests, so no node is changed: update it" >&2
   exit 1
 fi
-cat "/reports/$POD/node_status.txt" >/out/node_status.txt
+cat "$reports/node_status.txt" >/out/node_status.txt
+
+# suggested NAME… prints these flags of the acceptance that busbw suggests next. A value must be a number, a time or a list of
+# node names, because it becomes part of a printed command.
+command=$(sed -n "/^ *\"next\": /{s/'//g;s/.*busbw accept --join \(.*\)\",*\$/\1/p;q;}" "$reports/report.json")
+suggested() {
+  for name; do
+    printf '%s\n' "$command" | sed -n "s/.* --$name \([][A-Za-z0-9.,_-]\{1,\}\)\( .*\)\{0,1\}\$/--$name \1/p"
+  done
+}
+
+case " $* " in
+*" --only"[\ =]*) whole= ;;
+*) whole=yes ;;
+esac
+if [ $status = 3 ]; then
+  step=retest flags=$NEXT
+  [ -z "$command" ] || flags=$(suggested only expect nodes soak time)
+elif [ -z "$whole" ]; then
+  step=final flags="--soak $SOAK $(suggested expect nodes)"
+elif grep -q '^ *"soak_seconds": ' "$reports/report.json"; then
+  step=sign flags=
+else
+  step=final flags="--soak $SOAK --nodes $(grep -c '' /out/node_status.txt)"
+fi
+echo $step $flags >/out/next
+echo
+echo "The commands for Kubernetes follow in the log of the container label."

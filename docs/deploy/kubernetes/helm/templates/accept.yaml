@@ -1,13 +1,15 @@
 {{- define "busbw.acceptPod" }}
       restartPolicy: Never
+      terminationGracePeriodSeconds: 120
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       serviceAccountName: busbw-accept
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{ toJson . }}
       {{- end }}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
-      tolerations: {{ toJson .Values.tolerations }}
+      nodeSelector: {{ include "busbw.nodeSelector" . }}
+      {{- $cordon := dict "key" "node.kubernetes.io/unschedulable" "operator" "Exists" "effect" "NoSchedule" }}
+      tolerations: {{ append (.Values.tolerations | default list) $cordon | toJson }}
       initContainers:
         - name: count
           image: {{ .Values.kubectlImage | quote }}
@@ -29,6 +31,9 @@
             - {name: WAIT, value: {{ include "busbw.wait" . | quote }}}
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - {name: NEXT, value: {{ .Values.accept.next | default "" | quote }}}
+            - {name: SOAK, value: {{ .Values.accept.soak | default "30m" | quote }}}
+            {{- include "busbw.advertise" (dict "env" .Values.env "flags" .Values.accept.args) }}
             {{- range .Values.env }}
             - {{ toJson . }}
             {{- end }}
@@ -51,6 +56,13 @@
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: NODE
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+            - name: NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - {name: TAINT, value: {{ hasKey .Values.accept "taint" | ternary .Values.accept.taint true | quote }}}
+            - {name: RELEASE, value: {{ quote .Release.Name }}}
+            {{- with .Values.accept.reportsClaim }}
+            - {name: CLAIM, value: {{ quote . }}}
+            {{- end }}
           volumeMounts:
             - {name: scripts, mountPath: /scripts, readOnly: true}
             - {name: out, mountPath: /out}

@@ -1,5 +1,7 @@
 # Equivalent to ../../workers.yaml, whose comments explain the settings.
 {{- $reportsOnHost := and .Values.accept.enabled (not .Values.accept.reportsClaim) }}
+{{- $mountsRDMA := not (or .Values.rdmaResource (include "busbw.isMounted" (dict "path" "/dev/infiniband" "mounts" .Values.volumeMounts))) }}
+{{- $mountsOS := not (include "busbw.isMounted" (dict "path" "/run/host/os-release" "mounts" .Values.volumeMounts)) }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -28,8 +30,11 @@ spec:
       {{- with include "busbw.runtimeClassName" . }}
       runtimeClassName: {{ quote . }}
       {{- end }}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
+      nodeSelector: {{ include "busbw.nodeSelector" . }}
       tolerations: {{ toJson .Values.tolerations }}
+      {{- with .Values.resourceClaims }}
+      resourceClaims: {{ toJson . }}
+      {{- end }}
       containers:
         - name: worker
           image: {{ .Values.image | quote }}
@@ -38,6 +43,7 @@ spec:
             - {name: PORT, value: {{ include "busbw.port" . | quote }}}
             - name: NODE
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+            {{- include "busbw.advertise" (dict "env" .Values.env "flags" list) }}
             {{- $own := list (dict "name" "NVIDIA_VISIBLE_DEVICES" "value" "all") }}
             {{- $own = append $own (dict "name" "NVIDIA_DRIVER_CAPABILITIES" "value" "compute,utility") }}
             {{- $own = append $own (dict "name" "BUSBW_TRUSTED_DIRS" "value" (include "busbw.trustedDirs" .)) }}
@@ -54,7 +60,8 @@ spec:
             {{- end }}
           {{- $resources := deepCopy .Values.resources }}
           {{- with .Values.rdmaResource }}
-          {{- $resources = mergeOverwrite $resources (dict "limits" (dict . 1)) }}
+          {{- $count := get ($resources.limits | default dict) . | default (get ($resources.requests | default dict) .) | default 1 }}
+          {{- $resources = mergeOverwrite $resources (dict "limits" (dict . $count)) }}
           {{- end }}
           {{- with $resources }}
           resources: {{ toJson . }}
@@ -70,6 +77,12 @@ spec:
             - {name: secret, mountPath: /etc/busbw, readOnly: true}
             - {name: shm, mountPath: /dev/shm}
             - {name: jit-cache, mountPath: /var/cache/busbw}
+            {{- if $mountsRDMA }}
+            - {name: busbw-infiniband, mountPath: /dev/infiniband}
+            {{- end }}
+            {{- if $mountsOS }}
+            - {name: busbw-os-release, mountPath: /run/host/os-release, readOnly: true}
+            {{- end }}
             {{- if $reportsOnHost }}
             - {name: reports, mountPath: /reports, readOnly: true}
             {{- end }}
@@ -83,6 +96,14 @@ spec:
           emptyDir: {medium: Memory, sizeLimit: 8Gi}
         - name: jit-cache
           emptyDir: {}
+        {{- if $mountsRDMA }}
+        - name: busbw-infiniband
+          hostPath: {path: /dev/infiniband, type: DirectoryOrCreate}
+        {{- end }}
+        {{- if $mountsOS }}
+        - name: busbw-os-release
+          hostPath: {path: /etc/os-release, type: File}
+        {{- end }}
         {{- if $reportsOnHost }}
         - {{ include "busbw.reports" . }}
         {{- end }}
