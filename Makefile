@@ -80,8 +80,16 @@ KUBERNETES := $(CURDIR)/.cache/kubernetes
 .PHONY: test-kubernetes
 test-kubernetes: needs-test bin/busbw ## the manifests and the Helm chart on a real API server
 	cmd/busbw/kubetest/fetch.sh $(KUBERNETES)
-	BUSBW_KUBERNETES=$(KUBERNETES)/bin go test -count=1 -timeout 10m -v \
+	BUSBW_KUBERNETES=$(KUBERNETES)/bin go test -count=1 -timeout 10m -v -run TestKubernetes \
 	  -exec 'unshare --user --map-root-user --net --pid --fork --kill-child --mount-proc' ./cmd/busbw/kubetest -busbw $(CURDIR)/bin/busbw
+
+# The guide from the install to the certificate, on three real kubelets with fake GPUs. kubelets.sh says how they are kept away from this
+# machine. It needs root, cgroup v1 and micromamba.
+.PHONY: test-kubelet
+test-kubelet: needs-kubelet image ## the chart and the image on real kubelets (root)
+	cmd/busbw/kubetest/kubelets.sh prepare
+	go test -count=1 -timeout 45m -v -run TestRealKubelets \
+	  -exec '$(CURDIR)/cmd/busbw/kubetest/kubelets.sh run $(CURDIR)/bin/busbw-image.tar' ./cmd/busbw/kubetest
 
 # The main job: two nodes with two ranks each on this machine.
 run: build ## measure a small cluster on this machine
@@ -95,7 +103,7 @@ test: ## the quick tests, including the main job
 PARTS := race nocgo test-histories-more faults test-releases \
   test-limits test-auto-profile test-nodes-rest test-selftest test-defaults-accept \
   test-rdma test-accept test-ibsim test-nccl test-nccl-timed test-nccl-platforms nvidia \
-  test-packages test-image arm64 test-slurm test-kubernetes page
+  test-packages test-image arm64 test-slurm test-kubernetes test-kubelet page
 .PHONY: test-release
 test-release: ## the parts below, one at a time; it installs what they need (root)
 	.ci/parts $(PARTS)
