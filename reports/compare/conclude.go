@@ -48,7 +48,8 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 	case noisy || notes != nil:
 		out.Next = c.noiseAdvice()
 	}
-	if wrong == "" && (few || noisy) {
+	out.Behind = c.failuresText()
+	if wrong == "" && (few || noisy || out.Behind != "") {
 		out.Verdict = record.Unknown
 	}
 	if c.sequential {
@@ -56,6 +57,27 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 	}
 	out.Note = strings.Join(notes, "; ")
 	return out
+}
+
+// failuresText names the sides that have cases without a result, each with its first error.
+func (c *Comparison) failuresText() string {
+	var parts []string
+	for side := range c.Sides {
+		if failed := c.failedCells(side); len(failed) > 0 {
+			parts = append(parts, fmt.Sprintf("%s failed to run in %d of %s: %s", c.label(side), len(failed),
+				textfmt.Count(len(c.Rows), "case"), textfmt.Sanitize(failed[0].Why, 200)))
+		}
+	}
+	return textfmt.Some(parts)
+}
+
+func (c *Comparison) failedCells(side int) (failed []*Cell) {
+	for i := range c.Rows {
+		if x := &c.Rows[i].Cells[side]; x.Verdict == Failed {
+			failed = append(failed, x)
+		}
+	}
+	return failed
 }
 
 func (c *Comparison) label(side int) string { return textfmt.SanitizeCell(c.Sides[side].Label) }
@@ -236,7 +258,13 @@ func (c *Comparison) outcome(side int) outcome {
 	o := outcome{side: side}
 	a, b := c.label(0), c.label(side)
 	at := c.largestChange(side)
-	if at == nil {
+	switch {
+	case at != nil:
+	case c.failedCells(side) != nil:
+		return outcome{side: side, sentence: b + " failed to run", brief: "(failed to run)"}
+	case c.failedCells(0) != nil:
+		return outcome{side: side, sentence: fmt.Sprintf("%s cannot be judged, because %s failed to run", b, a), brief: "(unknown)"}
+	default:
 		o.sentence, o.brief = fmt.Sprintf("%s has nothing to compare with %s", b, a), "(nothing to compare)"
 		return o
 	}
