@@ -115,6 +115,7 @@ not apply are listed and do not affect the status.`,
 		"also judge the InfiniBand switches' error counters, with ibnetdiscover and ibqueryerrors on this machine (root); only reads")
 	f.addNodeFlags(cmd, "4x2")
 	underSlurm(cmd, &f.cluster)
+	listFirst(cmd, "join", "secret-file", "nodes", "profile", "network", "only", "expect", "soak", "output")
 	return cmd
 }
 

@@ -64,6 +64,11 @@ func (h layeredHelp) apply(cmd *cobra.Command) {
 	cmd.SetHelpFunc(h.print)
 }
 
+// listFirst makes the help of cmd list these flags before the others.
+func listFirst(cmd *cobra.Command, commonFlags ...string) {
+	cmd.SetHelpFunc(layeredHelp{summary: cmd.Long, commonFlags: commonFlags}.print)
+}
+
 func (h layeredHelp) print(cmd *cobra.Command, _ []string) {
 	cmd.InitDefaultHelpFlag()
 	var common, connection, other, last pflag.FlagSet // the zero value keeps the order of insertion

@@ -38,7 +38,8 @@ func (f *runFlags) newCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run",
 		Short: "Measure collectives and compare them with the hardware limits",
-		Example: `  busbw run                                              # 2 nodes × 2 ranks on this machine
+		Example: `  busbw run -g 8 --engine nccl -e 8G                     # this node's 8 GPUs, as nccl-tests does
+  busbw run                                              # a trial: 2 × 2 ranks on this machine
   salloc -N 2 --exclusive --mem=0 --gpus-per-node=8 \
     srun --ntasks-per-node=1 --cpu-bind=none --propagate=NONE busbw run --secret-file key
   busbw run --local 1x4 --op all_reduce --algo ring,tree -b 8 -e 1G -f 2
@@ -77,7 +78,8 @@ func (f *runFlags) newCommand() *cobra.Command {
 func runHelp() layeredHelp {
 	return layeredHelp{
 		summary: `Measure collectives on a cluster of workers or, without --join, on a small cluster on this machine.
-Every flag of nccl-tests works. Sizes take K, M, G, T (or KiB …), powers of 1024.`,
+The flags of nccl-tests work, except for a few values (docs/reference/nccl-tests.md).
+Sizes take K, M, G, T (or KiB …), powers of 1024.`,
 		commonFlags: []string{
 			"join", "secret-file", "nodes", "nodelist", "local", "op", "algo", "scope",
 			"minbytes", "maxbytes", "stepfactor", "sizes", "engine", "format", "output",

@@ -62,11 +62,11 @@ A --matrix file is YAML (see docs/reference/sweep.md):
   variants: [{name: site, file: site.env}, {name: wide, env: {NCCL_MIN_CTAS: 4}}]
 
 Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
-		Example: `  busbw sweep --env NCCL_ALGO=Ring,Tree --env NCCL_MAX_CTAS=1,2,4 --budget 10m
-  busbw sweep --engine nccl --env NCCL_ALGO=Ring,Tree,NVLSTree -b 1M -e 1G
-  busbw sweep --engine nccl --library /opt/nccl-2.27/lib,/opt/nccl-2.30/lib --register none,local
-  busbw sweep --matrix settings.yaml --op all_reduce,broadcast --launches 10
-  busbw sweep --file old=old.env --file new=new.env --join 10.0.0.1 --secret-file key
+		Example: `  busbw sweep --engine nccl --join 10.0.0.1 --secret-file key --env NCCL_ALGO=Ring,Tree,NVLSTree
+  busbw sweep --engine nccl -g 8 --env NCCL_ALGO=Ring,Tree --env NCCL_MAX_CTAS=8,16 --budget 10m
+  busbw sweep --engine nccl -g 8 --library /opt/nccl-2.27/lib,/opt/nccl-2.30/lib
+  busbw sweep --engine nccl -g 8 --matrix settings.yaml --op all_reduce,broadcast --launches 10
+  busbw sweep --engine nccl --join 10.0.0.1 --secret-file key --file old=old.env --file new=new.env
   busbw sweep --resume results/20261130-101500-3f2a-sweep`,
 		Args: noArgs,
 		RunE: f.run,
@@ -92,12 +92,15 @@ Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
 	fl.DurationVar(&f.Budget, "budget", 0, "total time limit; launches are dropped to meet it (0: no limit)")
 	fl.StringVar(&f.margin, "margin", defaultMargin, "smallest difference to report, in percent")
 	f.addCaseFlags(fl)
+	fl.Lookup("maxbytes").Usage += "; with --engine nccl, the default is " + ncclMaxBytes
+	fl.Lookup("stepfactor").Usage = "size multiplier; 1 uses -i instead; with --engine nccl, the default is " + ncclStepFactor
 	f.addNodeFlags(cmd, "2x2")
 	f.addWaitFlags(fl)
 	formatFlag(fl, &f.format, sweepFormats())
 	fl.StringVar(&f.Dir, "output", "", "results directory (default results/TIME-ID-sweep)")
 	fl.StringVar(&f.resume, "resume", "", "resume the sweep in this directory, or show its report again if it is complete")
 	underSlurm(cmd, &f.cluster)
+	listFirst(cmd, "join", "secret-file", "nodes", "engine", "env", "file", "op", "split", "minbytes", "maxbytes", "budget", "output", "resume")
 	return cmd
 }
 

@@ -15,7 +15,6 @@ import (
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 	"busbw/worker/nccl/tuner"
 )
@@ -48,30 +47,19 @@ func awaitsConfirmation(t *compare.Tuning) bool {
 
 const unconfirmedSweep = "the sweep has not yet measured its advice"
 
-// renderSweep writes the report of a sweep. A table begins with what the sweep does not show.
-func renderSweep(out io.Writer, s *measure.SweepResult, t *compare.Tuning, format string) error {
+// renderSweep writes the report of a sweep.
+func renderSweep(out io.Writer, t *compare.Tuning, format string) error {
 	if format == fmtutil.HTMLFormat {
-		return writeSweepPage(out, s, t)
-	}
-	if format == fmtutil.TableFormat && s.IsNativeOnGPUs() {
-		fmt.Fprint(out, terminal.OnScreen(out).WrapLongLines("note: "+measure.NativeSweepNote+"\n\n"))
+		return render.WriteComparison(out, t.Overview())
 	}
 	return t.Render(out, format)
-}
-
-func writeSweepPage(out io.Writer, s *measure.SweepResult, t *compare.Tuning) error {
-	o := t.Overview()
-	if s.IsNativeOnGPUs() {
-		o.Notes = slices.Insert(o.Notes, 0, measure.NativeSweepNote)
-	}
-	return render.WriteComparison(out, o)
 }
 
 // sweepPageName is the page in a sweep's directory.
 const sweepPageName = "report.html"
 
 func keepSweepPage(s *measure.SweepResult, t *compare.Tuning) error {
-	return atomicfile.Replace(filepath.Join(s.Dir, sweepPageName), func(w io.Writer) error { return writeSweepPage(w, s, t) })
+	return atomicfile.Replace(filepath.Join(s.Dir, sweepPageName), func(w io.Writer) error { return renderSweep(w, t, fmtutil.HTMLFormat) })
 }
 
 func sweepFormats() []string { return withPage(compare.TuningFormats()) }
@@ -96,7 +84,7 @@ func showSweep(out, errs io.Writer, dir, format string) error {
 		if t.Incomplete == "" && awaitsConfirmation(t) && s.Manifest.Budget == "" {
 			t.Incomplete = unconfirmedSweep
 		}
-		if err := renderSweep(out, s, t, format); err != nil {
+		if err := renderSweep(out, t, format); err != nil {
 			return err
 		}
 	}
@@ -135,7 +123,7 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 		} else if end != nil {
 			t.Incomplete = fmt.Sprintf("the sweep ended after %d of %s", done, textfmt.Count(planned, "launch"))
 		}
-		c, err = t.Conclude(), errors.Join(renderSweep(out, s, t, f.format), keepSweepPage(s, t))
+		c, err = t.Conclude(), errors.Join(renderSweep(out, t, f.format), keepSweepPage(s, t))
 		if s.Manifest.Engine == record.NCCLEngine {
 			err = errors.Join(err, keepTuner(s.Dir, t, s.Trials()))
 		}

@@ -43,7 +43,7 @@ type sweep struct {
 	failures    map[int]int     // number of failed launches, by variant
 	aaLimit     int             // number of A/A launches that fit the budget
 	bar         *terminal.Bar
-	noted       bool // NativeSweepNote was printed
+	noted       bool // compare.NativeSweepNote was printed
 	headed      bool // the header of the baseline was printed
 }
 
@@ -108,15 +108,11 @@ func (s *sweep) create(now time.Time) {
 	s.Dir = cmp.Or(s.Dir, filepath.Join("results", now.Format("20060102-150405")+"-"+m.Run+"-sweep"))
 }
 
-// NativeSweepNote says what a sweep of the native engine is not good for.
-const NativeSweepNote = "this sweep measures busbw's own schedules (the native engine), so its result does not carry over to NCCL; " +
-	"to sweep NCCL, add --engine nccl, or engine: nccl in a matrix"
-
-// noteNativeOnGPUs prints NativeSweepNote once, if the sweep is on the native engine.
+// noteNativeOnGPUs prints compare.NativeSweepNote once, if the sweep is on the native engine.
 func (s *sweep) noteNativeOnGPUs() {
 	if s.Manifest.Engine != record.NCCLEngine && !s.noted {
 		s.noted = true
-		s.printNotes([]string{NativeSweepNote})
+		s.printNotes([]string{compare.NativeSweepNote})
 	}
 }
 
@@ -139,6 +135,7 @@ func (s *sweep) adaptToNodes(ctx context.Context) (err error) {
 		s.Manifest.Variants = s.opts.Manifest.Variants
 	}
 	s.printNotes(s.opts.Notes)
+	s.noteMissingPlugin(ctx)
 	if s.Manifest.Engine != record.NCCLEngine {
 		shared := s.sharedDefaults(ctx, first)
 		for _, req := range s.opts.Requests {

@@ -10,11 +10,13 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"busbw/coordinator/settings"
 	"busbw/reports/atomicfile"
 	"busbw/reports/compare"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -111,20 +113,41 @@ func (s *sweep) advisedWorkload(a *compare.Advice) workload {
 	return w
 }
 
-// skipWithoutPlugin reports whether a worker lacks the tuner plugin, and keeps the reason in a file for as long as one does.
-func (s *sweep) skipWithoutPlugin(ctx context.Context, path string) (skipped bool, err error) {
+// missingPlugin says which workers lack the tuner plugin, or returns "". silent is a worker that does not answer.
+func (s *sweep) missingPlugin(ctx context.Context) (why, silent string) {
 	var lacking []string
 	for i, info := range s.describeAll(ctx, s.members) {
 		if info.Host == "" {
-			return false, cmp.Or(ctx.Err(), fmt.Errorf("%s does not answer: when it is back, continue with busbw sweep --resume %s",
-				s.members[i].Host, textfmt.ShellQuote(s.Dir)))
-		}
-		if !info.Tuner {
+			silent = cmp.Or(silent, s.members[i].Host)
+		} else if !info.Tuner {
 			lacking = textfmt.AppendUnique(lacking, s.members[i].Host)
 		}
 	}
 	if lacking != nil {
-		why := "busbw's tuner plugin is missing, or busbw too old, on " + textfmt.List(lacking, 5)
+		why = "busbw's tuner plugin is missing, or busbw too old, on " + textfmt.List(lacking, 5)
+	}
+	return why, silent
+}
+
+// noteMissingPlugin says before the first launch that the sweep may end with a tuner file that it cannot confirm.
+func (s *sweep) noteMissingPlugin(ctx context.Context) {
+	isTunable := func(v settings.Variant) bool { return compare.SetsTunerVariable(v.Settings) }
+	if s.Manifest.Engine != record.NCCLEngine || !slices.ContainsFunc(s.Manifest.Variants, isTunable) {
+		return
+	}
+	if why, _ := s.missingPlugin(ctx); why != "" {
+		s.printNotes([]string{why + "; the sweep cannot confirm a tuner file until make install or a package has installed it"})
+	}
+}
+
+// skipWithoutPlugin reports whether a worker lacks the tuner plugin, and keeps the reason in a file for as long as one does.
+func (s *sweep) skipWithoutPlugin(ctx context.Context, path string) (skipped bool, err error) {
+	why, silent := s.missingPlugin(ctx)
+	if silent != "" {
+		return false, cmp.Or(ctx.Err(), fmt.Errorf("%s does not answer: when it is back, continue with busbw sweep --resume %s",
+			silent, textfmt.ShellQuote(s.Dir)))
+	}
+	if why != "" {
 		return true, atomicfile.Replace(path, atomicfile.Text(why))
 	}
 	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {

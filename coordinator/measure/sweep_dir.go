@@ -275,11 +275,6 @@ func (s *SweepResult) Trials() (trials []compare.Trial) {
 	return trials
 }
 
-// IsNativeOnGPUs reports whether the sweep measured the native engine in GPU memory.
-func (s *SweepResult) IsNativeOnGPUs() bool {
-	return slices.ContainsFunc(s.files[0].results, func(r record.Result) bool { return r.InGPU() && !r.OnNCCL() })
-}
-
 // HasComparison reports whether at least two variants have results.
 func (s *SweepResult) HasComparison() bool {
 	n := 0

@@ -332,3 +332,8 @@ func changedSettings(a, b map[string]string) (names []string) {
 	}
 	return names
 }
+
+// SetsTunerVariable reports whether settings have a variable whose effect a tuner file can express.
+func SetsTunerVariable(settings map[string]string) bool {
+	return slices.ContainsFunc(slices.Concat(choiceVariables, channelVariables), func(name string) bool { return settings[name] != "" })
+}

@@ -53,6 +53,9 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	default:
 		t.concludeWithoutAdvice(&c)
 	}
+	if slices.ContainsFunc(t.baseline, func(r record.Result) bool { return r.Engine == record.NativeEngine }) {
+		c.Note = strings.TrimSuffix(NativeSweepNote+"; "+c.Note, "; ")
+	}
 	if len(out) > 0 {
 		c.Verdict, c.Data = record.Fail, "FAILED with "+textfmt.List(out, 3)+": disqualified, regardless of speed"
 	}
@@ -61,6 +64,10 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	}
 	return c
 }
+
+// NativeSweepNote says what a sweep of the native engine is not good for.
+const NativeSweepNote = "this sweep measures busbw's own schedules (the native engine), so it tells nothing about NCCL; " +
+	"to sweep NCCL, add --engine nccl, or engine: nccl in a matrix"
 
 const (
 	nothingToCompare = "no result: every setting but the baseline failed"

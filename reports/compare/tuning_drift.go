@@ -55,7 +55,7 @@ func (t *Tuning) findDrift(rows []Row, sides []Side) {
 	}
 	_, p := stats.MannWhitney(second, first)
 	t.Drift = &Drift{Change: stats.Median(second)/stats.Median(first) - 1, P: p}
-	if p < significanceLevel {
+	if p < significanceLevel && math.Abs(t.Drift.Change) > t.Margin {
 		t.Warnings = append(t.Warnings,
 			fmt.Sprintf("the machine changed during the sweep: speed in the second half of the launches is %s (p = %.2g); "+
 				"this favors no setting, but increases the noise", changeText(t.Drift.Change), p))

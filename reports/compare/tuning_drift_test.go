@@ -14,6 +14,7 @@ func TestKnownDrift(t *testing.T) {
 		want  string // the change, whether it is significant, and the warnings
 	}{
 		"slower":      {slices.Concat(withoutTies(6, 40), withoutTies(6, 30)), "-0.25 true 1"},
+		"by 1 %":      {slices.Concat(steadily(6, 40), steadily(6, 39.6)), "-0.01 true 0"},
 		"steady":      {steadily(12, 40), "0 false 0"},
 		"11 launches": {steadily(11, 40), ""},
 	} {
