@@ -21,7 +21,6 @@ import (
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
-	"busbw/reports/render"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
@@ -59,7 +58,7 @@ Every prediction has a range and names its bottleneck. With --like, predictions 
 measured scale are marked. --output writes ordinary results for busbw report and busbw compare.`,
 		Example: `  busbw plan --profile hgx-h100-ndr --nodes 16,64,512
   busbw plan --example > cluster.yaml             # a description with comments
-  busbw plan cluster.yaml --sizes 2G --nodes 64,512 --format csv
+  busbw plan cluster.yaml --sizes 2G --nodes 64,512 --format sheet > plan.csv
   busbw plan cluster.yaml --what-if four-nics.yaml --op all_reduce,alltoall
   busbw plan cluster.yaml --split "MOD 8"         # groups with one rank of each node
   busbw plan cluster.yaml --step-bytes 14G --buckets 560 --compute 300ms --overlap 0.8
@@ -102,7 +101,7 @@ measured scale are marked. --output writes ordinary results for busbw report and
 	fl.BoolVar(&f.sample, "example", false, "print an example description")
 	fl.StringVar(&f.metric, "metric", string(plan.AutoMetric), "one of auto, busbw, time: what the cells show; auto is time below 1 MiB")
 	setValues(fl, "metric", valueNames(plan.Metrics()))
-	formatFlag(fl, &f.format, render.Formats())
+	formatFlag(fl, &f.format, plan.Formats())
 	fl.StringVar(&f.output, "output", "", "file to write the predictions to, as results")
 	return cmd
 }
@@ -112,7 +111,7 @@ const likeHint = "separate the files of --like with commas"
 
 // validate checks the flags without reading any file.
 func (f *planFlags) validate(files []string) error {
-	if err := checkFormat(f.format, render.Formats()); err != nil {
+	if err := checkFormat(f.format, plan.Formats()); err != nil {
 		return err
 	}
 	switch {
@@ -196,6 +195,9 @@ func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, er
 		if errors.Is(err, plan.ErrDescription) && len(f.like) > 0 {
 			return nil, fmt.Errorf("%w; if this file holds results, %s", err, likeHint)
 		}
+		if errors.Is(err, plan.ErrDescription) && hasResults(files[0]) {
+			return nil, usageError{fmt.Errorf("%s holds results, not a description: use --like %s", files[0], textfmt.ShellQuote(files[0]))}
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -217,6 +219,11 @@ func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, er
 	}
 	q.Like, err = readMeasurements(errs, f.like)
 	return q, err
+}
+
+func hasResults(name string) bool {
+	file, err := imports.Load(name)
+	return err == nil && len(file.Results) > 0
 }
 
 // readMeasurements reads the results of --like: files, logs and the directories of acceptances.

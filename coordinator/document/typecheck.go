@@ -80,9 +80,10 @@ func checkFields(path string, t reflect.Type, all map[string]any) error {
 			full = path + "." + name
 		}
 		i := slices.Index(known, name)
-		if i < 0 {
-			near := "expected one of " + strings.Join(known, ", ")
-			if k := Nearest(name, known); k != "" {
+		if i < 0 || name == "" {
+			keys := slices.DeleteFunc(known, func(k string) bool { return k == "" })
+			near := "expected one of " + strings.Join(keys, ", ")
+			if k := Nearest(name, keys); k != "" {
 				near = fmt.Sprintf("did you mean %q?", k)
 			}
 			return fmt.Errorf("unknown field %q: %s", textfmt.Sanitize(full, maxQuote), near)

@@ -34,17 +34,17 @@ func (m Metric) showsTime(p *Prediction) bool {
 // gridWidth bounds the lines of the default output, so that it can be pasted into a mail or a ticket.
 const gridWidth = 80
 
-// printer writes the default output.
+// printer writes the default output, as text or in Markdown.
 type printer struct {
 	*bytes.Buffer
-	term   terminal.Terminal
-	metric Metric
+	term     terminal.Terminal
+	metric   Metric
+	markdown bool
 }
 
 // writeGrids writes a grid for each design and series, and then the grids that compare two designs.
-func (r *Report) writeGrids(b *bytes.Buffer, term terminal.Terminal, metric Metric) {
-	term.Width = min(term.Width, gridWidth)
-	w := &printer{Buffer: b, term: term, metric: metric}
+func (r *Report) writeGrids(w *printer) {
+	w.term.Width = min(w.term.Width, gridWidth)
 	for i, d := range r.Designs {
 		if i > 0 {
 			w.WriteByte('\n')
@@ -82,9 +82,19 @@ func (d *Design) rangeMeaning() string {
 	return "Ranges span all uncertain inputs at their best and at their worst."
 }
 
-func (w *printer) line(text string) { w.term.Wrap(w.Buffer, "", "", text) }
+func (w *printer) line(text string) {
+	if w.markdown {
+		w.markdownLine(text)
+		return
+	}
+	w.term.Wrap(w.Buffer, "", "", text)
+}
 
 func (w *printer) fact(label, text string) {
+	if w.markdown {
+		w.markdownFact(label, text)
+		return
+	}
 	const indent = 11
 	w.term.Wrap(w.Buffer, fmt.Sprintf("%-*s", indent, label), strings.Repeat(" ", indent), text)
 }
@@ -312,6 +322,10 @@ func (g grid) withHeads(predictions []Prediction, labels ...string) grid {
 
 // grid writes g. Columns that do not fit continue in further blocks below.
 func (w *printer) grid(g grid) {
+	if w.markdown {
+		w.markdownGrid(g)
+		return
+	}
 	const gap = 2
 	all := slices.Concat(g.heads, g.rows)
 	widths := make([]int, len(all[0]))
@@ -348,10 +362,13 @@ func padLeft(text string, width int) string {
 }
 
 // threeDigits formats v with three significant digits and no exponent.
-func threeDigits(v float64) string {
+func threeDigits(v float64) string { return significantDigits(v, 3) }
+
+func significantDigits(v float64, digits int) string {
 	decimals := 0
 	if v > 0 {
-		decimals = max(0, 2-int(math.Floor(math.Log10(v/0.9995))))
+		roundsUp := 1 - 0.5*math.Pow10(-digits)
+		decimals = max(0, digits-1-int(math.Floor(math.Log10(v/roundsUp))))
 	}
 	return strconv.FormatFloat(v, 'f', decimals, 64)
 }

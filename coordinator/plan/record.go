@@ -17,8 +17,8 @@ import (
 
 // Output says how a report is written.
 type Output struct {
-	Format string // one of render.Formats
-	Metric Metric // of the default format
+	Format string // one of Formats
+	Metric Metric // of the grids
 	Origin Origin
 }
 
@@ -29,12 +29,22 @@ type Origin struct {
 	Time   time.Time
 }
 
-// Write writes the report. The formats table and detail are its own; all others are those of its records.
+// sheetFormat is the narrow CSV, which only a plan has.
+const sheetFormat = "sheet"
+
+// Formats returns the formats of a report.
+func Formats() []string { return append(render.Formats(), sheetFormat) }
+
+// Write writes the report. The formats table, detail, md and sheet are its own; all others are those of its records.
 func (r *Report) Write(w io.Writer, o Output) error {
 	var b bytes.Buffer
 	switch o.Format {
 	case fmtutil.TableFormat:
-		r.writeGrids(&b, terminal.For(w), o.Metric)
+		r.writeGrids(&printer{Buffer: &b, term: terminal.For(w), metric: o.Metric})
+	case fmtutil.MarkdownFormat:
+		r.writeMarkdown(&b, o.Metric)
+	case sheetFormat:
+		return r.writeSheet(w)
 	case fmtutil.DetailFormat:
 		if err := r.writeDetail(&b, terminal.For(w)); err != nil {
 			return err

@@ -1,0 +1,87 @@
+package plan
+
+import (
+	"bytes"
+	"encoding/csv"
+	"errors"
+	"math"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"busbw/collectives"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
+)
+
+func writeEightTrays(t *testing.T, format string) (*Report, string) {
+	t.Helper()
+	c, err := Read(strings.NewReader("name: '=a|b'\nnodes: 8\ngpus_per_node: 4\ngpu: H200\nnvlink: {gb_per_s: 450}\nnic: {gb_per_s: 50}\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	q := Request{Cluster: c, Like: eightTrays("NVIDIA H200", 180), Ops: []collectives.Op{collectives.AllReduce},
+		Algorithms: []string{record.BestAlgorithm}, Nodes: []int{8, 16, 256}, Sizes: []int64{8, 4 << 30}}
+	r, err := q.Run(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var b bytes.Buffer
+	if err := r.Write(&b, Output{Format: format, Origin: Origin{Time: time.Unix(0, 0)}}); err != nil {
+		t.Fatal(err)
+	}
+	return r, b.String()
+}
+
+func TestSheet(t *testing.T) {
+	_, text := writeEightTrays(t, sheetFormat)
+	rows, err := csv.NewReader(strings.NewReader(text)).ReadAll()
+	if err != nil || len(rows) != 1+3*2 {
+		t.Fatalf("%d rows, %v:\n%s", len(rows), err, text)
+	}
+	basisAt4GiB := map[string]string{"8": "measured", "16": "predicted", "256": "predicted (extrapolated)"}
+	for _, cells := range rows[1:] {
+		row := map[string]string{}
+		for i, heading := range rows[0] {
+			row[heading] = cells[i]
+		}
+		number := func(heading string) float64 {
+			v, err := strconv.ParseFloat(row[heading], 64)
+			if err != nil || strings.Contains(row[heading], "e") {
+				t.Errorf("%s is %q", heading, row[heading])
+			}
+			return v
+		}
+		gpus, busbw := number("gpus"), number("busbw_gb_per_s")
+		want := number("size_bytes") / number("time_ms") / 1e6 * 2 * (gpus - 1) / gpus
+		if gpus != 4*number("nodes") || math.Abs(busbw/want-1) > 0.002 || row["cluster"] != "'=a|b" {
+			t.Errorf("%q: want 4 GPUs per node, %g GB/s, and no formula", cells, want)
+		}
+		if row["size"] == "4 GiB" && row["basis"] != basisAt4GiB[row["nodes"]] {
+			t.Errorf("%q: want %s", cells, basisAt4GiB[row["nodes"]])
+		}
+		if row["basis"] != "measured" && !(number("busbw_low_gb_per_s") < busbw && busbw < number("busbw_high_gb_per_s")) {
+			t.Errorf("%q: the range lacks the prediction", cells)
+		}
+	}
+}
+
+func TestMarkdownHasTheGrid(t *testing.T) {
+	r, text := writeEightTrays(t, fmtutil.MarkdownFormat)
+	p := r.Designs[0].Series[0].Predictions[3]
+	for _, want := range []string{`# Predicted cluster: =a\|b`, "\n\n| nodes | 8 | 16 | 256 |\n|--:|--:|--:|--:|\n| ranks | 32 | 64 | 1024 |\n",
+		" | " + rateText(p.busbw(p.Seconds)) + " | "} {
+		if !strings.Contains(text, want) {
+			t.Errorf("no %q in:\n%s", want, text)
+		}
+	}
+}
+
+func TestExpectedFieldsHaveNames(t *testing.T) {
+	for _, text := range []string{"unheard_of: 1\n", "'': 1\n"} {
+		if _, err := Read(strings.NewReader(text)); !errors.Is(err, ErrDescription) || strings.Contains(err.Error(), ", ,") {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
