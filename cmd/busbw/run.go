@@ -1,9 +1,11 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,6 +20,9 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/textfmt"
+	"busbw/worker/agent"
+	"busbw/worker/node"
+	"busbw/worker/topo"
 )
 
 // runFlags are the flags of busbw run.
@@ -28,6 +33,7 @@ type runFlags struct {
 	format, trace string
 	profile       profileFlags
 	loadedProfile *accept.Profile // nil without --profile
+	machineGPUs   int             // of this machine, if the run starts its own workers
 }
 
 func runCommand() *cobra.Command {
@@ -131,6 +137,9 @@ func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
 		live := render.NewLiveWith(out, f.outputOptions())
 		f.Row = func(r record.Result) { _ = live.Row(r) } // results are stored even if the output is closed
 	}
+	if f.cluster.join == nil {
+		f.machineGPUs = countGPUs(cmd.Context())
+	}
 	var got measure.Outcome
 	var end error
 	err = withTrace(f.trace, f.Request, errs, func() { got, end = measure.Run(cmd.Context(), f.setup(errs), f.RunOptions) })
@@ -179,4 +188,14 @@ func withTrace(path string, req *bench.Request, errs io.Writer, do func()) error
 			textfmt.Count(n, "traced operation"), path)
 	}
 	return nil
+}
+
+// countGPUs returns how many NVIDIA GPUs of this machine its workers can use.
+func countGPUs(ctx context.Context) int {
+	gpus, _ := topo.GPUs(os.DirFS("/")) // an unreadable bus counts as having no GPUs
+	if node.CountVendor(gpus, record.NVIDIA) == 0 {
+		return 0
+	}
+	ranks, _ := agent.DefaultRanks(ctx) // the run reports such an error when it starts its workers
+	return ranks
 }

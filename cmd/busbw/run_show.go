@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"busbw/coordinator/measure"
@@ -36,6 +37,12 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 		changes = concludeTime(&c, got.Drift)
 	}
 	markEnd(&c, end)
+	if note, command := f.wholeNode(got.Results); note != "" {
+		c.Note = strings.TrimSuffix(note+"; "+c.Note, "; ")
+		if c.OK() {
+			c.Next = command
+		}
+	}
 	c.Next = f.next(c.Next, got, end)
 	if err := f.print(out, errs, got, conclusion.Attachments{Findings: limits.findings, Final: &c}, changes); err != nil {
 		return err
@@ -47,6 +54,21 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 		end = failed(got.Results)
 	}
 	return exitError(&c, end)
+}
+
+// wholeNode explains a run that has cut a machine with GPUs into several nodes, and returns the command that measures it as one.
+func (f *runFlags) wholeNode(results []record.Result) (note, command string) {
+	nodes, ranks, _ := parseLocal(f.local)
+	if f.machineGPUs < 2 || nodes < 2 {
+		return "", ""
+	}
+	used := "none"
+	if slices.ContainsFunc(results, func(r record.Result) bool { return r.InGPU() }) {
+		used = strconv.Itoa(min(nodes*ranks, f.machineGPUs))
+	}
+	note = fmt.Sprintf("this run used %s of the machine's %d GPUs, and pretended that it is %d nodes; "+
+		"-g %[2]d --engine nccl measures it as nccl-tests does", used, f.machineGPUs, nodes)
+	return note, fmt.Sprintf("busbw run -g %d --engine nccl -e 8G", f.machineGPUs)
 }
 
 // print writes the tables, the path of the results file and the conclusion.

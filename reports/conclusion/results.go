@@ -41,7 +41,7 @@ func FromResults(results []record.Result) Conclusion {
 		first = all[0]
 		c.Limit = first.limitText(len(all) > 1)
 		if c.Speed == "" {
-			c.Speed, c.Title = speedOf(all), titleOf(first.fastest[0])
+			c.Speed, c.Title = speedOf(all), first.fastest.title()
 		}
 	}
 	var slow bool
@@ -214,7 +214,7 @@ func fastestOf(all []*record.Measurement) scopeResults {
 	return slices.CompactFunc(all, func(a, b *record.Measurement) bool { return a.Scope == b.Scope && a.Engine == b.Engine })
 }
 
-// scopePriority puts cross first, because the network is what most runs are about.
+// scopePriority puts cross first, because the limit of the network is what most runs are about.
 func scopePriority(scope string) int {
 	if scope == record.CrossScope {
 		return -1
@@ -257,20 +257,62 @@ func joinWords(words ...string) string {
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " ")
 }
 
-// titleOf states one result, and its share of the limit.
-func titleOf(m *record.Measurement) string {
-	text := joinWords(testName(m)+":", speedText(m))
-	switch {
-	case !m.HasStandardScope():
-	case m.Scope == record.GlobalScope:
-		text += " over all ranks"
-	default:
-		text = joinWords(text, record.ScopeMeaning(m.Scope))
+// widestFirst returns h from scope global, whose busbw nccl-tests prints, to scope cross.
+func (h scopeResults) widestFirst() scopeResults {
+	return slices.SortedStableFunc(slices.Values(h), func(a, b *record.Measurement) int {
+		return scopePriority(b.Scope) - scopePriority(a.Scope)
+	})
+}
+
+// title states each scope of one engine, and the share of its limit that the last one reaches.
+func (h scopeResults) title() string {
+	all := h.widestFirst()
+	var parts []string
+	var last *record.Measurement
+	for _, m := range all {
+		if m.Engine == all[0].Engine {
+			parts, last = append(parts, joinWords(speedText(m), placeText(m))), m
+		}
 	}
-	if share, ok := m.Share(); ok && m.RequestedBytes() >= latencyBoundBytes {
+	text := testName(last) + ": " + strings.Join(parts, "; ")
+	if share, ok := last.Share(); ok && last.RequestedBytes() >= latencyBoundBytes {
 		text += ", " + textfmt.Percent(share) + " of the limit"
 	}
 	return text
+}
+
+// placeText says who took part in m.
+func placeText(m *record.Measurement) string {
+	switch {
+	case !m.HasStandardScope():
+		return ""
+	case m.Scope != record.GlobalScope:
+		return record.ScopeMeaning(m.Scope)
+	case m.Ranks == 0:
+		return "over all ranks"
+	case m.Groups > 1:
+		return "in each group of " + textfmt.Count(m.Ranks, rankNoun(m))
+	}
+	return "over all " + textfmt.Count(m.Ranks, rankNoun(m))
+}
+
+func rankNoun(m *record.Measurement) string {
+	if m.InGPU() {
+		return "GPU"
+	}
+	return "rank"
+}
+
+// perText says what a bandwidth of scope cross is per. It is that of one group, which has one rank of each node; read as
+// the result of nccl-tests, it would look as if only one NIC worked.
+func perText(m *record.Measurement) string {
+	switch {
+	case m.Scope != record.CrossScope:
+		return ""
+	case m.LinkTest() || m.Engine == record.PerftestEngine:
+		return "per pair"
+	}
+	return "per " + rankNoun(m)
 }
 
 func speedOf(all []headline) string {
@@ -290,13 +332,15 @@ func speedOf(all []headline) string {
 // speeds lists the speed of each scope and engine, and the ratios of the scopes.
 func (h scopeResults) speeds() string {
 	var parts []string
-	for _, m := range h {
-		parts = append(parts, joinWords(h.label(m), speedText(m), slowestGroupText(m), stagingText(m)))
-	}
-	for i := 1; i < len(parts); i++ { // a series of bandwidths has its unit once, so that it fits a line
-		if strings.HasSuffix(parts[i], " GB/s") {
-			parts[i-1] = strings.TrimSuffix(parts[i-1], " GB/s")
+	hasUnit := false // a series of bandwidths has its unit once, so that it fits a line
+	for _, m := range h.widestFirst() {
+		speed := speedText(m)
+		if number, per, ok := strings.Cut(speed, " GB/s"); ok && hasUnit {
+			speed = number + strings.Replace(per, " per ", "/", 1)
+		} else {
+			hasUnit = ok
 		}
+		parts = append(parts, joinWords(h.label(m), speed, slowestGroupText(m), stagingText(m)))
 	}
 	return strings.Join(append(parts, h.ratios()...), ", ")
 }
@@ -309,7 +353,7 @@ func speedText(m *record.Measurement) string {
 	}
 	rateOnly := m.Engine == record.PerftestEngine && m.Stated != nil && m.Stated.Algbw != nil // its time is not a latency
 	if ok && !strings.HasSuffix(m.Op, naming.Latency) && (m.RequestedBytes() >= latencyBoundBytes || rateOnly) {
-		return textfmt.PreciseRate(gbps) + " GB/s"
+		return joinWords(textfmt.PreciseRate(gbps), "GB/s", perText(m))
 	}
 	return textfmt.Time(m.Stats.Median)
 }

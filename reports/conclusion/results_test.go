@@ -40,7 +40,7 @@ func TestNumbersOfTheSpeedLine(t *testing.T) {
 		results results
 		want    string
 	}{
-		"cross, intra, global": {results{gibAt(global, 300), gibAt(intra, 400), forty}, "1 40.00 400.0 300.0 10.00"},
+		"global, intra, cross": {results{gibAt(global, 300), gibAt(intra, 400), forty}, "1 300.0 400.0 40.00 10.00"},
 		"all_reduce first": {results{gibAt(cross, 60, asOp("all_gather")), forty, gibAt(cross, 70, asOp("reduce_scatter"))},
 			"1 40.00 1 30.00 1 35.00"},
 		"the largest size":       {results{allReduceAt(cross, 2<<20, 45), forty, allReduceAt(intra, 4<<20, 90)}, "1 40.00"},
@@ -57,11 +57,11 @@ func TestNumbersOfTheSpeedLine(t *testing.T) {
 		"not a single rank":      {results{gibAt(intra, 1, alone), forty}, "1 40.00"},
 		"only a single rank":     {results{gibAt(intra, 1, alone)}, "2 3.000"},
 		"a ratio for each engine": {results{forty, gibAt(intra, 200), gibAt(cross, 50, onNCCL), gibAt(intra, 400, onNCCL)},
-			"1 50.00 40.00 400.0 200.0 8.00 5.00"},
-		"a ratio for one engine": {results{forty, gibAt(intra, 200), gibAt(cross, 50, onNCCL)}, "1 50.00 40.00 200.0 5.00"},
-		"a ratio at 32 KiB":      {results{allReduceAt(cross, 32<<10, 10), allReduceAt(intra, 32<<10, 30)}, "32 10.00 30.00 3.00"},
+			"1 400.0 200.0 50.00 40.00 8.00 5.00"},
+		"a ratio for one engine": {results{forty, gibAt(intra, 200), gibAt(cross, 50, onNCCL)}, "1 200.0 50.00 40.00 5.00"},
+		"a ratio at 32 KiB":      {results{allReduceAt(cross, 32<<10, 10), allReduceAt(intra, 32<<10, 30)}, "32 30.00 10.00 3.00"},
 		"only times below": {results{allReduceAt(cross, 31<<10, 1.75), allReduceAt(intra, 31<<10, 3.5)},
-			"31 31.74 15.87"}, // 31744 B at 1 and 2 GB/s
+			"31 15.87 31.74"}, // 31744 B at 1 and 2 GB/s
 		"each algorithm":           {results{forty, gibAt(cross, 45, asTree)}, "1 40.00 1 45.00"},
 		"NCCL as one more of them": {results{forty, gibAt(cross, 30, asTree), gibAt(cross, 20, onNCCL)}, "1 40.00 1 30.00 1 20.00"},
 		"nothing staged":           {results{gibAt(cross, 40, func(r *record.Result) { r.Staged = new(0.0) })}, "1 40.00"},
@@ -109,7 +109,7 @@ func TestTitleAndLimitAreOfTheFirstOperation(t *testing.T) {
 	got := FromResults([]record.Result{
 		gibAt(record.IntraScope, 200, asOp("all_gather"), limited), gibAt(record.IntraScope, 350, limited), gibAt(record.CrossScope, 40),
 	})
-	if numbersIn(got.Title) != "1 40.00" || numbersIn(got.Limit) != "500.0 70" {
+	if numbersIn(got.Title) != "1 350.0 40.00" || numbersIn(got.Limit) != "500.0 70" {
 		t.Errorf("%+v", got)
 	}
 }

@@ -13,7 +13,7 @@ import (
 // compares the busbw, or the payload rate of link tests. The outcome goes into the speed line, where source names
 // the threshold.
 func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, source string) (missed bool) {
-	type place struct{ op, scope, engine, hosts string }
+	type place struct{ op, scope, engine, hosts, unit string }
 	best := map[place]float64{}
 	var order []place
 	measurements := record.Measurements(results)
@@ -26,7 +26,7 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 		if !ok || m.IsPrediction() {
 			continue
 		}
-		p := place{m.Op, m.Scope, m.Engine, ""}
+		p := place{m.Op, m.Scope, m.Engine, "", joinWords("GB/s", perText(m))}
 		if m.LinkTest() {
 			p.hosts = strings.Join(m.Hosts, " - ")
 		}
@@ -57,8 +57,8 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 		where = textfmt.SanitizeCell(worst.hosts)
 	}
 	want, got := textfmt.Distinct(minimum, best[worst])
-	text := fmt.Sprintf("MISSED %s %s GB/s: %s reaches %s GB/s, %s less",
-		source, want, joinWords(textfmt.SanitizeCell(worst.op), where), got, textfmt.Percent(1-best[worst]/minimum))
+	text := fmt.Sprintf("MISSED %s %s GB/s: %s reaches %s %s, %s less",
+		source, want, joinWords(textfmt.SanitizeCell(worst.op), where), got, worst.unit, textfmt.Percent(1-best[worst]/minimum))
 	if below > 1 {
 		text += fmt.Sprintf("; %d of %d are below it", below, len(order))
 	}

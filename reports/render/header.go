@@ -286,6 +286,9 @@ func firstEffective(results []*record.Result, key string) string {
 
 // ncclTestsText names the scope that nccl-tests measures when it is started on the same nodes.
 func ncclTestsText(results []*record.Result) string {
+	if slices.ContainsFunc(results, func(r *record.Result) bool { return r.OneMachine && r.InGPU() }) {
+		return "these nodes are parts of one machine, so no scope corresponds to nccl-tests on it"
+	}
 	var spanning []*record.Result
 	for _, r := range results {
 		if spansRun(r) {
@@ -331,11 +334,19 @@ func scopeRows(run []record.Result) []headerRow {
 	var parts []string
 	for _, scope := range []string{record.IntraScope, record.CrossScope, record.GlobalScope} {
 		if slices.ContainsFunc(run, func(r record.Result) bool { return r.Scope == scope && r.HasStandardScope() }) {
-			parts = append(parts, scope+": "+record.ScopeMeaning(scope))
+			parts = append(parts, scope+": "+scopeText(scope))
 		}
 	}
 	if len(parts) == 0 {
 		return nil
 	}
 	return []headerRow{{"scopes", strings.Join(parts, "; ")}}
+}
+
+// scopeText explains a scope, and what its bandwidth is per if that is not the node or the whole run.
+func scopeText(scope string) string {
+	if scope == record.CrossScope {
+		return record.ScopeMeaning(scope) + ", per rank"
+	}
+	return record.ScopeMeaning(scope)
 }

@@ -274,7 +274,7 @@ func (s *resultTable) bars() *pageBars {
 		for i, m := range best {
 			bus, _ := m.Busbw()
 			b := pageBar{
-				Label: textfmt.SanitizeCell(m.Scope), Meaning: record.ScopeMeaning(m.Scope),
+				Label: textfmt.SanitizeCell(m.Scope), Meaning: scopeText(m.Scope),
 				Transport: s.transport([]*record.Measurement{m}), Scope: textfmt.Words(m.Scope, labels[i]),
 				Algorithm: chosenAlgorithm(&m.Result), Busbw: textfmt.PreciseRate(bus),
 				Share: textfmt.OptionalPercent(m.Share()), Width: percent(bus, full),

@@ -350,7 +350,7 @@ func TestStagedInDetail(t *testing.T) {
 		}
 	}
 	page := string(render(t, fmtutil.HTMLFormat, results))
-	expectText(t, "page", page, []string{"<td>37 %</td>", "between nodes: RDMA (37 % staged through host memory)"}, nil)
+	expectText(t, "page", page, []string{"<td>37 %</td>", "between nodes, per rank: RDMA (37 % staged through host memory)"}, nil)
 }
 
 // Each loss counts once. The driver's totals and durations of pauses do not count.
