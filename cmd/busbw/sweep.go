@@ -100,7 +100,7 @@ Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
 	fl.StringVar(&f.Dir, "output", "", "results directory (default results/TIME-ID-sweep)")
 	fl.StringVar(&f.resume, "resume", "", "resume the sweep in this directory, or show its report again if it is complete")
 	underSlurm(cmd, &f.cluster)
-	listFirst(cmd, "join", "secret-file", "nodes", "engine", "env", "file", "op", "split", "minbytes", "maxbytes", "budget", "output", "resume")
+	listFirst(cmd, "join", "secret-file", "nodes", "engine", "env", "op", "split", "minbytes", "maxbytes", "budget", "output", "resume")
 	return cmd
 }
 

@@ -131,7 +131,7 @@ func (s *sweep) missingPlugin(ctx context.Context) (why, silent string) {
 
 // noteMissingPlugin says before the first launch that the sweep may end with a tuner file that it cannot confirm.
 func (s *sweep) noteMissingPlugin(ctx context.Context) {
-	isTunable := func(v settings.Variant) bool { return compare.SetsTunerVariable(v.Settings) }
+	isTunable := func(v settings.Variant) bool { return compare.IsTunable(s.Manifest.Variants[0].Settings, v.Settings) }
 	if s.Manifest.Engine != record.NCCLEngine || !slices.ContainsFunc(s.Manifest.Variants, isTunable) {
 		return
 	}

@@ -3,8 +3,10 @@ package measure
 import (
 	"bytes"
 	"context"
+	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
@@ -26,24 +28,29 @@ func TestAMissingPluginIsNamedBeforeTheFirstLaunch(t *testing.T) {
 	}{
 		{record.NCCLEngine, "NCCL_ALGO", true}, {record.NCCLEngine, "NCCL_IB_SL", false}, {record.NativeEngine, "NCCL_ALGO", false},
 	} {
-		sim := withoutPlugin{&simcluster.Cluster{Nodes: 3, Ranks: 2}}
-		o := newSweepOptions(t)
-		o.Manifest.Engine, o.Manifest.Variants[1].Settings = c.engine, map[string]string{c.variable: "1"}
-		ctx, cancel := context.WithCancel(t.Context())
-		var errs bytes.Buffer
-		before := ""
-		sim.EditReply = func(_ simcluster.Command, _ int, reply any) any {
-			if ctx.Err() == nil {
-				before = errs.String()
-				cancel()
+		synctest.Test(t, func(t *testing.T) {
+			sim := withoutPlugin{&simcluster.Cluster{Nodes: 3, Ranks: 2}}
+			o := newSweepOptions(t)
+			o.Manifest.Engine = c.engine
+			for i := range o.Manifest.Variants {
+				o.Manifest.Variants[i].Settings = map[string]string{c.variable: strconv.Itoa(i)}
 			}
-			return reply
-		}
-		gather := func(context.Context) (Cluster, []cluster.Member, error) { return sim, sim.Workers(), nil }
-		_, _ = Sweep(ctx, Setup{Errs: &errs, Gather: gather}, o) // interrupted in its first launch
-		cancel()
-		if isNamed := strings.Contains(before, "on "+sim.Workers()[1].Host+";"); isNamed != c.isNamed || before == "" {
-			t.Errorf("%s on %s: before the first launch: %q", c.variable, c.engine, before)
-		}
+			ctx, cancel := context.WithCancel(t.Context())
+			var errs bytes.Buffer
+			before := ""
+			sim.EditReply = func(_ simcluster.Command, _ int, reply any) any {
+				if ctx.Err() == nil {
+					before = errs.String()
+					cancel()
+				}
+				return reply
+			}
+			gather := func(context.Context) (Cluster, []cluster.Member, error) { return sim, sim.Workers(), nil }
+			_, _ = Sweep(ctx, Setup{Errs: &errs, Gather: gather}, o) // interrupted in its first launch
+			cancel()
+			if isNamed := strings.Contains(before, "on "+sim.Workers()[1].Host+";"); isNamed != c.isNamed || before == "" {
+				t.Errorf("%s on %s: before the first launch: %q", c.variable, c.engine, before)
+			}
+		})
 	}
 }

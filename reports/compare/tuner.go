@@ -333,7 +333,8 @@ func changedSettings(a, b map[string]string) (names []string) {
 	return names
 }
 
-// SetsTunerVariable reports whether settings have a variable whose effect a tuner file can express.
-func SetsTunerVariable(settings map[string]string) bool {
-	return slices.ContainsFunc(slices.Concat(choiceVariables, channelVariables), func(name string) bool { return settings[name] != "" })
+// IsTunable reports whether a variant differs from the baseline in a variable whose effect a tuner file can express.
+func IsTunable(baseline, variant map[string]string) bool {
+	differs := func(name string) bool { return variant[name] != baseline[name] }
+	return slices.ContainsFunc(slices.Concat(choiceVariables, channelVariables), differs)
 }
