@@ -66,8 +66,12 @@ func ShareOfGPUs(gpus []record.GPU, hidden int, why, node string) []record.Findi
 	return []record.Finding{f}
 }
 
-// maxRemapped is the number of remapped rows above which DCGM and azurehpc-health-checks fail a GPU.
-const maxRemapped = 512
+// Thresholds for the repairs of a GPU's memory.
+const (
+	maxRemapped      = 512 // rows; above that, DCGM and azurehpc-health-checks fail a GPU
+	slowRemapped     = 10  // rows; above that, a GPU is often slow
+	failRetiredPages = 60  // the driver's limit is 64
+)
 
 // GPUMemory judges ECC, row remapping and retired pages.
 func GPUMemory(gpus []record.GPU, from Origin, node string) []record.Finding {
@@ -120,14 +124,14 @@ func GPUMemory(gpus []record.GPU, from Origin, node string) []record.Finding {
 			numReported++
 			if *g.RemappedRows > maxRemapped {
 				flag(record.Fail, fmt.Sprintf("%d remapped rows (more than %d)", *g.RemappedRows, maxRemapped), "replace the GPU")
-			} else if *g.RemappedRows > 10 {
+			} else if *g.RemappedRows > slowRemapped {
 				flag(record.Warn, fmt.Sprintf("%d remapped rows", *g.RemappedRows),
-					"measure this GPU alone: GPUs with more than 10 remapped rows are often slow")
+					fmt.Sprintf("measure this GPU alone: GPUs with more than %d remapped rows are often slow", slowRemapped))
 			}
 		}
 		if g.RetiredPages != nil {
 			numReported++
-			if *g.RetiredPages >= 60 { // the driver's limit is 64
+			if *g.RetiredPages >= failRetiredPages {
 				flag(record.Fail, fmt.Sprintf("%d retired pages", *g.RetiredPages), "replace the GPU")
 			}
 		}
