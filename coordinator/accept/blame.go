@@ -21,7 +21,7 @@ func (c *census) ownFault(n *NodeReport) *record.Finding {
 
 // isOwnFault reports whether only the node can explain the failure f.
 func (c *census) isOwnFault(n *NodeReport, f *record.Finding) bool {
-	id := c.ids[f.ID]
+	id := findingid.Of(f.ID)
 	switch {
 	case id.Basis == findingid.Circumstantial:
 		return false
@@ -73,7 +73,7 @@ func IsBusy(f record.Finding) bool {
 
 // distortsTests reports whether a finding explains why a healthy node would be slower than the others.
 func (c *census) distortsTests(f record.Finding) bool {
-	return IsBusy(f) || c.shared.setsApart(f) && c.ids[f.ID].Kind == findingid.Setup
+	return IsBusy(f) || c.shared.setsApart(f) && findingid.Of(f.ID).Kind == findingid.Setup
 }
 
 // CheckStatuses returns the status of each node after its checks alone, by the rules of an acceptance. If no finding

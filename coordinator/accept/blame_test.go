@@ -61,7 +61,7 @@ func TestWhichFailureIsTheNodesOwn(t *testing.T) {
 		t.Helper()
 		s := scene{finding: missingLimitAt(100, failureAt("a", id))}
 		few := group{5, map[string]int{id: 1}}
-		s.census = census{tested: few, ofType: few, measured: few, anyPassed: true, hasProfile: true, ids: findingid.NewIndex(),
+		s.census = census{tested: few, ofType: few, measured: few, anyPassed: true, hasProfile: true,
 			shared: new(Input).newSharing(passingNodes(5).Findings, copiesOnNodes(failureAt("", findingid.Shm), "n0 n1 n2"))}
 		for _, change := range changes {
 			change(&s)

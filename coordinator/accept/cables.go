@@ -3,6 +3,7 @@ package accept
 import (
 	"slices"
 
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
@@ -22,7 +23,7 @@ func (f *fault) cablesOf(byNode map[string][]record.Cable) (out []record.Cable) 
 		return nil
 	}
 	for _, c := range byNode[p.finding.Node] {
-		link := place{record.Device{Name: c.Device, Port: c.Port}, linkArea}
+		link := place{record.Device{Name: c.Device, Port: c.Port}, findingid.LinkArea}
 		if slices.ContainsFunc(p.covers(), func(at place) bool { return at.Name != "" && at.meets(link) }) {
 			out = append(out, c)
 		}

@@ -16,7 +16,7 @@ type problem struct {
 	culprit *pairs.Culprit // nil unless it is from the main pair test
 	test    *judgedDevice  // nil unless it is from the test of a device
 	shared  bool           // it is about several nodes, or about none
-	depth   depth
+	depth   findingid.Depth
 	places  []place // its own device, then the related ones; for a culprit, all its ports
 
 	onMost     bool            // it is a failure that most nodes share
@@ -25,7 +25,7 @@ type problem struct {
 }
 
 // isCheck reports whether a node reported the problem about itself, without a measurement.
-func (p *problem) isCheck() bool { return p.depth <= bridgeCheck }
+func (p *problem) isCheck() bool { return p.depth <= findingid.AtBridge }
 
 // isHint reports whether p is a warning about a setting that slows some machines down, and others not.
 func (p *problem) isHint() bool { return p.finding.Verdict == record.Warn && isTuning(p.finding.ID) }
@@ -42,8 +42,8 @@ func (p *problem) weight() record.Verdict {
 func (p *problem) covers() []place {
 	switch {
 	case p.finding.ID == findingid.NICLoopback: // it uses no cable
-		return []place{{p.places[0].Device, p.places[0].area & (slotArea | pathArea)}}
-	case p.depth.isTest() && p.culprit == nil:
+		return []place{{p.places[0].Device, p.places[0].area & (findingid.SlotArea | findingid.PathArea)}}
+	case p.depth.IsTest() && p.culprit == nil:
 		return p.places[:1]
 	}
 	return p.places
@@ -56,21 +56,21 @@ func (p *problem) explains(q *problem, at place) bool {
 	switch {
 	case IsBusy(q.finding): // no fault starts a job
 		return false
-	case IsBusy(p.finding) && (!q.depth.isTest() || q.finding.ID == findingid.GPUCorruption): // a job only slows a GPU down
+	case IsBusy(p.finding) && (!q.depth.IsTest() || q.finding.ID == findingid.GPUCorruption): // a job only slows a GPU down
 		return false
 	case p.finding.ID == findingid.Data: // each test repeats it
 		return q.finding.ID == findingid.Data
 	case p.isHint(), q.isCheck() && !at.isSingle():
 		return false
-	case p.places[0].Class == "" && len(p.places) == 1 && at.area&slotArea != 0 && p.limits(q): // it is not known whose slot that is
+	case p.places[0].Class == "" && len(p.places) == 1 && at.area&findingid.SlotArea != 0 && p.limits(q): // it is not known whose slot that is
 		return true
 	}
 	return slices.ContainsFunc(p.covers(), func(own place) bool {
-		if p.depth.isTest() && q.depth.isTest() && own.area != chipArea {
-			own.area &^= chipArea // two slow paths of a device are two faults, unless a check finds the device itself at fault
+		if p.depth.IsTest() && q.depth.IsTest() && own.area != findingid.ChipArea {
+			own.area &^= findingid.ChipArea // two slow paths of a device are two faults, unless a check finds the device itself at fault
 		}
 		if isWarning {
-			return own.isSingle() && at.isSingle() && own.meets(place{at.Device, at.area &^ workerArea})
+			return own.isSingle() && at.isSingle() && own.meets(place{at.Device, at.area &^ findingid.WorkerArea})
 		}
 		return own.meets(at) && (own.isSingle() || !q.isCheck())
 	})
@@ -112,13 +112,13 @@ func (f *fault) explains(q *problem, at place) bool {
 	}
 	// A symptom passes its cause on to later tests: from a GPU's slot over the loopback in its memory to the pairs.
 	// It does so only in the areas of the cause: a slow slot does not explain slow NVLinks.
-	var areas area
+	var areas findingid.Area
 	for _, own := range f.root.places {
 		areas |= own.area
 	}
 	at.area &= areas
-	return q.depth.isTest() && slices.ContainsFunc(f.symptoms, func(p *problem) bool {
-		return !p.shared && p.depth.isTest() && p.depth < q.depth && p.places[0].isSingle() && p.explains(q, at)
+	return q.depth.IsTest() && slices.ContainsFunc(f.symptoms, func(p *problem) bool {
+		return !p.shared && p.depth.IsTest() && p.depth < q.depth && p.places[0].isSingle() && p.explains(q, at)
 	})
 }
 
@@ -146,7 +146,7 @@ func (in *Input) compareNodes(problems []*problem, others [][]record.Finding) {
 // A slot that carries just what q reached comes before the others.
 func explanation(faults []*fault, q *problem, places []place) *fault {
 	var first *fault
-	if q.depth == bridgeCheck && len(places) > 2 && !q.isHint() { // no single device explains a bridge above several
+	if q.depth == findingid.AtBridge && len(places) > 2 && !q.isHint() { // no single device explains a bridge above several
 		places = places[:1]
 	}
 	for _, at := range places {
@@ -248,7 +248,7 @@ func (in *Input) problemsOf(position map[string]int, others [][]record.Finding) 
 			}
 		}
 	}
-	ids, known := findingid.NewIndex(), map[identity]*problem{}
+	known := map[identity]*problem{}
 	add := func(f *record.Finding, test *judgedDevice) {
 		if !isProblem(f) && (f.Verdict != record.Unknown || len(f.Nodes) == 0) {
 			return
@@ -262,7 +262,7 @@ func (in *Input) problemsOf(position map[string]int, others [][]record.Finding) 
 		if p.shared {
 			known[identityOf(f)] = p
 		}
-		in.locate(p, ids[f.ID])
+		in.locate(p)
 		out = append(out, p)
 	}
 	devices := in.index().devices
@@ -280,7 +280,7 @@ func (in *Input) problemsOf(position map[string]int, others [][]record.Finding) 
 }
 
 func (in *Input) culpritProblem(c *pairs.Culprit, f record.Finding) *problem {
-	p := &problem{finding: f, culprit: c, shared: !isPortOrNode(c), depth: partnerTest}
+	p := &problem{finding: f, culprit: c, shared: !isPortOrNode(c), depth: findingid.AtPartner}
 	p.finding.Measured = measuredOf(c)
 	if !p.shared {
 		p.places = in.portPlaces(f.Node, c)
@@ -299,7 +299,7 @@ func (in *Input) nodeFaultBehind(p *problem, byNode map[string][]*fault, all []*
 		return nil
 	}
 	if p.culprit == nil && len(p.finding.Nodes) == 0 { // nodes differ, or are missing
-		if p.depth != countCheck && p.depth != workerResult {
+		if p.depth != findingid.AtCount && p.depth != findingid.AtWorker {
 			return nil
 		}
 		return explanation(all, p, p.places)
@@ -307,7 +307,8 @@ func (in *Input) nodeFaultBehind(p *problem, byNode map[string][]*fault, all []*
 	var first *fault
 	unexplained := 0
 	for _, node := range p.finding.Nodes {
-		places := []place{{record.Device{Class: record.NICs}, trafficAreas}, {record.Device{Class: record.GPUs}, trafficAreas}}
+		places := []place{{record.Device{Class: record.NICs}, findingid.TrafficAreas},
+			{record.Device{Class: record.GPUs}, findingid.TrafficAreas}}
 		if p.culprit != nil {
 			places = in.portPlaces(node, p.culprit)
 		}
@@ -341,7 +342,7 @@ func sharedFaultBehind(p *problem, shared []*fault) *fault {
 			if root.finding.ID == findingid.Data && root.finding.Node == p.finding.Node {
 				return f
 			}
-		case p.depth == wholeTest && root.depth.isTest() && shareNodes(root.finding.Nodes, p.finding.Nodes):
+		case p.depth == findingid.AtNode && root.depth.IsTest() && shareNodes(root.finding.Nodes, p.finding.Nodes):
 			return f
 		}
 	}

@@ -197,7 +197,7 @@ func pairedInput(culprits ...pairs.Culprit) *Input {
 
 func locatedProblem(f record.Finding) *problem {
 	p := &problem{finding: f, shared: f.Node == "" || len(f.Nodes) > 0}
-	new(Input).locate(p, findingid.NewIndex()[f.ID])
+	new(Input).locate(p)
 	return p
 }
 
@@ -298,13 +298,13 @@ func TestSymptomPassesItsCauseOn(t *testing.T) {
 		want   bool
 	}{
 		"to a later test":               {func(_, _, _ *problem) {}, true},
-		"in any area of the cause":      {func(r, _, _ *problem) { r.places = append(r.places, place{gpuOf(1), chipArea}) }, true},
-		"not in another area":           {func(r, _, _ *problem) { r.places[0].area = linkArea }, false},
-		"not to a test of equal depth":  {func(_, _, q *problem) { q.depth = deviceTest }, false},
-		"not to a launch":               {func(_, _, q *problem) { q.depth = workerResult }, false},
+		"in any area of the cause":      {func(r, _, _ *problem) { r.places = append(r.places, place{gpuOf(1), findingid.ChipArea}) }, true},
+		"not in another area":           {func(r, _, _ *problem) { r.places[0].area = findingid.LinkArea }, false},
+		"not to a test of equal depth":  {func(_, _, q *problem) { q.depth = findingid.AtDevice }, false},
+		"not to a launch":               {func(_, _, q *problem) { q.depth = findingid.AtWorker }, false},
 		"not to another port":           {func(_, _, q *problem) { q.places[0].Device = nicOf(1) }, false},
 		"not from several nodes":        {func(_, s, _ *problem) { s.shared = true }, false},
-		"not from a check":              {func(_, s, _ *problem) { s.depth = deviceCheck }, false},
+		"not from a check":              {func(_, s, _ *problem) { s.depth = findingid.AtCheck }, false},
 		"not from a test of every port": {func(_, s, _ *problem) { s.places[0].Device = record.Device{Class: record.NICs} }, false},
 	} {
 		root, symptom := locatedProblem(gen5SlotOf(gpuOf(0), 8)), locatedProblem(failureAt("a", findingid.NICLoopback, nicOf(0), gpuOf(0)))

@@ -257,7 +257,7 @@ func describeSymptoms(symptoms []*problem) (out []string) {
 	for _, id := range ids {
 		first := byID[id][0]
 		text := first.subject() + ": " + first.finding.Got
-		if first.depth == countCheck { // its value lists the healthy devices too
+		if first.depth == findingid.AtCount { // its value lists the healthy devices too
 			text = first.subject() + " (" + id + ")"
 		}
 		if more := len(byID[id]) - 1; more > 0 {

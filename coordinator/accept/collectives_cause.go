@@ -51,7 +51,7 @@ func (in *Input) diagnoseCollectives(failed []record.Finding) map[collectiveKey]
 	for i := range failed {
 		f := &failed[i]
 		isInNode := f.ID == findingid.Limit && !f.Measured.Network && out[collectiveKeyOf(f)] == nil
-		if isInNode || isOfPorts(f.ID) {
+		if isInNode || findingid.Of(f.ID).Scope.OfPorts {
 			for _, node := range append(slices.Clip(f.Nodes), f.Node) {
 				hasSlowPart[node] = hasSlowPart[node] || node != "" || len(f.Nodes) == 0
 			}
@@ -61,14 +61,6 @@ func (in *Input) diagnoseCollectives(failed []record.Finding) map[collectiveKey]
 		in.findSlowBlocks(out, hasSlowPart)
 	}
 	return out
-}
-
-// isOfPorts reports whether an id is that of a test of ports or of pairs.
-func isOfPorts(id string) bool {
-	return slices.Contains([]string{
-		findingid.Pairs, findingid.NCCL, findingid.NICLoopback, findingid.GPUDirect, findingid.RDMAPortState, findingid.RDMAPortRate,
-		findingid.Oversubscription,
-	}, id)
 }
 
 // findMissingNVLS adds the nodes and blocks that miss a limit for NVLS at the rate of healthy rings.

@@ -26,10 +26,7 @@ var deviceTests = []struct{ op, id, name string }{
 	{record.GPUToGPU, findingid.GPUPeerCopy, "copies between GPUs"},
 }
 
-// isDeviceTest reports whether an id is that of the findings of a device test.
-func isDeviceTest(id string) bool {
-	return id == findingid.NICLoopback || id == findingid.GPUCopy || id == findingid.GPUPeerCopy
-}
+func isDeviceTest(id string) bool { return findingid.Of(id).Role == findingid.DeviceTest }
 
 // inGPU reports whether a result's Memory value denotes GPU memory.
 func inGPU(memory string) bool { return (&record.Result{Memory: memory}).InGPU() }

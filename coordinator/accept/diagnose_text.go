@@ -54,7 +54,7 @@ func (d *diagnosis) text() (cause, remedy string) {
 		}
 		return "probably the PCIe slot: " + d.slotsText(), d.deviceRemedy()
 	case tuning:
-		return tuningCause(d.check.ID), cmp.Or(d.check.Remedy, slowDeviceRemedy)
+		return findingid.Of(d.check.ID).Nature.Tuning, cmp.Or(d.check.Remedy, slowDeviceRemedy)
 	case insideNode:
 		return "the device, its slot or its path to memory: this test stays within the node", d.deviceRemedy()
 	case gpuLinks:
@@ -102,21 +102,6 @@ func (d *diagnosis) text() (cause, remedy string) {
 	}
 	return UnknownCause, "run busbw check --watch 10s on the node under load; swap the cable with a healthy node's and measure again: " +
 		"if the fault moves, it is the cable"
-}
-
-// tuningCause returns the cause that a check of a setting or a placement shows.
-func tuningCause(id string) string {
-	switch id {
-	case findingid.NUMA:
-		return "NUMA: the NIC, its interrupts or the ranks are on the wrong socket"
-	case findingid.GPUNICDistance:
-		return "placement: GPU and NIC are far apart"
-	case findingid.PCIeShared:
-		return "a shared PCIe link: several cards compete for it"
-	case findingid.PCIeTransfers:
-		return "PCIe: payload or read request size, or relaxed ordering"
-	}
-	return "PCIe: peer-to-peer traffic is redirected through the root complex (ACS or IOMMU)"
 }
 
 // slotsText names the slots that carry the part's rate.

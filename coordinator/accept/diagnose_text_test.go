@@ -33,6 +33,9 @@ func TestEachCauseNamesItsPart(t *testing.T) {
 	} {
 		d := diagnosis{cause: c, gbps: 110, healthyGbps: 400, check: new(gen5SlotOf(nicOf(0), 8)), collective: &slowCollective{cause: c},
 			test: &judgedDevice{finding: record.Finding{Remedy: "the test's"}}}
+		if c == tuning {
+			d.check.ID = findingid.PCIeACS
+		}
 		text, remedy := d.text()
 		if !strings.Contains(text, part) || remedy == "" || seen[text] {
 			t.Errorf("cause %d: %q with the remedy %q, expected a text of its own about %q", c, text, remedy, part)
@@ -47,7 +50,7 @@ func TestEachCauseNamesItsPart(t *testing.T) {
 	}
 	for id, part := range map[string]string{findingid.NUMA: "NUMA", findingid.GPUNICDistance: "GPU", findingid.PCIeShared: "shared",
 		findingid.PCIeTransfers: "payload", findingid.PCIeIOMMU: "IOMMU"} {
-		expectByRule(t, id, "true", strings.Contains(tuningCause(id), part))
+		expectByRule(t, id, "true", strings.Contains(findingid.Of(id).Nature.Tuning, part))
 	}
 }
 

@@ -12,20 +12,7 @@ import (
 // SoakStage is the name of the stage that --soak adds.
 const SoakStage = "soak"
 
-// isHealthCheck reports whether a finding's id is that of a check, and not of a test.
-func isHealthCheck(id string) bool {
-	switch id {
-	case findingid.Launch, findingid.NICLoopback, findingid.GPUCopy, findingid.GPUPeerCopy, findingid.Pairs, findingid.Oversubscription,
-		findingid.LineRate, findingid.NodeSpeed, findingid.BlockSpeed, findingid.Collective, findingid.NCCL, findingid.Data,
-		findingid.Limit, findingid.RequiredTest, findingid.Member:
-		return false
-	}
-	return !isSoakTest(id)
-}
-
-func isSoakTest(id string) bool {
-	return id == findingid.Soak || id == findingid.GPUCompute || id == findingid.GPUCorruption
-}
+func isHealthCheck(id string) bool { return findingid.Of(id).Role == findingid.Check }
 
 // nodesByVerdict collects the node of each finding: "" if it has none.
 type nodesByVerdict map[record.Verdict][]string
@@ -112,7 +99,7 @@ func (in *Input) soakResult() *record.SoakResult {
 		add(record.Unknown, "")
 	}
 	for i := range in.Findings {
-		if f := &in.Findings[i]; isSoakTest(f.ID) {
+		if f := &in.Findings[i]; findingid.Of(f.ID).Role == findingid.SoakTest {
 			add(f.Verdict, f.Node)
 		}
 	}

@@ -20,12 +20,13 @@ func TestWhichPlacesMeet(t *testing.T) {
 		{Class: record.NICs}: "true true true", {Class: record.GPUs}: "false false true",
 	} {
 		for _, d := range [][2]record.Device{{port, device}, {device, port}} {
-			meet := func(a, b area) bool { return place{d[0], a}.meets(place{d[1], b}) }
+			meet := func(a, b findingid.Area) bool { return place{d[0], a}.meets(place{d[1], b}) }
 			expectValues(t, want+" false",
-				meet(linkArea, trafficAreas), meet(slotArea, slotArea), meet(workerArea, workerArea), meet(linkArea, slotArea))
+				meet(findingid.LinkArea, findingid.TrafficAreas), meet(findingid.SlotArea, findingid.SlotArea),
+				meet(findingid.WorkerArea, findingid.WorkerArea), meet(findingid.LinkArea, findingid.SlotArea))
 		}
 	}
-	slot := func(name string) place { return place{record.Device{Name: name}, slotArea} }
+	slot := func(name string) place { return place{record.Device{Name: name}, findingid.SlotArea} }
 	expectValues(t, "false false", slot("").meets(slot("")), slot("a").meets(slot("b")))
 }
 
@@ -142,7 +143,8 @@ func outlineOfPlaces(places []place) string {
 	var words []string
 	for _, p := range places {
 		word := p.String() + "/" + map[record.DeviceClass]string{record.GPUs: "g", record.NICs: "n"}[p.Class] + "/"
-		for i, a := range []area{slotArea, linkArea, pathArea, chipArea, inventoryArea, workerArea} {
+		for i, a := range []findingid.Area{findingid.SlotArea, findingid.LinkArea, findingid.PathArea, findingid.ChipArea,
+			findingid.InventoryArea, findingid.WorkerArea} {
 			if p.area&a != 0 {
 				word += "slpciw"[i : i+1]
 			}
@@ -153,39 +155,40 @@ func outlineOfPlaces(places []place) string {
 }
 
 func TestWhatEachFindingIsAbout(t *testing.T) {
-	expect := func(d depth, want string, ids ...string) {
+	expect := func(d findingid.Depth, want string, ids ...string) {
 		t.Helper()
 		for _, id := range ids {
 			p := locatedProblem(failureAt("a", id))
 			expectByRule(t, id, fmt.Sprint(d, " ", want), p.depth, outlineOfPlaces(p.places))
 		}
 	}
-	expect(deviceEvent, "/g/lciw", findingid.GPUXid, findingid.GPUDriver, findingid.GPURecovery)
-	expect(deviceEvent, "/n/lciw", findingid.KernelDeviceStuck, findingid.KernelDeviceTimeout)
-	expect(deviceCheck, "//s", findingid.PCIeLink, findingid.PCIeAER, findingid.KernelAER, findingid.KernelAERCorrected,
+	expect(findingid.AtEvent, "/g/lciw", findingid.GPUXid, findingid.GPUDriver, findingid.GPURecovery)
+	expect(findingid.AtEvent, "/n/lciw", findingid.KernelDeviceStuck, findingid.KernelDeviceTimeout)
+	expect(findingid.AtCheck, "//s", findingid.PCIeLink, findingid.PCIeAER, findingid.KernelAER, findingid.KernelAERCorrected,
 		findingid.KernelPCIeBandwidth, findingid.GPUPCIeReplays, findingid.PCIeShared)
-	expect(deviceCheck, "/n/p", findingid.PCIeACS, findingid.PCIeIOMMU, findingid.PCIeTransfers, findingid.GPUNICDistance,
+	expect(findingid.AtCheck, "/n/p", findingid.PCIeACS, findingid.PCIeIOMMU, findingid.PCIeTransfers, findingid.GPUNICDistance,
 		findingid.GPUDirect, findingid.NUMA)
-	expect(deviceCheck, "/n/piw", findingid.Memlock, findingid.MemlockRegister)
-	expect(deviceCheck, "/n/li", findingid.RDMAPortState, findingid.RDMAPortRate, findingid.RDMAMTU, findingid.NetdevMTU, findingid.RDMAGID)
-	expect(deviceCheck, "/n/l", findingid.RDMACounters, findingid.RDMAPKey, findingid.RDMAGIDIndex, findingid.RDMAModule,
+	expect(findingid.AtCheck, "/n/piw", findingid.Memlock, findingid.MemlockRegister)
+	expect(findingid.AtCheck, "/n/li", findingid.RDMAPortState, findingid.RDMAPortRate, findingid.RDMAMTU, findingid.NetdevMTU,
+		findingid.RDMAGID)
+	expect(findingid.AtCheck, "/n/l", findingid.RDMACounters, findingid.RDMAPKey, findingid.RDMAGIDIndex, findingid.RDMAModule,
 		findingid.KernelModule, findingid.KernelLink, findingid.KernelNoCable)
-	expect(deviceCheck, "/g/li", findingid.GPUNVLink, findingid.GPUNVLinkErrors, findingid.GPUXGMI, findingid.GPUFabric)
-	expect(deviceCheck, "/g/slc", findingid.GPUProcesses)
-	expect(deviceCheck, "//c", findingid.GPUMemory, findingid.NICTemperature)
-	expect(deviceCheck, "//", findingid.Governor, findingid.SubnetManager, "of-a-later-release")
-	expect(countCheck, "/g/i", findingid.GPUCount)
-	expect(countCheck, "//i", findingid.Hardware, findingid.NodesEqual, findingid.RDMAGIDEqual)
-	expect(gpuTest, "/g/sc", findingid.GPUCopy)
-	expect(deviceTest, "/g/lc", findingid.GPUPeerCopy)
-	expect(deviceTest, "/g/c", findingid.GPUCompute, findingid.GPUCorruption)
-	expect(deviceTest, "/n/slpc", findingid.NICLoopback)
-	expect(wholeTest, "/g/lc", findingid.NodeSpeed)
-	expect(wholeTest, "/n/slpc", findingid.Limit, findingid.Soak, findingid.LineRate)
-	expect(workerResult, "//w", findingid.Member, findingid.NodeAnswer, findingid.Launch)
+	expect(findingid.AtCheck, "/g/li", findingid.GPUNVLink, findingid.GPUNVLinkErrors, findingid.GPUXGMI, findingid.GPUFabric)
+	expect(findingid.AtCheck, "/g/slc", findingid.GPUProcesses)
+	expect(findingid.AtCheck, "//c", findingid.GPUMemory, findingid.NICTemperature)
+	expect(findingid.AtCheck, "//", findingid.Governor, findingid.SubnetManager, "of-a-later-release")
+	expect(findingid.AtCount, "/g/i", findingid.GPUCount)
+	expect(findingid.AtCount, "//i", findingid.Hardware, findingid.NodesEqual, findingid.RDMAGIDEqual)
+	expect(findingid.AtGPU, "/g/sc", findingid.GPUCopy)
+	expect(findingid.AtDevice, "/g/lc", findingid.GPUPeerCopy)
+	expect(findingid.AtDevice, "/g/c", findingid.GPUCompute, findingid.GPUCorruption)
+	expect(findingid.AtDevice, "/n/slpc", findingid.NICLoopback)
+	expect(findingid.AtNode, "/g/lc", findingid.NodeSpeed)
+	expect(findingid.AtNode, "/n/slpc", findingid.Limit, findingid.Soak, findingid.LineRate)
+	expect(findingid.AtWorker, "//w", findingid.Member, findingid.NodeAnswer, findingid.Launch)
 	var tests, checks []bool
-	for _, d := range []depth{bridgeCheck, countCheck, gpuTest, wholeTest, workerResult} {
-		tests, checks = append(tests, d.isTest()), append(checks, (&problem{depth: d}).isCheck())
+	for _, d := range []findingid.Depth{findingid.AtBridge, findingid.AtCount, findingid.AtGPU, findingid.AtNode, findingid.AtWorker} {
+		tests, checks = append(tests, d.IsTest()), append(checks, (&problem{depth: d}).isCheck())
 	}
 	expectValues(t, "[false false true true false] [true false false false false]", tests, checks)
 }
@@ -207,30 +210,31 @@ func TestPlacesOfAFinding(t *testing.T) {
 	}
 	for rule, c := range map[string]struct {
 		finding record.Finding
-		depth   depth
+		depth   findingid.Depth
 		want    string
 	}{
-		"a slot of an earlier release": {slot(record.Device{}), deviceCheck, "3b//s"},
-		"a slot with its device":       {slot(record.Device{PCI: "4c"}), deviceCheck, "4c//s"},
-		"the limit of a port":          {failureAt("a", findingid.Limit, nic), partnerTest, "mlx5_0:1/n/slpc"},
-		"the limit of the GPUs":        {failureAt("a", findingid.Limit, record.Device{Class: record.GPUs}), wholeTest, "/g/lc"},
-		"GPUDirect of a port":          {failureAt("a", findingid.GPUDirect, nic), gpuTest, "mlx5_0:1/n/lp"},
-		"the NVLinks of a GPU":         {failureAt("a", findingid.Hardware, gpu), countCheck, "GPU 0//li"},
-		"a bridge":                     {failureAt("a", findingid.PCIeAER, record.Device{PCI: "ff"}, gpu), bridgeCheck, "ff//s GPU 0/g/s"},
-		"a loopback uses no NVLink":    {failureAt("a", findingid.NICLoopback, nic, gpu), deviceTest, "mlx5_0:1/n/slpc GPU 0/g/spc"},
-		"copies over PCIe":             {failureAt("pcie", findingid.GPUPeerCopy, gpu, gpuOf(1)), deviceTest, "GPU 0/g/slpc GPU 1/g/slpc"},
-		"a check on such a node":       {failureAt("pcie", findingid.GPUNVLink, gpu), deviceCheck, "GPU 0/g/li"},
-		"a port of such a node":        {failureAt("pcie", findingid.GPUDirect, nic), gpuTest, "mlx5_0:1/n/lp"},
-		"the topology knows the class": {failureAt("pcie", findingid.PCIeAER, record.Device{Name: "GPU 7"}), deviceCheck, "GPU 7/g/s"},
-		"a test without peers":         {failureAt("pcie", findingid.GPUCompute, gpu), deviceTest, "GPU 0/g/c"},
-		"unknown GPUs":                 {failureAt("unread", findingid.NodeSpeed), wholeTest, "/g/lc"},
-		"bonded GPUs":                  {failureAt("bonds", findingid.NodeSpeed), wholeTest, "/g/lc"},
-		"one NVLink":                   {failureAt("links", findingid.NodeSpeed), wholeTest, "/g/lc"},
-		"a far GPU has its ports":      {failureAt("a", findingid.GPUNICDistance, gpu), deviceCheck, "GPU 0/n/p mlx5_2:1/n/p"},
-		"if they were tested":          {failureAt("b", findingid.GPUNICDistance, gpu), deviceCheck, "GPU 0/n/p"},
+		"a slot of an earlier release": {slot(record.Device{}), findingid.AtCheck, "3b//s"},
+		"a slot with its device":       {slot(record.Device{PCI: "4c"}), findingid.AtCheck, "4c//s"},
+		"the limit of a port":          {failureAt("a", findingid.Limit, nic), findingid.AtPartner, "mlx5_0:1/n/slpc"},
+		"the limit of the GPUs":        {failureAt("a", findingid.Limit, record.Device{Class: record.GPUs}), findingid.AtNode, "/g/lc"},
+		"GPUDirect of a port":          {failureAt("a", findingid.GPUDirect, nic), findingid.AtGPU, "mlx5_0:1/n/lp"},
+		"the NVLinks of a GPU":         {failureAt("a", findingid.Hardware, gpu), findingid.AtCount, "GPU 0//li"},
+		"a bridge":                     {failureAt("a", findingid.PCIeAER, record.Device{PCI: "ff"}, gpu), findingid.AtBridge, "ff//s GPU 0/g/s"},
+		"a loopback uses no NVLink":    {failureAt("a", findingid.NICLoopback, nic, gpu), findingid.AtDevice, "mlx5_0:1/n/slpc GPU 0/g/spc"},
+		"copies over PCIe": {failureAt("pcie", findingid.GPUPeerCopy, gpu, gpuOf(1)), findingid.AtDevice,
+			"GPU 0/g/slpc GPU 1/g/slpc"},
+		"a check on such a node":       {failureAt("pcie", findingid.GPUNVLink, gpu), findingid.AtCheck, "GPU 0/g/li"},
+		"a port of such a node":        {failureAt("pcie", findingid.GPUDirect, nic), findingid.AtGPU, "mlx5_0:1/n/lp"},
+		"the topology knows the class": {failureAt("pcie", findingid.PCIeAER, record.Device{Name: "GPU 7"}), findingid.AtCheck, "GPU 7/g/s"},
+		"a test without peers":         {failureAt("pcie", findingid.GPUCompute, gpu), findingid.AtDevice, "GPU 0/g/c"},
+		"unknown GPUs":                 {failureAt("unread", findingid.NodeSpeed), findingid.AtNode, "/g/lc"},
+		"bonded GPUs":                  {failureAt("bonds", findingid.NodeSpeed), findingid.AtNode, "/g/lc"},
+		"one NVLink":                   {failureAt("links", findingid.NodeSpeed), findingid.AtNode, "/g/lc"},
+		"a far GPU has its ports":      {failureAt("a", findingid.GPUNICDistance, gpu), findingid.AtCheck, "GPU 0/n/p mlx5_2:1/n/p"},
+		"if they were tested":          {failureAt("b", findingid.GPUNICDistance, gpu), findingid.AtCheck, "GPU 0/n/p"},
 	} {
 		p := &problem{finding: c.finding}
-		in.locate(p, findingid.NewIndex()[c.finding.ID])
+		in.locate(p)
 		expectByRule(t, rule, fmt.Sprint(c.depth, " ", c.want), p.depth, outlineOfPlaces(p.places))
 	}
 }

@@ -148,7 +148,7 @@ func (in *Input) newRetester(nodes []NodeReport, set []record.Finding) *retester
 }
 
 func isLoss(f record.Finding) bool {
-	return f.Verdict == record.Fail && slices.Contains([]string{findingid.Member, findingid.Launch, findingid.NodeAnswer}, f.ID)
+	return f.Verdict == record.Fail && findingid.Of(f.ID).Scope.Depth == findingid.AtWorker
 }
 
 func isSharedPart(c pairs.Culprit) bool {

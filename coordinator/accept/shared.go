@@ -16,7 +16,6 @@ import (
 // A sharing is the one place that says which failures most nodes share: a failed setting, or a speed limit that they
 // miss by about as much. Such a failure does not set a node apart. A hardware error is never shared.
 type sharing struct {
-	ids    findingid.Index
 	nodes  int // whose worker answered
 	paired int // that took part in the tests between nodes
 	trials map[trialKey]*trial
@@ -59,11 +58,11 @@ func lowestAlike(rates []float64) float64 {
 
 // newSharing compares the findings of the input's nodes.
 func (in *Input) newSharing(lists ...[]record.Finding) *sharing {
-	s := &sharing{ids: findingid.NewIndex(), trials: map[trialKey]*trial{}}
+	s := &sharing{trials: map[trialKey]*trial{}}
 	silent := map[string]bool{} // has every node
 	forEach(lists, func(f *record.Finding) {
 		silent[f.Node] = silent[f.Node] || f.Verdict == record.Fail && (f.ID == findingid.Member || f.ID == findingid.NodeAnswer)
-		if f.Verdict != record.Fail || !s.isSetting(f) && !s.isSpeed(f) {
+		if f.Verdict != record.Fail || !isSetting(f) && !isSpeed(f) {
 			return
 		}
 		t := s.trials[trialOf(f)]
@@ -140,21 +139,11 @@ func (t *trial) compare(paired int) {
 	}
 }
 
-// isSetting reports whether a check is about something that an image, a BIOS or a site configures.
-func (s *sharing) isSetting(f *record.Finding) bool {
-	switch f.ID {
-	case findingid.Member, findingid.NodeAnswer:
-		return false
-	case findingid.PCIeACS, findingid.PCIeIOMMU, findingid.IOMMU, findingid.PCIeTransfers, findingid.GPUDirect, findingid.GPUPower,
-		findingid.GPUMIG, findingid.RDMAPKey, findingid.RDMAGID, findingid.RDMAGIDIndex:
-		return true
-	}
-	return s.ids[f.ID].Kind == findingid.Setup
-}
+func isSetting(f *record.Finding) bool { return findingid.Of(f.ID).Nature.Setting }
 
 // isSpeed reports whether a finding is about a test that worked, so that it can only have been too slow.
-func (s *sharing) isSpeed(f *record.Finding) bool {
-	return hasValue(f.Measured) && s.ids[f.ID].Basis == findingid.Measured
+func isSpeed(f *record.Finding) bool {
+	return hasValue(f.Measured) && findingid.Of(f.ID).Basis == findingid.Measured
 }
 
 // has reports whether f is a failure that most nodes share.
@@ -163,9 +152,9 @@ func (s *sharing) has(f *record.Finding) bool {
 	switch {
 	case f.Verdict != record.Fail || t == nil:
 		return false
-	case s.isSetting(f):
+	case isSetting(f):
 		return isMost(len(t.failed), s.nodes)
-	case !s.isSpeed(f):
+	case !isSpeed(f):
 		return false
 	case len(f.Nodes) > 1: // the test itself found that they are slow together
 		return isMost(len(f.Nodes), s.paired)
@@ -210,7 +199,7 @@ func (s *sharing) summary() string {
 		var misses []float64
 		for _, f := range shared {
 			nodes[f.Node] = true
-			if m := f.Measured; s.isSpeed(f) {
+			if m := f.Measured; isSpeed(f) {
 				misses = append(misses, math.Abs(m.Value/m.Limit-1))
 			}
 		}
@@ -256,7 +245,7 @@ func (r *Report) failsLikeMost(n *NodeReport) bool {
 
 // failsBesideAJob reports whether a node is not blamed, and differs from most only by being slow while its GPUs were in use.
 func (r *Report) failsBesideAJob(n *NodeReport) bool {
-	isOtherFailure := func(f record.Finding) bool { return r.shared.setsApart(f) && !r.shared.isSpeed(&f) }
+	isOtherFailure := func(f record.Finding) bool { return r.shared.setsApart(f) && !isSpeed(&f) }
 	isBusy := slices.ContainsFunc(n.Findings, IsBusy)
 	return n.Verdict == record.Fail && n.Status == Unverified && isBusy && !slices.ContainsFunc(n.Findings, isOtherFailure)
 }

@@ -85,12 +85,10 @@ type census struct {
 	central    map[symptom]bool // of the fabric: most nodes have it, on the same port
 	fit        map[string]fit
 	hasProfile bool
-	ids        findingid.Index
 }
 
 func (in *Input) takeCensus(r *Report) *census {
-	c := &census{central: map[symptom]bool{}, fit: r.fit}
-	c.hasProfile, c.ids = r.Profile != "", findingid.NewIndex()
+	c := &census{central: map[symptom]bool{}, fit: r.fit, hasProfile: r.Profile != ""}
 	nodes := slices.Concat(r.Nodes, r.Partners)
 	var lists [][]record.Finding
 	for _, n := range nodes {

@@ -70,8 +70,8 @@ func TestListMatchesSource(t *testing.T) {
 		if listed[e.ID] || e.Meaning == "" {
 			t.Errorf("%q is listed twice, or has no meaning", e.ID)
 		}
-		if e.Kind == "" || e.Basis == "" {
-			t.Errorf("%q must declare its kind and basis", e.ID)
+		if e.Kind == "" || e.Basis == "" || e.Role == "" {
+			t.Errorf("%q must declare its kind, basis and role", e.ID)
 		}
 		listed[e.ID] = true
 	}

@@ -1,5 +1,7 @@
 package findingid
 
+import "sync"
+
 // Kind says whose fault a failure is. Every id declares one; the zero value is that of an id of a later release.
 type Kind string
 
@@ -23,14 +25,47 @@ const (
 	Circumstantial Basis = "circumstantial" // healthy nodes have it too: an extra NIC, a replaced cable, a killed process
 )
 
-// Index holds the entries of All by id.
-type Index map[string]Entry
+// Role says which part of an acceptance reports an id.
+type Role string
 
-// NewIndex returns the index of all ids.
-func NewIndex() Index {
-	index := Index{}
+// The roles.
+const (
+	Check      Role = "check"       // a health check, or another finding that needs no launch
+	DeviceTest Role = "device test" // a test of the ports and GPUs within a node
+	SoakTest   Role = "soak"
+	OtherTest  Role = "other test" // also whether a node took part in the tests
+)
+
+// Nature says whether somebody has chosen what a finding is about.
+type Nature struct {
+	// Setting means that an image, a BIOS or a site configures it. If most nodes fail it alike, none of them is blamed.
+	Setting bool
+	// Tuning is set for what may or may not cost bandwidth. It is the likely cause of a slow part that has the finding.
+	Tuning string
+}
+
+// The natures that the rows of All choose from, besides tuning and placement.
+var (
+	state   = Nature{}
+	setting = Nature{Setting: true}
+)
+
+func tuning(cause string) Nature { return Nature{Setting: true, Tuning: cause} }
+
+func placement(cause string) Nature { return Nature{Tuning: cause} }
+
+var byID = sync.OnceValue(func() map[string]Entry {
+	index := map[string]Entry{}
 	for _, e := range All() {
 		index[e.ID] = e
 	}
 	return index
+})
+
+// Of returns the entry of an id. An id of a later release is a check without a Kind, which explains nothing.
+func Of(id string) Entry {
+	if e, ok := byID()[id]; ok {
+		return e
+	}
+	return Entry{ID: id, Role: Check, Scope: noPart}
 }

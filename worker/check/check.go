@@ -24,8 +24,9 @@ import (
 
 // Check is one check of a node.
 type Check struct {
-	Name string // the id of its main finding
-	Run  func(*snapshot) []record.Finding
+	Name      string // the id of its main finding
+	Run       func(*snapshot) []record.Finding
+	AfterLoad bool // it is repeated after a load, which can break what it checks
 }
 
 // Options holds the inputs of the checks that do not come from the node's files.
@@ -60,46 +61,42 @@ type snapshot struct {
 
 // All returns the checks of busbw check in the order in which they run.
 func All() []Check {
+	const once, again = false, true
 	return []Check{
-		{findingid.HiddenDevices, checkHidden},
-		{findingid.OtherPorts, checkOtherPorts},
-		{findingid.NICDriver, checkBareNICs},
-		{findingid.RDMAPortState, checkStates},
-		{findingid.RDMAPortRate, checkRates},
-		{findingid.RDMAMTU, checkMTU},
-		{findingid.RDMAPKey, checkPKeys},
-		{findingid.RDMAGID, checkGIDs},
-		{findingid.RDMACounters, checkCounters},
-		{findingid.PCIeLink, checkLinks},
-		{findingid.PCIeACS, checkACS},
-		{findingid.PCIeTransfers, checkTransfers},
-		{findingid.PCIeIOMMU, checkIOMMU},
-		{findingid.GPUNICDistance, checkDistance},
-		{findingid.PCIeShared, checkShared},
-		{findingid.NICTemperature, checkTemperatures},
-		{findingid.GPUCount, checkGPUs},
-		{findingid.GPUNVLink, checkNVLinks},
-		{findingid.GPUFabric, checkFabric},
-		{findingid.GPUMemory, checkGPUMemory},
-		{findingid.GPUThrottle, checkClocks},
-		{findingid.GPUXid, checkKernelLog},
-		{findingid.GPUDirect, checkGPUDirect},
-		{findingid.Memlock, checkMemlock},
-		{findingid.Shm, checkShm},
-		{findingid.Governor, checkGovernor},
-		{findingid.NUMA, checkNUMA},
-		{findingid.ClockSource, checkClockSource},
-		{findingid.HostName, checkHostName},
-		{findingid.Routes, checkRoutes},
-		{findingid.NCCLConf, checkNCCLConf},
-		{findingid.HugePages, checkHugePages},
+		{findingid.HiddenDevices, checkHidden, once},
+		{findingid.OtherPorts, checkOtherPorts, once},
+		{findingid.NICDriver, checkBareNICs, once},
+		{findingid.RDMAPortState, checkStates, again},
+		{findingid.RDMAPortRate, checkRates, again},
+		{findingid.RDMAMTU, checkMTU, once},
+		{findingid.RDMAPKey, checkPKeys, once},
+		{findingid.RDMAGID, checkGIDs, once},
+		{findingid.RDMACounters, checkCounters, again},
+		{findingid.PCIeLink, checkLinks, again},
+		{findingid.PCIeACS, checkACS, once},
+		{findingid.PCIeTransfers, checkTransfers, once},
+		{findingid.PCIeIOMMU, checkIOMMU, once},
+		{findingid.GPUNICDistance, checkDistance, once},
+		{findingid.PCIeShared, checkShared, once},
+		{findingid.NICTemperature, checkTemperatures, again},
+		{findingid.GPUCount, checkGPUs, again},
+		{findingid.GPUNVLink, checkNVLinks, again},
+		{findingid.GPUFabric, checkFabric, again},
+		{findingid.GPUMemory, checkGPUMemory, again},
+		{findingid.GPUThrottle, checkClocks, again},
+		{findingid.GPUXid, checkKernelLog, again},
+		{findingid.GPUDirect, checkGPUDirect, once},
+		{findingid.Memlock, checkMemlock, once},
+		{findingid.Shm, checkShm, once},
+		{findingid.Governor, checkGovernor, once},
+		{findingid.NUMA, checkNUMA, once},
+		{findingid.ClockSource, checkClockSource, once},
+		{findingid.HostName, checkHostName, once},
+		{findingid.Routes, checkRoutes, once},
+		{findingid.NCCLConf, checkNCCLConf, once},
+		{findingid.HugePages, checkHugePages, once},
 	}
 }
-
-// changedByLoad names the checks of what can break under load.
-var changedByLoad = []string{findingid.RDMAPortState, findingid.RDMAPortRate, findingid.RDMACounters, findingid.PCIeLink,
-	findingid.NICTemperature, findingid.GPUCount, findingid.GPUNVLink, findingid.GPUFabric, findingid.GPUMemory, findingid.GPUThrottle,
-	findingid.GPUXid}
 
 // Run runs all checks on a node. What a check cannot read becomes a finding and does not stop the others. If ctx is
 // canceled, the remaining checks are skipped.
@@ -115,7 +112,7 @@ func Inspect(ctx context.Context, n *node.Node, o Options) (out []record.Finding
 	s.paths = judge.DataPaths(s.pci, s.areLinked)
 	list := All()
 	if o.Since != nil {
-		list = slices.DeleteFunc(list, func(c Check) bool { return !slices.Contains(changedByLoad, c.Name) })
+		list = slices.DeleteFunc(list, func(c Check) bool { return !c.AfterLoad })
 	}
 	for i, c := range list {
 		if ctx.Err() != nil {
