@@ -8,6 +8,7 @@ import (
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // advice is what the conclusion of an acceptance says beside its verdict.
@@ -22,7 +23,7 @@ type advice struct {
 // next returns the remedy and the command as one step.
 func (a *advice) next() string {
 	if a.command == "" {
-		return oneLine(a.remedy)
+		return textfmt.OneLine(a.remedy)
 	}
 	return thenRetest(a.remedy, a.command)
 }
@@ -42,7 +43,7 @@ func (in *Input) conclude(r *Report) {
 		a.note = strings.TrimPrefix(a.note+"; "+deliveryNote, "; ")
 	}
 	c.Nodes = strings.ToUpper(string(r.Verdict)) + ": " + r.summary() + in.partnersClause(r)
-	c.Verdict, c.Behind, c.Note, c.Next = r.Verdict, oneLine(a.findings), a.note, a.next()
+	c.Verdict, c.Behind, c.Note, c.Next = r.Verdict, textfmt.OneLine(a.findings), a.note, a.next()
 	c.Incomplete = r.hasSkippedStage() || r.Verdict == record.Unknown
 	r.advice, r.Conclusion = a, c
 }
@@ -111,7 +112,7 @@ func (in *Input) adviseOnUnknown(r *Report, retest *retester) advice {
 
 // withOwnError returns the advice after an error that did not depend on the nodes.
 func (in *Input) withOwnError(a advice, r *Report, retest *retester) advice {
-	why := "busbw's own code may be the cause, so no node is blamed: " + oneLine(in.OwnError)
+	why := "busbw's own code may be the cause, so no node is blamed: " + textfmt.OneLine(in.OwnError)
 	if in.Pairs == nil && len(in.Nodes) > 1 { // no test has shown that the network carries data
 		why = "the network or " + why
 	}
@@ -129,7 +130,7 @@ func (in *Input) withOwnError(a advice, r *Report, retest *retester) advice {
 
 // inconclusive words a test that a node did not complete.
 func inconclusive(f *record.Finding) string {
-	return oneLine(fmt.Sprintf("unknown: %s: %s: %s", f.Node, f.Subject, f.Got))
+	return textfmt.OneLine(fmt.Sprintf("unknown: %s: %s: %s", f.Node, f.Subject, f.Got))
 }
 
 // firstWithRemedy returns a node's unknown finding that has the id and a remedy, or nil.

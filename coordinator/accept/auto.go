@@ -49,7 +49,7 @@ func (p *Profile) fromHardware(found Found) *Profile {
 		out.NICs = &NICs{Count: 1, Gbps: found.Network.Gbps, Source: asFound}
 	}
 	if out.GPUs != nil {
-		title = append(title, fmt.Sprintf("%d × %s", out.GPUs.Count, oneLine(g.model)))
+		title = append(title, fmt.Sprintf("%d × %s", out.GPUs.Count, textfmt.OneLine(g.model)))
 	}
 	if out.NICs != nil {
 		groups = append(groups, pairGroup(out.NICs.network()))

@@ -7,6 +7,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // ownFault returns the first failure that only the node can explain, or nil.
@@ -77,13 +78,13 @@ func (c *census) distortsTests(f record.Finding) bool {
 }
 
 // CheckStatuses returns the status of each node after its checks alone, by the rules of an acceptance. If no finding
-// names a node, all are about one. profile may be nil; topologies are those that were compared with it.
-func CheckStatuses(findings []record.Finding, profile *Profile, topologies []record.Topology) (out []NodeStatus) {
+// names a node, all are about one. p may be nil; topologies are those that were compared with it.
+func CheckStatuses(findings []record.Finding, p *Profile, topologies []record.Topology) (out []NodeStatus) {
 	in := Input{Findings: findings}
 	r := &Report{fit: in.fits()}
 	for _, t := range topologies {
-		r.Profile = profile.Name
-		if !profile.isFor(t) {
+		r.Profile = p.Name
+		if !p.isFor(t) {
 			r.fit[t.Node] = otherType
 		}
 	}
@@ -112,7 +113,7 @@ func CheckStatuses(findings []record.Finding, profile *Profile, topologies []rec
 
 func (c *census) checkStatus(n *NodeReport) NodeStatus {
 	if f := c.ownFault(n); f != nil {
-		return NodeStatus{Node: n.Node, Status: Failed, Reason: oneLine(f.Subject + ": " + f.Got)}
+		return NodeStatus{Node: n.Node, Status: Failed, Reason: textfmt.OneLine(f.Subject + ": " + f.Got)}
 	}
 	switch {
 	case n.Verdict == record.Fail, n.Verdict == record.Unknown:
@@ -133,5 +134,5 @@ func (n *NodeReport) shortReason() string {
 	if more := len(all) - 1; more > 0 {
 		why += fmt.Sprintf("; and %d more", more)
 	}
-	return oneLine(why)
+	return textfmt.OneLine(why)
 }

@@ -81,7 +81,7 @@ func TestCausesOfTwoMissedLimits(t *testing.T) {
 			limit(record.GlobalScope, 300, false)}}
 		in.Results = []record.Result{blockResult(in.Nodes, 8, 1<<30, within, 480, 480, 480, 480), blockResult(in.Nodes, 8, 1<<30, 200)}
 		in.Results[0].Scope, in.Results[0].Blocks = record.IntraScope, nil
-		failed := slices.DeleteFunc(in.limitFindings(), func(f record.Finding) bool { return f.Verdict != record.Fail })
+		failed := slices.DeleteFunc(in.forProfile().Findings(), func(f record.Finding) bool { return f.Verdict != record.Fail })
 		for _, c := range in.diagnoseCollectives(failed) {
 			count[c.cause]++
 		}

@@ -54,7 +54,7 @@ func (in *Input) causes(faults []*fault) (out []Cause) {
 	slices.SortStableFunc(out, func(a, b Cause) int { return compareVerdicts(a.Verdict, b.Verdict) })
 	for i := range out {
 		c := &out[i]
-		c.Text, c.Symptoms = oneLine(strings.TrimPrefix(c.who+c.what+c.checkName(), ": ")), describeSymptoms(c.symptoms)
+		c.Text, c.Symptoms = textfmt.OneLine(strings.TrimPrefix(c.who+c.what+c.checkName(), ": ")), describeSymptoms(c.symptoms)
 	}
 	return out
 }
@@ -263,7 +263,7 @@ func describeSymptoms(symptoms []*problem) (out []string) {
 		if more := len(byID[id]) - 1; more > 0 {
 			text += fmt.Sprintf(", and %d more", more)
 		}
-		out = append(out, oneLine(text))
+		out = append(out, textfmt.OneLine(text))
 	}
 	return out
 }
@@ -274,10 +274,8 @@ func (p *problem) subject() string {
 	if c == nil || c.Kind != pairs.Port || len(c.Rails) != 1 {
 		return p.finding.Subject
 	}
-	return strings.TrimSuffix("port of "+railName(c.Rails[0])+", "+c.Side, ", ")
+	return strings.TrimSuffix("port of "+pairs.RailName(c.Rails[0])+", "+c.Side, ", ")
 }
-
-func railName(rail int) string { return fmt.Sprint("rail ", rail) }
 
 // isMinor reports whether a cause is the warning of a check that keeps no node from passing.
 func (c *Cause) isMinor() bool {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -65,27 +64,9 @@ func (in *Input) diagnoseCollectives(failed []record.Finding) map[collectiveKey]
 
 // findMissingNVLS adds the nodes and blocks that miss a limit for NVLS at the rate of healthy rings.
 func (in *Input) findMissingNVLS(out map[collectiveKey]*slowCollective) {
-	p, measurements := in.Profile, in.measurements()
-	ofGroup := map[string][]measurement{}
-	for _, g := range measurements {
-		ofGroup[g.group] = append(ofGroup[g.group], g)
-	}
-	for i := range p.Limits {
-		l := &p.Limits[i]
-		if !l.NVLS {
-			continue
-		}
-		for _, g := range l.pick(measurements, true) {
-			d := &slowCollective{cause: missingNVLS, gbps: g.gbps}
-			for _, o := range ofGroup[g.group] {
-				if o.op == collectives.AllGather && o.result.OnNCCL() {
-					d.ringGBps = max(d.ringGBps, o.gbps)
-				}
-			}
-			isLikeRings := d.ringGBps == 0 || g.gbps <= maxRingGain*d.ringGBps
-			if p.judgeMeasurement(l, &g).Verdict == record.Fail && isLikeRings && p.mayBeRings(l, &g, ofGroup[g.group]) {
-				out[newCollectiveKey(l.describe(), g.hosts)] = d
-			}
+	for _, o := range slices.Concat(in.forProfile().Outcomes(func(l *Limit) bool { return l.NVLS })...) {
+		if isLikeRings := o.RingGBps == 0 || o.GBps <= maxRingGain*o.RingGBps; o.MayBeRings && isLikeRings {
+			out[newCollectiveKey(o.Limit.describe(), o.Hosts)] = &slowCollective{cause: missingNVLS, gbps: o.GBps, ringGBps: o.RingGBps}
 		}
 	}
 }

@@ -22,7 +22,7 @@ func TestMissingNVLSIsToldByTheRings(t *testing.T) {
 		t.Helper()
 		in := Input{Nodes: []string{"a", "b"}, Profile: nvlsAndRingLimits(record.IntraScope), Results: results}
 		slices.Reverse(in.Profile.Limits)
-		all, _ := in.diagnoses(in.explain(in.Nodes, in.limitFindings()))
+		all, _ := in.diagnoses(in.explain(in.Nodes, in.forProfile().Findings()))
 		expectByRule(t, rule, want, outlineOfDiagnoses(all))
 		found := map[collectiveKey]*slowCollective{}
 		in.findMissingNVLS(found)
@@ -52,7 +52,7 @@ func TestSlowBlocksWithoutASlowPart(t *testing.T) {
 	expect := func(rule, want string, change func(*Input), others ...record.Finding) { // the explained blocks, and how many are smallest
 		t.Helper()
 		in := variantOf(slowBlocksInput(), change)
-		limits := slices.DeleteFunc(in.limitFindings(), func(f record.Finding) bool { return f.Verdict != record.Fail })
+		limits := slices.DeleteFunc(in.forProfile().Findings(), func(f record.Finding) bool { return f.Verdict != record.Fail })
 		found := in.diagnoseCollectives(slices.Concat(limits, others))
 		var got []any
 		for _, f := range limits {

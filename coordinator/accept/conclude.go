@@ -74,7 +74,7 @@ func ConcludePairs(in Input) conclusion.Conclusion {
 	} else if c.Data != "" {
 		c.Next = thenRetest("run busbw selftest on all nodes, which validates the data of each layer", retest.of(nil))
 	} else if f := in.fabricFault(); f != nil && f.Verdict == c.Verdict {
-		c.Behind, c.Next = oneLine(f.Subject+": "+gotAndWant(*f)), thenRetest(f.Remedy, retest.of(nil))
+		c.Behind, c.Next = textfmt.OneLine(f.Subject+": "+gotAndWant(*f)), thenRetest(f.Remedy, retest.of(nil))
 	} else if c.Verdict == record.Unknown && len(broken) > 0 {
 		c.Behind, c.Next = inconclusive(&broken[0]), thenRetest(broken[0].Remedy, retest.of(nil))
 	} else if c.Verdict == record.Unknown {
@@ -82,7 +82,7 @@ func ConcludePairs(in Input) conclusion.Conclusion {
 		c.Next = in.followUpCommand("pairs")
 		if len(good) == len(all) && len(r.Culprits) > 0 {
 			if cu := &r.Culprits[0]; cu.GPUs && cu.Kind == pairs.Uplink {
-				c.Behind = oneLine(fmt.Sprintf("%s GB/s between %s: normal across sockets or bridges, a fault with NVSwitches",
+				c.Behind = textfmt.OneLine(fmt.Sprintf("%s GB/s between %s: normal across sockets or bridges, a fault with NVSwitches",
 					textfmt.PreciseRate(cu.GBps), cu.Leaf))
 			}
 		}
@@ -108,7 +108,7 @@ func (in *Input) openPairs() (findings, next string) {
 		return "none", ""
 	}
 	o := in.Pairs.Open
-	return oneLine("unknown: " + o.String()), oneLine("measure " + o.Slowest.Name + " again, alone")
+	return textfmt.OneLine("unknown: " + o.String()), textfmt.OneLine("measure " + o.Slowest.Name + " again, alone")
 }
 
 // speedsInvalid follows every report of wrong data.
@@ -253,14 +253,14 @@ func (in *Input) speedText() string {
 	var s []string
 	if in.Pairs != nil && len(in.Pairs.Levels) > 0 {
 		lv := in.Pairs.Levels[0]
-		text := fmt.Sprintf("%s %s between two nodes", formatSpeed(lv.Typical), lv.Label())
+		text := fmt.Sprintf("%s %s between two nodes", textfmt.Speed(lv.Typical), lv.Label())
 		if in.Table != nil && in.Table.GPUs {
-			text = fmt.Sprintf("%s between two GPUs", formatSpeed(lv.Typical))
+			text = fmt.Sprintf("%s between two GPUs", textfmt.Speed(lv.Typical))
 		}
 		if in.Table != nil && in.Table.Host {
-			text = fmt.Sprintf("%s between host and GPU", formatSpeed(lv.Typical))
+			text = fmt.Sprintf("%s between host and GPU", textfmt.Speed(lv.Typical))
 		}
-		if n := pairBytes(in.Results); n > 0 {
+		if n := pairs.MessageBytes(in.Results); n > 0 {
 			text += " at " + Size(n).String()
 		}
 		s = append(s, text)
@@ -294,7 +294,7 @@ func (in *Input) limitText() string {
 	if r == nil && in.Pairs != nil && len(in.Pairs.Levels) > 0 {
 		v = in.Pairs.Levels[0].Typical
 		i := slices.IndexFunc(in.Results, func(r record.Result) bool {
-			return r.Scope == pairs.Scope && r.Bytes == pairBytes(in.Results) && (r.Root != nil) == (in.Pairs.Levels[0].Direction == pairs.OneWay)
+			return r.Scope == pairs.Scope && r.Bytes == pairs.MessageBytes(in.Results) && (r.Root != nil) == (in.Pairs.Levels[0].Direction == pairs.OneWay)
 		})
 		if i >= 0 {
 			r = &in.Results[i]

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/collectives"
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
@@ -131,26 +130,14 @@ func (r *Report) overallVerdict() record.Verdict {
 
 // coverage returns nil if every limit that applies to these nodes was judged.
 func (in *Input) coverage(r *Report) *Coverage {
-	isOpen := func(f record.Finding) bool {
-		return f.ID == findingid.Limit && f.Verdict == record.Unknown && f.Node == ""
-	}
-	if in.Profile == nil || !slices.ContainsFunc(r.Set, isOpen) {
+	if in.Profile == nil || !slices.ContainsFunc(r.Set, IsOpenLimit) {
 		return nil
 	}
-	c, measurements := &Coverage{Limits: len(in.Profile.Limits)}, in.measurements()
-	anyOpen := slices.ContainsFunc(in.domainFindings(measurements), isOpen)
-	for i := range in.Profile.Limits {
-		l := &in.Profile.Limits[i]
-		_, notAnOperation := collectives.ParseOp(l.Test)
-		unmeasured := slices.ContainsFunc(in.findingsOfLimit(l, measurements), isOpen)
-		isForLargerSets := len(in.Nodes) > 1 && len(in.Nodes) < l.Nodes
-		anyOpen = anyOpen || (unmeasured && !isForLargerSets)
-		c.Judged += stats.Bit(!unmeasured && (notAnOperation != nil || in.needs(l)))
-	}
+	judged, anyOpen := in.forProfile().Coverage()
 	if !anyOpen {
 		return nil
 	}
-	return c
+	return &Coverage{Limits: len(in.Profile.Limits), Judged: judged}
 }
 
 // LimitsOnNCCL returns the number of limits that only NCCL can be judged against. The profile may be nil.

@@ -147,6 +147,7 @@ type peerKey struct {
 	lineGBps float64
 }
 
+// peerKeyOf returns the peerKey of a device test.
 func peerKeyOf(r *record.Result) peerKey {
 	key := peerKey{op: r.Op, kind: r.Config[record.DeviceKind], inGPU: r.InGPU(), bytes: r.Bytes}
 	if r.Limit != nil {
@@ -216,7 +217,7 @@ func deviceFinding(p *Profile, r *record.Result, peers devicePeers, nodePorts []
 		}
 	}
 	v := deviceGBps(r)
-	f.Node, f.Subject, f.Verdict, f.Got = r.Hosts[0], deviceSubject(r), record.Pass, formatSpeed(v)
+	f.Node, f.Subject, f.Verdict, f.Got = r.Hosts[0], deviceSubject(r), record.Pass, textfmt.Speed(v)
 	f.Device, _ = devicesOf(r)
 	f.Evidence = []record.Evidence{{From: "transfers of " + Size(r.Bytes).String(), Value: fmt.Sprintf("median of %d", len(r.Seconds))}}
 	if v == 0 {
@@ -232,31 +233,28 @@ func deviceFinding(p *Profile, r *record.Result, peers devicePeers, nodePorts []
 	if r.Op == record.GPUToGPU {
 		remedy = peerCopyRemedy
 	}
-	limit := deviceLimit(p, r)
+	limit := p.DeviceLimit(r)
 	f.Measured = deviceMeasured(r, limit, peers.peerGroup)
 	if limit != nil {
-		f.Got = formatSpeedAgainst(v, limit.value())
+		f.Got = textfmt.SpeedAgainst(v, limit.value())
 	}
 	switch {
 	case limit != nil && v < limit.value():
 		f.Verdict, f.Remedy = record.Fail, remedy
-		limit.expectation().setIn(&f)
+		limit.SetExpected(&f)
 	case peers.isSlow(v):
 		f.Verdict, f.Remedy = record.Fail, remedy
 		f.Got, f.Want = peers.compare(v, "such devices")
-	case limit != nil && v < p.warnLevel(limit):
-		f.Verdict, f.Remedy = record.Warn, nearLimitRemedy
-		limit.expectation().setIn(&f)
-		f.Got += nearLimitText
 	case limit != nil:
-		limit.expectation().setIn(&f)
+		limit.SetExpected(&f)
+		p.WarnIfNear(limit, v, &f)
 	case r.Limit != nil && straggler.LoopbackRate.Slow(v, r.Limit.GBps) && commonBottleneck(r, nodePorts) > 0:
 		f.Want = fmt.Sprintf("about what the node's faster ports reach, %s: they share a bottleneck, so it is not this port's slot",
-			formatSpeed(commonBottleneck(r, nodePorts)))
+			textfmt.Speed(commonBottleneck(r, nodePorts)))
 	case r.Limit != nil && straggler.LoopbackRate.Slow(v, r.Limit.GBps):
 		f.Verdict, f.Remedy = record.Warn, remedy
 		f.Want = fmt.Sprintf("at least %.0f %% of the port's %.0f Gb/s", straggler.LoopbackRate.Limit(100), 8*r.Limit.GBps)
-	case len(peers.gbps) < minPeers:
+	case len(peers.gbps) < straggler.MinPeers:
 		f.Want = fmt.Sprintf("no limit is known, and too few such devices to compare (%d)", len(peers.gbps))
 	case peers.isNoisy():
 		f.Verdict, f.Want = record.Unknown, noiseText(peers.gbps, peers.margin/peers.median)
@@ -266,9 +264,9 @@ func deviceFinding(p *Profile, r *record.Result, peers devicePeers, nodePorts []
 	return f, ok
 }
 
-// deviceLimit returns the profile's limit for a device test, or nil. Loopback limits apply only to ports at the
-// profile's rate. Slower ports serve storage, or have a fault that the rate check reports.
-func deviceLimit(p *Profile, r *record.Result) *Limit {
+// DeviceLimit returns the limit for a device test, or nil. The profile may be nil. Loopback limits apply
+// only to ports at the profile's rate. Slower ports serve storage, or have a fault that the rate check reports.
+func (p *Profile) DeviceLimit(r *record.Result) *Limit {
 	if p == nil {
 		return nil
 	}
@@ -354,7 +352,7 @@ func WriteDevices(out io.Writer, results []record.Result, findings []record.Find
 	for _, k := range order {
 		if vs := by[k]; len(vs) > 0 {
 			fmt.Fprintf(&b, "\n%s: median %s GB/s over %s, range %s",
-				name[k], textfmt.PreciseRate(stats.Median(vs)), textfmt.Count(len(vs), "test"), formatRange(vs))
+				name[k], textfmt.PreciseRate(stats.Median(vs)), textfmt.Count(len(vs), "test"), textfmt.Spread(vs))
 		}
 	}
 	for _, g := range conclusion.GroupFindings(findingmerge.Findings(findings)) {
@@ -363,7 +361,7 @@ func WriteDevices(out io.Writer, results []record.Result, findings []record.Find
 			if g.Want != "" {
 				line += ", expected " + g.Want
 			}
-			b.WriteString("\n" + oneLine(line))
+			b.WriteString("\n" + textfmt.OneLine(line))
 		}
 	}
 	if b.Len() > 0 {

@@ -6,6 +6,7 @@ import (
 
 	"busbw/reports/record"
 	"busbw/reports/stats"
+	"busbw/reports/textfmt"
 )
 
 const (
@@ -162,7 +163,7 @@ func mergePairs(pairs []gpuPair, part, remedy string) *record.Finding {
 	f.Subject, f.Remedy = "gpu to gpu, "+part, remedy
 	value := "the slowest is " + slowest.result.Config[record.DeviceName]
 	if len(measured) > 0 {
-		value = formatRange(measured) + " GB/s; " + value
+		value = textfmt.Spread(measured) + " GB/s; " + value
 	}
 	f.Evidence = slices.Insert(f.Evidence, 0, record.Evidence{From: fmt.Sprintf("%d failed copy tests", len(pairs)), Value: value})
 	return f

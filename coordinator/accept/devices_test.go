@@ -312,7 +312,7 @@ func TestLoopbackLimitNeedsNearlyTheRateOfTheProfile(t *testing.T) {
 	limit := func(op string, lineGbps float64) float64 {
 		r := loopbacksAt(lineGbps/8, 1)[0]
 		r.Op = op
-		return cmp.Or(deviceLimit(p, &r), &Limit{}).AtLeast
+		return cmp.Or(p.DeviceLimit(&r), &Limit{}).AtLeast
 	}
 	expectThat(t, "95 % of the port", "0 40", limit(record.NICLoopback, 379.9), limit(record.NICLoopback, 380))
 	expectThat(t, "an unknown rate, or no port", "40 0.5", limit(record.NICLoopback, 0), limit(record.HostToDevice, 8))

@@ -280,7 +280,7 @@ func (in *Input) expectedGbps(d *judgedDevice) float64 {
 		return 8 * d.result.Limit.GBps
 	}
 	want := d.peerGBps
-	if l := deviceLimit(in.Profile, d.result); l != nil {
+	if l := in.Profile.DeviceLimit(d.result); l != nil {
 		want = max(want, l.value())
 	}
 	return 8 * want

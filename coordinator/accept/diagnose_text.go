@@ -167,13 +167,13 @@ func (d *diagnosis) ruledOut() (out []string) {
 	case d.cause == noNVLink:
 		return []string{"not a faulty link"}
 	case d.cause == gpuDirectPath:
-		return []string{fmt.Sprintf("not the cable, port or switch: it reaches %s Gb/s in host memory", formatRate(8*d.hostGBps))}
+		return []string{fmt.Sprintf("not the cable, port or switch: it reaches %s Gb/s in host memory", textfmt.ShortRate(8*d.hostGBps))}
 	case d.rule == slowDevice:
 		return []string{"not a cable, peer or switch: the test uses none"}
 	case d.rule == allAlike:
 		out = []string{"not a single node, NIC or cable: all are equally slow"}
 	case d.isFastAlone():
-		out = []string{fmt.Sprintf("not the slot, NIC or memory: the port reaches %s Gb/s in loopback", formatRate(8*d.test.gbps))}
+		out = []string{fmt.Sprintf("not the slot, NIC or memory: the port reaches %s Gb/s in loopback", textfmt.ShortRate(8*d.test.gbps))}
 	case d.isSlowAlone():
 		out = []string{"not the cable, peer or switch: the port is slow in loopback, too"}
 	case d.cause == slotLimits:
@@ -182,7 +182,7 @@ func (d *diagnosis) ruledOut() (out []string) {
 		out = []string{"probably not the cable: a slot explains this bandwidth"}
 	}
 	if d.hostGBps > 0 && !straggler.SinglePair.Slow(d.culprit.GBps, d.hostGBps) {
-		out = append(out, fmt.Sprintf("not GPUDirect: it reaches only %s Gb/s in host memory, too", formatRate(8*d.hostGBps)))
+		out = append(out, fmt.Sprintf("not GPUDirect: it reaches only %s Gb/s in host memory, too", textfmt.ShortRate(8*d.hostGBps)))
 	}
 	return out
 }
@@ -233,11 +233,11 @@ func WriteDiagnoses(out io.Writer, ds []Diagnosis) error {
 func writeDiagnoses(b *bytes.Buffer, look terminal.Terminal, ds []Diagnosis) {
 	for _, d := range findingmerge.Diagnoses(ds) {
 		b.WriteByte('\n')
-		look.Wrap(b, "", "  ", oneLine(fmt.Sprintf("diagnosis, %s: %s (confidence: %s)", diagnosedPart(d), d.Cause, d.Sure)))
+		look.Wrap(b, "", "  ", textfmt.OneLine(fmt.Sprintf("diagnosis, %s: %s (confidence: %s)", diagnosedPart(d), d.Cause, d.Sure)))
 		for _, x := range slices.Concat(d.Because, d.Not) {
-			look.Wrap(b, "  evidence: ", "    ", oneLine(x))
+			look.Wrap(b, "  evidence: ", "    ", textfmt.OneLine(x))
 		}
-		look.Wrap(b, "  fix: ", "    ", oneLine(d.Do))
+		look.Wrap(b, "  fix: ", "    ", textfmt.OneLine(d.Do))
 	}
 }
 

@@ -93,35 +93,6 @@ func guessedMNNVLFindings(measurements []measurement, inOneRack bool) []record.F
 	return found
 }
 
-// domainFindings judges the nodes of an acceptance as parts of NVLink domains, if the profile has such domains.
-func (in *Input) domainFindings(measurements []measurement) []record.Finding {
-	if in.Profile.domainNodes() < 2 || len(in.Nodes) < 2 {
-		return nil
-	}
-	out := mnnvlFindings(measurements)
-	if len(out) == 0 {
-		out = append(out, record.Finding{ID: findingid.Limit, Verdict: record.Unknown, Subject: mnnvlSubject,
-			Got: "no log of NCCL shows the transport between two nodes of one domain", Want: mnnvlWant})
-	}
-	domains := Domains(in.Topologies)
-	count := map[string]int{}
-	for _, id := range domains {
-		count[id]++
-	}
-	for _, n := range in.Nodes {
-		if id, ok := domains[n]; len(domains) > 0 && count[id] < 2 {
-			f := record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Node: n, Subject: "NVLink domain",
-				Got: "none reported", Want: fmt.Sprintf("a domain of up to %d nodes", in.Profile.domainNodes()),
-				Remedy: "compare ClusterUUID and CliqueId (nvidia-smi -q) with the other trays of its rack"}
-			if ok {
-				f.Got = "no other node is in " + id
-			}
-			out = append(out, f)
-		}
-	}
-	return out
-}
-
 const (
 	mnnvlSubject = "NVLink between nodes"
 	mnnvlWant    = mnnvlTransport + " among the transports in NCCL's log"

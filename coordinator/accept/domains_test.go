@@ -30,11 +30,11 @@ func TestSmallestNVLinkDomain(t *testing.T) {
 		domainSizes(strings.Fields("a x b y"), map[string]string{"a": "r", "b": "r"}))
 
 	in := Input{Profile: p, Nodes: []string{"a", "b"}, Topologies: []record.Topology{trayInClique("a", 1)}}
-	found := in.domainFindings(nil)
+	found := in.forProfile().domainFindings(nil)
 	expectThat(t, "no log, and lone trays", ":unknown a:warn b:warn",
 		foundAs(findingid.Limit, found[0]), foundAs(findingid.Hardware, found[1:]...))
 	p.GPUs.DomainNodes = 1
-	expectThat(t, "NVLink ends at the node", "[]", in.domainFindings(nil))
+	expectThat(t, "NVLink ends at the node", "[]", in.forProfile().domainFindings(nil))
 }
 
 func TestTransportsOfTraysInUnknownRacks(t *testing.T) {

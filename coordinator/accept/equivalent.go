@@ -90,7 +90,7 @@ func (in *Input) perftestOfPair(c *pairs.Culprit) []record.NodeCommand {
 		return nil
 	}
 	on := func(node string) string {
-		command := in.writeBW(loopback{node, x.ports[node][rail], in.memory() != record.MemoryHost}, pairBytes(in.Results))
+		command := in.writeBW(loopback{node, x.ports[node][rail], in.memory() != record.MemoryHost}, pairs.MessageBytes(in.Results))
 		if c.Direction == pairs.Both {
 			command += " -b"
 		}

@@ -29,7 +29,7 @@ func (e *Excluder) Excluded(in Input) map[string]bool {
 	_ = guard.Run("judging the nodes", func() error {
 		e.judgeDevices(&in)
 		in.indexed = newPairIndex(in.Results)
-		lists = append(lists, e.devices, in.limitFindings(), in.pairFindings(), in.testFindings())
+		lists = append(lists, e.devices, in.forProfile().Findings(), in.pairFindings(), in.testFindings())
 		return nil
 	})
 	shared, excluded := in.newSharing(lists...), map[string]bool{}

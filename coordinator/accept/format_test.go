@@ -3,6 +3,8 @@ package accept
 import (
 	"testing"
 	"unicode"
+
+	"busbw/reports/textfmt"
 )
 
 func TestOneLineReplacesExactlyTheControlCharacters(t *testing.T) {
@@ -11,7 +13,7 @@ func TestOneLineReplacesExactlyTheControlCharacters(t *testing.T) {
 		if unicode.IsControl(c) {
 			want = " "
 		}
-		if got := oneLine(string(c)); got != want {
+		if got := textfmt.OneLine(string(c)); got != want {
 			t.Errorf("%U becomes %q", c, got)
 		}
 	}

@@ -34,7 +34,7 @@ func (in *Input) gpuMemoryFindings() (out []record.Finding) {
 		}
 		node := in.Table.Nodes[f.Node]
 		out = append(out, record.Finding{ID: findingid.GPUDirect, Verdict: record.Fail, Node: node,
-			Subject: cmp.Or(in.portName(node, f.Rail), railName(f.Rail)), Device: record.PortDevice(in.portName(node, f.Rail)),
+			Subject: cmp.Or(in.portName(node, f.Rail), pairs.RailName(f.Rail)), Device: record.PortDevice(in.portName(node, f.Rail)),
 			Got:  f.Error,
 			Want: "RDMA to and from GPU memory", Remedy: gpuDirectRemedy})
 	}

@@ -7,6 +7,7 @@ import (
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // notVerified is the outcome of nodes that neither passed nor failed.
@@ -28,7 +29,7 @@ func (r *Report) summary() string {
 	failed, unknown, total := byVerdict[record.Fail], byVerdict[record.Unknown], len(r.Nodes)
 	var clauses []string
 	if r.SetupFault != "" {
-		clauses = append(clauses, oneLine(r.SetupFault))
+		clauses = append(clauses, textfmt.OneLine(r.SetupFault))
 	} else if r.hasSkippedStage() {
 		clauses = append(clauses, "the acceptance is incomplete")
 	}
@@ -73,7 +74,7 @@ func clusterClause(f *record.Finding) string {
 	if f.ID == findingid.Member {
 		return "not all workers joined"
 	}
-	return oneLine("the cluster failed, but no single node did: " + f.Subject)
+	return textfmt.OneLine("the cluster failed, but no single node did: " + f.Subject)
 }
 
 // worstFirst returns a copy of fs, sorted by verdict.

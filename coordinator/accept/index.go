@@ -46,33 +46,11 @@ func (in *Input) index() *index {
 
 // newPairIndex returns an index of only the pair tests.
 func newPairIndex(results []record.Result) *index {
-	return &index{ports: portNames(results), pairKind: pairs.KindOf(results), inHost: pairs.InHostMemory(results)}
+	return &index{ports: pairs.PortNames(results), pairKind: pairs.KindOf(results), inHost: pairs.InHostMemory(results)}
 }
 
 func isProblem(f *record.Finding) bool {
 	return f.Verdict == record.Fail || f.Verdict == record.Warn
-}
-
-// portNames returns the ports of each node's rails in its last pair test.
-func portNames(results []record.Result) map[string][]string {
-	ports := map[string][]string{}
-	for i := len(results) - 1; i >= 0; i-- {
-		r := &results[i]
-		if r.Scope != pairs.Scope || r.Verbs == nil || len(r.Hosts) == 0 || len(r.Verbs.Rails)%len(r.Hosts) != 0 {
-			continue
-		}
-		per := len(r.Verbs.Rails) / len(r.Hosts)
-		for k, node := range r.Hosts {
-			if ports[node] != nil {
-				continue
-			}
-			for _, rail := range r.Verbs.Rails[k*per : (k+1)*per] {
-				name, _, _ := strings.Cut(rail, " ") // see record.Verbs
-				ports[node] = append(ports[node], name)
-			}
-		}
-	}
-	return ports
 }
 
 // portName returns the RDMA port ("mlx5_0:1") of a node's rail in the pair tests, or "" if unknown.

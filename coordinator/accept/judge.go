@@ -17,6 +17,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/guard"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // Input is the evidence about a set of nodes.
@@ -147,7 +148,7 @@ func (in *Input) fallbackReport(err error) *Report {
 func (in *Input) judge() *Report {
 	r := &Report{Stages: in.Stages, SetupFault: in.SetupFault, unpaired: map[string]bool{}, fit: in.fits()}
 	devices := in.index().devices
-	limits, tests := in.limitFindings(), in.testFindings()
+	limits, tests := in.forProfile().Findings(), in.testFindings()
 	faults := in.explain(in.Nodes, in.Findings, limits, tests, in.fabricFindings())
 	r.Diagnoses, r.otherDiagnoses = in.diagnoses(faults)
 	if in.Profile != nil {
@@ -306,8 +307,8 @@ func PairFindings(nodes []string, r *pairs.Report) (out []record.Finding) {
 		f := record.Finding{ID: findingid.Pairs, Verdict: record.Pass, Node: n, Subject: "all rails, with every partner"}
 		if len(r.Levels) > 0 {
 			lv := r.Levels[0]
-			f.Got = fmt.Sprintf("typical for the cluster: %s %s", formatSpeed(lv.Typical), lv.Label())
-			f.Want = fmt.Sprintf("at least %s: slow is %s", formatSpeed(lv.Slow), lv.Reasoning)
+			f.Got = fmt.Sprintf("typical for the cluster: %s %s", textfmt.Speed(lv.Typical), lv.Label())
+			f.Want = fmt.Sprintf("at least %s: slow is %s", textfmt.Speed(lv.Slow), lv.Reasoning)
 		}
 		out = append(out, f)
 	}

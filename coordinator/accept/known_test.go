@@ -44,7 +44,7 @@ func TestThresholdsOfRules(t *testing.T) {
 		"a faster port": {func(x float64) bool {
 			return commonBottleneck(loopback(10, 20), []*record.Result{loopback(10, x)}) > 0
 		}, []float64{30.1}, []float64{29.9}},
-		"a port of the profile": {func(x float64) bool { return deviceLimit(ports, loopback(10, x)) != nil }, []float64{380.1}, []float64{379.9}},
+		"a port of the profile": {func(x float64) bool { return ports.DeviceLimit(loopback(10, x)) != nil }, []float64{380.1}, []float64{379.9}},
 		"full domains":          {func(x float64) bool { return ports.areFullDomains([]int{16, int(x)}) }, []float64{12}, []float64{11}},
 		"enough for two memories": {func(x float64) bool {
 			_, ok := memoryTestOf(&record.Result{Bytes: int64(x), Seconds: []float64{1}})

@@ -108,11 +108,11 @@ func learnPairs(name string, results []record.Result, add func(Limit, []float64,
 	if err != nil {
 		return err
 	}
-	if len(rep.Culprits) > 0 && len(t.Nodes) >= minPeers {
+	if len(rep.Culprits) > 0 && len(t.Nodes) >= straggler.MinPeers {
 		c := rep.Culprits[0]
 		return fmt.Errorf("%w %s: these results are not from healthy nodes: %s: %s", ErrProfile, name, c.Kind, c.Subject())
 	}
-	in := Input{Results: results, Table: t}
+	kind := pairs.KindOf(results)
 	for _, lv := range rep.Levels {
 		var vs []float64
 		for _, s := range t.Bandwidth {
@@ -120,14 +120,14 @@ func learnPairs(name string, results []record.Result, add func(Limit, []float64,
 				vs = append(vs, s.Value)
 			}
 		}
-		l := Limit{Test: pairTest, Memory: limitMemory(in.memory()), Bytes: Size(pairBytes(results))}
+		l := Limit{Test: pairTest, Memory: limitMemory(cmp.Or(kind.Memory, record.MemoryHost)), Bytes: Size(pairs.MessageBytes(results))}
 		if lv.Direction == pairs.Both {
 			l.Test = bothWaysTest
 		}
-		if slices.Contains(links(), in.link()) {
-			l.Link = in.link()
+		if slices.Contains(links(), kind.Link) {
+			l.Link = kind.Link
 		}
-		if in.link() == record.LinkNCCL {
+		if kind.Link == record.LinkNCCL {
 			l.Engine = record.NCCLEngine
 		}
 		add(l, vs, 0)
@@ -205,16 +205,6 @@ func learnDevices(results []record.Result, add func(l Limit, vs []float64, uncer
 	}
 }
 
-// pairBytes returns the message size of the pair bandwidth tests.
-func pairBytes(results []record.Result) (n int64) {
-	for _, r := range results {
-		if r.Scope == pairs.Scope {
-			n = max(n, r.Bytes)
-		}
-	}
-	return n
-}
-
 // Margin is the default for the smallest distance of a learned limit below the median, as a share of it.
 const Margin = 0.05
 
@@ -225,8 +215,8 @@ func lowerBound(vs []float64, uncertainty, margin float64) (limit float64, warni
 	mid := e.Typical(vs)
 	noise := max(e.Deviations()*e.Noise(vs, mid), uncertainty)
 	v := mid - max(min(noise, mid/2), margin*mid)
-	if noise > maxNoiseShare*mid && noise > margin*mid {
-		what := fmt.Sprintf("the measurements are noisy (%s GB/s)", formatRange(vs))
+	if noise > straggler.MaxNoiseShare*mid && noise > margin*mid {
+		what := fmt.Sprintf("the measurements are noisy (%s GB/s)", textfmt.Spread(vs))
 		if len(vs) == 1 {
 			what = fmt.Sprintf("the only measurement (%s GB/s) has noisy iterations", textfmt.PreciseRate(mid))
 		}

@@ -23,7 +23,7 @@ func TestLearnWhatIsJudged(t *testing.T) {
 	if err != nil || len(warnings) > 0 || p.Limits[0].AtLeast < 9.7 || p.Limits[0].AtLeast > 9.9 {
 		t.Fatalf("%+v, %q, %v; want 5 %% below 10.5 and 10.3 GB/s", p, warnings, err)
 	}
-	for _, f := range (&Input{Nodes: intra.Hosts, Profile: p, Results: []record.Result{intra}}).limitFindings() {
+	for _, f := range (&Input{Nodes: intra.Hosts, Profile: p, Results: []record.Result{intra}}).forProfile().Findings() {
 		if f.Verdict == record.Fail {
 			t.Errorf("its own measurements fail it: %+v", f)
 		}
@@ -103,7 +103,7 @@ func TestLearn(t *testing.T) {
 	}
 	// The results that a profile was learned from pass it. A node that is 10 % slower fails.
 	in := Input{Nodes: []string{"a", "b"}, Profile: q, Results: rs[:2]}
-	for _, f := range in.limitFindings() {
+	for _, f := range in.forProfile().Findings() {
 		if f.Verdict == record.Fail {
 			t.Errorf("%+v", f)
 		}

@@ -31,6 +31,13 @@ func (p *Profile) warnLevel(l *Limit) float64 {
 	return l.value() * (1 + warnBand)
 }
 
+// WarnIfNear makes f a warning if its bandwidth, which reaches the limit, is within the band above it.
+func (p *Profile) WarnIfNear(l *Limit, gbps float64, f *record.Finding) {
+	if gbps < p.warnLevel(l) {
+		f.Verdict, f.Got, f.Remedy = record.Warn, f.Got+nearLimitText, nearLimitRemedy
+	}
+}
+
 // PairLimits returns the profile's limits for pair tests with the given link, memory and message size. Those that
 // it lacks are zero. Of several that apply, the last counts.
 func (p *Profile) PairLimits(link, memory string, bytes int64) pairs.Limits {
@@ -68,41 +75,6 @@ func (l *Limit) appliesToPairs(link, memory string, bytes int64) bool {
 	sameLink := l.Link == "" || l.Link == link
 	sameEngine := l.Engine != record.NCCLEngine || link == record.LinkNCCL
 	return sameLink && sameEngine && memoryMatches(l.Memory, memory) && l.coversSize(bytes)
-}
-
-// limitFindings judges the limits of the profile. A limit without a matching measurement is unknown, unless it is
-// for another set of nodes, or another limit judged the same pair test.
-func (in *Input) limitFindings() (out []record.Finding) {
-	p := in.Profile
-	if p == nil {
-		return nil
-	}
-	measurements := in.measurements()
-	for i := range p.Limits {
-		out = append(out, in.findingsOfLimit(&p.Limits[i], measurements)...)
-	}
-	return slices.Concat(out, in.domainFindings(measurements), p.NarrowMisses(in.Results), p.HardwareWarnings(), p.missingLimits())
-}
-
-// findingsOfLimit judges one limit.
-func (in *Input) findingsOfLimit(l *Limit, measurements []measurement) []record.Finding {
-	if _, err := collectives.ParseOp(l.Test); err != nil {
-		return in.otherLimit(l)
-	}
-	judged := l.pick(measurements, true)
-	if len(judged) == 0 && in.needs(l) {
-		return []record.Finding{l.unmeasured("not measured")}
-	}
-	return in.Profile.collectiveFindings(l, judged)
-}
-
-// needs reports whether the acceptance should have measured a limit on an operation.
-func (in *Input) needs(l *Limit) bool {
-	if !l.isForBlocks() {
-		return l.Engine != record.RCCLEngine
-	}
-	only := Profile{GPUs: in.Profile.GPUs, Limits: []Limit{*l}}
-	return len(only.Collectives(len(in.Nodes), domainSizes(in.Nodes, Domains(in.Topologies)))) > 0
 }
 
 // collectiveFindings returns a finding for each node in the intra scope. Otherwise it returns findings for the set:
@@ -171,6 +143,16 @@ func nominalSize(bytes int64) Size {
 	return Size(bytes)
 }
 
+// forProfile returns the part of the input that the profile judges.
+func (in *Input) forProfile() *Acceptance {
+	if in.Profile == nil {
+		return &Acceptance{}
+	}
+	kind := pairs.KindOf(in.Results) // without the index, which a caller that only judges blocks does not need
+	return &Acceptance{Profile: in.Profile, Nodes: in.Nodes, Results: in.Results, Topologies: in.Topologies,
+		HasPairs: in.Table != nil, PairLink: linkOf(kind), PairMemory: memoryOf(kind), Slowdown: in.fabric().slowdown}
+}
+
 // Block is a set of nodes that an acceptance judged against a limit on an operation.
 type Block struct {
 	Hosts    []string
@@ -187,21 +169,13 @@ type Block struct {
 
 // JudgeBlocks judges each set of several nodes that was measured against each limit that applies to it.
 func JudgeBlocks(in Input) (out []Block) {
-	if in.Profile == nil {
-		return nil
-	}
-	measurements := in.measurements()
-	for i := range in.Profile.Limits {
-		l := &in.Profile.Limits[i]
-		if l.Scope != record.GlobalScope {
-			continue
-		}
+	for _, outcomes := range in.forProfile().Outcomes(func(l *Limit) bool { return l.Scope == record.GlobalScope }) {
 		var blocks []Block
-		for _, g := range l.pick(measurements, true) {
-			f := in.Profile.judgeMeasurement(l, &g)
+		for _, o := range outcomes {
+			f := o.Finding
 			f.Measured.Test, f.Measured.Op = "", ""
-			blocks = append(blocks, Block{Hosts: g.hosts, Op: g.op, Limit: l, GBps: g.gbps, Want: f.Want, BareWant: f.BareWant,
-				Failed: f.Verdict == record.Fail, Measured: f.Measured, onNCCL: g.result.OnNCCL()})
+			blocks = append(blocks, Block{Hosts: o.Hosts, Op: o.Op, Limit: o.Limit, GBps: o.GBps, Want: f.Want, BareWant: f.BareWant,
+				Failed: f.Verdict == record.Fail, Measured: f.Measured, onNCCL: o.OnNCCL})
 		}
 		markAlike(blocks)
 		out = append(out, blocks...)
@@ -251,7 +225,7 @@ func (l *Limit) describe() string {
 
 func (l *Limit) unmeasured(why string) record.Finding {
 	f := record.Finding{ID: findingid.Limit, Verdict: record.Unknown, Subject: l.describe(), Got: why}
-	l.expectation().setIn(&f)
+	l.SetExpected(&f)
 	return f
 }
 
@@ -263,15 +237,16 @@ func (e expectation) setIn(f *record.Finding) {
 	f.Want, f.BareWant = e.value+" ("+e.source+")", e.value
 }
 
-func (l *Limit) expectation() expectation { return expectation{l.Text(), l.Source} }
+// SetExpected makes the limit, with its source, the expected value of f.
+func (l *Limit) SetExpected(f *record.Finding) { expectation{l.Text(), l.Source}.setIn(f) }
 
 // finding compares v, in GB/s or seconds, with the limit.
 func (p *Profile) finding(l *Limit, node string, v float64) record.Finding {
 	f := record.Finding{ID: findingid.Limit, Verdict: record.Pass, Node: node, Subject: l.describe()}
-	l.expectation().setIn(&f)
+	l.SetExpected(&f)
 	f.Measured = l.measured(v)
 	want := l.value()
-	f.Got = formatSpeedAgainst(v, want)
+	f.Got = textfmt.SpeedAgainst(v, want)
 	switch {
 	case l.AtMost > 0:
 		micros, _ := textfmt.Distinct(v*1e6, want*1e6)
@@ -281,10 +256,8 @@ func (p *Profile) finding(l *Limit, node string, v float64) record.Finding {
 		}
 	case v < want:
 		f.Verdict = record.Fail
-	case v < p.warnLevel(l):
-		f.Verdict = record.Warn
-		f.Got += nearLimitText
-		f.Remedy = nearLimitRemedy
+	default:
+		p.WarnIfNear(l, v, &f)
 	}
 	if f.Verdict == record.Fail {
 		f.Remedy = "compare with a cluster that reaches the limit; check that the profile matches this hardware"
@@ -292,35 +265,9 @@ func (p *Profile) finding(l *Limit, node string, v float64) record.Finding {
 	return f
 }
 
-// otherLimit judges a limit on latency. For a limit on another pair test or on a device test, it returns an unknown
-// finding if that was not measured. Measured ones are judged by package pairs and by Devices.
-func (in *Input) otherLimit(l *Limit) []record.Finding {
-	why := "no device was tested under these conditions"
-	switch l.Test {
-	case latencyTest:
-		if found := in.Profile.portFindings(l, in.Results); len(found) > 0 {
-			return found
-		}
-		why = "not measured: this limit is for RDMA writes between two nodes"
-	case pairTest, bothWaysTest:
-		if slices.ContainsFunc(in.Profile.Limits, func(o Limit) bool { return o.Test == l.Test && in.hasPairsFor(&o) }) {
-			return nil
-		}
-		why = "no pair was measured"
-		if in.Table != nil {
-			why = fmt.Sprintf("pairs were measured over %s in %s memory, with %s", in.link(), in.memory(), Size(pairBytes(in.Results)))
-		}
-	default:
-		if slices.ContainsFunc(in.Results, func(r record.Result) bool { return l.appliesToDevice(&r) }) {
-			return nil
-		}
-	}
-	return []record.Finding{l.unmeasured(why)}
-}
-
 // UnusedProfileNotes returns a note if the profile has no limit for the pair tests as they ran.
 func (in *Input) UnusedProfileNotes() []string {
-	bytes := pairBytes(in.Results)
+	bytes := pairs.MessageBytes(in.Results)
 	if l := in.Profile.PairLimits(in.link(), in.memory(), bytes); in.Profile == nil || l.GBps > 0 || l.BothGBps > 0 {
 		return nil
 	}
@@ -328,12 +275,11 @@ func (in *Input) UnusedProfileNotes() []string {
 		in.Profile.Name, in.link(), in.memory(), Size(bytes))}
 }
 
-// hasPairsFor reports whether the pair tests ran under the limit's conditions.
-func (in *Input) hasPairsFor(l *Limit) bool {
-	return in.Table != nil && l.appliesToPairs(in.link(), in.memory(), pairBytes(in.Results))
-}
-
 // link returns the link that the pair tests used.
-func (in *Input) link() string { return cmp.Or(in.index().pairKind.Link, "an unknown link") }
+func (in *Input) link() string { return linkOf(in.index().pairKind) }
 
-func (in *Input) memory() string { return cmp.Or(in.index().pairKind.Memory, record.MemoryHost) }
+func linkOf(k pairs.TestKind) string { return cmp.Or(k.Link, "an unknown link") }
+
+func (in *Input) memory() string { return memoryOf(in.index().pairKind) }
+
+func memoryOf(k pairs.TestKind) string { return cmp.Or(k.Memory, record.MemoryHost) }

@@ -109,19 +109,19 @@ func TestLimitWithoutAMeasurementIsUnknown(t *testing.T) {
 	} {
 		in := Input{Nodes: []string{"a", "b"}, Profile: &Profile{Limits: c.limits}, Table: &pairs.Table{},
 			Results: append(loopbacksAt(0, 48), twoRails(39, 48))}
-		expectThat(t, c.rule, c.want, foundAs(findingid.Limit, in.limitFindings()...))
+		expectThat(t, c.rule, c.want, foundAs(findingid.Limit, in.forProfile().Findings()...))
 	}
 	in := Input{Profile: &Profile{Limits: []Limit{{Test: pairTest}}}}
-	expectThat(t, "no pairs", ":unknown", foundAs(findingid.Limit, in.limitFindings()...))
+	expectThat(t, "no pairs", ":unknown", foundAs(findingid.Limit, in.forProfile().Findings()...))
 	for test, want := range map[string]string{pairTest: "0", bothWaysTest: "0", loopbackTest: "1"} {
 		in.Profile.Limits[0] = Limit{Test: test, AtLeast: 0.5}
 		expectThat(t, "notes with a limit for "+test, want, len(in.UnusedProfileNotes()))
 	}
 	in.Results = []record.Result{{Op: naming.WriteLatency, Bytes: 2, Seconds: []float64{3e-6}}}
 	latency := &Limit{Test: latencyTest, AtMost: 4, Unit: "µs"}
-	expectThat(t, "one measured latency", ":pass:3/4", foundAs(findingid.Limit, in.otherLimit(latency)...))
+	expectThat(t, "one measured latency", ":pass:3/4", foundAs(findingid.Limit, in.forProfile().otherLimit(latency)...))
 	expectThat(t, "an unmeasured limit shows its value", "[4]", numbersOfText(latency.unmeasured("").Want))
-	expectThat(t, "no profile", "[] [] []", new(Input).UnusedProfileNotes(), new(Input).limitFindings(), JudgeBlocks(Input{}))
+	expectThat(t, "no profile", "[] [] []", new(Input).UnusedProfileNotes(), new(Input).forProfile().Findings(), JudgeBlocks(Input{}))
 }
 
 func TestBlocksAgainstALimit(t *testing.T) {
@@ -133,13 +133,13 @@ func TestBlocksAgainstALimit(t *testing.T) {
 		Results: []record.Result{intra, blockResult(hosts, 8, 1<<30, 130, 90, 120, 102, 121),
 			blockResult(hosts, 8, 2<<30, 200, 200, 200, 200, 200)}} // not the limit's own size
 	var got []any
-	for _, f := range in.limitFindings() {
+	for _, f := range in.forProfile().Findings() {
 		got = append(got, foundAs(findingid.Limit, f), f.Nodes, f.Device.Class == record.GPUs, f.Measured.Ranks)
 	}
 	expectThat(t, "each node", "a:pass:400/300 [] true 8 b:pass:410/300 [] true 8", got[:8]...)
 	expectThat(t, "each block with a problem, and the slowest other",
 		":fail:90/100 [c d] false 16 :warn:102/100 [g h] false 16 :pass:120/100 [e f] false 16", got[8:]...)
-	expectThat(t, "GB/s and Gb/s of the slowest of three", "[120 960 3]", numbersOfText(in.limitFindings()[4].Got))
+	expectThat(t, "GB/s and Gb/s of the slowest of three", "[120 960 3]", numbersOfText(in.forProfile().Findings()[4].Got))
 
 	got = nil
 	for _, b := range JudgeBlocks(in) {

@@ -29,17 +29,6 @@ type measurement struct {
 	slowdown float64 // by which a stated oversubscription lowers its limits; 0 or 1: none
 }
 
-// measurements returns the measurements of an acceptance.
-func (in *Input) measurements() []measurement {
-	all, fabric := in.Profile.measurements(in.Results, Domains(in.Topologies), false), in.fabric()
-	for i := range all {
-		if g := &all[i]; g.domain != InsideDomain {
-			g.slowdown = fabric.slowdown(g.op, g.hosts)
-		}
-	}
-	return all
-}
-
 // measurements returns the valid measurements of the results. domains is as from Domains, and may be empty. With byRun, groups
 // of different runs are distinct.
 func (p *Profile) measurements(results []record.Result, domains map[string]string, byRun bool) (out []measurement) {
@@ -106,6 +95,14 @@ func (p *Profile) groupsOf(r *record.Result, op collectives.Op) (out []measureme
 	return []measurement{g}
 }
 
+func byGroup(all []measurement) map[string][]measurement {
+	groups := map[string][]measurement{}
+	for _, g := range all {
+		groups[g.group] = append(groups[g.group], g)
+	}
+	return groups
+}
+
 func isImported(r *record.Result) bool { return strings.HasPrefix(r.Source, record.ImportedSource) }
 
 // matchesTest reports whether a result has the limit's operation, memory, engine, link and ranks. What a log does not
@@ -139,19 +136,19 @@ func (l *Limit) covers(g *measurement) bool {
 // pick returns the measurement that counts for each group to which the limit applies: the mean if the limit is for one,
 // and otherwise the best. With ownSize, the size that an acceptance measures for the limit goes before the others.
 func (l *Limit) pick(measurements []measurement, ownSize bool) (out []measurement) {
-	byGroup := map[string][]measurement{}
+	ofGroup := map[string][]measurement{}
 	var order []string
 	for i := range measurements {
 		if g := &measurements[i]; l.covers(g) {
-			if byGroup[g.group] == nil {
+			if ofGroup[g.group] == nil {
 				order = append(order, g.group)
 			}
-			byGroup[g.group] = append(byGroup[g.group], *g)
+			ofGroup[g.group] = append(ofGroup[g.group], *g)
 		}
 	}
 	sizes := l.sizes()
 	for _, group := range order {
-		all := byGroup[group]
+		all := ofGroup[group]
 		own, complete := meanAt(all, sizes)
 		switch {
 		case complete && (l.Mean || ownSize):

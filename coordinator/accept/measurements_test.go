@@ -49,7 +49,7 @@ func TestLimitForTwoNodes(t *testing.T) {
 	}
 	in.Results = append(in.Results, blockResult(in.Nodes, 8, 8<<30, 330))
 	want := []string{"all_reduce, global, device, nccl, 16 ranks, 2 nodes, mean of 1 GiB to 16 GiB over c, d"}
-	if got := subjectsWith(record.Fail, in.limitFindings()); !slices.Equal(got, want) {
+	if got := subjectsWith(record.Fail, in.forProfile().Findings()); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 	failed := slices.DeleteFunc(JudgeBlocks(in), func(b Block) bool { return !b.Failed })
@@ -64,7 +64,7 @@ func TestStoredLimitKeepsItsMeaning(t *testing.T) {
 	hosts := strings.Fields("a b c d")
 	for gbps, want := range map[float64]record.Verdict{90: record.Fail, 102: record.Warn, 110: record.Pass} {
 		in := Input{Nodes: hosts, Profile: p, Results: []record.Result{blockResult(hosts, 8, 1<<30, 1, 1), blockResult(hosts, 8, 1<<30, gbps)}}
-		if got := verdictsOf(in.limitFindings()); !slices.Equal(got, []record.Verdict{want}) {
+		if got := verdictsOf(in.forProfile().Findings()); !slices.Equal(got, []record.Verdict{want}) {
 			t.Errorf("%g GB/s: %v, want %s", gbps, got, want)
 		}
 	}
@@ -118,7 +118,7 @@ func TestRack(t *testing.T) {
 		r := blockResult(in.Nodes, 4, 8<<30, c.gbps)
 		r.Effective = map[string]string{record.NCCLTransports: c.transports}
 		in.Results = []record.Result{r}
-		found := in.limitFindings()
+		found := in.forProfile().Findings()
 		if got := subjectsWith(record.Fail, found); !slices.EqualFunc(got, c.want, strings.Contains) {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
@@ -139,7 +139,7 @@ func TestPairLatency(t *testing.T) {
 		in.Results = append(in.Results, record.Result{Op: "write_lat", Scope: record.PairScope, Link: record.LinkVerbs, Bytes: 8,
 			Memory: record.MemoryHost, Hosts: in.Nodes, Pairs: []record.Pair{pair}, RankP50: []float64{2e-6, 2e-6}, RankP99: []float64{p99, p99}})
 	}
-	found := in.limitFindings()
+	found := in.forProfile().Findings()
 	if got := subjectsWith(record.Fail, found); !slices.Equal(got, []string{"c pair latency, verbs, p99"}) {
 		t.Errorf("failures: %q", got)
 	}

@@ -11,6 +11,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
+	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
 
@@ -99,17 +100,9 @@ func (in *Input) clusterResults() []record.ClusterResult {
 // judgedCollectives returns the worst result of each collective over several nodes that has a limit, the largest sets first.
 // The findings do not suffice: they leave out all blocks that pass but the slowest.
 func (in *Input) judgedCollectives() (out []record.ClusterResult) {
-	if in.Profile == nil {
-		return nil
-	}
 	var all []record.Finding
-	measurements := in.measurements()
-	for i := range in.Profile.Limits {
-		if l := &in.Profile.Limits[i]; l.Scope != record.IntraScope {
-			for _, g := range l.pick(measurements, true) {
-				all = append(all, in.Profile.judgeMeasurement(l, &g))
-			}
-		}
+	for _, o := range slices.Concat(in.forProfile().Outcomes(func(l *Limit) bool { return l.Scope != record.IntraScope })...) {
+		all = append(all, o.Finding)
 	}
 	slices.SortStableFunc(all, func(a, b record.Finding) int { return len(b.Nodes) - len(a.Nodes) })
 	for i := range all {
@@ -164,7 +157,7 @@ func (in *Input) slowestPorts() map[string][]record.Finding {
 			m := record.Measured{Test: "pairs, " + lv.Label(), Heading: "port, " + lv.Label(), Unit: "GB/s", Network: true}
 			want := "slow is " + lv.Reasoning
 			if lv.Below {
-				m.Limit, want = lv.Absolute, "at least "+formatSpeed(lv.Absolute)
+				m.Limit, want = lv.Absolute, "at least "+textfmt.Speed(lv.Absolute)
 			} else if lv.Relative || lv.Absolute > 0 {
 				m.Limit, m.Relative = lv.Slow, lv.Slow != lv.Absolute
 			}
@@ -254,7 +247,7 @@ func (l *Limit) measured(v float64) record.Measured {
 // measured returns bandwidth v beside the limit that the peers set, if they set one.
 func (g peerGroup) measured(test string, v float64) record.Measured {
 	m := record.Measured{Test: test, Unit: "GB/s", Value: v}
-	if len(g.gbps) >= minPeers && !g.isNoisy() {
+	if len(g.gbps) >= straggler.MinPeers && !g.isNoisy() {
 		m.Limit, m.Relative = g.limit(), true
 	}
 	return m

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/collectives"
 	"busbw/collectives/reduce"
 	"busbw/reports/record"
 )
@@ -44,6 +45,7 @@ func ranNVLS(r *record.Result) bool {
 	return forced || namesNVLS(r.Effective[record.NCCLAlgorithm]) || r.Effective[record.NCCLRanNVLS] != ""
 }
 
+// nvlsRemedy is the remedy of a test that needs NVLS, and reaches only the rate of rings.
 const nvlsRemedy = "repeat the test with NCCL_DEBUG=INFO NCCL_DEBUG_SUBSYS=INIT,ENV,TUNING; if NVLS is not off, check the fabric manager"
 
 // mayBeRings reports whether a measurement for a limit that needs NVLS may have run without, and reaches the other limits.
@@ -60,6 +62,16 @@ func (p *Profile) mayBeRings(l *Limit, g *measurement, ofGroup []measurement) bo
 		}
 	}
 	return len(others) > 0 && record.Worst(others) != record.Fail
+}
+
+// ringGBps returns the best all_gather on NCCL of a group, or 0.
+func ringGBps(ofGroup []measurement) (best float64) {
+	for _, g := range ofGroup {
+		if g.op == collectives.AllGather && g.result.OnNCCL() {
+			best = max(best, g.gbps)
+		}
+	}
+	return best
 }
 
 // excuseRings turns a missed limit that needs NVLS into a warning, if the test may have run on rings. A log seldom shows

@@ -25,7 +25,7 @@ func (r *Report) Unfit(n *NodeReport) string {
 	for _, f := range worstFirst(n.Findings) {
 		isHarmless := r.shared.has(&f) && !f.Measured.Network && r.anyHas(trialOf(&f))
 		if f.Verdict == record.Fail && !isHarmless || IsBusy(f) {
-			return oneLine(f.Subject + ": " + f.Got)
+			return textfmt.OneLine(f.Subject + ": " + f.Got)
 		}
 	}
 	return ""
@@ -63,5 +63,5 @@ func (in *Input) partnersClause(r *Report) (clause string) {
 	if unfit = slices.Concat(in.ReplacedPartners, unfit); len(unfit) > 0 {
 		clause += "; unfit as partners: " + textfmt.Hostlist(unfit)
 	}
-	return oneLine(clause)
+	return textfmt.OneLine(clause)
 }

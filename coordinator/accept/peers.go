@@ -30,13 +30,6 @@ func groupBusbw(r *record.Result, op collectives.Op) (out []float64) {
 	return out
 }
 
-const (
-	// minPeers is the number of measurements from which they are compared with each other.
-	minPeers = 5
-	// maxNoiseShare is the margin, as a share of the median, above which measurements are too noisy to compare.
-	maxNoiseShare = 0.25
-)
-
 // peerGroup holds bandwidths in GB/s that should be equal.
 type peerGroup struct {
 	gbps           []float64
@@ -55,11 +48,11 @@ func newPeerGroup(gbps []float64) peerGroup {
 // limit returns the lowest bandwidth that is not slow.
 func (g peerGroup) limit() float64 { return g.median - g.margin }
 
-func (g peerGroup) isNoisy() bool { return g.margin > maxNoiseShare*g.median }
+func (g peerGroup) isNoisy() bool { return g.margin > straggler.MaxNoiseShare*g.median }
 
 // isSlow reports whether v is below the limit of enough peers that agree with each other.
 func (g peerGroup) isSlow(v float64) bool {
-	return len(g.gbps) >= minPeers && !g.isNoisy() && v < g.limit()
+	return len(g.gbps) >= straggler.MinPeers && !g.isNoisy() && v < g.limit()
 }
 
 // compare returns the Got and Want of a finding about bandwidth v. peers names the members: "nodes".
@@ -67,7 +60,7 @@ func (g peerGroup) compare(v float64, peers string) (got, want string) {
 	_, limit := textfmt.Distinct(v, g.limit())
 	_, median := textfmt.Distinct(g.limit(), g.median)
 	want = fmt.Sprintf("at least %s GB/s: the median of %d %s is %s GB/s", limit, len(g.gbps), peers, median)
-	return formatSpeedAgainst(v, g.limit()), want
+	return textfmt.SpeedAgainst(v, g.limit()), want
 }
 
 // peerFindings compares the nodes, or blocks of nodes, that ran the same collective at the same time.
@@ -104,7 +97,7 @@ func (in *Input) peerFindings() (out []record.Finding) {
 			switch {
 			case peers.isNoisy():
 				f.Verdict, f.Want = record.Unknown, noiseText(vs, peers.margin/peers.median)
-			case len(vs) < minPeers:
+			case len(vs) < straggler.MinPeers:
 				f.Want = fmt.Sprintf("no limit in the profile, and too few nodes to compare (%d)", len(vs))
 			case peers.isSlow(v):
 				f.Verdict = record.Fail
@@ -123,7 +116,7 @@ func noiseText(vs []float64, beyond float64) string {
 	if beyond >= 1 {
 		detectable = "no value would be flagged"
 	}
-	return fmt.Sprintf("less noise: these %d measurements range from %s GB/s, so %s", len(vs), formatRange(vs), detectable)
+	return fmt.Sprintf("less noise: these %d measurements range from %s GB/s, so %s", len(vs), textfmt.Spread(vs), detectable)
 }
 
 // slowBlocks warns about blocks of nodes that are slower than other blocks of the same size. Their nodes passed alone

@@ -129,7 +129,7 @@ func (in *Input) portPlaces(node string, c *pairs.Culprit) (out []place) {
 	if out == nil { // over TCP, or imported
 		out = []place{{record.Device{Class: record.NICs}, findingid.TrafficAreas}}
 		if len(c.Rails) == 1 {
-			out[0].Name = railName(c.Rails[0])
+			out[0].Name = pairs.RailName(c.Rails[0])
 		}
 	}
 	return out

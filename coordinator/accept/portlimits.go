@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/coordinator/pairs"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/stats"
@@ -29,7 +30,7 @@ func (p *Profile) NarrowMisses(results []record.Result) (out []record.Finding) {
 		return nil
 	}
 	for i := range p.Limits {
-		if l := &p.Limits[i]; l.LenientBelow > 0 && pairBytes(results) < int64(l.LenientBelow) {
+		if l := &p.Limits[i]; l.LenientBelow > 0 && pairs.MessageBytes(results) < int64(l.LenientBelow) {
 			out = append(out, p.portFindings(l, results)...)
 		}
 	}
@@ -68,7 +69,7 @@ func (p *Profile) portFindings(l *Limit, results []record.Result) (out []record.
 			worst[k.owner] = best[k]
 		}
 	}
-	names := portNames(results)
+	names := pairs.PortNames(results)
 	for _, owner := range owners {
 		g := worst[owner]
 		f := p.finding(l, g.node, g.value)
@@ -124,7 +125,7 @@ func (l *Limit) portMeasurements(r *record.Result) (out []portMeasurement) {
 	users := l.usersOfPorts(r)
 	for i, pair := range r.Pairs {
 		for end, n := range []int{pair.A, pair.B} {
-			g := portMeasurement{owner: r.Hosts[n], node: r.Hosts[n], port: railName(pair.Rail), rail: pair.Rail}
+			g := portMeasurement{owner: r.Hosts[n], node: r.Hosts[n], port: pairs.RailName(pair.Rail), rail: pair.Rail}
 			if l.Test == pairTest && end == *r.Root {
 				g.port += ", sending"
 			} else if l.Test == pairTest {

@@ -150,6 +150,7 @@ const (
 	latencyTest  = "pair latency"
 )
 
+// loopbackTest is the test of a port with itself.
 const loopbackTest = "nic loopback"
 
 // inDevice denotes GPU memory of any vendor in a profile.

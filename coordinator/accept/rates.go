@@ -19,10 +19,7 @@ import (
 // it is far below its prediction. predict may be nil.
 func (p *Profile) Rates(results []record.Result, predict Predictor) (out []record.Finding) {
 	measurements := p.measurements(results, nil, true)
-	ofGroup := map[string][]measurement{}
-	for _, g := range measurements {
-		ofGroup[g.group] = append(ofGroup[g.group], g)
-	}
+	ofGroup := byGroup(measurements)
 	judged, inOneRack := map[testKey]bool{}, false
 	for i := range p.Limits {
 		l := &p.Limits[i]
@@ -85,7 +82,7 @@ func warnOfCollapse(f record.Finding, l *Limit, best *measurement, ofGroup []mea
 func (p *Profile) deviceRates(l *Limit, results []record.Result) (out []record.Finding) {
 	for i := range results {
 		r := &results[i]
-		if len(r.Hosts) == 1 && l.appliesToDevice(r) && deviceLimit(p, r) == l && deviceGBps(r) > 0 {
+		if len(r.Hosts) == 1 && l.appliesToDevice(r) && p.DeviceLimit(r) == l && deviceGBps(r) > 0 {
 			f := p.finding(l, r.Hosts[0], deviceGBps(r))
 			f.Subject = deviceSubject(r)
 			out = append(out, f)

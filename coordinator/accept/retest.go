@@ -231,14 +231,14 @@ func union(a, b []string) []string {
 
 // thenRetest returns the next step of a conclusion: the remedy, if there is one, and the re-test.
 func thenRetest(remedy, retest string) string {
-	return strings.TrimPrefix(oneLine(remedy)+"; then "+retest, "; then ")
+	return strings.TrimPrefix(textfmt.OneLine(remedy)+"; then "+retest, "; then ")
 }
 
 // checkThenRetest returns the next step for nodes that pair tests flagged without a cause. The checks look at slots,
 // ports, counters and settings.
 func (in *Input) checkThenRetest(nodes []string, retest string) string {
 	const check = "busbw check --watch 10s"
-	where := "on " + oneLine(textfmt.Some(nodes)) + ", under load"
+	where := "on " + textfmt.OneLine(textfmt.Some(nodes)) + ", under load"
 	if in.JoinFlags == "" { // the measurements were imported, so busbw cannot repeat them
 		return check + "  # " + where
 	}

@@ -42,7 +42,7 @@ func (r *Report) WriteTable(out io.Writer, page string) error {
 	}
 	render.WriteFigures(&s.Buffer, s.look, &r.Details)
 	if len(r.unexamined) > 0 {
-		s.look.Wrap(&s.Buffer, "not examined: ", "  ", oneLine(strings.Join(r.unexamined, ", ")))
+		s.look.Wrap(&s.Buffer, "not examined: ", "  ", textfmt.OneLine(strings.Join(r.unexamined, ", ")))
 	}
 	s.writeCauses(r.Causes)
 	isConsequence := func(f record.Finding) bool { return r.repeatsStage(f) || r.SetupFault != "" && !isHealthCheck(f.ID) }
@@ -91,7 +91,7 @@ func writeEntry(b *bytes.Buffer, look terminal.Terminal, v record.Verdict, text,
 
 // withReason adds why to text, unless the closing lines state it.
 func (s *screen) withReason(text, why string) string {
-	if c := &s.closing; strings.Contains(c.Nodes+c.Behind+c.Note, oneLine(why)) {
+	if c := &s.closing; strings.Contains(c.Nodes+c.Behind+c.Note, textfmt.OneLine(why)) {
 		return text
 	}
 	return text + ": " + why

@@ -10,6 +10,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
+	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
 
@@ -50,10 +51,10 @@ func rateOf(m record.Measured) float64 {
 // lowestAlike returns the lowest rate that does not stand out from rates, which must not be empty. Among few or noisy
 // ones, only a large loss against the better ones does.
 func lowestAlike(rates []float64) float64 {
-	if g := newPeerGroup(rates); len(rates) >= minPeers && !g.isNoisy() {
+	if g := newPeerGroup(rates); len(rates) >= straggler.MinPeers && !g.isNoisy() {
 		return g.limit()
 	}
-	return (1 - maxNoiseShare) * slices.Sorted(slices.Values(rates))[len(rates)*3/4]
+	return (1 - straggler.MaxNoiseShare) * slices.Sorted(slices.Values(rates))[len(rates)*3/4]
 }
 
 // newSharing compares the findings of the input's nodes.
@@ -255,7 +256,7 @@ func (r *Report) sharedClauses() (clauses []string) {
 	if slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return r.failsLikeMost(&n) }) {
 		clauses = append(clauses, r.shared.summary())
 		if i := slices.IndexFunc(r.Causes, func(c Cause) bool { return isOneOfTwo(c.root.culprit) }); i >= 0 {
-			clauses = append(clauses, oneLine(r.Causes[i].who)+" is slow too") // it fails no node, so no other clause has it
+			clauses = append(clauses, textfmt.OneLine(r.Causes[i].who)+" is slow too") // it fails no node, so no other clause has it
 		}
 	}
 	if i := slices.IndexFunc(r.Causes, func(c Cause) bool { return c.sweeps() }); i >= 0 {

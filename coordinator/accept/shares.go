@@ -13,6 +13,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/document"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // Share states a limit in percent of a line rate. Of several, the lowest product counts.
@@ -148,7 +149,7 @@ func (p *Profile) Warnings() []string {
 	if len(p.overridden) == 0 {
 		return nil
 	}
-	return []string{oneLine(fmt.Sprintf("profile %s: at_least is not the product of percent_of in %d of its limits (%s); "+
+	return []string{textfmt.OneLine(fmt.Sprintf("profile %s: at_least is not the product of percent_of in %d of its limits (%s); "+
 		"these do not follow the ports, unless you delete at_least", p.Name, len(p.overridden), p.overridden[0]))}
 }
 
@@ -373,7 +374,7 @@ func (p *Profile) networkRate(l *Limit, n record.Network) (float64, string) {
 	if ranks > local && (isRing || op == collectives.AllToAll) { // what stays on NVLink counts in busbw too
 		allowed, on = allowed*(ranks-1)/(ranks-local), fmt.Sprintf(" on %d nodes", l.MaxNodes)
 	}
-	return allowed, fmt.Sprintf("the %s GB/s that %s allow%s", formatRate(allowed), ports, on)
+	return allowed, fmt.Sprintf("the %s GB/s that %s allow%s", textfmt.ShortRate(allowed), ports, on)
 }
 
 // AssumedNetwork describes the network that limits refer to if it was neither found nor stated, and is otherwise "".

@@ -42,7 +42,7 @@ func gotAndWant(f record.Finding) string {
 func (in *Input) describeCulprit(c *pairs.Culprit) (who, port, what string) {
 	who = strings.Join(c.Nodes, " or ")
 	if c.Down != "" {
-		return who, " " + c.Down, " is not active, so " + railName(c.Rails[0]) + " was not measured"
+		return who, " " + c.Down, " is not active, so " + pairs.RailName(c.Rails[0]) + " was not measured"
 	}
 	typical := in.typical(c.Direction)
 	others := "the others at"
@@ -64,13 +64,13 @@ func (in *Input) describeCulprit(c *pairs.Culprit) (who, port, what string) {
 		}
 	case pairs.Node, pairs.Port:
 		if c.Kind == pairs.Port && len(c.Rails) > 0 {
-			port = " " + cmp.Or(in.portName(c.Nodes[0], c.Rails[0]), railName(c.Rails[0]))
+			port = " " + cmp.Or(in.portName(c.Nodes[0], c.Rails[0]), pairs.RailName(c.Rails[0]))
 		}
 		what = " " + cmp.Or(verb, "runs") + " " + rates
 	case pairs.Undecided:
 		what = " runs " + rates + "; the data does not show which"
 		if isOneOfTwo(c) && len(c.Rails) == 1 {
-			port = " " + railName(c.Rails[0])
+			port = " " + pairs.RailName(c.Rails[0])
 			if name := in.portName(c.Nodes[0], c.Rails[0]); name != "" && name == in.portName(c.Nodes[1], c.Rails[0]) {
 				port = " " + name
 			}
@@ -124,7 +124,7 @@ func (in *Input) withUnconfirmedNode(doubt string) string {
 	for i := range in.Pairs.Culprits {
 		if c := &in.Pairs.Culprits[i]; (c.Kind == pairs.Node || c.Kind == pairs.Port) && !c.OneMachine {
 			who, port, what := in.describeCulprit(c)
-			return oneLine(who+port+what) + ", but " + doubt
+			return textfmt.OneLine(who+port+what) + ", but " + doubt
 		}
 	}
 	return doubt
@@ -145,7 +145,7 @@ func summarizeCauses(causes []Cause) string {
 	if len(causes) > maxNamedCauses {
 		more = append(more[:maxNamedCauses-2], fmt.Sprintf("%d more", len(causes)-maxNamedCauses+1))
 	}
-	return causes[0].Text + "; also " + oneLine(strings.Join(more, "; "))
+	return causes[0].Text + "; also " + textfmt.OneLine(strings.Join(more, "; "))
 }
 
 // suspectsOf returns the nodes that a re-test of the causes must include.

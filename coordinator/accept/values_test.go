@@ -140,7 +140,7 @@ func TestKnownLimitsOfPorts(t *testing.T) {
 	expect("[a:fail:21/40 b:pass:42/40] 0", onePortOnB)
 	l.LenientBelow = 1e6
 	expect("[a:fail:39/40 b:fail:39/40] 0", twoRails(39, 45))
-	expectValues(t, "1000000", pairBytes([]record.Result{twoRails(1, 1), {Scope: record.PairScope, Bytes: 8}, {Bytes: 1e9}}))
+	expectValues(t, "1000000", pairs.MessageBytes([]record.Result{twoRails(1, 1), {Scope: record.PairScope, Bytes: 8}, {Bytes: 1e9}}))
 	l.LenientBelow++
 	expect("[a:warn:38.1/40 b:warn:38.1/40] 2", twoRails(38.1, 45))
 	expect("[a:fail:37.9/40 b:fail:37.9/40] 0", twoRails(37.9, 45))
@@ -254,7 +254,7 @@ func TestConditionsOfADeviceLimit(t *testing.T) {
 	small, broken := port("cuda", 48, 400), port("cuda", 48, 400)
 	small.Bytes, broken.Error = small.Bytes-1, "lost"
 	for _, r := range []record.Result{port("cuda", 48, 379), port("host", 48, 400), small} {
-		expectValues(t, "true", deviceLimit(p, &r) == nil)
+		expectValues(t, "true", p.DeviceLimit(&r) == nil)
 	}
 	expectValues(t, "[a:unknown] []", judged(broken))
 	for want, node := range map[string]record.Topology{
@@ -283,7 +283,7 @@ func TestKnownDomains(t *testing.T) {
 	}
 	over := func(domain, transports string) []string {
 		r := &record.Result{Effective: map[string]string{record.NCCLTransports: transports}}
-		return valuesOf(in.domainFindings([]measurement{{domain: domain, result: r}}))
+		return valuesOf(in.forProfile().domainFindings([]measurement{{domain: domain, result: r}}))
 	}
 	expectValues(t, "[:unknown d1:warn x1:warn]", over("", "NET/IB"))
 	in.Topologies, in.Nodes = nil, in.Nodes[:2]

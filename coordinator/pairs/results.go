@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"busbw/rdma/naming"
 	"busbw/reports/record"
@@ -238,3 +239,38 @@ func newestOfHistory(results []record.Result) []record.Result {
 	slices.Reverse(out)
 	return out
 }
+
+// PortNames returns the ports of each node's rails in its last pair test.
+func PortNames(results []record.Result) map[string][]string {
+	ports := map[string][]string{}
+	for i := len(results) - 1; i >= 0; i-- {
+		r := &results[i]
+		if r.Scope != Scope || r.Verbs == nil || len(r.Hosts) == 0 || len(r.Verbs.Rails)%len(r.Hosts) != 0 {
+			continue
+		}
+		per := len(r.Verbs.Rails) / len(r.Hosts)
+		for k, node := range r.Hosts {
+			if ports[node] != nil {
+				continue
+			}
+			for _, rail := range r.Verbs.Rails[k*per : (k+1)*per] {
+				name, _, _ := strings.Cut(rail, " ") // see record.Verbs
+				ports[node] = append(ports[node], name)
+			}
+		}
+	}
+	return ports
+}
+
+// MessageBytes returns the message size of the pair bandwidth tests.
+func MessageBytes(results []record.Result) (n int64) {
+	for _, r := range results {
+		if r.Scope == Scope {
+			n = max(n, r.Bytes)
+		}
+	}
+	return n
+}
+
+// RailName returns "rail 2".
+func RailName(rail int) string { return fmt.Sprint("rail ", rail) }

@@ -15,6 +15,13 @@ import (
 	"slices"
 )
 
+const (
+	// MinPeers is the number of measurements from which they are compared with each other.
+	MinPeers = 5
+	// MaxNoiseShare is the margin, as a share of the median, above which measurements are too noisy to compare.
+	MaxNoiseShare = 0.25
+)
+
 // Evidence is a kind of measurement that can be compared among peers.
 type Evidence int
 

@@ -62,3 +62,13 @@ func Words(words ...string) string {
 	}
 	return strings.Join(fields, " ")
 }
+
+// OneLine replaces control characters, which text from other machines may contain, with spaces.
+func OneLine(s string) string {
+	return strings.Map(func(c rune) rune {
+		if c < ' ' || c >= 0x7f && c < 0xa0 {
+			return ' '
+		}
+		return c
+	}, s)
+}

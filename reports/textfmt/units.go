@@ -3,6 +3,7 @@ package textfmt
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -133,4 +134,36 @@ func Distinct(a, b float64) (textA, textB string) {
 			return textA, textB
 		}
 	}
+}
+
+// Speed formats a bandwidth in both GB/s and Gb/s.
+func Speed(gbps float64) string {
+	if gbps < 1 {
+		return fmt.Sprintf("%.3g GB/s (%.3g Gb/s)", gbps, 8*gbps)
+	}
+	return fmt.Sprintf("%.2f GB/s (%.0f Gb/s)", gbps, 8*gbps)
+}
+
+// SpeedAgainst is like Speed, with enough digits to differ from a nearby limit in both units.
+func SpeedAgainst(gbps, limit float64) string {
+	if 8*math.Abs(gbps-limit) >= 1 {
+		return Speed(gbps)
+	}
+	inBytes, _ := Distinct(gbps, limit)
+	inBits, _ := Distinct(8*gbps, 8*limit)
+	return fmt.Sprintf("%s GB/s (%s Gb/s)", inBytes, inBits)
+}
+
+// Spread formats the lowest and highest of vs: "5.12 to 5.82".
+func Spread(vs []float64) string {
+	low, high := Distinct(slices.Min(vs), slices.Max(vs))
+	return low + " to " + high
+}
+
+// ShortRate formats a rate with few digits, but never as 0.
+func ShortRate(v float64) string {
+	if v < 10 {
+		return fmt.Sprintf("%.2g", v)
+	}
+	return fmt.Sprintf("%.0f", v)
 }
