@@ -302,7 +302,7 @@ test-behind: build ## how many slow nodes busbw run names (root)
 .PHONY: test-mutations
 SEED ?= 1
 FAULTS ?= 60
-MUTATE ?= ./worker/runner ./worker/judge ./coordinator/accept ./coordinator/pairs ./reports/conclusion ./reports/compare
+MUTATE ?= ./worker/runner ./worker/judge ./coordinator/accept ./coordinator/profile ./coordinator/pairs ./reports/conclusion ./reports/compare
 test-mutations: ## how many of FAULTS random one-line faults the quick tests catch (SEED, MUTATE)
 	go test -vet=off ./.ci/mutate
 	go run ./.ci/mutate -seed $(SEED) -n $(FAULTS) $(MUTATE)

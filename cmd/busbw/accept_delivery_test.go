@@ -18,6 +18,7 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -44,7 +45,7 @@ func acceptOn(t *testing.T, c *simcluster.Cluster, hours int, command string) (d
 	f.Soak, _ = cmd.Flags().GetDuration("soak")
 	f.nodes, _ = cmd.Flags().GetInt("nodes")
 	f.Only, _ = textfmt.ParseHostlist(cmd.Flags().Lookup("only").Value.String())
-	f.Profile, _ = accept.Builtin(cmd.Flags().Lookup("profile").Value.String())
+	f.Profile, _ = profile.Builtin(cmd.Flags().Lookup("profile").Value.String())
 	d.screen = simulatedPage(t, func(t *testing.T, screen *strings.Builder) error {
 		time.Sleep(time.Duration(hours) * time.Hour)
 		return f.run(t.Context(), screen, simulatedSetup(c))

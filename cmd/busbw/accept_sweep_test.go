@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/measure"
+	"busbw/coordinator/profile"
 )
 
 // The sweep that an acceptance suggests is valid, and measures the missed test on one block.
@@ -25,7 +25,7 @@ func TestSuggestedSweepRuns(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.PairTests, f.Out, f.AdaptCommand = defaultPairTests(), t.TempDir(), f.cluster.withLauncher
-		f.Profile, _ = accept.Builtin("hgx-h100-ndr")
+		f.Profile, _ = profile.Builtin("hgx-h100-ndr")
 		f.Invocation.Sweep = f.sweepCommand(cmd.Flags())
 		got, err := measure.Accept(t.Context(), simulatedSetup(sim), f.AcceptOptions)
 		if err != nil {

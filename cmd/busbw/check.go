@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
+	"busbw/coordinator/profile"
 	"busbw/rdma"
 	"busbw/reports/findingid"
 	"busbw/reports/fmtutil"
@@ -41,7 +41,7 @@ type checkFlags struct {
 	all     bool
 
 	profile       profileFlags
-	loadedProfile *accept.Profile   // nil without --profile
+	loadedProfile *profile.Profile  // nil without --profile
 	topologies    []record.Topology // that were compared with it
 }
 

@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"busbw/coordinator/accept"
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
 	"busbw/worker/check"
 	"busbw/worker/node"
@@ -32,7 +32,7 @@ func (f *checkFlags) withHardware(found []record.Finding, n *node.Node, o check.
 		return found
 	}
 	f.topologies = []record.Topology{n.TopologyWith(o.Settings)}
-	f.loadedProfile = f.loadedProfile.For(accept.InTopologies(f.topologies))
+	f.loadedProfile = f.loadedProfile.For(profile.FoundInTopologies(f.topologies))
 	found = f.loadedProfile.Uncabled(f.topologies).Excuse(found)
 	return slices.Concat(found, f.loadedProfile.CheckHardware(f.topologies[0]), f.loadedProfile.HardwareWarnings())
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"busbw/collectives"
-	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/profile"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
 )
@@ -62,7 +62,7 @@ func flagValues(f *pflag.Flag) (values []string, orFile bool) {
 	case "op":
 		return valueNames(collectives.Ops()), false
 	case "profile":
-		return append(accept.Names(), accept.Auto), true
+		return append(profile.Names(), profile.Auto), true
 	case "engine":
 		return settings.Engines(), false
 	case "memory":

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"busbw/coordinator/accept"
+	"busbw/coordinator/profile"
 	"busbw/reports/textfmt"
 )
 
@@ -40,18 +40,18 @@ func (f *profileFlags) words() (text string) {
 }
 
 // load returns the profile, or nil without the flags. --network alone implies the profile auto.
-func (f *profileFlags) load(errs io.Writer) (p *accept.Profile, err error) {
+func (f *profileFlags) load(errs io.Writer) (p *profile.Profile, err error) {
 	if !f.given() {
 		return nil, nil
 	}
-	if p, err = optionalProfile(cmp.Or(f.name, accept.Auto)); err != nil {
+	if p, err = optionalProfile(cmp.Or(f.name, profile.Auto)); err != nil {
 		return nil, err
 	}
 	warn(errs, p.Warnings())
 	if f.network == "" {
 		return p, nil
 	}
-	n, err := accept.ParseNetwork(f.network)
+	n, err := profile.ParseNetwork(f.network)
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--network %w", err)}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"busbw/coordinator/accept"
+	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
@@ -78,7 +78,7 @@ communicator, the log has only warnings of NCCL, or a limit of --profile was mis
 	return cmd
 }
 
-func importFiles(out, errs io.Writer, files []string, format, output string, profile *accept.Profile) (err error) {
+func importFiles(out, errs io.Writer, files []string, format, output string, profile *profile.Profile) (err error) {
 	im := importer{out: out, errs: errs, format: format, profile: profile}
 	if output != "" {
 		if im.stored.file, err = store.Create(output); err != nil {
@@ -108,7 +108,7 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 type importer struct {
 	out, errs io.Writer
 	format    string
-	profile   *accept.Profile // may be nil
+	profile   *profile.Profile // may be nil
 	stored    recordStore
 
 	shown    []record.Result // the first maxShown

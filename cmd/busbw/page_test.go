@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
 )
 
@@ -124,8 +124,8 @@ func TestPageNamesThePart(t *testing.T) {
 				if c.whole {
 					f := &acceptFlags{placeFlags: place, format: "html",
 						AcceptOptions: measure.AcceptOptions{PairTests: tests, Watch: 2 * time.Second, Out: dir}}
-					f.Profile = &accept.Profile{Name: "hgx-h100-ndr",
-						Limits: []accept.Limit{{Test: "pair", Link: "verbs", AtLeast: 45, Unit: "GB/s", Source: "test"}}}
+					f.Profile = &profile.Profile{Name: "hgx-h100-ndr",
+						Limits: []profile.Limit{{Test: "pair", Link: "verbs", AtLeast: 45, Unit: "GB/s", Source: "test"}}}
 					run = f.run
 				}
 				if err := run(t.Context(), &page, simulatedSetup(h)); err != nil && !errors.Is(err, errFound) {

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
 )
 
@@ -27,7 +27,7 @@ func (f *pairFlags) limitsOf(results []record.Result) (l pairs.Limits, notes []s
 			notes = f.restoreLimits(r.PairLimits)
 		}
 	}
-	f.Profile = f.Profile.For(accept.InResults(results))
+	f.Profile = f.Profile.For(profile.FoundInResults(results))
 	kind := pairs.KindOf(results)
 	return f.Limits(f.Profile, kind.Link, kind.Memory), notes
 }
@@ -50,7 +50,7 @@ func (f *pairFlags) restoreLimits(stored *record.PairLimits) (notes []string) {
 	}
 	if stored.Profile != "" {
 		var err error
-		if f.Profile, err = accept.Parse(strings.NewReader(stored.Profile), "in the results"); err != nil {
+		if f.Profile, err = profile.Parse(strings.NewReader(stored.Profile), "in the results"); err != nil {
 			notes = append(notes, fmt.Sprintf("not judged by the stored %v; give --profile", err))
 		} else {
 			restored = append(restored, "profile "+f.Profile.Name)

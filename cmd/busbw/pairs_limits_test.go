@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/coordinator/accept"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/coordinator/profile"
 )
 
 // The simulated ports reach 48.5 GB/s.
@@ -70,8 +70,8 @@ func TestPairsStoresItsLimits(t *testing.T) {
 }
 
 func TestBuiltinProfilesSurviveBeingStored(t *testing.T) {
-	for _, name := range accept.Names() {
-		p, err := accept.Builtin(name)
+	for _, name := range profile.Names() {
+		p, err := profile.Builtin(name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -79,7 +79,7 @@ func TestBuiltinProfilesSurviveBeingStored(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if back, err := accept.Parse(strings.NewReader(string(text)), name); err != nil || !reflect.DeepEqual(p, back) {
+		if back, err := profile.Parse(strings.NewReader(string(text)), name); err != nil || !reflect.DeepEqual(p, back) {
 			t.Errorf("%s: %v\n%s", name, err, text)
 		}
 	}

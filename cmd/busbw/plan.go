@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"busbw/collectives"
-	"busbw/coordinator/accept"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/plan"
+	"busbw/coordinator/profile"
 	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
@@ -119,7 +119,7 @@ func (f *planFlags) validate(files []string) error {
 		return fmt.Errorf("busbw plan takes one description, got %d; %s", len(files), likeHint)
 	case len(files) > 1:
 		return fmt.Errorf("busbw plan takes one description, got %d; pass a second one with --what-if", len(files))
-	case f.profile.given() && cmp.Or(f.profile.name, accept.Auto) == accept.Auto:
+	case f.profile.given() && cmp.Or(f.profile.name, profile.Auto) == profile.Auto:
 		return errors.New("busbw plan sees no nodes: give --profile a name or a file, and state another network with --network")
 	case len(files) == 0 && len(f.like) == 0 && !f.profile.given():
 		return errors.New("busbw plan needs a description (busbw plan --example prints one), --profile NAME or --like FILE")
@@ -203,11 +203,11 @@ func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, er
 		}
 	}
 	if f.profile.given() {
-		profile, err := f.profile.load(errs)
+		p, err := f.profile.load(errs)
 		if err != nil {
 			return nil, err
 		}
-		if q.Cluster, err = plan.FromProfile(profile.For(accept.Found{})); err != nil {
+		if q.Cluster, err = plan.FromProfile(p.For(profile.Found{})); err != nil {
 			return nil, usageError{err}
 		}
 		q.Curve = true

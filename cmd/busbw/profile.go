@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"busbw/coordinator/accept"
+	"busbw/coordinator/profile"
 	"busbw/coordinator/settings"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
@@ -69,8 +70,8 @@ func profileList() *cobra.Command {
 			}
 			var all []listedProfile
 			rows := [][]string{{"NAME", "LIMITS", "HARDWARE"}}
-			for _, n := range accept.Names() {
-				p, err := accept.Builtin(n)
+			for _, n := range profile.Names() {
+				p, err := profile.Builtin(n)
 				if err != nil {
 					return err
 				}
@@ -97,12 +98,12 @@ func profileShow() *cobra.Command {
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return usageError{fmt.Errorf("%s takes one name; the profiles are %s", cmd.CommandPath(),
-					strings.Join(accept.Names(), ", "))}
+					strings.Join(profile.Names(), ", "))}
 			}
 			return nil
 		},
 		ValidArgsFunction: func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
-			return completions(accept.Names(), "", typed, true)
+			return completions(profile.Names(), "", typed, true)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			p, err := readProfile(args[0])
@@ -112,7 +113,7 @@ func profileShow() *cobra.Command {
 			if format == fmtutil.JSONFormat {
 				return writeProfile(cmd.OutOrStdout(), p, format)
 			}
-			text, err := accept.Text(args[0]) // with its comments
+			text, err := profile.Text(args[0]) // with its comments
 			if err != nil {
 				text, err = settings.ReadFile(args[0])
 			}
@@ -127,7 +128,7 @@ func profileShow() *cobra.Command {
 	return cmd
 }
 
-func writeProfile(out io.Writer, p *accept.Profile, format string) error {
+func writeProfile(out io.Writer, p *profile.Profile, format string) error {
 	text, err := p.YAML()
 	if err != nil {
 		return err
@@ -143,22 +144,22 @@ func writeProfile(out io.Writer, p *accept.Profile, format string) error {
 }
 
 // readProfile loads a profile from a file if name contains a slash or a dot, and otherwise a built-in one.
-func readProfile(name string) (*accept.Profile, error) {
-	if name == accept.Auto {
+func readProfile(name string) (*profile.Profile, error) {
+	if name == profile.Auto {
 		return nil, errors.New("profile auto is built from the nodes: busbw accept --profile auto saves it with its reports")
 	}
 	if !strings.ContainsRune(name, filepath.Separator) && !strings.Contains(name, ".") {
-		return accept.Builtin(name)
+		return profile.Builtin(name)
 	}
 	in, err := os.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("--profile %s: no such file; the built-in profiles are %s", name, strings.Join(accept.Names(), ", "))
+		return nil, fmt.Errorf("--profile %s: no such file; the built-in profiles are %s", name, strings.Join(profile.Names(), ", "))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("--profile: %w", err)
 	}
 	defer in.Close()
-	return accept.Parse(in, name)
+	return profile.Parse(in, name)
 }
 
 // learnMargin parses "5%", as in compare and sweep, or the fraction "0.05", which earlier releases took.
@@ -206,7 +207,7 @@ passed, cause a warning.`,
 				warn(cmd.ErrOrStderr(), warnings)
 				all = append(all, rs...)
 			}
-			p, warnings, err := accept.Learn(name, all, margin)
+			p, warnings, err := profile.Learn(name, all, margin)
 			if err != nil {
 				return err
 			}
@@ -218,7 +219,8 @@ passed, cause a warning.`,
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "learned", "name of the profile, without spaces")
-	cmd.Flags().StringVar(&marginText, "margin", fmt.Sprintf("%g%%", 100*accept.Margin), "minimum distance of each limit below the median")
+	cmd.Flags().StringVar(&marginText, "margin", fmt.Sprintf("%g%%", 100*profile.DefaultMargin),
+		"minimum distance of each limit below the median")
 	formatFlag(cmd.Flags(), &format, profileFormats())
 	return cmd
 }

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/plan"
+	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
@@ -18,12 +18,12 @@ import (
 const profileUsage = "profile with the limits; exit status 3 if a result misses one"
 
 // optionalProfile loads the profile of a flag. It returns nil for "".
-func optionalProfile(name string) (*accept.Profile, error) {
+func optionalProfile(name string) (*profile.Profile, error) {
 	switch name {
 	case "":
 		return nil, nil
-	case accept.Auto:
-		return accept.AutoProfile(), nil
+	case profile.Auto:
+		return profile.NewAuto(), nil
 	}
 	p, err := readProfile(name)
 	if err != nil {
@@ -40,7 +40,7 @@ type profileLimits struct {
 }
 
 // judgeByProfile judges each run by the limits for its own network.
-func judgeByProfile(p *accept.Profile, results []record.Result) profileLimits {
+func judgeByProfile(p *profile.Profile, results []record.Result) profileLimits {
 	if p == nil {
 		return profileLimits{}
 	}
@@ -59,7 +59,7 @@ func judgeByProfile(p *accept.Profile, results []record.Result) profileLimits {
 	}
 	l := profileLimits{name: p.Name}
 	for _, n := range networks {
-		fitted := p.For(accept.InResults(byNetwork[n]))
+		fitted := p.For(profile.FoundInResults(byNetwork[n]))
 		l.findings = append(l.findings, fitted.Rates(byNetwork[n], plan.PredictorOf(fitted))...)
 		usesNetwork := slices.ContainsFunc(byNetwork[n], func(r record.Result) bool { return r.Nodes != 1 })
 		if assumed := fitted.AssumedNetwork(); assumed != "" && usesNetwork {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/measure"
+	"busbw/coordinator/profile"
 	"busbw/reports/atomicfile"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
@@ -78,7 +78,7 @@ func renderFiles(out, errs io.Writer, files []string, format string, plot bool) 
 }
 
 // renderWithProfile is like renderFiles, and also judges the results by a profile. profile may be nil.
-func renderWithProfile(out, errs io.Writer, files []string, format string, plot bool, profile *accept.Profile) error {
+func renderWithProfile(out, errs io.Writer, files []string, format string, plot bool, profile *profile.Profile) error {
 	loaded, err := inputs.Load(files)
 	warn(errs, loaded.Warnings)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/coordinator/accept"
+	"busbw/coordinator/profile"
 	"busbw/reports/fmtutil"
 	"busbw/reports/store"
 )
@@ -68,16 +68,16 @@ func TestWatchAsJSON(t *testing.T) {
 func TestProfileAsJSON(t *testing.T) {
 	out, errs, _ := clitest.Run(t, "profile", "list", "--json")
 	var listed []listedProfile
-	if err := json.Unmarshal([]byte(out), &listed); err != nil || len(listed) != len(accept.Names()) {
+	if err := json.Unmarshal([]byte(out), &listed); err != nil || len(listed) != len(profile.Names()) {
 		t.Fatalf("%v: %s%s", err, out, errs)
 	}
 	for _, l := range listed {
-		want, err := accept.Builtin(l.Name)
+		want, err := profile.Builtin(l.Name)
 		if err != nil {
 			t.Fatal(err)
 		}
 		out, errs, _ := clitest.Run(t, "profile", "show", l.Name, "--json")
-		got, err := accept.Parse(strings.NewReader(out), l.Name)
+		got, err := profile.Parse(strings.NewReader(out), l.Name)
 		if err != nil || !json.Valid([]byte(out)) || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %v: %s%s", l.Name, err, out, errs)
 		}

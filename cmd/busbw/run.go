@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
+	"busbw/coordinator/profile"
 	"busbw/reports/atomicfile"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
@@ -32,8 +32,8 @@ type runFlags struct {
 	measure.RunOptions
 	format, trace string
 	profile       profileFlags
-	loadedProfile *accept.Profile // nil without --profile
-	machineGPUs   int             // of this machine, if the run starts its own workers
+	loadedProfile *profile.Profile // nil without --profile
+	machineGPUs   int              // of this machine, if the run starts its own workers
 }
 
 func runCommand() *cobra.Command {

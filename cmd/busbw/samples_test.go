@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
 )
 
@@ -77,7 +77,7 @@ func acceptancePage(t *testing.T, c *simcluster.Cluster, soak time.Duration) str
 			AcceptOptions: measure.AcceptOptions{
 				PairTests: defaultPairTests(), Watch: 2 * time.Second, Soak: soak, Out: t.TempDir(), GPUBytes: measure.GPUCollectiveBytes,
 			}}
-		if f.Profile, err = accept.Builtin("hgx-h100-ndr"); err != nil {
+		if f.Profile, err = profile.Builtin("hgx-h100-ndr"); err != nil {
 			return err
 		}
 		f.Invocation.JoinFlags = "--join 10.0.0.1 --secret-file key"

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
 	"busbw/reports/record"
@@ -79,12 +80,12 @@ func (c *census) distortsTests(f record.Finding) bool {
 
 // CheckStatuses returns the status of each node after its checks alone, by the rules of an acceptance. If no finding
 // names a node, all are about one. p may be nil; topologies are those that were compared with it.
-func CheckStatuses(findings []record.Finding, p *Profile, topologies []record.Topology) (out []NodeStatus) {
+func CheckStatuses(findings []record.Finding, p *profile.Profile, topologies []record.Topology) (out []NodeStatus) {
 	in := Input{Findings: findings}
 	r := &Report{fit: in.fits()}
 	for _, t := range topologies {
 		r.Profile = p.Name
-		if !p.isFor(t) {
+		if !p.IsFor(t) {
 			r.fit[t.Node] = otherType
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -66,7 +67,7 @@ func TestWhichFailureIsTheNodesOwn(t *testing.T) {
 		for _, change := range changes {
 			change(&s)
 		}
-		expectByRule(t, rule, fmt.Sprint(want), s.isOwnFault(&NodeReport{Node: "a", Findings: []record.Finding{s.other, s.finding}}, &s.finding))
+		expectThat(t, rule, fmt.Sprint(want), s.isOwnFault(&NodeReport{Node: "a", Findings: []record.Finding{s.other, s.finding}}, &s.finding))
 	}
 	tested := func(n, of int) change {
 		return func(s *scene) { s.tested = group{of, map[string]int{s.finding.ID: n}} }
@@ -131,7 +132,7 @@ func TestCheckStatusesWithAProfile(t *testing.T) {
 	}
 	topologies := []record.Topology{{Node: "b", GPUs: []record.GPU{{Name: "A100"}}}, {Node: "c", GPUs: []record.GPU{{Name: "H100"}}}}
 	var got []any
-	for _, s := range CheckStatuses(found, &Profile{Name: "h100", GPUs: &GPUs{Count: 8, Product: "H100"}}, topologies) {
+	for _, s := range CheckStatuses(found, &profile.Profile{Name: "h100", GPUs: &profile.GPUs{Count: 8, Product: "H100"}}, topologies) {
 		got = append(got, s.Node, s.Status, statedNumbers(s.Reason))
 	}
 	expectValues(t, "a unverified [16 1] b unverified [13] c failed [15] d unverified [18] e unverified [] f passed []", got...)

@@ -33,7 +33,7 @@ func TestCablesBehindAFailure(t *testing.T) {
 		"a slot":        {locatedProblem(gen5SlotOf(nicOf(1), 8)), ""},
 		"a loopback":    {locatedProblem(failureAt("a", findingid.NICLoopback, nicOf(1))), ""},
 	} {
-		expectByRule(t, rule, c.want, serials(in.causes([]*fault{{root: c.root, verdict: c.root.finding.Verdict}})[0].Cables))
+		expectThat(t, rule, c.want, serials(in.causes([]*fault{{root: c.root, verdict: c.root.finding.Verdict}})[0].Cables))
 	}
-	expectByRule(t, "merged causes have each once", "BCAD", serials(cablesOfAll([]Cause{{Cables: in.Cables[1:3]}, {Cables: in.Cables}})))
+	expectThat(t, "merged causes have each once", "BCAD", serials(cablesOfAll([]Cause{{Cables: in.Cables[1:3]}, {Cables: in.Cables}})))
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -133,22 +134,6 @@ func TestJobIsNoSymptom(t *testing.T) {
 	}
 }
 
-// expectByRule is expectValues for one named rule.
-func expectByRule(t *testing.T, rule, want string, values ...any) {
-	t.Helper()
-	if got := strings.Join(strings.Fields(fmt.Sprintln(values...)), " "); got != want {
-		t.Errorf("%s:\ngot  %s\nwant %s", rule, got, want)
-	}
-}
-
-// variantOf returns a copy of v after a change, which may be nil.
-func variantOf[T any](v T, change func(*T)) T {
-	if change != nil {
-		change(&v)
-	}
-	return v
-}
-
 // failureAt returns a failure of a node. The first of the devices is its own, and the others are related.
 func failureAt(node, id string, devices ...record.Device) record.Finding {
 	f := record.Finding{ID: id, Verdict: record.Fail, Node: node}
@@ -265,7 +250,7 @@ func TestWhichProblemExplainsWhich(t *testing.T) {
 		"a warning stays with its device":      {warn(findingid.GPUXid, gpu), warn(findingid.GPURecovery, gpuOf(1)), false},
 		"a test's warning covers its node":     {warn(findingid.GPUCompute, gpu), warn(findingid.NodeSpeed), true},
 	} {
-		expectByRule(t, rule, fmt.Sprint(c.want), c.p.explains(c.q, c.q.places[0]))
+		expectThat(t, rule, fmt.Sprint(c.want), c.p.explains(c.q, c.q.places[0]))
 	}
 }
 
@@ -287,7 +272,7 @@ func TestSharedFailureExplainsNoSlowerPart(t *testing.T) {
 	} {
 		root, q := locatedProblem(failureAt("a", findingid.PCIeACS)), locatedProblem(c.finding)
 		root.onMost, q.onMost = c.rootOnMost, c.onMost
-		expectByRule(t, rule, fmt.Sprint(c.want), (&fault{root: root}).explains(q, q.places[0]))
+		expectThat(t, rule, fmt.Sprint(c.want), (&fault{root: root}).explains(q, q.places[0]))
 	}
 }
 
@@ -310,7 +295,7 @@ func TestSymptomPassesItsCauseOn(t *testing.T) {
 		root, symptom := locatedProblem(gen5SlotOf(gpuOf(0), 8)), locatedProblem(failureAt("a", findingid.NICLoopback, nicOf(0), gpuOf(0)))
 		q := problemOfCulprit(culpritAt14(pairs.Port, "a", 0))
 		c.change(root, symptom, q)
-		expectByRule(t, rule, fmt.Sprint(c.want), (&fault{root: root, symptoms: []*problem{symptom}}).explains(q, q.places[0]))
+		expectThat(t, rule, fmt.Sprint(c.want), (&fault{root: root, symptoms: []*problem{symptom}}).explains(q, q.places[0]))
 	}
 }
 
@@ -318,7 +303,7 @@ func TestFaultsOfFindings(t *testing.T) {
 	expect := func(rule, want string, found ...record.Finding) {
 		t.Helper()
 		in := pairedInput()
-		expectByRule(t, rule, want, outlineOfFaults(in.findFaults(in.Nodes, found)))
+		expectThat(t, rule, want, outlineOfFaults(in.findFaults(in.Nodes, found)))
 	}
 	warn := func(f record.Finding) record.Finding { return judgedAs(record.Warn, f) }
 	open := func(f record.Finding) record.Finding { return judgedAs(record.Unknown, f) }
@@ -361,7 +346,7 @@ func TestFaultsOfCulprits(t *testing.T) {
 	expect := func(rule, want string, flagged culprits, found ...record.Finding) {
 		t.Helper()
 		in := pairedInput(flagged...)
-		expectByRule(t, rule, want, outlineOfFaults(in.findFaults(in.Nodes, found)))
+		expectThat(t, rule, want, outlineOfFaults(in.findFaults(in.Nodes, found)))
 	}
 	as := func(v record.Verdict, c pairs.Culprit) pairs.Culprit {
 		c.Verdict = v
@@ -437,11 +422,11 @@ func TestWhichSharedFaultExplainsWhich(t *testing.T) {
 		"the fabric explains a block": {joint(findingid.LineRate, ""), block, true},
 		"a block explains the set":    {block, joint(findingid.Soak, ""), true},
 	} {
-		expectByRule(t, rule, fmt.Sprint(c.want), sharedFaultBehind(c.p, []*fault{{root: c.root}}) != nil)
+		expectThat(t, rule, fmt.Sprint(c.want), sharedFaultBehind(c.p, []*fault{{root: c.root}}) != nil)
 	}
 	byNode := map[string][]*fault{"a": {{root: locatedProblem(failureAt("a", findingid.GPUXid)), verdict: record.Fail}}}
 	isOfNode := func(c cause) bool { return new(Input).nodeFaultBehind(onNCCL(c, "a b"), byNode, nil) != nil }
-	expectByRule(t, "a node explains missing NVLS, but not the fabric", "true false", isOfNode(missingNVLS), isOfNode(ncclOrFabric))
+	expectThat(t, "a node explains missing NVLS, but not the fabric", "true false", isOfNode(missingNVLS), isOfNode(ncclOrFabric))
 }
 
 func TestCulpritSpeaksForItsLoopback(t *testing.T) {
@@ -462,13 +447,13 @@ func TestCulpritSpeaksForItsLoopback(t *testing.T) {
 		c.change(root, symptom)
 		f := fault{root: root, symptoms: []*problem{symptom}}
 		f.preferCulprit()
-		expectByRule(t, rule, c.want, f.root.finding.ID, f.symptoms[0].finding.ID)
+		expectThat(t, rule, c.want, f.root.finding.ID, f.symptoms[0].finding.ID)
 	}
 }
 
 func TestFailedDevicesOfMostNodesAreShared(t *testing.T) {
 	in := pairedInput(culpritAt14(pairs.All, ""))
-	in.Table, in.Profile = nil, &Profile{Limits: []Limit{{Test: loopbackTest, AtLeast: 45, Unit: "GB/s"}}}
+	in.Table, in.Profile = nil, &profile.Profile{Limits: []profile.Limit{{Test: profile.LoopbackTest, AtLeast: 45, Unit: "GB/s"}}}
 	for i, gbps := range []float64{300, 100, 300} {
 		in.Results = append(in.Results, loopbackResult(in.Nodes[i], "mlx5_0:1", "host", gbps, 400))
 	}
@@ -476,5 +461,5 @@ func TestFailedDevicesOfMostNodesAreShared(t *testing.T) {
 	for _, f := range in.explain(in.Nodes) {
 		got = append(got, f.root.finding.Node, f.root.onMost, f.root.diagnosis.slowAlike)
 	}
-	expectByRule(t, "b is slower still, and all three are slow", "a true 3 b false 3 c true 3", got[:9]...)
+	expectThat(t, "b is slower still, and all three are slow", "a true 3 b false 3 c true 3", got[:9]...)
 }

@@ -29,7 +29,7 @@ func TestHowCausesAreMerged(t *testing.T) {
 				t.Errorf("%s: %q with the symptoms %q", rule, c.Text, c.Symptoms)
 			}
 		}
-		expectByRule(t, rule, want, got...)
+		expectThat(t, rule, want, got...)
 	}
 	on := func(id, nodes string, rails int) (found findings) {
 		for rail := range rails {
@@ -95,15 +95,15 @@ func TestPartAndSuspectsOfACause(t *testing.T) {
 		"a broken link":  {locatedProblem(judgedAs(record.Unknown, jointFailure(findingid.Launch, "a b"))), "[a b] true a or b: a b"},
 	} {
 		got := pairedInput().describe(&fault{root: c.root, verdict: record.Fail})
-		expectByRule(t, rule, c.want, got.Nodes, got.Part, got.Undecided, got.brief())
-		expectByRule(t, rule, c.root.finding.ID+" fail", got.ID, got.Verdict)
+		expectThat(t, rule, c.want, got.Nodes, got.Part, got.Undecided, got.brief())
+		expectThat(t, rule, c.root.finding.ID+" fail", got.ID, got.Verdict)
 	}
 	among := func(nodes int, p *problem) bool { return (&Input{Nodes: make([]string, nodes)}).hasSuspects(p) }
-	expectByRule(t, "two to eight nodes", "false true false", among(16, block(1)), among(16, block(8)), among(16, block(9)))
-	expectByRule(t, "not all, unless they are two", "true false true", among(4, block(3)), among(3, block(3)), among(2, block(2)))
+	expectThat(t, "two to eight nodes", "false true false", among(16, block(1)), among(16, block(8)), among(16, block(9)))
+	expectThat(t, "not all, unless they are two", "true false true", among(4, block(3)), among(3, block(3)), among(2, block(2)))
 	explained := block(2)
 	explained.collective = new(slowCollective)
-	expectByRule(t, "a cause in NCCL clears the nodes of a larger set", "true false", among(2, explained), among(3, explained))
+	expectThat(t, "a cause in NCCL clears the nodes of a larger set", "true false", among(2, explained), among(3, explained))
 }
 
 func TestCauseNamesADeviceThatItsSubjectLacks(t *testing.T) {
@@ -123,7 +123,7 @@ func TestCauseNamesADeviceThatItsSubjectLacks(t *testing.T) {
 		p := locatedProblem(failureAt(c.node, c.id, c.given))
 		p.places[0].Device = c.known
 		name, _, _ := strings.Cut(new(Input).describe(&fault{root: p}).what, ": ")
-		expectByRule(t, rule, c.want, name)
+		expectThat(t, rule, c.want, name)
 	}
 }
 
@@ -153,7 +153,7 @@ func TestSlotTakesTheDiagnosisOfThePortThatItLimits(t *testing.T) {
 		}
 		got := pairedInput().describe(&f)
 		cause, confidence, evidence := got.likelyCause()
-		expectByRule(t, rule, c.want, got.Remedy, cause, confidence, evidence)
+		expectThat(t, rule, c.want, got.Remedy, cause, confidence, evidence)
 	}
 }
 
@@ -176,7 +176,7 @@ func TestSymptomsAreCountedByID(t *testing.T) {
 	subject := func(kind pairs.Kind, rails ...int) []float64 {
 		return statedNumbers((&problem{finding: record.Finding{Subject: "10"}, culprit: new(culpritAt14(kind, "a", rails...))}).subject())
 	}
-	expectByRule(t, "a single port is named by its rail", "[2] [10] [10]", subject(pairs.Port, 2), subject(pairs.Port, 1, 2),
+	expectThat(t, "a single port is named by its rail", "[2] [10] [10]", subject(pairs.Port, 2), subject(pairs.Port, 1, 2),
 		subject(pairs.Leaf, 2))
 }
 
@@ -205,7 +205,7 @@ func TestLineOfASlowPartHasItsRate(t *testing.T) {
 		p := problemOfCulprit(culpritAt14(pairs.Port, "a", 1))
 		p.finding.Want, p.finding.Measured.Heading, p.finding.Measured.Test = "2", "3", "4"
 		cause := variantOf(Cause{Text: "1", Nodes: []string{"a"}, Part: "x", root: p}, c.change)
-		expectByRule(t, rule, c.want, statedNumbers(cause.line()))
+		expectThat(t, rule, c.want, statedNumbers(cause.line()))
 	}
 }
 
@@ -222,8 +222,8 @@ func TestValuesOfAMergedCause(t *testing.T) {
 		}
 		return in.causes(in.findFaults(in.Nodes, in.Findings))[0]
 	}
-	expectByRule(t, "nodes have the value of the first", "[10]", statedNumbers(merged(4, 1).Text))
+	expectThat(t, "nodes have the value of the first", "[10]", statedNumbers(merged(4, 1).Text))
 	c := merged(2, 4)
-	expectByRule(t, "devices have the range of all nodes", "[10 23] mlx5_0",
+	expectThat(t, "devices have the range of all nodes", "[10 23] mlx5_0",
 		statedNumbers(strings.ReplaceAll(c.Text, "–", " ")), c.shown.part())
 }

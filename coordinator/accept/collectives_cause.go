@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -64,9 +65,9 @@ func (in *Input) diagnoseCollectives(failed []record.Finding) map[collectiveKey]
 
 // findMissingNVLS adds the nodes and blocks that miss a limit for NVLS at the rate of healthy rings.
 func (in *Input) findMissingNVLS(out map[collectiveKey]*slowCollective) {
-	for _, o := range slices.Concat(in.forProfile().Outcomes(func(l *Limit) bool { return l.NVLS })...) {
+	for _, o := range slices.Concat(in.forProfile().Outcomes(func(l *profile.Limit) bool { return l.NVLS })...) {
 		if isLikeRings := o.RingGBps == 0 || o.GBps <= maxRingGain*o.RingGBps; o.MayBeRings && isLikeRings {
-			out[newCollectiveKey(o.Limit.describe(), o.Hosts)] = &slowCollective{cause: missingNVLS, gbps: o.GBps, ringGBps: o.RingGBps}
+			out[newCollectiveKey(o.Limit.Describe(), o.Hosts)] = &slowCollective{cause: missingNVLS, gbps: o.GBps, ringGBps: o.RingGBps}
 		}
 	}
 }
@@ -74,7 +75,7 @@ func (in *Input) findMissingNVLS(out map[collectiveKey]*slowCollective) {
 // findSlowBlocks adds the blocks that miss a limit as all others of their size do, and have no node with a slow part.
 func (in *Input) findSlowBlocks(out map[collectiveKey]*slowCollective, hasSlowPart map[string]bool) {
 	blocks := slices.DeleteFunc(JudgeBlocks(*in), func(b Block) bool {
-		isExplained := out[newCollectiveKey(b.Limit.describe(), b.Hosts)] != nil
+		isExplained := out[newCollectiveKey(b.Limit.Describe(), b.Hosts)] != nil
 		return !b.Alike || !b.onNCCL || isExplained || slices.ContainsFunc(b.Hosts, func(host string) bool { return hasSlowPart[host] })
 	})
 	if len(blocks) == 0 {
@@ -83,7 +84,7 @@ func (in *Input) findSlowBlocks(out map[collectiveKey]*slowCollective, hasSlowPa
 	smallest := slices.MinFunc(blocks, func(a, b Block) int { return len(a.Hosts) - len(b.Hosts) })
 	d := &slowCollective{cause: ncclOrFabric, sweep: in.sweepCommand(smallest)}
 	for _, b := range blocks {
-		out[newCollectiveKey(b.Limit.describe(), b.Hosts)] = d
+		out[newCollectiveKey(b.Limit.Describe(), b.Hosts)] = d
 		if b.Limit == smallest.Limit && len(b.Hosts) == len(smallest.Hosts) {
 			d.blocks++
 		}
@@ -97,7 +98,7 @@ func (in *Input) sweepCommand(b Block) string {
 	if !in.IsLocal {
 		command += " " + hostFlag("--nodelist", b.Hosts)
 	}
-	size := strings.ReplaceAll(Size(b.Measured.Bytes).String(), " ", "")
+	size := strings.ReplaceAll(profile.Size(b.Measured.Bytes).String(), " ", "")
 	const settings = "--env NCCL_IB_QPS_PER_CONNECTION=1,4 --env NCCL_MIN_CTAS=1,32"
 	return fmt.Sprintf("%s --engine nccl --op %s --sizes %s %s", command, b.Op, size, settings)
 }
@@ -115,7 +116,7 @@ func (c *Cause) sweeps() bool {
 // text returns the cause in words, and its remedy.
 func (d *slowCollective) text() (cause, remedy string) {
 	if d.cause == missingNVLS {
-		return "NVLS (NVLink SHARP) is switched off or not working: this is the rate of rings", nvlsRemedy
+		return "NVLS (NVLink SHARP) is switched off or not working: this is the rate of rings", profile.NVLSRemedy
 	}
 	return "NCCL's settings or the fabric: the ports and pairs pass",
 		"compare NCCL's variables with the vendor's; then " + d.sweep + "  # if no setting helps, check the fabric's routing"

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -23,10 +24,10 @@ func TestMissingNVLSIsToldByTheRings(t *testing.T) {
 		in := Input{Nodes: []string{"a", "b"}, Profile: nvlsAndRingLimits(record.IntraScope), Results: results}
 		slices.Reverse(in.Profile.Limits)
 		all, _ := in.diagnoses(in.explain(in.Nodes, in.forProfile().Findings()))
-		expectByRule(t, rule, want, outlineOfDiagnoses(all))
+		expectThat(t, rule, want, outlineOfDiagnoses(all))
 		found := map[collectiveKey]*slowCollective{}
 		in.findMissingNVLS(found)
-		expectByRule(t, rule, fmt.Sprint(len(all)), len(found))
+		expectThat(t, rule, fmt.Sprint(len(all)), len(found))
 	}
 	reduce, slowRings := row("all_reduce", 363), row("all_gather", 329.9)
 	const unmeasured = "slow-collective a medium [1]" // 1 GiB
@@ -43,8 +44,8 @@ func TestMissingNVLSIsToldByTheRings(t *testing.T) {
 // slowBlocksInput returns four nodes whose pairs pass. Together and in two blocks they reach 200 of 300 GB/s.
 func slowBlocksInput() Input {
 	nodes := strings.Fields("b a c d")
-	limit := Limit{Test: "all_reduce", Scope: record.GlobalScope, AtLeast: 300, Unit: "GB/s", MaxNodes: 4}
-	return Input{Nodes: nodes, Pairs: &pairs.Report{Good: nodes[:1]}, Profile: &Profile{Limits: []Limit{limit}},
+	limit := profile.Limit{Test: "all_reduce", Scope: record.GlobalScope, AtLeast: 300, Unit: "GB/s", MaxNodes: 4}
+	return Input{Nodes: nodes, Pairs: &pairs.Report{Good: nodes[:1]}, Profile: &profile.Profile{Limits: []profile.Limit{limit}},
 		Results: []record.Result{blockResult(nodes, 8, 1<<30, 200), blockResult(nodes, 8, 1<<30, 200, 200)}}
 }
 
@@ -60,7 +61,7 @@ func TestSlowBlocksWithoutASlowPart(t *testing.T) {
 				got = append(got, fmt.Sprint(strings.Join(f.Nodes, ""), ":", d.blocks))
 			}
 		}
-		expectByRule(t, rule, want, got...)
+		expectThat(t, rule, want, got...)
 	}
 	const all = "bacd:2 ba:2 cd:2"
 	expect("all blocks are alike", all, nil)
@@ -77,7 +78,7 @@ func TestSlowBlocksWithoutASlowPart(t *testing.T) {
 	expect("another engine", "bacd:1", func(in *Input) { in.Results[1].Engine = record.NativeEngine })
 	expect("one block passes", "bacd:1", func(in *Input) { in.Results[1] = blockResult(in.Nodes, 8, 1<<30, 200, 400) })
 	expect("a block counts for one limit", all+" ba:2 cd:2", func(in *Input) {
-		in.Profile.Limits = append(in.Profile.Limits, variantOf(in.Profile.Limits[0], func(l *Limit) { l.MaxNodes = 2 }))
+		in.Profile.Limits = append(in.Profile.Limits, variantOf(in.Profile.Limits[0], func(l *profile.Limit) { l.MaxNodes = 2 }))
 	})
 	expect("NVLS is missing", "", func(in *Input) {
 		in.Profile, in.Results = nvlsAndRingLimits(record.GlobalScope), []record.Result{blockResult(in.Nodes, 8, 1<<30, 360)}
@@ -96,7 +97,7 @@ func TestSlowBlocksGetOneSweep(t *testing.T) {
 		expectValues(t, want+" --engine nccl --op all_reduce --sizes 1GiB"+
 			" --env NCCL_IB_QPS_PER_CONNECTION=1,4 --env NCCL_MIN_CTAS=1,32", command)
 		expectValues(t, "1 2 true", len(r.Diagnoses), len(r.Causes[0].symptoms), strings.Contains(r.Causes[0].Remedy, command))
-		expectByRule(t, "200 misses 300 by a third", "[33]", statedNumbers(r.sharedClauses()...))
+		expectThat(t, "200 misses 300 by a third", "[33]", statedNumbers(r.sharedClauses()...))
 	}
-	expectByRule(t, "missing NVLS needs none", "false", (&Cause{root: &problem{collective: &slowCollective{cause: missingNVLS}}}).sweeps())
+	expectThat(t, "missing NVLS needs none", "false", (&Cause{root: &problem{collective: &slowCollective{cause: missingNVLS}}}).sweeps())
 }

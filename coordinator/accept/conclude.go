@@ -8,6 +8,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
@@ -261,12 +262,12 @@ func (in *Input) speedText() string {
 			text = fmt.Sprintf("%s between host and GPU", textfmt.Speed(lv.Typical))
 		}
 		if n := pairs.MessageBytes(in.Results); n > 0 {
-			text += " at " + Size(n).String()
+			text += " at " + profile.Size(n).String()
 		}
 		s = append(s, text)
 	}
 	if r, v := in.largestAllReduce(); r != nil {
-		s = append(s, fmt.Sprintf("global %s %s GB/s over %d nodes at %s", r.Op, textfmt.PreciseRate(v), r.Nodes, Size(r.Bytes)))
+		s = append(s, fmt.Sprintf("global %s %s GB/s over %d nodes at %s", r.Op, textfmt.PreciseRate(v), r.Nodes, profile.Size(r.Bytes)))
 	}
 	return strings.Join(s, "; ")
 }
@@ -280,7 +281,7 @@ func (in *Input) largestAllReduce() (best *record.Result, gbps float64) {
 			r.Error != "" || best != nil && (r.Bytes < best.Bytes || r.Nodes < best.Nodes) {
 			continue
 		}
-		if v, ok := busbw(collectives.AllReduce, r.Ranks, r.Bytes, stats.Median(r.Seconds)); ok {
+		if v, ok := profile.Busbw(collectives.AllReduce, r.Ranks, r.Bytes, stats.Median(r.Seconds)); ok {
 			best, gbps = r, v
 		}
 	}
@@ -294,7 +295,8 @@ func (in *Input) limitText() string {
 	if r == nil && in.Pairs != nil && len(in.Pairs.Levels) > 0 {
 		v = in.Pairs.Levels[0].Typical
 		i := slices.IndexFunc(in.Results, func(r record.Result) bool {
-			return r.Scope == pairs.Scope && r.Bytes == pairs.MessageBytes(in.Results) && (r.Root != nil) == (in.Pairs.Levels[0].Direction == pairs.OneWay)
+			return r.Scope == pairs.Scope && r.Bytes == pairs.MessageBytes(in.Results) &&
+				(r.Root != nil) == (in.Pairs.Levels[0].Direction == pairs.OneWay)
 		})
 		if i >= 0 {
 			r = &in.Results[i]

@@ -12,6 +12,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
+	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
@@ -85,7 +86,8 @@ func TestConcludeLimits(t *testing.T) {
 func TestConcludeAcceptance(t *testing.T) {
 	in := cluster(6, 1, nil, nil)
 	in.Stages = []Stage{{Name: "pairs", Ran: true}}
-	in.Profile = &Profile{Name: "mine", Limits: []Limit{{Test: "all_reduce", Scope: "global", AtLeast: 100, Unit: "GB/s", Source: "us"}}}
+	in.Profile = &profile.Profile{Name: "mine",
+		Limits: []profile.Limit{{Test: "all_reduce", Scope: "global", AtLeast: 100, Unit: "GB/s", Source: "us"}}}
 	in.Results = []record.Result{{Op: "all_reduce", Scope: "global", Ranks: 6, Groups: 1, Nodes: 6,
 		Bytes: 1 << 20, Seconds: []float64{1e-4}, Limit: &record.Limit{Name: "NIC line rate", GBps: 50}}}
 	c := Judge(in).Conclusion
@@ -336,7 +338,7 @@ func TestConclusionNamesWhatIsOpen(t *testing.T) {
 // Summaries leave out the source of a limit and the name of the row's node, but no other text that looks like them.
 func TestSummariesUseFields(t *testing.T) {
 	limit := record.Finding{Verdict: record.Fail, Subject: "all_reduce", Got: "300 GB/s"}
-	expectation{"at least 380 Gb/s (47.50 GB/s)", "a vendor"}.setIn(&limit)
+	(&profile.Limit{AtLeast: 380, Unit: "Gb/s", Source: "a vendor"}).SetExpected(&limit)
 	var c conclusion.Conclusion
 	c.CheckProfile("mine", []record.Finding{limit})
 	for _, got := range []string{gotAndWant(limit), c.Speed} {

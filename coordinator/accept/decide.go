@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
-	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -130,7 +130,7 @@ func (r *Report) overallVerdict() record.Verdict {
 
 // coverage returns nil if every limit that applies to these nodes was judged.
 func (in *Input) coverage(r *Report) *Coverage {
-	if in.Profile == nil || !slices.ContainsFunc(r.Set, IsOpenLimit) {
+	if in.Profile == nil || !slices.ContainsFunc(r.Set, profile.IsOpenLimit) {
 		return nil
 	}
 	judged, anyOpen := in.forProfile().Coverage()
@@ -138,15 +138,4 @@ func (in *Input) coverage(r *Report) *Coverage {
 		return nil
 	}
 	return &Coverage{Limits: len(in.Profile.Limits), Judged: judged}
-}
-
-// LimitsOnNCCL returns the number of limits that only NCCL can be judged against. The profile may be nil.
-func (p *Profile) LimitsOnNCCL() (n int) {
-	if p == nil {
-		return 0
-	}
-	for _, l := range p.Limits {
-		n += stats.Bit(l.Engine == record.NCCLEngine)
-	}
-	return n
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -21,10 +22,10 @@ func TestWhatKeepsANodeFromPassing(t *testing.T) {
 		in.decide(r)
 		got := []any{r.Nodes[0].Verdict, r.Nodes[0].Status}
 		for _, f := range r.Nodes[0].Findings {
-			expectByRule(t, rule, findingid.RequiredTest+" unknown a true", f.ID, f.Verdict, f.Node, len(r.Gaps) > 0)
+			expectThat(t, rule, findingid.RequiredTest+" unknown a true", f.ID, f.Verdict, f.Node, len(r.Gaps) > 0)
 			got = append(got, f.Subject)
 		}
-		expectByRule(t, rule, want, got...)
+		expectThat(t, rule, want, got...)
 	}
 	lacks := func(skipped bool) change {
 		return func(in *Input, _ *Report) { in.Untested = map[string]Untested{"a": {Test: "own", Skipped: skipped}} }
@@ -89,21 +90,22 @@ func TestVerdictOfTheSetIsTheWorst(t *testing.T) {
 			r.Set = append(r.Set, record.Finding{Verdict: record.Verdict(v)})
 		}
 		r.Verdict = r.overallVerdict()
-		expectByRule(t, rule, c.want, r.Verdict, r.OK())
+		expectThat(t, rule, c.want, r.Verdict, r.OK())
 	}
 }
 
 func TestCoverageNeedsAnOpenLimitOfTheSet(t *testing.T) {
 	in := slowBlocksInput()
-	in.Profile.Limits = append(in.Profile.Limits, Limit{Test: loopbackTest, AtLeast: 1}, Limit{Test: pairTest, AtLeast: 1})
+	in.Profile.Limits = append(in.Profile.Limits, profile.Limit{Test: profile.LoopbackTest, AtLeast: 1},
+		profile.Limit{Test: profile.PairTest, AtLeast: 1})
 	of := func(v record.Verdict, node, id string) []float64 {
 		return statedNumbers(fmt.Sprint(in.coverage(&Report{Set: []record.Finding{judgedAs(v, failureAt(node, id))}})))
 	}
-	expectByRule(t, "a missed limit was judged", "[1 3]", of(record.Unknown, "", findingid.Limit))
+	expectThat(t, "a missed limit was judged", "[1 3]", of(record.Unknown, "", findingid.Limit))
 	expectValues(t, "[] [] []", of(record.Fail, "", findingid.Limit), of(record.Unknown, "z", findingid.Limit),
 		of(record.Unknown, "", findingid.NCCL))
 	in.Profile.Limits[1].Engine, in.Results = record.RCCLEngine, append(in.Results, loopbackResult("a", "x:1", "host", 392, 400))
-	expectByRule(t, "a device is judged with any engine", "[2 3]", of(record.Unknown, "", findingid.Limit))
+	expectThat(t, "a device is judged with any engine", "[2 3]", of(record.Unknown, "", findingid.Limit))
 	in.Profile = nil
 	expectValues(t, "[] 0", of(record.Unknown, "", findingid.Limit), in.Profile.LimitsOnNCCL())
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
@@ -21,7 +22,7 @@ import (
 func copiesOf(names []string) Input {
 	in := Input{Nodes: names, Stages: []Stage{{Name: DeviceStage, Ran: true}},
 		Invocation: Invocation{JoinFlags: "--join a", Flags: map[string]string{"accept": "--profile p"}},
-		Profile:    &Profile{Name: "p", Limits: []Limit{{Test: "host to device", AtLeast: 50, Unit: "GB/s", Source: "test"}}}}
+		Profile:    &profile.Profile{Name: "p", Limits: []profile.Limit{{Test: "host to device", AtLeast: 50, Unit: "GB/s", Source: "test"}}}}
 	for n, name := range names {
 		items := map[string]string{record.ItemDriver: "570.86", record.ItemKernel: "6.8.0"}
 		if n == 1 {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
@@ -28,39 +29,14 @@ var deviceTests = []struct{ op, id, name string }{
 
 func isDeviceTest(id string) bool { return findingid.Of(id).Role == findingid.DeviceTest }
 
-// inGPU reports whether a result's Memory value denotes GPU memory.
-func inGPU(memory string) bool { return (&record.Result{Memory: memory}).InGPU() }
-
-// memoryMatches reports whether a limit's memory ("" for any) matches that of a result.
-func memoryMatches(limit, result string) bool {
-	return limit == "" || (limit == inDevice) == inGPU(result)
-}
-
-// deviceSubject returns the subject of findings about a device test.
-func deviceSubject(r *record.Result) string {
-	s := strings.ReplaceAll(r.Op, "_", " ") + ", " + r.Config[record.DeviceName]
-	if r.Op == record.NICLoopback && r.InGPU() {
-		s += ", GPU memory"
-	}
-	return s
-}
-
-// deviceGBps returns the bandwidth of a device's median transfer, or 0 if it was not measured.
-func deviceGBps(r *record.Result) float64 {
-	if m := stats.Median(r.Seconds); r.Error == "" && len(r.Seconds) > 0 && m > 0 {
-		return float64(r.Bytes) / m / 1e9
-	}
-	return 0
-}
-
 // Devices judges the device tests against a profile, which may be nil, and against each other. These tests stay
 // within a node, so a slow device is that node's fault.
-func Devices(p *Profile, results []record.Result) []record.Finding {
+func Devices(p *profile.Profile, results []record.Result) []record.Finding {
 	return shownFindings(mergedDevices(p, results))
 }
 
 // mergedDevices is judgeDevices with one finding for each part that explains failed copies between GPUs.
-func mergedDevices(p *Profile, results []record.Result) []judgedDevice {
+func mergedDevices(p *profile.Profile, results []record.Result) []judgedDevice {
 	all := judgeDevices(p, results)
 	for _, pairs := range pairsByNode(all) {
 		mergeFailedPairs(pairs)
@@ -79,7 +55,7 @@ func shownFindings(all []judgedDevice) (out []record.Finding) {
 }
 
 // SuspectDevices returns the ascending indexes of the device results that were measured and do not pass.
-func SuspectDevices(p *Profile, results []record.Result) (at []int) {
+func SuspectDevices(p *profile.Profile, results []record.Result) (at []int) {
 	for _, d := range judgeDevices(p, results) {
 		if d.gbps > 0 && d.finding.Verdict != record.Pass {
 			at = append(at, d.index)
@@ -100,8 +76,8 @@ type judgedDevice struct {
 }
 
 // judgeDevices judges each device test by itself.
-func judgeDevices(p *Profile, results []record.Result) (out []judgedDevice) {
-	byPeerKey := map[peerKey][]*record.Result{}
+func judgeDevices(p *profile.Profile, results []record.Result) (out []judgedDevice) {
+	byPeerKey := map[profile.DeviceType][]*record.Result{}
 	nodePorts := map[nodeMemory][]*record.Result{} // loopback results
 	var tests []int
 	for i := range results {
@@ -110,22 +86,22 @@ func judgeDevices(p *Profile, results []record.Result) (out []judgedDevice) {
 			continue
 		}
 		tests = append(tests, i)
-		key := peerKeyOf(r)
+		key := profile.DeviceTypeOf(r)
 		byPeerKey[key] = append(byPeerKey[key], r)
-		if r.Op == record.NICLoopback && r.Limit != nil && deviceGBps(r) > 0 {
+		if r.Op == record.NICLoopback && r.Limit != nil && profile.DeviceGBps(r) > 0 {
 			nodePorts[nodeMemoryOf(r)] = append(nodePorts[nodeMemoryOf(r)], r)
 		}
 	}
-	peers := map[peerKey]devicePeers{}
+	peers := map[profile.DeviceType]devicePeers{}
 	for key, rs := range byPeerKey {
 		peers[key] = newDevicePeers(rs)
 	}
 	out = make([]judgedDevice, 0, len(tests))
 	for _, i := range tests {
 		r := &results[i]
-		alike := peers[peerKeyOf(r)]
+		alike := peers[profile.DeviceTypeOf(r)]
 		if f, ok := deviceFinding(p, r, alike, nodePorts[nodeMemoryOf(r)]); ok {
-			out = append(out, judgedDevice{index: i, result: r, gbps: deviceGBps(r), peerGBps: alike.median, finding: f})
+			out = append(out, judgedDevice{index: i, result: r, gbps: profile.DeviceGBps(r), peerGBps: alike.median, finding: f})
 		}
 	}
 	for _, pairs := range pairsByNode(out) {
@@ -139,24 +115,7 @@ func judgeDevices(p *Profile, results []record.Result) (out []judgedDevice) {
 	return out
 }
 
-// A peerKey is equal for the same test on the same type of device.
-type peerKey struct {
-	op, kind string
-	inGPU    bool
-	bytes    int64
-	lineGBps float64
-}
-
-// peerKeyOf returns the peerKey of a device test.
-func peerKeyOf(r *record.Result) peerKey {
-	key := peerKey{op: r.Op, kind: r.Config[record.DeviceKind], inGPU: r.InGPU(), bytes: r.Bytes}
-	if r.Limit != nil {
-		key.lineGBps = r.Limit.GBps
-	}
-	return key
-}
-
-// devicePeers are the results with the same peerKey.
+// devicePeers are the results with the same DeviceType.
 type devicePeers struct {
 	peerGroup     // of those that were measured
 	total     int // including those that failed
@@ -165,7 +124,7 @@ type devicePeers struct {
 func newDevicePeers(rs []*record.Result) devicePeers {
 	var gbps []float64
 	for _, r := range rs {
-		if v := deviceGBps(r); v > 0 {
+		if v := profile.DeviceGBps(r); v > 0 {
 			gbps = append(gbps, v)
 		}
 	}
@@ -201,25 +160,26 @@ func commonBottleneck(r *record.Result, nodePorts []*record.Result) float64 {
 	var faster []float64
 	for _, o := range nodePorts {
 		if o.Limit.GBps > 1.5*r.Limit.GBps {
-			faster = append(faster, deviceGBps(o))
+			faster = append(faster, profile.DeviceGBps(o))
 		}
 	}
-	if len(faster) == 0 || straggler.LoopbackRate.Slow(deviceGBps(r), stats.Median(faster)) {
+	if len(faster) == 0 || straggler.LoopbackRate.Slow(profile.DeviceGBps(r), stats.Median(faster)) {
 		return 0
 	}
 	return stats.Median(faster)
 }
 
-func deviceFinding(p *Profile, r *record.Result, peers devicePeers, nodePorts []*record.Result) (f record.Finding, ok bool) {
+func deviceFinding(p *profile.Profile, r *record.Result, peers devicePeers, nodePorts []*record.Result) (f record.Finding, ok bool) {
 	for _, t := range deviceTests {
 		if t.op == r.Op {
 			f.ID, ok = t.id, true
 		}
 	}
-	v := deviceGBps(r)
-	f.Node, f.Subject, f.Verdict, f.Got = r.Hosts[0], deviceSubject(r), record.Pass, textfmt.Speed(v)
+	v := profile.DeviceGBps(r)
+	f.Node, f.Subject, f.Verdict, f.Got = r.Hosts[0], profile.DeviceSubject(r), record.Pass, textfmt.Speed(v)
 	f.Device, _ = devicesOf(r)
-	f.Evidence = []record.Evidence{{From: "transfers of " + Size(r.Bytes).String(), Value: fmt.Sprintf("median of %d", len(r.Seconds))}}
+	f.Evidence = []record.Evidence{{From: "transfers of " + profile.Size(r.Bytes).String(),
+		Value: fmt.Sprintf("median of %d", len(r.Seconds))}}
 	if v == 0 {
 		f.Verdict, f.Got, f.Want, f.Evidence = record.Unknown, cmp.Or(r.Error, "no timing"), "a measurement", nil
 		if len(peers.gbps) > 0 {
@@ -236,10 +196,10 @@ func deviceFinding(p *Profile, r *record.Result, peers devicePeers, nodePorts []
 	limit := p.DeviceLimit(r)
 	f.Measured = deviceMeasured(r, limit, peers.peerGroup)
 	if limit != nil {
-		f.Got = textfmt.SpeedAgainst(v, limit.value())
+		f.Got = textfmt.SpeedAgainst(v, limit.Value())
 	}
 	switch {
-	case limit != nil && v < limit.value():
+	case limit != nil && v < limit.Value():
 		f.Verdict, f.Remedy = record.Fail, remedy
 		limit.SetExpected(&f)
 	case peers.isSlow(v):
@@ -262,34 +222,6 @@ func deviceFinding(p *Profile, r *record.Result, peers devicePeers, nodePorts []
 		f.Got, f.Want = peers.compare(v, "such devices")
 	}
 	return f, ok
-}
-
-// DeviceLimit returns the limit for a device test, or nil. The profile may be nil. Loopback limits apply
-// only to ports at the profile's rate. Slower ports serve storage, or have a fault that the rate check reports.
-func (p *Profile) DeviceLimit(r *record.Result) *Limit {
-	if p == nil {
-		return nil
-	}
-	hasRate := r.Op == record.NICLoopback && p.NICs != nil && r.Limit != nil
-	if hasRate && 8*r.Limit.GBps < 0.95*cmp.Or(p.planeGbps, p.NICs.Gbps) {
-		return nil
-	}
-	test := deviceTestOf(r)
-	for i := range p.Limits {
-		if l := &p.Limits[i]; l.Test == test && l.appliesToDevice(r) {
-			return l
-		}
-	}
-	return nil
-}
-
-// deviceTestOf returns the name that a profile has for a device test.
-func deviceTestOf(r *record.Result) string { return strings.ReplaceAll(r.Op, "_", " ") }
-
-// appliesToDevice reports whether the limit applies to a device test.
-func (l *Limit) appliesToDevice(r *record.Result) bool {
-	sameTest := r.Scope == record.DeviceScope && l.Test == deviceTestOf(r)
-	return sameTest && memoryMatches(l.Memory, r.Memory) && r.Bytes >= int64(l.Bytes) && l.AtLeast > 0
 }
 
 // untestedDevices returns a finding for each node and device test without a result.
@@ -323,29 +255,29 @@ func (in *Input) untestedDevices() (out []record.Finding) {
 // WriteDevices writes a summary of the device tests, and the findings that did not pass.
 func WriteDevices(out io.Writer, results []record.Result, findings []record.Finding) error {
 	var b strings.Builder
-	var order []peerKey
-	by := map[peerKey][]float64{}
-	name := map[peerKey]string{}
+	var order []profile.DeviceType
+	by := map[profile.DeviceType][]float64{}
+	name := map[profile.DeviceType]string{}
 	for i := range results {
 		r := &results[i]
-		if r.Scope != record.DeviceScope || r.Op == record.GPUToGPU && deviceGBps(r) == 0 {
+		if r.Scope != record.DeviceScope || r.Op == record.GPUToGPU && profile.DeviceGBps(r) == 0 {
 			continue
 		}
-		k := peerKeyOf(r)
+		k := profile.DeviceTypeOf(r)
 		if r.Op == record.GPUToGPU { // one line for all pairs of GPUs
-			k = peerKey{op: r.Op}
+			k = profile.DeviceType{Op: r.Op}
 		}
 		if by[k] == nil {
 			order, name[k] = append(order, k), strings.ReplaceAll(r.Op, "_", " ")
 			if r.InGPU() && r.Op == record.NICLoopback {
 				name[k] += " in GPU memory"
 			}
-			if k.lineGBps > 0 && r.Op == record.NICLoopback { // compute and storage NICs have a line each
-				name[k] += fmt.Sprintf(", line rate %s GB/s", textfmt.PreciseRate(k.lineGBps))
+			if k.LineGBps > 0 && r.Op == record.NICLoopback { // compute and storage NICs have a line each
+				name[k] += fmt.Sprintf(", line rate %s GB/s", textfmt.PreciseRate(k.LineGBps))
 			}
 			by[k] = []float64{}
 		}
-		if v := deviceGBps(r); v > 0 {
+		if v := profile.DeviceGBps(r); v > 0 {
 			by[k] = append(by[k], v)
 		}
 	}

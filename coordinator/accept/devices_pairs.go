@@ -23,7 +23,8 @@ type gpuPair struct {
 }
 
 func (p gpuPair) has(gpu string) bool { return p.from == gpu || p.to == gpu }
-func (p gpuPair) failed() bool        { return p.finding.Verdict == record.Fail }
+
+func (p gpuPair) failed() bool { return p.finding.Verdict == record.Fail }
 
 // device returns one of the pair's GPUs.
 func (p gpuPair) device(gpu string) record.Device {

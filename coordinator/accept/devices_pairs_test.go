@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
 )
 
@@ -35,12 +36,12 @@ func peerCopyResults(node string, gpus int, class string, gbps func(from, to int
 
 // The failed pairs of a node are attributed to the part that explains them, with or without a limit.
 func TestPeerCopiesNameThePart(t *testing.T) {
-	limited := &Profile{Limits: []Limit{{Test: "gpu to gpu", AtLeast: 335, Unit: "GB/s", Source: "a test"}}}
-	both := []*Profile{nil, limited}
+	limited := &profile.Profile{Limits: []profile.Limit{{Test: "gpu to gpu", AtLeast: 335, Unit: "GB/s", Source: "a test"}}}
+	both := []*profile.Profile{nil, limited}
 	for _, c := range []struct {
 		name     string
 		gpus     int
-		profiles []*Profile
+		profiles []*profile.Profile
 		slow     func(from, to int) bool
 		gbps     float64
 		want     []string
@@ -48,7 +49,7 @@ func TestPeerCopiesNameThePart(t *testing.T) {
 		{"healthy", 8, both, func(int, int) bool { return false }, 0, nil},
 		{"one GPU at half rate", 8, both, func(a, b int) bool { return a == 3 || b == 3 }, 188, []string{"GPU 3"}},
 		{"one of four", 4, both, func(a, b int) bool { return a == 0 || b == 0 }, 188, []string{"GPU 0"}},
-		{"one link of 12 lost", 8, []*Profile{nil}, func(a, b int) bool { return a == 7 || b == 7 }, 344, []string{"GPU 7"}},
+		{"one link of 12 lost", 8, []*profile.Profile{nil}, func(a, b int) bool { return a == 7 || b == 7 }, 344, []string{"GPU 7"}},
 		{"only sending", 8, both, func(a, _ int) bool { return a == 5 }, 188, []string{"GPU 5"}},
 		{"only receiving", 8, both, func(_, b int) bool { return b == 5 }, 188, []string{"GPU 5"}},
 		{"copies fail", 8, both, func(a, b int) bool { return a == 2 || b == 2 }, 0, []string{"GPU 2"}},
@@ -56,8 +57,8 @@ func TestPeerCopiesNameThePart(t *testing.T) {
 		{"one pair", 8, both, func(a, b int) bool { return a*b == 10 }, 188, []string{"GPU 2 and GPU 5"}},
 		{"one direction", 8, both, func(a, b int) bool { return a == 4 && b == 1 }, 188, []string{"GPU 4 to GPU 1"}},
 		{"a GPU and a pair", 8, both, func(a, b int) bool { return a*b == 0 || a*b == 10 }, 188, []string{"GPU 0", "GPU 2 and GPU 5"}},
-		{"two GPUs in all", 2, []*Profile{limited}, func(int, int) bool { return true }, 188, []string{"GPU 0 and GPU 1"}},
-		{"the whole node", 8, []*Profile{limited}, func(int, int) bool { return true }, 188, []string{"all 8 GPUs"}},
+		{"two GPUs in all", 2, []*profile.Profile{limited}, func(int, int) bool { return true }, 188, []string{"GPU 0 and GPU 1"}},
+		{"the whole node", 8, []*profile.Profile{limited}, func(int, int) bool { return true }, 188, []string{"all 8 GPUs"}},
 	} {
 		results := peerCopyResults("good", c.gpus, "rank 0", func(int, int) float64 { return 376 })
 		results = append(results, peerCopyResults("bad", c.gpus, "rank 0", func(from, to int) float64 {
@@ -131,7 +132,7 @@ func blamedCopies(found []record.Finding) (out []any) {
 }
 
 func TestPartThatExplainsSlowCopies(t *testing.T) {
-	p := &Profile{Limits: []Limit{{Test: "gpu to gpu", AtLeast: 750}}}
+	p := &profile.Profile{Limits: []profile.Limit{{Test: "gpu to gpu", AtLeast: 750}}}
 	for _, c := range []struct{ rule, matrix, want string }{
 		{"healthy", ".99 9.9 99.", ""},
 		{"one direction", ".99 9.5 99.", "g1[g2]:500/750"},
@@ -169,7 +170,7 @@ func TestNVLinkPairsAreComparedWithinTheirNode(t *testing.T) {
 		{"PCIe paths differ by design", "", slowGPU, "", 0},
 		{"a copy without a rate is not slow", "NV18", ".088 8.88 88.8 888.", "", 0},
 	} {
-		p := &Profile{Limits: []Limit{{Test: "gpu to gpu", AtLeast: c.limit}}}
+		p := &profile.Profile{Limits: []profile.Limit{{Test: "gpu to gpu", AtLeast: c.limit}}}
 		found := Devices(p, copyMatrix("a", c.class, c.matrix))
 		expectThat(t, c.rule, c.want, blamedCopies(found)...)
 		expectThat(t, c.rule+": relative", fmt.Sprint(c.limit == 100), found[0].Measured.Relative)

@@ -1,39 +1,19 @@
 package accept
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
-// loopbackResult returns the loopback result of a port. The rates are in Gb/s.
-func loopbackResult(node, device, memory string, gbps, line float64) record.Result {
-	r := record.Result{Op: "nic_loopback", Scope: "devices", Link: "verbs", Memory: memory, Ranks: 1, Nodes: 1, Groups: 1, Bytes: 8 << 20, Hosts: []string{node},
-		Config: map[string]string{"device": device, "kind": "MT4129"}, Limit: &record.Limit{Name: "NIC line rate", GBps: line / 8}}
-	for range 6 {
-		r.Seconds = append(r.Seconds, float64(8<<20)/(gbps/8*1e9))
-	}
-	return r
-}
-
-func hostToDeviceResult(node string, gpu int, gbps float64) record.Result {
-	r := loopbackResult(node, fmt.Sprintf("GPU %d (NVIDIA H100 80GB HBM3, 0000:1%d:00.0)", gpu, gpu), "cuda", 8*gbps, 0)
-	r.Op, r.Link, r.Limit, r.Config["kind"] = "host_to_device", "pcie", nil, "NVIDIA H100 80GB HBM3"
-	r.Bytes *= 64
-	for i := range r.Seconds {
-		r.Seconds[i] *= 64
-	}
-	return r
-}
-
 func TestDevices(t *testing.T) {
-	p, err := Builtin("hgx-h100-ndr")
+	p, err := profile.Builtin("hgx-h100-ndr")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +29,7 @@ func TestDevices(t *testing.T) {
 	failed.Seconds, failed.Error = nil, "transport retry counter exceeded"
 	for _, c := range []struct {
 		name    string
-		p       *Profile
+		p       *profile.Profile
 		rs      []record.Result
 		verdict record.Verdict // of the first result
 		text    string
@@ -201,27 +181,11 @@ func TestOneCauseOnAllPorts(t *testing.T) {
 	}
 }
 
-// loopbacksAt returns a test of node a for each rate in GB/s; 0 is a failed test. line is in GB/s too, or 0 if unknown.
-func loopbacksAt(line float64, gbps ...float64) (out []record.Result) {
-	for i, v := range gbps {
-		r := record.Result{Op: record.NICLoopback, Scope: record.DeviceScope, Memory: record.MemoryHost, Bytes: 1e9, Hosts: []string{"a"},
-			Config: map[string]string{record.DeviceName: fmt.Sprintf("mlx5_%d:1", i)}, Error: "lost"}
-		if v > 0 {
-			r.Seconds, r.Error = []float64{1 / v}, ""
-		}
-		if line > 0 {
-			r.Limit = &record.Limit{GBps: line}
-		}
-		out = append(out, r)
-	}
-	return out
-}
-
 func TestVerdictOfADevice(t *testing.T) {
-	p := &Profile{WarnPercent: new(25.0), Limits: []Limit{{Test: loopbackTest, AtLeast: 32}}}
+	p := &profile.Profile{WarnPercent: new(25.0), Limits: []profile.Limit{{Test: profile.LoopbackTest, AtLeast: 32}}}
 	for _, c := range []struct {
 		rule, want string // of the first result
-		profile    *Profile
+		stated     *profile.Profile
 		results    []record.Result
 	}{
 		{"below the limit", "a:fail:31.9/32", p, loopbacksAt(0, 31.9)},
@@ -243,7 +207,7 @@ func TestVerdictOfADevice(t *testing.T) {
 		{"a port of unknown rate is not faster", "a:warn:12/0", nil, slices.Concat(loopbacksAt(50, 12), loopbacksAt(0, 12))},
 		{"a faster port excuses no noise", "a:unknown:31/0", nil, slices.Concat(loopbacksAt(50, 31, 35, 40, 45, 50), loopbacksAt(100, 31))},
 	} {
-		f := Devices(c.profile, c.results)[0]
+		f := Devices(c.stated, c.results)[0]
 		expectThat(t, c.rule, c.want+" mlx5_0:1", foundAs(findingid.NICLoopback, f), f.Device)
 	}
 }
@@ -284,7 +248,9 @@ func TestIDsOfDeviceTests(t *testing.T) {
 	}
 	results[0].Op = "of_a_later_release"
 	expectThat(t, "other tests", "[] false", Devices(nil, results), isDeviceTest(findingid.Pairs))
-	rate := func(seconds ...float64) float64 { return deviceGBps(&record.Result{Bytes: 6e9, Seconds: seconds}) }
+	rate := func(seconds ...float64) float64 {
+		return profile.DeviceGBps(&record.Result{Bytes: 6e9, Seconds: seconds})
+	}
 	expectThat(t, "the median transfer counts", "3 0 0", rate(9, 1, 2), rate(), rate(0))
 }
 
@@ -305,21 +271,6 @@ func TestDevicesOfAResult(t *testing.T) {
 		tested, others := devicesOf(&c.result)
 		expectThat(t, c.rule, c.want, tested.Name, tested.Port, others)
 	}
-}
-
-func TestLoopbackLimitNeedsNearlyTheRateOfTheProfile(t *testing.T) {
-	p := &Profile{NICs: &NICs{Gbps: 400}, Limits: []Limit{{Test: "host to device", AtLeast: 0.5}, {Test: loopbackTest, AtLeast: 40}}}
-	limit := func(op string, lineGbps float64) float64 {
-		r := loopbacksAt(lineGbps/8, 1)[0]
-		r.Op = op
-		return cmp.Or(p.DeviceLimit(&r), &Limit{}).AtLeast
-	}
-	expectThat(t, "95 % of the port", "0 40", limit(record.NICLoopback, 379.9), limit(record.NICLoopback, 380))
-	expectThat(t, "an unknown rate, or no port", "40 0.5", limit(record.NICLoopback, 0), limit(record.HostToDevice, 8))
-	p.planeGbps = 100
-	expectThat(t, "95 % of a plane", "0 40", limit(record.NICLoopback, 94.9), limit(record.NICLoopback, 95))
-	expectThat(t, "another scope or test", "false false",
-		p.Limits[1].appliesToDevice(&record.Result{Op: record.NICLoopback}), p.Limits[0].appliesToDevice(&loopbacksAt(0, 1)[0]))
 }
 
 func TestEachNodeNeedsBothDeviceTests(t *testing.T) {

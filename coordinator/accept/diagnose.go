@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/straggler"
@@ -74,7 +75,7 @@ func (in *Input) explain(nodes []string, findings ...[]record.Finding) []*fault 
 					ofAllPairs = p.diagnosis
 				}
 			case p.test != nil:
-				p.diagnosis = in.diagnoseDevice(p.test, f.checksOf(p, harmless), slowTypes[peerKeyOf(p.test.result)])
+				p.diagnosis = in.diagnoseDevice(p.test, f.checksOf(p, harmless), slowTypes[profile.DeviceTypeOf(p.test.result)])
 			case p == f.root && p.collective != nil:
 				p.diagnosis = p.collective.diagnosis()
 			case p == f.root:
@@ -242,7 +243,7 @@ func (in *Input) loopbackOf(c *pairs.Culprit) *judgedDevice {
 		return nil
 	}
 	tests, node, port := in.index().loopbacks, c.Nodes[0], in.portName(c.Nodes[0], rail)
-	test, inHost := tests[loopback{node, port, inGPU(in.memory())}], tests[loopback{node, port, false}]
+	test, inHost := tests[loopback{node, port, profile.InGPU(in.memory())}], tests[loopback{node, port, false}]
 	if test.outruns(c) && isProblem(&test.finding) && inHost.outruns(c) { // a slow GPU is then a second fault
 		return inHost
 	}
@@ -261,7 +262,9 @@ func (in *Input) lineGbps() (gbps float64) {
 }
 
 func (in *Input) tcpLimit() tcpLimit {
-	isForTCP := func(l Limit) bool { return (l.Test == pairTest || l.Test == bothWaysTest) && l.Link == record.LinkTCP }
+	isForTCP := func(l profile.Limit) bool {
+		return (l.Test == profile.PairTest || l.Test == profile.BothWaysTest) && l.Link == record.LinkTCP
+	}
 	switch {
 	case in.link() != record.LinkTCP:
 		return suitableLimit
@@ -281,7 +284,7 @@ func (in *Input) expectedGbps(d *judgedDevice) float64 {
 	}
 	want := d.peerGBps
 	if l := in.Profile.DeviceLimit(d.result); l != nil {
-		want = max(want, l.value())
+		want = max(want, l.Value())
 	}
 	return 8 * want
 }
@@ -295,16 +298,16 @@ func (in *Input) isSlowDevice(d *judgedDevice) bool {
 }
 
 // slowDeviceTypes returns the number of devices of each type of which there are several, and all are slow.
-func (in *Input) slowDeviceTypes() map[peerKey]int {
-	slow, hasFast := map[peerKey]int{}, map[peerKey]bool{}
+func (in *Input) slowDeviceTypes() map[profile.DeviceType]int {
+	slow, hasFast := map[profile.DeviceType]int{}, map[profile.DeviceType]bool{}
 	devices := in.index().devices
 	for i := range devices {
 		if d := &devices[i]; in.isSlowDevice(d) {
-			slow[peerKeyOf(d.result)]++
+			slow[profile.DeviceTypeOf(d.result)]++
 		} else if d.gbps > 0 {
-			hasFast[peerKeyOf(d.result)] = true
+			hasFast[profile.DeviceTypeOf(d.result)] = true
 		}
 	}
-	maps.DeleteFunc(slow, func(key peerKey, n int) bool { return n == 1 || hasFast[key] })
+	maps.DeleteFunc(slow, func(key profile.DeviceType, n int) bool { return n == 1 || hasFast[key] })
 	return slow
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/straggler"
@@ -59,7 +60,7 @@ func (in *Input) slowGPUDirect() (out []Diagnosis) {
 			d := Diagnosis{ID: gpuDirect, Subject: "GPUDirect RDMA", Sure: record.ConfidenceMedium,
 				Cause: "GPU memory does not reach the NICs directly: PCIe distance, ACS, the IOMMU, or no peer memory module",
 				Because: []string{fmt.Sprintf("%s %s of %s takes %.0f %% longer from GPU memory than from host memory over the same NICs",
-					dev.Scope, dev.Op, Size(dev.Bytes), 100*(slow/fast-1))},
+					dev.Scope, dev.Op, profile.Size(dev.Bytes), 100*(slow/fast-1))},
 				Not: []string{"not the network: host memory is fast over it"},
 				Do:  gpuDirectRemedy}
 			if dev.Scope == record.DeviceScope && len(dev.Hosts) == 1 {
@@ -97,7 +98,7 @@ func (in *Input) slowRank() (out []Diagnosis) {
 			}
 			who := fmt.Sprintf("rank %d of the node", at)
 			why := fmt.Sprintf("%s of %s within the node: "+
-				"all ranks start together, and it takes %.2f times as long as the others", r.Op, Size(r.Bytes), p[at]/mid)
+				"all ranks start together, and it takes %.2f times as long as the others", r.Op, profile.Size(r.Bytes), p[at]/mid)
 			if k, ok := seen[node+who]; ok {
 				out[k].Sure = record.ConfidenceMedium
 				out[k].Because = append(out[k].Because, why)

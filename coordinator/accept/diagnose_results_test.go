@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
 )
 
@@ -44,7 +45,7 @@ func TestGPUMemoryIsComparedWithTheSameTest(t *testing.T) {
 		disturbed, gpu := host, host
 		disturbed.Seconds, gpu.Seconds, gpu.Memory = []float64{6}, []float64{1, 7, 6}, "cuda"
 		in := Input{Results: []result{disturbed, host, variantOf(gpu, c.inGPU)}}
-		expectByRule(t, rule, c.want, outlineOfDiagnoses(in.diagnoseResults()))
+		expectThat(t, rule, c.want, outlineOfDiagnoses(in.diagnoseResults()))
 	}
 }
 
@@ -63,7 +64,7 @@ func TestResultWithoutTimesComparesNoMemory(t *testing.T) {
 func TestStragglersAmongRanks(t *testing.T) {
 	expect := func(rule, want string, results ...record.Result) {
 		t.Helper()
-		expectByRule(t, rule, want, outlineOfDiagnoses((&Input{Results: results}).diagnoseResults()))
+		expectThat(t, rule, want, outlineOfDiagnoses((&Input{Results: results}).diagnoseResults()))
 	}
 	slow := rankTimesResult(0.2, 0.2, 0.5, 0.2)
 	expect("1.3 times as long", "slow-rank b low [0 1 1.31]", rankTimesResult(2, 2.58, 2, 2, 2.62, 2, 2, 2))
@@ -91,8 +92,8 @@ func TestPairAboveTheLineRate(t *testing.T) {
 		"no RDMA":           {func(in *Input) { in.indexed.pairKind.Link = record.LinkTCP }, ""},
 	} {
 		table := &pairs.Table{Nodes: []string{"7", "8", "9"}, LineGBps: 25, Bandwidth: []pairs.Sample{{B: 1, Value: 51}, {A: 2, B: 1, Value: 60}}}
-		in := variantOf(Input{Profile: &Profile{NICs: &NICs{Gbps: 400}}, Table: table,
+		in := variantOf(Input{Profile: &profile.Profile{NICs: &profile.NICs{Gbps: 400}}, Table: table,
 			indexed: &index{pairKind: pairs.TestKind{Link: record.LinkVerbs}}}, c.change)
-		expectByRule(t, rule, c.want, outlineOfDiagnoses(in.diagnoseResults()))
+		expectThat(t, rule, c.want, outlineOfDiagnoses(in.diagnoseResults()))
 	}
 }

@@ -76,7 +76,7 @@ func TestCauseOfAllPairs(t *testing.T) {
 		d := c.evidence
 		d.healthyGbps, d.lineGbps, d.culprit = 360, 400, cmp.Or(d.culprit, new(pairs.Culprit))
 		got, confidence := d.causeOfAllPairs()
-		expectByRule(t, rule, fmt.Sprint(c.cause, " ", c.confidence), got, confidence)
+		expectThat(t, rule, fmt.Sprint(c.cause, " ", c.confidence), got, confidence)
 	}
 }
 

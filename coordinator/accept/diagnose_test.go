@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -80,7 +81,7 @@ func TestDiagnosis(t *testing.T) {
 
 // A real health check measured 15.1 of 431 GB/s. The cause was a wrong topology file, not broken links.
 func TestNVLinkUnused(t *testing.T) {
-	p, err := Builtin("hgx-h200-ndr")
+	p, err := profile.Builtin("hgx-h200-ndr")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,8 +155,8 @@ func TestWhichRuleDiagnosesACulprit(t *testing.T) {
 		if d := in.diagnoseCulprit(new(variantOf(culpritAt14(c.kind, c.nodes), c.change)), nil); d != nil {
 			got, gotCause = fmt.Sprintln(d.rule, d.confidence, d.gbps, d.healthyGbps, d.hostGBps), d.cause
 		}
-		expectByRule(t, rule, c.want, got)
-		expectByRule(t, rule, fmt.Sprint(c.cause), gotCause)
+		expectThat(t, rule, c.want, got)
+		expectThat(t, rule, fmt.Sprint(c.cause), gotCause)
 	}
 }
 
@@ -168,16 +169,18 @@ func TestLoopbackOfACulprit(t *testing.T) {
 	of := func(kind pairs.Kind, rails ...int) float64 {
 		return cmp.Or(in.loopbackOf(new(culpritAt14(kind, "a", rails...))), new(judgedDevice)).gbps
 	}
-	expectByRule(t, "its rail, or the only one", "12 10", of(pairs.Port, 2), of(pairs.Port))
-	expectByRule(t, "several rails have none", "0 0", of(pairs.Port, 0, 2), of(pairs.Node))
+	expectThat(t, "its rail, or the only one", "12 10", of(pairs.Port, 2), of(pairs.Port))
+	expectThat(t, "several rails have none", "0 0", of(pairs.Port, 0, 2), of(pairs.Node))
 }
 
 func TestWhatAllPairsAreComparedWith(t *testing.T) {
-	limit := func(test, link string) *Profile { return &Profile{Limits: []Limit{{Test: test, Link: link}}} }
-	ndr := &Profile{NICs: &NICs{Gbps: 400}}
+	limit := func(test, link string) *profile.Profile {
+		return &profile.Profile{Limits: []profile.Limit{{Test: test, Link: link}}}
+	}
+	ndr := &profile.Profile{NICs: &profile.NICs{Gbps: 400}}
 	const tcp, verbs = record.LinkTCP, record.LinkVerbs
 	for rule, c := range map[string]struct {
-		profile  *Profile
+		stated   *profile.Profile
 		table    *pairs.Table
 		link     string
 		lineGbps float64
@@ -186,15 +189,15 @@ func TestWhatAllPairsAreComparedWith(t *testing.T) {
 		"the profile's rate":     {ndr, &pairs.Table{LineGBps: 25}, verbs, 400, suitableLimit},
 		"faster ports":           {ndr, &pairs.Table{LineGBps: 100}, verbs, 800, suitableLimit},
 		"TCP without a profile":  {nil, nil, tcp, 0, doubtfulLimit},
-		"a limit for TCP":        {limit(pairTest, tcp), nil, tcp, 0, suitableLimit},
-		"one for both ways":      {limit(bothWaysTest, tcp), nil, tcp, 0, suitableLimit},
-		"one for another test":   {limit(latencyTest, tcp), nil, tcp, 0, limitForRDMA},
-		"one that names no link": {limit(pairTest, ""), nil, tcp, 0, limitForRDMA},
+		"a limit for TCP":        {limit(profile.PairTest, tcp), nil, tcp, 0, suitableLimit},
+		"one for both ways":      {limit(profile.BothWaysTest, tcp), nil, tcp, 0, suitableLimit},
+		"one for another test":   {limit(profile.LatencyTest, tcp), nil, tcp, 0, limitForRDMA},
+		"one that names no link": {limit(profile.PairTest, ""), nil, tcp, 0, limitForRDMA},
 	} {
 		in := pairedInput()
-		in.Profile, in.Table, in.index().pairKind.Link = c.profile, c.table, c.link
+		in.Profile, in.Table, in.index().pairKind.Link = c.stated, c.table, c.link
 		d := in.diagnoseCulprit(new(culpritAt14(pairs.All, "")), nil)
-		expectByRule(t, rule, fmt.Sprint(c.lineGbps, c.limit), d.lineGbps, d.overTCP)
+		expectThat(t, rule, fmt.Sprint(c.lineGbps, c.limit), d.lineGbps, d.overTCP)
 	}
 }
 
@@ -217,13 +220,13 @@ func TestWhichDeviceIsDiagnosed(t *testing.T) {
 		"between GPUs":            {peer, record.Fail, 28, 0, fmt.Sprint(gpuLinks, 224, 800)},
 		"a warning between GPUs":  {peer, record.Warn, 28, 0, ""},
 	} {
-		in, got := Input{Profile: &Profile{Limits: []Limit{{Test: "host to device", AtLeast: c.limit, Unit: "GB/s"}}}}, ""
+		in, got := Input{Profile: &profile.Profile{Limits: []profile.Limit{{Test: "host to device", AtLeast: c.limit, Unit: "GB/s"}}}}, ""
 		test := &judgedDevice{result: &c.result, gbps: c.gbps, peerGBps: 100, finding: record.Finding{Verdict: c.verdict}}
 		if d := in.diagnoseDevice(test, nil, 3); d != nil {
 			got = fmt.Sprint(d.cause, d.gbps, d.healthyGbps)
-			expectByRule(t, rule, "slow-device medium 3", d.rule, d.confidence, d.slowAlike)
+			expectThat(t, rule, "slow-device medium 3", d.rule, d.confidence, d.slowAlike)
 		}
-		expectByRule(t, rule, c.want, got)
+		expectThat(t, rule, c.want, got)
 	}
 }
 
@@ -237,15 +240,15 @@ func TestTypesWhoseDevicesAreAllSlow(t *testing.T) {
 	}
 	got := map[string]int{}
 	for key, n := range (&Input{indexed: x}).slowDeviceTypes() {
-		got[key.kind] = n
+		got[key.Kind] = n
 	}
 	expectValues(t, "map[three:3 two:2]", got)
 }
 
 func TestEvidenceOfUnusedNVLink(t *testing.T) {
-	nvlinks, gpus := &Profile{GPUs: &GPUs{NVLinks: 18}}, record.Device{Class: record.GPUs}
+	nvlinks, gpus := &profile.Profile{GPUs: &profile.GPUs{NVLinks: 18}}, record.Device{Class: record.GPUs}
 	intra := failureAt("a", findingid.Limit, gpus)
-	of := func(p *Profile, f record.Finding, results ...record.Result) string {
+	of := func(p *profile.Profile, f record.Finding, results ...record.Result) string {
 		d := (&Input{Profile: p, Results: results}).diagnoseLimit(locatedProblem(missingLimitAt(25, f)))
 		if d == nil {
 			return ""
@@ -255,13 +258,13 @@ func TestEvidenceOfUnusedNVLink(t *testing.T) {
 	run := func(scope, engine, name string) record.Result {
 		return record.Result{Scope: scope, Engine: engine, Config: map[string]string{name: "1"}}
 	}
-	expectByRule(t, "an eighth, and overrides only in other tests", "nvlink-unused true 200 1600 medium []", of(nvlinks, intra,
+	expectThat(t, "an eighth, and overrides only in other tests", "nvlink-unused true 200 1600 medium []", of(nvlinks, intra,
 		run(record.GlobalScope, record.NCCLEngine, "NCCL_TOPO_FILE"), run(record.IntraScope, record.NativeEngine, "NCCL_TOPO_FILE")))
 	for name := range strings.FieldsSeq("NCCL_TOPO_FILE NCCL_P2P_DISABLE NCCL_P2P_LEVEL NCCL_GRAPH_FILE NCCL_SHM_DISABLE NCCL_NVLS_ENABLE") {
 		expectValues(t, "nvlink-unused true 200 1600 high ["+name+"=1]", of(nvlinks, intra, run(record.IntraScope, record.NCCLEngine, name)))
 	}
-	expectByRule(t, "no NVLinks are expected", "", of(nil, intra), of(new(Profile), intra))
-	expectByRule(t, "other tests", "", of(nvlinks, failureAt("a", findingid.Limit)), of(nvlinks, failureAt("a", findingid.NodeSpeed)))
+	expectThat(t, "no NVLinks are expected", "", of(nil, intra), of(new(profile.Profile), intra))
+	expectThat(t, "other tests", "", of(nvlinks, failureAt("a", findingid.Limit)), of(nvlinks, failureAt("a", findingid.NodeSpeed)))
 }
 
 func TestChecksThatExplainAMeasurement(t *testing.T) {
@@ -277,7 +280,7 @@ func TestChecksThatExplainAMeasurement(t *testing.T) {
 		for _, check := range f.checksOf(p, map[string]bool{findingid.NUMA: true}) {
 			ids = append(ids, check.ID)
 		}
-		expectByRule(t, rule, want, ids...)
+		expectThat(t, rule, want, ids...)
 	}
 	numa, acs := on(findingid.NUMA, 1), on(findingid.PCIeACS, 1)
 	expect("no harmless hint", "pcie-acs", port, judgedAs(record.Warn, numa), judgedAs(record.Warn, acs))
@@ -305,9 +308,9 @@ func TestEachSlowPartIsDiagnosedOnce(t *testing.T) {
 		var confidences []string
 		for i, c := range in.Pairs.Culprits {
 			confidences = append(confidences, cmp.Or(c.CauseConfidence, "none"))
-			expectByRule(t, "the caller's report stays", "", given.Culprits[i].Cause)
+			expectThat(t, "the caller's report stays", "", given.Culprits[i].Cause)
 		}
-		expectByRule(t, rule, want, outline(all), outline(left), confidences)
+		expectThat(t, rule, want, outline(all), outline(left), confidences)
 	}
 	port, every := culpritAt14(pairs.Port, "a", 1), culpritAt14(pairs.All, "")
 	bothWays := variantOf(every, func(c *pairs.Culprit) { c.Direction, c.GBps = pairs.Both, 40 })
@@ -324,7 +327,7 @@ func TestEachSlowPartIsDiagnosedOnce(t *testing.T) {
 	expect("results have diagnoses too", "[a:slow-rank:low] [a:slow-rank:low] []", in)
 
 	in = pairedInput()
-	in.Profile = &Profile{GPUs: &GPUs{NVLinks: 18}}
+	in.Profile = &profile.Profile{GPUs: &profile.GPUs{NVLinks: 18}}
 	intra := missingLimitAt(20, failureAt("a", findingid.Limit, record.Device{Class: record.GPUs}))
 	in.Findings = []record.Finding{intra, intra, intra}
 	expect("a limit that is a symptom has none", "[a:nvlink-unused:medium] [a:nvlink-unused:medium] []", in)
@@ -332,7 +335,7 @@ func TestEachSlowPartIsDiagnosedOnce(t *testing.T) {
 	in = pairedInput()
 	in.Findings = []record.Finding{failureAt("a", findingid.GPUCopy), failureAt("b", findingid.Pairs),
 		failureAt("lost", findingid.Launch), failureAt("lost", findingid.GPUXid)}
-	expectByRule(t, "repeated tests are dropped, and lost nodes kept", "fail:lost:gpu-xid+1", outlineOfFaults(in.explainPairs()))
+	expectThat(t, "repeated tests are dropped, and lost nodes kept", "fail:lost:gpu-xid+1", outlineOfFaults(in.explainPairs()))
 }
 
 func TestWhichLoopbackRepeatsACulprit(t *testing.T) {
@@ -342,7 +345,7 @@ func TestWhichLoopbackRepeatsACulprit(t *testing.T) {
 		port.diagnosis = &diagnosis{culprit: port.culprit, test: &judgedDevice{finding: own, gbps: gbps}}
 		return (&fault{root: undiagnosed, symptoms: []*problem{port}}).repeatsCulprit(locatedProblem(f))
 	}
-	expectByRule(t, "only one that is as slow", "true false", repeats(own, 14), repeats(own, 20))
-	expectByRule(t, "no other port or test", "false false",
+	expectThat(t, "only one that is as slow", "true false", repeats(own, 14), repeats(own, 20))
+	expectThat(t, "no other port or test", "false false",
 		repeats(failureAt("a", own.ID, nicOf(0)), 14), repeats(failureAt("a", findingid.Pairs, nicOf(1)), 14))
 }

@@ -3,7 +3,6 @@ package accept
 import (
 	"cmp"
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -11,16 +10,6 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
-
-// statedNumbers returns the words of the texts that are numbers.
-func statedNumbers(texts ...string) (numbers []float64) {
-	for word := range strings.FieldsSeq(strings.Join(texts, " ")) {
-		if v, err := strconv.ParseFloat(strings.Trim(word, "(),:;"), 64); err == nil {
-			numbers = append(numbers, v)
-		}
-	}
-	return numbers
-}
 
 func TestEachCauseNamesItsPart(t *testing.T) {
 	seen := map[string]bool{}
@@ -42,7 +31,7 @@ func TestEachCauseNamesItsPart(t *testing.T) {
 		}
 		seen[text] = true
 		rates := map[cause][]float64{slotLimits: {223}, slotAndMore: {223, 110}, slotByRate: {110}, everySlot: {110}}
-		expectByRule(t, text, fmt.Sprint(rates[c]), statedNumbers(text))
+		expectThat(t, text, fmt.Sprint(rates[c]), statedNumbers(text))
 		d.check.Remedy = "the check's"
 		if _, remedy = d.text(); (remedy == d.check.Remedy) != (c == tuning || c == portRate) {
 			t.Errorf("cause %d has the remedy %q", c, remedy)
@@ -50,7 +39,7 @@ func TestEachCauseNamesItsPart(t *testing.T) {
 	}
 	for id, part := range map[string]string{findingid.NUMA: "NUMA", findingid.GPUNICDistance: "GPU", findingid.PCIeShared: "shared",
 		findingid.PCIeTransfers: "payload", findingid.PCIeIOMMU: "IOMMU"} {
-		expectByRule(t, id, "true", strings.Contains(findingid.Of(id).Nature.Tuning, part))
+		expectThat(t, id, "true", strings.Contains(findingid.Of(id).Nature.Tuning, part))
 	}
 }
 
@@ -61,9 +50,9 @@ func TestRemedyOfAGuessedSlot(t *testing.T) {
 		return text
 	}
 	port, slow := new(culpritAt14(pairs.Port, "a")), &judgedDevice{gbps: 14, finding: failureAt("a", findingid.NICLoopback)}
-	expectByRule(t, "only a device that is slow by itself is swapped", "true true false", remedy(diagnosis{}) == slowDeviceRemedy,
+	expectThat(t, "only a device that is slow by itself is swapped", "true true false", remedy(diagnosis{}) == slowDeviceRemedy,
 		remedy(diagnosis{culprit: port, test: slow}) == slowDeviceRemedy, remedy(diagnosis{culprit: port}) == slowDeviceRemedy)
-	expectByRule(t, "all devices are slow", "[16]", statedNumbers(remedy(diagnosis{slowAlike: 16})))
+	expectThat(t, "all devices are slow", "[16]", statedNumbers(remedy(diagnosis{slowAlike: 16})))
 }
 
 // The part reaches 112 of 448 Gb/s. The other evidence is numbered: 1 is the culprit's, 2 the loopback's, and 3 to 6 the check's.
@@ -84,7 +73,7 @@ func TestEvidenceOfADiagnosis(t *testing.T) {
 		for _, text := range r.Not {
 			got = append(got, "not", statedNumbers(text))
 		}
-		expectByRule(t, rule, want, got...)
+		expectThat(t, rule, want, got...)
 	}
 	expect("only the rate", diagnosis{culprit: late}, "[112 448]")
 	expect("a steady rate", diagnosis{culprit: &pairs.Culprit{Steady: true}}, "[112 448] []")
@@ -126,5 +115,5 @@ func TestPartOfADiagnosis(t *testing.T) {
 	var b strings.Builder
 	err := WriteDiagnoses(&b, []Diagnosis{{Node: "1", Subject: "2", Cause: "3", Sure: "4", Because: []string{"5"},
 		Not: []string{"6"}, Do: "7"}})
-	expectByRule(t, "every field is printed", "[1 2 3 4 5 6 7] <nil>", statedNumbers(b.String()), err)
+	expectThat(t, "every field is printed", "[1 2 3 4 5 6 7] <nil>", statedNumbers(b.String()), err)
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -14,14 +15,14 @@ import (
 func TestWhichNodesLaterStagesLeaveOut(t *testing.T) {
 	var e Excluder
 	in := pairedInput()
-	in.Profile = &Profile{Limits: []Limit{{Test: loopbackTest, AtLeast: 45, Unit: "GB/s"},
+	in.Profile = &profile.Profile{Limits: []profile.Limit{{Test: profile.LoopbackTest, AtLeast: 45, Unit: "GB/s"},
 		{Test: "all_reduce", Scope: record.IntraScope, AtLeast: 330, Unit: "GB/s"}}}
 	expect := func(rule, want string, more ...record.Result) {
 		t.Helper()
 		in.Results = append(in.Results, more...)
 		excluded := e.Excluded(*in)
 		got := slices.DeleteFunc(append([]string{""}, in.Nodes...), func(node string) bool { return !excluded[node] })
-		expectByRule(t, rule, want, got)
+		expectThat(t, rule, want, got)
 	}
 	for _, node := range in.Nodes {
 		in.Findings = append(in.Findings, failureAt(node, findingid.PCIeACS), judgedAs(record.Warn, failureAt(node, findingid.GPUXid)))
@@ -34,7 +35,7 @@ func TestWhichNodesLaterStagesLeaveOut(t *testing.T) {
 	in.Pairs.Culprits = []pairs.Culprit{culpritAt14(pairs.Port, "d", 1)}
 	expect("a slow port", "[a b c d]")
 	expect("wrong data", "[a b c d e]", record.Result{Scope: record.IntraScope, Hosts: in.Nodes, Wrong: new(int64(1)), WrongNodes: []int{4}})
-	expectByRule(t, "only device tests are judged again", "2", e.deviceResults)
+	expectThat(t, "only device tests are judged again", "2", e.deviceResults)
 	expect("only checks after a panic", "[a]",
 		record.Result{Scope: record.IntraScope, Hosts: in.Nodes, Wrong: new(int64(1)), WrongNodes: []int{9}})
 }

@@ -83,11 +83,11 @@ func TestFindingsOfPortsWithoutGPUMemory(t *testing.T) {
 		return got
 	}
 	const others = "e mlx5_2:1 mlx5_2:1 X a rail 3 Y"
-	expectByRule(t, "a node that passed has none", others, outline()...)
+	expectThat(t, "a node that passed has none", others, outline()...)
 	in.Pairs = nil
-	expectByRule(t, "no node passed", "b mlx5_0:1 mlx5_0:1 Z "+others, outline()...)
+	expectThat(t, "no node passed", "b mlx5_0:1 mlx5_0:1 Z "+others, outline()...)
 	in.Table, in.index().inHost = nil, []pairs.Sample{{Value: 48}}
-	expectByRule(t, "no table", "[] 0", outline(), in.hostGBps(new(culpritAt14(pairs.All, ""))))
+	expectThat(t, "no table", "[] 0", outline(), in.hostGBps(new(culpritAt14(pairs.All, ""))))
 }
 
 func TestPortsWithoutGPUMemoryExcuseFailedPairs(t *testing.T) {
@@ -107,7 +107,7 @@ func TestPortsWithoutGPUMemoryExcuseFailedPairs(t *testing.T) {
 		c.culprit.Verdict = record.Fail
 		in := pairedInput(c.culprit)
 		in.Results[0].Pairs, in.Results[0].PortFaults = []record.Pair{{B: 1}}, make([]record.PortFault, c.faults)
-		expectByRule(t, rule, c.want, in.pairsWithoutGPUFaults().Culprits[0].Verdict)
-		expectByRule(t, "the input stays", "fail", in.Pairs.Culprits[0].Verdict)
+		expectThat(t, rule, c.want, in.pairsWithoutGPUFaults().Culprits[0].Verdict)
+		expectThat(t, "the input stays", "fail", in.Pairs.Culprits[0].Verdict)
 	}
 }

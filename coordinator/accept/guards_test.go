@@ -45,26 +45,6 @@ func TestSuspectedNodeDoesNotPass(t *testing.T) {
 	}
 }
 
-func TestThresholdsOfALimit(t *testing.T) {
-	rate, latency := Limit{AtLeast: 400, Unit: "Gb/s"}, Limit{Test: latencyTest, AtMost: 4, Unit: "µs"}
-	for _, c := range []struct {
-		limit Limit
-		band  *float64
-		want  map[float64]record.Verdict
-	}{
-		{rate, nil, map[float64]record.Verdict{49.99: record.Fail, 50: record.Warn, 52.49: record.Warn, 52.51: record.Pass}},
-		{rate, new(20.0), map[float64]record.Verdict{59.99: record.Warn, 60.01: record.Pass}},
-		{rate, new(0.0), map[float64]record.Verdict{49.99: record.Fail, 50: record.Pass}},
-		{latency, nil, map[float64]record.Verdict{3.99e-6: record.Pass, 4.01e-6: record.Fail}},
-	} {
-		for value, want := range c.want {
-			if f := (&Profile{WarnPercent: c.band}).finding(&c.limit, "n0", value); f.Verdict != want {
-				t.Errorf("%g against %s: %s, want %s", value, c.limit.Text(), f.Verdict, want)
-			}
-		}
-	}
-}
-
 // Each predicate holds for the first value, and not for the second.
 func TestThresholdsOfPredicates(t *testing.T) {
 	peers := func(n int) peerGroup { return newPeerGroup(slices.Repeat([]float64{100}, n)) }
@@ -81,52 +61,24 @@ func TestThresholdsOfPredicates(t *testing.T) {
 		}
 		return record.Worst(log.Findings()) == record.Fail
 	}
-	onNCCL := func(nodes int, gbps float64) *measurement {
-		return &measurement{result: &record.Result{Engine: record.NCCLEngine, Ranks: 8 * nodes}, nodes: nodes, gbps: gbps}
-	}
-	isExcused := func(g *measurement) bool {
-		predict := func(Shape) (Band, bool) { return Band{Slow: 200, Fast: 300}, true }
-		return (&Profile{SourceNodes: 16}).excuseScale(record.Finding{Verdict: record.Fail}, g, predict).Verdict == record.Warn
-	}
 	for name, c := range map[string]struct {
 		holds   func(float64) bool
 		yes, no float64
 	}{
-		"slower than peers": {peers(5).isSlow, 94.9, 95.1},
-		"enough peers":      {func(x float64) bool { return peers(int(x)).isSlow(50) }, 5, 4},
-		"slow in noise":     {spread(2).isSlow, 89.5, 89.7}, // 3.5 × 1.4826 × 2 below
-		"peers agree":       {func(x float64) bool { return spread(x).isSlow(1) }, 4.8, 4.9},
-		"compute rate":      {func(x float64) bool { return burnFails(30, x) }, 89.9, 90.1},
-		"sustained":         {func(x float64) bool { return burnFails(int(x), 50) }, 5, 4},
-		"hopeless": {func(x float64) bool {
-			return new(Profile).predictedFinding(onNCCL(2, x), Band{200, 300}).Verdict == record.Warn
-		}, 99.9, 100.1},
-		"within a prediction": {func(x float64) bool { return isExcused(onNCCL(17, x)) }, 200.1, 199.9},
-		"beyond the sources":  {func(x float64) bool { return isExcused(onNCCL(int(x), 250)) }, 17, 16},
-		"not above a slot":    {func(x float64) bool { return matchesSlot(x, 200) }, 213.9, 214.1},
-		"not below a slot":    {func(x float64) bool { return matchesSlot(x, 200) }, 186.1, 185.9},
-		"others are faster":   {func(x float64) bool { return slotsMatching(223, x) != nil }, 267.7, 267.5},
-		"a likely slot":       {func(x float64) bool { return slotsMatching(x, 400) != nil }, 56, 28},
-		"loopback is faster":  {func(x float64) bool { return (&judgedDevice{gbps: x}).outruns(&pairs.Culprit{GBps: 20}) }, 23.1, 22.9},
-		"latency":             {func(x float64) bool { return portTest(&record.Result{Op: "write_lat", Bytes: int64(x)}) == latencyTest }, 64, 65},
+		"slower than peers":  {peers(5).isSlow, 94.9, 95.1},
+		"enough peers":       {func(x float64) bool { return peers(int(x)).isSlow(50) }, 5, 4},
+		"slow in noise":      {spread(2).isSlow, 89.5, 89.7}, // 3.5 × 1.4826 × 2 below
+		"peers agree":        {func(x float64) bool { return spread(x).isSlow(1) }, 4.8, 4.9},
+		"compute rate":       {func(x float64) bool { return burnFails(30, x) }, 89.9, 90.1},
+		"sustained":          {func(x float64) bool { return burnFails(int(x), 50) }, 5, 4},
+		"not above a slot":   {func(x float64) bool { return matchesSlot(x, 200) }, 213.9, 214.1},
+		"not below a slot":   {func(x float64) bool { return matchesSlot(x, 200) }, 186.1, 185.9},
+		"others are faster":  {func(x float64) bool { return slotsMatching(223, x) != nil }, 267.7, 267.5},
+		"a likely slot":      {func(x float64) bool { return slotsMatching(x, 400) != nil }, 56, 28},
+		"loopback is faster": {func(x float64) bool { return (&judgedDevice{gbps: x}).outruns(&pairs.Culprit{GBps: 20}) }, 23.1, 22.9},
 	} {
 		if !c.holds(c.yes) || c.holds(c.no) {
 			t.Errorf("%s: %t for %g, and %t for %g", name, c.holds(c.yes), c.yes, c.holds(c.no), c.no)
-		}
-	}
-}
-
-func TestKnownLearnedLimits(t *testing.T) {
-	for _, c := range []struct {
-		gbps               []float64
-		uncertainty, limit float64
-		warns              bool
-	}{
-		{[]float64{401}, 0, 380, false}, {[]float64{390, 400, 410}, 0, 348, false},
-		{[]float64{400}, 99.5, 300, false}, {[]float64{400}, 100.5, 299, true}, {[]float64{400}, 300, 200, true},
-	} {
-		if limit, warning := lowerBound(c.gbps, c.uncertainty, Margin); limit != c.limit || (warning != "") != c.warns {
-			t.Errorf("%+v: %g, %q", c, limit, warning)
 		}
 	}
 }

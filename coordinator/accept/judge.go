@@ -1,9 +1,3 @@
-// Package accept decides which nodes pass an acceptance test. It holds the profiles (what nodes of one type must
-// have and reach), judges findings and measurements against them, and diagnoses the likely cause of each shortfall.
-//
-// It only computes: package measure runs the tests.
-//
-// This package is not API.
 package accept
 
 import (
@@ -13,6 +7,7 @@ import (
 	"time"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/guard"
@@ -23,7 +18,7 @@ import (
 // Input is the evidence about a set of nodes.
 type Input struct {
 	Nodes    []string         // names, in the order of the results' hosts
-	Profile  *Profile         // nil if there are no limits
+	Profile  *profile.Profile // nil if there are no limits
 	Findings []record.Finding // from the checks, and about failed measurements
 	Results  []record.Result
 	// OtherWrong counts the results with wrong data that are not among Results. Findings report them.
@@ -323,7 +318,7 @@ func (in *Input) validationFindings() (out []record.Finding) {
 		if r.Error == "" && !r.HasWrongData() {
 			continue
 		}
-		what := fmt.Sprintf("%s %s %s of %s", r.Scope, r.Op, r.Algorithm, Size(r.Bytes))
+		what := fmt.Sprintf("%s %s %s of %s", r.Scope, r.Op, r.Algorithm, profile.Size(r.Bytes))
 		switch {
 		case r.HasWrongData():
 			out = append(out, wrongDataFindings(r, what)...)

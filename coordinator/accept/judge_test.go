@@ -3,14 +3,13 @@ package accept
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/guard"
 	"busbw/reports/record"
@@ -85,7 +84,7 @@ func TestVerdicts(t *testing.T) {
 func TestAllBelow(t *testing.T) {
 	in := cluster(6, 1, nil, nil)
 	in.Results = []record.Result{{Scope: pairs.Scope, Link: "verbs", Memory: "host"}}
-	p, _ := Builtin("hgx-h100-ndr")
+	p, _ := profile.Builtin("hgx-h100-ndr")
 	in.Profile = p
 	for i := range in.Table.Bandwidth {
 		in.Table.Bandwidth[i].Value = 14
@@ -155,7 +154,8 @@ func TestSkippedStagesAreMerged(t *testing.T) {
 	in.Table, in.Pairs = nil, nil
 	in.Stages = []Stage{{Name: "checks", Ran: true}, {Name: "devices of each node", NA: true, Why: "no device"},
 		{Name: "each node by itself", Why: "pointless"}, {Name: "pairs", Why: "pointless"}, {Name: "collectives", Why: "pointless"}}
-	in.Profile = &Profile{Name: "p", Limits: []Limit{{Test: "all_reduce", Scope: "intra", Bytes: 1 << 20, AtLeast: 1, Unit: "GB/s", Source: "s"}}}
+	in.Profile = &profile.Profile{Name: "p",
+		Limits: []profile.Limit{{Test: "all_reduce", Scope: "intra", Bytes: 1 << 20, AtLeast: 1, Unit: "GB/s", Source: "s"}}}
 	rep := Judge(in)
 	text, md := screenOf(t, rep), storedAs(t, rep, "md")
 	for _, want := range []string{"each node by itself, pairs, collectives: ", "pointless", "all_reduce, intra, 1 MiB or more: not measured"} {
@@ -168,26 +168,12 @@ func TestSkippedStagesAreMerged(t *testing.T) {
 	}
 }
 
-// TestFormatting covers noiseText, which shows the range of the measurements, describePattern and Size.
-func TestFormatting(t *testing.T) {
+func TestNoiseTextShowsTheRange(t *testing.T) {
 	if got := noiseText([]float64{5.82, 5.12}, 0.332); !strings.Contains(got, "these 2 measurements range from 5.12 to 5.82 GB/s") || !strings.Contains(got, "33 % below") {
 		t.Error(got)
 	}
 	if got := noiseText([]float64{1, 9}, 1.17); strings.Contains(got, "%") || !strings.Contains(got, "no value would be flagged") {
 		t.Error(got) // no bandwidth is 117 % below another
-	}
-	if got := describePattern("H100.*(HBM3|SXM)"); got != "H100 … (HBM3 or SXM)" {
-		t.Error(got)
-	}
-	for n, want := range map[Size]string{1 << 20: "1MiB", 1000: "1000", 0: "0", 64 << 10: "64KiB"} {
-		text, err := n.MarshalYAML()
-		var back Size
-		if err != nil || string(text) != want || back.UnmarshalYAML(text) != nil || back != n {
-			t.Errorf("%d: %s, %v, %d", int64(n), text, err, int64(back))
-		}
-		if back = 0; back.UnmarshalYAML([]byte(n.String())) != nil || back != n {
-			t.Errorf("%s is not read back", n)
-		}
 	}
 }
 
@@ -234,34 +220,6 @@ func screenOf(t *testing.T, r *Report) string {
 	return screen.String()
 }
 
-// expectThat compares values with want, in which spaces separate them. rule names the case.
-func expectThat(t *testing.T, rule, want string, values ...any) {
-	t.Helper()
-	if got := strings.Join(strings.Fields(fmt.Sprintln(values...)), " "); got != want {
-		t.Errorf("%s:\ngot  %s\nwant %s", rule, got, want)
-	}
-}
-
-// foundAs is valuesOf for findings that should have an id. It adds any other id.
-func foundAs(id string, found ...record.Finding) string {
-	words := valuesOf(found)
-	for i, f := range found {
-		if f.ID != id {
-			words[i] += "@" + f.ID
-		}
-	}
-	return strings.Join(words, " ")
-}
-
-// numbersOfText returns the numbers of a text, so that a test does not depend on its wording.
-func numbersOfText(text string) (numbers []float64) {
-	for _, digits := range regexp.MustCompile(`\d+(\.\d+)?`).FindAllString(text, -1) {
-		v, _ := strconv.ParseFloat(digits, 64)
-		numbers = append(numbers, v)
-	}
-	return numbers
-}
-
 func TestVerdictOfANodeFromItsFindings(t *testing.T) {
 	ids := map[string]string{"check": findingid.Memlock, "pairs": findingid.Pairs, "launch": findingid.Launch}
 	for findings, want := range map[string]string{
@@ -281,7 +239,7 @@ func TestVerdictOfANodeFromItsFindings(t *testing.T) {
 
 func TestReportSortsTheEvidenceByNode(t *testing.T) {
 	in := passingNodes(4)
-	in.Profile, in.Partners, in.SoakLoad, in.Stages = &Profile{Name: "site"}, []string{"n3"}, time.Minute, []Stage{{Ran: true}}
+	in.Profile, in.Partners, in.SoakLoad, in.Stages = &profile.Profile{Name: "site"}, []string{"n3"}, time.Minute, []Stage{{Ran: true}}
 	in.Results = []record.Result{{Run: "first", Time: time.Unix(77, 0)}}
 	in.Findings = append(in.Findings, finding("n1", findingid.GPUMemory, "", ""), finding("n3", findingid.GPUMemory, "", ""),
 		record.Finding{ID: findingid.Governor, Verdict: record.Warn})

@@ -1,126 +1,142 @@
 package accept
 
 import (
+	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/rdma/naming"
-	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
-// An intra limit judges each node by its best size.
-func TestRates(t *testing.T) {
-	p := &Profile{Name: "site", Limits: []Limit{
-		{Test: "all_reduce", Scope: record.IntraScope, Bytes: 1 << 20, AtLeast: 10, Unit: "GB/s", Source: "us"},
-		{Test: "all_reduce", Scope: record.GlobalScope, Nodes: 8, AtLeast: 10, Unit: "GB/s", Source: "us"},
-		{Test: pairTest, AtLeast: 1, Unit: "GB/s", Source: "us"},
-	}}
-	inside := func(bytes int64, a, b float64) record.Result { // a and b are each node's GB/s
-		s := func(gbps float64) float64 { return float64(bytes) / gbps / 1e9 }
-		return record.Result{Op: "all_reduce", Scope: record.IntraScope, Memory: record.MemoryHost, Ranks: 2, Groups: 2, Nodes: 2, Bytes: bytes, Hosts: []string{"a", "b"},
-			Seconds: []float64{s(min(a, b))}, RankP50: []float64{s(a), s(a), s(b), s(b)}}
+// A limit is learned from what it will judge: each node's bandwidth, not the iterations of the slowest node.
+func TestLearnWhatIsJudged(t *testing.T) {
+	intra := record.Result{Op: "all_reduce", Scope: "intra", Engine: "native", Memory: "host", Link: "memory", Ranks: 2, Groups: 2, Nodes: 2,
+		Bytes: 1 << 20,
+		Hosts: []string{"a", "b"}, Run: "x", Source: "test", RankP50: []float64{1e-4, 1e-4, 1.02e-4, 1e-4}}
+	for i := range 20 {
+		intra.Seconds = append(intra.Seconds, 1e-4*float64(1+i)) // the slower of both nodes, with noise
 	}
-	found := p.Rates([]record.Result{inside(1<<20, 5, 5), inside(4<<20, 20, 8), inside(64<<10, 99, 99)}, nil)
-	var got []string
-	for _, f := range found {
-		got = append(got, f.Node+" "+string(f.Verdict))
+	p, warnings, err := profile.Learn("x", []record.Result{intra}, profile.DefaultMargin)
+	if err != nil || len(warnings) > 0 || p.Limits[0].AtLeast < 9.7 || p.Limits[0].AtLeast > 9.9 {
+		t.Fatalf("%+v, %q, %v; want 5 %% below 10.5 and 10.3 GB/s", p, warnings, err)
 	}
-	if want := []string{"a pass", "b fail"}; !slices.Equal(got, want) {
-		t.Fatalf("%q, want %q", got, want)
-	}
-	c := conclusion.Conclusion{Verdict: record.Pass, Speed: "all_reduce"}
-	if missed := c.Reached("site", found); !missed || c.Verdict != record.Fail ||
-		c.Speed != "all_reduce; MISSED profile site: b: all_reduce, intra, 1 MiB or more: 8.00 GB/s (64 Gb/s), expected at least 10 GB/s" {
-		t.Errorf("%t %+v", missed, c)
-	}
-}
-
-// A value that just misses its limit does not print like the limit, in either unit.
-func TestNearMissIsVisible(t *testing.T) {
-	for _, c := range []struct {
-		limit Limit
-		gbps  float64
-		want  string
-	}{
-		{Limit{AtLeast: 390, Unit: "Gb/s"}, 48.72, "48.72 GB/s (389.8 Gb/s)"},
-		{Limit{AtLeast: 10, Unit: "GB/s"}, 9.999, "9.999 GB/s (79.99 Gb/s)"},
-		{Limit{AtLeast: 0.024, Unit: "GB/s"}, 0.0239, "0.0239 GB/s (0.191 Gb/s)"},
-	} {
-		if f := new(Profile).finding(&c.limit, "", c.gbps); f.Verdict != record.Fail || f.Got != c.want {
-			t.Errorf("%s: %s, %q; want fail, %q", c.limit.Text(), f.Verdict, f.Got, c.want)
+	for _, f := range (&Input{Nodes: intra.Hosts, Profile: p, Results: []record.Result{intra}}).forProfile().Findings() {
+		if f.Verdict == record.Fail {
+			t.Errorf("its own measurements fail it: %+v", f)
 		}
 	}
+	// If the nodes differ widely, the limit is half of the median, with a warning.
+	intra.RankP50[2] = 1e-3
+	p, warnings, err = profile.Learn("x", []record.Result{intra}, profile.DefaultMargin)
+	if err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "noisy") ||
+		!strings.Contains(warnings[0], "50 % below") || !strings.Contains(warnings[0], "idle machine") {
+		t.Errorf("%+v, %q, %v; want a warning", p, warnings, err)
+	}
+	// With one global result, its confidence interval counts. Several results that agree give a tight limit.
+	global := intra
+	global.Scope, global.Link, global.Ranks, global.Groups = "global", "tcp", 4, 1
+	if _, warnings, err = profile.Learn("x", []record.Result{global}, profile.DefaultMargin); err != nil || len(warnings) != 1 ||
+		!strings.Contains(warnings[0], "the only measurement") {
+		t.Errorf("%q, %v; want a warning about one noisy measurement", warnings, err)
+	}
+	for i := range global.Seconds {
+		global.Seconds[i] = 1e-4 * (1 + 0.02*float64(i%2))
+	}
+	if p, warnings, err = profile.Learn("x", []record.Result{global, global, global}, profile.DefaultMargin); err != nil ||
+		len(warnings) > 0 || p.Limits[0].AtLeast < 14.7 || p.Limits[0].AtLeast > 15 {
+		t.Errorf("%+v, %q, %v; want 5 %% below 15.6 GB/s", p, warnings, err)
+	}
 }
 
-func TestValueAgainstItsLimit(t *testing.T) {
-	p := &Profile{WarnPercent: new(25.0)}
-	for v, want := range map[float64]string{39.9: "fail:39.9", 40: "warn:40", 49.99: "warn:49.99", 50: "pass:50"} {
-		expectThat(t, "320 Gb/s", "a:"+want+"/40", foundAs(findingid.Limit, p.finding(&Limit{AtLeast: 320, Unit: "Gb/s"}, "a", v)))
+func TestLearn(t *testing.T) {
+	var rs []record.Result
+	for _, n := range []int64{1 << 20, 64 << 20} {
+		r := record.Result{Op: "all_reduce", Scope: "intra", Engine: "native", Memory: "host", Link: "memory",
+			Ranks: 2, Groups: 2, Nodes: 2, Bytes: n, Hosts: []string{"a", "b"}, Run: "x", Source: "test"}
+		for range 10 {
+			r.Seconds = append(r.Seconds, float64(n)/1e10)
+		}
+		r.RankP50 = []float64{r.Seconds[0], r.Seconds[0], r.Seconds[0], r.Seconds[0]}
+		rs = append(rs, r)
 	}
-	for v, want := range map[float64]string{0.49e-6: "pass:0.49", 0.5e-6: "pass:0.5", 0.51e-6: "fail:0.51"} {
-		f := p.finding(&Limit{AtMost: 0.5, Unit: "µs"}, "a", v)
-		expectThat(t, "a latency has no band", "a:"+want+"/0.5", foundAs(findingid.Limit, f))
-		expectThat(t, "it is shown in µs", "["+want[5:]+"] [0.5]", numbersOfText(f.Got), numbersOfText(f.Want))
+	rs = append(rs, record.Result{Op: "broadcast", Scope: pairs.Scope, Memory: "host", Link: "tcp", Root: new(int), Ranks: 2, Groups: 1,
+		Nodes: 2, Bytes: 1 << 20, Pairs: []record.Pair{{A: 0, B: 1}}, Hosts: []string{"a", "b"}, RankP50: []float64{1e-3, 1e-3},
+		Seconds: []float64{1e-3}})
+	p, warnings, err := profile.Learn("mine", rs, profile.DefaultMargin)
+	if err != nil || len(warnings) > 0 {
+		t.Fatal(err)
 	}
-}
-
-func TestWhichLimitsHoldForPairs(t *testing.T) {
-	for _, c := range []struct {
-		rule, link, want string
-		limit            Limit
-	}{
-		{"no conditions", "verbs", "40", Limit{}},
-		{"all conditions", "verbs", "40", Limit{Link: "verbs", Memory: "device", Engine: "native", Bytes: 100}},
-		{"another link", "tcp", "30", Limit{Link: "verbs"}},
-		{"on NCCL", record.LinkNCCL, "40", Limit{Engine: "nccl"}},
-		{"not on NCCL", "verbs", "30", Limit{Engine: "nccl"}},
-		{"another memory", "verbs", "30", Limit{Memory: "host"}},
-		{"a larger size", "verbs", "30", Limit{Bytes: 101}},
-	} {
-		c.limit.Test, c.limit.AtLeast = pairTest, 40
-		p := &Profile{Limits: []Limit{{Test: pairTest, AtLeast: 30}, c.limit, {Test: bothWaysTest, AtLeast: 20},
-			{Test: loopbackTest, AtLeast: 9}}}
-		l := p.PairLimits(c.link, "cuda", 100)
-		expectThat(t, c.rule, c.want+" 20 false", l.GBps, l.BothGBps, l.OfPort)
+	text, err := p.YAML()
+	if err != nil {
+		t.Fatal(err)
+	}
+	q, err := profile.Parse(strings.NewReader(string(text)), "learned")
+	if err != nil {
+		t.Fatalf("%v\n%s", err, text)
+	}
+	if len(q.Limits) != 2 || q.Limits[0].AtLeast != 9.5 || q.Limits[0].Bytes != 64<<20 || q.Limits[1].Test != "pair" ||
+		q.Limits[1].AtLeast < 0.99 || q.Limits[1].AtLeast > 1 {
+		t.Errorf("%s", text)
+	}
+	if wide, _, err := profile.Learn("wide", rs, 0.7); err != nil || wide.Limits[0].AtLeast != 3 {
+		t.Errorf("with a margin of 70 %%: %+v, %v; want 3 of 10 GB/s", wide.Limits, err)
+	}
+	// The results that a profile was learned from pass it. A node that is 10 % slower fails.
+	in := Input{Nodes: []string{"a", "b"}, Profile: q, Results: rs[:2]}
+	for _, f := range in.forProfile().Findings() {
+		if f.Verdict == record.Fail {
+			t.Errorf("%+v", f)
+		}
+	}
+	rs[1].RankP50[3] *= 1.1
+	if rep := Judge(in); rep.Nodes[0].Verdict == record.Fail || rep.Nodes[1].Verdict != record.Fail {
+		t.Errorf("%s and %s; want b to fail", rep.Nodes[0].Verdict, rep.Nodes[1].Verdict)
+	}
+	if _, _, err := profile.Learn("x", nil, profile.DefaultMargin); !errors.Is(err, profile.ErrInvalid) {
+		t.Errorf("no results: %v", err)
 	}
 }
 
 func TestLimitWithoutAMeasurementIsUnknown(t *testing.T) {
 	for _, c := range []struct {
 		rule, want string
-		limits     []Limit
+		limits     []profile.Limit
 	}{
-		{"a collective", ":unknown", []Limit{{Test: "reduce", Scope: "global", Nodes: 9}}},
-		{"RCCL is only for logs", "", []Limit{{Test: "reduce", Scope: "global", Engine: "rccl"}}},
-		{"a block that the nodes can form", ":unknown", []Limit{{Test: "reduce", Scope: "global", MaxNodes: 4}}},
-		{"a larger NVLink domain", "", []Limit{{Test: "reduce", Scope: "global", Nodes: 3, Domain: InsideDomain}}},
-		{"a larger block", "", []Limit{{Test: "reduce", Scope: "global", Nodes: 3, MaxNodes: 4}}},
-		{"latency", ":unknown", []Limit{{Test: latencyTest}}},
-		{"another limit judged the pairs", "", []Limit{{Test: pairTest, Link: "tcp"}, {Test: pairTest, Link: "verbs", Memory: "host"}}},
-		{"it judged another direction", ":unknown", []Limit{{Test: bothWaysTest, Link: "tcp"}, {Test: pairTest}}},
-		{"a tested device", "", []Limit{{Test: loopbackTest, AtLeast: 1}}},
-		{"an untested device", ":unknown", []Limit{{Test: "gpu to gpu", AtLeast: 1}}},
-		{"a narrow miss warns", "a:warn:39/40 b:warn:39/40", []Limit{{Test: pairTest, AtLeast: 40, LenientBelow: 1 << 20}}},
+		{"a collective", ":unknown", []profile.Limit{{Test: "reduce", Scope: "global", Nodes: 9}}},
+		{"RCCL is only for logs", "", []profile.Limit{{Test: "reduce", Scope: "global", Engine: "rccl"}}},
+		{"a block that the nodes can form", ":unknown", []profile.Limit{{Test: "reduce", Scope: "global", MaxNodes: 4}}},
+		{"a larger NVLink domain", "", []profile.Limit{{Test: "reduce", Scope: "global", Nodes: 3, Domain: profile.InsideDomain}}},
+		{"a larger block", "", []profile.Limit{{Test: "reduce", Scope: "global", Nodes: 3, MaxNodes: 4}}},
+		{"latency", ":unknown", []profile.Limit{{Test: profile.LatencyTest}}},
+		{"another limit judged the pairs", "",
+			[]profile.Limit{{Test: profile.PairTest, Link: "tcp"}, {Test: profile.PairTest, Link: "verbs", Memory: "host"}}},
+		{"it judged another direction", ":unknown", []profile.Limit{{Test: profile.BothWaysTest, Link: "tcp"}, {Test: profile.PairTest}}},
+		{"a tested device", "", []profile.Limit{{Test: profile.LoopbackTest, AtLeast: 1}}},
+		{"an untested device", ":unknown", []profile.Limit{{Test: "gpu to gpu", AtLeast: 1}}},
+		{"a narrow miss warns", "a:warn:39/40 b:warn:39/40", []profile.Limit{{Test: profile.PairTest, AtLeast: 40, LenientBelow: 1 << 20}}},
 	} {
-		in := Input{Nodes: []string{"a", "b"}, Profile: &Profile{Limits: c.limits}, Table: &pairs.Table{},
+		in := Input{Nodes: []string{"a", "b"}, Profile: &profile.Profile{Limits: c.limits}, Table: &pairs.Table{},
 			Results: append(loopbacksAt(0, 48), twoRails(39, 48))}
 		expectThat(t, c.rule, c.want, foundAs(findingid.Limit, in.forProfile().Findings()...))
 	}
-	in := Input{Profile: &Profile{Limits: []Limit{{Test: pairTest}}}}
+	in := Input{Profile: &profile.Profile{Limits: []profile.Limit{{Test: profile.PairTest}}}}
 	expectThat(t, "no pairs", ":unknown", foundAs(findingid.Limit, in.forProfile().Findings()...))
-	for test, want := range map[string]string{pairTest: "0", bothWaysTest: "0", loopbackTest: "1"} {
-		in.Profile.Limits[0] = Limit{Test: test, AtLeast: 0.5}
+	for test, want := range map[string]string{profile.PairTest: "0", profile.BothWaysTest: "0", profile.LoopbackTest: "1"} {
+		in.Profile.Limits[0] = profile.Limit{Test: test, AtLeast: 0.5}
 		expectThat(t, "notes with a limit for "+test, want, len(in.UnusedProfileNotes()))
 	}
 	in.Results = []record.Result{{Op: naming.WriteLatency, Bytes: 2, Seconds: []float64{3e-6}}}
-	latency := &Limit{Test: latencyTest, AtMost: 4, Unit: "µs"}
-	expectThat(t, "one measured latency", ":pass:3/4", foundAs(findingid.Limit, in.forProfile().otherLimit(latency)...))
-	expectThat(t, "an unmeasured limit shows its value", "[4]", numbersOfText(latency.unmeasured("").Want))
+	in.Profile.Limits[0] = profile.Limit{Test: profile.LatencyTest, AtMost: 4, Unit: "µs"}
+	expectThat(t, "one measured latency", ":pass:3/4", foundAs(findingid.Limit, in.forProfile().Findings()...))
+	in.Results = nil
+	expectThat(t, "an unmeasured limit shows its value", "[4]", numbersOfText(in.forProfile().Findings()[0].Want))
 	expectThat(t, "no profile", "[] [] []", new(Input).UnusedProfileNotes(), new(Input).forProfile().Findings(), JudgeBlocks(Input{}))
 }
 
@@ -128,7 +144,7 @@ func TestBlocksAgainstALimit(t *testing.T) {
 	hosts := strings.Split("abcdefghij", "")
 	intra := blockResult(hosts[:2], 8, 1<<30, 400, 410)
 	intra.Scope = record.IntraScope
-	in := Input{Nodes: hosts, Profile: &Profile{Limits: []Limit{{Test: "all_reduce", Scope: "intra", AtLeast: 300},
+	in := Input{Nodes: hosts, Profile: &profile.Profile{Limits: []profile.Limit{{Test: "all_reduce", Scope: "intra", AtLeast: 300},
 		{Test: "all_reduce", Scope: "global", MaxNodes: 2, Bytes: 1 << 30, AtLeast: 100}}},
 		Results: []record.Result{intra, blockResult(hosts, 8, 1<<30, 130, 90, 120, 102, 121),
 			blockResult(hosts, 8, 2<<30, 200, 200, 200, 200, 200)}} // not the limit's own size
@@ -152,35 +168,110 @@ func TestBlocksAgainstALimit(t *testing.T) {
 	expectThat(t, "all miss it alike", "true", JudgeBlocks(in)[0].Alike)
 }
 
-func TestPartAndColumnOfAMeasurement(t *testing.T) {
-	judged := func(l Limit, hosts ...string) record.Finding {
-		return new(Profile).judgeMeasurement(&l, &measurement{result: &record.Result{}, hosts: hosts})
+func subjectsWith(v record.Verdict, found []record.Finding) (out []string) {
+	for _, f := range found {
+		if f.Verdict == v {
+			out = append(out, strings.TrimSpace(f.Node+" "+f.Subject))
+		}
 	}
-	several, global := judged(Limit{Scope: "intra"}, "a", "b"), judged(Limit{Scope: "global", Bytes: 8}, "a")
-	expectThat(t, "only a single node in the intra scope is blamed", "[] [a]", several.Node, several.Nodes, global.Node, global.Nodes)
-	expectThat(t, "only a mean has a first size", "0 8", global.Measured.MinBytes, judged(Limit{Mean: true, Bytes: 8}).Measured.MinBytes)
-	columns := map[string]bool{}
-	for _, l := range []Limit{{}, {Scope: "global"}, {Mean: true}, {Scope: "cross"}, {Domain: InsideDomain}, {Domain: BetweenDomains}} {
-		columns[judged(l).Measured.Heading] = true
+	return out
+}
+
+// A limit for two nodes judges each block by its mean and names the slow one. It does not judge the whole set.
+func TestLimitForTwoNodes(t *testing.T) {
+	in := Input{Nodes: strings.Fields("a b c d e f"), Profile: builtin(t, "hgx-h100-roce")}
+	for i, gbps := range []float64{436.9, 443.7, 465.9, 479.3, 487.1} {
+		in.Results = append(in.Results, blockResult(in.Nodes, 8, 1<<(30+i), gbps, 0.9*gbps, gbps))
 	}
-	expectThat(t, "only the first two share a column", "5", len(columns))
-	for bytes, want := range map[int64]string{1021: "1021", 1022: "1024", 1024: "1024", 1025: "1025"} {
-		expectThat(t, "a size is rounded by 1/512 at most", want, int64(nominalSize(bytes)))
+	in.Results = append(in.Results, blockResult(in.Nodes, 8, 8<<30, 330))
+	want := []string{"all_reduce, global, device, nccl, 16 ranks, 2 nodes, mean of 1 GiB to 16 GiB over c, d"}
+	if got := subjectsWith(record.Fail, in.forProfile().Findings()); !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+	failed := slices.DeleteFunc(JudgeBlocks(in), func(b Block) bool { return !b.Failed })
+	if len(failed) != 1 || !slices.Equal(failed[0].Hosts, []string{"c", "d"}) {
+		t.Errorf("failed blocks: %+v", failed)
 	}
 }
 
-// The description is the key of a limit's column, so it must differ between limits.
-func TestDescriptionHasEachConditionOfALimit(t *testing.T) {
-	seen := map[string]bool{}
-	for l, numbers := range map[Limit]string{
-		{}: "[]", {Test: "pair"}: "[]", {Scope: "intra"}: "[]", {Memory: "host"}: "[]", {Engine: "nccl"}: "[]", {Link: "tcp"}: "[]",
-		{Domain: InsideDomain}: "[]", {Domain: InsideDomain, NVLS: true}: "[]", {Domain: BetweenDomains}: "[]",
-		{Ranks: 1}: "[1]", {Nodes: 1}: "[1]", {MaxNodes: 2}: "[2]", {MaxNodes: 4}: "[2 4]", {Nodes: 3, MaxNodes: 4}: "[3 4]",
-		{Nodes: 4, MaxNodes: 4}: "[4]", {Bytes: 1}: "[1]", {Bytes: 1, MaxBytes: 1}: "[1]", {Bytes: 1, MaxBytes: 8}: "[1 8]",
-		{Bytes: 1, MaxBytes: 8, Mean: true}: "[1 8]", {Percentile: 99}: "[99]",
-	} {
-		text := l.describe()
-		expectThat(t, text, numbers+" false", numbersOfText(text), seen[text])
-		seen[text] = true
+// Without the new keys, nodes and bytes are minima, and the limit is for the whole set.
+func TestStoredLimitKeepsItsMeaning(t *testing.T) {
+	p := &profile.Profile{Limits: []profile.Limit{{Test: "all_reduce", Scope: record.GlobalScope, Nodes: 2, Bytes: 1 << 20, AtLeast: 100,
+		Unit: "GB/s"}}}
+	hosts := strings.Fields("a b c d")
+	for gbps, want := range map[float64]record.Verdict{90: record.Fail, 102: record.Warn, 110: record.Pass} {
+		in := Input{Nodes: hosts, Profile: p, Results: []record.Result{blockResult(hosts, 8, 1<<30, 1, 1), blockResult(hosts, 8, 1<<30, gbps)}}
+		if got := verdictsOf(in.forProfile().Findings()); !slices.Equal(got, []record.Verdict{want}) {
+			t.Errorf("%g GB/s: %v, want %s", gbps, got, want)
+		}
 	}
+}
+
+func TestRack(t *testing.T) {
+	for _, c := range []struct {
+		name, transports string
+		gbps             float64
+		want             []string // what the subjects of the failures contain
+	}{
+		{"healthy", "P2P/MNNVL × 32", 835, nil},
+		{"half speed", "P2P/MNNVL × 32", 417, []string{"inside an NVLink domain, with NVLS", "inside an NVLink domain"}},
+		{"over the NICs", "NET/IB/0/GDRDMA × 8, P2P/CUMEM × 24", 190, []string{"with NVLS", "inside an NVLink domain", "NVLink between nodes"}},
+	} {
+		in := Input{Profile: builtin(t, "gb200-nvl72")}
+		for n := range 18 {
+			in.Nodes = append(in.Nodes, fmt.Sprint("tray", n))
+			fabric := &record.Fabric{State: record.FabricCompleted, ClusterUUID: "ab-cd", CliqueID: new(7)}
+			in.Topologies = append(in.Topologies, record.Topology{Node: in.Nodes[n], GPUs: []record.GPU{{Fabric: fabric}}})
+		}
+		r := blockResult(in.Nodes, 4, 8<<30, c.gbps)
+		r.Effective = map[string]string{record.NCCLTransports: c.transports}
+		in.Results = []record.Result{r}
+		found := in.forProfile().Findings()
+		if got := subjectsWith(record.Fail, found); !slices.EqualFunc(got, c.want, strings.Contains) {
+			t.Errorf("%s: %q, want %q", c.name, got, c.want)
+		}
+		if got := subjectsWith(record.Warn, found); len(got) > 0 {
+			t.Errorf("%s: warnings %q", c.name, got)
+		}
+	}
+}
+
+// Only the node whose port is slow with every partner misses a limit on latency.
+func TestPairLatency(t *testing.T) {
+	in := Input{Nodes: strings.Fields("a b c"), Profile: builtin(t, "hgx-h100-ndr")}
+	for _, pair := range []record.Pair{{A: 0, B: 1}, {A: 0, B: 2}, {A: 1, B: 2}} {
+		p99 := 3e-6
+		if pair.B == 2 {
+			p99 = 6e-6
+		}
+		in.Results = append(in.Results, record.Result{Op: "write_lat", Scope: record.PairScope, Link: record.LinkVerbs, Bytes: 8,
+			Memory: record.MemoryHost, Hosts: in.Nodes, Pairs: []record.Pair{pair}, RankP50: []float64{2e-6, 2e-6}, RankP99: []float64{p99, p99}})
+	}
+	found := in.forProfile().Findings()
+	if got := subjectsWith(record.Fail, found); !slices.Equal(got, []string{"c pair latency, verbs, p99"}) {
+		t.Errorf("failures: %q", got)
+	}
+	if got := subjectsWith(record.Pass, found); len(got) != 2 {
+		t.Errorf("passes: %q", got)
+	}
+}
+
+// Missing NVLS within the nodes is no slow part, so their collective between nodes gets a cause of its own.
+func TestCausesOfTwoMissedLimits(t *testing.T) {
+	limit := func(scope string, gbps float64, nvls bool) profile.Limit {
+		return profile.Limit{Test: "all_reduce", Scope: scope, NVLS: nvls, AtLeast: gbps, Unit: "GB/s"}
+	}
+	causes := func(within float64) string {
+		in, count := cluster(5, 1, nil, nil), map[cause]int{}
+		in.Profile = &profile.Profile{Limits: []profile.Limit{limit(record.IntraScope, 450, true), limit(record.IntraScope, 330, false),
+			limit(record.GlobalScope, 300, false)}}
+		in.Results = []record.Result{blockResult(in.Nodes, 8, 1<<30, within, 480, 480, 480, 480), blockResult(in.Nodes, 8, 1<<30, 200)}
+		in.Results[0].Scope, in.Results[0].Blocks = record.IntraScope, nil
+		failed := slices.DeleteFunc(in.forProfile().Findings(), func(f record.Finding) bool { return f.Verdict != record.Fail })
+		for _, c := range in.diagnoseCollectives(failed) {
+			count[c.cause]++
+		}
+		return fmt.Sprint(count[missingNVLS], "+", count[ncclOrFabric])
+	}
+	expectValues(t, "0+1 1+1 0+0", causes(451), causes(331), causes(329))
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
@@ -93,7 +94,7 @@ func (in *Input) clusterResults() []record.ClusterResult {
 	if !hasValue(f.Measured) || r.HasWrongData() {
 		return nil
 	}
-	setCollective(&f.Measured, r, r.Nodes)
+	profile.SetCollective(&f.Measured, r, r.Nodes)
 	return []record.ClusterResult{{NodeTest: columnOf(&f), NodeCell: *cellOf(&f)}}
 }
 
@@ -101,7 +102,7 @@ func (in *Input) clusterResults() []record.ClusterResult {
 // The findings do not suffice: they leave out all blocks that pass but the slowest.
 func (in *Input) judgedCollectives() (out []record.ClusterResult) {
 	var all []record.Finding
-	for _, o := range slices.Concat(in.forProfile().Outcomes(func(l *Limit) bool { return l.Scope != record.IntraScope })...) {
+	for _, o := range slices.Concat(in.forProfile().Outcomes(func(l *profile.Limit) bool { return l.Scope != record.IntraScope })...) {
 		all = append(all, o.Finding)
 	}
 	slices.SortStableFunc(all, func(a, b record.Finding) int { return len(b.Nodes) - len(a.Nodes) })
@@ -120,23 +121,6 @@ func (in *Input) judgedCollectives() (out []record.ClusterResult) {
 		}
 	}
 	return out
-}
-
-// setCollective names the collective of result r, which ran on so many nodes, in m.
-func setCollective(m *record.Measured, r *record.Result, nodes int) {
-	size := nominalSize(r.RequestedBytes())
-	m.Heading, m.Network = fmt.Sprintf("%s %s", r.Op, size), nodes > 1
-	if m.Network {
-		m.Heading += fmt.Sprintf(", %d nodes", nodes)
-	}
-	if r.InGPU() {
-		m.Op, m.Bytes, m.Ranks = r.Op, int64(size), r.Ranks
-	} else {
-		m.Heading += ", host memory"
-	}
-	if r.Engine != record.NCCLEngine {
-		m.Heading += ", native"
-	}
 }
 
 func padCells(cells []*record.NodeCell, n int) []*record.NodeCell {
@@ -235,15 +219,6 @@ func (in *Input) portVerdict(node string, m record.Measured) record.Verdict {
 	return cmp.Or(verdict, record.Unknown)
 }
 
-// measured returns v, in GB/s or seconds, beside the limit.
-func (l *Limit) measured(v float64) record.Measured {
-	if l.AtMost > 0 {
-		return record.Measured{Test: l.describe(), Heading: fmt.Sprintf("latency p%d", cmp.Or(l.Percentile, 50)), Network: true,
-			Unit: "µs", Value: v * 1e6, Limit: l.value() * 1e6, AtMost: true}
-	}
-	return record.Measured{Test: l.describe(), Unit: "GB/s", Value: v, Limit: l.value()}
-}
-
 // measured returns bandwidth v beside the limit that the peers set, if they set one.
 func (g peerGroup) measured(test string, v float64) record.Measured {
 	m := record.Measured{Test: test, Unit: "GB/s", Value: v}
@@ -255,11 +230,11 @@ func (g peerGroup) measured(test string, v float64) record.Measured {
 
 // deviceMeasured returns a device's bandwidth beside the profile's limit, which may be nil. The limit that its peers
 // set replaces that if it is the only one, or the only one that is missed.
-func deviceMeasured(r *record.Result, limit *Limit, peers peerGroup) record.Measured {
-	m := peers.measured(deviceTestName(r), deviceGBps(r))
+func deviceMeasured(r *record.Result, limit *profile.Limit, peers peerGroup) record.Measured {
+	m := peers.measured(deviceTestName(r), profile.DeviceGBps(r))
 	m.Part = r.Config[record.DeviceName]
-	if limit != nil && (m.Value < limit.value() || !peers.isSlow(m.Value)) {
-		m.Limit, m.Relative = limit.value(), false
+	if limit != nil && (m.Value < limit.Value() || !peers.isSlow(m.Value)) {
+		m.Limit, m.Relative = limit.Value(), false
 	}
 	return m
 }

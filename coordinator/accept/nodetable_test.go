@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -147,10 +148,10 @@ func TestCellOfTheSlowestPort(t *testing.T) {
 
 func TestClusterResultsShowTheWorstBlockAndTheHighestLimit(t *testing.T) {
 	hosts := strings.Fields("a b c d e f")
-	limit := func(maxNodes int, gbps float64) Limit {
-		return Limit{Test: "all_reduce", Scope: record.GlobalScope, MaxNodes: maxNodes, AtLeast: gbps, Unit: "GB/s"}
+	limit := func(maxNodes int, gbps float64) profile.Limit {
+		return profile.Limit{Test: "all_reduce", Scope: record.GlobalScope, MaxNodes: maxNodes, AtLeast: gbps, Unit: "GB/s"}
 	}
-	in := Input{Nodes: hosts, Profile: &Profile{Limits: []Limit{limit(2, 100), limit(0, 50), limit(0, 52), limit(0, 51)}},
+	in := Input{Nodes: hosts, Profile: &profile.Profile{Limits: []profile.Limit{limit(2, 100), limit(0, 50), limit(0, 52), limit(0, 51)}},
 		Results: []record.Result{blockResult(hosts, 8, 1<<30, 300, 90, 200), blockResult(hosts, 8, 1<<30, 80)}}
 	var got []string
 	for _, r := range in.clusterResults() {
@@ -160,23 +161,12 @@ func TestClusterResultsShowTheWorstBlockAndTheHighestLimit(t *testing.T) {
 }
 
 func TestMeasuredValueHasTheLimitThatDecides(t *testing.T) {
-	m := (&Limit{AtMost: 4, Unit: "µs"}).measured(3e-6)
-	expectValues(t, "3 4 true", m.Value, m.Limit, m.AtMost)
 	five := peerGroup{gbps: make([]float64, 5), median: 50, margin: 5}
 	for gbps, want := range map[float64]string{39: "40 false", 41: "45 true", 46: "40 false"} {
 		r := hostToDeviceResult("a", 0, gbps)
-		m := deviceMeasured(&r, &Limit{AtLeast: 40, Unit: "GB/s"}, five)
+		m := deviceMeasured(&r, &profile.Limit{AtLeast: 40, Unit: "GB/s"}, five)
 		expectValues(t, want, m.Limit, m.Relative)
 	}
 	four, noisy := peerGroup{five.gbps[:4], 50, 5}, peerGroup{five.gbps, 50, 20}
 	expectValues(t, "0 0", four.measured("t", 41).Limit, noisy.measured("t", 41).Limit)
-}
-
-// nccl-tests can repeat only a collective in GPU memory.
-func TestCollectiveInGPUMemoryKeepsItsSizeAndRanks(t *testing.T) {
-	for memory, want := range map[string]string{"cuda": "all_reduce 1024 8 false", "host": "0 0 false"} {
-		var m record.Measured
-		setCollective(&m, &record.Result{Op: "all_reduce", Memory: memory, Bytes: 1024, Ranks: 8}, 1)
-		expectValues(t, want, m.Op, m.Bytes, m.Ranks, m.Network)
-	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 )
 
 // Each letter is a node, named after its leaf. The leaf of x is unknown.
@@ -29,7 +30,7 @@ func TestSlowdownOfUnevenBlocks(t *testing.T) {
 }
 
 func TestFabricWithoutKnownLeaves(t *testing.T) {
-	in := Input{Profile: &Profile{MaxOversubscription: 2}}
+	in := Input{Profile: &profile.Profile{MaxOversubscription: 2}}
 	expectThat(t, "no pair tests", "{2 map[]}", in.fabric())
 	in.Pairs, in.Table = &pairs.Report{}, &pairs.Table{Nodes: []string{"a"}, Leaf: []string{""}}
 	expectThat(t, "no groups", "{2 map[]}", in.fabric())

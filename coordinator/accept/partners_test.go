@@ -35,7 +35,7 @@ func TestWhichPartnersAreUnfit(t *testing.T) {
 				unfit = append(unfit, n.Node)
 			}
 		}
-		expectByRule(t, rule, c.want+" 2 3", unfit, r.AllExcluded(), len(r.Nodes), len(r.Partners))
+		expectThat(t, rule, c.want+" 2 3", unfit, r.AllExcluded(), len(r.Nodes), len(r.Partners))
 	}
 }
 

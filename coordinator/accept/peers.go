@@ -2,33 +2,15 @@ package accept
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"busbw/collectives"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
-
-// busbw returns the bus bandwidth of n ranks in GB/s, and whether it is defined.
-func busbw(op collectives.Op, n int, bytes int64, seconds float64) (float64, bool) {
-	gbps, ok := op.Busbw(n, bytes, seconds)
-	return gbps, ok && bytes != 0
-}
-
-// groupBusbw returns the bus bandwidth of each group of a result, by its slowest rank, or 0 where unknown.
-func groupBusbw(r *record.Result, op collectives.Op) (out []float64) {
-	if len(r.RankP50) != r.Ranks*r.Groups || r.Ranks < 2 {
-		return nil
-	}
-	for g := range r.Groups {
-		v, _ := busbw(op, r.Ranks, r.Bytes, slices.Max(r.RankP50[g*r.Ranks:(g+1)*r.Ranks]))
-		out = append(out, v)
-	}
-	return out
-}
 
 // peerGroup holds bandwidths in GB/s that should be equal.
 type peerGroup struct {
@@ -76,7 +58,7 @@ func (in *Input) peerFindings() (out []record.Finding) {
 		if err != nil || r.Error != "" {
 			continue
 		}
-		vs := groupBusbw(r, op)
+		vs := profile.GroupBusbw(r, op)
 		if len(vs) == 0 {
 			continue
 		}
@@ -85,7 +67,7 @@ func (in *Input) peerFindings() (out []record.Finding) {
 			out = append(out, slowBlocks(r, peers, warned)...)
 			continue
 		}
-		subject := fmt.Sprintf("%s inside the node, %s", r.Op, Size(r.Bytes))
+		subject := fmt.Sprintf("%s inside the node, %s", r.Op, profile.Size(r.Bytes))
 		if r.Engine == record.NCCLEngine {
 			subject += ", on NCCL"
 		}
@@ -93,7 +75,7 @@ func (in *Input) peerFindings() (out []record.Finding) {
 			f := record.Finding{ID: findingid.NodeSpeed, Verdict: record.Pass, Node: r.Hosts[g], Subject: subject}
 			f.Got, f.Want = peers.compare(v, "nodes")
 			f.Measured = peers.measured(subject, v)
-			setCollective(&f.Measured, r, 1)
+			profile.SetCollective(&f.Measured, r, 1)
 			switch {
 			case peers.isNoisy():
 				f.Verdict, f.Want = record.Unknown, noiseText(vs, peers.margin/peers.median)

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -42,14 +41,6 @@ func TestNodeAgainstItsPeers(t *testing.T) {
 	peers.margin = 25.1
 	expectThat(t, "noisy peers flag nothing", "false", peers.isSlow(1))
 	expectThat(t, "no peers", "0", newPeerGroup(nil).limit())
-}
-
-func TestBandwidthOfAGroupIsThatOfItsSlowestRank(t *testing.T) {
-	rates := func(ranks, groups int) []float64 {
-		return groupBusbw(&record.Result{Ranks: ranks, Groups: groups, Bytes: 8e9, RankP50: []float64{1, 2, 4, 1}}, collectives.AllGather)
-	}
-	expectThat(t, "1/2 and 3/4 of 8 GB", "[2 1] [1.5]", rates(2, 2), rates(4, 1))
-	expectThat(t, "single ranks, or missing times", "[] []", rates(1, 4), rates(2, 3))
 }
 
 func TestEachSlowBlockWarnsOnce(t *testing.T) {

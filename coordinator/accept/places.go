@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -118,7 +119,7 @@ func (in *Input) portPlaces(node string, c *pairs.Culprit) (out []place) {
 			continue
 		}
 		p := in.placeOf(node, record.PortDevice(name), record.NICs, findingid.TrafficAreas)
-		if x.loopbacks[loopback{node, name, inGPU(in.memory())}].outruns(c) { // a slow slot is then a second fault
+		if x.loopbacks[loopback{node, name, profile.InGPU(in.memory())}].outruns(c) { // a slow slot is then a second fault
 			p.area &^= findingid.SlotArea
 			if in.hostGBps(c) < c.Want && c.GBps > pairs.FailedGBps {
 				p.area &^= findingid.PathArea

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -123,7 +124,7 @@ func TestKnownExpectationsOfADiagnosis(t *testing.T) {
 	lacksNVLink := func(links int, gbps float64) bool {
 		p := &problem{places: []place{{Device: record.Device{Class: record.GPUs}}}}
 		p.finding = record.Finding{ID: findingid.Limit, Measured: record.Measured{Value: gbps, Limit: 400}}
-		return (&Input{Profile: &Profile{GPUs: &GPUs{NVLinks: links}}}).diagnoseLimit(p) != nil
+		return (&Input{Profile: &profile.Profile{GPUs: &profile.GPUs{NVLinks: links}}}).diagnoseLimit(p) != nil
 	}
 	expectValues(t, "true false false false", lacksNVLink(1, 49.9), lacksNVLink(1, 50.1), lacksNVLink(0, 49.9), lacksNVLink(1, 0))
 	expected := func(r record.Result) float64 { return new(Input).expectedGbps(&judgedDevice{result: &r, peerGBps: 55}) }
@@ -159,7 +160,7 @@ func TestWhatEachFindingIsAbout(t *testing.T) {
 		t.Helper()
 		for _, id := range ids {
 			p := locatedProblem(failureAt("a", id))
-			expectByRule(t, id, fmt.Sprint(d, " ", want), p.depth, outlineOfPlaces(p.places))
+			expectThat(t, id, fmt.Sprint(d, " ", want), p.depth, outlineOfPlaces(p.places))
 		}
 	}
 	expect(findingid.AtEvent, "/g/lciw", findingid.GPUXid, findingid.GPUDriver, findingid.GPURecovery)
@@ -235,7 +236,7 @@ func TestPlacesOfAFinding(t *testing.T) {
 	} {
 		p := &problem{finding: c.finding}
 		in.locate(p)
-		expectByRule(t, rule, fmt.Sprint(c.depth, " ", c.want), p.depth, outlineOfPlaces(p.places))
+		expectThat(t, rule, fmt.Sprint(c.depth, " ", c.want), p.depth, outlineOfPlaces(p.places))
 	}
 }
 
@@ -259,6 +260,6 @@ func TestPlacesOfACulprit(t *testing.T) {
 		in, culprit := pairedInput(), variantOf(culpritAt14(pairs.Port, c.node, 1), c.change)
 		in.Results = append(in.Results, loopbackResult("a", "mlx5_1:1", "host", 392, 400))
 		in.index().inHost = []pairs.Sample{{B: 2, Rail: 1, Value: c.inHost}}
-		expectByRule(t, rule, c.want, outlineOfPlaces(in.portPlaces(c.node, &culprit)))
+		expectThat(t, rule, c.want, outlineOfPlaces(in.portPlaces(c.node, &culprit)))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -32,7 +33,7 @@ type Invocation struct {
 func (v Invocation) WithProfileFile(path string) Invocation {
 	flags := map[string]string{}
 	for _, verb := range []string{record.AcceptVerb, record.PairsVerb} {
-		others := strings.Replace(v.Flags[verb]+" ", "--profile "+Auto+" ", "", 1)
+		others := strings.Replace(v.Flags[verb]+" ", "--profile "+profile.Auto+" ", "", 1)
 		flags[verb] = strings.TrimSpace("--profile " + textfmt.ShellQuote(path) + " " + others)
 	}
 	v.Flags = flags

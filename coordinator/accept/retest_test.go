@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -101,7 +102,7 @@ func TestRetestOfSlowBlocks(t *testing.T) {
 	} {
 		in, r := retestInput("a b c d e f g"), reportFrom("a::fail b::fail c::pass"+strings.Repeat(" :"+findingid.Limit+":fail", c.missed))
 		in.Results = c.blocks
-		in.Profile = &Profile{Limits: []Limit{{Test: "all_reduce", Scope: record.GlobalScope, AtLeast: 100, Unit: "GB/s"}}}
+		in.Profile = &profile.Profile{Limits: []profile.Limit{{Test: "all_reduce", Scope: record.GlobalScope, AtLeast: 100, Unit: "GB/s"}}}
 		if got := in.newRetester(r.Nodes, r.Set).ofAll(nil); (got == retestOfCluster) != c.isWhole {
 			t.Errorf("%s: %s", name, got)
 		}

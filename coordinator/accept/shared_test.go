@@ -25,7 +25,7 @@ func TestOnlySettingsAreSharedChecks(t *testing.T) {
 	} {
 		for _, id := range ids {
 			found := append(copiesOnNodes(failureAt("", id), "a b"), judgedAs(record.Warn, failureAt("c", id)))
-			expectByRule(t, id, want, sharedLetters(Input{Findings: found}))
+			expectThat(t, id, want, sharedLetters(Input{Findings: found}))
 		}
 	}
 }
@@ -33,7 +33,7 @@ func TestOnlySettingsAreSharedChecks(t *testing.T) {
 func TestWhichSpeedsAreShared(t *testing.T) {
 	expect := func(rule, want string, lists ...[]record.Finding) {
 		t.Helper()
-		expectByRule(t, rule, want, sharedLetters(Input{Findings: slices.Concat(lists...)}))
+		expectThat(t, rule, want, sharedLetters(Input{Findings: slices.Concat(lists...)}))
 	}
 	x, y := ratesOf("x", 100, 100, 100), ratesOf("y", 100, 100, 100)
 	expect("exactly 25 % below the better of few", "ss", ratesOf("", 100, 75))
@@ -53,7 +53,7 @@ func TestWhichSpeedsAreShared(t *testing.T) {
 	expect("a failed transfer of all", "ssa", x[:2], []record.Finding{variantOf(x[2], func(f *record.Finding) {
 		f.Measured.Value, f.Nodes = 0, []string{"n0", "n1", "n2"}
 	})})
-	expectByRule(t, "less latency is better", "0.25", rateOf(record.Measured{Value: 4, AtMost: true}))
+	expectThat(t, "less latency is better", "0.25", rateOf(record.Measured{Value: 4, AtMost: true}))
 }
 
 // Three of five nodes have a port at 14 GB/s, each on another rail.
@@ -67,10 +67,10 @@ func TestSlowPortsAreComparedWithAllPairs(t *testing.T) {
 		return sharedLetters(*in)
 	}
 	expectValues(t, "aaa sss", letters(pairs.Sample{Value: 48}), letters(pairs.Sample{Value: 14.5}))
-	expectByRule(t, "only with their direction", "sss", letters(pairs.Sample{Value: 48, Direction: pairs.Both}))
+	expectThat(t, "only with their direction", "sss", letters(pairs.Sample{Value: 48, Direction: pairs.Both}))
 	m := measuredOf(new(culpritAt14(pairs.Port, "a")))
 	expectValues(t, "14 45 GB/s true", m.Value, m.Limit, m.Unit, m.Network)
-	expectByRule(t, "failed transfers have no rate", "0 0",
+	expectThat(t, "failed transfers have no rate", "0 0",
 		measuredOf(&pairs.Culprit{GBps: pairs.FailedGBps}).Value, measuredOf(&pairs.Culprit{GBps: 14, Wrong: true}).Value)
 }
 
@@ -85,7 +85,7 @@ func TestNumbersOfSharedFailures(t *testing.T) {
 	expect := func(rule, want string, lists ...[]record.Finding) {
 		t.Helper()
 		text := new(Input).newSharing(lists...).summary()
-		expectByRule(t, rule, want, statedNumbers(strings.ReplaceAll(text, " one ", " 1 ")))
+		expectThat(t, rule, want, statedNumbers(strings.ReplaceAll(text, " one ", " 1 ")))
 	}
 	check := func(id, nodes string) []record.Finding { return copiesOnNodes(failureAt("", id), nodes) }
 	acs, healthy, slow := check(findingid.PCIeACS, "n0 n1 n2"), passingNodes(5).Findings, ratesOf("", 170, 160, 140)
@@ -116,6 +116,6 @@ func TestWhyAFailedNodeIsNotBlamed(t *testing.T) {
 		"it did not fail":      {record.Unknown, Unverified, findings{job}, "false false 0"},
 	} {
 		r.Nodes = []NodeReport{{Node: "a", Verdict: c.verdict, Status: c.status, Findings: c.findings}}
-		expectByRule(t, rule, c.want, r.failsLikeMost(&r.Nodes[0]), r.failsBesideAJob(&r.Nodes[0]), len(r.sharedClauses()))
+		expectThat(t, rule, c.want, r.failsLikeMost(&r.Nodes[0]), r.failsBesideAJob(&r.Nodes[0]), len(r.sharedClauses()))
 	}
 }

@@ -37,6 +37,6 @@ func TestWhichSlotsARateSuggests(t *testing.T) {
 		for _, s := range slotsMatching(c.gbps, c.healthy) {
 			names = append(names, s.name)
 		}
-		expectByRule(t, rule, c.want, names)
+		expectThat(t, rule, c.want, names)
 	}
 }

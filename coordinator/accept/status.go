@@ -158,7 +158,7 @@ func (in *Input) fits() map[string]fit {
 	}
 	for _, t := range in.Topologies {
 		switch {
-		case in.Profile != nil && !in.Profile.isFor(t):
+		case in.Profile != nil && !in.Profile.IsFor(t):
 			out[t.Node] = otherType
 		case in.HostMemory:
 		case hasNVIDIA(t) && !copied[t.Node], len(t.GPUs) == 0 && in.Profile != nil && in.Profile.GPUs != nil:
@@ -166,26 +166,4 @@ func (in *Input) fits() map[string]fit {
 		}
 	}
 	return out
-}
-
-// isFor reports whether a node may be of the profile's type. It is not if it has other GPUs, or a full set of working ports
-// of which none is of the profile's kind.
-func (p *Profile) isFor(t record.Topology) bool {
-	if _, fits := p.Hardware(t); !fits {
-		return false
-	}
-	if p.NICs == nil || p.NICs.Count == 0 {
-		return true
-	}
-	others := 0
-	for _, x := range t.NICs {
-		if !x.Works() {
-			continue
-		}
-		if p.NICs.portsIn(x) > 0 {
-			return true
-		}
-		others++
-	}
-	return others < p.NICs.Count
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -103,7 +104,7 @@ func TestStatusBlamesNoNodeForTheSetup(t *testing.T) {
 
 // In a cluster of two types of node, the profile of one says nothing about the other.
 func TestStatusOfAnotherTypeOfNode(t *testing.T) {
-	in := Input{Profile: &Profile{Name: "h100", GPUs: &GPUs{Count: 1, Product: "H100"}}}
+	in := Input{Profile: &profile.Profile{Name: "h100", GPUs: &profile.GPUs{Count: 1, Product: "H100"}}}
 	for i, model := range []string{"H100", "H100", "H100", "A100"} {
 		node := fmt.Sprint("n", i)
 		in.Nodes = append(in.Nodes, node)
@@ -155,7 +156,7 @@ func TestStatusBehindASlowLeaf(t *testing.T) {
 // Nodes with the same GPUs on another fabric are of another type. One slow port among the right ones is a fault.
 func TestStatusOfOtherNICs(t *testing.T) {
 	in := passingNodes(4)
-	in.Profile = &Profile{Name: "ndr", NICs: &NICs{Count: 2, Gbps: 400}}
+	in.Profile = &profile.Profile{Name: "ndr", NICs: &profile.NICs{Count: 2, Gbps: 400}}
 	for i, rates := range [][]float64{{400, 400}, {400, 400}, {400, 200}, {200, 200}} {
 		node, up := record.Topology{Node: in.Nodes[i]}, true
 		for _, gbps := range rates {
@@ -220,10 +221,10 @@ func TestCensusCountsEachGroup(t *testing.T) {
 		Partners: []NodeReport{node("e", findingid.NodeAnswer), node("f", xid, shm)}}
 	c := new(Input).takeCensus(r)
 	expectValues(t, "{4 map[gpu-xid:3 shm:3]} {3 map[gpu-xid:2 shm:2]} {2 map[gpu-xid:1]}", c.tested, c.ofType, c.measured)
-	expectByRule(t, "a node with only a shared failure shows that the set-up works", "true true", c.anyPassed, c.hasProfile)
+	expectThat(t, "a node with only a shared failure shows that the set-up works", "true true", c.anyPassed, c.hasProfile)
 	r.Nodes[3].Verdict, r.Nodes[2].Verdict, r.Profile = record.Unknown, record.Pass, ""
 	c = new(Input).takeCensus(r)
-	expectByRule(t, "one without a verdict or without devices does not", "false false", c.anyPassed, c.hasProfile)
+	expectThat(t, "one without a verdict or without devices does not", "false false", c.anyPassed, c.hasProfile)
 }
 
 func TestStatusOfFailuresOfTheFabric(t *testing.T) {
@@ -231,7 +232,7 @@ func TestStatusOfFailuresOfTheFabric(t *testing.T) {
 		t.Helper()
 		in := passingNodes(3)
 		in.Findings = append(in.Findings, found...)
-		expectByRule(t, rule, want, statusLetters(Judge(in)))
+		expectThat(t, rule, want, statusLetters(Judge(in)))
 	}
 	on := func(id, node string, rail int, state string) record.Finding { // its texts differ between the nodes
 		return record.Finding{ID: id, Verdict: record.Fail, Node: node, Device: nicOf(rail), State: state, Subject: node, Got: node}
@@ -248,7 +249,7 @@ func TestStatusOfFailuresOfTheFabric(t *testing.T) {
 }
 
 func TestHowFarTheTestsFitANode(t *testing.T) {
-	h100, nvidia := &Profile{GPUs: &GPUs{Count: 1, Product: "H100"}}, []record.GPU{{Name: "H100", Vendor: record.NVIDIA}}
+	h100, nvidia := &profile.Profile{GPUs: &profile.GPUs{Count: 1, Product: "H100"}}, []record.GPU{{Name: "H100", Vendor: record.NVIDIA}}
 	ran := func(op string, hosts ...string) []record.Result { return []record.Result{{Op: op, Hosts: hosts}} }
 	check := func(v record.Verdict, id string) Input {
 		return Input{Findings: []record.Finding{judgedAs(v, failureAt("a", id))}}
@@ -265,24 +266,12 @@ func TestHowFarTheTestsFitANode(t *testing.T) {
 		"another vendor":         {Input{}, []record.GPU{{Vendor: record.AMD}}, measurable},
 		"another model":          {Input{Profile: h100, HostMemory: true}, []record.GPU{{Name: "A100"}}, otherType},
 		"expected GPUs unread":   {Input{Profile: h100}, nil, unusableDevices},
-		"no GPUs expected":       {Input{Profile: new(Profile)}, nil, measurable},
+		"no GPUs expected":       {Input{Profile: new(profile.Profile)}, nil, measurable},
 		"no libibverbs":          {check(record.Unknown, findingid.MemlockRegister), nil, unusableDevices},
 		"memory was registered":  {check(record.Pass, findingid.MemlockRegister), nil, measurable},
 		"another check not made": {check(record.Unknown, findingid.Governor), nil, measurable},
 	} {
 		c.in.Topologies = []record.Topology{{Node: "a", GPUs: c.gpus, NoGPUs: "no NVML"}}
-		expectByRule(t, rule, fmt.Sprint(c.want), c.in.fits()["a"])
+		expectThat(t, rule, fmt.Sprint(c.want), c.in.fits()["a"])
 	}
-}
-
-func TestOnlyAFullSetOfOtherPortsIsAnotherType(t *testing.T) {
-	isFor := func(count int, rates ...float64) bool { // a port without a rate is down
-		var node record.Topology
-		for _, gbps := range rates {
-			node.NICs = append(node.NICs, record.NIC{RDMA: true, Up: new(gbps > 0), Gbps: &gbps})
-		}
-		return (&Profile{NICs: &NICs{Count: count, Gbps: 400}}).isFor(node)
-	}
-	expectValues(t, "false true true true", isFor(2, 0, 200, 200), isFor(2, 0, 200), isFor(2, 200, 200, 400), isFor(0, 200))
-	expectValues(t, "false", isFor(1, 200))
 }

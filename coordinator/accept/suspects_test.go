@@ -21,7 +21,7 @@ func TestWhichCausesTheConclusionNames(t *testing.T) {
 		for _, c := range namedCauses(all) {
 			ids = append(ids, c.ID)
 		}
-		expectByRule(t, rule, want, ids...)
+		expectThat(t, rule, want, ids...)
 	}
 	xid, soak, leaf := failure("a", findingid.GPUXid), failure("", findingid.Soak), problemOfCulprit(culpritAt14(pairs.Leaf, "a b"))
 	suspects := of(record.Unknown, locatedProblem(judgedAs(record.Unknown, jointFailure(findingid.NCCL, "a b"))))
@@ -65,7 +65,7 @@ func TestPartAndRatesOfACulprit(t *testing.T) {
 	for side, want := range map[string]string{"": "false false", pairs.Sending: "true false", pairs.Receiving: "false true",
 		pairs.BothSides: "true true"} {
 		_, _, what := in.describeCulprit(new(variantOf(port, func(c *pairs.Culprit) { c.Side = side })))
-		expectByRule(t, "the slow direction", want, strings.Contains(what, "send"), strings.Contains(what, "receiv"))
+		expectThat(t, "the slow direction", want, strings.Contains(what, "send"), strings.Contains(what, "receiv"))
 	}
 	in.Table, in.Pairs.Culprits = nil, []pairs.Culprit{every}
 	expect("every pair [14 45]", every, nil)
@@ -99,7 +99,7 @@ func TestWhichRemedyACulpritGets(t *testing.T) {
 		after := func(stages []Stage) string {
 			return cmp.Or(names[(&Input{Stages: stages}).remedyOf(&c.culprit)], "other")
 		}
-		expectByRule(t, rule, c.want, after(nil), after([]Stage{}))
+		expectThat(t, rule, c.want, after(nil), after([]Stage{}))
 	}
 }
 
@@ -118,7 +118,7 @@ func TestUnconfirmedNodeIsNamedInASmallSet(t *testing.T) {
 		in := cluster(3, 1, nil, nil)
 		in.Pairs.Culprits = []pairs.Culprit{culpritAt14(pairs.Path, "n0 n2"), culpritAt14(pairs.Node, "n1")}
 		in = variantOf(in, c.change)
-		expectByRule(t, rule, c.want, strings.Fields(in.withUnconfirmedNode("doubt"))[0])
+		expectThat(t, rule, c.want, strings.Fields(in.withUnconfirmedNode("doubt"))[0])
 	}
 }
 
@@ -138,7 +138,7 @@ func TestNextStepAfterAPairTest(t *testing.T) {
 		return Cause{Nodes: strings.Fields(nodes), Remedy: remedy, root: problemOfCulprit(culpritAt14(kind, nodes))}
 	}
 	port, every := of(pairs.Port, "b", "repair"), of(pairs.All, "a b", "")
-	expectByRule(t, "the nodes of a part are suspects", "[b c d e f]", suspectsOf([]Cause{every, port, of(pairs.Leaf, "c d", ""),
+	expectThat(t, "the nodes of a part are suspects", "[b c d e f]", suspectsOf([]Cause{every, port, of(pairs.Leaf, "c d", ""),
 		{Nodes: []string{"z"}, root: &problem{shared: true}}, {Nodes: []string{"e"}}, {Nodes: []string{"f"}, root: new(problem)}}))
 	expect := func(want string, table *pairs.Table, causes ...Cause) {
 		t.Helper()

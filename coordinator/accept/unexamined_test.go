@@ -58,6 +58,6 @@ func TestWhatIsLeftUnexamined(t *testing.T) {
 		if r.SwitchPorts != nil {
 			got = append(got, r.SwitchPorts.Examined, r.SwitchPorts.Total)
 		}
-		expectByRule(t, rule, c.want, got...)
+		expectThat(t, rule, c.want, got...)
 	}
 }

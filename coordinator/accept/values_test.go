@@ -7,26 +7,10 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
-	"busbw/rdma/naming"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
-
-// expectValues compares values with want, in which spaces separate them.
-func expectValues(t *testing.T, want string, values ...any) {
-	t.Helper()
-	if got := strings.Join(strings.Fields(fmt.Sprintln(values...)), " "); got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
-	}
-}
-
-// valuesOf returns the node and verdict of each finding, and its value and limit if it has them: "n0:fail:40/45".
-func valuesOf(found []record.Finding) (words []string) {
-	for _, f := range found {
-		words = append(words, strings.TrimSuffix(fmt.Sprintf("%s:%s:%.4g/%.4g", f.Node, f.Verdict, f.Measured.Value, f.Measured.Limit), ":0/0"))
-	}
-	return words
-}
 
 // sharedLetters returns a letter for each finding: it is shared, sets its node apart, or is no failure.
 func sharedLetters(in Input) (letters string) {
@@ -47,8 +31,11 @@ func sharedLetters(in Input) (letters string) {
 // ratesOf returns a finding for each node against a limit of 200 GB/s.
 func ratesOf(device string, gbps ...float64) (found []record.Finding) {
 	for i, v := range gbps {
-		f := new(Profile).finding(&Limit{Test: loopbackTest, AtLeast: 200, Unit: "GB/s"}, fmt.Sprint("n", i), v)
-		f.Device.Name, f.Measured.Network = device, false
+		f := record.Finding{ID: findingid.Limit, Verdict: record.Pass, Node: fmt.Sprint("n", i), Device: record.Device{Name: device},
+			Subject: profile.LoopbackTest, Measured: record.Measured{Test: profile.LoopbackTest, Unit: "GB/s", Value: v, Limit: 200}}
+		if v < 200 {
+			f.Verdict = record.Fail
+		}
 		found = append(found, f)
 	}
 	return found
@@ -114,56 +101,13 @@ func TestSilentNodesAreNotCounted(t *testing.T) {
 	expectValues(t, "passed unverified", all[0].Status, all[1].Status)
 }
 
-// twoRails returns a pair test of 1 MB from a to b, with these rates on its two rails.
-func twoRails(first, second float64, ports ...string) record.Result {
-	return record.Result{Op: naming.WriteBandwidth, Scope: record.PairScope, Link: record.LinkVerbs, Bytes: 1e6, Root: new(0),
-		Hosts: []string{"a", "b"}, Pairs: []record.Pair{{B: 1}, {B: 1, Rail: 1}}, Verbs: &record.Verbs{Rails: ports},
-		RankP50: []float64{1e-3 / first, 1e-9, 1e-9, 1e-3 / second}}
-}
-
-// A node is judged by the best test of its worst port.
-func TestKnownLimitsOfPorts(t *testing.T) {
-	p := &Profile{WarnPercent: new(0.0), MaxOversubscription: 3,
-		Limits: []Limit{{Test: pairTest, AtLeast: 40, Unit: "GB/s"}, {Test: bothWaysTest, AtLeast: 240, Unit: "Gb/s"}}}
-	l := &p.Limits[0]
-	expect := func(want string, results ...record.Result) {
-		t.Helper()
-		expectValues(t, want, valuesOf(p.portFindings(l, results)), len(p.NarrowMisses(results)))
-	}
-	expect("[a:pass:41/40 b:pass:41/40] 0", twoRails(45, 20), twoRails(10, 41))
-	wrong, broken, both := twoRails(50, 50), twoRails(50, 50), twoRails(50, 50)
-	wrong.Wrong, broken.Error, both.Root = new(int64(1)), "lost", nil
-	expect("[a:fail:39/40 b:fail:39/40] 0", twoRails(39, 45), wrong, broken, both)
-	onePortOnB := twoRails(22, 21, "x:1", "y:1", "z:1", "z:1")
-	expect("[a:fail:21/40 b:fail:21/40] 0", onePortOnB)
-	l.Percent.Port = 80
-	expect("[a:fail:21/40 b:pass:42/40] 0", onePortOnB)
-	l.LenientBelow = 1e6
-	expect("[a:fail:39/40 b:fail:39/40] 0", twoRails(39, 45))
-	expectValues(t, "1000000", pairs.MessageBytes([]record.Result{twoRails(1, 1), {Scope: record.PairScope, Bytes: 8}, {Bytes: 1e9}}))
-	l.LenientBelow++
-	expect("[a:warn:38.1/40 b:warn:38.1/40] 2", twoRails(38.1, 45))
-	expect("[a:fail:37.9/40 b:fail:37.9/40] 0", twoRails(37.9, 45))
-	expect("[a:pass:41/40 b:pass:41/40] 0", twoRails(41, 45))
-	small, large := p.PairLimits("", "", 1e6), p.PairLimits("", "", 1e6+1)
-	expectValues(t, "38 40 30 true 3", small.GBps, large.GBps, small.BothGBps, small.OfPort, small.Oversubscription)
-	expectValues(t, "true false false", p.LimitsPairs(), (&Profile{Limits: p.Limits[1:]}).LimitsPairs(), (*Profile)(nil).LimitsPairs())
-
-	logged := func(percentile int, stated *record.Stated) float64 {
-		r := record.Result{Op: naming.WriteLatency, Bytes: 2, Seconds: []float64{3}, Stated: stated}
-		return (&Limit{Test: latencyTest, Percentile: percentile}).portMeasurements(&r)[0].value
-	}
-	stated := &record.Stated{P99: new(9.0)}
-	expectValues(t, "3 9 3 3", logged(50, stated), logged(99, stated), logged(99, nil), logged(99, &record.Stated{}))
-}
-
 func TestKnownCoverage(t *testing.T) {
-	global := func(op string, nodes int) Limit {
-		return Limit{Test: op, Scope: record.GlobalScope, Engine: record.NCCLEngine, Nodes: nodes, AtLeast: 1, Unit: "GB/s"}
+	global := func(op string, nodes int) profile.Limit {
+		return profile.Limit{Test: op, Scope: record.GlobalScope, Engine: record.NCCLEngine, Nodes: nodes, AtLeast: 1, Unit: "GB/s"}
 	}
-	coverage := func(nodes int, more Limit) string {
+	coverage := func(nodes int, more profile.Limit) string {
 		in := passingNodes(nodes)
-		in.Profile = &Profile{Limits: []Limit{more, {Test: loopbackTest, AtLeast: 1, Unit: "GB/s"}, global("alltoall", 9),
+		in.Profile = &profile.Profile{Limits: []profile.Limit{more, {Test: profile.LoopbackTest, AtLeast: 1, Unit: "GB/s"}, global("alltoall", 9),
 			{Test: "reduce", Scope: record.GlobalScope, Engine: record.RCCLEngine}}}
 		in.Results = []record.Result{loopbackResult(in.Nodes[0], "mlx5_0:1", "host", 392, 400)}
 		if c := Judge(in).Coverage; c != nil {
@@ -172,7 +116,8 @@ func TestKnownCoverage(t *testing.T) {
 		return "all"
 	}
 	expectValues(t, "1/4/2 all 1/4/2", coverage(2, global("gather", 2)), coverage(2, global("gather", 3)), coverage(1, global("gather", 3)))
-	expectValues(t, "1/4/1 1/4/1", coverage(2, Limit{Test: pairTest, AtLeast: 1}), coverage(2, Limit{Test: latencyTest, AtMost: 1}))
+	expectValues(t, "1/4/1 1/4/1", coverage(2, profile.Limit{Test: profile.PairTest, AtLeast: 1}),
+		coverage(2, profile.Limit{Test: profile.LatencyTest, AtMost: 1}))
 }
 
 func TestAnyIncompleteStagePassesNoNode(t *testing.T) {
@@ -240,8 +185,8 @@ func TestKnownComputeRates(t *testing.T) {
 }
 
 func TestConditionsOfADeviceLimit(t *testing.T) {
-	p := &Profile{NICs: &NICs{Gbps: 400}, Limits: []Limit{{Test: loopbackTest},
-		{Test: loopbackTest, Memory: inDevice, Bytes: 8 << 20, AtLeast: 40, Unit: "GB/s"}}}
+	p := &profile.Profile{NICs: &profile.NICs{Gbps: 400}, Limits: []profile.Limit{{Test: profile.LoopbackTest},
+		{Test: profile.LoopbackTest, Memory: "device", Bytes: 8 << 20, AtLeast: 40, Unit: "GB/s"}}}
 	judged := func(r record.Result) string {
 		results := []record.Result{{}, r}
 		return fmt.Sprint(valuesOf(Devices(p, results)), SuspectDevices(p, results))
@@ -266,70 +211,10 @@ func TestConditionsOfADeviceLimit(t *testing.T) {
 	}
 }
 
-// Nodes are named by their NVLink domain, and x reports none. A full domain has four.
-func TestKnownDomains(t *testing.T) {
-	in := Input{Profile: &Profile{GPUs: &GPUs{DomainNodes: 4}}, Nodes: strings.Fields("a1 a2 a3 b1 b2 b3 c1 c2 d1 x1")}
-	for _, n := range in.Nodes {
-		f := &record.Fabric{State: record.FabricCompleted, ClusterUUID: "00-0" + strings.Trim(n[:1], "x")}
-		f.CliqueID = new(1)
-		in.Topologies = append(in.Topologies, record.Topology{Node: n, GPUs: []record.GPU{{}, {Fabric: f}}})
-	}
-	for nodes, want := range map[string]string{ // by the domains, and if none is reported
-		"a1": "/", "a1 a2": "inside/inside", "a1 x1": "/inside", "a1 a2 b1 b2": "/inside", "a1 a2 a3 b1 b2": "/between",
-		"a1 a2 a3 b1 b2 b3": "between/between",
-	} {
-		g := &measurement{hosts: strings.Fields(nodes), nodes: len(strings.Fields(nodes)), result: &record.Result{}}
-		expectValues(t, want, in.Profile.domainOf(g, Domains(in.Topologies))+"/"+in.Profile.domainOf(g, nil), new(Profile).domainOf(g, nil))
-	}
-	over := func(domain, transports string) []string {
-		r := &record.Result{Effective: map[string]string{record.NCCLTransports: transports}}
-		return valuesOf(in.forProfile().domainFindings([]measurement{{domain: domain, result: r}}))
-	}
-	expectValues(t, "[:unknown d1:warn x1:warn]", over("", "NET/IB"))
-	in.Topologies, in.Nodes = nil, in.Nodes[:2]
-	expectValues(t, "[:pass] [:fail] [:unknown]", over(InsideDomain, mnnvlTransport), over(InsideDomain, "NET/IB"), over(InsideDomain, ""))
-	in.Nodes = in.Nodes[:1]
-	expectValues(t, "[]", over("", ""))
-}
-
-// Limits share a measurement only if all their conditions are equal. Small blocks come first.
-func TestKnownRequiredCollectives(t *testing.T) {
-	p := &Profile{GPUs: &GPUs{DomainNodes: 4}}
-	for _, l := range []Limit{{Bytes: 8}, {Bytes: 2, MaxBytes: 8, Mean: true}, {Bytes: 1, MeasureAt: 3, Memory: inDevice},
-		{Bytes: 5, Engine: record.NCCLEngine}, {Bytes: 6, Domain: BetweenDomains}, {Bytes: 7, MaxNodes: 2}, {Engine: record.RCCLEngine}} {
-		l.Test, l.Scope = "all_reduce", record.GlobalScope
-		p.Limits = append(p.Limits, l)
-	}
-	required := func(domains ...int) (all []any) {
-		for _, c := range p.Collectives(6, domains) {
-			all = append(all, c.Nodes, c.Sizes)
-		}
-		return all
-	}
-	expectValues(t, "2 [7] 6 [2 4 8] 6 [3] 6 [5] 6 [6]", required(3, 3)...)
-	expectValues(t, "2 [7] 6 [2 4 8] 6 [3] 6 [5]", required(4, 2)...)
-}
-
 func TestLeavesThatAreGivenComeFirst(t *testing.T) {
-	in := Input{Profile: &Profile{MaxOversubscription: 1.05}, Pairs: &pairs.Report{Sharing: &pairs.Sharing{}}}
+	in := Input{Profile: &profile.Profile{MaxOversubscription: 1.05}, Pairs: &pairs.Report{Sharing: &pairs.Sharing{}}}
 	in.Pairs.Sharing.Groups = []pairs.Group{{Nodes: []string{"a"}}, {Nodes: []string{"b", "c"}}}
 	expectValues(t, "{1.05 map[a:1 b:2 c:2]}", in.fabric())
 	in.Table, in.MaxOversubscription = &pairs.Table{Nodes: []string{"a", "b", "c", "d"}, Leaf: []string{"x", "", "y", "x"}}, 2
 	expectValues(t, "{2 map[a:1 c:2 d:1]}", in.fabric())
-}
-
-// Of each group, the fastest result at the largest size meets the prediction for its shape.
-func TestPredictionJudgesTheLargestSize(t *testing.T) {
-	on := func(node string, bytes int64, gbps float64) measurement {
-		r := &record.Result{Op: "all_reduce", Engine: record.NCCLEngine, Ranks: 2, Bytes: bytes}
-		return measurement{result: r, scope: record.IntraScope, hosts: []string{node}, group: node, nodes: 1, bytes: bytes, gbps: gbps}
-	}
-	predict := func(s Shape) (Band, bool) {
-		return Band{200, 300}, s == Shape{Bytes: 8, Nodes: 1, RanksPerNode: 2, NoRack: true}
-	}
-	all := []measurement{on("a", 4, 900), on("a", 8, 99), on("a", 2, 900), on("b", 8, 99), on("c", 8, 99), on("c", 8, 101), on("c", 8, 98)}
-	judged := map[testKey]bool{}
-	expectValues(t, "[]", new(Profile).predictedFindings(all, judged, nil))
-	expectValues(t, "[a:warn b:warn c:unknown]", valuesOf(new(Profile).predictedFindings(all, judged, predict)))
-	expectValues(t, "[]", new(Profile).predictedFindings(all, judged, predict))
 }

@@ -69,7 +69,7 @@ func TestFindingsOfWrongData(t *testing.T) {
 		r := record.Result{Scope: scope, Hosts: strings.Fields("a b c d"), Wrong: new(int64(17)), WrongNodes: nodes}
 		found := wrongDataFindings(&r, "test")
 		expectValues(t, "[17] data data", statedNumbers(found[0].Got), found[0].ID, found[len(found)-1].ID)
-		expectByRule(t, "culprits are to be excluded", fmt.Sprint(len(found) > 1), strings.Contains(found[0].Remedy, "--exclude"))
+		expectThat(t, "culprits are to be excluded", fmt.Sprint(len(found) > 1), strings.Contains(found[0].Remedy, "--exclude"))
 		return valuesOf(found)
 	}
 	expectValues(t, "[:fail b:fail d:fail] [:fail] [:fail]", of(record.IntraScope, 1, 3), of(record.IntraScope, 0, 1, 3),
@@ -83,11 +83,11 @@ func TestSmallestGroupsDecideOnOwnWrongData(t *testing.T) {
 	of := func(results ...record.Result) []float64 {
 		return statedNumbers((&Input{Nodes: make([]string, 6), Stages: []Stage{}, Results: results}).ownWrongData())
 	}
-	expectByRule(t, "more than half", "[] [] [4 6]", of(), of(wrong(2, 3)), of(wrong(2, 4)))
-	expectByRule(t, "the smallest groups", "[4 6]", of(wrong(3, 6), wrong(2, 4), wrong(3, 5)))
-	expectByRule(t, "the most nodes among those", "[5 6]", of(wrong(2, 2), wrong(2, 5), wrong(2, 4)))
-	expectByRule(t, "only in an acceptance", "", (&Input{Results: []record.Result{wrong(2, 4)}}).ownWrongData())
-	expectByRule(t, "nodes of a group", "2 3 6", groupNodes(&record.Result{Nodes: 6, Pairs: []record.Pair{{}}}),
+	expectThat(t, "more than half", "[] [] [4 6]", of(), of(wrong(2, 3)), of(wrong(2, 4)))
+	expectThat(t, "the smallest groups", "[4 6]", of(wrong(3, 6), wrong(2, 4), wrong(3, 5)))
+	expectThat(t, "the most nodes among those", "[5 6]", of(wrong(2, 2), wrong(2, 5), wrong(2, 4)))
+	expectThat(t, "only in an acceptance", "", (&Input{Results: []record.Result{wrong(2, 4)}}).ownWrongData())
+	expectThat(t, "nodes of a group", "2 3 6", groupNodes(&record.Result{Nodes: 6, Pairs: []record.Pair{{}}}),
 		groupNodes(new(wrong(3, 1))), groupNodes(&record.Result{Nodes: 6}))
 }
 

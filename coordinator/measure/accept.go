@@ -13,6 +13,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/guard"
 	"busbw/reports/record"
@@ -25,7 +26,7 @@ type AcceptOptions struct {
 	PairTests
 	GPUBytes     int64                       // size of the collectives in GPU memory; 0: Bytes
 	Invocation   accept.Invocation           // for the commands that the report suggests
-	Profile      *accept.Profile             // nil: nodes are compared with each other
+	Profile      *profile.Profile            // nil: nodes are compared with each other
 	Nodes        int                         // expected number of nodes; 0: unknown
 	Expect       []string                    // expected host names
 	Only         []string                    // nodes to accept, for which partners are chosen; nil: all

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"busbw/coordinator/accept"
+	"busbw/coordinator/profile"
 )
 
 // A block is the nodes of one group, as ascending indices of a launch's nodes.
@@ -21,7 +21,7 @@ type nodeOrder struct {
 }
 
 func (a *acceptRun) newNodeOrder(hosts []string) nodeOrder {
-	domain := accept.Domains(a.input.Topologies)
+	domain := profile.Domains(a.input.Topologies)
 	leaf, _ := a.opts.Leaves.For(hosts) // the pair stage prints the note
 	var o nodeOrder
 	for i := range hosts {

@@ -13,6 +13,7 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -49,7 +50,7 @@ func (a *acceptRun) measureIntra(ctx context.Context, members []cluster.Member, 
 	for rest := members; len(rest) > 0; {
 		alike, usual := a.withUsualRanks(rest), len(rest) == len(members)
 		rest = without(rest, alike)
-		tests := slices.DeleteFunc(a.limitTests(alike, path), func(c accept.Collective) bool { return c.Scope != record.IntraScope })
+		tests := slices.DeleteFunc(a.limitTests(alike, path), func(c profile.Collective) bool { return c.Scope != record.IntraScope })
 		if standard {
 			tests = slices.Insert(tests, 0, standardTest(collectives.AllReduce, 1))
 		}
@@ -77,14 +78,14 @@ func (a *acceptRun) hasStandardTests(members []cluster.Member, p dataPath) bool 
 }
 
 // standardTest returns a test of the default size on blocks of k nodes.
-func standardTest(op collectives.Op, k int) accept.Collective {
-	return accept.Collective{Op: op, Scope: record.GlobalScope, Nodes: k, Sizes: []int64{0}}
+func standardTest(op collectives.Op, k int) profile.Collective {
+	return profile.Collective{Op: op, Scope: record.GlobalScope, Nodes: k, Sizes: []int64{0}}
 }
 
 // limitTests returns what the profile's limits need to have measured on a path.
-func (a *acceptRun) limitTests(members []cluster.Member, p dataPath) []accept.Collective {
+func (a *acceptRun) limitTests(members []cluster.Member, p dataPath) []profile.Collective {
 	all := a.opts.Profile.Collectives(len(members), a.newNodeOrder(hostNames(members)).domainSizes())
-	return slices.DeleteFunc(all, func(c accept.Collective) bool {
+	return slices.DeleteFunc(all, func(c profile.Collective) bool {
 		switch {
 		case c.Engine == record.NCCLEngine:
 			return p != onNCCL
@@ -134,7 +135,7 @@ func (a *acceptRun) collectiveStage(ctx context.Context, members []cluster.Membe
 // needsPath reports whether anything between nodes is to be measured on a path.
 func (a *acceptRun) needsPath(members []cluster.Member, p dataPath) bool {
 	return a.hasStandardTests(members, p) ||
-		slices.ContainsFunc(a.limitTests(members, p), func(c accept.Collective) bool { return c.Nodes > 1 })
+		slices.ContainsFunc(a.limitTests(members, p), func(c profile.Collective) bool { return c.Nodes > 1 })
 }
 
 // measurePath measures collectives between nodes on one path. The small blocks that have limits are first, so that a
@@ -146,14 +147,14 @@ func (a *acceptRun) measurePath(ctx context.Context, members []cluster.Member, p
 		}
 		members = a.notFailed(members)
 	}
-	var done []accept.Collective // the same blocks are not measured again without the bad nodes
+	var done []profile.Collective // the same blocks are not measured again without the bad nodes
 	for again := true; again && len(members) >= 2; {
 		var culprits []string
 		doneBefore, foundBefore := len(done), len(a.input.Findings)
 		left, err := a.launchBlocks(ctx, members, path, 2, func(ctx context.Context, b *blockRun) (err error) {
 			done, a.input.Findings = done[:doneBefore], a.input.Findings[:foundBefore] // only the last launch counts
-			tests := slices.DeleteFunc(a.limitTests(a.membersOf(members, b.bench.Nodes), path), func(c accept.Collective) bool {
-				return c.Nodes == 1 || slices.ContainsFunc(done, func(d accept.Collective) bool { return sameTest(c, d) })
+			tests := slices.DeleteFunc(a.limitTests(a.membersOf(members, b.bench.Nodes), path), func(c profile.Collective) bool {
+				return c.Nodes == 1 || slices.ContainsFunc(done, func(d profile.Collective) bool { return sameTest(c, d) })
 			})
 			if standard {
 				tests = append(tests, b.standardTests()...)
@@ -172,7 +173,7 @@ func (a *acceptRun) measurePath(ctx context.Context, members []cluster.Member, p
 	return nil
 }
 
-func sameTest(c, d accept.Collective) bool {
+func sameTest(c, d profile.Collective) bool {
 	return c.Op == d.Op && c.Scope == d.Scope && c.Nodes == d.Nodes && c.Domain == d.Domain
 }
 
@@ -214,7 +215,7 @@ func (a *acceptRun) launchBlocks(
 var errBudgetUsed = errors.New("the time budget ran out before all collectives were measured (--budget)")
 
 // standardTests returns all_reduce on growing blocks, and two more operations on all nodes.
-func (b *blockRun) standardTests() (tests []accept.Collective) {
+func (b *blockRun) standardTests() (tests []profile.Collective) {
 	all, alltoall := len(b.hosts), 2
 	for _, k := range b.order.growingSizes() {
 		tests = append(tests, standardTest(collectives.AllReduce, k))
@@ -249,13 +250,13 @@ type blockPlan struct {
 	nodes   int
 	layouts []layout
 	cases   []blockCase
-	limited []accept.Collective // the tests that have limits
+	limited []profile.Collective // the tests that have limits
 }
 
 // plan groups tests by block size, in ascending order.
-func (b *blockRun) plan(tests []accept.Collective) (plans []*blockPlan) {
+func (b *blockRun) plan(tests []profile.Collective) (plans []*blockPlan) {
 	tests = slices.Clone(tests)
-	slices.SortStableFunc(tests, func(x, y accept.Collective) int { return x.Nodes - y.Nodes })
+	slices.SortStableFunc(tests, func(x, y profile.Collective) int { return x.Nodes - y.Nodes })
 	for _, c := range tests {
 		if len(plans) == 0 || plans[len(plans)-1].nodes != c.Nodes {
 			plans = append(plans, &blockPlan{nodes: c.Nodes})
@@ -281,7 +282,7 @@ func (b *blockRun) plan(tests []accept.Collective) (plans []*blockPlan) {
 }
 
 // measureAll measures tests that need no search for a bad node.
-func (b *blockRun) measureAll(ctx context.Context, tests []accept.Collective) error {
+func (b *blockRun) measureAll(ctx context.Context, tests []profile.Collective) error {
 	for _, p := range b.plan(tests) {
 		if err := b.measure(ctx, p.layouts, p.cases); err != nil {
 			return err
@@ -292,7 +293,7 @@ func (b *blockRun) measureAll(ctx context.Context, tests []accept.Collective) er
 
 // measureUntilCulprit measures tests on ever larger blocks, and adds those with limits to done. It stops at a block
 // size that shows bad nodes, and returns them.
-func (b *blockRun) measureUntilCulprit(ctx context.Context, tests []accept.Collective, done *[]accept.Collective) ([]string, error) {
+func (b *blockRun) measureUntilCulprit(ctx context.Context, tests []profile.Collective, done *[]profile.Collective) ([]string, error) {
 	for _, p := range b.plan(tests) {
 		if err := b.measure(ctx, p.layouts, p.cases); err != nil {
 			return nil, err

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/skiptest"
@@ -32,12 +32,12 @@ limits:
 )
 
 // gpuAcceptance returns healthy nodes with GPUs and NCCL, and the default options with a profile, if any.
-func gpuAcceptance(t *testing.T, nodes, ranks int, profile string) (*simcluster.Cluster, AcceptOptions) {
+func gpuAcceptance(t *testing.T, nodes, ranks int, limits string) (*simcluster.Cluster, AcceptOptions) {
 	sim, o := newCluster(t, nodes, ranks), defaultAcceptOptions(t)
 	sim.GPUs, o.GPUBytes = &simcluster.GPUs{}, GPUCollectiveBytes
-	if profile != "" {
+	if limits != "" {
 		var err error
-		if o.Profile, err = accept.Parse(strings.NewReader("name: test\n"+profile), "test"); err != nil {
+		if o.Profile, err = profile.Parse(strings.NewReader("name: test\n"+limits), "test"); err != nil {
 			t.Fatal(err)
 		}
 	}

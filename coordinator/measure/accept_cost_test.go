@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -21,7 +21,7 @@ import (
 func h100s(t *testing.T, nodes int) (*simcluster.Cluster, AcceptOptions) {
 	sim, o := gpuAcceptance(t, nodes, 8, "")
 	var err error
-	if o.Profile, err = accept.Builtin("hgx-h100-ndr"); err != nil {
+	if o.Profile, err = profile.Builtin("hgx-h100-ndr"); err != nil {
 		t.Fatal(err)
 	}
 	sim.TopologyOf = sim.FullTopology

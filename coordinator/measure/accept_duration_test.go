@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"busbw/coordinator/accept"
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
 )
 
 // h100Limits returns the limits of the shipped profile, without the hardware that simulated nodes lack.
-func h100Limits(t *testing.T) *accept.Profile {
-	p, err := accept.Builtin("hgx-h100-ndr")
+func h100Limits(t *testing.T) *profile.Profile {
+	p, err := profile.Builtin("hgx-h100-ndr")
 	if err != nil {
 		t.Fatal(err)
 	}

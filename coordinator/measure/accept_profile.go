@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
+	"busbw/coordinator/profile"
 	"busbw/reports/atomicfile"
 )
 
@@ -23,7 +23,7 @@ func (a *acceptRun) buildAutoProfile(ctx context.Context, members []cluster.Memb
 	if err != nil {
 		return err
 	}
-	p := a.opts.Profile.For(accept.InTopologies(answered(answers.topologies, answers.errs)))
+	p := a.opts.Profile.For(profile.FoundInTopologies(answered(answers.topologies, answers.errs)))
 	a.opts.Profile, a.input.Profile = p, p
 	text, err := p.YAML()
 	if err != nil {
@@ -40,12 +40,12 @@ func (a *acceptRun) buildAutoProfile(ctx context.Context, members []cluster.Memb
 
 // fitProfile sets the limits for the hardware that the checks have found. Without a profile, it names one.
 func (a *acceptRun) fitProfile() {
-	found := accept.InTopologies(a.input.Topologies)
+	found := profile.FoundInTopologies(a.input.Topologies)
 	a.opts.Profile, a.file.network = a.opts.Profile.For(found), found.Network
 	if a.input.Profile = a.opts.Profile; a.opts.Profile != nil {
 		return
 	}
-	if name := accept.Fitting(found); name != "" {
+	if name := profile.Fitting(found); name != "" {
 		fmt.Fprintf(a.Errs, "busbw: note: no profile is given; --profile %s has limits for the hardware of these nodes\n", name)
 	}
 }

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/skiptest"
@@ -107,7 +107,7 @@ func (n nodeType) busbw(op string, nodes int, share float64) float64 {
 // cluster returns nodes of the type. share is what a port delivers of its healthy rate. Ranks that use a port at once divide it.
 func (n nodeType) cluster(t *testing.T, nodes int, share func(node, port int) float64) (*simcluster.Cluster, AcceptOptions) {
 	sim, o := gpuAcceptance(t, nodes, n.gpus, "")
-	o.Profile, o.Invocation.Flags = accept.AutoProfile(), map[string]string{"accept": "--profile auto --soak 0s"}
+	o.Profile, o.Invocation.Flags = profile.NewAuto(), map[string]string{"accept": "--profile auto --soak 0s"}
 	sim.TopologyOf, sim.GPUs.NoQueuePairs = n.topology, n.layer == efaLayer
 	sim.GPUs.Busbw = func([]int, int) float64 { return 1e4 }
 	sim.GPUs.MaxBusbw = func(op string, nodes int) float64 { return n.busbw(op, nodes, share(0, 0)) }
@@ -201,12 +201,12 @@ func TestAutoProfileIsKept(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		saved, err := accept.Parse(bytes.NewReader(text), path)
+		saved, err := profile.Parse(bytes.NewReader(text), path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		stored := readResults(t, filepath.Join(o.Out, resultsName))
-		for _, f := range saved.For(accept.InResults(stored)).Rates(stored, nil) {
+		for _, f := range saved.For(profile.FoundInResults(stored)).Rates(stored, nil) {
 			if (f.Verdict == record.Fail) != (f.Node == "gpu001" && f.Measured.Limit == 45) {
 				t.Errorf("read back: %+v", f)
 			}
@@ -221,21 +221,21 @@ func TestAutoProfileIsKept(t *testing.T) {
 // Pairs that were measured without a profile, with two ranks on a port at once, are judged by half of the port's limit.
 func TestPairsFollowThePorts(t *testing.T) {
 	tray := nodeType{"NVIDIA GB300", 4, 900, 4, 800, naming.InfiniBand, 1, false}
-	gb300, err := accept.Builtin("gb300-nvl72")
+	gb300, err := profile.Builtin("gb300-nvl72")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
 		nodes   nodeType
-		profile *accept.Profile
+		profile *profile.Profile
 		share   float64
 		want    record.Verdict
 	}{
 		{tray, gb300, 1, record.Pass}, {tray, gb300, 0.505, record.Fail},
-		{h100With(4, naming.InfiniBand), accept.AutoProfile(), 1, record.Pass},
-		{h100With(4, naming.InfiniBand), accept.AutoProfile(), 0.9, record.Fail},
+		{h100With(4, naming.InfiniBand), profile.NewAuto(), 1, record.Pass},
+		{h100With(4, naming.InfiniBand), profile.NewAuto(), 0.9, record.Fail},
 	} {
-		for _, live := range []*accept.Profile{c.profile, nil} {
+		for _, live := range []*profile.Profile{c.profile, nil} {
 			simulate(t, fmt.Sprint(c.nodes, c.share, live != nil), func(t *testing.T) {
 				sim, ao := c.nodes.cluster(t, 5, allPorts(c.share))
 				o := PairOptions{PairTests: ao.PairTests, Profile: live, Output: filepath.Join(t.TempDir(), resultsName)}
@@ -244,7 +244,7 @@ func TestPairsFollowThePorts(t *testing.T) {
 					t.Fatalf("%v, %+v", err, got.Report)
 				}
 				stored := readResults(t, o.Output)
-				p := c.profile.For(accept.InResults(stored))
+				p := c.profile.For(profile.FoundInResults(stored))
 				again, err := pairs.Judge(got.Table, o.Limits(p, record.LinkVerbs, "cuda"))
 				if err != nil || again.Verdict() != c.want {
 					t.Errorf("read back: %v, %+v", err, again)

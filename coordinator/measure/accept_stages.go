@@ -12,6 +12,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -154,7 +155,7 @@ func allDifferAlike(hardware []record.Finding, nodes int) bool {
 // rejectProfile fails the set instead of its nodes: how they differ from a wrong profile says nothing about their health.
 func (a *acceptRun) rejectProfile(differences []record.Finding) error {
 	want, remedy := "a profile of these nodes", "choose one from busbw profile list; check that the workers see the GPUs"
-	if name := accept.Fitting(accept.InTopologies(a.input.Topologies)); name != "" {
+	if name := profile.Fitting(profile.FoundInTopologies(a.input.Topologies)); name != "" {
 		remedy = "if this is the hardware that was ordered, use --profile " + name + " instead; busbw profile list has the others"
 	}
 	hasGPUs := slices.ContainsFunc(a.input.Topologies, func(t record.Topology) bool {

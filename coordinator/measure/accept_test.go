@@ -10,10 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -163,14 +163,14 @@ func TestAccept(t *testing.T) {
 		{
 			name: "profile of other hardware",
 			change: func(_ *simcluster.Cluster, o *AcceptOptions) {
-				o.Profile = &accept.Profile{Name: "hgx", GPUs: &accept.GPUs{Count: 8, Product: "H100"}}
+				o.Profile = &profile.Profile{Name: "hgx", GPUs: &profile.GPUs{Count: 8, Product: "H100"}}
 			},
 			stages: "r----", verdict: record.Fail, failing: all,
 		},
 		{
 			name: "profile of other NICs",
 			change: func(_ *simcluster.Cluster, o *AcceptOptions) {
-				o.Profile = &accept.Profile{Name: "hgx", NICs: &accept.NICs{Count: 8, Gbps: 800}}
+				o.Profile = &profile.Profile{Name: "hgx", NICs: &profile.NICs{Count: 8, Gbps: 800}}
 			},
 			stages: "r----", verdict: record.Fail, failing: all,
 		},
@@ -268,7 +268,7 @@ func (hdrCluster) CheckNodes(_ context.Context, members []cluster.Member, _ time
 func TestRateOfAWrongProfileFailsNoPort(t *testing.T) {
 	simulate(t, "NDR profile", func(t *testing.T) {
 		sim, o := newCluster(t, 4, 2), newAcceptOptions(t)
-		o.Profile = &accept.Profile{Name: "ndr", NICs: &accept.NICs{Count: 8, Gbps: 400}}
+		o.Profile = &profile.Profile{Name: "ndr", NICs: &profile.NICs{Count: 8, Gbps: 400}}
 		s := setupOn(sim, t.Output())
 		gather := s.Gather
 		s.Gather = func(ctx context.Context) (Cluster, []cluster.Member, error) {

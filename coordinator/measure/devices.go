@@ -11,6 +11,7 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
@@ -18,10 +19,10 @@ import (
 
 // deviceRun tests the NICs and GPUs of each node, without traffic between nodes.
 type deviceRun struct {
-	bytes    int             // per transfer
-	time     time.Duration   // per device and direction
-	profile  *accept.Profile // nil: devices are compared with each other
-	results  int             // number of results recorded
+	bytes    int              // per transfer
+	time     time.Duration    // per device and direction
+	profile  *profile.Profile // nil: devices are compared with each other
+	results  int              // number of results recorded
 	untested map[string]map[string]string
 	hidden   map[string]launch.HiddenPorts // by host
 }

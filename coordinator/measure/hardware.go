@@ -3,19 +3,19 @@ package measure
 import (
 	"context"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
 // CheckHardware compares the GPUs, NVLinks and ports of each member with a profile. It also returns that profile for their
 // hardware, and the topologies that it got.
-func CheckHardware(ctx context.Context, c Cluster, members []cluster.Member, profile *accept.Profile,
-) (found []record.Finding, fitted *accept.Profile, compared []record.Topology) {
+func CheckHardware(ctx context.Context, c Cluster, members []cluster.Member, p *profile.Profile,
+) (found []record.Finding, fitted *profile.Profile, compared []record.Topology) {
 	topologies, errs := fetchTopologies(ctx, c, members)
 	compared = answered(topologies, errs)
-	fitted = profile.For(accept.InTopologies(compared))
+	fitted = p.For(profile.FoundInTopologies(compared))
 	for i, m := range members {
 		if errs[i] != nil {
 			found = append(found, unknownHardware(m, errs[i]))
@@ -37,9 +37,9 @@ func answered(topologies []record.Topology, errs []error) (out []record.Topology
 }
 
 // findHardware returns the hardware of most members and their topologies, and has the results record their network.
-func (l *launcher) findHardware(ctx context.Context, file *resultFile) (accept.Found, []record.Topology) {
+func (l *launcher) findHardware(ctx context.Context, file *resultFile) (profile.Found, []record.Topology) {
 	topologies := answered(fetchTopologies(ctx, l.Cluster, l.members))
-	found := accept.InTopologies(topologies)
+	found := profile.FoundInTopologies(topologies)
 	file.network = found.Network
 	return found, topologies
 }

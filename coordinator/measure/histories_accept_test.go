@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
@@ -218,7 +218,7 @@ func acceptOptions(h simcluster.History) AcceptOptions {
 			limits += fmt.Sprintf("  - {test: host to device, memory: device, bytes: 1MiB, at_least: %d, unit: GB/s, source: a test}\n", copyLimit)
 		}
 		var err error
-		if o.Profile, err = accept.Parse(strings.NewReader(limits), "history"); err != nil {
+		if o.Profile, err = profile.Parse(strings.NewReader(limits), "history"); err != nil {
 			panic(err)
 		}
 	}

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"busbw/collectives/reduce"
-	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -49,13 +49,13 @@ func (f PairTests) roundsFor(nodes int) int {
 // PairOptions configure busbw pairs.
 type PairOptions struct {
 	PairTests
-	Profile *accept.Profile // nil: no limits but those of PairTests
-	Only    []string        // nodes to measure, plus a few partners; nil: all
-	Output  string          // results file
+	Profile *profile.Profile // nil: no limits but those of PairTests
+	Only    []string         // nodes to measure, plus a few partners; nil: all
+	Output  string           // results file
 }
 
 // Limits returns the limits of --min and --min-both, or else those that the profile, which may be nil, has for the link and memory.
-func (f PairTests) Limits(profile *accept.Profile, link, memory string) pairs.Limits {
+func (f PairTests) Limits(profile *profile.Profile, link, memory string) pairs.Limits {
 	l := profile.PairLimits(link, memory, f.Bytes)
 	l.Oversubscription = cmp.Or(f.MaxOversubscription, l.Oversubscription)
 	switch {
@@ -133,7 +133,7 @@ type PairResult struct {
 	Results []record.Result
 	Lost    []record.Finding // nodes that were dropped
 	Stored  StoredFile
-	Profile *accept.Profile // with the limits for these nodes; nil if none was given
+	Profile *profile.Profile // with the limits for these nodes; nil if none was given
 }
 
 // Pairs tests each node's devices, then pairs of nodes, and judges the results.

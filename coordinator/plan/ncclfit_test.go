@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"busbw/collectives"
-	"busbw/coordinator/accept"
 	"busbw/coordinator/plan/ncclmodel"
+	"busbw/coordinator/profile"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -250,23 +250,23 @@ func TestUnboundedRateIsNotARange(t *testing.T) {
 }
 
 func TestEveryProfilePredicts(t *testing.T) {
-	for _, name := range accept.Names() {
-		profile, err := accept.Builtin(name)
+	for _, name := range profile.Names() {
+		builtin, err := profile.Builtin(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := FromProfile(profile)
+		c, err := FromProfile(builtin)
 		if err != nil {
 			t.Fatal(err)
 		}
 		p, err := c.Described().PredictNCCL(collectives.AllReduce, 8<<30, c.Nodes)
-		if err != nil || c.GPU == "" || (profile.NICs != nil) != (c.Nodes > 1) || p.busbw(p.Seconds) > 1.25*c.NVLink.GBps.High {
+		if err != nil || c.GPU == "" || (builtin.NICs != nil) != (c.Nodes > 1) || p.busbw(p.Seconds) > 1.25*c.NVLink.GBps.High {
 			t.Errorf("%s: %+v, %+v, %v", name, c, p, err)
 		}
-		if profile.NICs == nil {
+		if builtin.NICs == nil {
 			continue
 		}
-		want := profile.NICs.Count
+		want := builtin.NICs.Count
 		if name == "hgx-b300" { // 800 Gb/s per GPU
 			want = 16
 		}
@@ -278,13 +278,13 @@ func TestEveryProfilePredicts(t *testing.T) {
 
 func TestFabricOfAProfile(t *testing.T) {
 	for name, want := range map[string]string{"aws-p5-efa": "efa", "p5_EFA2": "efa", "default": "infiniband"} {
-		p := &accept.Profile{Name: name, GPUs: &accept.GPUs{Count: 8, NVLinkGBps: 450}}
-		p.NICs = &accept.NICs{Count: 8, Gbps: 400, Link: "InfiniBand"}
+		p := &profile.Profile{Name: name, GPUs: &profile.GPUs{Count: 8, NVLinkGBps: 450}}
+		p.NICs = &profile.NICs{Count: 8, Gbps: 400, Link: "InfiniBand"}
 		if c, err := FromProfile(p); err != nil || c.NIC.Fabric != want {
 			t.Errorf("%s: %+v, %v; expected the fabric %s", name, c, err, want)
 		}
 	}
-	p, err := accept.Builtin("aws-p5-efa")
+	p, err := profile.Builtin("aws-p5-efa")
 	if err != nil {
 		t.Fatal(err)
 	}

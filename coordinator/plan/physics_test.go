@@ -6,19 +6,19 @@ import (
 	"testing"
 
 	"busbw/collectives"
-	"busbw/coordinator/accept"
 	"busbw/coordinator/plan/ncclmodel"
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
 )
 
 // everyMachine returns the built-in profiles, and descriptions with what no profile has.
 func everyMachine(t *testing.T) (all []*Machine) {
-	for _, name := range accept.Names() {
-		profile, err := accept.Builtin(name)
+	for _, name := range profile.Names() {
+		builtin, err := profile.Builtin(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := FromProfile(profile)
+		c, err := FromProfile(builtin)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/plan/ncclmodel"
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
 )
 
@@ -13,7 +13,7 @@ import (
 const profileDomains = 64
 
 // FromProfile describes a cluster of a profile's nodes on a non-blocking network.
-func FromProfile(p *accept.Profile) (*Cluster, error) {
+func FromProfile(p *profile.Profile) (*Cluster, error) {
 	if p.GPUs == nil {
 		return nil, fmt.Errorf("%w: profile %s has no gpus; use the results that it was learned from with --like", ErrDescription, p.Name)
 	}
@@ -53,7 +53,7 @@ func FromProfile(p *accept.Profile) (*Cluster, error) {
 
 // portsOf returns the ports of a node. A profile states the least number and the least rate that it accepts, but a
 // node may need more of one of them: hgx-b300 takes 8 × 800 or 16 × 400 Gb/s. Its limits per rank show that.
-func portsOf(p *accept.Profile) int {
+func portsOf(p *profile.Profile) int {
 	ports := p.NICs.Count
 	for _, l := range p.Limits {
 		if !l.PerRank || l.Scope != record.GlobalScope || l.Unit != "GB/s" {
@@ -68,23 +68,23 @@ func portsOf(p *accept.Profile) int {
 
 // PredictorOf returns the predictions for nodes of a profile, of which a test may use only some GPUs, each with its share
 // of the NICs. The result is not safe for concurrent use.
-func PredictorOf(p *accept.Profile) accept.Predictor {
-	known := map[accept.Shape]accept.Band{}
-	return func(s accept.Shape) (accept.Band, bool) {
+func PredictorOf(p *profile.Profile) profile.Predictor {
+	known := map[profile.Shape]profile.Band{}
+	return func(s profile.Shape) (profile.Band, bool) {
 		band, seen := known[s]
 		if !seen {
 			band = predictBand(p, s)
 			known[s] = band
 		}
-		return band, band != accept.Band{}
+		return band, band != profile.Band{}
 	}
 }
 
 // predictBand returns the zero band for what the model refuses.
-func predictBand(p *accept.Profile, s accept.Shape) accept.Band {
+func predictBand(p *profile.Profile, s profile.Shape) profile.Band {
 	c, err := FromProfile(p)
 	if err != nil || s.RanksPerNode > c.GPUs {
-		return accept.Band{}
+		return profile.Band{}
 	}
 	if s.NoRack {
 		c.NVLink.Domain = c.GPUs
@@ -94,13 +94,13 @@ func predictBand(p *accept.Profile, s accept.Shape) accept.Band {
 		c.GPU, c.NVLink.GBps = "", Range{Low: rate, High: rate}
 	}
 	if c.checkNCCL(s.Op, s.Bytes, s.Nodes) != nil {
-		return accept.Band{}
+		return profile.Band{}
 	}
 	system := new(c.NCCLSystem()).WithGPUs(s.RanksPerNode)
 	got := Prediction{Op: s.Op, Ranks: s.Nodes * s.RanksPerNode}
 	got.Bytes = RoundSize(s.Op, s.Bytes, got.Ranks)
 	times := system.Predict(s.Op, got.Bytes, s.Nodes)
-	return accept.Band{Slow: got.busbw(times.High), Fast: got.busbw(times.Low)}
+	return profile.Band{Slow: got.busbw(times.High), Fast: got.busbw(times.Low)}
 }
 
 const bridgeLinkGBps = 25 // per direction, for each link of the bridges of A100 and H100

@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/cluster"
 	procedure "busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -53,13 +54,13 @@ const faultyNode = 2
 // simulateAcceptance runs an acceptance of three simulated nodes, of which the last has a machine's real findings and
 // topology. Its ports are as slow as the findings say. The warnings of the background go to the nodes that it names.
 func simulateAcceptance(t *testing.T, p *Platform, found []record.Finding, b background, own, healthy record.Topology) (r *accept.Report) {
-	var profile *accept.Profile
+	var builtin *profile.Profile
 	if p.Profile != "" {
 		var err error
-		if profile, err = accept.Builtin(p.Profile); err != nil {
+		if builtin, err = profile.Builtin(p.Profile); err != nil {
 			t.Fatal(err)
 		}
-		profile.Limits = nil // the simulated rates are those of one platform
+		builtin.Limits = nil // the simulated rates are those of one platform
 	}
 	sim := &simcluster.Cluster{Nodes: 3, Ranks: 2, GPUs: &simcluster.GPUs{}}
 	sim.SlowPorts, sim.SlowParts = map[simcluster.Port]float64{}, map[simcluster.Part]float64{}
@@ -82,7 +83,7 @@ func simulateAcceptance(t *testing.T, p *Platform, found []record.Finding, b bac
 		}
 		slowDown(sim, &f, own)
 	}
-	o := procedure.AcceptOptions{Profile: profile, Out: t.TempDir(), AdaptCommand: strings.Clone, GPUBytes: procedure.GPUCollectiveBytes}
+	o := procedure.AcceptOptions{Profile: builtin, Out: t.TempDir(), AdaptCommand: strings.Clone, GPUBytes: procedure.GPUCollectiveBytes}
 	o.PairTests = procedure.PairTests{Bytes: 16 << 20, Time: 5 * time.Millisecond, Budget: time.Hour, MinGBps: 40, MinBothGBps: 40}
 	gather := func(context.Context) (procedure.Cluster, []cluster.Member, error) { return sim, sim.Workers(), nil }
 	synctest.Test(t, func(t *testing.T) {

@@ -1,0 +1,128 @@
+package profile
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// mnnvlTransport is the name of NVLink between nodes in NCCL's log.
+const mnnvlTransport = "P2P/MNNVL"
+
+// domainSizes returns how many of the nodes are in each NVLink domain. It returns nil if no node reports one.
+// Otherwise, a node that reports none counts as a domain of its own.
+func domainSizes(nodes []string, domains map[string]string) []int {
+	if len(domains) == 0 {
+		return nil
+	}
+	count := map[string]int{}
+	var alone []int
+	for _, n := range nodes {
+		if id, ok := domains[n]; ok {
+			count[id]++
+		} else {
+			alone = append(alone, 1)
+		}
+	}
+	return slices.AppendSeq(alone, maps.Values(count))
+}
+
+// domainOf returns the Limit.Domain that holds for a measurement. If no node reports its domain, as in a log, the nodes
+// are taken to fill as few domains as possible.
+func (p *Profile) domainOf(g *measurement, domains map[string]string) string {
+	if p.domainNodes() < 2 || g.nodes < 2 {
+		return ""
+	}
+	sizes := domainSizes(g.hosts, domains)
+	switch {
+	case len(sizes) == 1:
+		return InsideDomain
+	case p.areFullDomains(sizes):
+		return BetweenDomains
+	case len(sizes) > 1, g.result.Config["NCCL_MNNVL_ENABLE"] == "0":
+		return ""
+	case g.nodes <= p.domainNodes():
+		return InsideDomain
+	}
+	return BetweenDomains
+}
+
+// Why trays that were taken as one rack may use only the network, and how to tell.
+const (
+	twoRacksOrNoNVLink = "either the trays are in different racks, or NVLink between trays is not working"
+	compareCliques     = "compare ClusterUUID and CliqueId (nvidia-smi -q) of the trays; if they are equal, check nvidia-imex"
+)
+
+// excuseRack turns a missed limit inside a rack into a warning, if the test reaches the share of the network and does not show
+// NVLink between trays. Results do not name the racks, and a cloud may give a job its trays from several.
+func (p *Profile) excuseRack(f record.Finding, l *Limit, g *measurement) record.Finding {
+	if f.Verdict != record.Fail || l.Domain != InsideDomain || strings.Contains(g.result.Effective[record.NCCLTransports], mnnvlTransport) {
+		return f
+	}
+	shares := p.included(ringsGroup, allToAllGroup)
+	i := slices.IndexFunc(shares, func(s Limit) bool { return s.Test == l.Test })
+	if i < 0 {
+		return f
+	}
+	share := shares[i]
+	share.MaxNodes = g.nodes
+	if share.AtLeast, share.Source = p.product(&share, p.networkFor(p.found.Network)); share.AtLeast == 0 {
+		return f
+	}
+	if least := share.at(g); g.gbps >= least.Value() {
+		f.Verdict, f.Remedy = record.Warn, compareCliques
+		f.Got += fmt.Sprintf(", which reaches %s: %s", share.Source, twoRacksOrNoNVLink)
+	}
+	return f
+}
+
+// guessedMNNVLFindings is mnnvlFindings for results whose domains are a guess. Trays that would fit into one rack may still
+// be in several, so they only get a warning, unless a test has reached a limit inside a rack.
+func guessedMNNVLFindings(measurements []measurement, inOneRack bool) []record.Finding {
+	found := mnnvlFindings(measurements)
+	manyTrays := slices.DeleteFunc(slices.Clone(measurements), func(g measurement) bool { return g.domain != BetweenDomains })
+	if record.Worst(found) == record.Fail && !inOneRack && record.Worst(mnnvlFindings(manyTrays)) != record.Fail {
+		found[0].Verdict, found[0].Remedy = record.Warn, compareCliques
+		found[0].Got += ": " + twoRacksOrNoNVLink
+	}
+	return found
+}
+
+const (
+	mnnvlSubject = "NVLink between nodes"
+	mnnvlWant    = mnnvlTransport + " among the transports in NCCL's log"
+)
+
+// mnnvlFindings judges the transports that NCCL logged between nodes of one NVLink domain.
+func mnnvlFindings(measurements []measurement) []record.Finding {
+	f := record.Finding{ID: findingid.Limit, Verdict: record.Pass, Subject: mnnvlSubject, Want: mnnvlWant}
+	without := map[string]bool{}
+	for _, g := range measurements {
+		transports := g.result.Effective[record.NCCLTransports]
+		switch {
+		case g.domain == "" || transports == "":
+		case !strings.Contains(transports, mnnvlTransport):
+			f.Verdict, f.Got = record.Fail, transports
+			for _, n := range g.hosts {
+				without[n] = true
+			}
+		case f.Got == "":
+			f.Got = transports
+		}
+	}
+	if f.Got == "" {
+		return nil
+	}
+	if f.Verdict == record.Fail {
+		f.Remedy = "check that nvidia-imex runs on every tray, that each rank sees an IMEX channel, and that NCCL_MNNVL_ENABLE is not 0"
+	}
+	if len(without) > 0 {
+		f.Subject += " over " + textfmt.Some(slices.Sorted(maps.Keys(without)))
+	}
+	return []record.Finding{f}
+}

@@ -1,0 +1,212 @@
+package profile
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// giveAll is the remedy if a profile counts devices that are hidden.
+const giveAll = "to verify the whole node, give the worker all of its GPUs and NICs"
+
+// Hardware compares a node's GPUs, NVLinks and ports with the profile. fits is false if the node is of another
+// type, so that the profile's limits do not apply.
+func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) {
+	fits = true
+	var device record.Device // of the findings that are added next
+	add := func(subject string, v record.Verdict, got string, want expectation, remedy string) {
+		f := record.Finding{ID: findingid.Hardware, Verdict: v, Node: t.Node, Subject: subject, Device: device, Got: got,
+			Evidence: []record.Evidence{{From: "busbw topo", Value: got}}, Remedy: remedy}
+		want.setIn(&f)
+		out = append(out, f)
+	}
+	if g := p.GPUs; g != nil {
+		want := expectation{fmt.Sprintf("%d × %s", g.Count, describePattern(g.Product)), g.Source}
+		device = record.Device{Class: record.GPUs}
+		product := regexp.MustCompile(g.Product) // validate has compiled it
+		match := 0
+		var names []string
+		for _, x := range t.GPUs {
+			if product.MatchString(x.Name) {
+				match++
+			}
+			names = append(names, x.Name)
+		}
+		got, hiddenGPUs := countNames(names), record.CountHidden(t.Hidden, record.GPUs)
+		switch {
+		case len(t.GPUs) == 0 && t.NoGPUs != "":
+			add("GPUs", record.Unknown, t.NoGPUs, want, "")
+		case match < g.Count && match == len(t.GPUs) && match+hiddenGPUs >= g.Count:
+			add("GPUs", record.Unknown, fmt.Sprintf("%d of the machine's %d GPUs are hidden", hiddenGPUs, match+hiddenGPUs), want, giveAll)
+		case len(t.GPUs) == 0:
+			fits = false
+			add("GPUs", record.Fail, "none", want, "check that the profile matches this node, and that the GPU driver is loaded")
+		case match == 0:
+			// The limits of one model do not apply to another.
+			fits = false
+			add("GPUs", record.Unknown, got, want, "the profile is for another GPU model; see busbw profile list")
+		case match < g.Count:
+			add("GPUs", record.Fail, got, want, "check the kernel log (Xid 79) and the slot of the missing GPU")
+		default:
+			add("GPUs", record.Pass, got, want, "")
+		}
+		if g.NVLinks > 0 {
+			for _, x := range t.GPUs {
+				if product.MatchString(x.Name) {
+					device = record.GPUDevice(x.Index, x.PCI)
+					p.checkNVLinks(x, add)
+				}
+			}
+		}
+	}
+	if n := p.NICs; n != nil && n.Count > 0 {
+		want := expectation{strings.TrimSpace(fmt.Sprintf("%d active ports of %g Gb/s %s", n.Count, n.Gbps, n.Link)), n.Source}
+		device = record.Device{Class: record.NICs}
+		byState := map[string][]string{}
+		for _, x := range t.NICs {
+			if !x.CarriesData() || x.Role == record.RoleStandIn {
+				continue
+			}
+			text := "down"
+			if x.Works() {
+				text = fmt.Sprintf("%g Gb/s", *x.Gbps)
+				if n.Link != "" && x.Layer != n.Link {
+					text = strings.TrimSpace(text + " " + x.Layer)
+				}
+			}
+			byState[text] = append(byState[text], x.Name)
+		}
+		switch fast := n.workingPorts(t); {
+		case t.NoNICs != "":
+			add("NICs", record.Unknown, t.NoNICs, want, "")
+		case fast < n.Count && fast+record.CountHidden(t.Hidden, record.NICs) >= n.Count:
+			add("NICs", record.Unknown, fmt.Sprintf("%d such ports, and hidden NICs", fast), want, giveAll)
+		case fast < n.Count:
+			var states []string
+			for _, state := range slices.Sorted(maps.Keys(byState)) {
+				states = append(states, textfmt.Hostlist(byState[state])+" "+state)
+			}
+			add("NICs", record.Fail, cmp.Or(strings.Join(states, "; "), "no RDMA device"), want,
+				"see in busbw check whether a data port is down, slow or left out by NCCL_IB_HCA; storage ports do not count; "+
+					"if another network was ordered, state it with --network")
+		default:
+			add("NICs", record.Pass, fmt.Sprintf("%d ports", fast), want, "")
+		}
+	}
+	return out, fits
+}
+
+// CheckHardware is Hardware for busbw check. Another model of GPU fails there, because no later stage rejects the profile.
+func (p *Profile) CheckHardware(t record.Topology) []record.Finding {
+	found, fits := p.Hardware(t)
+	if !fits {
+		found[0].Verdict = record.Fail // the one about the GPUs
+	}
+	return found
+}
+
+// workingPorts returns how many of the profile's ports a node has.
+func (n *NICs) workingPorts(t record.Topology) int {
+	ports := 1e-6 // shares may not add up exactly
+	for _, x := range t.NICs {
+		if x.Works() {
+			ports += n.portsIn(x)
+		}
+	}
+	return int(ports)
+}
+
+// portsIn returns for how many of the profile's ports an active NIC counts. Each link that has the profile's rate is
+// one. Slower links are one together, and the devices of an adapter with planes share that one.
+func (n *NICs) portsIn(x record.NIC) (ports float64) {
+	if n.Link != "" && x.Layer != n.Link || n.Ordered && n.Fabric == efaFabric && slices.Contains(linkLayers(), x.Layer) {
+		return 0
+	}
+	for _, gbps := range x.Links {
+		if gbps >= n.Gbps {
+			ports++
+		}
+	}
+	switch {
+	case *x.Gbps >= n.Gbps:
+		return max(ports, 1)
+	case x.AdapterGbps >= n.Gbps:
+		return *x.Gbps / x.AdapterGbps
+	}
+	return 0
+}
+
+// describePattern rewrites a product pattern for display: "H100.*(HBM3|SXM)" becomes "H100 … (HBM3 or SXM)".
+func describePattern(expression string) string {
+	return strings.NewReplacer(".*", " … ", "|", " or ", `\`, "").Replace(expression)
+}
+
+// checkNVLinks compares a GPU's active NVLinks with the profile.
+func (p *Profile) checkNVLinks(x record.GPU, add func(subject string, v record.Verdict, got string, want expectation, remedy string)) {
+	up, reported := 0, false
+	for _, l := range x.NVLinks {
+		if l.Up != nil {
+			reported = true
+			if *l.Up {
+				up++
+			}
+		}
+	}
+	want := expectation{fmt.Sprintf("%d links", p.GPUs.NVLinks), p.GPUs.Source}
+	subject := fmt.Sprintf("GPU %d NVLink", x.Index)
+	switch {
+	case !reported:
+		add(subject, record.Unknown, "not reported by the driver", want, "")
+	case up < p.GPUs.NVLinks:
+		add(subject, record.Fail, fmt.Sprintf("%d up", up), want,
+			"restart the fabric manager; then reset the GPU; if the links stay down, suspect the baseboard")
+	default:
+		add(subject, record.Pass, fmt.Sprintf("%d up", up), want, "")
+	}
+}
+
+// countNames counts equal names: "8 × NVIDIA H100 80GB HBM3".
+func countNames(names []string) string {
+	count := map[string]int{}
+	var order []string
+	for _, n := range names {
+		count[n]++
+		if count[n] == 1 {
+			order = append(order, n)
+		}
+	}
+	var s []string
+	for _, n := range order {
+		s = append(s, fmt.Sprintf("%d × %s", count[n], n))
+	}
+	return strings.Join(s, ", ")
+}
+
+// IsFor reports whether a node may be of the profile's type. It is not if it has other GPUs, or a full set of working ports
+// of which none is of the profile's kind.
+func (p *Profile) IsFor(t record.Topology) bool {
+	if _, fits := p.Hardware(t); !fits {
+		return false
+	}
+	if p.NICs == nil || p.NICs.Count == 0 {
+		return true
+	}
+	others := 0
+	for _, x := range t.NICs {
+		if !x.Works() {
+			continue
+		}
+		if p.NICs.portsIn(x) > 0 {
+			return true
+		}
+		others++
+	}
+	return others < p.NICs.Count
+}

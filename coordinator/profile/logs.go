@@ -1,0 +1,195 @@
+package profile
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"busbw/collectives"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/straggler"
+	"busbw/reports/textfmt"
+)
+
+// Rates judges the results of runs or logs against the profile's limits: per node for the intra scope, otherwise for
+// the set. For each limit, the best result of a run counts. A test to which no limit applies is unknown, unless
+// it is far below its prediction. predict may be nil.
+func (p *Profile) Rates(results []record.Result, predict Predictor) (out []record.Finding) {
+	measurements := p.measurements(results, nil, true)
+	ofGroup := byGroup(measurements)
+	judged, inOneRack := map[testKey]bool{}, false
+	for i := range p.Limits {
+		l := &p.Limits[i]
+		if _, err := collectives.ParseOp(l.Test); err != nil {
+			out = append(out, p.portFindings(l, results)...)
+			out = append(out, p.deviceRates(l, results)...)
+			for k := range results {
+				if r := &results[k]; l.appliesToDevice(r) || len(l.portMeasurements(r)) > 0 {
+					judged[testOf(r)] = true
+				}
+			}
+			continue
+		}
+		for _, g := range l.pick(measurements, false) {
+			judged[testOf(g.result)] = true
+			f := p.judgeMeasurement(l, &g)
+			inOneRack = inOneRack || l.Domain == InsideDomain && f.Verdict == record.Pass
+			if g.guessed {
+				f.Got += ", taken as " + textfmt.Count(g.nodes, "node")
+			}
+			f = p.excuseRack(p.excuseRings(f, l, &g, ofGroup[g.group]), l, &g)
+			f = p.excuseScale(f, &g, predict)
+			out = append(out, warnOfCollapse(f, l, &g, ofGroup[g.group]))
+		}
+	}
+	for i := range out {
+		if out[i].Verdict == record.Fail { // there is no diagnosis to refer to
+			out[i].Remedy = "run busbw accept with this profile to find the slow part; check that the profile matches this hardware"
+			if assumed := p.AssumedNetwork(); assumed != "" {
+				out[i].Remedy += ", and that a node has " + assumed + " (--network)"
+			}
+		}
+	}
+	if nvlink := guessedMNNVLFindings(measurements, inOneRack); len(out) > 0 || slices.ContainsFunc(nvlink, isNoPass) {
+		out = slices.Concat(out, nvlink, p.otherModels(results), p.HardwareWarnings())
+	}
+	out = append(out, p.predictedFindings(measurements, judged, predict)...)
+	return append(out, p.unjudged(results, judged)...)
+}
+
+func isNoPass(f record.Finding) bool { return f.Verdict != record.Pass }
+
+// warnOfCollapse turns the pass of a test's best size into a warning if its largest size is far below the limit.
+func warnOfCollapse(f record.Finding, l *Limit, best *measurement, ofGroup []measurement) record.Finding {
+	last := best
+	for i := range ofGroup {
+		if g := &ofGroup[i]; l.covers(g) && g.outranks(last) {
+			last = g
+		}
+	}
+	if limit := l.at(last); f.Verdict == record.Pass && straggler.LargestSize.Slow(last.gbps, limit.Value()) {
+		f.Verdict = record.Warn
+		f.Got += fmt.Sprintf(", but only %s GB/s at %s", textfmt.PreciseRate(last.gbps), last.result.SizeText())
+		f.Remedy = "large sizes should not be slower: repeat the test, and look for congestion or throttling"
+	}
+	return f
+}
+
+// deviceRates judges the device tests to which a limit applies.
+func (p *Profile) deviceRates(l *Limit, results []record.Result) (out []record.Finding) {
+	for i := range results {
+		r := &results[i]
+		if len(r.Hosts) == 1 && l.appliesToDevice(r) && p.DeviceLimit(r) == l && DeviceGBps(r) > 0 {
+			f := p.finding(l, r.Hosts[0], DeviceGBps(r))
+			f.Subject = DeviceSubject(r)
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// testKey is equal for all sizes of one test.
+type testKey struct {
+	run, op, scope, engine string
+	ranks                  int
+}
+
+func testOf(r *record.Result) testKey { return testKey{r.Run, r.Op, r.Scope, r.Engine, r.Ranks} }
+
+// unjudged returns an unknown finding for each kind of test that no limit judged.
+func (p *Profile) unjudged(results []record.Result, judged map[testKey]bool) (out []record.Finding) {
+	largest := map[testKey]*record.Result{}
+	var order []testKey
+	for i := range results {
+		r := &results[i]
+		k := testOf(r)
+		if judged[k] {
+			continue
+		}
+		k.run = ""
+		if largest[k] == nil {
+			order = append(order, k)
+		}
+		if largest[k] == nil || r.Bytes > largest[k].Bytes {
+			largest[k] = r
+		}
+	}
+	for _, k := range order {
+		out = append(out, p.withoutLimit(largest[k]))
+	}
+	return out
+}
+
+// withoutLimit returns the finding of a test that no limit judged. r is its largest size.
+func (p *Profile) withoutLimit(r *record.Result) record.Finding {
+	parts := []string{r.Op, r.Scope, r.Engine, "ranks not stated", "up to " + r.SizeText()}
+	if r.Ranks > 0 {
+		parts[3] = textfmt.Count(r.Ranks, "rank")
+	}
+	f := record.Finding{ID: findingid.Limit, Verdict: record.Unknown, Got: "not judged: no limit applies", Want: p.limitsFor(r),
+		Subject: strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ", "),
+		Remedy:  "measure under the conditions of a limit; busbw profile show lists them"}
+	if r.Error != "" || r.HasWrongData() {
+		f.Got = "not judged: the test failed"
+	}
+	return f
+}
+
+// limitsFor describes the conditions of the profile's limits for the test of a result.
+func (p *Profile) limitsFor(r *record.Result) string {
+	var same, other []string // by scope
+	for _, l := range p.Limits {
+		switch {
+		case l.Test != cmp.Or(portTest(r), r.Op):
+		case l.Scope == r.Scope:
+			same = append(same, l.Describe())
+		default:
+			other = append(other, l.Describe())
+		}
+	}
+	if len(same) == 0 {
+		same = other
+	}
+	if len(same) == 0 && p.AsFound && p.found.gpus.model == "" {
+		return "the hardware, which these results do not show: name a profile (busbw profile list); for ports, --network is enough"
+	}
+	if len(same) == 0 {
+		return "a test for which profile " + p.Name + " has a limit"
+	}
+	return strings.Join(same[:min(len(same), 3)], "; or ")
+}
+
+// importedGPUKey is the setting in which an imported result has the GPU model.
+const importedGPUKey = "gpu"
+
+// gpuModelOf returns the GPU model on which a collective ran, or "".
+func gpuModelOf(r *record.Result) string {
+	model := cmp.Or(r.Effective[record.GPUModel], r.Config[importedGPUKey])
+	if _, err := collectives.ParseOp(r.Op); err != nil || model == "NVIDIA Graphics Device" { // a driver's name for any new model
+		return ""
+	}
+	return model
+}
+
+// otherModels warns about GPU models in the results that the profile is not for.
+func (p *Profile) otherModels(results []record.Result) (out []record.Finding) {
+	if p.GPUs == nil {
+		return nil
+	}
+	product := regexp.MustCompile(p.GPUs.Product) // validate has compiled it
+	seen := map[string]bool{"": true}
+	for i := range results {
+		model := gpuModelOf(&results[i])
+		if !seen[model] && !product.MatchString(model) {
+			f := record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Subject: "GPUs", Got: model,
+				Remedy: "the profile is for another GPU model; see busbw profile list"}
+			expectation{describePattern(p.GPUs.Product), p.GPUs.Source}.setIn(&f)
+			out = append(out, f)
+		}
+		seen[model] = true
+	}
+	return out
+}

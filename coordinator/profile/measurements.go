@@ -1,0 +1,223 @@
+package profile
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"busbw/collectives"
+	"busbw/reports/record"
+	"busbw/reports/stats"
+)
+
+// measurement is the bus bandwidth of one group of ranks at one size.
+type measurement struct {
+	result  *record.Result
+	op      collectives.Op
+	scope   string
+	hosts   []string // nil if a log does not name them
+	nodes   int
+	guessed bool   // nodes follows from the profile's GPUs per node
+	domain  string // InsideDomain, BetweenDomains, or "" if neither limit can hold
+	group   string // equal for the measurements of one group, at all sizes
+	bytes   int64
+	gbps    float64
+
+	slowdown float64 // by which a stated oversubscription lowers its limits; 0 or 1: none
+}
+
+// measurements returns the valid measurements of the results. domains is as from Domains, and may be empty. With byRun, groups
+// of different runs are distinct.
+func (p *Profile) measurements(results []record.Result, domains map[string]string, byRun bool) (out []measurement) {
+	for i := range results {
+		r := &results[i]
+		if r.Scope == record.PairScope || r.Scope == record.DeviceScope {
+			continue
+		}
+		op, err := collectives.ParseOp(r.Op)
+		if err != nil || r.Error != "" || r.HasWrongData() {
+			continue
+		}
+		for _, g := range p.groupsOf(r, op) {
+			g.result, g.op, g.bytes = r, op, r.RequestedBytes()
+			g.domain = p.domainOf(&g, domains)
+			g.group = strings.Join(slices.Sorted(slices.Values(g.hosts)), "\x00")
+			if byRun {
+				g.group += "\x00" + r.Run + "\x00" + strconv.Itoa(r.Ranks)
+			}
+			if g.gbps > 0 {
+				out = append(out, g)
+			}
+		}
+	}
+	return out
+}
+
+// groupsOf returns the scope, nodes and bandwidth of each group of a result that can be told apart.
+func (p *Profile) groupsOf(r *record.Result, op collectives.Op) (out []measurement) {
+	each := GroupBusbw(r, op)
+	switch {
+	case r.Scope == record.IntraScope && len(each) > 0:
+		for g, v := range each[:min(len(each), len(r.Hosts))] {
+			out = append(out, measurement{scope: r.Scope, hosts: r.Hosts[g : g+1], nodes: 1, gbps: v})
+		}
+		return out
+	case r.Scope == record.BlockScope:
+		for g, v := range each[:min(len(each), len(r.Blocks))] {
+			block := measurement{scope: r.Scope, nodes: len(r.Blocks[g]), gbps: v}
+			for _, n := range r.Blocks[g] {
+				block.hosts = append(block.hosts, r.Hosts[n])
+			}
+			out = append(out, block)
+		}
+		return out
+	case r.Split != nil:
+		return nil // no limit is for the groups of a split
+	case isImported(r) && r.Groups > 1 && r.Scope != record.IntraScope && r.Scope != record.CrossScope:
+		return nil // a log of split communicators does not show the nodes of each
+	}
+	g := measurement{scope: r.Scope, hosts: r.Hosts, nodes: r.Nodes}
+	if len(r.Seconds) > 0 {
+		g.gbps, _ = Busbw(op, r.Ranks, r.Bytes, stats.Median(r.Seconds))
+	} else if r.Stated != nil && r.Stated.Busbw != nil {
+		g.gbps = *r.Stated.Busbw
+	}
+	fillsNodes := p.GPUs != nil && p.GPUs.Count > 0 && r.Ranks > 0 && r.Ranks%p.GPUs.Count == 0
+	if r.Nodes == 0 && fillsNodes && r.Scope != record.CrossScope {
+		g.nodes, g.guessed, g.scope = r.Ranks/p.GPUs.Count, true, cmp.Or(r.Scope, record.GlobalScope)
+		if g.nodes == 1 {
+			g.scope = cmp.Or(r.Scope, record.IntraScope)
+		}
+	}
+	return []measurement{g}
+}
+
+func byGroup(all []measurement) map[string][]measurement {
+	groups := map[string][]measurement{}
+	for _, g := range all {
+		groups[g.group] = append(groups[g.group], g)
+	}
+	return groups
+}
+
+func isImported(r *record.Result) bool { return strings.HasPrefix(r.Source, record.ImportedSource) }
+
+// matchesTest reports whether a result has the limit's operation, memory, engine, link and ranks. What a log does not
+// state is taken to match.
+func (l *Limit) matchesTest(r *record.Result) bool {
+	sameMemory := memoryMatches(l.Memory, r.Memory) || (isImported(r) && r.Memory == "")
+	sameLink := l.Link == "" || r.UsesLink(l.Link)
+	sameRanks := l.Ranks == 0 || l.Ranks == r.Ranks
+	sameCollective := r.Op == l.Test && l.matchesEngine(r) && !(l.NVLS && excludesNVLS(r))
+	return sameCollective && sameMemory && sameLink && sameRanks
+}
+
+func (l *Limit) matchesEngine(r *record.Result) bool {
+	mayBeRCCL := l.Engine == record.RCCLEngine && r.OnNCCL() // the tables of rccl-tests look like those of nccl-tests
+	mayBeSame := isImported(r) && (r.Engine == "" || mayBeRCCL)
+	return l.Engine == "" || l.Engine == r.Engine || mayBeSame
+}
+
+// covers reports whether a measurement was measured under the limit's conditions.
+func (l *Limit) covers(g *measurement) bool {
+	standsIn := (g.scope == record.BlockScope && l.isForBlocks()) || (g.scope == record.CrossScope && l.PerRank)
+	sameScope := g.scope == l.Scope || standsIn
+	nodes := g.nodes
+	if g.scope == record.IntraScope {
+		nodes = max(1, g.result.Nodes)
+	}
+	sameNodes := l.coversNodes(nodes) && (l.Domain == "" || l.Domain == g.domain)
+	return sameScope && sameNodes && l.coversSize(g.bytes) && l.matchesTest(g.result)
+}
+
+// pick returns the measurement that counts for each group to which the limit applies: the mean if the limit is for one,
+// and otherwise the best. With ownSize, the size that an acceptance measures for the limit goes before the others.
+func (l *Limit) pick(measurements []measurement, ownSize bool) (out []measurement) {
+	ofGroup := map[string][]measurement{}
+	var order []string
+	for i := range measurements {
+		if g := &measurements[i]; l.covers(g) {
+			if ofGroup[g.group] == nil {
+				order = append(order, g.group)
+			}
+			ofGroup[g.group] = append(ofGroup[g.group], *g)
+		}
+	}
+	sizes := l.sizes()
+	for _, group := range order {
+		all := ofGroup[group]
+		own, complete := meanAt(all, sizes)
+		switch {
+		case complete && (l.Mean || ownSize):
+			out = append(out, own)
+		case !l.Mean:
+			out = append(out, fastest(all))
+		}
+	}
+	return out
+}
+
+func fastest(measurements []measurement) measurement {
+	return slices.MaxFunc(measurements, func(a, b measurement) int { return cmp.Compare(a.gbps, b.gbps) })
+}
+
+// meanAt returns the mean of the best measurement at each size, and whether every size has one. It is the arithmetic
+// mean, as in the "Avg bus bandwidth" of nccl-tests.
+func meanAt(measurements []measurement, sizes []int64) (mean measurement, complete bool) {
+	sum := 0.0
+	for _, size := range sizes {
+		at := slices.DeleteFunc(slices.Clone(measurements), func(g measurement) bool { return !isRounded(g.bytes, size) })
+		if len(at) == 0 {
+			return measurement{}, false
+		}
+		mean = fastest(at)
+		sum += mean.gbps
+	}
+	mean.gbps = sum / float64(len(sizes))
+	return mean, true
+}
+
+// at returns the limit for the size and ranks of a measurement, as a plain bandwidth.
+func (l *Limit) at(g *measurement) Limit {
+	out := *l
+	if !l.PerRank && !l.hasLatency() && g.slowdown <= 1 {
+		return out
+	}
+	ranks := g.result.Ranks
+	gbps := l.Value()
+	if l.PerRank {
+		gbps *= float64(ranks) / float64(max(1, g.nodes))
+	}
+	if g.slowdown > 1 {
+		gbps /= g.slowdown
+		out.Source += fmt.Sprintf("; divided by %.3g for the stated oversubscription", g.slowdown)
+	}
+	if factor, ok := g.op.BusFactor(ranks); ok && g.bytes > 0 {
+		gigabytes := factor * float64(g.bytes) / 1e9
+		gbps = gigabytes / (gigabytes/gbps + 1e-6*(l.Latency+l.RankLatency*float64(ranks)))
+	}
+	digits := math.Pow(10, max(0, 3-math.Ceil(math.Log10(gbps))))
+	out.AtLeast, out.Unit, out.PerRank = math.Round(gbps*digits)/digits, "GB/s", false
+	return out
+}
+
+// Busbw returns the bus bandwidth of n ranks in GB/s, and whether it is defined.
+func Busbw(op collectives.Op, n int, bytes int64, seconds float64) (float64, bool) {
+	gbps, ok := op.Busbw(n, bytes, seconds)
+	return gbps, ok && bytes != 0
+}
+
+// GroupBusbw returns the bus bandwidth of each group of a result, by its slowest rank, or 0 where unknown.
+func GroupBusbw(r *record.Result, op collectives.Op) (out []float64) {
+	if len(r.RankP50) != r.Ranks*r.Groups || r.Ranks < 2 {
+		return nil
+	}
+	for g := range r.Groups {
+		v, _ := Busbw(op, r.Ranks, r.Bytes, slices.Max(r.RankP50[g*r.Ranks:(g+1)*r.Ranks]))
+		out = append(out, v)
+	}
+	return out
+}

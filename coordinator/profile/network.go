@@ -1,0 +1,241 @@
+package profile
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"busbw/coordinator/pairs"
+	"busbw/rdma/naming"
+	"busbw/reports/record"
+)
+
+// Values of record.Network.Link and NICs.Fabric for AWS's Elastic Fabric Adapter, of which the kernel knows no link layer.
+const (
+	efaLink   = "EFA"
+	efaFabric = "efa"
+)
+
+// maxPorts is above the 32 of the largest nodes, and below the rates of ports, so that "400x8" is refused.
+const maxPorts = 64
+
+// ParseNetwork parses a node's network: "8x400" for eight ports of 400 Gb/s, optionally followed by -ib, -roce or -efa.
+func ParseNetwork(text string) (record.Network, error) {
+	ports, kind, hasKind := strings.Cut(strings.ToLower(text), "-")
+	count, rate, _ := strings.Cut(strings.ReplaceAll(ports, "×", "x"), "x")
+	n := record.Network{Link: map[string]string{"ib": naming.InfiniBand, "roce": naming.Ethernet, efaFabric: efaLink}[kind]}
+	n.Ports, _ = strconv.Atoi(count) // an error leaves a value that is out of range
+	n.Gbps, _ = strconv.ParseFloat(strings.TrimSuffix(rate, "g"), 64)
+	if n.Ports < 1 || n.Ports > maxPorts || !(n.Gbps >= 1 && n.Gbps < 1e5) || hasKind && n.Link == "" {
+		return n, fmt.Errorf("%.40q: expected a node's ports and their Gb/s, such as 8x400, optionally with -ib, -roce or -efa", text)
+	}
+	return n, nil
+}
+
+func describeNetwork(n record.Network) string {
+	return strings.TrimSpace(fmt.Sprintf("%d × %g Gb/s %s", n.Ports, n.Gbps, n.Link))
+}
+
+func totalGbps(n record.Network) float64 { return float64(n.Ports) * n.Gbps }
+
+// network returns the least network that the profile accepts.
+func (n *NICs) network() record.Network {
+	if n.Fabric == efaFabric {
+		return record.Network{Ports: n.Count, Gbps: n.Gbps, Link: efaLink}
+	}
+	return record.Network{Ports: n.Count, Gbps: n.Gbps, Link: n.Link}
+}
+
+// nicsOf returns the NICs of a profile that accepts no less than a network.
+func nicsOf(n record.Network, source string) *NICs {
+	if n.Link == efaLink {
+		return &NICs{Count: n.Ports, Gbps: n.Gbps, Fabric: efaFabric, Source: source}
+	}
+	return &NICs{Count: n.Ports, Gbps: n.Gbps, Link: n.Link, Source: source}
+}
+
+// Found is the hardware that most nodes have. Of two halves the better counts, so that faulty nodes lower no limit.
+type Found struct {
+	Network record.Network // without Ports if only their rate is known
+	gpus    gpuSet
+	down    []string // data NICs that are down on all nodes
+}
+
+// gpuSet describes the GPUs of a node. Results show only the model.
+type gpuSet struct {
+	model         string
+	count         int
+	nvlinks, up   int  // of each GPU
+	withoutSwitch bool // NVLinks join GPUs without an NVSwitch
+	nearNICs      bool // each GPU shares a PCIe switch with a NIC
+}
+
+// FoundInTopologies returns the hardware of most nodes.
+func FoundInTopologies(nodes []record.Topology) Found {
+	found := Found{down: downOnAll(nodes)}
+	var networks []record.Network
+	byModel := map[string][]gpuSet{}
+	for i := range nodes {
+		if n := networkOf(&nodes[i], found.down); n.Ports > 0 {
+			networks = append(networks, n)
+		}
+		if g := gpuSetOf(&nodes[i]); g.count > 0 {
+			byModel[g.model] = append(byModel[g.model], g)
+			if len(byModel[g.model]) > len(byModel[found.gpus.model]) {
+				found.gpus.model = g.model
+			}
+		}
+	}
+	found.gpus = typical(byModel[found.gpus.model], func(g gpuSet) float64 { return float64(1000*g.count + g.up) })
+	found.Network = typicalNetwork(networks)
+	return found
+}
+
+// FoundInResults returns the hardware that results record. Logs have no network, and older pair tests only the rate of a port.
+func FoundInResults(results []record.Result) (found Found) {
+	for i := range results {
+		found.Network = cmp.Or(found.Network, results[i].Network)
+		found.gpus.model = cmp.Or(found.gpus.model, gpuModelOf(&results[i]))
+	}
+	found.gpus.nearNICs = true // a test in GPU memory shows that it was meant
+	if found.Network.Ports > 0 {
+		return found
+	}
+	if t, _, err := pairs.FromResults(results); err == nil {
+		const step = 25 // Gb/s; pair tests store the rate less the headers
+		found.Network.Gbps = step * math.Ceil(8*t.LineGBps/step)
+	}
+	return found
+}
+
+// typical returns the upper median of all by a key, or the zero value.
+func typical[T any](all []T, key func(T) float64) (median T) {
+	if len(all) == 0 {
+		return median
+	}
+	return slices.SortedStableFunc(slices.Values(all), func(a, b T) int { return cmp.Compare(key(a), key(b)) })[len(all)/2]
+}
+
+// typicalNetwork returns the typical ports, and the typical PCIe paths. A path that is unknown slows nothing.
+func typicalNetwork(all []record.Network) record.Network {
+	n := typical(all, totalGbps)
+	n.PathGbps = typical(all, func(n record.Network) float64 { return cmp.Or(n.PathGbps, math.Inf(1)) }).PathGbps
+	n.HostGbps = typical(all, func(n record.Network) float64 { return cmp.Or(n.HostGbps, math.Inf(1)) }).HostGbps
+	return n
+}
+
+// downOnAll returns the data NICs that are down on every node. On a single node, fewer than half are taken as dead, not as uncabled.
+func downOnAll(nodes []record.Topology) (names []string) {
+	count := map[string]int{}
+	for i := range nodes {
+		for _, x := range nodes[i].DownNICs() {
+			if count[x.Name]++; count[x.Name] == len(nodes) {
+				names = append(names, x.Name)
+			}
+		}
+	}
+	isIdle := func(x record.NIC) bool { return !x.Works() }
+	if len(nodes) == 1 && len(names) < len(slices.DeleteFunc(slices.Clone(nodes[0].NICs), isIdle)) {
+		return nil
+	}
+	return names
+}
+
+// networkOf returns the network that a node would have if all its data NICs were like its typical one. So a slow or dead port
+// lowers nothing. The NICs that are down on all nodes are left out.
+func networkOf(t *record.Topology, downOnAll []string) record.Network {
+	var working []record.Network
+	var devices []record.NIC
+	cards := map[string]bool{}
+	for _, x := range t.NICs {
+		if x.CarriesData() && x.Role != record.RoleStandIn && !slices.Contains(downOnAll, x.Name) {
+			devices = append(devices, x)
+			cards[cmp.Or(record.Device{PCI: x.PCI}.Card(), x.Name)] = true
+		}
+	}
+	for _, x := range devices {
+		if !x.Works() || *x.Gbps <= 0 {
+			continue
+		}
+		n := portOf(x)
+		n.Ports = int(math.Round(float64(len(devices)) * *x.Gbps / n.Gbps))
+		n.Cards, n.HostGbps = len(cards), hostPathGbps(t, x, devices)
+		working = append(working, n)
+	}
+	return typicalNetwork(working)
+}
+
+// portOf returns the rates of a working NIC's ports.
+func portOf(x record.NIC) record.Network {
+	n := record.Network{Gbps: *x.Gbps, Link: x.Layer, MaxGbps: x.MaxGbps, PathGbps: math.Round(x.PathGbps * record.PCIeEfficiency)}
+	link := *x.Gbps
+	if len(x.Links) > 0 {
+		link = slices.Max(x.Links)
+	}
+	switch {
+	case x.AdapterGbps > link:
+		n.Gbps, n.LinkGbps, n.Planes = x.AdapterGbps, link, true
+	case x.Layer == naming.Ethernet && link < *x.Gbps: // a bond
+		n.LinkGbps = link
+	default:
+		n.Gbps = link
+	}
+	if x.Layer != "" && !slices.Contains(linkLayers(), x.Layer) {
+		n.Link = efaLink
+	}
+	return n
+}
+
+// pcieGbps returns the data rate of a PCIe link.
+func pcieGbps(gen, width int) float64 {
+	return math.Round(record.PCIeGbps(record.PCIeSpeed(gen), width) * record.PCIeEfficiency)
+}
+
+// hostPathGbps returns what PCIe carries between a NIC and host memory while all data NICs work, or 0 if that is unknown.
+func hostPathGbps(t *record.Topology, x record.NIC, data []record.NIC) float64 {
+	if x.PCIeGen == nil || x.PCIeWidth == nil {
+		return 0
+	}
+	gbps := pcieGbps(*x.PCIeGen, *x.PCIeWidth)
+	if x.PathGbps == 0 && gbps < pcieGbps(5, 16) { // a hypervisor may have invented it
+		return 0
+	}
+	for _, s := range t.Shared {
+		if s.GBps == nil || !slices.Contains(s.Devices, x.Name) {
+			continue
+		}
+		cards := map[string]bool{}
+		for _, other := range data {
+			if slices.Contains(s.Devices, other.Name) {
+				cards[record.Device{PCI: other.PCI}.Card()] = true
+			}
+		}
+		gbps = min(gbps, math.Round(8**s.GBps*record.PCIeEfficiency/float64(len(cards))))
+	}
+	return gbps
+}
+
+func gpuSetOf(t *record.Topology) gpuSet {
+	if len(t.GPUs) == 0 {
+		return gpuSet{}
+	}
+	set := gpuSet{model: t.GPUs[0].Name, count: len(t.GPUs)}
+	var ups []int
+	for _, g := range t.GPUs {
+		up := 0
+		for _, l := range g.NVLinks {
+			if l.Up != nil && *l.Up {
+				up++
+				set.withoutSwitch = set.withoutSwitch || l.RemoteKind == record.ToGPU
+			}
+		}
+		ups, set.nvlinks = append(ups, up), max(set.nvlinks, len(g.NVLinks))
+	}
+	set.up = slices.Min(ups) // bridges may join only some cards
+	isFar := func(u record.Affinity) bool { return u.Path != record.PathPIX && u.Path != record.PathPXB }
+	set.nearNICs = len(t.Use) == len(t.GPUs) && !slices.ContainsFunc(t.Use, isFar) && t.GPUs[0].Vendor == record.NVIDIA
+	return set
+}

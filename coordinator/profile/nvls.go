@@ -1,0 +1,85 @@
+package profile
+
+import (
+	"slices"
+	"strings"
+
+	"busbw/collectives"
+	"busbw/collectives/reduce"
+	"busbw/reports/record"
+)
+
+// excludesNVLS reports whether the settings, the type or the reduction of a run keep NCCL from using NVLink SHARP.
+func excludesNVLS(r *record.Result) bool {
+	algorithms := strings.ToLower(r.Config["NCCL_ALGO"])
+	excluding := strings.Contains(algorithms, "^")
+	notAllowed := algorithms != "" && strings.Contains(algorithms, "nvls") == excluding
+	return r.Config["NCCL_NVLS_ENABLE"] == "0" || notAllowed || !switchCanReduce(r)
+}
+
+// switchCanReduce follows ncclNvlsSupported in NCCL's src/include/device.h. What a log does not state is taken to be possible.
+func switchCanReduce(r *record.Result) bool {
+	op, err := reduce.ParseOp(r.Redop)
+	if err != nil {
+		op = reduce.Sum
+	}
+	dtype, err := reduce.ParseDtype(r.Dtype)
+	if err != nil {
+		dtype = reduce.Int32
+	}
+	switch dtype {
+	case reduce.Int32, reduce.Uint32, reduce.Int64, reduce.Uint64, reduce.Half, reduce.BFloat16:
+		return op == reduce.Sum || op == reduce.Min || op == reduce.Max
+	case reduce.Float, reduce.Double:
+		return op == reduce.Sum
+	}
+	return false
+}
+
+// ranNVLS reports whether a result shows that NCCL used NVLink SHARP.
+func ranNVLS(r *record.Result) bool {
+	namesNVLS := func(algorithms string) bool { return strings.Contains(strings.ToLower(algorithms), "nvls") }
+	allowed := strings.ToLower(r.Config["NCCL_ALGO"])
+	isOther := func(word string) bool { return !strings.HasPrefix(word, "nvls") }
+	forced := allowed != "" && !slices.ContainsFunc(strings.Split(allowed, ","), isOther)
+	return forced || namesNVLS(r.Effective[record.NCCLAlgorithm]) || r.Effective[record.NCCLRanNVLS] != ""
+}
+
+// NVLSRemedy is the remedy of a test that needs NVLS, and reaches only the rate of rings.
+const NVLSRemedy = "repeat the test with NCCL_DEBUG=INFO NCCL_DEBUG_SUBSYS=INIT,ENV,TUNING; if NVLS is not off, check the fabric manager"
+
+// mayBeRings reports whether a measurement for a limit that needs NVLS may have run without, and reaches the other limits.
+func (p *Profile) mayBeRings(l *Limit, g *measurement, ofGroup []measurement) bool {
+	if !l.NVLS || ranNVLS(g.result) {
+		return false
+	}
+	var others []record.Finding
+	for i := range p.Limits {
+		if other := &p.Limits[i]; !other.NVLS && other.Test == l.Test {
+			for _, m := range other.pick(ofGroup, false) {
+				others = append(others, p.judgeMeasurement(other, &m))
+			}
+		}
+	}
+	return len(others) > 0 && record.Worst(others) != record.Fail
+}
+
+// ringGBps returns the best all_gather on NCCL of a group, or 0.
+func ringGBps(ofGroup []measurement) (best float64) {
+	for _, g := range ofGroup {
+		if g.op == collectives.AllGather && g.result.OnNCCL() {
+			best = max(best, g.gbps)
+		}
+	}
+	return best
+}
+
+// excuseRings turns a missed limit that needs NVLS into a warning, if the test may have run on rings. A log seldom shows
+// the settings, and NVIDIA recommends NCCL_ALGO=Ring for testing the network of two nodes.
+func (p *Profile) excuseRings(f record.Finding, l *Limit, g *measurement, ofGroup []measurement) record.Finding {
+	if f.Verdict == record.Fail && p.mayBeRings(l, g, ofGroup) {
+		f.Verdict, f.Remedy = record.Warn, NVLSRemedy
+		f.Got += ", which is normal for rings: either NVLS was switched off (NCCL_ALGO, NCCL_NVLS_ENABLE), or it is not working"
+	}
+	return f
+}

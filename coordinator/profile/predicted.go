@@ -1,0 +1,109 @@
+package profile
+
+import (
+	"fmt"
+	"slices"
+
+	"busbw/collectives"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// A Shape is a collective on some nodes of a profile.
+type Shape struct {
+	Op                  collectives.Op
+	Bytes               int64
+	Nodes, RanksPerNode int
+	NoRack              bool // NVLink joins no nodes, even if the profile says so
+}
+
+// A Band is the range of the bus bandwidth that healthy clusters reach, in GB/s.
+type Band struct{ Slow, Fast float64 }
+
+func (b Band) String() string {
+	return fmt.Sprintf("busbw plan predicts %s to %s GB/s", textfmt.PreciseRate(b.Slow), textfmt.PreciseRate(b.Fast))
+}
+
+// A Predictor returns the band of NCCL for a shape, or false if it has none.
+type Predictor func(Shape) (Band, bool)
+
+// hopelessShare is the share of a band's slow end below which a result gets a warning. It is our own choice: one in ten
+// healthy results is outside its band.
+const hopelessShare = 0.5
+
+// band returns the prediction for a measurement. predict may be nil.
+func (p *Profile) band(predict Predictor, g *measurement) (Band, bool) {
+	r := g.result
+	if predict == nil || !r.OnNCCL() {
+		return Band{}, false
+	}
+	if g.nodes < 1 || r.Ranks < 2 || r.Ranks%g.nodes != 0 {
+		return Band{}, false
+	}
+	return predict(Shape{Op: g.op, Bytes: r.Bytes, Nodes: g.nodes, RanksPerNode: r.Ranks / g.nodes, NoRack: g.domain == ""})
+}
+
+// excuseScale turns a missed limit into a warning if the limit is extrapolated to so many nodes, and the result is within the
+// prediction. Healthy clusters can lie there, and so can congested ones.
+func (p *Profile) excuseScale(f record.Finding, g *measurement, predict Predictor) record.Finding {
+	if f.Verdict != record.Fail || p.SourceNodes == 0 || g.nodes <= p.SourceNodes {
+		return f
+	}
+	if band, ok := p.band(predict, g); ok && g.gbps >= band.Slow {
+		f.Verdict = record.Warn
+		f.Got += fmt.Sprintf("; the limit's sources end at %d nodes, and %s", p.SourceNodes, band)
+		f.Remedy = "look for congestion, and test blocks of fewer nodes: busbw accept does both"
+	}
+	return f
+}
+
+// predictedFindings compares the largest size of each test that no limit judged with its prediction, and adds it to judged.
+func (p *Profile) predictedFindings(measurements []measurement, judged map[testKey]bool, predict Predictor) (out []record.Finding) {
+	type groupTest struct {
+		testKey
+		group string
+	}
+	index := map[groupTest]int{}
+	var largest []*measurement
+	for i := range measurements {
+		g := &measurements[i]
+		k := groupTest{testOf(g.result), g.group}
+		switch at, seen := index[k]; {
+		case judged[k.testKey]:
+		case !seen:
+			index[k], largest = len(largest), append(largest, g)
+		case g.outranks(largest[at]):
+			largest[at] = g
+		}
+	}
+	for _, g := range largest {
+		if band, ok := p.band(predict, g); ok {
+			judged[testOf(g.result)] = true
+			out = append(out, p.predictedFinding(g, band))
+		}
+	}
+	return slices.CompactFunc(out, func(a, b record.Finding) bool { return a.Node == b.Node && a.Subject == b.Subject && a.Got == b.Got })
+}
+
+// outranks reports whether g is of a larger size than other, or faster at the same size.
+func (g *measurement) outranks(other *measurement) bool {
+	return g.bytes > other.bytes || g.bytes == other.bytes && g.gbps > other.gbps
+}
+
+func (p *Profile) predictedFinding(g *measurement, band Band) record.Finding {
+	f := p.withoutLimit(g.result)
+	figure := fmt.Sprintf("%s GB/s at %s", textfmt.PreciseRate(g.gbps), nominalSize(g.bytes))
+	if g.guessed {
+		figure += ", taken as " + textfmt.Count(g.nodes, "node")
+	}
+	f.Got = fmt.Sprintf("%s; no limit applies, and %s", figure, band)
+	if g.scope == record.IntraScope && len(g.hosts) == 1 {
+		f.Node = g.hosts[0]
+	}
+	if least := hopelessShare * band.Slow; g.gbps < least {
+		f.Verdict = record.Warn
+		f.Want = fmt.Sprintf("at least %s GB/s (%.0f %% of the slow end of that prediction)", textfmt.PreciseRate(least), 100*hopelessShare)
+		f.Remedy = "check the transport in NCCL's log (NCCL_DEBUG=INFO), or run busbw accept with this profile"
+	}
+	return f
+}

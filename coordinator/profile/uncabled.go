@@ -1,0 +1,103 @@
+package profile
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+)
+
+// Uncabled holds, by node, the data NICs that are down and that a profile does not ask for.
+type Uncabled map[string]uncabledNICs
+
+type uncabledNICs struct {
+	nics     []record.NIC
+	doubtful bool // they may as well be dead
+}
+
+// Uncabled returns the NICs that are down on nodes which have the profile's number of working ports. On a node with more
+// NICs down than most, the others show which of them are dead. p may be nil.
+func (p *Profile) Uncabled(nodes []record.Topology) Uncabled {
+	u := Uncabled{}
+	if p == nil || p.NICs == nil || p.NICs.Count == 0 {
+		return u
+	}
+	for _, t := range nodes {
+		u[t.Node] = p.NICs.uncabledIn(t, len(nodes) == 1)
+	}
+	usual := typical(nodes, func(t record.Topology) float64 { return -float64(len(t.DownNICs())) })
+	for _, t := range nodes {
+		if u[usual.Node].doubtful || len(t.DownNICs()) <= len(usual.DownNICs()) {
+			continue
+		}
+		isDead := func(x record.NIC) bool {
+			worksOnOthers := slices.ContainsFunc(usual.NICs, func(o record.NIC) bool { return o.Name == x.Name && o.Works() })
+			return worksOnOthers || x.Named || !u.Has(t.Node, x.Name) && !u.Has(usual.Node, x.Name)
+		}
+		u[t.Node] = uncabledNICs{slices.DeleteFunc(t.DownNICs(), isDead), u[t.Node].doubtful}
+	}
+	return u
+}
+
+// uncabledIn returns the NICs of one node that are down beyond the count. isAlone is true if no other node confirms them.
+func (n *NICs) uncabledIn(t record.Topology, isAlone bool) (own uncabledNICs) {
+	cardOf := func(x record.NIC) string { return record.Device{PCI: x.PCI}.Card() }
+	cards, ports := map[string]bool{}, n.workingPorts(t)
+	for _, x := range t.NICs {
+		if x.Works() && n.portsIn(x) > 0 {
+			cards[cardOf(x)] = true
+		}
+	}
+	// A count may be a minimum that a node exceeds with two ports on each card. Then it excuses no dead port.
+	for _, x := range t.DownNICs() {
+		if !x.Named && (ports == n.Count || len(cards) >= n.Count && !cards[cardOf(x)]) {
+			own.nics = append(own.nics, x)
+		}
+	}
+	own.doubtful = ports > n.Count || isAlone && len(own.nics) < len(cards)
+	return own
+}
+
+// Has reports whether an RDMA device of a node is uncabled.
+func (u Uncabled) Has(node, device string) bool {
+	return slices.ContainsFunc(u[node].nics, func(x record.NIC) bool { return x.Name == device })
+}
+
+// Drop removes the findings about uncabled NICs.
+func (u Uncabled) Drop(found []record.Finding) []record.Finding {
+	return slices.DeleteFunc(found, func(f record.Finding) bool {
+		return slices.ContainsFunc(u[f.Node].nics, func(x record.NIC) bool {
+			return f.Device.Name == x.Name || f.Device.Name == "" && x.PCI != "" && f.Device.PCI == x.PCI
+		})
+	})
+}
+
+// Excuse is like Drop, and names those NICs among the other ports of their node.
+func (u Uncabled) Excuse(found []record.Finding) []record.Finding {
+	named := map[string]bool{}
+	for i := range found {
+		f := &found[i]
+		// The other ports come first. Without any, the first port that is down takes the line.
+		hasLine := f.ID == findingid.OtherPorts
+		if named[f.Node] || len(u[f.Node].nics) == 0 || !hasLine && !u.Has(f.Node, f.Device.Name) {
+			continue
+		}
+		var names []string
+		for _, x := range u[f.Node].nics {
+			names = append(names, x.Name)
+		}
+		got := fmt.Sprintf("%s (down, and beyond the profile's number of ports)", strings.Join(names, ", "))
+		if hasLine {
+			got += "; " + f.Got
+		}
+		*f = record.Finding{ID: findingid.OtherPorts, Verdict: record.NA, Node: f.Node, Subject: "not judged", Got: got}
+		if u[f.Node].doubtful {
+			f.Verdict, f.Want = record.Warn, "all ports beside GPUs up"
+			f.Remedy = "if these are unused on purpose, name the data ports in NCCL_IB_HCA; otherwise see busbw check without --profile"
+		}
+		named[f.Node] = true
+	}
+	return u.Drop(found)
+}
