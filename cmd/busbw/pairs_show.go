@@ -106,13 +106,6 @@ func (f *pairFlags) explain(j judgedTable, own pairRecords) explained {
 	e.end = accept.ConcludePairs(e.Input)
 	e.end.Next = f.cluster.withLauncher(e.end.Next)
 	e.why = slices.DeleteFunc(e.why, func(d accept.Diagnosis) bool { return d.Cause == accept.UnknownCause })
-
-	warning := slices.IndexFunc(e.Findings, func(x record.Finding) bool { return x.Verdict == record.Warn })
-	e.end.Found = j.report.Found() || warning >= 0
-	if warning >= 0 && e.end.Verdict != record.Fail && !j.report.Found() && !slices.ContainsFunc(e.lost, accept.BrokeOff) {
-		x := &e.Findings[warning]
-		e.end.Verdict, e.end.Nodes = record.Warn, "WARN: "+textfmt.Words(x.Node, x.Subject)+": "+x.Got
-	}
 	if own.ended != "" {
 		e.end.MarkIncomplete(own.ended)
 	}

@@ -19,7 +19,7 @@ func (in *Input) cablesByNode() map[string][]record.Cable {
 // cablesOf returns those of a node's cables that may be behind its failure. A fault of a slot or a GPU has none.
 func (f *fault) cablesOf(byNode map[string][]record.Cable) (out []record.Cable) {
 	p := f.root
-	if f.verdict != record.Fail || p.shared {
+	if f.verdict != record.Fail || p.ofSeveral {
 		return nil
 	}
 	for _, c := range byNode[p.finding.Node] {

@@ -12,12 +12,12 @@ import (
 
 // A problem is a finding that did not pass, and where its cause may be.
 type problem struct {
-	finding record.Finding
-	culprit *pairs.Culprit // nil unless it is from the main pair test
-	test    *judgedDevice  // nil unless it is from the test of a device
-	shared  bool           // it is about several nodes, or about none
-	depth   findingid.Depth
-	places  []place // its own device, then the related ones; for a culprit, all its ports
+	finding   record.Finding
+	culprit   *pairs.Culprit // nil unless it is from the main pair test
+	test      *judgedDevice  // nil unless it is from the test of a device
+	ofSeveral bool           // it is about several nodes, or about none
+	depth     findingid.Depth
+	places    []place // its own device, then the related ones; for a culprit, all its ports
 
 	onMost     bool            // it is a failure that most nodes share
 	collective *slowCollective // nil unless it is a missed limit that NCCL explains
@@ -83,9 +83,9 @@ func (p *problem) limits(q *problem) bool {
 	case !isSlot:
 		return false
 	case q.culprit != nil:
-		return matchesSlot(8*q.culprit.GBps, s.gbps)
+		return matchesSlot(q.culprit.GBps, s.gbps)
 	}
-	return q.test != nil && matchesSlot(8*q.test.gbps, s.gbps)
+	return q.test != nil && matchesSlot(q.test.gbps, s.gbps)
 }
 
 // A fault is a root cause and its symptoms.
@@ -118,7 +118,7 @@ func (f *fault) explains(q *problem, at place) bool {
 	}
 	at.area &= areas
 	return q.depth.IsTest() && slices.ContainsFunc(f.symptoms, func(p *problem) bool {
-		return !p.shared && p.depth.IsTest() && p.depth < q.depth && p.places[0].isSingle() && p.explains(q, at)
+		return !p.ofSeveral && p.depth.IsTest() && p.depth < q.depth && p.places[0].isSingle() && p.explains(q, at)
 	})
 }
 
@@ -174,14 +174,14 @@ func (in *Input) findFaults(nodes []string, others ...[]record.Finding) (all []*
 	problems := in.problemsOf(position, others)
 	in.compareNodes(problems, others)
 	slices.SortStableFunc(problems, func(a, b *problem) int {
-		return cmp.Or(stats.Bit(a.shared)-stats.Bit(b.shared), compareVerdicts(a.weight(), b.weight()),
+		return cmp.Or(stats.Bit(a.ofSeveral)-stats.Bit(b.ofSeveral), compareVerdicts(a.weight(), b.weight()),
 			stats.Bit(a.isHint())-stats.Bit(b.isHint()), cmp.Compare(a.depth, b.depth), stats.Bit(IsBusy(a.finding))-stats.Bit(IsBusy(b.finding)))
 	})
 	byNode := map[string][]*fault{}
 	var shared []*fault
 	for _, p := range problems {
 		var f *fault
-		if p.shared {
+		if p.ofSeveral {
 			f = cmp.Or(in.nodeFaultBehind(p, byNode, all), sharedFaultBehind(p, shared))
 		} else {
 			f = explanation(byNode[p.finding.Node], p, p.places)
@@ -194,7 +194,7 @@ func (in *Input) findFaults(nodes []string, others ...[]record.Finding) (all []*
 			continue
 		}
 		f = &fault{root: p, verdict: p.finding.Verdict}
-		if p.shared {
+		if p.ofSeveral {
 			shared = append(shared, f)
 		} else {
 			all, byNode[p.finding.Node] = append(all, f), append(byNode[p.finding.Node], f)
@@ -219,7 +219,7 @@ func (f *fault) add(symptom *problem) {
 
 // preferCulprit lets the pair test speak for a port that is as slow in loopback, because its diagnosis covers both.
 func (f *fault) preferCulprit() {
-	i := slices.IndexFunc(f.symptoms, func(p *problem) bool { return p.culprit != nil && !p.shared && p.diagnosis.hasCause() })
+	i := slices.IndexFunc(f.symptoms, func(p *problem) bool { return p.culprit != nil && !p.ofSeveral && p.diagnosis.hasCause() })
 	if f.root.finding.ID == findingid.NICLoopback && i >= 0 && len(f.symptoms[i].places) == 1 {
 		f.root, f.symptoms[i] = f.symptoms[i], f.root
 	}
@@ -254,12 +254,12 @@ func (in *Input) problemsOf(position map[string]int, others [][]record.Finding) 
 			return
 		}
 		_, isOfNode := position[f.Node]
-		p := &problem{finding: *f, test: test, shared: f.Node == "" || !isOfNode || len(f.Nodes) > 0}
+		p := &problem{finding: *f, test: test, ofSeveral: f.Node == "" || !isOfNode || len(f.Nodes) > 0}
 		if first := known[identityOf(f)]; first != nil {
 			first.finding.Verdict = slices.MinFunc([]record.Verdict{first.finding.Verdict, f.Verdict}, compareVerdicts)
 			return
 		}
-		if p.shared {
+		if p.ofSeveral {
 			known[identityOf(f)] = p
 		}
 		in.locate(p)
@@ -280,9 +280,9 @@ func (in *Input) problemsOf(position map[string]int, others [][]record.Finding) 
 }
 
 func (in *Input) culpritProblem(c *pairs.Culprit, f record.Finding) *problem {
-	p := &problem{finding: f, culprit: c, shared: !isPortOrNode(c), depth: findingid.AtPartner}
+	p := &problem{finding: f, culprit: c, ofSeveral: !isPortOrNode(c), depth: findingid.AtPartner}
 	p.finding.Measured = measuredOf(c)
-	if !p.shared {
+	if !p.ofSeveral {
 		p.places = in.portPlaces(f.Node, c)
 		return p
 	}

@@ -73,7 +73,7 @@ func TestWhichWarningsAreEvidence(t *testing.T) {
 	for name, c := range map[string]struct {
 		in       Input
 		warnings findings
-		want     cause
+		want     reason
 	}{
 		"nothing":                     {slowRails(300, 1), nil, insideNode},
 		"its own setting":             {slowRails(300, 1), findings{own}, tuning},
@@ -181,7 +181,7 @@ func pairedInput(culprits ...pairs.Culprit) *Input {
 }
 
 func locatedProblem(f record.Finding) *problem {
-	p := &problem{finding: f, shared: f.Node == "" || len(f.Nodes) > 0}
+	p := &problem{finding: f, ofSeveral: f.Node == "" || len(f.Nodes) > 0}
 	new(Input).locate(p)
 	return p
 }
@@ -288,7 +288,7 @@ func TestSymptomPassesItsCauseOn(t *testing.T) {
 		"not to a test of equal depth":  {func(_, _, q *problem) { q.depth = findingid.AtDevice }, false},
 		"not to a launch":               {func(_, _, q *problem) { q.depth = findingid.AtWorker }, false},
 		"not to another port":           {func(_, _, q *problem) { q.places[0].Device = nicOf(1) }, false},
-		"not from several nodes":        {func(_, s, _ *problem) { s.shared = true }, false},
+		"not from several nodes":        {func(_, s, _ *problem) { s.ofSeveral = true }, false},
 		"not from a check":              {func(_, s, _ *problem) { s.depth = findingid.AtCheck }, false},
 		"not from a test of every port": {func(_, s, _ *problem) { s.places[0].Device = record.Device{Class: record.NICs} }, false},
 	} {
@@ -386,7 +386,7 @@ func TestHiddenDeviceIsNoProblem(t *testing.T) {
 		{finding: failureAt("a", findingid.GPUPeerCopy), hidden: true}, {finding: failureAt("b", findingid.GPUPeerCopy), gbps: 7},
 	}}}
 	all := in.problemsOf(map[string]int{"a": 0, "b": 1, "": 2}, [][]record.Finding{{failureAt("", findingid.Data)}})
-	expectValues(t, "2 7 false true", len(all), all[0].test.gbps, all[0].shared, all[1].shared)
+	expectValues(t, "2 7 false true", len(all), all[0].test.gbps, all[0].ofSeveral, all[1].ofSeveral)
 }
 
 func TestWhichSharedFaultExplainsWhich(t *testing.T) {
@@ -394,7 +394,7 @@ func TestWhichSharedFaultExplainsWhich(t *testing.T) {
 		return problemOfCulprit(variantOf(culpritAt14(pairs.Leaf, "a b", 1), change))
 	}
 	joint := func(id, nodes string) *problem { return locatedProblem(jointFailure(id, nodes)) }
-	onNCCL := func(c cause, nodes string) *problem {
+	onNCCL := func(c reason, nodes string) *problem {
 		p := joint(findingid.Limit, nodes)
 		p.collective = &slowCollective{cause: c}
 		return p
@@ -425,7 +425,7 @@ func TestWhichSharedFaultExplainsWhich(t *testing.T) {
 		expectThat(t, rule, fmt.Sprint(c.want), sharedFaultBehind(c.p, []*fault{{root: c.root}}) != nil)
 	}
 	byNode := map[string][]*fault{"a": {{root: locatedProblem(failureAt("a", findingid.GPUXid)), verdict: record.Fail}}}
-	isOfNode := func(c cause) bool { return new(Input).nodeFaultBehind(onNCCL(c, "a b"), byNode, nil) != nil }
+	isOfNode := func(c reason) bool { return new(Input).nodeFaultBehind(onNCCL(c, "a b"), byNode, nil) != nil }
 	expectThat(t, "a node explains missing NVLS, but not the fabric", "true false", isOfNode(missingNVLS), isOfNode(ncclOrFabric))
 }
 
@@ -438,7 +438,7 @@ func TestCulpritSpeaksForItsLoopback(t *testing.T) {
 		"a port with a cause": {func(_, _ *problem) {}, "pairs nic-loopback"},
 		"a check stays":       {func(r, _ *problem) { r.finding.ID = findingid.PCIeLink }, "pcie-link pairs"},
 		"no culprit":          {func(_, s *problem) { s.culprit = nil }, kept},
-		"several nodes":       {func(_, s *problem) { s.shared = true }, kept},
+		"several nodes":       {func(_, s *problem) { s.ofSeveral = true }, kept},
 		"no cause":            {func(_, s *problem) { s.diagnosis.cause = unknownCause }, kept},
 		"several ports":       {func(_, s *problem) { s.places = append(s.places, place{}) }, kept},
 	} {

@@ -61,7 +61,7 @@ func (in *Input) causes(faults []*fault) (out []Cause) {
 
 // isOnlyOfPartners reports whether a cause concerns none of the nodes that --only names. The headline lists such partners.
 func (in *Input) isOnlyOfPartners(c *Cause) bool {
-	return !c.root.shared && slices.Contains(in.Partners, c.root.finding.Node)
+	return !c.root.ofSeveral && slices.Contains(in.Partners, c.root.finding.Node)
 }
 
 // describe returns the cause of a fault.
@@ -69,7 +69,7 @@ func (in *Input) describe(fault *fault) Cause {
 	p := fault.root
 	f := &p.finding
 	c := Cause{ID: f.ID, Verdict: fault.verdict, Nodes: f.Nodes, Remedy: f.Remedy, root: p, shown: p, symptoms: fault.symptoms}
-	if !p.shared {
+	if !p.ofSeveral {
 		c.Nodes, c.who = []string{f.Node}, f.Node
 		c.Part = p.part()
 	}
@@ -90,7 +90,7 @@ func (in *Input) describe(fault *fault) Cause {
 		c.what, c.Remedy = c.what+"; "+cause, remedy
 	}
 	for _, q := range fault.symptoms {
-		isSamePort := q.culprit != nil && !q.shared && len(q.places) == 1 && (c.Part == "" || c.Part == q.part())
+		isSamePort := q.culprit != nil && !q.ofSeveral && len(q.places) == 1 && (c.Part == "" || c.Part == q.part())
 		if isSamePort && p.limits(q) && q.culprit.CauseConfidence == record.ConfidenceHigh { // its text has the slot and its effect
 			_, port, what := in.describeCulprit(q.culprit)
 			c.what, c.Remedy, c.shown = port+what, in.remedyOf(q.culprit), q
@@ -129,7 +129,7 @@ func (p *problem) part() string {
 
 // nameBesideSubject returns the name of a problem's device if its subject has only an address or a rail.
 func (p *problem) nameBesideSubject() string {
-	if isNamed := p.finding.Device.Name != "" && p.finding.ID != findingid.Pairs; p.shared || p.part() == "" || isNamed {
+	if isNamed := p.finding.Device.Name != "" && p.finding.ID != findingid.Pairs; p.ofSeveral || p.part() == "" || isNamed {
 		return ""
 	}
 	if d := p.places[0].Device; d.Name != "" && (d.Port > 0 || d.PCI != "") {
@@ -182,7 +182,7 @@ func mergeDevices(causes []Cause) []Cause {
 		verdict  record.Verdict
 	}
 	keyOf := func(c *Cause) (key, bool) {
-		return key{c.ID, c.root.finding.Node, c.root.finding.Verdict}, !c.root.shared && c.root.culprit == nil
+		return key{c.ID, c.root.finding.Node, c.root.finding.Verdict}, !c.root.ofSeveral && c.root.culprit == nil
 	}
 	var roots []record.Finding
 	for i := range causes {
@@ -227,7 +227,7 @@ func mergeNodes(causes []Cause, nodes int) []Cause {
 		verdict                   record.Verdict
 	}
 	keyOf := func(c *Cause) (key, bool) {
-		return key{c.ID, c.Part, c.root.finding.Subject, c.Remedy, c.Verdict}, !c.root.shared && c.root.culprit == nil
+		return key{c.ID, c.Part, c.root.finding.Subject, c.Remedy, c.Verdict}, !c.root.ofSeveral && c.root.culprit == nil
 	}
 	return groupCauses(causes, keyOf, func(alike []Cause) []Cause {
 		all := alike[0]

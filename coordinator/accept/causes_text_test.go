@@ -24,7 +24,7 @@ func TestHowCausesAreMerged(t *testing.T) {
 		var got []any
 		for _, c := range in.causes(in.findFaults(in.Nodes, lists...)) {
 			got = append(got, fmt.Sprintf("%s/%s/%d/%d", strings.Join(c.Nodes, ""), c.Part, len(c.Cables), len(c.symptoms)))
-			namesPart := c.root.shared || strings.HasPrefix(c.Text, textfmt.Hostlist(c.Nodes)) && strings.Contains(c.Text, c.root.finding.Subject)
+			namesPart := c.root.ofSeveral || strings.HasPrefix(c.Text, textfmt.Hostlist(c.Nodes)) && strings.Contains(c.Text, c.root.finding.Subject)
 			if !namesPart || len(c.Symptoms) != min(1, len(c.symptoms)) {
 				t.Errorf("%s: %q with the symptoms %q", rule, c.Text, c.Symptoms)
 			}
@@ -137,7 +137,7 @@ func TestSlotTakesTheDiagnosisOfThePortThatItLimits(t *testing.T) {
 		"an unnamed slot": {func(s, _ *problem) { s.places[0] = place{} }, ofPort},
 		"another port":    {func(_, p *problem) { p.places[0].Device = nicOf(2) }, ofSlot},
 		"several ports":   {func(s, p *problem) { s.places[0], p.places = place{}, make([]place, 2) }, ofSlot},
-		"several nodes":   {func(_, p *problem) { p.shared = true }, ofSlot},
+		"several nodes":   {func(_, p *problem) { p.ofSeveral = true }, ofSlot},
 		"another rate":    {func(_, p *problem) { p.culprit.GBps = 10 }, ofSlot},
 		"less confidence": {func(_, p *problem) { p.culprit.CauseConfidence = medium }, ofSlot},
 		"a loopback":      {func(_, p *problem) { p.culprit, p.test = nil, &judgedDevice{gbps: 14} }, ofSlot},
@@ -159,7 +159,8 @@ func TestSlotTakesTheDiagnosisOfThePortThatItLimits(t *testing.T) {
 
 func TestCauseOfADeviceHasItsDiagnosis(t *testing.T) {
 	p := locatedProblem(record.Finding{ID: findingid.NICLoopback, Node: "a", Got: "14", Want: "45"})
-	p.diagnosis = &diagnosis{rule: slowDevice, cause: slotByRate, confidence: medium, gbps: 112, test: &judgedDevice{finding: p.finding}}
+	p.diagnosis = &diagnosis{rule: slowDevice, cause: slotByRate, confidence: medium, gbps: 112 * gbit,
+		test: &judgedDevice{finding: p.finding}}
 	c := new(Input).causes([]*fault{{root: p}})[0]
 	cause, confidence, evidence := c.likelyCause()
 	expectValues(t, "[14 45 112] true [112] medium 2", statedNumbers(c.Text), c.Remedy == slowDeviceRemedy, statedNumbers(cause),

@@ -18,7 +18,7 @@ const maxRingGain = 1.1
 
 // A slowCollective is the evidence about a collective on NCCL that misses its limit, although no part is slow.
 type slowCollective struct {
-	cause cause
+	cause reason
 
 	gbps, ringGBps float64 // for missingNVLS: of the all_reduce, and of an all_gather on the same nodes; 0: not measured
 

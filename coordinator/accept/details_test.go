@@ -182,8 +182,8 @@ func TestFailureNamesTheSerialNumbersOfItsPart(t *testing.T) {
 	ofA := problem{finding: record.Finding{Node: "a", Measured: record.Measured{Op: "all_reduce"}}, places: []place{{}}}
 	add(record.Warn, "GPU 0", ofA, "a")
 	add(record.Fail, "mlx5_0", ofA, "a")
-	add(record.Fail, "", problem{shared: true, culprit: &pairs.Culprit{Kind: pairs.Leaf}}, "a", "b")
-	add(record.Fail, "", problem{shared: true, culprit: &pairs.Culprit{Kind: pairs.Path}}, "a", "b") // its ends are healthy
+	add(record.Fail, "", problem{ofSeveral: true, culprit: &pairs.Culprit{Kind: pairs.Leaf}}, "a", "b")
+	add(record.Fail, "", problem{ofSeveral: true, culprit: &pairs.Culprit{Kind: pairs.Path}}, "a", "b") // its ends are healthy
 	r.Failures = in.failures(r)
 	r.AdaptCommands(func(command string) string { return strings.TrimPrefix(command, "busbw accept -j ") })
 	for i, want := range []string{"[a] [C P1 P2] 1 1 --only a", "[a b] [] 2 0 --only a,b", "[] [] 2 0 --soak 2m --nodes 9"} {

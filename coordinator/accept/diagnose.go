@@ -30,18 +30,18 @@ const (
 // they see nothing of other parts.
 type diagnosis struct {
 	rule              string           // the ID of its Diagnosis
-	gbps, healthyGbps float64          // of the part, and of its like
+	gbps, healthyGBps float64          // of the part, and of its like; all rates are in GB/s
 	culprit           *pairs.Culprit   // as the pair tests flagged it; nil if they did not
 	hostGBps          float64          // of the culprit in host memory; 0: not measured
 	test              *judgedDevice    // of the device by itself: for a port, its loopback; nil: there is none
 	checks            []record.Finding // the node's failures and warnings about this part
 	slowAlike         int              // the number of devices of its type, if all are slow
 	overTCP           tcpLimit         // of a culprit that is every pair
-	lineGbps          float64          // of its ports; 0 if unknown
+	lineGBps          float64          // of its ports; 0 if unknown
 	overrides         []string         // NAME=VALUE of the variables that can keep NCCL from using NVLink
 	collective        *slowCollective  // the evidence about a collective whose parts are not slow
 
-	cause      cause
+	cause      reason
 	confidence string
 	check      *record.Finding // the one that shows the cause; nil: the measurements do
 }
@@ -102,7 +102,10 @@ func (in *Input) explainPairs() []*fault {
 
 // Explain diagnoses the input of a pair test, and attaches the cause and remedy to each culprit, so that each fault is
 // explained once. left holds the diagnoses that belong to no culprit.
-func Explain(in *Input) (all, left []Diagnosis) { return in.diagnoses(in.explainPairs()) }
+func Explain(in *Input) (all, left []Diagnosis) {
+	in.onlyPairs = true
+	return in.diagnoses(in.explainPairs())
+}
 
 // diagnoses returns all diagnoses for printing, and those that belong to no culprit.
 func (in *Input) diagnoses(faults []*fault) (all, left []Diagnosis) {
@@ -158,13 +161,13 @@ func (f *fault) checksOf(p *problem, harmless map[string]bool) (out []record.Fin
 
 // diagnoseCulprit returns the diagnosis of a culprit of the pair tests, or nil if no rule is for it.
 func (in *Input) diagnoseCulprit(c *pairs.Culprit, checks []record.Finding) *diagnosis {
-	d := &diagnosis{culprit: new(*c), gbps: 8 * c.GBps, healthyGbps: 8 * in.typical(c.Direction), hostGBps: in.hostGBps(c), checks: checks}
+	d := &diagnosis{culprit: new(*c), gbps: c.GBps, healthyGBps: in.typical(c.Direction), hostGBps: in.hostGBps(c), checks: checks}
 	usesPorts := !c.OneMachine && !c.GPUs && c.Down == ""
 	switch {
 	case c.Wrong: // the rules explain only low bandwidth
 		return nil
 	case c.Kind == pairs.All:
-		d.rule, d.healthyGbps, d.lineGbps, d.overTCP = allAlike, 8*c.Want, in.lineGbps(), in.tcpLimit()
+		d.rule, d.healthyGBps, d.lineGBps, d.overTCP = allAlike, c.Want, in.lineGBps(), in.tcpLimit()
 		d.cause, d.confidence = d.causeOfAllPairs()
 	case isPortOrNode(c) && usesPorts && c.Verdict != record.Unknown:
 		d.rule, d.test = slowPort, in.loopbackOf(c)
@@ -180,7 +183,7 @@ func (in *Input) diagnoseCulprit(c *pairs.Culprit, checks []record.Finding) *dia
 
 // diagnoseDevice returns the diagnosis of a device that did not pass its own test, or nil if it is hardly slow.
 func (in *Input) diagnoseDevice(test *judgedDevice, checks []record.Finding, slowAlike int) *diagnosis {
-	d := &diagnosis{rule: slowDevice, test: test, gbps: 8 * test.gbps, healthyGbps: in.expectedGbps(test), checks: checks}
+	d := &diagnosis{rule: slowDevice, test: test, gbps: test.gbps, healthyGBps: in.expectedGBps(test), checks: checks}
 	d.slowAlike = slowAlike
 	switch {
 	case test.result.Op == record.GPUToGPU && test.finding.Verdict == record.Fail:
@@ -201,7 +204,7 @@ func (in *Input) diagnoseLimit(p *problem) *diagnosis {
 	if !hasNVLinks || !isIntra || m.Value <= 0 || m.Value > maxShareWithoutNVLink*m.Limit {
 		return nil
 	}
-	d := &diagnosis{rule: nvlinkUnused, gbps: 8 * m.Value, healthyGbps: 8 * m.Limit, cause: noNVLink, confidence: medium}
+	d := &diagnosis{rule: nvlinkUnused, gbps: m.Value, healthyGBps: m.Limit, cause: noNVLink, confidence: medium}
 	i := slices.IndexFunc(in.Results, func(r record.Result) bool { return r.Scope == record.IntraScope && r.OnNCCL() })
 	names := []string{"NCCL_TOPO_FILE", "NCCL_P2P_DISABLE", "NCCL_P2P_LEVEL", "NCCL_GRAPH_FILE", "NCCL_SHM_DISABLE", "NCCL_NVLS_ENABLE"}
 	for _, name := range names {
@@ -250,13 +253,13 @@ func (in *Input) loopbackOf(c *pairs.Culprit) *judgedDevice {
 	return test
 }
 
-// lineGbps returns the rate of the ports in the pair tests, or 0 if it is unknown. That of a profile is a minimum.
-func (in *Input) lineGbps() (gbps float64) {
+// lineGBps returns the rate of the ports in the pair tests, or 0 if it is unknown. That of a profile is a minimum.
+func (in *Input) lineGBps() (gbps float64) {
 	if in.Profile != nil && in.Profile.NICs != nil {
-		gbps = in.Profile.NICs.Gbps
+		gbps = in.Profile.NICs.Gbps / 8
 	}
 	if in.Table != nil {
-		gbps = max(gbps, 8*in.Table.LineGBps)
+		gbps = max(gbps, in.Table.LineGBps)
 	}
 	return gbps
 }
@@ -276,17 +279,17 @@ func (in *Input) tcpLimit() tcpLimit {
 	return limitForRDMA
 }
 
-// expectedGbps returns the rate that a device should reach: its line rate if known, otherwise the higher of its
+// expectedGBps returns the rate that a device should reach: its line rate if known, otherwise the higher of its
 // peers' median and the profile's limit.
-func (in *Input) expectedGbps(d *judgedDevice) float64 {
+func (in *Input) expectedGBps(d *judgedDevice) float64 {
 	if d.result.Limit != nil {
-		return 8 * d.result.Limit.GBps
+		return d.result.Limit.GBps
 	}
 	want := d.peerGBps
 	if l := in.Profile.DeviceLimit(d.result); l != nil {
 		want = max(want, l.Value())
 	}
-	return 8 * want
+	return want
 }
 
 // isSlowDevice reports whether a port's loopback, or a GPU's copy with the host, is slow enough to have a cause.
@@ -294,7 +297,7 @@ func (in *Input) isSlowDevice(d *judgedDevice) bool {
 	if d.result.Op == record.GPUToGPU || d.gbps == 0 || !isProblem(&d.finding) {
 		return false
 	}
-	return d.result.Limit != nil || straggler.DeviceDiagnosis.Slow(d.gbps, in.expectedGbps(d)/8)
+	return d.result.Limit != nil || straggler.DeviceDiagnosis.Slow(d.gbps, in.expectedGBps(d))
 }
 
 // slowDeviceTypes returns the number of devices of each type of which there are several, and all are slow.

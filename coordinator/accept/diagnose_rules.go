@@ -8,11 +8,11 @@ import (
 	"busbw/reports/record"
 )
 
-// A cause is why a part is slow.
-type cause int
+// A reason is why a part is slow.
+type reason int
 
 const (
-	unknownCause cause = iota
+	unknownCause reason = iota
 
 	gpuDirectPath // it is fast in host memory
 	slotLimits    // a check found a slow slot, which carries just that rate
@@ -78,7 +78,7 @@ func (d *diagnosis) find(ids ...string) *record.Finding {
 }
 
 func (d *diagnosis) hasShare(from, to float64) bool {
-	return d.gbps >= from*d.healthyGbps && d.gbps <= to*d.healthyGbps
+	return d.gbps >= from*d.healthyGBps && d.gbps <= to*d.healthyGBps
 }
 
 func (d *diagnosis) isFastInHostMemory() bool { return d.hostGBps > 0 && d.hostGBps >= d.culprit.Want }
@@ -100,7 +100,7 @@ func (d *diagnosis) isFastAlone() bool {
 
 // causeOfPort explains a port or node that is slow with its partners. The first rule that applies decides: measurements
 // that locate the fault come before checks, and checks before guesses from the rate.
-func (d *diagnosis) causeOfPort() (cause, string, *record.Finding) {
+func (d *diagnosis) causeOfPort() (reason, string, *record.Finding) {
 	slotCause, slotConfidence, slot := d.causeInSlot()
 	rate, errors, setting := d.find(findingid.RDMAPortRate, findingid.RDMAPortState), d.find(findingid.RDMACounters), d.setting()
 	isLate := d.culprit.Latency == pairs.Late
@@ -125,11 +125,11 @@ func (d *diagnosis) causeOfPort() (cause, string, *record.Finding) {
 }
 
 // causeFromRate explains a port about which no check has found anything.
-func (d *diagnosis) causeFromRate() (cause, string) {
+func (d *diagnosis) causeFromRate() (reason, string) {
 	switch side := d.culprit.Side; {
 	case d.culprit.Latency == pairs.Late:
 		return cableWithLatency, medium
-	case !d.isFastAlone() && slotsMatching(d.gbps, d.healthyGbps) != nil:
+	case !d.isFastAlone() && slotsMatching(d.gbps, d.healthyGBps) != nil:
 		return slotByRate, medium
 	case d.isFastAlone() && side == "":
 		return cableByLoopback, medium
@@ -146,11 +146,11 @@ func (d *diagnosis) causeFromRate() (cause, string) {
 }
 
 // causeInNode explains a device that is slow in a test without a cable.
-func (d *diagnosis) causeInNode() (cause, string, *record.Finding) {
+func (d *diagnosis) causeInNode() (reason, string, *record.Finding) {
 	if cause, confidence, slot := d.causeInSlot(); slot != nil {
 		return cause, confidence, slot
 	}
-	if slotsMatching(d.gbps, d.healthyGbps) != nil {
+	if slotsMatching(d.gbps, d.healthyGBps) != nil {
 		return slotByRate, medium, nil
 	}
 	if setting := d.setting(); setting != nil {
@@ -161,7 +161,7 @@ func (d *diagnosis) causeInNode() (cause, string, *record.Finding) {
 
 // causeInSlot returns the check of a PCIe link that explains the rate, or nil. One that carries less than was measured
 // was read while it saved power.
-func (d *diagnosis) causeInSlot() (c cause, confidence string, check *record.Finding) {
+func (d *diagnosis) causeInSlot() (c reason, confidence string, check *record.Finding) {
 	for i := range d.checks {
 		f := &d.checks[i]
 		switch slot, isKnown := slotOf(*f); {
@@ -187,7 +187,7 @@ func (d *diagnosis) setting() *record.Finding {
 }
 
 // causeOfAllPairs explains pairs that are all equally far below the limit.
-func (d *diagnosis) causeOfAllPairs() (cause, string) {
+func (d *diagnosis) causeOfAllPairs() (reason, string) {
 	switch {
 	case d.isFastInHostMemory():
 		return gpuDirectPath, high
@@ -197,9 +197,9 @@ func (d *diagnosis) causeOfAllPairs() (cause, string) {
 		return tcpInsteadOfRDMA, high
 	case d.overTCP == doubtfulLimit:
 		return tcpInsteadOfRDMA, low
-	case slotsMatching(d.gbps, d.healthyGbps) != nil:
+	case slotsMatching(d.gbps, d.healthyGBps) != nil:
 		return everySlot, medium
-	case d.gbps > minHalfShare*d.lineGbps && d.gbps < maxHalfShare*d.lineGbps:
+	case d.gbps > minHalfShare*d.lineGBps && d.gbps < maxHalfShare*d.lineGBps:
 		return halfRateOnAll, low
 	}
 	return commonToAll, low

@@ -133,7 +133,7 @@ func TestWhichRuleDiagnosesACulprit(t *testing.T) {
 		nodes  string
 		change func(*pairs.Culprit)
 		want   string // the rule, its confidence, Gb/s of the part and of its like, and GB/s in host memory
-		cause  cause
+		cause  reason
 	}{
 		"a port":                       {pairs.Port, "b", nil, ofPort, slotByRate},
 		"a node":                       {pairs.Node, "b", nil, ofPort, slotByRate},
@@ -153,7 +153,7 @@ func TestWhichRuleDiagnosesACulprit(t *testing.T) {
 		in, got, gotCause := pairedInput(), "", unknownCause
 		in.index().inHost = []pairs.Sample{{A: 0, B: 4, Value: 46}, {A: 1, B: 4, Value: 20}}
 		if d := in.diagnoseCulprit(new(variantOf(culpritAt14(c.kind, c.nodes), c.change)), nil); d != nil {
-			got, gotCause = fmt.Sprintln(d.rule, d.confidence, d.gbps, d.healthyGbps, d.hostGBps), d.cause
+			got, gotCause = fmt.Sprintln(d.rule, d.confidence, d.gbps/gbit, d.healthyGBps/gbit, d.hostGBps), d.cause
 		}
 		expectThat(t, rule, c.want, got)
 		expectThat(t, rule, fmt.Sprint(c.cause), gotCause)
@@ -197,7 +197,7 @@ func TestWhatAllPairsAreComparedWith(t *testing.T) {
 		in := pairedInput()
 		in.Profile, in.Table, in.index().pairKind.Link = c.stated, c.table, c.link
 		d := in.diagnoseCulprit(new(culpritAt14(pairs.All, "")), nil)
-		expectThat(t, rule, fmt.Sprint(c.lineGbps, c.limit), d.lineGbps, d.overTCP)
+		expectThat(t, rule, fmt.Sprint(c.lineGbps, c.limit), d.lineGBps/gbit, d.overTCP)
 	}
 }
 
@@ -223,7 +223,7 @@ func TestWhichDeviceIsDiagnosed(t *testing.T) {
 		in, got := Input{Profile: &profile.Profile{Limits: []profile.Limit{{Test: "host to device", AtLeast: c.limit, Unit: "GB/s"}}}}, ""
 		test := &judgedDevice{result: &c.result, gbps: c.gbps, peerGBps: 100, finding: record.Finding{Verdict: c.verdict}}
 		if d := in.diagnoseDevice(test, nil, 3); d != nil {
-			got = fmt.Sprint(d.cause, d.gbps, d.healthyGbps)
+			got = fmt.Sprint(d.cause, d.gbps/gbit, d.healthyGBps/gbit)
 			expectThat(t, rule, "slow-device medium 3", d.rule, d.confidence, d.slowAlike)
 		}
 		expectThat(t, rule, c.want, got)
@@ -253,7 +253,7 @@ func TestEvidenceOfUnusedNVLink(t *testing.T) {
 		if d == nil {
 			return ""
 		}
-		return fmt.Sprintln(d.rule, d.cause == noNVLink, d.gbps, d.healthyGbps, d.confidence, d.overrides)
+		return fmt.Sprintln(d.rule, d.cause == noNVLink, d.gbps/gbit, d.healthyGBps/gbit, d.confidence, d.overrides)
 	}
 	run := func(scope, engine, name string) record.Result {
 		return record.Result{Scope: scope, Engine: engine, Config: map[string]string{name: "1"}}

@@ -41,10 +41,10 @@ func (d *diagnosis) text() (cause, remedy string) {
 	case gpuDirectPath:
 		return gpuDirectCause, gpuDirectRemedy
 	case slotLimits:
-		return fmt.Sprintf("PCIe slot: %s runs as %s, which carries %.0f Gb/s", d.check.Subject, slot.name, slot.gbps), slotRemedy
+		return fmt.Sprintf("PCIe slot: %s runs as %s, which carries %.0f Gb/s", d.check.Subject, slot.name, 8*slot.gbps), slotRemedy
 	case slotAndMore:
 		return fmt.Sprintf("PCIe slot (%s carries %.0f Gb/s) and a second cause, because %.0f Gb/s is even less",
-			slot.name, slot.gbps, d.gbps), slotRemedy
+			slot.name, 8*slot.gbps, 8*d.gbps), slotRemedy
 	case slotDegraded:
 		return "PCIe slot: " + d.check.Subject + " runs below its full speed or width", slotRemedy
 	case slotByRate:
@@ -107,10 +107,10 @@ func (d *diagnosis) text() (cause, remedy string) {
 // slotsText names the slots that carry the part's rate.
 func (d *diagnosis) slotsText() string {
 	var names []string
-	for _, s := range slotsMatching(d.gbps, d.healthyGbps) {
+	for _, s := range slotsMatching(d.gbps, d.healthyGBps) {
 		names = append(names, s.name)
 	}
-	return fmt.Sprintf("%.0f Gb/s is what %s carries", d.gbps, strings.Join(names, " or "))
+	return fmt.Sprintf("%.0f Gb/s is what %s carries", 8*d.gbps, strings.Join(names, " or "))
 }
 
 func (d *diagnosis) deviceRemedy() string {
@@ -128,11 +128,11 @@ func (d *diagnosis) measured() (out []string) {
 		return []string{formatEvidence(d.test.finding)}
 	case nvlinkUnused:
 		return []string{fmt.Sprintf("%s GB/s within the node, expected %s: %.0f times too slow, while a faulty link costs at most half",
-			textfmt.PreciseRate(d.gbps/8), textfmt.PreciseRate(d.healthyGbps/8), d.healthyGbps/d.gbps)}
+			textfmt.PreciseRate(d.gbps), textfmt.PreciseRate(d.healthyGBps), d.healthyGBps/d.gbps)}
 	case slowOnNCCL:
 		return d.collective.evidence()
 	case slowPort:
-		got, typical := formatRates(d.gbps, d.healthyGbps)
+		got, typical := formatRates(8*d.gbps, 8*d.healthyGBps)
 		out = []string{fmt.Sprintf("pair tests, %s: %s Gb/s, while the others reach %s", d.culprit.Label(), got, typical)}
 		if d.culprit.Steady {
 			out = append(out, "the same bandwidth with every partner")

@@ -13,15 +13,16 @@ import (
 
 func TestEachCauseNamesItsPart(t *testing.T) {
 	seen := map[string]bool{}
-	for c, part := range map[cause]string{
+	for c, part := range map[reason]string{
 		unknownCause: UnknownCause, gpuDirectPath: "GPUDirect", slotLimits: "Gen5 x8", slotAndMore: "Gen5 x8", slotDegraded: "mlx5_0",
 		slotByRate: "Gen4 x8", tuning: "ACS", insideNode: "device", gpuLinks: "GPU links", noNVLink: "NVLink", missingNVLS: "NVLS",
 		ncclOrFabric: "fabric", portRate: "rate", cableWithErrors: "errors", cableWithLatency: "latency", cableByLoopback: "loopback",
 		receivingSide: "receiving", sendingSide: "sending", halfWidth: "half", quarterWidth: "quarter", oneMachine: "one machine",
 		tcpInsteadOfRDMA: "TCP", everySlot: "Gen4 x8", halfRateOnAll: "half", commonToAll: "all nodes",
 	} {
-		d := diagnosis{cause: c, gbps: 110, healthyGbps: 400, check: new(gen5SlotOf(nicOf(0), 8)), collective: &slowCollective{cause: c},
-			test: &judgedDevice{finding: record.Finding{Remedy: "the test's"}}}
+		d := diagnosis{cause: c, gbps: 110 * gbit, healthyGBps: 400 * gbit, check: new(gen5SlotOf(nicOf(0), 8)),
+			collective: &slowCollective{cause: c},
+			test:       &judgedDevice{finding: record.Finding{Remedy: "the test's"}}}
 		if c == tuning {
 			d.check.ID = findingid.PCIeACS
 		}
@@ -30,7 +31,7 @@ func TestEachCauseNamesItsPart(t *testing.T) {
 			t.Errorf("cause %d: %q with the remedy %q, expected a text of its own about %q", c, text, remedy, part)
 		}
 		seen[text] = true
-		rates := map[cause][]float64{slotLimits: {223}, slotAndMore: {223, 110}, slotByRate: {110}, everySlot: {110}}
+		rates := map[reason][]float64{slotLimits: {223}, slotAndMore: {223, 110}, slotByRate: {110}, everySlot: {110}}
 		expectThat(t, text, fmt.Sprint(rates[c]), statedNumbers(text))
 		d.check.Remedy = "the check's"
 		if _, remedy = d.text(); (remedy == d.check.Remedy) != (c == tuning || c == portRate) {
@@ -63,7 +64,7 @@ func TestEvidenceOfADiagnosis(t *testing.T) {
 	late := &pairs.Culprit{Latency: pairs.Late}
 	expect := func(rule string, d diagnosis, want string) { // the numbers in each reason, and in each cause that is ruled out
 		t.Helper()
-		d.rule, d.gbps, d.healthyGbps = cmp.Or(d.rule, slowPort), 112, 448
+		d.rule, d.gbps, d.healthyGBps = cmp.Or(d.rule, slowPort), 112*gbit, 448*gbit
 		d.culprit = cmp.Or(d.culprit, &pairs.Culprit{GBps: 14, Why: []string{"1"}})
 		r := d.record(new(problem))
 		var got []any

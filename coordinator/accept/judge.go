@@ -34,7 +34,8 @@ type Input struct {
 	Cables      []record.Cable      // the far ends of the nodes' ports, as far as they are known
 	SwitchPorts *record.SwitchPorts // nil if the switches were not asked
 
-	indexed *index // see Input.index
+	indexed   *index // see Input.index
+	onlyPairs bool   // the command is busbw pairs; Explain and ConcludePairs set it
 
 	Invocation
 

@@ -262,7 +262,7 @@ func TestCausesOfTwoMissedLimits(t *testing.T) {
 		return profile.Limit{Test: "all_reduce", Scope: scope, NVLS: nvls, AtLeast: gbps, Unit: "GB/s"}
 	}
 	causes := func(within float64) string {
-		in, count := cluster(5, 1, nil, nil), map[cause]int{}
+		in, count := cluster(5, 1, nil, nil), map[reason]int{}
 		in.Profile = &profile.Profile{Limits: []profile.Limit{limit(record.IntraScope, 450, true), limit(record.IntraScope, 330, false),
 			limit(record.GlobalScope, 300, false)}}
 		in.Results = []record.Result{blockResult(in.Nodes, 8, 1<<30, within, 480, 480, 480, 480), blockResult(in.Nodes, 8, 1<<30, 200)}

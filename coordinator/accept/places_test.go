@@ -94,10 +94,10 @@ func TestOrderOfTheRulesForAPort(t *testing.T) {
 	slot, rate := finding("", findingid.PCIeLink, "", "32 GT/s x8"), finding("", findingid.RDMAPortRate, "", "")
 	counters, numa := finding("", findingid.RDMACounters, "", ""), finding("", findingid.NUMA, "", "")
 	unread, idle := finding("", findingid.PCIeLink, "", ""), finding("", findingid.PCIeLink, "", "Gen3 x8")
-	expect := func(want cause, wantConfidence string, c pairs.Culprit, loopback *judgedDevice, checks ...record.Finding) {
+	expect := func(want reason, wantConfidence string, c pairs.Culprit, loopback *judgedDevice, checks ...record.Finding) {
 		t.Helper()
 		var d diagnosis
-		c.GBps, d.gbps, d.healthyGbps, d.culprit, d.test, d.checks = 20, 160, 400, &c, loopback, checks
+		c.GBps, d.gbps, d.healthyGBps, d.culprit, d.test, d.checks = 20, 20, 50, &c, loopback, checks
 		if got, confidence, _ := d.causeOfPort(); got != want || confidence != wantConfidence {
 			t.Errorf("cause %d with %s confidence, want %d with %s", got, confidence, want, wantConfidence)
 		}
@@ -127,7 +127,9 @@ func TestKnownExpectationsOfADiagnosis(t *testing.T) {
 		return (&Input{Profile: &profile.Profile{GPUs: &profile.GPUs{NVLinks: links}}}).diagnoseLimit(p) != nil
 	}
 	expectValues(t, "true false false false", lacksNVLink(1, 49.9), lacksNVLink(1, 50.1), lacksNVLink(0, 49.9), lacksNVLink(1, 0))
-	expected := func(r record.Result) float64 { return new(Input).expectedGbps(&judgedDevice{result: &r, peerGBps: 55}) }
+	expected := func(r record.Result) float64 {
+		return 8 * new(Input).expectedGBps(&judgedDevice{result: &r, peerGBps: 55})
+	}
 	expectValues(t, "440 400", expected(hostToDeviceResult("a", 0, 20)), expected(loopbackResult("a", "x:1", "host", 100, 400)))
 }
 

@@ -52,7 +52,7 @@ func PartnersFor(nodes int) int { return max(minPartners, 2*nodes) }
 
 // verb returns the command that made the input.
 func (in *Input) verb() string {
-	if in.Stages == nil {
+	if in.onlyPairs {
 		return "pairs"
 	}
 	return "accept"
@@ -215,7 +215,7 @@ func (t *retester) ofCluster() string {
 	switch {
 	case len(t.lost) == 0 || in.HasOnly:
 		return in.command(in.verb())
-	case in.Stages == nil:
+	case in.onlyPairs:
 		return in.commandWith(in.verb(), hostFlag("--only", union(in.Nodes, t.lost)))
 	}
 	return in.command(in.verb()) + " " + hostFlag("--expect", t.lost)

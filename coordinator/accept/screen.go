@@ -140,7 +140,7 @@ func withOneFix(alike []Cause) []Cause {
 
 func (s *screen) causeText(c *Cause) string {
 	switch f := &c.root.finding; {
-	case c.root.shared && c.ID == findingid.Hardware: // the headline may say that the profile does not fit
+	case c.root.ofSeveral && c.ID == findingid.Hardware: // the headline may say that the profile does not fit
 		return s.withReason(f.Subject, f.Got) + ": expected " + f.Want
 	case len(c.Cables) > 0:
 		return c.line() + "; cable: " + render.CablesText(c.Cables)

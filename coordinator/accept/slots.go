@@ -7,15 +7,17 @@ import (
 )
 
 const (
+	// gbit is 1 Gb/s in GB/s.
+	gbit = 1.0 / 8
 	// slotTolerance is the share by which a slot's payload rate varies with payload size and read requests.
 	slotTolerance = 0.07
 	// minSlotHeadroom is how many times faster than a slot the healthy devices must be, or it may be their slot too.
 	minSlotHeadroom = 1.2
-	// minGuessedSlotGbps keeps a rate alone from suggesting a slot so slow that hardly any NIC is in one.
-	minGuessedSlotGbps = 50
+	// minGuessedSlotGBps keeps a rate alone from suggesting a slot so slow that hardly any NIC is in one.
+	minGuessedSlotGBps = 50 * gbit
 )
 
-// pcieSlot is a PCIe link and its RDMA payload rate in Gb/s, after 24 B of overhead per 256 B packet and 3 % for
+// pcieSlot is a PCIe link and its RDMA payload rate in GB/s, after 24 B of overhead per 256 B packet and 3 % for
 // link management.
 type pcieSlot struct {
 	name  string
@@ -26,9 +28,9 @@ type pcieSlot struct {
 
 func pcieSlots() []pcieSlot {
 	return []pcieSlot{
-		{"Gen3 x4", 8, 4, 28}, {"Gen3 x8", 8, 8, 56}, {"Gen3 x16", 8, 16, 112}, {"Gen4 x4", 16, 4, 56},
-		{"Gen4 x8", 16, 8, 112}, {"Gen4 x16", 16, 16, 223},
-		{"Gen5 x4", 32, 4, 112}, {"Gen5 x8", 32, 8, 223}, {"Gen5 x16", 32, 16, 447},
+		{"Gen3 x4", 8, 4, 28 * gbit}, {"Gen3 x8", 8, 8, 56 * gbit}, {"Gen3 x16", 8, 16, 112 * gbit}, {"Gen4 x4", 16, 4, 56 * gbit},
+		{"Gen4 x8", 16, 8, 112 * gbit}, {"Gen4 x16", 16, 16, 223 * gbit},
+		{"Gen5 x4", 32, 4, 112 * gbit}, {"Gen5 x8", 32, 8, 223 * gbit}, {"Gen5 x16", 32, 16, 447 * gbit},
 	}
 }
 
@@ -46,9 +48,9 @@ func slotOf(f record.Finding) (pcieSlot, bool) {
 }
 
 // slotsMatching returns the slots whose payload rate matches gbps and is well below that of healthy devices.
-func slotsMatching(gbps, healthyGbps float64) (out []pcieSlot) {
+func slotsMatching(gbps, healthyGBps float64) (out []pcieSlot) {
 	for _, s := range pcieSlots() {
-		if s.gbps >= minGuessedSlotGbps && matchesSlot(gbps, s.gbps) && healthyGbps > minSlotHeadroom*s.gbps {
+		if s.gbps >= minGuessedSlotGBps && matchesSlot(gbps, s.gbps) && healthyGBps > minSlotHeadroom*s.gbps {
 			out = append(out, s)
 		}
 	}

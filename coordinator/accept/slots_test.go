@@ -12,7 +12,7 @@ func TestPayloadRatesOfSlots(t *testing.T) {
 		var got []any
 		for _, lanes := range []int{2, 4, 8, 16} {
 			if s, ok := slotOf(record.Finding{Slot: &record.Slot{GTs: gts, Lanes: lanes}}); ok {
-				got = append(got, lanes, s.gbps)
+				got = append(got, lanes, s.gbps/gbit)
 			}
 		}
 		expectValues(t, want, got)
@@ -34,7 +34,7 @@ func TestWhichSlotsARateSuggests(t *testing.T) {
 		"a slot that no NIC is in":    {28, 400, "[]"},
 	} {
 		var names []string
-		for _, s := range slotsMatching(c.gbps, c.healthy) {
+		for _, s := range slotsMatching(c.gbps*gbit, c.healthy*gbit) {
 			names = append(names, s.name)
 		}
 		expectThat(t, rule, c.want, names)

@@ -43,7 +43,7 @@ func (in *Input) ownWrongData() string {
 			smallest = r
 		}
 	}
-	if smallest == nil || in.Stages == nil || 2*len(smallest.WrongNodes) <= len(in.Nodes) {
+	if smallest == nil || in.onlyPairs || 2*len(smallest.WrongNodes) <= len(in.Nodes) {
 		return ""
 	}
 	return fmt.Sprintf("its %s has wrong data on %d of %s", smallest.Op, len(smallest.WrongNodes), textfmt.Count(len(in.Nodes), "node"))

@@ -86,7 +86,7 @@ func TestSmallestGroupsDecideOnOwnWrongData(t *testing.T) {
 	expectThat(t, "more than half", "[] [] [4 6]", of(), of(wrong(2, 3)), of(wrong(2, 4)))
 	expectThat(t, "the smallest groups", "[4 6]", of(wrong(3, 6), wrong(2, 4), wrong(3, 5)))
 	expectThat(t, "the most nodes among those", "[5 6]", of(wrong(2, 2), wrong(2, 5), wrong(2, 4)))
-	expectThat(t, "only in an acceptance", "", (&Input{Results: []record.Result{wrong(2, 4)}}).ownWrongData())
+	expectThat(t, "only in an acceptance", "", (&Input{onlyPairs: true, Results: []record.Result{wrong(2, 4)}}).ownWrongData())
 	expectThat(t, "nodes of a group", "2 3 6", groupNodes(&record.Result{Nodes: 6, Pairs: []record.Pair{{}}}),
 		groupNodes(new(wrong(3, 1))), groupNodes(&record.Result{Nodes: 6}))
 }

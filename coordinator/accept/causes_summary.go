@@ -108,9 +108,9 @@ func (in *Input) remedyOf(c *pairs.Culprit) string {
 		return c.Remedy()
 	case c.Kind == pairs.Undecided && c.Decide != "":
 		return c.Decide
-	case isOneOfTwo(c) && c.Fix == "" && in.Stages != nil:
+	case isOneOfTwo(c) && c.Fix == "" && !in.onlyPairs:
 		return "test both with a third node; without one, swap the cable at one end, then at the other"
-	case isPortOrNode(c) && !hasCause && in.Stages == nil: // only pairs ran; the node's checks will show more
+	case isPortOrNode(c) && !hasCause && in.onlyPairs: // only pairs ran; the node's checks will show more
 		return ""
 	}
 	return c.Fix
@@ -151,7 +151,7 @@ func summarizeCauses(causes []Cause) string {
 // suspectsOf returns the nodes that a re-test of the causes must include.
 func suspectsOf(causes []Cause) (suspected []string) {
 	for _, c := range causes {
-		if c.root == nil || !c.root.shared || (c.root.culprit != nil && c.root.culprit.Kind != pairs.All) {
+		if c.root == nil || !c.root.ofSeveral || (c.root.culprit != nil && c.root.culprit.Kind != pairs.All) {
 			suspected = append(suspected, c.Nodes...)
 		}
 	}

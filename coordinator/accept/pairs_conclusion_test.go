@@ -362,7 +362,7 @@ func TestFollowUpMeasuresForLonger(t *testing.T) {
 
 func TestVerdictOfPairsIncludesOtherFindings(t *testing.T) {
 	for findings, want := range map[string]string{ // the verdict, and the numbers and names in the headline
-		"n1:gpu-xid:warn":                   "pass [6]",
+		"n1:gpu-xid:warn":                   "warn [n1]",
 		"n1:gpu-xid:fail":                   "fail [1 6 n1]",
 		"n9:member:fail":                    "fail [1 7 n9]",
 		"n1:pairs:fail":                     "fail [6]",

@@ -12,9 +12,9 @@ import (
 
 // Each rule applies to the values of inside, and not to those of outside.
 func TestThresholdsOfRules(t *testing.T) {
-	hasCause := func(want cause) func(float64) bool {
+	hasCause := func(want reason) func(float64) bool {
 		return func(gbps float64) bool {
-			got, _ := (&diagnosis{gbps: gbps, healthyGbps: 1000_000, culprit: new(pairs.Culprit)}).causeFromRate()
+			got, _ := (&diagnosis{gbps: gbps, healthyGBps: 1000_000, culprit: new(pairs.Culprit)}).causeFromRate()
 			return got == want
 		}
 	}
@@ -30,7 +30,7 @@ func TestThresholdsOfRules(t *testing.T) {
 		"half of the lanes":      {hasCause(halfWidth), []float64{421e3, 599e3}, []float64{419e3, 601e3}},
 		"a quarter of the lanes": {hasCause(quarterWidth), []float64{211e3, 289e3}, []float64{209e3, 291e3}},
 		"a setting": {func(x float64) bool {
-			return (&diagnosis{gbps: x, healthyGbps: 100, checks: []record.Finding{{ID: findingid.PCIeACS}}}).setting() != nil
+			return (&diagnosis{gbps: x, healthyGBps: 100, checks: []record.Finding{{ID: findingid.PCIeACS}}}).setting() != nil
 		}, []float64{1, 96.9}, []float64{97.1}},
 		"without NVLink": {func(x float64) bool {
 			f := record.Finding{ID: findingid.Limit, Measured: record.Measured{Value: x, Limit: 400}}

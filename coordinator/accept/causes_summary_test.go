@@ -96,10 +96,10 @@ func TestWhichRemedyACulpritGets(t *testing.T) {
 	} {
 		names := map[string]string{c.culprit.Remedy(): "default"}
 		names[""], names["fix"], names["decide"] = "none", "fix", "decide"
-		after := func(stages []Stage) string {
-			return cmp.Or(names[(&Input{Stages: stages}).remedyOf(&c.culprit)], "other")
+		after := func(onlyPairs bool) string {
+			return cmp.Or(names[(&Input{onlyPairs: onlyPairs}).remedyOf(&c.culprit)], "other")
 		}
-		expectThat(t, rule, c.want, after(nil), after([]Stage{}))
+		expectThat(t, rule, c.want, after(true), after(false))
 	}
 }
 
@@ -139,11 +139,11 @@ func TestNextStepAfterAPairTest(t *testing.T) {
 	}
 	port, every := of(pairs.Port, "b", "repair"), of(pairs.All, "a b", "")
 	expectThat(t, "the nodes of a part are suspects", "[b c d e f]", suspectsOf([]Cause{every, port, of(pairs.Leaf, "c d", ""),
-		{Nodes: []string{"z"}, root: &problem{shared: true}}, {Nodes: []string{"e"}}, {Nodes: []string{"f"}, root: new(problem)}}))
+		{Nodes: []string{"z"}, root: &problem{ofSeveral: true}}, {Nodes: []string{"e"}}, {Nodes: []string{"f"}, root: new(problem)}}))
 	expect := func(want string, table *pairs.Table, causes ...Cause) {
 		t.Helper()
 		in := pairedInput()
-		in.JoinFlags, in.Table = "-j", table
+		in.JoinFlags, in.Table, in.onlyPairs = "-j", table, true
 		if got := in.nextStep(causes, in.newRetester(nil, nil)); !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("%q does not match %q", got, want)
 		}

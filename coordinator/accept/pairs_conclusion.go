@@ -32,6 +32,19 @@ func (in *Input) fabricFault() *record.Finding {
 // ConcludePairs returns the conclusion of a pair test. The input needs the table, the report after Explain, any
 // other findings and, unless the table was imported, the results.
 func ConcludePairs(in Input) conclusion.Conclusion {
+	in.onlyPairs = true
+	c := in.concludeTable()
+	warning := slices.IndexFunc(in.Findings, func(f record.Finding) bool { return f.Verdict == record.Warn })
+	c.Found = in.Pairs.Found() || warning >= 0
+	if warning >= 0 && c.Verdict != record.Fail && !in.Pairs.Found() && !slices.ContainsFunc(in.Findings, BrokeOff) {
+		f := &in.Findings[warning]
+		c.Verdict, c.Nodes = record.Warn, "WARN: "+textfmt.Words(f.Node, f.Subject)+": "+f.Got
+	}
+	return c
+}
+
+// concludeTable is ConcludePairs without the warnings beside the table.
+func (in *Input) concludeTable() conclusion.Conclusion {
 	r := in.Pairs
 	c := in.baseConclusion(r.Verdict())
 	good, all := slices.Clone(r.Good), slices.Clone(in.Table.Nodes)
