@@ -8,11 +8,9 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math"
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/goccy/go-yaml"
@@ -435,26 +433,14 @@ func (l *Limit) Text() string {
 	return s
 }
 
-// Size is a number of bytes in a profile: 8, 64K, 1MiB, 16G. Units are powers of 1024.
+// Size is a number of bytes in a profile: 8, 64K, 1.5M, 16GiB. Units are powers of 1024.
 type Size int64
 
-// UnmarshalYAML parses a size.
+// UnmarshalYAML parses a size as a flag does.
 func (z *Size) UnmarshalYAML(text []byte) error {
-	s := strings.Trim(strings.TrimSpace(string(text)), `"'`)
-	t := strings.ToUpper(s)
-	t = strings.TrimSuffix(strings.TrimSuffix(t, "IB"), "B")
-	n := int64(1)
-	for i, u := range []string{"K", "M", "G", "T"} {
-		if strings.HasSuffix(t, u) {
-			t, n = strings.TrimSuffix(t, u), int64(1)<<(10*(i+1))
-		}
-	}
-	v, err := strconv.ParseInt(strings.TrimSpace(t), 10, 64)
-	if err != nil || v < 0 || v > math.MaxInt64/n {
-		return fmt.Errorf("size %q: expected a whole number of bytes with an optional suffix K, M, G or T, for example 16GiB", s)
-	}
-	*z = Size(v * n)
-	return nil
+	n, err := textfmt.ParseSize(strings.Trim(strings.TrimSpace(string(text)), `"'`))
+	*z = Size(n)
+	return err
 }
 
 // MarshalYAML formats the size in the largest unit that divides it.

@@ -160,7 +160,7 @@ func TestSizesInAProfile(t *testing.T) {
 			t.Errorf("%s: %d, written as %s, %v; want %d", text, size, written, err, want)
 		}
 	}
-	for _, text := range []string{"", "-1", "1.5G", "1P", "8388608T"} {
+	for _, text := range []string{"", "-1", "1P", "8388608T"} {
 		expectThat(t, text+" is refused", "true", new(Size).UnmarshalYAML([]byte(text)) != nil)
 	}
 }
@@ -250,5 +250,12 @@ func TestTextOfPatternsAndSizes(t *testing.T) {
 		if back = 0; back.UnmarshalYAML([]byte(n.String())) != nil || back != n {
 			t.Errorf("%s is not read back", n)
 		}
+	}
+}
+
+func TestSizeIsReadAsAFlagIs(t *testing.T) {
+	p, err := Parse(strings.NewReader("name: x\nlimits:\n- {test: pair, bytes: 1.5M, at_least: 1, unit: GB/s, source: us}"), "x")
+	if err != nil || p.Limits[0].Bytes != 1536<<10 {
+		t.Errorf("%+v, %v", p, err)
 	}
 }
