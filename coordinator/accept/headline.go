@@ -1,7 +1,6 @@
 package accept
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -79,10 +78,5 @@ func clusterClause(f *record.Finding) string {
 
 // worstFirst returns a copy of fs, sorted by verdict.
 func worstFirst(fs []record.Finding) []record.Finding {
-	order := []record.Verdict{record.Fail, record.Unknown, record.Warn, record.Pass, record.NA}
-	fs = slices.Clone(fs)
-	slices.SortStableFunc(fs, func(a, b record.Finding) int {
-		return cmp.Compare(slices.Index(order, a.Verdict), slices.Index(order, b.Verdict))
-	})
-	return fs
+	return slices.SortedStableFunc(slices.Values(fs), func(a, b record.Finding) int { return compareVerdicts(a.Verdict, b.Verdict) })
 }

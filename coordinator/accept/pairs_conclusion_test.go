@@ -383,7 +383,7 @@ func TestNodesThatDidNotPassAreSortedByTheirWorstFinding(t *testing.T) {
 		Pairs: &pairs.Report{Culprits: []pairs.Culprit{{Kind: pairs.Node, Nodes: []string{"b"}, Verdict: record.Warn}}}}
 	failed, suspected, unknown := in.classifyNotPassed([]string{"e"}, strings.Fields("a b c d e"))
 	expectValues(t, "[a] [b] [c d]", failed, suspected, unknown)
-	expectValues(t, "[d:fail c:unknown b:warn a:pass]", valuesOf(worstFirst(findingsFrom("a::pass b::warn c::unknown d::fail"))))
+	expectValues(t, "[d:fail b:warn c:unknown a:pass]", valuesOf(worstFirst(findingsFrom("a::pass b::warn c::unknown d::fail"))))
 }
 
 func TestLargestAllReduceIsTheLastValidOne(t *testing.T) {
