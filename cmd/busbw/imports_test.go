@@ -31,7 +31,7 @@ func allowedImports() map[string]string {
 		"coordinator/drift":       "coordinator/pairs",
 		"coordinator/pairs/parse": "coordinator/pairs reports/imports",
 		"coordinator/pairs":       "reports",
-		"coordinator/plan":        "coordinator/profile",
+		"coordinator/plan":        "coordinator/profile reports/render",
 		"coordinator/cables":      "rdma reports",
 		"coordinator/document":    "",
 
