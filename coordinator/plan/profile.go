@@ -1,11 +1,13 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/coordinator/profile"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -27,7 +29,7 @@ func FromProfile(p *profile.Profile) (*Cluster, error) {
 	case p.GPUs.NVLinkGBps > 0:
 		c.NVLink.GBps = exact(p.GPUs.NVLinkGBps)
 	case generation == ncclmodel.PCIe && p.PCIe != nil:
-		c.NVLink.GBps = exact(record.PCIeGbps(record.PCIeSpeed(p.PCIe.Gen), p.PCIe.Width) / 8)
+		c.NVLink.GBps = exact(hardware.PCIeGbps(hardware.PCIeSpeed(p.PCIe.Gen), p.PCIe.Width) / 8)
 	case generation != "":
 		nvlink, _ := typicalRates(c.GPU)
 		c.NVLink.GBps = exact(nvlink)
@@ -90,7 +92,7 @@ func predictBand(p *profile.Profile, s profile.Shape) profile.Band {
 		c.NVLink.Domain = c.GPUs
 	}
 	if bridged := c.GPU == string(ncclmodel.PCIe) && p.GPUs.NVLinks > 0; bridged && s.Nodes == 1 && s.RanksPerNode == 2 {
-		rate := float64(p.GPUs.NVLinks) * bridgeLinkGBps
+		rate := float64(p.GPUs.NVLinks) * cmp.Or(hardware.GPUOf(p.GPUs.Product).Family, hardware.Ampere).NVLink().GBps
 		c.GPU, c.NVLink.GBps = "", Range{Low: rate, High: rate}
 	}
 	if c.checkNCCL(s.Op, s.Bytes, s.Nodes) != nil {
@@ -102,5 +104,3 @@ func predictBand(p *profile.Profile, s profile.Shape) profile.Band {
 	times := system.Predict(s.Op, got.Bytes, s.Nodes)
 	return profile.Band{Slow: got.busbw(times.High), Fast: got.busbw(times.Low)}
 }
-
-const bridgeLinkGBps = 25 // per direction, for each link of the bridges of A100 and H100

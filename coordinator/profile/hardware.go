@@ -39,7 +39,7 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 			}
 			names = append(names, x.Name)
 		}
-		got, hiddenGPUs := countNames(names), record.CountHidden(t.Hidden, record.GPUs)
+		got, hiddenGPUs := textfmt.CountEach(names), record.CountHidden(t.Hidden, record.GPUs)
 		switch {
 		case len(t.GPUs) == 0 && t.NoGPUs != "":
 			add("GPUs", record.Unknown, t.NoGPUs, want, "")
@@ -170,23 +170,6 @@ func (p *Profile) checkNVLinks(x record.GPU, add func(subject string, v record.V
 	default:
 		add(subject, record.Pass, fmt.Sprintf("%d up", up), want, "")
 	}
-}
-
-// countNames counts equal names: "8 × NVIDIA H100 80GB HBM3".
-func countNames(names []string) string {
-	count := map[string]int{}
-	var order []string
-	for _, n := range names {
-		count[n]++
-		if count[n] == 1 {
-			order = append(order, n)
-		}
-	}
-	var s []string
-	for _, n := range order {
-		s = append(s, fmt.Sprintf("%d × %s", count[n], n))
-	}
-	return strings.Join(s, ", ")
 }
 
 // IsFor reports whether a node may be of the profile's type. It is not if it has other GPUs, or a full set of working ports

@@ -2,7 +2,6 @@ package profile
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"busbw/rdma/naming"
@@ -38,7 +37,6 @@ func TestGPUsAgainstAProfileOfThree(t *testing.T) {
 		expectThat(t, c.rule, "[3]", numbersOfText(found[0].Want))
 		expectThat(t, c.rule, string(record.GPUs), found[0].Device.Class)
 	}
-	expectThat(t, "models are counted", "[3 1]", numbersOfText(countNames(strings.Fields("H X H H"))))
 }
 
 func TestNVLinksOfEachGPUAgainstAProfile(t *testing.T) {

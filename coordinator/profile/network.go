@@ -10,6 +10,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/rdma/naming"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -170,7 +171,7 @@ func networkOf(t *record.Topology, downOnAll []string) record.Network {
 
 // portOf returns the rates of a working NIC's ports.
 func portOf(x record.NIC) record.Network {
-	n := record.Network{Gbps: *x.Gbps, Link: x.Layer, MaxGbps: x.MaxGbps, PathGbps: math.Round(x.PathGbps * record.PCIeEfficiency)}
+	n := record.Network{Gbps: *x.Gbps, Link: x.Layer, MaxGbps: x.MaxGbps, PathGbps: math.Round(x.PathGbps * hardware.PCIeEfficiency)}
 	link := *x.Gbps
 	if len(x.Links) > 0 {
 		link = slices.Max(x.Links)
@@ -189,18 +190,13 @@ func portOf(x record.NIC) record.Network {
 	return n
 }
 
-// pcieGbps returns the data rate of a PCIe link.
-func pcieGbps(gen, width int) float64 {
-	return math.Round(record.PCIeGbps(record.PCIeSpeed(gen), width) * record.PCIeEfficiency)
-}
-
 // hostPathGbps returns what PCIe carries between a NIC and host memory while all data NICs work, or 0 if that is unknown.
 func hostPathGbps(t *record.Topology, x record.NIC, data []record.NIC) float64 {
 	if x.PCIeGen == nil || x.PCIeWidth == nil {
 		return 0
 	}
-	gbps := pcieGbps(*x.PCIeGen, *x.PCIeWidth)
-	if x.PathGbps == 0 && gbps < pcieGbps(5, 16) { // a hypervisor may have invented it
+	gbps := hardware.SlotGbps(*x.PCIeGen, *x.PCIeWidth)
+	if x.PathGbps == 0 && gbps < hardware.SlotGbps(5, 16) { // a hypervisor may have invented it
 		return 0
 	}
 	for _, s := range t.Shared {
@@ -213,7 +209,7 @@ func hostPathGbps(t *record.Topology, x record.NIC, data []record.NIC) float64 {
 				cards[record.Device{PCI: other.PCI}.Card()] = true
 			}
 		}
-		gbps = min(gbps, math.Round(8**s.GBps*record.PCIeEfficiency/float64(len(cards))))
+		gbps = min(gbps, math.Round(8**s.GBps*hardware.PCIeEfficiency/float64(len(cards))))
 	}
 	return gbps
 }

@@ -12,6 +12,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/document"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -243,7 +244,7 @@ func (p *Profile) networkFor(found record.Network) record.Network {
 	}
 	n.Link = cmp.Or(least.Link, n.Link)
 	if p.PCIe != nil {
-		slot := pcieGbps(p.PCIe.Gen, p.PCIe.Width)
+		slot := hardware.SlotGbps(p.PCIe.Gen, p.PCIe.Width)
 		n.HostGbps = max(n.HostGbps, slot)
 		if n.PathGbps > 0 {
 			n.PathGbps = max(n.PathGbps, slot)

@@ -1,6 +1,9 @@
 package hardware
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // pcieSpeeds lists the GT/s per lane, from generation 1 on.
 var pcieSpeeds = []float64{2.5, 5, 8, 16, 32, 64, 128}
@@ -35,3 +38,8 @@ func PCIeGbps(gts float64, lanes int) float64 {
 // PCIeEfficiency is the share of that rate that carries data: 256-byte packets have 24 bytes of overhead, and flow
 // control and acknowledgments take 3 %.
 const PCIeEfficiency = 256.0 / 280 * 0.97
+
+// SlotGbps returns the data that a link of a generation and width carries per direction, in whole Gb/s.
+func SlotGbps(generation, lanes int) float64 {
+	return math.Round(PCIeGbps(PCIeSpeed(generation), lanes) * PCIeEfficiency)
+}

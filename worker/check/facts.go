@@ -12,6 +12,7 @@ import (
 	"busbw/rdma"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 	"busbw/worker/judge"
 	"busbw/worker/node"
 )
@@ -96,7 +97,7 @@ func (s *snapshot) gpuFacts(put func(name, value string)) {
 			gpus = append(gpus, g.Name)
 		}
 	}
-	put("GPUs", countValues(gpus))
+	put("GPUs", textfmt.CountEach(gpus))
 }
 
 func (s *snapshot) rdmaFacts(put func(name, value string)) {
@@ -125,19 +126,19 @@ func (s *snapshot) rdmaFacts(put func(name, value string)) {
 			mtus = append(mtus, fmt.Sprint(p.NetMTU))
 		}
 	}
-	put("RDMA devices", countValues(kinds))
+	put("RDMA devices", textfmt.CountEach(kinds))
 	if len(s.hcas) > 0 {
 		put("RDMA ports active", fmt.Sprint(active))
 	}
-	put("RDMA port rates", countValues(rates))
+	put("RDMA port rates", textfmt.CountEach(rates))
 	slices.Sort(sms)
 	put("subnet manager", strings.Join(slices.Compact(sms), ", "))
-	put("RDMA interface MTU", countValues(mtus))
+	put("RDMA interface MTU", textfmt.CountEach(mtus))
 	for k, v := range firmware {
-		put("firmware of "+cmp.Or(k, "RDMA devices"), countValues(v))
+		put("firmware of "+cmp.Or(k, "RDMA devices"), textfmt.CountEach(v))
 	}
 	for k, v := range boards {
-		put("board of "+cmp.Or(k, "RDMA devices"), countValues(v))
+		put("board of "+cmp.Or(k, "RDMA devices"), textfmt.CountEach(v))
 	}
 	var rows []string
 	for _, t := range s.gidTables() {
@@ -145,21 +146,7 @@ func (s *snapshot) rdmaFacts(put func(name, value string)) {
 			rows = append(rows, fmt.Sprint(best.Index))
 		}
 	}
-	put("RoCE GID row", countValues(rows))
-}
-
-// countValues counts equal values: "8 × MT4129", "1 × 200 Gb/s, 7 × 400 Gb/s".
-func countValues(vs []string) string {
-	n := map[string]int{}
-	for _, v := range vs {
-		n[v]++
-	}
-	var out []string
-	for v, k := range n {
-		out = append(out, fmt.Sprintf("%d × %s", k, v))
-	}
-	slices.Sort(out)
-	return strings.Join(out, ", ")
+	put("RoCE GID row", textfmt.CountEach(rows))
 }
 
 // fieldValue returns the value of the first line of the form "name: value".
