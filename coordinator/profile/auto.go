@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -80,9 +81,9 @@ func builtinWhere(fits func(*Profile) bool) *Profile {
 
 // hasGPUs reports whether a built-in profile is for a set of GPUs and their NVLinks. What was not reported counts as equal.
 func (p *Profile) hasGPUs(g gpuSet) bool {
-	isBoard, isCard := p.GPUs.NVLinkGBps > 0, g.withoutSwitch || slices.Contains(strings.Fields(g.model), "NVL")
-	sameLinks := (g.nvlinks == 0 || g.nvlinks >= p.GPUs.NVLinks) && !(isBoard && isCard)
-	return regexp.MustCompile(p.GPUs.Product).MatchString(g.model) && (g.count == 0 || g.count == p.GPUs.Count) && sameLinks
+	lacksSwitch := p.GPUs.NVLinkGBps > 0 && g.withoutSwitch
+	sameLinks := (g.nvlinks == 0 || g.nvlinks >= p.GPUs.NVLinks) && !lacksSwitch
+	return p.GPUs.fits(g.model) && (g.count == 0 || g.count == p.GPUs.Count) && sameLinks
 }
 
 // Fitting returns the name of a built-in profile that has limits for the hardware, or else Auto. It returns "" for nodes
@@ -166,7 +167,7 @@ func (p *Profile) missingLimits() []record.Finding {
 	}
 	return []record.Finding{{ID: findingid.Hardware, Verdict: record.Unknown, Subject: "limits of profile " + p.Name,
 		Got:  "none for " + strings.Join(missing, ", ") + ": the nodes are only compared with each other there",
-		Want: "a published table of healthy nodes with this hardware"}}
+		Want: "a published table of healthy nodes with this hardware" + hardware.IfUnlisted(p.found.gpus.model)}}
 }
 
 // Origin says where the hardware of a profile as found comes from. It is "" for other profiles, and for nil.

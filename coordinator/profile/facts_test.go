@@ -1,12 +1,76 @@
 package profile
 
-import "testing"
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/reports/hardware"
+	"busbw/reports/record"
+)
 
 func TestSizesAreReadAsInAFlag(t *testing.T) {
 	for text, want := range map[string]Size{"1.5M": 3 << 19, "'16GiB'": 16 << 30, "1e9": 1e9} {
 		var got Size
 		if err := got.UnmarshalYAML([]byte(text)); err != nil || got != want {
 			t.Errorf("%s is %d (%v), want %d", text, got, err, want)
+		}
+	}
+}
+
+func TestProfilesAgreeWithTheTableOfGPUs(t *testing.T) {
+	for _, name := range Names() {
+		stated := builtin(t, name).GPUs
+		gpu := hardware.GPUOf(stated.Product)
+		isLinksKnown := gpu.Links > 0 || gpu.Form == hardware.Card
+		switch {
+		case !gpu.IsListed():
+			t.Errorf("%s: %s is unlisted", name, stated.Product)
+		case isLinksKnown && stated.NVLinks != gpu.Links, gpu.IsModule() && stated.NVLinkGBps != gpu.NVLinkGBps():
+			t.Errorf("%s: %d links and %g GB/s, but a %s has %d and %g", name, stated.NVLinks, stated.NVLinkGBps, gpu.Model, gpu.Links,
+				gpu.NVLinkGBps())
+		case gpu.Form == hardware.Rack != (stated.DomainNodes > 1):
+			t.Errorf("%s: domains of %d nodes, but a %s has form %d", name, stated.DomainNodes, gpu.Model, gpu.Form)
+		}
+	}
+}
+
+func TestACardDoesNotFitTheProfileOfItsBoard(t *testing.T) {
+	for _, c := range []struct {
+		product, model string
+		fits           bool
+	}{
+		{"NVIDIA H200", "NVIDIA H200", true}, {"NVIDIA H200", "NVIDIA H200 NVL", false}, {"H200 NVL", "NVIDIA H200 NVL", true},
+		{"H100.*(SXM|NVL)", "NVIDIA H100 NVL", true}, {"A100", "NVIDIA A100 80GB PCIe", true}, {"NVIDIA H200", "NVIDIA B200", false},
+	} {
+		p := builtin(t, "hgx-h200-ndr")
+		p.GPUs.Product = c.product
+		_, nodeFits := p.Hardware(board(c.model, 8, 8, 400))
+		log := logOn(c.model, 2, 8, 400)
+		isWarning := func(f record.Finding) bool { return f.Verdict == record.Warn && f.Subject == "GPUs" }
+		logFits := !slices.ContainsFunc(p.For(FoundInResults(log)).Rates(log, nil), isWarning)
+		if nodeFits != c.fits || logFits != c.fits {
+			t.Errorf("%s for %s: a node fits: %t, a log: %t; want %t", c.product, c.model, nodeFits, logFits, c.fits)
+		}
+	}
+}
+
+// logOn returns an imported all_reduce of 8 GiB.
+func logOn(model string, nodes, perNode int, gbps float64) []record.Result {
+	r := logRow("all_reduce", nodes, nodes*perNode, 8<<30, gbps)
+	r.Config = map[string]string{importedGPUKey: model}
+	return []record.Result{r}
+}
+
+func TestAutoCallsAnUnlistedGPUUnlisted(t *testing.T) {
+	for model, want := range map[string]bool{"NVIDIA X1": true, "NVIDIA L4": false} {
+		log := logOn(model, 2, 8, 400)
+		ofLog := NewAuto().For(FoundInResults(log)).Rates(log, nil)
+		ofNode := NewAuto().For(FoundInTopologies([]record.Topology{board(model, 8, 8, 400)})).missingLimits()
+		for _, found := range [][]record.Finding{ofLog, ofNode} {
+			if len(found) != 1 || found[0].Verdict != record.Unknown || strings.Contains(found[0].Want, "unlisted") != want {
+				t.Errorf("%s: %v", model, found)
+			}
 		}
 	}
 }

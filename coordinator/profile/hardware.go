@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -30,11 +31,10 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 	if g := p.GPUs; g != nil {
 		want := expectation{fmt.Sprintf("%d × %s", g.Count, describePattern(g.Product)), g.Source}
 		device = record.Device{Class: record.GPUs}
-		product := regexp.MustCompile(g.Product) // validate has compiled it
 		match := 0
 		var names []string
 		for _, x := range t.GPUs {
-			if product.MatchString(x.Name) {
+			if g.fits(x.Name) {
 				match++
 			}
 			names = append(names, x.Name)
@@ -59,7 +59,7 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 		}
 		if g.NVLinks > 0 {
 			for _, x := range t.GPUs {
-				if product.MatchString(x.Name) {
+				if g.fits(x.Name) {
 					device = record.GPUDevice(x.Index, x.PCI)
 					p.checkNVLinks(x, add)
 				}
@@ -141,6 +141,17 @@ func (n *NICs) portsIn(x record.NIC) (ports float64) {
 		return *x.Gbps / x.AdapterGbps
 	}
 	return 0
+}
+
+// fits reports whether a GPU of this name is of the profile's model. The name of a board, such as H200, is also part of that of
+// its card, which cannot reach the board's limits.
+func (g *GPUs) fits(name string) bool {
+	gpu := hardware.GPUOf(name)
+	isForBoards := g.NVLinkGBps > 0 && hardware.GPUOf(g.Product).IsModule()
+	if isForBoards && gpu.IsCard() && !gpu.IsNamedIn(g.Product) {
+		return false
+	}
+	return regexp.MustCompile(g.Product).MatchString(name) // validate has compiled it
 }
 
 // describePattern rewrites a product pattern for display: "H100.*(HBM3|SXM)" becomes "H100 … (HBM3 or SXM)".

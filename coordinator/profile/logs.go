@@ -3,12 +3,12 @@ package profile
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"busbw/collectives"
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
@@ -157,7 +157,7 @@ func (p *Profile) limitsFor(r *record.Result) string {
 		return "the hardware, which these results do not show: name a profile (busbw profile list); for ports, --network is enough"
 	}
 	if len(same) == 0 {
-		return "a test for which profile " + p.Name + " has a limit"
+		return "a test for which profile " + p.Name + " has a limit" + hardware.IfUnlisted(p.found.gpus.model)
 	}
 	return strings.Join(same[:min(len(same), 3)], "; or ")
 }
@@ -179,11 +179,10 @@ func (p *Profile) otherModels(results []record.Result) (out []record.Finding) {
 	if p.GPUs == nil {
 		return nil
 	}
-	product := regexp.MustCompile(p.GPUs.Product) // validate has compiled it
 	seen := map[string]bool{"": true}
 	for i := range results {
 		model := gpuModelOf(&results[i])
-		if !seen[model] && !product.MatchString(model) {
+		if !seen[model] && !p.GPUs.fits(model) {
 			f := record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Subject: "GPUs", Got: model,
 				Remedy: "the profile is for another GPU model; see busbw profile list"}
 			expectation{describePattern(p.GPUs.Product), p.GPUs.Source}.setIn(&f)

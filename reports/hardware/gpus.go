@@ -136,6 +136,9 @@ func hasWords(words []string, wanted string) bool {
 // IsListed reports whether the table has the model.
 func (g GPU) IsListed() bool { return g.Model != "" }
 
+// IsNamedIn reports whether a text has all words of the model.
+func (g GPU) IsNamedIn(text string) bool { return hasWords(Words(text), g.Model) }
+
 // Has reports whether the model has a trait.
 func (g GPU) Has(t Trait) bool { return g.traits&t != 0 }
 
@@ -147,3 +150,11 @@ func (g GPU) IsModule() bool { return g.Form == Board || g.Form == Rack }
 
 // NVLinkGBps returns the payload rate of all wired links per direction, or 0 if their number is unknown.
 func (g GPU) NVLinkGBps() float64 { return float64(g.Links) * g.Family.NVLink().GBps }
+
+// IfUnlisted returns a remark for a result that would use the facts of the GPU with this name, if it were listed. Otherwise it returns "".
+func IfUnlisted(name string) string {
+	if name == "" || GPUOf(name).IsListed() {
+		return ""
+	}
+	return " (" + name + " is unlisted)"
+}

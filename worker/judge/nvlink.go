@@ -29,7 +29,7 @@ func NVLinks(gpus []record.GPU, from Origin, node string, truncated map[int]bool
 	}
 	if total > 1 && numAllDown == total && !hardware.GPUOf(gpus[0].Name).IsCard() {
 		return []record.Finding{{ID: findingid.GPUNVLink, Node: node, Subject: "all GPUs", Verdict: record.Fail,
-			Got: fmt.Sprintf("every NVLink of %d GPUs is inactive", total), Want: "links up" + ifUnlisted(gpus[0].Name),
+			Got: fmt.Sprintf("every NVLink of %d GPUs is inactive", total), Want: "links up" + hardware.IfUnlisted(gpus[0].Name),
 			Evidence: []record.Evidence{from.evidence("link state", "inactive on all")},
 			Remedy: "start the fabric manager (systemctl status nvidia-fabricmanager, same version as the driver); " +
 				"faulty GPUs would not lose all links at once"}}
@@ -110,23 +110,15 @@ func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp
 	case known:
 		f.Want = fmt.Sprintf("%d links (%s)", wired, g.Name)
 	case len(down) > 0 && n < maxUp:
-		f.Verdict, f.Want = record.Fail, fmt.Sprintf("%d links, like other GPUs of this node%s", maxUp, ifUnlisted(g.Name))
+		f.Verdict, f.Want = record.Fail, fmt.Sprintf("%d links, like other GPUs of this node%s", maxUp, hardware.IfUnlisted(g.Name))
 		f.Remedy = "reset the GPU, then reboot the node; then check the baseboard"
 	case len(down) > 0:
 		f.Verdict = record.Unknown
-		f.Got += "; the expected number for this model is unknown, and no other GPU has more" + ifUnlisted(g.Name)
+		f.Got += "; the expected number for this model is unknown, and no other GPU has more" + hardware.IfUnlisted(g.Name)
 	default:
-		f.Want = "none inactive" + ifUnlisted(g.Name)
+		f.Want = "none inactive" + hardware.IfUnlisted(g.Name)
 	}
 	return f
-}
-
-// ifUnlisted returns a remark for a verdict that would use the facts of a GPU's model, if they were known.
-func ifUnlisted(name string) string {
-	if name == "" || hardware.GPUOf(name).IsListed() {
-		return ""
-	}
-	return " (" + name + " is unlisted)"
 }
 
 // minNVLinkShare accepts both the signaling rate of a link and its effective rate, which is 0.9412 of that.
