@@ -73,7 +73,7 @@ func TestThresholdsOfPredicates(t *testing.T) {
 		"sustained":          {func(x float64) bool { return burnFails(int(x), 50) }, 5, 4},
 		"not above a slot":   {func(x float64) bool { return matchesSlot(x, 200) }, 213.9, 214.1},
 		"not below a slot":   {func(x float64) bool { return matchesSlot(x, 200) }, 186.1, 185.9},
-		"others are faster":  {func(x float64) bool { return slotsMatching(223*gbit, x*gbit) != nil }, 267.7, 267.5},
+		"others are faster":  {func(x float64) bool { return slotsMatching(235*gbit, x*gbit) != nil }, 268.9, 268.7},
 		"a likely slot":      {func(x float64) bool { return slotsMatching(x*gbit, 400*gbit) != nil }, 56, 28},
 		"loopback is faster": {func(x float64) bool { return (&judgedDevice{gbps: x}).outruns(&pairs.Culprit{GBps: 20}) }, 23.1, 22.9},
 	} {

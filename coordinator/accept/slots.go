@@ -1,8 +1,10 @@
 package accept
 
 import (
+	"fmt"
 	"math"
 
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -17,8 +19,7 @@ const (
 	minGuessedSlotGBps = 50 * gbit
 )
 
-// pcieSlot is a PCIe link and its RDMA payload rate in GB/s, after 24 B of overhead per 256 B packet and 3 % for
-// link management.
+// pcieSlot is a PCIe link and its RDMA payload rate in GB/s.
 type pcieSlot struct {
 	name  string
 	gts   float64
@@ -26,12 +27,14 @@ type pcieSlot struct {
 	gbps  float64
 }
 
-func pcieSlots() []pcieSlot {
-	return []pcieSlot{
-		{"Gen3 x4", 8, 4, 28 * gbit}, {"Gen3 x8", 8, 8, 56 * gbit}, {"Gen3 x16", 8, 16, 112 * gbit}, {"Gen4 x4", 16, 4, 56 * gbit},
-		{"Gen4 x8", 16, 8, 112 * gbit}, {"Gen4 x16", 16, 16, 223 * gbit},
-		{"Gen5 x4", 32, 4, 112 * gbit}, {"Gen5 x8", 32, 8, 223 * gbit}, {"Gen5 x16", 32, 16, 447 * gbit},
+// pcieSlots returns the slots that RDMA NICs are found in.
+func pcieSlots() (all []pcieSlot) {
+	for gen := 3; gen <= hardware.NewestPCIe; gen++ {
+		for _, lanes := range []int{4, 8, 16} {
+			all = append(all, pcieSlot{fmt.Sprintf("Gen%d x%d", gen, lanes), hardware.PCIeSpeed(gen), lanes, hardware.SlotGbps(gen, lanes) * gbit})
+		}
 	}
+	return all
 }
 
 // matchesSlot reports whether a rate is close to a slot's payload rate.
