@@ -74,3 +74,21 @@ func TestAutoCallsAnUnlistedGPUUnlisted(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnreadNVLinkIsUnknown(t *testing.T) {
+	for _, c := range []struct {
+		unread, down int
+		want         record.Verdict
+	}{{0, 0, record.Pass}, {1, 0, record.Unknown}, {18, 0, record.Unknown}, {0, 1, record.Fail}, {1, 1, record.Fail}} {
+		node := board(h100Model, 8, 8, 400)
+		node.GPUs[3].NVLinks = make([]record.NVLink, 18)
+		for i := c.unread; i < 18; i++ {
+			node.GPUs[3].NVLinks[i].Up = new(i >= c.unread+c.down)
+		}
+		found, _ := builtin(t, "hgx-h100-ndr").Hardware(node)
+		found = slices.DeleteFunc(found, func(f record.Finding) bool { return f.Subject != "GPU 3 NVLink" })
+		if len(found) != 1 || found[0].Verdict != c.want {
+			t.Errorf("%d unread and %d down: %v, want %s", c.unread, c.down, found, c.want)
+		}
+	}
+}

@@ -161,20 +161,21 @@ func describePattern(expression string) string {
 
 // checkNVLinks compares a GPU's active NVLinks with the profile.
 func (p *Profile) checkNVLinks(x record.GPU, add func(subject string, v record.Verdict, got string, want expectation, remedy string)) {
-	up, reported := 0, false
+	up, unread := 0, 0
 	for _, l := range x.NVLinks {
-		if l.Up != nil {
-			reported = true
-			if *l.Up {
-				up++
-			}
+		if l.Up == nil {
+			unread++
+		} else if *l.Up {
+			up++
 		}
 	}
 	want := expectation{fmt.Sprintf("%d links", p.GPUs.NVLinks), p.GPUs.Source}
 	subject := fmt.Sprintf("GPU %d NVLink", x.Index)
 	switch {
-	case !reported:
+	case unread == len(x.NVLinks):
 		add(subject, record.Unknown, "not reported by the driver", want, "")
+	case up < p.GPUs.NVLinks && up+unread >= p.GPUs.NVLinks:
+		add(subject, record.Unknown, fmt.Sprintf("%d up; the state of %d could not be read", up, unread), want, "")
 	case up < p.GPUs.NVLinks:
 		add(subject, record.Fail, fmt.Sprintf("%d up", up), want,
 			"restart the fabric manager; then reset the GPU; if the links stay down, suspect the baseboard")
