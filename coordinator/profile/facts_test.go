@@ -92,3 +92,29 @@ func TestAnUnreadNVLinkIsUnknown(t *testing.T) {
 		}
 	}
 }
+
+func TestANetworkIsReadAsItIsPrinted(t *testing.T) {
+	for _, link := range []string{"", "InfiniBand", "Ethernet", "EFA"} {
+		want := record.Network{Ports: 16, Gbps: 212.5, Link: link}
+		if got, err := ParseNetwork(describeNetwork(want)); err != nil || got != want {
+			t.Errorf("%s: %s, %v", describeNetwork(want), describeNetwork(got), err)
+		}
+	}
+	for text, isValid := range map[string]bool{
+		"8x400Gb/s": true, "8x400Gbps": true, " 8 x 400 ": true, "8x400-InfiniBand": true, "8\u00a0×\u00a0400 Gb/s RoCE": true,
+		"8x400 GB/s": false, "8 400": false, "8x400 Omni-Path": false, "8x4 00": false,
+	} {
+		if got, err := ParseNetwork(text); (err == nil) != isValid || isValid && totalGbps(got) != 3200 {
+			t.Errorf("%q: %s, %v", text, describeNetwork(got), err)
+		}
+	}
+}
+
+func TestAFractionIsNoShare(t *testing.T) {
+	for share, isValid := range map[string]bool{"0.8": false, "1": false, "1.1": true, "80": true} {
+		text := "name: a\ntitle: a\nnics: {count: 8, gbps: 400, source: s}\nlimits:\n- {test: pair, percent_of: {port: " + share + "}, source: s}\n"
+		if _, err := Parse([]byte(text)); (err == nil) != isValid {
+			t.Errorf("%s: %v", share, err)
+		}
+	}
+}

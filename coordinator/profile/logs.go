@@ -154,7 +154,7 @@ func (p *Profile) limitsFor(r *record.Result) string {
 		same = other
 	}
 	if len(same) == 0 && p.AsFound && p.found.gpus.model == "" {
-		return "the hardware, which these results do not show: name a profile (busbw profile list); for ports, --network is enough"
+		return "the GPU model, which these results do not show: name a profile (busbw profile list); --network alone suits only tests of ports"
 	}
 	if len(same) == 0 {
 		return "a test for which profile " + p.Name + " has a limit" + hardware.IfUnlisted(p.found.gpus.model)

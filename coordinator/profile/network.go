@@ -11,6 +11,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/rdma/naming"
 	"busbw/reports/hardware"
+	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 )
 
@@ -23,14 +24,19 @@ const (
 // maxPorts is above the 32 of the largest nodes, and below the rates of ports, so that "400x8" is refused.
 const maxPorts = 64
 
-// ParseNetwork parses a node's network: "8x400" for eight ports of 400 Gb/s, optionally followed by -ib, -roce or -efa.
-func ParseNetwork(text string) (record.Network, error) {
-	ports, kind, hasKind := strings.Cut(strings.ToLower(text), "-")
-	count, rate, _ := strings.Cut(strings.ReplaceAll(ports, "×", "x"), "x")
-	n := record.Network{Link: map[string]string{"ib": naming.InfiniBand, "roce": naming.Ethernet, efaFabric: efaLink}[kind]}
-	n.Ports, _ = strconv.Atoi(count) // an error leaves a value that is out of range
-	n.Gbps, _ = strconv.ParseFloat(strings.TrimSuffix(rate, "g"), 64)
-	if n.Ports < 1 || n.Ports > maxPorts || !(n.Gbps >= 1 && n.Gbps < 1e5) || hasKind && n.Link == "" {
+var networkSyntax = lazyregexp.New(`^(\d+) ?[x×] ?([\d.]+) ?(?:g|gb/s|gbps|gbit/s)?(?:[- ](ib|infiniband|roce|ethernet|efa))?$`)
+
+// ParseNetwork parses a node's network: "8x400" for eight ports of 400 Gb/s, optionally followed by -ib, -roce or -efa. It also
+// takes what describeNetwork prints.
+func ParseNetwork(text string) (n record.Network, err error) {
+	m := networkSyntax.FindStringSubmatch(strings.ToLower(strings.Join(strings.Fields(text), " ")))
+	if isInBytes := strings.Contains(text, "GB"); m != nil && !isInBytes {
+		n.Ports, _ = strconv.Atoi(m[1]) // an error leaves a value that is out of range
+		n.Gbps, _ = strconv.ParseFloat(m[2], 64)
+		n.Link = map[string]string{"ib": naming.InfiniBand, "infiniband": naming.InfiniBand,
+			"roce": naming.Ethernet, "ethernet": naming.Ethernet, efaFabric: efaLink}[m[3]]
+	}
+	if n.Ports < 1 || n.Ports > maxPorts || !(n.Gbps >= 1 && n.Gbps < 1e5) {
 		return n, fmt.Errorf("%.40q: expected a node's ports and their Gb/s, such as 8x400, optionally with -ib, -roce or -efa", text)
 	}
 	return n, nil
