@@ -51,6 +51,9 @@ func (p *Profile) fromHardware(found Found) *Profile {
 	}
 	if out.GPUs != nil {
 		title = append(title, fmt.Sprintf("%d × %s", out.GPUs.Count, textfmt.OneLine(g.model)))
+		if g.count == 0 { // results show only the model
+			title[0] = "an assumed " + title[0]
+		}
 	}
 	if out.NICs != nil {
 		groups = append(groups, pairGroup(out.NICs.network()))

@@ -118,3 +118,32 @@ func TestAFractionIsNoShare(t *testing.T) {
 		}
 	}
 }
+
+// Four ports of 400 Gb/s carry 200 GB/s, of which the limit is 75 %.
+func TestAPassByAnAssumedNumberOfGPUsWarns(t *testing.T) {
+	for _, c := range []struct {
+		profile, network string
+		perNode          int
+		gbps             float64
+		want             record.Verdict
+	}{
+		{Auto, "4x400", 4, 70, record.Fail}, {Auto, "4x400", 4, 80, record.Warn}, {Auto, "4x400", 4, 145, record.Warn},
+		{Auto, "4x400", 4, 155, record.Pass}, {Auto, "4x400", 8, 155, record.Pass},
+		{Auto, "8x400", 1, 45, record.Pass}, {Auto, "", 4, 155, record.Pass}, {"hgx-h100-ndr", "4x400", 4, 90, record.Pass},
+	} {
+		p := NewAuto()
+		if c.profile != Auto {
+			p = builtin(t, c.profile)
+		}
+		if n, err := ParseNetwork(c.network); err == nil {
+			p = p.WithNetwork(n)
+		}
+		log := logOn(h100Model, 4, c.perNode, c.gbps)
+		found := p.For(FoundInResults(log)).Rates(log, nil)
+		if len(found) != 1 || found[0].Verdict != c.want || strings.Contains(found[0].Got, "of a node's 8 GPUs") != (c.perNode < 8) {
+			t.Errorf("%s on %q, %d ranks per node at %g GB/s: %v, want %s", c.profile, c.network, c.perNode, c.gbps, found, c.want)
+		} else if c.want == record.Warn && !strings.Contains(found[0].Got, "150 GB/s") {
+			t.Errorf("%q lacks the other limit", found[0].Got)
+		}
+	}
+}

@@ -41,7 +41,7 @@ func (p *Profile) Rates(results []record.Result, predict Predictor) (out []recor
 				f.Got += ", taken as " + textfmt.Count(g.nodes, "node")
 			}
 			f = p.excuseRack(p.excuseRings(f, l, &g, ofGroup[g.group]), l, &g)
-			f = p.excuseScale(f, &g, predict)
+			f = p.doubtGPUCount(p.excuseScale(f, &g, predict), l, &g)
 			out = append(out, warnOfCollapse(f, l, &g, ofGroup[g.group]))
 		}
 	}
@@ -61,6 +61,34 @@ func (p *Profile) Rates(results []record.Result, predict Predictor) (out []recor
 }
 
 func isNoPass(f record.Finding) bool { return f.Verdict != record.Pass }
+
+// doubtGPUCount says that a test with few ranks per node is taken to use a part of the node's GPUs, and so of its network.
+// Under the profile Auto nobody has stated their number, so a pass that depends on it becomes a warning.
+func (p *Profile) doubtGPUCount(f record.Finding, l *Limit, g *measurement) record.Finding {
+	used := g.result.Ranks / max(1, g.nodes)
+	if g.scope == record.CrossScope {
+		used = max(1, g.result.Groups)
+	}
+	if l.Percent.Network == 0 || p.GPUs == nil || used == 0 || used >= p.GPUs.Count {
+		return f
+	}
+	f.Got += fmt.Sprintf(", taken as %d of a node's %d GPUs", used, p.GPUs.Count)
+	n := p.networkFor(p.found.Network)
+	// An assumed network is that of the board, and no GPU has more than the fastest port.
+	mayBeAll := p.AsFound && p.AssumedNetwork() == "" && totalGbps(n) <= float64(used)*hardware.FastestPortGbps()
+	if f.Verdict == record.Fail || !mayBeAll {
+		return f
+	}
+	smaller, share := *p, *l
+	smaller.GPUs = new(*p.GPUs)
+	smaller.GPUs.Count = used
+	share.AtLeast, _ = smaller.product(l, n)
+	if least := share.at(g); g.gbps < least.Value() {
+		f.Verdict, f.Remedy = record.Warn, "state gpus.count in a profile of your own (busbw profile show)"
+		f.Got += fmt.Sprintf("; if a node has only these %d, it fails: the limit is then %g GB/s", used, least.Value())
+	}
+	return f
+}
 
 // warnOfCollapse turns the pass of a test's best size into a warning if its largest size is far below the limit.
 func warnOfCollapse(f record.Finding, l *Limit, best *measurement, ofGroup []measurement) record.Finding {
