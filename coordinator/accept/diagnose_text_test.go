@@ -31,7 +31,7 @@ func TestEachCauseNamesItsPart(t *testing.T) {
 			t.Errorf("cause %d: %q with the remedy %q, expected a text of its own about %q", c, text, remedy, part)
 		}
 		seen[text] = true
-		rates := map[reason][]float64{slotLimits: {223}, slotAndMore: {223, 110}, slotByRate: {110}, everySlot: {110}}
+		rates := map[reason][]float64{slotLimits: {224}, slotAndMore: {224, 110}, slotByRate: {110}, everySlot: {110}}
 		expectThat(t, text, fmt.Sprint(rates[c]), statedNumbers(text))
 		d.check.Remedy = "the check's"
 		if _, remedy = d.text(); (remedy == d.check.Remedy) != (c == tuning || c == portRate) {

@@ -50,10 +50,15 @@ func slotOf(f record.Finding) (pcieSlot, bool) {
 	return pcieSlot{}, false
 }
 
-// slotsMatching returns the slots whose payload rate matches gbps and is well below that of healthy devices.
+// slotsMatching returns the slots whose payload rate matches gbps and is well below that of healthy devices. The newest
+// generation counts only if those are too fast for the one before.
 func slotsMatching(gbps, healthyGBps float64) (out []pcieSlot) {
+	fastestGTs := hardware.PCIeSpeed(hardware.NewestPCIe)
+	if healthyGBps <= (1+slotTolerance)*hardware.SlotGbps(hardware.NewestPCIe-1, 16)*gbit {
+		fastestGTs = hardware.PCIeSpeed(hardware.NewestPCIe - 1)
+	}
 	for _, s := range pcieSlots() {
-		if s.gbps >= minGuessedSlotGBps && matchesSlot(gbps, s.gbps) && healthyGBps > minSlotHeadroom*s.gbps {
+		if s.gts <= fastestGTs && s.gbps >= minGuessedSlotGBps && matchesSlot(gbps, s.gbps) && healthyGBps > minSlotHeadroom*s.gbps {
 			out = append(out, s)
 		}
 	}

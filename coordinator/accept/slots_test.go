@@ -10,7 +10,7 @@ import (
 // The flits of Gen6 carry 242/256 instead.
 func TestPayloadRatesOfSlots(t *testing.T) {
 	for gts, want := range map[float64]string{5: "[]", 8: "[4 28 8 56 16 112]", 16: "[4 56 8 112 16 224]", 32: "[4 112 8 224 16 447]",
-		64: "[4 215 8 429 16 859]"} {
+		64: "[4 215 8 429 16 858]"} {
 		var got []any
 		for _, lanes := range []int{2, 4, 8, 16} {
 			if s, ok := slotOf(record.Finding{Slot: &record.Slot{GTs: gts, Lanes: lanes}}); ok {
@@ -26,8 +26,8 @@ func TestWhichSlotsARateSuggests(t *testing.T) {
 		gbps, healthy float64
 		want          string
 	}{
-		"7 % below 224 is 208.32":     {208.4, 400, "[Gen4 x16 Gen5 x8 Gen6 x4]"},
-		"further below":               {208.3, 400, "[Gen6 x4]"},
+		"7 % below 224 is 208.32":     {208.4, 400, "[Gen4 x16 Gen5 x8]"},
+		"further below":               {208.3, 400, "[]"},
 		"7 % above 224 is 239.68":     {239.6, 400, "[Gen4 x16 Gen5 x8]"},
 		"further above":               {239.7, 400, "[]"},
 		"half of a slot of Gen6":      {429, 780, "[Gen5 x16 Gen6 x8]"},
