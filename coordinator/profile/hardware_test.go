@@ -48,7 +48,8 @@ func TestNVLinksOfEachGPUAgainstAProfile(t *testing.T) {
 	}{
 		{"enough", "pass", 2, []record.NVLink{{}, up, down, up}},
 		{"more", "pass", 1, []record.NVLink{up, up}},
-		{"one too few", "fail", 2, []record.NVLink{up, down, {}}},
+		{"one too few", "fail", 3, []record.NVLink{up, down, {}}},
+		{"enough if the unread one is up", "unknown", 2, []record.NVLink{up, down, {}}},
 		{"all down", "fail", 1, []record.NVLink{down}},
 		{"not reported", "unknown", 1, []record.NVLink{{}}},
 	} {
