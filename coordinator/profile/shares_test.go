@@ -549,7 +549,7 @@ func TestIncludedLimitsForOneOrTwoNodesNeedAllGPUs(t *testing.T) {
 }
 
 func TestWhichSharesAreValid(t *testing.T) {
-	nvlink, network, ofPort := Share{NVLink: 0.5}, Share{Network: 0.5}, Share{Port: 0.5}
+	nvlink, network, ofPort := Share{NVLink: 1.5}, Share{Network: 1.5}, Share{Port: 1.5}
 	for _, l := range []Limit{
 		{Percent: Share{NVLink: 100}, Network: "8x400"}, {Test: LoopbackTest, Percent: ofPort}, {Test: BothWaysTest, Percent: network},
 		{Scope: "global", PerRank: true, Percent: network}, {Test: LatencyTest, AtMost: 3, Unit: "µs"},
