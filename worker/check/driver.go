@@ -94,7 +94,8 @@ func withoutRestarted(found []record.Finding, all []judge.Counters, first, later
 	var names []string
 	for _, c := range all {
 		mayShutDown := !first.hold.IsAlive() && (first.volatile[c.Device] || later.volatile[c.Device])
-		if c.Origin == driverOrigin && c.After != nil && !restarted[c.Device] && (mayShutDown || hasFallen(c)) {
+		mayRestart, missedAfterLoad := c.After != nil && (mayShutDown || hasFallen(c)), c.After == nil && c.SharedLoad
+		if c.Origin == driverOrigin && !restarted[c.Device] && (mayRestart || missedAfterLoad) {
 			restarted[c.Device], names = true, append(names, c.Subject)
 		}
 	}
@@ -102,7 +103,7 @@ func withoutRestarted(found []record.Finding, all []judge.Counters, first, later
 		return found
 	}
 	f := newFinding(findingid.GPUPersistence, "error counters of GPUs", record.Unknown,
-		"not examined, because they may have restarted between the readings: "+strings.Join(names, ", "))
+		"not examined, because they may have restarted, or the second reading lacks them: "+strings.Join(names, ", "))
 	f.Remedy = "turn persistence mode on (nvidia-smi -pm 1), reset no GPU during the test, and test again"
 	return append(slices.DeleteFunc(found, func(f record.Finding) bool {
 		return f.Verdict == record.Pass && f.ID != findingid.PCIeAER && restarted[f.Device] // the kernel keeps those

@@ -80,3 +80,16 @@ func TestOnlyAStateThatLastsIsJudged(t *testing.T) {
 		}
 	}
 }
+
+func TestCountersOfADriverThatFailsAfterTheLoad(t *testing.T) {
+	before := parseMachine(t, `gpu {"vendor": "nvidia", "persistence": true, "nvlinks": [{"errors": {"replay": 0}}]}`)
+	var got []string
+	for _, f := range Run(t.Context(), parseMachine(t, `gpu {"vendor": "nvidia"}`), Options{Since: ReadCounters(before, Options{})}) {
+		if f.ID == findingid.GPUNVLinkErrors || f.ID == findingid.GPUPersistence {
+			got = append(got, f.ID+" "+string(f.Verdict))
+		}
+	}
+	if !slices.Equal(got, []string{"gpu-persistence unknown"}) {
+		t.Errorf("got %q", got)
+	}
+}

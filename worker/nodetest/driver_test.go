@@ -112,7 +112,7 @@ func TestCountersThatMayHaveRestarted(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 		}
 		for _, pid := range driverClients(state) {
-			if command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)); strings.Contains(string(command), "--hold") {
+			if isHold(pid) {
 				_ = syscall.Kill(pid, syscall.SIGKILL) // the findings show whether it worked
 			}
 		}
@@ -174,6 +174,26 @@ func TestEachCommandStartsTheGPUsOnce(t *testing.T) {
 		}
 		awaitClosed(t, state)
 	}
+}
+
+// A watch holds the driver from before each test until its last reading, but not in between.
+func TestAWatchLeavesTheDriverClosedBetweenTests(t *testing.T) {
+	m, dir := withoutPersistence(1), t.TempDir()
+	cmd := exec.Command(built+"/busbw", append(strings.Fields("watch --every 1h -b 64K"), start(t, m, withoutPersistence(2))...)...)
+	cmd.Dir = dir
+	state := driverDir(t, m)
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = cmd.Wait() }() // it was killed
+	defer cmd.Process.Kill()
+	awaitTrue(t, "the driver is held", func() bool { return slices.ContainsFunc(driverClients(state), isHold) })
+	awaitClosed(t, state)
+}
+
+func isHold(pid int) bool {
+	command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+	return strings.Contains(string(command), "--hold")
 }
 
 func TestTheProbeIsNotAnotherJob(t *testing.T) {
