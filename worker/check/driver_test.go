@@ -46,7 +46,8 @@ func TestCountersThatMayHaveRestarted(t *testing.T) {
 			}
 		}
 		if counters != c.counters || excuse != c.excuse {
-			t.Errorf("held: %t, persistence %s and %s, %d → %d: %q and %q", c.hold == alive, c.atFirst, c.atLast, c.before, c.after, counters, excuse)
+			t.Errorf("held: %t, persistence %s and %s, %d → %d: %q and %q",
+				c.hold == alive, c.atFirst, c.atLast, c.before, c.after, counters, excuse)
 		}
 	}
 }

@@ -224,7 +224,8 @@ func TestMomentaryStates(t *testing.T) {
 					got = append(got, f.ID)
 				}
 			}
-			if starts := fileSize(dir + "/lib/driver/starts"); strings.Join(got, " ") != fails || starts != 1 || driverClients(dir+"/lib/driver") != nil {
+			starts := fileSize(dir + "/lib/driver/starts")
+			if strings.Join(got, " ") != fails || starts != 1 || driverClients(dir+"/lib/driver") != nil {
 				t.Errorf("%q after %d starts", got, starts)
 			}
 		})
