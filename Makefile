@@ -271,7 +271,7 @@ SEQUENCES := 120
 test-sequences: ## more random sequences of cases on fake GPUs and NICs (root)
 	cd worker/runner && go test -count=1 -timeout 60m -run TestRandomSequences -sequences $(SEQUENCES)
 
-# The real program on fake HGX H100 nodes with a modelled clock, as root: the table in docs/performance.md. BENCH=/2x8 selects rows.
+# The real program on fake HGX H100 nodes with a modelled clock, as root: the table in docs/evidence/speed.md. BENCH=/2x8 selects rows.
 .PHONY: bench-gpu
 bench-gpu: ## modelled bandwidth of the GPU data path (root)
 	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 60m -run 'TestBenchGPU$$$(BENCH)' -bench-gpu
@@ -280,7 +280,7 @@ bench-gpu: ## modelled bandwidth of the GPU data path (root)
 bench-gpu-auto: ## --algo auto beside the best algorithm on the same model (root)
 	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 90m -run 'TestBenchGPUAuto$(BENCH)' -bench-gpu
 
-# Whole acceptances of simulated HGX H100 nodes: the times in docs/accept.md. ACCEPT lists the numbers of nodes.
+# Whole acceptances of simulated HGX H100 nodes: the times in docs/reference/stages.md. ACCEPT lists the numbers of nodes.
 ACCEPT := 100 1024
 .PHONY: bench-accept
 bench-accept: ## CPU time of the coordinator in an acceptance
@@ -317,7 +317,7 @@ test-histories: ## the rules for verdicts, on SEEDS random histories of each com
 test-histories-more: ## 400 histories of each command after those of CI
 	$(MAKE) test-histories FIRST_SEED=61 SEEDS=400
 
-# One node of four is killed, stopped, cut off or loses packets during a run, in network namespaces, as root: the times in docs/worker.md.
+# One node of four is killed, stopped, cut off or loses packets during a run, in network namespaces, as root (docs/evidence/speed.md).
 # Then workers and commands are killed and stopped during accept, pairs, sweep, watch and run --soak, on loopback.
 # Runs and pair tests must also name the node behind a slow link.
 .PHONY: faults
@@ -326,7 +326,7 @@ faults: build ## what happens when a node fails during a command (root)
 	$(NORMAL_BUILD) go test -count=1 -timeout 15m -v -run 'TestFaultMatrix|$(SLOW_LINKS)' $(E2E)
 	go test -count=1 -timeout 20m -v -run 'TestCommandFaults|TestHangup' $(E2E) -command-faults
 
-# The coordinator's cost for these node counts: the table in docs/performance.md.
+# The coordinator's cost for these node counts: the table in docs/evidence/speed.md.
 SCALE := 128 512 2000
 # Its last line: MANY real workers on this machine, a tenth of which are killed. Needs 16 GB of memory.
 MANY := 256
@@ -374,11 +374,12 @@ kernels: ## registers and predicted speed of the GPU kernels
 	worker/nvidiatest/fetch.sh $(NVIDIA)
 	BUSBW_NVIDIA=$(NVIDIA) go test -count=1 -v -run TestKernels ./worker/nvidiatest
 
-# Link tests and a ring beside perftest, in the same emulated machines (docs/performance.md). BENCH="ROUNDS PART…": counted, ports, real.
+# Link tests and a ring beside perftest, in the same emulated machines (docs/evidence/speed.md).
+# BENCH="ROUNDS PART…": counted, ports, real.
 bench-rdma: ## speed beside perftest
 	./rdma/lab/bench.sh $(BENCH)
 
-# As root, with valgrind (docs/performance.md). -o keeps the symbols, which go test otherwise strips.
+# As root, with valgrind (docs/evidence/speed.md). -o keeps the symbols, which go test otherwise strips.
 .PHONY: rdma-budget
 rdma-budget: ## instructions and system calls for each message over queue pairs (root)
 	BUSBW_BUDGET=1 go test -count=1 -v -o bin/rdma.test -run TestBudget ./rdma
@@ -393,7 +394,7 @@ arm64: needs-arm64 ## the reduction kernels of arm64
 	GOARCH=arm64 CGO_ENABLED=0 go vet ./collectives/...
 	GOARCH=arm64 CGO_ENABLED=0 go test -short -exec qemu-aarch64-static ./collectives/reduce
 
-# Side by side with Open MPI, MPICH and gloo (docs/performance.md); Debian's
+# Side by side with Open MPI, MPICH and gloo (docs/evidence/speed.md); Debian's
 # packages: gcc g++ openmpi-bin libopenmpi-dev mpich libmpich-dev libgloo-dev.
 bench-peers: build ## speed beside Open MPI, MPICH and gloo
 	./collectives/baselines/bench.sh bin/busbw $(BENCH)
@@ -410,7 +411,7 @@ comma := ,
 bench-auto: build ## --algo auto beside the best algorithm
 	$(NORMAL_BUILD) BUSBW_AUTO=6 go test -count=1 -timeout 30m -run TestAutoBesideAll -v $(E2E)
 
-# How far predictions are off on this machine (docs/plan-accuracy.md).
+# How far predictions are off on this machine (docs/evidence/accuracy.md).
 plan-proof: build ## how far predictions are off
 	./coordinator/plan/proof.sh bin/busbw
 

@@ -58,7 +58,7 @@ func checkTarget(t *testing.T, target string) error {
 }
 
 func TestManualLinks(t *testing.T) {
-	for _, name := range append(pages(t), filepath.Join(top, "SECURITY.md")) {
+	for _, name := range append(pages(t), filepath.Join(top, "CONTRIBUTING.md"), filepath.Join(top, "SECURITY.md")) {
 		for _, target := range linksOf(t, name) {
 			if err := checkTarget(t, target); err != nil {
 				t.Errorf("%s: %v", name, err)
@@ -90,7 +90,7 @@ func TestManualPaths(t *testing.T) {
 		if d.IsDir() && slices.Contains(skipped, d.Name()) {
 			return fs.SkipDir
 		}
-		if !d.Type().IsRegular() || !slices.Contains(types, filepath.Ext(name)) || d.Name() == "CONTRIBUTING.md" {
+		if !d.Type().IsRegular() || !slices.Contains(types, filepath.Ext(name)) && d.Name() != "Makefile" {
 			return nil
 		}
 		for line := range strings.Lines(textOfFile(t, name)) {

@@ -1,66 +1,15 @@
 package findingid
 
 import (
-	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
-
-	"busbw/reports/goldentest"
 )
-
-// TestChecksDoc checks that the table at the end of docs/reference/checks.md is the one that All generates.
-func TestChecksDoc(t *testing.T) {
-	const (
-		path   = "../../docs/reference/checks.md"
-		header = "| id | fault of | meaning |\n|---|---|---|\n"
-	)
-	page, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	prose, got, ok := strings.Cut(string(page), header)
-	if !ok {
-		t.Fatalf("%s has no table that begins with %q", path, header)
-	}
-	var rows []string
-	for _, e := range All() {
-		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |\n", e.ID, e.Kind, e.Meaning))
-	}
-	want := strings.Join(rows, "")
-	if *goldentest.Update {
-		if err := os.WriteFile(path, []byte(prose+header+want), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	if got == want {
-		return
-	}
-	var diff strings.Builder
-	gotRows := slices.Collect(strings.Lines(got))
-	for _, row := range gotRows {
-		if !slices.Contains(rows, row) {
-			diff.WriteString("- " + row)
-		}
-	}
-	for _, row := range rows {
-		if !slices.Contains(gotRows, row) {
-			diff.WriteString("+ " + row)
-		}
-	}
-	if diff.Len() == 0 {
-		diff.WriteString("rows are repeated or out of order")
-	}
-	t.Errorf("%s is out of date (go test ./reports/findingid -update):\n%s", path, &diff)
-}
 
 // TestListMatchesSource checks that every id in the source is listed, and that every listed id is emitted.
 func TestListMatchesSource(t *testing.T) {

@@ -1,0 +1,203 @@
+package findingid
+
+import (
+	"cmp"
+	"fmt"
+	"go/ast"
+	"go/constant"
+	"go/token"
+	"go/types"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"busbw/reports/goldentest"
+)
+
+const (
+	manualPage = "../../docs/reference/checks.md"
+	rulesFile  = "testdata/rules.txt"
+
+	// tableHeader begins the generated end of the page.
+	tableHeader = "The column \"fault of\" says whose fault a failure is"
+	tableIntro  = tableHeader + ". A node's [status](verdicts.md#taking-nodes-out-of-service) depends on it.\n" +
+		"*Below its peers* means more than {straggler.PeerBandwidth*100} % below the median of {straggler.MinPeers} or more parts of its type; " +
+		"noise widens that margin.\n\n| id | fault of | meaning | limit | fix |\n|---|---|---|---|---|\n"
+)
+
+var (
+	placeholder   = regexp.MustCompile(`\{[^}]*\}`)
+	qualifiedName = regexp.MustCompile(`\b[a-z]+\.[A-Za-z]\w*`)
+	ownNumber     = regexp.MustCompile(`\b\d`)
+)
+
+// A rule is what the manual says about an id beside its Entry.
+type rule struct{ limit, fix string }
+
+// TestChecksDoc checks that the manual has a limit and a fix for every id, and that its numbers are those of the program.
+func TestChecksDoc(t *testing.T) {
+	src := parseSource(t, "../..")
+	written, known := readRules(t), src.knownMessages()
+	table := tableIntro
+	for _, e := range All() {
+		w, k := written[e.ID], ruleOf(known[e.ID])
+		limit, fix := cmp.Or(w.limit, k.limit), cmp.Or(w.fix, k.fix)
+		if limit == "" || fix == "" {
+			t.Errorf("%s lacks the limit or the fix of %s", rulesFile, e.ID)
+		}
+		delete(written, e.ID)
+		table += fmt.Sprintf("| `%s` | %s | %s | %s | %s |\n", e.ID, e.Kind, e.Meaning, limit, fix)
+	}
+	for id := range written {
+		t.Errorf("%s has a line for %s, which is no id", rulesFile, id)
+	}
+	table = placeholder.ReplaceAllStringFunc(table, func(p string) string { return src.evaluate(t, strings.Trim(p, "{}")) })
+	if !t.Failed() {
+		checkTable(t, table)
+	}
+}
+
+func checkTable(t *testing.T, want string) {
+	t.Helper()
+	page, err := os.ReadFile(manualPage)
+	prose, rest, ok := strings.Cut(string(page), tableHeader)
+	if err != nil || !ok {
+		t.Fatalf("%s lacks %q: %v", manualPage, tableHeader, err)
+	}
+	if *goldentest.Update {
+		if err := os.WriteFile(manualPage, []byte(prose+want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
+	if got := tableHeader + rest; got != want {
+		missing := slices.DeleteFunc(slices.Collect(strings.Lines(want)), func(row string) bool { return strings.Contains(got, row) })
+		t.Errorf("%s differs from %s and the program (go test ./reports/findingid -update). It lacks:\n%s",
+			manualPage, rulesFile, strings.Join(missing, ""))
+	}
+}
+
+func readRules(t *testing.T) map[string]rule {
+	t.Helper()
+	text, err := os.ReadFile(rulesFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rules := map[string]rule{}
+	for line := range strings.Lines(string(text)) {
+		if line == "\n" || strings.HasPrefix(line, "#") {
+			continue
+		}
+		cells := strings.Split(line, "|")
+		id := strings.TrimSpace(cells[0])
+		if _, twice := rules[id]; twice || len(cells) != 3 {
+			t.Fatalf("%s: expected one line with three cells for %s", rulesFile, id)
+		}
+		if ownNumber.MatchString(placeholder.ReplaceAllString(cells[1], "")) {
+			t.Errorf("%s: the limit of %s has a number; name the program's constant instead", rulesFile, id)
+		}
+		rules[id] = rule{limit: strings.TrimSpace(cells[1]), fix: strings.TrimSpace(cells[2])}
+	}
+	return rules
+}
+
+// evaluate returns the value of an expression over the program's constants.
+func (s *source) evaluate(t *testing.T, expr string) string {
+	t.Helper()
+	withValues := qualifiedName.ReplaceAllStringFunc(expr, func(qualified string) string {
+		pkg, name, _ := strings.Cut(qualified, ".")
+		value := s.constants[pkg][name]
+		if pkg == "straggler" {
+			value = cmp.Or(s.marginOf(name), value)
+		}
+		if value == nil {
+			return qualified
+		}
+		return "(" + types.ExprString(value) + ")"
+	})
+	inSeconds := strings.NewReplacer("time.Millisecond", "0.001", "time.Second", "1", "time.Minute", "60", "time.Hour", "3600")
+	v, err := types.Eval(token.NewFileSet(), nil, token.NoPos, inSeconds.Replace(withValues))
+	if err != nil || v.Value == nil {
+		t.Errorf("%s: {%s} is no number: %v", rulesFile, expr, err)
+		return expr
+	}
+	number, _ := constant.Float64Val(v.Value)
+	return strconv.FormatFloat(number, 'g', 6, 64)
+}
+
+// marginOf returns the Margin in the row of a kind of evidence in the thresholds of package straggler, or nil.
+func (s *source) marginOf(evidence string) ast.Expr {
+	valueOf := func(root ast.Node, key string) ast.Expr {
+		for n := range ast.Preorder(root) {
+			if field, ok := n.(*ast.KeyValueExpr); ok && lastName(field.Key) == key {
+				return field.Value
+			}
+		}
+		return nil
+	}
+	for _, file := range s.files {
+		if file.Name.Name != "straggler" {
+			continue
+		}
+		if row := valueOf(file, evidence); row != nil {
+			return valueOf(row, "Margin")
+		}
+	}
+	return nil
+}
+
+// knownMessages returns the verdict and the remedy of each log message that warns or fails, by id. Their rows begin with
+// the id, and end with the remedy.
+func (s *source) knownMessages() map[string][]rule {
+	known := map[string][]rule{}
+	for _, file := range s.files {
+		pkg := file.Name.Name
+		if pkg != "nccllog" && pkg != "logs" {
+			continue
+		}
+		for n := range ast.Preorder(file) {
+			var row []ast.Expr
+			switch n := n.(type) {
+			case *ast.CallExpr:
+				row = n.Args
+			case *ast.CompositeLit:
+				row = n.Elts
+			}
+			verdict := slices.IndexFunc(row, func(e ast.Expr) bool { return lastName(e) == "Fail" || lastName(e) == "Warn" })
+			if len(row) < 4 || verdict < 0 {
+				continue
+			}
+			id, _ := s.resolve(pkg, row[0])
+			known[id] = append(known[id], rule{limit: strings.ToLower(lastName(row[verdict])), fix: s.text(pkg, row[len(row)-1])})
+		}
+	}
+	return known
+}
+
+// text is like resolve, but also joins the terms of a sum.
+func (s *source) text(pkg string, e ast.Expr) string {
+	if sum, ok := e.(*ast.BinaryExpr); ok {
+		return s.text(pkg, sum.X) + s.text(pkg, sum.Y)
+	}
+	value, _ := s.resolve(pkg, e)
+	return value
+}
+
+// ruleOf returns the verdict and the remedy of an id's messages, each only if all have the same.
+func ruleOf(messages []rule) (common rule) {
+	for i, m := range messages {
+		if i == 0 {
+			common = m
+		}
+		if m.limit != common.limit {
+			common.limit = ""
+		}
+		if m.fix != common.fix {
+			common.fix = ""
+		}
+	}
+	return common
+}
