@@ -70,7 +70,8 @@ func TestSheet(t *testing.T) {
 func TestMarkdownHasTheGrid(t *testing.T) {
 	r, text := writeEightTrays(t, fmtutil.MarkdownFormat)
 	p := r.Designs[0].Series[0].Predictions[3]
-	for _, want := range []string{`# Predicted cluster: =a\|b`, "\n\n| nodes | 8 | 16 | 256 |\n|--:|--:|--:|--:|\n| ranks | 32 | 64 | 1024 |\n",
+	for _, want := range []string{`# Predicted cluster: =a\|b`,
+		"\n\n| nodes | 8 | 16 | 256 |\n|--:|--:|--:|--:|\n| ranks | 32 | 64 | 1024 |\n",
 		" | " + rateText(p.busbw(p.Seconds)) + " | "} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in:\n%s", want, text)

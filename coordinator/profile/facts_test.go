@@ -112,7 +112,8 @@ func TestANetworkIsReadAsItIsPrinted(t *testing.T) {
 
 func TestAFractionIsNoShare(t *testing.T) {
 	for share, isValid := range map[string]bool{"0.8": false, "1": false, "1.1": true, "80": true} {
-		text := "name: a\ntitle: a\nnics: {count: 8, gbps: 400, source: s}\nlimits:\n- {test: pair, percent_of: {port: " + share + "}, source: s}\n"
+		text := "name: a\ntitle: a\nnics: {count: 8, gbps: 400, source: s}\nlimits:\n" +
+			"- {test: pair, percent_of: {port: " + share + "}, source: s}\n"
 		if _, err := Parse(strings.NewReader(text), "a.yaml"); (err == nil) != isValid {
 			t.Errorf("%s: %v", share, err)
 		}

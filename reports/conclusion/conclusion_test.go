@@ -39,11 +39,14 @@ func TestFromResults(t *testing.T) {
 		rows    []string
 	}{
 		{"nothing", nil, record.Unknown, []string{"nothing was measured"}},
-		{"right", []record.Result{small, intra, cross}, record.Pass, []string{"3 passed, 0 failed", "all_reduce 4 MiB: intra 4.00 GB/s, cross 2.00/rank, intra/cross 2.00",
+		{"right", []record.Result{small, intra, cross}, record.Pass, []string{"3 passed, 0 failed",
+			"all_reduce 4 MiB: intra 4.00 GB/s, cross 2.00/rank, intra/cross 2.00",
 			"loopback stream, 2.50 GB/s: cross reaches 80 %"}},
 		{"small only", []record.Result{small}, record.Pass, []string{"1 passed, 0 failed", "all_reduce 8 B: cross 10.48 µs"}},
 		{"interrupted before the last scope", []record.Result{small, right(recordtest.Sample("global", "ring", 4, 8, recordtest.Times(20, 1e4)...)), alone, intra, cross},
-			record.Pass, []string{"5 passed, 0 failed", "all_reduce 4 MiB: intra 4.00 GB/s, cross 2.00/rank, intra/cross 2.00", "loopback stream, 2.50 GB/s: cross reaches 80 %"}},
+			record.Pass, []string{"5 passed, 0 failed",
+				"all_reduce 4 MiB: intra 4.00 GB/s, cross 2.00/rank, intra/cross 2.00",
+				"loopback stream, 2.50 GB/s: cross reaches 80 %"}},
 		{"wrong", []record.Result{intra, wrong}, record.Fail, []string{"FAILED: wrong data in 1 of 2 results, first in all_reduce 4 MiB cross tree",
 			"all_reduce 4 MiB: intra 4.00 GB/s", "run again with --scope intra, then with --scope cross, to find where data goes wrong"}},
 		{"wrong in another tool's log", []record.Result{others}, record.Fail, []string{"FAILED: wrong data in 1 of 1 result, first in all_reduce 4 MiB cross tree",
