@@ -11,31 +11,37 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// ownFault returns the first failure that only the node can explain, or nil.
-func (c *census) ownFault(n *NodeReport) *record.Finding {
-	for i := range n.Findings {
-		if f := &n.Findings[i]; f.Verdict == record.Fail && c.isOwnFault(n, f) {
-			return f
+// ownFaults returns, by node, the first failure of a fault that only the node can explain. A node has the status Failed
+// exactly if it has one.
+func (c *census) ownFaults(faults []*fault) map[string]*record.Finding {
+	own := map[string]*record.Finding{}
+	for _, fault := range faults {
+		for _, p := range fault.problems() {
+			f := &p.finding
+			isOfOneNode := fault.group == nil && len(f.Nodes) <= 1
+			if isOfOneNode && f.Verdict == record.Fail && own[f.Node] == nil && c.isOwn(f, fault.root.finding.ID) {
+				own[f.Node] = f
+			}
 		}
 	}
-	return nil
+	return own
 }
 
-// isOwnFault reports whether only the node can explain the failure f.
-func (c *census) isOwnFault(n *NodeReport, f *record.Finding) bool {
+// isOwn reports whether only its node can explain a failure. rootID is the id of its root cause.
+func (c *census) isOwn(f *record.Finding, rootID string) bool {
 	id := findingid.Of(f.ID)
 	switch {
 	case id.Basis == findingid.Circumstantial:
 		return false
 	case id.Kind == findingid.Fabric:
-		return c.isOwnLink(n, f)
+		return c.isOwnLink(f)
 	case id.Kind != findingid.Node: // also an id of a later release
 		return false
 	case id.Basis == findingid.Measured:
-		return c.isSlowItself(n, f)
+		return findingid.Of(rootID).Kind != findingid.Setup && c.isSlowItself(f)
 	case id.Basis == findingid.Counted && c.hasProfile:
-		return c.fit[n.Node] != otherType && c.ofType.isRare(f.ID)
-	case f.ID == findingid.GPUDriver && f.Device == record.Device{} && c.fit[n.Node] != unusableDevices:
+		return c.fit[f.Node] != otherType && c.ofType.isRare(f.ID)
+	case f.ID == findingid.GPUDriver && f.Device == record.Device{} && c.fit[f.Node] != unusableDevices:
 		return false // any container with other libraries makes the driver complain
 	}
 	alike := c.tested.failures[f.ID]
@@ -43,39 +49,34 @@ func (c *census) isOwnFault(n *NodeReport, f *record.Finding) bool {
 }
 
 // isOwnLink reports whether a failure of the fabric is in the node's own link to it.
-func (c *census) isOwnLink(n *NodeReport, f *record.Finding) bool {
+func (c *census) isOwnLink(f *record.Finding) bool {
 	switch {
 	case f.State == record.PortInit && c.tested.nodes == 1: // no other node shows that a subnet manager runs
 		return false
-	case f.ID == findingid.RDMACounters && slices.ContainsFunc(n.Findings, IsBusy): // they also rise when a job's peer fails
+	case f.ID == findingid.RDMACounters && c.busy[f.Node]: // they also rise when a job's peer fails
 		return false
 	}
 	return !c.central[symptomOf(f)]
 }
 
 // isSlowItself reports whether neither the limit, nor the set-up, nor a switch explains a failed test.
-func (c *census) isSlowItself(n *NodeReport, f *record.Finding) bool {
+func (c *census) isSlowItself(f *record.Finding) bool {
 	switch {
-	case c.shared.has(f), c.fit[n.Node] != measurable, slices.ContainsFunc(n.Findings, c.distortsTests):
+	case c.shared.has(f), c.fit[f.Node] != measurable, c.busy[f.Node]:
 		return false
-	case f.ID == findingid.Pairs && len(f.Nodes) > 0: // they are slow together, as behind one leaf switch
+	case c.badSetup[f.Node] && !isSpeed(f): // it can break any test
 		return false
 	case f.ID == findingid.Pairs && c.shared.mostFailed(f) && c.shared.paired < ComparedNodes: // only a comparison sets it apart
 		return false
 	case f.ID == findingid.GPUDirect && c.tested.nodes == 1: // it has no limit that could be wrong
 		return true
 	}
-	return c.anyPassed && c.measured.isRare(f.ID)
+	return c.anyPassed && c.measured.isRare(partKey(f))
 }
 
 // IsBusy reports whether a finding says that other processes use a GPU.
 func IsBusy(f record.Finding) bool {
 	return f.ID == findingid.GPUProcesses && f.Verdict == record.Warn
-}
-
-// distortsTests reports whether a finding explains why a healthy node would be slower than the others.
-func (c *census) distortsTests(f record.Finding) bool {
-	return IsBusy(f) || c.shared.setsApart(f) && findingid.Of(f.ID).Kind == findingid.Setup
 }
 
 // CheckStatuses returns the status of each node after its checks alone, by the rules of an acceptance. If no finding
@@ -97,7 +98,7 @@ func CheckStatuses(findings []record.Finding, p *profile.Profile, topologies []r
 		}
 		if _, seen := index[f.Node]; !seen {
 			index[f.Node] = len(r.Nodes)
-			r.Nodes = append(r.Nodes, NodeReport{Node: f.Node})
+			r.Nodes, in.Nodes = append(r.Nodes, NodeReport{Node: f.Node}), append(in.Nodes, f.Node)
 		}
 		n := &r.Nodes[index[f.Node]]
 		n.Findings = append(n.Findings, f)
@@ -106,17 +107,17 @@ func CheckStatuses(findings []record.Finding, p *profile.Profile, topologies []r
 		r.Nodes[i].Verdict = nodeVerdict(r.Nodes[i].Findings)
 	}
 	c := in.takeCensus(r)
+	own := c.ownFaults(in.findFaults(in.Nodes, findings))
 	for i := range r.Nodes {
-		out = append(out, c.checkStatus(&r.Nodes[i]))
+		out = append(out, c.checkStatus(&r.Nodes[i], own[r.Nodes[i].Node]))
 	}
 	return out
 }
 
-func (c *census) checkStatus(n *NodeReport) NodeStatus {
-	if f := c.ownFault(n); f != nil {
-		return NodeStatus{Node: n.Node, Status: Failed, Reason: textfmt.OneLine(f.Subject + ": " + f.Got)}
-	}
+func (c *census) checkStatus(n *NodeReport, own *record.Finding) NodeStatus {
 	switch {
+	case own != nil:
+		return NodeStatus{Node: n.Node, Status: Failed, Reason: textfmt.OneLine(own.Subject + ": " + own.Got)}
 	case n.Verdict == record.Fail, n.Verdict == record.Unknown:
 		return NodeStatus{Node: n.Node, Status: Unverified, Reason: n.shortReason()}
 	case c.fit[n.Node] != measurable:

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
@@ -51,72 +50,76 @@ func TestCheckStatusOfTheLocalNode(t *testing.T) {
 	}
 }
 
-// Unless a row changes that, node a is the only one of five with the failure, and the others passed.
+// Of five nodes, n0 has the failure, and the others pass unless a row adds to them.
 func TestWhichFailureIsTheNodesOwn(t *testing.T) {
-	type scene struct {
-		census
-		finding, other record.Finding
-	}
-	type change = func(*scene)
-	expect := func(rule string, want bool, id string, changes ...change) {
+	type change = func(*Input, *record.Finding)
+	expect := func(rule string, want Status, id string, changes ...change) {
 		t.Helper()
-		s := scene{finding: missingLimitAt(100, failureAt("a", id))}
-		few := group{5, map[string]int{id: 1}}
-		s.census = census{tested: few, ofType: few, measured: few, anyPassed: true, hasProfile: true,
-			shared: new(Input).newSharing(passingNodes(5).Findings, copiesOnNodes(failureAt("", findingid.Shm), "n0 n1 n2"))}
+		in, f := passingNodes(5), missingLimitAt(100, failureAt("n0", id))
+		in.Profile = &profile.Profile{Name: "any", GPUs: &profile.GPUs{Count: 1, Product: "H100"}}
 		for _, change := range changes {
-			change(&s)
+			change(&in, &f)
 		}
-		expectThat(t, rule, fmt.Sprint(want), s.isOwnFault(&NodeReport{Node: "a", Findings: []record.Finding{s.other, s.finding}}, &s.finding))
-	}
-	tested := func(n, of int) change {
-		return func(s *scene) { s.tested = group{of, map[string]int{s.finding.ID: n}} }
-	}
-	ofType := func(n, of int) change {
-		return func(s *scene) { s.ofType = group{of, map[string]int{s.finding.ID: n}} }
-	}
-	measured := func(n, of int) change {
-		return func(s *scene) { s.measured = group{of, map[string]int{s.finding.ID: n}} }
-	}
-	with := func(f fit) change { return func(s *scene) { s.fit = map[string]fit{"a": f} } }
-	beside := func(v record.Verdict, id string) change {
-		return func(s *scene) { s.other = judgedAs(v, failureAt("a", id)) }
-	}
-	othersAt := func(gbps float64, nodes string, paired int) change {
-		return func(s *scene) {
-			in := Input{Table: &pairs.Table{Nodes: make([]string, paired)}}
-			s.shared = in.newSharing(append(copiesOnNodes(missingLimitAt(gbps, s.finding), nodes), s.finding))
+		in.Findings = append(in.Findings, f)
+		if got := Judge(in).Statuses()[0].Status; got != want {
+			t.Errorf("%s: %s, expected %s", rule, got, want)
 		}
 	}
-	nonePassed := func(s *scene) { s.anyPassed = false }
-	together := func(s *scene) { s.finding.Nodes = []string{"a"} }
+	nodes := func(n int) change {
+		return func(in *Input, _ *record.Finding) { in.Nodes, in.Findings = in.Nodes[:n], in.Findings[:n] }
+	}
+	alsoOn := func(others string) change {
+		return func(in *Input, f *record.Finding) { in.Findings = append(in.Findings, copiesOnNodes(*f, others)...) }
+	}
+	othersAt := func(gbps float64, others string) change {
+		return func(in *Input, f *record.Finding) {
+			in.Findings = append(in.Findings, copiesOnNodes(missingLimitAt(gbps, *f), others)...)
+		}
+	}
+	beside := func(v record.Verdict, id, on string) change {
+		return func(in *Input, _ *record.Finding) {
+			in.Findings = append(in.Findings, copiesOnNodes(judgedAs(v, failureAt("", id)), on)...)
+		}
+	}
+	otherType := func(in *Input, _ *record.Finding) {
+		in.Topologies = []record.Topology{{Node: "n0", GPUs: []record.GPU{{Name: "A100"}}}}
+	}
+	noRate := func(_ *Input, f *record.Finding) { f.Measured = record.Measured{} }
+	onNIC := func(rail int) change { return func(_ *Input, f *record.Finding) { f.Device = nicOf(rail) } }
+	together := func(_ *Input, f *record.Finding) { f.Nodes = []string{"n0", "n1"} }
+	noDevices, nonePasses := beside(record.Unknown, findingid.MemlockRegister, "n0"), beside(record.Fail, findingid.Launch, "n1")
 
-	expect("hardware on all but one", true, findingid.GPUXid, tested(4, 5), ofType(4, 5), with(otherType))
-	expect("hardware on all", false, findingid.GPUXid, tested(2, 2))
-	expect("too few GPUs on half", true, findingid.Hardware, ofType(2, 4))
-	expect("too few GPUs on most", false, findingid.Hardware, ofType(3, 5))
-	expect("no profile can be wrong", true, findingid.GPUCount, ofType(3, 5), func(s *scene) { s.hasProfile = false })
-	expect("another type", false, findingid.Hardware, with(otherType))
-	expect("a driver that does not work", true, findingid.GPUDriver, with(unusableDevices))
-	expect("only it waits for a subnet manager", true, findingid.RDMAPortState, tested(1, 2),
-		func(s *scene) { s.finding.State = record.PortInit })
-	expect("half are slow", true, findingid.Limit, measured(2, 4))
-	expect("most are slow", false, findingid.Limit, measured(3, 5))
-	expect("most are as slow", false, findingid.Limit, othersAt(100, "b c", 5))
-	expect("slow without its devices", false, findingid.Limit, with(unusableDevices))
-	expect("slow with a setting of its own", false, findingid.Limit, beside(record.Fail, findingid.Memlock))
-	expect("slow with a setting of most", true, findingid.Limit, beside(record.Fail, findingid.Shm))
-	expect("slow with a warning", true, findingid.Limit, beside(record.Warn, findingid.Governor))
-	expect("slow with idle GPUs", true, findingid.Limit, beside(record.Pass, findingid.GPUProcesses))
-	expect("slow with its leaf", false, findingid.Pairs, together)
-	expect("slow in a block", true, findingid.Limit, together)
-	expect("the slowest port of four slow nodes", false, findingid.Pairs, othersAt(190, "b c", 4))
-	expect("of five", true, findingid.Pairs, othersAt(190, "b c", 5))
-	expect("of four, of which half pass", true, findingid.Pairs, othersAt(190, "b", 4))
-	expect("the slowest GPU of four slow nodes", true, findingid.GPUCopy, othersAt(190, "b c", 4))
-	expect("GPUDirect of a single node", true, findingid.GPUDirect, tested(1, 1), nonePassed)
-	expect("GPUDirect where none passes", false, findingid.GPUDirect, tested(1, 2), nonePassed)
-	expect("a limit of a single node", false, findingid.Limit, tested(1, 1), nonePassed)
+	expect("hardware on all but one", Failed, findingid.GPUXid, alsoOn("n1 n2 n3"), otherType)
+	expect("hardware on all", Unverified, findingid.GPUXid, nodes(2), alsoOn("n1"))
+	expect("too few GPUs on half", Failed, findingid.Hardware, nodes(4), alsoOn("n1"))
+	expect("too few GPUs on most", Unverified, findingid.Hardware, alsoOn("n1 n2"))
+	expect("no profile can be wrong", Failed, findingid.GPUCount, alsoOn("n1 n2"), func(in *Input, _ *record.Finding) { in.Profile = nil })
+	expect("another type", Unverified, findingid.Hardware, otherType)
+	expect("a driver that does not work", Failed, findingid.GPUDriver, noDevices)
+	expect("only it waits for a subnet manager", Failed, findingid.RDMAPortState, nodes(2),
+		func(_ *Input, f *record.Finding) { f.State = record.PortInit })
+	expect("half fail a test", Failed, findingid.Limit, nodes(4), noRate, alsoOn("n1"))
+	expect("most fail it", Unverified, findingid.Limit, noRate, alsoOn("n1 n2"))
+	expect("most fail it on one port", Unverified, findingid.NICLoopback, noRate, onNIC(0), alsoOn("n1 n2"))
+	expect("most fail it on other ports", Failed, findingid.NICLoopback, noRate, onNIC(1), alsoOn("n1 n2"), onNIC(0))
+	expect("most are as slow", Unverified, findingid.Limit, alsoOn("n1 n2"))
+	expect("slow without its devices", Unverified, findingid.Limit, noDevices)
+	expect("slow with little locked memory", Failed, findingid.Limit, beside(record.Fail, findingid.Memlock, "n0"))
+	expect("a test fails with it", Unverified, findingid.Limit, noRate, beside(record.Fail, findingid.Memlock, "n0"))
+	expect("also if most have so little", Unverified, findingid.Limit, noRate, beside(record.Fail, findingid.Memlock, "n0 n1 n2"))
+	expect("a test fails beside another setting", Unverified, findingid.Limit, noRate, beside(record.Fail, findingid.Shm, "n0"))
+	expect("beside a setting of most", Failed, findingid.Limit, noRate, beside(record.Fail, findingid.Shm, "n0 n1 n2"))
+	expect("slow through its MTU", Unverified, findingid.Limit, beside(record.Fail, findingid.RDMAMTU, "n0"))
+	expect("slow with a warning", Failed, findingid.Limit, beside(record.Warn, findingid.Governor, "n0"))
+	expect("slow with idle GPUs", Failed, findingid.Limit, beside(record.Pass, findingid.GPUProcesses, "n0"))
+	expect("slow with its leaf", Unverified, findingid.Pairs, together)
+	expect("the slowest port of four slow nodes", Unverified, findingid.Pairs, nodes(4), othersAt(190, "n1 n2"))
+	expect("of five", Failed, findingid.Pairs, othersAt(190, "n1 n2"))
+	expect("of four, of which half pass", Failed, findingid.Pairs, nodes(4), othersAt(190, "n1"))
+	expect("the slowest GPU of four slow nodes", Failed, findingid.GPUCopy, nodes(4), othersAt(190, "n1 n2"))
+	expect("GPUDirect of a single node", Failed, findingid.GPUDirect, nodes(1))
+	expect("GPUDirect where none passes", Unverified, findingid.GPUDirect, nodes(2), noRate, nonePasses)
+	expect("a limit of a single node", Unverified, findingid.Limit, nodes(1))
 }
 
 // The findings are numbered from 11.

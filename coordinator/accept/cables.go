@@ -19,6 +19,12 @@ func (in *Input) cablesByNode() map[string][]record.Cable {
 // cablesOf returns those of a node's cables that may be behind its failure. A fault of a slot or a GPU has none.
 func (f *fault) cablesOf(byNode map[string][]record.Cable) (out []record.Cable) {
 	p := f.root
+	if f.group != nil && !f.group.members[0].root.likePeers {
+		for _, member := range f.group.members {
+			out = append(out, member.cablesOf(byNode)...)
+		}
+		return out
+	}
 	if f.verdict != record.Fail || p.ofSeveral {
 		return nil
 	}

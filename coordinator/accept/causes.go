@@ -3,6 +3,7 @@ package accept
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
@@ -20,6 +21,7 @@ type problem struct {
 	places    []place // its own device, then the related ones; for a culprit, all its ports
 
 	onMost     bool            // it is a failure that most nodes share
+	likePeers  bool            // it is a missed limit of a part that does not stand out; onMost is then false
 	collective *slowCollective // nil unless it is a missed limit that NCCL explains
 	diagnosis  *diagnosis      // nil unless it is a slow measurement
 }
@@ -58,6 +60,8 @@ func (p *problem) explains(q *problem, at place) bool {
 		return false
 	case IsBusy(p.finding) && (!q.depth.IsTest() || q.finding.ID == findingid.GPUCorruption): // a job only slows a GPU down
 		return false
+	case (p.finding.ID == findingid.Memlock || p.finding.ID == findingid.MemlockRegister) && isSpeed(&q.finding): // it makes a test fail
+		return false
 	case p.finding.ID == findingid.Data: // each test repeats it
 		return q.finding.ID == findingid.Data
 	case p.isHint(), q.isCheck() && !at.isSingle():
@@ -93,6 +97,7 @@ type fault struct {
 	root     *problem
 	verdict  record.Verdict
 	symptoms []*problem
+	group    *faultGroup // nil unless it stands for the faults of several parts
 }
 
 // problems returns the root, and then the symptoms.
@@ -122,21 +127,22 @@ func (f *fault) explains(q *problem, at place) bool {
 	})
 }
 
-// compareNodes marks the failures that most nodes share, and the slow collectives that have a cause of their own.
+// compareNodes marks the failures that are like their peers or that most nodes share, and the slow collectives that have a cause of their own.
 func (in *Input) compareNodes(problems []*problem, others [][]record.Finding) {
-	var failed []record.Finding
-	for _, p := range problems {
-		if p.finding.Verdict == record.Fail {
-			failed = append(failed, p.finding)
-		}
-	}
-	if len(failed) == 0 {
+	if !slices.ContainsFunc(problems, func(p *problem) bool { return p.finding.Verdict == record.Fail }) {
 		return
 	}
 	sharing := in.newSharing(append(slices.Clip(others), shownFindings(in.index().devices), in.pairFindings())...)
+	var failed []record.Finding
+	for _, p := range problems {
+		p.likePeers = sharing.isLikePeers(&p.finding) && (p.culprit == nil || in.portsBelow(p.culprit) != nil)
+		if p.finding.Verdict == record.Fail && !p.likePeers {
+			p.onMost, failed = sharing.has(&p.finding), append(failed, p.finding)
+		}
+	}
 	collectives := in.diagnoseCollectives(failed)
 	for _, p := range problems {
-		if p.onMost = sharing.has(&p.finding); p.finding.IsProfileLimit() {
+		if p.finding.IsProfileLimit() && !p.likePeers {
 			p.collective = collectives[collectiveKeyOf(&p.finding)]
 		}
 	}
@@ -178,12 +184,16 @@ func (in *Input) findFaults(nodes []string, others ...[]record.Finding) (all []*
 			stats.Bit(a.isHint())-stats.Bit(b.isHint()), cmp.Compare(a.depth, b.depth), stats.Bit(IsBusy(a.finding))-stats.Bit(IsBusy(b.finding)))
 	})
 	byNode := map[string][]*fault{}
-	var shared []*fault
+	var shared, likePeers []*fault
 	for _, p := range problems {
 		var f *fault
-		if p.ofSeveral {
+		switch {
+		case p.likePeers: // it has no cause, and explains nothing
+			likePeers = append(likePeers, &fault{root: p, verdict: record.Fail})
+			continue
+		case p.ofSeveral:
 			f = cmp.Or(in.nodeFaultBehind(p, byNode, all), sharedFaultBehind(p, shared))
-		} else {
+		default:
 			f = explanation(byNode[p.finding.Node], p, p.places)
 		}
 		if f != nil {
@@ -201,7 +211,7 @@ func (in *Input) findFaults(nodes []string, others ...[]record.Finding) (all []*
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *fault) int { return position[a.root.finding.Node] - position[b.root.finding.Node] })
-	all = append(all, shared...)
+	all = in.groupFaults(slices.Concat(all, shared, likePeers))
 	slices.SortStableFunc(all, func(a, b *fault) int { return compareVerdicts(a.verdict, b.verdict) })
 	return all
 }
@@ -234,9 +244,15 @@ func (p *problem) isUndecided() bool {
 }
 
 // An identity is equal for the copies of a finding on several nodes.
-type identity struct{ id, subject, got string }
+type identity struct {
+	id, nodes string
+	device    record.Device
+	measured  record.Measured
+}
 
-func identityOf(f *record.Finding) identity { return identity{f.ID, f.Subject, f.Got} }
+func identityOf(f *record.Finding) identity {
+	return identity{f.ID, cmp.Or(strings.Join(f.Nodes, "\n"), f.Node), f.Device, f.Measured}
+}
 
 // problemsOf returns the problems of the pair tests, the device tests and the other findings. One that several nodes share
 // is returned once.
@@ -254,12 +270,12 @@ func (in *Input) problemsOf(position map[string]int, others [][]record.Finding) 
 			return
 		}
 		_, isOfNode := position[f.Node]
-		p := &problem{finding: *f, test: test, ofSeveral: f.Node == "" || !isOfNode || len(f.Nodes) > 0}
-		if first := known[identityOf(f)]; first != nil {
+		p := &problem{finding: *f, test: test, ofSeveral: !isOfNode || len(f.Nodes) > 0}
+		if first := known[identityOf(f)]; first != nil && len(f.Nodes) > 0 {
 			first.finding.Verdict = slices.MinFunc([]record.Verdict{first.finding.Verdict, f.Verdict}, compareVerdicts)
 			return
 		}
-		if p.ofSeveral {
+		if len(f.Nodes) > 0 {
 			known[identityOf(f)] = p
 		}
 		in.locate(p)
@@ -298,6 +314,9 @@ func (in *Input) nodeFaultBehind(p *problem, byNode map[string][]*fault, all []*
 	if p.collective != nil && p.collective.cause == ncclOrFabric { // its nodes have no slow part
 		return nil
 	}
+	if p.finding.ID == findingid.Soak && p.finding.Measured.Network {
+		return in.faultOfSoakBehind(p, all)
+	}
 	if p.culprit == nil && len(p.finding.Nodes) == 0 { // nodes differ, or are missing
 		if p.depth != findingid.AtCount && p.depth != findingid.AtWorker {
 			return nil
@@ -307,8 +326,7 @@ func (in *Input) nodeFaultBehind(p *problem, byNode map[string][]*fault, all []*
 	var first *fault
 	unexplained := 0
 	for _, node := range p.finding.Nodes {
-		places := []place{{record.Device{Class: record.NICs}, findingid.TrafficAreas},
-			{record.Device{Class: record.GPUs}, findingid.TrafficAreas}}
+		places := allTraffic()
 		if p.culprit != nil {
 			places = in.portPlaces(node, p.culprit)
 		}
@@ -323,6 +341,21 @@ func (in *Input) nodeFaultBehind(p *problem, byNode map[string][]*fault, all []*
 		return nil
 	}
 	return first
+}
+
+// allTraffic returns the places that a collective between nodes depends on.
+func allTraffic() []place {
+	return []place{{record.Device{Class: record.NICs}, findingid.TrafficAreas}, {record.Device{Class: record.GPUs}, findingid.TrafficAreas}}
+}
+
+// faultOfSoakBehind returns the fault that explains a slowdown between all nodes, or nil. One that sets a node of the soak
+// apart has begun in it. A slowdown of a part does not count: the soak would have named it, had it come at the same time.
+func (in *Input) faultOfSoakBehind(p *problem, all []*fault) *fault {
+	isSlowdown := func(q *problem) bool { return q.finding.ID == findingid.Soak && !q.ofSeveral }
+	return explanation(slices.DeleteFunc(slices.Clone(all), func(f *fault) bool {
+		_, wasSoaked := in.beforeSoak[f.root.finding.Node]
+		return !wasSoaked || f.verdict != record.Fail || f.root.onMost || slices.ContainsFunc(f.problems(), isSlowdown)
+	}), p, allTraffic())
 }
 
 // sharedFaultBehind returns the fault of the fabric or of several nodes that explains p, or nil.

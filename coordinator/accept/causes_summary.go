@@ -20,7 +20,8 @@ func namedCauses(all []Cause) []Cause {
 		return isMinor || c.ID == findingid.Data && c.root.finding.Node == "" // wrong data without a culprit has a line of its own
 	})
 	hasPart := slices.ContainsFunc(named, func(c Cause) bool {
-		return c.Verdict != record.Unknown && (c.root.culprit != nil || c.root.finding.Node != "" || c.Undecided || c.root.collective != nil)
+		isOfNodes := c.root.finding.Node != "" || c.group != nil || c.Undecided
+		return c.Verdict != record.Unknown && (isOfNodes || c.root.culprit != nil || c.root.collective != nil)
 	})
 	if !hasPart {
 		return nil
@@ -112,6 +113,8 @@ func (in *Input) remedyOf(c *pairs.Culprit) string {
 		return "test both with a third node; without one, swap the cable at one end, then at the other"
 	case isPortOrNode(c) && !hasCause && in.onlyPairs: // only pairs ran; the node's checks will show more
 		return ""
+	case !in.onlyPairs:
+		return c.Remedy()
 	}
 	return c.Fix
 }
@@ -151,7 +154,7 @@ func summarizeCauses(causes []Cause) string {
 // suspectsOf returns the nodes that a re-test of the causes must include.
 func suspectsOf(causes []Cause) (suspected []string) {
 	for _, c := range causes {
-		if c.root == nil || !c.root.ofSeveral || (c.root.culprit != nil && c.root.culprit.Kind != pairs.All) {
+		if c.root == nil || !c.root.ofSeveral || c.group != nil || (c.root.culprit != nil && c.root.culprit.Kind != pairs.All) {
 			suspected = append(suspected, c.Nodes...)
 		}
 	}

@@ -319,7 +319,7 @@ func TestFaultsOfFindings(t *testing.T) {
 	copyOnA := warn(block("a b"))
 	copyOnA.Node = "a"
 	expect("copies count once, with the worst verdict", "fail:a:nccl+0", copyOnA, block("a b"), warn(block("a b")))
-	expect("another value is no copy", "fail::nccl+1", block("a b"), variantOf(block("a b"), func(f *record.Finding) { f.Got = "less" }))
+	expect("another value is no copy", "fail::nccl+1", block("a b"), variantOf(block("a b"), func(f *record.Finding) { f.Measured.Value = 1 }))
 	expect("a stranger's failure is one of the set", "fail:b:gpu-memory+0 fail:z:gpu-xid+0", xid("z"), failureAt("b", findingid.GPUMemory))
 	expect("the first faulty node explains a block", "fail:b:gpu-xid+0 fail:d:gpu-xid+1", block("a c d b"), xid("b"), xid("d"))
 	expect("so does a port", "fail:b:rdma-counters+1", block("a b"), failureAt("b", findingid.RDMACounters, nicOf(1)))
@@ -385,7 +385,7 @@ func TestHiddenDeviceIsNoProblem(t *testing.T) {
 	in := Input{indexed: &index{devices: []judgedDevice{
 		{finding: failureAt("a", findingid.GPUPeerCopy), hidden: true}, {finding: failureAt("b", findingid.GPUPeerCopy), gbps: 7},
 	}}}
-	all := in.problemsOf(map[string]int{"a": 0, "b": 1, "": 2}, [][]record.Finding{{failureAt("", findingid.Data)}})
+	all := in.problemsOf(map[string]int{"a": 0, "b": 1}, [][]record.Finding{{failureAt("", findingid.Data)}})
 	expectValues(t, "2 7 false true", len(all), all[0].test.gbps, all[0].ofSeveral, all[1].ofSeveral)
 }
 

@@ -18,14 +18,16 @@ type Cause struct {
 	ID        string         `json:"id"` // of the finding that shows it
 	Verdict   record.Verdict `json:"verdict"`
 	Nodes     []string       `json:"nodes,omitempty"`
-	Undecided bool           `json:"undecided,omitempty"` // the nodes are suspects: the evidence does not show which
-	Part      string         `json:"part,omitempty"`      // "mlx5_2", "GPU 3", a bridge's address; absent if it is no single device
+	Undecided bool           `json:"undecided,omitempty"`  // the nodes are suspects: the evidence does not show which
+	LikePeers bool           `json:"like_peers,omitempty"` // its parts miss a limit, but do not stand out from the others
+	Part      string         `json:"part,omitempty"`       // "mlx5_2", "GPU 3", a bridge's address; absent if it is no single device
 	Text      string         `json:"text"`
 	Remedy    string         `json:"remedy,omitempty"`
 	Symptoms  []string       `json:"symptoms,omitempty"` // the other findings that it explains, one text for each id
 	Cables    []record.Cable `json:"cables,omitempty"`   // of its failed ports, as far as they are known
 
 	root     *problem
+	group    *faultGroup // nil unless it stands for the faults of several parts
 	symptoms []*problem
 	shown    *problem // whose diagnosis Text has: the root, or the port that its slot limits
 	who      string   // its nodes, or the shared part
@@ -61,7 +63,7 @@ func (in *Input) causes(faults []*fault) (out []Cause) {
 
 // isOnlyOfPartners reports whether a cause concerns none of the nodes that --only names. The headline lists such partners.
 func (in *Input) isOnlyOfPartners(c *Cause) bool {
-	return !c.root.ofSeveral && slices.Contains(in.Partners, c.root.finding.Node)
+	return !c.root.ofSeveral && slices.Contains(in.Partners, c.root.finding.Node) || c.group != nil && len(c.Nodes) == 0
 }
 
 // describe returns the cause of a fault.
@@ -69,6 +71,11 @@ func (in *Input) describe(fault *fault) Cause {
 	p := fault.root
 	f := &p.finding
 	c := Cause{ID: f.ID, Verdict: fault.verdict, Nodes: f.Nodes, Remedy: f.Remedy, root: p, shown: p, symptoms: fault.symptoms}
+	if g := fault.group; g != nil {
+		c.group, c.shown = g, g.members[0].root
+		c.LikePeers, c.who, c.what = c.shown.likePeers, textfmt.Hostlist(c.Nodes), ": "+g.subject+": "+g.got
+		return c
+	}
 	if !p.ofSeveral {
 		c.Nodes, c.who = []string{f.Node}, f.Node
 		c.Part = p.part()
@@ -104,6 +111,10 @@ func (in *Input) describe(fault *fault) Cause {
 func (c *Cause) likelyCause() (cause, confidence string, evidence []string) {
 	p := c.shown
 	switch {
+	case c.LikePeers:
+		return "", "", nil
+	case c.group != nil:
+		return c.group.cause, medium, nil
 	case p.culprit != nil:
 		return p.culprit.Cause, p.culprit.CauseConfidence, p.culprit.Why
 	case p.diagnosis.addsToFinding():
@@ -220,23 +231,66 @@ func listParts(parts []string) string {
 	return textfmt.Hostlist(parts)
 }
 
+// A causeKey is equal for the same fault of the same part on several nodes.
+type causeKey struct {
+	trial             trialKey
+	part, state, fact string
+	class             record.DeviceClass
+	cause             reason
+	verdict           record.Verdict
+	nth               int // among a node's causes that are otherwise equal, such as two Xid errors of one GPU
+}
+
+// keysOf returns the key of each cause of one node.
+func keysOf(causes []Cause) map[*problem]causeKey {
+	type nodeKey struct {
+		causeKey
+		node string
+	}
+	keys, earlier := map[*problem]causeKey{}, map[nodeKey]int{}
+	for _, c := range causes {
+		f := &c.root.finding
+		if c.root.ofSeveral || c.root.culprit != nil {
+			continue
+		}
+		k := causeKey{trial: trialOf(f), part: c.Part, state: f.State, class: f.Device.Class, verdict: c.Verdict}
+		if f.Difference != nil {
+			k.fact = f.Difference.Fact
+		}
+		if c.shown.diagnosis.addsToFinding() {
+			k.cause = c.shown.diagnosis.cause
+		}
+		at := nodeKey{k, f.Node}
+		k.nth = earlier[at]
+		keys[c.root], earlier[at] = k, k.nth+1
+	}
+	return keys
+}
+
+// maxRemedies is the most different fixes that a merged cause lists.
+const maxRemedies = 3
+
 // mergeNodes merges one fault of the same part on several of so many nodes.
 func mergeNodes(causes []Cause, nodes int) []Cause {
-	type key struct {
-		id, part, subject, remedy string
-		verdict                   record.Verdict
-	}
-	keyOf := func(c *Cause) (key, bool) {
-		return key{c.ID, c.Part, c.root.finding.Subject, c.Remedy, c.Verdict}, !c.root.ofSeveral && c.root.culprit == nil
+	keys := keysOf(causes)
+	keyOf := func(c *Cause) (causeKey, bool) {
+		k, ok := keys[c.root]
+		return k, ok
 	}
 	return groupCauses(causes, keyOf, func(alike []Cause) []Cause {
 		all := alike[0]
-		differ := slices.ContainsFunc(alike, func(c Cause) bool { return c.what != all.what })
+		differ := slices.ContainsFunc(alike, func(c Cause) bool { return c.what != all.what || c.Remedy != all.Remedy })
 		if differ && len(alike) < min(minAlike, nodes) {
 			return alike
 		}
 		if differ {
 			all.what += " (on " + all.who + "; the others are in the report)"
+		}
+		remedies := []string{all.Remedy}
+		for _, c := range alike {
+			if c.Remedy != "" && !slices.Contains(remedies, c.Remedy) && len(remedies) < maxRemedies {
+				remedies, all.Remedy = append(remedies, c.Remedy), all.Remedy+"; on "+c.who+", "+c.Remedy
+			}
 		}
 		all.Nodes, all.symptoms, all.Cables = nil, nil, cablesOfAll(alike)
 		for _, c := range alike {

@@ -55,8 +55,11 @@ func TestHowCausesAreMerged(t *testing.T) {
 	expect("three nodes with other values", apart+" c/mlx5_0/1/0", lastWith(on(errors, "a b c", 1), value))
 	expect("four such nodes", "abcd/mlx5_0/4/0", lastWith(on(errors, "a b c d", 1), value))
 	expect("another part", "a/mlx5_0/1/0 b/mlx5_1/1/0", lastWith(on(errors, "a b", 1), func(f *record.Finding) { f.Device = nicOf(1) }))
-	expect("another subject", apart+" c/mlx5_0/1/0 d/mlx5_0/1/0", lastWith(on(errors, "a b c", 1), value),
-		lastWith(on(errors, "d", 1), func(f *record.Finding) { f.Subject = "other" }))
+	expect("other words", "abcd/mlx5_0/4/0",
+		lastWith(on(errors, "a b c d", 1), func(f *record.Finding) { f.Subject, f.Remedy = "other", "other" }))
+	expect("another state", "abc/mlx5_0/3/0 d/mlx5_0/1/0", lastWith(on(errors, "a b c d", 1), func(f *record.Finding) { f.State = "other" }))
+	expect("another fact", "abc/mlx5_0/3/0 d/mlx5_0/1/0",
+		lastWith(on(errors, "a b c d", 1), func(f *record.Finding) { f.Difference = &record.Difference{Fact: "other"} }))
 	expect("another remedy", apart, lastWith(on(errors, "a b", 1), func(f *record.Finding) { f.Remedy = "other" }))
 	expect("another verdict", "a/mlx5_0/1/0 b/mlx5_0/0/0", lastWith(on(errors, "a b", 1), warning))
 	expect("a repair, a shared setting, a warning", "d/mlx5_0/1/0 abc/mlx5_0/0/0 e/mlx5_0/0/0",
@@ -227,4 +230,16 @@ func TestValuesOfAMergedCause(t *testing.T) {
 	c := merged(2, 4)
 	expectThat(t, "devices have the range of all nodes", "[10 23] mlx5_0",
 		statedNumbers(strings.ReplaceAll(c.Text, "–", " ")), c.shown.part())
+}
+
+func TestMergedCauseKeepsEachFix(t *testing.T) {
+	in := passingNodes(5)
+	for i, fix := range []string{"reset it", "reset it", "replace it", "reset it"} {
+		f := failureAt(in.Nodes[i], findingid.GPUXid, gpuOf(0))
+		f.Remedy = fix
+		in.Findings = append(in.Findings, f)
+	}
+	if got := Judge(in).Causes; len(got) != 1 || got[0].Remedy != "reset it; on n2, replace it" {
+		t.Errorf("%d causes, the first with the fix %q", len(got), got[0].Remedy)
+	}
 }

@@ -36,8 +36,9 @@ func isPassing(v record.Verdict) bool { return v == record.Pass || v == record.W
 // decide is the one place that says who passes. It sets the status of each node and the verdict of the set, from which
 // all outputs follow. A node that has not failed, but may not go into service, becomes unknown: so its verdict is pass
 // or warn exactly if its status is Passed.
-func (in *Input) decide(r *Report) {
-	c, ofAll := in.takeCensus(r), r.untestedOnAll()
+func (in *Input) decide(r *Report, faults []*fault) {
+	c, ofAll := in.takeCensus(r), r.untestedOnAll(faults)
+	own := c.ownFaults(faults)
 	r.shared = *c.shared
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
@@ -53,7 +54,7 @@ func (in *Input) decide(r *Report) {
 		switch {
 		case isPassing(n.Verdict):
 			n.Status = Passed
-		case c.ownFault(n) != nil:
+		case own[n.Node] != nil:
 			n.Status = Failed
 		default:
 			n.Status = Unverified
@@ -65,13 +66,18 @@ func (in *Input) decide(r *Report) {
 }
 
 // untestedOnAll returns what keeps every node from passing, if anything does.
-func (r *Report) untestedOnAll() Untested {
+func (r *Report) untestedOnAll(faults []*fault) Untested {
 	if i := slices.IndexFunc(r.Stages, Stage.isIncomplete); i >= 0 {
 		return Untested{Test: r.Stages[i].Name, Why: "not completed"}
 	}
-	for _, f := range r.Set {
-		if f.Verdict == record.Fail && (f.ID == findingid.Data || f.ID == findingid.Soak) {
-			return Untested{Test: f.Subject, Why: "it failed, and any node may be the cause", Remedy: f.Remedy}
+	for _, fault := range faults {
+		isLocated := !fault.root.ofSeveral || fault.group != nil
+		for _, p := range fault.problems() {
+			f := &p.finding
+			isOfSet := f.Verdict == record.Fail && f.Node == "" && len(f.Nodes) == 0
+			if isOfSet && (f.ID == findingid.Data || f.ID == findingid.Soak && !isLocated) {
+				return Untested{Test: f.Subject, Why: "it failed, and any node may be the cause", Remedy: f.Remedy}
+			}
 		}
 	}
 	return Untested{}

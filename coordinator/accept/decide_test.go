@@ -19,7 +19,7 @@ func TestWhatKeepsANodeFromPassing(t *testing.T) {
 		for _, change := range changes {
 			change(in, r)
 		}
-		in.decide(r)
+		in.decide(r, in.findFaults(nil, r.Set))
 		got := []any{r.Nodes[0].Verdict, r.Nodes[0].Status}
 		for _, f := range r.Nodes[0].Findings {
 			expectThat(t, rule, findingid.RequiredTest+" unknown a true", f.ID, f.Verdict, f.Node, len(r.Gaps) > 0)
@@ -62,7 +62,7 @@ func TestWhatKeepsANodeFromPassing(t *testing.T) {
 
 func TestMissingTestKeepsItsReasonAndRemedy(t *testing.T) {
 	r := &Report{Nodes: []NodeReport{{Node: "a", Verdict: record.Pass}, {Node: "b", Verdict: record.Pass}}}
-	(&Input{Untested: map[string]Untested{"b": {Test: "test", Why: "why", Remedy: "fix"}}}).decide(r)
+	(&Input{Untested: map[string]Untested{"b": {Test: "test", Why: "why", Remedy: "fix"}}}).decide(r, nil)
 	f := r.Nodes[1].Findings[0]
 	expectValues(t, "pu unknown b test why fix", statusLetters(r), r.Verdict, f.Node, f.Subject, f.Got, f.Remedy)
 }

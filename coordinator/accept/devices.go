@@ -70,6 +70,7 @@ type judgedDevice struct {
 	result   *record.Result
 	gbps     float64
 	peerGBps float64 // the median of such devices
+	keepsUp  bool    // it does not stand out from enough of them
 	finding  record.Finding
 	merged   bool // one finding stands for this and other results
 	hidden   bool // that finding is another result's
@@ -101,7 +102,8 @@ func judgeDevices(p *profile.Profile, results []record.Result) (out []judgedDevi
 		r := &results[i]
 		alike := peers[profile.DeviceTypeOf(r)]
 		if f, ok := deviceFinding(p, r, alike, nodePorts[nodeMemoryOf(r)]); ok {
-			out = append(out, judgedDevice{index: i, result: r, gbps: profile.DeviceGBps(r), peerGBps: alike.median, finding: f})
+			gbps := profile.DeviceGBps(r)
+			out = append(out, judgedDevice{index: i, result: r, gbps: gbps, peerGBps: alike.median, keepsUp: alike.includes(gbps), finding: f})
 		}
 	}
 	for _, pairs := range pairsByNode(out) {

@@ -68,6 +68,10 @@ func (in *Input) explain(nodes []string, findings ...[]record.Finding) []*fault 
 	for _, f := range faults {
 		for _, p := range f.problems() {
 			switch {
+			case f.group != nil: // its parts have no cause of their own
+				if p.culprit != nil {
+					p.culprit.Fix = f.group.remedy
+				}
 			case p.culprit != nil && p.culprit.Kind == pairs.All && ofAllPairs != nil:
 				p.diagnosis = ofAllPairs
 			case p.culprit != nil:
@@ -85,7 +89,9 @@ func (in *Input) explain(nodes []string, findings ...[]record.Finding) []*fault 
 				p.diagnosis.annotate(p.culprit)
 			}
 		}
-		f.preferCulprit()
+		if f.group == nil {
+			f.preferCulprit()
+		}
 	}
 	return faults
 }
@@ -97,7 +103,7 @@ func (in *Input) explainPairs() []*fault {
 	for _, f := range findings {
 		nodes = append(nodes, f.Node) // it may have been lost before the tests
 	}
-	return in.explain(nodes, findings)
+	return in.explain(slices.DeleteFunc(nodes, func(node string) bool { return node == "" }), findings)
 }
 
 // Explain diagnoses the input of a pair test, and attaches the cause and remedy to each culprit, so that each fault is
@@ -297,7 +303,7 @@ func (in *Input) isSlowDevice(d *judgedDevice) bool {
 	if d.result.Op == record.GPUToGPU || d.gbps == 0 || !isProblem(&d.finding) {
 		return false
 	}
-	return d.result.Limit != nil || straggler.DeviceDiagnosis.Slow(d.gbps, in.expectedGBps(d))
+	return d.result.Limit != nil && d.finding.Verdict == record.Fail || straggler.DeviceDiagnosis.Slow(d.gbps, in.expectedGBps(d))
 }
 
 // slowDeviceTypes returns the number of devices of each type of which there are several, and all are slow.

@@ -6,6 +6,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/straggler"
 )
 
 // A reason is why a part is slow.
@@ -54,6 +55,8 @@ const (
 	// minLoopbackHeadroom is how many times faster than its pairs a port's loopback must be to put the cause outside
 	// the node. Closer rates may have the same bottleneck.
 	minLoopbackHeadroom = 1.15
+	// minHealthyHeadroom is the same for a healthy loopback, which has no bottleneck: half of what sets a port apart.
+	minHealthyHeadroom = 1.025
 )
 
 const (
@@ -81,11 +84,24 @@ func (d *diagnosis) hasShare(from, to float64) bool {
 	return d.gbps >= from*d.healthyGBps && d.gbps <= to*d.healthyGBps
 }
 
-func (d *diagnosis) isFastInHostMemory() bool { return d.hostGBps > 0 && d.hostGBps >= d.culprit.Want }
+func (d *diagnosis) isFastInHostMemory() bool { return isFastInHost(d.culprit, d.hostGBps) }
+
+// isFastInHost reports whether a culprit reaches its limit in host memory, and not just through noise.
+func isFastInHost(c *pairs.Culprit, hostGBps float64) bool {
+	return hostGBps > 0 && hostGBps >= c.Want && straggler.PairBandwidth.Slow(c.GBps, hostGBps)
+}
 
 // outruns reports whether a loopback test is so much faster than its port's pairs that their bottleneck is outside the node.
 func (d *judgedDevice) outruns(c *pairs.Culprit) bool {
+	if d.isHealthy() && c.Side != pairs.BothSides {
+		return d.gbps > minHealthyHeadroom*c.GBps
+	}
 	return d != nil && d.gbps > minLoopbackHeadroom*c.GBps
+}
+
+// isHealthy reports whether a device has passed its test, or is as fast as its peers.
+func (d *judgedDevice) isHealthy() bool {
+	return d != nil && (d.finding.Verdict == record.Pass || d.keepsUp)
 }
 
 // isSlowAlone reports whether a culprit's port is as slow in loopback, so that the cause is within the node.
@@ -95,7 +111,7 @@ func (d *diagnosis) isSlowAlone() bool {
 
 // isFastAlone reports whether a culprit's port is healthy in loopback, so that the cause is outside the node.
 func (d *diagnosis) isFastAlone() bool {
-	return d.test.outruns(d.culprit) && d.test.finding.Verdict == record.Pass
+	return d.test.outruns(d.culprit) && d.test.isHealthy()
 }
 
 // causeOfPort explains a port or node that is slow with its partners. The first rule that applies decides: measurements

@@ -49,8 +49,12 @@ func TestCauseOfASlowPort(t *testing.T) {
 	expect("alone in a narrow slot", diagnosis{gbps: 112 * gbit, test: alone(112, record.Fail), checks: checks{x4}}, slotLimits, high, 0)
 	expect("alone with a setting", diagnosis{gbps: 160 * gbit, test: alone(160, record.Fail), checks: checks{errors, numa}}, tuning, medium, 1)
 	expect("a fast loopback clears the slot", diagnosis{gbps: 112 * gbit, test: alone(392, record.Pass)}, cableByLoopback, medium, -1)
-	expect("15 % faster alone", diagnosis{gbps: 128 * gbit, test: alone(147.2, record.Pass)}, unknownCause, low, -1)
-	expect("more than that", diagnosis{gbps: 128 * gbit, test: alone(147.3, record.Pass)}, cableByLoopback, medium, -1)
+	expect("2.5 % faster alone", diagnosis{gbps: 128 * gbit, test: alone(131.1, record.Pass)}, unknownCause, low, -1)
+	expect("more than that", diagnosis{gbps: 128 * gbit, test: alone(131.3, record.Pass)}, cableByLoopback, medium, -1)
+	expect("15 % faster, but slow alone", diagnosis{gbps: 128 * gbit, test: alone(147.2, record.Fail)}, insideNode, medium, -1)
+	expect("more than that is a second fault", diagnosis{gbps: 128 * gbit, test: alone(147.3, record.Fail)}, unknownCause, low, -1)
+	expect("in host memory 5 % faster", diagnosis{gbps: 344 * gbit, healthyGBps: 360 * gbit, hostGBps: 45.2}, unknownCause, low, -1)
+	expect("and more", diagnosis{gbps: 344 * gbit, healthyGBps: 360 * gbit, hostGBps: 45.3}, gpuDirectPath, high, -1)
 	for share, want := range map[float64]reason{0.21: quarterWidth, 0.29: quarterWidth, 0.42: halfWidth, 0.6: halfWidth} {
 		expect("lanes are down", diagnosis{gbps: 32 * gbit * share, healthyGBps: 32 * gbit}, want, low, -1)
 	}

@@ -17,12 +17,13 @@
 //
 //	places.go            which part of which device a finding is about
 //	causes.go            which finding explains which
+//	sharing.go           the failures that most nodes share, and the parts that are like their peers
+//	groups.go            faults with a cause outside their nodes: groups_limit.go, groups_switch.go and groups_fact.go
 //	diagnose.go          the evidence about a slow part; diagnose_rules.go names the likely cause, and slots.go a PCIe slot
 //	diagnose_results.go  what only the results show; collectives_cause.go has slow collectives on healthy parts
 //
 // 3. Nodes get their verdict and status:
 //
-//	sharing.go           the failures that most nodes share
 //	decide.go            who passes; partners.go sets aside the partners of --only
 //	status.go            who failed, and who is only unverified; blame.go says which fault is a node's own
 //	exclude.go           whom later stages leave out

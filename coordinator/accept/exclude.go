@@ -28,7 +28,7 @@ func (e *Excluder) Excluded(in Input) map[string]bool {
 	// After a panic only the checks count, as in Judge, which will report it.
 	_ = guard.Run("judging the nodes", func() error {
 		e.judgeDevices(&in)
-		in.indexed = newPairIndex(in.Results)
+		in.indexed, in.blocks = newPairIndex(in.Results), JudgeBlocks(in)
 		lists = append(lists, e.devices, in.forProfile().Findings(), in.pairFindings(), in.testFindings())
 		return nil
 	})

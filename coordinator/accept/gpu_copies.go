@@ -91,26 +91,29 @@ func compareNVLinkPairs(pairs []gpuPair) {
 }
 
 // mergeFailedPairs leaves one finding for each part that explains a node's failed pairs: all GPUs, one GPU, or the
-// path between two. If most pairs miss the limit, those that are slower still are another fault.
+// path between two. If healthy pairs miss the limit too, those that are slower still are another fault.
 func mergeFailedPairs(pairs []gpuPair) {
 	var rates []float64
 	failures, gpus := 0, len(gpusOf(pairs))
 	for _, p := range pairs {
 		rates, failures = append(rates, p.gbps), failures+stats.Bit(p.failed())
 	}
-	if isMost(failures, len(pairs)) {
-		lowest := lowestAlike(rates)
-		standsOut := func(p gpuPair) bool { return p.failed() && p.gbps < lowest }
-		mergeByPart(pairs, standsOut, gpus)
-		pairs = slices.DeleteFunc(slices.Clone(pairs), standsOut)
+	if failures == 0 {
+		return
 	}
-	mergeByPart(pairs, gpuPair.failed, gpus)
+	lowest := lowestLikePeers(rates, pairs[slices.IndexFunc(pairs, gpuPair.failed)].finding.Measured.Limit)
+	if isMost(failures, len(pairs)) {
+		lowest = min(lowest, lowestAlike(rates))
+	}
+	standsOut := func(p gpuPair) bool { return p.failed() && (p.gbps < lowest || p.finding.Measured.Relative) }
+	mergeByPart(pairs, standsOut, gpus)
+	mergeByPart(slices.DeleteFunc(slices.Clone(pairs), standsOut), gpuPair.failed, gpus)
 }
 
 // mergeByPart is mergeFailedPairs for the pairs that isSlow selects, on a node with so many GPUs.
 func mergeByPart(pairs []gpuPair, isSlow func(gpuPair) bool, gpus int) {
 	failed := slices.DeleteFunc(slices.Clone(pairs), func(p gpuPair) bool { return !isSlow(p) })
-	if len(failed) == len(pairs) && gpus > 2 {
+	if len(failed) > 0 && len(failed) == len(pairs) && gpus > 2 {
 		f := mergePairs(failed, fmt.Sprintf("all %d GPUs", gpus), allLinksRemedy)
 		f.Device, f.Related = record.Device{Class: record.GPUs}, nil
 		return

@@ -15,9 +15,11 @@ const notVerified = "could not be verified"
 // summary states the verdict, and claims no more than was tested.
 func (r *Report) summary() string {
 	byVerdict := map[record.Verdict][]string{}
-	var busy []string
+	var busy, failed []string
 	for _, n := range r.Nodes {
 		switch {
+		case n.Status == Failed:
+			failed = append(failed, n.Node)
 		case r.failsLikeMost(&n):
 		case r.failsBesideAJob(&n):
 			busy = append(busy, n.Node)
@@ -25,7 +27,7 @@ func (r *Report) summary() string {
 			byVerdict[n.Verdict] = append(byVerdict[n.Verdict], n.Node)
 		}
 	}
-	failed, unknown, total := byVerdict[record.Fail], byVerdict[record.Unknown], len(r.Nodes)
+	notPassed, unknown, total := byVerdict[record.Fail], byVerdict[record.Unknown], len(r.Nodes)
 	var clauses []string
 	if r.SetupFault != "" {
 		clauses = append(clauses, textfmt.OneLine(r.SetupFault))
@@ -35,16 +37,19 @@ func (r *Report) summary() string {
 	if len(failed) > 0 {
 		clauses = append(clauses, formatShare(failed, total, "node", "failed"))
 	}
+	if len(notPassed) > 0 {
+		clauses = append(clauses, formatShare(notPassed, total, "node", "did not pass"))
+	}
 	if len(busy) > 0 {
 		clauses = append(clauses, formatUnverified(busy, total, "node")+": other processes used the GPUs")
 	}
-	noneIsBlamed := !slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return n.Verdict == record.Fail && n.Status != Unverified })
-	if isMost(len(failed), total) && noneIsBlamed {
+	if isMost(len(notPassed), total) && len(failed) == 0 {
 		clauses = append(clauses, "suspect what they have in common")
 	}
 	if shared := r.sharedClauses(); shared != nil {
 		clauses = append(clauses, shared...)
-	} else if set := worstFirst(r.Set); len(failed)+len(busy) == 0 && r.SetupFault == "" && len(set) > 0 && set[0].Verdict == record.Fail {
+	} else if set := worstFirst(r.Set); len(failed)+len(notPassed)+len(busy) == 0 && r.SetupFault == "" &&
+		len(set) > 0 && set[0].Verdict == record.Fail {
 		clauses = append(clauses, clusterClause(&set[0]))
 	}
 	if len(unknown) > 0 {

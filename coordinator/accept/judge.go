@@ -32,10 +32,12 @@ type Input struct {
 	Stages []Stage
 
 	Cables      []record.Cable      // the far ends of the nodes' ports, as far as they are known
+	Leaves      map[string]string   // by node, as far as they are known
 	SwitchPorts *record.SwitchPorts // nil if the switches were not asked
 
-	indexed   *index // see Input.index
-	onlyPairs bool   // the command is busbw pairs; Explain and ConcludePairs set it
+	indexed   *index  // see Input.index
+	onlyPairs bool    // the command is busbw pairs; Explain and ConcludePairs set it
+	blocks    []Block // set with the index, where a panic is caught
 
 	Invocation
 
@@ -134,9 +136,10 @@ func (in *Input) fallbackReport(err error) *Report {
 		r.Nodes = append(r.Nodes, nr)
 	}
 	r.setPartnersAside(in.Partners)
-	in.decide(r)
 	checked := &Input{Nodes: in.Nodes} // without the measurements, which may panic again
-	r.Causes = checked.causes(checked.findFaults(in.Nodes, r.Findings()))
+	faults := checked.findFaults(in.Nodes, r.Findings())
+	in.decide(r, faults)
+	r.Causes = checked.causes(faults)
 	in.conclude(r)
 	return r
 }
@@ -144,6 +147,7 @@ func (in *Input) fallbackReport(err error) *Report {
 func (in *Input) judge() *Report {
 	r := &Report{Stages: in.Stages, SetupFault: in.SetupFault, unpaired: map[string]bool{}, fit: in.fits()}
 	devices := in.index().devices
+	in.blocks = JudgeBlocks(*in)
 	limits, tests := in.forProfile().Findings(), in.testFindings()
 	faults := in.explain(in.Nodes, in.Findings, limits, tests, in.fabricFindings())
 	r.Diagnoses, r.otherDiagnoses = in.diagnoses(faults)
@@ -172,7 +176,7 @@ func (in *Input) judge() *Report {
 		r.Nodes = append(r.Nodes, nr)
 	}
 	r.setPartnersAside(in.Partners)
-	in.decide(r)
+	in.decide(r, faults)
 	r.Causes = in.causes(faults)
 	r.Details = in.details(r)
 	in.addUnexamined(r)

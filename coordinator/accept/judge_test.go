@@ -73,7 +73,7 @@ func TestVerdicts(t *testing.T) {
 		t.Errorf("failing: %s", f)
 	}
 	text, md := screenOf(t, rep), storedAs(t, rep, "md")
-	for _, w := range []string{"n2", "fail", "2 of 8 nodes failed (n2, n9.example.com)"} {
+	for _, w := range []string{"n2", "fail", "1 of 8 nodes failed (n2); 1 of 8 nodes did not pass (n9.example.com)"} {
 		if !strings.Contains(text, w) || !strings.Contains(md, w) {
 			t.Errorf("%q is missing in\n%s\n%s", w, text, md)
 		}

@@ -102,7 +102,7 @@ func TestConcludeAcceptance(t *testing.T) {
 	in.Stages, in.JoinFlags = []Stage{{Name: "pairs", Ran: true}}, "--join a --secret-file k"
 	in.Findings = []record.Finding{finding("n3", "pcie-link", "mlx5_0", "16.0 GT/s PCIe x8"), finding("n5", "memlock", "locked memory", "64 KiB")}
 	c = Judge(in).Conclusion
-	if c.Nodes != "FAIL: 2 of 6 nodes failed (n3, n5)" ||
+	if c.Nodes != "FAIL: 1 of 6 nodes failed (n3); 1 of 6 nodes did not pass (n5)" ||
 		c.Behind != "n3 runs at 14.00 GB/s, the others at 48.00 (29 %); "+
 			"PCIe slot: mlx5_0 runs as Gen4 x8, which carries 112 Gb/s; also n5: locked memory" ||
 		c.Next != "reseat the card or move it to a full-speed slot; check the bifurcation and link speed in the BIOS; "+
@@ -254,7 +254,7 @@ func TestSummaryOfClusterFailure(t *testing.T) {
 	if got, want := r.summary(), "the cluster failed, but no single node did: all_reduce of 8 GiB"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
-	r.Nodes[1].Verdict = record.Fail
+	r.Nodes[1].Verdict, r.Nodes[1].Status = record.Fail, Failed
 	if got := r.summary(); !strings.HasPrefix(got, "1 of 2 nodes failed (b)") {
 		t.Error(got)
 	}
@@ -278,6 +278,9 @@ func TestSummary(t *testing.T) {
 		r := &Report{Stages: []Stage{{Ran: !c.skipped}}}
 		for i, v := range c.nodes {
 			r.Nodes = append(r.Nodes, NodeReport{Node: fmt.Sprint("n", i), Verdict: v})
+			if v == fail {
+				r.Nodes[i].Status = Failed
+			}
 		}
 		r.Verdict = r.overallVerdict()
 		if got := r.summary(); got != c.want {

@@ -37,6 +37,11 @@ func (g peerGroup) isSlow(v float64) bool {
 	return len(g.gbps) >= straggler.MinPeers && !g.isNoisy() && v < g.limit()
 }
 
+// includes reports whether v reaches the limit of enough peers that agree with each other.
+func (g peerGroup) includes(v float64) bool {
+	return len(g.gbps) >= straggler.MinPeers && !g.isNoisy() && v >= g.limit()
+}
+
 // compare returns the Got and Want of a finding about bandwidth v. peers names the members: "nodes".
 func (g peerGroup) compare(v float64, peers string) (got, want string) {
 	_, limit := textfmt.Distinct(v, g.limit())

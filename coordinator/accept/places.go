@@ -54,7 +54,7 @@ func (in *Input) locate(p *problem) {
 	switch {
 	case s.Depth == findingid.AtNode && own.isSingle():
 		p.depth = findingid.AtPartner
-	case f.ID == findingid.Limit && own.Class == record.GPUs:
+	case (f.ID == findingid.Limit || f.ID == findingid.Soak) && own.Class == record.GPUs:
 		own.area = findingid.LinkArea | findingid.ChipArea
 	case f.ID == findingid.GPUDirect && own.isSingle(): // an attempt, which also fails on a port that is down
 		p.depth, own.area = findingid.AtGPU, own.area|findingid.LinkArea
@@ -121,7 +121,7 @@ func (in *Input) portPlaces(node string, c *pairs.Culprit) (out []place) {
 		p := in.placeOf(node, record.PortDevice(name), record.NICs, findingid.TrafficAreas)
 		if x.loopbacks[loopback{node, name, profile.InGPU(in.memory())}].outruns(c) { // a slow slot is then a second fault
 			p.area &^= findingid.SlotArea
-			if in.hostGBps(c) < c.Want && c.GBps > pairs.FailedGBps {
+			if !isFastInHost(c, in.hostGBps(c)) && c.GBps > pairs.FailedGBps {
 				p.area &^= findingid.PathArea
 			}
 		}

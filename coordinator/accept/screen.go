@@ -142,7 +142,7 @@ func (s *screen) causeText(c *Cause) string {
 	switch f := &c.root.finding; {
 	case c.root.ofSeveral && c.ID == findingid.Hardware: // the headline may say that the profile does not fit
 		return s.withReason(f.Subject, f.Got) + ": expected " + f.Want
-	case len(c.Cables) > 0:
+	case len(c.Cables) > 0 && c.group == nil:
 		return c.line() + "; cable: " + render.CablesText(c.Cables)
 	}
 	return c.line()

@@ -2,6 +2,7 @@ package accept
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -14,8 +15,8 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// A sharing is the one place that says which failures most nodes share: a failed setting, or a speed limit that they
-// miss by about as much. Such a failure does not set a node apart. A hardware error is never shared.
+// A sharing is the one place that says which failures do not set a node apart: a setting that most nodes fail, a speed limit
+// that most miss by about as much, and a limit that a part misses although it is like its peers. A hardware error is never shared.
 type sharing struct {
 	nodes  int // whose worker answered
 	paired int // that took part in the tests between nodes
@@ -25,7 +26,12 @@ type sharing struct {
 // A trialKey is equal for the findings of one check or speed test, on all nodes and devices.
 type trialKey struct{ id, test, heading string }
 
-func trialOf(f *record.Finding) trialKey { return trialKey{f.ID, f.Measured.Test, f.Measured.Heading} }
+func trialOf(f *record.Finding) trialKey {
+	if f.ID == findingid.Limit && f.Measured.Network { // a block and the node that a search finds in it
+		return trialKey{id: f.ID, heading: f.Measured.Heading}
+	}
+	return trialKey{f.ID, f.Measured.Test, f.Measured.Heading}
+}
 
 // A trial is a check or speed test that some nodes failed.
 type trial struct {
@@ -34,8 +40,9 @@ type trial struct {
 	tested   map[string]bool // by node
 	rates    []float64       // of all devices
 
-	lowest       float64            // rate that is like the others; 0 if only a minority failed
-	lowestOfPart map[string]float64 // the same for a part that is slower than the others on most nodes
+	lowest        float64             // rate that is like the others; 0 if only a minority failed
+	lowestOfPart  map[string]float64  // the same for a part that is slower than the others on most nodes
+	lowestByLimit map[float64]float64 // the results of lowestLikePeers
 }
 
 func isMost(n, of int) bool { return n > 1 && 2*n > of }
@@ -48,6 +55,15 @@ func rateOf(m record.Measured) float64 {
 	return m.Value
 }
 
+// limitOf returns the limit of a measurement as a rate.
+func limitOf(m record.Measured) float64 {
+	m.Value = m.Limit
+	return rateOf(m)
+}
+
+// missOf returns the share by which a measurement misses its limit.
+func missOf(m record.Measured) float64 { return math.Abs(m.Value/m.Limit - 1) }
+
 // lowestAlike returns the lowest rate that does not stand out from rates, which must not be empty. Among few or noisy
 // ones, only a large loss against the better ones does.
 func lowestAlike(rates []float64) float64 {
@@ -55,6 +71,20 @@ func lowestAlike(rates []float64) float64 {
 		return g.limit()
 	}
 	return (1 - straggler.MaxNoiseShare) * slices.Sorted(slices.Values(rates))[len(rates)*3/4]
+}
+
+// lowestLikePeers returns the lowest rate that is like those of its peers, or +Inf if there are too few. The peers are the
+// parts that reach the limit, and those that do not stand out from them. So slow parts are no peers, however many they are.
+func lowestLikePeers(rates []float64, limit float64) float64 {
+	from := func(lowest float64) []float64 {
+		return slices.DeleteFunc(slices.Clone(rates), func(rate float64) bool { return rate < lowest })
+	}
+	if passed := from(limit); len(passed) > 0 {
+		if peers := from(newPeerGroup(passed).limit()); len(peers) >= straggler.MinPeers {
+			return lowestAlike(peers)
+		}
+	}
+	return math.Inf(1)
 }
 
 // newSharing compares the findings of the input's nodes.
@@ -66,13 +96,10 @@ func (in *Input) newSharing(lists ...[]record.Finding) *sharing {
 		if f.Verdict != record.Fail || !isSetting(f) && !isSpeed(f) {
 			return
 		}
-		t := s.trials[trialOf(f)]
-		if t == nil {
-			t = &trial{failed: map[string]bool{}, tested: map[string]bool{}}
-			s.trials[trialOf(f)] = t
-		}
+		t := s.trial(trialOf(f))
 		t.failures, t.failed[f.Node] = append(t.failures, f), true
 	})
+	s.addBlocks(in.blocks)
 	for _, is := range silent {
 		s.nodes += stats.Bit(!is)
 	}
@@ -93,6 +120,29 @@ func (in *Input) newSharing(lists ...[]record.Finding) *sharing {
 		t.compare(s.paired)
 	}
 	return s
+}
+
+func (s *sharing) trial(key trialKey) *trial {
+	if s.trials[key] == nil {
+		s.trials[key] = &trial{failed: map[string]bool{}, tested: map[string]bool{}, lowestByLimit: map[float64]float64{}}
+	}
+	return s.trials[key]
+}
+
+// addBlocks adds the rate of each node in its best block, because nodes that pass have no finding of their own.
+func (s *sharing) addBlocks(blocks []Block) {
+	type key struct{ heading, node string }
+	best := map[key]float64{}
+	for _, b := range blocks {
+		for _, node := range b.Hosts {
+			k := key{b.Measured.Heading, node}
+			best[k] = max(best[k], b.GBps)
+		}
+	}
+	for k, gbps := range best {
+		t := s.trial(trialKey{id: findingid.Limit, heading: k.heading})
+		t.rates = append(t.rates, gbps)
+	}
 }
 
 // forEach calls do with each finding that is about a node.
@@ -120,7 +170,7 @@ func measuredOf(c *pairs.Culprit) record.Measured {
 // compare sets the lowest rates that are alike, if most nodes failed the speed test.
 func (t *trial) compare(paired int) {
 	nodes := len(t.tested)
-	if t.failures[0].Measured.Network {
+	if len(t.failures) > 0 && t.failures[0].Measured.Network {
 		nodes = max(nodes, paired)
 	}
 	if len(t.rates) == 0 || !isMost(len(t.failed), nodes) {
@@ -147,11 +197,26 @@ func isSpeed(f *record.Finding) bool {
 	return hasValue(f.Measured) && findingid.Of(f.ID).Basis == findingid.Measured
 }
 
-// has reports whether f is a failure that most nodes share.
-func (s *sharing) has(f *record.Finding) bool {
+// has reports whether f is a failure that does not set its node apart.
+func (s *sharing) has(f *record.Finding) bool { return s.isLikePeers(f) || s.isOnMost(f) }
+
+// isLikePeers reports whether f is a missed limit of a part that does not stand out from its peers.
+func (s *sharing) isLikePeers(f *record.Finding) bool {
+	m, t := f.Measured, s.trials[trialOf(f)]
+	if f.Verdict != record.Fail || t == nil || !isSpeed(f) || m.Relative || m.Limit == 0 {
+		return false
+	}
+	if _, known := t.lowestByLimit[m.Limit]; !known {
+		t.lowestByLimit[m.Limit] = lowestLikePeers(t.rates, limitOf(m))
+	}
+	return rateOf(m) >= t.lowestByLimit[m.Limit]
+}
+
+// isOnMost reports whether f is a failure that most nodes share.
+func (s *sharing) isOnMost(f *record.Finding) bool {
 	t := s.trials[trialOf(f)]
-	switch {
-	case f.Verdict != record.Fail || t == nil:
+	switch isOfBlock := f.ID == findingid.Limit && f.Node == ""; {
+	case f.Verdict != record.Fail || t == nil || isOfBlock:
 		return false
 	case isSetting(f):
 		return isMost(len(t.failed), s.nodes)
@@ -171,7 +236,7 @@ func (s *sharing) mostFailed(f *record.Finding) bool {
 	return t != nil && isMost(len(t.failed), s.paired)
 }
 
-// setsApart reports whether f is a failure that most nodes do not share.
+// setsApart reports whether f is any other failure.
 func (s *sharing) setsApart(f record.Finding) bool { return f.Verdict == record.Fail && !s.has(&f) }
 
 // markAlike sets Alike in the blocks of one limit.
@@ -194,32 +259,41 @@ func markAlike(blocks []Block) {
 // summary returns the clause of a headline on the failures that are shared, or "".
 func (s *sharing) summary() string {
 	nodes := map[string]bool{}
-	checks, limits, worst := 0, 0, 0.0
-	for _, t := range s.trials {
-		shared := slices.DeleteFunc(slices.Clone(t.failures), func(f *record.Finding) bool { return !s.has(f) })
-		var misses []float64
-		for _, f := range shared {
-			nodes[f.Node] = true
-			if m := f.Measured; isSpeed(f) {
-				misses = append(misses, math.Abs(m.Value/m.Limit-1))
+	checks, misses, isUpTo := map[trialKey]bool{}, map[limitKey]float64{}, false
+	for key, t := range s.trials {
+		var ofMost []float64
+		var limit limitKey
+		for _, f := range t.failures {
+			switch {
+			case !s.has(f):
+				continue
+			case !isSpeed(f):
+				checks[key] = true
+			case s.isLikePeers(f):
+				misses[limitKeyOf(f)], isUpTo = max(misses[limitKeyOf(f)], missOf(f.Measured)), true
+			default:
+				ofMost, limit = append(ofMost, missOf(f.Measured)), limitKeyOf(f)
 			}
+			nodes[f.Node] = true
 		}
-		if len(misses) > 0 {
-			limits, worst = limits+1, max(worst, stats.Median(misses))
-		} else if len(shared) > 0 {
-			checks++
+		if ofMost != nil {
+			misses[limit] = max(misses[limit], stats.Median(ofMost))
 		}
 	}
+	limits, worst := len(misses), slices.Max(slices.AppendSeq([]float64{0}, maps.Values(misses)))
 	if len(nodes) == 0 {
 		return ""
 	}
 	who := fmt.Sprintf("%d of %d nodes", len(nodes), s.nodes)
+	if len(nodes) == 1 { // it is like its peers
+		return fmt.Sprintf("one node misses %s by %s, but is like the others", countInWords(limits, "limit"), textfmt.Percent(worst))
+	}
 	if len(nodes) == s.nodes {
 		who = formatAll(s.nodes, "node")
 	}
 	var what []string
-	if checks > 0 {
-		what = append(what, "fail "+countInWords(checks, "check"))
+	if len(checks) > 0 {
+		what = append(what, "fail "+countInWords(len(checks), "check"))
 	}
 	if limits == 0 {
 		return fmt.Sprintf("%s %s alike; suspect a setting", who, what[0])
@@ -227,7 +301,10 @@ func (s *sharing) summary() string {
 	what = append(what, "miss "+countInWords(limits, "limit"))
 	by, limit := "by", "limit"
 	if limits > 1 {
-		by, limit = "by up to", "limits"
+		limit = "limits"
+	}
+	if limits > 1 || isUpTo {
+		by = "by up to"
 	}
 	return fmt.Sprintf("%s %s alike, %s %s; suspect a setting or the %s", who, strings.Join(what, " and "), by, textfmt.Percent(worst), limit)
 }

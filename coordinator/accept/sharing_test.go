@@ -119,3 +119,24 @@ func TestWhyAFailedNodeIsNotBlamed(t *testing.T) {
 		expectThat(t, rule, c.want, r.failsLikeMost(&r.Nodes[0]), r.failsBesideAJob(&r.Nodes[0]), len(r.sharedClauses()))
 	}
 }
+
+// The limit is 200 GB/s.
+func TestThresholdsOfLikeItsPeers(t *testing.T) {
+	for rule, c := range map[string]struct {
+		want string
+		gbps []float64
+	}{
+		"5 % below the median of five":  {"s.....", []float64{191, 201, 201, 201, 201, 201}},
+		"just below that":               {"a.....", []float64{190.9, 201, 201, 201, 201, 201}},
+		"five with itself":              {"s....", []float64{199, 201, 201, 201, 201}},
+		"four are too few":              {"a...", []float64{199, 201, 201, 201}},
+		"slow parts are no peers":       {"aa...a", []float64{100, 100, 201, 201, 201, 199}},
+		"nor do they widen the margin":  {"aaaa....", []float64{186, 186, 186, 186, 201, 201, 201, 201}},
+		"a slow part beside a near one": {"as....", []float64{150, 199, 201, 201, 202, 202}},
+	} {
+		expectThat(t, rule, c.want, sharedLetters(Input{Findings: ratesOf("", c.gbps...)}))
+	}
+	relative := ratesOf("", 199, 201, 201, 201, 201)
+	relative[0].Measured.Relative = true
+	expectThat(t, "it stood out from other peers", "a....", sharedLetters(Input{Findings: relative}))
+}

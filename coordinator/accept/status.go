@@ -3,6 +3,7 @@ package accept
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
@@ -56,6 +57,9 @@ func symptomOf(f *record.Finding) symptom {
 	return symptom{id: f.ID}
 }
 
+// partKey is equal for failures of one test on the same device of several nodes. Those of different devices have no common cause.
+func partKey(f *record.Finding) string { return strings.TrimSpace(f.ID + " " + f.Device.Name) }
+
 // A group is a set of nodes that are compared with each other.
 type group struct {
 	nodes    int
@@ -78,17 +82,20 @@ func (g *group) isRare(id string) bool { return 2*g.failures[id] <= g.nodes }
 type census struct {
 	tested   group // nodes whose worker answered
 	ofType   group // those of the profile's type
-	measured group // those whose devices could be used; without the failures that they share
+	measured group // those whose devices could be used; without the failures that they share, and by partKey
 
 	shared     *sharing
 	anyPassed  bool             // a measured node passed all but what most share, which shows that the set-up works
 	central    map[symptom]bool // of the fabric: most nodes have it, on the same port
 	fit        map[string]fit
+	busy       map[string]bool // by node: another job uses its GPUs
+	badSetup   map[string]bool // by node: it fails a check of the set-up that most nodes pass
 	hasProfile bool
 }
 
 func (in *Input) takeCensus(r *Report) *census {
 	c := &census{central: map[symptom]bool{}, fit: r.fit, hasProfile: r.Profile != ""}
+	c.busy, c.badSetup = map[string]bool{}, map[string]bool{}
 	nodes := slices.Concat(r.Nodes, r.Partners)
 	var lists [][]record.Finding
 	for _, n := range nodes {
@@ -111,10 +118,12 @@ func (in *Input) takeCensus(r *Report) *census {
 				places[p] += stats.Bit(!at[p])
 				failed[f.ID], at[p] = true, true
 				if !c.shared.has(f) {
-					apart[f.ID] = true
+					apart[partKey(f)] = true
+					c.badSetup[n.Node] = c.badSetup[n.Node] || findingid.Of(f.ID).Kind == findingid.Setup
 				}
 			}
 		}
+		c.busy[n.Node] = slices.ContainsFunc(n.Findings, IsBusy)
 		if failed[findingid.Member] || failed[findingid.NodeAnswer] {
 			continue
 		}

@@ -24,7 +24,7 @@ type insideTest struct {
 // add records a result if it is of that collective, or of a larger one.
 func (s *insideSeries) add(round int, r *record.Result) {
 	isByNode := r.Scope == record.IntraScope && r.Groups == len(r.Hosts) && r.Ranks > 0 && len(r.RankP50) == r.Ranks*r.Groups
-	if !isByNode || r.Bytes <= maxSmallBytes {
+	if !isByNode || r.Bytes <= maxSmallBytes || r.OneMachine { // workers of one machine slow each other down
 		return
 	}
 	test := insideTest{r.Op, r.Algorithm, r.Engine, r.Memory, r.Bytes}
@@ -61,6 +61,9 @@ func (s *insideSeries) typical(rounds int) []float64 {
 
 // judge returns the nodes that became slower, also against the others, and the intervals in which most nodes were slow.
 func (s *insideSeries) judge(rounds int) (nodes []slowPart, ofMost []SlowInterval) {
+	if len(s.seconds) < 2 {
+		return nil, nil
+	}
 	typical := s.typical(rounds)
 	for _, node := range slices.Sorted(maps.Keys(s.seconds)) {
 		intervals := slowOrAbruptIntervals(s.seconds[node])
@@ -79,5 +82,5 @@ func (s *insideSeries) judge(rounds int) (nodes []slowPart, ofMost []SlowInterva
 			nodes = append(nodes, slowPart{what: string(pairs.Node) + " " + node, node: node, inside: true, intervals: intervals})
 		}
 	}
-	return nodes, slowIntervals(typical)
+	return nodes, slowOrAbruptIntervals(typical)
 }

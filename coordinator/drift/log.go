@@ -2,7 +2,6 @@ package drift
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -190,7 +189,7 @@ type nodeRail struct {
 // portOf returns the port of a node's rail in a pair test: "mlx5_2:1", or without RDMA "rail 2".
 func portOf(r *record.Result, node, rail int) string {
 	if r.Verbs == nil || rail >= len(r.Verbs.Rails)/len(r.Hosts) {
-		return fmt.Sprint("rail ", rail)
+		return pairs.RailName(rail)
 	}
 	name, _, _ := strings.Cut(r.Verbs.Rails[node*(len(r.Verbs.Rails)/len(r.Hosts))+rail], " ") // see record.Verbs
 	return name

@@ -249,6 +249,11 @@ func (a *acceptRun) checkMembership() []cluster.Member {
 	for _, m := range a.members {
 		a.input.Nodes = append(a.input.Nodes, m.Host)
 	}
+	leaves, _ := f.Leaves.For(a.input.Nodes) // the pair stage prints the note
+	a.input.Leaves = map[string]string{}
+	for i, leaf := range leaves {
+		a.input.Leaves[a.input.Nodes[i]] = leaf
+	}
 	if len(f.Only) > 0 { // the others are only possible partners
 		f.Expect, f.Nodes = f.Only, 0
 	} else if f.DeadHosts != nil {

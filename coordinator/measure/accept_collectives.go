@@ -426,7 +426,7 @@ func (b *blockRun) sortOut(layouts []layout) (failed []block, good map[int]bool,
 }
 
 // findCulprits measures each node of a slow block with nodes of the others. A node that is slow with them too fails, and
-// is returned unless most nodes are like it.
+// is returned unless other nodes are like it.
 func (b *blockRun) findCulprits(ctx context.Context, p *blockPlan) (culprits []string, err error) {
 	if err := b.confirm(ctx, p.layouts, p.cases); err != nil {
 		return nil, err
@@ -469,5 +469,9 @@ func (b *blockRun) findCulprits(ctx context.Context, p *blockPlan) (culprits []s
 			Want:    missed[i].Want, BareWant: missed[i].BareWant, Measured: missed[i].Measured, Nodes: together,
 			Remedy: "compare its NCCL settings, GPUDirect RDMA and PCIe ACS with those of a healthy node"})
 	}
-	return culprits, nil
+	if len(culprits) == 0 {
+		return nil, nil
+	}
+	excluded := b.excluder.Excluded(b.input)
+	return slices.DeleteFunc(culprits, func(host string) bool { return !excluded[host] }), nil
 }

@@ -171,7 +171,11 @@ func TestFaultBesideASharedProblem(t *testing.T) {
 					if !isNamed || !strings.HasPrefix(got.Conclusion.Next, first.Remedy) {
 						t.Errorf("the first cause is %q, want %s %s", first.Text, bad, fault.part)
 					}
-					if said := got.Conclusion.Nodes; !strings.Contains(said, "failed ("+bad+")") || !strings.Contains(said, "alike") {
+					outcome := "failed ("
+					if want == "uuu" {
+						outcome = "did not pass ("
+					}
+					if said := got.Conclusion.Nodes; !strings.Contains(said, outcome+bad+")") || !strings.Contains(said, "alike") {
 						t.Errorf("headline %q", said)
 					}
 				})

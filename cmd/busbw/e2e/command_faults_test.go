@@ -354,7 +354,7 @@ func acceptLosesWorker(c *faultCluster) {
 	run := c.start(acceptArgs)
 	run.await(", collectives: ")
 	c.signal(syscall.SIGKILL, "n3")
-	run.expect(exitFound, "1 of 4 nodes failed (n3)")
+	run.expect(exitFound, "1 of 4 nodes did not pass (n3)")
 	c.checkLists("n1 n2 n4", "n3")
 }
 
@@ -362,7 +362,7 @@ func acceptLosesWorkersInSoak(c *faultCluster) {
 	run := c.start(acceptArgs + " --soak 20s")
 	c.awaitResult("a/soak.jsonl.zst")
 	c.signal(syscall.SIGKILL, "n3", "n4")
-	run.expect(exitFound, "2 of 4 nodes failed (n3, n4)")
+	run.expect(exitFound, "2 of 4 nodes did not pass (n3, n4)")
 	c.checkLists("n1 n2", "n3 n4")
 }
 

@@ -1,0 +1,130 @@
+package accept
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"busbw/coordinator/pairs"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/stats"
+	"busbw/reports/textfmt"
+)
+
+// A limitKey is equal for the parts that miss one limit. All tests of a port's bandwidth count as one.
+type limitKey struct {
+	test  trialKey
+	limit float64
+}
+
+func limitKeyOf(f *record.Finding) limitKey {
+	if isOfPortBandwidth(f) {
+		return limitKey{limit: f.Measured.Limit}
+	}
+	return limitKey{trialOf(f), f.Measured.Limit}
+}
+
+func isOfPortBandwidth(f *record.Finding) bool {
+	return f.ID == findingid.NICLoopback || f.ID == findingid.Pairs
+}
+
+const likePeersRemedy = "no part needs a repair: compare the settings and firmware with the vendor's, " +
+	"or agree on a limit that allows for the differences between healthy parts"
+
+// groupsByLimit returns a group for each limit that parts miss which are like their peers.
+func (in *Input) groupsByLimit(rest, _ []*fault) (groups []*faultGroup) {
+	byLimit := map[limitKey]*faultGroup{}
+	for _, f := range rest {
+		if !f.root.likePeers {
+			continue
+		}
+		key := limitKeyOf(&f.root.finding)
+		if byLimit[key] == nil {
+			byLimit[key] = &faultGroup{remedy: likePeersRemedy}
+			groups = append(groups, byLimit[key])
+		}
+		byLimit[key].members = append(byLimit[key].members, f)
+	}
+	for _, f := range rest { // another test of the same parts, which none passes
+		if g := byLimit[limitKeyOf(&f.root.finding)]; g != nil && f.root.onMost && f.isAsSlowAs(1) {
+			g.members = append(g.members, f)
+		}
+	}
+	for _, g := range groups {
+		first, worst := &g.members[0].root.finding, g.members[0].root.finding.Measured
+		for _, f := range g.members {
+			if m := f.root.finding.Measured; rateOf(m) < rateOf(worst) {
+				worst = m
+			}
+		}
+		missed, all, noun := in.countMisses(g.members, worst.Value)
+		verbs := "miss %.4g %s by up to %s, and are"
+		if missed == 1 {
+			verbs = "misses %.4g %s by %s, and is"
+		}
+		if g.subject = cmp.Or(worst.Heading, worst.Test); isOfPortBandwidth(first) {
+			g.subject = "bandwidth"
+		}
+		g.got = fmt.Sprintf("%d of %s "+verbs+" like the others",
+			missed, textfmt.Count(all, noun), worst.Limit, worst.Unit, textfmt.Percent(missOf(worst)))
+	}
+	return groups
+}
+
+// countMisses counts the parts of faults that miss one limit like their peers, and all such parts. None of the former
+// is slower than lowest.
+func (in *Input) countMisses(members []*fault, lowest float64) (missed, all int, noun string) {
+	first := &members[0].root.finding
+	parts := map[nodeDevice]bool{} // whether each misses the limit
+	for _, f := range members {
+		p := f.root
+		switch {
+		case p.culprit != nil:
+			for _, port := range in.portsBelow(p.culprit) {
+				parts[port] = true
+			}
+			all = len(in.Table.Nodes) * in.Table.Rails
+		case p.test == nil:
+			return len(in.faultOf(&faultGroup{members: members}).root.finding.Nodes), len(in.Nodes) - len(in.Partners), "node"
+		}
+	}
+	for _, d := range in.index().devices { // one finding may stand for several pairs of GPUs
+		if m := d.finding.Measured; limitKeyOf(&d.finding).test == limitKeyOf(first).test && (m.Limit == first.Measured.Limit || m.Relative) {
+			part := nodeDevice{d.finding.Node, m.Part}
+			parts[part] = parts[part] || m.Value >= lowest && m.Value < first.Measured.Limit
+		}
+	}
+	for _, misses := range parts {
+		missed += stats.Bit(misses)
+	}
+	switch {
+	case first.ID == findingid.GPUPeerCopy:
+		noun = "GPU pair"
+	case isOfPortBandwidth(first) && (in.Table == nil || !in.Table.GPUs):
+		noun = "port"
+	default:
+		noun = "GPU"
+	}
+	return missed, max(all, len(parts)), noun
+}
+
+// portsBelow returns the ports of a culprit that miss its limit. For every pair, they are those that miss it with all partners.
+func (in *Input) portsBelow(c *pairs.Culprit) (ports []nodeDevice) {
+	if in.Table == nil {
+		return nil
+	}
+	nodes, misses := c.Nodes, func(_, rail int) bool { return c.Rails == nil || slices.Contains(c.Rails, rail) }
+	if c.Kind == pairs.All {
+		best, isBelow := bestOfPorts(in.Table, c.Direction), func(gbps float64) bool { return gbps > 0 && gbps < c.Want }
+		nodes, misses = in.Table.Nodes, func(i, rail int) bool { return isBelow(best[i][2*rail]) || isBelow(best[i][2*rail+1]) }
+	}
+	for i, node := range nodes {
+		for rail := range in.Table.Rails {
+			if misses(i, rail) {
+				ports = append(ports, nodeDevice{node, cmp.Or(in.portName(node, rail), pairs.RailName(rail))})
+			}
+		}
+	}
+	return ports
+}
