@@ -42,9 +42,10 @@ func TestHistoriesOfAccept(t *testing.T) {
 		judgesWhatHappensOnce,
 		keepsStoredFiles,
 		ignoresTheBackground,
+		statusFollowsTheCauses,
 	}
 	forEachHistory(t, acceptLength, func(t *testing.T, h simcluster.History) {
-		h = h.WithBreaks(acceptLength(h)).WithSlowCopies(copyLimit)
+		h = h.WithBreaks(acceptLength(h)).WithSlowCopies(copyLimit).WithRealParts()
 		s := playAccept(t, h, true)
 		defer func() {
 			if t.Failed() {
@@ -69,6 +70,7 @@ type story struct {
 	ran         map[simulatedTest][]int  // the nodes that completed each
 	onCommand   func(simcluster.Command) // optional
 	tests       PairTests
+	tight       tightLimits
 }
 
 // A simulatedTest is a kind of measurement, as the nodes see it.
@@ -194,12 +196,25 @@ limits:
 // copyLimit is the GB/s that a profile expects of copies from the host.
 const copyLimit = 48
 
+// tightLimitsOf returns the tight limits of a history, if its other options allow them.
+func tightLimitsOf(h simcluster.History) tightLimits {
+	l, o := drawTightLimits(h.Spread), acceptOptions(h, tightLimits{})
+	hasGPUTests := h.GPUs && o.Memory != record.MemoryHost
+	if o.MinGBps > simcluster.LineRate || l.ports == 0 && !hasGPUTests {
+		return tightLimits{}
+	}
+	return l
+}
+
 // acceptOptions returns the options of a history, without Out.
-func acceptOptions(h simcluster.History) AcceptOptions {
+func acceptOptions(h simcluster.History, tight tightLimits) AcceptOptions {
 	r := rand.New(rand.NewPCG(h.Seed, 1))
 	o := AcceptOptions{PairTests: drawPairTests(r), Watch: 2 * time.Second, GPUBytes: GPUCollectiveBytes, AdaptCommand: strings.Clone,
 		Invocation: simulatedInvocation()}
 	o.Budget = time.Hour
+	if tight.ports > 0 {
+		o.MinGBps, o.MinBothGBps = tight.ports*simcluster.LineRate, 40
+	}
 	if r.IntN(8) == 0 {
 		o.Soak = 40 * time.Second
 	}
@@ -212,8 +227,8 @@ func acceptOptions(h simcluster.History) AcceptOptions {
 	case 1:
 		o.Engine = record.NCCLEngine
 	}
-	if slowCopies := len(h.Of(simcluster.SlowCopies)) > 0; r.IntN(2) == 0 || slowCopies {
-		limits := historyLimits
+	if slowCopies := len(h.Of(simcluster.SlowCopies)) > 0; r.IntN(2) == 0 || slowCopies || tight.profileLines() != "" {
+		limits := historyLimits + tight.profileLines()
 		if slowCopies {
 			limits += fmt.Sprintf("  - {test: host to device, memory: device, bytes: 1MiB, at_least: %d, unit: GB/s, source: a test}\n", copyLimit)
 		}
@@ -227,7 +242,7 @@ func acceptOptions(h simcluster.History) AcceptOptions {
 
 // acceptLength estimates the time of an acceptance in which nothing happens.
 func acceptLength(h simcluster.History) time.Duration {
-	length := 25*time.Second + pairsLength(h) + acceptOptions(h).Soak
+	length := 25*time.Second + pairsLength(h) + acceptOptions(h, tightLimits{}).Soak
 	if h.GPUs {
 		length += 55 * time.Second
 	}
@@ -244,7 +259,8 @@ func pairsLength(h simcluster.History) time.Duration {
 }
 
 func playAccept(t *testing.T, h simcluster.History, withBackground bool) *acceptStory {
-	s := &acceptStory{story: story{History: h}, opts: acceptOptions(h)}
+	s := &acceptStory{story: story{History: h, tight: tightLimitsOf(h)}}
+	s.opts = acceptOptions(h, s.tight)
 	s.opts.Out, s.tests = t.TempDir(), s.opts.PairTests
 	sim, ctx, stop := h.Start(t.Context(), s.opts.Out)
 	defer stop()
@@ -332,8 +348,8 @@ func passesOnlyIfTested(t *testing.T, s *acceptStory) {
 			t.Errorf("rule 1: %s passes, and is gone", host)
 		case happened(s.Of(simcluster.Interrupt), s.ended):
 			t.Errorf("rule 1: %s passes after an interrupt", host)
-		case happened(s.On(node, simcluster.FailedCheck, simcluster.Crash, simcluster.SlowPort), fromTheStart), s.allMissTheLimit(),
-			s.breaksForGood(node), s.sim.Corrupted && !s.corruptNodesCrashed():
+		case happened(s.clearFaults(node, simcluster.FailedCheck, simcluster.Crash, simcluster.SlowPort), fromTheStart),
+			s.allMissTheLimit(), s.missesALimit(node), s.breaksForGood(node), s.sim.Corrupted && !s.corruptNodesCrashed():
 			t.Errorf("rule 1: %s passes with a fault", host)
 		case happened(s.On(node, simcluster.FailedCheck), s.lastCommand):
 			t.Errorf("rule 1: %s passes with a fault that the last checks show", host)
@@ -352,10 +368,10 @@ func passesOnlyIfTested(t *testing.T, s *acceptStory) {
 func blamesOnlyOnEvidence(t *testing.T, s *acceptStory) {
 	for node := range s.Nodes {
 		host := simcluster.Host(node)
-		if s.isListed(t, "node_status.txt", "failed "+host) && !s.isFaulty(node) && !s.hidesItsJob(node) {
+		if s.isListed(t, "node_status.txt", "failed "+host) && !s.isFaulty(node) && !s.hidesItsJob(node) && !s.mayFailAmongFew(node) {
 			t.Errorf("rule 2: %s is drained without a fault", host)
 		}
-		if slices.Contains(s.got.Quarantined(), host) && !s.isAffected(node) && !s.mayAllMissTheLimit() {
+		if slices.Contains(s.got.Quarantined(), host) && !s.isAffected(node) && !s.mayAllMissTheLimit() && !s.mayMissNarrowly(node) {
 			t.Errorf("rule 2: %s fails, though nothing happened to it", host)
 		}
 	}
@@ -372,6 +388,7 @@ func lostNodesCostNoVerdict(t *testing.T, s *acceptStory) {
 	if !s.canFinish() || s.allMissTheLimit() || len(healthy) < s.enough() {
 		return
 	}
+	healthy = slices.DeleteFunc(healthy, s.mayMissNarrowly)
 	for _, node := range healthy {
 		if !s.isListed(t, "node_status.txt", "passed "+simcluster.Host(node)) {
 			t.Errorf("rule 3: %s is healthy, and does not pass", simcluster.Host(node))
@@ -434,7 +451,7 @@ func formatsAgree(t *testing.T, s *acceptStory) {
 	expectAll(t, "the headline is "+headline, true, map[string]bool{
 		"the terminal": strings.Contains(strings.Join(strings.Fields(table.String()), " "), headline),
 		"report.json":  doc.Conclusion == s.got.Conclusion,
-		"report.md":    strings.Contains(markdown.String(), headline),
+		"report.md":    strings.Contains(html.UnescapeString(strings.ReplaceAll(markdown.String(), `\<`, "<")), headline),
 		"report.html":  pageHeading(s.read(t, "report.html")) == headline,
 		"busbw report": stored.Attachments.Conclude(stored.Results) == s.got.Conclusion,
 	})

@@ -75,7 +75,7 @@ func findsTheFaulty(t *testing.T, s *acceptStory) {
 		}
 		e := events[0]
 		narrow := e.Kind == simcluster.FailedCheck && e.At < s.lastCommand
-		slow := e.Kind == simcluster.SlowPort && e.At == 0 && !s.lacksLibrary(node) && !slices.Contains(s.NoCUDA, node)
+		slow := e.Kind == simcluster.SlowPort && e.At == 0 && !s.isMarginal(e) && !s.lacksLibrary(node) && !slices.Contains(s.NoCUDA, node)
 		if (narrow || slow) && !s.isListed(t, "node_status.txt", "failed "+host) {
 			t.Errorf("rule 2: %s is not drained after a %s", host, e)
 		}
@@ -113,10 +113,11 @@ func judgesWhatHappensOnce(t *testing.T, s *acceptStory) {
 	}
 }
 
-// Rule 3 for a limit that all nodes miss: they still get every test, and stay unverified.
+// Rule 3 for a limit that all nodes miss, or that lies among them: they still get every test. In the first case they are unverified.
 func sharedMissCostsNoStage(t *testing.T, s *acceptStory) {
 	healthy := slices.DeleteFunc(s.unaffected(), s.lacksLibrary)
-	if !s.allMissTheLimit() || !s.canFinish() || len(healthy) < s.enough() {
+	isTight := s.tight != tightLimits{} && !s.hasFewPeers()
+	if !s.allMissTheLimit() && !isTight || !s.canFinish() || len(healthy) < s.enough() {
 		return
 	}
 	for _, node := range healthy {
@@ -126,7 +127,7 @@ func sharedMissCostsNoStage(t *testing.T, s *acceptStory) {
 				t.Errorf("rule 3: %s misses only the limit that all miss, and lacks %+v", host, test)
 			}
 		}
-		if !s.isListed(t, "node_status.txt", "unverified "+host) || s.sim.Load[node] < s.leastLoad() {
+		if s.allMissTheLimit() && !s.isListed(t, "node_status.txt", "unverified "+host) || s.sim.Load[node] < s.leastLoad() {
 			t.Errorf("rule 3: %s is not unverified, or had only %s under load", host, s.sim.Load[node])
 		}
 	}

@@ -3,11 +3,9 @@ package measure
 import (
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
@@ -20,10 +18,10 @@ import (
 // A blamedPart is a part of a node, or the whole node if part is "".
 type blamedPart struct{ node, part string }
 
-// blamedParts returns the parts that the causes of failures name, once for each cause.
+// blamedParts returns the parts that the causes of failures name, once for each cause. Those that are like their peers are not blamed.
 func blamedParts(r *accept.Report) (parts []blamedPart) {
 	for _, c := range r.Causes {
-		if c.Verdict != record.Fail || c.Undecided {
+		if c.Verdict != record.Fail || c.Undecided || c.LikePeers {
 			continue
 		}
 		for _, node := range c.Nodes {
@@ -57,12 +55,14 @@ func namesRootCauses(t *testing.T, s *acceptStory) {
 	for node := range s.Nodes {
 		host := simcluster.Host(node)
 		own := slices.DeleteFunc(slices.Clone(blamed), func(b blamedPart) bool { return b.node != host })
-		if slices.Contains(s.got.Quarantined(), host) && len(own) == 0 && !s.mayAllMissTheLimit() {
+		isAlike := slices.ContainsFunc(s.got.Causes, func(c accept.Cause) bool { return c.LikePeers && slices.Contains(c.Nodes, host) })
+		if slices.Contains(s.got.Quarantined(), host) && len(own) == 0 && !isAlike && !s.mayAllMissTheLimit() {
 			t.Errorf("rule 5: %s failed without a cause", host)
 		}
-		if s.mayAllMissTheLimit() {
+		if s.mayAllMissTheLimit() || s.mayFailAmongFew(node) {
 			continue
 		}
+		own = s.tight.withoutSharedMiss(s.got.Report, own)
 		events := s.On(node, simcluster.FailedCheck, simcluster.SlowPort, simcluster.SlowNCCL, simcluster.Crash, simcluster.Death,
 			simcluster.Restart, simcluster.Partition, simcluster.LinkFault, simcluster.Hang, simcluster.WrongData, simcluster.LateJob)
 		if len(events) > 0 && len(own) > len(events) {
@@ -96,7 +96,7 @@ func (s *acceptStory) expectFaultsNamed(t *testing.T, node int, causes []blamedP
 		return
 	}
 	slowPorts := s.On(node, simcluster.SlowPort)
-	for _, e := range s.On(node, simcluster.FailedCheck, simcluster.SlowPort) {
+	for _, e := range s.clearFaults(node, simcluster.FailedCheck, simcluster.SlowPort) {
 		named := slices.ContainsFunc(causes, func(b blamedPart) bool {
 			return s.mayBeIn(e, b.part) || (b.part == "" && e.Kind == simcluster.SlowPort && len(slowPorts) >= s.Ranks)
 		})
@@ -173,60 +173,6 @@ func plantParts(sim *simcluster.Cluster, faults ...partFault) {
 		}})
 	}
 	sim.Findings = append(sim.Findings, launch.CompareFacts(facts)...)
-}
-
-// drawPartFaults returns one to three faults, often on one node. No two are on one rail, where the worse would mask the other.
-func drawPartFaults(r *rand.Rand, nodes, ranks int) (faults []partFault) {
-	kinds := []partFaultKind{narrowNIC, narrowGPU, slowNVLinks, badCable, deadPort}
-	for range 1 + r.IntN(3) {
-		f := partFault{kinds[r.IntN(len(kinds))], r.IntN(min(nodes, 1+r.IntN(3))), r.IntN(ranks), 0.25 + 0.35*r.Float64(), r.IntN(2) == 0}
-		if !slices.ContainsFunc(faults, f.masks) {
-			faults = append(faults, f)
-		}
-	}
-	return faults
-}
-
-func (f partFault) masks(other partFault) bool {
-	return f.node == other.node && f.index == other.index && (f.kind == slowNVLinks) == (other.kind == slowNVLinks)
-}
-
-// TestHistoriesOfParts checks rules 5 and 8 on faults inside the nodes: the causes are exactly the faulty parts, whatever
-// else the nodes have.
-func TestHistoriesOfParts(t *testing.T) {
-	forEachHistory(t, func(simcluster.History) time.Duration { return time.Minute }, func(t *testing.T, h simcluster.History) {
-		const ranks = 4
-		r := rand.New(rand.NewPCG(h.Seed, 5))
-		nodes := 5 + r.IntN(2)
-		faults := drawPartFaults(r, nodes, ranks)
-		var background simcluster.Background
-		play := func(withBackground bool) *accept.Report {
-			sim, o := gpuAcceptance(t, nodes, ranks, "")
-			sim.TopologyOf, o.PairTests = sim.FullTopology, quickPairTests()
-			o.MinGBps, o.MinBothGBps, o.Budget = 40, 40, time.Hour
-			plantParts(sim, faults...)
-			if withBackground {
-				background = sim.AddBackground(h.Seed, func(p simcluster.Port) bool {
-					return slices.ContainsFunc(faults, func(f partFault) bool { return f.node == p.Node && f.index == p.Rail })
-				})
-			}
-			got, err := Accept(t.Context(), setupOn(sim, io.Discard), o)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return got.Report
-		}
-		var want []blamedPart
-		for _, f := range faults {
-			want = append(want, blamedPart{simcluster.Host(f.node), f.device().Name})
-		}
-		got := play(true)
-		expectParts(t, got, want...)
-		expectOnlyOwnWarnings(t, background, got, play(false))
-		if t.Failed() {
-			t.Logf("%d nodes with %+v\n%s", nodes, faults, screenOf(t, got))
-		}
-	})
 }
 
 // Two slow paths of one GPU are two faults, also if no check shows them.

@@ -44,7 +44,7 @@ func (s *story) repaired(hosts []string) simcluster.History {
 // repairedTests returns the options after the repair. A limit that all miss stands for a fault of the whole fabric.
 func (s *story) repairedTests() PairTests {
 	o := s.tests
-	if s.allMissTheLimit() {
+	if s.allMissTheLimit() || s.tight.ports > 0 {
 		o.MinGBps, o.MinBothGBps = 40, 40
 	}
 	return o
@@ -53,6 +53,7 @@ func (s *story) repairedTests() PairTests {
 // hasLastingFailure reports whether one of the failed nodes owes that to a fault that remains. only restricts the nodes.
 func (s *story) hasLastingFailure(failed, only []string) bool {
 	h := s.unrepaired()
+	h.Events = slices.DeleteFunc(h.Events, s.isMarginal)
 	for node := range s.Nodes {
 		host := simcluster.Host(node)
 		named := slices.Contains(failed, host) && (only == nil || slices.Contains(only, host))
@@ -93,7 +94,7 @@ func retestShowsTheRepair(t *testing.T, s *acceptStory) {
 			}
 		}
 		if h, o := s.repaired(only), s.opts; s.canPass(h) {
-			o.PairTests = s.repairedTests()
+			o.PairTests, o.Profile = s.repairedTests(), acceptOptions(s.History, tightLimits{}).Profile
 			if passed, headline := retestPasses(t, later(t, h), o, command); !passed {
 				t.Errorf("rule 6: after the repair, %s: %s", command, headline)
 			}

@@ -1,0 +1,249 @@
+package measure
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"busbw/coordinator/launch"
+	"busbw/coordinator/measure/simcluster"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/skiptest"
+)
+
+// A delivery is nodes with four GPUs and ports each, whose healthy parts differ by up to 2 %.
+type delivery struct {
+	*simcluster.Cluster
+	opts   AcceptOptions
+	limits string // of its profile
+	faults []partFault
+	late   []lateFault
+}
+
+// A deliveryCase is a delivery and what its acceptance must say.
+type deliveryCase struct {
+	name     string
+	statuses string   // a letter for each node; "?" is p or u
+	failures []string // for each, in order: its id, and a word of its fix
+	plant    []func(*delivery)
+}
+
+func deliveryOf(name, statuses string, failures []string, plant ...func(*delivery)) deliveryCase {
+	return deliveryCase{name, statuses, failures, plant}
+}
+
+func (c deliveryCase) check(t *testing.T) {
+	d := &delivery{}
+	d.Cluster, d.opts = gpuAcceptance(t, len(c.statuses), 4, "")
+	d.Spread, d.TopologyOf, d.opts.PairTests = simcluster.Spread{Seed: 1, Width: 0.02}, d.FullTopology, quickPairTests()
+	d.opts.MinGBps, d.opts.MinBothGBps = 40, 40
+	for _, plant := range c.plant {
+		plant(d)
+	}
+	if d.limits != "" {
+		_, o := gpuAcceptance(t, 0, 0, "limits:\n"+d.limits)
+		d.opts.Profile = o.Profile
+	}
+	plantParts(d.Cluster, d.faults...)
+	if d.late != nil {
+		d.opts.Soak = 5 * time.Minute
+		plantLate(d.Cluster, d.late...)
+	}
+	got, err := Accept(t.Context(), setupOn(d.Cluster, io.Discard), d.opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	isStatus := func(got, want byte) bool { return got == want || want == '?' && got != 'f' }
+	isFailure := func(f record.Failure, want string) bool {
+		id, fix, _ := strings.Cut(want, " ")
+		return f.ID == id && strings.Contains(f.Remedy, fix)
+	}
+	want := []byte(strings.ReplaceAll(c.statuses, "-", "")) // these are not among --only
+	if !slices.EqualFunc([]byte(statusLetters(got.Report)), want, isStatus) || !slices.EqualFunc(got.Failures, c.failures, isFailure) {
+		t.Errorf("statuses %s, expected %s and the failures %q\n%s", statusLetters(got.Report), want, c.failures, screenOf(t, got.Report))
+	}
+	expectStatusOfCauses(t, got.Report)
+}
+
+// checkDeliveries checks the cases; with -short, the first two.
+func checkDeliveries(t *testing.T, cases ...deliveryCase) {
+	for _, c := range skiptest.First(2, cases) {
+		simulate(t, c.name, c.check)
+	}
+}
+
+// allRails stands for every port or GPU of a node.
+const allRails = -1
+
+// faulty plants a fault that no check shows.
+func faulty(kind partFaultKind, share float64, index int, nodes ...int) func(*delivery) {
+	return func(d *delivery) {
+		for _, node := range nodes {
+			for i := range d.Ranks {
+				if index == i || index == allRails {
+					d.faults = append(d.faults, partFault{kind: kind, node: node, index: i, share: share})
+				}
+			}
+		}
+	}
+}
+
+// reported lets the checks show the faults that were planted so far.
+func reported(d *delivery) {
+	for i := range d.faults {
+		d.faults[i].reported = true
+	}
+}
+
+func inSoak(kind partFaultKind, share float64, index, node int, after time.Duration) func(*delivery) {
+	return func(d *delivery) {
+		d.late = append(d.late, lateFault{partFault{kind: kind, node: node, index: index, share: share}, after})
+	}
+}
+
+func retestOf(nodes ...int) func(*delivery) {
+	return func(d *delivery) {
+		for _, node := range nodes {
+			d.opts.Only = append(d.opts.Only, simcluster.Host(node))
+		}
+	}
+}
+
+func limitOfPorts(share float64) func(*delivery) {
+	return func(d *delivery) { d.opts.MinGBps = share * simcluster.LineRate }
+}
+
+func limitOf(conditions string, gbps float64) func(*delivery) {
+	return func(d *delivery) {
+		d.limits += fmt.Sprintf("  - {%s, memory: device, at_least: %g, unit: GB/s, source: a test}\n", conditions, gbps)
+	}
+}
+
+func TestLimitAmongHealthyParts(t *testing.T) {
+	const none = " no part needs a repair"
+	loopback, peerCopies := limitOf("test: nic loopback, bytes: 1MiB", 0.985*simcluster.LineRate), limitOf("test: gpu to gpu, bytes: 1MiB", 365)
+	checkDeliveries(t,
+		deliveryOf("ports, and a cable", "??f???", []string{"pairs swap the cable", "nic-loopback" + none},
+			limitOfPorts(0.985), loopback, faulty(badCable, 0.9, 1, 2)),
+		deliveryOf("copies between GPUs, and slow NVLinks", "????f", []string{"gpu-peer-copy reseat", "gpu-peer-copy" + none},
+			peerCopies, faulty(slowNVLinks, 0.88, 3, 4)),
+		deliveryOf("few ports", "????????", []string{"pairs" + none}, limitOfPorts(0.98)),
+		deliveryOf("most ports", "uuuuuu", []string{"pairs" + none}, limitOfPorts(0.987)),
+		deliveryOf("the ports of two nodes", "??", []string{"nic-loopback" + none}, loopback),
+		deliveryOf("copies to the host", "??????", []string{"gpu-copy" + none}, limitOf("test: device to host, bytes: 1MiB", 54.2)),
+		deliveryOf("all_reduce in a node", "????????", []string{"limit" + none},
+			limitOf("test: all_reduce, scope: intra, engine: nccl, bytes: 1GiB", 380)),
+		deliveryOf("blocks", "????????", []string{"limit" + none},
+			limitOf("test: all_reduce, scope: global, engine: nccl, nodes: 2, max_nodes: 2, bytes: 1GiB", 379.5)),
+		deliveryOf("a re-test", "--?-----", []string{"gpu-peer-copy" + none}, peerCopies, retestOf(2)),
+	)
+}
+
+func TestCablesOfADelivery(t *testing.T) {
+	const cable = "pairs swap the cable"
+	checkDeliveries(t,
+		deliveryOf("at 92 %", "ppfpp", []string{cable}, faulty(badCable, 0.92, 2, 2)),
+		deliveryOf("on most nodes, each on another rail", "fffpp", []string{cable, cable, cable},
+			faulty(badCable, 0.42, 0, 0), faulty(badCable, 0.8, 1, 1), faulty(badCable, 0.6, 2, 2)),
+		deliveryOf("at 88 %", "ppfpp", []string{cable}, faulty(badCable, 0.88, 2, 2)),
+		deliveryOf("a NIC at 92 % is no cable", "ppfpp", []string{"pairs swap the card"}, faulty(narrowNIC, 0.92, 2, 2)),
+		deliveryOf("in a re-test", "---f----", []string{cable}, faulty(badCable, 0.91, 2, 3), retestOf(3)),
+		deliveryOf("locked memory slows no NIC", "fpppp", []string{"memlock correct it", "pairs swap the card"},
+			faulty(narrowNIC, 0.8, 2, 0), func(d *delivery) { failCheck(findingid.Memlock, record.Device{})(d.Cluster, 1) }),
+	)
+}
+
+// railSwitches is a fabric with a switch for each rail of four nodes. Its counters are not read.
+type railSwitches struct{ FarEnds }
+
+func (railSwitches) Begin(context.Context, func() []record.Topology) bool { return false }
+
+func (railSwitches) Cables(nodes []record.Topology) (cables []record.Cable) {
+	for _, t := range nodes {
+		var node int
+		fmt.Sscanf(t.Node, "gpu%d", &node)
+		for rail, nic := range t.NICs {
+			cables = append(cables, record.Cable{Node: t.Node, Device: nic.Name, Port: 1, Switch: fmt.Sprint("leaf", node/4, "-", rail)})
+		}
+	}
+	return cables
+}
+
+func TestPortsOfOneSwitch(t *testing.T) {
+	const cable, check = "pairs swap the cable", " check that switch"
+	cabled := func(d *delivery) { d.opts.FarEnds = railSwitches{} }
+	leaves := func(d *delivery) {
+		d.opts.Leaves.ByNode = map[string]string{}
+		for node := range d.Nodes {
+			d.opts.Leaves.ByNode[simcluster.Host(node)] = fmt.Sprint("rack", node/4)
+		}
+	}
+	slow, down := faulty(badCable, 0.6, 3, 4, 5, 6, 7), faulty(deadPort, 0, 3, 4, 5, 6, 7)
+	checkDeliveries(t,
+		deliveryOf("slow, and a cable elsewhere", "pfppuuuup", []string{cable, "pairs" + check}, cabled, slow, faulty(badCable, 0.6, 0, 1)),
+		deliveryOf("down", "ppppuuuup", []string{"rdma-port-state" + check}, cabled, down),
+		deliveryOf("down on a leaf", "ppppuuuup", []string{"rdma-port-state" + check}, leaves, down),
+		deliveryOf("two switches", "ppppuuuup", []string{"rdma-port-state" + check, "pairs" + check}, cabled, slow,
+			faulty(deadPort, 0, 1, 4, 5, 6, 7)),
+		deliveryOf("one of them is slower still", "ppppuuufp", []string{cable, "pairs" + check}, cabled, slow, faulty(badCable, 0.2, 3, 7)),
+		deliveryOf("a re-test", "----uuuu----", []string{"pairs" + check}, cabled, slow, retestOf(4, 5, 6, 7)),
+		deliveryOf("one port works", "ppppfffpp", []string{cable, cable, cable}, cabled, faulty(badCable, 0.6, 3, 4, 5, 6)),
+		deliveryOf("only two nodes", "ppppff", []string{cable, cable}, cabled, faulty(badCable, 0.6, 3, 4, 5)),
+		deliveryOf("their rates differ", "ppppfff", []string{cable, cable, cable}, cabled,
+			faulty(badCable, 0.3, 3, 4), faulty(badCable, 0.5, 3, 5), faulty(badCable, 0.7, 3, 6)),
+		deliveryOf("their counters rise", "ppppffffp", []string{"rdma-counters swap the cable"}, cabled, slow, reported),
+		deliveryOf("slow in loopback", "ppppfff", slices.Repeat([]string{"pairs swap the card"}, 3), cabled, faulty(narrowNIC, 0.7, 3, 4, 5, 6)),
+	)
+}
+
+// differIn gives some nodes another value of a fact.
+func differIn(fact string, nodes ...int) func(*delivery) {
+	return func(d *delivery) {
+		var facts []launch.NodeFacts
+		for node := range d.Nodes {
+			value := fmt.Sprint("old: ", slices.Contains(nodes, node))
+			facts = append(facts, launch.NodeFacts{Node: simcluster.Host(node), Facts: map[string]string{fact: value}})
+		}
+		d.Findings = append(d.Findings, launch.CompareFacts(facts)...)
+	}
+}
+
+func TestNodesWithOneDifferingFact(t *testing.T) {
+	const firmware, cable = "firmware of MT4129", "pairs swap the cable"
+	old, slow := differIn(firmware, 1, 3, 5), faulty(narrowNIC, 0.9, allRails, 1, 3, 5)
+	checkDeliveries(t,
+		deliveryOf("firmware, and a cable elsewhere", "fupupupp", []string{cable, "nic-loopback " + firmware}, old, slow,
+			faulty(badCable, 0.88, 0, 0)),
+		deliveryOf("another model", "pupupup", []string{"gpu-copy the same GPUs"}, differIn("GPUs", 1, 3, 5),
+			faulty(narrowGPU, 0.5, allRails, 1, 3, 5), faulty(slowNVLinks, 0.7, allRails, 1, 3, 5)),
+		deliveryOf("half of the nodes", "pupupu", []string{"pairs " + firmware}, old, faulty(badCable, 0.8, allRails, 1, 3, 5)),
+		deliveryOf("most nodes", "uuuuuuupppp", []string{"pairs " + firmware}, differIn(firmware, 0, 1, 2, 3, 4, 5, 6),
+			faulty(badCable, 0.7, allRails, 0, 1, 2, 3, 4, 5, 6)),
+		deliveryOf("and a tight limit", "?u?u?u??", []string{"nic-loopback " + firmware, "pairs no part"}, old, slow, limitOfPorts(0.98)),
+		deliveryOf("a re-test", "-u-u-u----", []string{"nic-loopback " + firmware}, old, slow, retestOf(1, 3, 5)),
+		deliveryOf("a healthy node has it too", "pfpfpfppp", []string{"nic-loopback swap the card"}, differIn(firmware, 1, 3, 5, 7), slow),
+		deliveryOf("a slow node lacks it", "pfpfpfpfp", []string{"nic-loopback swap the card"}, old, faulty(narrowNIC, 0.9, allRails, 1, 3, 5, 7)),
+		deliveryOf("it slows no GPU", "pfpfpfp", slices.Repeat([]string{"gpu-peer-copy reseat"}, 3), old,
+			faulty(slowNVLinks, 0.5, 0, 1), faulty(slowNVLinks, 0.5, 1, 3), faulty(slowNVLinks, 0.5, 2, 5)),
+		deliveryOf("the number of active ports is no cause", "fffpppp", slices.Repeat([]string{"rdma-port-state seated"}, 3),
+			faulty(deadPort, 0, 0, 0), faulty(deadPort, 0, 1, 1), faulty(deadPort, 0, 2, 2)),
+	)
+}
+
+func TestSlowdownsInTheSoak(t *testing.T) {
+	const module, cooling = "soak module", "soak cooling"
+	hot := func(node int) func(*delivery) { return inSoak(slowNVLinks, 0.7, 1, node, 2*time.Minute) }
+	checkDeliveries(t,
+		deliveryOf("two ports", "pfpfp", []string{module, module},
+			inSoak(badCable, 0.5, 2, 1, 2*time.Minute), inSoak(badCable, 0.5, 0, 3, 150*time.Second)),
+		deliveryOf("a GPU", "ppfpp", []string{cooling}, hot(2)),
+		deliveryOf("a GPU and a port", "fpfpp", []string{module, cooling}, hot(2), inSoak(badCable, 0.5, 0, 0, 150*time.Second)),
+		deliveryOf("in a re-test", "--f----", []string{cooling}, hot(2), retestOf(2)),
+		deliveryOf("most nodes alike", "uuuuu", []string{"soak temperature"}, hot(0), hot(1), hot(2), hot(3)),
+	)
+}
