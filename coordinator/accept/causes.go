@@ -127,7 +127,7 @@ func (f *fault) explains(q *problem, at place) bool {
 	})
 }
 
-// compareNodes marks the failures that are like their peers or that most nodes share, and the slow collectives that have a cause of their own.
+// compareNodes marks the failures that set no node apart, and the slow collectives that have a cause of their own.
 func (in *Input) compareNodes(problems []*problem, others [][]record.Finding) {
 	if !slices.ContainsFunc(problems, func(p *problem) bool { return p.finding.Verdict == record.Fail }) {
 		return
