@@ -52,6 +52,7 @@ On a node with GPUs, a profile without --join tests that node alone.
 other workers as partners, and replaces a partner that is faulty or busy. The
 verdict and the lists are about the named nodes. If they pass, busbw prints the
 command that accepts all nodes again, for one certificate of the delivery.
+The printed re-test passes on the delivery in --expect, and its soak in --final-soak.
 
 --output receives passing_nodes.txt and failing_nodes.txt (one short name per
 line: srun --exclude=$(paste -sd, failing_nodes.txt)), report.json, report.md,
@@ -77,6 +78,7 @@ not apply are listed and do not affect the status.`,
 			if err := f.takeThisNode(cmd.Context(), cmd.Flags()); err != nil {
 				return err
 			}
+			f.Invocation = invocation(cmd, f.targetFlags())
 			if err := f.valid(); err != nil {
 				return usageError{err}
 			}
@@ -84,8 +86,6 @@ not apply are listed and do not affect the status.`,
 				return err
 			}
 			f.StrictBudget = cmd.Flags().Changed("budget")
-			f.Invocation = invocation(cmd, f.targetFlags())
-			f.Invocation.Expected = f.expect.names
 			f.Invocation.Sweep, f.Invocation.IsLocal = f.sweepCommand(cmd.Flags()), f.cluster.targetFlags() == ""
 			if !cmd.Flags().Changed("bytes") {
 				f.GPUBytes = measure.GPUCollectiveBytes
@@ -97,7 +97,7 @@ not apply are listed and do not affect the status.`,
 	fl.SortFlags = false
 	f.profile.add(fl, "profile of the nodes", orderedNetwork)
 	fl.Var(&f.only, "only", "accept only these nodes, with five or more healthy partners, as after a repair")
-	fl.Var(&f.expect, "expect", "nodes that must take part; missing ones are reported and fail")
+	fl.Var(&f.expect, "expect", "nodes that must take part; missing ones fail. With --only: the delivery, for the printed commands")
 	fl.BoolVar(&f.IncludeBusy, "include-busy", false, "also measure nodes whose GPUs another process uses; otherwise they stay unverified")
 	f.addWaitFlags(fl)
 	fl.Lookup("wait").Usage += "; then continue with those that joined"
@@ -111,6 +111,7 @@ not apply are listed and do not affect the status.`,
 		"native: busbw's collectives, and NCCL's where it is installed; nccl: only NCCL's, which every node must have")
 	fl.DurationVar(&f.Watch, "watch", 2*time.Second, "time between two readings of the port counters, 0 to 1m (0: once)")
 	fl.DurationVar(&f.Soak, "soak", 0, "finish with a soak test of this length (30m) under GPU load, to find what degrades when hot")
+	fl.Duration("final-soak", 0, "with --only: the --soak of the printed command that accepts all nodes (default: --soak, or 30m)")
 	fl.BoolVar(&f.farEnds.AskSwitches, "switch-counters", false,
 		"also judge the InfiniBand switches' error counters, with ibnetdiscover and ibqueryerrors on this machine (root); only reads")
 	f.addNodeFlags(cmd, "4x2")
@@ -127,6 +128,9 @@ func (f *acceptFlags) valid() error {
 	if f.Soak < 0 {
 		return fmt.Errorf("--soak %s: expected a time such as 30m", f.Soak)
 	}
+	if final := f.Invocation.FinalSoak; final < 0 || final > 0 && !f.only.given {
+		return fmt.Errorf("--final-soak %s: expected a time such as 30m, and --only", final)
+	}
 	return cmp.Or(f.chooseNodes(), checkFormat(f.format, measure.AcceptFormats().Names()), readPairTests(&f.PairTests),
 		f.checkPlacement(nil))
 }
@@ -135,9 +139,8 @@ func (f *acceptFlags) valid() error {
 func (f *acceptFlags) chooseNodes() (err error) {
 	f.Expect = f.cluster.selection().Filter(f.expect.names)
 	switch {
-	case f.only.given && f.expect.given:
-		return errors.New("--only expects the nodes that it names: omit --expect")
 	case f.only.given:
+		f.cluster.step = f.cluster.step.On(f.Expect) // this step may lack the nodes that are switched off
 		f.Only, err = f.takeOnly(f.only)
 	case f.nodes > 0:
 		f.named = f.Expect

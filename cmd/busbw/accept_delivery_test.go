@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	"busbw/coordinator/accept"
+	"busbw/coordinator/cluster"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
@@ -35,7 +37,7 @@ func acceptOn(t *testing.T, c *simcluster.Cluster, hours int, command string) (d
 	t.Helper()
 	t.Setenv("COLUMNS", "80")
 	cmd := acceptCommand()
-	if err := cmd.ParseFlags(strings.Fields(command)[2:]); err != nil {
+	if err := cmd.ParseFlags(strings.Fields(strings.ReplaceAll(command, "'", ""))[2:]); err != nil {
 		t.Fatal(err)
 	}
 	d.dir = t.TempDir()
@@ -45,10 +47,15 @@ func acceptOn(t *testing.T, c *simcluster.Cluster, hours int, command string) (d
 	f.Soak, _ = cmd.Flags().GetDuration("soak")
 	f.nodes, _ = cmd.Flags().GetInt("nodes")
 	f.Only, _ = textfmt.ParseHostlist(cmd.Flags().Lookup("only").Value.String())
+	f.Expect, _ = textfmt.ParseHostlist(cmd.Flags().Lookup("expect").Value.String())
 	f.Profile, _ = profile.Builtin(cmd.Flags().Lookup("profile").Value.String())
 	d.screen = simulatedPage(t, func(t *testing.T, screen *strings.Builder) error {
 		time.Sleep(time.Duration(hours) * time.Hour)
-		return f.run(t.Context(), screen, simulatedSetup(c))
+		setup := simulatedSetup(c)
+		if f.nodes > 0 && f.nodes < c.Nodes {
+			setup.Gather = func(context.Context) (measure.Cluster, []cluster.Member, error) { return c, c.Workers()[:f.nodes], nil }
+		}
+		return f.run(t.Context(), screen, setup)
 	})
 	if err := json.Unmarshal([]byte(d.file(t, "report.json")), &d.Report); err != nil {
 		t.Fatal(err)
@@ -108,7 +115,7 @@ func TestFromFaultsToCertificate(t *testing.T) {
 	c.SlowPorts, c.DownPorts = map[simcluster.Port]float64{{Node: 5, Rail: 2}: 0.42}, []simcluster.Port{{Node: 9, Rail: 6}}
 	c.SlowParts = map[simcluster.Part]float64{{Kind: simcluster.NVLinks, Node: 12, Index: 3}: 0.5}
 	first := acceptOn(t, c, 0, acceptH100s+" --nodes 16 --soak 5m")
-	if len(first.Failures) != 3 || first.lastCommand() != acceptH100s+" --only gpu005,gpu009,gpu012" {
+	if len(first.Failures) != 3 || first.lastCommand() != acceptH100s+" --final-soak 5m --expect 'gpu[000-015]' --only gpu005,gpu009,gpu012" {
 		t.Fatalf("%d failures\n%s", len(first.Failures), first.screen)
 	}
 	cable, port, gpu := first.Failures[0], first.Failures[1], first.Failures[2]
@@ -121,12 +128,12 @@ func TestFromFaultsToCertificate(t *testing.T) {
 	}
 
 	retest := acceptOn(t, simulatedH100s(16), 1, first.lastCommand())
-	if !retest.OK() || retest.Soak != nil || retest.lastCommand() != acceptH100s+" --soak 30m --nodes 16" {
+	if !retest.OK() || retest.Soak != nil || retest.lastCommand() != acceptH100s+" --soak 5m --nodes 16 --expect 'gpu[000-015]'" {
 		t.Fatal(retest.screen)
 	}
 	retest.expectScreen(t, 40, "no soak")
 
-	last := acceptOn(t, ordinaryH100s(), 2, strings.Replace(retest.lastCommand(), "30m", "5m", 1))
+	last := acceptOn(t, ordinaryH100s(), 2, retest.lastCommand())
 	last.expectScreen(t, 40, findingid.Governor, findingid.KernelLog)
 	expectCertificate(t, &last)
 
@@ -176,7 +183,59 @@ func TestWorkerThatNeverJoined(t *testing.T) {
 	if len(d.Causes) != 1 || d.Causes[0].ID != findingid.Member || !strings.HasPrefix(d.Conclusion.Next, d.Causes[0].Remedy) {
 		t.Fatalf("%+v\n%+v", d.Causes, d.Conclusion)
 	}
-	d.expectScreen(t, 40, "gpu000, gpu001, gpu002", d.Causes[0].Remedy, acceptH100s+" --nodes 4")
+	d.expectScreen(t, 40, "gpu000, gpu001, gpu002", d.Causes[0].Remedy, acceptH100s+" --nodes 4 --expect gpu000,gpu001,gpu002")
+}
+
+// Two nodes fail. Whatever happens in the re-tests, the last command is for the whole delivery, with its soak.
+func TestLastCommandAcceptsTheDelivery(t *testing.T) {
+	withFaults := func(nodes int, faulty ...int) *simcluster.Cluster {
+		c := simulatedH100s(nodes)
+		c.SlowPorts = map[simcluster.Port]float64{}
+		for _, node := range faulty {
+			c.SlowPorts[simcluster.Port{Node: node, Rail: node}] = 0.4
+		}
+		return c
+	}
+	first := acceptOn(t, withFaults(7, 1, 6), 0, acceptH100s+" --soak 2m")
+	const want = acceptH100s + " --soak 2m --nodes 7 --expect 'gpu[000-006]'"
+	tooEarly := acceptOn(t, withFaults(6, 1), 1, first.Failures[0].Command) // gpu006 is switched off
+	for name, d := range map[string]delivered{
+		"while the other is off":    acceptOn(t, withFaults(6), 1, first.Failures[0].Command),
+		"after a failed re-test":    acceptOn(t, withFaults(6), 2, tooEarly.lastCommand()),
+		"before the other's repair": acceptOn(t, withFaults(7, 1), 1, first.Failures[1].Command),
+	} {
+		if !d.OK() || d.lastCommand() != want || d.LeftOut != nil {
+			t.Errorf("%s:\n%s", name, d.screen)
+		}
+	}
+	early := acceptOn(t, withFaults(6), 3, want)
+	if !slices.Equal(early.Failing(), []string{"gpu006"}) || len(early.Causes) != 1 {
+		t.Fatalf("while a node is still off:\n%s", early.screen)
+	}
+	if d := acceptOn(t, withFaults(7), 4, early.lastCommand()); d.lastCommand() != want {
+		t.Errorf("when it is back:\n%s", d.screen)
+	}
+}
+
+// A re-test that was typed by hand does not know the delivery, so its last command must leave out no worker.
+func TestRetestWithoutTheDelivery(t *testing.T) {
+	d := acceptOn(t, simulatedH100s(8), 0, acceptH100s+" --only gpu001")
+	if d.lastCommand() != acceptH100s+" --soak 30m --expect 'gpu[000-007]'" {
+		t.Error(d.screen)
+	}
+}
+
+func TestWorkersThatAreLeftOutAreNamed(t *testing.T) {
+	d := acceptOn(t, simulatedH100s(4), 0, acceptH100s+" --nodes 3")
+	if !d.OK() || !slices.Equal(d.LeftOut, []string{"gpu003"}) {
+		t.Errorf("%s, and left out %q", d.Verdict, d.LeftOut)
+	}
+	d.expectScreen(t, 40, "gpu003")
+	for _, name := range []string{"report.html", "report.md"} {
+		if !strings.Contains(d.file(t, name), "gpu003") {
+			t.Errorf("%s does not name gpu003", name)
+		}
+	}
 }
 
 func TestLikeFaultsShareTheirFix(t *testing.T) {

@@ -20,6 +20,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
+	"busbw/coordinator/slurm"
 )
 
 // clusterFlags select the cluster to join, and how to reach it.
@@ -36,7 +37,7 @@ type clusterFlags struct {
 	busy              time.Duration
 	noConfig          bool              // --config "": read no configuration file
 	slurmFlags        string            // under Slurm: the flags that repeat this setup in another step
-	srun              string            // under Slurm: the command that starts such a step
+	step              slurm.Step        // under Slurm: the step that a suggested command starts again
 	joinWait          time.Duration     // how long to wait for a seed; 0: the default
 	awaitName         bool              // a seed's name may not resolve yet
 	command           string            // name of the command

@@ -15,7 +15,7 @@ import (
 func invocation(cmd *cobra.Command, join string) accept.Invocation {
 	var joining cobra.Command // its flags are in join
 	new(clusterFlags).add(&joining)
-	scope := []string{"nodes", "expect", "only"}
+	scope := []string{"nodes", "expect", "only", "final-soak"}
 	isScope := func(name string) bool { return slices.Contains(scope, name) }
 	isKept := func(name string) bool {
 		ofOneRun := slices.Contains([]string{"local", "from", "output", "format", "json"}, name)
@@ -24,6 +24,7 @@ func invocation(cmd *cobra.Command, join string) accept.Invocation {
 	}
 	v := accept.Invocation{JoinFlags: join, ScopeFlags: givenFlags(cmd.Flags(), isScope), HasOnly: cmd.Flags().Changed("only"),
 		Flags: map[string]string{}}
+	v.FinalSoak, _ = cmd.Flags().GetDuration("final-soak") // only accept has it
 	if given, err := cmd.Flags().GetDuration("time"); err == nil && cmd.Flags().Changed("time") {
 		v.TestTime = given
 	}

@@ -126,7 +126,7 @@ func (c *clusterFlags) setFromStep(cmd *cobra.Command, step slurm.Step) error {
 		return fmt.Errorf("%w; the %d nodes of this Slurm step become one cluster (use --local to measure each separately)",
 			err, step.Tasks)
 	}
-	c.srun = step.Srun()
+	c.step = step
 	c.slurmFlags = strings.TrimSpace(c.otherFlags())
 	if c.bind == "" {
 		c.bind = ":" + strconv.Itoa(step.GossipPort(c.ports()))

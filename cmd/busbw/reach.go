@@ -43,7 +43,7 @@ func (c *clusterFlags) withLauncher(command string) string {
 	if strings.HasPrefix(command, "busbw check ") {
 		command = strings.Replace(command, " "+c.slurmFlags, "", 1)
 	}
-	return c.srun + " " + command
+	return c.step.Srun() + " " + command
 }
 
 // targetFlags returns the flags for the measured nodes, including local workers.

@@ -38,17 +38,19 @@ func (in *Input) conclude(r *Report) {
 	if in.OwnError != "" {
 		a = in.withOwnError(a, r, retest)
 	}
-	if r.OK() && len(in.Partners) > 0 {
-		a.command = in.deliveryCommand()
-		a.note = strings.TrimPrefix(a.note+"; "+deliveryNote, "; ")
+	if r.OK() && in.isRetest() {
+		command, note := in.deliveryAdvice()
+		a.command, a.note = command, strings.TrimPrefix(a.note+"; "+note, "; ")
 	}
 	c.Nodes = strings.ToUpper(string(r.Verdict)) + ": " + r.summary() + in.partnersClause(r)
+	if !in.isRetest() && len(in.OtherWorkers) > 0 { // a re-test is about its nodes alone
+		r.LeftOut = in.OtherWorkers
+		c.Nodes += textfmt.OneLine("; present but left out: " + textfmt.Hostlist(r.LeftOut))
+	}
 	c.Verdict, c.Behind, c.Note, c.Next = r.Verdict, textfmt.OneLine(a.findings), a.note, a.next()
 	c.Incomplete = r.hasSkippedStage() || r.Verdict == record.Unknown
 	r.advice, r.Conclusion = a, c
 }
-
-const deliveryNote = "for one certificate of the delivery, accept all nodes again after the last repair"
 
 func (in *Input) advise(r *Report, retest *retester) advice {
 	causes, fabric := namedCauses(r.Causes), in.fabricFault()

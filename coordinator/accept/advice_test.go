@@ -11,7 +11,7 @@ import (
 
 // Each remedy here is the name of its origin.
 func TestAdviceTakesTheMostUrgentRemedy(t *testing.T) {
-	const onlyA, longer = "busbw accept -j --only a", "busbw accept -j --time 500ms --soak 2m --nodes 9"
+	const onlyA, longer = "busbw accept -j --only a", "busbw accept -j --time 500ms --soak 2m"
 	const noNCCL, broken, untested = "a:" + findingid.NCCL + ":unknown", "a:launch:unknown", "a:" + findingid.RequiredTest + ":unknown"
 	type change = func(*Input, *Report)
 	with := func(v record.Verdict, root problem) change {
@@ -30,7 +30,7 @@ func TestAdviceTakesTheMostUrgentRemedy(t *testing.T) {
 	doubt := func(in *Input, _ *Report) { in.Pairs = &pairs.Report{Doubt: "noise"} }
 	setup := func(in *Input, r *Report) { r.SetupFault, in.SetupRemedy = "x", "setup" }
 	own := func(in *Input, _ *Report) { in.OwnError = "x" }
-	only := func(in *Input, _ *Report) { in.Partners, in.Workers = []string{"f"}, 12 }
+	only := func(in *Input, _ *Report) { in.Partners = []string{"f"} }
 	for name, c := range map[string]struct {
 		verdict         record.Verdict
 		findings        string
@@ -38,7 +38,7 @@ func TestAdviceTakesTheMostUrgentRemedy(t *testing.T) {
 		remedy, command string
 	}{
 		"a pass":                  {record.Pass, "a::pass", []change{partly, fabric(record.Pass)}, "", ""},
-		"a passed re-test":        {record.Pass, "a::pass", []change{only}, "", "busbw accept -j --soak 2m --nodes 12"},
+		"a passed re-test":        {record.Pass, "a::pass", []change{only}, "", "busbw accept -j --soak 2m"},
 		"a failed re-test":        {record.Fail, "a::fail", []change{only, ofNode}, "cause", onlyA},
 		"limits need NCCL":        {record.Warn, noNCCL, []change{partly}, findingid.NCCL, ""},
 		"no limit needs it":       {record.Warn, noNCCL, []change{with(record.Warn, problem{})}, "cause", ""},
@@ -68,7 +68,7 @@ func TestAdviceTakesTheMostUrgentRemedy(t *testing.T) {
 			change(&in, r)
 		}
 		in.conclude(r)
-		command, _, _ := strings.Cut(r.advice.command, "  #")
+		command, _, _ := strings.Cut(withoutDelivery(r.advice.command), "  #")
 		if r.advice.remedy != c.remedy || command != c.command || r.Conclusion.Verdict != c.verdict {
 			t.Errorf("%s: %s with %q and %q, expected %q and %q", name, r.Conclusion.Verdict, r.advice.remedy, command, c.remedy, c.command)
 		}

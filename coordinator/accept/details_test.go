@@ -63,7 +63,7 @@ func TestDetails(t *testing.T) {
 	in.Results[0].Run, in.Results[0].Time = "3f2a", time.Date(2026, 11, 30, 10, 15, 0, 0, time.UTC)
 	r := Judge(in)
 	r.AdaptCommands(func(command string) string { return "srun " + command })
-	const command = "srun busbw accept --join a --profile p --only 'b;<i>'"
+	const command = "srun busbw accept --join a --profile p --expect 'a,b;<i>,c' --only 'b;<i>'"
 	if len(r.Failures) != 1 || !slices.Equal(strings.Fields(r.Failures[0].Command), strings.Fields(command)) {
 		t.Errorf("failures %+v, expected one with the command %s", r.Failures, command)
 	}
@@ -185,8 +185,8 @@ func TestFailureNamesTheSerialNumbersOfItsPart(t *testing.T) {
 	add(record.Fail, "", problem{ofSeveral: true, culprit: &pairs.Culprit{Kind: pairs.Leaf}}, "a", "b")
 	add(record.Fail, "", problem{ofSeveral: true, culprit: &pairs.Culprit{Kind: pairs.Path}}, "a", "b") // its ends are healthy
 	r.Failures = in.failures(r)
-	r.AdaptCommands(func(command string) string { return strings.TrimPrefix(command, "busbw accept -j ") })
-	for i, want := range []string{"[a] [C P1 P2] 1 1 --only a", "[a b] [] 2 0 --only a,b", "[] [] 2 0 --soak 2m --nodes 9"} {
+	r.AdaptCommands(func(command string) string { return strings.TrimPrefix(withoutDelivery(command), "busbw accept -j ") })
+	for i, want := range []string{"[a] [C P1 P2] 1 1 --only a", "[a b] [] 2 0 --only a,b", "[] [] 2 0 --soak 2m"} {
 		f := r.Failures[i]
 		expectValues(t, want, f.Nodes, values(f.Identifiers), len(f.Cables), len(f.Equivalent), f.Command)
 	}

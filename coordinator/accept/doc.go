@@ -33,6 +33,7 @@
 //	headline.go          its first line
 //	causes_text.go       a cause in words; diagnose_text.go has its diagnosis, and causes_summary.go all causes in a line
 //	advice.go            the next step; retest.go has its command, and equivalent.go that of perftest or nccl-tests
+//	delivery.go          how those commands lead to one acceptance of all nodes
 //	pairs_conclusion.go  the same for busbw pairs, which starts at [Explain] and [ConcludePairs]
 //
 // 5. Output:

@@ -206,3 +206,8 @@ func statedNumbers(texts ...string) (numbers []float64) {
 	}
 	return numbers
 }
+
+// withoutDelivery removes the flags that pass on the delivery from a command. delivery_test.go tests those.
+func withoutDelivery(command string) string {
+	return regexp.MustCompile(` --(final-soak|nodes|expect) \S+`).ReplaceAllString(command, "")
+}

@@ -42,7 +42,8 @@ type Input struct {
 	Invocation
 
 	Partners, ReplacedPartners []string // with --only: those of Nodes that are no subject of the acceptance, and earlier ones
-	Workers                    int      // with --only: the size of the whole cluster
+	Count                      int      // --nodes; 0 if it was not given
+	OtherWorkers               []string // those that were present, and are not among Nodes
 	MaxOversubscription        float64  // stated ratio of a leaf's ports to its uplinks; 0: the profile's
 
 	SetupFault  string // why the nodes could not be tested through no fault of theirs, such as a wrong profile
@@ -73,6 +74,7 @@ type Report struct {
 	Time       time.Time             `json:"time,omitzero"` // of the first result
 	Nodes      []NodeReport          `json:"nodes"`
 	Partners   []NodeReport          `json:"partners,omitempty"` // with --only: the other nodes that took part
+	LeftOut    []string              `json:"left_out,omitempty"` // without --only: workers that were present, and not tested
 	Set        []record.Finding      `json:"set,omitempty"`      // findings that concern no single node
 	Causes     []Cause               `json:"causes,omitempty"`
 	Diagnoses  []Diagnosis           `json:"diagnoses,omitempty"`

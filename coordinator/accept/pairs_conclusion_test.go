@@ -75,7 +75,7 @@ func TestConcludeLimits(t *testing.T) {
 			t.Errorf("%s: %d nodes are good, and the verdict is %s", c.name, good, got.Verdict)
 		}
 		if in.Stages = []Stage{{Name: "pairs", Ran: true}}; c.accepts != "" {
-			if got := Judge(in).Conclusion; got.Next != c.accepts {
+			if got := Judge(in).Conclusion; withoutDelivery(got.Next) != c.accepts {
 				t.Errorf("%s: accept: %+v, want %s", c.name, got, c.accepts)
 			}
 		}
@@ -93,7 +93,7 @@ func TestConcludeAcceptance(t *testing.T) {
 	c := Judge(in).Conclusion
 	if !strings.HasPrefix(c.Nodes, "FAIL: the cluster failed, but no single node did: all_reduce, global") ||
 		!strings.Contains(c.Behind, "17.48 GB/s") ||
-		!strings.HasSuffix(c.Next, "; then busbw accept --join NODE --secret-file KEY") ||
+		!strings.HasSuffix(withoutDelivery(c.Next), "; then busbw accept --join NODE --secret-file KEY") ||
 		c.Limit != "NIC line rate, 50.00 GB/s: 35 % reached" ||
 		!strings.Contains(c.Speed, "global all_reduce 17.48 GB/s over 6 nodes at 1 MiB") {
 		t.Errorf("%+v", c)
@@ -105,14 +105,14 @@ func TestConcludeAcceptance(t *testing.T) {
 	if c.Nodes != "FAIL: 1 of 6 nodes failed (n3); 1 of 6 nodes did not pass (n5)" ||
 		c.Behind != "n3 runs at 14.00 GB/s, the others at 48.00 (29 %); "+
 			"PCIe slot: mlx5_0 runs as Gen4 x8, which carries 112 Gb/s; also n5: locked memory" ||
-		c.Next != "reseat the card or move it to a full-speed slot; check the bifurcation and link speed in the BIOS; "+
+		withoutDelivery(c.Next) != "reseat the card or move it to a full-speed slot; check the bifurcation and link speed in the BIOS; "+
 			"then busbw accept --join a --secret-file k --only n3,n5" {
 		t.Errorf("%+v", c)
 	}
 	n := int64(3)
 	in.Results = []record.Result{{Scope: pairs.Scope, Wrong: &n}}
 	if c = Judge(in).Conclusion; c.Speed != "" || !strings.HasPrefix(c.Data, "FAILED: wrong data in 1 of 1 result;") ||
-		!strings.HasSuffix(c.Next, "; then busbw accept --join a --secret-file k") {
+		!strings.HasSuffix(withoutDelivery(c.Next), "; then busbw accept --join a --secret-file k") {
 		t.Errorf("wrong data: %+v", c)
 	}
 }

@@ -18,11 +18,12 @@ import (
 type Invocation struct {
 	JoinFlags  string            // reach the nodes ("--join 10.0.0.1 --secret-file key"); "" for imported data
 	Flags      map[string]string // by command: the profile, the limits and the other flags that a suggested command keeps
-	ScopeFlags string            // --nodes, --expect and --only, which a re-test of single nodes replaces
+	ScopeFlags string            // --nodes, --expect, --only and --final-soak, as they were given
 	TestTime   time.Duration     // --time; 0 if it was not given
 	Soak       time.Duration     // --soak, which is not among Flags
 	HasOnly    bool              // --only was given
-	Expected   []string          // the names of --expect
+	Expected   []string          // the names of --expect; with --only, those of the delivery
+	FinalSoak  time.Duration     // --final-soak; 0 if it was not given
 
 	Sweep   string // starts a sweep on the same cluster, and has no --nodelist; "": it follows from JoinFlags
 	Release string // of this program
@@ -60,10 +61,13 @@ func (in *Input) verb() string {
 
 // command returns a busbw command line for the same nodes.
 func (in *Input) command(verb string) string {
-	if verb == in.verb() {
+	switch {
+	case verb != in.verb():
+		return in.commandWith(verb)
+	case in.onlyPairs || in.HasOnly:
 		return in.commandWith(verb, soakFlag(in.Soak), in.ScopeFlags)
 	}
-	return in.commandWith(verb)
+	return in.commandWith(verb, soakFlag(in.Soak), in.deliveryFlags())
 }
 
 func (in *Input) commandWith(verb string, flags ...string) string {
@@ -75,9 +79,6 @@ func (in *Input) commandWith(verb string, flags ...string) string {
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " ")
 }
 
-// signingSoak is the soak that the manual asks for before a signature.
-const signingSoak = 30 * time.Minute
-
 // soakFlag returns "" if there is no soak.
 func soakFlag(length time.Duration) string {
 	switch {
@@ -87,15 +88,6 @@ func soakFlag(length time.Duration) string {
 		return fmt.Sprintf("--soak %dm", length/time.Minute)
 	}
 	return "--soak " + length.String()
-}
-
-// deliveryCommand returns the acceptance of all nodes that follows a re-test with --only.
-func (in *Input) deliveryCommand() string {
-	nodes := fmt.Sprint("--nodes ", in.Workers)
-	if in.IsLocal {
-		nodes = ""
-	}
-	return in.commandWith(record.AcceptVerb, soakFlag(cmp.Or(in.Soak, signingSoak)), nodes)
 }
 
 // withLongerTests returns a copy whose suggested commands measure for longer, against noise.
@@ -109,7 +101,7 @@ func (in *Input) withLongerTests() *Input {
 type retester struct {
 	in     *Input
 	open   []string        // the nodes that failed or have no verdict, without partners
-	lost   []string        // those whose worker was missing or failed, unless --expect names them
+	lost   []string        // those whose worker was missing or failed
 	shared bool            // a fault belongs to no single node, so a few nodes may not show it
 	atSize map[string]bool // nodes that miss a limit only in larger blocks than --only forms
 
@@ -125,7 +117,7 @@ func (in *Input) newRetester(nodes []NodeReport, set []record.Finding) *retester
 		if n.Verdict != record.Pass && n.Verdict != record.Warn && !slices.Contains(in.Partners, n.Node) {
 			t.open = append(t.open, n.Node)
 		}
-		if slices.ContainsFunc(n.Findings, isLoss) && !slices.Contains(in.Expected, n.Node) {
+		if slices.ContainsFunc(n.Findings, isLoss) {
 			t.lost = append(t.lost, n.Node)
 		}
 	}
@@ -205,20 +197,17 @@ func (t *retester) of(nodes []string) string {
 	if slices.ContainsFunc(nodes, func(n string) bool { return t.sinceSoak[n] != "" }) {
 		soak = soakFlag(in.Soak)
 	}
-	return in.commandWith(in.verb(), soak, hostFlag("--only", nodes))
+	return in.commandWith(in.verb(), soak, in.passedOn(soak), hostFlag("--only", nodes))
 }
 
 // ofCluster repeats the whole test. It names the nodes that were lost, because a dead worker is soon no member any more,
 // and the others would pass without it.
 func (t *retester) ofCluster() string {
 	in := t.in
-	switch {
-	case len(t.lost) == 0 || in.HasOnly:
-		return in.command(in.verb())
-	case in.onlyPairs:
+	if in.onlyPairs && len(t.lost) > 0 && !in.HasOnly {
 		return in.commandWith(in.verb(), hostFlag("--only", union(in.Nodes, t.lost)))
 	}
-	return in.command(in.verb()) + " " + hostFlag("--expect", t.lost)
+	return in.command(in.verb())
 }
 
 func hostFlag(flag string, nodes []string) string {

@@ -11,13 +11,13 @@ import (
 	"busbw/reports/record"
 )
 
-// retestInput returns an acceptance of the nodes, which was started with "-j --soak 2m --nodes 9".
+// retestInput returns an acceptance of the nodes, which was started with "-j --soak 2m".
 func retestInput(nodes string) Input {
 	return Input{Nodes: strings.Fields(nodes), Stages: []Stage{},
-		Invocation: Invocation{JoinFlags: "-j", Soak: 2 * time.Minute, ScopeFlags: "--nodes 9"}}
+		Invocation: Invocation{JoinFlags: "-j", Soak: 2 * time.Minute}}
 }
 
-const retestOfCluster = "busbw accept -j --soak 2m --nodes 9"
+const retestOfCluster = "busbw accept -j --soak 2m"
 
 // reportFrom returns a report with one node for each finding that names one. See findingsFrom.
 func reportFrom(findings string) *Report {
@@ -53,7 +53,7 @@ func TestRetestCoversEveryFault(t *testing.T) {
 		"a suspected uplink":    {"a::fail", culprit(pairs.Uplink, record.Warn), retestOfCluster},
 		"an unknown uplink":     {"a::fail", culprit(pairs.Uplink, record.Unknown), onlyA},
 		"the fabric":            {"a::fail", func(in *Input) { in.Pairs = &pairs.Report{Fabric: findingsFrom("::fail")} }, retestOfCluster},
-		"a lost worker":         {"a:launch:fail b:launch:unknown ::fail", nil, retestOfCluster + " --expect a"},
+		"a lost worker":         {"a:launch:fail b:launch:unknown ::fail", nil, retestOfCluster},
 		"which was expected":    {"a:launch:fail ::fail", func(in *Input) { in.Expected = []string{"a"} }, retestOfCluster},
 		"which --only names":    {"a:launch:fail ::fail", func(in *Input) { in.HasOnly = true }, retestOfCluster},
 		"no healthy node":       {"a::fail", func(in *Input) { in.Nodes = in.Nodes[:1] }, retestOfCluster},
@@ -66,7 +66,7 @@ func TestRetestCoversEveryFault(t *testing.T) {
 				c.change(&in)
 			}
 			in.Findings = r.Findings()
-			expectValues(t, c.want, in.newRetester(r.Nodes, r.Set).ofAll(nil))
+			expectValues(t, c.want, withoutDelivery(in.newRetester(r.Nodes, r.Set).ofAll(nil)))
 		})
 	}
 }
@@ -78,10 +78,10 @@ func TestRetestOfOneFailure(t *testing.T) {
 		in := retestInput(nodes)
 		in.Partners = []string{"c"}
 		want = "busbw accept -j --only " + want
-		expectValues(t, want, in.newRetester(r.Nodes, nil).ofFailure(findingid.Pairs, []string{"a", "c"}))
+		expectValues(t, want, withoutDelivery(in.newRetester(r.Nodes, nil).ofFailure(findingid.Pairs, []string{"a", "c"})))
 		shared := in.newRetester(r.Nodes, findingsFrom("::fail"))
-		expectValues(t, want, shared.ofFailure(findingid.GPUXid, []string{"a"}))
-		expectValues(t, retestOfCluster, shared.ofFailure(findingid.Pairs, []string{"a"}))
+		expectValues(t, want, withoutDelivery(shared.ofFailure(findingid.GPUXid, []string{"a"})))
+		expectValues(t, retestOfCluster, withoutDelivery(shared.ofFailure(findingid.Pairs, []string{"a"})))
 	}
 }
 
@@ -103,7 +103,7 @@ func TestRetestOfSlowBlocks(t *testing.T) {
 		in, r := retestInput("a b c d e f g"), reportFrom("a::fail b::fail c::pass"+strings.Repeat(" :"+findingid.Limit+":fail", c.missed))
 		in.Results = c.blocks
 		in.Profile = &profile.Profile{Limits: []profile.Limit{{Test: "all_reduce", Scope: record.GlobalScope, AtLeast: 100, Unit: "GB/s"}}}
-		if got := in.newRetester(r.Nodes, r.Set).ofAll(nil); (got == retestOfCluster) != c.isWhole {
+		if got := withoutDelivery(in.newRetester(r.Nodes, r.Set).ofAll(nil)); (got == retestOfCluster) != c.isWhole {
 			t.Errorf("%s: %s", name, got)
 		}
 	}
@@ -113,7 +113,7 @@ func TestRetestKeepsTheFlags(t *testing.T) {
 	in := retestInput("a")
 	in.Flags = map[string]string{"accept": "--ranks 2 --profile auto"}
 	in.Invocation = in.WithProfileFile("p.yaml")
-	expectValues(t, "busbw accept -j --profile p.yaml --ranks 2 --soak 2m --nodes 9", in.command("accept"))
+	expectValues(t, "busbw accept -j --profile p.yaml --ranks 2 --soak 2m", withoutDelivery(in.command("accept")))
 	expectValues(t, "busbw pairs -j --profile p.yaml", in.command("pairs"))
 	expectValues(t, "5 5 6 20", PartnersFor(1), PartnersFor(2), PartnersFor(3), PartnersFor(10))
 }

@@ -28,7 +28,7 @@ type AcceptOptions struct {
 	Invocation   accept.Invocation           // for the commands that the report suggests
 	Profile      *profile.Profile            // nil: nodes are compared with each other
 	Nodes        int                         // expected number of nodes; 0: unknown
-	Expect       []string                    // expected host names
+	Expect       []string                    // expected host names; with Only, those of the delivery, which need not be present
 	Only         []string                    // nodes to accept, for which partners are chosen; nil: all
 	DeadHosts    func() []string             // returns the hosts whose worker Gather found dead; may be nil
 	Watch        time.Duration               // interval between two readings of the port counters
@@ -66,8 +66,8 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 	err = s.withCluster(ctx, id, func(l *launcher) error {
 		a := &acceptRun{launcher: l, opts: o, req: req, file: file}
 		a.input.Profile, a.input.Invocation, a.input.MaxOversubscription = o.Profile, o.Invocation, o.MaxOversubscription
-		a.input.Soak, a.input.Workers = o.Soak, max(o.Nodes, len(l.members))
-		began := time.Now()
+		a.input.Soak, a.input.Count, a.input.Expected = o.Soak, o.Nodes, o.Expect
+		began, present := time.Now(), l.presentHosts()
 		var err error
 		if a.lineup, err = newLineup(l.members, o.Only); err != nil {
 			return err
@@ -76,6 +76,7 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 			a.startBudget(o.PairTests) // slow switches must not cost a stage
 			return a.runWithPartners(ctx)
 		})
+		a.input.OtherWorkers = a.untestedOf(append(present, l.presentHosts()...)) // a repaired node may have joined meanwhile
 		judged := &AcceptResult{Report: accept.Judge(a.input), Dir: o.Out, results: a.input.Results}
 		judged.Seconds = time.Since(began).Seconds()
 		judged.AdaptCommands(o.AdaptCommand)
@@ -83,6 +84,17 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 		return end
 	})
 	return out, err
+}
+
+// presentHosts returns the hosts of all workers, also of those that the command does not use.
+func (l *launcher) presentHosts() []string { return hostNames(slices.Concat(l.Workers(), l.LeftOut())) }
+
+// untestedOf returns the distinct hosts that are not among the nodes of the acceptance, sorted.
+func (a *acceptRun) untestedOf(hosts []string) []string {
+	taking := cluster.NewNames(a.input.Nodes)
+	hosts = slices.DeleteFunc(hosts, func(host string) bool { return taking.Has(cluster.Member{Host: host}) })
+	slices.SortFunc(hosts, textfmt.CompareNatural)
+	return slices.Compact(hosts)
 }
 
 // acceptRun is the state of a running acceptance test.
@@ -268,7 +280,7 @@ func (a *acceptRun) checkMembership() []cluster.Member {
 					Remedy: "check that the node is up and busbw worker is running; the worker's log shows why it cannot join"})
 		}
 	}
-	if n := len(a.members); n < f.Nodes {
+	if n := len(a.members); n < f.Nodes && len(a.opts.Expect) < f.Nodes { // otherwise each missing node has its finding
 		a.input.Findings = append(a.input.Findings,
 			record.Finding{ID: findingid.Member, Verdict: record.Fail, Subject: "workers",
 				Got: fmt.Sprintf("%d joined (%s)", n, textfmt.Hostlist(hostNames(a.members))), Want: fmt.Sprintf("%d (--nodes)", f.Nodes),

@@ -33,6 +33,7 @@ type Cluster interface {
 	States(context.Context, []cluster.Member) []*launch.NodeState
 	Ping(context.Context, []cluster.Member) []bool
 	Workers() []cluster.Member
+	LeftOut() []cluster.Member // by --nodelist or --exclude
 	Close() error
 }
 

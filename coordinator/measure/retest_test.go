@@ -2,6 +2,7 @@ package measure
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -29,18 +30,26 @@ func simulatedInvocation() accept.Invocation {
 func parseRetest(t *testing.T, verb, suggestion string) (only, expect []string) {
 	t.Helper()
 	_, rest, ok := strings.Cut(suggestion, "busbw "+verb+" --join sim --kept flags")
-	rest, _ = cutSoak(rest)
-	flag, list, _ := strings.Cut(strings.TrimSpace(rest), " ")
-	names, err := textfmt.ParseHostlist(strings.Trim(list, "'"))
-	switch {
-	case !ok || err != nil:
-	case flag == "--only":
-		return names, nil
-	case flag == "--expect" || flag == "":
-		return nil, names
+	words := strings.Fields(strings.ReplaceAll(rest, "'", ""))
+	if !ok || len(words)%2 != 0 {
+		t.Fatalf("rule 6: %q is no re-test by busbw %s", suggestion, verb)
 	}
-	t.Fatalf("rule 6: %q is no re-test by busbw %s", suggestion, verb)
-	return nil, nil
+	for flag := range slices.Chunk(words, 2) {
+		var err error
+		switch flag[0] {
+		case "--only":
+			only, err = textfmt.ParseHostlist(flag[1])
+		case "--expect":
+			expect, err = textfmt.ParseHostlist(flag[1])
+		case "--soak", "--final-soak", "--nodes":
+		default:
+			err = errors.New("unexpected flag")
+		}
+		if err != nil {
+			t.Fatalf("rule 6: %q: %s: %v", suggestion, flag[0], err)
+		}
+	}
+	return only, expect
 }
 
 // cutSoak returns a command without --soak, and its value or 0.

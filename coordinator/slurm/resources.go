@@ -25,6 +25,14 @@ func Shortfalls(task, node Resources) (out []string) {
 	return out
 }
 
+// On returns the step with further nodes.
+func (s Step) On(nodes []string) Step {
+	if all := textfmt.AppendUnique(s.Nodes(), nodes...); len(all) > len(s.Nodes()) {
+		s.nodeList = textfmt.HostlistArgument(all)
+	}
+	return s
+}
+
 // Srun returns the command that starts another step with the same nodes and resources. It works inside the job's
 // allocation and after its end.
 func (s Step) Srun() string {

@@ -145,6 +145,9 @@ func (c *Cluster) Workers() []cluster.Member {
 	return members
 }
 
+// LeftOut returns no workers: a simulation has no --nodelist.
+func (*Cluster) LeftOut() []cluster.Member { return nil }
+
 // States returns the State of each member.
 func (c *Cluster) States(ctx context.Context, members []cluster.Member) []*launch.NodeState {
 	states := make([]*launch.NodeState, len(members))
