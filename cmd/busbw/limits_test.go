@@ -26,7 +26,7 @@ func statedLimits() [][3]string {
 		{"cmd/busbw", "a file with such a list", "{maxHostFile B}"},
 		{"coordinator/plan", "a cluster description", "{maxYAML B}"},
 		{"coordinator/plan", "a plan", "{maxNodes} GPUs; {maxPerNode} in a node"},
-		{"coordinator/accept", "a profile", "{maxProfile B}; {maxLimits} limits"},
+		{"coordinator/profile", "a profile", "{maxProfile B}; {maxLimits} limits"},
 		{"cmd/busbw", "a report for `profile learn`", "{maxReportBytes B}"},
 		{"coordinator/settings", "a sweep's matrix", "{maxMatrix B}; {maxVariants} settings besides the baseline; " +
 			"{maxAxis} values of a variable"},
