@@ -94,14 +94,16 @@ func checkKernelLog(s *snapshot) []record.Finding {
 	isUnused := sync.OnceValue(s.unusedDevices)
 	for _, f := range others {
 		isOld := true
-		for _, l := range f.Lines {
-			isOld = old.take(l.Text) && isOld
-		}
-		if isOld && (s.opts.Since != nil || s.isStateRead(f.Lines[0]) || areAllOn(f.Lines, isUnused())) {
+		lines := slices.DeleteFunc(f.Lines, func(l logs.KernelLine) bool {
+			wasLogged := old.take(l.Text)
+			isOld = isOld && wasLogged
+			return wasLogged && (s.isStateRead(l) || isOnlyAbout(l, isUnused()))
+		})
+		if len(lines) == 0 || isOld && s.opts.Since != nil {
 			continue
 		}
-		f.Evidence = evidence(string(from), f.Lines[len(f.Lines)-1].Text)
-		s.historyOf(f.Lines, isOld).Judge(&f.Finding)
+		f.Evidence = evidence(string(from), lines[len(lines)-1].Text)
+		s.historyOf(lines, isOld).Judge(&f.Finding)
 		out = append(out, f.Finding)
 	}
 	out = slices.DeleteFunc(out, func(f record.Finding) bool { return s.isOnHiddenCard(f.Device) })
@@ -111,11 +113,9 @@ func checkKernelLog(s *snapshot) []record.Finding {
 	return out
 }
 
-// areAllOn reports whether each line names devices, and only ones of a set.
-func areAllOn(lines []logs.KernelLine, set map[string]bool) bool {
-	return all(lines, func(l logs.KernelLine) bool {
-		return len(l.Devices) > 0 && all(l.Devices, func(address string) bool { return set[address] })
-	})
+// isOnlyAbout reports whether a line names devices, and only ones of a set.
+func isOnlyAbout(l logs.KernelLine, set map[string]bool) bool {
+	return len(l.Devices) > 0 && all(l.Devices, func(address string) bool { return set[address] })
 }
 
 // historyOf returns the history of the lines of one finding. isOld is true if all are from before the test.

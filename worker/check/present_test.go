@@ -96,6 +96,8 @@ const (
 	notStarted  = ofNIC + "probe_one:1952:(pid 911): mlx5_init_one failed with error code -110"
 	timedOut    = ofNIC + "wait_func:1181:(pid 77): CREATE_QP(0x500) timeout. Will cause a leak of a command resource"
 	nonFatal    = "pcieport 0000:20:01.0: AER: Uncorrected (Non-Fatal) error received: 0000:27:00.0"
+	ofStorage   = "pcieport 0000:20:01.0: AER: Uncorrected (Non-Fatal) error received: 0000:28:00.0"
+	noAdapter   = "NVRM: rm_init_adapter failed for device bearing minor number 0"
 	fatalSXid   = "nvidia-nvswitch2: SXid (PCI:0000:71:00.0): 20034, Fatal, Link 30 LTSSM Fault Up"
 	initAdapter = "NVRM: GPU 0000:23:00.0: RmInitAdapter failed! (0x62:0x40:1860)"
 	mismatch    = "NVRM: API mismatch: the client has the version 580.95.05, but"
@@ -123,11 +125,12 @@ func lineCases() []lineCase {
 		{nonFatal, findingid.KernelAER, warn, fail, fail},
 		{fatalSXid, findingid.GPUSXid, warn, fail, fail},
 		{initAdapter, findingid.GPUDriver, warn, fail, fail},
-		{"NVRM: rm_init_adapter failed for device bearing minor number 0", findingid.GPUDriver, warn, fail, fail},
+		{noAdapter, findingid.GPUDriver, warn, fail, fail},
 
 		// No reading settles these.
 		{fatalAER("20:01.0", "27:00.0"), findingid.KernelAER, fail, fail, fail},
-		{fatalAER("20:01.0", "28:00.0"), findingid.KernelAER, fail, fail, fail},
+		{fatalAER("20:01.0", "20:01.0"), findingid.KernelAER, fail, fail, fail},
+		{strings.Replace(fatalAER("20:01.0", "28:00.0"), "AER:", "AER: Multiple", 1), findingid.KernelAER, fail, fail, fail},
 		{fatalAER("70:01.0", "71:00.0"), findingid.KernelAER, fail, fail, fail},
 		{fatalAER("a0:01.0", "a0:01.0"), findingid.KernelAER, fail, fail, fail},
 		{fatalAER("80:01.0", "82:00.0"), findingid.KernelAER, fail, fail, fail},
@@ -142,6 +145,8 @@ func lineCases() []lineCase {
 		{"pci 0000:71:00.0" + limitedBy, findingid.KernelPCIeBandwidth, warn, warn, warn},
 		{fatalAER("80:01.0", "81:00.0"), findingid.KernelAER, "", "", fail},
 		{fatalAER("22:05.0", "28:00.0"), findingid.KernelAER, "", "", fail},
+		{fatalAER("20:01.0", "28:00.0"), findingid.KernelAER, "", "", fail},
+		{ofStorage, findingid.KernelAER, "", "", fail},
 		{"nvme 0000:91:00.0: PCIe Bus Error: severity=Corrected, type=Physical Layer", findingid.KernelAERCorrected, "", "", warn},
 		{"bnxt_en 0000:81:00.0 eno1: NIC Link is Down", findingid.KernelLink, "", "", warn},
 	}
@@ -268,6 +273,9 @@ func TestLinesOfSeveralKinds(t *testing.T) {
 		"a bad cable, swapped days later": {line(9*day, cableError) + line(day, unplugged), record.Warn},
 		"two SXids, once each":            {line(9*day, fatalSXid) + line(day, strings.Replace(fatalSXid, "20034", "24007", 1)), record.Warn},
 		"a fatal error, then a mild one":  {line(day, fatalAER("20:01.0", "27:00.0")) + line(day, nonFatal), record.Fail},
+		"an unused card, then a used one": {line(9*day, ofStorage) + line(day, nonFatal), record.Warn},
+		"a state after an event":          {line(9*day, noAdapter) + line(day, mismatch), record.Warn},
+		"a state before two events":       {line(9*day, mismatch) + line(2*day, noAdapter) + line(day, noAdapter), record.Fail},
 		"two single time-outs":            {line(9*day, timedOut) + line(day, timedOut), record.Warn},
 		"the clock was set in between":    {"Mar  3 01:00:00 [50.0] " + stuck + "\nMar  3 09:00:00 [56.0] " + stuck, record.Warn},
 		"a cable that came after the boot": {line(booted, ofNIC+"firmware version: 28.43.1014") + line(booted, unplugged) +

@@ -164,6 +164,10 @@ func newKernelLine(line string, r Reading) KernelLine {
 	for _, m := range pciAddress.FindAllStringSubmatch(line, maxDevices) {
 		l.Devices = append(l.Devices, strings.ToLower(m[0]))
 	}
+	// A root port only reports the error of the source that it names. Of multiple errors it names only the first source.
+	if len(l.Devices) == 2 && strings.Contains(line, " received") && !strings.Contains(line, "Multiple") {
+		l.Devices = l.Devices[1:]
+	}
 	if m := sxidCode.FindStringSubmatch(line); m != nil {
 		l.Code = m[1]
 	}
