@@ -153,6 +153,16 @@ func TestEditedMap(t *testing.T) {
 	}
 }
 
+func TestAMapWithoutPortNumbersKeepsItsSerials(t *testing.T) {
+	before, err := ParseCSV([]byte("node,device,leaf,leaf port,serial\nn1,mlx5_0,leaf,1,S1\n"), "F")
+	now := []Cable{{Node: "n1", Device: "mlx5_0", Port: 1, Leaf: "leaf", LeafPort: "1"},
+		{Node: "n1", Device: "mlx5_0", Port: 2, Leaf: "leaf", LeafPort: "2"}}
+	kept, _ := Keep(before, now)
+	if changes := Diff(before, now); err != nil || kept[0].Serial != "S1" || kept[1].Serial != "" || len(changes) != 1 {
+		t.Errorf("%v: kept %+v, changes %+v", err, kept, changes)
+	}
+}
+
 func TestReaders(t *testing.T) {
 	linkinfo := "CA: gpu-01 mlx5_0:\n      0xa088c20300000000      5    1[  ] ==( 4X       106.25 Gbps Active/  " +
 		"LinkUp)==>      12   17[  ] \"MF0;leaf1:MQM9700/U1\" ( )\n" +

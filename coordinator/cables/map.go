@@ -170,7 +170,10 @@ func (index ByDevice) AddModules(node, text string) {
 	}
 }
 
-func (c Cable) nodeEnd() string { return fmt.Sprintf("%s %s %d", shortHost(c.Node), c.Device, c.Port) }
+// nodeEnd identifies a node's port. An edited map may omit the number of a device's first port.
+func (c Cable) nodeEnd() string {
+	return fmt.Sprintf("%s %s %d", shortHost(c.Node), c.Device, max(c.Port, 1))
+}
 
 func (c Cable) hasSwitchEndOf(other Cable) bool {
 	return c.Leaf == other.Leaf && c.LeafPort == other.LeafPort
