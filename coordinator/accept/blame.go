@@ -14,21 +14,49 @@ import (
 // ownFaults returns, by node, the first failure of a fault that only the node can explain. A node has the status Failed
 // exactly if it has one.
 func (c *census) ownFaults(faults []*fault) map[string]*record.Finding {
-	own := map[string]*record.Finding{}
+	var failures []*record.Finding
+	alike := map[testedPart]map[string]bool{} // the nodes whose part is slow for no known reason
 	for _, fault := range faults {
-		for _, p := range fault.problems() {
-			f := &p.finding
-			isOfOneNode := fault.group == nil && len(f.Nodes) <= 1
-			if isOfOneNode && f.Verdict == record.Fail && own[f.Node] == nil && c.isOwn(f, fault.root.finding.ID) {
-				own[f.Node] = f
+		for _, f := range fault.decisive() {
+			failures = append(failures, f)
+			if part := testedPartOf(f); c.fit[f.Node] == measurable && !c.shared.has(f) {
+				if alike[part] == nil {
+					alike[part] = map[string]bool{}
+				}
+				alike[part][f.Node] = true
 			}
+		}
+	}
+	own := map[string]*record.Finding{}
+	for _, f := range failures {
+		if own[f.Node] == nil && c.isOwn(f, len(alike[testedPartOf(f)])) {
+			own[f.Node] = f
 		}
 	}
 	return own
 }
 
-// isOwn reports whether only its node can explain a failure. rootID is the id of its root cause.
-func (c *census) isOwn(f *record.Finding, rootID string) bool {
+// A testedPart is equal for one test of the same device on several nodes. Different devices have no common cause.
+type testedPart struct{ id, device string }
+
+func testedPartOf(f *record.Finding) testedPart { return testedPart{f.ID, f.Device.Name} }
+
+// decisive returns the failures of single nodes that say whose fault it is: the checks, and the first test unless a check
+// explains it. A group has none.
+func (f *fault) decisive() (out []*record.Finding) {
+	isExplained := false
+	for _, p := range f.problems() {
+		basis := findingid.Of(p.finding.ID).Basis
+		if f.group != nil || p.finding.Verdict != record.Fail || len(p.finding.Nodes) > 1 || isExplained && basis == findingid.Measured {
+			continue
+		}
+		out, isExplained = append(out, &p.finding), isExplained || basis != findingid.Circumstantial
+	}
+	return out
+}
+
+// isOwn reports whether only its node can explain a failure, which so many nodes have on the same device.
+func (c *census) isOwn(f *record.Finding, nodes int) bool {
 	id := findingid.Of(f.ID)
 	switch {
 	case id.Basis == findingid.Circumstantial:
@@ -38,7 +66,7 @@ func (c *census) isOwn(f *record.Finding, rootID string) bool {
 	case id.Kind != findingid.Node: // also an id of a later release
 		return false
 	case id.Basis == findingid.Measured:
-		return findingid.Of(rootID).Kind != findingid.Setup && c.isSlowItself(f)
+		return c.isSlowItself(f) && 2*nodes <= max(2, c.measured)
 	case id.Basis == findingid.Counted && c.hasProfile:
 		return c.fit[f.Node] != otherType && c.ofType.isRare(f.ID)
 	case f.ID == findingid.GPUDriver && f.Device == record.Device{} && c.fit[f.Node] != unusableDevices:
@@ -71,7 +99,7 @@ func (c *census) isSlowItself(f *record.Finding) bool {
 	case f.ID == findingid.GPUDirect && c.tested.nodes == 1: // it has no limit that could be wrong
 		return true
 	}
-	return c.anyPassed && c.measured.isRare(partKey(f))
+	return c.anyPassed
 }
 
 // IsBusy reports whether a finding says that other processes use a GPU.

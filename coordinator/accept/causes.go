@@ -64,6 +64,8 @@ func (p *problem) explains(q *problem, at place) bool {
 		return false
 	case p.finding.ID == findingid.Data: // each test repeats it
 		return q.finding.ID == findingid.Data
+	case q.finding.Verdict == record.Warn && q.test.isHealthy(): // it is only close to its limit
+		return false
 	case p.isHint(), q.isCheck() && !at.isSingle():
 		return false
 	case p.places[0].Class == "" && len(p.places) == 1 && at.area&findingid.SlotArea != 0 && p.limits(q): // it is not known whose slot that is

@@ -3,7 +3,6 @@ package accept
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
@@ -57,9 +56,6 @@ func symptomOf(f *record.Finding) symptom {
 	return symptom{id: f.ID}
 }
 
-// partKey is equal for failures of one test on the same device of several nodes. Those of different devices have no common cause.
-func partKey(f *record.Finding) string { return strings.TrimSpace(f.ID + " " + f.Device.Name) }
-
 // A group is a set of nodes that are compared with each other.
 type group struct {
 	nodes    int
@@ -82,7 +78,7 @@ func (g *group) isRare(id string) bool { return 2*g.failures[id] <= g.nodes }
 type census struct {
 	tested   group // nodes whose worker answered
 	ofType   group // those of the profile's type
-	measured group // those whose devices could be used; without the failures that they share, and by partKey
+	measured int   // those whose devices could be used
 
 	shared     *sharing
 	anyPassed  bool             // a measured node passed all but what most share, which shows that the set-up works
@@ -108,7 +104,7 @@ func (in *Input) takeCensus(r *Report) *census {
 	}
 	places := map[place]int{}
 	for _, n := range nodes {
-		failed, apart, at := map[string]bool{}, map[string]bool{}, map[place]bool{}
+		failed, at, isApart := map[string]bool{}, map[place]bool{}, false
 		for i := range n.Findings {
 			if f := &n.Findings[i]; f.Verdict == record.Fail {
 				p := place{symptom: symptomOf(f)}
@@ -118,7 +114,7 @@ func (in *Input) takeCensus(r *Report) *census {
 				places[p] += stats.Bit(!at[p])
 				failed[f.ID], at[p] = true, true
 				if !c.shared.has(f) {
-					apart[partKey(f)] = true
+					isApart = true
 					c.badSetup[n.Node] = c.badSetup[n.Node] || findingid.Of(f.ID).Kind == findingid.Setup
 				}
 			}
@@ -132,8 +128,8 @@ func (in *Input) takeCensus(r *Report) *census {
 			c.ofType.add(failed)
 		}
 		if c.fit[n.Node] == measurable {
-			c.measured.add(apart)
-			c.anyPassed = c.anyPassed || isPassing(n.Verdict) || n.Verdict == record.Fail && len(apart) == 0
+			c.measured++
+			c.anyPassed = c.anyPassed || isPassing(n.Verdict) || n.Verdict == record.Fail && !isApart
 		}
 	}
 	for p, nodes := range places {

@@ -220,7 +220,7 @@ func TestCensusCountsEachGroup(t *testing.T) {
 		Nodes:    []NodeReport{node("a", findingid.Member, xid), node("b", xid, shm), node("c", xid, xid), node("d", shm)},
 		Partners: []NodeReport{node("e", findingid.NodeAnswer), node("f", xid, shm)}}
 	c := new(Input).takeCensus(r)
-	expectValues(t, "{4 map[gpu-xid:3 shm:3]} {3 map[gpu-xid:2 shm:2]} {2 map[gpu-xid:1]}", c.tested, c.ofType, c.measured)
+	expectValues(t, "{4 map[gpu-xid:3 shm:3]} {3 map[gpu-xid:2 shm:2]} 2", c.tested, c.ofType, c.measured)
 	expectThat(t, "a node with only a shared failure shows that the set-up works", "true true", c.anyPassed, c.hasProfile)
 	r.Nodes[3].Verdict, r.Nodes[2].Verdict, r.Profile = record.Unknown, record.Pass, ""
 	c = new(Input).takeCensus(r)

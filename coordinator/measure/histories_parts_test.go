@@ -66,11 +66,13 @@ func plantLate(sim *simcluster.Cluster, faults ...lateFault) {
 			}
 		}
 	}
+	noise := rand.New(rand.NewPCG(1, 12)) // the analysis of ranks expects that no two rounds are equal
 	sim.GPUs.MaxBusbw = func(_ string, nodes int) float64 {
+		rate := simcluster.NCCLRate * (1 - 0.002*noise.Float64())
 		if nodes == 1 {
-			return simcluster.NCCLRate
+			return rate
 		}
-		return slowest * simcluster.NCCLRate
+		return slowest * rate
 	}
 }
 
