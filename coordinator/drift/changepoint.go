@@ -26,14 +26,17 @@ const (
 // slowIntervals finds when a series of times was slow. It ignores rounds without a value (NaN). It splits the
 // series recursively at the range that differs most from the rest (circular binary segmentation, Olshen et al.
 // 2004). A rank-sum statistic makes this independent of outliers and of the shape of the noise.
-func slowIntervals(series []float64) []SlowInterval { return findIntervals(series, false) }
+func slowIntervals(series []float64) []SlowInterval { return findIntervals(series, 0) }
 
 // slowOrAbruptIntervals returns the slow intervals or, if there are none, runs of far slower rounds that are too
 // short for the rank-sum test. Other load on a machine causes those too, so the caller must compare with other
 // series.
-func slowOrAbruptIntervals(series []float64) []SlowInterval { return findIntervals(series, true) }
+func slowOrAbruptIntervals(series []float64) []SlowInterval {
+	return findIntervals(series, straggler.DriftSpike.Margin())
+}
 
-func findIntervals(series []float64, sudden bool) []SlowInterval {
+// findIntervals falls back on abrupt intervals that are slower by more than a margin, unless that is 0.
+func findIntervals(series []float64, margin float64) []SlowInterval {
 	var at []int
 	var v []float64
 	for i, x := range series {
@@ -57,8 +60,8 @@ func findIntervals(series []float64, sudden bool) []SlowInterval {
 	}
 	cuts = slices.Compact(append(cuts, len(v)))
 	found := slowSegments(v, cuts)
-	if len(found) == 0 && sudden {
-		found = abruptIntervals(v)
+	if len(found) == 0 && margin > 0 {
+		found = abruptIntervals(v, margin)
 	}
 	var out []SlowInterval
 	for _, s := range found {
@@ -219,14 +222,15 @@ func slowSegments(v []float64, cuts []int) (out []SlowInterval) {
 // minAbruptRounds is the least number of consecutive rounds in an abrupt interval.
 const minAbruptRounds = 5
 
-// abruptIntervals finds consecutive rounds that are each far slower than the fastest third of all rounds.
-func abruptIntervals(v []float64) (out []SlowInterval) {
+// abruptIntervals finds consecutive rounds that are each slower than the fastest third of all rounds, by a margin and far
+// beyond their noise.
+func abruptIntervals(v []float64, margin float64) (out []SlowInterval) {
 	if len(v) < minBaselineRounds+minAbruptRounds {
 		return nil
 	}
 	fast := slices.Sorted(slices.Values(v))[:len(v)/3]
 	typical := stats.Median(fast)
-	least := spikeLimit(fast, typical)
+	least := typical * (1 + max(margin, straggler.DriftSpike.Deviations()*relativeNoise(fast)))
 	for i := 0; i < len(v); i++ {
 		from := i
 		for i < len(v) && v[i] > least {

@@ -7,6 +7,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
+	"busbw/reports/straggler"
 )
 
 // insideSeries holds each node's time in every round, for the largest collective within the nodes.
@@ -64,9 +65,9 @@ func (s *insideSeries) judge(rounds int) (nodes []slowPart, ofMost []SlowInterva
 	if len(s.seconds) < 2 {
 		return nil, nil
 	}
-	typical := s.typical(rounds)
+	typical, margin := s.typical(rounds), straggler.GroupTime.Margin() // the other nodes are a control, so a few rounds suffice
 	for _, node := range slices.Sorted(maps.Keys(s.seconds)) {
-		intervals := slowOrAbruptIntervals(s.seconds[node])
+		intervals := findIntervals(s.seconds[node], margin)
 		if len(intervals) == 0 {
 			continue
 		}
@@ -74,7 +75,7 @@ func (s *insideSeries) judge(rounds int) (nodes []slowPart, ofMost []SlowInterva
 		for round := range relative {
 			relative[round] /= typical[round]
 		}
-		apart := slowOrAbruptIntervals(relative)
+		apart := findIntervals(relative, margin)
 		intervals = slices.DeleteFunc(intervals, func(own SlowInterval) bool {
 			return !slices.ContainsFunc(apart, func(x SlowInterval) bool { return 2*overlap(own, x) > x.To-x.From })
 		})

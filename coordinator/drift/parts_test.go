@@ -87,9 +87,10 @@ func TestSlowdownInsideANode(t *testing.T) {
 		inside func(round, node int) float64
 		want   []string
 	}{
-		"one node":  {func(r, n int) float64 { return from(r, 60, n == 3, 1.12) }, []string{"n3 inside"}},
-		"two nodes": {func(r, n int) float64 { return from(r, 40+10*n, n < 2, 1.2) }, []string{"n0 inside", "n1 inside"}},
-		"most":      {func(r, n int) float64 { return from(r, 60, n < 4, 1.1) }, []string{" inside"}},
+		"one node":           {func(r, n int) float64 { return from(r, 60, n == 3, 1.12) }, []string{"n3 inside"}},
+		"in the last rounds": {func(r, n int) float64 { return from(r, 114, n == 3, 1.14) }, []string{"n3 inside"}},
+		"two nodes":          {func(r, n int) float64 { return from(r, 40+10*n, n < 2, 1.2) }, []string{"n0 inside", "n1 inside"}},
+		"most":               {func(r, n int) float64 { return from(r, 60, n < 4, 1.1) }, []string{" inside"}},
 		"all, after one that is slower still": {
 			func(r, n int) float64 { return from(r, 40, n == 3, 1.4) * from(r, 80, true, 1.1) }, []string{" inside", "n3 inside"},
 		},
