@@ -131,7 +131,7 @@ func (f *fault) explains(q *problem, at place) bool {
 
 // compareNodes marks the failures that set no node apart, and the slow collectives that have a cause of their own.
 func (in *Input) compareNodes(problems []*problem, others [][]record.Finding) {
-	if !slices.ContainsFunc(problems, func(p *problem) bool { return p.finding.Verdict == record.Fail }) {
+	if !slices.ContainsFunc(problems, func(p *problem) bool { return p.finding.Verdict == record.Fail || p.culprit != nil }) {
 		return
 	}
 	sharing := in.newSharing(append(slices.Clip(others), shownFindings(in.index().devices), in.pairFindings())...)
@@ -191,7 +191,7 @@ func (in *Input) findFaults(nodes []string, others ...[]record.Finding) (all []*
 		var f *fault
 		switch {
 		case p.likePeers: // it has no cause, and explains nothing
-			likePeers = append(likePeers, &fault{root: p, verdict: record.Fail})
+			likePeers = append(likePeers, &fault{root: p, verdict: p.finding.Verdict})
 			continue
 		case p.ofSeveral:
 			f = cmp.Or(in.nodeFaultBehind(p, byNode, all), sharedFaultBehind(p, shared))

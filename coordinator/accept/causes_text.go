@@ -72,7 +72,7 @@ func (in *Input) describe(fault *fault) Cause {
 	f := &p.finding
 	c := Cause{ID: f.ID, Verdict: fault.verdict, Nodes: f.Nodes, Remedy: f.Remedy, root: p, shown: p, symptoms: fault.symptoms}
 	if g := fault.group; g != nil {
-		c.group, c.shown = g, g.members[0].root
+		c.group, c.shown, c.Undecided = g, g.members[0].root, g.ofSuspects
 		c.LikePeers, c.who, c.what = c.shown.likePeers, textfmt.Hostlist(c.Nodes), ": "+g.subject+": "+g.got
 		return c
 	}

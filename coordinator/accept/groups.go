@@ -14,7 +14,8 @@ import (
 // A faultGroup is faults with one cause outside their nodes: a limit that lies among healthy parts, a switch, or a fact in
 // which their nodes differ from the others.
 type faultGroup struct {
-	members []*fault
+	members    []*fault
+	ofSuspects bool // its members are blocks, in which no node was found
 
 	subject, got string
 	cause        string // with medium confidence; "" for parts that are like their peers
@@ -47,11 +48,13 @@ func (in *Input) groupFaults(faults []*fault) []*fault {
 // faultOf returns a group as one fault of its nodes, without the partners of --only.
 func (in *Input) faultOf(g *faultGroup) *fault {
 	first := g.members[0].root
-	root := record.Finding{ID: first.finding.ID, Verdict: record.Fail, Subject: g.subject, Got: g.got, Remedy: g.remedy}
-	f := &fault{verdict: record.Fail, group: g}
+	root := record.Finding{ID: first.finding.ID, Subject: g.subject, Got: g.got, Remedy: g.remedy}
+	f := &fault{verdict: record.Warn, group: g}
 	var ofBlocks []string // a search has cleared some of their nodes, if it found the others
 	for _, m := range g.members {
-		f.symptoms = append(f.symptoms, m.problems()...)
+		for _, p := range m.problems() {
+			f.add(p)
+		}
 		switch x := &m.root.finding; {
 		case x.Node != "":
 			root.Nodes = append(root.Nodes, x.Node)
@@ -62,8 +65,9 @@ func (in *Input) faultOf(g *faultGroup) *fault {
 		}
 	}
 	if root.Nodes == nil {
-		root.Nodes = ofBlocks
+		root.Nodes, g.ofSuspects = ofBlocks, true
 	}
+	root.Verdict = f.verdict
 	root.Nodes = slices.DeleteFunc(union(root.Nodes, nil), func(node string) bool { return slices.Contains(in.Partners, node) })
 	f.root = &problem{finding: root, ofSeveral: true, depth: first.depth, places: []place{{}}}
 	return f

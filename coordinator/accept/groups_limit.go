@@ -46,8 +46,9 @@ func (in *Input) groupsByLimit(rest, _ []*fault) (groups []*faultGroup) {
 		}
 		byLimit[key].members = append(byLimit[key].members, f)
 	}
-	for _, f := range rest { // another test of the same parts, which none passes
-		if g := byLimit[limitKeyOf(&f.root.finding)]; g != nil && f.root.onMost && f.isAsSlowAs(1) {
+	for _, f := range rest { // another test of the same parts, which none passes or which names only suspects
+		namesNoPart := f.root.onMost || f.root.isUndecided() && !f.root.likePeers
+		if g := byLimit[limitKeyOf(&f.root.finding)]; g != nil && namesNoPart && f.isAsSlowAs(1) {
 			g.members = append(g.members, f)
 		}
 	}
@@ -109,19 +110,22 @@ func (in *Input) countMisses(members []*fault, lowest float64) (missed, all int,
 	return missed, max(all, len(parts)), noun
 }
 
-// portsBelow returns the ports of a culprit that miss its limit. For every pair, they are those that miss it with all partners.
+// portsBelow returns the ports of a culprit that miss its limit. If it names no single part, they are those that miss it with
+// all partners.
 func (in *Input) portsBelow(c *pairs.Culprit) (ports []nodeDevice) {
 	if in.Table == nil {
 		return nil
 	}
-	nodes, misses := c.Nodes, func(_, rail int) bool { return c.Rails == nil || slices.Contains(c.Rails, rail) }
-	if c.Kind == pairs.All {
+	nodes, misses := c.Nodes, func(_, _ int) bool { return true }
+	if c.Kind == pairs.All || c.Kind == pairs.Undecided {
 		best, isBelow := bestOfPorts(in.Table, c.Direction), func(gbps float64) bool { return gbps > 0 && gbps < c.Want }
-		nodes, misses = in.Table.Nodes, func(i, rail int) bool { return isBelow(best[i][2*rail]) || isBelow(best[i][2*rail+1]) }
+		nodes, misses = in.Table.Nodes, func(i, rail int) bool {
+			return (c.Nodes == nil || slices.Contains(c.Nodes, in.Table.Nodes[i])) && slices.ContainsFunc(best[i][2*rail:2*rail+2], isBelow)
+		}
 	}
 	for i, node := range nodes {
 		for rail := range in.Table.Rails {
-			if misses(i, rail) {
+			if (c.Rails == nil || slices.Contains(c.Rails, rail)) && misses(i, rail) {
 				ports = append(ports, nodeDevice{node, cmp.Or(in.portName(node, rail), pairs.RailName(rail))})
 			}
 		}

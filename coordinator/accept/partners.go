@@ -20,11 +20,12 @@ func (r *Report) setPartnersAside(partners []string) {
 }
 
 // Unfit returns why a node would distort the test of another as its partner, or "". A failure that most nodes share does
-// not, if the nodes to accept have it too, nor does a part that is like its peers.
-// In a test between nodes, they may have it only because of their partners.
+// not, if the nodes to accept have it too, but in a test between nodes they may have it only because of their partners.
+// Nor does a part that is like its peers, unless its block fails the cluster.
 func (r *Report) Unfit(n *NodeReport) string {
 	for _, f := range worstFirst(n.Findings) {
-		isHarmless := r.shared.has(&f) && !f.Measured.Network && (r.shared.isLikePeers(&f) || r.anyHas(trialOf(&f)))
+		isLikePeers := r.shared.isLikePeers(&f) && !(f.IsProfileLimit() && f.Measured.Network)
+		isHarmless := isLikePeers || r.shared.has(&f) && !f.Measured.Network && r.anyHas(trialOf(&f))
 		if f.Verdict == record.Fail && !isHarmless || IsBusy(f) {
 			return textfmt.OneLine(f.Subject + ": " + f.Got)
 		}

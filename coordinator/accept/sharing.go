@@ -93,6 +93,9 @@ func (in *Input) newSharing(lists ...[]record.Finding) *sharing {
 	silent := map[string]bool{} // has every node
 	forEach(lists, func(f *record.Finding) {
 		silent[f.Node] = silent[f.Node] || f.Verdict == record.Fail && (f.ID == findingid.Member || f.ID == findingid.NodeAnswer)
+		if f.ID == findingid.Pairs && isSpeed(f) { // also of suspects
+			s.trial(trialOf(f))
+		}
 		if f.Verdict != record.Fail || !isSetting(f) && !isSpeed(f) {
 			return
 		}
@@ -173,7 +176,13 @@ func (t *trial) compare(paired int) {
 	if len(t.failures) > 0 && t.failures[0].Measured.Network {
 		nodes = max(nodes, paired)
 	}
-	if len(t.rates) == 0 || !isMost(len(t.failed), nodes) {
+	apart := map[string]bool{} // nodes that are only like their peers do not make a slower part a shared problem
+	for _, f := range t.failures {
+		if !t.isLikePeers(f.Measured) {
+			apart[f.Node] = true
+		}
+	}
+	if len(t.rates) == 0 || !isMost(len(apart), nodes) {
 		return
 	}
 	t.lowest, t.lowestOfPart = lowestAlike(t.rates), map[string]float64{}
@@ -198,12 +207,18 @@ func isSpeed(f *record.Finding) bool {
 }
 
 // has reports whether f is a failure that does not set its node apart.
-func (s *sharing) has(f *record.Finding) bool { return s.isLikePeers(f) || s.isOnMost(f) }
+func (s *sharing) has(f *record.Finding) bool {
+	return f.Verdict == record.Fail && s.isLikePeers(f) || s.isOnMost(f)
+}
 
 // isLikePeers reports whether f is a missed limit of a part that does not stand out from its peers.
 func (s *sharing) isLikePeers(f *record.Finding) bool {
 	m, t := f.Measured, s.trials[trialOf(f)]
-	if f.Verdict != record.Fail || t == nil || !isSpeed(f) || m.Relative || m.Limit == 0 {
+	return t != nil && isSpeed(f) && t.isLikePeers(m)
+}
+
+func (t *trial) isLikePeers(m record.Measured) bool {
+	if m.Relative || m.Limit == 0 || rateOf(m) >= limitOf(m) {
 		return false
 	}
 	if _, known := t.lowestByLimit[m.Limit]; !known {
@@ -259,7 +274,7 @@ func markAlike(blocks []Block) {
 // summary returns the clause of a headline on the failures that are shared, or "".
 func (s *sharing) summary() string {
 	nodes := map[string]bool{}
-	checks, misses, isUpTo := map[trialKey]bool{}, map[limitKey]float64{}, false
+	checks, misses, anyLikePeers := map[trialKey]bool{}, map[limitKey]float64{}, false
 	for key, t := range s.trials {
 		var ofMost []float64
 		var limit limitKey
@@ -270,7 +285,7 @@ func (s *sharing) summary() string {
 			case !isSpeed(f):
 				checks[key] = true
 			case s.isLikePeers(f):
-				misses[limitKeyOf(f)], isUpTo = max(misses[limitKeyOf(f)], missOf(f.Measured)), true
+				misses[limitKeyOf(f)], anyLikePeers = max(misses[limitKeyOf(f)], missOf(f.Measured)), true
 			default:
 				ofMost, limit = append(ofMost, missOf(f.Measured)), limitKeyOf(f)
 			}
@@ -285,7 +300,7 @@ func (s *sharing) summary() string {
 		return ""
 	}
 	who := fmt.Sprintf("%d of %d nodes", len(nodes), s.nodes)
-	if len(nodes) == 1 { // it is like its peers
+	if len(nodes) == 1 && anyLikePeers {
 		return fmt.Sprintf("one node misses %s by %s, but is like the others", countInWords(limits, "limit"), textfmt.Percent(worst))
 	}
 	if len(nodes) == s.nodes {
@@ -303,7 +318,7 @@ func (s *sharing) summary() string {
 	if limits > 1 {
 		limit = "limits"
 	}
-	if limits > 1 || isUpTo {
+	if limits > 1 || anyLikePeers {
 		by = "by up to"
 	}
 	return fmt.Sprintf("%s %s alike, %s %s; suspect a setting or the %s", who, strings.Join(what, " and "), by, textfmt.Percent(worst), limit)

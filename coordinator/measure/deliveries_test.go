@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports/findingid"
@@ -62,6 +63,9 @@ func (c deliveryCase) check(t *testing.T) {
 	isFailure := func(f record.Failure, want string) bool {
 		id, fix, _ := strings.Cut(want, " ")
 		return f.ID == id && strings.Contains(f.Remedy, fix)
+	}
+	if slices.ContainsFunc(got.Causes, func(c accept.Cause) bool { return c.Verdict == record.Warn && c.ID == findingid.Pairs }) {
+		t.Errorf("ports are suspected:\n%s", screenOf(t, got.Report))
 	}
 	want := []byte(strings.ReplaceAll(c.statuses, "-", "")) // these are not among --only
 	if !slices.EqualFunc([]byte(statusLetters(got.Report)), want, isStatus) || !slices.EqualFunc(got.Failures, c.failures, isFailure) {
@@ -133,6 +137,7 @@ func TestLimitAmongHealthyParts(t *testing.T) {
 		deliveryOf("copies between GPUs, and slow NVLinks", "????f", []string{"gpu-peer-copy reseat", "gpu-peer-copy" + none},
 			peerCopies, faulty(slowNVLinks, 0.88, 3, 4)),
 		deliveryOf("few ports", "????????", []string{"pairs" + none}, limitOfPorts(0.98)),
+		deliveryOf("three nodes", "???", []string{"pairs" + none}, limitOfPorts(0.981)),
 		deliveryOf("most ports", "uuuuuu", []string{"pairs" + none}, limitOfPorts(0.987)),
 		deliveryOf("the ports of two nodes", "??", []string{"nic-loopback" + none}, loopback),
 		deliveryOf("copies to the host", "??????", []string{"gpu-copy" + none}, limitOf("test: device to host, bytes: 1MiB", 54.2)),

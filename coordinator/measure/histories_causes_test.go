@@ -35,7 +35,7 @@ func blamedParts(r *accept.Report) (parts []blamedPart) {
 func expectCausesInConclusion(t *testing.T, r *accept.Report) {
 	t.Helper()
 	for _, c := range r.Causes {
-		if c.Verdict != record.Fail || c.Part == "" && !c.Undecided {
+		if c.Verdict != record.Fail || c.Part == "" && !c.Undecided || c.LikePeers {
 			continue
 		}
 		who := textfmt.Hostlist(c.Nodes)
