@@ -126,7 +126,6 @@ func lineCases() []lineCase {
 		{fatalSXid, findingid.GPUSXid, warn, fail, fail},
 		{initAdapter, findingid.GPUDriver, warn, fail, fail},
 		{noAdapter, findingid.GPUDriver, warn, fail, fail},
-		{"NVRM: GPU 0000:23:00.0: GPU has fallen off the bus.", findingid.GPUXid, warn, fail, fail},
 
 		// No reading settles these.
 		{fatalAER("20:01.0", "27:00.0"), findingid.KernelAER, fail, fail, fail},

@@ -16,7 +16,6 @@ type Xid struct {
 	PCI  string // "0000:3b:00"
 	Code int
 	Line string // the log line, shortened
-	Echo bool   // the line may repeat an earlier one in other words, so only its time counts
 
 	// Only a live node knows these.
 	Settled bool          // it was logged before the test, and the driver now reports that no action is due
@@ -78,7 +77,7 @@ func Xids(log []Xid, node string, from Origin) []record.Finding {
 		code     int
 		nonfatal bool
 	}
-	alike, count, shown := map[key][]Xid{}, map[key]int{}, map[key]bool{}
+	alike, shown := map[key][]Xid{}, map[key]bool{}
 	requests := map[string]Xid{} // the last of each GPU, which replaces the earlier ones
 	var out []record.Finding
 	for _, x := range log {
@@ -87,14 +86,11 @@ func Xids(log []Xid, node string, from Origin) []record.Finding {
 		}
 		k := key{x.PCI, x.Code, x.isNonfatal()}
 		alike[k] = append(alike[k], x)
-		if !x.Echo {
-			count[k]++
-		}
 		shown[key{pci: x.PCI, code: x.Code}] = true
 	}
 	for _, x := range log {
 		k := key{x.PCI, x.Code, x.isNonfatal()}
-		n := count[k]
+		n := len(alike[k])
 		if n == 0 {
 			continue
 		}
@@ -127,7 +123,7 @@ func Xids(log []Xid, node string, from Origin) []record.Finding {
 			alike[k] = []Xid{last}
 		}
 		historyOf(alike[k]).Judge(&g)
-		delete(count, k)
+		delete(alike, k)
 		out = append(out, g)
 	}
 	return out

@@ -193,8 +193,9 @@ func ParseKernel(text, node string, from judge.Origin) (xs []judge.Xid, out []Ke
 		}
 		if m := fallenOffBus.FindStringSubmatch(line); m != nil {
 			pci := strings.ToLower(section.PCIAddress(m[1]))
-			isEcho := slices.ContainsFunc(xs[max(0, len(xs)-64):], func(x judge.Xid) bool { return x.PCI == pci && x.Code == 79 })
-			xs = append(xs, judge.Xid{PCI: pci, Code: 79, Line: section.Shorten(line), Echo: isEcho})
+			if !slices.ContainsFunc(xs[max(0, len(xs)-64):], func(x judge.Xid) bool { return x.PCI == pci && x.Code == 79 }) {
+				xs = append(xs, judge.Xid{PCI: pci, Code: 79, Line: section.Shorten(line)})
+			}
 		}
 		if m := driverProgress.FindStringSubmatch(line); m != nil {
 			starting[m[1]] = m[2] != ""
