@@ -57,7 +57,6 @@ type Accepted struct {
 	Why  string           `json:"why"`
 	// ServesMetrics is true if the worker exports metrics. It then gets the results when the job ends.
 	ServesMetrics bool `json:"serves,omitempty"`
-	Relays        bool `json:"relays,omitempty"` // it caches and relays SharedParts
 }
 
 // NodeInfo describes the machine of a worker.

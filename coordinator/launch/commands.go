@@ -189,8 +189,7 @@ type BatchBody struct {
 	WaitEach bool `json:"wait_each,omitempty"`
 	// Average is how BatchReply.Seconds combines the ranks: a value of Result.Average.
 	Average string `json:"average,omitempty"`
-	// Skip makes the node reply at once, to leave the CPUs to other nodes of its machine. Older releases measure
-	// anyway, and their result is discarded.
+	// Skip makes the node reply at once, to leave the CPUs to other nodes of its machine.
 	Skip bool `json:"rest,omitempty"`
 }
 

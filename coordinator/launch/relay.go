@@ -51,11 +51,10 @@ func (p SharedPart) servedBy(m cluster.Member) *SharedPart {
 	return &p
 }
 
-// isRelayFailure reports whether a node could not fetch a part. Older releases cannot, and reject a Spec without
-// nodes as invalid.
+// isRelayFailure reports whether a node could not fetch a part.
 func isRelayFailure(err error) bool {
 	var no *refusalError
-	return errors.As(err, &no) && (no.status == http.StatusFailedDependency || no.status == http.StatusBadRequest)
+	return errors.As(err, &no) && no.status == http.StatusFailedDependency
 }
 
 // A PartCache holds the last part that a worker received, and serves it to other workers.

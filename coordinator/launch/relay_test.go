@@ -23,14 +23,13 @@ type fakeWorker struct {
 	answers    chan Event
 	got        *atomic.Int64 // total bytes of request bodies
 	parts      PartCache
-	old        bool // a release that does not know SharedParts
 	dropsParts bool // it does not serve parts
 }
 
 func (n *fakeWorker) handler() http.Handler {
 	m := http.NewServeMux()
 	m.HandleFunc("/", n.answer)
-	if !n.old && !n.dropsParts {
+	if !n.dropsParts {
 		m.Handle("GET "+PathPart+"/{sum}", &n.parts)
 	}
 	return m
@@ -38,11 +37,8 @@ func (n *fakeWorker) handler() http.Handler {
 
 // take resolves the part of a request. If that fails, it writes the response and returns false.
 func (n *fakeWorker) take(w http.ResponseWriter, r *http.Request, part *SharedPart, with json.RawMessage) bool {
-	if n.old {
-		part = nil
-	}
 	text, err := n.parts.Resolve(r.Context(), part, with)
-	if err == nil && len(text) > len("null") { // an old worker sees no nodes otherwise
+	if err == nil && len(text) > len("null") {
 		return true
 	}
 	status := http.StatusFailedDependency
@@ -64,7 +60,7 @@ func (n *fakeWorker) answer(w http.ResponseWriter, r *http.Request) {
 			Nodes json.RawMessage
 		}
 		if json.Unmarshal(body, &p) == nil && n.take(w, r, p.Part, p.Nodes) {
-			json.NewEncoder(w).Encode(Accepted{Data: cluster.DataAddr{Iface: "lo", Addr: loopback.Addr()}, Relays: !n.old})
+			json.NewEncoder(w).Encode(Accepted{Data: cluster.DataAddr{Iface: "lo", Addr: loopback.Addr()}})
 		}
 	case r.Method == http.MethodPost:
 		var c Command
@@ -121,8 +117,7 @@ func startFakeWorkers(t *testing.T, n int, got *atomic.Int64, kind func(i int, n
 	return members
 }
 
-// The coordinator sends shared data only a few times. Older workers, and those whose source does not relay, still
-// get it.
+// The coordinator sends shared data only a few times. Workers whose source does not relay still get it.
 func TestParts(t *testing.T) {
 	n := int64(80)
 	if testing.Short() {
@@ -134,9 +129,7 @@ func TestParts(t *testing.T) {
 		most int64 // copies of a part that the coordinator may send
 	}{
 		{"all pass on", nil, minInFlight},
-		{"half are old", func(i int, n *fakeWorker) { n.old = i%2 == 1 }, n},
 		{"half lose it", func(i int, n *fakeWorker) { n.dropsParts = i%2 == 1 }, n},
-		{"all are old", func(_ int, n *fakeWorker) { n.old = true }, n},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if testing.Short() { // under the race detector a fetch can exceed fetchTimeout, and correctly falls back

@@ -27,7 +27,6 @@ type Session struct {
 	nodes     []Node
 	remotes   []*remote
 	members   []cluster.Member
-	relays    []bool // per node: its worker relays parts
 	relayedBy []int  // per node: the node that relayed the spec to it, or -1
 	started   []bool // per node: it may be running the job
 	began     time.Time
@@ -194,7 +193,7 @@ func (s *Session) submit(ctx context.Context, a *request) error {
 func start(ctx context.Context, id *cluster.Identity, self cluster.Member, members []cluster.Member, spec Spec, note func(string)) (*Session, error) {
 	s := &Session{
 		id: JobID(spec), nodes: slices.Clone(spec.Nodes), began: time.Now(), note: note,
-		members: members, relays: make([]bool, len(members)), started: make([]bool, len(members)),
+		members: members, started: make([]bool, len(members)),
 		events: make(chan Event, 4*len(members)), requests: make(chan *request),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -213,7 +212,6 @@ func start(ctx context.Context, id *cluster.Identity, self cluster.Member, membe
 	accepted, errs := make([]Accepted, len(members)), make([]error, len(members))
 	err = s.forEachNode(ctx, cluster.ReplyTimeout, func(ctx context.Context, i, before int) error {
 		err := s.sendSpec(ctx, spec, i, before, &accepted[i])
-		s.relays[i] = accepted[i].Relays
 		var no *refusalError
 		s.started[i] = !errors.As(err, &no) // without a response, it may have started
 		// Ping right away: hundreds of workers on one machine take longer to start than a worker waits for its
@@ -242,8 +240,8 @@ func start(ctx context.Context, id *cluster.Identity, self cluster.Member, membe
 	return s, nil
 }
 
-// sendSpec sends the spec to node i. The node fetches the node list from the node before if that one relays, and
-// otherwise gets it inline.
+// sendSpec sends the spec to node i. The node fetches the node list from the node before. If there is none or
+// the fetch fails, it gets the list inline.
 func (s *Session) sendSpec(ctx context.Context, spec Spec, i, before int, out *Accepted) error {
 	spec.Node = i
 	send := func(p Spec) error {
@@ -253,7 +251,7 @@ func (s *Session) sendSpec(ctx context.Context, spec Spec, i, before int, out *A
 		}
 		return s.remotes[i].callWithRetry(ctx, http.MethodPost, PathJob, body, out)
 	}
-	if spec.Part != nil && before >= 0 && s.relays[before] {
+	if spec.Part != nil && before >= 0 {
 		short := spec
 		short.Nodes, short.Part = nil, spec.Part.servedBy(s.members[before])
 		if err := send(short); !isRelayFailure(err) {
@@ -334,7 +332,7 @@ func (s *Session) dispatch(c Command, sh *sharedBody) {
 // relayCommand sends a command to a node. The node fetches a shared body from the node that relayed the spec, to
 // which it is already connected, once that node has it.
 func (s *Session) relayCommand(c Command, sh *sharedBody) error {
-	if sh == nil || !s.relays[c.Node] {
+	if sh == nil {
 		return s.sendCommand(c)
 	}
 	defer close(sh.delivered[c.Node])

@@ -161,8 +161,7 @@ func (a *agent) handleStart(w http.ResponseWriter, r *http.Request) {
 			a.exporter.jobs.WithLabelValues(j.command, end).Inc()
 		}
 	})
-	j.accepted = launch.Accepted{Job: id, Data: choice.DataAddr, Why: choice.Why, ServesMetrics: a.exporter != nil,
-		Relays: a.parts.ID != nil}
+	j.accepted = launch.Accepted{Job: id, Data: choice.DataAddr, Why: choice.Why, ServesMetrics: a.exporter != nil}
 	a.job = j
 	a.remember(pastJob{id, f})
 	writeJSON(w, j.accepted)
