@@ -61,17 +61,11 @@ type Accepted struct {
 
 // NodeInfo describes the machine of a worker.
 type NodeInfo struct {
-	Host    string         `json:"host"`
-	Version string         `json:"version"`
-	OS      string         `json:"os"` // kernel and architecture
-	CPU     string         `json:"cpu,omitempty"`
-	CPUs    int            `json:"cpus"`
-	Memory  int64          `json:"memory_bytes,omitempty"`
-	Net     cluster.Choice `json:"net"`
-	Job     string         `json:"job,omitempty"` // the running job, if any
-	Busy    *Activity      `json:"busy,omitempty"`
-	GPUs    int            `json:"gpus,omitempty"`  // NVIDIA GPUs on its PCI bus
-	Tuner   bool           `json:"tuner,omitempty"` // it can apply Spec.Tuner
+	Host  string    `json:"host"`
+	Job   string    `json:"job,omitempty"` // the running job, if any
+	Busy  *Activity `json:"busy,omitempty"`
+	GPUs  int       `json:"gpus,omitempty"`  // NVIDIA GPUs on its PCI bus
+	Tuner bool      `json:"tuner,omitempty"` // it can apply Spec.Tuner
 	// Defaults are the variables that it sets for a job that sets none.
 	Defaults []settings.FileSetting `json:"defaults,omitempty"`
 }

@@ -24,9 +24,6 @@ type LocalOptions struct {
 	Name         string // name of a single node; default local0, local1, …
 	Version      string
 	Log          *slog.Logger
-	// Worker is the command line that starts a worker; the default is this program's "worker" command. The flags
-	// --bind, --join, --secret-file, --ranks and --name are appended.
-	Worker []string
 }
 
 // Local is a cluster of worker processes on loopback. It runs until Close.
@@ -69,22 +66,19 @@ func StartLocal(ctx context.Context, o LocalOptions) (l *Local, err error) {
 	if l.Cluster, err = cluster.Join(ctx, cluster.JoinOptions{Secret: secret, Bind: bind, Version: o.Version, Log: o.Log}); err != nil {
 		return l, err
 	}
-	argv := o.Worker
-	if argv == nil {
-		exe, err := os.Executable()
-		if err != nil {
-			return l, fmt.Errorf("local cluster: %w", err)
-		}
-		argv = []string{exe, "worker", "--config=", "--log-level=warn"} // ignore the machine's worker.yaml; the log is kept only for errors
+	exe, err := os.Executable()
+	if err != nil {
+		return l, fmt.Errorf("local cluster: %w", err)
 	}
 	for i := range o.Nodes {
 		name := "local" + strconv.Itoa(i)
 		if o.Nodes == 1 && o.Name != "" {
 			name = o.Name
 		}
-		args := append(argv[1:len(argv):len(argv)], "--bind", bind.String(), "--join", l.Addr(), "--secret-file", path,
-			"--ranks", strconv.Itoa(o.Ranks), "--name", name)
-		if err := l.spawn(argv[0], args); err != nil {
+		// Ignore the machine's worker.yaml. The log is kept only for errors.
+		args := []string{"worker", "--config=", "--log-level=warn", "--bind", bind.String(), "--join", l.Addr(), "--secret-file", path,
+			"--ranks", strconv.Itoa(o.Ranks), "--name", name}
+		if err := l.spawn(exe, args); err != nil {
 			return l, fmt.Errorf("local worker %d: %w", i, err)
 		}
 	}

@@ -69,7 +69,7 @@ func TestRequests(t *testing.T) {
 	}{
 		{"", "GET", "/v1/node", "", 403, "not that of a member"},
 		{"eve", "GET", "/v1/node", "", 403, "not that of a member"},
-		{"alice", "GET", "/v1/node", "", 200, `"version":"test"`},
+		{"alice", "GET", "/v1/node", "", 200, `"host":`},
 		{"alice", "GET", "/", "", 404, ""},
 		{"alice", "PUT", "/v1/job", "", 405, ""},
 		{"alice", "POST", "/v1/job", "{", 400, "body: "},

@@ -16,8 +16,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
@@ -30,21 +28,10 @@ import (
 
 // handleNode describes this machine.
 func (a *agent) handleNode(w http.ResponseWriter, _ *http.Request) {
-	info := launch.NodeInfo{
-		Host: a.self.Host, Version: a.opts.Version, OS: runtime.GOOS + "/" + runtime.GOARCH,
-		CPU: cpuModel(), CPUs: runtime.NumCPU(), Net: a.self.Choice, Defaults: defaults(),
-	}
+	info := launch.NodeInfo{Host: a.self.Host, Defaults: defaults()}
 	_, info.Tuner = tuner.Installed()
 	gpus, _ := topo.GPUs(os.DirFS("/")) // an unreadable bus counts as having no GPUs
 	info.GPUs = node.CountVendor(gpus, record.NVIDIA)
-	var u unix.Utsname
-	if unix.Uname(&u) == nil {
-		info.OS = unix.ByteSliceToString(u.Sysname[:]) + " " + unix.ByteSliceToString(u.Release[:]) + " " + unix.ByteSliceToString(u.Machine[:])
-	}
-	var s unix.Sysinfo_t
-	if unix.Sysinfo(&s) == nil {
-		info.Memory = int64(uint64(s.Totalram) * uint64(s.Unit))
-	}
 	a.mu.Lock()
 	if a.job != nil && !a.job.finished() {
 		info.Job, info.Busy = a.job.id, new(a.job.activity())
@@ -57,17 +44,6 @@ func (a *agent) handleNode(w http.ResponseWriter, _ *http.Request) {
 func (a *agent) handleTopology(w http.ResponseWriter, r *http.Request) {
 	flushHeader(w)
 	writeJSON(w, a.readNode(r.Context()).TopologyWith(launch.ApplyPortSettings(Settings(), r.URL.Query())))
-}
-
-// cpuModel returns the first model name in /proc/cpuinfo. ARM kernels provide none.
-func cpuModel() string {
-	b, _ := os.ReadFile("/proc/cpuinfo")
-	for line := range bytes.Lines(b) {
-		if k, v, ok := bytes.Cut(line, []byte(":")); ok && string(bytes.TrimSpace(k)) == "model name" {
-			return string(bytes.TrimSpace(v))
-		}
-	}
-	return ""
 }
 
 // processState returns the state letter of proc_pid_stat(5), or 0 if the process does not exist.

@@ -132,7 +132,7 @@ func TestLaunch(t *testing.T) {
 		t.Errorf("a large answer came with %d bytes", len(got[2]))
 	}
 	info, err := l.NodeInfo(t.Context(), l.Started[1])
-	if err != nil || info.CPUs < 1 || info.Memory < 1<<20 || info.Version != "test" || info.Job != "run1-0" || info.Host != "local1" {
+	if err != nil || info.Job != "run1-0" || info.Host != "local1" {
 		t.Errorf("node info %+v, %v", info, err)
 	}
 	if top, err := l.Topology(t.Context(), l.Started[2]); err != nil || top.Node != "local2" ||

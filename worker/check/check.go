@@ -31,15 +31,14 @@ type Check struct {
 
 // Options holds the inputs of the checks that do not come from the node's files.
 type Options struct {
-	Watch     time.Duration                    // time between two readings of the error counters; 0 for one reading
-	Reread    func() *node.Node                // queries the GPU driver for the second reading; nil: its counters have one
-	Since     *Reading                         // from before a load: only what a load can break is checked, and Watch does not apply
-	Gbps      float64                          // expected port rate; 0 if unknown
-	Settings  map[string]string                // NCCL variables that a job gets on this node; they override those in its files
-	KernelLog string                           // if empty, log files are read
-	Probes    []Probe                          // results of registering memory with each port; nil if not tried
-	NoProbes  string                           // why probing was skipped or failed
-	Progress  func(done, of int, check string) // called before each check; may be nil
+	Watch     time.Duration     // time between two readings of the error counters; 0 for one reading
+	Reread    func() *node.Node // queries the GPU driver for the second reading; nil: its counters have one
+	Since     *Reading          // from before a load: only what a load can break is checked, and Watch does not apply
+	Gbps      float64           // expected port rate; 0 if unknown
+	Settings  map[string]string // NCCL variables that a job gets on this node; they override those in its files
+	KernelLog string            // if empty, log files are read
+	Probes    []Probe           // results of registering memory with each port; nil if not tried
+	NoProbes  string            // why probing was skipped or failed
 
 	Ethtool func(netdev string) (rdma.Counters, error) // reads a driver's statistics; nil for a copy of a node's files
 }
@@ -114,12 +113,9 @@ func Inspect(ctx context.Context, n *node.Node, o Options) (out []record.Finding
 	if o.Since != nil {
 		list = slices.DeleteFunc(list, func(c Check) bool { return !c.AfterLoad })
 	}
-	for i, c := range list {
+	for _, c := range list {
 		if ctx.Err() != nil {
 			break
-		}
-		if o.Progress != nil {
-			o.Progress(i, len(list), c.Name)
 		}
 		fs := c.Run(s)
 		for i := range fs {

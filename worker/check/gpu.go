@@ -95,7 +95,7 @@ func checkGPUDirect(s *snapshot) []record.Finding {
 		return []record.Finding{newFinding(findingid.GPUDirect, "GPUDirect RDMA", record.NA,
 			s.GPUs[0].Name+" does not support it, so data goes through host memory")}
 	}
-	d := judge.GPUDirect{Origin: "node", NICs: len(s.hcas), GPUs: gpus}
+	d := judge.GPUDirect{Origin: "node"}
 	amd := len(s.GPUs) > 0 && node.CountVendor(s.GPUs, record.AMD) == len(s.GPUs) // amdgpu needs no peer memory module
 	if s.exists("sys/module") && !amd {
 		m := s.exists("sys/module/nvidia_peermem") || s.exists("sys/module/nv_peer_mem")

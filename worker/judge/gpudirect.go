@@ -24,7 +24,6 @@ type GPUDirect struct {
 	Staged        bool     // NCCL's log has channels without GDRDMA
 	Used          bool     // NCCL's log has channels with GDRDMA
 	NCCL          string   // version
-	NICs, GPUs    int
 }
 
 // Obstacle is what prevented an attempt to register GPU memory.

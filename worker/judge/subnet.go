@@ -17,7 +17,6 @@ type LinkEnd struct {
 	Origin
 	From, To string // "gpu-node-3 HCA-1", "MF0;switch01:MQM8700/U1"
 	Switch   bool   // From is a switch
-	Guid     string
 	LID      int
 	Port     int
 	Width    int     // lanes; 0 if the link is down

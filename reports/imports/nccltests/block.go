@@ -22,7 +22,6 @@ type block struct {
 	op            string // named in the output, not on a command line
 	mode          string
 	busbwHeader   []string // engine, algorithm, scope, link and mode, if busbw wrote the text
-	title         string
 	validations   []validation
 	averages      []average
 	rows          []row
@@ -38,9 +37,8 @@ type block struct {
 }
 
 type validation struct {
-	wrong      int64
-	failed     bool
-	rowsBefore int
+	wrong  int64
+	failed bool
 }
 
 type average struct {
@@ -103,7 +101,7 @@ func (s *Reader) blockFor(m marker) *block {
 func (s *Reader) openBlock() *block {
 	if s.block == nil {
 		s.Begin(s)
-		s.block = &block{line: s.LineNo, layout: noHeader(), cmd: s.cmd, version: s.version, title: s.title, rows: s.spare,
+		s.block = &block{line: s.LineNo, layout: noHeader(), cmd: s.cmd, version: s.version, rows: s.spare,
 			exports: s.exports}
 		s.version, s.spare = map[string]string{}, nil
 	}

@@ -211,7 +211,7 @@ func (j *report) parseMember(name string, v jsontext.Value) {
 			Okay  any
 		}
 		if json.Unmarshal(v, &b) == nil {
-			j.validations = append(j.validations[:0], validation{max(b.Count, 0), fmt.Sprint(b.Okay) == "false", len(j.rows)})
+			j.validations = append(j.validations[:0], validation{max(b.Count, 0), fmt.Sprint(b.Okay) == "false"})
 		}
 	case "average_bus_bandwidth", "average_bus_bandwidith": // the spelling of 2.17.3 to 2.17.8
 		var m struct {

@@ -247,7 +247,7 @@ func (s *Reader) parseSummary(t []byte) bool {
 		blk := s.openBlock()
 		n, _ := token.Int(m[1])
 		if s.hold(blk) {
-			blk.validations = append(blk.validations, validation{n, string(m[2]) == "FAILED", len(blk.rows)})
+			blk.validations = append(blk.validations, validation{n, string(m[2]) == "FAILED"})
 		}
 		return true
 	}

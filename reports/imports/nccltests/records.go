@@ -47,7 +47,7 @@ func (s *Reader) emitRun(blk *block, run *runRows, beside int) {
 	listed := w.applyDevices(run.devices)
 	op, known := w.resolveOp(blk, &c, listed)
 	w.resolveRanks(blk, run, &c, op, known, listed)
-	w.applySummary(blk, run)
+	w.applySummary(run)
 	w.resolveState(s, blk, run)
 	if op == collectives.AllToAll && known && blk.layout.delta {
 		for i := range run.rows { // alltoall does not run in place, so that difference is no error
@@ -121,7 +121,7 @@ func (w *testRun) applyDevices(list []device) (ranks int) {
 }
 
 // applySummary records the printed summary, and the mean busbw of the rows to compare it with.
-func (w *testRun) applySummary(blk *block, run *runRows) {
+func (w *testRun) applySummary(run *runRows) {
 	if run.validation != nil {
 		w.Wrong, w.Failed = &run.validation.wrong, run.validation.failed || run.validation.wrong > 0
 	}
@@ -287,7 +287,7 @@ func (s *Reader) emitRows(base record.Result, blk *block, run *runRows, c *infer
 	s.RunCount++
 	base.Notes = recordNotes(w)
 	if w.Rows == 0 {
-		s.emitEmpty(base, blk, run, w)
+		s.emitEmpty(base, blk, w)
 		return
 	}
 	iters := int64(0)
@@ -353,7 +353,7 @@ func recordNotes(w *testRun) []string {
 }
 
 // emitEmpty emits the record of a run without rows: its failure, or its average if it measured a single size.
-func (s *Reader) emitEmpty(base record.Result, blk *block, run *runRows, w *testRun) {
+func (s *Reader) emitEmpty(base record.Result, blk *block, w *testRun) {
 	lo, hi := blk.cmd.min, blk.cmd.max
 	if len(blk.banners) > 0 {
 		lo, hi = blk.banners[0].min, blk.banners[0].max

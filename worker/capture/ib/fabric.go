@@ -19,7 +19,6 @@ func CheckFabric(s section.Section) []record.Finding {
 			From:   cmp.Or(l.Local.Description, fmt.Sprint("LID ", l.Local.LID)),
 			To:     l.Remote.Description,
 			Switch: l.Local.Kind == ibdiag.Switch,
-			Guid:   l.Local.GUID,
 			LID:    l.Local.LID,
 			Port:   l.Local.Port,
 			Width:  l.Width,
