@@ -2,6 +2,7 @@ package document
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"reflect"
 	"slices"
@@ -68,11 +69,7 @@ func checkType(path string, t reflect.Type, v any) error {
 
 // checkFields checks the fields in sorted order, so that the error is deterministic.
 func checkFields(path string, t reflect.Type, all map[string]any) error {
-	names := make([]string, 0, len(all))
-	for name := range all {
-		names = append(names, name)
-	}
-	slices.Sort(names)
+	names := slices.Sorted(maps.Keys(all))
 	known := fieldNames(t)
 	for _, name := range names {
 		full := name

@@ -73,9 +73,7 @@ func (l *Log) Judge() *Report {
 	parts = append(parts, nodes...)
 	var groups []string
 	for _, f := range l.cases {
-		if !slices.Contains(groups, f.group) {
-			groups = append(groups, f.group)
-		}
+		groups = textfmt.AppendUnique(groups, f.group)
 	}
 	var intervals, short []slowdown
 	for _, g := range groups {

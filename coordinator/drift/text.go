@@ -30,7 +30,7 @@ func (r *Report) Lines() (out []string) {
 		if !slices.ContainsFunc(r.Failed, func(f Failure) bool { return f.round >= 0 && f.round < r.Earlier }) {
 			of -= r.Earlier
 		}
-		how := fmt.Sprintf("failed in %d of %s", len(in), rounds(of))
+		how := fmt.Sprintf("failed in %d of %s", len(in), textfmt.Count(of, "round"))
 		if len(in) == 0 {
 			how = "could not continue"
 		}
@@ -102,9 +102,9 @@ func (r *Report) HasEnoughRounds() bool { return r.Rounds >= minRounds }
 func (r *Report) NoChangeText() string {
 	over := func(n int, from, to time.Time) string {
 		if n < minRounds {
-			return rounds(n) + fmt.Sprintf(": too few to detect a slowdown (%d are needed)", minRounds)
+			return textfmt.Count(n, "round") + fmt.Sprintf(": too few to detect a slowdown (%d are needed)", minRounds)
 		}
-		return fmt.Sprintf("no slowdown in %s over %s", rounds(n), to.Sub(from).Round(time.Second))
+		return fmt.Sprintf("no slowdown in %s over %s", textfmt.Count(n, "round"), to.Sub(from).Round(time.Second))
 	}
 	if r.Earlier == 0 {
 		return over(r.Rounds, r.From, r.To)
@@ -114,13 +114,6 @@ func (r *Report) NoChangeText() string {
 		return now + fmt.Sprintf(", even with %d earlier rounds since %s", r.Earlier, formatTime(r.From))
 	}
 	return now + fmt.Sprintf("; no slowdown when including %d earlier rounds since %s", r.Earlier, formatTime(r.From))
-}
-
-func rounds(n int) string {
-	if n == 1 {
-		return "1 round"
-	}
-	return fmt.Sprintf("%d rounds", n)
 }
 
 // absenceLines returns one line for each set of nodes that disappeared together, as they do when a switch fails.

@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // NodeCheck is a worker's response to PathCheck.
@@ -397,12 +398,7 @@ func withoutMajority(v record.Verdict) record.Verdict {
 }
 
 // listNodes joins at most four names and counts the rest.
-func listNodes(names []string) string {
-	if len(names) > 4 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:4], ", "), len(names)-4)
-	}
-	return strings.Join(names, ", ")
-}
+func listNodes(names []string) string { return textfmt.List(names, 4) }
 
 // factText formats the value of a fact, which is empty if the node did not report it.
 func factText(value string) string { return cmp.Or(value, "not reported") }

@@ -9,6 +9,7 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/straggler"
+	"busbw/reports/textfmt"
 )
 
 // groupLeaves returns the leaf switches of group g, if they are known and hold no other group.
@@ -19,9 +20,7 @@ func (p *partition) groupLeaves(c *locator, g int) (leaves []string) {
 			leaves = nil
 			break
 		}
-		if !slices.Contains(leaves, l) {
-			leaves = append(leaves, l)
-		}
+		leaves = textfmt.AppendUnique(leaves, l)
 	}
 	for n, l := range c.t.Leaf {
 		if slices.Contains(leaves, l) && p.group[n] >= 0 && p.group[n] != g {

@@ -2,6 +2,7 @@ package pairs
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -36,11 +37,7 @@ func (l *locator) flagLeaves() {
 			groups = append(groups, switchPorts{"", []int{r}, all})
 		}
 	}
-	var names []string
-	for leaf := range byLeaf {
-		names = append(names, leaf)
-	}
-	slices.Sort(names)
+	names := slices.Sorted(maps.Keys(byLeaf))
 	for _, leaf := range names {
 		groups = append(groups, switchPorts{leaf, rails, byLeaf[leaf]})
 	}
@@ -199,11 +196,7 @@ func (l *locator) flagUplinks(routes, slow []*route) []*route {
 			rest = append(rest, r)
 		}
 	}
-	var ks []leafPair
-	for k := range found {
-		ks = append(ks, k)
-	}
-	slices.SortFunc(ks, func(x, y leafPair) int { return slices.Compare([]string{x.a, x.b}, []string{y.a, y.b}) })
+	ks := slices.SortedFunc(maps.Keys(found), func(x, y leafPair) int { return slices.Compare([]string{x.a, x.b}, []string{y.a, y.b}) })
 	l.slowUplinks = slices.Clone(ks)
 	// A leaf that is slow with all others counts as one fault.
 	whole := map[string]int{} // number of other leaves, for each leaf that is slow with all of them

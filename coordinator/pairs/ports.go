@@ -2,6 +2,7 @@ package pairs
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"busbw/reports/record"
@@ -245,11 +246,7 @@ func (l *locator) flagUndecided() {
 				}
 			}
 		}
-		var us []int
-		for u := range in {
-			us = append(us, u)
-		}
-		slices.Sort(us)
+		us := slices.Sorted(maps.Keys(in))
 		if !slices.ContainsFunc(us, func(u int) bool {
 			return slices.ContainsFunc(l.observed[u], func(m observation) bool {
 				return l.state[m.partner] != bad && !l.byLeafSwitch[int(m.partner)]

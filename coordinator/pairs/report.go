@@ -306,17 +306,11 @@ func formatInts(v []int) string {
 const CorrectData = "correct data"
 
 func listNodes(names []string, of []int) string {
-	s := ""
-	for i, n := range of {
-		switch {
-		case i == 4:
-			return s + fmt.Sprintf(" and %d more", len(of)-4)
-		case i > 0:
-			s += ", "
-		}
-		s += names[n]
+	var all []string
+	for _, n := range of {
+		all = append(all, names[n])
 	}
-	return s
+	return textfmt.List(all, 4)
 }
 
 // downgrade makes c inconclusive, for the given reason.

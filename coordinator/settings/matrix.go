@@ -225,9 +225,7 @@ func (m *Matrix) validate() error {
 	}
 	names := slices.Clone(axes)
 	for _, s := range sets {
-		for k := range s {
-			names = append(names, k)
-		}
+		names = slices.AppendSeq(names, maps.Keys(s))
 	}
 	var foreign []string
 	var why, err error

@@ -64,9 +64,7 @@ func (m *Matrix) AddFile(overrides Variant, file string, text []byte, lookup fun
 	}
 	for _, n := range notes {
 		n = textfmt.Clean(file, maxName) + " " + n
-		if !slices.Contains(m.notes, n) {
-			m.notes = append(m.notes, n)
-		}
+		m.notes = textfmt.AppendUnique(m.notes, n)
 	}
 	return nil
 }

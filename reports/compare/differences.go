@@ -243,7 +243,7 @@ func explainNoOverlap(sides []Side, cases map[string][][]record.Result, order, a
 		for _, k := range order {
 			for i, rs := range cases[k] {
 				for j := range rs {
-					values[i] = textfmt.AppendUnique(values[i], orUnknown(caseField(&rs[j], d)))
+					values[i] = textfmt.AppendUnique(values[i], cmp.Or(textfmt.SanitizeCell(caseField(&rs[j], d)), "unknown"))
 				}
 			}
 		}
@@ -268,15 +268,6 @@ func explainNoOverlap(sides []Side, cases map[string][][]record.Result, order, a
 		return "the inputs share no combination of operation, scope and size"
 	}
 	return strings.Join(why, "; ")
-}
-
-// orUnknown returns v sanitized, or "unknown" if it is empty.
-func orUnknown(v string) string {
-	v = textfmt.SanitizeCell(v)
-	if v == "" {
-		return "unknown"
-	}
-	return v
 }
 
 func caseField(r *record.Result, d string) string {

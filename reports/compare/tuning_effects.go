@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -89,7 +90,7 @@ func opaqueVariables(base, mine *record.Result) (names []string) {
 func effects(base, mine *record.Result) (all []string) {
 	say := func(what, a, b string) {
 		if a != b {
-			all = append(all, fmt.Sprintf("%s %s → %s", what, orNone(a), orNone(b)))
+			all = append(all, fmt.Sprintf("%s %s → %s", what, cmp.Or(a, textfmt.None), cmp.Or(b, textfmt.None)))
 		}
 	}
 	say("algorithm", base.Algorithm, mine.Algorithm)
@@ -128,11 +129,4 @@ func effects(base, mine *record.Result) (all []string) {
 		all = append(all, "queue pairs")
 	}
 	return all
-}
-
-func orNone(s string) string {
-	if s == "" {
-		return textfmt.None
-	}
-	return s
 }

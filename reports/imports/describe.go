@@ -3,7 +3,6 @@ package imports
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"unicode"
 
@@ -46,7 +45,7 @@ func (t *Text) Describe(w io.Writer) error {
 			if count[note] <= maxRepeated {
 				return false
 			}
-			common = appendNew(common, note)
+			common = textfmt.AppendUnique(common, note)
 			return true
 		})
 	}
@@ -90,8 +89,8 @@ func (t *Text) headline() string {
 	}
 	var tools, sizes []string
 	for _, w := range t.Runs {
-		tools = appendNew(tools, w.Tool)
-		sizes = appendNew(sizes, describeRanks(&w))
+		tools = textfmt.AppendUnique(tools, w.Tool)
+		sizes = textfmt.AppendUnique(sizes, describeRanks(&w))
 	}
 	if len(sizes) == 1 && n == 1 {
 		s += " of " + sizes[0]
@@ -104,13 +103,6 @@ func (t *Text) headline() string {
 		s += "; " + strings.Join(tools, ", ")
 	}
 	return fmt.Sprintf("%s; %d result%s in %d line%s", s, t.Records, textfmt.Plural(t.Records), t.Lines, textfmt.Plural(t.Lines))
-}
-
-func appendNew(list []string, s string) []string {
-	if slices.Contains(list, s) {
-		return list
-	}
-	return append(list, s)
 }
 
 // describeRanks returns the size of a run in words.

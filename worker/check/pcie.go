@@ -12,6 +12,7 @@ import (
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 	"busbw/worker/judge"
 	"busbw/worker/topo"
 )
@@ -57,11 +58,7 @@ func (s *snapshot) readPCI() []judge.PCI {
 	}
 	var bridges []string
 	for _, d := range out {
-		for _, b := range d.Path {
-			if !slices.Contains(bridges, b) {
-				bridges = append(bridges, b)
-			}
-		}
+		bridges = textfmt.AppendUnique(bridges, d.Path...)
 	}
 	for _, b := range bridges {
 		out = append(out, s.readDevice(topo.ReadDevice(s.Root, b), judge.Bridge))

@@ -3,6 +3,7 @@ package judge
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -61,7 +62,7 @@ func (t Trial) label(i int) string {
 		return t.Name
 	}
 	var s []string
-	for _, k := range t.settingNames() {
+	for _, k := range slices.Sorted(maps.Keys(t.Settings)) {
 		s = append(s, k+"="+cmp.Or(t.Settings[k], "(unset)"))
 	}
 	if s == nil {
@@ -70,18 +71,10 @@ func (t Trial) label(i int) string {
 	return joinNames(s)
 }
 
-func (t Trial) settingNames() (out []string) {
-	for k := range t.Settings {
-		out = append(out, k)
-	}
-	slices.Sort(out)
-	return out
-}
-
 // compareTrials compares two consecutive trials.
 func compareTrials(a, b Trial, from Origin, node string) record.Finding {
 	var changed []string
-	for _, k := range a.settingNames() {
+	for _, k := range slices.Sorted(maps.Keys(a.Settings)) {
 		if v, ok := b.Settings[k]; ok && v != a.Settings[k] {
 			changed = append(changed, fmt.Sprintf("%s %s → %s", k, cmp.Or(a.Settings[k], "(unset)"), cmp.Or(v, "(unset)")))
 		}

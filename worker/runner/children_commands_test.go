@@ -304,7 +304,7 @@ func TestRunnerMakesWayForItsChildren(t *testing.T) {
 		dispatchedReply(t, r, launch.KindCheck, nil)
 		expectPrinted(t, "it polls only briefly", "10ms", r.children.Load().all[0].barrier.spin)
 		must(t, r.onRanks(r.ranks, func(*rank) error {
-			expectWhole(t, "its thread is no longer pinned", pinnedCPU() < 0, r.cpus.Count() > 1)
+			expectWhole(t, "its thread is no longer pinned", collectives.Pinned() < 0, r.cpus.Count() > 1)
 			return nil
 		}))
 	})

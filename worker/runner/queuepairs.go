@@ -9,11 +9,10 @@ import (
 	"slices"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
+	"busbw/reports/textfmt"
 	"busbw/worker/gpu"
 )
 
@@ -197,11 +196,7 @@ func (r *runner) joinQueuePairs(ctx context.Context) (any, error) {
 		if one.MTU > 0 && (all.MTU == 0 || one.MTU < all.MTU) {
 			all.MTU = one.MTU
 		}
-		for _, a := range one.Attributes {
-			if !slices.Contains(all.Attributes, a) {
-				all.Attributes = append(all.Attributes, a)
-			}
-		}
+		all.Attributes = textfmt.AppendUnique(all.Attributes, one.Attributes...)
 	}
 	return all, nil
 }
@@ -284,19 +279,6 @@ func (q *rdmaState) close() {
 		_ = d.Close()
 	}
 	*q = rdmaState{}
-}
-
-// pinnedCPU returns the CPU to which the calling thread is pinned, or -1.
-func pinnedCPU() int {
-	var set unix.CPUSet
-	if unix.SchedGetaffinity(0, &set) != nil || set.Count() != 1 {
-		return -1
-	}
-	for i := 0; ; i++ {
-		if set.IsSet(i) {
-			return i
-		}
-	}
 }
 
 // Nodes exchange queue pair addresses directly. For an alltoall over 512 nodes with 8 ranks each, the coordinator

@@ -76,9 +76,9 @@ func TestPinnedCPU(t *testing.T) {
 		last--
 	}
 	runOnCPUs(fmt.Sprint(last), func() {
-		pinned := pinnedCPU()
-		if collectives.Spread(cpus); pinned != last || cpus.Count() > 1 && pinnedCPU() != -1 {
-			t.Errorf("CPU %d while pinned to %d, and %d on any of %d", pinned, last, pinnedCPU(), cpus.Count())
+		pinned := collectives.Pinned()
+		if collectives.Spread(cpus); pinned != last || cpus.Count() > 1 && collectives.Pinned() != -1 {
+			t.Errorf("CPU %d while pinned to %d, and %d on any of %d", pinned, last, collectives.Pinned(), cpus.Count())
 		}
 	})
 }

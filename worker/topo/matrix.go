@@ -36,10 +36,8 @@ var legend = []struct{ label, means string }{
 
 // distanceRank orders the labels: smaller is nearer, and unknown is farthest.
 func distanceRank(label string) int {
-	for i, w := range []string{Self, XGMI, PIX, PXB, PHB, NODE, SYS} {
-		if w == label {
-			return i
-		}
+	if i := slices.Index([]string{Self, XGMI, PIX, PXB, PHB, NODE, SYS}, label); i >= 0 {
+		return i
 	}
 	if nvlinkCount(label) > 0 {
 		return 1

@@ -10,6 +10,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports/stats"
 	"busbw/reports/straggler"
+	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
 
@@ -121,9 +122,7 @@ func (p *parser) inferDirection(t *draft) {
 			t.Bandwidth[i].Direction = pairs.OneWay
 		}
 	}
-	if !slices.Contains(p.notes, how) {
-		p.notes = append(p.notes, how)
-	}
+	p.notes = textfmt.AppendUnique(p.notes, how)
 }
 
 // inBothOrders reports whether nearly all values belong to pairs that appear in both orders.

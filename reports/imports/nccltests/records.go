@@ -189,9 +189,7 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) record.Result 
 	}
 	maps.Copy(r.Config, blk.exports)
 	maps.Copy(r.Config, blk.cmd.env)
-	for k, v := range s.NCCL.Env {
-		r.Config[k] = v
-	}
+	maps.Copy(r.Config, s.NCCL.Env)
 	for k, v := range blk.version {
 		if k != "tests" {
 			r.Config[k] = v

@@ -155,9 +155,7 @@ func (m peerMatrix) judge(s section.Section) record.Finding {
 		for _, w := range row {
 			if why := peerCauses[w]; why != "" {
 				without++
-				if !slices.Contains(causes, why) {
-					causes = append(causes, why)
-				}
+				causes = textfmt.AppendUnique(causes, why)
 			}
 		}
 	}
