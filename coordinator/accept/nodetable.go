@@ -140,10 +140,10 @@ func (in *Input) slowestPorts() map[string][]record.Finding {
 		for i, node := range t.Nodes {
 			m := record.Measured{Test: "pairs, " + lv.Label(), Heading: "port, " + lv.Label(), Unit: "GB/s", Network: true}
 			want := "slow is " + lv.Reasoning
-			if lv.Below {
-				m.Limit, want = lv.Absolute, "at least "+textfmt.Speed(lv.Absolute)
+			if lv.Below || lv.Absolute > 0 && lv.Slow == lv.Absolute {
+				m.Limit, want = lv.Absolute, fmt.Sprintf("at least %s (%s)", textfmt.Speed(lv.Absolute), lv.Source())
 			} else if lv.Relative || lv.Absolute > 0 {
-				m.Limit, m.Relative = lv.Slow, lv.Slow != lv.Absolute
+				m.Limit, m.Relative, want = lv.Slow, true, fmt.Sprintf("at least %s: %s", textfmt.Speed(lv.Slow), want)
 			}
 			for port, v := range best[i] {
 				if v > 0 && (m.Value == 0 || v < m.Value) {

@@ -241,3 +241,6 @@ func stdDev(v []float64, middle float64) float64 {
 	}
 	return straggler.PairBandwidth.Noise(v, middle)
 }
+
+// Source returns where the limit Absolute comes from.
+func (lv *Level) Source() string { return lv.source }

@@ -45,6 +45,7 @@ func (p *Profile) PairLimits(link, memory string, bytes int64) pairs.Limits {
 		return l
 	}
 	l.Oversubscription = p.MaxOversubscription
+	bothWays := "" // the origin of that limit
 	for _, x := range p.Limits {
 		if !x.appliesToPairs(link, memory, bytes) {
 			continue
@@ -52,15 +53,22 @@ func (p *Profile) PairLimits(link, memory string, bytes int64) pairs.Limits {
 		switch x.Test {
 		case PairTest:
 			l.GBps, l.OfPort = x.Value(), x.Percent.Port > 0
-			l.Source = p.Name + ": " + x.Source
+			l.Source = p.Name + ": " + x.origin()
 			if bytes < int64(x.LenientBelow) { // see NarrowMisses
 				l.GBps *= 1 - lenience
 				l.Source += fmt.Sprintf("; less %g %% below %s", 100*lenience, x.LenientBelow)
 			}
 		case BothWaysTest:
 			l.BothGBps = x.Value()
-			l.Source = cmp.Or(l.Source, p.Name+": "+x.Source)
+			bothWays = x.origin()
 		}
+	}
+	switch {
+	case bothWays == "" || l.Source == p.Name+": "+bothWays:
+	case l.Source == "":
+		l.Source = p.Name + ": " + bothWays
+	default:
+		l.Source += "; both ways: " + bothWays
 	}
 	return l
 }
@@ -197,7 +205,10 @@ func (e expectation) setIn(f *record.Finding) {
 }
 
 // SetExpected makes the limit, with its source, the expected value of f.
-func (l *Limit) SetExpected(f *record.Finding) { expectation{l.Text(), l.Source}.setIn(f) }
+func (l *Limit) SetExpected(f *record.Finding) { expectation{l.Text(), l.origin()}.setIn(f) }
+
+// origin returns the arithmetic behind the limit, and its source.
+func (l *Limit) origin() string { return strings.TrimPrefix(l.terms+"; "+l.Source, "; ") }
 
 // finding compares v, in GB/s or seconds, with the limit.
 func (p *Profile) finding(l *Limit, node string, v float64) record.Finding {

@@ -180,23 +180,27 @@ func meanAt(measurements []measurement, sizes []int64) (mean measurement, comple
 	return mean, true
 }
 
-// at returns the limit for the size and ranks of a measurement, as a plain bandwidth.
+// at returns the limit for the size and ranks of a measurement, as a plain bandwidth, with every term of its arithmetic.
 func (l *Limit) at(g *measurement) Limit {
 	out := *l
 	if !l.PerRank && !l.hasLatency() && g.slowdown <= 1 {
 		return out
 	}
-	ranks := g.result.Ranks
-	gbps := l.Value()
+	ranks, gbps := g.result.Ranks, l.Value()
+	out.terms = strings.TrimPrefix(fmt.Sprintf("%s = %g GB/s", l.terms, gbps), " = ")
 	if l.PerRank {
-		gbps *= float64(ranks) / float64(max(1, g.nodes))
+		perNode := float64(ranks) / float64(max(1, g.nodes))
+		gbps *= perNode
+		out.terms += fmt.Sprintf("; × %.4g ranks per node = %.4g GB/s", perNode, gbps)
 	}
 	if g.slowdown > 1 {
 		gbps /= g.slowdown
-		out.Source += fmt.Sprintf("; divided by %.3g for the stated oversubscription", g.slowdown)
+		out.terms += fmt.Sprintf("; ÷ %.4g for the stated oversubscription = %.4g GB/s", g.slowdown, gbps)
 	}
-	if factor, ok := g.op.BusFactor(ranks); ok && g.bytes > 0 {
+	if factor, ok := g.op.BusFactor(ranks); ok && g.bytes > 0 && l.hasLatency() {
 		gigabytes := factor * float64(g.bytes) / 1e9
+		out.terms += fmt.Sprintf("; with latency, %s × bus factor %.4g ÷ (%.4g ms at that rate + %g µs + %d ranks × %g µs)",
+			nominalSize(g.bytes), factor, 1e3*gigabytes/gbps, l.Latency, ranks, l.RankLatency)
 		gbps = gigabytes / (gigabytes/gbps + 1e-6*(l.Latency+l.RankLatency*float64(ranks)))
 	}
 	digits := math.Pow(10, max(0, 3-math.Ceil(math.Log10(gbps))))

@@ -127,6 +127,8 @@ type Limit struct {
 	RankLatency float64 `yaml:"latency_us_per_rank,omitempty"`
 
 	Source string `yaml:"source"`
+
+	terms string // the arithmetic behind AtLeast, if busbw has computed it; see Limit.origin
 }
 
 // Values of Limit.Domain. An NVLink domain is the nodes whose GPUs reach each other over NVLink, such as an NVL72 rack.

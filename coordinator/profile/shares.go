@@ -214,8 +214,8 @@ func (p *Profile) For(found Found) *Profile {
 		case l.isShare():
 			out.Limits = append(out.Limits, out.multiply(l, n)...)
 		case l.isForPorts() && out.planeGbps > 0:
+			l.terms = fmt.Sprintf("%g %s, scaled from a port of %g Gb/s to a plane of %g Gb/s", l.AtLeast, l.Unit, p.NICs.Gbps, out.planeGbps)
 			l.AtLeast *= out.planeGbps / p.NICs.Gbps
-			l.Source += fmt.Sprintf("; scaled from a port of %g Gb/s to a plane of %g Gb/s", p.NICs.Gbps, out.planeGbps)
 			fallthrough
 		default:
 			out.Limits = append(out.Limits, l)
@@ -282,9 +282,7 @@ func (p *Profile) multiply(l Limit, n record.Network) (out []Limit) {
 		out = []Limit{inGPU, inHost}
 	}
 	for i := range out {
-		var basis string
-		out[i].AtLeast, basis = p.product(&out[i], n)
-		out[i].Source = basis + "; " + l.Source
+		out[i].AtLeast, out[i].terms = p.product(&out[i], n)
 	}
 	return out
 }
@@ -365,19 +363,21 @@ func (p *Profile) networkRate(l *Limit, n record.Network) (float64, string) {
 	if err != nil || l.PerRank {
 		return perGPU, fmt.Sprintf("the network, %.4g GB/s per GPU from %s", perGPU, ports)
 	}
-	local, ranks := float64(gpus), float64(gpus*l.MaxNodes)
+	local, ranks := gpus, gpus*l.MaxNodes
 	if l.Domain == BetweenDomains {
-		local *= float64(p.domainNodes())
+		local *= p.domainNodes()
 	}
-	allowed, on := perGPU, ""
+	allowed, terms := perGPU, fmt.Sprintf("%.4g GB/s per GPU from %s", perGPU, ports)
 	isRing := op == collectives.AllReduce || op == collectives.AllGather || op == collectives.ReduceScatter
 	if isRing || op == collectives.Broadcast || op == collectives.Reduce {
-		allowed *= local
+		allowed *= float64(local)
+		terms += fmt.Sprintf(" × %d GPUs", local)
 	}
 	if ranks > local && (isRing || op == collectives.AllToAll) { // what stays on NVLink counts in busbw too
-		allowed, on = allowed*(ranks-1)/(ranks-local), fmt.Sprintf(" on %d nodes", l.MaxNodes)
+		allowed = allowed * float64(ranks-1) / float64(ranks-local)
+		terms += fmt.Sprintf(" × %d peers ÷ %d that are across the network on %d nodes", ranks-1, ranks-local, l.MaxNodes)
 	}
-	return allowed, fmt.Sprintf("the %s GB/s that %s allow%s", textfmt.ShortRate(allowed), ports, on)
+	return allowed, "the network, " + terms
 }
 
 // AssumedNetwork describes the network that limits refer to if it was neither found nor stated, and is otherwise "".

@@ -3,15 +3,15 @@
 - name: all-reduce
   limits:
     - {test: all_reduce, scope: intra, engine: nccl, memory: device, bytes: 1GiB, measure_at: 8GiB, percent_of: {nvlink: 67}, latency_us: 100, latency_us_per_rank: 4,
-       source: 'below the tables of ml-engineering and oci-gpu-quickstarts'}
+       source: 'healthy results: ml-engineering and oci-gpu-quickstarts'}
 - name: nvlink
   limits:
     - {test: all_gather, scope: intra, engine: nccl, memory: device, bytes: 1GiB, measure_at: 8GiB, percent_of: {nvlink: 60}, latency_us: 100, latency_us_per_rank: 4,
-       source: 'below the tables of ml-engineering'}
+       source: 'healthy results: ml-engineering'}
     - {test: reduce_scatter, scope: intra, engine: nccl, memory: device, bytes: 1GiB, measure_at: 8GiB, percent_of: {nvlink: 60}, latency_us: 100, latency_us_per_rank: 4,
-       source: 'below the tables of ml-engineering'}
+       source: 'healthy results: ml-engineering'}
     - {test: alltoall, scope: intra, engine: nccl, memory: device, bytes: 1GiB, measure_at: 8GiB, percent_of: {nvlink: 60}, latency_us: 100, latency_us_per_rank: 4,
-       source: 'below the tables of oci-gpu-quickstarts'}
+       source: 'healthy results: oci-gpu-quickstarts'}
 - name: ampere
   limits:
     - {test: gpu to gpu, memory: device, bytes: 64MiB, at_least: 235, unit: GB/s,
@@ -19,9 +19,9 @@
 - name: hopper
   limits:
     - {test: all_reduce, scope: intra, engine: nccl, memory: device, bytes: 1GiB, measure_at: 8GiB, percent_of: {nvlink: 77}, latency_us: 100, latency_us_per_rank: 4,
-       source: 'below the rings of ml-engineering'}
+       source: 'healthy results on rings: ml-engineering'}
     - {test: all_reduce, scope: global, engine: nccl, memory: device, nvls: true, nodes: 2, max_nodes: 2, bytes: 1GiB, measure_at: 8GiB, percent_of: {network: 70, nvlink: 76.67}, latency_us: 100, latency_us_per_rank: 16,
-       source: 'below the tables of oci-hpc and the MPI Operator'}
+       source: 'healthy results: oci-hpc and the MPI Operator'}
     - {test: gpu to gpu, memory: device, bytes: 64MiB, at_least: 335, unit: GB/s,
        source: 'Azure azurehpc-health-checks: nvbandwidth'}
 - name: blackwell
@@ -31,19 +31,19 @@
 - name: hgx-blackwell
   limits:
     - {test: all_reduce, scope: global, engine: nccl, memory: device, nvls: true, nodes: 2, max_nodes: 2, bytes: 1GiB, measure_at: 8GiB, percent_of: {network: 70, nvlink: 67}, latency_us: 100, latency_us_per_rank: 16,
-       source: 'below the table of oci-gpu-quickstarts for B300'}
+       source: 'healthy results: oci-gpu-quickstarts for B300'}
 - name: nvl72
   limits:
     - {test: all_reduce, scope: global, engine: nccl, memory: device, nvls: true, nodes: 2, max_nodes: 18, nvlink_domain: inside, bytes: 1GiB, measure_at: 8GiB, percent_of: {nvlink: 75}, latency_us: 100, latency_us_per_rank: 4,
-       source: 'with NVLS, below the tables of coreweave/nccl-tests and oci-gpu-quickstarts'}
+       source: 'healthy results with NVLS: coreweave/nccl-tests and oci-gpu-quickstarts'}
     - {test: all_reduce, scope: global, engine: nccl, memory: device, nodes: 2, max_nodes: 18, nvlink_domain: inside, bytes: 1GiB, measure_at: 8GiB, percent_of: {nvlink: 55}, latency_us: 100, latency_us_per_rank: 7,
        source: 'for rings, of which no table in a rack was found; ml-engineering publishes 682 on one B200 node'}
     - {test: all_gather, scope: global, engine: nccl, memory: device, nodes: 2, max_nodes: 18, nvlink_domain: inside, bytes: 1GiB, measure_at: 8GiB, percent_of: {nvlink: 50}, latency_us: 100, latency_us_per_rank: 7,
        source: 'Google publishes 454 to 482 for A4X'}
     - {test: alltoall, scope: global, engine: nccl, memory: device, nodes: 2, max_nodes: 18, nvlink_domain: inside, bytes: 1GiB, measure_at: 8GiB, percent_of: {nvlink: 60}, latency_us: 100, latency_us_per_rank: 7,
-       source: 'below the tables of oci-gpu-quickstarts'}
+       source: 'healthy results: oci-gpu-quickstarts'}
     - {test: all_reduce, scope: global, engine: nccl, memory: device, nodes: 24, max_nodes: 72, nvlink_domain: between, bytes: 512MiB, measure_at: 8GiB, percent_of: {nvlink: 67}, latency_us: 100, latency_us_per_rank: 8,
-       source: 'below the tables of coreweave/nccl-tests and oci-gpu-quickstarts'}
+       source: 'healthy results: coreweave/nccl-tests and oci-gpu-quickstarts'}
     - {test: all_reduce, scope: global, engine: nccl, memory: device, nodes: 73, nvlink_domain: between, bytes: 1GiB, measure_at: 8GiB, percent_of: {nvlink: 40}, latency_us: 100, latency_us_per_rank: 4,
        source: 'coreweave/nccl-tests publishes 406 for 20 racks'}
     - {test: host to device, memory: device, bytes: 64MiB, at_least: 145, unit: GB/s,
@@ -53,11 +53,11 @@
 - name: rings
   limits:
     - {test: all_reduce, scope: global, engine: nccl, memory: device, nodes: 2, bytes: 1GiB, measure_at: 8GiB, per_rank: true, percent_of: {network: 75}, latency_us: 100, latency_us_per_rank: 4,
-       source: 'below the tables of xxrjun/nccl-tests-cluster'}
+       source: 'healthy results: xxrjun/nccl-tests-cluster'}
     - {test: all_gather, scope: global, engine: nccl, memory: device, nodes: 2, bytes: 1GiB, measure_at: 8GiB, per_rank: true, percent_of: {network: 75}, latency_us: 100, latency_us_per_rank: 7,
-       source: 'below the tables of xxrjun/nccl-tests-cluster'}
+       source: 'healthy results: xxrjun/nccl-tests-cluster'}
     - {test: reduce_scatter, scope: global, engine: nccl, memory: device, nodes: 2, bytes: 1GiB, measure_at: 8GiB, per_rank: true, percent_of: {network: 75}, latency_us: 100, latency_us_per_rank: 7,
-       source: 'below the tables of xxrjun/nccl-tests-cluster'}
+       source: 'healthy results: xxrjun/nccl-tests-cluster'}
 - name: rings-b300
   limits:
     - {test: all_reduce, scope: global, engine: nccl, memory: device, nodes: 2, bytes: 1GiB, measure_at: 8GiB, per_rank: true, percent_of: {network: 67}, latency_us: 100, latency_us_per_rank: 4,
@@ -69,11 +69,11 @@
 - name: alltoall
   limits:
     - {test: alltoall, scope: global, engine: nccl, memory: device, nodes: 2, max_nodes: 2, bytes: 1GiB, measure_at: 8GiB, percent_of: {network: 72}, latency_us: 100, latency_us_per_rank: 7,
-       source: 'below the table of NVIDIA/cluster-readiness-engine'}
+       source: 'healthy results: NVIDIA/cluster-readiness-engine'}
     - {test: alltoall, scope: global, engine: nccl, memory: device, nodes: 3, max_nodes: 4, bytes: 1GiB, measure_at: 8GiB, percent_of: {network: 72}, latency_us: 100, latency_us_per_rank: 7,
        source: 'the share of two nodes'}
     - {test: alltoall, scope: global, engine: nccl, memory: device, nodes: 5, max_nodes: 16, bytes: 1GiB, measure_at: 8GiB, percent_of: {network: 75}, latency_us: 100, latency_us_per_rank: 7,
-       source: 'below the tables of xxrjun/nccl-tests-cluster'}
+       source: 'healthy results: xxrjun/nccl-tests-cluster'}
 - name: port
   limits:
     - {test: pair, link: verbs, bytes: 64KiB, lenient_below: 1MiB, percent_of: {port: 90},

@@ -66,7 +66,7 @@ func TestReleasedLimits(t *testing.T) {
 	}
 	describe := func(limits []Limit) (lines []string) {
 		for _, l := range limits {
-			l.Source, l.Percent, l.Network, l.LenientBelow = "", Share{}, "", 0
+			l.Source, l.terms, l.Percent, l.Network, l.LenientBelow = "", "", Share{}, "", 0
 			lines = append(lines, fmt.Sprintf("%+v", l))
 		}
 		return slices.Sorted(slices.Values(lines))

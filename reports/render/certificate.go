@@ -33,6 +33,14 @@ func (r figureRow) Verdict() string {
 	return cmp.Or(r.Note, string(record.Pass))
 }
 
+// Required returns what the row's test must reach, so that it does not read as its result.
+func (r figureRow) Required() string {
+	if r.Limit == "" {
+		return r.Expected
+	}
+	return "required: " + r.Expected
+}
+
 // heading returns the short name of a test.
 func heading(t record.NodeTest) string { return textfmt.SanitizeText(cmp.Or(t.Heading, t.Name)) }
 
@@ -82,7 +90,7 @@ func outcomeCell(o record.Outcome, value, limit string) nodeCellText {
 func healthRow(h *record.HealthResult) figureRow {
 	row := figureRow{Test: "health checks", Expected: "no failure in these checks: " + textfmt.SanitizeText(strings.Join(h.IDs, ", "))}
 	if h.Judged == 0 {
-		row.Expected, row.nodeCellText = "no failure", outcomeCell(h.Outcome, textfmt.None, "")
+		row.Expected, row.nodeCellText = "none could be made", outcomeCell(h.Outcome, textfmt.None, "")
 		return row
 	}
 	row.Test += fmt.Sprintf(", %d", h.Judged)
@@ -97,6 +105,7 @@ func healthRow(h *record.HealthResult) figureRow {
 func soakRow(d *record.Details) figureRow {
 	row := figureRow{Test: "soak", Expected: "no slowdown, error or wrong result during the time of --soak"}
 	if d.Soak == nil {
+		row.Expected = "not run; a soak would require " + row.Expected
 		row.nodeCellText = nodeCellText{Value: "no soak", Class: verdictClass(record.Warn), Note: "add --soak 30m"}
 		return row
 	}

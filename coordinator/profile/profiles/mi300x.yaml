@@ -11,7 +11,7 @@ limits:
   - {test: all_reduce, scope: intra, engine: rccl, memory: device, ranks: 8, bytes: 8GiB, at_least: 304, unit: GB/s,
      source: 'AMD system-acceptance-docs: rccl-tests at 8 GB'}
   - {test: all_reduce, scope: global, engine: rccl, memory: device, nodes: 2, bytes: 1GiB, per_rank: true, percent_of: {network: 68}, latency_us: 100, latency_us_per_rank: 4,
-     source: 'below the tables of oci-hpc-oke and oci-gpu-quickstarts'}
+     source: 'healthy results: oci-hpc-oke and oci-gpu-quickstarts'}
   - {test: pair, link: verbs, memory: host, bytes: 64KiB, percent_of: {port: 87.5},
      source: 'oci-hpc healthchecks: 350 of 400 Gb/s with ib_write_bw between two nodes'}
   - {test: pair latency, link: verbs, at_most: 5, unit: µs,
