@@ -119,7 +119,7 @@ func TestFromFaultsToCertificate(t *testing.T) {
 		t.Fatalf("%d failures\n%s", len(first.Failures), first.screen)
 	}
 	cable, port, gpu := first.Failures[0], first.Failures[1], first.Failures[2]
-	first.expectScreen(t, 50, "gpu005 mlx5_2: 20.3", "mlx5_6", "gpu012 GPU 3: 185.0", cable.Remedy, port.Remedy, gpu.Remedy)
+	first.expectScreen(t, 53, "gpu005 mlx5_2: 20.3", "mlx5_6", "gpu012 GPU 3: 185.0", cable.Remedy, port.Remedy, gpu.Remedy)
 	if len(cable.Equivalent) != 2 || gpu.Equivalent != nil {
 		t.Errorf("vendor's commands %v and %v; expected two for the cable, and none for GPU copies", cable.Equivalent, gpu.Equivalent)
 	}
@@ -234,6 +234,45 @@ func TestWorkersThatAreLeftOutAreNamed(t *testing.T) {
 	for _, name := range []string{"report.html", "report.md"} {
 		if !strings.Contains(d.file(t, name), "gpu003") {
 			t.Errorf("%s does not name gpu003", name)
+		}
+	}
+}
+
+// A slow port has one form on the screen, whether or not a check has found its slot. The certificate names each fault once.
+func TestEachFaultStandsOnce(t *testing.T) {
+	c := simulatedH100s(6)
+	c.SlowPorts = map[simcluster.Port]float64{{Node: 1, Rail: 2}: 0.42}
+	c.SlowParts = map[simcluster.Part]float64{{Kind: simcluster.NICSlot, Node: 3, Index: 5}: 0.57}
+	const checksFix = "the fix of the check"
+	nic := simcluster.NIC(5)
+	c.Findings = []record.Finding{
+		{ID: findingid.PCIeLink, Verdict: record.Fail, Node: "gpu003", Subject: "NIC " + nic.PCI, Device: nic, Got: "32 GT/s x8",
+			Slot: &record.Slot{GTs: 32, Lanes: 8, PCI: nic.PCI}, Remedy: checksFix},
+		{ID: findingid.Governor, Verdict: record.Warn, Node: "gpu003", Subject: "governor", Got: "powersave"},
+	}
+	d := acceptOn(t, c, 0, acceptH100s)
+	if len(d.Failures) != 2 {
+		t.Fatal(d.screen)
+	}
+	for _, f := range d.Failures {
+		form := f.Nodes[0] + ` mlx5_\d: [0-9.]+ GB/s, limit 47.50 \([^)]*\) ` +
+			regexp.QuoteMeta(fmt.Sprintf("likely cause (%s confidence): %s fix: %s", f.Confidence, f.Cause, f.Remedy))
+		if !regexp.MustCompile(form).MatchString(strings.Join(strings.Fields(d.screen), " ")) {
+			t.Errorf("no %s in\n%s", form, d.screen)
+		}
+	}
+	for _, f := range d.Findings() {
+		if f.ID != findingid.Pairs && f.Explained != (f.Verdict == record.Fail) {
+			t.Errorf("%s %s of %s: explained is %t", f.Verdict, f.ID, f.Node, f.Explained)
+		}
+	}
+	page := d.file(t, "report.html")
+	for text, want := range map[string]bool{
+		checksFix: false, "powersave": true, " fail, ": false, // the second count of checks
+		"<dd>required: no failure in these checks": true, "<dd>required: at least 47.50 GB/s": true, "<dd>not run; ": true,
+	} {
+		if strings.Contains(page, text) != want {
+			t.Errorf("the certificate has %q: %t", text, !want)
 		}
 	}
 }

@@ -355,19 +355,40 @@ func (c *Cause) brief() string {
 	return strings.TrimPrefix(c.who+": "+c.root.finding.Subject, ": ")
 }
 
-// line states a cause for the screen. For one slow part, that is its figure: the report has the reasoning.
+// line states a cause for the screen: its nodes, its part, and what was found. likelyLine has the rest of Text.
 func (c *Cause) line() string {
-	m, culprit := c.root.finding.Measured, c.root.culprit
-	if len(c.Nodes) != 1 || c.Part == "" || !hasValue(m) || m.Limit == 0 {
-		if culprit != nil && culprit.Kind != pairs.All && hasValue(m) {
-			return c.Text + "; expected " + c.root.finding.Want
-		}
-		return c.Text
+	p := c.root
+	if c.Part != "" && c.shown != p && c.shown.culprit != nil && c.shown.part() == c.Part { // the port that its slot limits
+		p = c.shown
 	}
-	test := cmp.Or(m.Heading, m.Test, c.root.subject())
+	m, culprit := p.finding.Measured, p.culprit
+	if len(c.Nodes) != 1 || c.Part == "" || !hasValue(m) || m.Limit == 0 {
+		text := c.Text
+		if cause, _, _ := c.likelyCause(); cause != "" {
+			text = strings.Replace(text, "; "+textfmt.OneLine(cause), "", 1)
+		}
+		if culprit != nil && culprit.Kind != pairs.All && hasValue(m) {
+			text += "; expected " + p.finding.Want
+		}
+		return text
+	}
+	test := cmp.Or(m.Heading, m.Test, p.subject())
 	if culprit != nil && culprit.Side != "" {
 		test = culprit.Side
 	}
 	got, limit := textfmt.Distinct(m.Value, m.Limit)
 	return fmt.Sprintf("%s %s: %s %s, limit %s (%s)", c.Nodes[0], c.Part, got, m.Unit, limit, test)
+}
+
+// likelyLine returns the likely cause and its confidence for the screen, or "" if the finding says all that is known.
+func (c *Cause) likelyLine() string {
+	cause, confidence, _ := c.likelyCause()
+	if d := c.shown.diagnosis; cause == "" && !c.LikePeers && d.hasCause() { // the figure alone does not show it
+		cause, _ = d.text()
+		confidence = d.confidence
+	}
+	if cause == "" {
+		return ""
+	}
+	return fmt.Sprintf("likely cause (%s confidence): %s", confidence, cause)
 }

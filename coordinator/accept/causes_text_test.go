@@ -208,7 +208,7 @@ func TestLineOfASlowPartHasItsRate(t *testing.T) {
 	} {
 		p := problemOfCulprit(culpritAt14(pairs.Port, "a", 1))
 		p.finding.Want, p.finding.Measured.Heading, p.finding.Measured.Test = "2", "3", "4"
-		cause := variantOf(Cause{Text: "1", Nodes: []string{"a"}, Part: "x", root: p}, c.change)
+		cause := variantOf(Cause{Text: "1", Nodes: []string{"a"}, Part: "x", root: p, shown: p}, c.change)
 		expectThat(t, rule, c.want, statedNumbers(cause.line()))
 	}
 }

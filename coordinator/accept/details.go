@@ -163,6 +163,39 @@ func (in *Input) failures(r *Report) (out []record.Failure) {
 	return out
 }
 
+// markExplained marks the findings that belong to a failure, so that a certificate need not repeat them.
+func (r *Report) markExplained(faults []*fault) {
+	type key struct {
+		identity
+		subject string
+	}
+	explained := map[key]bool{}
+	for _, f := range faults {
+		if f.verdict != record.Fail {
+			continue
+		}
+		problems := f.problems()
+		if f.group != nil {
+			for _, member := range f.group.members {
+				problems = append(problems, member.problems()...)
+			}
+		}
+		for _, p := range problems {
+			explained[key{identityOf(&p.finding), p.finding.Subject}] = true
+		}
+	}
+	mark := func(fs []record.Finding) {
+		for i := range fs {
+			f := &fs[i]
+			f.Explained = isProblem(f) && explained[key{identityOf(f), f.Subject}]
+		}
+	}
+	for _, n := range r.Nodes {
+		mark(n.Findings)
+	}
+	mark(r.Set)
+}
+
 // identifiersOf selects those of the chassis and of one device, with its ports.
 func identifiersOf(device string, all []record.Identifier) []record.Identifier {
 	return slices.DeleteFunc(slices.Clone(all), func(id record.Identifier) bool {

@@ -67,7 +67,8 @@ func WriteFailures(out io.Writer, findings []record.Finding) {
 		if len(g.Nodes) > 0 {
 			text = textfmt.Hostlist(g.Nodes) + ": " + text
 		}
-		writeEntry(&b, look, record.Fail, text, g.Remedy)
+		writeEntry(&b, look, record.Fail, text)
+		writeFix(&b, look, g.Remedy)
 	}
 	if more := len(groups) - maxEarlyFailures; more > 0 {
 		fmt.Fprintf(&b, "%sand %d more in the report\n", entryIndent, more)

@@ -180,6 +180,7 @@ func (in *Input) judge() *Report {
 	r.setPartnersAside(in.Partners)
 	in.decide(r, faults)
 	r.Causes = in.causes(faults)
+	r.markExplained(faults)
 	r.Details = in.details(r)
 	in.addUnexamined(r)
 	in.conclude(r)

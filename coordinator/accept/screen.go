@@ -28,6 +28,8 @@ type screen struct {
 	look    terminal.Terminal
 	closing conclusion.Conclusion
 	fixes   map[string]bool // those of the causes, which the next step does not repeat
+
+	hasEntries bool
 }
 
 // WriteTable writes the report as text: the results and their limits, the causes, what is unknown, the verdict and the next
@@ -49,7 +51,7 @@ func (r *Report) WriteTable(out io.Writer, page string) error {
 	s.writeUnknowns(r.withoutCauses(slices.DeleteFunc(r.findingsWith(record.Unknown), isConsequence)))
 	for _, stage := range mergeStages(r.Stages) {
 		if stage.isIncomplete() {
-			s.entry(record.Unknown, s.withReason("not completed: "+stage.Name, stage.Why), "")
+			s.entry(record.Unknown, s.withReason("not completed: "+stage.Name, stage.Why))
 		}
 	}
 	writeDiagnoses(&s.Buffer, s.look, r.openDiagnoses())
@@ -73,17 +75,20 @@ func (r *Report) WriteTable(out io.Writer, page string) error {
 	return conclusion.WriteRows(out, r.Verdict, rows)
 }
 
-// entry writes a cause or a gap, and its fix if it has one.
-func (s *screen) entry(v record.Verdict, text, fix string) {
-	if len(s.fixes) == 0 {
+// entry writes a gap, or the first line of a cause.
+func (s *screen) entry(v record.Verdict, text string) {
+	if !s.hasEntries {
 		s.WriteByte('\n')
 	}
-	s.fixes[fix] = true
-	writeEntry(&s.Buffer, s.look, v, text, fix)
+	s.hasEntries = true
+	writeEntry(&s.Buffer, s.look, v, text)
 }
 
-func writeEntry(b *bytes.Buffer, look terminal.Terminal, v record.Verdict, text, fix string) {
+func writeEntry(b *bytes.Buffer, look terminal.Terminal, v record.Verdict, text string) {
 	look.Wrap(b, look.Verdict(v, fmt.Sprintf("%-8s", v))+" ", entryIndent, textfmt.SanitizeText(text))
+}
+
+func writeFix(b *bytes.Buffer, look terminal.Terminal, fix string) {
 	if fix != "" {
 		look.Wrap(b, entryIndent, entryIndent, "fix: "+textfmt.Printable(fix))
 	}
@@ -113,10 +118,14 @@ func (s *screen) writeCauses(causes []Cause) {
 	listed := major[:min(len(major), maxListedCauses)]
 	byFix := func(c *Cause) (string, bool) { return string(c.Verdict) + c.Remedy, c.Remedy != "" }
 	for _, c := range groupCauses(listed, byFix, withOneFix) {
-		s.entry(c.Verdict, s.causeText(&c), c.Remedy)
+		s.entry(c.Verdict, s.causeText(&c))
+		if likely := c.likelyLine(); likely != "" {
+			s.look.Wrap(&s.Buffer, entryIndent, entryIndent, textfmt.SanitizeText(likely))
+		}
+		writeFix(&s.Buffer, s.look, c.Remedy)
 	}
 	if more := major[len(listed):]; len(more) > 0 {
-		s.entry(more[0].Verdict, fmt.Sprintf("and %d more in the report", len(more)), "")
+		s.entry(more[0].Verdict, fmt.Sprintf("and %d more in the report", len(more)))
 	}
 	nodes := map[string][]string{}
 	for _, c := range minor {
@@ -159,7 +168,7 @@ func (s *screen) writeChecks(v record.Verdict, nodes map[string][]string) {
 	} else if len(all) > 1 {
 		text += ", on " + textfmt.Count(len(all), "node") + " in all"
 	}
-	s.entry(v, "checks: "+text+"; see the report", "")
+	s.entry(v, "checks: "+text+"; see the report")
 }
 
 // writeUnknowns writes what could not be checked or measured: for tests, the first finding of each id.
@@ -183,7 +192,7 @@ func (s *screen) writeUnknowns(unknown []record.Finding) {
 		if more := len(tests[id]) - 1; more > 0 {
 			text += fmt.Sprintf("; and %d more in the report", more)
 		}
-		s.entry(record.Unknown, text, "")
+		s.entry(record.Unknown, text)
 	}
 }
 

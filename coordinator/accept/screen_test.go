@@ -21,7 +21,7 @@ func namesOnScreen(write func(*screen)) []string {
 func TestScreenLosesNoCause(t *testing.T) {
 	of := func(v record.Verdict, n int, fix string) Cause {
 		text := fmt.Sprint("text", n)
-		return Cause{ID: fmt.Sprint("id", n), Verdict: v, Nodes: []string{"n1"}, Text: text, what: text, Remedy: fix, root: &problem{}}
+		return Cause{ID: fmt.Sprint("id", n), Verdict: v, Nodes: []string{"n1"}, Text: text, what: text, Remedy: fix, root: &problem{}, shown: &problem{}}
 	}
 	shown := func(causes ...Cause) []string { return namesOnScreen(func(s *screen) { s.writeCauses(causes) }) }
 	const fail, warn = record.Fail, record.Warn

@@ -39,6 +39,8 @@ type Finding struct {
 	State  string `json:"state,omitempty"` // of a port, such as PortDown; for rdma-pkey, the partition in use
 	// Related are the devices behind a bridge that has a problem, or the GPU at the other end of a device test that has one.
 	Related []Device `json:"related,omitempty"`
+	// Explained means that an acceptance lists it among its failures, as a cause or as a symptom.
+	Explained bool `json:"explained,omitempty"`
 
 	Measured Measured `json:"-"` // for the table of nodes; zero unless a rate or latency was measured
 

@@ -340,9 +340,11 @@ func isPairFinding(f *record.Finding) bool {
 	return f.ID == findingid.Pairs && (f.Verdict == record.Fail || f.Verdict == record.Warn)
 }
 
-// otherFindings returns the findings that pageCauses does not cover.
+// otherFindings returns the findings that neither pageCauses nor the failures of the only acceptance cover.
 func otherFindings(a *conclusion.Attachments) []record.Finding {
-	return slices.DeleteFunc(slices.Clone(a.Findings), func(f record.Finding) bool { return isPairFinding(&f) })
+	return slices.DeleteFunc(slices.Clone(a.Findings), func(f record.Finding) bool {
+		return isPairFinding(&f) || f.Explained && len(a.Accepted) == 1
+	})
 }
 
 // devicesTable summarizes the tests of single devices. It returns nil if there are none.
