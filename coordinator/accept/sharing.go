@@ -214,11 +214,12 @@ func (s *sharing) has(f *record.Finding) bool {
 // isLikePeers reports whether f is a missed limit of a part that does not stand out from its peers.
 func (s *sharing) isLikePeers(f *record.Finding) bool {
 	m, t := f.Measured, s.trials[trialOf(f)]
-	return t != nil && isSpeed(f) && t.isLikePeers(m)
+	isFlagged := f.Verdict == record.Fail || f.ID == findingid.Pairs // the pair tests also name suspects
+	return t != nil && isFlagged && isSpeed(f) && t.isLikePeers(m)
 }
 
 func (t *trial) isLikePeers(m record.Measured) bool {
-	if m.Relative || m.Limit == 0 || rateOf(m) >= limitOf(m) {
+	if m.Relative || m.Limit == 0 {
 		return false
 	}
 	if _, known := t.lowestByLimit[m.Limit]; !known {

@@ -136,6 +136,9 @@ func TestThresholdsOfLikeItsPeers(t *testing.T) {
 	} {
 		expectThat(t, rule, c.want, sharedLetters(Input{Findings: ratesOf("", c.gbps...)}))
 	}
+	flagged := ratesOf("", 200.1, 201, 201, 201, 201) // as a port that misses the limit with most partners
+	flagged[0].Verdict = record.Fail
+	expectThat(t, "its median reaches the limit", "s....", sharedLetters(Input{Findings: flagged}))
 	relative := ratesOf("", 199, 201, 201, 201, 201)
 	relative[0].Measured.Relative = true
 	expectThat(t, "it stood out from other peers", "a....", sharedLetters(Input{Findings: relative}))
