@@ -187,7 +187,7 @@ func (c cluster) testWrongProfile() {
 	}
 	c.expectNodes("")
 	c.must(commandsIn(logs).again)
-	c.expectText(c.must("kubectl get job busbw-accept -o json"), `"NEXT","value":"--nodes4"`)
+	c.expectText(c.must("kubectl get job busbw-accept -o json"), `"NEXT","value":"--expect10.0.127.`, `,gpu01.rack1,gpu01.rack2--nodes4"`)
 }
 
 // testManyNodes runs the last step alone, with the Job's token and more nodes than one call of kubectl takes.

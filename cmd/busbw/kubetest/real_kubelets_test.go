@@ -183,6 +183,9 @@ func (d delivery) testRetest() {
 }
 
 func (d delivery) testSign() {
+	if !strings.Contains(d.last.again, "--expect gpu-1,gpu-2,gpu-3") {
+		d.Errorf("the final acceptance does not name the delivery: %s", d.last.again)
+	}
 	d.interruptSoak()
 	d.must(d.last.again)
 	r := d.awaitReport()

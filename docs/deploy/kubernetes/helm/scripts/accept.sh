@@ -20,10 +20,9 @@ set -- $NEXT "$@"
 
 # This shell is process 1, so only it gets the signal when the pod is deleted. busbw then stops the load and writes its report.
 # A deleted Job may still hold the workers, hence --wait-busy.
-trap 'exit 1' TERM
+trap 'set +eu; kill $! 2>/dev/null; wait; exit 1' TERM
 busbw accept --secret-file=/etc/busbw/key --join="busbw:$PORT" --nodes="$count" --wait="$WAIT" --wait-busy="$WAIT" \
   --profile="$PROFILE" --output="$reports" "$@" &
-trap 'kill $! && wait $!; exit 1' TERM
 status=0
 wait $! || status=$?
 # 3 means that not all nodes passed. After any other error, no node is changed.
@@ -34,12 +33,12 @@ if [ ! -f "$reports/node_status.txt" ]; then
 fi
 cat "$reports/node_status.txt" >/out/node_status.txt
 
-# suggested NAME… prints these flags of the acceptance that busbw suggests next. A value must be a number, a time or a list of
-# node names, because it becomes part of a printed command.
+# suggested NAME… prints these flags of the acceptance that busbw suggests next, or else of this one. A value must be a number,
+# a time or a list of node names, because it becomes part of a printed command. --expect names the delivery.
 command=$(sed -n "/^ *\"next\": /{s/'//g;s/.*busbw accept --join \(.*\)\",*\$/\1/p;q;}" "$reports/report.json")
 suggested() {
   for name; do
-    printf '%s\n' "$command" | sed -n "s/.* --$name \([][A-Za-z0-9.,_-]\{1,\}\)\( .*\)\{0,1\}\$/--$name \1/p"
+    printf '%s\n' " ${command:-$NEXT}" | sed -n "s/.* --$name \([][A-Za-z0-9.,_-]\{1,\}\)\( .*\)\{0,1\}\$/--$name \1/p"
   done
 }
 
@@ -48,14 +47,13 @@ case " $* " in
 *) whole=yes ;;
 esac
 if [ $status = 3 ]; then
-  step=retest flags=$NEXT
-  [ -z "$command" ] || flags=$(suggested only expect nodes soak time)
+  step=retest flags=$(suggested only expect nodes soak time)
 elif [ -z "$whole" ]; then
   step=final flags="--soak $SOAK $(suggested expect nodes)"
 elif grep -q '^ *"soak_seconds": ' "$reports/report.json"; then
   step=sign flags=
 else
-  step=final flags="--soak $SOAK --nodes $(grep -c '' /out/node_status.txt)"
+  step=final flags="--soak $SOAK $(suggested expect) --nodes $(grep -c '' /out/node_status.txt)"
 fi
 echo $step $flags >/out/next
 echo
