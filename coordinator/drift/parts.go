@@ -59,6 +59,19 @@ func findSlowParts(nodes []string, all []sample, gone []bool, rounds int, find f
 		if intervals == nil {
 			break
 		}
+		if shared := s.slowRailsWithout(worst.node, rails, intervals); slices.Contains(shared, worst.rail) {
+			c := pairs.Culprit{Kind: pairs.Leaf, Rails: shared}
+			if len(shared) == rails {
+				c = pairs.Culprit{Kind: pairs.All}
+			}
+			isBrief := func(x SlowInterval) bool { return x.To-x.From < minBaselineRounds } // other load does that
+			if lasting := slices.DeleteFunc(slices.Clone(intervals), isBrief); len(lasting) > 0 {
+				out = append(out, slowPart{what: c.Subject(), intervals: lasting})
+			}
+			s.remove(slices.DeleteFunc(slices.Clone(s.ends), func(e portSide) bool { return !slices.Contains(shared, e.rail) }), intervals, false)
+			byChance++
+			continue
+		}
 		slow, whole := s.slowWith(worst, intervals)
 		isChance := s.poissonP(worst, intervals) > maxPValue
 		partners := s.remove(slow, intervals, !isChance)
@@ -102,9 +115,29 @@ type candidate struct {
 }
 
 // series returns the best transfer of a port in each round, or NaN.
-func (s *partSearch) series(e portSide) []float64 {
+func (s *partSearch) series(e portSide) []float64 { return s.fastestOf(s.of[e]) }
+
+// slowRailsWithout returns the rails on which even the best transfer between other nodes was slow in nine of ten rounds of
+// the intervals, so that no single port is the cause.
+func (s *partSearch) slowRailsWithout(node, rails int, intervals []SlowInterval) (slow []int) {
+	others := make([][]int, rails)
+	for i, x := range s.all {
+		if x.a != node && x.b != node {
+			others[x.rail] = append(others[x.rail], i)
+		}
+	}
+	for rail, samples := range others {
+		base, in := splitByIntervals(s.fastestOf(samples), intervals)
+		if slices.Sort(in); len(in) > 0 && len(base) > 0 && in[len(in)/10]/stats.Median(base) > 1+(intervals[0].Factor-1)/2 {
+			slow = append(slow, rail)
+		}
+	}
+	return slow
+}
+
+func (s *partSearch) fastestOf(samples []int) []float64 {
 	v := slices.Repeat([]float64{math.NaN()}, s.rounds)
-	for _, i := range s.of[e] {
+	for _, i := range samples {
 		if r := s.all[i].round; !s.gone[i] && !(v[r] < s.ratio[i]) {
 			v[r] = s.ratio[i]
 		}
@@ -257,7 +290,7 @@ func partName(node string, slow []portSide, whole bool, rails int) string {
 func (s *partSearch) poissonP(port portSide, intervals []SlowInterval) float64 {
 	least := math.Inf(1) // threshold for a slow round: at least half of the slowdown
 	for _, x := range intervals {
-		least = min(least, max(straggler.DriftSpike.Limit(1), 1+(x.Factor-1)/2))
+		least = min(least, max(straggler.GroupTime.Limit(1), 1+(x.Factor-1)/2))
 	}
 	slow, others := 1.0, 2.0 // a prior of one in two, so that the rate is never 0
 	for i, x := range s.all {

@@ -82,6 +82,34 @@ func TestEverySlowPortHasAFinding(t *testing.T) {
 	}
 }
 
+func TestPortThatSlowsInTheLastRounds(t *testing.T) {
+	for name, c := range map[string]struct {
+		isSlow func(node, rail int) bool
+		want   []string
+	}{
+		"one port":  {func(node, rail int) bool { return node == 2 && rail == 1 }, []string{"n2 mlx5_1:1"}},
+		"all ports": {func(int, int) bool { return true }, nil},
+	} {
+		s := soak{nodes: 6, inside: func(int, int) float64 { return 1 }}
+		s.port = func(round, node, rail int) float64 { return from(round, 113, c.isSlow(node, rail), 1.2) }
+		if got := s.slowParts(); !slices.Equal(got, c.want) {
+			t.Errorf("%s: %q, expected %q", name, got, c.want)
+		}
+	}
+}
+
+func TestSlowdownOfWholeRailsNamesNoPort(t *testing.T) {
+	for _, factor := range []float64{1.1, 1.2, 2} {
+		for rails := 1; rails <= 2; rails++ {
+			s := soak{nodes: 6, inside: func(int, int) float64 { return 1 }}
+			s.port = func(round, _, rail int) float64 { return from(round, 60, rail < rails, factor) }
+			if got := s.slowParts(); !slices.Equal(got, []string{" "}) {
+				t.Errorf("%d rails take %g times as long: %q, expected no node", rails, factor, got)
+			}
+		}
+	}
+}
+
 func TestSlowdownInsideANode(t *testing.T) {
 	for name, c := range map[string]struct {
 		inside func(round, node int) float64

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
 
@@ -23,6 +24,7 @@ type Finding struct {
 
 	Ports  []string `json:"-"` // the slow ports of Node: "mlx5_2:1", or without RDMA "rail 2"
 	Inside bool     `json:"-"` // the collective within the nodes was slow: that of Node, or else of most
+	Share  float64  `json:"-"` // the fraction of its earlier rate that the part kept, at worst
 
 	ofCases bool // What names groups of cases, not a part
 }
@@ -128,7 +130,9 @@ func (l *Log) slowPartsOf(kind int) (parts, spiky []slowPart) {
 		samples[len(samples)-1].round < l.samples[next].round {
 		rounds = l.samples[next].round // a later kind has replaced this one, so nothing is known after that
 	}
-	parts = findSlowParts(l.nodes, samples, gone, rounds, slowOrAbruptIntervals)
+	parts = findSlowParts(l.nodes, samples, gone, rounds, func(v []float64) []SlowInterval {
+		return findIntervals(v, straggler.GroupTime.Margin()) // the other ports are a control, so a few rounds suffice
+	})
 	spiky = findSlowParts(l.nodes, samples, gone, rounds, func(v []float64) []SlowInterval {
 		if m := spikes(v, slowIntervals(v)); len(m) >= minSpikes {
 			return m
@@ -209,7 +213,10 @@ func (l *Log) findingsOfCases(s slowdown, parts []slowPart, times int) (out []Fi
 }
 
 func (l *Log) withPart(f Finding, p slowPart) Finding {
-	f.Node, f.Inside = p.node, p.inside
+	f.Node, f.Inside, f.Share = p.node, p.inside, 1
+	for _, x := range p.intervals {
+		f.Share = min(f.Share, 1/x.Factor)
+	}
 	for _, rail := range p.rails {
 		f.Ports = textfmt.AppendUnique(f.Ports, l.ports[nodeRail{p.node, rail}])
 	}

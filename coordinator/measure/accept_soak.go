@@ -204,7 +204,7 @@ func soakFindings(r *drift.Report, load time.Duration) (out []record.Finding) {
 func slowdownFindings(f *drift.Finding) (out []record.Finding) {
 	x := record.Finding{ID: findingid.Soak, Verdict: record.Fail, Node: f.Node, Subject: "performance under load", Got: f.String(),
 		Want: "no slowdown", Remedy: "check what changed at the same time: temperature (fans, airflow), clocks, link flaps"}
-	x.Measured.Network = !f.Inside
+	x.Measured.Network, x.Measured.Kept = !f.Inside, f.Share
 	if f.Node != "" && f.Inside {
 		x.Device.Class = record.GPUs
 		x.Remedy = "check the cooling and the clocks of its GPUs (nvidia-smi -q -d TEMPERATURE,PERFORMANCE), and their NVLink errors"

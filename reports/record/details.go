@@ -79,6 +79,8 @@ type Measured struct {
 	AtMost bool
 	// Relative means that Limit follows from the other nodes or devices, and not from a profile or a flag.
 	Relative bool
+	// Kept is the fraction of its earlier rate that a part kept when it slowed down. There is no Value then.
+	Kept float64
 
 	Heading string // short; equal for findings about the same result, which share a column of the node table
 	Network bool   // it was measured between nodes
