@@ -32,6 +32,10 @@ func (p *problem) isCheck() bool { return p.depth <= findingid.AtBridge }
 // isHint reports whether p is a warning about a setting that slows some machines down, and others not.
 func (p *problem) isHint() bool { return p.finding.Verdict == record.Warn && isTuning(p.finding.ID) }
 
+func (p *problem) isSlowCopy() bool {
+	return p.finding.ID == findingid.GPUPeerCopy && isSpeed(&p.finding)
+}
+
 // weight returns the verdict by which problems are ordered. A job on a GPU is only a warning, but it makes tests fail.
 func (p *problem) weight() record.Verdict {
 	if IsBusy(p.finding) {
@@ -67,6 +71,8 @@ func (p *problem) explains(q *problem, at place) bool {
 	case q.finding.Verdict == record.Warn && q.test.isHealthy(): // it is only close to its limit
 		return false
 	case p.isHint(), q.isCheck() && !at.isSingle():
+		return false
+	case p.isSlowCopy() && q.isSlowCopy() && p.places[0].isSingle() != at.isSingle(): // all GPUs are slow, and some are slower still
 		return false
 	case p.places[0].Class == "" && len(p.places) == 1 && at.area&findingid.SlotArea != 0 && p.limits(q): // it is not known whose slot that is
 		return true
@@ -224,6 +230,10 @@ func compareVerdicts(a, b record.Verdict) int {
 
 func (f *fault) add(symptom *problem) {
 	f.symptoms = append(f.symptoms, symptom)
+	standsOut := symptom.finding.ID == findingid.NodeSpeed && symptom.finding.Verdict == record.Fail && !symptom.ofSeveral
+	if standsOut && f.group == nil && f.root.finding.ID == findingid.Limit { // the node is in doubt, and not the profile
+		f.root.finding.Remedy = symptom.finding.Remedy
+	}
 	if compareVerdicts(symptom.finding.Verdict, f.verdict) < 0 {
 		f.verdict = symptom.finding.Verdict
 	}

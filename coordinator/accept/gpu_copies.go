@@ -105,7 +105,9 @@ func mergeFailedPairs(pairs []gpuPair) {
 	if isMost(failures, len(pairs)) {
 		lowest = min(lowest, lowestAlike(rates))
 	}
-	standsOut := func(p gpuPair) bool { return p.failed() && (p.gbps < lowest || p.finding.Measured.Relative) }
+	standsOut := func(p gpuPair) bool {
+		return p.failed() && (p.gbps < lowest || p.finding.Measured.Relative && failures < len(pairs))
+	}
 	mergeByPart(pairs, standsOut, gpus)
 	mergeByPart(slices.DeleteFunc(slices.Clone(pairs), standsOut), gpuPair.failed, gpus)
 }

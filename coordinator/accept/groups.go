@@ -102,11 +102,11 @@ func (f *fault) evidence() record.Verdict {
 	return worst
 }
 
-// share returns the fraction of its limit that a fault's part reaches, or 0 if it has no rate.
+// share returns the fraction of its limit that a fault's part reaches, or in the soak of its earlier rate. It is 0 without a rate.
 func (f *fault) share() float64 {
 	m := f.root.finding.Measured
 	if !hasValue(m) || m.Limit == 0 {
-		return 0
+		return m.Kept
 	}
 	return rateOf(m) / limitOf(m)
 }

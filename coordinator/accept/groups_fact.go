@@ -79,16 +79,17 @@ func (in *Input) groupsByFact(rest, all []*fault) (groups []*faultGroup) {
 
 // explainedBy returns the candidates that a trait explains.
 func (in *Input) explainedBy(t *trait, candidates, all []*fault) (out []*fault) {
-	var ids []string
-	byID := map[string][]*fault{}
+	var tests []string
+	byTest := map[string][]*fault{}
 	for _, f := range candidates {
 		if p := f.root; t.isOf(p.finding.Node) && (t.class == "" || t.class == p.places[0].Class) {
-			ids, byID[p.finding.ID] = textfmt.AppendUnique(ids, p.finding.ID), append(byID[p.finding.ID], f)
+			test := p.finding.ID + " " + string(p.places[0].Class) // the soak tests ports and GPUs
+			tests, byTest[test] = textfmt.AppendUnique(tests, test), append(byTest[test], f)
 		}
 	}
-	for _, id := range ids {
-		alike, share := slowAlike(byID[id])
-		if alike == nil || !in.allFail(t.nodes, id, all) || othersAreAsSlow(t, alike, share, candidates) {
+	for _, test := range tests {
+		alike, share := slowAlike(byTest[test])
+		if alike == nil || !in.allFail(t.nodes, alike[0].root.finding.ID, all) || othersAreAsSlow(t, alike, share, candidates) {
 			continue
 		}
 		for _, f := range candidates { // another test may have noticed the same parts

@@ -130,6 +130,14 @@ func limitOf(conditions string, gbps float64) func(*delivery) {
 
 func TestLimitAmongHealthyParts(t *testing.T) {
 	const none = " no part needs a repair"
+	slowOnNCCL := func(d *delivery) {
+		d.GPUs.Busbw = func(nodes []int, _ int) float64 {
+			if slices.Equal(nodes, []int{2}) {
+				return 0.88 * simcluster.NCCLRate
+			}
+			return simcluster.NCCLRate
+		}
+	}
 	loopback, peerCopies := limitOf("test: nic loopback, bytes: 1MiB", 0.985*simcluster.LineRate), limitOf("test: gpu to gpu, bytes: 1MiB", 365)
 	checkDeliveries(t,
 		deliveryOf("ports, and a cable", "??f???", []string{"pairs swap the cable", "nic-loopback" + none},
@@ -143,6 +151,8 @@ func TestLimitAmongHealthyParts(t *testing.T) {
 		deliveryOf("copies to the host", "??????", []string{"gpu-copy" + none}, limitOf("test: device to host, bytes: 1MiB", 54.2)),
 		deliveryOf("all_reduce in a node", "????????", []string{"limit" + none},
 			limitOf("test: all_reduce, scope: intra, engine: nccl, bytes: 1GiB", 380)),
+		deliveryOf("all_reduce in a node, and a slow node", "??f????", []string{"limit this node's NVLinks", "limit" + none},
+			limitOf("test: all_reduce, scope: intra, engine: nccl, bytes: 1GiB", 380), slowOnNCCL),
 		deliveryOf("blocks", "????????", []string{"limit" + none},
 			limitOf("test: all_reduce, scope: global, engine: nccl, nodes: 2, max_nodes: 2, bytes: 1GiB", 379.5)),
 		deliveryOf("a re-test", "--?-----", []string{"gpu-peer-copy" + none}, peerCopies, retestOf(2)),
@@ -221,11 +231,19 @@ func differIn(fact string, nodes ...int) func(*delivery) {
 func TestNodesWithOneDifferingFact(t *testing.T) {
 	const firmware, cable = "firmware of MT4129", "pairs swap the cable"
 	old, slow := differIn(firmware, 1, 3, 5), faulty(narrowNIC, 0.9, allRails, 1, 3, 5)
+	driver := func(d *delivery) {
+		differIn("NVIDIA driver", 1, 3, 5)(d)
+		faulty(slowNVLinks, 0.8, allRails, 1, 3, 5)(d)
+	}
 	checkDeliveries(t,
 		deliveryOf("firmware, and a cable elsewhere", "fupupupp", []string{cable, "nic-loopback " + firmware}, old, slow,
 			faulty(badCable, 0.88, 0, 0)),
 		deliveryOf("another model", "pupupup", []string{"gpu-copy the same GPUs"}, differIn("GPUs", 1, 3, 5),
 			faulty(narrowGPU, 0.5, allRails, 1, 3, 5), faulty(slowNVLinks, 0.7, allRails, 1, 3, 5)),
+		deliveryOf("a driver, and the first GPU of a node is slower still", "pupfpup", []string{"gpu-peer-copy reseat", "gpu-peer-copy driver"},
+			driver, faulty(slowNVLinks, 0.5, 0, 3)),
+		deliveryOf("a driver, and the last GPU of a node is slower still", "pupfpup", []string{"gpu-peer-copy reseat", "gpu-peer-copy driver"},
+			driver, faulty(slowNVLinks, 0.5, 3, 3)),
 		deliveryOf("half of the nodes", "pupupu", []string{"pairs " + firmware}, old, faulty(badCable, 0.8, allRails, 1, 3, 5)),
 		deliveryOf("most nodes", "uuuuuuupppp", []string{"pairs " + firmware}, differIn(firmware, 0, 1, 2, 3, 4, 5, 6),
 			faulty(badCable, 0.7, allRails, 0, 1, 2, 3, 4, 5, 6)),
@@ -243,10 +261,19 @@ func TestNodesWithOneDifferingFact(t *testing.T) {
 func TestSlowdownsInTheSoak(t *testing.T) {
 	const module, cooling = "soak module", "soak cooling"
 	hot := func(node int) func(*delivery) { return inSoak(slowNVLinks, 0.7, 1, node, 2*time.Minute) }
+	port := func(share float64, rail, node int) func(*delivery) {
+		return inSoak(badCable, share, rail, node, 2*time.Minute)
+	}
 	checkDeliveries(t,
 		deliveryOf("two ports", "pfpfp", []string{module, module},
 			inSoak(badCable, 0.5, 2, 1, 2*time.Minute), inSoak(badCable, 0.5, 0, 3, 150*time.Second)),
 		deliveryOf("a GPU", "ppfpp", []string{cooling}, hot(2)),
+		deliveryOf("ports of the nodes with older firmware, at different rates", "pfpfpfp", []string{module, module, module},
+			differIn("firmware of MT4129", 1, 3, 5), port(0.3, 0, 1), port(0.5, 1, 3), port(0.7, 2, 5)),
+		deliveryOf("a port and two GPUs of the nodes with another driver", "pfpfpfp", []string{module, cooling, cooling},
+			differIn("NVIDIA driver", 1, 3, 5), port(0.7, 0, 1), hot(3), hot(5)),
+		deliveryOf("a switch, and one of its ports is slower still", "ppppuuuf", []string{module, "soak check that switch"},
+			func(d *delivery) { d.opts.FarEnds = railSwitches{} }, port(0.7, 2, 4), port(0.7, 2, 5), port(0.7, 2, 6), port(0.25, 2, 7)),
 		deliveryOf("a GPU and a port", "fpfpp", []string{module, cooling}, hot(2), inSoak(badCable, 0.5, 0, 0, 150*time.Second)),
 		deliveryOf("in a re-test", "--f----", []string{cooling}, hot(2), retestOf(2)),
 		deliveryOf("most nodes alike", "uuuuu", []string{"soak temperature"}, hot(0), hot(1), hot(2), hot(3)),
