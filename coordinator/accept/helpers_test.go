@@ -14,12 +14,6 @@ import (
 	"busbw/reports/record"
 )
 
-// trayInClique returns a node in an NVLink domain.
-func trayInClique(node string, clique int) record.Topology {
-	f := &record.Fabric{State: record.FabricCompleted, ClusterUUID: "0a", CliqueID: &clique}
-	return record.Topology{Node: node, GPUs: []record.GPU{{Fabric: f}}}
-}
-
 // blockResult returns an all_reduce on NCCL over equal blocks of the hosts, each at its own busbw.
 func blockResult(hosts []string, perNode int, bytes int64, gbps ...float64) record.Result {
 	k := len(hosts) / len(gbps)

@@ -109,6 +109,9 @@ func (p Port) hasPeer() bool {
 	return p.isActive() || p.Phys == physLinkUp || p.State == stateInit || p.State == stateArmed
 }
 
+// usualDataPorts is the number of data ports of a node, or half of it if they are split.
+const usualDataPorts = 8
+
 // PortStates judges the state of each port in saved output, which does not show what a port is for. Pass the ports of all
 // nodes at once.
 //
@@ -116,6 +119,7 @@ func (p Port) hasPeer() bool {
 //   - A port beside a working port of the same NIC gets a warning.
 //   - A disabled Ethernet port on a node with working ports gets a warning: its interface may not have been brought up.
 //   - A disabled InfiniBand port on such a node is n/a, unless most of its type are up: one without a cable reads the same.
+//     Several beside a full set of working ports are n/a.
 //   - Ports of a type that is not in use are not flagged (see countUnused).
 //
 // Ports that manage NVSwitches are always up, so they say nothing about the others.
@@ -143,10 +147,11 @@ func PortStates(ports []Port) []record.Finding {
 		alikeUp, alikeDown := up[p.Node+p.typeKey()], down[p.Node+p.typeKey()]
 		shouldBeUp := alikeUp > 3*alikeDown // most ports of its type are up, so it should be too
 		isDisabledIB := p.Phys == physDisabled && p.isInfiniBand()
+		isBesideFullSet := alikeUp%usualDataPorts == 0 && alikeDown > 1 // as the two storage ports of a DGX are
 		switch {
 		case idle[p.Node+" "+p.Subject()]:
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "a virtual function that is down; assumed idle", "", ""
-		case active[p.Node] == 0, isDisabledIB && shouldBeUp:
+		case active[p.Node] == 0, isDisabledIB && shouldBeUp && !isBesideFullSet:
 		case isDisabledIB && alikeUp == 0 && alikeDown > active[p.Node]: // the few that work may serve only storage or management
 			f.Verdict = record.Warn
 		case isDisabledIB:

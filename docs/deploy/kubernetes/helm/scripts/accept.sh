@@ -53,7 +53,9 @@ elif [ -z "$whole" ]; then
 elif grep -q '^ *"soak_seconds": ' "$reports/report.json"; then
   step=sign flags=
 else
-  step=final flags="--soak $SOAK $(suggested expect) --nodes $(grep -c '' /out/node_status.txt)"
+  names=$(suggested expect) # a node that is switched off later must not drop out of the delivery
+  [ "$names" ] || names="--expect $(echo $(sed -n 's/^passed \([A-Za-z0-9._-]*\)$/\1/p' /out/node_status.txt) | sed 's/ /,/g')"
+  step=final flags="--soak $SOAK $names --nodes $(grep -c '' /out/node_status.txt)"
 fi
 echo $step $flags >/out/next
 echo
