@@ -86,11 +86,13 @@ func TestThresholdsOfNodesAndPaths(t *testing.T) {
 		table.Saved = true
 		return table
 	}
+	atTheLimit := exactTable(3, func(a, b int, _ Direction) float64 { return map[int]float64{1: 60.1, 2: 100, 3: 59.9}[a+b] }, Both)
 	for name, c := range map[string]struct {
 		table *Table
 		limit float64
 		want  string
 	}{
+		"one of three, at the limit":   {repeated(atTheLimit, 3, 59.9), 60, "warn n1,n2:warn"},
 		"a node within 5 %":            {slowAmong(8, 95.1, hasNode1), 0, "pass"},
 		"a node beyond 5 %":            {slowAmong(8, 94.9, hasNode1), 0, "fail n1:fail"},
 		"a node above the limit":       {slowAmong(8, 98.1, hasNode1), 98, "pass"},

@@ -60,6 +60,9 @@ func (t *Table) locate(lv Level, routes []route, before []*partition, few bool) 
 		return gapOf(c.partitions, s.A, s.B, s.Rail) != nil || len(slow) > 0 && slow[leafPairOf(a, b)]
 	})
 	c.state = classifyUnits(c.observed, c.slow())
+	if !lv.Relative {
+		c.markPortsAtTheLimit()
+	}
 	if lv.Below {
 		c.flagAllPairs()
 		if len(c.unexplained(good)) == 0 {
@@ -74,6 +77,23 @@ func (t *Table) locate(lv Level, routes []route, before []*partition, few bool) 
 	c.proposeConfirmations()
 	c.proposeWithinLeaves()
 	return c
+}
+
+// markPortsAtTheLimit marks the ports that miss the limit with one partner, and reach it with the others only through noise.
+// Those partners are faster elsewhere, so no path is to blame. Unless repeats settle it, reportNoisyBelowLimit says so.
+func (l *locator) markPortsAtTheLimit() {
+	isFaster := func(m observation) bool { return m.value > (1+maxSideGap)*l.slow() }
+	for u, met := range l.observed {
+		misses, partners := false, map[int32]bool{}
+		for _, m := range met {
+			if slices.ContainsFunc(l.observed[m.partner], isFaster) {
+				misses, partners[m.partner] = misses || m.value < l.slow() && m.value > (1-maxSideGap)*l.slow(), true
+			}
+		}
+		if l.state[u] == good && misses && len(partners) > 1 && !slices.ContainsFunc(met, isFaster) {
+			l.state[u] = bad
+		}
+	}
 }
 
 // flagNarrowMisses flags the ports that miss the limit, but are like the others. They are not measured again: a limit that
