@@ -234,7 +234,7 @@ func (f *fault) add(symptom *problem) {
 	if standsOut && f.group == nil && f.root.finding.ID == findingid.Limit { // the node is in doubt, and not the profile
 		f.root.finding.Remedy = symptom.finding.Remedy
 	}
-	isOfAllPairs := f.root.culprit != nil && f.root.culprit.Kind == pairs.All
+	isOfAllPairs := f.group == nil && f.root.culprit != nil && f.root.culprit.Kind == pairs.All
 	if isOfAllPairs && symptom.finding.ID == findingid.Pairs && symptom.finding.Verdict == record.Fail { // some had only host memory
 		f.root.finding.Nodes = union(f.root.finding.Nodes, symptom.finding.Nodes)
 	}

@@ -148,7 +148,7 @@ func (l tightLimits) withoutSharedMiss(r *accept.Report, parts []blamedPart) []b
 	for _, c := range r.Causes {
 		isOfTheTest := l.ports > 0 && c.ID == findingid.Pairs || l.copies > 0 && c.ID == findingid.GPUCopy ||
 			l.blocks > 0 && c.ID == findingid.Limit
-		if c.LikePeers || !isOfTheTest || len(c.Nodes) < 2 {
+		if c.Verdict != record.Fail || c.LikePeers || !isOfTheTest || len(c.Nodes) < 2 {
 			continue
 		}
 		for _, node := range c.Nodes {
