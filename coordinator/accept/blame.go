@@ -8,6 +8,8 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
 	"busbw/reports/record"
+	"busbw/reports/stats"
+	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
 
@@ -15,25 +17,36 @@ import (
 // exactly if it has one.
 func (c *census) ownFaults(faults []*fault) map[string]*record.Finding {
 	var failures []*record.Finding
-	alike := map[testedPart]map[string]bool{} // the nodes whose part is slow for no known reason
+	alike := map[testedPart]map[string]float64{} // the nodes whose part is slow for no known reason, and its Kept
 	for _, fault := range faults {
 		for _, f := range fault.decisive() {
 			failures = append(failures, f)
 			if part := testedPartOf(f); c.fit[f.Node] == measurable && !c.shared.has(f) {
 				if alike[part] == nil {
-					alike[part] = map[string]bool{}
+					alike[part] = map[string]float64{}
 				}
-				alike[part][f.Node] = true
+				alike[part][f.Node] = f.Measured.Kept
 			}
 		}
 	}
 	own := map[string]*record.Finding{}
 	for _, f := range failures {
-		if own[f.Node] == nil && c.isOwn(f, len(alike[testedPartOf(f)])) {
+		if own[f.Node] == nil && c.isOwn(f, countAsSlow(alike[testedPartOf(f)], f.Measured.Kept)) {
 			own[f.Node] = f
 		}
 	}
 	return own
+}
+
+// countAsSlow counts the nodes that kept about as little of their rate in the soak, or less. For other tests it counts all.
+func countAsSlow(keptByNode map[string]float64, kept float64) (nodes int) {
+	if kept == 0 {
+		return len(keptByNode)
+	}
+	for _, other := range keptByNode {
+		nodes += stats.Bit(!straggler.SinglePair.Slow(kept, other))
+	}
+	return nodes
 }
 
 // A testedPart is equal for one test of the same device on several nodes. Different devices have no common cause.

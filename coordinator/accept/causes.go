@@ -36,6 +36,12 @@ func (p *problem) isSlowCopy() bool {
 	return p.finding.ID == findingid.GPUPeerCopy && isSpeed(&p.finding)
 }
 
+// isNearItsLimit reports whether p is only the warning that a device passes narrowly.
+func (p *problem) isNearItsLimit() bool {
+	m := p.finding.Measured
+	return p.finding.Verdict == record.Warn && p.test != nil && (p.test.keepsUp || !m.Relative && m.Limit > 0 && m.Value >= m.Limit)
+}
+
 // weight returns the verdict by which problems are ordered. A job on a GPU is only a warning, but it makes tests fail.
 func (p *problem) weight() record.Verdict {
 	if IsBusy(p.finding) {
@@ -68,11 +74,13 @@ func (p *problem) explains(q *problem, at place) bool {
 		return false
 	case p.finding.ID == findingid.Data: // each test repeats it
 		return q.finding.ID == findingid.Data
-	case q.finding.Verdict == record.Warn && q.test.isHealthy(): // it is only close to its limit
+	case q.isNearItsLimit():
 		return false
 	case p.isHint(), q.isCheck() && !at.isSingle():
 		return false
 	case p.isSlowCopy() && q.isSlowCopy() && p.places[0].isSingle() != at.isSingle(): // all GPUs are slow, and some are slower still
+		return false
+	case p.culprit != nil && q.culprit != nil && p.culprit.Kind == pairs.Node && q.culprit.Kind == pairs.Port: // likewise for ports
 		return false
 	case p.places[0].Class == "" && len(p.places) == 1 && at.area&findingid.SlotArea != 0 && p.limits(q): // it is not known whose slot that is
 		return true

@@ -142,12 +142,14 @@ func (d *diagnosis) causeOfPort() (reason, string, *record.Finding) {
 
 // causeFromRate explains a port about which no check has found anything.
 func (d *diagnosis) causeFromRate() (reason, string) {
+	// A small loss in loopback has another cause.
+	isFastAlone := d.isFastAlone() || d.test.outruns(d.culprit) && !straggler.SinglePair.Slow(d.test.gbps, d.healthyGBps)
 	switch side := d.culprit.Side; {
 	case d.culprit.Latency == pairs.Late:
 		return cableWithLatency, medium
-	case !d.isFastAlone() && slotsMatching(d.gbps, d.healthyGBps) != nil:
+	case !isFastAlone && slotsMatching(d.gbps, d.healthyGBps) != nil:
 		return slotByRate, medium
-	case d.isFastAlone() && side == "":
+	case isFastAlone && side == "":
 		return cableByLoopback, medium
 	case side == pairs.Receiving:
 		return receivingSide, low

@@ -83,5 +83,11 @@ func (s *insideSeries) judge(rounds int) (nodes []slowPart, ofMost []SlowInterva
 			nodes = append(nodes, slowPart{what: string(pairs.Node) + " " + node, node: node, inside: true, intervals: intervals})
 		}
 	}
-	return nodes, slowOrAbruptIntervals(typical)
+	for node, seconds := range s.seconds {
+		isNamed := slices.ContainsFunc(nodes, func(p slowPart) bool { return p.node == node })
+		if !isNamed && len(slowOrAbruptIntervals(seconds)) > 0 {
+			return nodes, slowOrAbruptIntervals(typical)
+		}
+	}
+	return nodes, nil // each slow node stands out, however many they are
 }

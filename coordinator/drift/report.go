@@ -203,8 +203,12 @@ func (l *Log) findingsOfCases(s slowdown, parts []slowPart, times int) (out []Fi
 			others = append(others, p)
 			continue
 		}
-		f.Part = p.what
-		out = append(out, l.withPart(f, p))
+		own := f
+		if p.inside { // the slowest node sets the time of the case, but each has its own
+			own = l.finding(slowdown{s.what, p.intervals}, times)
+		}
+		own.Part, own.ofCases = p.what, true
+		out = append(out, l.withPart(own, p))
 	}
 	if out == nil {
 		out = []Finding{f}

@@ -144,7 +144,7 @@ func (a *acceptRun) discardResults(older []string) error {
 	return err
 }
 
-var errNamedNodesFailed = errors.New("the nodes of --only have failed")
+var errNamedNodesFailed = errors.New("no node of --only can pass")
 
 // reviewLineup is called between the stages. It returns why the remaining ones are pointless, or nil.
 func (a *acceptRun) reviewLineup() error {

@@ -244,6 +244,8 @@ func TestNodesWithOneDifferingFact(t *testing.T) {
 			driver, faulty(slowNVLinks, 0.5, 0, 3)),
 		deliveryOf("a driver, and the last GPU of a node is slower still", "pupfpup", []string{"gpu-peer-copy reseat", "gpu-peer-copy driver"},
 			driver, faulty(slowNVLinks, 0.5, 3, 3)),
+		deliveryOf("firmware, and a cable of one of its nodes", "pupfpupp", []string{cable, "nic-loopback " + firmware}, old, slow,
+			faulty(badCable, 0.4, 2, 3)),
 		deliveryOf("half of the nodes", "pupupu", []string{"pairs " + firmware}, old, faulty(badCable, 0.8, allRails, 1, 3, 5)),
 		deliveryOf("most nodes", "uuuuuuupppp", []string{"pairs " + firmware}, differIn(firmware, 0, 1, 2, 3, 4, 5, 6),
 			faulty(badCable, 0.7, allRails, 0, 1, 2, 3, 4, 5, 6)),
@@ -276,6 +278,9 @@ func TestSlowdownsInTheSoak(t *testing.T) {
 			func(d *delivery) { d.opts.FarEnds = railSwitches{} }, port(0.7, 2, 4), port(0.7, 2, 5), port(0.7, 2, 6), port(0.25, 2, 7)),
 		deliveryOf("a GPU and a port", "fpfpp", []string{module, cooling}, hot(2), inSoak(badCable, 0.5, 0, 0, 150*time.Second)),
 		deliveryOf("in a re-test", "--f----", []string{cooling}, hot(2), retestOf(2)),
+		deliveryOf("most nodes, each at another rate", "uffpp", []string{cooling, cooling, cooling},
+			inSoak(slowNVLinks, 0.85, 1, 0, 90*time.Second), inSoak(slowNVLinks, 0.65, 1, 1, 2*time.Minute),
+			inSoak(slowNVLinks, 0.45, 1, 2, 3*time.Minute)),
 		deliveryOf("most nodes alike", "uuuuu", []string{"soak temperature"}, hot(0), hot(1), hot(2), hot(3)),
 	)
 }

@@ -42,7 +42,10 @@ func expectCausesInConclusion(t *testing.T, r *accept.Report) {
 		if c.Undecided {
 			who = strings.Join(c.Nodes, " or ")
 		}
-		if said := r.Conclusion.Behind; !strings.Contains(said, who) || !strings.Contains(said, c.Part) && c.ID != findingid.Pairs {
+		said := r.Conclusion.Behind
+		one, other, _ := strings.Cut(c.Part, " or ") // the two GPUs of a copy
+		namesPart := strings.Contains(said, one) && strings.Contains(said, other)
+		if !strings.Contains(said, who) || !namesPart && c.ID != findingid.Pairs {
 			t.Errorf("rule 5: the conclusion does not name %s %s: %s", who, c.Part, said)
 		}
 	}

@@ -15,6 +15,21 @@ var (
 	seedCount = flag.Uint64("seeds", 0, "number of histories of each command (default 200, or 5 with -short)")
 )
 
+// regressionSeeds returns the seeds of a test that have found a fault in busbw. A change to the draws gives them other histories.
+func regressionSeeds(test string) []uint64 {
+	return map[string][]uint64{
+		"TestHistoriesOfAccept": {
+			620366, // a port at its limit, among few nodes
+			730277, // every pair is slow, and one node has no GPU memory
+			730452, // a port loses 10 % during the pair tests
+			730666, // a GPU just above its limit has a harmless warning, among few nodes
+		},
+		"TestHistoriesOfParts": {
+			730253, // a port at the threshold of the comparison
+		},
+	}[test]
+}
+
 // forEachHistory runs test on the history of each seed, on a simulated clock. For length, see simcluster.Draw.
 func forEachHistory(t *testing.T, length func(simcluster.History) time.Duration, test func(*testing.T, simcluster.History)) {
 	count := *seedCount
@@ -27,7 +42,14 @@ func forEachHistory(t *testing.T, length func(simcluster.History) time.Duration,
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and collecting it took a quarter of the time
 	name := t.Name()
-	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
+	var seeds []uint64
+	if *seedCount == 0 && !testing.Short() {
+		seeds = regressionSeeds(name)
+	}
+	for i := range count {
+		seeds = append(seeds, *firstSeed+i)
+	}
+	for _, seed := range seeds {
 		simulate(t, fmt.Sprint(seed), func(t *testing.T) {
 			h := simcluster.Draw(seed, length)
 			defer func() {

@@ -24,23 +24,28 @@ func (r *Report) SlowedMidway(t *Table) (nodes []string) {
 		best     float64
 		partners []int // with which it has been slow since it was last fast
 	}
+	onPath := map[string]bool{}  // a port that slows down in the last round looks like a slow path
+	slow := map[string]float64{} // by node: the threshold by which it is slow with some partners, however small the loss
+	for _, c := range r.Culprits {
+		for _, name := range c.Nodes {
+			onPath[name] = onPath[name] || c.Kind == Path
+			if c.Kind == Path || c.Kind == Port && c.Verdict == record.Warn {
+				slow[name] = max(slow[name], c.Want)
+			}
+		}
+	}
 	courses := map[port]course{}
 	for _, s := range t.Bandwidth {
 		for _, ends := range [][2]int{{s.A, s.B}, {s.B, s.A}} {
 			at, partner := port{ends[0], s.Rail, s.Direction}, ends[1]
 			c := courses[at]
-			if s.Value >= onsetShare*c.best {
+			threshold := slow[t.Nodes[at.node]]
+			if hasCrossed := s.Value < threshold && c.best >= threshold; s.Value >= onsetShare*c.best && !hasCrossed {
 				c = course{best: max(c.best, s.Value)}
 			} else if !slices.Contains(c.partners, partner) {
 				c.partners = append(c.partners, partner)
 			}
 			courses[at] = c
-		}
-	}
-	onPath := map[string]bool{} // a port that slows down in the last round looks like a slow path
-	for _, c := range r.Culprits {
-		for _, name := range c.Nodes {
-			onPath[name] = onPath[name] || c.Kind == Path
 		}
 	}
 	for at, c := range courses {

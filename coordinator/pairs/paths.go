@@ -63,6 +63,7 @@ func (l *locator) flagPaths() {
 			open = append(open, r)
 		}
 	}
+	slow = slices.DeleteFunc(slow, l.hasEndAsSlow)
 	var once []*route
 	for _, r := range slow {
 		if r.timesAlone == 0 {
@@ -88,6 +89,15 @@ func (l *locator) flagPaths() {
 		flagged[p] = l.flagPath(p, slow)
 	}
 	l.openRoutes = slices.DeleteFunc(open, func(r *route) bool { return flagged[pairOf(r.a, r.b)] })
+}
+
+// hasEndAsSlow reports whether one of a route's ports is no faster with any partner. That port lies at the threshold of the
+// comparison, and the path is not to blame. For an absolute limit, see markPortsAtTheLimit.
+func (l *locator) hasEndAsSlow(r *route) bool {
+	ends := l.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Direction: l.lv.Direction})
+	isFaster := func(m observation) bool { return m.value > (1+maxSideGap)*r.value() }
+	isAsSlow := func(u int) bool { return len(l.observed[u]) > 1 && !slices.ContainsFunc(l.observed[u], isFaster) }
+	return l.lv.SlowPair != l.lv.Absolute && slices.ContainsFunc(ends[:], isAsSlow)
 }
 
 // isBimodal reports whether the routes below odd form a level of their own, separated from the rest by a clear gap.

@@ -31,8 +31,10 @@ func (l *locator) flagPorts() {
 			continue
 		}
 		if whole, units, s := l.wholeNode(n, slow); whole {
-			l.flag(l.portCulprit(Node, n, nil, s, units), units)
-			continue
+			node := l.portCulprit(Node, n, nil, s, units)
+			l.flag(node, units)
+			// A port that is much slower still has a fault of its own, which would outlast the repair of the node.
+			maps.DeleteFunc(slow, func(_ int, us []int) bool { return !l.isFarBelow(us, node.GBps) })
 		}
 		for r := range l.t.Rails {
 			if len(slow[r]) == 0 {
@@ -50,6 +52,12 @@ func (l *locator) flagPorts() {
 			l.flag(l.portCulprit(kind, n, rails, l.sideOf(us), us), us)
 		}
 	}
+}
+
+// isFarBelow reports whether the units of one of three or more rails are much slower than gbps, even with their best partner.
+func (l *locator) isFarBelow(us []int, gbps float64) bool {
+	isNear := func(m observation) bool { return !straggler.SinglePair.Slow(m.value, gbps) }
+	return l.t.Rails > 2 && !slices.ContainsFunc(l.withGoodPartners(us), isNear)
 }
 
 // withOtherSide adds the other side to the slow units of a port if it is as slow, and only just on the other side of the threshold.

@@ -85,7 +85,7 @@ func (p *Profile) doubtGPUCount(f record.Finding, l *Limit, g *measurement) reco
 	share.AtLeast, _ = smaller.product(l, n)
 	if least := share.at(g); g.gbps < least.Value() {
 		f.Verdict, f.Remedy = record.Warn, "state gpus.count in a profile of your own (busbw profile show)"
-		f.Got += fmt.Sprintf(", but a node of only %d would fail its limit of %g GB/s", used, least.Value())
+		f.Got += fmt.Sprintf(", but a node of only %d would fail its limit of %.6g GB/s", used, least.Value())
 	}
 	return f
 }

@@ -425,7 +425,7 @@ func (l *Limit) Text() string {
 	if l.AtMost > 0 {
 		word = "at most"
 	}
-	s := fmt.Sprintf("%s %g %s", word, cmp.Or(l.AtLeast, l.AtMost), l.Unit)
+	s := fmt.Sprintf("%s %.6g %s", word, cmp.Or(l.AtLeast, l.AtMost), l.Unit)
 	if l.Unit == "Gb/s" {
 		s += fmt.Sprintf(" (%.2f GB/s)", l.Value())
 	}
