@@ -423,7 +423,7 @@ func TestCompareNamesItsRow(t *testing.T) {
 	c := mustCompare(t, []Side{{"a", side(1e-5)}, {"b", side(2e-5)}}, CompareOptions{Margin: 0.02})
 	end := c.Conclude()
 	if !strings.Contains(end.Speed,
-		"2 times as slow, measured once (all_reduce float sum, out of place, scope intra, algorithm=tree, 8 B; "+
+		"2 times as slow, measured once (all_reduce float sum, out of place, scope intra, algorithm=tree, 8 B, and "+
 			"-29.3 % on average over all 4 cases)") ||
 		end.Next != "measure both again, 6 times, as with busbw run --launches 6" {
 		t.Errorf("%+v", end)

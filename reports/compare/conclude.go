@@ -304,7 +304,7 @@ func (c *Comparison) outcome(side int) outcome {
 			how = measuredText(min(at.Cells[0].Launches, cell.Launches))
 		}
 		if rows > 1 {
-			where += fmt.Sprintf("; %s on average over all %d cases", changeText(math.Expm1(o.mean)), rows)
+			where += fmt.Sprintf(", and %s on average over all %d cases", changeText(math.Expm1(o.mean)), rows)
 		}
 		o.sentence = fmt.Sprintf("%s against %s: %s, %s (%s)", b, a, ratioText(*cell.Change), how, where)
 	case cell.Verdict == Same && o.hidden != "":

@@ -210,12 +210,20 @@ func (c *Comparison) legend() []string {
 		fmt.Sprintf("CHANGE: in speed, against the baseline (%s). %s", textfmt.SanitizeCell(c.Sides[0].Label),
 			significanceLegend(textfmt.Percent(c.Margin))),
 		fmt.Sprintf("%s: no significant difference. %s: too few launches for a confidence interval. N: launches. "+
-			"TIME: %s. TIME ±: its 95%% CI. BUSBW: GB/s.", Same, TooFew, times),
+			"TIME: %s. TIME ±: its 95%% CI. BUSBW: %s.", Same, TooFew, times, busbwUnit(c.Rows)),
 	}
 	if len(c.Nodes) > 0 {
 		lines = append(lines, nodeLegend)
 	}
 	return lines
+}
+
+// busbwUnit returns the unit of the rows' bus bandwidths, and what they are per.
+func busbwUnit(rows []Row) string {
+	if slices.ContainsFunc(rows, func(r Row) bool { return r.Scope == record.CrossScope }) {
+		return "GB/s, per rank in scope cross"
+	}
+	return "GB/s"
 }
 
 // significanceLegend explains when a difference counts. docs/reference/compare.md describes the tests.

@@ -154,8 +154,17 @@ func (t *Tuning) settingLines(effects bool) (lines []string) {
 	return lines
 }
 
+func (t *Tuning) busbwUnit() string {
+	var rows []Row
+	for _, b := range t.Bands {
+		rows = append(rows, b.firstRow)
+	}
+	return busbwUnit(rows)
+}
+
 func (t *Tuning) legend() string {
-	text := "BUSBW: GB/s. CHANGE: in speed against the baseline. For a range of sizes, both are geometric means. N: launches."
+	text := "BUSBW: " + t.busbwUnit() + ". CHANGE: in speed against the baseline. " +
+		"For a range of sizes, both are geometric means. N: launches."
 	tests := textfmt.Count(t.Tests, "test")
 	if t.Tests > 0 {
 		text += fmt.Sprintf(" A setting is faster or slower only if P is below %g, "+
@@ -198,7 +207,7 @@ func (t *Tuning) warningLines() (lines []string) {
 func tuningTable(b *bytes.Buffer, t *Tuning, term terminal.Terminal) error {
 	term.Wrap(b, "", "  ", t.measuredOn())
 	err := t.tables(t.bestRow, verdictTables(b, term, bestHeads, "lrlrrl", nil))
-	legend := "busbw in GB/s. " + Same + ": no significant difference. All settings: --format md or html."
+	legend := "busbw in " + t.busbwUnit() + ". " + Same + ": no significant difference. All settings: --format md or html."
 	for _, l := range slices.Concat([]string{legend}, t.settingLines(false), t.warningLines()) {
 		term.Wrap(b, "", "  ", l)
 	}

@@ -87,6 +87,9 @@ func writePlanner(b *bytes.Buffer, results []record.Result, _ terminal.Terminal)
 		b.WriteByte('\n')
 	}
 	b.WriteString("Each row has the best algorithm and run. GB: 1e9 bytes. RANKS: per group. SHARE: busbw / limit. ?: noisy.\n")
+	if slices.ContainsFunc(order, func(p place) bool { return p.scope == record.CrossScope }) {
+		b.WriteString("In scope cross, bandwidths are per rank.\n")
+	}
 	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return m.IsPrediction() }) {
 		b.WriteString("In predicted rows, 95% CI holds the model's range instead. *: extrapolated.\n")
 	}

@@ -368,6 +368,15 @@ func TestCongestion(t *testing.T) {
 	}
 }
 
+func TestPlannerSaysWhatCrossIsPer(t *testing.T) {
+	for _, scope := range []string{record.CrossScope, record.GlobalScope} {
+		text := string(render(t, "planner", []record.Result{recordtest.Sample(scope, "ring", 2, 1<<20, 1e-3)}))
+		if strings.Contains(text, "per rank") != (scope == record.CrossScope) {
+			t.Errorf("scope %s:\n%s", scope, text)
+		}
+	}
+}
+
 // The planner table has the best result for each size and number of nodes.
 func TestPlanner(t *testing.T) {
 	var all []record.Result
