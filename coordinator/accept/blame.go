@@ -107,7 +107,7 @@ func (c *census) isSlowItself(f *record.Finding) bool {
 		return false
 	case c.badSetup[f.Node] && !isSpeed(f): // it can break any test
 		return false
-	case f.ID == findingid.Pairs && c.shared.mostFailed(f) && c.shared.paired < ComparedNodes: // only a comparison sets it apart
+	case f.ID == findingid.Pairs && c.shared.paired < ComparedNodes && c.shared.mostFailed(f): // only a comparison sets it apart
 		return false
 	case f.ID == findingid.GPUDirect && c.tested.nodes == 1: // it has no limit that could be wrong
 		return true

@@ -246,10 +246,11 @@ func (s *sharing) isOnMost(f *record.Finding) bool {
 	return t.lowest > 0 && rate >= t.lowest || isSlowerOnMost && rate >= ofPart
 }
 
-// mostFailed reports whether most nodes failed the pair test of f, so that its limit tells no nodes apart.
+// mostFailed reports whether most nodes clearly failed the pair test of f, so that its limit tells no nodes apart.
 func (s *sharing) mostFailed(f *record.Finding) bool {
 	t := s.trials[trialOf(f)]
-	return t != nil && isMost(len(t.failed), s.paired)
+	isNarrow := func(x *record.Finding) bool { return s.has(x) && missOf(x.Measured) < straggler.PairBandwidth.Margin() }
+	return t != nil && isMost(len(t.failed), s.paired) && !slices.ContainsFunc(t.failures, isNarrow)
 }
 
 // setsApart reports whether f is any other failure.

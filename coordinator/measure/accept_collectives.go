@@ -325,6 +325,10 @@ func (b *blockRun) measure(ctx context.Context, layouts []layout, cases []blockC
 				return err
 			}
 			r, err := b.bench.Measure(ctx, made[0])
+			if err != nil && r.HasWrongData() { // the launch that is repeated may not show it again
+				r.Error = err.Error()
+				err = cmp.Or(b.record(r), err)
+			}
 			if err != nil {
 				return err
 			}

@@ -23,6 +23,8 @@ func regressionSeeds(test string) []uint64 {
 			730277, // every pair is slow, and one node has no GPU memory
 			730452, // a port loses 10 % during the pair tests
 			730666, // a GPU just above its limit has a harmless warning, among few nodes
+			731046, // a node has wrong data, and then hangs
+			731068, // a port at 22 %, among few nodes that just miss the limit
 		},
 		"TestHistoriesOfParts": {
 			730253, // a port at the threshold of the comparison
