@@ -78,9 +78,7 @@ func (p *problem) explains(q *problem, at place) bool {
 		return false
 	case p.isHint(), q.isCheck() && !at.isSingle():
 		return false
-	case p.isSlowCopy() && q.isSlowCopy() && p.places[0].isSingle() != at.isSingle(): // all GPUs are slow, and some are slower still
-		return false
-	case p.culprit != nil && q.culprit != nil && p.culprit.Kind == pairs.Node && q.culprit.Kind == pairs.Port: // likewise for ports
+	case p.isSlowOnAnotherScale(q, at):
 		return false
 	case p.places[0].Class == "" && len(p.places) == 1 && at.area&findingid.SlotArea != 0 && p.limits(q): // it is not known whose slot that is
 		return true
@@ -94,6 +92,14 @@ func (p *problem) explains(q *problem, at place) bool {
 		}
 		return own.meets(at) && (own.isSingle() || !q.isCheck())
 	})
+}
+
+// isSlowOnAnotherScale reports whether p and q say that all GPUs or ports of a node are slow, and that some are slower still.
+func (p *problem) isSlowOnAnotherScale(q *problem, at place) bool {
+	if p.culprit != nil && q.culprit != nil {
+		return p.culprit.Kind == pairs.Node && q.culprit.Kind == pairs.Port
+	}
+	return p.isSlowCopy() && q.isSlowCopy() && p.places[0].isSingle() != at.isSingle()
 }
 
 // limits reports whether p is a PCIe link that carries just what q's part reached.
