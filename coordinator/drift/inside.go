@@ -60,14 +60,11 @@ func (s *insideSeries) typical(rounds int) []float64 {
 	return out
 }
 
-// judge returns the nodes that became slower, also against the others, and the intervals in which most nodes were slow.
-func (s *insideSeries) judge(rounds int) (nodes []slowPart, ofMost []SlowInterval) {
-	if len(s.seconds) < 2 {
-		return nil, nil
-	}
-	typical, margin := s.typical(rounds), straggler.GroupTime.Margin() // the other nodes are a control, so a few rounds suffice
+// slowNodes returns the nodes that became slower according to find, also against the others.
+func (s *insideSeries) slowNodes(rounds int, find func([]float64) []SlowInterval) (nodes []slowPart) {
+	typical := s.typical(rounds)
 	for _, node := range slices.Sorted(maps.Keys(s.seconds)) {
-		intervals := findIntervals(s.seconds[node], margin)
+		intervals := find(s.seconds[node])
 		if len(intervals) == 0 {
 			continue
 		}
@@ -75,7 +72,7 @@ func (s *insideSeries) judge(rounds int) (nodes []slowPart, ofMost []SlowInterva
 		for round := range relative {
 			relative[round] /= typical[round]
 		}
-		apart := findIntervals(relative, margin)
+		apart := find(relative)
 		intervals = slices.DeleteFunc(intervals, func(own SlowInterval) bool {
 			return !slices.ContainsFunc(apart, func(x SlowInterval) bool { return 2*overlap(own, x) > x.To-x.From })
 		})
@@ -83,10 +80,21 @@ func (s *insideSeries) judge(rounds int) (nodes []slowPart, ofMost []SlowInterva
 			nodes = append(nodes, slowPart{what: string(pairs.Node) + " " + node, node: node, inside: true, intervals: intervals})
 		}
 	}
+	return nodes
+}
+
+// judge returns the nodes that became slower, and the intervals in which most nodes were slow.
+func (s *insideSeries) judge(rounds int) (nodes []slowPart, ofMost []SlowInterval) {
+	if len(s.seconds) < 2 {
+		return nil, nil
+	}
+	nodes = s.slowNodes(rounds, func(v []float64) []SlowInterval {
+		return findIntervals(v, straggler.GroupTime.Margin()) // the other nodes are a control, so a few rounds suffice
+	})
 	for node, seconds := range s.seconds {
 		isNamed := slices.ContainsFunc(nodes, func(p slowPart) bool { return p.node == node })
 		if !isNamed && len(slowOrAbruptIntervals(seconds)) > 0 {
-			return nodes, slowOrAbruptIntervals(typical)
+			return nodes, slowOrAbruptIntervals(s.typical(rounds))
 		}
 	}
 	return nodes, nil // each slow node stands out, however many they are

@@ -97,7 +97,7 @@ func (l *Log) Judge() *Report {
 	var found []Finding
 	for _, s := range intervals {
 		if !slices.ContainsFunc(parts, func(p slowPart) bool { return coincide(p.intervals, s.when) }) {
-			parts = append(parts, l.portsSlowDuring(s.when)...)
+			parts = append(parts, l.partsSlowDuring(s.when)...)
 		}
 		found, parts = l.findingsOfCases(s, parts, 0)
 		r.Findings = append(r.Findings, found...)
@@ -146,18 +146,22 @@ func (l *Log) slowPartsOf(kind int) (parts, spiky []slowPart) {
 	return parts, spiky
 }
 
-// portsSlowDuring returns the ports behind a slowdown that is too small to be found in their own few transfers. Its time is
-// known, so it suffices that they show half of it in nine of ten rounds.
-func (l *Log) portsSlowDuring(when []SlowInterval) []slowPart {
-	samples := slices.DeleteFunc(slices.Clone(l.samples), func(s sample) bool { return s.kind != len(l.kinds)-1 })
-	parts := findSlowParts(l.nodes, samples, make([]bool, len(samples)), len(l.at), func(v []float64) []SlowInterval {
+// partsSlowDuring returns the nodes, or else the ports, behind a slowdown that is too small to be found in their own
+// measurements. Its time is known, so it suffices that they show half of it in nine of ten rounds.
+func (l *Log) partsSlowDuring(when []SlowInterval) []slowPart {
+	find := func(v []float64) []SlowInterval {
 		base, in := splitByIntervals(v, when)
 		slices.Sort(base)
 		if slices.Sort(in); min(len(base), len(in)) < minBaselineRounds || in[len(in)/10] < base[len(base)*3/4]*(1+when[0].Factor)/2 {
 			return nil
 		}
 		return []SlowInterval{{when[0].From, when[0].To, stats.Median(in) / stats.Median(base)}}
-	})
+	}
+	if nodes := l.inside.slowNodes(len(l.at), find); nodes != nil {
+		return nodes
+	}
+	samples := slices.DeleteFunc(slices.Clone(l.samples), func(s sample) bool { return s.kind != len(l.kinds)-1 })
+	parts := findSlowParts(l.nodes, samples, make([]bool, len(samples)), len(l.at), find)
 	return slices.DeleteFunc(parts, func(p slowPart) bool { return p.node == "" })
 }
 

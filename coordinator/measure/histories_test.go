@@ -29,6 +29,7 @@ func regressionSeeds(test string) []uint64 {
 		"TestHistoriesOfParts": {
 			730253, // a port at the threshold of the comparison
 			730542, // a port loses 9 % in the soak
+			840018, // the NVLinks of a GPU lose 8 % in the soak
 			730707, // two ports lose 11 and 6 % in the soak
 		},
 	}[test]
