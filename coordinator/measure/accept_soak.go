@@ -113,16 +113,34 @@ func (a *acceptRun) membersOf(members []cluster.Member, nodes []launch.Node) []c
 	})
 }
 
-// soakRound measures an all_reduce within each node, one over all nodes, and one round of disjoint pairs.
+// soakRound measures and stores one round. Of a round that breaks it keeps only wrong data, which the next launch may not show.
 func (b *blockRun) soakRound(ctx context.Context, w *driftMonitor, members []cluster.Member, order [][][2]int, file *store.Writer) error {
-	s, req, n := b.bench, b.req, w.log.Rounds()
+	next := order[w.log.Rounds()%max(1, len(order)):]
 	w.log.Begin(time.Now())
 	var all []record.Result
-	keep := func(r record.Result) error {
+	broken := b.measureSoakRound(ctx, next, func(r record.Result) error {
 		r.Thin(storedSamples)
 		all = append(all, r)
 		return nil
+	})
+	if broken != nil {
+		all = slices.DeleteFunc(all, func(r record.Result) bool { return !r.HasWrongData() })
+	} else if len(all) > 0 {
+		all[len(all)-1].Readings = w.collectReadings(ctx, b.Cluster, members, b.bench.Nodes)
 	}
+	b.input.OtherWrong += countWrong(all)
+	for _, r := range all {
+		w.log.Add(caseKey(r), r)
+		if err := file.Write(r); err != nil {
+			return err
+		}
+	}
+	return broken
+}
+
+// measureSoakRound measures an all_reduce within each node, one over all nodes, and the first of the rounds of disjoint pairs.
+func (b *blockRun) measureSoakRound(ctx context.Context, rounds [][][2]int, keep func(record.Result) error) error {
+	s, req := b.bench, b.req
 	blocks := []int{1, len(s.Nodes)}
 	if s.Nodes[0].Ranks == 1 {
 		blocks = blocks[1:] // a single rank has no intra-node traffic
@@ -133,27 +151,12 @@ func (b *blockRun) soakRound(ctx context.Context, w *driftMonitor, members []clu
 			return err
 		}
 		r, err := s.Measure(ctx, c)
-		if err != nil {
-			return err
-		}
-		if err := keep(r); err != nil {
+		if err := cmp.Or(keep(r), err); err != nil {
 			return err
 		}
 	}
 	if len(s.Nodes) > 1 && b.opts.Engine != record.NCCLEngine { // on NCCL, each round would create communicators
-		if err := measurePairs(ctx, s, req, order[n%len(order)], b.opts.Bytes, keep); err != nil {
-			return err
-		}
-	}
-	if len(all) > 0 {
-		all[len(all)-1].Readings = w.collectReadings(ctx, b.Cluster, members, s.Nodes)
-	}
-	b.input.OtherWrong += countWrong(all)
-	for _, r := range all {
-		w.log.Add(caseKey(r), r)
-		if err := file.Write(r); err != nil {
-			return err
-		}
+		return measurePairs(ctx, s, req, rounds[0], b.opts.Bytes, keep)
 	}
 	return nil
 }

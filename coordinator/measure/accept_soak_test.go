@@ -6,10 +6,12 @@ import (
 	"maps"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports/record"
 )
@@ -95,4 +97,29 @@ func TestRetestSoaksOnlyAfterALateFailure(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The launch that replaces a broken one may not show the wrong data again.
+func TestSoakKeepsTheWrongDataOfABrokenRound(t *testing.T) {
+	simulate(t, "a node crashes in the next test", func(t *testing.T) {
+		sim, o := newCluster(t, 6, 2), newAcceptOptions(t)
+		o.Soak = time.Minute
+		spoiled, broken := false, false
+		sim.EditReply = func(c simcluster.Command, node int, reply any) any {
+			if check, ok := reply.(launch.CheckReply); ok && sim.Commands[launch.KindGPUBurn] > 0 && node == 1 && !spoiled {
+				check.Wrong, spoiled = 7, true
+				return check
+			}
+			return reply
+		}
+		sim.Fail = func(c simcluster.Command) error {
+			if broken = broken || spoiled && c.Kind == launch.KindCase; broken {
+				return simcluster.NodeFailure(c.Spec, 4)
+			}
+			return nil
+		}
+		if got := mustAccept(t, sim, o); !broken || slices.Contains(got.Passing(), "gpu001") {
+			t.Errorf("%q pass after wrong data on gpu001; the round broke: %t", got.Passing(), broken)
+		}
+	})
 }
