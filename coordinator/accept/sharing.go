@@ -249,7 +249,8 @@ func (s *sharing) isOnMost(f *record.Finding) bool {
 // mostFailed reports whether most nodes clearly failed the pair test of f, so that its limit tells no nodes apart.
 func (s *sharing) mostFailed(f *record.Finding) bool {
 	t := s.trials[trialOf(f)]
-	isNarrow := func(x *record.Finding) bool { return s.has(x) && missOf(x.Measured) < straggler.PairBandwidth.Margin() }
+	const noise = 0.01 // a limit that is missed by less still fits the hardware
+	isNarrow := func(x *record.Finding) bool { return s.has(x) && missOf(x.Measured) < noise }
 	return t != nil && isMost(len(t.failed), s.paired) && !slices.ContainsFunc(t.failures, isNarrow)
 }
 
