@@ -48,7 +48,7 @@ func forEachHistory(t *testing.T, length func(simcluster.History) time.Duration,
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and collecting it took a quarter of the time
 	name := t.Name()
 	var seeds []uint64
-	if *seedCount == 0 && !testing.Short() {
+	if *firstSeed == 1 && !testing.Short() {
 		seeds = regressionSeeds(name)
 	}
 	for i := range count {
