@@ -19,7 +19,7 @@ func (c *census) ownFaults(faults []*fault) map[string]*record.Finding {
 	var failures []*record.Finding
 	alike := map[testedPart]map[string]float64{} // the nodes whose part is slow for no known reason, and its Kept
 	for _, fault := range faults {
-		for _, f := range fault.decisive() {
+		for _, f := range c.decisive(fault) {
 			failures = append(failures, f)
 			if part := testedPartOf(f); c.fit[f.Node] == measurable && !c.shared.has(f) {
 				if alike[part] == nil {
@@ -56,14 +56,19 @@ func testedPartOf(f *record.Finding) testedPart { return testedPart{f.ID, f.Devi
 
 // decisive returns the failures of single nodes that say whose fault it is: the checks, and the first test unless a check
 // explains it. A group has none.
-func (f *fault) decisive() (out []*record.Finding) {
+func (c *census) decisive(fault *fault) (out []*record.Finding) {
+	if fault.group != nil {
+		return nil
+	}
 	isExplained := false
-	for _, p := range f.problems() {
-		basis := findingid.Of(p.finding.ID).Basis
-		if f.group != nil || p.finding.Verdict != record.Fail || len(p.finding.Nodes) > 1 || isExplained && basis == findingid.Measured {
+	for _, p := range fault.problems() {
+		f := &p.finding
+		basis, isFailureOfOne := findingid.Of(f.ID).Basis, f.Verdict == record.Fail && len(f.Nodes) <= 1
+		if !isFailureOfOne || isExplained && basis == findingid.Measured {
 			continue
 		}
-		out, isExplained = append(out, &p.finding), isExplained || basis != findingid.Circumstantial
+		isCommonError := f.ID == findingid.RDMACounters && c.central[symptomOf(f)] // the port's speed may still set it apart
+		out, isExplained = append(out, f), isExplained || basis != findingid.Circumstantial && !isCommonError
 	}
 	return out
 }

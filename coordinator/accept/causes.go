@@ -9,6 +9,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
+	"busbw/reports/straggler"
 )
 
 // A problem is a finding that did not pass, and where its cause may be.
@@ -367,10 +368,19 @@ func (in *Input) nodeFaultBehind(p *problem, byNode map[string][]*fault, all []*
 			first = f
 		}
 	}
-	if p.culprit != nil && !p.isUndecided() && unexplained > 1 { // two of the others make a slow pair
+	switch {
+	case p.culprit == nil, p.isUndecided(), unexplained == 0:
+	case unexplained > 1: // two of the others make a slow pair
+		return nil
+	case p.isNarrowMissOfAllPairs(): // healthy parts miss a limit by that much
 		return nil
 	}
 	return first
+}
+
+func (p *problem) isNarrowMissOfAllPairs() bool {
+	m := p.finding.Measured
+	return p.culprit.Kind == pairs.All && hasValue(m) && missOf(m) <= straggler.PeerBandwidth.Margin()
 }
 
 // allTraffic returns the places that a collective between nodes depends on.

@@ -18,7 +18,7 @@ type faultGroup struct {
 	ofSuspects bool // its members are blocks, in which no node was found
 
 	subject, got string
-	cause        string // with medium confidence; "" for parts that are like their peers
+	cause        string // with medium confidence; "" for parts or blocks that miss a limit alike
 	remedy       string
 }
 
@@ -29,7 +29,7 @@ const minGroupNodes = 3
 func (in *Input) groupFaults(faults []*fault) []*fault {
 	var groups []*faultGroup
 	rest := slices.Clone(faults)
-	for _, find := range []func(rest, all []*fault) []*faultGroup{in.groupsBySwitch, in.groupsByFact, in.groupsByLimit} {
+	for _, find := range []func(rest, all []*fault) []*faultGroup{in.groupsBySwitch, in.groupsByFact, in.groupsByLimit, in.groupsOfBlocks} {
 		grouped := map[*fault]bool{}
 		for _, g := range find(rest, faults) {
 			groups = append(groups, g)

@@ -53,12 +53,7 @@ func (in *Input) groupsByLimit(rest, _ []*fault) (groups []*faultGroup) {
 		}
 	}
 	for _, g := range groups {
-		first, worst := &g.members[0].root.finding, g.members[0].root.finding.Measured
-		for _, f := range g.members {
-			if m := f.root.finding.Measured; rateOf(m) < rateOf(worst) {
-				worst = m
-			}
-		}
+		first, worst := &g.members[0].root.finding, g.worst()
 		missed, all, noun := in.countMisses(g.members, worst.Value)
 		verbs := "miss %.4g %s by up to %s, and are"
 		if missed == 1 {
@@ -71,6 +66,41 @@ func (in *Input) groupsByLimit(rest, _ []*fault) (groups []*faultGroup) {
 			missed, textfmt.Count(all, noun), worst.Limit, worst.Unit, textfmt.Percent(missOf(worst)))
 	}
 	return groups
+}
+
+// groupsOfBlocks returns a group for each limit that all of several blocks miss alike, for no known reason.
+func (in *Input) groupsOfBlocks(rest, _ []*fault) (groups []*faultGroup) {
+	isAlike := map[collectiveKey]bool{}
+	for _, b := range in.blocks {
+		isAlike[newCollectiveKey(b.Limit.Describe(), b.Hosts)] = b.Alike
+	}
+	byLimit := map[limitKey]*faultGroup{}
+	for _, f := range rest {
+		block := &f.root.finding
+		if f.root.collective != nil || !isAlike[collectiveKeyOf(block)] {
+			continue
+		}
+		key := limitKeyOf(block)
+		if byLimit[key] == nil {
+			byLimit[key] = &faultGroup{subject: block.Measured.Heading, remedy: allBlocksRemedy}
+			groups = append(groups, byLimit[key])
+		}
+		byLimit[key].members = append(byLimit[key].members, f)
+	}
+	groups = slices.DeleteFunc(groups, func(g *faultGroup) bool { return len(g.members) == 1 })
+	for _, g := range groups {
+		worst := g.worst()
+		g.got = fmt.Sprintf("%d blocks miss %.4g %s alike, by up to %s", len(g.members), worst.Limit, worst.Unit, textfmt.Percent(missOf(worst)))
+	}
+	return groups
+}
+
+const allBlocksRemedy = "no block stands out: check the limit, and what all nodes share, such as their settings and the fabric"
+
+// worst returns the slowest measurement of the members.
+func (g *faultGroup) worst() record.Measured {
+	byRate := func(a, b *fault) int { return cmp.Compare(rateOf(a.root.finding.Measured), rateOf(b.root.finding.Measured)) }
+	return slices.MinFunc(g.members, byRate).root.finding.Measured
 }
 
 // countMisses counts the parts of faults that miss one limit like their peers, and all such parts. None of the former

@@ -155,16 +155,23 @@ func TestLimitAmongHealthyParts(t *testing.T) {
 			limitOf("test: all_reduce, scope: intra, engine: nccl, bytes: 1GiB", 380), slowOnNCCL),
 		deliveryOf("blocks", "????????", []string{"limit" + none},
 			limitOf("test: all_reduce, scope: global, engine: nccl, nodes: 2, max_nodes: 2, bytes: 1GiB", 379.5)),
+		deliveryOf("all blocks, on the native engine", "????????", []string{"limit no block stands out"},
+			limitOf("test: all_reduce, scope: global, engine: native, nodes: 2, max_nodes: 2, bytes: 1GiB", 390)),
 		deliveryOf("a re-test", "--?-----", []string{"gpu-peer-copy" + none}, peerCopies, retestOf(2)),
 	)
 }
 
 func TestCablesOfADelivery(t *testing.T) {
 	const cable = "pairs swap the cable"
+	counters := slices.Repeat([]string{"rdma-counters swap the cable"}, 3)
 	checkDeliveries(t,
 		deliveryOf("at 92 %", "ppfpp", []string{cable}, faulty(badCable, 0.92, 2, 2)),
 		deliveryOf("on most nodes, each on another rail", "fffpp", []string{cable, cable, cable},
 			faulty(badCable, 0.42, 0, 0), faulty(badCable, 0.8, 1, 1), faulty(badCable, 0.6, 2, 2)),
+		deliveryOf("the same, and their counters rise", "fffpp", counters,
+			faulty(badCable, 0.42, 0, 0), faulty(badCable, 0.8, 1, 1), faulty(badCable, 0.6, 2, 2), reported),
+		deliveryOf("counters rise on most nodes, but no port is slow", "uuupp", counters,
+			faulty(badCable, 1, 0, 0), faulty(badCable, 1, 1, 1), faulty(badCable, 1, 2, 2), reported),
 		deliveryOf("at 88 %", "ppfpp", []string{cable}, faulty(badCable, 0.88, 2, 2)),
 		deliveryOf("a NIC at 92 % is no cable", "ppfpp", []string{"pairs swap the card"}, faulty(narrowNIC, 0.92, 2, 2)),
 		deliveryOf("in a re-test", "---f----", []string{cable}, faulty(badCable, 0.91, 2, 3), retestOf(3)),

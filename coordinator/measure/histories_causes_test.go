@@ -38,11 +38,10 @@ func expectCausesInConclusion(t *testing.T, r *accept.Report) {
 		if c.Verdict != record.Fail || c.Part == "" && !c.Undecided || c.LikePeers {
 			continue
 		}
-		who := textfmt.Hostlist(c.Nodes)
-		if c.Undecided {
+		who, said := textfmt.Hostlist(c.Nodes), r.Conclusion.Behind
+		if c.Undecided && !strings.Contains(c.Text, who) { // a group of blocks lists its nodes
 			who = strings.Join(c.Nodes, " or ")
 		}
-		said := r.Conclusion.Behind
 		one, other, _ := strings.Cut(c.Part, " or ") // the two GPUs of a copy
 		namesPart := strings.Contains(said, one) && strings.Contains(said, other)
 		if !strings.Contains(said, who) || !namesPart && c.ID != findingid.Pairs {

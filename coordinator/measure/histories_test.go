@@ -25,12 +25,16 @@ func regressionSeeds(test string) []uint64 {
 			730666, // a GPU just above its limit has a harmless warning, among few nodes
 			731046, // a node has wrong data, and then hangs
 			731068, // a port at 22 %, among few nodes that just miss the limit
+			840767, // all blocks miss a limit alike, and the pairs were not measured
+			841231, // two nodes just miss the limit, and one has a failed check
 		},
 		"TestHistoriesOfParts": {
 			730253, // a port at the threshold of the comparison
 			730542, // a port loses 9 % in the soak
 			840018, // the NVLinks of a GPU lose 8 % in the soak
 			730707, // two ports lose 11 and 6 % in the soak
+			840128, // three of five nodes are slow on one rail
+			840686, // three of five nodes count errors, each on another port
 		},
 	}[test]
 }
