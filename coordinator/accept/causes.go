@@ -40,7 +40,8 @@ func (p *problem) isSlowCopy() bool {
 // isNearItsLimit reports whether p is only the warning that a device passes narrowly.
 func (p *problem) isNearItsLimit() bool {
 	m := p.finding.Measured
-	return p.finding.Verdict == record.Warn && p.test != nil && (p.test.keepsUp || !m.Relative && m.Limit > 0 && m.Value >= m.Limit)
+	reachesLimit := !m.Relative && m.Limit > 0 && m.Value >= m.Limit
+	return p.finding.Verdict == record.Warn && p.test != nil && (p.test.keepsUp || reachesLimit)
 }
 
 // weight returns the verdict by which problems are ordered. A job on a GPU is only a warning, but it makes tests fail.
@@ -146,7 +147,8 @@ func (f *fault) explains(q *problem, at place) bool {
 	}
 	at.area &= areas
 	return q.depth.IsTest() && slices.ContainsFunc(f.symptoms, func(p *problem) bool {
-		return !p.ofSeveral && p.depth.IsTest() && p.depth < q.depth && p.places[0].isSingle() && p.explains(q, at)
+		isEarlierTest := p.depth.IsTest() && p.depth < q.depth
+		return isEarlierTest && !p.ofSeveral && p.places[0].isSingle() && p.explains(q, at)
 	})
 }
 

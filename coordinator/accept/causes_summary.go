@@ -154,11 +154,16 @@ func summarizeCauses(causes []Cause) string {
 // suspectsOf returns the nodes that a re-test of the causes must include.
 func suspectsOf(causes []Cause) (suspected []string) {
 	for _, c := range causes {
-		if c.root == nil || !c.root.ofSeveral || c.group != nil || (c.root.culprit != nil && c.root.culprit.Kind != pairs.All) {
+		if c.root == nil || c.group != nil || c.root.namesNodes() {
 			suspected = append(suspected, c.Nodes...)
 		}
 	}
 	return suspected
+}
+
+// namesNodes reports whether p sets its nodes apart: it is about one node, or the pair tests have located it.
+func (p *problem) namesNodes() bool {
+	return !p.ofSeveral || p.culprit != nil && p.culprit.Kind != pairs.All
 }
 
 // nextStep returns the remedy for the first cause of a pair test, and the command that verifies the repair.

@@ -97,7 +97,8 @@ func (in *Input) describe(fault *fault) Cause {
 		c.what, c.Remedy = c.what+"; "+cause, remedy
 	}
 	for _, q := range fault.symptoms {
-		isSamePort := q.culprit != nil && !q.ofSeveral && len(q.places) == 1 && (c.Part == "" || c.Part == q.part())
+		isOnePort := q.culprit != nil && !q.ofSeveral && len(q.places) == 1
+		isSamePort := isOnePort && (c.Part == "" || c.Part == q.part())
 		if isSamePort && p.limits(q) && q.culprit.CauseConfidence == record.ConfidenceHigh { // its text has the slot and its effect
 			_, port, what := in.describeCulprit(q.culprit)
 			c.what, c.Remedy, c.shown = port+what, in.remedyOf(q.culprit), q

@@ -46,7 +46,7 @@ type diagnosis struct {
 	check      *record.Finding // the one that shows the cause; nil: the measurements do
 }
 
-// tcpLimit says whether a limit suits pairs that ran over TCP.
+// tcpLimit is how well a limit suits pairs that ran over TCP.
 type tcpLimit int
 
 const (

@@ -82,7 +82,8 @@ func (p *problem) isDown() bool {
 func (f *fault) mayBeCommon() bool {
 	p := f.root
 	isSlow := isSpeed(&p.finding) || p.finding.ID == findingid.Soak || p.culprit != nil && !p.culprit.Wrong
-	return !p.ofSeveral && !p.likePeers && p.finding.Verdict == record.Fail && (isSlow || p.isDown()) && f.evidence() != record.Fail
+	setsNodeApart := !p.ofSeveral && !p.likePeers && p.finding.Verdict == record.Fail
+	return setsNodeApart && (isSlow || p.isDown()) && f.evidence() != record.Fail
 }
 
 // evidence returns the worst verdict of the checks that point to the part itself, or pass.

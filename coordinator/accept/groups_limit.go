@@ -99,7 +99,9 @@ const allBlocksRemedy = "no block stands out: check the limit, and what all node
 
 // worst returns the slowest measurement of the members.
 func (g *faultGroup) worst() record.Measured {
-	byRate := func(a, b *fault) int { return cmp.Compare(rateOf(a.root.finding.Measured), rateOf(b.root.finding.Measured)) }
+	byRate := func(a, b *fault) int {
+		return cmp.Compare(rateOf(a.root.finding.Measured), rateOf(b.root.finding.Measured))
+	}
 	return slices.MinFunc(g.members, byRate).root.finding.Measured
 }
 

@@ -203,7 +203,8 @@ func Keep(before, now []Cable) (kept []Cable, hasNews bool) {
 		if known && c.hasSwitchEndOf(old) && !c.replaces(old) {
 			c.Rate, c.Kind = cmp.Or(c.Rate, old.Rate), cmp.Or(c.Kind, old.Kind)
 			c.Length, c.Serial = cmp.Or(c.Length, old.Length), cmp.Or(c.Serial, old.Serial)
-			hasNews = hasNews || c.PCI != old.PCI || c.Kind != old.Kind || c.Length != old.Length || c.Serial != old.Serial
+			isSameCable := c.Kind == old.Kind && c.Length == old.Length && c.Serial == old.Serial
+			hasNews = hasNews || c.PCI != old.PCI || !isSameCable
 		}
 		kept = append(kept, c)
 	}

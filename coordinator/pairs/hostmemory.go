@@ -12,7 +12,8 @@ import (
 func (r *Report) HostProbes(t *Table) (probes []Probe) {
 	for i := range r.Culprits {
 		c := &r.Culprits[i]
-		if c.Kind == Uplink || c.Kind == Path || !c.established() || c.likeOthers || len(probes) == maxProbes {
+		isInFabric := c.Kind == Uplink || c.Kind == Path
+		if isInFabric || !c.established() || c.likeOthers || len(probes) == maxProbes {
 			continue
 		}
 		// Repeat its slowest test, with a good partner if it had one.

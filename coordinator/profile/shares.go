@@ -106,13 +106,13 @@ func (l *Limit) setDefaultUnit() {
 }
 
 func (l *Limit) validateShare() error {
-	s := l.Percent
+	s, isLatency := l.Percent, l.Unit == "µs" || l.Test == LatencyTest
 	switch {
 	case slices.ContainsFunc([]float64{s.Network, s.Port, s.NVLink}, func(v float64) bool { return !(v >= 0 && v <= 100) }):
 		return errors.New("percent_of: expected percentages up to 100")
 	case slices.ContainsFunc([]float64{s.Network, s.Port, s.NVLink}, func(v float64) bool { return v > 0 && v <= 1 }):
 		return errors.New("percent_of: 1 % or less is likely a fraction; for 0.8 of a rate, write 80")
-	case l.isShare() && (l.AtMost != 0 || !(l.AtLeast >= 0) || l.Unit == "µs" || l.Test == LatencyTest):
+	case l.isShare() && (l.AtMost != 0 || !(l.AtLeast >= 0) || isLatency):
 		return errors.New("percent_of is only for a least bandwidth")
 	case s.Port > 0 && !l.isForPorts(), s.Network > 0 && !l.isForPorts() && l.Scope != record.GlobalScope, s.NVLink > 0 && l.PerRank:
 		return errors.New("percent_of: port is for pairs and loopback, network for those and scope global, and nvlink excludes per_rank")

@@ -36,7 +36,7 @@ const (
 	OtherTest  Role = "other test" // also whether a node took part in the tests
 )
 
-// Nature says whether somebody has chosen what a finding is about.
+// Nature describes a finding about something that somebody has configured.
 type Nature struct {
 	// Setting means that an image, a BIOS or a site configures it. If most nodes fail it alike, none of them is blamed.
 	Setting bool

@@ -43,6 +43,9 @@ func (p DataPath) depth() int { return slices.Index(p.GPU.Path, p.Switch) + 1 }
 func DataPaths(devices []PCI, linked func(a, b PCI) bool) (paths []DataPath) {
 	var toNICs []DataPath
 	nearest := map[string]int{} // depth, by address
+	usesPCIe := func(g, peer PCI) bool {
+		return !hardware.GPUOf(g.Name).IsModule() && (linked == nil || !linked(g, peer))
+	}
 	for _, g := range devices {
 		for _, d := range devices {
 			switch {
@@ -51,7 +54,7 @@ func DataPaths(devices []PCI, linked func(a, b PCI) bool) (paths []DataPath) {
 				p := newDataPath(g, d)
 				toNICs = append(toNICs, p)
 				nearest[g.Addr], nearest[d.Addr] = max(nearest[g.Addr], p.depth()), max(nearest[d.Addr], p.depth())
-			case d.Kind == GPU && g.Addr < d.Addr && !hardware.GPUOf(g.Name).IsModule() && (linked == nil || !linked(g, d)):
+			case d.Kind == GPU && g.Addr < d.Addr && usesPCIe(g, d):
 				paths = append(paths, newDataPath(g, d))
 			}
 		}

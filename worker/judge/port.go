@@ -148,6 +148,7 @@ func PortStates(ports []Port) []record.Finding {
 		shouldBeUp := alikeUp > 3*alikeDown // most ports of its type are up, so it should be too
 		isDisabledIB := p.Phys == physDisabled && p.isInfiniBand()
 		isBesideFullSet := alikeUp%usualDataPorts == 0 && alikeDown > 1 // as the two storage ports of a DGX are
+		hasNoLink := f.Verdict == record.Fail && !p.isActive() && p.Phys != physLinkUp
 		switch {
 		case idle[p.Node+" "+p.Subject()]:
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "a virtual function that is down; assumed idle", "", ""
@@ -158,7 +159,7 @@ func PortStates(ports []Port) []record.Finding {
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "disabled, not in use", "", ""
 		case p.Phys == physDisabled || p.isEthernet() && p.isDownWithoutDetail() && !shouldBeUp:
 			f.Verdict = record.Warn
-		case f.Verdict == record.Fail && !p.isActive() && p.Phys != physLinkUp && active[cardKey(p)] > 0 && (p.Card == "" || !shouldBeUp):
+		case hasNoLink && active[cardKey(p)] > 0 && (p.Card == "" || !shouldBeUp):
 			f.Verdict = record.Warn
 			f.Remedy = "another port of this NIC is active; if this one should be too, " + f.Remedy
 		}
