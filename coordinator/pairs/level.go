@@ -116,6 +116,12 @@ func (t *Table) findLevel(w Direction, l Limits) (Level, bool) {
 			healthy = worked
 		}
 	}
+	if most := portBests[(len(portBests)-1)/2]; median(healthy) < limit && most >= limit && !t.OneMachine {
+		// A third of the ports take part in most pairs. If only they miss the limit, the others are the level.
+		if others := t.samplesAmong(w, best, limit); median(others) >= limit {
+			healthy = others
+		}
+	}
 	tentative := false
 	if limit == 0 && nodes < minNodes && !t.OneMachine { // workers that compete for CPUs differ by chance
 		if s, ok := t.splitSlowNode(w); ok {
@@ -130,6 +136,16 @@ func (t *Table) findLevel(w Direction, l Limits) (Level, bool) {
 	lv.source = l.Source
 	lv.setMargin(straggler.PairBandwidth.NoisyMargin(lv.Noise / lv.Typical))
 	return lv, true
+}
+
+// samplesAmong returns the bandwidths of direction w between the units whose best reaches lowest.
+func (t *Table) samplesAmong(w Direction, best []float64, lowest float64) (gbps []float64) {
+	for _, s := range t.Bandwidth {
+		if u := t.units(s); s.Direction == w && min(best[u[0]], best[u[1]]) >= lowest {
+			gbps = append(gbps, s.Value)
+		}
+	}
+	return gbps
 }
 
 // topLevel returns the upper of two clearly separated levels in v, such as pairs within and between groups. If

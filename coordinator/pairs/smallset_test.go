@@ -111,3 +111,14 @@ func TestLevelsAndChanceInASmallSet(t *testing.T) {
 		expectByRule(t, rule, fmt.Sprint(c.twoLevels, c.chance), s.hasTwoLevels(), s.couldBeChance())
 	}
 }
+
+// Among three nodes, most pairs have the slow one. That does not make it a miss of every pair.
+func TestOneOfAFewNodesMissesTheLimit(t *testing.T) {
+	for nodes := 3; nodes < minNodes; nodes++ {
+		for gbps := 10.0; gbps <= 90; gbps += 5 {
+			if got := outcomeOf(t, slowAmong(nodes, gbps, hasNode1), Limits{BothGBps: 96}); got != "fail n1:fail" {
+				t.Errorf("%d nodes, n1 at %g GB/s: %s", nodes, gbps, got)
+			}
+		}
+	}
+}
