@@ -32,8 +32,18 @@ type slowPart struct {
 	intervals []SlowInterval
 }
 
+// isLikeRails reports whether p is ports of the rails, and was no slower than all of them, at the same time.
+func (p slowPart) isLikeRails(rails []int, intervals []SlowInterval) bool {
+	isElsewhere := func(rail int) bool { return !slices.Contains(rails, rail) }
+	return p.rails != nil && !slices.ContainsFunc(p.rails, isElsewhere) && coincide(p.intervals, intervals) &&
+		p.intervals[0].Factor < straggler.Drift.Limit(intervals[0].Factor)
+}
+
 // maxPValue is the significance level for flagging a part.
 const maxPValue = 1e-3
+
+// minConfirmations is the least number of slow transfers that no slow partner explains.
+const minConfirmations = 2
 
 // maxChanceParts is the number of parts that may be slow by chance after which the search ends: all pairs are then affected.
 const maxChanceParts = 8
@@ -66,6 +76,7 @@ func findSlowParts(nodes []string, all []sample, gone []bool, rounds int, find f
 			}
 			isBrief := func(x SlowInterval) bool { return x.To-x.From < minBaselineRounds } // other load does that
 			if lasting := slices.DeleteFunc(slices.Clone(intervals), isBrief); len(lasting) > 0 {
+				out = slices.DeleteFunc(out, func(p slowPart) bool { return p.isLikeRails(shared, lasting) })
 				out = append(out, slowPart{what: c.Subject(), intervals: lasting})
 			}
 			s.remove(slices.DeleteFunc(slices.Clone(s.ends), func(e portSide) bool { return !slices.Contains(shared, e.rail) }), intervals, false)
@@ -115,7 +126,12 @@ type candidate struct {
 }
 
 // series returns the best transfer of a port in each round, or NaN.
-func (s *partSearch) series(e portSide) []float64 { return s.fastestOf(s.of[e]) }
+func (s *partSearch) series(e portSide) []float64 { return s.fastestOf(s.of[e], s.isGone) }
+
+// wholeSeries also has the transfers with flagged parts.
+func (s *partSearch) wholeSeries(e portSide) []float64 {
+	return s.fastestOf(s.of[e], func(i int) bool { return s.gone[i] && !s.explained[i] })
+}
 
 // slowRailsWithout returns the rails on which even the best transfer between other nodes was slow in nine of ten rounds of
 // the intervals, so that no single port is the cause.
@@ -127,18 +143,19 @@ func (s *partSearch) slowRailsWithout(node, rails int, intervals []SlowInterval)
 		}
 	}
 	for rail, samples := range others {
-		base, in := splitByIntervals(s.fastestOf(samples), intervals)
-		if slices.Sort(in); len(in) > 0 && len(base) > 0 && in[len(in)/10]/stats.Median(base) > 1+(intervals[0].Factor-1)/2 {
+		if slowThroughout(s.fastestOf(samples, s.isGone), intervals, 1) {
 			slow = append(slow, rail)
 		}
 	}
 	return slow
 }
 
-func (s *partSearch) fastestOf(samples []int) []float64 {
+func (s *partSearch) isGone(sample int) bool { return s.gone[sample] }
+
+func (s *partSearch) fastestOf(samples []int, isIgnored func(sample int) bool) []float64 {
 	v := slices.Repeat([]float64{math.NaN()}, s.rounds)
 	for _, i := range samples {
-		if r := s.all[i].round; !s.gone[i] && !(v[r] < s.ratio[i]) {
+		if r := s.all[i].round; !isIgnored(i) && !(v[r] < s.ratio[i]) {
 			v[r] = s.ratio[i]
 		}
 	}
@@ -151,10 +168,7 @@ func (s *partSearch) slowest() (worst portSide, intervals []SlowInterval) {
 	for _, e := range s.ends {
 		c, known := s.found[e]
 		if !known {
-			v := s.series(e)
-			if c.intervals = s.find(v); len(c.intervals) > 0 {
-				c.score = slownessScore(v, c.intervals)
-			}
+			c = s.candidateOf(e)
 			s.found[e] = c
 		}
 		if c.score > most {
@@ -162,6 +176,19 @@ func (s *partSearch) slowest() (worst portSide, intervals []SlowInterval) {
 		}
 	}
 	return worst, intervals
+}
+
+// candidateOf returns when a port was slow. If its slow partners leave too few transfers to tell that, all show the time, and
+// the remaining ones must confirm it.
+func (s *partSearch) candidateOf(e portSide) candidate {
+	v := s.series(e)
+	intervals := s.find(v)
+	if intervals == nil && slices.ContainsFunc(s.of[e], func(i int) bool { return s.explained[i] }) {
+		if when := s.find(s.wholeSeries(e)); when != nil && slowThroughout(v, when, minConfirmations) {
+			intervals = when
+		}
+	}
+	return candidate{intervals, slownessScore(v, intervals)}
 }
 
 // slowWith returns the ports of the same node that were slow at the same time, and whether these are all.
@@ -243,6 +270,13 @@ func slowDuring(v []float64, intervals []SlowInterval) bool {
 	return len(in) > 0 && len(base) > 0 && stats.Median(in)/stats.Median(base) > 1+(intervals[0].Factor-1)/2
 }
 
+// slowThroughout reports whether v has at least so many rounds in the intervals, and was slow in nine of ten of them.
+func slowThroughout(v []float64, intervals []SlowInterval, rounds int) bool {
+	base, in := splitByIntervals(v, intervals)
+	slices.Sort(in)
+	return len(in) >= rounds && len(base) > 0 && in[len(in)/10]/stats.Median(base) > 1+(intervals[0].Factor-1)/2
+}
+
 // splitByIntervals returns the values outside and inside the intervals.
 func splitByIntervals(v []float64, intervals []SlowInterval) (base, in []float64) {
 	for i, x := range v {
@@ -286,15 +320,22 @@ func partName(node string, slow []portSide, whole bool, rails int) string {
 }
 
 // poissonP returns the probability of as many slow rounds as a port has in the intervals, at the rate seen in pairs
-// without its node and without a flagged part. If all pairs are occasionally slow, as on busy machines, no part is flagged.
+// without its node, a flagged part, or a port that was slow for just as long. If all pairs are occasionally slow, as on busy
+// machines, no part is flagged.
 func (s *partSearch) poissonP(port portSide, intervals []SlowInterval) float64 {
 	least := math.Inf(1) // threshold for a slow round: at least half of the slowdown
 	for _, x := range intervals {
 		least = min(least, max(straggler.GroupTime.Limit(1), 1+(x.Factor-1)/2))
 	}
+	lasting := map[portSide]bool{}
+	for _, e := range s.ends {
+		lasting[e] = slowThroughout(s.wholeSeries(e), intervals, minAbruptRounds)
+	}
 	slow, others := 1.0, 2.0 // a prior of one in two, so that the rate is never 0
 	for i, x := range s.all {
-		if x.a != port.node && x.b != port.node && !s.explained[i] {
+		ends := x.ends()
+		isExplained := s.explained[i] || lasting[port] && (lasting[ends[0]] || lasting[ends[1]]) && within(x.round, intervals)
+		if x.a != port.node && x.b != port.node && !isExplained {
 			others++
 			if s.ratio[i] > least {
 				slow++

@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -10,16 +11,18 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 )
 
 // A soak has nodes with two ranks and two rails. Its functions return how many times as long a part takes in a round.
 type soak struct {
 	nodes  int
+	rounds int // 0 for 120
 	port   func(round, node, rail int) float64
 	inside func(round, node int) float64
 }
 
-// slowParts returns what the findings of 120 rounds name: "n2 mlx5_1:1", "n2 inside", or for all nodes " inside" and " ".
+// slowParts returns what the findings name: "n2 mlx5_1:1", "n2 inside", or for all nodes " inside" and " ".
 func (s soak) slowParts() []string {
 	l, rng, order := NewLog(), rand.New(rand.NewPCG(1, 6)), pairs.Rounds(s.nodes, 0)
 	noise := func() float64 { return 1 + 0.005*rng.NormFloat64() }
@@ -28,7 +31,7 @@ func (s soak) slowParts() []string {
 	for n := range s.nodes {
 		hosts, verbs.Rails = append(hosts, fmt.Sprint("n", n)), append(verbs.Rails, "mlx5_0:1 LID 1", "mlx5_1:1 LID 2")
 	}
-	for round := range 120 {
+	for round := range cmp.Or(s.rounds, 120) {
 		l.Begin(time.Unix(int64(round), 0))
 		intra := record.Result{Op: "all_reduce", Scope: record.IntraScope, Bytes: 1 << 30, Ranks: 2, Groups: s.nodes, Hosts: hosts}
 		slowest := 0.0
@@ -78,6 +81,31 @@ func TestEverySlowPortHasAFinding(t *testing.T) {
 		}
 		if got := s.slowParts(); !slices.Equal(got, want) {
 			t.Errorf("%q, expected %q", got, want)
+		}
+	}
+}
+
+// However many ports slow down at once, each is named, or else their rail. No healthy one is.
+func TestPortsOfSeveralNodesSlowDownTogether(t *testing.T) {
+	for _, nodes := range skiptest.First(1, []int{9, 4, 6, 12}) {
+		for slow := 1; slow < nodes; slow++ {
+			for _, c := range []struct{ rounds, onset int }{{29, 7}, {120, 60}, {120, 113}} {
+				isBrief := c.rounds-c.onset < minBaselineRounds
+				if isBrief && 2*slow > nodes { // other load can do that
+					continue
+				}
+				s := soak{nodes: nodes, rounds: c.rounds, inside: func(int, int) float64 { return 1 }}
+				s.port = func(round, node, _ int) float64 { return from(round, c.onset, node < slow, 2) }
+				var want []string
+				for n := range slow {
+					want = append(want, fmt.Sprintf("n%d mlx5_0:1", n))
+				}
+				slices.Sort(want)
+				got := s.slowParts()
+				if isOfTheRail := 2*slow > nodes && slices.Equal(got, []string{" "}); !isOfTheRail && !slices.Equal(got, want) {
+					t.Errorf("%d of %d nodes from round %d of %d: %q", slow, nodes, c.onset, c.rounds, got)
+				}
+			}
 		}
 	}
 }
