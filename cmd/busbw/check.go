@@ -262,7 +262,7 @@ func (f *checkFlags) checkCaptures(stdin io.Reader, errs io.Writer) ([]record.Fi
 	found, err := capture.CheckFiles(f.from, capture.CheckOptions{
 		Stdin: stdin, Gbps: f.rate, Compare: compareFact, Warn: func(warnings []string) { warn(errs, warnings) },
 	})
-	return append(found, launch.CompareLinks(found)...), err
+	return launch.DiscountDownPorts(append(found, launch.CompareLinks(found)...)), err
 }
 
 // compareFact compares a fact of saved output by the rules for live nodes.

@@ -67,7 +67,7 @@ func (c *census) decisive(fault *fault) (out []*record.Finding) {
 		if !isFailureOfOne || isExplained && basis == findingid.Measured {
 			continue
 		}
-		isCommonError := f.ID == findingid.RDMACounters && c.central[symptomOf(f)] // the port's speed may still set it apart
+		isCommonError := f.ID == findingid.RDMACounters && c.isCentral(f) // the port's speed may still set it apart
 		out, isExplained = append(out, f), isExplained || basis != findingid.Circumstantial && !isCommonError
 	}
 	return out
@@ -102,7 +102,7 @@ func (c *census) isOwnLink(f *record.Finding) bool {
 	case f.ID == findingid.RDMACounters && c.busy[f.Node]: // they also rise when a job's peer fails
 		return false
 	}
-	return !c.central[symptomOf(f)]
+	return !c.isCentral(f)
 }
 
 // isSlowItself reports whether neither the limit, nor the set-up, nor a switch explains a failed test.

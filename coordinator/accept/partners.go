@@ -33,14 +33,24 @@ func (r *Report) Unfit(n *NodeReport) string {
 	return ""
 }
 
+// SharesACause reports whether a node has a failure with a common cause, such as a switch, that concerns a node to accept.
+func (r *Report) SharesACause(node string) bool {
+	isOfNode := func(f *fault) bool { return f.root.finding.Node == node && f.verdict == record.Fail }
+	return slices.ContainsFunc(r.Causes, func(c Cause) bool {
+		return c.group != nil && c.group.cause != "" && len(c.Nodes) > 0 && slices.ContainsFunc(c.group.members, isOfNode)
+	})
+}
+
 // anyHas reports whether one of the nodes to accept failed a trial.
 func (r *Report) anyHas(key trialKey) bool {
 	return slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return r.shared.trials[key].failed[n.Node] })
 }
 
-// AllExcluded reports whether every node to accept has a failure that most nodes do not share.
+// AllExcluded reports whether every node to accept has a failure that most nodes do not share, or whose common cause is known.
 func (r *Report) AllExcluded() bool {
-	return !slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return !slices.ContainsFunc(n.Findings, r.shared.setsApart) })
+	return !slices.ContainsFunc(r.Nodes, func(n NodeReport) bool {
+		return !slices.ContainsFunc(n.Findings, r.shared.setsApart) && !r.SharesACause(n.Node)
+	})
 }
 
 // AloneText says what the acceptance of a single node leaves open.

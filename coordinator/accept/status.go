@@ -3,6 +3,7 @@ package accept
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
@@ -46,14 +47,18 @@ func (r *Report) Statuses() (out []NodeStatus) {
 	return out
 }
 
-// A symptom is a failure that may have one cause on all nodes that show it. For ports, the state is part of it.
-type symptom struct{ id, state string }
+// A symptom is a failure that may have one cause on all nodes that show it.
+type symptom struct{ id, port, state string }
 
 func symptomOf(f *record.Finding) symptom {
-	if f.ID == findingid.RDMAPortState {
-		return symptom{f.ID, cmp.Or(f.State, f.Got)} // workers of earlier releases send no state
+	state := cmp.Or(f.State, f.Got) // workers of earlier releases send only the texts
+	switch {
+	case f.ID != findingid.RDMAPortState:
+		return symptom{id: f.ID}
+	case strings.HasPrefix(state, record.PortInit): // one subnet manager serves all ports
+		return symptom{id: f.ID, state: state}
 	}
-	return symptom{id: f.ID}
+	return symptom{f.ID, cmp.Or(f.Device.String(), f.Subject), state}
 }
 
 // A group is a set of nodes that are compared with each other.
@@ -81,8 +86,8 @@ type census struct {
 	measured int   // those whose devices could be used
 
 	shared     *sharing
-	anyPassed  bool             // a measured node passed all but what most share, which shows that the set-up works
-	central    map[symptom]bool // of the fabric: most nodes have it, on the same port
+	anyPassed  bool            // a measured node passed all but what most share, which shows that the set-up works
+	symptoms   map[symptom]int // the nodes that have each
 	fit        map[string]fit
 	busy       map[string]bool // by node: another job uses its GPUs
 	badSetup   map[string]bool // by node: it fails a check of the set-up that most nodes pass
@@ -90,7 +95,7 @@ type census struct {
 }
 
 func (in *Input) takeCensus(r *Report) *census {
-	c := &census{central: map[symptom]bool{}, fit: r.fit, hasProfile: r.Profile != ""}
+	c := &census{symptoms: map[symptom]int{}, fit: r.fit, hasProfile: r.Profile != ""}
 	c.busy, c.badSetup = map[string]bool{}, map[string]bool{}
 	nodes := slices.Concat(r.Nodes, r.Partners)
 	var lists [][]record.Finding
@@ -98,21 +103,13 @@ func (in *Input) takeCensus(r *Report) *census {
 		lists = append(lists, n.Findings)
 	}
 	c.shared = in.newSharing(lists...)
-	type place struct {
-		symptom
-		port string
-	}
-	places := map[place]int{}
 	for _, n := range nodes {
-		failed, at, isApart := map[string]bool{}, map[place]bool{}, false
+		failed, at, isApart := map[string]bool{}, map[symptom]bool{}, false
 		for i := range n.Findings {
 			if f := &n.Findings[i]; f.Verdict == record.Fail {
-				p := place{symptom: symptomOf(f)}
-				if f.ID == findingid.RDMAPortState {
-					p.port = cmp.Or(f.Device.String(), f.Subject)
-				}
-				places[p] += stats.Bit(!at[p])
-				failed[f.ID], at[p] = true, true
+				s := symptomOf(f)
+				c.symptoms[s] += stats.Bit(!at[s])
+				failed[f.ID], at[s] = true, true
 				if !c.shared.has(f) {
 					isApart = true
 					c.badSetup[n.Node] = c.badSetup[n.Node] || findingid.Of(f.ID).Kind == findingid.Setup
@@ -132,10 +129,12 @@ func (in *Input) takeCensus(r *Report) *census {
 			c.anyPassed = c.anyPassed || isPassing(n.Verdict) || n.Verdict == record.Fail && !isApart
 		}
 	}
-	for p, nodes := range places {
-		c.central[p.symptom] = c.central[p.symptom] || isMost(nodes, c.tested.nodes)
-	}
 	return c
+}
+
+// isCentral reports whether most nodes have the symptom of f, so that its cause may be in the fabric.
+func (c *census) isCentral(f *record.Finding) bool {
+	return isMost(c.symptoms[symptomOf(f)], c.tested.nodes)
 }
 
 // fit is how far the tests apply to a node.

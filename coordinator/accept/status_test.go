@@ -241,11 +241,9 @@ func TestStatusOfFailuresOfTheFabric(t *testing.T) {
 	expect("errors on any port of most nodes", "uup", on(errors, "n0", 0, ""), on(errors, "n1", 1, ""))
 	expect("errors on two ports of one node", "fpp", on(errors, "n0", 0, ""), on(errors, "n0", 1, ""))
 	expect("one port in different states", "ffp", on(port, "n0", 0, down), on(port, "n1", 0, record.PortInit))
-	found := []record.Finding{on(port, "n1", 0, down)}
-	for rail := range 8 {
-		found = append(found, on(port, "n0", rail, down))
-	}
+	found := []record.Finding{on(port, "n0", 0, down), on(port, "n1", 0, down)}
 	expect("one port down on most nodes", "uup", found...)
+	expect("and another port on one of them", "fup", append(found, on(port, "n0", 1, down))...)
 }
 
 func TestHowFarTheTestsFitANode(t *testing.T) {

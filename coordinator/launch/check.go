@@ -102,7 +102,7 @@ func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch
 		facts = append(facts, NodeFacts{name, members[i].Machine, a.Facts})
 		out = append(out, skew[i].finding(name))
 	}
-	return slices.Concat(ComparePartitions(out), CompareFacts(facts), CompareLinks(out)), ctx.Err()
+	return DiscountDownPorts(slices.Concat(ComparePartitions(out), CompareFacts(facts), CompareLinks(out))), ctx.Err()
 }
 
 // findingsOf returns the findings, whose node and verdict are not trusted.
@@ -345,9 +345,7 @@ func checkDistinct(f factRule, name string, by map[string][]string, machine map[
 }
 
 func checkEqual(f factRule, name string, by map[string][]string, n int) []record.Finding {
-	values := slices.SortedFunc(maps.Keys(by), func(a, b string) int {
-		return cmp.Or(len(by[b])-len(by[a]), strings.Compare(factText(a), factText(b)))
-	})
+	values := commonestFirst(by)
 	if len(values) == 1 {
 		return []record.Finding{{ID: findingid.NodesEqual, Verdict: record.Pass, Subject: name,
 			Got: factText(values[0]), Want: "equal on all nodes"}}
@@ -358,9 +356,7 @@ func checkEqual(f factRule, name string, by map[string][]string, n int) []record
 		evidence = append(evidence, record.Evidence{From: listNodes(by[v]), Value: factText(v)})
 	}
 	if len(most)*2 <= n {
-		return []record.Finding{{ID: findingid.NodesEqual, Verdict: withoutMajority(f.verdict), Subject: name,
-			Got: describeSplit(values, by), Want: "equal on all nodes", Evidence: evidence,
-			Device: countedDevices(name), Difference: difference, Remedy: "decide which is right; " + f.remedy}}
+		return []record.Finding{splitFinding(f, difference, evidence)}
 	}
 	var out []record.Finding
 	for _, v := range values[1:] {
@@ -375,6 +371,20 @@ func checkEqual(f factRule, name string, by map[string][]string, n int) []record
 		}
 	}
 	return out
+}
+
+// commonestFirst returns the values of a fact. by holds the nodes with each.
+func commonestFirst(by map[string][]string) []string {
+	return slices.SortedFunc(maps.Keys(by), func(a, b string) int {
+		return cmp.Or(len(by[b])-len(by[a]), strings.Compare(factText(a), factText(b)))
+	})
+}
+
+// splitFinding reports a difference without saying which nodes are wrong.
+func splitFinding(rule factRule, d *record.Difference, evidence []record.Evidence) record.Finding {
+	return record.Finding{ID: findingid.NodesEqual, Verdict: withoutMajority(rule.verdict), Subject: d.Fact,
+		Got: describeSplit(commonestFirst(d.Nodes), d.Nodes), Want: "equal on all nodes", Evidence: evidence,
+		Device: countedDevices(d.Fact), Difference: d, Remedy: "decide which is right; " + rule.remedy}
 }
 
 // describeSplit lists the nodes that have each value, for a fact without a majority.

@@ -151,6 +151,7 @@ func (a *acceptRun) reviewLineup() error {
 	if a.lineup == nil {
 		return nil
 	}
+	a.findCables()
 	r := accept.Judge(a.input)
 	partnersMatter := slices.ContainsFunc(r.Statuses(), func(s accept.NodeStatus) bool { return s.Status != accept.Failed })
 	switch {
@@ -204,6 +205,9 @@ func (a *acceptRun) nodesForAVerdict() int {
 
 // whyFaulty returns why a partner is faulty or busy, or "".
 func whyFaulty(partner cluster.Member, r *accept.Report) string {
+	if r.SharesACause(partner.Host) { // without it, the fault would look like the named node's own
+		return ""
+	}
 	for i := range r.Partners {
 		if n := &r.Partners[i]; n.Node == partner.Host && r.Unfit(n) != "" {
 			return r.Unfit(n)

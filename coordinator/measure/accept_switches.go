@@ -36,8 +36,15 @@ func (a *acceptRun) withFarEnds(ctx context.Context, tests func() error) error {
 		found, count := ends.End(ctx, a.testedPorts(ctx))
 		a.input.Findings, a.input.SwitchPorts = append(a.input.Findings, found...), &count
 	}
-	a.input.Cables = ends.Cables(a.input.Topologies)
+	a.findCables()
 	return err
+}
+
+// findCables adds the far ends of the ports that have been seen so far to the evidence.
+func (a *acceptRun) findCables() {
+	if ends := a.opts.FarEnds; ends != nil {
+		a.input.Cables = ends.Cables(a.input.Topologies)
+	}
 }
 
 func (a *acceptRun) testedPorts(ctx context.Context) []record.TestedPort {

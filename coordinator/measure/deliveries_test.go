@@ -146,6 +146,8 @@ func TestLimitAmongHealthyParts(t *testing.T) {
 			peerCopies, faulty(slowNVLinks, 0.88, 3, 4)),
 		deliveryOf("few ports", "????????", []string{"pairs" + none}, limitOfPorts(0.98)),
 		deliveryOf("three nodes", "???", []string{"pairs" + none}, limitOfPorts(0.981)),
+		deliveryOf("the ports of a third of the nodes", "puppuppup", []string{"pairs" + none},
+			limitOfPorts(0.965), faulty(badCable, 0.965, allRails, 1, 4, 7)),
 		deliveryOf("most ports", "uuuuuu", []string{"pairs" + none}, limitOfPorts(0.987)),
 		deliveryOf("the ports of two nodes", "??", []string{"nic-loopback" + none}, loopback),
 		deliveryOf("copies to the host", "??????", []string{"gpu-copy" + none}, limitOf("test: device to host, bytes: 1MiB", 54.2)),
@@ -196,24 +198,34 @@ func (railSwitches) Cables(nodes []record.Topology) (cables []record.Cable) {
 	return cables
 }
 
+// racksOfFour gives every four nodes a leaf switch.
+func racksOfFour(d *delivery) {
+	d.opts.Leaves.ByNode = map[string]string{}
+	for node := range d.Nodes {
+		d.opts.Leaves.ByNode[simcluster.Host(node)] = fmt.Sprint("rack", node/4)
+	}
+}
+
 func TestPortsOfOneSwitch(t *testing.T) {
 	const cable, check = "pairs swap the cable", " check that switch"
 	cabled := func(d *delivery) { d.opts.FarEnds = railSwitches{} }
-	leaves := func(d *delivery) {
-		d.opts.Leaves.ByNode = map[string]string{}
-		for node := range d.Nodes {
-			d.opts.Leaves.ByNode[simcluster.Host(node)] = fmt.Sprint("rack", node/4)
-		}
-	}
 	slow, down := faulty(badCable, 0.6, 3, 4, 5, 6, 7), faulty(deadPort, 0, 3, 4, 5, 6, 7)
 	checkDeliveries(t,
 		deliveryOf("slow, and a cable elsewhere", "pfppuuuup", []string{cable, "pairs" + check}, cabled, slow, faulty(badCable, 0.6, 0, 1)),
 		deliveryOf("down", "ppppuuuup", []string{"rdma-port-state" + check}, cabled, down),
-		deliveryOf("down on a leaf", "ppppuuuup", []string{"rdma-port-state" + check}, leaves, down),
+		deliveryOf("down on a leaf", "ppppuuuup", []string{"rdma-port-state" + check}, racksOfFour, down),
 		deliveryOf("two switches", "ppppuuuup", []string{"rdma-port-state" + check, "pairs" + check}, cabled, slow,
 			faulty(deadPort, 0, 1, 4, 5, 6, 7)),
 		deliveryOf("one of them is slower still", "ppppuuufp", []string{cable, "pairs" + check}, cabled, slow, faulty(badCable, 0.2, 3, 7)),
 		deliveryOf("a re-test", "----uuuu----", []string{"pairs" + check}, cabled, slow, retestOf(4, 5, 6, 7)),
+		deliveryOf("a re-test of one node", "----u-------", []string{"pairs" + check}, cabled, slow, retestOf(4)),
+		deliveryOf("a re-test of one node whose port is down", "-----u------", []string{"rdma-port-state" + check}, cabled, down, retestOf(5)),
+		deliveryOf("a re-test of two nodes, with a limit for their block", "-----uu-----", []string{"pairs" + check}, cabled, slow, retestOf(5, 6),
+			limitOf("test: all_reduce, scope: global, engine: nccl, nodes: 2, max_nodes: 2, bytes: 1GiB", 340)),
+		deliveryOf("a re-test of their healthy neighbour", "--------p---", nil, cabled, slow, retestOf(8)),
+		deliveryOf("a re-test of one node, and a healthy one", "-----u----p-", []string{"pairs" + check}, cabled, slow, retestOf(5, 10)),
+		deliveryOf("down on most nodes, and another port on one", "ppfuuuu", []string{"rdma-port-state seated", "rdma-port-state seated"},
+			faulty(deadPort, 0, 3, 3, 4, 5, 6), faulty(deadPort, 0, 1, 2)),
 		deliveryOf("one port works", "ppppfffpp", []string{cable, cable, cable}, cabled, faulty(badCable, 0.6, 3, 4, 5, 6)),
 		deliveryOf("only two nodes", "ppppff", []string{cable, cable}, cabled, faulty(badCable, 0.6, 3, 4, 5)),
 		deliveryOf("their rates differ", "ppppfff", []string{cable, cable, cable}, cabled,
@@ -283,6 +295,11 @@ func TestSlowdownsInTheSoak(t *testing.T) {
 			differIn("NVIDIA driver", 1, 3, 5), port(0.7, 0, 1), hot(3), hot(5)),
 		deliveryOf("a switch, and one of its ports is slower still", "ppppuuuf", []string{module, "soak check that switch"},
 			func(d *delivery) { d.opts.FarEnds = railSwitches{} }, port(0.7, 2, 4), port(0.7, 2, 5), port(0.7, 2, 6), port(0.25, 2, 7)),
+		deliveryOf("all ports of a third of the nodes", "ppppuuuupppp", []string{"soak check that switch"}, racksOfFour, func(d *delivery) {
+			for i := range 16 {
+				inSoak(badCable, 0.6, i%4, 4+i/4, 150*time.Second)(d)
+			}
+		}),
 		deliveryOf("a GPU and a port", "fpfpp", []string{module, cooling}, hot(2), inSoak(badCable, 0.5, 0, 0, 150*time.Second)),
 		deliveryOf("in a re-test", "--f----", []string{cooling}, hot(2), retestOf(2)),
 		deliveryOf("most nodes, each at another rate", "uffpp", []string{cooling, cooling, cooling},

@@ -174,7 +174,7 @@ func plantParts(sim *simcluster.Cluster, faults ...partFault) {
 			"RDMA interface MTU": fmt.Sprint(n, " × 4092"),
 		}})
 	}
-	sim.Findings = append(sim.Findings, launch.CompareFacts(facts)...)
+	sim.Findings = launch.DiscountDownPorts(append(sim.Findings, launch.CompareFacts(facts)...))
 }
 
 // Two slow paths of one GPU are two faults, also if no check shows them.

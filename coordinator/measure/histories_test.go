@@ -27,8 +27,10 @@ func regressionSeeds(test string) []uint64 {
 			731068, // a port at 22 %, among few nodes that just miss the limit
 			840767, // all blocks miss a limit alike, and the pairs were not measured
 			841231, // two nodes just miss the limit, and one has a failed check
+			950022, // one of three nodes has its only port at 80 %
 		},
 		"TestHistoriesOfParts": {
+			950879, // most nodes have a dead port, so the healthy ones differ from most
 			730253, // a port at the threshold of the comparison
 			730542, // a port loses 9 % in the soak
 			840018, // the NVLinks of a GPU lose 8 % in the soak

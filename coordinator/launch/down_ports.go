@@ -1,0 +1,43 @@
+package launch
+
+import (
+	"slices"
+
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+)
+
+// DiscountDownPorts withdraws the blame from a node that differs from most in its active ports, if these others have
+// more ports down. The difference is then reported once, as one without a majority.
+func DiscountDownPorts(findings []record.Finding) (out []record.Finding) {
+	down := map[string]int{} // ports by node
+	for _, f := range findings {
+		if f.ID == findingid.RDMAPortState && f.Verdict == record.Fail {
+			down[f.Node]++
+		}
+	}
+	fewestDown := map[*record.Difference]int{} // among the nodes of the majority
+	reported := map[*record.Difference]bool{}
+	for _, f := range findings {
+		d := f.Difference
+		if d == nil || f.Node == "" || !countsActivePorts(d.Fact) {
+			out = append(out, f)
+			continue
+		}
+		if _, known := fewestDown[d]; !known {
+			most := d.Nodes[commonestFirst(d.Nodes)[0]]
+			fewestDown[d] = down[slices.MinFunc(most, func(a, b string) int { return down[a] - down[b] })]
+		}
+		switch {
+		case down[f.Node] >= fewestDown[d]:
+			out = append(out, f)
+		case !reported[d]:
+			out, reported[d] = append(out, splitFinding(ruleFor(d.Fact), d, f.Evidence)), true
+		}
+	}
+	return out
+}
+
+func countsActivePorts(fact string) bool {
+	return fact == "RDMA ports active" || fact == "RDMA port rates" || fact == "RDMA interface MTU"
+}

@@ -1,0 +1,48 @@
+package launch
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+)
+
+func TestNodesWithPortsDownMakeNoMajority(t *testing.T) {
+	type node struct{ active, down int }
+	for name, c := range map[string]struct {
+		nodes  []node
+		failed []string
+		splits int // warnings that name no node
+	}{
+		"one node has a port down":    {[]node{{7, 1}, {8, 0}, {8, 0}}, []string{"n0"}, 0},
+		"most have a port down":       {[]node{{7, 1}, {7, 1}, {7, 1}, {8, 0}, {8, 0}}, nil, 1},
+		"and one has two":             {[]node{{7, 1}, {7, 1}, {7, 1}, {6, 2}, {8, 0}}, []string{"n3"}, 1},
+		"one node has an extra port":  {[]node{{8, 0}, {8, 0}, {9, 0}}, []string{"n2"}, 0},
+		"all have an unused port too": {[]node{{8, 1}, {8, 1}, {9, 1}}, []string{"n2"}, 0},
+	} {
+		var facts []NodeFacts
+		var findings []record.Finding
+		for i, n := range c.nodes {
+			host := fmt.Sprint("n", i)
+			facts = append(facts, NodeFacts{Node: host, Facts: map[string]string{"RDMA ports active": fmt.Sprint(n.active)}})
+			for range n.down {
+				findings = append(findings, record.Finding{ID: findingid.RDMAPortState, Verdict: record.Fail, Node: host})
+			}
+		}
+		var failed []string
+		splits := 0
+		for _, f := range DiscountDownPorts(append(findings, CompareFacts(facts)...)) {
+			switch {
+			case f.ID == findingid.NodesEqual && f.Verdict == record.Fail:
+				failed = append(failed, f.Node)
+			case f.Verdict == record.Warn && f.Node == "":
+				splits++
+			}
+		}
+		if !slices.Equal(failed, c.failed) || splits != c.splits {
+			t.Errorf("%s: %v fail, with %d warnings; want %v and %d", name, failed, splits, c.failed, c.splits)
+		}
+	}
+}
