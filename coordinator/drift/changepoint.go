@@ -15,6 +15,9 @@ type SlowInterval struct {
 	Factor   float64
 }
 
+// isBrief reports whether other load may have caused the interval.
+func (x SlowInterval) isBrief() bool { return x.To-x.From < minBaselineRounds }
+
 const (
 	// minZScore is what the standardized rank sum of the most unusual range must exceed. Rounds in random order, of
 	// any distribution, do so in fewer than one of 10 000 series (see TestChance).

@@ -93,9 +93,17 @@ func (s *insideSeries) judge(rounds int) (nodes []slowPart, ofMost []SlowInterva
 	})
 	for node, seconds := range s.seconds {
 		isNamed := slices.ContainsFunc(nodes, func(p slowPart) bool { return p.node == node })
-		if !isNamed && len(slowOrAbruptIntervals(seconds)) > 0 {
-			return nodes, slowOrAbruptIntervals(s.typical(rounds))
+		if !isNamed && len(sharedIntervals(seconds)) > 0 {
+			return nodes, sharedIntervals(s.typical(rounds))
 		}
 	}
 	return nodes, nil // each slow node stands out, however many they are
+}
+
+// sharedIntervals finds a slowdown for which no other node is a control. If it is small, it must last, and not be a warm-up.
+func sharedIntervals(v []float64) []SlowInterval {
+	if found := slowOrAbruptIntervals(v); found != nil {
+		return found
+	}
+	return slices.DeleteFunc(findIntervals(v, straggler.GroupTime.Margin()), func(x SlowInterval) bool { return x.From == 0 || x.isBrief() })
 }

@@ -74,8 +74,7 @@ func findSlowParts(nodes []string, all []sample, gone []bool, rounds int, find f
 			if len(shared) == rails {
 				c = pairs.Culprit{Kind: pairs.All}
 			}
-			isBrief := func(x SlowInterval) bool { return x.To-x.From < minBaselineRounds } // other load does that
-			if lasting := slices.DeleteFunc(slices.Clone(intervals), isBrief); len(lasting) > 0 {
+			if lasting := slices.DeleteFunc(slices.Clone(intervals), SlowInterval.isBrief); len(lasting) > 0 {
 				out = slices.DeleteFunc(out, func(p slowPart) bool { return p.isLikeRails(shared, lasting) })
 				out = append(out, slowPart{what: c.Subject(), intervals: lasting})
 			}

@@ -138,6 +138,20 @@ func TestSlowdownOfWholeRailsNamesNoPort(t *testing.T) {
 	}
 }
 
+// The rank-sum test needs more rounds than a short soak has.
+func TestSlowdownInsideMostNodesOfAShortSoak(t *testing.T) {
+	for name, c := range map[string]struct {
+		from, to int
+		want     []string
+	}{"lasting": {9, 29, []string{" inside"}}, "brief": {9, 16, nil}, "warm-up": {0, 11, nil}} {
+		s := soak{nodes: 6, rounds: 29, port: func(int, int, int) float64 { return 1 }}
+		s.inside = func(round, node int) float64 { return from(round, c.from, node < 4 && round < c.to, 1.14) }
+		if got := s.slowParts(); !slices.Equal(got, c.want) {
+			t.Errorf("%s: %q, expected %q", name, got, c.want)
+		}
+	}
+}
+
 func TestSlowdownInsideANode(t *testing.T) {
 	for name, c := range map[string]struct {
 		inside func(round, node int) float64
