@@ -385,7 +385,8 @@ func blamesOnlyOnEvidence(t *testing.T, s *acceptStory) {
 // Rule 3: nodes that are lost never cost the others their verdict, while enough remain to measure.
 func lostNodesCostNoVerdict(t *testing.T, s *acceptStory) {
 	healthy := slices.DeleteFunc(s.unaffected(), s.lacksLibrary)
-	if !s.canFinish() || s.allMissTheLimit() || len(healthy) < s.enough() {
+	lacksPartner := len(slices.DeleteFunc(slices.Clone(healthy), s.mayFailAmongFew)) == 1 // failed nodes take no part in collectives
+	if !s.canFinish() || s.allMissTheLimit() || len(healthy) < s.enough() || lacksPartner {
 		return
 	}
 	healthy = slices.DeleteFunc(healthy, s.mayMissNarrowly)
