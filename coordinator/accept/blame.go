@@ -108,7 +108,7 @@ func (c *census) isOwnLink(f *record.Finding) bool {
 // isSlowItself reports whether neither the limit, nor the set-up, nor a switch explains a failed test.
 func (c *census) isSlowItself(f *record.Finding) bool {
 	switch {
-	case c.shared.has(f), c.fit[f.Node] != measurable, c.busy[f.Node]:
+	case c.shared.has(f), c.fit[f.Node] != measurable, c.busy[f.Node], f.Measured.OfPaths:
 		return false
 	case c.badSetup[f.Node] && !isSpeed(f): // it can break any test
 		return false

@@ -29,6 +29,7 @@ type slowPart struct {
 	node      string // "" for a path
 	rails     []int  // those of its slow ports
 	inside    bool   // the collective within the node was slow, and not a port
+	ofPaths   bool   // its ports stayed fast with some partners
 	intervals []SlowInterval
 }
 
@@ -84,16 +85,20 @@ func findSlowParts(nodes []string, all []sample, gone []bool, rounds int, find f
 		}
 		slow, whole := s.slowWith(worst, intervals)
 		isChance := s.poissonP(worst, intervals) > maxPValue
+		ofPaths := s.dependsOnPartner(worst, intervals) // before its transfers are marked
 		partners := s.remove(slow, intervals, !isChance)
 		if isChance {
 			byChance++
 			continue
 		}
-		b := slowPart{what: partName(nodes[worst.node], slow, whole, rails), node: nodes[worst.node], intervals: intervals}
+		b := slowPart{what: partName(nodes[worst.node], slow, whole, rails), node: nodes[worst.node], ofPaths: ofPaths, intervals: intervals}
 		for _, e := range slow {
 			b.rails = append(b.rails, e.rail)
 		}
 		b.rails = slices.Compact(slices.Sorted(slices.Values(b.rails)))
+		if ofPaths {
+			b.what += " with some partners"
+		}
 		if len(partners) == 1 {
 			c := pairs.Culprit{Kind: pairs.Path, Nodes: []string{nodes[min(partners[0], worst.node)], nodes[max(partners[0], worst.node)]}}
 			b = slowPart{what: string(c.Kind) + " " + c.Subject(), intervals: intervals}
@@ -203,6 +208,29 @@ func (s *partSearch) slowWith(worst portSide, intervals []SlowInterval) (slow []
 		}
 	}
 	return slow, whole
+}
+
+// dependsOnPartner reports whether a port has been slow again and again with some partners, and fast with others in between, as
+// behind a slow uplink. A port that is slow now and then is so with any partner.
+func (s *partSearch) dependsOnPartner(port portSide, intervals []SlowInterval) bool {
+	type meetings struct{ slow, fast int }
+	with, least := map[int]meetings{}, 1+(intervals[0].Factor-1)/2
+	saysNothing := func(i int) bool { return s.all[i].round < intervals[0].From || s.gone[i] && s.ratio[i] > least }
+	samples := slices.DeleteFunc(slices.Clone(s.of[port]), saysNothing)
+	for len(samples) > 0 && s.ratio[samples[len(samples)-1]] <= least { // it may have recovered
+		samples = samples[:len(samples)-1]
+	}
+	for _, i := range samples {
+		partner := s.all[i].a + s.all[i].b - port.node
+		m, isSlow := with[partner], s.ratio[i] > least
+		with[partner] = meetings{m.slow + stats.Bit(isSlow), m.fast + stats.Bit(!isSlow)}
+	}
+	var fastPartners, repeats, exceptions int
+	for _, m := range with {
+		fastPartners += stats.Bit(m.fast > m.slow)
+		repeats, exceptions = repeats+max(m.slow, m.fast)-1, exceptions+min(m.slow, m.fast)
+	}
+	return min(fastPartners, len(with)-fastPartners, repeats) >= minConfirmations && 10*exceptions <= repeats
 }
 
 // remove marks the transfers of ports in the intervals, and returns the nodes at their other ends.

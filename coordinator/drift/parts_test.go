@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,9 +21,10 @@ type soak struct {
 	rounds int // 0 for 120
 	port   func(round, node, rail int) float64
 	inside func(round, node int) float64
+	path   func(round, a, b int) float64 // may be nil
 }
 
-// slowParts returns what the findings name: "n2 mlx5_1:1", "n2 inside", or for all nodes " inside" and " ".
+// slowParts returns what the findings name: "n2 mlx5_1:1", "n2 paths", "n2 inside", or for all nodes " inside" and " ".
 func (s soak) slowParts() []string {
 	l, rng, order := NewLog(), rand.New(rand.NewPCG(1, 6)), pairs.Rounds(s.nodes, 0)
 	noise := func() float64 { return 1 + 0.005*rng.NormFloat64() }
@@ -38,6 +40,9 @@ func (s soak) slowParts() []string {
 		for n := range s.nodes {
 			seconds := s.inside(round, n) * noise()
 			intra.RankP50, slowest = append(intra.RankP50, seconds, seconds), max(slowest, seconds, s.port(round, n, 0), s.port(round, n, 1))
+			if s.path != nil {
+				slowest = max(slowest, s.path(round, n, (n+1)%s.nodes))
+			}
 		}
 		intra.Seconds = []float64{slices.Max(intra.RankP50)}
 		l.Add("intra", intra)
@@ -47,6 +52,9 @@ func (s soak) slowParts() []string {
 			for _, x := range order[round%len(order)] {
 				for rail := range 2 {
 					seconds := max(s.port(round, x[0], rail), s.port(round, x[1], rail)) * noise()
+					if s.path != nil {
+						seconds *= s.path(round, x[0], x[1])
+					}
 					p.Pairs, p.RankP50 = append(p.Pairs, record.Pair{A: x[0], B: x[1], Rail: rail}), append(p.RankP50, seconds, seconds)
 				}
 			}
@@ -58,6 +66,9 @@ func (s soak) slowParts() []string {
 		part := slices.Concat(f.Ports, []string{""})[0]
 		if f.Inside {
 			part = "inside"
+		}
+		if f.OfPaths {
+			part = "paths"
 		}
 		named[f.Node+" "+part] = true
 	}
@@ -106,6 +117,41 @@ func TestPortsOfSeveralNodesSlowDownTogether(t *testing.T) {
 					t.Errorf("%d of %d nodes from round %d of %d: %q", slow, nodes, c.onset, c.rounds, got)
 				}
 			}
+		}
+	}
+}
+
+// In racks of four, the uplinks of one rack or of all slow down. Each pair is measured at least twice after that.
+func TestSlowUplinksNameNoPort(t *testing.T) {
+	for _, nodes := range skiptest.First(1, []int{12, 8, 16, 21}) {
+		for _, after := range []int{2 * nodes, 100} {
+			for _, ofAll := range []bool{false, true} {
+				s := soak{nodes: nodes, rounds: 60 + after, port: func(int, int, int) float64 { return 1 }}
+				s.inside = func(int, int) float64 { return 1 }
+				s.path = func(round, a, b int) float64 {
+					return from(round, 60, a/4 != b/4 && (ofAll || a/4 == 1 || b/4 == 1), 1.6)
+				}
+				got := s.slowParts()
+				if slices.ContainsFunc(got, func(part string) bool { return strings.Contains(part, "mlx5") }) || got == nil {
+					t.Errorf("%d nodes, %d slow rounds, all racks: %t: %q", nodes, after, ofAll, got)
+				}
+			}
+		}
+	}
+}
+
+func TestPortThatIsSlowNowAndThenIsNamed(t *testing.T) {
+	for seed := range uint64(len(skiptest.First(4, make([]int, 40)))) {
+		r := rand.New(rand.NewPCG(seed, 2))
+		s, slow := soak{nodes: 5 + r.IntN(12), inside: func(int, int) float64 { return 1 }}, map[int]bool{}
+		for round, share := 60, 0.6+0.35*r.Float64(); round < 120; round++ {
+			slow[round] = r.Float64() < share
+		}
+		s.port = func(round, node, rail int) float64 {
+			return from(round, 60, slow[round] && node == 2 && rail == 1, 1.6)
+		}
+		if got := s.slowParts(); !slices.Contains(got, "n2 mlx5_1:1") {
+			t.Errorf("seed %d: %q", seed, got)
 		}
 	}
 }

@@ -26,6 +26,8 @@ type Finding struct {
 	Ports  []string `json:"-"` // the slow ports of Node: "mlx5_2:1", or without RDMA "rail 2"
 	Inside bool     `json:"-"` // the collective within the nodes was slow: that of Node, or else of most
 	Share  float64  `json:"-"` // the fraction of its earlier rate that the part kept, at worst
+	// OfPaths means that Ports stayed fast with some partners, so that the cause is beyond their switch ports.
+	OfPaths bool `json:"-"`
 
 	ofCases bool // What names groups of cases, not a part
 }
@@ -240,7 +242,7 @@ func (l *Log) findingsOfCases(s slowdown, parts []slowPart, times int) (out []Fi
 }
 
 func (l *Log) withPart(f Finding, p slowPart) Finding {
-	f.Node, f.Inside, f.Share = p.node, p.inside, 1
+	f.Node, f.Inside, f.OfPaths, f.Share = p.node, p.inside, p.ofPaths, 1
 	for _, x := range p.intervals {
 		f.Share = min(f.Share, 1/x.Factor)
 	}

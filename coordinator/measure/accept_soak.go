@@ -207,7 +207,7 @@ func soakFindings(r *drift.Report, load time.Duration) (out []record.Finding) {
 func slowdownFindings(f *drift.Finding) (out []record.Finding) {
 	x := record.Finding{ID: findingid.Soak, Verdict: record.Fail, Node: f.Node, Subject: "performance under load", Got: f.String(),
 		Want: "no slowdown", Remedy: "check what changed at the same time: temperature (fans, airflow), clocks, link flaps"}
-	x.Measured.Network, x.Measured.Kept = !f.Inside, f.Share
+	x.Measured.Network, x.Measured.Kept, x.Measured.OfPaths = !f.Inside, f.Share, f.OfPaths
 	if f.Node != "" && f.Inside {
 		x.Device.Class = record.GPUs
 		x.Remedy = "check the cooling and the clocks of its GPUs (nvidia-smi -q -d TEMPERATURE,PERFORMANCE), and their NVLink errors"
@@ -218,6 +218,9 @@ func slowdownFindings(f *drift.Finding) (out []record.Finding) {
 	for _, port := range f.Ports {
 		x.Subject, x.Device = port+" under load", record.PortDevice(port)
 		x.Remedy = "check the temperature of the port's module and NIC, and its error counters; then swap the module or the cable"
+		if f.OfPaths {
+			x.Remedy = "check the uplinks of its switch, and other traffic on them; the port stayed fast with other partners"
+		}
 		out = append(out, x)
 	}
 	return out
