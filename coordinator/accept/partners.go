@@ -3,6 +3,7 @@ package accept
 import (
 	"slices"
 
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -40,6 +41,27 @@ func (r *Report) SharesACause(node string) bool {
 		return c.group != nil && c.group.cause != "" && len(c.Nodes) > 0 && slices.ContainsFunc(c.group.members, isOfNode)
 	})
 }
+
+// Witnesses returns the partners whose only fault is that their pairs are slow together with those of a node to accept, as on
+// a whole rail. Such pairs do not show whose ports are slow.
+func (r *Report) Witnesses() (partners []string) {
+	isNamed := func(node string) bool {
+		return slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return n.Node == node })
+	}
+	isTogether := func(f record.Finding) bool {
+		return f.Verdict == record.Fail && f.ID == findingid.Pairs && slices.ContainsFunc(f.Nodes, isNamed)
+	}
+	for _, n := range r.Partners {
+		rest := NodeReport{Findings: slices.DeleteFunc(slices.Clone(n.Findings), isTogether)}
+		if r.Unfit(&n) != "" && r.Unfit(&rest) == "" {
+			partners = append(partners, n.Node)
+		}
+	}
+	return partners
+}
+
+// MinWitnesses is how many partners can show that the fault of one node has a common cause.
+const MinWitnesses = minGroupNodes - 1
 
 // anyHas reports whether one of the nodes to accept failed a trial.
 func (r *Report) anyHas(key trialKey) bool {

@@ -171,7 +171,7 @@ func (a *acceptRun) replacePartners(r *accept.Report) bool {
 	}
 	var unfit, lacking []cluster.Member
 	var notes []string
-	for _, m := range l.partners {
+	for _, m := range without(l.partners, l.witnessesToKeep(r)) {
 		why := whyFaulty(m, r)
 		if why == "" && len(unfit) < len(l.spares) { // it still serves for the other tests, so it stays unless it has a successor
 			if why = a.whatIsLacking(m); why != "" {
@@ -193,6 +193,14 @@ func (a *acceptRun) replacePartners(r *accept.Report) bool {
 	l.fill()
 	l.recall(a.nodesForAVerdict())
 	return true
+}
+
+// witnessesToKeep returns the nearest of the partners that are slow together with the named nodes, and any without a successor.
+// Among healthy partners only, a slow switch would look like the named node's cable.
+func (l *lineup) witnessesToKeep(r *accept.Report) []cluster.Member {
+	hosts := r.Witnesses()
+	all := slices.DeleteFunc(slices.Clone(l.partners), func(m cluster.Member) bool { return !slices.Contains(hosts, m.Host) })
+	return all[:min(len(all), max(accept.MinWitnesses, len(all)-len(l.spares)))]
 }
 
 // nodesForAVerdict returns the fewest nodes whose pairs can be judged: against limits, or else against each other.

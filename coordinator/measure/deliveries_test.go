@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -182,20 +183,44 @@ func TestCablesOfADelivery(t *testing.T) {
 	)
 }
 
-// railSwitches is a fabric with a switch for each rail of four nodes. Its counters are not read.
-type railSwitches struct{ FarEnds }
+// railSwitches is a fabric with a switch for each rail of so many nodes. Its counters are not read.
+type railSwitches struct {
+	FarEnds
+	nodes int
+}
 
 func (railSwitches) Begin(context.Context, func() []record.Topology) bool { return false }
 
-func (railSwitches) Cables(nodes []record.Topology) (cables []record.Cable) {
+func (s railSwitches) Cables(nodes []record.Topology) (cables []record.Cable) {
 	for _, t := range nodes {
 		var node int
 		fmt.Sscanf(t.Node, "gpu%d", &node)
 		for rail, nic := range t.NICs {
-			cables = append(cables, record.Cable{Node: t.Node, Device: nic.Name, Port: 1, Switch: fmt.Sprint("leaf", node/4, "-", rail)})
+			cables = append(cables, record.Cable{Node: t.Node, Device: nic.Name, Port: 1, Switch: fmt.Sprint("leaf", node/s.nodes, "-", rail)})
 		}
 	}
 	return cables
+}
+
+// The partners of a re-test may be on the node's switch or beside it, in any number.
+func TestRetestOfOneNodeOnASlowSwitch(t *testing.T) {
+	var cases []deliveryCase
+	for _, size := range []int{6, 4, 5, 12} {
+		slow := func(d *delivery) {
+			d.opts.FarEnds = railSwitches{nodes: size}
+			for node := range size {
+				faulty(badCable, 0.6, 3, node)(d)
+			}
+		}
+		for node := range size + 1 {
+			statuses, failures := []byte(strings.Repeat("-", size+6)), []string{"pairs check that switch"}
+			if statuses[node] = 'u'; node == size {
+				statuses[node], failures = 'p', nil
+			}
+			cases = append(cases, deliveryOf(fmt.Sprint("node ", node, " of ", size), string(statuses), failures, slow, retestOf(node)))
+		}
+	}
+	checkDeliveries(t, cases...)
 }
 
 // racksOfFour gives every four nodes a leaf switch.
@@ -208,7 +233,7 @@ func racksOfFour(d *delivery) {
 
 func TestPortsOfOneSwitch(t *testing.T) {
 	const cable, check = "pairs swap the cable", " check that switch"
-	cabled := func(d *delivery) { d.opts.FarEnds = railSwitches{} }
+	cabled := func(d *delivery) { d.opts.FarEnds = railSwitches{nodes: 4} }
 	slow, down := faulty(badCable, 0.6, 3, 4, 5, 6, 7), faulty(deadPort, 0, 3, 4, 5, 6, 7)
 	checkDeliveries(t,
 		deliveryOf("slow, and a cable elsewhere", "pfppuuuup", []string{cable, "pairs" + check}, cabled, slow, faulty(badCable, 0.6, 0, 1)),
@@ -279,6 +304,26 @@ func TestNodesWithOneDifferingFact(t *testing.T) {
 	)
 }
 
+// slowUplinks slows the traffic between nodes 4 to 7 and all others in the second half of the soak.
+func slowUplinks(d *delivery) {
+	var began time.Time
+	d.opts.Soak = 10 * time.Minute
+	d.Done = func(c simcluster.Command, _ []int) {
+		if c.Kind == launch.KindGPUBurn && began.IsZero() {
+			began = time.Now()
+		}
+	}
+	noise := rand.New(rand.NewPCG(1, 12))
+	share := func(crosses bool) float64 {
+		if crosses && !began.IsZero() && time.Since(began) > d.opts.Soak/2 {
+			return 0.6 - 0.002*noise.Float64()
+		}
+		return 1 - 0.002*noise.Float64()
+	}
+	d.Bandwidth = func(from, to, _ int) float64 { return simcluster.LineRate * share((from/4 == 1) != (to/4 == 1)) }
+	d.GPUs.MaxBusbw = func(_ string, nodes int) float64 { return simcluster.NCCLRate * share(nodes > 1) }
+}
+
 func TestSlowdownsInTheSoak(t *testing.T) {
 	const module, cooling = "soak module", "soak cooling"
 	hot := func(node int) func(*delivery) { return inSoak(slowNVLinks, 0.7, 1, node, 2*time.Minute) }
@@ -294,12 +339,13 @@ func TestSlowdownsInTheSoak(t *testing.T) {
 		deliveryOf("a port and two GPUs of the nodes with another driver", "pfpfpfp", []string{module, cooling, cooling},
 			differIn("NVIDIA driver", 1, 3, 5), port(0.7, 0, 1), hot(3), hot(5)),
 		deliveryOf("a switch, and one of its ports is slower still", "ppppuuuf", []string{module, "soak check that switch"},
-			func(d *delivery) { d.opts.FarEnds = railSwitches{} }, port(0.7, 2, 4), port(0.7, 2, 5), port(0.7, 2, 6), port(0.25, 2, 7)),
+			func(d *delivery) { d.opts.FarEnds = railSwitches{nodes: 4} }, port(0.7, 2, 4), port(0.7, 2, 5), port(0.7, 2, 6), port(0.25, 2, 7)),
 		deliveryOf("all ports of a third of the nodes", "ppppuuuupppp", []string{"soak check that switch"}, racksOfFour, func(d *delivery) {
 			for i := range 16 {
 				inSoak(badCable, 0.6, i%4, 4+i/4, 150*time.Second)(d)
 			}
 		}),
+		deliveryOf("the uplinks of a rack that is not known", "????????????", []string{"soak uplinks"}, slowUplinks),
 		deliveryOf("a GPU and a port", "fpfpp", []string{module, cooling}, hot(2), inSoak(badCable, 0.5, 0, 0, 150*time.Second)),
 		deliveryOf("in a re-test", "--f----", []string{cooling}, hot(2), retestOf(2)),
 		deliveryOf("most nodes, each at another rate", "uffpp", []string{cooling, cooling, cooling},
