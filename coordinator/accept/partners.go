@@ -42,26 +42,18 @@ func (r *Report) SharesACause(node string) bool {
 	})
 }
 
-// Witnesses returns the partners whose only fault is that their pairs are slow together with those of a node to accept, as on
-// a whole rail. Such pairs do not show whose ports are slow.
-func (r *Report) Witnesses() (partners []string) {
+// IsWitness reports whether the pairs of a partner are slow together with those of a node to accept, as on a whole rail, and it
+// has no fault of its own.
+func (r *Report) IsWitness(partner *NodeReport) bool {
 	isNamed := func(node string) bool {
 		return slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return n.Node == node })
 	}
 	isTogether := func(f record.Finding) bool {
-		return f.Verdict == record.Fail && f.ID == findingid.Pairs && slices.ContainsFunc(f.Nodes, isNamed)
+		return f.ID == findingid.Pairs && !isPassing(f.Verdict) && !r.shared.isLikePeers(&f) && slices.ContainsFunc(f.Nodes, isNamed)
 	}
-	for _, n := range r.Partners {
-		rest := NodeReport{Findings: slices.DeleteFunc(slices.Clone(n.Findings), isTogether)}
-		if r.Unfit(&n) != "" && r.Unfit(&rest) == "" {
-			partners = append(partners, n.Node)
-		}
-	}
-	return partners
+	own := slices.DeleteFunc(slices.Clone(partner.Findings), func(f record.Finding) bool { return len(f.Nodes) > 1 })
+	return slices.ContainsFunc(partner.Findings, isTogether) && r.Unfit(&NodeReport{Findings: own}) == ""
 }
-
-// MinWitnesses is how many partners can show that the fault of one node has a common cause.
-const MinWitnesses = minGroupNodes - 1
 
 // anyHas reports whether one of the nodes to accept failed a trial.
 func (r *Report) anyHas(key trialKey) bool {

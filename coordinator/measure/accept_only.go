@@ -27,7 +27,7 @@ type lineup struct {
 	spares   []cluster.Member // best first
 	reserves []cluster.Member // replaced only because of their NCCL
 	replaced []string
-	changed  bool // partners were replaced during this attempt
+	changed  bool // partners were replaced or added during this attempt
 	final    bool // this attempt is the last
 }
 
@@ -72,7 +72,7 @@ func reversed(members []cluster.Member) []cluster.Member {
 
 // fill adds spares until there are enough partners.
 func (l *lineup) fill() {
-	n := min(len(l.spares), accept.PartnersFor(len(l.named))-len(l.partners))
+	n := min(len(l.spares), max(0, accept.PartnersFor(len(l.named))-len(l.partners)))
 	l.partners, l.spares = append(l.partners, l.spares[:n]...), l.spares[n:]
 }
 
@@ -155,8 +155,8 @@ func (a *acceptRun) reviewLineup() error {
 	r := accept.Judge(a.input)
 	partnersMatter := slices.ContainsFunc(r.Statuses(), func(s accept.NodeStatus) bool { return s.Status != accept.Failed })
 	switch {
-	case partnersMatter && a.replacePartners(r):
-		return errors.New("partners were replaced")
+	case partnersMatter && (a.replacePartners(r) || a.addPartners(r)):
+		return errors.New("partners were changed")
 	case r.AllExcluded() && a.input.Pairs != nil: // later stages would measure only the partners
 		return errNamedNodesFailed
 	}
@@ -171,7 +171,7 @@ func (a *acceptRun) replacePartners(r *accept.Report) bool {
 	}
 	var unfit, lacking []cluster.Member
 	var notes []string
-	for _, m := range without(l.partners, l.witnessesToKeep(r)) {
+	for _, m := range l.partners {
 		why := whyFaulty(m, r)
 		if why == "" && len(unfit) < len(l.spares) { // it still serves for the other tests, so it stays unless it has a successor
 			if why = a.whatIsLacking(m); why != "" {
@@ -195,12 +195,18 @@ func (a *acceptRun) replacePartners(r *accept.Report) bool {
 	return true
 }
 
-// witnessesToKeep returns the nearest of the partners that are slow together with the named nodes, and any without a successor.
-// Among healthy partners only, a slow switch would look like the named node's cable.
-func (l *lineup) witnessesToKeep(r *accept.Report) []cluster.Member {
-	hosts := r.Witnesses()
-	all := slices.DeleteFunc(slices.Clone(l.partners), func(m cluster.Member) bool { return !slices.Contains(hosts, m.Host) })
-	return all[:min(len(all), max(accept.MinWitnesses, len(all)-len(l.spares)))]
+// addPartners adds partners if the present ones are slow together with the named nodes, and reports whether it did. The slow ones
+// stay: among healthy partners only, a slow switch would look like the named node's cable.
+func (a *acceptRun) addPartners(r *accept.Report) bool {
+	l := a.lineup
+	more := min(len(l.spares), accept.PartnersFor(len(l.named)))
+	isWitness := func(n accept.NodeReport) bool { return r.IsWitness(&n) }
+	if l.final || time.Now().After(a.deadline) || more == 0 || !slices.ContainsFunc(r.Partners, isWitness) {
+		return false
+	}
+	a.printNotes([]string{"the pairs do not show whose ports are slow; starting again with more partners"})
+	l.partners, l.spares, l.changed = append(l.partners, l.spares[:more]...), l.spares[more:], true
+	return true
 }
 
 // nodesForAVerdict returns the fewest nodes whose pairs can be judged: against limits, or else against each other.
@@ -217,7 +223,7 @@ func whyFaulty(partner cluster.Member, r *accept.Report) string {
 		return ""
 	}
 	for i := range r.Partners {
-		if n := &r.Partners[i]; n.Node == partner.Host && r.Unfit(n) != "" {
+		if n := &r.Partners[i]; n.Node == partner.Host && !r.IsWitness(n) {
 			return r.Unfit(n)
 		}
 	}

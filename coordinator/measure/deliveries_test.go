@@ -205,7 +205,7 @@ func (s railSwitches) Cables(nodes []record.Topology) (cables []record.Cable) {
 // The partners of a re-test may be on the node's switch or beside it, in any number.
 func TestRetestOfOneNodeOnASlowSwitch(t *testing.T) {
 	var cases []deliveryCase
-	for _, size := range []int{6, 4, 5, 12} {
+	for _, size := range []int{4, 5, 6, 9} {
 		slow := func(d *delivery) {
 			d.opts.FarEnds = railSwitches{nodes: size}
 			for node := range size {
@@ -221,6 +221,25 @@ func TestRetestOfOneNodeOnASlowSwitch(t *testing.T) {
 		}
 	}
 	checkDeliveries(t, cases...)
+}
+
+// Two nodes that are fast with each other may be the only ones on one leaf.
+func TestRetestBehindSlowUplinks(t *testing.T) {
+	simulate(t, "accept", func(t *testing.T) {
+		sim, opts := gpuAcceptance(t, 6, 4, "")
+		opts.PairTests, opts.Only = quickPairTests(), []string{simcluster.Host(3)}
+		opts.MinGBps = 45
+		sim.Bandwidth = func(from, to, _ int) float64 {
+			if max(from, to) < 2 || from == to {
+				return simcluster.LineRate
+			}
+			return 0.8 * simcluster.LineRate
+		}
+		got, err := Accept(t.Context(), setupOn(sim, io.Discard), opts)
+		if err != nil || statusLetters(got.Report) != "u" {
+			t.Errorf("expected an unverified node: %v\n%s", err, screenOf(t, got.Report))
+		}
+	})
 }
 
 // racksOfFour gives every four nodes a leaf switch.

@@ -122,7 +122,7 @@ func classifyUnits(met [][]observation, slow float64) []state {
 			fast += stats.Bit(!m.repeat && float64(m.best) >= slow)
 		}
 		st[u] = unexplainedSlow
-		if 5*fast >= all { // so two healthy nodes clear each other among six, the fewest of a re-test
+		if 4*fast >= all { // so two healthy nodes of five clear each other
 			st[u] = good
 		}
 	}
