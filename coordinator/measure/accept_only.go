@@ -184,14 +184,14 @@ func (a *acceptRun) replacePartners(r *accept.Report) bool {
 	}
 	nodes := len(l.named) + len(l.partners)
 	reserves := slices.Concat(l.reserves, a.able(lacking, nativeInGPU))
-	if len(unfit) == 0 || nodes-len(unfit)+len(l.spares)+len(reserves) < min(nodes, a.nodesForAVerdict()) {
+	if len(unfit) == 0 || nodes-len(unfit)+len(l.spares)+len(reserves) < min(nodes, a.nodesForAVerdict(r)) {
 		return false
 	}
 	a.printNotes(append(notes, "starting again without them"))
 	l.partners, l.replaced, l.changed = without(l.partners, unfit), append(l.replaced, hostNames(unfit)...), true
 	l.reserves = reserves
 	l.fill()
-	l.recall(a.nodesForAVerdict())
+	l.recall(a.nodesForAVerdict(r))
 	return true
 }
 
@@ -210,9 +210,13 @@ func (a *acceptRun) addPartners(r *accept.Report) bool {
 }
 
 // nodesForAVerdict returns the fewest nodes whose pairs can be judged: against limits, or else against each other.
-func (a *acceptRun) nodesForAVerdict() int {
-	if a.opts.Profile.LimitsPairs() || a.opts.MinGBps > 0 {
+func (a *acceptRun) nodesForAVerdict(r *accept.Report) int {
+	anyNamedFailed := slices.ContainsFunc(r.Nodes, func(n accept.NodeReport) bool { return n.Verdict == record.Fail })
+	switch {
+	case a.opts.Profile.LimitsPairs() || a.opts.MinGBps > 0:
 		return 2
+	case a.input.Pairs != nil && r.Verdict == record.Fail && !anyNamedFailed: // they are as fast as the partners, which fail the test
+		return accept.ComparedNodes
 	}
 	return max(accept.ComparedNodes, 2*len(a.lineup.named)+1) // the named nodes may all be slow alike
 }

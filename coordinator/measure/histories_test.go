@@ -29,6 +29,7 @@ func regressionSeeds(test string) []uint64 {
 			841231, // two nodes just miss the limit, and one has a failed check
 			950022, // one of three nodes has its only port at 80 %
 			960883, // of four nodes, one has a slow port and two just miss a limit, so the fourth has no partner
+			980285, // a re-test has no spare for a partner whose block misses a limit
 		},
 		"TestHistoriesOfParts": {
 			950879, // most nodes have a dead port, so the healthy ones differ from most
