@@ -18,7 +18,7 @@
 //   - In hierarchical, every rank sends an equal share to the ranks with its own number on other nodes. Meanwhile it
 //     distributes or reduces the rest inside the node. hier-halving does so in log k hops between k nodes.
 //
-// All need equal numbers of ranks on the nodes; otherwise ring, tree and chain go through all ranks. Those that stay on
-// their rails work if ports with different numbers are on separate networks, and with NCCL_CROSS_NIC=0. gather, scatter
-// and sendrecv have no such schedule: there they are refused before anything is measured.
+// These schedules need the same number of ranks on every node; otherwise ring, tree and chain go through all ranks.
+// Schedules that stay on their rails also work on isolated rails, and with NCCL_CROSS_NIC=0. gather, scatter and
+// sendrecv have no such schedule, so in those cases they are rejected before anything is measured.
 package schedule

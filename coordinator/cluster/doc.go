@@ -7,7 +7,7 @@
 //
 // Two things keep joining fast:
 //
-//   - A coordinator requests the full member list instead of waiting for gossip. Workers need not know it: its
+//   - A coordinator requests the full member list instead of waiting for gossip. Workers need not know the coordinator: its
 //     certificate proves that it has the secret.
 //   - A seed serves 128 joins at a time. A worker that it drops announces itself with one packet, and joins later.
 package cluster

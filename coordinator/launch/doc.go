@@ -16,4 +16,10 @@
 //   - A command may take longer to reach all nodes than a test lasts. So streams are timed only after all have started,
 //     and stop after all were timed. Pairs over TCP or on NCCL run for four times the duration of a command instead, up
 //     to 2 s.
+//
+// Three costs still grow with the square of the node count:
+//
+//   - The seed sends the member list to every worker.
+//   - Lists below 16 KiB go to every node directly.
+//   - Nodes fetch larger lists from each other, which spreads the load but does not reduce the total.
 package launch

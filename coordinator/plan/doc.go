@@ -1,9 +1,18 @@
 // Package plan predicts the time of collectives on a cluster that cannot be measured. Its input is a description in
 // YAML, measurements of a smaller cluster, or both. It only simulates schedules and never contacts a node.
 //
+// # Calibrating the model of NCCL
+//
+// Five constants are fitted to the measurements: the rate and latency of NVLink and of the network, and the fixed cost.
+// Errors above 5 % count linearly, so that an erratic size does not move the fit.
+//
 // # The native engine
 //
-// Its default efficiencies are [0.76, 0.82] for NVLink and [0.73, 0.98] for NICs, and its latencies [0.6, 4] and
+// The algorithm "ring" has one ring per NIC at 256 KiB per rank and above, and "rails" has one per GPU. Trees, chains
+// and hierarchical algorithms use all NICs. In a large cluster, one simulated rank represents all ranks that do the
+// same work. With leaf switches, one node represents all nodes.
+//
+// The default efficiencies are [0.76, 0.82] for NVLink and [0.73, 0.98] for NICs, and the latencies [0.6, 4] and
 // [2.7, 14] µs. If a description states exactly these ranges, the model of NCCL ignores them and uses its fitted values.
 //
 // With measurements, results of scope intra and cross give the paths. For every operation, algorithm and rank count:
@@ -11,7 +20,7 @@
 //   - The latency α and the bandwidth B minimize the squared relative errors, in up to three bands of message sizes.
 //     Paths are interpolated between rank counts, and constant beyond.
 //   - The range comes from refits without each point, widened by the algorithm's own errors. It contains any measurement
-//     of the case. By assumption it is at least the noise or ±5 %, and gains 10 % with each doubling of the measured nodes.
+//     of the case. By assumption it is at least the noise or ±5 %, and widens by 10 % with each doubling of the measured nodes.
 //   - One size cannot separate α from B. Such an algorithm scales the fit of all algorithms (†). If all have the same
 //     single size, the range is half to twice the time, and other sizes are refused.
 //   - The algorithm "best" prefers those that were measured at this size and scope. A note names any other that might

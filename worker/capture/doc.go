@@ -5,6 +5,9 @@
 // are lenient, because pasted output is often trimmed, concatenated, reindented or interleaved with notes. A rule that
 // also applies to a live machine belongs in worker/judge.
 //
+// In a log of NCCL or PyTorch, a script's headings name nodes only if one looks like a host name: "=== gpu01 ===", but
+// not "=== TRAIN ===". Otherwise the hosts in NCCL's lines are the nodes.
+//
 // # Verdicts on saved output
 //
 // A port that is not up, and that

@@ -31,14 +31,14 @@
 //
 // # Registrations
 //
-// Memory owns its registrations and closes them when it is freed: a key keeps the old pages, while their address is
-// used again. A link refuses a region that overlaps a live one. At its end a runner drains every stream, then closes
+// Memory owns its registrations and closes them when it is freed: a stale key would still refer to the old pages after
+// their address is reused. A link refuses a region that overlaps a live one. On exit, a runner drains every stream, then closes
 // the queue pairs, and only then frees memory.
 //
 // # Tests
 //
 // The fakes of CUDA, libibverbs and NCCL take their rules from the vendors' documentation and source, and end a process
-// that breaks one (worker/gpu/testdata/rules.h). They also use the vendors' freedoms: handles are reused, new memory is
+// that breaks one (worker/gpu/testdata/rules.h). They also do what the specifications allow: handles are reused, new memory is
 // not cleared, and on request streams and NICs work as late as they may. The C source of the kernels also compiles for
 // the host, and tests compare it and the PTX with the kernels in Go.
 package gpu

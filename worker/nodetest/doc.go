@@ -4,19 +4,19 @@
 //
 // # Faults
 //
-// A healthy machine must pass busbw check and busbw topo without a warning, and two of them busbw accept (some only in
+// A healthy machine must pass busbw check and busbw topo without a warning, and a pair must pass busbw accept (some only in
 // make test-platforms). Each faulty machine has one fault, such as an NVLink that is down, a narrow PCIe slot or
-// another firmware. busbw check must report it and nothing else, and a simulated acceptance beside two healthy nodes
+// different firmware. busbw check must report it and nothing else, and a simulated acceptance beside two healthy nodes
 // must name it as the only cause. The test keeps the list of all faults in testdata/faults.md up to date.
 //
-// The machines also have a background, drawn by a seed: conditions of healthy nodes, on one node, on some or on all.
+// The machines also have a background, chosen by a seed: conditions of healthy nodes, on one node, on some or on all.
 // These are a governor that saves power, unused ports, interrupts on the other socket, old counters, an Xid before a
-// reset, and others. The status, cause, fix and confidence must be the same as without. make test-nodes NODES="-run
+// reset, and others. The status, cause, fix and confidence must be the same as without it. make test-nodes NODES="-run
 // Faults -background 7" tries another seed, and 0 none.
 //
 // For the faults whose repair leaves traces or needs a reboot, a test applies the fix and keeps the kernel log and the
 // counters. busbw check must then pass. For three of them, so must the printed re-test and the last acceptance. The log
-// lines have the drivers' forms, but no real repair was recorded.
+// lines follow the drivers' formats, but no real repair was recorded.
 //
 // # Timing model
 //

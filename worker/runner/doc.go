@@ -14,6 +14,14 @@
 //   - Garbage: the collector is off while ranks run. The data path allocates nothing, and tests count that on every
 //     link.
 //
+// # Noise
+//
+// The runner removes three causes of run-to-run variation in host memory:
+//
+//   - If the buffers may fit in the caches, it times both cached and non-temporal stores.
+//   - Buffers hold no zeros, which some CPUs write faster.
+//   - Each rank gets its own core, if sysfs reports the topology.
+//
 // # NCCL
 //
 // The runner starts a child for each rank, and merges their replies and logs. Children see all GPUs, use one, and die
@@ -29,7 +37,7 @@
 // results say why.
 //
 //   - Ports: a rank has its GPU's share of the nearest ports, or without GPUs the port nearest to its CPU. Of a node's
-//     ports, the fastest of one link layer carry data. If the nodes differ in ports per rank, the command rails reopens
+//     ports, the fastest of one link layer carry data. If the nodes differ in ports per rank, the "rails" command reopens
 //     them with the smallest number. It also orders them by network (coordinator/bench/pairing.go). rdma.Bundle cuts
 //     spans into equal shares for a rank's ports.
 //   - Settings: the node's own NCCL files also apply to its queue pairs, unless the user has set something else.

@@ -13,8 +13,8 @@
 // domains, and with SHARP, the likely time is that of the fastest algorithm, even if NCCL picks another. The range then
 // includes the time of NCCL's pick, and without SHARP the output names it.
 //
-// An NVLink domain counts as one node; a job is spread evenly over the fewest. There are n ranks in k domains, and the
-// size is S.
+// An NVLink domain counts as one node; a job is spread evenly over as few domains as possible. There are n ranks in
+// k domains, and the size is S.
 //
 //   - Ring serves everything but sends and receives. S(n−1)/n bytes leave a domain, in n−1 sequential hops; both double
 //     for all_reduce. For broadcast and reduce, S bytes leave it.
