@@ -7,6 +7,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/rdma/naming"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
@@ -31,18 +32,10 @@ const maxSkew = 0.10
 // Measurements merges the launches of each case. Cases stay in the order in which
 // they first appear.
 func Measurements(results []Result) []Measurement {
-	byCase := map[string][]Result{}
-	var order []string
-	for _, r := range WithoutIncidents(results) {
-		k := r.Key()
-		if byCase[k] == nil {
-			order = append(order, k)
-		}
-		byCase[k] = append(byCase[k], r)
-	}
-	measurements := make([]Measurement, len(order))
-	for i, k := range order {
-		measurements[i] = MergeLaunches(byCase[k])
+	cases := sliceutil.GroupBy(WithoutIncidents(results), func(r Result) string { return r.Key() })
+	measurements := make([]Measurement, len(cases))
+	for i, launches := range cases {
+		measurements[i] = MergeLaunches(launches)
 	}
 	unifyLimits(measurements)
 	return measurements

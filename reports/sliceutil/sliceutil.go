@@ -45,3 +45,50 @@ func Sum[T int | float64](s []T) (sum T) {
 	}
 	return sum
 }
+
+// GroupBy collects the elements with equal keys. Groups and their elements are in order of first appearance.
+func GroupBy[T any, K comparable](s []T, key func(T) K) (groups [][]T) {
+	index := map[K]int{}
+	for _, x := range s {
+		k := key(x)
+		i, seen := index[k]
+		if !seen {
+			i = len(groups)
+			index[k] = i
+			groups = append(groups, nil)
+		}
+		groups[i] = append(groups[i], x)
+	}
+	return groups
+}
+
+// Runs cuts s into subslices. Each extends as long as together holds for its first element and the next one.
+func Runs[T any](s []T, together func(first, next T) bool) (runs [][]T) {
+	for len(s) > 0 {
+		n := 1
+		for n < len(s) && together(s[0], s[n]) {
+			n++
+		}
+		runs = append(runs, s[:n:n])
+		s = s[n:]
+	}
+	return runs
+}
+
+// Distinct returns the first occurrence of each element, in order.
+func Distinct[T comparable](s []T) []T {
+	seen := map[T]bool{}
+	return Filter(s, func(x T) bool {
+		isNew := !seen[x]
+		seen[x] = true
+		return isNew
+	})
+}
+
+// Pointers returns the address of each element.
+func Pointers[T any](s []T) (out []*T) {
+	for i := range s {
+		out = append(out, &s[i])
+	}
+	return out
+}

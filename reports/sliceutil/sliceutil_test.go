@@ -1,6 +1,7 @@
 package sliceutil
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"testing"
@@ -30,5 +31,22 @@ func TestOperations(t *testing.T) {
 func TestEmptyResultIsNil(t *testing.T) {
 	if mapped, kept := Map([]int{}, strconv.Itoa), Filter([]int{2}, isOdd); mapped != nil || kept != nil {
 		t.Errorf("Map = %#v and Filter = %#v", mapped, kept)
+	}
+}
+
+func TestGrouping(t *testing.T) {
+	s := []int{5, 6, 7, 2, 5}
+	if got := fmt.Sprint(GroupBy(s, isOdd)); got != "[[5 7 5] [6 2]]" {
+		t.Errorf("GroupBy = %s", got)
+	}
+	runs := Runs(s, func(first, next int) bool { return next == first+1 })
+	if got := fmt.Sprint(runs); got != "[[5 6] [7] [2] [5]]" || cap(runs[0]) != 2 {
+		t.Errorf("Runs = %s, the first with capacity %d", got, cap(runs[0]))
+	}
+	if got := Distinct(s); !slices.Equal(got, []int{5, 6, 7, 2}) {
+		t.Errorf("Distinct = %v", got)
+	}
+	if got := Pointers(s[:2]); !slices.Equal(got, []*int{&s[0], &s[1]}) {
+		t.Errorf("Pointers = %v, want the addresses in s", got)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"busbw/reports/sliceutil"
 )
 
 // Limits of a host list.
@@ -24,7 +26,7 @@ var errTooManyHosts = fmt.Errorf("more than %d names", maxHostlistNames)
 func ParseHostlist(list string) (names []string, err error) {
 	for {
 		if list = strings.TrimLeft(list, hostSeparators); list == "" {
-			return withoutRepeats(names), nil
+			return sliceutil.Distinct(names), nil
 		}
 		var more []string
 		if more, list, err = nextHosts(list, maxHostlistNames-len(names)); err != nil {
@@ -32,15 +34,6 @@ func ParseHostlist(list string) (names []string, err error) {
 		}
 		names = append(names, more...)
 	}
-}
-
-func withoutRepeats(names []string) []string {
-	seen := map[string]bool{}
-	return slices.DeleteFunc(names, func(name string) bool {
-		repeated := seen[name]
-		seen[name] = true
-		return repeated
-	})
 }
 
 // nextHosts expands the first element of a list into at most room names.
