@@ -2,9 +2,11 @@ package compare
 
 import (
 	"fmt"
+	"slices"
 
 	"busbw/collectives"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
@@ -28,22 +30,18 @@ func ratedLimit(r *record.Result, o CompareOptions) (gbps float64, name string) 
 
 func newRow(of [][]record.Result, apart []string, o CompareOptions) Row {
 	var row Row
-	named := false
-	for _, rs := range of {
-		if len(rs) > 0 && !named {
-			r := &rs[0]
-			row = Row{Op: r.Op, Scope: r.Scope, Dtype: r.Dtype, Redop: r.Redop, Root: r.Root, InPlace: r.InPlace,
-				Bytes: roundedBytes(r), unsized: !r.HasSize()}
-			if r.Split != nil {
-				row.split = r.SplitRule().String()
+	if i := slices.IndexFunc(of, func(rs []record.Result) bool { return len(rs) > 0 }); i >= 0 {
+		r := &of[i][0]
+		row = Row{Op: r.Op, Scope: r.Scope, Dtype: r.Dtype, Redop: r.Redop, Root: r.Root, InPlace: r.InPlace,
+			Bytes: roundedBytes(r), unsized: !r.HasSize()}
+		if r.Split != nil {
+			row.split = r.SplitRule().String()
+		}
+		for _, d := range apart {
+			if row.With == nil {
+				row.With = map[string]string{}
 			}
-			for _, d := range apart {
-				if row.With == nil {
-					row.With = map[string]string{}
-				}
-				row.With[d] = dimension(r, d)
-			}
-			named = true
+			row.With[d] = dimension(r, d)
 		}
 	}
 	byBusbw := false
@@ -204,13 +202,8 @@ func sideInfo(s Side, at int, cases map[string][][]record.Result) SideInfo {
 	}
 	info := SideInfo{Label: s.Label, Results: len(s.Results), Launches: len(launches), Runs: len(runs)}
 	for _, of := range cases {
-		others := 0
-		for i, rs := range of {
-			if i != at && len(rs) > 0 {
-				others++
-			}
-		}
-		if len(of[at]) > 0 && others == 0 {
+		sides := sliceutil.Count(of, func(rs []record.Result) bool { return len(rs) > 0 })
+		if len(of[at]) > 0 && sides == 1 {
 			info.Only++
 		}
 	}

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -126,21 +127,13 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 
 // comparable reports whether the baseline and at least one variant have the case.
 func (r *Row) comparable() bool {
-	n := 0
-	for _, c := range r.Cells[1:] {
-		if c.Launches > 0 || c.Verdict != "" {
-			n++
-		}
-	}
-	return n > 0 && (r.Cells[0].Launches > 0 || r.Cells[0].Verdict != "")
+	present := func(c Cell) bool { return c.Launches > 0 || c.Verdict != "" }
+	return present(r.Cells[0]) && slices.ContainsFunc(r.Cells[1:], present)
 }
 
 // compareRows orders rows by table, then by size.
 func compareRows(a, b Row) int {
-	if d := strings.Compare(a.title(), b.title()); d != 0 {
-		return d
-	}
-	return int(min(max(a.Bytes-b.Bytes, -1), 1))
+	return cmp.Or(strings.Compare(a.title(), b.title()), cmp.Compare(a.Bytes, b.Bytes))
 }
 
 // title returns the title of the row's table, which covers all sizes.
@@ -275,7 +268,7 @@ func compareParts(parts []Side, nodes []NodeRow, o CompareOptions) (*Comparison,
 // compared.
 func withLoopback(sides []Side) []Side {
 	across := func(r record.Result) bool { return r.Engine == record.PerftestEngine && r.Scope == record.CrossScope }
-	if !slices.ContainsFunc(sides, func(s Side) bool { return slices.ContainsFunc(s.Results, across) }) {
+	if !anySide(sides, across) {
 		return sides
 	}
 	sides = slices.Clone(sides)

@@ -118,13 +118,10 @@ func settingNames(sides []Side) []string {
 	names := map[string]string{}
 	for _, s := range sides {
 		for i := range s.Results {
-			for k := range s.Results[i].Config {
-				if k != heading {
-					names[k] = ""
-				}
-			}
+			maps.Copy(names, s.Results[i].Config)
 		}
 	}
+	delete(names, heading)
 	return slices.Sorted(maps.Keys(names))
 }
 
@@ -182,9 +179,7 @@ func (c *Comparison) findDifferences(sides []Side, cases map[string][][]record.R
 				continue // each size has its own algorithm, and the unchanged ones would hide the change
 			}
 			for i := range inCase {
-				for _, v := range inCase[i] {
-					values[i] = textfmt.AppendUnique(values[i], v)
-				}
+				values[i] = textfmt.AppendUnique(values[i], inCase[i]...)
 			}
 		}
 		if !differ {
@@ -330,7 +325,7 @@ func (c *Comparison) warnOfConfounders(sides []Side) {
 }
 
 // sharedLaunches returns the number of launches that are in both a and b.
-func sharedLaunches(a, b []record.Result) (n int) {
+func sharedLaunches(a, b []record.Result) int {
 	type launch struct {
 		run    string
 		number int
@@ -351,13 +346,11 @@ func sharedLaunches(a, b []record.Result) (n int) {
 	}
 	seen := map[launchID]bool{}
 	for i := range b {
-		if len(b[i].Seconds) == 0 || !in[of(&b[i])] || seen[launchID{b[i].Run, b[i].Launch}] {
-			continue
+		if len(b[i].Seconds) > 0 && in[of(&b[i])] {
+			seen[launchID{b[i].Run, b[i].Launch}] = true
 		}
-		seen[launchID{b[i].Run, b[i].Launch}] = true
-		n++
 	}
-	return n
+	return len(seen)
 }
 
 // timeBetween returns the time from the end of one set of records to the start of the other, or "" if they overlap

@@ -53,7 +53,7 @@ func (c *Comparison) Overview() *Overview {
 	for _, s := range c.Sides {
 		o.Sides = append(o.Sides, textfmt.SanitizeCell(s.Label))
 	}
-	_ = c.tables(o.addTable(compareHeads))
+	o.Sections = c.tables()
 	for i := range c.Rows {
 		r := &c.Rows[i]
 		s := o.section(r.title())
@@ -64,7 +64,7 @@ func (c *Comparison) Overview() *Overview {
 			}
 		}
 	}
-	_ = c.nodeTables(o.addTable(nodeHeads))
+	o.Sections = append(o.Sections, c.nodeTables()...)
 	return o
 }
 
@@ -72,7 +72,7 @@ func (c *Comparison) Overview() *Overview {
 func (t *Tuning) Overview() *Overview {
 	o := &Overview{Conclusion: t.Conclude(), MeasuredOn: t.measuredOn(), Notes: t.notes()}
 	o.Lines, o.Affects = t.instructions()
-	_ = t.tables(t.allRows, o.addTable(tuningHeads))
+	o.Sections = t.tables(tuningHeads, t.allRows)
 	for side := range t.Settings {
 		o.Sides = append(o.Sides, t.label(side))
 	}
@@ -92,14 +92,6 @@ func (t *Tuning) Overview() *Overview {
 		}
 	}
 	return o
-}
-
-// addTable returns a function that appends a section. It never fails.
-func (o *Overview) addTable(heads []string) func(string, [][]string, []string) error {
-	return func(title string, rows [][]string, foot []string) error {
-		o.Sections = append(o.Sections, Section{Title: title, Heads: heads, Rows: rows, Foot: foot})
-		return nil
-	}
 }
 
 // section returns the section with a title, or nil.

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
@@ -122,11 +123,7 @@ func runRangesOverlap(a, b *Cell) bool {
 // Judged returns the number of variant cells that had enough launches for a test.
 func (c *Comparison) Judged() (n int) {
 	for i := range c.Rows {
-		for j := range c.Rows[i].Cells[1:] {
-			if c.Rows[i].Cells[j+1].P != nil {
-				n++
-			}
-		}
+		n += sliceutil.Count(c.Rows[i].Cells[1:], func(x Cell) bool { return x.P != nil })
 	}
 	return n
 }

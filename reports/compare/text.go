@@ -14,6 +14,7 @@ import (
 
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -133,22 +134,18 @@ func changeText(x float64) string {
 	return fmt.Sprintf("%+.1f %%", p)
 }
 
-// tables calls draw for each table.
-func (c *Comparison) tables(draw func(head string, rows [][]string, foot []string) error) error {
-	for at := 0; at < len(c.Rows); {
-		head := c.Rows[at].title()
-		var rows [][]string
-		from := at
-		for ; at < len(c.Rows) && c.Rows[at].title() == head; at++ {
+// tables returns a table for each run of rows with the same title.
+func (c *Comparison) tables() (all []Section) {
+	for _, rows := range sliceutil.Runs(c.Rows, func(a, b Row) bool { return a.title() == b.title() }) {
+		table := Section{Title: rows[0].title(), Heads: compareHeads, Foot: c.totals(rows)}
+		for _, r := range rows {
 			for i, s := range c.Sides {
-				rows = append(rows, c.Rows[at].texts(i, s.Label))
+				table.Rows = append(table.Rows, r.texts(i, s.Label))
 			}
 		}
-		if err := draw(head, rows, c.totals(c.Rows[from:at])); err != nil {
-			return err
-		}
+		all = append(all, table)
 	}
-	return nil
+	return all
 }
 
 // totals returns the footer of a table: a summary of all sizes for each variant, and the reasons for verdicts.
@@ -237,8 +234,7 @@ func compareTable(b *bytes.Buffer, c *Comparison, term terminal.Terminal) error 
 		term.Wrap(b, "", "  ", l)
 	}
 	spare := map[string]int{"P": 5, "TIME ±": 4, "N": 3, "95% CI": 2, "TIME": 1}
-	err := cmp.Or(c.tables(verdictTables(b, term, compareHeads, "llrrrrrrrl", spare)),
-		c.nodeTables(verdictTables(b, term, nodeHeads, "llrrrl", nil)))
+	err := cmp.Or(drawTables(b, term, c.tables(), "llrrrrrrrl", spare), drawTables(b, term, c.nodeTables(), "llrrrl", nil))
 	b.WriteByte('\n')
 	for _, l := range c.legend() {
 		term.Wrap(b, "", "", l)
@@ -263,26 +259,25 @@ func compareMarkdown(b *bytes.Buffer, c *Comparison, _ terminal.Terminal) error 
 	for _, l := range c.preamble() {
 		fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(l))
 	}
-	err := cmp.Or(c.tables(markdownTables(b, compareHeads, "|---|---|--:|--:|--:|--:|--:|--:|--:|---|")),
-		c.nodeTables(markdownTables(b, nodeHeads, "|---|---|--:|--:|--:|---|")))
+	writeMarkdownTables(b, c.tables(), "|---|---|--:|--:|--:|--:|--:|--:|--:|---|")
+	writeMarkdownTables(b, c.nodeTables(), "|---|---|--:|--:|--:|---|")
 	fmt.Fprintf(b, "\n%s\n", fmtutil.EscapeMarkdown(strings.Join(c.legend(), " ")))
-	return err
+	return nil
 }
 
-// markdownTables returns a function that writes a Markdown table with its title and footer.
-func markdownTables(b *bytes.Buffer, heads []string, rule string) func(string, [][]string, []string) error {
-	return func(head string, rows [][]string, foot []string) error {
-		fmt.Fprintf(b, "\n### %s\n\n", fmtutil.EscapeMarkdown(head))
-		fmtutil.WriteMarkdownRow(b, heads)
+// writeMarkdownTables writes tables with rule below their headings.
+func writeMarkdownTables(b *bytes.Buffer, tables []Section, rule string) {
+	for _, t := range tables {
+		fmt.Fprintf(b, "\n### %s\n\n", fmtutil.EscapeMarkdown(t.Title))
+		fmtutil.WriteMarkdownRow(b, t.Heads)
 		b.WriteString(rule + "\n")
-		for _, r := range rows {
+		for _, r := range t.Rows {
 			fmtutil.WriteMarkdownRow(b, r)
 		}
 		b.WriteByte('\n')
-		for _, f := range foot {
+		for _, f := range t.Foot {
 			fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(f))
 		}
-		return nil
 	}
 }
 
@@ -306,10 +301,7 @@ func compareCSV(b *bytes.Buffer, c *Comparison, _ terminal.Terminal) error {
 				strconv.Itoa(x.Runs), fmtutil.CSVFloat(x.Seconds), fmtutil.CSVBound(x.Interval, 0), fmtutil.CSVBound(x.Interval, 1),
 				fmtutil.CSVFloat(x.Busbw), fmtutil.CSVFloat(x.Change), fmtutil.CSVBound(x.Between, 0),
 				fmtutil.CSVBound(x.Between, 1), fmtutil.CSVFloat(x.P), x.Verdict, textfmt.SanitizeText(x.Why)}
-			for k := range row {
-				row[k] = fmtutil.EscapeCSV(row[k])
-			}
-			w.Write(row)
+			w.Write(sliceutil.Map(row, fmtutil.EscapeCSV))
 		}
 	}
 	w.Flush()
@@ -318,27 +310,20 @@ func compareCSV(b *bytes.Buffer, c *Comparison, _ terminal.Terminal) error {
 
 // markEmpty replaces empty values by a dash.
 func markEmpty(values []string) []string {
-	out := slices.Clone(values)
-	for i, v := range out {
-		if v == "" {
-			out[i] = textfmt.None
-		}
-	}
-	return out
+	return sliceutil.Map(values, func(v string) string { return cmp.Or(v, textfmt.None) })
 }
 
-// verdictTables returns a function that writes a text table, whose last column is a verdict, with its title and
+// drawTables writes text tables whose last column is a verdict, each with its title and
 // footer. spare has the columns that a narrow terminal may drop.
-func verdictTables(b *bytes.Buffer, term terminal.Terminal, heads []string, align string,
-	spare map[string]int) func(string, [][]string, []string) error {
-	return func(head string, rows [][]string, foot []string) error {
+func drawTables(b *bytes.Buffer, term terminal.Terminal, tables []Section, align string, spare map[string]int) error {
+	for _, t := range tables {
 		b.WriteByte('\n')
-		term.Wrap(b, "", "  ", head)
-		for i, row := range rows {
+		term.Wrap(b, "", "  ", t.Title)
+		for _, row := range t.Rows {
 			last := len(row) - 1
-			rows[i][last] = term.Verdict(verdictColor(row[last]), row[last])
+			row[last] = term.Verdict(verdictColor(row[last]), row[last])
 		}
-		g := terminal.NewTable(heads, align, rows, nil)
+		g := terminal.NewTable(t.Heads, align, t.Rows, nil)
 		g.KeepAll = false
 		for i := range g.Columns {
 			g.Columns[i].DropOrder = spare[g.Columns[i].Heading]
@@ -346,9 +331,9 @@ func verdictTables(b *bytes.Buffer, term terminal.Terminal, heads []string, alig
 		if err := g.Draw(b, term); err != nil {
 			return err
 		}
-		for _, l := range foot {
+		for _, l := range t.Foot {
 			term.Wrap(b, "  ", "    ", l)
 		}
-		return nil
 	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
@@ -243,34 +244,26 @@ func (r *NodeRow) texts() []string {
 		note = "late: " + textfmt.Percent(r.Late)
 	}
 	if !r.Own {
-		if note != "" {
-			note += "; "
-		}
-		note += "not in the test"
+		note = joinClauses(note, "not in the test")
 	}
 	return []string{textfmt.Size(r.Bytes), textfmt.SanitizeCell(r.Node), textfmt.Rate(r.Job),
 		textfmt.Rate(r.Tested), textfmt.Percent(r.Share), note}
 }
 
-// nodeTables calls draw for each job, operation and scope, with the worst nodes of each size.
-func (c *Comparison) nodeTables(draw func(head string, rows [][]string, foot []string) error) error {
-	for at := 0; at < len(c.Nodes); {
-		var rows [][]string
-		var foot []string
-		head, from, seen := c.Nodes[at].title(), at, map[int64]int{}
-		for ; at < len(c.Nodes) && c.Nodes[at].title() == head; at++ {
-			r := &c.Nodes[at]
+// nodeTables returns a table for each job, operation and scope, with the worst nodes of each size.
+func (c *Comparison) nodeTables() (all []Section) {
+	for _, nodes := range sliceutil.Runs(c.Nodes, func(a, b NodeRow) bool { return a.title() == b.title() }) {
+		table, seen := Section{Title: nodes[0].title(), Heads: nodeHeads}, map[int64]int{}
+		for _, r := range nodes {
 			seen[r.Bytes]++
 			if seen[r.Bytes] <= maxNodesPerCase {
-				rows = append(rows, r.texts())
+				table.Rows = append(table.Rows, r.texts())
 			}
 		}
-		if more := at - from - len(rows); more > 0 {
-			foot = []string{fmt.Sprintf("%d more row%s: --format json has every node", more, textfmt.Plural(more))}
+		if more := len(nodes) - len(table.Rows); more > 0 {
+			table.Foot = []string{textfmt.Count(more, "more row") + ": --format json has every node"}
 		}
-		if err := draw(head, rows, foot); err != nil {
-			return err
-		}
+		all = append(all, table)
 	}
-	return nil
+	return all
 }

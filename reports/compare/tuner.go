@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
@@ -228,11 +229,7 @@ func closeGaps(sizes []tunerLine) (lines []tunerLine) {
 
 // onePerSize returns the first of results for each size of the band, sorted by size.
 func (b *Band) onePerSize(results []record.Result) (firsts []*record.Result) {
-	for i := range results {
-		if b.has(&results[i]) {
-			firsts = append(firsts, &results[i])
-		}
-	}
+	firsts = sliceutil.Filter(sliceutil.Pointers(results), b.has)
 	slices.SortStableFunc(firsts, func(x, y *record.Result) int { return cmp.Compare(x.Bytes, y.Bytes) })
 	return slices.CompactFunc(firsts, func(x, y *record.Result) bool { return x.Bytes == y.Bytes })
 }

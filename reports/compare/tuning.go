@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 // Trial is one setting of a sweep, with the records of its launches.
@@ -127,18 +128,14 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 		}
 	}
 	rangeOf := t.resolution(len(rows))
-	for at := 0; at < len(rows); {
-		end := at
-		for end < len(rows) && rows[end].title() == rows[at].title() && rangeOf(rows[end].Bytes) == rangeOf(rows[at].Bytes) {
-			end++
-		}
-		if b, ok := t.scoreBand(rows[at:end], len(sides)-1); ok {
+	sameBand := func(a, b Row) bool { return a.title() == b.title() && rangeOf(a.Bytes) == rangeOf(b.Bytes) }
+	for _, band := range sliceutil.Runs(rows, sameBand) {
+		if b, ok := t.scoreBand(band, len(sides)-1); ok {
 			for i := range b.Entries {
 				b.Entries[i].Channels = b.channels(trials[i].Results)
 			}
 			t.Bands = append(t.Bands, b)
 		}
-		at = end
 	}
 	if t.wanted > 0 && slices.ContainsFunc(t.Bands, func(b Band) bool { return b.From < b.To }) {
 		t.Warnings = append(t.Warnings,

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
@@ -16,20 +17,12 @@ var bandEnds = []int64{32 << 10, 4 << 20}
 
 // Bands returns the number of bands that sizes fall into.
 func Bands(sizes []int64) int {
-	seen := map[int]bool{}
-	for _, s := range sizes {
-		seen[bandOf(s)] = true
-	}
-	return len(seen)
+	return len(sliceutil.Distinct(sliceutil.Map(sizes, bandOf)))
 }
 
 func bandOf(size int64) int {
-	for i, end := range bandEnds {
-		if size <= end {
-			return i
-		}
-	}
-	return len(bandEnds)
+	i, _ := slices.BinarySearch(bandEnds, size)
+	return i
 }
 
 // LeastLaunches returns how many launches of each setting are needed for a significant result among the given
@@ -154,9 +147,5 @@ func (b *Band) busbw(setting int) (gbps float64, ok bool) {
 }
 
 func geometricMean(values []float64) float64 {
-	var sum float64
-	for _, v := range values {
-		sum += math.Log(v)
-	}
-	return math.Exp(sum / float64(len(values)))
+	return math.Exp(sliceutil.Sum(sliceutil.Map(values, math.Log)) / float64(len(values)))
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 
@@ -45,14 +46,8 @@ func (t *Tuning) findDrift(rows []Row, sides []Side) {
 	if half < stats.MinSamplesForInterval {
 		return
 	}
-	var first, second []float64
-	for i, l := range all {
-		if i < half {
-			first = append(first, l.score)
-		} else {
-			second = append(second, l.score)
-		}
-	}
+	inOrder := sliceutil.Map(all, func(l launched) float64 { return l.score })
+	first, second := inOrder[:half], inOrder[half:]
 	_, p := stats.MannWhitney(second, first)
 	t.Drift = &Drift{Change: stats.Median(second)/stats.Median(first) - 1, P: p}
 	if p < significanceLevel && math.Abs(t.Drift.Change) > t.Margin {

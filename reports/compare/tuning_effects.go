@@ -104,11 +104,8 @@ func effects(base, mine *record.Result) (all []string) {
 		}
 	}
 	names := map[string]string{}
-	for _, m := range []map[string]string{base.Effective, mine.Effective} {
-		for k := range m {
-			names[k] = ""
-		}
-	}
+	maps.Copy(names, base.Effective)
+	maps.Copy(names, mine.Effective)
 	for _, k := range slices.Sorted(maps.Keys(names)) {
 		if strings.HasPrefix(k, "NCCL_") {
 			continue // that NCCL read a variable is not an effect

@@ -11,6 +11,7 @@ import (
 
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -54,19 +55,16 @@ func (t *Tuning) measuredOn() string {
 	return fmt.Sprintf("%s on %s; measured groups: %s", engine, textfmt.Count(t.baseline[0].Nodes, "node"), strings.Join(groups, "; "))
 }
 
-// tables calls draw for each table, which has the rows of all bands with the same Head.
-func (t *Tuning) tables(rowsOf func(*Band) [][]string, draw func(head string, rows [][]string, foot []string) error) error {
-	for at := 0; at < len(t.Bands); {
-		head := t.Bands[at].Head
-		var rows [][]string
-		for ; at < len(t.Bands) && t.Bands[at].Head == head; at++ {
-			rows = append(rows, rowsOf(&t.Bands[at])...)
+// tables returns a table for each run of bands with the same heading.
+func (t *Tuning) tables(heads []string, rowsOf func(*Band) [][]string) (all []Section) {
+	for _, bands := range sliceutil.Runs(t.Bands, func(a, b Band) bool { return a.Head == b.Head }) {
+		table := Section{Title: bands[0].Head, Heads: heads}
+		for i := range bands {
+			table.Rows = append(table.Rows, rowsOf(&bands[i])...)
 		}
-		if err := draw(head, rows, nil); err != nil {
-			return err
-		}
+		all = append(all, table)
 	}
-	return nil
+	return all
 }
 
 var tuningHeads = []string{"SIZES", "SETTING", "N", "CHANNELS", "BUSBW", "CHANGE", "95% CI", "P", "VERDICT"}
@@ -155,11 +153,7 @@ func (t *Tuning) settingLines(effects bool) (lines []string) {
 }
 
 func (t *Tuning) busbwUnit() string {
-	var rows []Row
-	for _, b := range t.Bands {
-		rows = append(rows, b.firstRow)
-	}
-	return busbwUnit(rows)
+	return busbwUnit(sliceutil.Map(t.Bands, func(b Band) Row { return b.firstRow }))
 }
 
 func (t *Tuning) legend() string {
@@ -206,7 +200,7 @@ func (t *Tuning) warningLines() (lines []string) {
 // tuningTable writes the screen, up to its conclusion.
 func tuningTable(b *bytes.Buffer, t *Tuning, term terminal.Terminal) error {
 	term.Wrap(b, "", "  ", t.measuredOn())
-	err := t.tables(t.bestRow, verdictTables(b, term, bestHeads, "lrlrrl", nil))
+	err := drawTables(b, term, t.tables(bestHeads, t.bestRow), "lrlrrl", nil)
 	legend := "busbw in " + t.busbwUnit() + ". " + Same + ": no significant difference. All settings: --format md or html."
 	for _, l := range slices.Concat([]string{legend}, t.settingLines(false), t.warningLines()) {
 		term.Wrap(b, "", "  ", l)
@@ -227,7 +221,7 @@ func tuningTable(b *bytes.Buffer, t *Tuning, term terminal.Terminal) error {
 	return err
 }
 
-func tuningMarkdown(b *bytes.Buffer, t *Tuning, _ terminal.Terminal) (err error) {
+func tuningMarkdown(b *bytes.Buffer, t *Tuning, _ terminal.Terminal) error {
 	c := t.Conclude()
 	for _, row := range c.Rows() {
 		fmt.Fprintf(b, "- **%s**: %s\n", row[0], fmtutil.EscapeMarkdown(textfmt.Printable(row[1])))
@@ -235,15 +229,15 @@ func tuningMarkdown(b *bytes.Buffer, t *Tuning, _ terminal.Terminal) (err error)
 	fmt.Fprintf(b, "\n%s\n", fmtutil.EscapeMarkdown(t.measuredOn()))
 	if lines, affects := t.instructions(); lines != nil {
 		if affects.Rows != nil {
-			err = markdownTables(b, affects.Heads, "|---|---|---|---|--:|")(affects.Title, affects.Rows, nil)
+			writeMarkdownTables(b, []Section{affects}, "|---|---|---|---|--:|")
 		} else {
 			fmt.Fprintf(b, "\n%s\n\n", affects.Title)
 		}
 		fmt.Fprintf(b, "```\n%s\n```\n", strings.ReplaceAll(strings.Join(lines, "\n"), "```", "'''"))
 	}
-	err = cmp.Or(err, t.tables(t.allRows, markdownTables(b, tuningHeads, "|---|---|--:|--:|--:|--:|--:|--:|---|")))
+	writeMarkdownTables(b, t.tables(tuningHeads, t.allRows), "|---|---|--:|--:|--:|--:|--:|--:|---|")
 	for _, l := range t.notes() {
 		fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(l))
 	}
-	return err
+	return nil
 }

@@ -152,20 +152,9 @@ func (t *Tuning) rankOverall() {
 		complete := true
 		for j := range t.Bands {
 			b := &t.Bands[j]
-			var mine, best float64
-			for _, e := range b.Entries {
-				if e.Change == nil {
-					continue
-				}
-				if e.Setting == i {
-					mine = 1 + *e.Change
-				}
-				if e.Setting == i || e.Setting == b.Winner {
-					best = max(best, 1+*e.Change)
-				}
-			}
-			complete = complete && mine > 0
-			if !complete {
+			mine := b.entry(i).speed()
+			best := max(mine, b.entry(b.Winner).speed())
+			if complete = mine > 0; !complete {
 				break
 			}
 			cost := max(0, 1-mine/best)
@@ -204,4 +193,12 @@ func (t *Tuning) totalChannels(setting int) (sum int) {
 // beatsBaseline reports whether a setting is significantly faster than the baseline in this band.
 func (b *Band) beatsBaseline(setting int) bool {
 	return b.entry(setting).Verdict == Faster
+}
+
+// speed returns the speed relative to the baseline's, or 0 without a result.
+func (e *Entry) speed() float64 {
+	if e.Change == nil {
+		return 0
+	}
+	return 1 + *e.Change
 }
