@@ -92,7 +92,7 @@ func (s *resultTable) writeAllRows(b *bytes.Buffer, term terminal.Terminal) erro
 	heads := []string{"SIZE", "SCOPE", "ALGORITHM", "TIME", s.intervalHeading(), "TAIL", "MIN", "MAX",
 		"OUTLIERS", "ALGBW", "BUSBW", "LIMIT", "SHARE", "INTRA/CROSS", "PREDICTED", "#WRONG", "STAGED",
 		"CPU TIME", slowestHeading, "NETWORK"}
-	align := []byte("lllrrrrrrrrrrrrrrrll")
+	align := strings.Split("lllrrrrrrrrrrrrrrrll", "")
 	some := func(has func(m *record.Measurement) bool) bool { return slices.ContainsFunc(s.measurements, has) }
 	show := map[string]bool{
 		"INTRA/CROSS": len(s.scopes) > 1, "ALGORITHM": some(func(m *record.Measurement) bool { return m.Algorithm != "" }),
@@ -112,12 +112,7 @@ func (s *resultTable) writeAllRows(b *bytes.Buffer, term terminal.Terminal) erro
 		}
 		return out
 	}
-	intra := map[counterpartKey]*record.Measurement{}
-	for _, m := range s.measurements {
-		if m.Scope == record.IntraScope && intra[counterpartOf(m)] == nil {
-			intra[counterpartOf(m)] = m
-		}
-	}
+	intra := s.intraCounterparts()
 	var rows [][]string
 	size := int64(-1)
 	for _, m := range s.measurements {
@@ -131,11 +126,7 @@ func (s *resultTable) writeAllRows(b *bytes.Buffer, term terminal.Terminal) erro
 			c.outliers, c.algbw, c.busbw, c.limit, c.share, intraCrossCell(m, intra), c.predicted, c.wrong, stagedCell(m),
 			optionalTime(m.CPUSeconds), slowestCell(m), congestionText(&m.Result)}))
 	}
-	var sides []string
-	for _, c := range align {
-		sides = append(sides, string(c))
-	}
-	return terminal.NewTable(keep(heads), strings.Join(keep(sides), ""), rows, nil).Draw(b, term)
+	return terminal.NewTable(keep(heads), strings.Join(keep(align), ""), rows, nil).Draw(b, term)
 }
 
 // counterpartKey matches a measurement with its counterpart in another scope.
@@ -146,6 +137,17 @@ type counterpartKey struct {
 
 func counterpartOf(m *record.Measurement) counterpartKey {
 	return counterpartKey{m.RequestedBytes(), m.RequestedAlgorithm()}
+}
+
+// intraCounterparts returns the first measurement in scope intra of each size and algorithm.
+func (s *resultTable) intraCounterparts() map[counterpartKey]*record.Measurement {
+	intra := map[counterpartKey]*record.Measurement{}
+	for _, m := range s.measurements {
+		if m.Scope == record.IntraScope && intra[counterpartOf(m)] == nil {
+			intra[counterpartOf(m)] = m
+		}
+	}
+	return intra
 }
 
 // intraCrossCell returns the busbw of the intra counterpart divided by that of m. It returns "" unless m has the
@@ -194,18 +196,16 @@ func (s *resultTable) writeComparison(b *bytes.Buffer, term terminal.Terminal) e
 	}
 	var rows [][]string
 	sums := make([]totals, len(s.engines))
-	s.eachSize(func(at, end int) {
-		more, best := s.comparisonRows(at, end, s.byEngine(), term.Colour)
+	for _, ofSize := range s.bySize() {
+		more, best := s.comparisonRows(ofSize, s.byEngine(), term.Colour)
 		rows = append(rows, more...)
-		for _, byScope := range best {
-			if len(byScope) < len(s.scopes) {
-				return
-			}
+		if slices.ContainsFunc(best, func(byScope map[string]*record.Measurement) bool { return len(byScope) < len(s.scopes) }) {
+			continue
 		}
 		for i, byScope := range best {
 			sums[i].add(byScope)
 		}
-	})
+	}
 	total := s.totalRows(sums)
 	var foot []string
 	if len(s.engines) == 1 {
@@ -221,9 +221,10 @@ func (s *resultTable) writeComparison(b *bytes.Buffer, term terminal.Terminal) e
 
 // comparisonRows returns the rows of one size. The row of a series has the algorithm, time, busbw and share of each
 // scope, and the intra/cross ratio. Further rows have the ratios between engines.
-func (s *resultTable) comparisonRows(at, end int, all seriesList, color bool) (rows [][]string, best []map[string]*record.Measurement) {
+func (s *resultTable) comparisonRows(ofSize []*record.Measurement, all seriesList,
+	color bool) (rows [][]string, best []map[string]*record.Measurement) {
 	for _, v := range all {
-		byScope := s.fastest(at, end, v)
+		byScope := v.fastest(ofSize)
 		best = append(best, byScope)
 		var row []string
 		for _, scope := range s.scopes {
@@ -237,8 +238,8 @@ func (s *resultTable) comparisonRows(at, end int, all seriesList, color bool) (r
 		}
 		rows = append(rows, append(row, scopeRatio(byScope)))
 	}
-	return s.labelRows(textfmt.Size(s.measurements[at].RequestedBytes()), all, rows,
-		func(i int, scope string) string { return s.engineRatio(at, end, i, scope) }), best
+	return s.labelRows(textfmt.Size(ofSize[0].RequestedBytes()), all, rows,
+		func(i int, scope string) string { return s.engineRatio(ofSize, i, scope) }), best
 }
 
 // optionalRatio is like record.RatioText, but accepts nil.

@@ -134,7 +134,7 @@ func TestJUnitOfOneFailedLaunch(t *testing.T) {
 	r := recordtest.Sample("cross", "ring", 2, 64, 1e-6, 1e-6)
 	broken := r
 	broken.Seconds, broken.Error, broken.Launch = nil, "rank 1: lost", 1
-	if got := junitResults([]record.Result{r, broken}); got.Tests != 1 || got.Errors != 1 || got.Suites[0].Cases[0].Seconds == "" {
+	if got := junitReport([]record.Result{r, broken}, &conclusion.Attachments{}); got.Tests != 1 || got.Errors != 1 || got.Suites[0].Cases[0].Seconds == "" {
 		t.Errorf("want one case with an error and a time: %+v", got)
 	}
 }

@@ -209,13 +209,9 @@ type headerRow struct {
 // headerRows returns the engine, the memory, the nodes' variables, the scopes, and how to compare the run with
 // nccl-tests. Imports and predictions get only the scopes, and link tests only the variables.
 func headerRows(run []record.Result) []headerRow {
-	var measured []*record.Result
-	for i := range run {
-		r := &run[i]
-		if r.HasStandardScope() && (r.Engine == record.NativeEngine || r.OnNCCL()) && !r.IsImported() && !r.IsPrediction() {
-			measured = append(measured, r)
-		}
-	}
+	measured := sliceutil.Filter(sliceutil.Pointers(run), func(r *record.Result) bool {
+		return r.HasStandardScope() && (r.Engine == record.NativeEngine || r.OnNCCL()) && !r.IsImported() && !r.IsPrediction()
+	})
 	var rows []headerRow
 	if len(measured) > 0 {
 		rows = []headerRow{{"engine", engineText(measured)}, {"memory", memoryText(measured)}}

@@ -2,9 +2,11 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"fmt"
 	"html/template"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +14,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -321,43 +324,28 @@ func otherFindings(a *conclusion.Attachments) []record.Finding {
 
 // devicesTable summarizes the tests of single devices. It returns nil if there are none.
 func devicesTable(run []record.Result) *pageTable {
-	type kind struct {
-		all   []float64
-		least float64
-		on    string
-	}
-	at := map[string]*kind{}
-	var order []string
+	byDevice := map[string][]*record.Result{}
 	for i := range run {
 		r := &run[i]
-		m := stats.Median(r.Seconds)
-		if r.Scope != record.DeviceScope || len(r.Hosts) != 1 || len(r.Seconds) == 0 || m <= 0 {
+		if r.Scope != record.DeviceScope || len(r.Hosts) != 1 || len(r.Seconds) == 0 || stats.Median(r.Seconds) <= 0 {
 			continue
 		}
 		key := strings.ReplaceAll(textfmt.SanitizeCell(r.Op), "_", " ") + "\x00" +
 			textfmt.SanitizeCell(r.Config[record.DeviceName]) + "\x00" + textfmt.SanitizeCell(r.Memory)
-		k := at[key]
-		if k == nil {
-			k = &kind{}
-			at[key] = k
-			order = append(order, key)
-		}
-		v := float64(r.Bytes) / m / 1e9
-		if len(k.all) == 0 || v < k.least {
-			k.least, k.on = v, textfmt.SanitizeCell(r.Hosts[0])
-		}
-		k.all = append(k.all, v)
+		byDevice[key] = append(byDevice[key], r)
 	}
-	if len(order) == 0 {
+	if len(byDevice) == 0 {
 		return nil
 	}
-	slices.Sort(order)
 	t := &pageTable{Name: "Device tests", Label: "Device tests, " + run[0].Run,
 		Caption: "GB/s of single devices. No traffic leaves the node.",
 		Heads:   []string{"test", "device", "memory", "median", "slowest", "slowest node"}}
-	for _, key := range order {
-		k := at[key]
-		t.Rows = append(t.Rows, append(strings.Split(key, "\x00"), textfmt.Rate(stats.Median(k.all)), textfmt.Rate(k.least), k.on))
+	gbps := func(r *record.Result) float64 { return float64(r.Bytes) / stats.Median(r.Seconds) / 1e9 }
+	for _, key := range slices.Sorted(maps.Keys(byDevice)) {
+		median := stats.Median(sliceutil.Map(byDevice[key], gbps))
+		slowest := slices.MinFunc(byDevice[key], func(a, b *record.Result) int { return cmp.Compare(gbps(a), gbps(b)) })
+		t.Rows = append(t.Rows, append(strings.Split(key, "\x00"),
+			textfmt.Rate(median), textfmt.Rate(gbps(slowest)), textfmt.SanitizeCell(slowest.Hosts[0])))
 	}
 	return t
 }

@@ -55,9 +55,9 @@ const maxDots = 60
 func (s *resultTable) chart(samples map[string][]float64) chart {
 	c := chart{Series: []curve{}, Dist: []distribution{}}
 	at := map[string]int{}
-	s.eachSize(func(from, to int) {
-		d := distribution{Size: textfmt.Size(s.measurements[from].RequestedBytes())}
-		for _, m := range s.measurements[from:to] {
+	for _, ofSize := range s.bySize() {
+		d := distribution{Size: textfmt.Size(ofSize[0].RequestedBytes())}
+		for _, m := range ofSize {
 			key := textfmt.SanitizeCell(m.Scope) + " " + s.algorithm(m)
 			switch { // auto is one curve per scope, whichever algorithms it chose
 			case s.auto:
@@ -86,7 +86,7 @@ func (s *resultTable) chart(samples map[string][]float64) chart {
 		if len(d.Rows) > 0 {
 			c.Dist = append(c.Dist, d)
 		}
-	})
+	}
 	c.Series = slices.DeleteFunc(c.Series, func(v curve) bool { return len(v.Points) == 0 })
 	if !slices.ContainsFunc(c.Series, func(v curve) bool { return len(v.Points) > 1 }) {
 		c.Series = []curve{} // a curve needs two sizes

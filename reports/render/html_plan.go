@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -87,16 +88,7 @@ func pagePlans(results []record.Result) (plans []pagePlan) {
 // splitSeries groups predictions by operation and requested algorithm. Each group is sorted by nodes and size.
 func splitSeries(predictions []record.Measurement) (all [][]*record.Measurement) {
 	type key struct{ op, algorithm string }
-	at := map[key]int{}
-	for i := range predictions {
-		m := &predictions[i]
-		k := key{m.Op, m.Model.Algorithm}
-		if _, ok := at[k]; !ok {
-			at[k] = len(all)
-			all = append(all, nil)
-		}
-		all[at[k]] = append(all[at[k]], m)
-	}
+	all = sliceutil.GroupBy(sliceutil.Pointers(predictions), func(m *record.Measurement) key { return key{m.Op, m.Model.Algorithm} })
 	for _, series := range all {
 		slices.SortStableFunc(series, func(a, b *record.Measurement) int {
 			return cmp.Or(cmp.Compare(a.Nodes, b.Nodes), cmp.Compare(a.RequestedBytes(), b.RequestedBytes()))

@@ -214,13 +214,9 @@ func (s *resultTable) page(varying []string, samples map[string][]float64) pageG
 		}
 	}
 	for _, scope := range s.scopes {
-		var kinds []string
-		for _, m := range s.measurements {
-			if m.Scope == scope && len(kinds) < maxVariants {
-				kinds = textfmt.AppendUnique(kinds, strings.TrimPrefix(textfmt.SanitizeCell(scope)+": "+describeGroups(m), ": "))
-			}
+		for _, text := range s.groupTexts(scope) {
+			g.Kinds = append(g.Kinds, strings.TrimPrefix(textfmt.SanitizeCell(scope)+": "+text, ": "))
 		}
-		g.Kinds = append(g.Kinds, kinds...)
 	}
 	g.Curves = "Median with its 95% confidence interval. The dashed line is the limit."
 	if times := s.timing(); times != record.NativeTiming {
@@ -243,25 +239,25 @@ func (s *resultTable) page(varying []string, samples map[string][]float64) pageG
 func (s *resultTable) bars() *pageBars {
 	var out *pageBars
 	maxBars, all := 0, s.byAlgorithm()
-	s.eachSize(func(at, end int) {
+	for _, ofSize := range s.bySize() {
 		var best []*record.Measurement
 		var labels []string // of their series
 		for _, scope := range s.scopes {
 			for _, v := range all {
-				if m := s.fastest(at, end, v)[scope]; m != nil {
+				if m := v.fastest(ofSize)[scope]; m != nil {
 					best, labels = append(best, m), append(labels, all.label(v))
 				}
 			}
 		}
 		if len(best) == 0 || len(best) < maxBars {
-			return
+			continue
 		}
 		maxBars = len(best)
-		out = &pageBars{Name: "Bus bandwidth by scope", Size: textfmt.Size(s.measurements[at].RequestedBytes())}
+		out = &pageBars{Name: "Bus bandwidth by scope", Size: textfmt.Size(ofSize[0].RequestedBytes())}
 		if len(s.engines) > 1 {
 			out.Name = s.engineNames() + " side by side"
 		}
-		out.Ratios = s.ratioSentences(at, end, all)
+		out.Ratios = s.ratioSentences(ofSize, all)
 		full := 0.0
 		for _, m := range best {
 			bus, _ := m.Busbw()
@@ -286,15 +282,15 @@ func (s *resultTable) bars() *pageBars {
 			}
 			out.Bars = append(out.Bars, b)
 		}
-	})
+	}
 	return out
 }
 
-// ratioSentences returns the intra/cross ratio of each series at the size of s.measurements[at:end].
-func (s *resultTable) ratioSentences(at, end int, all seriesList) []string {
+// ratioSentences returns the intra/cross ratio of each series at one size.
+func (s *resultTable) ratioSentences(ofSize []*record.Measurement, all seriesList) []string {
 	var sentences []string
 	for _, v := range all {
-		best := s.fastest(at, end, v)
+		best := v.fastest(ofSize)
 		ratio := scopeRatio(best)
 		if ratio == textfmt.None {
 			continue
@@ -343,13 +339,13 @@ func (s *resultTable) comparisonTable() *pageTable {
 	if len(s.scopes) > 1 {
 		t.Heads = append(t.Heads, "intra / cross")
 	}
-	s.eachSize(func(at, end int) {
-		rows, _ := s.comparisonRows(at, end, all, false)
+	for _, ofSize := range s.bySize() {
+		rows, _ := s.comparisonRows(ofSize, all, false)
 		for _, row := range rows {
 			row[0] = rows[0][0] // screen readers need a heading in every row
 		}
 		t.Rows = append(t.Rows, rows...)
-	})
+	}
 	return t
 }
 

@@ -13,6 +13,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -74,40 +75,29 @@ func (s *junitSuites) write(w io.Writer) error {
 	return err
 }
 
-// add appends the suites of t.
-func (s *junitSuites) add(t junitSuites) {
-	s.Tests, s.Failures, s.Errors = s.Tests+t.Tests, s.Failures+t.Failures, s.Errors+t.Errors
-	s.Suites = append(s.Suites, t.Suites...)
+// add appends suites, and counts their cases.
+func (s *junitSuites) add(suites ...junitSuite) {
+	for _, suite := range suites {
+		suite.Tests = len(suite.Cases)
+		suite.Failures = sliceutil.Count(suite.Cases, func(c junitCase) bool { return c.Failure != nil })
+		suite.Errors = sliceutil.Count(suite.Cases, func(c junitCase) bool { return c.Error != nil })
+		suite.Skipped = sliceutil.Count(suite.Cases, func(c junitCase) bool { return c.Skipped != nil })
+		s.Tests, s.Failures, s.Errors = s.Tests+suite.Tests, s.Failures+suite.Failures, s.Errors+suite.Errors
+		s.Suites = append(s.Suites, suite)
+	}
 }
 
-func junitResults(results []record.Result) junitSuites {
-	all := junitSuites{Name: "busbw report"}
-	for _, run := range splitRuns(results) {
-		suite := junitSuite{Name: "busbw " + textfmt.Sanitize(run[0].Run, 80)}
-		if t := run[0].Time; !t.IsZero() {
-			suite.Time = t.UTC().Format(time.RFC3339)
-		}
-		if hosts := run[0].Hosts; len(hosts) > 0 {
-			suite.Host = textfmt.SanitizeCell(hosts[0])
-		}
-		measurements := record.Measurements(run)
-		for i := range measurements {
-			c := junitCaseOf(&measurements[i])
-			suite.Tests++
-			if c.Failure != nil {
-				suite.Failures++
-			}
-			if c.Error != nil {
-				suite.Errors++
-			}
-			suite.Cases = append(suite.Cases, c)
-		}
-		all.Tests += suite.Tests
-		all.Failures += suite.Failures
-		all.Errors += suite.Errors
-		all.Suites = append(all.Suites, suite)
+// junitRun returns a suite with a case for each measurement of a run.
+func junitRun(run []record.Result) junitSuite {
+	suite := junitSuite{Name: "busbw " + textfmt.Sanitize(run[0].Run, 80)}
+	if t := run[0].Time; !t.IsZero() {
+		suite.Time = t.UTC().Format(time.RFC3339)
 	}
-	return all
+	if hosts := run[0].Hosts; len(hosts) > 0 {
+		suite.Host = textfmt.SanitizeCell(hosts[0])
+	}
+	suite.Cases = sliceutil.Map(sliceutil.Pointers(record.Measurements(run)), junitCaseOf)
+	return suite
 }
 
 func junitCaseOf(m *record.Measurement) junitCase {
@@ -166,42 +156,33 @@ func writeFindingsJUnit(w io.Writer, fs []record.Finding) error {
 
 func junitFindings(fs []record.Finding) junitSuites {
 	all := junitSuites{Name: "busbw check"}
-	at := map[string]int{}
-	for _, f := range fs {
-		node := cmp.Or(f.Node, "this node")
-		if _, ok := at[node]; !ok {
-			at[node] = len(all.Suites)
-			all.Suites = append(all.Suites, junitSuite{Name: textfmt.Printable(node)})
-		}
-		s := &all.Suites[at[node]]
-		c := junitCase{Class: textfmt.Printable(f.ID), Name: textfmt.Printable(f.Subject)}
-		text := fmt.Sprintf("found: %s\nexpected: %s\n", textfmt.Printable(f.Got), textfmt.Printable(f.Want))
-		for _, e := range f.Evidence {
-			text += fmt.Sprintf("evidence: %s: %s\n", textfmt.Printable(e.From), textfmt.Printable(e.Value))
-		}
-		if f.Remedy != "" {
-			text += "fix: " + textfmt.Printable(f.Remedy) + "\n"
-		}
-		switch {
-		case f.Verdict == record.Fail:
-			c.Failure = &junitMsg{Message: textfmt.Printable(f.Got), Text: text}
-			s.Failures++
-			all.Failures++
-		case f.Verdict == record.Unknown && f.ID == findingid.Acceptance: // what is not verified is not accepted
-			c.Error = &junitMsg{Message: textfmt.Printable(f.Got), Text: text}
-			s.Errors++
-			all.Errors++
-		case f.Verdict == record.Unknown, f.Verdict == record.NA:
-			c.Skipped = &junitMsg{Message: string(f.Verdict) + ": " + textfmt.Printable(f.Got)}
-			s.Skipped++
-		case f.Verdict == record.Warn:
-			c.Out = "warning\n" + text
-		}
-		s.Cases = append(s.Cases, c)
-		s.Tests++
-		all.Tests++
+	nodeOf := func(f record.Finding) string { return cmp.Or(f.Node, "this node") }
+	for _, own := range sliceutil.GroupBy(fs, nodeOf) {
+		all.add(junitSuite{Name: textfmt.Printable(nodeOf(own[0])), Cases: sliceutil.Map(own, junitFinding)})
 	}
 	return all
+}
+
+func junitFinding(f record.Finding) junitCase {
+	c := junitCase{Class: textfmt.Printable(f.ID), Name: textfmt.Printable(f.Subject)}
+	text := fmt.Sprintf("found: %s\nexpected: %s\n", textfmt.Printable(f.Got), textfmt.Printable(f.Want))
+	for _, e := range f.Evidence {
+		text += fmt.Sprintf("evidence: %s: %s\n", textfmt.Printable(e.From), textfmt.Printable(e.Value))
+	}
+	if f.Remedy != "" {
+		text += "fix: " + textfmt.Printable(f.Remedy) + "\n"
+	}
+	switch {
+	case f.Verdict == record.Fail:
+		c.Failure = &junitMsg{Message: textfmt.Printable(f.Got), Text: text}
+	case f.Verdict == record.Unknown && f.ID == findingid.Acceptance: // what is not verified is not accepted
+		c.Error = &junitMsg{Message: textfmt.Printable(f.Got), Text: text}
+	case f.Verdict == record.Unknown, f.Verdict == record.NA:
+		c.Skipped = &junitMsg{Message: string(f.Verdict) + ": " + textfmt.Printable(f.Got)}
+	case f.Verdict == record.Warn:
+		c.Out = "warning\n" + text
+	}
+	return c
 }
 
 // junitReport returns the test cases of results and attachments. If the command did not succeed, at least one of them
@@ -224,30 +205,28 @@ func junitReport(results []record.Result, a *conclusion.Attachments) junitSuites
 	if said != nil && !acceptanceSaysIt {
 		all.add(junitConclusion(said))
 	}
-	all.add(junitFindings(a.Findings))
-	all.add(junitResults(results))
+	all.add(junitFindings(a.Findings).Suites...)
+	all.add(sliceutil.Map(splitRuns(results), junitRun)...)
 	return all
 }
 
 // junitConclusion returns one test case, which has a failure or an error unless the conclusion is OK.
-func junitConclusion(c *conclusion.Conclusion) junitSuites {
+func junitConclusion(c *conclusion.Conclusion) junitSuite {
 	var text strings.Builder
 	for _, row := range c.Rows() {
 		fmt.Fprintf(&text, "%s: %s\n", row[0], textfmt.Printable(row[1]))
 	}
 	first, _ := headline(c.Rows())
 	test := junitCase{Class: "busbw", Name: "conclusion"}
-	suite := junitSuite{Name: "busbw conclusion", Tests: 1}
 	switch {
 	case c.Failed():
-		test.Failure, suite.Failures = &junitMsg{Message: first, Text: text.String()}, 1
+		test.Failure = &junitMsg{Message: first, Text: text.String()}
 	case c.Incomplete:
-		test.Error, suite.Errors = &junitMsg{Type: "incomplete", Message: first, Text: text.String()}, 1
+		test.Error = &junitMsg{Type: "incomplete", Message: first, Text: text.String()}
 	default:
 		test.Out = text.String()
 	}
-	suite.Cases = []junitCase{test}
-	return junitSuites{Tests: 1, Failures: suite.Failures, Errors: suite.Errors, Suites: []junitSuite{suite}}
+	return junitSuite{Name: "busbw conclusion", Cases: []junitCase{test}}
 }
 
 // acceptanceFindings returns the verdicts of all acceptances as findings.

@@ -116,12 +116,7 @@ func writeMarkdownRun(b *bytes.Buffer, run []record.Result) {
 }
 
 func (s *resultTable) writeMarkdown(b *bytes.Buffer) {
-	intra := map[counterpartKey]*record.Measurement{}
-	for _, m := range s.measurements {
-		if m.Scope == record.IntraScope && intra[counterpartOf(m)] == nil {
-			intra[counterpartOf(m)] = m
-		}
-	}
+	intra := s.intraCounterparts()
 	b.WriteString("| size | scope | algorithm | time | " + s.intervalHeading() + " | algbw, GB/s | busbw, GB/s | limit, GB/s | " +
 		"share | intra/cross | wrong | remarks |\n" +
 		"|---:|---|---|---:|---:|---:|---:|---:|---:|---:|---:|---|\n")

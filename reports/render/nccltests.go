@@ -3,7 +3,6 @@ package render
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -13,6 +12,7 @@ import (
 	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -43,13 +43,8 @@ func NCCLTests(results []record.Result, o NCCLTestsOptions) (tests []NCCLTest) {
 	} else {
 		measurements = record.Measurements(results)
 	}
-	index := map[string]int{}
-	for i := range measurements {
-		k := testKey(&measurements[i])
-		if _, seen := index[k]; !seen {
-			index[k], tests = len(tests), append(tests, NCCLTest{options: o})
-		}
-		tests[index[k]].measurements = append(tests[index[k]].measurements, &measurements[i])
+	for _, test := range sliceutil.GroupBy(sliceutil.Pointers(measurements), testKey) {
+		tests = append(tests, NCCLTest{test, o})
 	}
 	slices.SortStableFunc(tests, func(a, b NCCLTest) int {
 		return scopeWidthOrder(a.measurements[0].Scope) - scopeWidthOrder(b.measurements[0].Scope)
@@ -96,23 +91,17 @@ func (t NCCLTest) sizes() (sizes []int64) {
 
 // timedRows returns the rows in the order of nccl-tests: by type, reduction and root, then by cycle, then by size.
 func (t NCCLTest) timedRows() (rows []placementPair) {
-	index := map[[3]string]int{}
-	var series []map[int][]*record.Measurement // by cycle
-	for _, m := range t.measurements {
+	seriesOf := func(m *record.Measurement) [3]string {
 		redop, root := redopAndRoot(m)
-		k := [3]string{m.Dtype, redop, root}
-		if _, seen := index[k]; !seen {
-			index[k], series = len(series), append(series, map[int][]*record.Measurement{})
-		}
-		cycle := 0
-		if t.options.EachCycle {
-			cycle = m.Launch
-		}
-		series[index[k]][cycle] = append(series[index[k]][cycle], m)
+		return [3]string{m.Dtype, redop, root}
 	}
-	for _, cycles := range series {
-		for _, cycle := range slices.Sorted(maps.Keys(cycles)) {
-			rows = append(rows, pairPlacements(cycles[cycle])...)
+	sameCycle := func(a, b *record.Measurement) bool { return !t.options.EachCycle || a.Launch == b.Launch }
+	for _, series := range sliceutil.GroupBy(t.measurements, seriesOf) {
+		if t.options.EachCycle {
+			slices.SortStableFunc(series, func(a, b *record.Measurement) int { return cmp.Compare(a.Launch, b.Launch) })
+		}
+		for _, cycle := range sliceutil.Runs(series, sameCycle) {
+			rows = append(rows, pairPlacements(cycle)...)
 		}
 	}
 	return slices.DeleteFunc(rows, func(h placementPair) bool { return !h.timed() })
@@ -226,10 +215,7 @@ func LacksHalf(results []record.Result) bool {
 }
 
 func (h placementPair) either() *record.Measurement {
-	if h.out != nil {
-		return h.out
-	}
-	return h.in
+	return cmp.Or(h.out, h.in)
 }
 
 func (h placementPair) bytes() int64 { return h.either().Bytes }
@@ -263,12 +249,7 @@ func ncclBandwidths(m *record.Measurement) (alg, bus *float64) {
 
 // validationIterations returns the value of "validation" in the banner.
 func validationIterations(measurements []*record.Measurement) int {
-	for _, m := range measurements {
-		if m.Wrong != nil {
-			return 1
-		}
-	}
-	return 0
+	return stats.Bit(slices.ContainsFunc(measurements, func(m *record.Measurement) bool { return m.Wrong != nil }))
 }
 
 // maxDevices bounds the list of devices; nccl-tests cuts its list too.

@@ -67,11 +67,11 @@ func (s *resultTable) plotCurves(scope, prefix string, all seriesList) []plotCur
 	var out []plotCurve
 	for _, v := range all {
 		c := plotCurve{name: textfmt.Words(prefix, all.label(v))}
-		s.eachSize(func(at, end int) {
-			if m := s.fastest(at, end, v)[scope]; m != nil && m.RequestedBytes() > 0 && len(m.Pairs) == 0 {
+		for _, ofSize := range s.bySize() {
+			if m := v.fastest(ofSize)[scope]; m != nil && m.RequestedBytes() > 0 && len(m.Pairs) == 0 {
 				c.figures = append(c.figures, m)
 			}
-		})
+		}
 		if len(c.figures) > 0 {
 			out = append(out, c)
 		}

@@ -13,6 +13,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -71,18 +72,8 @@ type series[T any] struct {
 
 // lastOfEach keeps one entry for each set of labels: the last one, at the position of the first.
 func lastOfEach[T any](all []series[T]) []series[T] {
-	var out []series[T]
-	index := map[string]int{}
-	for _, s := range all {
-		key := fmt.Sprintf("%q", s.labels)
-		if i, ok := index[key]; ok {
-			out[i] = s
-			continue
-		}
-		index[key] = len(out)
-		out = append(out, s)
-	}
-	return out
+	groups := sliceutil.GroupBy(all, func(s series[T]) string { return fmt.Sprintf("%q", s.labels) })
+	return sliceutil.Map(groups, func(g []series[T]) series[T] { return g[len(g)-1] })
 }
 
 // writeGauge writes a metric family in the text exposition format. It writes nothing if there are no samples.
@@ -125,10 +116,7 @@ func writeSuccess(w io.Writer, all []series[*record.Measurement], a *conclusion.
 	if a.Final == nil {
 		return nil
 	}
-	value := 0.0
-	if a.Final.OK() {
-		value = 1
-	}
+	value := float64(stats.Bit(a.Final.OK()))
 	var samples []series[float64]
 	for _, s := range all {
 		samples = append(samples, series[float64]{s.labels, value})
@@ -242,8 +230,5 @@ func writeVerdictMetrics(w io.Writer, a *conclusion.Attachments) error {
 
 // passedValue returns 1 for pass and warn. It returns 0 for all other verdicts, including unknown.
 func passedValue(v record.Verdict) float64 {
-	if v == record.Pass || v == record.Warn {
-		return 1
-	}
-	return 0
+	return float64(stats.Bit(v == record.Pass || v == record.Warn))
 }

@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -23,18 +24,7 @@ type resultTable struct {
 
 // splitRuns splits results by run, in order of appearance.
 func splitRuns(results []record.Result) [][]record.Result {
-	at := map[string]int{}
-	var out [][]record.Result
-	for _, r := range results {
-		i, ok := at[r.Run]
-		if !ok {
-			i = len(out)
-			at[r.Run] = i
-			out = append(out, nil)
-		}
-		out[i] = append(out[i], r)
-	}
-	return out
+	return sliceutil.GroupBy(results, func(r record.Result) string { return r.Run })
 }
 
 func resultTables(measurements []record.Measurement) []*resultTable {
@@ -98,10 +88,7 @@ func (s *resultTable) sort() {
 		s.engines[0], s.engines[i] = s.engines[i], s.engines[0]
 	}
 	slices.SortStableFunc(s.measurements, func(a, b *record.Measurement) int {
-		if d := a.RequestedBytes() - b.RequestedBytes(); d != 0 {
-			return int(min(max(d, -1), 1))
-		}
-		return record.ScopeOrder(a.Scope) - record.ScopeOrder(b.Scope)
+		return cmp.Or(cmp.Compare(a.RequestedBytes(), b.RequestedBytes()), record.ScopeOrder(a.Scope)-record.ScopeOrder(b.Scope))
 	})
 }
 
@@ -135,13 +122,7 @@ func (s *resultTable) writeDetailHeading(b *bytes.Buffer, varying []string) {
 	}
 	b.WriteByte('\n')
 	for _, scope := range s.scopes {
-		var lines []string
-		for _, m := range s.measurements {
-			if m.Scope == scope && len(lines) < maxVariants {
-				lines = textfmt.AppendUnique(lines, describeGroups(m))
-			}
-		}
-		for _, w := range lines {
+		for _, w := range s.groupTexts(scope) {
 			fmt.Fprintf(b, "  %s\n", strings.TrimLeft(fmt.Sprintf("%-6s  %s", textfmt.SanitizeCell(scope), w), " "))
 		}
 	}
@@ -233,16 +214,19 @@ func (s *resultTable) writeRemarks(b *bytes.Buffer) {
 	}
 }
 
-// eachSize calls do for the rows of each size, smallest first.
-func (s *resultTable) eachSize(do func(at, end int)) {
-	for at := 0; at < len(s.measurements); {
-		end := at
-		for end < len(s.measurements) && s.measurements[end].RequestedBytes() == s.measurements[at].RequestedBytes() {
-			end++
+// bySize returns the measurements of each size, smallest first.
+func (s *resultTable) bySize() [][]*record.Measurement {
+	return sliceutil.Runs(s.measurements, func(a, b *record.Measurement) bool { return a.RequestedBytes() == b.RequestedBytes() })
+}
+
+// groupTexts describes the different groups of a scope.
+func (s *resultTable) groupTexts(scope string) (texts []string) {
+	for _, m := range s.measurements {
+		if m.Scope == scope && len(texts) < maxVariants {
+			texts = textfmt.AppendUnique(texts, describeGroups(m))
 		}
-		do(at, end)
-		at = end
 	}
+	return texts
 }
 
 // rowName identifies a row in a sentence.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -72,15 +73,10 @@ func (all seriesList) label(v tableSeries) string {
 	return textfmt.Words(v.engine, v.algorithm)
 }
 
-// rowsOf returns the measurements of a series among s.measurements[at:end], the rows of one size.
-func (s *resultTable) rowsOf(at, end int, v tableSeries) []*record.Measurement {
-	return slices.DeleteFunc(slices.Clone(s.measurements[at:end]), func(m *record.Measurement) bool { return !v.has(m) })
-}
-
-// fastest returns the best valid measurement of each scope among rowsOf.
-func (s *resultTable) fastest(at, end int, v tableSeries) map[string]*record.Measurement {
+// fastest returns the best valid measurement of each scope that the series has among those of one size.
+func (v tableSeries) fastest(ofSize []*record.Measurement) map[string]*record.Measurement {
 	best := map[string]*record.Measurement{}
-	for _, m := range s.rowsOf(at, end, v) {
+	for _, m := range sliceutil.Filter(ofSize, v.has) {
 		bus, ok := m.Busbw()
 		if !ok {
 			continue
@@ -96,9 +92,9 @@ func (s *resultTable) fastest(at, end int, v tableSeries) map[string]*record.Mea
 }
 
 // engineRatio divides the busbw of engine i by that of the first engine, each with its fastest algorithm.
-func (s *resultTable) engineRatio(at, end, i int, scope string) string {
+func (s *resultTable) engineRatio(ofSize []*record.Measurement, i int, scope string) string {
 	engines := s.byEngine()
-	return optionalRatio(s.fastest(at, end, engines[i])[scope], s.fastest(at, end, engines[0])[scope])
+	return optionalRatio(engines[i].fastest(ofSize)[scope], engines[0].fastest(ofSize)[scope])
 }
 
 // engineRatioLabel is the label of a row of engineRatio.

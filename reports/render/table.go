@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -270,10 +271,10 @@ func (s *resultTable) sideBySideTable(notes *footnotes, term terminal.Terminal) 
 		}
 		g.Rows = append(g.Rows, row)
 	}
-	s.eachSize(func(at, end int) {
-		size := s.measurements[at].SizeText()
+	for _, ofSize := range s.bySize() {
+		size := ofSize[0].SizeText()
 		for _, v := range all {
-			rows, best := s.rowsOf(at, end, v), s.fastest(at, end, v)
+			rows, best := sliceutil.Filter(ofSize, v.has), v.fastest(ofSize)
 			add(size, all.label(v), alignRatio(scopeRatio(best), marked), notes.letters(rows...), func(scope string) scopeCells {
 				m := cmp.Or(best[scope], firstOfScope(rows, scope)) // one without a bandwidth still has a time or a failure
 				if m == nil {
@@ -286,10 +287,10 @@ func (s *resultTable) sideBySideTable(notes *footnotes, term terminal.Terminal) 
 		}
 		for i := 1; i < len(s.engines); i++ {
 			add("", s.engineRatioLabel(i), "", "", func(scope string) scopeCells {
-				return scopeCells{busbw: alignRatio(s.engineRatio(at, end, i, scope), marked)}
+				return scopeCells{busbw: alignRatio(s.engineRatio(ofSize, i, scope), marked)}
 			})
 		}
-	})
+	}
 	return g
 }
 
@@ -370,10 +371,7 @@ func (s *footnotes) letters(measurements ...*record.Measurement) string {
 		indices = append(indices, s.byRow[m]...)
 	}
 	slices.Sort(indices)
-	var letters []string
-	for _, i := range slices.Compact(indices) {
-		letters = textfmt.AppendUnique(letters, footnoteLetter(i))
-	}
+	letters := slices.Compact(sliceutil.Map(indices, footnoteLetter))
 	return strings.Join(letters, "")
 }
 

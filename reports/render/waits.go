@@ -26,9 +26,9 @@ func (s *resultTable) writeWaits(b *bytes.Buffer, term terminal.Terminal) error 
 		}
 	}
 	t.Columns = append(t.Columns, terminal.Column{Heading: "RANK", Group: slowest})
-	s.eachSize(func(at, end int) {
-		size := s.measurements[at].SizeText()
-		for _, m := range s.measurements[at:end] {
+	for _, ofSize := range s.bySize() {
+		size := ofSize[0].SizeText()
+		for _, m := range ofSize {
 			if !hasWaits(m) {
 				continue
 			}
@@ -41,7 +41,7 @@ func (s *resultTable) writeWaits(b *bytes.Buffer, term terminal.Terminal) error 
 			who := fmt.Sprintf("%d (%s)", m.Waits.Slowest.Rank, textfmt.SanitizeCell(m.Waits.Slowest.Host))
 			t.Rows, size = append(t.Rows, append(row, who)), ""
 		}
-	})
+	}
 	if len(t.Rows) == 0 {
 		return nil
 	}
