@@ -40,17 +40,17 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 		changes = verdict.AddChanges(&c, got.Drift)
 	}
 	verdict.MarkEnd(&c, end)
+	sweep := f.command("sweep")
+	if f.cluster.join != nil {
+		sweep += fmt.Sprintf(" --nodes %d --ranks %d", f.nodes, f.ranks)
+	}
+	c.SweepWith(f.cluster.withLauncher(strings.TrimSuffix(sweep, " --ranks 0")))
 	if note, command := f.wholeNode(got.Results); note != "" {
 		c.Note = strings.TrimSuffix(note+"; "+c.Note, "; ")
 		if c.OK() {
 			c.Next = command
 		}
 	}
-	sweep := f.command("sweep")
-	if f.cluster.join != nil {
-		sweep += fmt.Sprintf(" --nodes %d --ranks %d", f.nodes, f.ranks)
-	}
-	c.SweepWith(f.cluster.withLauncher(strings.TrimSuffix(sweep, " --ranks 0")))
 	c.Next = f.next(c.Next, got, end)
 	if err := f.print(out, errs, got, &c, limits, changes); err != nil {
 		return err

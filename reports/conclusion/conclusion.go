@@ -29,6 +29,8 @@ type Conclusion struct {
 	Found      bool `json:"found,omitempty"`      // something is slow or gone; that is a failure, even if the verdict is Warn
 	Incomplete bool `json:"incomplete,omitempty"` // the command did not measure all that it had to
 	Slow       bool `json:"-"`                    // something looks slow, but that is not a failure
+
+	inversion inversion // the source of Note
 }
 
 // OK reports whether the command succeeded. Its exit status, JUnit report and metrics all follow from this.

@@ -8,6 +8,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -25,24 +26,11 @@ func GroupFindings(fs []record.Finding) (out []FindingGroup) {
 		id, subject, got, want string
 		verdict                record.Verdict
 	}
-	type member struct {
-		group int
-		node  string
-	}
-	at, listed := map[key]int{}, map[member]bool{}
-	for i := range fs {
-		f := &fs[i]
-		k := key{f.ID, f.Subject, f.Got, f.Want, f.Verdict}
-		n, ok := at[k]
-		if !ok {
-			n = len(out)
-			at[k] = n
-			out = append(out, FindingGroup{Finding: f})
-		}
-		if m := (member{n, f.Node}); f.Node != "" && !listed[m] {
-			listed[m] = true
-			out[n].Nodes = append(out[n].Nodes, f.Node)
-		}
+	keyOf := func(f *record.Finding) key { return key{f.ID, f.Subject, f.Got, f.Want, f.Verdict} }
+	for _, group := range sliceutil.GroupBy(sliceutil.Pointers(fs), keyOf) {
+		named := sliceutil.Filter(group, func(f *record.Finding) bool { return f.Node != "" })
+		nodes := sliceutil.Map(named, func(f *record.Finding) string { return f.Node })
+		out = append(out, FindingGroup{group[0], sliceutil.Distinct(nodes)})
 	}
 	slices.SortStableFunc(out, func(a, b FindingGroup) int {
 		return slices.Index(record.Verdicts, a.Verdict) - slices.Index(record.Verdicts, b.Verdict)

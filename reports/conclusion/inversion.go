@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"busbw/collectives"
 	"busbw/reports/curve"
@@ -13,22 +12,30 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// The advice to sweep the protocols names the nodes between these two texts.
-const (
-	sweepReason = ": NCCL may switch protocols too late; to find out, run "
-	sweepFlags  = " --engine nccl --env NCCL_PROTO=LL,LL128,Simple"
-)
+// inversion is a size at which NCCL takes much longer than at the next larger one.
+type inversion struct {
+	what           string
+	command, flags string // of a sweep of both sizes; flags is "" if protocols do not apply
+}
+
+func (v inversion) String() string {
+	if v.flags == "" {
+		return v.what
+	}
+	return v.what + ": NCCL may switch protocols too late; to find out, run " + v.command + v.flags
+}
 
 // SweepWith gives the advice to sweep, if c has it, a command that reaches the measured nodes. Results do not record one.
+// It replaces Note, so call it before adding to that.
 func (c *Conclusion) SweepWith(command string) {
-	before, rest, _ := strings.Cut(c.Note, sweepReason)
-	if _, after, found := strings.Cut(rest, sweepFlags); found {
-		c.Note = before + sweepReason + command + sweepFlags + after
+	if c.inversion.flags != "" {
+		c.inversion.command = command
+		c.Note = c.inversion.String()
 	}
 }
 
-// inversionNote describes the worst size at which NCCL takes much longer than at the next larger one, or returns "".
-func inversionNote(measurements []record.Measurement) (note string) {
+// worstInversion returns the inversion with the largest factor, or the zero value.
+func worstInversion(measurements []record.Measurement) (v inversion) {
 	series := map[string]map[int64][]*record.Measurement{} // the placements of each size
 	for i := range measurements {
 		if m := &measurements[i]; m.OnNCCL() && m.Timed && m.Stats.Median > 0 && !m.HasWrongData() {
@@ -48,11 +55,12 @@ func inversionNote(measurements []record.Measurement) (note string) {
 			slow, next := series[key][bytes], series[key][sizes[i+1]]
 			if factor := leastFactor(slow, next); curve.IsInversion(bytes, factor) && factor > worst {
 				worst = factor
-				note = fmt.Sprintf("%s takes %.1f times as long as %s", nameOf(slow[0]), factor, next[0].SizeText()) + sweepAdvice(slow[0], next[0])
+				v.what = fmt.Sprintf("%s takes %.1f times as long as %s", nameOf(slow[0]), factor, next[0].SizeText())
+				v.command, v.flags = sweepAdvice(slow[0], next[0])
 			}
 		}
 	}
-	return note
+	return v
 }
 
 // leastFactor returns the smallest ratio of the times of two sizes in one placement, or 0 if next lacks a placement.
@@ -68,15 +76,15 @@ func leastFactor(slow, next []*record.Measurement) float64 {
 	return factor
 }
 
-// sweepAdvice returns the clauses that name a sweep of two sizes with each protocol.
-func sweepAdvice(m, next *record.Measurement) string {
-	flags := fmt.Sprintf(" --sizes %d,%d", m.RequestedBytes(), next.RequestedBytes())
+// sweepAdvice returns the command line for a sweep of two sizes with each protocol.
+func sweepAdvice(m, next *record.Measurement) (command, flags string) {
+	flags = fmt.Sprintf(" --engine nccl --env NCCL_PROTO=LL,LL128,Simple --sizes %d,%d", m.RequestedBytes(), next.RequestedBytes())
 	switch op, err := collectives.ParseOp(m.Op); {
 	case err != nil: // a log need not name its operation
 	case op.Reduces(), op == collectives.AllGather, op == collectives.Broadcast:
 		flags += " --op " + textfmt.ShellQuote(op.String())
 	default: // NCCL_PROTO does not apply to sends and receives
-		return ""
+		return "", ""
 	}
 	if m.HasStandardScope() {
 		flags += " --scope " + textfmt.ShellQuote(m.Scope)
@@ -84,11 +92,11 @@ func sweepAdvice(m, next *record.Measurement) string {
 	if m.Split != nil {
 		flags += " --split " + textfmt.ShellQuote(m.SplitRule().String())
 	}
-	command := "this with --join for those nodes: busbw sweep"
+	command = "this with --join for those nodes: busbw sweep"
 	if m.Nodes == 1 {
 		command = fmt.Sprintf("this on that node: busbw sweep -g %d", m.TotalRanks())
 	} else if m.Nodes > 1 {
 		command += fmt.Sprintf(" --nodes %d --ranks %d", m.Nodes, m.TotalRanks()/m.Nodes)
 	}
-	return sweepReason + command + sweepFlags + flags
+	return command, flags
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -29,7 +30,8 @@ func Summarize(results []record.Result) Conclusion {
 	if len(measurements) > 0 && !slices.ContainsFunc(measurements, func(m record.Measurement) bool { return !m.LinkTest() }) {
 		return fromLinkTests(measurements)
 	}
-	c := Conclusion{Verdict: record.Pass, Note: inversionNote(measurements)}
+	c := Conclusion{Verdict: record.Pass, inversion: worstInversion(measurements)}
+	c.Note = c.inversion.String()
 	c.setValidation(measurements)
 	all := headlines(measurements)
 	c.Speed = speedOfImports(measurements)
@@ -71,23 +73,11 @@ func Summarize(results []record.Result) Conclusion {
 
 // setValidation sets the verdict and the validation line, which also counts the measurements that did not complete.
 func (c *Conclusion) setValidation(measurements []record.Measurement) {
-	var wrong, incomplete []*record.Measurement
-	checked, predicted := 0, 0
-	for i := range measurements {
-		m := &measurements[i]
-		if m.IsPrediction() {
-			predicted++
-		}
-		if m.Wrong != nil {
-			checked++
-		}
-		if m.HasWrongData() {
-			wrong = append(wrong, m)
-		}
-		if len(m.Faults) > 0 {
-			incomplete = append(incomplete, m)
-		}
-	}
+	all := sliceutil.Pointers(measurements)
+	predicted := sliceutil.Count(all, (*record.Measurement).IsPrediction)
+	checked := sliceutil.Count(all, func(m *record.Measurement) bool { return m.Wrong != nil })
+	wrong := sliceutil.Filter(all, (*record.Measurement).HasWrongData)
+	incomplete := sliceutil.Filter(all, func(m *record.Measurement) bool { return len(m.Faults) > 0 })
 	n := len(measurements)
 	switch {
 	case n == 0:

@@ -9,6 +9,7 @@ import (
 	"busbw/collectives"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -84,12 +85,9 @@ func newHeadline(all []*record.Measurement) headline {
 
 // compareAlgorithms divides the measurements of one size by algorithm. It returns nil unless an engine ran several.
 func compareAlgorithms(all []*record.Measurement) (compared []algorithmResults) {
-	var engines []string
-	for _, m := range all {
-		engines = textfmt.AppendUnique(engines, m.Engine)
-	}
-	for _, engine := range engines {
-		own := slices.DeleteFunc(slices.Clone(all), func(m *record.Measurement) bool { return m.Engine != engine })
+	engines := sliceutil.GroupBy(all, func(m *record.Measurement) string { return m.Engine })
+	for _, own := range engines {
+		engine := own[0].Engine
 		algorithms := record.ComparedAlgorithms(own, engine)
 		if len(algorithms) == 0 {
 			compared = append(compared, algorithmResults{engine, fastestOf(own)})

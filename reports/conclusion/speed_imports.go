@@ -21,41 +21,31 @@ const (
 // speedOfImports returns the speed of every run in imported logs, because the last run alone could hide a slow one.
 // It returns "" unless there are several runs and all are imported.
 func speedOfImports(measurements []record.Measurement) string {
-	var runs, tests []string
-	byRun := map[string][]record.Measurement{}
-	for _, m := range measurements {
-		if !m.IsImported() {
-			return ""
-		}
-		if byRun[m.Run] == nil {
-			runs = append(runs, m.Run)
-		}
-		byRun[m.Run] = append(byRun[m.Run], m)
+	if !sliceutil.All(sliceutil.Pointers(measurements), (*record.Measurement).IsImported) {
+		return ""
 	}
+	runs := sliceutil.GroupBy(measurements, func(m record.Measurement) string { return m.Run })
 	if len(runs) < 2 {
 		return ""
 	}
-	byTest := map[string][]*record.Measurement{}
+	var fastest []*record.Measurement
 	for _, run := range runs {
-		var fastest []*record.Measurement
-		for _, h := range headlines(byRun[run]) {
+		for _, h := range headlines(run) {
 			fastest = append(fastest, h.fastest...)
 		}
-		for _, m := range fastest {
-			test := joinWords(testName(m), textfmt.SanitizeCell(m.Scope))
-			if m.Ranks > 2 {
-				test += fmt.Sprintf(", %d ranks", m.Ranks)
-			}
-			if byTest[test] == nil {
-				tests = append(tests, test)
-			}
-			byTest[test] = append(byTest[test], m)
+	}
+	name := func(m *record.Measurement) string {
+		test := joinWords(testName(m), textfmt.SanitizeCell(m.Scope))
+		if m.Ranks > 2 {
+			test += fmt.Sprintf(", %d ranks", m.Ranks)
 		}
+		return test
 	}
 	var parts []string
-	prefix := commonPrefix(runs)
+	prefix := commonPrefix(sliceutil.Map(runs, func(run []record.Measurement) string { return run[0].Run }))
+	tests := sliceutil.GroupBy(fastest, name)
 	for _, test := range tests[:min(len(tests), maxTests)] {
-		parts = append(parts, test+": "+runSpeeds(byTest[test], prefix))
+		parts = append(parts, name(test[0])+": "+runSpeeds(test, prefix))
 	}
 	if len(tests) > maxTests {
 		parts = append(parts, fmt.Sprintf("and %d more", len(tests)-maxTests))

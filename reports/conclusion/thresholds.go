@@ -7,6 +7,7 @@ import (
 
 	"busbw/rdma/naming"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -94,19 +95,9 @@ func runsWithMinimum(results []record.Result) (runs [][]record.Result) {
 
 // CheckProfile adds to the speed line whether the limits of a profile are met. found has one finding per limit.
 func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (missed bool) {
-	var below, warned []record.Finding
-	judged := 0
-	for _, f := range found {
-		if f.Verdict != record.Unknown {
-			judged++
-		}
-		if f.Verdict == record.Fail {
-			below = append(below, f)
-		}
-		if f.Verdict == record.Warn {
-			warned = append(warned, f)
-		}
-	}
+	judged := sliceutil.Count(found, func(f record.Finding) bool { return f.Verdict != record.Unknown })
+	below := sliceutil.Filter(found, func(f record.Finding) bool { return f.Verdict == record.Fail })
+	warned := sliceutil.Filter(found, func(f record.Finding) bool { return f.Verdict == record.Warn })
 	text := "meets all limits of profile " + textfmt.SanitizeCell(profile) + " for these tests and sizes"
 	switch {
 	case judged == 0:
