@@ -86,8 +86,8 @@ Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
 	}
 	fl.StringVar(&f.matrix, "matrix", "", "YAML file that defines the variants")
 	fl.StringArrayVar(&f.files, "file", nil, "NAME=FILE: a named variant, from a file of NAME=VALUE or -x NAME=VALUE lines")
-	fl.StringVar(&f.Manifest.Engine, "engine", record.NativeEngine, "one of "+strings.Join(settings.SweptEngines(), ", "))
-	setValues(fl, "engine", settings.SweptEngines())
+	fl.StringVar(&f.Manifest.Engine, "engine", record.NativeEngine, "one of "+strings.Join(settings.Engines(), ", "))
+	setValues(fl, "engine", settings.Engines())
 	fl.IntVar(&f.Manifest.Launches, "launches", 0, "launches per variant (0: enough for significance, at least 6)")
 	fl.IntVar(&f.Manifest.AALaunches, "aa", 6, "initial launches of the baseline, to measure noise (0: none)")
 	fl.Uint64Var(&f.Manifest.Seed, "seed", 0, "seed of the random order (0: a new one, which is stored)")

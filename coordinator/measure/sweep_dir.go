@@ -56,9 +56,9 @@ func ReadManifest(dir string) (*Manifest, error) {
 	if m.Format != 1 || len(m.Variants) < 2 || m.Launches < 1 || m.Launches > 1000 || m.AALaunches < 0 || m.AALaunches > 1000 {
 		return nil, fmt.Errorf("%s is not a manifest that this release can read", filepath.Join(dir, ManifestName))
 	}
-	if m.Engine != "" && !slices.Contains(settings.SweptEngines(), m.Engine) {
+	if m.Engine != "" && !slices.Contains(settings.Engines(), m.Engine) {
 		return nil, fmt.Errorf("%s: unknown engine %.40q; the engines are %s",
-			filepath.Join(dir, ManifestName), m.Engine, strings.Join(settings.SweptEngines(), ", "))
+			filepath.Join(dir, ManifestName), m.Engine, strings.Join(settings.Engines(), ", "))
 	}
 	for i, v := range m.Variants {
 		if m.Variants[i].Settings, err = settings.Effective(m.Engine, v.Settings); err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/collectives"
+	"busbw/reports/sliceutil"
 )
 
 // nativeAlgos maps NCCL's algorithm names to the native engine's. Those in ncclOnlyAlgos need hardware or protocols
@@ -62,12 +63,7 @@ func AllowedAlgorithms(value string, op collectives.Op) ([]string, error) {
 		}
 		return named, nil
 	}
-	var left []string
-	for _, a := range collectives.Algorithms(op) {
-		if !slices.Contains(named, a) {
-			left = append(left, a)
-		}
-	}
+	left := sliceutil.Filter(collectives.Algorithms(op), func(a string) bool { return !slices.Contains(named, a) })
 	if len(left) == 0 {
 		return nil, fmt.Errorf("NCCL_ALGO=%q leaves no algorithm for %s", value, op)
 	}

@@ -15,12 +15,10 @@ import (
 	"busbw/coordinator/document"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
-
-// SweptEngines returns the engines whose settings can be swept.
-func SweptEngines() []string { return Engines() }
 
 // Limits on a matrix, which is untrusted input.
 const (
@@ -136,9 +134,7 @@ func ParseAxis(s string) (a Axis, err error) {
 	if !ok || a.Name == "" {
 		return a, fmt.Errorf("%q: expected NAME=VALUE,VALUE, for example NCCL_ALGO=Ring,Tree", s)
 	}
-	for _, v := range strings.Split(values, ",") {
-		a.Values = append(a.Values, strings.TrimSpace(v))
-	}
+	a.Values = sliceutil.Map(strings.Split(values, ","), strings.TrimSpace)
 	return a, nil
 }
 
@@ -219,8 +215,8 @@ func parenthesize(notes []string) string {
 
 // validate checks everything that does not depend on the environment.
 func (m *Matrix) validate() error {
-	if !slices.Contains(SweptEngines(), m.Engine) {
-		return fmt.Errorf("unknown engine %q; the engines are %s", m.Engine, strings.Join(SweptEngines(), ", "))
+	if !slices.Contains(Engines(), m.Engine) {
+		return fmt.Errorf("unknown engine %q; the engines are %s", m.Engine, strings.Join(Engines(), ", "))
 	}
 	total := 1
 	var axes []string

@@ -44,7 +44,7 @@ func TestOtherVariablesAreTriedAlone(t *testing.T) {
 
 func TestSeparateKeepsTheBaselineAndAllValues(t *testing.T) {
 	ports := "=" + strings.Repeat("mlx5_0:1,", 9)
-	for _, engine := range SweptEngines() {
+	for _, engine := range Engines() {
 		m := &Matrix{Engine: engine, Base: map[string]string{"NCCL_MIN_CTAS": "2"},
 			Axes: []Axis{{algorithmName, []string{"Tree"}}, {"NCCL_IB_HCA", []string{ports + "a", ports + "b"}}}}
 		before, _, err := m.Variants(nil)
