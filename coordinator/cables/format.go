@@ -11,6 +11,7 @@ import (
 
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
@@ -59,11 +60,7 @@ func WriteCSV(w io.Writer, cables []Cable) error {
 	out := csv.NewWriter(w)
 	out.Write(columns)
 	for _, c := range cables {
-		row := c.Row()
-		for i := range row {
-			row[i] = fmtutil.EscapeCSV(row[i])
-		}
-		out.Write(row)
+		out.Write(sliceutil.Map(c.Row(), fmtutil.EscapeCSV))
 	}
 	out.Flush()
 	return out.Error()

@@ -10,6 +10,7 @@ import (
 	"busbw/rdma/ibdiag"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -245,13 +246,6 @@ func Diff(before, now []Cable) []Change {
 }
 
 // ChangedNodes returns the distinct nodes of changes.
-func ChangedNodes(changes []Change) (out []string) {
-	seen := map[string]bool{}
-	for _, c := range changes {
-		if !seen[c.Node] {
-			seen[c.Node] = true
-			out = append(out, c.Node)
-		}
-	}
-	return out
+func ChangedNodes(changes []Change) []string {
+	return sliceutil.Distinct(sliceutil.Map(changes, func(c Change) string { return c.Node }))
 }

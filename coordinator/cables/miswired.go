@@ -47,15 +47,8 @@ func Miswired(cables []Cable) []record.Finding {
 
 // groupByNode groups the cables that have a rail by node. cables must be sorted by node.
 func groupByNode(cables []Cable) (out [][]Cable) {
-	for _, c := range cables {
-		if c.Rail < 0 {
-			continue
-		}
-		if n := len(out); n == 0 || out[n-1][0].Node != c.Node {
-			out = append(out, nil)
-		}
-		out[len(out)-1] = append(out[len(out)-1], c)
-	}
+	onRails := sliceutil.Filter(cables, func(c Cable) bool { return c.Rail >= 0 })
+	out = sliceutil.Runs(onRails, func(a, b Cable) bool { return a.Node == b.Node })
 	for _, n := range out {
 		slices.SortStableFunc(n, func(a, b Cable) int { return a.Rail - b.Rail })
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/straggler"
 )
@@ -158,10 +159,7 @@ func autocorrelationFactor(v []float64) float64 {
 	if one == 0 {
 		return 1
 	}
-	share := min(two/one-1, maxAutocorrelation)
-	if share <= 0 {
-		return 1
-	}
+	share := max(0, min(two/one-1, maxAutocorrelation))
 	return math.Sqrt((1 + share) / (1 - share))
 }
 
@@ -173,15 +171,12 @@ func ranks(v []float64) []float64 {
 	}
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(v[a], v[b]) })
 	out := make([]float64, len(v))
-	for i := 0; i < len(v); {
-		j := i
-		for j < len(v) && v[order[j]] == v[order[i]] {
-			j++
+	below := 0
+	for _, tied := range sliceutil.Runs(order, func(a, b int) bool { return v[a] == v[b] }) {
+		for _, i := range tied {
+			out[i] = float64(below) + float64(len(tied)+1)/2
 		}
-		for k := i; k < j; k++ {
-			out[order[k]] = float64(i+j+1) / 2
-		}
-		i = j
+		below += len(tied)
 	}
 	return out
 }

@@ -10,6 +10,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 
@@ -241,11 +242,7 @@ func (l *Log) groupSeries(group string) []float64 {
 			}
 		}
 	}
-	out := make([]float64, len(l.at))
-	for i, v := range of {
-		out[i] = stats.Median(v)
-	}
-	return out
+	return sliceutil.Map(of, stats.Median)
 }
 
 // Absence is a node that took part and no longer responds.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
@@ -76,10 +77,7 @@ func (l *Log) Judge() *Report {
 	}
 	nodes, ofMost := l.inside.judge(len(l.at))
 	parts = append(parts, nodes...)
-	var groups []string
-	for _, f := range l.cases {
-		groups = textfmt.AppendUnique(groups, f.group)
-	}
+	groups := sliceutil.Distinct(sliceutil.Map(l.cases, func(f *caseSeries) string { return f.group }))
 	var intervals, short []slowdown
 	for _, g := range groups {
 		v := l.groupSeries(g)
@@ -228,15 +226,9 @@ func coincide(a, b []SlowInterval) bool {
 	if len(a) > len(b) {
 		a, b = b, a
 	}
-	met := 0
-	for _, x := range a {
-		for _, y := range b {
-			if isMost(overlap(x, y), max(x.To-x.From, y.To-y.From)) {
-				met++
-				break
-			}
-		}
-	}
+	met := sliceutil.Count(a, func(x SlowInterval) bool {
+		return slices.ContainsFunc(b, func(y SlowInterval) bool { return isMost(overlap(x, y), max(x.To-x.From, y.To-y.From)) })
+	})
 	return isMost(met, len(a))
 }
 

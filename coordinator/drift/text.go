@@ -38,10 +38,7 @@ func (r *Report) Lines() (out []string) {
 		out = append(out, fmt.Sprintf("%s, last at %s: %s", how, formatTime(last.At), last.What))
 	}
 	if n := len(r.Returned); n > 0 {
-		var names []string
-		for _, a := range r.Returned {
-			names = textfmt.AppendUnique(names, a.Node)
-		}
+		names := sliceutil.Distinct(sliceutil.Map(r.Returned, func(a Absence) string { return a.Node }))
 		out = append(out, fmt.Sprintf("%s stopped responding and returned: %s, last at %s",
 			textfmt.Some(names), textfmt.Count(n, "absence"), formatTime(r.Returned[n-1].Since)))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -87,7 +88,7 @@ func (r *Report) Caveats() (all []string) {
 			}
 		}
 	}
-	return distinct(all)
+	return sliceutil.Distinct(all)
 }
 
 // warn adds a warning about a design. It ends the screen, heads the page and goes to standard error.

@@ -176,10 +176,7 @@ func (m *Measured) recordTime(f *record.Measurement, path string, p *point) {
 	case record.CrossScope:
 		k.nodes = p.ranks
 	}
-	t, ok := m.times[k]
-	if !ok {
-		t = Range{Low: p.seconds, High: p.seconds}
-	}
+	t := cmp.Or(m.times[k], Range{Low: p.seconds, High: p.seconds})
 	m.times[k] = Range{Low: min(t.Low, p.seconds), High: max(t.High, p.seconds)}
 }
 
@@ -191,10 +188,7 @@ func (m *Machine) recordErrors(figures []record.Measurement) {
 			continue
 		}
 		k, off := caseName(p.Op, p.Algorithm), f.Stats.Median/p.Seconds
-		s, there := m.Measured.errorFactors[k]
-		if !there {
-			s = Range{Low: 1, High: 1}
-		}
+		s := cmp.Or(m.Measured.errorFactors[k], Range{Low: 1, High: 1})
 		m.Measured.errorFactors[k] = Range{Low: min(s.Low, off), High: max(s.High, off)}
 	}
 }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -174,29 +175,17 @@ var (
 
 // applyDefaults fills in the defaults and validates the description.
 func (c *Cluster) applyDefaults() error {
-	if c.NICs == 0 {
-		c.NICs = c.GPUs
-	}
-	if c.NVLink.Domain == 0 {
-		c.NVLink.Domain = c.GPUs
-	}
-	if c.Leaf.Oversubscription == 0 {
-		c.Leaf.Oversubscription = 1
-	}
-	if c.Chunk == 0 {
-		c.Chunk = defaultChunk
-	}
+	c.NICs = cmp.Or(c.NICs, c.GPUs)
+	c.NVLink.Domain = cmp.Or(c.NVLink.Domain, c.GPUs)
+	c.Leaf.Oversubscription = cmp.Or(c.Leaf.Oversubscription, 1)
+	c.Chunk = cmp.Or(c.Chunk, defaultChunk)
 	if c.Channels == 0 {
 		c.Channels, c.anyChannels = 1, true
 	}
-	for _, d := range []struct{ field, value *Range }{
-		{&c.NVLink.Efficiency, &nvlinkEfficiency}, {&c.NIC.Efficiency, &nicEfficiency},
-		{&c.NVLink.Latency, &nvlinkLatency}, {&c.NIC.Latency, &nicLatency},
-	} {
-		if !d.field.isSet() {
-			*d.field = *d.value
-		}
-	}
+	c.NVLink.Efficiency = cmp.Or(c.NVLink.Efficiency, nvlinkEfficiency)
+	c.NVLink.Latency = cmp.Or(c.NVLink.Latency, nvlinkLatency)
+	c.NIC.Efficiency = cmp.Or(c.NIC.Efficiency, nicEfficiency)
+	c.NIC.Latency = cmp.Or(c.NIC.Latency, nicLatency)
 	for _, n := range []struct {
 		field string
 		n     int64

@@ -10,6 +10,7 @@ import (
 
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -100,12 +101,7 @@ func CrossValidate(results []record.Result) (Holdout, error) {
 		}
 	}
 	fitSize, fitRanks := everyOther(sizes), everyOther(ranks)
-	var fit []record.Result
-	for _, r := range results {
-		if fitSize[r.RequestedBytes()] && fitRanks[r.Ranks] {
-			fit = append(fit, r)
-		}
-	}
+	fit := sliceutil.Filter(results, func(r record.Result) bool { return fitSize[r.RequestedBytes()] && fitRanks[r.Ranks] })
 	m, err := Calibrate(fit, nil)
 	if err != nil {
 		return h, err

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"busbw/collectives"
+	"busbw/reports/sliceutil"
 )
 
 // point is one measurement in which all ranks communicate over the same kind of path.
@@ -79,18 +80,14 @@ func thinPoints(points []point) []point {
 		return cmp.Or(cmp.Compare(a.op, b.op), cmp.Compare(a.algorithm, b.algorithm), cmp.Compare(a.bytes, b.bytes))
 	})
 	var out []point
-	for from := 0; from < len(points); {
-		first, to := &points[from], from
-		for to < len(points) && points[to].op == first.op && points[to].algorithm == first.algorithm &&
-			float64(points[to].bytes) <= 1.04*float64(first.bytes) {
-			to++
-		}
-		near := points[from:to]
+	isNear := func(first, p point) bool {
+		return p.op == first.op && p.algorithm == first.algorithm && float64(p.bytes) <= 1.04*float64(first.bytes)
+	}
+	for _, near := range sliceutil.Runs(points, isNear) {
 		slices.SortStableFunc(near, func(a, b point) int {
 			return cmp.Compare(float64(a.bytes)/a.seconds, float64(b.bytes)/b.seconds)
 		})
 		out = append(out, near[len(near)/2])
-		from = to
 	}
 	return out
 }
@@ -161,12 +158,7 @@ func fitBand(part []point) Band {
 // singleMessageSize reports whether all points have the same message size, in which case α and B cannot be
 // separated.
 func singleMessageSize(points []point) bool {
-	for _, p := range points {
-		if p.message != points[0].message {
-			return false
-		}
-	}
-	return true
+	return sliceutil.All(points, func(p point) bool { return p.message == points[0].message })
 }
 
 // loneMessageSize returns the index of the only point whose message size differs from all others, or -1.

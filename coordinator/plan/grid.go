@@ -11,6 +11,7 @@ import (
 
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -124,7 +125,7 @@ func (s *Series) title() string {
 func (w *printer) series(s *Series) {
 	timed := func(p Prediction) bool { return w.metric.showsTime(&p) }
 	unit := "busbw in GB/s"
-	if !slices.ContainsFunc(s.Predictions, func(p Prediction) bool { return !timed(p) }) {
+	if sliceutil.All(s.Predictions, timed) {
 		unit = "time"
 	} else if slices.ContainsFunc(s.Predictions, timed) {
 		unit += "; time below 1 MiB"
@@ -158,10 +159,7 @@ func (w *printer) explain(s *Series) {
 	w.WriteByte('\n')
 	facts := bottleneckFacts(s.Predictions)
 	if s.Algorithm == record.BestAlgorithm {
-		var names []string
-		for _, p := range s.Predictions {
-			names = textfmt.AppendUnique(names, p.Algorithm)
-		}
+		names := sliceutil.Distinct(sliceutil.Map(s.Predictions, func(p Prediction) string { return p.Algorithm }))
 		facts = append(facts, record.ModelFact{Label: "algorithms", Text: strings.Join(names, ", ")})
 	}
 	const maxNotes = 4
@@ -182,32 +180,26 @@ func caveatsOf(predictions []Prediction, maxNotes int) (facts []record.ModelFact
 	for _, note := range notes {
 		facts = append(facts, record.ModelFact{Label: "note", Text: note})
 	}
-	return distinct(facts)
+	return sliceutil.Distinct(facts)
 }
 
 // bottleneckFacts describes how the bottleneck changes with the size, in one fact for each run of node counts that agree.
 func bottleneckFacts(predictions []Prediction) []record.ModelFact {
-	var texts []string
-	var counts [][]string
-	for _, column := range columnsOf(predictions) {
-		text, nodes := bottleneckBySize(column), strconv.Itoa(column[0].Nodes)
-		if last := len(texts) - 1; last >= 0 && texts[last] == text {
-			counts[last] = append(counts[last], nodes)
-			continue
-		}
-		texts, counts = append(texts, text), append(counts, []string{nodes})
-	}
+	sameBottlenecks := func(a, b []Prediction) bool { return bottleneckBySize(a) == bottleneckBySize(b) }
+	runs := sliceutil.Runs(columnsOf(predictions), sameBottlenecks)
 	var facts []record.ModelFact
-	for i, text := range texts {
+	for _, columns := range runs {
+		text := bottleneckBySize(columns[0])
 		if text == "" {
 			continue
 		}
-		if len(texts) > 1 {
+		if len(runs) > 1 {
+			counts := sliceutil.Map(columns, func(c []Prediction) string { return strconv.Itoa(c[0].Nodes) })
 			noun := " nodes: "
-			if slices.Equal(counts[i], []string{"1"}) {
+			if slices.Equal(counts, []string{"1"}) {
 				noun = " node: "
 			}
-			text = strings.Join(counts[i], ", ") + noun + text
+			text = strings.Join(counts, ", ") + noun + text
 		}
 		facts = append(facts, record.ModelFact{Label: "bottleneck", Text: text})
 	}
@@ -230,15 +222,8 @@ func bottleneckBySize(column []Prediction) string {
 }
 
 // columnsOf splits the predictions of a series by their number of nodes.
-func columnsOf(predictions []Prediction) (columns [][]Prediction) {
-	from := 0
-	for i := range predictions {
-		if i+1 == len(predictions) || predictions[i+1].Nodes != predictions[i].Nodes {
-			columns = append(columns, predictions[from:i+1])
-			from = i + 1
-		}
-	}
-	return columns
+func columnsOf(predictions []Prediction) [][]Prediction {
+	return sliceutil.Runs(predictions, func(a, b Prediction) bool { return a.Nodes == b.Nodes })
 }
 
 // ratios writes the time of the second design relative to the first.
@@ -386,10 +371,7 @@ func significantDigits(v float64, digits int) string {
 
 // shortRange formats one number, or a range without spaces.
 func shortRange(values ...float64) string {
-	var texts []string
-	for _, v := range values {
-		texts = textfmt.AppendUnique(texts, threeDigits(v))
-	}
+	texts := sliceutil.Distinct(sliceutil.Map(values, threeDigits))
 	return strings.Join(texts, "–")
 }
 
@@ -402,9 +384,6 @@ func shortTimes(seconds ...float64) string {
 	case seconds[0] >= 0.9995e-3:
 		name, unit = "ms", 1e-3
 	}
-	var values []float64
-	for _, t := range seconds {
-		values = append(values, t/unit)
-	}
+	values := sliceutil.Map(seconds, func(t float64) float64 { return t / unit })
 	return shortRange(values...) + " " + name
 }

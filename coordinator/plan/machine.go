@@ -7,6 +7,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 // Machine is a cluster with models of its paths.
@@ -87,11 +88,7 @@ func (e scenario) value(r Range, fast bool) float64 {
 }
 
 func (w PathModel) path(e scenario) collectives.Path {
-	var p collectives.Path
-	for _, b := range w {
-		p = append(p, collectives.Segment{UpTo: b.UpTo, Class: b.At[e]})
-	}
-	return p
+	return sliceutil.Map(w, func(b Band) collectives.Segment { return collectives.Segment{UpTo: b.UpTo, Class: b.At[e]} })
 }
 
 // pathModel returns the model of a path for an algorithm and rank count: the measured one if there is one,

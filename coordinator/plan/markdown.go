@@ -7,15 +7,13 @@ import (
 	"strings"
 
 	"busbw/reports/fmtutil"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
 // writeMarkdown writes the default output in GitHub's Markdown.
 func (r *Report) writeMarkdown(b *bytes.Buffer, metric Metric) {
-	var names []string
-	for _, d := range r.Designs {
-		names = append(names, d.Name)
-	}
+	names := sliceutil.Map(r.Designs, func(d *Design) string { return d.Name })
 	fmt.Fprintf(b, "# Predicted cluster: %s\n\n", markdownText(strings.Join(names, " against ")))
 	r.writeGrids(&printer{Buffer: b, metric: metric, markdown: true})
 }

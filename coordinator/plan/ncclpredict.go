@@ -8,6 +8,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/plan/ncclmodel"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
@@ -77,14 +78,11 @@ func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int, g ncclmodel
 func (f *ncclFit) runsLike(op collectives.Op, nodes int) (runs []measuredRun) {
 	m := f.machine
 	inDomain := func(nodes int) bool { return nodes*m.GPUs <= m.NVLink.Domain }
-	for _, p := range f.points {
-		if p.op != op || p.Ranks != p.Nodes*m.GPUs || inDomain(p.Nodes) != inDomain(nodes) {
-			continue
-		}
-		if len(runs) == 0 || runs[len(runs)-1][0].Nodes != p.Nodes {
-			runs = append(runs, nil)
-		}
-		runs[len(runs)-1] = append(runs[len(runs)-1], p)
+	like := sliceutil.Filter(f.points, func(p ncclPoint) bool {
+		return p.op == op && p.Ranks == p.Nodes*m.GPUs && inDomain(p.Nodes) == inDomain(nodes)
+	})
+	for _, run := range sliceutil.Runs(like, func(a, b ncclPoint) bool { return a.Nodes == b.Nodes }) {
+		runs = append(runs, run)
 	}
 	i, same := slices.BinarySearchFunc(runs, nodes, func(r measuredRun, nodes int) int { return cmp.Compare(r[0].Nodes, nodes) })
 	switch {
@@ -128,11 +126,7 @@ func correct(runs []measuredRun, choice ncclmodel.Choice, bytes int64, nodes int
 func logShare(a, x, b float64) float64 { return math.Log(x/a) / math.Log(b/a) }
 
 func medianResidual(points []ncclPoint) float64 {
-	var all []float64
-	for _, p := range points {
-		all = append(all, p.residual)
-	}
-	return stats.Median(all)
+	return stats.Median(sliceutil.Map(points, func(p ncclPoint) float64 { return p.residual }))
 }
 
 // nearSizes is the factor within which sizes count as near.

@@ -88,12 +88,7 @@ func (s *study) times(all []simulation) ([]float64, error) {
 		})
 	}
 	wait.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return nil, err
-		}
-	}
-	return times, nil
+	return times, cmp.Or(errs...)
 }
 
 // epsilon is the relative slowdown that measures a term's share.

@@ -13,6 +13,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -192,8 +193,8 @@ func (q *Request) cases(m *Machine) ([]Series, error) {
 		}
 	}
 	var all []Series
-	for _, op := range distinct(q.Ops) {
-		for _, name := range distinct(q.Algorithms) {
+	for _, op := range sliceutil.Distinct(q.Ops) {
+		for _, name := range sliceutil.Distinct(q.Algorithms) {
 			s := Series{Op: op, Algorithm: name}
 			if name != record.BestAlgorithm {
 				var err error
@@ -202,7 +203,7 @@ func (q *Request) cases(m *Machine) ([]Series, error) {
 				}
 			}
 			for _, nodes := range counts {
-				for _, bytes := range distinct(sizes) {
+				for _, bytes := range sliceutil.Distinct(sizes) {
 					s.Predictions = append(s.Predictions, Prediction{Op: op, Nodes: nodes, Asked: bytes})
 				}
 			}
@@ -214,7 +215,7 @@ func (q *Request) cases(m *Machine) ([]Series, error) {
 
 func (q *Request) nodeCounts(m *Machine) []int {
 	if q.Nodes != nil {
-		return distinct(q.Nodes)
+		return sliceutil.Distinct(q.Nodes)
 	}
 	var counts []int
 	if q.Curve && q.WhatIf == nil {
@@ -227,19 +228,6 @@ func (q *Request) nodeCounts(m *Machine) []int {
 		}
 	}
 	return append(counts, m.Nodes)
-}
-
-// distinct returns the values without repetitions, in their order.
-func distinct[T comparable](values []T) []T {
-	var out []T
-	seen := map[T]bool{}
-	for _, v := range values {
-		if !seen[v] {
-			seen[v] = true
-			out = append(out, v)
-		}
-	}
-	return out
 }
 
 // predict fills in the times of all cases. After an error, it removes the cases that have none.

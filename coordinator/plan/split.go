@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -89,10 +90,7 @@ func (g grouping) slowest(predict func(ncclmodel.Group) (Prediction, error)) (Pr
 
 // newPrediction returns a case of a group, or of all ranks, without its time.
 func (c *Cluster) newPrediction(op collectives.Op, asked int64, nodes int, g ncclmodel.Group) Prediction {
-	ranks := nodes * c.GPUs
-	if g.Ranks > 0 {
-		ranks = g.Ranks
-	}
+	ranks := cmp.Or(g.Ranks, nodes*c.GPUs)
 	return Prediction{Op: op, Nodes: nodes, Ranks: ranks, Asked: asked, Bytes: RoundSize(op, asked, ranks)}
 }
 

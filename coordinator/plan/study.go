@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -138,10 +139,7 @@ func (m *Machine) domainNodes() int { return max(1, m.NVLink.Domain/m.GPUs) }
 
 // simulatedNodes returns the largest number of nodes that is simulated.
 func (s *study) simulatedNodes() int {
-	if s.largeNodes > 0 {
-		return s.largeNodes
-	}
-	return s.nodes
+	return cmp.Or(s.largeNodes, s.nodes)
 }
 
 func (s *study) params(nodes int) collectives.Params {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -183,7 +184,7 @@ func notesOf(predictions []Prediction) []string {
 		notes = slices.Insert(notes, 0,
 			"sizes are as requested; rounding to one equal block per rank changes them by up to "+textfmt.Percent(rounding))
 	}
-	return distinct(notes)
+	return sliceutil.Distinct(notes)
 }
 
 func (p *Prediction) extrapolationMark() string {

@@ -10,6 +10,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
@@ -129,24 +130,15 @@ func testOf(r *record.Result) testKey { return testKey{r.Run, r.Op, r.Scope, r.E
 
 // unjudged returns an unknown finding for each kind of test that no limit judged.
 func (p *Profile) unjudged(results []record.Result, judged map[testKey]bool) (out []record.Finding) {
-	largest := map[testKey]*record.Result{}
-	var order []testKey
-	for i := range results {
-		r := &results[i]
+	open := sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool { return !judged[testOf(r)] })
+	inAnyRun := func(r *record.Result) testKey {
 		k := testOf(r)
-		if judged[k] {
-			continue
-		}
 		k.run = ""
-		if largest[k] == nil {
-			order = append(order, k)
-		}
-		if largest[k] == nil || r.Bytes > largest[k].Bytes {
-			largest[k] = r
-		}
+		return k
 	}
-	for _, k := range order {
-		out = append(out, p.withoutLimit(largest[k]))
+	for _, test := range sliceutil.GroupBy(open, inAnyRun) {
+		largest := slices.MaxFunc(test, func(a, b *record.Result) int { return cmp.Compare(a.Bytes, b.Bytes) })
+		out = append(out, p.withoutLimit(largest))
 	}
 	return out
 }

@@ -10,6 +10,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 
@@ -136,19 +137,9 @@ func (l *Limit) covers(g *measurement) bool {
 // pick returns the measurement that counts for each group to which the limit applies: the mean if the limit is for one,
 // and otherwise the best. With ownSize, the size that an acceptance measures for the limit goes before the others.
 func (l *Limit) pick(measurements []measurement, ownSize bool) (out []measurement) {
-	ofGroup := map[string][]measurement{}
-	var order []string
-	for i := range measurements {
-		if g := &measurements[i]; l.covers(g) {
-			if ofGroup[g.group] == nil {
-				order = append(order, g.group)
-			}
-			ofGroup[g.group] = append(ofGroup[g.group], *g)
-		}
-	}
+	covered := sliceutil.Filter(measurements, func(g measurement) bool { return l.covers(&g) })
 	sizes := l.sizes()
-	for _, group := range order {
-		all := ofGroup[group]
+	for _, all := range sliceutil.GroupBy(covered, func(g measurement) string { return g.group }) {
 		own, complete := meanAt(all, sizes)
 		switch {
 		case complete && (l.Mean || ownSize):

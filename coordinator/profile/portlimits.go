@@ -7,6 +7,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 
@@ -58,20 +59,14 @@ func (p *Profile) portFindings(l *Limit, results []record.Result) (out []record.
 			best[k] = g
 		}
 	}
-	worst := map[string]portMeasurement{}
-	var owners []string
-	for _, k := range ports {
-		old, seen := worst[k.owner]
-		if !seen {
-			owners = append(owners, k.owner)
-		}
-		if !seen || better(old, best[k]) {
-			worst[k.owner] = best[k]
-		}
-	}
 	names := pairs.PortNames(results)
-	for _, owner := range owners {
-		g := worst[owner]
+	for _, owned := range sliceutil.GroupBy(ports, func(k key) string { return k.owner }) {
+		g := best[owned[0]] // becomes the owner's worst port
+		for _, k := range owned[1:] {
+			if better(g, best[k]) {
+				g = best[k]
+			}
+		}
 		f := p.finding(l, g.node, g.value)
 		if own := names[g.node]; g.rail < len(own) {
 			f.Device = record.PortDevice(own[g.rail])

@@ -10,6 +10,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 // Evidence returns q as the evidence of a finding about a file. A quote without a line comes from the environment.
@@ -80,10 +81,7 @@ func (l *Log) gpuDirectFinding(file string, singleNode bool) (f record.Finding, 
 	case requested, tooFar && singleNode:
 		return f, false
 	case len(nics) > 0:
-		var names []string
-		for _, nic := range nics {
-			names = append(names, nic.String())
-		}
+		names := sliceutil.Map(nics, DisabledNIC.String)
 		why, remedy := ExplainDisabled(tooFar, l.Version)
 		f.Got, f.Remedy = "disabled for "+strings.Join(names, ", ")+"; "+why, remedy
 		f.Evidence = []record.Evidence{Quote{"gdr", l.noGDRLine}.Evidence(file)}
@@ -109,10 +107,7 @@ func (l *Log) shownWarnings(skip func(Quote) bool) (shown []warning, more int) {
 // Warnings returns a few distinct warnings that skip does not exclude.
 func (l *Log) Warnings(skip func(Quote) bool) (lines []Quote) {
 	shown, _ := l.shownWarnings(skip)
-	for _, w := range shown {
-		lines = append(lines, w.Quote)
-	}
-	return lines
+	return sliceutil.Map(shown, func(w warning) Quote { return w.Quote })
 }
 
 // warningFindings returns the warnings that reported does not quote, each with its cause if that is known.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -90,9 +91,7 @@ func ParseAttachments(text []byte, name string) (a conclusion.Attachments, err e
 			accepted.Unverified[node.Node] = true
 		}
 		for _, f := range node.Findings {
-			if f.Node == "" {
-				f.Node = node.Node
-			}
+			f.Node = cmp.Or(f.Node, node.Node)
 			a.Findings = append(a.Findings, f)
 		}
 		if t := node.Topology; len(t.Paths) > 0 || t.NoGPUs != "" || t.NoNICs != "" {

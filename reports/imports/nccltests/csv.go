@@ -2,6 +2,7 @@ package nccltests
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 
@@ -99,10 +100,7 @@ func (f *csvLayout) row(s *Reader, cells []string) []byte {
 		case i == 3 && c == "":
 			c = "none"
 		case i > 4:
-			c = token.PlainDecimal(c)
-			if c == "" {
-				c = "N/A"
-			}
+			c = cmp.Or(token.PlainDecimal(c), "N/A")
 		}
 		if c == "" {
 			s.Warn(s.LineNo, "skipped a row without size or count")

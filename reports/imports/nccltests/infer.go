@@ -9,6 +9,7 @@ import (
 	"busbw/collectives"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
+	"busbw/reports/sliceutil"
 )
 
 // interval is a closed interval.
@@ -271,10 +272,7 @@ func (w *testRun) resolveOp(blk *block, c *inference, listed int) (op collective
 		op, why, maybe = c.guessOp(0)
 	}
 	if len(maybe) != 1 {
-		var names []string
-		for _, m := range maybe {
-			names = append(names, m.String())
-		}
+		names := sliceutil.Map(maybe, collectives.Op.String)
 		if len(names) == 0 {
 			names = []string{"no known operation"}
 		}
@@ -320,11 +318,8 @@ func (w *testRun) resolveRanks(blk *block, run *runRows, c *inference, op collec
 		w.Ranks, w.RanksFrom = [2]int{1, 1}, "from a busbw of 0"
 	}
 	w.narrowRanks(blk.cmd.ranks)
-	for _, d := range run.devices {
-		if d.name == "NVIDIA Graphics Device" {
-			w.Notes = append(w.Notes, "the driver did not know the GPU's product name: NVIDIA Graphics Device")
-			break
-		}
+	if slices.ContainsFunc(run.devices, func(d device) bool { return d.name == "NVIDIA Graphics Device" }) {
+		w.Notes = append(w.Notes, "the driver did not know the GPU's product name: NVIDIA Graphics Device")
 	}
 	if last := len(run.devices) - 1; last >= 0 && len(run.devices) < listed {
 		if per := int(run.devices[last].index) + 1; len(w.Hosts) == 1 && listed%per == 0 {

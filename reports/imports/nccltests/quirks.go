@@ -7,6 +7,7 @@ import (
 
 	"busbw/reports/imports/token"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/sliceutil"
 )
 
 // This file repairs output that a terminal or a person has damaged. Each part serves one odd kind of input.
@@ -127,19 +128,13 @@ func (s *Reader) parseHeaderLine(f [][]byte, t []byte) bool {
 func (s *Reader) joinHeader(t []byte) bool {
 	f := token.Fields(t, nil)
 	last := token.Fields(s.headerPiece, nil)
-	between := " "
-	if a, b := last[len(last)-1], f[0]; !headerWords[string(a)] || !headerWords[string(b)] && string(b) != "#" {
-		between = ""
-		if headerWords[string(a)] {
-			between = " " // the header was wrapped between two words
-		}
+	between := ""
+	if headerWords[string(last[len(last)-1])] { // the header was wrapped between two words
+		between = " "
 	}
-	whole := append(append(append([]byte(nil), s.headerPiece...), between...), t...)
+	whole := slices.Concat(s.headerPiece, []byte(between), t)
 	names := token.Fields(whole, nil)
-	extends := len(whole) < 400 && t[0] != '(' && string(f[0]) != "#"
-	for _, n := range names[1:] {
-		extends = extends && isColumnPrefix(n)
-	}
+	extends := len(whole) < 400 && t[0] != '(' && string(f[0]) != "#" && sliceutil.All(names[1:], isColumnPrefix)
 	l, ok := parseHeader(names)
 	switch {
 	case extends && ok && len(l.halves) == 2 && len(l.halves[0]) == len(l.halves[1]):

@@ -1,6 +1,7 @@
 package nccltests
 
 import (
+	"cmp"
 	"math"
 	"strings"
 
@@ -65,15 +66,10 @@ func (t *NamedRows) Add(o *token.Object) {
 					t.op = op.String()
 				}
 			}
-			if t.op != "" {
-				r.Op = t.op
-			}
+			r.Op = cmp.Or(t.op, r.Op)
 		}
 	}
-	if t.open && (r.Op != t.last.Op || r.Ranks != t.last.Ranks || r.Nodes != t.last.Nodes) {
-		t.open = false
-	}
-	if !t.open {
+	if !t.open || r.Op != t.last.Op || r.Ranks != t.last.Ranks || r.Nodes != t.last.Nodes {
 		w := parser.TestRun{Run: t.NextRunName(), Tool: tool, Groups: 1, Beside: 1, State: parser.Bare, Line: o.Line,
 			Notes: []string{"imported from rows with named columns"}}
 		if r.Op != parser.UnknownOp {

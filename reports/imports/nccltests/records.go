@@ -169,9 +169,7 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) record.Result 
 	if w.Tool == RCCLTool {
 		r.Engine, r.Memory = record.RCCLEngine, "hip"
 	}
-	if r.Op == "" {
-		r.Op = parser.UnknownOp
-	}
+	r.Op = cmp.Or(r.Op, parser.UnknownOp)
 	if w.Ranks[0] != w.Ranks[1] {
 		r.Ranks = 0
 	}
@@ -180,9 +178,7 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) record.Result 
 	}
 	r.Link = s.NCCL.Link(r.Nodes == 1)
 	r.Scope = parser.Scope(cmp.Or(w.unequalRanks, r.Ranks*r.Groups), r.Nodes)
-	if blk.mode != "" {
-		r.Mode = blk.mode
-	}
+	r.Mode = cmp.Or(blk.mode, r.Mode)
 	if len(blk.banners) > 0 {
 		b := blk.banners[0]
 		r.Warmup, r.Aggregate = int(max(b.warmup, 0)&0xffffff), int(max(b.agg, 1)&0xffffff)

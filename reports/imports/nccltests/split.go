@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"sort"
+
+	"busbw/reports/sliceutil"
 )
 
 // runRows is the part of a block that belongs to one run.
@@ -73,16 +75,9 @@ func (blk *block) splitByLabel() []runRows {
 	if blk.layout.labelColumns() == 0 {
 		return nil
 	}
-	at := map[string]int{}
 	var out []runRows
-	for _, r := range blk.rows {
-		i, ok := at[r.label]
-		if !ok {
-			i = len(out)
-			at[r.label] = i
-			out = append(out, runRows{label: r.label})
-		}
-		out[i].rows = append(out[i].rows, r)
+	for _, rows := range sliceutil.GroupBy(blk.rows, func(r row) string { return r.label }) {
+		out = append(out, runRows{label: rows[0].label, rows: rows})
 	}
 	return out
 }
@@ -295,13 +290,8 @@ func (blk *block) assignDevices(parts []runRows, lists [][]device) {
 
 // commonLength returns the length that all lists have, or 0 if they differ.
 func commonLength(lists [][]device) int {
-	if len(lists) == 0 {
+	if len(lists) == 0 || slices.ContainsFunc(lists, func(l []device) bool { return len(l) != len(lists[0]) }) {
 		return 0
-	}
-	for _, l := range lists {
-		if len(l) != len(lists[0]) {
-			return 0
-		}
 	}
 	return len(lists[0])
 }

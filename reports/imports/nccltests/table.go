@@ -128,11 +128,10 @@ const (
 func (l *layout) parseRow(f [][]byte) (r row, match rowMatch) {
 	at := token.TypeIndex(f)
 	if at < 2 {
-		if at < 0 && len(f) >= 1 && len(f) <= 2 && !l.headerless { // truncated within the first columns
-			if _, ok := token.Int(f[0]); ok && len(f) == 2 {
-				if _, ok := token.Int(f[1]); ok {
-					return r, partialRow
-				}
+		if at < 0 && len(f) == 2 && !l.headerless { // truncated within the first columns
+			_, isSize := token.Int(f[0])
+			if _, isCount := token.Int(f[1]); isSize && isCount {
+				return r, partialRow
 			}
 		}
 		return r, notRow
@@ -224,12 +223,7 @@ func isWord(tok []byte) bool {
 
 // labelColumns returns the number of columns that somebody added before the size.
 func (l *layout) labelColumns() int {
-	for i, n := range l.leading {
-		if n == "size" || n == "bytes" {
-			return i
-		}
-	}
-	return 0
+	return max(0, slices.IndexFunc(l.leading, func(n string) bool { return n == "size" || n == "bytes" }))
 }
 
 // shape returns the number of columns per half and whether a root precedes them, given the n tokens after type and
