@@ -181,14 +181,14 @@ func TestStoredSweepsGetSafeAdvice(t *testing.T) {
 // Four queue pairs are faster with any algorithm, but each forced algorithm loses more at one of the sizes.
 func TestAGridFindsTheGainOfOneVariable(t *testing.T) {
 	const cases = "--join 10.0.0.1 --secret-file key --engine nccl --sizes 64M,1G "
-	const want = "use the lines for NCCL_IB_QPS_PER_CONNECTION=4"
+	const want = "use the printed shell lines for NCCL_IB_QPS_PER_CONNECTION=4"
 	if screen := plantedSweep(t, 2, cases+"--env NCCL_ALGO=Ring,Tree --env NCCL_IB_QPS_PER_CONNECTION=4"); !strings.Contains(screen, want) {
 		t.Errorf("expected %q in\n%s", want, screen)
 	}
 	for matrix, advice := range map[string]string{
 		"matrix: {NCCL_ALGO: [Ring, Tree], NCCL_IB_QPS_PER_CONNECTION: [4]}": want,
 		"matrix: {NCCL_ALGO: [NVLSTree], NCCL_BUFFSIZE: [8388608]}":          "use the tuner file",
-		"{base: {NCCL_ALGO: Tree}, matrix: {NCCL_ALGO: [Ring]}}":             "use the lines for NCCL_ALGO=Ring",
+		"{base: {NCCL_ALGO: Tree}, matrix: {NCCL_ALGO: [Ring]}}":             "use the printed shell lines for NCCL_ALGO=Ring",
 	} {
 		args := cases + "--matrix " + describeIn(t, matrix)
 		if !strings.Contains(matrix, "], ") {

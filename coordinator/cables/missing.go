@@ -89,7 +89,7 @@ func Missing(cables []Cable) (out []record.Finding) {
 		}
 		lost, most := without(a.complete[node], list), a.nodes[listKey(a.complete[node])]
 		f := record.Finding{ID: findingid.FabricLink, Verdict: record.Fail, Node: node, Subject: listKey(lost),
-			Got: "no active link", Want: "an active link, as on " + textfmt.Count(most, "node"),
+			Got: "no active link", Want: "an active link, to match " + textfmt.Count(most, "other node"),
 			Evidence: []record.Evidence{{From: "fabric", Value: node + " has only " + listKey(list)}},
 			Remedy:   "check the port on the node (busbw check); reseat or replace the cable or module"}
 		if hasUnnamed || most == 1 || a.nodes[listKey(list)] > 1 || len(list) == 1 || 2*len(list) < len(a.usual) {

@@ -104,7 +104,7 @@ func miswiredFindings(node, like []Cable, nodes int) (out []record.Finding) {
 			continue
 		}
 		f := record.Finding{ID: findingid.Cabling, Verdict: record.Fail, Node: c.Node, Subject: c.Device,
-			Got: "on " + c.Leaf + " port " + c.LeafPort, Want: fmt.Sprintf("%s, like rail %d of %d nodes", right.Leaf, c.Rail, nodes),
+			Got: "on " + c.Leaf + " port " + c.LeafPort, Want: fmt.Sprintf("%s, to match rail %d of %d other nodes", right.Leaf, c.Rail, nodes),
 			Evidence: []record.Evidence{{From: "fabric",
 				Value: fmt.Sprintf("%s %s is connected to %s port %s", c.Node, c.Device, c.Leaf, c.LeafPort)}},
 			Remedy: fmt.Sprintf("move the cable of %s %s from %s port %s to %s", c.Node, c.Device, c.Leaf, c.LeafPort, right.Leaf)}
@@ -115,7 +115,7 @@ func miswiredFindings(node, like []Cable, nodes int) (out []record.Finding) {
 				f.Subject = c.Device + " and " + d.Device
 				f.Got = fmt.Sprintf("rails %d and %d are swapped: on %s port %s and %s port %s", c.Rail, d.Rail, c.Leaf,
 					c.LeafPort, d.Leaf, d.LeafPort)
-				f.Want = fmt.Sprintf("%s and %s, as on %d nodes", right.Leaf, r.Leaf, nodes)
+				f.Want = fmt.Sprintf("%s and %s, to match %d other nodes", right.Leaf, r.Leaf, nodes)
 				f.Remedy = fmt.Sprintf("swap the two cables of %s, at the node or at the switches", c.Node)
 				break
 			}

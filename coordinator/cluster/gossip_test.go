@@ -200,7 +200,7 @@ func TestJoinNobody(t *testing.T) {
 	o := JoinOptions{Secret: newSecret(t), Seeds: []string{seed}, Bind: loopback, Log: slog.New(slog.DiscardHandler),
 		Timeout: 100 * time.Millisecond}
 	_, err := Join(t.Context(), o)
-	if err == nil || errors.Is(err, ErrSecret) || !strings.Contains(err.Error(), seed) || !strings.Contains(err.Error(), "nobody listens") {
+	if err == nil || errors.Is(err, ErrSecret) || !strings.Contains(err.Error(), seed) || !strings.Contains(err.Error(), "nothing is listening") {
 		t.Errorf("%v", err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)

@@ -65,7 +65,7 @@ func explainJoinError(err error) error {
 	case strings.Contains(text, "no such host"):
 		return errNoHost
 	case strings.Contains(text, "connection refused"):
-		return errors.New("nobody listens there: start busbw worker on that machine, or correct --join")
+		return errors.New("nothing is listening at that address: start busbw worker on that machine, or correct --join")
 	case strings.Contains(text, "timeout"), strings.Contains(text, "timed out"):
 		return errors.New("no answer: is the machine up, and does a firewall let TCP and UDP of that port through?")
 	case strings.Contains(text, "no route"), strings.Contains(text, "unreachable"):

@@ -107,7 +107,7 @@ func CheckBlocked(members ...Member) error {
 
 func (e *BlockedError) Error() string {
 	first := e.Workers[0]
-	text := fmt.Sprintf("a firewall blocks TCP port %d, on which %s takes jobs", first.API.Port(), first.Host)
+	text := fmt.Sprintf("a firewall blocks TCP port %d, on which %s listens for jobs", first.API.Port(), first.Host)
 	others := sliceutil.Map(e.Workers[1:], func(m Member) string { return m.Host })
 	if len(others) > 0 {
 		text += ", and likewise " + textfmt.Hostlist(others)

@@ -140,7 +140,7 @@ func NoAnswer(node string, m cluster.Member, why error) record.Finding {
 		Evidence: []record.Evidence{{From: "HTTPS " + m.API.String(), Value: why.Error()}},
 		Remedy:   "check that the node is up, and that its worker is running and reachable"}
 	if m.Blocked {
-		f.Got, f.Remedy = "a firewall blocks the port on which it takes jobs", cluster.FirewallRemedy // alike, so that nodes are merged
+		f.Got, f.Remedy = "a firewall blocks the port on which it listens for jobs", cluster.FirewallRemedy // alike, so that nodes are merged
 		f.Evidence[0].Value = fmt.Sprintf("TCP port %d is blocked, although its gossip port answers", m.API.Port())
 	}
 	return f

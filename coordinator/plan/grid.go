@@ -82,7 +82,7 @@ func (d *Design) rangeMeaning() string {
 	case d.like != nil, d.machine.Measured != nil:
 		return "Ranges cover the scatter of the measurements, and widen beyond them."
 	case d.Engine == record.NCCLEngine:
-		return "Ranges aim to hold 9 of 10 results, from the model's errors on published ones."
+		return "Ranges aim to cover 9 in 10 results, based on model error for published runs."
 	}
 	return "Ranges span all uncertain inputs at their best and at their worst."
 }

@@ -18,7 +18,7 @@ const unsafeText = "forces an algorithm that fails in some groups, types or redu
 func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	name, gain := "the tuner file", "up to "+a.peak
 	if a.Setting != 0 {
-		name = "the lines for " + t.label(a.Setting)
+		name = "the printed shell lines for " + t.label(a.Setting)
 	}
 	if a.loss != "" {
 		gain += ", but " + a.loss
@@ -31,9 +31,9 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	}
 	switch a.Outcome {
 	case Confirmed:
-		c.Verdict, c.Speed, c.Next = record.Pass, "use "+name+": "+gain+"; confirmed "+a.freshText(), "add the lines to your job"
+		c.Verdict, c.Speed, c.Next = record.Pass, "use "+name+": "+gain+"; confirmed "+a.freshText(), "add the printed shell lines to your job"
 		if a.Setting == 0 {
-			c.Next = "copy both files to every node, and " + c.Next
+			c.Next = "copy the plugin and the tuner file to every node, and " + c.Next
 		}
 	case Refuted:
 		c.Speed = joinClauses(t.keepText(), "NOT confirmed: "+name+", because "+why, a.freshText(), a.loss)
@@ -62,7 +62,7 @@ func (a *Advice) freshText() string {
 	if g == nil {
 		return ""
 	}
-	return fmt.Sprintf("in %d fresh launches: %s (95%% CI %s to %s) where it won, %s over all sizes", g.Launches,
+	return fmt.Sprintf("in %d fresh launches: %s (95%% CI %s to %s) at the improved sizes, %s over all sizes", g.Launches,
 		changeText(*g.Change), changeText(g.Between[0]), changeText(g.Between[1]), changeText(*a.Overall.Change))
 }
 

@@ -103,7 +103,7 @@ func TestSweepLeadsWithItsAdvice(t *testing.T) {
 		a, b     map[int64]float64
 		want     []string
 	}{
-		{10, all(1.2), all(0.25), []string{"NOT confirmed: the lines for a, up to 19.6", "export NCCL_X=a"}},
+		{10, all(1.2), all(0.25), []string{"NOT confirmed: the printed shell lines for a, up to 19.6", "export NCCL_X=a"}},
 		{1, all(1.2), all(6), []string{"no advice yet", "measured once", "best so far: b, 6"}},
 		{10, map[int64]float64{1 << 10: 1.3, 64 << 20: 0.5}, nil,
 			[]string{"some sizes are faster", "a is ", "faster at 1 KiB"}},

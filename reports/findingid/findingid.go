@@ -198,7 +198,7 @@ func All() []Entry {
 		{HiddenDevices, Setup, Reported, Check, noPart, setting,
 			"GPUs and NICs of other containers, jobs or virtual machines, which are not judged"},
 		{OtherPorts, Setup, Reported, Check, noPart, setting,
-			"RDMA ports that carry no data of collectives, which are neither judged nor tested"},
+			"RDMA ports that collectives do not use; they are neither checked nor tested"},
 		{NICDriver, Node, Reported, Check, chip, state, "a NIC on the PCI bus that has no RDMA device"},
 		{RDMAPortState, Fabric, Reported, Check, portRate, state,
 			"state of each RDMA port, and why it is not active: cable, module, peer or subnet manager"},

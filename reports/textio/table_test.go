@@ -97,7 +97,7 @@ func TestNumbers(t *testing.T) {
 
 func TestAmbiguousNumbers(t *testing.T) {
 	for in, want := range map[string]string{
-		"a b 48,125\na c 24,625\n": "line 1: is 48,125 near 48 or a thousand",
+		"a b 48,125\na c 24,625\n": "line 1: the comma in 48,125 could be",
 		"a;b;48,1\na;c;24.1\n":     "line 1 has 48,1 and line 2 has 24.1",
 		"a;b;48,125\na;c;24,625\n": "",
 		"a,b,\"1,048\",2.5\n":      "",

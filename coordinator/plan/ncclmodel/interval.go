@@ -187,7 +187,7 @@ func (j *job) widenForNetwork(p *parameters, op collectives.Op, bytes int64, nod
 	case j.Fabric.usesPlugin():
 		out.Note = "published latencies on EFA, Slingshot and TCP differ tenfold, so the interval of small sizes is wide"
 	case j.ranks > 256:
-		out.Note = "less certain beyond 256 GPUs: few tables are published, and one (of GB200) took twice the predicted time"
+		out.Note = "less certain beyond 256 GPUs: few benchmarks are published at this scale, and one (on GB200) took twice the predicted time"
 	}
 }
 
