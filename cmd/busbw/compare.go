@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -76,7 +75,8 @@ func (f *compareFlags) run(out, errs io.Writer, args []string) error {
 	var from []string // the argument of each side
 	warnings := &dedupWriter{errs, map[string]bool{}}
 	if f.baseline != "" {
-		s, err := f.readBaseline(warnings, args)
+		s, problems, err := inputs.ReadBaseline(f.baseline, args)
+		warn(warnings, problems)
 		if err != nil {
 			return err
 		}
@@ -143,8 +143,8 @@ func (f *compareFlags) verdict(errs io.Writer, c *compare.Comparison, gate float
 }
 
 func (f *compareFlags) parse() (o compare.CompareOptions, gate float64, err error) {
-	if formats := withPage(compare.CompareFormats()); !slices.Contains(formats, f.format) {
-		return o, 0, fmt.Errorf("unknown format %q; the formats are %s", f.format, strings.Join(formats, ", "))
+	if err := checkFormat(f.format, withPage(compare.CompareFormats())); err != nil {
+		return o, 0, err
 	}
 	if o.Margin, err = percent(f.margin); err != nil {
 		return o, 0, fmt.Errorf("--margin %q: %w", f.margin, err)
@@ -179,13 +179,6 @@ func readVariant(errs io.Writer, arg string) (compare.Side, error) {
 	if errors.Is(err, inputs.ErrRunNumber) {
 		return s, usageError{err}
 	}
-	return s, err
-}
-
-// readBaseline reads the directory of --baseline and prints the warnings about it.
-func (f *compareFlags) readBaseline(errs io.Writer, args []string) (compare.Side, error) {
-	s, warnings, err := inputs.ReadBaseline(f.baseline, args)
-	warn(errs, warnings)
 	return s, err
 }
 

@@ -56,16 +56,8 @@ communicator, an RDMA port or work request failed, or a limit of --profile was m
   busbw import --profile hgx-b300 --network 8x400 all_gather.log
   busbw import -o results/nccl.jsonl.zst *.log
   busbw import --format md run.json`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return usageError{fmt.Errorf("%s needs a file; - reads standard input", cmd.CommandPath())}
-			}
-			return nil
-		},
+		Args: needsArgs("a file; - reads standard input"),
 		RunE: func(cmd *cobra.Command, files []string) error {
-			if err := checkFormat(format, render.Formats()); err != nil {
-				return err
-			}
 			p, err := profile.load(cmd.ErrOrStderr())
 			if err != nil {
 				return err
@@ -73,7 +65,7 @@ communicator, an RDMA port or work request failed, or a limit of --profile was m
 			return importFiles(cmd.OutOrStdout(), cmd.ErrOrStderr(), files, format, output, p)
 		},
 	}
-	formatFlag(cmd.Flags(), &format, render.Formats())
+	checkedFormatFlag(cmd, &format, render.Formats())
 	cmd.Flags().Lookup("format").Usage += "; except with table, the summary goes to standard error"
 	cmd.Flags().StringVarP(&output, "output", "o", output, "results file to write the records to")
 	profile.add(cmd.Flags(), profileUsage, statedNetwork)

@@ -132,8 +132,8 @@ the workers find each other by gossip.`,
 	root.AddCommand(runnerCommand(), ncclVariablesTopic())
 	addHelpCommand(root)
 	completeValues(root)
-	for _, c := range append(root.Commands(), root) {
-		c.SetFlagErrorFunc(flagError)
+	root.SetFlagErrorFunc(flagError) // all commands inherit it
+	for _, c := range root.Commands() {
 		if slices.Contains([]string{"report", "import", "compare", "results"}, c.Name()) {
 			c.PersistentPreRun = exitOnInterrupt
 		}

@@ -33,9 +33,6 @@ refuses), 2 usage error, 3 a member cannot be used or does not answer.`,
   busbw members --join 10.0.0.1 --secret-file key --format json`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkFormat(format, []string{fmtutil.TableFormat, fmtutil.JSONFormat}); err != nil {
-				return err
-			}
 			if err := c.applyEnvAndConfig(cmd.Flags()); err != nil {
 				return err
 			}
@@ -66,7 +63,7 @@ refuses), 2 usage error, 3 a member cannot be used or does not answer.`,
 		},
 	}
 	c.add(cmd)
-	formatFlag(cmd.Flags(), &format, tableOrJSON())
+	checkedFormatFlag(cmd, &format, tableOrJSON())
 	return cmd
 }
 

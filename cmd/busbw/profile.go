@@ -20,6 +20,7 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/store"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -47,9 +48,6 @@ For other hardware, busbw accept --profile auto builds a profile from the nodes.
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(profileList(), profileShow(), profileLearn())
-	for _, c := range cmd.Commands() {
-		c.SetFlagErrorFunc(flagError)
-	}
 	return cmd
 }
 
@@ -65,9 +63,6 @@ func profileList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Short: "List the built-in profiles", Example: "  busbw profile list", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkFormat(format, tableOrJSON()); err != nil {
-				return err
-			}
 			var all []listedProfile
 			rows := [][]string{{"NAME", "LIMITS", "HARDWARE"}}
 			for _, n := range profile.Names() {
@@ -84,7 +79,7 @@ func profileList() *cobra.Command {
 			return terminal.WriteColumns(cmd.OutOrStdout(), rows)
 		},
 	}
-	formatFlag(cmd.Flags(), &format, tableOrJSON())
+	checkedFormatFlag(cmd, &format, tableOrJSON())
 	return cmd
 }
 
@@ -184,16 +179,8 @@ allowance for noise of at least --margin. Results whose pair tests flag a node
 are refused. Noisy measurements, and an acceptance in which not all nodes
 passed, cause a warning.`,
 		Example: "  busbw profile learn acceptance/TIME-ID/results.jsonl.zst --name mine > mine.yaml",
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return usageError{fmt.Errorf("%s needs a results file", cmd.CommandPath())}
-			}
-			return nil
-		},
+		Args:    needsArgs("a results file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkFormat(format, profileFormats()); err != nil {
-				return err
-			}
 			margin, err := learnMargin(marginText)
 			if err != nil {
 				return err
@@ -221,7 +208,7 @@ passed, cause a warning.`,
 	cmd.Flags().StringVar(&name, "name", "learned", "name of the profile, without spaces")
 	cmd.Flags().StringVar(&marginText, "margin", fmt.Sprintf("%g%%", 100*profile.DefaultMargin),
 		"minimum distance of each limit below the median")
-	formatFlag(cmd.Flags(), &format, profileFormats())
+	checkedFormatFlag(cmd, &format, profileFormats())
 	return cmd
 }
 
@@ -250,10 +237,7 @@ func acceptanceWarnings(results string) []string {
 	w := fmt.Sprintf("%s: that acceptance ended with %s, %d of %s accepted: the profile is valid only if these nodes are healthy",
 		results, textfmt.SanitizeCell(string(rep.Verdict)), n, textfmt.Count(len(rep.Nodes), "node"))
 	if bad := rep.Quarantined(); len(bad) > 0 {
-		bad = bad[:min(len(bad), 8)]
-		for i := range bad {
-			bad[i] = textfmt.SanitizeCell(bad[i])
-		}
+		bad = sliceutil.Map(bad[:min(len(bad), 8)], textfmt.SanitizeCell)
 		w += "; " + strings.Join(bad, ", ") + " failed"
 	}
 	return []string{w}

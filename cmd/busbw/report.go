@@ -47,16 +47,8 @@ failure, something slow or an incomplete run, or misses a limit of --profile.`,
   busbw report --format html acceptance/20261130-101500-3f2a > report.html
   busbw report --format nccl results/*.jsonl.zst
   zstdcat FILE | busbw report --format csv -`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return usageError{fmt.Errorf("%s needs a file; busbw run writes one to results/", cmd.CommandPath())}
-			}
-			return nil
-		},
+		Args: needsArgs("a file; busbw run writes one to results/"),
 		RunE: func(cmd *cobra.Command, files []string) error {
-			if err := checkFormat(format, render.Formats()); err != nil {
-				return err
-			}
 			p, err := profile.load(cmd.ErrOrStderr())
 			if err != nil {
 				return err
@@ -64,7 +56,7 @@ failure, something slow or an incomplete run, or misses a limit of --profile.`,
 			return renderWithProfile(cmd.OutOrStdout(), cmd.ErrOrStderr(), files, format, plot, p)
 		},
 	}
-	formatFlag(cmd.Flags(), &format, render.Formats())
+	checkedFormatFlag(cmd, &format, render.Formats())
 	cmd.Flags().BoolVar(&plot, "plot", false, "also plot busbw and time against size in the terminal")
 	profile.add(cmd.Flags(), profileUsage, statedNetwork)
 	return cmd

@@ -40,13 +40,10 @@ prune and archive do not touch sweeps, acceptances and running files.`,
   busbw results archive                      # compress plain files with zstd`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkFormat(format, tableOrJSON()); err != nil {
-				return err
-			}
 			return listResults(cmd.OutOrStdout(), format, resultDirs(cmd)...)
 		},
 	}
-	formatFlag(cmd.Flags(), &format, tableOrJSON())
+	checkedFormatFlag(cmd, &format, tableOrJSON())
 	cmd.PersistentFlags().StringVar(&dir, "dir", dir, "directory of results files (acceptance/ is also listed and shown)")
 	cmd.AddCommand(showCommand(), pruneCommand(&dir), archiveCommand(&dir))
 	return cmd
@@ -81,9 +78,6 @@ settings are better so far and how to continue; other formats show its launches.
 		Example: "  busbw results show 3f2a1b9c --format detail\n  busbw results show results/20261130-101500-3f2a-sweep",
 		Args:    oneArg("RUN, a path or a prefix of a run id, file name or directory name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkFormat(format, render.Formats()); err != nil {
-				return err
-			}
 			path, err := store.Resolve(resultDirs(cmd), args[0])
 			if err != nil {
 				return err
@@ -94,7 +88,7 @@ settings are better so far and how to continue; other formats show its launches.
 			return renderFiles(cmd.OutOrStdout(), cmd.ErrOrStderr(), []string{path}, format, false)
 		},
 	}
-	formatFlag(cmd.Flags(), &format, render.Formats())
+	checkedFormatFlag(cmd, &format, render.Formats())
 	return cmd
 }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -108,17 +107,11 @@ func (f *runFlags) print(
 
 // failed returns an error if any case could not be measured.
 func failed(all []record.Result) error {
-	n, first := 0, ""
-	for _, r := range all {
-		if r.Error != "" {
-			n++
-			first = cmp.Or(first, r.Error)
-		}
-	}
-	if n == 0 {
+	bad := sliceutil.Filter(all, func(r record.Result) bool { return r.Error != "" })
+	if len(bad) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%d of %s could not be measured: %s", n, textfmt.Count(len(all), "case"), first)
+	return fmt.Errorf("%d of %s could not be measured: %s", len(bad), textfmt.Count(len(all), "case"), bad[0].Error)
 }
 
 // next fills in the next command with the flags of this run. general is the next step of its conclusion.

@@ -61,6 +61,12 @@ func formatFlag(fl *pflag.FlagSet, format *string, formats []string) {
 	fl.Lookup("json").Hidden = true
 }
 
+// checkedFormatFlag is like formatFlag, and refuses an unknown format before the command runs.
+func checkedFormatFlag(cmd *cobra.Command, format *string, formats []string) {
+	formatFlag(cmd.Flags(), format, formats)
+	cmd.PreRunE = func(*cobra.Command, []string) error { return checkFormat(*format, formats) }
+}
+
 // algorithmsHelp lists the algorithms, one operation per line.
 func algorithmsHelp() string {
 	var b strings.Builder
@@ -140,6 +146,16 @@ func noArgs(cmd *cobra.Command, args []string) error {
 		hint = fmt.Sprintf(" (did you mean %s %s?)", cmd.CommandPath(), v)
 	}
 	return usageError{fmt.Errorf("unknown command %q%s; %s --help lists the commands", args[0], hint, cmd.CommandPath())}
+}
+
+// needsArgs refuses a command line without arguments, and says what the command needs.
+func needsArgs(what string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return usageError{fmt.Errorf("%s needs %s", cmd.CommandPath(), what)}
+		}
+		return nil
+	}
 }
 
 // warn prints the warnings of file parsers, each kind once.

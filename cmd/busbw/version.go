@@ -26,9 +26,6 @@ func versionCommand() *cobra.Command {
 		Example: "  busbw version",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkFormat(format, []string{fmtutil.TableFormat, fmtutil.JSONFormat}); err != nil {
-				return err
-			}
 			out := cmd.OutOrStdout()
 			if format == fmtutil.JSONFormat {
 				return json.NewEncoder(out).Encode(map[string]string{
@@ -42,7 +39,7 @@ func versionCommand() *cobra.Command {
 			return err
 		},
 	}
-	formatFlag(cmd.Flags(), &format, tableOrJSON())
+	checkedFormatFlag(cmd, &format, tableOrJSON())
 	return cmd
 }
 
