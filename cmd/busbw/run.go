@@ -22,7 +22,6 @@ import (
 	"busbw/reports/textfmt"
 	"busbw/worker/agent"
 	"busbw/worker/node"
-	"busbw/worker/topo"
 )
 
 // runFlags are the flags of busbw run.
@@ -193,8 +192,7 @@ func withTrace(path string, req *bench.Request, errs io.Writer, do func()) error
 
 // countGPUs returns how many NVIDIA GPUs of this machine its workers can use.
 func countGPUs(ctx context.Context) int {
-	gpus, _ := topo.GPUs(os.DirFS("/")) // an unreadable bus counts as having no GPUs
-	if node.CountVendor(gpus, record.NVIDIA) == 0 {
+	if node.CountNVIDIA(os.DirFS("/")) == 0 {
 		return 0
 	}
 	ranks, _ := agent.DefaultRanks(ctx) // the run reports such an error when it starts its workers

@@ -45,11 +45,7 @@ func versionCommand() *cobra.Command {
 
 // gpuState describes the CUDA driver and its GPUs, or why it cannot be used.
 func gpuState() string {
-	d, err := gpu.Open()
-	if err != nil {
-		return err.Error()
-	}
-	all, err := d.Devices()
+	d, all, err := gpu.OpenAndList()
 	if err != nil {
 		return err.Error()
 	}

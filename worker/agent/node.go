@@ -19,19 +19,16 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports/record"
 	"busbw/worker/check"
 	"busbw/worker/nccl/tuner"
 	"busbw/worker/node"
-	"busbw/worker/topo"
 )
 
 // handleNode describes this machine.
 func (a *agent) handleNode(w http.ResponseWriter, _ *http.Request) {
 	info := launch.NodeInfo{Host: a.self.Host, Defaults: defaults()}
 	_, info.Tuner = tuner.Installed()
-	gpus, _ := topo.GPUs(os.DirFS("/")) // an unreadable bus counts as having no GPUs
-	info.GPUs = node.CountVendor(gpus, record.NVIDIA)
+	info.GPUs = node.CountNVIDIA(os.DirFS("/"))
 	a.mu.Lock()
 	if a.job != nil && !a.job.finished() {
 		info.Job, info.Busy = a.job.id, new(a.job.activity())
@@ -220,8 +217,7 @@ func DefaultRanks(ctx context.Context) (int, error) {
 // If the driver does not answer, it counts the GPUs on the PCI bus, and without GPUs the CPUs. The driver is
 // queried in a subprocess, as in node.Local.
 func defaultRanks(ctx context.Context, root fs.FS, runner []string, timeout time.Duration) int {
-	files, _ := topo.GPUs(root) // an unreadable bus counts as having no GPUs
-	onBus := node.CountVendor(files, record.NVIDIA)
+	onBus := node.CountNVIDIA(root)
 	if onBus == 0 {
 		return min(runtime.NumCPU(), cluster.MaxRanks)
 	}

@@ -1,14 +1,12 @@
 package check
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -84,14 +82,7 @@ type gpuMemory struct {
 }
 
 func allocateGPUMemory() gpuMemory {
-	var infos []gpu.Info
-	driver, err := gpu.Open()
-	if err == nil {
-		infos, err = driver.Devices()
-	}
-	if err == nil && len(infos) == 0 {
-		err = gpu.ErrNoDevice
-	}
+	_, infos, err := gpu.OpenAndList()
 	switch {
 	case errors.Is(err, gpu.ErrAbsent), errors.Is(err, gpu.ErrTooOld), errors.Is(err, gpu.ErrNoDevice):
 		return gpuMemory{obstacle: judge.NoCUDA, why: err.Error()}
@@ -157,19 +148,15 @@ func (o *Options) Probe(ctx context.Context, runner []string, timeout time.Durat
 func readProbes(ctx context.Context, runner []string, timeout time.Duration) ([]Probe, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, runner[0], append(runner[1:len(runner):len(runner)], ProbeVerb)...)
-	cmd.Env, cmd.WaitDelay = node.Environment(nil), time.Second
-	var out, errs node.LimitedBuffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	if err := cmd.Run(); err != nil {
-		firstLine, _, _ := bytes.Cut(errs.Bytes(), []byte("\n"))
+	out, err := node.Query(ctx, runner, ProbeVerb)
+	if err != nil {
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("memory registration timed out after %s", timeout)
 		}
-		return nil, fmt.Errorf("the memory registration probe failed: %w: %.300s", err, firstLine)
+		return nil, fmt.Errorf("the memory registration probe failed: %w", err)
 	}
 	var probes []Probe
-	if err := json.Unmarshal(out.Bytes(), &probes); err != nil {
+	if err := json.Unmarshal(out, &probes); err != nil {
 		return nil, errors.New("the memory registration probe printed invalid output")
 	}
 	return probes, nil

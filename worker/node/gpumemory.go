@@ -12,11 +12,7 @@ import (
 
 // GPUMemory allocates memory on a GPU and returns it with a function that deregisters and frees it.
 func GPUMemory(ordinal int, size int64) (mem rdma.GPUMemory, free func() error, err error) {
-	d, err := gpu.Open()
-	if err != nil {
-		return nil, nil, err
-	}
-	g, err := d.Device(ordinal)
+	g, err := gpu.OpenDevice(ordinal)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -11,7 +11,6 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -21,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/collectives/ncclenv"
+	"busbw/rdma"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textio"
@@ -173,6 +173,12 @@ func CountVendor(gpus []record.GPU, vendor record.Vendor) int {
 	return sliceutil.Count(gpus, func(g record.GPU) bool { return g.Vendor == vendor })
 }
 
+// CountNVIDIA returns the number of NVIDIA GPUs on the PCI bus. An unreadable bus counts as having none.
+func CountNVIDIA(root fs.FS) int {
+	gpus, _ := topo.GPUs(root)
+	return CountVendor(gpus, record.NVIDIA)
+}
+
 // GPUsVerb is the argument that makes a runner call PrintGPUs.
 const GPUsVerb = "gpus"
 
@@ -203,19 +209,14 @@ func Local(ctx context.Context, name string, runner []string, timeout time.Durat
 	timeout = cmp.Or(timeout, DriverTimeout)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, runner[0], append(runner[1:len(runner):len(runner)], GPUsVerb)...)
-	cmd.Env, cmd.WaitDelay = Environment(nil), time.Second
-	var out, errs LimitedBuffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
 	var got gpuReply
-	switch err := cmd.Run(); {
+	switch out, err := Query(ctx, runner, GPUsVerb); {
 	case ctx.Err() != nil:
 		n.NoGPUs = fmt.Sprintf("the GPU driver did not answer within %s (a hung driver or GPU: see the kernel log)", timeout)
 	case err != nil:
-		firstLine, _, _ := strings.Cut(errs.String(), "\n")
-		n.NoGPUs = fmt.Sprintf("the GPU driver query failed: %v: %.300s", err, firstLine)
+		n.NoGPUs = fmt.Sprintf("the GPU driver query failed: %v", err)
 	default:
-		if err := json.Unmarshal(out.Bytes(), &got); err != nil {
+		if err := json.Unmarshal(out, &got); err != nil {
 			n.NoGPUs = fmt.Sprintf("the GPU driver query printed invalid output: %v", err)
 		}
 	}
@@ -228,10 +229,23 @@ func Local(ctx context.Context, name string, runner []string, timeout time.Durat
 	return n
 }
 
-// LimitedBuffer is a buffer that discards what is written beyond maxOutput bytes.
-type LimitedBuffer struct{ bytes.Buffer }
+// Query runs a subcommand of the runner and returns its output. An error includes the first line of its standard error.
+func Query(ctx context.Context, runner []string, verb string) ([]byte, error) {
+	cmd := exec.CommandContext(ctx, runner[0], append(slices.Clip(runner[1:]), verb)...)
+	cmd.Env, cmd.WaitDelay = Environment(nil), time.Second
+	var out, errs limitedBuffer
+	cmd.Stdout, cmd.Stderr = &out, &errs
+	if err := cmd.Run(); err != nil {
+		firstLine, _, _ := strings.Cut(errs.String(), "\n")
+		return nil, fmt.Errorf("%w: %.300s", err, firstLine)
+	}
+	return out.Bytes(), nil
+}
 
-func (l *LimitedBuffer) Write(b []byte) (int, error) {
+// limitedBuffer is a buffer that discards what is written beyond maxOutput bytes.
+type limitedBuffer struct{ bytes.Buffer }
+
+func (l *limitedBuffer) Write(b []byte) (int, error) {
 	if room := maxOutput - l.Len(); room > 0 {
 		l.Buffer.Write(b[:min(room, len(b))])
 	}
@@ -262,11 +276,7 @@ const MaxSensors = 1024
 
 // CUDADevices returns the GPUs of the CUDA driver, or the reason why there are none.
 func CUDADevices() ([]gpu.Info, string) {
-	d, err := gpu.Open()
-	if err != nil {
-		return nil, err.Error()
-	}
-	infos, err := d.Devices()
+	_, infos, err := gpu.OpenAndList()
 	if err != nil {
 		return nil, err.Error()
 	}
@@ -279,11 +289,7 @@ func LineRate(root fs.FS, iface string) *float64 {
 	if iface == "" {
 		return nil
 	}
-	b, err := fs.ReadFile(root, path.Join("sys/class/net", iface, "speed"))
-	if err != nil {
-		return nil
-	}
-	mbit, err := strconv.ParseFloat(strings.TrimSpace(string(b)), 64)
+	mbit, err := strconv.ParseFloat(rdma.ReadAttr(root, "sys/class/net/"+iface, "speed"), 64)
 	if err != nil || mbit <= 0 {
 		return nil
 	}

@@ -79,11 +79,7 @@ func (r *runner) runBurner(b *burner, stop <-chan struct{}) {
 
 // run loads the GPU and answers checks until stop is closed.
 func (b *burner) run(stop <-chan struct{}) (err error) {
-	driver, err := gpu.Open()
-	if err != nil {
-		return err
-	}
-	device, err := driver.Device(b.Ordinal)
+	device, err := gpu.OpenDevice(b.Ordinal)
 	if err != nil {
 		return err
 	}

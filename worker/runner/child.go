@@ -90,11 +90,7 @@ func (r *runner) assign(b assignment) (_ any, err error) {
 	if err := r.nccl.log.openAsPartOf(os.NewFile(nodeLogFD, "NCCL's log")); err != nil {
 		return nil, err
 	}
-	var all []gpu.Info
-	driver, err := gpu.Open()
-	if err == nil {
-		all, err = driver.Devices()
-	}
+	driver, all, err := gpu.OpenAndList()
 	if err != nil {
 		return nil, fmt.Errorf("rank %d: %w", k.global, err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/worker/gpu"
 	"busbw/worker/topo"
 )
@@ -23,16 +24,10 @@ func deviceOf(g gpu.Info) record.Device { return record.GPUDevice(g.Ordinal, str
 
 // openGPUs opens the GPUs. The caller passes them to closeGPUs.
 func openGPUs(infos []gpu.Info) []testedGPU {
-	gpus := make([]testedGPU, len(infos))
-	for i, info := range infos {
-		g := &gpus[i]
-		g.Info = info
-		var driver *gpu.Driver
-		if driver, g.err = gpu.Open(); g.err == nil {
-			g.device, g.err = driver.Device(info.Ordinal)
-		}
-	}
-	return gpus
+	return sliceutil.Map(infos, func(info gpu.Info) testedGPU {
+		device, err := gpu.OpenDevice(info.Ordinal)
+		return testedGPU{info, device, err}
+	})
 }
 
 func closeGPUs(gpus []testedGPU) (err error) {

@@ -29,11 +29,7 @@ type gpuState struct {
 // findGPUs assigns GPUs to the local ranks round-robin, continuing after the ranks of earlier nodes on this
 // machine.
 func (r *runner) findGPUs() launch.GPUs {
-	d, err := gpu.Open()
-	if err != nil {
-		return launch.GPUs{None: err.Error()}
-	}
-	all, err := d.Devices()
+	d, all, err := gpu.OpenAndList()
 	if err != nil {
 		return launch.GPUs{None: err.Error()}
 	}

@@ -14,7 +14,6 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports/record"
 	"busbw/reports/textfmt"
 	"busbw/worker/gpu"
 	"busbw/worker/node"
@@ -31,13 +30,8 @@ func (r *runner) distinctRanks() int {
 
 // tryDriver tries the CUDA driver on every GPU, without a kernel.
 func (r *runner) tryDriver() (any, error) {
-	files, _ := topo.GPUs(r.root) // an unreadable bus counts as having no GPUs
-	onBus := node.CountVendor(files, record.NVIDIA)
-	var infos []gpu.Info
-	driver, err := gpu.Open()
-	if err == nil {
-		infos, err = driver.Devices()
-	}
+	onBus := node.CountNVIDIA(r.root)
+	driver, infos, err := gpu.OpenAndList()
 	absent := errors.Is(err, gpu.ErrAbsent) || errors.Is(err, gpu.ErrNoDevice)
 	switch {
 	case err != nil && onBus > 0:
