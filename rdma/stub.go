@@ -7,7 +7,6 @@ import (
 	"io"
 
 	"busbw/collectives"
-	"busbw/collectives/reduce"
 )
 
 // A build without cgo has no RDMA. These stubs return the error of Available.
@@ -17,22 +16,18 @@ func Available() error { return fmt.Errorf("%w: this busbw was built without cgo
 
 // Device is an open port of an RDMA device.
 type Device struct {
-	Rail     Rail
-	GID      GID
-	Settings Settings
-	Firmware string
-	MTU      int
+	Rail Rail
+	GID  GID
+	MTU  int
 }
 
 // Region is a registered memory region.
 type Region struct {
-	Addr, Size uint64
-	How        string
-	LKey, RKey uint32
+	How string
 }
 
 // Link carries spans over RC queue pairs.
-type Link struct{}
+type Link struct{ collectives.Link }
 
 // Pair is one end of a connection for link tests.
 type Pair struct{}
@@ -41,8 +36,6 @@ func LocateDataDirect([]HCA, Settings)                    {}
 func Open(Rail, Settings) (*Device, error)                { return nil, Available() }
 func OpenForRegistration(Rail, Settings) (*Device, error) { return nil, Available() }
 func (d *Device) Register([]byte) (*Region, error)        { return nil, Available() }
-func (d *Device) DMABuf() error                           { return Available() }
-func (d *Device) Event() *Event                           { return nil }
 func (d *Device) FatalEvent() error                       { return nil }
 func (d *Device) TakeWarnings() []Event                   { return nil }
 func (d *Device) HasDataDirect() bool                     { return false }
@@ -54,15 +47,6 @@ func (l *Link) Hello(int) ([]byte, error)                 { return nil, Availabl
 func (l *Link) Connect(int, []byte) error                 { return Available() }
 func (l *Link) Register([]byte) (*Region, error)          { return nil, Available() }
 func (l *Link) Attributes(int) ([]Attributes, error)      { return nil, Available() }
-func (l *Link) Send(int, []byte) error                    { return Available() }
-func (l *Link) WaitSent(int, uint64) error                { return Available() }
-func (l *Link) Recv(int, []byte) error                    { return Available() }
-func (l *Link) Expect(int, uint64, []byte) error          { return Available() }
-func (l *Link) Poll() error                               { return Available() }
-func (l *Link) Drain() error                              { return nil }
-func (l *Link) Close() error                              { return nil }
-
-func (l *Link) Reduce(int, []byte, []byte, *reduce.Kernels) error { return Available() }
 
 func (d *Device) RegisterGPU(GPUMemory) (*Region, error) { return nil, Available() }
 

@@ -9,7 +9,6 @@ import (
 	"unsafe"
 
 	"busbw/collectives"
-	"busbw/collectives/reduce"
 	"busbw/collectives/waits"
 )
 
@@ -23,11 +22,14 @@ type (
 	// Memory is a range of device memory.
 	Memory struct{}
 	// RankContext holds one rank's resources on a device.
-	RankContext struct{ Device *Device }
+	RankContext struct {
+		collectives.Recorder
+		Device *Device
+	}
 	// Exchange connects the ranks of one process that have no peer access.
 	Exchange struct{}
 	// Link carries spans of GPU memory to ranks without peer access.
-	Link struct{}
+	Link struct{ collectives.Link }
 	// Burn is a compute load on a device.
 	Burn struct{}
 )
@@ -52,8 +54,6 @@ func (c *RankContext) EnablePeerAccess(*Device) (bool, string, error) { return f
 func (c *RankContext) Alloc(int64) (*Memory, error)                   { return nil, errNone }
 func (c *RankContext) Free(*Memory) error                             { return errNone }
 func (c *RankContext) Set([]byte, byte) error                         { return errNone }
-func (c *RankContext) Put(_, _ []byte) error                          { return errNone }
-func (m *Memory) Holds([]byte) bool                                   { return false }
 func (m *Memory) Address() uint64                                     { return 0 }
 func (m *Memory) Size() int64                                         { return 0 }
 func (m *Memory) PrepareRDMA() error                                  { return errNone }
@@ -61,32 +61,19 @@ func (m *Memory) Own(io.Closer)                                       {}
 func (m *Memory) Deregister() error                                   { return errNone }
 func (m *Memory) Export(bool) (int, uint64, error)                    { return -1, 0, errNone }
 func (c *RankContext) Fill([]byte, []byte) error                      { return errNone }
-func (c *RankContext) Mark(int32) error                               { return errNone }
-func (c *RankContext) After(collectives.Device, int32) error          { return errNone }
-func (c *RankContext) Drain() error                                   { return errNone }
 func (c *RankContext) Close() error                                   { return errNone }
 func NewExchange(int, *collectives.Abort) *Exchange                   { return nil }
 func (l *Link) Over(Transport) error                                  { return errNone }
 func (l *Link) OverTCP(*collectives.TCPLink, int) error               { return errNone }
 func (l *Link) TakeTraffic() Traffic                                  { return Traffic{} }
+func (g *Device) Alloc(int64) (*Memory, error)                        { return nil, errNone }
 func (g *Device) AllocHost(int64) (*Memory, error)                    { return nil, errNone }
 func (m *Memory) Free() error                                         { return errNone }
 func (l *Link) Here(int) bool                                         { return false }
-func (l *Link) Send(int, []byte) error                                { return errNone }
-func (l *Link) WaitSent(int, uint64) error                            { return errNone }
-func (l *Link) Recv(int, []byte) error                                { return errNone }
-func (l *Link) Poll() error                                           { return errNone }
-func (l *Link) Close() error                                          { return errNone }
 
 func (c *RankContext) Check([]byte, []byte, int) (wrong, first int64, err error) {
 	return 0, -1, errNone
 }
-
-func (c *RankContext) Pass(_, _ []unsafe.Pointer, _ int64, _ *reduce.Kernels, _ int) error {
-	return errNone
-}
-
-func (l *Link) Reduce(int, []byte, []byte, *reduce.Kernels) error { return errNone }
 
 func NewLink(*RankContext, int, *Exchange, []int) (*Link, error) { return nil, errNone }
 
@@ -115,17 +102,14 @@ func (*RankContext) Stream() unsafe.Pointer { return nil }
 
 func (g *Device) OwnTimes(int64, time.Duration) ([]float64, error) { return nil, errNone }
 
-func (*RankContext) Waits() *waits.Meter                       { return nil }
-func (*RankContext) UseDefaultStream(bool)                     {}
-func (*RankContext) ReserveStamps(int) error                   { return errNone }
-func (*RankContext) Stamp(int) error                           { return errNone }
-func (*RankContext) Reached(int) (bool, error)                 { return false, errNone }
-func (*RankContext) Interval(int) (time.Duration, error)       { return 0, errNone }
-func (*RankContext) Record(collectives.Recorder) error         { return errNone }
-func (*RankContext) AbandonCapture()                           {}
-func (*RankContext) Kept() error                               { return errNone }
-func (*RankContext) Recording() (collectives.Recording, error) { return nil, errNone }
-func (*RankContext) AwaitStamp(int) error                      { return errNone }
+func (*RankContext) Waits() *waits.Meter                 { return nil }
+func (*RankContext) UseDefaultStream(bool)               {}
+func (*RankContext) ReserveStamps(int) error             { return errNone }
+func (*RankContext) Stamp(int) error                     { return errNone }
+func (*RankContext) Reached(int) (bool, error)           { return false, errNone }
+func (*RankContext) Interval(int) (time.Duration, error) { return 0, errNone }
+func (*RankContext) AbandonCapture()                     {}
+func (*RankContext) AwaitStamp(int) error                { return errNone }
 
 func (*Driver) TryKernels(int) (string, error)                            { return "", errNone }
 func (*Driver) TryCopies(int) error                                       { return errNone }
