@@ -316,6 +316,9 @@ func (j *job) finished() bool {
 	}
 }
 
+// running reports whether there is a job and its runner has not exited.
+func (j *job) running() bool { return j != nil && !j.finished() }
+
 func (j *job) stopping() bool { return j.stopReason.Load() != nil }
 
 func (j *job) claimEvents() bool { return j.hasReader.CompareAndSwap(false, true) }

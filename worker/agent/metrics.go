@@ -116,7 +116,7 @@ func (a *agent) handleMetrics(w http.ResponseWriter, _ *http.Request) {
 // nothing while a job is measuring.
 func (a *agent) refreshGPUs() {
 	a.mu.Lock()
-	busy := a.closing || a.job != nil && !a.job.finished()
+	busy := a.closing || a.job.running()
 	a.mu.Unlock()
 	s := a.exporter
 	s.mu.Lock()
@@ -188,9 +188,7 @@ func (d nodeCollector) Collect(out chan<- prometheus.Metric) {
 type emitFunc func(kind prometheus.ValueType, name, help string, v float64, labels ...string)
 
 func (d nodeCollector) collectWorker(emit emitFunc) {
-	d.mu.Lock()
-	busy := d.job != nil && !d.job.finished()
-	d.mu.Unlock()
+	busy := d.latestJob().running()
 	emit(prometheus.GaugeValue, "busbw_worker_info", "1, with the release as a label.", 1, "version", d.opts.Version)
 	emit(prometheus.GaugeValue, "busbw_worker_ranks", "Ranks that the worker offers.", float64(d.opts.Ranks))
 	emit(prometheus.GaugeValue, "busbw_worker_busy", "Whether a job runs here.", float64(stats.Bit(busy)))

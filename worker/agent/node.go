@@ -29,11 +29,9 @@ func (a *agent) handleNode(w http.ResponseWriter, _ *http.Request) {
 	info := launch.NodeInfo{Host: a.self.Host, Defaults: defaults()}
 	_, info.Tuner = tuner.Installed()
 	info.GPUs = node.CountNVIDIA(os.DirFS("/"))
-	a.mu.Lock()
-	if a.job != nil && !a.job.finished() {
-		info.Job, info.Busy = a.job.id, new(a.job.activity())
+	if j := a.latestJob(); j.running() {
+		info.Job, info.Busy = j.id, new(j.activity())
 	}
-	a.mu.Unlock()
 	writeJSON(w, info)
 }
 
@@ -173,9 +171,7 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 // awaitRunner waits until the processes of a coordinator's last job have released the GPUs, so that the checks do not
 // take them for another job. The children of a runner that was killed outlive it for as long as their driver needs.
 func (a *agent) awaitRunner(coordinator cluster.Fingerprint) {
-	a.mu.Lock()
-	j := a.job
-	a.mu.Unlock()
+	j := a.latestJob()
 	if j == nil || j.owner != coordinator {
 		return
 	}

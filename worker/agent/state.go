@@ -24,13 +24,12 @@ import (
 func (a *agent) handleState(w http.ResponseWriter, r *http.Request) {
 	flushHeader(w)
 	f, _ := cluster.PeerFingerprint(r.TLS)
-	a.mu.Lock()
+	j := a.latestJob()
 	var busy *launch.Activity
-	if a.job != nil && !a.job.finished() {
-		busy = new(a.job.activity())
+	if j.running() {
+		busy = new(j.activity())
 	}
-	others := busy != nil && a.job.owner != f
-	a.mu.Unlock()
+	others := busy != nil && j.owner != f
 	n := &node.Node{Root: os.DirFS("/")}
 	if !others {
 		n = a.readNode(r.Context())

@@ -121,8 +121,7 @@ func (t *modelThread) close() error {
 
 // sum returns a function that queues c = a + second. The pointers are made once, so that its time is that of the launch.
 func (t *modelThread) sum(second []byte) func() error {
-	pointer := func(b []byte) unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(b)) }
-	dst, src := []unsafe.Pointer{pointer(t.c)}, []unsafe.Pointer{pointer(t.a), pointer(second)}
+	dst, src := []unsafe.Pointer{address(t.c)}, []unsafe.Pointer{address(t.a), address(second)}
 	return func() error { return t.k.Combine(t.s, reduce.Float, reduce.Sum, dst, src, int64(len(second)), 0) }
 }
 

@@ -56,14 +56,13 @@ func (x *Exchange) queue(r route) *queue {
 // exchangeEnd is one rank's Transport over an Exchange.
 type exchangeEnd struct {
 	hostOnly
-	me      int
 	abort   *collectives.Abort
 	out, in map[int]*queue // by peer
 	idle    backoff
 }
 
 func (x *Exchange) end(me int, peers []int) *exchangeEnd {
-	e := &exchangeEnd{hostOnly: x.hostOnly, me: me, abort: x.abort, out: map[int]*queue{}, in: map[int]*queue{}}
+	e := &exchangeEnd{hostOnly: x.hostOnly, abort: x.abort, out: map[int]*queue{}, in: map[int]*queue{}}
 	for _, p := range peers {
 		e.out[p], e.in[p] = x.queue(route{me, p}), x.queue(route{p, me})
 	}

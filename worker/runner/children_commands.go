@@ -42,18 +42,18 @@ func (r *runner) leavesGPUsToChildren() bool {
 	return cs != nil && cs.onlyNCCL
 }
 
-// childPerGPU returns the first child on each GPU.
-func (r *runner) childPerGPU() (some []*child) {
-	for i, c := range r.children.Load().all {
-		if !hasGPU(r.gpus.own[:i], r.gpus.own[i]) {
-			some = append(some, c)
+func hasGPU(all []gpu.Info, one gpu.Info) bool {
+	return slices.ContainsFunc(all, func(g gpu.Info) bool { return g.Ordinal == one.Ordinal })
+}
+
+// firstPerGPU returns the element of the first rank on each GPU. Both slices are indexed by local rank.
+func firstPerGPU[T any](gpus []gpu.Info, byRank []T) (some []T) {
+	for i, x := range byRank {
+		if !hasGPU(gpus[:i], gpus[i]) {
+			some = append(some, x)
 		}
 	}
 	return some
-}
-
-func hasGPU(all []gpu.Info, one gpu.Info) bool {
-	return slices.ContainsFunc(all, func(g gpu.Info) bool { return g.Ordinal == one.Ordinal })
 }
 
 func (r *runner) openNCCLInChildren(b launch.NCCLBody) (any, error) {
@@ -80,7 +80,7 @@ func (r *runner) measureLimitsInChildren(b launch.LimitsBody) (any, error) {
 	if !b.Measure || !b.GPU {
 		return r.measureLimits(b)
 	}
-	replies, err := askChildren[launch.LimitsReply](r, r.childPerGPU(), launch.KindLimits, b)
+	replies, err := askChildren[launch.LimitsReply](r, firstPerGPU(r.gpus.own, r.children.Load().all), launch.KindLimits, b)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func (r *runner) measureLimitsInChildren(b launch.LimitsBody) (any, error) {
 
 // burnInChildren has each child load its own GPU: kernels of two processes would take turns instead of overlapping.
 func (r *runner) burnInChildren() (any, error) {
-	replies, err := askChildren[launch.GPUBurnReply](r, r.childPerGPU(), launch.KindGPUBurn, nil)
+	replies, err := askChildren[launch.GPUBurnReply](r, firstPerGPU(r.gpus.own, r.children.Load().all), launch.KindGPUBurn, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -166,9 +166,7 @@ func runInChildren[T any](r *runner, kind string, body any) ([]T, error) {
 	err := r.onRanks(r.ranks, func(k *rank) error {
 		collectives.Spread(r.cpus, k.place.CPUs...) // so that it can make way for its child
 		err := all[k.global-r.first].barrier.serve(k.barriers())
-		if err != nil {
-			r.abort.Set(err)
-		}
+		r.abort.Set(err)
 		return err
 	})
 	if err != nil {

@@ -79,7 +79,7 @@ func testHostCopies(g testedGPU, b launch.DevicesBody) []launch.DeviceTest {
 	out := in
 	out.Test = launch.DeviceToHost
 	if err == nil {
-		in.Seconds, out.Seconds, err = g.device.CopyTimes(n, testDuration(b))
+		in.Seconds, out.Seconds, err = g.device.CopyTimes(n, toDuration(b.Seconds))
 	}
 	if err != nil {
 		in.Error, out.Error = err.Error(), err.Error()
@@ -107,7 +107,7 @@ func testPeerCopy(from, to testedGPU, b launch.DevicesBody) []launch.DeviceTest 
 		t.Bytes, err = copyBytes(b, from, to)
 	}
 	if err == nil {
-		t.Seconds, err = to.device.PeerTimes(from.device, t.Bytes, testDuration(b))
+		t.Seconds, err = to.device.PeerTimes(from.device, t.Bytes, toDuration(b.Seconds))
 	}
 	if errors.Is(err, gpu.NoPeerAccess) {
 		return nil

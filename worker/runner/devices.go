@@ -7,7 +7,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"time"
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
@@ -31,7 +30,6 @@ func (r *runner) testDevices(b launch.DevicesBody) (any, error) {
 		return nil, fmt.Errorf("invalid device test: writes of %d and copies of %d bytes for %g s", b.Bytes, b.CopyBytes, b.Seconds)
 	}
 	var reply launch.DevicesReply
-	none := func(test, why string) { reply.None = append(reply.None, launch.NoDevice{Test: test, Why: why}) }
 	infos, why := node.CUDADevices()
 	gpus := openGPUs(infos)
 	if rails, s, no := r.usableRails(); no != "" {
@@ -43,7 +41,7 @@ func (r *runner) testDevices(b launch.DevicesBody) (any, error) {
 		}
 	}
 	if why != "" {
-		none(launch.HostToDevice, why)
+		reply.None = append(reply.None, launch.NoDevice{Test: launch.HostToDevice, Why: why})
 	}
 	reply.Tests = append(reply.Tests, r.testCopies(gpus, b)...)
 	return reply, closeGPUs(gpus)
@@ -199,6 +197,3 @@ func (r *runner) timeLoopback(d *rdma.Device, b launch.DevicesBody, memory devic
 	abort.Set(err)
 	return times, errors.Join(err, <-served)
 }
-
-// testDuration returns how long each device is measured.
-func testDuration(b launch.DevicesBody) time.Duration { return toDuration(b.Seconds) }

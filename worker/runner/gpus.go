@@ -176,12 +176,7 @@ func (r *runner) gpuBandwidth(d time.Duration) (gbps *float64, how string, err e
 	if r.gpus.own == nil {
 		return nil, "", errors.New("cannot measure GPU memory bandwidth: no GPUs were found")
 	}
-	var one []*rank // one rank per GPU
-	for i, k := range r.ranks {
-		if !hasGPU(r.gpus.own[:i], r.gpus.own[i]) {
-			one = append(one, k)
-		}
-	}
+	one := firstPerGPU(r.gpus.own, r.ranks)
 	bytes, best := make([]int64, len(one)), make([]float64, len(one))
 	err = r.onRanks(one, func(k *rank) error {
 		if err := k.bindGPU(r, false); err != nil {
@@ -266,32 +261,24 @@ func (k *rank) openGPULink(r *runner) (err error) {
 // gpuLinkName is linkName for buffers in GPU memory: "cuda" for peer access, "staged" for host memory within this
 // process, then "tcp" or "verbs".
 func (r *runner) gpuLinkName() string {
-	var cuda, staged, apart bool
-	wire := record.LinkTCP
+	var cuda, staged, wire string
 	for _, k := range r.activeRanks() {
 		t := r.team(r.active, k)
-		cuda = cuda || t.Together()
+		if t.Together() {
+			cuda = "cuda"
+		}
 		for i, g := range t.Global {
-			if t.Node[i] != t.Node[t.Me] {
-				here := k.gpuLink.Here(g)
-				staged, apart = staged || here, apart || !here
-				if !here && k.queues.link != nil {
-					wire = record.LinkVerbs
-				}
+			switch {
+			case t.Node[i] == t.Node[t.Me]:
+			case k.gpuLink.Here(g):
+				staged = "staged"
+			case k.queues.link != nil:
+				wire = record.LinkVerbs
+			default:
+				wire = cmp.Or(wire, record.LinkTCP)
 			}
 		}
 	}
-	var names []string
-	for _, n := range []struct {
-		is   bool
-		name string
-	}{{cuda, "cuda"}, {staged, "staged"}, {apart, wire}} {
-		if n.is {
-			names = append(names, n.name)
-		}
-	}
-	if names == nil {
-		return record.LinkNone
-	}
-	return strings.Join(names, "+")
+	used := sliceutil.Filter([]string{cuda, staged, wire}, func(name string) bool { return name != "" })
+	return cmp.Or(strings.Join(used, "+"), record.LinkNone)
 }

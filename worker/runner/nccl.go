@@ -93,9 +93,10 @@ func (r *runner) joinNCCL(ctx context.Context, c *activeCase, b launch.CaseBody)
 	if err := nccl.Offers(r.nccl.library.Version, r.minCompute(), len(c.groups[0]), c.Op, c.Dtype, c.Redop); err != nil {
 		return err.Error(), nil
 	}
-	refused = r.whyNoRegistration(b)
-	if refused != "" {
-		return refused, nil
+	if b.Register != "" {
+		if err := nccl.Registers(r.nccl.library.Version, b.Register == launch.RegisterSymmetric); err != nil {
+			return err.Error(), nil
+		}
 	}
 	key := ncclKey(b)
 	if r.nccl.key == key {
@@ -301,17 +302,6 @@ func allocNCCL(gpuCtx *gpu.RankContext, size int64) (*gpu.Memory, error) {
 		return nil, err
 	}
 	return gpuCtx.Adopt(p, size, func() error { return nccl.Free(p) }), nil
-}
-
-// whyNoRegistration returns why this NCCL cannot register the case's buffers, or "".
-func (r *runner) whyNoRegistration(b launch.CaseBody) string {
-	if b.Register == "" {
-		return ""
-	}
-	if err := nccl.Registers(r.nccl.library.Version, b.Register == launch.RegisterSymmetric); err != nil {
-		return err.Error()
-	}
-	return ""
 }
 
 // registerNCCL registers the case's buffers with its communicators, until unregister.

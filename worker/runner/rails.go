@@ -13,7 +13,9 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/rdma"
 	"busbw/rdma/naming"
+	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/worker/gpu"
 	"busbw/worker/node"
 	"busbw/worker/topo"
 )
@@ -274,15 +276,10 @@ func (r *runner) portsOfNCCL(hcas []rdma.HCA) (ports []launch.Rail) {
 // gpuPlaces returns the PCI locations of the ranks' GPUs. With buffers in host memory, a rank uses the ports of the
 // GPU with its index.
 func (r *runner) gpuPlaces() []rdma.Place {
-	var addresses []string
-	if len(r.gpus.own) == 0 {
+	addresses := sliceutil.Map(r.gpus.own, func(g gpu.Info) string { return g.PCI })
+	if len(addresses) == 0 {
 		gpus, _ := topo.OwnGPUs(r.root) // an unreadable bus has none
-		for _, g := range gpus {
-			addresses = append(addresses, g.PCI)
-		}
-	}
-	for _, g := range r.gpus.own {
-		addresses = append(addresses, g.PCI)
+		addresses = sliceutil.Map(gpus, func(g record.GPU) string { return g.PCI })
 	}
 	return topo.PlacesOf(r.root, addresses)
 }

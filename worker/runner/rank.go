@@ -16,6 +16,7 @@ import (
 	"busbw/collectives/waits"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/worker/gpu"
 	"busbw/worker/nccl"
@@ -79,13 +80,8 @@ func newRank(global int, at topo.Place, cpus unix.CPUSet, oversubscribed bool) *
 }
 
 // activeRanks returns the local ranks that take part in the current case.
-func (r *runner) activeRanks() (in []*rank) {
-	for _, k := range r.ranks {
-		if k.group >= 0 {
-			in = append(in, k)
-		}
-	}
-	return in
+func (r *runner) activeRanks() []*rank {
+	return sliceutil.Filter(r.ranks, func(k *rank) bool { return k.group >= 0 })
 }
 
 // onActiveRanks is onRanks for the ranks of the current case.
@@ -115,9 +111,7 @@ func (r *runner) onRanks(ranks []*rank, f func(*rank) error) error {
 func (r *runner) onWaitingRanks(f func(*rank) error) error {
 	return r.onActiveRanks(func(k *rank) error {
 		err := f(k)
-		if err != nil {
-			r.abort.Set(err)
-		}
+		r.abort.Set(err)
 		return err
 	})
 }
@@ -233,8 +227,7 @@ func addStarts(all []launch.GroupStarts, group int, starts []float64) []launch.G
 			return all
 		}
 	}
-	last := append([]float64(nil), starts...)
-	return append(all, launch.GroupStarts{Group: group, First: starts, Last: last})
+	return append(all, launch.GroupStarts{Group: group, First: starts, Last: slices.Clone(starts)})
 }
 
 // maxTraceEvents limits a node's trace, so that its JSON fits into launch.MaxEvent.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -147,9 +146,7 @@ func (r *runner) startStreams(ctx context.Context, b launch.StreamTest) (any, er
 			case e.gpu == nil:
 				r.abort.Set(run.err)
 			default: // without its queue pairs, a peer that waits for it fails too
-				if err := k.closeStream(); err != nil {
-					r.abort.Set(err)
-				}
+				r.abort.Set(k.closeStream())
 			}
 		}
 	}
@@ -306,6 +303,6 @@ func timeLatency(p pairRunner, seconds float64) (launch.StreamOutcome, error) {
 		out.Seconds = append(out.Seconds, times[i*len(times)/n])
 	}
 	slices.Sort(times)
-	out.Median, out.P99 = stats.Median(times), times[int(math.Ceil(0.99*float64(len(times))))-1]
+	out.Median, out.P99 = stats.Median(times), stats.NearestRank(times, 0.99)
 	return out, nil
 }

@@ -111,10 +111,9 @@ func (k *rank) compare(c groupCase, out []byte) (wrong, first int64, err error) 
 	if _, size := c.sizes(k.me); size == 0 {
 		return 0, 0, nil // on NCCL, the rank has an output all the same
 	}
-	if c.Op == collectives.AllToAll || c.Op == collectives.AllGather || c.Op == collectives.Gather {
-		return k.compareBlocks(c, out)
-	}
 	switch c.Op {
+	case collectives.AllToAll, collectives.AllGather, collectives.Gather:
+		return k.compareBlocks(c, out)
 	case collectives.AllReduce, collectives.Reduce:
 		return k.compareResult(c, out, 0)
 	case collectives.ReduceScatter:
