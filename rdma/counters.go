@@ -44,14 +44,12 @@ type Delta struct {
 	Saturated bool
 }
 
-// saturatingCounters stop at their maximum instead of wrapping (InfiniBand specification 16.1.3.5, PortCounters).
-var saturatingCounters = []struct {
-	name string
-	bits uint
-}{
-	{"symbol_error", 16}, {"link_error_recovery", 8}, {"link_downed", 8}, {"port_rcv_errors", 16}, {"port_rcv_remote_physical_errors", 16},
-	{"port_rcv_switch_relay_errors", 16}, {"port_xmit_discards", 16}, {"port_xmit_constraint_errors", 8}, {"port_rcv_constraint_errors", 8},
-	{"local_link_integrity_errors", 4}, {"excessive_buffer_overrun_errors", 4}, {"VL15_dropped", 16}, {"port_xmit_wait", 32},
+// saturatingCounters has the bits of the counters that stop at their maximum instead of wrapping
+// (InfiniBand specification 16.1.3.5, PortCounters).
+var saturatingCounters = map[string]uint{
+	"symbol_error": 16, "link_error_recovery": 8, "link_downed": 8, "port_rcv_errors": 16, "port_rcv_remote_physical_errors": 16,
+	"port_rcv_switch_relay_errors": 16, "port_xmit_discards": 16, "port_xmit_constraint_errors": 8, "port_rcv_constraint_errors": 8,
+	"local_link_integrity_errors": 4, "excessive_buffer_overrun_errors": 4, "VL15_dropped": 16, "port_xmit_wait": 32,
 }
 
 // Changed returns the counters that increased between two readings or are saturated, sorted by name. A counter that
@@ -75,10 +73,6 @@ func (before Counters) Changed(after Counters) []Delta {
 
 // Saturated reports whether v is the maximum value of a saturating counter.
 func Saturated(name string, v uint64) bool {
-	for _, n := range saturatingCounters {
-		if n.name == name {
-			return v == 1<<n.bits-1
-		}
-	}
-	return false
+	bits, ok := saturatingCounters[name]
+	return ok && v == 1<<bits-1
 }

@@ -148,10 +148,7 @@ func (f *flusher) flush(addr uint64, key uint32) error {
 }
 
 func (f *flusher) close() error {
-	err := f.q.close()
-	if f.target != nil {
-		err = errors.Join(err, f.target.Close())
-	}
+	err := errors.Join(f.q.close(), f.target.Close())
 	if f.memory != nil && err == nil {
 		err = unmapMemory(f.memory)
 	}

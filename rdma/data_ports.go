@@ -50,10 +50,8 @@ func (n NodePorts) Restrict(h HCA) HCA {
 // choice, and adds the ports that it names in full. If it leaves none of that choice, the choice is made among the rest.
 func DataPorts(hcas []HCA, gpus []Place, list ncclenv.HCAList) (n NodePorts) {
 	var all []Rail
-	for _, h := range hcas {
-		for _, p := range h.Ports {
-			all = append(all, Rail{h, p})
-		}
+	for h, p := range AllPorts(hcas) {
+		all = append(all, Rail{h, p})
 	}
 	slices.SortStableFunc(all, func(a, b Rail) int { return comparePCI(a.HCA.PCI, b.HCA.PCI) })
 	isSelected := func(r Rail) bool { return !r.HCA.Withheld && !r.HCA.Switches && list.Match(r.HCA.Name, r.Port.Num) }

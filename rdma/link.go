@@ -123,25 +123,19 @@ func (l *Link) build(d *Device) (err error) {
 		return err
 	}
 	l.bounce.slot = int(sh.chunk)
-	page := func(n int) int { return (n + 4095) &^ 4095 }
-	head := page(n*slabs + bounceSlots*l.bounce.slot)
-	if l.memory, err = mapMemory(head + n*page(l.cfg.Ring)); err != nil {
+	head := roundToPage(n*slabs + bounceSlots*l.bounce.slot)
+	if l.memory, err = mapMemory(head + n*roundToPage(l.cfg.Ring)); err != nil {
 		return err
 	}
 	if l.localRegion, err = d.Register(l.memory[:head]); err != nil {
 		return err
 	}
 	rest, rings := l.memory[:head:head], l.memory[head:]
-	take := func(n int) []byte {
-		b := rest[:n:n]
-		rest = rest[n:]
-		return b
-	}
-	l.bounce.mem, l.bounce.key = take(bounceSlots*l.bounce.slot), l.localRegion.LKey
+	l.bounce.mem, l.bounce.key = take(&rest, bounceSlots*l.bounce.slot), l.localRegion.LKey
 	l.bounce.used = make([]bounceUse, bounceSlots)
 	for _, rank := range l.cfg.Peers {
 		p := &peer{rank: rank, base: len(l.q.qps), acked: make([]uint64, qps), probeMarks: make([]uint64, qps), rx: newReceiver(sh)}
-		p.inbox, rings = rings[:l.cfg.Ring:l.cfg.Ring], rings[page(l.cfg.Ring):]
+		p.inbox, rings = rings[:l.cfg.Ring:l.cfg.Ring], rings[roundToPage(l.cfg.Ring):]
 		if p.inboxRegion, err = d.Register(p.inbox); err != nil { // separately, so that the peer's key opens nothing else
 			return err
 		}
@@ -156,9 +150,9 @@ func (l *Link) build(d *Device) (err error) {
 				return err
 			}
 			x.peer, x.lane = p, lane
-			x.slab, x.slabKey = take(s*slabSlotSize), l.localRegion.LKey
+			x.slab, x.slabKey = take(&rest, s*slabSlotSize), l.localRegion.LKey
 			x.recvAddr, x.recvKey, x.stride, x.slots = l.localRegion.Addr+uint64(head-len(rest)), l.localRegion.LKey, recvSlotSize, x.recvs
-			take(r * recvSlotSize)
+			take(&rest, r*recvSlotSize)
 			if err := l.q.postRecvs(p.base+lane, x.recvs); err != nil {
 				return err
 			}
@@ -274,15 +268,7 @@ func (l *Link) Attributes(rank int) ([]Attributes, error) {
 	if err != nil {
 		return nil, err
 	}
-	var out []Attributes
-	for lane := range p.acked {
-		a, err := l.q.attributes(p.base + lane)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, a)
-	}
-	return out, nil
+	return l.q.attributes(p.base, len(p.acked))
 }
 
 func (l *Link) peer(rank int) (*peer, error) {
@@ -310,9 +296,7 @@ func (l *Link) free() error {
 	for _, p := range l.peers {
 		errs = append(errs, p.inboxRegion.Close())
 	}
-	if l.localRegion != nil {
-		errs = append(errs, l.localRegion.Close())
-	}
+	errs = append(errs, l.localRegion.Close())
 	if l.memory != nil && errors.Join(errs...) == nil { // memory that is still registered must not be reused
 		errs = append(errs, unmapMemory(l.memory))
 	}

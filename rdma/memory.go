@@ -46,20 +46,16 @@ func (d *Device) access() C.int {
 // Register registers host memory. The memory must not be on the Go heap, and must stay mapped until the region is
 // closed.
 func (d *Device) Register(mem []byte) (*Region, error) {
-	return d.register(address(mem), uint64(len(mem)), inHost)
-}
-
-func (d *Device) register(addr, size uint64, how string) (*Region, error) {
-	return d.registerFor(addr, size, how, d.access())
+	return d.register(address(mem), uint64(len(mem)), inHost, d.access())
 }
 
 // registerOrdered registers host memory without relaxed ordering. The bytes of a write become visible in order, so
 // its last byte proves that all have arrived.
 func (d *Device) registerOrdered(mem []byte) (*Region, error) {
-	return d.registerFor(address(mem), uint64(len(mem)), inHost, d.access()&^C.RV_A_RELAXED)
+	return d.register(address(mem), uint64(len(mem)), inHost, d.access()&^C.RV_A_RELAXED)
 }
 
-func (d *Device) registerFor(addr, size uint64, how string, access C.int) (*Region, error) {
+func (d *Device) register(addr, size uint64, how string, access C.int) (*Region, error) {
 	mr, err := C.rv_reg(d.pd, C.uint64_t(addr), C.size_t(size), access)
 	if mr == nil {
 		what := how
@@ -88,7 +84,7 @@ func (d *Device) RegisterGPU(m GPUMemory) (*Region, error) {
 	r, asDMABuf := d.registerDMABuf(m)
 	if asDMABuf != nil {
 		var err error
-		r, err = d.register(m.Address(), uint64(m.Size()), naming.PeerMemory)
+		r, err = d.register(m.Address(), uint64(m.Size()), naming.PeerMemory, d.access())
 		if errors.Is(err, syscall.EFAULT) || errors.Is(err, syscall.EINVAL) {
 			err = fmt.Errorf("%w (nvidia_peermem is not loaded)", err)
 		}
@@ -137,9 +133,10 @@ func (d *Device) DMABuf() error {
 	return fmt.Errorf("%s: no dma-buf: %w", d.Rail, err)
 }
 
-// Close deregisters the region, and removes it from its link. No transfer may be using it. Later calls do nothing.
+// Close deregisters the region, and removes it from its link. No transfer may be using it. Later calls do nothing,
+// and neither does a call on nil.
 func (r *Region) Close() error {
-	if r.mr == nil {
+	if r == nil || r.mr == nil {
 		return nil
 	}
 	if r.link != nil {
@@ -203,3 +200,12 @@ func mapMemory(n int) ([]byte, error) {
 }
 
 func unmapMemory(b []byte) error { return syscall.Munmap(b) }
+
+func roundToPage(n int) int { return (n + 4095) &^ 4095 }
+
+// take removes the first n bytes from rest and returns them.
+func take(rest *[]byte, n int) []byte {
+	b := (*rest)[:n:n]
+	*rest = (*rest)[n:]
+	return b
+}

@@ -61,9 +61,8 @@ func (p *Pair) build() (err error) {
 	if p.q, err = newQueues(p.dev, c.QPs+1, c.QPs*(sends+recvs)+2*commandDepth); err != nil {
 		return err
 	}
-	page := func(n int) int { return (n + 4095) &^ 4095 }
-	slots := page(commandDepth*(slabSlotSize+recvSlotSize) + c.QPs*sends*slabSlotSize)
-	half := c.QPs * page(c.MaxSize)
+	slots := roundToPage(commandDepth*(slabSlotSize+recvSlotSize) + c.QPs*sends*slabSlotSize)
+	half := c.QPs * roundToPage(c.MaxSize)
 	size := slots
 	if c.Memory == nil {
 		size += 2 * half
@@ -88,11 +87,6 @@ func (p *Pair) build() (err error) {
 	p.hello.Chunk, p.hello.Window = 1, 1 // unused, but must be valid
 	p.hello.Addr, p.hello.Size, p.hello.RKey = p.data.Addr+uint64(half), uint64(half), p.data.RKey
 	rest := p.memory[:slots:slots]
-	take := func(n int) []byte {
-		b := rest[:n:n]
-		rest = rest[n:]
-		return b
-	}
 	for lane := range c.QPs + 1 {
 		if lane == c.QPs {
 			sends, recvs = commandDepth, commandDepth
@@ -101,13 +95,13 @@ func (p *Pair) build() (err error) {
 		if err != nil {
 			return err
 		}
-		x.slab, x.slabKey = take(sends*slabSlotSize), p.controlRegion.LKey
+		x.slab, x.slabKey = take(&rest, sends*slabSlotSize), p.controlRegion.LKey
 		p.hello.QPs = append(p.hello.QPs, x.start)
 		if lane == 0 {
 			p.hello.ECE = p.q.ece(0)
 		}
 		if lane == c.QPs {
-			x.recvAddr, x.recvKey, x.stride, x.slots = address(take(recvs*recvSlotSize)), p.controlRegion.LKey, recvSlotSize, x.recvs
+			x.recvAddr, x.recvKey, x.stride, x.slots = address(take(&rest, recvs*recvSlotSize)), p.controlRegion.LKey, recvSlotSize, x.recvs
 			if err := p.q.postRecvs(lane, x.recvs); err != nil {
 				return err
 			}
@@ -145,16 +139,7 @@ func (p *Pair) Connect(hello []byte) error {
 }
 
 // Attributes queries the queue pairs that carry data.
-func (p *Pair) Attributes() (out []Attributes, err error) {
-	for lane := range p.cfg.QPs {
-		a, err := p.q.attributes(lane)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, a)
-	}
-	return out, nil
-}
+func (p *Pair) Attributes() ([]Attributes, error) { return p.q.attributes(0, p.cfg.QPs) }
 
 func (p *Pair) peerError(err error) error {
 	return &collectives.LinkError{Rank: p.cfg.Rank, Peer: p.cfg.Peer, Link: collectives.LinkVerbs, Addr: gidString(p.peer.GID), Err: err}
@@ -321,15 +306,11 @@ func (p *Pair) Close() error {
 	if p.q != nil {
 		errs = append(errs, p.q.close())
 	}
-	if p.orderedRegion != nil {
-		errs = append(errs, p.orderedRegion.Close())
-	}
-	if p.data != nil && p.data != p.cfg.Memory {
+	errs = append(errs, p.orderedRegion.Close())
+	if p.data != p.cfg.Memory {
 		errs = append(errs, p.data.Close())
 	}
-	if p.controlRegion != nil {
-		errs = append(errs, p.controlRegion.Close())
-	}
+	errs = append(errs, p.controlRegion.Close())
 	if p.memory != nil && errors.Join(errs...) == nil {
 		errs = append(errs, unmapMemory(p.memory))
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"busbw/rdma/naming"
+	"busbw/reports/sliceutil"
 )
 
 // Verb is the RDMA operation of a link test.
@@ -21,16 +22,6 @@ const (
 
 func (v Verb) String() string {
 	return [...]string{"nothing", "write", "read", "send"}[v&3]
-}
-
-// ParseVerb parses the name of a verb.
-func ParseVerb(s string) (Verb, error) {
-	for v := Write; v <= SendRecv; v++ {
-		if v.String() == s {
-			return v, nil
-		}
-	}
-	return 0, fmt.Errorf("unknown link test %q; expected write, read and send", s)
 }
 
 // Test describes one link test at one message size.
@@ -51,19 +42,21 @@ func (t Test) Kind() string {
 }
 
 // ParseKind is the inverse of Test.Kind.
-func ParseKind(s string) (t Test, err error) {
-	verb, what, _ := strings.Cut(s, "_")
-	if t.Verb, err = ParseVerb(verb); err != nil || what != "bw" && what != "lat" {
-		return t, fmt.Errorf("unknown link test %q; expected one of %s", s, strings.Join(Kinds(), ", "))
+func ParseKind(s string) (Test, error) {
+	for _, t := range testKinds() {
+		if t.Kind() == s {
+			return t, nil
+		}
 	}
-	t.Latency = what == "lat"
-	return t, nil
+	return Test{}, fmt.Errorf("unknown link test %q; expected one of %s", s, strings.Join(Kinds(), ", "))
 }
 
 // Kinds returns the names of all link tests.
-func Kinds() (out []string) {
+func Kinds() []string { return sliceutil.Map(testKinds(), Test.Kind) }
+
+func testKinds() (out []Test) {
 	for v := Write; v <= SendRecv; v++ {
-		out = append(out, Test{Verb: v}.Kind(), Test{Verb: v, Latency: true}.Kind())
+		out = append(out, Test{Verb: v}, Test{Verb: v, Latency: true})
 	}
 	return out
 }

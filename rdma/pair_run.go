@@ -122,14 +122,11 @@ func (p *Pair) orderedTargetKey(t Test) (uint32, error) {
 		return 0, nil
 	}
 	if p.orderedRegion == nil || p.orderedRegion.Size < uint64(t.Size) {
-		if p.orderedRegion != nil {
-			if err := p.orderedRegion.Close(); err != nil {
-				return 0, p.peerError(err)
-			}
+		if err := p.orderedRegion.Close(); err != nil {
+			return 0, p.peerError(err)
 		}
 		var err error
 		if p.orderedRegion, err = p.dev.registerOrdered(p.target[:t.Size]); err != nil {
-			p.orderedRegion = nil
 			return 0, p.peerError(err)
 		}
 	}

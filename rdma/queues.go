@@ -270,15 +270,19 @@ func (q *queues) failure(w *C.struct_rv_wc, peerGID [16]byte) *Completion {
 		Local: p.start.Num, Remote: p.remote, LocalGID: q.dev.GID.Addr.String(), Peer: gidString(peerGID)}
 }
 
-func (q *queues) attributes(i int) (Attributes, error) {
-	var a C.struct_rv_qp_attr
-	if r := C.rv_query(q.qps[i].c, &a); r != 0 {
-		return Attributes{}, fmt.Errorf("%s: cannot query queue pair %d: %w", q.dev.Rail, q.qps[i].start.Num, syscall.Errno(r))
+// attributes queries n queue pairs, starting at index first.
+func (q *queues) attributes(first, n int) (out []Attributes, err error) {
+	for i := first; i < first+n; i++ {
+		var a C.struct_rv_qp_attr
+		if r := C.rv_query(q.qps[i].c, &a); r != 0 {
+			return nil, fmt.Errorf("%s: cannot query queue pair %d: %w", q.dev.Rail, q.qps[i].start.Num, syscall.Errno(r))
+		}
+		out = append(out, Attributes{int(a.qp_state), 128 << a.path_mtu, int(a.ah_attr.grh.sgid_index), int(a.ah_attr.sl),
+			int(a.ah_attr.grh.traffic_class),
+			int(a.pkey_index), int(a.timeout), int(a.retry_cnt), int(a.rnr_retry), int(a.min_rnr_timer), uint32(a.dest_qp_num),
+			q.ece(i).Options})
 	}
-	return Attributes{int(a.qp_state), 128 << a.path_mtu, int(a.ah_attr.grh.sgid_index), int(a.ah_attr.sl),
-		int(a.ah_attr.grh.traffic_class),
-		int(a.pkey_index), int(a.timeout), int(a.retry_cnt), int(a.rnr_retry), int(a.min_rnr_timer), uint32(a.dest_qp_num),
-		q.ece(i).Options}, nil
+	return out, nil
 }
 
 // ece returns the ECE options that queue pair i supports or, once it is connected, uses.

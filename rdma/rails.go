@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"busbw/rdma/naming"
+	"busbw/reports/sliceutil"
 )
 
 // Rail is a port that a rank may use.
@@ -37,20 +38,18 @@ func (n NodePorts) Inactive() (inactive []string) {
 // Rails returns the active ports that the settings select, in NCCL's order, and the reason for skipping each other
 // port. The caller reports the error if an explicit list selects no active port.
 func Rails(hcas []HCA, s Settings) (rails []Rail, passed []string) {
-	for _, h := range hcas {
-		for _, p := range h.Ports {
-			switch r := (Rail{h, p}); {
-			case !s.HCA.Match(h.Name, p.Num):
-				passed = append(passed, r.String()+": not in NCCL_IB_HCA")
-			case p.State != PortActive:
-				passed = append(passed, r.String()+": "+inactiveReason(p))
-			case h.Switches:
-				passed = append(passed, r.String()+": it only manages NVSwitches")
-			case h.Hidden != "":
-				passed = append(passed, r.String()+": "+h.Hidden)
-			default:
-				rails = append(rails, r)
-			}
+	for h, p := range AllPorts(hcas) {
+		switch r := (Rail{h, p}); {
+		case !s.HCA.Match(h.Name, p.Num):
+			passed = append(passed, r.String()+": not in NCCL_IB_HCA")
+		case p.State != PortActive:
+			passed = append(passed, r.String()+": "+inactiveReason(p))
+		case h.Switches:
+			passed = append(passed, r.String()+": it only manages NVSwitches")
+		case h.Hidden != "":
+			passed = append(passed, r.String()+": "+h.Hidden)
+		default:
+			rails = append(rails, r)
 		}
 	}
 	slices.SortStableFunc(rails, func(a, b Rail) int { return comparePCI(a.HCA.PCI, b.HCA.PCI) })
@@ -193,13 +192,8 @@ func SharesNearPorts(rails []Rail, gpu Place, own []Rail) bool {
 // Unused returns the names of the rails that are in no bundle.
 func Unused(rails []Rail, bundles [][]Rail) []string {
 	used := slices.Concat(bundles...)
-	var names []string
-	for _, r := range rails {
-		if !slices.ContainsFunc(used, r.Equal) {
-			names = append(names, r.String())
-		}
-	}
-	return names
+	unused := keep(rails, func(r Rail) bool { return !slices.ContainsFunc(used, r.Equal) })
+	return sliceutil.Map(unused, Rail.String)
 }
 
 // Affinity returns how near a port is to a place; more is nearer.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"net/netip"
 	"os"
 	"path"
@@ -84,6 +85,19 @@ func HCAs(root fs.FS) ([]HCA, error) { return readHCAs(root, true) }
 
 // Devices is like HCAs, but skips the GID and P_Key tables, which have hundreds of files per port.
 func Devices(root fs.FS) ([]HCA, error) { return readHCAs(root, false) }
+
+// AllPorts yields each port of the devices, together with its device.
+func AllPorts(hcas []HCA) iter.Seq2[HCA, Port] {
+	return func(yield func(HCA, Port) bool) {
+		for _, h := range hcas {
+			for _, p := range h.Ports {
+				if !yield(h, p) {
+					return
+				}
+			}
+		}
+	}
+}
 
 func readHCAs(root fs.FS, tables bool) ([]HCA, error) {
 	names, err := listDir(root, sysfsDevices)

@@ -225,18 +225,16 @@ func (d nodeCollector) collectCheck(emit emitFunc) {
 func collectPorts(emit emitFunc) {
 	root := os.DirFS("/")
 	hcas, _ := rdma.HCAs(root) // the machine may have none
-	for _, h := range hcas {
-		for _, p := range h.Ports {
-			at := []string{"device", h.Name, "port", strconv.Itoa(p.Num)}
-			emit(prometheus.GaugeValue, "busbw_port_active",
-				"Whether the RDMA port is active.", float64(stats.Bit(p.State == rdma.PortActive)), at...)
-			emit(prometheus.GaugeValue, "busbw_port_rate_bits_per_second", "Rate of the RDMA port.", p.LineGbps()*1e9, at...)
-			counters, _ := rdma.ReadCounters(root, h.Name, p.Num)
-			for name, v := range counters {
-				emit(prometheus.CounterValue, "busbw_port_counter_total",
-					"Counters of the RDMA port by the kernel's name; port_xmit_data and port_rcv_data count 4 bytes.",
-					float64(v), append(at[:4:4], "counter", name)...)
-			}
+	for h, p := range rdma.AllPorts(hcas) {
+		at := []string{"device", h.Name, "port", strconv.Itoa(p.Num)}
+		emit(prometheus.GaugeValue, "busbw_port_active",
+			"Whether the RDMA port is active.", float64(stats.Bit(p.State == rdma.PortActive)), at...)
+		emit(prometheus.GaugeValue, "busbw_port_rate_bits_per_second", "Rate of the RDMA port.", p.LineGbps()*1e9, at...)
+		counters, _ := rdma.ReadCounters(root, h.Name, p.Num)
+		for name, v := range counters {
+			emit(prometheus.CounterValue, "busbw_port_counter_total",
+				"Counters of the RDMA port by the kernel's name; port_xmit_data and port_rcv_data count 4 bytes.",
+				float64(v), append(at[:4:4], "counter", name)...)
 		}
 	}
 }

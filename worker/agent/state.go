@@ -45,21 +45,19 @@ func readState(n *node.Node) (s launch.NodeState) {
 	s.Counters, s.Traffic = map[string]uint64{}, map[string]launch.PortTraffic{}
 	addGPUState(n.GPUs, &s)
 	hcas, _ := rdma.HCAs(n.Root) // the machine may have none
-	for _, h := range hcas {
-		for _, p := range h.Ports {
-			counters, err := rdma.ReadCounters(n.Root, h.Name, p.Num)
-			if err != nil {
-				continue
+	for h, p := range rdma.AllPorts(hcas) {
+		counters, err := rdma.ReadCounters(n.Root, h.Name, p.Num)
+		if err != nil {
+			continue
+		}
+		port := fmt.Sprintf("%s:%d", h.Name, p.Num)
+		for name, v := range counters {
+			if judge.IsHealthCounter(name) {
+				s.Counters[port+" "+strings.TrimPrefix(name, "hw_counters/")] = v
 			}
-			port := fmt.Sprintf("%s:%d", h.Name, p.Num)
-			for name, v := range counters {
-				if judge.IsHealthCounter(name) {
-					s.Counters[port+" "+strings.TrimPrefix(name, "hw_counters/")] = v
-				}
-			}
-			if sent, ok := counters["port_xmit_data"]; ok { // in 4-byte words
-				s.Traffic[port] = launch.PortTraffic{Bytes: 4 * (sent + counters["port_rcv_data"]), GBps: p.LineGbps() / 8}
-			}
+		}
+		if sent, ok := counters["port_xmit_data"]; ok { // in 4-byte words
+			s.Traffic[port] = launch.PortTraffic{Bytes: 4 * (sent + counters["port_rcv_data"]), GBps: p.LineGbps() / 8}
 		}
 	}
 	addInterfaceState(n.Root, &s)

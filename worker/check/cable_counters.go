@@ -68,12 +68,10 @@ func (s *snapshot) isVirtual(h rdma.HCA) bool {
 // unexaminedCables names the RoCE ports on which corrupt frames would go unnoticed.
 func (s *snapshot) unexaminedCables() []record.Finding {
 	var ports []string
-	for _, h := range s.hcas {
-		for _, p := range h.Ports {
-			isExamined := func(c judge.Counters) bool { return c.Device == portOf(h, p) && c.CountsCorruptFrames() }
-			if p.LinkLayer == naming.Ethernet && !slices.ContainsFunc(s.first.counters, isExamined) {
-				ports = append(ports, fmt.Sprintf("%s port %d", h.Name, p.Num))
-			}
+	for h, p := range rdma.AllPorts(s.hcas) {
+		isExamined := func(c judge.Counters) bool { return c.Device == portOf(h, p) && c.CountsCorruptFrames() }
+		if p.LinkLayer == naming.Ethernet && !slices.ContainsFunc(s.first.counters, isExamined) {
+			ports = append(ports, fmt.Sprintf("%s port %d", h.Name, p.Num))
 		}
 	}
 	if ports == nil {

@@ -29,14 +29,12 @@ func ReadCounters(n *node.Node, o Options) *Reading { return takeSnapshot(n, o).
 
 func (s *snapshot) readCounters() *Reading {
 	var ports []judge.Counters
-	for _, h := range s.hcas {
-		for _, p := range h.Ports {
-			c := judge.Counters{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d/counters", h.Name, p.Num)),
-				Subject: fmt.Sprintf("%s port %d", h.Name, p.Num), Device: portOf(h, p),
-				Address: judge.LocalAddress(h.Name, strconv.Itoa(p.Num)), Ethernet: p.LinkLayer == naming.Ethernet, Gbps: p.Gbps}
-			c.Before, _ = rdma.ReadCounters(s.Root, h.Name, p.Num) // without any, the verdict is unknown
-			ports = slices.Concat(ports, []judge.Counters{c}, s.readMemberCounters(c, p.Bond), s.readCableCounters(c, h, p))
-		}
+	for h, p := range rdma.AllPorts(s.hcas) {
+		c := judge.Counters{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d/counters", h.Name, p.Num)),
+			Subject: fmt.Sprintf("%s port %d", h.Name, p.Num), Device: portOf(h, p),
+			Address: judge.LocalAddress(h.Name, strconv.Itoa(p.Num)), Ethernet: p.LinkLayer == naming.Ethernet, Gbps: p.Gbps}
+		c.Before, _ = rdma.ReadCounters(s.Root, h.Name, p.Num) // without any, the verdict is unknown
+		ports = slices.Concat(ports, []judge.Counters{c}, s.readMemberCounters(c, p.Bond), s.readCableCounters(c, h, p))
 	}
 	now := time.Now()
 	return &Reading{counters: slices.Concat(ports, judge.AERCounters(s.pci), judge.GPUCounters(s.GPUs, driverOrigin, "")),

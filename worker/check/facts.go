@@ -107,16 +107,14 @@ func (s *snapshot) rdmaFacts(put func(name, value string)) {
 		firmware[h.Type] = append(firmware[h.Type], cmp.Or(h.Firmware, "not told"))
 		boards[h.Type] = append(boards[h.Type], cmp.Or(h.Board, "not told"))
 	}
-	for _, h := range s.hcas {
-		for _, p := range h.Ports {
-			if p.State != rdma.PortActive {
-				continue
-			}
-			active++
-			rates = append(rates, fmt.Sprintf("%g Gb/s", p.LineGbps()))
-			if p.LinkLayer == naming.InfiniBand && len(p.GIDs) > 0 {
-				sms = append(sms, fmt.Sprintf("subnet %x: LID %d", p.GIDs[0].Raw[:8], p.SMLID))
-			}
+	for _, p := range rdma.AllPorts(s.hcas) {
+		if p.State != rdma.PortActive {
+			continue
+		}
+		active++
+		rates = append(rates, fmt.Sprintf("%g Gb/s", p.LineGbps()))
+		if p.LinkLayer == naming.InfiniBand && len(p.GIDs) > 0 {
+			sms = append(sms, fmt.Sprintf("subnet %x: LID %d", p.GIDs[0].Raw[:8], p.SMLID))
 		}
 	}
 	for _, p := range s.ports() {

@@ -54,11 +54,9 @@ func cardOf(address string) string { return record.Device{PCI: address}.Card() }
 
 // portsOf returns the data ports of a PCI function and of its virtual functions. A bond belongs to all functions of its card.
 func (s *snapshot) portsOf(address string) (ports []rdma.Rail) {
-	for _, h := range s.hcas {
-		for _, p := range h.Ports {
-			if h.PCI == address || h.Physical == address || len(p.Bond.Members) > 0 && cardOf(h.PCI) == cardOf(address) {
-				ports = append(ports, rdma.Rail{HCA: h, Port: p})
-			}
+	for h, p := range rdma.AllPorts(s.hcas) {
+		if h.PCI == address || h.Physical == address || len(p.Bond.Members) > 0 && cardOf(h.PCI) == cardOf(address) {
+			ports = append(ports, rdma.Rail{HCA: h, Port: p})
 		}
 	}
 	return ports

@@ -34,22 +34,20 @@ func (s *snapshot) noDeviceFindings(id string) []record.Finding {
 // ports returns the data ports. They have no Board, so that a replaced NIC is compared with the others.
 func (s *snapshot) ports() []judge.Port {
 	var out []judge.Port
-	for _, h := range s.hcas {
-		for _, p := range h.Ports {
-			dir := fmt.Sprintf("/sys/class/infiniband/%s/ports/%d", h.Name, p.Num)
-			lid, sm := int(p.LID), int(p.SMLID)
-			j := judge.Port{Origin: judge.Origin(dir), Device: h.Name, Num: p.Num, Type: h.Type,
-				PCI: h.PCI, State: p.State, Phys: p.Phys,
-				Layer: p.LinkLayer, LID: &lid, SMLID: &sm, Gbps: p.LineGbps(), Width: p.Width, Netdev: s.netdev(h, p),
-				Bond: p.Bond, Planes: len(h.Planes)}
-			if j.Netdev != "" {
-				j.NetMTU, _ = s.readInt("sys/class/net/"+j.Netdev, "mtu")
-			}
-			if x := s.probeOf(h.Name, p.Num); x != nil {
-				j.MTU = x.MTU
-			}
-			out = append(out, j)
+	for h, p := range rdma.AllPorts(s.hcas) {
+		dir := fmt.Sprintf("/sys/class/infiniband/%s/ports/%d", h.Name, p.Num)
+		lid, sm := int(p.LID), int(p.SMLID)
+		j := judge.Port{Origin: judge.Origin(dir), Device: h.Name, Num: p.Num, Type: h.Type,
+			PCI: h.PCI, State: p.State, Phys: p.Phys,
+			Layer: p.LinkLayer, LID: &lid, SMLID: &sm, Gbps: p.LineGbps(), Width: p.Width, Netdev: s.netdev(h, p),
+			Bond: p.Bond, Planes: len(h.Planes)}
+		if j.Netdev != "" {
+			j.NetMTU, _ = s.readInt("sys/class/net/"+j.Netdev, "mtu")
 		}
+		if x := s.probeOf(h.Name, p.Num); x != nil {
+			j.MTU = x.MTU
+		}
+		out = append(out, j)
 	}
 	return out
 }
@@ -89,17 +87,15 @@ func checkMTU(s *snapshot) []record.Finding { return judge.MTUs(s.ports()) }
 func checkPKeys(s *snapshot) []record.Finding {
 	var out []record.Finding
 	chosen := s.ncclSetting("NCCL_IB_PKEY")
-	for _, h := range s.hcas {
-		for _, p := range h.Ports {
-			t := judge.PKeys{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d", h.Name, p.Num)),
-				Subject:  fmt.Sprintf("%s port %d", h.Name, p.Num),
-				Ethernet: p.LinkLayer == naming.Ethernet, Keys: map[int]uint16{}, Chosen: chosen, Value: s.ncclValue("NCCL_IB_PKEY_VALUE")}
-			if p.State != rdma.PortActive {
-				continue // the subnet manager has not filled the table
-			}
-			maps.Insert(t.Keys, slices.All(p.PKeys))
-			out = append(out, about(portOf(h, p), judge.PKeyTable(t))...)
+	for h, p := range rdma.AllPorts(s.hcas) {
+		t := judge.PKeys{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d", h.Name, p.Num)),
+			Subject:  fmt.Sprintf("%s port %d", h.Name, p.Num),
+			Ethernet: p.LinkLayer == naming.Ethernet, Keys: map[int]uint16{}, Chosen: chosen, Value: s.ncclValue("NCCL_IB_PKEY_VALUE")}
+		if p.State != rdma.PortActive {
+			continue // the subnet manager has not filled the table
 		}
+		maps.Insert(t.Keys, slices.All(p.PKeys))
+		out = append(out, about(portOf(h, p), judge.PKeyTable(t))...)
 	}
 	return out
 }
@@ -107,15 +103,13 @@ func checkPKeys(s *snapshot) []record.Finding {
 func (s *snapshot) gidTables() []judge.GIDs {
 	var out []judge.GIDs
 	chosen := s.ncclSetting("NCCL_IB_GID_INDEX")
-	for _, h := range s.hcas {
-		for _, p := range h.Ports {
-			// Only InfiniBand and RoCE have a choice of GIDs. That of iWARP is a MAC address, and EFA has no link layer.
-			if p.State == rdma.PortActive && !h.IWARP && p.LinkLayer != naming.UnknownLayer {
-				out = append(out, judge.GIDs{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d",
-					h.Name, p.Num)), Node: s.Name,
-					Subject: fmt.Sprintf("%s port %d", h.Name, p.Num), Ethernet: p.LinkLayer == naming.Ethernet,
-					Device: portOf(h, p), Rows: p.GIDs, Chosen: chosen, Setting: s.ncclValue})
-			}
+	for h, p := range rdma.AllPorts(s.hcas) {
+		// Only InfiniBand and RoCE have a choice of GIDs. That of iWARP is a MAC address, and EFA has no link layer.
+		if p.State == rdma.PortActive && !h.IWARP && p.LinkLayer != naming.UnknownLayer {
+			out = append(out, judge.GIDs{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d",
+				h.Name, p.Num)), Node: s.Name,
+				Subject: fmt.Sprintf("%s port %d", h.Name, p.Num), Ethernet: p.LinkLayer == naming.Ethernet,
+				Device: portOf(h, p), Rows: p.GIDs, Chosen: chosen, Setting: s.ncclValue})
 		}
 	}
 	return out

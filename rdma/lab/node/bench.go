@@ -243,11 +243,7 @@ func ring(o *options, m *rendezvous, p *rdma.Pair) error {
 				formatRange(reducing))
 		}
 	}
-	if err := w.close(); err != nil {
-		return err
-	}
-	_, err = m.allGather(nil)
-	return err
+	return w.close()
 }
 
 func median[T cmp.Ordered](xs []T) T {

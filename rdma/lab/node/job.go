@@ -17,7 +17,6 @@ import (
 
 // job is this process's part of a job: its ranks, each with a link to every rank of the other processes.
 type job struct {
-	o       *options
 	m       *rendezvous
 	n       int // total ranks
 	first   int // first rank of this process
@@ -45,7 +44,7 @@ func rail(o *options) (rdma.Rail, rdma.Settings, error) {
 }
 
 func newWorld(o *options, m *rendezvous) (*job, error) {
-	w := &job{o: o, m: m, n: o.nodes * o.ranks, first: (o.id - 1) * o.ranks, abort: new(collectives.Abort)}
+	w := &job{m: m, n: o.nodes * o.ranks, first: (o.id - 1) * o.ranks, abort: new(collectives.Abort)}
 	w.hub = collectives.NewHub(o.ranks, w.abort)
 	r, s, err := rail(o)
 	if err != nil {
@@ -143,7 +142,11 @@ func (w *job) close() error {
 	for i := range w.links {
 		errs = append(errs, w.links[i].Close(), w.devices[i].Close())
 	}
-	return errors.Join(errs...)
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	_, err := w.m.allGather(nil) // wait for the other processes
+	return err
 }
 
 // runCollectives runs every operation with every algorithm and validates every byte.
@@ -189,9 +192,5 @@ func runCollectives(o *options, m *rendezvous) error {
 		}
 	}
 	fmt.Printf("%d cases on %d ranks, 0 wrong\n", cases, w.n)
-	if err := w.close(); err != nil {
-		return err
-	}
-	_, err = m.allGather(nil)
-	return err
+	return w.close()
 }
