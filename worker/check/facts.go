@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strconv"
 	"strings"
@@ -170,10 +169,8 @@ func (s *snapshot) operatingSystem() string {
 	if name := osRelease(s.readFile("run/host/os-release")); name != "" {
 		return name
 	}
-	for _, containerMark := range []string{".dockerenv", "run/.containerenv"} { // of Docker and Podman
-		if _, err := fs.Stat(s.Root, containerMark); err == nil {
-			return ""
-		}
+	if s.exists(".dockerenv") || s.exists("run/.containerenv") { // a container of Docker or Podman
+		return ""
 	}
 	return osRelease(s.readFile("etc/os-release"))
 }

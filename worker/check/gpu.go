@@ -2,7 +2,6 @@ package check
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
@@ -97,15 +96,13 @@ func checkGPUDirect(s *snapshot) []record.Finding {
 		m := s.exists("sys/module/nvidia_peermem") || s.exists("sys/module/nv_peer_mem")
 		d.Module = &m
 	}
+	// The upstream kernel's RDMA core has no list of peers, so the state stays unknown there.
 	if peers, err := fs.ReadDir(s.Root, "sys/kernel/mm/memory_peers"); err == nil {
 		r := false
 		for _, p := range peers {
 			r = r || strings.HasPrefix(p.Name(), "nv_mem") || strings.HasPrefix(p.Name(), "nvidia") || p.Name() == "amdkfd"
 		}
 		d.Registered = &r
-	} else if errors.Is(err, fs.ErrNotExist) && d.Module != nil && *d.Module && s.exists("sys/kernel/mm") {
-		// The upstream kernel's RDMA core has no list of peers, so the state is unknown.
-		d.Registered = nil
 	}
 	for _, g := range s.GPUs {
 		if g.DMABuf != nil && (d.DMABuf == nil || !*g.DMABuf) {
@@ -128,9 +125,7 @@ func checkGPUDirect(s *snapshot) []record.Finding {
 			x.Subject, port = "GPUDirect RDMA of all ports", record.Device{}
 		}
 		x.Proved, x.Why, x.Obstacle = &yes, p.Why, p.Obstacle
-		if yes {
-			x.How = p.GPU
-		}
+		x.How = p.GPU
 		out = append(out, about(port, judge.GPUDirectRDMA(x))...)
 		if noneRegistered {
 			break

@@ -108,9 +108,6 @@ func nearestNICs(t record.Topology, gpu int) (names []string, r int) {
 			continue
 		}
 		k := len(distances) - max(slices.Index(distances, t.Paths[gpu][len(t.GPUs)+i]), 0)
-		if t.Paths[gpu][len(t.GPUs)+i] == record.PathUnknown {
-			k = 1
-		}
 		switch {
 		case k > r:
 			names, r = []string{n.Name}, k

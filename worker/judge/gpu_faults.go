@@ -76,7 +76,6 @@ func recoveryText(action record.Recovery) string {
 
 // NeedsNoAction reports whether the driver says that a GPU works, and waits for no reset. Old drivers do not say.
 func NeedsNoAction(g record.GPU) bool {
-	isSet := func(flag *bool) bool { return flag != nil && *flag }
-	waits := isSet(g.RemapPending) || isSet(g.RetiredPending) || isSet(g.RepairPending)
+	waits := is(g.RemapPending, true) || is(g.RetiredPending, true) || is(g.RepairPending, true)
 	return g.Recovery == record.RecoveryNone && g.Fault == "" && !waits
 }

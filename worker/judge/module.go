@@ -3,6 +3,7 @@ package judge
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 // Module describes a port and its cable, as mlxlink reports them.
@@ -143,12 +145,7 @@ func (m Module) judgeOpcode(f *record.Finding) {
 func (m Module) judgeSpeed(f *record.Finding) {
 	both := m.Enabled
 	if len(m.Cable) > 0 && len(m.Enabled) > 0 {
-		both = nil
-		for _, s := range m.Enabled {
-			if _, g := fastestSpeed([]string{s}); g > 0 && strings.Contains(" "+strings.Join(m.Cable, " ")+" ", " "+s+" ") {
-				both = append(both, s)
-			}
-		}
+		both = sliceutil.Filter(m.Enabled, func(s string) bool { return slices.Contains(m.Cable, s) })
 	}
 	if best, g := fastestSpeed(both); g > 0 && m.Gbps > 0 && m.Gbps < g*0.99 && !isSplitCable(m, g) {
 		f.Want = best
@@ -272,9 +269,7 @@ func Modules(all []Module, gbps float64) []record.Finding {
 // port converts m for PortRates. The fastest enabled speed takes the place of the board id, and so groups the ports.
 func (m Module) port() Port {
 	p := Port{Origin: m.Origin, Node: m.Node, Device: m.Subject, Layer: m.Layer, Gbps: m.Gbps}
-	if best, _ := fastestSpeed(m.Enabled); best != "" {
-		p.Board = best
-	}
+	p.Board, _ = fastestSpeed(m.Enabled)
 	if m.isUp() {
 		p.State = stateActive
 	}

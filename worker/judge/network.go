@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"busbw/rdma/naming"
 	"busbw/reports/findingid"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -151,19 +153,14 @@ func Interfaces(as []Address, node string, from Origin) []record.Finding {
 func HostName(host string, at []netip.Addr, node string, from Origin) record.Finding {
 	f := record.Finding{ID: findingid.HostName, Node: node, Subject: "host name " + host, Verdict: record.Pass,
 		Want: "an address that other nodes can reach"}
-	var texts []string
-	bad := false
-	for _, a := range at {
-		texts = append(texts, a.String())
-		bad = bad || a.IsLoopback()
-	}
+	texts := sliceutil.Map(at, netip.Addr.String)
 	f.Got = joinNames(texts)
 	switch {
 	case host == "":
 		f.Verdict, f.Subject, f.Got = record.Unknown, "host name", "not reported"
 	case len(at) == 0:
 		f.Verdict, f.Got, f.Want = record.NA, "not in the hosts file", ""
-	case bad:
+	case slices.ContainsFunc(at, netip.Addr.IsLoopback):
 		f.Verdict = record.Warn
 		f.Got += " (loopback); programs that announce this address are unreachable from other nodes"
 		f.Remedy = "map the name to a network address in /etc/hosts, or announce an address (--advertise, --iface)"

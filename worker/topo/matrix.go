@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+	"busbw/worker/judge"
 )
 
 // Labels of the path between two devices, from near to far.
@@ -63,15 +65,11 @@ func Distance(a, b Device) string {
 		}
 		return SYS
 	}
-	up, down := a.ancestors(), b.ancestors()
-	k := 0
-	for k < len(up) && k < len(down) && up[k] == down[k] {
-		k++
-	}
-	switch {
-	case k <= 1:
+	up, down := judge.BridgesBetween(a.ancestors(), b.ancestors())
+	switch shared := len(a.ancestors()) - len(up); {
+	case shared <= 1:
 		return PHB
-	case len(up)-k <= 1 && len(down)-k <= 1:
+	case len(up) <= 1 && len(down) <= 1:
 		return PIX
 	}
 	return PXB
@@ -214,13 +212,8 @@ func findSharedBridges(devices []Device, names []string, linkOf func(bridge stri
 
 // oneCard reports whether the given devices are all functions of one card.
 func oneCard(devices []Device, which []int) bool {
-	card := func(i int) string { a, _, _ := strings.Cut(devices[which[i]].Address, "."); return a }
-	for i := range which {
-		if card(i) != card(0) {
-			return false
-		}
-	}
-	return true
+	card := func(i int) string { a, _, _ := strings.Cut(devices[i].Address, "."); return a }
+	return sliceutil.All(which, func(i int) bool { return card(i) == card(which[0]) })
 }
 
 // assignNICs finds the nearest CPUs and NICs of each GPU. Equally near NICs are assigned in turn, so that GPUs
@@ -243,14 +236,9 @@ func assignNICs(t record.Topology) (out []record.Affinity) {
 				n.NICs = append(n.NICs, i)
 			}
 		}
-		first := 0
-		for i, k := range n.NICs {
-			if taken[k] < taken[n.NICs[first]] {
-				first = i
-			}
-		}
 		if len(n.NICs) > 0 {
-			k := n.NICs[first]
+			k := slices.MinFunc(n.NICs, func(a, b int) int { return taken[a] - taken[b] })
+			first := slices.Index(n.NICs, k)
 			taken[k]++
 			copy(n.NICs[1:first+1], n.NICs[:first])
 			n.NICs[0] = k

@@ -1,6 +1,7 @@
 package topo
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textio"
 )
 
@@ -124,11 +126,9 @@ func parseHeader(f []string) (columns []string, affinity bool) {
 	if !affinity {
 		end = len(f)
 	}
-	for _, s := range f[:end] {
-		if !deviceName.MatchString(s) {
-			return nil, false
-		}
-		columns = append(columns, s)
+	columns = f[:end]
+	if !sliceutil.All(columns, deviceName.MatchString) {
+		return nil, false
 	}
 	if len(columns) == 0 || columns[0] != "GPU0" || len(columns) > maxColumns || !affinity && (len(columns) < 2 || columns[1] != "GPU1") {
 		return nil, false
@@ -146,11 +146,7 @@ func fromMatrix(name string, columns []string, rows map[string][]string, nicName
 			}
 			order = append(order, c)
 			if !gpus {
-				n := record.NIC{Name: c, RDMA: true}
-				if s := nicNames[c]; s != "" {
-					n.Name = s
-				}
-				t.NICs = append(t.NICs, n)
+				t.NICs = append(t.NICs, record.NIC{Name: cmp.Or(nicNames[c], c), RDMA: true})
 				continue
 			}
 			g := record.GPU{Index: len(t.GPUs), Vendor: record.NVIDIA}
