@@ -124,7 +124,7 @@ func (d *devices) judgeRates(gbps float64) []record.Finding {
 	if gbps == 0 {
 		judge.HalfWidth(d.ports, rates)
 	}
-	return slices.DeleteFunc(rates, func(f record.Finding) bool { return f.Verdict == record.Unknown })
+	return section.WithoutUnknown(rates)
 }
 
 func judgeSections(all []parsedSection, device string, gbps float64) (got Reading) {

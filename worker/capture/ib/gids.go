@@ -30,16 +30,8 @@ type gidTables struct {
 }
 
 func (g *gidTables) table(subject string, from judge.Origin) *judge.GIDs {
-	for _, t := range g.list {
-		if t.Subject == subject {
-			return t
-		}
-	}
-	t := &judge.GIDs{Origin: from, Node: g.node, Subject: subject, Chosen: -1}
-	if len(g.list) < 4096 {
-		g.list = append(g.list, t)
-	}
-	return t
+	matches := func(t *judge.GIDs) bool { return t.Subject == subject }
+	return findOrAdd(&g.list, matches, judge.GIDs{Origin: from, Node: g.node, Subject: subject, Chosen: -1})
 }
 
 // addGID appends a row unless its GID is zero.

@@ -24,16 +24,8 @@ var (
 func CheckPKeys(s section.Section) []record.Finding {
 	var tables []*judge.PKeys
 	at := func(subject string, from judge.Origin) *judge.PKeys {
-		for _, t := range tables {
-			if t.Subject == subject {
-				return t
-			}
-		}
-		t := &judge.PKeys{Origin: from, Node: s.Node, Subject: subject, Keys: map[int]uint16{}, Chosen: -1}
-		if len(tables) < 4096 {
-			tables = append(tables, t)
-		}
-		return t
+		matches := func(t *judge.PKeys) bool { return t.Subject == subject }
+		return findOrAdd(&tables, matches, judge.PKeys{Origin: from, Node: s.Node, Subject: subject, Keys: map[int]uint16{}, Chosen: -1})
 	}
 	chosen, value := indexSetting(s, "NCCL_IB_PKEY"), s.Setting("NCCL_IB_PKEY_VALUE")
 	tested, line := -1, ""

@@ -83,14 +83,18 @@ func (p *Ports) set(x *judge.Port, key, v string) {
 }
 
 func (p *Ports) port(device string, num int, from judge.Origin) *judge.Port {
-	for _, x := range p.List {
-		if x.Device == device && x.Num == num {
-			return x
-		}
+	matches := func(x *judge.Port) bool { return x.Device == device && x.Num == num }
+	return findOrAdd(&p.List, matches, judge.Port{Origin: from, Node: p.s.Node, Device: device, Num: num})
+}
+
+// findOrAdd returns the element that matches, or else a copy of fresh, which it appends unless the list is full.
+func findOrAdd[T any](list *[]*T, matches func(*T) bool, fresh T) *T {
+	if i := slices.IndexFunc(*list, matches); i >= 0 {
+		return (*list)[i]
 	}
-	x := &judge.Port{Origin: from, Node: p.s.Node, Device: device, Num: num}
-	if len(p.List) < 4096 {
-		p.List = append(p.List, x)
+	x := new(fresh)
+	if len(*list) < 4096 {
+		*list = append(*list, x)
 	}
 	return x
 }
@@ -240,7 +244,7 @@ func (p *Ports) dropPlanes() {
 func (p *Ports) Check() (list []judge.Port, out []record.Finding) {
 	s := p.s
 	list = sliceutil.Map(p.List, func(x *judge.Port) judge.Port { return *x })
-	out = sliceutil.Filter(judge.MTUs(list), func(f record.Finding) bool { return f.Verdict != record.Unknown })
+	out = section.WithoutUnknown(judge.MTUs(list))
 	if p.lastDevice != "" && !slices.ContainsFunc(list, func(x judge.Port) bool { return x.Device == p.lastDevice }) {
 		out = append(out, s.Truncated(p.lastDevice, "the output shows no port of this device"))
 	}

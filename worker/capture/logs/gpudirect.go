@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -48,14 +49,10 @@ func CheckGPUDirect(s section.Section) []record.Finding {
 			searched = !s.Unlabelled // otherwise its output is in the other sections
 		case modNotFound.MatchString(l):
 			recognized = true
-			if d.Module == nil {
-				d.Module = &no
-			}
+			d.Module = cmp.Or(d.Module, &no)
 		case memoryPeerMissing.MatchString(l):
 			recognized = true
-			if d.Registered == nil {
-				d.Registered = &no
-			}
+			d.Registered = cmp.Or(d.Registered, &no)
 		case memoryPeerVersion.MatchString(l):
 			d.Registered, recognized = &yes, true
 		}

@@ -112,24 +112,15 @@ func keepLowest(m *judge.Memlock, from judge.Origin, match []string, unit int64)
 // dfShm matches "tmpfs 64M 0 64M 0% /dev/shm", in any of df's units.
 var dfShm = lazyregexp.New(`^\s*\S+\s+(?:tmpfs\s+)?(\d+(?:[.,]\d+)?)([KMGTP]?)i?B?\s.*\s(\d+)%\s+/dev/shm\s*$`)
 
-var dfHeader = lazyregexp.New(`^\s*Filesystem\s+(?:1M|1024|1K|512B?|1B)-blocks`)
+var dfHeader = lazyregexp.New(`^\s*Filesystem\s+(1M|1024|1K|512B?|1B)-blocks`)
 
 // CheckShm checks the size of /dev/shm in the output of df. Sizes without a unit are in KiB unless the header names
 // a block size.
 func CheckShm(s section.Section) (out []record.Finding) {
 	blockSize, inodes := 1024.0, false
 	for _, l := range s.Lines {
-		if m := dfHeader.FindString(l); m != "" {
-			switch {
-			case strings.Contains(m, "1M"):
-				blockSize = 1 << 20
-			case strings.Contains(m, "512"):
-				blockSize = 512
-			case strings.Contains(m, "1B"):
-				blockSize = 1
-			default:
-				blockSize = 1024
-			}
+		if m := dfHeader.FindStringSubmatch(l); m != nil {
+			blockSize = map[string]float64{"1M": 1 << 20, "1K": 1024, "1024": 1024, "512": 512, "512B": 512, "1B": 1}[m[1]]
 		}
 		if strings.Contains(l, "Mounted on") {
 			inodes = strings.Contains(l, "Inodes")

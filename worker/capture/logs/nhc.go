@@ -7,6 +7,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/worker/capture/section"
 )
 
@@ -82,10 +83,7 @@ func CheckNHC(s section.Section) []record.Finding {
 				}
 				off = append(off, nhcInactiveLink.FindAllStringSubmatch(n, 32)...)
 			}
-			var names []string
-			for _, o := range off {
-				names = append(names, o[1])
-			}
+			names := sliceutil.Map(off, func(link []string) string { return link[1] })
 			f.Subject = "GPU " + nhcInactiveGPU.FindStringSubmatch(m[2])[1] + " NVLink"
 			f.Got = "links inactive: " + strings.Join(names, ", ")
 			f.Verdict = record.Unknown

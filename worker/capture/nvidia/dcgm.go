@@ -174,7 +174,7 @@ func addSwitchFindings(s section.Section, found []record.Finding, lacking bool) 
 			fmt.Sprintf("%d are listed but the board should have %d, and GPUs lack links", n, n+1), fmt.Sprint(n, " NVSwitches"))
 	}
 	if section.HasVerdict(out, record.Fail) { // this explains why all GPUs lack the same number of links
-		found = slices.DeleteFunc(found, func(f record.Finding) bool { return f.Verdict == record.Unknown })
+		found = section.WithoutUnknown(found)
 	}
 	return append(out, found...)
 }

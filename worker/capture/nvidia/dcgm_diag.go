@@ -147,7 +147,7 @@ func judgeDiag(tests []*diagTest, node string) (out []record.Finding) {
 			listed[gpu] = true
 		}
 		failed := t.status == "Fail" && !slices.Contains(slices.Collect(maps.Values(t.gpus)), "Fail")
-		for _, gpu := range sortedKeys(listed) {
+		for _, gpu := range slices.Sorted(maps.Keys(listed)) {
 			switch status := cmp.Or(t.gpus[gpu], t.status); {
 			case status == "Fail" && (gpu >= 0 || failed && len(listed) == 1):
 				if t.gpus[gpu] != "" || failed {
@@ -203,8 +203,6 @@ func diagRemedy(text string) string {
 	}
 	return ""
 }
-
-func sortedKeys(m map[int]bool) []int { return slices.Sorted(maps.Keys(m)) }
 
 // diagResult is the result of one test on one GPU. DCGM 4 identifies GPUs as entities in groups.
 type diagResult struct {

@@ -55,12 +55,9 @@ func CheckSMI(s section.Section) []record.Finding {
 		out = append(out, judge.GPUs(gpus, "", s.Node)...)
 	}
 	out = slices.Concat(out, judge.PCIeLinks(slots), judge.ErrorCounters(judge.GPUCounters(gpus, "nvidia-smi", s.Node)))
-	for _, f := range slices.Concat(judge.GPUMemory(gpus, "nvidia-smi", s.Node), judge.GPUClocks(gpus, "nvidia-smi", s.Node),
-		judge.GPULoad(gpus, "nvidia-smi", s.Node)) {
-		if f.Verdict != record.Unknown { // output without these lines is not a finding
-			out = append(out, f)
-		}
-	}
+	health := slices.Concat(judge.GPUMemory(gpus, "nvidia-smi", s.Node), judge.GPUClocks(gpus, "nvidia-smi", s.Node),
+		judge.GPULoad(gpus, "nvidia-smi", s.Node))
+	out = append(out, section.WithoutUnknown(health)...) // output without these lines is not a finding
 	return append(out, judge.Fabric(gpus, "nvidia-smi", s.Node)...)
 }
 

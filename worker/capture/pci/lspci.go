@@ -293,11 +293,7 @@ func (t *tree) judge(acs []*judge.PCI) []record.Finding {
 		out = append(out, f)
 	}
 	out = append(out, judge.ACS(bridges, devices, judge.DataPaths(devices, nil))...)
-	for _, f := range judge.PCIeTransfers(devices) {
-		if f.Verdict != record.Unknown {
-			out = append(out, f)
-		}
-	}
+	out = append(out, section.WithoutUnknown(judge.PCIeTransfers(devices))...)
 	if denied {
 		out = append(out, record.Finding{ID: findingid.PCIeACS, Node: t.node, Subject: "PCI bridges",
 			Verdict: record.Unknown, Got: "capabilities: access denied", Remedy: "run lspci -vvv as root",

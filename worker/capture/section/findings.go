@@ -8,6 +8,7 @@ import (
 	"busbw/reports/lineprefix"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 // Truncated returns a warning that an output is incomplete, so that a part is not mistaken for the whole.
@@ -53,6 +54,11 @@ func UnreadNodes(all []Section, recognized map[string]bool) (out []record.Findin
 // HasVerdict reports whether any finding has the verdict v.
 func HasVerdict(found []record.Finding, v record.Verdict) bool {
 	return slices.ContainsFunc(found, func(f record.Finding) bool { return f.Verdict == v })
+}
+
+// WithoutUnknown returns the findings whose verdict is known.
+func WithoutUnknown(found []record.Finding) []record.Finding {
+	return sliceutil.Filter(found, func(f record.Finding) bool { return f.Verdict != record.Unknown })
 }
 
 // Shorten trims a line and cuts it to a length that suits evidence.

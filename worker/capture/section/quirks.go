@@ -1,6 +1,7 @@
 package section
 
 import (
+	"bytes"
 	"compress/flate"
 	"strings"
 
@@ -84,23 +85,16 @@ func LooksEncoded(text []byte) bool {
 		return false
 	}
 	for k := range 8 {
-		var n byteCounter
-		w, err := flate.NewWriter(&n, flate.BestSpeed)
+		var out bytes.Buffer
+		w, err := flate.NewWriter(&out, flate.BestSpeed)
 		if err != nil {
 			return false
 		}
 		at := k * (len(text) - sampleBytes) / 7
-		if _, err := w.Write(text[at : at+sampleBytes]); err != nil || w.Close() != nil || float64(n) < incompressibleRatio*sampleBytes {
+		_, err = w.Write(text[at : at+sampleBytes])
+		if err != nil || w.Close() != nil || float64(out.Len()) < incompressibleRatio*sampleBytes {
 			return false
 		}
 	}
 	return true
-}
-
-// byteCounter is a writer that counts bytes.
-type byteCounter int
-
-func (c *byteCounter) Write(p []byte) (int, error) {
-	*c += byteCounter(len(p))
-	return len(p), nil
 }

@@ -76,10 +76,7 @@ func SplitLines(text string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for l := range strings.Lines(text) {
 			l = strings.TrimSuffix(l, "\n")
-			if len(l) > MaxLine {
-				l = l[:MaxLine]
-			}
-			if !yield(l) {
+			if !yield(l[:min(len(l), MaxLine)]) {
 				return
 			}
 		}
