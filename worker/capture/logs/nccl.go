@@ -207,12 +207,14 @@ func UnexplainedErrors(s section.Section, found []record.Finding) (out []record.
 	if ok {
 		out = append(out, messageFinding(s.Node, fatal.Text, record.Fail, found))
 	}
-	for _, w := range warnings.Warnings(func(w nccllog.Quote) bool {
+	isAccountedFor := func(w nccllog.Quote) bool {
 		d, isKnown := nccllog.Diagnose(w.Text)
 		_, isCompletion := nccllog.ParseCompletion(w.Text)
-		return isKnown && (survived[w.Line-1] || hasFailure(found, d.ID)) || isCompletion && hasFailure(found, findingid.PeerLost) ||
-			isQuoted(found, s.Lines[w.Line-1]) || isQuoted(out, w.Text)
-	}) {
+		isExplained := isKnown && (survived[w.Line-1] || hasFailure(found, d.ID))
+		isAboutLostPeer := isCompletion && hasFailure(found, findingid.PeerLost)
+		return isExplained || isAboutLostPeer || isQuoted(found, s.Lines[w.Line-1]) || isQuoted(out, w.Text)
+	}
+	for _, w := range warnings.Warnings(isAccountedFor) {
 		out = append(out, messageFinding(s.Node, w.Text, record.Warn, found))
 	}
 	return out

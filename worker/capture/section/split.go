@@ -52,7 +52,8 @@ func findChapters(lines []string) (chapters []Section, isLogOfHosts bool) {
 	}
 	mayNameNode := func(s Section) bool {
 		isMarkdown := s.depth > 0 && s.depth <= 4 // scripts print longer rows of number signs
-		return isMarkdown || s.certain || s.isSet || hosts[s.Node] || machineName.MatchString(s.Node)
+		namesMachines := s.certain || s.isSet || hosts[s.Node]
+		return isMarkdown || namesMachines || machineName.MatchString(s.Node)
 	}
 	isJob := count > 0 || Section{Lines: lines}.Mentions("torch.distributed", "ProcessGroupNCCL")
 	if chapters = splitByHeading(lines); isJob && !slices.ContainsFunc(chapters, mayNameNode) {
