@@ -81,15 +81,12 @@ func (w *world) rank(global []int, me int) (*collectives.Rank, error) {
 // error.
 func (w *world) runAll(t testing.TB, f func(rank int) error) error {
 	t.Helper()
-	errs := make([]error, w.n)
 	var wg sync.WaitGroup
 	for r := range w.n {
 		wg.Go(func() {
 			runtime.LockOSThread()
 			defer runtime.UnlockOSThread()
-			if errs[r] = f(r); errs[r] != nil {
-				w.abort.Set(errs[r])
-			}
+			w.abort.Set(f(r))
 		})
 	}
 	done := make(chan struct{})
@@ -100,10 +97,7 @@ func (w *world) runAll(t testing.TB, f func(rank int) error) error {
 		w.abort.Set(fmt.Errorf("stuck for %v", stuckTimeout))
 		<-done
 	}
-	if err := w.abort.Err(); err != nil {
-		return err
-	}
-	return errors.Join(errs...)
+	return w.abort.Err()
 }
 
 // memory holds one rank's buffers for one case, each followed by guard bytes.
@@ -151,33 +145,25 @@ func (m *memory) address(b []byte) []byte {
 }
 
 func (m *memory) toDevice() error {
-	for _, a := range m.areas {
-		if m.store != nil {
-			if err := m.store.Put(a.device, a.host); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return m.eachOnDevice(func(a area) error { return m.store.Put(a.device, a.host) })
 }
 
 func (m *memory) fromDevice() error {
-	for _, a := range m.areas {
-		if m.store != nil {
-			if err := m.store.Get(a.host, a.device); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return m.eachOnDevice(func(a area) error { return m.store.Get(a.host, a.device) })
 }
 
 func (m *memory) free() error {
+	return m.eachOnDevice(func(a area) error { return m.store.Free(a.device) })
+}
+
+// eachOnDevice calls f for each area until it fails. It does nothing without a device.
+func (m *memory) eachOnDevice(f func(area) error) error {
+	if m.store == nil {
+		return nil
+	}
 	for _, a := range m.areas {
-		if m.store != nil {
-			if err := m.store.Free(a.device); err != nil {
-				return err
-			}
+		if err := f(a); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -304,9 +290,6 @@ func (m *memory) check(c collectives.Case, ranks, rank int) error {
 		for q := range ranks {
 			stamp(want[q*block:][:block], q, 0)
 		}
-	}
-	if c.Op == collectives.Gather && rank != c.Root {
-		return nil
 	}
 	if !bytes.Equal(m.out, want) {
 		at := 0

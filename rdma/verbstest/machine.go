@@ -31,29 +31,24 @@ type Port struct {
 // Write creates the files of a machine with these ports in the directory root.
 func Write(t testing.TB, root string, ports []Port) {
 	t.Helper()
+	must := func(err error) {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
 	put := func(text string, path ...string) {
 		to := filepath.Join(append([]string{root}, path...)...)
-		if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(to, []byte(text), 0o666); err != nil {
-			t.Fatal(err)
-		}
+		must(os.MkdirAll(filepath.Dir(to), 0o755))
+		must(os.WriteFile(to, []byte(text), 0o666))
 	}
 	link := func(to string, path ...string) {
 		at := filepath.Join(append([]string{root}, path...)...)
-		if err := os.MkdirAll(filepath.Dir(at), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Symlink(to, at); err != nil {
-			t.Fatal(err)
-		}
+		must(os.MkdirAll(filepath.Dir(at), 0o755))
+		must(os.Symlink(to, at))
 	}
 	put("0-1\n", "sys/devices/system/cpu/online")
 	put("6\n", "sys/class/infiniband_verbs/abi_version")
-	if err := os.MkdirAll(filepath.Join(root, "dev/infiniband"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	must(os.MkdirAll(filepath.Join(root, "dev/infiniband"), 0o755))
 	for i, p := range ports {
 		uverbs, slot := fmt.Sprintf("uverbs%d", i), filepath.Base(p.PCI)
 		pci := filepath.Join("sys/devices", p.PCI)

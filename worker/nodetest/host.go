@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"busbw/worker/topo"
 )
 
 // addHost adds the kernel's files about CPUs, memory and modules. n numbers the machine.
@@ -12,7 +14,8 @@ func (m *Machine) addHost(n int) {
 	cpus := 0
 	for i, list := range m.CPU.Nodes {
 		m.Put(fmt.Sprintf("sys/devices/system/node/node%d/cpulist", i), list)
-		for _, c := range parseCPUList(list) {
+		own, _ := topo.ParseCPUs(list) // every platform's lists are valid
+		for _, c := range own {
 			m.Put(fmt.Sprintf("sys/devices/system/cpu/cpu%d/topology/physical_package_id", c), strconv.Itoa(i))
 			if !m.Guest {
 				m.Put(fmt.Sprintf("sys/devices/system/cpu/cpu%d/cpufreq/scaling_governor", c), "performance")
@@ -59,22 +62,6 @@ const defaultAvailableMiB = 200
 func (m *Machine) SetAvailableMemory(mib int) {
 	const meminfo = "MemTotal:       2113463280 kB\nMemFree:        %[1]d kB\nMemAvailable:   %[1]d kB\nHugePages_Total:       0"
 	m.Put("proc/meminfo", fmt.Sprintf(meminfo, mib<<10))
-}
-
-// parseCPUList parses a kernel CPU list, which must be valid.
-func parseCPUList(list string) (out []int) {
-	for part := range strings.SplitSeq(list, ",") {
-		a, b, ok := strings.Cut(part, "-")
-		from, _ := strconv.Atoi(a)
-		to := from
-		if ok {
-			to, _ = strconv.Atoi(b)
-		}
-		for c := from; c <= to; c++ {
-			out = append(out, c)
-		}
-	}
-	return out
 }
 
 // addDrivers adds the GPU driver's files, and the configuration of the fake libraries.

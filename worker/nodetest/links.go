@@ -26,10 +26,8 @@ func (m *Machine) addBond(at string, c NIC, numa int) {
 		m.Put(net+"/bonding_slave/link_failure_count", "0")
 		members = append(members, name)
 	}
-	for name, text := range map[string]string{"operstate": "up", "mtu": "9000", "type": "1", "bonding/mode": "802.3ad 4",
-		"bonding/slaves": strings.Join(members, " ")} {
-		m.Put(bond+"/"+name, text)
-	}
+	m.putAll(bond, map[string]string{"operstate": "up", "mtu": "9000", "type": "1", "bonding/mode": "802.3ad 4",
+		"bonding/slaves": strings.Join(members, " ")})
 }
 
 // addInterface adds an Ethernet interface to a PCI function, and returns its directory.
@@ -37,9 +35,7 @@ func (m *Machine) addInterface(function, name, mbps string) string {
 	net := function + "/net/" + name
 	m.Link("sys/class/net/"+name, net)
 	m.Link(net+"/device", function)
-	for file, text := range map[string]string{"operstate": "up", "mtu": "9000", "type": "1", "speed": mbps} {
-		m.Put(net+"/"+file, text)
-	}
+	m.putAll(net, map[string]string{"operstate": "up", "mtu": "9000", "type": "1", "speed": mbps})
 	return net
 }
 

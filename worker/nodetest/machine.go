@@ -52,6 +52,13 @@ func New(p *Platform, n int) *Machine {
 // Put sets the contents of a file, and appends a newline.
 func (m *Machine) Put(name, text string) { m.files[name] = text + "\n" }
 
+// putAll calls Put for several files of one directory.
+func (m *Machine) putAll(dir string, files map[string]string) {
+	for name, text := range files {
+		m.Put(dir+"/"+name, text)
+	}
+}
+
 // Text returns the contents of a file without the final newline.
 func (m *Machine) Text(name string) string { return strings.TrimSuffix(m.files[name], "\n") }
 

@@ -69,15 +69,7 @@ func (m *Machine) addModel() {
 			add("rate %s %d %g", p, index, gbps)
 		}
 	}
-	pcie := func(gen int) float64 {
-		switch gen {
-		case 4:
-			return pcie4GBps
-		case 6:
-			return pcie6GBps
-		}
-		return 0
-	}
+	pcie := map[int]float64{4: pcie4GBps, 6: pcie6GBps} // by generation
 	rates := modelledGPUs()[m.GPU.Product]
 	if m.GPU.Links == 0 {
 		add("no-nvlink")
@@ -87,7 +79,7 @@ func (m *Machine) addModel() {
 		if len(s.GPUs) > 0 {
 			rate(partUplink, slot, rates.host)
 		} else {
-			rate(partUplink, slot, pcie(s.NICs[0].Gen))
+			rate(partUplink, slot, pcie[s.NICs[0].Gen])
 		}
 		for range s.GPUs {
 			add("gpu %d %d", gpu, slot)
@@ -106,7 +98,7 @@ func (m *Machine) addModel() {
 				gbits *= 2 // the model has one link for both members
 			}
 			rate(partPort, nic, gbits/8)
-			rate(partNIC, nic, pcie(n.Gen))
+			rate(partNIC, nic, pcie[n.Gen])
 			m.scale(partNIC, nic, float64(n.Lanes)/16)
 			nic++
 		}
