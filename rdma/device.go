@@ -42,7 +42,6 @@ type Device struct {
 	Rail     Rail
 	GID      GID
 	Settings Settings
-	Firmware string
 	MTU      int // active MTU in bytes
 
 	ctx  *C.struct_rv_context
@@ -124,7 +123,7 @@ func (d *Device) open() error {
 	if r := C.rv_attr(d.ctx, &d.attr); r != 0 {
 		return fmt.Errorf("cannot query the device: %w", syscall.Errno(r))
 	}
-	d.Firmware, d.MTU = C.GoString(&d.attr.fw_ver[0]), 128<<d.port.active_mtu
+	d.MTU = 128 << d.port.active_mtu
 	if d.pd, err = C.rv_pd(d.ctx); d.pd == nil {
 		return fmt.Errorf("cannot allocate a protection domain: %w%s", err, memlockHint(err, 0))
 	}

@@ -67,9 +67,6 @@ func (c *RankContext) open() (err error) {
 	return err
 }
 
-// Target returns the compute capability of the loaded kernels.
-func (c *RankContext) Target() int { return c.k.Target }
-
 // EnablePeerAccess enables access to another device's memory. If the devices have no peer access, it returns false and the
 // reason.
 func (c *RankContext) EnablePeerAccess(other *Device) (bool, string, error) {

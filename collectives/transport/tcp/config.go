@@ -1,6 +1,7 @@
 package tcp
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"time"
@@ -35,12 +36,8 @@ type Config struct {
 // withDefaults fills in the defaults and validates the result.
 func (c Config) withDefaults() (Config, error) {
 	c.Sockets, c.Threads = max(c.Sockets, 1), max(c.Threads, 1)
-	if c.MinStripe == 0 {
-		c.MinStripe = 64 << 10
-	}
-	if c.Timeout == 0 {
-		c.Timeout = 10 * time.Second
-	}
+	c.MinStripe = cmp.Or(c.MinStripe, 64<<10)
+	c.Timeout = cmp.Or(c.Timeout, 10*time.Second)
 	switch {
 	case c.Sockets > maxSockets:
 		return c, fmt.Errorf("tcp: %d sockets per peer; the maximum is %d", c.Sockets, maxSockets)
