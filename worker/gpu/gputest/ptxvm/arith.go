@@ -211,12 +211,4 @@ func fromHalf(h uint64) float64 {
 	return v
 }
 
-func toHalf(x float64) uint64 {
-	if x != x {
-		return 0x7fff
-	}
-	if math.IsInf(x, 0) {
-		return signOf(x)<<15 | 0x7c00
-	}
-	return signOf(x)<<15 | min(round(math.Abs(x), 10, -14), 0x7c00)
-}
+func toHalf(x float64) uint64 { return narrow(x, 15, 10, -14, 0x7c00) }

@@ -40,30 +40,15 @@ var packed = map[string]struct {
 	"cvt.rn.f16x2.f32": {[]string{"b32", "f32", "f32"}, func(x [3]uint64) uint64 { return toHalf(float64(f32(x[0])))<<16 | toHalf(float64(f32(x[1]))) }},
 	"min.f16x2":        {[]string{"b32", "b32", "b32"}, func(x [3]uint64) uint64 { return eachHalf(x, func(a, b float64) bool { return b < a }) }},
 	"max.f16x2":        {[]string{"b32", "b32", "b32"}, func(x [3]uint64) uint64 { return eachHalf(x, func(a, b float64) bool { return b > a }) }},
-	"set.nan.u32.f16x2": {[]string{"b32", "b32", "b32"}, func(x [3]uint64) (r uint64) {
-		for _, at := range []int{0, 16} {
-			if math.IsNaN(fromHalf(x[0]>>at&0xffff) + fromHalf(x[1]>>at&0xffff)) {
-				r |= 0xffff << at
-			}
-		}
-		return r
+	"set.nan.u32.f16x2": {[]string{"b32", "b32", "b32"}, func(x [3]uint64) uint64 {
+		return compareHalves(x, func(a, b float64) bool { return math.IsNaN(a + b) })
 	}},
-	"set.lt.u32.f16x2": {[]string{"b32", "b32", "b32"}, func(x [3]uint64) (r uint64) {
-		for _, at := range []int{0, 16} {
-			if fromHalf(x[0]>>at&0xffff) < fromHalf(x[1]>>at&0xffff) {
-				r |= 0xffff << at
-			}
-		}
-		return r
+	"set.lt.u32.f16x2": {[]string{"b32", "b32", "b32"}, func(x [3]uint64) uint64 {
+		return compareHalves(x, func(a, b float64) bool { return a < b })
 	}},
 	"abs.f16x2": {[]string{"b32", "b32"}, func(x [3]uint64) uint64 { return x[0] & 0x7fff7fff }},
-	"set.ge.u32.f16x2": {[]string{"b32", "b32", "b32"}, func(x [3]uint64) (r uint64) {
-		for _, at := range []int{0, 16} {
-			if fromHalf(x[0]>>at&0xffff) >= fromHalf(x[1]>>at&0xffff) {
-				r |= 0xffff << at
-			}
-		}
-		return r
+	"set.ge.u32.f16x2": {[]string{"b32", "b32", "b32"}, func(x [3]uint64) uint64 {
+		return compareHalves(x, func(a, b float64) bool { return a >= b })
 	}},
 	"cvt.rn.satfinite.e5m2x2.f16x2": {[]string{"b16", "b32"}, func(x [3]uint64) uint64 { return toE5M2(fromHalf(x[0]&0xffff)) | toE5M2(fromHalf(x[0]>>16))<<8 }},
 	"cvt.rn.f16x2.e4m3x2":           {[]string{"b32", "b16"}, func(x [3]uint64) uint64 { return toHalf(fromE4M3(x[0]&0xff)) | toHalf(fromE4M3(x[0]>>8))<<16 }},
@@ -71,13 +56,17 @@ var packed = map[string]struct {
 }
 
 // eachHalf selects each half from the second value if second returns true or the first is NaN.
-func eachHalf(x [3]uint64, second func(a, b float64) bool) (r uint64) {
+func eachHalf(x [3]uint64, second func(a, b float64) bool) uint64 {
+	fromSecond := compareHalves(x, func(a, b float64) bool { return second(a, b) || math.IsNaN(a) })
+	return x[0]&^fromSecond | x[1]&fromSecond
+}
+
+// compareHalves returns ones in each half of the result for which the comparison of the operands' halves holds.
+func compareHalves(x [3]uint64, holds func(a, b float64) bool) (r uint64) {
 	for _, at := range []int{0, 16} {
-		a, b := x[0]>>at&0xffff, x[1]>>at&0xffff
-		if second(fromHalf(a), fromHalf(b)) || math.IsNaN(fromHalf(a)) {
-			a = b
+		if holds(fromHalf(x[0]>>at&0xffff), fromHalf(x[1]>>at&0xffff)) {
+			r |= 0xffff << at
 		}
-		r |= a << at
 	}
 	return r
 }
@@ -132,15 +121,19 @@ func signOf(x float64) uint64 {
 	return 0
 }
 
-func toBFloat16(x float64) uint64 {
+// narrow encodes x in a format with the given sign bit; mantissa and least are as for round. A magnitude that is too
+// large becomes overflow, and NaN has all bits but the sign.
+func narrow(x float64, signBit, mantissa, least int, overflow uint64) uint64 {
 	switch {
 	case x != x:
-		return 0x7fff
+		return 1<<signBit - 1
 	case math.IsInf(x, 0):
-		return signOf(x)<<15 | 0x7f80
+		return signOf(x)<<signBit | overflow
 	}
-	return signOf(x)<<15 | min(round(math.Abs(x), 7, -126), 0x7f80)
+	return signOf(x)<<signBit | min(round(math.Abs(x), mantissa, least), overflow)
 }
+
+func toBFloat16(x float64) uint64 { return narrow(x, 15, 7, -126, 0x7f80) }
 
 // fromE4M3 and toE4M3 are the format without infinities (OCP 8-bit floating point).
 func fromE4M3(b uint64) float64 {
@@ -158,23 +151,7 @@ func fromE4M3(b uint64) float64 {
 	return v
 }
 
-func toE4M3(x float64) uint64 {
-	switch {
-	case x != x:
-		return 0x7f
-	case math.IsInf(x, 0):
-		return signOf(x)<<7 | 0x7e
-	}
-	return signOf(x)<<7 | min(round(math.Abs(x), 3, -6), 0x7e)
-}
+func toE4M3(x float64) uint64 { return narrow(x, 7, 3, -6, 0x7e) }
 
 // toE5M2 saturates, as PTX's only conversion does.
-func toE5M2(x float64) uint64 {
-	switch {
-	case x != x:
-		return 0x7f
-	case math.IsInf(x, 0):
-		return signOf(x)<<7 | 0x7b
-	}
-	return signOf(x)<<7 | min(round(math.Abs(x), 2, -14), 0x7b)
-}
+func toE5M2(x float64) uint64 { return narrow(x, 7, 2, -14, 0x7b) }
