@@ -79,7 +79,7 @@ func (c *Client) nextAttempt(spec Spec) Spec {
 type Running interface {
 	// Do sends a command to every runner. It returns the replies by node, or one error that names the root cause.
 	Do(ctx context.Context, kind string, body func(node int) any, timeout time.Duration) ([]json.RawMessage, error)
-	// Awake returns how long the launch has run, without the time for which this process was suspended.
+	// Awake returns how long the launch has run, without network outages and suspensions of this process.
 	Awake() time.Duration
 	Close() error
 }

@@ -25,8 +25,8 @@ const kindAbort = "abort"
 type Job struct {
 	nodes       []Node
 	timeouts    Timeouts
-	last        time.Duration // time of the latest call
-	awake       time.Duration // the part of it in which this process ran
+	last        time.Duration   // time of the latest call
+	inContact   []time.Duration // per node: the part of it in which its events arrived regularly
 	lastHeard   []time.Duration
 	gaps        []time.Duration // per node: decaying maximum of the time between events
 	progress    []*Progress
@@ -54,7 +54,7 @@ type Job struct {
 func NewJob(nodes []Node, l Timeouts) *Job {
 	n := len(nodes)
 	return &Job{
-		nodes: nodes, timeouts: l, lastHeard: make([]time.Duration, n), gaps: make([]time.Duration, n),
+		nodes: nodes, timeouts: l, lastHeard: make([]time.Duration, n), gaps: make([]time.Duration, n), inContact: make([]time.Duration, n),
 		progress: make([]*Progress, n), retransmits: make([][]Retransmits, n),
 		gone: make([]bool, n), waiting: make([]bool, n), answers: make([]json.RawMessage, n),
 	}
@@ -94,6 +94,7 @@ func (j *Job) Step(at time.Duration, e Event) []Command {
 		return out
 	}
 	j.gaps[e.Node] = max(at-j.lastHeard[e.Node], j.gaps[e.Node]*7/8)
+	j.inContact[e.Node] += min(at-j.lastHeard[e.Node], maxContactGap)
 	j.lastHeard[e.Node] = at
 	if e.Progress != nil {
 		if was := j.progress[e.Node]; j.sinceProgress &&
@@ -127,8 +128,11 @@ func (j *Job) Step(at time.Duration, e Event) []Command {
 	return append(out, j.decideIfDue(at)...)
 }
 
-// maxTickGap is the longest time between two calls that is not a suspension. A Session calls ten times a second.
-const maxTickGap = time.Second
+// maxContactGap is the most that the time between two events of a node adds to Awake (our choice).
+const maxContactGap = 2 * AliveInterval
+
+// Awake returns the time for which each node has been in contact. It omits network outages and suspensions of this process.
+func (j *Job) Awake() time.Duration { return slices.Min(j.inContact) }
 
 // Tick advances the time.
 func (j *Job) Tick(at time.Duration) []Command {
@@ -138,8 +142,6 @@ func (j *Job) Tick(at time.Duration) []Command {
 			j.lastHeard[i] += gap
 		}
 		j.deadline += gap
-	} else if gap <= maxTickGap {
-		j.awake += gap
 	}
 	j.last = at
 	if j.verdict != nil {

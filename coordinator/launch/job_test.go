@@ -177,13 +177,34 @@ func TestFailureIsOneLine(t *testing.T) {
 	}
 }
 
-func TestSuspensionIsNotAwake(t *testing.T) {
-	j, at := NewJob([]Node{{Ranks: 1}}, DefaultTimeouts), time.Duration(0)
-	for _, gap := range []time.Duration{100 * time.Millisecond, maxTickGap + 1, time.Minute, maxTickGap} {
-		at += gap
-		j.Step(at, Event{Kind: EventAlive})
-	}
-	if want := 1100 * time.Millisecond; j.awake != want {
-		t.Errorf("awake for %s, expected %s", j.awake, want)
+func TestOutagesAreNotAwake(t *testing.T) {
+	const from, to, end = 2 * time.Second, 6 * time.Second, 10 * time.Second
+	for _, c := range []struct {
+		name      string
+		silent    int // nodes
+		suspended bool
+		want      time.Duration
+	}{
+		{"no outage", 0, false, 10 * time.Second},
+		{"one node is cut off", 1, false, 7 * time.Second},
+		{"all are cut off", 3, false, 7 * time.Second},
+		{"the coordinator is suspended", 3, true, 6 * time.Second},
+	} {
+		j := NewJob(make([]Node, 3), DefaultTimeouts)
+		for at := AliveInterval; at <= end; at += AliveInterval {
+			inOutage := at > from && at < to
+			if inOutage && c.suspended {
+				continue
+			}
+			j.Tick(at)
+			for node := range 3 {
+				if !inOutage || node >= c.silent {
+					j.Step(at, Event{Node: node, Kind: EventAlive})
+				}
+			}
+		}
+		if j.Awake() != c.want || j.Err() != nil {
+			t.Errorf("%s: awake for %s, expected %s; error %v", c.name, j.Awake(), c.want, j.Err())
+		}
 	}
 }

@@ -93,7 +93,7 @@ func (s *Session) loop() {
 		case <-tick.C:
 			out = job.Tick(time.Since(s.began))
 		}
-		s.awake.Store(int64(job.awake))
+		s.awake.Store(int64(job.Awake()))
 		for _, c := range out {
 			var sh *sharedBody
 			if c.Kind != kindAbort {

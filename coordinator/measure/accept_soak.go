@@ -87,7 +87,7 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 	return nil, cmp.Or(a.pathError(path, err), file.Close())
 }
 
-// soakLoad holds each member's time under load, by its ID. Only whole rounds count, without suspensions of this process.
+// soakLoad holds each member's time under load, by its ID. Only whole rounds count, without outages (launch.Job.Awake).
 type soakLoad map[string]time.Duration
 
 func (l soakLoad) add(members []cluster.Member, round time.Duration) {

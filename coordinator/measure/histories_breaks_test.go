@@ -44,9 +44,9 @@ func (s *story) mustStayInDoubt(node int) bool {
 	return s.isInDoubt(node) && len(s.sim.Breaks) == 1 && len(losses) == 0
 }
 
-// leastLoad returns the time under load that a passing node needs. In a short partition, the nodes wait for a command.
+// leastLoad returns the time under load that a passing node needs. The first second of a partition looks like a late heartbeat.
 func (s *acceptStory) leastLoad() time.Duration {
-	return s.opts.Soak - time.Duration(len(s.Of(simcluster.Partition)))*10*time.Second - time.Second // replay rounds up
+	return s.opts.Soak - time.Duration(len(s.Of(simcluster.Partition)))*time.Second - time.Second // replay rounds up
 }
 
 // hidesItsJob reports whether a node has a late job, and the last checks could not run on it.

@@ -31,6 +31,7 @@ func regressionSeeds(test string) []uint64 {
 			960883,  // of four nodes, one has a slow port and two just miss a limit
 			980285,  // a re-test has no spare for a partner whose block misses a limit
 			1770037, // a cable at 58 %, among few nodes that miss the limit by 1.1 %
+			3100222, // the soak outlasts a partition of 12 s
 		},
 		"TestHistoriesOfParts": {
 			950879, // most nodes have a dead port, so the healthy ones differ from most

@@ -195,20 +195,8 @@ func (t *timeline) checkProcesses(node int) []record.Finding {
 		Got: "in use by processes [4711]", Want: "no other processes", Remedy: "stop these processes or wait for them"}}
 }
 
-// Awake returns the time since the launch began, without the stalls of the coordinator.
-func (s *session) Awake() time.Duration {
-	awake, t := time.Since(s.began), s.cluster.history
-	if t == nil {
-		return awake
-	}
-	from := t.now() - awake
-	for _, e := range t.Of(Stall) {
-		if to := min(e.End(), t.now()); to > max(e.At, from) {
-			awake, from = awake-(to-max(e.At, from)), to
-		}
-	}
-	return awake
-}
+// Awake implements launch.Running.
+func (s *session) Awake() time.Duration { return time.Since(s.began) - s.outages }
 
 // countLoad adds a command that succeeded to the nodes' time under load: that of measurements beside the compute load.
 func (s *session) countLoad(kind string, took time.Duration) {

@@ -91,6 +91,7 @@ func (s *session) replay(kind string, from, end time.Duration) (time.Duration, e
 			}
 		}
 		if settled && !slices.Contains(reported, true) || job.Err() != nil {
+			s.outages += at - from - job.Awake()
 			return at, job.Err()
 		}
 	}

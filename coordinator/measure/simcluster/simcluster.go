@@ -263,7 +263,8 @@ type session struct {
 	checked  time.Duration // the events until then have not ended the launch
 	failure  error         // that has ended it
 	began    time.Time
-	burning  bool // the compute load has started
+	outages  time.Duration // what launch.Job has not counted as awake
+	burning  bool          // the compute load has started
 	lastKind string
 }
 
