@@ -136,12 +136,12 @@ func (c *census) isSlowItself(f *record.Finding) bool {
 	case f.ID == findingid.GPUDirect && c.tested.nodes == 1:
 		// GPUDirect either works or does not, so a single node needs no comparison.
 		return true
+	case isSpeed(f):
+		// A slow part is at fault if it stands out from the others, however few the nodes are.
+		return c.shared.standsOut(f)
 	}
-	// The part stands out. It is at fault if other parts show that the test can be passed, however few the nodes are.
-	// Nodes that passed without running it, as for lack of NCCL, do not show that.
-	t := c.shared.trials[trialOf(f)]
-	ranOnOneNode := f.ID == findingid.Limit && !f.Measured.Network && t != nil && len(t.tested) == 1
-	return c.anyPassed && !ranOnOneNode || c.shared.anyPartReaches(f)
+	// The test did not work, or the part slowed down. A node that passes shows that the set-up is not the cause.
+	return c.anyPassed
 }
 
 // IsBusy reports whether a finding says that other processes use a GPU.

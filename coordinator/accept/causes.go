@@ -48,9 +48,10 @@ func (p *problem) isNearItsLimit() bool {
 	return p.finding.Verdict == record.Warn && p.test != nil && (p.test.keepsUp || reachesLimit)
 }
 
-// weight returns the verdict by which problems are ordered. A job on a GPU is only a warning, but it makes tests fail.
+// weight returns the verdict by which problems are ordered. A job on a GPU, or a slow pair whose faulty end is unknown,
+// is only a warning, but it makes tests fail.
 func (p *problem) weight() record.Verdict {
-	if IsBusy(p.finding) {
+	if IsBusy(p.finding) || isOneOfTwo(p.culprit) {
 		return record.Fail
 	}
 	return p.finding.Verdict

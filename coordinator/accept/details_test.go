@@ -191,3 +191,21 @@ func TestFailureNamesTheSerialNumbersOfItsPart(t *testing.T) {
 		expectValues(t, want, f.Nodes, values(f.Identifiers), len(f.Cables), len(f.Equivalent), f.Command)
 	}
 }
+
+func TestCertificateGivesBothLevels(t *testing.T) {
+	in := cluster(8, 1, nil, nil)
+	for i := range in.Table.Bandwidth {
+		s := &in.Table.Bandwidth[i]
+		if s.Value = 44; s.A/4 == s.B/4 {
+			s.Value = 49
+		}
+	}
+	var err error
+	if in.Pairs, err = pairs.Judge(in.Table, pairs.Limits{}); err != nil {
+		t.Fatal(err)
+	}
+	covered := strings.Join(Judge(in).Covered, "; ")
+	if !strings.Contains(covered, "44.00 GB/s") || !strings.Contains(covered, "49.00 GB/s") {
+		t.Error(covered)
+	}
+}

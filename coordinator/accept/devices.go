@@ -79,7 +79,6 @@ type judgedDevice struct {
 // judgeDevices judges each device test by itself.
 func judgeDevices(p *profile.Profile, results []record.Result) (out []judgedDevice) {
 	byPeerKey := map[profile.DeviceType][]*record.Result{}
-	nodePorts := map[nodeMemory][]*record.Result{} // loopback results
 	var tests []int
 	for i := range results {
 		r := &results[i]
@@ -89,9 +88,6 @@ func judgeDevices(p *profile.Profile, results []record.Result) (out []judgedDevi
 		tests = append(tests, i)
 		key := profile.DeviceTypeOf(r)
 		byPeerKey[key] = append(byPeerKey[key], r)
-		if r.Op == record.NICLoopback && r.Limit != nil && profile.DeviceGBps(r) > 0 {
-			nodePorts[nodeMemoryOf(r)] = append(nodePorts[nodeMemoryOf(r)], r)
-		}
 	}
 	peers := map[profile.DeviceType]devicePeers{}
 	for key, rs := range byPeerKey {
@@ -101,7 +97,7 @@ func judgeDevices(p *profile.Profile, results []record.Result) (out []judgedDevi
 	for _, i := range tests {
 		r := &results[i]
 		alike := peers[profile.DeviceTypeOf(r)]
-		if f, ok := deviceFinding(p, r, alike, nodePorts[nodeMemoryOf(r)]); ok {
+		if f, ok := deviceFinding(p, r, alike); ok {
 			gbps := profile.DeviceGBps(r)
 			out = append(out, judgedDevice{index: i, result: r, gbps: gbps, peerGBps: alike.median, keepsUp: alike.includes(gbps), finding: f})
 		}
@@ -133,14 +129,6 @@ func newDevicePeers(rs []*record.Result) devicePeers {
 	return devicePeers{newPeerGroup(gbps), len(rs)}
 }
 
-// A nodeMemory is equal for tests of one node in one kind of memory.
-type nodeMemory struct {
-	node  string
-	inGPU bool
-}
-
-func nodeMemoryOf(r *record.Result) nodeMemory { return nodeMemory{r.Hosts[0], r.InGPU()} }
-
 // devicesOf returns the device of a test, and the GPU at its other end if there is one. Results of earlier releases
 // have only a label.
 func devicesOf(r *record.Result) (tested record.Device, others []record.Device) {
@@ -156,26 +144,7 @@ func devicesOf(r *record.Result) (tested record.Device, others []record.Device) 
 	}
 }
 
-// fasterLineRatio tells a port of a faster generation from one of the same. It is our choice: line rates usually double.
-const fasterLineRatio = 1.5
-
-// commonBottleneck returns the median bandwidth of the node's ports that have a higher line rate, if they are not
-// much faster than r. The bottleneck is then common to all, and not r's slot. Otherwise it returns 0.
-// For example, a 100 Gb/s port reaches 50 Gb/s, and the node's 400 Gb/s ports reach about the same.
-func commonBottleneck(r *record.Result, nodePorts []*record.Result) float64 {
-	var faster []float64
-	for _, o := range nodePorts {
-		if o.Limit.GBps > fasterLineRatio*r.Limit.GBps {
-			faster = append(faster, profile.DeviceGBps(o))
-		}
-	}
-	if len(faster) == 0 || straggler.LoopbackRate.Slow(profile.DeviceGBps(r), stats.Median(faster)) {
-		return 0
-	}
-	return stats.Median(faster)
-}
-
-func deviceFinding(p *profile.Profile, r *record.Result, peers devicePeers, nodePorts []*record.Result) (f record.Finding, ok bool) {
+func deviceFinding(p *profile.Profile, r *record.Result, peers devicePeers) (f record.Finding, ok bool) {
 	for _, t := range deviceTests {
 		if t.op == r.Op {
 			f.ID, ok = t.id, true
@@ -214,9 +183,6 @@ func deviceFinding(p *profile.Profile, r *record.Result, peers devicePeers, node
 	case limit != nil:
 		limit.SetExpected(&f)
 		p.WarnIfNear(limit, v, &f)
-	case r.Limit != nil && straggler.LoopbackRate.Slow(v, r.Limit.GBps) && commonBottleneck(r, nodePorts) > 0:
-		f.Want = fmt.Sprintf("about what the node's faster ports reach, %s: they share a bottleneck, so it is not this port's slot",
-			textfmt.Speed(commonBottleneck(r, nodePorts)))
 	case r.Limit != nil && straggler.LoopbackRate.Slow(v, r.Limit.GBps):
 		f.Verdict, f.Remedy = record.Warn, remedy
 		f.Want = fmt.Sprintf("at least %.0f %% of the port's %.0f Gb/s", straggler.LoopbackRate.Limit(100), 8*r.Limit.GBps)

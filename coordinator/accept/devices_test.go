@@ -45,8 +45,6 @@ func TestDevices(t *testing.T) {
 		{"a port for storage beside the profile's", p, []record.Result{loopbackResult("n0", "mlx5_8:1", "cuda", 97, 100)}, record.Pass, "no limit is known"},
 		{"such a port in a slow slot", p, []record.Result{loopbackResult("n0", "mlx5_8:1", "cuda", 53, 100), loopbackResult("n0", "mlx5_0:1", "cuda", 392, 400)},
 			record.Warn, "60 % of the port's 100 Gb/s"},
-		{"such a port where no port is faster",
-			p, []record.Result{loopbackResult("n0", "mlx5_8:1", "cuda", 53, 100), loopbackResult("n0", "mlx5_0:1", "cuda", 60, 400)}, record.Pass, "faster ports reach, 7.50 GB/s"},
 		{"GPU slot at half", p, []record.Result{hostToDeviceResult("n0", 3, 26)}, record.Fail, "Azure"},
 		{"GPU slot whole", p, []record.Result{hostToDeviceResult("n0", 3, 55)}, record.Pass, "Azure"},
 		{"just above, without a warning band", p, []record.Result{hostToDeviceResult("n0", 3, 49)}, record.Pass, "Azure"},
@@ -201,11 +199,7 @@ func TestVerdictOfADevice(t *testing.T) {
 		{"it failed, and another works", "a:fail", nil, loopbacksAt(0, 0, 0.5)},
 		{"below 60 % of the line", "a:warn:29.9/0", nil, loopbacksAt(50, 29.9)},
 		{"above 60 % of the line", "a:pass:30.1/0", nil, loopbacksAt(50, 30.1)},
-		{"a much faster port is as slow", "a:pass:0.5/0", nil, slices.Concat(loopbacksAt(50, 0.5), loopbacksAt(75.1, 0, 0, 0.8))},
-		{"half as fast again is not much faster", "a:warn:12/0", nil, slices.Concat(loopbacksAt(50, 12), loopbacksAt(75, 12))},
-		{"below 60 % of the faster ports", "a:warn:12/0", nil, slices.Concat(loopbacksAt(50, 12), loopbacksAt(100, 9, 20.1, 21))},
-		{"a port of unknown rate is not faster", "a:warn:12/0", nil, slices.Concat(loopbacksAt(50, 12), loopbacksAt(0, 12))},
-		{"a faster port excuses no noise", "a:unknown:31/0", nil, slices.Concat(loopbacksAt(50, 31, 35, 40, 45, 50), loopbacksAt(100, 31))},
+		{"a much faster port is as slow", "a:warn:0.5/0", nil, slices.Concat(loopbacksAt(50, 0.5), loopbacksAt(75.1, 0, 0, 0.8))},
 	} {
 		f := Devices(c.stated, c.results)[0]
 		expectThat(t, c.rule, c.want+" mlx5_0:1", foundAs(findingid.NICLoopback, f), f.Device)
@@ -214,23 +208,22 @@ func TestVerdictOfADevice(t *testing.T) {
 
 func TestWhichDevicesAreCompared(t *testing.T) {
 	for _, c := range []struct {
-		rule, want string // the first verdict with the other as a fifth peer, and as a faster port
+		rule, want string // the first verdict with the other as a fifth peer
 		other      func(*record.Result)
 	}{
-		{"the same", "fail pass", func(*record.Result) {}},
-		{"another node", "fail warn", func(r *record.Result) { r.Hosts = []string{"b"} }},
-		{"another model", "pass pass", func(r *record.Result) { r.Config[record.DeviceKind] = "x" }},
-		{"another size", "pass pass", func(r *record.Result) { r.Bytes++ }},
-		{"another line rate", "pass pass", func(r *record.Result) { r.Limit.GBps++ }},
-		{"another memory", "pass warn", func(r *record.Result) { r.Memory = "cuda" }},
-		{"another test", "pass warn", func(r *record.Result) { r.Op = record.HostToDevice }},
-		{"another scope", "pass warn", func(r *record.Result) { r.Scope = record.IntraScope }},
-		{"no node", "pass warn", func(r *record.Result) { r.Hosts = nil }},
+		{"the same", "fail", func(*record.Result) {}},
+		{"another node", "fail", func(r *record.Result) { r.Hosts = []string{"b"} }},
+		{"another model", "pass", func(r *record.Result) { r.Config[record.DeviceKind] = "x" }},
+		{"another size", "pass", func(r *record.Result) { r.Bytes++ }},
+		{"another line rate", "pass", func(r *record.Result) { r.Limit.GBps++ }},
+		{"another memory", "pass", func(r *record.Result) { r.Memory = "cuda" }},
+		{"another test", "pass", func(r *record.Result) { r.Op = record.HostToDevice }},
+		{"another scope", "pass", func(r *record.Result) { r.Scope = record.IntraScope }},
+		{"no node", "pass", func(r *record.Result) { r.Hosts = nil }},
 	} {
-		peers, ports := loopbacksAt(50, 40, 50, 50, 50, 50), slices.Concat(loopbacksAt(50, 12), loopbacksAt(100, 12))
+		peers := loopbacksAt(50, 40, 50, 50, 50, 50)
 		c.other(&peers[1])
-		c.other(&ports[1])
-		expectThat(t, c.rule, c.want, Devices(nil, peers)[0].Verdict, Devices(nil, ports)[0].Verdict)
+		expectThat(t, c.rule, c.want, Devices(nil, peers)[0].Verdict)
 	}
 	noisy := Devices(nil, loopbacksAt(0, 80, 90, 100, 110, 120))[0]
 	expectThat(t, "noise hides 3.5 × 1.4826 × 10 = 52 %", "[5 80 120 52]", numbersOfText(noisy.Want))

@@ -143,7 +143,7 @@ func slowAlike(faults []*fault) (alike []*fault, share float64) {
 // describeGroup says in which way the members are faulty, with the measurement of the first.
 func describeGroup(members []*fault) string {
 	p := members[0].root
-	state, part := "slow alike", p.finding.Subject
+	state, part := "equally slow", p.finding.Subject
 	if p.isDown() {
 		state = "down"
 	}

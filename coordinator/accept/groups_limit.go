@@ -86,7 +86,7 @@ func groupsOfBlocks(rest, _ []*fault) (groups []*faultGroup) {
 	groups = slices.DeleteFunc(groups, func(g *faultGroup) bool { return len(g.members) == 1 })
 	for _, g := range groups {
 		worst := g.worst()
-		g.got = fmt.Sprintf("%d blocks miss %.4g %s alike, by up to %s", len(g.members), worst.Limit, worst.Unit, textfmt.Percent(missOf(worst)))
+		g.got = fmt.Sprintf("%d blocks miss %.4g %s by up to %s", len(g.members), worst.Limit, worst.Unit, textfmt.Percent(missOf(worst)))
 	}
 	return groups
 }

@@ -64,7 +64,7 @@ func (in *Input) groupsBySwitch(rest, all []*fault) (groups []*faultGroup) {
 			delete(candidates, f.root.devices()[0])
 		}
 		groups = append(groups, &faultGroup{members: members, subject: name, got: "all its tested ports " + describeGroup(members),
-			cause:  name + ": its ports fail alike, and have no evidence of their own",
+			cause:  name + ": its ports all fail in the same way, and nothing points to the ports themselves",
 			remedy: "check that switch: its power, firmware, port settings and errors; then test again, before you swap any cable"})
 	}
 	return groups

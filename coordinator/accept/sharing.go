@@ -250,10 +250,14 @@ func (s *sharing) isOnMost(f *record.Finding) bool {
 	return t.lowest > 0 && rate >= t.lowest || isSlowerOnMost && rate >= ofPart
 }
 
-// anyPartReaches reports whether f is a speed limit that another part reaches, on the same node or on another.
-func (s *sharing) anyPartReaches(f *record.Finding) bool {
-	t, limit := s.trials[trialOf(f)], limitOf(f.Measured)
-	return t != nil && isSpeed(f) && limit > 0 && slices.ContainsFunc(t.rates, func(rate float64) bool { return rate >= limit })
+// standsOut reports whether other parts, on any node, reach the limit that f misses, or are clearly faster.
+func (s *sharing) standsOut(f *record.Finding) bool {
+	m, t := f.Measured, s.trials[trialOf(f)]
+	if m.Relative || t == nil {
+		return m.Relative
+	}
+	reachesLimit := func(rate float64) bool { return rate >= limitOf(m) }
+	return slices.ContainsFunc(t.rates, reachesLimit) || rateOf(m) < lowestAlike(t.rates)
 }
 
 // setsApart reports whether f is any other failure.
@@ -316,7 +320,7 @@ func (s *sharing) summary() string {
 		what = append(what, "fail "+countInWords(len(checks), "check"))
 	}
 	if limits == 0 {
-		return fmt.Sprintf("%s %s alike; suspect a setting", who, what[0])
+		return fmt.Sprintf("%s %s; suspect a setting", who, what[0])
 	}
 	what = append(what, "miss "+countInWords(limits, "limit"))
 	by, limit := "by", "limit"
@@ -326,7 +330,7 @@ func (s *sharing) summary() string {
 	if limits > 1 || anyLikePeers {
 		by = "by up to"
 	}
-	return fmt.Sprintf("%s %s alike, %s %s; suspect a setting or the %s", who, strings.Join(what, " and "), by, textfmt.Percent(worst), limit)
+	return fmt.Sprintf("%s %s %s %s; suspect a setting or the %s", who, strings.Join(what, " and "), by, textfmt.Percent(worst), limit)
 }
 
 func countInWords(n int, noun string) string {

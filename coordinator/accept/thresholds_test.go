@@ -41,9 +41,6 @@ func TestThresholdsOfRules(t *testing.T) {
 			in := Input{Profile: ports, Table: table, indexed: &index{pairKind: pairs.TestKind{Link: record.LinkVerbs}}}
 			return in.aboveLineRate() != nil
 		}, []float64{51.01}, []float64{50.99}},
-		"a faster port": {func(x float64) bool {
-			return commonBottleneck(loopback(10, 20), []*record.Result{loopback(10, x)}) > 0
-		}, []float64{30.1}, []float64{29.9}},
 		"a port of the profile": {func(x float64) bool { return ports.DeviceLimit(loopback(10, x)) != nil }, []float64{380.1}, []float64{379.9}},
 		"enough for two memories": {func(x float64) bool {
 			_, ok := memoryTestOf(&record.Result{Bytes: int64(x), Seconds: []float64{1}})

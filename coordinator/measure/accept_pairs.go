@@ -132,6 +132,7 @@ func (a *acceptRun) pairsOnNCCL(ctx context.Context, members []cluster.Member) e
 	})
 	for _, f := range found {
 		f.Subject += ", " + onNCCL.String()
+		f.Measured.Relative = true
 		if f.ID == findingid.Pairs {
 			f.ID = findingid.NCCL // must not stand in for the verdict of the pair stage
 		}

@@ -49,7 +49,7 @@ func sharedProblems() []sharedProblem {
 				}
 				return reply
 			}
-		}, "one limit alike, by 1.3 %"},
+		}, "one limit by 1.3 %"},
 		{"ports", func(sim *simcluster.Cluster, nodes int) {
 			sim.Bandwidth = func(from, to, rail int) float64 {
 				rate := simcluster.LineRate
@@ -63,7 +63,7 @@ func sharedProblems() []sharedProblem {
 				}
 				return rate
 			}
-		}, "one limit alike, by 2."},
+		}, "one limit by 2."},
 		{"no NVLS", func(sim *simcluster.Cluster, nodes int) {
 			healthy := sim.GPUs.Busbw
 			sim.GPUs.Busbw = func(group []int, groups int) float64 {
@@ -72,7 +72,7 @@ func sharedProblems() []sharedProblem {
 				}
 				return healthy(group, groups)
 			}
-		}, "one limit alike, by 21 %"},
+		}, "one limit by 21 %"},
 	}
 }
 
@@ -168,7 +168,7 @@ func TestFaultBesideASharedProblem(t *testing.T) {
 					if !isNamed || !strings.HasPrefix(got.Conclusion.Next, first.Remedy) {
 						t.Errorf("the first cause is %q, want %s %s", first.Text, bad, fault.part)
 					}
-					if said := got.Conclusion.Nodes; !strings.Contains(said, "failed ("+bad+")") || !strings.Contains(said, "alike") {
+					if said := got.Conclusion.Nodes; !strings.Contains(said, "failed ("+bad+")") || !strings.Contains(said, "suspect a setting") {
 						t.Errorf("headline %q", said)
 					}
 				})

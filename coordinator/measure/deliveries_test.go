@@ -396,6 +396,8 @@ func TestOneRuleForFewNodes(t *testing.T) {
 			func(d *delivery) { d.GPUs.NoNCCL = []int{0, 2, 3} }),
 		deliveryOf("a clear miss", "pfpp", []string{"limit"}, secondNodeAt(0.93)),
 		deliveryOf("a NIC of one of two", "uf", []string{"nic-loopback " + card}, loopback, faulty(narrowNIC, 0.8, 2, 1)),
+		deliveryOf("a cable between the only two", "uu", []string{"pairs swap the cable"}, faulty(badCable, 0.5, 2, 1),
+			limitOf("test: all_reduce, scope: global, engine: nccl, bytes: 1GiB", 1.1*simcluster.NCCLRate)),
 		deliveryOf("all NICs of the only node", "u", []string{"nic-loopback"}, loopback, faulty(narrowNIC, 0.8, allRails, 0)),
 	)
 }

@@ -108,8 +108,9 @@ func (t *Table) findLevel(w Direction, l Limits) (Level, bool) {
 	}
 	healthy := slices.DeleteFunc(slices.Clone(all), func(v float64) bool { return v < healthyShare*around })
 	healthy = t.standardLevel(w, topLevel(healthy, around), best, limit)
-	if k := len(healthy); limit == 0 && nodes < minNodes && !isMost(k, len(all)) && (!isAtLeastHalf(k, len(all)) || k < minSamples) &&
-		!t.isTwoPairsOfNodes() {
+	isSmallSet := limit == 0 && nodes < minNodes
+	isWellSupported := isMost(len(healthy), len(all)) || isAtLeastHalf(len(healthy), len(all)) && len(healthy) >= minSamples
+	if isSmallSet && !isWellSupported && !t.isTwoPairsOfNodes() {
 		// Among so few samples the best ones may be chance, so use all that worked.
 		if worked := slices.DeleteFunc(slices.Clone(all), func(v float64) bool { return v <= FailedGBps }); len(worked) > 0 {
 			healthy = worked
@@ -122,7 +123,7 @@ func (t *Table) findLevel(w Direction, l Limits) (Level, bool) {
 		}
 	}
 	tentative := false
-	if limit == 0 && nodes < minNodes && !t.OneMachine { // workers that compete for CPUs differ by chance
+	if isSmallSet && !t.OneMachine { // workers that compete for CPUs differ by chance
 		if s, ok := t.splitSlowNode(w); ok {
 			healthy, tentative = s.others, s.couldBeChance()
 		}
