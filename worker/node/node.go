@@ -236,18 +236,20 @@ func Query(ctx context.Context, runner []string, verb string) ([]byte, error) {
 	var out, errs limitedBuffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	if err := cmd.Run(); err != nil {
-		firstLine, _, _ := strings.Cut(errs.String(), "\n")
+		firstLine, _, _ := strings.Cut(errs.kept.String(), "\n")
 		return nil, fmt.Errorf("%w: %.300s", err, firstLine)
 	}
-	return out.Bytes(), nil
+	return out.kept.Bytes(), nil
 }
 
 // limitedBuffer is a buffer that discards what is written beyond maxOutput bytes.
-type limitedBuffer struct{ bytes.Buffer }
+type limitedBuffer struct {
+	kept bytes.Buffer // not embedded: io.Copy would call its ReadFrom instead of Write
+}
 
 func (l *limitedBuffer) Write(b []byte) (int, error) {
-	if room := maxOutput - l.Len(); room > 0 {
-		l.Buffer.Write(b[:min(room, len(b))])
+	if room := maxOutput - l.kept.Len(); room > 0 {
+		l.kept.Write(b[:min(room, len(b))])
 	}
 	return len(b), nil
 }

@@ -43,3 +43,10 @@ func TestReadStaysInItsCopy(t *testing.T) {
 		t.Error("no error for a directory that does not exist")
 	}
 }
+
+func TestQueryBoundsItsOutput(t *testing.T) {
+	out, err := Query(t.Context(), []string{"head", "-c", "20M"}, "/dev/zero")
+	if err != nil || len(out) != 16<<20 {
+		t.Errorf("Query kept %d bytes of 20 MiB (%v), want 16 MiB", len(out), err)
+	}
+}
