@@ -118,8 +118,8 @@ func (f *Form) detectDecimalMark(rows []row) error {
 		return fmt.Errorf("%w: line %d has %s and line %d has %s: write all numbers with one decimal mark", ErrAmbiguous,
 			comma.Line, one, point.Line, other)
 	case either != nil && comma == nil && point == nil && f.Sep != ';':
-		return fmt.Errorf("%w: line %d: the comma in %s could be a decimal mark or a thousands separator; write the number without a comma", ErrAmbiguous,
-			either.Line, doubt)
+		return fmt.Errorf("%w: line %d: the comma in %s could be a decimal mark or a thousands separator; write the number without a comma",
+			ErrAmbiguous, either.Line, doubt)
 	}
 	f.Comma = comma != nil || either != nil && point == nil
 	return nil
