@@ -113,9 +113,9 @@ func miswiredFindings(node, like []Cable, nodes int) (out []record.Finding) {
 			if d.Rail > c.Rail && !done[d.Rail] && ok && d.Leaf == right.Leaf && r.Leaf == c.Leaf {
 				done[d.Rail] = true
 				f.Subject = c.Device + " and " + d.Device
-				f.Got = fmt.Sprintf("rails %d and %d are swapped: on %s port %s and %s port %s", c.Rail, d.Rail, c.Leaf,
-					c.LeafPort, d.Leaf, d.LeafPort)
-				f.Want = fmt.Sprintf("%s and %s, to match %d other nodes", right.Leaf, r.Leaf, nodes)
+				f.Got = fmt.Sprintf("rails %d and %d are swapped: %s is on %s port %s, and %s on %s port %s", c.Rail, d.Rail,
+					c.Device, c.Leaf, c.LeafPort, d.Device, d.Leaf, d.LeafPort)
+				f.Want = fmt.Sprintf("%s on %s and %s on %s, to match %d other nodes", c.Device, right.Leaf, d.Device, r.Leaf, nodes)
 				f.Remedy = fmt.Sprintf("swap the two cables of %s, at the node or at the switches", c.Node)
 				break
 			}

@@ -101,7 +101,7 @@ func (w *printer) fact(label, text string) {
 		return
 	}
 	const indent = 11
-	w.term.Wrap(w.Buffer, fmt.Sprintf("%-*s", indent, label), strings.Repeat(" ", indent), text)
+	w.term.Wrap(w.Buffer, fmt.Sprintf("%-*s", indent, label), strings.Repeat(" ", indent+2), text)
 }
 
 // facts writes facts. A label that repeats is written once.
@@ -199,20 +199,20 @@ func bottleneckFacts(predictions []Prediction) []record.ModelFact {
 			if slices.Equal(counts, []string{"1"}) {
 				noun = " node: "
 			}
-			text = strings.Join(counts, ", ") + noun + text
+			text = strings.Join(counts, " or ") + noun + text
 		}
 		facts = append(facts, record.ModelFact{Label: "bottleneck", Text: text})
 	}
 	return facts
 }
 
-// bottleneckBySize returns a text such as "latency up to 8 MiB, then NIC".
+// bottleneckBySize returns a text such as "latency at sizes up to 8 MiB, then NIC".
 func bottleneckBySize(column []Prediction) string {
 	column = slices.SortedFunc(slices.Values(column), func(a, b Prediction) int { return cmp.Compare(a.asked(), b.asked()) })
 	var parts []string
 	for i := range len(column) - 1 {
 		if value := column[i].bottleneck(); value != column[i+1].bottleneck() {
-			parts = append(parts, value+" up to "+textfmt.Size(column[i].asked())+", ")
+			parts = append(parts, value+" at sizes up to "+textfmt.Size(column[i].asked())+", ")
 		}
 	}
 	if len(parts) > 0 {

@@ -12,7 +12,7 @@ import (
 )
 
 // unsafeText says what is wrong with the lines of an unsafe setting.
-const unsafeText = "forces an algorithm that fails in some groups, types or reductions"
+const unsafeText = "forces the algorithm even for groups, data types or reductions that cannot use it"
 
 // concludeAdvice leads with the advice and its gain. Its outcome decides the next step.
 func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {

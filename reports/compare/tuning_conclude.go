@@ -38,10 +38,12 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	advisesFile := a != nil && a.Setting == 0
 	if e, b := t.largest(func(b *Band, e *Entry) bool { return e.Setting == b.Winner && t.breaksJobs(e.Setting) }); e != nil {
 		text := "do not set " + t.label(e.Setting)
-		if !advisesFile {
+		if advisesFile {
+			text += " in place of the tuner file"
+		} else {
 			text += ", though it is " + t.changeAt(e, b)
 		}
-		findings = append(findings, text+": it "+unsafeText)
+		findings = append(findings, text+": the variable "+unsafeText)
 	}
 	c.Behind = strings.Join(findings, "; ")
 	switch {
