@@ -68,8 +68,8 @@ func (in *Input) advise(r *Report, retest *retester) advice {
 		return advice{findings: "a setup problem: " + r.SetupFault, remedy: in.SetupRemedy, command: retest.of(nil), isListed: true}
 	case fabric != nil && fabric.Verdict == r.Verdict:
 		return advice{findings: fabric.Subject + ": " + gotAndWant(*fabric), remedy: fabric.Remedy, command: retest.of(nil), isListed: true}
-	case r.Verdict == record.Unknown && in.lacksIdlePartners():
-		return advice{findings: "too few partners: other processes use the GPUs of the other nodes", command: retest.of(nil),
+	case r.Verdict == record.Unknown && in.lacksPartners(r):
+		return advice{findings: "too few partners: the other nodes are busy or faulty", command: retest.of(nil),
 			remedy: "free two nodes as partners, or five without a profile; busbw finds them, or name them with " +
 				hostFlag("--nodelist", retest.open) + ",NODE1,NODE2"}
 	case r.Verdict == record.Unknown:

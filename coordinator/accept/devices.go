@@ -126,7 +126,7 @@ func newDevicePeers(rs []*record.Result) devicePeers {
 			gbps = append(gbps, v)
 		}
 	}
-	return devicePeers{newPeerGroup(gbps), len(rs)}
+	return devicePeers{peersInTest(rs[0], gbps), len(rs)}
 }
 
 // devicesOf returns the device of a test, and the GPU at its other end if there is one. Results of earlier releases
@@ -186,7 +186,7 @@ func deviceFinding(p *profile.Profile, r *record.Result, peers devicePeers) (f r
 	case r.Limit != nil && straggler.LoopbackRate.Slow(v, r.Limit.GBps):
 		f.Verdict, f.Remedy = record.Warn, remedy
 		f.Want = fmt.Sprintf("at least %.0f %% of the port's %.0f Gb/s", straggler.LoopbackRate.Limit(100), 8*r.Limit.GBps)
-	case len(peers.gbps) < straggler.MinPeers:
+	case peers.isTooSmall():
 		f.Want = fmt.Sprintf("no limit is known, and too few such devices to compare (%d)", len(peers.gbps))
 	case peers.isNoisy():
 		f.Verdict, f.Want = record.Unknown, noiseText(peers.gbps, peers.margin/peers.median)

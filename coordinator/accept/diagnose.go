@@ -35,6 +35,7 @@ type diagnosis struct {
 	hostGBps          float64          // of the culprit in host memory; 0: not measured
 	test              *judgedDevice    // of the device by itself: for a port, its loopback; nil: there is none
 	checks            []record.Finding // the node's failures and warnings about this part
+	behindUplinks     bool             // see mayBeBehindUplinks
 	slowAlike         int              // the number of devices of its type, if all are slow
 	overTCP           tcpLimit         // of a culprit that is every pair
 	lineGBps          float64          // of its ports; 0 if unknown
@@ -87,6 +88,7 @@ func (in *Input) explain(nodes []string, findings ...[]record.Finding) []*fault 
 			}
 			if p.culprit != nil && p.diagnosis.hasCause() {
 				p.diagnosis.annotate(p.culprit)
+				p.finding.Measured.OfPaths = p.diagnosis.cause == nodeOrUplinks
 			}
 		}
 		if f.group == nil {
@@ -176,7 +178,7 @@ func (in *Input) diagnoseCulprit(c *pairs.Culprit, checks []record.Finding) *dia
 		d.rule, d.healthyGBps, d.lineGBps, d.overTCP = allAlike, c.Want, in.lineGBps(), in.tcpLimit()
 		d.cause, d.confidence = d.causeOfAllPairs()
 	case isPortOrNode(c) && usesPorts && c.Verdict != record.Unknown:
-		d.rule, d.test = slowPort, in.loopbackOf(c)
+		d.rule, d.test, d.behindUplinks = slowPort, in.loopbackOf(c), in.mayBeBehindUplinks(c)
 		d.cause, d.confidence, d.check = d.causeOfPort()
 	case (c.Kind == pairs.Leaf || c.Kind == pairs.Undecided) && d.isFastInHostMemory():
 		d.rule, d.cause, d.confidence = gpuDirect, gpuDirectPath, high

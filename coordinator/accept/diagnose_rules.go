@@ -35,6 +35,7 @@ const (
 	sendingSide
 	halfWidth
 	quarterWidth
+	nodeOrUplinks
 
 	oneMachine
 	tcpInsteadOfRDMA
@@ -135,6 +136,8 @@ func (d *diagnosis) causeOfPort() (reason, string, *record.Finding) {
 		return cableWithErrors, medium, errors
 	case setting != nil && !d.isFastAlone():
 		return tuning, medium, setting
+	case d.behindUplinks:
+		return nodeOrUplinks, medium, nil
 	}
 	cause, confidence := d.causeFromRate()
 	return cause, confidence, nil

@@ -89,6 +89,9 @@ func (d *diagnosis) text() (cause, remedy string) {
 		return "about half" + lanesDown, lanesRemedy
 	case quarterWidth:
 		return "a quarter" + lanesDown, lanesRemedy
+	case nodeOrUplinks:
+		return "the uplinks to its partners, or the node: all its ports are slow, and no partner is known to share its leaf switch",
+			"free a partner on the same leaf switch, and name each node's switch with --leaves"
 	case oneMachine:
 		return "the nodes are workers on one machine: they share its CPUs, memory and loopback interface",
 			"measure between machines, or use a limit for one machine"

@@ -12,7 +12,6 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
 
@@ -222,7 +221,7 @@ func (in *Input) portVerdict(node string, m record.Measured) record.Verdict {
 // measured returns bandwidth v beside the limit that the peers set, if they set one.
 func (g peerGroup) measured(test string, v float64) record.Measured {
 	m := record.Measured{Test: test, Unit: "GB/s", Value: v}
-	if len(g.gbps) >= straggler.MinPeers && !g.isNoisy() {
+	if g.setsLimit() {
 		m.Limit, m.Relative = g.limit(), true
 	}
 	return m

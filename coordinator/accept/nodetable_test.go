@@ -167,6 +167,6 @@ func TestMeasuredValueHasTheLimitThatDecides(t *testing.T) {
 		m := deviceMeasured(&r, &profile.Limit{AtLeast: 40, Unit: "GB/s"}, five)
 		expectValues(t, want, m.Limit, m.Relative)
 	}
-	four, noisy := peerGroup{five.gbps[:4], 50, 5}, peerGroup{five.gbps, 50, 20}
+	four, noisy := peerGroup{gbps: five.gbps[:4], median: 50, margin: 5}, peerGroup{gbps: five.gbps, median: 50, margin: 20}
 	expectValues(t, "0 0", four.measured("t", 41).Limit, noisy.measured("t", 41).Limit)
 }

@@ -3,8 +3,10 @@ package accept
 import (
 	"slices"
 
+	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -71,10 +73,20 @@ func (r *Report) AllExcluded() bool {
 	})
 }
 
-// lacksIdlePartners reports whether the pairs have no verdict, and a busy partner remains because none could replace it.
-func (in *Input) lacksIdlePartners() bool {
+// lacksPartners reports whether a test has no verdict, and a busy or faulty partner remains because none could replace it.
+func (in *Input) lacksPartners(r *Report) bool {
 	isBusy := func(node string) bool { return in.Untested[node].Skipped }
-	return slices.ContainsFunc(in.Partners, isBusy) && (in.Pairs == nil || in.Pairs.Doubt != "")
+	if slices.ContainsFunc(in.Partners, isBusy) && (in.Pairs == nil || in.Pairs.Doubt != "") {
+		return true
+	}
+	return len(r.Partners) > 0 && sliceutil.All(r.Partners, func(n NodeReport) bool { return r.Unfit(&n) != "" })
+}
+
+// mayBeBehindUplinks reports whether slow uplinks would explain a culprit: it is a whole node that joins a running cluster,
+// and no other tested node is known to share its leaf switch.
+func (in *Input) mayBeBehindUplinks(c *pairs.Culprit) bool {
+	isOnAllRails := c.Kind == pairs.Node && in.Table != nil && in.Table.Rails > 1
+	return in.isReplacement() && isOnAllRails && !in.Table.HasNeighbour(c.Nodes[0])
 }
 
 // AloneText says what the acceptance of a single node leaves open.

@@ -16,6 +16,7 @@ import (
 type peerGroup struct {
 	gbps           []float64
 	median, margin float64 // a peer is slow below median − margin
+	fixedMargin    bool    // margin does not rest on an estimate of their noise
 }
 
 func newPeerGroup(gbps []float64) peerGroup {
@@ -24,7 +25,22 @@ func newPeerGroup(gbps []float64) peerGroup {
 	}
 	const e = straggler.PeerBandwidth
 	median := e.Typical(gbps)
-	return peerGroup{gbps, median, max(e.Margin()*median, e.Deviations()*e.Noise(gbps, median))}
+	return peerGroup{gbps: gbps, median: median, margin: max(e.Margin()*median, e.Deviations()*e.Noise(gbps, median))}
+}
+
+// minSteadyBytes is the size from which a transfer in GPU memory depends on the links, and not on the load of the CPUs.
+// It is our choice, and the default size of the loopback test.
+const minSteadyBytes = 8 << 20
+
+// peersInTest returns the group of the parts that ran the test of r. A steady test compares even two parts.
+func peersInTest(r *record.Result, gbps []float64) peerGroup {
+	isSteady := r.InGPU() && r.Bytes >= minSteadyBytes && !r.OneMachine
+	isFew := len(gbps) > 1 && len(gbps) < straggler.MinPeers
+	if !isSteady || !isFew {
+		return newPeerGroup(gbps)
+	}
+	median := straggler.FewPeers.Typical(gbps)
+	return peerGroup{gbps: gbps, median: median, margin: straggler.FewPeers.Margin() * median, fixedMargin: true}
 }
 
 // limit returns the lowest bandwidth that is not slow.
@@ -32,15 +48,15 @@ func (g peerGroup) limit() float64 { return g.median - g.margin }
 
 func (g peerGroup) isNoisy() bool { return g.margin > straggler.MaxNoiseShare*g.median }
 
-// isSlow reports whether v is below the limit of enough peers that agree with each other.
-func (g peerGroup) isSlow(v float64) bool {
-	return len(g.gbps) >= straggler.MinPeers && !g.isNoisy() && v < g.limit()
-}
+func (g peerGroup) isTooSmall() bool { return len(g.gbps) < straggler.MinPeers && !g.fixedMargin }
 
-// includes reports whether v reaches the limit of enough peers that agree with each other.
-func (g peerGroup) includes(v float64) bool {
-	return len(g.gbps) >= straggler.MinPeers && !g.isNoisy() && v >= g.limit()
-}
+// setsLimit reports whether there are enough peers, and they agree with each other.
+func (g peerGroup) setsLimit() bool { return !g.isTooSmall() && !g.isNoisy() }
+
+func (g peerGroup) isSlow(v float64) bool { return g.setsLimit() && v < g.limit() }
+
+// includes reports whether v is within the noise of the peers.
+func (g peerGroup) includes(v float64) bool { return g.setsLimit() && !g.fixedMargin && v >= g.limit() }
 
 // compare returns the Got and Want of a finding about bandwidth v. peers names the members: "nodes".
 func (g peerGroup) compare(v float64, peers string) (got, want string) {
@@ -64,11 +80,11 @@ func (in *Input) peerFindings() (out []record.Finding) {
 			continue
 		}
 		vs := profile.GroupBusbw(r, op)
-		peers := newPeerGroup(vs)
 		if r.Scope == record.BlockScope {
-			out = append(out, slowBlocks(r, peers, warned)...)
+			out = append(out, slowBlocks(r, newPeerGroup(vs), warned)...)
 			continue
 		}
+		peers := peersInTest(r, vs)
 		subject := fmt.Sprintf("%s inside the node, %s", r.Op, profile.Size(r.Bytes))
 		if r.Engine == record.NCCLEngine {
 			subject += ", on NCCL"
@@ -81,7 +97,7 @@ func (in *Input) peerFindings() (out []record.Finding) {
 			switch {
 			case peers.isNoisy():
 				f.Verdict, f.Want = record.Unknown, noiseText(vs, peers.margin/peers.median)
-			case len(vs) < straggler.MinPeers:
+			case peers.isTooSmall():
 				f.Want = fmt.Sprintf("no limit in the profile, and too few nodes to compare (%d)", len(vs))
 			case peers.isSlow(v):
 				f.Verdict = record.Fail

@@ -16,7 +16,8 @@ func TestNodeAgainstItsPeers(t *testing.T) {
 		gbps       []float64
 	}{
 		{"alone", "a:pass:50/0", []float64{50}},
-		{"four are too few", "a:pass:50/0", []float64{50, 100, 100, 100}},
+		{"one of four, below 85 %", "a:fail:84.9/85", []float64{84.9, 100, 100, 100}},
+		{"one of two, above 85 %", "a:pass:85.1/85", []float64{85.1, 100}},
 		{"below 95 %", "a:fail:94.9/95", []float64{94.9, 100, 100, 100, 100}},
 		{"above 95 %", "a:pass:95.1/95", []float64{95.1, 100, 100, 100, 100}},
 		{"noise widens the margin", "a:pass:90/89.62", []float64{90, 98, 100, 101, 102}},
@@ -56,5 +57,19 @@ func TestEachSlowBlockWarnsOnce(t *testing.T) {
 		8: "[a b c d] [e f g h]"} {
 		r := &record.Result{Groups: 2, Hosts: hosts[:nodes]}
 		expectThat(t, "blocks of earlier releases are a power of two", want, blockHosts(r, 0), blockHosts(r, 1))
+	}
+}
+
+func TestFewNodesAreComparedOnlyInSteadyTests(t *testing.T) {
+	for name, change := range map[string]func(*record.Result){
+		"host memory": func(r *record.Result) { r.Memory = record.MemoryHost },
+		"4 MiB":       func(r *record.Result) { r.Bytes = 4 << 20 },
+		"one machine": func(r *record.Result) { r.OneMachine = true },
+	} {
+		r := blockResult([]string{"a", "b", "c", "d"}, 8, 1<<30, 50, 100, 100, 100)
+		r.Scope = record.IntraScope
+		change(&r)
+		slowest := (&Input{Results: []record.Result{r}}).peerFindings()[0]
+		expectThat(t, name, "pass 0", slowest.Verdict, slowest.Measured.Limit)
 	}
 }

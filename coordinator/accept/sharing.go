@@ -68,7 +68,7 @@ func missOf(m record.Measured) float64 { return math.Abs(m.Value/m.Limit - 1) }
 // lowestAlike returns the lowest rate that does not stand out from rates, which must not be empty. Among few or noisy
 // ones, only a large loss against the better ones does.
 func lowestAlike(rates []float64) float64 {
-	if g := newPeerGroup(rates); len(rates) >= straggler.MinPeers && !g.isNoisy() {
+	if g := newPeerGroup(rates); g.setsLimit() {
 		return g.limit()
 	}
 	upperQuartile := slices.Sorted(slices.Values(rates))[len(rates)*3/4] // our choice: it is healthy even if most are slow

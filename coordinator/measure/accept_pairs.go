@@ -126,8 +126,9 @@ func (a *acceptRun) pairsOnNCCL(ctx context.Context, members []cluster.Member) e
 	}
 	// With queue pairs, a node passes only if RDMA writes have cleared its ports. Without them, the pair stage used TCP.
 	overRDMA := !slices.ContainsFunc(members, func(m cluster.Member) bool { return !a.abilities[m.ID].QueuePairs })
+	wereTooFew := a.input.Pairs != nil && len(a.input.Pairs.Levels) > 0 && a.input.Pairs.Levels[0].TooFewNodes()
 	found, _, err := a.extraPairs(ctx, members, onNCCL, "pairs-nccl.jsonl.zst", func(p *pairRun) {
-		p.limits = func(_, _ string) pairs.Limits { return pairs.Limits{PortsTested: overRDMA} }
+		p.limits = func(_, _ string) pairs.Limits { return pairs.Limits{PortsTested: overRDMA && !wereTooFew} }
 		p.opts.Rounds = min(ncclPairRounds, cmp.Or(p.opts.Rounds, ncclPairRounds))
 	})
 	for _, f := range found {

@@ -402,6 +402,57 @@ func TestOneRuleForFewNodes(t *testing.T) {
 	)
 }
 
+// No limit applies to these tests, so only the other nodes show that the last one is slow.
+func TestSlowNodeAmongFewWithoutALimit(t *testing.T) {
+	inside := func(share float64) func(*delivery) {
+		return func(d *delivery) {
+			d.opts.Bytes = 8 << 20
+			d.GPUs.Busbw = func(nodes []int, _ int) float64 {
+				if slices.Equal(nodes, []int{d.Nodes - 1}) {
+					return share * simcluster.NCCLRate
+				}
+				return simcluster.NCCLRate
+			}
+		}
+	}
+	inNCCLPairs := func(share float64) func(*delivery) {
+		return func(d *delivery) { d.Levels = simcluster.Levels{NodesPerSwitch: d.Nodes - 1, Loss: 1 - share} }
+	}
+	var cases []deliveryCase
+	for _, others := range []string{"pp", "ppp"} {
+		cases = append(cases,
+			deliveryOf("inside, at 80 %", others+"f", []string{"node-speed NVLinks"}, inside(0.8)),
+			deliveryOf("in NCCL's pairs, at 70 %", others+"f", []string{"nccl"}, inNCCLPairs(0.7)),
+			deliveryOf("inside, at 90 %", others+"p", nil, inside(0.9)),
+			deliveryOf("in NCCL's pairs, at 83 %", others+"p", nil, inNCCLPairs(0.83)))
+	}
+	checkDeliveries(t, append(cases, deliveryOf("one of two", "uf", []string{"node-speed NVLinks"}, inside(0.8)))...)
+}
+
+// The fifth node is alone in its rack, so its partners cannot tell it from its uplinks.
+func TestReplacedNodeThatIsSlowOnAllRails(t *testing.T) {
+	const neighbour = "pairs the same leaf switch"
+	slow := faulty(badCable, 0.7, allRails, 4)
+	checkDeliveries(t,
+		deliveryOf("alone in its rack", "----u", []string{neighbour}, retestOf(4), slow, racksOfFour),
+		deliveryOf("beside a healthy node", "----f-", []string{"pairs"}, retestOf(4), slow, racksOfFour),
+		deliveryOf("the racks are not known", "----u-", []string{neighbour}, retestOf(4), slow),
+		deliveryOf("slow in loopback too", "----f", []string{"nic-loopback"}, retestOf(4), faulty(narrowNIC, 0.7, allRails, 4), racksOfFour),
+	)
+}
+
+func TestOnlyPartnerIsFaulty(t *testing.T) {
+	simulate(t, "accept", func(t *testing.T) {
+		sim, o := gpuAcceptance(t, 2, 4, "")
+		o.PairTests, o.Only, o.MinGBps, o.MinBothGBps = quickPairTests(), []string{simcluster.Host(0)}, 40, 40
+		plantParts(sim, partFault{kind: narrowNIC, node: 1, index: 2, share: 0.5})
+		got := mustAccept(t, sim, o)
+		if statusLetters(got.Report) != "u" || !strings.Contains(got.Conclusion.Next, "free two nodes") {
+			t.Error(screenOf(t, got.Report))
+		}
+	})
+}
+
 func TestNoiseUnderAWrongLimitBlamesNoNode(t *testing.T) {
 	for _, seed := range skiptest.First(1, []uint64{0, 1, 2, 3, 4, 5, 6, 7}) {
 		simulate(t, fmt.Sprint(seed), func(t *testing.T) {

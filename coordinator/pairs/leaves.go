@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -127,6 +128,12 @@ func (l *locator) checkWithinLeaf(g switchPorts, cu *Culprit) {
 		cu.Why = []string{fmt.Sprintf("%s: its nodes are slow with those of other leaves (%s) and fast with each other (%s)",
 			g.leaf, formatGBps(cu.GBps), formatGBps(v))}
 	}
+}
+
+// HasNeighbour reports whether another node of the table is known to be on the leaf switch of a node.
+func (t *Table) HasNeighbour(node string) bool {
+	own := t.leaf(slices.Index(t.Nodes, node))
+	return own != "" && sliceutil.Count(t.Leaf, func(leaf string) bool { return leaf == own }) > 1
 }
 
 // leafPair is two leaf switches, in alphabetical order.

@@ -67,7 +67,7 @@ type Level struct {
 	source     string    // of the absolute limit
 	margin     float64   // fraction below Typical from which a sample is slow
 	upper      float64   // median of the pairs against which Typical would be slow; NaN if there are none
-	fewNodes   bool      // fewer than minNodes nodes were measured
+	fewNodes   bool      // too few nodes were measured to tell a slow one from chance
 	tentative  bool      // the level leaves out a node whose few pairs may be slow by chance
 	undirected bool      // see Table.Undirected
 	oneMachine bool      // see Table.OneMachine
@@ -135,6 +135,7 @@ func (t *Table) findLevel(w Direction, l Limits) (Level, bool) {
 	lv.Relative = !lv.fewNodes || lv.Absolute == 0
 	lv.setMargin(straggler.PairBandwidth.NoisyMargin(lv.Noise / lv.Typical))
 	if l.PortsTested {
+		lv.fewNodes = lv.fewNodes && t.OneMachine // the wide margin allows for chance
 		lv.setMargin(max(lv.margin, maxLevelGap))
 	}
 	return lv, true

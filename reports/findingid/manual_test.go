@@ -25,7 +25,8 @@ const (
 	tableHeader = "The column \"fault of\" says whose fault a failure is"
 	tableIntro  = tableHeader + ". A node's [status](verdicts.md#taking-nodes-out-of-service) depends on it.\n" +
 		"*Below its peers* means more than {straggler.PeerBandwidth*100} % below the median of {straggler.MinPeers} or more parts of its type; " +
-		"noise widens that margin.\n\n| id | fault of | meaning | limit | fix |\n|---|---|---|---|---|\n"
+		"noise widens that margin. Among fewer parts, it is {straggler.FewPeers*100} % for large transfers in GPU memory.\n\n" +
+		"| id | fault of | meaning | limit | fix |\n|---|---|---|---|---|\n"
 )
 
 var (

@@ -81,7 +81,7 @@ type Measured struct {
 	Relative bool
 	// Kept is the fraction of its earlier rate that a part kept when it slowed down. There is no Value then.
 	Kept float64
-	// OfPaths means that a port that slowed down stayed fast with some partners.
+	// OfPaths means that the paths to its partners can explain why a part is slow, as when it stays fast with some of them.
 	OfPaths bool
 
 	Heading string // short; equal for findings about the same result, which share a column of the node table

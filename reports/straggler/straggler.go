@@ -43,6 +43,7 @@ const (
 	Drift
 	DriftSpike
 	PeerBandwidth
+	FewPeers
 	GPUCompute
 	SharedLink
 	LineRate
@@ -172,6 +173,11 @@ var thresholds = [numEvidence]threshold{
 		What:   "bandwidth of a device, node or block of nodes in an acceptance, against five or more of its type",
 		Metric: Bandwidth, Margin: 0.05, Deviations: 3.5,
 		Reason: "as for pairs: identical hardware has very little noise",
+	},
+	FewPeers: {
+		What:   "bandwidth of a device or node in an acceptance, at 8 MiB or more in GPU memory, among two to four of its type",
+		Metric: Bandwidth, Margin: 0.15, Median: Upper,
+		Reason: "so few values give no estimate of the noise, so the margin is three times as wide",
 	},
 	GPUCompute: {
 		What:   "compute rate of a GPU in the soak, against the GPUs of its model",
