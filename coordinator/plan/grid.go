@@ -206,17 +206,14 @@ func bottleneckFacts(predictions []Prediction) []record.ModelFact {
 	return facts
 }
 
-// bottleneckBySize returns a text such as "latency at sizes up to 8 MiB, then NIC".
+// bottleneckBySize returns a text such as "latency at sizes up to 8 MiB; then NIC".
 func bottleneckBySize(column []Prediction) string {
 	column = slices.SortedFunc(slices.Values(column), func(a, b Prediction) int { return cmp.Compare(a.asked(), b.asked()) })
 	var parts []string
 	for i := range len(column) - 1 {
 		if value := column[i].bottleneck(); value != column[i+1].bottleneck() {
-			parts = append(parts, value+" at sizes up to "+textfmt.Size(column[i].asked())+", ")
+			parts = append(parts, value+" at sizes up to "+textfmt.Size(column[i].asked())+"; then ")
 		}
-	}
-	if len(parts) > 0 {
-		parts = append(parts, "then ")
 	}
 	return strings.Join(parts, "") + column[len(column)-1].bottleneck()
 }
