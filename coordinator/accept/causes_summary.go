@@ -38,6 +38,9 @@ func gotAndWant(f record.Finding) string {
 	return f.Got + ", expected " + want
 }
 
+// beforeCause joins a measurement and its cause in one line.
+const beforeCause = "; likely cause: "
+
 // describeCulprit returns the parts of a sentence about a culprit of the pair tests: "n3", " mlx5_2:1" or "", and
 // " runs at …", with the likely cause.
 func (in *Input) describeCulprit(c *pairs.Culprit) (who, port, what string) {
@@ -51,7 +54,7 @@ func (in *Input) describeCulprit(c *pairs.Culprit) (who, port, what string) {
 		others = "the typical pair at"
 	}
 	got, usual := textfmt.Distinct(c.GBps, typical)
-	rates := fmt.Sprintf("at %s GB/s, %s %s (%.0f %%)", got, others, usual, 100*c.GBps/typical)
+	rates := fmt.Sprintf("at %s GB/s (%.0f %%), %s %s", got, 100*c.GBps/typical, others, usual)
 	if c.GBps*1000 < typical {
 		rates = fmt.Sprintf("at nearly 0 GB/s, %s %s", others, textfmt.PreciseRate(typical))
 	}
@@ -91,7 +94,7 @@ func (in *Input) describeCulprit(c *pairs.Culprit) (who, port, what string) {
 	case c.Wrong:
 		what = " returned wrong data"
 	case c.Cause != "" && c.CauseConfidence != record.ConfidenceLow:
-		what += "; " + c.Cause
+		what += beforeCause + c.Cause
 	}
 	return who, port, what
 }

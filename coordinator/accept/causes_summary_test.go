@@ -42,17 +42,17 @@ func TestPartAndRatesOfACulprit(t *testing.T) {
 		who, port, what := in.describeCulprit(new(variantOf(c, change)))
 		expectValues(t, want, who, port, statedNumbers(what))
 	}
-	const rates = " [14 50 28]"
+	const rates = " [14 28 50]"
 	port, every := culpritAt14(pairs.Port, "a", 1), culpritAt14(pairs.All, "")
 	expect("a mlx5_1:1"+rates, port, nil)
 	expect("z rail 2"+rates, culpritAt14(pairs.Port, "z", 2), nil)
 	expect("a"+rates, culpritAt14(pairs.Port, "a"), nil)
 	expect("a"+rates, culpritAt14(pairs.Node, "a", 1), nil)
 	expect("a x:2 [1]", port, func(c *pairs.Culprit) { c.Down = "x:2" })
-	expect("a mlx5_1:1 [0.05 50 0]", port, func(c *pairs.Culprit) { c.GBps = 0.05 })
+	expect("a mlx5_1:1 [0.05 0 50]", port, func(c *pairs.Culprit) { c.GBps = 0.05 })
 	expect("a mlx5_1:1 [0 50]", port, func(c *pairs.Culprit) { c.GBps = 0.04999 })
 	expect("a mlx5_1:1 []", port, func(c *pairs.Culprit) { c.Wrong = true })
-	expect("a mlx5_1:1 [14 50 28 7]", port, func(c *pairs.Culprit) { c.Cause, c.CauseConfidence = "7", medium })
+	expect("a mlx5_1:1 [14 28 50 7]", port, func(c *pairs.Culprit) { c.Cause, c.CauseConfidence = "7", medium })
 	expect("a mlx5_1:1"+rates, port, func(c *pairs.Culprit) { c.Cause, c.CauseConfidence = "7", low })
 	expect("a or b mlx5_1:1"+rates, culpritAt14(pairs.Undecided, "a b", 1), nil)
 	expect("a or e rail 1"+rates, culpritAt14(pairs.Undecided, "a e", 1), nil)

@@ -94,7 +94,7 @@ func (in *Input) describe(fault *fault) Cause {
 	}
 	if p.diagnosis.addsToFinding() {
 		cause, remedy := p.diagnosis.text()
-		c.what, c.Remedy = c.what+"; "+cause, remedy
+		c.what, c.Remedy = c.what+beforeCause+cause, remedy
 	}
 	for _, q := range fault.symptoms {
 		isOnePort := q.culprit != nil && !q.ofSeveral && len(q.places) == 1
@@ -366,7 +366,7 @@ func (c *Cause) line() string {
 	if len(c.Nodes) != 1 || c.Part == "" || !hasValue(m) || m.Limit == 0 {
 		text := c.Text
 		if cause, _, _ := c.likelyCause(); cause != "" {
-			text = strings.Replace(text, "; "+textfmt.OneLine(cause), "", 1)
+			text = strings.Replace(text, beforeCause+textfmt.OneLine(cause), "", 1)
 		}
 		if culprit != nil && culprit.Kind != pairs.All && hasValue(m) {
 			text += "; expected " + p.finding.Want

@@ -69,19 +69,19 @@ func (in *Input) covered(r *Report) (out []string) {
 	case r.Coverage != nil:
 		out = append(out, r.Coverage.String())
 	default:
-		out = append(out, "all limits that apply")
+		out = append(out, "all applicable limits of the profile")
 	}
 	if origin := in.Profile.Origin(); origin != "" {
 		out = append(out, origin)
 	}
 	var done []string
-	for _, s := range r.Stages {
+	for i, s := range r.Stages {
 		if s.Ran {
-			done = append(done, s.Name)
+			done = append(done, fmt.Sprintf("(%d) %s", i+1, s.Name))
 		}
 	}
 	if done != nil {
-		out = append(out, "stages: "+strings.Join(done, ", "))
+		out = append(out, "the stages "+strings.Join(done, ", "))
 	}
 	return out
 }

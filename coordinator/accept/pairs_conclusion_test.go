@@ -31,10 +31,11 @@ func TestConcludePairs(t *testing.T) {
 	}{
 		{"healthy", 48, nil, "--local 6x1", "PASS: all 6 nodes passed", "none", ""},
 		{"a third, and nothing read of the node", 16.1, nil, "--join 10.0.0.1 --secret-file key", "FAIL: 1 of 6 nodes failed (n2)",
-			"n2 rail 1 runs at 16.10 GB/s, the others at 48.00 (34 %)",
+			"n2 rail 1 runs at 16.10 GB/s (34 %), the others at 48.00",
 			"look for the cause on n2, under load (busbw check --watch 10s); then busbw pairs --join 10.0.0.1 --secret-file key --only n2"},
 		{"what a slot carries", 14, nil, "", "FAIL: 1 of 6 nodes failed (n2)",
-			"n2 rail 1 runs at 14.00 GB/s, the others at 48.00 (29 %); probably the PCIe slot: 112 Gb/s is what Gen3 x16 or Gen4 x8 or Gen5 x4 carries",
+			"n2 rail 1 runs at 14.00 GB/s (29 %), the others at 48.00; likely cause: " +
+				"probably the PCIe slot: 112 Gb/s is what Gen3 x16 or Gen4 x8 or Gen5 x4 carries",
 			"read current_link_speed and current_link_width of the NIC and its upstream bridges, under load; then busbw pairs --join NODE --secret-file KEY --only n2"},
 		{"a node that could not be measured",
 			48, []record.Finding{{ID: "launch", Verdict: record.Fail, Node: "n9", Subject: "ranks", Got: "no memory", Remedy: "ulimit -l unlimited"}}, "--local 6x1",
@@ -103,7 +104,7 @@ func TestConcludeAcceptance(t *testing.T) {
 	in.Findings = []record.Finding{finding("n3", "pcie-link", "mlx5_0", "16.0 GT/s PCIe x8"), finding("n5", "memlock", "locked memory", "64 KiB")}
 	c = Judge(in).Conclusion
 	if c.Nodes != "FAIL: 1 of 6 nodes failed (n3); 1 of 6 nodes did not pass (n5)" ||
-		c.Behind != "n3 runs at 14.00 GB/s, the others at 48.00 (29 %); "+
+		c.Behind != "n3 runs at 14.00 GB/s (29 %), the others at 48.00; likely cause: "+
 			"PCIe slot: mlx5_0 runs as Gen4 x8, which carries 112 Gb/s; also n5: locked memory" ||
 		withoutDelivery(c.Next) != "reseat the card or move it to a full-speed slot; check the bifurcation and link speed in the BIOS; "+
 			"then busbw accept --join a --secret-file k --only n3,n5" {
@@ -328,7 +329,7 @@ func TestConclusionNamesWhatIsOpen(t *testing.T) {
 			"PASS: all 8 nodes passed; 2 pairs unknown", "unknown: n2 with n3 reaches 47.00 GB/s, below 48.00 GB/s, the slowest of 2"},
 		{"healthy", 8, nil, 0, "no slow node, NIC, cable or path was found", "PASS: all 8 nodes passed", "none"},
 		{"one of three nodes", 3, map[string]float64{"n0 n2": 25, "n1 n2": 25}, 0, "UNKNOWN  node: n2",
-			"UNKNOWN: none of 3 nodes could be verified", "unknown: n2 runs at 25.00 GB/s, the others at 49.00 (51 %), but fewer"},
+			"UNKNOWN: none of 3 nodes could be verified", "unknown: n2 runs at 25.00 GB/s (51 %), the others at 49.00, but fewer"},
 		{"two nodes", 2, nil, 0, "per pair: 1 measurement, ", "UNKNOWN: none of 2 nodes could be verified", "unknown: fewer"},
 	} {
 		report, got := judgeText(t, c.nodes, c.slow, pairs.Limits{GBps: c.limit})
