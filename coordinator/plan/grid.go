@@ -206,16 +206,19 @@ func bottleneckFacts(predictions []Prediction) []record.ModelFact {
 	return facts
 }
 
-// bottleneckBySize returns a text such as "latency at sizes up to 8 MiB; then NIC".
+// bottleneckBySize returns a text such as "latency (1 MiB to 8 MiB), NIC (64 MiB)", or "NIC" if that holds for all sizes.
 func bottleneckBySize(column []Prediction) string {
 	column = slices.SortedFunc(slices.Values(column), func(a, b Prediction) int { return cmp.Compare(a.asked(), b.asked()) })
-	var parts []string
-	for i := range len(column) - 1 {
-		if value := column[i].bottleneck(); value != column[i+1].bottleneck() {
-			parts = append(parts, value+" at sizes up to "+textfmt.Size(column[i].asked())+"; then ")
-		}
+	runs := sliceutil.Runs(column, func(a, b Prediction) bool { return a.bottleneck() == b.bottleneck() })
+	if len(runs) == 1 {
+		return column[0].bottleneck()
 	}
-	return strings.Join(parts, "") + column[len(column)-1].bottleneck()
+	var parts []string
+	for _, run := range runs {
+		sizes := slices.Compact([]string{textfmt.Size(run[0].asked()), textfmt.Size(run[len(run)-1].asked())})
+		parts = append(parts, fmt.Sprintf("%s (%s)", run[0].bottleneck(), strings.Join(sizes, " to ")))
+	}
+	return strings.Join(parts, ", ")
 }
 
 // columnsOf splits the predictions of a series by their number of nodes.

@@ -78,7 +78,7 @@ func (t *Tuning) instructions() (lines []string, affects Section) {
 	case a == nil || a.Outcome == Refuted:
 		return nil, affects
 	case a.Setting == 0:
-		affects.Title = "The tuner file changes only groups with exactly this many nodes and ranks:"
+		affects.Title = "The tuner file applies only to the exact node and rank counts listed here:"
 		affects.Heads = []string{"OPERATION", "SIZES", "GROUP", "CHOICE", "GAIN"}
 		for _, r := range a.rules {
 			affects.Rows = append(affects.Rows, r.cells())
