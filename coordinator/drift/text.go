@@ -65,7 +65,7 @@ func (f Finding) String() string {
 	case f.Until != nil:
 		s = fmt.Sprintf("%s took %.3g times as long from %s to %s", what, f.Factor, formatTime(f.Since), formatTime(*f.Until))
 	default:
-		s = fmt.Sprintf("%s %s %.3g times as long since %s", what, takes, f.Factor, formatTime(f.Since))
+		s = fmt.Sprintf("%s %s %.3g times as long as usual since %s", what, takes, f.Factor, formatTime(f.Since))
 	}
 	sensors := sliceutil.Map(f.Changes, SensorChange.String)
 	if len(sensors) > 0 {

@@ -62,7 +62,7 @@ func (a *Advice) freshText() string {
 	if g == nil {
 		return ""
 	}
-	return fmt.Sprintf("in %d fresh launches: the improved sizes average %s (95%% CI %s to %s), and all sizes %s", g.Launches,
+	return fmt.Sprintf("in %d fresh launches: mean change %s at the improved sizes (95%% CI %s to %s), and %s over all sizes", g.Launches,
 		changeText(*g.Change), changeText(g.Between[0]), changeText(g.Between[1]), changeText(*a.Overall.Change))
 }
 

@@ -90,14 +90,14 @@ func outcomeCell(o record.Outcome, value, limit string) nodeCellText {
 func healthRow(h *record.HealthResult) figureRow {
 	row := figureRow{Test: "health checks", Expected: "no failure in these checks: " + textfmt.SanitizeText(strings.Join(h.IDs, ", "))}
 	if h.Judged == 0 {
-		row.Expected, row.nodeCellText = "none could be made", outcomeCell(h.Outcome, textfmt.None, "")
+		row.Expected, row.nodeCellText = "none could run", outcomeCell(h.Outcome, textfmt.None, "")
 		return row
 	}
 	row.Test += fmt.Sprintf(", %d", h.Judged)
 	if h.Unknown > 0 {
 		row.Test += fmt.Sprintf(" of %d", h.Judged+h.Unknown)
 	}
-	row.Test += " made"
+	row.Test += " run"
 	row.Unit, row.nodeCellText = "failed", outcomeCell(h.Outcome, fmt.Sprint(h.Failed), "0")
 	return row
 }

@@ -132,7 +132,7 @@ func TestAcceptSoak(t *testing.T) {
 	status := clitest.ExitCode(cmd.Wait())
 	failing, err := os.ReadFile(filepath.Join(folder, "failing_nodes.txt"))
 	if status != exitFound || err != nil || !strings.Contains(string(failing), "n2\n") ||
-		strings.Count(string(failing), "\n") != 1 || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), "times as long since") {
+		strings.Count(string(failing), "\n") != 1 || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), "times as long as usual since") {
 		t.Errorf("exit %d, %v, failing: %q\n%s%s", status, err, failing, errs, out)
 	}
 }

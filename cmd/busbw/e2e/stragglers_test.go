@@ -376,7 +376,7 @@ func TestRepeatNamesWhatGetsSlower(t *testing.T) {
 	}
 	status := clitest.ExitCode(cmd.Wait())
 	t.Logf("exit %d\n%s%s", status, errs, out)
-	m := regexp.MustCompile(`change +NIC or cable n2, sending(?:: \w+ sizes \(cross\))? ha(?:s|ve) taken [\d.]+ times as long since ([^;\n]+)`).FindStringSubmatch(strings.Join(strings.Fields(out.String()), " "))
+	m := regexp.MustCompile(`change +NIC or cable n2, sending(?:: \w+ sizes \(cross\))? ha(?:s|ve) taken [\d.]+ times as long as usual since ([^;\n]+)`).FindStringSubmatch(strings.Join(strings.Fields(out.String()), " "))
 	if status != exitFound || m == nil {
 		t.Fatal("n2 is not named")
 	}
