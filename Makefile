@@ -150,7 +150,9 @@ RACE := GORACE=atexit_sleep_ms=0 go test -race -short -vet=off -timeout 25m -ski
 race: ## the race detector on every package with goroutines, locks or atomics
 	$(RACE) $(CONCURRENT)
 
-# The rules for new code need the git history.
+# The rules for new code need the git history. With -trimpath, cached cgo output can point into another checkout, whose
+# files the linters would then read.
+lint: GOFLAGS := $(filter-out -trimpath,$(GOFLAGS))
 lint: ## golangci-lint, and the module's files
 	code=0; $(LINT) run ./... ./.ci/fakenode ./.ci/longtests ./.ci/mutate || code=1; \
 	  ! git cat-file -e '133c6168^{commit}' 2>/dev/null || $(LINT) run -c .ci/new-code.yml ./... || code=1; \
