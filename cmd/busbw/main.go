@@ -22,9 +22,9 @@ import (
 )
 
 // release is the number of this release. The Makefile reads it from here, and a test compares the chart's appVersion.
-const release = "0.7"
+const release = "0.8"
 
-// version is the release and its commit, "0.6+4ae88aaf". The linker sets it (-X main.version=…).
+// version is the release and its commit, "0.7+35fba721". The linker sets it (-X main.version=…).
 var version = release
 
 // Exit codes; a test pins them.

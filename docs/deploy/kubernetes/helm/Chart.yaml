@@ -2,6 +2,6 @@ apiVersion: v2
 name: busbw
 description: Measures collectives of GPU clusters, and accepts their nodes
 type: application
-version: 1.5.0
-appVersion: "0.7"
+version: 1.6.0
+appVersion: "0.8"
 kubeVersion: ">=1.25.0-0"
