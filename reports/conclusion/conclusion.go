@@ -26,6 +26,8 @@ type Conclusion struct {
 	Status  string         `json:"status,omitempty"` // checks: what a scheduler should do with the nodes
 	Title   string         `json:"-"`                // the main result, which heads a page if nothing failed
 
+	Unjudged string `json:"not_judged,omitempty"` // what the command was asked to judge, and did not
+
 	Found      bool `json:"found,omitempty"`      // something is slow or gone; that is a failure, even if the verdict is Warn
 	Incomplete bool `json:"incomplete,omitempty"` // the command did not measure all that it had to
 	Slow       bool `json:"-"`                    // something looks slow, but that is not a failure
@@ -63,6 +65,13 @@ func (c *Conclusion) MarkIncomplete(reason string) {
 	c.Incomplete = true
 }
 
+// AddUnjudged names nodes, sizes, limits or links that the command was asked to judge, and did not. It leaves the verdict as it is.
+func (c *Conclusion) AddUnjudged(what string) {
+	if what != "" && !strings.Contains("; "+c.Unjudged+"; ", "; "+what+"; ") {
+		c.Unjudged = strings.TrimPrefix(c.Unjudged+"; "+what, "; ")
+	}
+}
+
 // Labels of the lines of a conclusion.
 const (
 	ResultLabel     = "result"
@@ -72,6 +81,7 @@ const (
 	LimitLabel      = "limit"
 	FindingsLabel   = "findings"
 	ChangeLabel     = "change"
+	UnjudgedLabel   = "not judged"
 	NoteLabel       = "note"
 	ReportLabel     = "report"
 	RetestLabel     = "re-test"
@@ -93,6 +103,7 @@ func (c *Conclusion) Rows() [][2]string {
 	add(LimitLabel, c.Limit)
 	add(FindingsLabel, c.Behind)
 	add(ChangeLabel, c.Change)
+	add(UnjudgedLabel, c.Unjudged)
 	add(NoteLabel, c.Note)
 	add(NextLabel, c.Next)
 	return rows
