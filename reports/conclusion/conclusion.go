@@ -26,6 +26,7 @@ type Conclusion struct {
 	Status  string         `json:"status,omitempty"` // checks: what a scheduler should do with the nodes
 	Title   string         `json:"-"`                // the main result, which heads a page if nothing failed
 
+	Advice   string `json:"advice,omitempty"`     // sweeps: what to set, and why
 	Unjudged string `json:"not_judged,omitempty"` // what the command was asked to judge, and did not
 
 	Found      bool `json:"found,omitempty"`      // something is slow or gone; that is a failure, even if the verdict is Warn
@@ -78,6 +79,7 @@ const (
 	StatusLabel     = "status"
 	ValidationLabel = "validation"
 	SpeedLabel      = "speed"
+	AdviceLabel     = "advice"
 	LimitLabel      = "limit"
 	FindingsLabel   = "findings"
 	ChangeLabel     = "change"
@@ -100,6 +102,7 @@ func (c *Conclusion) Rows() [][2]string {
 	add(StatusLabel, c.Status)
 	add(ValidationLabel, c.Data)
 	add(SpeedLabel, c.Speed)
+	add(AdviceLabel, c.Advice)
 	add(LimitLabel, c.Limit)
 	add(FindingsLabel, c.Behind)
 	add(ChangeLabel, c.Change)
@@ -124,7 +127,8 @@ func WriteRows(w io.Writer, verdict record.Verdict, rows [][2]string) error {
 	for i, row := range rows {
 		label := fmt.Sprintf("%-*s", labelWidth, row[0])
 		text := textfmt.SanitizeText(row[1])
-		if row[0] == NextLabel || row[0] == RetestLabel || row[0] == SpeedLabel {
+		hasParts := row[0] == SpeedLabel || row[0] == AdviceLabel
+		if row[0] == NextLabel || row[0] == RetestLabel || hasParts {
 			text = textfmt.Printable(row[1]) // a command must stay whole, and no operation may be cut off
 		}
 		if i == 0 && verdict == record.Pass {
@@ -134,7 +138,7 @@ func WriteRows(w io.Writer, verdict record.Verdict, rows [][2]string) error {
 			text = strings.Replace(text, word, term.Verdict(record.Fail, word), 1)
 		}
 		indent := strings.Repeat(" ", labelWidth)
-		if row[0] != SpeedLabel {
+		if !hasParts {
 			term.Wrap(&b, label, indent, text)
 			continue
 		}

@@ -103,10 +103,15 @@ func summarize(f *record.Finding) string {
 func (t *Text) MarkFailed(results []record.Result) {
 	var ends Ends
 	ends.Add(t)
-	if !ends.bad || ends.cause == "" && ends.failed+ends.hung == 0 && record.HasWrongData(results) {
+	ends.MarkFailed(results)
+}
+
+// MarkFailed is like [Text.MarkFailed], for the texts of e.
+func (e *Ends) MarkFailed(results []record.Result) {
+	if !e.bad || e.cause == "" && e.failed+e.hung == 0 && record.HasWrongData(results) {
 		return
 	}
-	cause := cmp.Or(ends.cause, ends.Reason(nil))
+	cause := cmp.Or(e.cause, e.Reason(nil))
 	for i := range results {
 		if r := &results[i]; r.Error == "" && r.Stated != nil {
 			stated := *r.Stated // records may share it

@@ -121,6 +121,7 @@ func readLogDir(dir string) (all []record.Result, warnings []string, err error) 
 		return nil, nil, err
 	}
 	var budget store.MemoryBudget
+	var ends imports.Ends
 	for _, e := range entries {
 		if !e.Type().IsRegular() || strings.HasPrefix(e.Name(), ".") {
 			continue
@@ -142,10 +143,12 @@ func readLogDir(dir string) (all []record.Result, warnings []string, err error) 
 		}
 		all = append(all, l.Results...)
 		warnings = append(warnings, l.Warnings...)
+		ends.Join(l.Ends)
 	}
 	if len(all) == 0 {
 		return nil, warnings, dumpsErr
 	}
+	ends.MarkFailed(all) // a log that failed may lack whole tests
 	if slices.ContainsFunc(all, func(r record.Result) bool { return !slices.Equal(r.Hosts, all[0].Hosts) }) {
 		warnings = append(warnings, dir+": its logs are of different nodes, which are assumed to be identical")
 		for i := range all {

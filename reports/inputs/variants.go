@@ -60,6 +60,7 @@ func readPath(path string) (results []record.Result, warnings []string, err erro
 		return nil, nil, err
 	}
 	l, err := imports.Load(file)
+	l.Ends.MarkFailed(l.Results) // a log that failed may lack whole tests
 	if n == 0 {
 		return l.Results, l.Warnings, err
 	}

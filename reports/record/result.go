@@ -233,6 +233,13 @@ type Stated struct {
 	UnequalGroups bool `json:"unequal_groups,omitempty"`
 	// Failure is why the log failed as a whole, although this size has a result.
 	Failure string `json:"failure,omitempty"`
+	// Cut is true if the test printed no summary: it failed, was stopped, or its log is truncated.
+	Cut bool `json:"cut,omitempty"`
+	// The sizes that the test planned, as -b, -e, -i and -f of nccl-tests. They are present only if it is cut or lacks some.
+	MinBytes   int64 `json:"min_bytes,omitempty"`
+	MaxBytes   int64 `json:"max_bytes,omitempty"`
+	StepBytes  int64 `json:"step_bytes,omitempty"`
+	StepFactor int64 `json:"step_factor,omitempty"`
 }
 
 func (s *Stated) check() error {
