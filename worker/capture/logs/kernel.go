@@ -20,6 +20,12 @@ var driverProgress = lazyregexp.New(`mlx5_core (\S+?):? .*(?:(firmware version|a
 // fallenOffBus matches Xid 79 without its number.
 var fallenOffBus = lazyregexp.New(`NVRM: .*GPU (?:at )?(?:PCI:)?([0-9a-fA-F:.]{7,}).* fallen off the bus`)
 
+// driverLoaded is in the line that the GPU driver logs when its module is loaded.
+const driverLoaded = "NVRM: loading NVIDIA"
+
+// restOfMismatch matches the lines that continue "NVRM: API mismatch".
+var restOfMismatch = lazyregexp.New(`NVRM: .*(?:the (?:same )?version|kernel module and all NVIDIA)`)
+
 var pciAddress = lazyregexp.New(`(?i)[0-9a-f]{4,8}:[0-9a-f]{2}:[0-9a-f]{2}(?:\.[0-7])?`)
 
 var sxidCode = lazyregexp.New(`SXid \([^)]*\): *(\d+)`)
@@ -182,7 +188,9 @@ func ParseKernel(text, node string, from judge.Origin) (xs []judge.Xid, out []Ke
 	}
 	starting := map[string]bool{} // NICs that have not reported on their cable since the driver started
 	index := map[key]int{}
+	laterLoads := strings.Count(text, driverLoaded)
 	for line := range section.SplitLines(text) {
+		laterLoads -= strings.Count(line, driverLoaded)
 		if !hasKernelWord(line) {
 			continue
 		}
@@ -213,6 +221,10 @@ func ParseKernel(text, node string, from judge.Origin) (xs []judge.Xid, out []Ke
 				e.id, e.verdict, e.meaning, e.remedy = findingid.KernelNoCable, record.Warn,
 					"the port had no cable when its driver started", "connect a cable if the port should be in use"
 				e.reading, starting[subject] = PortState, false
+			}
+			if e.reading == DriverVersions && laterLoads > 0 {
+				e.verdict, e.meaning, e.remedy = record.Warn,
+					"the driver and its libraries had different versions, but the driver was loaded again later", "check that nvidia-smi works"
 			}
 			k := key{e.id, subject, e.verdict}
 			if _, ok := index[k]; !ok {
@@ -327,7 +339,7 @@ func checkKernelLog(s section.Section) (out []record.Finding) {
 		if !errorWords.MatchString(l) || section.ContainsAny(l, []string{"taint", "NVRM: loading", "NVRM: GPU at", "Serial Number"}) {
 			continue
 		}
-		if xids, known := ParseKernel(l, "", ""); len(xids)+len(known) == 0 {
+		if xids, known := ParseKernel(l, "", ""); len(xids)+len(known) == 0 && !restOfMismatch.MatchString(l) {
 			f.Verdict, f.Got = record.Unknown, "unrecognized driver message: "+section.Shorten(l)
 			return append(out, f)
 		}
