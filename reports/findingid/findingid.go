@@ -83,6 +83,7 @@ const (
 	Shm             = "shm"
 	OpenFiles       = "open-files"
 	Governor        = "governor"
+	CPUQuota        = "cpu-quota"
 	NUMA            = "numa"
 	ClockSource     = "clocksource"
 	HugePages       = "hugepages"
@@ -272,6 +273,7 @@ func All() []Entry {
 		{Shm, Setup, Reported, Check, noPart, setting, "size and free space of /dev/shm"},
 		{OpenFiles, Setup, Reported, Check, noPart, setting, "a job reached the limit on open files"},
 		{Governor, Setup, Reported, Check, noPart, setting, "CPU frequency governor"},
+		{CPUQuota, Setup, Reported, Check, noPart, setting, "CPU quota of the worker's cgroups, against what its ranks need"},
 		{NUMA, Setup, Reported, Check, nicPath, tuning("NUMA: the NIC, its interrupts or the ranks are on the wrong socket"),
 			"NUMA node of each NIC, and whether its interrupts are served there"},
 		{ClockSource, Setup, Reported, Check, noPart, setting, "the kernel's clock source, which times the measurements"},

@@ -1,6 +1,10 @@
 package record
 
-import "fmt"
+import (
+	"fmt"
+
+	"busbw/reports/hardware"
+)
 
 // GPU is the state of a GPU as its driver reports it. A nil pointer or an empty string means that the value was not
 // reported; Absent may give the reason.
@@ -48,7 +52,7 @@ type GPU struct {
 	UtilisationPct *int       `json:"utilisation_pct,omitempty"`
 	ProcessIDs     []int      `json:"process_ids,omitzero"` // compute processes; empty if there are none
 	MIG            *bool      `json:"mig,omitempty"`
-	DMABuf         *bool      `json:"dma_buf,omitempty"` // CUDA exports dma-buf handles
+	DMABuf         *bool      `json:"dma_buf,omitempty"` // Deprecated: it is never set.
 	Absent         []string   `json:"absent,omitempty"`  // "ecc: NVML says not supported"
 
 	PowerLimitDefaultW *float64 `json:"power_limit_default_w,omitempty"`
@@ -184,4 +188,19 @@ const FabricOK FabricStatus = "ok"
 // success, because drivers before 550 report none.
 func (f *Fabric) Ready() bool {
 	return f.State == FabricCompleted && (f.Status == "" || f.Status == FabricOK)
+}
+
+// IsRegistering reports whether a GPU has yet to join its fabric, and normally does so by itself. That includes a tray of a rack
+// that has not begun: its links train first, and it has no service that could be stopped.
+func IsRegistering(g GPU) bool {
+	if g.Fabric == nil {
+		return false
+	}
+	return g.Fabric.State == FabricInProgress || g.Fabric.State == FabricNotStarted && hardware.GPUOf(g.Name).Form == hardware.Rack
+}
+
+// RegisteringRemedy is the remedy for what fails while a GPU is registering.
+func RegisteringRemedy(g GPU) string {
+	return "repeat the check in a minute, because the GPU is still joining its NVLink fabric; if that persists, " +
+		hardware.GPUOf(g.Name).FabricRemedy()
 }

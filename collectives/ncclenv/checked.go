@@ -1,0 +1,32 @@
+package ncclenv
+
+// Checked is a variable on which the checks and the topology of a node depend. They can look up no others, and a coordinator
+// sends exactly these to its workers, so that a node is judged alike with and without --join.
+type Checked int
+
+// The variables.
+const (
+	CheckedHCA Checked = iota
+	CheckedPKey
+	CheckedPKeyValue
+	CheckedGIDIndex
+	CheckedAddrFamily
+	CheckedAddrRange
+	CheckedRoCEVersion
+)
+
+// CheckedNames returns the name of each Checked variable.
+func CheckedNames() []string {
+	return []string{
+		CheckedHCA:         HCAName,
+		CheckedPKey:        "NCCL_IB_PKEY",
+		CheckedPKeyValue:   "NCCL_IB_PKEY_VALUE",
+		CheckedGIDIndex:    "NCCL_IB_GID_INDEX",
+		CheckedAddrFamily:  "NCCL_IB_ADDR_FAMILY",
+		CheckedAddrRange:   "NCCL_IB_ADDR_RANGE",
+		CheckedRoCEVersion: "NCCL_IB_ROCE_VERSION_NUM",
+	}
+}
+
+// Name returns the name of the variable.
+func (c Checked) Name() string { return CheckedNames()[c] }
