@@ -63,7 +63,7 @@ func (b *Bench) describeShortage(nodes []launch.OpenReply, widths []int, most in
 	node := slices.Index(widths, width)
 	ports := nodes[node].RDMA
 	rank := slices.Index(ports.Available, width)
-	note := fmt.Sprintf("each rank uses %s, although some GPUs have %d: local rank %d of %s has only %s",
+	note := record.FewerPortsNote + fmt.Sprintf("%s, although some GPUs have %d: local rank %d of %s has only %s",
 		textfmt.Count(width, "RDMA port"), most, rank, launch.NodeName(b.Nodes, node), textfmt.Clean(ports.Rails[rank].Name, 128))
 	if unused := slices.Concat(ports.Inactive, ports.Aside); len(unused) > 0 {
 		note += " (" + textfmt.Clean(strings.Join(unused, "; "), 400) + ")"

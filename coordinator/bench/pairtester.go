@@ -114,10 +114,10 @@ func (t *PairTester) probeGPUDirect(ctx context.Context) error {
 	case none && forced:
 		return errors.New("--memory gpu: no port can use GPU memory; " + reason(0))
 	case rail >= 0:
-		t.Warnings = []string{fmt.Sprintf("pairs use host memory, because jobs cannot use GPUDirect RDMA on rail %d of any node "+
+		t.Warnings = []string{record.FarPortsNote + fmt.Sprintf("RDMA on rail %d of any node "+
 			"(--memory gpu measures it anyway); %s", rail, reason(rail))}
 	case none:
-		t.Warnings = []string{"pairs use host memory, because no port can use GPU memory; " + reason(0)}
+		t.Warnings = []string{record.NoGPUDirectNote + reason(0)}
 	default:
 		t.inGPU = true
 	}

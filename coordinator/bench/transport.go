@@ -45,7 +45,7 @@ func (b *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 	if why != "" {
 		b.avoidStagedPairs()
 		if here {
-			b.notes = append(b.notes, "between nodes over TCP, not RDMA: "+why)
+			b.notes = append(b.notes, record.TCPFallbackNote+why)
 		}
 		facts = append(facts, "link between nodes: tcp ("+why+")")
 		for _, x := range ncclenv.All() {

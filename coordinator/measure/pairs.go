@@ -74,7 +74,7 @@ func (f PairTests) Limits(profile *profile.Profile, link, memory string) pairs.L
 
 // storedLimits returns the limits as a results file holds them, or nil if there are none.
 func (f PairOptions) storedLimits() (*record.PairLimits, error) {
-	l := record.PairLimits{GBps: f.MinGBps, BothGBps: f.MinBothGBps, Oversubscription: f.MaxOversubscription}
+	l := record.PairLimits{GBps: f.MinGBps, BothGBps: f.MinBothGBps, Oversubscription: f.MaxOversubscription, Rounds: f.Rounds}
 	if f.Profile != nil {
 		text, err := f.Profile.YAML()
 		if err != nil {
@@ -178,7 +178,8 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 			p.report.Unfinished()
 		}
 		if isRunnerError(err) && o.Engine != record.NCCLEngine {
-			err = fmt.Errorf("%w; busbw itself may be the cause: run busbw selftest on a node, or use --engine nccl", err)
+			err = fmt.Errorf("%w; the nodes may be on different fabrics or subnets (compare SM lid and GID prefix with ibv_devinfo -v), "+
+				"or busbw itself may be the cause: run busbw selftest on a node, or use --engine nccl", err)
 		}
 		out = PairResult{p.table, p.report, append(p.deviceResults, p.pairResults...), p.lost, file.StoredFile, o.Profile}
 		return l.recordEnd(file, req.Verb, err, p.lost...)

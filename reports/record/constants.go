@@ -140,4 +140,9 @@ const (
 const (
 	ImportedSource = "imported: "   // begins Result.Source if another tool measured the result
 	WrongDataNote  = "wrong data, " // begins the note that locates the first wrong element
+
+	TCPFallbackNote = "between nodes over TCP, not RDMA: "                          // although a node has RDMA devices
+	NoGPUDirectNote = "pairs use host memory, because no port can use GPU memory; " // although the nodes have GPUs
+	FarPortsNote    = "pairs use host memory, because jobs cannot use GPUDirect "   // as the nodes are built
+	FewerPortsNote  = "each rank uses "                                             // fewer RDMA ports than its GPU has
 )

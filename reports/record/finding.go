@@ -47,6 +47,7 @@ type Finding struct {
 
 	// These shorten the summaries of the command that made the finding. They are not stored.
 	BareWant  string   `json:"-"` // Want without its source; "" if it names none
+	Basis     string   `json:"-"` // of a limit that is a share, without the arithmetic: "77 % of NVLink, less latency"
 	WholeNode bool     `json:"-"` // Deprecated: it is never set.
 	Nodes     []string `json:"-"` // if it is about several nodes together
 

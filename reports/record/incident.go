@@ -31,6 +31,7 @@ const (
 	NodesMissing IncidentKind = "missing"     // a new watch did not find Nodes; the record's time is their last test
 	NodesBack    IncidentKind = "back"        // the workers of Nodes answer again
 	NodesDropped IncidentKind = "dropped"     // the command went on without Nodes
+	NodesBusy    IncidentKind = "busy"        // a watch never found Nodes idle, so it did not test them
 	EndedEarly   IncidentKind = "ended"       // an error or a signal ended the command
 )
 

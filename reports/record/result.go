@@ -116,6 +116,7 @@ type PairLimits struct {
 	BothGBps         float64 `json:"min_both_gb_per_s,omitempty"`    // --min-both
 	Oversubscription float64 `json:"max_oversubscription,omitempty"` // --max-oversubscription
 	Profile          string  `json:"profile,omitempty"`              // the YAML of --profile, whose file may change
+	Rounds           int     `json:"rounds,omitempty"`               // --rounds
 }
 
 // Straggler is the outcome of the short pair test before a run.
