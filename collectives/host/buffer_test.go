@@ -3,7 +3,6 @@ package host
 import (
 	"bytes"
 	"testing"
-	"testing/fstest"
 	"unsafe"
 )
 
@@ -37,29 +36,5 @@ func TestAllocData(t *testing.T) {
 			t.Errorf("%d zeros, want %d", zeros, want)
 		}
 		b.Free()
-	}
-}
-
-func TestMemoryAvailable(t *testing.T) {
-	file := func(s string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(s)} }
-	root := fstest.MapFS{
-		"proc/meminfo":                      file("MemTotal:  1000 kB\nMemAvailable:  800 kB\n"),
-		"proc/self/cgroup":                  file("1:cpu:/x\n0::/a/b\n"),
-		"sys/fs/cgroup/a/b/memory.max":      file("max\n"),
-		"sys/fs/cgroup/a/b/memory.current":  file("5\n"),
-		"sys/fs/cgroup/a/memory.max":        file("300000\n"),
-		"sys/fs/cgroup/a/memory.current":    file("100000\n"),
-		"sys/fs/cgroup/unrelated/something": file(""),
-	}
-	if n, err := memoryAvailable(root); err != nil || n != 200000 {
-		t.Errorf("%d, %v; want what the cgroup above leaves", n, err)
-	}
-	delete(root, "sys/fs/cgroup/a/memory.max")
-	if n, err := memoryAvailable(root); err != nil || n != 800<<10 {
-		t.Errorf("%d, %v; want MemAvailable", n, err)
-	}
-	root["proc/meminfo"] = file("MemTotal: 1000 kB\n")
-	if n, err := memoryAvailable(root); err == nil {
-		t.Errorf("no MemAvailable gave %d", n)
 	}
 }

@@ -6,14 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 	"strconv"
 	"strings"
 )
 
 // MemoryAvailable returns how many bytes this process can still allocate. That is the smaller of the kernel's
-// estimate (MemAvailable, Documentation/filesystems/proc.rst) and the headroom of its cgroups (memory.max,
-// admin-guide/cgroup-v2.rst).
+// estimate (MemAvailable, Documentation/filesystems/proc.rst) and the headroom of its cgroups
+// (admin-guide/cgroup-v2.rst and cgroup-v1/memory.rst).
 func MemoryAvailable() (int64, error) { return memoryAvailable(os.DirFS("/")) }
 
 func memoryAvailable(root fs.FS) (int64, error) {
@@ -34,39 +33,32 @@ func memoryAvailable(root fs.FS) (int64, error) {
 	if have < 0 {
 		return 0, fmt.Errorf("proc/meminfo: no MemAvailable (Linux before 3.14?)")
 	}
-	return min(have, cgroupHeadroom(root)), nil
-}
-
-// cgroupHeadroom returns the smallest headroom of the process's cgroup and its ancestors, or a huge number if none
-// has a limit.
-func cgroupHeadroom(root fs.FS) int64 {
-	const none = 1 << 62
-	b, err := fs.ReadFile(root, "proc/self/cgroup")
-	if err != nil {
-		return none
-	}
-	left := int64(none)
-	for line := range strings.Lines(string(b)) {
-		at, ok := strings.CutPrefix(strings.TrimSpace(line), "0::")
-		if !ok {
-			continue // cgroup v1
-		}
-		for dir := path.Join("sys/fs/cgroup", at); strings.HasPrefix(dir, "sys/fs/cgroup"); dir = path.Dir(dir) {
-			limit, err1 := readNumber(root, path.Join(dir, "memory.max"))
-			used, err2 := readNumber(root, path.Join(dir, "memory.current"))
-			if err1 == nil && err2 == nil {
-				left = min(left, max(0, limit-used))
-			}
+	for _, c := range cgroupsOf(root, "memory") {
+		if headroom, limited := c.memoryHeadroom(); limited {
+			have = min(have, headroom)
 		}
 	}
-	return left
+	return have, nil
 }
 
-// readNumber parses a file that contains one integer. It fails for "max".
-func readNumber(root fs.FS, name string) (int64, error) {
-	b, err := fs.ReadFile(root, name)
-	if err != nil {
-		return 0, err
+// memoryHeadroom returns the bytes that are left below the cgroup's limit. Its usage includes the page cache, which grows up to
+// the limit as files are read. The kernel drops the clean part on demand, so that counts as free. Shared memory and locked
+// pages are not on the two lists of file pages.
+func (c cgroup) memoryHeadroom() (headroom int64, limited bool) {
+	limitFile, usageFile := "memory.max", "memory.current"
+	if c.v1 {
+		limitFile, usageFile = "memory.limit_in_bytes", "memory.usage_in_bytes"
 	}
-	return strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64)
+	limit, hasLimit := c.number(limitFile)
+	usage, hasUsage := c.number(usageFile)
+	if !hasLimit || !hasUsage {
+		return 0, false
+	}
+	stat := c.counters("memory.stat")
+	clean := stat["active_file"] + stat["inactive_file"] - stat["file_dirty"] - stat["file_writeback"]
+	if c.v1 { // only the totals include the descendants, as the usage does
+		clean = stat["total_active_file"] + stat["total_inactive_file"] - stat["total_dirty"] - stat["total_writeback"]
+	}
+	clean = min(max(clean, 0), usage) // the counters are not read at one instant
+	return max(limit-(usage-clean), 0), true
 }
