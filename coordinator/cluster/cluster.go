@@ -96,7 +96,7 @@ func NewSelf(role, version string, seeds []string, bind netip.AddrPort, w AddrPr
 			}
 			at = append(at, a)
 		}
-		w.Toward = sourceAddrFor(at)
+		w.Toward = sourceAddrFor(at, w.Family)
 	}
 	ifs, err := Interfaces()
 	if err != nil {

@@ -266,6 +266,7 @@ func TestSeedAddr(t *testing.T) {
 	for in, want := range map[string]string{
 		"node1": "node1:7946", "node1:99": "node1:99",
 		"10.0.0.1": "10.0.0.1:7946", "2001:db8::1": "[2001:db8::1]:7946", "[2001:db8::1]:5": "[2001:db8::1]:5",
+		"[2001:db8::1]": "[2001:db8::1]:7946", "[2001:db8::1]:": "",
 		"": "", ":7946": "", "a:b": "", "a:70000": "", "http://x/": "", "a b": "",
 	} {
 		got, err := parseSeed(in)

@@ -118,10 +118,18 @@ func forEachLine(root fs.FS, name string, line func([]string)) {
 	}
 }
 
-// sourceAddrFor returns the source address of the route to the first routable seed. It sends nothing.
-func sourceAddrFor(seeds []string) netip.Addr {
+// sourceAddrFor returns the source address of the route to the first routable seed. It sends nothing. family is
+// the value of NCCL_SOCKET_FAMILY, which selects among the addresses of a name.
+func sourceAddrFor(seeds []string, family string) netip.Addr {
+	network := "udp"
+	switch family {
+	case "AF_INET":
+		network = "udp4"
+	case "AF_INET6":
+		network = "udp6"
+	}
 	for _, s := range seeds {
-		c, err := net.Dial("udp", s)
+		c, err := net.Dial(network, s)
 		if err != nil {
 			continue
 		}

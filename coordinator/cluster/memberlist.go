@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -39,6 +40,8 @@ func memberlistConfig(local, brief bool) *memberlist.Config {
 	if brief { // a user waits while a command announces its departure
 		c.GossipInterval = 50 * time.Millisecond
 	}
+	// With a name server, memberlist would ask it before the system's resolver, and so override /etc/hosts.
+	c.DNSConfigPath = os.DevNull
 	c.EnableCompression = false
 	c.HandoffQueueDepth = 4096 // thousands announce themselves at once
 	// In a cluster of two or three, nobody can confirm a suspicion. Do not wait the default six times as long for
@@ -78,10 +81,10 @@ func explainJoinError(err error) error {
 // errNoHost is permanent, so it is not retried.
 var errNoHost = errors.New("cannot resolve that name: use an IP address, or correct --join")
 
-// parseSeed returns "HOST:PORT" for "HOST", "HOST:PORT" or a bare IPv6 address.
+// parseSeed returns "HOST:PORT" for "HOST", "HOST:PORT" or an IPv6 address with or without brackets.
 func parseSeed(s string) (string, error) {
 	s = strings.TrimSpace(s)
-	if a, err := netip.ParseAddr(s); err == nil {
+	if a, err := netip.ParseAddr(strings.Trim(s, "[]")); err == nil {
 		return net.JoinHostPort(a.String(), strconv.Itoa(GossipPort)), nil
 	}
 	if s == "" {

@@ -12,7 +12,7 @@ import (
 // Config configures the TCP links of a process. The zero value is usable.
 type Config struct {
 	// Source is the local address of outgoing connections, which keeps traffic on the chosen network. If it is
-	// unset, the kernel chooses.
+	// unset, the kernel chooses. It also does for a peer of the other address family, as on a dual stack.
 	Source netip.Addr
 	// Via, if set, replaces Source for each connection, for processes with several addresses. It may be called
 	// concurrently.

@@ -170,7 +170,7 @@ func (l *Link) dial(ctx context.Context, p Peer, h hello) (c *net.TCPConn, again
 	if l.cfg.Via != nil {
 		from = l.cfg.Via(l.rank, p.Rank)
 	}
-	if from.IsValid() {
+	if from.IsValid() && from.Unmap().Is4() == p.Addr.Addr().Unmap().Is4() {
 		d.LocalAddr = &net.TCPAddr{IP: from.AsSlice(), Zone: from.Zone()}
 	}
 	conn, err := d.DialContext(ctx, "tcp", p.Addr.String())

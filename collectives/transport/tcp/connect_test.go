@@ -224,6 +224,30 @@ func TestReconnect(t *testing.T) {
 	}
 }
 
+// On a dual stack, a node may advertise IPv6 and its peer IPv4. A source of the peer's family is still used.
+func TestSourceOfTheOtherFamily(t *testing.T) {
+	for source, want := range map[string]string{"2001:db8::1": "127.0.0.1", "127.0.0.2": "127.0.0.2", "::ffff:127.0.0.3": "127.0.0.3"} {
+		from := netip.MustParseAddr(source)
+		for _, cfg := range []Config{{Source: from}, {Via: func(int, int) netip.Addr { return from }}} {
+			cfg.Timeout = timeLimit(time.Second)
+			dialer, peer := listen(t, 1, []int{0}, cfg), listen(t, 1, []int{1}, cfg)
+			link, err := Connect(t.Context(), dialer, 0, []Peer{{1, peer.Addr()}}, new(transport.Abort))
+			if err != nil {
+				t.Fatalf("from %s: %v", source, err)
+			}
+			t.Cleanup(func() { link.Close() })
+			conn, err := peer.take(t.Context(), connKey{0, 1, 0})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := conn.RemoteAddr().(*net.TCPAddr).IP.String(); got != want {
+				t.Errorf("with the source %s, the connection came from %s, want %s", source, got, want)
+			}
+			conn.Close()
+		}
+	}
+}
+
 func TestListenFails(t *testing.T) {
 	l := listen(t, 1, nil, Config{})
 	if _, err := Listen(l.Addr(), [32]byte{}, nil, Config{}); err == nil || !strings.Contains(err.Error(), "in use") {
