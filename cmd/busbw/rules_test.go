@@ -14,14 +14,15 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/sourcetest"
 	"busbw/reports/terminal"
 )
 
 // inspectProgram calls visit for each syntax node of the program, without tests and their helpers. Paths are relative to the module.
 func inspectProgram(t *testing.T, visit func(path string, n ast.Node)) {
 	t.Helper()
-	helper := regexp.MustCompile(`^(?:\.\w+|\w*test|testdata|e2e|lab|simcluster|baselines)$`)
-	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
+	helper := regexp.MustCompile(`^(?:\w*test|testdata|e2e|lab|simcluster|baselines)$`)
+	err := sourcetest.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err

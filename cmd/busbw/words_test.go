@@ -5,10 +5,11 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"busbw/reports/sourcetest"
 )
 
 // Values that one package writes and another interprets are constants, most of them in reports/record/constants.go.
@@ -27,7 +28,7 @@ func TestNoWordIsComparedAsLiteral(t *testing.T) {
 			}
 		}
 	}
-	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
+	err := sourcetest.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"busbw/reports/sourcetest"
 )
 
 // fields returns the leaf fields of a Config by name.
@@ -53,7 +55,7 @@ func fieldOf(t *testing.T, v Variable) string {
 func selectedNames(t *testing.T) map[string]bool {
 	t.Helper()
 	sources := map[string][][]byte{} // by directory
-	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
+	err := sourcetest.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}

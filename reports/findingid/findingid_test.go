@@ -5,10 +5,11 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
+
+	"busbw/reports/sourcetest"
 )
 
 // TestListMatchesSource checks that every id in the source is listed, and that every listed id is emitted.
@@ -54,12 +55,12 @@ type source struct {
 func parseSource(t *testing.T, root string) *source {
 	t.Helper()
 	src := &source{fset: token.NewFileSet(), constants: map[string]map[string]ast.Expr{}, idIndex: map[string]map[string]int{}}
-	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+	err := sourcetest.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
 		isTestCode := strings.HasSuffix(d.Name(), "test") && d.Name() != "perftest" && d.Name() != "selftest"
-		if d.IsDir() && (d.Name() == "testdata" || d.Name() == ".git" || isTestCode) {
+		if d.IsDir() && (d.Name() == "testdata" || isTestCode) {
 			return fs.SkipDir // test helpers may invent ids
 		}
 		if !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"busbw/reports/sourcetest"
 )
 
 // Every pattern in the module compiles. Without this test, an error would only show on first use.
@@ -26,7 +28,7 @@ func TestAllPatternsCompile(t *testing.T) {
 
 // expressions returns the arguments of all calls of New in the module.
 func expressions(t *testing.T) (found []string) {
-	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
+	err := sourcetest.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") {
 			return err
 		}
