@@ -2,6 +2,8 @@
 //
 //	go run ./.ci/mutate -seed 1 -n 60 ./worker/judge ./reports/compare
 //
+// An argument may also be a Go file, which limits the faults of its package to the files that are named.
+//
 // It draws a sample of one-line faults and compiles all of them into each test binary, where a file switches them on.
 // The faults meet the tests of their own package first, and the survivors those of the packages that import it.
 // The source tree is not changed.
@@ -13,6 +15,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"time"
@@ -47,8 +50,12 @@ func main() {
 }
 
 // run draws a sample of faults, and tries it.
-func run(o options, patterns []string) ([]*fault, error) {
+func run(o options, args []string) ([]*fault, error) {
 	only, err := regexp.Compile(o.only)
+	if err != nil {
+		return nil, err
+	}
+	patterns, files, err := splitArguments(args)
 	if err != nil {
 		return nil, err
 	}
@@ -56,13 +63,13 @@ func run(o options, patterns []string) ([]*fault, error) {
 	if err != nil {
 		return nil, err
 	}
-	caught, err := o.journal.read()
+	all, err := faultsIn(targets, files)
 	if err != nil {
 		return nil, err
 	}
-	var all []*fault
-	for _, p := range targets {
-		all = append(all, findFaults(p)...)
+	caught, err := o.journal.read()
+	if err != nil {
+		return nil, err
 	}
 	all = filter(all, func(f *fault) bool { return only.MatchString(f.String()) && !caught[f.key()] })
 	shuffle(all, o.seed)
@@ -89,6 +96,38 @@ func run(o options, patterns []string) ([]*fault, error) {
 		err = l.tryUsers(sample)
 	}
 	return sample, err
+}
+
+// splitArguments returns the patterns of all packages that args name, and the absolute paths of the Go files among args.
+func splitArguments(args []string) (patterns, files []string, err error) {
+	for _, arg := range args {
+		if filepath.Ext(arg) != ".go" {
+			patterns = append(patterns, arg)
+			continue
+		}
+		file, err := filepath.Abs(arg)
+		if err != nil {
+			return nil, nil, err
+		}
+		patterns, files = append(patterns, filepath.Dir(file)), append(files, file)
+	}
+	return patterns, files, nil
+}
+
+// faultsIn returns the faults of the packages. If some of a package's files are among files, only those count.
+func faultsIn(targets []*pkg, files []string) (all []*fault, err error) {
+	unknown := slices.Clone(files)
+	for _, p := range targets {
+		isWhole := !slices.ContainsFunc(files, func(file string) bool { return filepath.Dir(file) == p.Dir })
+		all = append(all, filter(findFaults(p), func(f *fault) bool { return isWhole || slices.Contains(files, f.file.path) })...)
+		for _, s := range p.files {
+			unknown = slices.DeleteFunc(unknown, func(file string) bool { return file == s.path })
+		}
+	}
+	if len(unknown) > 0 {
+		return nil, fmt.Errorf("cannot plant faults in %s: expected an existing Go file that is no test and does not use cgo", unknown[0])
+	}
+	return all, nil
 }
 
 // shuffle orders faults by a hash, so that a change to one function leaves the rest of a sample as it is.

@@ -3,7 +3,9 @@ package main
 import (
 	"os"
 	"slices"
+	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 )
 
@@ -39,5 +41,40 @@ func TestSlow(t *testing.T) { if !slow(1, true) || slow(150, true) { t.Fail() } 
 	o.tests = "TestBroken"
 	if sample, err = run(o, []string{"."}); err != nil || len(sample) != 2 || sample[0].reached {
 		t.Errorf("after the journal, %v are drawn, want the 2 survivors, which no chosen test reaches; %v", sample, err)
+	}
+}
+
+func TestFilesLimitTheirPackage(t *testing.T) {
+	t.Chdir(t.TempDir())
+	code := func(pkg, function string) *fstest.MapFile {
+		return &fstest.MapFile{Data: []byte("package " + pkg + "\nfunc " + function + "(n int) bool { return n < 100 }")}
+	}
+	module := fstest.MapFS{
+		"go.mod": {Data: []byte("module m\ngo 1.26")}, "a/named.go": code("a", "named"), "a/other.go": code("a", "other"),
+		"a/a_test.go": code("a", "helper"), "b/whole.go": code("b", "whole"),
+	}
+	if err := os.CopyFS(".", module); err != nil {
+		t.Fatal(err)
+	}
+	for args, want := range map[string]string{
+		"./a": "named other", "a/named.go": "named", "./a/named.go ./b": "named whole", "a/named.go a/other.go": "named other",
+		"a/a_test.go": "", "a/named.go a/absent.go": "",
+	} {
+		patterns, files, err := splitArguments(strings.Fields(args))
+		if err != nil {
+			t.Fatal(err)
+		}
+		targets, err := load(patterns)
+		if err != nil {
+			t.Fatal(err)
+		}
+		faults, err := faultsIn(targets, files)
+		var functions []string
+		for _, f := range faults {
+			functions = append(functions, f.function.Name.Name)
+		}
+		if got := strings.Join(slices.Compact(functions), " "); got != want || (err != nil) != (want == "") {
+			t.Errorf("%s: faults in %q, %v; want them in %q", args, got, err, want)
+		}
 	}
 }

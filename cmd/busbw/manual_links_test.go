@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"busbw/reports/sourcetest"
 )
 
 var (
@@ -80,10 +82,10 @@ func TestManualIndex(t *testing.T) {
 
 // Every path into the manual works, whether busbw prints it, or a script, a manifest or a comment has it.
 func TestManualPaths(t *testing.T) {
-	skipped := []string{".git", "bin", "node_modules", "releases"} // what earlier releases wrote stays as it is
-	types := []string{".go", ".c", ".h", ".sh", ".sbatch", ".service", ".yaml", ".yml", ".tpl", ".tmpl", ".json", ".html", ".md", ".txt"}
+	skipped := []string{"bin", "node_modules", "releases"} // what earlier releases wrote stays as it is
+	types := []string{".go", ".c", ".h", ".sh", ".sbatch", ".service", ".yaml", ".yml", ".tpl", ".tmpl", ".json", ".html", ".md", ".mk", ".txt"}
 	seen := 0
-	err := filepath.WalkDir(top, func(name string, d fs.DirEntry, err error) error {
+	err := sourcetest.WalkDir(top, func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}

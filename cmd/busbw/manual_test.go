@@ -220,11 +220,13 @@ func (p *page) joins(t *testing.T, args []string) error {
 // checkDeveloperCommand checks that a make target, or the tests that a go test line names, exist.
 func checkDeveloperCommand(w []string) error {
 	if w[0] == "make" {
-		text, err := os.ReadFile(filepath.Join(top, "Makefile"))
-		if err == nil && len(w) > 1 && !regexp.MustCompile(`(?m)^`+regexp.QuoteMeta(w[1])+`:`).Match(text) {
-			err = errors.New("no such target")
+		for _, name := range []string{"Makefile", "dev.mk"} {
+			text, err := os.ReadFile(filepath.Join(top, name))
+			if err != nil || len(w) == 1 || regexp.MustCompile(`(?m)^`+regexp.QuoteMeta(w[1])+`:`).Match(text) {
+				return err
+			}
 		}
-		return err
+		return errors.New("no such target")
 	}
 	if len(w) < 3 || w[0] != "go" || w[1] != "test" {
 		return nil
