@@ -1,13 +1,15 @@
 // Package hosttest keeps tests away from the machine that runs them, which may be a GPU node of a running cluster.
 //
 // It clears the variables of busbw, NCCL, CUDA and Slurm. If the machine has devices, their libraries or configuration
-// files, the test binary runs again in a mount namespace that hides them. If that is denied, none of its tests runs.
+// files, the test binary runs again in a mount namespace that hides them. If that is denied, its tests run only if
+// they still cannot reach a device, a cluster or NCCL's settings.
 package hosttest
 
 import (
 	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -37,15 +39,79 @@ func Settings() []string {
 
 // Machine returns Settings, and the paths that lead to this machine's cluster, GPUs and RDMA adapters.
 func Machine() []string {
-	paths := existing("/etc/busbw", "/dev/nvidia*", "/dev/kfd", "/dev/infiniband", "/proc/driver/nvidia", "/sys/class/infiniband/*")
+	paths := existing("/etc/busbw", "/dev/nvidia*", amdDevice, "/dev/infiniband", "/proc/driver/nvidia", "/sys/class/infiniband/*")
+	return slices.Concat(paths, Settings(), libraries())
+}
+
+// amdDevice is the device file of AMD's compute driver. Laptops with AMD graphics have it too.
+const amdDevice = "/dev/kfd"
+
+// libraryName returns "cuda", "nvidia-ml", "nccl" or "rccl" for the path of that library, and otherwise "".
+func libraryName(path string) string {
+	for _, name := range []string{"cuda", "nvidia-ml", "nccl", "rccl"} {
+		if matches, _ := filepath.Match("lib"+name+".so.[0-9]", filepath.Base(path)); matches { // the pattern is well-formed
+			return name
+		}
+	}
+	return ""
+}
+
+// libraries returns the paths of the GPU libraries that the dynamic loader may find.
+func libraries() []string {
 	cache, _ := exec.Command("/sbin/ldconfig", "-p").Output() // not every distribution has one
-	files := strings.Fields(string(cache))
+	files := slices.DeleteFunc(strings.Fields(string(cache)), func(word string) bool { return !filepath.IsAbs(word) })
 	for _, dir := range append(filepath.SplitList(os.Getenv("LD_LIBRARY_PATH")), "/usr/lib", "/usr/lib64", "/usr/lib/*-linux-gnu") {
 		files = append(files, existing(filepath.Join(dir, "lib*.so.?"))...)
 	}
-	library := regexp.MustCompile(`/lib(cuda|nvidia-ml|nccl|rccl)\.so\.\d$`)
-	files = slices.DeleteFunc(files, func(file string) bool { return !library.MatchString(file) })
-	return slices.Concat(paths, Settings(), existing(files...))
+	return existing(slices.DeleteFunc(files, func(file string) bool { return libraryName(file) == "" })...)
+}
+
+// NeedNoLibrary skips a test of what happens without some libraries, such as "nccl", if Isolate could not hide one of them.
+func NeedNoLibrary(t testing.TB, names ...string) {
+	t.Helper()
+	for _, path := range libraries() {
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && slices.Contains(names, libraryName(path)) {
+			skiptest.Missing(t, "namespaces are denied, so %s cannot be hidden", filepath.Base(path))
+		}
+	}
+}
+
+// firstHazard returns the first of paths that tests must never see, or "". A library without its device does no harm, as in a
+// CUDA container without GPUs. Neither does AMD's device without RCCL, through which alone busbw could use it.
+func firstHazard(paths []string, hasNVIDIAGPU bool) string {
+	for _, path := range paths {
+		var isHazard bool
+		switch libraryName(path) {
+		case "":
+			isHazard = path != amdDevice
+		case "rccl":
+			isHazard = slices.Contains(paths, amdDevice)
+		default:
+			isHazard = hasNVIDIAGPU
+		}
+		if isHazard {
+			return path
+		}
+	}
+	return ""
+}
+
+// hasNVIDIAGPU reports whether NVIDIA's libraries could find a GPU although /dev/nvidia* does not exist. They load the kernel
+// module for a GPU on the PCI bus, and use other device files under WSL and on Jetson.
+func hasNVIDIAGPU(root fs.FS) bool {
+	const nvidia, displayController = "0x10de", "0x03"
+	vendors, _ := fs.Glob(root, "sys/bus/pci/devices/*/vendor") // the pattern is well-formed
+	for _, file := range vendors {
+		vendor, _ := fs.ReadFile(root, file) // a device may have gone
+		class, _ := fs.ReadFile(root, filepath.Join(filepath.Dir(file), "class"))
+		if strings.HasPrefix(string(vendor), nvidia) && strings.HasPrefix(string(class), displayController) {
+			return true
+		}
+	}
+	return slices.ContainsFunc([]string{"dev/dxg", "dev/nvmap"}, func(name string) bool {
+		_, err := fs.Stat(root, name)
+		return err == nil
+	})
 }
 
 func existing(patterns ...string) (paths []string) {
@@ -56,8 +122,12 @@ func existing(patterns ...string) (paths []string) {
 	return paths
 }
 
-// Isolate returns only in a process that can reach none of the paths that find returns. Call it in TestMain: with
-// Machine if the package runs busbw or loads a driver, and with Settings if it only reads NCCL's settings.
+// allowNamespaces is the remedy if the tests cannot be isolated.
+const allowNamespaces = "On Ubuntu, run sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0; " +
+	"start a container with --cap-add SYS_ADMIN --security-opt apparmor=unconfined; or run the tests as root outside a container."
+
+// Isolate returns only in a process that can reach none of the paths that find returns, or only harmless ones. Call it in TestMain:
+// with Machine if the package runs busbw or loads a driver, and with Settings if it only reads NCCL's settings.
 func Isolate(m *testing.M, find func() []string) {
 	if flag.Parse(); flag.Lookup("test.list").Value.String() != "" {
 		os.Exit(m.Run()) // no test runs
@@ -74,14 +144,18 @@ func Isolate(m *testing.M, find func() []string) {
 		}
 	}
 	var err error
-	if paths := find(); state == fmt.Sprint(os.Getppid()) {
+	paths := find()
+	if state == fmt.Sprint(os.Getppid()) {
 		err = hide(paths)
 	} else if len(paths) > 0 {
 		err = rerunInNamespace()
 	}
-	if err != nil {
+	if err == nil {
+		return
+	}
+	if hazard := firstHazard(paths, hasNVIDIAGPU(os.DirFS("/"))); hazard != "" {
 		fmt.Println("isolate the tests:", err)
-		skiptest.All("namespaces are denied, so this machine's devices, settings or cluster cannot be hidden")
+		skiptest.All(fmt.Sprintf("namespaces are denied, so %s cannot be hidden", hazard), allowNamespaces)
 	}
 }
 

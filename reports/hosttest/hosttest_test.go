@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"busbw/rdma/verbstest"
 )
@@ -66,12 +67,85 @@ func TestIsolate(t *testing.T) {
 func TestNothingRunsUnlessIsolated(t *testing.T) {
 	command := []string{"../../.ci/count-skips", os.Args[0], "-test.v", "-test.run=^TestIsolate$"}
 	tooLong := directoryVariable + "=/" + strings.Repeat("x", 5000)
-	lastLine := regexp.MustCompile(`\nskipped 3 tests: namespaces .* \(3\)\n$`) // the tests of this file
+	const ownTests = `\nskipped 6 tests: namespaces .* \(6\)\n` // those of this file
+	lastLine := regexp.MustCompile(ownTests + `The busbw program was NOT TESTED: namespaces .* sysctl .* --cap-add .*\n$`)
 	if out, code := run(command, tooLong, "CI="); code != 0 || strings.Contains(out, "=== RUN") || !lastLine.MatchString(out) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 	if out, code := run(command, tooLong, "CI=true"); code != 1 || strings.Contains(out, "=== RUN") {
 		t.Errorf("in CI, exit code %d:\n%s", code, out)
+	}
+	out, code := run(command[1:], tooLong, "CI=", "BUSBW_TEST_SKIPS=")
+	if code != 1 || strings.Contains(out, "=== RUN") || !strings.Contains(out, allowNamespaces) {
+		t.Errorf("under plain go test, exit code %d:\n%s", code, out)
+	}
+}
+
+func TestFirstHazard(t *testing.T) {
+	const cuda, nvml, nccl, rccl = "/lib/libcuda.so.1", "/lib/libnvidia-ml.so.1", "/lib/libnccl.so.2", "/lib/librccl.so.1"
+	for _, c := range []struct {
+		name   string
+		paths  []string
+		hasGPU bool
+		want   string
+	}{
+		{"a CUDA container without GPUs", []string{cuda, nvml, nccl}, false, ""},
+		{"a laptop with AMD graphics", []string{"/dev/kfd", nccl}, false, ""},
+		{"a ROCm container without GPUs", []string{rccl}, true, ""},
+		{"AMD GPUs with RCCL", []string{"/dev/kfd", rccl}, false, rccl},
+		{"a GPU whose kernel module is not loaded yet", []string{nvml}, true, nvml},
+		{"a GPU", []string{"/dev/kfd", "/dev/nvidia0", cuda}, false, "/dev/nvidia0"},
+		{"a cluster", []string{nccl, "/etc/busbw"}, false, "/etc/busbw"},
+		{"settings", []string{"/etc/nccl.conf"}, false, "/etc/nccl.conf"},
+	} {
+		if got := firstHazard(c.paths, c.hasGPU); got != c.want {
+			t.Errorf("%s: %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestHasNVIDIAGPU(t *testing.T) {
+	onBus := func(vendor, class string) fstest.MapFS {
+		const dir = "sys/bus/pci/devices/0000:01:00.0/"
+		return fstest.MapFS{dir + "vendor": {Data: []byte(vendor + "\n")}, dir + "class": {Data: []byte(class + "\n")}}
+	}
+	for name, c := range map[string]struct {
+		root fstest.MapFS
+		want bool
+	}{
+		"an H100":           {onBus("0x10de", "0x030200"), true},
+		"a bridge of Grace": {onBus("0x10de", "0x060400"), false},
+		"AMD graphics":      {onBus("0x1002", "0x030000"), false},
+		"WSL":               {fstest.MapFS{"dev/dxg": {}}, true},
+		"Jetson":            {fstest.MapFS{"dev/nvmap": {}}, true},
+	} {
+		if got := hasNVIDIAGPU(c.root); got != c.want {
+			t.Errorf("%s: %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+// In a user namespace without a mapping, no further namespace can be made.
+func TestLibraryAloneSkipsNothing(t *testing.T) {
+	if os.Getenv(directoryVariable) != "" {
+		t.Run("without RCCL", func(t *testing.T) { NeedNoLibrary(t, "rccl") })
+		t.Run("without NCCL", func(t *testing.T) { NeedNoLibrary(t, "nccl") })
+		return
+	}
+	if len(Machine()) > 0 || hasNVIDIAGPU(os.DirFS("/")) {
+		t.Skip("this machine has a GPU, its libraries or settings")
+	}
+	command := []string{os.Args[0], "-test.v", "-test.run=^TestLibraryAloneSkipsNothing$"}
+	if exec.Command("unshare", "--user", "true").Run() == nil {
+		command = append([]string{"unshare", "--user"}, command...)
+	}
+	library := filepath.Join(t.TempDir(), "libnccl.so.2")
+	if err := os.WriteFile(library, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out, code := run(command, "LD_LIBRARY_PATH="+filepath.Dir(library), directoryVariable+"="+library, "CI=", "BUSBW_TEST_SKIPS=")
+	if code != 0 || !regexp.MustCompile(`--- PASS: \S+without_RCCL .*\n *--- SKIP: \S+without_NCCL`).MatchString(out) {
+		t.Errorf("exit code %d:\n%s", code, out)
 	}
 }
 

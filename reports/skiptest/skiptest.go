@@ -12,6 +12,11 @@ import (
 	"testing"
 )
 
+const (
+	countVariable = "BUSBW_TEST_SKIPS" // names the file of .ci/count-skips
+	lastLineMark  = "!"                // begins a line of that file that is printed last, instead of being counted
+)
+
 // Missing skips a test for the reason given. Under CI=true it fails instead, because CI installs what the tests need.
 func Missing(t testing.TB, format string, args ...any) {
 	t.Helper()
@@ -22,13 +27,15 @@ func Missing(t testing.TB, format string, args ...any) {
 	t.Skipf(format, args...)
 }
 
-// All is like Missing for all tests of a package. It is for TestMain, and ends the process.
-func All(reason string) {
+// All skips all tests of a package if .ci/count-skips will report that. Otherwise, and in CI, the package fails: go test would
+// print only "ok". It is for TestMain, and ends the process.
+func All(reason, remedy string) {
 	names, err := exec.Command(os.Args[0], "-test.list=^(Test|Fuzz|Example)").Output()
-	if err != nil || inCI() {
-		log.Fatal(reason)
+	if err != nil || inCI() || os.Getenv(countVariable) == "" {
+		log.Fatalf("no test of this package can run: %s. %s", reason, remedy)
 	}
 	count(strings.Count(string(names), "\n"), reason)
+	count(1, lastLineMark+reason+". "+remedy)
 	fmt.Println("testing: warning: no tests to run\nskipped:", reason) // go test then marks the package [no tests to run]
 	os.Exit(0)
 }
@@ -47,7 +54,7 @@ func inCI() bool { return os.Getenv("CI") == "true" }
 // count appends a line for each skipped test to the file of .ci/count-skips. That has a new name each time, so go test
 // does not take such a package's result from its cache.
 func count(tests int, reason string) {
-	if file, err := os.OpenFile(os.Getenv("BUSBW_TEST_SKIPS"), os.O_WRONLY|os.O_APPEND, 0); err == nil {
+	if file, err := os.OpenFile(os.Getenv(countVariable), os.O_WRONLY|os.O_APPEND, 0); err == nil {
 		defer file.Close()
 		fmt.Fprint(file, strings.Repeat(strings.Join(strings.Fields(reason), " ")+"\n", tests))
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"busbw/reports/hosttest"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/node"
 )
@@ -33,6 +34,9 @@ func TestDefaultRanks(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			if !gputest.OnFake(t, "../gpu", c.env...) {
 				return
+			}
+			if c.name == "the driver does not answer" {
+				hosttest.NeedNoLibrary(t, "cuda")
 			}
 			if got := defaultRanks(t.Context(), c.root, []string{os.Args[0], RunnerVerb}, node.DriverTimeout); got != c.want {
 				t.Errorf("%d ranks, want %d", got, c.want)

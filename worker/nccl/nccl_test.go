@@ -14,6 +14,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/reports/hosttest"
 	"busbw/worker/gpu"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/nccl/nccltest"
@@ -311,10 +312,9 @@ func TestAbsent(t *testing.T) {
 	if !gputest.OnFake(t, "../gpu") {
 		return
 	}
-	switch _, err := Open(""); {
-	case err == nil:
-		t.Skip("this machine has a real NCCL")
-	case !errors.Is(err, ErrAbsent) || !strings.HasSuffix(err.Error(), pipExport) || len(err.Error()) > 400: // accept prints that much
+	hosttest.NeedNoLibrary(t, "nccl", "rccl")
+	_, err := Open("")
+	if !errors.Is(err, ErrAbsent) || !strings.HasSuffix(err.Error(), pipExport) || len(err.Error()) > 400 { // accept prints that much
 		t.Error(err)
 	}
 }

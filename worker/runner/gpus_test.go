@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
+	"busbw/reports/hosttest"
 	"busbw/reports/record"
 	"busbw/worker/gpu/gputest"
 )
@@ -145,6 +146,9 @@ func TestMemorySelection(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			if !onFakeGPUs(t, append(c.env, smallGPUs)...) {
 				return
+			}
+			if c.name == "no driver" {
+				hosttest.NeedNoLibrary(t, "cuda")
 			}
 			req := withScopes(gpuRequest(t), "intra")
 			req.Memory = c.memory

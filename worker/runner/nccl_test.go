@@ -19,6 +19,7 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
+	"busbw/reports/hosttest"
 	"busbw/reports/record"
 	"busbw/worker/gpu"
 	"busbw/worker/gpu/gputest"
@@ -120,6 +121,7 @@ func TestNoNCCL(t *testing.T) {
 	if !onFakeGPUs(t) {
 		return
 	}
+	hosttest.NeedNoLibrary(t, "nccl", "rccl")
 	req := ncclRequest(t, "nccl")
 	spec := testSpec(req.Settings, 2)
 	cases, _, err := req.Cases(spec.Nodes)

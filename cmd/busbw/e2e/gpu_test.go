@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/reports/hosttest"
 	"busbw/reports/record"
 	"busbw/worker/gpu/gputest"
 )
@@ -108,6 +109,9 @@ func TestWhyNoGPU(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			if !gputest.OnFake(t, gpuDir, c.knob) {
 				return
+			}
+			if name == "no library" {
+				hosttest.NeedNoLibrary(t, "cuda")
 			}
 			for _, args := range [][]string{{"--memory", "gpu"}, {"--engine", "nccl"}} {
 				cmd, out, errs := clitest.Command(t, append([]string{"run", "--local", "1x2", "--scope", "intra", "--sizes", "8"}, args...)...)

@@ -12,6 +12,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/reports/compare"
+	"busbw/reports/hosttest"
 	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/worker/gpu/gputest"
@@ -199,6 +200,7 @@ func TestNCCLRefuses(t *testing.T) {
 			case "WITHOUT":
 				env[1] = gputest.Libraries + nccltest.Library(t, ncclDir, "-DWITHOUT_SEND")
 			case "ABSENT":
+				hosttest.NeedNoLibrary(t, "nccl", "rccl")
 				env = env[:1]
 			default:
 				env = append(env, gputest.Libraries+nccltest.Library(t, ncclDir))
@@ -286,6 +288,7 @@ func TestRCCL(t *testing.T) {
 	if !gputest.OnFake(t, gpuDir, "FAKECUDA_DEVICES=4", gputest.Libraries+nccltest.As(t, ncclDir, "librccl.so.1")) {
 		return
 	}
+	hosttest.NeedNoLibrary(t, "nccl")
 	cmd, out, errs := clitest.Command(t, "run", "--local", "1x2", "--engine", "nccl", "--op", "all_reduce", "--scope", "intra", "--sizes", "4K", "-n", "3", "-w", "1")
 	if err := cmd.Run(); clitest.ExitCode(err) != exitOK {
 		t.Fatalf("exit %d\n%s\n%s", clitest.ExitCode(err), out, errs)
