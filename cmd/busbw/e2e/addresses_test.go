@@ -161,21 +161,27 @@ func TestJoinPrefersTheHostsFile(t *testing.T) {
 // listen opens a TCP port in the namespace of node i.
 func (f *fabric) listen(t *testing.T, i int, addr string) *net.TCPListener {
 	t.Helper()
-	namespace, err := os.Open("/run/netns/" + f.ns(i))
+	enter := func(path string) {
+		namespace, err := os.Open(path)
+		if err == nil {
+			defer namespace.Close()
+			err = unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	own, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer namespace.Close()
-	var listener net.Listener
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		runtime.LockOSThread() // never unlocked, so the thread ends with this goroutine
-		if err = unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err == nil {
-			listener, err = net.Listen("tcp", addr)
-		}
-	}()
-	if <-done; err != nil {
+	defer own.Close()
+	runtime.LockOSThread() // only this thread changes its namespace
+	enter("/run/netns/" + f.ns(i))
+	listener, err := net.Listen("tcp", addr)
+	enter(fmt.Sprint("/proc/self/fd/", own.Fd()))
+	runtime.UnlockOSThread()
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = listener.Close() })
