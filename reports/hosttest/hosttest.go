@@ -43,12 +43,14 @@ func Machine() []string {
 	return slices.Concat(paths, Settings(), libraries())
 }
 
-// amdDevice is the device file of AMD's compute driver. Laptops with AMD graphics have it too.
-const amdDevice = "/dev/kfd"
+const (
+	amdDevice  = "/dev/kfd" // of AMD's compute driver; laptops with AMD graphics have it too
+	amdLibrary = "rccl"
+)
 
 // libraryName returns "cuda", "nvidia-ml", "nccl" or "rccl" for the path of that library, and otherwise "".
 func libraryName(path string) string {
-	for _, name := range []string{"cuda", "nvidia-ml", "nccl", "rccl"} {
+	for _, name := range []string{"cuda", "nvidia-ml", "nccl", amdLibrary} {
 		if matches, _ := filepath.Match("lib"+name+".so.[0-9]", filepath.Base(path)); matches { // the pattern is well-formed
 			return name
 		}
@@ -84,7 +86,7 @@ func firstHazard(paths []string, hasNVIDIAGPU bool) string {
 		switch libraryName(path) {
 		case "":
 			isHazard = path != amdDevice
-		case "rccl":
+		case amdLibrary:
 			isHazard = slices.Contains(paths, amdDevice)
 		default:
 			isHazard = hasNVIDIAGPU
