@@ -13,6 +13,7 @@ import (
 	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
 	"busbw/reports/render"
+	"busbw/reports/textfmt"
 )
 
 // compareFlags are the flags of busbw compare.
@@ -38,8 +39,8 @@ significant, adjusted for all sizes, and its whole confidence interval lies beyo
 rows, and 8 for up to 321. Results with wrong data or above the line rate are not
 compared.
 
-Exit status: 0 success; 1 error; 2 usage error; 3 wrong or impossible data, or a
-regression under --fail-if.`,
+Exit status: 0 success; 1 error, or under --fail-if a size with too few launches;
+2 usage error; 3 wrong or impossible data, or a regression under --fail-if.`,
 		Example: `  busbw compare before.jsonl.zst after.jsonl.zst
   busbw compare old=all.log#1 new=all.log#2
   busbw compare ring=a.jsonl tree=b.jsonl --format md
@@ -60,7 +61,7 @@ regression under --fail-if.`,
 	fl.SortFlags = false
 	fl.StringVar(&f.baseline, "baseline", "", "directory of earlier results to use as the baseline")
 	fl.StringVar(&f.margin, "margin", "2%", "smallest change that counts as a difference, in percent")
-	fl.StringVar(&f.failIf, "fail-if", "", "slower=5%: exit 3 if a size is significantly slower by that much, or has no valid result")
+	fl.StringVar(&f.failIf, "fail-if", "", "slower=5%: exit 3 if a size is significantly slower by that much, or has lost its result")
 	fl.StringVar(&f.wire, "wire", "", "line rate per rank in GB/s, for results that do not record one")
 	formatFlag(fl, &f.format, withPage(compare.CompareFormats()))
 	return cmd
@@ -91,6 +92,10 @@ func (f *compareFlags) run(out, errs io.Writer, args []string) error {
 	}
 	inputs.MakeLabelsUnique(sides, from)
 	c, err := compare.Compare(sides, o)
+	if f.failIf != "" && errors.Is(err, compare.ErrLost) {
+		fmt.Fprintln(errs, "busbw: regression:", textfmt.SanitizeText(err.Error()))
+		return errFound
+	}
 	if err != nil {
 		return err
 	}
@@ -119,25 +124,18 @@ func withPage(formats []string) []string { return append(formats, fmtutil.HTMLFo
 
 // verdict returns the error that sets the exit status of a comparison.
 func (f *compareFlags) verdict(errs io.Writer, c *compare.Comparison, gate float64) error {
+	var found []string
 	if f.failIf != "" {
-		found := c.Regressions(gate)
-		for _, r := range found {
-			fmt.Fprintln(errs, "busbw: regression:", r)
-		}
-		switch {
-		case len(found) > 0:
-			return errFound
-		case c.Judged() == 0:
-			return fmt.Errorf("--fail-if: no size could be tested; each input needs at least %d launches (busbw run --launches %[1]d)",
-				compare.LeastLaunches(len(c.Rows)))
-		}
+		found = c.Regressions(gate)
 	}
-	for _, r := range c.Rows {
-		for _, x := range r.Cells {
-			if x.Verdict == compare.Wrong || x.Verdict == compare.Beyond {
-				return errFound
-			}
-		}
+	for _, r := range found {
+		fmt.Fprintln(errs, "busbw: regression:", r)
+	}
+	if end := c.Conclude(); len(found) > 0 || end.Failed() {
+		return errFound
+	}
+	if why := c.Untested(); f.failIf != "" && why != "" {
+		return errors.New("--fail-if: " + why)
 	}
 	return nil
 }

@@ -28,21 +28,26 @@ func ratedLimit(r *record.Result, o CompareOptions) (gbps float64, name string) 
 	return o.Wire * more, name
 }
 
+// emptyRow returns the row of r's case, without cells.
+func emptyRow(r *record.Result, apart []string) Row {
+	row := Row{Op: r.Op, Scope: r.Scope, Dtype: r.Dtype, Redop: r.Redop, Root: r.Root, InPlace: r.InPlace,
+		Bytes: roundedBytes(r), unsized: !r.HasSize()}
+	if r.Split != nil {
+		row.split = r.SplitRule().String()
+	}
+	for _, d := range apart {
+		if row.With == nil {
+			row.With = map[string]string{}
+		}
+		row.With[d] = dimension(r, d)
+	}
+	return row
+}
+
 func newRow(of [][]record.Result, apart []string, o CompareOptions) Row {
 	var row Row
 	if i := slices.IndexFunc(of, func(rs []record.Result) bool { return len(rs) > 0 }); i >= 0 {
-		r := &of[i][0]
-		row = Row{Op: r.Op, Scope: r.Scope, Dtype: r.Dtype, Redop: r.Redop, Root: r.Root, InPlace: r.InPlace,
-			Bytes: roundedBytes(r), unsized: !r.HasSize()}
-		if r.Split != nil {
-			row.split = r.SplitRule().String()
-		}
-		for _, d := range apart {
-			if row.With == nil {
-				row.With = map[string]string{}
-			}
-			row.With[d] = dimension(r, d)
-		}
+		row = emptyRow(&of[i][0], apart)
 	}
 	byBusbw := false
 	ranks := -1

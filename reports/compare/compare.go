@@ -31,6 +31,9 @@ type Comparison struct {
 	importTimings []string   // how the imported tools measure their times
 	averaged      bool       // some side was measured with -a
 	sequential    bool       // a variant was measured before or after the baseline, not interleaved with it
+	hasJob        bool       // a side is a training job
+	gaps          []gap      // one per side; nil with a job
+	carriers      []carrierChange
 }
 
 // Row is one case: an operation at one size in one scope.
@@ -108,9 +111,18 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 			c.Rows = append(c.Rows, row)
 		}
 	}
+	c.hasJob = anySide(sides, func(r record.Result) bool { return r.Source == FromTraining })
+	if !c.hasJob { // a job has its own sizes
+		c.gaps = findGaps(sides, cases, order, apart)
+	}
 	if len(c.Rows) == 0 {
 		if parts := splitBySetting(sides, apart); parts != nil {
 			return compareParts(parts, c.Nodes, o)
+		}
+		for side := 1; side < len(sides); side++ {
+			if g := c.gap(side); g.lost != nil && g.end != "" {
+				return nil, fmt.Errorf("%w: %s %w; it %s", ErrNothingInCommon, sides[side].Label, ErrLost, g.end)
+			}
 		}
 		return nil, fmt.Errorf("%w: %s", ErrNothingInCommon, explainNoOverlap(sides, cases, order, apart))
 	}
@@ -119,6 +131,7 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 		c.Sides = append(c.Sides, sideInfo(sides[i], i, cases))
 		if i > 0 {
 			c.judge(i)
+			c.carriers = append(c.carriers, carrierChanges(sides, i, cases, order)...)
 		}
 	}
 	c.findDifferences(sides, cases, order, apart)
@@ -138,11 +151,19 @@ func compareRows(a, b Row) int {
 
 // title returns the title of the row's table, which covers all sizes.
 func (r *Row) title() string {
-	place := "out of place"
+	return r.titleWith(", " + r.placement())
+}
+
+func (r *Row) placement() string {
 	if r.InPlace {
-		place = "in place"
+		return "in place"
 	}
-	text := textfmt.Words(r.Op, r.Dtype, r.Redop) + ", " + place
+	return "out of place"
+}
+
+// titleWith returns the title with another text for the placement.
+func (r *Row) titleWith(place string) string {
+	text := textfmt.Words(r.Op, r.Dtype, r.Redop) + place
 	if r.Root != nil {
 		text += fmt.Sprintf(", root %d", *r.Root)
 	}
@@ -237,6 +258,7 @@ func splitBySetting(sides []Side, apart []string) (parts []Side) {
 				at[k] = len(parts)
 				parts = append(parts, Side{Label: fmt.Sprintf("%s:%d", s.Label, len(at))})
 			}
+			r.Planned = 0 // it counts the results of all settings
 			parts[at[k]].Results = append(parts[at[k]].Results, r)
 			if at[k] == 0 {
 				first[caseKey(&r)] = true

@@ -48,7 +48,10 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 		out.Next = c.noiseAdvice()
 	}
 	out.Behind = c.failuresText()
-	if wrong == "" && (few || noisy || out.Behind != "") {
+	c.addUnjudged(&out)
+	notes = append(notes, c.describeCarriers(&out)...)
+	lost := slices.ContainsFunc(c.gaps, func(g gap) bool { return g.lost != nil || g.aborted != nil })
+	if wrong == "" && (few || noisy || lost || out.Behind != "") {
 		out.Verdict = record.Unknown
 	}
 	if c.sequential {
@@ -58,13 +61,15 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 	return out
 }
 
-// failuresText names the sides that have cases without a result, each with its first error.
+// failuresText names the sides that have cases without a result or ended early, each with its first error.
 func (c *Comparison) failuresText() string {
 	var parts []string
 	for side := range c.Sides {
 		if failed := c.failedCells(side); len(failed) > 0 {
 			parts = append(parts, fmt.Sprintf("%s failed to run in %d of %s: %s", c.label(side), len(failed),
 				textfmt.Count(len(c.Rows), "case"), textfmt.Sanitize(failed[0].Why, 200)))
+		} else if end := c.gap(side).end; end != "" {
+			parts = append(parts, c.label(side)+" "+end)
 		}
 	}
 	return textfmt.Some(parts)
@@ -167,9 +172,9 @@ func (c *Comparison) best(all []outcome, rows []*Row) (side int, ok bool) {
 		slices.ContainsFunc(all, func(o outcome) bool { return o.size > 0 })
 }
 
-// disqualified reports whether a side has a wrong, impossible or failed result.
+// disqualified reports whether a side has a wrong, impossible or failed result, or has lost some.
 func (c *Comparison) disqualified(side int) bool {
-	return slices.ContainsFunc(c.Rows, func(r Row) bool {
+	return c.gap(side).lost != nil || slices.ContainsFunc(c.Rows, func(r Row) bool {
 		v := r.Cells[side].Verdict
 		return v == Wrong || v == Beyond || v == Failed
 	})
@@ -272,7 +277,7 @@ func (c *Comparison) outcome(side int) outcome {
 		all[size] = true
 		logSum += math.Log1p(*x.Change)
 		rows++
-		o.few = o.few || x.underpowered
+		o.few = o.few || x.lacksLaunches()
 		untested := x.lacksLaunches() || x.Verdict == Guessed
 		switch {
 		case x.Verdict == Faster, untested && *x.Change > c.Margin:

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
@@ -118,31 +117,4 @@ func runRangesOverlap(a, b *Cell) bool {
 		return false
 	}
 	return slices.Min(a.runMedians) <= slices.Max(b.runMedians) && slices.Min(b.runMedians) <= slices.Max(a.runMedians)
-}
-
-// Judged returns the number of variant cells that had enough launches for a test.
-func (c *Comparison) Judged() (n int) {
-	for i := range c.Rows {
-		n += sliceutil.Count(c.Rows[i].Cells[1:], func(x Cell) bool { return x.P != nil })
-	}
-	return n
-}
-
-// Regressions describes the cells that take significantly longer than the baseline, by at least the fraction by, or
-// that lack a valid measurement where the baseline has one.
-func (c *Comparison) Regressions(by float64) (found []string) {
-	for i := range c.Rows {
-		r := &c.Rows[i]
-		for j := range r.Cells[1:] {
-			b := &r.Cells[j+1]
-			where := fmt.Sprintf("%s, %s, %s", c.Sides[j+1].Label, r.title(), r.size())
-			switch {
-			case b.Verdict == Slower && 1/(1+*b.Change)-1 >= by:
-				found = append(found, fmt.Sprintf("%s: takes %s longer", where, textfmt.Percent(1/(1+*b.Change)-1)))
-			case !r.Cells[0].invalid() && (b.Verdict == Wrong || b.Verdict == Beyond || b.Verdict == Failed):
-				found = append(found, fmt.Sprintf("%s: %s, %s", where, b.Verdict, b.Why))
-			}
-		}
-	}
-	return found
 }

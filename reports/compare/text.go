@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -47,7 +48,7 @@ func (c *Comparison) preamble() (lines []string) {
 		if i == 0 {
 			text += " (baseline)"
 		}
-		if s.Only > 0 {
+		if s.Only > 0 && c.hasJob { // otherwise the conclusion names them
 			text += fmt.Sprintf("; %d case%s only here", s.Only, textfmt.Plural(s.Only))
 		}
 		lines = append(lines, text)
@@ -256,6 +257,10 @@ func verdictColor(word string) record.Verdict {
 }
 
 func compareMarkdown(b *bytes.Buffer, c *Comparison, _ terminal.Terminal) error {
+	if !c.hasJob {
+		writeMarkdownConclusion(b, c.Conclude())
+		b.WriteByte('\n')
+	}
 	for _, l := range c.preamble() {
 		fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(l))
 	}
@@ -263,6 +268,12 @@ func compareMarkdown(b *bytes.Buffer, c *Comparison, _ terminal.Terminal) error 
 	writeMarkdownTables(b, c.nodeTables(), "|---|---|--:|--:|--:|---|")
 	fmt.Fprintf(b, "\n%s\n", fmtutil.EscapeMarkdown(strings.Join(c.legend(), " ")))
 	return nil
+}
+
+func writeMarkdownConclusion(b *bytes.Buffer, c conclusion.Conclusion) {
+	for _, row := range c.Rows() {
+		fmt.Fprintf(b, "- **%s**: %s\n", row[0], fmtutil.EscapeMarkdown(textfmt.Printable(row[1])))
+	}
 }
 
 // writeMarkdownTables writes tables with rule below their headings.

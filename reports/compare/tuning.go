@@ -34,6 +34,9 @@ type Tuning struct {
 	FollowUp string `json:"-"`
 	wanted   int    // if sizes are pooled for lack of launches, the number that would judge each
 	baseline []record.Result
+
+	withoutBaseline []Row // the cases in which the baseline has no valid result
+	carriers        []carrierChange
 }
 
 // Tried is a setting and its outcome.
@@ -78,6 +81,8 @@ type Entry struct {
 	Verdict  string      `json:"verdict,omitempty"`
 	Channels int         `json:"channels,omitempty"` // the most that the ranks report
 	scores   []float64
+
+	underpowered bool // the verdict is Same, and with so few launches for so many tests it could be no other
 }
 
 // Choice is a candidate for a single setting at all sizes, with its cost against each band's winner. 0.02 is 2 % of
@@ -110,8 +115,12 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 	cases, order := groupByCase(sides, apart)
 	var rows []Row
 	for _, k := range order {
+		row := newRow(cases[k], apart, CompareOptions{})
 		if len(cases[k][0]) > 0 {
-			rows = append(rows, newRow(cases[k], apart, CompareOptions{}))
+			rows = append(rows, row)
+		}
+		if row.Cells[0].invalid() {
+			t.withoutBaseline = append(t.withoutBaseline, row)
 		}
 	}
 	if len(rows) == 0 {
@@ -125,6 +134,9 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 		s.failed = why != ""
 		if s.Launches == 0 && s.Out == "" {
 			s.Why = why
+		}
+		if i > 0 {
+			t.carriers = append(t.carriers, carrierChanges(sides, i, cases, order)...)
 		}
 	}
 	rangeOf := t.resolution(len(rows))

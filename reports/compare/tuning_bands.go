@@ -9,7 +9,6 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // bandEnds are the largest sizes of the latency-bound and the intermediate band. Larger sizes are bandwidth-bound.
@@ -53,12 +52,7 @@ func (t *Tuning) resolution(cases int) func(size int64) int64 {
 }
 
 // sizes returns the band's range for display.
-func (b *Band) sizes() string {
-	if b.From == b.To {
-		return textfmt.Size(b.From)
-	}
-	return textfmt.Size(b.From) + " to " + textfmt.Size(b.To)
-}
+func (b *Band) sizes() string { return sizeRange(b.From, b.To) }
 
 // where returns the full name of the band.
 func (b *Band) where() string { return strings.Join([]string{b.Head, b.sizes()}, ", ") }

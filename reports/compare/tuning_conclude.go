@@ -9,6 +9,7 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
@@ -60,6 +61,11 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	if slices.ContainsFunc(t.baseline, func(r record.Result) bool { return r.Engine == record.NativeEngine }) {
 		c.Note = joinClauses(NativeSweepNote, c.Note)
 	}
+	for _, what := range t.unjudged() {
+		c.AddUnjudged(what)
+	}
+	// A setting may be meant to change the link, so that is no gap.
+	c.Note = joinClauses(c.Note, textfmt.Some(sliceutil.Map(t.carriers, func(change carrierChange) string { return change.text })))
 	if len(out) > 0 {
 		c.Verdict, c.Data = record.Fail, "FAILED with "+textfmt.List(out, 3)+": disqualified, regardless of speed"
 	}
@@ -176,6 +182,9 @@ func (t *Tuning) concludeWithoutAdvice(c *conclusion.Conclusion) {
 	case t.wanted > 0:
 		c.Speed = "no setting is significantly faster over a whole size range, but gains and losses within a range can cancel out"
 		c.Verdict, c.Next = record.Unknown, fmt.Sprintf("sweep again with --launches %d, to judge each size", t.wanted)
+	case t.unjudged() != nil:
+		c.Verdict, c.Next = record.Unknown, keepSettings
+		c.Speed = t.keepText() + ": no setting is significantly faster where it could be tested"
 	default:
 		c.Speed, c.Next = t.keepText()+": no setting is significantly faster", keepSettings
 	}

@@ -222,10 +222,7 @@ func tuningTable(b *bytes.Buffer, t *Tuning, term terminal.Terminal) error {
 }
 
 func tuningMarkdown(b *bytes.Buffer, t *Tuning, _ terminal.Terminal) error {
-	c := t.Conclude()
-	for _, row := range c.Rows() {
-		fmt.Fprintf(b, "- **%s**: %s\n", row[0], fmtutil.EscapeMarkdown(textfmt.Printable(row[1])))
-	}
+	writeMarkdownConclusion(b, t.Conclude())
 	fmt.Fprintf(b, "\n%s\n", fmtutil.EscapeMarkdown(t.measuredOn()))
 	if lines, affects := t.instructions(); lines != nil {
 		if affects.Rows != nil {

@@ -16,7 +16,7 @@ import (
 func (t *Tuning) judge() {
 	var p []float64
 	var at []*Entry
-	var floors []float64
+	var floors, least []float64 // least has the smallest p that the sample sizes allow
 	fewest := math.MaxInt
 	for i := range t.Bands {
 		b := &t.Bands[i]
@@ -43,6 +43,7 @@ func (t *Tuning) judge() {
 			e.Between = &[2]float64{between[0] - 1, between[1] - 1}
 			_, q := stats.MannWhitney(e.scores, base.scores)
 			p, at, floors = append(p, q), append(at, e), append(floors, floor)
+			least = append(least, 2*stats.MannWhitneyCDF(len(base.scores), len(e.scores), 0))
 		}
 	}
 	t.Tests = len(p)
@@ -50,6 +51,7 @@ func (t *Tuning) judge() {
 		e := at[i]
 		e.P = new(q)
 		e.Verdict = verdictFor([2]float64{1 + e.Between[0], 1 + e.Between[1]}, q, floors[i])
+		e.underpowered = min(q, least[i]*float64(t.Tests)) >= significanceLevel
 		if s := &t.Settings[e.Setting]; s.Inert && s.opaque != nil && (e.Verdict == Faster || e.Verdict == Slower) {
 			s.Inert = false
 			s.Effects = []string{"NCCL read " + textfmt.SanitizeText(strings.Join(s.opaque, ", ")) + "; only the speed shows the effect"}

@@ -251,7 +251,7 @@ func TestInference(t *testing.T) {
 		{"less memory than asked for", "# nThread 1 nGpus 1 minBytes 1048576 maxBytes 8388608 step: 2(factor) warmup iters: 5 iters: " +
 			"20 agg iters: 1 validation: 1 graph: 0\n# Reducing maxBytes to 2097152 due to memory limitation\n" + newHead +
 			sweepOf(16, 50, 60),
-			"all_reduce", 16, "sizes above 2097152 B, up to 8388608 B, were not measured"},
+			"all_reduce", 16, "sizes above 2 MiB, up to 8 MiB, were not measured"},
 		{"named at the end", newHead + sweepOf(16, 50, 60) +
 			"# Avg bus bandwidth : 40\n# Collective test concluded: all_reduce_perf\n", "all_reduce", 16, ""},
 	} {

@@ -61,6 +61,11 @@ func readPath(path string) (results []record.Result, warnings []string, err erro
 	}
 	l, err := imports.Load(file)
 	l.Ends.MarkFailed(l.Results) // a log that failed may lack whole tests
+	if file == "-" {
+		for i := range l.Results {
+			l.Results[i].Planned = 0 // it may be a selection, made with jq
+		}
+	}
 	if n == 0 {
 		return l.Results, l.Warnings, err
 	}

@@ -40,7 +40,7 @@ func (t *NamedRows) Add(o *token.Object) {
 		InPlace: o.Number("inplace").Value != 0}
 	h := half{time: us, bus: bus, alg: o.Number("algbw", "algbwgbs")}
 	wrong := o.Number("wrong", "nwrong", "errors")
-	h.fillRecord(&r, 1, int64(math.Min(wrong.Value, 1<<62)), wrong.OK && wrong.Value >= 0)
+	h.fillRecord(&r, &record.Stated{}, 1, int64(math.Min(wrong.Value, 1<<62)), wrong.OK && wrong.Value >= 0)
 	if r.Redop == "none" {
 		r.Redop = ""
 	}

@@ -72,10 +72,19 @@ func (w *testRun) noteFormat(blk *block) {
 	if blk.reducedMax > 0 {
 		lost := ""
 		if most := max(blk.cmd.max, blk.maxBytes()); most > blk.reducedMax {
-			lost = fmt.Sprintf(", up to %d B,", most)
+			lost = fmt.Sprintf(", up to %s,", roundedSize(most))
 		}
-		w.Notef("sizes above %d B%s were not measured: they do not fit into GPU memory", blk.reducedMax, lost)
+		w.Notef("sizes above %s%s were not measured: they do not fit into GPU memory", roundedSize(blk.reducedMax), lost)
 	}
+}
+
+// roundedSize is like textfmt.Size, but rounds a size of a GiB or more that is not a whole number of them.
+func roundedSize(bytes int64) string {
+	const gib = 1 << 30
+	if bytes > gib && bytes%gib != 0 {
+		return fmt.Sprintf("%.1f GiB", float64(bytes)/gib)
+	}
+	return textfmt.Size(bytes)
 }
 
 // maxBytes returns the largest requested size, or 0 if unknown.
@@ -286,8 +295,10 @@ type halfIndex struct{ row, half int }
 func (s *Reader) emitRows(base record.Result, blk *block, run *runRows, c *inference, w *testRun) {
 	s.RunCount++
 	base.Notes = recordNotes(w)
+	stated := w.shortfall(blk, run)
+	stated.UnequalGroups = w.unequalRanks > 0
 	if w.Rows == 0 {
-		s.emitEmpty(base, blk, w)
+		s.emitEmpty(base, stated, blk, w)
 		return
 	}
 	iters := int64(0)
@@ -321,9 +332,9 @@ func (s *Reader) emitRows(base record.Result, blk *block, run *runRows, c *infer
 			}
 			out.Bytes, out.Count, out.InPlace = r.size, r.count, h == inPlace
 			wrong, checked := wrongElements(blk, run, x, bad[halfIndex{i, h}])
-			x.fillRecord(&out, c.unit, wrong, checked)
+			x.fillRecord(&out, &stated, c.unit, wrong, checked)
 			out.AtLeast = blk.layout.delta && checked && wrong > 0
-			out.Stated.Iterations, out.Stated.UnequalGroups = iters, w.unequalRanks > 0
+			out.Stated.Iterations = iters
 			if r.iterations > 0 {
 				out.Stated.Iterations = r.iterations
 			}
@@ -352,7 +363,7 @@ func recordNotes(w *testRun) []string {
 }
 
 // emitEmpty emits the record of a run without rows: its failure, or its average if it measured a single size.
-func (s *Reader) emitEmpty(base record.Result, blk *block, w *testRun) {
+func (s *Reader) emitEmpty(base record.Result, stated record.Stated, blk *block, w *testRun) {
 	lo, hi := blk.cmd.min, blk.cmd.max
 	if len(blk.banners) > 0 {
 		lo, hi = blk.banners[0].min, blk.banners[0].max
@@ -360,15 +371,15 @@ func (s *Reader) emitEmpty(base record.Result, blk *block, w *testRun) {
 	switch {
 	case w.State == parser.Summary && lo > 0 && lo == hi && w.Average != nil:
 		base.Bytes = lo
-		base.Stated = &record.Stated{Busbw: w.Average, UnequalGroups: w.unequalRanks > 0}
+		stated.Busbw = w.Average
 		base.Wrong = w.Wrong
 		base.Notes = append(slices.Clip(base.Notes), "the text has only the average of one size, and no time")
 	case w.State == parser.Hang || w.State == parser.Failed:
-		base.Bytes, base.Stated = max(lo, 0), &record.Stated{UnequalGroups: w.unequalRanks > 0}
-		base.Error = w.Error
+		base.Bytes, base.Error = max(lo, 0), w.Error
 	default:
 		return
 	}
+	base.Stated = &stated
 	s.Emit(w.Line, &base)
 }
 
@@ -414,14 +425,14 @@ func badHalves(run *runRows, delta bool) map[halfIndex]bool {
 	return bad
 }
 
-// fillRecord copies the numbers of a half into r, with a single allocation.
-func (x *half) fillRecord(r *record.Result, unit float64, wrong int64, checked bool) {
+// fillRecord copies the numbers of a half into r, with a single allocation. stated has the values of its whole run.
+func (x *half) fillRecord(r *record.Result, stated *record.Stated, unit float64, wrong int64, checked bool) {
 	m := &struct {
 		stated   record.Stated
 		time     [1]float64
 		alg, bus float64
 		wrong    int64
-	}{time: [1]float64{x.time.Seconds(unit)}, alg: x.alg.Value, bus: x.bus.Value, wrong: wrong}
+	}{stated: *stated, time: [1]float64{x.time.Seconds(unit)}, alg: x.alg.Value, bus: x.bus.Value, wrong: wrong}
 	r.Stated, r.Seconds, r.Wrong, r.AtLeast = &m.stated, m.time[:], nil, false
 	m.stated.Time = record.StatedMean
 	if checked {

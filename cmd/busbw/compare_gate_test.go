@@ -1,0 +1,204 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"busbw/cmd/busbw/clitest"
+	"busbw/reports/record"
+)
+
+// ncclTest describes one launch of nccl-tests on two ranks, from 1 KiB on.
+type ncclTest struct {
+	op       string
+	max      int64
+	factor   int64
+	slowdown float64
+	keep     func(size int64) bool // the rows that are printed
+	channel  string                // of NCCL's log
+	cut      bool                  // it has no summary
+	bare     bool                  // it has no banner
+	after    string
+}
+
+func wholeTest() ncclTest {
+	return ncclTest{op: "all_reduce", max: 1 << 30, factor: 4, slowdown: 1, keep: upToSize(1 << 40)}
+}
+
+func upToSize(last int64) func(int64) bool { return func(size int64) bool { return size <= last } }
+
+func (n ncclTest) log(random *rand.Rand) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "# Collective test starting: %s_perf\n", n.op)
+	if !n.bare {
+		fmt.Fprintf(&b, "# nThread 1 nGpus 1 minBytes 1024 maxBytes %d step: %d(factor) warmup iters: 5 iters: 20 validation: 1\n",
+			n.max, n.factor)
+	}
+	b.WriteString("# Using devices\n")
+	for rank := range 2 {
+		fmt.Fprintf(&b, "#  Rank %d Group 0 Pid 10 on gpu0%[1]d device 0 [0x18] NVIDIA H100\n", rank)
+	}
+	if n.channel != "" {
+		fmt.Fprintf(&b, "gpu00:10:10 [0] NCCL INFO Channel 00/0 : 0[0] -> 1[0] [send] via %s\n", n.channel)
+	}
+	b.WriteString("# size count type redop root time algbw busbw #wrong time algbw busbw #wrong\n")
+	sum, rows, noise := 0.0, 0.0, 1+0.005*random.Float64()
+	for size := int64(1024); size <= n.max; size *= n.factor {
+		micros := (20 + float64(size)/40e3) * n.slowdown * noise
+		if rate := float64(size) / micros / 1e3; n.keep(size) {
+			half := fmt.Sprintf(" %.2f %.2f %.2[2]f 0", micros, rate)
+			fmt.Fprintf(&b, "%d %d float sum -1%s%[3]s\n", size, size/4, half)
+			sum, rows = sum+rate, rows+1
+		}
+	}
+	if !n.cut {
+		fmt.Fprintf(&b, "# Out of bounds values : 0 OK\n# Avg bus bandwidth : %.4f\n", sum/rows)
+	}
+	return b.String() + n.after
+}
+
+// gateOf compares the files old and new in the working directory.
+func gateOf(t *testing.T, failIf string, files ...string) (status int, conclusion string) {
+	t.Helper()
+	var out, errs strings.Builder
+	status = statusOf((&compareFlags{margin: "2%", format: "table", failIf: failIf}).run(&out, &errs, files))
+	screen := out.String()
+	return status, strings.Join(strings.Fields(screen[strings.LastIndex(screen, "\n\n")+1:]), " ")
+}
+
+func expectGate(t *testing.T, name string, want int, unjudged string, files ...string) {
+	t.Helper()
+	status, conclusion := gateOf(t, "slower=5%", files...)
+	_, named, _ := strings.Cut(conclusion, "not judged ")
+	if status != want || !strings.Contains(named, unjudged) || (named == "") != (unjudged == "") {
+		t.Errorf("%s: exit status %d, expected %d and %q as not judged, in: %s", name, status, want, unjudged, conclusion)
+	}
+}
+
+func TestGateOnLogs(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const crash = "gpu01: Test NCCL failure common.cu:404 'unhandled system error'\n"
+	const timeLimit = "slurmstepd: error: *** STEP 7.0 ON gpu00 CANCELLED AT 2026-12-01T10:00:00 DUE TO TIME LIMIT ***\n"
+	type edit = func(launch int, n *ncclTest)
+	same := func(int, *ncclTest) {}
+	stop := func(_ int, n *ncclTest) { n.keep, n.cut = upToSize(256<<10), true }
+	in := func(launches int, e edit) edit {
+		return func(launch int, n *ncclTest) {
+			if launch < launches {
+				e(launch, n)
+			}
+		}
+	}
+	both := func(a, b edit) edit { return func(launch int, n *ncclTest) { a(launch, n); b(launch, n) } }
+	then := func(text string) edit { return func(_ int, n *ncclTest) { n.after = text } }
+	via := func(channel string) edit { return func(_ int, n *ncclTest) { n.channel = channel } }
+	smaller := func(_ int, n *ncclTest) { n.max = 1 << 20 }
+	reduced := func(_ int, n *ncclTest) { n.keep = upToSize(1 << 20) }
+	noSummary := func(_ int, n *ncclTest) { n.cut = true }
+	hang := func(_ int, n *ncclTest) { n.keep, n.cut, n.after = upToSize(0), true, crash }
+	second := func(e edit) edit { // it adds a test of another operation
+		return func(launch int, n *ncclTest) {
+			next := wholeTest()
+			next.op = "broadcast"
+			e(launch, &next)
+			n.after = next.log(rand.New(rand.NewPCG(2, uint64(launch))))
+		}
+	}
+	const lost = "12 cases that new lost: all_reduce float sum, scope cross, 1 MiB to 1 GiB"
+	for _, c := range []struct {
+		name     string
+		old, new edit
+		status   int
+		unjudged string
+	}{
+		{"whole logs", same, same, exitOK, ""},
+		{"slower", same, func(_ int, n *ncclTest) { n.slowdown = 1.1 }, exitFound, ""},
+		{"a crash", same, both(stop, then(crash)), exitFound, lost},
+		{"a cut", same, stop, exitFound, lost},
+		{"a cut without a banner", same, both(stop, func(_ int, n *ncclTest) { n.bare = true }), exitFound, lost},
+		{"too little memory", same, reduced, exitFound, "10 cases that new lost"},
+		{"a missing row", same, func(_ int, n *ncclTest) { n.keep = func(s int64) bool { return s != 4096 } }, exitFound, "2 cases that new lost"},
+		{"no row at all", same, hang, exitFound, ""},
+		{"one launch without a row", in(1, hang), in(1, hang), exitOK, ""},
+		{"one launch is cut", same, in(1, stop), exitOK, ""},
+		{"seven launches are cut", same, in(7, stop), exitFail, "12 cases with too few launches to test new"},
+		{"a smaller -e", same, smaller, exitOK, "10 cases that new did not run"},
+		{"a smaller -e, without summaries", same, both(smaller, noSummary), exitOK, "10 cases that new did not run"},
+		{"a larger -f, and one cut", same, both(func(_ int, n *ncclTest) { n.factor = 16 }, in(1, stop)), exitOK, "10 cases that new did not"},
+		{"a larger -e", smaller, same, exitOK, "10 cases that old did not run"},
+		{"the baseline is cut", stop, same, exitFail, "12 cases that old lost"},
+		{"both are cut", stop, stop, exitFound, "all_reduce above 256 KiB, which new planned"},
+		{"both have too little memory", reduced, reduced, exitOK, "all_reduce above 1 MiB, which new planned"},
+		{"another operation", second(same), same, exitOK, "22 cases that new did not run: broadcast"},
+		{"which hangs", second(same), second(hang), exitFound, "22 cases that new lost: broadcast"},
+		{"which hangs, and is new", same, second(hang), exitFound, "broadcast, which new planned"},
+		{"which never begins", second(same), then(timeLimit), exitFound, "22 cases that new lost: broadcast"},
+		{"the same link", via("NET/IB/0/GDRDMA"), via("NET/IB/1/GDRDMA"), exitOK, ""},
+		{"a lesser link", via("NET/IB/0/GDRDMA"), via("NET/Socket/0"), exitOK, "new ran over TCP, and old over RDMA"},
+		{"no GPUDirect", via("NET/IB/0/GDRDMA"), via("NET/IB/0"), exitOK, "new ran staged through host memory"},
+	} {
+		random := rand.New(rand.NewPCG(1, 2))
+		for file, change := range map[string]edit{"old": c.old, "new": c.new} {
+			var text string
+			for launch := range 10 {
+				n := wholeTest()
+				change(launch, &n)
+				text += n.log(random)
+			}
+			clitest.WriteFile(t, file, text)
+		}
+		expectGate(t, c.name, c.status, c.unjudged, "old", "new")
+		if status, conclusion := gateOf(t, "", "old", "new"); conclusion != "" && (status != exitOK || !strings.Contains(conclusion, c.unjudged)) {
+			t.Errorf("%s, without the gate: exit status %d: %s", c.name, status, conclusion)
+		}
+	}
+}
+
+// The logs have 42 rows, for which eight launches are needed.
+func TestGateNeedsEnoughLaunches(t *testing.T) {
+	t.Chdir(t.TempDir())
+	random := rand.New(rand.NewPCG(3, 4))
+	for launches, want := range map[int]int{5: exitFail, 6: exitFail, 8: exitFound} {
+		for file, slowdown := range map[string]float64{"old": 1, "new": 3} {
+			n, text := wholeTest(), ""
+			n.factor, n.slowdown = 2, slowdown
+			for range launches {
+				text += n.log(random)
+			}
+			clitest.WriteFile(t, file, text)
+		}
+		expectGate(t, fmt.Sprint(launches, " launches"), want, "", "old", "new")
+	}
+}
+
+// Each launch of these files has 1 KiB and 1 MiB.
+func TestGateOnResultsFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write := func(file string, planned int, change func(*record.Result)) string {
+		clitest.WriteLaunches(t, file+".jsonl", file, 8, 1e-3, func(r *record.Result) {
+			r.Planned, r.Link, r.Memory = planned, record.LinkVerbs, "cuda"
+			change(r)
+		})
+		return file + ".jsonl"
+	}
+	same, smaller := func(*record.Result) {}, func(r *record.Result) { r.Bytes = min(r.Bytes, 4096) }
+	old := write("old", 16, same)
+	expectGate(t, "whole", exitOK, "", old, write("whole", 16, same))
+	expectGate(t, "cut after eight launches", exitOK, "", old, write("late", 20, same))
+	expectGate(t, "other sizes", exitOK, "1 case that other did not run", old, write("other", 16, smaller))
+	expectGate(t, "missing results", exitFound, "1 case that short lost", old, write("short", 24, smaller))
+	expectGate(t, "a variant with nothing in common", exitFail, "2 cases that reduce did not run", old, "whole.jsonl",
+		write("reduce", 16, func(r *record.Result) { r.Op = "reduce" }))
+	expectGate(t, "one launch over TCP", exitOK, "tcp ran over TCP or over RDMA, and old over RDMA", old, write("tcp", 16, func(r *record.Result) {
+		if r.Launch == 0 {
+			r.Link = record.LinkTCP
+		}
+	}))
+	host := write("host", 16, func(r *record.Result) { r.Memory = record.MemoryHost })
+	expectGate(t, "host memory", exitOK, "host ran in host memory, and old in GPU memory", old, host)
+	if _, conclusion := gateOf(t, "", host, old); !strings.Contains(conclusion, "note old ran in GPU memory, and host in host memory") {
+		t.Errorf("a better memory: %s", conclusion)
+	}
+}

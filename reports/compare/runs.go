@@ -1,0 +1,135 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+
+	"busbw/collectives"
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
+)
+
+// A run is what one test of nccl-tests or one busbw run planned and measured.
+type run struct {
+	first   *record.Result
+	results int
+	cases   int              // that it has a record of
+	largest map[string]int64 // the largest size that it measured, by tableKey
+}
+
+// runsOf groups results by run, in their order. apart lists further dimensions that separate cases.
+func runsOf(results []record.Result, apart []string) (runs []run) {
+	for _, of := range sliceutil.GroupBy(sliceutil.Pointers(results), func(r *record.Result) string { return r.Run }) {
+		one := run{first: of[0], results: len(of), largest: map[string]int64{}}
+		cases := map[string]bool{}
+		for _, r := range of {
+			table := tableKey(r, apart)
+			cases[fmt.Sprint(table, r.Bytes)] = true
+			if isMeasured(r) {
+				one.largest[table] = max(one.largest[table], r.RequestedBytes())
+			}
+		}
+		one.cases = len(cases)
+		runs = append(runs, one)
+	}
+	return runs
+}
+
+// tableKey returns the same key for records that measure the same thing at any size.
+func tableKey(r *record.Result, apart []string) string {
+	unsized := *r
+	unsized.Bytes, unsized.Asked = 0, 0
+	key := caseKey(&unsized)
+	for _, d := range apart {
+		key += "\x00" + dimension(r, d)
+	}
+	return key
+}
+
+// isMeasured reports whether r has a speed.
+func isMeasured(r *record.Result) bool {
+	return r.Error == "" && (len(r.Seconds) > 0 && r.Seconds[0] > 0 || averageOnly(r) || r.IsPrediction())
+}
+
+// isIncomplete reports whether a run of busbw has fewer results than it planned.
+func (u *run) isIncomplete() bool { return u.results < u.first.Planned }
+
+// hasAllCases reports whether an incomplete run of busbw ended within a later launch, so that it has each case it planned.
+func (u *run) hasAllCases() bool {
+	return u.results > u.cases && u.results%u.cases != 0 && u.first.Planned%u.cases == 0
+}
+
+// isCut reports whether an imported test did not get to its end.
+func (u *run) isCut() bool {
+	return u.first.Stated != nil && u.first.Stated.Cut || u.first.IsImported() && u.first.Error != ""
+}
+
+// hasPlan reports whether an imported test states the sizes that it should have had.
+func (u *run) hasPlan() bool { return u.first.Stated != nil && u.first.Stated.MaxBytes > 0 }
+
+// plansSize reports whether an imported test that fell short should have measured the size of r. A cut test that does not
+// state its sizes may have planned any.
+func (u *run) plansSize(r *record.Result) bool {
+	if !u.hasPlan() {
+		return u.isCut()
+	}
+	size := r.RequestedBytes()
+	planned, ok := u.plannedFrom(size)
+	return ok && planned-size < rounding(r)
+}
+
+// plansMoreThan reports whether an imported test should have gone on after a size.
+func (u *run) plansMoreThan(size int64) bool {
+	if !u.hasPlan() {
+		return false
+	}
+	_, ok := u.plannedFrom(size + rounding(u.first))
+	return ok
+}
+
+// plannedFrom returns the smallest planned size that is at least size. If the step is unknown, any size in the range counts.
+func (u *run) plannedFrom(size int64) (planned int64, ok bool) {
+	s := u.first.Stated
+	planned = s.MinBytes
+	switch {
+	case size > s.MaxBytes:
+		return 0, false
+	case size <= planned:
+	case s.StepFactor > 1 && planned > 0:
+		for planned < size && planned <= s.MaxBytes/s.StepFactor {
+			planned *= s.StepFactor
+		}
+	case s.StepBytes > 0:
+		planned += (size - planned + s.StepBytes - 1) / s.StepBytes * s.StepBytes
+	default:
+		planned = size
+	}
+	return planned, size <= planned && planned <= s.MaxBytes
+}
+
+// rounding returns the multiple to which nccl-tests rounds the size of r down: an element, or 16 bytes for each block.
+func rounding(r *record.Result) int64 {
+	if op, err := collectives.ParseOp(r.Op); err == nil && op.Blocked() {
+		return 16 * int64(max(r.Ranks, 1))
+	}
+	return max(r.Bytes/max(r.Count, 1), 1)
+}
+
+// endText says how a run ended early, to follow the name of its side. It returns "" unless that is certain.
+func (u *run) endText() string {
+	if failure := cmp.Or(u.first.LogFailure(), u.first.Error); failure != "" && u.first.IsImported() {
+		return "failed: " + textfmt.Sanitize(failure, 200)
+	}
+	if u.isIncomplete() {
+		return fmt.Sprintf("is incomplete: run %s has %d of its %d results", textfmt.SanitizeCell(u.first.Run), u.results, u.first.Planned)
+	}
+	largest := int64(0)
+	for _, size := range u.largest {
+		largest = max(largest, size)
+	}
+	if u.isCut() && u.plansMoreThan(largest) {
+		return "is cut off: a test ends after " + textfmt.Size(largest) + ", without its summary"
+	}
+	return ""
+}

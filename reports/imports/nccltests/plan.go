@@ -1,0 +1,40 @@
+package nccltests
+
+import (
+	"slices"
+
+	"busbw/reports/imports/parser"
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+)
+
+// shortfall returns the values of Stated that say how a run fell short of its plan. They are zero for a whole run.
+func (w *testRun) shortfall(blk *block, run *runRows) (s record.Stated) {
+	plan := banner{min: blk.cmd.min, max: blk.cmd.max}
+	if len(blk.banners) > 0 {
+		plan = blk.banners[0]
+	}
+	timed := sliceutil.Count(run.rows, func(r row) bool {
+		return !slices.ContainsFunc(r.halves[:], func(h half) bool { return h.present && !h.time.OK })
+	})
+	s.Cut = w.State == parser.NoSummary || w.State == parser.Hang || w.State == parser.Failed
+	lacksRows := w.State == parser.Partial || w.State == parser.Complete && int64(timed) < plan.sizeCount()
+	if (s.Cut || lacksRows) && plan.max > 0 {
+		s.MinBytes, s.MaxBytes, s.StepBytes, s.StepFactor = max(plan.min, 0), plan.max, max(plan.step, 0), max(plan.factor, 0)
+	}
+	return s
+}
+
+// sizeCount returns the number of sizes that a banner announces, or 0 if it does not say.
+func (b banner) sizeCount() (n int64) {
+	switch {
+	case b.min <= 0 || b.max < b.min:
+	case b.factor > 1:
+		for ratio := b.max / b.min; ratio > 0; ratio /= b.factor {
+			n++
+		}
+	case b.step > 0:
+		n = (b.max-b.min)/b.step + 1
+	}
+	return n
+}
