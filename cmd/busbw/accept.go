@@ -34,13 +34,14 @@ func acceptCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "accept",
 		Short: "Test nodes for acceptance, and diagnose those that fail",
-		Long: `Run an acceptance test. busbw checks each node (as busbw check does), measures
-its devices and the node alone, then all pairs of nodes, then collectives over
-growing blocks. A node that fails is excluded from these, unless most nodes fail
-the same setting or speed limit. The result is a verdict with evidence for each
-node and for the cluster, and a diagnosis of what is slow. Where there are GPUs,
-the tests use GPU memory. Where there is NCCL, pairs and collectives also run
-on it.
+		Long: `Test nodes against the limits of a profile and against each other. Name the faulty part
+and its fix, and write a certificate.
+
+busbw checks each node (as busbw check does), measures its devices and the node
+alone, then all pairs of nodes, then collectives over growing blocks. A node that
+fails is excluded from these, unless most nodes fail the same setting or speed
+limit. Where there are GPUs, the tests use GPU memory. Where there is NCCL, pairs
+and collectives also run on it.
 
 A profile sets the limits that the nodes must reach (busbw profile list).
 --profile auto builds one from the hardware that most nodes have, and saves it
@@ -51,9 +52,8 @@ On a node with GPUs, a profile without --join tests that node alone.
 --only accepts the named nodes alone, as after a repair. It measures them with
 the nearest idle workers as partners, and replaces a partner that is faulty. The
 verdict and the lists are about the named nodes. If they pass, busbw prints the
-acceptance to sign: the same test with a soak, or with --expect that of the whole
-delivery. A printed re-test carries the delivery in --expect, and its soak in
---final-soak.
+command for the final acceptance: the same test with a soak, on the nodes of
+--expect if it is given. A printed re-test keeps that soak in --final-soak.
 
 --output receives passing_nodes.txt and failing_nodes.txt (one short name per
 line: srun --exclude=$(paste -sd, failing_nodes.txt)), report.json, report.md,
@@ -86,6 +86,7 @@ not apply are listed and do not affect the status.`,
 			if f.Profile, err = f.profile.load(cmd.ErrOrStderr()); err != nil {
 				return err
 			}
+			f.sayWhatAVerdictNeeds(cmd.Flags(), cmd.ErrOrStderr())
 			f.StrictBudget = cmd.Flags().Changed("budget")
 			f.Invocation.Sweep, f.Invocation.IsLocal = f.sweepCommand(cmd.Flags()), f.cluster.targetFlags() == ""
 			if !cmd.Flags().Changed("bytes") {
@@ -98,7 +99,7 @@ not apply are listed and do not affect the status.`,
 	fl.SortFlags = false
 	f.profile.add(fl, "profile of the nodes", orderedNetwork)
 	fl.Var(&f.only, "only", "accept only these nodes, with idle workers as partners, as after a repair")
-	fl.Var(&f.expect, "expect", "nodes that must take part; missing ones fail. With --only: the delivery, for the printed commands")
+	fl.Var(&f.expect, "expect", "nodes that must take part; missing ones fail. With --only: all new nodes, for the final acceptance")
 	fl.BoolVar(&f.IncludeBusy, "include-busy", false, "also measure nodes whose GPUs another process uses; otherwise they stay unverified")
 	f.addWaitFlags(fl)
 	fl.Lookup("wait").Usage += "; then continue with those that joined"
@@ -109,15 +110,14 @@ not apply are listed and do not affect the status.`,
 	fl.Lookup("bytes").Usage += "; unless given, collectives in GPU memory use 1G"
 	fl.StringVar(&f.Memory, "memory", bench.MemoryAuto, "memory of the buffers: auto (GPU memory if there are GPUs), gpu, or host (no NCCL)")
 	fl.StringVar(&f.Engine, "engine", record.NativeEngine,
-		"native: busbw's collectives, and NCCL's where it is installed; nccl: only NCCL's, which every node must have")
+		"native: both engines, NCCL where it is installed; nccl: only NCCL, which every node must have")
 	fl.DurationVar(&f.Watch, "watch", 2*time.Second, "time between two readings of the port counters, 0 to 1m (0: once)")
 	fl.DurationVar(&f.Soak, "soak", 0, "finish with a soak test of this length (30m) under GPU load, to find what degrades when hot")
-	fl.Duration("final-soak", 0, "with --only: the --soak of the printed acceptance to sign (default: --soak, or 30m)")
+	fl.Duration("final-soak", 0, "with --only: the --soak of the final acceptance (default: --soak, or 30m)")
 	fl.BoolVar(&f.farEnds.AskSwitches, "switch-counters", false,
 		"also judge the InfiniBand switches' error counters, with ibnetdiscover and ibqueryerrors on this machine (root); only reads")
 	f.addNodeFlags(cmd, "4x2")
 	underSlurm(cmd, &f.cluster)
-	listFirst(cmd, "join", "secret-file", "nodes", "profile", "network", "only", "expect", "soak", "output")
 	return cmd
 }
 

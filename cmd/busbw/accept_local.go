@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/spf13/pflag"
 
 	"busbw/reports/record"
+	"busbw/reports/terminal"
 	"busbw/worker/agent"
 	"busbw/worker/node"
 	"busbw/worker/topo"
@@ -32,4 +34,14 @@ func (f *acceptFlags) takeThisNode(ctx context.Context, fl *pflag.FlagSet) (err 
 		f.cluster.host, err = os.Hostname()
 	}
 	return err
+}
+
+// sayWhatAVerdictNeeds tells a user who gave neither nodes nor limits that the local workers are only a trial.
+func (f *acceptFlags) sayWhatAVerdictNeeds(fl *pflag.FlagSet, errs io.Writer) {
+	hasNodes := f.cluster.join != nil || fl.Changed("local")
+	hasLimits := f.profile.given() || fl.Changed("min") || fl.Changed("min-both")
+	if !hasNodes && !hasLimits {
+		terminal.Notice(errs, "this is only a trial on this machine. A verdict needs real nodes (--join), and either limits "+
+			"(--profile, or --min and --min-both) or at least five nodes. On a GPU node, --profile judges that node alone")
+	}
 }

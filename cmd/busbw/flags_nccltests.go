@@ -74,8 +74,9 @@ func (f *caseFlags) ncclTestsTable() []ncclTestsFlag {
 			"0: queue all iterations, wait once; 2: wait after each; 1: also a timed barrier; 3: an untimed barrier"},
 		{"T", "timeout", "", &f.timeout, nil, common,
 			"timeout for a batch of iterations, and for NCCL's setup and validation: 60 (seconds) or 2m (0: from the expected time)"},
-		{"g", "ngpus", "", &f.gpus, from(1, cluster.MaxRanks), rare, "-g times -t, if above 1, is the ranks per node, in one process"},
-		{"t", "nthreads", "", &f.threads, from(1, cluster.MaxRanks), rare, "see -g"},
+		{"g", "ngpus", "", &f.gpus, from(1, cluster.MaxRanks), rare,
+			"GPUs per node, in one process as in nccl-tests (1 does not limit them)"},
+		{"t", "nthreads", "", &f.threads, from(1, cluster.MaxRanks), rare, "multiplies -g"},
 		{"N", "run_cycles", "", &f.cycles, from(0, maxLaunches), rare, "launches, each printed; 0: until Ctrl-C"},
 		{"a", "average", "", &f.average, from(0, 3), rare, "mean time of 0: rank 0; 1: all; 2: min; 3: max"},
 		{"G", "cudagraph", "", &f.graphLaunches, from(0, 100_000), rare, "launches of a CUDA graph of the iterations"},
@@ -122,6 +123,7 @@ func (f *caseFlags) addNCCLTestsFlags(fl *pflag.FlagSet) {
 			fl.VarP(v, n.name(), n.letter, n.usage)
 		}
 	}
+	hideFlags(fl, "memory_report", "device_implementation", "device_cta_count", "host_rma_implementation") // they can ask for nothing
 }
 
 // rareNCCLTestsFlags returns the names of the flags that the help lists last.

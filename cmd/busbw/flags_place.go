@@ -94,7 +94,11 @@ func (f *placeFlags) gather(ctx context.Context, errs io.Writer) (measure.Cluste
 		if err != nil {
 			return nil, nil, usageError{err}
 		}
-		fmt.Fprintf(errs, "starting %s with %s each on this machine\n", textfmt.Count(nodes, "worker"), textfmt.Count(ranks, "rank"))
+		workers := textfmt.Count(nodes, "worker") + " with " + textfmt.Count(ranks, "rank")
+		if nodes > 1 {
+			workers += " each"
+		}
+		fmt.Fprintf(errs, "starting %s on this machine\n", workers)
 		l, err := launch.StartLocal(ctx, launch.LocalOptions{Nodes: nodes, Ranks: ranks, Name: f.cluster.host,
 			Version: version, Log: logger(errs, slog.LevelWarn)})
 		if err != nil {

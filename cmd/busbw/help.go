@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -50,82 +49,89 @@ With --engine nccl, the NCCL library reads its variables itself.
 	}
 }
 
-// layeredHelp is the help of a command with many flags: the common ones come first, the details last.
-type layeredHelp struct {
-	summary        string
-	commonFlags    []string // in the order shown
-	ncclTestsFlags []string // rarely needed, and shown last
-	details        string
+// commonFlags returns the flags that the help of a command lists first, in their order. Commands with few flags have none.
+func commonFlags(cmd *cobra.Command) []string {
+	return strings.Fields(map[string]string{
+		"busbw run": "join secret-file nodes op minbytes maxbytes stepfactor ngpus engine profile scope " +
+			"algo sizes nodelist local format output",
+		"busbw accept": "join secret-file nodes profile network only expect soak output",
+		"busbw sweep":  "join secret-file nodes ngpus engine env op split scope minbytes maxbytes sizes budget format output resume",
+		"busbw pairs":  "join secret-file nodes from profile network min only format",
+		"busbw check":  "join secret-file from profile network all format",
+		"busbw link":   "join secret-file test bytes all min format",
+		"busbw watch":  "join secret-file from soak every output",
+		"busbw plan":   "profile network like nodes op sizes what-if example format",
+		"busbw worker": "join secret-file",
+	}[cmd.CommandPath()])
 }
 
-// apply sets the help of cmd, and the description in its manual page.
-func (h layeredHelp) apply(cmd *cobra.Command) {
-	cmd.Long = h.summary + "\n\n" + h.details
-	cmd.SetHelpFunc(h.print)
-}
-
-// listFirst makes the help of cmd list these flags before the others.
-func listFirst(cmd *cobra.Command, commonFlags ...string) {
-	cmd.SetHelpFunc(layeredHelp{summary: cmd.Long, commonFlags: commonFlags}.print)
-}
-
-func (h layeredHelp) print(cmd *cobra.Command, _ []string) {
-	cmd.InitDefaultHelpFlag()
-	var common, connection, other, last pflag.FlagSet // the zero value keeps the order of insertion
-	for _, name := range h.commonFlags {
-		common.AddFlag(cmd.Flag(name))
+// printHelp prints the first paragraph of a command's description, its examples, its flags from common to rare, and
+// then the other paragraphs.
+func printHelp(cmd *cobra.Command, _ []string) {
+	description := strings.TrimSpace(cmp.Or(cmd.Long, cmd.Short))
+	if cmd.IsAdditionalHelpTopicCommand() {
+		fmt.Fprintln(cmd.OutOrStdout(), description)
+		return
 	}
-	for _, name := range h.ncclTestsFlags {
-		last.AddFlag(cmd.Flag(name))
-	}
-	for _, name := range connectionFlags() {
-		if f := cmd.Flag(name); f != nil && cmd.Flag("join") != nil && common.Lookup(name) == nil {
-			connection.AddFlag(f)
-		}
-	}
-	for _, all := range []*pflag.FlagSet{cmd.Flags(), cmd.InheritedFlags()} {
-		all.VisitAll(func(f *pflag.Flag) {
-			isListed := func(section *pflag.FlagSet) bool { return section.Lookup(f.Name) != nil }
-			if !slices.ContainsFunc([]*pflag.FlagSet{&common, &connection, &other, &last}, isListed) {
-				other.AddFlag(f)
-			}
-		})
-	}
-	sections := []string{h.summary + "\n"}
+	summary, details, _ := strings.Cut(description, "\n\n")
+	sections := []string{summary + "\n"}
 	add := func(title, text string) {
 		if strings.TrimSpace(text) != "" {
 			sections = append(sections, title+":\n"+strings.TrimSuffix(text, "\n")+"\n")
 		}
 	}
-	flags := "Flags"
-	if common.HasFlags() {
-		flags = "Other flags"
-	}
 	add("Usage", usageLines(cmd))
-	add("Common flags", common.FlagUsagesWrapped(helpWidth))
 	add("Examples", cmd.Example)
 	for _, t := range commandSections(cmd) {
 		add(t.title, listCommands(t.commands))
 	}
-	add(flags, other.FlagUsagesWrapped(helpWidth))
-	add("Connection flags", connection.FlagUsagesWrapped(helpWidth))
-	add("More flags of nccl-tests (docs/reference/nccl-tests.md)", last.FlagUsagesWrapped(helpWidth))
-	fmt.Fprintln(cmd.OutOrStdout(), strings.TrimSpace(strings.Join(append(sections, h.details), "\n")))
+	flags := groupFlags(cmd)
+	otherTitle := "Flags"
+	if flags.common.HasFlags() {
+		otherTitle = "Other flags"
+	}
+	add("Common flags", flags.common.FlagUsagesWrapped(helpWidth))
+	add(otherTitle, flags.other.FlagUsagesWrapped(helpWidth))
+	add("Connection flags", flags.connection.FlagUsagesWrapped(helpWidth))
+	add("More flags of nccl-tests (docs/reference/nccl-tests.md)", flags.rare.FlagUsagesWrapped(helpWidth))
+	fmt.Fprintln(cmd.OutOrStdout(), strings.TrimSpace(strings.Join(append(sections, details), "\n")))
 }
 
-// printHelp prints the help of a command that has no layeredHelp of its own.
-func printHelp(cmd *cobra.Command, args []string) {
-	h := layeredHelp{summary: strings.TrimSpace(cmp.Or(cmd.Long, cmd.Short))}
-	switch {
-	case cmd.IsAdditionalHelpTopicCommand():
-		fmt.Fprintln(cmd.OutOrStdout(), h.summary)
-		return
-	case !cmd.HasParent():
-		h.details = "busbw help COMMAND has the details, and busbw help nccl-variables the variables of NCCL that apply."
-	case cmd.Flag("ngpus") != nil:
-		h.ncclTestsFlags = rareNCCLTestsFlags()
+// flagGroups are the sections of a command's flags. The zero FlagSet keeps the order of insertion.
+type flagGroups struct{ common, other, connection, rare pflag.FlagSet }
+
+// groupFlags puts each flag of cmd into one section.
+func groupFlags(cmd *cobra.Command) *flagGroups {
+	cmd.InitDefaultHelpFlag()
+	var groups flagGroups
+	listed := map[string]bool{}
+	add := func(section *pflag.FlagSet, names ...string) {
+		for _, name := range names {
+			if f := cmd.Flag(name); f != nil && !listed[name] {
+				section.AddFlag(f)
+				listed[name] = true
+			}
+		}
 	}
-	h.print(cmd, args)
+	add(&groups.common, commonFlags(cmd)...)
+	if cmd.Flag("ngpus") != nil {
+		add(&groups.rare, rareNCCLTestsFlags()...)
+	}
+	if cmd.Flag("join") != nil {
+		add(&groups.connection, connectionFlags()...)
+	}
+	for _, all := range []*pflag.FlagSet{cmd.Flags(), cmd.InheritedFlags()} {
+		all.VisitAll(func(f *pflag.Flag) { add(&groups.other, f.Name) })
+	}
+	return &groups
+}
+
+// hideFlags keeps flags out of the help, the manual page and the completion. The command still parses them, so that it
+// can explain why it refuses them.
+func hideFlags(fl *pflag.FlagSet, names ...string) {
+	for _, name := range names {
+		fl.Lookup(name).Hidden = true
+	}
 }
 
 // connectionFlags returns the flags that say how to reach the workers, and which.

@@ -2,7 +2,9 @@ package main
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -106,5 +108,68 @@ func TestChartHasTheRelease(t *testing.T) {
 	chart, err := os.ReadFile("../../docs/deploy/kubernetes/helm/Chart.yaml")
 	if err != nil || !strings.Contains(string(chart), `appVersion: "`+release+`"`) {
 		t.Errorf("%v; want release %s in\n%s", err, release, chart)
+	}
+}
+
+// Whatever the command, its examples come after one short paragraph and before all flags.
+func TestHelpBeginsWithExamples(t *testing.T) {
+	for all := rootCommand().Commands(); len(all) > 0; all = append(all[1:], all[0].Commands()...) {
+		cmd := all[0]
+		if !cmd.IsAvailableCommand() {
+			continue
+		}
+		var out strings.Builder
+		cmd.SetOut(&out)
+		cmd.HelpFunc()(cmd, nil)
+		before, _, found := strings.Cut(out.String(), "\nExamples:\n")
+		if lines := strings.Count(before, "\n"); !found || lines > 9 {
+			t.Errorf("%s: examples %v, after %d lines", cmd.CommandPath(), found, lines)
+		}
+		for paragraph := range strings.SplitSeq(cmd.Long, "\n\n") {
+			if !strings.Contains(out.String(), strings.TrimSpace(paragraph)) {
+				t.Errorf("%s: the help lacks %q", cmd.CommandPath(), paragraph)
+			}
+		}
+		for _, name := range commonFlags(cmd) {
+			if cmd.Flag(name) == nil {
+				t.Errorf("%s has no flag --%s", cmd.CommandPath(), name)
+			}
+		}
+	}
+}
+
+// A command lists a flag of nccl-tests only if it accepts a value other than the default.
+func TestHelpListsNoRefusedFlag(t *testing.T) {
+	for _, command := range []string{"run", "sweep"} {
+		help := helpText(t, command, "--help")
+		for _, n := range new(caseFlags).ncclTestsTable() {
+			if !n.rare || !strings.Contains(help, " --"+n.name()+" ") {
+				continue
+			}
+			value := "1"
+			if n.bounds != nil {
+				value = strconv.Itoa(min(2, n.bounds[1]))
+			} else if n.letter == "J" {
+				value = filepath.Join(t.TempDir(), "a.json")
+			}
+			// Sizes are checked after the flags of nccl-tests, and nothing starts.
+			_, errs, _ := clitest.Run(t, command, "-"+n.letter, value, "--sizes", "none")
+			if !strings.Contains(errs, `"none"`) {
+				t.Errorf("%s lists -%s, but says: %s", command, n.letter, errs)
+			}
+		}
+	}
+}
+
+func TestPlainAcceptSaysWhatAVerdictNeeds(t *testing.T) {
+	for args, want := range map[string]bool{
+		"": true, "--bytes 1M": true, "--local 2x1": false, "--min 1": false, "--min-both 1": false, "--profile auto": false,
+	} {
+		// It ends before any worker starts, because the directory cannot be created.
+		_, errs, _ := clitest.Run(t, append([]string{"accept", "--output", os.DevNull + "/a"}, strings.Fields(args)...)...)
+		first, _, _ := strings.Cut(errs, "\n")
+		if got := strings.Contains(first, "A verdict needs"); got != want {
+			t.Errorf("accept %s: %s", args, errs)
+		}
 	}
 }

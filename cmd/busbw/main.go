@@ -111,12 +111,15 @@ func rootCommand() *cobra.Command {
 		Short: "Measure collectives between and within the nodes of a cluster, without MPI",
 		Long: `busbw measures AllReduce, broadcast and other collectives between nodes and within them.
 It judges the results against limits, and names the faulty part. A worker runs on each node, and
-the workers find each other by gossip.`,
-		Example: `  busbw run                                    # a small cluster on this machine
-  busbw worker --secret-file key               # on every node …
-  busbw accept --join node1 --nodes 16 --secret-file key --profile hgx-h100-ndr
-  busbw run --join node1 --nodes 2 --secret-file key -b 8 -e 1G -f 2
-  busbw report results/*.jsonl.zst --format nccl`,
+the workers find each other by gossip.
+
+Run "busbw help COMMAND" for details, and "busbw help nccl-variables" for the variables of NCCL.`,
+		Example: `  busbw run                                            # measure a small cluster on this machine
+  busbw worker --secret-file key                       # on every node; the others add --join node1
+  busbw accept --join node1 --secret-file key --nodes 16 --profile hgx-h100-ndr
+  busbw sweep --join node1 --secret-file key --engine nccl --env NCCL_ALGO=Ring,Tree
+  busbw plan --profile hgx-h100-ndr --nodes 16,64,512  # predict larger clusters
+  busbw import --profile hgx-h100-ndr all_reduce.log   # judge a log of nccl-tests`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noArgs,

@@ -43,6 +43,7 @@ func (f *runFlags) newCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run",
 		Short: "Measure collectives and compare them with the hardware limits",
+		Long:  runDescription(),
 		Example: `  busbw run -g 8 --engine nccl -e 8G                     # this node's 8 GPUs, as nccl-tests does
   busbw run                                              # a trial: 2 × 2 ranks on this machine
   salloc -N 2 --exclusive --mem=0 --gpus-per-node=8 \
@@ -76,21 +77,15 @@ func (f *runFlags) newCommand() *cobra.Command {
 	fl.StringVar(&f.Resume, "resume", "", "resume the run that wrote this results file; stored results are not measured again")
 	fl.StringVar(&f.trace, "trace", "", "write each rank's steps and waits to this file, in Chrome trace format")
 	underSlurm(cmd, &f.cluster)
-	runHelp().apply(cmd)
 	return cmd
 }
 
-func runHelp() layeredHelp {
-	return layeredHelp{
-		summary: `Measure collectives on a cluster of workers or, without --join, on a small cluster on this machine.
+func runDescription() string {
+	return `Measure collectives on a cluster of workers or, without --join, on a small cluster on this machine.
 The flags of nccl-tests work, except for a few values (docs/reference/nccl-tests.md).
-Sizes take K, M, G, T (or KiB …), powers of 1024.`,
-		commonFlags: []string{
-			"join", "secret-file", "nodes", "nodelist", "local", "op", "algo", "scope",
-			"minbytes", "maxbytes", "stepfactor", "sizes", "engine", "format", "output",
-		},
-		ncclTestsFlags: rareNCCLTestsFlags(),
-		details: `Operations and their algorithms (auto picks one by size; a = b: a is an alias of b).
+Sizes take K, M, G, T (or KiB …), powers of 1024.
+
+Operations and their algorithms (auto picks one by size; a = b: a is an alias of b).
 Operation names ignore case, "_" and "-": AllReduce, all-reduce.
 ` + algorithmsHelp() + `
 Ranks of one node use shared memory. Nodes use RDMA if all have an active RDMA port, otherwise TCP;
@@ -99,8 +94,7 @@ the run's header shows which, and why. Without --join, the nodes are processes o
 NCCL variables such as NCCL_ALGO and NCCL_IB_HCA apply: see busbw help nccl-variables.
 
 Exit status: 0 success, 1 error, 2 usage error, 3 validation failed, --min or a limit of --profile
-was missed, or with --soak something got slower or failed.`,
-	}
+was missed, or with --soak something got slower or failed.`
 }
 
 // resolve completes the flags from the environment, validates them and builds the request.

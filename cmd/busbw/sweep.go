@@ -66,9 +66,10 @@ A --matrix file is YAML (see docs/reference/sweep.md):
 Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
 		Example: `  busbw sweep --engine nccl --join 10.0.0.1 --secret-file key --env NCCL_ALGO=Ring,Tree,NVLSTree
   busbw sweep --engine nccl -g 8 --env NCCL_ALGO=Ring,Tree --env NCCL_MAX_CTAS=8,16 --budget 10m
-  busbw sweep --engine nccl -g 8 --library /opt/nccl-2.27/lib,/opt/nccl-2.30/lib
+  busbw sweep --engine nccl -g 8 --library /opt/nccl-2.30/lib    # against the installed NCCL
   busbw sweep --engine nccl -g 8 --matrix settings.yaml --op all_reduce,broadcast --launches 10
   busbw sweep --engine nccl --join 10.0.0.1 --secret-file key --file old=old.env --file new=new.env
+  busbw sweep --local 1x2 --env NCCL_ALGO=Ring,Tree --sizes 8,1M    # a trial that needs no GPU
   busbw sweep --resume results/20261130-101500-3f2a-sweep`,
 		Args: noArgs,
 		RunE: f.run,
@@ -102,7 +103,7 @@ Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
 	fl.StringVar(&f.Dir, "output", "", "results directory (default results/TIME-ID-sweep)")
 	fl.StringVar(&f.resume, "resume", "", "resume the sweep in this directory, or show its report again if it is complete")
 	underSlurm(cmd, &f.cluster)
-	listFirst(cmd, "join", "secret-file", "nodes", "engine", "env", "op", "split", "minbytes", "maxbytes", "budget", "output", "resume")
+	hideFlags(fl, "run_cycles", "output_file")
 	return cmd
 }
 

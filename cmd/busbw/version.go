@@ -33,8 +33,9 @@ func versionCommand() *cobra.Command {
 					"kernels": reduce.ISAs()[0], "rdma": rdmaState(os.DirFS("/")), "gpus": gpuState(),
 				})
 			}
+			verbs := strings.TrimPrefix(rdmaState(os.DirFS("/")), "RDMA is ") // the label has the name
 			text := fmt.Sprintf("busbw %s (%s, %s/%s)\nreduction kernels: %s\nRDMA: %s\nGPUs: %s\n",
-				version, runtime.Version(), runtime.GOOS, runtime.GOARCH, reduce.ISAs()[0], rdmaState(os.DirFS("/")), gpuState())
+				version, runtime.Version(), runtime.GOOS, runtime.GOARCH, reduce.ISAs()[0], verbs, gpuState())
 			_, err := io.WriteString(out, terminal.OnScreen(out).WrapLongLines(text))
 			return err
 		},
