@@ -96,6 +96,7 @@ func TestGateOnLogs(t *testing.T) {
 	via := func(channel string) edit { return func(_ int, n *ncclTest) { n.channel = channel } }
 	smaller := func(_ int, n *ncclTest) { n.max = 1 << 20 }
 	reduced := func(_ int, n *ncclTest) { n.keep = upToSize(1 << 20) }
+	skipRow := func(_ int, n *ncclTest) { n.keep = func(size int64) bool { return size != 4096 } }
 	noSummary := func(_ int, n *ncclTest) { n.cut = true }
 	hang := func(_ int, n *ncclTest) { n.keep, n.cut, n.after = upToSize(0), true, crash }
 	second := func(e edit) edit { // it adds a test of another operation
@@ -119,7 +120,7 @@ func TestGateOnLogs(t *testing.T) {
 		{"a cut", same, stop, exitFound, lost},
 		{"a cut without a banner", same, both(stop, func(_ int, n *ncclTest) { n.bare = true }), exitFound, lost},
 		{"too little memory", same, reduced, exitFound, "10 cases that new lost"},
-		{"a missing row", same, func(_ int, n *ncclTest) { n.keep = func(s int64) bool { return s != 4096 } }, exitFound, "2 cases that new lost"},
+		{"a missing row", same, skipRow, exitFound, "2 cases that new lost"},
 		{"no row at all", same, hang, exitFound, ""},
 		{"one launch without a row", in(1, hang), in(1, hang), exitOK, ""},
 		{"one launch is cut", same, in(1, stop), exitOK, ""},
@@ -150,7 +151,8 @@ func TestGateOnLogs(t *testing.T) {
 			clitest.WriteFile(t, file, text)
 		}
 		expectGate(t, c.name, c.status, c.unjudged, "old", "new")
-		if status, conclusion := gateOf(t, "", "old", "new"); conclusion != "" && (status != exitOK || !strings.Contains(conclusion, c.unjudged)) {
+		status, conclusion := gateOf(t, "", "old", "new")
+		if conclusion != "" && (status != exitOK || !strings.Contains(conclusion, c.unjudged)) {
 			t.Errorf("%s, without the gate: exit status %d: %s", c.name, status, conclusion)
 		}
 	}
@@ -191,11 +193,12 @@ func TestGateOnResultsFiles(t *testing.T) {
 	expectGate(t, "missing results", exitFound, "1 case that short lost", old, write("short", 24, smaller))
 	expectGate(t, "a variant with nothing in common", exitFail, "2 cases that reduce did not run", old, "whole.jsonl",
 		write("reduce", 16, func(r *record.Result) { r.Op = "reduce" }))
-	expectGate(t, "one launch over TCP", exitOK, "tcp ran over TCP or over RDMA, and old over RDMA", old, write("tcp", 16, func(r *record.Result) {
+	tcp := write("tcp", 16, func(r *record.Result) {
 		if r.Launch == 0 {
 			r.Link = record.LinkTCP
 		}
-	}))
+	})
+	expectGate(t, "one launch over TCP", exitOK, "tcp ran over TCP or over RDMA, and old over RDMA", old, tcp)
 	host := write("host", 16, func(r *record.Result) { r.Memory = record.MemoryHost })
 	expectGate(t, "host memory", exitOK, "host ran in host memory, and old in GPU memory", old, host)
 	if _, conclusion := gateOf(t, "", host, old); !strings.Contains(conclusion, "note old ran in GPU memory, and host in host memory") {

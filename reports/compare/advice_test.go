@@ -109,8 +109,8 @@ func TestKnownConfirmations(t *testing.T) {
 		"a file":            {0, base, fresh(10, 18, 12.5, 10), "confirmed false - 0.5 0.2247 80.0 102 -"},
 		"lines may lose":    {1, base, fresh(8, 12.5, 18, 9), "confirmed false - 0.5 0.1282 80.0 103 20.0 101"}, // ⁴√1.62
 		"a file may not":    {0, base, fresh(9, 12.5, 18, 8), "unconfirmed false - 0.5 0.1282 80.0 103 20.0 104"},
-		"within the margin": {0, base, fresh(9.9, 18, 12.5, 10), "confirmed false - 0.5 0.2217 80.0 102 -"},          // ⁴√2.2275
-		"close extremes":    {1, base, fresh(8.1, 19.6, 20.25, 8), "confirmed false - 0.9922 0.2664 2 103 20.0 104"}, // √3.969, ⁴√2.5719
+		"within the margin": {0, base, fresh(9.9, 18, 12.5, 10), "confirmed false - 0.5 0.2217 80.0 102 -"},        // ⁴√2.2275
+		"close extremes":    {1, base, fresh(8.1, 19.6, 20.25, 8), "confirmed false - 0.9922 0.2664 103 20.0 104"}, // √3.969, ⁴√2.5719
 		"a gain elsewhere":  {1, base, fresh(40, 10, 10, 40), "unconfirmed false - 0 1 - -"},
 		"a missing size":    {1, base, fresh(20, 20, 20), "unconfirmed false 104"},
 		"a missing launch":  {1, base, five(fresh(20, 20, 20, 20)), "unconfirmed false 101"},

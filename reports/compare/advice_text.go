@@ -14,7 +14,7 @@ import (
 // unsafeText says what is wrong with the lines of an unsafe setting.
 const unsafeText = "forces the algorithm even for groups, data types or reductions that cannot use it"
 
-// concludeAdvice leads with the advice and its gain. Its outcome decides the next step.
+// concludeAdvice states the advice and its gain. Its outcome decides the next step.
 func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	name, gain := "the tuner file", "up to "+a.peak
 	if a.Setting != 0 {
@@ -24,19 +24,19 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 		gain += ", but " + a.loss
 	}
 	why := textfmt.SanitizeText(cmp.Or(a.Why, "its fresh launches are missing"))
-	c.Verdict, c.Speed = record.Unknown, joinClauses("NOT confirmed: "+name+", "+gain, why)
+	c.Verdict, c.Advice = record.Unknown, joinClauses("NOT confirmed: "+name+", "+gain, why)
 	c.Note = joinClauses(a.caution, t.inconclusiveText())
 	if a.Setting != 0 && t.Settings[a.Setting].Unsafe {
 		c.Note = joinClauses("as in the baseline, NCCL_ALGO "+unsafeText, c.Note)
 	}
 	switch a.Outcome {
 	case Confirmed:
-		c.Verdict, c.Speed, c.Next = record.Pass, "use "+name+": "+gain+"; confirmed "+a.freshText(), "add the printed shell lines to your job"
+		c.Verdict, c.Advice, c.Next = record.Pass, "use "+name+": "+gain+"; confirmed "+a.freshText(), "add the printed shell lines to your job"
 		if a.Setting == 0 {
 			c.Next = "copy the plugin and the tuner file to every node, and " + c.Next
 		}
 	case Refuted:
-		c.Speed = joinClauses(t.keepText(), "NOT confirmed: "+name+", because "+why, a.freshText(), a.loss)
+		c.Advice = joinClauses(t.keepText(), "NOT confirmed: "+name+", because "+why, a.freshText(), a.loss)
 		c.Next = keepSettings
 	case Skipped:
 		c.Next = "install busbw with its tuner plugin on every node, then: " + a.Resume

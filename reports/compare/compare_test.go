@@ -240,7 +240,7 @@ func TestCompareThreeThingsChanged(t *testing.T) {
 		x.Verdict != TooFew {
 		t.Errorf("the build alone: differ %+v, %+v; expected 7.8 times, of one launch each", c.Differ, x)
 	}
-	if got := c.Conclude().Speed; !strings.Contains(got, ": 7.8 times as fast, measured once (") {
+	if got := c.Conclude().Speed; !strings.Contains(got, "bandwidth 23.74 against 3.04 GB/s at 16 GiB (+681 %); measured once") {
 		t.Errorf("conclusion: %s", got)
 	}
 	for _, w := range c.Warnings {
@@ -394,8 +394,7 @@ func TestRegistrationIsAnEffect(t *testing.T) {
 func TestConcludeCompare(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	quick := map[int64]float64{1 << 10: 1, 1 << 20: 1, 64 << 20: 1.5}
-	want := map[int]string{10: "faster at 1 and slower at 0 of 3 sizes; largest significant change: 49.8 %",
-		2: "measured twice; largest change: 53.1 % faster in all_reduce of 64 MiB"}
+	want := map[int]string{10: "faster at 1 of 3 sizes; quick is faster for large messages", 2: "at 64 MiB (+53.1 %)"}
 	for _, launches := range []int{10, 2} { // in a fixed order, because they share r
 		c := mustCompare(t, []Side{{"base", trial(r, "base", launches, nil, "1").Results},
 			{"quick", trial(r, "quick", launches, quick, "8").Results}}, CompareOptions{Margin: 0.02})
@@ -404,7 +403,7 @@ func TestConcludeCompare(t *testing.T) {
 		}
 	}
 	got := mustTune(t, []Trial{trial(r, "base", 10, nil, "1"), trial(r, "quick", 10, quick, "8")}, nil)
-	if end := got.Conclude(); !strings.Contains(end.Speed, "quick, up to 49.8 %") ||
+	if end := got.Conclude(); !strings.Contains(end.Advice, "quick, up to 49.8 %") ||
 		!strings.Contains(end.Next, "export NCCL_X=quick") {
 		t.Errorf("%+v", end)
 	}
@@ -424,14 +423,13 @@ func TestCompareNamesItsRow(t *testing.T) {
 	c := mustCompare(t, []Side{{"a", side(1e-5)}, {"b", side(2e-5)}}, CompareOptions{Margin: 0.02})
 	end := c.Conclude()
 	if !strings.Contains(end.Speed,
-		"29.3 % slower on average over 4 cases, measured once; "+
-			"largest change: 2 times as slow in all_reduce float sum, out of place, scope intra, algorithm=tree, 8 B") ||
+		"at 8 B (+100 %) in all_reduce float sum, out of place, scope cross, algorithm=tree; ") ||
 		end.Next != "measure each setting again, with busbw run --launches 6" {
 		t.Errorf("%+v", end)
 	}
 	c = mustCompare(t, []Side{{"a", side(1e-5)[:1]}, {"b", side(1e-5)[:1]}}, CompareOptions{Margin: 0.02})
 	end = c.Conclude()
-	if !strings.Contains(end.Speed, "(all_reduce of 8 B, scope intra)") {
+	if !strings.Contains(end.Speed, "at 8 B (0.0 %); measured once") {
 		t.Errorf("%+v", end)
 	}
 }

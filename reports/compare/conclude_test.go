@@ -22,34 +22,6 @@ func once(label string, small, large float64) Side {
 	return s
 }
 
-func TestConclusionLeadsWithTheMean(t *testing.T) {
-	wrong := once("w", 9, 9)
-	wrong.Results[0].Wrong = new(int64(1))
-	for _, c := range []struct {
-		variants   []Side
-		lead, best string
-	}{
-		{[]Side{once("b", .8, .8), once("c", 1.2, 1.2), once("d", 1.4, 1.4), once("e", 7.9, 8)},
-			"e against a: 7.9 times as fast on average", "e"},
-		{[]Side{once("b", 1.2, 1.2), once("c", .1, .1)}, "c against a: 10 times as slow on average", "b"},
-		{[]Side{once("b", .9, .9), once("c", .8, .8)}, "c against a: 20.0 % slower", "a"},
-		{[]Side{once("b", 2, .1)},
-			"b against a: 2.2 times as slow on average over 2 cases, measured once; largest change: 10 times as slow in all_reduce of 1 GiB", "a"},
-		{[]Side{once("b", 4, .25), once("c", 1.5, 1.5)}, "c against a: 50.0 % faster", "c"},
-		{[]Side{once("b", 6, 1.1), wrong}, "w against a: 9 times", "b"},
-	} {
-		got := mustCompare(t, append([]Side{once("a", 1, 1)}, c.variants...), CompareOptions{Margin: 0.02}).Conclude().Speed
-		if !strings.HasPrefix(got, c.lead) || !strings.Contains(got, "; best over all sizes: "+c.best+" (too few launches to confirm)") {
-			t.Errorf("%q: want %q first, and %s as the best", got, c.lead, c.best)
-		}
-		for _, v := range c.variants {
-			if !strings.Contains(" "+got, " "+v.Label+" ") {
-				t.Errorf("%q leaves out %s", got, v.Label)
-			}
-		}
-	}
-}
-
 // noisy makes the launches of a trial differ by large factors.
 func noisy(r *rand.Rand, t Trial) Trial {
 	for i := range t.Results {
@@ -65,7 +37,7 @@ func TestNoiseIsInconclusive(t *testing.T) {
 		c := mustCompare(t, []Side{{"base", base.Results}, {"other", other.Results}}, CompareOptions{Margin: 0.02}).Conclude()
 		sweep := mustTune(t, []Trial{base, other}, again.Results)
 		s := sweep.Conclude()
-		return c.Speed + "; " + c.Next, s.Speed + "; " + s.Next,
+		return c.Speed + "; " + c.Next, s.Advice + "; " + s.Next,
 			[]record.Verdict{c.Verdict, s.Verdict}
 	}
 	compared, swept, verdicts := conclude()
@@ -110,7 +82,7 @@ func TestSweepLeadsWithItsAdvice(t *testing.T) {
 	} {
 		end := mustTune(t, []Trial{trial(r, "base", c.launches, nil, "1"), trial(r, "a", c.launches, c.a, "2"),
 			trial(r, "b", c.launches, c.b, "3")}, nil).Conclude()
-		text := end.Speed + "; " + end.Next
+		text := end.Advice + "; " + end.Next
 		if !strings.HasPrefix(text, c.want[0]) || slices.ContainsFunc(c.want, func(w string) bool { return !strings.Contains(text, w) }) {
 			t.Errorf("%q: want %q", text, c.want)
 		}
@@ -158,16 +130,6 @@ func TestVariableThatNCCLReadCanWin(t *testing.T) {
 		if s := got.Settings[1]; s.Inert != c.inert || (got.bestSetting() == 1) == c.inert {
 			t.Errorf("%+v: %+v, best %d", c, s, got.bestSetting())
 		}
-	}
-}
-
-// A log of only the large sizes must not win because it lacks those at which the others gain little.
-func TestBestSideIsJudgedOnCommonSizes(t *testing.T) {
-	short := once("c", 1, 2)
-	short.Results = short.Results[1:]
-	got := mustCompare(t, []Side{once("a", 1, 1), once("b", 1, 3), short}, CompareOptions{Margin: 0.02}).Conclude().Speed
-	if want := "best over the sizes common to all: b"; !strings.Contains(got, want) {
-		t.Errorf("%q lacks %q", got, want)
 	}
 }
 
@@ -228,7 +190,7 @@ func TestFailedCaseIsOneEffect(t *testing.T) {
 }
 
 func judgedCell(verdict string, change float64) Cell {
-	return Cell{Verdict: verdict, Change: &change, Launches: 4}
+	return Cell{Verdict: verdict, Change: &change, Launches: 4, Seconds: new(1 / (1 + change))}
 }
 
 func noisyCell(reach float64) Cell {
@@ -239,68 +201,13 @@ func noisyCell(reach float64) Cell {
 func comparisonOf(variants ...[]Cell) *Comparison {
 	c := &Comparison{Margin: 0.02, Sides: make([]SideInfo, 1+len(variants))}
 	for i := range variants[0] {
-		r := Row{Bytes: int64(101 + i), Cells: []Cell{{Launches: 3}}}
+		r := Row{Bytes: int64(101 + i), Cells: []Cell{{Launches: 3, Seconds: new(1.0)}}}
 		for _, cells := range variants {
 			r.Cells = append(r.Cells, cells[i])
 		}
 		c.Rows = append(c.Rows, r)
 	}
 	return c
-}
-
-func TestKnownOutcomes(t *testing.T) {
-	for name, c := range map[string]struct {
-		cells   []Cell
-		want    string // the factor of the mean change, or 0 for noise; faster, mixed, too few launches
-		numbers string // of the sentence, and of the hidden differences
-	}{
-		"nothing": {[]Cell{{}}, "0 false false false", "-"},
-		"faster":  {[]Cell{{}, judgedCell(Faster, 0.44), judgedCell(Same, 0)}, "1.2 true false false", "20.0 2 1 0 2 44.0 102"},
-		"slower":  {[]Cell{judgedCell(Slower, -0.36), judgedCell(Same, 0)}, "1.25 false false false", "20.0 2 0 1 2 36.0 101"},
-		"both": {[]Cell{judgedCell(Faster, 1), judgedCell(Faster, 7), judgedCell(Slower, -0.5)}, "2 true true false",
-			"2 3 2 1 3 8 102"},
-		"the last of equals": {[]Cell{judgedCell(Faster, 0.5), judgedCell(Faster, 0.5)}, "1.5 true false false", "50.0 2 2 0 2 50.0 102"},
-		"not significant":    {[]Cell{judgedCell(Same, 0.1)}, "0 false false false", "10.0 1"},
-		"nor is this loss":   {[]Cell{judgedCell(Same, -0.1), judgedCell(Faster, 0.6)}, "1.2 true false false", "20.0 2 1 0 2 60.0 102"},
-		"noise":              {[]Cell{noisyCell(0.4), noisyCell(0.3), judgedCell(Same, 0.331)}, "0 false false false", "2 3 40 2 3 40"},
-		"untested, 2 %":      {[]Cell{judgedCell(TooFew, 0.02)}, "1.02 false false true", "2.0 3 101"},
-		"untested, 2.1 %":    {[]Cell{judgedCell(TooFew, 0.021)}, "1.021 true false true", "2.1 3 101"},
-		"predicted, −2 %":    {[]Cell{judgedCell(Guessed, 1), judgedCell(Guessed, -0.02)}, "1.4 true false false", "40.0 2 2 101"},
-		"predicted, −2.1 %":  {[]Cell{judgedCell(Guessed, 1), judgedCell(Guessed, -0.021)}, "1.3993 true true false", "39.9 2 2 101"}, // √1.958
-		"a gain, with noise": {[]Cell{noisyCell(0.4), judgedCell(Faster, 0.44)}, "1.2 true false false", "20.0 2 1 0 2 44.0 102 1 2 40"},
-	} {
-		o := comparisonOf(c.cells).outcome(1)
-		expectListed(t, name, c.want, o.size, o.faster, o.mixed, o.few)
-		expectListed(t, name, c.numbers, numbersOf(o.sentence, o.hidden))
-	}
-}
-
-func TestKnownBestSide(t *testing.T) {
-	gain, loss, same := judgedCell(Faster, 0.5), judgedCell(Slower, -0.5), judgedCell(Same, 0)
-	for name, c := range map[string]struct {
-		baseline      string
-		first, second []Cell
-		want          string
-	}{
-		"the higher geometric mean":  {"", []Cell{judgedCell(Faster, 1.2), same}, []Cell{gain, gain}, "2 true"},
-		"the first of equals":        {"", []Cell{gain}, []Cell{gain}, "1 true"},
-		"only a significant gain":    {"", []Cell{judgedCell(Same, 2)}, []Cell{gain}, "2 true"},
-		"losses outweigh gains":      {"", []Cell{gain, loss}, []Cell{same, same}, "0 true"},
-		"unless the baseline failed": {Failed, []Cell{gain, loss}, []Cell{same, same}, "1 true"},
-		"a wrong baseline is not":    {Wrong, []Cell{loss}, []Cell{same}, "0 false"},
-		"nor a wrong variant":        {"", []Cell{gain, {Verdict: Wrong}}, []Cell{gain, same}, "2 true"},
-		"nor an impossible one":      {"", []Cell{gain, {Verdict: Beyond}}, []Cell{gain, same}, "2 true"},
-		"no difference":              {"", []Cell{same}, []Cell{same}, "0 false"},
-		"noise may hide a better":    {"", []Cell{loss}, []Cell{noisyCell(0.3)}, "0 false"},
-		"no size in common":          {"", []Cell{gain, {}}, []Cell{{}, gain}, "0 false"},
-	} {
-		got := comparisonOf(c.first, c.second)
-		got.Rows[0].Cells[0].Verdict = c.baseline
-		all := []outcome{got.outcome(1), got.outcome(2)}
-		rows, _ := got.commonRows(all)
-		side, ok := got.best(all, rows)
-		expectListed(t, name, c.want, side, ok)
-	}
 }
 
 // The sides have up to 7 launches.
@@ -325,10 +232,11 @@ func TestKnownConclusionsOfComparisons(t *testing.T) {
 }
 
 func TestKnownRatios(t *testing.T) {
-	for change, want := range map[float64]string{0.999: "99.9", 1: "2", 8.9: "9.9", 9.4: "10", -0.499: "49.9", -0.5: "2", -0.6: "2.5",
+	for change, want := range map[float64]string{0.999: "99.9", 1: "-", 1.1: "2.1", 8.9: "9.9", 9.4: "10", -0.499: "49.9", -0.5: "-", -0.6: "2.5",
 		0.0006: "0.1", -0.0006: "0.1", 0.0004: "-", -0.0004: "-"} {
 		expectListed(t, fmt.Sprint("a change of ", change), want, numbersOf(ratioText(change)))
 	}
+	expectListed(t, "a factor of two", "twice as fast takes twice as long", ratioText(1), ratioText(-0.5))
 }
 
 func TestTheAdvisedLaunchesDecide(t *testing.T) {

@@ -149,7 +149,7 @@ func TestOnlyConfirmedAdviceIsRecommended(t *testing.T) {
 			t.Fatal(err)
 		}
 		pastes := strings.Contains(end.Next+screen.String(), "export")
-		if got.Advice.Outcome != c.want || pastes != (c.want == Confirmed) || pastes == strings.Contains(end.Speed, "NOT confirmed") {
+		if got.Advice.Outcome != c.want || pastes != (c.want == Confirmed) || pastes == strings.Contains(end.Advice, "NOT confirmed") {
 			t.Errorf("%s: %+v", name, end)
 		}
 		if page := got.Overview().Lines; (page != nil) != (c.want == Confirmed) {

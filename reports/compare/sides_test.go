@@ -49,10 +49,10 @@ func TestKnownLargestChange(t *testing.T) {
 	var c Comparison
 	for _, cell := range []Cell{{Verdict: Faster, Change: new(0.9)}, {Verdict: Slower, Change: new(-0.5)}, {}, {Change: new(3.0)},
 		{Verdict: Same, Change: new(5.0)}} {
-		c.Rows = append(c.Rows, Row{Cells: []Cell{cell}})
+		c.Rows = append(c.Rows, Row{Bytes: 8, Cells: []Cell{cell}})
 	}
 	for skipped, want := range []float64{-0.5, -0.5, 3, 3, 5} {
-		if got := *(&Comparison{Rows: c.Rows[skipped:]}).largestChange(0).Cells[0].Change; got != want {
+		if got := *largestChange((&Comparison{Rows: c.Rows[skipped:]}).commonRows(0), 0).Cells[0].Change; got != want {
 			t.Errorf("from row %d: %g, want %g", skipped, got, want)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// Conclude returns the advice of a sweep with its gain, and the next step.
+// Conclude returns the headline of a sweep, its advice with the gain, and the next step.
 func (t *Tuning) Conclude() conclusion.Conclusion {
 	c := conclusion.Conclusion{Verdict: record.Pass}
 	var out, inert, failed, findings []string
@@ -35,6 +35,8 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	if len(inert) > 0 {
 		findings = append(findings, "no effect of "+textfmt.List(inert, 3))
 	}
+	bySize := t.comparison()
+	t.concludeSpeed(&c, bySize)
 	a := t.advice()
 	advisesFile := a != nil && a.Setting == 0
 	if e, b := t.largest(func(b *Band, e *Entry) bool { return e.Setting == b.Winner && t.breaksJobs(e.Setting) }); e != nil {
@@ -43,6 +45,9 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 			text += " in place of the tuner file"
 		} else {
 			text += ", though it is " + t.changeAt(e, b)
+			if loss := bySize.lossText(bySize.outcome(e.Setting), ""); loss != "" && e.Setting != t.subject() {
+				text += " (" + loss + ")"
+			}
 		}
 		findings = append(findings, text+": the variable "+unsafeText)
 	}
@@ -51,9 +56,10 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	case t.AllFailed():
 		c.Verdict, c.Speed, c.Next = record.Unknown, nothingToCompare, "correct what the report lists after \"no result\", and sweep again"
 	case t.Tests == 0:
-		c.Verdict, c.Speed = record.Unknown, t.untestedText()
+		c.Verdict, c.Advice = record.Unknown, t.untestedText()
 	case a != nil:
 		t.concludeAdvice(&c, a)
+		c.Title = conclusion.SpeedLines(c.Advice)[0]
 	default:
 		t.concludeWithoutAdvice(&c)
 	}
@@ -156,7 +162,7 @@ func (t *Tuning) fastestOnAverage() (best int) {
 	return best
 }
 
-// concludeWithoutAdvice fills in the speed, the note and the next step of a sweep whose tests found nothing to set.
+// concludeWithoutAdvice fills in the advice, the note and the next step of a sweep whose tests found nothing to set.
 func (t *Tuning) concludeWithoutAdvice(c *conclusion.Conclusion) {
 	noise := t.Margin
 	for i := range t.Bands {
@@ -172,21 +178,21 @@ func (t *Tuning) concludeWithoutAdvice(c *conclusion.Conclusion) {
 		if t.breaksJobs(gain.Setting) {
 			why = "is unsafe"
 		}
-		c.Speed = fmt.Sprintf("some sizes are faster, but there is no safe advice yet; %s is %s, but %s, and no tuner file can express it",
+		c.Advice = fmt.Sprintf("some sizes are faster, but there is no safe advice yet; %s is %s, but %s, and no tuner file can express it",
 			t.label(gain.Setting), t.changeAt(gain, gainAt), why)
 		c.Verdict, c.Note = record.Unknown, cmp.Or(hidden, c.Note)
 		c.Next = cmp.Or(t.FollowUp, "sweep its variables one at a time, at the sizes of your job")
 	case hidden != "":
-		c.Verdict, c.Speed, c.Note = record.Unknown, hidden, ""
+		c.Verdict, c.Advice, c.Note = record.Unknown, hidden, ""
 		c.Next = fmt.Sprintf("sweep again on idle nodes, with --launches %d and a longer --time", 2*t.Settings[0].Launches)
 	case t.wanted > 0:
-		c.Speed = "no setting is significantly faster over a whole size range, but gains and losses within a range can cancel out"
+		c.Advice = "no setting is significantly faster over a whole size range, but gains and losses within a range can cancel out"
 		c.Verdict, c.Next = record.Unknown, fmt.Sprintf("sweep again with --launches %d, to judge each size", t.wanted)
 	case t.unjudged() != nil:
 		c.Verdict, c.Next = record.Unknown, keepSettings
-		c.Speed = t.keepText() + ": no setting is significantly faster where it could be tested"
+		c.Advice = t.keepText() + ": no setting is significantly faster where it could be tested"
 	default:
-		c.Speed, c.Next = t.keepText()+": no setting is significantly faster", keepSettings
+		c.Advice, c.Next = t.keepText()+": no setting is significantly faster", keepSettings
 	}
 }
 

@@ -42,7 +42,7 @@ func TestKnownConclusionsOfSweeps(t *testing.T) {
 func conclusionNumbers(sweep *Tuning) string {
 	c := sweep.Conclude()
 	text := string(c.Verdict)
-	for _, line := range []string{c.Data, c.Speed, c.Behind, c.Note, c.Next} {
+	for _, line := range []string{c.Data, c.Advice, c.Behind, c.Note, c.Next} {
 		text += "|" + numbersOf(line)
 	}
 	return text

@@ -173,7 +173,7 @@ func TestConclusionNamesTheWinnersLossAndCaution(t *testing.T) {
 	mixed := trial(r, "mixed", 10, map[int64]float64{1 << 10: 1.5, 1 << 20: 1.5, 64 << 20: 0.8}, "8")
 	mixed.Caution = "take care"
 	c := mustTune(t, []Trial{trial(r, "base", 10, nil, "1"), mixed}, nil).Conclude()
-	if !strings.Contains(c.Speed, "slower at 64 MiB") || !strings.Contains(c.Note, "take care") {
+	if !strings.Contains(c.Advice, "slower at 64 MiB") || !strings.Contains(c.Note, "take care") {
 		t.Errorf("%+v: expected the loss at 64 MiB and the caution", c)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"busbw/reports/compare"
+	"busbw/reports/conclusion"
 	"busbw/reports/textfmt"
 )
 
@@ -49,10 +50,7 @@ func WriteComparison(w io.Writer, o *compare.Overview) error {
 		p.About = append(p.About, o.MeasuredOn)
 	}
 	p.Title = "busbw, comparison with " + o.Sides[0]
-	p.Heading, p.Summary = headline(o.Conclusion.Rows())
-	if first, rest, ok := strings.Cut(p.Heading, "; "); ok && o.Conclusion.Nodes == "" { // many sides make a long sentence
-		p.Heading, p.Summary = first, slices.Insert(p.Summary, 0, headerRow{"also", rest})
-	}
+	p.Heading, p.Summary = comparisonHeadline(o.Conclusion)
 	for i := range o.Sections {
 		s := &o.Sections[i]
 		section := pageSection{Table: pageTable{Name: s.Title, Label: s.Title, Heads: s.Heads, Rows: s.Rows}, Foot: s.Foot}
@@ -67,6 +65,21 @@ func WriteComparison(w io.Writer, o *compare.Overview) error {
 	}
 	_, err := b.WriteTo(w)
 	return err
+}
+
+// comparisonHeadline returns the heading of a page and the rows below it. Unless something failed, the heading is the title,
+// with which the speed or the advice begins.
+func comparisonHeadline(c conclusion.Conclusion) (heading string, summary []headerRow) {
+	if c.Title != "" && c.Nodes == "" && c.Data == "" {
+		rest := func(line string) string { return strings.TrimPrefix(strings.TrimPrefix(line, c.Title), "; ") }
+		c.Speed, c.Advice = rest(c.Speed), rest(c.Advice)
+		return headline(slices.Insert(c.Rows(), 0, [2]string{conclusion.SpeedLabel, c.Title}))
+	}
+	heading, summary = headline(c.Rows())
+	if first, rest, ok := strings.Cut(heading, "; "); ok && c.Nodes == "" { // many sides make a long sentence
+		return first, slices.Insert(summary, 0, headerRow{"also", rest})
+	}
+	return heading, summary
 }
 
 func newSidesChart(s *compare.Section, sides []string) *sidesChart {

@@ -1,0 +1,189 @@
+package compare
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"busbw/reports/conclusion"
+	"busbw/reports/record"
+	"busbw/reports/recordtest"
+)
+
+// curveOf returns one launch on eight ranks. points has pairs of a size and its time in µs.
+func curveOf(edit recordEdit, points ...float64) (all records) {
+	for i := 0; i < len(points); i += 2 {
+		r := recordtest.Sample(record.GlobalScope, "ring", 8, int64(points[i]), points[i+1]/1e6)
+		edit(&r)
+		all = append(all, r)
+	}
+	return all
+}
+
+func speedLinesOf(t *testing.T, sides ...Side) []string {
+	t.Helper()
+	return conclusion.SpeedLines(mustCompare(t, sides, CompareOptions{Margin: 0.02}).Conclude().Speed)
+}
+
+func TestKnownHeadlines(t *testing.T) {
+	const gib = 1 << 30 // in 10 ms on eight ranks, its busbw is 187.9 GB/s
+	inPlace := func(r *record.Result) { r.InPlace = true }
+	intra := func(r *record.Result) { r.Scope = record.IntraScope }
+	ordinary := curveOf(unedited, 8, 60, gib, 10e3)
+	for name, c := range map[string]struct {
+		a, b records
+		want []string
+	}{
+		"half the bandwidth, less latency": {ordinary, curveOf(unedited, 8, 40, gib, 20e3), []string{
+			"b against a: bandwidth 93.95 against 187.9 GB/s at 1 GiB (-50.0 %)", "latency 40.00 µs against 60.00 µs at 8 B (-33.3 %)",
+			"measured once, largest loss: takes twice as long at 1 GiB", "a is faster for large messages, and b for small messages"}},
+		"a loss between the ends": {append(curveOf(unedited, 1024, 60), ordinary...), curveOf(unedited, 8, 40, 1024, 75, gib, 8e3), []string{
+			"b against a: bandwidth 234.9 against 187.9 GB/s at 1 GiB (+25.0 %)", "latency 40.00 µs against 60.00 µs at 8 B (-33.3 %)",
+			"measured once, largest loss: 20.0 % slower at 1 KiB", "b is faster for large messages and for small messages"}},
+		"a gain between the ends": {append(curveOf(unedited, 1024, 60), ordinary...), curveOf(unedited, 8, 60, 1024, 40, gib, 10.5e3), []string{
+			"b against a: bandwidth 179.0 against 187.9 GB/s at 1 GiB (-4.8 %)", "latency 60.00 µs against 60.00 µs at 8 B (0.0 %)",
+			"measured once", "largest gain: 50.0 % faster at 1 KiB", "a is faster for large messages"}},
+		"size 0, and a size of one side": {append(curveOf(unedited, 0, 1, 2*gib, 20e3), ordinary...),
+			append(curveOf(unedited, 0, 9), ordinary...), []string{"b against a: bandwidth 187.9 against 187.9 GB/s at 1 GiB (0.0 %)",
+				"latency 60.00 µs against 60.00 µs at 8 B (0.0 %)", "measured once"}},
+		"only size 0": {curveOf(unedited, 0, 1), curveOf(unedited, 0, 9), []string{"b has nothing to compare with a"}},
+		"one large size": {ordinary, curveOf(unedited, gib, 8e3), []string{
+			"b against a: bandwidth 234.9 against 187.9 GB/s at 1 GiB (+25.0 %)", "measured once", "b is faster for large messages"}},
+		"one small size": {ordinary, curveOf(unedited, 8, 63), []string{
+			"b against a: latency 63.00 µs against 60.00 µs at 8 B (+5.0 %)", "measured once", "a is faster for small messages"}},
+		"no large and no small size": {curveOf(unedited, 64<<10, 100, 512<<10, 200), curveOf(unedited, 64<<10, 95, 512<<10, 210), []string{
+			"b against a: bandwidth 4.37 against 4.59 GB/s at 512 KiB (-4.8 %)", "latency 95.00 µs against 100.0 µs at 64 KiB (-5.0 %)",
+			"measured once", "a is faster at 512 KiB, and b at 64 KiB"}},
+		"in place changes more": {append(curveOf(inPlace, 8, 50, gib, 10e3), ordinary...),
+			append(curveOf(inPlace, 8, 50, gib, 8e3), curveOf(unedited, 8, 80, gib, 10e3)...), []string{
+				"b against a: bandwidth 234.9 against 187.9 GB/s at 1 GiB (+25.0 %) in all_reduce, in place",
+				"latency 50.00 µs against 50.00 µs at 8 B (0.0 %)",
+				"measured once, largest loss: 25.0 % slower at 8 B in all_reduce, out of place", "b is faster for large messages"}},
+		"the scope whose bandwidth changes most": {append(curveOf(intra, 8, 10, gib, 5e3), ordinary...),
+			append(curveOf(intra, 8, 10, gib, 4e3), curveOf(unedited, 8, 240, gib, 11e3)...), []string{
+				"b against a: bandwidth 469.8 against 375.8 GB/s at 1 GiB (+25.0 %) in all_reduce, scope intra",
+				"latency 10.00 µs against 10.00 µs at 8 B (0.0 %)",
+				"measured once, largest loss: takes 4 times as long at 8 B in all_reduce, scope global",
+				"in all_reduce, scope intra: b is faster for large messages"}},
+		"link tests": {append(curveOf(ofOp("write_bw"), 8, 1, 1<<20, 25), curveOf(ofOp("write_lat"), 8, 2, 1<<20, 30)...),
+			append(curveOf(ofOp("write_bw"), 8, 1, 1<<20, 20), curveOf(ofOp("write_lat"), 8, 2.1, 1<<20, 15)...), []string{
+				"b against a: bandwidth 52.43 against 41.94 GB/s at 1 MiB (+25.0 %) in write_bw",
+				"latency 2.100 µs against 2.000 µs at 8 B (+5.0 %) in write_lat", "measured once",
+				"largest gain: twice as fast at 1 MiB in write_lat", "b is faster for large messages, and a for small messages"}},
+		// Its bus factor is 1.875 instead of 1.75.
+		"more ranks": {ordinary, curveOf(ofRanks(16), 8, 61, gib, 10e3), []string{
+			"b against a: bandwidth 201.3 against 187.9 GB/s at 1 GiB (+7.1 %)", "latency 61.00 µs against 60.00 µs at 8 B (+1.7 %)",
+			"measured once", "b is faster for large messages"}},
+	} {
+		expectListed(t, name, strings.Join(c.want, "\n"), strings.Join(speedLinesOf(t, Side{"a", c.a}, Side{"b", c.b}), "\n"))
+	}
+}
+
+func TestTheFastestOfSeveralVariants(t *testing.T) {
+	wrong, short := once("w", 9, 9), once("short", 2, 1)
+	wrong.Results[0].Wrong, short.Results = new(int64(1)), short.Results[:1]
+	var many []Side
+	for i := range 9 {
+		many = append(many, once(fmt.Sprint("v", i), 1, 0.1*float64(i+1)))
+	}
+	for _, c := range []struct {
+		variants []Side
+		first    string
+		want     []string
+	}{
+		{[]Side{once("b", 1.5, 1.2), once("c", 0.5, 1.4)}, "c", []string{"largest loss: takes twice as long at 8 B; c is the fastest for " +
+			"large messages (1 GiB), and b for small messages (8 B); b against a: bandwidth 1.29 against 1.07 GB/s"}},
+		{[]Side{once("b", .9, .9), once("c", 1, .8)}, "c", []string{"; a is the fastest for large messages (1 GiB); b against"}},
+		{[]Side{once("b", 1.1, 1.1), wrong}, "w", []string{"; b is the fastest for large messages (1 GiB) and for small"}},
+		{[]Side{once("b", 1.1, 3), short}, "b", []string{"; short is the fastest for small messages (8 B); "}},
+		{append(many, once("best", 0.8, 1.03)), "v0", []string{"best is the fastest for large", "20.0 % slower at 8 B; 3 more variants"}},
+	} {
+		got := strings.Join(speedLinesOf(t, append([]Side{once("a", 1, 1)}, c.variants...)...), "; ")
+		for _, want := range c.want {
+			if !strings.HasPrefix(got, c.first+" against a") || !strings.Contains(got, want) {
+				t.Errorf("%q: expected %s first, and %q", got, c.first, want)
+			}
+		}
+	}
+}
+
+func TestKnownOutcomes(t *testing.T) {
+	underpowered := judgedCell(Same, -0.3)
+	underpowered.underpowered = true
+	for name, c := range map[string]struct {
+		cells []Cell
+		want  string // the numbers of the evidence | the loss | the gain
+	}{
+		"faster":           {[]Cell{{}, judgedCell(Faster, 0.44), judgedCell(Same, 0)}, "1 2||44.0 102"},
+		"both":             {[]Cell{judgedCell(Slower, -0.4), judgedCell(Faster, 7), judgedCell(Slower, -0.03)}, "1 2 3|40.0 101|8 102"},
+		"a small loss":     {[]Cell{judgedCell(Slower, -0.03)}, "1 1|3.0 101|"},
+		"not significant":  {[]Cell{judgedCell(Same, -0.15)}, "1||"},
+		"noise":            {[]Cell{noisyCell(0.4), noisyCell(0.3), judgedCell(Same, 0.331)}, "2 3 40||"},
+		"9.9 % longer":     {[]Cell{judgedCell(TooFew, 1/1.099-1), judgedCell(TooFew, 0.099)}, "3||"},
+		"10.1 % longer":    {[]Cell{judgedCell(TooFew, 1/1.101-1), judgedCell(TooFew, 0.101)}, "3|9.2 101|10.1 102"},
+		"too many rows":    {[]Cell{underpowered}, "3|30.0 101|"},
+		"a predicted loss": {[]Cell{judgedCell(Guessed, -0.2)}, "|20.0 101|"},
+	} {
+		all := comparisonOf(c.cells)
+		o, gain := all.outcome(1), ""
+		if o.gain != nil {
+			gain = all.changeIn(o.gain, 1, "")
+		}
+		expectListed(t, name, c.want, numbersOf(o.evidenceText())+"|"+numbersOf(all.lossText(o, ""))+"|"+numbersOf(gain))
+	}
+}
+
+func TestKnownFastestSide(t *testing.T) {
+	gain, loss, same := judgedCell(Faster, 0.5), judgedCell(Slower, -0.5), judgedCell(Same, 0)
+	for name, c := range map[string]struct {
+		baseline      string
+		first, second Cell
+		want          string
+	}{
+		"the larger gain":            {"", gain, judgedCell(Faster, 0.6), "2 true"},
+		"only a significant gain":    {"", judgedCell(Same, 2), gain, "2 true"},
+		"an untested gain of 2.1 %":  {"", judgedCell(TooFew, 0.021), loss, "1 true"},
+		"an untested gain of 1.9 %":  {"", judgedCell(TooFew, 0.019), loss, "0 false"},
+		"all are slower":             {"", loss, loss, "0 true"},
+		"unless the baseline failed": {Failed, loss, loss, "0 false"},
+		"one may be as fast":         {"", loss, same, "0 false"},
+	} {
+		got := comparisonOf([]Cell{c.first}, []Cell{c.second})
+		got.Rows[0].Cells[0].Verdict = c.baseline
+		side, ok := got.fastest(figure{row: &got.Rows[0]}, []int{1, 2})
+		expectListed(t, name, c.want, side, ok)
+	}
+}
+
+// A change that is not significant does not choose the test.
+func TestASignificantChangeLeads(t *testing.T) {
+	c := comparisonOf([]Cell{judgedCell(Same, 0.5), judgedCell(Slower, -0.05)})
+	c.Rows[0].Op = "reduce"
+	expectListed(t, "size of the headline", "102", c.outcome(1).latency.row.Bytes)
+}
+
+func TestAJobLeadsWithItsMean(t *testing.T) {
+	job := once("job", 4, 0.8)
+	for i := range job.Results {
+		job.Results[i].Source = FromTraining
+	}
+	expectListed(t, "speed", "job against test: 78.9 % faster on average over 2 cases, measured once|"+
+		"largest change: 4 times as fast in all_reduce of 8 B, scope cross|largest loss: 20.0 % slower at 1 GiB",
+		strings.Join(speedLinesOf(t, once("test", 1, 1), job), "|"))
+}
+
+// The table shows only the best other setting, so a sweep's conclusion must name the others' losses.
+func TestASweepNamesEachLoss(t *testing.T) {
+	unsafe := steadyTrial("New", 30, 5)
+	unsafe.Unsafe = true
+	ring := steadyTrial("Ring", 10, 10)
+	for want, trials := range map[string][]Trial{
+		"New against Ring: bandwidth 10.00 against 10.00 GB/s at 102 B": {ring, steadyTrial("Old", 10, 10), steadyTrial("New", 8, 10)},
+		"slower at some sizes: New (largest loss: 20.0 % slower at 101": {ring, steadyTrial("Old", 10, 7), steadyTrial("New", 8, 10)},
+		"as fast at 101 B (largest loss: takes twice as long at 102 B)": {ring, unsafe, steadyTrial("Other", 11, 11)},
+	} {
+		if end := mustTune(t, trials, nil).Conclude(); !strings.Contains(end.Speed+end.Behind, want) {
+			t.Errorf("expected %q in %+v", want, end)
+		}
+	}
+}

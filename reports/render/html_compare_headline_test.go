@@ -1,0 +1,147 @@
+package render
+
+import (
+	"fmt"
+	"html"
+	"math"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/reports/compare"
+	"busbw/reports/record"
+	"busbw/reports/recordtest"
+	"busbw/reports/textfmt"
+)
+
+// A seededCurve has the times of a setting, in seconds, at curveSizes.
+type seededCurve []float64
+
+var curveSizes = []int64{8, 4 << 10, 256 << 10, 16 << 20, 1 << 30}
+
+// seededCurves returns a baseline and a variant. The variant's latency and bandwidth are equal or clearly different, and it may
+// have a dip, so that what is significant follows from the curves.
+func seededCurves(random *rand.Rand) (base, variant seededCurve) {
+	factor := func() float64 { return []float64{0.4, 0.8, 1, 1.25, 1.6}[random.IntN(5)] }
+	latency, rate := 1e-5*(1+5*random.Float64()), 1e10*(1+20*random.Float64())
+	small, large := factor(), factor()
+	for i, size := range curveSizes {
+		base = append(base, latency+float64(size)/rate)
+		variant = append(variant, base[i]*[]float64{small, small, factor(), large, large}[i]*(1+0.002*float64(i)))
+	}
+	return base, variant
+}
+
+// trial returns launches of a curve, whose median is the curve.
+func (c seededCurve) trial(name string, launches int) compare.Trial {
+	trial := compare.Trial{Name: name, Lines: []string{"export " + name}}
+	for launch := range launches {
+		for i, size := range curveSizes {
+			r := recordtest.Sample(record.GlobalScope, "ring", 8, size, c[i]*(1+1e-4*float64(launch-launches/2)))
+			r.Run, r.Launch, r.Engine = name, launch, record.NCCLEngine
+			r.Effective = map[string]string{record.NCCLAlgorithm: name, record.NCCLProtocol: "Simple"}
+			trial.Results = append(trial.Results, r)
+		}
+	}
+	return trial
+}
+
+// figuresOf returns what a conclusion must say of a variant, in this order.
+func figuresOf(base, variant seededCurve) []string {
+	busbw := func(c seededCurve) string { return textfmt.PreciseRate(1.75 * (1 << 30) / c[4] / 1e9) }
+	want := []string{
+		fmt.Sprintf("bandwidth %s against %s GB/s at 1 GiB (", busbw(variant), busbw(base)),
+		fmt.Sprintf("latency %s against %s at 8 B (", textfmt.Time(variant[0]), textfmt.Time(base[0])),
+	}
+	var longer []float64
+	for i := range base {
+		longer = append(longer, variant[i]/base[i])
+	}
+	if most := slices.Max(longer); most > 1.1 {
+		want = append(want, fmt.Sprintf("largest loss: %.1f %% slower at %s", 100*(1-1/most), textfmt.Size(curveSizes[slices.Index(longer, most)])))
+	}
+	return want
+}
+
+// conclusionsOf returns the conclusion on the screen and on the page, each as one line of text.
+func conclusionsOf(t *testing.T, o *compare.Overview) map[string]string {
+	var screen, page strings.Builder
+	if err := o.Conclusion.Write(&screen); err != nil {
+		t.Fatal(err)
+	}
+	if err := WriteComparison(&page, o); err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(page.String(), "<h1>")
+	section, _, _ = strings.Cut(section, "</section>")
+	section = html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(section, ""))
+	oneLine := func(text string) string { return strings.Join(strings.Fields(text), " ") }
+	return map[string]string{"screen": oneLine(screen.String()), "page": oneLine(section)}
+}
+
+func TestEveryConclusionHasBothFiguresAndTheLargestLoss(t *testing.T) {
+	t.Setenv("LC_ALL", "C.UTF-8")
+	for seed := range uint64(60) {
+		base, variant := seededCurves(rand.New(rand.NewPCG(seed, 1)))
+		launches := []int{1, 3, 7}[seed%3]
+		name := []string{"Tree", "New"}[seed%2] // a tuner file can express only the first
+		trials := []compare.Trial{base.trial("Ring", launches), variant.trial(name, launches)}
+		compared, err := compare.Compare([]compare.Side{{Label: "Ring", Results: trials[0].Results}, {Label: name, Results: trials[1].Results}},
+			compare.CompareOptions{Margin: 0.02})
+		if err != nil {
+			t.Fatal(err)
+		}
+		swept, err := compare.Tune(trials, nil, 0.02)
+		if err != nil {
+			t.Fatal(err)
+		}
+		swept.Advise(trials)
+		want := figuresOf(base, variant)
+		for command, o := range map[string]*compare.Overview{"compare": compared.Overview(), "sweep": swept.Overview()} {
+			for medium, text := range conclusionsOf(t, o) {
+				if lacks := func(s string) bool { return !strings.Contains(text, s) }; slices.ContainsFunc(want, lacks) ||
+					lacks("largest loss") != (len(want) == 2) {
+					t.Errorf("seed %d, %s, %s: expected %q in %s", seed, command, medium, want, text)
+				}
+				if command == "compare" {
+					expectFasterSides(t, text, name, variant[4]/base[4], variant[0]/base[0])
+				}
+			}
+		}
+	}
+}
+
+// expectFasterSides checks that a comparison begins with its figures, and names the faster side at each end. large and small
+// are the variant's times, relative to the baseline's.
+func expectFasterSides(t *testing.T, text, variant string, large, small float64) {
+	t.Helper()
+	if !strings.HasPrefix(strings.TrimPrefix(text, "speed "), variant+" against Ring: bandwidth") {
+		t.Errorf("it does not begin with the bandwidth: %s", text)
+	}
+	faster := func(ratio float64) string {
+		switch {
+		case math.Abs(ratio-1) < 0.02:
+			return ""
+		case ratio < 1:
+			return variant
+		}
+		return "Ring"
+	}
+	want := ""
+	switch a, b := faster(large), faster(small); {
+	case a == "" && b == "":
+	case a == "":
+		want = b + " is faster for small messages"
+	case b == "":
+		want = a + " is faster for large messages"
+	case a == b:
+		want = a + " is faster for large messages and for small messages"
+	default:
+		want = a + " is faster for large messages, and " + b + " for small messages"
+	}
+	if got := regexp.MustCompile(`(Ring|Tree|New) is faster.* messages`).FindString(text); got != want {
+		t.Errorf("expected %q in %s", want, text)
+	}
+}
