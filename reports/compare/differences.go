@@ -11,6 +11,7 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -35,6 +36,7 @@ var derivedDimensions = []string{"version", "link", "chosen algorithm", schedule
 const (
 	scheduleDimension = "schedule"
 	layoutDimension   = "layout"
+	libraryDimension  = "library" // the setting that names NCCL's file
 )
 
 // lacks reports whether a dimension does not apply to r.
@@ -96,6 +98,9 @@ func dimension(r *record.Result, what string) string {
 			return record.Redacted
 		}
 		return v
+	}
+	if what == loggedNCCLVersion {
+		return cmp.Or(r.Effective[record.NCCLVersion], unset) // where busbw's own results have it
 	}
 	return unset
 }
@@ -190,6 +195,7 @@ func (c *Comparison) findDifferences(sides []Side, cases map[string][][]record.R
 		}
 		c.Differ = append(c.Differ, one)
 	}
+	c.addInventoryDifferences(sliceutil.Map(sides, func(s Side) record.Inventory { return inventoryOf(s.Results) }))
 	c.findLoggedDifferences(sides)
 	c.warnOfConfounders(sides)
 }
@@ -295,7 +301,8 @@ func (c *Comparison) warnOfConfounders(sides []Side) {
 			if d.What == "NCCL_ALGO" && slices.Contains(set, "algorithm") {
 				continue // the same difference as the algorithm
 			}
-			if !d.Follows && d.Values[0] != d.Values[i] {
+			isRecorded := d.Values[0] != notRecorded && d.Values[i] != notRecorded
+			if !d.Follows && isRecorded && d.Values[0] != d.Values[i] {
 				set = textfmt.AppendUnique(set, what)
 			}
 		}
@@ -362,11 +369,14 @@ func timeBetween(a, b []record.Result) string {
 		return ""
 	}
 	gap := max(blo.Sub(ahi), alo.Sub(bhi))
-	if gap < 0 {
+	const day = 24 * time.Hour
+	switch {
+	case gap < 0:
 		return ""
-	}
-	if gap < time.Minute {
+	case gap < time.Minute:
 		return gap.Round(time.Second).String()
+	case gap >= 2*day:
+		return textfmt.Count(int(gap.Round(day)/day), "day")
 	}
 	return strings.TrimSuffix(gap.Round(time.Minute).String(), "0s")
 }

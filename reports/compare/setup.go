@@ -1,0 +1,70 @@
+package compare
+
+import (
+	"slices"
+	"strings"
+
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+)
+
+// ChangeText formats a change of speed as the tables of a comparison do.
+func ChangeText(change float64) string { return changeText(change) }
+
+// A Setup is what an acceptance has recorded about its nodes and their settings.
+type Setup struct {
+	Inventory record.Inventory // from its report; nil: that of the results
+	Results   []record.Result
+}
+
+// SetupDifferences compares the inventories and NCCL's variables of two acceptances. unrecorded names, for each, the items that only
+// the other has.
+func SetupDifferences(a, b Setup) (differ []Differ, unrecorded [2][]string) {
+	inventories := []record.Inventory{a.inventory(), b.inventory()}
+	var c Comparison
+	c.addInventoryDifferences(inventories)
+	for _, name := range itemNames(inventories) {
+		for side, inventory := range inventories {
+			if len(valuesOfItem(inventory, name)) == 0 {
+				unrecorded[side] = append(unrecorded[side], name)
+			}
+		}
+	}
+	for _, engine := range []string{record.NCCLEngine, record.NativeEngine} {
+		c.addVariableDifferences(a.collectivesOn(engine), b.collectivesOn(engine))
+	}
+	return c.Differ, unrecorded
+}
+
+func (s Setup) inventory() record.Inventory {
+	if s.Inventory != nil {
+		return s.Inventory
+	}
+	return inventoryOf(s.Results)
+}
+
+// collectivesOn returns the collectives of one engine. Unlike the tests of devices, they record NCCL's variables.
+func (s Setup) collectivesOn(engine string) Side {
+	return Side{Results: sliceutil.Filter(s.Results, func(r record.Result) bool {
+		return r.Engine == engine && r.Scope != record.DeviceScope && r.Scope != record.PairScope
+	})}
+}
+
+// addVariableDifferences adds the variables that differ between the results of one engine.
+func (c *Comparison) addVariableDifferences(a, b Side) {
+	if len(a.Results) == 0 || len(b.Results) == 0 {
+		return
+	}
+	sides := []Side{a, b}
+	for _, name := range settingNames(sides) {
+		values := sliceutil.Map(sides, func(s Side) string {
+			all := sliceutil.Map(s.Results, func(r record.Result) string { return dimension(&r, name) })
+			return strings.Join(slices.Compact(slices.Sorted(slices.Values(all))), ", ")
+		})
+		// The native engine records every variable that its release knows, set or not.
+		isUnknownToOne := a.Results[0].Engine == record.NativeEngine && slices.Contains(values, unset)
+		if values[0] != values[1] && !isUnknownToOne && !c.differsIn(name) {
+			c.Differ = append(c.Differ, Differ{What: name, Values: values})
+		}
+	}
+}
