@@ -64,6 +64,7 @@ measured scale are marked. --output writes ordinary results for busbw report and
   busbw plan cluster.yaml --split "MOD 8"         # groups with one rank of each node
   busbw plan cluster.yaml --step-bytes 14G --buckets 560 --compute 300ms --overlap 0.8
   busbw plan --like nodes-2.log,nodes-4.log,nodes-8.log --nodes 64,256
+  busbw plan --like nodes-2.log,nodes-4.log,nodes-8.log --format sheet   # the measured counts
   busbw plan --like nodes-8.log --profile hgx-h100-ndr --what-if 4x400
   busbw plan --like results/RUN.jsonl.zst --check  # prediction error`,
 		Args: cobra.ArbitraryArgs,
@@ -123,13 +124,13 @@ func (f *planFlags) validate(files []string) error {
 	}
 	switch {
 	case len(files) > 1 && len(f.like) > 0:
-		return fmt.Errorf("busbw plan takes one description, got %d; %s", len(files), likeHint)
+		return fmt.Errorf("plan takes one description, got %d; %s", len(files), likeHint)
 	case len(files) > 1:
-		return fmt.Errorf("busbw plan takes one description, got %d; pass a second one with --what-if", len(files))
+		return fmt.Errorf("plan takes one description, got %d; pass a second one with --what-if", len(files))
 	case f.profile.given() && cmp.Or(f.profile.name, profile.Auto) == profile.Auto:
-		return errors.New("busbw plan cannot detect the hardware: give --profile a name or a file; --network changes its ports")
+		return errors.New("plan cannot detect the hardware: give --profile a name or a file; --network changes its ports")
 	case len(files) == 0 && len(f.like) == 0 && !f.profile.given():
-		return errors.New("busbw plan needs a description (busbw plan --example prints one), --profile NAME or --like FILE")
+		return errors.New("plan needs a description (busbw plan --example prints one), --profile NAME or --like FILE")
 	case len(files) == 1 && f.profile.given():
 		return errors.New("--profile replaces the description: give one of them")
 	case len(f.ops) == 0 || len(f.algos) == 0:

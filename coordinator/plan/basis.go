@@ -67,6 +67,14 @@ func (d *Design) describe(described bool) []record.ModelFact {
 
 func (c *Cluster) title() string { return textfmt.SanitizeCell(cmp.Or(c.Name, "unnamed")) }
 
+// shownName returns the name of a cluster for a reader.
+func shownName(name string) string {
+	if name == measuredName {
+		return "as measured"
+	}
+	return name
+}
+
 // network returns the ports of a node as --network spells them, at the likely rate, or "" if they are not stated.
 func (c *Cluster) network() string {
 	if c == nil || !c.NIC.GBps.isSet() {
@@ -84,7 +92,7 @@ func (r *Report) Caveats() (all []string) {
 		}
 		for _, f := range facts {
 			if slices.Contains([]string{"assumed", "fabric", "placement", "skipped", "note", "*"}, f.Label) {
-				all = append(all, d.Name+": "+strings.TrimPrefix(f.Label+": ", "*: ")+f.Text)
+				all = append(all, shownName(d.Name)+": "+strings.TrimPrefix(f.Label+": ", "*: ")+f.Text)
 			}
 		}
 	}
@@ -99,7 +107,7 @@ func (r *Report) warn(d *Design, text string) {
 
 // summary describes the nodes and switches in one line.
 func (m *Machine) summary() string {
-	parts := []string{m.title() + ": nodes of " + textfmt.Count(m.GPUs, "rank")}
+	parts := []string{shownName(m.title()) + ": nodes of " + textfmt.Count(m.GPUs, "rank")}
 	if m.NVLink.Domain != m.GPUs {
 		parts = append(parts, fmt.Sprintf("NVLink domains of %d", m.NVLink.Domain))
 	}

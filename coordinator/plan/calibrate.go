@@ -140,12 +140,15 @@ func Calibrate(results []record.Result, layout *Cluster) (*Machine, error) {
 	return machine, nil
 }
 
+// measuredName is the name of a cluster that only measurements describe. Scripts find it in CSV and JSON.
+const measuredName = "like the measured one"
+
 // layoutOrMeasured returns a copy of layout or, if it is nil, the measured cluster with all nodes of the results.
 func layoutOrMeasured(layout *Cluster, measured Cluster, results []record.Result) (*Cluster, error) {
 	if layout != nil {
 		return new(*layout), nil
 	}
-	measured.Name = "like the measured one"
+	measured.Name = measuredName
 	for i := range results {
 		if len(results[i].Pairs) > 0 {
 			measured.Nodes = max(measured.Nodes, results[i].Nodes)

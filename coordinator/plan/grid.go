@@ -194,16 +194,23 @@ func bottleneckFacts(predictions []Prediction) []record.ModelFact {
 			continue
 		}
 		if len(runs) > 1 {
-			counts := sliceutil.Map(columns, func(c []Prediction) string { return strconv.Itoa(c[0].Nodes) })
-			noun := " nodes: "
-			if slices.Equal(counts, []string{"1"}) {
-				noun = " node: "
-			}
-			text = strings.Join(counts, " or ") + noun + text
+			text = countsText(sliceutil.Map(columns, func(c []Prediction) int { return c[0].Nodes })) + ": " + text
 		}
 		facts = append(facts, record.ModelFact{Label: "bottleneck", Text: text})
 	}
 	return facts
+}
+
+// countsText names adjacent columns: "1 node", "4 or 8 nodes", "10 to 64 nodes".
+func countsText(counts []int) string {
+	last := len(counts) - 1
+	switch {
+	case last == 0:
+		return textfmt.Count(counts[0], "node")
+	case last > 1 && slices.IsSorted(counts):
+		return fmt.Sprintf("%d to %d nodes", counts[0], counts[last])
+	}
+	return fmt.Sprintf("%s or %d nodes", strings.Join(sliceutil.Map(counts[:last], strconv.Itoa), ", "), counts[last])
 }
 
 // bottleneckBySize returns a text such as "latency (1 MiB to 8 MiB), NIC (64 MiB)", or "NIC" if that holds for all sizes.

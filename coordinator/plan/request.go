@@ -28,7 +28,7 @@ type Request struct {
 	Engine     string
 	Ops        []collectives.Op
 	Algorithms []string // record.BestAlgorithm, or schedules of the native engine
-	Nodes      []int    // nil: those of each design
+	Nodes      []int    // nil: those of each design, or the measured counts
 	Curve      bool     // without Nodes, also predict the powers of two below the design's nodes
 	Sizes      []int64
 	Split      record.SplitRule // cuts each job into groups that run side by side
@@ -92,10 +92,10 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 		if err != nil {
 			return &Report{}, err
 		}
-		if d.Series, err = q.cases(d.machine); err != nil {
+		if d.Series, err = q.cases(d); err != nil {
 			return &Report{}, fmt.Errorf("%w: %w", ErrRequest, err)
 		}
-		d.layOut(q.Split, q.nodeCounts(d.machine))
+		d.layOut(q.Split, q.nodeCounts(d))
 		if q.Step != nil && q.Step.Overlap > 0 && q.Step.Buckets == 1 {
 			r.warn(d, "one bucket cannot overlap the computation that produces it: give the number of buckets with --buckets")
 		}
@@ -173,16 +173,16 @@ func (q *Request) newDesign(engine string, c *Cluster, earlier []*Design) (*Desi
 
 func (c *Cluster) statesRates() bool { return c != nil && c.NVLink.GBps.isSet() && c.NIC.GBps.isSet() }
 
-// cases validates the request for a machine, and returns its cases as predictions without times.
-func (q *Request) cases(m *Machine) ([]Series, error) {
-	sizes := q.Sizes
+// cases validates the request for a design, and returns its cases as predictions without times.
+func (q *Request) cases(d *Design) ([]Series, error) {
+	m, sizes := d.machine, q.Sizes
 	if q.Step != nil {
 		sizes = []int64{q.Step.Bytes / int64(q.Step.Buckets)}
 	}
 	if i := slices.IndexFunc(sizes, func(bytes int64) bool { return bytes < 1 }); i >= 0 {
 		return nil, fmt.Errorf("size %d: expected at least 1 byte", sizes[i])
 	}
-	counts := q.nodeCounts(m)
+	counts := q.nodeCounts(d)
 	for _, nodes := range counts {
 		if err := m.CheckNodes(nodes); err != nil {
 			return nil, fmt.Errorf("--nodes %d: %w", nodes, err)
@@ -213,11 +213,15 @@ func (q *Request) cases(m *Machine) ([]Series, error) {
 	return all, nil
 }
 
-func (q *Request) nodeCounts(m *Machine) []int {
+func (q *Request) nodeCounts(d *Design) []int {
 	if q.Nodes != nil {
 		return sliceutil.Distinct(q.Nodes)
 	}
+	m := d.machine
 	var counts []int
+	if q.Cluster == nil && q.WhatIf == nil {
+		counts = q.measuredCounts(d)
+	}
 	if q.Curve && q.WhatIf == nil {
 		domain := m.domainNodes()
 		for nodes := 2; nodes < min(domain, m.Nodes); nodes *= 2 {
@@ -227,7 +231,23 @@ func (q *Request) nodeCounts(m *Machine) []int {
 			counts = append(counts, nodes)
 		}
 	}
-	return append(counts, m.Nodes)
+	counts = append(counts, m.Nodes)
+	slices.Sort(counts)
+	return slices.Compact(counts)
+}
+
+// measuredCounts returns the numbers of nodes of the cases that a design was fitted to. A run on several nodes also
+// measures each node alone, which does not count as a run on one node.
+func (q *Request) measuredCounts(d *Design) (counts []int) {
+	if d.like != nil {
+		counts = sliceutil.Map(d.like.points, func(p ncclPoint) int { return p.Nodes })
+	} else {
+		for k := range d.machine.Measured.times {
+			counts = append(counts, k.nodes)
+		}
+	}
+	ranAlone := slices.ContainsFunc(q.Like, func(r record.Result) bool { return r.Nodes == 1 && r.Scope != record.DeviceScope })
+	return slices.DeleteFunc(counts, func(nodes int) bool { return nodes < 1 || nodes == 1 && !ranAlone })
 }
 
 // predict fills in the times of all cases. After an error, it removes the cases that have none.

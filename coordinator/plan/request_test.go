@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
 	"busbw/collectives"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 func allReduceOn(c *Cluster, nodes ...int) *Request {
@@ -51,5 +53,51 @@ func TestCasesKeepTheirOrder(t *testing.T) {
 	cancel()
 	if r, err = q.Run(ctx); !errors.Is(err, context.Canceled) || r.Len() != 0 {
 		t.Errorf("%d predictions after an interrupt, %v", r.Len(), err)
+	}
+}
+
+func TestMeasuredCountsAreTheDefault(t *testing.T) {
+	runs := func(counts ...int) (all []record.Result) {
+		for _, nodes := range counts {
+			for _, bytes := range []int64{1 << 20, 4 << 30} {
+				inside := ncclResult(collectives.AllReduce, 1, 8, bytes, 20e-6+float64(bytes)/200e9)
+				inside.Scope, inside.Nodes, inside.Groups = record.IntraScope, nodes, nodes
+				all = append(all, inside, ncclResult(collectives.AllReduce, nodes, 8, bytes, 60e-6+float64(bytes)/180e9))
+			}
+		}
+		return all
+	}
+	described := mustRead(t, statedH100)
+	for name, c := range map[string]struct {
+		q        Request
+		want     []int
+		measured int
+	}{
+		"several runs":  {Request{Like: runs(16, 2, 6)}, []int{2, 6, 16}, 3},
+		"one node":      {Request{Like: runs(1, 2)}, []int{1, 2}, 2},
+		"a page":        {Request{Like: runs(6, 16), Curve: true}, []int{2, 4, 6, 8, 16}, 2},
+		"--nodes":       {Request{Like: runs(2, 4), Nodes: []int{8, 4}}, []int{8, 4}, 1},
+		"a description": {Request{Like: runs(2, 4), Cluster: described}, []int{described.Nodes}, 0},
+	} {
+		c.q.Ops, c.q.Algorithms, c.q.Sizes = []collectives.Op{collectives.AllReduce}, []string{record.BestAlgorithm}, []int64{4 << 30}
+		r, err := c.q.Run(t.Context())
+		var sheet strings.Builder
+		if err != nil || r.Write(&sheet, Output{Format: sheetFormat}) != nil {
+			t.Fatal(name, err)
+		}
+		got := sliceutil.Map(r.Designs[0].Series[0].Predictions, func(p Prediction) int { return p.Nodes })
+		if !slices.Equal(got, c.want) || strings.Count(sheet.String(), ",measured,") != c.measured {
+			t.Errorf("%s: %v, want %v and %d measured rows in\n%s", name, got, c.want, c.measured, &sheet)
+		}
+	}
+}
+
+func TestCountsText(t *testing.T) {
+	for want, counts := range map[string][]int{
+		"1 node": {1}, "4 or 8 nodes": {4, 8}, "10 to 64 nodes": {10, 16, 64}, "64, 10 or 16 nodes": {64, 10, 16},
+	} {
+		if got := countsText(counts); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
 	}
 }
