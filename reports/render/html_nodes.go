@@ -46,8 +46,9 @@ func pageAcceptances(all []conclusion.Acceptance, worst *conclusion.Acceptance) 
 					names = append(names, textfmt.SanitizeCell(n.Node))
 				}
 			}
-			p.addKind(names, pageNodes{Class: verdictClass(v), Word: string(v), Why: verdictAdvice(v)})
-			p.addKind(unblamed, pageNodes{Class: verdictClass(record.Unknown), Word: conclusion.UnverifiedStatus, Why: unverifiedAdvice})
+			p.addKind(names, pageNodes{Class: verdictClass(v), Word: string(v), Why: verdictAdvice(v, len(names))})
+			why := unverifiedAdvice(len(unblamed))
+			p.addKind(unblamed, pageNodes{Class: verdictClass(record.Unknown), Word: conclusion.UnverifiedStatus, Why: why})
 		}
 		p.Gaps = textfmt.PrintableAll(a.Gaps[:min(len(a.Gaps), maxGaps)])
 		if n := len(a.Gaps) - maxGaps; n > 0 {
@@ -69,16 +70,25 @@ func (p *pageAccept) addKind(names []string, kind pageNodes) {
 	}
 }
 
-const unverifiedAdvice = "They did not pass, but no fault of their own is proven. Remove the cause, and test them again."
+func unverifiedAdvice(nodes int) string {
+	if nodes == 1 {
+		return "It did not pass, but no fault of its own is proven. Remove the cause, and test it again."
+	}
+	return "They did not pass, but no fault of their own is proven. Remove the cause, and test them again."
+}
 
-func verdictAdvice(v record.Verdict) string {
+func verdictAdvice(v record.Verdict, nodes int) string {
+	subject, object := "They", "them"
+	if nodes == 1 {
+		subject, object = "It", "it"
+	}
 	switch v {
 	case record.Fail:
-		return "Keep them out of service."
+		return "Keep " + object + " out of service."
 	case record.Unknown:
-		return "The tests could not tell. Test them again before they go into service."
+		return "The tests could not tell. Test " + object + " again before you put " + object + " into service."
 	case record.Warn:
-		return "They may go into service; see the warnings."
+		return subject + " may go into service; see the warnings."
 	}
 	return ""
 }
