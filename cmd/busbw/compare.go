@@ -39,9 +39,13 @@ significant, adjusted for all sizes, and its whole confidence interval lies beyo
 rows, and 8 for up to 321. Results with wrong data or above the line rate are not
 compared.
 
+Two directories of busbw accept get a summary instead: what differs, the rows of
+their screens side by side, and the nodes whose status changed.
+
 Exit status: 0 success; 1 error, or under --fail-if a size with too few launches;
 2 usage error; 3 wrong or impossible data, or a regression under --fail-if.`,
 		Example: `  busbw compare before.jsonl.zst after.jsonl.zst
+  busbw compare acceptance/before acceptance/after
   busbw compare old=all.log#1 new=all.log#2
   busbw compare ring=a.jsonl tree=b.jsonl --format md
   busbw compare --baseline results today.jsonl.zst --fail-if slower=5%
@@ -71,6 +75,11 @@ func (f *compareFlags) run(out, errs io.Writer, args []string) error {
 	o, gate, err := f.parse()
 	if err != nil {
 		return usageError{err}
+	}
+	if pair, err := f.readAcceptances(errs, args); err != nil {
+		return err
+	} else if pair != nil {
+		return f.compareAcceptances(out, errs, pair, o)
 	}
 	var sides []compare.Side
 	var from []string // the argument of each side

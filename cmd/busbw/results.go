@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"busbw/reports/fmtutil"
+	"busbw/reports/inputs"
 	"busbw/reports/render"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
@@ -74,7 +75,9 @@ func showCommand() *cobra.Command {
 		Short: "Render one run, sweep or acceptance",
 		Long: `Render one entry of busbw results. RUN is its path, or a prefix of its id, file
 name or directory name. For a sweep, the formats table, md and json show which
-settings are better so far and how to continue; other formats show its launches.`,
+settings are better so far and how to continue; other formats show its launches.
+For an acceptance, table is the screen that it printed, and detail has every
+measurement and finding.`,
 		Example: "  busbw results show 3f2a1b9c --format detail\n  busbw results show results/20261130-101500-3f2a-sweep",
 		Args:    oneArg("RUN, a path or a prefix of a run id, file name or directory name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -84,6 +87,9 @@ settings are better so far and how to continue; other formats show its launches.
 			}
 			if _, err := os.Stat(filepath.Join(path, store.SweepManifest)); err == nil && sweepFormat(format) {
 				return showSweep(cmd.OutOrStdout(), cmd.ErrOrStderr(), path, format)
+			}
+			if inputs.HasReport(path) && format == fmtutil.TableFormat {
+				return showAcceptance(cmd.OutOrStdout(), cmd.ErrOrStderr(), path)
 			}
 			return renderFiles(cmd.OutOrStdout(), cmd.ErrOrStderr(), []string{path}, format, false)
 		},

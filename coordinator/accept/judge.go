@@ -83,6 +83,7 @@ type Report struct {
 	SetupFault string                `json:"setup_fault,omitempty"`     // see Input
 	Coverage   *Coverage             `json:"coverage,omitempty"`
 	record.Details
+	Screen *Screen `json:"screen,omitempty"` // only in a file; absent in those of release 0.7 and earlier
 
 	otherDiagnoses []Diagnosis     // diagnoses that belong to no culprit of the pair tests
 	unpaired       map[string]bool // nodes for which the pair tests gave no finding of their own

@@ -22,66 +22,102 @@ const maxListedCauses = 20
 // entryIndent is the width of the verdict before an entry.
 const entryIndent = "         "
 
-// A screen is the text of a report for a terminal.
-type screen struct {
-	bytes.Buffer
-	look    terminal.Terminal
-	closing conclusion.Conclusion
-	fixes   map[string]bool // those of the causes, which the next step does not repeat
-
-	hasEntries bool
+// A Screen is what an acceptance prints below its table of results, before it is fitted to a terminal. report.json keeps it.
+type Screen struct {
+	NotExamined []string    `json:"not_examined,omitempty"`
+	Entries     []Entry     `json:"entries,omitempty"`
+	Diagnoses   []Diagnosis `json:"diagnoses,omitempty"`
+	Summary     [][2]string `json:"summary"`        // the labels and texts of the closing lines before that of the report
+	Next        [][2]string `json:"next,omitempty"` // those after it
 }
 
-// WriteTable writes the report as text: the results and their limits, the causes, what is unknown, the verdict and the next
-// step. page is the path of the report with the evidence, or "".
-func (r *Report) WriteTable(out io.Writer, page string) error {
-	s := &screen{look: terminal.For(out), fixes: map[string]bool{}}
+// An Entry is a cause or a gap on the screen.
+type Entry struct {
+	Verdict record.Verdict `json:"verdict"`
+	Text    string         `json:"text"`
+	Likely  string         `json:"likely,omitempty"`
+	Fix     string         `json:"fix,omitempty"`
+}
+
+// screenBuilder collects the contents of a Screen.
+type screenBuilder struct {
+	Screen
+	closing conclusion.Conclusion
+	fixes   map[string]bool // those of the causes, which the next step does not repeat
+}
+
+// newScreen returns the causes, what is unknown, the verdict and the next step.
+func (r *Report) newScreen() *Screen {
+	s := &screenBuilder{Screen: Screen{NotExamined: r.unexamined, Diagnoses: r.openDiagnoses()}, fixes: map[string]bool{}}
 	s.closing = conclusion.Conclusion{
 		Verdict: r.Verdict, Nodes: r.Conclusion.Nodes, Status: r.statusText(), Data: r.Conclusion.Data, Note: r.Conclusion.Note,
+		Unjudged: r.Conclusion.Unjudged,
 	}
 	if !r.advice.isListed {
 		s.closing.Behind = r.Conclusion.Behind
 	}
-	render.WriteFigures(&s.Buffer, s.look, &r.Details)
-	if len(r.unexamined) > 0 {
-		s.look.Wrap(&s.Buffer, "not examined: ", "  ", textfmt.OneLine(strings.Join(r.unexamined, ", ")))
+	if !render.HasFigures(&r.Details) {
+		s.closing.Speed = r.Conclusion.Speed
 	}
-	s.writeCauses(r.Causes)
+	s.addCauses(r.Causes)
 	isConsequence := func(f record.Finding) bool { return r.repeatsStage(f) || r.SetupFault != "" && !isHealthCheck(f.ID) }
-	s.writeUnknowns(r.withoutCauses(slices.DeleteFunc(r.findingsWith(record.Unknown), isConsequence)))
+	s.addUnknowns(r.withoutCauses(slices.DeleteFunc(r.findingsWith(record.Unknown), isConsequence)))
 	for _, stage := range mergeStages(r.Stages) {
 		if stage.isIncomplete() {
 			s.entry(record.Unknown, s.withReason("not completed: "+stage.Name, stage.Why))
 		}
 	}
-	writeDiagnoses(&s.Buffer, s.look, r.openDiagnoses())
-	if _, err := s.WriteTo(out); err != nil {
-		return err
-	}
+	s.Summary = s.closing.Rows()
 	rest := r.advice
 	if s.fixes[rest.remedy] {
 		rest.remedy = ""
 	}
-	rows := s.closing.Rows()
+	isOnlyRetest := !r.OK() && rest.remedy == "" && rest.isListed
+	if next := rest.next(); next != "" && isOnlyRetest {
+		s.Next = [][2]string{{conclusion.RetestLabel, next}}
+	} else if next != "" {
+		s.Next = [][2]string{{conclusion.NextLabel, next}}
+	}
+	return &s.Screen
+}
+
+// WriteTable writes the report as text: the results and their limits, and then its Screen. page is the path of the report
+// with the evidence, or "".
+func (r *Report) WriteTable(out io.Writer, page string) error {
+	s := r.Screen
+	if s == nil {
+		s = r.newScreen()
+	}
+	var b bytes.Buffer
+	look := terminal.For(out)
+	render.WriteFigures(&b, look, &r.Details)
+	if len(s.NotExamined) > 0 {
+		look.Wrap(&b, "not examined: ", "  ", textfmt.OneLine(strings.Join(s.NotExamined, ", ")))
+	}
+	if len(s.Entries) > 0 {
+		b.WriteByte('\n')
+	}
+	for _, e := range s.Entries {
+		writeEntry(&b, look, e.Verdict, e.Text)
+		if e.Likely != "" {
+			look.Wrap(&b, entryIndent, entryIndent, textfmt.SanitizeText(e.Likely))
+		}
+		writeFix(&b, look, e.Fix)
+	}
+	writeDiagnoses(&b, look, s.Diagnoses)
+	if _, err := b.WriteTo(out); err != nil {
+		return err
+	}
+	rows := slices.Clone(s.Summary)
 	if page != "" {
 		rows = append(rows, [2]string{conclusion.ReportLabel, textfmt.ShellQuote(page)})
 	}
-	isOnlyRetest := !r.OK() && rest.remedy == "" && rest.isListed
-	if next := rest.next(); next != "" && isOnlyRetest {
-		rows = append(rows, [2]string{conclusion.RetestLabel, next})
-	} else if next != "" {
-		rows = append(rows, [2]string{conclusion.NextLabel, next})
-	}
-	return conclusion.WriteRows(out, r.Verdict, rows)
+	return conclusion.WriteRows(out, r.Verdict, append(rows, s.Next...))
 }
 
-// entry writes a gap, or the first line of a cause.
-func (s *screen) entry(v record.Verdict, text string) {
-	if !s.hasEntries {
-		s.WriteByte('\n')
-	}
-	s.hasEntries = true
-	writeEntry(&s.Buffer, s.look, v, text)
+// entry adds a line without a fix.
+func (s *screenBuilder) entry(v record.Verdict, text string) {
+	s.Entries = append(s.Entries, Entry{Verdict: v, Text: text})
 }
 
 func writeEntry(b *bytes.Buffer, look terminal.Terminal, v record.Verdict, text string) {
@@ -95,15 +131,15 @@ func writeFix(b *bytes.Buffer, look terminal.Terminal, fix string) {
 }
 
 // withReason adds why to text, unless the closing lines state it.
-func (s *screen) withReason(text, why string) string {
+func (s *screenBuilder) withReason(text, why string) string {
 	if c := &s.closing; strings.Contains(c.Nodes+c.Behind+c.Note, textfmt.OneLine(why)) {
 		return text
 	}
 	return text + ": " + why
 }
 
-// writeCauses gives each cause an entry. Several warnings of checks share one, because healthy nodes have them too.
-func (s *screen) writeCauses(causes []Cause) {
+// addCauses gives each cause an entry. Several warnings of checks share one, because healthy nodes have them too.
+func (s *screenBuilder) addCauses(causes []Cause) {
 	var major, minor []Cause
 	for _, c := range causes {
 		if c.isMinor() {
@@ -118,11 +154,11 @@ func (s *screen) writeCauses(causes []Cause) {
 	listed := major[:min(len(major), maxListedCauses)]
 	byFix := func(c *Cause) (string, bool) { return string(c.Verdict) + c.Remedy, c.Remedy != "" }
 	for _, c := range groupCauses(listed, byFix, withOneFix) {
-		s.entry(c.Verdict, s.causeText(&c))
-		if likely := c.likelyLine(); likely != "" {
-			s.look.Wrap(&s.Buffer, entryIndent, entryIndent, textfmt.SanitizeText(likely))
+		e := Entry{Verdict: c.Verdict, Text: c.Text, Fix: c.Remedy}
+		if !c.isStored() {
+			e.Text, e.Likely = s.causeText(&c), c.likelyLine()
 		}
-		writeFix(&s.Buffer, s.look, c.Remedy)
+		s.Entries = append(s.Entries, e)
 	}
 	if more := major[len(listed):]; len(more) > 0 {
 		s.entry(more[0].Verdict, fmt.Sprintf("and %d more in the report", len(more)))
@@ -131,7 +167,7 @@ func (s *screen) writeCauses(causes []Cause) {
 	for _, c := range minor {
 		nodes[c.ID] = append(nodes[c.ID], c.Nodes...)
 	}
-	s.writeChecks(record.Warn, nodes)
+	s.addChecks(record.Warn, nodes)
 	for _, c := range causes {
 		s.fixes[c.Remedy] = true
 	}
@@ -147,7 +183,7 @@ func withOneFix(alike []Cause) []Cause {
 	return alike
 }
 
-func (s *screen) causeText(c *Cause) string {
+func (s *screenBuilder) causeText(c *Cause) string {
 	switch f := &c.root.finding; {
 	case c.root.ofSeveral && c.ID == findingid.Hardware: // the headline may say that the profile does not fit
 		return s.withReason(f.Subject, f.Got) + ": expected " + f.Want
@@ -157,8 +193,8 @@ func (s *screen) causeText(c *Cause) string {
 	return c.line()
 }
 
-// writeChecks names the checks that have a verdict, in one entry. nodes are by id.
-func (s *screen) writeChecks(v record.Verdict, nodes map[string][]string) {
+// addChecks names the checks that have a verdict, in one entry. nodes are by id.
+func (s *screenBuilder) addChecks(v record.Verdict, nodes map[string][]string) {
 	if len(nodes) == 0 {
 		return
 	}
@@ -171,8 +207,8 @@ func (s *screen) writeChecks(v record.Verdict, nodes map[string][]string) {
 	s.entry(v, "checks: "+text+"; see the report")
 }
 
-// writeUnknowns writes what could not be checked or measured: for tests, the first finding of each id.
-func (s *screen) writeUnknowns(unknown []record.Finding) {
+// addUnknowns adds what could not be checked or measured: for tests, the first finding of each id.
+func (s *screenBuilder) addUnknowns(unknown []record.Finding) {
 	var ids []string
 	tests, checks := map[string][]conclusion.FindingGroup{}, map[string][]string{}
 	for _, g := range conclusion.GroupFindings(unknown) {
@@ -182,7 +218,7 @@ func (s *screen) writeUnknowns(unknown []record.Finding) {
 			ids, tests[g.ID] = textfmt.AppendUnique(ids, g.ID), append(tests[g.ID], g)
 		}
 	}
-	s.writeChecks(record.Unknown, checks)
+	s.addChecks(record.Unknown, checks)
 	for _, id := range ids {
 		g := tests[id][0]
 		text := s.withReason(strings.TrimPrefix(textfmt.Hostlist(g.Nodes)+": "+g.Subject, ": "), g.Got)
@@ -216,6 +252,9 @@ func (r *Report) statusText() string {
 func (r *Report) withoutCauses(fs []record.Finding) []record.Finding {
 	shown := map[identity]bool{}
 	for _, c := range r.Causes {
+		if c.isStored() {
+			continue
+		}
 		for _, p := range append(slices.Clip(c.symptoms), c.root) {
 			shown[identityOf(&p.finding)] = true
 		}

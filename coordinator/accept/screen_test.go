@@ -2,20 +2,23 @@ package accept
 
 import (
 	"fmt"
-	"io"
 	"regexp"
+	"strings"
 	"testing"
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
-	"busbw/reports/terminal"
 )
 
 // namesOnScreen returns the verdicts, numbers and names that a screen shows. The names of these tests end in a digit.
-func namesOnScreen(write func(*screen)) []string {
-	s := &screen{look: terminal.For(io.Discard), fixes: map[string]bool{}}
-	write(s)
-	return regexp.MustCompile(`(?m)^[a-z]+|\w*\d+`).FindAllString(s.String(), -1)
+func namesOnScreen(t *testing.T, add func(*screenBuilder)) []string {
+	s := &screenBuilder{fixes: map[string]bool{}}
+	add(s)
+	var text strings.Builder
+	if err := (&Report{Screen: &s.Screen}).WriteTable(&text, ""); err != nil {
+		t.Fatal(err)
+	}
+	return regexp.MustCompile(`(?m)^[a-z]+|\w*\d+`).FindAllString(text.String(), -1)
 }
 
 func TestScreenLosesNoCause(t *testing.T) {
@@ -23,7 +26,9 @@ func TestScreenLosesNoCause(t *testing.T) {
 		text := fmt.Sprint("text", n)
 		return Cause{ID: fmt.Sprint("id", n), Verdict: v, Nodes: []string{"n1"}, Text: text, what: text, Remedy: fix, root: &problem{}, shown: &problem{}}
 	}
-	shown := func(causes ...Cause) []string { return namesOnScreen(func(s *screen) { s.writeCauses(causes) }) }
+	shown := func(causes ...Cause) []string {
+		return namesOnScreen(t, func(s *screenBuilder) { s.addCauses(causes) })
+	}
 	const fail, warn = record.Fail, record.Warn
 	expectValues(t, "[warn text1 fix1]", shown(of(warn, 1, "fix1")))
 	expectValues(t, "[fail text1 fix1 warn id2 id3 n1]", shown(of(fail, 1, "fix1"), of(warn, 2, "fix2"), of(warn, 3, "")))
@@ -38,7 +43,7 @@ func TestScreenLosesNoCause(t *testing.T) {
 func TestScreenLosesNothingUnknown(t *testing.T) {
 	unknown := findingsFrom("n1:id1:unknown n2:id2:unknown n3:pairs:unknown n4:pairs:unknown n5:" + findingid.Hardware + ":unknown")
 	unknown[3].Subject = "another"
-	expectValues(t, "[unknown id1 id2 2 unknown n3 1 unknown n5]", namesOnScreen(func(s *screen) { s.writeUnknowns(unknown) }))
+	expectValues(t, "[unknown id1 id2 2 unknown n3 1 unknown n5]", namesOnScreen(t, func(s *screenBuilder) { s.addUnknowns(unknown) }))
 }
 
 func TestScreenRepeatsNoCause(t *testing.T) {

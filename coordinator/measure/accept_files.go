@@ -41,7 +41,7 @@ func AcceptFormats() fmtutil.FormatList[*AcceptResult] {
 	}
 }
 
-func (a *AcceptResult) writeJSON(w io.Writer) error { return fmtutil.WriteJSON(w, a.Report) }
+func (a *AcceptResult) writeJSON(w io.Writer) error { return fmtutil.WriteJSON(w, a.WithScreen()) }
 
 func (a *AcceptResult) writeJUnit(w io.Writer) error {
 	return render.WriteFindings(w, fmtutil.JUnitFormat, append(a.Verdicts(), a.Findings()...))

@@ -44,11 +44,11 @@ func (r figureRow) Required() string {
 // heading returns the short name of a test.
 func heading(t record.NodeTest) string { return textfmt.SanitizeText(cmp.Or(t.Heading, t.Name)) }
 
-// newFigures returns the worst result of each test: between the nodes and inside them.
-func newFigures(d *record.Details) []figures {
-	if d.Covered == nil {
-		return nil // earlier releases stored neither this nor where a test ran
-	}
+// HasFigures reports whether an acceptance has a table of results. Release 0.3 and earlier did not store where a test ran.
+func HasFigures(d *record.Details) bool { return d.Covered != nil }
+
+// WorstResults returns the worst result of each test, as the screen and the certificate list them.
+func WorstResults(d *record.Details) []record.ClusterResult {
 	all := slices.Clone(d.Collectives[:min(len(d.Collectives), maxNodeTests)])
 	for i := range all {
 		all[i].Network = true
@@ -60,8 +60,23 @@ func newFigures(d *record.Details) []figures {
 			}
 		}
 	}
-	groups := []figures{{Name: "Between nodes"}, {Name: "Inside each node"}}
-	for _, r := range all {
+	return all
+}
+
+// Names of the tables of results.
+const (
+	BetweenNodes = "Between nodes"
+	InsideNodes  = "Inside each node"
+	NodeHealth   = "Health and endurance"
+)
+
+// newFigures returns the worst result of each test: between the nodes and inside them.
+func newFigures(d *record.Details) []figures {
+	if !HasFigures(d) {
+		return nil
+	}
+	groups := []figures{{Name: BetweenNodes}, {Name: InsideNodes}}
+	for _, r := range WorstResults(d) {
 		group := &groups[1]
 		if r.Network {
 			group = &groups[0]
@@ -71,7 +86,7 @@ func newFigures(d *record.Details) []figures {
 		})
 	}
 	if d.Health != nil {
-		groups = append(groups, figures{"Health and endurance", []figureRow{healthRow(d.Health), soakRow(d)}})
+		groups = append(groups, figures{NodeHealth, []figureRow{healthRow(d.Health), soakRow(d)}})
 	}
 	return slices.DeleteFunc(groups, func(g figures) bool { return g.Rows == nil })
 }

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"busbw/coordinator/accept/diff"
+	"busbw/reports/compare"
+	"busbw/reports/inputs"
+	"busbw/reports/textfmt"
+)
+
+// acceptancePair is two stored acceptances, the baseline first.
+type acceptancePair struct {
+	reports []diff.Side
+	dirs    []string
+}
+
+// summarizes reports whether the format is one in which two acceptances are compared by their screens.
+func (f *compareFlags) summarizes() bool { return slices.Contains(diff.Formats().Names(), f.format) }
+
+// readAcceptances returns the inputs if they are two acceptances, and otherwise nil. Formats for programs compare the measurements
+// like any others, so they need the reports only for --fail-if.
+func (f *compareFlags) readAcceptances(errs io.Writer, args []string) (*acceptancePair, error) {
+	if f.baseline != "" {
+		args = slices.Concat([]string{"baseline=" + f.baseline}, args)
+	}
+	var pair acceptancePair
+	var labelled []compare.Side
+	for _, arg := range args {
+		label, dir, ok := inputs.FindAcceptance(arg)
+		if !ok || !f.summarizes() && f.failIf == "" {
+			return nil, nil
+		}
+		labelled, pair.dirs = append(labelled, compare.Side{Label: label}), append(pair.dirs, dir)
+	}
+	if len(args) > 2 {
+		fmt.Fprintln(errs, "busbw: note: for a summary, compare two acceptances at a time")
+		return nil, nil
+	}
+	inputs.MakeLabelsUnique(labelled, pair.dirs)
+	for i, dir := range pair.dirs {
+		report, results, warnings, err := inputs.ReadAcceptance(dir)
+		warn(errs, warnings)
+		if errors.Is(err, inputs.ErrNoAcceptance) {
+			return nil, nil
+		} else if err != nil {
+			return nil, err
+		}
+		pair.reports = append(pair.reports, diff.Side{Label: labelled[i].Label, Report: report, Results: results})
+	}
+	return &pair, nil
+}
+
+// compareAcceptances writes the comparison of two acceptances, and returns the error that sets the exit status.
+func (f *compareFlags) compareAcceptances(out, errs io.Writer, pair *acceptancePair, o compare.CompareOptions) error {
+	c := diff.Compare(pair.reports[0], pair.reports[1], o.Margin)
+	var err error
+	if f.summarizes() {
+		err = diff.Formats().Write(out, f.format, c)
+	} else {
+		err = f.writeMeasurements(out, pair, o)
+	}
+	end := c.Conclude()
+	switch {
+	case err != nil:
+		return err
+	case end.Failed():
+		return errFound
+	case f.failIf != "" && c.HasNewErrors():
+		fmt.Fprintln(errs, "busbw: regression: tests failed to run in", textfmt.SanitizeCell(pair.reports[1].Label))
+		return errFound
+	case f.failIf != "":
+		return fmt.Errorf("--fail-if: %w; for a gate, accept with the profile that this prints: busbw profile learn %s",
+			diff.ErrOneSample, textfmt.ShellQuote(filepath.Join(pair.dirs[0], "results.jsonl.zst")))
+	case !c.HasCommonTests():
+		return fmt.Errorf("%w: no test has a result in both acceptances", compare.ErrNothingInCommon)
+	}
+	return nil
+}
+
+// writeMeasurements compares every measurement of two acceptances, in a format for programs.
+func (f *compareFlags) writeMeasurements(out io.Writer, pair *acceptancePair, o compare.CompareOptions) error {
+	var sides []compare.Side
+	for _, s := range pair.reports {
+		sides = append(sides, compare.Side{Label: s.Label, Results: s.Results})
+	}
+	c, err := compare.Compare(sides, o)
+	if err != nil {
+		return err
+	}
+	return c.Render(out, f.format)
+}
