@@ -232,8 +232,8 @@ func TestKnownConclusionsOfComparisons(t *testing.T) {
 }
 
 func TestKnownRatios(t *testing.T) {
-	for change, want := range map[float64]string{0.999: "99.9", 1: "-", 1.1: "2.1", 8.9: "9.9", 9.4: "10", -0.499: "49.9", -0.5: "-", -0.6: "2.5",
-		0.0006: "0.1", -0.0006: "0.1", 0.0004: "-", -0.0004: "-"} {
+	for change, want := range map[float64]string{0.999: "99.9", 1: "-", 1.1: "2.1", 8.9: "9.9", 9.4: "10", -0.499: "49.9", -0.5: "-",
+		-0.6: "2.5", 0.0006: "0.1", -0.0006: "0.1", 0.0004: "-", -0.0004: "-"} {
 		expectListed(t, fmt.Sprint("a change of ", change), want, numbersOf(ratioText(change)))
 	}
 	expectListed(t, "a factor of two", "twice as fast takes twice as long", ratioText(1), ratioText(-0.5))

@@ -60,7 +60,8 @@ func figuresOf(base, variant seededCurve) []string {
 		longer = append(longer, variant[i]/base[i])
 	}
 	if most := slices.Max(longer); most > 1.1 {
-		want = append(want, fmt.Sprintf("largest loss: %.1f %% slower at %s", 100*(1-1/most), textfmt.Size(curveSizes[slices.Index(longer, most)])))
+		at := curveSizes[slices.Index(longer, most)]
+		want = append(want, fmt.Sprintf("largest loss: %.1f %% slower at %s", 100*(1-1/most), textfmt.Size(at)))
 	}
 	return want
 }
