@@ -116,11 +116,13 @@ func (f *compareFlags) run(out, errs io.Writer, args []string) error {
 	if err != nil {
 		return err
 	}
-	if f.format == fmtutil.TableFormat {
-		end := c.Conclude()
+	switch end := c.Conclude(); {
+	case f.format == fmtutil.TableFormat:
 		if err := end.Write(out); err != nil {
 			return err
 		}
+	case end.Unjudged != "" && (f.format == fmtutil.JSONFormat || f.format == fmtutil.CSVFormat): // these have no conclusion
+		fmt.Fprintln(errs, "busbw: not judged:", end.Unjudged)
 	}
 	if f.failIf != "" && len(c.Sides) > len(sides) {
 		return fmt.Errorf("--fail-if: %w: the inputs share no setting; choose one run of each, as FILE#2", compare.ErrNothingInCommon)

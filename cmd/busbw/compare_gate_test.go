@@ -201,6 +201,11 @@ func TestGateOnResultsFiles(t *testing.T) {
 	expectGate(t, "one launch over TCP", exitOK, "tcp ran over TCP or over RDMA, and old over RDMA", old, tcp)
 	host := write("host", 16, func(r *record.Result) { r.Memory = record.MemoryHost })
 	expectGate(t, "host memory", exitOK, "host ran in host memory, and old in GPU memory", old, host)
+	var out, errs strings.Builder
+	err := (&compareFlags{margin: "2%", format: "csv"}).run(&out, &errs, []string{old, host})
+	if err != nil || !strings.Contains(errs.String(), "not judged: the speed in GPU memory") {
+		t.Errorf("as CSV: %v, %q", err, &errs)
+	}
 	if _, conclusion := gateOf(t, "", host, old); !strings.Contains(conclusion, "note old ran in GPU memory, and host in host memory") {
 		t.Errorf("a better memory: %s", conclusion)
 	}
