@@ -95,7 +95,7 @@ func cudaDevices(ctx context.Context) int {
 	}
 	ctx, cancel := context.WithTimeout(ctx, node.DriverTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, exe, agent.RunnerVerb, agent.CUDAVerb)
+	cmd := exec.CommandContext(ctx, exe, agent.RunnerVerb, node.CUDAVerb)
 	cmd.WaitDelay = time.Second
 	out, _ := cmd.Output() // empty after an error
 	n, _ := strconv.Atoi(strings.TrimSpace(string(out)))

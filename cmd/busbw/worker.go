@@ -114,11 +114,11 @@ func runnerCommand() *cobra.Command {
 	gpus.Flags().BoolVar(&hold, node.HoldFlag, false, "only keep the driver open, until standard input ends")
 	cmd.AddCommand(gpus)
 	cmd.AddCommand(&cobra.Command{
-		Use:    agent.CUDAVerb,
+		Use:    node.CUDAVerb,
 		Short:  "Count the CUDA devices in a separate process (started by the worker)",
 		Hidden: true,
 		Args:   noArgs,
-		RunE:   func(cmd *cobra.Command, _ []string) error { return agent.PrintCUDA(cmd.OutOrStdout()) },
+		RunE:   func(cmd *cobra.Command, _ []string) error { return node.PrintCUDA(cmd.OutOrStdout()) },
 	})
 	cmd.AddCommand(&cobra.Command{
 		Use:    check.ProbeVerb,

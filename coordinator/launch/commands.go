@@ -44,6 +44,7 @@ type OpenReply struct {
 	Machine         string                 `json:"machine"`
 	Kernel          string                 `json:"kernel,omitempty"` // equal for nodes that share a kernel, and thus memory
 	CPUs            int                    `json:"cpus"`
+	CPUQuota        float64                `json:"cpu_quota,omitempty"` // of its cgroups, in CPUs; 0 if there is none
 	Version         string                 `json:"version"`
 	Protocol        int                    `json:"protocol,omitempty"` // 0 for older releases
 	SupportsGPUBurn bool                   `json:"heats,omitempty"`    // it supports the GPU burn command

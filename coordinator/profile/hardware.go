@@ -62,6 +62,9 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 				if g.fits(x.Name) {
 					device = record.GPUDevice(x.Index, x.PCI)
 					p.checkNVLinks(x, add)
+					if f := &out[len(out)-1]; f.Verdict == record.Fail && record.IsRegistering(x) {
+						f.State = record.Registering
+					}
 				}
 			}
 		}
@@ -176,9 +179,11 @@ func (p *Profile) checkNVLinks(x record.GPU, add func(subject string, v record.V
 		add(subject, record.Unknown, "not reported by the driver", want, "")
 	case up < p.GPUs.NVLinks && up+unread >= p.GPUs.NVLinks:
 		add(subject, record.Unknown, fmt.Sprintf("%d up; the state of %d could not be read", up, unread), want, "")
+	case up < p.GPUs.NVLinks && record.IsRegistering(x):
+		add(subject, record.Fail, fmt.Sprintf("%d up", up), want, record.RegisteringRemedy(x))
 	case up < p.GPUs.NVLinks:
 		add(subject, record.Fail, fmt.Sprintf("%d up", up), want,
-			"restart the fabric manager; then reset the GPU; if the links stay down, suspect the baseboard")
+			"reset the GPU; if the links stay down, check the fabric manager's log, and suspect the baseboard or the NVLink switch")
 	default:
 		add(subject, record.Pass, fmt.Sprintf("%d up", up), want, "")
 	}

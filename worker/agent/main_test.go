@@ -39,8 +39,8 @@ func TestMain(m *testing.M) {
 			if len(os.Args) > 2 && os.Args[2] == node.GPUsVerb {
 				exit(fakeDriver())
 			}
-			if len(os.Args) > 2 && os.Args[2] == CUDAVerb {
-				exit(PrintCUDA(os.Stdout))
+			if len(os.Args) > 2 && os.Args[2] == node.CUDAVerb {
+				exit(node.PrintCUDA(os.Stdout))
 			}
 			exit(fakeRunner(os.Stdin, os.Stdout))
 		}

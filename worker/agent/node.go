@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/http"
 	"os"
@@ -137,7 +136,7 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 	if again {
 		a.awaitRunner(caller)
 	}
-	o := check.Options{Watch: watch, Gbps: gbps, KernelLog: node.KernelLog(), Since: since}
+	o := check.Options{Watch: watch, Gbps: gbps, KernelLog: node.KernelLog(), Since: since, Ranks: a.self.Ranks}
 	o.Settings = launch.ApplyPortSettings(Settings(), q)
 	o.Ethtool = rdma.InterfaceCounters
 	a.mu.Lock()
@@ -187,19 +186,6 @@ func isRunning(pid int) bool {
 	return len(threads) > 1 || len(threads) == 1 && processState(pid) != 'Z'
 }
 
-// CUDAVerb is the argument of the runner subcommand that makes it call PrintCUDA.
-const CUDAVerb = "cuda"
-
-// PrintCUDA prints the number of GPUs that the CUDA driver lists. It runs in its own process.
-func PrintCUDA(out io.Writer) error {
-	infos, why := node.CUDADevices()
-	if why != "" {
-		return errors.New(why)
-	}
-	_, err := fmt.Fprintln(out, len(infos))
-	return err
-}
-
 // DefaultRanks returns the default number of ranks for a worker on this machine.
 func DefaultRanks(ctx context.Context) (int, error) {
 	exe, err := os.Executable()
@@ -219,7 +205,7 @@ func defaultRanks(ctx context.Context, root fs.FS, runner []string, timeout time
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, runner[0], append(runner[1:len(runner):len(runner)], CUDAVerb)...)
+	cmd := exec.CommandContext(ctx, runner[0], append(runner[1:len(runner):len(runner)], node.CUDAVerb)...)
 	cmd.Env, cmd.WaitDelay = node.Environment(nil), time.Second
 	out, err := cmd.Output()
 	if n, bad := strconv.Atoi(strings.TrimSpace(string(out))); err == nil && bad == nil && n > 0 {

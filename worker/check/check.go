@@ -40,6 +40,8 @@ type Options struct {
 	KernelLog string            // if empty, log files are read
 	Probes    []Probe           // results of registering memory with each port; nil if not tried
 	NoProbes  string            // why probing was skipped or failed
+	NoCUDAGPU bool              // CUDA works, but finds no GPU
+	Ranks     int               // that the node's worker offers; 0 for the default
 
 	Ethtool func(netdev string) (rdma.Counters, error) // reads a driver's statistics; nil for a copy of a node's files
 }
@@ -89,6 +91,7 @@ func All() []Check {
 		{findingid.Memlock, checkMemlock, once},
 		{findingid.Shm, checkShm, once},
 		{findingid.Governor, checkGovernor, once},
+		{findingid.CPUQuota, checkCPUQuota, once},
 		{findingid.NUMA, checkNUMA, once},
 		{findingid.ClockSource, checkClockSource, once},
 		{findingid.HostName, checkHostName, once},
@@ -127,6 +130,7 @@ func Inspect(ctx context.Context, n *node.Node, o Options) (out []record.Finding
 		}
 		out = append(out, fs...)
 	}
+	judge.AwaitRegistration(out)
 	return out, s.facts()
 }
 

@@ -18,7 +18,7 @@ func (s *snapshot) keepDataPorts() {
 	if s.opts.Since != nil {
 		s.sorted = s.opts.Since.ports
 	} else {
-		s.sorted = s.machine.DataPorts(s.Root, s.ncclValue(ncclenv.HCAName))
+		s.sorted = s.machine.DataPorts(s.Root, s.ncclValue(ncclenv.CheckedHCA))
 	}
 	for _, h := range s.machine.HCAs {
 		if data := s.sorted.Restrict(h); len(data.Ports) > 0 || len(h.Ports) == 0 { // a partial copy may lack the ports
@@ -54,7 +54,7 @@ func checkOtherPorts(s *snapshot) []record.Finding {
 		f := newFinding(findingid.OtherPorts, "data ports", record.Warn,
 			"busbw had to guess between equal NICs by rate and PCI address, and left out "+rdma.DescribePorts(s.sorted.Guessed))
 		f.Want, f.Remedy = "data ports that are known", "name the data ports in NCCL_IB_HCA; otherwise a faulty one may go unjudged"
-		f.Evidence = evidence(ncclenv.HCAName, cmp.Or(s.ncclValue(ncclenv.HCAName), "not set"))
+		f.Evidence = evidence(ncclenv.HCAName, cmp.Or(s.ncclValue(ncclenv.CheckedHCA), "not set"))
 		out = append(out, f)
 	}
 	return out
@@ -62,7 +62,7 @@ func checkOtherPorts(s *snapshot) []record.Finding {
 
 // portListFindings fails an NCCL_IB_HCA that a node with RDMA devices cannot follow. It may name the devices of other pods.
 func (s *snapshot) portListFindings() (out []record.Finding) {
-	value := s.ncclValue(ncclenv.HCAName)
+	value := s.ncclValue(ncclenv.CheckedHCA)
 	fail := func(id, subject, got, remedy string) {
 		f := newFinding(id, subject, record.Fail, got)
 		f.Want, f.Remedy, f.Evidence = "active ports", remedy, evidence(ncclenv.HCAName, value)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
+	"time"
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
@@ -71,10 +73,11 @@ func TestOnlyAStateThatLastsIsJudged(t *testing.T) {
 				neighbor = states["ok"]
 			}
 			g.Name, neighbor.PCI, left = left[0], "0000:2a:00.0", left[1:]
-			return &node.Node{GPUs: []record.GPU{g, neighbor}}
+			return &node.Node{Root: fstest.MapFS{}, GPUs: []record.GPU{g, neighbor}}
 		}
-		gpus := query(t.Context()).GPUs
-		settle(t.Context(), gpus, query, 0, 0, 0)
+		n := query(t.Context())
+		settle(t.Context(), n, Options{}, query, make([]time.Duration, 3))
+		gpus := n.GPUs
 		if gpus[0].Name != want || len(left) > 0 || slices.Contains(gpus[1].Throttle, record.ThrottleHardware) {
 			t.Errorf("%s: judged %s, did not read %q; its neighbor has %q", readings, gpus[0].Name, left, gpus[1].Throttle)
 		}

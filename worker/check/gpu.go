@@ -11,6 +11,7 @@ import (
 	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
 	"busbw/worker/judge"
 	"busbw/worker/node"
 )
@@ -20,6 +21,7 @@ const driverOrigin = judge.Origin("GPU driver")
 func checkGPUs(s *snapshot) []record.Finding {
 	out := judge.ShareOfGPUs(s.GPUs, record.CountHidden(s.machine.Hidden, record.GPUs), s.NoGPUs, "")
 	out = append(out, judge.GPUFaults(s.GPUs, driverOrigin, "")...)
+	out = append(out, s.cudaFindings()...)
 	seen := s.devicesOfKind(judge.GPU)
 	if len(seen) == 0 && s.hides(record.GPUs) {
 		return []record.Finding{newFinding(findingid.GPUCount, "GPUs", record.Unknown, "this process has none of the machine's GPUs")}
@@ -43,6 +45,19 @@ func checkGPUs(s *snapshot) []record.Finding {
 		out = append(out, f)
 	}
 	return out
+}
+
+// cudaFindings warns if NVML lists GPUs, but CUDA finds none. On Grace, it needs the NUMA nodes that hold their memory.
+func (s *snapshot) cudaFindings() []record.Finding {
+	listed := sliceutil.Count(s.GPUs, func(g record.GPU) bool { return g.Vendor == record.NVIDIA && s.gpuAnswers(g.PCI) })
+	if !s.opts.NoCUDAGPU || listed == 0 {
+		return nil
+	}
+	f := newFinding(findingid.GPUCount, "GPUs in CUDA", record.Warn, fmt.Sprintf("none, although NVML lists %d: no test can use them", listed))
+	f.Want, f.Evidence = textfmt.Count(listed, "GPU"), evidence("CUDA driver", "no device")
+	f.Remedy = "check CUDA_VISIBLE_DEVICES, and on Grace that the cpuset of the job or container (cpuset.mems) " +
+		"includes the NUMA nodes of the GPUs' memory"
+	return []record.Finding{f}
 }
 
 func checkNVLinks(s *snapshot) []record.Finding {
@@ -104,11 +119,6 @@ func checkGPUDirect(s *snapshot) []record.Finding {
 		}
 		d.Registered = &r
 	}
-	for _, g := range s.GPUs {
-		if g.DMABuf != nil && (d.DMABuf == nil || !*g.DMABuf) {
-			d.DMABuf = g.DMABuf
-		}
-	}
 	var out []record.Finding
 	probes := s.opts.Probes
 	if amd {
@@ -136,6 +146,9 @@ func checkGPUDirect(s *snapshot) []record.Finding {
 		if s.opts.NoProbes != "" {
 			out[0].Evidence = append(out[0].Evidence, record.Evidence{From: "registering", Value: s.opts.NoProbes})
 		}
+	}
+	if i := slices.IndexFunc(s.GPUs, record.IsRegistering); i >= 0 && len(probes) > 0 && probes[0].Obstacle == judge.CUDAFailed {
+		out[0].State, out[0].Remedy = record.Registering, record.RegisteringRemedy(s.GPUs[i]) // CUDA does not start until then
 	}
 	return out
 }

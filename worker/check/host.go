@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"math/bits"
 	"net/netip"
@@ -9,10 +10,13 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/collectives/host"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
 	"busbw/worker/judge"
+	"busbw/worker/node"
 )
 
 // checkMemlock judges the limit of the current process. On a node that is the worker, whose runners inherit it.
@@ -170,6 +174,33 @@ func governorText(count map[string]int) string {
 	return strings.Join(all, ", ")
 }
 
+// checkCPUQuota judges the quota of the current process. On a node that is the worker, whose runners share it.
+func checkCPUQuota(s *snapshot) []record.Finding {
+	f := newFinding(findingid.CPUQuota, "CPU quota", record.Pass, "none")
+	quota := host.CPUQuota(s.Root)
+	if quota == 0 {
+		if !s.exists("proc/self/cgroup") || !s.exists("sys/fs/cgroup") {
+			f.Verdict, f.Got = record.NA, "no cgroups are visible"
+		}
+		return []record.Finding{f}
+	}
+	allowedCPUs := parseCPUList(fieldValue(s.readFile("proc/self/status"), "Cpus_allowed_list"))
+	ranks := cmp.Or(s.opts.Ranks, len(s.GPUs), len(allowedCPUs), 1) // a worker's default is one for each GPU, or else for each CPU
+	runsNCCLBetweenNodes := node.CountVendor(s.GPUs, record.NVIDIA) > 0 && len(s.hcas) > 0
+	need := host.CPUsNeeded(ranks, runsNCCLBetweenNodes)
+	f.Got = fmt.Sprintf("%.4g CPUs", quota)
+	f.Want = fmt.Sprintf("%s for %s", textfmt.Count(need, "CPU"), textfmt.Count(ranks, "rank"))
+	f.Evidence = evidence("/sys/fs/cgroup", f.Got)
+	if runsNCCLBetweenNodes {
+		f.Want += " and NCCL's proxy threads"
+	}
+	if quota < float64(need) {
+		f.Verdict, f.Remedy = record.Warn, host.CPUQuotaRemedy
+		f.Got += ": the kernel will throttle the ranks, which poll"
+	}
+	return []record.Finding{f}
+}
+
 func checkClockSource(s *snapshot) []record.Finding {
 	v := s.readValue("sys/devices/system/clocksource/clocksource0", "current_clocksource")
 	f := newFinding(findingid.ClockSource, "clock source", record.Pass, v)
@@ -186,22 +217,22 @@ func checkClockSource(s *snapshot) []record.Finding {
 }
 
 func checkHostName(s *snapshot) []record.Finding {
-	host := s.readValue("proc/sys/kernel", "hostname")
-	if host == "" || host == "(none)" {
-		host = s.readValue("etc", "hostname")
+	name := s.readValue("proc/sys/kernel", "hostname")
+	if name == "" || name == "(none)" {
+		name = s.readValue("etc", "hostname")
 	}
 	var at []netip.Addr
 	for l := range strings.Lines(s.readFile("etc/hosts")) {
 		l, _, _ = strings.Cut(l, "#")
 		w := strings.Fields(l)
-		if len(w) < 2 || !slices.Contains(w[1:], host) {
+		if len(w) < 2 || !slices.Contains(w[1:], name) {
 			continue
 		}
 		if a, err := netip.ParseAddr(w[0]); err == nil && len(at) < 16 {
 			at = append(at, a)
 		}
 	}
-	return []record.Finding{judge.HostName(host, at, "", "/etc/hosts")}
+	return []record.Finding{judge.HostName(name, at, "", "/etc/hosts")}
 }
 
 // checkRoutes judges /proc/net/route. Its columns are interface, destination, gateway, flags, …, metric and mask,

@@ -93,7 +93,8 @@ func checkKernelLog(s *snapshot) []record.Finding {
 		return []record.Finding{f}
 	}
 	var out []record.Finding
-	xids, others := logs.ParseKernel(s.withoutOtherPorts(log), "", from)
+	log = s.withoutOtherPorts(log)
+	xids, others := logs.ParseKernel(log, "", from)
 	old := lineCounts{}
 	maps.Copy(old, cmp.Or(s.opts.Since, s.first).lines)
 	if xids = s.dateXids(xids, old); len(xids) > 0 {
@@ -114,11 +115,15 @@ func checkKernelLog(s *snapshot) []record.Finding {
 		s.historyOf(lines, isOld).Judge(&f.Finding)
 		out = append(out, f.Finding)
 	}
-	out = slices.DeleteFunc(out, func(f record.Finding) bool { return s.isOnHiddenCard(f.Device) })
+	isHidden := func(f record.Finding) bool { return s.isOnHiddenCard(f.Device) }
+	out = slices.DeleteFunc(out, isHidden)
 	if len(out) == 0 {
 		out = []record.Finding{newFinding(findingid.GPUXid, "kernel log", record.Pass, "no Xid or hardware errors")}
 	}
-	return out
+	if s.opts.Since != nil {
+		return out
+	}
+	return append(out, slices.DeleteFunc(logs.UnknownMessages(strings.Split(log, "\n"), ""), isHidden)...)
 }
 
 // isOnlyAbout reports whether a line names devices, and only ones of a set.

@@ -79,3 +79,37 @@ func TestLineAge(t *testing.T) {
 		}
 	}
 }
+
+func TestUnknownDriverLines(t *testing.T) {
+	const (
+		refused    = "NVRM: dma-buf attach failed: topology not supported for mapping type FORCE_PCIE\n"
+		notMovable = "NVRM: Failing GPU memory onlining as the onlining zone is not movable. pa: 0x4842"
+		notStarted = "NVRM: GPU 0009:01:00.0: RmInitAdapter failed! (0x25:0x40:1249)\n"
+	)
+	var many string
+	for _, word := range strings.Fields("one two three four five six seven") {
+		many += "NVRM: assertion " + word + "\n"
+	}
+	for name, c := range map[string]struct {
+		log   string
+		worst record.Verdict
+		shown []string // the end of each message
+	}{
+		"from the kernel":    {"<4>[   12.500000] " + refused, record.Unknown, []string{"FORCE_PCIE"}},
+		"with its thread":    {"<4>[   12.500000][ T4711] " + refused, record.Unknown, []string{"FORCE_PCIE"}},
+		"from syslog":        {"Jan  3 09:00:00 a kernel: " + refused, record.Unknown, []string{"FORCE_PCIE"}},
+		"beside a failure":   {"[1.0] " + notMovable + "6\n[2.0] " + notMovable + "a0\n" + notStarted, record.Fail, []string{"0x48426"}},
+		"of an earlier boot": {refused + "[    0.000000] Linux version 6.8.0\n", record.Pass, nil},
+		"a driver's start":   {"[9.0] NVRM: loading NVIDIA UNIX Open Kernel Module for aarch64  580.82.07\n", record.Pass, nil},
+		"too many":           {many, record.Unknown, []string{"one", "four", "five", "six", "seven"}},
+	} {
+		found := checkKernelLog(takeSnapshot(parseMachine(t, `gpu {"pci": "0008:01:00.0"}`), Options{KernelLog: c.log}))
+		shown := slices.DeleteFunc(slices.Clone(found), func(f record.Finding) bool { return f.ID != findingid.KernelLog })
+		isShown := func(f record.Finding, end string) bool {
+			return f.Verdict == record.Unknown && strings.HasSuffix(f.Got, end)
+		}
+		if record.Worst(found) != c.worst || !slices.EqualFunc(shown, c.shown, isShown) {
+			t.Errorf("%s: %+v", name, found)
+		}
+	}
+}

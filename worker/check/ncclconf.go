@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/collectives/ncclenv"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/worker/judge"
@@ -13,15 +14,17 @@ import (
 )
 
 // ncclSetting returns the integer value of a variable for NCCL on this node, or −1 if it is not set.
-func (s *snapshot) ncclSetting(name string) int {
-	if n, err := strconv.Atoi(s.ncclValue(name)); err == nil {
+func (s *snapshot) ncclSetting(variable ncclenv.Checked) int {
+	if n, err := strconv.Atoi(s.ncclValue(variable)); err == nil {
 		return n
 	}
 	return -1
 }
 
 // ncclValue returns the value of a variable for NCCL on this node, or "".
-func (s *snapshot) ncclValue(name string) string { return s.NCCLValue(s.opts.Settings, name) }
+func (s *snapshot) ncclValue(variable ncclenv.Checked) string {
+	return s.NCCLValue(s.opts.Settings, variable)
+}
 
 func checkNCCLConf(s *snapshot) []record.Finding {
 	var out []record.Finding

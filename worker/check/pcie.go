@@ -122,7 +122,7 @@ const (
 // only the first 64 bytes, which contain neither.
 func parseConfigSpace(d *judge.PCI, c []byte) {
 	if len(c) <= 64 {
-		d.ACSDenied = len(c) > 0
+		d.ACSDenied = true
 		return
 	}
 	for at, n := int(c[0x34])&^3, 0; at >= 0x40 && at+12 <= len(c) && at < 256 && n < 48; at, n = int(c[at+1])&^3, n+1 {
@@ -251,10 +251,10 @@ func checkIOMMU(s *snapshot) []record.Finding {
 func (s *snapshot) splitDataDirect() (gpu, function string) {
 	group := func(d judge.PCI) string {
 		to, _ := fs.ReadLink(s.Root, path.Join(pciDir, d.Addr, "iommu_group")) // "" if unknown
-		return path.Base(to)
+		return to[strings.LastIndexByte(to, '/')+1:]
 	}
 	for _, g := range s.pci {
-		if d, ok := judge.DataDirectOf(g, s.pci); ok && !s.guest && group(d) != group(g) {
+		if d, ok := judge.DataDirectOf(g, s.pci); ok && !s.guest && group(d) != "" && group(g) != "" && group(d) != group(g) {
 			return g.Addr, d.Addr
 		}
 	}

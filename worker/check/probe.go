@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -127,9 +128,19 @@ func probePort(r rdma.Rail, set rdma.Settings, host []byte, mem gpuMemory) Probe
 	return p
 }
 
-// Probe registers memory with the node's RDMA ports, if it has any, and stores the outcome in o. It gives up after
-// timeout.
+// Probe registers memory with the node's RDMA ports, if it has any, asks whether CUDA finds its GPUs, and stores the outcome in o.
+// It gives up after timeout.
 func (o *Options) Probe(ctx context.Context, runner []string, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	o.probePorts(ctx, runner, timeout)
+	if foundGPU := len(o.Probes) > 0 && o.Probes[0].Obstacle != judge.NoCUDA; !foundGPU && node.CountNVIDIA(os.DirFS("/")) > 0 {
+		count, _ := node.Query(ctx, runner, node.CUDAVerb) // empty without a working libcuda
+		o.NoCUDAGPU = strings.TrimSpace(string(count)) == "0"
+	}
+}
+
+func (o *Options) probePorts(ctx context.Context, runner []string, timeout time.Duration) {
 	if err := rdma.Available(); err != nil {
 		o.NoProbes = err.Error()
 		return
@@ -144,10 +155,8 @@ func (o *Options) Probe(ctx context.Context, runner []string, timeout time.Durat
 }
 
 // readProbes runs PrintProbes in a child process, which inherits this process's limits. runner is the command line
-// of a runner.
+// of a runner, and timeout is that of ctx.
 func readProbes(ctx context.Context, runner []string, timeout time.Duration) ([]Probe, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	out, err := node.Query(ctx, runner, ProbeVerb)
 	if err != nil {
 		if ctx.Err() != nil {

@@ -4,7 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"strings"
+
+	"busbw/reports/hardware"
 )
 
 // The reasons why no GPU is usable.
@@ -33,6 +36,17 @@ func explainNoDevice(root fs.FS, visible string, set bool) string {
 		return fmt.Sprintf("the driver finds none; CUDA_VISIBLE_DEVICES=%.100q may hide them (nvidia-smi -L lists all)", visible)
 	}
 	return "the driver finds none (nvidia-smi -L lists those that the kernel module has; a container sees those it was given: --gpus all)"
+}
+
+// installedModel returns the model of the machine's GPUs, which the kernel module knows even if CUDA does not start.
+func installedModel(root fs.FS) hardware.GPU {
+	files, _ := fs.Glob(root, "proc/driver/nvidia/gpus/*/information") // the pattern is valid
+	if len(files) == 0 {
+		return hardware.GPU{}
+	}
+	text, _ := fs.ReadFile(root, files[0])         // without it, the model is unknown
+	model, _, _ := strings.Cut(string(text), "\n") // "Model: NVIDIA GB200"
+	return hardware.GPUOf(model)
 }
 
 // Code is a CUresult. Match it in driver errors with errors.Is.
@@ -96,7 +110,7 @@ func (c Code) hint() string {
 	case 719:
 		return "see the kernel log for an Xid message of this device"
 	case 802:
-		return "the NVSwitch fabric is not ready: nvidia-fabricmanager must run, in the driver's version"
+		return "the NVSwitch fabric is not ready: " + installedModel(os.DirFS("/")).FabricRemedy()
 	case 803:
 		return "the library and the kernel module are of different versions: reboot after a driver update"
 	case 999:

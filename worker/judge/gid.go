@@ -8,6 +8,7 @@ import (
 	"busbw/rdma/naming"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // GIDs is the GID table of a port, without its empty entries.
@@ -17,8 +18,9 @@ type GIDs struct {
 	Device        record.Device
 	Ethernet      bool
 	Rows          []rdma.GID
-	Chosen        int                      // the job's NCCL_IB_GID_INDEX; −1 if unknown
-	Setting       func(name string) string // returns the job's value of an NCCL variable, or ""; may be nil
+	Chosen        int                          // the job's NCCL_IB_GID_INDEX; −1 if unknown
+	Setting       func(ncclenv.Checked) string // returns the job's value of an NCCL variable, or ""; may be nil
+	Addressed     string                       // virtual functions of the node's data NICs that have an address: "mlx5_4,mlx5_5"
 }
 
 // entry returns the GID at an index.
@@ -55,7 +57,7 @@ func GIDTable(t GIDs) []record.Finding {
 	best, err := t.Best()
 	if err != nil {
 		f.Verdict, f.Got = record.Fail, "no GID: the network interface has no address"
-		f.Remedy = "assign an address to the port's interface and bring it up"
+		f.Remedy = t.orOtherPorts("assign an address to the port's interface and bring it up")
 		return []record.Finding{f}
 	}
 	f.Got = "index " + best.String()
@@ -64,7 +66,7 @@ func GIDTable(t GIDs) []record.Finding {
 	case best.Addr.IsLinkLocalUnicast():
 		f.Verdict = record.Warn
 		f.Got += ": link-local, not routable"
-		f.Remedy = "assign an IPv4 address to the interface; link-local GIDs reach only the local segment"
+		f.Remedy = t.orOtherPorts("assign an IPv4 address to the interface; link-local GIDs reach only the local segment")
 	case best.Version() == 1:
 		f.Verdict = record.Warn
 		f.Got += ": RoCE v1, not routable"
@@ -83,14 +85,23 @@ func GIDTable(t GIDs) []record.Finding {
 	return out
 }
 
+// orOtherPorts extends the remedy for a port without an address, which may not be meant to carry data.
+func (t GIDs) orOtherPorts(remedy string) string {
+	if t.Addressed == "" {
+		return remedy + "; if other ports carry the data, name them in NCCL_IB_HCA"
+	}
+	return "if the virtual functions that have an address carry the data, set NCCL_IB_HCA=" + textfmt.ShellQuote(t.Addressed) +
+		"; otherwise " + remedy
+}
+
 // judgeAutomatic warns if NCCL selects an unroutable entry although best is routable. It does not fail, because a
 // job's environment may correct that.
 func (t GIDs) judgeAutomatic(best rdma.GID) []record.Finding {
-	const family = "NCCL_IB_ADDR_FAMILY"
+	family := ncclenv.CheckedAddrFamily.Name()
 	values := map[string]string{}
 	if t.Setting != nil {
-		for _, name := range []string{family, "NCCL_IB_ADDR_RANGE", "NCCL_IB_ROCE_VERSION_NUM"} {
-			values[name] = t.Setting(name)
+		for _, v := range []ncclenv.Checked{ncclenv.CheckedAddrFamily, ncclenv.CheckedAddrRange, ncclenv.CheckedRoCEVersion} {
+			values[v.Name()] = t.Setting(v)
 		}
 	}
 	selected := func() (index int, routable bool) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"busbw/collectives/ncclenv"
 	"busbw/rdma"
 	"busbw/reports/record"
 )
@@ -28,7 +29,9 @@ func TestBestAndSelectedGID(t *testing.T) {
 		return GIDTable(changed(gidsOf(-1, localGID, ipv4GID), change))
 	}
 	setting := func(name, value string) []record.Finding {
-		return with(func(t *GIDs) { t.Setting = func(n string) string { return map[string]string{name: value}[n] } })
+		return with(func(t *GIDs) {
+			t.Setting = func(v ncclenv.Checked) string { return map[string]string{name: value}[v.Name()] }
+		})
 	}
 	checkRules(t, "rdma-gid", []ruleCase{
 		{"InfiniBand", with(func(t *GIDs) { t.Ethernet = false }), "n/a"},

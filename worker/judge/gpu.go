@@ -170,6 +170,9 @@ func GPUClocks(gpus []record.GPU, from Origin, node string) []record.Finding {
 				}
 			}
 		}
+		if isCoolAndIdle(g) && !hasHardwareSlowdown(g) && slices.Contains(g.Throttle, record.ThrottleHeat) {
+			deferToLoad(&f, fmt.Sprintf("but the GPU is idle at %d °C", *g.TemperatureC))
+		}
 		if g.Throttle == nil {
 			f.Verdict, f.Got = record.Unknown, "throttle reasons are not reported"
 		}
@@ -199,6 +202,46 @@ func GPUClocks(gpus []record.GPU, from Origin, node string) []record.Finding {
 	return out
 }
 
+// SavedGPUClocks is GPUClocks for a single reading, which does not show whether a bare slowdown lasts.
+func SavedGPUClocks(gpus []record.GPU, from Origin, node string) (out []record.Finding) {
+	for _, g := range gpus {
+		found := GPUClocks([]record.GPU{g}, from, node)
+		if HasBareSlowdown(g) && !isBusy(g) {
+			deferToLoad(&found[0], "which an idle GPU may also show while its clocks change")
+		}
+		out = append(out, found...)
+	}
+	return out
+}
+
+// HasBareSlowdown reports whether a GPU shows "HW slowdown" without heat or the power brake. It may do so while its
+// P-state or a clock changes (nvml.h).
+func HasBareSlowdown(g record.GPU) bool {
+	isCause := func(r record.Throttle) bool {
+		return r == record.ThrottleHardwareHeat || r == record.ThrottleHeat || r == record.ThrottlePowerBrake
+	}
+	return slices.Contains(g.Throttle, record.ThrottleHardware) && !slices.ContainsFunc(g.Throttle, isCause)
+}
+
+func hasHardwareSlowdown(g record.GPU) bool {
+	return slices.ContainsFunc(g.Throttle, func(r record.Throttle) bool {
+		return r == record.ThrottleHardware || r == record.ThrottleHardwareHeat || r == record.ThrottlePowerBrake
+	})
+}
+
+func isBusy(g record.GPU) bool { return g.UtilisationPct != nil && *g.UtilisationPct >= minBusyPercent }
+
+// isCoolAndIdle reports whether a GPU is far from any temperature at which the driver has to lower its clocks (nvml.h).
+func isCoolAndIdle(g record.GPU) bool {
+	return !isBusy(g) && g.TemperatureC != nil && *g.TemperatureC < coolGPUTempC
+}
+
+// deferToLoad turns the failure of an idle GPU into a warning.
+func deferToLoad(f *record.Finding, why string) {
+	f.Verdict, f.Got = record.Warn, f.Got+", "+why
+	f.Remedy = "repeat the check while the GPU is busy; if it persists, " + f.Remedy
+}
+
 func inMIGMode(g record.GPU) bool { return g.MIG != nil && *g.MIG }
 
 func firstPIDs(p []int) []int { return p[:min(len(p), 8)] }
@@ -210,6 +253,7 @@ const (
 	minClockShare  = 0.75
 	minPowerShare  = 0.95
 	maxGPUTempC    = 85
+	coolGPUTempC   = 60
 )
 
 // GPULoad judges the clock of busy GPUs, power limits, temperature and MIG mode.
@@ -268,7 +312,7 @@ func clockFindings(g record.GPU, from Origin, node string) []record.Finding {
 	f.Got = fmt.Sprintf("%d of %d MHz", *g.ClockMHz, *g.ClockMaxMHz)
 	f.Evidence = []record.Evidence{from.evidence("SM clock", f.Got)}
 	switch {
-	case g.UtilisationPct == nil || *g.UtilisationPct < minBusyPercent:
+	case !isBusy(g):
 		f.Verdict, f.Got = record.NA, f.Got+"; not judged, because the GPU is not busy"
 	case float64(*g.ClockMHz) < minClockShare*float64(*g.ClockMaxMHz):
 		f.Verdict = record.Warn

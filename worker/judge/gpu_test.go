@@ -120,7 +120,7 @@ func TestDirect(t *testing.T) {
 	expect(t, "refused", GPUDirectRDMA(GPUDirect{Proved: new(false), Why: "EFAULT", Module: new(true)}), "fail EFAULT")
 	expect(t, "a name is not proof", GPUDirectRDMA(GPUDirect{Module: new(true)}), "unknown not tested")
 	expect(t, "registered is not proof", GPUDirectRDMA(GPUDirect{Module: new(true), Registered: new(true)}), "unknown")
-	expect(t, "missing", GPUDirectRDMA(GPUDirect{Module: new(false)}), "fail missing")
+	expect(t, "missing", GPUDirectRDMA(GPUDirect{Module: new(false), DMABuf: new(false)}), "fail missing")
 	expect(t, "dma-buf", GPUDirectRDMA(GPUDirect{Module: new(false), DMABuf: new(true)}), "unknown dma-buf")
 	expect(t, "old library", GPUDirectRDMA(GPUDirect{Module: new(true), Disabled: []string{"mlx5_0"}, NCCL: "2.22.3"}), "fail 2.23.4")
 	expect(t, "new library", GPUDirectRDMA(GPUDirect{Module: new(true), Disabled: []string{"mlx5_0"}, NCCL: "2.27.1"}), "fail not reported")
@@ -249,4 +249,25 @@ func TestClockPowerAndHeatOfAGPU(t *testing.T) {
 		{"another model is not a peer", node(low, low, limited("L4", 690), limited("L4", 400)), "warn: !690 | warn | pass | warn: !500"},
 	})
 	expectEvidence(t, all, "1200", "500", "88", "MIG")
+}
+
+func TestSlowdownsOfAnIdleGPU(t *testing.T) {
+	gpu := func(busyPct, celsius int, reasons ...record.Throttle) []record.GPU {
+		return []record.GPU{{UtilisationPct: &busyPct, TemperatureC: &celsius, Throttle: reasons}}
+	}
+	live := func(gpus []record.GPU) []record.Finding { return GPUClocks(gpus, "", "")[:1] }
+	saved := func(gpus []record.GPU) []record.Finding { return SavedGPUClocks(gpus, "", "")[:1] }
+	const heat, bare = record.ThrottleHeat, record.ThrottleHardware
+	checkRules(t, "gpu-throttle", []ruleCase{
+		{"cool and idle", live(gpu(49, 59, heat)), "warn: 59 °C, busy, cooling"},
+		{"warm", live(gpu(0, 60, heat)), "fail"},
+		{"busy", live(gpu(50, 30, heat)), "fail"},
+		{"with the power brake", live(gpu(0, 30, heat, record.ThrottlePowerBrake)), "fail"},
+		{"with the hardware's protection", live(gpu(0, 30, heat, record.ThrottleHardwareHeat)), "fail"},
+		{"with a hardware slowdown", live(gpu(0, 30, heat, bare)), "fail"},
+		{"a bare slowdown that has lasted", live(gpu(0, 30, bare)), "fail"},
+		{"one reading of it", saved(gpu(0, 30, bare)), "warn: clocks change, busy"},
+		{"one reading under load", saved(gpu(50, 30, bare)), "fail"},
+		{"one reading with a cause", saved(gpu(0, 30, bare, record.ThrottlePowerBrake)), "fail"},
+	})
 }

@@ -32,8 +32,7 @@ func NVLinks(gpus []record.GPU, from Origin, node string, truncated map[int]bool
 		return []record.Finding{{ID: findingid.GPUNVLink, Node: node, Subject: "all GPUs", Verdict: record.Fail,
 			Got: fmt.Sprintf("every NVLink of %d GPUs is inactive", total), Want: "links up" + hardware.IfUnlisted(gpus[0].Name),
 			Evidence: []record.Evidence{from.evidence("link state", "inactive on all")},
-			Remedy: "start the fabric manager (systemctl status nvidia-fabricmanager, same version as the driver); " +
-				"faulty GPUs would not lose all links at once"}}
+			Remedy:   hardware.GPUOf(gpus[0].Name).FabricRemedy() + "; faulty GPUs would not lose all links at once"}}
 	}
 	var out []record.Finding
 	for _, g := range gpus {
@@ -88,6 +87,8 @@ func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp
 	case n < wired && n+unread >= wired && slow == "":
 		f.Verdict, f.Want = record.Unknown, fmt.Sprintf("%d links (%s)", wired, g.Name)
 		f.Got += fmt.Sprintf("; the state of %d could not be read", unread)
+	case unread == len(g.NVLinks):
+		f.Verdict, f.Got = record.Unknown, fmt.Sprintf("the state of its %d links could not be read", unread)
 	case n == 0 && model.IsCard():
 		f.Verdict, f.Want = record.Warn, fmt.Sprintf("links (%s), if bridges are installed", g.Name)
 		if wired > 0 {
@@ -101,7 +102,7 @@ func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp
 			f.Got += "; slow: " + slow
 		}
 		f.Remedy = "reset the GPU, then reboot the node; if the links stay down, the GPU, " +
-			"its baseboard or the remote switch (nvidia-smi nvlink -R) is faulty"
+			"its baseboard or the remote switch (nvidia-smi nvlink -R) is faulty; just after a boot, first repeat the check"
 	case slow != "":
 		f.Verdict, f.Want = record.Fail, formatNumber(gbps)+" GB/s each ("+g.Name+")"
 		f.Remedy = "reset the GPU, then reboot the node; then check the baseboard"
@@ -146,18 +147,20 @@ func slowLinks(g record.GPU, model hardware.GPU) (list string, want float64) {
 	return joinNames(slow), want
 }
 
-// IMEX judges whether processes can use NVLink to other nodes. It applies to GPUs that are attached by NVLink-C2C
-// and registered with a fabric, because those belong to a rack's NVLink domain.
+// IMEX judges whether processes have the channel that NVLink to other nodes needs (NCCL's src/mnnvl.cc). It applies to GPUs that are
+// attached by NVLink-C2C and registered with a fabric, because those belong to a rack's NVLink domain. An idle Kubernetes node
+// rightly has no channel, so that only warns.
 func IMEX(gpus []record.GPU, channel bool, from Origin) []record.Finding {
 	for _, g := range gpus {
 		if g.C2C == nil || !*g.C2C || g.Fabric == nil || !g.Fabric.Ready() {
 			continue
 		}
 		f := record.Finding{ID: findingid.GPUFabric, Subject: "IMEX channel", Verdict: record.Pass,
-			Got:      "present: memory can be shared over NVLink with other nodes of the domain",
+			Got:      "present; the IMEX domain was not tested",
 			Evidence: []record.Evidence{from.evidence("", channel)}}
 		if !channel {
-			f.Verdict, f.Got, f.Want = record.Warn, "missing: NVLink cannot reach other nodes, so NCCL uses the network", "channel0"
+			f.Verdict, f.Want = record.Warn, "channel0"
+			f.Got = "missing: NCCL 2.25 or later aborts between trays, unless NCCL_MNNVL_ENABLE=0"
 			f.Remedy = "start nvidia-imex and have the driver create the channel (NVreg_CreateImexChannel0=1, or nvidia-modprobe); " +
 				"in containers use --device=/dev/nvidia-caps-imex-channels/channel0, or in Kubernetes the claim of a ComputeDomain"
 		}
@@ -206,17 +209,17 @@ func Fabric(gpus []record.GPU, from Origin, node string) []record.Finding {
 			f.Verdict, f.Got = record.NA, "no NVSwitch fabric"
 		case g.Fabric.Ready():
 			judgeFabricHealth(&f, g.Fabric.HealthMask, from)
-		case g.Fabric.State == record.FabricInProgress:
-			f.Verdict, f.Want = record.Fail, "completed"
-			f.Remedy = "wait a minute; if it persists, check the fabric manager's log (nvidia-fabricmanager)"
+		case record.IsRegistering(g):
+			f.Verdict, f.Want, f.State, f.Remedy = record.Fail, "completed", record.Registering, record.RegisteringRemedy(g)
 		case g.Fabric.State == record.FabricCompleted:
 			f.Verdict, f.Want = record.Fail, "completed without an error"
 			f.Got = "completed with an error: " + string(g.Fabric.Status)
-			f.Remedy = "check the fabric manager's log (nvidia-fabricmanager) and the kernel log (SXid), then reset the GPUs and NVSwitches"
-		default:
+			f.Remedy = "read the fabric manager's log and the kernel log (Xid, SXid), then reset the GPUs and NVSwitches"
+		case g.Fabric.State == record.FabricNotStarted:
 			f.Verdict, f.Want = record.Fail, "completed"
-			f.Remedy = "start the fabric manager that matches the driver version (systemctl status nvidia-fabricmanager), " +
-				"then reset the GPUs"
+			f.Remedy = hardware.GPUOf(g.Name).FabricRemedy() + ", then reset the GPUs"
+		default: // an error in place of the state, or a state of a later driver
+			f.Verdict, f.Want = record.Unknown, "completed"
 		}
 		out = append(out, f)
 	}

@@ -50,6 +50,7 @@ func TestNVLinksAgainstModelAndPeers(t *testing.T) {
 		{"a link is down in a short list", of(gpu("H200", 5, 1)), "fail"},
 		{"a short list", of(gpu("H200", 5, 0)), "unknown: 5, nvidia-smi"},
 		{"links without a state are not down", of(stateless, stateless), "unknown | unknown"},
+		{"nor are they up", of(record.GPU{Name: "new", NVLinks: stateless.NVLinks}), "unknown: could not be read"},
 		{"fewer than a peer", of(gpu("new", 4, 0), gpu("new", 3, 1), gpu("new", 2, 0)), "pass | fail: 3, 3, 4 | pass"},
 		{"an unknown model without peers", of(gpu("new", 0, 1)), "unknown: all"},
 		{"an unlisted model", of(gpu("new", 4, 0), gpu("new", 3, 1), gpu("H800", 8, 0)), "pass: unlisted | fail: unlisted | pass: !unlisted"},
@@ -73,11 +74,13 @@ func TestRegistrationWithTheFabric(t *testing.T) {
 	checkRules(t, "gpu-fabric", []ruleCase{
 		{"no fabric", in(record.FabricNone, ""), "n/a"},
 		{"registered", in(record.FabricCompleted, record.FabricOK), "pass"},
-		{"in progress", in(record.FabricInProgress, ""), "fail: wait"},
+		{"in progress", in(record.FabricInProgress, ""), "fail: repeat the check"},
 		{"refused", in(record.FabricCompleted, "timeout"), "fail: timeout, SXid"},
-		{"not started", in(record.FabricNotStarted, ""), "fail: systemctl"},
+		{"not started", in(record.FabricNotStarted, ""), "fail: fabric manager, reset"},
+		{"a state that was not read", in("unknown_error", ""), "unknown"},
 		{"no IMEX without C2C", IMEX([]record.GPU{{Fabric: ready}, {Fabric: ready, C2C: new(false)}}, false, ""), ""},
-		{"one channel for all GPUs", IMEX([]record.GPU{{}, rack, rack}, false, ""), "warn: nvidia-imex"},
+		{"one channel for all GPUs", IMEX([]record.GPU{{}, rack, rack}, false, ""), "warn: 2.25, aborts, NCCL_MNNVL_ENABLE=0, nvidia-imex, !uses the network"},
+		{"a channel proves nothing", IMEX([]record.GPU{rack}, true, ""), "pass: domain was not tested, !can be shared"},
 	})
 	expectGPU3(t, in(record.FabricNone, ""), "a")
 	expectEvidence(t, in(record.FabricCompleted, "timeout"), "completed timeout")

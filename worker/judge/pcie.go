@@ -66,7 +66,8 @@ func formatLink(speed float64, width int) string {
 }
 
 // PCIeLinks judges the PCIe links of NICs, GPUs and their upstream bridges. The expected speed and width are the lower
-// of the two ends' maxima. An idle GPU lowers the speed of its own link to save power; a NIC or switch does not.
+// of the two ends' maxima. The speed and width of an idle GPU's own link may be reduced (nvidia-smi(1)); those of a NIC or
+// switch are not.
 func PCIeLinks(devices []PCI) []record.Finding {
 	by := map[string]PCI{}
 	for _, d := range devices {
@@ -125,15 +126,19 @@ type slowness int
 const (
 	slowIsFault slowness = iota
 	slowSavesPower
-	slowUnlikePeers // idle GPUs of the same model are faster
+	slowOnIdleCard  // it saves power, and may also use fewer lanes for that
+	slowUnlikeMost  // the same may hold for a GPU of unknown form, but most idle ones of its model are faster
+	slowUnlikePeers // idle modules of the same model are faster
 	slowUnlikeSXM   // idle modules keep their speed (NVIDIA/k8s-test-infra has captures of A100, H100 and B200)
 )
 
-// slownessOf explains a slow link of a GPU. Cards change their speed with every use, so most of their peers must be
-// known to be idle and faster.
+// slownessOf explains a slow link of a GPU. Cards change their speed with every use, so they are judged only under load.
 func slownessOf(gpu PCI, devices []PCI) slowness {
 	if gpu.Busy != nil && *gpu.Busy {
 		return slowIsFault
+	}
+	if hardware.GPUOf(gpu.Name).IsCard() {
+		return slowOnIdleCard
 	}
 	module, peers, faster := hardware.GPUOf(gpu.Name).IsModule(), 0, 0
 	for _, d := range devices {
@@ -146,10 +151,12 @@ func slownessOf(gpu PCI, devices []PCI) slowness {
 		}
 	}
 	switch {
-	case module && faster > 0, 2*faster > peers:
+	case module && faster > 0:
 		return slowUnlikePeers
 	case module:
 		return slowUnlikeSXM
+	case 2*faster > peers:
+		return slowUnlikeMost
 	}
 	return slowSavesPower
 }
@@ -198,21 +205,11 @@ func linkFinding(d, above PCI, why slowness) record.Finding {
 		f.Got += d.usableRate()
 		f.Remedy = "reseat the card and its riser, and check the slot's wiring and its bifurcation in the BIOS; " +
 			"the cable and fabric are not the cause"
-	case slow && why == slowUnlikeSXM:
-		f.Verdict = record.Warn
-		f.Got += ": this model usually keeps its link speed when it is idle"
-		f.Remedy = "read current_link_speed again while the GPU is busy"
-	case slow && why == slowSavesPower:
-		f.Verdict = record.Unknown
-		f.Got += ": an idle GPU lowers its link speed to save power"
-		f.Remedy = "read current_link_speed again while the GPU is busy"
-	case slow:
-		f.Verdict = record.Fail
-		f.Got += d.usableRate()
-		if why == slowUnlikePeers {
-			f.Got += "; idle GPUs of the same model are faster"
+		if why == slowOnIdleCard {
+			deferToLoad(&f, "but an idle card may use fewer lanes")
 		}
-		f.Remedy = "reseat the card and its riser, and check the slot's speed in the BIOS; the cable and fabric are not the cause"
+	case slow:
+		judgeSlowLink(&f, d, why)
 	case slot && d.Kind == NIC && d.PortGbps > 0 && hardware.PCIeGbps(d.Speed, d.Width) < d.PortGbps:
 		f.Verdict = record.Warn
 		f.Got += d.usableRate()
@@ -223,6 +220,26 @@ func linkFinding(d, above PCI, why slowness) record.Finding {
 		f.Want = ""
 	}
 	return f
+}
+
+// judgeSlowLink judges a link that has all its lanes, but runs below its highest speed.
+func judgeSlowLink(f *record.Finding, d PCI, why slowness) {
+	const unlikePeers = "idle GPUs of the same model are faster"
+	f.Remedy = "read current_link_speed again while the GPU is busy"
+	switch why {
+	case slowUnlikeSXM:
+		f.Verdict, f.Got = record.Warn, f.Got+": this model usually keeps its link speed when it is idle"
+	case slowUnlikeMost:
+		f.Verdict, f.Got = record.Warn, f.Got+": "+unlikePeers
+	case slowSavesPower, slowOnIdleCard:
+		f.Verdict, f.Got = record.Unknown, f.Got+": an idle GPU lowers its link speed to save power"
+	default:
+		f.Verdict, f.Got = record.Fail, f.Got+d.usableRate()
+		if why == slowUnlikePeers {
+			f.Got += "; " + unlikePeers
+		}
+		f.Remedy = "reseat the card and its riser, and check the slot's speed in the BIOS; the cable and fabric are not the cause"
+	}
 }
 
 // usableRate returns a clause on what the link carries, or "" if that is unknown.

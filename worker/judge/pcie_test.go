@@ -110,7 +110,7 @@ func TestSlowLinkOfAnIdleGPU(t *testing.T) {
 		want       string
 	}{
 		{module, 1, false, "fail are faster"}, {module, 3, false, "fail"}, {module, 4, false, "warn keeps its link speed"},
-		{card, 1, false, "fail"}, {card, 1, true, "unknown"}, {card, 3, false, "unknown"}, {card, 4, false, "unknown"},
+		{card, 1, false, "unknown"}, {card, 1, true, "unknown"}, {card, 3, false, "unknown"}, {card, 4, false, "unknown"},
 		{"NVIDIA GB200", 1, false, "warn assumed"},
 	} {
 		var gpus []PCI
@@ -156,6 +156,9 @@ func TestLinkOfACardInASlot(t *testing.T) {
 	slowGPU := func(model string, busy *bool) []record.Finding {
 		return of(func(_, c *PCI) { c.Kind, c.Name, c.Busy, c.Speed = GPU, model, busy, 16 })
 	}
+	narrowGPU := func(model string, busy *bool) []record.Finding {
+		return of(func(_, c *PCI) { c.Kind, c.Name, c.Busy, c.Width = GPU, model, busy, 8 })
+	}
 	gen4 := of(func(s, c *PCI) { s.MaxSpeed, c.Speed = 16, 16 })
 	checkRules(t, "pcie-link", []ruleCase{
 		{"at its maximum", of(func(_, c *PCI) { c.PortGbps = 800 }), "pass: 32 GT/s x16, 32 GT/s x16, !r0"},
@@ -176,6 +179,9 @@ func TestLinkOfACardInASlot(t *testing.T) {
 		{"slow without a highest width", of(func(_, c *PCI) { c.MaxWidth, c.Speed = 0, 16 }), "fail"},
 		{"a busy GPU", slowGPU("L4", new(true)), "fail: !idle"},
 		{"an idle card", slowGPU("L4", new(false)), "unknown: power, busy"},
+		{"an idle card on fewer lanes", narrowGPU("L4", new(false)), "warn: x8, idle, busy, reseat"},
+		{"a busy card on fewer lanes", narrowGPU("L4", new(true)), "fail: x8, !idle"},
+		{"an idle module on fewer lanes", narrowGPU("H200", new(false)), "fail: x8, !idle"},
 		{"a module at full speed", of(func(_, c *PCI) { c.Kind, c.Name = GPU, "H200" }), "pass"},
 		{"an idle module", slowGPU("H200", nil), "warn: idle"},
 		{"a GPU on C2C", slowGPU("GB200", new(true)), "warn: C2C"},
@@ -221,9 +227,9 @@ func TestEachLinkOfATreeIsJudgedOnce(t *testing.T) {
 	slow, fast := idle("g0", 2.5), idle("g1", 32)
 	module := func(d PCI, busy bool) PCI { return changed(d, func(d *PCI) { d.Name, d.Busy = "H200", &busy }) }
 	checkRules(t, "pcie-link", []ruleCase{
-		{"an idle peer is faster", of(slow, fast), "fail: same model | pass"},
+		{"an idle peer is faster", of(slow, fast), "warn: same model | pass"},
 		{"another node is not a peer", of(slow, remote(fast)), "unknown | pass"},
-		{"nor is a NIC", of(slow, nic("n"), fast), "fail | pass | pass"},
+		{"nor is a NIC", of(slow, nic("n"), fast), "warn | pass | pass"},
 		{"nor a busy module", of(module(slow, false), module(fast, true)), "warn | pass"},
 	})
 }

@@ -64,9 +64,12 @@ const (
 	physErrorRecovery
 )
 
+// PortArmed is the state of a port that the subnet manager is about to activate.
+const PortArmed = "ARMED"
+
 // Names of the logical and physical port states.
 var (
-	stateNames     = []string{"unknown", record.PortDown, record.PortInit, "ARMED", "ACTIVE", "ACTIVE_DEFER"}
+	stateNames     = []string{"unknown", record.PortDown, record.PortInit, PortArmed, "ACTIVE", "ACTIVE_DEFER"}
 	physStateNames = []string{"unknown", "Sleep", "Polling", "Disabled", "PortConfigurationTraining",
 		"LinkUp", "LinkErrorRecovery", "Phy Test"}
 )
@@ -92,8 +95,7 @@ func (p Port) lacksLID() bool { return p.LID != nil && (*p.LID == 0 || *p.LID ==
 
 // DataPortStates judges the physical and logical state of ports that are known to carry data, and of their bonds' members.
 func DataPortStates(ports []Port) (out []record.Finding) {
-	unplugged := len(slices.DeleteFunc(slices.Clone(ports), Port.hasPeer))
-	mayBeDesign := 2*unplugged >= len(ports) && unplugged < len(ports) // as with four of eight NICs cabled
+	mayBeDesign := mayBeUncabled(ports)
 	for _, p := range ports {
 		f := stateFinding(p)
 		if f.Verdict == record.Fail && !p.hasPeer() && mayBeDesign {
@@ -102,6 +104,20 @@ func DataPortStates(ports []Port) (out []record.Finding) {
 		out = append(append(out, f), memberStates(p)...)
 	}
 	return out
+}
+
+// mayBeUncabled reports whether the ports without a link may be so by design, as with four of eight NICs cabled.
+func mayBeUncabled(ports []Port) bool {
+	unplugged := len(slices.DeleteFunc(slices.Clone(ports), Port.hasPeer))
+	return 2*unplugged >= len(ports) && unplugged < len(ports)
+}
+
+// WithoutUncabled returns the data ports without those that may be uncabled by design.
+func WithoutUncabled(ports []Port) []Port {
+	if !mayBeUncabled(ports) {
+		return ports
+	}
+	return slices.DeleteFunc(slices.Clone(ports), func(p Port) bool { return !p.hasPeer() && p.Phys != physTraining })
 }
 
 // hasPeer reports whether the port's link is up, so that it is in use.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"busbw/collectives/ncclenv"
 	"busbw/rdma"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
@@ -268,7 +269,7 @@ func TestGIDs(t *testing.T) {
 	ipv6 := table(-1, entries[0], entries[1], gid(2, "fd00::1", v1), gid(3, "fd00::1", v2))
 	expect(t, "only IPv6", GIDTable(ipv6), "pass index 3", "warn NCCL_IB_ADDR_FAMILY=AF_INET6")
 	values := map[string]string{"NCCL_IB_ADDR_FAMILY": "AF_INET6"}
-	ipv6.Setting = func(name string) string { return values[name] }
+	ipv6.Setting = func(v ncclenv.Checked) string { return values[v.Name()] }
 	expect(t, "only IPv6, corrected", GIDTable(ipv6), "pass index 3")
 	values["NCCL_IB_ADDR_RANGE"] = "fd01::/64"
 	expect(t, "range without an address", GIDTable(ipv6), "pass index 3", "warn NCCL_IB_GID_INDEX=3")

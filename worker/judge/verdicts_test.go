@@ -56,7 +56,7 @@ func TestVerdictsOfAPCIeChain(t *testing.T) {
 	}
 }
 
-// The slow link of an idle card fails only if most cards of its model are idle and faster.
+// The slow link of an idle GPU fails only for a module. If its form is unknown, it warns if most of its model are idle and faster.
 func TestVerdictsOfASlowGPULink(t *testing.T) {
 	beside := func(model string, peers ...PCI) []record.Finding {
 		all := append([]PCI{{Name: model, Speed: 2.5}}, peers...)
@@ -65,9 +65,9 @@ func TestVerdictsOfASlowGPULink(t *testing.T) {
 		}
 		return PCIeLinks(all)[:1]
 	}
-	const card, module = "H100 PCIe", "H200"
+	const card, module = "H20", "H200"
 	idle, busy := PCI{Name: card, Speed: 32, Busy: new(false)}, PCI{Name: card, Speed: 32, Busy: new(true)}
-	expectVerdicts(t, "f u f u", beside(card, idle), beside(card, idle, busy), beside(card, idle, idle, busy), beside("L4", idle))
+	expectVerdicts(t, "w u w u", beside(card, idle), beside(card, idle, busy), beside(card, idle, idle, busy), beside("L4", idle))
 	expectVerdicts(t, "u w", beside(card, PCI{Name: card, Speed: 32}), beside("A800-SXM4"))
 	slow := PCI{Name: module, Speed: 2.5}
 	expectVerdicts(t, "w f", beside(module, slow), beside(module, slow, PCI{Name: module, Speed: 32}))
@@ -121,7 +121,7 @@ func TestVerdictsOfGPUStates(t *testing.T) {
 	expectVerdicts(t, "un upp uww", clocks(record.GPU{}), clocks(record.GPU{Persistence: new(true), ProcessIDs: []int{}}),
 		clocks(record.GPU{Persistence: new(false), ProcessIDs: []int{1}}))
 	var racks []record.GPU
-	for _, f := range []*record.Fabric{nil, {State: record.FabricNone}, {State: record.FabricInProgress}, {State: "not started"},
+	for _, f := range []*record.Fabric{nil, {State: record.FabricNone}, {State: record.FabricInProgress}, {State: record.FabricNotStarted},
 		{State: record.FabricCompleted, Status: "timeout"}, {State: record.FabricCompleted}} {
 		racks = append(racks, record.GPU{Fabric: f, C2C: new(true)})
 	}
@@ -246,7 +246,7 @@ func TestVerdictsOfGPUDirect(t *testing.T) {
 	for want, cases := range map[string][]GPUDirect{
 		"p": {{Proved: yes, Module: no}, {Used: true, Staged: true}},
 		"w": {{Staged: true}, {Module: yes, Registered: no, DMABuf: yes}},
-		"f": {{Proved: no}, {Obstacle: CUDAFailed}, {Module: no}, {Module: yes, Registered: no},
+		"f": {{Proved: no}, {Obstacle: CUDAFailed}, {Module: no, DMABuf: no}, {Module: yes, Registered: no, Staged: true},
 			{Used: true, Staged: true, Disabled: []string{"x"}}},
 		"u": {{Obstacle: NoCUDA, Module: no}, {Obstacle: PortNotOpened, Module: no}, {Module: yes}, {Module: no, Registered: yes},
 			{Module: no, DMABuf: yes, Staged: true}, {Registered: no, Staged: true}},

@@ -92,7 +92,7 @@ func (n *Node) Topology() record.Topology { return n.TopologyWith(nil) }
 // TopologyWith is like Topology, with NCCL variables that override those in the node's files.
 func (n *Node) TopologyWith(settings map[string]string) record.Topology {
 	t := topo.Read(n.Name, n.Root, n.GPUs, n.NoGPUs)
-	topo.SetRoles(&t, n.Root, n.NCCLValue(settings, ncclenv.HCAName))
+	topo.SetRoles(&t, n.Root, n.NCCLValue(settings, ncclenv.CheckedHCA))
 	gpus := sliceutil.Map(n.GPUs, func(g record.GPU) string { return g.Name })
 	t.Inventory = Inventory(n.Root, gpus)
 	identify(n.Root, &t)
@@ -283,6 +283,19 @@ func CUDADevices() ([]gpu.Info, string) {
 		return nil, err.Error()
 	}
 	return infos, ""
+}
+
+// CUDAVerb is the argument that makes a runner call PrintCUDA.
+const CUDAVerb = "cuda"
+
+// PrintCUDA prints the number of GPUs that the CUDA driver lists. It runs in its own process.
+func PrintCUDA(out io.Writer) error {
+	_, infos, err := gpu.OpenAndList()
+	if err != nil && !errors.Is(err, gpu.ErrNoDevice) {
+		return err
+	}
+	_, err = fmt.Fprintln(out, len(infos))
+	return err
 }
 
 // LineRate returns the speed of an interface in GB/s, converted from the Mbit/s of /sys/class/net/*/speed

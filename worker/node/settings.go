@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/collectives/ncclenv"
 	"busbw/rdma"
 )
 
@@ -11,7 +12,8 @@ import (
 func NCCLFiles() []string { return []string{"etc/nccl.conf", "root/.nccl.conf"} }
 
 // NCCLValue returns the value of a variable for NCCL on this node, or "". settings override the node's files.
-func (n *Node) NCCLValue(settings map[string]string, name string) string {
+func (n *Node) NCCLValue(settings map[string]string, variable ncclenv.Checked) string {
+	name := variable.Name()
 	if value, set := settings[name]; set {
 		return value
 	}

@@ -211,6 +211,7 @@ func TestMomentaryStates(t *testing.T) {
 		"3.first_throttle=72":  findingid.GPUThrottle, // with heat
 		"3.first_throttle=136": findingid.GPUThrottle, // with the power brake
 		"registration_ms=5000": "",
+		"3.training_ms=5000":   "",
 	} {
 		t.Run(setting, func(t *testing.T) {
 			t.Parallel()

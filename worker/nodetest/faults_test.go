@@ -130,7 +130,7 @@ func faults() []fault {
 				port("mlx5_4", "gids/"+row, "0000:0000:0000:0000:0000:0000:0000:0000")(m)
 			}
 		}, check: "rdma-gid", part: `mlx5_4\b`, remedy: "address"},
-		{on: "hgx-b200", name: "registration with the fabric stuck", plant: nvmlSettings("7.fabric=2"), check: "gpu-fabric", part: `GPU 7\b`, remedy: "fabric manager"},
+		{on: "hgx-b200", name: "registration with the fabric stuck", plant: nvmlSettings("7.fabric=2"), check: "gpu-fabric", part: `GPU 7\b`, remedy: "repeat the check"},
 		{on: "hgx-b200", name: "an NVLink 5 that failed",
 			plant: kernelLogLine(strings.Repeat("NVRM: Xid (PCI:0000:5d:00): 145, RLW_REMAP Fatal XC0 i0 Link 3 (0x00000001)\n", 2)), check: "gpu-xid", part: `5d:00`, remedy: "reset"},
 		{on: "gb200-nvl72", name: "no IMEX channel", plant: func(m *Machine) { m.Remove("dev/nvidia-caps-imex-channels") }, check: "gpu-fabric", part: `IMEX`, remedy: "nvidia-imex"},

@@ -184,7 +184,7 @@ func selftestFaults() []selftestFault {
 	}
 	noGPUDirect := func(m *Machine) { m.SetGPUDirect(NoGPUDirect) }
 	return []selftestFault{
-		{name: "driver fails", cuda: "FAKECUDA_FAIL=cuInit:1:802", statuses: "Fssspsssp", cause: "fabricmanager"},
+		{name: "driver fails", cuda: "FAKECUDA_FAIL=cuInit:1:802", statuses: "Fssspsssp", cause: "fabric manager"},
 		{name: "driver finds no GPU", cuda: "FAKECUDA_FAIL=cuInit:1:100", statuses: "Fssspsssp", cause: "8 NVIDIA GPUs on the PCI bus"},
 		{name: "driver hangs", cuda: "FAKECUDA_FAIL=cuInit:1:-1", statuses: "Fssspsssp", cause: hang, inLog: "gpu_init"},
 		{name: "driver crashes", cuda: "FAKECUDA_FAIL=cuMemAlloc_v2:1:-2", statuses: "Fssspsssp", cause: crash, inLog: "gpu_alloc"},

@@ -52,7 +52,7 @@ func (r *runner) open(b launch.OpenBody) (any, error) {
 	if b.GPUs {
 		reply.GPUs = r.findGPUs()
 	}
-	reply.Files, reply.Inventory = r.spec.Files, r.inventory()
+	reply.Files, reply.Inventory, reply.CPUQuota = r.spec.Files, r.inventory(), host.CPUQuota(r.root)
 	reply.RDMA, err = r.openRails(b.Rails, b.MaxPorts)
 	if errors.Is(err, rdma.ErrSetting) && b.OnlyBarriers && len(b.Rails) == 0 { // NCCL may still accept the setting
 		reply.RDMA.None, err = err.Error(), nil

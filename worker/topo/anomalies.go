@@ -57,8 +57,7 @@ func linkAnomalies(gpus []record.GPU) (out []string) {
 		return nil // no bridges are installed, which is a valid configuration
 	}
 	if have && !upAny {
-		return []string{"no NVLink of any GPU is up: " +
-			"on a machine with NVSwitches, the fabric manager is stopped or has failed (systemctl status nvidia-fabricmanager)"}
+		return []string{"no NVLink of any GPU is up: with NVSwitches, " + hardware.GPUOf(gpus[0].Name).FabricRemedy()}
 	}
 	for i, g := range gpus {
 		if len(g.NVLinks) == 0 { // it has none, or does not report them
@@ -116,7 +115,7 @@ func fabricAnomalies(gpus []record.GPU) (out []string) {
 			continue
 		case f.State != record.FabricCompleted:
 			out = append(out, fmt.Sprintf("GPU%d: its registration with the NVSwitch fabric is %q, not completed: "+
-				"NVLink cannot be used (is nvidia-fabricmanager running?)", i, f.State))
+				"NVLink cannot be used; if that persists, %s", i, f.State, hardware.GPUOf(g.Name).FabricRemedy()))
 		case !f.Ready():
 			out = append(out, fmt.Sprintf("GPU%d: its registration with the NVSwitch fabric failed: %s", i, f.Status))
 		case f.CliqueID != nil:

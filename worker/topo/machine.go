@@ -24,11 +24,6 @@ type Machine struct {
 	allHCAs []rdma.HCA // the hidden ones too
 }
 
-// IsGuest reports whether a machine is virtual.
-func IsGuest(root fs.FS) bool {
-	return strings.Contains(rdma.ReadAttr(root, "proc", "cpuinfo"), " hypervisor")
-}
-
 // ReadMachine sorts the devices below root. gpus are those that the driver lists, and readHCAs is rdma.HCAs or
 // rdma.Devices.
 func ReadMachine(root fs.FS, gpus []record.GPU, readHCAs func(fs.FS) ([]rdma.HCA, error)) Machine {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/collectives/ncclenv"
 	"busbw/rdma"
 	"busbw/reports/lazyregexp"
 	"busbw/worker/capture/section"
@@ -126,7 +127,7 @@ func ParseGIDs(s section.Section) []judge.GIDs {
 		if !t.Ethernet || len(t.Rows) == 0 {
 			continue
 		}
-		t.Chosen, t.Setting = chosen, s.Setting
+		t.Chosen, t.Setting = chosen, func(v ncclenv.Checked) string { return s.Setting(v.Name()) }
 		out = append(out, *t)
 	}
 	return out

@@ -309,16 +309,7 @@ func joinWrapped(log []string) string {
 	return strings.Join(out, "\n")
 }
 
-// driverMessage matches a line of a GPU or NIC driver: bare, or as written by dmesg (also with -x or ISO
-// times), /dev/kmsg and syslog.
-var driverMessage = lazyregexp.New(`^mlx[45]_core \w{4}:|^NVRM: |^(?:(?:kern +:\w+ *: )?(?:\[[^\]]{1,30}\]` +
-	`|[\d-]+T[\d:]+,\S+) +|\d+,\d+,\d+,[^;]*;` +
-	`|.*? kernel:(?: \[[^\]]*\])? +)(?:mlx[45]_|NVRM:|nvidia|infiniband )`)
-
-var errorWords = lazyregexp.New(`(?i)NVRM:|\berr|fail|timeout|timed out|unable|cannot|can't|\bnot?\b|invalid|lost|warn|\bfault`)
-
-// checkKernelLog checks one host's saved kernel log. If it finds no failure, it reports the first unknown message
-// of a GPU or NIC driver that looks like an error, so that it is not overlooked.
+// checkKernelLog checks one host's saved kernel log.
 func checkKernelLog(s section.Section) (out []record.Finding) {
 	xids, others := ParseKernel(joinWrapped(s.Lines), s.Node, "kernel log")
 	if len(xids) > 0 {
@@ -327,25 +318,10 @@ func checkKernelLog(s section.Section) (out []record.Finding) {
 	for _, f := range others {
 		out = append(out, f.Finding)
 	}
-	if section.HasVerdict(out, record.Fail) {
-		return out
-	}
-	f := record.Finding{ID: findingid.KernelLog, Node: s.Node, Subject: "kernel log"}
-	for _, l := range s.Lines {
-		if !section.ContainsAny(l, []string{"mlx", "NVRM", "nvidia", "infiniband"}) || !driverMessage.MatchString(l) {
-			continue
-		}
-		f.Verdict, f.Got = record.Pass, "the GPU and NIC drivers report no known fault"
-		if !errorWords.MatchString(l) || section.ContainsAny(l, []string{"taint", "NVRM: loading", "NVRM: GPU at", "Serial Number"}) {
-			continue
-		}
-		if xids, known := ParseKernel(l, "", ""); len(xids)+len(known) == 0 && !restOfMismatch.MatchString(l) {
-			f.Verdict, f.Got = record.Unknown, "unrecognized driver message: "+section.Shorten(l)
-			return append(out, f)
-		}
-	}
-	if out == nil && f.Got != "" {
-		out = append(out, f)
+	out = append(out, UnknownMessages(s.Lines, s.Node)...)
+	if out == nil && slices.ContainsFunc(s.Lines, isDriverMessage) {
+		out = []record.Finding{{ID: findingid.KernelLog, Node: s.Node, Subject: "kernel log", Verdict: record.Pass,
+			Got: "the GPU and NIC drivers report no known fault"}}
 	}
 	return out
 }

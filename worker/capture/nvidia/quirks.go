@@ -39,7 +39,7 @@ func CheckExcerpts(s section.Section) []record.Finding {
 	}
 	var out []record.Finding
 	for _, f := range slices.Concat(judge.GPUFaults(gpus, "nvidia-smi", s.Node), judge.GPUMemory(gpus, "nvidia-smi", s.Node),
-		judge.GPUClocks(gpus, "nvidia-smi", s.Node)) {
+		judge.SavedGPUClocks(gpus, "nvidia-smi", s.Node)) {
 		if f.Verdict != record.Unknown && f.Verdict != record.NA {
 			f.Subject = strings.Replace(f.Subject, "GPU ", "GPU of block ", 1)
 			out = append(out, f)

@@ -55,7 +55,7 @@ func CheckSMI(s section.Section) []record.Finding {
 		out = append(out, judge.GPUs(gpus, "", s.Node)...)
 	}
 	out = slices.Concat(out, judge.PCIeLinks(slots), judge.ErrorCounters(judge.GPUCounters(gpus, "nvidia-smi", s.Node)))
-	health := slices.Concat(judge.GPUMemory(gpus, "nvidia-smi", s.Node), judge.GPUClocks(gpus, "nvidia-smi", s.Node),
+	health := slices.Concat(judge.GPUMemory(gpus, "nvidia-smi", s.Node), judge.SavedGPUClocks(gpus, "nvidia-smi", s.Node),
 		judge.GPULoad(gpus, "nvidia-smi", s.Node))
 	out = append(out, section.WithoutUnknown(health)...) // output without these lines is not a finding
 	return append(out, judge.Fabric(gpus, "nvidia-smi", s.Node)...)

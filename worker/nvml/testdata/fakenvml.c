@@ -16,7 +16,7 @@
  *   WHOLE  read values from fakenvml.conf beside the library: KEY=VALUE for all GPUs, INDEX.KEY=VALUE for one.
  *          The value "-" means not supported, and "!N" the error N. "first_throttle" replaces "throttle" in a GPU's first
  *          reading, and "registration_ms" is how long the fabric state is "in progress" after each start of the GPUs.
- *          These two need the driver's state (driver_state.h). */
+ *          "training_ms" is how long the links are inactive after it. These three need the driver's state (driver_state.h). */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <stdio.h>
@@ -192,7 +192,7 @@ nvmlReturn_t nvmlDeviceGetGpuFabricInfoV(nvmlDevice_t d, nvmlGpuFabricInfoV_t *f
 }
 nvmlReturn_t nvmlDeviceGetNvLinkState(nvmlDevice_t d, unsigned l, nvmlEnableState_t *s) {
     if ((int)l >= fact(d, "links", number("FAKE_LINKS", LINKS))) return NVML_ERROR_INVALID_ARGUMENT;
-    *s = !is_down(index_of(d), l);
+    *s = !is_down(index_of(d), l) && ms_since_start() >= fact(d, "training_ms", 0);
     return NVML_SUCCESS;
 }
 nvmlReturn_t nvmlDeviceGetNvLinkVersion(nvmlDevice_t d, unsigned l, unsigned *v) { *v = 7; return NVML_SUCCESS; } // as an H100's driver does; NVML_NVLINK_VERSION_4_0 is 6

@@ -1,0 +1,63 @@
+package logs
+
+import (
+	"slices"
+	"strings"
+
+	"busbw/reports/findingid"
+	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
+	"busbw/worker/capture/section"
+)
+
+// driverMessage matches a line of a GPU or NIC driver: bare, or as written by dmesg (also with -r, -x or ISO
+// times), /dev/kmsg and syslog.
+var driverMessage = lazyregexp.New(`^(?:<\d+>)?(?:mlx[45]_core \w{4}:|NVRM: )|^(?:(?:<\d+>|kern +:\w+ *: )?(?:(?:\[[^\]]{1,30}\]){1,2}` +
+	`|[\d-]+T[\d:]+,\S+) +|\d+,\d+,\d+,[^;]*;` +
+	`|(?:.*? )?kernel:(?: \[[^\]]*\])? +)(?:mlx[45]_|NVRM:|nvidia|infiniband )`)
+
+var errorWords = lazyregexp.New(`(?i)NVRM:|\berr|fail|timeout|timed out|unable|cannot|can't|\bnot?\b|invalid|lost|warn|\bfault`)
+
+// harmlessMessage matches the lines of a driver's start, and those that only accompany a known line.
+var harmlessMessage = lazyregexp.New(`taint|NVRM: loading|NVRM: GPU at|(?i:serial number)|NVRM: Persistence mode is deprecated` +
+	`|installed in this system|off the bus and is not|crash dump|nvidia-bug-report|kernel module is unloaded`)
+
+// numbers matches what differs between the repetitions of a message: times, addresses and counts.
+var numbers = lazyregexp.New(`[[:xdigit:]]*\d[[:xdigit:]x]*`)
+
+// driverName matches where the message begins, after the time and the host.
+var driverName = lazyregexp.New(`(?:mlx[45]_|NVRM:|nvidia|infiniband ).*`)
+
+func isDriverMessage(line string) bool {
+	return section.ContainsAny(line, []string{"mlx", "NVRM", "nvidia", "infiniband"}) && driverMessage.MatchString(line)
+}
+
+// maxUnknownMessages bounds the findings of UnknownMessages, because healthy nodes log such lines too.
+const maxUnknownMessages = 5
+
+// UnknownMessages returns the messages of GPU and NIC drivers that look like errors, but that ParseKernel does not know. They get no
+// verdict, and are shown because they may name the cause of a failure. Repetitions count once. Of too many, it returns the first
+// and the latest.
+func UnknownMessages(lines []string, node string) (out []record.Finding) {
+	seen := map[string]bool{}
+	for line := range section.SplitLines(joinWrapped(lines)) {
+		if !isDriverMessage(line) || !errorWords.MatchString(line) || harmlessMessage.MatchString(line) || restOfMismatch.MatchString(line) {
+			continue
+		}
+		message := numbers.ReplaceAllString(driverName.FindString(line), "")
+		if seen[message] {
+			continue
+		}
+		seen[message] = true
+		if xids, known := ParseKernel(line, "", ""); len(xids)+len(known) > 0 {
+			continue
+		}
+		if len(out) == maxUnknownMessages {
+			out = slices.Delete(out, 1, 2)
+		}
+		out = append(out, record.Finding{ID: findingid.KernelLog, Node: node, Subject: "kernel log", Verdict: record.Unknown,
+			Got:    "unrecognized driver message: " + section.Shorten(line),
+			Device: record.Device{PCI: strings.ToLower(pciAddress.FindString(line))}})
+	}
+	return out
+}
