@@ -41,6 +41,11 @@ func (p *problem) isSlowCopy() bool {
 	return p.finding.ID == findingid.GPUPeerCopy && isSpeed(&p.finding)
 }
 
+// missesLimitInNode reports whether p is a collective within one node that is slower than its limit.
+func (p *problem) missesLimitInNode() bool {
+	return p.finding.ID == findingid.Limit && isSpeed(&p.finding) && p.places[0].Class == record.GPUs
+}
+
 // isNearItsLimit reports whether p is only the warning that a device passes narrowly.
 func (p *problem) isNearItsLimit() bool {
 	m := p.finding.Measured
@@ -48,10 +53,10 @@ func (p *problem) isNearItsLimit() bool {
 	return p.finding.Verdict == record.Warn && p.test != nil && (p.test.keepsUp || reachesLimit)
 }
 
-// weight returns the verdict by which problems are ordered. A job on a GPU, or a slow pair whose faulty end is unknown,
-// is only a warning, but it makes tests fail.
+// weight returns the verdict by which problems are ordered. A job on a GPU, a slow pair whose faulty end is unknown, and
+// a loopback that passes slowly are not failures, but they make tests fail.
 func (p *problem) weight() record.Verdict {
-	if IsBusy(p.finding) || isOneOfTwo(p.culprit) {
+	if IsBusy(p.finding) || isOneOfTwo(p.culprit) || p.test.passesSlowly() {
 		return record.Fail
 	}
 	return p.finding.Verdict
@@ -192,6 +197,9 @@ func (in *Input) compareNodes(problems []*problem, others [][]record.Finding) {
 			key := collectiveKeyOf(&p.finding)
 			p.collective, p.likeBlocks = collectives[key], isAlike[key]
 		}
+		if p.missesLimitInNode() && sharing.setsApart(p.finding) && sharing.standsOut(&p.finding) {
+			p.finding.Remedy = in.index().onNCCL[p.finding.Node].remedy() // the node is in doubt, and not the profile
+		}
 	}
 }
 
@@ -247,7 +255,7 @@ func (in *Input) findFaults(nodes []string, others ...[]record.Finding) (all []*
 			f.add(p)
 			continue
 		}
-		if p.finding.Verdict == record.Unknown && !p.isUndecided() {
+		if p.finding.Verdict == record.Unknown && !p.isUndecided() || p.test.passesSlowly() {
 			continue
 		}
 		f = &fault{root: p, verdict: p.finding.Verdict}
@@ -321,7 +329,7 @@ func (in *Input) problemsOf(position map[string]int, others [][]record.Finding) 
 	}
 	known := map[identity]*problem{}
 	add := func(f *record.Finding, test *judgedDevice) {
-		if !isProblem(f) && (f.Verdict != record.Unknown || len(f.Nodes) == 0) {
+		if !isProblem(f) && !test.passesSlowly() && (f.Verdict != record.Unknown || len(f.Nodes) == 0) {
 			return
 		}
 		_, isOfNode := position[f.Node]

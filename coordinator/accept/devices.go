@@ -71,6 +71,7 @@ type judgedDevice struct {
 	gbps     float64
 	peerGBps float64 // the median of such devices
 	keepsUp  bool    // it does not stand out from enough of them
+	lags     bool    // it stands out from them, although its test may allow that much
 	finding  record.Finding
 	merged   bool // one finding stands for this and other results
 	hidden   bool // that finding is another result's
@@ -89,44 +90,80 @@ func judgeDevices(p *profile.Profile, results []record.Result) (out []judgedDevi
 		key := profile.DeviceTypeOf(r)
 		byPeerKey[key] = append(byPeerKey[key], r)
 	}
-	peers := map[profile.DeviceType]devicePeers{}
-	for key, rs := range byPeerKey {
-		peers[key] = newDevicePeers(rs)
-	}
+	peers, inGPU := map[comparison]devicePeers{}, portsMeasuredInGPU(results)
 	out = make([]judgedDevice, 0, len(tests))
 	for _, i := range tests {
 		r := &results[i]
-		alike := peers[profile.DeviceTypeOf(r)]
+		key := comparison{profile.DeviceTypeOf(r), r.Op == record.NICLoopback && !r.InGPU() && inGPU[testedDevice(r)]}
+		alike, known := peers[key]
+		if !known {
+			alike = newDevicePeers(byPeerKey[key.DeviceType], key.alsoInGPU)
+			peers[key] = alike
+		}
 		if f, ok := deviceFinding(p, r, alike); ok {
 			gbps := profile.DeviceGBps(r)
-			out = append(out, judgedDevice{index: i, result: r, gbps: gbps, peerGBps: alike.median, keepsUp: alike.includes(gbps), finding: f})
+			out = append(out, judgedDevice{index: i, result: r, gbps: gbps, peerGBps: alike.median,
+				keepsUp: alike.narrow.includes(gbps), lags: alike.lags(gbps), finding: f})
 		}
 	}
 	for _, pairs := range pairsByNode(out) {
 		compareNVLinkPairs(pairs)
 	}
 	for i := range out {
-		if d := &out[i]; isProblem(&d.finding) {
+		if d := &out[i]; isProblem(&d.finding) || d.lags {
 			_, d.finding.Related = devicesOf(d.result)
 		}
 	}
 	return out
 }
 
-// devicePeers are the results with the same DeviceType.
-type devicePeers struct {
-	peerGroup     // of those that were measured
-	total     int // including those that failed
+// A comparison is equal for the device tests that have the same peers and the same margin.
+type comparison struct {
+	profile.DeviceType
+	alsoInGPU bool // it is a loopback in host memory, and the port has a result in GPU memory too
 }
 
-func newDevicePeers(rs []*record.Result) devicePeers {
+// testedDevice returns the node and the label of a device test.
+func testedDevice(r *record.Result) nodeDevice {
+	return nodeDevice{r.Hosts[0], r.Config[record.DeviceName]}
+}
+
+// portsMeasuredInGPU returns the ports whose loopback in GPU memory gave a rate.
+func portsMeasuredInGPU(results []record.Result) map[nodeDevice]bool {
+	ports := map[nodeDevice]bool{}
+	for i := range results {
+		if r := &results[i]; r.Op == record.NICLoopback && r.InGPU() && len(r.Hosts) == 1 && profile.DeviceGBps(r) > 0 {
+			ports[testedDevice(r)] = true
+		}
+	}
+	return ports
+}
+
+// devicePeers are the results with the same DeviceType.
+type devicePeers struct {
+	peerGroup           // of those that were measured, with the margin of their test
+	narrow    peerGroup // the same, with the margin for a part that misses a limit
+	total     int       // including those that failed
+}
+
+// lags reports whether a rate is below the narrow margin, in a test that has a wider one. That fails no device, but it
+// locates a fault that the pair tests find.
+func (p devicePeers) lags(gbps float64) bool {
+	return p.fixedMargin && gbps > 0 && !p.narrow.includes(gbps) && straggler.PeerBandwidth.Slow(gbps, p.median)
+}
+
+func newDevicePeers(rs []*record.Result, alsoInGPU bool) devicePeers {
 	var gbps []float64
 	for _, r := range rs {
 		if v := profile.DeviceGBps(r); v > 0 {
 			gbps = append(gbps, v)
 		}
 	}
-	return devicePeers{peersInTest(rs[0], gbps), len(rs)}
+	peers := devicePeers{peerGroup: peersInTest(rs[0], gbps), narrow: newPeerGroup(gbps), total: len(rs)}
+	if alsoInGPU {
+		peers.peerGroup = steadyPeers(straggler.HostLoopback, rs[0], gbps)
+	}
+	return peers
 }
 
 // devicesOf returns the device of a test, and the GPU at its other end if there is one. Results of earlier releases

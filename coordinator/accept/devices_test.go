@@ -50,7 +50,8 @@ func TestDevices(t *testing.T) {
 		{"just above, without a warning band", p, []record.Result{hostToDeviceResult("n0", 3, 49)}, record.Pass, "Azure"},
 		{"just above", &banded, []record.Result{hostToDeviceResult("n0", 3, 49)}, record.Warn, "Azure"},
 		{"a slow GPU among fast ones, above the limit",
-			p, []record.Result{hostToDeviceResult("n0", 3, 51), hostToDeviceResult("n1", 0, 56), hostToDeviceResult("n1", 1, 56), hostToDeviceResult("n1", 2, 56), hostToDeviceResult("n1", 3, 56)}, record.Fail, "median of 5"},
+			p, []record.Result{hostToDeviceResult("n0", 3, 50), hostToDeviceResult("n1", 0, 56), hostToDeviceResult("n1", 1, 56),
+				hostToDeviceResult("n1", 2, 56), hostToDeviceResult("n1", 3, 56)}, record.Fail, "median of 5"},
 	} {
 		f := Devices(c.p, c.rs)
 		if len(f) != len(c.rs) || f[0].Verdict != c.verdict || !strings.Contains(f[0].Want, c.text) || f[0].Node != "n0" {

@@ -41,6 +41,7 @@ type diagnosis struct {
 	lineGBps          float64          // of its ports; 0 if unknown
 	overrides         []string         // NAME=VALUE of the variables that can keep NCCL from using NVLink
 	collective        *slowCollective  // the evidence about a collective whose parts are not slow
+	onNCCL            ncclRates        // of a node that is slower than its peers
 
 	cause      reason
 	confidence string
@@ -83,6 +84,8 @@ func (in *Input) explain(nodes []string, findings ...[]record.Finding) []*fault 
 				p.diagnosis = in.diagnoseDevice(p.test, f.checksOf(p, harmless), slowTypes[profile.DeviceTypeOf(p.test.result)])
 			case p == f.root && p.collective != nil:
 				p.diagnosis = p.collective.diagnosis()
+			case p == f.root && p.finding.ID == findingid.NodeSpeed:
+				p.diagnosis = in.diagnoseSlowNode(p.finding.Node)
 			case p == f.root:
 				p.diagnosis = in.diagnoseLimit(p)
 			}
@@ -204,6 +207,15 @@ func (in *Input) diagnoseDevice(test *judgedDevice, checks []record.Finding, slo
 	return d
 }
 
+// diagnoseSlowNode returns the diagnosis of a node whose collectives are slower than its peers', or nil.
+func (in *Input) diagnoseSlowNode(node string) *diagnosis {
+	rates := in.index().onNCCL[node]
+	if !rates.lacksOnlyNVLS() {
+		return nil
+	}
+	return &diagnosis{rule: slowOnNCCL, onNCCL: rates, cause: ringsAmongNVLS, confidence: medium}
+}
+
 // diagnoseLimit returns the diagnosis of a collective within a node that misses its limit, or nil.
 func (in *Input) diagnoseLimit(p *problem) *diagnosis {
 	m := &p.finding.Measured
@@ -244,21 +256,35 @@ func (in *Input) typical(w pairs.Direction) float64 {
 	return 0
 }
 
-// loopbackOf returns the loopback test of a culprit's port. It is nil if the culprit is not a single port, or was not
-// tested.
+// loopbackOf returns the loopback test of a culprit's port, or nil if it was not tested.
 func (in *Input) loopbackOf(c *pairs.Culprit) *judgedDevice {
 	rail := 0
 	if len(c.Rails) == 1 {
 		rail = c.Rails[0]
 	} else if len(c.Rails) > 1 || c.Kind != pairs.Port {
-		return nil
+		return in.loopbackOfSeveral(c)
 	}
-	tests, node, port := in.index().loopbacks, c.Nodes[0], in.portName(c.Nodes[0], rail)
-	test, inHost := tests[loopback{node, port, profile.InGPU(in.memory())}], tests[loopback{node, port, false}]
-	if test.outruns(c) && isProblem(&test.finding) && inHost.outruns(c) { // a slow GPU is then a second fault
+	node, port := c.Nodes[0], in.portName(c.Nodes[0], rail)
+	test, inHost := in.pairLoopback(node, port), in.index().loopbacks[loopback{node, port, false}]
+	if test.outruns(c) && test.isSlow() && inHost.outruns(c) { // a slow GPU is then a second fault
 		return inHost
 	}
 	return test
+}
+
+// loopbackOfSeveral returns a test that stands for the ports of a culprit, if all are as slow in loopback and that one
+// has passed nonetheless. Otherwise it returns nil: a failed loopback is a cause of its own.
+func (in *Input) loopbackOfSeveral(c *pairs.Culprit) (passed *judgedDevice) {
+	for rail, port := range in.index().ports[c.Nodes[0]] {
+		switch test := in.pairLoopback(c.Nodes[0], port); {
+		case c.Rails != nil && !slices.Contains(c.Rails, rail):
+		case !test.isAsSlowAs(c):
+			return nil
+		case !isProblem(&test.finding):
+			passed = test
+		}
+	}
+	return passed
 }
 
 // lineGBps returns the rate of the ports in the pair tests, or 0 if it is unknown. That of a profile is a minimum.

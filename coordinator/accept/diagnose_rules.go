@@ -25,6 +25,7 @@ const (
 	gpuLinks
 	noNVLink
 	missingNVLS
+	ringsAmongNVLS // the same, but shown by the node's peers and not by a limit
 	ncclOrFabric
 
 	portRate
@@ -100,15 +101,25 @@ func (d *judgedDevice) outruns(c *pairs.Culprit) bool {
 	return d != nil && d.gbps > minLoopbackHeadroom*c.GBps
 }
 
-// isHealthy reports whether a device has passed its test, or is as fast as its peers.
+// isHealthy reports whether a device has passed its test without lagging, or is as fast as its peers.
 func (d *judgedDevice) isHealthy() bool {
-	return d != nil && (d.finding.Verdict == record.Pass || d.keepsUp)
+	return d != nil && (d.finding.Verdict == record.Pass && !d.lags || d.keepsUp)
+}
+
+// isSlow reports whether a device has not passed its test, or lags.
+func (d *judgedDevice) isSlow() bool { return d != nil && (isProblem(&d.finding) || d.lags) }
+
+// isAsSlowAs reports whether a loopback test is slow enough to explain its port's pairs.
+func (d *judgedDevice) isAsSlowAs(c *pairs.Culprit) bool { return d.isSlow() && !d.outruns(c) }
+
+// passesSlowly reports whether d is a loopback in GPU memory that passes, but lags. It is never a cause. As a symptom, it
+// links a fault of the GPU to the port's slow pairs.
+func (d *judgedDevice) passesSlowly() bool {
+	return d != nil && d.lags && d.finding.Verdict == record.Pass && d.finding.ID == findingid.NICLoopback && d.result.InGPU()
 }
 
 // isSlowAlone reports whether a culprit's port is as slow in loopback, so that the cause is within the node.
-func (d *diagnosis) isSlowAlone() bool {
-	return d.test != nil && isProblem(&d.test.finding) && !d.test.outruns(d.culprit)
-}
+func (d *diagnosis) isSlowAlone() bool { return d.test.isAsSlowAs(d.culprit) }
 
 // isFastAlone reports whether a culprit's port is healthy in loopback, so that the cause is outside the node.
 func (d *diagnosis) isFastAlone() bool {

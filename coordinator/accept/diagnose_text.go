@@ -67,6 +67,8 @@ func (d *diagnosis) text() (cause, remedy string) {
 			"run again without the overrides, and check nvidia-smi topo -m inside the container"
 	case missingNVLS, ncclOrFabric:
 		return d.collective.text()
+	case ringsAmongNVLS:
+		return "NVLS (NVLink SHARP) is switched off or not working on this node: this is the rate of rings", d.onNCCL.remedy()
 	case portRate:
 		return "the port's rate or state: cable, module or firmware",
 			cmp.Or(d.check.Remedy, "swap the cable, then the module, then compare the firmware with a healthy node's")
@@ -136,6 +138,9 @@ func (d *diagnosis) measured() (out []string) {
 		return []string{fmt.Sprintf("%s GB/s within the node, expected %s: %.0f times too slow, while a faulty link costs at most half",
 			textfmt.PreciseRate(d.gbps), textfmt.PreciseRate(d.healthyGBps), d.healthyGBps/d.gbps)}
 	case slowOnNCCL:
+		if d.cause == ringsAmongNVLS {
+			return d.onNCCL.evidence()
+		}
 		return d.collective.evidence()
 	case slowPort:
 		got, typical := formatRates(8*d.gbps, 8*d.healthyGBps)
@@ -151,7 +156,7 @@ func (d *diagnosis) measured() (out []string) {
 // supporting states the further evidence for the cause.
 func (d *diagnosis) supporting() (out []string) {
 	if d.rule == slowPort && d.isSlowAlone() && d.cause != gpuDirectPath {
-		out = append(out, formatEvidence(d.test.finding))
+		out = append(out, d.test.evidence())
 	}
 	if d.check != nil {
 		out = append(out, formatEvidence(*d.check))
@@ -163,6 +168,15 @@ func (d *diagnosis) supporting() (out []string) {
 		out = append(out, setting+" is set")
 	}
 	return out
+}
+
+// evidence states that a device is slow in its own test. If it has passed, its limit would not show that.
+func (d *judgedDevice) evidence() string {
+	f := d.finding
+	if !isProblem(&f) {
+		f.Got, f.Want = fmt.Sprintf("%s, while such devices reach %s GB/s", f.Got, textfmt.PreciseRate(d.peerGBps)), ""
+	}
+	return formatEvidence(f)
 }
 
 // ruledOut states the causes that the evidence excludes.

@@ -18,7 +18,7 @@ func TestEachCauseNamesItsPart(t *testing.T) {
 		slotByRate: "Gen4 x8", tuning: "ACS", insideNode: "device", gpuLinks: "GPU links", noNVLink: "NVLink", missingNVLS: "NVLS",
 		ncclOrFabric: "fabric", portRate: "rate", cableWithErrors: "errors", cableWithLatency: "latency", cableByLoopback: "loopback",
 		receivingSide: "receiving", sendingSide: "sending", halfWidth: "half", quarterWidth: "quarter", oneMachine: "one machine",
-		tcpInsteadOfRDMA: "TCP", everySlot: "Gen4 x8", halfRateOnAll: "half", commonToAll: "all nodes",
+		tcpInsteadOfRDMA: "TCP", everySlot: "Gen4 x8", halfRateOnAll: "half", commonToAll: "all nodes", ringsAmongNVLS: "NVLS",
 	} {
 		d := diagnosis{cause: c, gbps: 110 * gbit, healthyGBps: 400 * gbit, check: new(gen5SlotOf(nicOf(0), 8)),
 			collective: &slowCollective{cause: c},

@@ -7,7 +7,7 @@
 //
 //	judge.go             the input, the report, and the order of the steps; index.go finds one node's evidence
 //	limits.go            what the profile judges, and blocks of nodes; oversubscription.go lowers their limits
-//	peers.go             nodes and blocks against each other
+//	peers.go             nodes and blocks against each other; peers_nvls.go finds a node that may lack NVLS
 //	devices.go           ports and GPUs within a node; gpu_copies.go finds the GPU behind slow copies
 //	gpudirect.go         GPU memory against host memory
 //	burn.go              the GPUs in the soak

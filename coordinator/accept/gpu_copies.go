@@ -77,7 +77,7 @@ func compareNVLinkPairs(pairs []gpuPair) {
 					others = append(others, p.gbps)
 				}
 			}
-			peers := newPeerGroup(others)
+			peers := peersInTest(alike[0].result, others)
 			for _, p := range alike {
 				if p.has(gpu) && !p.failed() && peers.isSlow(p.gbps) {
 					p.finding.Verdict, p.finding.Remedy = record.Fail, peerCopyRemedy

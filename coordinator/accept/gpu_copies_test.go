@@ -49,7 +49,8 @@ func TestPeerCopiesNameThePart(t *testing.T) {
 		{"healthy", 8, both, func(int, int) bool { return false }, 0, nil},
 		{"one GPU at half rate", 8, both, func(a, b int) bool { return a == 3 || b == 3 }, 188, []string{"GPU 3"}},
 		{"one of four", 4, both, func(a, b int) bool { return a == 0 || b == 0 }, 188, []string{"GPU 0"}},
-		{"one link of 12 lost", 8, []*profile.Profile{nil}, func(a, b int) bool { return a == 7 || b == 7 }, 344, []string{"GPU 7"}},
+		{"one link of 12 lost", 8, []*profile.Profile{nil}, func(a, b int) bool { return a == 7 || b == 7 }, 344, nil},
+		{"two links of 18 lost", 8, []*profile.Profile{nil}, func(a, b int) bool { return a == 7 || b == 7 }, 334, []string{"GPU 7"}},
 		{"only sending", 8, both, func(a, _ int) bool { return a == 5 }, 188, []string{"GPU 5"}},
 		{"only receiving", 8, both, func(_, b int) bool { return b == 5 }, 188, []string{"GPU 5"}},
 		{"copies fail", 8, both, func(a, b int) bool { return a == 2 || b == 2 }, 0, []string{"GPU 2"}},
@@ -109,7 +110,7 @@ func copyMatrix(node, class, matrix string) (out []record.Result) {
 				continue
 			}
 			r := loopbacksAt(0, 100*float64(digit-'0'))[0]
-			r.Op, r.Hosts = record.GPUToGPU, []string{node}
+			r.Op, r.Memory, r.Hosts = record.GPUToGPU, "cuda", []string{node}
 			r.Config = map[string]string{record.DeviceKind: fmt.Sprint(from, to), record.NVLinkClass: class,
 				record.SourceGPU: fmt.Sprint("g", from), record.DestinationGPU: fmt.Sprint("g", to)}
 			out = append(out, r)
@@ -165,7 +166,7 @@ func TestNVLinkPairsAreComparedWithinTheirNode(t *testing.T) {
 		rule, class, matrix, want string
 		limit                     float64
 	}{
-		{"5 % below the pairs of the other GPUs", "NV18", slowGPU, "g0[]:500/760", 100},
+		{"10 % below the pairs of the other GPUs", "NV18", slowGPU, "g0[]:500/720", 100},
 		{"a missed limit goes first", "NV18", slowGPU, "g0[]:500/700", 700},
 		{"PCIe paths differ by design", "", slowGPU, "", 0},
 		{"a copy without a rate is not slow", "NV18", ".088 8.88 88.8 888.", "", 0},

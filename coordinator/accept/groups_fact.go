@@ -77,23 +77,36 @@ func (in *Input) groupsByFact(rest, all []*fault) (groups []*faultGroup) {
 	return groups
 }
 
+// A testOfClass is a test of one class of device. The soak tests both ports and GPUs.
+type testOfClass struct {
+	id    string
+	class record.DeviceClass
+}
+
+// finds reports whether a fault shows in the test. The pairs have a narrower margin than the loopback, so of ports that are
+// about equally slow, some may fail both and others only the pairs.
+func (t testOfClass) finds(f *fault) bool {
+	id := f.root.finding.ID
+	return f.root.places[0].Class == t.class && (id == t.id || t.id == findingid.Pairs && id == findingid.NICLoopback)
+}
+
 // explainedBy returns the candidates that a trait explains.
 func (in *Input) explainedBy(t *trait, candidates, all []*fault) (out []*fault) {
-	var tests []string
-	byTest := map[string][]*fault{}
+	var tests []testOfClass
 	for _, f := range candidates {
-		if p := f.root; t.isOf(p.finding.Node) && (t.class == "" || t.class == p.places[0].Class) {
-			test := p.finding.ID + " " + string(p.places[0].Class) // the soak tests ports and GPUs
-			tests, byTest[test] = textfmt.AppendUnique(tests, test), append(byTest[test], f)
+		test := testOfClass{f.root.finding.ID, f.root.places[0].Class}
+		if t.isOf(f.root.finding.Node) && (t.class == "" || t.class == test.class) && !slices.Contains(tests, test) {
+			tests = append(tests, test)
 		}
 	}
 	for _, test := range tests {
-		alike, share := slowAlike(byTest[test])
-		if alike == nil || !in.allFail(t.nodes, alike[0].root.finding.ID, all) || othersAreAsSlow(t, alike, share, candidates) {
+		ofTest := slices.DeleteFunc(slices.Clone(candidates), func(f *fault) bool { return !test.finds(f) })
+		alike, share := slowAlike(slices.DeleteFunc(slices.Clone(ofTest), func(f *fault) bool { return !t.isOf(f.root.finding.Node) }))
+		if alike == nil || !in.allFail(t.nodes, test.id, all) || othersAreAsSlow(t, alike, share, ofTest) {
 			continue
 		}
 		for _, f := range candidates { // another test may have noticed the same parts
-			if t.isOf(f.root.finding.Node) && f.root.places[0].Class == alike[0].root.places[0].Class && f.isAsSlowAs(share) {
+			if t.isOf(f.root.finding.Node) && f.root.places[0].Class == test.class && f.isAsSlowAs(share) {
 				out = append(out, f)
 			}
 		}
@@ -118,7 +131,7 @@ func (in *Input) allFail(nodes []string, id string, faults []*fault) bool {
 func othersAreAsSlow(t *trait, alike []*fault, share float64, candidates []*fault) bool {
 	parts := map[string]int{}
 	for _, f := range candidates {
-		if p := f.root; p.finding.ID == alike[0].root.finding.ID && f.isAsSlowAs(share) {
+		if p := f.root; f.isAsSlowAs(share) {
 			parts[p.finding.Node] += len(p.devices())
 		}
 	}

@@ -121,7 +121,7 @@ func (in *Input) countMisses(members []*fault, lowest float64) (missed, all int,
 	for _, d := range in.index().devices { // one finding may stand for several pairs of GPUs
 		if m := d.finding.Measured; limitKeyOf(&d.finding).test == limitKeyOf(first).test && (m.Limit == first.Measured.Limit || m.Relative) {
 			part := nodeDevice{d.finding.Node, m.Part}
-			parts[part] = parts[part] || m.Value >= lowest && m.Value < first.Measured.Limit
+			parts[part] = parts[part] || !m.Relative && m.Value >= lowest && m.Value < m.Limit
 		}
 	}
 	for _, misses := range parts {

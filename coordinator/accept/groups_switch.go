@@ -26,6 +26,14 @@ func (in *Input) portsBySwitch() map[string][]nodeDevice {
 	return ports
 }
 
+// isInNode reports whether a test shows that the problem of one node is not in its cable or switch.
+func (in *Input) isInNode(p *problem) bool {
+	if p.culprit == nil {
+		return p.test != nil
+	}
+	return isFastInHost(p.culprit, in.hostGBps(p.culprit)) || in.loopbackOf(p.culprit).isAsSlowAs(p.culprit)
+}
+
 // groupsBySwitch finds the switches whose tested ports are all down, or all slow.
 func (in *Input) groupsBySwitch(rest, all []*fault) (groups []*faultGroup) {
 	faulty, candidates := map[nodeDevice]bool{}, map[nodeDevice]*fault{}
@@ -38,8 +46,7 @@ func (in *Input) groupsBySwitch(rest, all []*fault) (groups []*faultGroup) {
 	}
 	for _, f := range rest {
 		p := f.root
-		isInNode := p.test != nil || p.culprit != nil && isFastInHost(p.culprit, in.hostGBps(p.culprit))
-		if f.mayBeCommon() && !isInNode {
+		if f.mayBeCommon() && !in.isInNode(p) {
 			candidates[p.devices()[0]] = f
 		}
 	}

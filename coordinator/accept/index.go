@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
 )
 
@@ -13,6 +14,7 @@ type index struct {
 	devices   []judgedDevice
 	loopbacks map[loopback]*judgedDevice // those that were measured
 	ports     map[string][]string        // by node and rail of the pair tests: "mlx5_0:1"
+	onNCCL    map[string]ncclRates       // by node
 	pairKind  pairs.TestKind
 	inHost    []pairs.Sample // pairs that were measured again in host memory
 }
@@ -31,6 +33,7 @@ func (in *Input) index() *index {
 	x := newPairIndex(in.Results)
 	x.loopbacks = map[loopback]*judgedDevice{}
 	x.devices = mergedDevices(in.Profile, in.Results)
+	x.onNCCL = ncclRatesByNode(in.Results)
 	x.hardware = map[string]*record.Topology{}
 	for i := range in.Topologies {
 		x.hardware[in.Topologies[i].Node] = &in.Topologies[i]
@@ -59,6 +62,17 @@ func (in *Input) portName(node string, rail int) string {
 		return ports[rail]
 	}
 	return ""
+}
+
+// pairLoopback returns the loopback test of a port in the memory of the pair tests, or nil. A healthy port may pass in host
+// memory at a low rate. Its test in GPU memory then shows better what it can reach.
+func (in *Input) pairLoopback(node, port string) *judgedDevice {
+	inHost, inGPU := in.index().loopbacks[loopback{node, port, false}], in.index().loopbacks[loopback{node, port, true}]
+	isFasterInGPU := inHost != nil && inGPU != nil && !isProblem(&inHost.finding) && inGPU.gbps > inHost.gbps
+	if profile.InGPU(in.memory()) || isFasterInGPU {
+		return inGPU
+	}
+	return inHost
 }
 
 // identify adds the name, address and class of a device from its node's topology. The address decides, because CUDA and

@@ -32,21 +32,30 @@ func newPeerGroup(gbps []float64) peerGroup {
 // It is our choice, and the default size of the loopback test.
 const minSteadyBytes = 8 << 20
 
-// peersInTest returns the group of the parts that ran the test of r. A steady test compares even two parts.
+// peersInTest returns the group of the parts that ran the test of r.
 func peersInTest(r *record.Result, gbps []float64) peerGroup {
-	isSteady := r.InGPU() && r.Bytes >= minSteadyBytes && !r.OneMachine
-	isFew := len(gbps) > 1 && len(gbps) < straggler.MinPeers
-	if !isSteady || !isFew {
+	if r.InGPU() {
+		return steadyPeers(straggler.GPUTransfer, r, gbps)
+	}
+	return newPeerGroup(gbps)
+}
+
+// steadyPeers returns a group with the margin of e, if the test of r is steady. That margin holds from two parts on. Their
+// noise does not widen it, because slow parts would count as noise.
+func steadyPeers(e straggler.Evidence, r *record.Result, gbps []float64) peerGroup {
+	if len(gbps) < 2 || r.Bytes < minSteadyBytes || r.OneMachine {
 		return newPeerGroup(gbps)
 	}
-	median := straggler.FewPeers.Typical(gbps)
-	return peerGroup{gbps: gbps, median: median, margin: straggler.FewPeers.Margin() * median, fixedMargin: true}
+	median := e.Typical(gbps)
+	return peerGroup{gbps: gbps, median: median, margin: e.Margin() * median, fixedMargin: true}
 }
 
 // limit returns the lowest bandwidth that is not slow.
 func (g peerGroup) limit() float64 { return g.median - g.margin }
 
-func (g peerGroup) isNoisy() bool { return g.margin > straggler.MaxNoiseShare*g.median }
+func (g peerGroup) isNoisy() bool {
+	return !g.fixedMargin && g.margin > straggler.MaxNoiseShare*g.median
+}
 
 func (g peerGroup) isTooSmall() bool { return len(g.gbps) < straggler.MinPeers && !g.fixedMargin }
 
@@ -55,8 +64,8 @@ func (g peerGroup) setsLimit() bool { return !g.isTooSmall() && !g.isNoisy() }
 
 func (g peerGroup) isSlow(v float64) bool { return g.setsLimit() && v < g.limit() }
 
-// includes reports whether v is within the noise of the peers.
-func (g peerGroup) includes(v float64) bool { return g.setsLimit() && !g.fixedMargin && v >= g.limit() }
+// includes reports whether the peers set a limit, and v meets it.
+func (g peerGroup) includes(v float64) bool { return g.setsLimit() && v >= g.limit() }
 
 // compare returns the Got and Want of a finding about bandwidth v. peers names the members: "nodes".
 func (g peerGroup) compare(v float64, peers string) (got, want string) {
@@ -66,13 +75,15 @@ func (g peerGroup) compare(v float64, peers string) (got, want string) {
 	return textfmt.SpeedAgainst(v, g.limit()), want
 }
 
+const slowNodeRemedy = "compare this node's NVLinks, PCIe links, clocks and memory with those of a healthy node"
+
 // peerFindings compares the nodes, or blocks of nodes, that ran the same collective at the same time.
 func (in *Input) peerFindings() (out []record.Finding) {
 	warned := map[string]bool{} // blocks, by their hosts
+	onNCCL := in.index().onNCCL
 	for i := range in.Results {
 		r := &in.Results[i]
-		ofNodes := r.Scope == record.IntraScope && r.Groups == len(r.Hosts)
-		if !ofNodes && r.Scope != record.BlockScope {
+		if !isWithinEachNode(r) && r.Scope != record.BlockScope {
 			continue
 		}
 		op, err := collectives.ParseOp(r.Op)
@@ -100,13 +111,17 @@ func (in *Input) peerFindings() (out []record.Finding) {
 			case peers.isTooSmall():
 				f.Want = fmt.Sprintf("no limit in the profile, and too few nodes to compare (%d)", len(vs))
 			case peers.isSlow(v):
-				f.Verdict = record.Fail
-				f.Remedy = "compare this node's NVLinks, PCIe links, clocks and memory with those of a healthy node"
+				f.Verdict, f.Remedy = record.Fail, onNCCL[f.Node].remedy()
 			}
 			out = append(out, f)
 		}
 	}
 	return out
+}
+
+// isWithinEachNode reports whether each group of a result is one of its nodes.
+func isWithinEachNode(r *record.Result) bool {
+	return r.Scope == record.IntraScope && r.Groups == len(r.Hosts)
 }
 
 // noiseText returns the expectation of a finding whose measurements are too noisy to compare. beyond is the share

@@ -9,22 +9,21 @@ import (
 	"busbw/reports/record"
 )
 
-// The margin is 5 %, or 3.5 × 1.4826 = 5.189 times the median distance from the median.
+// Below 8 MiB, the margin is 5 %, or 3.5 × 1.4826 = 5.189 times the median distance from the median.
 func TestNodeAgainstItsPeers(t *testing.T) {
 	for _, c := range []struct {
 		rule, want string // of the first node
 		gbps       []float64
 	}{
 		{"alone", "a:pass:50/0", []float64{50}},
-		{"one of four, below 85 %", "a:fail:84.9/85", []float64{84.9, 100, 100, 100}},
-		{"one of two, above 85 %", "a:pass:85.1/85", []float64{85.1, 100}},
+		{"one of four", "a:pass:50/0", []float64{50, 100, 100, 100}},
 		{"below 95 %", "a:fail:94.9/95", []float64{94.9, 100, 100, 100, 100}},
 		{"above 95 %", "a:pass:95.1/95", []float64{95.1, 100, 100, 100, 100}},
 		{"noise widens the margin", "a:pass:90/89.62", []float64{90, 98, 100, 101, 102}},
 		{"a margin of 24.9 %", "a:fail:50/75.09", []float64{50, 95.2, 100, 101, 104.8}},
 		{"a margin of 25.4 %", "a:unknown:50/0", []float64{50, 95.1, 100, 101, 104.9}},
 	} {
-		r := blockResult(strings.Split("abcde", "")[:len(c.gbps)], 8, 1<<30, c.gbps...)
+		r := blockResult(strings.Split("abcde", "")[:len(c.gbps)], 8, 4<<20, c.gbps...)
 		r.Scope = record.IntraScope
 		otherOp, broken, untimed, split, rails := r, r, r, r, r
 		rails.Scope = record.CrossScope

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
-	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -119,7 +118,7 @@ func (in *Input) portPlaces(node string, c *pairs.Culprit) (out []place) {
 			continue
 		}
 		p := in.placeOf(node, record.PortDevice(name), record.NICs, findingid.TrafficAreas)
-		if x.loopbacks[loopback{node, name, profile.InGPU(in.memory())}].outruns(c) { // a slow slot is then a second fault
+		if in.pairLoopback(node, name).outruns(c) { // a slow slot is then a second fault
 			p.area &^= findingid.SlotArea
 			if !isFastInHost(c, in.hostGBps(c)) && c.GBps > pairs.FailedGBps {
 				p.area &^= findingid.PathArea

@@ -293,7 +293,7 @@ func differIn(fact string, nodes ...int) func(*delivery) {
 
 func TestNodesWithOneDifferingFact(t *testing.T) {
 	const firmware, cable = "firmware of MT4129", "pairs swap the cable"
-	old, slow := differIn(firmware, 1, 3, 5), faulty(narrowNIC, 0.9, allRails, 1, 3, 5)
+	old, slow := differIn(firmware, 1, 3, 5), faulty(narrowNIC, 0.88, allRails, 1, 3, 5)
 	driver := func(d *delivery) {
 		differIn("NVIDIA driver", 1, 3, 5)(d)
 		faulty(slowNVLinks, 0.8, allRails, 1, 3, 5)(d)
@@ -315,7 +315,8 @@ func TestNodesWithOneDifferingFact(t *testing.T) {
 		deliveryOf("and a tight limit", "?u?u?u??", []string{"nic-loopback " + firmware, "pairs no part"}, old, slow, limitOfPorts(0.98)),
 		deliveryOf("a re-test", "-u-u-u----", []string{"nic-loopback " + firmware}, old, slow, retestOf(1, 3, 5)),
 		deliveryOf("a healthy node has it too", "pfpfpfppp", []string{"nic-loopback swap the card"}, differIn(firmware, 1, 3, 5, 7), slow),
-		deliveryOf("a slow node lacks it", "pfpfpfpfp", []string{"nic-loopback swap the card"}, old, faulty(narrowNIC, 0.9, allRails, 1, 3, 5, 7)),
+		deliveryOf("a slow node lacks it", "pfpfpfpfp", []string{"nic-loopback swap the card"}, old,
+			faulty(narrowNIC, 0.88, allRails, 1, 3, 5, 7)),
 		deliveryOf("it slows no GPU", "pfpfpfp", slices.Repeat([]string{"gpu-peer-copy reseat"}, 3), old,
 			faulty(slowNVLinks, 0.5, 0, 1), faulty(slowNVLinks, 0.5, 1, 3), faulty(slowNVLinks, 0.5, 2, 5)),
 		deliveryOf("the number of active ports is not a cause", "fffpppp", slices.Repeat([]string{"rdma-port-state seated"}, 3),
@@ -421,9 +422,9 @@ func TestSlowNodeAmongFewWithoutALimit(t *testing.T) {
 	var cases []deliveryCase
 	for _, others := range []string{"pp", "ppp"} {
 		cases = append(cases,
-			deliveryOf("inside, at 80 %", others+"f", []string{"node-speed NVLinks"}, inside(0.8)),
+			deliveryOf("inside, at 87 %", others+"f", []string{"node-speed NVLinks"}, inside(0.87)),
 			deliveryOf("in NCCL's pairs, at 70 %", others+"f", []string{"nccl"}, inNCCLPairs(0.7)),
-			deliveryOf("inside, at 90 %", others+"p", nil, inside(0.9)),
+			deliveryOf("inside, at 93 %", others+"p", nil, inside(0.93)),
 			deliveryOf("in NCCL's pairs, at 83 %", others+"p", nil, inNCCLPairs(0.83)))
 	}
 	checkDeliveries(t, append(cases, deliveryOf("one of two", "uf", []string{"node-speed NVLinks"}, inside(0.8)))...)

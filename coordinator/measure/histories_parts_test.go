@@ -137,7 +137,11 @@ func (s *partsStory) all() []partFault {
 func (s *partsStory) isMarginal(f partFault) bool {
 	isLate := !slices.Contains(s.faults, f)
 	hasFewRounds := slices.ContainsFunc(s.late, func(l lateFault) bool { return l.share < 0.5 })
-	return f.share > clearShare && !f.reported && f.kind != deadPort || isLate && hasFewRounds && f.share > 0.7
+	found := clearShare
+	if f.device() == simcluster.GPU(f.index) && !isLate {
+		found = clearGPUShare
+	}
+	return f.share > found && !f.reported && f.kind != deadPort || isLate && hasFewRounds && f.share > 0.7
 }
 
 // expectCauses checks that the causes are exactly the faulty parts. A marginal one may be among them.
@@ -153,6 +157,9 @@ func (s *partsStory) expectCauses(t *testing.T, r *accept.Report) {
 		switch at := slices.Index(got, want); {
 		case s.isMarginal(f):
 			marginal = append(marginal, want)
+			if f.kind == narrowGPU { // the pair tests resolve 5 %, and name the GPU's port
+				marginal = append(marginal, blamedPart{want.node, simcluster.NIC(f.index).Name})
+			}
 		case at < 0:
 			t.Errorf("rule 5: %v is not among the causes", want)
 		default:

@@ -18,6 +18,8 @@ const (
 	severeShare = 0.6
 	// clearShare is that up to which it is clearly below five peers: their spread is 3 %, and the margin at most 8 %.
 	clearShare = 0.88
+	// clearGPUShare is the same for a GPU's slot or NVLinks, whose margin is 10 %.
+	clearGPUShare = 0.9 * 0.97
 	// measuringLoss is the most by which a simulated test falls short of its slowest part.
 	measuringLoss = 0.012
 )

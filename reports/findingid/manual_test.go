@@ -24,8 +24,8 @@ const (
 	// tableHeader begins the generated end of the page.
 	tableHeader = "The column \"fault of\" says whose fault a failure is"
 	tableIntro  = tableHeader + ". A node's [status](verdicts.md#taking-nodes-out-of-service) depends on it.\n" +
-		"*Below its peers* means more than {straggler.PeerBandwidth*100} % below the median of {straggler.MinPeers} or more parts of its type; " +
-		"noise widens that margin. Among fewer parts, it is {straggler.FewPeers*100} % for large transfers in GPU memory.\n\n" +
+		"*Below its peers* means below the median of its type by more than [the test's margin](verdicts.md#margins-between-like-parts), " +
+		"which is {straggler.GPUTransfer*100} % for large transfers in GPU memory.\n\n" +
 		"| id | fault of | meaning | limit | fix |\n|---|---|---|---|---|\n"
 )
 

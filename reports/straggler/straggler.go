@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// MinPeers is the number of measurements from which they are compared with each other.
+	// MinPeers is the number of measurements from which their noise is estimated.
 	MinPeers = 5
 	// MaxNoiseShare is the margin, as a share of the median, above which measurements are too noisy to compare.
 	MaxNoiseShare = 0.25
@@ -43,7 +43,8 @@ const (
 	Drift
 	DriftSpike
 	PeerBandwidth
-	FewPeers
+	GPUTransfer
+	HostLoopback
 	GPUCompute
 	SharedLink
 	LineRate
@@ -170,19 +171,26 @@ var thresholds = [numEvidence]threshold{
 		Reason: "single rounds have heavy-tailed noise, and a long watch has thousands of them",
 	},
 	PeerBandwidth: {
-		What:   "bandwidth of a device, node or block of nodes in an acceptance, against five or more of its type",
+		What:   "bandwidth of a part that misses a limit, or whose test has no margin of its own, against five or more of its type",
 		Metric: Bandwidth, Margin: 0.05, Deviations: 3.5,
-		Reason: "as for pairs: identical hardware has very little noise",
+		Reason: "on 53 A100 nodes in microsoft/superbenchmark, NVLinks and NICs agree within 0.1 %, and host copies within 3 %",
 	},
-	FewPeers: {
-		What:   "bandwidth of a device or node in an acceptance, at 8 MiB or more in GPU memory, among two to four of its type",
-		Metric: Bandwidth, Margin: 0.15, Median: Upper,
-		Reason: "so few values give no estimate of the noise, so the margin is three times as wide",
+	GPUTransfer: {
+		What:   "bandwidth of a device or node at 8 MiB or more in GPU memory, host copies included, among two or more of its type",
+		Metric: Bandwidth, Margin: 0.10, Median: Upper,
+		Reason: "healthy host copies lose up to 9 % (NVIDIA/nvbandwidth#15), and the all_reduce of a B200 node 5 % " +
+			"(mit-orcd/orcd-benchmarks); the rules for 1939 nodes in microsoft/superbench-results also allow 10 %",
+	},
+	HostLoopback: {
+		What:   "loopback bandwidth at 8 MiB or more in host memory, of a port that was also measured in GPU memory, among two or more",
+		Metric: Bandwidth, Margin: 0.40, Median: Upper,
+		Reason: "of 424 NICs in microsoft/superbenchmark that agree in GPU memory, a fifth lose over 5 % here, and the worst 33 %; " +
+			"half of the PCIe lanes cost more",
 	},
 	GPUCompute: {
 		What:   "compute rate of a GPU in the soak, against the GPUs of its model",
 		Metric: Bandwidth, Margin: 0.10, Median: Upper,
-		Reason: "healthy GPUs at their power limit run at slightly different clocks; gpu-fryer also allows 10 %",
+		Reason: "clocks differ at the power limit: 99 % of 392 V100s in hal-uw/blox-pal are within 5.1 %; gpu-fryer also allows 10 %",
 	},
 	SharedLink: {
 		What:   "bandwidth of a pair while others run, against the same pair alone; an uplink against its expected capacity",

@@ -35,6 +35,8 @@ func TestSlow(t *testing.T) {
 		{Drift, 104.9, 105.1},
 		{DriftSpike, 129.9, 130.1},
 		{PeerBandwidth, 95.1, 94.9},
+		{GPUTransfer, 90.1, 89.9},
+		{HostLoopback, 60.1, 59.9},
 		{SmallSet, 70.1, 69.9},
 		{StagedCopy, 40.1, 39.9},
 		{GPUMemoryTime, 129.9, 130.1},

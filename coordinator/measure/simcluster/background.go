@@ -60,6 +60,7 @@ func conditions() []condition {
 }
 
 // AddBackground gives the cluster up to five conditions, each on one node, on some or on all, and returns their warnings.
+// On nodes with GPUs, it also gives the loopback in host memory its real spread.
 // It leaves out the port and the GPU of a rail for which isFaulty holds: a warning about the faulty part is evidence.
 func (c *Cluster) AddBackground(seed uint64, isFaulty func(Port) bool) (b Background) {
 	r, all := rand.New(rand.NewPCG(seed, 8)), conditions()
@@ -85,6 +86,7 @@ func (c *Cluster) AddBackground(seed uint64, isFaulty func(Port) bool) (b Backgr
 		}
 	}
 	c.background = b
+	c.spreadHostLoopback(seed, isFaulty)
 	return b
 }
 

@@ -103,7 +103,7 @@ func (s *session) testDevices(i int, b launch.DevicesBody) (launch.DevicesReply,
 		}
 		t := launch.DeviceTest{Test: launch.NICLoopback, Device: portName(rail), Kind: "MT4129", Memory: record.MemoryHost}
 		t.Devices = []record.Device{NIC(rail)}
-		add(t, b.Bytes, rate)
+		add(t, b.Bytes, rate*(1-c.inHost[Port{node, rail}]))
 		if rail < gpus {
 			t.Memory, t.Devices = "cuda", []record.Device{NIC(rail), GPU(rail)}
 			add(t, b.Bytes, min(rate, LineRate*c.share(GPUSlot, node, rail)))

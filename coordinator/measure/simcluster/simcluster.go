@@ -91,7 +91,8 @@ type Cluster struct {
 
 	gauges     []record.Reading // of a healthy node
 	background Background
-	history    *timeline // nil: nothing happens; see History.Start
+	inHost     map[Port]float64 // the fraction of its loopback rate that a healthy port loses in host memory
+	history    *timeline        // nil: nothing happens; see History.Start
 
 	Commands map[string]int // number of commands sent, by kind
 	Launches []launch.Spec  // launches that started

@@ -27,6 +27,36 @@ func DrawSpread(seed uint64) Spread {
 	return Spread{Seed: seed, Width: 0.03 * rand.New(rand.NewPCG(seed, 9)).Float64()}
 }
 
+// hostLoopbackLoss returns the share of the median that a healthy NIC lacks in loopback in host memory, at a quantile from 0
+// (the slowest) to 1. The points are from ib_write_bw at 8 MiB on the 424 NICs of 53 A100 nodes, in diagnosis_summary.xlsx of
+// github.com/microsoft/superbenchmark. Those NICs agree in GPU memory; that they are healthy is model-labelled.
+func hostLoopbackLoss(quantile float64) float64 {
+	points := []struct{ quantile, loss float64 }{{0, 0.33}, {0.01, 0.18}, {0.05, 0.14}, {0.1, 0.09}, {0.2, 0.053}, {0.3, 0.023}, {0.5, 0}}
+	for i, to := range points[1:] {
+		if from := points[i]; quantile < to.quantile {
+			return from.loss + (to.loss-from.loss)*(quantile-from.quantile)/(to.quantile-from.quantile)
+		}
+	}
+	return 0
+}
+
+// spreadHostLoopback gives each healthy port such a loss, which a repeated test does not remove. It needs GPUs on all
+// nodes: a port without a test in GPU memory has a narrow margin, and would be measured again among such peers.
+func (c *Cluster) spreadHostLoopback(seed uint64, isFaulty func(Port) bool) {
+	if c.GPUs == nil || len(c.GPUs.NoCUDA) > 0 {
+		return
+	}
+	r := rand.New(rand.NewPCG(seed, 22))
+	c.inHost = map[Port]float64{}
+	for node := range c.Nodes {
+		for rail := range c.Ranks {
+			if p := (Port{node, rail}); !isFaulty(p) {
+				c.inHost[p] = hostLoopbackLoss(r.Float64())
+			}
+		}
+	}
+}
+
 // DrawShare returns the fraction of its rate that a slow part keeps: 5 to 95 %.
 func DrawShare(r *rand.Rand) float64 { return 0.05 + 0.9*r.Float64() }
 
