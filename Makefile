@@ -21,8 +21,11 @@ run: build ## measure a small cluster on this machine
 	@echo; echo 'More to try: see "Try it without a GPU" in README.md.'
 
 # Needs no root, passes on a busy machine, and uses none of its devices or settings (reports/hosttest). make lint runs go vet.
+# Collecting garbage less often saves a third of the simulations' CPU time. The long packages start first, so that none runs alone
+# at the end. On two cores, a third package runs while the others wait for timers.
+LONG_PACKAGES := ./cmd/busbw ./coordinator/measure ./worker/runner ./worker/gpu
 test: ## the quick tests, including the main job
-	.ci/count-skips go test -short -vet=off ./... ./.ci/longtests
+	GOGC=800 GOMEMLIMIT=1GiB .ci/count-skips go test -short -vet=off $(if $(filter 2,$(shell nproc)),-p 3) $(LONG_PACKAGES) ./... ./.ci/longtests
 
 # Tests on this machine's GPUs. Without one, it reports that and runs nothing.
 test-gpu: build ## the tests that need a GPU

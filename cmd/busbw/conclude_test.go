@@ -311,6 +311,7 @@ func outcomes() []outcome {
 
 // The exit status, the closing lines, JUnit, the page, JSON and Prometheus agree, also when the file is read back.
 func TestAllOutputsAgree(t *testing.T) {
+	t.Parallel()
 	for _, o := range outcomes() {
 		t.Run(o.name, func(t *testing.T) {
 			check := func(what string, formats []string, show showFunc, want int) {

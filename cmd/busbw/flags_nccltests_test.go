@@ -108,6 +108,7 @@ func TestNCCLTestsMeanings(t *testing.T) {
 }
 
 func TestNCCLTestsRefusals(t *testing.T) {
+	t.Parallel()
 	for line, reason := range map[string]string{
 		"-H 1 -R 2":                             "one-sided",
 		"-D 1 -R 2":                             "part of nccl-tests",

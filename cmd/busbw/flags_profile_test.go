@@ -29,6 +29,7 @@ func writeGatherLog(t *testing.T, model string, busbw float64) string {
 
 // --network replaces the ports that a log lacks. Without it, import and report say what they assumed.
 func TestNetworkOfALog(t *testing.T) {
+	t.Parallel()
 	shown, _, _ := clitest.Run(t, "profile", "show", "hgx-b300")
 	saved := filepath.Join(t.TempDir(), "saved.yaml")
 	if err := os.WriteFile(saved, []byte(shown), 0o600); err != nil {

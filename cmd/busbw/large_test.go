@@ -57,6 +57,7 @@ func soakOn(t *testing.T, nodes int, flags string) measure.Outcome {
 }
 
 func TestLargeSoak(t *testing.T) {
+	t.Parallel()
 	nodes, length, file := 4, 8*time.Minute, filepath.Join(t.TempDir(), "day.jsonl.zst")
 	if *large {
 		nodes, length = 64, 24*time.Hour
@@ -82,6 +83,7 @@ func TestLargeSoak(t *testing.T) {
 }
 
 func TestLargeAcceptance(t *testing.T) {
+	t.Parallel()
 	const checks, reportBytes = 330, 223_000 // of an H100 node
 	nodes, slow, dir := 6, 1, t.TempDir()
 	if *large {

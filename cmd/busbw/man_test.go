@@ -13,6 +13,7 @@ import (
 
 // Every command has a manual page that lists its flags and that troff renders without warnings.
 func TestManPages(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "man1")
 	if _, errs, status := clitest.Run(t, "man", "--dir", dir); status != exitOK {
 		t.Fatalf("exit %d: %s", status, errs)

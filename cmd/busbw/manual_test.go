@@ -46,6 +46,7 @@ exec "$BUSBW" "$@"
 // fenced block without a language, or of sh, and each "$ " line of a console
 // block, page by page in one folder. What decides how is in try.
 func TestManual(t *testing.T) {
+	t.Parallel()
 	seats := make(chan bool, 2)
 	for _, name := range pages(t) {
 		t.Run(strings.ReplaceAll(strings.TrimPrefix(name, top+"/"), "/", "_"), func(t *testing.T) {

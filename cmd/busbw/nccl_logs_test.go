@@ -67,6 +67,7 @@ func (f logForm) log(end ...string) string {
 }
 
 func TestBothCommandsNameTheSameCauseInEveryForm(t *testing.T) {
+	t.Parallel()
 	const closed = "1W Connection closed by remote peer gpu02.example<1>"
 	for seed, c := range []struct {
 		end, id, says string

@@ -65,6 +65,7 @@ func slowPort(node, rail int, sends, takes float64) func(from, to, r int) float6
 // The HTML report of busbw pairs and accept names the faulty part of a simulated cluster. If BUSBW_PAGES names a
 // directory, all cases run and their pages and results are saved there.
 func TestPageNamesThePart(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		sim   simcluster.Cluster

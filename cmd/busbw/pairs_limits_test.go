@@ -16,6 +16,7 @@ import (
 
 // The simulated ports reach 48.5 GB/s.
 func TestPairsStoresItsLimits(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	profile := func(name, limit string) string {
 		path := filepath.Join(dir, name+".yaml")

@@ -32,6 +32,7 @@ import (
 // TestFilesOfReleases opens and resumes the files that earlier releases wrote.
 // testdata/releases/README.md lists the commands that made them.
 func TestFilesOfReleases(t *testing.T) {
+	t.Parallel()
 	type checks = map[string]func(*testing.T, releaseFiles)
 	first := checks{
 		"results":         checkStoredResults,
@@ -63,6 +64,9 @@ func TestFilesOfReleases(t *testing.T) {
 				launches := slices.Contains([]string{"interrupted run", "sweep", "watch history", "node statuses"}, name)
 				if testing.Short() && launches && release != newest {
 					t.Skip("starts workers")
+				}
+				if !launches {
+					t.Parallel()
 				}
 				files := releaseFiles{release: release, dir: t.TempDir()}
 				if err := os.CopyFS(files.dir, os.DirFS(filepath.Join("testdata", "releases", release))); err != nil {

@@ -66,6 +66,7 @@ func TestWatchAsJSON(t *testing.T) {
 
 // A profile in JSON is a profile.
 func TestProfileAsJSON(t *testing.T) {
+	t.Parallel()
 	out, errs, _ := clitest.Run(t, "profile", "list", "--json")
 	var listed []listedProfile
 	if err := json.Unmarshal([]byte(out), &listed); err != nil || len(listed) != len(profile.Names()) {

@@ -115,6 +115,7 @@ func keepPage(t *testing.T, name, note, page string, wants ...string) {
 const simulatedNote = "simulated H100 nodes, not a measurement"
 
 func TestHTMLOfCertificate(t *testing.T) {
+	t.Parallel()
 	nodes := 6
 	if *samples || os.Getenv("BUSBW_PAGES") != "" {
 		nodes = 16

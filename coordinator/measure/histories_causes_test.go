@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
@@ -211,7 +212,7 @@ func screenOf(t *testing.T, r *accept.Report) string {
 // Three faults on two of four nodes fit one screen, although NCCL is missing and a GPU is in use.
 func TestScreenOfThreeFaults(t *testing.T) {
 	t.Setenv("COLUMNS", "120")
-	simulate(t, "accept", func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		sim, o := h100s(t, 4)
 		sim.GPUs.NoNCCL = []int{0, 1, 2, 3}
 		plantParts(sim, partFault{narrowNIC, 1, 4, 0.57, true}, partFault{slowNVLinks, 1, 3, 0.5, false},

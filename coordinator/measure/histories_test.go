@@ -3,7 +3,6 @@ package measure
 import (
 	"flag"
 	"fmt"
-	"runtime/debug"
 	"testing"
 	"time"
 
@@ -55,7 +54,6 @@ func forEachHistory(t *testing.T, length func(simcluster.History) time.Duration,
 	default:
 		count = 200
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and collecting it took a quarter of the time
 	name := t.Name()
 	var seeds []uint64
 	if *firstSeed == 1 && !testing.Short() {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,8 +24,15 @@ import (
 // errInjected is a failure that no node is known to have caused.
 var errInjected = errors.New("injected failure")
 
-// simulate runs a subtest on a simulated clock.
+// parallelTests holds the tests for which simulate has called Parallel.
+var parallelTests sync.Map
+
+// simulate runs a subtest on a simulated clock. The subtests of one test run in order, but in parallel with other tests.
+// A test that changes the environment or the directory calls synctest.Test instead.
 func simulate(t *testing.T, name string, test func(*testing.T)) {
+	if _, isParallel := parallelTests.LoadOrStore(t, true); !isParallel && !strings.Contains(t.Name(), "/") {
+		t.Parallel()
+	}
 	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 

@@ -91,7 +91,7 @@ func onPrivateNetwork(t *testing.T) bool {
 		if err := exec.Command("unshare", "-rn", "true").Run(); err != nil {
 			skiptest.Missing(t, "no network namespaces: %v", err)
 		}
-		return gputest.OnFakeBy(t, exec.Command("unshare", "-rn", os.Args[0]), "../gpu")
+		return onFakeBy(t, exec.Command("unshare", "-rn", os.Args[0]))
 	}
 	fd := rawTCPSocket(t, unix.AF_INET)
 	lo, err := unix.NewIfreq("lo")

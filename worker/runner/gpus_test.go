@@ -4,6 +4,8 @@ package runner
 
 import (
 	"fmt"
+	"os"
+	"os/exec"
 	"runtime"
 	"slices"
 	"strings"
@@ -42,7 +44,9 @@ func linkNames(all []record.Result) (out []string) {
 // smallGPUs shortens the copy that measures the memory bandwidth of a fake GPU.
 const smallGPUs = "FAKECUDA_MEM=32"
 
-func onFakeGPUs(t *testing.T, env ...string) bool { return gputest.OnFake(t, "../gpu", env...) }
+func onFakeGPUs(t *testing.T, env ...string) bool {
+	return onFakeBy(t, exec.Command(os.Args[0]), env...)
+}
 
 // Every operation runs in every scope in GPU memory. The tests of worker/gpu cover every algorithm.
 func TestEveryCaseOnGPUs(t *testing.T) {

@@ -1,10 +1,14 @@
 package runner
 
 import (
+	"flag"
 	"fmt"
+	"os/exec"
 	"reflect"
 	"strings"
 	"testing"
+
+	"busbw/worker/gpu/gputest"
 )
 
 func must(t *testing.T, err error) {
@@ -38,4 +42,19 @@ func expectPrinted(t *testing.T, rule, want string, values ...any) {
 func expectValues(t *testing.T, want string, values ...any) {
 	t.Helper()
 	expectPrinted(t, t.Name(), want, values...)
+}
+
+// seats limits the tests that run at once. Each pins its ranks to the first CPUs, however many the machine has.
+var seats = make(chan struct{}, 4)
+
+// onFakeBy is gputest.OnFakeBy. With -short, which has no tight time limits, the subprocesses of several tests run in parallel.
+func onFakeBy(t *testing.T, cmd *exec.Cmd, env ...string) bool {
+	t.Helper()
+	isShort := flag.Lookup("test.short").Value.String() == "true" // with testing.Short, .ci/longtests would list every caller
+	if isShort && !gputest.Child() {
+		t.Parallel()
+		seats <- struct{}{}
+		defer func() { <-seats }()
+	}
+	return gputest.OnFakeBy(t, cmd, "../gpu", env...)
 }

@@ -340,7 +340,7 @@ func onTwoPorts(t *testing.T) bool {
 		{Device: "mlx5_1", PCI: "pci0000:15/0000:11:00.0", Rate: "200 Gb/sec (4X HDR)", LID: 6, GIDs: []string{"fe80::2"}},
 	})
 	verbs := gputest.Libraries + verbstest.Library(t, "../../rdma")
-	return gputest.OnFakeBy(t, verbstest.Command(root, os.Args[0]), "../gpu", "FAKECUDA_DMABUF=1", verbs)
+	return onFakeBy(t, verbstest.Command(root, os.Args[0]), "FAKECUDA_DMABUF=1", verbs)
 }
 
 // Each direction of a pair test carries its bytes: all one way, or as many in each.

@@ -28,7 +28,7 @@ import (
 )
 
 func onFakeNCCL(t *testing.T, env ...string) bool {
-	return gputest.OnFake(t, "../gpu", append(env, gputest.Libraries+nccltest.Library(t, "../nccl"))...)
+	return onFakeGPUs(t, append(env, gputest.Libraries+nccltest.Library(t, "../nccl"))...)
 }
 
 func ncclRequest(t *testing.T, engines ...string) *bench.Request {

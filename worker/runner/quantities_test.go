@@ -46,7 +46,7 @@ func onUnequalPorts(t *testing.T) bool {
 			More: map[string]string{"delay_us": microseconds(delayOfB), "noisy": "1", "counters/symbol_error": strconv.Itoa(oldSymbolErrors)}},
 	})
 	verbs := gputest.Libraries + verbstest.Library(t, "../../rdma")
-	return gputest.OnFakeBy(t, verbstest.Command(root, os.Args[0]), "../gpu", "FAKECUDA_DMABUF=1", verbs)
+	return onFakeBy(t, verbstest.Command(root, os.Args[0]), "FAKECUDA_DMABUF=1", verbs)
 }
 
 func openUnequalNodes(t *testing.T, req *bench.Request) *openLaunch {

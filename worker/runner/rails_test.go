@@ -345,7 +345,7 @@ func onFourFakePortsBy(t *testing.T, command []string, env ...string) bool {
 	must(t, os.Symlink(filepath.Join(built, name), filepath.Join(network, name)))
 	must(t, os.WriteFile(filepath.Join(network, "libmlx5.so.1"), nil, 0o600)) // the loader then stops before the machine's own
 	gputest.Watch(t, network)
-	return gputest.OnFakeBy(t, verbstest.Command(root, command[0], command[1:]...), "../gpu", append(env, gputest.Libraries+network)...)
+	return onFakeBy(t, verbstest.Command(root, command[0], command[1:]...), append(env, gputest.Libraries+network)...)
 }
 
 func skipFakesWithoutCgo(t *testing.T) {
