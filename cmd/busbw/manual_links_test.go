@@ -83,7 +83,7 @@ func TestManualIndex(t *testing.T) {
 // Every path into the manual works, whether busbw prints it, or a script, a manifest or a comment has it.
 func TestManualPaths(t *testing.T) {
 	skipped := []string{"bin", "node_modules", "releases"} // what earlier releases wrote stays as it is
-	types := []string{".go", ".c", ".h", ".sh", ".sbatch", ".service", ".yaml", ".yml", ".tpl", ".tmpl", ".json", ".html", ".md", ".mk", ".txt"}
+	types := strings.Fields(".go .c .h .sh .sbatch .service .yaml .yml .tpl .tmpl .json .html .md .mk .txt")
 	seen := 0
 	err := sourcetest.WalkDir(top, func(name string, d fs.DirEntry, err error) error {
 		if err != nil {

@@ -24,6 +24,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/selftest"
 	"busbw/reports/compare"
+	"busbw/reports/hosttest"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/store"
@@ -226,6 +227,7 @@ func checkStoredAcceptance(t *testing.T, f releaseFiles) {
 
 // Scripts read node_status.txt, so the same acceptance must write the same file today.
 func checkStoredStatuses(t *testing.T, f releaseFiles) {
+	hosttest.NeedNoGPU(t)
 	f.run(t, exitOK, "accept --local 2x1 --bytes 8K --time 1ms --watch 0s --min 0.000001 --min-both 0.000001 --out today")
 	if got, want := f.read(t, "today/node_status.txt"), f.read(t, "acceptance/node_status.txt"); !bytes.Equal(got, want) {
 		t.Errorf("node_status.txt has\n%s\nthe release wrote\n%s", got, want)

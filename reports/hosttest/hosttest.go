@@ -78,6 +78,14 @@ func NeedNoLibrary(t testing.TB, names ...string) {
 	}
 }
 
+// NeedNoGPU skips a test that expects a machine without GPUs, if Isolate could not hide AMD's. busbw finds those in sysfs.
+func NeedNoGPU(t testing.TB) {
+	t.Helper()
+	if len(existing("/sys/class/kfd/*")) > 0 {
+		skiptest.Missing(t, "this machine's AMD GPU cannot be hidden")
+	}
+}
+
 // firstHazard returns the first of paths that tests must never see, or "". A library without its device does no harm, as in a
 // CUDA container without GPUs. Neither does AMD's device without RCCL, through which alone busbw could use it.
 func firstHazard(paths []string, hasNVIDIAGPU bool) string {

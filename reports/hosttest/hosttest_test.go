@@ -138,6 +138,8 @@ func TestLibraryAloneSkipsNothing(t *testing.T) {
 	command := []string{os.Args[0], "-test.v", "-test.run=^TestLibraryAloneSkipsNothing$"}
 	if exec.Command("unshare", "--user", "true").Run() == nil {
 		command = append([]string{"unshare", "--user"}, command...)
+	} else if exec.Command("unshare", "--mount", "true").Run() == nil {
+		t.Skip("without a user namespace, the test cannot give up the right to mount")
 	}
 	library := filepath.Join(t.TempDir(), "libnccl.so.2")
 	if err := os.WriteFile(library, nil, 0o600); err != nil {

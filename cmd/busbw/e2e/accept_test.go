@@ -12,11 +12,13 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
+	"busbw/reports/hosttest"
 )
 
 // Nodes pass limits that they reach, and all fail a limit that nothing here reaches. A learned profile can be read
 // back.
 func TestAccept(t *testing.T) {
+	hosttest.NeedNoGPU(t)
 	dir := t.TempDir()
 	out := filepath.Join(dir, "good")
 	text, errs, status := clitest.Run(t, "accept", "--local", "2x2", "--bytes", "64K", "--time", "1ms",
@@ -95,6 +97,7 @@ func TestAccept(t *testing.T) {
 
 // A worker that has just died fails only its own node, whether or not --nodes counts it.
 func TestAcceptBesideADeadWorker(t *testing.T) {
+	hosttest.NeedNoGPU(t)
 	if testing.Short() {
 		t.Skip("takes some seconds")
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/reports/hosttest"
 	"busbw/reports/record"
 	"busbw/reports/skiptest"
 	"busbw/worker/nvml"
@@ -108,6 +109,7 @@ func fakeNVML(t *testing.T, flags ...string) string {
 // The GPUs of two members are queried through gossip, HTTPS and the probe process. One member has two NVLinks down.
 func TestTopoOfMembers(t *testing.T) {
 	t.Parallel()
+	hosttest.NeedNoGPU(t)
 	dir := t.TempDir()
 	key := filepath.Join(dir, "key")
 	clitest.WriteFile(t, key, strings.Repeat("0123456789abcdef", 4))
