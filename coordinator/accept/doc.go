@@ -40,6 +40,7 @@
 //
 //	screen.go            the terminal; format.go has common phrases
 //	details.go           the certificate, with nodetable.go, health_and_soak.go, cables.go and unexamined.go
+//	stored.go            the screen of a stored report; stored_results.go has its measurements, for package diff
 //	lists.go             the names of passing and failing nodes
 //
 // # Terms

@@ -20,8 +20,8 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 	judged := byChange(c.rows)
 	losses := sliceutil.Filter(judged, func(r row) bool { return r.change() < -c.margin })
 	out := conclusion.Conclusion{
-		Verdict: record.Pass, Data: c.invalidData(), Speed: c.speedText(judged, losses), Behind: c.movesText(), Change: c.changedItems(),
-		Note: "each acceptance is one sample, so no change is known to be significant",
+		Verdict: record.Pass, Data: c.invalidData(), Speed: c.speedText(judged, losses), Behind: c.findingsText(),
+		Change: c.changedItems(), Note: "each acceptance is one sample, so no change is known to be significant",
 	}
 	c.addUnjudged(&out)
 	if len(losses) > 0 {
@@ -30,7 +30,7 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 	switch {
 	case out.Data != "":
 		out.Verdict = record.Fail
-	case len(losses) > 0 || slices.ContainsFunc(c.moves, move.isForTheWorse):
+	case len(losses) > 0 || slices.ContainsFunc(c.moves, move.isForTheWorse) || c.noLongerPasses():
 		out.Verdict = record.Warn
 	case len(judged) == 0 || out.Unjudged != "":
 		out.Verdict = record.Unknown
@@ -61,6 +61,8 @@ func (c *Comparison) speedText(judged, losses []row) string {
 	switch {
 	case len(judged) == 0:
 		return lead + "no test has a result in both"
+	case len(losses) == 0 && len(judged) < len(c.rows):
+		parts = []string{fmt.Sprintf("%sno loss above %s, but only %d of %d tests are in both", lead, margin, len(judged), len(c.rows))}
 	case len(losses) == 0:
 		parts = []string{fmt.Sprintf("%sno loss above %s in %s", lead, margin, textfmt.Count(len(judged), "test"))}
 	default:
@@ -97,6 +99,20 @@ func (r row) name() string {
 		return textfmt.SanitizeText(r.heading)
 	}
 	return textfmt.SanitizeText(r.heading) + " inside a node"
+}
+
+// findingsText says how the verdict of the acceptance and the statuses of the nodes changed.
+func (c *Comparison) findingsText() string {
+	before, after := c.sides[0].Report.Verdict, c.sides[1].Report.Verdict
+	if before == after {
+		return c.movesText()
+	}
+	return fmt.Sprintf("the verdict changed from %s to %s; %s", before, after, c.movesText())
+}
+
+// noLongerPasses reports whether only the baseline passed.
+func (c *Comparison) noLongerPasses() bool {
+	return isPassing(c.sides[0].Report.Verdict) && !isPassing(c.sides[1].Report.Verdict)
 }
 
 // movesText names the nodes whose status changed.

@@ -107,13 +107,15 @@ func statusOrder() []accept.Status {
 
 func severity(s accept.Status) int { return slices.Index(statusOrder(), s) }
 
+func isPassing(v record.Verdict) bool { return v == record.Pass || v == record.Warn }
+
 // statuses returns the status of each node. If workers share a name, the worst counts.
 func (s *Side) statuses() map[string]accept.Status {
 	all := map[string]accept.Status{}
 	for _, n := range s.Report.Nodes {
 		status := accept.Unverified
 		switch {
-		case n.Verdict == record.Pass || n.Verdict == record.Warn:
+		case isPassing(n.Verdict):
 			status = accept.Passed
 		case n.Verdict == record.Fail && !s.Report.Unverified[n.Node]:
 			status = accept.Failed

@@ -147,7 +147,7 @@ func TestRowOfOneSideIsNoPass(t *testing.T) {
 	a, b := passed("a", 0, 3), passed("b", 0, 3)
 	a.list("x", "alltoall", 50)
 	end := Compare(a, b, 0.02).Conclude()
-	if end.Verdict != record.Unknown || end.Unjudged != `only in a: "alltoall"` {
+	if end.Verdict != record.Unknown || end.Unjudged != `only in a: "alltoall"` || !strings.Contains(end.Speed, "2 of 3 tests") {
 		t.Errorf("%s; not judged: %s", end.Verdict, end.Unjudged)
 	}
 	b.Report.Details.NodeTable = nil
@@ -171,6 +171,18 @@ func TestStatuses(t *testing.T) {
 	}
 	if got := fmt.Sprint(moves, c.only); got != want || c.Conclude().Verdict != record.Warn {
 		t.Errorf("%s: %s, want %s", c.Conclude().Verdict, got, want)
+	}
+}
+
+// A fault of the fabric fails an acceptance, but none of its nodes.
+func TestVerdictOfTheCluster(t *testing.T) {
+	good, bad := passed("a", 0, 2), passed("b", 0, 2)
+	bad.Report.Verdict = record.Fail
+	if end := Compare(good, bad, 0.02).Conclude(); end.Verdict != record.Warn || !strings.Contains(end.Behind, "pass to fail") {
+		t.Errorf("%s: %s", end.Verdict, end.Behind)
+	}
+	if end := Compare(bad, good, 0.02).Conclude(); end.Verdict != record.Pass {
+		t.Errorf("after a repair: %s", end.Verdict)
 	}
 }
 
