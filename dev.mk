@@ -421,9 +421,9 @@ echarts: ## bundle the chart library
 	cd reports/pagetest && npx esbuild echarts.js --bundle --minify --format=iife --legal-comments=none --log-level=warning --outfile=../$(ECHARTS) \
 	  --banner:js='/* Apache ECharts 6.1.0 (Apache-2.0, https://echarts.apache.org), with zrender (BSD-3-Clause) and tslib (0BSD); made by make echarts */'
 
-# Regenerates the console blocks of README.md and docs/, the pages in docs/samples, and the pictures (Debian: chromium).
+# Regenerates the console blocks of README.md and docs/, the pages in docs/samples, the stored examples, and the pictures (Debian: chromium).
 demo: build ## renew the manual's outputs, sample pages and pictures
-	go test -count=1 -timeout 25m -parallel 1 -run 'TestManual$$|TestHTMLOfCertificate|TestSamplePages|TestSweepOfTheGuide' ./cmd/busbw -samples
+	go test -count=1 -timeout 25m -parallel 1 -run 'TestManual$$|TestHTMLOfCertificate|TestSamplePages|TestSweepOfTheGuide|TestRenewExamples' ./cmd/busbw -samples
 	d=$$(mktemp -d); trap "rm -rf $$d" EXIT; ./bin/busbw run --config= --output $$d/run.jsonl >/dev/null && ./bin/busbw report --format html $$d/run.jsonl >$$d/page.html && \
 	  shoot() { chromium --headless $$(test $$(id -u) != 0 || echo --no-sandbox) --disable-gpu --hide-scrollbars --user-data-dir=$$d/chromium --window-size=1200,1000 --virtual-time-budget=8000 --run-all-compositor-stages-before-draw \
 	  --screenshot=$(CURDIR)/docs/$$1 file://$$2 2>$$d/log || { cat $$d/log; exit 1; }; } && \

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -85,8 +86,8 @@ func newPage(t *testing.T, name string) *page {
 // sh runs a line in the page's directory, with program as busbw.
 func (p *page) sh(t *testing.T, program, line string) (string, error) {
 	t.Helper()
-	bin := t.TempDir()
-	if err := os.WriteFile(filepath.Join(bin, "busbw"), []byte(program), 0o755); err != nil {
+	bin := filepath.Join(p.dir, "bin") // as after make build
+	if err := errors.Join(os.MkdirAll(bin, 0o755), os.WriteFile(filepath.Join(bin, "busbw"), []byte(program), 0o755)); err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", line)

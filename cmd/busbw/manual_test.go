@@ -147,7 +147,7 @@ func (p *page) measureHere(t *testing.T, args []string) error {
 // There are two only if the command judges the machine that runs the test.
 func expectedStatuses(line string) []int {
 	switch {
-	case strings.Contains(line, "--from docs/examples/"): // each of these files has a fault
+	case strings.Contains(line, "--from docs/examples/"), strings.Contains(line, "docs/examples/acceptance"): // each has a fault
 		return []int{exitFound}
 	case regexp.MustCompile(`^busbw (check|accept|pairs|compare .*--fail-if)\b`).MatchString(line):
 		return []int{exitOK, exitFound}
