@@ -120,7 +120,7 @@ func (in *Input) adviseOnUnknown(r *Report, retest *retester) advice {
 func (in *Input) withOwnError(a advice, r *Report, retest *retester) advice {
 	why := "busbw's own code may be the cause, so no node is blamed: " + textfmt.OneLine(in.OwnError)
 	if in.Pairs == nil && len(in.Nodes) > 1 { // no test has shown that the network carries data
-		why = "the network or " + why
+		why = "the nodes may be on different fabrics; otherwise the network or " + why
 	}
 	const otherEngine = "to accept with NCCL alone, add --engine nccl"
 	const selftest = "busbw selftest  # on one node; " + otherEngine

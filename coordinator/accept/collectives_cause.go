@@ -24,6 +24,8 @@ type slowCollective struct {
 
 	blocks int    // for ncclOrFabric: those of the smallest size that miss their limit
 	sweep  string // the command that tells the two causes apart
+
+	onSockets bool // for ncclOrFabric: NCCL's log shows that it is the cause, so there is no sweep
 }
 
 // A collectiveKey identifies the finding of one limit on one node or block.
@@ -47,6 +49,7 @@ func (in *Input) diagnoseCollectives(failed []record.Finding) map[collectiveKey]
 		return out
 	}
 	in.findMissingNVLS(out)
+	in.findBlocksOnSockets(out)
 	hasSlowPart := map[string]bool{} // by node; "" is the fabric
 	for i := range failed {
 		f := &failed[i]
@@ -68,6 +71,16 @@ func (in *Input) findMissingNVLS(out map[collectiveKey]*slowCollective) {
 	for _, o := range slices.Concat(in.forProfile().Outcomes(func(l *profile.Limit) bool { return l.NVLS })...) {
 		if isLikeRings := o.RingGBps == 0 || o.GBps <= maxRingGain*o.RingGBps; o.MayBeRings && isLikeRings {
 			out[newCollectiveKey(o.Limit.Describe(), o.Hosts)] = &slowCollective{cause: missingNVLS, gbps: o.GBps, ringGBps: o.RingGBps}
+		}
+	}
+}
+
+// findBlocksOnSockets adds the blocks that miss a limit because NCCL used sockets.
+func (in *Input) findBlocksOnSockets(out map[collectiveKey]*slowCollective) {
+	d := &slowCollective{cause: ncclOrFabric, onSockets: true}
+	for _, b := range JudgeBlocks(*in) {
+		if b.Failed && b.onSockets {
+			out[newCollectiveKey(b.Limit.Describe(), b.Hosts)] = d
 		}
 	}
 }
@@ -110,7 +123,7 @@ func (d *slowCollective) diagnosis() *diagnosis {
 
 // sweeps reports whether the fix of a cause ends with a sweep, which comes before any repair and re-test.
 func (c *Cause) sweeps() bool {
-	return c.root.collective != nil && c.root.collective.cause == ncclOrFabric
+	return c.root.collective != nil && c.root.collective.cause == ncclOrFabric && !c.root.collective.onSockets
 }
 
 // text returns the cause in words, and its remedy.
@@ -118,12 +131,18 @@ func (d *slowCollective) text() (cause, remedy string) {
 	if d.cause == missingNVLS {
 		return "NVLS (NVLink SHARP) is switched off or not working: this is the rate of rings", profile.NVLSRemedy
 	}
+	if d.onSockets {
+		return "NCCL used sockets instead of RDMA", profile.SocketsRemedy
+	}
 	return "NCCL's settings or the fabric: the ports and pairs pass",
 		"compare NCCL's variables with the vendor's; then " + d.sweep + "  # if no setting helps, check the fabric's routing"
 }
 
 // evidence states what the cause rests on.
 func (d *slowCollective) evidence() (out []string) {
+	if d.onSockets {
+		return []string{"NCCL's log shows channels over sockets"}
+	}
 	if d.cause == ncclOrFabric {
 		return []string{fmt.Sprintf("no block of this size reaches the limit (%d measured)", d.blocks)}
 	}

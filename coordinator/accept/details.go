@@ -63,11 +63,16 @@ func (in *Input) covered(r *Report) (out []string) {
 	if in.Pairs != nil && len(in.Pairs.Levels) > 0 {
 		out = append(out, in.Pairs.Levels[0].Notes()...)
 	}
+	if trays := len(bestOfTrays(in.networkBlocks())); trays > 0 {
+		out = append(out, networkSubject+" on "+textfmt.Count(trays, "tray"))
+	}
 	switch {
 	case in.Profile == nil:
 		out = append(out, "no profile")
 	case r.Coverage != nil:
 		out = append(out, r.Coverage.String())
+	case in.whyNetworkIsUnexamined() != "":
+		out = append(out, "the limits of the profile, except those of "+networkSubject+" inside a rack")
 	default:
 		out = append(out, "all applicable limits of the profile")
 	}

@@ -31,6 +31,8 @@ type Input struct {
 	Pairs  *pairs.Report
 	Stages []Stage
 
+	Network NetworkTest // of the nodes that share an NVLink domain
+
 	Cables      []record.Cable      // the far ends of the nodes' ports, as far as they are known
 	Leaves      map[string]string   // by node, as far as they are known
 	SwitchPorts *record.SwitchPorts // nil if the switches were not asked
@@ -190,7 +192,7 @@ func (in *Input) judge() *Report {
 
 // testFindings returns the findings of the measurements, except those of limits, of measured devices and of pairFindings.
 func (in *Input) testFindings() []record.Finding {
-	return slices.Concat(in.untestedDevices(), in.peerFindings(), in.gpuMemoryFindings(), in.validationFindings())
+	return slices.Concat(in.untestedDevices(), in.peerFindings(), in.gpuMemoryFindings(), in.validationFindings(), in.networkFindings())
 }
 
 // pairFindings returns the findings of the pair tests, if they ran.

@@ -83,33 +83,16 @@ func cellOf(f *record.Finding) *record.NodeCell {
 	return &record.NodeCell{Value: m.Value, Limit: m.Limit, Verdict: f.Verdict, Part: m.Part, Relative: m.Relative}
 }
 
-// clusterResults returns the collectives over several nodes that have a limit, or else the largest all_reduce.
-func (in *Input) clusterResults() []record.ClusterResult {
-	if judged := in.judgedCollectives(); judged != nil {
-		return judged
+// clusterResults returns the worst result of each collective over several nodes that has a limit, or else the largest all_reduce.
+// In a rack, it adds the test of the network.
+func (in *Input) clusterResults() (out []record.ClusterResult) {
+	all := in.judgedCollectives()
+	if len(all) == 0 {
+		all = in.unjudgedAllReduce()
 	}
-	r, gbps := in.largestAllReduce()
-	f := record.Finding{Verdict: record.Pass, Want: "no limit", Measured: record.Measured{Test: "all_reduce", Unit: "GB/s", Value: gbps}}
-	if !hasValue(f.Measured) || r.HasWrongData() {
-		return nil
-	}
-	profile.SetCollective(&f.Measured, r, r.Nodes)
-	return []record.ClusterResult{{NodeTest: columnOf(&f), NodeCell: *cellOf(&f)}}
-}
-
-// judgedCollectives returns the worst result of each collective over several nodes that has a limit, the largest sets first.
-// The findings do not suffice: they leave out all blocks that pass but the slowest.
-func (in *Input) judgedCollectives() (out []record.ClusterResult) {
-	var all []record.Finding
-	for _, o := range slices.Concat(in.forProfile().Outcomes(func(l *profile.Limit) bool { return l.Scope != record.IntraScope })...) {
-		all = append(all, o.Finding)
-	}
-	slices.SortStableFunc(all, func(a, b record.Finding) int { return len(b.Nodes) - len(a.Nodes) })
+	all = in.withNetworkResults(all)
 	for i := range all {
 		f := &all[i]
-		if !hasValue(f.Measured) {
-			continue
-		}
 		r := record.ClusterResult{NodeTest: columnOf(f), NodeCell: *cellOf(f)}
 		r.Part = textfmt.Hostlist(f.Nodes)
 		switch k := slices.IndexFunc(out, func(o record.ClusterResult) bool { return o.Heading == r.Heading }); {
@@ -120,6 +103,29 @@ func (in *Input) judgedCollectives() (out []record.ClusterResult) {
 		}
 	}
 	return out
+}
+
+// unjudgedAllReduce returns the largest all_reduce as a finding, if it is valid.
+func (in *Input) unjudgedAllReduce() []record.Finding {
+	r, gbps := in.largestAllReduce()
+	f := record.Finding{Verdict: record.Pass, Want: "no limit", Measured: record.Measured{Test: "all_reduce", Unit: "GB/s", Value: gbps}}
+	if !hasValue(f.Measured) || r.HasWrongData() {
+		return nil
+	}
+	profile.SetCollective(&f.Measured, r, r.Nodes)
+	return []record.Finding{f}
+}
+
+// judgedCollectives returns a finding for each collective over several nodes that has a limit, the largest sets first.
+// Those of the report do not suffice: they leave out all blocks that pass but the slowest.
+func (in *Input) judgedCollectives() (all []record.Finding) {
+	for _, o := range slices.Concat(in.forProfile().Outcomes(func(l *profile.Limit) bool { return l.Scope != record.IntraScope })...) {
+		if hasValue(o.Finding.Measured) && o.Finding.Verdict != record.NA {
+			all = append(all, o.Finding)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b record.Finding) int { return len(b.Nodes) - len(a.Nodes) })
+	return all
 }
 
 func padCells(cells []*record.NodeCell, n int) []*record.NodeCell {

@@ -51,6 +51,9 @@ func (in *Input) addUnexamined(r *Report) {
 			r.leaveUnexamined("paths between rails", "busbw run --op alltoall --algo direct uses them")
 		}
 	}
+	if why := in.whyNetworkIsUnexamined(); why != "" {
+		r.leaveUnexamined(networkSubject, why)
+	}
 	var restarted []string
 	for _, f := range in.Findings {
 		if CountersRestarted(f) {

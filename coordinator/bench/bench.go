@@ -26,7 +26,7 @@ type commander interface {
 //   - the caller sets the exported ones.
 //   - Open sets session, req and what describes the nodes: their addresses, machines, limits, transport and memory, and
 //     ncclWire and ncclHow. Survey sets only session, and nothing can be measured after it.
-//   - each case sets turnOf, and adds to proved and connected. The first also sets addrsSent and inventoried.
+//   - each case sets turnOf and byNode, and adds to proved and connected. The first also sets addrsSent and inventoried.
 //   - a case on NCCL sets ncclKey, ncclIDs and ncclNotes. Its IDs hold until the groups change.
 //
 // Of what Open has set, SetRequest replaces req, selectPort changes bundles, and measuring the limits again changes
@@ -66,6 +66,8 @@ type Bench struct {
 	ncclNotes     []string // added to every NCCL result
 	ncclWire      float64  // Machine.Wire for NCCL; 0: unknown
 	ncclHow       string   // Machine.WireHow for NCCL
+
+	byNode []map[string]string // see EffectiveByNode
 }
 
 // commandGrace is added to a command's expected duration to get its timeout. Connecting hundreds of ranks and

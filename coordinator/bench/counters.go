@@ -24,7 +24,7 @@ func (b *Bench) collectCounters(ctx context.Context, res *record.Result) error {
 	byName := map[string]*record.Counter{}
 	var names []string
 	for i, r := range replies {
-		res.Effective = mergeEffective(res.Effective, r.Effective)
+		res.Effective, b.byNode = mergeEffective(res.Effective, r.Effective), append(b.byNode, mergeEffective(nil, r.Effective))
 		if res.OnNCCL() && res.Scope != record.IntraScope && len(b.Nodes) > 1 && !usedOnlyRDMA(r.Effective) {
 			res.Limit = nil // NCCL used a network whose rate is unknown
 		}
@@ -59,6 +59,10 @@ func (b *Bench) collectCounters(ctx context.Context, res *record.Result) error {
 	}
 	return nil
 }
+
+// EffectiveByNode returns the effective settings that each node reported after the last case, which its result has only merged.
+// It returns nil if that case did not run to its end.
+func (b *Bench) EffectiveByNode() []map[string]string { return b.byNode }
 
 // stagedShare returns the share of the GPU links' bytes that went through host memory; nil if they sent none.
 func stagedShare(replies []launch.PortsReply) *float64 {

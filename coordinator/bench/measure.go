@@ -20,6 +20,7 @@ import (
 // that the launch is over.
 func (b *Bench) Measure(ctx context.Context, c Case) (res record.Result, err error) {
 	defer func() { res.Ended, res.Inventory = time.Now().UTC(), b.takeInventory() }()
+	b.byNode = nil
 	c, err = b.resolveAuto(ctx, b.withRails(c))
 	res = b.NewResult(c)
 	if err != nil {

@@ -112,6 +112,7 @@ type acceptRun struct {
 	ncclVersion string                     // the one that most nodes have
 	hasNVIDIA   map[string]bool            // by member ID: its topology lists such a GPU
 	credits     map[credit]bool
+	networks    map[string]ncclNetwork     // by host: what NCCL has logged there
 	busy        map[string]accept.Untested // by host: the nodes that skipBusy left out
 }
 
@@ -127,6 +128,7 @@ func (a *acceptRun) runStages(ctx context.Context) error {
 	members := a.checkMembership()
 	defer a.holdDrivers(ctx, members)()
 	a.hasNVIDIA, a.credits, a.input.HostMemory = map[string]bool{}, map[credit]bool{}, a.opts.Memory == record.MemoryHost
+	a.networks = map[string]ncclNetwork{}
 	parts := []part{
 		{checksName, a.checkStage},
 		{accept.DeviceStage, a.deviceStage},

@@ -149,3 +149,20 @@ func nearest(pools [][]int, node int, free map[int]bool, failed []block) []int {
 	slices.SortStableFunc(out, func(x, y int) int { return distance[x] - distance[y] })
 	return out
 }
+
+// spreadOut divides blocks evenly among at most maxLayouts. A block that overlaps each of them is left out.
+func spreadOut(blocks []block, maxLayouts int) []layout {
+	layouts := make([]layout, min(len(blocks), maxLayouts))
+	for i, b := range blocks {
+		overlaps := func(other block) bool {
+			return slices.ContainsFunc(other, func(node int) bool { return slices.Contains(b, node) })
+		}
+		for k := range layouts {
+			if l := &layouts[(i+k)%len(layouts)]; !slices.ContainsFunc(*l, overlaps) {
+				*l = append(*l, b)
+				break
+			}
+		}
+	}
+	return layouts
+}

@@ -131,6 +131,9 @@ func (a *acceptRun) collectiveStage(ctx context.Context, members []cluster.Membe
 		}
 		return nil, &skipError{why, len(a.members) < 2}
 	}
+	if !slices.ContainsFunc(errs, endsAcceptance) {
+		errs = append(errs, a.measureNetwork(ctx, alike)) // last, because NCCL may hang in it
+	}
 	return nil, worstError(errs)
 }
 
@@ -204,12 +207,16 @@ func (a *acceptRun) launchBlocks(
 		return members, err
 	}
 	return a.launchDroppingFailed(ctx, members, minNodes, req, func(ctx context.Context, s *bench.Bench) error {
-		b := &blockRun{acceptRun: a, bench: s, path: path, req: req, status: newStatus(a.Errs, "collectives "+path.String())}
+		b := a.newBlockRun(s, path, req)
 		defer b.status.Clear()
-		b.hosts = launch.Hosts(s.Nodes)
-		b.order = a.newNodeOrder(b.hosts)
 		return do(ctx, b)
 	})
+}
+
+func (a *acceptRun) newBlockRun(s *bench.Bench, path dataPath, req *bench.Request) *blockRun {
+	hosts := launch.Hosts(s.Nodes)
+	return &blockRun{acceptRun: a, bench: s, path: path, req: req, hosts: hosts, order: a.newNodeOrder(hosts),
+		status: newStatus(a.Errs, "collectives "+path.String())}
 }
 
 var errBudgetUsed = errors.New("the time budget ran out before all collectives were measured (--budget)")
@@ -232,7 +239,7 @@ func (b *blockRun) standardTests() (tests []profile.Collective) {
 // defaultBytes returns the size of a collective on blocks of k nodes for which no limit names one. Over TCP, the
 // size for GPU memory would take minutes.
 func (b *blockRun) defaultBytes(k int) int64 {
-	if b.bench.InGPUMemory() && (k == 1 || b.path == onNCCL || b.bench.OverQueuePairs()) {
+	if b.bench.InGPUMemory() && (k == 1 || b.path.usesNCCL() || b.bench.OverQueuePairs()) {
 		return cmp.Or(b.opts.GPUBytes, b.opts.Bytes)
 	}
 	return b.opts.Bytes
@@ -333,6 +340,7 @@ func (b *blockRun) measure(ctx context.Context, layouts []layout, cases []blockC
 				return err
 			}
 			b.results = append(b.results, r)
+			b.noteNetworks(b.bench)
 			b.status.Step()
 			if err := b.record(r); err != nil {
 				return err
@@ -399,11 +407,7 @@ func (b *blockRun) confirm(ctx context.Context, layouts []layout, cases []blockC
 		if len(l) == 1 || len(failed) == 0 {
 			continue
 		}
-		apart := make([]layout, min(len(failed), maxExtraLayouts))
-		for i, nodes := range failed {
-			apart[i%len(apart)] = append(apart[i%len(apart)], nodes)
-		}
-		if err := b.measureMore(ctx, apart, cases); err != nil {
+		if err := b.measureMore(ctx, spreadOut(failed, maxExtraLayouts), cases); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
 )
 
@@ -57,7 +58,30 @@ func (a *acceptRun) estimate() time.Duration {
 			total += times(len(c.Sizes), collectiveCost)
 		}
 	}
+	if o.Profile.IsForRacks() {
+		total += a.networkCost(nodes)
+	}
 	return min(total, o.Budget) + o.Soak
+}
+
+// networkCost returns about how long measureNetwork takes if the largest rack has so many trays.
+func (a *acceptRun) networkCost(trays int) time.Duration {
+	if trays < 2 || a.opts.Memory == record.MemoryHost {
+		return 0
+	}
+	layouts := min(trays-1, 2) + trays%2 // blocks of two, an odd tray's, and the racks
+	return launchCost + time.Duration(1+trays%2)*collectiveCost + time.Duration(layouts)*(communicatorCost+trialCost+collectiveCost)
+}
+
+// announceNetwork adds to the estimate if the checks have found racks that the given profile did not predict.
+func (a *acceptRun) announceNetwork(given *profile.Profile) {
+	trays := 0
+	for _, rack := range racksWithPorts(hostNames(a.members), a.input.Topologies) {
+		trays = max(trays, len(rack))
+	}
+	if cost := a.networkCost(trays); cost > 0 && !given.IsForRacks() {
+		fmt.Fprintf(a.Errs, "estimated duration: %s more, to test NCCL over the network of nodes that share NVLink\n", cost)
+	}
 }
 
 // announce prints what to expect of the acceptance.

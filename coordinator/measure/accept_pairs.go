@@ -42,7 +42,8 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 	others := without(members, able)
 	p := a.newPairRun(path, a.file)
 	p.limits = a.pairLimits
-	left, err := p.measure(ctx, able)
+	p.opts.withoutMNNVL = len(racksWithPorts(hostNames(able), a.input.Topologies)) > 0
+	left, err := a.measurePairsOnPorts(ctx, p, able, true)
 	a.input.Table, a.input.Pairs = p.table, p.report
 	a.input.Results = append(a.input.Results, p.pairResults...)
 	a.reportWrongPairs(a.file.wrong-countWrong(a.input.Results), resultsName)
@@ -52,6 +53,9 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 	}
 	if err != nil {
 		return nil, a.pathError(path, err)
+	}
+	if len(left) < 2 {
+		return nil, &skipError{"pair tests need two nodes on which NCCL uses the RDMA ports", false}
 	}
 	if p.report != nil && len(p.report.Levels) > 0 {
 		a.printNotes(p.report.Levels[0].Notes())
@@ -157,7 +161,7 @@ func (a *acceptRun) extraPairs(
 	defer closeKeepingError(file, &err)
 	p := a.newPairRun(path, file)
 	adjust(p)
-	left, err = p.measure(ctx, members)
+	left, err = a.measurePairsOnPorts(ctx, p, members, false)
 	if p.report != nil {
 		found = accept.PairFindings(hostNames(left), p.report)
 	}

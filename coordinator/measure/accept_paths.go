@@ -11,6 +11,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/profile"
 	"busbw/coordinator/settings"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
@@ -25,11 +26,14 @@ const (
 	nativeInHost dataPath = iota
 	nativeInGPU
 	onNCCL
+	overNetwork // on NCCL, without NVLink between nodes
 )
 
 func (p dataPath) String() string {
-	return [...]string{"in host memory", "in GPU memory", "on NCCL"}[p]
+	return [...]string{"in host memory", "in GPU memory", "on NCCL", "on NCCL over the network"}[p]
 }
+
+func (p dataPath) usesNCCL() bool { return p == onNCCL || p == overNetwork }
 
 // request returns the request for a launch on a path.
 func (a *acceptRun) request(p dataPath) (req *bench.Request, err error) {
@@ -40,11 +44,20 @@ func (a *acceptRun) request(p dataPath) (req *bench.Request, err error) {
 	}
 	// Rotation would double the buffers, and gigabytes do not stay in a GPU's cache anyway.
 	req.Memory, req.Rotate = bench.MemoryGPU, false
-	if p == onNCCL {
-		req.Engines, req.NCCL = []string{record.NCCLEngine}, settings.NCCLEnviron()
+	if p.usesNCCL() {
+		req.Engines, req.NCCL = []string{record.NCCLEngine}, ncclVariables(p == overNetwork)
 		req.Settings, err = settings.ForNCCL()
 	}
 	return req, err
+}
+
+// ncclVariables returns the variables of a launch on NCCL. They go before those of the workers and of nccl.conf.
+func ncclVariables(withoutMNNVL bool) map[string]string {
+	variables := settings.NCCLEnviron()
+	if withoutMNNVL {
+		variables[profile.MNNVLVariable] = "0"
+	}
+	return variables
 }
 
 // survey finds out which nodes can use GPU memory and NCCL. A missing library is a fault of the set-up, not of the
@@ -119,9 +132,9 @@ func (a *acceptRun) obstacle(m cluster.Member, p dataPath) (why, remedy string) 
 	case can.NoGPUs != "":
 		return can.NoGPUs, "give the worker libcuda.so.1 and the GPUs: install the driver; in a container use the NVIDIA runtime; " +
 			"under Slurm request the GPUs"
-	case can.SharesGPUs && (p == onNCCL || a.opts.Memory != bench.MemoryGPU):
+	case can.SharesGPUs && (p.usesNCCL() || a.opts.Memory != bench.MemoryGPU):
 		return "it has more ranks than GPUs", "use one rank per GPU (--ranks)"
-	case p != onNCCL:
+	case !p.usesNCCL():
 	case can.NoNCCL != "":
 		return can.NoNCCL, "install NCCL, or add the directory of libnccl.so.2 to the worker's LD_LIBRARY_PATH"
 	case can.NCCL != a.ncclVersion:
@@ -202,7 +215,7 @@ func (a *acceptRun) pathError(path dataPath, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case path == onNCCL:
+	case path.usesNCCL():
 		return fmt.Errorf("on NCCL: %w", err)
 	case isRunnerError(err) && !slices.ContainsFunc(a.input.Findings, cutsOffPort):
 		a.input.OwnError = cmp.Or(a.input.OwnError, err.Error())

@@ -110,6 +110,9 @@ func (n nodeType) cluster(t *testing.T, nodes int, share func(node, port int) fl
 	o.Profile, o.Invocation.Flags = profile.NewAuto(), map[string]string{"accept": "--profile auto --soak 0s"}
 	sim.TopologyOf, sim.GPUs.NoQueuePairs = n.topology, n.layer == efaLayer
 	sim.GPUs.Busbw = func([]int, int) float64 { return 1e4 }
+	if n.isRack() {
+		sim.GPUs.Racks = []int{nodes}
+	}
 	sim.GPUs.MaxBusbw = func(op string, nodes int) float64 { return n.busbw(op, nodes, share(0, 0)) }
 	portOf := func(rail int) int { return rail * min(n.nics, n.gpus) / n.gpus }
 	lineRate := n.gbps / 8
@@ -166,9 +169,6 @@ func TestAutoProfile(t *testing.T) {
 			simulate(t, fmt.Sprint(n, " ", share), func(t *testing.T) {
 				sim, o := n.cluster(t, 2, allPorts(share))
 				got := mustAccept(t, sim, o)
-				if want == record.Pass && n.isRack() { // the simulated NCCL logs no transports, so that limit stays open
-					want = record.Warn
-				}
 				problems := slices.DeleteFunc(got.Findings(), func(f record.Finding) bool { return f.Verdict != record.Fail && f.Verdict != record.Warn })
 				if got.Verdict != want || want != record.Fail && (len(problems) > 0 || len(got.Passing()) != 2) {
 					t.Errorf("%s, want %s; gaps %q\n%+v", got.Verdict, want, got.Gaps, problems)

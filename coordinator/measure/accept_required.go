@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"cmp"
 	"slices"
 
 	"busbw/coordinator/accept"
@@ -52,9 +53,16 @@ func (a *acceptRun) creditPath(stage string, path dataPath, members []cluster.Me
 	a.credit(stage, slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return a.requiredPath(m) != path }))
 }
 
+// needsNCCLForPorts reports whether a node has GPUs, and no queue pairs with which busbw could test its ports, as on EFA.
+func (a *acceptRun) needsNCCLForPorts(m cluster.Member) bool {
+	can, surveyed := a.abilities[m.ID]
+	return surveyed && a.hasNVIDIA[m.ID] && !can.QueuePairs
+}
+
 // untested returns, by host, the first stage that was completed without a node's required tests.
 func (a *acceptRun) untested() map[string]accept.Untested {
-	out := map[string]accept.Untested{}
+	out, hasPorts := map[string]accept.Untested{}, hostsWithPorts(a.input.Topologies)
+	pairsRan := slices.ContainsFunc(a.input.Stages, func(s accept.Stage) bool { return s.Name == pairsName && s.Ran })
 	for _, m := range a.members {
 		if u, busy := a.busy[m.Host]; busy {
 			out[m.Host] = u
@@ -62,6 +70,11 @@ func (a *acceptRun) untested() map[string]accept.Untested {
 		}
 		i := slices.IndexFunc(a.input.Stages, func(s accept.Stage) bool { return s.Ran && !a.credits[credit{s.Name, m.ID}] })
 		if i < 0 {
+			if pairsRan && hasPorts[m.Host] && a.needsNCCLForPorts(m) && !a.networks[m.Host].isUsed {
+				_, remedy := a.obstacle(m, onNCCL)
+				out[m.Host] = accept.Untested{Test: "its RDMA ports", Why: "without RC queue pairs only NCCL can test them, and it has not",
+					Remedy: cmp.Or(remedy, "test it with another node that has NCCL")}
+			}
 			continue
 		}
 		u := accept.Untested{Test: a.input.Stages[i].Name, Why: "the stage was completed without this node"}

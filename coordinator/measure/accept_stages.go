@@ -28,6 +28,7 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 	reachable := a.remaining(members)
 	a.unreachable += len(members) - len(reachable)
 	members = reachable
+	given := a.opts.Profile
 	if err := a.buildAutoProfile(ctx, members); err != nil {
 		return nil, err
 	}
@@ -64,6 +65,7 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 	}
 	if wanted == nil || fits > 0 && !allDifferAlike(hardware, len(a.input.Topologies)) {
 		a.fitProfile()
+		a.announceNetwork(given)
 		uncabled := a.opts.Profile.Uncabled(a.input.Topologies)
 		found, a.req.Uncabled = uncabled.Excuse(found), uncabled.Has
 		a.input.Findings = slices.Concat(a.input.Findings, found, hardware)
@@ -153,6 +155,10 @@ func allDifferAlike(hardware []record.Finding, nodes int) bool {
 	return nodes > 1 && slices.Contains(slices.Collect(maps.Values(count)), nodes)
 }
 
+// noRDMARemedy is the remedy if a profile or --network counts ports, and no node has an RDMA device.
+const noRDMARemedy = "only RDMA ports count, and no node has one: check the driver of the NICs; " +
+	"if they have no RDMA, use --profile auto without --network"
+
 // rejectProfile fails the set instead of its nodes: how they differ from a wrong profile says nothing about their health.
 func (a *acceptRun) rejectProfile(differences []record.Finding) error {
 	want, remedy := "a profile of these nodes", "choose one from busbw profile list; check that the workers see the GPUs"
@@ -163,10 +169,16 @@ func (a *acceptRun) rejectProfile(differences []record.Finding) error {
 		_, fits := a.opts.Profile.Hardware(t)
 		return fits
 	})
+	anyRDMA := slices.ContainsFunc(a.input.Topologies, func(t record.Topology) bool {
+		return slices.ContainsFunc(t.NICs, func(n record.NIC) bool { return n.RDMA })
+	})
 	for i := range differences {
 		if f := &differences[i]; f.Verdict == record.Fail {
 			if f.Verdict = record.Unknown; hasGPUs && f.Device.Class == record.NICs {
 				want, remedy = f.ShortWant(), "if the nodes have the ports that were ordered, state these with --network; otherwise "+f.Remedy
+				if !anyRDMA {
+					remedy, f.Remedy = noRDMARemedy, noRDMARemedy
+				}
 			}
 		}
 	}

@@ -162,7 +162,8 @@ func (l *launcher) dropBlocked(members []cluster.Member) error {
 // conclude drops the nodes that a search has found, and reports the errors that none of them explains.
 func (l *launcher) conclude(s *search, onNCCL bool) {
 	for _, x := range s.with(guilty) {
-		got, remedy := "the node made a launch fail", "check that node's worker and its link; the other nodes were measured without it"
+		got, remedy := "the node made a launch fail", "check that node's worker and its link, or whether the nodes are on different fabrics; "+
+			"the other nodes were measured without it"
 		if onNCCL && !launch.LostContact(x.err) {
 			got = "NCCL failed with this node, and worked without it"
 			remedy = "compare its NCCL settings and plugins with the others; reproduce with busbw run --engine nccl"

@@ -32,6 +32,8 @@ type PairTests struct {
 	Memory               string  // one of bench.Memories; "": auto
 	Engine               string  // one of settings.Engines; "": native
 	Layout               string  // of ranks on NCCL: one of record.Layouts; "": processes
+
+	withoutMNNVL bool // NCCL must not use NVLink between nodes
 }
 
 // ManyNodes is the cluster size above which 12 rounds are measured instead of all pairs. They suffice to locate a
@@ -107,7 +109,7 @@ func (f PairTests) pairLaunch(like *bench.Request) (req *bench.Request, err erro
 	req = like.ForPairs()
 	req.Memory, req.Engines, req.NCCL = cmp.Or(f.Memory, bench.MemoryAuto), nil, nil
 	if f.Engine == record.NCCLEngine {
-		req.Engines, req.NCCL, req.Notes = []string{f.Engine}, settings.NCCLEnviron(), nil
+		req.Engines, req.NCCL, req.Notes = []string{f.Engine}, ncclVariables(f.withoutMNNVL), nil
 		req.Settings, err = settings.ForNCCL()
 	}
 	return req, err
@@ -196,6 +198,9 @@ type pairRun struct {
 	file     *resultFile
 	unstored *record.PairLimits // for the next record
 
+	// inspect is called after each test, and may be nil. Its error ends the launch, and the test does not count.
+	inspect func(*bench.Bench, *record.Result) error
+
 	devices       *deviceRun // nil: skip the device tests
 	deviceResults []record.Result
 	pairResults   []record.Result // of the last launch
@@ -280,7 +285,10 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 		Record: func(r record.Result, expected int) error {
 			bar.Expect(expected)
 			bar.Step()
-			return p.write(r)
+			if err := p.write(r); err != nil || p.inspect == nil {
+				return err
+			}
+			return p.inspect(b, &r)
 		},
 	}
 	if !p.isStrict {

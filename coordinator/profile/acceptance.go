@@ -1,6 +1,7 @@
 package profile
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -9,6 +10,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
+	"busbw/reports/textfmt"
 )
 
 // An Acceptance is what an acceptance has measured, as far as the limits of its profile are about that.
@@ -143,10 +145,11 @@ func (a *Acceptance) Coverage() (judged int, anyOpen bool) {
 	for i := range a.Profile.Limits {
 		l := &a.Profile.Limits[i]
 		_, notAnOperation := collectives.ParseOp(l.Test)
-		unmeasured := slices.ContainsFunc(a.findingsOfLimit(l, measurements), IsOpenLimit)
+		found := a.findingsOfLimit(l, measurements)
+		unmeasured, inapplicable := slices.ContainsFunc(found, IsOpenLimit), record.Worst(found) == record.NA
 		isForLargerSets := len(a.Nodes) > 1 && len(a.Nodes) < l.Nodes
 		anyOpen = anyOpen || (unmeasured && !isForLargerSets)
-		judged += stats.Bit(!unmeasured && (notAnOperation != nil || a.needs(l)))
+		judged += stats.Bit(!unmeasured && !inapplicable && (notAnOperation != nil || a.needs(l)))
 	}
 	return judged, anyOpen
 }
@@ -159,6 +162,8 @@ type Outcome struct {
 	Hosts   []string
 	GBps    float64 // busbw; the best of repeated measurements
 	OnNCCL  bool
+
+	Channels Channels // of all blocks of its result
 
 	// These are set if a limit that needs NVLS is missed.
 	MayBeRings bool    // nothing shows that NVLS ran, and the other limits are reached
@@ -181,6 +186,7 @@ func (a *Acceptance) Outcomes(chosen func(*Limit) bool) (out [][]Outcome) {
 		var outcomes []Outcome
 		for _, g := range l.pick(measurements, true) {
 			o := Outcome{Limit: l, Finding: p.judgeMeasurement(l, &g), Op: g.op, Hosts: g.hosts, GBps: g.gbps, OnNCCL: g.result.OnNCCL()}
+			o.Channels = ChannelsOf(g.result.Effective)
 			if l.NVLS && o.Finding.Verdict == record.Fail {
 				o.MayBeRings, o.RingGBps = p.mayBeRings(l, &g, ofGroup[g.group]), ringGBps(ofGroup[g.group])
 			}
@@ -189,4 +195,32 @@ func (a *Acceptance) Outcomes(chosen func(*Limit) bool) (out [][]Outcome) {
 		out = append(out, outcomes)
 	}
 	return out
+}
+
+// NetworkOutcomes returns an outcome for each block of each result, judged only by the limits of the network. Without one, Limit
+// is nil and the finding passes. The profile may be nil.
+func (a *Acceptance) NetworkOutcomes(results []record.Result) (out []Outcome) {
+	p := cmp.Or(a.Profile, &Profile{})
+	for _, g := range p.measurements(results, nil, false) {
+		o := Outcome{Op: g.op, Hosts: g.hosts, GBps: g.gbps, OnNCCL: true, Channels: ChannelsOf(g.result.Effective)}
+		o.Finding = record.Finding{ID: findingid.Limit, Verdict: record.Pass, Nodes: g.hosts, Got: textfmt.Speed(g.gbps), Want: "no limit",
+			Measured: record.Measured{Test: g.result.Op, Unit: "GB/s", Value: g.gbps}}
+		SetCollective(&o.Finding.Measured, g.result, g.nodes)
+		for i := range p.Limits {
+			if l := &p.Limits[i]; l.isForNetwork() && l.coversOverNetwork(g) {
+				g.slowdown = a.Slowdown(g.op, g.hosts)
+				if f := p.judgeMeasurement(l, &g); f.Measured.Limit > o.Finding.Measured.Limit {
+					o.Limit, o.Finding = l, f
+				}
+			}
+		}
+		out = append(out, o)
+	}
+	return out
+}
+
+// coversOverNetwork is covers for a block of any size. A limit for a mean of sizes does not apply, because only one is measured.
+func (l *Limit) coversOverNetwork(g measurement) bool {
+	g.scope = record.GlobalScope
+	return !l.Mean && l.covers(&g)
 }

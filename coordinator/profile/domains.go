@@ -4,15 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
-
-// mnnvlTransport is the name of NVLink between nodes in NCCL's log.
-const mnnvlTransport = "P2P/MNNVL"
 
 // domainSizes returns how many of the nodes are in each NVLink domain. It returns nil if no node reports one.
 // Otherwise, a node that reports none counts as a domain of its own.
@@ -44,12 +40,22 @@ func (p *Profile) domainOf(g *measurement, domains map[string]string) string {
 		return InsideDomain
 	case p.areFullDomains(sizes):
 		return BetweenDomains
-	case len(sizes) > 1, g.result.Config["NCCL_MNNVL_ENABLE"] == "0":
+	case len(sizes) > 1, g.result.Config[MNNVLVariable] == "0":
 		return ""
 	case g.nodes <= p.domainNodes():
 		return InsideDomain
 	}
 	return BetweenDomains
+}
+
+// ranOnlyOnNVLink reports whether NCCL has left the network idle in a measurement between nodes. If its log shows no channels,
+// that follows from the domain that the nodes report.
+func ranOnlyOnNVLink(g *measurement, domains map[string]string) bool {
+	if g.nodes < 2 || !g.result.OnNCCL() {
+		return false
+	}
+	channels := ChannelsOf(g.result.Effective)
+	return channels.OnlyNVLink() || !channels.leaveNVLink() && len(domainSizes(g.hosts, domains)) == 1
 }
 
 // Why trays that were taken as one rack may use only the network, and how to tell.
@@ -58,10 +64,10 @@ const (
 	compareCliques     = "compare ClusterUUID and CliqueId (nvidia-smi -q) of the trays; if they are equal, check nvidia-imex"
 )
 
-// excuseRack turns a missed limit inside a rack into a warning, if the test reaches the share of the network and does not show
-// NVLink between trays. Results do not name the racks, and a cloud may give a job its trays from several.
+// excuseRack turns a missed limit inside a rack into a warning, if the test reaches the share of the network and may have
+// used it. Results do not name the racks, and a cloud may give a job its trays from several.
 func (p *Profile) excuseRack(f record.Finding, l *Limit, g *measurement) record.Finding {
-	if f.Verdict != record.Fail || l.Domain != InsideDomain || strings.Contains(g.result.Effective[record.NCCLTransports], mnnvlTransport) {
+	if f.Verdict != record.Fail || l.Domain != InsideDomain || ChannelsOf(g.result.Effective).OnlyNVLink() {
 		return f
 	}
 	shares := p.included(ringsGroup, allToAllGroup)
@@ -84,6 +90,12 @@ func (p *Profile) excuseRack(f record.Finding, l *Limit, g *measurement) record.
 // guessedMNNVLFindings is mnnvlFindings for results whose domains are a guess. Trays that would fit into one rack may still
 // be in several, so they only get a warning, unless a test has reached a limit inside a rack.
 func guessedMNNVLFindings(measurements []measurement, inOneRack bool) []record.Finding {
+	if !inOneRack { // beside channels of the network, those of NVLink may all lie within trays
+		measurements = slices.DeleteFunc(slices.Clone(measurements), func(g measurement) bool {
+			channels := ChannelsOf(g.result.Effective)
+			return g.domain == InsideDomain && channels.NVLink && channels.leaveNVLink()
+		})
+	}
 	found := mnnvlFindings(measurements)
 	manyTrays := slices.DeleteFunc(slices.Clone(measurements), func(g measurement) bool { return g.domain != BetweenDomains })
 	if record.Worst(found) == record.Fail && !inOneRack && record.Worst(mnnvlFindings(manyTrays)) != record.Fail {
@@ -106,7 +118,7 @@ func mnnvlFindings(measurements []measurement) []record.Finding {
 		transports := g.result.Effective[record.NCCLTransports]
 		switch {
 		case g.domain == "" || transports == "":
-		case !strings.Contains(transports, mnnvlTransport):
+		case !ChannelsOf(g.result.Effective).NVLink:
 			f.Verdict, f.Got = record.Fail, transports
 			for _, n := range g.hosts {
 				without[n] = true

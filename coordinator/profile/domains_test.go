@@ -14,7 +14,7 @@ func traysOver(domain, transports string) measurement {
 }
 
 func TestTransportsOfTraysInUnknownRacks(t *testing.T) {
-	nvlink, network := traysOver(InsideDomain, "NET/IB, P2P/MNNVL"), traysOver(InsideDomain, "NET/IB")
+	nvlink, network := traysOver(InsideDomain, "P2P/MNNVL"), traysOver(InsideDomain, "NET/IB")
 	for _, c := range []struct {
 		rule, want string
 		inOneRack  bool
@@ -22,6 +22,7 @@ func TestTransportsOfTraysInUnknownRacks(t *testing.T) {
 	}{
 		{"no transport between trays", "", false, []measurement{traysOver("", "NET/IB"), traysOver(InsideDomain, "")}},
 		{"NVLink", ":pass", false, []measurement{traysOver(InsideDomain, ""), nvlink}},
+		{"beside the network, it may lie within trays", "", false, []measurement{traysOver(InsideDomain, "NET/IB, P2P/MNNVL")}},
 		{"few trays may be in several racks", ":warn", false, []measurement{nvlink, network, nvlink}},
 		{"unless another test shows one rack", ":fail", true, []measurement{network}},
 		{"many trays must share racks", ":fail", false, []measurement{traysOver(BetweenDomains, "NET/IB")}},

@@ -79,8 +79,10 @@ func largestSizes(results []record.Result) [][]record.Result {
 		ranks                             int
 	}
 	largest := map[key][]record.Result{}
+	// A limit does not say which link it is for, so one that was learned from both would fit neither.
+	anyOverNVLink := slices.ContainsFunc(results, func(r record.Result) bool { return r.Nodes > 1 && ChannelsOf(r.Effective).NVLink })
 	for _, r := range results {
-		if !isLearnable(&r) {
+		if !isLearnable(&r) || anyOverNVLink && r.Config[MNNVLVariable] == "0" {
 			continue
 		}
 		k := key{r.Op, r.Scope, r.Memory, r.Engine, r.Link, r.Ranks}

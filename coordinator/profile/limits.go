@@ -85,15 +85,19 @@ func (l *Limit) appliesToPairs(link, memory string, bytes int64) bool {
 }
 
 // collectiveFindings returns a finding for each node in the intra scope. Otherwise it returns findings for the set:
-// one for each block that does not pass, and one for the slowest of those that do.
+// one for each block that does not pass, and one for the slowest of those that do. If the limit applies to none, one says so.
 func (p *Profile) collectiveFindings(l *Limit, measurements []measurement) (out []record.Finding) {
 	var slowest *measurement
+	var inapplicable []record.Finding
 	passed := 0
 	for i := range measurements {
 		g := &measurements[i]
 		f := p.judgeMeasurement(l, g)
 		switch {
 		case l.Scope == record.IntraScope:
+		case f.Verdict == record.NA:
+			inapplicable = []record.Finding{f}
+			continue
 		case f.Verdict == record.Pass:
 			passed++
 			if slowest == nil || g.gbps < slowest.gbps {
@@ -112,10 +116,14 @@ func (p *Profile) collectiveFindings(l *Limit, measurements []measurement) (out 
 		}
 		out = append(out, f)
 	}
+	if out == nil {
+		return inapplicable
+	}
 	return out
 }
 
-// judgeMeasurement compares a measurement with the limit for its size and ranks.
+// judgeMeasurement compares a measurement with the limit for its size and ranks. NVLink is faster than the network, so a result
+// over NVLink can miss a limit of the network, but cannot show that the network reaches it.
 func (p *Profile) judgeMeasurement(l *Limit, g *measurement) record.Finding {
 	node := ""
 	if l.Scope == record.IntraScope && len(g.hosts) == 1 {
@@ -138,6 +146,10 @@ func (p *Profile) judgeMeasurement(l *Limit, g *measurement) record.Finding {
 	}
 	if l.hasLatency() || l.PerRank { // the limit depends on these
 		f.Got += fmt.Sprintf(" at %s on %d ranks", nominalSize(g.bytes), g.result.Ranks)
+	}
+	if g.onlyNVLink && l.isForNetwork() && f.Verdict != record.Fail {
+		f.Verdict, f.Remedy = record.NA, ""
+		f.Got = textfmt.Speed(g.gbps) + " over NVLink alone, which says nothing about the network"
 	}
 	return f
 }

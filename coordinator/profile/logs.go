@@ -22,6 +22,7 @@ func (p *Profile) Rates(results []record.Result, predict Predictor) (out []recor
 	measurements := p.measurements(results, nil, true)
 	ofGroup := byGroup(measurements)
 	judged, inOneRack := map[testKey]bool{}, false
+	var overNVLink []measurement // to which a limit of the network does not apply
 	for i := range p.Limits {
 		l := &p.Limits[i]
 		if _, err := collectives.ParseOp(l.Test); err != nil {
@@ -35,8 +36,12 @@ func (p *Profile) Rates(results []record.Result, predict Predictor) (out []recor
 			continue
 		}
 		for _, g := range l.pick(measurements, false) {
-			judged[testOf(g.result)] = true
 			f := p.judgeMeasurement(l, &g)
+			if f.Verdict == record.NA {
+				overNVLink = append(overNVLink, g)
+				continue
+			}
+			judged[testOf(g.result)] = true
 			inOneRack = inOneRack || l.Domain == InsideDomain && f.Verdict == record.Pass
 			if g.guessed {
 				f.Got += ", taken as " + textfmt.Count(g.nodes, "node")
@@ -57,6 +62,7 @@ func (p *Profile) Rates(results []record.Result, predict Predictor) (out []recor
 	if nvlink := guessedMNNVLFindings(measurements, inOneRack); len(out) > 0 || slices.ContainsFunc(nvlink, isNoPass) {
 		out = slices.Concat(out, nvlink, p.otherModels(results), p.HardwareWarnings())
 	}
+	out = append(out, p.unjudgedOverNVLink(overNVLink, judged)...)
 	out = append(out, p.predictedFindings(measurements, judged, predict)...)
 	return append(out, p.unjudged(results, judged)...)
 }
@@ -139,6 +145,19 @@ func (p *Profile) unjudged(results []record.Result, judged map[testKey]bool) (ou
 	for _, test := range sliceutil.GroupBy(open, inAnyRun) {
 		largest := slices.MaxFunc(test, func(a, b *record.Result) int { return cmp.Compare(a.Bytes, b.Bytes) })
 		out = append(out, p.withoutLimit(largest))
+	}
+	return out
+}
+
+// unjudgedOverNVLink returns an unknown finding for each test that has only limits of the network, and adds it to judged.
+func (p *Profile) unjudgedOverNVLink(measurements []measurement, judged map[testKey]bool) (out []record.Finding) {
+	for _, g := range measurements {
+		if !judged[testOf(g.result)] {
+			f := p.withoutLimit(g.result)
+			f.Got = "not judged: it ran only on NVLink, and its limit is for the network"
+			f.Remedy = "to measure the network, repeat the test with " + MNNVLVariable + "=0"
+			out, judged[testOf(g.result)] = append(out, f), true
+		}
 	}
 	return out
 }

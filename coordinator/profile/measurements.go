@@ -27,7 +27,8 @@ type measurement struct {
 	bytes   int64
 	gbps    float64
 
-	slowdown float64 // by which a stated oversubscription lowers its limits; 0 or 1: none
+	onlyNVLink bool    // see ranOnlyOnNVLink
+	slowdown   float64 // by which a stated oversubscription lowers its limits; 0 or 1: none
 }
 
 // measurements returns the valid measurements of the results. domains is as from Domains, and may be empty. With byRun, groups
@@ -44,7 +45,7 @@ func (p *Profile) measurements(results []record.Result, domains map[string]strin
 		}
 		for _, g := range p.groupsOf(r, op) {
 			g.result, g.op, g.bytes = r, op, r.RequestedBytes()
-			g.domain = p.domainOf(&g, domains)
+			g.domain, g.onlyNVLink = p.domainOf(&g, domains), ranOnlyOnNVLink(&g, domains)
 			g.group = strings.Join(slices.Sorted(slices.Values(g.hosts)), "\x00")
 			if byRun {
 				g.group += "\x00" + r.Run + "\x00" + strconv.Itoa(r.Ranks)

@@ -91,6 +91,9 @@ func (l *Limit) portMeasurements(r *record.Result) (out []portMeasurement) {
 	if r.Error != "" || r.HasWrongData() || portTest(r) != l.Test || !l.appliesToPairs(r.Link, r.Memory, r.Bytes) {
 		return nil
 	}
+	if l.followsNetwork() && ChannelsOf(r.Effective).OnlyNVLink() { // no byte has crossed a port
+		return nil
+	}
 	add := func(g portMeasurement, seconds float64) {
 		g.value = seconds
 		if l.Test != LatencyTest {

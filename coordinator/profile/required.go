@@ -49,6 +49,23 @@ func (p *Profile) Collectives(nodes int, domains []int) (out []Collective) {
 	return out
 }
 
+// NetworkBytes returns the largest size at which the profile's limits of the network measure an operation on NCCL, or 0 if they
+// name none. The profile may be nil.
+func (p *Profile) NetworkBytes(op collectives.Op) (bytes int64) {
+	if p == nil {
+		return 0
+	}
+	for _, l := range p.Limits {
+		if l.Test == op.String() && l.isForNetwork() && !l.Mean && l.matchesEngine(&record.Result{Engine: record.NCCLEngine}) {
+			bytes = max(bytes, l.sizes()[0])
+		}
+	}
+	return bytes
+}
+
+// IsForRacks reports whether NVLink connects the nodes of the profile, which may be nil.
+func (p *Profile) IsForRacks() bool { return p != nil && p.domainNodes() > 1 }
+
 // blockNodes returns the number of nodes on which an acceptance measures the limit, or 0 if the set cannot form
 // such a block.
 func (l *Limit) blockNodes(nodes int, domains []int) int {
@@ -104,6 +121,12 @@ func Domains(topologies []record.Topology) map[string]string {
 		}
 	}
 	return out
+}
+
+// Racks returns the nodes of each NVLink domain that has several of them, in their order. domains is as from Domains.
+func Racks(nodes []string, domains map[string]string) [][]string {
+	racks := sliceutil.GroupBy(nodes, func(node string) string { return domains[node] })
+	return slices.DeleteFunc(racks, func(rack []string) bool { return len(rack) < 2 || domains[rack[0]] == "" })
 }
 
 func isNonzeroDigit(c byte) bool { return c != '0' && c != '-' }

@@ -94,6 +94,11 @@ func (l *Limit) isForPorts() bool {
 
 func (l *Limit) followsNetwork() bool { return l.Percent.Network > 0 || l.Percent.Port > 0 }
 
+// isForNetwork reports whether the limit of a collective is what the network alone must carry.
+func (l *Limit) isForNetwork() bool {
+	return l.Scope == record.GlobalScope && l.Domain == "" && l.Percent.NVLink == 0 && (l.Percent.Network > 0 || l.PerRank)
+}
+
 func (l *Limit) setDefaultUnit() {
 	if l.isShare() && l.Unit == "" {
 		l.Unit = "GB/s"

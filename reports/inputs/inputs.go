@@ -65,7 +65,7 @@ func reportFiles(name string) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		files = append(files, slices.DeleteFunc(found, store.IsJudgedSoak)...)
+		files = append(files, slices.DeleteFunc(found, store.IsKeptApart)...)
 	}
 	switch {
 	case len(files) == 0:
@@ -90,7 +90,7 @@ func readResultsDir(dir string, skip []fs.FileInfo) (all []record.Result, warnin
 	}
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
-		if !strings.HasSuffix(path, ".jsonl") && !strings.HasSuffix(path, ".jsonl.zst") || store.IsJudgedSoak(path) {
+		if !strings.HasSuffix(path, ".jsonl") && !strings.HasSuffix(path, ".jsonl.zst") || store.IsKeptApart(path) {
 			continue
 		}
 		info, err := e.Info()

@@ -27,6 +27,15 @@ func IsJudgedSoak(path string) bool {
 	return filepath.Base(path) == SoakFile && exists(filepath.Join(filepath.Dir(path), acceptanceReport))
 }
 
+// NetworkFile holds the results of an acceptance for which NCCL was kept from using NVLink between nodes.
+const NetworkFile = "network.jsonl.zst"
+
+// IsKeptApart reports whether path is a file of an acceptance that its directory does not stand for: a judged soak, or the
+// tests of the network, which would be mixed with the same tests over NVLink.
+func IsKeptApart(path string) bool {
+	return IsJudgedSoak(path) || filepath.Base(path) == NetworkFile && exists(filepath.Join(filepath.Dir(path), "results.jsonl.zst"))
+}
+
 // IsAcceptanceReport reports whether path is the report of an acceptance, beside its results.
 func IsAcceptanceReport(path string) bool {
 	return filepath.Base(path) == acceptanceReport && exists(filepath.Join(filepath.Dir(path), "results.jsonl.zst"))

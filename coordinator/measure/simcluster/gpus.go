@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
-	"busbw/reports/sliceutil"
 )
 
 // NCCLRate is the bus bandwidth of a healthy group of whole nodes on NCCL, in GB/s: that of eight ports.
@@ -26,6 +25,15 @@ type GPUs struct {
 	Busbw func(nodes []int, groups int) float64
 	// MaxBusbw returns the most GB/s that an operation reaches on so many nodes. By default all operations are equally fast.
 	MaxBusbw func(op string, nodes int) float64
+
+	// Racks holds the number of trays in each NVLink domain. The nodes fill them in order.
+	Racks []int
+	// MNNVLEnable is the value of NCCL_MNNVL_ENABLE on the nodes, which that of a launch overrides.
+	MNNVLEnable string
+	// Network returns the network that NCCL chooses on a node. By default it is "IB", or without queue pairs "Libfabric".
+	Network func(node int) string
+	// NetworkBusbw is like Busbw, for groups that have no NVLink between their nodes. By default they are as fast as the others.
+	NetworkBusbw func(nodes []int, groups int) float64
 
 	Communicators int // the number of times that a launch created communicators
 }
@@ -92,25 +100,28 @@ func (s *session) openNCCL(i int, b launch.NCCLBody) (launch.NCCLReply, time.Dur
 	return reply, ncclInitTime + time.Duration(len(b.Groups[0]))*ncclInitPerRank
 }
 
-// inGPUs reports whether a group of the current case consists of whole nodes with buffers in GPU memory.
-func (s *session) inGPUs() bool {
-	return s.current.Islands != nil && s.current.Scope != launch.PairScope
+// inGPUs reports whether a group of the current case consists of whole nodes with buffers in GPU memory, or is a pair whose
+// speed does not depend on its ports.
+func (s *session) inGPUs(group []int) bool {
+	return s.current.Islands != nil && (s.current.Scope != launch.PairScope || s.isOffPorts(group))
 }
 
 // gpuTime returns the seconds of a collective in such a group. It uses all ports of each node.
 func (s *session) gpuTime(group []int, groups int) float64 {
-	nodes := sliceutil.Map(group, func(rank int) int { return s.portOf(rank).Node })
-	rate := NCCLRate
+	nodes, rate := s.nodesOf(group), NCCLRate
 	if busbw := s.cluster.GPUs.Busbw; busbw != nil && s.current.NCCL != nil {
-		rate = busbw(slices.Compact(slices.Clone(nodes)), groups)
+		rate = busbw(slices.Clone(nodes), groups)
 	}
-	if nodes = slices.Compact(nodes); len(nodes) > 1 && s.current.NCCL != nil {
+	if len(nodes) > 1 && s.current.NCCL != nil {
 		rate *= s.cluster.history.ncclFraction(nodes)
 	}
 	if most := s.cluster.GPUs.MaxBusbw; most != nil {
 		rate = min(rate, most(s.current.Op, len(nodes)))
 	}
 	rate *= s.cluster.nvlinkShare(nodes)
+	if s.current.NCCL != nil {
+		rate = s.limitByNetwork(rate, nodes, groups)
+	}
 	n := float64(len(group))
 	bytes := s.bytes() * (n - 1) / n
 	if s.current.Op == "all_reduce" {

@@ -5,6 +5,7 @@
 package simcluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -229,7 +230,7 @@ func (c *Cluster) Topology(ctx context.Context, m cluster.Member) (record.Topolo
 		return record.Topology{}, err
 	}
 	if c.TopologyOf != nil {
-		return c.background.addUnusedPort(c.TopologyOf(m.Host)), nil
+		return c.withFabric(c.background.addUnusedPort(c.TopologyOf(m.Host)), number(m)), nil
 	}
 	return record.Topology{Node: m.Host, NICs: []record.NIC{{Name: "mlx5_0", RDMA: true}}}, nil
 }
@@ -267,6 +268,8 @@ type session struct {
 	outages  time.Duration // what launch.Job has not counted as awake
 	burning  bool          // the compute load has started
 	lastKind string
+
+	groupOfNode map[int][]int // see noteGroups
 }
 
 func (s *session) Close() error {
@@ -300,7 +303,7 @@ func (s *session) Do(ctx context.Context, kind string, body func(int) any, timeo
 	if err := s.begin(ctx, kind); err != nil {
 		return nil, err
 	}
-	if err := s.failWithoutNCCL(request); err != nil {
+	if err := cmp.Or(s.failWithoutNCCL(request), s.failOnMixedNetworks(kind)); err != nil {
 		return nil, err
 	}
 	if s.failure == nil {
@@ -359,6 +362,8 @@ func (s *session) answer(kind string, request any, i int) (reply any, took time.
 		return launch.JoinReply{QPs: 1, MTU: 4096}, joinTime
 	case launch.KindCheck:
 		return launch.CheckReply{Wrong: s.wrongElements(i)}, validateTime
+	case launch.KindPorts:
+		return launch.PortsReply{Effective: s.ncclLog(i)}, 0
 	case launch.KindBatch:
 		return s.runBatch(i, request.(launch.BatchBody))
 	}
@@ -407,11 +412,12 @@ func (s *session) setCase(b launch.CaseBody) error {
 		return err
 	}
 	s.current = b
+	s.noteGroups(groups)
 	s.rankTime = map[int]float64{}
 	s.slowest = 0
 	for _, g := range groups {
 		t := s.collectiveTime(g)
-		if s.inGPUs() {
+		if s.inGPUs(g) {
 			t = s.gpuTime(g, len(groups))
 		}
 		s.slowest = max(s.slowest, t)

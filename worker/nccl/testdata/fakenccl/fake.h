@@ -15,9 +15,10 @@
 //   FAKENCCL_FAIL=AllReduce:3         that function returns 3; with -2 it crashes
 //   FAKENCCL_ASYNC=rank:6             the communicator reports 6 after its first collective
 //   FAKENCCL_UNREGISTERED=1           it registers nothing, and says that all is well
-//   FAKENCCL_MNNVL=1                  its log shows NVLink between nodes
-//   FAKENCCL_TCP=1                    its log shows the socket transport
-//   FAKENCCL_IB=1                     its log shows InfiniBand with GPUDirect RDMA; with FAKENCCL_STAGED=1, without
+//   FAKENCCL_MNNVL=1                  all machines are in one NVLink domain, which NCCL_MNNVL_ENABLE can switch off
+//   FAKENCCL_TCP=1                    its network is sockets; by default it follows from the machine's RDMA devices
+//   FAKENCCL_IB=1                     its network is InfiniBand with GPUDirect RDMA; with FAKENCCL_STAGED=1, without
+//                                     without a domain, either of these two also connects the ranks of one machine
 //   FAKENCCL_BAD_GDR=1                it fails to join with GPUDirect RDMA
 //   FAKENCCL_ABORTED=file             gets a line for each communicator that is aborted
 #define _GNU_SOURCE
@@ -39,6 +40,7 @@ struct ncclComm {
   int magic, n, rank, device, blocks, aborted, error, sockets[MOST];
   unsigned short port;
   uint64_t cookie;
+  struct place { unsigned host; int pid; } places[MOST]; // of each rank
   int registered;                              // handles that are not given back
   pthread_t thread;
   _Atomic int calls, stuck; // threads in a call; those of them that wait for other ranks

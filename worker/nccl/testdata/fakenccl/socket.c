@@ -2,12 +2,13 @@
 #include "fake.h"
 
 #include <arpa/inet.h>
+#include <dirent.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/socket.h>
 
 struct hello { uint64_t cookie; int rank, n, device; unsigned short port; };
-struct table { unsigned short port[MOST]; int device[MOST]; };
+struct table { unsigned short port[MOST]; int device[MOST]; struct place places[MOST]; };
 struct offer { int fd; uint64_t cookie; };
 
 static int listening(unsigned short *port) {
@@ -45,15 +46,17 @@ static int whole(ncclComm_t c, int fd, void *to, size_t n) {
 static void *introduce(void *arg) {
   struct offer o = *(struct offer *)arg;
   free(arg);
-  struct table t = {{0}, {0}};
+  struct table t = {0};
   int fd[MOST], have = 0, n = 1;
   for (int i = 0; i < MOST; i++) fd[i] = -1;
   while (have < n) {
     int s = accept4(o.fd, 0, 0, SOCK_CLOEXEC);
     struct hello h;
     if (s < 0) break;
-    if (!whole(NULL, s, &h, sizeof h) || h.cookie != o.cookie || h.rank < 0 || h.rank >= MOST || fd[h.rank] >= 0) { close(s); continue; }
-    fd[h.rank] = s, t.port[h.rank] = h.port, t.device[h.rank] = h.device, n = h.n, have++;
+    struct place place;
+    int complete = whole(NULL, s, &h, sizeof h) && whole(NULL, s, &place, sizeof place);
+    if (!complete || h.cookie != o.cookie || h.rank < 0 || h.rank >= MOST || fd[h.rank] >= 0) { close(s); continue; }
+    fd[h.rank] = s, t.port[h.rank] = h.port, t.device[h.rank] = h.device, t.places[h.rank] = place, n = h.n, have++;
   }
   for (int i = 0; i < MOST; i++)
     if (fd[i] >= 0) {
@@ -73,11 +76,22 @@ int fake_offer(uint64_t cookie) {
   return port;
 }
 
+// NCCL tells machines apart by a hash of their names (src/misc/utils.cc).
+static struct place own_place(void) {
+  char name[256] = "";
+  struct place p = {5381, getpid()};
+  gethostname(name, sizeof name - 1);
+  for (char *s = name; *s; s++) p.host = p.host * 33 + *s;
+  return p;
+}
+
 static int meet(ncclComm_t c) {
   struct hello h = {c->cookie, c->rank, c->n, c->device, 0};
   struct table t;
+  struct place here = own_place();
   int in = listening(&h.port), root = reach(c->port), fine = in >= 0 && root >= 0;
-  fine = fine && send(root, &h, sizeof h, MSG_NOSIGNAL) == sizeof h && whole(c, root, &t, sizeof t);
+  fine = fine && send(root, &h, sizeof h, MSG_NOSIGNAL) == sizeof h;
+  fine = fine && send(root, &here, sizeof here, MSG_NOSIGNAL) == sizeof here && whole(c, root, &t, sizeof t);
   for (int p = 0; fine && p < c->n; p++)
     if (p != c->rank && t.device[p] == c->device) {
       char twice[96];
@@ -93,12 +107,55 @@ static int meet(ncclComm_t c) {
     fine = s >= 0 && whole(c, s, &from, sizeof from) && from.cookie == c->cookie && from.rank > c->rank && from.rank < c->n;
     if (fine) c->sockets[from.rank] = s;
   }
+  if (fine) memcpy(c->places, t.places, sizeof c->places);
   if (in >= 0) close(in);
   if (root >= 0) close(root);
   for (int p = 0; p < c->n; p++)
     if (c->sockets[p] >= 0) fcntl(c->sockets[p], F_SETFL, O_NONBLOCK);
   return fine ? 0 : REMOTE;
 }
+
+// network returns the name of the network that NCCL would choose. EFA needs the plugin aws-ofi-nccl, which is taken to be there.
+static const char *network(void) {
+  const char *name = "Socket", *asked = getenv("NCCL_NET"), *disabled = getenv("NCCL_IB_DISABLE");
+  if (fake_knob("FAKENCCL_TCP") || (asked && !strcasecmp(asked, name))) return name;
+  if (fake_knob("FAKENCCL_IB")) return "IB";
+  DIR *devices = opendir("/sys/class/infiniband");
+  for (struct dirent *d; devices && (d = readdir(devices));)
+    if (!strncmp(d->d_name, "rdmap", 5) || !strncmp(d->d_name, "efa", 3)) name = "Libfabric";
+    else if (d->d_name[0] != '.' && !strcmp(name, "Socket") && !(disabled && atoi(disabled))) name = "IB";
+  if (devices) closedir(devices);
+  return name;
+}
+
+// NCCL looks for multi-node NVLink between machines unless NCCL_MNNVL_ENABLE is 0, and on one machine only if it is 1 (src/init.cc).
+static int has_clique(ncclComm_t c) {
+  const char *set = getenv("NCCL_MNNVL_ENABLE");
+  int enable = set && *set ? atoi(set) : 2, several = 0;
+  for (int p = 0; p < c->n; p++) several |= c->places[p].host != c->places[0].host;
+  return fake_knob("FAKENCCL_MNNVL") && ((several && enable) || enable == 1);
+}
+
+static int over_network(ncclComm_t c, int peer) {
+  int forced = !fake_knob("FAKENCCL_MNNVL") && (fake_knob("FAKENCCL_TCP") || fake_knob("FAKENCCL_IB"));
+  return forced || (c->places[peer].host != c->places[c->rank].host && !has_clique(c));
+}
+
+// log_ring logs the channels of one ring. Both ends log one of the network (src/transport/net.cc), and only the sender any
+// other. With a clique, all channels between processes are P2P/MNNVL, also those within a machine (src/transport/p2p.cc).
+static void log_ring(ncclComm_t c) {
+  int me = c->rank, next = (me + 1) % c->n, previous = (me + c->n - 1) % c->n;
+  const char *net = network(), *gdr = fake_staged() || !strcmp(net, "Socket") ? "" : "/GDRDMA";
+  fake_log(c, "INIT", "Using network %s", net);
+  if (over_network(c, previous))
+    fake_log(c, "INIT", "Channel 00/0 : %d[%d] -> %d[%d] [receive] via NET/%s/0%s", previous, previous, me, me, net, gdr);
+  if (over_network(c, next))
+    fake_log(c, "INIT", "Channel 00/0 : %d[%d] -> %d[%d] [send] via NET/%s/0%s", me, me, next, next, net, gdr);
+  else
+    fake_log(c, "INIT", "Channel 00/0 : %d[%d] -> %d[%d] via P2P/%s", me, me, next, next,
+             !memcmp(&c->places[next], &c->places[me], sizeof *c->places) ? "direct pointer" : has_clique(c) ? "MNNVL" : "CUMEM");
+}
+
 void *fake_join(void *x) {
   ncclComm_t c = x;
   int error = 0;
@@ -108,13 +165,10 @@ void *fake_join(void *x) {
     error = meet(c);
   if (fake_gone(c)) return NULL;
   if (!error) {
-    const char *set[] = {"NCCL_ALGO", "NCCL_PROTO", "NCCL_BUFFSIZE", "NCCL_MIN_CTAS", "NCCL_MAX_CTAS"}; // what it knows
+    const char *set[] = {"NCCL_ALGO", "NCCL_PROTO", "NCCL_BUFFSIZE", "NCCL_MIN_CTAS", "NCCL_MAX_CTAS", "NCCL_MNNVL_ENABLE"}; // what it knows
     for (size_t i = 0; i < sizeof set / sizeof *set; i++)
       if (getenv(set[i])) fake_log(c, "ENV", "%s set by environment to %s", set[i], getenv(set[i]));
-    fake_log(c, "NET", "Using network Socket");
-    fake_log(c, "INIT", "Channel 00/0 : %d[%d] -> %d[%d] via %s", c->rank, c->rank, (c->rank + 1) % c->n, (c->rank + 1) % c->n,
-             fake_knob("FAKENCCL_MNNVL") ? "P2P/MNNVL" : fake_knob("FAKENCCL_TCP") ? "NET/Socket/0" :
-             fake_knob("FAKENCCL_IB") ? (fake_staged() ? "NET/IB/0" : "NET/IB/0/GDRDMA") : "P2P/direct pointer");
+    log_ring(c);
   }
   __atomic_store_n(&c->error, error, __ATOMIC_RELEASE);
   return NULL;

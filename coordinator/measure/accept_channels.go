@@ -1,0 +1,184 @@
+package measure
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"busbw/coordinator/bench"
+	"busbw/coordinator/cluster"
+	"busbw/coordinator/profile"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
+)
+
+// NCCL logs "Using network Socket" for every communicator, also for one that needs no network.
+const (
+	chosenNetworkKey = "nccl network" // of record.Result.Effective
+	socketNetwork    = "Socket"
+)
+
+// An ncclNetwork is what the logs of NCCL on a node have shown.
+type ncclNetwork struct {
+	chosen    string // "IB", socketNetwork, or the name of a plugin
+	isUsed    bool   // it has had channels, and not on sockets
+	onSockets bool   // a finding says so
+}
+
+// hasRDMAPorts reports whether a node has an active RDMA port for collectives.
+func hasRDMAPorts(t record.Topology) bool {
+	return slices.ContainsFunc(t.NICs, func(n record.NIC) bool { return n.RDMA && n.CarriesData() && n.Up != nil && *n.Up })
+}
+
+// hostsWithPorts returns the hosts that have such ports.
+func hostsWithPorts(topologies []record.Topology) map[string]bool {
+	hosts := map[string]bool{}
+	for _, t := range topologies {
+		hosts[t.Node] = hasRDMAPorts(t)
+	}
+	return hosts
+}
+
+// racksWithPorts returns, for each NVLink domain, those of the hosts that could also reach each other by RDMA ports.
+func racksWithPorts(hosts []string, topologies []record.Topology) [][]string {
+	hasPorts := hostsWithPorts(topologies)
+	return profile.Racks(sliceutil.Filter(hosts, func(host string) bool { return hasPorts[host] }), profile.Domains(topologies))
+}
+
+// noteNetworks records what NCCL has logged on each node in the last case, and reports the nodes with channels on sockets.
+func (a *acceptRun) noteNetworks(b *bench.Bench) {
+	var onSockets []string
+	for i, effective := range b.EffectiveByNode() {
+		host, channels := b.Nodes[i].Host, profile.ChannelsOf(effective)
+		n := a.networks[host]
+		if name := effective[chosenNetworkKey]; name != "" {
+			n.chosen = name
+		}
+		n.isUsed = n.isUsed || channels.Network
+		if a.networks[host] = n; channels.Sockets {
+			onSockets = append(onSockets, host)
+		}
+	}
+	a.reportSockets(onSockets)
+}
+
+// reportSockets fails those of the hosts that have RDMA ports, once each.
+func (a *acceptRun) reportSockets(hosts []string) {
+	if len(hosts) == 0 {
+		return
+	}
+	hasPorts := hostsWithPorts(a.input.Topologies)
+	for _, host := range hosts {
+		if n := a.networks[host]; hasPorts[host] && !n.onSockets {
+			n.onSockets = true
+			a.networks[host] = n
+			// The stage keeps these, while a launch that is repeated takes back what it added to a.input.Findings.
+			a.lost = append(a.lost, record.Finding{ID: findingid.NCCLNetwork, Verdict: record.Fail, Node: host,
+				Subject: "NCCL's network", Got: "sockets", Want: "the node's RDMA ports", Remedy: profile.SocketsRemedy})
+		}
+	}
+}
+
+// choseSockets returns the hosts on which NCCL has chosen sockets as its network, and has shown no channel of another.
+func (a *acceptRun) choseSockets(members []cluster.Member) []string {
+	return sliceutil.Filter(hostNames(members), func(host string) bool {
+		return a.networks[host].chosen == socketNetwork && !a.networks[host].isUsed
+	})
+}
+
+// withoutSockets returns the members that are not known to use sockets beside their ports. If only some have chosen sockets,
+// it reports them at once: NCCL cannot connect two different networks, so a test would only time out.
+func (a *acceptRun) withoutSockets(members []cluster.Member) []cluster.Member {
+	hasOther := func(m cluster.Member) bool {
+		return !slices.Contains([]string{"", socketNetwork}, a.networks[m.Host].chosen)
+	}
+	if slices.ContainsFunc(members, hasOther) {
+		a.reportSockets(a.choseSockets(members))
+	}
+	return sliceutil.Filter(members, func(m cluster.Member) bool { return !a.networks[m.Host].onSockets })
+}
+
+// An offPortsError ends pair tests in which NCCL has not used the RDMA ports of some hosts.
+type offPortsError struct{ hosts []string }
+
+func (e *offPortsError) Error() string {
+	return "NCCL did not use the RDMA ports of " + textfmt.Some(e.hosts)
+}
+
+// measurePairsOnPorts runs pair tests, and returns the members that took part. On NCCL, it starts again without the nodes that
+// use sockets beside their ports. If the pairs are to clear the ports, it also does so without those that log no channel of
+// the network. Fewer than two may be left, and then nothing was measured.
+func (a *acceptRun) measurePairsOnPorts(
+	ctx context.Context, p *pairRun, members []cluster.Member, clearsPorts bool,
+) (left []cluster.Member, err error) {
+	if p.opts.Engine != record.NCCLEngine {
+		return p.measure(ctx, members)
+	}
+	hasPorts := hostsWithPorts(a.input.Topologies)
+	p.inspect = func(b *bench.Bench, r *record.Result) error {
+		a.noteNetworks(b)
+		if hosts := hostsOffPorts(r, b.EffectiveByNode(), hasPorts, clearsPorts); len(hosts) > 0 {
+			return &offPortsError{hosts}
+		}
+		return nil
+	}
+	if p.opts.withoutMNNVL || len(profile.Racks(hostNames(members), profile.Domains(a.input.Topologies))) == 0 {
+		members = a.withoutSockets(members) // the pairs need the network
+	}
+	for len(members) >= 2 {
+		members, err = p.measure(ctx, members)
+		off, isOff := errors.AsType[*offPortsError](err)
+		if !isOff {
+			if isRunnerError(err) && p.opts.withoutMNNVL {
+				a.reportSockets(a.choseSockets(members))
+			}
+			return members, err
+		}
+		fmt.Fprintf(a.Errs, "pairs: %v; continuing without them\n", off)
+		a.reportUnusedPorts(off.hosts)
+		members = sliceutil.Filter(members, func(m cluster.Member) bool { return !slices.Contains(off.hosts, m.Host) })
+		p.table, p.report, p.pairResults = nil, nil, nil
+	}
+	return members, nil
+}
+
+// hostsOffPorts returns the hosts that keep a pair of a test from counting for its ports. byNode is as from EffectiveByNode.
+func hostsOffPorts(r *record.Result, byNode []map[string]string, hasPorts map[string]bool, needsNetwork bool) (hosts []string) {
+	if byNode == nil { // the test was refused
+		return nil
+	}
+	isOff := func(node int) bool {
+		channels := profile.ChannelsOf(byNode[node])
+		return channels.Sockets || needsNetwork && !channels.Network
+	}
+	withPorts := func(node int) bool { return hasPorts[r.Hosts[node]] }
+	for _, pair := range r.Pairs {
+		ends := []int{pair.A, pair.B}
+		if !slices.ContainsFunc(ends, withPorts) {
+			continue
+		}
+		off := sliceutil.Filter(ends, isOff)
+		if own := sliceutil.Filter(off, withPorts); len(own) > 0 { // a partner without ports has no choice
+			off = own
+		}
+		for _, node := range off {
+			hosts = append(hosts, r.Hosts[node])
+		}
+	}
+	slices.SortFunc(hosts, textfmt.CompareNatural)
+	return slices.Compact(hosts)
+}
+
+// reportUnusedPorts leaves hosts unknown whose pairs did not count, unless they have failed for sockets.
+func (a *acceptRun) reportUnusedPorts(hosts []string) {
+	for _, host := range hosts {
+		if !a.networks[host].onSockets {
+			a.input.Findings = append(a.input.Findings, record.Finding{ID: findingid.Pairs, Verdict: record.Unknown, Node: host,
+				Subject: "its ports", Got: "NCCL's log shows no channel over them", Want: "channels of the RDMA network on both nodes of a pair",
+				Remedy: "run busbw run --engine nccl with " + profile.MNNVLVariable + "=0, and see which network it names"})
+		}
+	}
+}
