@@ -17,6 +17,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/coordinator/verdict"
 	"busbw/rdma"
+	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/stats"
@@ -67,7 +68,8 @@ of its own) or unverified. --format status prints a line "STATUS NAME REASON" fo
            and files of /sys and /proc preceded by their names
 
 The outputs of several nodes are also compared with each other. Provide one file or directory per
-node, or one text as written by ansible, pdsh, srun -l, salt, kubectl or a shell.`,
+node, or one text as written by ansible, pdsh, srun -l, salt, kubectl or a shell. In any other text, a
+line "==> NAME <==" begins the output of a node.`,
 		Example: `  busbw check
   busbw check --all --watch 10s                # every finding; counters over ten seconds
   busbw check --root /mnt/node7 --format json  # a copy of /sys, /proc and /etc of another machine
@@ -151,6 +153,10 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 	if err := f.formats().Write(cmd.OutOrStdout(), f.format, found); err != nil {
 		return err
 	}
+	hasConclusion := f.format == fmtutil.TableFormat || f.format == fmtutil.JSONFormat
+	if what := f.unjudgedInCaptures(found); what != "" && !hasConclusion {
+		fmt.Fprintf(cmd.ErrOrStderr(), "busbw: %s: %s\n", conclusion.UnjudgedLabel, what)
+	}
 	if err := cmd.Context().Err(); err != nil {
 		return fmt.Errorf("interrupted: only the checks that had finished are shown: %w", err)
 	}
@@ -225,7 +231,8 @@ func (f *checkFlags) checkCaptures(stdin io.Reader, errs io.Writer) ([]record.Fi
 	found, err := capture.CheckFiles(f.from, capture.CheckOptions{
 		Stdin: stdin, Gbps: f.rate, Compare: compareFact, Warn: func(warnings []string) { warn(errs, warnings) },
 	})
-	return launch.DiscountDownPorts(append(found, launch.CompareLinks(found)...)), err
+	found = launch.DiscountDownPorts(append(found, launch.CompareLinks(found)...))
+	return append(found, capture.DoubtOthers(found)...), err
 }
 
 // compareFact compares a fact of saved output by the rules for live nodes.

@@ -48,9 +48,15 @@ func (f *checkFlags) writeTable(out io.Writer, found []record.Finding) error {
 	case len(shown) < len(found):
 		next = "--all lists the other findings"
 	}
-	end := conclusion.FromFindings(found, next)
+	end := f.conclude(found, next)
 	end.Status = describeStatuses(f.statuses(found))
 	return end.Write(out)
+}
+
+func (f *checkFlags) conclude(found []record.Finding, next string) conclusion.Conclusion {
+	end := conclusion.FromFindings(found, next)
+	end.AddUnjudged(f.unjudgedInCaptures(found))
+	return end
 }
 
 func (f *checkFlags) statuses(found []record.Finding) []accept.NodeStatus {
@@ -81,9 +87,10 @@ func (f *checkFlags) writeJSON(w io.Writer, found []record.Finding) error {
 	enc.SetEscapeHTML(false)
 	return enc.Encode(struct {
 		Verdict  record.Verdict      `json:"verdict"`
+		Unjudged string              `json:"not_judged,omitempty"`
 		Statuses []accept.NodeStatus `json:"statuses,omitempty"`
 		Findings []record.Finding    `json:"findings"`
-	}{record.Worst(found), f.statuses(found), append([]record.Finding{}, found...)})
+	}{record.Worst(found), f.conclude(found, "").Unjudged, f.statuses(found), append([]record.Finding{}, found...)})
 }
 
 // writeStatuses writes a line "STATUS NAME REASON" for each node. The name is one word, and "-" if there is none.

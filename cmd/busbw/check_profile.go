@@ -2,11 +2,11 @@ package main
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"slices"
 
 	"busbw/coordinator/profile"
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/worker/check"
 	"busbw/worker/node"
@@ -20,10 +20,20 @@ func (f *checkFlags) loadProfile(errs io.Writer) (err error) {
 	if nics := f.loadedProfile.NICs; nics != nil {
 		f.rate = cmp.Or(f.rate, nics.Gbps)
 	}
-	if len(f.from) > 0 {
-		fmt.Fprintln(errs, "busbw: note: saved output may show a part of a node, so --profile sets only the rate of the ports")
-	}
 	return nil
+}
+
+// unjudgedInCaptures returns what a profile or --network asks for, and saved output cannot show.
+func (f *checkFlags) unjudgedInCaptures(found []record.Finding) string {
+	if len(f.from) == 0 || f.loadedProfile == nil {
+		return ""
+	}
+	what := "the number and type of devices that" + f.profile.words() + " asks for, since saved output may show only a part of a node"
+	hasRates := slices.ContainsFunc(found, func(x record.Finding) bool { return x.ID == findingid.RDMAPortRate })
+	if f.rate > 0 && !hasRates {
+		what += "; the rate of the ports, since the output shows none"
+	}
+	return what
 }
 
 // withHardware adds to the findings of a node how its GPUs, NVLinks and ports compare with the profile.

@@ -46,6 +46,7 @@ func (f logForm) log(end ...string) string {
 	for _, n := range []string{"1", "2"} {
 		lines = append(lines, n+"W Call to ibv_query_port_speed failed", n+"I Bootstrap: Using eth0:10.0.0."+n+"<0>")
 		lines = append(lines, slices.Repeat([]string{n + "I Channel 00/0 : 0[0] -> 1[0] [send] via NET/IB/0/GDRDMA"}, 9)...)
+		lines = append(lines, n+"I Connected all rings")
 	}
 	var b strings.Builder
 	for i, l := range slices.Concat(lines, end) {
@@ -132,6 +133,7 @@ func TestRanksAreNotNodes(t *testing.T) {
 		log := ""
 		for rank := range 16 {
 			lines := strings.Repeat(label+"gpuNODE:7GPU:8 [GPU] NCCL INFO Channel 00/0 : 0[0] -> 1[0] via NET/IB/0/GDRDMA\n", 5)
+			lines += label + "gpuNODE:7GPU:8 [GPU] NCCL INFO Connected all rings\n"
 			if rank == 11 {
 				lines += label + "gpuNODE:7GPU:8 [GPU] ib.cc:1 NCCL WARN Got async event : port error\n"
 			}
@@ -280,8 +282,7 @@ func TestHeadingsOfAJobAreNotNodes(t *testing.T) {
 
 func TestHeadingsOfNodesCountBesideALog(t *testing.T) {
 	for _, c := range []struct{ heading, first, second string }{
-		{"=== %s ===", "alpha", "beta"}, {"=== %s ===", "gpu01", "gpu02"}, {"=== %s ===", "node A", "node B"},
-		{"=== %s ===", "checking gpu01", "checking gpu02"}, {"==> %s.txt <==", "left", "right"}, {"## %s", "left", "right"},
+		{"=== %s ===", "gpu01", "gpu02"}, {"## %s", "gpu01", "gpu02"}, {"==> %s.txt <==", "left", "right"}, {"==> %s <==", "node A", "node B"},
 	} {
 		const log = "\nalpha:7:8 [0] NCCL INFO Init COMPLETE\n"
 		text := fmt.Sprintf(c.heading+log+c.heading+"\n---- end of arguments ----\nToo many open files\n", c.first, c.second)

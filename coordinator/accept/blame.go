@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"busbw/coordinator/profile"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
 	"busbw/reports/record"
@@ -192,6 +193,9 @@ func (c *census) checkStatus(n *NodeReport, own *record.Finding) NodeStatus {
 		return NodeStatus{Node: n.Node, Status: Unverified, Reason: n.shortReason()}
 	case c.fit[n.Node] != measurable:
 		return NodeStatus{Node: n.Node, Status: Unverified, Reason: "its RDMA devices could not be used"}
+	}
+	if i := slices.IndexFunc(n.Findings, conclusion.IsGap); i >= 0 {
+		return NodeStatus{Node: n.Node, Status: Unverified, Reason: textfmt.OneLine(n.Findings[i].Subject + ": " + n.Findings[i].Got)}
 	}
 	return NodeStatus{Node: n.Node, Status: Passed}
 }

@@ -49,6 +49,7 @@ func FromFindings(fs []record.Finding, next string) Conclusion {
 		return c
 	}
 	c.Nodes += "; checks: " + Tally(fs)
+	c.AddUnjudged(describeGaps(fs))
 	benchmark := slices.IndexFunc(fs, isUnjudgedBenchmark)
 	if benchmark >= 0 {
 		c.Data = "not checked: the input holds a benchmark table or error, which only busbw import judges"
@@ -57,6 +58,9 @@ func FromFindings(fs []record.Finding, next string) Conclusion {
 	if c.Verdict != record.Fail && c.Verdict != record.Warn {
 		if benchmark < 0 {
 			c.Behind = "none"
+		}
+		if i := slices.IndexFunc(fs, IsGap); i >= 0 && benchmark < 0 && fs[i].Remedy != "" {
+			c.Next = firstStep(textfmt.Printable(fs[i].Remedy))
 		}
 		return c
 	}
@@ -73,6 +77,34 @@ func FromFindings(fs []record.Finding, next string) Conclusion {
 }
 
 func isUnjudgedBenchmark(f record.Finding) bool { return f.ID == findingid.Benchmark }
+
+// IsGap reports whether a finding says that a node lacks the evidence for a pass: its job broke off, an output is missing,
+// its GPU driver could not be read, or its devices could not be compared with the profile.
+func IsGap(f record.Finding) bool {
+	isDriverUnread := f.ID == findingid.GPUDriver && f.Device == record.Device{}
+	return f.Verdict == record.Unknown &&
+		(isDriverUnread || f.ID == findingid.Launch || f.ID == findingid.RequiredTest || f.ID == findingid.Hardware)
+}
+
+// describeGaps names what could not be judged, and on which nodes.
+func describeGaps(fs []record.Finding) string {
+	const maxNamed = 5
+	var parts []string
+	for _, g := range GroupFindings(sliceutil.Filter(fs, IsGap)) {
+		text := g.Subject
+		if g.ID == findingid.Hardware {
+			text += " against the profile"
+		}
+		if len(g.Nodes) > 0 {
+			text += " on " + textfmt.Hostlist(g.Nodes)
+		}
+		parts = append(parts, textfmt.Printable(text))
+	}
+	if parts = sliceutil.Distinct(parts); len(parts) > maxNamed {
+		parts = append(parts[:maxNamed], fmt.Sprintf("and %d more", len(parts)-maxNamed))
+	}
+	return strings.Join(parts, "; ")
+}
 
 // readiness returns the sentence that follows the verdict of a set of findings.
 func readiness(verdict record.Verdict, fs []record.Finding) string {
@@ -99,7 +131,7 @@ func readiness(verdict record.Verdict, fs []record.Finding) string {
 	switch {
 	case verdict == record.Pass:
 		text = ready
-	case verdict == record.Warn && slices.ContainsFunc(fs, isUnjudgedBenchmark):
+	case verdict == record.Warn && (slices.ContainsFunc(fs, isUnjudgedBenchmark) || slices.ContainsFunc(fs, IsGap)):
 		text = "there are warnings, and some checks could not be made"
 	case verdict == record.Warn:
 		text = ready + ", with warnings"

@@ -7,8 +7,8 @@
 //
 // A log is read by these rules:
 //   - Tests may follow each other, be interleaved, or stand side by side with a bar between them.
-//   - Several headers on the same GPUs, with rows only below the last, are hangs followed by a retry. "..." below a
-//     header is a truncated test, not a hang.
+//   - Several headers, with the rows of one test below the last, are interrupted tests followed by another. "..." below
+//     a header is a truncated test, not a hang.
 //   - The two ends of one perftest count once. If they have the same address, it is a loopback test, with scope
 //     "intra".
 //
@@ -25,6 +25,7 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/imports/inspector"
+	"busbw/reports/imports/nccltests"
 	"busbw/reports/imports/parser"
 	"busbw/reports/lineprefix"
 	"busbw/reports/record"
@@ -175,7 +176,7 @@ func Read(r io.Reader, name string, emit func(record.Result) error) (*Text, erro
 	case formatJSON:
 		text.straggler, err = readJSON(sink, in)
 	case formatText:
-		err = readLines(sink, in)
+		err = readLines(sink, nccltests.NewJob(), in)
 	}
 	if sink.Err() != nil {
 		err = sink.Err()

@@ -41,8 +41,8 @@ type process struct {
 }
 
 // readLines parses a text line by line.
-func readLines(sink *parser.Sink, in *textio.Text) error {
-	l := &logReader{Sink: sink, readers: readers(), job: nccltests.NewJob(), byLabel: map[string]*process{}}
+func readLines(sink *parser.Sink, job *nccltests.Job, in *textio.Text) error {
+	l := &logReader{Sink: sink, readers: readers(), job: job, byLabel: map[string]*process{}}
 	for sink.Err() == nil {
 		line, err := in.Next(maxLine)
 		sink.LineNo = in.Line

@@ -13,8 +13,8 @@ type Origin struct {
 	Process []byte // "host:pid"
 }
 
-// lastCell matches the cells after which nccl-tests calls NCCL: a root, #wrong, the error of old layouts, or i_cv%.
-var lastCell = lazyregexp.New(`^(?:-1|N/A|[\d.]+e[+-]\d\d|\d+\.\d\d|0|\d+)`)
+// lastCell matches the cells after which nccl-tests calls NCCL: a root, #wrong, i_cv%, or the error or reduction of old layouts.
+var lastCell = lazyregexp.New(`^(?:-1|N/A|sum|prod|avg|[\d.]+e[+-]\d\d|\d+\.\d\d|0|\d+)`)
 
 // ParseOrigin parses the origin at the last bracket of head. It returns the zero value if there is none.
 //

@@ -258,9 +258,12 @@ type Diagnosis struct {
 // Diagnose returns the cause of a known error message.
 func Diagnose(line string) (d Diagnosis, ok bool) { return lookUp(line, causes, contextCauses) }
 
-// failedAttempt matches NCCL's retries, and PyTorch's warning about one of the addresses on which it tries to listen.
+// failedAttempt matches NCCL's retries, and PyTorch's warning about one of the addresses that it tries.
 // Another message follows if the last attempt fails.
-var failedAttempt = lazyregexp.New(`, retrying|\[W[\d :.]* socket\.cpp:\d+\] \[c10d\] The server socket`)
+var failedAttempt = lazyregexp.New(`, retrying|\[W[\d :.]* socket\.cpp:\d+\] \[c10d\] The (?:server|client) socket`)
+
+// IsFailedAttempt reports whether a line is about an attempt that another one follows.
+func IsFailedAttempt(line string) bool { return failedAttempt.MatchString(line) }
 
 func lookUp(line string, tables ...[]*Cause) (d Diagnosis, ok bool) {
 	if !mayHaveCause(line) {

@@ -82,7 +82,7 @@ func (g *GPUDirect) addChannel(host string, via []byte, number int) {
 func (g *GPUDirect) parseDecision(host string, message []byte) (added bool) {
 	g.Used = g.Used || bytes.Contains(message, []byte("GPU Direct RDMA Enabled for"))
 	m := gdrDisabled.FindSubmatch(message)
-	if m == nil {
+	if m == nil || bytes.Contains(message, []byte("NET/Socket")) { // NCCL logs it for TCP interfaces too
 		return false
 	}
 	nic := DisabledNIC{Host: host, Index: string(m[1]), Name: string(m[2]), TooFar: m[3] != nil}

@@ -3,7 +3,6 @@ package nccllog
 import (
 	"cmp"
 	"strconv"
-	"strings"
 
 	"busbw/reports/lazyregexp"
 	"busbw/reports/lineprefix"
@@ -21,6 +20,12 @@ var (
 func originOf(line string) lineprefix.Origin {
 	head, _, _ := split([]byte(line))
 	return lineprefix.ParseOrigin(head, "")
+}
+
+// IsMessage reports whether NCCL wrote a line, or the end of it.
+func IsMessage(line string) bool {
+	_, level, _ := split([]byte(line))
+	return level != ""
 }
 
 // Host returns the host that wrote one of NCCL's lines, or "" for any other line.
@@ -74,9 +79,6 @@ func (c Completion) Failed() bool {
 }
 
 const initComplete = "Init COMPLETE"
-
-// IsInitComplete reports whether a line says that a communicator is initialized.
-func IsInitComplete(line string) bool { return strings.Contains(line, initComplete) }
 
 // ParseCommunicator returns the size of the communicator that a line describes. nodes is 0 if the line lacks it.
 func ParseCommunicator(line string) (ranks, nodes int, ok bool) {

@@ -65,6 +65,7 @@ type Log struct {
 	causeQuote      Quote
 	causeSurvived   bool // the job went on after it
 	ending          ending
+	progress        progress
 }
 
 // Quote is a text from a log with its line number. Line is 0 if the text does not come from a line.
@@ -88,7 +89,8 @@ type warning struct {
 func New() *Log {
 	return &Log{
 		Env: map[string]string{}, settings: map[string]Quote{}, channels: map[string]int{},
-		ending: ending{open: map[string]trouble{}},
+		ending:   ending{open: map[string]trouble{}, causes: map[string]knownError{}},
+		progress: progress{processes: map[string]*lifetime{}},
 	}
 }
 
@@ -152,6 +154,9 @@ var numberPattern = lazyregexp.New(`[0-9a-f]*\d[0-9a-fx]*`)
 
 func (l *Log) parseWarning(line, message, process []byte, number int) {
 	d := l.diagnose(line, number)
+	if d.Cause != nil && d.Fatal() {
+		l.ending.addCause(process, knownError{d, quote(line, number)})
+	}
 	w := warning{Quote: quote(line, number), cause: d.Cause, libfabric: bytes.Contains(line, []byte("NET/OFI "))}
 	switch c, isCompletion := ParseCompletion(w.Text); {
 	case isCompletion:
@@ -184,7 +189,9 @@ func (l *Log) parseWarning(line, message, process []byte, number int) {
 
 // Observe looks for a failure and its cause in a line that NCCL did not write, such as a launcher's error.
 func (l *Log) Observe(line []byte, number int) {
-	l.ending.observe(line, number)
+	if l.ending.observe(line, number) {
+		l.Interrupted(number + 1)
+	}
 	if l.cause == nil || l.causeSurvived {
 		l.diagnose(line, number)
 	}

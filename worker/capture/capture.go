@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textio"
@@ -45,6 +46,9 @@ type Reading struct {
 	Benchmark bool
 	// Warnings are about the file, not about what it shows.
 	Warnings []string
+
+	progress []record.Finding // how far the job got on each node
+	outputs  outputs
 }
 
 // Read parses and judges a capture. gbps is the expected rate of RDMA ports, or 0 if it is unknown. device names
@@ -66,18 +70,50 @@ func Read(r io.Reader, device string, gbps float64) (got Reading, err error) {
 	if strings.TrimSpace(text) == "" {
 		return got, textio.ErrEmpty
 	}
-	all := parseSections(text)
-	got = judgeSections(all, device, gbps)
-	if len(got.Findings)+len(got.Modules)+len(got.Counters) == 0 {
+	if got, err = judgeText(text, device, gbps); err != nil {
+		return got, err
+	}
+	if len(got.Findings)+len(got.progress)+len(got.Modules)+len(got.Counters) == 0 {
 		return got, ErrNothing
 	}
-	got.Facts, got.Warnings = collectFacts(all), in.TakeWarnings()
-	var wrongData bool
-	got.Benchmark, wrongData = findBenchmark(text)
-	if wrongData && record.Worst(got.Findings) != record.Fail {
-		got.Findings = append(got.Findings, doubtWriters(got.Writers)...)
-	}
+	got.Warnings = in.TakeWarnings()
 	return got, nil
+}
+
+func judgeText(text, device string, gbps float64) (Reading, error) {
+	text = expandJSON(text) // it may be on a line longer than section.MaxLine
+	all := parseSections(text)
+	jobs, err := readJobs(all, text)
+	if err != nil {
+		return Reading{}, err
+	}
+	got := judgeSections(all, device, gbps)
+	got.Facts = collectFacts(all)
+	for _, job := range jobs {
+		got.Benchmark = got.Benchmark || job.HasTest
+	}
+	got.progress = logs.CheckNodes(jobs, got.Findings)
+	return got, nil
+}
+
+// readJobs reads the job in each input of a text, and sets it in that input's sections.
+func readJobs(all []parsedSection, text string) (jobs []*logs.Job, err error) {
+	byInput := map[*section.Input]*logs.Job{}
+	for i, s := range all {
+		job := byInput[s.Input]
+		if job == nil {
+			own := text
+			if s.Input != nil {
+				own = s.Input.Text()
+			}
+			if job, err = logs.ReadJob(own); err != nil {
+				return nil, err
+			}
+			jobs, byInput[s.Input] = append(jobs, job), job
+		}
+		all[i].job, job.Sections = job, append(job.Sections, s.Section)
+	}
+	return jobs, nil
 }
 
 // devices accumulates what is judged by comparison across all nodes of a text.
@@ -89,8 +125,11 @@ type devices struct {
 	counters []ib.Counters
 }
 
-func (d *devices) count() int {
-	return len(d.ports) + len(d.modules) + len(d.netdevs) + len(d.gids) + len(d.counters)
+// counts returns the number of devices that each kind of output has given.
+func (d *devices) counts() map[outputKind]int {
+	return map[outputKind]int{
+		portOutput: len(d.ports) + len(d.netdevs), moduleOutput: len(d.modules), gidOutput: len(d.gids), counterOutput: len(d.counters),
+	}
 }
 
 // add collects the devices of a section and returns the findings that need no other node.
@@ -128,12 +167,12 @@ func (d *devices) judgeRates(gbps float64) []record.Finding {
 }
 
 func judgeSections(all []parsedSection, device string, gbps float64) (got Reading) {
+	got.outputs = outputs{}
 	var d devices
 	var found []record.Finding
 	var sections []section.Section
 	shared := map[string]string{}   // settings that precede the first node name
 	recognized := map[string]bool{} // nodes with recognized output
-	var nodeless []record.Finding   // failures in lines without a label
 	for _, s := range all {
 		s.Device = device
 		sections = append(sections, s.Section)
@@ -141,19 +180,24 @@ func judgeSections(all []parsedSection, device string, gbps float64) (got Readin
 		if s.Node == "" {
 			maps.Copy(shared, settings)
 		}
-		before := len(found) + d.count()
+		before, foundBefore := d.counts(), len(found)
 		found = append(found, d.add(s)...)
-		own := logs.SuppressRequested(runCheckers(s), settings)
+		own := logs.SuppressRequested(runCheckers(s, got.outputs), settings)
 		own = logs.SuppressRequested(own, shared)
+		own = append(own, s.job.UnexplainedError(s.Section, own)...)
+		own = append(own, s.job.OtherWarnings(s.Section, own)...)
 		found = append(found, addDevice(s.Section, own)...)
-		if len(found)+d.count() > before && s.Node != "" {
-			recognized[s.Node] = true
+		writers := logs.Writers(s.Section)
+		got.Writers = append(got.Writers, writers...)
+		isRecognized := len(found) > foundBefore || len(writers) > 0
+		for kind, n := range d.counts() {
+			if n > before[kind] {
+				got.outputs.add(s.Node, kind, true)
+				isRecognized = true
+			}
 		}
-		got.Writers = append(got.Writers, logs.Writers(s.Section)...)
-		if s.Unlabelled { // this section comes first
-			nodeless = slices.DeleteFunc(own, func(f record.Finding) bool { return f.Verdict != record.Fail })
-		} else if len(nodeless) > 0 && !section.HasVerdict(own, record.Fail) {
-			found = append(found, logs.BrokenOff(s.Node, nodeless[0]))
+		if isRecognized && s.Node != "" {
+			recognized[s.Node] = true
 		}
 	}
 	if device != "" {
@@ -172,14 +216,20 @@ func judgeSections(all []parsedSection, device string, gbps float64) (got Readin
 	return got
 }
 
-// runCheckers returns the findings of all checkers on one section.
-func runCheckers(s parsedSection) (found []record.Finding) {
-	for _, c := range checkers(s.matrices) {
-		if input, ok := c.input(s.Section); ok {
-			found = append(found, c.check(input)...)
+// runCheckers returns the findings of all checkers on one section, and adds the kinds of its output to seen.
+func runCheckers(s parsedSection, seen outputs) (found []record.Finding) {
+	for _, c := range checkers(s.matrices, s.job) {
+		input, ok := c.input(s.Section)
+		if !ok {
+			continue
 		}
+		more := c.check(input)
+		if slices.ContainsFunc(more, func(f record.Finding) bool { return f.ID != findingid.Output }) {
+			isFiltered := c.kind == kernelOutput || c.kind == memlockOutput
+			seen.add(s.Node, c.kind, !isFiltered || section.HasVerdict(more, record.Pass))
+		}
+		found = append(found, more...)
 	}
-	found = append(found, logs.UnexplainedErrors(s.Section, found)...)
 	found = logs.SuppressOnOtherNetwork(s.Section, found)
 	return logs.SuppressOnSingleNode(s.Section, found)
 }
@@ -208,49 +258,50 @@ type checker struct {
 	scope    inputScope
 	keywords []string
 	check    func(section.Section) []record.Finding
+	kind     outputKind
 }
 
 // checkers returns a checker for each kind of output except ports, modules, counters and GIDs, which are compared
 // across sections.
-func checkers(matrices nvidia.Matrices) []checker {
+func checkers(matrices nvidia.Matrices, job *logs.Job) []checker {
 	return []checker{
-		{matchingLines, []string{"key", "KEY"}, ib.CheckPKeys},
-		{wholeSection, []string{"==(", " - SW ", " - CA ", `"S-`, `"H-`}, ib.CheckFabric},
-		{wholeSection, []string{"-I- ", "-W- ", "-E- "}, ib.CheckDiagnet},
-		{wholeSection, []string{"Lnk", "ACSCtl", "DevCtl", "access denied", "_link_"}, pci.CheckPCI},
-		{wholeSection, []string{"Link ", "links are"}, nvidia.CheckNVLinks},
-		{wholeSection, []string{"gpuId"}, nvidia.CheckDCGMLinks},
-		{wholeSection, []string{"NVLINK Error Counts"}, nvidia.CheckDCGMErrors},
-		{wholeSection, []string{"Port info: "}, ib.CheckPortInfo},
-		{wholeSection, []string{"Overall Health"}, nvidia.CheckDCGMHealth},
-		{matchingLines, []string{"link ", "Active (Enabled)"}, ib.CheckMlxlinkPCIe},
-		{wholeSection, []string{"Counters and BER Info", "Counters (PCIe)"}, ib.CheckMlxlinkCounters},
-		{wholeSection, []string{" Pass", " Fail", " Skip", "| Error", "| Warning"}, nvidia.CheckDiag},
-		{wholeSection, []string{"Identifier"}, ib.CheckTransceivers},
-		{matchingLines, []string{"> mtu "}, ib.CheckMTUs},
-		{matchingLines, []string{" dev "}, ib.CheckRoutes},
-		{matchingLines, []string{"/dev/shm", "-blocks", "Mounted on"}, logs.CheckShm},
+		{matchingLines, []string{"key", "KEY"}, ib.CheckPKeys, noKind},
+		{wholeSection, []string{"==(", " - SW ", " - CA ", `"S-`, `"H-`}, ib.CheckFabric, noKind},
+		{wholeSection, []string{"-I- ", "-W- ", "-E- "}, ib.CheckDiagnet, noKind},
+		{wholeSection, []string{"Lnk", "ACSCtl", "DevCtl", "access denied", "_link_"}, pci.CheckPCI, pcieOutput},
+		{wholeSection, []string{"Link ", "links are"}, nvidia.CheckNVLinks, nvlinkOutput},
+		{wholeSection, []string{"gpuId"}, nvidia.CheckDCGMLinks, nvlinkOutput},
+		{wholeSection, []string{"NVLINK Error Counts"}, nvidia.CheckDCGMErrors, noKind},
+		{wholeSection, []string{"Port info: "}, ib.CheckPortInfo, portOutput},
+		{wholeSection, []string{"Overall Health"}, nvidia.CheckDCGMHealth, dcgmOutput},
+		{matchingLines, []string{"link ", "Active (Enabled)"}, ib.CheckMlxlinkPCIe, noKind},
+		{wholeSection, []string{"Counters and BER Info", "Counters (PCIe)"}, ib.CheckMlxlinkCounters, noKind},
+		{wholeSection, []string{" Pass", " Fail", " Skip", "| Error", "| Warning"}, nvidia.CheckDiag, dcgmOutput},
+		{wholeSection, []string{"Identifier"}, ib.CheckTransceivers, moduleOutput},
+		{matchingLines, []string{"> mtu "}, ib.CheckMTUs, mtuOutput},
+		{matchingLines, []string{" dev "}, ib.CheckRoutes, routeOutput},
+		{matchingLines, []string{"/dev/shm", "-blocks", "Mounted on"}, logs.CheckShm, shmOutput},
 		{matchingLines, []string{"peer", "GPU Direct", "via NET/", "GDRDMA", "DMABUF", "DMA-BUF", "dma-buf", "NCCL version",
-			"use_cuda", "Using network", "NET/IB : Using"}, logs.CheckGPUDirect},
-		{wholeSection, []string{"llocate MR"}, logs.CheckGPURegistration},
-		{wholeSection, []string{"locked", "ulimit", "emlock", "MEMLOCK", "ibv_", "llocate MR"}, logs.CheckMemlock},
-		{matchingLines, []string{"async", "NCCL_", "Using network"}, logs.CheckEvents},
-		{wholeSection, []string{"Connection closed by remote peer", "Got completion"}, logs.CheckLostPeers},
-		{wholeSection, []string{"Using", "inet", "remote="}, logs.CheckAddresses},
-		{matchingLines, []string{"127.", "::1"}, logs.CheckHostsFile},
-		{matchingLines, []string{"CUDA failure", "Invalid number", "Process name", "Exit code"}, logs.CheckLaunch},
-		{wholeSection, []string{"NCCL_", "UCX_", "mtu", "hca=", "GB/s", "Gb/s"}, logs.CheckTrials},
-		{wholeSection, []string{"nhc:", "unable to resolve"}, logs.CheckNHC},
-		{wholeSection, nil, logs.CheckMessages},
+			"use_cuda", "Using network", "NET/IB : Using"}, logs.CheckGPUDirect, noKind},
+		{wholeSection, []string{"llocate MR"}, logs.CheckGPURegistration, noKind},
+		{wholeSection, []string{"locked", "ulimit", "emlock", "MEMLOCK", "ibv_", "llocate MR"}, job.CheckMemlock, memlockOutput},
+		{matchingLines, []string{"async", "NCCL_", "Using network"}, logs.CheckEvents, noKind},
+		{wholeSection, []string{"Connection closed by remote peer", "Got completion"}, job.CheckLostPeers, noKind},
+		{wholeSection, []string{"Using", "inet", "remote="}, job.CheckAddresses, noKind},
+		{matchingLines, []string{"127.", "::1"}, logs.CheckHostsFile, noKind},
+		{matchingLines, []string{"CUDA failure", "Invalid number", "Process name", "Exit code"}, logs.CheckLaunch, noKind},
+		{wholeSection, []string{"NCCL_", "UCX_", "mtu", "hca=", "GB/s", "Gb/s"}, logs.CheckTrials, noKind},
+		{wholeSection, []string{"nhc:", "unable to resolve"}, logs.CheckNHC, noKind},
+		{wholeSection, nil, job.CheckMessages, noKind},
 		{wholeSection, []string{"Product Name", "pcie.link", "ecc.errors", "remapped_rows", "_reasons", "Attached GPUs",
-			"MiB /", "ERR!", "(UUID: ", "GPU 0000"}, nvidia.CheckSMI},
-		{wholeSection, []string{"Remapped Rows", "ECC Errors", "Retired Pages", " Reasons"}, nvidia.CheckExcerpts},
-		{matchingLines, []string{"device handle"}, nvidia.CheckLostGPUs},
-		{wholeSection, []string{"GPU0"}, matrices.Check},
-		{wholeSection, []string{"<system"}, nvidia.CheckDumps},
-		{matchingLines, []string{"GPU", "-p2p"}, nvidia.CheckPeerAccess},
-		{wholeSection, nil, logs.CheckSyslog},
-		{matchingLines, []string{"iommu"}, logs.CheckIOMMU},
+			"MiB /", "ERR!", "(UUID: ", "GPU 0000"}, nvidia.CheckSMI, gpuOutput},
+		{wholeSection, []string{"Remapped Rows", "ECC Errors", "Retired Pages", " Reasons"}, nvidia.CheckExcerpts, noKind},
+		{matchingLines, []string{"device handle"}, nvidia.CheckLostGPUs, noKind},
+		{wholeSection, []string{"GPU0"}, matrices.Check, matrixOutput},
+		{wholeSection, []string{"<system"}, nvidia.CheckDumps, matrixOutput},
+		{matchingLines, []string{"GPU", "-p2p"}, nvidia.CheckPeerAccess, noKind},
+		{wholeSection, nil, logs.CheckSyslog, kernelOutput},
+		{matchingLines, []string{"iommu"}, logs.CheckIOMMU, noKind},
 	}
 }
 
@@ -272,12 +323,13 @@ type parsedSection struct {
 	section.Section
 	ports    *ib.Ports
 	matrices nvidia.Matrices
+	job      *logs.Job
 }
 
 func parseSections(text string) []parsedSection {
 	var all []parsedSection
 	for _, s := range section.SplitExpanded(text, expandJSON) {
-		all = append(all, parsedSection{s, ib.ParsePorts(s), nvidia.ParseMatrices(s)})
+		all = append(all, parsedSection{Section: s, ports: ib.ParsePorts(s), matrices: nvidia.ParseMatrices(s)})
 	}
 	return all
 }
@@ -291,3 +343,6 @@ func expandJSON(text string) string {
 // ByNode splits a text by its headings or line prefixes and yields each node's name and text. The name is "" for text
 // that belongs to no named node.
 func ByNode(text string) iter.Seq2[string, string] { return section.ByNode(text) }
+
+// SplitFileName returns the node and the device in a name such as "gpu1-mlxlink-mlx5_0".
+func SplitFileName(name string) (node, device string) { return section.SplitFileName(name) }

@@ -5,8 +5,9 @@
 // are lenient, because pasted output is often trimmed, concatenated, reindented or interleaved with notes. A rule that
 // also applies to a live machine belongs in worker/judge.
 //
-// In a log of NCCL or PyTorch, a script's headings name nodes only if one looks like a host name: "=== gpu01 ===", but
-// not "=== TRAIN ===". Otherwise the hosts in NCCL's lines are the nodes.
+// The hosts in NCCL's lines name nodes first. Otherwise only a launcher's prefix, a tool's banner, a prompt, or a heading
+// that is a host name does: "=== gpu01 ===", but not "=== Devices ===". "==> NAME <==" works for any name.
+// Whether and why a job failed comes from package imports.
 //
 // # Verdicts on saved output
 //
@@ -36,6 +37,7 @@
 //   - NCCL's topology has a NIC whose PCIe link is slower than its port: warn; fail at half the rate, or if an equal NIC has a
 //     faster link.
 //   - a connection or launch error, and then results of the same test: n/a; port events and failed work requests still count.
+//   - any other message of NCCL that did not end the job: warn.
 //   - four ConnectX-7 ports at 100 Gb/s have consecutive GUIDs, or without GUIDs stand beside eight faster ports: they manage a
 //     B200's NVSwitches, so their rate is n/a, and they do not count as working network ports.
 //   - the default IOMMU domain is "Translated": warn only if a device then joins an IOMMU group.

@@ -157,6 +157,7 @@ func TestWhatASweepMissedDoesNotPass(t *testing.T) {
 func TestCountersOfTwoNodesAreNotCompared(t *testing.T) {
 	const line = "/sys/class/infiniband/mlx5_0/ports/1/counters/port_rcv_errors:%d\n"
 	expectFindings(t, Judge(fmt.Sprintf("==> gpu1 <==\n"+line+"==> gpu2 <==\n"+line, 0, 4), 0), "unknown mlx5_0 port 1")
+	expectFindings(t, Judge(fmt.Sprintf("## Good node\n"+line+"## Bad node\n"+line, 0, 4), 0), "unknown mlx5_0 port 1")
 }
 
 func TestFlappingLinkInOneReading(t *testing.T) {

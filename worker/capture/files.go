@@ -17,6 +17,7 @@ import (
 	"busbw/reports/textio"
 	"busbw/worker/capture/ib"
 	"busbw/worker/capture/logs"
+	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 	"busbw/worker/topo"
 )
@@ -38,10 +39,10 @@ func CheckFiles(names []string, o CheckOptions) ([]record.Finding, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--from %w", err)
 	}
-	all := collection{facts: map[string]map[string]string{}}
+	all := collection{facts: map[string]map[string]string{}, outputs: outputs{}}
 	recognized := false
 	var benchmarks []record.Finding
-	for i, node := range nodeNames(files) {
+	for i, node := range section.NodesOfFiles(files) {
 		got, err := readFile(files[i], o)
 		switch {
 		case errors.Is(err, ErrNothing) && len(files) > len(names):
@@ -72,7 +73,7 @@ func CheckFiles(names []string, o CheckOptions) ([]record.Finding, error) {
 	if !markUnjudged(found) {
 		return nil, fmt.Errorf("%s: nothing could be checked: %s", strings.Join(names, ", "), firstReason(found))
 	}
-	return append(found, benchmarks...), nil
+	return slices.Concat(found, all.outputs.missing(found), benchmarks), nil
 }
 
 func readFile(name string, o CheckOptions) (Reading, error) {
@@ -89,7 +90,7 @@ func readFile(name string, o CheckOptions) (Reading, error) {
 	if err != nil {
 		return Reading{}, err
 	}
-	got, err := Read(text, deviceOf(name), o.Gbps)
+	got, err := Read(text, section.DeviceOfFile(name), o.Gbps)
 	if err != nil && !errors.Is(err, textio.ErrTooLong) { // that one names the file
 		err = fmt.Errorf("%s: %w", label, err)
 	}
@@ -117,7 +118,11 @@ type collection struct {
 	modules  []judge.Module
 	counters []ib.Counters
 	facts    map[string]map[string]string // by fact, then by node
+	outputs  outputs
 }
+
+// nodeInFile separates the name of a file from that of a node in it.
+const nodeInFile = ": "
 
 // add merges the reading of a file whose name stands for fileNode.
 func (c *collection) add(fileNode string, got Reading) {
@@ -125,11 +130,14 @@ func (c *collection) add(fileNode string, got Reading) {
 		if node == fileNode {
 			return node
 		}
-		return strings.Trim(fileNode+": "+node, ": ")
+		return strings.Trim(fileNode+nodeInFile+node, nodeInFile)
 	}
-	for _, f := range got.Findings {
+	for _, f := range slices.Concat(got.Findings, got.progress) {
 		f.Node = qualify(f.Node)
 		c.findings = append(c.findings, f)
+	}
+	for of, isFull := range got.outputs {
+		c.outputs.add(qualify(of.node), of.kind, isFull)
 	}
 	for _, w := range got.Writers {
 		c.writers = append(c.writers, logs.Writer{Node: qualify(w.Node), Host: w.Host})
@@ -192,7 +200,7 @@ func ReadTopologies(names []string, stdin io.Reader, warnings io.Writer) (all []
 	if err != nil {
 		return nil, fmt.Errorf("--from %w", err)
 	}
-	nodes := nodeNames(files)
+	nodes := section.NodesOfFiles(files)
 	fromDirectory := len(files) > len(names)
 	for i, name := range files {
 		node := filepath.Base(name)

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -86,23 +87,79 @@ func TestNodesWithoutOutput(t *testing.T) {
 	}
 }
 
-func TestProseHeadings(t *testing.T) {
-	const port, shm = "\nlink a/1 state ACTIVE physical_state LINK_UP\n", "\nshm 64M 0 64M 0% /dev/shm\n"
-	for text, want := range map[string]string{
-		"## What we saw" + port + "### 状态" + shm:                      "",
-		"## Adapters" + port + "## Free space" + shm:                  "",
-		"## castor" + port + "## pollux" + shm:                        "castor,pollux",
-		"## Good node" + port + "## Bad node" + shm:                   "Bad node,Good node",
-		"## Left box" + port + "## Right box" + port:                  "Left box,Right box",
-		"## n1\n### Its ports" + port + "## n2\n### Its ports" + port: "n1,n2",
+// nodesOf returns the nodes that have findings, with "-" for none.
+func nodesOf(text string) string {
+	var nodes []string
+	for _, f := range Judge(text, 0) {
+		nodes = append(nodes, cmp.Or(f.Node, "-"))
+	}
+	slices.Sort(nodes)
+	return strings.Join(slices.Compact(nodes), ",")
+}
+
+const (
+	activePort = "\nlink a/1 state ACTIVE physical_state LINK_UP\n"
+	smallShm   = "\nshm 64M 0 64M 0% /dev/shm\n"
+)
+
+func TestOnlyAHostNameInAHeadingIsANode(t *testing.T) {
+	for title, want := range map[string]string{
+		"gpu01": "gpu01", "DGX-07": "DGX-07", "gpu01.example.com": "gpu01.example.com", "10.0.0.7": "10.0.0.7",
+		"node gpu01": "gpu01", "Host: castor": "castor", "gpu01 (rack 3)": "gpu01", "node07": "node07",
+		"Devices": "-", "castor": "-", "Bad node": "-", "A": "-", "2. GPU status": "-", "nvcc -V": "-", "状态": "-", "before": "-",
+		"Step1": "-", "test-2": "-", "H100": "-", "GPU0": "-", "mlx5_0": "-", "ib0": "-", "RoCEv2": "-", "cuda-12.4": "-",
+		"Xorg.2.log": "-", "/var/log/Xorg.2.log": "-", "gpuBurn2": "-",
 	} {
-		var nodes []string
-		for _, f := range Judge(text, 0) {
-			nodes = append(nodes, f.Node)
+		for _, form := range []string{"=== %s ===", "## %s", "*** %s ***", "--- %s ---"} {
+			if got := nodesOf(fmt.Sprintf(form, title) + activePort); got != want {
+				t.Errorf(form+": nodes %q, want %q", title, got, want)
+			}
 		}
-		slices.Sort(nodes)
-		if got := strings.Join(slices.Compact(nodes), ","); got != want || nodes == nil {
-			t.Errorf("%q: nodes %q, want %q", text, nodes, want)
+	}
+}
+
+func TestWhatDividesAText(t *testing.T) {
+	const (
+		date   = "Tue Dec  1 10:00:00 UTC 2026"
+		ibstat = "\nCA 'mlx5_0'\n Port 1:\n  State: Active\n  Physical state: LinkUp\n"
+		dashes = "----------------"
+	)
+	by := func(hosts ...string) (lines string) {
+		for _, host := range hosts {
+			lines += "\n" + host + ":7:8 [0] NCCL INFO Channel 00/0 : 0[0] -> 1[0] [send] via NET/IB/0/GDRDMA\n"
+		}
+		return lines
+	}
+	for text, want := range map[string]string{
+		"==> left box <==" + activePort + "==> Devices <==" + smallShm:                      "Devices,left box",
+		"==> dmesg.txt <==" + activePort + "==> smi.txt <==" + smallShm:                     "-",
+		"==> a/ibstat.txt <==" + activePort + "==> b/ibstat.txt <==" + activePort:           "a,b",
+		"=== n1 ===\n=== Ports ===" + activePort + "=== n2 ===\n=== Ports ===" + activePort: "n1,n2",
+		"### n1" + activePort + "## Elsewhere" + smallShm:                                   "-,n1",
+		dashes + "\ncastor\n" + dashes + activePort:                                         "castor",
+		dashes + "\nDevices\n" + dashes + activePort:                                        "-",
+		"------\ncastor\n------" + activePort:                                               "-",
+		"n1\nn2\n" + date + activePort:                                                      "-",
+		"n2\n" + date + activePort:                                                          "n2",
+		"n1" + ibstat + "n2\nn3" + ibstat:                                                   "n1,n2,n3",
+		"==> castor <==" + activePort + "==> pollux <==\n":                                  "castor,pollux",
+		"me@login:~$ ssh n1\nme@n1:~$ rdma link" + activePort:                               "n1",
+
+		by("n1"):                                        "-",
+		by("n1", "n2"):                                  "n1,n2",
+		"n2\n" + date + by("n1", "n2"):                  "n1,n2",
+		"=== llama-7b ===" + by("n1"):                   "n1",
+		"=== alpha ===" + activePort + by("alpha"):      "alpha",
+		"==> job.log <==" + activePort + by("n1", "n2"): "-,n1,n2",
+		"==> rank0.log <==" + by("n1") + "==> rank8.log <==" + by("n2"):               "n1,n2",
+		"==> a.log <==" + by("pod") + "==> b.log <==" + by("pod"):                     "a,b",
+		"n1 | CHANGED | rc=0 >>" + by("4f3a") + "n2 | CHANGED | rc=0 >>" + by("77bc"): "n1,n2",
+		"=== n1.lan ===" + activePort + "=== n3 ===" + activePort + by("n1", "n2"):    "n1.lan,n2,n3",
+		"=== n1 ===" + activePort + "=== n2 ===" + activePort + by("n1"):              "n1,n2",
+		by("n1", "n2", "  64  16  float  sumn1"):                                      "n1,n2",
+	} {
+		if got := nodesOf(text); got != want {
+			t.Errorf("nodes %q, want %q in\n%s", got, want, text)
 		}
 	}
 }

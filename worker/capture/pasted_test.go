@@ -121,7 +121,7 @@ func TestPasted(t *testing.T) {
 		"many late commands":   {late + late + late, "fail 0000:07:00.0"},
 		"tasks of srun":        {"1: link a/1 state ACTIVE\n0: link a/1 state DOWN\n", "fail a port 1"},
 		"lost in a long log": {strings.Repeat("n1:5:6 [0] NCCL INFO a\nn2:5:6 [0] NCCL INFO a\n", 5) + rank +
-			"Connection closed by remote peer n3<2>\n", "fail n3; unknown its output; unknown the job"},
+			"Connection closed by remote peer n3<2>\n", "fail n3; unknown the job"},
 		"names of no series":   {"ash: a port 1 ==> e0 (Up)\nelm: a port 1 ==> e0 (Down)\n", "warn a port 1"},
 		"times in front":       {"2031-01-02T03:04:05.6Z link a/1 state DOWN\n", "fail a port 1"},
 		"tags of mpirun":       {"[1,0]<stdout>:link a/1 state DOWN\n", "fail a port 1"},

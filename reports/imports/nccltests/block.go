@@ -16,7 +16,6 @@ type block struct {
 	starts        int // "Collective test starting" lines
 	using         int // "Using devices" lines
 	headers       int
-	retries       int  // banners that followed only headers without rows
 	hasHashHeader bool // a header began with #, so a program printed it
 	layout        layout
 	op            string // named in the output, not on a command line
@@ -123,7 +122,7 @@ func (s *Reader) release(blk *block) {
 // addRow adds a row to the current block.
 func (s *Reader) addRow(r row) {
 	blk := s.blockFor(onRow)
-	s.NCCL.WentOn()
+	s.NCCL.WentOn(s.LineNo)
 	if len(blk.rows) == parser.MaxRows || !s.hold(blk) {
 		s.Warn(s.LineNo, "more than %d rows in one test: the following rows count as another test", len(blk.rows))
 		layout := blk.layout
@@ -159,7 +158,7 @@ func (blk *block) setHeader(l layout) {
 
 // beforeStart ends the block when another operation starts without a summary in between.
 func (s *Reader) beforeStart(op string) {
-	if blk := s.block; blk != nil && blk.headers == 1 && blk.starts == 1 && blk.op != op {
+	if blk := s.block; blk != nil && blk.headers <= 1 && blk.starts == 1 && blk.op != op {
 		s.Finish()
 	}
 }
@@ -167,19 +166,22 @@ func (s *Reader) beforeStart(op string) {
 // beforeBanner ends the block at a banner with other settings, because the runs of one launch have the same.
 func (s *Reader) beforeBanner(b banner) {
 	blk := s.block
-	if blk == nil || blk.headers == 0 {
+	if blk == nil || len(blk.banners) == 0 {
 		return
 	}
-	if blk.headers == len(blk.banners) && len(blk.rows) == 0 {
-		blk.retries++
-	}
-	if len(blk.banners) != 1 || blk.banners[0].validation < 0 || b.validation < 0 ||
-		blk.banners[0] == b && maps.Equal(blk.exports, s.exports) {
+	last := blk.banners[len(blk.banners)-1]
+	if last.validation < 0 || b.validation < 0 || last == b && maps.Equal(blk.exports, s.exports) {
+		if len(blk.rows) == 0 {
+			s.NCCL.Interrupted(s.LineNo)
+		}
 		return
 	}
 	started := blk.starts > 1 // that line precedes the banner, so it belongs to the next block
 	blk.starts = min(blk.starts, 1)
 	s.Finish()
+	if blk.headers == 0 { // the versions of the next test have been printed by now
+		s.version = maps.Clone(blk.version)
+	}
 	if started {
 		next := s.openBlock()
 		next.starts, next.op = 1, blk.op
@@ -197,6 +199,10 @@ func (s *Reader) Finish() {
 	if !blk.hasOutput() {
 		return
 	}
+	if !blk.closed() {
+		s.NCCL.Interrupted(s.LineNo)
+	}
+	s.lastRanks = blk.devices
 	runs := blk.split()
 	for i := range runs {
 		s.emitRun(blk, &runs[i], len(runs))

@@ -73,8 +73,9 @@ var failureMessages = []struct {
 // failures collects the failures of a job.
 type failures struct {
 	kinds        []failure
-	first        string // the first message since the last test ended
-	fromLauncher bool   // first is the launcher's, so a message of the test replaces it
+	first        string    // the first message since the last test ended
+	fromLauncher bool      // first is the launcher's, so a message of the test replaces it
+	messages     []failure // those of the test itself, in order
 
 	exit nccllog.Exit
 }
@@ -100,7 +101,7 @@ func (s *Reader) parseFailure(t []byte) bool {
 		return true
 	}
 	for _, message := range failureMessages {
-		if !contains(t, message.text) {
+		if !contains(t, message.text) || message.kind == failConnect && nccllog.IsFailedAttempt(string(t)) {
 			continue
 		}
 		who := ""
@@ -123,6 +124,9 @@ func (f *failures) add(message failure, t []byte, who string) {
 	if message.kind != failRegistration && (f.first == "" || f.fromLauncher && message.kind != failLauncher) {
 		f.first, f.fromLauncher = message.text, message.kind == failLauncher
 	}
+	if message.kind != failLauncher && message.kind != failRegistration && len(f.messages) < parser.MaxHosts {
+		f.messages = append(f.messages, message)
+	}
 	i := slices.IndexFunc(f.kinds, func(k failure) bool { return k.kind == message.kind })
 	if i < 0 {
 		i = len(f.kinds)
@@ -143,6 +147,12 @@ var exitMeanings = map[string]string{
 
 // Report adds the job's failures and what NCCL's log shows to the findings of s. Call it after all runs have finished.
 func (j *Job) Report(s *parser.Sink) {
+	j.NCCL.End()
+	if j.NCCL.Initialized() { // the ranks did connect, and training jobs also talk to other services
+		isRefusal := func(f failure) bool { return f.kind == failConnect }
+		j.failures.kinds = slices.DeleteFunc(j.failures.kinds, isRefusal)
+		j.failures.messages = slices.DeleteFunc(j.failures.messages, isRefusal)
+	}
 	if slices.ContainsFunc(s.Runs, func(w parser.TestRun) bool { return w.Rows > 0 || w.State == parser.Summary }) {
 		j.NCCL.SetHasRows()
 	}
@@ -150,7 +160,7 @@ func (j *Job) Report(s *parser.Sink) {
 		func(w parser.TestRun) bool {
 			return w.State == parser.NoSummary || w.State == parser.Failed || w.State == parser.Hang
 		})
-	if len(s.Runs) > 0 && !incomplete && len(j.failures.kinds) == 0 {
+	if len(s.Runs) > 0 && !incomplete && len(j.failures.kinds) == 0 && !j.hasLaterJob() {
 		j.NCCL.SetFinished()
 	}
 	if f, ok := j.NCCL.FaultFinding(s.Name); ok {
@@ -161,6 +171,24 @@ func (j *Job) Report(s *parser.Sink) {
 		s.Findings = append(s.Findings, f)
 	}
 	s.Findings = append(s.Findings, j.NCCL.Findings(s.Name, singleNode(s.Runs), s.Findings...)...)
+}
+
+// hasLaterJob reports whether another job follows the last test, which then says nothing about how that ended.
+func (j *Job) hasLaterJob() bool {
+	isRank := map[string]bool{}
+	for _, d := range j.lastRanks {
+		isRank[fmt.Sprintf("%s:%d", d.host, d.pid)] = true
+	}
+	return j.NCCL.HasLaterJob(func(process string) bool { return isRank[process] })
+}
+
+// Errors returns the errors that the job did not survive, the cause first. Call it after Report.
+func (j *Job) Errors() []nccllog.Error {
+	all := j.NCCL.Errors()
+	for _, m := range j.failures.messages {
+		all = append(all, nccllog.Error{Line: m.line, Message: m.text})
+	}
+	return all
 }
 
 // singleNode reports whether every run is known to have used one host.

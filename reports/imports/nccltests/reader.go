@@ -37,6 +37,7 @@ type Job struct {
 	LineTruncated bool // the text ends within this line
 
 	failures   failures
+	lastRanks  []device  // of the last test
 	began      time.Time // of the test, if known
 	script     textio.Settings
 	exports    map[string]string // variables set so far; replaced, never modified, because blocks share it

@@ -199,26 +199,35 @@ func (blk *block) deviceLists() [][]device {
 	return out
 }
 
-// splitRetries separates n attempts on the same GPUs, of which only the last has rows. It returns nil if they may
-// have run at the same time.
-func (blk *block) splitRetries(n int, lists [][]device) (runs []runRows) {
+// splitRetries separates n attempts, of which only the last has rows. It returns nil if they may have run at the same time.
+func (blk *block) splitRetries(n int, lists [][]device) []runRows {
 	summaries := max(len(blk.averages), len(blk.validations))
-	if n < 2 || blk.retries != n-1 || len(lists) != n || summaries > 1 || blk.maxRepeats() > 1 {
+	if n < 2 || len(blk.banners) != n || summaries > 1 || blk.maxRepeats() > 1 {
 		return nil
 	}
-	joined := slices.ContainsFunc(lists[0], func(d device) bool { return d.pid != lists[0][0].pid || d.host != lists[0][0].host })
-	if !joined && summaries == 0 {
+	// Runs at the same time would all have rows by the time that one ends, and would each be a single process.
+	hasOneTable := summaries == 1 && len(blk.rows) > 0
+	isLaunched := len(lists) > 0 && !slices.ContainsFunc(lists, isOneProcess)
+	if !hasOneTable && !isLaunched {
 		return nil
 	}
-	for _, list := range lists {
-		if !slices.EqualFunc(list, lists[0], func(a, b device) bool { return a.host == b.host && a.bus == b.bus }) {
-			return nil
+	runs := make([]runRows, n)
+	for w := range runs {
+		runs[w].sequential = true
+		if len(lists) == n { // otherwise some stopped before their list, and the text does not show which
+			runs[w].devices = lists[w]
 		}
-		runs = append(runs, runRows{devices: list, sequential: true})
 	}
-	runs[n-1].rows = blk.rows
-	runs[n-1].attachSummary(blk, 0)
+	last := &runs[n-1]
+	if last.rows = blk.rows; len(lists) > 0 && len(blk.rows) > 0 {
+		last.devices = lists[len(lists)-1]
+	}
+	last.attachSummary(blk, 0)
 	return runs
+}
+
+func isOneProcess(list []device) bool {
+	return !slices.ContainsFunc(list, func(d device) bool { return d.pid != list[0].pid || d.host != list[0].host })
 }
 
 // splitSequential separates n runs that follow each other without headers, as grep leaves them. It returns nil if

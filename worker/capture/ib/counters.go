@@ -74,7 +74,7 @@ func addReading(c *judge.Counters, name string, v uint64) {
 // ParseCounters parses the port counters printed by ibqueryerrors, perfquery, rdma statistic and ethtool -S, or
 // read from sysfs. It reports whether the section has any.
 func ParseCounters(s section.Section) (Counters, bool) {
-	all := Counters{Node: s.Node}
+	all := Counters{Node: s.Node, title: s.Title}
 	if s.Mentions("GUID 0x", " nodes checked") {
 		all.fabric = ibdiag.ParseErrors(slices.Values(s.Lines))
 		all.warnings = ibdiag.ParseWarnings(slices.Values(s.Lines))

@@ -10,8 +10,8 @@ import (
 	"busbw/rdma"
 	"busbw/rdma/ibdiag"
 	"busbw/reports/findingid"
-	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
+	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
 
@@ -21,6 +21,7 @@ type Counters struct {
 	Node string
 	Time time.Time // when they were saved, if their position does not show the order
 
+	title    string // of their section
 	ports    []portCounters
 	fabric   []ibdiag.ErrorReport
 	warnings ibdiag.Warnings // about all of fabric
@@ -92,27 +93,25 @@ func fabricReading(node string, report ibdiag.ErrorReport) judge.FabricReading {
 	return r
 }
 
-// momentWord matches the part of a heading or file name that tells when a reading was taken, not where.
-var momentWord = lazyregexp.New(`(?i)(?:^|[-_.: ]+)(?:before|after|earlier|later|pre|post)(?:$|[-_.: ]+)`)
-
 // mergeReadings joins the readings of each port. Those are readings on the same node, such as "gpu1-before" and
-// "gpu1-after", and readings of the same list of LIDs on any node.
+// "gpu1-after", and readings of the same list of LIDs on any node. Other headings than those may stand for other machines.
 func mergeReadings(all []Counters) (out []judge.Counters) {
-	type identity struct{ node, lids, subject string }
+	type identity struct{ node, title, lids, subject string }
+	var titles []string // of out
 	index := map[identity]int{}
 	for _, c := range all {
-		node := strings.TrimSpace(momentWord.ReplaceAllString(c.Node, " "))
+		node, title := section.WithoutMoment(c.Node), section.WithoutMoment(c.title)
 		lids := c.lids()
 		for _, p := range c.ports {
 			p.Node = c.Node
-			key := identity{node: node, subject: p.Subject}
+			key := identity{node: node, title: title, subject: p.Subject}
 			if p.scope == inSubnet {
 				key = identity{lids: lids, subject: p.Subject}
 			}
 			i, ok := index[key]
-			if !ok || out[i].Origin != p.Origin || p.scope == unnamed && out[i].Node == c.Node {
+			if !ok || out[i].Origin != p.Origin || p.scope == unnamed && out[i].Node == c.Node && titles[i] == c.title {
 				index[key] = len(out)
-				out = append(out, p.Counters)
+				out, titles = append(out, p.Counters), append(titles, c.title)
 				continue
 			}
 			out[i].Before, out[i].After = maps.Clone(out[i].Before), maps.Clone(out[i].After)

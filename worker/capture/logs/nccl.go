@@ -186,58 +186,27 @@ func isQuoted(found []record.Finding, line string) bool {
 	})
 }
 
-// UnexplainedErrors returns a failure if an error of NCCL ended the job and found lacks its cause. It also returns NCCL's
-// warnings that found does not cover.
-func UnexplainedErrors(s section.Section, found []record.Finding) (out []record.Finding) {
-	if !s.Mentions("NCCL", "nccl") && len(s.Survived) == 0 {
+// OtherWarnings returns NCCL's warnings that found does not cover.
+func (j *Job) OtherWarnings(s section.Section, found []record.Finding) (out []record.Finding) {
+	if !s.Mentions("NCCL WARN") {
 		return nil
 	}
-	warnings, survived := nccllog.New(), survivedLines(s)
+	warnings := nccllog.New()
 	for i, l := range s.Lines {
 		if strings.Contains(l, "NCCL WARN") {
 			warnings.Parse([]byte(l), i+1)
 		}
 	}
-	log := readLog(s.Lines, survived)
-	fatal, ok := log.FatalError()
-	ok = ok && !hasCause(found, log, fatal)
-	if ok && s.Unlabelled { // the lines of the nodes may explain a report that has no node
-		fatal, ok = readLog(s.Whole, nccllog.Survived(s.Whole)).FatalError()
-	}
-	if ok {
-		out = append(out, messageFinding(s.Node, fatal.Text, record.Fail, found))
-	}
 	isAccountedFor := func(w nccllog.Quote) bool {
 		d, isKnown := nccllog.Diagnose(w.Text)
-		_, isCompletion := nccllog.ParseCompletion(w.Text)
-		isExplained := isKnown && (survived[w.Line-1] || hasFailure(found, d.ID))
-		isAboutLostPeer := isCompletion && hasFailure(found, findingid.PeerLost)
-		return isExplained || isAboutLostPeer || isQuoted(found, s.Lines[w.Line-1]) || isQuoted(out, w.Text)
+		isJudged := isKnown && slices.ContainsFunc(found, func(f record.Finding) bool { return f.ID == d.ID && f.Verdict != record.Pass })
+		return isJudged && j.outcomeOf(s, w.Line-1) != undecided || explains(found, w.Text) ||
+			isQuoted(found, s.Lines[w.Line-1]) || isQuoted(found, w.Text)
 	}
 	for _, w := range warnings.Warnings(isAccountedFor) {
 		out = append(out, messageFinding(s.Node, w.Text, record.Warn, found))
 	}
 	return out
-}
-
-// readLog reads the lines that a job did not survive.
-func readLog(lines []string, survived []bool) *nccllog.Log {
-	log := nccllog.New()
-	for i, l := range lines {
-		if !survived[i] {
-			log.Observe(log.Parse([]byte(l), i+1), i+1)
-		}
-	}
-	return log
-}
-
-// hasCause reports whether a failure in found explains the fatal error of a log. A lost peer explains no earlier error.
-func hasCause(found []record.Finding, log *nccllog.Log, fatal nccllog.Quote) bool {
-	if log.FailedCompletion() != "" && hasFailure(found, findingid.PeerLost) {
-		return true
-	}
-	d, line, ok := log.FirstCause()
-	return ok && hasFailure(found, d.ID) && (d.ID != findingid.PeerLost || line.Line <= fatal.Line)
 }
 
 func hasFailure(found []record.Finding, id string) bool {

@@ -48,7 +48,7 @@ func FollowLostPeers(found []record.Finding, writers []Writer) []record.Finding 
 	const anyHost = ""
 	lost := map[string]record.Finding{} // by host
 	for i, f := range slices.Backward(found) {
-		settled[f.Node] = settled[f.Node] || f.Verdict == record.Fail
+		settled[f.Node] = settled[f.Node] || f.Verdict == record.Fail || f.Verdict == record.Unknown && f.ID == findingid.Launch
 		if f.ID != findingid.PeerLost || f.Verdict != record.Fail {
 			continue
 		}

@@ -417,6 +417,8 @@ var (
 	smiList = lazyregexp.New(`^\s*GPU (\d{1,3}): (\S.*?) \(UUID: `)
 )
 
+var numberedLink = lazyregexp.New(`Link \d+:`)
+
 // ParseTable parses the default table of nvidia-smi, and nvidia-smi -L. If a GPU appears several times, its worst
 // values win.
 func ParseTable(s section.Section) (gpus []record.GPU) {
@@ -427,7 +429,8 @@ func ParseTable(s section.Section) (gpus []record.GPU) {
 		}
 		return &gpus[i]
 	}
-	links := s.Mentions("Link ", "links are") // nvidia-smi nvlink prints the same lines as -L
+	// nvidia-smi nvlink prints the same lines as -L.
+	links := s.Mentions("links are") || s.Mentions("Link ") && slices.ContainsFunc(s.Lines, numberedLink.MatchString)
 	for i, l := range s.Lines {
 		if m := smiList.FindStringSubmatch(l); m != nil && !links {
 			at(m[1], m[2])

@@ -22,6 +22,7 @@ func (s Section) Truncated(subject, got string) record.Finding {
 func UnreadNodes(all []Section, recognized map[string]bool) (out []record.Finding) {
 	firstLine := map[string]string{} // each node's heading and first line
 	var names []string
+	isPrompt := map[string]bool{}
 	for _, s := range all {
 		if s.Node == "" {
 			continue
@@ -34,14 +35,15 @@ func UnreadNodes(all []Section, recognized map[string]bool) (out []record.Findin
 			}
 		}
 		if _, ok := firstLine[s.Node]; !ok {
-			names, firstLine[s.Node] = append(names, s.Node), text
+			names, firstLine[s.Node], isPrompt[s.Node] = append(names, s.Node), text, s.namedBy == byPrompt
 		}
 	}
-	if len(recognized) == 0 || !(lineprefix.Candidate{Names: names}).Series() { // headings within one node's output are not nodes
+	if len(recognized) == 0 {
 		return nil
 	}
+	isSeries := lineprefix.Candidate{Names: names}.Series()
 	for _, n := range names {
-		if !recognized[n] {
+		if !recognized[n] && (isSeries || !isPrompt[n]) { // any other prompt may be that of a login node
 			out = append(out, record.Finding{ID: findingid.Output, Node: n, Subject: "its output",
 				Verdict: record.Unknown, Got: "no recognized output", Want: "output like that of the other nodes",
 				Evidence: []record.Evidence{{From: "the text", Value: Shorten(firstLine[n])}},

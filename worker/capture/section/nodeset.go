@@ -23,7 +23,7 @@ const maxSetNodes = 1 << 14
 func expandNodeSets(all []Section) (out []Section) {
 	nodes, bytes := maxSetNodes, MaxBytes
 	for _, s := range all {
-		if !s.isSet {
+		if s.namedBy != bySet {
 			out = append(out, s)
 			continue
 		}
@@ -34,7 +34,8 @@ func expandNodeSets(all []Section) (out []Section) {
 		}
 		nodes, bytes = nodes-len(names), bytes-len(names)*size
 		for _, name := range names {
-			out = append(out, Section{Node: name, Heading: s.Heading, Lines: s.Lines})
+			s.Node = name
+			out = append(out, s)
 		}
 	}
 	return out

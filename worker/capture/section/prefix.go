@@ -50,27 +50,45 @@ func labelByHost(lines []lineprefix.Line) {
 	}
 }
 
-// groupByNode returns one section per label. A line of NCCL without a label goes with the earlier lines of its process, or
+// groupByLabel returns one section per label. A line of NCCL without a label goes with the earlier lines of its process, or
 // else to its host. The first section has the remaining lines.
-func groupByNode(lines, labels []string) []Section {
-	survived := map[string]bool{}
-	out := []Section{{Unlabelled: true, Whole: lines, Survived: survived}}
+func groupByLabel(lines []lineprefix.Line) []Section {
+	out := []Section{{Unlabelled: true}}
 	index := map[string]int{"": 0}
 	nodeOf := map[string]string{} // by process
-	for n, wentOn := range nccllog.Survived(lines) {
-		l, name := lines[n], labels[n]
-		if process := nccllog.Process(l); process != "" {
-			name = cmp.Or(name, nodeOf[process], nccllog.Host(l))
-			earlier, repeated := survived[l]
-			nodeOf[process], survived[l] = name, wentOn && (earlier || !repeated)
+	for n, l := range lines {
+		name := l.Name()
+		if process := nccllog.Process(l.Text); process != "" {
+			name = cmp.Or(name, nodeOf[process], nccllog.Host(l.Text))
+			nodeOf[process] = name
 		}
 		if _, ok := index[name]; !ok {
 			index[name] = len(out)
-			out = append(out, Section{Node: name, Survived: survived})
+			out = append(out, Section{Node: name, namedBy: byTool})
 		}
-		out[index[name]].Lines = append(out[index[name]].Lines, l)
+		out[index[name]].add(l.Text, n+1)
+	}
+	if hasTestOnEachHost(lines) {
+		for i := range out {
+			s := &out[i]
+			s.Input = &Input{}
+			for k, l := range s.Lines {
+				s.numbers[k] = s.Input.add(l)
+			}
+		}
 	}
 	return out
+}
+
+// hasTestOnEachHost reports whether pdsh or kubectl shows several hosts that each began a test. In one job, only one does.
+func hasTestOnEachHost(lines []lineprefix.Line) bool {
+	hosts := map[string]bool{}
+	for _, l := range lines {
+		if (l.Kind == lineprefix.Host || l.Kind == lineprefix.Pod) && strings.Contains(l.Text, "# nThread") {
+			hosts[l.Name()] = true
+		}
+	}
+	return len(hosts) > 1
 }
 
 // prefixAction is what to do about a kind of prefix that nearly all lines carry.

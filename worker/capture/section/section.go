@@ -1,5 +1,5 @@
 // Package section splits captured text into one section per node, and has the helpers that all parsers of captures
-// share. Nodes are recognized by headings, shell prompts, the banners of parallel shells, and line prefixes.
+// share. The hosts in NCCL's lines name nodes first; then line prefixes, banners, prompts, and headings that are host names.
 //
 // This package is not API.
 package section
@@ -28,16 +28,49 @@ type Section struct {
 	Node    string
 	Device  string // the device in the file's name, if any
 	Heading string // the heading as written
-	depth   int    // level of a Markdown heading; 0 otherwise
+	Title   string // the start of a heading that names no node, such as "before"
 	Lines   []string
+	numbers []int  // of Lines in Input, from 1; nil if they are unknown
 	joined  string // Lines as one string, which is faster to search; may be empty
-	certain bool   // Node comes from a banner or a prompt, not from a heading that somebody wrote
-	isSet   bool   // Node is a set of nodes with identical output: "gpu[01-03,05]"
+	namedBy naming
 
-	// These are set only in a text that is split line by line.
-	Unlabelled bool            // the section has the lines that belong to no node
-	Whole      []string        // all lines of the text, if Unlabelled
-	Survived   map[string]bool // NCCL's lines that did not stop the job, according to the whole text
+	Input      *Input // the output of which Lines are a part; nil if that is the whole text
+	Unlabelled bool   // the section has the lines without a prefix, of a text whose prefixes name nodes
+}
+
+// An Input is a part of a text that could be a file of its own, such as the output below a banner. Its job is read alone.
+type Input struct{ lines []string }
+
+// Text returns the lines as one string.
+func (in *Input) Text() string { return strings.Join(in.lines, "\n") + "\n" }
+
+// add appends a line and returns its number.
+func (in *Input) add(line string) int {
+	in.lines = append(in.lines, line)
+	return len(in.lines)
+}
+
+// naming is the source of a node's name.
+type naming int
+
+const (
+	byHeading naming = iota // or by a line with only the name
+	byFile                  // the banner of a file, which may be a rank's log
+	byPrompt                // the host may only have served to reach others
+	byTool                  // a launcher's prefix or a banner
+	bySet                   // Node is a set of nodes with identical output: "gpu[01-03,05]"
+)
+
+// Number returns the number that Lines[i] has in its input, or 0 if that is unknown.
+func (s Section) Number(i int) int {
+	if s.numbers == nil {
+		return 0
+	}
+	return s.numbers[i]
+}
+
+func (s *Section) add(line string, number int) {
+	s.Lines, s.numbers = append(s.Lines, line), append(s.numbers, number)
 }
 
 // Text returns the section's lines as one string.

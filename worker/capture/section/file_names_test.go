@@ -1,4 +1,4 @@
-package capture
+package section
 
 import (
 	"strings"
@@ -14,10 +14,11 @@ func TestNodesOfFiles(t *testing.T) {
 		"o/a/ibstat.txt o/a/rank0.log o/b/ibstat.txt":          "a,a,b",
 		"ibstat/a.txt ibstat/b.txt dmesg/a.txt":                "a,b,a",
 		"nccl-worker-0.log nccl-worker-1.log":                  "nccl-worker-0,nccl-worker-1",
+		"job7.out job7.err job8.out":                           "job7,job7,job8",
 		"ibstat1.txt ibstat2.txt -":                            "ibstat1,ibstat2,-",
 		"iblinkinfo.txt castor.txt pollux.txt":                 "iblinkinfo,castor,pollux",
 	} {
-		if got := strings.Join(nodeNames(strings.Fields(files)), ","); got != want {
+		if got := strings.Join(NodesOfFiles(strings.Fields(files)), ","); got != want {
 			t.Errorf("%s: %q, want %q", files, got, want)
 		}
 	}
@@ -32,9 +33,9 @@ func TestDevicesInFileNames(t *testing.T) {
 		"a_ethtool_-S_ens1f0np0.txt a_mlxlink_0000:1a:00.0.txt":            "a/ens1f0np0 a/0000:1a:00.0",
 		"pod-ib0.txt pod-ib1.txt mlx5_0-mlx5_1.log":                        "pod-ib0/ pod-ib1/ mlx5_0-mlx5_1/",
 	} {
-		got := nodeNames(strings.Fields(files))
+		got := NodesOfFiles(strings.Fields(files))
 		for i, file := range strings.Fields(files) {
-			got[i] += "/" + deviceOf(file)
+			got[i] += "/" + DeviceOfFile(file)
 		}
 		if strings.Join(got, " ") != want {
 			t.Errorf("%s: %q, want %s", files, got, want)

@@ -1,4 +1,4 @@
-package capture
+package section
 
 import (
 	"path/filepath"
@@ -52,21 +52,22 @@ func cutDevice(file string) (rest, device string) {
 	return file, ""
 }
 
-func deviceOf(file string) string {
+// DeviceOfFile returns the RDMA device that a file's path names, or "".
+func DeviceOfFile(file string) string {
 	_, device := cutDevice(file)
 	return device
 }
 
-// nodeNames returns the node of each file: the first path element in which the files differ, without program and
+// NodesOfFiles returns the node of each file: the first path element in which the files differ, without program and
 // device names. It is "gpu01" for out/gpu01.txt, out/gpu01/ibstat.txt, ibstat/gpu01.txt and gpu01-ibstat.txt. A
 // single file names no node.
-func nodeNames(files []string) []string {
+func NodesOfFiles(files []string) []string {
 	if len(files) < 2 {
 		return make([]string, len(files))
 	}
 	paths := make([][]string, len(files))
 	for i, f := range files {
-		for _, end := range []string{".gz", ".zst", ".bz2", ".txt", ".log", ".out", ".json"} {
+		for _, end := range []string{".gz", ".zst", ".bz2", ".txt", ".log", ".out", ".err", ".json"} {
 			f = strings.TrimSuffix(f, end)
 		}
 		paths[i] = strings.Split(filepath.ToSlash(filepath.Clean(f)), "/")
@@ -84,7 +85,7 @@ func nodeNames(files []string) []string {
 	}
 	nodes, _ := firstDifference(paths)
 	assignUnknown(nodes, whole)
-	if !slices.Contains(nodes, "") && !slices.ContainsFunc(whole, func(name string) bool { return deviceOf(name) == "" }) {
+	if !slices.Contains(nodes, "") && !slices.ContainsFunc(whole, func(name string) bool { return DeviceOfFile(name) == "" }) {
 		return nodes
 	}
 	first := map[string]string{}

@@ -1,0 +1,110 @@
+package imports
+
+import (
+	"io"
+	"slices"
+
+	"busbw/reports/findingid"
+	"busbw/reports/imports/nccltests"
+	"busbw/reports/imports/parser"
+	"busbw/reports/nccllog"
+	"busbw/reports/record"
+	"busbw/reports/textio"
+)
+
+// Job is what busbw import concludes about the job in a log. busbw check takes it from here, so that both agree.
+type Job struct {
+	NCCL    *nccllog.Log // it knows which lines the job survived
+	HasTest bool         // the log has the output of a benchmark
+	Ran     []string     // the hosts of the tests that have results; "" stands for a test that lists none
+
+	// Failed means that busbw import exits with 3. Otherwise the following lists are empty.
+	Failed     bool
+	HasEnded   bool            // the log does not merely stop: it has an error, or a test follows one that hung
+	Errors     []nccllog.Error // the messages that ended the job, the cause first
+	BadResults []Problem       // what is wrong with the results that there are
+	Unfinished []Problem       // why results are missing, also if no message reports an error
+}
+
+// Problem is a reason for which a log fails.
+type Problem struct {
+	record.Finding
+	Line int // of a test that ran on one host; 0 if the problem concerns all hosts
+}
+
+// ReadJob reads a log as [Read] does, but keeps no records.
+func ReadJob(r io.Reader) (Job, error) {
+	const name = "the log"
+	reader := nccltests.NewJob()
+	job := Job{NCCL: reader.NCCL}
+	in, err := textio.New(r, name)
+	if err != nil {
+		return job, err
+	}
+	defer in.Close()
+	hasWrongRows := map[string]bool{} // by run
+	sink := parser.NewSink(name, func(r record.Result) error {
+		if r.HasWrongData() {
+			hasWrongRows[r.Run] = true
+		}
+		return nil
+	})
+	if err := readLines(sink, reader, in); err != nil {
+		return job, err
+	}
+	text := &Text{Runs: sink.Runs, Findings: sink.Findings, Records: sink.Records}
+	job.HasTest, job.Failed = len(text.Runs) > 0, text.Bad() || len(hasWrongRows) > 0
+	for i := range text.Runs {
+		job.addRun(&text.Runs[i], hasWrongRows[text.Runs[i].Run])
+	}
+	if !job.Failed {
+		return job, nil
+	}
+	job.Errors = reader.Errors()
+	job.HasEnded = len(job.Errors) > 0 || hasInterruptedTest(text.Runs)
+	for _, f := range text.Findings {
+		if f.Verdict == record.Fail && f.ID != findingid.TestFailure {
+			job.BadResults = append(job.BadResults, Problem{Finding: f})
+		}
+	}
+	isExplained := len(job.Errors)+len(job.BadResults)+len(job.Unfinished) > 0
+	if !isExplained || job.NCCL.Cancelled() {
+		cause, remedy := text.cause()
+		job.Unfinished = slices.Insert(job.Unfinished, 0, Problem{Finding: record.Finding{Got: cause, Remedy: remedy}})
+	}
+	return job, nil
+}
+
+func hasInterruptedTest(runs []Run) bool {
+	return len(runs) > 1 && slices.ContainsFunc(runs[:len(runs)-1], func(run Run) bool { return run.State == Hang })
+}
+
+func (j *Job) addRun(run *Run, hasWrongRows bool) {
+	if run.Rows > 0 && isNCCLTests(run) {
+		j.Ran = append(j.Ran, run.Hosts...)
+		if len(run.Hosts) == 0 {
+			j.Ran = append(j.Ran, "")
+		}
+	}
+	p := Problem{Finding: record.Finding{
+		ID: findingid.TestFailure, Subject: "the test", Verdict: record.Fail, Remedy: "busbw import shows the test's results",
+		Evidence: []record.Evidence{nccllog.Quote{Text: run.Tool, Line: run.Line}.Evidence("the log")},
+	}}
+	if len(run.Hosts) == 1 {
+		p.Line = run.Line
+	}
+	switch {
+	case run.Failed || hasWrongRows:
+		p.Got = "it found wrong data"
+		j.BadResults = append(j.BadResults, p)
+	case run.Low:
+		p.Got = nccltests.TooLow
+		j.BadResults = append(j.BadResults, p)
+	case run.Bad():
+		p.Got = "a test has no result"
+		if run.Cause != "" {
+			p.Got, p.Remedy = run.Cause, run.Remedy
+		}
+		j.Unfinished = append(j.Unfinished, p)
+	}
+}

@@ -1,0 +1,196 @@
+package logs
+
+import (
+	"slices"
+	"strings"
+
+	"busbw/reports/findingid"
+	"busbw/reports/imports"
+	"busbw/reports/nccllog"
+	"busbw/reports/record"
+	"busbw/worker/capture/section"
+)
+
+// Job turns what busbw import concludes about the job in a text into findings about nodes. It decides neither whether
+// the job failed nor why.
+type Job struct {
+	imports.Job
+	Sections []section.Section // of its text; the caller adds them
+
+	hasLog  bool        // NCCL wrote some of the lines
+	isJob   bool        // the text is about a job, and not only a system log with the messages of many
+	errorAt map[int]int // index in Errors, by line
+}
+
+// ReadJob reads the job in a text.
+func ReadJob(text string) (*Job, error) {
+	read, err := imports.ReadJob(strings.NewReader(text))
+	j := &Job{Job: read, errorAt: map[int]int{}}
+	for line := range section.SplitLines(text) {
+		j.hasLog = j.hasLog || nccllog.IsMessage(line)
+	}
+	j.isJob = j.HasTest || section.ContainsAny(text, []string{"NCCL", "nccl", "torch.distributed"})
+	for i, e := range slices.Backward(j.Errors) {
+		if j.hasLog || j.isJob && e.IsReport {
+			j.errorAt[e.Line] = i
+		}
+	}
+	return j, err
+}
+
+// UnexplainedError returns a failure if a section has an error that ended the job, and found lacks its cause.
+func (j *Job) UnexplainedError(s section.Section, found []record.Finding) []record.Finding {
+	first := len(j.Errors)
+	for i := range s.Lines {
+		if at, ok := j.errorAt[s.Number(i)]; ok {
+			first = min(first, at)
+		}
+	}
+	if first == len(j.Errors) {
+		return nil
+	}
+	message := j.Errors[first].Message
+	isConsequence := first > 0 && (hasFailure(found, findingid.PeerLost) || explains(found, j.Errors[0].Message))
+	if isConsequence || explains(found, message) {
+		return nil
+	}
+	return []record.Finding{messageFinding(s.Node, message, record.Fail, found)}
+}
+
+// explains reports whether a failure in found is about a message.
+func explains(found []record.Finding, message string) bool {
+	if _, ok := nccllog.ParseCompletion(message); ok {
+		return hasFailure(found, findingid.PeerLost)
+	}
+	if _, ok := nccllog.ParseCUDAFailure(message); ok && hasFailure(found, findingid.GPUCount) {
+		return true
+	}
+	d, ok := nccllog.Diagnose(message)
+	return ok && hasFailure(found, d.ID) || slices.ContainsFunc(found, func(f record.Finding) bool {
+		return f.Verdict == record.Fail && isQuoted([]record.Finding{f}, message)
+	})
+}
+
+// jobNode is what the sections of one node show about its part in a job.
+type jobNode struct {
+	name        string
+	lastMessage string // of NCCL; empty if it wrote none
+	progress    string // the line that shows that it got through the initialization
+}
+
+// CheckNodes returns the findings on how far each node got in the jobs of a text. found are the text's other findings.
+// A node of a log passes only if it got through NCCL's initialization, and the job did not break off.
+func CheckNodes(jobs []*Job, found []record.Finding) (out []record.Finding) {
+	hasFailed := map[string]bool{} // by node with a finding
+	for _, f := range found {
+		hasFailed[f.Node] = hasFailed[f.Node] || f.Verdict == record.Fail
+	}
+	for _, j := range jobs {
+		out = append(out, j.checkNodes(hasFailed)...)
+	}
+	return out
+}
+
+func (j *Job) checkNodes(hasFailed map[string]bool) (out []record.Finding) {
+	nodes, nodesAt := j.findNodes()
+	doubts := j.Unfinished
+	if j.hasLog {
+		out = j.failures(nodesAt, slices.ContainsFunc(nodes, func(n *jobNode) bool { return hasFailed[n.name] }))
+	} else { // busbw check does not judge benchmarks
+		doubts = slices.Concat(j.BadResults, doubts)
+	}
+	for _, f := range out {
+		hasFailed[f.Node] = true
+	}
+	doubtOf := map[string]record.Finding{} // "" stands for all nodes
+	for _, p := range slices.Backward(doubts) {
+		for _, node := range nodesOf(p, nodesAt) {
+			doubtOf[node] = p.Finding
+		}
+	}
+	for _, n := range nodes {
+		doubt, isDoubted := doubtOf[n.name]
+		if !isDoubted {
+			doubt, isDoubted = doubtOf[""]
+		}
+		switch failed, hasFindings := hasFailed[n.name]; {
+		case failed, n.lastMessage == "" && !hasFindings:
+		case isDoubted && j.isJob:
+			out = append(out, BrokenOff(n.name, doubt))
+		case n.lastMessage != "":
+			out = append(out, n.finding())
+		}
+	}
+	return out
+}
+
+// findNodes returns the nodes of all sections, and the nodes of the lines on which the job's problems are.
+func (j *Job) findNodes() (nodes []*jobNode, nodesAt map[int][]string) {
+	byName, nodesAt, ran := map[string]*jobNode{}, map[int][]string{}, map[string]bool{}
+	for _, p := range slices.Concat(j.BadResults, j.Unfinished) {
+		nodesAt[p.Line] = nil
+	}
+	for _, host := range j.Ran {
+		ran[host] = true
+	}
+	for _, s := range j.Sections {
+		if byName[s.Node] == nil {
+			byName[s.Node] = &jobNode{name: s.Node}
+			nodes = append(nodes, byName[s.Node])
+		}
+		n := byName[s.Node]
+		for i, l := range s.Lines {
+			number := s.Number(i)
+			if others, ok := nodesAt[number]; ok && number > 0 {
+				nodesAt[number] = append(others, s.Node)
+			}
+			if !nccllog.IsMessage(l) {
+				continue
+			}
+			host := nccllog.Host(l)
+			switch n.lastMessage = l; {
+			case n.progress != "":
+			case nccllog.ShowsProgress(l):
+				n.progress = l
+			case host != "" && ran[host], (ran[""] || host == "") && j.NCCL.RanAfter(number):
+				n.progress = "a test has results"
+			}
+		}
+	}
+	return nodes, nodesAt
+}
+
+// nodesOf returns the nodes that have a problem, or "" if it has none.
+func nodesOf(p imports.Problem, nodesAt map[int][]string) []string {
+	if nodes := nodesAt[p.Line]; nodes != nil {
+		return nodes
+	}
+	return []string{""}
+}
+
+// failures returns the failures of the job that no section has a finding for.
+func (j *Job) failures(nodesAt map[int][]string, anyFailed bool) (out []record.Finding) {
+	for _, p := range j.BadResults {
+		for _, node := range nodesOf(p, nodesAt) {
+			p.Node = node
+			out = append(out, p.Finding)
+		}
+	}
+	if len(j.Errors) > 0 && !anyFailed { // its line looks like a heading, or is inside JSON
+		out = append(out, messageFinding("", j.Errors[0].Message, record.Fail, nil))
+	}
+	return out
+}
+
+func (n *jobNode) finding() record.Finding {
+	f := record.Finding{ID: findingid.Launch, Node: n.name, Subject: "the job"}
+	if n.progress != "" {
+		f.Verdict, f.Got = record.Pass, "got through NCCL's initialization"
+		f.Evidence = []record.Evidence{{From: "NCCL", Value: section.Shorten(n.progress)}}
+		return f
+	}
+	f.Verdict, f.Got = record.Unknown, "the log shows neither the end of NCCL's initialization nor results"
+	f.Evidence = []record.Evidence{{From: "NCCL's last line", Value: section.Shorten(n.lastMessage)}}
+	f.Remedy = "pass the whole log, with NCCL_DEBUG=INFO; if it ends there, the job hung or is still starting"
+	return f
+}
