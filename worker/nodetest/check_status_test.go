@@ -10,6 +10,10 @@ import (
 func TestCheckDoesNotPassGPUsThatItCannotRead(t *testing.T) {
 	m := New(platform("hgx-h100"), 1)
 	dir := install(t, m)
+	if _, out, _ := runIn(t, dir, m, strings.Fields("check --watch 0 --profile hgx-h100-ndr")...); strings.Contains(out, "not judged") ||
+		!strings.Contains(out, "status      passed") {
+		t.Errorf("with its libraries:\n%s", out)
+	}
 	for _, library := range []string{"libcuda.so.1", "libnvidia-ml.so.1"} {
 		if err := os.Remove(filepath.Join(dir, "lib", library)); err != nil {
 			t.Fatal(err)
