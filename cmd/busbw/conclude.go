@@ -27,13 +27,22 @@ func exitError(c *conclusion.Conclusion, end error) error {
 	return end
 }
 
+// measuredExitError is exitError for a command that has measured. If it is incomplete, it could not do its task, and has found
+// nothing.
+func measuredExitError(c *conclusion.Conclusion, end error) error {
+	if end == nil && c.Incomplete && !c.Failed() {
+		return concludedError{errors.New(textfmt.SanitizeText("not judged: " + c.Unjudged))}
+	}
+	return exitError(c, end)
+}
+
 // A concludedError has been printed in full as part of a conclusion.
 type concludedError struct{ error }
 
 func (e concludedError) Unwrap() error { return e.error }
 
-// writeConclusion ends the output of a command. Formats for programs have no place for it, so there what went wrong goes
-// to errs.
+// writeConclusion ends the output of a command. Formats for programs have no place for it, so there what went wrong or
+// was not judged goes to errs.
 func writeConclusion(out, errs io.Writer, format string, c *conclusion.Conclusion) error {
 	if isTerminalFormat(format) {
 		return c.Write(out)
@@ -43,6 +52,9 @@ func writeConclusion(out, errs io.Writer, format string, c *conclusion.Conclusio
 	}
 	if c.Found {
 		terminal.Notice(errs, "busbw: "+textfmt.SanitizeText(cmp.Or(c.Change, c.Speed)))
+	}
+	if c.Unjudged != "" {
+		terminal.Notice(errs, "busbw: "+conclusion.UnjudgedLabel+": "+textfmt.SanitizeText(c.Unjudged))
 	}
 	return nil
 }

@@ -26,8 +26,9 @@ func writeChanges(out io.Writer, l verdict.Changes) {
 	out.Write(b.Bytes())
 }
 
-// nextAfterChange returns the next step for the missing or slower nodes of a joined cluster, or "".
-func (f *placeFlags) nextAfterChange(r *drift.Report) string {
+// nextAfterChange returns the next step for the missing or slower nodes of a joined cluster, or "". limits are the flags that a
+// pair test keeps, each after a space.
+func (f *placeFlags) nextAfterChange(r *drift.Report, limits string) string {
 	switch {
 	case f.cluster.join == nil:
 		return ""
@@ -35,10 +36,12 @@ func (f *placeFlags) nextAfterChange(r *drift.Report) string {
 		return "check this machine's network and its key before the workers; busbw members shows whom it reaches"
 	case len(r.Gone) > 0:
 		return restart(r.Gone, r.Earlier > 0)
+	case r.FellBack:
+		return f.cluster.withLauncher(f.command("check") + limits)
 	}
 	for _, x := range r.Findings {
 		if x.Node != "" {
-			return f.cluster.withLauncher(f.command("pairs") + " --only " + textfmt.ShellQuote(x.Node))
+			return f.cluster.withLauncher(f.command("pairs") + limits + " --only " + textfmt.ShellQuote(x.Node))
 		}
 	}
 	return ""

@@ -44,7 +44,8 @@ func TestNetworkOfALog(t *testing.T) {
 		want   string
 	}{
 		{b300, 380, "--profile hgx-b300", 3, "16 × 400 Gb/s is assumed"},
-		{b300, 380, "--profile hgx-b300 --network 8x400", 0, "at least 266 GB/s (67 % of the network, 50 GB/s per GPU from 8 × 400 Gb/s"},
+		{b300, 380, "--profile hgx-b300 --network 8x400", 0, "at least 266 GB/s (67 % of the network, less latency)\n"},
+		{b300, 380, "--profile hgx-b300 --network 8x400 --format detail", 0, "(67 % of the network, 50 GB/s per GPU from 8 × 400 Gb/s"},
 		{b300, 380, "--network 8x400 --profile " + saved, 0, "at least 266 GB/s"},
 		{b300, 260, "--profile hgx-b300 --network 8x400", 3, "at least 266 GB/s"},
 		{h100, 190, "--profile auto", 3, "8 × 400 Gb/s is assumed"},

@@ -89,13 +89,10 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 			return err
 		}
 	}
-	if len(im.empty) == len(files) {
+	if im.empty == len(files) {
 		return fmt.Errorf("%s: nothing to import", strings.Join(files, ", "))
 	}
-	for _, name := range im.empty {
-		fmt.Fprintf(errs, "busbw: warning: %s: nothing to import\n", name)
-	}
-	return im.show(output)
+	return im.show(files, output)
 }
 
 // An importer holds what the files of one import have given so far.
@@ -107,12 +104,11 @@ type importer struct {
 
 	shown    []record.Result // the first maxShown
 	more     int             // the number of records beyond them
-	wrong    []record.Result // those of them with wrong data
-	unshown  []record.Result // the others, if a profile is to judge them
+	unshown  []record.Result // those of them that the conclusion needs
 	ends     imports.Ends
 	findings []record.Finding
-	unread   error    // about the first table of which no row could be read
-	empty    []string // files with nothing to import
+	unread   error // about the first table of which no row could be read
+	empty    int   // the number of files with nothing to import
 }
 
 func (im *importer) add(r record.Result) error {
@@ -121,9 +117,8 @@ func (im *importer) add(r record.Result) error {
 		return im.stored.add(r)
 	}
 	im.more++
-	if r.HasWrongData() && len(im.wrong) < maxShown {
-		im.wrong = append(im.wrong, r)
-	} else if im.profile != nil {
+	isJudged := im.profile != nil || !r.IsImported() // a results file of busbw is in memory anyway
+	if isJudged || r.HasWrongData() && len(im.unshown) < maxShown {
 		im.unshown = append(im.unshown, r)
 	}
 	return im.stored.add(r)
@@ -157,20 +152,19 @@ func (im *importer) read(name string) error {
 		im.findings = append(im.findings, f)
 	}
 	if text.Records == 0 && len(text.Runs) == 0 && len(text.Findings) == 0 {
-		im.empty = append(im.empty, name)
+		im.empty++
 	}
 	return err
 }
 
 // show prints the results, the limits and the conclusion. output is the results file, or "".
-func (im *importer) show(output string) error {
+func (im *importer) show(files []string, output string) error {
 	out, errs, format := im.out, im.errs, im.format
-	limits := verdict.ByProfile(im.profile, slices.Concat(im.shown, im.unshown))
-	end := verdict.OfResults(record.WithoutRetried(record.WithoutIncidents(slices.Concat(im.shown, im.wrong))), im.ends, limits)
-	if im.more == 0 { // the input may be results of busbw
-		verdict.AddHistory(&end, im.shown)
-	}
-	if !end.OK() { // a failure in the log decides the exit status
+	loaded := imports.Loaded{Records: slices.Concat(im.shown, im.unshown), Ends: im.ends}
+	loaded.Results = record.WithoutRetried(record.WithoutIncidents(loaded.Records))
+	limits := verdict.ByProfile(im.profile, loaded.Results)
+	end, _, _ := verdict.OfFiles(files, loaded, limits) // the input may be results of busbw
+	if !end.OK() {                                      // a failure in the log decides the exit status
 		im.unread = nil
 	}
 	verdict.MarkEnd(&end, im.unread)

@@ -17,9 +17,11 @@ import (
 
 	"busbw/coordinator/cables"
 	"busbw/reports/atomicfile"
+	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 	"busbw/worker/capture"
@@ -68,7 +70,9 @@ The map is saved in ` + cableMap + ` (--output). The next run reports what has c
 only those nodes again. busbw pairs and accept read the leaf switches from it when they run in the
 same directory.
 
-The exit status is 3 if a cable is miswired, missing or slower than most of its rail.`,
+The exit status is 3 if a cable is miswired or slower than most of its rail, or if a node lacks a
+cable that similar nodes have. A change since the previous map does not affect it: a whole switch or
+node that has gone is reported as changed, and only once.`,
 		Example: `  ibnetdiscover > fabric.txt && busbw map --from fabric.txt --join 10.0.0.1 --secret-file key
   busbw map --from lldp/ --format html > map.html   # one file per node, named after it`,
 		Args: noArgs,
@@ -122,13 +126,16 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 	}
 	var found, fromSwitches []cables.Cable
 	var ofFabric []record.Finding
-	for _, t := range texts {
+	lacksCables := make([]bool, len(texts))
+	for i, t := range texts {
+		before := len(found) + len(fromSwitches)
 		found = append(found, cables.ParseFabric(t.text)...)
 		ofFabric = slices.Concat(ofFabric, cables.Uplinks(t.text), cables.Unconfigured(t.text))
 		for node, part := range capture.ByNode(t.text) {
 			found = append(found, cables.ParseLLDP(cmp.Or(node, t.name), part)...)
 			fromSwitches = append(fromSwitches, cables.ParseSwitchLLDP(cmp.Or(node, t.name), part)...)
 		}
+		lacksCables[i] = len(found)+len(fromSwitches) == before
 	}
 	found = cables.Merge(found, fromSwitches)
 	if len(found) == 0 {
@@ -142,13 +149,18 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 	}
 	now := cables.Join(found, nodes)
 	index := cables.Index(now)
-	for _, t := range texts {
+	var unused []string
+	for i, t := range texts {
+		hasModules := false
 		for node, part := range capture.ByNode(t.text) {
 			name, device := capture.SplitFileName(t.name)
 			if device != "" {
 				part = "Device: " + device + "\n" + part
 			}
-			index.AddModules(cmp.Or(node, name), part)
+			hasModules = index.AddModules(cmp.Or(node, name), part) || hasModules
+		}
+		if lacksCables[i] && !hasModules {
+			unused = append(unused, textfmt.SanitizeCell(t.name))
 		}
 	}
 	kept, changes, err := f.save(now, errs)
@@ -156,7 +168,8 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 		return err
 	}
 	wrong := slices.DeleteFunc(cables.Miswired(now), func(x record.Finding) bool { return x.Verdict != record.Fail })
-	return f.show(out, errs, kept, changes, slices.Concat(wrong, cables.Slow(now), ofFabric, cables.Missing(now), cables.Unnamed(now)))
+	wrong = slices.Concat(wrong, cables.Slow(now), ofFabric, cables.Missing(now), cables.Unnamed(now))
+	return f.show(out, errs, kept, changes, wrong, unused)
 }
 
 // save writes the map with what it keeps of the previous one, and returns it and the changes.
@@ -207,9 +220,11 @@ func readTexts(names []string, errs io.Writer) (out []namedText, err error) {
 	for _, name := range names {
 		files := []string{name}
 		if info, err := os.Stat(name); err == nil && info.IsDir() {
-			if files, err = filepath.Glob(filepath.Join(name, "*")); err != nil {
+			dir, err := store.ReadDirectory(name)
+			if err != nil {
 				return nil, err
 			}
+			files = dir.Others
 		}
 		for _, file := range files {
 			text, warnings, err := textio.ReadNames(file, capture.MaxBytes)
@@ -224,8 +239,8 @@ func readTexts(names []string, errs io.Writer) (out []namedText, err error) {
 	return out, nil
 }
 
-// show prints the map, its changes and its findings.
-func (f *mapFlags) show(out, errs io.Writer, now []cables.Cable, changes []cables.Change, wrong []record.Finding) error {
+// show prints the map, its changes and its findings. unused names the inputs that added nothing.
+func (f *mapFlags) show(out, errs io.Writer, now []cables.Cable, changes []cables.Change, wrong []record.Finding, unused []string) error {
 	if err := mapFormats().Write(out, f.format, mapReport{now, wrong, changes}); err != nil {
 		return err
 	}
@@ -234,6 +249,9 @@ func (f *mapFlags) show(out, errs io.Writer, now []cables.Cable, changes []cable
 		notes = errs
 	}
 	fmt.Fprintf(notes, "\n%s, saved in %s\n", textfmt.Count(len(now), "cable"), f.file)
+	if len(unused) > 0 {
+		fmt.Fprintf(notes, "%s: %s (no cables found)\n", conclusion.UnjudgedLabel, textfmt.Names(unused))
+	}
 	for _, c := range changes[:min(len(changes), 20)] {
 		fmt.Fprintln(notes, "changed:", textfmt.Printable(c.What))
 	}

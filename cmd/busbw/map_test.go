@@ -103,7 +103,7 @@ func TestAFileForEachPort(t *testing.T) {
 func TestMapQuotesNodesInItsCommand(t *testing.T) {
 	var out strings.Builder
 	f := &mapFlags{format: fmtutil.TableFormat}
-	err := f.show(&out, &out, nil, []cables.Change{{Node: "x$(y)"}}, nil)
+	err := f.show(&out, &out, nil, []cables.Change{{Node: "x$(y)"}}, nil, nil)
 	if err != nil || !strings.Contains(out.String(), "--only 'x$(y)'") {
 		t.Errorf("%v:\n%s", err, out.String())
 	}

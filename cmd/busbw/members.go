@@ -97,12 +97,13 @@ func queryMembers(ctx context.Context, c *launch.Client, all []cluster.Member) [
 	return out
 }
 
-// checkAnswers returns errFound if a worker did not answer, or is dead and has not been restarted.
+// checkAnswers returns errFound if a worker did not answer, cannot be used, or is dead and has not been restarted.
 func checkAnswers(members []memberStatus) error {
 	for _, m := range members {
 		replaces := func(w memberStatus) bool { return w.Host == m.Host && w.IsUsableWorker() }
 		lost := m.Role == cluster.RoleWorker && m.State == cluster.StateDead && !slices.ContainsFunc(members, replaces)
-		if lost || m.Silent != "" {
+		isUnusable := m.Role != cluster.RoleRun && m.State == cluster.StateAlive && m.Problem != ""
+		if lost || isUnusable || m.Silent != "" {
 			return errFound
 		}
 	}

@@ -63,9 +63,10 @@ the direction); N×N tables; the matrices of nvbandwidth and
 p2pBandwidthLatencyTest; and two-node logs of nccl-tests or perftest. Results of
 busbw pairs keep the limits that it was given, unless flags replace them.
 
-Exit status: 0 nothing is slow, or the result is UNKNOWN (too much noise, or few
-workers of one machine without --min); 1 error; 2 usage error; 3 something is slow,
-a node was lost, or the stored run is incomplete.`,
+Exit status: 0 nothing is slow, or the result is UNKNOWN (too much noise, few workers
+of one machine without --min, TCP in place of RDMA, or no limit of --profile applies);
+1 error; 2 usage error; 3 something is slow, a node was lost, or with --from the stored
+run is incomplete or --min matches no value.`,
 		Example: `  busbw pairs --join 10.0.0.1 --secret-file key --nodes 16 --min 45
   busbw pairs --join 10.0.0.1 --secret-file key --engine nccl
   busbw pairs --local 3x2 --bytes 1M
@@ -147,7 +148,7 @@ func (f *pairFlags) run(ctx context.Context, out io.Writer, s measure.Setup) err
 		end = errors.New("interrupted: the report covers only the completed measurements")
 	}
 	c, err := f.show(out, []verdict.PairTable{judged})
-	return exitError(c, errors.Join(err, end))
+	return measuredExitError(c, errors.Join(err, end))
 }
 
 func (f *pairFlags) pairJudge() *verdict.PairJudge {
@@ -160,7 +161,7 @@ func (f *pairFlags) judge(files []string, in io.Reader, out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("--from %w", withOtherCommand(err))
 	}
-	if f.Profile != nil && len(g.Results) == 0 {
+	if f.Profile != nil && len(g.Records) == 0 {
 		return usageError{errors.New("--profile needs results of busbw, because a table does not say what was measured: use --min")}
 	}
 	all, err := f.pairJudge().Parsed(g)

@@ -41,7 +41,8 @@ func attachedLimits(l verdict.Limits, format string) []record.Finding {
 	return l.Findings
 }
 
-// writeLimits prints each figure beside its limit and source: to out in the terminal's formats, and otherwise to errs.
+// writeLimits prints each figure beside its limit and source: to out in the terminal's formats, and otherwise to errs. The table
+// leaves out the arithmetic of a share.
 func writeLimits(out, errs io.Writer, format string, l verdict.Limits) error {
 	if l.Name == "" {
 		return nil
@@ -59,12 +60,15 @@ func writeLimits(out, errs io.Writer, format string, l verdict.Limits) error {
 		if f.Node != "" {
 			subject = f.Node + ": " + subject
 		}
-		label := "limit"
+		label, want := "limit", f.Want
+		if f.Basis != "" && format == fmtutil.TableFormat {
+			want = f.ShortWant() + " (" + f.Basis + ")"
+		}
 		if f.Verdict == record.Unknown {
 			label = "needs"
 		}
 		fmt.Fprintf(&b, "  %-8s %s\n           result  %s\n           %-7s %s\n", strings.ToUpper(string(f.Verdict)),
-			textfmt.SanitizeText(subject), textfmt.SanitizeText(f.Got), label, textfmt.SanitizeText(f.Want))
+			textfmt.SanitizeText(subject), textfmt.SanitizeText(f.Got), label, textfmt.SanitizeText(want))
 	}
 	if !l.JudgedAny() {
 		b.WriteString("  No limit of this profile applies to these results, so they neither pass nor fail.\n")

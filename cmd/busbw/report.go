@@ -128,7 +128,7 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 // writeEachConclusion writes the conclusion of each acceptance, and that of all files if the others or a profile add to it.
 func writeEachConclusion(out io.Writer, accepted []conclusion.Acceptance, ofAll *conclusion.Conclusion) error {
 	all := conclusion.OfEach(accepted)
-	if !slices.ContainsFunc(all, func(c conclusion.Titled) bool { return c.Nodes == ofAll.Nodes }) {
+	if !slices.ContainsFunc(all, func(c conclusion.Titled) bool { return c.Nodes == ofAll.Nodes && c.Unjudged == ofAll.Unjudged }) {
 		all = append(all, conclusion.Titled{Title: "all files", Conclusion: *ofAll})
 	}
 	for _, c := range all {

@@ -33,6 +33,7 @@ type runFlags struct {
 	profile       profileFlags
 	loadedProfile *profile.Profile // nil without --profile
 	machineGPUs   int              // of this machine, if the run starts its own workers
+	testFlags     string           // see testFlagsOf
 }
 
 func runCommand() *cobra.Command {
@@ -115,6 +116,7 @@ func (f *runFlags) resolve(fl *pflag.FlagSet, errs io.Writer) (err error) {
 		return usageError{err}
 	}
 	f.noteEarlyEnd(errs, fl)
+	f.testFlags, f.NamesScopes = testFlagsOf(fl), fl.Changed("scope")
 	return nil
 }
 

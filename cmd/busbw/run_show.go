@@ -10,6 +10,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"busbw/coordinator/measure"
 	"busbw/coordinator/verdict"
 	"busbw/reports/conclusion"
@@ -32,6 +35,9 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 	case len(got.Results) == 0:
 		return end
 	}
+	if f.MinGBps > 0 { // a resumed run may have measured nothing, and its stored results have the earlier minimum
+		got.Results[len(got.Results)-1].Minimum = f.MinGBps
+	}
 	limits := verdict.ByProfile(f.loadedProfile, got.Results)
 	c := verdict.OfResults(got.Results, imports.Ends{}, limits)
 	var changes verdict.Changes
@@ -47,7 +53,7 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 	if note, command := f.wholeNode(got.Results); note != "" {
 		c.Note = strings.TrimSuffix(note+"; "+c.Note, "; ")
 		if c.OK() {
-			c.Next = command
+			c.Next = command + f.profile.words()
 		}
 	}
 	c.Next = f.next(c.Next, got, end)
@@ -60,7 +66,7 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 	case end == nil && !c.Found && !record.HasWrongData(got.Results):
 		end = failed(got.Results)
 	}
-	return exitError(&c, end)
+	return measuredExitError(&c, end)
 }
 
 // wholeNode explains a run that has cut a machine with GPUs into several nodes, and returns the command that measures it as one.
@@ -118,7 +124,7 @@ func failed(all []record.Result) error {
 func (f *runFlags) next(general string, got measure.Outcome, end error) string {
 	resume := f.cluster.withLauncher(resumeCommand(os.Args, got.Stored.Path))
 	if got.Drift != nil {
-		switch step := f.nextAfterChange(got.Drift); {
+		switch step := f.nextAfterChange(got.Drift, f.profile.words()); {
 		case len(got.Drift.Gone) > 0 && step != "":
 			return step + ", then: " + resume
 		case len(got.Drift.Gone) > 0:
@@ -131,11 +137,22 @@ func (f *runFlags) next(general string, got measure.Outcome, end error) string {
 	case end != nil || general == conclusion.NextResume:
 		return resume
 	case general == conclusion.NextPairs:
-		general = f.command("pairs")
+		general = f.command("pairs") + f.profile.words()
+	case general == conclusion.NextNetwork:
+		return conclusion.WithoutMNNVL + " " + f.cluster.withLauncher(strings.TrimSpace(f.command("run")+" "+f.testFlags))
 	case general == "":
-		general = "busbw report --plot " + textfmt.ShellQuote(got.Stored.Path)
+		general = "busbw report --plot " + textfmt.ShellQuote(got.Stored.Path) + f.profile.words()
 	}
 	return f.cluster.withLauncher(general)
+}
+
+// testFlagsOf returns the given flags that repeat a run's tests over another path. They leave out where it runs, its files,
+// and --min, which is for the path that it took.
+func testFlagsOf(fl *pflag.FlagSet) string {
+	var joining cobra.Command
+	new(clusterFlags).add(&joining)
+	ofOneRun := []string{"local", "min", "output", "resume", "trace", "output_file"}
+	return givenFlags(fl, func(name string) bool { return !slices.Contains(ofOneRun, name) && joining.Flags().Lookup(name) == nil })
 }
 
 // resumeCommand returns the command line that continues a run.

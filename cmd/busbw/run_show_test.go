@@ -5,10 +5,12 @@ import (
 	"errors"
 	"io"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
 	"busbw/coordinator/measure"
+	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
@@ -98,5 +100,49 @@ func TestIsThisNodeNormal(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// In a rack, NCCL prefers NVLink to the network. Every format says so, and the next command measures the network.
+func TestRunNamesNVLinkBetweenTrays(t *testing.T) {
+	for _, c := range []struct {
+		cluster recordtest.GPUCluster
+		isRack  bool
+	}{{recordtest.NVL72(), true}, {recordtest.HGXH100(2), false}} {
+		for format, want := range map[string]string{
+			fmtutil.TableFormat: `(?s)GB/s over multi-node NVLink.*not judged +NCCL over the network.*` +
+				`next +NCCL_MNNVL_ENABLE=0 busbw run --local 2x2 --op all_gather --engine nccl\n`,
+			fmtutil.HTMLFormat:       `(?s)<h1>[^<]*between nodes over multi-node NVLink.*<code[^>]*>NCCL_MNNVL_ENABLE=0 busbw run`,
+			fmtutil.MarkdownFormat:   `\*\*not judged\*\*: NCCL over the network`,
+			fmtutil.JUnitFormat:      `<skipped message="NCCL over the network`,
+			fmtutil.PrometheusFormat: `(?m)^busbw_run_not_judged\{.* 1$`,
+			fmtutil.CSVFormat:        `busbw: not judged: NCCL over the network`,
+		} {
+			f, _ := resolvedRun(t, "--op all_gather --engine nccl --min 1 --output first.jsonl")
+			f.format = format
+			var out strings.Builder
+			err := f.show(&out, &out, measure.Outcome{Results: c.cluster.Run(record.NCCLEngine)}, nil)
+			if err != nil || regexp.MustCompile(want).MatchString(out.String()) != c.isRack {
+				t.Errorf("%s as %s: %v; a match of %s is not %t", c.cluster.Model, format, err, want, c.isRack)
+			}
+		}
+	}
+}
+
+func TestNextCommandsKeepTheProfile(t *testing.T) {
+	f, _ := resolvedRun(t, "--profile hgx-h100-ndr --network 4x400")
+	for _, general := range []string{"", conclusion.NextPairs} {
+		if next := f.next(general, measure.Outcome{}, nil); !strings.HasSuffix(next, " --profile hgx-h100-ndr --network 4x400") {
+			t.Errorf("next %s", next)
+		}
+	}
+}
+
+// A resumed run that has nothing left to measure is still judged by its new --min.
+func TestMinimumOfAResumedRun(t *testing.T) {
+	f, _ := resolvedRun(t, "--min 9999")
+	got := measure.Outcome{Results: recordtest.HGXH100(2).Run(record.NativeEngine)}
+	if err := f.show(io.Discard, io.Discard, got, nil); !errors.Is(err, errFound) {
+		t.Errorf("got %v", err)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/store"
+	"busbw/reports/textfmt"
 )
 
 // watchFlags are the flags of busbw watch.
@@ -49,7 +50,7 @@ The measurements are kept in a history file, which the next busbw watch continue
 busbw pairs --from reads it too.
 
 Exit status: 0 no slowdown, or too few rounds to tell; 1 error; 2 usage error; 3 a slowdown, a
-failed test or a missing node, also earlier in the history.`,
+failed test, a fallback to TCP or to host memory, or a missing node, also earlier in the history.`,
 		Example: `  busbw watch --join 10.0.0.1 --secret-file key
   busbw watch --join 10.0.0.1 --secret-file key --soak 10m
   busbw watch --from watch.jsonl.zst`,
@@ -121,11 +122,14 @@ func (f *watchFlags) check() error {
 // conclude writes the conclusion of a history. end is the error that ended the watch, if any.
 func (f *watchFlags) conclude(out io.Writer, log *drift.Log, end error) error {
 	r := log.Judge()
-	if r.Rounds == 0 && len(r.Gone) == 0 {
+	switch isEmpty := r.Rounds == 0 && len(r.Gone) == 0; {
+	case isEmpty && f.from != "":
+		return fmt.Errorf("%s holds no history: expected a file of busbw watch, or of busbw run --soak", textfmt.Printable(f.from))
+	case isEmpty:
 		return cmp.Or(end, errors.New("no test was run: fewer than two nodes were idle"))
 	}
 	c, changes := verdict.OfWatch(r)
-	c.Next = f.nextAfterChange(r)
+	c.Next = f.nextAfterChange(r, "")
 	verdict.MarkEnd(&c, end)
 	var err error
 	if f.format == fmtutil.JSONFormat {

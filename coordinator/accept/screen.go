@@ -185,6 +185,8 @@ func withOneFix(alike []Cause) []Cause {
 
 func (s *screenBuilder) causeText(c *Cause) string {
 	switch f := &c.root.finding; {
+	case c.root.ofSeveral && c.ID == findingid.Hardware && f.Want == "":
+		return s.withReason("the profile does not match these nodes", f.Got)
 	case c.root.ofSeveral && c.ID == findingid.Hardware: // the headline may say that the profile does not fit
 		return s.withReason(f.Subject, f.Got) + ": expected " + f.Want
 	case len(c.Cables) > 0 && c.group == nil:

@@ -141,6 +141,11 @@ func skipReason(scope string, nodes []launch.Node) string {
 	return ""
 }
 
+// SkippedScopes returns the scopes of the request that these nodes cannot measure.
+func (r *Request) SkippedScopes(nodes []launch.Node) []string {
+	return slices.DeleteFunc(slices.Clone(r.Scopes), func(scope string) bool { return skipReason(scope, nodes) == "" })
+}
+
 // firstCase returns a case of an operation that still lacks its algorithm and size.
 func (r *Request) firstCase(g grouping, op collectives.Op, nodes []launch.Node) Case {
 	c := Case{scope: g.scope, op: op, dtype: r.Dtype, redop: r.Redop, groups: g.groups}

@@ -144,12 +144,12 @@ func Index(cables []Cable) ByDevice {
 }
 
 // AddModules adds the type, length and serial number of a node's cables from the output of mlxlink -m or ethtool
-// -m. Each output must follow its command.
-func (index ByDevice) AddModules(node, text string) {
+// -m. Each output must follow its command. It reports whether the text names a device.
+func (index ByDevice) AddModules(node, text string) (found bool) {
 	var cur *Cable
 	for l := range strings.Lines(text) {
 		if m := moduleDevice.FindStringSubmatch(l); m != nil {
-			cur = index[[2]string{shortHost(node), m[1]}]
+			cur, found = index[[2]string{shortHost(node), m[1]}], true
 		}
 		if cur == nil {
 			continue
@@ -169,6 +169,7 @@ func (index ByDevice) AddModules(node, text string) {
 			cur.Serial = m[2]
 		}
 	}
+	return found
 }
 
 // nodeEnd identifies a node's port. An edited map may omit the number of a device's first port.

@@ -28,11 +28,15 @@ type Log struct {
 	sensors  []*sensor
 	bySensor map[sensorKey]*sensor
 	failed   []Failure
-	gone     map[string]Absence // by node
-	returned []Absence          // that have ended
-	hosts    map[string]bool    // that took part in a test
-	Earlier  int                // number of rounds from an earlier measurement
-	Shared   bool               // the nodes are workers on one machine, so other load can explain a slowdown
+	gone     map[string]Absence     // by node
+	returned []Absence              // that have ended
+	hosts    map[string]bool        // that took part in a test
+	tested   map[string]*nodeRounds // in pairs, by node
+	busy     []string               // the nodes that the latest watch never tested
+	busyRun  string                 // that watch
+	paths    pathHistory
+	Earlier  int  // number of rounds from an earlier measurement
+	Shared   bool // the nodes are workers on one machine, so other load can explain a slowdown
 }
 
 // caseSeries is the time of one case in every round.
@@ -58,7 +62,7 @@ const maxFailures = 10_000
 func NewLog() *Log {
 	return &Log{
 		byKey: map[string]*caseSeries{}, bySensor: map[sensorKey]*sensor{}, gone: map[string]Absence{}, hosts: map[string]bool{},
-		ports: map[nodeRail]string{},
+		ports: map[nodeRail]string{}, tested: map[string]*nodeRounds{}, paths: pathHistory{best: map[nodeTest]bestPath{}},
 	}
 }
 
@@ -93,6 +97,8 @@ func (l *Log) addIncident(r record.Result) {
 				l.gone[node] = Absence{Node: node, Since: r.Time, Earlier: kind == record.NodesMissing}
 			}
 		}
+	case record.NodesBusy:
+		l.busy, l.busyRun = r.Incident.Nodes, r.Run
 	case record.NodesBack:
 		for _, node := range r.Incident.Nodes {
 			if a, known := l.gone[node]; known && !a.Earlier && len(l.returned) < maxFailures {
@@ -109,6 +115,9 @@ func (l *Log) Add(key string, r record.Result) {
 		l.addIncident(r)
 		return
 	}
+	if r.Run != l.busyRun {
+		l.busy = nil
+	}
 	for _, host := range r.Hosts {
 		l.hosts[host] = true
 	}
@@ -122,6 +131,8 @@ func (l *Log) Add(key string, r record.Result) {
 		l.Fail(r.Time, r.Error)
 	case wrong:
 		l.Fail(r.Time, "wrong data: "+r.Op+" "+r.Scope)
+	default:
+		l.checkPath(&r)
 	}
 	if r.Scope == record.PairScope {
 		if r.Error == "" && !wrong {
@@ -178,6 +189,8 @@ func (l *Log) addPairs(r record.Result) {
 		if s.a != s.b && s.seconds > 0 {
 			s.seconds /= float64(r.Bytes) // per byte, so that different sizes are comparable
 			l.samples = append(l.samples, s)
+			l.countRound(r.Hosts[p.A], l.kinds[kind])
+			l.countRound(r.Hosts[p.B], l.kinds[kind])
 		}
 	}
 }

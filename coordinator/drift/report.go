@@ -46,6 +46,12 @@ type Report struct {
 	Findings []Finding `json:"findings"`           // ongoing ones first
 	Failed   []Failure `json:"failed,omitempty"`
 	Shared   bool      `json:"one_machine,omitempty"`
+
+	FellBack bool     `json:"-"` // some of Failed are tests on a slower path than before
+	Unjudged []string `json:"-"` // the nodes and paths of which the rounds say nothing
+
+	coverage coverage
+	overTCP  bool // although the nodes have RDMA ports
 }
 
 // minSpikes is the least number of spikes that are reported (our choice). Fewer may be chance.
@@ -66,6 +72,8 @@ func (l *Log) Judge() *Report {
 	if len(l.at) == 0 {
 		return r
 	}
+	r.coverage, r.FellBack, r.overTCP = l.coverage(), l.paths.fallbackText != "", l.paths.gaps.RDMA != ""
+	r.Unjudged = append(r.coverage.unjudged(), l.paths.unjudged()...)
 	r.From, r.To = l.at[0], l.at[len(l.at)-1]
 	if r.Earlier < len(l.at) {
 		r.Began = l.at[r.Earlier]

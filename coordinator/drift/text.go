@@ -87,19 +87,39 @@ const minRounds = minBaselineRounds + minAbruptRounds
 
 // RoundsNeeded returns the least number of rounds in which a slowdown of any node can be detected, if each round tests
 // at most the given number of pairs.
-func RoundsNeeded(nodes, pairs int) int { return minRounds * max(1, (nodes/2+pairs-1)/pairs) }
+func RoundsNeeded(nodes, pairs int) int {
+	perRound := 2 * max(1, min(pairs, nodes/2))
+	return max(minRounds, (minRounds*nodes+perRound-1)/perRound)
+}
 
-// HasEnoughRounds reports whether there were enough rounds to detect a slowdown.
-func (r *Report) HasEnoughRounds() bool { return r.Rounds >= minRounds }
+// HasEnoughRounds reports whether there were enough rounds to detect a slowdown of some node.
+func (r *Report) HasEnoughRounds() bool {
+	return r.Rounds >= minRounds && (r.coverage.judged > 0 || r.coverage.nodes() == 0)
+}
+
+// noSlowdown returns these words, limited to the nodes and the path that were judged.
+func (r *Report) noSlowdown() string {
+	text := "no slowdown"
+	if c := r.coverage; c.judged < c.nodes() {
+		text += fmt.Sprintf(" on %d of %d nodes", c.judged, c.nodes())
+	}
+	if r.overTCP {
+		text += " over TCP"
+	}
+	return text
+}
 
 // NoChangeText returns the text for a report without findings: nothing became slower, or there were too few rounds. Rounds
 // of an earlier measurement are counted separately.
 func (r *Report) NoChangeText() string {
+	if r.Rounds >= minRounds && !r.HasEnoughRounds() {
+		return fmt.Sprintf("%d rounds: too few to detect a slowdown (each node needs %d of one kind of test)", r.Rounds, minRounds)
+	}
 	over := func(n int, from, to time.Time) string {
 		if n < minRounds {
 			return textfmt.Count(n, "round") + fmt.Sprintf(": too few to detect a slowdown (%d are needed)", minRounds)
 		}
-		return fmt.Sprintf("no slowdown in %s over %s", textfmt.Count(n, "round"), to.Sub(from).Round(time.Second))
+		return fmt.Sprintf("%s in %s over %s", r.noSlowdown(), textfmt.Count(n, "round"), to.Sub(from).Round(time.Second))
 	}
 	if r.Earlier == 0 {
 		return over(r.Rounds, r.From, r.To)
@@ -108,7 +128,7 @@ func (r *Report) NoChangeText() string {
 	if r.Rounds < minRounds {
 		return now + fmt.Sprintf(", even with %d earlier rounds since %s", r.Earlier, formatTime(r.From))
 	}
-	return now + fmt.Sprintf("; no slowdown when including %d earlier rounds since %s", r.Earlier, formatTime(r.From))
+	return now + fmt.Sprintf("; %s when including %d earlier rounds since %s", r.noSlowdown(), r.Earlier, formatTime(r.From))
 }
 
 // absenceLines returns one line for each set of nodes that disappeared together, as they do when a switch fails.

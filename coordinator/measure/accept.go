@@ -113,6 +113,7 @@ type acceptRun struct {
 	hasNVIDIA   map[string]bool            // by member ID: its topology lists such a GPU
 	credits     map[credit]bool
 	networks    map[string]ncclNetwork     // by host: what NCCL has logged there
+	whyOverTCP  string                     // why the pair tests fell back to TCP, which one node can cause; "" if they did not
 	busy        map[string]accept.Untested // by host: the nodes that skipBusy left out
 }
 

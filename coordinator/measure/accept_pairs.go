@@ -12,6 +12,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/pairs"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -61,6 +62,9 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 		a.printNotes(p.report.Levels[0].Notes())
 	}
 	a.credit(pairsName, left)
+	if n := len(p.pairResults); n > 0 {
+		a.whyOverTCP, _ = conclusion.TCPFallback(&p.pairResults[n-1])
+	}
 	if others = a.remaining(others); len(others) > 0 && a.opts.Engine != record.NCCLEngine {
 		err = a.pairsInHost(ctx, others, a.notFailed(left), path != onNCCL)
 	}

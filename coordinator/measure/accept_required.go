@@ -70,10 +70,15 @@ func (a *acceptRun) untested() map[string]accept.Untested {
 		}
 		i := slices.IndexFunc(a.input.Stages, func(s accept.Stage) bool { return s.Ran && !a.credits[credit{s.Name, m.ID}] })
 		if i < 0 {
-			if pairsRan && hasPorts[m.Host] && a.needsNCCLForPorts(m) && !a.networks[m.Host].isUsed {
+			switch {
+			case !pairsRan || !hasPorts[m.Host] || a.networks[m.Host].isUsed:
+			case a.needsNCCLForPorts(m):
 				_, remedy := a.obstacle(m, onNCCL)
 				out[m.Host] = accept.Untested{Test: "its RDMA ports", Why: "without RC queue pairs only NCCL can test them, and it has not",
 					Remedy: cmp.Or(remedy, "test it with another node that has NCCL")}
+			case a.whyOverTCP != "":
+				out[m.Host] = accept.Untested{Test: "its RDMA ports", Why: "the pairs ran over TCP: " + a.whyOverTCP,
+					Remedy: "make RDMA work on all nodes (busbw check), or leave out those that lack it with --exclude"}
 			}
 			continue
 		}

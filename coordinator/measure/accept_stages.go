@@ -161,7 +161,7 @@ const noRDMARemedy = "only RDMA ports count, and no node has one: check the driv
 
 // rejectProfile fails the set instead of its nodes: how they differ from a wrong profile says nothing about their health.
 func (a *acceptRun) rejectProfile(differences []record.Finding) error {
-	want, remedy := "a profile of these nodes", "choose one from busbw profile list; check that the workers see the GPUs"
+	want, remedy := "", "choose one from busbw profile list; check that the workers see the GPUs"
 	if name := profile.Fitting(profile.FoundInTopologies(a.input.Topologies)); name != "" {
 		remedy = "if this is the hardware that was ordered, use --profile " + name + " instead; busbw profile list has the others"
 	}

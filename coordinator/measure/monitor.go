@@ -23,6 +23,7 @@ type driftMonitor struct {
 	nextAnalysis int                      // round count at which the log is analyzed next
 	nextWhole    int                      // round count from which all of it is analyzed, even if nothing seems slow
 	reported     map[string]drift.Finding // ongoing slowdowns that were printed
+	fallback     string                   // to a slower path, if that was printed and has not ended
 
 	states      map[string]*launch.NodeState // previous state, by host
 	nextReading time.Time                    // earliest time to query the nodes again
@@ -42,6 +43,11 @@ func (w *driftMonitor) logf(text string) {
 // 20 rounds between analyses to keep their cost low. Analyzing all rounds takes seconds in which nothing is measured, so
 // while the newest show no slowdown, that waits until the log has grown by an eighth.
 func (w *driftMonitor) reportChanges() {
+	if fallback := w.log.Fallback(); fallback != w.fallback {
+		if w.fallback = fallback; fallback != "" {
+			w.logf("FAILED: " + fallback)
+		}
+	}
 	n := w.log.Rounds()
 	if n < w.nextAnalysis {
 		return

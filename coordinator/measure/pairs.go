@@ -48,6 +48,14 @@ func (f PairTests) roundsFor(nodes int) int {
 	return f.Rounds
 }
 
+// PlannedPairs returns how many pairs of so many nodes the rounds measure.
+func (f PairTests) PlannedPairs(nodes int) (n int) {
+	for _, round := range pairs.Rounds(nodes, f.roundsFor(nodes)) {
+		n += len(round)
+	}
+	return n
+}
+
 // PairOptions configure busbw pairs.
 type PairOptions struct {
 	PairTests

@@ -184,7 +184,7 @@ func (r *repeater) runRound(ctx context.Context, b *bench.Bench, cases []bench.C
 	var last *record.Result
 	keep := func(res record.Result) error {
 		had := last
-		res.Minimum = r.minGBps
+		res = r.withTask(res)
 		last = &res
 		if had == nil {
 			return nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 	"time"
 
 	"busbw/collectives/ncclenv"
@@ -13,6 +14,7 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
@@ -24,6 +26,7 @@ type RunOptions struct {
 	Launches       int
 	MinGBps        float64             // stored with the results, for their conclusion
 	ForProfile     bool                // a profile will judge the results, so they record the network
+	NamesScopes    bool                // the user has named the scopes, so the results record those that are skipped
 	Repeat         time.Duration       // repeat for this long; 0: measure once
 	Output, Resume string              // results file to create, or to resume
 	Row            func(record.Result) // called with each result; nil: only failures are printed
@@ -88,6 +91,7 @@ type workload struct {
 	notes []string // what is skipped, and why
 
 	minGBps float64
+	skipped []string           // notes of every result, on what the user asked for in vain
 	omitted []ncclenv.Variable // left out of new records, because the resumed ones lack them
 }
 
@@ -97,6 +101,12 @@ func newWorkload(req *bench.Request, nodes []launch.Node) (workload, error) {
 		return workload{}, UsageError{err}
 	}
 	return workload{req: req, nodes: nodes, cases: cases, notes: notes}, nil
+}
+
+// withTask adds to a result what its run was asked for, so that a reader of the file comes to the same conclusion.
+func (w workload) withTask(r record.Result) record.Result {
+	r.Minimum, r.Notes = w.minGBps, append(slices.Clip(r.Notes), w.skipped...)
+	return r
 }
 
 // planWorkload expands the request into cases. With --resume, it verifies that they continue the stored run.
@@ -121,6 +131,9 @@ func (o RunOptions) planWorkload(ctx context.Context, l *launcher, file *resultF
 		w, err = newWorkload(req, nodes)
 	}
 	w.omitted, w.minGBps = missingSettings(file.stored), o.MinGBps
+	if scopes := req.SkippedScopes(nodes); o.NamesScopes && len(scopes) > 0 {
+		w.skipped = []string{conclusion.SkippedScopeNote + strings.Join(scopes, " and ") + ", in which these nodes have no two ranks"}
+	}
 	if err != nil || o.Repeat > 0 {
 		return w, err
 	}
@@ -191,8 +204,7 @@ func (l *launcher) measureLaunch(
 				} else if err != nil {
 					return caseError(c, err)
 				}
-				res = omitDefaults(res, w.omitted)
-				res.Minimum = w.minGBps
+				res = w.withTask(omitDefaults(res, w.omitted))
 				got = append(got, res)
 				show.row(res)
 				if err := file.write(res); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -97,7 +98,20 @@ func (w *watcher) loop(ctx context.Context) error {
 			return err
 		}
 	}
-	return w.probeWorkers(context.WithoutCancel(ctx), true)
+	if err := w.probeWorkers(context.WithoutCancel(ctx), true); err != nil {
+		return err
+	}
+	return w.recordBusy()
+}
+
+// recordBusy stores the nodes that were present and never tested, so that a reader of the history can name them too.
+func (w *watcher) recordBusy() error {
+	isKnown := func(host string) bool { return w.log.HasTested(host) || w.log.Gone(host) }
+	busy := slices.DeleteFunc(slices.Sorted(maps.Keys(w.roster)), isKnown)
+	if len(busy) == 0 || w.log.Rounds() == 0 {
+		return nil
+	}
+	return w.recordIncident(record.NewIncident(record.NodesBusy, time.Now(), "", busy...))
 }
 
 // watcher is the state of a running watch.
@@ -227,9 +241,12 @@ func (w *watcher) runTest(ctx context.Context, t watchTest) (pause time.Duration
 		w.lastState[t.members[i].ID] = s
 		jobStarted = jobStarted || s.Processes > 0
 	}
+	lacksGPU := func(r record.Result) bool {
+		return len(r.PortFaults) > 0 || !r.InGPU() && w.opts.Memory != record.MemoryHost
+	}
 	var fail *launch.Failure
 	switch {
-	case jobStarted && slices.ContainsFunc(got, func(r record.Result) bool { return len(r.PortFaults) > 0 }):
+	case jobStarted && slices.ContainsFunc(got, lacksGPU):
 		return w.opts.Every, nil // the job may have taken the GPU or its memory
 	case errors.Is(err, launch.ErrBusy), errors.As(err, &fail) && fail.WasPreempted():
 		return w.opts.Every, nil // another command wants the nodes and may have disturbed the results
@@ -246,7 +263,9 @@ func (w *watcher) runTest(ctx context.Context, t watchTest) (pause time.Duration
 	if err := w.record(got...); err != nil {
 		return 0, err
 	}
-	w.reportRecovery(t.nodes, w.reportGPUFaults(got))
+	if failing := w.reportGPUFaults(got); w.log.Fallback() == "" {
+		w.reportRecovery(t.nodes, failing)
+	}
 	w.reportChanges()
 	interval := max(w.opts.Every, time.Duration(float64(took)*100/w.opts.Share), time.Since(began))
 	if w.log.Rounds() == w.log.Earlier+1 { // only now is it known how long a test takes

@@ -55,7 +55,7 @@ func ranOnlyOnNVLink(g *measurement, domains map[string]string) bool {
 		return false
 	}
 	channels := ChannelsOf(g.result.Effective)
-	return channels.OnlyNVLink() || !channels.leaveNVLink() && len(domainSizes(g.hosts, domains)) == 1
+	return channels.OnlyNVLink() || !channels.LeaveNVLink() && len(domainSizes(g.hosts, domains)) == 1
 }
 
 // Why trays that were taken as one rack may use only the network, and how to tell.
@@ -93,7 +93,7 @@ func guessedMNNVLFindings(measurements []measurement, inOneRack bool) []record.F
 	if !inOneRack { // beside channels of the network, those of NVLink may all lie within trays
 		measurements = slices.DeleteFunc(slices.Clone(measurements), func(g measurement) bool {
 			channels := ChannelsOf(g.result.Effective)
-			return g.domain == InsideDomain && channels.NVLink && channels.leaveNVLink()
+			return g.domain == InsideDomain && channels.NVLink && channels.LeaveNVLink()
 		})
 	}
 	found := mnnvlFindings(measurements)

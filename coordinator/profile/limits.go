@@ -217,7 +217,15 @@ func (e expectation) setIn(f *record.Finding) {
 }
 
 // SetExpected makes the limit, with its source, the expected value of f.
-func (l *Limit) SetExpected(f *record.Finding) { expectation{l.Text(), l.origin()}.setIn(f) }
+func (l *Limit) SetExpected(f *record.Finding) {
+	expectation{l.Text(), l.origin()}.setIn(f)
+	if l.isShare() {
+		f.Basis, _, _ = strings.Cut(l.terms, ",") // the rate and the arithmetic follow
+	}
+	if f.Basis != "" && l.hasLatency() {
+		f.Basis += ", less latency"
+	}
+}
 
 // origin returns the arithmetic behind the limit, and its source.
 func (l *Limit) origin() string { return strings.TrimPrefix(l.terms+"; "+l.Source, "; ") }

@@ -8,12 +8,15 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
+	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
 )
 
-// PairJudge judges pair tests by the flags of busbw pairs. It fills in the limits that the results record, so it serves one input.
+// PairJudge judges pair tests by the flags of busbw pairs.
 type PairJudge struct {
 	measure.PairOptions
 	Invocation accept.Invocation
@@ -35,40 +38,52 @@ func (f *PairJudge) Measured(got measure.PairResult, end error) PairTable {
 	if end != nil {
 		own.ended = measure.EndText(end)
 	}
-	return f.explain(judgedTable{got.Table, got.Report}, own)
+	all := []PairTable{f.explain(judgedTable{got.Table, got.Report}, own)}
+	f.checkMinimumsApply(all)
+	return all[0]
 }
 
 // Parsed judges the tables of existing measurements.
 func (f *PairJudge) Parsed(g *parse.Input) (all []PairTable, err error) {
-	limits, notes := f.limitsOf(g.Results)
-	var judged []judgedTable
 	for _, t := range g.Tables {
-		l := limits
-		if l.GBps == 0 && l.BothGBps == 0 {
-			ratio := l.Oversubscription
-			l = t.Limit
-			l.Oversubscription = ratio
-		}
-		var note string
-		if !t.GPUs {
-			t.Leaf, note = f.Leaves.For(t.Nodes)
-		}
-		r, err := pairs.Judge(t, l)
+		e, err := f.judgeStored(t, g.Records[t])
 		if err != nil {
 			return nil, err
 		}
-		if note != "" {
-			r.Notes = append(r.Notes, note)
-		}
-		judged = append(judged, judgedTable{t, r})
+		all = append(all, e)
 	}
-	last := judged[len(judged)-1].report
-	last.Notes = slices.Concat(last.Notes, g.Notes, notes)
-	own := storedPairRecords(slices.Concat(g.Results, g.Incidents)) // they belong to the first table
-	for _, j := range judged {
-		all, own = append(all, f.explain(j, own)), pairRecords{}
+	last := &all[len(all)-1]
+	last.Pairs.Notes = append(last.Pairs.Notes, g.Notes...)
+	if len(g.Skipped) > 0 {
+		addGaps(&last.End, textfmt.Some(textfmt.PrintableAll(g.Skipped))+" (no pairs)")
 	}
+	f.checkMinimumsApply(all)
 	return all, nil
+}
+
+// judgeStored judges a table by the flags, and by the limits that its records hold. It has none unless busbw measured it.
+func (f *PairJudge) judgeStored(t *pairs.Table, records []record.Result) (PairTable, error) {
+	own := *f // its limits are filled in
+	stored := storedPairRecords(records)
+	l, notes := own.limitsOf(stored.results)
+	if l.GBps == 0 && l.BothGBps == 0 {
+		ratio := l.Oversubscription
+		l = t.Limit
+		l.Oversubscription = ratio
+	}
+	var note string
+	if !t.GPUs {
+		t.Leaf, note = f.Leaves.For(t.Nodes)
+	}
+	r, err := pairs.Judge(t, l)
+	if err != nil {
+		return PairTable{}, err
+	}
+	if note != "" {
+		r.Notes = append(r.Notes, note)
+	}
+	r.Notes = append(r.Notes, notes...)
+	return own.explain(judgedTable{t, r}, stored), nil
 }
 
 // judgedTable is a table with its report.
@@ -110,12 +125,16 @@ func storedPairRecords(records []record.Result) pairRecords {
 // explain returns the diagnoses and the conclusion of a table.
 func (f *PairJudge) explain(j judgedTable, own pairRecords) PairTable {
 	e := PairTable{Unmeasured: slices.Concat(own.lost, j.table.FailedRuns), Alone: accept.Devices(f.Profile, own.results)}
-	e.Alone = slices.Concat(e.Alone, f.Profile.NarrowMisses(own.results), f.Profile.HardwareWarnings())
+	others := f.Profile.BesidePairs(own.results)
+	missed := sliceutil.Filter(others, func(x record.Finding) bool { return x.Verdict == record.Fail })
+	e.Alone = slices.Concat(e.Alone, missed, f.Profile.NarrowMisses(own.results), f.Profile.HardwareWarnings())
 	e.Input = accept.Input{Nodes: j.table.Nodes, Table: j.table, Pairs: j.report, Results: own.results,
 		Findings: slices.Concat(e.Unmeasured, e.Alone), Profile: f.Profile, Invocation: f.Invocation}
-	j.report.Notes = append(j.report.Notes, e.UnusedProfileNotes()...)
+	gaps := f.gapsOf(&e, sliceutil.Filter(others, profile.IsOpenLimit))
 	e.Why, e.Elsewhere = accept.Explain(&e.Input)
+	gaps.withholdPass(e.Pairs)
 	e.End = accept.ConcludePairs(e.Input)
+	gaps.conclude(&e.End)
 	e.Why = slices.DeleteFunc(e.Why, func(d accept.Diagnosis) bool { return d.Cause == accept.UnknownCause })
 	if own.ended != "" {
 		e.End.MarkIncomplete(own.ended)
@@ -123,32 +142,34 @@ func (f *PairJudge) explain(j judgedTable, own pairRecords) PairTable {
 	return e
 }
 
-// explainStored judges the pair tests among stored records by their stored limits. hasProfile says that another profile judges
-// them instead. ok is false if there are no pair tests.
-func explainStored(records []record.Result, hasProfile bool) (e PairTable, ok bool) {
+// explainStored judges the pair tests among stored records by a profile, or if that is nil by their stored limits. ok is false
+// if there are no pair tests.
+func explainStored(records []record.Result, p *profile.Profile) (e PairTable, ok bool) {
 	t, _, err := pairs.FromResults(records)
 	if err != nil {
 		return e, false
 	}
 	var f PairJudge
-	var limits pairs.Limits
-	if !hasProfile {
-		limits, _ = f.limitsOf(records)
-	}
-	r, err := pairs.Judge(t, limits)
-	if err != nil {
-		return e, false
-	}
-	return f.explain(judgedTable{t, r}, storedPairRecords(records)), true
+	f.Profile = p
+	f.addFlags(p.Flags())
+	e, err = f.judgeStored(t, records)
+	return e, err == nil
 }
 
-// OfPairs returns the conclusion of the first table that fails, else of the first that is not OK, else of the first.
+// OfPairs returns the conclusion of the first table that fails. If there is none, it is that of the first that is not OK, or
+// else does not pass, or else has a gap, or else of the first.
 func OfPairs(all []PairTable) *conclusion.Conclusion {
-	i := slices.IndexFunc(all, func(e PairTable) bool { return e.End.Verdict == record.Fail })
-	if i < 0 {
-		i = slices.IndexFunc(all, func(e PairTable) bool { return !e.End.OK() })
+	for _, leads := range []func(e PairTable) bool{
+		func(e PairTable) bool { return e.End.Verdict == record.Fail },
+		func(e PairTable) bool { return !e.End.OK() },
+		func(e PairTable) bool { return e.End.Verdict != record.Pass },
+		func(e PairTable) bool { return e.End.Unjudged != "" },
+	} {
+		if i := slices.IndexFunc(all, leads); i >= 0 {
+			return &all[i].End
+		}
 	}
-	return &all[max(i, 0)].End
+	return &all[0].End
 }
 
 // AllFindings returns the findings of the pairs, of the unmeasured nodes and of the devices. There is at least one.

@@ -23,8 +23,11 @@ func (f *PairJudge) limitsOf(results []record.Result) (l pairs.Limits, notes []s
 		}
 	}
 	for i := range results {
-		if r := &results[i]; r.PairLimits != nil && latest != nil && r.Run == latest.Run && f.Profile == nil {
-			notes = f.restoreLimits(r.PairLimits)
+		if r := &results[i]; r.PairLimits != nil && latest != nil && r.Run == latest.Run {
+			f.Rounds = r.PairLimits.Rounds
+			if f.Profile == nil {
+				notes = f.restoreLimits(r.PairLimits)
+			}
 		}
 	}
 	f.Profile = f.Profile.For(profile.FoundInResults(results))
@@ -35,6 +38,7 @@ func (f *PairJudge) limitsOf(results []record.Result) (l pairs.Limits, notes []s
 // restoreLimits sets the limits that no flag has set.
 func (f *PairJudge) restoreLimits(stored *record.PairLimits) (notes []string) {
 	var restored []string
+	var flags string // that apply them in a suggested command
 	for _, limit := range []struct {
 		flag   string
 		value  *float64
@@ -45,7 +49,8 @@ func (f *PairJudge) restoreLimits(stored *record.PairLimits) (notes []string) {
 		{"max-oversubscription", &f.MaxOversubscription, stored.Oversubscription},
 	} {
 		if isGiven := f.IsGiven != nil && f.IsGiven(limit.flag); !isGiven && limit.stored > 0 {
-			*limit.value, restored = limit.stored, append(restored, fmt.Sprintf("--%s %g", limit.flag, limit.stored))
+			flag := fmt.Sprintf("--%s %g", limit.flag, limit.stored)
+			*limit.value, restored, flags = limit.stored, append(restored, flag), flags+" "+flag
 		}
 	}
 	if stored.Profile != "" {
@@ -53,11 +58,21 @@ func (f *PairJudge) restoreLimits(stored *record.PairLimits) (notes []string) {
 		if f.Profile, err = profile.Parse(strings.NewReader(stored.Profile), "in the results"); err != nil {
 			notes = append(notes, fmt.Sprintf("not judged by the stored %v; give --profile", err))
 		} else {
-			restored = append(restored, "profile "+f.Profile.Name)
+			restored, flags = append(restored, "profile "+f.Profile.Name), flags+f.Profile.Flags()
 		}
 	}
+	f.addFlags(flags)
 	if restored != nil {
 		notes = append(notes, "limits stored with the results: "+strings.Join(restored, ", "))
 	}
 	return notes
+}
+
+// addFlags adds flags to the suggested commands. Without its limits, a repeated test could pass where this one failed.
+func (f *PairJudge) addFlags(flags string) {
+	all := map[string]string{}
+	for _, verb := range []string{record.PairsVerb, record.AcceptVerb} {
+		all[verb] = strings.TrimSpace(f.Invocation.Flags[verb] + flags)
+	}
+	f.Invocation.Flags = all
 }

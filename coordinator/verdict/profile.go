@@ -15,6 +15,8 @@ type Limits struct {
 	Name     string
 	Findings []record.Finding
 	Notes    []string // what the limits assume about the hardware
+
+	profile *profile.Profile
 }
 
 // ByProfile judges each run by the limits for its own network.
@@ -29,13 +31,16 @@ func ByProfile(p *profile.Profile, results []record.Result) Limits {
 	var networks []record.Network
 	byNetwork := map[record.Network][]record.Result{}
 	for _, r := range results {
+		if conclusion.IsSoakProbe(&r) {
+			continue
+		}
 		n := ofRun[r.Run]
 		if byNetwork[n] == nil {
 			networks = append(networks, n)
 		}
 		byNetwork[n] = append(byNetwork[n], r)
 	}
-	l := Limits{Name: p.Name}
+	l := Limits{Name: p.Name, profile: p}
 	for _, n := range networks {
 		fitted := p.For(profile.FoundInResults(byNetwork[n]))
 		l.Findings = append(l.Findings, fitted.Rates(byNetwork[n], plan.PredictorOf(fitted))...)
@@ -49,7 +54,7 @@ func ByProfile(p *profile.Profile, results []record.Result) Limits {
 
 // JudgedAny reports whether any limit applies to the results.
 func (l Limits) JudgedAny() bool {
-	return slices.ContainsFunc(l.Findings, func(f record.Finding) bool { return f.Verdict != record.Unknown })
+	return slices.ContainsFunc(l.Findings, func(f record.Finding) bool { return f.Verdict != record.Unknown && f.Verdict != record.NA })
 }
 
 // Met returns the limits that are met, each with only its slowest node, so that the list stays short on a large cluster.

@@ -19,6 +19,18 @@ func OfResults(results []record.Result, ends imports.Ends, limits Limits) conclu
 	return c
 }
 
+// addGaps names what was not judged, in a conclusion whose first line may already state a pass.
+func addGaps(c *conclusion.Conclusion, gaps ...string) {
+	wasWhole := c.Unjudged == ""
+	for _, gap := range gaps {
+		c.AddUnjudged(gap)
+	}
+	statesPass := c.OK() && c.Nodes != "" && c.Verdict != record.Unknown
+	if statesPass && wasWhole && c.Unjudged != "" {
+		c.Nodes += "; not everything was judged"
+	}
+}
+
 // MarkEnd adds the error that ended a command early to its conclusion. end may be nil.
 func MarkEnd(c *conclusion.Conclusion, end error) {
 	if end != nil {

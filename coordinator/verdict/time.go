@@ -27,6 +27,7 @@ func OfWatch(r *drift.Report) (conclusion.Conclusion, Changes) {
 
 // AddChanges adds the changes over time to c.
 func AddChanges(c *conclusion.Conclusion, r *drift.Report) (all Changes) {
+	addGaps(c, r.Unjudged...)
 	lines := r.Lines()
 	if len(lines) == 0 {
 		c.Change = cmp.Or(c.Change, r.NoChangeText())
@@ -49,6 +50,8 @@ func AddChanges(c *conclusion.Conclusion, r *drift.Report) (all Changes) {
 		c.Fail("no worker responds")
 	case len(r.Gone) > 0:
 		c.Fail(textfmt.Count(len(r.Gone), "node") + " gone")
+	case r.FellBack:
+		c.Fail("the tests fell back to a slower path")
 	case len(r.Failed) > 0:
 		c.Fail("a test failed")
 	case r.Found():

@@ -34,6 +34,7 @@ type Conclusion struct {
 	Slow       bool `json:"-"`                    // something looks slow, but that is not a failure
 
 	inversion inversion // the source of Note
+	limitsMet string    // what CheckProfile has added to Nodes
 }
 
 // OK reports whether the command succeeded. Its exit status, JUnit report and metrics all follow from this.

@@ -12,9 +12,13 @@ import (
 
 // Next steps that a command replaces with its own flags before it prints them.
 const (
-	NextPairs  = "busbw pairs"
-	NextResume = "run again with --resume FILE to measure what is missing"
+	NextPairs   = "busbw pairs"
+	NextResume  = "run again with --resume FILE to measure what is missing"
+	NextNetwork = WithoutMNNVL + " busbw run --join NODE --engine nccl -e 8G"
 )
+
+// SkippedScopeNote begins the note of results whose run was asked for a scope that it could not measure.
+const SkippedScopeNote = "skipped scope "
 
 // FromResults summarizes results, and judges each run by its stored --min.
 func FromResults(results []record.Result) Conclusion {
@@ -33,6 +37,15 @@ func Summarize(results []record.Result) Conclusion {
 	c := Conclusion{Verdict: record.Pass, inversion: worstInversion(measurements)}
 	c.Note = c.inversion.String()
 	c.setValidation(measurements)
+	paths := PathGapsOf(results)
+	for _, gap := range paths.List() {
+		c.AddUnjudged(gap)
+	}
+	for i := range measurements {
+		if rest, ok := NoteAfter(&measurements[i].Result, SkippedScopeNote); ok {
+			c.AddUnjudged("scope " + rest)
+		}
+	}
 	all := headlines(measurements)
 	c.Speed = speedOfImports(measurements)
 	var first headline
@@ -67,6 +80,8 @@ func Summarize(results []record.Result) Conclusion {
 		c.Next = NextResume
 	case slow || slowNetwork != nil:
 		c.Next, c.Slow = NextPairs, true
+	case paths.OnlyNVLink():
+		c.Next = NextNetwork
 	}
 	return c
 }

@@ -173,14 +173,22 @@ func (h scopeResults) title() string {
 	var last *record.Measurement
 	for _, m := range all {
 		if m.Engine == all[0].Engine {
-			parts, last = append(parts, joinWords(speedText(m), placeText(m))), m
+			parts, last = append(parts, joinWords(speedText(m), placeText(m), pathText(m))), m
 		}
 	}
 	text := testName(last) + ": " + strings.Join(parts, "; ")
 	if share, ok := last.Share(); ok && last.RequestedBytes() >= latencyBoundBytes {
-		text += ", " + textfmt.Percent(share) + " of the limit"
+		text += ", " + textfmt.Percent(share) + " of the " + rateName(last.Limit)
 	}
 	return text
+}
+
+// rateName names a hardware limit in a headline. There, "the limit" would be taken for a threshold that was missed.
+func rateName(l *record.Limit) string {
+	if l.Measured() {
+		return l.Label()
+	}
+	return "line rate"
 }
 
 // placeText says who took part in m.
@@ -242,7 +250,7 @@ func (h scopeResults) speeds() string {
 		} else {
 			hasUnit = ok
 		}
-		parts = append(parts, joinWords(h.label(m), speed, slowestGroupText(m), stagingText(m)))
+		parts = append(parts, joinWords(h.label(m), speed, pathText(m), slowestGroupText(m), stagingText(m)))
 	}
 	return strings.Join(append(parts, h.ratios()...), ", ")
 }

@@ -13,11 +13,11 @@ import (
 
 // CheckMinimum requires every operation to reach minimum GB/s in every scope, with its best size and algorithm. It
 // compares the busbw, or the payload rate of link tests. The outcome goes into the speed line, where source names
-// the threshold.
+// the threshold. If no result has a bandwidth, the conclusion is incomplete.
 func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, source string) (missed bool) {
 	type place struct{ op, scope, engine, hosts, unit string }
 	best := map[place]float64{}
-	var order []place
+	var order, withoutRate []place
 	measurements := record.Measurements(results)
 	for i := range measurements {
 		m := &measurements[i]
@@ -25,10 +25,13 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 		if m.LinkTest() && strings.HasSuffix(m.Op, naming.Bandwidth) {
 			rate, ok = m.Algbw()
 		}
-		if !ok || m.IsPrediction() {
+		p := place{m.Op, m.Scope, m.Engine, "", joinWords("GB/s", perText(m))}
+		if !ok && m.HasStandardScope() && !slices.Contains(withoutRate, p) {
+			withoutRate = append(withoutRate, p)
+		}
+		if !ok || m.IsPrediction() || IsSoakProbe(&m.Result) {
 			continue
 		}
-		p := place{m.Op, m.Scope, m.Engine, "", joinWords("GB/s", perText(m))}
 		if m.LinkTest() {
 			p.hosts = strings.Join(m.Hosts, " - ")
 		}
@@ -36,6 +39,21 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 			order = append(order, p)
 		}
 		best[p] = max(best[p], rate)
+	}
+	if len(order) == 0 {
+		if len(results) > 0 {
+			c.MarkUnmatched(source, minimum, "no result has a bandwidth")
+		}
+		return false
+	}
+	var skipped []string
+	for _, p := range withoutRate {
+		if _, judged := best[p]; !judged {
+			skipped = textfmt.AppendUnique(skipped, textfmt.Words(p.op, p.scope))
+		}
+	}
+	if skipped != nil {
+		c.AddUnjudged(fmt.Sprintf("%s for %s, where no result has a bandwidth", source, textfmt.Some(skipped)))
 	}
 	below, worst := 0, place{}
 	for _, p := range order {
@@ -47,10 +65,7 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 			worst = p
 		}
 	}
-	switch {
-	case len(order) == 0:
-		return false
-	case below == 0:
+	if below == 0 {
 		c.Speed += fmt.Sprintf("; meets %s %s GB/s", source, textfmt.PreciseRate(minimum))
 		return false
 	}
@@ -67,6 +82,20 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 	c.Speed, c.Found = text, true
 	c.Fail(fmt.Sprintf("below %s %s GB/s", source, want))
 	return true
+}
+
+// IsSoakProbe reports whether r is one of the short pair tests of run --soak. They locate a slowdown, and no limit is for them.
+func IsSoakProbe(r *record.Result) bool {
+	return r.Verb == record.RunVerb && r.Scope == record.PairScope
+}
+
+// MarkUnmatched says that a threshold of so many GB/s applies to no result. The command then does not succeed.
+func (c *Conclusion) MarkUnmatched(source string, gbps float64, why string) {
+	threshold := fmt.Sprintf("%s %s GB/s", source, textfmt.PreciseRate(gbps))
+	c.AddUnjudged(threshold + ", because " + why)
+	if c.OK() {
+		c.MarkIncomplete(threshold + " matches no result")
+	}
 }
 
 // CheckStoredMinimum judges each run by the --min that its results record.
@@ -93,31 +122,67 @@ func runsWithMinimum(results []record.Result) (runs [][]record.Result) {
 	return runs
 }
 
-// CheckProfile adds to the speed line whether the limits of a profile are met. found has one finding per limit.
+// CheckProfile adds whether the limits of a profile are met: to the first line if they are, and otherwise to the speed line. It
+// names the tests that no limit judged. found has one finding per limit, and an unknown one for each such test.
 func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (missed bool) {
-	judged := sliceutil.Count(found, func(f record.Finding) bool { return f.Verdict != record.Unknown })
-	below := sliceutil.Filter(found, func(f record.Finding) bool { return f.Verdict == record.Fail })
-	warned := sliceutil.Filter(found, func(f record.Finding) bool { return f.Verdict == record.Warn })
-	text := "meets all limits of profile " + textfmt.SanitizeCell(profile) + " for these tests and sizes"
+	with := func(v record.Verdict) []record.Finding {
+		return sliceutil.Filter(found, func(f record.Finding) bool { return f.Verdict == v })
+	}
+	below, warned, open := with(record.Fail), with(record.Warn), with(record.Unknown)
+	judged := len(below) + len(warned) + len(with(record.Pass))
+	name := "profile " + textfmt.SanitizeCell(profile)
+	if judged == 0 {
+		c.AddUnjudged("no limit of " + name + " could be checked")
+		return false
+	}
+	if len(open) > 0 {
+		c.AddUnjudged("by " + name + ": " + describeTests(open))
+	}
+	var text string
 	switch {
-	case judged == 0:
-		text = "no limit of profile " + textfmt.SanitizeCell(profile) + " could be checked"
-	case len(below) == 0 && len(warned) > 0:
-		text = fmt.Sprintf("profile %s gives %s: %s", textfmt.SanitizeCell(profile), textfmt.Count(len(warned), "warning"),
-			describeFinding(&warned[0]))
-		if c.OK() && warned[0].Remedy != "" {
-			c.Next = warned[0].Remedy
-		}
 	case len(below) > 0:
 		f := below[0]
-		text = fmt.Sprintf("MISSED profile %s: %s, expected %s",
-			textfmt.SanitizeCell(profile), describeFinding(&f), textfmt.SanitizeText(f.ShortWant()))
+		text = fmt.Sprintf("MISSED %s: %s, expected %s", name, describeFinding(&f), textfmt.SanitizeText(f.ShortWant()))
 		if n := len(below); n > 1 {
 			text += fmt.Sprintf("; %d of %d limits are missed", n, judged)
 		}
 		c.Found = true
-		c.Fail("misses a limit of profile " + textfmt.SanitizeCell(profile))
+		c.Fail("misses a limit of " + name)
+	case len(warned) > 0:
+		text = fmt.Sprintf("%s gives %s: %s", name, textfmt.Count(len(warned), "warning"), describeFinding(&warned[0]))
+		if c.OK() && warned[0].Remedy != "" {
+			c.Next = warned[0].Remedy
+		}
+	default:
+		c.meetLimits(name)
+		return false
 	}
 	c.Speed = strings.TrimPrefix(c.Speed+"; "+text, "; ")
 	return len(below) > 0
+}
+
+// meetLimits adds to the first line that no limit of a profile was missed, unless that line has a failure.
+func (c *Conclusion) meetLimits(name string) {
+	if !c.OK() {
+		return
+	}
+	c.limitsMet = "meets all limits of " + name + " for these tests and sizes"
+	if c.Unjudged != "" {
+		c.limitsMet = "meets the limits of " + name + " that could be checked"
+	}
+	c.Nodes = strings.TrimPrefix(c.Nodes+"; "+c.limitsMet, "; ")
+}
+
+// describeTests names the tests of findings, each with its nodes.
+func describeTests(found []record.Finding) string {
+	var tests []string
+	for _, same := range sliceutil.GroupBy(found, func(f record.Finding) string { return f.Subject }) {
+		test := strings.ReplaceAll(textfmt.Sanitize(same[0].Subject, 120), ",", "")
+		named := sliceutil.Filter(same, func(f record.Finding) bool { return f.Node != "" })
+		if nodes := sliceutil.Map(named, func(f record.Finding) string { return textfmt.SanitizeCell(f.Node) }); len(nodes) > 0 {
+			test += " (" + textfmt.Some(sliceutil.Distinct(nodes)) + ")"
+		}
+		tests = append(tests, test)
+	}
+	return textfmt.List(tests, maxTests)
 }

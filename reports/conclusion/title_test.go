@@ -19,7 +19,8 @@ func TestAllGPUsLead(t *testing.T) {
 		rates = append(rates, textfmt.PreciseRate(gbps))
 	}
 	c := FromResults(results)
-	const title = "all_reduce 1 GiB: %s GB/s over all 16 GPUs; %s GB/s within a node; %s GB/s per GPU between nodes, 97 %% of the limit"
+	const title = "all_reduce 1 GiB: %s GB/s over all 16 GPUs; %s GB/s within a node; " +
+		"%s GB/s per GPU between nodes, 97 %% of the line rate"
 	if want := fmt.Sprintf(title, rates...); c.Title != want {
 		t.Errorf("title %q, want %q", c.Title, want)
 	}

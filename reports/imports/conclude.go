@@ -16,7 +16,9 @@ import (
 // Ends summarizes how the runs of one or more texts ended, which their records alone do not show.
 type Ends struct {
 	wrong, hung, failed, truncated, partial int // numbers of runs
+	unread                                  int // runs of which no row could be read, or that have only a summary
 	bad                                     bool
+	empty                                   []string // the texts without a test
 	// The cause and the remedy come from the first bad text that has one.
 	cause, next string
 }
@@ -38,7 +40,12 @@ func (e *Ends) Add(t *Text) {
 			e.truncated++
 		case Partial:
 			e.partial++
+		case Unreadable, Summary:
+			e.unread++
 		}
+	}
+	if t.Records == 0 && len(t.Runs) == 0 && t.Attachments.Empty() && !t.Bad() {
+		e.empty = append(e.empty, textfmt.Sanitize(t.Name, 200))
 	}
 	if bad := t.Bad(); e.cause == "" || bad && !e.bad {
 		if cause, next := t.cause(); cause != "" {
@@ -55,6 +62,8 @@ func (e *Ends) Join(o Ends) {
 	e.failed += o.failed
 	e.truncated += o.truncated
 	e.partial += o.partial
+	e.unread += o.unread
+	e.empty = append(e.empty, o.empty...)
 	if e.cause == "" || o.bad && !e.bad && o.cause != "" {
 		e.cause, e.next = o.cause, o.next
 	}
@@ -167,12 +176,13 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 	}{
 		{e.failed, "FAILED"},
 		{e.hung, "hung or killed before the first row"},
-		{e.truncated, "without a summary (truncated or still running)"},
-		{e.partial, "with rows missing"},
 	} {
 		if x.n > 0 {
 			c.Data += fmt.Sprintf("; %s %s", tests(x.n), x.what)
 		}
+	}
+	for _, gap := range e.Gaps(measured) {
+		c.AddUnjudged(gap)
 	}
 	if e.bad {
 		c.Verdict = record.Fail
@@ -184,6 +194,33 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 		c.Next = "let the test run to its end, and import its whole output"
 	}
 	return c
+}
+
+// Gaps names what the texts lack. results are theirs; those that were stored show which of their tests fell short.
+func (e *Ends) Gaps(results []record.Result) (gaps []string) {
+	cut, sparse := map[string]bool{}, map[string]bool{} // by run
+	for i := range results {
+		switch r := &results[i]; {
+		case r.Stated == nil || r.Error != "":
+		case r.Stated.Cut:
+			cut[r.Run] = true
+		case r.Stated.MaxBytes > 0:
+			sparse[r.Run] = true
+		}
+	}
+	if n := max(e.truncated, len(cut)); n > 0 {
+		gaps = append(gaps, "the rest of "+tests(n)+" without a summary (truncated or still running)")
+	}
+	if n := max(e.partial, len(sparse)); n > 0 {
+		gaps = append(gaps, "some sizes of "+tests(n)+" with rows missing")
+	}
+	if e.unread > 0 {
+		gaps = append(gaps, "the sizes of "+tests(e.unread)+" without a readable row")
+	}
+	if len(e.empty) > 0 {
+		gaps = append(gaps, textfmt.Some(e.empty)+" (no results)")
+	}
+	return gaps
 }
 
 // Attach returns the findings of an import and its conclusion c, for a page or a JUnit report. These are read without the

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -59,13 +58,13 @@ func reportFiles(name string) ([]string, error) {
 	if name == "-" || !isDir(name) {
 		return []string{name}, nil
 	}
-	var files []string
-	for _, pattern := range []string{"*.jsonl.zst", "*.jsonl", "report.json"} {
-		found, err := filepath.Glob(filepath.Join(name, pattern))
-		if err != nil {
-			return nil, err
-		}
-		files = append(files, slices.DeleteFunc(found, store.IsKeptApart)...)
+	dir, err := store.ReadDirectory(name)
+	if err != nil {
+		return nil, err
+	}
+	files := dir.Results
+	if dir.Report != "" {
+		files = append(files, dir.Report)
 	}
 	switch {
 	case len(files) == 0:
@@ -84,17 +83,12 @@ func isDir(path string) bool {
 
 // readResultsDir reads the results files of a directory in the order of their names, except those in skip.
 func readResultsDir(dir string, skip []fs.FileInfo) (all []record.Result, warnings []string, err error) {
-	entries, err := os.ReadDir(dir)
+	files, err := store.ReadDirectory(dir)
 	if err != nil {
 		return nil, nil, fmt.Errorf("directory of results: %w", err)
 	}
-	for _, e := range entries {
-		path := filepath.Join(dir, e.Name())
-		if !strings.HasSuffix(path, ".jsonl") && !strings.HasSuffix(path, ".jsonl.zst") || store.IsKeptApart(path) {
-			continue
-		}
-		info, err := e.Info()
-		if err != nil || !info.Mode().IsRegular() || slices.ContainsFunc(skip, func(s fs.FileInfo) bool { return os.SameFile(s, info) }) {
+	for _, path := range files.Results {
+		if info, err := os.Stat(path); err == nil && slices.ContainsFunc(skip, func(s fs.FileInfo) bool { return os.SameFile(s, info) }) {
 			continue
 		}
 		results, more, err := store.ReadFile(path)
@@ -116,17 +110,13 @@ func readLogDir(dir string) (all []record.Result, warnings []string, err error) 
 	if !errors.Is(dumpsErr, imports.ErrNoDumps) {
 		return dumps.Results, dumps.Warnings, dumpsErr
 	}
-	entries, err := os.ReadDir(dir)
+	files, err := store.ReadDirectory(dir)
 	if err != nil {
 		return nil, nil, err
 	}
 	var budget store.MemoryBudget
 	var ends imports.Ends
-	for _, e := range entries {
-		if !e.Type().IsRegular() || strings.HasPrefix(e.Name(), ".") {
-			continue
-		}
-		path := filepath.Join(dir, e.Name())
+	for _, path := range slices.Concat(files.Results, files.Others) {
 		l, err := imports.Load(path)
 		if err != nil {
 			warnings = append(warnings, "left out: "+err.Error())

@@ -185,11 +185,14 @@ func newPage(results []record.Result, a *conclusion.Attachments) *page {
 // pageRows returns the rows of a conclusion. If the data was valid, the speed against the limit comes first.
 func pageRows(c *conclusion.Conclusion) [][2]string {
 	rows := c.Rows()
-	if c.Speed == "" || c.Verdict != record.Pass || !c.OK() || rows[0][0] != conclusion.ValidationLabel {
+	if c.Speed == "" || c.Verdict != record.Pass || !c.OK() {
 		return rows
 	}
 	if c.Title != "" {
 		return slices.Insert(rows, 0, [2]string{conclusion.SpeedLabel, c.Title})
+	}
+	if rows[0][0] != conclusion.ValidationLabel {
+		return rows
 	}
 	speeds, rest := conclusion.SpeedLines(c.Speed), *c // the limit is about the first operation
 	rest.Speed, rest.Limit = strings.Join(speeds[1:], "; "), ""
@@ -205,7 +208,8 @@ func acceptanceRows(rows [][2]string, a *conclusion.Attachments) [][2]string {
 		if rows[0][1] != worst.Conclusion().Nodes { // other files or a profile add to them
 			heading = rows[0][1] + "; " + heading
 		}
-		rows = [][2]string{{conclusion.ResultLabel, heading}}
+		unjudged := slices.DeleteFunc(rows, func(r [2]string) bool { return r[0] != conclusion.UnjudgedLabel })
+		rows = append([][2]string{{conclusion.ResultLabel, heading}}, unjudged...)
 		for _, each := range conclusion.OfEach(a.Accepted) {
 			each.Nodes = each.Title + ": " + each.Nodes
 			rows = append(rows, each.Rows()...)

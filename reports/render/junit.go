@@ -205,6 +205,10 @@ func junitReport(results []record.Result, a *conclusion.Attachments) junitSuites
 	if said != nil && !acceptanceSaysIt {
 		all.add(junitConclusion(said))
 	}
+	if a.Final != nil && a.Final.Unjudged != "" {
+		skipped := &junitMsg{Message: textfmt.Printable(a.Final.Unjudged)}
+		all.add(junitSuite{Name: "busbw coverage", Cases: []junitCase{{Class: "busbw", Name: conclusion.UnjudgedLabel, Skipped: skipped}}})
+	}
 	all.add(junitFindings(a.Findings).Suites...)
 	all.add(sliceutil.Map(splitRuns(results), junitRun)...)
 	return all

@@ -124,7 +124,14 @@ func writeSuccess(w io.Writer, all []series[*record.Measurement], a *conclusion.
 	if len(all) == 0 {
 		samples = []series[float64]{{nil, value}}
 	}
-	return writeGauge(w, "busbw_run_success", "Whether the command that wrote this file exits with status 0.", samples)
+	err := writeGauge(w, "busbw_run_success", "Whether the command that wrote this file exits with status 0.", samples)
+	if err != nil || a.Final.Unjudged == "" {
+		return err
+	}
+	for i := range samples {
+		samples[i].data = 1
+	}
+	return writeGauge(w, "busbw_run_not_judged", "Present if the command did not judge all that it was asked to.", samples)
 }
 
 func measurementSeries(results []record.Result) (all []series[*record.Measurement]) {

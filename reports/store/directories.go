@@ -19,26 +19,68 @@ const SweepManifest = "sweep.json"
 // acceptanceReport is the file that marks a directory as the output of an acceptance.
 const acceptanceReport = "report.json"
 
+// acceptanceResults is the main results file of an acceptance.
+const acceptanceResults = "results.jsonl.zst"
+
 // SoakFile holds the rounds of an acceptance's soak.
 const SoakFile = "soak.jsonl.zst"
-
-// IsJudgedSoak reports whether path is the soak of an acceptance whose report has the verdict on it.
-func IsJudgedSoak(path string) bool {
-	return filepath.Base(path) == SoakFile && exists(filepath.Join(filepath.Dir(path), acceptanceReport))
-}
 
 // NetworkFile holds the results of an acceptance for which NCCL was kept from using NVLink between nodes.
 const NetworkFile = "network.jsonl.zst"
 
-// IsKeptApart reports whether path is a file of an acceptance that its directory does not stand for: a judged soak, or the
-// tests of the network, which would be mixed with the same tests over NVLink.
-func IsKeptApart(path string) bool {
-	return IsJudgedSoak(path) || filepath.Base(path) == NetworkFile && exists(filepath.Join(filepath.Dir(path), "results.jsonl.zst"))
+// Directory holds the paths of the files that a directory stands for, in the order of their names.
+type Directory struct {
+	Results []string // results files
+	Report  string   // the report.json of an acceptance, or ""
+	Others  []string // the rest, such as logs; nil for an acceptance or a sweep, whose other files repeat its results
 }
 
-// IsAcceptanceReport reports whether path is the report of an acceptance, beside its results.
-func IsAcceptanceReport(path string) bool {
-	return filepath.Base(path) == acceptanceReport && exists(filepath.Join(filepath.Dir(path), "results.jsonl.zst"))
+// ReadDirectory lists the files of dir. It leaves out hidden files, subdirectories, and links to files that it lists anyway.
+// Of an acceptance, it also leaves out a soak that the report has judged, and the tests of the network, which would be mixed with
+// the same tests over NVLink.
+func ReadDirectory(dir string) (d Directory, err error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return d, err
+	}
+	has := func(name string) bool { return exists(filepath.Join(dir, name)) }
+	isAcceptance := has(acceptanceReport) && has(acceptanceResults)
+	isOutput := isAcceptance || has(SweepManifest)
+	for _, e := range entries {
+		path := filepath.Join(dir, e.Name())
+		switch name := e.Name(); {
+		case !isListed(dir, e), name == SoakFile && has(acceptanceReport), name == NetworkFile && has(acceptanceResults):
+		case strings.HasSuffix(name, ".jsonl"), strings.HasSuffix(name, ".jsonl.zst"):
+			d.Results = append(d.Results, path)
+		case name == acceptanceReport:
+			if d.Report = path; !isAcceptance { // it may be another program's
+				d.Others = append(d.Others, path)
+			}
+		case !isOutput:
+			d.Others = append(d.Others, path)
+		}
+	}
+	return d, nil
+}
+
+// isListed reports whether an entry of dir is a visible file, or a link to a file that dir does not show under its own name.
+func isListed(dir string, e os.DirEntry) bool {
+	if strings.HasPrefix(e.Name(), ".") {
+		return false
+	}
+	if e.Type()&os.ModeSymlink == 0 {
+		return e.Type().IsRegular()
+	}
+	target, err := filepath.EvalSymlinks(filepath.Join(dir, e.Name()))
+	if err != nil {
+		return true // its reader names the cause
+	}
+	info, err := os.Stat(target)
+	if err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	beside, err := os.Lstat(filepath.Join(dir, filepath.Base(target)))
+	return err != nil || !os.SameFile(info, beside) || filepath.Ext(target) != filepath.Ext(e.Name())
 }
 
 // Acceptance is the stored output of one busbw accept.

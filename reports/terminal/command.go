@@ -57,9 +57,14 @@ func nextWord(text string, quotes bool) (word, rest string) {
 }
 
 // cutCommand returns the command at the start of text, if there is one, and the text after it. Findings are stored as
-// sentences, so the command is found by its form: from a program's name to the end of the clause.
+// sentences, so the command is found by its form: from a program's name, or a variable of NCCL before it, to the end of the clause.
 func cutCommand(text string) (command, rest string) {
 	name, rest := nextWord(text, false)
+	if isSetting := strings.HasPrefix(name, "NCCL_") && strings.Contains(name, "=") && !strings.ContainsAny(name, ",;:)"); isSetting {
+		if command, after := cutCommand(rest); command != "" {
+			return name + " " + command, after
+		}
+	}
 	subcommands, ok := programs(strings.TrimLeft(name, "(`"))
 	second, _ := nextWord(rest, false)
 	if !ok || subcommands != nil && !slices.Contains(subcommands, strings.TrimRight(second, ",;:.)`")) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 
 	"busbw/coordinator/pairs"
@@ -19,15 +20,14 @@ import (
 
 // collector accumulates the content of several files.
 type collector struct {
-	tables    []*pairs.Table
-	results   []record.Result
-	incidents []record.Result
-	perf      *perfLogs
-	cuts      []TruncatedRun
-	notes     []string
-	failures  map[string]string // by file: the error in a log without results
-	measured  bool              // the results include pair tests of busbw
-	first     NoPairsError      // the first file, in case none has pairs
+	tables   []*pairs.Table
+	results  []record.Result
+	records  map[*pairs.Table][]record.Result // of the tables that busbw measured
+	perf     *perfLogs
+	cuts     []TruncatedRun
+	notes    []string
+	failures map[string]string // by file: the error in a log without results
+	first    NoPairsError      // the first file, in case none has pairs
 }
 
 // NoPairsError means that no file holds pair measurements.
@@ -48,14 +48,11 @@ func (g *collector) noPairs(err error) error {
 // Files parses the named files and all files in the named directories; "-" is stdin. They may hold text tables,
 // results of busbw, and logs of two-node runs. An error begins with the name that caused it.
 func Files(names []string, stdin io.Reader) (*Input, error) {
-	files, err := textio.ListFiles(names)
+	files, err := listFiles(names)
 	if err != nil {
 		return nil, err
 	}
-	files = slices.DeleteFunc(files, func(file string) bool { // the large files in the directory of an acceptance
-		return !slices.Contains(names, file) && (store.IsJudgedSoak(file) || store.IsAcceptanceReport(file))
-	})
-	g := &collector{failures: map[string]string{}, perf: &perfLogs{}}
+	g := &collector{failures: map[string]string{}, perf: &perfLogs{}, records: map[*pairs.Table][]record.Result{}}
 	var unknown []string
 	var last error
 	for _, name := range files {
@@ -75,7 +72,7 @@ func Files(names []string, stdin io.Reader) (*Input, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", names[0], err)
 	}
-	if len(g.results) > 0 && !g.measured { // a log without results belongs to a failed run
+	if len(g.results) > 0 && len(g.records) == 0 { // a log without results belongs to a failed run
 		unknown = slices.DeleteFunc(unknown, func(name string) bool {
 			if namesPair(name) {
 				g.results = append(g.results, record.Result{Run: name, Error: cmp.Or(g.failures[name], "no result in its log")})
@@ -84,12 +81,9 @@ func Files(names []string, stdin io.Reader) (*Input, error) {
 			return false
 		})
 	}
-	if len(g.results) > 0 && !g.measured { // without pair tests, look for two-node runs
+	if len(g.results) > 0 && len(g.records) == 0 { // without pair tests, look for two-node runs
 		runs := FromRuns(g.results, g.cuts...)
 		g.tables, g.notes = append(runs.Tables, g.tables...), append(g.notes, runs.Notes...)
-		if len(g.tables) > 0 {
-			g.results = nil // they do not belong to the tables
-		}
 	}
 	switch {
 	case len(g.tables) > 0:
@@ -99,19 +93,42 @@ func Files(names []string, stdin io.Reader) (*Input, error) {
 		return nil, g.noPairs(fmt.Errorf("%s: %w, and there is no two-node log of nccl-tests in %s",
 			names[0], pairs.ErrNoPairs, textfmt.Count(len(files), "file")))
 	}
-	if len(unknown) > 0 {
-		g.notes = append(g.notes, fmt.Sprintf("skipped %s without pairs: %s",
-			textfmt.Count(len(unknown), "file"), textfmt.Some(unknown)))
+	return &Input{Tables: g.tables, Records: g.records, Notes: g.notes, Skipped: unknown}, nil
+}
+
+// listFiles returns the named files, and those that the named directories and their subdirectories stand for.
+func listFiles(names []string) ([]string, error) {
+	files, err := textio.ListFiles(names)
+	if err != nil {
+		return nil, err
 	}
-	return &Input{Tables: g.tables, Results: g.results, Incidents: g.incidents, Notes: g.notes}, nil
+	isRead, isInput := map[string]bool{}, map[string]bool{} // by directory, and by file
+	for _, name := range names {
+		isInput[filepath.Clean(name)] = true
+	}
+	for _, file := range files {
+		dir := filepath.Dir(file)
+		if isInput[filepath.Clean(file)] || isRead[dir] {
+			continue
+		}
+		d, err := store.ReadDirectory(dir)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", dir, err)
+		}
+		isRead[dir] = true
+		for _, path := range slices.Concat(d.Results, d.Others) {
+			isInput[path] = true
+		}
+	}
+	return slices.DeleteFunc(files, func(file string) bool { return !isInput[filepath.Clean(file)] }), nil
 }
 
 // Input is the content of the files given to [Files].
 type Input struct {
-	Tables    []*pairs.Table  // at least one
-	Results   []record.Result // the records behind the tables, if busbw measured the pairs itself
-	Incidents []record.Result // the records that are not measurements
-	Notes     []string        // what was skipped or assumed
+	Tables  []*pairs.Table                   // at least one
+	Records map[*pairs.Table][]record.Result // behind each table that busbw measured itself, with the incidents
+	Notes   []string                         // what was left out of a file, or assumed
+	Skipped []string                         // the files without pairs
 }
 
 // ncclLogMarker matches the output of nccl-tests and the records of busbw, but not pair tables.
@@ -256,11 +273,11 @@ func truncatedRuns(worlds []imports.Run) (cuts []TruncatedRun) {
 
 // readLog parses results of busbw or a log of nccl-tests.
 func (g *collector) readLog(name string, text io.Reader) error {
-	var rs []record.Result
+	var rs, incidents []record.Result
 	held := store.MemoryBudget{}
 	read, err := imports.Read(text, name, func(r record.Result) error {
 		if r.IsIncident() {
-			g.incidents = append(g.incidents, r)
+			incidents = append(incidents, r)
 		} else {
 			rs = append(rs, r)
 		}
@@ -285,6 +302,6 @@ func (g *collector) readLog(name string, text io.Reader) error {
 	if err != nil {
 		return err
 	}
-	g.tables, g.notes, g.measured = append(g.tables, t), append(g.notes, notes...), true
+	g.tables, g.notes, g.records[t] = append(g.tables, t), append(g.notes, notes...), append(rs, incidents...)
 	return nil
 }

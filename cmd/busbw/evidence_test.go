@@ -1,0 +1,487 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"busbw/cmd/busbw/clitest"
+	"busbw/coordinator/launch"
+	"busbw/coordinator/measure"
+	"busbw/coordinator/measure/simcluster"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
+	"busbw/reports/store"
+)
+
+// A loss takes evidence away from the file "in" of a directory, or from others beside it. It returns a pattern that names the gap.
+type loss func(t *testing.T, rng *rand.Rand, dir string) (gap string)
+
+// A healthyInput is what some commands pass, until it suffers one of the losses.
+type healthyInput struct {
+	name     string
+	write    func(t *testing.T, dir string)
+	commands []string
+	losses   map[string]loss
+}
+
+var (
+	// withholdsPass matches the closing lines of a command that exits with 0, and cannot tell.
+	withholdsPass = regexp.MustCompile(`UNKNOWN|unverified|too few to detect|no limit of \S+ \S+ could be checked`)
+	// coversAll matches words that must not stand beside a gap.
+	coversAll = regexp.MustCompile(`(?m)meets all limits|no slowdown in \d|PASS: all \d+ nodes passed$`)
+)
+
+// closingLines returns the last paragraph of an output.
+func closingLines(out string) string {
+	out = strings.TrimSpace(out)
+	return out[strings.LastIndex(out, "\n\n")+1:]
+}
+
+// Whatever evidence a healthy input loses, the conclusion names the gap, or does not pass.
+func TestNoPassWithoutEvidence(t *testing.T) {
+	seeds := 5
+	if testing.Short() {
+		seeds = 1
+	}
+	for _, in := range healthyInputs() {
+		t.Run(in.name, func(t *testing.T) {
+			t.Parallel()
+			healthy := t.TempDir()
+			in.write(t, healthy)
+			check := func(what string, lose loss, seed int) {
+				dir := t.TempDir()
+				if err := os.CopyFS(dir, os.DirFS(healthy)); err != nil {
+					t.Fatal(err)
+				}
+				gap := lose(t, rand.New(rand.NewPCG(uint64(seed), 79)), dir)
+				commands := in.commands
+				if testing.Short() && gap != "" {
+					commands = commands[:1]
+				}
+				for _, line := range commands {
+					cmd, out, errs := clitest.Command(t, strings.Fields(line)...)
+					cmd.Dir = dir
+					status := clitest.ExitCode(cmd.Run())
+					if why := checkEnding(closingLines(out.String()), status, gap); why != "" {
+						t.Errorf("%s, seed %d: busbw %s %s; status %d%s\n%s", what, seed, line, why, status, closingLines(out.String()), errs)
+					}
+				}
+			}
+			check("healthy", func(*testing.T, *rand.Rand, string) string { return "" }, 0)
+			for what, lose := range in.losses {
+				for seed := range seeds {
+					check(what, lose, seed)
+				}
+			}
+		})
+	}
+}
+
+// checkEnding returns what is wrong with the closing lines of a command, or "". gap is "" for a healthy input.
+func checkEnding(end string, status int, gap string) string {
+	unwrapped := strings.Join(strings.Fields(end), " ")
+	passes := status == exitOK && !withholdsPass.MatchString(unwrapped)
+	switch {
+	case gap == "" && (!passes || strings.Contains(end, "not judged")):
+		return "does not simply pass"
+	case status == exitUsage:
+		return "is not a valid command"
+	case gap == "" || !passes:
+		return ""
+	case !regexp.MustCompile(gap).MatchString(unwrapped):
+		return "passes without naming " + gap
+	case coversAll.MatchString(end):
+		return "covers " + gap
+	}
+	return ""
+}
+
+const (
+	byProfile     = " --profile hgx-h100-ndr"
+	evidenceNodes = 5
+)
+
+func healthyInputs() []healthyInput {
+	return []healthyInput{
+		{"run", storedBy(simulateRun("--scope intra,cross --sizes 1M,4M,16M --min 1")), []string{"report in", "import in", "results show ./in"},
+			map[string]loss{"cut": cutRecords("INCOMPLETE"), "a size is dropped": dropRecord, "over TCP": fallBack(0, toTCP),
+				"single ranks": editRecords("--min", func(r *record.Result) { r.Ranks, r.RankP50 = 1, nil })}},
+		{"soak", storedBy(simulateRun("--scope cross --sizes 4M --soak 5m")), []string{"watch --from in"},
+			map[string]loss{"cut": keepRecords(20), "falls back to TCP": fallBack(0.5, toTCP), "to host memory": fallBack(0.5, toHost)}},
+		{"link", writeLinkTests, []string{"report in"},
+			map[string]loss{"only latency": editRecords("--min", func(r *record.Result) { r.Op = "write_lat" })}},
+		{"pairs", storedBy(simulatePairs("")), []string{"pairs --from in", "report in", "import in"},
+			map[string]loss{"cut": cutRecords("pairs of nodes"), "a node is emptied": dropNode(0), "over TCP": fallBack(0, toTCP),
+				"no GPUDirect": fallBack(0, withoutGPUDirect)}},
+		{"pairs by a profile", storedBy(simulateH100Pairs), []string{"pairs --from in" + byProfile, "report in" + byProfile},
+			map[string]loss{"over TCP": fallBack(0, toTCP), "in host memory": fallBack(0, toHost),
+				"no latency": dropRecords("pair latency", func(r record.Result) bool { return r.Op == "write_lat" }),
+				"no devices": dropRecords("nic loopback", func(r record.Result) bool { return r.Scope == record.DeviceScope })}},
+		{"pair table", writePairTables, []string{"pairs --from in other --min 45 --min-both 40"},
+			map[string]loss{"a file is emptied": replaceFile("other", "ssh: no route to host", "other")}},
+		{"watch", storedBy(simulateWatch), []string{"watch --from in", "report in"},
+			map[string]loss{"cut": keepRecords(20), "a node leaves early": dropNode(0.1), "a node leaves late": dropNode(0.5),
+				"falls back to TCP": fallBack(0.5, toTCP), "to host memory": fallBack(0.5, toHost), "always TCP": fallBack(0, toTCP)}},
+		{"logs", writeNodeLogs, []string{"import in other" + byProfile, "report in other" + byProfile},
+			map[string]loss{"cut": cutLog, "a file is emptied": replaceFile("other", "", "other"),
+				"a GPU is lost": replaceFile("other", nodeLog("b", 7, 4), "7 ranks"),
+				"small sizes":   replaceFile("other", nodeLog("b", 8, -4), "MiB")}},
+		{"acceptance", storedBy(simulateAcceptance), []string{"report in/results.jsonl.zst", "report in"},
+			map[string]loss{"no verdict": removeFile("in/report.json", "report.json")}},
+		{"gate", writeLaunches, []string{"compare other in --fail-if slower=5%"},
+			map[string]loss{"cut": cutRecords("INCOMPLETE"),
+				"a size is dropped": dropRecords("16 MiB", func(r record.Result) bool { return r.Bytes > 4<<20 })}},
+		{"map", writeFabric, []string{"map --from in,other"}, map[string]loss{"a file is emptied": replaceFile("other", "timeout", "other")}},
+	}
+}
+
+// A simulation runs a command on a cluster, stores its results at path, and returns its table and error.
+type simulation func(t *testing.T, c *simcluster.Cluster, path string) (string, error)
+
+// gpuNodes returns healthy nodes with two GPUs and two ports each.
+func gpuNodes() *simcluster.Cluster {
+	c := simulatedH100s(evidenceNodes)
+	c.Ranks = 2
+	return c
+}
+
+func storedBy(simulate simulation) func(*testing.T, string) {
+	return func(t *testing.T, dir string) {
+		if out, err := simulate(t, gpuNodes(), filepath.Join(dir, "in")); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+}
+
+func onClock(t *testing.T, command func(ctx context.Context, out io.Writer) error) (_ string, err error) {
+	var out strings.Builder
+	synctest.Test(t, func(t *testing.T) { err = command(t.Context(), &out) })
+	return out.String(), err
+}
+
+func simulateRun(flags string) simulation {
+	return func(t *testing.T, c *simcluster.Cluster, path string) (string, error) {
+		f, _ := resolvedRun(t, "--op all_reduce --algo ring -n 5 --output "+path+" "+flags)
+		return onClock(t, func(ctx context.Context, out io.Writer) error {
+			got, end := measure.Run(ctx, simulatedSetup(c), f.RunOptions)
+			return f.show(out, io.Discard, got, end)
+		})
+	}
+}
+
+func simulatePairs(profile string) simulation {
+	return func(t *testing.T, c *simcluster.Cluster, path string) (_ string, err error) {
+		f := pairFlags{format: fmtutil.TableFormat}
+		f.PairTests, f.Output = defaultPairTests(), path
+		if f.Profile, err = optionalProfile(profile); err != nil {
+			t.Fatal(err)
+		}
+		return onClock(t, func(ctx context.Context, out io.Writer) error { return f.run(ctx, out, simulatedSetup(c)) })
+	}
+}
+
+func simulateH100Pairs(t *testing.T, _ *simcluster.Cluster, path string) (string, error) {
+	return simulatePairs("hgx-h100-ndr")(t, simulatedH100s(2), path)
+}
+
+func simulateWatch(t *testing.T, c *simcluster.Cluster, path string) (string, error) {
+	f := watchFlags{format: fmtutil.TableFormat}
+	f.WatchOptions = measure.WatchOptions{Bytes: 4 << 20, Share: 100, Every: 10 * time.Second, Length: 8 * time.Minute, History: path}
+	return onClock(t, func(ctx context.Context, out io.Writer) error {
+		log, end := measure.Watch(ctx, simulatedSetup(c), f.WatchOptions)
+		return f.conclude(out, log, end)
+	})
+}
+
+func simulateAcceptance(t *testing.T, c *simcluster.Cluster, path string) (string, error) {
+	f := &acceptFlags{format: fmtutil.TableFormat}
+	f.AcceptOptions = measure.AcceptOptions{PairTests: defaultPairTests(), Out: path, GPUBytes: measure.GPUCollectiveBytes}
+	return onClock(t, func(ctx context.Context, out io.Writer) error { return f.run(ctx, out, simulatedSetup(c)) })
+}
+
+// writeLaunches writes two runs with enough launches for a comparison.
+func writeLaunches(t *testing.T, dir string) {
+	for _, name := range []string{"in", "other"} {
+		nodes := &simcluster.Cluster{Nodes: 2, Ranks: 1}
+		if out, err := simulateRun("--scope cross --sizes 1M,16M --launches 8")(t, nodes, filepath.Join(dir, name)); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+}
+
+func writeLinkTests(t *testing.T, dir string) { linkWith(1, nil)(t, filepath.Join(dir, "in")) }
+
+func writePairTables(t *testing.T, dir string) {
+	var oneWay, bothWays string
+	for a := range evidenceNodes {
+		for b := range a {
+			oneWay += fmt.Sprintf("n%d -> n%d 48\nn%[2]d -> n%[1]d 48\n", a, b)
+			bothWays += fmt.Sprintf("n%d n%d 48\n", a, b)
+		}
+	}
+	clitest.WriteFile(t, filepath.Join(dir, "in"), oneWay)
+	clitest.WriteFile(t, filepath.Join(dir, "other"), bothWays)
+}
+
+// nodeLog returns a log of all_reduce_perf on H100 GPUs at 480 GB/s. Its five sizes end at 2^lastGiB GiB.
+func nodeLog(host string, gpus, lastGiB int) string {
+	largest := int64(1) << (30 + lastGiB)
+	text := fmt.Sprintf("# Collective test starting: all_reduce_perf\n# nThread 1 nGpus %d minBytes %d maxBytes %d step: 2(factor) "+
+		"warmup iters: 5 iters: 20 validation: 1\n# Using devices\n", gpus, largest>>4, largest)
+	for rank := range gpus {
+		text += fmt.Sprintf("#  Rank %d Group 0 Pid 7 on %s device %[1]d [0x1%[1]d] NVIDIA H100 80GB HBM3\n", rank, host)
+	}
+	text += "#  size count type redop root time algbw busbw #wrong time algbw busbw #wrong\n"
+	algbw := 480 / (2 * float64(gpus-1) / float64(gpus))
+	for size := largest >> 4; size <= largest; size *= 2 {
+		half := fmt.Sprintf("%.1f %.2f 480.00 0", float64(size)/algbw/1e3, algbw)
+		text += fmt.Sprintf("%d %d float sum -1 %s %s\n", size, size/4, half, half)
+	}
+	return text + "# Out of bounds values : 0 OK\n# Avg bus bandwidth : 480"
+}
+
+func writeNodeLogs(t *testing.T, dir string) {
+	clitest.WriteFile(t, filepath.Join(dir, "in"), nodeLog("a", 8, 4))
+	clitest.WriteFile(t, filepath.Join(dir, "other"), nodeLog("b", 8, 4))
+}
+
+func writeFabric(t *testing.T, dir string) {
+	for leaf, name := range []string{"in", "other"} {
+		text := fmt.Sprintf("Switch\t41 \"S-0000000000b8ce0%d\"\t\t# \"MF0;leaf%[1]d:MQM9700/U1\" enhanced port 0 lid 1 lmc 0\n", leaf)
+		for node := 1; node <= 4; node++ {
+			guid := fmt.Sprintf("a088c20300000%d0%d", node, leaf)
+			text += fmt.Sprintf("[%d]\t\"H-%s\"[1](%[2]s) \t\t# \"gpu-0%[1]d mlx5_%[3]d\" lid 1%[1]d%[3]d 4xNDR\n", node, guid, leaf)
+		}
+		clitest.WriteFile(t, filepath.Join(dir, name), text)
+	}
+}
+
+// changeRecords replaces the records of the file "in".
+func changeRecords(t *testing.T, dir string, change func([]record.Result) []record.Result) {
+	path := filepath.Join(dir, "in")
+	all, _, err := store.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var lines []string
+	for _, r := range change(store.Unshare(all)) {
+		line, err := store.Encode(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		lines = append(lines, string(line))
+	}
+	clitest.WriteFile(t, path, strings.Join(lines, "\n"))
+}
+
+// cutRecords drops some of the last records, as a kill does.
+func cutRecords(gap string) loss {
+	return func(t *testing.T, rng *rand.Rand, dir string) string {
+		changeRecords(t, dir, func(all []record.Result) []record.Result { return all[:len(all)-1-rng.IntN(min(len(all)-1, 15))] })
+		return gap
+	}
+}
+
+// keepRecords keeps up to n records.
+func keepRecords(n int) loss {
+	return func(t *testing.T, rng *rand.Rand, dir string) string {
+		changeRecords(t, dir, func(all []record.Result) []record.Result { return all[:1+rng.IntN(n)] })
+		return "too few"
+	}
+}
+
+func dropRecord(t *testing.T, rng *rand.Rand, dir string) string {
+	changeRecords(t, dir, func(all []record.Result) []record.Result {
+		i := rng.IntN(len(all))
+		return slices.Delete(all, i, i+1)
+	})
+	return "INCOMPLETE"
+}
+
+func dropRecords(gap string, isDropped func(record.Result) bool) loss {
+	return func(t *testing.T, _ *rand.Rand, dir string) string {
+		changeRecords(t, dir, func(all []record.Result) []record.Result { return slices.DeleteFunc(all, isDropped) })
+		return gap
+	}
+}
+
+// editRecordsFrom edits the records after a share of them.
+func editRecordsFrom(t *testing.T, dir string, share float64, edit func(*record.Result)) {
+	changeRecords(t, dir, func(all []record.Result) []record.Result {
+		for i := int(share * float64(len(all))); i < len(all); i++ {
+			edit(&all[i])
+		}
+		return all
+	})
+}
+
+func editRecords(gap string, edit func(*record.Result)) loss {
+	return func(t *testing.T, _ *rand.Rand, dir string) string {
+		editRecordsFrom(t, dir, 0, edit)
+		return gap
+	}
+}
+
+// dropNode takes one node out of the pair tests, after a share of the records.
+func dropNode(share float64) loss {
+	return func(t *testing.T, rng *rand.Rand, dir string) string {
+		node := simcluster.Host(rng.IntN(evidenceNodes))
+		editRecordsFrom(t, dir, share, func(r *record.Result) {
+			for i, p := range slices.Backward(r.Pairs) {
+				if r.Hosts[p.A] == node || r.Hosts[p.B] == node {
+					r.Pairs, r.RankP50, r.RankP99 = slices.Delete(r.Pairs, i, i+1), slices.Delete(r.RankP50, 2*i, 2*i+2), nil
+					r.Groups--
+				}
+			}
+		})
+		return node
+	}
+}
+
+// A lesserPath moves a result between nodes to a slower path, and returns the name of the one that it has left.
+type lesserPath func(r *record.Result) string
+
+func toTCP(r *record.Result) string {
+	r.Link, r.Verbs, r.Limit = record.LinkTCP, nil, nil
+	r.Notes = append(r.Notes, record.TCPFallbackNote+"node 1 cannot use RDMA: no port can be used")
+	return "RDMA ports"
+}
+
+func toHost(r *record.Result) string {
+	r.Memory = record.MemoryHost
+	return "GPU"
+}
+
+func withoutGPUDirect(r *record.Result) string {
+	r.Notes = append(r.Notes, record.NoGPUDirectNote+"mlx5_0:1: no dma-buf")
+	return toHost(r)
+}
+
+// fallBack moves the results between nodes to a lesser path, after a share of the records. They keep their times, so that
+// only the path shows it.
+func fallBack(share float64, path lesserPath) loss {
+	return func(t *testing.T, _ *rand.Rand, dir string) (gap string) {
+		editRecordsFrom(t, dir, share, func(r *record.Result) {
+			if r.Scope != record.DeviceScope && r.UsesLink(record.LinkVerbs) {
+				gap = path(r)
+			}
+		})
+		return gap
+	}
+}
+
+func replaceFile(name, text, gap string) loss {
+	return func(t *testing.T, _ *rand.Rand, dir string) string {
+		clitest.WriteFile(t, filepath.Join(dir, name), text)
+		return gap
+	}
+}
+
+func removeFile(name, gap string) loss {
+	return func(t *testing.T, _ *rand.Rand, dir string) string {
+		if err := os.Remove(filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
+		return gap
+	}
+}
+
+// cutLog ends the file "other" within its table.
+func cutLog(t *testing.T, rng *rand.Rand, dir string) string {
+	lines := strings.Split(nodeLog("b", 8, 4), "\n")
+	clitest.WriteFile(t, filepath.Join(dir, "other"), strings.Join(lines[:len(lines)-3-rng.IntN(4)], "\n"))
+	return "without a summary"
+}
+
+// losesRDMA makes a node unable to use RDMA in every launch after the first ones.
+func losesRDMA(after int) func(c *simcluster.Cluster) {
+	return func(c *simcluster.Cluster) {
+		healthy := c.EditReply
+		c.EditReply = func(command simcluster.Command, node int, reply any) any {
+			if len(c.Launches) <= after {
+				return healthy(command, node, reply)
+			}
+			switch r := reply.(type) {
+			case launch.OpenReply:
+				if node == 1 {
+					r.RDMA = launch.RDMA{Here: true, None: "no port can be used"}
+				}
+				return r
+			case launch.CaseReply:
+				if r.Link == record.LinkVerbs {
+					r.Link, r.Join = record.LinkTCP, false
+				}
+				return r
+			}
+			return healthy(command, node, reply)
+		}
+	}
+}
+
+func hasBusyNode(c *simcluster.Cluster) {
+	c.State = func(node int) *launch.NodeState {
+		state := c.IdleState(node)
+		if node == 1 {
+			state.Processes = 1
+		}
+		return state
+	}
+}
+
+// A live command names the gap too, and a reader of its file comes to the same conclusion.
+func TestLiveCommandsNameTheirGaps(t *testing.T) {
+	oneNode := func(c *simcluster.Cluster) { c.Nodes = 1 }
+	hasNoGPUsOrRDMA := func(c *simcluster.Cluster) { // so NCCL does not test the ports either
+		losesRDMA(0)(c)
+		c.GPUs, c.TopologyOf = nil, eightPorts
+	}
+	for name, c := range map[string]struct {
+		simulate     simulation
+		change       func(*simcluster.Cluster)
+		reader       string
+		live, stored int
+		gap          string // "" for none
+	}{
+		"run over TCP":            {simulateRun("--scope cross --sizes 1M"), losesRDMA(0), "report", exitOK, exitOK, "RDMA ports"},
+		"run without a scope":     {simulateRun("--scope intra,cross --sizes 1M --min 1"), oneNode, "report", exitOK, exitOK, "scope cross"},
+		"run without a bandwidth": {simulateRun("--scope cross --sizes 1M --min 1"), oneNode, "report", exitFail, exitFound, "--min 1"},
+		"run of default scopes":   {simulateRun("--sizes 1M --min 1"), oneNode, "report", exitOK, exitOK, ""},
+		"soak with --min":         {simulateRun("--scope intra --sizes 4M --soak 3m --min 100"), nil, "report", exitOK, exitOK, ""},
+		"pairs by a profile":      {simulateH100Pairs, nil, "pairs --from", exitOK, exitOK, ""},
+		"pairs over TCP":          {simulatePairs(""), losesRDMA(0), "pairs --from", exitOK, exitOK, "RDMA ports"},
+		"watch falls back":        {simulateWatch, losesRDMA(20), "watch --from", exitFound, exitFound, "gpu001.*no port can be used"},
+		"accept over TCP":         {simulateAcceptance, hasNoGPUsOrRDMA, "report", exitFound, exitFound, "none of 5 nodes"},
+		"watch of a busy node":    {simulateWatch, hasBusyNode, "watch --from", exitOK, exitOK, "gpu001"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cluster, path := gpuNodes(), filepath.Join(t.TempDir(), "in")
+			if c.change != nil {
+				c.change(cluster)
+			}
+			live, err := c.simulate(t, cluster, path)
+			stored, _, status := clitest.Run(t, append(strings.Fields(c.reader), path)...)
+			live, stored = closingLines(live), closingLines(stored)
+			if statusOf(err) != c.live || status != c.stored || !regexp.MustCompile(c.gap).MatchString(live) {
+				t.Errorf("status %d and %d, expected %d, %d and %q in%s", statusOf(err), status, c.live, c.stored, c.gap, live)
+			}
+			if why := checkEnding(live, statusOf(err), c.gap); why != "" {
+				t.Errorf("it %s:%s", why, live)
+			}
+			verdictLines := regexp.MustCompile(`(?m)^(result|not judged) .*`)
+			if !slices.Equal(verdictLines.FindAllString(live, -1), verdictLines.FindAllString(stored, -1)) {
+				t.Errorf("live:%s\nstored:%s", live, stored)
+			}
+		})
+	}
+}

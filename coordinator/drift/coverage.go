@@ -1,0 +1,79 @@
+package drift
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"busbw/coordinator/pairs"
+	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
+)
+
+// nodeRounds counts the rounds of a watch in which a node took part. Busy nodes miss rounds.
+type nodeRounds struct {
+	byKind map[pairs.TestKind]int
+	kind   pairs.TestKind // of the latest
+	last   int            // the latest
+}
+
+// countRound adds the current round to a node's, once.
+func (l *Log) countRound(node string, kind pairs.TestKind) {
+	n := l.tested[node]
+	if n == nil {
+		n = &nodeRounds{byKind: map[pairs.TestKind]int{}, last: -1}
+		l.tested[node] = n
+	}
+	if round := len(l.at) - 1; round > n.last {
+		n.byKind[kind]++
+		n.kind, n.last = kind, round
+	}
+}
+
+// HasTested reports whether a node has a result.
+func (l *Log) HasTested(node string) bool { return l.hosts[node] }
+
+// coverage divides the nodes of a watch by whether their rounds could show a slowdown that lasts until its end.
+type coverage struct {
+	judged            int
+	few, stale, never []string
+}
+
+// coverage leaves out nodes that are gone. It is empty for a soak, in which all nodes take part in every round.
+func (l *Log) coverage() (c coverage) {
+	if len(l.cases) > 0 {
+		return c
+	}
+	c.never = sliceutil.Filter(l.busy, func(node string) bool { return !l.HasTested(node) && !l.Gone(node) })
+	if len(l.at) < minRounds { // too few for any node
+		return c
+	}
+	turn := max(minRounds, len(l.tested)) // more rounds than an idle node waits for its next test
+	for _, node := range slices.Sorted(maps.Keys(l.tested)) {
+		switch n := l.tested[node]; {
+		case l.Gone(node):
+		case n.byKind[n.kind] < minRounds:
+			c.few = append(c.few, node)
+		case len(l.at)-1-n.last > turn:
+			c.stale = append(c.stale, node)
+		default:
+			c.judged++
+		}
+	}
+	return c
+}
+
+func (c coverage) nodes() int { return c.judged + len(c.few) + len(c.stale) + len(c.never) }
+
+// unjudged names the nodes that were not judged.
+func (c coverage) unjudged() (out []string) {
+	add := func(nodes []string, why string) {
+		if len(nodes) > 0 {
+			out = append(out, textfmt.Names(sliceutil.Map(nodes, textfmt.SanitizeCell))+" ("+why+")")
+		}
+	}
+	add(c.never, "never tested")
+	add(c.few, fmt.Sprintf("fewer than %d rounds of the latest kind of test", minRounds))
+	add(c.stale, "not tested in the latest rounds")
+	return out
+}

@@ -1,0 +1,51 @@
+package profile
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"busbw/collectives"
+	"busbw/coordinator/pairs"
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+)
+
+// BesidePairs returns the findings of the limits on pairs and devices that neither the bandwidths of a pair test nor its device
+// tests settle: those on latency, and an unknown finding for each that has no result. The profile may be nil.
+func (p *Profile) BesidePairs(results []record.Result) (out []record.Finding) {
+	if p == nil {
+		return nil
+	}
+	kind := pairs.KindOf(results)
+	a := Acceptance{Profile: p, HasPairs: true, PairLink: kind.Link, PairMemory: cmp.Or(kind.Memory, record.MemoryHost),
+		Results: sliceutil.Filter(results, func(r record.Result) bool { return r.Error == "" })}
+	for i := range p.Limits {
+		if _, err := collectives.ParseOp(p.Limits[i].Test); err != nil {
+			out = append(out, a.otherLimit(&p.Limits[i])...)
+		}
+	}
+	return out
+}
+
+// Flags returns the flags that select the profile in a suggested command, each after a space. A profile does not know its
+// file, so FILE stands for that. It returns "" for nil.
+func (p *Profile) Flags() string {
+	if p == nil {
+		return ""
+	}
+	flags := " --profile FILE"
+	if p.Name == Auto || slices.Contains(Names(), p.Name) {
+		flags = " --profile " + p.Name
+	}
+	if !p.isOrdered() {
+		return flags
+	}
+	n := p.NICs.network()
+	flags += fmt.Sprintf(" --network %dx%g", n.Ports, n.Gbps)
+	if link := strings.ToLower(n.Link); networkSyntax.MatchString("1x1-" + link) {
+		flags += "-" + link
+	}
+	return flags
+}

@@ -1,0 +1,203 @@
+package verdict
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/coordinator/pairs"
+	"busbw/coordinator/pairs/parse"
+	"busbw/coordinator/profile"
+	"busbw/reports/conclusion"
+	"busbw/reports/imports"
+	"busbw/reports/record"
+	"busbw/reports/store"
+)
+
+// acceptanceDir returns the results file of an acceptance with a verdict.
+func acceptanceDir(t *testing.T, v record.Verdict) string {
+	t.Helper()
+	dir := t.TempDir()
+	report := fmt.Sprintf(`{"verdict": %q, "findings": [], "nodes": [{"node": "a", "verdict": %[1]q}]}`, v)
+	if err := os.WriteFile(filepath.Join(dir, "report.json"), []byte(report), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if a, err := store.ParseAttachments([]byte(report), "report"); err != nil || len(a.Accepted) != 1 {
+		t.Fatalf("not an acceptance: %v", err)
+	}
+	return filepath.Join(dir, "results.jsonl.zst")
+}
+
+func TestResultsOfAnAcceptanceHaveItsVerdict(t *testing.T) {
+	measured := intraRun("a", 400, 0)
+	measured.Verb = record.AcceptVerb
+	refused := record.Result{Run: "a", Verb: record.AcceptVerb, Op: record.NICLoopback, Scope: record.DeviceScope, Error: "no RC queue pairs"}
+	for v, ok := range map[record.Verdict]bool{record.Pass: true, record.Warn: true, record.Unknown: false, record.Fail: false} {
+		file := acceptanceDir(t, v)
+		for _, records := range [][]record.Result{{measured}, {measured, refused}} {
+			if c := ofFile(file, nil, records...); c.Verdict != v || c.OK() != ok || c.Unjudged != "" {
+				t.Errorf("%s, %d results: %+v", v, len(records), c)
+			}
+		}
+		if c := ofFile(file, nil, measured, intraRun("b", 400, 401)); c.OK() {
+			t.Errorf("the acceptance (%s) hides a missed minimum: %+v", v, c)
+		}
+		if c := ofFile(file, nil, intraRun("b", 400, 0)); c.Nodes != "" {
+			t.Errorf("the results of a run take the verdict %s: %+v", v, c)
+		}
+	}
+}
+
+// pairTest returns the results of busbw pairs on six nodes. All pairs reach 48 GB/s over RDMA, unless change says otherwise.
+func pairTest(run string, change func(*record.Result)) (all []record.Result) {
+	for _, round := range pairs.Rounds(6, 0) {
+		for _, root := range []*int{new(0), new(1), nil} {
+			r := record.Result{Run: run, Verb: record.PairsVerb, Op: "write_bw", Scope: record.PairScope, Link: record.LinkVerbs, Memory: "cuda",
+				Root: root, Ranks: 2, Nodes: 6, Groups: 3, Bytes: 48e6, Hosts: strings.Fields("a b c d e f"), Seconds: []float64{1e-3}}
+			for _, p := range round {
+				r.Pairs, r.RankP50 = append(r.Pairs, record.Pair{A: p[0], B: p[1]}), append(r.RankP50, 1e-3, 1e-3)
+			}
+			change(&r)
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+func TestEveryPairTestOfAReportCounts(t *testing.T) {
+	healthy := pairTest("later", func(*record.Result) {})
+	missed := pairTest("earlier", func(r *record.Result) { r.PairLimits = &record.PairLimits{GBps: 49} })
+	if c := ofFile("file", nil, slices.Concat(missed, healthy)...); c.OK() || !strings.Contains(c.Next, "--min 49") {
+		t.Errorf("a later pass hides a failure, or the next command lacks its limit: %+v", c)
+	}
+	refused := record.Result{Run: "later", Verb: record.PairsVerb, Op: record.NICLoopback, Scope: record.DeviceScope, Hosts: []string{"a"},
+		Error: "no RC queue pairs"}
+	if c := ofFile("file", nil, append(healthy, refused)...); c.Verdict != record.Pass {
+		t.Errorf("a refused loopback: %+v", c)
+	}
+}
+
+func TestPairsPassOnlyOnTheirPath(t *testing.T) {
+	const (
+		ports  = "nics: {count: 1, gbps: 400, source: a}\n"
+		gpus   = "gpus: {count: 1, product: H100, source: a}\n"
+		anyWay = "limits: [{test: pair, at_least: 40, unit: GB/s, source: a}]"
+		verbs  = "limits: [{test: pair, link: verbs, at_least: 40, unit: GB/s, source: a}]"
+		copies = "limits: [{test: gpu to gpu, at_least: 40, unit: GB/s, source: a}]"
+	)
+	type change = func(*record.Result)
+	rdma := func(*record.Result) {}
+	tcp := func(r *record.Result) { r.Link = record.LinkTCP }
+	host := func(r *record.Result) { r.Memory = record.MemoryHost }
+	with := func(first change, note string) change {
+		return func(r *record.Result) { first(r); r.Notes = []string{note} }
+	}
+	disabled := func(r *record.Result) { tcp(r); r.Config = map[string]string{"NCCL_IB_DISABLE": "1"} }
+	nccl := func(channels string) change {
+		return func(r *record.Result) {
+			r.Link, r.Engine, r.Effective = record.LinkNCCL, record.NCCLEngine, map[string]string{record.NCCLTransports: channels}
+		}
+	}
+	for name, c := range map[string]struct {
+		profile string
+		change  change
+		verdict record.Verdict
+		gap     string
+	}{
+		"RDMA":                      {gpus + ports + verbs, rdma, record.Pass, ""},
+		"only Ethernet":             {"", tcp, record.Pass, ""},
+		"a fallback":                {"", with(tcp, record.TCPFallbackNote), record.Unknown, "RDMA ports"},
+		"RDMA is turned off":        {"", with(disabled, record.TCPFallbackNote), record.Pass, ""},
+		"the profile states ports":  {ports + copies, disabled, record.Unknown, "RDMA ports"},
+		"the profile is for TCP":    {ports + anyWay, with(tcp, record.TCPFallbackNote), record.Pass, ""},
+		"sockets":                   {ports + anyWay, nccl("NET/Socket/0"), record.Unknown, "RDMA ports"},
+		"a plugin":                  {ports + anyWay, nccl("NET/Libfabric/0/GDRDMA"), record.Pass, ""},
+		"NVLink, and a limit":       {anyWay, nccl("P2P/MNNVL"), record.Unknown, "NVLink"},
+		"NVLink":                    {"", nccl("P2P/MNNVL"), record.Pass, "NVLink"},
+		"a limit for another test":  {verbs, nccl("NET/IB/0"), record.Unknown, "no limit for pairs"},
+		"no limit for any pairs":    {copies, rdma, record.Pass, "gpu to gpu"},
+		"host memory":               {"", host, record.Pass, ""},
+		"host memory on GPU nodes":  {gpus + verbs, host, record.Pass, "GPUDirect"},
+		"ports far from their GPUs": {gpus + verbs, with(host, record.FarPortsNote), record.Pass, ""},
+		"no GPUDirect":              {"", with(host, record.NoGPUDirectNote), record.Pass, "GPUDirect"},
+		"no GPUDirect on GPU nodes": {gpus + verbs, with(host, record.NoGPUDirectNote), record.Unknown, "GPUDirect"},
+		"too few ports":             {"", with(rdma, record.FewerPortsNote), record.Pass, "some RDMA ports"},
+	} {
+		var p *profile.Profile
+		if c.profile != "" {
+			var err error
+			if p, err = profile.Parse(strings.NewReader("name: p\n"+c.profile), "p"); err != nil {
+				t.Fatal(name, err)
+			}
+		}
+		e, _ := explainStored(pairTest("r", c.change), p)
+		hasPassed := len(e.Pairs.Good) > 0
+		if got := e.End; got.Verdict != c.verdict || hasPassed != (c.verdict == record.Pass) || !namesGap(got, c.gap) {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func namesGap(c conclusion.Conclusion, gap string) bool {
+	return strings.Contains(c.Unjudged, gap) && (gap == "") == (c.Unjudged == "")
+}
+
+func TestOnlyPlannedPairsAreMissed(t *testing.T) {
+	for rounds, gap := range map[int]string{0: "9 of the 15", 2: "", 3: "3 of the 9"} {
+		two := pairTest("r", func(r *record.Result) { r.PairLimits = &record.PairLimits{Rounds: rounds} })[:6]
+		if e, _ := explainStored(two, nil); !namesGap(e.End, gap) {
+			t.Errorf("two rounds with --rounds %d: %+v", rounds, e.End)
+		}
+	}
+}
+
+func TestPairsMissTheLatencyLimit(t *testing.T) {
+	p, err := profile.Parse(strings.NewReader("name: p\nlimits: [{test: pair latency, at_most: 4, unit: µs, source: a}]"), "p")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for seconds, ok := range map[float64]bool{3.9e-6: true, 4.1e-6: false} {
+		latency := pairTest("r", func(r *record.Result) {
+			r.Op, r.Bytes, r.RankP50 = "write_lat", 8, slices.Repeat([]float64{seconds}, 6)
+		})
+		if e, _ := explainStored(append(latency, pairTest("r", func(*record.Result) {})...), p); e.End.OK() != ok {
+			t.Errorf("%g s: %+v", seconds, e.End)
+		}
+	}
+}
+
+func TestAMinimumOfPairsMustMatch(t *testing.T) {
+	const oneWay, undirected = "a -> b 48\nb -> a 48\n", "a b 48\n"
+	for _, c := range []struct {
+		table     string
+		min, both float64
+		ok        bool
+	}{
+		{oneWay, 45, 0, true}, {oneWay, 0, 45, true}, {oneWay, 45, 45, false},
+		{undirected, 45, 0, true}, {undirected, 0, 45, true}, {undirected, 45, 45, false},
+	} {
+		input, err := parse.Files([]string{"-"}, strings.NewReader(c.table))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var j PairJudge
+		j.MinGBps, j.MinBothGBps = c.min, c.both
+		if all, err := j.Parsed(input); err != nil || OfPairs(all).OK() != c.ok {
+			t.Errorf("%+v: %+v, %v", c, OfPairs(all), err)
+		}
+	}
+}
+
+func TestStoredLogsKeepTheirGaps(t *testing.T) {
+	for gap, stated := range map[string]record.Stated{"": {}, "without a summary": {Cut: true}, "rows missing": {MaxBytes: 1}} {
+		r := intraRun("a", 400, 0)
+		r.Stated = &stated
+		c := OfResults([]record.Result{r}, imports.Ends{}, byH100Profile(t, r))
+		if !namesGap(c, gap) || strings.Contains(c.Nodes, "all limits") != (gap == "") {
+			t.Errorf("%+v: %+v", stated, c)
+		}
+	}
+}
