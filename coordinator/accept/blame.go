@@ -82,6 +82,9 @@ func (c *census) isOwn(f *record.Finding, nodes int) bool {
 	case id.Basis == findingid.Circumstantial:
 		// Healthy nodes have such findings too, for example a log line about an unplugged cable.
 		return false
+	case isRegistering(*f), id.Basis == findingid.Measured && c.starting[f.Node]:
+		// A GPU that has just started has yet to train its links and to join its fabric. Until then, no test of its node is fair.
+		return false
 	case id.Kind == findingid.Fabric:
 		// A link has two ends, and the fault may be at the switch.
 		return c.isOwnLink(f)
@@ -144,6 +147,9 @@ func (c *census) isSlowItself(f *record.Finding) bool {
 	// The test did not work, or the part slowed down. A node that passes shows that the set-up is not the cause.
 	return c.anyPassed
 }
+
+// isRegistering reports whether a failure may end when a GPU has registered with its fabric.
+func isRegistering(f record.Finding) bool { return f.State == record.Registering }
 
 // IsBusy reports whether a finding says that other processes use a GPU.
 func IsBusy(f record.Finding) bool {

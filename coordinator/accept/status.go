@@ -91,6 +91,7 @@ type census struct {
 	symptoms   map[symptom]int // the nodes that have each
 	fit        map[string]fit
 	busy       map[string]bool // by node: another job uses its GPUs
+	starting   map[string]bool // by node: a GPU is still registering with its fabric
 	badSetup   map[string]bool // by node: it fails a check of the set-up that most nodes pass
 	noStandard map[string]bool // by pairsHeading: too few nodes to compare, and their typical pair is far below the limit
 	hasProfile bool
@@ -99,6 +100,7 @@ type census struct {
 func (in *Input) takeCensus(r *Report) *census {
 	c := &census{symptoms: map[symptom]int{}, fit: r.fit, hasProfile: r.Profile != ""}
 	c.busy, c.badSetup, c.noStandard = map[string]bool{}, map[string]bool{}, map[string]bool{}
+	c.starting = map[string]bool{}
 	if in.Pairs != nil {
 		for _, lv := range in.Pairs.Levels {
 			c.noStandard[pairsHeading(lv.Direction)] = !lv.Relative && lv.Typical < (1-straggler.MaxNoiseShare)*lv.Absolute
@@ -124,6 +126,7 @@ func (in *Input) takeCensus(r *Report) *census {
 			}
 		}
 		c.busy[n.Node] = slices.ContainsFunc(n.Findings, IsBusy)
+		c.starting[n.Node] = slices.ContainsFunc(n.Findings, isRegistering)
 		if failed[findingid.Member] || failed[findingid.NodeAnswer] {
 			continue
 		}

@@ -49,6 +49,7 @@ type Bench struct {
 	addrsSent     bool  // every node has received addrs and machines
 	turnOf        []int // each node's turn in the current case; see assignTurns
 	opened        []launch.OpenReply
+	quota         quotaNotes
 	inventoried   bool // a result has the inventory
 	machine       Machine
 	fabric        collectives.Fabric
@@ -85,7 +86,7 @@ func (b *Bench) Open(ctx context.Context, session commander, req *Request) (fact
 	if err != nil {
 		return nil, err
 	}
-	b.opened = replies
+	b.opened, b.quota = replies, newQuotaNotes(b.Nodes, replies)
 	for i, r := range replies {
 		b.addrs, b.machines = append(b.addrs, cmp.Or(strings.Join(r.Addrs, ","), r.Addr)), append(b.machines, r.Machine)
 		b.network = mergeEffective(b.network, socketSettings(r))

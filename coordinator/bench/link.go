@@ -60,6 +60,7 @@ func (p *LinkTester) Open(ctx context.Context, session commander, settings map[s
 	if err != nil {
 		return nil, err
 	}
+	p.notes = append(p.notes, lowQuotaNotes(p.Nodes, replies, false)...)
 	var without []string
 	for i, r := range replies {
 		if r.RDMA.None != "" || len(r.RDMA.Rails) == 0 {

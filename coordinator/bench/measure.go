@@ -133,7 +133,7 @@ func (b *Bench) describePath(c Case, res *record.Result) {
 	if b.verbs != nil && res.Over(record.LinkVerbs) {
 		res.Verbs = b.verbsOf(c)
 	}
-	res.Notes = slices.Concat(res.Notes, b.gpuNotes, b.timingNotes(c), b.layoutNotes(c))
+	res.Notes = slices.Concat(res.Notes, b.gpuNotes, b.timingNotes(c), b.layoutNotes(c), b.quotaNotesOf(c))
 	leavesProcess := res.Link != record.LinkMemory && res.Link != record.LinkNone && !b.gpu
 	if leavesProcess || res.Over(record.LinkTCP) || res.Over(record.LinkVerbs) {
 		res.Notes = append(res.Notes, b.notes...)

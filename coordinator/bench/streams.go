@@ -291,7 +291,7 @@ func (t *PairTester) newStreamResult(c Case, begun time.Time, inGPU bool) record
 	res.GPUWait = ""
 	res.Dtype, res.Bytes, res.Count, res.Asked, res.InPlace = "uint8", c.bytes, c.bytes, 0, false
 	res.Link, res.Verbs, res.Effective = record.LinkVerbs, s.verbsOf(c), mergeEffective(nil, s.defaults.effective)
-	res.Notes = slices.Concat(s.notes, t.Warnings)
+	res.Notes = slices.Concat(s.notes, t.Warnings, s.quota.plain)
 	res.Limit = t.lineRate(c.pairs)
 	if !inGPU {
 		res.Memory = record.MemoryHost

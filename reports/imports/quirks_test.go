@@ -54,7 +54,7 @@ func TestEditedLogs(t *testing.T) {
 		{"AMD", strings.ReplaceAll(ranks, "Card", "AMD Card") + fast, "rccl-tests", false},
 		{"failed row", head + strings.TrimSpace(fast) + " FAILED\n", "nothing was measured; 1 test FAILED", true},
 		{"dies in a row", head + "8 2 float sum -1 ash: Test CUDA failure x.cu:1 'system not yet initialized' (802) too\n",
-			"fabricmanager", true},
+			"fabric manager", true},
 		{"dies in a bare row", "8 2 float sum -1 ash: Test CUDA failure x.cu:1 'out of memory' again\n", "out of memory", true},
 		{"NCCL's cause", "NCCL WARN no room\nash: Test NCCL failure x.cu:1 'invalid usage'\n", "closest message: NCCL WARN no room", true},
 		{"each its own end", head + "Test timeout\nall_reduce_perf -b 8\n" + head, "1 test FAILED; 1 test hung", true},

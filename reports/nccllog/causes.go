@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 )
@@ -81,7 +82,7 @@ var causes = []*Cause{
 		"use another release of NCCL (2.26.2 has no such limit), or one port of each device (NCCL_IB_HCA=mlx5_0:1,mlx5_1:1)"),
 	cause(findingid.GPUFabric, record.Fail, lazyregexp.New(`(?i)(system not yet initialized|error 802|CUDA_ERROR_SYSTEM_NOT_READY)`),
 		"the NVSwitch fabric is not initialized",
-		"start the fabric manager that matches the driver version (systemctl status nvidia-fabricmanager)"),
+		hardware.GPU{}.FabricRemedy()), // the line does not name the model
 	cause(findingid.Shm, record.Fail,
 		lazyregexp.New(`(?i)(?:(/dev/shm\S*).*(?:No space left|failed)|No space left on device.*(/dev/shm)`+
 			`|Error while creating shared memory segment|unexpected bus error.*shared memory|insufficient shared memory)`),
@@ -164,7 +165,7 @@ var causes = []*Cause{
 	cause(findingid.GPUFabric, record.Fail,
 		lazyregexp.New(`(?:(nvls|multicast)\.cc:\d+ (?:\(\S+\) )?NCCL WARN Cuda failure (?:1|401) |Failed to bind NVLink SHARP)`),
 		"multicast over the NVSwitches (NVLS) could not be set up",
-		"reset the GPUs and restart the fabric manager; NCCL_NVLS_ENABLE=0 runs without it"),
+		"reset the GPUs and restart the fabric manager, which in an NVL72 rack runs in the switches; NCCL_NVLS_ENABLE=0 runs without it"),
 	cause(findingid.GPUDirect, record.Fail, badRegistration,
 		"memory registration failed, and not because of a limit: usually GPU memory that the RDMA driver cannot access",
 		"load nvidia_peermem, and use a GPU driver that matches NCCL and CUDA; NCCL_NET_GDR_LEVEL=LOC shows whether that is the cause"),

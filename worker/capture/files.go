@@ -70,6 +70,7 @@ func CheckFiles(names []string, o CheckOptions) ([]record.Finding, error) {
 	for _, fact := range slices.Sorted(maps.Keys(all.facts)) {
 		found = append(found, o.Compare(fact, all.facts[fact])...)
 	}
+	judge.AwaitRegistration(found)
 	if !markUnjudged(found) {
 		return nil, fmt.Errorf("%s: nothing could be checked: %s", strings.Join(names, ", "), firstReason(found))
 	}

@@ -10,7 +10,8 @@ import (
 // Without an active port nothing is registered, so a node without nvidia_peermem may well have dma-buf.
 func TestGPUDirectWithoutAProbe(t *testing.T) {
 	n := parseMachine(t, "sys/class/infiniband/mlx5_0/ports/1/state: 2: INIT\nsys/module/nvidia/version: 580\ngpu {}")
-	if f := checkGPUDirect(takeSnapshot(n, Options{Probes: []Probe{}}))[0]; f.Verdict != record.Unknown || strings.Contains(f.Remedy, "peermem") {
+	f := checkGPUDirect(takeSnapshot(n, Options{Probes: []Probe{}}))[0]
+	if f.Verdict != record.Unknown || strings.Contains(f.Remedy, "peermem") {
 		t.Errorf("%+v", f)
 	}
 }

@@ -79,7 +79,8 @@ func TestRegistrationWithTheFabric(t *testing.T) {
 		{"not started", in(record.FabricNotStarted, ""), "fail: fabric manager, reset"},
 		{"a state that was not read", in("unknown_error", ""), "unknown"},
 		{"no IMEX without C2C", IMEX([]record.GPU{{Fabric: ready}, {Fabric: ready, C2C: new(false)}}, false, ""), ""},
-		{"one channel for all GPUs", IMEX([]record.GPU{{}, rack, rack}, false, ""), "warn: 2.25, aborts, NCCL_MNNVL_ENABLE=0, nvidia-imex, !uses the network"},
+		{"one channel for all GPUs", IMEX([]record.GPU{{}, rack, rack}, false, ""),
+			"warn: 2.25, aborts, NCCL_MNNVL_ENABLE=0, nvidia-imex, !uses the network"},
 		{"a channel proves nothing", IMEX([]record.GPU{rack}, true, ""), "pass: domain was not tested, !can be shared"},
 	})
 	expectGPU3(t, in(record.FabricNone, ""), "a")

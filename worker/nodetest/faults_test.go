@@ -130,7 +130,8 @@ func faults() []fault {
 				port("mlx5_4", "gids/"+row, "0000:0000:0000:0000:0000:0000:0000:0000")(m)
 			}
 		}, check: "rdma-gid", part: `mlx5_4\b`, remedy: "address"},
-		{on: "hgx-b200", name: "registration with the fabric stuck", plant: nvmlSettings("7.fabric=2"), check: "gpu-fabric", part: `GPU 7\b`, remedy: "repeat the check"},
+		{on: "hgx-b200", name: "registration with the fabric stuck", plant: nvmlSettings("7.fabric=2"),
+			check: "gpu-fabric", part: `GPU 7\b`, remedy: "repeat the check"},
 		{on: "hgx-b200", name: "an NVLink 5 that failed",
 			plant: kernelLogLine(strings.Repeat("NVRM: Xid (PCI:0000:5d:00): 145, RLW_REMAP Fatal XC0 i0 Link 3 (0x00000001)\n", 2)), check: "gpu-xid", part: `5d:00`, remedy: "reset"},
 		{on: "gb200-nvl72", name: "no IMEX channel", plant: func(m *Machine) { m.Remove("dev/nvidia-caps-imex-channels") }, check: "gpu-fabric", part: `IMEX`, remedy: "nvidia-imex"},
@@ -156,8 +157,10 @@ func faults() []fault {
 		}, check: "gpu-count", part: `does not show`, remedy: "kernel log"},
 		{on: "pod-gh200", name: "the slot of a virtual function's NIC at x8",
 			plant: func(m *Machine) { m.Put(m.PCI("0002:01:00.0")+"/current_link_width", "8") }, check: "pcie-link", part: `0002:01:00.0`, remedy: "reseat"},
-		{on: "rtx-5090", name: "a GPU's riser at x4",
-			plant: func(m *Machine) { m.Put(m.PCI("21:00.0")+"/current_link_width", "4") }, check: "pcie-link", part: `21:00.0`, remedy: "reseat"},
+		{on: "rtx-5090", name: "a busy GPU's riser at x4", plant: func(m *Machine) {
+			m.Put(m.PCI("21:00.0")+"/current_link_width", "4")
+			m.NVML = append(m.NVML, "busy=100", fmt.Sprint("clock=", m.GPU.MHz))
+		}, check: "pcie-link", part: `21:00.0`, remedy: "reseat"},
 		{on: "hgx-h100", name: "an idle GPU's link at Gen1",
 			plant: func(m *Machine) { m.Put(m.PCI("3b:00.0")+"/current_link_speed", "2.5 GT/s PCIe") }, check: "pcie-link", part: `3b:00.0`, remedy: "reseat"},
 		{on: "mi300x", name: "a GPU without Infinity Fabric",

@@ -93,7 +93,7 @@ func aftermaths() map[string]aftermath {
 		"a NIC's slot at x8":                         reboot,
 		"a NIC's slot at Gen4":                       reboot,
 		"a GPU's slot at x8":                         reboot,
-		"a GPU's riser at x4":                        reboot,
+		"a busy GPU's riser at x4":                   reboot,
 		"an idle GPU's link at Gen1":                 reboot,
 		"the slot of a virtual function's NIC at x8": reboot,
 	}
