@@ -92,18 +92,23 @@ func (d GPUDirect) allEvidence() (all []record.Evidence) {
 	return all
 }
 
+// mayUseDMABuf reports whether nothing has tried dma-buf, not even NCCL.
+func (d GPUDirect) mayUseDMABuf() bool {
+	return d.DMABuf == nil && len(d.Disabled) == 0 && !d.Staged && d.NCCL == ""
+}
+
 // judgeSigns judges by the modules and NCCL's log, for want of an attempt to register GPU memory.
 func (d GPUDirect) judgeSigns(f *record.Finding) {
 	off := len(d.Disabled) > 0
 	moduleInDoubt := is(d.Module, false) || is(d.Registered, false)
-	mayUseDMABuf := d.DMABuf == nil && !off && !d.Staged && d.NCCL == "" // nothing has tried it
+	lacksModule := is(d.Module, false) && !is(d.Registered, true)
 	switch {
 	case d.Used && !off:
 		f.Verdict, f.Got = record.Pass, "in use (GDRDMA)"
-	case is(d.Module, false) && !is(d.Registered, true) && mayUseDMABuf:
+	case lacksModule && d.mayUseDMABuf():
 		f.Got = "not tested: no peer memory module is loaded, but dma-buf needs none"
 		f.Remedy = "run busbw check on the node while a port is active, which tries to register GPU memory"
-	case is(d.Module, false) && !is(d.Registered, true) && !is(d.DMABuf, true):
+	case lacksModule && !is(d.DMABuf, true):
 		f.Verdict = record.Fail
 		f.Got = "module missing: neither nvidia_peermem nor nv_peer_mem is loaded; RDMA may still work through host memory"
 		f.Remedy = loadPeermem
@@ -114,7 +119,7 @@ func (d GPUDirect) judgeSigns(f *record.Finding) {
 		f.Verdict, f.Got = record.Fail, "module loaded but not registered with the RDMA core, although lsmod lists it"
 		f.Remedy = "load the module after the RDMA drivers that it was built against (reinstall the GPU driver after OFED), " +
 			"or use dma-buf; tests that use dma-buf may already work"
-		if is(d.DMABuf, true) || mayUseDMABuf {
+		if is(d.DMABuf, true) || d.mayUseDMABuf() {
 			f.Verdict = record.Warn
 		}
 	case d.Staged && !off && !moduleInDoubt:
