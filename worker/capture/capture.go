@@ -340,9 +340,20 @@ func expandJSON(text string) string {
 	return ib.ExpandMlxlinkJSON(nvidia.ExpandDiagJSON(ib.ExpandRDMALinkJSON(text)))
 }
 
-// ByNode splits a text by its headings or line prefixes and yields each node's name and text. The name is "" for text
-// that belongs to no named node.
-func ByNode(text string) iter.Seq2[string, string] { return section.ByNode(text) }
+// ByNode splits a text for the cable map, and yields each name with its text. The name is "" for text that has none.
+// A heading of one word counts as a name here, because that of a switch often has no digit: "=== leaf-east ===".
+func ByNode(text string) iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		for _, s := range section.Split(text) {
+			if s.Node == "" && !strings.Contains(s.Title, " ") {
+				s.Node = s.Title
+			}
+			if !s.Unlabelled && !yield(s.Node, s.Text()) {
+				return
+			}
+		}
+	}
+}
 
 // SplitFileName returns the node and the device in a name such as "gpu1-mlxlink-mlx5_0".
 func SplitFileName(name string) (node, device string) { return section.SplitFileName(name) }

@@ -239,7 +239,11 @@ func readTopologyFile(name, fileNode string, in io.Reader) (all []record.Topolog
 	if strings.TrimSpace(string(text)) == "" {
 		return nil, fmt.Errorf("%s: %w", name, textio.ErrEmpty)
 	}
-	for node, part := range ByNode(string(text)) {
+	for _, s := range section.Split(string(text)) {
+		if s.Unlabelled {
+			continue
+		}
+		node, part := s.Node, s.Text()
 		dumps := topo.ParseDumps(cmp.Or(node, fileNode), part)
 		for i, d := range dumps {
 			if len(dumps) > 1 {

@@ -118,6 +118,16 @@ func TestOnlyAHostNameInAHeadingIsANode(t *testing.T) {
 	}
 }
 
+func TestHeadingNamesASwitch(t *testing.T) {
+	var names []string
+	for name := range ByNode("=== leaf-east ===\na\n=== What we saw ===\nb\n=== leaf2 ===\nc\n") {
+		names = append(names, name)
+	}
+	if want := []string{"", "leaf-east", "", "leaf2"}; !slices.Equal(names, want) {
+		t.Errorf("got %q, want %q", names, want)
+	}
+}
+
 func TestWhatDividesAText(t *testing.T) {
 	const (
 		date   = "Tue Dec  1 10:00:00 UTC 2026"

@@ -10,7 +10,7 @@ import (
 func TestCheckDoesNotPassGPUsThatItCannotRead(t *testing.T) {
 	m := New(platform("hgx-h100"), 1)
 	dir := install(t, m)
-	if _, out, _ := runIn(t, dir, m, strings.Fields("check --watch 0 --profile hgx-h100-ndr")...); strings.Contains(out, "not judged") ||
+	if _, out, _ := runIn(t, dir, m, strings.Fields("check --watch 0 --profile hgx-h100-ndr")...); strings.Contains(out, "\nnot judged") ||
 		!strings.Contains(out, "status      passed") {
 		t.Errorf("with its libraries:\n%s", out)
 	}

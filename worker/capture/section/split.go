@@ -1,7 +1,6 @@
 package section
 
 import (
-	"iter"
 	"slices"
 
 	"busbw/reports/lineprefix"
@@ -22,18 +21,6 @@ func Split(text string) []Section {
 		}
 	}
 	return expandNodeSets(assignHosts(chapters))
-}
-
-// ByNode splits a text by its headings or line prefixes and yields each node's name and text. The name is "" for
-// text that belongs to no named node.
-func ByNode(text string) iter.Seq2[string, string] {
-	return func(yield func(string, string) bool) {
-		for _, s := range Split(text) {
-			if !s.Unlabelled && !yield(s.Node, s.Text()) {
-				return
-			}
-		}
-	}
 }
 
 // SplitExpanded is like Split, but applies expand to each section. That handles JSON which could not be parsed while its
