@@ -31,7 +31,7 @@ func TestHardware(t *testing.T) {
 		fmt.Printf("no GPU to test: %v\n0 run\n", err)
 		return
 	}
-	n := realDevices(t, os.Stdout, 64<<20, 256<<20)
+	n := runSuite(t, os.Stdout, 64<<20, 256<<20)
 	for _, how := range []string{"through locked host memory", "over TCP between processes of four"} {
 		// TestStagedConformance runs this on the fake.
 		passed := t.Run(how, func(t *testing.T) { stagedKit(strings.HasPrefix(how, "over"), 1).Apart(t) })
@@ -50,13 +50,13 @@ func TestHardwareSuite(t *testing.T) {
 		return
 	}
 	var out bytes.Buffer
-	if n := realDevices(t, &out, 100_000); n < 8 || bytes.Count(out.Bytes(), []byte("\n")) != n+2 {
+	if n := runSuite(t, &out, 100_000); n < 8 || bytes.Count(out.Bytes(), []byte("\n")) != n+2 {
 		t.Errorf("%d run:\n%s", n, out.String())
 	}
 }
 
-// realDevices runs the suite at the given sizes, prints a table and returns its number of rows.
-func realDevices(t *testing.T, out io.Writer, sizes ...int64) (rows int) {
+// runSuite runs the suite at the given sizes, prints a table and returns its number of rows.
+func runSuite(t *testing.T, out io.Writer, sizes ...int64) (rows int) {
 	d := open(t)
 	all, err := d.Devices()
 	ok(t, err)
