@@ -9,7 +9,8 @@ import (
 	"busbw/reports/record"
 )
 
-const rackLimits = `  - {test: all_gather, scope: global, engine: nccl, nodes: 2, per_rank: true, at_least: 0.0000001, unit: GB/s, source: a test}
+const rackLimits = `  - {test: all_gather, scope: global, engine: nccl, nodes: 2, per_rank: true,
+     at_least: 0.0000001, unit: GB/s, source: 'this test'}
 `
 
 // Trays pass if their NCCL can use the ports, and fail if it would use sockets. What is stored has the same verdict.
@@ -27,7 +28,8 @@ func TestAcceptTestsTheNetworkOfARack(t *testing.T) {
 			if err := os.WriteFile(dir+"/own.yaml", []byte("name: own\n"+testLimits+rackLimits), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			a := runAccept(t, dir, append(strings.Fields("--nodes 2 --engine nccl --profile ./own.yaml --time 2ms --bytes 64K --watch 10ms"), join...))
+			flags := strings.Fields("--nodes 2 --engine nccl --profile ./own.yaml --time 2ms --bytes 64K --watch 10ms")
+			a := runAccept(t, dir, append(flags, join...))
 			onSockets := 0
 			for _, f := range a.findings {
 				if f.ID == findingid.NCCLNetwork && f.Verdict == record.Fail {
