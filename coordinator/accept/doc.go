@@ -10,6 +10,7 @@
 //	peers.go             nodes and blocks against each other; peers_nvls.go finds a node that may lack NVLS
 //	devices.go           ports and GPUs within a node; gpu_copies.go finds the GPU behind slow copies
 //	gpudirect.go         GPU memory against host memory
+//	network.go           NCCL over the network of a rack
 //	burn.go              the GPUs in the soak
 //	wrongdata.go         wrong results
 //

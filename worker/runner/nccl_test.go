@@ -75,7 +75,7 @@ func TestEffectiveSettingsOfNCCL(t *testing.T) {
 		t.Fatalf("%d results, want 4", len(results))
 	}
 	for _, r := range results {
-		if r.Effective["nccl network"] != "Socket" || !strings.Contains(r.Effective["nccl channels"], "P2P/direct × ") ||
+		if r.Effective["nccl network"] != "Socket" || !strings.Contains(r.Effective["nccl channels"], "P2P/CUMEM × ") ||
 			r.Effective["nccl version"] != "2.23.4" {
 			t.Errorf("took effect: %v", r.Effective)
 		}
