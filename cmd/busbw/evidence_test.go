@@ -141,6 +141,9 @@ func healthyInputs() []healthyInput {
 		{"gate", writeLaunches, []string{"compare other in --fail-if slower=5%"},
 			map[string]loss{"cut": cutRecords("INCOMPLETE"),
 				"a size is dropped": dropRecords("16 MiB", func(r record.Result) bool { return r.Bytes > 4<<20 })}},
+		{"saved output", writeSavedOutput, []string{"check --from in", "check --from in --network 1x400"}, map[string]loss{
+			"a node has no ports": replaceFile("in/gpu3.txt", gpuList, "gpu3"), "a node is emptied": replaceFile("in/gpu3.txt", "", "gpu3")}},
+		{"log of a job", writeJobLog, []string{"check --from in"}, map[string]loss{"cut": cutJobLog}},
 		{"map", writeFabric, []string{"map --from in,other"}, map[string]loss{"a file is emptied": replaceFile("other", "timeout", "other")}},
 	}
 }
@@ -253,6 +256,42 @@ func nodeLog(host string, gpus, lastGiB int) string {
 func writeNodeLogs(t *testing.T, dir string) {
 	clitest.WriteFile(t, filepath.Join(dir, "in"), nodeLog("a", 8, 4))
 	clitest.WriteFile(t, filepath.Join(dir, "other"), nodeLog("b", 8, 4))
+}
+
+const (
+	gpuList = "$ nvidia-smi -L\nGPU 0: NVIDIA H100 80GB HBM3 (UUID: GPU-00000000-0000-0000-0000-000000000001)\n"
+	ibstat  = "$ ibstat\nCA 'mlx5_0'\n\tCA type: MT4129\n\tNumber of ports: 1\n\tPort 1:\n\t\tState: Active\n\t\tPhysical state: LinkUp\n" +
+		"\t\tRate: 400\n\t\tBase lid: 5\n\t\tSM lid: 1\n\t\tLink layer: InfiniBand"
+)
+
+func writeSavedOutput(t *testing.T, dir string) {
+	for node := range 4 {
+		clitest.WriteFile(t, filepath.Join(dir, "in", fmt.Sprintf("gpu%d.txt", node)), gpuList+ibstat)
+	}
+}
+
+// jobLog returns what NCCL logs on two nodes, up to the end of its initialization.
+func jobLog() (lines []string) {
+	for _, message := range []string{
+		"Bootstrap : Using eth0:10.0.0.%[1]d<0>", "NET/IB : Using [0]mlx5_0:1/IB [RO]; OOB eth0:10.0.0.%[1]d<0>",
+		"comm 0x1 rank %[1]d nranks 2 cudaDev 0 nvmlDev 0 busId 18000 commId 0x2 - Init START",
+		"comm 0x1 rank %[1]d nranks 2 cudaDev 0 nvmlDev 0 busId 18000 commId 0x2 - Init COMPLETE",
+	} {
+		for node := range 2 {
+			lines = append(lines, fmt.Sprintf("gpu%[1]d:7:8 [0] NCCL INFO "+message, node))
+		}
+	}
+	return lines
+}
+
+func writeJobLog(t *testing.T, dir string) {
+	clitest.WriteFile(t, filepath.Join(dir, "in"), strings.Join(jobLog(), "\n"))
+}
+
+func cutJobLog(t *testing.T, rng *rand.Rand, dir string) string {
+	lines := jobLog()
+	clitest.WriteFile(t, filepath.Join(dir, "in"), strings.Join(lines[:len(lines)-1-rng.IntN(4)], "\n"))
+	return "not judged.*gpu1"
 }
 
 func writeFabric(t *testing.T, dir string) {
