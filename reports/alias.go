@@ -270,7 +270,7 @@ type (
 	PairTable   = conclusion.PairTable
 )
 
-// Conclude calls [conclusion.FromResults].
+// Conclude calls [conclusion.FromResults]. The results may be a selection, so unlike busbw report it does not require all of a run.
 func Conclude(results []Result) Conclusion { return conclusion.FromResults(results) }
 
 // Trouble calls [conclusion.Trouble].

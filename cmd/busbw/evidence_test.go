@@ -139,9 +139,10 @@ func healthyInputs() []healthyInput {
 		{"acceptance", storedBy(simulateAcceptance), []string{"report in/results.jsonl.zst", "report in"},
 			map[string]loss{"no verdict": removeFile("in/report.json", "report.json")}},
 		{"gate", writeLaunches, []string{"compare other in --fail-if slower=5%"},
-			map[string]loss{"cut": cutRecords("INCOMPLETE"),
+			map[string]loss{"cut": cutRecords("incomplete"),
 				"a size is dropped": dropRecords("16 MiB", func(r record.Result) bool { return r.Bytes > 4<<20 })}},
-		{"saved output", writeSavedOutput, []string{"check --from in", "check --from in --network 1x400"}, map[string]loss{
+		{"sweep", writeSweep, []string{"results show ./in", "report in"}, map[string]loss{"a variant is lost": loseVariant}},
+		{"saved output", writeSavedOutput, []string{"check --from in"}, map[string]loss{
 			"a node has no ports": replaceFile("in/gpu3.txt", gpuList, "gpu3"), "a node is emptied": replaceFile("in/gpu3.txt", "", "gpu3")}},
 		{"log of a job", writeJobLog, []string{"check --from in"}, map[string]loss{"cut": cutJobLog}},
 		{"map", writeFabric, []string{"map --from in,other"}, map[string]loss{"a file is emptied": replaceFile("other", "timeout", "other")}},
@@ -220,6 +221,16 @@ func writeLaunches(t *testing.T, dir string) {
 			t.Fatalf("%v\n%s", err, out)
 		}
 	}
+}
+
+func writeSweep(t *testing.T, dir string) { sweepWith(nil)(t, filepath.Join(dir, "in")) }
+
+func loseVariant(t *testing.T, rng *rand.Rand, dir string) string {
+	files, err := store.ReadDirectory(filepath.Join(dir, "in"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return removeFile(files.Results[rng.IntN(len(files.Results))], "INCOMPLETE")(t, rng, "")
 }
 
 func writeLinkTests(t *testing.T, dir string) { linkWith(1, nil)(t, filepath.Join(dir, "in")) }

@@ -48,7 +48,8 @@ Latency is half the round trip, or the full round trip for a read.
 Every member needs an active RDMA port; there is no fallback to TCP. One-letter flags are those of
 perftest. NCCL_IB_* variables apply as in busbw run.
 
-Exit status: 0 success, 1 error or --min without a bandwidth test, 2 usage error, 3 --min was missed.`,
+Exit status: 0 success; 1 error, or --min without a bandwidth test; 2 usage error;
+3 --min was missed.`,
 		Example: `  busbw link --join 10.0.0.1 --secret-file key gpu1 gpu2
   busbw link --join 10.0.0.1 --secret-file key -a --test write_bw,read_bw -q 4
   busbw link --join 10.0.0.1 --secret-file key --test write_lat -s 8 -D 60s

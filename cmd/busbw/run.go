@@ -94,8 +94,8 @@ the run's header shows which, and why. Without --join, the nodes are processes o
 
 NCCL variables such as NCCL_ALGO and NCCL_IB_HCA apply: see busbw help nccl-variables.
 
-Exit status: 0 success, 1 error, 2 usage error, 3 validation failed, --min or a limit of --profile
-was missed, or with --soak something got slower or failed.`
+Exit status: 0 success; 1 error, or --min matches no result; 2 usage error; 3 validation failed,
+--min or a limit of --profile was missed, or with --soak something got slower or failed.`
 }
 
 // resolve completes the flags from the environment, validates them and builds the request.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
+	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -204,6 +206,10 @@ func (f *topoFlags) queryCluster(ctx context.Context, errs io.Writer) (r topoRep
 	for _, m := range c.Members() {
 		if m.Role == cluster.RoleWorker && m.State == cluster.StateAlive && m.Problem != "" {
 			r.Unreachable = append(r.Unreachable, fmt.Sprintf("node %s cannot be used: %s", m, m.Problem))
+		}
+		isReplaced := slices.ContainsFunc(ws, func(w cluster.Member) bool { return w.Host == m.Host })
+		if m.Role == cluster.RoleWorker && m.State == cluster.StateDead && !isReplaced {
+			fmt.Fprintf(errs, "busbw: %s: node %s, whose worker is dead\n", conclusion.UnjudgedLabel, m)
 		}
 	}
 	if ctx.Err() != nil {

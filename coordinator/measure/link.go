@@ -69,14 +69,16 @@ func Link(ctx context.Context, s Setup, o LinkOptions) (out Outcome, err error) 
 }
 
 func (f LinkOptions) measure(ctx context.Context, links *bench.LinkTester, file *resultFile) (all []record.Result, err error) {
-	for _, round := range bench.NeighbourRounds(len(links.Nodes)) {
+	rounds := bench.NeighbourRounds(len(links.Nodes))
+	planned := len(slices.Concat(rounds...)) * len(f.Tests)
+	for _, round := range rounds {
 		if err := links.Connect(ctx, round); err != nil {
 			return all, err
 		}
 		for _, t := range f.Tests {
 			got, err := links.Measure(ctx, t)
 			for _, r := range got {
-				r.Minimum = f.MinGBps
+				r.Minimum, r.Planned = f.MinGBps, planned
 				all = append(all, r)
 				f.Row(r)
 				if err := file.write(r); err != nil {

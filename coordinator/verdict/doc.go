@@ -1,9 +1,10 @@
 // Package verdict decides how a command ends. It combines the judgements of the packages below it into one
 // [conclusion.Conclusion], from which the exit status, the closing lines, JUnit and the metrics all follow.
-// A command and a later report on its file call the same functions here, so they agree.
+// A command and a later report on its file call the same functions here, so they agree. Only busbw pairs stores its
+// profile; the report on another command needs --profile again.
 //
 // The order of the rules matters, because the first failure stays the headline: wrong data and failed tests, then --min,
-// the profile, changes over time, and checks. An incomplete run never passes.
+// the profile, changes over time, and checks. An incomplete run never passes, and a pass names what it does not cover.
 //
 // This package is not API.
 package verdict

@@ -212,7 +212,7 @@ func (e *Ends) Gaps(results []record.Result) (gaps []string) {
 		gaps = append(gaps, "the rest of "+tests(n)+" without a summary (truncated or still running)")
 	}
 	if n := max(e.partial, len(sparse)); n > 0 {
-		gaps = append(gaps, "some sizes of "+tests(n)+" with rows missing")
+		gaps = append(gaps, "some of the sizes that "+tests(n)+" planned (rows missing)")
 	}
 	if e.unread > 0 {
 		gaps = append(gaps, "the sizes of "+tests(e.unread)+" without a readable row")
