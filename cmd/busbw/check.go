@@ -68,8 +68,8 @@ of its own) or unverified. --format status prints a line "STATUS NAME REASON" fo
            and files of /sys and /proc preceded by their names
 
 The outputs of several nodes are also compared with each other. Provide one file or directory per
-node, or one text as written by ansible, pdsh, srun -l, salt, kubectl or a shell. In any other text, a
-line "==> NAME <==" begins the output of a node.`,
+node, or one text as written by ansible, pdsh, srun -l, salt, kubectl or a shell. In any other text,
+a line "==> NAME <==" begins the output of a node.`,
 		Example: `  busbw check
   busbw check --all --watch 10s                # every finding; counters over ten seconds
   busbw check --root /mnt/node7 --format json  # a copy of /sys, /proc and /etc of another machine
