@@ -321,7 +321,8 @@ func (s *resultTable) comparisonTable() *pageTable {
 	if !s.isComparison() {
 		return nil
 	}
-	t := &pageTable{Name: "Scopes compared", Caption: "Algorithm, time, busbw in GB/s and share of the hardware limit", Heads: []string{"Size"}}
+	t := &pageTable{Name: "Scopes compared", Caption: "Algorithm, time, busbw in GB/s and share of the hardware limit",
+		Heads: []string{"Size"}}
 	all := s.byAlgorithm()
 	if len(all) > 1 {
 		t.Heads = append(t.Heads, all.heading())
