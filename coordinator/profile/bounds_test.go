@@ -65,6 +65,6 @@ func TestKnownLearnedProfile(t *testing.T) {
 	for _, l := range p.Limits {
 		got = append(got, l.Test, l.Link, l.Engine, l.AtLeast)
 	}
-	expectValues(t, "8 0 all_reduce nccl 191 nic loopback 22.9 nic loopback 46.5 host to device 52.2 pair verbs 38 pair both ways verbs 28.5",
+	expectValues(t, "8 0 all_reduce nccl 191 nic loopback 14.4 nic loopback 46.5 host to device 52.2 pair verbs 38 pair both ways verbs 28.5",
 		got...)
 }

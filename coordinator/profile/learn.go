@@ -32,7 +32,7 @@ func Learn(name string, results []record.Result, margin float64) (*Profile, []st
 	var warnings []string
 	add := func(l Limit, vs []float64, uncertainty float64) {
 		var warning string
-		l.AtLeast, warning = lowerBound(vs, uncertainty, margin)
+		l.AtLeast, warning = lowerBound(vs, uncertainty, max(margin, minMargin(l, results)))
 		if warning != "" {
 			warnings = append(warnings, l.Describe()+": "+warning)
 		}
@@ -61,6 +61,16 @@ func Learn(name string, results []record.Result, margin float64) (*Profile, []st
 			"pairs or accept on healthy nodes", ErrInvalid, name)
 	}
 	return p, warnings, p.validate()
+}
+
+// minMargin returns the margin that a learned limit needs whatever the noise of its samples, or 0. Healthy ports differ widely
+// in loopback in host memory, and a few samples do not show that. The limit in GPU memory then finds the slow ones.
+func minMargin(l Limit, results []record.Result) float64 {
+	isGPULoopback := func(r record.Result) bool { return r.Op == record.NICLoopback && r.InGPU() && DeviceGBps(&r) > 0 }
+	if l.Test == LoopbackTest && l.Memory == record.MemoryHost && slices.ContainsFunc(results, isGPULoopback) {
+		return straggler.HostLoopback.Margin()
+	}
+	return 0
 }
 
 // isLearnable reports whether a result is a valid collective, measured as an acceptance measures it.

@@ -3,6 +3,7 @@ package profile
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -29,6 +30,36 @@ func TestLearnDevices(t *testing.T) {
 			t.Errorf("two limits: %s", l.Describe())
 		}
 		seen[l.Describe()] = true
+	}
+}
+
+// A learned profile must not fail the healthy ports that the comparison with their peers passes.
+func TestLearnedLimitOfLoopbackInHostMemory(t *testing.T) {
+	inHost, inGPU := loopbackResult("a", "mlx5_0:1", "host", 8*20.1, 0), loopbackResult("a", "mlx5_0:1", "cuda", 8*40.1, 0)
+	failedInGPU := inGPU
+	failedInGPU.Error = "cannot register"
+	for _, c := range []struct {
+		name    string
+		results []record.Result
+		want    map[string]float64 // GB/s, by test and memory
+	}{
+		{"also in GPU memory", []record.Result{inHost, inGPU}, map[string]float64{"nic loopback/host": 12, "nic loopback/device": 38}},
+		{"no GPUs", []record.Result{inHost}, map[string]float64{"nic loopback/host": 19}},
+		{"no rate in GPU memory", []record.Result{inHost, failedInGPU}, map[string]float64{"nic loopback/host": 19}},
+		{"only copies in GPU memory", []record.Result{inHost, hostToDeviceResult("a", 0, 50.1)},
+			map[string]float64{"nic loopback/host": 19, "host to device/device": 47.5}},
+	} {
+		p, _, err := Learn("x", c.results, DefaultMargin)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := map[string]float64{}
+		for _, l := range p.Limits {
+			got[l.Test+"/"+l.Memory] = l.AtLeast
+		}
+		if !maps.Equal(got, c.want) {
+			t.Errorf("%s: limits %v, want %v", c.name, got, c.want)
+		}
 	}
 }
 
@@ -106,7 +137,7 @@ func TestSlowestTypeOfDeviceSetsTheLearnedLimit(t *testing.T) {
 	results[6].Op = record.DeviceToHost
 	p, _, _ := Learn("p", results, DefaultMargin)
 	expectThat(t, "once for each test and memory",
-		"[nic loopback/host:19.9 host to device/host:19.9 nic loopback/device:19.9 device to host/host:29.4]", limitValues(p))
+		"[nic loopback/host:12.5 host to device/host:19.9 nic loopback/device:19.9 device to host/host:29.4]", limitValues(p))
 }
 
 // Four ranks that reduce 2 GB have a busbw of 3 GB/s divided by the seconds. The interval of six times is their range.
