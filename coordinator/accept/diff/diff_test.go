@@ -123,6 +123,30 @@ func TestLosses(t *testing.T) {
 			a.measure(1, 400)
 			b.list("x", small, 300)
 		}, small, -0.25, 3, true},
+		"one node fewer": {func(a, b *Side) {
+			a.list("x", "all_gather 8 GiB, 8 nodes, network", 400)
+			b.list("y", "all_gather 8 GiB, 7 nodes, network", 300)
+		}, "all_gather 8 GiB, 8 → 7 nodes, network", -0.25, 3, false},
+		"more nodes": {func(a, b *Side) {
+			a.list("x", "all_gather 8 GiB, 480 nodes", 400)
+			b.list("x", "all_gather 8 GiB, 500 nodes", 300)
+		}, "all_gather 8 GiB, 480 → 500 nodes", -0.25, 3, false},
+		"far fewer nodes": {func(a, b *Side) {
+			a.list("x", "all_gather 8 GiB, 7 nodes", 400)
+			b.list("x", "all_gather 8 GiB, 6 nodes", 300)
+		}, "port", 0, 4, true},
+		"one node fewer, over another link": {func(a, b *Side) {
+			a.list("x", "all_gather 8 GiB, 18 nodes", 700)
+			b.list("x", "all_gather 8 GiB, 17 nodes, network", 190)
+		}, "port", 0, 4, true},
+		"two racks of one side": {func(a, _ *Side) {
+			a.list("x", "all_gather 8 GiB, 18 nodes", 400)
+			a.list("x", "all_gather 8 GiB, 17 nodes", 300)
+		}, "port", 0, 4, true},
+		"one node fewer, on neither screen": {func(a, b *Side) {
+			a.measure(8, 400).Nodes = 16
+			b.measure(8, 360).Nodes = 15
+		}, "all_reduce 8 GiB, 16 → 15 nodes", -0.1, 3, false},
 		"on neither screen": {func(a, b *Side) {
 			a.measure(8, 400)
 			b.measure(8, 360)

@@ -85,7 +85,8 @@ func (c *Comparison) compareResults() {
 			c.rows = append(c.rows, median)
 		}
 	}
-	c.addUnlistedLoss(all)
+	c.rows = joinNodeCounts(c.rows)
+	c.addUnlistedLoss(joinNodeCounts(all))
 }
 
 // complete takes a value that a screen lacks from the results, if that side has no table, or lists the same limit at another
