@@ -93,6 +93,7 @@ func TestGateOnLogs(t *testing.T) {
 	}
 	both := func(a, b edit) edit { return func(launch int, n *ncclTest) { a(launch, n); b(launch, n) } }
 	then := func(text string) edit { return func(_ int, n *ncclTest) { n.after = text } }
+	crashes := both(stop, then(crash))
 	via := func(channel string) edit { return func(_ int, n *ncclTest) { n.channel = channel } }
 	smaller := func(_ int, n *ncclTest) { n.max = 1 << 20 }
 	reduced := func(_ int, n *ncclTest) { n.keep = upToSize(1 << 20) }
@@ -116,7 +117,7 @@ func TestGateOnLogs(t *testing.T) {
 	}{
 		{"whole logs", same, same, exitOK, ""},
 		{"slower", same, func(_ int, n *ncclTest) { n.slowdown = 1.1 }, exitFound, ""},
-		{"a crash", same, both(stop, then(crash)), exitFound, lost},
+		{"a crash", same, crashes, exitFound, lost},
 		{"a cut", same, stop, exitFound, lost},
 		{"a cut without a banner", same, both(stop, func(_ int, n *ncclTest) { n.bare = true }), exitFound, lost},
 		{"too little memory", same, reduced, exitFound, "10 cases that new lost"},
@@ -124,6 +125,20 @@ func TestGateOnLogs(t *testing.T) {
 		{"no row at all", same, hang, exitFound, ""},
 		{"one launch without a row", in(1, hang), in(1, hang), exitOK, ""},
 		{"one launch is cut", same, in(1, stop), exitOK, ""},
+		{"one launch crashes", same, in(1, crashes), exitFound, ""},
+		{"one launch crashes before its first row", same, in(1, hang), exitFound, ""},
+		{"one launch crashes, and then hangs", same, in(1, both(stop, then(crash+timeLimit))), exitFound, ""},
+		{"one launch is killed", same, in(1, both(stop, then("srun: error: gpu01: task 1: Killed\n"))), exitFound, ""},
+		{"one launch runs out of time", same, in(1, both(stop, then(timeLimit))), exitOK, ""},
+		{"which its other ranks report", same, in(1, both(stop, then(timeLimit+crash))), exitOK, ""},
+		{"a crash follows the time limit of another launch", same,
+			both(in(2, crashes), in(1, then(timeLimit))), exitFound, ""},
+		{"only the baseline crashes", in(1, crashes), same, exitOK, ""},
+		{"the baseline crashes alike", in(1, crashes), in(2, crashes), exitOK, ""},
+		{"the baseline is only cut", in(1, stop), in(1, crashes), exitFound, ""},
+		{"the baseline crashes in another operation", both(second(same), in(1, second(crashes))),
+			both(second(same), in(1, crashes)), exitFound, ""},
+		{"the baseline crashes far less often", in(1, crashes), in(7, crashes), exitFound, "12 cases with too few launches"},
 		{"seven launches are cut", same, in(7, stop), exitFail, "12 cases with too few launches to test new"},
 		{"a smaller -e", same, smaller, exitOK, "10 cases that new did not run"},
 		{"a smaller -e, without summaries", same, both(smaller, noSummary), exitOK, "10 cases that new did not run"},
@@ -193,6 +208,21 @@ func TestGateOnResultsFiles(t *testing.T) {
 	expectGate(t, "missing results", exitFound, "1 case that short lost", old, write("short", 24, smaller))
 	expectGate(t, "a variant with nothing in common", exitFail, "2 cases that reduce did not run", old, "whole.jsonl",
 		write("reduce", 16, func(r *record.Result) { r.Op = "reduce" }))
+	crashed := write("crashed", 16, func(r *record.Result) {
+		if r.Launch == 3 && r.Bytes > 4096 {
+			r.Seconds, r.Link, r.Error = nil, "", "gpu01: unhandled system error"
+		}
+	})
+	expectGate(t, "one launch crashes", exitFound, "", old, crashed)
+	expectGate(t, "only the baseline crashes", exitOK, "", crashed, old)
+	if _, conclusion := gateOf(t, "", old, crashed); !strings.Contains(conclusion, "crashed in 1 of 8 launches") {
+		t.Errorf("a crash, without the gate: %s", conclusion)
+	}
+	var screen strings.Builder
+	if err := (&compareFlags{margin: "2%", format: "table"}).run(&screen, &screen, []string{old, crashed}); err != nil ||
+		strings.Contains(screen.String(), "differs: link") {
+		t.Errorf("a launch that crashed has no link: %v\n%s", err, &screen)
+	}
 	tcp := write("tcp", 16, func(r *record.Result) {
 		if r.Launch == 0 {
 			r.Link = record.LinkTCP

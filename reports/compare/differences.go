@@ -39,9 +39,10 @@ const (
 	libraryDimension  = "library" // the setting that names NCCL's file
 )
 
-// lacks reports whether a dimension does not apply to r.
+// lacks reports whether a dimension does not apply to r, or r failed before it was known.
 func lacks(r *record.Result, d string) bool {
-	return (d == scheduleDimension || d == layoutDimension) && dimension(r, d) == ""
+	neverRan := r.Error != "" && slices.Contains(derivedDimensions, d)
+	return (d == scheduleDimension || d == layoutDimension || neverRan) && dimension(r, d) == ""
 }
 
 // heading is the Config key for a title written above a log. It is a name, not a setting.

@@ -21,6 +21,7 @@ type gap struct {
 	// The next two name what it planned, and neither it nor the other side measured.
 	aborted []string // because of a crash or a cut
 	omitted []string // although it finished, as when the largest sizes do not fit into memory
+	crashes string   // see newCrashesText
 	end     string   // how it ended early, to follow its name
 }
 
@@ -127,8 +128,11 @@ func findGaps(sides []Side, cases map[string][][]record.Result, order, apart []s
 		} else {
 			g.aborted = nil // the lost cases name the same tests
 		}
+		if side > 0 {
+			g.crashes = newCrashesText(sides[0].Results, sides[side].Results, v.ops)
+		}
 		if side > 0 || g.lost != nil { // a directory of earlier results may hold a run that was interrupted long ago
-			g.end = v.end
+			g.end = cmp.Or(g.crashes, v.end)
 		}
 	}
 	return gaps

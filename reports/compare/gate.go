@@ -22,7 +22,7 @@ func (c *Comparison) Judged() (n int) {
 
 // Regressions describes the cells that take significantly longer than the baseline, by at least the fraction by, or
 // that lack a valid measurement where the baseline has one. It also describes what a variant planned, or lost to a crash
-// or a cut. A case that a variant never asked for is no regression.
+// or a cut, and crashes that the baseline does not share. A case that a variant never asked for is no regression.
 func (c *Comparison) Regressions(by float64) (found []string) {
 	for i := range c.Rows {
 		r := &c.Rows[i]
@@ -44,6 +44,9 @@ func (c *Comparison) Regressions(by float64) (found []string) {
 		}
 		if g.aborted != nil {
 			found = append(found, c.label(side)+" has no result for "+textfmt.Some(g.aborted)+", which it planned")
+		}
+		if g.crashes != "" {
+			found = append(found, c.label(side)+" "+g.crashes)
 		}
 	}
 	return found

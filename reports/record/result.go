@@ -236,6 +236,8 @@ type Stated struct {
 	Failure string `json:"failure,omitempty"`
 	// Cut is true if the test printed no summary: it failed, was stopped, or its log is truncated.
 	Cut bool `json:"cut,omitempty"`
+	// Crash is the error that cut the test. A scheduler's time limit or cancellation is none.
+	Crash string `json:"crash,omitempty"`
 	// The sizes that the test planned, as -b, -e, -i and -f of nccl-tests. They are present only if it is cut or lacks some.
 	MinBytes   int64 `json:"min_bytes,omitempty"`
 	MaxBytes   int64 `json:"max_bytes,omitempty"`

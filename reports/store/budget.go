@@ -135,7 +135,7 @@ func memorySize(r *record.Result) int {
 		}
 	}
 	if r.Stated != nil {
-		n += int(unsafe.Sizeof(*r.Stated)) + len(r.Stated.Time) + len(r.Stated.Failure)
+		n += int(unsafe.Sizeof(*r.Stated)) + len(r.Stated.Time) + len(r.Stated.Failure) + len(r.Stated.Crash)
 	}
 	if i := r.Incident; i != nil {
 		n += int(unsafe.Sizeof(*i)) + len(i.Kind) + stringsSize(i.Nodes) + len(i.Verdict) + len(i.Remedy)

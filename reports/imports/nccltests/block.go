@@ -209,7 +209,7 @@ func (s *Reader) Finish() {
 	}
 	s.NCCL.EndJob()
 	if !s.Labelled { // with labels, another process's test may still be open
-		s.failures.first = ""
+		s.failures.first, s.failures.cancelled = "", false
 	}
 }
 

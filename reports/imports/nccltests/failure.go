@@ -75,6 +75,7 @@ type failures struct {
 	kinds        []failure
 	first        string    // the first message since the last test ended
 	fromLauncher bool      // first is the launcher's, so a message of the test replaces it
+	cancelled    bool      // Slurm stopped the current test before that had reported an error
 	messages     []failure // those of the test itself, in order
 
 	exit nccllog.Exit
@@ -121,6 +122,9 @@ func (s *Reader) parseFailure(t []byte) bool {
 func (f *failures) add(message failure, t []byte, who string) {
 	const maxWho = 16
 	message.text = strings.TrimSpace(string(t[:min(len(t), 300)]))
+	if (f.first == "" || f.fromLauncher) && nccllog.IsCancellation(message.text) {
+		f.cancelled = true
+	}
 	if message.kind != failRegistration && (f.first == "" || f.fromLauncher && message.kind != failLauncher) {
 		f.first, f.fromLauncher = message.text, message.kind == failLauncher
 	}

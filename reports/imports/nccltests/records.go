@@ -19,8 +19,9 @@ import (
 // testRun is a run while it is being worked out.
 type testRun struct {
 	parser.TestRun
-	opInferred   bool // Op follows from the numbers alone
-	unequalRanks int  // the ranks of all groups, if these differ in size
+	opInferred   bool   // Op follows from the numbers alone
+	unequalRanks int    // the ranks of all groups, if these differ in size
+	crash        string // see record.Stated
 }
 
 // emitRun emits one of the runs of a block and its records. beside is the number of runs in the block.
@@ -278,6 +279,9 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 		w.Fail(parser.Hang, hung, suspectNetwork)
 	default:
 		w.Fail(parser.Hang, hung, suspectP2P)
+	}
+	if (w.State == parser.NoSummary || w.State == parser.Failed) && !s.failures.cancelled {
+		w.crash = failure
 	}
 	if w.Rows > 0 && w.State == parser.NoSummary && failure != "" {
 		w.EndedBy = failure
