@@ -125,6 +125,7 @@ func TestCheckTakesTheOutcomeFromImport(t *testing.T) {
 		{[]string{"2I NET/IB : GPU Direct RDMA Disabled for HCA 0 'mlx5_0'", ready2, ready1}, "passed gpu01; failed gpu02",
 			findingid.GPUDirect, false},
 		{[]string{ready1, ready2, "Segmentation fault (core dumped)"}, neither, findingid.NCCLMessage, true},
+		{[]string{"1I comm 0x1 rank 0 nranks 2 - COMPLETE", "2I AllReduce: 8 Bytes -> Algo RING proto LL"}, both, "", false},
 		{[]string{ready1, ready2, "wandb: Connection refused"}, both, "", false},
 		{[]string{"[rank1]:[W901 10:00:00.1 socket.cpp:4] [c10d] The client socket has failed to connect (111 - Connection refused)",
 			"1I NCCL version 2.27.5", "2I NCCL version 2.27.5"}, neither, "", false},
@@ -230,6 +231,85 @@ func TestSavedOutputNamesWhatAProfileAskedFor(t *testing.T) {
 					t.Errorf("%v, %s: %s\n%s", flags, format, out, errs)
 				}
 			}
+		}
+	}
+}
+
+// Processes that share a log overwrite parts of each other's lines, and the remains touch the next host name.
+func TestDamagedHostNameIsNoNode(t *testing.T) {
+	healthy := strings.Repeat(jobLines("1I Trees", "2I Trees"), 10) + jobLines("1"+initComplete, "2"+initComplete)
+	for more, want := range map[string]string{
+		"proxy" + jobLines("1I Trees"):             "passed gpu01; passed gpu02",
+		"gpu" + jobLines("2"+initComplete):         "passed gpu01; passed gpu02",
+		jobLines("2I Trees")[3:]:                   "passed gpu01; passed gpu02",
+		"x" + jobLines("2I init.cc:1 -> 2"):        "passed gpu01; unverified gpu02",
+		"xgpu01:9:9 [0] NCCL INFO Trees\n":         "passed gpu01; passed gpu02; unverified xgpu01",
+		strings.Repeat("x"+jobLines("1I Tree"), 2): "passed gpu01; passed gpu02; unverified xgpu01",
+	} {
+		if got, _ := statusesOf(t, map[string]string{"job.log": healthy + more}); got != want {
+			t.Errorf("with %q: got %q, want %q", more, got, want)
+		}
+	}
+}
+
+func TestNoNodePassesBesideAFileWhoseFailureHasNoNode(t *testing.T) {
+	const (
+		timeout = "[rank1]:[E ProcessGroupNCCL.cpp:563] [Rank 1] Watchdog caught collective operation timeout: WorkNCCL(" +
+			"SeqNum=5, OpType=ALLREDUCE) ran for 600010 milliseconds before timing out.\n"
+		crash = "srun: error: gpu02: task 1: Segmentation fault (core dumped)\n"
+		wrong = "# nThread 1 nGpus 1 minBytes 8 maxBytes 8\n" + logRow + "# Out of bounds values : 2 FAILED\n"
+	)
+	cancelled, first, second := logCancelled+"TIME LIMIT ***\n", jobLines("1"+initComplete), jobLines("2"+initComplete)
+	for _, end := range []string{timeout, crash, cancelled, wrong} {
+		for _, c := range []struct {
+			files  map[string]string
+			passed string
+		}{
+			{map[string]string{"job.out": first + second, "job.err": end}, ""},
+			{map[string]string{"stdout": first + second, "stderr": end}, ""},
+			{map[string]string{"nccl.gpu01.7": first, "nccl.gpu02.7": second, "slurm-5.out": end}, ""},
+			{map[string]string{"a.out": first, "b.out": second, "b.err": end}, "a"},
+			{map[string]string{"slurm-4.out": first, "slurm-5.out": end}, "slurm-4"},
+			{map[string]string{"a.out": first, "b.out": second + end}, "a"},
+			{map[string]string{"n1": savedPort, "stdout": first, "stderr": end}, "n1"},
+		} {
+			statuses, _ := statusesOf(t, c.files)
+			var passed []string
+			for status := range strings.SplitSeq(statuses, "; ") {
+				if node, ok := strings.CutPrefix(status, "passed "); ok {
+					passed = append(passed, node)
+				}
+			}
+			if strings.Join(passed, " ") != c.passed {
+				t.Errorf("%v: got %q, want only %q to pass", c.files, statuses, c.passed)
+			}
+		}
+	}
+	for want, files := range map[string]map[string]string{
+		"failed dmesg; unverified n1; unverified n2": {"n1": savedPort, "n2": savedPort, "dmesg.txt": savedXid},
+		"passed job; passed n1":                      {"job": first, "n1": savedPort + "Segmentation fault (core dumped)\n"},
+		"passed job; unverified notes":               {"job": first, "notes": "Unable to init server: Connection refused\n"},
+	} {
+		if got, _ := statusesOf(t, files); got != want {
+			t.Errorf("%v: got %q, want %q", files, got, want)
+		}
+	}
+}
+
+func TestRepeatedOutputBelowAHeadingThatIsNoNode(t *testing.T) {
+	down := strings.NewReplacer("Active", "Down", "LinkUp", "Polling").Replace(savedPort)
+	working := strings.ReplaceAll(savedPort, "mlx5_0", "mlx5_1")
+	for text, want := range map[string]string{
+		"=== castor ===\n" + savedPort + "=== pollux ===\n" + down + working:   "failed -",
+		"=== before ===\n" + savedPort + "=== after ===\n" + down + working:    "failed -",
+		"=== n1 ===\n" + savedPort + "=== pollux ===\n" + savedPort + savedXid: "unverified n1",
+		"=== n1 ===\n" + savedPort + "=== after ===\n" + savedPort + savedXid:  "failed n1",
+		"=== n1 ===\n" + savedPort + "--- again ---\n" + savedPort + savedXid:  "failed n1",
+		"=== n1 ===\n" + savedPort + "=== errors ===\n" + savedXid:             "failed n1",
+		"=== n1 ===\n" + savedPort + "=== other ===\n" + working + savedXid:    "failed n1",
+	} {
+		if got, failed := statusesOf(t, map[string]string{"all": text}); got != want || !failed {
+			t.Errorf("got %q, failed %t, want %q for\n%s", got, failed, want, text)
 		}
 	}
 }

@@ -131,7 +131,8 @@ func ShowsProgress(line string) bool {
 	if level != levelInfo {
 		return false
 	}
-	for _, words := range [...]string{initComplete, "Connected all ", "Destroy COMPLETE", ": opCount "} {
+	const oldInitComplete = " - COMPLETE" // NCCL 2.3
+	for _, words := range [...]string{initComplete, oldInitComplete, "Connected all ", "Destroy COMPLETE", ": opCount ", " Bytes -> Algo "} {
 		if strings.Contains(string(message), words) {
 			return true
 		}

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -48,6 +49,7 @@ type Reading struct {
 	Warnings []string
 
 	progress []record.Finding // how far the job got on each node
+	failure  *record.Finding  // why the job failed, if it did; also set with ErrNothing
 	outputs  outputs
 }
 
@@ -91,6 +93,7 @@ func judgeText(text, device string, gbps float64) (Reading, error) {
 	got.Facts = collectFacts(all)
 	for _, job := range jobs {
 		got.Benchmark = got.Benchmark || job.HasTest
+		got.failure = cmp.Or(got.failure, job.Failure(len(got.outputs) > 0))
 	}
 	got.progress = logs.CheckNodes(jobs, got.Findings)
 	return got, nil

@@ -40,10 +40,12 @@ func CheckFiles(names []string, o CheckOptions) ([]record.Finding, error) {
 		return nil, fmt.Errorf("--from %w", err)
 	}
 	all := collection{facts: map[string]map[string]string{}, outputs: outputs{}}
+	jobs := newJobFiles()
 	recognized := false
 	var benchmarks []record.Finding
 	for i, node := range section.NodesOfFiles(files) {
 		got, err := readFile(files[i], o)
+		jobs.add(node, got)
 		switch {
 		case errors.Is(err, ErrNothing) && len(files) > len(names):
 			all.findings = append(all.findings, record.Finding{
@@ -66,6 +68,7 @@ func CheckFiles(names []string, o CheckOptions) ([]record.Finding, error) {
 		return nil, fmt.Errorf("%s: %w", strings.Join(names, ", "), ErrNothing)
 	}
 	logs.CausesFirst(all.findings)
+	all.findings = append(all.findings, jobs.brokenOff()...)
 	found := slices.Concat(logs.FollowLostPeers(all.findings, all.writers), judge.Modules(all.modules, o.Gbps), ib.CheckCounters(all.counters))
 	for _, fact := range slices.Sorted(maps.Keys(all.facts)) {
 		found = append(found, o.Compare(fact, all.facts[fact])...)
@@ -125,14 +128,17 @@ type collection struct {
 // nodeInFile separates the name of a file from that of a node in it.
 const nodeInFile = ": "
 
+// qualifiedName returns the name of a node in a file whose name stands for fileNode.
+func qualifiedName(fileNode, node string) string {
+	if node == fileNode {
+		return node
+	}
+	return strings.Trim(fileNode+nodeInFile+node, nodeInFile)
+}
+
 // add merges the reading of a file whose name stands for fileNode.
 func (c *collection) add(fileNode string, got Reading) {
-	qualify := func(node string) string {
-		if node == fileNode {
-			return node
-		}
-		return strings.Trim(fileNode+nodeInFile+node, nodeInFile)
-	}
+	qualify := func(node string) string { return qualifiedName(fileNode, node) }
 	for _, f := range slices.Concat(got.Findings, got.progress) {
 		f.Node = qualify(f.Node)
 		c.findings = append(c.findings, f)

@@ -108,7 +108,8 @@ func TestOnlyAHostNameInAHeadingIsANode(t *testing.T) {
 		"node gpu01": "gpu01", "Host: castor": "castor", "gpu01 (rack 3)": "gpu01", "node07": "node07",
 		"Devices": "-", "castor": "-", "Bad node": "-", "A": "-", "2. GPU status": "-", "nvcc -V": "-", "状态": "-", "before": "-",
 		"Step1": "-", "test-2": "-", "H100": "-", "GPU0": "-", "mlx5_0": "-", "ib0": "-", "RoCEv2": "-", "cuda-12.4": "-",
-		"Xorg.2.log": "-", "/var/log/Xorg.2.log": "-", "gpuBurn2": "-",
+		"Xorg.2.log": "-", "/var/log/Xorg.2.log": "-", "gpuBurn2": "-", "Rank0": "-", "Port1": "-", "Section2": "-", "job123": "-",
+		"iperf3": "-", "ubuntu22.04": "-",
 	} {
 		for _, form := range []string{"=== %s ===", "## %s", "*** %s ***", "--- %s ---"} {
 			if got := nodesOf(fmt.Sprintf(form, title) + activePort); got != want {

@@ -9,6 +9,9 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
+	"busbw/reports/textio"
+	"busbw/worker/capture/logs"
+	"busbw/worker/capture/section"
 )
 
 // This file has the findings that keep saved output from passing for what it does not show.
@@ -86,12 +89,15 @@ func (o outputs) missing(found []record.Finding) (out []record.Finding) {
 }
 
 // DoubtOthers returns findings that keep nodes from passing while a failure has no node. If that failure is in one of
-// several files, it concerns the nodes in that file.
+// several files, it concerns the nodes in that file. A file that is named only after a program may be of any node.
 func DoubtOthers(found []record.Finding) (out []record.Finding) {
 	failureOf, isSettled := map[string]record.Finding{}, map[string]bool{"": true}
 	for _, f := range slices.Backward(found) {
 		if f.Verdict == record.Fail {
 			failureOf[f.Node] = f
+			if section.IsProgram(f.Node) {
+				failureOf[""] = f
+			}
 		}
 		isSettled[f.Node] = isSettled[f.Node] || f.Verdict == record.Fail || f.Verdict == record.Unknown && f.ID == findingid.Launch
 	}
@@ -111,6 +117,62 @@ func DoubtOthers(found []record.Finding) (out []record.Finding) {
 	}
 	return out
 }
+
+// jobFiles relates the files with NCCL's log to those with only the job's end, such as its standard error.
+// A file is known by the node that its name stands for.
+type jobFiles struct {
+	hasLog   map[string]bool
+	started  map[string][]string       // the nodes that got through the initialization
+	failures map[string]record.Finding // of the files in which NCCL names no host
+}
+
+func newJobFiles() jobFiles {
+	return jobFiles{hasLog: map[string]bool{}, started: map[string][]string{}, failures: map[string]record.Finding{}}
+}
+
+func (j jobFiles) add(file string, got Reading) {
+	if len(got.Writers) == 0 {
+		if got.failure != nil {
+			j.failures[file] = *got.failure
+		}
+		return
+	}
+	j.hasLog[file] = true
+	for _, f := range got.progress {
+		if f.Verdict == record.Pass {
+			j.started[file] = append(j.started[file], qualifiedName(file, f.Node))
+		}
+	}
+}
+
+// brokenOff returns findings that keep the nodes of a log from passing, if another file shows that their job failed.
+// job.err belongs to job.out. A file without such a partner belongs to all logs, except to other jobs of its own series.
+func (j jobFiles) brokenOff() (out []record.Finding) {
+	var loose []string // of two series at most: one of them is not that of a given log
+	for _, file := range slices.Sorted(maps.Keys(j.failures)) {
+		if !j.hasLog[file] && (len(loose) == 0 || len(loose) == 1 && !isOneSeries(loose[0], file)) {
+			loose = append(loose, file)
+		}
+	}
+	for _, file := range slices.Sorted(maps.Keys(j.started)) {
+		failure, ok := j.failures[file]
+		for _, other := range loose {
+			if !ok && !isOneSeries(file, other) {
+				failure, ok = j.failures[other], true
+			}
+		}
+		if !ok {
+			continue
+		}
+		for _, node := range slices.Compact(slices.Sorted(slices.Values(j.started[file]))) {
+			out = append(out, logs.BrokenOff(node, failure))
+		}
+	}
+	return out
+}
+
+// isOneSeries reports whether two names differ only in numbers, as slurm-4 and slurm-5 do.
+func isOneSeries(a, b string) bool { return textio.NamePattern(a) == textio.NamePattern(b) }
 
 // unjudgedBenchmark returns the finding for a file with a benchmark. Without it, a slow test would look like a pass.
 func unjudgedBenchmark(file string) record.Finding {

@@ -142,6 +142,7 @@ const usualDataPorts = 8
 func PortStates(ports []Port) []record.Finding {
 	active := map[string]int{}                     // by NIC and by node
 	up, down := map[string]int{}, map[string]int{} // by node and port type
+	seenActive := map[string]int{}                 // by port: saved output may show it several times
 	members := make([]portUsage, len(ports))
 	for i, p := range ports {
 		switch {
@@ -150,6 +151,7 @@ func PortStates(ports []Port) []record.Finding {
 		case p.isActive():
 			active[cardKey(p)]++
 			active[p.Node]++
+			seenActive[p.Node+" "+p.Subject()]++
 			up[p.Node+p.typeKey()]++
 		default:
 			down[p.Node+p.typeKey()]++
@@ -165,6 +167,7 @@ func PortStates(ports []Port) []record.Finding {
 		isDisabledIB := p.Phys == physDisabled && p.isInfiniBand()
 		isBesideFullSet := alikeUp%usualDataPorts == 0 && alikeDown > 1 // as the two storage ports of a DGX are
 		hasNoLink := f.Verdict == record.Fail && !p.isActive() && p.Phys != physLinkUp
+		hasActiveTwin := active[cardKey(p)] > seenActive[p.Node+" "+p.Subject()]
 		switch {
 		case idle[p.Node+" "+p.Subject()]:
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "a virtual function that is down; assumed idle", "", ""
@@ -175,7 +178,7 @@ func PortStates(ports []Port) []record.Finding {
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "disabled, not in use", "", ""
 		case p.Phys == physDisabled || p.isEthernet() && p.isDownWithoutDetail() && !shouldBeUp:
 			f.Verdict = record.Warn
-		case hasNoLink && active[cardKey(p)] > 0 && (p.Card == "" || !shouldBeUp):
+		case hasNoLink && hasActiveTwin && (p.Card == "" || !shouldBeUp):
 			f.Verdict = record.Warn
 			f.Remedy = "another port of this NIC is active; if this one should be too, " + f.Remedy
 		}

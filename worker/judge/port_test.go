@@ -410,7 +410,8 @@ func TestPortsThatMayBeDownOnPurpose(t *testing.T) {
 		{"RoCE without detail, and 75 % are up", first(down(roce, physUnknown), upRoCE, upRoCE, upRoCE, remote(upRoCE), up), "warn"},
 		{"80 % are up", first(down(roce, physUnknown), upRoCE, upRoCE, upRoCE, upRoCE), "fail"},
 
-		{"a second port", first(changed(polling, func(p *Port) { p.Device = "up" }), up, up, up, up), "warn: another port"},
+		{"a second port", first(changed(polling, func(p *Port) { p.Device, p.Num = "up", 2 }), up, up, up, up), "warn: another port"},
+		{"a second reading of one port", first(changed(polling, func(p *Port) { p.Device = "up" }), up), "fail"},
 		{"a second function", first(at("3b:00.1", polling), at("3b:00.0", up)), "warn"},
 		{"another slot", first(at("3b:01.0", polling), at("3b:00.0", up)), "fail"},
 		{"an address without a function", first(at("3b:01", polling), at("3b:00", up)), "fail"},

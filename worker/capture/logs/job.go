@@ -38,6 +38,23 @@ func ReadJob(text string) (*Job, error) {
 	return j, err
 }
 
+// Failure returns the reason for which the job failed, or nil. An error in the output of system tools may be that of any
+// program, so it counts only if the text is about a job.
+func (j *Job) Failure(hasSystemOutput bool) *record.Finding {
+	isReported := j.NCCL.Cancelled() || slices.ContainsFunc(j.Errors, func(e nccllog.Error) bool { return e.IsReport })
+	problems := slices.Concat(j.BadResults, j.Unfinished)
+	switch {
+	case !j.isJob && (hasSystemOutput || !isReported):
+		return nil
+	case len(j.Errors) > 0:
+		f := messageFinding("", j.Errors[0].Message, record.Fail, nil)
+		return &f
+	case len(problems) > 0:
+		return &problems[0].Finding
+	}
+	return nil
+}
+
 // UnexplainedError returns a failure if a section has an error that ended the job, and found lacks its cause.
 func (j *Job) UnexplainedError(s section.Section, found []record.Finding) []record.Finding {
 	first := len(j.Errors)

@@ -151,3 +151,6 @@ func SplitFileName(name string) (node, device string) {
 	}
 	return node, device
 }
+
+// IsProgram reports whether a file's name consists only of programs, as "dmesg" does.
+func IsProgram(name string) bool { return withoutPrograms(name) == "" }

@@ -24,7 +24,7 @@ var (
 		`|\d+\.\d+\.\d+\.\d+)\]?:?$|^(?i:host|hostname) ?: *([A-Za-z][\w.-]*)$`)
 	// notAHost matches the words with a digit that name a step, a version, a product or a file, and those in camel case.
 	notAHost = lazyregexp.New(`(?i:^(?:step|test|run|stage|phase|part|epoch|iter|iteration|round|attempt|trial|try|pass|case|check|level` +
-		`|numa|ipv|rocev|fp|bf|cuda|nccl|python|gen|nvlink|connectx)[-.]?\d[\d.]*$` +
+		`|section|job|task|rank|port|layer|numa|iperf|ubuntu|ipv|rocev|fp|bf|cuda|nccl|python|gen|nvlink|connectx)[-.]?\d[\d.]*$` +
 		`|^(?:v\d+\.[\d.]+|(?:[abhv]|g[bh])[1-9]00|mi\d{3}x?|p2p.*)$|\.(?:log|txt|out|json|sh|py)$)|[a-z][A-Z]`)
 	// momentWord matches the part of a heading or file name that tells when a reading was taken, not where.
 	momentWord = lazyregexp.New(`(?i)(?:^|[-_.: ]+)(?:before|after|earlier|later|pre|post)(?:$|[-_.: ]+)`)
@@ -35,9 +35,12 @@ var (
 	fileBanner  = lazyregexp.New(`^==> ((?:.*/)?(\S.*?)(\.(?:txt|log|out))?) <==$`)
 	shellPrompt = lazyregexp.New(`^\[?[\w.-]+@([\w.-]+)[: ][^#$]*[#$](?: |$)`)
 	// outputStart matches the first line of a known program's output.
-	outputStart = lazyregexp.New(`^\s*(?:CA ['"]|hca_id:|Infiniband device |GPU0\s|GPU 0: |\+-{10}|=+NVSMI LOG` +
-		`|[A-Z][a-z]{2} [A-Z][a-z]{2} +\d+ \d\d:)`)
+	outputStart = lazyregexp.New(`^\s*(?:CA ['"]|hca_id:|Infiniband device |GPU0\s|GPU 0: |\+-{10}|=+NVSMI LOG|` + date + `)`)
+	outputDate  = lazyregexp.New(`^` + date)
 )
+
+// date matches the time with which nvidia-smi begins.
+const date = `[A-Z][a-z]{2} [A-Z][a-z]{2} +\d+ \d\d:`
 
 // WithoutMoment removes a word such as "before" from a name or a title.
 func WithoutMoment(name string) string {
@@ -79,13 +82,13 @@ func newOutline(lines []string) outline {
 }
 
 // splitByHeading returns a section for each node and each heading. A heading that names no node belongs to the node
-// before it, unless it is of a higher level of Markdown.
+// before it, unless it is of a higher level of Markdown, or may stand for another node.
 func splitByHeading(lines []string) []Section {
 	o := newOutline(lines)
 	input := &Input{}
 	out := []Section{{Input: input}}
 	var owner Section
-	ownerLevel := 0
+	ownerAt := 0 // the line that named it
 	for i, l := range lines {
 		s, ok := o.bannerAt(i)
 		if !ok {
@@ -97,15 +100,32 @@ func splitByHeading(lines []string) []Section {
 		}
 		switch level := markdownLevel(l); {
 		case s.Title == "":
-			owner, ownerLevel, input = s, level, &Input{}
-		case level > 0 && level < ownerLevel:
-			owner, ownerLevel = Section{}, 0
+			owner, ownerAt, input = s, i, &Input{}
+		case owner.Node == "":
+		case level > 0 && level < markdownLevel(lines[ownerAt]), o.isSibling(ownerAt, i, s.Title):
+			owner = Section{}
 		}
 		s.Node, s.namedBy, s.Input = owner.Node, owner.namedBy, input
 		input.add(l)
 		out = append(out, s)
 	}
 	return out
+}
+
+// isSibling reports whether the heading at line i may be a host without a digit, as "=== pollux ===" after "=== gpu01 ===".
+// It has one word and the same form, and the output below it begins like that of the node.
+func (o outline) isSibling(nodeAt, i int, title string) bool {
+	if o.lines[nodeAt][0] != o.lines[i][0] || strings.Contains(title, " ") || WithoutMoment(title) != title {
+		return false
+	}
+	first, own := o.lineBelow(i), o.lineBelow(nodeAt)
+	isSame := first == own || outputDate.MatchString(first) && outputDate.MatchString(own)
+	return isSame && outputStart.MatchString(first)
+}
+
+// lineBelow returns the line below line i, or the next if that one is empty.
+func (o outline) lineBelow(i int) string {
+	return cmp.Or(o.lines[i+1 : min(i+3, len(o.lines))]...)
 }
 
 // markdownLevel returns the level of a Markdown heading, and 0 for any other line. Scripts print longer rows of number signs.

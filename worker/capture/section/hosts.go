@@ -2,6 +2,7 @@ package section
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -101,4 +102,42 @@ func (h jobHosts) divide(s Section) (out []Section) {
 		out[index[node]].add(l, s.Number(i))
 	}
 	return out
+}
+
+// repairHosts restores the host names in NCCL's lines. Processes that share a log overwrite parts of each other's lines, so
+// that "gpu01:7:8" becomes "proxygpu01:7:8" or "01:7:8".
+func repairHosts(lines []string) []string {
+	const (
+		maxName = 255 // of DNS
+		rarity  = 10  // the true name is more than this many times as frequent
+	)
+	linesOf, hostOf := map[string]int{}, map[string]string{} // by host, and by process
+	for _, l := range lines {
+		if process := nccllog.Process(l); process != "" && len(process) <= maxName {
+			hostOf[process] = process[:strings.LastIndex(process, ":")]
+			linesOf[hostOf[process]]++
+		}
+	}
+	repaired := map[string]string{}
+	consider := func(damaged, whole string) {
+		rare, frequent := hostOf[damaged], hostOf[whole]
+		isLikelier := linesOf[frequent] > max(rarity*linesOf[rare], linesOf[hostOf[repaired[damaged]]])
+		if isLikelier && textio.NamePattern(rare) != textio.NamePattern(frequent) { // 1-gpu and 11-gpu are two hosts
+			repaired[damaged] = whole
+		}
+	}
+	for _, process := range slices.Sorted(maps.Keys(hostOf)) {
+		for i := 1; i < len(hostOf[process]); i++ {
+			if end := process[i:]; hostOf[end] != "" {
+				consider(process, end)
+				consider(end, process)
+			}
+		}
+	}
+	for i := 0; i < len(lines) && len(repaired) > 0; i++ {
+		if process := nccllog.Process(lines[i]); repaired[process] != "" {
+			lines[i] = strings.Replace(lines[i], process+":", repaired[process]+":", 1)
+		}
+	}
+	return lines
 }

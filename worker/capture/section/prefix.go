@@ -18,7 +18,7 @@ var componentName = lazyregexp.New(`^(?:(?:rank|GPU|NIC|CPU|cpu|ib|eth|bond|rdma
 // byNode reports whether the prefixes name nodes that must be judged separately.
 func stripPrefixes(text string) (lines []lineprefix.Line, byNode bool) {
 	policy := prefixPolicy{text: text, isJob: ContainsAny(text, []string{" NCCL ", "ProcessGroupNCCL", "CUDA failure"})}
-	lines = lineprefix.StripAll(slices.Collect(SplitLines(text)), func(c lineprefix.Candidate) bool {
+	lines = lineprefix.StripAll(repairHosts(slices.Collect(SplitLines(text))), func(c lineprefix.Candidate) bool {
 		action := policy.decide(c)
 		byNode = byNode || action == splitByName
 		return action != keepPrefix
