@@ -25,8 +25,11 @@ type slowCollective struct {
 	blocks int    // for ncclOrFabric: those of the smallest size that miss their limit
 	sweep  string // the command that tells the two causes apart
 
-	onSockets bool // for ncclOrFabric: NCCL's log shows that it is the cause, so there is no sweep
+	link *wrongLink // for ncclOrFabric, if NCCL's log shows the cause; then there is no sweep
 }
+
+// A wrongLink says that NCCL used a slower link than the one for which a limit is.
+type wrongLink struct{ used, wanted, remedy string }
 
 // A collectiveKey identifies the finding of one limit on one node or block.
 type collectiveKey struct{ limit, hosts string }
@@ -49,7 +52,7 @@ func (in *Input) diagnoseCollectives(failed []record.Finding) map[collectiveKey]
 		return out
 	}
 	in.findMissingNVLS(out)
-	in.findBlocksOnSockets(out)
+	in.findBlocksOnWrongLinks(out)
 	hasSlowPart := map[string]bool{} // by node; "" is the fabric
 	for i := range failed {
 		f := &failed[i]
@@ -75,12 +78,17 @@ func (in *Input) findMissingNVLS(out map[collectiveKey]*slowCollective) {
 	}
 }
 
-// findBlocksOnSockets adds the blocks that miss a limit because NCCL used sockets.
-func (in *Input) findBlocksOnSockets(out map[collectiveKey]*slowCollective) {
-	d := &slowCollective{cause: ncclOrFabric, onSockets: true}
+// findBlocksOnWrongLinks adds the blocks that miss a limit because NCCL used sockets, or the network inside an NVLink domain.
+func (in *Input) findBlocksOnWrongLinks(out map[collectiveKey]*slowCollective) {
+	sockets := &slowCollective{cause: ncclOrFabric, link: &wrongLink{"sockets", "RDMA", profile.SocketsRemedy}}
+	network := &slowCollective{cause: ncclOrFabric, link: &wrongLink{"the network", "NVLink", profile.MNNVLRemedy}}
 	for _, b := range JudgeBlocks(*in) {
-		if b.Failed && b.onSockets {
-			out[newCollectiveKey(b.Limit.Describe(), b.Hosts)] = d
+		switch key := newCollectiveKey(b.Limit.Describe(), b.Hosts); {
+		case !b.Failed:
+		case b.channels.Sockets:
+			out[key] = sockets
+		case b.channels.OnlyNetwork() && b.Limit.Domain == profile.InsideDomain:
+			out[key] = network
 		}
 	}
 }
@@ -123,7 +131,7 @@ func (d *slowCollective) diagnosis() *diagnosis {
 
 // sweeps reports whether the fix of a cause ends with a sweep, which comes before any repair and re-test.
 func (c *Cause) sweeps() bool {
-	return c.root.collective != nil && c.root.collective.cause == ncclOrFabric && !c.root.collective.onSockets
+	return c.root.collective != nil && c.root.collective.cause == ncclOrFabric && c.root.collective.link == nil
 }
 
 // text returns the cause in words, and its remedy.
@@ -131,8 +139,8 @@ func (d *slowCollective) text() (cause, remedy string) {
 	if d.cause == missingNVLS {
 		return "NVLS (NVLink SHARP) is switched off or not working: this is the rate of rings", profile.NVLSRemedy
 	}
-	if d.onSockets {
-		return "NCCL used sockets instead of RDMA", profile.SocketsRemedy
+	if d.link != nil {
+		return "NCCL used " + d.link.used + " instead of " + d.link.wanted, d.link.remedy
 	}
 	return "NCCL's settings or the fabric: the ports and pairs pass",
 		"compare NCCL's variables with the vendor's; then " + d.sweep + "  # if no setting helps, check the fabric's routing"
@@ -140,8 +148,8 @@ func (d *slowCollective) text() (cause, remedy string) {
 
 // evidence states what the cause rests on.
 func (d *slowCollective) evidence() (out []string) {
-	if d.onSockets {
-		return []string{"NCCL's log shows channels over sockets"}
+	if d.link != nil {
+		return []string{"NCCL's log shows channels over " + d.link.used}
 	}
 	if d.cause == ncclOrFabric {
 		return []string{fmt.Sprintf("no block of this size reaches the limit (%d measured)", d.blocks)}

@@ -32,6 +32,7 @@ type Input struct {
 	Stages []Stage
 
 	Network NetworkTest // of the nodes that share an NVLink domain
+	RDMAOff RDMAOff
 
 	Cables      []record.Cable      // the far ends of the nodes' ports, as far as they are known
 	Leaves      map[string]string   // by node, as far as they are known

@@ -32,8 +32,7 @@ type Block struct {
 	Alike    bool            // all blocks of its size miss the limit, and it is not slower than the others
 	Measured record.Measured // without a Test
 	onNCCL   bool
-
-	onSockets bool
+	channels profile.Channels
 }
 
 // JudgeBlocks judges each set of several nodes that was measured against each limit that applies to it.
@@ -44,7 +43,7 @@ func JudgeBlocks(in Input) (out []Block) {
 			f := o.Finding
 			f.Measured.Test, f.Measured.Op = "", ""
 			blocks = append(blocks, Block{Hosts: o.Hosts, Op: o.Op, Limit: o.Limit, GBps: o.GBps, Want: f.Want, BareWant: f.BareWant,
-				Failed: f.Verdict == record.Fail, Measured: f.Measured, onNCCL: o.OnNCCL, onSockets: o.Channels.Sockets})
+				Failed: f.Verdict == record.Fail, Measured: f.Measured, onNCCL: o.OnNCCL, channels: o.Channels})
 		}
 		markAlike(blocks)
 		out = append(out, blocks...)

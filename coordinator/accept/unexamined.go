@@ -42,6 +42,19 @@ func (in *Input) TestedPorts() (out []record.TestedPort) {
 	return out
 }
 
+// RDMAOff says that the site has told NCCL to use sockets, on nodes that have RDMA ports. It is zero otherwise.
+type RDMAOff struct {
+	Setting      string // such as "NCCL_IB_DISABLE=1"
+	PortsCleared bool   // the pair tests have used them nevertheless
+}
+
+func (off RDMAOff) unexamined() string {
+	if off.PortsCleared {
+		return "NCCL over the RDMA ports"
+	}
+	return "the RDMA ports between nodes"
+}
+
 // addUnexamined says what no test has covered. These are not findings, because they affect no verdict.
 func (in *Input) addUnexamined(r *Report) {
 	if ports := in.TestedPorts(); len(ports) > 0 {
@@ -53,6 +66,9 @@ func (in *Input) addUnexamined(r *Report) {
 	}
 	if why := in.whyNetworkIsUnexamined(); why != "" {
 		r.leaveUnexamined(networkSubject, why)
+	}
+	if off := in.RDMAOff; off.Setting != "" {
+		r.leaveUnexamined(off.unexamined(), off.Setting+" turns them off")
 	}
 	var restarted []string
 	for _, f := range in.Findings {

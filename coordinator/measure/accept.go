@@ -113,8 +113,11 @@ type acceptRun struct {
 	hasNVIDIA   map[string]bool            // by member ID: its topology lists such a GPU
 	credits     map[credit]bool
 	networks    map[string]ncclNetwork     // by host: what NCCL has logged there
-	whyOverTCP  string                     // why the pair tests fell back to TCP, which one node can cause; "" if they did not
 	busy        map[string]accept.Untested // by host: the nodes that skipBusy left out
+
+	whyOverTCP     string // why the pair tests fell back to TCP, which one node can cause; "" if they did not
+	pairsOverRDMA  bool   // the pair stage has used the RDMA ports
+	socketsSetting string // with which the site asks for sockets, such as "NCCL_IB_DISABLE=1"; "" if there is none
 }
 
 // A part is a stage of an acceptance. It returns the members for the later stages, or nil for the same.
@@ -202,7 +205,7 @@ func (a *acceptRun) finish(ctx context.Context, end error) error {
 		}
 	}
 	a.input.Findings, a.lost = append(a.input.Findings, a.lost...), nil
-	a.input.Untested = a.untested()
+	a.input.Untested, a.input.RDMAOff = a.untested(), a.rdmaOff()
 	for host, u := range unchecked {
 		a.input.Untested[host] = cmp.Or(a.input.Untested[host], u)
 	}

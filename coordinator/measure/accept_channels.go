@@ -1,14 +1,19 @@
 package measure
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
+	"busbw/collectives/ncclenv"
+	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/profile"
+	"busbw/rdma/naming"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -19,6 +24,7 @@ import (
 const (
 	chosenNetworkKey = "nccl network" // of record.Result.Effective
 	socketNetwork    = "Socket"
+	networkVariable  = "NCCL_NET" // asks for a network by that name
 )
 
 // An ncclNetwork is what the logs of NCCL on a node have shown.
@@ -28,28 +34,71 @@ type ncclNetwork struct {
 	onSockets bool   // a finding says so
 }
 
-// hasRDMAPorts reports whether a node has an active RDMA port for collectives.
-func hasRDMAPorts(t record.Topology) bool {
-	return slices.ContainsFunc(t.NICs, func(n record.NIC) bool { return n.RDMA && n.CarriesData() && n.Up != nil && *n.Up })
+// activeRDMAPorts returns those of a node that are for collectives.
+func activeRDMAPorts(t record.Topology) []record.NIC {
+	return sliceutil.Filter(t.NICs, func(n record.NIC) bool { return n.RDMA && n.CarriesData() && n.Up != nil && *n.Up })
 }
 
-// hostsWithPorts returns the hosts that have such ports.
-func hostsWithPorts(topologies []record.Topology) map[string]bool {
-	hosts := map[string]bool{}
-	for _, t := range topologies {
-		hosts[t.Node] = hasRDMAPorts(t)
+// hostsWithPorts returns the hosts that have such ports, and on which NCCL must use them. A site may ask for sockets instead:
+// outside a rack if the pairs have cleared the ports, and otherwise if they are Ethernet NICs, most of which can also do RoCE.
+func (a *acceptRun) hostsWithPorts() map[string]bool {
+	hosts, domains := map[string]bool{}, profile.Domains(a.input.Topologies)
+	for _, t := range a.input.Topologies {
+		ports := activeRDMAPorts(t)
+		mayUseSockets := !slices.ContainsFunc(ports, func(n record.NIC) bool { return n.Layer != naming.Ethernet })
+		if a.pairsOverRDMA {
+			mayUseSockets = domains[t.Node] == ""
+		}
+		hosts[t.Node] = len(ports) > 0 && (a.socketsSetting == "" || !mayUseSockets)
 	}
 	return hosts
 }
 
-// racksWithPorts returns, for each NVLink domain, those of the hosts that could also reach each other by RDMA ports.
-func racksWithPorts(hosts []string, topologies []record.Topology) [][]string {
-	hasPorts := hostsWithPorts(topologies)
-	return profile.Racks(sliceutil.Filter(hosts, func(host string) bool { return hasPorts[host] }), profile.Domains(topologies))
+// noteSocketsSetting records the setting with which all nodes of a result ask for sockets, if there is one.
+func (a *acceptRun) noteSocketsSetting(r *record.Result) {
+	value := func(name string) string {
+		isOnAll := func(s record.NodeSetting) bool { return s.Name == name && s.Nodes == nil && !s.Unused }
+		if i := slices.IndexFunc(r.Defaults, isOnAll); i >= 0 { // Config lacks those of nccl.conf
+			return cmp.Or(r.Config[name], r.Defaults[i].Value)
+		}
+		return r.Config[name]
+	}
+	if disable := value(ncclenv.IBDisableName); disable != "" && disable != "0" {
+		a.socketsSetting = ncclenv.IBDisableName + "=" + disable
+	} else if strings.EqualFold(value(networkVariable), socketNetwork) {
+		a.socketsSetting = networkVariable + "=" + socketNetwork
+	}
 }
 
-// noteNetworks records what NCCL has logged on each node in the last case, and reports the nodes with channels on sockets.
-func (a *acceptRun) noteNetworks(b *bench.Bench) {
+// rdmaOff describes such a setting, if it has excused a node from using its ports. A network plugin may ignore it.
+func (a *acceptRun) rdmaOff() accept.RDMAOff {
+	mustUse := a.hostsWithPorts()
+	isExcused := func(t record.Topology) bool {
+		return len(activeRDMAPorts(t)) > 0 && !mustUse[t.Node] && !a.networks[t.Node].isUsed
+	}
+	if !slices.ContainsFunc(a.input.Topologies, isExcused) {
+		return accept.RDMAOff{}
+	}
+	return accept.RDMAOff{Setting: a.socketsSetting, PortsCleared: a.pairsOverRDMA}
+}
+
+// racksWithPorts returns, for each NVLink domain, the hosts of the members that could also reach each other by RDMA ports.
+func (a *acceptRun) racksWithPorts(members []cluster.Member) [][]string {
+	hasPorts := a.hostsWithPorts()
+	hosts := sliceutil.Filter(hostNames(members), func(host string) bool { return hasPorts[host] })
+	return profile.Racks(hosts, profile.Domains(a.input.Topologies))
+}
+
+// areOneRack reports whether NVLink connects all members, so that NCCL needs no network between them.
+func (a *acceptRun) areOneRack(members []cluster.Member) bool {
+	racks := profile.Racks(hostNames(members), profile.Domains(a.input.Topologies))
+	return len(racks) == 1 && len(racks[0]) == len(members)
+}
+
+// noteNetworks records what NCCL has logged on each node in the last case, whose result is r. Once there are channels on
+// sockets, it reports all nodes that have chosen them.
+func (a *acceptRun) noteNetworks(b *bench.Bench, r *record.Result) {
+	a.noteSocketsSetting(r)
 	var onSockets []string
 	for i, effective := range b.EffectiveByNode() {
 		host, channels := b.Nodes[i].Host, profile.ChannelsOf(effective)
@@ -62,15 +111,14 @@ func (a *acceptRun) noteNetworks(b *bench.Bench) {
 			onSockets = append(onSockets, host)
 		}
 	}
-	a.reportSockets(onSockets)
+	if len(onSockets) > 0 { // of an odd number of nodes, one sits out, and may never have a partner again
+		a.reportSockets(slices.Concat(onSockets, a.choseSockets(a.members)))
+	}
 }
 
 // reportSockets fails those of the hosts that have RDMA ports, once each.
 func (a *acceptRun) reportSockets(hosts []string) {
-	if len(hosts) == 0 {
-		return
-	}
-	hasPorts := hostsWithPorts(a.input.Topologies)
+	hasPorts := a.hostsWithPorts()
 	for _, host := range hosts {
 		if n := a.networks[host]; hasPorts[host] && !n.onSockets {
 			n.onSockets = true
@@ -117,15 +165,14 @@ func (a *acceptRun) measurePairsOnPorts(
 	if p.opts.Engine != record.NCCLEngine {
 		return p.measure(ctx, members)
 	}
-	hasPorts := hostsWithPorts(a.input.Topologies)
 	p.inspect = func(b *bench.Bench, r *record.Result) error {
-		a.noteNetworks(b)
-		if hosts := hostsOffPorts(r, b.EffectiveByNode(), hasPorts, clearsPorts); len(hosts) > 0 {
+		a.noteNetworks(b, r)
+		if hosts := hostsOffPorts(r, b.EffectiveByNode(), a.hostsWithPorts(), clearsPorts); len(hosts) > 0 {
 			return &offPortsError{hosts}
 		}
 		return nil
 	}
-	if p.opts.withoutMNNVL || len(profile.Racks(hostNames(members), profile.Domains(a.input.Topologies))) == 0 {
+	if p.opts.withoutMNNVL || !a.areOneRack(members) {
 		members = a.withoutSockets(members) // the pairs need the network
 	}
 	for len(members) >= 2 {

@@ -150,7 +150,9 @@ func (a *acceptRun) measurePath(ctx context.Context, members []cluster.Member, p
 		if err := a.pairsOnNCCL(ctx, members); err != nil {
 			return err
 		}
-		members = a.notFailed(members)
+		if members = a.notFailed(members); !a.areOneRack(members) {
+			members = a.withoutSockets(members)
+		}
 	}
 	var done []profile.Collective // the same blocks are not measured again without the bad nodes
 	for again := true; again && len(members) >= 2; {
@@ -340,7 +342,7 @@ func (b *blockRun) measure(ctx context.Context, layouts []layout, cases []blockC
 				return err
 			}
 			b.results = append(b.results, r)
-			b.noteNetworks(b.bench)
+			b.noteNetworks(b.bench, &r)
 			b.status.Step()
 			if err := b.record(r); err != nil {
 				return err

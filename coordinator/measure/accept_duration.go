@@ -76,7 +76,7 @@ func (a *acceptRun) networkCost(trays int) time.Duration {
 // announceNetwork adds to the estimate if the checks have found racks that the given profile did not predict.
 func (a *acceptRun) announceNetwork(given *profile.Profile) {
 	trays := 0
-	for _, rack := range racksWithPorts(hostNames(a.members), a.input.Topologies) {
+	for _, rack := range a.racksWithPorts(a.members) {
 		trays = max(trays, len(rack))
 	}
 	if cost := a.networkCost(trays); cost > 0 && !given.IsForRacks() {

@@ -36,8 +36,8 @@ var errOnSockets = errors.New("NCCL used sockets")
 // after an error, which only becomes part of the test's outcome. It returns that of an interrupt or of the results file.
 func (a *acceptRun) measureNetwork(ctx context.Context, members []cluster.Member) (err error) {
 	test := &a.input.Network
-	if len(racksWithPorts(hostNames(a.members), a.input.Topologies)) == 0 {
-		test.Skipped = "the trays have no active RDMA ports"
+	if len(a.racksWithPorts(a.members)) == 0 {
+		test.Skipped = "the trays have no active RDMA ports that NCCL may use"
 		return nil
 	}
 	file, err := openResults(a.runID, filepath.Join(a.opts.Out, store.NetworkFile), "")
@@ -77,7 +77,7 @@ func (a *acceptRun) measureNetwork(ctx context.Context, members []cluster.Member
 // traysForNetwork returns the members that can take part in the test of the network, and share a rack with another.
 func (a *acceptRun) traysForNetwork(members []cluster.Member) []cluster.Member {
 	members = a.withoutSockets(a.able(members, overNetwork))
-	trays := slices.Concat(racksWithPorts(hostNames(members), a.input.Topologies)...)
+	trays := slices.Concat(a.racksWithPorts(members)...)
 	return sliceutil.Filter(members, func(m cluster.Member) bool { return slices.Contains(trays, m.Host) })
 }
 
@@ -114,8 +114,14 @@ func (a *acceptRun) launchNetwork(ctx context.Context, members []cluster.Member,
 func (n *networkRun) measureBlocksAndRacks(ctx context.Context) error {
 	racks := n.order.domains
 	layouts := cover(racks, 2, true)
-	if all := racks[0]; len(racks) == 1 && len(all) == 3 { // the middle tray is in both blocks, so there are no peers yet
-		layouts = append(layouts, layout{sorted([]int{all[0], all[2]})})
+	var ends layout
+	for _, rack := range racks {
+		if len(rack) == 3 { // the middle tray is in both blocks, so it could slow all three
+			ends = append(ends, sorted([]int{rack[0], rack[2]}))
+		}
+	}
+	if ends != nil {
+		layouts = append(layouts, ends)
 	}
 	n.input.Network.Results = nil // of a launch that met sockets
 	for _, l := range layouts {
@@ -181,7 +187,7 @@ func (n *networkRun) measureOnce(ctx context.Context, l layout, bytes int64) (r 
 	n.status.Expect(n.expected)
 	r, err = n.bench.Measure(ctx, cases[0])
 	n.status.Step()
-	n.noteNetworks(n.bench)
+	n.noteNetworks(n.bench, &r)
 	if r.HasWrongData() { // it counts even if the launch has ended since
 		n.input.Network.Wrong = append(n.input.Network.Wrong, r)
 		n.input.OtherWrong++

@@ -188,6 +188,7 @@ func TestSlowTraysOnTheNetwork(t *testing.T) {
 		{"all below the share", []int{4}, everyBlock(140), warns + "[limit]", "4:14:warn 2:14:warn"},
 		{"only with one partner", []int{4}, onlyBlock, warns + "[block-speed]", "4:19:pass 2:9:warn"},
 		{"the middle one of three", []int{3}, slowTrays(0.5, 1), fmt.Sprintf(failsTray, []int{1}), "2:9:fail"},
+		{"the same, beside a rack", []int{4, 3}, slowTrays(0.5, 5), fmt.Sprintf(failsTray, []int{5}), "4:19:pass 2:9:fail"},
 		{"the partner of the odd tray", []int{5}, slowTrays(0.5, 3), fmt.Sprintf(failsTray, []int{3}), "4:19:pass 2:9:fail"},
 		{"the odd tray", []int{5}, slowTrays(0.5, 4), fmt.Sprintf(failsTray, []int{4}), "4:19:pass 2:9:fail"},
 		{"only beside other blocks", []int{6}, crowded, warns + "[block-speed block-speed]", "6:19:pass 2:6:warn"},
@@ -251,6 +252,7 @@ func TestSocketsBesideWorkingPorts(t *testing.T) {
 	}{
 		{"one rack", naming.InfiniBand, []int{4}, onSockets(0, 1, 2, 3), nil, all + "[nccl-network]"},
 		{"and a time-out", naming.InfiniBand, []int{4}, onSockets(0, 1, 2, 3), hangInNetworkTest, all + "[nccl-network collective]"},
+		{"an odd rack", naming.InfiniBand, []int{3}, onSockets(0, 1, 2), nil, "fail failed [] unverified [0 1 2] causes [nccl-network]"},
 		{"one tray", naming.InfiniBand, []int{4}, onSockets(2), nil, "fail failed [] unverified [2] causes [nccl-network]"},
 		{"two racks", naming.InfiniBand, []int{2, 2}, onSockets(0, 1, 2, 3), nil, all + "[limit nccl-network]"},
 		{"EFA", efaLayer, []int{4}, onSockets(0, 1, 2, 3), nil, all + "[nccl-network]"},
@@ -331,7 +333,7 @@ func TestSiteSetsMNNVLEnable(t *testing.T) {
 					t.Setenv(profile.MNNVLVariable, value)
 				}
 				synctest.Test(t, func(t *testing.T) {
-					sim, o := racksOf(t, naming.InfiniBand, 2)
+					sim, o := racksOf(t, naming.InfiniBand, 4)
 					if onNodes {
 						sim.GPUs.MNNVLEnable = value
 					}
@@ -339,8 +341,11 @@ func TestSiteSetsMNNVLEnable(t *testing.T) {
 					missesNVLink := slices.ContainsFunc(got.Set, func(f record.Finding) bool {
 						return f.Verdict == record.Fail && strings.Contains(f.Subject, "inside an NVLink domain")
 					})
-					if isOff := value == "0"; missesNVLink != isOff || got.OK() == isOff || networkRows(got) != "2:19:pass" {
+					if isOff := value == "0"; missesNVLink != isOff || got.OK() == isOff || networkRows(got) != "4:19:pass 2:19:pass" {
 						t.Errorf("%s", screenOf(t, got.Report))
+					}
+					if screen := screenOf(t, got.Report); strings.Contains(screen, profile.MNNVLVariable) != missesNVLink {
+						t.Errorf("the advice must name the variable exactly if NVLink is missed:\n%s", screen)
 					}
 				})
 			})
@@ -450,4 +455,108 @@ func TestNetworkWithoutRDMAIsNotAdvisedAgain(t *testing.T) {
 			t.Error(screenOf(t, got.Report))
 		}
 	})
+}
+
+// A site may turn RDMA off. That is no fault if queue pairs have cleared the ports, or if they are only Ethernet NICs.
+func TestSocketsOnRequest(t *testing.T) {
+	const netSocket, ibDisable = "NCCL_NET=Socket", "NCCL_IB_DISABLE=1"
+	const fails = "fail failed [] unverified [0 1 2] causes [nccl-network]"
+	for _, c := range []struct {
+		name, setting, layer string
+		queuePairs, isRack   bool
+		want, unexamined     string
+	}{
+		{"cleared ports", netSocket, naming.InfiniBand, true, false, passes, "NCCL over the RDMA ports: " + netSocket + " turns them off"},
+		{"Ethernet", ibDisable, naming.Ethernet, false, false, passes, "the RDMA ports between nodes: " + ibDisable + " turns them off"},
+		{"not requested", "NCCL_IB_DISABLE=0", naming.InfiniBand, true, false, fails, ""},
+		{"unused InfiniBand", ibDisable, naming.InfiniBand, false, false, fails, ""},
+		{"a rack whose ports work", netSocket, naming.Ethernet, true, true, fails, ""},
+		{"a rack with Ethernet", ibDisable, naming.Ethernet, false, true, passes, "the RDMA ports between nodes: " + ibDisable},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			name, value, _ := strings.Cut(c.setting, "=")
+			t.Setenv(name, value)
+			synctest.Test(t, func(t *testing.T) {
+				sim, o := nodeType{"NVIDIA H100 80GB HBM3", 2, 450, 2, 400, c.layer, 1, false}.cluster(t, 3, allPorts(1))
+				sim.GPUs.Network, sim.GPUs.NoQueuePairs = onSockets(0, 1, 2), !c.queuePairs
+				o.Profile, o.MinGBps, o.MinBothGBps = nil, 1, 1
+				if c.isRack {
+					sim.GPUs.Racks = []int{3}
+				}
+				got := mustAccept(t, sim, o)
+				expectOutcome(t, got, c.want)
+				listed := sliceutil.Filter(got.NotExamined, func(s string) bool { return strings.Contains(s, "turns them off") })
+				if text := strings.Join(listed, "\n"); !strings.HasPrefix(text, c.unexamined) || c.unexamined == "" && text != "" {
+					t.Errorf("not examined: %q, want %q", text, c.unexamined)
+				}
+			})
+		})
+	}
+}
+
+// NCCL cannot connect a node on sockets with the others, which must pass without it.
+func TestOneNodeOnSocketsBreaksNoCollective(t *testing.T) {
+	for _, racks := range [][]int{nil, {3, 3}} {
+		simulate(t, fmt.Sprint(racks), func(t *testing.T) {
+			sim, o := racksOf(t, naming.InfiniBand, 6)
+			sim.GPUs.Racks, sim.GPUs.Network, o.Profile, o.MinGBps, o.MinBothGBps = racks, onSockets(2), nil, 1, 1
+			expectOutcome(t, mustAccept(t, sim, o), "fail failed [] unverified [2] causes [nccl-network]")
+		})
+	}
+}
+
+func TestEFAInHostMemoryNeedsNCCL(t *testing.T) {
+	simulate(t, "", func(t *testing.T) {
+		sim, o := racksOf(t, efaLayer, 2)
+		o.Memory, o.MinGBps, o.MinBothGBps = record.MemoryHost, 1, 1
+		got := mustAccept(t, sim, o)
+		expectOutcome(t, got, "unknown failed [] unverified [0 1] causes []")
+		if screen := strings.Join(strings.Fields(screenOf(t, got.Report)), " "); !strings.Contains(screen, "leave out --memory host") {
+			t.Error("the advice does not lead to NCCL")
+		}
+	})
+}
+
+func TestSocketsSettingOfAFile(t *testing.T) {
+	inFile := record.NodeSetting{Name: "NCCL_NET", Value: "socket", From: "/etc/nccl.conf"}
+	onOneNode, unused := inFile, inFile
+	onOneNode.Nodes, unused.Unused = []int{1}, true
+	for i, c := range []struct {
+		result record.Result
+		want   string
+	}{
+		{record.Result{Defaults: record.NodeSettings{inFile}}, "NCCL_NET=Socket"},
+		{record.Result{Defaults: record.NodeSettings{inFile}, Config: map[string]string{"NCCL_NET": "IB"}}, ""},
+		{record.Result{Defaults: record.NodeSettings{onOneNode}}, ""},
+		{record.Result{Defaults: record.NodeSettings{unused}}, ""},
+	} {
+		var a acceptRun
+		if a.noteSocketsSetting(&c.result); a.socketsSetting != c.want {
+			t.Errorf("case %d: %q, want %q", i, a.socketsSetting, c.want)
+		}
+	}
+}
+
+// No write crosses between two fabrics, and each node works by itself.
+func TestAdviceOnTwoFabrics(t *testing.T) {
+	for name, isCutOff := range map[string]func(node int) bool{
+		"three against two": func(node int) bool { return node >= 3 },
+		"each alone":        func(int) bool { return true },
+	} {
+		simulate(t, name, func(t *testing.T) {
+			sim, o := gpuAcceptance(t, 5, 2, "")
+			sim.Fail = func(c simcluster.Command) error {
+				for node := range sim.Nodes {
+					if err := simcluster.NodeFailure(c.Spec, node); err != nil && isCutOff(node) && c.Kind == launch.KindStream {
+						return err
+					}
+				}
+				return nil
+			}
+			screen := strings.Join(strings.Fields(screenOf(t, mustAccept(t, sim, o).Report)), " ")
+			if !strings.Contains(screen, "on different fabrics") {
+				t.Error(screen)
+			}
+		})
+	}
 }

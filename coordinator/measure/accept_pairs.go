@@ -43,7 +43,7 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 	others := without(members, able)
 	p := a.newPairRun(path, a.file)
 	p.limits = a.pairLimits
-	p.opts.withoutMNNVL = len(racksWithPorts(hostNames(able), a.input.Topologies)) > 0
+	p.opts.withoutMNNVL = len(a.racksWithPorts(able)) > 0
 	left, err := a.measurePairsOnPorts(ctx, p, able, true)
 	a.input.Table, a.input.Pairs = p.table, p.report
 	a.input.Results = append(a.input.Results, p.pairResults...)
@@ -63,7 +63,10 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 	}
 	a.credit(pairsName, left)
 	if n := len(p.pairResults); n > 0 {
-		a.whyOverTCP, _ = conclusion.TCPFallback(&p.pairResults[n-1])
+		last := &p.pairResults[n-1]
+		a.whyOverTCP, _ = conclusion.TCPFallback(last)
+		a.pairsOverRDMA = conclusion.PathOf(last) == conclusion.OverRDMA
+		a.noteSocketsSetting(last)
 	}
 	if others = a.remaining(others); len(others) > 0 && a.opts.Engine != record.NCCLEngine {
 		err = a.pairsInHost(ctx, others, a.notFailed(left), path != onNCCL)

@@ -61,7 +61,7 @@ func (a *acceptRun) needsNCCLForPorts(m cluster.Member) bool {
 
 // untested returns, by host, the first stage that was completed without a node's required tests.
 func (a *acceptRun) untested() map[string]accept.Untested {
-	out, hasPorts := map[string]accept.Untested{}, hostsWithPorts(a.input.Topologies)
+	out, hasPorts := map[string]accept.Untested{}, a.hostsWithPorts()
 	pairsRan := slices.ContainsFunc(a.input.Stages, func(s accept.Stage) bool { return s.Name == pairsName && s.Ran })
 	for _, m := range a.members {
 		if u, busy := a.busy[m.Host]; busy {
@@ -77,8 +77,11 @@ func (a *acceptRun) untested() map[string]accept.Untested {
 				out[m.Host] = accept.Untested{Test: "its RDMA ports", Why: "without RC queue pairs only NCCL can test them, and it has not",
 					Remedy: cmp.Or(remedy, "test it with another node that has NCCL")}
 			case a.whyOverTCP != "":
-				out[m.Host] = accept.Untested{Test: "its RDMA ports", Why: "the pairs ran over TCP: " + a.whyOverTCP,
-					Remedy: "make RDMA work on all nodes (busbw check), or leave out those that lack it with --exclude"}
+				remedy := "make RDMA work on all nodes (busbw check), or leave out those that lack it with --exclude"
+				if a.opts.Memory == record.MemoryHost && a.hasNVIDIA[m.ID] {
+					remedy = "on EFA, only NCCL can test the ports, so leave out --memory host; otherwise " + remedy
+				}
+				out[m.Host] = accept.Untested{Test: "its RDMA ports", Why: "the pairs ran over TCP: " + a.whyOverTCP, Remedy: remedy}
 			}
 			continue
 		}

@@ -49,7 +49,8 @@ func TestShareOfTheNetworkOnNVLink(t *testing.T) {
 		want       record.Verdict
 	}{
 		{"P2P/MNNVL", 680, record.Unknown}, {"P2P/MNNVL", 150, record.Unknown}, {"P2P/MNNVL", 148, record.Fail},
-		{"NET/IB/0, P2P/MNNVL", 190, record.Pass}, {"", 190, record.Pass},
+		{"NET/IB/0, P2P/MNNVL", 190, record.Pass}, {"NET/IB/0, P2P/MNNVL", 680, record.Pass},
+		{"", 199, record.Pass}, {"", 201, record.Unknown}, {"", 836, record.Unknown}, // the ports of a tray carry 200 GB/s
 	} {
 		if found := p.Rates([]record.Result{loggedOver(c.transports, "reduce_scatter", 2, c.gbps)}, nil); record.Worst(found) != c.want {
 			t.Errorf("%+v: %+v", c, found)

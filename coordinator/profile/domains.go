@@ -49,13 +49,19 @@ func (p *Profile) domainOf(g *measurement, domains map[string]string) string {
 }
 
 // ranOnlyOnNVLink reports whether NCCL has left the network idle in a measurement between nodes. If its log shows no channels,
-// that follows from the domain that the nodes report.
-func ranOnlyOnNVLink(g *measurement, domains map[string]string) bool {
+// that follows from the domain that the nodes report. If they report none, it follows from a rate that a tray's ports cannot carry.
+func (p *Profile) ranOnlyOnNVLink(g *measurement, domains map[string]string) bool {
 	if g.nodes < 2 || !g.result.OnNCCL() {
 		return false
 	}
-	channels := ChannelsOf(g.result.Effective)
-	return channels.OnlyNVLink() || !channels.LeaveNVLink() && len(domainSizes(g.hosts, domains)) == 1
+	if channels := ChannelsOf(g.result.Effective); channels != (Channels{}) {
+		return channels.OnlyNVLink()
+	}
+	if len(domains) > 0 {
+		return len(domainSizes(g.hosts, domains)) == 1
+	}
+	portsGBps := totalGbps(p.networkFor(p.found.Network)) / 8
+	return g.domain == InsideDomain && portsGBps > 0 && g.gbps > portsGBps
 }
 
 // Why trays that were taken as one rack may use only the network, and how to tell.
@@ -131,7 +137,7 @@ func mnnvlFindings(measurements []measurement) []record.Finding {
 		return nil
 	}
 	if f.Verdict == record.Fail {
-		f.Remedy = "check that nvidia-imex runs on every tray, that each rank sees an IMEX channel, and that NCCL_MNNVL_ENABLE is not 0"
+		f.Remedy = MNNVLRemedy
 	}
 	if len(without) > 0 {
 		f.Subject += " over " + textfmt.Some(slices.Sorted(maps.Keys(without)))

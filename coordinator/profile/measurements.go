@@ -45,7 +45,8 @@ func (p *Profile) measurements(results []record.Result, domains map[string]strin
 		}
 		for _, g := range p.groupsOf(r, op) {
 			g.result, g.op, g.bytes = r, op, r.RequestedBytes()
-			g.domain, g.onlyNVLink = p.domainOf(&g, domains), ranOnlyOnNVLink(&g, domains)
+			g.domain = p.domainOf(&g, domains)
+			g.onlyNVLink = p.ranOnlyOnNVLink(&g, domains)
 			g.group = strings.Join(slices.Sorted(slices.Values(g.hosts)), "\x00")
 			if byRun {
 				g.group += "\x00" + r.Run + "\x00" + strconv.Itoa(r.Ranks)
