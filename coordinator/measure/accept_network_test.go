@@ -547,7 +547,7 @@ func TestAdviceOnTwoFabrics(t *testing.T) {
 			sim, o := gpuAcceptance(t, 5, 2, "")
 			sim.Fail = func(c simcluster.Command) error {
 				for node := range sim.Nodes {
-					if err := simcluster.NodeFailure(c.Spec, node); err != nil && isCutOff(node) && c.Kind == launch.KindStream {
+					if err := simcluster.NodeFailure(c.Spec, node); err != nil && isCutOff(node) && c.Kind == launch.KindStreamStart {
 						return err
 					}
 				}
