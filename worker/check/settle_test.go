@@ -45,7 +45,7 @@ func TestWaitForNVLinks(t *testing.T) {
 		down      int
 		lasts     bool
 		since     *Reading
-		seconds   time.Duration
+		seconds   float64
 		stillDown bool
 	}{
 		"healthy":                    {model: tray, state: done},
@@ -68,7 +68,7 @@ func TestWaitForNVLinks(t *testing.T) {
 				c.state, c.down = done, 0
 			}
 		})
-		if isDown := !*n.GPUs[1].NVLinks[17].Up; waited != c.seconds*time.Second || isDown != c.stillDown {
+		if isDown := !*n.GPUs[1].NVLinks[17].Up; waited.Seconds() != c.seconds || isDown != c.stillDown {
 			t.Errorf("%s: waited %s; a link is down: %t", name, waited, isDown)
 		}
 	}
@@ -96,7 +96,7 @@ func TestWaitForPorts(t *testing.T) {
 	for name, c := range map[string]struct {
 		first   string
 		since   *Reading
-		seconds time.Duration
+		seconds float64
 	}{
 		"all are active":                  {machine(0) + booted, nil, 0},
 		"one looks for its partner":       {machine(1, down, polling), nil, 4},
@@ -112,7 +112,7 @@ func TestWaitForPorts(t *testing.T) {
 		n := parseMachine(t, c.first)
 		root, later := &laterFS{n.Root.(fs.ReadLinkFS)}, parseMachine(t, machine(0)).Root.(fs.ReadLinkFS)
 		n.Root = root
-		if waited := timeToSettle(t, n, Options{Since: c.since}, nil, func() { root.ReadLinkFS = later }); waited != c.seconds*time.Second {
+		if waited := timeToSettle(t, n, Options{Since: c.since}, nil, func() { root.ReadLinkFS = later }); waited.Seconds() != c.seconds {
 			t.Errorf("%s: waited %s", name, waited)
 		}
 	}

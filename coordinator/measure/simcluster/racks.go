@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 )
 
@@ -62,7 +63,7 @@ func (s *session) nodesOf(group []int) (nodes []int) {
 // NCCL_MNNVL_ENABLE is 0, and within a node only if it is 1 (src/init.cc). Every GPU must be in a domain (src/mnnvl.cc).
 func (s *session) hasClique(nodes []int) bool {
 	g := s.cluster.GPUs
-	enable := cmp.Or(s.spec.NCCL["NCCL_MNNVL_ENABLE"], g.MNNVLEnable)
+	enable := cmp.Or(s.spec.NCCL[conclusion.MNNVLVariable], g.MNNVLEnable)
 	isAlone := func(node int) bool { return g.rackOf(node) < 0 }
 	return (len(nodes) > 1 && enable != "0" || enable == "1") && !slices.ContainsFunc(nodes, isAlone)
 }
