@@ -14,6 +14,9 @@ func (w *testRun) shortfall(blk *block, run *runRows) (s record.Stated) {
 	if len(blk.banners) > 0 {
 		plan = blk.banners[0]
 	}
+	if blk.reducedMax > 0 { // nccl-tests has changed its plan
+		plan.max = min(plan.max, blk.reducedMax)
+	}
 	timed := sliceutil.Count(run.rows, func(r row) bool {
 		return !slices.ContainsFunc(r.halves[:], func(h half) bool { return h.present && !h.time.OK })
 	})
