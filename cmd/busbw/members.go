@@ -15,7 +15,9 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/reports/fmtutil"
+	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
+	"busbw/reports/textfmt"
 )
 
 func membersCommand() *cobra.Command {
@@ -97,17 +99,24 @@ func queryMembers(ctx context.Context, c *launch.Client, all []cluster.Member) [
 	return out
 }
 
-// checkAnswers returns errFound if a worker did not answer, cannot be used, or is dead and has not been restarted.
+// checkAnswers returns errFound if a worker did not answer, or is dead and has not been restarted.
 func checkAnswers(members []memberStatus) error {
-	for _, m := range members {
-		replaces := func(w memberStatus) bool { return w.Host == m.Host && w.IsUsableWorker() }
-		lost := m.Role == cluster.RoleWorker && m.State == cluster.StateDead && !slices.ContainsFunc(members, replaces)
-		isUnusable := m.Role != cluster.RoleRun && m.State == cluster.StateAlive && m.Problem != ""
-		if lost || isUnusable || m.Silent != "" {
-			return errFound
-		}
+	lost := lostHosts(sliceutil.Map(members, func(m memberStatus) cluster.Member { return m.Member }))
+	if len(lost) > 0 || slices.ContainsFunc(members, func(m memberStatus) bool { return m.Silent != "" }) {
+		return errFound
 	}
 	return nil
+}
+
+// lostHosts returns the hosts whose worker is dead and has not been restarted.
+func lostHosts(members []cluster.Member) (hosts []string) {
+	for _, m := range members {
+		replaces := func(w cluster.Member) bool { return w.Host == m.Host && w.IsUsableWorker() }
+		if m.Role == cluster.RoleWorker && m.State == cluster.StateDead && !slices.ContainsFunc(members, replaces) {
+			hosts = textfmt.AppendUnique(hosts, m.Host)
+		}
+	}
+	return hosts
 }
 
 // memberQueryTimeout is how long a worker may take to answer. It is then listed as not answering.

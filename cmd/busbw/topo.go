@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -39,6 +38,7 @@ type topoReport struct {
 	Nodes       []record.Topology `json:"nodes"`
 	Odd         []string          `json:"odd,omitempty"` // differences between nodes
 	Unreachable []string          `json:"mute,omitempty"`
+	Unjudged    string            `json:"not_judged,omitempty"` // nodes and files without a topology
 }
 
 func topoCommand() *cobra.Command {
@@ -134,7 +134,10 @@ func (r topoReport) writeText(out io.Writer) error {
 			return err
 		}
 	}
-	return nil
+	if r.Unjudged == "" {
+		return nil
+	}
+	return (&conclusion.Conclusion{Unjudged: r.Unjudged}).Write(out)
 }
 
 func (f *topoFlags) read(cmd *cobra.Command) (r topoReport, err error) {
@@ -142,7 +145,9 @@ func (f *topoFlags) read(cmd *cobra.Command) (r topoReport, err error) {
 	case len(f.cluster.join) > 0:
 		r, err = f.queryCluster(cmd.Context(), cmd.ErrOrStderr())
 	case len(f.files) > 0:
-		r.Nodes, err = capture.ReadTopologies(f.files, cmd.InOrStdin(), cmd.ErrOrStderr())
+		var skipped []string
+		r.Nodes, skipped, err = capture.ReadTopologies(f.files, cmd.InOrStdin())
+		r.Unjudged = unjudgedParts(skipped, "no matrix")
 	default:
 		roots := f.roots
 		if len(roots) == 0 {
@@ -203,17 +208,27 @@ func (f *topoFlags) queryCluster(ctx context.Context, errs io.Writer) (r topoRep
 			r.Unreachable = append(r.Unreachable, failed[i].Error())
 		}
 	}
-	for _, m := range c.Members() {
-		if m.Role == cluster.RoleWorker && m.State == cluster.StateAlive && m.Problem != "" {
-			r.Unreachable = append(r.Unreachable, fmt.Sprintf("node %s cannot be used: %s", m, m.Problem))
-		}
-		isReplaced := slices.ContainsFunc(ws, func(w cluster.Member) bool { return w.Host == m.Host })
-		if m.Role == cluster.RoleWorker && m.State == cluster.StateDead && !isReplaced {
-			fmt.Fprintf(errs, "busbw: %s: node %s, whose worker is dead\n", conclusion.UnjudgedLabel, m)
-		}
-	}
+	r.addUnqueried(c.Members())
 	if ctx.Err() != nil {
 		r.Unreachable = append(r.Unreachable, "interrupted: not every node was queried")
 	}
 	return r, nil
+}
+
+// addUnqueried names the workers that cannot be used or are dead.
+func (r *topoReport) addUnqueried(members []cluster.Member) {
+	for _, m := range members {
+		if m.Role == cluster.RoleWorker && m.State == cluster.StateAlive && m.Problem != "" {
+			r.Unreachable = append(r.Unreachable, fmt.Sprintf("node %s cannot be used: %s", m, m.Problem))
+		}
+	}
+	r.Unjudged = unjudgedParts(lostHosts(members), "the worker is dead")
+}
+
+// unjudgedParts names nodes or files with the reason why they were not judged. It returns "" if there are none.
+func unjudgedParts(names []string, why string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	return textfmt.Names(textfmt.PrintableAll(names)) + " (" + why + ")"
 }

@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -129,7 +131,24 @@ func (r *Report) verdict() string {
 	if count[NA] > 0 {
 		text += fmt.Sprintf(", %d n/a", count[NA])
 	}
+	if gaps := r.unjudged(); gaps != "" {
+		text += "; " + conclusion.UnjudgedLabel + ": " + gaps
+	}
 	return text
+}
+
+// unjudged names the layers that count as passed, although some nodes lack them.
+func (r *Report) unjudged() string {
+	var places []string
+	layersAt := map[string][]string{}
+	for _, layer := range byLayer(r.Outcomes) {
+		ofOneNode := sliceutil.Filter(layer, func(o Outcome) bool { return len(o.Nodes) == 1 })
+		if lacking := withStatus(ofOneNode, NA); len(lacking) > 0 && worst(layer).Status.Works() {
+			place := where(lacking)
+			places, layersAt[place] = textfmt.AppendUnique(places, place), append(layersAt[place], string(layer[0].Layer))
+		}
+	}
+	return strings.Join(sliceutil.Map(places, func(place string) string { return strings.Join(layersAt[place], ", ") + " " + place }), "; ")
 }
 
 // avoidance returns the setting that avoids a failure, and whether the default run has confirmed that.

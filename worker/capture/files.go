@@ -201,11 +201,12 @@ func firstReason(found []record.Finding) string {
 }
 
 // ReadTopologies parses every output of nvidia-smi topo -m and every topology XML of NCCL in files and directories.
-// The name "-" reads stdin. A file without a matrix is an error or, within a directory, skipped with a note to warnings.
-func ReadTopologies(names []string, stdin io.Reader, warnings io.Writer) (all []record.Topology, err error) {
+// The name "-" reads stdin. A file without a matrix is an error, unless it is in a directory. skipped names those files, and
+// the nodes of a text that have no matrix.
+func ReadTopologies(names []string, stdin io.Reader) (all []record.Topology, skipped []string, err error) {
 	files, err := textio.ListFiles(names)
 	if err != nil {
-		return nil, fmt.Errorf("--from %w", err)
+		return nil, nil, fmt.Errorf("--from %w", err)
 	}
 	nodes := section.NodesOfFiles(files)
 	fromDirectory := len(files) > len(names)
@@ -214,24 +215,25 @@ func ReadTopologies(names []string, stdin io.Reader, warnings io.Writer) (all []
 		if fromDirectory {
 			node = cmp.Or(nodes[i], strings.TrimSuffix(node, filepath.Ext(node)))
 		}
-		topologies, err := readTopologyFile(name, node, stdin)
+		topologies, without, err := readTopologyFile(name, node, stdin)
 		if fromDirectory && (errors.Is(err, topo.ErrNoMatrix) || errors.Is(err, textio.ErrEmpty)) {
-			fmt.Fprintf(warnings, "%s has no matrix: skipped\n", name)
+			skipped = append(skipped, name)
 			continue
 		}
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		all = append(all, topologies...)
+		all, skipped = append(all, topologies...), append(skipped, without...)
 	}
 	if all == nil {
-		return nil, fmt.Errorf("%s: %w", strings.Join(names, ", "), topo.ErrNoMatrix)
+		return nil, nil, fmt.Errorf("%s: %w", strings.Join(names, ", "), topo.ErrNoMatrix)
 	}
-	return all, nil
+	return all, skipped, nil
 }
 
 // readTopologyFile parses every topology in one file. Those that the text assigns to no node belong to fileNode.
-func readTopologyFile(name, fileNode string, in io.Reader) (all []record.Topology, err error) {
+// without lists the nodes that the text names, and that have none.
+func readTopologyFile(name, fileNode string, in io.Reader) (all []record.Topology, without []string, err error) {
 	var text []byte
 	if name == "-" {
 		name, fileNode = "standard input", "standard input"
@@ -240,16 +242,17 @@ func readTopologyFile(name, fileNode string, in io.Reader) (all []record.Topolog
 		text, err = textio.ReadFile(name, MaxBytes)
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if strings.TrimSpace(string(text)) == "" {
-		return nil, fmt.Errorf("%s: %w", name, textio.ErrEmpty)
+		return nil, nil, fmt.Errorf("%s: %w", name, textio.ErrEmpty)
 	}
+	hasTopology := map[string]bool{}
 	for _, s := range section.Split(string(text)) {
 		if s.Unlabelled {
 			continue
 		}
-		node, part := s.Node, s.Text()
+		node, part, before := s.Node, s.Text(), len(all)
 		dumps := topo.ParseDumps(cmp.Or(node, fileNode), part)
 		for i, d := range dumps {
 			if len(dumps) > 1 {
@@ -266,14 +269,18 @@ func readTopologyFile(name, fileNode string, in io.Reader) (all []record.Topolog
 			switch {
 			case errors.Is(err, topo.ErrNoMatrix):
 			case err != nil:
-				return nil, fmt.Errorf("%s: %w", label, err)
+				return nil, nil, fmt.Errorf("%s: %w", label, err)
 			default:
 				all = append(all, t)
 			}
 		}
+		if node != "" {
+			hasTopology[node] = hasTopology[node] || len(all) > before
+		}
 	}
 	if all == nil {
-		return nil, fmt.Errorf("%s: %w", name, topo.ErrNoMatrix)
+		return nil, nil, fmt.Errorf("%s: %w", name, topo.ErrNoMatrix)
 	}
-	return all, nil
+	maps.DeleteFunc(hasTopology, func(_ string, has bool) bool { return has })
+	return all, slices.Sorted(maps.Keys(hasTopology)), nil
 }

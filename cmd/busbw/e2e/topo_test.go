@@ -181,7 +181,8 @@ func TestTopoFromFolder(t *testing.T) {
 		}
 	}
 	cmd, out, errs := clitest.Command(t, "topo", "--from", dir)
-	if err := cmd.Run(); err != nil || !strings.Contains(out.String(), "identical on 1 more: n2\n") || !strings.Contains(errs.String(), "notes has no matrix") {
+	if err := cmd.Run(); err != nil || !strings.Contains(out.String(), "identical on 1 more: n2\n") ||
+		!strings.Contains(strings.Join(strings.Fields(out.String()), " "), "notes (no matrix)") {
 		t.Errorf("%v\n%s%s", err, out, errs)
 	}
 }
