@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -15,11 +17,13 @@ import (
 	"time"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/store"
 )
 
@@ -36,7 +40,7 @@ type healthyInput struct {
 
 var (
 	// withholdsPass matches the closing lines of a command that exits with 0, and cannot tell.
-	withholdsPass = regexp.MustCompile(`UNKNOWN|unverified|too few to detect|no limit of \S+ \S+ could be checked`)
+	withholdsPass = regexp.MustCompile(`UNKNOWN|unverified|no limit of \S+ \S+ could be checked`)
 	// coversAll matches words that must not stand beside a gap.
 	coversAll = regexp.MustCompile(`(?m)meets all limits|no slowdown in \d|PASS: all \d+ nodes passed$`)
 )
@@ -117,25 +121,34 @@ func healthyInputs() []healthyInput {
 			map[string]loss{"cut": cutRecords("INCOMPLETE"), "a size is dropped": dropRecord, "over TCP": fallBack(0, toTCP),
 				"single ranks": editRecords("--min", func(r *record.Result) { r.Ranks, r.RankP50 = 1, nil })}},
 		{"soak", storedBy(simulateRun("--scope cross --sizes 4M --soak 5m")), []string{"watch --from in"},
-			map[string]loss{"cut": keepRecords(20), "falls back to TCP": fallBack(0.5, toTCP), "to host memory": fallBack(0.5, toHost)}},
-		{"link", writeLinkTests, []string{"report in"},
-			map[string]loss{"only latency": editRecords("--min", func(r *record.Result) { r.Op = "write_lat" })}},
+			map[string]loss{"cut": keepRecords(20, "not judged.*too few"), "falls back to TCP": fallBack(0.5, toTCP), "to host memory": fallBack(0.5, toHost)}},
+		{"link", writeLinkTests, []string{"report in"}, map[string]loss{
+			"killed":       editRecords("INCOMPLETE", func(r *record.Result) { r.Planned = 2 }),
+			"only latency": editRecords("--min", func(r *record.Result) { r.Op = "write_lat" })}},
+		{"start of pairs", storedBy(simulatePairs("")), []string{"report in", "import in"}, map[string]loss{"cut": keepRecords(50, "INCOMPLETE")}},
 		{"pairs", storedBy(simulatePairs("")), []string{"pairs --from in", "report in", "import in"},
 			map[string]loss{"cut": cutRecords("pairs of nodes"), "a node is emptied": dropNode(0), "over TCP": fallBack(0, toTCP),
-				"no GPUDirect": fallBack(0, withoutGPUDirect)}},
+				"no GPUDirect": fallBack(0, withoutGPUDirect), "a port is emptied": dropPort(0)}},
 		{"pairs by a profile", storedBy(simulateH100Pairs), []string{"pairs --from in" + byProfile, "report in" + byProfile},
 			map[string]loss{"over TCP": fallBack(0, toTCP), "in host memory": fallBack(0, toHost),
+				"one rail":   dropPairs(0, "7 of the 8 ports", func(_ string, rail int) bool { return rail > 0 }),
 				"no latency": dropRecords("pair latency", func(r record.Result) bool { return r.Op == "write_lat" }),
 				"no devices": dropRecords("nic loopback", func(r record.Result) bool { return r.Scope == record.DeviceScope })}},
 		{"pair table", writePairTables, []string{"pairs --from in other --min 45 --min-both 40"},
 			map[string]loss{"a file is emptied": replaceFile("other", "ssh: no route to host", "other")}},
+		{"table of directions", writePairTables, []string{"pairs --from in --min 45"}, map[string]loss{
+			"a node never sends": dropLines("^n2 ->", "sending from n2"), "a node never receives": dropLines("-> n2", "receiving on n2")}},
 		{"watch", storedBy(simulateWatch), []string{"watch --from in", "report in"},
-			map[string]loss{"cut": keepRecords(20), "a node leaves early": dropNode(0.1), "a node leaves late": dropNode(0.5),
-				"falls back to TCP": fallBack(0.5, toTCP), "to host memory": fallBack(0.5, toHost), "always TCP": fallBack(0, toTCP)}},
+			map[string]loss{"cut": keepRecords(20, "not judged.*too few"), "a node leaves early": dropNode(0.1), "a node leaves late": dropNode(0.5),
+				"falls back to TCP": fallBack(0.5, toTCP), "to host memory": fallBack(0.5, toHost), "always TCP": fallBack(0, toTCP),
+				"a port leaves": dropPort(0.4)}},
+		{"watch by a profile", storedBy(simulateWatch), []string{"report in" + byProfile}, map[string]loss{"a node leaves": dropNode(0.5)}},
 		{"logs", writeNodeLogs, []string{"import in other" + byProfile, "report in other" + byProfile},
 			map[string]loss{"cut": cutLog, "a file is emptied": replaceFile("other", "", "other"),
 				"a GPU is lost": replaceFile("other", nodeLog("b", 7, 4), "7 ranks"),
 				"small sizes":   replaceFile("other", nodeLog("b", 8, -4), "MiB")}},
+		{"log with less memory", writeReducedLog, []string{"import in" + byProfile},
+			map[string]loss{"a size is dropped": dropLines("^17179869184 ", "rows missing")}},
 		{"acceptance", storedBy(simulateAcceptance), []string{"report in/results.jsonl.zst", "report in"},
 			map[string]loss{"no verdict": removeFile("in/report.json", "report.json")}},
 		{"gate", writeLaunches, []string{"compare other in --fail-if slower=5%"},
@@ -145,6 +158,9 @@ func healthyInputs() []healthyInput {
 		{"saved output", writeSavedOutput, []string{"check --from in"}, map[string]loss{
 			"a node has no ports": replaceFile("in/gpu3.txt", gpuList, "gpu3"), "a node is emptied": replaceFile("in/gpu3.txt", "", "gpu3")}},
 		{"log of a job", writeJobLog, []string{"check --from in"}, map[string]loss{"cut": cutJobLog}},
+		{"topo", writeMatrices, []string{"topo --from in"}, map[string]loss{
+			"a file is emptied": replaceFile("in/gpu3.txt", "", "not judged.*gpu3"),
+			"a node is emptied": replaceFile("in/more.txt", "=== gpu4 ===\n"+matrix+"=== gpu5 ===\nFailed to initialize NVML", "not judged gpu5")}},
 		{"map", writeFabric, []string{"map --from in,other"}, map[string]loss{"a file is emptied": replaceFile("other", "timeout", "other")}},
 	}
 }
@@ -235,6 +251,14 @@ func loseVariant(t *testing.T, rng *rand.Rand, dir string) string {
 
 func writeLinkTests(t *testing.T, dir string) { linkWith(1, nil)(t, filepath.Join(dir, "in")) }
 
+const matrix = "GPU0 GPU1\nGPU0 X NV18\nGPU1 NV18 X\n"
+
+func writeMatrices(t *testing.T, dir string) {
+	for node := range 4 {
+		clitest.WriteFile(t, filepath.Join(dir, "in", fmt.Sprintf("gpu%d.txt", node)), matrix)
+	}
+}
+
 func writePairTables(t *testing.T, dir string) {
 	var oneWay, bothWays string
 	for a := range evidenceNodes {
@@ -267,6 +291,13 @@ func nodeLog(host string, gpus, lastGiB int) string {
 func writeNodeLogs(t *testing.T, dir string) {
 	clitest.WriteFile(t, filepath.Join(dir, "in"), nodeLog("a", 8, 4))
 	clitest.WriteFile(t, filepath.Join(dir, "other"), nodeLog("b", 8, 4))
+}
+
+// writeReducedLog writes a whole log whose largest sizes did not fit into GPU memory.
+func writeReducedLog(t *testing.T, dir string) {
+	text := strings.Replace(nodeLog("b", 8, 4), "maxBytes 17179869184", "maxBytes 68719476736", 1)
+	text = strings.Replace(text, "#  size", "# Reducing maxBytes to 26549638485 due to memory limitation\n#  size", 1)
+	clitest.WriteFile(t, filepath.Join(dir, "in"), text)
 }
 
 const (
@@ -343,10 +374,10 @@ func cutRecords(gap string) loss {
 }
 
 // keepRecords keeps up to n records.
-func keepRecords(n int) loss {
+func keepRecords(n int, gap string) loss {
 	return func(t *testing.T, rng *rand.Rand, dir string) string {
 		changeRecords(t, dir, func(all []record.Result) []record.Result { return all[:1+rng.IntN(n)] })
-		return "too few"
+		return gap
 	}
 }
 
@@ -382,19 +413,47 @@ func editRecords(gap string, edit func(*record.Result)) loss {
 	}
 }
 
-// dropNode takes one node out of the pair tests, after a share of the records.
-func dropNode(share float64) loss {
-	return func(t *testing.T, rng *rand.Rand, dir string) string {
-		node := simcluster.Host(rng.IntN(evidenceNodes))
+// dropPairs takes the pairs with some ports out of the tests between nodes, after a share of the records.
+func dropPairs(share float64, gap string, isDropped func(node string, rail int) bool) loss {
+	return func(t *testing.T, _ *rand.Rand, dir string) string {
 		editRecordsFrom(t, dir, share, func(r *record.Result) {
 			for i, p := range slices.Backward(r.Pairs) {
-				if r.Hosts[p.A] == node || r.Hosts[p.B] == node {
+				if r.Scope == record.PairScope && (isDropped(r.Hosts[p.A], p.Rail) || isDropped(r.Hosts[p.B], p.Rail)) {
 					r.Pairs, r.RankP50, r.RankP99 = slices.Delete(r.Pairs, i, i+1), slices.Delete(r.RankP50, 2*i, 2*i+2), nil
 					r.Groups--
 				}
 			}
 		})
-		return node
+		return gap
+	}
+}
+
+// dropNode takes one node out of the pair tests, after a share of the records.
+func dropNode(share float64) loss {
+	return func(t *testing.T, rng *rand.Rand, dir string) string {
+		lost := simcluster.Host(rng.IntN(evidenceNodes))
+		return dropPairs(share, lost, func(node string, _ int) bool { return node == lost })(t, rng, dir)
+	}
+}
+
+// dropPort is like dropNode, for one of a node's two ports.
+func dropPort(share float64) loss {
+	return func(t *testing.T, rng *rand.Rand, dir string) string {
+		lostNode, lostRail := simcluster.Host(rng.IntN(evidenceNodes)), rng.IntN(2)
+		isLost := func(node string, rail int) bool { return node == lostNode && rail == lostRail }
+		return dropPairs(share, fmt.Sprintf("%s rail %d", lostNode, lostRail), isLost)(t, rng, dir)
+	}
+}
+
+// dropLines removes the lines of the file "in" that match a pattern.
+func dropLines(pattern, gap string) loss {
+	return func(t *testing.T, rng *rand.Rand, dir string) string {
+		text, err := os.ReadFile(filepath.Join(dir, "in"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		lines := slices.DeleteFunc(strings.Split(string(text), "\n"), regexp.MustCompile(pattern).MatchString)
+		return replaceFile("in", strings.Join(lines, "\n"), gap)(t, rng, dir)
 	}
 }
 
@@ -511,6 +570,7 @@ func TestLiveCommandsNameTheirGaps(t *testing.T) {
 		"pairs over TCP":          {simulatePairs(""), losesRDMA(0), "pairs --from", exitOK, exitOK, "RDMA ports"},
 		"watch falls back":        {simulateWatch, losesRDMA(20), "watch --from", exitFound, exitFound, "gpu001.*no port can be used"},
 		"accept over TCP":         {simulateAcceptance, hasNoGPUsOrRDMA, "report", exitFound, exitFound, "none of 5 nodes"},
+		"accept by NCCL alone":    {simulateAcceptance, losesRDMA(0), "report", exitOK, exitOK, "not judged.*over TCP"},
 		"watch of a busy node":    {simulateWatch, hasBusyNode, "watch --from", exitOK, exitOK, "gpu001"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -533,5 +593,70 @@ func TestLiveCommandsNameTheirGaps(t *testing.T) {
 				t.Errorf("live:%s\nstored:%s", live, stored)
 			}
 		})
+	}
+}
+
+// A sweep and a prediction hold only for the path that was measured.
+func TestSweepAndPlanNameAFallback(t *testing.T) {
+	for _, overTCP := range []bool{false, true} {
+		dir := t.TempDir()
+		storedBy(simulateRun("--sizes 1M,4M,16M"))(t, dir)
+		if overTCP {
+			fallBack(0, toTCP)(t, nil, dir)
+		}
+		in := filepath.Join(dir, "in")
+		if _, errs, status := clitest.Run(t, "plan", "--like", in, "--nodes", "4", "--sizes", "4M"); status != exitOK ||
+			strings.Contains(errs, "only for TCP") != overTCP {
+			t.Errorf("plan, over TCP %t: status %d: %s", overTCP, status, errs)
+		}
+		nodes, f := gpuNodes(), &sweepFlags{caseFlags: newCaseFlags()}
+		if overTCP {
+			losesRDMA(0)(nodes)
+		}
+		flags := f.newCommand().Flags()
+		args := "--env NCCL_IB_SL=1 --sizes 1K -n 5 --aa 0 --launches 2 --local 2x2 --output " + filepath.Join(dir, "sweep")
+		if err := errors.Join(flags.Parse(strings.Fields(args)), f.plan(flags)); err != nil {
+			t.Fatal(err)
+		}
+		out, err := onClock(t, func(ctx context.Context, out io.Writer) error {
+			got, end := measure.Sweep(ctx, simulatedSetup(nodes), f.SweepOptions)
+			return f.show(out, io.Discard, got, 0.02, end)
+		})
+		if err != nil || strings.Contains(closingLines(out), "the RDMA ports") != overTCP {
+			t.Errorf("sweep, over TCP %t: %v:%s", overTCP, err, closingLines(out))
+		}
+	}
+}
+
+// Neither members nor topo --join passes over a worker that it could not ask.
+func TestMembersAndTopoNameLostWorkers(t *testing.T) {
+	worker := func(host, state, problem string) cluster.Member {
+		return cluster.Member{Host: host, Role: cluster.RoleWorker, State: state, Problem: problem}
+	}
+	alive, dead := worker("gpu1", cluster.StateAlive, ""), worker("gpu2", cluster.StateDead, "")
+	for name, c := range map[string]struct {
+		others        []cluster.Member
+		members, topo int
+		gap           string // "" for none
+	}{
+		"healthy":   {nil, exitOK, exitOK, ""},
+		"restarted": {[]cluster.Member{dead, worker("gpu2", cluster.StateAlive, "")}, exitOK, exitOK, ""},
+		"dead":      {[]cluster.Member{dead}, exitFound, exitOK, "gpu2 (the worker is dead)"},
+		"unusable":  {[]cluster.Member{worker("gpu2", cluster.StateAlive, "no address")}, exitFound, exitFound, "cannot be used: no address"},
+	} {
+		all := append([]cluster.Member{alive}, c.others...)
+		statuses := sliceutil.Map(all, func(m cluster.Member) memberStatus { return memberStatus{Member: m} })
+		var r topoReport
+		r.addUnqueried(all)
+		for _, asJSON := range []bool{false, true} {
+			if status := statusOf(cmp.Or(printMembers(io.Discard, statuses, asJSON), checkAnswers(statuses))); status != c.members {
+				t.Errorf("%s: members exits with %d", name, status)
+			}
+			var out strings.Builder
+			status := statusOf(r.print(&out, asJSON))
+			if status != c.topo || !strings.Contains(out.String(), c.gap) || c.gap == "" && strings.Contains(out.String(), "judged") {
+				t.Errorf("%s: topo exits with %d:\n%s", name, status, &out)
+			}
+		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/plan"
 	"busbw/coordinator/profile"
+	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
@@ -264,6 +265,9 @@ func readMeasurements(errs io.Writer, names []string) (all []record.Result, err 
 			return nil, fmt.Errorf("%s: no results found: --like needs the results file of a busbw run, or an nccl-tests log", name)
 		}
 		warn(errs, file.Warnings)
+		if gap := conclusion.PathGapsOf(file.Results).RDMA; gap != "" {
+			warn(errs, []string{name + " does not measure " + gap + ": what is fitted to it holds only for TCP"})
+		}
 		all = append(all, file.Results...)
 	}
 	return all, nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -17,7 +18,8 @@ type advice struct {
 	remedy   string
 	command  string // to run after the remedy
 	note     string
-	isListed bool // findings and remedy repeat a cause or a finding, which the screen lists anyway
+	pathGap  string // what was not judged, besides the gaps that the screen lists
+	isListed bool   // findings and remedy repeat a cause or a finding, which the screen lists anyway
 }
 
 // next returns the remedy and the command as one step.
@@ -42,7 +44,16 @@ func (in *Input) conclude(r *Report) {
 		command, note := in.deliveryAdvice()
 		a.command, a.note = command, strings.TrimPrefix(a.note+"; "+note, "; ")
 	}
-	c.Nodes = strings.ToUpper(string(r.Verdict)) + ": " + r.summary() + in.partnersClause(r)
+	c.Nodes = strings.ToUpper(string(r.Verdict)) + ": " + r.summary()
+	if len(r.Passing()) > 0 {
+		a.pathGap = in.pathGap()
+		c.AddUnjudged(a.pathGap)
+		c.AddUnjudged(textfmt.OneLine(textfmt.List(r.Gaps, 1)))
+	}
+	if c.Unjudged != "" {
+		c.Nodes += "; " + conclusion.PartlyJudged
+	}
+	c.Nodes += in.partnersClause(r)
 	if !in.isRetest() && len(in.OtherWorkers) > 0 { // a re-test is about its nodes alone
 		r.LeftOut = in.OtherWorkers
 		c.Nodes += textfmt.OneLine("; present but left out: " + textfmt.Hostlist(r.LeftOut))
@@ -50,6 +61,18 @@ func (in *Input) conclude(r *Report) {
 	c.Verdict, c.Behind, c.Note, c.Next = r.Verdict, textfmt.OneLine(a.findings), a.note, a.next()
 	c.Incomplete = r.hasSkippedStage() || r.Verdict == record.Unknown
 	r.advice, r.Conclusion = a, c
+}
+
+// pathGap names what pair tests over TCP leave open on nodes that pass, because NCCL has used their ports, or returns "".
+func (in *Input) pathGap() string {
+	for i := range in.Results {
+		if r := &in.Results[i]; r.Scope == record.PairScope {
+			if why, fellBack := conclusion.TCPFallback(r); fellBack {
+				return "RDMA writes between the ports, because the pairs ran over TCP (" + why + ")"
+			}
+		}
+	}
+	return ""
 }
 
 func (in *Input) advise(r *Report, retest *retester) advice {

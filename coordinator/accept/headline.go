@@ -67,9 +67,6 @@ func (r *Report) summary() string {
 	if r.Coverage != nil && !r.hasSkippedStage() {
 		clauses = append(clauses, r.Coverage.String())
 	}
-	if len(r.Gaps) > 0 && len(r.Passing()) > 0 {
-		clauses = append(clauses, "the report lists what was not verified")
-	}
 	return strings.Join(clauses, "; ")
 }
 

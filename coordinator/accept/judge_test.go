@@ -136,8 +136,11 @@ func TestGaps(t *testing.T) {
 		said := strings.Join(strings.Fields(text), " ")                   // undo line wrapping
 		isShown := strings.Contains(said, c.gap) || c.name == "undecided" // that is a cause
 		if !isShown || !strings.Contains(md, c.gap) ||
-			strings.Contains(said, "the report lists what was not verified") != (c.gap != "" && c.pass > 0) {
+			strings.Contains(said, "not everything was judged") != (c.gap != "" && c.pass > 0) {
 			t.Errorf("%s: expected %q in\n%s\n%s", c.name, c.gap, text, md)
+		}
+		if (rep.Conclusion.Unjudged != "") != (c.gap != "" && c.pass > 0) {
+			t.Errorf("%s: not judged: %q", c.name, rep.Conclusion.Unjudged)
 		}
 		if c.name == "undecided" && !strings.Contains(said, "does not show which; expected at least 3.00 GB/s") {
 			t.Errorf("the expected value is missing:\n%s", text)

@@ -51,7 +51,7 @@ func (r *Report) newScreen() *Screen {
 	s := &screenBuilder{Screen: Screen{NotExamined: r.unexamined, Diagnoses: r.openDiagnoses()}, fixes: map[string]bool{}}
 	s.closing = conclusion.Conclusion{
 		Verdict: r.Verdict, Nodes: r.Conclusion.Nodes, Status: r.statusText(), Data: r.Conclusion.Data, Note: r.Conclusion.Note,
-		Unjudged: r.Conclusion.Unjudged,
+		Unjudged: r.advice.pathGap,
 	}
 	if !r.advice.isListed {
 		s.closing.Behind = r.Conclusion.Behind

@@ -15,15 +15,17 @@ type nodeRounds struct {
 	byKind map[pairs.TestKind]int
 	kind   pairs.TestKind // of the latest
 	last   int            // the latest
+	byRail map[int]int    // the latest round of each rail
 }
 
 // countRound adds the current round to a node's, once.
-func (l *Log) countRound(node string, kind pairs.TestKind) {
+func (l *Log) countRound(node string, rail int, kind pairs.TestKind) {
 	n := l.tested[node]
 	if n == nil {
-		n = &nodeRounds{byKind: map[pairs.TestKind]int{}, last: -1}
+		n = &nodeRounds{byKind: map[pairs.TestKind]int{}, last: -1, byRail: map[int]int{}}
 		l.tested[node] = n
 	}
+	n.byRail[rail] = len(l.at) - 1
 	if round := len(l.at) - 1; round > n.last {
 		n.byKind[kind]++
 		n.kind, n.last = kind, round
@@ -37,6 +39,7 @@ func (l *Log) HasTested(node string) bool { return l.hosts[node] }
 type coverage struct {
 	judged            int
 	few, stale, never []string
+	staleRails        []string // of judged nodes
 }
 
 // coverage leaves out nodes that are gone. It is empty for a soak, in which all nodes take part in every round.
@@ -58,6 +61,11 @@ func (l *Log) coverage() (c coverage) {
 			c.stale = append(c.stale, node)
 		default:
 			c.judged++
+			for _, rail := range slices.Sorted(maps.Keys(n.byRail)) {
+				if n.last-n.byRail[rail] > turn {
+					c.staleRails = append(c.staleRails, node+" "+pairs.RailName(rail))
+				}
+			}
 		}
 	}
 	return c
@@ -74,6 +82,6 @@ func (c coverage) unjudged() (out []string) {
 	}
 	add(c.never, "never tested")
 	add(c.few, fmt.Sprintf("fewer than %d rounds of the latest kind of test", minRounds))
-	add(c.stale, "not tested in the latest rounds")
+	add(slices.Concat(c.stale, c.staleRails), "not tested in the latest rounds")
 	return out
 }

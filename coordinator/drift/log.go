@@ -189,8 +189,8 @@ func (l *Log) addPairs(r record.Result) {
 		if s.a != s.b && s.seconds > 0 {
 			s.seconds /= float64(r.Bytes) // per byte, so that different sizes are comparable
 			l.samples = append(l.samples, s)
-			l.countRound(r.Hosts[p.A], l.kinds[kind])
-			l.countRound(r.Hosts[p.B], l.kinds[kind])
+			l.countRound(r.Hosts[p.A], p.Rail, l.kinds[kind])
+			l.countRound(r.Hosts[p.B], p.Rail, l.kinds[kind])
 		}
 	}
 }

@@ -102,6 +102,8 @@ func (r *Report) noSlowdown() string {
 	text := "no slowdown"
 	if c := r.coverage; c.judged < c.nodes() {
 		text += fmt.Sprintf(" on %d of %d nodes", c.judged, c.nodes())
+	} else if len(c.staleRails) > 0 {
+		text += " on the tested rails"
 	}
 	if r.overTCP {
 		text += " over TCP"

@@ -116,10 +116,11 @@ func TestValuesOfALinkTest(t *testing.T) {
 			Tests:    []launch.PairTest{{Kind: "write_bw", Size: 9000}, {Kind: "read_bw", Both: true, Size: 700, Count: 11, Seconds: 0.25}},
 			Settings: newRequest(t, "", "NCCL_IB_TC=106").Settings, Output: filepath.Join(t.TempDir(), "r.jsonl"), Row: func(record.Result) {}}
 		setup, sent := tapCluster(sim)
-		_, err := Link(t.Context(), setup, o)
+		got, err := Link(t.Context(), setup, o)
 		if err != nil {
 			t.Fatal(err)
 		}
+		expectValue(t, "planned, which shows a killed test", got.Results[0].Planned, len(got.Results))
 		expectValue(t, "settings", sim.Launches[0].Settings, o.Settings)
 		expectValue(t, "rails", sent[launch.KindOpen].(launch.OpenBody).Rails, o.Rails)
 		expectValue[any](t, "pair", sent[launch.KindPair], launch.PairBody{Peer: 1, QPs: 3, Depth: 5, MaxSize: 9000})

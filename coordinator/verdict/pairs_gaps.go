@@ -51,7 +51,8 @@ func (f *PairJudge) gapsOf(e *PairTable, open []record.Finding) (g pairGaps) {
 	if paths.RDMA == "" && paths.GPUDirect == "" && f.isForGPUs() && avoidsGPUs(tests) {
 		paths.GPUDirect = "GPUDirect RDMA, because the pairs used host memory"
 	}
-	g.unjudged = slices.Concat(paths.List(), noLimit, []string{openLimits(f.Profile, open), f.missingPairs(e.Table, tests)})
+	g.unjudged = slices.Concat(paths.List(), noLimit, e.Table.Untested(),
+		[]string{openLimits(f.Profile, open), f.missingPorts(e.Table, tests), f.missingPairs(e.Table, tests)})
 	return g
 }
 
@@ -102,6 +103,21 @@ func openLimits(p *profile.Profile, open []record.Finding) string {
 		return test
 	})
 	return fmt.Sprintf("the limits of profile %s for %s", textfmt.SanitizeCell(p.Name), strings.Join(sliceutil.Distinct(tests), ", "))
+}
+
+// missingPorts counts the ports of the profile's nodes that no rail has tested, as with too few ranks. It returns "" if there
+// are none. A rank tests one port, so no more ports are expected than GPUs.
+func (f *PairJudge) missingPorts(t *pairs.Table, tests []record.Result) string {
+	p := f.Profile
+	if p == nil || p.NICs == nil || p.GPUs == nil || pairs.KindOf(tests).Link != record.LinkVerbs {
+		return ""
+	}
+	expected := min(p.NICs.Count, p.GPUs.Count)
+	if t.Rails >= expected {
+		return ""
+	}
+	return fmt.Sprintf("%d of the %d ports of each node, because the pairs ran on %s", expected-t.Rails, expected,
+		textfmt.Count(t.Rails, "rail"))
 }
 
 // missingPairs counts the pairs of nodes that busbw pairs planned, and that lack a direction. It returns "" if there are none.

@@ -27,7 +27,7 @@ func addGaps(c *conclusion.Conclusion, gaps ...string) {
 	}
 	statesPass := c.OK() && c.Nodes != "" && c.Verdict != record.Unknown
 	if statesPass && wasWhole && c.Unjudged != "" {
-		c.Nodes += "; not everything was judged"
+		c.Nodes += "; " + conclusion.PartlyJudged
 	}
 }
 

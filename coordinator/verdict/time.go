@@ -29,8 +29,13 @@ func OfWatch(r *drift.Report) (conclusion.Conclusion, Changes) {
 func AddChanges(c *conclusion.Conclusion, r *drift.Report) (all Changes) {
 	addGaps(c, r.Unjudged...)
 	lines := r.Lines()
-	if len(lines) == 0 {
+	switch {
+	case len(lines) > 0:
+	case r.HasEnoughRounds():
 		c.Change = cmp.Or(c.Change, r.NoChangeText())
+	default:
+		c.Change = cmp.Or(c.Change, string(record.Unknown))
+		addGaps(c, r.NoChangeText())
 	}
 	if c.OK() && !r.Found() && len(r.Findings) == 0 && !r.HasEnoughRounds() {
 		c.Verdict = record.Unknown

@@ -3,11 +3,15 @@ package compare
 import (
 	"slices"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/textfmt"
 )
 
 // unjudged names the settings and sizes that the sweep did not compare. A disqualified setting has been judged.
 func (t *Tuning) unjudged() (all []string) {
+	if gap := conclusion.PathGapsOf(t.baseline).RDMA; gap != "" {
+		all = append(all, gap)
+	}
 	if text := casesText(t.withoutBaseline, "without a result of the baseline"); text != "" {
 		all = append(all, text)
 	}

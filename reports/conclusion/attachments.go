@@ -75,7 +75,7 @@ func (a *Attachments) Verdict() record.Verdict {
 // and checks. Wrong data always makes it fail.
 func (a *Attachments) Conclude(results []record.Result) Conclusion {
 	switch {
-	case a.Final != nil && a.Final.Nodes == a.Final.limitsMet && len(a.Findings) > 0:
+	case a.Final != nil && a.Final.Nodes == a.Final.limitsMet() && len(a.Findings) > 0:
 		return a.addChecks(*a.Final, len(results) > 0)
 	case a.Final != nil:
 		return *a.Final
@@ -104,7 +104,7 @@ func (a *Attachments) addChecks(c Conclusion, measured bool) Conclusion {
 	if !measured {
 		c = Conclusion{}
 	}
-	c.Nodes = c.limitsMet
+	c.Nodes = c.limitsMet()
 	v := record.Worst(a.Findings)
 	if !measured || slices.Index(record.Verdicts, v) < slices.Index(record.Verdicts, c.Verdict) {
 		c.Verdict = v

@@ -33,8 +33,8 @@ type Conclusion struct {
 	Incomplete bool `json:"incomplete,omitempty"` // the command did not measure all that it had to
 	Slow       bool `json:"-"`                    // something looks slow, but that is not a failure
 
-	inversion inversion // the source of Note
-	limitsMet string    // what CheckProfile has added to Nodes
+	inversion  inversion // the source of Note
+	profileMet string    // the profile whose limits Nodes says are met
 }
 
 // OK reports whether the command succeeded. Its exit status, JUnit report and metrics all follow from this.
@@ -70,9 +70,14 @@ func (c *Conclusion) MarkIncomplete(reason string) {
 // AddUnjudged names nodes, sizes, limits or links that the command was asked to judge, and did not. It leaves the verdict as it is.
 func (c *Conclusion) AddUnjudged(what string) {
 	if what != "" && !strings.Contains("; "+c.Unjudged+"; ", "; "+what+"; ") {
+		claim := c.limitsMet()
 		c.Unjudged = strings.TrimPrefix(c.Unjudged+"; "+what, "; ")
+		c.Nodes = strings.Replace(c.Nodes, claim, c.limitsMet(), 1) // no longer "all"
 	}
 }
+
+// PartlyJudged follows a first line that states a pass, if the conclusion also names what was not judged.
+const PartlyJudged = "not everything was judged"
 
 // Labels of the lines of a conclusion.
 const (

@@ -166,11 +166,19 @@ func (c *Conclusion) meetLimits(name string) {
 	if !c.OK() {
 		return
 	}
-	c.limitsMet = "meets all limits of " + name + " for these tests and sizes"
-	if c.Unjudged != "" {
-		c.limitsMet = "meets the limits of " + name + " that could be checked"
+	c.profileMet = name
+	c.Nodes = strings.TrimPrefix(c.Nodes+"; "+c.limitsMet(), "; ")
+}
+
+// limitsMet returns what the first line says about a profile of which no limit was missed, or "".
+func (c *Conclusion) limitsMet() string {
+	switch {
+	case c.profileMet == "":
+		return ""
+	case c.Unjudged != "":
+		return "meets the limits of " + c.profileMet + " that could be checked"
 	}
-	c.Nodes = strings.TrimPrefix(c.Nodes+"; "+c.limitsMet, "; ")
+	return "meets all limits of " + c.profileMet + " for these tests and sizes"
 }
 
 // describeTests names the tests of findings, each with its nodes.
