@@ -61,8 +61,8 @@ func (in *Input) BeginSoak(nodes []string) {
 // troubles returns, by node, the verdicts of its failures and of the tests that broke off.
 func (in *Input) troubles() map[string][]record.Verdict {
 	byNode := map[string][]record.Verdict{}
-	for i := range in.Findings {
-		if f := &in.Findings[i]; f.Verdict == record.Fail || BrokeOff(*f) {
+	for _, f := range in.withNarrowLinksJudged() {
+		if f.Verdict == record.Fail || BrokeOff(f) {
 			byNode[f.Node] = append(byNode[f.Node], f.Verdict)
 		}
 	}

@@ -109,6 +109,7 @@ type NodeReport struct {
 func Judge(in Input) (r *Report) {
 	in.OwnError = cmp.Or(in.OwnError, in.ownWrongData(), in.doubtOwnLoad())
 	err := guard.Run("judging the nodes", func() error {
+		in.Findings = in.withNarrowLinksJudged()
 		r = in.judge()
 		return nil
 	})
