@@ -13,18 +13,27 @@ import (
 // autoProfileName is the file in which an acceptance saves the profile that it has built.
 const autoProfileName = "auto-profile.yaml"
 
-// buildAutoProfile replaces the profile auto by that of the members' hardware, and saves it. The re-test uses that file,
-// because a few repaired nodes may not be like most. It precedes the checks, which need the rate of the ports.
-func (a *acceptRun) buildAutoProfile(ctx context.Context, members []cluster.Member) error {
-	if !a.opts.Profile.IsAuto() {
-		return nil
+// inspectWithProfile inspects the members. The profile auto needs two inspections, because the first finds the rate of the ports
+// for the checks. It is built from the second: just after a boot, links may come up between the two.
+func (a *acceptRun) inspectWithProfile(ctx context.Context, members []cluster.Member) (answers inspection, err error) {
+	auto := a.opts.Profile
+	if !auto.IsAuto() {
+		return a.inspectUntilSteady(ctx, members, a.portGbps())
 	}
-	answers, err := a.inspectUntilSteady(ctx, members, 0)
-	if err != nil {
-		return err
+	gbps := 0.0
+	for range 2 {
+		if answers, err = a.inspectUntilSteady(ctx, members, gbps); err != nil {
+			return answers, err
+		}
+		a.opts.Profile = auto.For(profile.FoundInTopologies(answered(answers.topologies, answers.errs)))
+		a.input.Profile, gbps = a.opts.Profile, a.portGbps()
 	}
-	p := a.opts.Profile.For(profile.FoundInTopologies(answered(answers.topologies, answers.errs)))
-	a.opts.Profile, a.input.Profile = p, p
+	return answers, a.saveAutoProfile()
+}
+
+// saveAutoProfile saves the profile that was built. The re-test uses that file, because a few repaired nodes may not be like most.
+func (a *acceptRun) saveAutoProfile() error {
+	p := a.opts.Profile
 	text, err := p.YAML()
 	if err != nil {
 		return err

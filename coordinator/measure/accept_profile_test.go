@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"busbw/coordinator/launch"
@@ -178,6 +179,38 @@ func TestAutoProfile(t *testing.T) {
 	}
 }
 
+func loadSaved(t *testing.T, path string) *profile.Profile {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	saved, err := profile.Parse(bytes.NewReader(text), path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return saved
+}
+
+// Ports that come up only after the first checks count too, so nodes that have just booted get the limits of settled ones.
+func TestAutoProfileIsThatOfTheJudgedHardware(t *testing.T) {
+	simulate(t, "half of the ports are late", func(t *testing.T) {
+		nodes := h100With(8, naming.InfiniBand)
+		sim, o := nodes.cluster(t, 2, allPorts(1))
+		var readings atomic.Int32
+		sim.TopologyOf = func(host string) record.Topology {
+			if isFirst := readings.Add(1) <= 2; isFirst {
+				return h100With(4, naming.InfiniBand).topology(host)
+			}
+			return nodes.topology(host)
+		}
+		got := mustAccept(t, sim, o)
+		if saved := loadSaved(t, filepath.Join(o.Out, autoProfileName)); got.Verdict != record.Pass || saved.NICs.Count != 8 {
+			t.Errorf("%s, with a profile of %d ports", got.Verdict, saved.NICs.Count)
+		}
+	})
+}
+
 // The saved profile gives the re-test the same limits, and so do the stored results.
 func TestAutoProfileIsKept(t *testing.T) {
 	simulate(t, "a slow port that two ranks share", func(t *testing.T) {
@@ -197,14 +230,7 @@ func TestAutoProfileIsKept(t *testing.T) {
 		if page, _ := os.ReadFile(filepath.Join(o.Out, "report.html")); !bytes.Contains(page, []byte("as found, not as ordered")) {
 			t.Error("the certificate does not say that the hardware is as found")
 		}
-		text, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		saved, err := profile.Parse(bytes.NewReader(text), path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		saved := loadSaved(t, path)
 		stored := readResults(t, filepath.Join(o.Out, resultsName))
 		for _, f := range saved.For(profile.FoundInResults(stored)).Rates(stored, nil) {
 			if (f.Verdict == record.Fail) != (f.Node == "gpu001" && f.Measured.Limit == 45) {

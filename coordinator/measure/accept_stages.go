@@ -29,14 +29,11 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 	a.unreachable += len(members) - len(reachable)
 	members = reachable
 	given := a.opts.Profile
-	if err := a.buildAutoProfile(ctx, members); err != nil {
-		return nil, err
-	}
-	wanted, gbps := a.opts.Profile, a.portGbps()
-	answers, err := a.inspectUntilSteady(ctx, members, gbps)
+	answers, err := a.inspectWithProfile(ctx, members)
 	if err != nil {
 		return nil, err
 	}
+	wanted, gbps := a.opts.Profile, a.portGbps()
 	fits, found := 0, answers.findings
 	var hardware []record.Finding
 	for i, m := range members {
