@@ -313,3 +313,19 @@ func TestRepeatedOutputBelowAHeadingThatIsNoNode(t *testing.T) {
 		}
 	}
 }
+
+// Saved output does not show whether the links were still training, so the next step says to repeat the check after a boot.
+func TestSavedLinksMayStillBeTraining(t *testing.T) {
+	const tray = "GPU 0: NVIDIA GB200 (UUID: GPU-1)\n\t Link 0: <inactive>\nGPU 1: NVIDIA GB200 (UUID: GPU-2)\n\t Link 0: "
+	for name, saved := range map[string]string{
+		"one link":     tray + "53.125 GB/s\n",
+		"all links":    tray + "<inactive>\n",
+		"dcgmi health": "| Overall Health | Failure |\n| -> 3 | GPU 3's NvLink link 16 is currently down |\n",
+	} {
+		out, _, failed := runCheck(t, map[string]string{"tray1.txt": saved})
+		_, next, _ := strings.Cut(out, "\nnext ")
+		if !failed || !strings.Contains(strings.Join(strings.Fields(next), " "), "just after a boot") {
+			t.Errorf("%s:\n%s", name, out)
+		}
+	}
+}

@@ -12,6 +12,9 @@ import (
 	"busbw/reports/sliceutil"
 )
 
+// UnlessTraining ends the first step of a remedy for inactive NVLinks, which train for a while after a boot.
+const UnlessTraining = " (just after a boot, first repeat the check)"
+
 // NVLinks judges the NVLinks of the GPUs of one node. truncated marks the GPUs whose list of links is truncated; their
 // verdict is unknown.
 func NVLinks(gpus []record.GPU, from Origin, node string, truncated map[int]bool) []record.Finding {
@@ -32,7 +35,7 @@ func NVLinks(gpus []record.GPU, from Origin, node string, truncated map[int]bool
 		return []record.Finding{{ID: findingid.GPUNVLink, Node: node, Subject: "all GPUs", Verdict: record.Fail,
 			Got: fmt.Sprintf("every NVLink of %d GPUs is inactive", total), Want: "links up" + hardware.IfUnlisted(gpus[0].Name),
 			Evidence: []record.Evidence{from.evidence("link state", "inactive on all")},
-			Remedy:   hardware.GPUOf(gpus[0].Name).FabricRemedy() + "; faulty GPUs would not lose all links at once"}}
+			Remedy:   hardware.GPUOf(gpus[0].Name).FabricRemedy() + UnlessTraining + "; faulty GPUs would not lose all links at once"}}
 	}
 	var out []record.Finding
 	for _, g := range gpus {
@@ -101,8 +104,8 @@ func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp
 		if slow != "" {
 			f.Got += "; slow: " + slow
 		}
-		f.Remedy = "reset the GPU, then reboot the node; if the links stay down, the GPU, " +
-			"its baseboard or the remote switch (nvidia-smi nvlink -R) is faulty; just after a boot, first repeat the check"
+		f.Remedy = "reset the GPU, then reboot the node" + UnlessTraining + "; if the links stay down, the GPU, " +
+			"its baseboard or the remote switch (nvidia-smi nvlink -R) is faulty"
 	case slow != "":
 		f.Verdict, f.Want = record.Fail, formatNumber(gbps)+" GB/s each ("+g.Name+")"
 		f.Remedy = "reset the GPU, then reboot the node; then check the baseboard"

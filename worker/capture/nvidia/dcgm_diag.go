@@ -12,6 +12,7 @@ import (
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
+	"busbw/worker/judge"
 )
 
 var (
@@ -189,7 +190,7 @@ var diagRemedies = []struct{ keywords, remedy string }{
 	{"cuda api|cuinit|initialize cuda|driver|library|fabric manager",
 		"a software problem, not a broken GPU: check the driver, CUDA and the fabric manager, restart DCGM, and run the test again"},
 	{"pcie|pci ", "check the slot's width and speed (busbw check); reseat the GPU or its riser"},
-	{"nvlink", "check nvidia-smi nvlink -s and -e; reset the GPU, then the node"},
+	{"nvlink", "check nvidia-smi nvlink -s and -e" + judge.UnlessTraining + "; reset the GPU, then the node"},
 	{"power|clock", "check the power limit, clocks and power supplies (nvidia-smi -q -d POWER,CLOCK)"},
 	{"", "run the test again on an idle GPU; if it fails again, have the GPU serviced"},
 }
