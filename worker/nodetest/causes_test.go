@@ -18,6 +18,7 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 )
 
@@ -63,6 +64,9 @@ func simulateAcceptance(t *testing.T, p *Platform, found []record.Finding, b bac
 		builtin.Limits = nil // the simulated rates are those of one platform
 	}
 	sim := &simcluster.Cluster{Nodes: 3, Ranks: 2, GPUs: &simcluster.GPUs{}}
+	if hardware.GPUOf(p.GPU.Product).Form == hardware.Rack {
+		sim.GPUs.Racks = []int{sim.Nodes}
+	}
 	sim.SlowPorts, sim.SlowParts = map[simcluster.Port]float64{}, map[simcluster.Part]float64{}
 	sim.TopologyOf = func(host string) record.Topology {
 		topology := healthy

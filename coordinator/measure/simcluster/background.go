@@ -41,6 +41,7 @@ func conditions() []condition {
 		{id: findingid.Memlock, got: "64 GiB"},
 		{id: findingid.NCCLConf, got: "NCCL_DEBUG=INFO"},
 		{id: findingid.PCIeIOMMU, got: "translates addresses"},
+		{id: findingid.CPUQuota, got: "12 CPUs"},
 		{id: findingid.KernelHung, got: "a hung task, 9 days ago"},
 		{id: findingid.RDMACounters, got: "link_downed 6", on: onePort},
 		{id: findingid.KernelLink, got: "link down, 9 days ago", on: onePort},
