@@ -30,12 +30,13 @@ func (f *checkFlags) formats() fmtutil.FormatList[[]record.Finding] {
 }
 
 // writeTable writes the findings and the conclusion. Without --all, it omits passes and checks that do not apply.
-// Hidden devices and other ports are always named.
+// Hidden devices, other ports and unrecognized driver messages are always named.
 func (f *checkFlags) writeTable(out io.Writer, found []record.Finding) error {
 	shown := found
 	if !f.all {
 		shown = slices.DeleteFunc(slices.Clone(found), func(x record.Finding) bool {
-			return x.Verdict == record.Pass || x.Verdict == record.NA && x.ID != findingid.HiddenDevices && x.ID != findingid.OtherPorts
+			isAlwaysNamed := x.ID == findingid.HiddenDevices || x.ID == findingid.OtherPorts || conclusion.IsDriverMessage(x)
+			return x.Verdict == record.Pass || x.Verdict == record.NA && !isAlwaysNamed
 		})
 	}
 	if err := render.WriteFindings(out, fmtutil.TableFormat, shown); err != nil {

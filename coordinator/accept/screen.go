@@ -62,6 +62,7 @@ func (r *Report) newScreen() *Screen {
 	s.addCauses(r.Causes)
 	isConsequence := func(f record.Finding) bool { return r.repeatsStage(f) || r.SetupFault != "" && !isHealthCheck(f.ID) }
 	s.addUnknowns(r.withoutCauses(slices.DeleteFunc(r.findingsWith(record.Unknown), isConsequence)))
+	s.addDriverMessages(r.Nodes)
 	for _, stage := range mergeStages(r.Stages) {
 		if stage.isIncomplete() {
 			s.entry(record.Unknown, s.withReason("not completed: "+stage.Name, stage.Why))
@@ -207,6 +208,17 @@ func (s *screenBuilder) addChecks(v record.Verdict, nodes map[string][]string) {
 		text += ", on " + textfmt.Count(len(all), "node") + " in all"
 	}
 	s.entry(v, "checks: "+text+"; see the report")
+}
+
+// addDriverMessages points to the unrecognized driver messages of the nodes that did not pass, which may name the cause.
+func (s *screenBuilder) addDriverMessages(nodes []NodeReport) {
+	found := map[string][]string{}
+	for _, n := range nodes {
+		if n.Status != Passed && slices.ContainsFunc(n.Findings, conclusion.IsDriverMessage) {
+			found[findingid.KernelLog] = append(found[findingid.KernelLog], n.Node)
+		}
+	}
+	s.addChecks(record.NA, found)
 }
 
 // addUnknowns adds what could not be checked or measured: for tests, the first finding of each id.

@@ -8,6 +8,7 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -47,7 +48,7 @@ func (a *acceptRun) recheck(ctx context.Context) (unchecked map[string]accept.Un
 	return unchecked, nil
 }
 
-// addNewFindings adds the problems of the later checks that the first did not have. They replace what had passed.
+// addNewFindings adds the problems and driver messages that only the later checks have. They replace what had passed.
 func addNewFindings(first, later []record.Finding) []record.Finding {
 	type key struct {
 		node, id, subject, event string
@@ -68,9 +69,9 @@ func addNewFindings(first, later []record.Finding) []record.Finding {
 	for _, f := range later {
 		_, known := index[keyOf(f)]
 		passed, hadPassed := index[key{node: f.Node, id: f.ID, subject: f.Subject, verdict: record.Pass}]
-		isProblem := f.Verdict == record.Fail || f.Verdict == record.Warn
+		isNotable := f.Verdict == record.Fail || f.Verdict == record.Warn || conclusion.IsDriverMessage(f)
 		ownTrace := f.ID == findingid.GPUClocks // the driver's utilization lags, so a GPU that has become idle seems busy and slow
-		if known || !isProblem || ownTrace {
+		if known || !isNotable || ownTrace {
 			continue
 		}
 		if f.Got = "after the load: " + f.Got; hadPassed && first[passed].Verdict == record.Pass {

@@ -3,6 +3,7 @@ package measure
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -57,6 +58,38 @@ func TestAcceptChecksAgainAfterTheLoad(t *testing.T) {
 		want := []accept.NodeStatus{{Node: "gpu002", Status: accept.Failed}, {Node: "gpu003", Status: accept.Unverified}}
 		if !slices.Equal(notPassed, want) {
 			t.Errorf("%v, want %v", notPassed, want)
+		}
+	})
+}
+
+// Unknown messages of a driver change no verdict. The report has all, and the screen points to those of nodes that did not pass.
+func TestAcceptKeepsUnknownDriverMessages(t *testing.T) {
+	simulate(t, "one before the load and one under it", func(t *testing.T) {
+		sim, o := newCluster(t, 5, 2), newAcceptOptions(t)
+		message := func(node, text string) record.Finding {
+			return record.Finding{ID: findingid.KernelLog, Node: node, Subject: "kernel log", Got: text, Verdict: record.NA}
+		}
+		sim.Findings = append(sim.Findings, message("gpu001", "old"))
+		sim.Later = func(host string) ([]record.Finding, error) {
+			return map[string][]record.Finding{
+				"gpu001": {message(host, "old"), message(host, "new")},
+				"gpu002": {message(host, "cause"), {ID: findingid.GPUXid, Node: host, Verdict: record.Fail}},
+			}[host], nil
+		}
+		got := mustAccept(t, sim, o)
+		var kept []string
+		for _, f := range got.Findings() {
+			if f.ID == findingid.KernelLog {
+				kept = append(kept, f.Got)
+			}
+		}
+		if want := []string{"old", "after the load: new", "after the load: cause"}; !slices.Equal(kept, want) {
+			t.Errorf("kept %q, want %q", kept, want)
+		}
+		expectVerdict(t, got, record.Fail, "gpu002")
+		var screen strings.Builder
+		if got.WriteTable(&screen, ""); !strings.Contains(screen.String(), "kernel-log on gpu002;") {
+			t.Error(screen.String())
 		}
 	})
 }

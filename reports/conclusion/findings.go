@@ -32,10 +32,20 @@ func GroupFindings(fs []record.Finding) (out []FindingGroup) {
 		nodes := sliceutil.Map(named, func(f *record.Finding) string { return f.Node })
 		out = append(out, FindingGroup{group[0], sliceutil.Distinct(nodes)})
 	}
-	slices.SortStableFunc(out, func(a, b FindingGroup) int {
-		return slices.Index(record.Verdicts, a.Verdict) - slices.Index(record.Verdicts, b.Verdict)
-	})
+	rank := func(g FindingGroup) int {
+		if IsDriverMessage(*g.Finding) { // before the passes, so that a list that is cut has it
+			return slices.Index(record.Verdicts, record.Unknown)
+		}
+		return slices.Index(record.Verdicts, g.Verdict)
+	}
+	slices.SortStableFunc(out, func(a, b FindingGroup) int { return rank(a) - rank(b) })
 	return out
+}
+
+// IsDriverMessage reports whether a finding shows an unrecognized message of a live node's driver. It has no verdict, because healthy
+// nodes log such lines too, but it may name the cause of a failure.
+func IsDriverMessage(f record.Finding) bool {
+	return f.ID == findingid.KernelLog && f.Verdict == record.NA
 }
 
 // Tally counts findings as text and HTML show them: one cause on many devices of a node counts once.

@@ -106,8 +106,9 @@ func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.
 		fmt.Fprintln(w, acceptanceText(&a.Accepted[i]))
 	}
 	if len(a.Findings) > 0 {
-		shown := slices.DeleteFunc(slices.Clone(a.Findings),
-			func(f record.Finding) bool { return f.Verdict == record.Pass || f.Verdict == record.NA })
+		shown := slices.DeleteFunc(slices.Clone(a.Findings), func(f record.Finding) bool {
+			return f.Verdict == record.Pass || f.Verdict == record.NA && !conclusion.IsDriverMessage(f)
+		})
 		fmt.Fprintf(w, "checks: %s\n", conclusion.Tally(a.Findings))
 		if len(shown) > 0 {
 			if err := WriteFindings(w, fmtutil.TableFormat, shown); err != nil {

@@ -73,8 +73,8 @@ func (c lineCounts) take(line string) bool {
 	return c[line] >= 0
 }
 
-// checkKernelLog judges the log of this boot. After a load it leaves out what has no new line, because the first checks
-// have reported that.
+// checkKernelLog judges the log of this boot. After a load it leaves out the known faults that have no new line, because the
+// first checks have reported them.
 //
 //   - An old line about a state is dropped if another check reads that state: a slow PCIe link or a missing cable at boot, or
 //     mismatched GPU libraries that match now.
@@ -120,10 +120,11 @@ func checkKernelLog(s *snapshot) []record.Finding {
 	if len(out) == 0 {
 		out = []record.Finding{newFinding(findingid.GPUXid, "kernel log", record.Pass, "no Xid or hardware errors")}
 	}
-	if s.opts.Since != nil {
-		return out
+	for _, f := range slices.DeleteFunc(logs.UnknownMessages(strings.Split(log, "\n"), ""), isHidden) {
+		f.Verdict = record.NA // the other checks judge this node; in saved output, the log may be all there is
+		out = append(out, f)
 	}
-	return append(out, slices.DeleteFunc(logs.UnknownMessages(strings.Split(log, "\n"), ""), isHidden)...)
+	return out
 }
 
 // isOnlyAbout reports whether a line names devices, and only ones of a set.

@@ -95,21 +95,26 @@ func TestUnknownDriverLines(t *testing.T) {
 		worst record.Verdict
 		shown []string // the end of each message
 	}{
-		"from the kernel":    {"<4>[   12.500000] " + refused, record.Unknown, []string{"FORCE_PCIE"}},
-		"with its thread":    {"<4>[   12.500000][ T4711] " + refused, record.Unknown, []string{"FORCE_PCIE"}},
-		"from syslog":        {"Jan  3 09:00:00 a kernel: " + refused, record.Unknown, []string{"FORCE_PCIE"}},
+		"from the kernel":    {"<4>[   12.500000] " + refused, record.Pass, []string{"FORCE_PCIE"}},
+		"with its thread":    {"<4>[   12.500000][ T4711] " + refused, record.Pass, []string{"FORCE_PCIE"}},
+		"from syslog":        {"Jan  3 09:00:00 a kernel: " + refused, record.Pass, []string{"FORCE_PCIE"}},
 		"beside a failure":   {"[1.0] " + notMovable + "6\n[2.0] " + notMovable + "a0\n" + notStarted, record.Fail, []string{"0x48426"}},
 		"of an earlier boot": {refused + "[    0.000000] Linux version 6.8.0\n", record.Pass, nil},
 		"a driver's start":   {"[9.0] NVRM: loading NVIDIA UNIX Open Kernel Module for aarch64  580.82.07\n", record.Pass, nil},
-		"too many":           {many, record.Unknown, []string{"one", "four", "five", "six", "seven"}},
+		"too many":           {many, record.Pass, []string{"one", "four", "five", "six", "seven"}},
 	} {
-		found := checkKernelLog(takeSnapshot(parseMachine(t, `gpu {"pci": "0008:01:00.0"}`), Options{KernelLog: c.log}))
+		n := parseMachine(t, `gpu {"pci": "0008:01:00.0"}`)
+		found := checkKernelLog(takeSnapshot(n, Options{KernelLog: c.log}))
 		shown := slices.DeleteFunc(slices.Clone(found), func(f record.Finding) bool { return f.ID != findingid.KernelLog })
 		isShown := func(f record.Finding, end string) bool {
-			return f.Verdict == record.Unknown && strings.HasSuffix(f.Got, end)
+			return f.Verdict == record.NA && strings.HasSuffix(f.Got, end)
 		}
 		if record.Worst(found) != c.worst || !slices.EqualFunc(shown, c.shown, isShown) {
 			t.Errorf("%s: %+v", name, found)
+		}
+		later := checkKernelLog(takeSnapshot(n, Options{KernelLog: c.log, Since: ReadCounters(n, Options{})}))
+		if !slices.EqualFunc(later[max(len(later)-len(c.shown), 0):], c.shown, isShown) {
+			t.Errorf("%s, after a load: %+v", name, later)
 		}
 	}
 }

@@ -35,9 +35,8 @@ func isDriverMessage(line string) bool {
 // maxUnknownMessages bounds the findings of UnknownMessages, because healthy nodes log such lines too.
 const maxUnknownMessages = 5
 
-// UnknownMessages returns the messages of GPU and NIC drivers that look like errors, but that ParseKernel does not know. They get no
-// verdict, and are shown because they may name the cause of a failure. Repetitions count once. Of too many, it returns the first
-// and the latest.
+// UnknownMessages returns the messages of GPU and NIC drivers that look like errors, but that ParseKernel does not know. They are
+// shown because they may name the cause of a failure. Repetitions count once. Of too many, it returns the first and the latest.
 func UnknownMessages(lines []string, node string) (out []record.Finding) {
 	seen := map[string]bool{}
 	for line := range section.SplitLines(joinWrapped(lines)) {
