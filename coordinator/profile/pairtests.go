@@ -10,6 +10,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
 )
 
 // BesidePairs returns the findings of the limits on pairs and devices that neither the bandwidths of a pair test nor its device
@@ -37,7 +38,7 @@ func (p *Profile) Flags() string {
 	}
 	flags := " --profile FILE"
 	if p.Name == Auto || slices.Contains(Names(), p.Name) {
-		flags = " --profile " + p.Name
+		flags = " --profile " + textfmt.ShellQuote(p.Name)
 	}
 	if !p.isOrdered() {
 		return flags
