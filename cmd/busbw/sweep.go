@@ -97,6 +97,7 @@ Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
 	f.addCaseFlags(fl)
 	fl.Lookup("maxbytes").Usage += "; with --engine nccl, the default is " + ncclMaxBytes
 	fl.Lookup("stepfactor").Usage = "size multiplier; 1 uses -i instead; with --engine nccl, the default is " + ncclStepFactor
+	fl.Lookup("inplace").Usage = "out, in or both (default out)" // a sweep has no --format nccl
 	f.addNodeFlags(cmd, "2x2")
 	f.addWaitFlags(fl)
 	formatFlag(fl, &f.format, sweepFormats())
