@@ -47,10 +47,10 @@ type finder struct {
 	found *[]*fault
 }
 
-func findFaults(p *pkg) (found []*fault) {
+func findFaults(p *pkg, withText bool) (found []*fault) {
 	for _, file := range p.files {
 		for _, d := range file.tree.Decls {
-			if fn, ok := d.(*ast.FuncDecl); ok && fn.Body != nil && !p.formatsText(fn) {
+			if fn, ok := d.(*ast.FuncDecl); ok && fn.Body != nil && (withText || !p.formatsText(fn)) {
 				ast.Walk(finder{site: site{pkg: p, file: file, function: fn}, found: &found}, fn.Body)
 			}
 		}

@@ -28,6 +28,7 @@ type options struct {
 	tests   string
 	journal journal
 	users   bool
+	text    bool
 	limit   time.Duration // CPU time of a test
 }
 
@@ -39,6 +40,7 @@ func main() {
 	flag.StringVar(&o.tests, "run", "", "try only the tests whose name matches this regular expression")
 	flag.StringVar(&o.journal.path, "journal", "", "add the caught faults to this file, and leave out those that it has")
 	flag.BoolVar(&o.users, "users", true, "try survivors against the tests of the packages that import theirs")
+	flag.BoolVar(&o.text, "text", false, "also plant faults in functions that return text, such as the reason against a pass")
 	flag.DurationVar(&o.limit, "limit", 30*time.Second, "leave out the tests that need more CPU time")
 	flag.Parse()
 	sample, err := run(o, flag.Args())
@@ -63,7 +65,7 @@ func run(o options, args []string) ([]*fault, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := faultsIn(targets, files)
+	all, err := faultsIn(targets, files, o.text)
 	if err != nil {
 		return nil, err
 	}
@@ -115,11 +117,12 @@ func splitArguments(args []string) (patterns, files []string, err error) {
 }
 
 // faultsIn returns the faults of the packages. If some of a package's files are among files, only those count.
-func faultsIn(targets []*pkg, files []string) (all []*fault, err error) {
+func faultsIn(targets []*pkg, files []string, withText bool) (all []*fault, err error) {
 	unknown := slices.Clone(files)
 	for _, p := range targets {
 		isWhole := !slices.ContainsFunc(files, func(file string) bool { return filepath.Dir(file) == p.Dir })
-		all = append(all, filter(findFaults(p), func(f *fault) bool { return isWhole || slices.Contains(files, f.file.path) })...)
+		isChosen := func(f *fault) bool { return isWhole || slices.Contains(files, f.file.path) }
+		all = append(all, filter(findFaults(p, withText), isChosen)...)
 		for _, s := range p.files {
 			unknown = slices.DeleteFunc(unknown, func(file string) bool { return file == s.path })
 		}

@@ -18,6 +18,7 @@ func TestKnownSurvivors(t *testing.T) {
 import "fmt"
 func slow(n int, known bool) bool { return known && n < 100 }
 func text(n int) string { return fmt.Sprint(n+1, " nodes") }
+func why(known bool) string { if known == false { return "it is unknown" }; return "" }
 func first[T any](a [1]int) int { return a[0] }`,
 		"m_test.go": `package m
 import "testing"
@@ -41,6 +42,10 @@ func TestSlow(t *testing.T) { if !slow(1, true) || slow(150, true) { t.Fail() } 
 	o.tests = "TestBroken"
 	if sample, err = run(o, []string{"."}); err != nil || len(sample) != 2 || sample[0].reached {
 		t.Errorf("after the journal, %v are drawn, want the 2 survivors, which no chosen test reaches; %v", sample, err)
+	}
+	o.text = true
+	if sample, err = run(o, []string{"."}); err != nil || len(sample) != 3 {
+		t.Errorf("with -text, %v are drawn, want the 2 survivors and the condition of why; %v", sample, err)
 	}
 }
 
@@ -68,7 +73,7 @@ func TestFilesLimitTheirPackage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		faults, err := faultsIn(targets, files)
+		faults, err := faultsIn(targets, files, false)
 		var functions []string
 		for _, f := range faults {
 			functions = append(functions, f.function.Name.Name)

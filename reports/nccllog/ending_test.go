@@ -28,9 +28,11 @@ func logOf(lines string) *Log {
 
 func TestWhichLinesEndAJob(t *testing.T) {
 	const (
-		trace, report  = "1I init.cc:1500 -> 2", "ncclSystemError: System call failed"
-		start, ready   = "1I Bootstrap: Using eth0:10.0.0.1<0>", "1I comm 0x1 - Init COMPLETE"
-		known, unknown = "W Call to ibv_reg_mr failed with error Cannot allocate memory", "W out of wool"
+		trace, report    = "1I init.cc:1500 -> 2", "ncclSystemError: System call failed"
+		start, ready     = "1I Bootstrap: Using eth0:10.0.0.1<0>", "1I comm 0x1 - Init COMPLETE"
+		known, unknown   = "W Call to ibv_reg_mr failed with error Cannot allocate memory", "W out of wool"
+		launcher         = "srun: error: gpu01: task 0: Exited with exit code 1"
+		retries, flushed = "1W Got completion with error 12, opcode 0", "1W Got completion with error 5, opcode 0"
 	)
 	for _, c := range []struct {
 		lines  []string
@@ -55,7 +57,24 @@ func TestWhichLinesEndAJob(t *testing.T) {
 		{[]string{"1" + known, "2" + known, ready}, 0, []int{2}},
 		{[]string{start, "1" + known, start, ready}, 0, []int{2}},
 		{[]string{"1W Got async event : port error", ready}, 0, []int{1}},
-		{[]string{"1W Got completion with error 12, opcode 0", ready}, 0, []int{1}},
+		{[]string{retries, ready}, 0, []int{1}},
+		{[]string{retries, "row", "finished"}, 0, []int{1}},
+		{[]string{"row", "1" + known, retries, "finished"}, 0, []int{3}},
+		{[]string{"1" + known, ready, flushed}, 0, []int{3}},
+		{[]string{flushed, ready}, 0, []int{1}},
+		{[]string{flushed, "row", "finished"}, 0, nil},
+		{[]string{"1" + known, report, "finished"}, 1, []int{1, 2}},
+		{[]string{"1" + known, "row", "finished"}, 0, nil},
+		{[]string{"row", "1" + known, "finished"}, 0, nil},
+		{[]string{known[2:], ready}, 0, []int{1}}, // no process is known to have survived it
+		{[]string{"1W Connection closed by remote peer gpu02<4711>"}, 0, []int{1}},
+		{[]string{ready, launcher}, 2, []int{2}},
+		{[]string{ready, "slurmstepd: error: *** JOB 5 ON gpu01 CANCELLED AT 2025-01-01T10:00:00 ***", launcher}, 0, nil},
+		{[]string{ready, "torch.distributed.DistBackendError: the communicator was aborted"}, 2, []int{2}},
+		{[]string{ready, "epoch 1 begins"}, 0, nil},
+		{[]string{trace, "1I Channel 00/0 : 0[0] -> 1[0] [send] via NET/IB/0"}, 1, []int{1}},
+		{[]string{trace, "1I group.cc:64 -> 2"}, 1, []int{1}},
+		{[]string{"1I misc/socket.cc:47 -> 3", "1I init.cc:1500 -> 7"}, 0, nil},
 	} {
 		l := logOf(strings.Join(c.lines, "|"))
 		var errors []int

@@ -1,0 +1,79 @@
+package verdict
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/coordinator/pairs/parse"
+	"busbw/coordinator/profile"
+	"busbw/reports/conclusion"
+	"busbw/reports/imports"
+	"busbw/reports/record"
+)
+
+// loopbackOf returns the loopback test of a port of node a, in the run of pairTest("r", …).
+func loopbackOf() record.Result {
+	return record.Result{Run: "r", Verb: record.PairsVerb, Op: record.NICLoopback, Scope: record.DeviceScope, Hosts: []string{"a"},
+		Bytes: 48e6, Seconds: []float64{1e-3}}
+}
+
+func TestGoodPairsHideNoOtherFailure(t *testing.T) {
+	crashed, wrong := intraRun("b", 400, 0), loopbackOf()
+	crashed.Seconds, crashed.Error, wrong.Wrong = nil, "timed out", new(int64(1))
+	for name, c := range map[string]struct {
+		other record.Result
+		ok    bool
+	}{
+		"a good collective": {intraRun("b", 400, 399), true}, "a good loopback": {loopbackOf(), true},
+		"a missed minimum": {intraRun("b", 400, 401), false}, "a failed collective": {crashed, false}, "wrong data": {wrong, false},
+	} {
+		if got := ofFile("file", nil, append(pairTest("r", func(*record.Result) {}), c.other)...); got.OK() != c.ok {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestPairsOverTCPPassOnlyWithoutKnownPorts(t *testing.T) {
+	overTCP := pairTest("r", func(r *record.Result) { r.Link = record.LinkTCP })
+	refused := loopbackOf()
+	refused.Seconds, refused.Error = nil, "no RC queue pairs"
+	if c := ofFile("file", nil, append(slices.Clone(overTCP), loopbackOf())...); c.Verdict != record.Unknown {
+		t.Errorf("beside a port that works: %+v", c)
+	}
+	if c := ofFile("file", nil, append(slices.Clone(overTCP), refused)...); c.Verdict != record.Pass {
+		t.Errorf("beside a port without queue pairs: %+v", c)
+	}
+	for ordered, want := range map[string]record.Verdict{"true": record.Unknown, "false": record.Pass} {
+		p, err := profile.Parse(strings.NewReader("name: p\nas_found: true\nnics: {count: 1, gbps: 400, source: a, ordered: "+ordered+"}\n"+
+			"limits: [{test: gpu to gpu, at_least: 40, unit: GB/s, source: a}]"), "p")
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, _, _ := OfFiles([]string{"file"}, imports.Loaded{Records: overTCP, Results: overTCP}, ByProfile(p, overTCP))
+		if c.Verdict != want || strings.Contains(c.Unjudged, conclusion.RDMAGap) != (want == record.Unknown) {
+			t.Errorf("ordered: %s: %+v", ordered, c)
+		}
+	}
+}
+
+func TestEveryRoundOfPairsHasItsPathJudged(t *testing.T) {
+	tests := pairTest("r", func(*record.Result) {})
+	tests[0].Notes = []string{record.FewerPortsNote}
+	if c := ofFile("file", nil, tests...); !namesGap(c, "some RDMA ports") {
+		t.Errorf("%+v", c)
+	}
+}
+
+func TestAMinimumForOneDirectionDoesNotMatchBoth(t *testing.T) {
+	const bothAtOnce = `{"nodes": ["a", "b"], "pairs": [{"a": 0, "b": 1, "way": "both", "gb_per_s": 96}]}`
+	input, err := parse.Files([]string{"-"}, strings.NewReader(bothAtOnce))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var j PairJudge
+	j.MinGBps = 45
+	if all, err := j.Parsed(input); err != nil || OfPairs(all).OK() {
+		t.Errorf("%+v, %v", OfPairs(all), err)
+	}
+}
