@@ -80,7 +80,7 @@ func hasInterruptedTest(runs []Run) bool {
 }
 
 func (j *Job) addRun(run *Run, hasWrongRows bool) {
-	if run.Rows > 0 && isNCCLTests(run) {
+	if run.Rows > 0 {
 		j.Ran = append(j.Ran, run.Hosts...)
 		if len(run.Hosts) == 0 {
 			j.Ran = append(j.Ran, "")
