@@ -20,19 +20,23 @@ func TestEachDoubtWithholdsAPass(t *testing.T) {
 	cancelled := logCancelled + "TIME LIMIT ***\n"
 	ofBoth := func(text string) string { return "=== n1 ===\n" + text + "=== n2 ===\n" + text }
 	type files = map[string]string
+	endsWith := func(warning string) files { // on gpu02, while gpu01 fails for another reason
+		return files{"job": jobLines(ready1, ready2, portError, warning, "2I init.cc:2 -> 2")}
+	}
 	for name, c := range map[string]struct {
 		files  files
 		passed string
 	}{
-		"wrong data in a row":        {files{"job": banner + jobLines(ready1) + wrongRow + logSummary}, ""},
-		"an error of its own":        {files{"job": jobLines(ready1, ready2, "1I init.cc:1 -> 2", "2I init.cc:2 -> 2")}, ""},
-		"an unknown warning":         {files{"job": jobLines(ready1, ready2, portError, "2W out of wool", "2I init.cc:2 -> 2")}, ""},
-		"an error of CUDA":           {files{"job": jobLines(ready1, ready2, portError, "2W Cuda failure 'unknown error'", "2I init.cc:2 -> 1")}, ""},
-		"a report without log":       {files{"n1": savedPort + "ncclSystemError: System call failed\n", "n2": savedPort}, "n2"},
-		"the test broke off":         {files{"n1": savedPort + banner + logRow + cancelled}, ""},
-		"cancelled after wrong data": {files{"job": wrongOnOne + jobLines(ready2) + cancelled}, ""},
-		"only a log":                 {files{"n1": savedPort, "n2": savedPort, "n3": jobLines(ready1)}, "n1 n2"},
-		"no kernel log":              {files{"all": ofBoth(savedPort+kernelLog) + "=== n3 ===\n" + savedPort + ofBoth(filtered)}, "n1 n2"},
+		"wrong data in a row":              {files{"job": banner + jobLines(ready1) + wrongRow + logSummary}, ""},
+		"an error of its own":              {files{"job": jobLines(ready1, ready2, "1I init.cc:1 -> 2", "2I init.cc:2 -> 2")}, ""},
+		"an unknown warning":               {endsWith("2W out of wool"), ""},
+		"a warning that is harmless alone": {endsWith("2W NET/OFI aws-ofi-nccl initialization failed"), ""},
+		"an error of CUDA":                 {endsWith("2W Cuda failure 'unknown error'"), ""},
+		"a report without log":             {files{"n1": savedPort + "ncclSystemError: System call failed\n", "n2": savedPort}, "n2"},
+		"the test broke off":               {files{"n1": savedPort + banner + logRow + cancelled}, ""},
+		"cancelled after wrong data":       {files{"job": wrongOnOne + jobLines(ready2) + cancelled}, ""},
+		"only a log":                       {files{"n1": savedPort, "n2": savedPort, "n3": jobLines(ready1)}, "n1 n2"},
+		"no kernel log":                    {files{"all": ofBoth(savedPort+kernelLog) + "=== n3 ===\n" + savedPort + ofBoth(filtered)}, "n1 n2"},
 		"a failure outside its series": {
 			files{"slurm-4.out": jobLines(ready1), "slurm-5.out": crash, "slurm-6.out": crash, "worker.err": crash}, ""},
 	} {
