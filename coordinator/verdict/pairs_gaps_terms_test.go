@@ -77,3 +77,12 @@ func TestAMinimumForOneDirectionDoesNotMatchBoth(t *testing.T) {
 		t.Errorf("%+v, %v", OfPairs(all), err)
 	}
 }
+
+func TestAPairNeedsEachDirection(t *testing.T) {
+	all := pairTest("r", func(*record.Result) {})
+	for missing := len(all) - 3; missing < len(all); missing++ { // the tests of the last round
+		if c := ofFile("file", nil, slices.Delete(slices.Clone(all), missing, missing+1)...); !namesGap(c, "3 of the 15") {
+			t.Errorf("without test %d: %+v", missing, c)
+		}
+	}
+}

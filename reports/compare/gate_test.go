@@ -63,3 +63,18 @@ func TestWhichMissingCasesAreRegressions(t *testing.T) {
 		}
 	}
 }
+
+// Six launches are enough for one size, but not for 24.
+func TestOnlyCellsWithEnoughLaunchesAreJudged(t *testing.T) {
+	for sizes, want := range map[int64]int{1: 1, 24: 0} {
+		sides := []Side{{Label: "a"}, {Label: "b"}}
+		for i := range sides {
+			for size := range sizes {
+				sides[i].Results = append(sides[i].Results, launchesAt(sides[i].Label, (size+1)<<20, steadily(6, 10)...)...)
+			}
+		}
+		if c := mustCompare(t, sides, CompareOptions{}); c.Judged() != want || (c.Untested() == "") != (want > 0) {
+			t.Errorf("%d sizes: %d judged; %s", sizes, c.Judged(), c.Untested())
+		}
+	}
+}
