@@ -78,3 +78,20 @@ func TestOnlyCellsWithEnoughLaunchesAreJudged(t *testing.T) {
 		}
 	}
 }
+
+// One launch gives no test, and six are too few for 24 sizes.
+func TestOneTestedSizeClearsNoOther(t *testing.T) {
+	for launches, isTested := range map[int]bool{1: false, 6: false, 10: true} {
+		side := func(name string) Side {
+			results := launchesAt(name, 1<<20, steadily(10, 10)...)
+			for mib := int64(2); mib <= 24; mib++ {
+				results = append(results, launchesAt(name, mib<<20, steadily(launches, 10)...)...)
+			}
+			return Side{name, results}
+		}
+		why := mustCompare(t, []Side{side("a"), side("b")}, CompareOptions{}).Untested()
+		if (why == "") != isTested || !isTested && !strings.HasPrefix(why, "23 cases of b") {
+			t.Errorf("%d launches: %q", launches, why)
+		}
+	}
+}
