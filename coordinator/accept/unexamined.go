@@ -70,6 +70,9 @@ func (in *Input) addUnexamined(r *Report) {
 	if off := in.RDMAOff; off.Setting != "" {
 		r.leaveUnexamined(off.unexamined(), off.Setting+" turns them off")
 	}
+	if in.HostMemory && slices.ContainsFunc(in.Topologies, hasNVIDIA) {
+		r.leaveUnexamined("GPUDirect, NVLink and NCCL", "--memory host leaves out the tests in GPU memory")
+	}
 	var restarted []string
 	for _, f := range in.Findings {
 		if CountersRestarted(f) {

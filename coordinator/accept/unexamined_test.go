@@ -61,3 +61,20 @@ func TestWhatIsLeftUnexamined(t *testing.T) {
 		expectThat(t, rule, c.want, got...)
 	}
 }
+
+// Host memory proves nothing about the GPUs' paths, even if the user asked for it.
+func TestHostMemoryLeavesTheGPUsUnexamined(t *testing.T) {
+	withGPU := []record.Topology{{Node: "a", GPUs: []record.GPU{{Vendor: record.NVIDIA}}}}
+	for rule, c := range map[string]struct {
+		in    Input
+		named bool
+	}{
+		"host memory on GPU nodes": {Input{HostMemory: true, Topologies: withGPU}, true},
+		"GPU memory":               {Input{Topologies: withGPU}, false},
+		"no GPUs":                  {Input{HostMemory: true, Topologies: []record.Topology{{Node: "a"}}}, false},
+	} {
+		if got := Judge(c.in).NotExamined; strings.Contains(fmt.Sprint(got), "GPUDirect") != c.named {
+			t.Errorf("%s: not examined: %q", rule, got)
+		}
+	}
+}
