@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -51,7 +50,7 @@ func TestLayouts(t *testing.T) {
 		text, _ := os.ReadFile(filepath.Join(dir, name))
 		return string(text)
 	}
-	var transports []string
+	channels := map[string]string{record.Processes: "P2P/CUMEM × 2", record.Threads: "P2P/direct × 2"} // NCCL's src/transport/p2p.cc
 	for layout, flags := range map[string]string{record.Processes: "--local 1x2 -g 1", record.Threads: "-t 2"} {
 		said := run(shortNCCLRun + "--sizes 4K -R 1 --output " + layout + ".jsonl " + flags)
 		text, pids, threads := stored(layout+".jsonl"), loggers(filepath.Join(dir, "log")), layout == record.Threads
@@ -61,10 +60,9 @@ func TestLayouts(t *testing.T) {
 		if !strings.Contains(text, `"layout":"`+layout) || strings.Contains(text, "no buffers for NVLS") != threads {
 			t.Errorf("%s: %s", layout, text)
 		}
-		transports = append(transports, regexp.MustCompile(`"nccl channels":"[^"]+"`).FindString(text))
-	}
-	if transports[0] == "" || len(slices.Compact(slices.Clone(transports))) != 1 {
-		t.Errorf("transports: %q", transports)
+		if !strings.Contains(text, `"nccl channels":"`+channels[layout]+`"`) {
+			t.Errorf("%s: expected the channels %s in %s", layout, channels[layout], text)
+		}
 	}
 	clitest.WriteFile(t, filepath.Join(dir, "old.jsonl"), strings.Replace(stored("threads.jsonl"), `"layout":"threads",`, "", 1))
 	if said := run("compare old.jsonl processes.jsonl"); !regexp.MustCompile(`layout.*threads.*processes`).MatchString(said) {
