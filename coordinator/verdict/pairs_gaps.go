@@ -137,7 +137,8 @@ func (f *PairJudge) missingPairs(t *pairs.Table, tests []record.Result) string {
 	whole := 0
 	for w := range measured {
 		both := measured[way{w.from, w.to, pairs.Both}] || measured[way{w.to, w.from, pairs.Both}]
-		if w.direction == pairs.OneWay && w.from < w.to && measured[way{w.to, w.from, pairs.OneWay}] && (both || !hasBoth) {
+		eachWay := w.direction == pairs.OneWay && w.from < w.to && measured[way{w.to, w.from, pairs.OneWay}]
+		if eachWay && (both || !hasBoth) {
 			whole++
 		}
 	}

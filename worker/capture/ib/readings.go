@@ -109,7 +109,8 @@ func mergeReadings(all []Counters) (out []judge.Counters) {
 				key = identity{lids: lids, subject: p.Subject}
 			}
 			i, ok := index[key]
-			if !ok || out[i].Origin != p.Origin || p.scope == unnamed && out[i].Node == c.Node && titles[i] == c.title {
+			isAnotherPort := ok && p.scope == unnamed && out[i].Node == c.Node && titles[i] == c.title // under the same heading
+			if !ok || out[i].Origin != p.Origin || isAnotherPort {
 				index[key] = len(out)
 				out, titles = append(out, p.Counters), append(titles, c.title)
 				continue
