@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/fstest"
 	"testing/synctest"
@@ -26,10 +27,10 @@ func linkedGPU(index int, name string, state record.FabricState, down int) recor
 	return g
 }
 
-// timeToSettle returns how long settle waits on a fake clock. change is called after two seconds.
-func timeToSettle(t *testing.T, n *node.Node, o Options, query func(context.Context) *node.Node, change func()) (waited time.Duration) {
+// timeToSettle returns how long settle waits on a fake clock. It sets changed after two seconds.
+func timeToSettle(t *testing.T, n *node.Node, o Options, query func(context.Context) *node.Node, changed *atomic.Bool) (waited time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
-		began, timer := time.Now(), time.AfterFunc(2*time.Second, change)
+		began, timer := time.Now(), time.AfterFunc(2*time.Second, func() { changed.Store(true) })
 		defer timer.Stop()
 		settle(t.Context(), n, o, query, settlePauses())
 		waited = time.Since(began)
@@ -58,24 +59,35 @@ func TestWaitForNVLinks(t *testing.T) {
 		"a link fails under load":    {model: tray, state: done, down: 1, since: &Reading{}, stillDown: true},
 		"a restart after the load":   {model: tray, state: record.FabricInProgress, down: 1, since: &Reading{}, seconds: 4},
 	} {
+		var changed atomic.Bool
 		query := func(context.Context) *node.Node {
+			if changed.Load() && !c.lasts {
+				c.state, c.down = done, 0
+			}
 			gpus := []record.GPU{linkedGPU(0, c.model, c.state, c.down), linkedGPU(1, c.model, c.state, c.down)}
 			return &node.Node{Root: fstest.MapFS{}, GPUs: gpus}
 		}
 		n := query(t.Context())
-		waited := timeToSettle(t, n, Options{Since: c.since}, query, func() {
-			if !c.lasts {
-				c.state, c.down = done, 0
-			}
-		})
+		waited := timeToSettle(t, n, Options{Since: c.since}, query, &changed)
 		if isDown := !*n.GPUs[1].NVLinks[17].Up; waited.Seconds() != c.seconds || isDown != c.stillDown {
 			t.Errorf("%s: waited %s; a link is down: %t", name, waited, isDown)
 		}
 	}
 }
 
-// A laterFS is a file system that a test replaces.
-type laterFS struct{ fs.ReadLinkFS }
+// A laterFS is a file system that opens the files of later once it has changed.
+type laterFS struct {
+	fs.ReadLinkFS
+	later   fs.FS
+	changed atomic.Bool
+}
+
+func (l *laterFS) Open(name string) (fs.File, error) {
+	if l.changed.Load() {
+		return l.later.Open(name)
+	}
+	return l.ReadLinkFS.Open(name)
+}
 
 func TestWaitForPorts(t *testing.T) {
 	machine := func(changed int, lines ...string) string {
@@ -110,9 +122,9 @@ func TestWaitForPorts(t *testing.T) {
 		"a port that went down in a test": {machine(1, down, polling), &Reading{}, 0},
 	} {
 		n := parseMachine(t, c.first)
-		root, later := &laterFS{n.Root.(fs.ReadLinkFS)}, parseMachine(t, machine(0)).Root.(fs.ReadLinkFS)
+		root := &laterFS{ReadLinkFS: n.Root.(fs.ReadLinkFS), later: parseMachine(t, machine(0)).Root}
 		n.Root = root
-		if waited := timeToSettle(t, n, Options{Since: c.since}, nil, func() { root.ReadLinkFS = later }); waited.Seconds() != c.seconds {
+		if waited := timeToSettle(t, n, Options{Since: c.since}, nil, &root.changed); waited.Seconds() != c.seconds {
 			t.Errorf("%s: waited %s", name, waited)
 		}
 	}
