@@ -28,7 +28,9 @@ func linkedGPU(index int, name string, state record.FabricState, down int) recor
 }
 
 // timeToSettle returns how long settle waits on a fake clock. It sets changed after two seconds.
-func timeToSettle(t *testing.T, n *node.Node, o Options, query func(context.Context) *node.Node, changed *atomic.Bool) (waited time.Duration) {
+func timeToSettle(
+	t *testing.T, n *node.Node, o Options, query func(context.Context) *node.Node, changed *atomic.Bool,
+) (waited time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		began, timer := time.Now(), time.AfterFunc(2*time.Second, func() { changed.Store(true) })
 		defer timer.Stop()
